@@ -181,12 +181,9 @@ func (e *Entry) summariseAnswer(answer *Answer) error {
 		if err != nil {
 			return err
 		}
-		e.Verdict = r.Verdict()
-		e.Summary = inWords(r.Conclusion())
+		e.Verdict = r.Answer().Verdict()
+		e.Summary = inWords(r.Answer().Conclusion()) + r.Answer().BrokenSuffix()
 		e.class = sweepClass(r)
-		if r.Broken() {
-			e.Summary += "; a run BROKE A GUARANTEE"
-		}
 		return nil
 	}
 	p, err := answer.buildPage(linker{e.Dir, e.Dir})

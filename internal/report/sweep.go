@@ -17,6 +17,7 @@ import (
 
 // sweepView is the data of sweep.html. Its strings are raw; html/template escapes them.
 type sweepView struct {
+	heatLayout
 	Verdict, Class string
 	Title          string
 	Style          template.CSS
@@ -25,11 +26,8 @@ type sweepView struct {
 	Curves         *sweepCurves // nil unless a number is varied
 	Charts         []*ranking   // the objective that distinguishes the cells, and the retry storm if there was one
 	Conditions     []Note       // the load and the faults
-	Lead           []Note       // what qualifies the recommendation
+	Lead           noteList     // what qualifies the recommendation
 	Reasons        []string     // the same in full
-	Across, Down   string       // profile keys of the heat maps' horizontal and vertical axes
-	Fixed          string       // values of the other varied keys, which all heat maps share
-	Columns        []string
 	Maps           []heatMap
 	Alike          string       // the objectives without a heat map, since their cells do not differ
 	Tables         []sweepTable // all cells; one table with all columns would be wider than the page
@@ -70,29 +68,28 @@ func Sweep(w io.Writer, r *sweep.Report) error {
 }
 
 func newSweepView(r *sweep.Report) *sweepView {
+	answer := r.Answer()
 	heat := heatLayoutOf(r)
 	v := &sweepView{
-		Style:   template.CSS(web.Report().Style), //nolint:gosec // our own
-		Reasons: append(r.FinalLines(), r.Reasons()...), Across: heat.Across, Down: heat.Down,
-		Fixed: heat.Fixed, Columns: heat.Columns, Legend: table.SweepLegend(r), Notes: r.Notes(),
+		heatLayout: heat,
+		Verdict:    answer.Verdict(),
+		Class:      sweepClass(r),
+		Title:      inWords(answer.Conclusion()),
+		Style:      template.CSS(web.Report().Style), //nolint:gosec // our own
+		Measures:   measuresGrid(r),
+		Others:     max(0, len(r.Rows)-maxBars),
+		Curves:     sweepCurvesOf(r),
+		Charts:     slices.DeleteFunc([]*ranking{rankingOf(r), stormRankingOf(r)}, func(chart *ranking) bool { return chart == nil }),
+		Conditions: sweepConditions(r),
+		Reasons:    answer.Explanation(),
+		Tables:     allCellsTables(r),
+		Legend:     table.SweepLegend(r),
+		Notes:      answer.Notes(),
+		Next:       r.Next,
 	}
-	v.Verdict = r.Verdict()
-	v.Title = inWords(r.Conclusion())
-	v.Class = sweepClass(r)
-	v.Tables = allCellsTables(r)
-	v.Conditions = sweepConditions(r)
-	v.Next = r.Next
-	v.Measures = measuresGrid(r)
-	v.Others = max(0, len(r.Rows)-maxBars)
-	v.Curves = sweepCurvesOf(r)
-	v.Charts = slices.DeleteFunc([]*ranking{rankingOf(r), stormRankingOf(r)}, func(chart *ranking) bool { return chart == nil })
-	var lead noteList
-	for _, f := range terminal.SweepScreen(r, 0).Fields {
-		if f.Label != terminal.SweepOutcomeLabel { // the page has a column for it
-			lead.add(f.Label, f.Text)
-		}
+	for _, f := range terminal.SweepRemarks(r) {
+		v.Lead.add(f.Label, f.Text)
 	}
-	v.Lead = lead
 	v.addHeatMaps(r, heat)
 	return v
 }

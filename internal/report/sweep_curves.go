@@ -150,7 +150,7 @@ func (l *curveLayout) captionText(r *sweep.Report) string {
 	if fixed != "" {
 		text += " All with" + fixed + "."
 	}
-	if adjusted := r.AdjustedText(); adjusted != "" {
+	if adjusted := r.Answer().AdjustedText(); adjusted != "" {
 		text += " Along the curves, " + adjusted + "."
 	}
 	return text

@@ -2,7 +2,6 @@ package sweep
 
 import (
 	"slices"
-	"strings"
 
 	"spillway/internal/profile"
 	"spillway/internal/result"
@@ -135,7 +134,7 @@ func isFeatureOff(runs []*result.Result, key string) bool {
 // findUnusedKeys sets NeverActed, and Unused in each row.
 func (r *Report) findUnusedKeys() {
 	r.NeverActed = []IdleKey{}
-	settings := r.groupRows(isSetting)
+	settings := r.grid().groupRows(isSetting)
 	for i := range r.Rows {
 		r.Rows[i].Unused = nil
 	}
@@ -173,47 +172,4 @@ func (r *Report) settingKeys() (keys []string) {
 func (r *Report) NothingActed() bool {
 	settingAxes, _ := splitAxes(r.Axes)
 	return len(r.NeverActed) > 0 && len(r.NeverActed) == len(settingAxes)
-}
-
-// NeverActedText names the keys that never acted, and why. It returns "" if there are none.
-func (r *Report) NeverActedText() string {
-	if len(r.NeverActed) == 0 {
-		return ""
-	}
-	var reasons, clauses []string
-	keys := map[string][]string{}
-	for _, idle := range r.NeverActed {
-		if keys[idle.Reason] == nil {
-			reasons = append(reasons, idle.Reason)
-		}
-		keys[idle.Reason] = append(keys[idle.Reason], idle.Key)
-	}
-	for _, reason := range reasons {
-		clauses = append(clauses, strings.Join(keys[reason], " and ")+" never acted, since "+reason)
-	}
-	pronoun := "it"
-	if len(r.NeverActed) > 1 {
-		pronoun = "them"
-	}
-	return strings.Join(clauses, "; ") + "; no value is recommended for " + pronoun
-}
-
-// UncheckedKeys returns a clause for each varied key of which the runs cannot show whether it acted.
-func (r *Report) UncheckedKeys() (clauses []string) {
-	showsRetries := func(run *result.Result) bool { return run.Service == nil || serviceRetried(run) }
-	unknown := len(r.Results) > 0 && !slices.ContainsFunc(r.Results, showsRetries)
-	for _, a := range r.Axes {
-		if unknown && triggerOf(a.Key) != nil {
-			clauses = append(clauses, "whether "+a.Key+" acted: no retry was seen")
-		}
-	}
-	return clauses
-}
-
-// IdleKeysText names the keys that never acted, unless the headline does. It may return "".
-func (r *Report) IdleKeysText() string {
-	if r.Choice != nil && r.NothingActed() {
-		return ""
-	}
-	return r.NeverActedText()
 }

@@ -54,13 +54,13 @@ func TestNeverActed(t *testing.T) {
 	} {
 		axes := []profile.Axis{twoValues(key)}
 		r := sweeptest.Report(axes, uneventful(500), uneventful(400))
-		if decision, _ := r.Decision(); decision != sweep.Undecided || !strings.Contains(r.Headline(), key+" never acted, since") {
-			t.Errorf("without the event: %s", r.Headline())
+		if decision, _ := r.Decision(); decision != sweep.Undecided || !strings.Contains(r.Answer().Headline(), key+" never acted, since") {
+			t.Errorf("without the event: %s", r.Answer().Headline())
 		}
 		eventful := uneventful(400)
 		act(eventful)
 		if r := sweeptest.Report(axes, uneventful(500), eventful); !slices.Equal(r.Settings(0), []string{key + "=1"}) {
-			t.Errorf("%s with the event in another cell: %s", key, r.Headline())
+			t.Errorf("%s with the event in another cell: %s", key, r.Answer().Headline())
 		}
 	}
 }
@@ -75,7 +75,7 @@ func TestNeverActed_needsMeasurement(t *testing.T) {
 		unknown := uneventful(400)
 		hide(unknown)
 		if r := sweeptest.Report([]profile.Axis{twoValues("topology.tiers")}, uneventful(500), unknown); len(r.NeverActed) > 0 {
-			t.Errorf("%s: %s", name, r.Headline())
+			t.Errorf("%s: %s", name, r.Answer().Headline())
 		}
 	}
 }
@@ -85,8 +85,8 @@ func recommendedInJSON(t *testing.T, r *sweep.Report) map[string]string {
 	t.Helper()
 	var saved bytes.Buffer
 	must.Do(t, r.JSON(&saved))
-	if got := must.Get(sweep.Read(saved.Bytes()))(t).Headline(); got != r.Headline() {
-		t.Errorf("the saved report says %q, want %q", got, r.Headline())
+	if got := must.Get(sweep.Read(saved.Bytes()))(t).Answer().Headline(); got != r.Answer().Headline() {
+		t.Errorf("the saved report says %q, want %q", got, r.Answer().Headline())
 	}
 	var answer struct{ Recommended map[string]string }
 	must.Do(t, json.Unmarshal(saved.Bytes(), &answer))
@@ -101,14 +101,14 @@ func TestNeverActed_otherKeyIsStillChosen(t *testing.T) {
 		t.Fatalf("cells %d and %d meet in the final, but are the same setting", r.Choice.Best+1, *r.Choice.RunnerUp+1)
 	}
 	r.Choice.Final = &sweep.Final{Pairs: 6, Verdict: "worse"}
-	if got, want := r.Headline(), "RECOMMENDED  mine: workers.count=2"; got != want {
+	if got, want := r.Answer().Headline(), "RECOMMENDED  mine: workers.count=2"; got != want {
 		t.Errorf("Headline = %q, want %q", got, want)
 	}
 	if got := recommendedInJSON(t, r); !maps.Equal(got, map[string]string{"workers.count": "2"}) {
 		t.Errorf("recommended %v, want only workers.count", got)
 	}
-	if want := "topology.tiers never acted, since no message was retried; no value is recommended for it."; !slices.Contains(r.Reasons(), want) {
-		t.Errorf("Reasons = %q, want %q", r.Reasons(), want)
+	if want := "topology.tiers never acted, since no message was retried; no value is recommended for it."; !slices.Contains(r.Answer().Reasons(), want) {
+		t.Errorf("Reasons = %q, want %q", r.Answer().Reasons(), want)
 	}
 }
 

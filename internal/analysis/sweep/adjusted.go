@@ -69,15 +69,3 @@ func (r *Report) adjustedSettings(cell int) (words []string) {
 	}
 	return words
 }
-
-// AdjustedText names the adjusted keys, or returns "" if there are none.
-func (r *Report) AdjustedText() string {
-	var keys []string
-	for _, a := range r.Adjusted {
-		keys = append(keys, a.Key)
-	}
-	if len(keys) == 0 {
-		return ""
-	}
-	return strings.Join(keys, " and ") + " changed to fit a varied key, so the figures show the effect of these settings together"
-}

@@ -6,7 +6,6 @@ import (
 	"math"
 	"path/filepath"
 	"slices"
-	"strings"
 	"time"
 
 	"spillway/internal/analysis/format"
@@ -79,7 +78,7 @@ func (r *Report) brokeUnderOverload() bool {
 func (r *Report) finalistsDifferInCapacity() bool {
 	a := &r.Rows[r.Choice.Best]
 	b := &r.Rows[*r.Choice.RunnerUp]
-	differs := func(key string) bool { return r.axisValue(a, key) != r.axisValue(b, key) }
+	differs := func(key string) bool { return r.grid().axisValue(a, key) != r.grid().axisValue(b, key) }
 	byPrefetch, _ := byServicePrefetch(a, b)
 	return differs("workers.prefetch") || differs("workers.concurrency") || byPrefetch != 0
 }
@@ -89,7 +88,7 @@ func (s *Series) measureCapacities(ctx context.Context, report *Report) error {
 	choice := report.Choice
 	for _, finalist := range choice.finalists() {
 		var lowest Capacity
-		for i, cell := range report.optionOf(finalist).rows {
+		for i, cell := range report.grid().optionOf(finalist).rows {
 			c, err := s.measureCapacity(ctx, report, cell)
 			if err != nil {
 				return err
@@ -167,30 +166,4 @@ func overloadProfile(cell *profile.Profile, rate float64, warmup time.Duration) 
 	p.Expect.ConfirmedShortage = nil
 	p.Expect.BusyMachine = true // what a busy machine achieves is still a lower bound
 	return &p
-}
-
-// CapacityText gives the capacity of each finalist, or returns "" if the final did not need them.
-func (r *Report) CapacityText() string {
-	if r.Choice == nil {
-		return ""
-	}
-	var clauses []string
-	for _, c := range r.Choice.Capacities {
-		clauses = append(clauses, result.Joined(" at ", r.settingsText(c.Cell), r.conditionsText(c.Cell))+": "+c.text())
-	}
-	return strings.Join(clauses, "; ")
-}
-
-func (c Capacity) text() string {
-	if c.PerSecond == nil {
-		return "not measured"
-	}
-	text := format.Rate(*c.PerSecond)
-	if c.AtLeast {
-		text = "at least " + text
-	}
-	if c.Rate != nil { // rounded down, so that 1.499 does not read as enough
-		text += fmt.Sprintf(", %.2f times the rate", math.Floor(100*c.headroom())/100)
-	}
-	return text
 }

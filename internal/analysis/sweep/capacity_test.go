@@ -110,7 +110,7 @@ func TestTie_guaranteeBrokenUnderOverload(t *testing.T) {
 			r.Run.ExitCode = result.ExitBroken
 		}
 	})
-	if r := must.Get(s.Go(t.Context()))(t); !r.Broken() || r.Verdict() != "UNDECIDED" {
+	if r := must.Get(s.Go(t.Context()))(t); !r.Broken() || r.Answer().Verdict() != "UNDECIDED" {
 		t.Error(screenText(r))
 	}
 }

@@ -52,13 +52,23 @@ type option struct {
 	penalty float64 // weighted sum of the regrets, in tolerances; the lowest wins
 }
 
+// grid compares the cells of a sweep with each other, and ranks their settings. It shares its rows
+// with the report, so the regrets and exclusions that it records there are the report's.
+type grid struct {
+	axes       []profile.Axis
+	objectives ObjectiveList
+	rows       []Row
+}
+
+func (r *Report) grid() grid { return grid{r.Axes, r.Objectives, r.Rows} }
+
 // groupRows groups the row indices by their values on the selected axes.
-func (r *Report) groupRows(selected func(profile.Axis) bool) (groups [][]int) {
+func (g grid) groupRows(selected func(profile.Axis) bool) (groups [][]int) {
 	groupIndex := map[string]int{}
-	for i, row := range r.Rows {
+	for i, row := range g.rows {
 		var values []int
 		for axis, v := range row.Cell {
-			if selected(r.Axes[axis]) {
+			if selected(g.axes[axis]) {
 				values = append(values, v)
 			}
 		}
@@ -75,35 +85,36 @@ func (r *Report) groupRows(selected func(profile.Axis) bool) (groups [][]int) {
 // computeRegrets takes the row indices of one condition. It computes each cell's regrets, the
 // factors by which it is behind the best of them in each objective, and marks the Pareto-optimal
 // cells.
-func (r *Report) computeRegrets(group []int) {
+func (g grid) computeRegrets(group []int) {
 	for _, i := range group {
-		r.Rows[i].Regrets = nil
-		r.Rows[i].ParetoOptimal = false
+		g.rows[i].Regrets = nil
+		g.rows[i].ParetoOptimal = false
 	}
-	group = slices.DeleteFunc(slices.Clone(group), func(i int) bool { return !r.Rows[i].Eligible })
+	group = slices.DeleteFunc(slices.Clone(group), func(i int) bool { return !g.rows[i].Eligible })
 	if len(group) == 0 {
 		return
 	}
-	for k, o := range r.Objectives {
+	for k, o := range g.objectives {
 		var values []float64
 		for _, i := range group {
-			values = append(values, *r.Rows[i].Medians[k])
+			values = append(values, *g.rows[i].Medians[k])
 		}
 		best := o.bestValue(values)
 		for n, i := range group {
-			r.Rows[i].Regrets = append(r.Rows[i].Regrets, o.regretOf(values[n], best))
+			g.rows[i].Regrets = append(g.rows[i].Regrets, o.regretOf(values[n], best))
 		}
 	}
 	for _, i := range group {
-		row := &r.Rows[i]
-		row.ParetoOptimal = r.matchesBest(row) || !slices.ContainsFunc(group, func(other int) bool { return r.dominates(r.Rows[other].Regrets, row.Regrets) })
+		row := &g.rows[i]
+		beatsRow := func(other int) bool { return g.objectives.dominates(g.rows[other].Regrets, row.Regrets) }
+		row.ParetoOptimal = g.objectives.matchesBest(row) || !slices.ContainsFunc(group, beatsRow)
 	}
 }
 
 // matchesBest reports whether a cell is within tolerance of the best in every objective, so that
 // none can dominate it.
-func (r *Report) matchesBest(row *Row) bool {
-	for k, o := range r.Objectives {
+func (l ObjectiveList) matchesBest(row *Row) bool {
+	for k, o := range l {
 		if !o.WithinTolerance(row.Regrets[k]) {
 			return false
 		}
@@ -113,8 +124,8 @@ func (r *Report) matchesBest(row *Row) bool {
 
 // dominates reports whether the cell with regrets a is better than that with regrets b in some
 // objective and worse in none, ignoring differences within tolerance.
-func (r *Report) dominates(a, b []float64) (dominates bool) {
-	for k, o := range r.Objectives {
+func (l ObjectiveList) dominates(a, b []float64) (dominates bool) {
+	for k, o := range l {
 		switch better := o.inTolerances(b[k] / a[k]); {
 		case better <= -1:
 			return false
@@ -126,56 +137,40 @@ func (r *Report) dominates(a, b []float64) (dominates bool) {
 }
 
 // chooseFinalists selects the setting with the lowest weighted sum of worst-case regrets (Savage's
-// minimax regret, 1951). The first one wins a tie.
-func (r *Report) chooseFinalists() {
-	options := r.eligibleOptions()
+// minimax regret, 1951). The first one wins a tie. It returns nil if no setting is eligible.
+func (g grid) chooseFinalists() *Choice {
+	options := g.eligibleOptions()
 	if len(options) == 0 {
-		r.Choice = nil
-		return
+		return nil
 	}
 	slices.SortStableFunc(options, func(a, b option) int { return cmp.Compare(a.penalty, b.penalty) })
 	first := options[0]
-	r.Choice = &Choice{Best: first.rows[0]}
 	// An option that differs from the first only in unused keys is the same setting.
-	others := slices.DeleteFunc(options[1:], func(o option) bool { return r.settingsText(o.rows[0]) == r.settingsText(first.rows[0]) })
+	settingsOf := func(o option) []string { return g.rows[o.rows[0]].usedSettings(g.axes) }
+	others := slices.DeleteFunc(options[1:], func(o option) bool { return slices.Equal(settingsOf(o), settingsOf(first)) })
 	if len(others) == 0 {
-		return
+		return &Choice{Best: first.rows[0]}
 	}
-	second := r.pickRunnerUp(append([]option{first}, others...))
-	by := r.decisiveObjective(first, second)
-	condition := r.widestGap(first, second, by)
-	r.Choice = &Choice{Best: first.rows[condition], RunnerUp: &second.rows[condition], By: by}
-}
-
-// Contested returns the objectives that can decide the final: the one that separates the finalists
-// most, and all others in which they differ by more than the tolerance.
-func (r *Report) Contested() []Objective {
-	by := r.Choice.By
-	best := r.Rows[r.Choice.Best].Regrets
-	second := r.Rows[*r.Choice.RunnerUp].Regrets
-	out := []Objective{r.Objectives[by]}
-	for k, o := range r.Objectives {
-		if k != by && math.Abs(o.inTolerances(second[k]/best[k])) >= 1 {
-			out = append(out, o)
-		}
-	}
-	return out
+	second := g.pickRunnerUp(append([]option{first}, others...))
+	by := g.objectives.decisiveObjective(first, second)
+	condition := g.widestGap(first, second, by)
+	return &Choice{Best: first.rows[condition], RunnerUp: &second.rows[condition], By: by}
 }
 
 // eligibleOptions returns the settings that are eligible under every condition.
-func (r *Report) eligibleOptions() (all []option) {
-	conditions := len(r.groupRows(IsCondition))
-	for _, rows := range r.groupRows(isSetting) {
-		if len(rows) < conditions || slices.ContainsFunc(rows, func(i int) bool { return !r.Rows[i].Eligible }) {
+func (g grid) eligibleOptions() (all []option) {
+	conditions := len(g.groupRows(IsCondition))
+	for _, rows := range g.groupRows(isSetting) {
+		if len(rows) < conditions || slices.ContainsFunc(rows, func(i int) bool { return !g.rows[i].Eligible }) {
 			continue
 		}
-		o := option{rows: rows, regrets: slices.Clone(r.Rows[rows[0]].Regrets)}
+		o := option{rows: rows, regrets: slices.Clone(g.rows[rows[0]].Regrets)}
 		for _, i := range rows[1:] {
 			for k := range o.regrets {
-				o.regrets[k] = max(o.regrets[k], r.Rows[i].Regrets[k])
+				o.regrets[k] = max(o.regrets[k], g.rows[i].Regrets[k])
 			}
 		}
-		for k, objective := range r.Objectives {
+		for k, objective := range g.objectives {
 			o.penalty += objective.Weight * objective.inTolerances(o.regrets[k])
 		}
 		all = append(all, o)
@@ -184,8 +179,8 @@ func (r *Report) eligibleOptions() (all []option) {
 }
 
 // optionOf returns the option that a cell belongs to, or nil if it has none.
-func (r *Report) optionOf(cell int) *option {
-	for _, o := range r.eligibleOptions() {
+func (g grid) optionOf(cell int) *option {
+	for _, o := range g.eligibleOptions() {
 		if slices.Contains(o.rows, cell) {
 			return &o
 		}
@@ -194,10 +189,10 @@ func (r *Report) optionOf(cell int) *option {
 }
 
 // decisiveObjective returns the objective with the largest weighted difference between a and b.
-func (r *Report) decisiveObjective(a, b option) int {
+func (l ObjectiveList) decisiveObjective(a, b option) int {
 	largest := 0.0
 	by := 0
-	for k, o := range r.Objectives {
+	for k, o := range l {
 		if distance := o.Weight * math.Abs(o.inTolerances(b.regrets[k]/a.regrets[k])); distance > largest {
 			largest = distance
 			by = k
@@ -208,9 +203,9 @@ func (r *Report) decisiveObjective(a, b option) int {
 
 // widestGap returns the condition, as an index into option.rows, under which b is furthest behind a
 // in an objective.
-func (r *Report) widestGap(a, b option, objective int) int {
+func (g grid) widestGap(a, b option, objective int) int {
 	behind := func(k int) float64 {
-		return r.Rows[b.rows[k]].Regrets[objective] / r.Rows[a.rows[k]].Regrets[objective]
+		return g.rows[b.rows[k]].Regrets[objective] / g.rows[a.rows[k]].Regrets[objective]
 	}
 	conditions := make([]int, len(a.rows))
 	for k := range conditions {

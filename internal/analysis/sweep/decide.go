@@ -29,6 +29,21 @@ type Final struct {
 	comparison *compare.Comparison // nil in a report that was read
 }
 
+// Contested returns the objectives that can decide the final: the one that separates the finalists
+// most, and all others in which they differ by more than the tolerance.
+func (r *Report) Contested() []Objective {
+	by := r.Choice.By
+	best := r.Rows[r.Choice.Best].Regrets
+	second := r.Rows[*r.Choice.RunnerUp].Regrets
+	out := []Objective{r.Objectives[by]}
+	for k, o := range r.Objectives {
+		if k != by && math.Abs(o.inTolerances(second[k]/best[k])) >= 1 {
+			out = append(out, o)
+		}
+	}
+	return out
+}
+
 // Decide records the result of the final. c compares the objectives of Contested, with the best
 // setting as side A. A comparison without a usable pair has no rows and decides nothing, but its
 // broken guarantees still count.
@@ -53,12 +68,12 @@ func (r *Report) Decide(c *compare.Comparison) {
 	if len(c.Rows) == 0 {
 		return
 	}
-	row, verdict := r.finalVerdict(c)
+	row, verdict := r.Objectives.finalVerdict(c)
 	bounded := func(x float64) float64 { return min(max(x, 0), maxRegret) } // JSON has no infinity
 	final.Pairs = len(c.A.Runs)
 	final.P = row.P
 	final.Verdict = verdict
-	final.equivalent = r.areFinalistsEquivalent(c)
+	final.equivalent = r.Objectives.areFinalistsEquivalent(c)
 	final.comparison = c
 	if final.foundNoDifference() {
 		final.Tie = r.findTie(c)
@@ -71,7 +86,7 @@ func (r *Report) Decide(c *compare.Comparison) {
 		Mid:  bounded(row.Ratio.Mid),
 		High: bounded(row.Ratio.High),
 	}
-	r.Choice.By = r.objectiveIndex(row.Metric)
+	r.Choice.By = r.Objectives.indexOf(row.Metric)
 	if row.NoData != "" {
 		final.Warnings = append(final.Warnings, row.Metric.Path+": "+row.NoData)
 	}
@@ -96,7 +111,7 @@ const earlyRisk = 0.01
 // finalVerdict returns the verdict on the runner-up, weighing all objectives with a significant
 // difference, and the row that contributes most. If there is no such objective, it returns the
 // first row and Undecided.
-func (r *Report) finalVerdict(c *compare.Comparison) (compare.Row, compare.Change) {
+func (l ObjectiveList) finalVerdict(c *compare.Comparison) (compare.Row, compare.Change) {
 	sum := 0.0
 	penalties := make([]float64, len(c.Rows)) // by how much the runner-up's penalty exceeds the best's
 	for i, row := range c.Rows {
@@ -106,7 +121,7 @@ func (r *Report) finalVerdict(c *compare.Comparison) (compare.Row, compare.Chang
 		if row.NoData != "" || mayBeEqual {
 			continue
 		}
-		o := r.Objectives[r.objectiveIndex(row.Metric)]
+		o := l[l.indexOf(row.Metric)]
 		penalties[i] = o.Weight * o.inTolerances(min(maxRegret, max(1/maxRegret, row.Ratio.Mid)))
 		if o.Metric().HigherIsBetter() {
 			penalties[i] = -penalties[i]
@@ -123,9 +138,9 @@ func (r *Report) finalVerdict(c *compare.Comparison) (compare.Row, compare.Chang
 	}
 }
 
-// objectiveIndex returns the index of the objective for a metric.
-func (r *Report) objectiveIndex(m compare.Metric) int {
-	return slices.IndexFunc(r.Objectives, func(o Objective) bool { return o.Path == m.Path })
+// indexOf returns the index of the objective for a metric.
+func (l ObjectiveList) indexOf(m compare.Metric) int {
+	return slices.IndexFunc(l, func(o Objective) bool { return o.Path == m.Path })
 }
 
 // CanStop reports whether the final can stop early, because one finalist is better or all contested
@@ -137,14 +152,14 @@ func (r *Report) CanStop(c *compare.Comparison) bool {
 	if len(c.A.Runs) < compare.MinMeanPairs || len(c.Rows) == 0 {
 		return false
 	}
-	_, verdict := r.finalVerdict(c)
-	return verdict != compare.Undecided || r.areFinalistsEquivalent(c)
+	_, verdict := r.Objectives.finalVerdict(c)
+	return verdict != compare.Undecided || r.Objectives.areFinalistsEquivalent(c)
 }
 
 // areFinalistsEquivalent reports whether every contested objective is shown to be within tolerance.
-func (r *Report) areFinalistsEquivalent(c *compare.Comparison) bool {
+func (l ObjectiveList) areFinalistsEquivalent(c *compare.Comparison) bool {
 	return !slices.ContainsFunc(c.Rows, func(row compare.Row) bool {
-		o := r.Objectives[r.objectiveIndex(row.Metric)]
+		o := l[l.indexOf(row.Metric)]
 		low, high := row.MeanBounds(earlyRisk, earlyRisk)
 		return !o.WithinTolerance(high) || !o.WithinTolerance(1/low)
 	})
@@ -215,7 +230,7 @@ func (c *Choice) Winner() int {
 // Settings returns a cell's settings, with the adjusted ones and without its conditions and unused
 // keys, as --set arguments with secrets masked.
 func (r *Report) Settings(cell int) []string {
-	return append(r.usedSettings(cell), r.adjustedSettings(cell)...)
+	return append(r.Rows[cell].usedSettings(r.Axes), r.adjustedSettings(cell)...)
 }
 
 // Broken reports whether any run broke a guarantee.
@@ -245,23 +260,15 @@ func (r *Report) countRows(match func(Row) bool) (n int) {
 }
 
 // settingsText formats a cell's settings without its unused keys. It may be empty.
-func (r *Report) settingsText(cell int) string { return strings.Join(r.usedSettings(cell), " ") }
+func (r *Report) settingsText(cell int) string {
+	return strings.Join(r.Rows[cell].usedSettings(r.Axes), " ")
+}
 
 // conditionsText formats a cell's conditions. It may be empty.
 func (r *Report) conditionsText(cell int) string {
-	return strings.Join(r.axisAssignments(r.Rows[cell].Cell, IsCondition), " ")
+	return strings.Join(r.Rows[cell].Cell.assignments(r.Axes, IsCondition), " ")
 }
 
-func (r *Report) usedSettings(cell int) []string {
-	row := &r.Rows[cell]
-	return r.axisAssignments(row.Cell, func(a profile.Axis) bool { return isSetting(a) && !slices.Contains(row.Unused, a.Key) })
-}
-
-func (r *Report) axisAssignments(c Cell, selected func(profile.Axis) bool) (words []string) {
-	for i, v := range c {
-		if selected(r.Axes[i]) {
-			words = append(words, r.Axes[i].Key+"="+r.Axes[i].Values[v])
-		}
-	}
-	return words
+func (r *Row) usedSettings(axes []profile.Axis) []string {
+	return r.Cell.assignments(axes, func(a profile.Axis) bool { return isSetting(a) && !slices.Contains(r.Unused, a.Key) })
 }

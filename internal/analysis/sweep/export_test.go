@@ -13,7 +13,7 @@ const (
 	Settled   = settledPath
 )
 
-var Cheaper = (*Report).cheaperCell
+func Cheaper(r *Report, a, b int) Tie { return r.grid().cheaperCell(a, b) }
 
 // TableKeys returns the keys that the features of p and the triggers name.
 func TableKeys(p *profile.Profile) (keys []string) {

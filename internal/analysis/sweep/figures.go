@@ -1,11 +1,9 @@
 package sweep
 
 import (
-	"fmt"
 	"slices"
 
 	"spillway/internal/analysis/compare"
-	"spillway/internal/analysis/format"
 	"spillway/internal/result"
 )
 
@@ -64,8 +62,8 @@ func (r *Report) RunDirs(cell int) (dirs []string) {
 func (r *Report) countFinal() {
 	r.computeFigures()
 	r.findUnusedKeys()
-	for _, group := range r.groupRows(IsCondition) {
-		r.computeRegrets(group)
+	for _, group := range r.grid().groupRows(IsCondition) {
+		r.grid().computeRegrets(group)
 	}
 }
 
@@ -112,48 +110,15 @@ func (r *Report) Shown(cell, k int) *float64 {
 	return r.Rows[cell].Medians[k]
 }
 
-// tradeOffs returns a clause for each objective in which a cell's setting is behind the best cell,
-// under the condition in which it is furthest behind.
-func (r *Report) tradeOffs(cell int) (clauses []string) {
-	chosen := r.optionOf(cell)
-	for k, o := range r.Scored() {
-		if o.WithinTolerance(chosen.regrets[k]) {
-			continue
-		}
-		worst := chosen.rows[slices.IndexFunc(chosen.rows, func(i int) bool { return r.Rows[i].Regrets[k] == chosen.regrets[k] })]
-		best := r.bestUnderSameConditions(worst, k)
-		clause := fmt.Sprintf("%s is %s in cell %d", o.Title(), differenceText(*r.Rows[worst].Medians[k], *r.Rows[best].Medians[k]), best+1)
-		if conditions := r.conditionsText(worst); conditions != "" {
-			clause += ", at " + conditions
-		}
-		clauses = append(clauses, clause)
-	}
-	return clauses
-}
-
 // bestUnderSameConditions returns the cell that is best in the k-th objective, under the conditions
 // of an eligible cell.
-func (r *Report) bestUnderSameConditions(cell, k int) int {
-	groups := r.groupRows(IsCondition)
+func (g grid) bestUnderSameConditions(cell, k int) int {
+	groups := g.groupRows(IsCondition)
 	best := cell
 	for _, i := range groups[slices.IndexFunc(groups, func(group []int) bool { return slices.Contains(group, cell) })] {
-		if r.Rows[i].Eligible && r.Rows[i].Regrets[k] < r.Rows[best].Regrets[k] {
+		if g.rows[i].Eligible && g.rows[i].Regrets[k] < g.rows[best].Regrets[k] {
 			best = i
 		}
 	}
 	return best
-}
-
-// differenceText compares x with a reference, such as "50 % lower than" for half of it.
-func differenceText(x, reference float64) string {
-	switch ratio := x / reference; {
-	case reference == 0:
-		return "above the 0"
-	case ratio < 1:
-		return format.Percent(1-ratio) + " lower than"
-	case ratio < 2:
-		return format.Percent(ratio-1) + " higher than"
-	default:
-		return result.NumberText(ratio) + " times as high as"
-	}
 }

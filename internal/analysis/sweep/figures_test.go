@@ -30,7 +30,7 @@ func TestFigures_countTheFinal(t *testing.T) {
 		}
 	})
 	r := must.Get(s.Go(t.Context()))(t)
-	if !r.IsRecommended(1) || *r.Shown(1, 0) != 120 || r.Rows[1].Runs != 1+r.Choice.Final.Pairs || r.TradeOffs() != nil {
+	if !r.IsRecommended(1) || *r.Shown(1, 0) != 120 || r.Rows[1].Runs != 1+r.Choice.Final.Pairs || r.Answer().TradeOffs() != nil {
 		t.Errorf("want cell 2 with 120 msg/s in all its runs, and no trade-off:\n%s", golden.Rendered(t, terminal.Sweep, r))
 	}
 }
@@ -45,7 +45,7 @@ func TestTradeOffs_nameTheBetterCell(t *testing.T) {
 	} {
 		r := sweeptest.Report([]profile.Axis{prefetch}, other, sweeptest.Measured(500, 30, 1), sweeptest.Fails(result.Fail, 3, "late"))
 		r.Choice.Final = &sweep.Final{Tie: &sweep.Tie{Cheaper: 1}}
-		if got := r.TradeOffs(); !slices.Equal(got, []string{want}) {
+		if got := r.Answer().TradeOffs(); !slices.Equal(got, []string{want}) {
 			t.Errorf("%q, want %q", got, want)
 		}
 	}
@@ -81,7 +81,7 @@ func TestAdjusted_isShownEverywhere(t *testing.T) {
 	var saved bytes.Buffer
 	must.Do(t, r.JSON(&saved))
 	for want, text := range map[string]string{
-		"mine: workers.prefetch=16 with workers.ack_batch=16": r.Headline(),
+		"mine: workers.prefetch=16 with workers.ack_batch=16": r.Answer().Headline(),
 		"3 256 64 30.0 ms":                terminal.SweepScreen(r, 0).Text(0),
 		"2 16 16 30.0 ms":                 golden.Rendered(t, terminal.Sweep, must.Get(sweep.Read(saved.Bytes()))(t)),
 		"prefetch=256 ack_batch=64</bdi>": golden.Rendered(t, report.Sweep, r),

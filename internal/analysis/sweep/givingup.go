@@ -1,12 +1,8 @@
 package sweep
 
 import (
-	"fmt"
 	"slices"
-	"strconv"
-	"strings"
 
-	"spillway/internal/analysis/format"
 	"spillway/internal/profile"
 	"spillway/internal/result"
 	"spillway/workers/retry"
@@ -70,10 +66,10 @@ func (r *Row) keptAll() bool { return r.GivenUp != nil && !r.gaveUp() && !r.loss
 // excludeGivingUp takes the row indices of one condition, and makes the cells that gave up
 // ineligible. If some cell is known to have kept every message, it also excludes the cells whose
 // losses are unknown.
-func (r *Report) excludeGivingUp(group []int) {
-	anySafe := slices.ContainsFunc(group, func(i int) bool { return r.Rows[i].Eligible && r.Rows[i].keptAll() })
+func (g grid) excludeGivingUp(group []int) {
+	anySafe := slices.ContainsFunc(group, func(i int) bool { return g.rows[i].Eligible && g.rows[i].keptAll() })
 	for _, i := range group {
-		switch row := &r.Rows[i]; {
+		switch row := &g.rows[i]; {
 		case row.gaveUp():
 			row.Eligible = false
 		case row.Eligible && !row.keptAll() && anySafe:
@@ -90,7 +86,7 @@ func (r *Report) withdrawIneligibleFinalists(best, runnerUp *result.Result) bool
 	before := r.Ineligible()
 	r.Rows[choice.Best].countGivenUp(best)
 	r.Rows[*choice.RunnerUp].countGivenUp(runnerUp)
-	r.excludeGivingUp(choice.finalists())
+	r.grid().excludeGivingUp(choice.finalists())
 	if r.Ineligible() == before {
 		return false
 	}
@@ -105,13 +101,13 @@ func (r *Report) withdrawIneligibleFinalists(best, runnerUp *result.Result) bool
 }
 
 // mostGivenUp returns, for each cell, the highest GivenUp of its setting under any condition.
-func (r *Report) mostGivenUp() []int64 {
-	most := make([]int64, len(r.Rows))
-	for _, setting := range r.groupRows(isSetting) {
+func (g grid) mostGivenUp() []int64 {
+	most := make([]int64, len(g.rows))
+	for _, setting := range g.groupRows(isSetting) {
 		var n int64
 		for _, i := range setting {
-			if r.Rows[i].gaveUp() {
-				n = max(n, *r.Rows[i].GivenUp)
+			if g.rows[i].gaveUp() {
+				n = max(n, *g.rows[i].GivenUp)
 			}
 		}
 		for _, i := range setting {
@@ -119,53 +115,4 @@ func (r *Report) mostGivenUp() []int64 {
 		}
 	}
 	return most
-}
-
-// maxCellsNamed limits the cells that a sentence names. The table has all of them.
-const maxCellsNamed = 4
-
-// cellsText names cells by their numbers, or counts them if they are many.
-func cellsText(cells []int) string {
-	if len(cells) > maxCellsNamed {
-		return fmt.Sprintf("%d cells", len(cells))
-	}
-	numbers := make([]string, len(cells))
-	for i, cell := range cells {
-		numbers[i] = strconv.Itoa(cell + 1)
-	}
-	if len(cells) == 1 {
-		return "cell " + numbers[0]
-	}
-	return "cells " + strings.Join(numbers, ", ")
-}
-
-// GivingUpText names the cells that gave up, or returns "" if there are none.
-func (r *Report) GivingUpText() string {
-	var cells []int
-	var most int64
-	for i := range r.Rows {
-		if row := &r.Rows[i]; row.gaveUp() {
-			cells = append(cells, i)
-			most = max(most, *row.GivenUp)
-		}
-	}
-	if len(cells) == 0 {
-		return ""
-	}
-	text := fmt.Sprintf("%s lost or parked valid messages, up to %s in a run", cellsText(cells), format.Count(most))
-	if slices.ContainsFunc(r.Axes, isSetting) {
-		text += "; such a setting ranks last, however fast it is"
-	}
-	return text
-}
-
-// WhyParked returns the cause and the fix for each cell that parked valid messages, the worst cell
-// first.
-func (r *Report) WhyParked() (texts []string) {
-	for _, i := range slices.Backward(r.Ranked()) {
-		if why := r.Rows[i].WhyParked; why != "" && !r.Rows[i].Outvoted {
-			texts = append(texts, fmt.Sprintf("cell %d: %s", i+1, why))
-		}
-	}
-	return texts
 }

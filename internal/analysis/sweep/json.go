@@ -27,8 +27,8 @@ func Read(data []byte) (*Report, error) {
 		return nil, ErrNotReport
 	}
 	// How far each cell is behind the best is not stored, since it follows from the medians.
-	for _, group := range r.groupRows(IsCondition) {
-		r.computeRegrets(group)
+	for _, group := range r.grid().groupRows(IsCondition) {
+		r.grid().computeRegrets(group)
 	}
 	if r.Choice != nil && !r.hasValidFinalists() {
 		return nil, ErrNotReport
@@ -69,7 +69,7 @@ func (r *Report) hasValidFinalists() bool {
 	for _, capacity := range choice.Capacities {
 		cells = append(cells, capacity.Cell)
 	}
-	if slices.ContainsFunc(cells, func(cell int) bool { return r.optionOf(cell) == nil }) {
+	if slices.ContainsFunc(cells, func(cell int) bool { return r.grid().optionOf(cell) == nil }) {
 		return false
 	}
 	if choice.RunnerUp == nil { // a single setting has no final

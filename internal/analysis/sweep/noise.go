@@ -1,7 +1,6 @@
 package sweep
 
 import (
-	"fmt"
 	"math"
 	"slices"
 	"strings"
@@ -58,23 +57,23 @@ func validRuns(runs []*result.Result) []*result.Result {
 // uncertainCells marks the cells whose place rests on one noisy run.
 func (r *Report) uncertainCells() []bool {
 	uncertain := make([]bool, len(r.Rows))
-	limit := r.lowestPenalty() + farBehind
-	for _, group := range r.groupRows(IsCondition) {
+	limit := r.grid().lowestPenalty() + farBehind
+	for _, group := range r.grid().groupRows(IsCondition) {
 		for _, cell := range group {
-			contends := func(run *result.Result) bool { return r.penaltyOf(run, group) <= limit }
-			mayBeHurt := slices.ContainsFunc(r.runs[cell], isNoisy) && r.couldImprove(&r.Rows[cell])
-			uncertain[cell] = mayBeHurt && r.restsOnOneRun(r.runs[cell], contends)
+			contends := func(run *result.Result) bool { return r.grid().penaltyOf(run, group) <= limit }
+			mayBeHurt := slices.ContainsFunc(r.runs[cell], isNoisy) && r.Objectives.couldImprove(&r.Rows[cell])
+			uncertain[cell] = mayBeHurt && r.grid().restsOnOneRun(r.runs[cell], contends)
 		}
 	}
 	return uncertain
 }
 
 // couldImprove reports whether a cell would gain from better runs.
-func (r *Report) couldImprove(row *Row) bool { return !row.Eligible || !r.matchesBest(row) }
+func (l ObjectiveList) couldImprove(row *Row) bool { return !row.Eligible || !l.matchesBest(row) }
 
 // restsOnOneRun reports whether a cell's result depends on a single run, so that another run could
 // change it. contends reports whether a run is good enough for the cell to have a chance.
-func (r *Report) restsOnOneRun(runs []*result.Result, contends func(*result.Result) bool) bool {
+func (g grid) restsOnOneRun(runs []*result.Result, contends func(*result.Result) bool) bool {
 	against := runsAgainst(runs)
 	if len(against) > 0 && findOutvotedRun(runs) == nil {
 		return len(against) == 1 && noiseMayExplain(against[0])
@@ -85,7 +84,7 @@ func (r *Report) restsOnOneRun(runs []*result.Result, contends func(*result.Resu
 	case 1:
 		return isNoisy(valid[0])
 	case 2: // their median is their mean, which one run can spoil
-		spoils := func(a, b *result.Result) bool { return isNoisy(a) && r.isWorse(a, b) && contends(b) }
+		spoils := func(a, b *result.Result) bool { return isNoisy(a) && g.objectives.isWorse(a, b) && contends(b) }
 		return spoils(valid[0], valid[1]) || spoils(valid[1], valid[0])
 	default:
 		return false
@@ -93,8 +92,8 @@ func (r *Report) restsOnOneRun(runs []*result.Result, contends func(*result.Resu
 }
 
 // isWorse reports whether run a is worse than run b in some objective, by more than the tolerance.
-func (r *Report) isWorse(a, b *result.Result) bool {
-	return slices.ContainsFunc(r.Objectives, func(o Objective) bool {
+func (l ObjectiveList) isWorse(a, b *result.Result) bool {
+	return slices.ContainsFunc(l, func(o Objective) bool {
 		x := objectiveMedian(o, []*result.Result{a})
 		y := objectiveMedian(o, []*result.Result{b})
 		if y == nil {
@@ -106,15 +105,15 @@ func (r *Report) isWorse(a, b *result.Result) bool {
 
 // penaltyOf returns the penalty that a single run would have in comparison with the cells of
 // group.
-func (r *Report) penaltyOf(run *result.Result, group []int) (penalty float64) {
-	for k, o := range r.Objectives {
+func (g grid) penaltyOf(run *result.Result, group []int) (penalty float64) {
+	for k, o := range g.objectives {
 		x := objectiveMedian(o, []*result.Result{run})
 		if x == nil {
 			return math.Inf(1)
 		}
 		values := []float64{*x}
 		for _, cell := range group {
-			if row := &r.Rows[cell]; row.Eligible {
+			if row := &g.rows[cell]; row.Eligible {
 				values = append(values, *row.Medians[k])
 			}
 		}
@@ -144,7 +143,7 @@ func (r *Report) spoilsFinal(cell int, run *result.Result, maxPairs int) bool {
 		return false
 	}
 	repeats := slices.DeleteFunc(slices.Clone(r.finalDirs[cell]), func(dir string) bool { return !strings.HasSuffix(dir, repeatSuffix) })
-	return run.Measured() && isNoisy(run) && len(repeats) < votesAgainstNoise && r.penaltyOf(run, []int{cell}) > maxTieTolerances
+	return run.Measured() && isNoisy(run) && len(repeats) < votesAgainstNoise && r.grid().penaltyOf(run, []int{cell}) > maxTieTolerances
 }
 
 // skipRepeats records that the budget had no room to repeat these cells.
@@ -161,20 +160,4 @@ func (r *Report) skipRepeats(cells []int) {
 func (r *Report) hasChosenSetting(cell int) bool {
 	same := func(other int) bool { return r.settingsText(cell) == r.settingsText(other) }
 	return r.Choice != nil && slices.ContainsFunc(r.Choice.finalists(), same)
-}
-
-// NoiseText names the cells that fell behind without a single quiet run, or returns "".
-func (r *Report) NoiseText() string {
-	var cells []int
-	for cell := range r.Rows {
-		row := &r.Rows[cell]
-		allNoisy := row.Runs > 0 && row.NoisyRuns == row.Runs
-		if allNoisy && !row.Broken && !r.hasChosenSetting(cell) && r.couldImprove(row) {
-			cells = append(cells, cell)
-		}
-	}
-	if len(cells) == 0 {
-		return ""
-	}
-	return fmt.Sprintf("%s had only noisy runs, and may do better on a quiet machine", cellsText(cells))
 }

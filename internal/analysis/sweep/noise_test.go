@@ -55,8 +55,8 @@ func TestNoise_oneRunRulesOutNoSetting(t *testing.T) {
 					s, dirs := disturbedSeries(t, alwaysNoisy, run, dir)
 					s.Repeat = repeat
 					r := must.Get(s.Go(t.Context()))(t)
-					if r.Headline() != "RECOMMENDED  mine: workers.concurrency=12" || *r.Shown(3, 0) != 200 || r.TradeOffs() != nil {
-						t.Errorf("%s in %s, %d rounds, always noisy %t: %s, with %v msg/s and %q, after %v", name, dir, repeat, alwaysNoisy, r.Headline(), *r.Shown(3, 0), r.TradeOffs(), *dirs)
+					if r.Answer().Headline() != "RECOMMENDED  mine: workers.concurrency=12" || *r.Shown(3, 0) != 200 || r.Answer().TradeOffs() != nil {
+						t.Errorf("%s in %s, %d rounds, always noisy %t: %s, with %v msg/s and %q, after %v", name, dir, repeat, alwaysNoisy, r.Answer().Headline(), *r.Shown(3, 0), r.Answer().TradeOffs(), *dirs)
 					}
 				}
 			}
@@ -71,8 +71,8 @@ func TestNoise_outvotedRunCountsInGivenUp(t *testing.T) {
 		var saved bytes.Buffer
 		must.Do(t, must.Get(s.Go(t.Context()))(t).JSON(&saved))
 		r := must.Get(sweep.Read(saved.Bytes()))(t)
-		if n := result.OrZero(r.Rows[3].GivenUp); n != 3 || r.Standing(3) != "recommended" || r.Ranked()[0] != 3 || r.GivingUpText() != "" {
-			t.Errorf("%s: given_up is %d, the standing %q, and the order %v; %s", dir, n, r.Standing(3), r.Ranked(), r.GivingUpText())
+		if n := result.OrZero(r.Rows[3].GivenUp); n != 3 || r.Standing(3) != "recommended" || r.Ranked()[0] != 3 || r.Answer().GivingUpText() != "" {
+			t.Errorf("%s: given_up is %d, the standing %q, and the order %v; %s", dir, n, r.Standing(3), r.Ranked(), r.Answer().GivingUpText())
 		}
 	}
 }
@@ -108,8 +108,8 @@ func TestNoise_costsOneRepeatOnNoisyMachine(t *testing.T) {
 	} {
 		s, _ := disturbedSeries(t, alwaysNoisy, nil)
 		s.Repeat = 3
-		if r := must.Get(s.Go(t.Context()))(t); r.Rows[0].Runs != want.runs || r.NoiseText() != want.text {
-			t.Errorf("always noisy %t: %d runs of the worst cell and %q, want %+v", alwaysNoisy, r.Rows[0].Runs, r.NoiseText(), want)
+		if r := must.Get(s.Go(t.Context()))(t); r.Rows[0].Runs != want.runs || r.Answer().NoiseText() != want.text {
+			t.Errorf("always noisy %t: %d runs of the worst cell and %q, want %+v", alwaysNoisy, r.Rows[0].Runs, r.Answer().NoiseText(), want)
 		}
 	}
 }
@@ -123,7 +123,7 @@ func TestNoise_repeatKeepsToBudget(t *testing.T) {
 	s.Repeat = 1
 	s.Budget = time.Hour
 	r := must.Get(s.Go(t.Context()))(t)
-	if r.Rows[last].Runs != 1 || r.LeftOut != 1 || !strings.Contains(strings.Join(r.Notes(), "\n"), "rests on one noisy run") {
-		t.Errorf("%d runs, %d left out, notes %q; want the repeat skipped and reported", r.Rows[last].Runs, r.LeftOut, r.Notes())
+	if r.Rows[last].Runs != 1 || r.LeftOut != 1 || !strings.Contains(strings.Join(r.Answer().Notes(), "\n"), "rests on one noisy run") {
+		t.Errorf("%d runs, %d left out, notes %q; want the repeat skipped and reported", r.Rows[last].Runs, r.LeftOut, r.Answer().Notes())
 	}
 }

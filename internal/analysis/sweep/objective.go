@@ -27,6 +27,9 @@ type Objective struct {
 	Column string `json:"-"`
 }
 
+// ObjectiveList holds the objectives of a sweep, and weighs differences between two settings.
+type ObjectiveList []Objective
+
 // Paths of the objectives that depend on what is under test.
 const (
 	goodputPath   = "rates.applied_per_second"

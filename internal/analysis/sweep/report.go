@@ -26,7 +26,7 @@ type Report struct {
 	NeverActed []IdleKey        `json:"never_acted"` // null in reports of earlier releases
 	Repeat     int              `json:"repeat"`
 	Measures   []result.Measure `json:"measures"`   // the four measures; null in reports of earlier releases
-	Objectives []Objective      `json:"objectives"` // only those with samples in some run
+	Objectives ObjectiveList    `json:"objectives"` // only those with samples in some run
 	Rows       []Row            `json:"cells"`
 	LeftOut    int              `json:"runs_left_out"` // runs skipped for lack of budget
 	Choice     *Choice          `json:"choice"`        // null if no cell is eligible
@@ -116,13 +116,13 @@ const notRepeated = "not repeated: under some condition, its setting failed or w
 
 // rankCells compares the cells under each condition, and chooses the finalists.
 func (r *Report) rankCells() {
-	for _, group := range r.groupRows(IsCondition) {
+	for _, group := range r.grid().groupRows(IsCondition) {
 		if slices.ContainsFunc(r.Axes, isSetting) {
-			r.excludeGivingUp(group)
+			r.grid().excludeGivingUp(group)
 		}
-		r.computeRegrets(group)
+		r.grid().computeRegrets(group)
 	}
-	r.chooseFinalists()
+	r.Choice = r.grid().chooseFinalists()
 }
 
 // farBehind is how much a setting's penalty may exceed the best one's before the setting is not
@@ -135,14 +135,14 @@ const farBehind = 5
 // one noisy run.
 func (r *Report) Behind() []bool {
 	behind := make([]bool, len(r.Rows))
-	limit := r.lowestPenalty() + farBehind
-	for _, o := range r.eligibleOptions() {
+	limit := r.grid().lowestPenalty() + farBehind
+	for _, o := range r.grid().eligibleOptions() {
 		for _, i := range o.rows {
 			behind[i] = o.penalty > limit
 		}
 	}
 	uncertain := r.uncertainCells()
-	for _, setting := range r.groupRows(isSetting) {
+	for _, setting := range r.grid().groupRows(isSetting) {
 		isRuledOut := slices.ContainsFunc(setting, func(i int) bool { return r.Rows[i].isRuledOut() })
 		isUncertain := slices.ContainsFunc(setting, func(i int) bool { return uncertain[i] })
 		for _, i := range setting {
@@ -153,16 +153,16 @@ func (r *Report) Behind() []bool {
 	return behind
 }
 
-// isRuledOut reports whether a run counts against the cell, so that it lacks more than data.
+// isRuledOut reports whether a cell is ineligible because of what a run showed, not for lack of data.
 func (r *Row) isRuledOut() bool {
 	excludedForGivingUp := r.gaveUp() && !r.Eligible
 	return r.failed || excludedForGivingUp
 }
 
 // lowestPenalty returns the penalty of the best setting, or infinity if none is eligible.
-func (r *Report) lowestPenalty() float64 {
+func (g grid) lowestPenalty() float64 {
 	lowest := math.Inf(1)
-	for _, o := range r.eligibleOptions() {
+	for _, o := range g.eligibleOptions() {
 		lowest = min(lowest, o.penalty)
 	}
 	return lowest

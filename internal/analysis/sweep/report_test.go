@@ -53,7 +53,7 @@ func TestWhatMayNotBeTakenIsNeverRecommendedAndAlwaysSaid(t *testing.T) {
 		if r.Choice.Best != 1 || *r.Choice.RunnerUp != 2 || r.Rows[0].ParetoOptimal || table.Sweep(r)[1][len(table.Sweep(r)[0])-1] != "!" {
 			t.Errorf("%s: chosen %+v of %+v", name, r.Choice, r.Rows)
 		}
-		if notes := strings.Join(r.Notes(), "\n"); !strings.Contains(notes, row.note) {
+		if notes := strings.Join(r.Answer().Notes(), "\n"); !strings.Contains(notes, row.note) {
 			t.Errorf("%s: notes %q", name, notes)
 		}
 	}
@@ -81,8 +81,8 @@ func TestWhatIsRecommendedIsGoodUnderEveryCircumstance(t *testing.T) {
 			t.Errorf("cell %d: unbeaten %v", i+1, r.Rows[i].ParetoOptimal)
 		}
 	}
-	if r := sweeptest.Report([]profile.Axis{delay}, sweeptest.Measured(500, 10, 1), sweeptest.Measured(500, 20, 1)); r.Headline() != "MEASURED  mine: only conditions were varied, so there is no setting to recommend" {
-		t.Error(r.Headline())
+	if r := sweeptest.Report([]profile.Axis{delay}, sweeptest.Measured(500, 10, 1), sweeptest.Measured(500, 20, 1)); r.Answer().Headline() != "MEASURED  mine: only conditions were varied, so there is no setting to recommend" {
+		t.Error(r.Answer().Headline())
 	}
 }
 
@@ -105,7 +105,7 @@ func TestAFinalWhoseRunBrokeAGuaranteeRecommendsNothing(t *testing.T) {
 		if decision, _ := r.Decision(); !r.Broken() || decision != sweep.Undecided || r.Choice.Final.Pairs != usable {
 			t.Errorf("%s: broken %v, %q after %d pairs", name, r.Broken(), decision, r.Choice.Final.Pairs)
 		}
-		if said := strings.Join(r.FinalLines(), "\n"); !strings.Contains(said, "broke a guarantee") {
+		if said := strings.Join(r.Answer().FinalLines(), "\n"); !strings.Contains(said, "broke a guarantee") {
 			t.Errorf("%s: %s", name, said)
 		}
 	}
@@ -130,7 +130,7 @@ func TestAFinalistThatMissesWhatIsAskedForIsNotTaken(t *testing.T) {
 		if decision, cell := r.Decision(); decision != row.want || cell != 1 {
 			t.Errorf("%s: %q, cell %d", name, decision, cell+1)
 		}
-		if said := strings.Join(r.FinalLines(), "\n"); !strings.Contains(said, "failed the profile's checks in 1 of 6 runs") {
+		if said := strings.Join(r.Answer().FinalLines(), "\n"); !strings.Contains(said, "failed the profile's checks in 1 of 6 runs") {
 			t.Errorf("%s: %s", name, said)
 		}
 	}
@@ -191,8 +191,8 @@ func TestPairsThatDecidedWereNotTooFew(t *testing.T) {
 	} {
 		r := closeRace()
 		sweeptest.Final(t, r, row.times...)
-		if said := strings.Contains(strings.Join(r.FinalLines(), "\n"), "Too few"); said != row.few {
-			t.Errorf("%s: %q", name, r.FinalLines())
+		if said := strings.Contains(strings.Join(r.Answer().FinalLines(), "\n"), "Too few"); said != row.few {
+			t.Errorf("%s: %q", name, r.Answer().FinalLines())
 		}
 	}
 }
@@ -208,7 +208,7 @@ func TestWhatIsFarBehindIsNotRunAgain(t *testing.T) {
 		t.Errorf("behind: %v, want the one that failed alone", got)
 	}
 	again := sweep.NewReport("mine", r.Axes, 2, []sweep.Cell{{0}, {1}}, [][]*result.Result{{sweeptest.Measured(200, 20, 1)}, {sweeptest.Measured(500, 20, 1), sweeptest.Measured(500, 20, 1)}}, []bool{true, false})
-	if notes := strings.Join(again.Notes(), "\n"); again.LeftOut != 0 || !strings.Contains(notes, "cell 1: not repeated: under some condition, its setting failed or was far behind") {
+	if notes := strings.Join(again.Answer().Notes(), "\n"); again.LeftOut != 0 || !strings.Contains(notes, "cell 1: not repeated: under some condition, its setting failed or was far behind") {
 		t.Errorf("%d left out, notes %q", again.LeftOut, notes)
 	}
 }
@@ -224,7 +224,7 @@ func TestWhatIsLeftToDoIsSaid(t *testing.T) {
 		"NONE  mine: no setting passed under every tested condition; see the notes":                                                {late(), late(), sweeptest.Fails(result.Fail, 4, "2 messages were lost")},
 		"NONE  mine: no run is valid; see the notes":                                                                               {sweeptest.Fails(result.Invalid, 5, ""), nil, nil},
 	} {
-		if got := sweeptest.Report([]profile.Axis{prefetch}, runs...).Headline(); got != want {
+		if got := sweeptest.Report([]profile.Axis{prefetch}, runs...).Answer().Headline(); got != want {
 			t.Errorf("%s\nwant %s", got, want)
 		}
 	}
@@ -239,7 +239,7 @@ func TestWhatIsLeftToDoIsSaid(t *testing.T) {
 		}
 		change(a.Runs[0], b.Runs[0])
 		sweeptest.Decide(t, r, a, b, r.Objectives[r.Choice.By])
-		if got := r.Headline(); got != "UNDECIDED  mine: workers.prefetch=16 or workers.prefetch=256"+want {
+		if got := r.Answer().Headline(); got != "UNDECIDED  mine: workers.prefetch=16 or workers.prefetch=256"+want {
 			t.Errorf("%s\nwant ...%s", got, want)
 		}
 	}
@@ -250,7 +250,7 @@ func TestUndecidedThreshold_neitherWinsNorFails(t *testing.T) {
 	undecided := sweeptest.Fails(result.Invalid, result.ExitInvalid, "the load ended before the recovery")
 	undecided.Findings[1].Code = result.CodeThreshold
 	r := sweeptest.Report([]profile.Axis{prefetch}, undecided, sweeptest.Fails(result.Fail, 3, "late"), sweeptest.Measured(400, 90, 1))
-	if got := r.StandingTexts(); !slices.Equal(got, []string{"recommended: cell 3", "undecided: cell 1", "failed: cell 2"}) || r.UndecidedCells() != 1 {
+	if got := r.Answer().StandingTexts(); !slices.Equal(got, []string{"recommended: cell 3", "undecided: cell 1", "failed: cell 2"}) || r.UndecidedCells() != 1 {
 		t.Errorf("standings %q, and %d undecided cells", got, r.UndecidedCells())
 	}
 }

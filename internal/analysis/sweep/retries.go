@@ -167,13 +167,13 @@ func (r *Report) realTimeText(p *profile.Profile) string {
 		return "The delays and the outage of this profile are a tenth of those in production. Multiply the tiers, the recovery and the retry waits by 10."
 	}
 	if !r.Shortened() {
-		return r.scaleCaveat()
+		return scaleCaveat(r.Results)
 	}
 	text := "Production values are in parentheses."
 	if scale > 0 && scale < 1 {
 		text += fmt.Sprintf(" With topology.time_scale=%v, %s.", scale, scaledText(p))
 	}
-	return result.Joined(" ", r.scaleCaveat(), text)
+	return result.Joined(" ", scaleCaveat(r.Results), text)
 }
 
 // scaledText describes the delays and the first fault of a profile that scales time.
@@ -196,8 +196,8 @@ func scaledText(p *profile.Profile) string {
 }
 
 // scaleCaveat says why a run with topology.time_scale has no production values, or returns "".
-func (r *Report) scaleCaveat() string {
-	for _, run := range r.Results {
+func scaleCaveat(runs []*result.Result) string {
+	for _, run := range runs {
 		if timers := run.UnscaledTimers(); len(timers) > 0 {
 			return "In some runs, " + timers[0] + "."
 		}

@@ -35,10 +35,10 @@ func TestTieTakesTheCheapestLevelSetting(t *testing.T) {
 		p.Load.Rate = 500
 	}
 	r := must.Get(s.Go(t.Context()))(t)
-	if got, want := r.Headline(), "RECOMMENDED  mine: workers.prefetch=8 (a tie with workers.prefetch=256)"; got != want {
+	if got, want := r.Answer().Headline(), "RECOMMENDED  mine: workers.prefetch=8 (a tie with workers.prefetch=256)"; got != want {
 		t.Errorf("Headline = %q, want %q", got, want)
 	}
-	if got := r.FinalLines()[0]; !strings.Contains(got, "a lower workers.prefetch means fewer unacked messages") {
+	if got := r.Answer().FinalLines()[0]; !strings.Contains(got, "a lower workers.prefetch means fewer unacked messages") {
 		t.Errorf("Margin = %q, want the reason", got)
 	}
 	if len(*dirs) != 7+8+2 || slices.Contains(*dirs, "cells/04/02") || !slices.Equal((*dirs)[7:11], []string{"final/01-03/a/01", "final/01-03/b/01", "final/01-03/b/02", "final/01-03/a/02"}) {

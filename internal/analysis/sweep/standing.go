@@ -2,12 +2,9 @@ package sweep
 
 import (
 	"cmp"
-	"fmt"
 	"slices"
 
 	"spillway/internal/analysis/compare"
-	"spillway/internal/analysis/format"
-	"spillway/internal/result"
 )
 
 // Busy returns what the runs show of a busy machine.
@@ -24,7 +21,7 @@ func (r *Report) TooBusy() bool {
 // messages. A cell that broke a guarantee without giving up comes first, so that even a truncated
 // table shows it.
 func (r *Report) Ranked() (order []int) {
-	options := r.eligibleOptions()
+	options := r.grid().eligibleOptions()
 	slices.SortStableFunc(options, func(a, b option) int { return cmp.Compare(a.penalty, b.penalty) })
 	for _, o := range options {
 		order = append(order, o.rows...)
@@ -38,7 +35,7 @@ func (r *Report) Ranked() (order []int) {
 	for i := range places {
 		places[i] = slices.Index([]string{finalist, recommended, brokeGuarantee}, r.Standing(i))
 	}
-	givenUp := r.mostGivenUp()
+	givenUp := r.grid().mostGivenUp()
 	slices.SortStableFunc(order, func(a, b int) int {
 		return cmp.Or(cmp.Compare(givenUp[a], givenUp[b]), cmp.Compare(places[b], places[a]))
 	})
@@ -80,55 +77,6 @@ func (r *Report) Standing(cell int) string {
 	default:
 		return ""
 	}
-}
-
-// StandingTexts names the cells of each standing, such as "finalist: cells 2, 3", the best first.
-func (r *Report) StandingTexts() (texts []string) {
-	var standings []string
-	cells := map[string][]int{}
-	for _, cell := range r.Ranked() {
-		standing := r.Standing(cell)
-		if standing != "" && cells[standing] == nil {
-			standings = append(standings, standing)
-		}
-		cells[standing] = append(cells[standing], cell)
-	}
-	for _, standing := range standings {
-		texts = append(texts, standing+": "+cellsText(cells[standing]))
-	}
-	return texts
-}
-
-// TradeOffs says in which objectives the recommended setting is behind another cell, and how far.
-func (r *Report) TradeOffs() []string {
-	if decision, cell := r.Decision(); decision == Recommended {
-		return r.tradeOffs(cell)
-	}
-	return nil
-}
-
-// MainNotes returns the warnings of the final, and why cells are not eligible. A reason is given
-// once, with the first cell that has it.
-func (r *Report) MainNotes() (out []string) {
-	if c := r.Choice; c != nil && c.Final != nil {
-		out = compare.MainWarnings(c.Final.Warnings)
-	}
-	seen := map[string]bool{string(result.Fail) + ": " + r.commonFailure(): true} // it is in the headline
-	order := r.Ranked()
-	broken := slices.DeleteFunc(slices.Clone(order), func(i int) bool { return !r.Rows[i].Broken }) // their rows may be cut off
-	for _, i := range slices.Concat(broken, order) {
-		row := &r.Rows[i]
-		onlyGaveUp := row.gaveUp() && !row.failed
-		hasOwnRemark := row.tooBusy || onlyGaveUp
-		if !row.Eligible && !hasOwnRemark && len(row.Notes) > 0 && !seen[row.Notes[0]] {
-			seen[row.Notes[0]] = true
-			out = append(out, fmt.Sprintf("cell %d: %s", i+1, row.Notes[0]))
-		}
-	}
-	if text := r.NoiseText(); text != "" {
-		out = append(out, text)
-	}
-	return format.AllNames(out)
 }
 
 // IsRecommended reports whether a cell has the recommended settings.

@@ -1,6 +1,7 @@
 // Package sweep runs combinations of settings, called cells, and recommends one. It enumerates the
 // cells, orders the runs, estimates their duration and ranks the results. Series drives the sweep.
 // It performs runs through a callback, so that simulations exercise the same code as real runs.
+// A Report holds the results, a grid ranks its cells, and an Answer puts it into words.
 //
 // An axis is a profile key with the values to try. It is either a setting, which the user can
 // choose, or a condition, such as the load, which a setting must cope with (see IsCondition).
@@ -126,12 +127,18 @@ func expandGrid(axes []profile.Axis, axisIndices []int, base Cell) []Cell {
 
 // Name formats a cell as settings, such as "workers.prefetch=8 workers.count=2".
 func (c Cell) Name(axes []profile.Axis) string {
-	words := make([]string, len(c))
-	axes = profile.RedactedAxes(axes)
+	everyAxis := func(profile.Axis) bool { return true }
+	return strings.Join(c.assignments(profile.RedactedAxes(axes), everyAxis), " ")
+}
+
+// assignments returns "key=value" for each selected axis.
+func (c Cell) assignments(axes []profile.Axis, selected func(profile.Axis) bool) (words []string) {
 	for i, v := range c {
-		words[i] = axes[i].Key + "=" + axes[i].Values[v]
+		if selected(axes[i]) {
+			words = append(words, axes[i].Key+"="+axes[i].Values[v])
+		}
 	}
-	return strings.Join(words, " ")
+	return words
 }
 
 // Sets returns the overrides that turn a profile into this cell. Validation errors name the whole

@@ -48,9 +48,9 @@ func resourceKeys() []resource {
 // cheaperCell returns the cheaper of two cells under the same conditions, and the reason. The first
 // difference decides: in one of resourceKeys, in the prefetch of a user's service, in a measured
 // cost, or in the number of retry tiers. Otherwise the earlier cell wins, without a reason.
-func (r *Report) cheaperCell(a, b int) Tie {
-	for _, by := range []func(a, b *Row) (order int, why string){r.byResource, byServicePrefetch, r.byMeasuredCost, r.byTiers} {
-		switch order, why := by(&r.Rows[a], &r.Rows[b]); {
+func (g grid) cheaperCell(a, b int) Tie {
+	for _, by := range []func(a, b *Row) (order int, why string){g.byResource, byServicePrefetch, g.objectives.byMeasuredCost, g.byTiers} {
+		switch order, why := by(&g.rows[a], &g.rows[b]); {
 		case order < 0:
 			return Tie{Cheaper: a, Because: why}
 		case order > 0:
@@ -60,10 +60,10 @@ func (r *Report) cheaperCell(a, b int) Tie {
 	return Tie{Cheaper: min(a, b)}
 }
 
-func (r *Report) byResource(a, b *Row) (order int, why string) {
+func (g grid) byResource(a, b *Row) (order int, why string) {
 	for _, res := range resourceKeys() {
-		x, errA := strconv.ParseFloat(r.axisValue(a, res.key), 64)
-		y, errB := strconv.ParseFloat(r.axisValue(b, res.key), 64)
+		x, errA := strconv.ParseFloat(g.axisValue(a, res.key), 64)
+		y, errB := strconv.ParseFloat(g.axisValue(b, res.key), 64)
 		isAutomatic := res.key == "workers.pool_size" && min(x, y) == 0 // one connection per handler
 		if errA != nil || errB != nil || x == y || isAutomatic {
 			continue
@@ -94,8 +94,8 @@ func servicePrefetchOf(runs []*result.Result) int {
 	return 0
 }
 
-func (r *Report) byMeasuredCost(a, b *Row) (order int, why string) {
-	for k, o := range r.Objectives {
+func (l ObjectiveList) byMeasuredCost(a, b *Row) (order int, why string) {
+	for k, o := range l {
 		x := a.Regrets[k]
 		y := b.Regrets[k]
 		if o.cost && !o.WithinTolerance(max(x, y)/min(x, y)) {
@@ -105,17 +105,17 @@ func (r *Report) byMeasuredCost(a, b *Row) (order int, why string) {
 	return 0, ""
 }
 
-func (r *Report) byTiers(a, b *Row) (order int, why string) {
+func (g grid) byTiers(a, b *Row) (order int, why string) {
 	tiers := func(row *Row) int {
-		return len(strings.FieldsFunc(r.axisValue(row, keyTiers), func(c rune) bool { return strings.ContainsRune("[], ", c) }))
+		return len(strings.FieldsFunc(g.axisValue(row, keyTiers), func(c rune) bool { return strings.ContainsRune("[], ", c) }))
 	}
 	return cmp.Compare(tiers(a), tiers(b)), "fewer retry tiers mean fewer queues"
 }
 
 // axisValue returns a cell's value of a key, or "" if the key is not varied or is unused.
-func (r *Report) axisValue(row *Row, key string) string {
-	if i := slices.IndexFunc(r.Axes, func(a profile.Axis) bool { return a.Key == key }); i >= 0 && !slices.Contains(row.Unused, key) {
-		return r.Axes[i].Values[row.Cell[i]]
+func (g grid) axisValue(row *Row, key string) string {
+	if i := slices.IndexFunc(g.axes, func(a profile.Axis) bool { return a.Key == key }); i >= 0 && !slices.Contains(row.Unused, key) {
+		return g.axes[i].Values[row.Cell[i]]
 	}
 	return ""
 }
@@ -123,14 +123,14 @@ func (r *Report) axisValue(row *Row, key string) string {
 // pickRunnerUp returns the option that meets the best one, options[0], in the final. That is the
 // cheapest option within tolerance of the best, if it is cheaper than the best, because among many
 // equal settings the second best is merely another lucky one. Otherwise it is the second best.
-func (r *Report) pickRunnerUp(options []option) option {
+func (g grid) pickRunnerUp(options []option) option {
 	best := options[0]
 	cheapest := 0
 	for i, o := range options {
-		if i == 0 || !r.isTied(best, o) {
+		if i == 0 || !g.objectives.isTied(best, o) {
 			continue
 		}
-		if tie := r.cheaperCell(options[cheapest].rows[0], o.rows[0]); tie.Cheaper == o.rows[0] && tie.Because != "" {
+		if tie := g.cheaperCell(options[cheapest].rows[0], o.rows[0]); tie.Cheaper == o.rows[0] && tie.Because != "" {
 			cheapest = i
 		}
 	}
@@ -138,8 +138,8 @@ func (r *Report) pickRunnerUp(options []option) option {
 }
 
 // isTied reports whether o is within tolerance of best in every objective.
-func (r *Report) isTied(best, o option) bool {
-	for k, objective := range r.Objectives {
+func (l ObjectiveList) isTied(best, o option) bool {
+	for k, objective := range l {
 		if !objective.WithinTolerance(o.regrets[k] / best.regrets[k]) {
 			return false
 		}
@@ -165,7 +165,7 @@ func (f *Final) foundNoDifference() bool {
 // concurrency without the headroom for that. If the other then has even less capacity, neither wins.
 func (r *Report) breakTie() *Tie {
 	choice := r.Choice
-	tie := r.cheaperCell(choice.Best, *choice.RunnerUp)
+	tie := r.grid().cheaperCell(choice.Best, *choice.RunnerUp)
 	cheaper := r.capacityOf(tie.Cheaper)
 	other := choice.otherFinalist(tie.Cheaper)
 	switch {
@@ -194,25 +194,6 @@ func (c *Choice) otherFinalist(cell int) int {
 	return c.Best
 }
 
-// TieText says why a tie went to the recommended setting, or returns "" if there is no tie.
-func (r *Report) TieText() string {
-	tie := r.Choice.tie()
-	if tie == nil {
-		return ""
-	}
-	need := fmt.Sprintf("a capacity of %v times the rate", minHeadroom)
-	switch {
-	case tie.LacksHeadroom && r.capacityOf(tie.Cheaper).headroom() < minHeadroom:
-		return "the larger setting wins, since neither has shown " + need
-	case tie.LacksHeadroom:
-		return "the larger setting wins, since the cheaper one has not shown " + need
-	case tie.Because == "":
-		return "neither is cheaper, so the one listed first wins"
-	default:
-		return "the cheaper one wins: " + tie.Because
-	}
-}
-
 // findTie returns the tie for a final that found no difference, or nil if its winner measured too
 // far behind.
 func (r *Report) findTie(c *compare.Comparison) *Tie {
@@ -221,7 +202,7 @@ func (r *Report) findTie(c *compare.Comparison) *Tie {
 		return nil
 	}
 	for _, row := range c.Rows {
-		o := r.Objectives[r.objectiveIndex(row.Metric)]
+		o := r.Objectives[r.Objectives.indexOf(row.Metric)]
 		// behind is how far the winner of the tie trails the other. The ratio is the runner-up's
 		// value divided by the best's, so it has the right sign if the best wins and higher
 		// is better, or if the runner-up wins and lower is better.

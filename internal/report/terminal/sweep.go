@@ -5,7 +5,6 @@ import (
 	"io"
 	"strings"
 
-	"spillway/internal/analysis/compare"
 	"spillway/internal/analysis/sweep"
 	"spillway/internal/report/table"
 	"spillway/internal/result"
@@ -14,36 +13,39 @@ import (
 // SweepScreen returns the answer that fits a screen, without its links. columns is the width of the
 // terminal, or 0.
 func SweepScreen(r *sweep.Report, columns int) Screen {
-	decision, _ := r.Decision()
-	s := Screen{Verdict: r.Verdict(), Headline: clip(r.Conclusion(), maxClause), Fields: sweepTables(r, columns)}
-	if r.Broken() {
-		s.Headline += "; a run BROKE A GUARANTEE"
+	a := r.Answer()
+	return Screen{
+		Verdict:  a.Verdict(),
+		Headline: clip(a.Conclusion(), maxClause) + a.BrokenSuffix(),
+		Fields:   append(sweepTables(r, columns), SweepRemarks(r)...),
 	}
-	s.Fields = append(s.Fields, wholeField("No effect", 3, r.IdleKeysText()))
-	s.Fields = append(s.Fields, listField("Adjusted", 2, r.AdjustedText()), listField("Gave up", 2, r.GivingUpText()))
-	if why := r.WhyParked(); len(why) > 0 {
-		s.Fields = append(s.Fields, Field{Label: "Parked", Text: why[0], Lines: 4})
+}
+
+// SweepRemarks returns the fields below the table of cells, on the screen and on the HTML page.
+func SweepRemarks(r *sweep.Report) []Field {
+	a := r.Answer()
+	fields := []Field{
+		wholeField("No effect", 3, a.IdleKeysText()),
+		listField("Adjusted", 2, a.AdjustedText()),
+		listField("Gave up", 2, a.GivingUpText()),
 	}
-	s.Fields = append(s.Fields, finalFields(r)...)
-	s.Fields = append(s.Fields, listField("Trade-off", 2, r.TradeOffs()...))
-	s.Fields = append(s.Fields, busyFields(r.Busy(), (decision == sweep.Undecided || r.TooBusy()) && !r.NothingActed())...)
-	unchecked := append(compare.Unchecked(r.Results...), r.UncheckedKeys()...)
-	if r.LeftOut > 0 {
-		unchecked = append(unchecked, result.RunsText(r.LeftOut)+" beyond --budget")
+	if why := a.WhyParked(); len(why) > 0 {
+		fields = append(fields, Field{Label: "Parked", Text: why[0], Lines: 4})
 	}
-	s.Fields = append(s.Fields,
-		wholeField("Not checked", 2, unchecked...),
-		listField("Notes", 2, append(r.MainNotes(), compare.ShortenedNotes(r.Results)...)...),
+	fields = append(fields, finalFields(a, r.Choice)...)
+	fields = append(fields, listField("Trade-off", 2, a.TradeOffs()...))
+	fields = append(fields, busyFields(r.Busy(), a.NeedsQuietMachine())...)
+	return append(fields,
+		wholeField("Not checked", 2, a.Unchecked()...),
+		listField("Notes", 2, a.MainNotes()...),
 		listField("Time scale", 2, r.RealTime),
 	)
-	return s
 }
 
 // finalFields describes the final by the numbers of its cells, which the table explains.
-func finalFields(r *sweep.Report) []Field {
-	c := r.Choice
+func finalFields(a sweep.Answer, c *sweep.Choice) []Field {
 	switch {
-	case c == nil || c.RunnerUp == nil:
+	case !c.HasRunnerUp():
 		return nil
 	case c.Final == nil:
 		return []Field{listField("Final", 2, "not run, so the order of the finalists may be chance")}
@@ -51,23 +53,24 @@ func finalFields(r *sweep.Report) []Field {
 		return []Field{listField("Final", 2, "no valid pair of runs, so the order of the finalists may be chance")}
 	}
 	return []Field{
-		listField("Final", 3, r.FinalText(fmt.Sprintf("cell %d", c.Best+1), fmt.Sprintf("cell %d", *c.RunnerUp+1), "")),
-		listField("Tie", 2, r.TieText()),
-		wholeField("Capacity", 3, r.CapacityText()),
+		listField("Final", 3, a.FinalText(fmt.Sprintf("cell %d", c.Best+1), fmt.Sprintf("cell %d", *c.RunnerUp+1), "")),
+		listField("Tie", 2, a.TieText()),
+		wholeField("Capacity", 3, a.CapacityText()),
 	}
 }
 
 // Sweep writes the report as text.
 func Sweep(w io.Writer, r *sweep.Report) error {
+	a := r.Answer()
 	var b strings.Builder
-	fmt.Fprintf(&b, "%s\n", result.Plain(r.Headline()))
-	for _, line := range append(r.FinalLines(), r.Reasons()...) {
+	fmt.Fprintf(&b, "%s\n", result.Plain(a.Headline()))
+	for _, line := range a.Explanation() {
 		fmt.Fprintf(&b, "  %s\n", result.Plain(line))
 	}
 	if len(r.Objectives) > 0 { // otherwise no run is valid
 		fmt.Fprintf(&b, "\n%s\n\n  %s\n", strings.Join(alignTable(table.Sweep(r)), "\n"), strings.Join(table.SweepLegend(r), "\n  "))
 	}
-	writeList(&b, "Notes", r.Notes())
+	writeList(&b, "Notes", a.Notes())
 	_, err := io.WriteString(w, b.String())
 	return err
 }

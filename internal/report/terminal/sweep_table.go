@@ -15,9 +15,6 @@ const (
 	maxAxisColumn = 3 // with more axes, their values share one column
 )
 
-// SweepOutcomeLabel labels the field that has the outcomes of a table without room for them.
-const SweepOutcomeLabel = "Outcome"
-
 // sweepTables returns the table of cells, best first, with their settings, measures and outcomes.
 // It adds as many other objectives as fit the terminal's columns (0 for a pipe). If the outcomes do
 // not fit, they go on a line below the table. If the measures do not fit either, they continue in a
@@ -42,7 +39,7 @@ func sweepTables(r *sweep.Report, columns int) []Field {
 		return layout.asFields(layout.fillColumns(lead, objectives, outcomes))
 	}
 	if layout.fits(lead) {
-		return append(layout.asFields(layout.fillColumns(lead, objectives)), listField(SweepOutcomeLabel, 2, r.StandingTexts()...))
+		return append(layout.asFields(layout.fillColumns(lead, objectives)), listField("Outcome", 2, r.Answer().StandingTexts()...))
 	}
 	n := len(lead)
 	for n > len(settings) && !layout.fits(lead[:n]) {

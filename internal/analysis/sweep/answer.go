@@ -11,54 +11,77 @@ import (
 	"spillway/internal/result"
 )
 
+// Answer puts a finished report into words. Every format takes its verdict and its reasons from
+// here, and only lays them out.
+type Answer struct {
+	report   *Report
+	decision Decision
+	cell     int // index of the recommended cell, or of the best one if the sweep is undecided
+}
+
+// Answer returns the answer for the report's present decision.
+func (r *Report) Answer() Answer {
+	decision, cell := r.Decision()
+	return Answer{r, decision, cell}
+}
+
 // Headline summarises the result in one line.
-func (r *Report) Headline() string { return r.Verdict() + "  " + r.Conclusion() }
+func (a Answer) Headline() string { return a.Verdict() + "  " + a.Conclusion() }
 
 // Verdict returns the first word of the headline.
-func (r *Report) Verdict() string {
-	decision, _ := r.Decision()
-	word := map[Decision]string{ConditionsOnly: "MEASURED", Recommended: "RECOMMENDED", Undecided: "UNDECIDED"}[decision]
+func (a Answer) Verdict() string {
+	word := map[Decision]string{ConditionsOnly: "MEASURED", Recommended: "RECOMMENDED", Undecided: "UNDECIDED"}[a.decision]
 	return cmp.Or(word, "NONE")
 }
 
 // Conclusion returns the rest of the headline: the profile's name, and the setting or why there is
 // none.
-func (r *Report) Conclusion() string { return r.Name + ": " + r.conclusionText(r.Decision()) }
+func (a Answer) Conclusion() string { return a.report.Name + ": " + a.conclusionText() }
 
-func (r *Report) conclusionText(decision Decision, cell int) string {
+// BrokenSuffix returns the clause that a short answer adds to the conclusion, or "".
+func (a Answer) BrokenSuffix() string {
+	if a.report.Broken() {
+		return "; a run BROKE A GUARANTEE"
+	}
+	return ""
+}
+
+func (a Answer) conclusionText() string {
+	r := a.report
 	switch {
-	case decision == ConditionsOnly:
+	case a.decision == ConditionsOnly:
 		return "only conditions were varied, so there is no setting to recommend"
-	case decision == None:
-		return r.whyNone()
+	case a.decision == None:
+		return a.whyNone()
 	case r.NothingActed():
-		return r.NeverActedText()
-	case decision == Undecided && r.Choice.RunnerUp == nil:
-		return r.settingsText(cell) + " is the only setting that was measured and passed"
-	case decision == Undecided:
-		return r.undecidedText(r.settingsText(cell) + " or " + r.settingsText(*r.Choice.RunnerUp))
+		return a.neverActedText()
+	case a.decision == Undecided && r.Choice.RunnerUp == nil:
+		return r.settingsText(a.cell) + " is the only setting that was measured and passed"
+	case a.decision == Undecided:
+		return a.undecidedText(r.settingsText(a.cell) + " or " + r.settingsText(*r.Choice.RunnerUp))
 	case r.Choice.tie() != nil:
-		return r.recommendationText(cell) + " (a tie with " + r.settingsText(r.Choice.otherFinalist(cell)) + ")"
+		return a.recommendationText() + " (a tie with " + r.settingsText(r.Choice.otherFinalist(a.cell)) + ")"
 	default:
-		return r.recommendationText(cell)
+		return a.recommendationText()
 	}
 }
 
-// recommendationText formats a cell's settings, and those that were adjusted to them.
-func (r *Report) recommendationText(cell int) string {
-	return result.Joined(" with ", r.settingsText(cell), strings.Join(r.adjustedSettings(cell), " "))
+// recommendationText formats the recommended settings, and those that were adjusted to them.
+func (a Answer) recommendationText() string {
+	return result.Joined(" with ", a.report.settingsText(a.cell), strings.Join(a.report.adjustedSettings(a.cell), " "))
 }
 
 // whyNone says why no setting is eligible.
-func (r *Report) whyNone() string {
+func (a Answer) whyNone() string {
+	r := a.report
 	switch {
 	case r.countRows(func(row Row) bool { return row.tooBusy }) == len(r.Rows):
 		return "no run is valid; the machine was too busy"
 	case r.Unmeasured() == len(r.Rows):
 		return "no run is valid; see the notes"
-	case r.commonFailure() != "":
-		return "with every setting " + r.commonFailure() + "; relax the requirement, or vary another key"
-	case !slices.Contains(r.mostGivenUp(), 0):
+	case a.commonFailure() != "":
+		return "with every setting " + a.commonFailure() + "; relax the requirement, or vary another key"
+	case !slices.Contains(r.grid().mostGivenUp(), 0):
 		return "every setting lost or parked valid messages; try other values, or vary another key"
 	default:
 		return "no setting passed under every tested condition; see the notes"
@@ -66,17 +89,17 @@ func (r *Report) whyNone() string {
 }
 
 // undecidedText appends the reason why neither finalist is recommended.
-func (r *Report) undecidedText(both string) string {
-	switch f := r.Choice.Final; {
+func (a Answer) undecidedText(both string) string {
+	switch f := a.report.Choice.Final; {
 	case f == nil:
 		return both
 	case f.Pairs == 0 && !f.Broken:
 		return both
-	case f.Broken || r.brokeUnderOverload():
+	case f.Broken || a.report.brokeUnderOverload():
 		return both + ", of which one broke a guarantee"
 	case len(f.Missed) > 0:
 		return both + ", of which one failed the profile's checks"
-	case r.BothLackHeadroom():
+	case a.report.BothLackHeadroom():
 		return both + ", which both lack headroom; add workers"
 	default:
 		return both + "; more --pairs may decide"
@@ -84,48 +107,52 @@ func (r *Report) undecidedText(both string) string {
 }
 
 // commonFailure returns the message of a check that failed in every cell, or "".
-func (r *Report) commonFailure() string {
-	for _, note := range r.Rows[0].Notes {
+func (a Answer) commonFailure() string {
+	for _, note := range a.report.Rows[0].Notes {
 		missed, failed := strings.CutPrefix(note, string(result.Fail)+": ")
-		if failed && !r.Broken() && !slices.ContainsFunc(r.Rows, func(row Row) bool { return !slices.Contains(row.Notes, note) }) {
+		lacksNote := func(row Row) bool { return !slices.Contains(row.Notes, note) }
+		if failed && !a.report.Broken() && !slices.ContainsFunc(a.report.Rows, lacksNote) {
 			return missed
 		}
 	}
 	return ""
 }
 
+// Explanation returns the sentences below the headline of the full answer.
+func (a Answer) Explanation() []string { return append(a.FinalLines(), a.Reasons()...) }
+
 // Reasons returns sentences on the cells that gave up, and on the chosen setting.
-func (r *Report) Reasons() (lines []string) {
-	if text := r.IdleKeysText(); text != "" {
+func (a Answer) Reasons() (lines []string) {
+	if text := a.IdleKeysText(); text != "" {
 		lines = append(lines, text+".")
 	}
-	if text := r.AdjustedText(); text != "" {
+	if text := a.AdjustedText(); text != "" {
 		lines = append(lines, text+".") // it starts with a key, which has no capital
 	}
-	for _, text := range []string{r.NoiseText(), r.GivingUpText()} {
+	for _, text := range []string{a.NoiseText(), a.GivingUpText()} {
 		if text != "" {
 			lines = append(lines, result.Capitalised(text)+".")
 		}
 	}
-	for _, why := range r.WhyParked() {
+	for _, why := range a.WhyParked() {
 		lines = append(lines, "Parked in "+why+".")
 	}
-	lines = append(lines, r.comparisonLines()...)
-	if r.RealTime != "" {
-		lines = append(lines, r.RealTime)
+	lines = append(lines, a.comparisonLines()...)
+	if a.report.RealTime != "" {
+		lines = append(lines, a.report.RealTime)
 	}
 	return lines
 }
 
 // comparisonLines returns sentences on how the chosen setting compares with the best one in each
 // objective, under the condition in which it is furthest behind.
-func (r *Report) comparisonLines() []string {
-	decision, cell := r.Decision()
-	if decision == None || decision == ConditionsOnly || r.NothingActed() {
+func (a Answer) comparisonLines() []string {
+	r := a.report
+	if a.decision == None || a.decision == ConditionsOnly || r.NothingActed() {
 		return nil
 	}
-	chosen := r.optionOf(cell)
-	name := r.settingsText(cell)
+	chosen := r.grid().optionOf(a.cell)
+	name := r.settingsText(a.cell)
 	everywhere := ""
 	if len(chosen.rows) > 1 {
 		everywhere = ", under every condition"
@@ -136,7 +163,7 @@ func (r *Report) comparisonLines() []string {
 			matching = append(matching, fmt.Sprintf("%s (within %s)", o.Title(), format.Percent(o.Tolerance)))
 		}
 	}
-	for _, clause := range r.tradeOffs(cell) {
+	for _, clause := range a.tradeOffs() {
 		lines = append(lines, "With "+name+", "+clause+".")
 	}
 	if len(matching) > 0 {
@@ -149,7 +176,8 @@ func (r *Report) comparisonLines() []string {
 }
 
 // FinalLines describes the result of the final, the paired comparison of the two finalists.
-func (r *Report) FinalLines() []string {
+func (a Answer) FinalLines() []string {
+	r := a.report
 	if !r.Choice.HasRunnerUp() {
 		return nil
 	}
@@ -163,20 +191,20 @@ func (r *Report) FinalLines() []string {
 	if final.Pairs == 0 {
 		return append([]string{"The final between " + both + " had no valid pair of runs, so their order may be chance."}, format.AllNames(final.Warnings)...)
 	}
-	text := r.FinalText(r.settingsText(first), r.settingsText(second), r.conditionsText(first))
-	return slices.Concat(r.tieLines(), []string{"Final, " + text + "."}, format.AllNames(final.Warnings))
+	text := a.FinalText(r.settingsText(first), r.settingsText(second), r.conditionsText(first))
+	return slices.Concat(a.tieLines(), []string{"Final, " + text + "."}, format.AllNames(final.Warnings))
 }
 
 // FinalText describes a final that has pairs, given names for the best setting and the runner-up.
 // conditions may be "".
-func (r *Report) FinalText(first, second, conditions string) string {
-	final := r.Choice.Final
+func (a Answer) FinalText(first, second, conditions string) string {
+	final := a.report.Choice.Final
 	pairs := fmt.Sprintf("%d pairs", final.Pairs)
 	if final.Pairs == 1 {
 		pairs = "1 pair"
 	}
 	text := fmt.Sprintf("%s of runs: %s of %s was %s compared with %s",
-		pairs, r.Objectives[r.Choice.By].Title(), second, format.Change(final.Ratio.Mid-1), first)
+		pairs, a.report.Objectives[a.report.Choice.By].Title(), second, format.Change(final.Ratio.Mid-1), first)
 	if conditions != "" {
 		text += " at " + conditions
 	}
@@ -189,25 +217,25 @@ func (r *Report) FinalText(first, second, conditions string) string {
 	return text
 }
 
-func (r *Report) tieLines() (lines []string) {
-	switch tie := r.Choice.Final.Tie; {
+func (a Answer) tieLines() (lines []string) {
+	switch tie := a.report.Choice.Final.Tie; {
 	case tie == nil:
 	case tie.LacksHeadroom:
-		lines = append(lines, "Tie: the final found no significant difference. "+result.Capitalised(r.TieText())+".")
+		lines = append(lines, "Tie: the final found no significant difference. "+result.Capitalised(a.TieText())+".")
 	case tie.Because == "":
 		lines = append(lines, "Tie: the final found no significant difference, and neither setting is cheaper. The one listed first is recommended.")
 	default:
 		lines = append(lines, "Tie: the final found no significant difference. The cheaper setting is recommended: "+tie.Because+".")
 	}
-	if text := r.CapacityText(); text != "" {
+	if text := a.CapacityText(); text != "" {
 		lines = append(lines, "Capacity of "+text+".")
 	}
 	return lines
 }
 
 // Notes returns the notes of all cells.
-func (r *Report) Notes() (out []string) {
-	for i, row := range r.Rows {
+func (a Answer) Notes() (out []string) {
+	for i, row := range a.report.Rows {
 		for _, note := range row.Notes {
 			out = append(out, fmt.Sprintf("cell %d: %s", i+1, format.Names(note)))
 		}

@@ -2,6 +2,7 @@ package report
 
 import (
 	"bytes"
+	"cmp"
 	"errors"
 	"fmt"
 	"html/template"
@@ -106,7 +107,9 @@ func decodePage[T any](data []byte, links linker, page func(*T, linker) *answerP
 	if err := textfile.JSON(data, answer); err != nil {
 		return nil, fmt.Errorf("%w: %w", ErrNotAnswer, err)
 	}
-	return page(answer, links), nil
+	p := page(answer, links)
+	p.Class = cmp.Or(p.Class, verdictClass(p.Verdict))
+	return p, nil
 }
 
 // answerPage is the data of answer.html. Its strings are raw; html/template escapes them.
@@ -114,7 +117,7 @@ type answerPage struct {
 	Command    string
 	Style      template.CSS
 	Verdict    string
-	Class      string // good, bad or warn
+	Class      string // good, bad or warn; by default, that of the verdict
 	Headline   string
 	Name       string // name of the profile, unless the headline has it
 	Details    []string

@@ -32,7 +32,7 @@ func comparePage(a *compare.Answer, links linker) *answerPage {
 		c := &a.Comparisons[i]
 		prefix := ""
 		if len(a.Comparisons) == 1 {
-			p.Verdict, p.Class = compareVerdict(c)
+			p.Verdict = c.Verdict()
 			p.Headline = c.Headline
 			p.Details = []string{"A is " + c.A.Name + ", and B is " + c.B.Name + ".", "Confidence: " + c.Certainty}
 		} else {
@@ -69,7 +69,7 @@ func (s *sides) changesSection(title string, rows []compare.RowSummary) section 
 		}
 		changes = append(changes, s.changeOf(&r))
 		noise := table.Or(noValue, r.Noise, format.Magnitude)
-		p := table.Or(noValue, r.P, func(p float64) string { return fmt.Sprintf("%.3f", p) })
+		p := table.Or(noValue, r.P, table.PValue)
 		metrics.Rows = append(metrics.Rows, append(metricCells(&r), textCells(noise, p)...))
 	}
 	return section{
@@ -77,28 +77,6 @@ func (s *sides) changesSection(title string, rows []compare.RowSummary) section 
 		Changes: changesOf(s.axisTitle(), s.legendText(changes), changes),
 		Table:   metrics,
 		Hint:    notMeasuredSentence(unmeasured),
-	}
-}
-
-func compareVerdict(c *compare.Summary) (word, class string) {
-	has := func(outcomes ...compare.Change) bool {
-		return slices.ContainsFunc(slices.Concat(c.Measures, c.Rows), func(r compare.RowSummary) bool {
-			return slices.Contains(outcomes, compare.Change(r.Outcome))
-		})
-	}
-	switch {
-	case c.Broken:
-		return "GUARANTEE BROKEN", "bad"
-	case has(compare.Better) && has(compare.Worse):
-		return "MIXED", "warn"
-	case has(compare.Worse):
-		return "B IS WORSE", "bad"
-	case has(compare.Better):
-		return "B IS BETTER", "good"
-	case has(compare.More, compare.Less):
-		return "DIFFERENT", "warn"
-	default:
-		return "UNDECIDED", "warn"
 	}
 }
 

@@ -61,7 +61,7 @@ func writeSuite(w io.Writer, a *drill.Answer, href func(*drill.Result) string) e
 		"style":  func() template.CSS { return template.CSS(web.Report().Style) },
 		"class":  func(status any) string { return classes[fmt.Sprint(status)] },
 		"report": href,
-		"notes":  func(o *drill.Result) []string { return slices.Concat(table.EarlierAttempts(o), o.Notes) },
+		"notes":  table.DrillNotes,
 	}).Parse(suiteTemplate)
 	if err != nil {
 		return err

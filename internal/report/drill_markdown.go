@@ -28,7 +28,7 @@ func DrillsMarkdown(w io.Writer, a *drill.Answer) error {
 		if o.Status == drill.Fail || o.Status == drill.Inconclusive {
 			status = "**" + status + "**"
 		}
-		line := strings.Join(slices.Concat([]string{o.Line()}, table.EarlierAttempts(o), o.Notes), "; ")
+		line := strings.Join(slices.Concat([]string{o.Line()}, table.DrillNotes(o)), "; ")
 		fmt.Fprintf(&b, "| %s | %s | %s |\n", markdownLine(o.Title), status, markdownLine(line))
 	}
 	for _, d := range p.Failed {

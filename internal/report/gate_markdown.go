@@ -16,11 +16,12 @@ import (
 // verdict, its cause and the drills, and folds what passed.
 func GateMarkdown(w io.Writer, r *gate.Report) error {
 	c := &gateComment{report: r, cause: r.Cause()}
+	open, rest := gateMetrics(r)
 	c.addVerdict()
 	c.addDrills()
-	c.addMetrics()
+	c.addBlock(metricsTable(open))
 	c.addAcceptance()
-	c.addFolded()
+	c.addFolded(rest)
 	_, err := io.WriteString(w, strings.Join(c.blocks, "\n"))
 	return err
 }
@@ -86,12 +87,6 @@ func (c *gateComment) drillReason(check *gate.Check) string {
 	return " – " + markdownSentence(format.Names(check.Reason))
 }
 
-// addMetrics adds the metrics that did not pass.
-func (c *gateComment) addMetrics() {
-	open, _ := gateMetrics(c.report)
-	c.addBlock(metricsTable(open))
-}
-
 // addAcceptance adds why the change was accepted, the trailers without effect, and those that would
 // accept it.
 func (c *gateComment) addAcceptance() {
@@ -110,9 +105,8 @@ func (c *gateComment) addAcceptance() {
 }
 
 // addFolded adds the other metrics, and the circumstances of the comparison.
-func (c *gateComment) addFolded() {
+func (c *gateComment) addFolded(rest []gate.MetricAnswer) {
 	r := c.report
-	_, rest := gateMetrics(r)
 	list := labelledBullets("Metric", c.explainMetrics()...) + labelledBullets("Confidence", format.Names(r.Certainty())) + labelledBullets("Base", r.Base) +
 		labelledBullets("Not checked", notChecked(r)...) + labelledBullets("Changed", r.Comparison.Summary("").Settings...) +
 		labelledBullets("Covered", r.Covered()...) + labelledBullets("Note", r.Reservations()...)
@@ -206,10 +200,7 @@ func metricsTable(metrics []gate.MetricAnswer) string {
 	}
 	text := "| metric | baseline | candidate | worse by | allowed | outcome |\n|---|--:|--:|--:|--:|---|\n"
 	for _, m := range metrics {
-		for _, cell := range append(table.MetricCells(m.RowSummary)[:3], m.WorseBy, m.Allowed, m.Outcome) {
-			text += "| " + escapeMarkdown(cell) + " "
-		}
-		text += "|\n"
+		text += markdownRow(append(table.MetricCells(m.RowSummary)[:3], m.WorseBy, m.Allowed, m.Outcome)...)
 	}
 	return text
 }

@@ -118,7 +118,7 @@ func (e *Entry) readRun() error {
 	}
 	e.StartedAt = res.Run.StartedAt
 	e.Verdict = res.Verdict.Word()
-	e.class = verdictClass(res.Verdict)
+	e.class = verdictClass(res.Verdict.Word())
 	e.Summary = res.Run.Name + ": " + problemsLead(res, res.Problems()).Headline
 	e.Settings = settings.Text
 	e.Measures = measuresText(res)
@@ -155,7 +155,7 @@ func (e *Entry) readAnswer() error {
 	if err == nil {
 		e.Command = drill.Command
 		e.Verdict = drills.Verdict().Word()
-		e.class = verdictClass(drills.Verdict())
+		e.class = verdictClass(e.Verdict)
 		e.Summary = result.Joined("; ", drills.Name+": "+drills.Headline(), drills.Incomplete)
 		return nil
 	}
@@ -183,7 +183,7 @@ func (e *Entry) summariseAnswer(answer *Answer) error {
 		}
 		e.Verdict = r.Answer().Verdict()
 		e.Summary = inWords(r.Answer().Conclusion()) + r.Answer().BrokenSuffix()
-		e.class = sweepClass(r)
+		e.class = verdictClass(e.Verdict)
 		return nil
 	}
 	p, err := answer.buildPage(linker{e.Dir, e.Dir})

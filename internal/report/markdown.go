@@ -24,21 +24,17 @@ func Markdown(w io.Writer, runs ...*Run) error {
 		}
 		b.WriteString("\n")
 	}
-	b.WriteString("|  |")
+	head := []string{""}
 	for i, r := range runs {
-		b.WriteString(" " + escapeMarkdown(r.Result.Run.ID) + " |")
+		head = append(head, r.Result.Run.ID)
 		if i > 0 {
-			b.WriteString(" difference |")
+			head = append(head, "difference")
 		}
 	}
-	b.WriteString("\n|---|" + strings.Repeat("--:|", max(0, 2*len(runs)-1)) + "\n")
+	b.WriteString(markdownRow(head...) + "|---|" + strings.Repeat("--:|", len(head)-1) + "\n")
 	figures, unmeasured := figureRows(runs)
 	for _, row := range append(padDifferenceColumns(environmentDiffs(runs)), figures...) {
-		b.WriteString("| " + escapeMarkdown(row.Name) + " |")
-		for _, cell := range row.Cells {
-			b.WriteString(" " + escapeMarkdown(cell) + " |")
-		}
-		b.WriteString("\n")
+		b.WriteString(markdownRow(append([]string{row.Name}, row.Cells...)...))
 	}
 	if unmeasured != "" {
 		b.WriteString("\n" + unmeasured + "\n")

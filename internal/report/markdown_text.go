@@ -60,3 +60,11 @@ func markdownCodeBlock(lines []string) string {
 	}
 	return fence + "text\n" + code + fence + "\n"
 }
+
+// markdownRow returns a line of a table, with its cells escaped.
+func markdownRow(cells ...string) (line string) {
+	for _, cell := range cells {
+		line += "| " + escapeMarkdown(cell) + " "
+	}
+	return line + "|\n"
+}

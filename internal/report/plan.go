@@ -19,7 +19,6 @@ func planPage(a *plan.Plan, links linker) *answerPage {
 	}
 	p := &answerPage{
 		Verdict:  a.Verdict(),
-		Class:    planClass(a),
 		Headline: a.Headline(),
 		Details:  planDetails(a),
 		Next:     a.Next,
@@ -68,7 +67,6 @@ func trafficSection(file *plan.TrafficFile) section {
 func predictionPage(a *plan.Prediction, _ linker) *answerPage {
 	p := &answerPage{
 		Verdict:  "PREDICTED",
-		Class:    "warn",
 		Headline: a.Headline,
 		Timeline: newTimeline(chartInput{moments: a.Timeline, name: "one simulated run"}),
 	}
@@ -84,17 +82,13 @@ func predictionPage(a *plan.Prediction, _ linker) *answerPage {
 // Scenario does not cover the formulas, so that shows every estimate.
 func expectedSection(a *plan.Plan) section {
 	const title = "What to expect"
-	rows := table.Expected(a)
 	if a.Scenario == nil {
-		return section{Title: title, Table: gridOf(rows), List: prefixedSentences("Two estimates disagree: ", a.Differences)}
+		return section{Title: title, Table: gridOf(table.Expected(a)), List: prefixedSentences("Two estimates disagree: ", a.Differences)}
 	}
+	rows := table.ExpectedBesideRetries(a)
 	for i := range rows {
 		rows[i] = rows[i][:2]
 	}
-	retries := table.Retries(a)
-	rows = slices.DeleteFunc(rows, func(row []string) bool {
-		return slices.ContainsFunc(retries, func(other []string) bool { return strings.HasPrefix(other[0], row[0]) })
-	})
 	return section{Title: title, Table: gridOf(rows)}
 }
 
@@ -115,10 +109,6 @@ func scenarioSentences(a *plan.Plan) []string {
 		lines = append(lines, "Objective: "+o.Expression)
 	}
 	return lines
-}
-
-func planClass(a *plan.Plan) string {
-	return cmp.Or(map[string]string{"MET": "good", "MISSED": "bad"}[a.Verdict()], "warn")
 }
 
 func planDetails(a *plan.Plan) []string {

@@ -17,7 +17,6 @@ func fleetPage(a *plan.Plan) *answerPage {
 	f := a.Fleet
 	p := &answerPage{
 		Verdict:  a.Verdict(),
-		Class:    planClass(a),
 		Headline: asSentence(a.Headline()),
 		Name:     f.Name,
 		Details:  fleetDetails(a),
@@ -34,6 +33,7 @@ func fleetPage(a *plan.Plan) *answerPage {
 		p.Next = a.Next
 		p.NextFirst = true
 	}
+	measured := "Instances: " + strings.Join(table.InstanceTexts(a), "; ") + ". All else is simulated from that."
 	p.addSections(
 		section{Title: "Assumptions", List: slices.Concat(f.Assumptions, asSentences(a.Caveats()))},
 		trafficSection(a.Asked.TrafficFile),
@@ -45,7 +45,7 @@ func fleetPage(a *plan.Plan) *answerPage {
 			List:  asSentences(table.DiskTexts(a)),
 		},
 		section{Title: "Measured", List: slices.Concat(
-			[]string{measuredText(a.Instances) + " " + a.Certainty.Hardware + "."},
+			[]string{measured + " The test machine: " + a.Certainty.Hardware + "."},
 			verificationSentences(a.Verification),
 			prefixedSentences("Excluded: ", a.Certainty.Excluded),
 		)},
@@ -86,14 +86,6 @@ func fleetSettings(a *plan.Plan) (lines []string) {
 		}
 	}
 	return lines
-}
-
-func measuredText(rows []plan.InstanceRow) string {
-	var texts []string
-	for _, row := range rows {
-		texts = append(texts, table.InstanceText(row))
-	}
-	return "Instances: " + strings.Join(texts, "; ") + ". All else is simulated from that. The test machine:"
 }
 
 // verificationSentences says in one sentence what the scaled-down run measured, if there was one.

@@ -10,27 +10,13 @@ import (
 	"spillway/internal/result"
 )
 
-// searchPage builds the header of a search page. anyPassed and anyFailed summarise the tested rates
-// or outages.
-func searchPage(s *search.Summary, anyPassed, anyFailed bool) *answerPage {
-	p := &answerPage{Verdict: "UNKNOWN", Class: "warn", Name: s.Name, Headline: s.Headline, Details: s.Details}
-	switch {
-	case anyPassed && anyFailed:
-		p.Verdict = "LIMIT FOUND"
-		p.Class = "good"
-	case anyPassed:
-		p.Verdict = "LOWER BOUND"
-	case anyFailed:
-		p.Verdict = "ALL FAILED"
-		p.Class = "bad"
-	}
-	p.Next = s.Next
-	return p
+func searchPage(verdict string, s *search.Summary) *answerPage {
+	return &answerPage{Verdict: verdict, Name: s.Name, Headline: s.Headline, Details: s.Details, Next: s.Next}
 }
 
 // ratePage shows latency and goodput (messages processed per second) against the offered rate.
 func ratePage(r *search.RateReport, links linker) *answerPage {
-	p := searchPage(&r.Summary, r.Sustained > 0, r.Missed != nil && !r.OwnLimit)
+	p := searchPage(r.Verdict(), &r.Summary)
 	if r.Bottleneck != nil && r.BottleneckRate != nil {
 		p.Bottleneck = bottleneckOf(r.Bottleneck)
 		p.Bottleneck.Where = " at " + format.Rate(*r.BottleneckRate)
@@ -64,19 +50,10 @@ func rateTiles(r *search.RateReport) []tile {
 		}
 		tiles = append(tiles, t)
 	}
-	add("latency knee", shownKnee(r))
+	add("latency knee", search.KneeBelow(r.Knee, r.Sustained))
 	add("maximum sustained rate", &r.Sustained)
 	add(failedRateLabel(r), r.Missed)
 	return tiles
-}
-
-// shownKnee returns the highest rate before latency rose, or nil unless latency rose at a rate that was
-// still sustained.
-func shownKnee(r *search.RateReport) *float64 {
-	if r.Knee == nil || *r.Knee >= r.Sustained {
-		return nil
-	}
-	return r.Knee
 }
 
 func failedRateLabel(r *search.RateReport) string {
@@ -96,7 +73,7 @@ func ratePlots(r *search.RateReport) []plotView {
 		return l
 	}
 	base := plot{x: axis{title: "offered rate (msg/s)", format: result.NumberText}, shadedFrom: r.Missed}
-	if at := shownKnee(r); at != nil {
+	if at := search.KneeBelow(r.Knee, r.Sustained); at != nil {
 		base.marks = append(base.marks, mark{*at, "knee: " + result.NumberText(*at)})
 	}
 	if r.Sustained > 0 {
@@ -146,8 +123,7 @@ func bottleneckName(b *result.Bottleneck) string { return bottleneckOf(b).Name }
 
 // outagePage plots the recovery time against the length of the outage, for each offered rate.
 func outagePage(r *search.OutageReport, links linker) *answerPage {
-	p := searchPage(&r.Summary, slices.ContainsFunc(r.Loads, func(l search.LoadReport) bool { return l.Survived > 0 }),
-		slices.ContainsFunc(r.Loads, func(l search.LoadReport) bool { return l.Missed != nil }))
+	p := searchPage(r.Verdict(), &r.Summary)
 	if len(r.Loads) > 1 {
 		p.addSections(section{Title: "Outage over the offered rate", Plots: plotViews(loadsPlot(r.Loads))})
 	}
@@ -155,7 +131,7 @@ func outagePage(r *search.OutageReport, links linker) *answerPage {
 		if len(l.Probes) == 0 {
 			continue
 		}
-		slices.SortStableFunc(l.Probes, func(a, b search.OutageProbe) int { return cmp.Compare(a.Outage, b.Outage) })
+		l.Probes = l.ShortestFirst()
 		if i := slices.IndexFunc(l.Probes, func(p search.OutageProbe) bool { return !p.Holds && p.Bottleneck.Identified() }); i >= 0 && p.Bottleneck == nil {
 			p.Bottleneck = bottleneckOf(l.Probes[i].Bottleneck)
 			p.Bottleneck.Where = " with an outage of " + result.DurationText(l.Probes[i].Outage) + " at " + format.Rate(l.Rate)

@@ -73,7 +73,7 @@ func newSweepView(r *sweep.Report) *sweepView {
 	v := &sweepView{
 		heatLayout: heat,
 		Verdict:    answer.Verdict(),
-		Class:      sweepClass(r),
+		Class:      verdictClass(answer.Verdict()),
 		Title:      inWords(answer.Conclusion()),
 		Style:      template.CSS(web.Report().Style), //nolint:gosec // our own
 		Measures:   measuresGrid(r),
@@ -149,11 +149,6 @@ func (v *sweepView) addHeatMaps(r *sweep.Report, heat heatLayout) {
 		}
 		v.Maps = append(v.Maps, m)
 	}
-}
-
-func sweepClass(r *sweep.Report) string {
-	decision, _ := r.Decision()
-	return map[sweep.Decision]string{sweep.Recommended: "good", sweep.Undecided: "warn", sweep.None: "bad"}[decision]
 }
 
 // cellRuns returns links to the reports of the runs of one cell, which is a combination of

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"spillway/internal/analysis/format"
+	"spillway/internal/report/table"
 	"spillway/internal/report/web"
 	"spillway/internal/result"
 )
@@ -62,7 +63,7 @@ func newView(r *Run) view {
 		Summary:    summarySentences(res),
 		When:       web.Date(res.Run.StartedAt),
 		Verdict:    res.Verdict.Word(),
-		Class:      verdictClass(res.Verdict),
+		Class:      verdictClass(res.Verdict.Word()),
 		Facts:      factRows(res),
 		Thresholds: thresholdsTable(res),
 		Flow:       flowOf(res),
@@ -91,8 +92,18 @@ func newView(r *Run) view {
 	return v
 }
 
-func verdictClass(v result.Verdict) string {
-	return cmp.Or(map[result.Verdict]string{result.Pass: "good", result.Fail: "bad"}[v], "warn")
+// verdictClass returns the CSS class that colours the first word of any answer.
+func verdictClass(word string) string {
+	switch word {
+	case "PASS", "MET", "RECOMMENDED", "LIMIT FOUND", "B IS BETTER":
+		return "good"
+	case "FAIL", "MISSED", "NONE", "ALL FAILED", "B IS WORSE", "GUARANTEE BROKEN":
+		return "bad"
+	case "MEASURED", "COMPARED": // these judge nothing
+		return ""
+	default:
+		return "warn"
+	}
 }
 
 func errorRows(errs *result.Errors) []row {
@@ -177,10 +188,7 @@ func traceRows(t *result.Traces) []row {
 	}
 	var out []row
 	for _, m := range t.Messages {
-		took := "–"
-		if m.Seconds != nil {
-			took = result.DurationText(*m.Seconds)
-		}
+		took := table.Or(noValue, m.Seconds, result.DurationText)
 		why := m.Why
 		if m.Reason != "" {
 			why += ": " + m.Reason
@@ -190,12 +198,7 @@ func traceRows(t *result.Traces) []row {
 	return out
 }
 
-func optionalNumber(x *float64) string {
-	if x == nil {
-		return result.NotMeasured
-	}
-	return result.NumberText(*x)
-}
+func optionalNumber(x *float64) string { return table.Or(result.NotMeasured, x, result.NumberText) }
 
 // rowList builds rows with a single cell.
 type rowList []row

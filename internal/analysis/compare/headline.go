@@ -11,6 +11,29 @@ import (
 	"spillway/internal/result"
 )
 
+// Verdict names the result in a few words. It needs only what an answer stores.
+func (s *Summary) Verdict() string {
+	has := func(outcomes ...Change) bool {
+		return slices.ContainsFunc(slices.Concat(s.Measures, s.Rows), func(r RowSummary) bool {
+			return slices.Contains(outcomes, Change(r.Outcome))
+		})
+	}
+	switch {
+	case s.Broken:
+		return "GUARANTEE BROKEN"
+	case has(Better) && has(Worse):
+		return "MIXED"
+	case has(Worse):
+		return "B IS WORSE"
+	case has(Better):
+		return "B IS BETTER"
+	case has(More, Less):
+		return "DIFFERENT"
+	default:
+		return "UNDECIDED"
+	}
+}
+
 // headlineText summarises the result in one line.
 func (c *Comparison) headlineText() string {
 	if c.OmitsTimes() {

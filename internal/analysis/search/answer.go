@@ -93,6 +93,31 @@ func (s *Search) IsRate() bool {
 	return ok
 }
 
+// Verdict says in a few words how much is known of the limit.
+func (r RateReport) Verdict() string {
+	return verdictOf(r.Sustained > 0, r.Missed != nil && !r.OwnLimit)
+}
+
+// Verdict says in a few words how much is known of the limit, over all loads.
+func (r OutageReport) Verdict() string {
+	anyPassed := slices.ContainsFunc(r.Loads, func(l LoadReport) bool { return l.Survived > 0 })
+	anyFailed := slices.ContainsFunc(r.Loads, func(l LoadReport) bool { return l.Missed != nil })
+	return verdictOf(anyPassed, anyFailed)
+}
+
+func verdictOf(anyPassed, anyFailed bool) string {
+	switch {
+	case anyPassed && anyFailed:
+		return "LIMIT FOUND"
+	case anyPassed:
+		return "LOWER BOUND"
+	case anyFailed:
+		return "ALL FAILED"
+	default:
+		return "UNKNOWN"
+	}
+}
+
 // Headline states the limit that was found.
 func (s *Search) Headline() string {
 	low, high := s.Answer()
@@ -110,7 +135,7 @@ func (s *Search) detailLines() []string {
 	if !s.IsRate() {
 		return lines
 	}
-	if knee := s.Knee(); knee != nil && *knee < low {
+	if knee := KneeBelow(s.Knee(), low); knee != nil {
 		lines = append(lines, fmt.Sprintf("Knee: %s. Above it, the sojourn p99 is more than twice that at %s.",
 			s.ValueText(*knee), s.ValueText(s.Values()[0])))
 	}

@@ -86,6 +86,11 @@ type LoadReport struct {
 	Probes   []OutageProbe `json:"probes"`
 }
 
+// ShortestFirst returns the probes by the length of their outage.
+func (l LoadReport) ShortestFirst() []OutageProbe {
+	return slices.SortedStableFunc(slices.Values(l.Probes), func(a, b OutageProbe) int { return cmp.Compare(a.Outage, b.Outage) })
+}
+
 // OutageProbe is one run of an outage search.
 type OutageProbe struct {
 	Outage                float64            `json:"outage_seconds"`
@@ -236,6 +241,15 @@ func (s *Search) Knee() *float64 {
 		knee = p.Rate
 	}
 	return &knee
+}
+
+// KneeBelow returns the knee that an answer shows: nil unless latency rose at a rate that was still
+// sustained.
+func KneeBelow(knee *float64, sustained float64) *float64 {
+	if knee != nil && *knee < sustained {
+		return knee
+	}
+	return nil
 }
 
 // Bottleneck returns the bottleneck at the limit, and the value at which it was seen. Just above

@@ -1,6 +1,7 @@
 package table
 
 import (
+	"fmt"
 	"math"
 	"strings"
 
@@ -40,6 +41,9 @@ func MetricValue(path string, x float64) string {
 		return text
 	}
 }
+
+// PValue formats the p-value of a test.
+func PValue(p float64) string { return fmt.Sprintf("%.3f", p) }
 
 // Gate returns the table of metrics, or nil if there are none.
 func Gate(a *gate.Answer) [][]string {

@@ -45,5 +45,8 @@ func EarlierAttempts(o *drill.Result) []string {
 	return all
 }
 
+// DrillNotes returns the lines that qualify the status of a drill.
+func DrillNotes(o *drill.Result) []string { return append(EarlierAttempts(o), o.Notes...) }
+
 // OneLine puts a server's text on one line, and removes terminal control characters.
 func OneLine(text string) string { return result.Plain(strings.ReplaceAll(text, "\n", " ")) }

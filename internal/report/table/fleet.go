@@ -18,19 +18,12 @@ func Fleet(p *plan.Plan) [][]string {
 	var rows [][]string
 	add := func(name string, cell func(*plan.FleetSize) string) {
 		cells := []string{name}
-		known := false
 		for i := range p.Fleet.Sizes {
 			cells = append(cells, cell(&p.Fleet.Sizes[i]))
-			known = known || cells[i+1] != "-"
 		}
-		if known {
+		if hasValue(cells) {
 			rows = append(rows, cells)
 		}
-	}
-	figure := func(name string, show func(float64) string, value func(*plan.Figures) *float64) {
-		add(name, func(s *plan.FleetSize) string {
-			return rangeText(value(&s.Simulated), value(&s.Least), value(&s.Greatest), show)
-		})
 	}
 	add("Fleet", func(s *plan.FleetSize) string {
 		return map[bool]string{false: "without outage", true: "with the outage"}[s.Outage]
@@ -43,8 +36,9 @@ func Fleet(p *plan.Plan) [][]string {
 		}
 		return format.Count(*s.Connections)
 	})
-	figure(oldestRow, result.DurationText, func(f *plan.Figures) *float64 { return f.OldestAgeMaxSeconds })
-	figure("drain time", result.DurationText, func(f *plan.Figures) *float64 { return f.DrainSeconds })
+	for _, f := range []*figure{oldestAgeFigure, drainFigure} {
+		add(f.name, func(s *plan.FleetSize) string { return f.rangeText(&s.Simulated, &s.Least, &s.Greatest) })
+	}
 	return rows
 }
 
@@ -79,15 +73,6 @@ func HeadroomTexts(p *plan.Plan) (out []string) {
 		out = append(out, "holds for an outage of up to "+result.DurationText(*longest))
 	}
 	return out
-}
-
-// rangeText formats a figure, or its range if that is wide; "-" if it is unknown.
-func rangeText(middle, least, greatest *float64, show func(float64) string) string {
-	if middle == nil {
-		return "-"
-	}
-	from, to := plan.ReportedRange(*middle, least, greatest)
-	return plan.RangeText(from, to, show)
 }
 
 // Demand returns what a user's service asks of the shared servers, with a header row, or nil.

@@ -11,40 +11,62 @@ import (
 	"spillway/internal/result"
 )
 
+// figure is a predicted quantity, which has a row in the tables of a plan.
+type figure struct {
+	name  string
+	path  string // where a verification run has measured it; "" if no table shows that
+	show  func(float64) string
+	value func(*plan.Figures) *float64
+}
+
+var (
+	utilizationFigure  = &figure{"utilization", "", format.Percent, func(f *plan.Figures) *float64 { return f.Utilisation }}
+	latencyFigure      = &figure{"end-to-end latency p99", "", result.DurationText, func(f *plan.Figures) *float64 { return f.SojournP99Seconds }}
+	oldestAgeFigure    = &figure{"oldest-message age", plan.OldestPath, result.DurationText, func(f *plan.Figures) *float64 { return f.OldestAgeMaxSeconds }}
+	backlogFigure      = &figure{"backlog after the outage", "", format.Count[float64], func(f *plan.Figures) *float64 { return f.BacklogMessages }}
+	diskFigure         = &figure{"backlog on disk", "", format.Bytes, func(f *plan.Figures) *float64 { return f.DiskBytes }}
+	stormFigure        = &figure{"peak retries/s", plan.StormPath, format.Count[float64], func(f *plan.Figures) *float64 { return f.PeakReturnsPerSecond }}
+	drainFigure        = &figure{"drain time", plan.RecoveryPath, result.DurationText, func(f *plan.Figures) *float64 { return f.DrainSeconds }}
+	parkedFigure       = &figure{"parked", plan.ParkedPath, format.Count[float64], func(f *plan.Figures) *float64 { return f.Parked }}
+	parkedPerDayFigure = &figure{"parked per day", "", perDayText, func(f *plan.Figures) *float64 { return f.ParkedPerDay }}
+)
+
+// rangeText formats the figure, or its range if that is wide; "-" if it is unknown.
+func (f *figure) rangeText(middle, least, greatest *plan.Figures) string {
+	if f.value(middle) == nil {
+		return "-"
+	}
+	from, to := plan.ReportedRange(*f.value(middle), f.value(least), f.value(greatest))
+	return plan.RangeText(from, to, f.show)
+}
+
 // Expected returns the table of predictions with its header row, or nil if there are none.
-func Expected(p *plan.Plan) [][]string {
+func Expected(p *plan.Plan) [][]string { return expectedWithout(p, nil) }
+
+// ExpectedBesideRetries is like Expected, but leaves out the figures that Retries has.
+func ExpectedBesideRetries(p *plan.Plan) [][]string { return expectedWithout(p, retryFigures(p)) }
+
+func expectedWithout(p *plan.Plan, omitted []*figure) [][]string {
 	if p.ChoosesServiceRetries() || p.Fleet != nil {
 		return nil // see Retries and Fleet
 	}
-	rows := [][]string{{"Expected", "simulated", "analytical", "if " + format.Percent(p.Certainty.Margin) + " slower"}}
-	row := func(name string, show func(float64) string, value func(*plan.Figures) *float64) {
-		cells := []string{name, "-", "-", "-"}
-		for i, f := range []*plan.Figures{&p.Simulated, &p.Formulas, &p.Pessimistic} {
-			if x := value(f); x != nil {
-				cells[1+i] = show(*x)
-			}
-		}
-		if middle := value(&p.Simulated); middle != nil {
-			from, to := plan.ReportedRange(*middle, value(&p.Least), value(&p.Greatest))
-			cells[1] = plan.RangeText(from, to, show)
-		}
-		if !slices.Equal(cells[1:], []string{"-", "-", "-"}) {
-			rows = append(rows, cells)
-		}
-	}
+	var figures []*figure
 	if p.Asked.RatePerSecond > 0 {
-		row("utilization", format.Percent, func(f *plan.Figures) *float64 { return f.Utilisation })
+		figures = append(figures, utilizationFigure)
 	}
-	row("end-to-end latency p99", result.DurationText, func(f *plan.Figures) *float64 { return f.SojournP99Seconds })
-	row("oldest-message age", result.DurationText, func(f *plan.Figures) *float64 { return f.OldestAgeMaxSeconds })
+	figures = append(figures, latencyFigure, oldestAgeFigure)
 	if p.Asked.OutageSeconds > 0 {
-		row("backlog after the outage", format.Count[float64], func(f *plan.Figures) *float64 { return f.BacklogMessages })
+		figures = append(figures, backlogFigure)
 	}
-	row("backlog on disk", format.Bytes, func(f *plan.Figures) *float64 { return f.DiskBytes })
-	row("peak retries/s", format.Count[float64], func(f *plan.Figures) *float64 { return f.PeakReturnsPerSecond })
-	row("drain time", result.DurationText, func(f *plan.Figures) *float64 { return f.DrainSeconds })
-	row("parked", format.Count[float64], func(f *plan.Figures) *float64 { return f.Parked })
-	row("parked per day", perDayText, func(f *plan.Figures) *float64 { return f.ParkedPerDay })
+	figures = append(figures, diskFigure, stormFigure, drainFigure, parkedFigure, parkedPerDayFigure)
+	rows := [][]string{{"Expected", "simulated", "analytical", "if " + format.Percent(p.Certainty.Margin) + " slower"}}
+	for _, f := range figures {
+		simulated := f.rangeText(&p.Simulated, &p.Least, &p.Greatest)
+		row := []string{f.name, simulated, OrDash(f.value(&p.Formulas), f.show), OrDash(f.value(&p.Pessimistic), f.show)}
+		if hasValue(row) && !slices.Contains(omitted, f) {
+			rows = append(rows, row)
+		}
+	}
 	if len(rows) == 1 {
 		return nil
 	}
@@ -55,6 +77,11 @@ func Expected(p *plan.Plan) [][]string {
 		}
 	}
 	return rows
+}
+
+// hasValue reports whether a row has more than its name and dashes.
+func hasValue(row []string) bool {
+	return slices.ContainsFunc(row[1:], func(cell string) bool { return cell != "-" })
 }
 
 // Alarms says which outages trigger the broker's alarms.
@@ -89,13 +116,16 @@ func InstanceCells(row plan.InstanceRow, count func(int) string) []string {
 	return []string{count(row.Count), result.NumberText(row.RatePerSecond), state}
 }
 
-// InstanceText says what a number of instances handled.
-func InstanceText(row plan.InstanceRow) string {
-	verb := "kept up with"
-	if row.Saturated {
-		verb = "reached"
+// InstanceTexts says what each measured number of instances handled.
+func InstanceTexts(p *plan.Plan) (texts []string) {
+	for _, row := range p.Instances {
+		verb := "kept up with"
+		if row.Saturated {
+			verb = "reached"
+		}
+		texts = append(texts, fmt.Sprintf("%d %s %s", row.Count, verb, format.Rate(row.RatePerSecond)))
 	}
-	return fmt.Sprintf("%d %s %s", row.Count, verb, format.Rate(row.RatePerSecond))
+	return texts
 }
 
 // DrainCells returns the number of workers, their drain time and their rate.
@@ -124,11 +154,6 @@ func Retries(p *plan.Plan) [][]string {
 		}
 		rows = append(rows, cells)
 	}
-	figure := func(name string, show func(float64) string, value func(*plan.Figures) *float64) {
-		add(name, func(r *plan.RetryRow) string {
-			return rangeText(value(&r.Simulated), value(&r.Least), value(&r.Greatest), show)
-		})
-	}
 	add("Retries", func(r *plan.RetryRow) string {
 		switch {
 		case p.Scenario != nil:
@@ -149,46 +174,46 @@ func Retries(p *plan.Plan) [][]string {
 	default: // jitter and slow calls change which outage that survives
 		add("sum of the delays", (*plan.RetryRow).SurvivesText)
 	}
-	figure(oldestRow, result.DurationText, func(f *plan.Figures) *float64 { return f.OldestAgeMaxSeconds })
-	figure(stormRow, format.Count[float64], func(f *plan.Figures) *float64 { return f.PeakReturnsPerSecond })
-	figure(drainRow, result.DurationText, func(f *plan.Figures) *float64 { return f.DrainSeconds })
-	figure(parkedRow, format.Count[float64], func(f *plan.Figures) *float64 { return f.Parked })
-	if p.Scenario == nil || p.Simulated.ParkedPerDay != nil {
-		figure("parked per day", perDayText, func(f *plan.Figures) *float64 { return f.ParkedPerDay })
+	measured := map[string]string{rows[0][0]: "in a run"} // by the name of the row
+	for _, f := range retryFigures(p) {
+		name := f.name
+		if f == parkedFigure {
+			name += " by outage"
+		}
+		add(name, func(r *plan.RetryRow) string { return f.rangeText(&r.Simulated, &r.Least, &r.Greatest) })
+		measured[name] = f.measuredText(p.Verification)
 	}
-	return withMeasured(rows, p.Verification)
-}
-
-// The rows of Retries that a verification run measures.
-const (
-	oldestRow = "oldest-message age"
-	stormRow  = "peak retries/s"
-	drainRow  = "drain time"
-	parkedRow = "parked by outage"
-)
-
-// withMeasured adds a column for the verification run, if there is one.
-func withMeasured(rows [][]string, v *plan.Verification) [][]string {
-	if v == nil {
-		return rows
-	}
-	cells := map[string]string{rows[0][0]: "in a run"}
-	for _, c := range v.Rows {
-		switch c.Path {
-		case plan.OldestPath:
-			cells[oldestRow] = Or("-", c.Measured, result.DurationText)
-		case plan.StormPath:
-			cells[stormRow] = Or("-", c.Measured, format.Count[float64])
-		case plan.RecoveryPath:
-			cells[drainRow] = Or("-", c.Measured, result.DurationText)
-		case plan.ParkedPath:
-			cells[parkedRow] = Or("-", c.Measured, format.Count[float64])
+	if p.Verification != nil {
+		for i, row := range rows {
+			rows[i] = append(row, measured[row[0]])
 		}
 	}
-	for i, row := range rows {
-		rows[i] = append(row, cells[row[0]])
-	}
 	return rows
+}
+
+// retryFigures returns the figures in the table of Retries.
+func retryFigures(p *plan.Plan) []*figure {
+	if len(p.Retries) == 0 {
+		return nil
+	}
+	figures := []*figure{oldestAgeFigure, stormFigure, drainFigure, parkedFigure}
+	if p.Scenario == nil || p.Simulated.ParkedPerDay != nil {
+		figures = append(figures, parkedPerDayFigure)
+	}
+	return figures
+}
+
+// measuredText formats the figure of a verification run, or returns "" if none has checked it.
+func (f *figure) measuredText(v *plan.Verification) (text string) {
+	if v == nil || f.path == "" {
+		return ""
+	}
+	for _, row := range v.Rows {
+		if row.Path == f.path {
+			text = OrDash(row.Measured, f.show)
+		}
+	}
+	return text
 }
 
 func perDayText(n float64) string {

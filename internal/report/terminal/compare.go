@@ -70,5 +70,5 @@ func comparisonCells(r compare.RowSummary) []string {
 			cells[1+i] = table.MetricValue(r.Metric, *value)
 		}
 	}
-	return append(cells, table.Or("-", r.P, func(p float64) string { return fmt.Sprintf("%.3f", p) }))
+	return append(cells, table.OrDash(r.P, table.PValue))
 }

@@ -40,7 +40,7 @@ func Suite(w io.Writer, r *drill.Report) error {
 	for i := range rows {
 		o := &rows[i]
 		fmt.Fprintf(&b, "  %s  %-*s  %s\n", statusWord(o.Status), width, table.OneLine(o.Title), table.OneLine(o.Line()))
-		for _, note := range slices.Concat(o.FurtherDefects(), o.Diff, table.EarlierAttempts(o), o.Notes) {
+		for _, note := range slices.Concat(o.FurtherDefects(), o.Diff, table.DrillNotes(o)) {
 			fmt.Fprintf(&b, "        %-*s  %s\n", width, "", table.OneLine(note))
 		}
 	}
@@ -88,7 +88,7 @@ func Drills(w io.Writer, all []drill.Result) error {
 	for i := range all {
 		o := &all[i]
 		fmt.Fprintf(t, "%s\t%s\t%.1f\t%s\n", o.Name, statusText(o), o.Seconds, table.DrillEvidence(o))
-		for _, line := range slices.Concat(o.Reasons, table.EarlierAttempts(o), o.Notes) {
+		for _, line := range slices.Concat(o.Reasons, table.DrillNotes(o)) {
 			fmt.Fprintf(t, "\t\t\t  %s\n", table.OneLine(line))
 		}
 	}

@@ -43,7 +43,7 @@ func PlanScreen(p *plan.Plan, run *result.Result, columns int) Screen {
 		wholeField("Why", 3, append(p.OtherMisses(), p.Undecided)...),
 		listField("Objectives", 2, objectiveTexts(p)...),
 		{Label: "Settings", Text: settingsText(p), Lines: 5, Whole: len(p.Retries) > 0},
-		listField("Instances", 0, instanceTexts(p)...),
+		listField("Instances", 0, table.InstanceTexts(p)...),
 		figuresField(p),
 		wholeField("Headroom", 2, table.HeadroomTexts(p)...),
 		listField("Demand", 0, table.DemandText(p)),
@@ -91,7 +91,7 @@ func fleetFields(p *plan.Plan, columns int) []Field {
 		wholeField("Autoscaler", 2, table.ScalerText(p.Fleet), filesText(p.Fleet)),
 	}, verified, []Field{
 		listField("Confidence", 1, confidenceText(p)),
-		listField("Measured", 1, instanceTexts(p)...),
+		listField("Measured", 1, table.InstanceTexts(p)...),
 		listField("Prefetch", 1, table.PrefetchText(p.Fleet)),
 		listField("Connections", 1, connections),
 		listField("At the peak", 0, table.DemandText(p)),
@@ -141,13 +141,6 @@ func settingsText(p *plan.Plan) string {
 		words = append(words, "(database connections: "+p.ConnectionsText()+")")
 	}
 	return strings.Join(words, " ")
-}
-
-func instanceTexts(p *plan.Plan) (out []string) {
-	for _, row := range p.Instances {
-		out = append(out, table.InstanceText(row))
-	}
-	return out
 }
 
 // figuresField returns what the verification run measured, or else what the plan predicts.
@@ -228,7 +221,7 @@ func planUnchecked(p *plan.Plan, runFailed bool) (out []string) {
 	if p.IsUntried() && !runFailed {
 		out = append(out, "these settings have not been run")
 	}
-	if p.Met && len(p.Objectives) == 0 && p.Asked.Backlog == 0 {
+	if onlyKeepsUp(p) {
 		out = append(out, "latency, since there is no --slo")
 	}
 	if n := len(p.Certainty.Excluded); n > 0 {
@@ -236,3 +229,6 @@ func planUnchecked(p *plan.Plan, runFailed bool) (out []string) {
 	}
 	return out
 }
+
+// onlyKeepsUp reports whether a plan is met although nothing limits its latency.
+func onlyKeepsUp(p *plan.Plan) bool { return p.Met && len(p.Objectives) == 0 && p.Asked.Backlog == 0 }

@@ -73,7 +73,7 @@ func (w *planWriter) writeVerdict(p *plan.Plan) {
 		status, text := objectiveText(p, o)
 		w.line("  %-7s %s", status, text)
 	}
-	if p.Met && len(p.Objectives) == 0 && p.Asked.Backlog == 0 {
+	if onlyKeepsUp(p) {
 		w.line("  The objective is to keep up with the load; add a latency objective with --slo.")
 	}
 	if outage := outageText(p); outage != "" {

@@ -59,7 +59,7 @@ func searchFields(s *search.Search, columns int, tooBusy bool) []Field {
 		rows = append(rows, wholeField("Limit", 3, fmt.Sprintf("%s, at %s. %s", b.Name, s.ValueText(at), limitText(b))))
 	}
 	rows = append(rows, listField("Confidence", 2, append([]string{s.Support(low, high)}, s.Caveats()...)...))
-	if knee := s.Knee(); knee != nil && *knee < low && s.IsRate() {
+	if knee := search.KneeBelow(s.Knee(), low); knee != nil && s.IsRate() {
 		rows = append(rows, Field{Label: "Knee", Text: fmt.Sprintf("above %s, the p99 is more than twice that at %s",
 			s.ValueText(*knee), s.ValueText(s.Values()[0]))})
 	}

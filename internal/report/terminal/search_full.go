@@ -1,10 +1,8 @@
 package terminal
 
 import (
-	"cmp"
 	"fmt"
 	"io"
-	"slices"
 	"strconv"
 	"strings"
 
@@ -45,7 +43,7 @@ func outageSearch(w io.Writer, r search.OutageReport) error {
 	outcomes := []string{"outcome"}
 	loads := [][]string{loadHeader}
 	for _, load := range r.Loads {
-		for _, p := range slices.SortedStableFunc(slices.Values(load.Probes), func(a, b search.OutageProbe) int { return cmp.Compare(a.Outage, b.Outage) }) {
+		for _, p := range load.ShortestFirst() {
 			rows = append(rows, []string{format.Rate(load.Rate), result.DurationText(p.Outage), table.Bottleneck(p.Bottleneck)})
 			outcomes = append(outcomes, search.Outage{}.VerdictText(search.Probe{
 				Holds:                 p.Holds,

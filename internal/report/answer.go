@@ -5,7 +5,6 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
-	"html/template"
 	"io"
 	"io/fs"
 	"net/url"
@@ -18,7 +17,6 @@ import (
 	"spillway/internal/analysis/search"
 	"spillway/internal/analysis/series"
 	"spillway/internal/input/textfile"
-	"spillway/internal/report/web"
 	"spillway/internal/result"
 )
 
@@ -77,8 +75,7 @@ func (a *Answer) HTML(w io.Writer, pageDir string) (headline string, err error) 
 	}
 	p.useNames()
 	p.Command = a.Command
-	p.Style = template.CSS(web.Report().Style) //nolint:gosec // our own
-	return p.Verdict + "  " + p.Headline, renderPage(w, "answer.html", p)
+	return p.Verdict + "  " + p.Headline, renderPage(w, "answer.html", p, nil)
 }
 
 func (a *Answer) buildPage(links linker) (*answerPage, error) {
@@ -115,7 +112,6 @@ func decodePage[T any](data []byte, links linker, page func(*T, linker) *answerP
 // answerPage is the data of answer.html. Its strings are raw; html/template escapes them.
 type answerPage struct {
 	Command    string
-	Style      template.CSS
 	Verdict    string
 	Class      string // good, bad or warn; by default, that of the verdict
 	Headline   string

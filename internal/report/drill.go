@@ -2,7 +2,6 @@ package report
 
 import (
 	"cmp"
-	_ "embed"
 	"fmt"
 	"html/template"
 	"io"
@@ -16,9 +15,6 @@ import (
 
 // FileSuite is the name of the suite's HTML page, next to the directories of its drills.
 const FileSuite = "drills.html"
-
-//go:embed drill.html
-var suiteTemplate string
 
 // suitePage is the data of drill.html.
 type suitePage struct {
@@ -57,16 +53,11 @@ func writeSuite(w io.Writer, a *drill.Answer, href func(*drill.Result) string) e
 		string(result.Invalid):     "warn",
 		string(drill.Skipped):      "skipped",
 	}
-	t, err := template.New(FileSuite).Funcs(template.FuncMap{
-		"style":  func() template.CSS { return template.CSS(web.Report().Style) },
+	return renderPage(w, "drill.html", suitePageOf(a), template.FuncMap{
 		"class":  func(status any) string { return classes[fmt.Sprint(status)] },
 		"report": href,
 		"notes":  table.DrillNotes,
-	}).Parse(suiteTemplate)
-	if err != nil {
-		return err
-	}
-	return executeTemplate(w, t, suitePageOf(a))
+	})
 }
 
 func suitePageOf(a *drill.Answer) *suitePage {

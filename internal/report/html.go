@@ -41,7 +41,6 @@ type chartSet struct {
 // the first.
 type page struct {
 	Title       string
-	Style       template.CSS
 	Script      template.JS
 	Policy      string // Content-Security-Policy: only the page's own script, and no external resources
 	Data        template.JS
@@ -96,26 +95,27 @@ func HTML(w io.Writer, runs ...*Run) error {
 	if err != nil {
 		return err
 	}
-	return renderPage(w, "page.html", p)
+	return renderPage(w, "page.html", p, nil)
 }
 
-// renderPage executes one of the pages.
-func renderPage(w io.Writer, name string, data any) error {
-	funcs := template.FuncMap{"anchor": definitionID, "pathParts": pathParts, "proseParts": proseParts}
-	t, err := template.New(name).Funcs(funcs).ParseFS(pages, name, "parts.html")
+// renderPage executes the template of a page, which may use those of parts.html and the functions
+// in extra. It writes to w only if that succeeds. A long page gets a table of contents.
+func renderPage(w io.Writer, name string, data any, extra template.FuncMap) error {
+	funcs := template.FuncMap{
+		"anchor":     definitionID,
+		"pathParts":  pathParts,
+		"proseParts": proseParts,
+		"style":      func() template.CSS { return template.CSS(web.Report().Style) }, //nolint:gosec // our own
+	}
+	t, err := template.New(name).Funcs(funcs).Funcs(extra).ParseFS(pages, name, "parts.html")
 	if err != nil {
 		return err
 	}
-	return executeTemplate(w, t, data)
-}
-
-// executeTemplate writes to w only if the template succeeds. A long page gets a table of contents.
-func executeTemplate(w io.Writer, t *template.Template, data any) error {
 	var out bytes.Buffer
 	if err := t.Execute(&out, data); err != nil {
 		return err
 	}
-	_, err := w.Write(withContents(out.Bytes()))
+	_, err = w.Write(withContents(out.Bytes()))
 	return err
 }
 
@@ -171,7 +171,6 @@ func newPage(runs []*Run) (*page, error) {
 	}
 	p.Figures, p.Unmeasured = figureRows(runs)
 	bundle := web.Report()
-	p.Style = template.CSS(bundle.Style)  //nolint:gosec // our own
 	p.Script = template.JS(bundle.Script) //nolint:gosec // our own
 	hash := sha256.Sum256([]byte(bundle.Script))
 	p.Policy = "default-src 'none'; style-src 'unsafe-inline'; script-src 'sha256-" + base64.StdEncoding.EncodeToString(hash[:]) + "'"

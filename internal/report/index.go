@@ -3,7 +3,6 @@ package report
 import (
 	"cmp"
 	"errors"
-	"html/template"
 	"io"
 	"io/fs"
 	"os"
@@ -18,7 +17,6 @@ import (
 	"spillway/internal/analysis/stored"
 	"spillway/internal/analysis/sweep"
 	"spillway/internal/drill"
-	"spillway/internal/report/web"
 	"spillway/internal/result"
 )
 
@@ -118,7 +116,7 @@ func (e *Entry) readRun() error {
 	}
 	e.StartedAt = res.Run.StartedAt
 	e.Verdict = res.Verdict.Word()
-	e.class = verdictClass(res.Verdict.Word())
+	e.class = verdictClass(e.Verdict)
 	e.Summary = res.Run.Name + ": " + problemsLead(res, res.Problems()).Headline
 	e.Settings = settings.Text
 	e.Measures = measuresText(res)
@@ -210,7 +208,6 @@ func FirstRunBelow(dir string) string {
 
 // indexPage is the data of index.html. Its strings are raw; html/template escapes them.
 type indexPage struct {
-	Style  template.CSS
 	Name   string // of the directory
 	Count  string
 	Rows   []indexRow
@@ -227,7 +224,6 @@ type indexRow struct {
 func Index(w io.Writer, entries []Entry, dir, pageDir string) error {
 	shown := entries[:min(len(entries), maxIndexRows)]
 	p := indexPage{
-		Style:  template.CSS(web.Report().Style), //nolint:gosec // our own
 		Name:   filepath.Clean(dir),
 		Count:  IndexCount(entries),
 		Others: len(entries) - len(shown),
@@ -239,7 +235,7 @@ func Index(w io.Writer, entries []Entry, dir, pageDir string) error {
 		}
 		p.Rows = append(p.Rows, row)
 	}
-	return renderPage(w, FileIndex, p)
+	return renderPage(w, FileIndex, p, nil)
 }
 
 // When returns the start to the minute, in UTC.

@@ -211,16 +211,16 @@ func (c sparseTable) writeMarkdown(b *strings.Builder, title string, runs []*Run
 	if len(c) == 0 {
 		return
 	}
-	b.WriteString("\n| " + title + " |")
+	head := []string{title}
 	for _, r := range runs {
-		b.WriteString(" " + escapeMarkdown(r.Result.Run.ID) + " |")
+		head = append(head, r.Result.Run.ID)
 	}
-	b.WriteString("\n|---|" + strings.Repeat("---|", len(runs)) + "\n")
+	b.WriteString("\n" + markdownRow(head...) + "|" + strings.Repeat("---|", len(head)) + "\n")
 	for _, row := range c {
-		b.WriteString("| " + escapeMarkdown(row.name) + " |")
+		cells := []string{row.name}
 		for i, r := range runs {
-			b.WriteString(" " + escapeMarkdown(cmp.Or(row.cells[i], missing(r.Result))) + " |")
+			cells = append(cells, cmp.Or(row.cells[i], missing(r.Result)))
 		}
-		b.WriteString("\n")
+		b.WriteString(markdownRow(cells...))
 	}
 }

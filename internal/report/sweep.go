@@ -2,7 +2,6 @@ package report
 
 import (
 	"fmt"
-	"html/template"
 	"io"
 	"slices"
 	"strconv"
@@ -11,7 +10,6 @@ import (
 	"spillway/internal/analysis/sweep"
 	"spillway/internal/report/table"
 	"spillway/internal/report/terminal"
-	"spillway/internal/report/web"
 	"spillway/internal/result"
 )
 
@@ -20,7 +18,6 @@ type sweepView struct {
 	heatLayout
 	Verdict, Class string
 	Title          string
-	Style          template.CSS
 	Measures       *grid        // the best cells with the four measures; nil if no run is valid
 	Others         int          // cells that Measures and Charts leave out
 	Curves         *sweepCurves // nil unless a number is varied
@@ -64,7 +61,7 @@ type sweepRow struct {
 // Sweep renders a sweep as a self-contained page without scripts. Its links are relative to the
 // sweep's directory.
 func Sweep(w io.Writer, r *sweep.Report) error {
-	return renderPage(w, "sweep.html", newSweepView(r))
+	return renderPage(w, "sweep.html", newSweepView(r), nil)
 }
 
 func newSweepView(r *sweep.Report) *sweepView {
@@ -75,7 +72,6 @@ func newSweepView(r *sweep.Report) *sweepView {
 		Verdict:    answer.Verdict(),
 		Class:      verdictClass(answer.Verdict()),
 		Title:      inWords(answer.Conclusion()),
-		Style:      template.CSS(web.Report().Style), //nolint:gosec // our own
 		Measures:   measuresGrid(r),
 		Others:     max(0, len(r.Rows)-maxBars),
 		Curves:     sweepCurvesOf(r),

@@ -102,7 +102,7 @@ func (o Result) MarshalJSON() ([]byte, error) {
 
 // Skip returns the result of a drill that was not run.
 func Skip(name, reason string) Result {
-	o := NewOutcome(name, nil, nil, 0)
+	o := NewResult(name, nil, nil, 0)
 	o.Status = Skipped
 	o.Reasons = []string{reason}
 	o.Attempts = 0
@@ -117,9 +117,9 @@ func notRun(name, reason string, exitCode int) Result {
 	return o
 }
 
-// NewOutcome builds the Result of a drill from that of its run, or from the error that prevented
+// NewResult builds the Result of a drill from that of its run, or from the error that prevented
 // a result.
-func NewOutcome(name string, res *result.Result, err error, seconds float64) Result {
+func NewResult(name string, res *result.Result, err error, seconds float64) Result {
 	o := Result{
 		Name: name, Seconds: seconds, Attempts: 1,
 		Evidence: result.Evidence{}, Reasons: []string{}, Earlier: []string{}, Notes: []string{}, Checks: result.Checks{},

@@ -22,15 +22,15 @@ func results() []Result {
 		Findings: []result.Finding{{Severity: result.Info, What: "no reason"}, {Severity: result.Error, What: "no mark\x1b[31m"}},
 	}
 	return []Result{
-		NewOutcome("passes", &result.Result{Verdict: result.Pass}, nil, 1),
-		NewOutcome("fails", failed, nil, 2),
-		NewOutcome("proves nothing", invalid, nil, 3),
-		NewOutcome("cannot be had", nil, fmt.Errorf("fault x: %w: no server of ours", fault.ErrUnavailable), 0),
-		NewOutcome("does not start", nil, fmt.Errorf("broker: refused"), 0),
+		NewResult("passes", &result.Result{Verdict: result.Pass}, nil, 1),
+		NewResult("fails", failed, nil, 2),
+		NewResult("proves nothing", invalid, nil, 3),
+		NewResult("cannot be had", nil, fmt.Errorf("fault x: %w: no server of ours", fault.ErrUnavailable), 0),
+		NewResult("does not start", nil, fmt.Errorf("broker: refused"), 0),
 	}
 }
 
-func TestNewOutcome_status(t *testing.T) {
+func TestNewResult_status(t *testing.T) {
 	t.Parallel()
 	all := results()
 	for i, want := range []struct {

@@ -192,7 +192,7 @@ func TestJudge(t *testing.T) {
 		if v := tr.Result.Verdict; row.status == Pass && v != result.Pass || row.status == Fail && v != result.Fail {
 			t.Errorf("%s: the run's verdict is %s", name, v)
 		}
-		o := NewOutcome(row.drill, tr.Result, nil, 1)
+		o := NewResult(row.drill, tr.Result, nil, 1)
 		j.Apply(&o)
 		if want := map[bool]int{true: result.ExitBroken, false: result.ExitMissed}[broken]; row.status == Fail && o.ExitCode != want {
 			t.Errorf("%s: exit code %d, want %d", name, o.ExitCode, want)

@@ -21,7 +21,7 @@ func TestReportHTML_leadsWithFailures(t *testing.T) {
 		cause := f.Cause(result.CodeAckedWithoutEffect, "7 messages were acked and lost")
 		cause.Why, cause.Fix = "the service acks early in hunter2", "ack after the commit"
 	})
-	failed, j := drill.NewOutcome("crash", tr.Result, nil, 1), tr.Judge()
+	failed, j := drill.NewResult("crash", tr.Result, nil, 1), tr.Judge()
 	j.Apply(&failed)
 	failed.Redact(strings.NewReplacer("hunter2", "***").Replace)
 	unchecked := result.Checks{{Name: result.CheckAcks, Status: result.CheckUnknown, Evidence: "not observed"}}

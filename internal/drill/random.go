@@ -332,7 +332,7 @@ func (s *Series) passedBefore(job Job) (Result, bool) {
 	if err != nil || json.Compact(&earlierProfile, res.Profile) != nil || !bytes.Equal(earlierProfile.Bytes(), currentProfile) {
 		return Result{}, false
 	}
-	o := NewOutcome(job.Name, res, nil, res.Run.FinishedAt.Sub(res.Run.StartedAt).Seconds())
+	o := NewResult(job.Name, res, nil, res.Run.FinishedAt.Sub(res.Run.StartedAt).Seconds())
 	o.Notes = append(o.Notes, "not repeated: it already passed with the same build and settings")
 	return o, true
 }

@@ -151,5 +151,5 @@ func RecoverBuiltIn(dir string) (*Answer, error) {
 }
 
 func resultOfRun(name string, res *result.Result) Result {
-	return NewOutcome(name, res, nil, res.Run.FinishedAt.Sub(res.Run.StartedAt).Seconds())
+	return NewResult(name, res, nil, res.Run.FinishedAt.Sub(res.Run.StartedAt).Seconds())
 }

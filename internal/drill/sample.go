@@ -236,7 +236,7 @@ func (s *sampleSearch) runBodies(ctx context.Context, name string, p *profile.Pr
 	dir := filepath.Join(s.series.Dir, DirReferences, name)
 	templates, err := writeTemplates(dir, bodies)
 	if err != nil {
-		return sampleRun{Result: NewOutcome(name, nil, err, 0)}
+		return sampleRun{Result: NewResult(name, nil, err, 0)}
 	}
 	run.templates = templates
 	p.Description = "A run that looks for a template whose messages take effect."

@@ -118,7 +118,7 @@ func (s *Series) Run(ctx context.Context, jobs []Job) (err error) {
 // runJob runs a built-in drill, unless its result is known. It fails if the servers do not start.
 func (s *Series) runJob(ctx context.Context, t *task, job Job, announce func()) (err error) {
 	if job.Unsupported != nil {
-		t.result = new(NewOutcome(job.Name, nil, job.Unsupported, 0))
+		t.result = new(NewResult(job.Name, nil, job.Unsupported, 0))
 		return nil //nolint:nilerr // the drill is skipped
 	}
 	if before, ok := s.passedBefore(job); ok && !t.awaitsRepeat {
@@ -127,7 +127,7 @@ func (s *Series) runJob(ctx context.Context, t *task, job Job, announce func()) 
 	}
 	announce()
 	if s.persistent, err = t.lane.Prepare(ctx, job.Profile); errors.Is(err, fault.ErrUnavailable) {
-		t.result = new(NewOutcome(job.Name, nil, err, 0))
+		t.result = new(NewResult(job.Name, nil, err, 0))
 		t.awaitsRepeat = false
 		return nil
 	}
@@ -151,7 +151,7 @@ func (s *Series) notStarted(tasks []*task, t *task, err error) error {
 	if remaining == len(tasks)-1 && !t.awaitsRepeat {
 		return err
 	}
-	o := NewOutcome(t.name, nil, err, 0)
+	o := NewResult(t.name, nil, err, 0)
 	o.ExitCode = s.Runner.ExitCode(err)
 	o.Attempts = 0
 	switch {

@@ -319,7 +319,7 @@ func TestSuite_stopsAfterViolatedConstraints(t *testing.T) {
 		if violated {
 			res.Findings = []result.Finding{{Code: result.CodeConstraintViolations, What: "PostgreSQL refused 199 writes"}}
 		}
-		o := NewOutcome(trial.SteadyLoad, res, nil, 1)
+		o := NewResult(trial.SteadyLoad, res, nil, 1)
 		o.Status = Inconclusive
 		if suite.Record(&o, res); (suite.failedStart != nil) != violated {
 			t.Errorf("with violations: %t; later drills are stopped by %+v", violated, suite.failedStart)

@@ -20,13 +20,13 @@ func missing(thresholds ...string) *result.Result {
 	return res
 }
 
-func TestNewOutcome_onlyLowerBoundsOfADrillAreInconclusive(t *testing.T) {
+func TestNewResult_onlyLowerBoundsOfADrillAreInconclusive(t *testing.T) {
 	t.Parallel()
 	for _, name := range profiles.Drills() {
 		for _, threshold := range builtInJob(t, name).Profile.Thresholds {
 			res := missing(threshold)
 			res.Profile = json.RawMessage(`{"broker": "` + builtInJob(t, name).Profile.Broker + `"}`)
-			o := drill.NewOutcome(name, res, nil, 1)
+			o := drill.NewResult(name, res, nil, 1)
 			weak := o.Status == drill.Inconclusive && o.ExitCode == result.ExitInvalid && strings.HasSuffix(o.Line(), "too weak to test the workers: "+threshold+": observed 1")
 			failed := o.Status == drill.Fail && o.ExitCode == result.ExitMissed
 			if lowerBound := strings.Contains(threshold, ">"); weak != lowerBound || failed == lowerBound {
@@ -36,7 +36,7 @@ func TestNewOutcome_onlyLowerBoundsOfADrillAreInconclusive(t *testing.T) {
 	}
 }
 
-func TestNewOutcome_weakStimulusHidesNoFailure(t *testing.T) {
+func TestNewResult_weakStimulusHidesNoFailure(t *testing.T) {
 	t.Parallel()
 	const retries = "messages.retries_scheduled>=100"
 	for name, row := range map[string]struct {
@@ -68,7 +68,7 @@ func TestNewOutcome_weakStimulusHidesNoFailure(t *testing.T) {
 		if row.change != nil {
 			row.change(res)
 		}
-		if o := drill.NewOutcome(row.drill, res, nil, 1); o.Status != row.want {
+		if o := drill.NewResult(row.drill, res, nil, 1); o.Status != row.want {
 			t.Errorf("%s: %s (%s), want %s", name, o.Status, o.Line(), row.want)
 		}
 	}

@@ -58,7 +58,7 @@ func TestGolden_builtInDrills(t *testing.T) {
 	const dir = "builtin"
 	var outcomes []drill.Result
 	for _, d := range recordedDrills(t, dir) {
-		outcomes = append(outcomes, drill.NewOutcome(d.Name, recordedResult(t, dir, d.Name), nil, d.Seconds))
+		outcomes = append(outcomes, drill.NewResult(d.Name, recordedResult(t, dir, d.Name), nil, d.Seconds))
 	}
 	equalGoldenOutcomes(t, dir, outcomes, func(w io.Writer) error { return terminal.Drills(w, outcomes) })
 }
@@ -98,7 +98,7 @@ func (d recordedDrill) judge(t *testing.T, dir string) drill.Result {
 		trial := drill.Trial{Drill: definition, Profile: profile.Recorded(res.Profile), Result: res}
 		judgement := trial.Judge()
 		judgement.AlignResult(res)
-		o = drill.NewOutcome(d.Name, res, nil, d.Seconds)
+		o = drill.NewResult(d.Name, res, nil, d.Seconds)
 		judgement.Apply(&o)
 	}
 	o.Title, o.Description = definition.Title(), definition.Doc
@@ -158,7 +158,7 @@ func TestDrills_keepTextsLiteral(t *testing.T) {
 func TestReadDrills_takesStatusesFromThePage(t *testing.T) {
 	t.Parallel()
 	dir, res := t.TempDir(), recordedResult(t, "drills", "steady-load")
-	missed, notRun := drill.NewOutcome("steady-load", res, nil, 1), drill.Skip("deadlock", "not run: <why>")
+	missed, notRun := drill.NewResult("steady-load", res, nil, 1), drill.Skip("deadlock", "not run: <why>")
 	missed.Title, missed.Status, missed.Summary = "steady load", drill.Inconclusive, "the fault missed"
 	missed.Earlier, missed.Notes = []string{"inconclusive: 'once'"}, []string{"a note"}
 	notRun.Title, notRun.Status = "deadlock", drill.Inconclusive

@@ -43,7 +43,7 @@ func (c *gateComment) addBlock(block string) {
 func (c *gateComment) addVerdict() {
 	r := c.report
 	word, outcome := r.Verdict()
-	headline := result.Joined(": ", r.Name, result.Joined("; ", outcome, c.cause.What)) + r.Novelties() + format.Names(r.Limits())
+	headline := result.Joined(": ", r.Name, result.Joined("; ", outcome, c.cause.What)) + r.NewFindingsClause() + format.Names(r.Limits())
 	c.addBlock("**" + word + "** " + markdownSentence(headline) + "\n")
 	notes := slices.DeleteFunc(gateNotes(r), func(note string) bool { return strings.Contains(headline, note) })
 	list := labelledBullets("Cause", c.cause.Why) + labelledBullets("Fix", c.cause.Fix) + labelledBullets("Also", c.cause.Others...) + labelledBullets("Note", notes...)

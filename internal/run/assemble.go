@@ -161,7 +161,7 @@ func (r *run) addLoad() (err error) {
 		Profile: r.Profile, Run: r.RunID, Seed: r.id.Seed, Files: r.Files, Base: r.clock, Driver: r.Namespace.Driver(0), Plan: r.Plan,
 		Postgres:  func(conns int) postgres.Config { return r.DatabaseConfig(r.DB.Schema(), conns, "spillway-orders") },
 		Observers: r.loadObserver, Unobserved: r.Unobserved, Links: r.monitor.Links(), Latencies: r.monitor.Latencies, Metrics: r.monitor.Metrics,
-		TraceEvery: r.opts.Traces.sampleInterval(), Requests: r.startedSystem.Requests, Contents: r.Pairing.Contents(),
+		TraceEvery: r.opts.Traces.sampleInterval(), Requests: r.startedSystem.Requests, Contents: r.WritePairing.MessageOrder(),
 		AwaitFinished: r.startedSystem.AwaitFinished,
 	}
 	if r.opts.Saturate {

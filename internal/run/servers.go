@@ -34,8 +34,8 @@ func envOf(o *Options) sut.Env {
 	address.Dedicated = address.Dedicated && o.Profile.Service.Configured()
 	return sut.Env{
 		Profile: o.Profile, RunID: o.RunID, Version: o.Version, Files: o.Files, AllowHosts: o.AllowHosts, Unobserved: o.Unobserved, Log: o.Log,
-		BrokerAddress: address, PostgresURI: o.Servers.Postgres, Temporary: !o.Servers.Persistent, Pairing: o.Pairing, Reference: o.Reference, FollowUps: o.FollowUps,
-		Effects: o.Effects, JobLimit: o.JobLimit, Outputs: o.Outputs, Counts: o.Counts, PairSeed: o.PairSeed, Ignoring: o.Ignoring, Checkout: o.Checkout,
+		BrokerAddress: address, PostgresURI: o.Servers.Postgres, Temporary: !o.Servers.Persistent, WritePairing: o.Pairing, Reference: o.Reference, EventPairing: o.FollowUps,
+		EffectPairing: o.Effects, JobLimit: o.JobLimit, Outputs: o.Outputs, Counts: o.Counts, PairSeed: o.PairSeed, Ignoring: o.Ignoring, Checkout: o.Checkout,
 		KeepValues: o.KeepValues, AwaitInstances: o.AwaitInstances,
 	}
 }

@@ -47,12 +47,12 @@ type Env struct {
 	Temporary     bool // every server was started for this command
 
 	// These connect the run of a drill to its reference runs, and are zero otherwise. See run.Options.
-	Pairing   *commits.Pairing
-	Effects   *completion.Pairing
-	FollowUps *publishes.Pairing
-	Reference *orders.Reference
-	Outputs   admin.Outputs
-	JobLimit  time.Duration
+	WritePairing  *commits.Pairing
+	EffectPairing *completion.Pairing
+	EventPairing  *publishes.Pairing
+	Reference     *orders.Reference
+	Outputs       admin.Outputs
+	JobLimit      time.Duration
 
 	// These are for the runs of a gate, and are zero otherwise. See run.Options.
 	PairSeed   uint64

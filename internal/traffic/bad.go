@@ -68,7 +68,7 @@ func (ld *Load) badKind(seq int64) string {
 	if len(ld.cfg.Profile.Load.Bad) == 0 {
 		return ""
 	}
-	return ld.orderFactory.BadKind(ld.content(seq))
+	return ld.orderFactory.BadKind(ld.drillSeq(seq))
 }
 
 // OrderVersion returns the number of the order that a message is about, and the version of that order.

@@ -107,7 +107,7 @@ func (ld *Load) TypeOf(seq int64) int {
 	if len(ld.cfg.Profile.Message.Versions) == 0 {
 		return 0
 	}
-	_, version := ld.OrderVersion(ld.content(seq))
+	_, version := ld.OrderVersion(ld.drillSeq(seq))
 	return int(version - 1)
 }
 
@@ -118,8 +118,8 @@ func (ld *Load) FirstOfOrder(order int64) int64 {
 	return order/open*open*int64(a.Versions) + order%open
 }
 
-// content returns the number that a message has in a drill; see Config.Contents.
-func (ld *Load) content(seq int64) int64 {
+// drillSeq returns the number that a message has in a drill; see Config.Contents.
+func (ld *Load) drillSeq(seq int64) int64 {
 	if seq >= 0 && seq < int64(len(ld.cfg.Contents)) {
 		return ld.cfg.Contents[seq]
 	}

@@ -13,8 +13,8 @@ type LoggedError struct {
 	Constraint bool
 }
 
-// IsCalm reports whether a run breaks nothing on purpose.
-func IsCalm(p *profile.Profile) bool {
+// InjectsNoFailure reports whether a run breaks nothing on purpose.
+func InjectsNoFailure(p *profile.Profile) bool {
 	return len(p.Faults)+len(p.Load.Bad) == 0 && p.Publish.Replay.Share == 0 && p.Service.Dependency.Refused() == 0
 }
 
@@ -24,7 +24,7 @@ func IsCalm(p *profile.Profile) bool {
 func (f *Findings) LoggedErrors(all []LoggedError, p *profile.Profile, offered int64, noEffect bool) {
 	for _, logged := range all {
 		record := f.Info
-		ofMost := IsCalm(p) && 2*logged.Count >= offered
+		ofMost := InjectsNoFailure(p) && 2*logged.Count >= offered
 		if noEffect || ofMost {
 			record = f.Warn
 		}

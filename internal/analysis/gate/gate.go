@@ -114,7 +114,7 @@ type Check struct {
 	scale       float64 // if above 0, Worse and Allowed are fractions of it, and are shown in the metric's unit
 	standsAlone bool    // Reason needs no name before it
 	isDiagnosis bool
-	newFinding  string // how the headline names it among what is new; see Report.Novelties
+	newFinding  string // how the headline names it among what is new; see NewFindingsClause
 
 	problem result.Problem // the cause and the fix of a failure, if known
 	row     string         // an example of a changed value

@@ -16,7 +16,7 @@ func (r *Report) Headline() string {
 	if outcome == "" {
 		return word + "  " + r.Name
 	}
-	return fmt.Sprintf("%s  %s: %s; %s%s", word, r.Name, outcome, r.Reason()+r.Novelties(), r.Limits())
+	return fmt.Sprintf("%s  %s: %s; %s%s", word, r.Name, outcome, r.Reason()+r.NewFindingsClause(), r.Limits())
 }
 
 const noVerdict = "NO VERDICT"

@@ -14,9 +14,9 @@ import (
 // maxNewFindings is the number of diagnoses and scans that a headline names. It counts the others.
 const maxNewFindings = 4
 
-// Novelties returns a clause with the new diagnoses and sequential scans, or "". It is short, so that a
+// NewFindingsClause returns a clause with the new diagnoses and sequential scans, or "". It is short, so that a
 // screen need not cut it.
-func (r *Report) Novelties() string {
+func (r *Report) NewFindingsClause() string {
 	var names []string
 	for i, c := range WorstFirst(r.Checks) {
 		isReason := i == 0 && c.Status == r.Status

@@ -49,7 +49,7 @@ func wantNew(t *testing.T, r *gate.Report, want string) {
 	if want != "" {
 		want = "; new: " + want
 	}
-	if got := r.Novelties(); got != want {
+	if got := r.NewFindingsClause(); got != want {
 		t.Errorf("got %q, want %q", got, want)
 	}
 	comment, _, _ := strings.Cut(golden.Rendered(t, report.GateMarkdown, r), "\n")
@@ -111,7 +111,7 @@ func TestScans(t *testing.T) {
 	}
 }
 
-func TestNovelties(t *testing.T) {
+func TestNewFindings(t *testing.T) {
 	t.Parallel()
 	warns := func(codes ...string) func(*gatetest.Service) {
 		return func(s *gatetest.Service) { s.Warnings = codes }
@@ -146,7 +146,7 @@ func TestNovelties(t *testing.T) {
 	}
 }
 
-func TestNovelties_leaveOutTheReason(t *testing.T) {
+func TestNewFindings_leaveOutTheReason(t *testing.T) {
 	t.Parallel()
 	for name, c := range map[string]struct {
 		change func(*result.Result)

@@ -23,18 +23,18 @@ func TestTails(t *testing.T) {
 		want     gate.Status
 		says     string
 	}{
-		"unchanged":                   {gatetest.CalmStorm, gatetest.CalmStorm, gate.Pass, "no worse than its baseline in 8 metrics"},
-		"fivefold p99":                {gatetest.CalmStorm, gatetest.Storm{P99: 5.6, Age: 1.2, Size: 50, Recovery: 0.9}, gate.Fail, "latency_seconds.sojourn.p99: 5.60 s, up from 1.10 s (limit +380 ms)"},
-		"fivefold age":                {gatetest.CalmStorm, gatetest.Storm{P99: 1.1, Age: 6, Size: 50, Recovery: 0.9}, gate.Fail, "oldest_age_seconds.unsettled.max: 6.00 s"},
-		"twice the storm":             {gatetest.CalmStorm, gatetest.Storm{P99: 1.1, Age: 1.2, Size: 100, Recovery: 0.9}, gate.Fail, "retry_storm.smoothed_per_second: 100"},
-		"slow recovery":               {gatetest.CalmStorm, gatetest.Storm{P99: 1.1, Age: 1.2, Size: 50, Recovery: 5.4}, gate.Fail, "retry_storm.recovery_seconds: 5.40 s"},
-		"no recovery":                 {gatetest.CalmStorm, gatetest.Storm{P99: 1.1, Age: 1.2, Size: 50, Recovery: -1}, gate.Fail, "7.00 s, up from 900 ms"},
+		"unchanged":                   {gatetest.MildStorm, gatetest.MildStorm, gate.Pass, "no worse than its baseline in 8 metrics"},
+		"fivefold p99":                {gatetest.MildStorm, gatetest.Storm{P99: 5.6, Age: 1.2, Size: 50, Recovery: 0.9}, gate.Fail, "latency_seconds.sojourn.p99: 5.60 s, up from 1.10 s (limit +380 ms)"},
+		"fivefold age":                {gatetest.MildStorm, gatetest.Storm{P99: 1.1, Age: 6, Size: 50, Recovery: 0.9}, gate.Fail, "oldest_age_seconds.unsettled.max: 6.00 s"},
+		"twice the storm":             {gatetest.MildStorm, gatetest.Storm{P99: 1.1, Age: 1.2, Size: 100, Recovery: 0.9}, gate.Fail, "retry_storm.smoothed_per_second: 100"},
+		"slow recovery":               {gatetest.MildStorm, gatetest.Storm{P99: 1.1, Age: 1.2, Size: 50, Recovery: 5.4}, gate.Fail, "retry_storm.recovery_seconds: 5.40 s"},
+		"no recovery":                 {gatetest.MildStorm, gatetest.Storm{P99: 1.1, Age: 1.2, Size: 50, Recovery: -1}, gate.Fail, "7.00 s, up from 900 ms"},
 		"no recovery in a short run":  {gatetest.Storm{P99: 1.1, Age: 1.2, Size: 50, Recovery: 7.5}, gatetest.Storm{P99: 1.1, Age: 1.2, Size: 50, Recovery: -1}, gate.Undecided, "no recovery was seen in 10 runs"},
-		"recovery where none was":     {gatetest.Storm{P99: 1.1, Age: 1.2, Size: 50, Recovery: -1}, gatetest.CalmStorm, gate.Pass, "no worse"},
-		"a storm where none was":      {gatetest.Storm{P99: 1.1, Age: 1.2, Size: 0, Recovery: 0.9}, gatetest.CalmStorm, gate.Fail, "up from 0 (limit +10)"},
+		"recovery where none was":     {gatetest.Storm{P99: 1.1, Age: 1.2, Size: 50, Recovery: -1}, gatetest.MildStorm, gate.Pass, "no worse"},
+		"a storm where none was":      {gatetest.Storm{P99: 1.1, Age: 1.2, Size: 0, Recovery: 0.9}, gatetest.MildStorm, gate.Fail, "up from 0 (limit +10)"},
 		"below the relative floor":    {gatetest.Storm{P99: 10, Age: 10, Size: 500, Recovery: 10}, gatetest.Storm{P99: 12.5, Age: 12.5, Size: 625, Recovery: 12.5}, gate.Pass, "within the"},
 		"below the absolute floors":   {gatetest.Storm{P99: 0.005, Age: 0.01, Size: 0, Recovery: 0}, gatetest.Storm{P99: 0.04, Age: 0.2, Size: 8, Recovery: 0.9}, gate.Pass, "within the"},
-		"better in each of the tails": {gatetest.CalmStorm, gatetest.Storm{P99: 0.1, Age: 0.1, Size: 0, Recovery: 0}, gate.Pass, "no worse"},
+		"better in each of the tails": {gatetest.MildStorm, gatetest.Storm{P99: 0.1, Age: 0.1, Size: 0, Recovery: 0}, gate.Pass, "no worse"},
 	} {
 		r := gatetest.Judged(t, gatetest.StormRuns(10, c.was, 0, 1), gatetest.StormRuns(10, c.now, 0, 2), true)
 		if r.Status != c.want || !strings.Contains(r.Headline(), c.says) {
@@ -57,7 +57,7 @@ func TestTails_millisecondNoiseIsAPass(t *testing.T) {
 func TestTails_wideBoundsPreventEarlyPass(t *testing.T) {
 	t.Parallel()
 	for worst, stops := range map[float64]bool{1.15: true, 3: false} {
-		was, now := gatetest.StormRuns(7, gatetest.CalmStorm, 0.01, 3), gatetest.StormRuns(7, gatetest.CalmStorm, 0.01, 5)
+		was, now := gatetest.StormRuns(7, gatetest.MildStorm, 0.01, 3), gatetest.StormRuns(7, gatetest.MildStorm, 0.01, 5)
 		for _, r := range slices.Concat(was, now) {
 			r.Inbox.WALBytesPerMessage = result.Number(700)
 		}
@@ -71,7 +71,7 @@ func TestTails_wideBoundsPreventEarlyPass(t *testing.T) {
 func TestTails_missingValues(t *testing.T) {
 	t.Parallel()
 	const path = "retry_storm.smoothed_per_second"
-	released, current := gatetest.StormRuns(10, gatetest.CalmStorm, 0, 1), gatetest.StormRuns(10, gatetest.CalmStorm, 0, 2)
+	released, current := gatetest.StormRuns(10, gatetest.MildStorm, 0, 1), gatetest.StormRuns(10, gatetest.MildStorm, 0, 2)
 	for _, r := range released {
 		r.RetryStorm.SizePerSecond, r.RetryStorm.SmoothedPerSecond = nil, nil
 	}
@@ -88,7 +88,7 @@ func TestTails_stormSize(t *testing.T) {
 	t.Parallel()
 	// side returns runs with both sizes. A smoothed size of 0 is that of a release that lacks it.
 	side := func(smoothed, unsmoothed float64, seed uint64) compare.Side {
-		runs := gatetest.StormRuns(10, gatetest.CalmStorm, 0, seed)
+		runs := gatetest.StormRuns(10, gatetest.MildStorm, 0, seed)
 		for _, r := range runs {
 			r.RetryStorm.SmoothedPerSecond, r.RetryStorm.SizePerSecond = &smoothed, &unsmoothed
 			if smoothed == 0 {
@@ -154,7 +154,7 @@ func TestThroughput_isShownAsAShareOfTheBaseline(t *testing.T) {
 func TestTails_decideNothingBesideChosenMetrics(t *testing.T) {
 	t.Parallel()
 	g := gate.Gate{Policy: gate.Default(), Metrics: []compare.Metric{{Path: "rates.applied_per_second"}}}
-	was, now := compare.Side{Runs: gatetest.StormRuns(10, gatetest.CalmStorm, 0, 1)}, compare.Side{Runs: gatetest.StormRuns(10, gatetest.Storm{P99: 5.6, Age: 5.7, Size: 50, Recovery: 5.4}, 0, 2)}
+	was, now := compare.Side{Runs: gatetest.StormRuns(10, gatetest.MildStorm, 0, 1)}, compare.Side{Runs: gatetest.StormRuns(10, gatetest.Storm{P99: 5.6, Age: 5.7, Size: 50, Recovery: 5.4}, 0, 2)}
 	r := must.Get(g.Judge(was, now, true))(t)
 	if want := "End-to-end latency p99 (info): 5.60 s, up from"; r.Status != gate.Pass || !strings.Contains(golden.Rendered(t, terminal.Gate, r.Answer("")), want) {
 		t.Errorf("want a pass and %q in\n%s", want, golden.Rendered(t, terminal.Gate, r.Answer("")))
@@ -197,7 +197,7 @@ func TestThresholds_correctedForTheirNumber(t *testing.T) {
 
 func TestTails_onePairIsNoPass(t *testing.T) {
 	t.Parallel()
-	c := must.Get(compare.Of(compare.Side{Runs: gatetest.StormRuns(1, gatetest.CalmStorm, 0, 1)}, compare.Side{Runs: gatetest.StormRuns(1, gatetest.Storm{P99: 5.6, Age: 6, Size: 100, Recovery: 5}, 0, 2)}, compare.Options{Paired: true}))(t)
+	c := must.Get(compare.Of(compare.Side{Runs: gatetest.StormRuns(1, gatetest.MildStorm, 0, 1)}, compare.Side{Runs: gatetest.StormRuns(1, gatetest.Storm{P99: 5.6, Age: 6, Size: 100, Recovery: 5}, 0, 2)}, compare.Options{Paired: true}))(t)
 	for _, got := range gate.CheckTails(gate.Policy{}, c) {
 		if got.Status != gate.Unknown {
 			t.Errorf("%s is %s, want unknown", got.Name, got.Status)
@@ -208,8 +208,8 @@ func TestTails_onePairIsNoPass(t *testing.T) {
 func TestThreshold_undecidedRecoveryIsNoPass(t *testing.T) {
 	t.Parallel()
 	const expression = "retry_storm.recovery_seconds<20s"
-	was := gatetest.StormRuns(10, gatetest.CalmStorm, 0, 1)
-	now := gatetest.StormRuns(10, gatetest.CalmStorm, 0, 2)
+	was := gatetest.StormRuns(10, gatetest.MildStorm, 0, 1)
+	now := gatetest.StormRuns(10, gatetest.MildStorm, 0, 2)
 	for _, r := range now {
 		r.Thresholds = []result.ThresholdOutcome{{Expression: expression, AtLeast: new(0.5), Undecided: true}}
 	}

@@ -161,7 +161,7 @@ func (b *bench) run(d *drill, deliveries []delivery, order writes.Order, rules *
 	}
 	ids := map[int64]string{} // by content
 	for seq := range n {
-		ids[order.Content(seq)] = envelope.Identity{Run: run, Seq: seq}.MessageID(b.now)
+		ids[order.DrillSeq(seq)] = envelope.Identity{Run: run, Seq: seq}.MessageID(b.now)
 	}
 	names := attribution.NewNames(run, []envelope.Key{must.Get(envelope.ParseKey("order-{{seq}}"))(b.t)}, func() int64 { return n }, order)
 	rec := &recording{log: attribution.NewLog(rules), tally: attribution.NewTally(rules, names, b.now)}

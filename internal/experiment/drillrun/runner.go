@@ -98,7 +98,7 @@ func (r *Runner) Run(ctx context.Context, job drill.Job, dir string) drill.Resul
 	started := time.Now()
 	files, err := r.options.Files.With(job.Templates)
 	if err != nil {
-		return drill.NewOutcome(job.Name, nil, err, 0)
+		return drill.NewResult(job.Name, nil, err, 0)
 	}
 	options := r.runOptions(job, dir, files)
 	trial := &serviceTrial{Trial: job.Trial, serverFlags: r.options.Servers.Flags}
@@ -109,7 +109,7 @@ func (r *Runner) Run(ctx context.Context, job drill.Job, dir string) drill.Resul
 		job.Pairing.Diff = nil // of an earlier attempt
 	}
 	res, err := run.Run(ctx, options)
-	o := drill.NewOutcome(job.Name, res, err, time.Since(started).Seconds())
+	o := drill.NewResult(job.Name, res, err, time.Since(started).Seconds())
 	if res == nil && err != nil {
 		o.ExitCode = exit.Code(experiment.RunError(ctx, err))
 	}

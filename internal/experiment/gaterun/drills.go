@@ -91,7 +91,7 @@ func (g *gateDrills) runOnSide(ctx context.Context, side string, names []string)
 	stopErr := runner.StopLanes()
 	for _, name := range names { // a consumer has other drills than a producer
 		if !slices.ContainsFunc(series.Results, func(o drill.Result) bool { return o.Name == name }) {
-			series.Results = append(series.Results, drill.NewOutcome(name, nil, errNoSuchDrill, 0))
+			series.Results = append(series.Results, drill.NewResult(name, nil, errNoSuchDrill, 0))
 		}
 	}
 	for i := range series.Results {

@@ -15,16 +15,16 @@ import (
 )
 
 // Names finds the messages that a value names: by their id, by a business key, or by a UUID that only
-// their content has.
+// their drillSeq has.
 type Names struct {
 	idStart   string // the hexadecimal digits that all ids of the run have before their sequence number
 	idPattern *regexp.Regexp
 	runNumber string // the value of {{run}}
 	keys      []func(text string, each func(n int64))
-	orderKeys []func(text string, each func(content int64))
+	orderKeys []func(text string, each func(drillSeq int64))
 	span      func() int64
 	order     writes.Order
-	seqOf     map[int64]int64 // by content; nil without an order
+	seqOf     map[int64]int64 // by drillSeq; nil without an order
 
 	mu           sync.Mutex // guards the maps
 	uuids, older map[envelope.UUID]origin
@@ -54,8 +54,8 @@ func NewNames(run string, keys []envelope.Key, span func() int64, order writes.O
 	if order != nil {
 		n.seqOf = map[int64]int64{}
 	}
-	for seq, content := range order {
-		n.seqOf[content] = int64(seq)
+	for seq, drillSeq := range order {
+		n.seqOf[drillSeq] = int64(seq)
 	}
 	for _, k := range keys {
 		if k.Distinctive() {
@@ -67,7 +67,7 @@ func NewNames(run string, keys []envelope.Key, span func() int64, order writes.O
 
 // AddOrderKeys adds the keys that all messages of an order share. Such a key names the first of them, in a
 // commit that has no other name.
-func (n *Names) AddOrderKeys(run string, keys []envelope.Key, firstOf func(order int64) (content int64)) {
+func (n *Names) AddOrderKeys(run string, keys []envelope.Key, firstOf func(order int64) (drillSeq int64)) {
 	for _, k := range keys {
 		if !k.Distinctive() {
 			continue
@@ -201,10 +201,10 @@ func (n *Names) findIn(text string, m *mentions) {
 // appendFound appends the messages that were due, and whose keys a text has.
 func (n *Names) appendFound(seqs []int64, keys []func(string, func(int64)), text string) []int64 {
 	for _, find := range keys {
-		find(text, func(content int64) {
-			seq, sent := n.seqOf[content]
+		find(text, func(drillSeq int64) {
+			seq, sent := n.seqOf[drillSeq]
 			if n.seqOf == nil {
-				seq = content
+				seq = drillSeq
 				sent = true
 			}
 			if sent && seq < n.span() {

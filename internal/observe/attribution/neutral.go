@@ -29,7 +29,7 @@ func (n *Names) neutralText(text string) string {
 	if len(text) >= shortestID {
 		text = n.idPattern.ReplaceAllStringFunc(text, func(id string) string {
 			seq, _ := strconv.ParseInt(id[len(id)-seqDigits:], 16, 64) // the pattern has only such digits
-			return fmt.Sprintf("<id %d>", n.order.Content(seq))
+			return fmt.Sprintf("<id %d>", n.order.DrillSeq(seq))
 		})
 		text = n.withoutUUIDs(text)
 	}
@@ -41,7 +41,7 @@ func (n *Names) withoutUUIDs(text string) string {
 	var pairs []string
 	eachUUID(strings.ToLower(text), func(id envelope.UUID) {
 		if o, found := n.originOf(id); found {
-			name := fmt.Sprintf("<uuid %d of %d>", o.index, n.order.Content(o.seq))
+			name := fmt.Sprintf("<uuid %d of %d>", o.index, n.order.DrillSeq(o.seq))
 			for _, form := range []string{id.String(), hex.EncodeToString(id[:])} {
 				pairs = append(pairs, form, name, strings.ToUpper(form), name)
 			}

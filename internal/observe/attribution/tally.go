@@ -58,12 +58,12 @@ const maxWorkPause = 500 * time.Millisecond
 func (t *Tally) Add(tx *Transaction, at time.Time, counts bool) {
 	named := tx.namedByRows()
 	for seq := range named {
-		t.LastCommit[t.Order.Content(seq)] = at
-		if content := t.Order.Content(seq); counts {
-			if t.Named[content] == nil {
-				t.Named[content] = &writes.Span{First: at}
+		t.LastCommit[t.Order.DrillSeq(seq)] = at
+		if drillSeq := t.Order.DrillSeq(seq); counts {
+			if t.Named[drillSeq] == nil {
+				t.Named[drillSeq] = &writes.Span{First: at}
 			}
-			t.Named[content].Last = at
+			t.Named[drillSeq].Last = at
 			t.lastNamed = time.Now()
 		}
 	}
@@ -91,7 +91,7 @@ func (t *Tally) addChanges(tx *Transaction, at time.Time) {
 		if !named[c.Owner] {
 			c.Owner = owner
 		}
-		c.Owner = t.Order.Content(c.Owner)
+		c.Owner = t.Order.DrillSeq(c.Owner)
 		c.Commit = t.commits
 		c.InBatch = len(named) > 1
 		if i < len(tx.rows.changes) {
@@ -103,15 +103,15 @@ func (t *Tally) addChanges(tx *Transaction, at time.Time) {
 	if tx.rows.ignoredBytes > maxIgnoredBytes {
 		t.Ignored = nil
 	}
-	maps.Copy(t.Blind, tx.rows.blind)
+	maps.Copy(t.WithoutOldRows, tx.rows.blind)
 }
 
 // AddInHand records which messages the service held at a commit that names only their order.
 func (t *Tally) AddInHand(held []int64) {
 	t.Unheld = t.Unheld || len(held) == 0
 	for _, seq := range held {
-		content := t.Order.Content(seq)
-		t.InHand[content] = t.InHand[content] || len(held) == 1
+		drillSeq := t.Order.DrillSeq(seq)
+		t.InHand[drillSeq] = t.InHand[drillSeq] || len(held) == 1
 	}
 }
 

@@ -65,7 +65,7 @@ func (o *Observer) Reconcile(outcome *lifecycle.Facts, truth *account.Truth) {
 func (o *Observer) unnamedTypes() (unnamed []int) {
 	isNamed := map[int]bool{}
 	for seq := range o.wiring.Messages.Span() {
-		if o.wiring.TypeOf != nil && o.tally.Named[o.tally.Order.Content(seq)] != nil {
+		if o.wiring.TypeOf != nil && o.tally.Named[o.tally.Order.DrillSeq(seq)] != nil {
 			isNamed[o.wiring.TypeOf(seq)] = true
 		}
 	}
@@ -198,8 +198,8 @@ type Serial struct {
 	GaveUp    bool                   // set by the run if the service was too slow
 }
 
-// Contents returns Order. The pairing may be nil.
-func (p *Pairing) Contents() writes.Order {
+// MessageOrder returns Order. The pairing may be nil.
+func (p *Pairing) MessageOrder() writes.Order {
 	if p == nil {
 		return nil
 	}

@@ -153,7 +153,7 @@ func TestReconcile(t *testing.T) {
 			o.tally.Largest = table
 		}
 	}
-	blind := func(o *Observer, _ *account.Truth) { o.tally.Blind["effects"] = true }
+	blind := func(o *Observer, _ *account.Truth) { o.tally.WithoutOldRows["effects"] = true }
 	busy := func(o *Observer, _ *account.Truth) { o.tally.Busy = []string{"effects"} }
 	discarded := func(o *Observer, truth *account.Truth) {
 		invalid(o, truth)

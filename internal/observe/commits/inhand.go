@@ -44,7 +44,7 @@ func (o *Observer) inHand(firsts []int64, at time.Time) (held []int64) {
 
 // wasOnlyInHand reports whether no row names a message that has a commit.
 func (o *Observer) wasOnlyInHand(seq int64) bool {
-	return o.tally != nil && o.tally.Named[o.tally.Order.Content(seq)] == nil
+	return o.tally != nil && o.tally.Named[o.tally.Order.DrillSeq(seq)] == nil
 }
 
 // markInHand adds such messages to truth, unless the service gave them back: the commit may have been that of a job.

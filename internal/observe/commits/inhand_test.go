@@ -36,7 +36,7 @@ func playOrders(t *testing.T, words string, pairing *Pairing) (*Observer, accoun
 	o.Wire(Wiring{
 		Clock: event.NewClock(), Messages: messages, IsBad: never, Rejected: never,
 		Failed:       func(seq int64) bool { return seq == 0 },
-		TypeOf:       func(seq int64) int { return int(pairing.Order.Content(seq) / 2) },
+		TypeOf:       func(seq int64) int { return int(pairing.Order.DrillSeq(seq) / 2) },
 		FirstOfOrder: func(order int64) int64 { return order },
 		AggregateOf:  func(content int64) int64 { return content % 2 },
 		InHand:       func(int64, time.Time) []int64 { return held },
@@ -50,7 +50,7 @@ func playOrders(t *testing.T, words string, pairing *Pairing) (*Observer, accoun
 		messages.Arrived(event.Arrival{Seq: seq})
 		messages.Sent(event.Sent{Seq: seq})
 		messages.Settled(event.Settled{Seq: seq, Outcome: broker.Confirmed, Final: true})
-		content := pairing.Order.Content(seq)
+		content := pairing.Order.DrillSeq(seq)
 		word := strings.Fields(words)[content]
 		held = map[string][]int64{"alone": {seq}, "beside": {seq, seq ^ 2}}[word]
 		row := []decoding.Column{{Name: "id", Type: "text", Value: fmt.Sprint("order-", content%2)}}

@@ -40,8 +40,8 @@ type Config struct {
 
 // Wiring is what an Observer needs of the assembled run.
 type Wiring struct {
-	TypeOf       func(seq int64) int               // see attribution.Log
-	FirstOfOrder func(order int64) (content int64) // see attribution.Names.AddOrderKeys
+	TypeOf       func(seq int64) int                // see attribution.Log
+	FirstOfOrder func(order int64) (drillSeq int64) // see attribution.Names.AddOrderKeys
 
 	Clock       *event.Clock
 	Messages    Messages
@@ -125,7 +125,7 @@ func (o *Observer) Wire(w Wiring) {
 	o.log.TypeOf = w.TypeOf
 	o.paths = attribution.NewPaths(&o.rules)
 	o.written = map[string]bool{}
-	o.names = attribution.NewNames(o.cfg.Run, o.cfg.Keys, w.Messages.Span, o.cfg.Pairing.Contents())
+	o.names = attribution.NewNames(o.cfg.Run, o.cfg.Keys, w.Messages.Span, o.cfg.Pairing.MessageOrder())
 	o.names.AddOrderKeys(o.cfg.Run, o.cfg.OrderKeys, w.FirstOfOrder)
 	o.tx = attribution.NewTransaction(o.names)
 	if o.cfg.Pairing != nil || o.cfg.KeepsValues {

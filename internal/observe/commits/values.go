@@ -41,5 +41,5 @@ func (o *Observer) AddRows(run *values.Run) {
 		return
 	}
 	run.Rows = o.kept.Run
-	run.Unseen = slices.Concat(run.Unseen, o.unlogged, slices.Collect(maps.Keys(o.kept.Blind)))
+	run.Unseen = slices.Concat(run.Unseen, o.unlogged, slices.Collect(maps.Keys(o.kept.WithoutOldRows)))
 }

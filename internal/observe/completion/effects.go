@@ -62,9 +62,9 @@ type EffectsConfig struct {
 	IsBad    func(seq int64) bool // whether load.bad made a message invalid
 	TypeOf   func(seq int64) int  // see effects.Evidence
 	// RowsCount reports whether the audit has marked the messages whose rows show no effect.
-	RowsCount func() bool
-	Pairing   *Pairing              // nil outside drills
-	ContentOf func(seq int64) int64 // see writes.Order
+	RowsCount  func() bool
+	Pairing    *Pairing              // nil outside drills
+	DrillSeqOf func(seq int64) int64 // see writes.Order
 }
 
 // source is a counter, and what the run knows of it.
@@ -230,7 +230,7 @@ func (e *Effects) reconcile(truth *account.Truth, leading bool) {
 		s.evidence.Doubt, s.evidence.Quiet = s.Doubt().Message(), e.stoppedAt.Sub(s.changedAt)
 		evidence.Sources = append(evidence.Sources, s.evidence)
 	}
-	e.cfg.Pairing.exchange(&evidence, truth, e.cfg.ContentOf)
+	e.cfg.Pairing.exchange(&evidence, truth, e.cfg.DrillSeqOf)
 	e.judgement = effects.Judge(evidence, truth)
 	e.doubtful.Store(e.judgement.Doubtful)
 }

@@ -23,9 +23,9 @@ func (p *Pairing) Known() *effects.Reference {
 }
 
 // exchange records a reference run, or gives the evidence of a drill the runs that it needs. The pairing may be nil.
-func (p *Pairing) exchange(e *effects.Evidence, truth *account.Truth, contentOf func(seq int64) int64) {
+func (p *Pairing) exchange(e *effects.Evidence, truth *account.Truth, drillSeqOf func(seq int64) int64) {
 	if p != nil && p.Record != nil {
-		if run := e.AsReference(truth, contentOf); run != nil {
+		if run := e.AsReference(truth, drillSeqOf); run != nil {
 			p.Record(run)
 		}
 	}

@@ -40,7 +40,7 @@ func (r *Recorder) Run(isFinished func(seq int64, m *followups.Message) bool) *f
 		for key, p := range recorded.events {
 			m.Events[key.route] = r.add(m.Events[key.route], p)
 		}
-		run.Messages[r.cfg.Order.Content(seq)] = &m
+		run.Messages[r.cfg.Order.DrillSeq(seq)] = &m
 	}
 	for key, p := range r.untraced {
 		n := p.sent - p.nacked

@@ -40,7 +40,7 @@ func TestTable_printsLargeCountsInFull(t *testing.T) {
 		Faults:     []result.Fault{{Evidence: result.Evidence{"rounds": 11032}}},
 		Thresholds: []result.ThresholdOutcome{{Expression: "a<1", Observed: &observed}},
 	}
-	table := golden.Rendered(t, terminal.Drills, []drill.Result{drill.NewOutcome("large", res, nil, 1)})
+	table := golden.Rendered(t, terminal.Drills, []drill.Result{drill.NewResult("large", res, nil, 1)})
 	for _, want := range []string{"rounds 11032,", "a<1: observed 10000"} {
 		if !strings.Contains(table, want) {
 			t.Errorf("no %q in\n%s", want, table)
@@ -97,7 +97,7 @@ func TestTable_marksExpectedLoss(t *testing.T) {
 	t.Parallel()
 	for verdict, want := range map[result.Verdict]bool{result.Pass: true, result.Fail: false} {
 		res := &result.Result{Verdict: verdict, Messages: result.Messages{Lost: 14}}
-		table := golden.Rendered(t, terminal.Drills, []drill.Result{drill.NewOutcome("early-ack", res, nil, 1)})
+		table := golden.Rendered(t, terminal.Drills, []drill.Result{drill.NewResult("early-ack", res, nil, 1)})
 		if got := strings.Contains(table, "14 lost, which this drill expects"); got != want {
 			t.Errorf("%s: marked as expected: %t, want %t\n%s", verdict, got, want, table)
 		}
@@ -145,7 +145,7 @@ func TestSuite_listsEachDefectThatHasAFix(t *testing.T) {
 	for _, code := range codes {
 		res.Findings = append(res.Findings, result.Finding{Severity: result.Error, Code: code, What: "saw " + code, Fix: "mend " + code})
 	}
-	o := drill.NewOutcome("poison-message", res, nil, 1)
+	o := drill.NewResult("poison-message", res, nil, 1)
 	judgement := (&drill.Trial{Drill: &drill.ServiceDrill{Name: o.Name}, Profile: &profile.Profile{}, Result: res}).Judge()
 	judgement.Apply(&o)
 	answer := &drill.Answer{Report: drill.Report{Drills: []drill.Result{o}}}
@@ -175,10 +175,10 @@ func outcomes() []drill.Result {
 		Findings: []result.Finding{{Severity: result.Info, What: "no reason"}, {Severity: result.Error, What: "no mark\x1b[31m"}},
 	}
 	return []drill.Result{
-		drill.NewOutcome("passes", &result.Result{Verdict: result.Pass}, nil, 1),
-		drill.NewOutcome("fails", failed, nil, 2),
-		drill.NewOutcome("proves nothing", invalid, nil, 3),
-		drill.NewOutcome("cannot be had", nil, fmt.Errorf("fault x: %w: no server of ours", fault.ErrUnavailable), 0),
-		drill.NewOutcome("does not start", nil, fmt.Errorf("broker: refused"), 0),
+		drill.NewResult("passes", &result.Result{Verdict: result.Pass}, nil, 1),
+		drill.NewResult("fails", failed, nil, 2),
+		drill.NewResult("proves nothing", invalid, nil, 3),
+		drill.NewResult("cannot be had", nil, fmt.Errorf("fault x: %w: no server of ours", fault.ErrUnavailable), 0),
+		drill.NewResult("does not start", nil, fmt.Errorf("broker: refused"), 0),
 	}
 }

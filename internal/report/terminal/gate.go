@@ -31,7 +31,7 @@ func GateScreen(r *gate.Report, columns int) Screen {
 	if reason != "" {
 		outcome += "; " + reason
 	}
-	s := Screen{Verdict: verdict, Headline: clip(r.Name, maxName) + ": " + outcome + r.Novelties() + clip(r.Limits(), maxClause)}
+	s := Screen{Verdict: verdict, Headline: clip(r.Name, maxName) + ": " + outcome + r.NewFindingsClause() + clip(r.Limits(), maxClause)}
 	unjudged := r.NotJudged()
 	var metrics []Field
 	switch {

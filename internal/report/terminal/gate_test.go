@@ -138,7 +138,7 @@ func TestCounts_statementsStayText(t *testing.T) {
 
 func TestTails_text(t *testing.T) {
 	t.Parallel()
-	r := gatetest.Judged(t, gatetest.StormRuns(4, gatetest.CalmStorm, 0.02, 1), gatetest.StormRuns(4, gatetest.Storm{P99: 5.6, Age: 5.7, Size: 50, Recovery: 5.4}, 0.02, 2), true)
+	r := gatetest.Judged(t, gatetest.StormRuns(4, gatetest.MildStorm, 0.02, 1), gatetest.StormRuns(4, gatetest.Storm{P99: 5.6, Age: 5.7, Size: 50, Recovery: 5.4}, 0.02, 2), true)
 	if !r.CanStop() {
 		t.Errorf("not settled after 4 pairs: %s", r.Headline())
 	}

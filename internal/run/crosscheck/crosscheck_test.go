@@ -26,7 +26,7 @@ func TestNoteAccount(t *testing.T) {
 	} {
 		res := &result.Result{Verdict: result.Pass}
 		c.note(res)
-		o := drill.NewOutcome("random-5", res, nil, 1)
+		o := drill.NewResult("random-5", res, nil, 1)
 		if o.ExitCode != c.code || len(o.Notes)+len(o.Reasons) != 1 || drill.ExitCode([]drill.Result{o}) != c.code {
 			t.Errorf("%s: %+v, want exit %d", c.name, o, c.code)
 		}

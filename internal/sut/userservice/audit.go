@@ -96,7 +96,7 @@ func (au *audit) doubtLosses(facts *lifecycle.Facts, truth *account.Truth) {
 	case !isSuspect || !read:
 	case len(written) > 0:
 		au.suspicion = result.CodeNoKnownID
-	case validate.IsCalm(p) && !au.evidence.commits.HasUnlogged():
+	case validate.InjectsNoFailure(p) && !au.evidence.commits.HasUnlogged():
 		au.suspicion = result.CodeSetupSuspect
 	}
 }
@@ -133,7 +133,7 @@ func (au *audit) markDropped(ways diagnosis.Flag, truth *account.Truth) {
 // markLate records the events of a drill that the service may have skipped as outdated.
 func (au *audit) markLate(truth *account.Truth) {
 	cameLate := au.evidence.cameLate()
-	if cameLate == nil || au.Effects == nil {
+	if cameLate == nil || au.EffectPairing == nil {
 		return
 	}
 	for seq := range truth.Span() {

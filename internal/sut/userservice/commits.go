@@ -37,12 +37,12 @@ func (ev *evidence) openCommits(ctx context.Context) {
 	var err error
 	ev.commits, err = commits.Open(ctx, commits.Config{
 		Run: ev.RunID, SetUpAt: ev.service.db.setUpAt, Profile: p, Reader: reader, Keys: ev.Files.BusinessKeys(p), OrderKeys: ev.Files.OrderKeys(p),
-		Pairing: ev.Pairing, JobLimit: ev.JobLimit, KeepsValues: ev.KeepValues != nil, AwaitTransactions: ev.service.db.AwaitTransactions,
+		Pairing: ev.WritePairing, JobLimit: ev.JobLimit, KeepsValues: ev.KeepValues != nil, AwaitTransactions: ev.service.db.AwaitTransactions,
 	})
 	if err != nil {
 		ev.commitsUnread = "the service's commits cannot be read: " + err.Error()
 		ev.Logf("%s", ev.commitsUnread)
-	} else if ev.Pairing != nil {
+	} else if ev.WritePairing != nil {
 		ev.turns = turns.NewLog(ev.service.proxies.tapNamesDeliveries())
 	}
 }

@@ -71,11 +71,11 @@ func (dr *drain) unfinished() int {
 
 // withoutResult counts the open messages that a drill need not wait for, since no row names their type.
 func (dr *drain) withoutResult() int {
-	if dr.Pairing == nil || len(dr.Pairing.UnnamedTypes) == 0 || !dr.Profile.Unchecked() || !dr.evidence.commits.Names() {
+	if dr.WritePairing == nil || len(dr.WritePairing.UnnamedTypes) == 0 || !dr.Profile.Unchecked() || !dr.evidence.commits.Names() {
 		return 0
 	}
 	return dr.evidence.watcher.Load().CountUnresolved(func(seq int64) bool {
-		return slices.Contains(dr.Pairing.UnnamedTypes, dr.evidence.wiring.Load().TypeOf(seq))
+		return slices.Contains(dr.WritePairing.UnnamedTypes, dr.evidence.wiring.Load().TypeOf(seq))
 	})
 }
 
@@ -96,7 +96,7 @@ func (dr *drain) mayIgnoreRest() bool {
 	if !p.Service.MayIgnore() || p.SendsRequests() || len(p.Faults)+len(p.Load.Bad) > 0 || p.Service.Dependency.Refused() > 0 || p.Expect.WithoutEffect != nil {
 		return false
 	}
-	if dr.evidence.watcher.Load().CountUnresolved(dr.Effects.Known().HasEffects) > 0 {
+	if dr.evidence.watcher.Load().CountUnresolved(dr.EffectPairing.Known().HasEffects) > 0 {
 		return false
 	}
 	last := dr.evidence.watcher.Load().LastHandled()

@@ -97,14 +97,14 @@ func (ev *evidence) newEffects() *completion.Effects {
 	return completion.NewEffects(completion.EffectsConfig{
 		Profile: ev.Profile, Counters: counters, Messages: w.Messages, IsBad: func(seq int64) bool { return w.Load().IsBad(seq) },
 		TypeOf:  func(seq int64) int { return w.Load().TypeOf(seq) },
-		Pairing: ev.Effects, ContentOf: ev.Pairing.Contents().Content,
+		Pairing: ev.EffectPairing, DrillSeqOf: ev.WritePairing.MessageOrder().DrillSeq,
 		RowsCount: func() bool { return ev.Profile.Service.Done.Effects != "" || ev.commits.KnowsEffects() },
 	})
 }
 
 // teachNames lets the stand-ins and the command recognise a message as commits do.
 func (ev *evidence) teachNames(counters map[string]completion.Counter) {
-	names := attribution.NewNames(ev.RunID, ev.Files.BusinessKeys(ev.Profile), ev.wiring.Messages.Span, ev.Pairing.Contents())
+	names := attribution.NewNames(ev.RunID, ev.Files.BusinessKeys(ev.Profile), ev.wiring.Messages.Span, ev.WritePairing.MessageOrder())
 	for _, c := range counters {
 		if standIn, ok := c.(completion.StandIn); ok {
 			standIn.Watch(names.FindEncoded)

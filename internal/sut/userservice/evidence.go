@@ -89,7 +89,7 @@ func (ev *evidence) addWatchers() {
 		ev.effects.Store(ev.newEffects())
 	}
 	c := completion.WatcherConfig{Done: ev.doneSource(), Effects: ev.effects.Load(), Commits: ev.commits, Base: w.Clock, Observer: w.Observer(), Plan: ev.Plan, SetDepths: w.Messages.SetDepths}
-	if p := ev.Pairing; p != nil && p.References != nil && !p.Refuses && len(ev.Profile.Faults) > 0 { // a missing write would fail the drill
+	if p := ev.WritePairing; p != nil && p.References != nil && !p.Refuses && len(ev.Profile.Faults) > 0 { // a missing write would fail the drill
 		c.AwaitsRest = func(seq int64) bool { return !w.Load().IsBad(seq) }
 	}
 	if ev.service.producer != nil { // the producer's commits name a request too

@@ -40,12 +40,12 @@ func (p *firstMessages) Close() { p.watching.Stop() }
 // expectsPromptEffects reports whether the run expects to see messages take effect at once.
 func (ev *evidence) expectsPromptEffects() bool {
 	p := ev.Profile
-	isReference := ev.Pairing != nil && ev.Pairing.References == nil && (p.ComparesWrites() || ev.Pairing.Order != nil)
+	isReference := ev.WritePairing != nil && ev.WritePairing.References == nil && (p.ComparesWrites() || ev.WritePairing.Order != nil)
 	if ev.Unobserved || isReference || p.SendsRequests() || p.Load.Backlog != 0 {
 		return false
 	}
 	canSeeEffects := !p.Unchecked() || ev.commits != nil
-	return canSeeEffects && validate.IsCalm(p)
+	return canSeeEffects && validate.InjectsNoFailure(p)
 }
 
 func (p *firstMessages) watchFirstMessages(ctx context.Context) {

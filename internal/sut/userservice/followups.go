@@ -37,7 +37,7 @@ type followUps struct {
 
 // tracesFollowUps reports whether the wire observer, if there is one, must read the service's events.
 func tracesFollowUps(env *sut.Env) bool {
-	isCompared := env.FollowUps != nil || env.Pairing != nil || env.PairSeed != 0
+	isCompared := env.EventPairing != nil || env.WritePairing != nil || env.PairSeed != 0
 	return isCompared && !env.Profile.SendsRequests()
 }
 
@@ -47,9 +47,9 @@ func (ev *evidence) addFollowUps() {
 		return
 	}
 	p := ev.Profile
-	names := attribution.NewNames(ev.RunID, ev.Files.BusinessKeys(p), ev.wiring.Messages.Span, ev.Pairing.Contents())
+	names := attribution.NewNames(ev.RunID, ev.Files.BusinessKeys(p), ev.wiring.Messages.Span, ev.WritePairing.MessageOrder())
 	f := &followUps{evidence: ev, Recorder: publishes.NewRecorder(publishes.Config{
-		Names: names, Order: ev.Pairing.Contents(), Queue: ev.Plan.Work, IsExempt: p.Service.ExemptEvents(),
+		Names: names, Order: ev.WritePairing.MessageOrder(), Queue: ev.Plan.Work, IsExempt: p.Service.ExemptEvents(),
 		BrokerFails: slices.ContainsFunc(p.Faults, func(f profile.Fault) bool { return strings.HasPrefix(f.Kind, "broker.") }),
 	})}
 	f.hasReplyTo = slices.ContainsFunc(p.Message.Types(), func(m profile.Message) bool { return m.Properties["reply_to"] != "" })
@@ -76,11 +76,11 @@ func (f *followUps) committed(tx *attribution.Transaction) {
 // referenceRuns returns the runs that the events are compared with. There are none unless the run is a drill with
 // something to compare.
 func (f *followUps) referenceRuns() []*followups.Run {
-	pairing := f.evidence.FollowUps
+	pairing := f.evidence.EventPairing
 	if pairing == nil || pairing.IsSteady {
 		return nil
 	}
-	references := f.evidence.Pairing.Published()
+	references := f.evidence.WritePairing.Published()
 	if pairing.Steady != nil && !slices.Contains(references, pairing.Steady) {
 		references = append(references, pairing.Steady)
 	}
@@ -97,7 +97,7 @@ func (f *followUps) await(ctx context.Context, facts *lifecycle.Facts) {
 	}
 	ctx, cancel := context.WithTimeout(ctx, f.evidence.Profile.Drain.Timeout)
 	defer cancel()
-	reference := followups.NewBaseline(f.referenceRuns())
+	reference := followups.NewReference(f.referenceRuns())
 	isBad := f.evidence.wiring.Load().IsBad
 	for since, announced := time.Now(), 0; f.Overflow() == ""; {
 		run := f.Run(func(seq int64, m *followups.Message) bool { return !m.Acked.IsZero() && !isBad(seq) })
@@ -132,11 +132,11 @@ func (f *followUps) reconcile(facts *lifecycle.Facts, truth *account.Truth) {
 	if missed == "" {
 		ev.commits.ShareRows(run)
 	}
-	if missed == "" && ev.FollowUps != nil && ev.FollowUps.IsSteady {
-		ev.FollowUps.Steady = run
+	if missed == "" && ev.EventPairing != nil && ev.EventPairing.IsSteady {
+		ev.EventPairing.Steady = run
 	}
 	writes := &ev.Profile.Service.Writes
-	e := followups.Evidence{Drill: run, Calm: f.referenceRuns(), Rules: &rows.Rules{Effects: writes.Effects, Ignore: writes.Ignore}, Quiet: f.quiet, Missed: missed}
+	e := followups.Evidence{Drill: run, References: f.referenceRuns(), Rules: &rows.Rules{Effects: writes.Effects, Ignore: writes.Ignore}, Quiet: f.quiet, Missed: missed}
 	if ev.Profile.ChecksOrder() {
 		e.OrderVersion = load.OrderVersion
 	}

@@ -9,16 +9,16 @@ import (
 )
 
 // This file is for a load with several events for each order. A reference run may send them in another
-// sequence, so a message's content is the sequence number that it has in the drill.
+// sequence, so a message's drillSeq is the sequence number that it has in the drill.
 
 // serialWait returns the wait between the messages of a serial reference run, or nil for any other run.
 func (ev *evidence) serialWait() func(ctx context.Context, seq int64) bool {
-	if ev.turns == nil || ev.Pairing.Serial == nil {
+	if ev.turns == nil || ev.WritePairing.Serial == nil {
 		return nil
 	}
-	serial := ev.Pairing.Serial
+	serial := ev.WritePairing.Serial
 	return func(ctx context.Context, seq int64) bool {
-		inTime := ev.turns.Await(ctx, seq, serial.Committed[ev.Pairing.Order.Content(seq)] != nil)
+		inTime := ev.turns.Await(ctx, seq, serial.Committed[ev.WritePairing.Order.DrillSeq(seq)] != nil)
 		serial.GaveUp = !inTime && ctx.Err() == nil
 		return inTime
 	}
@@ -29,8 +29,8 @@ func (ev *evidence) aggregateOf() writes.AggregateOf {
 	if !ev.Profile.ChecksOrder() {
 		return nil
 	}
-	return func(content int64) int64 {
-		order, _ := ev.wiring.Load().OrderVersion(content)
+	return func(drillSeq int64) int64 {
+		order, _ := ev.wiring.Load().OrderVersion(drillSeq)
 		return order
 	}
 }
@@ -41,7 +41,7 @@ func (ev *evidence) inHandOfOrder() func(first int64, at time.Time) []int64 {
 	if ev.turns == nil || aggregateOf == nil {
 		return nil
 	}
-	orderOf := func(seq int64) int64 { return aggregateOf(ev.Pairing.Order.Content(seq)) }
+	orderOf := func(seq int64) int64 { return aggregateOf(ev.WritePairing.Order.DrillSeq(seq)) }
 	ev.turns.GroupBy(orderOf)
 	return func(first int64, at time.Time) []int64 { return ev.turns.InHand(orderOf(first), at) }
 }

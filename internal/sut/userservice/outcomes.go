@@ -28,7 +28,7 @@ type outcomeCounter struct {
 // addOutcomes adds that part, unless it has no use: drills judge their messages themselves,
 // and the queues of a running service are not read.
 func (ev *evidence) addOutcomes() {
-	if ev.Unobserved || ev.Plan.InUse || ev.Pairing != nil || ev.FollowUps != nil {
+	if ev.Unobserved || ev.Plan.InUse || ev.WritePairing != nil || ev.EventPairing != nil {
 		return
 	}
 	writes := &ev.Profile.Service.Writes

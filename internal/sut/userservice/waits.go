@@ -21,7 +21,7 @@ type idleService struct {
 
 // mayShortenWaits reports whether the run has such evidence.
 func (dr *drain) mayShortenWaits() bool {
-	return validate.IsCalm(dr.Profile) && dr.service.producer == nil && dr.evidence.vhost != nil && dr.evidence.seesDeliveries() && !dr.Unobserved
+	return validate.InjectsNoFailure(dr.Profile) && dr.service.producer == nil && dr.evidence.vhost != nil && dr.evidence.seesDeliveries() && !dr.Unobserved
 }
 
 // ignoresRest implements sut.Consumers.IgnoresRest. Only the pairs of a gate use it. A reference run that had missed a

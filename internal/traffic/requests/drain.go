@@ -75,7 +75,7 @@ func (t *Tracker) countAwaited(isBusy bool) (n int) {
 func (t *Tracker) InOutbox() int { return t.inOutbox }
 
 func (r *request) isAtBroker() bool {
-	return r.DeliveredAt > 0 || slices.ContainsFunc(r.Events, func(e orders.Event) bool { return e.ToQueue && e.IsHanded() })
+	return r.DeliveredAt > 0 || slices.ContainsFunc(r.Events, func(e orders.Event) bool { return e.ToQueue && e.NeedsNoRetry() })
 }
 
 // InHand returns the number of requests that the service may have taken, and not handed to the broker.

@@ -102,7 +102,7 @@ func (t *Tracker) observe(e *wiretap.Event, isMention bool) (own bool) {
 
 // isOnlyMentioned reports whether the event of a later request names one that has an event of its own.
 func (r *request) isOnlyMentioned(isMention bool) bool {
-	return isMention && slices.ContainsFunc(r.Events, func(e orders.Event) bool { return e.ToQueue && !e.Mention && e.IsHanded() })
+	return isMention && slices.ContainsFunc(r.Events, func(e orders.Event) bool { return e.ToQueue && !e.Mention && e.NeedsNoRetry() })
 }
 
 func (t *Tracker) deliver(r *request, e *wiretap.Event, at time.Duration, isMention bool) {

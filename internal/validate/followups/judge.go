@@ -11,9 +11,9 @@ import (
 
 // Evidence is what a drill and its reference runs have published.
 type Evidence struct {
-	Drill *Run
-	Calm  []*Run
-	Rules *rows.Rules
+	Drill      *Run
+	References []*Run
+	Rules      *rows.Rules
 	// Quiet is how long the service had been waited for, and had published nothing new, when it was stopped.
 	Quiet  time.Duration
 	Missed string // why some publishes of the drill were not seen, or ""
@@ -24,8 +24,8 @@ type Evidence struct {
 
 // Judge adds the messages whose event is lost to truth, which must be complete otherwise.
 func Judge(e Evidence, truth *account.Truth) Judgement {
-	j := &judge{Evidence: e, Reference: NewBaseline(e.Calm), isComplete: truth.Complete(), job: truth.Job, outOfOrder: e.findOutOfOrder()}
-	for _, reference := range e.Calm {
+	j := &judge{Evidence: e, Reference: NewReference(e.References), isComplete: truth.Complete(), job: truth.Job, outOfOrder: e.findOutOfOrder()}
+	for _, reference := range e.References {
 		if reference.hasRows && e.Drill.hasRows {
 			j.pairs = append(j.pairs, newRunPair(e.Drill, reference))
 		}
@@ -196,7 +196,7 @@ func (j *routeJudge) isFinal(m *Message) bool {
 func (j *judge) referencesAgree(r *route) bool {
 	with := map[int64]int{}
 	without := map[int64]bool{}
-	for _, run := range j.Calm {
+	for _, run := range j.References {
 		for drillSeq, m := range run.Messages {
 			if m.Events[r.name].Count > 0 {
 				with[drillSeq]++
@@ -220,7 +220,7 @@ func (j *judge) referencesAgree(r *route) bool {
 func (j *judge) hasSurplus(r *route) bool {
 	for drillSeq, m := range j.Drill.Messages {
 		lacksIt := func(run *Run) bool { return run.Messages[drillSeq] != nil && r.isAbsent(run.Messages[drillSeq], run) }
-		if m.Events[r.name].Count > 0 && slices.ContainsFunc(j.Calm, lacksIt) {
+		if m.Events[r.name].Count > 0 && slices.ContainsFunc(j.References, lacksIt) {
 			return true
 		}
 	}

@@ -149,7 +149,7 @@ func untracedCounts(drill int, reference ...int) func(*Evidence) {
 	return func(e *Evidence) {
 		e.Drill.Untraced["shop/tick"] = drill
 		for i, n := range reference {
-			e.Calm[i].Untraced["shop/tick"] = n
+			e.References[i].Untraced["shop/tick"] = n
 		}
 	}
 }
@@ -207,7 +207,7 @@ func TestJudge(t *testing.T) {
 		"refused by a status": {drill: edits{silentAnd(func(s *step) { s.status = "refused" })}, verdict: "not checked"},
 		"stale, so no commit": {drill: edits{silentAnd(func(s *step) { s.Shape, s.noRows = "", true })}, verdict: "pass"},
 		"sold out in a later commit": {
-			drill: edits{silentAnd(func(s *step) { s.skipped = true })}, change: func(e *Evidence) { e.Calm[0].Revisited["stock"] = true }, verdict: "not checked",
+			drill: edits{silentAnd(func(s *step) { s.skipped = true })}, change: func(e *Evidence) { e.References[0].Revisited["stock"] = true }, verdict: "not checked",
 		},
 		"none without a fault": {reference: edits{loses}, drill: edits{loses}, verdict: "pass"},
 		"an overtaken version": {
@@ -218,9 +218,9 @@ func TestJudge(t *testing.T) {
 		"a lost alert":             {reference: edits{lowStock}, verdict: "1 lost", text: alert},
 		"an alert that moved":      {reference: edits{lowStock}, drill: edits{alertAt(9, Events{})}, verdict: "not checked"},
 		"an alert at other stock":  {reference: edits{lowStock}, drill: edits{only(victim, func(s *step) { s.stock = 50 })}, verdict: "not checked"},
-		"an alert in a single run": {reference: edits{lowStock}, change: func(e *Evidence) { e.Calm = e.Calm[:1] }, verdict: "not checked"},
+		"an alert in a single run": {reference: edits{lowStock}, change: func(e *Evidence) { e.References = e.References[:1] }, verdict: "not checked"},
 		"an alert by chance": {
-			reference: edits{lowStock}, change: func(e *Evidence) { e.Calm[1] = play(lowStock, alertAt(3, Events{})) }, verdict: "not checked",
+			reference: edits{lowStock}, change: func(e *Evidence) { e.References[1] = play(lowStock, alertAt(3, Events{})) }, verdict: "not checked",
 		},
 		"a retry copy":  {reference: edits{alertAt(victim, Events{SameID: true, CameBack: true})}, verdict: "pass"},
 		"a parked copy": {reference: edits{alertAt(victim, Events{SameBody: true})}, verdict: "pass"},
@@ -241,7 +241,7 @@ func TestJudge(t *testing.T) {
 		"a heartbeat":        {change: untracedCounts(3, 7, 7), verdict: "not checked"},
 		"counts that differ": {change: untracedCounts(3, 20, 40), verdict: "not checked"},
 	} {
-		e := Evidence{Drill: play(test.drill...), Calm: []*Run{play(test.reference...), play(test.reference...)}, Rules: &rules, Quiet: time.Minute}
+		e := Evidence{Drill: play(test.drill...), References: []*Run{play(test.reference...), play(test.reference...)}, Rules: &rules, Quiet: time.Minute}
 		if test.change != nil {
 			test.change(&e)
 		}
@@ -255,14 +255,14 @@ func TestJudge_needsCompleteAudit(t *testing.T) {
 	t.Parallel()
 	truth := account.NewTruth(messages)
 	truth.Unaudited("a queue")
-	if j := Judge(Evidence{Drill: play(loses), Calm: []*Run{play()}, Rules: &rules, Quiet: time.Minute}, truth); j.Diagnoses() != nil {
+	if j := Judge(Evidence{Drill: play(loses), References: []*Run{play()}, Rules: &rules, Quiet: time.Minute}, truth); j.Diagnoses() != nil {
 		t.Errorf("diagnoses %+v, want none", j.Diagnoses())
 	}
 }
 
 func TestJudgement_Unexplained(t *testing.T) {
 	t.Parallel()
-	j := Judge(Evidence{Drill: play(loses), Calm: []*Run{play()}, Rules: &rules, Quiet: time.Minute}, account.NewTruth(messages))
+	j := Judge(Evidence{Drill: play(loses), References: []*Run{play()}, Rules: &rules, Quiet: time.Minute}, account.NewTruth(messages))
 	all := []account.Exception{{Seq: victim, Problems: account.WithoutEffect | account.Unacked}, {Seq: 9, Problems: account.WithoutEffect}}
 	if got := slices.Collect(j.Unexplained(slices.Values(all))); got[0].Problems != account.Unacked || got[1].Problems != account.WithoutEffect {
 		t.Errorf("got %+v", got)
@@ -291,7 +291,7 @@ func TestReference_Wait(t *testing.T) {
 		"of a parked message": {play(), play(alertAt(victim, Events{SameID: true}), silentAnd(func(s *step) { s.Committed = time.Time{} })), 0},
 		"untraced":            {ticks, fewTicks, result.StallTime},
 	} {
-		if got := NewBaseline([]*Run{test.reference}).Wait(test.drill); got != test.want {
+		if got := NewReference([]*Run{test.reference}).Wait(test.drill); got != test.want {
 			t.Errorf("%s: %v, want %v", name, got, test.want)
 		}
 	}

@@ -29,8 +29,8 @@ type route struct {
 	eventsPerMessage map[string]int
 }
 
-// NewBaseline learns from runs without a fault.
-func NewBaseline(runs []*Run) *Reference {
+// NewReference learns from runs without a fault.
+func NewReference(runs []*Run) *Reference {
 	ref := &Reference{runs: runs, routes: map[string]*route{}, shapes: map[string]bool{}, revisited: map[string]bool{}}
 	for _, run := range runs {
 		maps.Copy(ref.revisited, run.Revisited)

@@ -120,8 +120,8 @@ type Route struct {
 	ToQueue bool   // it leads to service.queue
 }
 
-// IsHanded reports whether the producer has no reason to publish the event again.
-func (e *Event) IsHanded() bool {
+// NeedsNoRetry reports whether the producer has no reason to publish the event again.
+func (e *Event) NeedsNoRetry() bool {
 	seemsSent := e.State == WithoutConfirms && !e.Doubtful
 	return e.Arrived || e.State == Confirmed || seemsSent
 }

@@ -76,10 +76,10 @@ func Learn(e *Evidence) *Model {
 	}
 	for r := range sample {
 		if r.Class == Accepted || r.Class == Refused {
-			m.addToKind(m.summarizeCommits(r), m.countEvents(r, (*Event).IsHanded))
+			m.addToKind(m.summarizeCommits(r), m.countEvents(r, (*Event).NeedsNoRetry))
 		}
 		if r.Class == Accepted {
-			m.addSequence(m.stepsOf(r), m.countEvents(r, (*Event).IsHanded))
+			m.addSequence(m.stepsOf(r), m.countEvents(r, (*Event).NeedsNoRetry))
 		}
 		hasOrder := r.Listed || len(r.Events) > 0
 		if r.Class == Accepted && hasOrder {

@@ -154,7 +154,7 @@ const (
 // outbox can only be on its way.
 func (m *Model) WaitFor(r *Request) Wait {
 	summary := m.summarizeCommits(r)
-	events := m.countEvents(r, (*Event).IsHanded)
+	events := m.countEvents(r, (*Event).NeedsNoRetry)
 	s := m.stateOf(r, summary, events)
 	_, most := m.owedEvents(summary.form, r.Class)
 	awaitsCommit := slices.Contains([]state{partOfOrder, draft, unfinished, eventAhead}, s)

@@ -183,7 +183,7 @@ func (c *comparison) compareWith(reference *Tally, varies variation) verdict {
 	v := verdict{rows.Compare(c.state, c.stateOfApplied(reference), c.Rules, varies.Variation), reference}
 	v.Differences = slices.DeleteFunc(v.Differences, func(d rows.Difference) bool {
 		isNoise := c.isSteadyNoise(d) && !d.IsCounter
-		return isNoise || c.Tally.Blind[d.Table] || reference.Blind[d.Table]
+		return isNoise || c.Tally.WithoutOldRows[d.Table] || reference.WithoutOldRows[d.Table]
 	})
 	for i := range v.Differences {
 		d := &v.Differences[i]

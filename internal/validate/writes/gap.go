@@ -88,7 +88,7 @@ func (c *comparison) gapAfterComparing(v *verdict) gap {
 
 // gapOfUnseenTable returns a table whose rows the commits do not show, preferring one with a listed effect.
 func (c *comparison) gapOfUnseenTable(reference *Tally, tooWide []string) (found gap) {
-	withoutOldRows := slices.Concat(slices.Sorted(maps.Keys(c.Tally.Blind)), slices.Sorted(maps.Keys(reference.Blind)))
+	withoutOldRows := slices.Concat(slices.Sorted(maps.Keys(c.Tally.WithoutOldRows)), slices.Sorted(maps.Keys(reference.WithoutOldRows)))
 	for _, kind := range []struct {
 		tables   []string
 		why, fix string

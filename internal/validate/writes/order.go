@@ -14,9 +14,9 @@ import (
 // the same message has in a drill (drillSeq), which identifies the message across runs.
 type Order []int64
 
-// Content returns the sequence number in a drill of the message that this run sends as seq. For
+// DrillSeq returns the sequence number in a drill of the message that this run sends as seq. For
 // an empty Order, that is seq itself.
-func (order Order) Content(seq int64) int64 {
+func (order Order) DrillSeq(seq int64) int64 {
 	if seq >= 0 && seq < int64(len(order)) {
 		return order[seq]
 	}

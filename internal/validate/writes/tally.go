@@ -16,11 +16,11 @@ type Tally struct {
 	rows.Run
 	Serial bool // it is a reference run with one message in flight at a time
 
-	Blind    map[string]bool // tables that were changed without their old rows
-	Bytes    int             // the size of Changes
-	Overflow bool            // the changes exceeded MaxBytes or MaxTables, and were dropped
-	Largest  string          // the table with the most bytes when they exceeded MaxBytes, or ""
-	Named    map[int64]*Span // the messages that a commit names
+	WithoutOldRows map[string]bool // tables that were changed without their old rows
+	Bytes          int             // the size of Changes
+	Overflow       bool            // the changes exceeded MaxBytes or MaxTables, and were dropped
+	Largest        string          // the table with the most bytes when they exceeded MaxBytes, or ""
+	Named          map[int64]*Span // the messages that a commit names
 	// UnnamedTypes are the items of message.versions whose messages no row names. The writes
 	// of those messages are credited to an earlier message of their order.
 	UnnamedTypes []int
@@ -61,7 +61,7 @@ type Span struct{ First, Last time.Time }
 
 // NewTally returns an empty tally. order is nil unless the run is a reference run.
 func NewTally(rules *rows.Rules, order Order) *Tally {
-	return &Tally{Rules: rules, Order: order, Blind: map[string]bool{}, Named: map[int64]*Span{}, InHand: map[int64]bool{}, LastCommit: map[int64]time.Time{}}
+	return &Tally{Rules: rules, Order: order, WithoutOldRows: map[string]bool{}, Named: map[int64]*Span{}, InHand: map[int64]bool{}, LastCommit: map[int64]time.Time{}}
 }
 
 // Duration returns the time from the first commit that names a message until every such message had one.
@@ -100,7 +100,7 @@ func (e *Evidence) endTally(n int64, unfinished map[int64]bool) {
 	t.sent = map[int64]messageStatus{}
 	t.turns = map[int64]Turn{}
 	for seq := range n {
-		drillSeq := t.Order.Content(seq)
+		drillSeq := t.Order.DrillSeq(seq)
 		order[seq] = drillSeq
 		t.sent[drillSeq] = messageStatus{invalid: e.IsBad(seq), unfinished: unfinished[seq]}
 		if e.Turns != nil {

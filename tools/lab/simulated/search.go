@@ -75,7 +75,7 @@ func runSearch(asked *search.Search, source *rand.Rand) error {
 		if err != nil {
 			return nil, nil, err
 		}
-		return withTimeline(try, forecast.Result), seriesOf(try, forecast.Outcome), nil
+		return withTimeline(try, forecast.Result), seriesOf(try, forecast.FirstRun), nil
 	}}
 	return series.Go(context.Background())
 }

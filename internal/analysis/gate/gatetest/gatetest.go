@@ -48,8 +48,8 @@ func Loses(r *result.Result) {
 // Storm is the tail metrics of a run with one fault. A negative recovery means no recovery.
 type Storm struct{ P99, Age, Size, Recovery float64 }
 
-// CalmStorm is the storm of a service that recovers at once.
-var CalmStorm = Storm{P99: 1.1, Age: 1.2, Size: 50, Recovery: 0.9}
+// MildStorm is the storm of a service that recovers at once.
+var MildStorm = Storm{P99: 1.1, Age: 1.2, Size: 50, Recovery: 0.9}
 
 // StormRuns returns runs whose tail metrics have log-normal noise with the given sigma.
 func StormRuns(n int, s Storm, sigma float64, seed uint64) []*result.Result {

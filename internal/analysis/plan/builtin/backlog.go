@@ -46,18 +46,18 @@ func (m *model) fluidDrain(backlog float64) float64 {
 // drainTime returns the seconds needed to drain the full backlog, or nil if it does not drain while
 // new messages arrive.
 func (m *model) drainTime(f *Forecast) *float64 {
-	if f.Outcome.Drained == 0 || m.utilisationAt(m.profile.Load.Rate) >= 1 {
+	if f.FirstRun.Drained == 0 || m.utilisationAt(m.profile.Load.Rate) >= 1 {
 		return nil
 	}
 	total := float64(m.req.Backlog) / m.totalQueues()
 	if total <= float64(m.profile.Load.Backlog) {
-		return result.Seconds(f.Outcome.Drained)
+		return result.Seconds(f.FirstRun.Drained)
 	}
 	// Only the time to empty the queue scales with the backlog; the wait for the last retries does
 	// not. fluidDrain is the lower bound, because it includes the load of retries that return only
 	// after the simulated part has ended.
-	emptied := f.Outcome.Emptied.Seconds()
-	retries := max(0, f.Outcome.Drained.Seconds()-emptied)
+	emptied := f.FirstRun.Emptied.Seconds()
+	retries := max(0, f.FirstRun.Drained.Seconds()-emptied)
 	return result.Number(max(m.fluidDrain(total), emptied*total/float64(m.profile.Load.Backlog)) + retries)
 }
 

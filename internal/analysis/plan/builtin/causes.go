@@ -37,14 +37,14 @@ func (pl *planner) whyMissed() string {
 	misses := func(path string) bool {
 		return slices.ContainsFunc(pl.plan.Objectives, func(o result.ThresholdOutcome) bool { return !o.OK && strings.HasPrefix(o.Expression, path) })
 	}
-	switch longest := f.Outcome.LongestAttempt.Seconds(); {
+	switch longest := f.FirstRun.LongestAttempt.Seconds(); {
 	case misses(plan.OldestPath) && pl.model.outageFailsEveryCall() && age <= pl.req.Outage.Seconds():
 		return "a message that arrives as the outage begins waits " + plan.RoundText(pl.req.Outage.Seconds()) + " with any settings"
 	case misses(plan.ParkedPath) && plan.Exhausted(f.Result) > 0:
 		return pl.model.parkedText(f)
-	case f.Outcome.Timeouts > 0 && pl.req.Outage == 0:
+	case f.FirstRun.Timeouts > 0 && pl.req.Outage == 0:
 		return fmt.Sprintf("1 call in %s exceeds workers.handler_timeout=%s, and is retried; if yours never take so long, describe them by percentiles and a max",
-			format.Count(f.Outcome.Deliveries/f.Outcome.Timeouts), p.Workers.HandlerTimeout)
+			format.Count(f.FirstRun.Deliveries/f.FirstRun.Timeouts), p.Workers.HandlerTimeout)
 	case misses(plan.OldestPath) && age <= longest:
 		return "a single call takes up to " + result.DurationText(longest) + ", which more workers do not shorten"
 	default:

@@ -84,7 +84,7 @@ func (m *model) outageDrain(f *Forecast) *float64 {
 		return f.Result.RetryStorm.RecoverySeconds
 	}
 	end := f.outageEnd()
-	for _, step := range f.Outcome.Steps {
+	for _, step := range f.FirstRun.Steps {
 		if step.At-step.Age > end && step.Ready == 0 {
 			return result.Seconds(step.At - end)
 		}
@@ -116,7 +116,7 @@ func (m *model) simulatedFigures(f *Forecast) plan.Figures {
 	}
 	figures.Parked = result.Number(m.parkedByOutage(f))
 	figures.DrainSeconds = m.outageDrain(f)
-	end := levelsAt(f.Outcome, f.outageEnd())
+	end := levelsAt(f.FirstRun, f.outageEnd())
 	backlog := float64(end.Ready+end.Unacked+end.Waiting) * queues
 	figures.BacklogMessages = &backlog
 	figures.DiskBytes = m.diskBytes(backlog)

@@ -20,7 +20,7 @@ import (
 // in.
 type Forecast struct {
 	Result    *result.Result
-	Outcome   *sim.Result       // outcome of the first simulated run
+	FirstRun  *sim.Result       // of the simulated runs
 	Missing   []string          // settings and faults of the profile that the model ignores
 	uncertain map[string]string // why a prediction is uncertain, by metric path
 	system    *system           // as simulated in the first run
@@ -82,8 +82,8 @@ func (how simulator) repeat(p *profile.Profile, c *Calibration, events, runs flo
 	if err != nil {
 		return nil, err
 	}
-	n := int(min(runs, allRunsEvents/float64(max(1, first.Outcome.Events))))
-	if n < minRuns || first.Outcome.Slices > 1 {
+	n := int(min(runs, allRunsEvents/float64(max(1, first.FirstRun.Events))))
+	if n < minRuns || first.FirstRun.Slices > 1 {
 		return first, nil
 	}
 	results := []*result.Result{first.Result}
@@ -133,7 +133,7 @@ func (how simulator) once(p *profile.Profile, c *Calibration, replicate int, eve
 	if err != nil {
 		return nil, err
 	}
-	return &Forecast{Result: s.resultOf(p, o), Outcome: o, Missing: s.ignoredFaults, system: s, start: how.start}, nil
+	return &Forecast{Result: s.resultOf(p, o), FirstRun: o, Missing: s.ignoredFaults, system: s, start: how.start}, nil
 }
 
 // resultOf converts a simulation outcome to a result, using the same definitions as a real run.

@@ -161,8 +161,8 @@ func (pl *planner) addDay() error {
 	for i, level := range pl.req.Day {
 		from := time.Duration(i) * interval
 		oldest := time.Duration(0)
-		for at := from + f.Outcome.Step; at <= from+interval; at += f.Outcome.Step {
-			oldest = max(oldest, levelsAt(f.Outcome, at).Age)
+		for at := from + f.FirstRun.Step; at <= from+interval; at += f.FirstRun.Step {
+			oldest = max(oldest, levelsAt(f.FirstRun, at).Age)
 		}
 		rate := level * m.profile.Load.Rate
 		pl.plan.Day = append(pl.plan.Day, plan.DayInterval{

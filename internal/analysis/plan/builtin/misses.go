@@ -28,7 +28,7 @@ func (m *model) findMisses(f *Forecast) []string {
 	if plan.Exhausted(f.Result) > 0 && !m.req.AllowsParkedInOutage() {
 		misses = append(misses, m.parkedText(f))
 	}
-	end := levelsAt(f.Outcome, f.loadEnd())
+	end := levelsAt(f.FirstRun, f.loadEnd())
 	switch {
 	case overloaded:
 	case f.Result.Messages.QueuedAtEnd > 0:

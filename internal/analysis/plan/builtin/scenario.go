@@ -89,7 +89,7 @@ func (pl *planner) chartSeconds() float64 {
 	if varies(&pl.req) || pl.plan.Simulated.DrainSeconds == nil {
 		return f.loadEnd().Seconds()
 	}
-	return min(end, max(f.loadEnd(), f.Outcome.End).Seconds())
+	return min(end, max(f.loadEnd(), f.FirstRun.End).Seconds())
 }
 
 // noteIdleBreaker says so if the breaker stays closed although every call fails.
@@ -119,7 +119,7 @@ func handlerText(p *profile.Profile) string {
 
 func (f *Forecast) loadEnd() time.Duration {
 	if f.system.Load == nil {
-		return f.Outcome.End
+		return f.FirstRun.End
 	}
 	return f.system.Load.Span()
 }
@@ -148,7 +148,7 @@ func (f *Forecast) timeline(length, queues float64, current *Forecast) []plan.Mo
 }
 
 func (f *Forecast) states(width, queues float64) []plan.State {
-	return plan.HighestStates(f.Outcome.Steps, f.Outcome.Step.Seconds(), width, func(s sim.Step) (workers int, backlog float64) {
+	return plan.HighestStates(f.FirstRun.Steps, f.FirstRun.Step.Seconds(), width, func(s sim.Step) (workers int, backlog float64) {
 		return f.system.Workers, queues * float64(s.Ready+s.Unacked+s.Waiting)
 	})
 }
@@ -171,6 +171,6 @@ func (f *Forecast) Prediction(p *profile.Profile) *plan.Prediction {
 		Measures:       f.Measures(),
 		ConfirmSeconds: f.system.PublishDelay.Seconds(),
 		Ignored:        append([]string{}, f.Missing...),
-		Timeline:       f.timeline(max(f.loadEnd(), f.Outcome.End).Seconds(), 1, nil),
+		Timeline:       f.timeline(max(f.loadEnd(), f.FirstRun.End).Seconds(), 1, nil),
 	}
 }

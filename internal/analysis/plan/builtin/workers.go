@@ -281,7 +281,7 @@ func (m *model) simulateMisses(events float64) ([]string, error) {
 		return misses, nil
 	}
 	f, err := m.simulate(events, 1)
-	if err == nil && f.Outcome.Events < fewEvents && len(m.req.SLOs) > 0 {
+	if err == nil && f.FirstRun.Events < fewEvents && len(m.req.SLOs) > 0 {
 		f, err = m.simulate(events, minRuns)
 	}
 	if err != nil {

@@ -1,5 +1,8 @@
 // Package traffic is the part of a run that offers its messages. It builds the schedule and the
 // publishers or outbox writers, and reads the files that a profile refers to.
+//
+// A new publish mode is a loadgen.Sink with a case in sinks.go. What differs between the types of
+// message.versions is in versions.go here, in package profile and in package drill.
 package traffic
 
 import (

@@ -13,6 +13,8 @@
 // does not mistake it for a complete run.
 //
 // docs/reference/findings.md lists every finding code.
+//
+// A new validity limit needs a part that measures it, and a row in docs/reference/measurement.md.
 package validate
 
 import (

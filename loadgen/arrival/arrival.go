@@ -10,6 +10,8 @@
 // recorded times, or a sequence of these. [FromShape] turns a Shape into a Process.
 //
 // The package opens no files. A Shape is safe for concurrent use; a Process is not.
+//
+// A new load shape also needs its keys in internal/profile/fields.go and internal/settings.
 package arrival
 
 import (

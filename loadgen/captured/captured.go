@@ -3,6 +3,8 @@
 // The file has one JSON document per line: either a message body, or a RabbitMQ record that
 // includes the properties and headers (see record.go). One file may mix both kinds and contain
 // empty lines.
+//
+// A new capture format goes into record.go.
 package captured
 
 import (

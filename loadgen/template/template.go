@@ -5,6 +5,8 @@
 // identical. Values are escaped for their context and cannot alter the surrounding text. Templates
 // use the syntax of text/template, but support only values: no conditions, loops or variables. A
 // Template is safe for concurrent use.
+//
+// A new value goes into values.go.
 package template
 
 import (

@@ -12,6 +12,9 @@
 // never committed without its effect, or an effect without its claim. A refusal is a result like
 // any other: it is claimed and logged, and the id of its outgoing event is derived from the message
 // id, so it is the same on every attempt.
+//
+// A new strategy is a file here, on which the conformance tests run. A new order policy goes into
+// order.go and internal/profile/rules_order.go.
 package inbox
 
 import (

@@ -7,6 +7,9 @@
 //
 // Invariants: every decision has either one route or one reason; a transient or unknown failure is
 // retried fewer times than the budget has attempts; the zero Budget parks everything.
+//
+// Metric labels and results derive from the park reasons here, so a new reason needs no other
+// change.
 package retry
 
 import (

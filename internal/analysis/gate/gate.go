@@ -14,6 +14,11 @@
 //
 // Invariants: missing data never passes, an undecided result is never reported as a pass, and a
 // broken guarantee overrides everything else.
+//
+// A new outcome needs a kind in internal/result/outcome.go, a count in package outcomes, and words
+// in outcome_text.go. A new cost is a row in cost.go and in docs/reference/gate.md. new_findings.go
+// and scans.go decide what the first line calls new, from the counters in
+// internal/postgres/tables.go.
 package gate
 
 import (

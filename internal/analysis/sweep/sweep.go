@@ -30,6 +30,9 @@
 //   - A difference that is not significant is a tie or undecided, never a win.
 //   - No value is recommended for a key that did not act.
 //   - A lower prefetch or concurrency wins a tie only with measured headroom.
+//
+// A new objective goes into objective.go. features.go has the keys that a sweep refuses, and
+// acted.go those that it may find idle.
 package sweep
 
 import (

@@ -11,6 +11,10 @@
 // names in the profile (see Hosting). The plan is literal if the broker was started for that
 // service alone, so that those names get no prefix. A stray is a message in a topic, stream or
 // queue that the profile does not name.
+//
+// To host a service, a driver implements Hosting and Counting, and has its placeholders in
+// internal/profile/rules_hosted.go. outputs.go, here and in package drill, decides whether a topic
+// is the service's output.
 package admin
 
 import (

@@ -9,6 +9,9 @@
 //     to a queue.
 //   - No plan contains a dead-letter cycle that loses messages unless that was requested (see
 //     ErrLosingCycle).
+//
+// A new retry strategy goes into strategy.go, workers.RetryBy and
+// internal/profile/rules_strategy.go.
 package topology
 
 import (

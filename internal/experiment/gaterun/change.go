@@ -1,6 +1,10 @@
 // Package gaterun prepares the two sides of a gate, and runs their pairs and drills. With --base, it
 // checks out and builds the merge base (Change); with --baseline, it reads and writes the stored
 // profile. Package analysis/gate judges the runs. Errors have an exit code.
+//
+// change*.go and base.go decide what the base runs, and process.Checkout redirects its paths.
+// drills.go runs the drills that package drill marks as Essential; package gate compares their
+// results.
 package gaterun
 
 import (

@@ -1,5 +1,8 @@
 // Package injector is the part of a run that injects the profile's faults. For each fault, it
 // reports the window, the evidence that it had an effect, and the retry storm that followed.
+//
+// A new counter of a fault needs a name in internal/profile/counters.go.
+// internal/result/evidence.go says which counters show a provoked duplicate or crash.
 package injector
 
 import (

@@ -4,6 +4,8 @@
 // A Recorder records durations on the hot path. A Set holds the run's recorders and observes its
 // events; its fields define each duration. Logs writes the recorders to HdrHistogram interval logs.
 // The package only counts out-of-range samples; its callers decide whether they invalidate a run.
+//
+// A new latency goes into set.go, internal/result/measures.go and report.go of package monitor.
 package latency
 
 import (

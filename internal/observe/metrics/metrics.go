@@ -12,6 +12,9 @@
 // labels are only on run_info.
 //
 // METRICS.md lists every metric. A test of this package generates the list from the registry.
+//
+// A gauge that is no key of the result goes into derived.go, and a caveat also into
+// grafana/verdict.go.
 package metrics
 
 import (

@@ -2,6 +2,9 @@
 // queue depths once a second. The samples feed series.csv, the metrics, the terminal panel and the
 // live page. It also fills in the result's latencies, ages and signals (reconnects, blocked time
 // and the like).
+//
+// A measurement that some runs lack is listed in observed.go here, and in packages result and
+// metrics.
 package monitor
 
 import (

@@ -1,5 +1,7 @@
 // Package queues watches the queues of a user's service. A [Vhost] finds them and their roles, such as retry
 // or parking, and [Queues] polls their depths.
+//
+// roles.go decides the role of each of a service's queues.
 package queues
 
 import (

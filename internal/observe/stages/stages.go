@@ -5,6 +5,8 @@
 // Invariants: no stage is negative, and the stages of a message add up to its sojourn time,
 // regardless of event order and clock error. Memory is constant, except for one history per message
 // that is being retried or held by a user's service.
+//
+// A new stage goes into history.go, internal/result/stages.go and hiddenStages of package run.
 package stages
 
 import (

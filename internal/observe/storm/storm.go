@@ -6,6 +6,9 @@
 // when its tier's delay expires (confirm in the tier + TTL), not when a worker receives it. That
 // measures demand, which is what constitutes a storm. What the workers complete is reported
 // separately, as goodput.
+//
+// recovery.go decides whether a recovery counts, and estimate.go estimates it. Its thresholds are
+// judged in internal/result/recovery.go.
 package storm
 
 import (

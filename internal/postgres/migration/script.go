@@ -8,6 +8,8 @@
 // Invariants: the Down (undo) parts of migrations never run. No statement changes a database other
 // than the run's, or a role that the scripts did not create. No program is started. The bodies of
 // functions and DO blocks run as written, so this guards against accidents and is not a sandbox.
+//
+// Support for a further migration tool goes into annotation.go and order.go.
 package migration
 
 import (

@@ -6,6 +6,9 @@
 // must wait until the program is ready, and are stopped with the run whatever its outcome.
 //
 // [Resources] samples its CPU time and memory, and a [Command] lists its effects.
+//
+// job.go, container.go and files.go decide how a service is started. A new figure of its CPU time
+// or memory goes into interval.go, result.ResourcePaths and grafana/measures.go.
 package process
 
 import (

@@ -13,6 +13,9 @@
 //
 // Invariant: a confirm is no proof. An event for service.queue exists only if it was delivered, or
 // found in a queue.
+//
+// A new diagnosis goes into diagnose.go, and a new drill into internal/drill/requests.go and
+// package trial. Each needs a defect in internal/e2e/matrix/testdata/producer.
 package orders
 
 import (

@@ -12,6 +12,9 @@
 //
 // Invariants: no value is reduced to a sum or a hash, and whatever is left out of a comparison is
 // named in its result. Only Difference.Lines and Loss.Example have the values of rows.
+//
+// A new rule goes into split.go, field.go or variation.go. It needs a pattern or a type in
+// internal/e2e/generated, and a row in docs/reference/rows.md.
 package rows
 
 import (

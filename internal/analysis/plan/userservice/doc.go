@@ -22,4 +22,7 @@
 //   - Noise only slows a run down. So the fastest run at a count gives its capacity, a run that
 //     kept up gives a lower bound, and no miss rests on the rate of a single run.
 //   - A search returns its result. Only the methods of Answer and deployment write the plan.
+//
+// A new figure is a field of plan.Figures that predict.go fills in and findMisses judges. A new
+// limit of a service goes into a model_*.go file, with a kind of service in tools/lab/serviceplans.
 package userservice

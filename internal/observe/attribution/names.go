@@ -15,7 +15,7 @@ import (
 )
 
 // Names finds the messages that a value names: by their id, by a business key, or by a UUID that only
-// their drillSeq has.
+// their body has.
 type Names struct {
 	idStart   string // the hexadecimal digits that all ids of the run have before their sequence number
 	idPattern *regexp.Regexp

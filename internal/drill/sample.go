@@ -79,10 +79,13 @@ func (s *sampleSearch) checkTemplate(ctx context.Context) *Result {
 	s.series.Logf("drill %s: trying the template", s.steady.Drill.Name)
 	own := s.runBodies(ctx, "template", &p, s.kept.Templates(), candidateOrders+1)
 	short := &Trial{Drill: s.steady.Drill, Profile: &p, Result: own.result}
-	if own.tally == nil || !short.provesMessagesUseless() {
+	if own.tally == nil {
 		return nil
 	}
 	probe := sample.NewProbe(s.kept, &unchanged.tally.Run, own.result.Commits().Tables)
+	if !short.provesMessagesUseless() && !s.collides(probe, &own) {
+		return nil
+	}
 	finding, found := s.tryCandidates(ctx, probe)
 	if !found && probe.NeedsSeed() && own.constraintViolations != "" && ctx.Err() == nil {
 		finding = probe.Unproven()
@@ -94,6 +97,11 @@ func (s *sampleSearch) checkTemplate(ctx context.Context) *Result {
 	o := notRun(s.steady.Drill.Name, "", result.ExitInvalid)
 	o.setCause(finding, slices.Concat([]string{probe.Stored()}, own.result.LoggedErrors()))
 	return &o
+}
+
+// collides reports whether the messages of a run, which must have a tally, all met in the same rows.
+func (s *sampleSearch) collides(probe *sample.Probe, run *sampleRun) bool {
+	return probe.CollidesIn(&run.tally.Run, s.steady.Profile.Service.Writes.Effects, run.result.LogsManyErrors())
 }
 
 // explainSteady records the cause if the messages of steady-load took no effect or named no row,
@@ -223,7 +231,7 @@ func (s *sampleSearch) tryCandidates(ctx context.Context, probe *sample.Probe) (
 			p.Message.ID = "message_id"
 		}
 		run := s.runBodies(ctx, fmt.Sprintf("template-%d", i+1), &p, c.Bodies, candidateOrders)
-		if run.tally != nil && run.constraintViolations == "" &&
+		if run.tally != nil && run.constraintViolations == "" && !s.collides(probe, &run) &&
 			run.result.Messages.Applied == run.result.Messages.Offered && probe.IsWrittenIn(run.result.Commits().Tables) {
 			return probe.Proven(&c, run.templates, s.steady.Profile.Message.ID), true
 		}

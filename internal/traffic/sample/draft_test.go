@@ -31,6 +31,7 @@ func TestRead_proposesIDAndKey(t *testing.T) {
 		{`{"id": "9c1b0e7f3a2d4c58b6e1f0a9d8c7b6a5", "cluster": "UUID"}`, `{"id": "{{uuid hex}}", "cluster": "` + sampleUUID + `"}`, "", "the same in every message: /cluster"},
 		{`{"feed_id": 1, "hash": "A94A8FE5CCB19BA61C4C0873D391E987982FBBD3"}`, `{"feed_id": 1, "hash": "A94A8FE5CCB19BA61C4C0873D391E9879{{seq 7}}"}`, "", ""},
 		{`{"order_id": "UUID", "lines": [{"parent": "UUID"}]}`, `{"order_id": "3F2B8C1E-7A44-4D1B-9C55-0E6F1{{seq 7}}", "lines": [{"parent": "3F2B8C1E-7A44-4D1B-9C55-0E6F1{{seq 7}}"}]}`, "", ""},
+		{`{"customer_id": "c1", "invoice_uid": "b5"}`, `{"customer_id": "c1", "invoice_uid": "b{{seq}}"}`, "", ""},
 		{`7`, "", "", "no field looks like an id"},
 	} {
 		path := filepath.Join(t.TempDir(), "sample.json")

@@ -70,7 +70,7 @@ func (f field) pointer() (text string) {
 }
 
 var (
-	identifierName = regexp.MustCompile(`(^|[_.-])(?i:id|uuid|guid|ref|reference|number)$|[a-z0-9](I[dD]|U(uid|UID)|Guid|Ref|Reference|Number)$`)
+	identifierName = regexp.MustCompile(`(^|[_.-])(?i:id|uid|uuid|guid|ref|reference|number)$|[a-z0-9](I[dD]|U(id|ID|uid|UID)|Guid|Ref|Reference|Number)$`)
 	messageIDName  = regexp.MustCompile(`(?i)^((message|msg|event|request)[_-]?(id|uuid)|idempotency[_-]?key)$`)
 	notAlnum       = regexp.MustCompile(`[^A-Za-z0-9]+`)
 )

@@ -73,7 +73,7 @@ func TestSuggestAfterSweep(t *testing.T) {
 		final sweep.Final
 		want  string
 	}{
-		"a tie":         {sweep.Final{Pairs: 6, Tie: &sweep.Tie{Cheaper: 1}}, "spillway search mine.yaml --set load.rate=90 --set 'topology.tiers=[1s, 5s]'"},
+		"a tie":         {sweep.Final{Pairs: 6, Tie: &sweep.Tie{Winner: 1}}, "spillway search mine.yaml --set load.rate=90 --set 'topology.tiers=[1s, 5s]'"},
 		"too few pairs": {sweep.Final{Pairs: 2}, "spillway sweep mine.yaml --set load.rate=90 --set load.duration=4s --out out --pairs 8"},
 	} {
 		s := &sweep.Series{Dir: "out", Pairs: 2, Profiles: []*profile.Profile{{}, {}}}

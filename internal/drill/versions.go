@@ -12,6 +12,7 @@ import (
 )
 
 // This file decides which events of an order a drill sends. A round is the events of the orders that are open together.
+// An order has one event for each entry of message.versions, so each version is a type of message.
 
 const (
 	// maxOpen keeps a round near a second, so that a fault meets every type of message.
@@ -44,7 +45,7 @@ func (l loadSizer) lowestRate(duration time.Duration) float64 {
 	if types == 0 {
 		return minMessages / duration.Seconds()
 	}
-	spoiledOrders := len(l.poisonKinds()) * types // see publish.Factory.SpoilsOrders
+	spoiledOrders := len(l.poisonKinds()) * types // one for each kind of poison and type; see publish.Factory.SpoilsOrders
 	rounds := (spoiledOrders + l.openOrderCount() - 1) / l.openOrderCount()
 	messages := max(minMessages, rounds*l.openOrderCount()*types)
 	return min(maxRate, math.Ceil(4*float64(messages)/duration.Seconds())/4) // a multiple of 0.25, which drillRate does not round down

@@ -3,7 +3,6 @@ package validate
 import (
 	"cmp"
 	"slices"
-	"strings"
 
 	"spillway/internal/profile"
 	"spillway/internal/result"
@@ -40,20 +39,22 @@ func (j checker) checkEvents() result.Check {
 	if why, undecided := j.result.FindingMessage(result.CodeRequestUndecided); undecided {
 		return c.With(result.CheckUnknown, "%s", why)
 	}
-	switch why, _ := j.result.FindingMessage(result.CodeEventPending); {
+	onlyReuseFailures := requests.Unknown == requests.BrokenOnReuse && j.result.HasFinding(result.CodeConnectionReused)
+	switch {
 	case j.result.Publish.OrdersWithoutEvent == nil || requests.NotAudited > 0:
 		return c.With(result.CheckUnknown, "%s", j.whyUnknown("the run was not audited"))
 	case requests.Pending > 0:
+		why, _ := j.result.FindingMessage(result.CodeEventPending)
 		return c.With(result.CheckUnknown, "%s", why)
-	case requests.OrdersFrom == result.OrdersFromResponses && requests.Unknown == requests.BrokenOnReuse && j.result.HasFinding(result.CodeConnectionReused):
+	case requests.OrdersFrom == result.OrdersFromResponses && onlyReuseFailures:
 		why, _ := j.result.FindingMessage(result.CodeConnectionReused)
 		return c.With(result.CheckUnknown, "%s", why)
 	case requests.OrdersFrom == result.OrdersFromResponses && requests.Unknown > 0:
 		return c.With(result.CheckUnknown, "%s requests may have committed an order without a 2xx response; %s",
 			result.CountText(requests.Unknown), setCommitted)
 	default:
-		return c.With(result.CheckPass, "each of %s orders has its events%s",
-			result.CountText(requests.Published), strings.TrimSuffix("; "+requests.UncheckedText(), "; "))
+		passed := "each of " + result.CountText(requests.Published) + " orders has its events"
+		return c.With(result.CheckPass, "%s", result.Joined("; ", passed, requests.UncheckedText()))
 	}
 }
 

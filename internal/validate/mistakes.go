@@ -33,7 +33,8 @@ func (f *Findings) diagnoseMistakes(res *result.Result, p *profile.Profile) {
 		if m == nil {
 			continue
 		}
-		// An error would come before a violated guarantee in the answer, and none of these explains one.
+		// A mistake is an error only if it explains a failed check. None explains a broken guarantee, so
+		// beside one it stays a warning, which the answer cannot take for the cause.
 		m.Severity = result.ErrorIf(len(f.byWeight[broken]) == 0 && slices.ContainsFunc(res.Checks, m.explainsFailure))
 		if isValidWith(p, m.settings) {
 			m.Fix += ": --set " + strings.Join(m.settings, " --set ")
@@ -49,8 +50,8 @@ func (f *Findings) diagnoseMistakes(res *result.Result, p *profile.Profile) {
 	res.Checks = CheckRun(res, p) // the check of loops rests on a diagnosis
 }
 
-// explainsFailure reports whether the harm of the mistake has failed a check. A threshold with a
-// lower bound does not count, since it asks for that harm.
+// explainsFailure reports whether the harm of the mistake has failed a check. A threshold with >
+// fails from too little harm, which the mistake cannot explain.
 func (m *mistake) explainsFailure(c result.Check) bool {
 	named := slices.ContainsFunc(m.explains, func(prefix string) bool { return strings.HasPrefix(c.Name, prefix) })
 	return named && c.Status == result.CheckFail && !strings.Contains(c.Name, ">")
@@ -92,12 +93,12 @@ func commitFirst(res *result.Result, p *profile.Profile) *mistake {
 	if unknown > 0 {
 		what = subjectHas(orders, "order") + " no confirmed event"
 	}
-	return &mistake{result.Finding{
+	return &mistake{Finding: result.Finding{
 		Code: result.CodeEventOnlyInMemory,
 		What: what,
 		Why:  "the producer commits an order and then publishes its event (a dual write), and a crash or an error came in between",
 		Fix:  useOutbox,
-	}, []string{"publish.mode=outbox"}, []string{"expect.shed", "expect.confirmed_shortage", "messages.shed", "publish.orders_without_event"}}
+	}, settings: []string{"publish.mode=outbox"}, explains: []string{"expect.shed", "expect.confirmed_shortage", "messages.shed", "publish.orders_without_event"}}
 }
 
 // publishFirst diagnoses the dual write that publishes before its commit.
@@ -106,12 +107,12 @@ func publishFirst(res *result.Result, p *profile.Profile) *mistake {
 	if p.Publish.Mode != "publish-first" || events == 0 {
 		return nil
 	}
-	return &mistake{result.Finding{
+	return &mistake{Finding: result.Finding{
 		Code: result.CodePublishedBeforeCommit,
 		What: subjectHas(events, "event") + " no order",
 		Why:  "the producer publishes an event and then commits its order (a dual write), and a crash or an error came in between",
 		Fix:  useOutbox,
-	}, []string{"publish.mode=outbox"}, []string{"publish.events_without_order"}}
+	}, settings: []string{"publish.mode=outbox"}, explains: []string{"publish.events_without_order"}}
 }
 
 // subjectHas returns "1 order has" or "2 orders have".

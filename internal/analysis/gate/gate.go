@@ -121,9 +121,9 @@ type Check struct {
 	isDiagnosis bool
 	newFinding  string // how the headline names it among what is new; see NewFindingsClause
 
-	problem result.Problem // the cause and the fix of a failure, if known
-	row     string         // an example of a changed value
-	details string         // the command that shows an affected message, or ""
+	problem    result.Problem // the cause and the fix of a failure, if known
+	exampleRow string         // an example of a changed value
+	details    string         // the command that shows an affected message, or ""
 }
 
 // HasDefect reports whether anything but a metric or a threshold has failed the gate.

@@ -47,15 +47,16 @@ func (r *Report) Cause() (cause Cause) {
 // only counted.
 func (r *Report) reasons() (texts []string, regressions int) {
 	for _, c := range WorstFirst(r.Checks) {
+		isMetric := c.Row != nil
 		lacksVerdict := c.Status == Invalid || c.Status == Undecided
 		needsValidRuns := c.Name == checkComparable || c.Name == checkValidity
 		switch {
 		case slices.Index(statusOrder, c.Status) <= 0: // it passed, or does not count
-		case c.Row != nil && !r.Comparable():
+		case isMetric && !r.Comparable():
 		case lacksVerdict && r.HasDefect(): // it may follow from the defect
 		case r.TooBusy() && needsValidRuns:
 			texts = append(texts, "the machine was too busy")
-		case c.Status == Fail && c.Row != nil && len(texts) > 0:
+		case c.Status == Fail && isMetric && len(texts) > 0:
 			regressions++
 		default:
 			texts = append(texts, format.Names(c.Text()))
@@ -73,6 +74,7 @@ func (c *Cause) Includes(check *Check) bool {
 // WorstFirst returns the checks by decreasing severity.
 func WorstFirst(checks []Check) []Check {
 	order := slices.Insert(slices.Clone(statusOrder), 1, Accepted) // after Pass
+	// The ranks are doubled, which leaves room between two statuses.
 	rank := func(c *Check) int {
 		if isDefect(*c) && c.Status == Fail { // between Invalid and Broken
 			return 2*slices.Index(order, Broken) - 1
@@ -154,17 +156,17 @@ func (r *Report) NotJudged() (out []string) {
 
 func (r *Report) metricsNotJudged() (out []string) {
 	var unmeasured []string
-	var open []Check
+	var unjudged []Check
 	for _, c := range r.Checks {
 		switch {
 		case !c.isUnjudgedMetric() || c.Reason == noFault || c.Reason == compare.NoCommonEnd:
 		case c.Reason == notMeasured:
 			unmeasured = append(unmeasured, c.Name)
 		default:
-			open = append(open, c)
+			unjudged = append(unjudged, c)
 		}
 	}
-	out = append(out, byReason(open)...)
+	out = append(out, byReason(unjudged)...)
 	unmeasured = slices.DeleteFunc(append(unmeasured, r.Comparison.Absent...), func(path string) bool { return strings.HasPrefix(path, compare.OwnCostPrefix) })
 	if len(unmeasured) > 0 {
 		out = append(out, strings.Join(format.AllNames(unmeasured), ", ")+" ("+result.NotMeasured+")")
@@ -207,8 +209,8 @@ func (r *Report) Covered() (out []string) {
 	return out
 }
 
-// Reservations returns the reservations about checks that passed, and the warnings that no other field
-// covers.
+// Reservations returns the reservations about checks that passed, and the warnings that no other line
+// of the answer covers.
 func (r *Report) Reservations() (out []string) {
 	for _, c := range r.Checks {
 		isReservation := c.Status == Pass && c.Reason != "" && !c.IsDrill() && !c.isCoverage()

@@ -18,7 +18,8 @@ const (
 
 func (c *Check) isValue() bool { return strings.HasPrefix(c.Name, valuePrefix) }
 
-// valueProofs has the evidence that each proof gives, and what limits it.
+// valueProofs maps each values.Proof to the gate's strength of evidence, and a caveat for its
+// reason.
 var valueProofs = map[values.Proof]struct {
 	evidence evidence
 	caveat   string
@@ -41,7 +42,7 @@ func valueChecks(found *values.Findings) (checks []Check) {
 		proof := valueProofs[v.Proof]
 		check := Check{Name: name, Reason: valueText(&v) + proof.caveat, Conclusive: v.Proof != values.Suspected, standsAlone: true}
 		check.difference = &difference{harm: behaviour, evidence: proof.evidence, label: name}
-		check.row = v.Example
+		check.exampleRow = v.Example
 		check.problem.Fix = "if it may differ between any two builds, add " + v.Name + " to service.writes.ignore"
 		checks = append(checks, check)
 	}
@@ -85,12 +86,12 @@ func namesText(names []string) string {
 	return strings.Join(names, ", ")
 }
 
-// ChangedRows returns a row for each value that has failed the gate, unless an earlier command made its pairs. Rows
-// may hold private data, so they are only for the terminal.
+// ChangedRows returns an example row for each value that has failed the gate. Rows may hold
+// private data, so they are only for the terminal. They are not saved, so a resumed gate has none.
 func (r *Report) ChangedRows() (lines []string) {
 	for _, c := range r.Checks {
-		if c.Status == Fail && c.row != "" {
-			lines = append(lines, c.row)
+		if c.Status == Fail && c.exampleRow != "" {
+			lines = append(lines, c.exampleRow)
 		}
 	}
 	return lines

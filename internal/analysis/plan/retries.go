@@ -98,8 +98,8 @@ func AlternativeDelays(current []time.Duration) (lists [][]time.Duration) {
 		}
 	}
 	upTo := func(last time.Duration) []time.Duration {
-		shorter, _ := slices.BinarySearch(current, last)
-		return append(slices.Clone(current[:shorter]), last)
+		cut, _ := slices.BinarySearch(current, last)
+		return append(slices.Clone(current[:cut]), last)
 	}
 	add(current...)
 	lasts := slices.Sorted(slices.Values(slices.Concat(roundDelays, current)))
@@ -110,8 +110,10 @@ func AlternativeDelays(current []time.Duration) (lists [][]time.Duration) {
 	for _, last := range slices.Backward(shorter) {
 		add(upTo(last)...)
 	}
-	for i := 0; i < len(lasts) && len(current) == 1; i++ {
-		add(lasts[i])
+	if len(current) == 1 { // a service with one delay prefers another single one
+		for _, only := range lasts {
+			add(only)
+		}
 	}
 	for _, last := range lasts {
 		add(upTo(last)...)
@@ -147,7 +149,7 @@ func EnoughAttempts(delays []time.Duration, outage time.Duration, rate, failShar
 	return min(MaxAttempts, max(attempts, AttemptsFor(rate, failShare)))
 }
 
-// Row returns the settings as a column of the table of retries, without figures.
+// Row returns the settings as a RetryRow, without predicted figures.
 func (r Retries) Row(name string, instances int) RetryRow {
 	row := RetryRow{
 		Name:            name,

@@ -54,7 +54,7 @@ func (s *Series) summaryNotes() []string {
 }
 
 // TimeScaleText converts the longest survived outage of a shortened search to production time. It
-// returns "" if the runs were not shortened.
+// returns "" if the runs were not shortened, and a warning instead if some timer was not.
 func (s *Series) TimeScaleText() string {
 	if len(s.Results) == 0 || s.Searches[0].IsRate() {
 		return ""

@@ -219,7 +219,7 @@ func (c *Choice) hasValidWinner() bool {
 func (c *Choice) Winner() int {
 	switch {
 	case c.tie() != nil:
-		return c.Final.Tie.Cheaper
+		return c.Final.Tie.Winner
 	case c.Final != nil && c.Final.Verdict == compare.Better:
 		return *c.RunnerUp
 	default:

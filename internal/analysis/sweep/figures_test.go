@@ -44,7 +44,7 @@ func TestTradeOffs_nameTheBetterCell(t *testing.T) {
 		"Commits per message is above the 0 in cell 1":         sweeptest.Measured(500, 30, 0),
 	} {
 		r := sweeptest.Report([]profile.Axis{prefetch}, other, sweeptest.Measured(500, 30, 1), sweeptest.Fails(result.Fail, 3, "late"))
-		r.Choice.Final = &sweep.Final{Tie: &sweep.Tie{Cheaper: 1}}
+		r.Choice.Final = &sweep.Final{Tie: &sweep.Tie{Winner: 1}}
 		if got := r.Answer().TradeOffs(); !slices.Equal(got, []string{want}) {
 			t.Errorf("%q, want %q", got, want)
 		}

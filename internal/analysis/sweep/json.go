@@ -75,7 +75,7 @@ func (r *Report) hasValidFinalists() bool {
 	if choice.RunnerUp == nil { // a single setting has no final
 		return choice.Final == nil && choice.Capacities == nil
 	}
-	if tie := choice.tie(); tie != nil && !slices.Contains(choice.finalists(), tie.Cheaper) {
+	if tie := choice.tie(); tie != nil && !slices.Contains(choice.finalists(), tie.Winner) {
 		return false
 	}
 	return choice.By >= 0 && choice.By < len(r.Objectives)

@@ -96,7 +96,7 @@ func (a Answer) TieText() string {
 	}
 	need := fmt.Sprintf("a capacity of %v times the rate", minHeadroom)
 	switch {
-	case tie.LacksHeadroom && a.report.capacityOf(tie.Cheaper).headroom() < minHeadroom:
+	case tie.LacksHeadroom && a.report.capacityOf(tie.Winner).headroom() < minHeadroom:
 		return "the larger setting wins, since neither has shown " + need
 	case tie.LacksHeadroom:
 		return "the larger setting wins, since the cheaper one has not shown " + need

@@ -63,7 +63,7 @@ func TestCheaper(t *testing.T) {
 		"neither":                {"inbox.strategy", "statement", "batch", 0.99, 0, ""},
 	} {
 		r := sweeptest.Report([]profile.Axis{{Key: tt.key, Values: []string{tt.a, tt.b}}}, sweeptest.Measured(500, 20, 1), sweeptest.Measured(500, 20, tt.commitsB))
-		if got := sweep.Cheaper(r, 1, 0); got.Cheaper != tt.want || !strings.Contains(got.Because, tt.because) || (got.Because == "") != (tt.because == "") {
+		if got := sweep.Cheaper(r, 1, 0); got.Winner != tt.want || !strings.Contains(got.Because, tt.because) || (got.Because == "") != (tt.because == "") {
 			t.Errorf("%s: %+v, want cell %d for %q", name, got, tt.want, tt.because)
 		}
 	}

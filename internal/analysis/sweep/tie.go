@@ -15,7 +15,7 @@ import (
 
 // Tie is a final (the paired comparison of the two finalists) that found no difference.
 type Tie struct {
-	Cheaper int    `json:"cheaper"` // index of the recommended cell
+	Winner  int    `json:"cheaper"` // index of the recommended cell
 	Because string `json:"because"` // why that cell counts as cheaper
 	// LacksHeadroom means that the recommended cell is the more expensive one, because the other has
 	// not shown enough capacity.
@@ -52,12 +52,12 @@ func (g grid) cheaperCell(a, b int) Tie {
 	for _, by := range []func(a, b *Row) (order int, why string){g.byResource, byServicePrefetch, g.objectives.byMeasuredCost, g.byTiers} {
 		switch order, why := by(&g.rows[a], &g.rows[b]); {
 		case order < 0:
-			return Tie{Cheaper: a, Because: why}
+			return Tie{Winner: a, Because: why}
 		case order > 0:
-			return Tie{Cheaper: b, Because: why}
+			return Tie{Winner: b, Because: why}
 		}
 	}
-	return Tie{Cheaper: min(a, b)}
+	return Tie{Winner: min(a, b)}
 }
 
 func (g grid) byResource(a, b *Row) (order int, why string) {
@@ -130,11 +130,11 @@ func (g grid) pickRunnerUp(options []option) option {
 		if i == 0 || !g.objectives.isTied(best, o) {
 			continue
 		}
-		if tie := g.cheaperCell(options[cheapest].rows[0], o.rows[0]); tie.Cheaper == o.rows[0] && tie.Because != "" {
+		if tie := g.cheaperCell(options[cheapest].rows[0], o.rows[0]); tie.Winner == o.rows[0] && tie.Because != "" {
 			cheapest = i
 		}
 	}
-	return options[max(cheapest, 1)]
+	return options[max(cheapest, 1)] // 0 means that none is cheaper, so take the second best
 }
 
 // isTied reports whether o is within tolerance of best in every objective.
@@ -166,15 +166,15 @@ func (f *Final) foundNoDifference() bool {
 func (r *Report) breakTie() *Tie {
 	choice := r.Choice
 	tie := r.grid().cheaperCell(choice.Best, *choice.RunnerUp)
-	cheaper := r.capacityOf(tie.Cheaper)
-	other := choice.otherFinalist(tie.Cheaper)
+	cheaper := r.capacityOf(tie.Winner)
+	other := choice.otherFinalist(tie.Winner)
 	switch {
 	case !r.finalistsDifferInCapacity() || cheaper.headroom() >= minHeadroom:
 		return &tie
 	case r.capacityOf(other).isClearlyBelow(cheaper):
 		return nil
 	default:
-		return &Tie{Cheaper: other, LacksHeadroom: true}
+		return &Tie{Winner: other, LacksHeadroom: true}
 	}
 }
 
@@ -207,7 +207,7 @@ func (r *Report) findTie(c *compare.Comparison) *Tie {
 		// value divided by the best's, so it has the right sign if the best wins and higher
 		// is better, or if the runner-up wins and lower is better.
 		behind := o.inTolerances(row.Ratio.Mid)
-		if o.Metric().HigherIsBetter() != (tie.Cheaper == r.Choice.Best) {
+		if o.Metric().HigherIsBetter() != (tie.Winner == r.Choice.Best) {
 			behind = -behind
 		}
 		if row.NoData != "" || behind > maxTieTolerances {

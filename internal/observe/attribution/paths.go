@@ -11,7 +11,7 @@ import (
 	"spillway/internal/validate/writes"
 )
 
-// Path is a part of a service that a fault can meet: what one type of message writes.
+// Path is a code path of a service, identified by a type of message and what it writes.
 type Path struct {
 	Type   int    // an item of message.versions, or AnyType
 	Writes string // a table, the shape of a transaction, or "" for all
@@ -27,8 +27,8 @@ func (p Path) String() string {
 	return strings.TrimPrefix(p.Writes+" of message.versions."+strconv.Itoa(p.Type), " of ")
 }
 
-// Path returns the path of the transaction's shape. If it only updates rows, a drill adds the columns, which tell a
-// job's claim of a row from its last step.
+// Path returns the path of the transaction's shape. In a drill, that of a transaction with only
+// updates includes its columns, to distinguish taking a job from finishing it.
 func (t *Transaction) Path(messageType int) Path {
 	path := Path{messageType, t.Shape()}
 	if t.rows == nil || slices.ContainsFunc(t.rows.changes, func(c keptChange) bool { return c.Old == nil || c.New == nil }) {
@@ -113,8 +113,8 @@ func (p *Paths) RareTables() (rare []Path) {
 	return rare
 }
 
-// regular leaves out the paths with less than a tenth of the commits of the first, which may never come again. It
-// also leaves out one of an unknown type if known types write the same.
+// regular returns the paths, the most frequent first. It omits those below a tenth of the highest
+// count, which may not recur, and one of an unknown type if known types write the same.
 func regular(commits map[Path]int64) []Path {
 	var most int64
 	hasType := map[string]bool{}

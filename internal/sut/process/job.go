@@ -19,7 +19,7 @@ type job struct {
 	killed, termed sync.Once
 }
 
-// start starts a program in the copy. variables names those of p.Env that a container gets.
+// start starts p in the checkout. variables names the entries of p.Env that a container gets.
 func (c *Checkout) start(p child.Program, variables []string, output io.Writer) (*job, error) {
 	p, err := c.program(withEngine(p))
 	if err != nil {
@@ -43,7 +43,8 @@ func (p *job) Wait() error {
 	return p.Tree.Wait()
 }
 
-// Kill is child.Tree.Kill. A container gets the signal first, because a paused process would not die.
+// Kill is child.Tree.Kill. A container gets the signal first, which also unpauses it: a paused
+// process would not die.
 func (p *job) Kill() {
 	if p.container == nil {
 		p.Tree.Kill()
@@ -76,7 +77,8 @@ func (p *job) Freeze() (resume func(), err error) {
 	return p.container.pause()
 }
 
-// ConnectedTo is child.Tree.ConnectedTo, and false for a container, whose usage is not that of the tree.
+// ConnectedTo is child.Tree.ConnectedTo, and false for a container, whose processes are not in the
+// tree.
 func (p *job) ConnectedTo(ports []int) bool {
 	return p.container == nil && p.Tree.ConnectedTo(ports)
 }

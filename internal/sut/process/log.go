@@ -37,8 +37,8 @@ type logFile struct {
 	omitted int64
 	start   int64 // the size when the last process started
 
-	extension   string    // see migration.MissingExtension
-	extensionAt time.Time // when that was logged
+	missingExtension string    // see migration.MissingExtension
+	extensionAt      time.Time // when that was logged
 }
 
 // Logs is the glob pattern of the log files.
@@ -70,20 +70,21 @@ func (l *log) String() string {
 func (l *log) hint() string {
 	l.file.mu.Lock()
 	defer l.file.mu.Unlock()
-	if l.file.extension == "" {
+	if l.file.missingExtension == "" {
 		return ""
 	}
-	return "; " + l.file.extension
+	return "; " + l.file.missingExtension
 }
 
 // optionalWait is how long a starting service has to show that it can do without an extension.
 const optionalWait = 10 * time.Second
 
-// isHopeless reports whether a service that is not ready has had its time since that cause.
+// isHopeless reports whether the service logged a missing PostgreSQL extension more than
+// optionalWait ago.
 func (l *log) isHopeless() bool {
 	l.file.mu.Lock()
 	defer l.file.mu.Unlock()
-	return l.file.extension != "" && time.Since(l.file.extensionAt) > optionalWait
+	return l.file.missingExtension != "" && time.Since(l.file.extensionAt) > optionalWait
 }
 
 func (l *log) close() {
@@ -96,8 +97,8 @@ func (l *logFile) Write(p []byte) (int, error) {
 	_, _ = l.tail.Write(p) // never fails
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if l.extension == "" && bytes.Contains(p, []byte(" is not available")) {
-		l.extension = migration.MissingExtension(string(p))
+	if l.missingExtension == "" && bytes.Contains(p, []byte(" is not available")) {
+		l.missingExtension = migration.MissingExtension(string(p))
 		l.extensionAt = time.Now()
 	}
 	kept := p[:min(int64(len(p)), maxLog-l.size)]
@@ -114,8 +115,8 @@ func (l *logFile) beginProcess() {
 	l.start = l.size
 }
 
-// endOfProcess returns the last lines since beginProcess.
-func (l *logFile) endOfProcess() []string {
+// lastLines returns the last lines since beginProcess.
+func (l *logFile) lastLines() []string {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if l.omitted > 0 {

@@ -31,7 +31,7 @@ func startsError(line string) bool {
 // it returns the last line, after the last error that the process has logged, if any.
 func (l *log) lastWords() string {
 	words := l.String()
-	lines := l.file.endOfProcess()
+	lines := l.file.lastLines()
 	if ending := endingError(lines, words); ending != "" {
 		return quoteLine(ending)
 	}

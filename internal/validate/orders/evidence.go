@@ -29,7 +29,7 @@ import (
 type Evidence struct {
 	Profile   *profile.Profile
 	Requests  iter.Seq2[int64, *Request] // by sequence number
-	Reference *Reference                 // nil if the run's own requests must serve
+	Reference *Reference                 // nil if the run's own requests must serve as the reference
 	Risks
 	Strays
 
@@ -66,7 +66,7 @@ type Strays struct {
 	PendingOrders int64 // the same, but service.pending lists it
 }
 
-// Request is what is known of one request. Times are 0 until the event has happened.
+// Request is what is known of one request. A time of 0 means not yet.
 type Request struct {
 	Due, Responded time.Duration
 	PublishedAt    time.Duration // the first publish
@@ -108,7 +108,7 @@ type Event struct {
 
 	Arrived   bool // it was delivered from service.queue, or found in a queue
 	Doubtful  bool // its connection ended just after a publish without confirms
-	Transient bool
+	Transient bool // it was published without persistence
 	Early     bool // it preceded the request's first delivery, so no consumer has published it
 	Foreign   bool // it may be a consumer's
 	Mention   bool // it names a later request too
@@ -129,7 +129,8 @@ func (e *Event) NeedsNoRetry() bool {
 	return e.Arrived || e.State == Confirmed || seemsSent
 }
 
-// existsAtAudit reports whether the event counts in the audit. On other routes, the run sees only that the broker took it.
+// existsAtAudit reports whether the event counts in the audit. On routes that do not lead to
+// service.queue, the run sees only that the broker took it.
 func (e *Event) existsAtAudit() bool {
 	if e.ToQueue {
 		return e.Arrived
@@ -156,6 +157,7 @@ const (
 	Unsent         // the service has not seen it
 )
 
+// String returns "rejected" for Refused too.
 func (c Class) String() string {
 	return [...]string{"in flight", "accepted", "rejected", "rejected", "unknown", "unsent"}[c]
 }

@@ -75,10 +75,10 @@ func (m *Model) compareWithSequences(r *Request, events int) (c comparison) {
 // sequence's ratio of events to rows, and at least 1. If the service publishes batches, one event
 // may carry all the rows.
 func (m *Model) eventsOfRows(usual *sequence, rows int) int {
-	if len(m.batched) > 0 || usual.rows == 0 {
+	if len(m.batched) > 0 || usual.outboxRows == 0 {
 		return 1
 	}
-	return max(1, rows*usual.events/usual.rows)
+	return max(1, rows*usual.events/usual.outboxRows)
 }
 
 // progressIn compares a request with one sequence. Unless the service has swallowed an error, a
@@ -86,7 +86,7 @@ func (m *Model) eventsOfRows(usual *sequence, rows int) int {
 // with fewer items.
 func (m *Model) progressIn(usual *sequence, pos position, outbox outboxCount, events int) progress {
 	// Extra events without an outbox row may come from a direct publish after a failed insert.
-	hasOtherEvents := len(m.batched) == 0 && events-outbox.rows > usual.events-usual.rows
+	hasOtherEvents := len(m.batched) == 0 && events-outbox.rows > usual.events-usual.outboxRows
 	// The request is short of rows if it lacks a commit that only writes to the outbox, and no
 	// other commit makes up for it. After a swallowed error, any missing row counts.
 	lacksOutboxCommit := outbox.separate < pos.owed.separate && outbox.commits < pos.owed.commits
@@ -110,7 +110,7 @@ func (usual *sequence) progressOfPart(pos position, outbox outboxCount) progress
 	// A later commit without its usual outbox row may record a failure instead of the usual change.
 	recordsFailure := pos.reached > 1 && outbox.commits < pos.owed.commits
 	// The sequence has further outbox rows in steps that the request has not reached.
-	awaitsRow := usual.rows > pos.owed.rows
+	awaitsRow := usual.outboxRows > pos.owed.rows
 	owesNoRowYet := pos.awaitsStep && pos.owed.rows == 0
 	mayBeUnconfirmed := recordsFailure || owesNoRowYet
 	hasAllRows := !recordsFailure && !awaitsRow

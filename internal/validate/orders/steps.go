@@ -7,18 +7,20 @@ import (
 
 // step is one of the producer's commits for a request.
 type step struct {
-	writes        string // what it does besides the outbox; "" if it only adds the event of the step before
-	rows          int    // the rows that each such commit inserts into an outbox table
-	times         int
-	isBookkeeping bool // it writes nothing else besides the outbox
-	mayConfirm    bool // it precedes an event in the reference, and may be what turns a draft into an order
+	writes           string // what it does besides the outbox; "" if it only adds the event of the step before
+	outboxRows       int    // the rows that each such commit inserts into an outbox table
+	times            int
+	isBookkeeping    bool // it writes only outbox and bookkeeping tables
+	mayFinaliseDraft bool // it precedes an event in the reference, and may be what turns a draft into an order
 }
+
+func (s step) onlyAddsEvent() bool { return s.writes == "" }
 
 // sequence is the steps of some reference requests, in the order of their first commits.
 type sequence struct {
-	steps  []step
-	rows   int // of all steps
-	events int // the most events of any such request
+	steps      []step
+	outboxRows int // of all steps
+	events     int // the most events of any such request
 }
 
 // maxSequences bounds the comparisons for each request. A service has a few sequences, times the number
@@ -35,13 +37,13 @@ func (l *Layout) stepOf(t *Transaction) step {
 		return step{}
 	}
 	s := l.describeWrites(t)
-	if s.isBookkeeping && s.rows == 0 {
+	if s.isBookkeeping && s.outboxRows == 0 {
 		return step{}
 	}
 	precedesPublish := known != nil && known.precedesPublish()
-	precedesEvent := s.rows > 0 || precedesPublish
+	precedesEvent := s.outboxRows > 0 || precedesPublish
 	mayWriteOrder := !l.hasEffects || hasAny(t.Tables, l.order)
-	s.mayConfirm = precedesEvent && !s.isBookkeeping && mayWriteOrder
+	s.mayFinaliseDraft = precedesEvent && !s.isBookkeeping && mayWriteOrder
 	return s
 }
 
@@ -57,7 +59,7 @@ func (l *Layout) describeWrites(t *Transaction) (s step) {
 	for _, table := range t.Tables {
 		switch {
 		case l.isOnlyOutbox(table):
-			s.rows += t.Inserts[table]
+			s.outboxRows += t.Inserts[table]
 		case !slices.Contains(significant, table):
 			bookkeeping = append(bookkeeping, table)
 		case t.Inserts[table] > 0:
@@ -83,7 +85,7 @@ func (m *Model) stepsOf(r *Request) []step {
 		// A bookkeeping step usually only adds the event of the step before. If that step has its
 		// own event, the bookkeeping row, such as one in a history table, may itself be the order's
 		// next state.
-		if s.isBookkeeping && len(m.steps) > 0 && m.steps[len(m.steps)-1].rows == 0 {
+		if s.isBookkeeping && len(m.steps) > 0 && m.steps[len(m.steps)-1].outboxRows == 0 {
 			s.writes = ""
 		}
 		m.steps = append(m.steps, s)
@@ -97,7 +99,7 @@ func (m *Model) addSequence(steps []step, events int) {
 	if i >= 0 {
 		m.sequences[i].events = max(m.sequences[i].events, events)
 	} else if len(m.sequences) < maxSequences {
-		m.sequences = append(m.sequences, sequence{steps: slices.Clone(steps), rows: outboxOf(steps).rows, events: events})
+		m.sequences = append(m.sequences, sequence{steps: slices.Clone(steps), outboxRows: outboxOf(steps).rows, events: events})
 	}
 }
 
@@ -108,12 +110,12 @@ type outboxCount struct {
 }
 
 func (c *outboxCount) addStep(s step, times int) {
-	if s.rows == 0 {
+	if s.outboxRows == 0 {
 		return
 	}
-	c.rows += s.rows * times
+	c.rows += s.outboxRows * times
 	c.commits += times
-	if s.writes == "" {
+	if s.onlyAddsEvent() {
 		c.separate += times
 	}
 }
@@ -132,9 +134,11 @@ type position struct {
 
 	awaitsStep     bool // it lacks a step that may confirm a draft
 	endsWithoutRow bool // the last step that it has reached has no outbox row
-	rowIsAhead     bool // it has a separate outbox row, and lacks the step after that, which has none
+	rowIsAhead     bool // it has committed an outbox row on its own, but not the next step, which has no such row
 }
 
+// positionOf matches the steps of a request with the sequence, by what they write. A step that
+// only adds an event counts as reached if the one before it is.
 func (usual *sequence) positionOf(own []step) (pos position) {
 	left := map[string]int{}
 	for _, s := range own {
@@ -144,27 +148,27 @@ func (usual *sequence) positionOf(own []step) (pos position) {
 	afterRow := false
 	for _, s := range usual.steps {
 		times := s.times
-		if s.writes != "" {
+		if !s.onlyAddsEvent() {
 			times = min(times, left[s.writes])
 			left[s.writes] -= times
 			isReached = times > 0
 		}
 		if isReached {
 			pos.reachStep(s, times)
-		} else if s.writes != "" {
-			pos.awaitsStep = pos.awaitsStep || s.mayConfirm
-			followsItsRow := afterRow && s.rows == 0
+		} else if !s.onlyAddsEvent() {
+			pos.awaitsStep = pos.awaitsStep || s.mayFinaliseDraft
+			followsItsRow := afterRow && s.outboxRows == 0
 			pos.rowIsAhead = pos.rowIsAhead || followsItsRow
 		}
-		afterRow = isReached && s.writes == ""
+		afterRow = isReached && s.onlyAddsEvent()
 	}
 	return pos
 }
 
 func (p *position) reachStep(s step, times int) {
-	if s.writes != "" {
+	if !s.onlyAddsEvent() {
 		p.reached++
 	}
 	p.owed.addStep(s, times)
-	p.endsWithoutRow = s.rows == 0
+	p.endsWithoutRow = s.outboxRows == 0
 }

@@ -11,6 +11,8 @@ import (
 
 // This file compares the rows of two builds of a service. Unlike a drill, a new build may add rows, columns and
 // paths. So the question is only which values of want it lacks.
+// An item is a row of one side, a cell one of its fields, and an atom a value in a cell. A group
+// holds the items that agree in all fields so far.
 
 // Loss is a column, a path or a set of rows that got does not have as want does.
 type Loss struct {
@@ -97,6 +99,7 @@ func (c *buildComparison) compareFields(ignores func(column, path string) bool) 
 }
 
 // divideBy divides the groups, unless the rows that have a field are matched already.
+// A matched group has at most two rows, and a label by which to show them.
 func (c *buildComparison) divideBy(f *field) {
 	if slices.ContainsFunc(f.cells, func(x cell) bool { return len(c.groups[x.group]) > 2 || len(x.label) == 0 }) {
 		c.divideGroups(f, c.buildEquality(f))
@@ -105,15 +108,17 @@ func (c *buildComparison) divideBy(f *field) {
 }
 
 // addLosses adds the rows with another value, and apart from them those without any, which count even if the
-// values vary. A path that only some rows of want lack is new in those, but a column that was null has changed.
+// values vary.
 func (c *buildComparison) addLosses(f *field) {
-	changed := c.findLoss(f, f.path == "" && f.part == content)
+	// A path that only some rows of want lack is new in those, but a column that was null has changed.
+	isWholeColumn := f.path == "" && f.part == content
+	changed := c.findLoss(f, isWholeColumn)
 	if changed.Count == 0 || c.isExplained(f) {
 		return
 	}
 	presence := &field{fieldID: f.fieldID}
 	for _, x := range f.cells {
-		presence.cells = append(presence.cells, cell{x.item, []atom{{}}})
+		presence.cells = append(presence.cells, cell{x.item, []atom{{}}}) // all have the same value, so only absence differs
 	}
 	if gone := c.findLoss(presence, false); gone.Count > 0 && f.part != layout {
 		gone.IsGone = true
@@ -170,7 +175,8 @@ func (c *buildComparison) findLoss(f *field, nullCounts bool) Loss {
 	for _, id := range slices.Sorted(maps.Keys(groups)) {
 		got, want := sidesOf(c.groups[id])
 		lost, spare := c.unmatchedCells(cellsOf(want), cellsOf(got), eq)
-		for _, cell := range lost[min(len(lost), max(0, len(want)-len(got))):] {
+		missingRows := max(0, len(want)-len(got)) // findMissingRows reports these
+		for _, cell := range lost[min(len(lost), missingRows):] {
 			if loss.add(cell.item); loss.Count == 1 {
 				now, was := mismatchTexts(&mismatch{got: spare[:min(1, len(spare))], want: lost[:1]})
 				loss.Example = c.labelOf(cell.item) + "." + f.column + f.path + ": " + now + ", base " + was
@@ -198,6 +204,7 @@ func (c *buildComparison) findMissingRows() {
 			}
 		}
 	}
+	// If want has emptied the table, as an outbox, a new row that got leaves there is a Loss too.
 	for _, it := range c.items {
 		if c.emptied && it.isGot && !it.isSeeded() && it.after != nil && len(it.writers()) > 0 {
 			loss.add(it)

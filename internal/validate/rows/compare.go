@@ -89,12 +89,12 @@ func (t *table) findDifferences(variation *Variation, comparison *Comparison) (f
 	for _, f := range t.fields {
 		known := variation.behaviourOf(t.name, f.fieldID)
 		eq := t.equalityOf(f, variation)
-		isUnstableValue := known.Stability != Stable && !f.identifies
+		isUnstableValue := known.Stability != Stable && !f.identifiesRow
 		switch {
 		case known.Stability == noise || t.isRedundant(f, variation):
 		case !eq.isExact() || isUnstableValue:
 			inexact = append(inexact, f)
-		case f.identifies:
+		case f.identifiesRow:
 			t.divideGroups(f, eq)
 			identity = max(identity, known.Stability)
 		default:

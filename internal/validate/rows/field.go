@@ -13,13 +13,14 @@ type field struct {
 	fieldID
 	cells []cell // one for each item that has the field, in the order of the items
 
-	namesMessage bool // some of its values name a message
-	identifies   bool
-	isEffect     bool
-	rank         int
+	namesMessage  bool // some of its values name a message
+	identifiesRow bool
+	isEffect      bool
+	rank          int // lower ranks are compared first
 }
 
-// cell is a field of one item.
+// cell holds the values (atoms) of one field in one row (item). Rows that agree in all fields so
+// far form a group.
 type cell struct {
 	*item
 	atoms []atom
@@ -71,7 +72,7 @@ func (t *table) usualEquality(f *field) equality {
 			}
 		}
 		return equality{unitsPerSecond: 1}
-	case f.part != content || typ == "numeric" || f.identifies || !f.allAtoms(func(a atom) bool { return a.isNumber }):
+	case f.part != content || typ == "numeric" || f.identifiesRow || !f.allAtoms(func(a atom) bool { return a.isNumber }):
 		return equality{}
 	case typ == "real":
 		return equality{maxError: maxErrorOfReal}
@@ -157,7 +158,7 @@ func (t *table) divideGroups(f *field, eq equality) {
 		group int
 		text  string
 	}
-	const maxLabel = 2
+	const maxLabelParts = 2 // values in the label that identifies a row for the user
 	isReadable := f.part != layout && !eq.masksUUIDs
 	ids := map[subgroup]int{}
 	for _, c := range f.cells {
@@ -167,10 +168,10 @@ func (t *table) divideGroups(f *field, eq equality) {
 			ids[s] = t.lastGroup
 		}
 		c.group = ids[s]
-		isShown := len(c.label) > 0 && c.label[0].name == f.column+f.path // a key, and then the row that it refers to
-		refinesLabel := f.identifies && len(c.label) < maxLabel
+		alreadyInLabel := len(c.label) > 0 && c.label[0].name == f.column+f.path // a key, and then the row that it refers to
+		refinesLabel := f.identifiesRow && len(c.label) < maxLabelParts
 		fitsLabel := len(c.label) == 0 || refinesLabel
-		if isReadable && !isShown && fitsLabel {
+		if isReadable && !alreadyInLabel && fitsLabel {
 			c.label = append(c.label, labelPart{f.column + f.path, cellsText([]cell{c})})
 		}
 	}
@@ -219,7 +220,7 @@ func (t *table) withinTolerance(a, b point, eq equality) bool {
 	case eq.unitsPerSecond == 0:
 		return math.Abs(a.value-b.value) <= eq.maxError*max(math.Abs(a.value), math.Abs(b.value), 1)
 	case a.run.isPeriodStart(a.number/eq.unitsPerSecond) && b.run.isPeriodStart(b.number/eq.unitsPerSecond):
-		return true
+		return true // both may be truncated, as by date_trunc
 	default:
 		return math.Abs(a.value-b.value) <= timeTolerance(t.got.run, t.want.run).Seconds()
 	}

@@ -58,7 +58,7 @@ func newTable(name string, got, want *State, rules *Rules, variation *Variation)
 	}
 	t.fields = slices.Collect(maps.Values(t.byID))
 	for _, f := range t.fields {
-		f.identifies = t.identifiesRow(f)
+		f.identifiesRow = t.identifiesRow(f)
 		f.isEffect = t.isEffect(f.column)
 		f.rank = t.comparisonRank(f)
 	}
@@ -258,7 +258,7 @@ func (t *table) comparisonRank(f *field) int {
 		return 4
 	case f.part == content && !f.isEffect && !f.namesMessage && t.maybeSerial(f):
 		return 3
-	case f.identifies:
+	case f.identifiesRow:
 		return 0
 	case f.isEffect:
 		return 2
@@ -272,7 +272,7 @@ func (t *table) maybeSerial(f *field) bool {
 		return false
 	}
 	got, want := f.distinctTexts()
-	return f.identifies || len(got)+len(want) == len(f.cells)
+	return f.identifiesRow || len(got)+len(want) == len(f.cells)
 }
 
 func isInteger(a atom) bool { return a.isNumber && !strings.ContainsAny(a.text, ".eE") }

@@ -144,7 +144,7 @@ func (f *field) hasUUID() bool {
 // update, and a field that names messages shows which of them have a row.
 func (t *table) varyingBehaviour(f *field) behaviour {
 	inPlace := t.updated[f.column] && f.part == content && f.allAtoms(func(a atom) bool { return a.isNumber })
-	identifiesListedRow := f.namesMessage && f.identifies && t.rules.Lists(t.name, "")
+	identifiesListedRow := f.namesMessage && f.identifiesRow && t.rules.Lists(t.name, "")
 	mayBeEffect := f.isEffect || inPlace || identifiesListedRow
 	if f.part != layout && mayBeEffect {
 		return behaviour{Stability: Varies}

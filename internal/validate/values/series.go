@@ -19,12 +19,12 @@ import (
 type Findings struct {
 	Compared  []string `json:"compared"` // tables and routes
 	Omitted   []string `json:"omitted"`
-	Entangled []string `json:"entangled"` // the tables that some pair left out with the orders that only one side applied
+	Entangled []string `json:"entangled"` // tables that a pair could not compare, since they mix in orders that only one side applied
 	Added     []string `json:"added"`
 	Changed   []Change `json:"changed"`
 }
 
-// Change is a column, a path or a set of rows that the change does not leave as the base does.
+// Change is a column, a path or a set of rows in which the candidate differs from the base.
 type Change struct {
 	Name       string `json:"name"`
 	Proof      Proof  `json:"proof"`
@@ -73,7 +73,7 @@ func (f *Findings) IsIncomplete() bool {
 const (
 	pairsToProve = 3
 	// If both sides deviate by chance, at most 0.4 % of the series see that in so many runs of the change and in none of the base.
-	pairsToDoubt = 4
+	pairsForErratic = 4
 	// If so many rows keep their value although the base's runs differ in order, that order is not what decides it.
 	minRowsDespiteOrder = 5
 	// After so many suspicions of a field have proven nothing, a further one gets no repeat.
@@ -91,13 +91,14 @@ type Series struct {
 	suspicions map[rows.Field]int
 }
 
-// suspect is a loss that every pair with the current seed has had. Its Rows are those that all of them have.
+// suspect is a loss (a value of the base that the candidate lacks) that every pair with the
+// current seed has had. Its Rows are those that all of them have.
 type suspect struct {
 	loss
 	pairs int
-	// unexplained counts the pairs that differed in some row whose messages both sides committed at the same place.
+	// unexplained counts the pairs that differed in some row whose messages both sides committed after the same others.
 	unexplained int
-	// inOrder has the rows whose messages both sides of some pair committed at the same place. despiteOrder has those
+	// inOrder has the rows whose messages both sides of some pair committed after the same others. despiteOrder has those
 	// whose messages two runs of the base did not.
 	inOrder, despiteOrder map[string]bool
 }
@@ -109,10 +110,10 @@ func (s *Series) Add(seed uint64, base, change *Run, successors map[string]strin
 		s.suspicions = map[rows.Field]int{}
 	}
 	base = base.withNames(successors)
-	among := &comparison{}
+	betweenBases := &comparison{}
 	if s.base != nil && seed == s.seed {
-		among = compare(base, s.base)
-		for _, l := range slices.Concat(among.losses, compare(s.base, base).losses) {
+		betweenBases = compare(base, s.base)
+		for _, l := range slices.Concat(betweenBases.losses, compare(s.base, base).losses) {
 			s.varying[l.Field] = true
 			s.Omitted = append(s.Omitted, l.Name)
 		}
@@ -126,10 +127,10 @@ func (s *Series) Add(seed uint64, base, change *Run, successors map[string]strin
 	s.Added = union(s.Added, pair.added)
 	s.Entangled = union(s.Entangled, pair.entangled)
 	s.Omitted = union(s.Omitted, slices.Concat(pair.omitted, pair.entangled))
-	s.judgeLosses(pair, among)
+	s.judgeLosses(pair, betweenBases)
 }
 
-func (s *Series) judgeLosses(pair, among *comparison) {
+func (s *Series) judgeLosses(pair, betweenBases *comparison) {
 	s.Changed = slices.DeleteFunc(slices.Clone(s.Changed), func(c Change) bool { return c.Proof == Suspected })
 	lostRows := map[rows.Field]map[string][]int64{}
 	for _, l := range pair.losses {
@@ -143,7 +144,7 @@ func (s *Series) judgeLosses(pair, among *comparison) {
 	for field, x := range s.suspects {
 		proof := Suspected
 		if !slices.Contains(pair.entangled, x.table) { // otherwise the pair says nothing
-			proof = x.addPair(lostRows[field], pair, among)
+			proof = x.addPair(lostRows[field], pair, betweenBases)
 		}
 		s.Changed = append(s.Changed, Change{plainName(x.Name), proof, x.Count, x.Of, x.IsWholeRow, x.IsGone, x.inEvents, x.Example})
 		if proof != Suspected {
@@ -157,7 +158,7 @@ func (s *Series) judgeLosses(pair, among *comparison) {
 }
 
 // addPair adds the rows in which a further pair differs.
-func (x *suspect) addPair(lost map[string][]int64, pair, among *comparison) Proof {
+func (x *suspect) addPair(lost map[string][]int64, pair, betweenBases *comparison) Proof {
 	x.pairs++
 	if slices.ContainsFunc(slices.Collect(maps.Values(lost)), func(writers []int64) bool { return !pair.isReordered(writers) }) {
 		x.unexplained++
@@ -169,22 +170,25 @@ func (x *suspect) addPair(lost map[string][]int64, pair, among *comparison) Proo
 			delete(x.Rows, id)
 			continue
 		}
-		if x.inOrder[id] = x.inOrder[id] || !pair.isReordered(writers); x.inOrder[id] {
+		x.inOrder[id] = x.inOrder[id] || !pair.isReordered(writers)
+		if x.inOrder[id] {
 			inOrder++
 		}
-		if x.despiteOrder[id] = x.despiteOrder[id] || among.isReordered(writers); x.despiteOrder[id] {
+		x.despiteOrder[id] = x.despiteOrder[id] || betweenBases.isReordered(writers)
+		if x.despiteOrder[id] {
 			despiteOrder++
 		}
 	}
+	noCommonRow := len(x.Rows) == 0
 	switch {
-	case len(x.Rows) == 0 && x.unexplained < x.pairs:
+	case noCommonRow && x.unexplained < x.pairs:
 		return Unrepeated
-	case len(x.Rows) == 0 && x.pairs >= pairsToDoubt:
+	case noCommonRow && x.pairs >= pairsForErratic:
 		return Erratic
-	case len(x.Rows) == 0, x.pairs < pairsToProve:
+	case noCommonRow, x.pairs < pairsToProve:
 		return Suspected
-	case x.IsEverywhere, inOrder > 0, despiteOrder >= minRowsDespiteOrder, among.isSum(&x.loss):
-		return Proven
+	case x.IsEverywhere, inOrder > 0, despiteOrder >= minRowsDespiteOrder, betweenBases.isSum(&x.loss):
+		return Proven // the order of commits cannot explain it
 	default:
 		return Reordered
 	}

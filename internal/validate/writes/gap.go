@@ -19,13 +19,14 @@ type gap struct {
 // gapBeforeComparing returns why no reference run is worth making, or the zero value.
 func (c *comparison) gapBeforeComparing() gap {
 	listsEffects := len(c.Rules.Effects) > 0
+	// There is no reference yet. If the only listed effect is unseen, nothing is left to compare.
 	if unseen := c.gapOfUnseenTable(c.Tally, nil); unseen.hidesEffect && len(c.Rules.Effects) == 1 {
 		return unseen
 	}
 	switch {
 	case c.Tally.Overflow:
 		overflow := c.Tally.OverflowFinding()
-		return gap{overflow.What, overflow.Fix, listsEffects}
+		return gap{why: overflow.What, fix: overflow.Fix, hidesEffect: listsEffects}
 	case len(c.applied) == 0:
 		return gap{why: "the service applied no message"}
 	case c.IsSteady && len(c.Tally.Changes) == 0 && !listsEffects:
@@ -78,7 +79,7 @@ func (c *comparison) gapAfterComparing(v *verdict) gap {
 	state := c.stateOfApplied(v.reference)
 	if unwritten := c.Rules.Unwritten(state); len(unwritten) > 0 {
 		why := fmt.Sprintf("service.writes.effects has %s, which the reference run did not write", unwritten[0])
-		return gap{why, "check its spelling and the message: the service wrote " + tableList(state.Tables()), true}
+		return gap{why: why, fix: "check its spelling and the message: the service wrote " + tableList(state.Tables()), hidesEffect: true}
 	}
 	if unseen.why == "" && len(state.Tables()) == 0 {
 		return gap{why: "the service wrote nothing in the reference run"}
@@ -100,7 +101,7 @@ func (c *comparison) gapOfUnseenTable(reference *Tally, tooWide []string) (found
 		for _, table := range kind.tables {
 			why := fmt.Sprintf(kind.why, table)
 			if c.Rules.HasEffectIn(table) {
-				return gap{why, kind.fix + ", or " + countEffects, true}
+				return gap{why: why, fix: kind.fix + ", or " + countEffects, hidesEffect: true}
 			}
 			if found.why == "" && !c.Rules.IgnoresTable(table) {
 				found = gap{why: why, fix: kind.fix + ", or list " + table + " in service.writes.ignore if no effect is there"}

@@ -83,7 +83,7 @@ func (pl *planner) addDrainTable() error {
 	for _, workers := range plan.DrainTableCounts(pl.original.Workers.Count, m.profile.Workers.Count, plan.MaximumOf("workers.count")) {
 		resized := *m.profile
 		other := m.withProfile(&resized)
-		pl.sizerOf(other).applySizing(sizing{workers, pl.size.concurrency, pl.size.prefetchHeadroom})
+		pl.sizerOf(other).applySizing(sizing{workers: workers, concurrency: pl.size.concurrency, prefetchHeadroom: pl.size.prefetchHeadroom})
 		f, err := Simulate(&resized, m.calibration, 0, plan.SearchEvents)
 		if err != nil {
 			return err

@@ -33,7 +33,7 @@ func (c *Calibration) safetyMargin() float64 {
 		database := (c.Database.Mean() - c.databaseDelay).Seconds()
 		spread *= database / (database + meanWorkTime(c.measuredProfile))
 	}
-	return math.Min(maxMargin, math.Max(plan.MinMargin, spread/2))
+	return math.Min(maxMargin, math.Max(plan.MinMargin, spread/2)) // only the slower half of the spread counts
 }
 
 // addCertainty collects the plan's caveats and sets its confidence. disagreements are the caveats
@@ -51,7 +51,8 @@ func (pl *planner) addCertainty(f *Forecast, disagreements []string) {
 	}
 	certainty.Reasons = append(certainty.Reasons, disagreements...)
 	addRunCaveats(&certainty, c.throughputs)
-	if c.Spread > maxMargin && c.Spread*c.Database.Mean().Seconds() > plan.MinMargin*meanWorkTime(pl.model.profile) {
+	mattersBesideWork := c.Spread*c.Database.Mean().Seconds() > plan.MinMargin*meanWorkTime(pl.model.profile)
+	if c.Spread > maxMargin && mattersBesideWork {
 		certainty.AddCaveat("database time differs by %s between the runs: some ran near saturation or on a busy machine", format.Percent(c.Spread))
 	}
 	requested := float64(pl.req.Size)
@@ -109,6 +110,7 @@ const (
 
 // findUncertain records which predictions may be off by more than 15 %, and why.
 func (f *Forecast) findUncertain(p *profile.Profile, c *Calibration, events float64) error {
+	// Only the times get longer; the measured limits of throughput stay.
 	varied := c.slowedBy(serverDrift)
 	varied.Ceiling = c.Ceiling
 	varied.Curve = c.Curve

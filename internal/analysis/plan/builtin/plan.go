@@ -80,10 +80,11 @@ func chooseSettings(req plan.Request, p *profile.Profile, c *Calibration) (pl *p
 	case err != nil, c.hasMeasuredCeiling():
 		return pl, true, err
 	case cappedFirst, c.isUntestedRate(pl.model.peakRate() * float64(req.Queues)):
-		return pl, false, nil
+		return pl, false, nil // the capped plan has missed, or no run has reached this rate
 	case req.Outage == 0:
 		return pl, true, nil
 	}
+	// The settings are proven only if they also hold at the highest measured rate.
 	misses, err := pl.model.copyWith(c.cappedAtMaxRate().sharedBy(req.Queues), pl.model.profile).simulateMisses(plan.SearchEvents)
 	return pl, len(misses) == 0, err
 }
@@ -94,7 +95,7 @@ func chooseSettings(req plan.Request, p *profile.Profile, c *Calibration) (pl *p
 // It returns the first of retryChoices that meets every objective. If none does, other delays would
 // only add retries, so it keeps the current ones.
 func findSettings(req plan.Request, p *profile.Profile, c *Calibration) (*planner, error) {
-	const maxSearches = 4      // without the breaker, and with it; a promising choice that fails is rare and costly
+	const maxSearches = 4      // counted separately with and without the breaker, since a search is costly
 	searches := map[bool]int{} // by retryChoice.addsBreaker
 	skipped := false
 	base := newPlanner(req, p, c)
@@ -219,12 +220,12 @@ const (
 )
 
 func (m *model) loadDuration() time.Duration {
-	aroundOutage := outageFault(&m.req).From + (1+plan.LoadAfterFactor)*m.req.Outage + plan.ExtraLoadTime
+	minDuration := outageFault(&m.req).From + (1+plan.LoadAfterFactor)*m.req.Outage + plan.ExtraLoadTime
 	if m.req.Outage > 0 || m.req.Backlog > 0 {
-		return aroundOutage
+		return minDuration
 	}
 	needed := max(minLoadMessages/m.profile.Load.Rate, minLoadHandlerTimes*m.handlerSeconds())
-	return max(aroundOutage, seconds(min(maxLoadDuration.Seconds(), needed)))
+	return max(minDuration, seconds(min(maxLoadDuration.Seconds(), needed)))
 }
 
 func (pl *planner) addSetting(path, value, reason string) {

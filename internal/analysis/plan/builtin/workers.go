@@ -93,7 +93,7 @@ func (m *model) workersFactor() int {
 
 // initialSizing returns one worker with the concurrency at which the search starts.
 func (s *sizer) initialSizing() sizing {
-	size := sizing{1, s.original.Workers.Concurrency, 1}
+	size := sizing{workers: 1, concurrency: s.original.Workers.Concurrency, prefetchHeadroom: 1}
 	s.applySizing(size)
 	limit := plan.MaximumOf("workers.count")
 	neededHandlers := s.initialWorkers(s.judgedModel()) * size.concurrency
@@ -159,7 +159,7 @@ func (s *sizer) maxConcurrency() int {
 // workers.
 func (s *sizer) searchPrefetch(concurrency int) (best sizing, found bool, err error) {
 	for _, headroom := range s.headroomCandidates(concurrency) {
-		candidate := sizing{1, concurrency, headroom}
+		candidate := sizing{workers: 1, concurrency: concurrency, prefetchHeadroom: headroom}
 		limit := plan.MaximumOf("workers.count")
 		if found {
 			limit = best.workers - 1
@@ -178,8 +178,9 @@ func (s *sizer) searchPrefetch(concurrency int) (best sizing, found bool, err er
 // headroomCandidates returns the values of sizing.prefetchHeadroom to try, the preferred one
 // first. A larger prefetch keeps fast handlers busy. With slow handlers it only makes messages wait
 // behind a slow job while other workers are idle.
+// It resets the model to one worker, so the caller must apply its sizing afterwards.
 func (s *sizer) headroomCandidates(concurrency int) []int {
-	s.applySizing(sizing{1, concurrency, 0})
+	s.applySizing(sizing{workers: 1, concurrency: concurrency, prefetchHeadroom: 0})
 	switch {
 	case s.model.req.SetByUser("workers.prefetch"):
 		return []int{0}
@@ -229,6 +230,7 @@ func (s *sizer) searchCount(candidate sizing, limit int) (n int, err error) {
 func (s *sizer) initialWorkers(m *model) int {
 	if m.req.Within > 0 && m.req.Backlog > 0 {
 		draining := float64(m.req.Backlog) / m.totalQueues() / m.req.Within.Seconds()
+		// A drain may use the workers fully, so the factor cancels the headroom of workersFor.
 		return max(m.workersFor(m.profile.Load.Rate), m.workersFor(plan.MaxUtilisation*(m.profile.Load.Rate+draining)))
 	}
 	if m.keepsWorkers() {

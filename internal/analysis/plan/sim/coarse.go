@@ -6,15 +6,17 @@ import (
 )
 
 const (
-	// minAgeInAttempts is how many of the longest attempts the oldest age must be, for their stretch not to show.
+	// A batch lengthens each attempt. That is negligible if the oldest age is at least
+	// minAgeInAttempts times the longest attempt.
 	minAgeInAttempts = 30
-	// refinement is how many times the events RunCoarse spends if it does show.
+	// Otherwise RunCoarse simulates again, with the batch size divided by refinement.
 	refinement = 8
 )
 
-// RunCoarse is like RunSlice, but goes on where one handler is still too much, as for an outage of a
-// day. Each message then stands for a batch, whose attempts take that many times as long. That keeps
-// the utilisation, the backlog and its age. Short latencies are overestimated, so percentiles mean nothing.
+// RunCoarse simulates 1/n of the messages, like RunSlice, but n may exceed the number of handlers,
+// as for an outage of a day. Each message then stands for a batch, whose attempts take that many
+// times as long. That keeps the utilisation, the backlog and its age. Short latencies are
+// overestimated, so percentiles mean nothing.
 func RunCoarse(c Config, n float64) (*Result, error) {
 	batch := n / float64(c.Workers*c.Concurrency)
 	if batch <= 1 {

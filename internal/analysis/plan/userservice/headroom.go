@@ -24,6 +24,7 @@ func (a *Answer) addHeadroom(n int, predict badEndPredictor) error {
 	if err := a.addLostInstance(n, predict); err != nil {
 		return err
 	}
+	// The search goes up to the age objective or, without one, as far as the retries last.
 	limit := a.req.AgeObjective()
 	if r := a.chosenPrediction.Scenario.Retries; limit == 0 && r.Attempts < plan.MaxAttempts {
 		limit = r.LongestSurvivedOutage().Seconds()
@@ -88,5 +89,6 @@ func longestOutage(req *plan.Request, high float64, predict func(outage float64)
 			high = next
 		}
 	}
+	// Round down, but not below the requested outage if that has passed.
 	return max(roundedDown(seconds(low), seconds(precision*low)).Seconds(), min(low, asked)), nil
 }

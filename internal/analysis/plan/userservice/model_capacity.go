@@ -20,8 +20,9 @@ type capacityCurve struct {
 
 	partitions int     // of a Kafka consumer group; 0 if they do not limit the instances
 	ceiling    ceiling // a limit that all instances share
-	// outOfCPU is the run of the fewest instances that this machine has slowed down, or has the count 0. In production,
-	// they share no CPUs with each other or with the servers, so its rate is only a lower bound.
+	// outOfCPU is the smallest run that this machine's CPUs have limited, or the zero value. In
+	// production, instances share no CPUs with each other or with the servers, so its rate is only a
+	// lower bound.
 	outOfCPU plan.InstanceRow
 	// outliers have lowered the rate per instance in a single run, which may have been noisy.
 	outliers []plan.InstanceRow
@@ -41,7 +42,8 @@ const (
 	outlierShare = 0.8
 )
 
-// calibrateCurve takes the noise from the runs near the wanted rate.
+// calibrateCurve builds the curve from the runs. Its noise is that of the first row that reaches
+// the wanted rate, or else of the largest.
 func calibrateCurve(p *profile.Profile, runs []plan.Throughput, wanted float64) (c capacityCurve) {
 	if p.IsConsumerGroup() {
 		c.partitions = p.Kafka.Partitions
@@ -49,14 +51,14 @@ func calibrateCurve(p *profile.Profile, runs []plan.Throughput, wanted float64) 
 	for _, t := range runs {
 		row := plan.InstanceRow{Count: t.Profile.Service.Count, RatePerSecond: t.Rate, Saturated: t.Backlogged, Run: t.Result.Run.ID}
 		c.measured = withRow(c.measured, row)
-		if t.FollowsSlowest {
+		if t.FollowsSlowest { // convert to the rate with every instance busy
 			row.RatePerSecond *= float64(c.busyInstances(row.Count)) / c.effectiveInstances(row.Count)
 		}
 		row.Count = c.busyInstances(row.Count)
 		c.rows = withRow(c.rows, row)
 	}
 	c.ceiling = c.findCeiling(runs)
-	c.rows = c.withLowerBounds(c.findOutliers(runs))
+	c.rows = c.withLowerBounds(c.classifyRows(runs))
 	c.timeVariance = timeVariance(runs, c.rows)
 	nearest := c.largestRow()
 	if i := slices.IndexFunc(c.rows, func(r plan.InstanceRow) bool { return r.RatePerSecond >= wanted }); i >= 0 {
@@ -71,22 +73,22 @@ func runOf(runs []plan.Throughput, row plan.InstanceRow) *plan.Throughput {
 	return &runs[slices.IndexFunc(runs, func(t plan.Throughput) bool { return t.Result.Run.ID == row.Run })]
 }
 
-// findOutliers sets outliers and outOfCPU. It returns the rows that are capacities, and those that
+// classifyRows sets outliers and outOfCPU. It returns the rows that are capacities, and those that
 // are lower bounds.
-func (c *capacityCurve) findOutliers(runs []plan.Throughput) (capacities, bounds []plan.InstanceRow) {
+func (c *capacityCurve) classifyRows(runs []plan.Throughput) (capacities, bounds []plan.InstanceRow) {
 	for i, row := range c.rows {
 		isSlowerThan := func(other plan.InstanceRow) bool { return ratePerInstance(row) < outlierShare*ratePerInstance(other) }
-		hasSlowed := row.Saturated && len(capacities) > 0 && isSlowerThan(capacities[len(capacities)-1])
-		isOutrun := row.Saturated && slices.ContainsFunc(c.rows[i+1:], isSlowerThan)
+		slowerThanSmaller := row.Saturated && len(capacities) > 0 && isSlowerThan(capacities[len(capacities)-1])
+		slowerThanLarger := row.Saturated && slices.ContainsFunc(c.rows[i+1:], isSlowerThan)
 		repeated := c.saturatedRuns(runs, row.Count, row.Count)
-		isOutlier := hasSlowed || isOutrun
+		isOutlier := slowerThanSmaller || slowerThanLarger
 		if isOutlier && len(repeated) < 2 {
 			c.outliers = append(c.outliers, row)
 		}
 		hadCPU := slices.ContainsFunc(repeated, func(t plan.Throughput) bool {
 			return !wasOutOfCPU(t.Result) && t.Rate > outlierShare*runOf(runs, row).Rate
 		})
-		if hasSlowed && !hadCPU && !c.ceiling.isReachedBy(row) {
+		if slowerThanSmaller && !hadCPU && !c.ceiling.isReachedBy(row) {
 			c.outOfCPU = cmp.Or(c.outOfCPU, row)
 			row.Saturated = false
 		}

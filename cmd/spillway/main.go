@@ -8,11 +8,11 @@ import (
 
 	"spillway/internal/cli"
 	"spillway/internal/stack"
-	"spillway/internal/sys/child"
-	"spillway/internal/sys/interrupt"
 	"spillway/internal/sut/builtin/workload"
 	"spillway/internal/sut/cleanup"
 	"spillway/internal/sut/workergroup"
+	"spillway/internal/sys/child"
+	"spillway/internal/sys/interrupt"
 )
 
 func main() {

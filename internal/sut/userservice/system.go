@@ -151,8 +151,14 @@ func (s *System) Assemble(w sut.Wiring) (sut.Consumers, error) {
 	return c, nil
 }
 
-// Observes implements sut.System.
-func (s *System) Observes() result.Observed { return s.evidence.observed() }
+// Observes implements sut.System. Before Start, the answer follows from the profile alone.
+func (s *System) Observes() result.Observed {
+	if s.evidence == nil {
+		withoutObservers := &evidence{Env: s.env, service: &service{proxies: &proxies{}}}
+		return withoutObservers.observed()
+	}
+	return s.evidence.observed()
+}
 
 // Pending implements sut.System.
 func (s *System) Pending(ctx context.Context) (int, error) { return s.drain.pending(ctx) }

@@ -5,6 +5,7 @@ import (
 	"net/http/httptest"
 	"strings"
 	"sync/atomic"
+	"syscall"
 	"testing"
 )
 
@@ -27,10 +28,11 @@ func TestKeyFormat(t *testing.T) {
 			effect := "effect={kind: http, url: '" + url + "', via: " + via + "}"
 
 			args := short(set(effect, "drain.timeout=1s")...)
-			quoted := runUntil(t, sharedServers(t).call(args...), func(*process) {
-				const firstBatches = 8 * 16 // of the relay's callers, which report an error after each batch
-				eventually(t, "refused calls", func() bool { return refused.Load() > firstBatches })
-			})
+			p := start(t, sharedServers(t).call(append(args, "-z", endless, "--quiet", "-o", t.TempDir())...))
+			const firstBatches = 8 * 16 // of the relay's callers, which report an error after each batch
+			eventually(t, "refused calls", func() bool { return refused.Load() > firstBatches })
+			p.signal(syscall.SIGINT)
+			quoted := p.wait()
 			if !strings.Contains(quoted.stdout, "set effect.key_format: bare") || accepted.Load() != 0 {
 				t.Errorf("%d calls accepted, want none and a finding that names the setting:\n%s", accepted.Load(), quoted.output())
 			}

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"spillway/internal/analysis/plan"
 	"spillway/internal/analysis/stored"
@@ -47,8 +48,9 @@ func TestPlan_verify(t *testing.T) {
 
 // The peak is so low that one instance is enough on any machine. A second instance starts only after the first could
 // have shown a level rate.
+//
+//nolint:paralleltest // its saturated runs starve other tests, whose load in turn keeps its rate from levelling
 func TestPlan_measuresAProfile(t *testing.T) {
-	t.Parallel()
 	long(t)
 	args, out := inventoryExample(t), t.TempDir()
 	late := filepath.Join(t.TempDir(), "late.sh")
@@ -58,6 +60,7 @@ func TestPlan_measuresAProfile(t *testing.T) {
 	c := sharedServers(t).call(slices.Concat([]string{"plan", args[1]}, args[slices.Index(args, "--set"):], busy,
 		[]string{"--rate", "1", "--peak", "2", "--peak-for", "1h", "--slo", plan.OldestPath + "<15m", "--json", "-o", out})...)
 	c.env = append(c.env, "TMPDIR="+t.TempDir()) // for a machine lock of its own
+	c.timeout = 12 * time.Minute                 // on a noisy machine, each of its runs may take two minutes
 	end := spillway(t, c)
 	var answer plan.Plan
 	if err := json.Unmarshal([]byte(end.stdout), &answer); err != nil || end.code != 0 || answer.Fleet.Size().Instances != 1 {

@@ -2,6 +2,7 @@ package e2e
 
 import (
 	"bytes"
+	"cmp"
 	"fmt"
 	"io"
 	"os"
@@ -21,7 +22,7 @@ import (
 	"spillway/internal/testutil/must"
 )
 
-// waitTimeout bounds every wait in these tests. None takes half of it on two busy cores.
+// waitTimeout bounds the waits of these tests by default. None takes half of it on two busy cores.
 const waitTimeout = 3 * time.Minute
 
 // endless is the duration of a load, fault or timeout that a test acts on. It exceeds waitTimeout,
@@ -36,10 +37,14 @@ type call struct {
 	stdin  string
 	dir    string // working directory; "" creates a temporary one
 	brief  bool   // run prints its default output; otherwise, as with --verbose, the details that most tests assert
+
+	timeout time.Duration // for the process to end; 0 is waitTimeout
 }
 
 // process is a running call.
 type process struct {
+	timeout time.Duration
+
 	t    *testing.T
 	cmd  *exec.Cmd
 	out  buffer // stdout
@@ -68,7 +73,7 @@ func start(t *testing.T, c call) *process {
 	if len(c.args) > 0 && c.args[0] == "run" && !c.brief {
 		c.env = append([]string{"SPILLWAY_VERBOSE=true"}, c.env...)
 	}
-	p := &process{t: t, cmd: exec.Command(c.binary, c.args...), done: make(chan struct{})}
+	p := &process{t: t, cmd: exec.Command(c.binary, c.args...), done: make(chan struct{}), timeout: cmp.Or(c.timeout, waitTimeout)}
 	p.cmd.Dir, p.cmd.Env, p.cmd.Stdin = c.dir, append(cleanEnvironment(), c.env...), strings.NewReader(c.stdin)
 	p.cmd.Stdout, p.cmd.Stderr = &p.out, &p.err
 	must.Do(t, p.cmd.Start())
@@ -100,7 +105,7 @@ func (p *process) wait() exitResult {
 	p.t.Helper()
 	select {
 	case <-p.done:
-	case <-time.After(waitTimeout):
+	case <-time.After(p.timeout):
 		p.t.Fatalf("%v does not end:\n%s%s", p.cmd.Args, p.out.String(), p.err.String())
 	}
 	code := p.cmd.ProcessState.ExitCode()

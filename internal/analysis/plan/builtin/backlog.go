@@ -26,13 +26,14 @@ func (m *model) fitBacklog() {
 	load.Backlog = int64(simulated)
 	load.Warmup = 0
 	load.Duration = plan.ExtraLoadTime
+	// Add twice the drain time of the pessimistic case or, if that never drains, of the measured speed.
 	for _, scenario := range []*model{m.pessimisticCase(), m} {
 		if drain := scenario.fluidDrain(simulated); !math.IsInf(drain, 1) {
 			load.Duration += seconds(min(maxLoadDuration.Seconds(), 2*drain))
 			break
 		}
 	}
-	if load.Rate > 0 {
+	if load.Rate > 0 { // at a very low rate, last until two new messages have arrived
 		load.Duration = max(load.Duration, seconds(min(maxLoadDuration.Seconds(), 2/load.Rate))).Round(time.Second)
 	}
 }

@@ -46,6 +46,7 @@ func (m *model) workerBound() bound {
 	workers := &m.profile.Workers
 	handlerRate := float64(m.handlerCount()) / m.handlerSeconds()
 	if prefetchRate := float64(workers.Count*workers.Prefetch) / (m.handlerSeconds() + m.refillSeconds()); prefetchRate < handlerRate {
+		// A negligible idle time lowers the rate too, but is not blamed on the prefetch.
 		if m.refillSeconds() > idleShare*m.handlerSeconds() {
 			return bound{fmt.Sprintf("workers.prefetch=%d", workers.Prefetch), "the prefetch limit leaves handlers idle", prefetchRate}
 		}

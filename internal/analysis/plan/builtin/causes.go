@@ -29,7 +29,7 @@ func (m *model) parkedText(f *Forecast) string {
 	return fmt.Sprintf("%s of the messages are parked after their last retry: %s", format.Share(share), cause)
 }
 
-// whyMissed returns the cause of missed objectives that no other miss explains.
+// whyMissed returns the likely cause of the missed objectives, for a plan whose other misses do not explain them.
 func (pl *planner) whyMissed() string {
 	f := pl.forecast
 	p := pl.model.profile

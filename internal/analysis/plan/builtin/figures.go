@@ -9,7 +9,6 @@ import (
 	"spillway/internal/analysis/format"
 	"spillway/internal/analysis/plan"
 	"spillway/internal/analysis/plan/queueing"
-	"spillway/internal/analysis/plan/sim"
 	"spillway/internal/result"
 )
 
@@ -77,10 +76,11 @@ func (m *model) parkedByOutage(f *Forecast) float64 {
 	return max(0, math.Round(m.totalQueues()*(float64(parked)-byChance)))
 }
 
-// outageDrain returns the seconds that the workers take to recover from the outage, or nil. In varying traffic,
-// the time before it is no baseline, so they have recovered once its messages are finished and none is ready.
+// outageDrain returns the seconds that the workers take to recover from the outage, or nil if they do not. Varying
+// traffic has no steady baseline to return to. There, the workers have recovered once the work queue is empty and the
+// oldest unfinished message is one that arrived after the outage.
 func (m *model) outageDrain(f *Forecast) *float64 {
-	if !varies(&m.req) {
+	if !trafficVaries(&m.req) {
 		return f.Result.RetryStorm.RecoverySeconds
 	}
 	end := f.outageEnd()
@@ -108,7 +108,7 @@ func (m *model) simulatedFigures(f *Forecast) plan.Figures {
 	if m.profile.Workers.Fail.Transient > 0 {
 		figures.ParkedPerDay = result.Number(queues * m.parkedPerDay())
 	}
-	if r.Latency.Sojourn != nil && !varies(&m.req) {
+	if r.Latency.Sojourn != nil && !trafficVaries(&m.req) {
 		figures.SojournP99Seconds = &r.Latency.Sojourn.P99
 	}
 	if m.req.Outage == 0 {
@@ -177,23 +177,11 @@ func (m *model) formulaFigures(f *Forecast) (plan.Figures, error) {
 // formulasApply reports whether the rate is constant, and an outage delays every message, without holding
 // its handler or parking it.
 func (m *model) formulasApply(f *Forecast) bool {
-	if varies(&m.req) {
+	if trafficVaries(&m.req) {
 		return false
 	}
 	outageOnlyDelays := m.outageFailsEveryCall() && !holdsCalls(&m.req) && m.parkedByOutage(f) == 0
 	return m.req.Outage == 0 || outageOnlyDelays
-}
-
-// handlerTimes returns the distribution of service times: handler work plus database time.
-func (m *model) handlerTimes() (sim.Times, error) {
-	times, err := workSamples(m.profile, sim.TimesLevels)
-	if times == nil {
-		return m.calibration.Database, err
-	}
-	for i := range times {
-		times[i] += m.calibration.Database[i*len(m.calibration.Database)/len(times)]
-	}
-	return times, nil
 }
 
 // maxFailureRate returns the maximum failed attempts per second of one queue in the outage.
@@ -215,7 +203,8 @@ func (m *model) maxDeadLetterRate() float64 {
 const disagreementFactor = 1.3
 
 // addDisagreements lists the figures for which the formulas disagree with the whole simulated
-// range. It returns those in which the formulas are the worse, since the plan rests on the simulation.
+// range. It returns, as caveats, only the cases in which the simulation is the more optimistic, since the plan rests
+// on the simulation.
 func addDisagreements(p *plan.Plan) (disagreements []string) {
 	for _, row := range []struct {
 		what  string

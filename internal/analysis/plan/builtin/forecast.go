@@ -20,7 +20,7 @@ import (
 // in.
 type Forecast struct {
 	Result    *result.Result
-	FirstRun  *sim.Result       // of the simulated runs
+	FirstRun  *sim.Result       // raw outcome of the first simulated run
 	Missing   []string          // settings and faults of the profile that the model ignores
 	uncertain map[string]string // why a prediction is uncertain, by metric path
 	system    *system           // as simulated in the first run
@@ -70,13 +70,15 @@ func Predict(p *profile.Profile, c *Calibration, events float64) (*Forecast, err
 	return f, err
 }
 
-// simulator says how a profile is simulated. With the zero value, it is simulated as it is.
+// simulator holds the options of a simulation. The zero value simulates the profile's own load.
 type simulator struct {
 	coarse  bool          // percentiles are not needed; see sim.RunCoarse
 	traffic arrival.Shape // if not nil, it replaces the profile's load
-	start   float64       // the second of the request's traffic at which this part begins
+	start   float64       // where traffic begins within the request's whole traffic, in seconds
 }
 
+// repeat simulates up to the given number of runs, and aggregates them. It returns the first run alone if the system
+// had to be scaled down, or if fewer than minRuns are requested or fit into allRunsEvents.
 func (how simulator) repeat(p *profile.Profile, c *Calibration, events, runs float64) (*Forecast, error) {
 	first, err := how.once(p, c, 0, events)
 	if err != nil {
@@ -147,12 +149,12 @@ func (s *system) resultOf(p *profile.Profile, o *sim.Result) *result.Result {
 		r.Messages.ParkedByReason[string(reason)] = n
 	}
 	loadEnd := p.Load.Warmup + p.Load.Duration
-	r.Rates.Offered = s.perSecond(o, p.Load.Warmup, loadEnd, func(x *sim.Step) int64 { return x.Arrived })
-	r.Rates.Applied = s.perSecond(o, p.Load.Warmup, loadEnd, func(x *sim.Step) int64 { return x.Applied })
+	r.Rates.Offered = perSecond(o, p.Load.Warmup, loadEnd, func(x *sim.Step) int64 { return x.Arrived })
+	r.Rates.Applied = perSecond(o, p.Load.Warmup, loadEnd, func(x *sim.Step) int64 { return x.Applied })
 	r.Latency.Sojourn = sojournOf(o)
 	r.OldestAge.Work = ageOf(o, func(x *sim.Step) time.Duration { return x.WorkAge })
 	r.OldestAge.Unsettled = ageOf(o, func(x *sim.Step) time.Duration { return x.Age })
-	if o.Step > plan.SamplingInterval { // such samples miss what those of a run would see
+	if o.Step > plan.SamplingInterval { // samples that are sparser than a real run's may miss the peak
 		r.OldestAge.Unsettled.Max = max(r.OldestAge.Unsettled.Max, (o.LongestSojourn - plan.SamplingInterval/2).Seconds())
 	}
 	r.Signals.BreakerOpens = o.BreakerOpens
@@ -179,7 +181,7 @@ func levelsAt(o *sim.Result, at time.Duration) sim.Step {
 }
 
 // perSecond returns the mean rate of a count over [from, until).
-func (s *system) perSecond(o *sim.Result, from, until time.Duration, count func(*sim.Step) int64) *float64 {
+func perSecond(o *sim.Result, from, until time.Duration, count func(*sim.Step) int64) *float64 {
 	sum := int64(0)
 	first := int(from / o.Step)
 	end := min(int(until/o.Step), len(o.Steps))

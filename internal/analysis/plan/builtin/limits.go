@@ -33,7 +33,7 @@ func (pl *planner) addLimits() error {
 		returns := retryPatternOf(m.profile, pl.req.Outage).lastTierRetries
 		add("a retry tier dead-letters messages more slowly than they expire", queues*m.maxDeadLetterRate()/float64(returns))
 	}
-	if pl.plan.Met && len(pl.req.SLOs) > 0 && !varies(&pl.req) {
+	if pl.plan.Met && len(pl.req.SLOs) > 0 && !trafficVaries(&pl.req) {
 		rate, err := m.lowestMissedRate()
 		if err != nil {
 			return err
@@ -111,7 +111,7 @@ func (pl *planner) addVariants() error {
 			return err
 		}
 	}
-	if n := pl.plan.Asked.Stacks; n > 1 && !varies(&pl.req) && m.calibration.hasMeasuredCeiling() { // otherwise the broker's limit is unknown
+	if n := pl.plan.Asked.Stacks; n > 1 && !trafficVaries(&pl.req) && m.calibration.hasMeasuredCeiling() { // otherwise the broker's limit is unknown
 		higherRate := *m.profile
 		higherRate.Load.Rate *= float64(n) / float64(n-1)
 		return pl.addVariant("with one broker fewer", &higherRate)

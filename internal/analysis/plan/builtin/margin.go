@@ -109,6 +109,7 @@ const (
 )
 
 // findUncertain records which predictions may be off by more than 15 %, and why.
+// It tests their sensitivity by simulating again with servers and handlers slowed by serverDrift and workDrift.
 func (f *Forecast) findUncertain(p *profile.Profile, c *Calibration, events float64) error {
 	// Only the times get longer; the measured limits of throughput stay.
 	varied := c.slowedBy(serverDrift)

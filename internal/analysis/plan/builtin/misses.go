@@ -30,7 +30,7 @@ func (m *model) findMisses(f *Forecast) []string {
 	}
 	end := levelsAt(f.FirstRun, f.loadEnd())
 	switch {
-	case overloaded:
+	case overloaded: // missesByFormula has reported that, and the cases below would only be its symptoms
 	case f.Result.Messages.QueuedAtEnd > 0:
 		misses = append(misses, fmt.Sprintf("messages are still queued %s after the load has ended",
 			result.DurationText(m.profile.Drain.Timeout.Seconds())))
@@ -56,7 +56,7 @@ func (m *model) missesByFormula() []string {
 	misses := []string{}
 	if b := m.tightestBound(); m.attemptRate(m.profile.Load.Rate) >= b.rate {
 		how := "without bound"
-		if varies(&m.req) {
+		if trafficVaries(&m.req) {
 			how = "too fast in the peak"
 		}
 		misses = append(misses, fmt.Sprintf("the queue grows %s: the limit of %s is %s",

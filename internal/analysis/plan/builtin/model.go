@@ -43,7 +43,7 @@ func (m *model) peakRate() float64 {
 	if m.req.Backlog > 0 {
 		return m.attemptCapacity() / m.attemptRate(1)
 	}
-	if varies(&m.req) {
+	if trafficVaries(&m.req) {
 		return min(m.highestRate(), m.capacity()) / m.totalQueues()
 	}
 	return m.profile.Load.Rate * slices.Max(append([]float64{1}, m.req.Day...))

@@ -1,6 +1,7 @@
 package builtin
 
 import (
+	"cmp"
 	"fmt"
 	"time"
 
@@ -16,15 +17,13 @@ import (
 // every call at once, which uses up attempts the fastest.
 func outageFault(req *plan.Request) profile.Fault {
 	fault := profile.Fault{Kind: profile.FaultPostgresStop}
-	switch {
-	case req.OutageOf != plan.OfDependency:
-	case req.Dependency != nil:
-		fault = *req.Dependency
-	default:
-		fault = profile.Fault{Kind: profile.FaultWorkersFail, Fail: profile.Fail{Transient: 1, Time: time.Millisecond}}
+	if req.OutageOf == plan.OfDependency {
+		refusesAtOnce := profile.Fault{Kind: profile.FaultWorkersFail, Fail: profile.Fail{Transient: 1, Time: time.Millisecond}}
+		fault = *cmp.Or(req.Dependency, &refusesAtOnce)
 	}
-	const outagesPerLead = 20 // a long outage has few samples before it otherwise
-	fault.From = max(plan.BeforeOutage, req.Outage/outagesPerLead)
+	// A long outage is sampled coarsely, so it starts later, to have enough samples of the normal load before it.
+	const leadTimeDivisor = 20
+	fault.From = max(plan.BeforeOutage, req.Outage/leadTimeDivisor)
 	fault.For = req.Outage
 	return fault
 }
@@ -54,7 +53,8 @@ func (m *model) outageFailsEveryCall() bool {
 	}
 }
 
-// holdsCalls reports whether the calls in the outage take a time that matters, and that no time scale shortens.
+// holdsCalls reports whether the outage makes calls hang or slow down, by more than 10 ms, instead of failing them at
+// once. topology.time_scale cannot shorten that time.
 func holdsCalls(req *plan.Request) bool {
 	return outageFault(req).CallTime() > minWorkerDelay/plan.MinDelayAttempts
 }

@@ -35,7 +35,7 @@ type planner struct {
 
 	size          sizing    // the chosen workers
 	forecast      *Forecast // forecast for the chosen settings
-	skippedDelays bool      // the search gave up before it had tried all that were promising
+	skippedDelays bool      // findSettings gave up before it had tried all promising retry delays
 }
 
 // Build returns the plan for a request. p holds the initial settings, usually those of a measured
@@ -67,9 +67,10 @@ func Build(req plan.Request, p *profile.Profile, c *Calibration) (*plan.Plan, er
 // The backlog of an outage drains as fast as the servers allow. If no run showed their limit, an
 // outage of the database at a constant rate is therefore planned with the highest measured rate as the
 // limit, and with no limit only if that plan misses an objective. Other outages are planned without a
-// limit, since their workers are often far faster than any run was, and are then tried with it.
+// limit, since their workers are often far faster than any run was. The resulting settings are then checked against
+// the highest measured rate.
 func chooseSettings(req plan.Request, p *profile.Profile, c *Calibration) (pl *planner, throughputProven bool, err error) {
-	cappedFirst := req.Outage > 0 && req.OutageOf != plan.OfDependency && !varies(&req)
+	cappedFirst := req.Outage > 0 && req.OutageOf != plan.OfDependency && !trafficVaries(&req)
 	if cappedFirst && !c.hasMeasuredCeiling() {
 		if pl, err = findSettings(req, p, c.cappedAtMaxRate()); err != nil || pl.plan.Met {
 			return pl, true, err
@@ -118,7 +119,7 @@ func findSettings(req plan.Request, p *profile.Profile, c *Calibration) (*planne
 		}
 	}
 	plain.skippedDelays = skipped
-	if plain.forecast != nil {
+	if plain.forecast != nil { // the loop has already searched its workers
 		return plain, nil
 	}
 	err := plain.search()
@@ -144,7 +145,7 @@ func newPlanner(req plan.Request, p *profile.Profile, c *Calibration) *planner {
 	return pl
 }
 
-// withRetries returns a planner with a profile and a plan of its own.
+// withRetries returns a copy of the planner with a retry choice applied. The copy has its own profile and plan.
 func (pl *planner) withRetries(choice retryChoice) *planner {
 	other := new(*pl)
 	other.model = pl.model.withProfile(new(*pl.model.profile))

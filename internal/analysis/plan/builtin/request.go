@@ -21,7 +21,7 @@ func CheckRequest(r *plan.Request) error {
 	case r.Dependency != nil && !isTransient(r.Dependency.Fail):
 		return fmt.Errorf("%w: in an outage of the dependency, workers.fail takes only fail.transient and fail.time; "+
 			"give such a fault with --set faults, or run the profile", plan.ErrRequest)
-	case varies(r):
+	case trafficVaries(r):
 		return r.CheckTrafficObjectives()
 	case r.Within > 0 && r.Backlog == 0:
 		return fmt.Errorf("%w: --within needs --backlog, or an --outage with --peak or --traffic", plan.ErrRequest)
@@ -54,7 +54,8 @@ func NextProbe(req *plan.Request, p *profile.Profile, runs []plan.Run) *plan.Pro
 		return nil
 	}
 	sets := []string{"faults=[]", "thresholds=[]"}
-	if len(p.Faults) > 0 && p.Load.Rate > 0 && !req.SetByUser("load.duration") { // the load is as long as its faults need
+	// The profile's duration was chosen for its faults. The probe has no faults, so it can be shorter.
+	if len(p.Faults) > 0 && p.Load.Rate > 0 && !req.SetByUser("load.duration") {
 		enough := max(plan.CheckDuration, seconds(max(plan.MinCheckMessages/p.Load.Rate, checkHandlerTimes*meanWorkTime(p))))
 		sets = append(sets, "load.duration="+min(p.Load.Duration, enough.Round(time.Second)).String())
 	}

@@ -13,10 +13,10 @@ import (
 	"spillway/internal/result"
 )
 
-// retryChoice is one way to get through failures.
+// retryChoice is a candidate change to the retry settings.
 type retryChoice struct {
 	delays        []time.Duration // nil keeps the current ones
-	keepsAttempts bool            // they are not raised to outlast the outage
+	keepsAttempts bool            // retry.attempts is not raised to outlast the outage
 	addsBreaker   bool
 }
 
@@ -25,13 +25,13 @@ func (c retryChoice) isPlain() bool { return c.delays == nil && !c.keepsAttempts
 
 // retryChoices returns the choices to try, the smallest change first: none, more attempts, other delays, the breaker.
 func retryChoices(req *plan.Request, p *profile.Profile) (choices []retryChoice) {
-	lists := [][]time.Duration{nil}
+	lists := [][]time.Duration{nil} // nil stands for the current delays, which AlternativeDelays also lists first
 	judgesChanceFailures := p.Workers.Fail.Transient > 0 && len(req.SLOs) > 0
 	delaysMatter := req.Outage > 0 || judgesChanceFailures
 	if delaysMatter && !req.SetByUser("topology.tiers") && p.Topology.Strategy != profile.StrategyRequeue {
 		lists = append(lists, plan.AlternativeDelays(p.Topology.Tiers)[1:]...)
 	}
-	// Calls that are held back or slow use few attempts.
+	// A message uses up few attempts if the breaker holds it back, or if each of its calls is slow.
 	attemptsMaySuffice := p.Workers.Breaker.Enabled || holdsCalls(req) || allowsSomeParked(req)
 	if req.Outage > 0 && attemptsMaySuffice {
 		choices = append(choices, retryChoice{keepsAttempts: true})
@@ -126,8 +126,8 @@ func (pl *planner) planAttemptsForChance() {
 	pl.addSetting("retry.attempts", strconv.Itoa(m.profile.Retry.Attempts), format.Count(perDay)+" messages a day would fail all of their attempts by chance")
 }
 
-// breakerWindow returns a window in which the outage fails twice the calls that the breaker needs to open.
-// Handlers that hang fail rarely.
+// breakerWindow returns a window long enough for the outage to fail twice the calls that the breaker needs to open.
+// The original window may be too short if calls hang, since a handler then fails only once per timeout.
 func (m *model) breakerWindow(original *profile.Profile) time.Duration {
 	breaker := &original.Workers.Breaker
 	needed := 2 * float64(breaker.MinSamples) / min(m.profile.Load.Rate, m.maxFailureRate())

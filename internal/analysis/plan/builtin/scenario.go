@@ -12,7 +12,8 @@ import (
 	"spillway/internal/result"
 )
 
-// addScenario says what was simulated, and sets the current settings beside the planned ones.
+// addScenario describes what was simulated. For an outage, it also compares the current settings with the planned
+// ones.
 func (pl *planner) addScenario() error {
 	m := pl.model
 	f := pl.forecast
@@ -25,11 +26,11 @@ func (pl *planner) addScenario() error {
 		Timeline:          []plan.Moment{},
 	}
 	pl.plan.Scenario = s
-	if varies(&pl.req) {
+	if trafficVaries(&pl.req) {
 		s.Traffic = m.workload.Description
 	}
 	switch {
-	case pl.req.Backlog > 0 || pl.req.Day != nil: // they have tables of their own
+	case pl.req.Backlog > 0 || pl.req.Day != nil: // these plans have a table instead of a timeline
 		return nil
 	case pl.req.Outage == 0:
 		s.Timeline = f.timeline(f.loadEnd().Seconds(), m.totalQueues(), nil)
@@ -86,13 +87,13 @@ func (pl *planner) chartSeconds() float64 {
 	for _, row := range pl.plan.Retries {
 		end = max(end, margin*(f.outageEnd().Seconds()+result.OrZero(row.Simulated.DrainSeconds)))
 	}
-	if varies(&pl.req) || pl.plan.Simulated.DrainSeconds == nil {
+	if trafficVaries(&pl.req) || pl.plan.Simulated.DrainSeconds == nil {
 		return f.loadEnd().Seconds()
 	}
 	return min(end, max(f.loadEnd(), f.FirstRun.End).Seconds())
 }
 
-// noteIdleBreaker says so if the breaker stays closed although every call fails.
+// noteIdleBreaker adds a note if the breaker's window is too short for it to open, although every call fails.
 func (pl *planner) noteIdleBreaker() {
 	b := &pl.model.profile.Workers.Breaker
 	window := pl.model.breakerWindow(pl.original)
@@ -128,7 +129,8 @@ func (f *Forecast) outageEnd() time.Duration {
 	return f.system.Outages[0].From + f.system.Outages[0].For
 }
 
-// timeline returns the first seconds of the forecast, for a number of such queues. current may be nil.
+// timeline returns the chart of the forecast's first length seconds, with rates and backlogs multiplied by queues.
+// current is the forecast of the current settings, for comparison, and may be nil.
 func (f *Forecast) timeline(length, queues float64, current *Forecast) []plan.Moment {
 	width := length / plan.TimelineMoments
 	moments := make([]plan.Moment, plan.TimelineMoments)

@@ -35,7 +35,7 @@ func retryPatternOf(p *profile.Profile, outage time.Duration) retryPattern {
 	t := &p.Topology
 	pattern := retryPattern{}
 	failureAges := map[time.Duration]bool{0: true} // ages at which an attempt can fail
-	nominal := time.Duration(0)
+	nominal := time.Duration(0)                    // age of a message that always gets the middle delay
 	for i := 0; len(failureAges) > 0 && i < plan.MaxAttempts; i++ {
 		delays := t.Delays(i)
 		if nominal += delays[len(delays)/2]; nominal <= outage {

@@ -11,28 +11,29 @@ import (
 )
 
 // aggregateRuns sets the forecast to the median, minimum and maximum of each metric over several runs.
+// It goes through JSON, so that it needs no list of the metrics.
 func (f *Forecast) aggregateRuns(runs []*result.Result) error {
 	documents := make([]any, len(runs))
 	for i, r := range runs {
-		data, err := json.Marshal(r)
-		if err == nil {
-			err = json.Unmarshal(data, &documents[i])
-		}
-		if err != nil {
+		if err := convertByJSON(r, &documents[i]); err != nil {
 			return fmt.Errorf("aggregate simulated runs: %w", err)
 		}
 	}
 	for rank, into := range map[int]**result.Result{0: &f.Min, len(runs) / 2: &f.Result, len(runs) - 1: &f.Max} {
-		data, err := json.Marshal(mergeAtRank(documents, rank))
-		if err == nil {
-			*into = &result.Result{}
-			err = json.Unmarshal(data, *into)
-		}
-		if err != nil {
+		*into = &result.Result{}
+		if err := convertByJSON(mergeAtRank(documents, rank), *into); err != nil {
 			return fmt.Errorf("aggregate simulated runs: %w", err)
 		}
 	}
 	return nil
+}
+
+func convertByJSON(from, into any) error {
+	data, err := json.Marshal(from)
+	if err != nil {
+		return err
+	}
+	return json.Unmarshal(data, into)
 }
 
 // mergeAtRank merges decoded JSON documents into one. For each key it sorts the documents' values and

@@ -133,7 +133,7 @@ func (s *system) addFaults(p *profile.Profile) {
 	for _, f := range p.Faults {
 		o := sim.Outage{From: p.Load.Warmup + f.From, For: f.For}
 		switch {
-		case f.IsDatabaseOutage():
+		case f.IsDatabaseOutage(): // a sim.Outage without Fail is a database outage
 		case f.HitsHandlers():
 			o.Fail = settings.SharesDuring(&f, &p.Workers)
 		default:

@@ -1,7 +1,6 @@
 package builtin
 
 import (
-	"cmp"
 	"errors"
 	"fmt"
 	"os"
@@ -30,7 +29,7 @@ func databaseTimes(r plan.Run) (sim.Times, error) {
 		return remainder, err
 	}
 	database := *stages.Database
-	pool := *cmp.Or(stages.Pool, new(0.0))
+	pool := result.OrZero(stages.Pool)
 	if r.Profile.Inbox.Strategy == plan.InboxBatch { // the wait for a batch to start is not simulated, so it counts as database time
 		database += pool
 		pool = 0
@@ -106,7 +105,8 @@ func withoutWork(total sim.Times, r plan.Run) (sim.Times, error) {
 	slices.Sort(draws)
 	remainder := make(sim.Times, len(total))
 	for i := range remainder {
-		remainder[i] = max(plan.MinCallTime, total[i]-draws[(2*i+1)*len(draws)/(2*len(total))])
+		sameQuantile := (2*i + 1) * len(draws) / (2 * len(total)) // total[i] is the quantile (i + 0.5) / len(total)
+		remainder[i] = max(plan.MinCallTime, total[i]-draws[sameQuantile])
 	}
 	// The histogram rounds long times by more than the database time, so only the median is
 	// reliable.
@@ -117,17 +117,18 @@ func withoutWork(total sim.Times, r plan.Run) (sim.Times, error) {
 	return remainder, nil
 }
 
-// workSamples draws n unsorted samples of a handler's work time. It returns nil if handlers do no work.
-func workSamples(p *profile.Profile, n int) (sim.Times, error) {
-	work, err := settings.ServiceTime(p.Workers.Service, 1)
+// handlerTimes returns the distribution of service times: handler work plus database time.
+func (m *model) handlerTimes() (sim.Times, error) {
+	database := m.calibration.Database
+	work, err := settings.ServiceTime(m.profile.Workers.Service, 1)
 	if err != nil || work.IsZero() {
-		return nil, err
+		return database, err
 	}
-	draws := make(sim.Times, n)
-	for i := range draws {
-		draws[i] = work.Draw(int64(i), 1)
+	times := make(sim.Times, sim.TimesLevels)
+	for i := range times {
+		times[i] = work.Draw(int64(i), 1) + database[i*len(database)/len(times)]
 	}
-	return draws, nil
+	return times, nil
 }
 
 // meanWorkTime returns the mean work time of a handler, excluding the database, in seconds.

@@ -57,7 +57,7 @@ func loadSets(check *plan.Check, planned *profile.Profile, length time.Duration)
 	defaultLength := max(plan.CheckDuration, seconds(checkHandlerTimes*meanWorkTime(planned)))
 	load := check.SteadyLoad(planned, length, defaultLength)
 	switch outage := outageInRun(check); {
-	case varies(&check.Request):
+	case trafficVaries(&check.Request):
 		replayHardestPart(check, planned, &load, length)
 	case check.Request.Outage > 0:
 		load.Fault = FaultItem(&check.Request, checkBeforeOutage, outage)
@@ -71,7 +71,8 @@ func loadSets(check *plan.Check, planned *profile.Profile, length time.Duration)
 	return check.Request.WithoutUserKeys(sets)
 }
 
-// loadAfterOutage returns for how long the load goes on. A run at full length ends soon after its predicted recovery.
+// loadAfterOutage returns how long the load continues after the outage. A run that is not shortened ends soon after
+// its predicted recovery.
 func loadAfterOutage(check *plan.Check) time.Duration {
 	const reserve = 1.3
 	after := plan.LoadAfterFactor * outageInRun(check)
@@ -86,16 +87,16 @@ func loadAfterOutage(check *plan.Check) time.Duration {
 func replayHardestPart(check *plan.Check, planned *profile.Profile, load *plan.Load, length time.Duration) {
 	scenario := check.Plan.Scenario
 	start := scenario.OutageFromSeconds
-	c := newCourse(&check.Request, plan.WorkloadOf(&check.Request), planned, scenario.CapacityPerSecond)
-	from, to := c.periodAround(*cmp.Or(start, &c.hardestMoments()[0]), load.Duration.Seconds())
+	traffic := newPaddedTraffic(&check.Request, plan.WorkloadOf(&check.Request), planned, scenario.CapacityPerSecond)
+	from, to := traffic.periodAround(*cmp.Or(start, &traffic.hardestMoments()[0]), load.Duration.Seconds())
 	if start != nil {
 		load.Fault = FaultItem(&check.Request, seconds(check.TimeScale*(*start-from)).Round(time.Millisecond), outageInRun(check))
 		if length > 0 {
-			to = min(to, *start+c.outage+length.Seconds()/check.TimeScale)
+			to = min(to, *start+traffic.outage+length.Seconds()/check.TimeScale)
 		}
 	}
-	load.Rate = c.workload.PeakRate / float64(check.Plan.Asked.Stacks*check.Plan.Asked.Queues)
-	load.Levels = c.Levels(from, to, c.workload.PeakRate)
+	load.Rate = traffic.workload.PeakRate / float64(check.Plan.Asked.Stacks*check.Plan.Asked.Queues)
+	load.Levels = traffic.Levels(from, to, traffic.workload.PeakRate)
 	load.Warmup = 0
 	load.Duration = seconds(check.TimeScale * (to - from)).Round(time.Millisecond)
 	load.DrainTimeout += seconds(check.TimeScale * *check.Plan.Simulated.OldestAgeMaxSeconds).Round(time.Second)
@@ -127,7 +128,7 @@ func checkScale(check *plan.Check, planned *profile.Profile) float64 {
 	req := &check.Request
 	topo := &planned.Topology
 	switch {
-	case req.Outage == 0 && !varies(req), req.Backlog > 0, holdsCalls(req), len(topo.Tiers) == 0,
+	case req.Outage == 0 && !trafficVaries(req), req.Backlog > 0, holdsCalls(req), len(topo.Tiers) == 0,
 		slices.ContainsFunc([]string{"topology.time_scale", "faults", "load.duration"}, req.SetByUser),
 		planned.Broker == profile.BrokerSQS,                  // its delays are whole seconds
 		planned.Retry.Tokens.Ratio > 0 || topo.MaxLength > 0, // a shorter outage would not exhaust these limits
@@ -147,13 +148,13 @@ func checkScale(check *plan.Check, planned *profile.Profile) float64 {
 	return plan.RoundedUp(scale)
 }
 
-// needsFullLength reports whether an objective cannot be judged in shortened time, as one on a percentile.
+// needsFullLength reports whether a shortened run cannot judge an objective, such as a percentile of the sojourn.
 func needsFullLength(slo profile.Threshold) bool {
-	return !plan.GrowsWithOutage(slo.Path) && !isRate(slo.Path)
+	return !plan.GrowsWithOutage(slo.Path) && !isScaleInvariant(slo.Path)
 }
 
-// isRate reports whether a metric has the same value in a shortened run as at full length.
-func isRate(path string) bool {
+// isScaleInvariant reports whether a metric has the same value in a shortened run as at full length.
+func isScaleInvariant(path string) bool {
 	return strings.HasPrefix(path, "rates.") || strings.HasPrefix(path, "latency_seconds.confirm.") || path == "retry_storm.outcome"
 }
 
@@ -185,9 +186,10 @@ func shorteningSets(check *plan.Check, planned *profile.Profile) (sets []string)
 	return sets
 }
 
-// outageTimers returns the timers that can matter in the outage.
+// outageTimers returns the timers that can expire during the outage, and so must be shortened with it.
 func outageTimers(check *plan.Check, planned *profile.Profile, scale float64) (timers []profile.Timer) {
-	oldest := (outageInRun(check) + 2*seconds(check.TimeScale*planned.Topology.LongestDelay().Seconds())).Seconds() / scale // the oldest age at full length
+	longestDelayInRun := seconds(check.TimeScale * planned.Topology.LongestDelay().Seconds())
+	oldest := (outageInRun(check) + 2*longestDelayInRun).Seconds() / scale // the oldest age at full length
 	// The max_age that a plan recommends is just long enough, so it is not among these timers.
 	if age := planned.Retry.MaxAge; age.Seconds() < oldest-1 {
 		timers = append(timers, profile.Timer{Key: "retry.max_age", Value: age})

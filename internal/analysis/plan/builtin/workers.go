@@ -80,7 +80,7 @@ const maxWorkersFactor = 16
 func (m *model) workersFactor() int {
 	const spare = 2
 	factor := 1.0
-	if varies(&m.req) {
+	if trafficVaries(&m.req) {
 		factor = m.highestRate() / m.totalQueues() / m.profile.Load.Rate
 	}
 	if !m.outageFailsEveryCall() {
@@ -101,8 +101,8 @@ func (s *sizer) initialSizing() sizing {
 	return size
 }
 
-// anyCountMaySuffice reports whether few, more or plenty of workers meet the objectives in a small
-// simulation. That costs far less than a search for them.
+// anyCountMaySuffice reports whether any of three worker counts meets the objectives in a small simulation: the most
+// that a search would try, four times the fewest, or the fewest. That costs far less than a search.
 func (s *sizer) anyCountMaySuffice() (bool, error) {
 	const events = plan.SearchEvents / 8
 	const growth = 4
@@ -181,14 +181,10 @@ func (s *sizer) searchPrefetch(concurrency int) (best sizing, found bool, err er
 // It resets the model to one worker, so the caller must apply its sizing afterwards.
 func (s *sizer) headroomCandidates(concurrency int) []int {
 	s.applySizing(sizing{workers: 1, concurrency: concurrency, prefetchHeadroom: 0})
-	switch {
-	case s.model.req.SetByUser("workers.prefetch"):
+	if s.model.req.SetByUser("workers.prefetch") || s.model.refillSeconds() <= idleShare*s.model.handlerSeconds() {
 		return []int{0}
-	case s.model.refillSeconds() <= idleShare*s.model.handlerSeconds():
-		return []int{0}
-	default:
-		return []int{2, 0}
 	}
+	return []int{2, 0}
 }
 
 // searchCount returns the minimum sufficient number of workers up to limit, or 0 if there is none.
@@ -239,13 +235,13 @@ func (s *sizer) initialWorkers(m *model) int {
 	return m.workersFor(m.profile.Load.Rate)
 }
 
-// keepsWorkers reports whether the question is about the present workers, so that the plan removes none: how long
-// they take for a backlog, or which retries they need when their dependency is down.
+// keepsWorkers reports whether the plan must not recommend fewer workers than the profile has. That applies if the
+// user asks how long these workers take for a backlog, or which retries they need when their dependency is down.
 func (m *model) keepsWorkers() bool {
 	if m.req.Backlog > 0 {
 		return m.req.Within == 0
 	}
-	return m.req.OutageOf == plan.OfDependency && !varies(&m.req)
+	return m.req.OutageOf == plan.OfDependency && !trafficVaries(&m.req)
 }
 
 // workersFor returns the number of workers that a rate needs at MaxUtilisation.
@@ -292,7 +288,8 @@ func (m *model) simulateMisses(events float64) ([]string, error) {
 	return m.findMisses(f), nil
 }
 
-// applySizing applies a sizing and derives prefetch, ack batch and pool size from it.
+// applySizing writes a sizing to the model's profile, and derives prefetch, ack batch, pool size, simulated backlog
+// and breaker window from it.
 func (s *sizer) applySizing(size sizing) {
 	m := s.model
 	workers := &m.profile.Workers
@@ -317,13 +314,9 @@ func (s *sizer) applySizing(size sizing) {
 	if m.req.Backlog > 0 {
 		m.fitBacklog()
 	}
-	s.fitBreaker()
-}
-
-// fitBreaker sets the window of a breaker that the plan adds.
-func (s *sizer) fitBreaker() {
-	if s.model.profile.Workers.Breaker.Enabled && !s.original.Workers.Breaker.Enabled && !s.model.req.SetByUser("workers.breaker.window") {
-		s.model.profile.Workers.Breaker.Window = s.model.breakerWindow(s.original)
+	planAddsBreaker := workers.Breaker.Enabled && !original.Breaker.Enabled
+	if planAddsBreaker && !m.req.SetByUser("workers.breaker.window") {
+		workers.Breaker.Window = m.breakerWindow(s.original)
 	}
 }
 
@@ -334,7 +327,6 @@ func (m *model) poolNeeded() int {
 	return bursts + int(math.Ceil(2*float64(m.handlerCount())*m.calibration.Database.Mean().Seconds()/m.handlerSeconds()))
 }
 
-// addWorkerSettings adds the workers' settings to the plan.
 func (pl *planner) addWorkerSettings(reason string) {
 	m := pl.model
 	workers := &m.profile.Workers

@@ -23,8 +23,8 @@ type Answer struct {
 	plannedCount     int        // the recommended service.count; 0 if there is none
 	extrapolated     bool       // no run had as many instances as plannedCount
 	countToMeasure   int        // a service.count whose run would improve the plan; 0 if there is none
-	loadTests        loadTests  // at a constant rate without an outage
-	fewestToTry      int        // the instances that have the capacity for that rate
+	loadTests        loadTests  // the runs at the requested rate, if it is constant and there is no outage
+	fewestToTry      int        // the count at which load tests start: the fewest with enough capacity, or the given one
 	doubt            string     // why the plan is undecided, unless it misses an objective
 	lastingDoubt     string     // like doubt, but a successful verification does not remove it
 }
@@ -53,18 +53,18 @@ func Build(req plan.Request, p *profile.Profile, runs []plan.Run) (*Answer, erro
 		if weak.cannotChangeMiss(req) {
 			continue
 		}
-		open := newAnswer(req, m)
+		undecided := newAnswer(req, m)
 		if a.Fleet != nil {
-			open.addFleet()
+			undecided.addFleet()
 		}
-		open.requestCount(weak.countToRun, weak.why)
-		open.decideVerdict()
-		return open, nil
+		undecided.requestCount(weak.countToRun, weak.why)
+		undecided.decideVerdict()
+		return undecided, nil
 	}
 	return a, nil
 }
 
-// planWith is Build, but believes every run.
+// planWith plans from a model, without questioning its weak points.
 func planWith(req plan.Request, m *Model) (_ *Answer, err error) {
 	a := newAnswer(req, m)
 	switch {
@@ -173,8 +173,9 @@ func (a *Answer) addCapacityDoubts() {
 	}
 }
 
-// doubtFallingRate makes the plan undecided, unless it holds with a tenth of the capacity. Then it adds a caveat. The time
-// to drain a backlog depends on the capacity in any case.
+// doubtFallingRate handles a run whose rate was still falling, so that the capacity may be lower than measured. If the
+// plan holds even with a tenth of the capacity, that is only a caveat. Otherwise the plan is undecided, as is any plan
+// for a backlog, whose drain time always depends on the capacity.
 func (a *Answer) doubtFallingRate(why string) {
 	const speed = 0.1
 	if a.Met && a.req.Backlog == 0 {

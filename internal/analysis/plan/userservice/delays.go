@@ -96,8 +96,9 @@ func searchCountsAndRetries(m *Model, req *plan.Request) (best candidate, err er
 	return best, err
 }
 
-// countsToTry returns the profile's service.count, or the fewest that keep up if it does not. It doubles that as long
-// as that adds capacity.
+// countsToTry returns instance counts in ascending order. The first is the profile's service.count, raised if it does
+// not keep up. Each further count is twice the previous one, as long as that adds capacity. Instances are added only
+// if a run saturated the service, and the user has not set the count.
 func countsToTry(m *Model, req *plan.Request) []int {
 	n := m.profile.Service.Count
 	mayAdd := m.curve.anySaturated() && !req.SetByUser(countKey)
@@ -292,7 +293,7 @@ func (a *Answer) explainMissedRetries(closest *Prediction) error {
 		}
 	}
 	scenario := closest.Scenario
-	if scenario.Instances == 0 {
+	if scenario.Instances == 0 { // the zero candidate: no count keeps up with the rate
 		a.Misses = []string{m.curve.whyTooFew(slices.Max(countsToTry(m, &a.req)), a.req.Rate)}
 		return nil
 	}

@@ -48,7 +48,7 @@ func (a *Answer) addDemand(n int, rate float64) {
 	switch {
 	case a.Connections == nil && demand.LimitIsGiven && a.model.profile.Service.UsesDatabase():
 		a.doubt = "no run counted the service's database connections, which takes a run of this release"
-	case a.Connections == nil || demand.ConnectionLimit == nil || *a.Connections <= *demand.ConnectionLimit:
+	case a.Connections == nil || demand.ConnectionLimit == nil || *a.Connections <= *demand.ConnectionLimit: // no known excess
 	case demand.LimitIsGiven:
 		a.Misses = append(a.Misses, fmt.Sprintf("%s open %s database connections, and the limit is %s; use a pooler or smaller pools, and plan again",
 			plan.InstancesText(n), format.Count(*a.Connections), format.Count(*demand.ConnectionLimit)))
@@ -67,7 +67,7 @@ func (a *Answer) addDiskDemand(p *Prediction) {
 	a.Demand.WALBytes = usageOf(r, p.Scenario.Traffic.Before(p.Scenario.Until)).WALBytes
 }
 
-// usageOf returns the work that a number of messages took in a run.
+// usageOf returns a run's broker and database usage per message, multiplied by a number or a rate of messages.
 func usageOf(r *result.Result, messages float64) plan.Usage {
 	usage := plan.Usage{WALBytes: r.Inbox.WALBytesPerMessage}
 	if w := r.Work; w != nil {

@@ -64,7 +64,8 @@ func (d *deployment) addScaler(w *workload, size sizing, width float64) error {
 	}
 	scenario := d.chosen.Scenario
 	scenario.Scaler = &rule
-	predictions, err := predictAll(m, append([]Scenario{scenario}, scalerScenarios(m, w, &rule, rule.Min, 1)...)...)
+	const measuredSpeed = 1
+	predictions, err := predictAll(m, append([]Scenario{scenario}, scalerScenarios(m, w, &rule, rule.Min, measuredSpeed)...)...)
 	for i, state := range timelineOf(&predictions[0], width) {
 		d.fleet.Timeline[i].Scaled = &state
 		rule.MeanInstances += float64(state.Instances) / plan.TimelineMoments
@@ -93,7 +94,9 @@ func (d *deployment) addPrefetch(n int) {
 	if consumer == nil {
 		return
 	}
-	const divisor = 10 // an instance may hold a tenth of the wait that the objective allows
+	// An instance may prefetch as many messages as it handles in a tenth of the wait that the objective allows, or in
+	// twice a message's latency if that is longer.
+	const divisor = 10
 	spareSeconds := d.fleet.ObjectiveSeconds - d.req.Outage.Seconds()
 	prefetch := int(math.Ceil(plan.RoundedUp(m.curve.busiestInstanceRate(n) * max(2*m.attempts.latency, spareSeconds/divisor))))
 	switch bottleneck := m.runs[0].Result.Bottleneck; {

@@ -13,6 +13,8 @@
 //   - A probe is a run that the plan asks for. A load test is a run at the requested constant rate.
 //   - A miss is a reason why a plan is MISSED, and a doubt one why it is UNDECIDED. A successful
 //     verification run removes a doubt, unless it is a lasting doubt.
+//   - The bad end of a Range has the slowest instances that the runs allow, and bad luck. The good end has the fastest.
+//   - A chance failure is an attempt that fails at random, outside an outage.
 //   - The everyday wait is how long messages wait under an autoscaler without a peak or an outage.
 //
 // Invariants:

@@ -128,7 +128,8 @@ func doubtWithoutOutage(m *Model, req *plan.Request) string {
 func (a *Answer) doubtUnseenDelays() {
 	model := &a.model.retries
 	scenario := a.model.worstCaseOf(a.chosenPrediction.Scenario)
-	if !model.delaysAreMeasured || len(model.current.Delays) == 0 || model.maxRetriesSeen >= len(model.current.Delays)+plateauLength-1 {
+	delaysStoppedGrowing := model.maxRetriesSeen >= len(model.current.Delays)+plateauLength-1
+	if !model.delaysAreMeasured || len(model.current.Delays) == 0 || delaysStoppedGrowing {
 		return
 	}
 	retries := 0

@@ -70,7 +70,7 @@ func (a *Answer) assessHeldDeliveries() {
 	limits := m.queues.limits
 	requeues := len(attemptsOf(*m.outage.run).Retries)
 	switch outage := a.req.Outage.Seconds(); {
-	case outage < m.longestHeldOutage():
+	case outage < m.longestHeldOutage(): // neither limit is reached
 	case requeues == 0:
 		a.addLastingDoubt(fmt.Sprintf("the service holds its deliveries in an outage, and no run shows what it does when the broker takes them back after %s; "+
 			"raise the queue's x-consumer-timeout", plan.RoundText(limits.consumerTimeout)))
@@ -85,8 +85,9 @@ func (a *Answer) assessHeldDeliveries() {
 	}
 }
 
-// longestHeldOutage returns the seconds of an outage after which the deliveries reach the consumer
-// timeout, or exceed the delivery limit. It is infinite if they do not, or if a run went beyond that.
+// longestHeldOutage returns how many seconds an outage may last before held deliveries reach the consumer timeout, or
+// requeued ones exceed the delivery limit. It is infinite if no such limit applies, or if a run went beyond the limit
+// and so shows what happens there.
 func (m *Model) longestHeldOutage() float64 {
 	if m.outage.run == nil || m.outage.behaviour != keepsOrder {
 		return math.Inf(1)

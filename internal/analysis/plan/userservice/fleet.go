@@ -46,7 +46,7 @@ func (a *Answer) planFleet() (err error) {
 	return err
 }
 
-// addFleet describes the question as one for a fleet, and returns its workload.
+// addFleet creates the plan's Fleet section, still without results, and returns the request's workload.
 func (a *Answer) addFleet() *workload {
 	w := &workload{plan.WorkloadOf(&a.req), &a.req}
 	a.Fleet = &plan.Fleet{
@@ -134,6 +134,7 @@ func searchFleet(m *Model, w *workload, outage float64) (sizing, error) {
 	const plenty = 100 // times the peak
 	highest := plenty * max(w.PeakRate, 1)
 	var closest Prediction
+	// Size the fleet for the most pessimistic of the three cases in which plenty of capacity meets the objectives.
 	for _, scenarios := range []func(*Model, float64, float64) []Scenario{w.worstCaseScenarios, w.usualScenarios, w.bestCaseScenarios} {
 		var err error
 		if closest, err = predictWorst(m, w.req, scenarios(m, highest, outage)); err != nil {
@@ -188,7 +189,8 @@ func allMeet(m *Model, req *plan.Request, scenarios []Scenario) (bool, error) {
 	return true, nil
 }
 
-// predictWorst returns the prediction that misses the most objectives, or else has the oldest message.
+// predictWorst returns the prediction that misses the most objectives. In a tie, a later prediction counts as worse
+// only if its oldest age is higher by more than the sampling resolution.
 func predictWorst(m *Model, req *plan.Request, scenarios []Scenario) (Prediction, error) {
 	all, err := predictAll(m, scenarios...)
 	if err != nil {

@@ -73,8 +73,8 @@ func lostInstanceText(p *Prediction, met bool) string {
 	return text + ", which misses"
 }
 
-// longestOutage bisects for the longest outage that meets the objectives, up to high. Both are in
-// seconds. The first length that it tries is the requested one.
+// longestOutage returns the longest outage, up to high, that meets the objectives, in seconds. It tries the requested
+// length first, and then bisects by geometric means.
 func longestOutage(req *plan.Request, high float64, predict func(outage float64) (Prediction, error)) (low float64, err error) {
 	const precision = 0.02
 	asked := req.Outage.Seconds()

@@ -23,8 +23,9 @@ func (a *Answer) planInstances() error {
 		a.requestPlateauRun(size)
 		return nil
 	}
-	isFound := size.neededCapacity > 0 && size.shortfall == ""
-	if tried, why := a.loadTests.bestFrom(size.count); isFound && tried > size.count && a.needsLoadTest() {
+	// Load tests may show that the objectives need more instances than the capacity alone does.
+	isSizedByCapacity := size.neededCapacity > 0 && size.shortfall == ""
+	if tried, why := a.loadTests.bestFrom(size.count); isSizedByCapacity && tried > size.count && a.needsLoadTest() {
 		size = sizing{count: m.curve.busyInstances(tried)}
 		reason = why
 	}
@@ -39,7 +40,7 @@ func (a *Answer) planInstances() error {
 	a.Objectives = a.loadTests.measuredOutcomes(&a.req, n)
 	if a.req.Backlog > 0 {
 		a.addDrainTable(n)
-	} else if tried := a.loadTests.between(n, n); len(tried) > 0 {
+	} else if tried := a.loadTests.withCount(n); len(tried) > 0 {
 		a.RunOfSettings = cmp.Or(tried.passing(), &tried[0]).Result.Run.ID
 	}
 	a.qualifySteadyVerdict(size, &predicted)
@@ -61,10 +62,10 @@ func (a *Answer) qualifySteadyVerdict(size sizing, r *Range) {
 	hasPassed := passing != nil && passing.count <= n
 	switch missed := len(a.Misses) > 0; {
 	case missed && !m.curve.largestRow().Saturated && m.curve.ceiling.count == 0:
-		a.distrustModel(m.curve.untestedReason())
+		a.distrustModel(m.curve.untestedReason()) // the capacity is only a lower bound
 	case missed && len(r.Median.limits.exceededBy(&r.Median)) == 0:
 		a.Misses = []string{cmp.Or(size.shortfall, m.curve.whyTooFew(n, steadyCapacity(m, &a.req)))}
-	case missed:
+	case missed: // a limit of the work queue is exceeded, as the misses already say
 	case !hasPassed && objectiveBelow(&a.req, m.attempts.latency) != "":
 		a.judgeLoadTests()
 	case m.curve.isUntested(n) && a.needsUnmeasuredRate(hasPassed):
@@ -81,10 +82,10 @@ func (a *Answer) needsUnmeasuredRate(hasPassed bool) bool {
 	return a.req.Backlog > 0 || isAboveRuns
 }
 
-// needsLoadTest reports whether the capacity is not enough evidence: there are objectives, or the
-// instances that have it were tried at the rate.
+// needsLoadTest reports whether the verdict needs a load test, and not only enough capacity. It does if there are
+// objectives, or if fewestToTry instances already had a load test, whose outcome then counts.
 func (a *Answer) needsLoadTest() bool {
-	return len(a.req.SLOs) > 0 || len(a.loadTests.between(a.fewestToTry, a.fewestToTry)) > 0
+	return len(a.req.SLOs) > 0 || len(a.loadTests.withCount(a.fewestToTry)) > 0
 }
 
 // steadyScenario returns the request's rate and backlog for n instances.
@@ -94,7 +95,7 @@ func steadyScenario(m *Model, req *plan.Request, n int) Scenario {
 	return s
 }
 
-// predictSteady predicts the steadyScenario for instances at a speed.
+// predictSteady predicts the steadyScenario for n instances. speed is a factor on their measured capacity.
 func predictSteady(m *Model, req *plan.Request, n int, speed float64) Prediction {
 	p, _ := Predict(m, steadyScenario(m, req, n).withSpeed(speed)) // only a simulation can fail, and this is calculated
 	return p

@@ -48,7 +48,7 @@ func findMisses(req *plan.Request, p *Prediction) []string {
 
 func meetsObjectives(req *plan.Request, p *Prediction) bool { return len(findMisses(req, p)) == 0 }
 
-// rangeVerdict says how much of a range meets the objectives.
+// rangeVerdict says how much of a range meets the objectives. A higher value is better.
 type rangeVerdict int
 
 const (

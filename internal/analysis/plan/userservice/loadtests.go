@@ -15,46 +15,47 @@ import (
 // This file searches service.count by runs at the requested constant rate, since latencies are not predicted.
 
 const (
-	// maxLoadTestLength is the longest load that a plan runs by itself. Beyond it, it tries more
-	// instances.
+	// maxLoadTestLength is the longest load test that a plan starts. If a count needs a longer one, the plan tries
+	// more instances instead.
 	maxLoadTestLength = 3 * time.Minute
-	// With maxOversize times the instances that keep up, hardly a message waits, so more are not tried.
+	// Load tests stop at maxOversize times the instances that keep up, since hardly any message waits by then.
 	maxOversize = 4
 )
 
 // loadTest is what a run shows of the requested rate and objectives.
 type loadTest struct {
 	plan.Throughput
-	plan.Sampled // of all objectives, and of keeping up
+	plan.Sampled // the verdict on all objectives together; a run that fell behind fails
 
-	count int
+	count int // the run's service.count
 }
 
 // loadTests are in ascending order of count.
 type loadTests []loadTest
 
-// loadTestsOf returns the runs that have met the request at its rate or above, and those that have
-// not at that very rate.
+// loadTestsOf returns the runs that are evidence for the request: every run at exactly the requested rate, and other
+// runs that reached this rate and met the objectives. Even arrivals are no evidence for Poisson arrivals.
 func loadTestsOf(m *Model, req *plan.Request) (all loadTests) {
 	for _, t := range m.runs {
 		load := &t.Profile.Load
 		isRandomEnough := load.Arrivals == arrival.Poisson || req.Arrivals != arrival.Poisson
 		isAsAsked := isConstantLoad(t.Run) && load.Rate == req.Rate && t.Result.Messages.Shed == 0
-		next := loadTest{Throughput: t, Sampled: sampleAll(m, req, t.Run), count: t.Profile.Service.Count}
+		test := loadTest{Throughput: t, Sampled: sampleAll(m, req, t.Run), count: t.Profile.Service.Count}
 		if t.Backlogged {
-			next.Sampled = plan.Sampled{Fails: true}
+			test.Sampled = plan.Sampled{Fails: true}
 		}
-		hasMetMore := next.Holds && plan.RateTolerance*t.Rate >= req.Rate
-		isEvidence := isAsAsked || hasMetMore
+		passedAtRateOrAbove := test.Holds && plan.RateTolerance*t.Rate >= req.Rate
+		isEvidence := isAsAsked || passedAtRateOrAbove
 		if isEvidence && isRandomEnough {
-			all = append(all, next)
+			all = append(all, test)
 		}
 	}
 	slices.SortStableFunc(all, func(a, b loadTest) int { return a.count - b.count })
 	return all
 }
 
-// sampleAll judges all objectives by a run.
+// sampleAll combines a run's verdicts on all objectives. Needs is 0 if a measured value misses its objective, since a
+// longer run would not help then.
 func sampleAll(m *Model, req *plan.Request, r plan.Run) plan.Sampled {
 	all := plan.Sampled{Holds: true}
 	for _, objective := range req.SLOs {
@@ -90,8 +91,8 @@ func (all loadTests) measuredOutcomes(req *plan.Request, n int) []result.Thresho
 	return out
 }
 
-// bestFrom returns the count that the load tests support best, with the reason. Unless one has
-// passed, it is not below fewest.
+// bestFrom returns the count that the load tests support best, with the reason. That is the lowest count that passed.
+// Otherwise, from fewest upwards, it is the lowest that only needs a longer run, or one above the highest that failed.
 func (all loadTests) bestFrom(fewest int) (count int, reason string) {
 	if passing := all.passing(); passing != nil {
 		return passing.count, "the minimum with which a run met every objective at this rate"
@@ -106,12 +107,18 @@ func (all loadTests) bestFrom(fewest int) (count int, reason string) {
 	return count, "one more than in the runs that missed an objective at this rate"
 }
 
+// between returns the load tests with low to high instances, inclusive.
 func (all loadTests) between(low, high int) loadTests {
 	return slices.DeleteFunc(slices.Clone(all), func(t loadTest) bool { return t.count < low || t.count > high })
 }
 
-// next returns the count to try, from fewest to most, and the length of its load. It returns 0 if the search is over.
-// One failure may be noise, so it does not rule out the counts below it.
+func (all loadTests) withCount(n int) loadTests { return all.between(n, n) }
+
+// next returns the next count to test, from fewest to most, or 0 if the search is over. length is the minimum duration
+// of its load, and may be 0.
+//
+// A test that was only too short is repeated first. Otherwise the count rises in growing steps until a test passes,
+// such as 4, 5, 6, 8, 12. The search then bisects the counts below the one that passed.
 func (all loadTests) next(fewest, most int) (count int, length time.Duration) {
 	passing := all.passing()
 	if passing != nil {
@@ -119,14 +126,14 @@ func (all loadTests) next(fewest, most int) (count int, length time.Duration) {
 	}
 	failed := all.between(fewest, most)
 	for _, t := range slices.Backward(failed) {
-		wasProlonged := slices.ContainsFunc(all.between(t.count, t.count), func(other loadTest) bool { return other.Profile.Load.Duration >= t.Needs })
+		wasProlonged := slices.ContainsFunc(all.withCount(t.count), func(other loadTest) bool { return other.Profile.Load.Duration >= t.Needs })
 		if t.Needs > 0 && t.Needs <= maxLoadTestLength && !wasProlonged {
 			return t.count, t.Needs
 		}
 	}
 	switch {
 	case passing != nil:
-		return failed.middleOfUntried(fewest, most), passing.Profile.Load.Duration // fewer instances need no less
+		return failed.middleOfUntried(fewest, most), passing.Profile.Load.Duration // fewer instances need at least as long a run
 	case len(failed) == 0:
 		return fewest, 0
 	}
@@ -136,15 +143,15 @@ func (all loadTests) next(fewest, most int) (count int, length time.Duration) {
 	return 0, 0
 }
 
-// middleOfUntried returns a count that has no load test, and lies above the second highest failure,
-// or 0.
+// middleOfUntried returns the middle one of the untested counts from low to high, or 0. The receiver holds the failed
+// tests. One failure may be noise, so only the second highest failure rules out the counts below it.
 func (all loadTests) middleOfUntried(low, high int) int {
 	if len(all) > 1 {
 		low = all[len(all)-2].count
 	}
 	var untried []int
 	for n := low; n <= high; n++ {
-		if len(all.between(n, n)) == 0 {
+		if len(all.withCount(n)) == 0 {
 			untried = append(untried, n)
 		}
 	}
@@ -154,8 +161,8 @@ func (all loadTests) middleOfUntried(low, high int) int {
 	return untried[len(untried)/2]
 }
 
-// judgeLoadTests says why no run supports the plan. It misses the plan only for an objective that no
-// message can meet, or if two runs of the given instances have failed.
+// judgeLoadTests adds a miss or a doubt to a plan for which no load test has passed. It is a miss only if no message
+// can meet an objective, or if the user has set the count and two runs have failed.
 func (a *Answer) judgeLoadTests() {
 	tried := a.loadTests.between(a.fewestToTry, maxInstances)
 	failures := slices.DeleteFunc(slices.Clone(tried), func(t loadTest) bool { return !t.Fails })
@@ -166,6 +173,7 @@ func (a *Answer) judgeLoadTests() {
 	case isGiven && len(failures) > 1:
 		a.Misses = []string{failures[0].describe(&a.req) + ", as in a second run"}
 	case len(tried) > 0:
+		// Describe the largest test up to the planned count, or else the smallest above it.
 		nearest := tried[max(0, len(tried.between(0, a.plannedCount))-1)]
 		a.doubt = nearest.describe(&a.req)
 	case len(a.req.SLOs) > 0:

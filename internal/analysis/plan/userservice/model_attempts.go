@@ -37,7 +37,7 @@ func calibrateAttempts(req *plan.Request, p *profile.Profile, runs []plan.Throug
 	m.failShare = p.Service.Dependency.Refused()
 	m.failShareKnown = m.failShare > 0 || slices.ContainsFunc(runs, showsFailShare)
 	if counts := countFailures(runs); counts.contradictProfile() && !req.SetByUser("service.dependency") {
-		const deviations = 2
+		const deviations = 2 // a count of n random failures has a relative standard deviation of 1/√n
 		m.failShare = counts.failed / counts.messages
 		m.failShareIsMeasured = true
 		m.failShareError = deviations / math.Sqrt(max(1, counts.failed))
@@ -45,7 +45,8 @@ func calibrateAttempts(req *plan.Request, p *profile.Profile, runs []plan.Throug
 	return m
 }
 
-// fastestSuccess returns the time of a run's fastest message, or nil. The fastest ack is that only if no attempt failed.
+// fastestSuccess returns the seconds that a run's fastest successful message took, or nil. It uses the fastest ack
+// only if no attempt failed, since a failed attempt may be acked too. Otherwise it uses the shortest sojourn.
 func fastestSuccess(r plan.Run) *float64 {
 	res := r.Result
 	if c := consumerOf(r); c != nil && res.Utilization != nil && res.Utilization.FastestAckSeconds != nil {
@@ -92,8 +93,8 @@ func showsFailShare(t plan.Throughput) bool {
 	return len(t.Result.Faults) == 0 && attemptsOf(t.Run).Retries != nil
 }
 
-// retriesOf returns the number of retries that came back in a run.
-func retriesOf(r plan.Run) (retries int64) {
+// retryCountOf returns the number of retries that came back in a run.
+func retryCountOf(r plan.Run) (retries int64) {
 	for _, retry := range attemptsOf(r).Retries {
 		retries += retry.Messages
 	}
@@ -114,8 +115,9 @@ func countFailures(runs []plan.Throughput) (counts failureCounts) {
 			continue
 		}
 		failed := failedAttempts(run.Run, consumer)
-		returned := retriesOf(run.Run)
-		messages := float64(max(consumer.Acked+consumer.Rejected+consumer.Requeued, consumer.Deliveries-consumer.Released) - returned)
+		returned := retryCountOf(run.Run)
+		attempts := max(consumer.Acked+consumer.Rejected+consumer.Requeued, consumer.Deliveries-consumer.Released)
+		messages := float64(attempts - returned)
 		counts.messages += messages
 		counts.expected += messages * run.Profile.Service.Dependency.Refused()
 		counts.failed += float64(failed)
@@ -137,7 +139,7 @@ func countFailures(runs []plan.Throughput) (counts failureCounts) {
 // retry was delivered. It takes the largest of three counts, since each may miss some.
 func failedAttempts(r plan.Run, c *result.ServiceConsumer) int64 {
 	m := &r.Result.Messages
-	returnedOrWaiting := retriesOf(r)
+	returnedOrWaiting := retryCountOf(r)
 	for _, q := range m.Queues {
 		if q.Role == result.RoleRetry {
 			returnedOrWaiting += q.Messages

@@ -14,8 +14,9 @@ import (
 // capacityCurve says how the throughput of a service grows with its instances.
 type capacityCurve struct {
 	measured []plan.InstanceRow // the highest throughput at each measured count, in ascending order of count
-	// rows has the points of the curve: the rates while each instance has work, not counting instances without a
-	// partition. A lower bound is among them only if it raises the curve.
+	// rows has the points of the curve. Their counts omit instances without a partition, and their rates assume that
+	// every instance is busy. An unsaturated run gives only a lower bound, and is included only if it raises the
+	// curve.
 	rows []plan.InstanceRow
 
 	partitions int     // of a Kafka consumer group; 0 if they do not limit the instances
@@ -24,7 +25,7 @@ type capacityCurve struct {
 	// production, instances share no CPUs with each other or with the servers, so its rate is only a
 	// lower bound.
 	outOfCPU plan.InstanceRow
-	// outliers have lowered the rate per instance in a single run, which may have been noisy.
+	// outliers are rows whose rate per instance is clearly below another row's, and comes from one possibly noisy run.
 	outliers []plan.InstanceRow
 
 	timeVariance float64 // variance of a handler's time, as a share of its squared mean
@@ -73,22 +74,23 @@ func runOf(runs []plan.Throughput, row plan.InstanceRow) *plan.Throughput {
 	return &runs[slices.IndexFunc(runs, func(t plan.Throughput) bool { return t.Result.Run.ID == row.Run })]
 }
 
-// classifyRows sets outliers and outOfCPU. It returns the rows that are capacities, and those that
-// are lower bounds.
+// classifyRows splits the rows into measured capacities and lower bounds, and sets outliers and outOfCPU. A saturated
+// row is a capacity, unless this machine's CPUs limited it: its rate per instance dropped, no ceiling explains the
+// drop, and every saturated run of that count at a similar rate was out of CPU.
 func (c *capacityCurve) classifyRows(runs []plan.Throughput) (capacities, bounds []plan.InstanceRow) {
 	for i, row := range c.rows {
 		isSlowerThan := func(other plan.InstanceRow) bool { return ratePerInstance(row) < outlierShare*ratePerInstance(other) }
 		slowerThanSmaller := row.Saturated && len(capacities) > 0 && isSlowerThan(capacities[len(capacities)-1])
 		slowerThanLarger := row.Saturated && slices.ContainsFunc(c.rows[i+1:], isSlowerThan)
-		repeated := c.saturatedRuns(runs, row.Count, row.Count)
+		runsAtCount := c.saturatedRuns(runs, row.Count, row.Count)
 		isOutlier := slowerThanSmaller || slowerThanLarger
-		if isOutlier && len(repeated) < 2 {
+		if isOutlier && len(runsAtCount) < 2 {
 			c.outliers = append(c.outliers, row)
 		}
-		hadCPU := slices.ContainsFunc(repeated, func(t plan.Throughput) bool {
+		hadSpareCPU := slices.ContainsFunc(runsAtCount, func(t plan.Throughput) bool {
 			return !wasOutOfCPU(t.Result) && t.Rate > outlierShare*runOf(runs, row).Rate
 		})
-		if slowerThanSmaller && !hadCPU && !c.ceiling.isReachedBy(row) {
+		if slowerThanSmaller && !hadSpareCPU && !c.ceiling.isReachedBy(row) {
 			c.outOfCPU = cmp.Or(c.outOfCPU, row)
 			row.Saturated = false
 		}
@@ -101,7 +103,7 @@ func (c *capacityCurve) classifyRows(runs []plan.Throughput) (capacities, bounds
 	return capacities, bounds
 }
 
-// saturatedRuns returns those that had from low to high busy instances.
+// saturatedRuns returns the saturated runs with low to high busy instances, inclusive.
 func (c *capacityCurve) saturatedRuns(runs []plan.Throughput, low, high int) []plan.Throughput {
 	return slices.DeleteFunc(slices.Clone(runs), func(t plan.Throughput) bool {
 		count := c.busyInstances(t.Profile.Service.Count)
@@ -190,8 +192,8 @@ func (c *capacityCurve) slopeUpTo(i int) float64 {
 	return (c.rows[i].RatePerSecond - before.RatePerSecond) / float64(c.rows[i].Count-before.Count)
 }
 
-// lastSlope returns the gain per instance at the end of the curve. It skips the rows that are so close to the last that
-// noise would decide.
+// lastSlope returns the gain per instance at the end of the curve. It compares the last row with one that has at most
+// three quarters of its instances, since noise would dominate the difference between closer rows.
 func (c *capacityCurve) lastSlope() float64 {
 	const maxShare = 0.75
 	last := c.largestRow()

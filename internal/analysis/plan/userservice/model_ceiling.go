@@ -13,9 +13,9 @@ import (
 
 // ceiling is a limit that all instances share. The zero value is none.
 type ceiling struct {
-	rate  float64
-	count int // the fewest instances that reached rate in a run; 0 if no run did
-	text  string
+	rate  float64 // messages per second
+	count int     // the fewest instances that reached rate in a run; 0 if no run did
+	text  string  // describes the limit to the user
 }
 
 // findCeiling returns the limit that the instances share: the dependency's slots if the fastest run
@@ -53,13 +53,14 @@ func (c *capacityCurve) dependencyCeiling(runs []plan.Throughput) ceiling {
 	}
 	callsPerSecond := float64(dependency.Slots) / dependency.Time.Seconds()
 	fastest := c.fastestRow().RatePerSecond
-	var rate, measured float64
+	var rate, measured float64 // any measured rate replaces the estimate of one call per message
 	if fastest > near*callsPerSecond && near*fastest < callsPerSecond {
 		rate = callsPerSecond * (1 - dependency.Refused())
 	}
 	for _, t := range runs {
 		if u := t.Result.Utilization; u != nil && len(t.Result.Faults) == 0 && result.OrZero(u.DependencySlots) > 0 {
-			measured = max(measured, result.OrZero(t.Result.Handled()) / *u.DependencySlots) // a noisy run holds the slots longer
+			// 100 msg/s with half of the slots in use give 200 msg/s. The highest counts, as noise holds slots longer.
+			measured = max(measured, result.OrZero(t.Result.Handled()) / *u.DependencySlots)
 			rate = measured
 		}
 	}
@@ -75,15 +76,16 @@ func (c ceiling) isReachedBy(row plan.InstanceRow) bool {
 	return c.rate > 0 && (1+plan.MinMargin)*row.RatePerSecond >= c.rate
 }
 
-// withServers is the CPU time of a service and its servers, as a multiple of its own.
-const withServers = 2
+// serverCPUFactor converts a service's own CPU time to an estimate that includes its broker and database.
+const serverCPUFactor = 2
 
-// wasOutOfCPU reports whether a run was noisy, or used most of the machine with the other programs.
+// wasOutOfCPU reports whether a run was noisy, or whether spillway, the service, its servers and other programs
+// together used most of the machine's CPUs.
 func wasOutOfCPU(r *result.Result) bool {
 	const most = 0.7
 	busy := result.OrZero(r.Process.CPUShareOfMachine) + result.OrZero(r.Process.OthersShareOfMachine)
 	if r.Service != nil {
-		busy += withServers * result.OrZero(r.Service.CPUCores) / float64(r.Environment.Host.CPUs)
+		busy += serverCPUFactor * result.OrZero(r.Service.CPUCores) / float64(r.Environment.Host.CPUs)
 	}
 	return busy > most || r.Noise() != ""
 }

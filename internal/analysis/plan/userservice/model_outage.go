@@ -32,19 +32,18 @@ type outageModel struct {
 	resumeSeconds float64   // how long after an outage the service continues
 }
 
-// calibrateOutage determines what the service does in an outage. m is a copy of the model so far.
-// It is used to predict the run with the longest outage: what that run's oldest age exceeds the
-// prediction by is the time that the service took to resume.
+// calibrateOutage determines what the service does in an outage. m is a copy of the model so far, with which it
+// predicts the run with the longest outage. If that run's oldest age was 23 s and the prediction is 20 s, the service
+// took 3 s to resume.
 func calibrateOutage(req *plan.Request, m Model) (outageModel, error) {
 	if current := m.retries.current; len(current.Delays) > 0 || current.Attempts == 1 {
 		return outageModel{behaviour: returnsAfterDelays, retries: current.WithDefaults(plan.Retries{Attempts: plan.MaxAttempts})}, nil
 	}
 	outages := slices.DeleteFunc(slices.Clone(m.runs), func(t plan.Throughput) bool { return !hadOutage(req, t.Run) })
-	switch {
-	case req.Outage > 0 && len(outages) > 0:
-	case m.attempts.failShare > 0 && slices.ContainsFunc(m.runs, mayRepublish):
-		return outageModel{behaviour: returnsAtOnce, retries: immediateRetries()}, nil
-	default:
+	if req.Outage <= 0 || len(outages) == 0 {
+		if m.attempts.failShare > 0 && slices.ContainsFunc(m.runs, mayRepublish) {
+			return outageModel{behaviour: returnsAtOnce, retries: immediateRetries()}, nil
+		}
 		return outageModel{}, nil
 	}
 	longestRun := slices.MaxFunc(outages, func(a, b plan.Throughput) int { return cmp.Compare(a.Profile.Faults[0].For, b.Profile.Faults[0].For) }).Run
@@ -132,7 +131,7 @@ func retriesByRepublishing(r plan.Run) bool {
 	if c := consumerOf(r); c != nil {
 		putBack = c.Requeued + c.Released
 	}
-	return retriesOf(r) > 2*putBack
+	return retryCountOf(r) > 2*putBack
 }
 
 // backsOff reports whether the service may wait longer after a longer outage: its later retries

@@ -70,7 +70,7 @@ func calibrateQueues(runs []plan.Throughput) queueModel {
 			q.autoAck = q.autoAck || consumer.AutoAck
 			rejected += consumer.Rejected
 		}
-		retried += retriesOf(t.Run)
+		retried += retryCountOf(t.Run)
 		q.expiringQueues = max(q.expiringQueues, expiringRoutes(observed))
 	}
 	slices.Sort(q.retry)
@@ -82,6 +82,8 @@ func calibrateQueues(runs []plan.Throughput) queueModel {
 	return q
 }
 
+// addPath adds the queues and limits that one run has listed. expiring says that the service sets each retry's delay
+// as a message expiration, so that a retry queue's TTL only caps the delay.
 func (q *queueModel) addPath(path *result.MessagePath, expiring bool) {
 	q.retry = append(q.retry, path.Retry...)
 	q.parking = cmp.Or(q.parking, path.Parking)
@@ -171,5 +173,5 @@ func (q *queueModel) findUnsimulatedLimit(p *Prediction) string {
 	return ""
 }
 
-// hasDelay allows a tenth of difference, as a measured delay has.
+// hasDelay reports whether the queue's TTL matches a delay. It tolerates 10 %, since a measured delay is inexact.
 func (q retryQueue) hasDelay(delay time.Duration) bool { return (delay - q.delay).Abs() <= delay/10 }

@@ -124,10 +124,11 @@ func observedWaits(r plan.Run) (waits []retryWait) {
 		isMeasured := isTimed && retry.QueueEmpty
 		switch declared = declaredDelay(r.Result.Service, retry, declared); {
 		case declared > 0 && !isMeasured:
-			waits = append(waits, retryWait{seconds(declared), true})
+			waits = append(waits, retryWait{length: seconds(declared), isDelay: true})
 		case isTimed:
 			d := seconds(retry.MinWaitSeconds / scale)
-			waits = append(waits, retryWait{roundedDown(d, min(d/5, d/100+seconds(returnTime.Seconds()/scale))), retry.QueueEmpty})
+			slack := min(d/5, d/100+seconds(returnTime.Seconds()/scale)) // by how much the wait may exceed the delay
+			waits = append(waits, retryWait{length: roundedDown(d, slack), isDelay: retry.QueueEmpty})
 		default:
 			return nil
 		}
@@ -135,9 +136,11 @@ func observedWaits(r plan.Run) (waits []retryWait) {
 	return waits
 }
 
-// declaredDelay returns the production TTL, in seconds, of the retry queue that a retry has passed,
-// or 0. That is the longest that fits into its wait and is not below the previous delay. Behind a
-// backlog, any shorter one may have been the delay, and a wait in the process would add to it.
+// declaredDelay returns the production TTL, in seconds, of the queue in which a retry waited, or 0 if that is unknown.
+// It takes the longest TTL that fits into the retry's wait and is not below the previous retry's delay.
+//
+// That TTL must explain the whole wait. Behind a backlog the wait may be longer, provided that no other TTL fits. If
+// the service also held the message in its own process, the TTL is not the whole delay, and the result is 0.
 func declaredDelay(s *result.UserService, retry result.ServiceRetry, previous float64) float64 {
 	const tolerance = 0.1
 	fitting := slices.DeleteFunc(s.RetryTTLs(), func(q result.ShortenedQueue) bool {
@@ -148,14 +151,14 @@ func declaredDelay(s *result.UserService, retry result.ServiceRetry, previous fl
 	}
 	longest := fitting[len(fitting)-1]
 	isOnlyChoice := !retry.QueueEmpty && fitting[0].TTLSeconds == longest.TTLSeconds
-	isPassed := isOnlyChoice || retry.MinWaitSeconds <= (1+tolerance)*longest.TTLSeconds+returnTime.Seconds()
-	if !isPassed || retry.MinHeldSeconds > tolerance*longest.ProductionTTLSeconds {
+	explainsWait := isOnlyChoice || retry.MinWaitSeconds <= (1+tolerance)*longest.TTLSeconds+returnTime.Seconds()
+	if !explainsWait || retry.MinHeldSeconds > tolerance*longest.ProductionTTLSeconds {
 		return 0
 	}
 	return longest.ProductionTTLSeconds
 }
 
-// roundedDown returns the roundest duration that is at most slack below d.
+// roundedDown returns the roundest duration that is at most slack below d: 30 s for 30.2 s with a slack of 0.3 s.
 func roundedDown(d, slack time.Duration) time.Duration {
 	for _, unit := range []time.Duration{time.Minute, 10 * time.Second, time.Second, 100 * time.Millisecond} {
 		if d%unit <= slack {
@@ -178,7 +181,7 @@ func delaysOf(waits []retryWait) (delays []time.Duration) {
 	}
 	for i, w := range waits {
 		switch {
-		case i > 0 && w.length-delays[i-1] <= delays[i-1]/10:
+		case i > 0 && w.length-delays[i-1] <= delays[i-1]/10: // within 10 %, it is the same delay
 			delays = append(delays, delays[i-1])
 		case w.isDelay:
 			delays = append(delays, w.length)

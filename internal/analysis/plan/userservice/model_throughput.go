@@ -15,7 +15,7 @@ import (
 const (
 	// keptUpRatio is the share of the confirmed rate that consumers must reach to count as keeping up.
 	keptUpRatio = 0.9
-	// minSaturatedSeconds is the fewest that give a rate.
+	// minSaturatedSeconds is the shortest saturation from which a rate is calculated.
 	minSaturatedSeconds = 3
 )
 
@@ -56,11 +56,11 @@ func isStillRising(level stats.Level, rates []float64) bool {
 	return level.Change >= plan.MinMargin && !hasLevelEnd
 }
 
-// followSlowest lowers a rate to that at which the partition with the oldest message keeps up. If that message's wait
-// grows by a tenth of a second each second, this partition handles nine tenths of its share of what is published. A
-// backlog that was published at once does not show that.
+// followSlowest lowers a run's rate to the one at which its slowest partition keeps up. growth is the rise of the
+// oldest message's wait, in seconds per second: at 0.1, its partition handles 90 % of what it receives. That holds
+// only while messages are being published, so the rate stays unchanged for a backlog that was published at once.
 func followSlowest(t *plan.Throughput, growth float64) {
-	const stuck = 0.9 // such a growth may be that of a single message
+	const stuck = 0.9 // one stuck message ages this fast too, so such a growth says nothing about the rate
 	isToppedUp := t.Result.Backlog != nil && t.Result.Backlog.ToppedUp
 	switch confirmed := t.Result.Rates.Confirmed; {
 	case growth >= stuck:
@@ -106,8 +106,9 @@ func waitsUnderLoad(r plan.Run, series *result.Series) (waits []float64) {
 
 const phaseLoad = "load"
 
-// saturatedRates returns the messages applied in each second in which messages waited, and no fault was active. If
-// the prefetch hid them from the queue of a run that fell behind, those are the seconds of its load.
+// saturatedRates returns the rate of applied messages in each second in which messages waited and no fault was active.
+// A large prefetch can keep the queue empty although the service falls behind. If such a run had a backlog in fewer
+// than half as many seconds as its load lasted, all seconds of the load count.
 func saturatedRates(r plan.Run, series *result.Series, fellBehind bool) []float64 {
 	elapsed := series.Numbers[result.ElapsedColumn]
 	ready := series.Numbers["ready"]
@@ -145,8 +146,8 @@ func timeVariance(runs []plan.Throughput, rows []plan.InstanceRow) float64 {
 	var variances []float64
 	for _, row := range rows {
 		if level := runOf(runs, row).Level; level.Seconds > 0 {
-			perSecond := level.Error * level.Error * float64(level.Seconds)
-			beyondMachine := max(0, perSecond-plan.MinMargin*plan.MinMargin) // any rate varies by that much from second to second
+			rateVariance := level.Error * level.Error * float64(level.Seconds)  // of one second, relative to the squared rate
+			beyondMachine := max(0, rateVariance-plan.MinMargin*plan.MinMargin) // any rate varies by that much from second to second
 			variances = append(variances, beyondMachine*level.Rate)
 		}
 	}
@@ -156,7 +157,8 @@ func timeVariance(runs []plan.Throughput, rows []plan.InstanceRow) float64 {
 	return stats.Mean(variances)
 }
 
-// handledPerApplied is above 1 for a service that acks some messages without an effect.
+// handledPerApplied returns the ratio of handled to applied messages. It is above 1 if some are acked without an
+// effect.
 func handledPerApplied(r *result.Result) float64 {
 	if applied := result.OrZero(r.Rates.Applied); applied > 0 {
 		return max(1, *r.Handled()/applied)

@@ -76,7 +76,7 @@ type Prediction struct {
 	finalUtilisation       *float64 // utilisation at the final rate of the traffic
 	limits                 queueLimits
 	queueWait, queueLength *float64                // the longest wait in the work queue, and its most messages
-	retrying               map[time.Duration]int64 // the most simulated messages in each retry delay
+	retrying               map[time.Duration]int64 // by retry delay, the peak number of simulated messages waiting in it
 	unsimulatedLimit       string                  // see findUnsimulatedLimit
 
 	batchSize float64 // messages that each simulated one stands for

@@ -28,9 +28,10 @@ func simulateBatches(m *Model, s Scenario) (p Prediction, err error) {
 	outage := sim.Outage{
 		From:   seconds(s.Outage.From),
 		For:    seconds(s.Outage.For + m.outage.resumeSeconds),
-		Blocks: s.Retries.Attempts == 0,
+		Blocks: s.Retries.Attempts == 0, // see keepsOrder
 	}
 	failCost := m.attempts.failCost()
+	// Choose the batch size from an estimate of the real attempts, including the failed ones of the outage.
 	attempts := s.Traffic.Messages()
 	retriesInOutage := s.Outage.For > 0 && !outage.Blocks
 	if retriesInOutage {
@@ -66,7 +67,7 @@ func simulateBatches(m *Model, s Scenario) (p Prediction, err error) {
 	if err != nil {
 		return p, err
 	}
-	p.samples = slices.DeleteFunc(simulated.Steps, func(sample sim.Step) bool { return sample.At == 0 })
+	p.samples = slices.DeleteFunc(simulated.Steps, isUnsampled)
 	p.replicas = scaler.replicas
 	p.retrying = simulated.MostWaiting
 	p.measureQueue(p.samples)
@@ -100,6 +101,8 @@ func simulateBatches(m *Model, s Scenario) (p Prediction, err error) {
 	}
 	return p, nil
 }
+
+func isUnsampled(step sim.Step) bool { return step.At == 0 }
 
 // burstWait returns the seconds that the last message of the largest backlog waits. That includes
 // the outage, if it begins while this message is waiting.

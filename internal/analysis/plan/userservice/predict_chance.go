@@ -27,19 +27,20 @@ func outcomeByChance(s Scenario, samples []sim.Step) (age, parked float64) {
 	for i, due := range times[:len(times)-1] {
 		outcomes = followCohort(outcomes, s, samples, due, s.Traffic.Before(times[i+1])-s.Traffic.Before(due))
 	}
+	// The oldest age is the highest that one message is expected to reach or, in the worst case, 0.01 messages.
 	threshold := 1.0
 	if s.WorstCase {
 		threshold = plan.BadLuck
 	}
 	slices.SortFunc(outcomes, func(a, b cohortOutcome) int { return cmp.Compare(b.age, a.age) })
 	older := 0.0
-	for _, f := range outcomes {
+	for _, outcome := range outcomes {
 		if older < threshold {
-			age = f.age
+			age = outcome.age
 		}
-		older += f.messages
-		if f.parkedAfterOutage {
-			parked += f.messages
+		older += outcome.messages
+		if outcome.parkedAfterOutage {
+			parked += outcome.messages
 		}
 	}
 	if parked < threshold {
@@ -123,16 +124,17 @@ func (p *Prediction) mostRetrying(delay time.Duration) float64 {
 	return max(float64(p.retrying[delay])*p.batchSize, mean+deviations*math.Sqrt(mean))
 }
 
-// waitBySlowMessages returns what handlers of varying speed add to the oldest age, in the worst
-// case. That is the time of the slowest message, if times are lognormal, or else that by which the
-// largest backlog takes longer than on average.
+// waitBySlowMessages returns the seconds that varying handler times add to the oldest age in the worst case. It is the
+// larger of two effects: the extra time of the slowest message, assuming lognormal times, and three standard
+// deviations of the time to drain the backlog.
 func waitBySlowMessages(m *Model, s Scenario, backlog float64) float64 {
 	const deviations = 3
 	if !s.WorstCase || m.curve.timeVariance == 0 {
 		return 0
 	}
-	sigma := math.Sqrt(math.Log1p(m.curve.timeVariance))
-	rarest := math.Sqrt(2 * math.Log(max(1, s.Traffic.Messages())/plan.BadLuck)) // in standard deviations
+	sigma := math.Sqrt(math.Log1p(m.curve.timeVariance)) // standard deviation of the logarithm of a handler's time
+	// The largest of n normal values lies about √(2 ln n) standard deviations above their mean.
+	rarest := math.Sqrt(2 * math.Log(max(1, s.Traffic.Messages())/plan.BadLuck))
 	mean := max(m.attempts.latency, 1/ratePerInstance(m.curve.rows[0]))
 	slowest := mean * math.Exp(sigma*rarest-sigma*sigma/2)
 	return max(slowest-m.attempts.latency, deviations*math.Sqrt(m.curve.timeVariance*backlog)/s.Capacity)

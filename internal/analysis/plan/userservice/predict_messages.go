@@ -69,7 +69,7 @@ func simulateMessages(m *Model, s Scenario) (p Prediction, err error) {
 	if err != nil {
 		return p, err
 	}
-	samples := slices.DeleteFunc(simulated.Steps, func(sample sim.Step) bool { return sample.At == 0 })
+	samples := slices.DeleteFunc(simulated.Steps, isUnsampled)
 	var ageByChance, parkedByChance float64
 	// The simulation shows only typical luck, so calculate the worst case.
 	if s.WorstCase {

@@ -38,12 +38,12 @@ func PredictRange(m *Model, s Scenario) (Range, error) {
 	return r, err
 }
 
-// worstCasePeak returns the count of the busiest second in about the worst of 100 outages, given
-// the usual one. A few seeds miss that. The highest of many Poisson counts has a Gumbel
-// distribution, whose scale grows with their root.
+// worstCasePeak converts the usual peak of retries per second to that of about the worst of 100 outages, which a few
+// seeds are unlikely to include. The highest of many Poisson counts has a Gumbel distribution, whose scale grows with
+// the square root of the count: a usual peak of 400 becomes 425.
 func worstCasePeak(usual float64) float64 {
-	const roots = 1.25
-	return math.Round(usual + roots*math.Sqrt(usual))
+	const deviations = 1.25
+	return math.Round(usual + deviations*math.Sqrt(usual))
 }
 
 // atBadEnd returns a scenario with the lowest capacity that the runs allow, in its worst case.

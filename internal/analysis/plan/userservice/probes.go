@@ -18,12 +18,13 @@ const (
 	maxProbeLength = 2 * time.Minute // for a rate that does not level
 	probeOutage    = 20 * time.Second
 	probeMessages  = 100 // the fewest that a probe is expected to handle
-	// A saturated run keeps so many messages waiting, and more if they go fast. With fewer, a partition would often be
-	// empty by chance. With more, they would take longer to gather at the slowest.
+	// A saturating probe keeps minBacklog messages waiting, plus backlogPerInstance for each instance, and more for a
+	// fast service. With fewer, a partition would often be empty by chance. With more, the backlog would take longer
+	// to gather at the slowest partition.
 	minBacklog         = 40
 	backlogPerInstance = 15
-	maxProbeCount      = 16
-	probeOverload      = 1.5
+	maxProbeCount      = 16  // instances
+	probeOverload      = 1.5 // offered rate of a requested run, as a multiple of the expected capacity
 	maxOpenOrders      = 100 // the default of openOrdersKey
 )
 
@@ -60,10 +61,11 @@ func NextProbe(p *profile.Profile, runs []plan.Run, answer *Answer) *plan.Probe 
 	return answer.nextLoadTest()
 }
 
-// MarkUnfinished withdraws a MET whose instances have not been run, for lack of a probe.
+// MarkUnfinished records that a needed probe was not run. A plan that is met becomes undecided, unless its number of
+// instances has been run.
 func (a *Answer) MarkUnfinished(probe *plan.Probe) {
 	wasRun := a.plannedCount == 0 || a.model.wasSaturated(a.plannedCount)
-	if a.hasLoadTests() {
+	if a.usesLoadTests() {
 		wasRun = a.RunOfSettings != ""
 	}
 	if a.Met && !wasRun {
@@ -71,8 +73,8 @@ func (a *Answer) MarkUnfinished(probe *plan.Probe) {
 	}
 }
 
-// hasLoadTests reports whether the plan is one for a constant rate alone, which a run can have.
-func (a *Answer) hasLoadTests() bool { return a.fewestToTry > 0 && a.req.Backlog == 0 }
+// usesLoadTests reports whether load tests can check the plan: it is for a constant rate, without outage or backlog.
+func (a *Answer) usesLoadTests() bool { return a.fewestToTry > 0 && a.req.Backlog == 0 }
 
 // wasSaturated reports whether a run has tried to saturate n instances.
 func (m *Model) wasSaturated(n int) bool {
@@ -85,7 +87,7 @@ func (m *Model) wasSaturated(n int) bool {
 // nextLoadTest returns a run at the requested constant rate, or nil.
 func (a *Answer) nextLoadTest() *plan.Probe {
 	most := a.model.mostToRun()
-	if !a.hasLoadTests() || a.plannedCount == 0 || a.fewestToTry > most || len(a.Misses) > 0 {
+	if !a.usesLoadTests() || a.plannedCount == 0 || a.fewestToTry > most || len(a.Misses) > 0 {
 		return nil
 	}
 	if a.lastingDoubt != "" { // no load test would remove it
@@ -97,8 +99,8 @@ func (a *Answer) nextLoadTest() *plan.Probe {
 	}
 	n, length := a.loadTests.next(a.fewestToTry, a.model.curve.busyInstances(min(most, maxOversize*a.fewestToTry)))
 	purpose := " at " + format.Rate(a.req.Rate)
-	switch tried := a.loadTests.between(a.plannedCount, a.plannedCount); {
-	case n > 0:
+	switch tried := a.loadTests.withCount(a.plannedCount); {
+	case n > 0: // the search goes on
 	case a.Met && len(tried) == 0:
 		n = a.plannedCount
 	case isGiven && len(tried) == 1 && tried[0].Fails:
@@ -113,8 +115,11 @@ func (a *Answer) nextLoadTest() *plan.Probe {
 	return &plan.Probe{Purpose: plan.InstancesText(n) + purpose, Sets: runSets(n, load, "expect.queued=any")}
 }
 
-// warmupOf returns how long n instances need at a rate to make up for a slow start, with their spare capacity. Such a
-// start shows in every saturated run, so the least loss counts. Less than a second may be the first, partial one.
+// warmupOf returns the warm-up that n instances need at a rate, to catch up after a slow start with their spare
+// capacity. If the start costs 3 s of work and 20 % of the capacity is spare, that takes 15 s, plus a reserve.
+//
+// A real slow start shows in every saturated run, so the smallest loss counts. A loss below one second is ignored,
+// since the first second of a run may be incomplete.
 func (m *Model) warmupOf(n int, rate float64) time.Duration {
 	const reserve, maxWarmup = 1.5, time.Minute
 	var losses []float64
@@ -166,7 +171,7 @@ func (a *Answer) nextCount() int {
 		return a.countToMeasure
 	case a.model.wasSaturated(n), len(a.Misses) > 0:
 		return 0
-	case a.hasLoadTests() && !a.extrapolated, a.hasLoadTests() && a.plannedCount != a.fewestToTry:
+	case a.usesLoadTests() && !a.extrapolated, a.usesLoadTests() && a.plannedCount != a.fewestToTry:
 		return 0
 	default:
 		return n
@@ -199,7 +204,7 @@ func maxCountOnThisMachine(m *Model) int {
 		return 0
 	}
 	host := &run.Result.Environment.Host
-	byCPU := float64(host.CPUs) / (withServers * *service.CPUCores)
+	byCPU := float64(host.CPUs) / (serverCPUFactor * *service.CPUCores)
 	byMemory := float64(host.MemoryBytes) / *service.MemoryPeakBytes
 	return int(min(maxProbeCount, float64(run.Profile.Service.Count)*min(byCPU, byMemory)/2))
 }

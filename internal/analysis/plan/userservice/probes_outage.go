@@ -8,7 +8,8 @@ import (
 	"spillway/loadgen/arrival"
 )
 
-// outageProbeSets returns a short outage at a low rate, at which no backlog hides the retry delays.
+// outageProbeSets returns the --set arguments for a short outage at a rate so low that no backlog hides the retry
+// delays.
 func outageProbeSets(m *Model, req *plan.Request) []string {
 	const capacityShare, maxRate = 0.1, 50
 	smallest := m.curve.rows[0]
@@ -51,6 +52,7 @@ func shortenedOutage(m *Model, full time.Duration) (outage time.Duration, scale 
 	if mayHaveDelays := len(known.Delays) > 0 || m.retriesAtBroker(); scale >= lowest || !mayHaveDelays {
 		return probeOutage, scale
 	}
+	// The delays cannot be shortened that much, so the probe gets a longer outage instead.
 	return min(full, maxOutage, seconds(lowest*reserve*full.Seconds()).Round(time.Second)), lowest
 }
 

@@ -13,7 +13,7 @@ import (
 // image.
 const defaultStartTime = time.Minute
 
-// autoscaler simulates a rule.
+// autoscaler simulates the Kubernetes autoscaler under a scaling rule.
 type autoscaler struct {
 	rule             *plan.Scaler
 	outage           Outage
@@ -70,7 +70,7 @@ func searchScaler(m *Model, w *workload, n int, speed float64) (plan.Scaler, err
 		return k == n || plan.MaxUtilisation*m.curve.capacityOf(k) >= (1+m.curve.margin)*w.LowestRate
 	})
 	rule := plan.Scaler{Max: n, StartSeconds: cmp.Or(w.req.StartTime, defaultStartTime).Seconds()}
-	scenarios := scalerScenarios(m, w, &rule, fewest, speed) // they see each later change of rule
+	scenarios := scalerScenarios(m, w, &rule, fewest, speed) // they point to rule, which the loop below changes
 	everyday, err := newEverydayWaitPredictor(m, w, scenarios[0], speed)
 	if err != nil {
 		return rule, err

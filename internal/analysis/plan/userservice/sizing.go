@@ -57,10 +57,6 @@ func fewestInstances(enough func(n int) bool) int {
 // countToConfirmPlateau returns the number of instances whose run would show whether a flattened
 // curve still rises. It returns 0 if no run is needed, because doubling the instances added next to
 // nothing.
-//
-// If the last two measured counts are far apart, the curve may have levelled off between them, so
-// it returns a count a little above where that would be. Otherwise it returns half the largest count, if that may be
-// nearly as fast, or else twice the first count on the plateau.
 func (c *capacityCurve) countToConfirmPlateau() int {
 	const reserve = 1.2
 	if !c.hasFlattened() || c.ceiling.count > 0 || c.largestRow().Count == c.partitions {
@@ -70,15 +66,18 @@ func (c *capacityCurve) countToConfirmPlateau() int {
 	if last.RatePerSecond < (1+plan.MinMargin)*c.busyThroughput(max(c.rows[0].Count, last.Count/2)) {
 		return 0
 	}
+	// If the last two counts are far apart, the curve may level off between them. Try a little above that point.
 	before := c.rows[len(c.rows)-2]
 	if n := int(math.Ceil(reserve * last.RatePerSecond / ratePerInstance(before))); n < last.Count && 2*before.Count < last.Count {
 		return n
 	}
 	isOnPlateau := func(rate float64) bool { return (1+plan.MinMargin)*rate >= last.RatePerSecond }
+	// Try half the largest count, if it is unmeasured and may be nearly as fast.
 	half := last.Count / 2
 	if i := c.rowAtOrAbove(half); i > 0 && c.rows[i].Count > half && isOnPlateau(ratePerInstance(c.rows[i-1])*float64(half)) {
 		return half
 	}
+	// Try twice the first count on the plateau.
 	first := c.rows[slices.IndexFunc(c.rows, func(r plan.InstanceRow) bool { return isOnPlateau(r.RatePerSecond) })]
 	if n := c.busyInstances(min(2*first.Count, MaxRunInstances())); n > last.Count {
 		return n
@@ -113,7 +112,7 @@ func (c *capacityCurve) whyNoneSuffice(needed float64) string {
 			"or find a limit that the instances share", c.partitions, format.Rate(c.capacityOf(c.partitions)))
 	case c.hasFlattened():
 		last := c.largestRow()
-		half := c.rows[max(0, c.rowAtOrAbove(last.Count/2+1)-1)]
+		half := c.rows[max(0, c.rowAtOrAbove(last.Count/2+1)-1)] // the last row with at most half as many, or the first
 		return fmt.Sprintf("more instances do not help: %d handled %s, and %d handled %s",
 			half.Count, format.Rate(half.RatePerSecond), last.Count, format.Rate(last.RatePerSecond))
 	case c.partitions > 0:

@@ -19,10 +19,10 @@ import (
 
 // Limits of a shortened run, in seconds.
 const (
-	outageCheckLength = 45.0 // of an outage at a constant rate, with its drain
-	minFleetCheck     = 60.0
-	maxFleetCheck     = 150.0
-	minCheckOutage    = 15.0 // a shorter outage cannot be measured
+	outageCheckLength = 45.0  // of an outage at a constant rate, with its drain
+	minFleetCheck     = 60.0  // shortest replay of varying traffic
+	maxFleetCheck     = 150.0 // longest replay of varying traffic
+	minCheckOutage    = 15.0  // a shorter outage cannot be measured
 )
 
 // ExceedsRun reports whether the plan has more instances than a run can start.
@@ -193,6 +193,7 @@ func (v *verifier) scaleDownFleet(check *plan.Check, length time.Duration) []str
 	n := min(full.Instances, verificationCount(m))
 	from, to := backlogSpan(v.chosen)
 	scale := length.Seconds() / (to - from)
+	// By default, the replay is as short as minCheckOutage allows, within minFleetCheck and maxFleetCheck.
 	if length == 0 && full.Outage.For > 0 {
 		scale = min(maxFleetCheck/(to-from), minCheckOutage/full.Outage.For)
 	}

@@ -9,13 +9,13 @@ import (
 	"spillway/internal/analysis/plan"
 )
 
-// This file finds where the capacity curve may be too low, so that no miss rests on that.
+// This file finds where the capacity curve may be too low, so that a plan is not missed because of one slow run.
 
 // weakPoint is a part of the curve that a further run may raise.
 type weakPoint struct {
 	why        string
 	countToRun int
-	raised     *Model // with the curve that such a run may give; nil if nothing bounds that
+	raised     *Model // the model if that run turns out faster; nil if no other run suggests how much faster
 }
 
 // cannotChangeMiss reports whether a request is missed whatever a further run shows.
@@ -27,8 +27,8 @@ func (w *weakPoint) cannotChangeMiss(req plan.Request) bool {
 	return err == nil && len(a.Misses) > 0
 }
 
-// weakPoints returns the last outlier, the only run that has reached a limit, and a given count
-// that no run had. That count is 0 if there is none.
+// weakPoints returns up to three weak points: the last outlier, a limit that only one run has reached, and the user's
+// service.count if no run has tried to saturate it. given is that count, or 0 if the user has not set one.
 func (m *Model) weakPoints(given int) (all []weakPoint) {
 	const mayBeNoise = "; a single run may have been disturbed"
 	c := &m.curve
@@ -59,8 +59,8 @@ func (m *Model) withoutRateOf(run *plan.Throughput) *Model {
 	return &without
 }
 
-// withLinearGainUpTo returns the model in which each of n instances is as fast as in the next smaller run, below the
-// ceiling.
+// withLinearGainUpTo returns a model with an optimistic point for n instances: each is as fast as an instance of the
+// next smaller run, but together they do not exceed the ceiling.
 func (m *Model) withLinearGainUpTo(n int) *Model {
 	c := m.curve
 	row := c.rows[0]

@@ -16,9 +16,10 @@ type workload struct {
 
 // Bounds of the samples of a scenario.
 const (
+	// A scenario is sampled this many times within the age objective or, without one, within the outage.
 	samplesPerObjective = 500
-	maxSampleSeconds    = 5      // plan.ScalerPeriod needs several
-	maxSamples          = 50_000 // each costs memory
+	maxSampleSeconds    = 5      // longest interval, so that each plan.ScalerPeriod has several samples
+	maxSamples          = 50_000 // limits the memory, and overrides the other two
 )
 
 // usualScenarios returns one scenario for each of the worst moments of an outage, or a single one
@@ -41,8 +42,8 @@ func (w *workload) usualScenarios(m *Model, capacity, outage float64) []Scenario
 	return atWorstMoments(s, capacity)
 }
 
-// bestCaseScenarios returns the scenarios without their AgeMargin. A plan is missed only if these
-// are.
+// bestCaseScenarios returns the usual scenarios without their AgeMargin. A plan is missed only if even these scenarios
+// miss an objective.
 func (w *workload) bestCaseScenarios(m *Model, capacity, outage float64) []Scenario {
 	all := w.usualScenarios(m, capacity, outage)
 	for i := range all {

@@ -27,10 +27,10 @@ const (
 	levelErrors    = 2
 )
 
-// LevelOf returns the steady state of rates, which has the messages finished in each second. It
-// drops a warm-up of 20 % to 50 % of the time since the first message. The rest is level if its two
-// halves agree, and the level rest with the smallest error wins (White 1997). If none is level, it
-// returns the last quarter of the series, with its Change.
+// LevelOf returns the steady state of rates, which has the messages finished in each second. It tries several
+// warm-ups, from 20 % to 50 % of the time since the first message. The part after a warm-up is level if its two halves
+// agree, and the level part with the smallest error wins (White 1997). If no part is level, it returns the rate of the
+// last quarter of the series, with the Change of the last half.
 func LevelOf(rates []float64) Level {
 	first := slices.IndexFunc(rates, func(rate float64) bool { return rate > 0 })
 	if first < 0 {
@@ -93,22 +93,22 @@ func HasLevelled(rates, waits []float64, expected float64) bool {
 	return isLevel && isPrecise && isWarm && Growth(waits, level.Seconds) == 0
 }
 
-// describeLevel estimates the error from the differences of successive batches (von Neumann 1941), which a trend
-// hardly changes.
+// describeLevel returns the Level of a series without a warm-up. It estimates the error from the differences of
+// successive batch means (von Neumann 1941), since a trend hardly changes those differences.
 func describeLevel(rates []float64) Level {
 	level := Level{Rate: Mean(rates), Seconds: len(rates)}
 	if level.Rate == 0 {
 		level.Change = -1
 		return level
 	}
-	size := int(math.Ceil(batchMessages / level.Rate))
-	level.batches = len(rates) / size
+	batchSeconds := int(math.Ceil(batchMessages / level.Rate))
+	level.batches = len(rates) / batchSeconds
 	if level.batches < 2 {
 		return level
 	}
 	var squares float64
-	for end := 2 * size; end <= len(rates); end += size {
-		step := Mean(rates[end-size:end]) - Mean(rates[end-2*size:end-size])
+	for end := 2 * batchSeconds; end <= len(rates); end += batchSeconds {
+		step := Mean(rates[end-batchSeconds:end]) - Mean(rates[end-2*batchSeconds:end-batchSeconds])
 		squares += step * step
 	}
 	variance := squares / float64(2*(level.batches-1))

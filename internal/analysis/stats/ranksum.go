@@ -49,9 +49,10 @@ func doubledRanks(a, b []float64) (ranks []int, sumOfA int) {
 		if math.IsInf(x, 1) {
 			afterLast = len(sorted)
 		}
-		ranks = append(ranks, first+1+afterLast)
+		doubled := first + 1 + afterLast // the lowest plus the highest 1-based rank of the values equal to x
+		ranks = append(ranks, doubled)
 		if i < len(a) {
-			sumOfA += first + 1 + afterLast
+			sumOfA += doubled
 		}
 	}
 	return ranks, sumOfA
@@ -141,7 +142,7 @@ func thinToQuantiles(values []float64) []float64 {
 // ratiosOutside returns how many of the n * m ratios lie outside each bound of RatioInterval, and
 // the confidence level. It returns -1 and 0 if the samples are too small.
 func ratiosOutside(n, m int) (k int, level float64) {
-	if n*m > exactRankSums {
+	if n*m > exactRankSums { // the U statistic is about normal, with mean nm/2 and variance nm(n+m+1)/12
 		size := float64(n) * float64(m)
 		return int(size/2 - zOfAlpha*math.Sqrt(size*float64(n+m+1)/12)), 1 - Alpha
 	}
@@ -154,6 +155,7 @@ func ratiosOutside(n, m int) (k int, level float64) {
 	for _, w := range ways {
 		total += w
 	}
+	// Find the largest k for which the two tails, 2 P(U <= k), stay within Alpha.
 	k = -1
 	for below := ways[0]; 2*below/total <= Alpha; below += ways[k+1] {
 		k++

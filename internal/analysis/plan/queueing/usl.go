@@ -60,6 +60,7 @@ func FitUSL(points []Point) (USL, error) {
 	}
 	best := USL{}
 	minResidual := math.Inf(1)
+	// Fit all of γ, α and β, then without β, without α, and without both. The best fit that is not negative wins.
 	for _, free := range [][3]bool{{true, true, true}, {true, true, false}, {true, false, true}, {true, false, false}} {
 		u := fitParameters(points, free)
 		if residual := u.squaredError(points); u.Contention >= 0 && u.Coherence >= 0 && residual < minResidual*(1-minImprovement) {
@@ -74,7 +75,7 @@ func FitUSL(points []Point) (USL, error) {
 const (
 	maxIterations  = 200   // far more than the dozen that real sweeps take
 	minImprovement = 1e-12 // minimum relative reduction of the residual
-	initialDamping = 1e-3  // initial value
+	initialDamping = 1e-3  // more damping gives smaller steps
 	maxDamping     = 1e12  // steps are negligible beyond it
 )
 
@@ -102,7 +103,7 @@ func fitParameters(points []Point, free [3]bool) USL {
 		step := solveLinearSystem(matrix, gradient)
 		next := USL{u.Single + step[0], u.Contention + step[1], u.Coherence + step[2]}
 		residual := next.squaredError(points)
-		if !(residual < minResidual) {
+		if !(residual < minResidual) { // no better, or NaN: try a smaller step
 			if damp *= 10; damp > maxDamping {
 				break
 			}
@@ -135,7 +136,7 @@ func (u USL) normalEquations(points []Point, free [3]bool) (matrix [3][3]float64
 		n := p.Concurrency
 		d := u.divisor(p.Concurrency)
 		x := u.Throughput(n)
-		slopes := [3]float64{n / d, -x * (n - 1) / d, -x * n * (n - 1) / d}
+		slopes := [3]float64{n / d, -x * (n - 1) / d, -x * n * (n - 1) / d} // ∂X/∂γ, ∂X/∂α, ∂X/∂β
 		for i := range slopes {
 			if !free[i] {
 				continue

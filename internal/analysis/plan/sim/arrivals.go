@@ -6,8 +6,8 @@ import (
 	"spillway/loadgen/arrival"
 )
 
-// dueTimes reads an arrival process ahead. In a loop of their own, the CPU overlaps the calculations
-// of consecutive due times, which it cannot do between events.
+// dueTimes buffers the due times of an arrival process, for speed. In a tight loop, the CPU overlaps the calculations
+// of consecutive due times, which it cannot do if each is calculated between two events.
 type dueTimes struct {
 	process      arrival.Process // nil after the last message
 	buffer       [256]time.Duration
@@ -23,7 +23,7 @@ func (d *dueTimes) next() (time.Duration, bool) {
 	return d.buffer[d.read-1], true
 }
 
-// refill reports whether any messages were left.
+// refill fills the buffer, and reports whether any messages were left.
 func (d *dueTimes) refill() bool {
 	d.read = 0
 	d.filled = 0

@@ -166,7 +166,7 @@ type Times []time.Duration
 // Constant returns a distribution with a single value.
 func Constant(d time.Duration) Times { return Times{d} }
 
-// draw returns one of the durations.
+// draw returns a random one of the durations. It scales 32 random bits to an index, without a division.
 func (t Times) draw(rng *rand.PCG) time.Duration {
 	if len(t) == 1 {
 		return t[0]

@@ -16,13 +16,13 @@ type event struct {
 type eventKind uint64
 
 const (
-	handlerEnds eventKind = iota // target is a slot, which is a running handler
-	creditBack                   // an ack reaches the broker; target is a worker, and amount is the deliveries that it may receive again
-	acksDue                      // target is a worker
-	tierExpires                  // target is a tier
-	gateOpens
-	sleeperWakes // target is a slot
-	workEnds     // target is a slot, which then needs a connection
+	handlerEnds  eventKind = iota // target is a slot, which is a running handler
+	creditBack                    // an ack reaches the broker; target is a worker, and amount is the deliveries that it may receive again
+	acksDue                       // target is a worker
+	tierExpires                   // target is a tier
+	gateOpens                     // the breaker may admit handlers again
+	sleeperWakes                  // target is a slot
+	workEnds                      // target is a slot, which then needs a connection
 )
 
 // Layout of a tag, from the high bits: kind, target, amount.
@@ -74,7 +74,7 @@ func (c *eventHeap) add(e event) {
 	heap[i] = e
 }
 
-// pop removes and returns the earliest event. The calendar must not be empty.
+// pop removes and returns the earliest event. The heap must not be empty.
 func (c *eventHeap) pop() event {
 	heap := *c
 	first := heap[0]
@@ -95,7 +95,7 @@ func (c *eventHeap) pop() event {
 			earliest += earliestOfFour((*[heapArity]event)(heap[child:]))
 		} else {
 			for j := child + 1; j < len(heap); j++ {
-				earliest += (j - earliest) * heap[j].beforeBit(heap[earliest])
+				earliest += (j - earliest) * heap[j].beforeBit(heap[earliest]) // j if it is earlier, without a branch
 			}
 		}
 		if !heap[earliest].before(last) {

@@ -50,6 +50,7 @@ type Result struct {
 // Bins holds counts for equal intervals from the start of the load.
 type Bins []int
 
+// increment adds one to a bin. The argument is the bin's index: a time divided by the bin width.
 func (b *Bins) increment(bin time.Duration) {
 	if int(bin) >= len(*b) {
 		*b = extend(*b, int(bin)+1)
@@ -133,7 +134,7 @@ func extend[S ~[]E, E any](series S, length int) S {
 // sampleUntil records the levels at every sampling instant up to until.
 func (s *simulation) sampleUntil(until time.Duration) {
 	for s.sampleAt <= until {
-		step := s.stepAt(s.sampleAt - 1)
+		step := s.stepAt(s.sampleAt - 1) // a sample on a boundary belongs to the step that ends there
 		step.At = s.sampleAt
 		step.Ready = int64(s.ready.len())
 		step.Unacked = int64(s.unacked)

@@ -133,7 +133,6 @@ type tier struct {
 	mostWaiting int
 }
 
-// enqueueRetry puts a message into its tier.
 func (s *simulation) enqueueRetry(m message, decision retry.Decision) {
 	to := route{decision.Key, decision.Delay}
 	if s.config.Return == BySharedQueue {

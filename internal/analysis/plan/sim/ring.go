@@ -4,7 +4,7 @@ import "time"
 
 // ring is a FIFO queue that grows by doubling and never shrinks. The zero value is empty.
 type ring[T any] struct {
-	items []T // the length is a power of two
+	items []T // the length is a power of two, so i & (length-1) is i modulo the length
 	head  int
 	count int
 }

@@ -133,7 +133,7 @@ func (s *simulation) run(end time.Duration) {
 		if len(s.events) > 0 {
 			at = min(at, s.events[0].at)
 		}
-		if at >= end || at == never {
+		if at >= end {
 			return
 		}
 		if at >= s.sampleAt {
@@ -209,7 +209,6 @@ func (s *simulation) databaseDown() bool {
 	return o != nil && !isSet(&o.Fail) && !o.Blocks
 }
 
-// computeTotals computes the totals of the result.
 func (s *simulation) computeTotals() {
 	s.sampleUntil(s.now + s.config.Step)
 	o := s.out

@@ -170,7 +170,6 @@ func (s *simulation) simulateCommit(at time.Duration) time.Duration {
 	return turn - s.now + d
 }
 
-// endHandler processes the result of a handler.
 func (s *simulation) endHandler(slotIndex int32) {
 	handler := &s.slots[slotIndex]
 	if handler.pooled {
@@ -180,15 +179,14 @@ func (s *simulation) endHandler(slotIndex int32) {
 	s.reportToBreaker(handler.ticket, class)
 	if class == noFailure {
 		s.finishApplied(handler)
-	} else if s.retryOrPark(slotIndex, handler, class) {
-		return
+	} else if sleeps := s.retryOrPark(slotIndex, handler, class); sleeps {
+		return // endRetrySleep frees the slot
 	}
 	s.freeSlot(slotIndex)
 	s.deliverReady() // the message may have been requeued immediately
 }
 
-// caughtUpWithin is how many messages the work queue may hold and still count as caught up, in
-// seconds of load.
+// caughtUpWithin is the backlog, in seconds of load, that still counts as caught up: 100 messages at 1,000 msg/s.
 const caughtUpWithin = 0.1
 
 // watchBacklog records when Config.Backlog has drained. It is called after each attempt.
@@ -242,7 +240,6 @@ func (s *simulation) freeSlot(slotIndex int32) {
 	s.startBuffered(workerIndex)
 }
 
-// onAckTimer handles a tick of a worker's ack timer.
 func (s *simulation) onAckTimer(workerIndex int32) {
 	s.workers[workerIndex].ackTimerArmed = false
 	if s.workers[workerIndex].finished > 0 {

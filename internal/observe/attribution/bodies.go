@@ -29,7 +29,7 @@ func NewBodies(names *Names) *Bodies { return &Bodies{names: names, unseen: map[
 // Add keeps an event.
 func (b *Bodies) Add(c *envelope.Content) {
 	plain := *c
-	plain.Body, _ = Decompress(c.Body, MaxExpanded) // a part is no JSON
+	plain.Body, _ = Decompress(c.Body, MaxExpanded) // a body that is cut at the limit fails json.Valid below
 	body := bytes.TrimSpace(bytes.TrimPrefix(plain.Body, []byte("\uFEFF")))
 	event := rows.Change{Table: RouteName(c.Exchange, c.RoutingKey), Owner: rows.Unowned}
 	event.New = rows.Row{}
@@ -58,7 +58,7 @@ func (b *Bodies) keep(event rows.Change) (hasRoom bool) {
 	return true
 }
 
-// Omit names a route of which some events are not kept, or a body that is no JSON.
+// Omit records a gap in the events: the name of a route whose events were not all kept, or of a body that is not JSON.
 func (b *Bodies) Omit(name string) {
 	b.mu.Lock()
 	defer b.mu.Unlock()

@@ -35,7 +35,7 @@ func Decompress(data []byte, limit int) (start []byte, tooLarge bool) {
 }
 
 // FindEncoded is Find for a text that may have the escapes of URLs or JSON, or parts in base64, which may be
-// compressed. tooLarge means that it has not searched all of those.
+// compressed. tooLarge means that the parts expand beyond MaxExpanded, and the rest was not searched.
 func (n *Names) FindEncoded(text string) (seqs []int64, tooLarge bool) {
 	plain := text
 	if strings.ContainsAny(text, `%\`) {
@@ -60,8 +60,8 @@ func (n *Names) FindEncoded(text string) (seqs []int64, tooLarge bool) {
 }
 
 var (
-	// escapes matches those of URLs, forms and JSON, whose last character would seem to be part of a key
-	// that follows.
+	// escapes matches the escapes of URLs, forms and JSON. They can hide a key: in "%20order-17", the 0 would
+	// seem to be its first character.
 	escapes    = regexp.MustCompile(`%[0-9A-Fa-f]{2}|\\u[0-9A-Fa-f]{4}|\\[nrt/]`)
 	toStandard = strings.NewReplacer("-", "+", "_", "/")
 )

@@ -25,7 +25,9 @@ type typedFootprint struct {
 	footprint   footprint
 }
 
-// Log follows the commits of a run. It takes almost no memory for messages that were handled alike.
+// Log records which tables the commits of each message wrote. A message is partial if it lacks a table that most
+// messages of its type write. The log also keeps the times of a message's commits while that message is open, that
+// is, until Close. It takes almost no memory for messages that were handled alike.
 type Log struct {
 	// TypeOf returns the type of a message, since each type may write other tables. It is nil if all have one type.
 	TypeOf func(seq int64) int
@@ -33,7 +35,7 @@ type Log struct {
 	rules *rows.Rules
 
 	commits    int64
-	tables     map[string]footprint // without the ignored ones
+	tables     map[string]footprint // the bit of each table that is not ignored
 	footprints sparse.Table[footprint]
 	messages   map[typedFootprint]int64 // number of messages
 	open       map[int64]*history       // messages that were not closed yet
@@ -68,15 +70,18 @@ func (l *Log) Add(t *Transaction, at time.Time) bool {
 	if wrote == 0 {
 		return false
 	}
-	l.sharedEffects = l.sharedEffects || wrote&hasEffect != 0 && len(t.named()) != 1
+	if wrote&hasEffect != 0 && len(t.named()) != 1 {
+		l.sharedEffects = true
+	}
 	for seq := range t.named() {
 		before := l.footprints.At(seq)
-		if before|wrote != before {
+		grew := before|wrote != before
+		if grew {
 			l.footprints.Set(seq, before|wrote)
 			l.recount(l.typeOf(seq), before, before|wrote)
 		}
 		if !l.closed.At(seq) {
-			l.open[seq] = l.open[seq].with(at, before|wrote != before)
+			l.open[seq] = l.open[seq].with(at, grew)
 		}
 	}
 	return true
@@ -113,6 +118,7 @@ func (h *history) with(at time.Time, grew bool) *history {
 	return h
 }
 
+// footprintOf returns the bits of a table, or 0 if the table is ignored. A new table gets the next free bit.
 func (l *Log) footprintOf(table string) footprint {
 	f, known := l.tables[table]
 	if known || l.rules.IgnoresTable(table) {

@@ -17,16 +17,18 @@ import (
 // Names finds the messages that a value names: by their id, by a business key, or by a UUID that only
 // their body has.
 type Names struct {
-	idStart   string // the hexadecimal digits that all ids of the run have before their sequence number
+	// runDigits are the six hexadecimal digits that all ids of the run share. A hyphen may follow the fourth:
+	// they are the Rs in xxxxxxxx-xxxx-7xxx-RRRR-RRssssssssss, where the s digits are the sequence number.
+	runDigits string
 	idPattern *regexp.Regexp
 	runNumber string // the value of {{run}}
 	keys      []func(text string, each func(n int64))
 	orderKeys []func(text string, each func(drillSeq int64))
 	span      func() int64
 	order     writes.Order
-	seqOf     map[int64]int64 // by drillSeq; nil without an order
+	seqOf     map[int64]int64 // the inverse of order: this run's sequence numbers by drillSeq; nil for a nil order
 
-	mu           sync.Mutex // guards the maps
+	mu           sync.Mutex // guards uuids and older
 	uuids, older map[envelope.UUID]origin
 }
 
@@ -40,17 +42,17 @@ const (
 	// maxAhead is how far the sequence number of an id may exceed those that were due, since other
 	// instances report their arrivals late.
 	maxAhead = 1 << 24
-	// uuidGeneration is half the number of UUIDs that are remembered.
+	// uuidGeneration is the size at which Names.uuids replaces Names.older, and starts again empty.
 	uuidGeneration = 250_000
-	seqDigits      = 10
+	seqDigits      = 10 // a message id ends with its sequence number, in this many hexadecimal digits
 )
 
 // NewNames returns the names of a run's messages. span returns a bound above every sequence number that
 // was due. order is nil unless the run is a reference run.
 func NewNames(run string, keys []envelope.Key, span func() int64, order writes.Order) *Names {
 	id := envelope.Identity{Run: run}.UUID(time.Time{})
-	n := &Names{idStart: hex.EncodeToString(id[8:11]), runNumber: strconv.FormatInt(id.RunNumber(), 10), span: span, order: order}
-	n.idPattern = regexp.MustCompile(`(?i)[0-9a-f]{8}-?[0-9a-f]{4}-?7[0-9a-f]{3}-?` + n.idStart[:4] + `-?` + n.idStart[4:] + `[0-9a-f]{10}`)
+	n := &Names{runDigits: hex.EncodeToString(id[8:11]), runNumber: strconv.FormatInt(id.RunNumber(), 10), span: span, order: order}
+	n.idPattern = regexp.MustCompile(`(?i)[0-9a-f]{8}-?[0-9a-f]{4}-?7[0-9a-f]{3}-?` + n.runDigits[:4] + `-?` + n.runDigits[4:] + `[0-9a-f]{10}`)
 	if order != nil {
 		n.seqOf = map[int64]int64{}
 	}
@@ -103,7 +105,8 @@ func (n *Names) originOf(id envelope.UUID) (o origin, found bool) {
 	return o, found
 }
 
-// eachUUID finds the UUIDs that {{uuid}}, {{uuid 4}} and {{uuid hex}} may have made.
+// eachUUID finds the UUIDs that {{uuid}}, {{uuid 4}} and {{uuid hex}} may have made. It searches for the start of
+// their third group, which has the version, and parses the text around each match.
 func eachUUID(text string, each func(envelope.UUID)) {
 	const length, versionAt = 36, 13
 	for _, mark := range [...]string{"-8", envelope.Version4Mark} {
@@ -131,7 +134,10 @@ func eachHexUUID(text string, each func(envelope.UUID)) {
 			return
 		}
 		var id envelope.UUID
-		if _, err := hex.Decode(id[:], []byte(text[from-markAt:][:length])); err == nil && id[8]>>6 == 2 && !isHexAt(text, from-markAt-1) && !isHexAt(text, from-markAt+length) {
+		start := from - markAt
+		_, err := hex.Decode(id[:], []byte(text[start:][:length]))
+		hasUUIDVariant := id[8]>>6 == 0b10
+		if err == nil && hasUUIDVariant && !isHexAt(text, start-1) && !isHexAt(text, start+length) {
 			each(id)
 		}
 	}
@@ -164,7 +170,7 @@ func (n *Names) Find(text string) []int64 {
 func (n *Names) find(c *decoding.Column, m *mentions) {
 	isShortNumber := isNumber(c.Type) && len(c.Value) < envelope.MinKeyDigits
 	if len(c.Value) < 2 || isShortNumber || strings.HasPrefix(c.Type, "timestamp") {
-		return // a key that is a number is long
+		return // such a value cannot be an id or a key
 	}
 	n.findIn(c.Value, m)
 	if digits, ok := strings.CutPrefix(c.Value, `\x`); ok && c.Type == "bytea" {
@@ -176,12 +182,13 @@ func (n *Names) find(c *decoding.Column, m *mentions) {
 func (n *Names) findIn(text string, m *mentions) {
 	lower := strings.ToLower(text)
 	span := n.span()
-	for rest, found := lower, true; found; {
-		_, rest, found = strings.Cut(rest, n.idStart[:4])
+	for rest := lower; ; {
+		var found bool
+		_, rest, found = strings.Cut(rest, n.runDigits[:4])
 		if !found {
 			break
 		}
-		digits, ok := strings.CutPrefix(strings.TrimPrefix(rest, "-"), n.idStart[4:])
+		digits, ok := strings.CutPrefix(strings.TrimPrefix(rest, "-"), n.runDigits[4:])
 		if !ok || len(digits) < seqDigits {
 			continue
 		}

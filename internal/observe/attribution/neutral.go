@@ -10,10 +10,11 @@ import (
 	"spillway/internal/postgres/decoding"
 )
 
-// neutralRun replaces the value of {{run}}. It has as many digits, so a number stays one.
+// neutralRun replaces the value of {{run}}. It has as many digits, so that a number remains a number.
 const neutralRun = "100000000"
 
-// neutral returns a value in which all that identifies a message is the same in every run.
+// neutral returns a column's value in a form that can be compared between runs. Message ids and the values of {{uuid}}
+// become placeholders such as "<id 17>", and the value of {{run}} becomes neutralRun.
 func (n *Names) neutral(c *decoding.Column) string {
 	text := n.neutralText(c.Value)
 	if digits, ok := strings.CutPrefix(text, `\x`); ok && c.Type == "bytea" {

@@ -27,8 +27,8 @@ func (p Path) String() string {
 	return strings.TrimPrefix(p.Writes+" of message.versions."+strconv.Itoa(p.Type), " of ")
 }
 
-// Path returns the path of the transaction's shape. In a drill, that of a transaction with only
-// updates includes its columns, to distinguish taking a job from finishing it.
+// Path returns the path of the transaction's shape. In a drill, the path of a transaction with only updates also
+// names the columns, as in "jobs (update) setting locked_at", to distinguish taking a job from finishing it.
 func (t *Transaction) Path(messageType int) Path {
 	path := Path{messageType, t.Shape()}
 	if t.rows == nil || slices.ContainsFunc(t.rows.changes, func(c keptChange) bool { return c.Old == nil || c.New == nil }) {
@@ -51,7 +51,7 @@ type Paths struct {
 	rules          *rows.Rules
 	shapes, tables map[Path]int64
 	ofMessages     map[string]bool     // the tables that a commit for a message has written
-	writers        map[string][]writer // by table, since Watch; those of a known type
+	writers        map[string][]writer // by table, the commits since Watch whose message type is known
 }
 
 // writer is a commit. A transaction gets its id at its first write, so ids follow the order of the deliveries.
@@ -113,8 +113,8 @@ func (p *Paths) RareTables() (rare []Path) {
 	return rare
 }
 
-// regular returns the paths, the most frequent first. It omits those below a tenth of the highest
-// count, which may not recur, and one of an unknown type if known types write the same.
+// regular returns the paths, the most frequent first. It omits rare paths, which may not recur: those with less than
+// a tenth of the highest count. It also omits a path of AnyType if a path of a known type has the same writes.
 func regular(commits map[Path]int64) []Path {
 	var most int64
 	hasType := map[string]bool{}
@@ -125,7 +125,11 @@ func regular(commits map[Path]int64) []Path {
 	all := slices.SortedFunc(maps.Keys(commits), func(a, b Path) int {
 		return cmp.Or(cmp.Compare(commits[b], commits[a]), strings.Compare(a.Writes, b.Writes), a.Type-b.Type)
 	})
-	return slices.DeleteFunc(all, func(path Path) bool { return 10*commits[path] < most || path.Type == AnyType && hasType[path.Writes] })
+	return slices.DeleteFunc(all, func(path Path) bool {
+		isRare := 10*commits[path] < most
+		isCovered := path.Type == AnyType && hasType[path.Writes]
+		return isRare || isCovered
+	})
 }
 
 // TypeOfFailure returns the type of message whose transaction failed at a table, or AnyType. No commit shows that

@@ -27,8 +27,8 @@ const maxIgnoredBytes = 8 << 20
 // keptChange is a change whose Owner is still the sequence number that its own row names.
 type keptChange struct {
 	rows.Change
-	written  []string // its table, or the columns of an update, apart from ignored ones and unlisted times
-	setsTime bool     // it updated such a time, as a heartbeat does too
+	written  []string // its table or, for an update, the changed columns that are neither ignored nor unlisted times
+	setsTime bool     // it updated a timestamp that is not listed as an effect, as a heartbeat does
 }
 
 // The memory of a change and of a value, apart from their texts.
@@ -57,8 +57,11 @@ func (k *keptRows) add(c *decoding.Change, named []int64) {
 	hadOldRow := c.Op == decoding.Update || c.Op == decoding.Delete
 	isBlind := hadOldRow && !c.WholeOld
 	switch isIgnored := k.rules.IgnoresTable(c.Table); {
-	case k.bytes > writes.MaxBytes, isIgnored && (isBlind || k.ignoredBytes > maxIgnoredBytes):
+	case k.bytes > writes.MaxBytes: // Tally.Add records the overflow
 	case isIgnored:
+		if isBlind || k.ignoredBytes > maxIgnoredBytes {
+			return
+		}
 		kept := k.convert(c, named)
 		k.ignored = append(k.ignored, kept)
 		k.ignoredBytes += bytesOf(&kept.Change)

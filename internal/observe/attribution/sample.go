@@ -26,7 +26,9 @@ func (s *Sample) Add(c *decoding.Change, names *Names) (more bool) {
 	w := &s.writes[i]
 	for k := range c.New {
 		to := &c.New[k]
-		isWritten := c.Op == decoding.Insert && !to.Null || c.WholeOld && changed(valueIn(c.Old, k, to.Name), to)
+		isInserted := c.Op == decoding.Insert && !to.Null
+		isUpdated := c.WholeOld && changed(valueIn(c.Old, k, to.Name), to)
+		isWritten := isInserted || isUpdated
 		if isWritten && !slices.Contains(w.Columns, to.Name) {
 			w.Columns = append(w.Columns, intern(to.Name))
 		}

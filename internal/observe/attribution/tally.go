@@ -48,18 +48,18 @@ func (t *Tally) NewTransaction() *Transaction {
 	return tx
 }
 
-// maxUnnamed is how long writes that name no message are waited out. They may never end.
+// maxUnnamed is how long IsQuiet waits for writes that name no message. Such writes may never end.
 const maxUnnamed = 3 * time.Second
 
 // maxWorkPause is the longest time between two commits of a service that works off a buffer. A heartbeat is slower.
 const maxWorkPause = 500 * time.Millisecond
 
-// Add adds a commit. counts is the result of Log.Add.
-func (t *Tally) Add(tx *Transaction, at time.Time, counts bool) {
-	named := tx.namedByRows()
-	for seq := range named {
-		t.LastCommit[t.Order.DrillSeq(seq)] = at
-		if drillSeq := t.Order.DrillSeq(seq); counts {
+// Add adds a commit. beyondBookkeeping is the result of Log.Add.
+func (t *Tally) Add(tx *Transaction, at time.Time, beyondBookkeeping bool) {
+	for seq := range tx.namedByRows() {
+		drillSeq := t.Order.DrillSeq(seq)
+		t.LastCommit[drillSeq] = at
+		if beyondBookkeeping {
 			if t.Named[drillSeq] == nil {
 				t.Named[drillSeq] = &writes.Span{First: at}
 			}
@@ -71,7 +71,8 @@ func (t *Tally) Add(tx *Transaction, at time.Time, counts bool) {
 	if !t.Overflow && t.Bytes > writes.MaxBytes {
 		t.Largest = t.largestTable(tx)
 	}
-	if t.Overflow = t.Overflow || tx.overflow || t.Bytes > writes.MaxBytes; t.Overflow {
+	t.Overflow = t.Overflow || tx.overflow || t.Bytes > writes.MaxBytes
+	if t.Overflow {
 		t.Changes = nil
 		t.Bytes = 0
 		return
@@ -79,7 +80,8 @@ func (t *Tally) Add(tx *Transaction, at time.Time, counts bool) {
 	t.addChanges(tx, at)
 }
 
-// addChanges gives each change its owner, and keeps it.
+// addChanges gives each change its owner, and keeps it. The owner is the message that the row names, if the commit
+// is about that message. Otherwise it is the commit's message, if there is exactly one.
 func (t *Tally) addChanges(tx *Transaction, at time.Time) {
 	named := tx.namedByRows()
 	owner := int64(rows.Unowned)
@@ -132,7 +134,8 @@ func (t *Tally) add(c *keptChange, at time.Time) {
 	for _, name := range c.written {
 		t.written[name] = time.Now()
 	}
-	c.Bookkeeping = len(c.written) == 0 && (c.Owner == rows.Unowned || !c.setsTime)
+	setsTimeOfMessage := c.setsTime && c.Owner != rows.Unowned
+	c.Bookkeeping = len(c.written) == 0 && !setsTimeOfMessage
 	t.Changes = append(t.Changes, c.Change)
 	t.End = at
 }

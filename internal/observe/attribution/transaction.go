@@ -23,18 +23,20 @@ type newRow struct {
 	seq   int64
 }
 
-// Transaction collects the changes of one transaction.
+// Transaction collects the changes of one transaction, and finds the messages that it is about. Those are the
+// messages whose ids or keys it wrote. If it wrote none, they are the messages that its changed rows already named,
+// and failing that, the first messages of the orders that the rows name.
 type Transaction struct {
 	names *Names
 
 	writes map[write]bool
-	// fresh are the messages whose names were written, and kept those whose rows were changed.
-	fresh, kept map[int64]bool
-	ofOrders    []int64        // the first messages of the orders whose rows were changed
-	inHand      map[int64]bool // see AttributeTo
-	rows        *keptRows      // nil unless it is for a Tally
-	inserts     map[newRow]int
-	overflow    bool // it wrote more than writes.MaxTables
+	// fresh are the messages whose names were written, and existing those that a changed row already named.
+	fresh, existing map[int64]bool
+	ofOrders        []int64        // the first messages of the orders whose rows were changed
+	inHand          map[int64]bool // see AttributeTo
+	rows            *keptRows      // nil unless it is for a Tally
+	inserts         map[newRow]int
+	overflow        bool // it wrote more than writes.MaxTables
 }
 
 // NewTransaction returns an empty transaction.
@@ -48,7 +50,7 @@ func NewTransaction(names *Names) *Transaction {
 func (t *Transaction) Reset() {
 	t.writes = map[write]bool{}
 	t.fresh = map[int64]bool{}
-	t.kept = map[int64]bool{}
+	t.existing = map[int64]bool{}
 	t.overflow = false
 	t.ofOrders = nil
 	t.inHand = nil
@@ -66,27 +68,29 @@ func (t *Transaction) Add(c *decoding.Change) {
 		return
 	}
 	t.writes[w] = true
-	var fresh, kept mentions
+	var fresh, existing mentions
 	for i := range c.New {
 		to := &c.New[i]
 		switch from := valueIn(c.Old, i, to.Name); {
 		case c.Op == decoding.Insert:
 			t.names.find(to, &fresh)
 		case c.WholeOld && changed(from, to):
-			t.findAdded(from, to, &fresh, &kept)
+			t.findAdded(from, to, &fresh, &existing)
 		default:
-			t.names.find(to, &kept)
+			t.names.find(to, &existing)
 		}
 	}
-	for i := 0; i < len(c.Old) && c.Op == decoding.Delete; i++ {
-		t.names.find(&c.Old[i], &kept)
+	if c.Op == decoding.Delete {
+		for i := range c.Old {
+			t.names.find(&c.Old[i], &existing)
+		}
 	}
-	t.ofOrders = append(append(t.ofOrders, fresh.byOrder...), kept.byOrder...)
+	t.ofOrders = append(append(t.ofOrders, fresh.byOrder...), existing.byOrder...)
 	named := fresh.best()
 	into := t.fresh
 	if len(named) == 0 {
-		named = kept.best()
-		into = t.kept
+		named = existing.best()
+		into = t.existing
 	}
 	for _, seq := range named {
 		into[seq] = true
@@ -116,8 +120,8 @@ func (t *Transaction) Inserts(seq int64) map[string]int {
 	return rows
 }
 
-// Writers yields each table that the transaction changed with each message that it is about. A batch that inserts
-// rows of their own for several messages, and none for another, has not written that table for the other.
+// Writers yields each table that the transaction changed with each message that it is about. The exception is a
+// table with a row per message: if a batch of messages 1 to 3 only inserts rows for 1 and 2, then 3 has not written it.
 func (t *Transaction) Writers() iter.Seq2[string, int64] {
 	return func(yield func(string, int64) bool) {
 		owners := map[string]int{}
@@ -126,9 +130,10 @@ func (t *Transaction) Writers() iter.Seq2[string, int64] {
 		}
 		for _, table := range t.Tables() {
 			onlyInserts := !t.writes[write{table, decoding.Update}] && !t.writes[write{table, decoding.Delete}]
-			rowEach := onlyInserts && owners[table] > 1 && t.inserts[newRow{table, envelope.NoSeq}] == 0
+			rowPerMessage := onlyInserts && owners[table] > 1 && t.inserts[newRow{table, envelope.NoSeq}] == 0
 			for seq := range t.named() {
-				if (!rowEach || t.inserts[newRow{table, seq}] > 0) && !yield(intern(table), seq) {
+				wrote := !rowPerMessage || t.inserts[newRow{table, seq}] > 0
+				if wrote && !yield(intern(table), seq) {
 					return
 				}
 			}
@@ -136,9 +141,9 @@ func (t *Transaction) Writers() iter.Seq2[string, int64] {
 	}
 }
 
-// findAdded adds the names in a changed value to fresh, or to kept if it had them before, as a list does.
-// from may be nil.
-func (t *Transaction) findAdded(from, to *decoding.Column, fresh, kept *mentions) {
+// findAdded sorts the names in an updated value. New names go to fresh. Names that the old value had too, as when
+// an id is appended to a list, go to existing. from may be nil.
+func (t *Transaction) findAdded(from, to *decoding.Column, fresh, existing *mentions) {
 	var before, now mentions
 	t.names.find(to, &now)
 	if from != nil && len(now.best()) > 0 {
@@ -148,7 +153,7 @@ func (t *Transaction) findAdded(from, to *decoding.Column, fresh, kept *mentions
 	for _, seq := range now.best() {
 		into := fresh
 		if _, had := slices.BinarySearch(old, seq); had {
-			into = kept
+			into = existing
 		}
 		if len(now.byID) > 0 {
 			into.byID = append(into.byID, seq)
@@ -158,7 +163,8 @@ func (t *Transaction) findAdded(from, to *decoding.Column, fresh, kept *mentions
 	}
 }
 
-// valueIn returns the column of an old row, or nil if it was null. It is at index i or before.
+// valueIn returns a column of an old row, or nil if it was null. i is the column's index in the new row. An old row
+// omits its null columns, so the search goes backwards from there.
 func valueIn(row []decoding.Column, i int, name string) *decoding.Column {
 	for i = min(i, len(row)-1); i >= 0; i-- {
 		if row[i].Name == name {
@@ -175,9 +181,9 @@ func changed(from, to *decoding.Column) bool {
 	return !to.Unchanged && (to.Null || from.Value != to.Value)
 }
 
-// NamesOnlyOrders reports whether the first messages of some orders stand in for those of the transaction.
+// NamesOnlyOrders reports whether the rows name orders, but no message. Messages then returns each order's first.
 func (t *Transaction) NamesOnlyOrders() bool {
-	return len(t.fresh)+len(t.kept) == 0 && len(t.ofOrders) > 0
+	return len(t.fresh)+len(t.existing) == 0 && len(t.ofOrders) > 0
 }
 
 // AttributeTo makes the transaction one of a message that its rows do not name. A Tally goes by the rows alone, so
@@ -192,13 +198,13 @@ func (t *Transaction) named() map[int64]bool {
 	return t.namedByRows()
 }
 
-// namedByRows gives precedence to the names that the transaction wrote. The key of an order comes last.
+// namedByRows is like named, but disregards AttributeTo.
 func (t *Transaction) namedByRows() map[int64]bool {
 	if len(t.fresh) > 0 {
 		return t.fresh
 	}
-	if len(t.kept) > 0 || len(t.ofOrders) == 0 {
-		return t.kept
+	if len(t.existing) > 0 || len(t.ofOrders) == 0 {
+		return t.existing
 	}
 	first := map[int64]bool{}
 	for _, seq := range t.ofOrders {

@@ -14,8 +14,8 @@ import (
 	"spillway/internal/validate/writes"
 )
 
-// MarkHandled adds the messages that wrote all that most do to truth. For the others, that depends on the
-// queues; see Reconcile.
+// MarkHandled marks in truth the messages that rows name, and that have all the usual writes. Whether any other
+// message was handled depends on the queues, so Reconcile decides that.
 func (o *Observer) MarkHandled(truth *account.Truth) {
 	for p := range o.log.Named() {
 		if !p.Partial && !o.wasOnlyInHand(p.Seq) {
@@ -35,10 +35,7 @@ func (o *Observer) Reconcile(outcome *lifecycle.Facts, truth *account.Truth) {
 		o.markInHand(truth)
 	}
 	pairing := o.cfg.Pairing
-	if pairing != nil && pairing.Lock != nil {
-		pairing.Lock.Lock()
-		defer pairing.Lock.Unlock()
-	}
+	defer pairing.lock()()
 	if pairing != nil && pairing.Inspect != nil && !e.Tally.Overflow {
 		pairing.Inspect(e.Tally)
 	}
@@ -89,7 +86,8 @@ func (o *Observer) evidence(outcome *lifecycle.Facts) writes.Evidence {
 		LastExposed: o.lastExposed.Load(), Unlogged: o.unlogged, Interrupted: outcome.Interrupted, Asynchronous: o.asynchronous.Load(),
 	}
 	if o.cfg.Profile.Unchecked() && o.Names() {
-		e.Named, e.KnowsEffects = o.log.Named(), o.log.KnowsEffects()
+		e.Named = o.log.Named()
+		e.KnowsEffects = o.log.KnowsEffects()
 		e.HasJob = o.wiring.HasJob != nil && o.wiring.HasJob()
 	}
 	if o.tally != nil {
@@ -176,11 +174,11 @@ func (o *Observer) KnowsEffects() bool { return o != nil && o.judgement.KnowsEff
 // Pairing connects a run to the others of its drills.
 type Pairing struct {
 	Order   writes.Order        // the messages of a reference run; nil for a drill
-	Serial  *Serial             // nil unless that has one message in flight at a time
+	Serial  *Serial             // nil unless the reference run has one message in flight at a time
 	Record  func(*writes.Tally) // receives a complete tally that drills can be compared with; may be nil
 	Inspect func(*writes.Tally) // receives the tally whenever all commits were read; may be nil
 
-	// The others are for a drill.
+	// The remaining fields are for a drill.
 	Lock       sync.Locker                                  // guards References and their tallies; Reconcile holds it, and Make may release it meanwhile
 	References *writes.References                           // Reconcile adds the runs that it has made
 	Make       func(*writes.Request) (*writes.Tally, error) // makes a reference run, or waits for that of another drill and returns nil
@@ -188,8 +186,8 @@ type Pairing struct {
 	Refuses    bool                                         // under steady load, the service left some messages without an effect
 	Diff       []string                                     // set by Reconcile; see writes.Judgement.Diff
 
-	JobEndings   rows.Endings // of steady-load
-	UnnamedTypes []int        // the same
+	JobEndings   rows.Endings // as found by the drill steady-load
+	UnnamedTypes []int        // writes.Tally.UnnamedTypes of steady-load
 }
 
 // Serial describes a serial reference run.

@@ -41,8 +41,9 @@ func (p *Pairing) Published() (runs []*followups.Run) {
 	return slices.DeleteFunc(runs, func(run *followups.Run) bool { return run == nil })
 }
 
+// lock takes p.Lock, if there is one. The pairing may be nil.
 func (p *Pairing) lock() (unlock func()) {
-	if p.Lock == nil {
+	if p == nil || p.Lock == nil {
 		return func() {}
 	}
 	p.Lock.Lock()

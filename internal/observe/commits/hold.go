@@ -18,31 +18,31 @@ type holdRequest struct {
 	released  chan struct{}
 }
 
-// maxSkipped is the number of commits after which a shape is given up. A regular one has a share of at
-// least a tenth of the most frequent.
+// maxSkipped is the number of other commits after which Hold gives up. A regular shape should have come by then,
+// since it is at least a tenth as frequent as the most frequent one.
 const maxSkipped = 200
 
 // holdIfRequested passes a commit to the request that waits for it, and returns when that has released it.
 func (h handler) holdIfRequested(messageType int, c decoding.Commit) {
-	t := h.hold.Load()
-	if t == nil || h.tx.Shape() == "" {
+	request := h.hold.Load()
+	if request == nil || h.tx.Shape() == "" {
 		return
 	}
 	path := h.tx.Path(messageType)
-	t.skipsLeft--
-	matches := slices.Contains(t.shapes, path)
-	keepsWaiting := !matches && t.skipsLeft > 0
-	if keepsWaiting || !h.hold.CompareAndSwap(t, nil) {
+	request.skipsLeft--
+	matches := slices.Contains(request.shapes, path)
+	keepsWaiting := !matches && request.skipsLeft > 0
+	if keepsWaiting || !h.hold.CompareAndSwap(request, nil) {
 		return
 	}
 	if !matches {
-		close(t.matched)
+		close(request.matched)
 		return
 	}
-	t.path = path
-	t.matched <- c
+	request.path = path
+	request.matched <- c
 	select {
-	case <-t.released:
+	case <-request.released:
 	case <-h.stopped:
 	}
 }
@@ -61,21 +61,23 @@ func (o *Observer) Shapes() (shapes []string, commits int64) {
 // gapPoll is how often Hold checks that the reader still runs.
 const gapPoll = 100 * time.Millisecond
 
-// Hold waits for the next commit of one of the shapes. If its session waits for the response, Hold calls act with a
-// function that ends that session. The reader must be the synchronous standby. It returns the shape, or
-// the zero value if no such commit came.
+// Hold lets a fault strike after a commit, but before the service learns of it. The reader must be the synchronous
+// standby: while Hold blocks the reader, PostgreSQL withholds its response to the commit.
+//
+// Hold waits for the next commit of one of the shapes. If the commit's session waits for the response, Hold calls act
+// with a function that ends that session. It returns the shape, or the zero value if no such commit came.
 func (o *Observer) Hold(ctx context.Context, shapes []attribution.Path, act func(terminate func() bool)) (seen attribution.Path, err error) {
-	t := &holdRequest{shapes: shapes, skipsLeft: maxSkipped, matched: make(chan decoding.Commit, 1), released: make(chan struct{})}
-	o.hold.Store(t)
-	defer close(t.released)
-	defer o.hold.CompareAndSwap(t, nil)
+	request := &holdRequest{shapes: shapes, skipsLeft: maxSkipped, matched: make(chan decoding.Commit, 1), released: make(chan struct{})}
+	o.hold.Store(request)
+	defer close(request.released)
+	defer o.hold.CompareAndSwap(request, nil)
 	for tick := time.Tick(gapPoll); o.gap.Load() == nil; {
 		select {
-		case c, caught := <-t.matched:
+		case c, caught := <-request.matched:
 			if !caught {
 				return seen, nil
 			}
-			return t.path, o.actOn(ctx, c, act)
+			return request.path, o.actOn(ctx, c, act)
 		case <-ctx.Done():
 			return seen, nil
 		case <-tick:

@@ -7,10 +7,11 @@ import (
 	"spillway/internal/validate/account"
 )
 
-// This file finds the message of a commit that names only its order.
+// A commit may name only an order, which has several messages. This file finds the right one from the messages that
+// the service had in hand (delivered, but not yet settled) at the time of the commit.
 
-// attribute gives such a commit to that order's message in hand, if there is just one. It returns the type of any
-// commit's message, or attribution.AnyType.
+// attribute returns the type of the current commit's message, or attribution.AnyType. If the commit names only an
+// order, and just one message of that order was in hand, it first attributes the commit to that message.
 func (o *Observer) attribute(at time.Time) (messageType int) {
 	if len(o.cfg.Profile.Message.Versions) < 2 {
 		return attribution.AnyType
@@ -28,7 +29,8 @@ func (o *Observer) attribute(at time.Time) (messageType int) {
 	return o.wiring.TypeOf(messages[0])
 }
 
-// inHand returns and records what the service held of the orders with these first messages.
+// inHand returns the messages of an order that the service had in hand, and adds them to the tally. firsts has the
+// first message of each order that the commit names. If there are several orders, no message counts as in hand.
 func (o *Observer) inHand(firsts []int64, at time.Time) (held []int64) {
 	if o.wiring.InHand == nil || o.tally == nil {
 		return nil
@@ -47,7 +49,8 @@ func (o *Observer) wasOnlyInHand(seq int64) bool {
 	return o.tally != nil && o.tally.Named[o.tally.Order.DrillSeq(seq)] == nil
 }
 
-// markInHand adds such messages to truth, unless the service gave them back: the commit may have been that of a job.
+// markInHand marks as handled the messages that were only in hand at their commits. It skips a message that the
+// service gave back, since a job may have made the commit.
 func (o *Observer) markInHand(truth *account.Truth) {
 	for p := range o.log.Named() {
 		if !p.Partial && o.wasOnlyInHand(p.Seq) && !truth.Found(p.Seq) && !truth.WasDropped(p.Seq) {

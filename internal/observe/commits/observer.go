@@ -51,7 +51,7 @@ type Wiring struct {
 	Text        func(seq int64, due time.Duration) string // renders a message
 	Turns       func() *writes.Turns                      // may be nil
 	AggregateOf writes.AggregateOf
-	// InHand returns the messages that the service held of the order that has a first message. It may be nil.
+	// InHand returns the messages that the service held of an order, given by its first message. It may be nil.
 	InHand func(first int64, at time.Time) []int64
 	Failed func(seq int64) bool // whether an attempt at a message was seen to fail
 	// Committed receives each commit that names a message, with the tables that it changed.
@@ -77,15 +77,18 @@ type Observer struct {
 	reading lifecycle.Background
 	names   *attribution.Names
 	tx      *attribution.Transaction // belongs to the reader's goroutine
-	sampled bool                     // the sample is full; the same
+	sampled bool                     // the sample is full; belongs to the reader's goroutine
 	hold    atomic.Pointer[holdRequest]
 
-	named, abandoned, finished, withoutUUIDs atomic.Bool
-	asynchronous                             atomic.Bool           // a commit of a message did not wait for the disk
-	gap                                      atomic.Pointer[error] // why commits may have been missed
-	lastExposed                              atomic.Int64          // the last message that a fault may have reached
-	exposedUntil                             time.Duration
-	failures                                 atomic.Int64 // calls of FailWrites
+	named        atomic.Bool           // a commit has named a message
+	abandoned    atomic.Bool           // see Abandon
+	finished     atomic.Bool           // the reader is closed
+	withoutUUIDs atomic.Bool           // a valid message had no {{uuid}}, so Arrived stops rendering messages
+	asynchronous atomic.Bool           // a commit of a message did not wait for the disk
+	gap          atomic.Pointer[error] // why commits may have been missed
+	lastExposed  atomic.Int64          // the last message that a fault may have reached
+	exposedUntil time.Duration
+	failures     atomic.Int64 // calls of FailWrites
 
 	mu      sync.Mutex // guards log, paths, kept, tally, sample and written
 	rules   rows.Rules
@@ -178,12 +181,12 @@ func (h handler) Change(c *decoding.Change) {
 func (h handler) Commit(c decoding.Commit) {
 	messageType := h.attribute(c.At)
 	h.mu.Lock()
-	counts := h.log.Add(h.tx, c.At)
-	if counts {
+	beyondBookkeeping := h.log.Add(h.tx, c.At)
+	if beyondBookkeeping {
 		h.paths.Add(h.tx, messageType, c.XID)
 	}
 	if h.kept != nil {
-		h.kept.Add(h.tx, c.At, counts)
+		h.kept.Add(h.tx, c.At, beyondBookkeeping)
 	}
 	h.named.Store(h.log.NamesAny())
 	for _, table := range h.tx.Tables() {
@@ -194,7 +197,7 @@ func (h handler) Commit(c decoding.Commit) {
 	h.mu.Unlock()
 	shape := h.tx.Shape()
 	messages := h.tx.Messages()
-	if c.Asynchronous && counts && len(messages) > 0 {
+	if c.Asynchronous && beyondBookkeeping && len(messages) > 0 {
 		h.asynchronous.Store(true)
 	}
 	for _, seq := range messages {
@@ -275,7 +278,7 @@ func (o *Observer) Quiet(drained time.Time) bool {
 	return o.tally == nil || o.gap.Load() != nil || o.tally.IsQuiet(drained, o.wiring.Messages.Span())
 }
 
-// AwaitsJob reports whether rows of a drill still await the service's job, so long after the end of the load.
+// AwaitsJob reports whether rows of a drill still await the service's job. waited is the time since the load ended.
 func (o *Observer) AwaitsJob(waited time.Duration) bool {
 	o.mu.Lock()
 	defer o.mu.Unlock()

@@ -8,7 +8,8 @@ import (
 	"spillway/internal/postgres/decoding"
 )
 
-// This file tells faults which paths of the service they have not met.
+// A fault should hit every code path of the service (see attribution.Path). This file tells it which paths are
+// still unmet, that is, not hit yet.
 
 // UnmetShapes returns the regular shapes besides the given ones, and the types of message without any.
 func (o *Observer) UnmetShapes(met []attribution.Path) []attribution.Path {
@@ -43,6 +44,8 @@ func (o *Observer) UnmetTypes() []attribution.Path {
 	return o.unmet(nil, met)
 }
 
+// unmet returns the paths that are not in met. If there are several types of message, a type that has no path counts
+// as a path of its own.
 func (o *Observer) unmet(paths, met []attribution.Path) []attribution.Path {
 	types := o.cfg.Profile.Message.Versions
 	for i := range types {

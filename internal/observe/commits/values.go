@@ -28,8 +28,11 @@ func (o *Observer) readSchema(ctx context.Context) (err error) {
 		return fmt.Errorf("read the keys of the tables: %w", err)
 	}
 	o.kept.Describe(tables)
-	for i := 0; i < len(names) && o.cfg.KeepsValues; i++ {
-		o.schema = append(o.schema, result.TableSchema{Name: names[i], Columns: slices.Sorted(maps.Keys(tables[names[i]].Columns))})
+	if o.cfg.KeepsValues {
+		for _, name := range names {
+			columns := slices.Sorted(maps.Keys(tables[name].Columns))
+			o.schema = append(o.schema, result.TableSchema{Name: name, Columns: columns})
+		}
 	}
 	return nil
 }

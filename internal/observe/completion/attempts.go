@@ -50,10 +50,13 @@ func (a *attempts) retry(last *delivery, at time.Duration) {
 	last.failures++
 }
 
-// polled records a poll of the work queue.
+// polled records a poll of the work queue. A retry that came back between two polls of an empty queue did not wait
+// there, so its wait is the service's retry delay.
 func (a *attempts) polled(empty bool) {
-	for i := range a.sincePoll {
-		a.retries[i].QueueEmpty = a.retries[i].QueueEmpty || a.wasEmpty && empty
+	if a.wasEmpty && empty {
+		for i := range a.sincePoll {
+			a.retries[i].QueueEmpty = true
+		}
 	}
 	clear(a.sincePoll)
 	a.wasEmpty = empty
@@ -70,6 +73,7 @@ func (w *Watcher) attemptsSeen() *result.ServiceAttempts {
 	return &result.ServiceAttempts{SuccessSeconds: fastestFifth(a.succeeded), FailureSeconds: fastestFifth(a.failed), Retries: slices.Clone(a.retries)}
 }
 
+// fastestFifth returns the mean seconds of the fastest fifth of the attempts, which waited least in a prefetch buffer.
 func fastestFifth(r *latency.Recorder) *float64 {
 	if means := r.PartMeans(5); len(means) > 0 {
 		return result.Seconds(means[0])

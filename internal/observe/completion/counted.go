@@ -52,7 +52,8 @@ func (c *Counted) Start(ctx context.Context) error {
 	return nil
 }
 
-// poll spreads the new deliveries over the time since the last poll, so that a slow one makes no storm.
+// poll reports the new deliveries. It spreads the repeated ones evenly over the time since the last poll, so that a
+// slow poll does not look like a retry storm.
 func (c *Counted) poll(ctx context.Context) error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -69,8 +70,11 @@ func (c *Counted) poll(ctx context.Context) error {
 	for ; c.sum.First < read.First; c.sum.First++ {
 		c.cfg.Observer.Delivered(event.Delivered{Seq: event.Unnamed, Attempt: 1, At: now})
 	}
-	for n := read.Repeated - c.sum.Repeated; c.sum.Repeated < read.Repeated; c.sum.Repeated++ {
-		at := now - (now-c.polledAt)/time.Duration(n)*time.Duration(read.Repeated-c.sum.Repeated-1)
+	newRepeats := read.Repeated - c.sum.Repeated
+	for ; c.sum.Repeated < read.Repeated; c.sum.Repeated++ {
+		spacing := (now - c.polledAt) / time.Duration(newRepeats)
+		laterRepeats := read.Repeated - c.sum.Repeated - 1
+		at := now - spacing*time.Duration(laterRepeats)
 		c.cfg.Observer.Retried(event.Retried{Seq: event.Unnamed, Attempt: 1, At: at})
 		c.cfg.Observer.Delivered(event.Delivered{Seq: event.Unnamed, Attempt: 2, Redelivered: true, At: at})
 	}

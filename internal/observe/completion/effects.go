@@ -1,7 +1,6 @@
 package completion
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -37,7 +36,7 @@ type Counter interface {
 }
 
 // Effects combines the counters of a run. Package effects judges what they have counted.
-// Which messages were handled is up to the Done. If a run has no other, Effects.Done is it.
+// A run without another Done uses Effects.Done: a message is then handled once a leading source has an effect of it.
 // The methods that a run always calls accept a nil receiver.
 type Effects struct {
 	cfg      EffectsConfig
@@ -48,7 +47,7 @@ type Effects struct {
 	mu        sync.Mutex // guards all below, and the counters
 	sources   []*source
 	rows      []Row         // what the last poll found in the leading sources
-	took      time.Duration // by the last poll
+	took      time.Duration // duration of the last poll
 	handled   sparse.Table[bool]
 	stoppedAt time.Time
 	judgement effects.Judgement // set by reconcile
@@ -166,15 +165,19 @@ func (e *Effects) Await(ctx context.Context, drained bool) {
 	if e == nil {
 		return
 	}
-	for start := time.Now(); drained && e.awaits(start) && broker.Wait(ctx, pollInterval); {
+	for start := time.Now(); drained && e.awaits(start); {
+		if !broker.Wait(ctx, pollInterval) {
+			break
+		}
 	}
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	e.stoppedAt = time.Now()
 }
 
-// awaits reports whether a handled message still lacks an effect. If it only has fewer than others, the wait ends when
-// the source has stalled.
+// awaits reports whether a handled message still lacks an effect. An effect that is known to be due is awaited without
+// limit, unless the profile sets expect.without_effect. In that case, or if a message merely has fewer effects than
+// others, the wait ends when the source has stalled.
 func (e *Effects) awaits(start time.Time) bool {
 	e.mu.Lock()
 	defer e.mu.Unlock()
@@ -227,7 +230,8 @@ func (e *Effects) reconcile(truth *account.Truth, leading bool) {
 	}
 	evidence := effects.Evidence{Profile: e.cfg.Profile, Messages: e.cfg.Messages, IsBad: e.cfg.IsBad, TypeOf: e.cfg.TypeOf, Leading: leading, RowsCount: e.cfg.RowsCount()}
 	for _, s := range e.sources {
-		s.evidence.Doubt, s.evidence.Quiet = s.Doubt().Message(), e.stoppedAt.Sub(s.changedAt)
+		s.evidence.Doubt = s.Doubt().Message()
+		s.evidence.Quiet = e.stoppedAt.Sub(s.changedAt)
 		evidence.Sources = append(evidence.Sources, s.evidence)
 	}
 	e.cfg.Pairing.exchange(&evidence, truth, e.cfg.DrillSeqOf)
@@ -281,14 +285,7 @@ func (e *Effects) Done() Done { return fromEffects{e} }
 // fromEffects implements Done. The Watcher polls, reports and closes the Effects in any case.
 type fromEffects struct{ *Effects }
 
-func (e fromEffects) Poll(context.Context, bool) (rows []Row, err error) {
-	for _, s := range e.sources {
-		if s.evidence.Leads {
-			err = cmp.Or(err, s.evidence.Err)
-		}
-	}
-	return e.rows, err
-}
+func (e fromEffects) Poll(context.Context, bool) ([]Row, error) { return e.rows, e.leadingErr() }
 
 func (e fromEffects) Audit(_ context.Context, truth *account.Truth) error {
 	for seq := range truth.Span() {
@@ -296,6 +293,11 @@ func (e fromEffects) Audit(_ context.Context, truth *account.Truth) error {
 			truth.Effects(seq, 1, 0)
 		}
 	}
+	return e.leadingErr()
+}
+
+// leadingErr returns the first error of a leading source in the last poll.
+func (e fromEffects) leadingErr() error {
 	for _, s := range e.sources {
 		if s.evidence.Leads && s.evidence.Err != nil {
 			return s.evidence.Err

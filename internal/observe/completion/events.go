@@ -32,9 +32,11 @@ type Events struct {
 	effects     eventIDs
 	routingKeys []string // up to maxRoutingKeys routing keys of events about this run's messages
 
-	read, foreign, withoutSubject int64        // counts of all events, of those about other messages, and of those that name no message at From.ID
-	aboutRun                      int64        // events about this run's messages
-	withoutEventID                atomic.Int64 // those among them without their own message_id
+	read           int64        // all events
+	foreign        int64        // events about messages that this run did not send
+	withoutSubject int64        // events that name no message at From.ID
+	aboutRun       int64        // events about this run's messages
+	withoutEventID atomic.Int64 // those among them without their own message_id
 }
 
 // EventsConfig configures Events.
@@ -111,7 +113,7 @@ func (e *Events) receive() (rows []Row) {
 // running.
 func (e *Events) drain(ctx context.Context) (rows []Row, err error) {
 	lastEvent := time.Now()
-	for quiet := 0; quiet < quietPolls; quiet++ {
+	for quiet := 0; quiet < quietPolls; {
 		readBefore := e.read
 		ready := 0
 		polled, err := e.Poll(ctx, false)
@@ -123,8 +125,9 @@ func (e *Events) drain(ctx context.Context) (rows []Row, err error) {
 		if progressed {
 			lastEvent = time.Now()
 		}
+		quiet++
 		if err != nil || ready > 0 || progressed {
-			quiet = -1
+			quiet = 0
 		}
 		if time.Since(lastEvent) > drainTimeout || !broker.Wait(ctx, quietInterval) {
 			e.unreadErr = fmt.Errorf("%d events were left unread in their queue: %w", ready, cmp.Or(err, context.Cause(ctx), errNoProgress))

@@ -95,9 +95,9 @@ func (w *Watcher) addToIgnored(s *observation, m *message, at time.Duration) {
 type Ignoring struct {
 	mu        sync.Mutex // guards all below
 	bySeed    map[uint64]IgnoringRun
-	traceless bool // two runs have proven that the service ignores messages in this way
-	partial   bool // the same
-	refuted   bool
+	traceless bool // two runs have proven that the service ignores messages without a trace
+	partial   bool // two runs have proven that it ignores messages after some of the usual writes
+	refuted   bool // there was a late write or a disagreement
 }
 
 // IgnoringRun is what a run without faults has seen. Its ignored messages are sorted. Runs with one seed have the same
@@ -105,7 +105,7 @@ type Ignoring struct {
 type IgnoringRun struct {
 	Ignored
 
-	Profile      *profile.Profile // identifies the side: a repeat of one proves nothing about the other
+	Profile      *profile.Profile // identifies baseline or candidate; a proof takes a run of each
 	Seed         uint64
 	Messages     int64
 	WaitedInFull bool
@@ -118,10 +118,12 @@ func (i *Ignoring) Expects(r IgnoringRun) bool {
 	}
 	i.mu.Lock()
 	defer i.mu.Unlock()
-	if earlier, seen := i.bySeed[r.Seed]; i.refuted || seen && !earlier.agreesWith(r) {
+	if earlier, seen := i.bySeed[r.Seed]; seen && !earlier.agreesWith(r) {
 		return false
 	}
-	return (i.traceless || len(r.Traceless) == 0) && (i.partial || len(r.Partial) == 0)
+	explainsTraceless := i.traceless || len(r.Traceless) == 0
+	explainsPartial := i.partial || len(r.Partial) == 0
+	return !i.refuted && explainsTraceless && explainsPartial
 }
 
 // Learn adds a run in which nothing happened late.

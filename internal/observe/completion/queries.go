@@ -202,7 +202,9 @@ func (q *Queries) readEffects(ctx context.Context, span int64, each func(seq, n 
 	recent := q.Started.Add(-maxSkew)
 	err = q.inReadOnlyTx(ctx, func(tx pgx.Tx) error {
 		err := q.eachHandled(ctx, tx, q.earliest(), func(key string, at time.Time) {
-			if seq := match(key); !q.Shared || at.After(recent) || seq >= 0 && seq < span {
+			seq := match(key)
+			isOfRun := seq >= 0 && seq < span
+			if isOfRun || !q.Shared || at.After(recent) {
 				rows.add(seq, span, 1)
 			} else if at.IsZero() {
 				others = true
@@ -321,7 +323,8 @@ func eachRow(ctx context.Context, tx pgx.Tx, query string, second any, each func
 	}
 	columns := min(2, len(prepared.Fields))
 	args := []any{pgx.QueryResultFormats{pgx.TextFormatCode, pgx.BinaryFormatCode}[:columns]}
-	rows, _ := tx.Query(ctx, query, append(args, since[:min(len(since), len(prepared.ParamOIDs))]...)...) // ForEachRow returns the error
+	params := since[:min(len(since), len(prepared.ParamOIDs))]
+	rows, _ := tx.Query(ctx, query, append(args, params...)...) // ForEachRow returns the error
 	_, err = pgx.ForEachRow(rows, []any{nil, second}[:columns], func() error {
 		each(string(rows.RawValues()[0]))
 		return nil

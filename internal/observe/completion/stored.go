@@ -23,7 +23,8 @@ func (w *Watcher) addToStored(s *observation, m *message, at time.Duration) {
 		return
 	}
 	f := validate.Finish{FirstCommit: m.firstCommit, AcksSeen: w.seesDeliveries(), Ack: m.acked, At: at}
-	// An event may still be in transit during a poll, and each poll of the commits returns a message again.
+	// A poll that did not return the message proves that it was still unfinished. Events and commits give no such
+	// proof: an event may have been in transit, and each poll of the commits returns a message again.
 	if _, byEvent := w.cfg.Done.(*Events); !byEvent && !s.fromCommit {
 		f.StillOpen = s.notBefore
 	}

@@ -7,7 +7,16 @@ import (
 	"spillway/internal/validate"
 )
 
-// This file decides when a handled message took effect.
+// timekeeper decides when a handled message took effect, which is where its latency ends. It prefers the time of the
+// message's commit, then that of its event or effect, then the later of its row and its ack. It has no lock of its
+// own: Watcher.mu guards it until the polls have ended.
+type timekeeper struct {
+	cfg            *WatcherConfig
+	seesDeliveries func() bool // see Watcher.seesDeliveries
+
+	ends      map[string]int64 // messages by what ended their latency
+	earlyAcks int64            // messages that were acked before their first commit
+}
 
 // observation is a handled message whose time may not be known yet.
 type observation struct {
@@ -23,43 +32,48 @@ const maxPostponed = 2 * time.Second
 
 // postponed reports whether it is too early to tell when a message took effect. After the last poll, it
 // reports that a message has only left a trace, and was not applied.
-func (w *Watcher) postponed(s *observation, m *message, now time.Duration, last bool) bool {
+func (k *timekeeper) postponed(s *observation, m *message, now time.Duration, last bool) bool {
 	if s.fromCommit {
-		return w.mayCommitAgain(s, m, now, last)
+		return k.mayCommitAgain(s, m, now, last)
 	}
-	return !last && s.End == "" && m.held && w.seesDeliveries() && now-s.seen < maxPostponed && w.cfg.Commits.Times(s.Seq, time.Time{}, time.Time{}).First.IsZero()
+	awaitsAck := !last && s.End == "" && m.held && k.seesDeliveries() && now-s.seen < maxPostponed
+	return awaitsAck && !k.hasCommit(s.Seq)
 }
 
-// mayCommitAgain is postponed for a message that a commit has named.
-func (w *Watcher) mayCommitAgain(s *observation, m *message, now time.Duration, last bool) bool {
-	recent := !last && now-w.cfg.Base.Offset(s.At) < maxPostponed
+func (k *timekeeper) hasCommit(seq int64) bool {
+	return !k.cfg.Commits.Times(seq, time.Time{}, time.Time{}).First.IsZero()
+}
+
+// mayCommitAgain reports whether a message that a commit has named may get a further commit.
+func (k *timekeeper) mayCommitAgain(s *observation, m *message, now time.Duration, last bool) bool {
+	recent := !last && now-k.cfg.Base.Offset(s.At) < maxPostponed
 	if !s.Partial {
 		return recent && m.held
 	}
-	awaited := !last && w.cfg.AwaitsRest != nil && w.cfg.AwaitsRest(s.Seq)
+	awaited := !last && k.cfg.AwaitsRest != nil && k.cfg.AwaitsRest(s.Seq)
 	return recent || awaited || m.held || m.retried || m.parked > 0
 }
 
 // timeOf returns when a message took effect, and what marks that time: one of result.EndCommit and the
 // others. If nothing does, it returns the time of the poll and "".
-func (w *Watcher) timeOf(s *observation, m *message) (at time.Duration, end string) {
-	if at, ok := w.commitTime(s, m); ok {
+func (k *timekeeper) timeOf(s *observation, m *message) (at time.Duration, end string) {
+	if at, ok := k.commitTime(s, m); ok {
 		return at, result.EndCommit
 	}
 	ack := m.settled
-	onWire := m.attempt > 0 && w.seesDeliveries()
+	onWire := m.attempt > 0 && k.seesDeliveries()
 	if m.held { // the row was seen before the ack
 		ack = s.seen
 	}
 	switch {
 	case s.End != "":
-		return w.cfg.Base.Offset(s.At), s.End
+		return k.cfg.Base.Offset(s.At), s.End
 	case s.At.IsZero() && !onWire:
 		return s.seen, ""
 	case s.At.IsZero(): // an ack before a poll that did not find the row was too early
 		return max(ack, s.notBefore), result.EndAck
-	case !onWire || w.cfg.Base.Offset(s.At) > ack:
-		return w.cfg.Base.Offset(s.At), result.EndRow
+	case !onWire || k.cfg.Base.Offset(s.At) > ack:
+		return k.cfg.Base.Offset(s.At), result.EndRow
 	default:
 		return ack, result.EndAck
 	}
@@ -68,10 +82,10 @@ func (w *Watcher) timeOf(s *observation, m *message) (at time.Duration, end stri
 // commitTime returns the time of the commit that finished a message: the last one before its ack. A commit
 // after that counts if it made the row of service.done.sql visible or, without that query, if it wrote a
 // further table. That includes a job that applies stored messages, but not a relay that marks them as sent.
-func (w *Watcher) commitTime(s *observation, m *message) (at time.Duration, ok bool) {
-	base := w.cfg.Base
+func (k *timekeeper) commitTime(s *observation, m *message) (at time.Duration, ok bool) {
+	base := k.cfg.Base
 	var from, ack time.Time
-	if _, byQuery := w.cfg.Done.(*Queries); byQuery {
+	if _, byQuery := k.cfg.Done.(*Queries); byQuery {
 		from = s.At
 		if from.IsZero() && s.notBefore > 0 {
 			from = base.Wall(s.notBefore)
@@ -83,31 +97,32 @@ func (w *Watcher) commitTime(s *observation, m *message) (at time.Duration, ok b
 	case m.held:
 		ack = time.Now()
 	}
-	t := w.cfg.Commits.Times(s.Seq, from, ack)
+	t := k.cfg.Commits.Times(s.Seq, from, ack)
 	if t.First.IsZero() {
 		return 0, false
 	}
-	if m.ackedAsFinished() && t.First.Sub(ack) > w.cfg.Commits.ClockError(t.First) {
-		w.earlyAcks++
+	if m.ackedAsFinished() && t.First.Sub(ack) > k.cfg.Commits.ClockError(t.First) {
+		k.earlyAcks++
 	}
-	if (s.fromCommit || ack.IsZero()) && t.Grown.After(t.BeforeAck) {
+	furtherTableCounts := s.fromCommit || ack.IsZero()
+	if furtherTableCounts && t.Grown.After(t.BeforeAck) {
 		return base.Offset(t.Grown), true
 	}
 	return base.Offset(t.BeforeAck), true
 }
 
-// reportTimes says where the latencies end, and warns of acks that came before their commits.
-func (w *Watcher) reportTimes(res *result.Result, f *validate.Findings) {
+// report says where the latencies end, and warns of acks that came before their commits.
+func (k *timekeeper) report(res *result.Result, f *validate.Findings) {
 	var dated int64
 	for _, end := range []string{result.EndRow, result.EndEvent, result.EndEffect, result.EndAck, result.EndCommit} {
-		dated += w.ends[end]
-		if w.ends[end] > w.ends[res.Service.LatencyEnd] {
+		dated += k.ends[end]
+		if k.ends[end] > k.ends[res.Service.LatencyEnd] {
 			res.Service.LatencyEnd = end
 		}
 	}
-	if w.earlyAcks > 0 {
+	if k.earlyAcks > 0 {
 		f.Warn(result.CodeAckBeforeCommit, "at least %s of %s messages were acked before their first commit",
-			result.NumberText(float64(w.earlyAcks)), result.NumberText(float64(dated))).
+			result.NumberText(float64(k.earlyAcks)), result.NumberText(float64(dated))).
 			WithWhy("a crash or an error in between loses the message").WithFix("ack after the commit")
 	}
 }

@@ -61,7 +61,8 @@ func (u *Unchecked) SetDepths(at time.Duration, depths ledger.QueueDepths) {
 	if at-u.lastActivity < StatisticsLag {
 		depths.Held = max(depths.Held, 1)
 	}
-	depths.CountsOnly, depths.Parked = true, 0 // Keep counts parked messages as done
+	depths.CountsOnly = true
+	depths.Parked = 0 // Keep counts parked messages as done
 	u.Ledger.SetDepths(at, depths)
 	u.Ledger.Keep(n, at)
 }
@@ -75,13 +76,12 @@ func (*Unchecked) Audit(_ context.Context, truth *account.Truth) error {
 	return nil
 }
 
-// Report implements Done. If the proxy did not see when each message was settled (o.History is
+// Report implements Done. If the proxy did not see when each message was settled (facts.History is
 // nil), the settled rate comes from the depths of the queues.
 func (u *Unchecked) Report(facts *lifecycle.Facts, res *result.Result, f *validate.Findings) {
-	r := &res.Rates
 	for _, p := range res.Phases {
 		if p.Name == lifecycle.PhaseLoad && facts.History == nil {
-			r.Settled = u.rate(p.StartSeconds, p.EndSeconds)
+			res.Rates.Settled = u.rate(p.StartSeconds, p.EndSeconds)
 		}
 	}
 	f.Warn(result.CodeEffectsNotChecked, "%d messages left the queues, but their effects were not checked, so lost or duplicate effects go undetected: "+

@@ -38,7 +38,7 @@ func (v *Versions) Audit(ctx context.Context, truth *account.Truth) error {
 	err := v.Queries.inReadOnlyTx(ctx, func(tx pgx.Tx) error {
 		return eachRow(ctx, tx, v.Queries.Versions, &version, func(id string) {
 			if order, err := strconv.ParseInt(orderNumber.FindString(id), 10, 64); err == nil && order < truth.Span() {
-				found.Stored.Set(order, max(found.Stored.At(order), version+1, 1))
+				found.Stored.Set(order, max(found.Stored.At(order), version+1, 1)) // plus 1, since 0 means no row
 			}
 		})
 	})

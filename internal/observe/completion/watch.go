@@ -35,7 +35,7 @@ type Watcher struct {
 
 	cfg           WatcherConfig
 	unchecked     *Unchecked    // cfg.Done if the profile has no service.done, otherwise nil; see isUnchecked
-	manyGoneAt    time.Duration // see SetDepths, whose caller owns it
+	manyGoneAt    time.Duration // when manyGone was first exceeded; the caller of SetDepths owns it
 	polling       lifecycle.Background
 	pollWanted    chan struct{} // see PollSoon; it holds one request
 	pollSucceeded bool          // a poll has succeeded; the polling goroutine owns it and firstErr
@@ -48,11 +48,10 @@ type Watcher struct {
 	polledAt     time.Time     // start of the last poll; zero if it failed
 	handledAt    time.Duration // when the last result was seen
 	wire         wire
-	ends         map[string]int64 // messages by what ended their latency
-	earlyAcks    int64            // messages that were acked before their first commit
+	timekeeper   timekeeper
 	stored       validate.Stored
 	partial      []int64 // the handled messages that have only some of the usual writes
-	finished     int64   // the number of the others
+	finished     int64   // the number of handled messages that have all of them
 	finishesLate bool
 
 	endedBeforePoll, endedSincePoll time.Duration // see ledger.PollState.Ended
@@ -83,16 +82,18 @@ type message struct {
 	autoAcked bool
 	delivery  // the latest delivery that the proxy saw
 
-	firstCommit time.Duration // of those that name it
+	firstCommit time.Duration // the first commit that names the message
 }
 
 // NewWatcher returns a watcher, which must receive the events of the load.
 func NewWatcher(cfg WatcherConfig) *Watcher {
 	unchecked, _ := cfg.Done.(*Unchecked)
-	return &Watcher{
-		cfg: cfg, unchecked: unchecked, unresolved: map[int64]*message{}, observations: map[int64]*observation{}, ends: map[string]int64{},
+	w := &Watcher{
+		cfg: cfg, unchecked: unchecked, unresolved: map[int64]*message{}, observations: map[int64]*observation{},
 		history: lifecycle.NewHistory(), wire: newWire(cfg.Plan), pollWanted: make(chan struct{}, 1),
 	}
+	w.timekeeper = timekeeper{cfg: &w.cfg, seesDeliveries: w.seesDeliveries, ends: map[string]int64{}}
+	return w
 }
 
 // isUnchecked reports whether nothing tells, so far, which messages were handled.
@@ -177,7 +178,7 @@ func (p parkingObserver) Parked(e event.Parked) {
 	defer p.w.mu.Unlock()
 	if m := p.w.unresolved[e.Seq]; m != nil {
 		m.parked = e.At
-		p.w.ended(m, cmp.Or(m.settled, m.parked))
+		p.w.recordEndAge(m, cmp.Or(m.settled, m.parked))
 		delete(p.w.wire.unreported, e.Seq)
 	}
 	p.WorkObserver.Parked(e)
@@ -300,7 +301,7 @@ func (w *Watcher) Report(facts *lifecycle.Facts, res *result.Result, f *validate
 			WithFix("connect the service to {{amqp}} with AMQP 0-9-1, or set service.observe to outside")
 	}
 	res.Service.Attempts = w.attemptsSeen()
-	w.reportTimes(res, f)
+	w.timekeeper.report(res, f)
 	w.done().Report(facts, res, f)
 	w.cfg.Effects.report(facts, res, f)
 }

@@ -76,10 +76,10 @@ func (w *Watcher) poll(ctx context.Context, last bool) {
 	w.pollSucceeded = w.pollSucceeded || err == nil
 	w.firstErr = cmp.Or(w.firstErr, err)
 	for _, r := range rows {
-		w.sight(r, fromCommit)
+		w.addObservation(r, fromCommit)
 	}
-	for _, seq := range w.sighted() {
-		w.handled(seq, last)
+	for _, seq := range w.observedMessages() {
+		w.reportHandled(seq, last)
 	}
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -92,20 +92,22 @@ func (w *Watcher) poll(ctx context.Context, last bool) {
 	w.endedSincePoll = 0
 }
 
-// ended records the age at which a message ended, as precise as lifecycle.History has it.
-func (w *Watcher) ended(m *message, at time.Duration) {
+// recordEndAge records the age at which a message ended, as precise as lifecycle.History has it.
+func (w *Watcher) recordEndAge(m *message, at time.Duration) {
 	w.endedSincePoll = max(w.endedSincePoll, (at - m.due).Truncate(time.Millisecond))
 }
 
-// catchUp waits for the commits of the rows that a poll has returned. Without them, their acks stand in.
+// catchUp waits for the commits of the rows that a poll has returned. If the wait fails, a message's latency ends at
+// its ack instead of its commit.
 func (w *Watcher) catchUp(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, PollTimeout)
 	defer cancel()
 	_ = w.cfg.Commits.CatchUp(ctx)
 }
 
-// sight records that a poll has returned a message. Of service.done, its first row counts.
-func (w *Watcher) sight(r Row, fromCommit bool) {
+// addObservation records that a poll has returned a message. Only the first row from service.done counts, whereas
+// a row from the commits replaces the previous one.
+func (w *Watcher) addObservation(r Row, fromCommit bool) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	isFurtherRow := w.observations[r.Seq] != nil && !fromCommit
@@ -119,23 +121,23 @@ func (w *Watcher) sight(r Row, fromCommit bool) {
 	w.observations[r.Seq] = s
 }
 
-func (w *Watcher) sighted() []int64 {
+func (w *Watcher) observedMessages() []int64 {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	return slices.Sorted(maps.Keys(w.observations))
 }
 
-// handled reports a sighted message as applied, unless it is too early for that.
-func (w *Watcher) handled(seq int64, last bool) {
+// reportHandled reports an observed message as applied, unless it is too early for that.
+func (w *Watcher) reportHandled(seq int64, last bool) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	s := w.observations[seq]
 	m := w.unresolved[seq]
 	now := w.cfg.Base.Now()
-	if s == nil || w.postponed(s, m, now, last) {
+	if s == nil || w.timekeeper.postponed(s, m, now, last) {
 		return
 	}
-	at, end := w.timeOf(s, m)
+	at, end := w.timekeeper.timeOf(s, m)
 	w.addToStored(s, m, at)
 	w.addToIgnored(s, m, at)
 	w.forget(seq)
@@ -145,8 +147,8 @@ func (w *Watcher) handled(seq int64, last bool) {
 	w.history.Done(m.due, min(at, now))
 	w.history.Undated = w.history.Undated || end == ""
 	if end != "" {
-		w.ends[end]++
-		w.ended(m, min(at, now))
+		w.timekeeper.ends[end]++
+		w.recordEndAge(m, min(at, now))
 		w.wire.attempts.succeed(&m.delivery, min(at, now))
 	}
 	w.cfg.Observer.Handled(event.Handled{
@@ -157,5 +159,5 @@ func (w *Watcher) handled(seq int64, last bool) {
 		w.cfg.Observer.Acked(1, now) // without a proxy the real ack is not seen, but a run without a ledger needs one to drain
 		return
 	}
-	w.wire.handled(seq, m)
+	w.wire.checkDelivered(seq, m)
 }

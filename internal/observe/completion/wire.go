@@ -57,10 +57,10 @@ type delivery struct {
 	delivered  time.Duration
 	settled    time.Duration // when the service last settled any delivery of the message
 	handedBack time.Duration // when it last republished or rejected the message after this delivery; 0 if it has not
-	failures   int           // earlier deliveries that ended so
-	held       bool
-	copied     bool // the message was republished or rejected since this delivery
-	retried    bool // a retry was reported for this delivery
+	failures   int           // earlier deliveries that the service handed back
+	held       bool          // the service has not settled this delivery yet
+	copied     bool          // the message was republished or rejected since this delivery
+	retried    bool          // a retry was reported for this delivery
 }
 
 // seesDeliveries reports whether the proxy has seen every delivery to the service. The caller holds mu.
@@ -127,19 +127,17 @@ func (w *Watcher) translate(e *wiretap.Event) {
 
 func (w *Watcher) delivered(e *wiretap.Event, m *message, at time.Duration) {
 	if kind := w.wire.routes.recordDelivery(e.Seq, e.Queue, e.Redelivered); kind != onwardDelivery {
-		isReturn := kind == repeatDelivery && !w.wire.takeDuplicate(e)
+		cameBack := kind == repeatDelivery && !w.wire.takeDuplicate(e)
 		attempt := 1
-		if isReturn {
+		if cameBack {
 			attempt = max(1, m.attempt) + 1
-		}
-		if isReturn && m.copied && !m.retried { // only this delivery shows that the copy was a retry
-			since := max(m.delivered, m.settled)
-			w.cfg.Observer.Retried(event.Retried{Seq: e.Seq, Attempt: m.attempt, Delay: at - since, At: since})
-		}
-		if isReturn {
+			if m.copied && !m.retried { // only this delivery shows that the copy was a retry
+				since := max(m.delivered, m.settled)
+				w.cfg.Observer.Retried(event.Retried{Seq: e.Seq, Attempt: m.attempt, Delay: at - since, At: since})
+			}
 			w.wire.attempts.retry(&m.delivery, at)
 		}
-		if isReturn || m.copied || m.retried { // the ack after a copy did not finish the message
+		if cameBack || m.copied || m.retried { // the ack after a copy did not finish the message
 			m.acked = 0
 		}
 		m.delivery = delivery{attempt: max(attempt, m.attempt), failures: m.failures, queue: e.Queue, delivered: at, held: true}
@@ -203,11 +201,11 @@ func (w *Watcher) markLeftQueues(seq int64, m *message) {
 	switch {
 	case w.unresolved[seq] == nil:
 		w.cfg.SettledByService(seq, false)
-	case m.retried && !m.copied, m.parked > 0:
+	case m.retried && !m.copied, m.parked > 0: // the ledger already has it in a retry or parking queue
 	case w.isUnchecked() && !m.copied:
 		w.cfg.SettledByService(seq, false)
 		w.wire.acked = append(w.wire.acked, seq)
-		w.ended(m, m.settled)
+		w.recordEndAge(m, m.settled)
 	default:
 		w.cfg.SettledByService(seq, true)
 		w.wire.unreported[seq] = m
@@ -246,9 +244,9 @@ func (w *Watcher) reportRetry(e *wiretap.Event, m *message, at time.Duration) {
 	delete(w.wire.unreported, e.Seq)
 }
 
-// handled records that a message took effect. Its delivery must be known by then, since the proxy
-// reports a delivery before forwarding it.
-func (w *wire) handled(seq int64, m *message) {
+// checkDelivered marks the traffic as incomplete if a message took effect without a known delivery. The proxy reports
+// a delivery before forwarding it, so the message must have bypassed the proxy.
+func (w *wire) checkDelivered(seq int64, m *message) {
 	if m.attempt == 0 && w.whyIncomplete == "" {
 		w.whyIncomplete = fmt.Sprintf("message %d took effect, but its delivery did not pass the proxy", seq)
 	}
@@ -271,7 +269,7 @@ func (w *Watcher) updateAges(at time.Duration) {
 	s.oldestCopied = 0
 	for _, m := range s.unreported {
 		if s.agedAt <= m.settled && m.settled < at {
-			w.ended(m, m.settled)
+			w.recordEndAge(m, m.settled)
 		}
 		if m.copied {
 			s.oldestCopied = max(s.oldestCopied, at-m.due)

@@ -23,9 +23,11 @@ func deliver(t *diagnosis.History, e *wiretap.Event, queue diagnosis.PlaceID, re
 		if t.Has(diagnosis.Revoked) {
 			next |= diagnosis.TakenBack
 		}
-	case t.Copy != diagnosis.NoCopy:
+	case t.Copy != diagnosis.NoCopy: // the copy that the service published has come back
 		next |= diagnosis.OwnCopy | diagnosis.Retried
-		if !republished && (t.Has(diagnosis.AckedUnconfirmed) || t.Has(diagnosis.CopiedAfterAck) && queue == t.Queue) {
+		ackedBeforeRetry := t.Has(diagnosis.CopiedAfterAck) && queue == t.Queue
+		ackedEarly := t.Has(diagnosis.AckedUnconfirmed) || ackedBeforeRetry
+		if ackedEarly && !republished {
 			next |= diagnosis.AckedEarly
 		}
 	}

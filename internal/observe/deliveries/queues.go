@@ -34,7 +34,6 @@ type queue struct {
 	holdMax      time.Duration // the longest time from a delivery to its ack or reject
 	cancel       cancellation  // when and why the last consumer stopped
 	lastChannel  channel       // channel of the newest consumer
-
 }
 
 type cancellation struct {
@@ -75,10 +74,10 @@ func (qs *queues) consumerChanged(e *wiretap.Event) {
 		q.cancel = cancellation{}
 	case wiretap.PrefetchChanged:
 		q.prefetch = e.Prefetch
-	default:
+	default: // wiretap.Cancelled
 		q.consumers = max(0, q.consumers-1)
 		q.cancel.at = e.At
-		if q.consumers == 0 && q.ID == 0 && len(qs.byName) > maxQueues/2 {
+		if q.consumers == 0 && q.ID == 0 && len(qs.byName) > maxQueues/2 { // make room: it had no message of the run
 			delete(qs.byName, e.Queue)
 		}
 	}
@@ -130,7 +129,9 @@ func (qs *queues) delivered(e *wiretap.Event) *queue {
 		return q
 	}
 	q.held++
-	q.Unlimited = q.Unlimited || q.consumers > 0 && q.prefetch == 0
+	if q.consumers > 0 && q.prefetch == 0 {
+		q.Unlimited = true
+	}
 	return q
 }
 

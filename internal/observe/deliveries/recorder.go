@@ -29,8 +29,8 @@ type Recorder struct {
 
 	highestSeq atomic.Int64 // the highest sequence number that was due
 	loading    atomic.Bool  // a message was due
-	publishes  atomic.Int64 // since then, with any id
-	anonymous  atomic.Bool  // one of those had no id of the run
+	publishes  atomic.Int64 // the service's publishes since then, with any id
+	anonymous  atomic.Bool  // one of these publishes had no id of the run
 
 	mu            sync.Mutex // guards all below
 	onWire        bool
@@ -122,7 +122,8 @@ func (r *Recorder) delivered(e *wiretap.Event) {
 		}
 		return
 	}
-	r.sharedWork = r.sharedWork || e.Connection < r.lastReceiver // a reconnect only raises the number
+	// A reconnect only raises the connection's number, so a lower number shows that two connections share the work.
+	r.sharedWork = r.sharedWork || e.Connection < r.lastReceiver
 	r.lastReceiver = e.Connection
 	q := r.queues.delivered(e)
 	t := r.histories.At(e.Seq)
@@ -222,7 +223,7 @@ func (r *Recorder) Summary() *result.UserService {
 		return s
 	}
 	s.SharedWork = r.sharedWork
-	s.Connections = countIf(true, r.connections)
+	s.Connections = new(r.connections)
 	s.ChannelErrors = new(r.channelErrors)
 	s.Consumers = []result.ServiceConsumer{}
 	s.Publishes = []result.ServicePublishes{}

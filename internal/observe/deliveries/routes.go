@@ -55,7 +55,8 @@ func (rs *routes) register(a diagnosis.Address) *route {
 		a = diagnosis.Address{Exchange: otherPlaces, Key: otherPlaces}
 	}
 	r := &route{Route: diagnosis.Route{Address: a}, id: diagnosis.PlaceID(len(rs.used) + 1)}
-	rs.byAddress[a], rs.used = r, append(rs.used, r)
+	rs.byAddress[a] = r
+	rs.used = append(rs.used, r)
 	return r
 }
 

@@ -7,8 +7,8 @@ import (
 	"spillway/internal/observe/wiretap"
 )
 
-// hold is the time from a delivery until it is settled. The proxy sees the first before the service does, and the
-// second after it, so a slow proxy only widens a hold.
+// hold is the time from a delivery until it is settled. The proxy sees the delivery before the service does, and the
+// ack after the service has sent it, so a slow proxy only widens a hold.
 type hold struct {
 	seq         int64
 	from, until time.Time // until is zero while it lasts
@@ -31,12 +31,17 @@ func (l *Log) trackHold(e *wiretap.Event) {
 	}
 	order := l.orderOf(e.Seq)
 	holds := l.holds[order]
-	if e.Kind == wiretap.Delivered {
-		l.holds[order] = append(holds[max(0, len(holds)+1-maxHolds):], hold{seq: e.Seq, from: e.At})
-	}
-	ends := e.Kind == wiretap.Acked || e.Kind == wiretap.Rejected || e.Kind == wiretap.Released
-	if i := slices.IndexFunc(holds, func(h hold) bool { return h.seq == e.Seq && h.until.IsZero() }); ends && i >= 0 {
-		holds[i].until = e.At
+	switch e.Kind {
+	case wiretap.Delivered:
+		if len(holds) == maxHolds {
+			holds = holds[1:]
+		}
+		l.holds[order] = append(holds, hold{seq: e.Seq, from: e.At})
+	case wiretap.Acked, wiretap.Rejected, wiretap.Released:
+		if i := slices.IndexFunc(holds, func(h hold) bool { return h.seq == e.Seq && h.until.IsZero() }); i >= 0 {
+			holds[i].until = e.At
+		}
+	default:
 	}
 }
 

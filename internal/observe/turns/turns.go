@@ -27,7 +27,7 @@ type Log struct {
 
 	mu            sync.Mutex // guards all below
 	onWire        bool
-	position      int
+	position      int // the number of deliveries and settlements so far
 	turns         writes.Turns
 	messages      map[int64]progress
 	lastDelivered time.Time             // of the delivery that was settled last
@@ -38,7 +38,7 @@ type Log struct {
 // progress is how far the service is with a message.
 type progress struct {
 	copied    bool // it was published again since its last delivery, so an ack may only end an attempt
-	acked     bool // for good
+	acked     bool // it was acked without a copy, so the service has finished it
 	autoAcked bool
 	committed bool
 	failed    bool // the service has rejected it, or has got it again as a retry
@@ -89,7 +89,8 @@ func (l *Log) delivered(e *wiretap.Event) {
 		l.turns.Of[e.Seq] = writes.Turn{Delivered: l.position}
 	}
 	l.update(e.Seq, func(p *progress) {
-		p.failed = p.failed || p.copied && !e.Redelivered
+		isRetry := p.copied && !e.Redelivered
+		p.failed = p.failed || isRetry
 		p.copied = false
 		p.autoAcked = p.autoAcked || e.AutoAck
 	})

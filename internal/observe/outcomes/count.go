@@ -31,7 +31,7 @@ type counter struct {
 	*Evidence
 
 	problems []account.Problem // by sequence number
-	finished []bool            // the same
+	finished []bool            // by sequence number
 }
 
 // Count returns the outcomes of a run. Causes come before what follows from them.
@@ -91,7 +91,8 @@ func (c *counter) wasQueued(seq int64) bool {
 }
 
 func (c *counter) isParked(seq int64) bool {
-	return c.problems[seq]&account.Parked != 0 || c.Truth.Parked(seq) && !c.Truth.TookEffect(seq)
+	parkedWithoutEffect := c.Truth.Parked(seq) && !c.Truth.TookEffect(seq)
+	return c.problems[seq]&account.Parked != 0 || parkedWithoutEffect
 }
 
 func (c *counter) hasVanished(seq int64, hasCommit bool) bool {
@@ -105,6 +106,8 @@ func (c *counter) count(kind result.OutcomeKind, name string, has func(seq int64
 	return c.countUpTo(int64(len(c.finished)), kind, name, has)
 }
 
+// countSightings counts the messages that wrote a table or published to a route. If a job or a relay may do that, it
+// may not have reached the messages after the last sighting, so those count as open.
 func (c *counter) countSightings(kind result.OutcomeKind, name string, s *sightings) result.Outcome {
 	if s.follows {
 		return c.countUpTo(s.last, kind, name, s.has.At)

@@ -5,6 +5,7 @@
 package outcomes
 
 import (
+	"maps"
 	"math"
 	"sync"
 	"time"
@@ -34,7 +35,7 @@ type sightings struct {
 	newest time.Time // when count last rose
 	// follows means that some sighting was not part of a message's first commit. A job or a relay may cause it.
 	follows bool
-	lag     time.Duration // the longest time by which one followed
+	lag     time.Duration // the longest time by which a sighting followed that commit
 }
 
 // NewRecorder returns an empty recorder.
@@ -110,11 +111,7 @@ func routesOf(published *followups.Run) map[string]*sightings {
 			s.lag = max(s.lag, events.First.Sub(m.Began()))
 		}
 	}
-	for route, isRetry := range retries {
-		if isRetry {
-			delete(routes, route)
-		}
-	}
+	maps.DeleteFunc(routes, func(route string, _ *sightings) bool { return retries[route] })
 	return routes
 }
 
@@ -140,7 +137,7 @@ func (r *Recorder) CompleteAt(drained time.Time, published *followups.Run) time.
 		expect(s.completeAt(messages, messages-1))
 	}
 	for _, events := range published.Untraced {
-		if n := len(published.Messages); events > n/2 && events < n {
+		if n := len(published.Messages); events > n/2 && events < n { // most messages have one, so more may come
 			expect(drained.Add(result.StallTime))
 		}
 	}
@@ -153,9 +150,12 @@ func (s *sightings) completeAt(messages, lastMessage int64) time.Time {
 	if !s.follows || s.count >= messages {
 		return time.Time{}
 	}
+	// If half of the messages up to s.last had a sighting, the next 10 all lack one with a chance of 0.5^10. Such an
+	// unlikely gap means that a periodic job has not reached the last messages yet, so the wait is longer.
 	const unlikely = 0.001
 	share := float64(s.count) / float64(s.last+1)
-	if math.Pow(1-share, float64(lastMessage-s.last)) < unlikely { // a timer has not yet come to the last messages
+	chanceOfGap := math.Pow(1-share, float64(lastMessage-s.last))
+	if chanceOfGap < unlikely {
 		return s.newest.Add(max(2*s.lag, result.StallTime))
 	}
 	return s.newest.Add(2 * s.lag)

@@ -59,17 +59,17 @@ type Recorder struct {
 	untraced  map[eventKey]*publish
 	replyTo   map[string]bool
 	routes    map[string]bool
-	revisited map[string]bool
+	revisited map[string]bool   // tables with an update or delete in a commit that was no message's first
 	closedAt  map[int]time.Time // by connection
 	records   int
 	overflow  string // which limit was exceeded
 	stoppedAt time.Time
 }
 
-// message has no Events yet; see Recorder.Run.
+// message is what the service did with one message. Recorder.Run builds Message.Events from events.
 type message struct {
 	followups.Message
-	body   uint32
+	body   uint32 // hash of the body of its first delivery
 	events map[eventKey]*publish
 }
 
@@ -86,7 +86,7 @@ type publish struct {
 	sent, nacked int
 	isTaken      bool // the broker has confirmed, returned or committed one
 	hasID        bool
-	// at, connection and confirming are those of the last.
+	// at, connection and confirming describe the last publish.
 	at         time.Time
 	connection int
 	confirming bool
@@ -104,7 +104,7 @@ func NewRecorder(c Config) *Recorder {
 func (r *Recorder) Expect(seq int64, replyTo string) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if r.messages[seq] != nil || !r.hasRoom() {
+	if r.messages[seq] != nil || !r.reserveRecord() {
 		return
 	}
 	r.messages[seq] = &message{}
@@ -113,8 +113,8 @@ func (r *Recorder) Expect(seq int64, replyTo string) {
 	}
 }
 
-// hasRoom counts a new record.
-func (r *Recorder) hasRoom() bool {
+// reserveRecord counts a new record, and reports whether the limits allow it.
+func (r *Recorder) reserveRecord() bool {
 	if r.records++; r.records > maxRecords {
 		r.overflow = tooManyRecords
 	}
@@ -154,15 +154,20 @@ func (r *Recorder) Observe(e *wiretap.Event) {
 	}
 }
 
-func (m *message) delivered(e *wiretap.Event, isWork bool) {
+func (m *message) delivered(e *wiretap.Event, fromWorkQueue bool) {
 	if m.Delivered.IsZero() {
 		m.Delivered = e.At
 		m.body = e.Body
-	} else if isWork {
-		m.Retried = m.Retried || m.Committed.IsZero() && (e.Redelivered || len(m.events) > 0 || m.Acked.IsZero())
+	} else if fromWorkQueue {
+		mayBeRetry := e.Redelivered || len(m.events) > 0 || m.Acked.IsZero()
+		if mayBeRetry && m.Committed.IsZero() {
+			m.Retried = true
+		}
 		for _, p := range m.events {
 			isCopy := p.SameID || p.SameBody
-			p.CameBack = p.CameBack || isCopy && !e.Redelivered
+			if isCopy && !e.Redelivered {
+				p.CameBack = true
+			}
 		}
 	}
 	if e.AutoAck && m.Acked.IsZero() {
@@ -211,9 +216,9 @@ func (r *Recorder) update(events map[eventKey]*publish, key eventKey, e *wiretap
 	if p == nil {
 		p = &publish{hasID: e.EventID != ""}
 		p.First = e.At
-	}
-	if events[key] == nil && e.Kind == wiretap.Published && r.hasRoom() {
-		events[key] = p
+		if e.Kind == wiretap.Published && r.reserveRecord() {
+			events[key] = p
+		}
 	}
 	switch e.Kind {
 	case wiretap.Published:
@@ -224,7 +229,7 @@ func (r *Recorder) update(events map[eventKey]*publish, key eventKey, e *wiretap
 		p.isTaken = p.isTaken || e.Transacted
 	case wiretap.Nacked:
 		p.nacked++
-	default: // a return only shows that the test has no subscriber
+	default: // a confirm, or a return, which only shows that the test has no subscriber
 		p.isTaken = true
 	}
 	return p

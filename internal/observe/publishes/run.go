@@ -58,7 +58,9 @@ func (r *Recorder) add(all followups.Events, p *publish) followups.Events {
 		all.First = p.First
 	}
 	if p.isTaken || p.sent > p.nacked {
-		all.Unconfirmed = (all.Count == 0 || all.Unconfirmed) && r.mayBeLost(p) // a repeat may have another id or time
+		// Events that differ in an id or a time may still be repeats, so one that the broker has taken is enough.
+		noneTakenYet := all.Count == 0 || all.Unconfirmed
+		all.Unconfirmed = noneTakenYet && r.mayBeLost(p)
 		all.Count++
 	}
 	all.Shared = all.Shared || p.Shared

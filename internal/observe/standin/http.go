@@ -104,7 +104,8 @@ func (d *Dependency) addHeaders(w http.ResponseWriter) {
 	}
 }
 
-// process decides whether a request is accepted. One of the service's start-up always is, immediately.
+// process decides whether a request is accepted. Before Watch, while the service starts up, a request has no
+// simulated delay or failure.
 func (d *Dependency) process(r *http.Request, body []byte) (status int, hasEffect bool) {
 	switch {
 	case d.outage.active.Load():
@@ -143,7 +144,8 @@ func (d *Dependency) count(r *http.Request, body []byte, tooLarge bool) []int64 
 	case r.Method == http.MethodPut, r.Method == http.MethodDelete:
 		e.identity = d.hash(target)
 	case e.keyed:
-		e.identity, e.key = d.hash(target+key), d.hash(key)
+		e.identity = d.hash(target + key)
+		e.key = d.hash(key)
 	}
 	return d.add(searchedText(r, body), e, tooLarge)
 }

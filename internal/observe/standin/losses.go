@@ -7,19 +7,20 @@ import (
 	"time"
 )
 
-// A victim loses its responses until the SDK has given up, so that the service has to retry by itself.
+// A victim is a message whose calls take effect, but get no response. It loses its responses until the service's SDK
+// has given up, so that the service has to retry by itself.
 const (
 	// maxLost is twice the three attempts that the SDKs of Stripe and AWS make by default, and below the
 	// number of requeues that count as a loop.
 	maxLost = 6
 	// lossTimeout covers three retries after 2, 4 and 8 s.
 	lossTimeout = 15 * time.Second
-	// firstVictim is how long the fault waits for a call of a slow service.
-	firstVictim = 30 * time.Second
+	// firstVictimTimeout is how long the fault waits for a call of a slow service.
+	firstVictimTimeout = 30 * time.Second
 	// maxVictims bounds the duration of the fault for a service with many URLs.
 	maxVictims = 4
-	// nextVictim is how long a service that one victim has held up gets to reach the next.
-	nextVictim = time.Second
+	// nextVictimTimeout is how long a service that one victim has held up gets to reach the next.
+	nextVictimTimeout = time.Second
 )
 
 // losses decides which responses are lost: those to one message, the victim, for each endpoint.
@@ -37,7 +38,7 @@ type victim struct {
 	lost  int
 }
 
-func (v *victim) spared(now time.Time) bool {
+func (v *victim) hasLostEnough(now time.Time) bool {
 	return v.lost == maxLost || now.Sub(v.since) > lossTimeout
 }
 
@@ -53,7 +54,7 @@ func (l *losses) lose(r *http.Request, seq int64, now time.Time) bool {
 	}
 	endpoint := r.Method + " " + variableSegment.ReplaceAllString(r.URL.Path, "*")
 	for taken, v := range l.victims {
-		if (taken == endpoint) != (v.seq == seq) {
+		if (taken == endpoint) != (v.seq == seq) { // an endpoint has only one victim, and a victim only one endpoint
 			return false
 		}
 	}
@@ -61,7 +62,7 @@ func (l *losses) lose(r *http.Request, seq int64, now time.Time) bool {
 		l.victims[endpoint] = &victim{seq: seq, since: now}
 	}
 	v := l.victims[endpoint]
-	if v == nil || v.spared(now) {
+	if v == nil || v.hasLostEnough(now) {
 		return false
 	}
 	v.lost++
@@ -85,10 +86,10 @@ func (d *Dependency) EndLosses(now time.Time) bool {
 	l := &d.losses
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	awaitsFirst := len(l.victims) == 0 && now.Sub(l.since) < firstVictim
-	l.active = now.Sub(l.lastAt) < nextVictim || awaitsFirst
+	awaitsFirst := len(l.victims) == 0 && now.Sub(l.since) < firstVictimTimeout
+	l.active = now.Sub(l.lastAt) < nextVictimTimeout || awaitsFirst
 	for _, v := range l.victims {
-		l.active = l.active || !v.spared(now)
+		l.active = l.active || !v.hasLostEnough(now)
 	}
 	return !l.active
 }

@@ -9,7 +9,7 @@ import (
 	"spillway/internal/validate/effects"
 )
 
-// maxStreaks bounds the memory of a long outage. A loop outlasts the reset of the full table.
+// maxStreaks bounds the memory of a long outage. A full table is cleared; a hot loop goes on, and is still detected.
 const maxStreaks = 1 << 16
 
 // outage counts the calls that are refused while the dependency is down.

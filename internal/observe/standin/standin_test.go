@@ -134,7 +134,7 @@ func TestLosses_outlastRetriesOfOneMessagePerEndpoint(t *testing.T) {
 		}
 		return lost
 	}
-	if d.EndLosses(now.Add(2 * nextVictim)) {
+	if d.EndLosses(now.Add(2 * nextVictimTimeout)) {
 		t.Error("it ended before the first call")
 	}
 	if got := []int{lose("/a/1", 1, 9), lose("/a/2", 2, 9), lose("/b", 1, 9), lose("/b", 2, 2)}; !slices.Equal(got, []int{maxLost, 0, 0, 2}) {

@@ -60,9 +60,9 @@ type record struct {
 // effect has the hashes of a request or a mail.
 type effect struct {
 	content  uint64
-	identity uint64 // equal for those that the receiver performs once; 0 if it cannot tell
-	key      uint64 // of a call that the receiver ignores if another message has used it; otherwise 0
-	keyed    bool
+	identity uint64 // equal for requests that a real receiver would perform only once; 0 if it could not tell
+	key      uint64 // the idempotency key, if a call is ignored when another message has used that key; otherwise 0
+	keyed    bool   // it has an idempotency key or a Message-ID
 }
 
 func newTally() *Tally {
@@ -72,6 +72,7 @@ func newTally() *Tally {
 // Watch starts to count. What came earlier is part of the service's start-up.
 func (t *Tally) Watch(find Finder) { t.find.Store(&find) }
 
+// hash never returns 0, which an effect uses for "none".
 func (t *Tally) hash(text string) uint64 { return maphash.String(t.seed, text) | 1 }
 
 // add counts an effect for each message that text names, and returns these. If another message has used

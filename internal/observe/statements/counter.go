@@ -46,12 +46,15 @@ type Counter struct {
 
 	// Each reading has one writer, which is done when Report reads it.
 	ready, drained, stopped reading
-	load, idle              [2]reading // at the start and the end
-	measures                int        // calls of Measure
+	load, idle              interval
+	measures                int // calls of Measure
 	measuring               sync.WaitGroup
 
 	readyTables, stoppedTables map[uint32]postgres.Table // nil if they were not read
 }
+
+// interval has the readings at the start and the end of a phase.
+type interval struct{ start, end reading }
 
 // reading is a snapshot of the cumulative counters.
 type reading struct {
@@ -101,7 +104,8 @@ func (c *Counter) callsByRole(ctx context.Context) map[uint32]int64 {
 }
 
 func (c *Counter) read(ctx context.Context) (r reading) {
-	r.at, r.commits = time.Now(), c.cfg.Commits()
+	r.at = time.Now()
+	r.commits = c.cfg.Commits()
 	if c.Publishes != nil { // there are none before the load
 		r.publishes = c.Publishes()
 	}
@@ -112,7 +116,7 @@ func (c *Counter) read(ctx context.Context) (r reading) {
 	defer cancel()
 	var timesErr error
 	r.statements, r.err = c.statements.Read(ctx, c.normalised)
-	r.at = r.at.Add(time.Since(r.at) / 2)
+	r.at = r.at.Add(time.Since(r.at) / 2) // the middle of the query
 	r.times, timesErr = c.statements.Times(ctx)
 	r.err = cmp.Or(r.err, timesErr)
 	return r
@@ -132,15 +136,20 @@ func (c *Counter) underLoad() bool {
 
 // Measure implements lifecycle.Part. It reads in the background, so that the other parts are not late.
 func (c *Counter) Measure(ctx context.Context, _ time.Duration) {
-	into := &c.load[c.measures]
 	c.measures++
-	if c.underLoad() || c.measures == 1 && c.cfg.Load.Backlog > 0 {
+	isStart := c.measures == 1
+	into := &c.load.end
+	if isStart {
+		into = &c.load.start
+	}
+	startsBacklog := isStart && c.cfg.Load.Backlog > 0
+	if c.underLoad() || startsBacklog {
 		c.measuring.Go(func() { *into = c.read(context.WithoutCancel(ctx)) })
 	}
 }
 
-// A service is watched without messages for as long as idleMessages of them take, within these bounds.
-// A timer that does not fire in that time causes less than one call in idleMessages messages.
+// The idle service is watched for as long as the load took to offer idleMessages messages, within these bounds:
+// 2 s at 5 msg/s. A timer that does not fire in that time causes less than one call in idleMessages messages.
 const (
 	idleMessages     = 10
 	minIdle, maxIdle = 500 * time.Millisecond, 10 * time.Second
@@ -156,9 +165,10 @@ func (c *Counter) Stopping(ctx context.Context, facts *lifecycle.Facts, offered 
 		return
 	}
 	broker.Wait(ctx, idleDelay)
-	c.idle[0] = c.read(ctx)
-	broker.Wait(ctx, min(max(minIdle, idleMessages*facts.OfferedUntil/time.Duration(max(1, offered))), maxIdle))
-	c.idle[1] = c.read(ctx)
+	c.idle.start = c.read(ctx)
+	idleTime := idleMessages * facts.OfferedUntil / time.Duration(max(1, offered))
+	broker.Wait(ctx, min(max(minIdle, idleTime), maxIdle))
+	c.idle.end = c.read(ctx)
 }
 
 // Bounds of the wait for the sessions of a service that has exited.

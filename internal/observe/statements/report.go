@@ -35,7 +35,7 @@ func (c *Counter) Report(facts *lifecycle.Facts, res *result.Result, f *validate
 	w := &result.Work{Messages: messages, Seconds: to.at.Sub(from.at).Seconds()}
 	if res.Service.Publishes != nil { // the wire was observed
 		w.PublishesPerMessage = perMessage(w, to.publishes-from.publishes)
-		w.IdlePublishesPerSecond = c.idleRate(c.idle[1].publishes - c.idle[0].publishes)
+		w.IdlePublishesPerSecond = c.idleRate(c.idle.end.publishes - c.idle.start.publishes)
 	}
 	res.Work = w
 	if res.Commits() != nil {
@@ -50,13 +50,14 @@ func (c *Counter) Report(facts *lifecycle.Facts, res *result.Result, f *validate
 	w.Tables = c.tables()
 }
 
-// span returns the readings between which the work is counted. last has the counters that lag behind.
+// span returns the readings between which the work is counted. Commits and session times are reported late, so
+// they are counted up to last instead of to.
 func (c *Counter) span() (from, to, last *reading) {
 	switch {
 	case c.underLoad():
-		return &c.load[0], &c.load[1], &c.load[1]
+		return &c.load.start, &c.load.end, &c.load.end
 	case c.cfg.Load.Backlog > 0: // the service has been restarted since it was ready
-		return &c.load[0], &c.drained, &c.stopped
+		return &c.load.start, &c.drained, &c.stopped
 	default:
 		return &c.ready, &c.drained, &c.stopped
 	}
@@ -79,22 +80,25 @@ func (c *Counter) addStatements(w *result.Work, from, to *reading) {
 	for _, text := range slices.Sorted(maps.Keys(to.statements)) {
 		if e := to.statements[text].Since(from.statements[text]); e.Calls > 0 {
 			total = total.Plus(e)
-			idle := c.idleRate(c.idle[1].statements[text].Since(c.idle[0].statements[text]).Calls)
+			idle := c.idleRate(c.idle.end.statements[text].Since(c.idle.start.statements[text]).Calls)
 			all = append(all, result.Statement{Text: text, Calls: e.Calls, Rows: e.Rows, Blocks: e.Blocks, Seconds: e.Seconds, IdleCallsPerSecond: idle})
 		}
 	}
+	// A statement ranks by its largest share of the calls, the blocks or the time.
 	share := func(s result.Statement) float64 {
 		return max(float64(s.Calls)/float64(total.Calls), float64(s.Blocks)/float64(max(1, total.Blocks)), s.Seconds/cmp.Or(total.Seconds, 1))
 	}
 	slices.SortStableFunc(all, func(a, b result.Statement) int { return cmp.Compare(share(b), share(a)) })
 	w.Statements = slices.Clone(all[:min(len(all), maxStatements)])
-	w.StatementsPerMessage, w.RowsPerMessage, w.BlocksPerMessage = perMessage(w, total.Calls), perMessage(w, total.Rows), perMessage(w, total.Blocks)
+	w.StatementsPerMessage = perMessage(w, total.Calls)
+	w.RowsPerMessage = perMessage(w, total.Rows)
+	w.BlocksPerMessage = perMessage(w, total.Blocks)
 }
 
 // idleRate returns the rate of what happened n times while there were no messages, or nil.
 func (c *Counter) idleRate(n int64) *float64 {
-	from := &c.idle[0]
-	to := &c.idle[1]
+	from := &c.idle.start
+	to := &c.idle.end
 	if to.at.IsZero() || errors.Join(from.err, to.err) != nil {
 		return nil
 	}

@@ -20,8 +20,8 @@ func reported(load profile.Load, change func(*Counter)) (*result.Work, []result.
 	at := func(second, calls int64) reading {
 		return reading{at: c.Clock.Start().Add(time.Duration(second) * time.Second), statements: map[string]postgres.Executed{"migration": {Calls: 9}, "q": {Calls: calls}}}
 	}
-	c.ready, c.load, c.drained, c.idle = at(0, 0), [2]reading{at(1, 50), at(3, 90)}, at(4, 110), [2]reading{at(5, 114), at(7, 122)}
-	c.stopped = c.idle[1]
+	c.ready, c.load, c.drained, c.idle = at(0, 0), interval{at(1, 50), at(3, 90)}, at(4, 110), interval{at(5, 114), at(7, 122)}
+	c.stopped = c.idle.end
 	change(c)
 	o := &lifecycle.Facts{History: lifecycle.NewHistory(), Drained: true}
 	for i := range 40 {

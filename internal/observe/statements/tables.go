@@ -49,12 +49,13 @@ func (c *Counter) tables() []result.Table {
 }
 
 // withPartition adds what happened to one partition, or to the whole of a table without any. The planner
-// scans an empty one whatever its indexes, so that does not count.
+// scans an empty partition whatever its indexes, so scans that read no rows do not count.
 func withPartition(sum result.Table, was, now postgres.Table) result.Table {
 	sum.RowsAdded += now.Rows - was.Rows
 	sum.Indexes = max(sum.Indexes, now.Indexes)
 	if now.SeqRows > was.SeqRows {
-		sum.SizeKnown = now.SizeKnown && (sum.SizeKnown || sum.SeqRows == 0)
+		earlierSizesKnown := sum.SizeKnown || sum.SeqRows == 0
+		sum.SizeKnown = now.SizeKnown && earlierSizesKnown
 		sum.SeqScans += now.SeqScans - was.SeqScans
 		sum.SeqRows += now.SeqRows - was.SeqRows
 	}

@@ -39,7 +39,22 @@ func (v *View) Unresolved() int { return v.Backlog + v.Pending + v.Unreported + 
 // message. It is designed to be called about ten times a second: an unchanged page costs a few
 // nanoseconds, a changed one about 10 µs.
 func (l *Ledger) View(now time.Duration) View {
-	return l.view(now, l.scan(now, time.Duration(l.goneBefore.Load())))
+	total := l.scan(now, time.Duration(l.goneBefore.Load()))
+	v := View{
+		At: now, GracePeriod: l.gracePeriod, Work: age(now, total.oldestEntered), Unsettled: age(now, total.oldestDue), Backlog: total.backlog, Held: total.held,
+		Pending: total.pending, Tiers: make(map[string]time.Duration, len(l.tiers)), InTier: make(map[string]int, len(l.tiers)),
+	}
+	for i, name := range l.tiers {
+		t := total.tier(i)
+		v.Tiers[name], v.InTier[name] = age(now, t.oldest), t.count
+		v.Retry = max(v.Retry, v.Tiers[name])
+		v.RetryDebt += t.count
+	}
+	v.Parking = age(now, l.parking.oldest(now))
+	if d := l.depths.Load(); d != nil {
+		l.addServiceState(&v, d)
+	}
+	return v
 }
 
 // TakeEnded returns the highest age at which a message was handled or parked since the last call. A
@@ -48,7 +63,10 @@ func (l *Ledger) View(now time.Duration) View {
 func (l *Ledger) TakeEnded() time.Duration { return time.Duration(l.ended.Swap(0)) }
 
 func (l *Ledger) recordEnded(age time.Duration) {
-	for l.pollState == nil {
+	if l.pollState != nil { // see TakeEnded
+		return
+	}
+	for {
 		if highest := l.ended.Load(); int64(age) <= highest || l.ended.CompareAndSwap(highest, int64(age)) {
 			return
 		}
@@ -89,24 +107,6 @@ func (l *Ledger) activate(pages ...*page) {
 			l.active = append(l.active, p)
 		}
 	}
-}
-
-func (l *Ledger) view(now time.Duration, total pageSummary) View {
-	v := View{
-		At: now, GracePeriod: l.gracePeriod, Work: age(now, total.oldestEntered), Unsettled: age(now, total.oldestDue), Backlog: total.backlog, Held: total.held,
-		Pending: total.pending, Tiers: make(map[string]time.Duration, len(l.tiers)), InTier: make(map[string]int, len(l.tiers)),
-	}
-	for i, name := range l.tiers {
-		t := total.tier(i)
-		v.Tiers[name], v.InTier[name] = age(now, t.oldest), t.count
-		v.Retry = max(v.Retry, v.Tiers[name])
-		v.RetryDebt += t.count
-	}
-	v.Parking = age(now, l.parking.oldest(now))
-	if d := l.depths.Load(); d != nil {
-		l.addServiceState(&v, d)
-	}
-	return v
 }
 
 func age(now, since time.Duration) time.Duration {

@@ -36,7 +36,9 @@ func (l *Ledger) SetDepths(at time.Duration, d QueueDepths) {
 	}
 	l.depths.Store(&d)
 	before := at - l.gracePeriod
-	if time.Duration(l.lastQueued.Load()) <= before || d.CountsOnly && d.Waiting() == d.Held {
+	emptyForGracePeriod := time.Duration(l.lastQueued.Load()) <= before
+	onlyHeldRemain := d.CountsOnly && d.Waiting() == d.Held
+	if emptyForGracePeriod || onlyHeldRemain {
 		l.goneBefore.Store(int64(before))
 	}
 }

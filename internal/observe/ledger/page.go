@@ -83,19 +83,19 @@ func (p *page) reopen(i int, change func(*record)) (reopened bool) {
 		r = &closed
 	}
 	change(r)
-	switch {
-	case !r.closed() && !open:
-		if p.reopened == nil {
-			p.reopened = map[int]*record{}
-		}
-		p.reopened[i] = r
-		return len(p.reopened) == 1
-	case !r.closed():
+	if r.closed() {
+		p.setCompactState(i, r.state())
+		delete(p.reopened, i)
 		return false
 	}
-	p.setCompactState(i, r.state())
-	delete(p.reopened, i)
-	return false
+	if open {
+		return false
+	}
+	if p.reopened == nil {
+		p.reopened = map[int]*record{}
+	}
+	p.reopened[i] = r
+	return len(p.reopened) == 1
 }
 
 // compactState returns the state of the i-th message of a compacted page. The caller holds the lock.
@@ -198,7 +198,8 @@ func (p *page) summarise(now, goneBefore time.Duration) pageSummary {
 
 // add adds one record to the summary.
 func (s *pageSummary) add(r *record, now, goneBefore time.Duration) {
-	if r.place == unseen || r.place == finished || r.place == ready && r.readyAt < goneBefore {
+	isGone := r.place == ready && r.readyAt < goneBefore
+	if r.place == unseen || r.place == finished || isGone {
 		return
 	}
 	s.oldestDue = min(s.oldestDue, r.scheduled)
@@ -230,11 +231,10 @@ func (s *pageSummary) addInTier(r *record, now time.Duration) {
 	t.oldest = min(t.oldest, r.entered)
 }
 
-// merge adds another page's summary to this one.
+// merge adds the ages and counts of another page to this summary.
 func (s *pageSummary) merge(o pageSummary) {
 	s.oldestDue = min(s.oldestDue, o.oldestDue)
 	s.oldestEntered = min(s.oldestEntered, o.oldestEntered)
-	s.nextReadyAt = min(s.nextReadyAt, o.nextReadyAt)
 	s.pending += o.pending
 	s.backlog += o.backlog
 	s.held += o.held

@@ -194,7 +194,7 @@ func (r *record) redrive(at time.Duration) {
 // closed reports whether no more events are expected: the producer is done with the message, and it
 // was either handled or never reached a queue.
 func (r *record) closed() bool {
-	return r.marks&(lastPublish|awaitingResult) == lastPublish && r.place == finished
+	return r.has(lastPublish) && !r.has(awaitingResult) && r.place == finished
 }
 
 // state is the one-byte form of a record. It is all that the account needs, and all that is kept
@@ -224,7 +224,8 @@ func (r *record) state() state {
 	if r.has(delivered) {
 		s |= stateDelivered
 	}
-	if r.place == inTier || r.place == ready && r.has(delivered) { // a released message may not be in the work queue: a delivery limit can remove it
+	wasReleased := r.place == ready && r.has(delivered) // a delivery limit may have removed it from the work queue
+	if r.place == inTier || wasReleased {
 		s |= stateWaiting
 	}
 	return s

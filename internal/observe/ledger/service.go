@@ -43,7 +43,8 @@ func (l *Ledger) addServiceState(v *View, d *QueueDepths) {
 	}
 	v.distribute(d)
 	v.WorkBound = v.Work
-	v.Work, v.Unsettled = max(0, v.Work-p.Lag), max(p.Ended, v.Unsettled-p.Lag) // the messages may have finished since the poll
+	v.Work = max(0, v.Work-p.Lag) // the messages may have finished since the poll
+	v.Unsettled = max(p.Ended, v.Unsettled-p.Lag)
 }
 
 // addUnreported assigns the unreported messages (see PollState) to the places where the broker

@@ -66,7 +66,7 @@ func (c *channel) serviceMethod(m *frame.Method) error {
 	case frame.BasicAck, frame.BasicNack, frame.BasicReject:
 		return c.settle(m)
 	case frame.BasicPublish:
-		c.incoming[fromService].begin(Published, Event{Exchange: c.tracker.intern(m.Exchange), RoutingKey: c.tracker.intern(m.RoutingKey), Mandatory: m.Mandatory})
+		c.incoming[fromService].begin(Event{Kind: Published, Exchange: c.tracker.intern(m.Exchange), RoutingKey: c.tracker.intern(m.RoutingKey), Mandatory: m.Mandatory})
 	case frame.QueueDeclare:
 		c.declare(m)
 	case frame.BasicQos:
@@ -104,7 +104,7 @@ func (c *channel) brokerMethod(m *frame.Method) error {
 	case frame.BasicAck, frame.BasicNack:
 		return c.confirm(m)
 	case frame.BasicReturn:
-		c.incoming[fromBroker].begin(Returned, Event{Exchange: c.tracker.intern(m.Exchange), RoutingKey: c.tracker.intern(m.RoutingKey)})
+		c.incoming[fromBroker].begin(Event{Kind: Returned, Exchange: c.tracker.intern(m.Exchange), RoutingKey: c.tracker.intern(m.RoutingKey)})
 	case frame.QueueDeclareOk:
 		return c.declareOk(m)
 	case frame.BasicConsumeOk:

@@ -37,6 +37,7 @@ func (cs *consumers) limit(cons *consumer) int {
 	if cons.autoAck {
 		return 0
 	}
+	// The lower of the two limits applies. A limit that is not set (0) is replaced by the other.
 	return min(cmp.Or(cons.prefetch, cs.globalPrefetch), cmp.Or(cs.globalPrefetch, cons.prefetch))
 }
 

@@ -21,8 +21,7 @@ type content struct {
 	header    string // the content header, for Config.Identify and Config.Trace
 }
 
-func (c *content) begin(kind Kind, e Event) {
-	e.Kind = kind
+func (c *content) begin(e Event) {
 	c.event = e
 	c.awaits = frame.TypeHeader
 }
@@ -62,11 +61,13 @@ func (t *tracker) readHeader(in *content, f *frame.Frame) error {
 		in.event.Persistent = h.Persistent
 		in.event.Expiration = h.Expiration
 	}
-	if t.identify != nil {
-		in.awaits = frame.TypeBody
-		in.remaining = h.BodySize
-		in.keepsBody = true
+	in.awaits = frame.TypeBody
+	in.remaining = h.BodySize
+	if t.identify != nil || t.trace != nil {
 		in.header = string(f.Payload)
+	}
+	if t.identify != nil {
+		in.keepsBody = true
 		if h.BodySize > maxBody {
 			return errBodySize
 		}
@@ -77,12 +78,8 @@ func (t *tracker) readHeader(in *content, f *frame.Frame) error {
 		id = cmp.Or(t.idPlace.Find(h.MessageID, h.CorrelationID, func(string) string { return t.header.text }, nil), id)
 	}
 	in.event.Seq = t.sequence(id)
-	in.awaits = frame.TypeBody
-	in.remaining = h.BodySize
-	in.keepsBody = (t.idPlace.Body != nil || t.trace != nil) && h.BodySize <= maxBody
-	if t.trace != nil {
-		in.header = string(f.Payload)
-	}
+	needsBody := t.idPlace.Body != nil || t.trace != nil
+	in.keepsBody = needsBody && h.BodySize <= maxBody
 	if t.idPlace.Body != nil && !in.keepsBody && in.event.Seq == envelope.NoSeq {
 		return errBodySize
 	}
@@ -108,7 +105,7 @@ func (c *channel) complete(in *content) {
 	}
 }
 
-// readBody identifies a message whose body was kept, if that takes the body.
+// readBody identifies a complete message, if Config.Identify or Config.ID needs the body for that.
 func (t *tracker) readBody(in *content) {
 	switch {
 	case t.identify != nil:

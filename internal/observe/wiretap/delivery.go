@@ -56,7 +56,7 @@ func (c *channel) beginDelivery(m *frame.Method, queue string, autoAck bool) err
 		return errTagOrder
 	}
 	c.lastTag = m.Tag
-	c.incoming[fromBroker].begin(Delivered, Event{Queue: queue, Redelivered: m.Redelivered, AutoAck: autoAck})
+	c.incoming[fromBroker].begin(Event{Kind: Delivered, Queue: queue, Redelivered: m.Redelivered, AutoAck: autoAck})
 	return nil
 }
 

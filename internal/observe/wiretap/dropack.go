@@ -76,7 +76,10 @@ func (t *tracker) removeDrop(d *dropRequest) bool {
 func (t *tracker) dropsAck(covered []entry[delivery]) bool {
 	return t.takeDrop(func(d *dropRequest) bool {
 		return !d.confirm && slices.ContainsFunc(covered, func(e entry[delivery]) bool {
-			return !e.removed && e.value.seq != envelope.NoSeq && (!d.afterPublish || t.republished(&e.value))
+			if e.removed || e.value.seq == envelope.NoSeq {
+				return false
+			}
+			return !d.afterPublish || t.republished(&e.value)
 		})
 	})
 }
@@ -85,7 +88,8 @@ func (t *tracker) dropsAck(covered []entry[delivery]) bool {
 func (t *tracker) dropsConfirm(covered []entry[publish]) bool {
 	return t.takeDrop(func(d *dropRequest) bool {
 		return d.confirm && slices.ContainsFunc(covered, func(e entry[publish]) bool {
-			return !e.removed && !e.value.returned && (e.value.seq != envelope.NoSeq || e.value.origin.Key != "")
+			isOfRun := e.value.seq != envelope.NoSeq || e.value.origin.Key != ""
+			return !e.removed && !e.value.returned && isOfRun
 		})
 	})
 }

@@ -99,7 +99,7 @@ type Event struct {
 	Persistent  bool // of a publish: it has delivery mode 2
 }
 
-// Origin is what a service has given the event of a request, or of a message.
+// Origin is what links an event that a service publishes to the request or message that caused it.
 type Origin struct {
 	EventID string // "" if it has none
 	Key     string // if it has a key instead of the request's id; Seq is then envelope.NoSeq

@@ -60,14 +60,14 @@ func (s *session) leavesByAMQP10(chunk []byte) bool {
 }
 
 // openFrame returns the first frame that a client sends outside the SASL layer (AMQP 1.0, sections 2.2,
-// 2.3 and 5.3). It is nil and complete for another protocol.
+// 2.3 and 5.3). complete is false while more bytes are needed. For another protocol, it returns nil and true.
 func openFrame(b []byte) (open []byte, complete bool) {
 	const headSize, typeOffset, typeAMQP = 8, 5, 0
 	for first := true; len(b) >= headSize; first = false {
 		size := uint64(binary.BigEndian.Uint32(b))
 		switch head := string(b[:headSize]); {
 		case strings.HasPrefix(head, "AMQP") && strings.HasSuffix(head, "\x01\x00\x00"):
-			size = headSize
+			size = headSize // skip the protocol header of AMQP 1.0, or of its SASL layer
 		case first, size < headSize:
 			return nil, true
 		case size > uint64(len(b)):

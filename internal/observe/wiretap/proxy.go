@@ -153,26 +153,18 @@ func (p *Proxy) Attach(o Observer) { p.tracker.attach(o) }
 func (p *Proxy) Unacked() map[string]int { return p.tracker.unacked.snapshot() }
 
 // Incomplete returns the reason of the first Blind event, or "" if all traffic was parsed.
-func (p *Proxy) Incomplete() string {
-	if reason := p.tracker.incomplete.Load(); reason != nil {
-		return *reason
-	}
-	return ""
-}
+func (p *Proxy) Incomplete() string { return loadText(&p.tracker.incomplete) }
 
 // Refusal returns the broker's error of the first Refused event, or "" if there was none. It does
 // not need an observer.
-func (p *Proxy) Refusal() string {
-	if reason := p.tracker.refusal.Load(); reason != nil {
-		return *reason
-	}
-	return ""
-}
+func (p *Proxy) Refusal() string { return loadText(&p.tracker.refusal) }
 
 // Left describes the first connection that was refused for Config.Vhost, or returns "".
-func (p *Proxy) Left() string {
-	if opened := p.tracker.left.Load(); opened != nil {
-		return *opened
+func (p *Proxy) Left() string { return loadText(&p.tracker.left) }
+
+func loadText(p *atomic.Pointer[string]) string {
+	if text := p.Load(); text != nil {
+		return *text
 	}
 	return ""
 }

@@ -47,7 +47,9 @@ func (c *channel) emitPublished(p *publish) {
 func (c *channel) returned(e *Event) {
 	unconfirmed := c.unconfirmed.all()
 	for i := range unconfirmed {
-		if p := &unconfirmed[i].value; !unconfirmed[i].removed && p.mandatory && !p.returned && p.seq == e.Seq && p.origin == e.Origin && p.exchange == e.Exchange && p.routingKey == e.RoutingKey {
+		p := &unconfirmed[i].value
+		canReturn := !unconfirmed[i].removed && p.mandatory && !p.returned
+		if canReturn && p.seq == e.Seq && p.origin == e.Origin && p.exchange == e.Exchange && p.routingKey == e.RoutingKey {
 			p.returned = true
 			break
 		}

@@ -17,7 +17,8 @@ func isRefusal(m *frame.Method) bool {
 		return m.Code == frame.AccessRefused
 	case frame.ConnectionOpen, frame.ExchangeDeclare, frame.ExchangeBind, frame.QueueDeclare, frame.QueueBind,
 		frame.BasicQos, frame.BasicConsume, frame.BasicGet, frame.BasicPublish:
-		return m.Code < frame.FrameError || m.Code > frame.UnexpectedFrame || m.Code == frame.CommandInvalid
+		isMalformed := frame.FrameError <= m.Code && m.Code <= frame.UnexpectedFrame && m.Code != frame.CommandInvalid
+		return !isMalformed
 	default:
 		return false
 	}
@@ -39,7 +40,7 @@ func (s *session) noteRefusal(channel uint16, m *frame.Method) {
 // minFrameMax is the lowest frame_max that RabbitMQ accepts since 4.1.0 (see its release notes).
 const minFrameMax = 8192
 
-// SmallFramePrefix starts the text of a refusal for a lower one, which has its own fix.
+// SmallFramePrefix starts the text of a refusal for a frame_max below minFrameMax, which has its own fix.
 const SmallFramePrefix = "frame_max "
 
 // checkFrameMax records why the broker is about to close the socket without a reason.

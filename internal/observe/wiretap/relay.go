@@ -93,13 +93,13 @@ func propagateClose(readErr error, src, dst *net.TCPConn) {
 	_ = src.Close()
 }
 
-// cutAtDroppedAck ends a connection at a dropped ack. The broker gets the bytes before the ack and then a
-// half-close, since a reset could discard them.
-func cutAtDroppedAck(service, broker *net.TCPConn, before []byte) {
-	reset(service)
-	_ = broker.SetDeadline(time.Now().Add(flushTimeout))
-	_, _ = broker.Write(before)
-	_ = broker.CloseWrite()
+// cutAtDroppedAck ends a connection at a dropped ack or confirm from src. dst gets the bytes before that frame and
+// then a half-close, since a reset could discard them.
+func cutAtDroppedAck(src, dst *net.TCPConn, before []byte) {
+	reset(src)
+	_ = dst.SetDeadline(time.Now().Add(flushTimeout))
+	_, _ = dst.Write(before)
+	_ = dst.CloseWrite()
 }
 
 func reset(c *net.TCPConn) {

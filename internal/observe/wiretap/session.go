@@ -120,7 +120,7 @@ func (s *session) connectionMethod(from direction, m *frame.Method) {
 	}
 	switch m.ID {
 	case frame.ConnectionStart:
-		s.noGlobalQos = deniesGlobalQos(m.Text)
+		s.noGlobalQos = isAtLeast(m.Text, 4, 3) // RabbitMQ 4.3 denies the deprecated feature global_qos by default
 		s.noSmallFrames = isAtLeast(m.Text, 4, 1)
 	case frame.ConnectionOpenOk:
 		if !s.connected {
@@ -135,14 +135,10 @@ func (s *session) connectionMethod(from direction, m *frame.Method) {
 	}
 }
 
-// deniesGlobalQos reports whether a version of RabbitMQ denies the deprecated feature global_qos by
-// default.
-func deniesGlobalQos(version string) bool { return isAtLeast(version, 4, 3) }
-
 func isAtLeast(version string, major, minor int) bool {
 	var has [2]int
 	_, _ = fmt.Sscanf(version, "%d.%d", &has[0], &has[1]) // an unknown version is 0.0
-	return has[0] > major || has[0] == major && has[1] >= minor
+	return slices.Compare(has[:], []int{major, minor}) >= 0
 }
 
 func (s *session) openChannel(number uint16) {

@@ -56,7 +56,8 @@ func (f readerFunc) Read(p []byte) (int, error) { return f(p) }
 
 func (s *shortening) read(ctx context.Context, p []byte) (int, error) {
 	for s.ready == 0 {
-		if s.scan(ctx); s.ready > 0 {
+		s.scan(ctx)
+		if s.ready > 0 {
 			break
 		}
 		if s.err != nil {
@@ -85,7 +86,8 @@ func (s *shortening) scan(ctx context.Context) {
 	for s.begun && !s.opaque {
 		var f frame.Frame
 		complete, err := split(&f, s.buffer[s.ready:])
-		if s.opaque = err != nil; !complete {
+		s.opaque = err != nil
+		if !complete {
 			break
 		}
 		s.ready += f.Size

@@ -36,7 +36,7 @@ type cpuTimes struct {
 	known              bool
 }
 
-// Indexes of the fields in the first line of /proc/stat (proc(5)).
+// Indexes of the numbers that follow "cpu" in the first line of /proc/stat (proc(5)).
 const idleField, iowaitField, stealField = 3, 4, 7
 
 func readCPU() cpuTimes {

@@ -82,8 +82,8 @@ func (t *totals) since(before *totals, span time.Duration) validate.Pressure {
 	}
 }
 
-// since returns the wait between two readings, or nil if a reading is unknown or no thread ran. The
-// total can be negative, and is then discarded, because an exited thread drops out of the sums.
+// since returns the wait between two readings, or nil if a reading is unknown or no thread ran. It also returns nil
+// if the total wait has fallen, which can happen when a thread exits and drops out of the sums.
 func (s schedStats) since(before schedStats) *validate.ThreadWait {
 	total := s.waited - before.waited
 	runs := s.runs - before.runs
@@ -137,7 +137,7 @@ func upperEdge(lower, upper float64) float64 {
 // unknown.
 func treeTicks(roots []int) uint64 {
 	all := slices.Clone(roots)
-	for _, root := range roots { // one may be below another
+	for _, root := range roots { // a root may be a descendant of another root, so duplicates are removed below
 		all = append(all, child.Descendants(root)...)
 	}
 	var sum time.Duration

@@ -100,7 +100,7 @@ func (l *Logs) Rotate(now time.Duration) error {
 	var err error
 	all := l.set.All()
 	for i, r := range all {
-		if !r.isAliasOf(all[:i]) {
+		if !r.isAliasOf(all[:i]) { // aliases share one interval, which is closed once and written to all their logs
 			err = errors.Join(err, r.WriteInterval(from, to, l.logsOf(r)...))
 		}
 	}

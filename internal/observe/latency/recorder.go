@@ -33,6 +33,9 @@ const (
 // Recorder is a histogram of durations with three significant digits from 1 µs to 1 h; shorter ones
 // are exact to the nanosecond. It is safe for concurrent use; call NewRecorder.
 //
+// A sample is first appended to a buffer. Each flush adds the buffer to two histograms: active, which covers the
+// current interval of the log, and total, which covers the whole run.
+//
 // One mutex guards the active histogram, and is normally held only for an append. A sample costs
 // about 25 ns (see the benchmark), so even 100,000 samples a second hold the lock 0.25 % of the
 // time. A recorder per goroutine would instead cost several 264 KiB count arrays each. Slow
@@ -74,16 +77,6 @@ func newRecorder(name string, mu *sync.Mutex) *Recorder {
 	return &Recorder{name, &samples{
 		mu: mu, buffered: make([]time.Duration, 0, batchSize), active: newHistogram(), total: newHistogram().Export(), spare: newHistogram(),
 	}}
-}
-
-// newRecordersWithOneLock returns recorders that share one mutex, because one event updates them all.
-func newRecordersWithOneLock(names ...string) (*sync.Mutex, []*Recorder) {
-	mu := newMutex()
-	all := make([]*Recorder, len(names))
-	for i, name := range names {
-		all[i] = newRecorder(name, mu)
-	}
-	return mu, all
 }
 
 func newHistogram() *hdrhistogram.Histogram { return hdrhistogram.New(lowest, int64(Max), digits) }
@@ -208,8 +201,9 @@ func (r *Recorder) snapshot() *hdrhistogram.Histogram {
 // Window reads quantiles of the samples that a recorder has received between two calls,
 // independently of log rotation. It is not safe for concurrent use.
 type Window struct {
-	recorder      *Recorder
-	before, fresh []int64 // the recorder's counts at the last call; a buffer for the difference
+	recorder *Recorder
+	before   []int64 // the recorder's counts at the last call
+	fresh    []int64 // reused buffer for the counts that were added since then
 }
 
 // NewWindow returns a window that starts at the recorder's first sample.
@@ -226,26 +220,24 @@ func (w *Window) Next(quantiles ...float64) []time.Duration {
 	}
 	var total int64
 	for i, n := range w.fresh {
-		w.fresh[i], w.before[i] = n-w.before[i], n
+		w.fresh[i] = n - w.before[i]
+		w.before[i] = n
 		total += w.fresh[i]
 	}
 	if total == 0 {
 		return nil
 	}
 	out := make([]time.Duration, len(quantiles))
-	i := 0
-	seen := w.fresh[0]
-	for k, q := range quantiles {
-		for rank := min(total, max(1, int64(q*float64(total)+0.5))); seen < rank; seen += w.fresh[i] {
-			i++
+	bucket := 0
+	seen := w.fresh[0] // samples up to and including bucket
+	for i, q := range quantiles {
+		rank := min(total, max(1, int64(q*float64(total)+0.5)))
+		for seen < rank {
+			bucket++
+			seen += w.fresh[bucket]
 		}
-		out[k] = upperBound(i)
+		lower, width := rangeOf(bucket)
+		out[i] = lower + width - 1 // the longest duration in the bucket
 	}
 	return out
-}
-
-// upperBound returns the longest duration that indexOf maps to i.
-func upperBound(i int) time.Duration {
-	magnitude := max(i/subBuckets-1, 0)
-	return time.Duration(i-magnitude*subBuckets+1)<<magnitude - 1
 }

@@ -31,21 +31,22 @@ type Set struct {
 	DelayError            *Recorder // from written to a retry tier to delivered again, minus the tier's TTL; warm-up included
 	Response              *Recorder // from due to the end of an HTTP response; nil unless the load is requests
 
-	confirmMu *sync.Mutex // shared by Confirm and Acceptance
+	confirmMu *sync.Mutex // shared by Confirm and Acceptance, because one event updates both
 	handleMu  *sync.Mutex // shared by Service and both sojourns
 }
 
 // NewSet returns empty recorders.
 func NewSet() *Set {
-	confirmMu, settled := newRecordersWithOneLock("confirm", "acceptance")
-	handleMu, handled := newRecordersWithOneLock("service", "sojourn", "sojourn_uncorrected")
+	confirmMu := newMutex()
+	handleMu := newMutex()
+	confirm := newRecorder("confirm", confirmMu)
 	return &Set{
-		Confirm:               settled[0],
-		Acceptance:            settled[1],
-		AcceptanceUncorrected: settled[0].Alias("acceptance_uncorrected"),
-		Service:               handled[0],
-		Sojourn:               handled[1],
-		SojournUncorrected:    handled[2],
+		Confirm:               confirm,
+		Acceptance:            newRecorder("acceptance", confirmMu),
+		AcceptanceUncorrected: confirm.Alias("acceptance_uncorrected"),
+		Service:               newRecorder("service", handleMu),
+		Sojourn:               newRecorder("sojourn", handleMu),
+		SojournUncorrected:    newRecorder("sojourn_uncorrected", handleMu),
 		confirmMu:             confirmMu,
 		handleMu:              handleMu,
 		ScheduleLag:           NewRecorder("schedule_lag"),
@@ -116,7 +117,8 @@ func (s *Set) Delivered(e event.Delivered) {
 // scheduled by this run, and has only a service time. A SentAt of 0 means unknown, since nothing is
 // sent at offset 0.
 func (s *Set) Handled(e event.Handled) {
-	if e.Warmup || (e.Result != event.Applied && e.Result != event.Refused) {
+	tookEffect := e.Result == event.Applied || e.Result == event.Refused
+	if e.Warmup || !tookEffect {
 		return
 	}
 	s.handleMu.Lock()

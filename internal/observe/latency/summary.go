@@ -24,16 +24,11 @@ type Summary struct {
 
 // Summary returns count, mean and quantiles of all samples so far, and false when there are none.
 func (r *Recorder) Summary() (Summary, bool) {
-	samples := r.snapshot()
-	if samples.TotalCount() == 0 {
+	h := r.snapshot()
+	if h.TotalCount() == 0 {
 		return Summary{}, false
 	}
-	return summarise(samples), true
-}
-
-// summarise reads minimum and maximum as quantiles, which avoids the library's slow iteration over
-// every count.
-func summarise(h *hdrhistogram.Histogram) Summary {
+	// Minimum and maximum are read as quantiles, which avoids the library's slow iteration over every count.
 	q := h.ValueAtPercentilesSlice([]float64{0, 1, 50, 90, 95, 99, 99.9, 100})
 	return Summary{
 		Count: h.TotalCount(),
@@ -46,7 +41,7 @@ func summarise(h *hdrhistogram.Histogram) Summary {
 		P99:   seconds(q[5]),
 		P999:  seconds(q[6]),
 		Max:   seconds(q[7]),
-	}
+	}, true
 }
 
 func mean(h *hdrhistogram.Histogram) float64 {
@@ -73,30 +68,36 @@ func (r *Recorder) Buckets(bounds []time.Duration) (cumulative []uint64, count u
 	defer r.mu.Unlock()
 	counts := r.total.Counts
 	from := 0
-	total := 0.0
-	add := func(to int) {
-		n, sum := countAndSum(counts[from:to], from)
+	totalNanos := 0.0
+	addUpTo := func(to int) {
+		n, nanos := countAndSum(counts[from:to], from)
 		count += n
-		total += sum
+		totalNanos += nanos
 		from = to
 	}
 	for _, bound := range bounds {
-		add(min(len(counts), indexOf(bound)+1))
+		addUpTo(min(len(counts), indexOf(bound)+1))
 		cumulative = append(cumulative, count)
 	}
-	add(len(counts))
-	return cumulative, count, time.Duration(total)
+	addUpTo(len(counts))
+	return cumulative, count, time.Duration(totalNanos)
 }
 
 // subBuckets is the number of histogram counts per power of two. Three digits need 2^11 steps, and
 // the lower half of those overlaps the previous power of two.
 const subBuckets = 1 << 10
 
-// indexOf returns the index of a duration's count, in the HdrHistogram layout with a unit of 1.
-// Each count is 2^magnitude wide.
+// indexOf returns the index of a duration's bucket, in the HdrHistogram layout with a unit of 1 ns. A bucket is
+// 2^magnitude ns wide: the first 2,048 buckets are 1 ns wide, the next 1,024 are 2 ns, the next 1,024 4 ns, and so on.
 func indexOf(d time.Duration) int {
 	magnitude := max(0, bits.Len64(uint64(d))-bits.Len(subBuckets))
 	return magnitude*subBuckets + int(d>>magnitude)
+}
+
+// rangeOf is the inverse of indexOf: the bucket at index holds the durations in [lower, lower+width).
+func rangeOf(index int) (lower, width time.Duration) {
+	magnitude := max(index/subBuckets-1, 0)
+	return time.Duration(index-magnitude*subBuckets) << magnitude, 1 << magnitude
 }
 
 // countAndSum returns the number of samples in a part of a histogram's counts, and their sum in
@@ -108,9 +109,8 @@ func countAndSum(counts []int64, first int) (samples uint64, sum float64) {
 		if n == 0 {
 			continue
 		}
-		i += first
-		magnitude := max(i/subBuckets-1, 0)
-		middle := int64(i-magnitude*subBuckets)<<magnitude + 1<<magnitude/2
+		lower, width := rangeOf(first + i)
+		middle := lower + width/2
 		samples += uint64(n)
 		sum += float64(n) * float64(middle)
 	}
@@ -127,9 +127,9 @@ func (r *Recorder) PartMeans(n int) []time.Duration {
 	}
 	out := make([]time.Duration, n)
 	part := 0
-	size := float64(total) / float64(n)
-	sum := 0.0
-	room := size
+	size := float64(total) / float64(n) // samples per part; a fraction of a sample is possible
+	sum := 0.0                          // nanoseconds in the current part
+	room := size                        // samples that the current part still lacks
 	for _, bucket := range samples.Distribution() {
 		value := float64(bucket.From+bucket.To) / 2
 		for count := float64(bucket.Count); count > 0 && part < n; {

@@ -41,9 +41,9 @@ func (b *builder) gauge(name, help string) prometheus.Gauge {
 	return g
 }
 
-// optionalGauge creates a gauge that has no series until it is set.
-func (b *builder) optionalGauge(name, help string) *prometheus.GaugeVec {
-	vec := prometheus.NewGaugeVec(prometheus.GaugeOpts{Namespace: namespace, Name: name, Help: help}, nil)
+// gaugeVec creates a gauge that has no series until one is set, even if it has no labels.
+func (b *builder) gaugeVec(name, help string, labels ...string) *prometheus.GaugeVec {
+	vec := prometheus.NewGaugeVec(prometheus.GaugeOpts{Namespace: namespace, Name: name, Help: help}, labels)
 	b.register(vec)
 	return vec
 }
@@ -57,9 +57,7 @@ func (b *builder) counters(name, help, label string, values []string) family[pro
 
 // gauges creates a gauge for each value of a label, and one for "other".
 func (b *builder) gauges(name, help, label string, values []string) family[prometheus.Gauge] {
-	vec := prometheus.NewGaugeVec(prometheus.GaugeOpts{Namespace: namespace, Name: name, Help: help}, []string{label})
-	b.register(vec)
-	return familyOf(vec.WithLabelValues, values)
+	return familyOf(b.gaugeVec(name, help, label).WithLabelValues, values)
 }
 
 // family holds the series of one instrument by label value. It is immutable, so it is read without

@@ -6,8 +6,8 @@ import (
 	"spillway/internal/result"
 )
 
-// derivedGauge is a gauge of the result that is no key of result.json. It comes from the methods of
-// result.Result that the terminal and the page use too.
+// derivedGauge is a gauge whose value is not stored in result.json. It is computed by the same methods of
+// result.Result that the terminal and the HTML report use.
 type derivedGauge struct {
 	desc    *prometheus.Desc
 	collect func(r *result.Result, series seriesFunc)

@@ -100,8 +100,10 @@ func (f *resultCollector) Collect(to chan<- prometheus.Metric) {
 	for _, verdict := range Verdicts() {
 		gauge(f.verdict, boolValue(verdict == string(res.Verdict)), verdict)
 	}
+	// After an incomplete audit, the parked count is only a lower bound, so a 0 is not exported.
+	parkedKnown := res.Messages.Parked > 0 || res.Messages.NotAudited == 0
 	for _, entry := range AccountEntries() {
-		if m := &res.Messages; entry != "parked" || m.Parked > 0 || m.NotAudited == 0 { // after an incomplete audit, parked is a lower bound
+		if entry != "parked" || parkedKnown {
 			lookup(f.account, "messages."+entry, entry)
 		}
 	}

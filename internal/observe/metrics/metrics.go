@@ -13,8 +13,8 @@
 //
 // METRICS.md lists every metric. A test of this package generates the list from the registry.
 //
-// A gauge that is no key of the result goes into derived.go, and a caveat also into
-// grafana/verdict.go.
+// A new gauge that is computed from the result, instead of read from one of its keys, goes into derived.go. A new
+// caveat of the verdict goes there and into grafana/verdict.go.
 package metrics
 
 import (
@@ -123,26 +123,18 @@ func (b *builder) buildInfo(o Options, goVersion string) {
 
 // settings registers a series for each setting that has an effect in the run.
 func (b *builder) settings(values map[string]float64) {
-	gauges := prometheus.NewGaugeVec(prometheus.GaugeOpts{
-		Namespace: namespace,
-		Name:      "setting",
-		Help:      "Value of a key of the profile; true is 1. Absent if the key has no effect in the run.",
-	}, []string{"key"})
+	gauges := b.gaugeVec("setting", "Value of a key of the profile; true is 1. Absent if the key has no effect in the run.", "key")
 	for key, value := range values {
 		gauges.WithLabelValues(key).Set(value)
 	}
-	b.register(gauges)
 }
 
 // changedSettings registers a series for each setting that is not at its default.
 func (b *builder) changedSettings(changes []profile.Change) {
-	info := prometheus.NewGaugeVec(prometheus.GaugeOpts{
-		Namespace: namespace,
-		Name:      "changed_setting_info",
-		Help:      "Always 1. A key of the profile that is not at its default. Keys with free text, such as commands and URLs, have no series.",
-	}, []string{"key", "value", "default"})
+	info := b.gaugeVec("changed_setting_info",
+		"Always 1. A key of the profile that is not at its default. Keys with free text, such as commands and URLs, have no series.",
+		"key", "value", "default")
 	for _, c := range changes {
 		info.WithLabelValues(c.Path, c.Value, c.Default).Set(1)
 	}
-	b.register(info)
 }

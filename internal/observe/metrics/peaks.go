@@ -18,18 +18,19 @@ const (
 	smoothedStormGauge = "retry_storm_smoothed_per_second"
 )
 
-// Bounds of the time that a peak covers. With the minimum, two servers that scrape every second do
-// not take the peaks from each other. The maximum is the longest interval that Prometheus can query
-// without gaps, by its default lookback of 5 minutes.
+// Bounds of the time that a peak covers. All scrapers share one "previous scrape", so without the minimum, two servers
+// that scrape every second would each miss the peaks that the other has read. The maximum is the longest interval that
+// Prometheus can query without gaps, by its default lookback of 5 minutes.
 const (
 	minPeakWindow = time.Second
 	maxPeakWindow = 5 * time.Minute
 )
 
-// peakLog remembers the recent values of some gauges. The zero value is empty.
+// peakLog remembers the recent peaks of some gauges. A new value removes the earlier ones that are not higher: of
+// 9, 4, 7, 2 it keeps 9, 7, 2. So each sample that remains is the highest from its time on. The zero value is empty.
 type peakLog struct {
 	mu      sync.Mutex
-	samples map[peakSeries][]peakSample // by time, without those that a later one reaches, so the values fall
+	samples map[peakSeries][]peakSample // oldest first
 }
 
 // peakSeries names a series: the metric without its namespace, and its place label if it has one.
@@ -40,7 +41,7 @@ type peakSample struct {
 	value float64
 }
 
-// add records a value. NaN, for unknown, replaces all earlier ones, and any later one replaces it.
+// add records a value. NaN means unknown: it removes all earlier samples, and the next value removes the NaN.
 func (l *peakLog) add(series peakSeries, value float64) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -48,7 +49,10 @@ func (l *peakLog) add(series peakSeries, value float64) {
 		l.samples = map[peakSeries][]peakSample{}
 	}
 	now := time.Now()
-	kept := slices.DeleteFunc(l.samples[series], func(s peakSample) bool { return !(s.value > value) || now.Sub(s.at) > maxPeakWindow })
+	kept := slices.DeleteFunc(l.samples[series], func(s peakSample) bool {
+		higher := s.value > value // false if either is NaN
+		return !higher || now.Sub(s.at) > maxPeakWindow
+	})
 	l.samples[series] = append(kept, peakSample{now, value})
 }
 
@@ -64,9 +68,9 @@ func (l *peakLog) highestSince(series peakSeries, from time.Time) (float64, bool
 	return 0, false
 }
 
-// WithPeaks returns a gatherer for one reader of the run's metrics. In it, the ages, the retry debt
-// and the storm size are the highest values since its previous Gather, so their maximum over time
-// is that of the result at any interval.
+// WithPeaks returns a gatherer for one reader of the run's metrics. It reports the ages, the retry debt and the storm
+// size as their highest values since its previous Gather. Their maximum in Prometheus therefore equals the maximum
+// in the result, whatever the scrape interval.
 func (s *state) WithPeaks(g prometheus.Gatherer) prometheus.Gatherer {
 	var mu sync.Mutex // guards previous
 	var previous time.Time

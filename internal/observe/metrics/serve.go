@@ -1,6 +1,7 @@
 package metrics
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -41,7 +42,7 @@ type Server struct {
 	started  int64              // scrapes started
 	finished int64              // scrapes completed
 	scrapers map[string]scraper // by host and user agent
-	changed  chan struct{}
+	changed  chan struct{}      // closed and replaced whenever a scrape completes
 }
 
 // Serve starts serving g at http://addr/metrics, and returns immediately. addr is host:port, or
@@ -49,9 +50,7 @@ type Server struct {
 // Addr returns the result. ctx bounds only the start, so a run that is being stopped can be scraped
 // until Close.
 func Serve(ctx context.Context, g prometheus.Gatherer, addr string) (*Server, error) {
-	if addr == "" {
-		addr = DefaultAddr
-	}
+	addr = cmp.Or(addr, DefaultAddr)
 	listener, err := listen(ctx, addr)
 	if err != nil {
 		return nil, fmt.Errorf("serve metrics on %s: %w", addr, err)
@@ -102,10 +101,7 @@ func listen(ctx context.Context, addr string) (net.Listener, error) {
 
 // CheckAddr returns an error if addr is not a valid address for Serve. "" means the default.
 func CheckAddr(addr string) error {
-	if addr == "" {
-		return nil
-	}
-	_, _, err := splitAddr(addr)
+	_, _, err := splitAddr(cmp.Or(addr, DefaultAddr))
 	return err
 }
 
@@ -180,18 +176,12 @@ func (s *Server) WaitScrape(ctx context.Context) error {
 // with a number above lastStale. The caller holds the lock.
 func (s *Server) scrapedAfter(lastStale int64) bool {
 	anyFresh := false
-	anyPrometheus := false
-	allFresh := true
 	for _, client := range s.scrapers {
-		fresh := client.latest > lastStale
-		anyFresh = anyFresh || fresh
-		if client.isPrometheus {
-			anyPrometheus = true
-			allFresh = allFresh && fresh
+		if client.latest > lastStale {
+			anyFresh = true
+		} else if client.isPrometheus {
+			return false
 		}
-	}
-	if anyPrometheus {
-		return allFresh
 	}
 	return anyFresh
 }
@@ -202,7 +192,7 @@ func (s *Server) countScrapes(next http.Handler) http.Handler {
 		number := s.beginScrape()
 		response := &responseWriter{ResponseWriter: w}
 		next.ServeHTTP(response, r)
-		if r.Method == http.MethodGet && response.complete() { // the route also matches HEAD, which is not a scrape
+		if r.Method == http.MethodGet && !response.failed { // the route also matches HEAD, which is not a scrape
 			s.finishScrape(number, r)
 		}
 	})
@@ -238,13 +228,12 @@ const maxScrapers = 100
 type responseWriter struct {
 	http.ResponseWriter
 
-	rejected bool // a status other than 200
-	failed   bool // a write failed
+	failed bool // the status was not 200, or a write failed
 }
 
 // WriteHeader implements http.ResponseWriter.
 func (w *responseWriter) WriteHeader(status int) {
-	w.rejected = w.rejected || status != http.StatusOK
+	w.failed = w.failed || status != http.StatusOK
 	w.ResponseWriter.WriteHeader(status)
 }
 
@@ -254,5 +243,3 @@ func (w *responseWriter) Write(p []byte) (int, error) {
 	w.failed = w.failed || err != nil
 	return n, err
 }
-
-func (w *responseWriter) complete() bool { return !w.rejected && !w.failed }

@@ -40,7 +40,8 @@ type bucket struct {
 	count uint64
 }
 
-// bucketsOf returns the finite buckets of a live histogram.
+// bucketsOf returns the finite buckets of a live histogram: its classic buckets and, for fineHistogram, one for each
+// further bound in fineBounds, with its count taken from the native buckets.
 func bucketsOf(metric string, h *dto.Histogram) (buckets []bucket) {
 	for _, b := range h.GetBucket() {
 		if !math.IsInf(b.GetUpperBound(), 1) {
@@ -64,7 +65,9 @@ func bucketsOf(metric string, h *dto.Histogram) (buckets []bucket) {
 	return buckets
 }
 
-// nativeBuckets decodes the spans and deltas of a native histogram.
+// nativeBuckets decodes a native histogram into cumulative buckets. A span is a run of consecutive buckets, at an
+// offset from the previous span. A delta is the difference between a bucket's count and that of the previous bucket.
+// A bucket's upper bound is 2^(index / 2^schema) seconds.
 func nativeBuckets(h *dto.Histogram) (buckets []bucket) {
 	deltas := h.GetPositiveDelta()
 	total := h.GetZeroCount()

@@ -13,6 +13,7 @@ import (
 	"fmt"
 	"net/http"
 	"net/url"
+	"slices"
 	"strings"
 	"sync"
 	"time"
@@ -50,7 +51,8 @@ type Options struct {
 	UserAgent string
 	Interval  time.Duration // between the samples of a series; 0 means MinInterval
 
-	// NativeHistograms adds them to the classic ones of live runs. A receiver without them fails the request.
+	// NativeHistograms makes live runs send native histograms besides the classic ones. A receiver that does not
+	// support native histograms fails the request.
 	NativeHistograms bool
 
 	Username, Password string // basic authentication
@@ -86,7 +88,7 @@ func New(o Options) (*Client, error) { return newClient(o, defaultLimits) }
 
 func newClient(o Options, l limits) (*Client, error) {
 	u, err := url.Parse(o.URL)
-	if err != nil || u.Scheme != "http" && u.Scheme != "https" || u.Hostname() == "" {
+	if err != nil || !slices.Contains([]string{"http", "https"}, u.Scheme) || u.Hostname() == "" {
 		return nil, errors.New("invalid URL: want one such as http://localhost:9090/api/v1/write") // the URL may hold a secret
 	}
 	if u.User != nil {
@@ -186,9 +188,11 @@ func (c *Client) drain(ctx context.Context) {
 		if len(batch) == 0 {
 			return
 		}
+		retried, err := c.write(ctx, batch)
 		// Only this client writes these series, in order. If a retry is out of order, an earlier
 		// attempt was stored, and its response was lost.
-		if retried, err := c.write(ctx, batch); err != nil && (!retried || !errors.Is(err, errOutOfOrder)) {
+		alreadyStored := retried && errors.Is(err, errOutOfOrder)
+		if err != nil && !alreadyStored {
 			c.recordFailure(len(batch), err)
 		}
 	}
@@ -221,13 +225,10 @@ func (c *Client) lossError() error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	dropped := c.dropped + len(c.queue)
-	cause := c.cause
 	if dropped == 0 {
 		return nil
 	}
-	if cause == nil {
-		cause = errSlow
-	}
+	cause := cmp.Or(c.cause, errSlow)
 	err := fmt.Errorf("remote write to %s dropped %d of %d samples: %w", c.host, dropped, c.totalQueued, cause)
 	if dropped == c.totalQueued { // a push cannot fill the gaps between samples that arrived
 		return fmt.Errorf(`%w; "spillway push RESULT" sends the run later`, err)

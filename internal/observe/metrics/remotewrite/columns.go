@@ -52,13 +52,12 @@ var columns = []column{
 // checkTable rejects a series.csv whose elapsed times are not finite and increasing, since they
 // become the samples' timestamps.
 func checkTable(dir string, table *result.Series) error {
-	invalid := func(row int, problem string) error {
-		return fmt.Errorf("%s: line %d: %s; restore the file as the run wrote it", filepath.Join(dir, result.FileSeries), row+2, problem)
-	}
 	previous := -1.0
 	for row, seconds := range table.Numbers[result.ElapsedColumn] {
 		if math.IsNaN(seconds) || math.IsInf(seconds, 0) || seconds <= previous {
-			return invalid(row, result.ElapsedColumn+" does not increase")
+			line := row + 2 // line 1 is the header
+			return fmt.Errorf("%s: line %d: %s does not increase; restore the file as the run wrote it",
+				filepath.Join(dir, result.FileSeries), line, result.ElapsedColumn)
 		}
 		previous = seconds
 	}
@@ -72,7 +71,7 @@ func (r *Run) addColumns(table *result.Series) {
 			continue
 		}
 		values := r.addSeries(c.metric, c.label)
-		copy(values[1:], cells)
+		copy(values[1:], cells) // values[0] is for the start of the run, which has no row
 		if strings.HasSuffix(c.metric, "_total") {
 			accumulate(values)
 		}
@@ -106,7 +105,7 @@ func accumulate(values []float64) {
 }
 
 // addStates adds a gauge of 0 or 1 for each state in a column, where a cell joins states by "+".
-// empty is the value for an empty cell.
+// empty is the value for an empty cell: 0 if it means that no state is active, or NaN to send no sample.
 func (r *Run) addStates(metric, labelName string, cells []string, empty float64) {
 	var states []string
 	for _, cell := range slices.Compact(slices.Clone(cells)) {

@@ -12,8 +12,8 @@ import (
 // Pushed counts the samples of a Push.
 type Pushed struct {
 	Accepted int
-	// Skipped were rejected because the receiver has later samples of the run. It does not say
-	// whether it has these, too.
+	// Skipped counts the samples that were rejected because the receiver already has later samples of the run. The
+	// receiver does not say whether it also has the skipped ones.
 	Skipped int
 }
 
@@ -29,9 +29,9 @@ func (c *Client) Push(ctx context.Context, r *Run) (p Pushed, err error) {
 	return p, nil
 }
 
-// pushBatch sends a batch whole or, if it is out of order, one timestamp at a time: for one such
-// sample, Prometheus 3 rolls back the whole request (storage/remote/write_handler.go), with the
-// samples that it lacks.
+// pushBatch sends a batch. If the receiver rejects it as out of order, pushBatch sends it again, one timestamp at a
+// time. A single out-of-order sample makes Prometheus 3 roll back the whole request
+// (storage/remote/write_handler.go), including the samples that are new to it.
 func (c *Client) pushBatch(ctx context.Context, batch []Sample, p *Pushed) error {
 	retryCtx, cancel := context.WithTimeout(ctx, c.limits.retryTimeout)
 	_, err := c.write(retryCtx, batch)
@@ -57,7 +57,8 @@ func (c *Client) pushBatch(ctx context.Context, batch []Sample, p *Pushed) error
 // stale marker ends it.
 func (r *Run) samples() iter.Seq[Sample] {
 	return func(yield func(Sample) bool) {
-		for i, at := range append(slices.Clone(r.times), r.times[len(r.times)-1]+1) {
+		afterEnd := r.times[len(r.times)-1] + 1 // no series has a value here
+		for i, at := range append(slices.Clone(r.times), afterEnd) {
 			for _, t := range r.tracks {
 				s := Sample{series: t.series, at: at, value: math.Float64frombits(staleBits)}
 				if t.has(i) {
@@ -75,9 +76,10 @@ func (r *Run) samples() iter.Seq[Sample] {
 
 func (t track) has(i int) bool { return i >= 0 && i < len(t.values) && !math.IsNaN(t.values[i]) }
 
-// batches yields slices of at most size samples, or of one timestamp if that has more. It never
-// splits a timestamp: each has the run's info series, so a receiver that got the run live rejects
-// it, and takes none of the totals that only a stored run has. A slice is valid until the next one.
+// batches yields slices of at most size samples, or of one timestamp if that has more. A slice is valid until the next.
+//
+// It never splits the samples of a timestamp, so every batch includes the run's info series. A receiver that already
+// got the run live then rejects the whole batch, instead of adding the totals that only a stored run has.
 func batches(samples iter.Seq[Sample], size int) iter.Seq[[]Sample] {
 	return func(yield func([]Sample) bool) {
 		var batch []Sample
@@ -123,12 +125,13 @@ func (r *Run) thinned(interval time.Duration) *Run {
 	}
 	for _, t := range r.tracks {
 		values := thin.addTrack(t.series)
-		from := 0
+		isPeak := slices.Contains(peakGauges, t.series.name)
+		from := 0 // the index after the previous kept one
 		for k, i := range kept {
-			if !slices.Contains(peakGauges, t.series.name) {
-				from = i
+			values[k] = t.values[i]
+			if isPeak {
+				values[k] = highest(t.values[from : i+1])
 			}
-			values[k] = highest(t.values[from : i+1])
 			from = i + 1
 		}
 	}

@@ -85,6 +85,7 @@ func clockStart(res *result.Result, logs []latencyLog) int64 {
 
 func milliseconds(seconds float64) int64 { return int64(math.Round(seconds * 1000)) }
 
+// setTimes sets r.times. Timestamps must not repeat, so each is at least 1 ms after the previous one.
 func (r *Run) setTimes(start int64, elapsed []float64, end time.Time) {
 	r.times = []int64{start}
 	add := func(at int64) { r.times = append(r.times, max(at, r.times[len(r.times)-1]+1)) }

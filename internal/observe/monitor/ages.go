@@ -38,7 +38,8 @@ func (a *ages) add(v ledger.View) {
 	}
 }
 
-// addEnded adds the age at which a message ended. It counts for the maximum, but is no sample in time.
+// addEnded records the age at which a message was handled or parked. It can raise the maximum, but does not count
+// towards the quantiles, which are taken over evenly spaced samples.
 func (a *ages) addEnded(age time.Duration) { a.unsettled.longest = max(a.unsettled.longest, age) }
 
 func (a *ages) summary() result.OldestAges {

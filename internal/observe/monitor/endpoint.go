@@ -48,8 +48,9 @@ type finished struct {
 	at      time.Time
 }
 
-// export exports a run until the returned function is called with its result, or with nil if it has
-// none. Scrapes and pushes each get a reader of their own; see metrics.Metrics.WithPeaks.
+// export starts exporting a run. The caller calls end with the run's result, or with nil if there is none. The server
+// and each remote write client get their own gatherer from newReader, because a gatherer reports the peaks since it
+// was last read; see metrics.Metrics.WithPeaks.
 func (e *Endpoint) export(c *Config, newReader func() prometheus.Gatherer) (end func(*result.Result), err error) {
 	if e == nil {
 		return func(*result.Result) {}, nil

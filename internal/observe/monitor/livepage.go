@@ -33,10 +33,10 @@ const stepLength = time.Second / livefeed.StepsPerSecond
 // sendStep sends the live page its next step when that is due. A pprof label marks the cost in CPU
 // profiles.
 func (w *seriesWriter) sendStep(v ledger.View) {
-	if w.cfg.Page == nil || v.At/stepLength <= w.lastStep {
+	if w.cfg.Page == nil || v.At.Truncate(stepLength) <= w.lastStep {
 		return
 	}
-	w.lastStep = v.At / stepLength
+	w.lastStep = v.At.Truncate(stepLength)
 	pprof.Do(context.Background(), livefeed.PprofLabels, func(context.Context) { w.cfg.Page.Add(w.stepAt(v)) })
 }
 

@@ -3,8 +3,8 @@
 // live page. It also fills in the result's latencies, ages and signals (reconnects, blocked time
 // and the like).
 //
-// A measurement that some runs lack is listed in observed.go here, and in packages result and
-// metrics.
+// Not every run can take every measurement. observed.go lists what a run must see for each column of the series;
+// packages result and metrics have such lists for their keys and metrics.
 package monitor
 
 import (
@@ -146,7 +146,8 @@ func (m *Monitor) EnterPhase(phase string) {
 
 // FaultChanged records that a fault has started or was healed.
 func (m *Monitor) FaultChanged(kind string, active bool, at time.Duration) {
-	m.Metrics.SetFault(kind, m.series.setFaultActive(kind, active))
+	anyActive := m.series.setFaultActive(kind, active)
+	m.Metrics.SetFault(kind, anyActive)
 	if m.cfg.Page != nil {
 		m.cfg.Page.Fault(kind, active, at.Seconds())
 	}

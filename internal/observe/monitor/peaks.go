@@ -26,7 +26,7 @@ type peaks struct {
 	storm storm.Rates
 }
 
-// merge returns the higher of each value. The age in retry tiers is unknown if the later one is.
+// merge returns the higher of each value. If later has an unknown retry age, so has the result.
 func (p peaks) merge(later peaks) peaks {
 	out := peaks{
 		work: max(p.work, later.work), workBound: max(p.workBound, later.workBound), retry: max(p.retry, later.retry),
@@ -45,14 +45,16 @@ type intervalPeaks struct{ current, earlier peaks }
 // endInterval returns the peaks of the current interval, and starts the next.
 func (i *intervalPeaks) endInterval() peaks {
 	ended := i.current
-	i.current, i.earlier = peaks{}, i.earlier.merge(ended)
+	i.earlier = i.earlier.merge(ended)
+	i.current = peaks{}
 	return ended
 }
 
 // hasMaximum reports whether the current interval has a value above that of all earlier ones.
 func (i *intervalPeaks) hasMaximum() bool { return i.earlier.merge(i.current) != i.earlier }
 
-// addPeaks adds a sample to the current row and step. readStorm is a method of StormMeter.
+// addPeaks adds a sample to the peaks of the current row of series.csv, and of the current step of the live page.
+// readStorm is StormMeter.Poll during the run, and StormMeter.Flush at its end.
 func (w *seriesWriter) addPeaks(v ledger.View, readStorm func(StormMeter, time.Duration) storm.Rates) {
 	p := peaks{work: v.Work, workBound: v.WorkBound, retry: v.Retry, parking: v.Parking, unsettled: max(v.Unsettled, v.Ended), debt: v.RetryDebt}
 	if w.storm != nil {

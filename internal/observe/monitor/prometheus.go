@@ -8,10 +8,10 @@ import (
 	"spillway/internal/observe/metrics/remotewrite"
 )
 
-// connectToStack has the next runs sent to the Prometheus of the stack (the servers that spillway
-// started), or to none if url is "". That Prometheus scrapes no run: it takes up to 6 s to notice that
-// a target has come or gone (github.com/prometheus/prometheus/issues/6913), so it would miss the start
-// of a run, and record the next user of its port.
+// connectToStack sets up remote write to the Prometheus of the stack (the servers that spillway started), or ends it
+// if url is "". Runs push to that Prometheus instead of being scraped, because it takes up to 6 s to notice that a
+// target has come or gone (github.com/prometheus/prometheus/issues/6913). It would miss the start of a run, and
+// afterwards scrape whichever process uses the run's port next.
 func (e *Endpoint) connectToStack(url string) error {
 	if url == e.stackURL {
 		return nil
@@ -50,7 +50,8 @@ const regularScrapes = 2
 // awaitFinalScrape lets whoever has scraped the endpoint scrape the final values.
 func (e *Endpoint) awaitFinalScrape() {
 	hasResult := e.result != nil || len(e.earlier) > 0
-	isScraped := e.server.ScrapedByPrometheus() || e.persistent && e.server.Scrapes() >= regularScrapes
+	hasRegularClient := e.persistent && e.server.Scrapes() >= regularScrapes
+	isScraped := e.server.ScrapedByPrometheus() || hasRegularClient
 	if !hasResult || !isScraped {
 		return
 	}

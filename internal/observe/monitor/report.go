@@ -24,9 +24,12 @@ func (m *Monitor) Report(facts *lifecycle.Facts, res *result.Result, f *validate
 	now := m.cfg.Base.Now()
 	counts := m.cfg.Messages.Counts()
 	s := &res.Signals
-	s.BlockedSeconds, s.Reconnects, s.ConsumerCancels = result.Seconds(m.BlockedFor(now)), m.reconnects.Load(), m.cancels.Load()
+	s.BlockedSeconds = result.Seconds(m.BlockedFor(now))
+	s.Reconnects = m.reconnects.Load()
+	s.ConsumerCancels = m.cancels.Load()
 	if !observed.Lacks(result.SeeInternals) {
-		s.BreakerOpens, s.BreakerOpenSeconds = m.breakerOpens.Load(), result.Seconds(m.breakerOpenFor(now))
+		s.BreakerOpens = m.breakerOpens.Load()
+		s.BreakerOpenSeconds = result.Seconds(m.breakerOpenFor(now))
 	}
 	s.BlockedMessages = new(m.dueWhileBlocked())
 	s.Nacks = counts.Nacked
@@ -52,7 +55,8 @@ func (m *Monitor) checkLatencies(f *validate.Findings) {
 			f.Warn(result.CodeNegativeDurations, "%d samples of %s were negative and were not recorded", n, rec.Name())
 		}
 	}
-	needed := cmp.Or(m.Latencies.Response, m.Latencies.Confirm) // a user's producer need not ask for confirms
+	// A load of HTTP requests must have samples of responses instead: a user's producer need not ask for confirms.
+	needed := cmp.Or(m.Latencies.Response, m.Latencies.Confirm)
 	s, _ := needed.Summary()
 	f.Samples(needed.Name(), s.Count)
 }

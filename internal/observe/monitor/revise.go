@@ -15,6 +15,9 @@ import (
 // revised returns the ages, corrected by the messages' actual completion times in h. A user's
 // service is polled for completions, so the ages sampled during its run are too high. h is nil if
 // the samples need no correction.
+//
+// The unsettled age is recomputed from h. h does not know in which queue a message was, so the sampled age in the work
+// queue is only capped at the unsettled age, which it cannot exceed.
 func (a *ages) revised(h *lifecycle.History) result.OldestAges {
 	out := a.summary()
 	switch {
@@ -35,9 +38,11 @@ func (a *ages) revised(h *lifecycle.History) result.OldestAges {
 	if a.times.halvings > 0 { // downsampling may have dropped the highest sample
 		work.longest = min(a.work.longest, longest)
 	}
-	unsettled.longest, unsettled.last = longest, min(h.Age(a.lastSampledAt), longest)
+	unsettled.longest = longest
+	unsettled.last = min(h.Age(a.lastSampledAt), longest)
 	work.last = min(a.work.last, unsettled.last)
-	out.Work, out.Unsettled = work.summary(), unsettled.summary()
+	out.Work = work.summary()
+	out.Unsettled = unsettled.summary()
 	return out
 }
 
@@ -52,23 +57,24 @@ func (w *seriesWriter) revise(h *lifecycle.History, observed result.Observed) {
 	w.recordErr(replaceSeries(w.file.Name(), w.kept, emptyColumns(observed)))
 }
 
-// reviseRows corrects the rows as revised corrects the result. The ages of the last row also cover
-// the rest of the run.
+// reviseRows applies the correction of revised to the rows of the series. A row's unsettled age is its peak: the age at
+// the row's end or, if higher, that of a message that finished during the row. The ages of the last row also cover the
+// rest of the run.
 func (a *ages) reviseRows(rows []result.Row, h *lifecycle.History) {
-	var before time.Duration
+	var rowStart time.Duration
 	longest := h.MaxAge(a.lastSampledAt)
 	for i := range rows {
 		row := &rows[i]
 		at := durationOf(row.Elapsed)
-		_, done := h.Count(before, at)
+		_, done := h.Count(rowStart, at)
 		until := at
 		age := h.Age(at)
 		if i == len(rows)-1 {
 			until = math.MaxInt64
 			age = max(age, h.Age(a.lastSampledAt))
 		}
-		age = min(max(age, h.LongestEnded(before, until)), longest)
-		work := a.highestWork(before, until, h)
+		age = min(max(age, h.LongestEnded(rowStart, until)), longest)
+		work := a.highestWork(rowStart, until, h)
 		if a.times.halvings > 0 { // downsampling may have dropped the highest sample
 			work = durationOf(*row.OldestWork)
 		}
@@ -79,7 +85,7 @@ func (a *ages) reviseRows(rows []result.Row, h *lifecycle.History) {
 			row.OldestUnsettled = nil
 			row.OldestWork = nil
 		}
-		before = at
+		rowStart = at
 	}
 }
 
@@ -92,8 +98,9 @@ func (a *ages) highestWork(from, until time.Duration, h *lifecycle.History) (hig
 	return highest
 }
 
-// reviseGauge ends the gauge of the unsettled age at its corrected value. If the corrected maximum
-// is above every sample, as when only the last poll found it, the gauge has that peak first.
+// reviseGauge sets the gauge of the unsettled age to its corrected final value. The corrected maximum can be above
+// every sample, as when only the last poll found it. The gauge is then set to that maximum first, so that the next
+// scrape reports it as the peak.
 func (m *Monitor) reviseGauge(age *result.Age) {
 	if age == nil {
 		return

@@ -31,7 +31,8 @@ type seriesWriter struct {
 	rows    *result.SeriesWriter
 	logs    *latency.Logs
 
-	confirms  *latency.Window // the probe's goroutine owns the fields from here to rotatedAt
+	// The probe's goroutine owns the fields from here to lastStep.
+	confirms  *latency.Window
 	sojourns  *latency.Window
 	responses *latency.Window // nil for a load of messages
 	storm     StormMeter      // nil if returns are not measured
@@ -39,17 +40,17 @@ type seriesWriter struct {
 
 	rowPeaks, stepPeaks intervalPeaks // of series.csv, and of the live page
 
-	lastSecond time.Duration // time of the last row, as a count of whole seconds
-	lastStep   time.Duration // index of the live page's last step
-	rotatedAt  time.Duration // when the latency logs were last rotated
+	lastSecond time.Duration // time of the last row, truncated to a second
+	lastStep   time.Duration // time of the live page's last step, truncated to stepLength
 
-	mu     sync.Mutex // guards all below
-	phase  string
-	faults []string
-	last   snapshot
-	ready  map[string]int // by queue, from the last poll
-	kept   []result.Row   // all rows, if the series will be revised
-	err    error          // first write error
+	mu        sync.Mutex    // guards all below
+	rotatedAt time.Duration // when the latency logs were last rotated
+	phase     string
+	faults    []string
+	last      snapshot
+	ready     map[string]int // by queue, from the last poll
+	kept      []result.Row   // all rows, if the series will be revised
+	err       error          // first write error
 }
 
 // snapshot holds the cumulative values at the end of a row.
@@ -88,17 +89,14 @@ func (w *seriesWriter) ObserveView(v ledger.View) {
 	w.addPeaks(v, StormMeter.Poll)
 	w.updateGauges(v)
 	w.sendStep(v)
-	if v.At/time.Second > w.lastSecond {
-		w.lastSecond = v.At / time.Second
-		w.showProgress(w.writeRow(v))
-	}
-}
-
-// showProgress updates the panel. It runs without holding mu, which the start of a fault also
-// needs, so that a blocked terminal cannot delay a fault.
-func (w *seriesWriter) showProgress(p Progress) {
-	if w.cfg.Progress != nil {
-		w.cfg.Progress(p)
+	if second := v.At.Truncate(time.Second); second > w.lastSecond {
+		w.lastSecond = second
+		progress := w.writeRow(v)
+		// The panel is updated without holding mu, which the start of a fault also needs, so that a blocked terminal
+		// cannot delay a fault.
+		if w.cfg.Progress != nil {
+			w.cfg.Progress(progress)
+		}
 	}
 }
 
@@ -189,7 +187,7 @@ func (w *seriesWriter) writeRow(v ledger.View) Progress {
 
 func (w *seriesWriter) row(v ledger.View, highest peaks, now snapshot) result.Row {
 	c := now.counts
-	b := w.last.counts
+	b := w.last.counts // at the end of the previous row
 	row := result.Row{
 		Elapsed: v.At.Seconds(), Phase: w.phase,
 		Offered: c.Offered - b.Offered, Sent: c.Publishes - b.Publishes, Confirmed: c.Confirmed - b.Confirmed,
@@ -244,7 +242,6 @@ func (w *seriesWriter) recordErr(err error) {
 	}
 }
 
-// setPhase sets the current phase.
 func (w *seriesWriter) setPhase(phase string) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -264,7 +261,6 @@ func (w *seriesWriter) setFaultActive(kind string, active bool) bool {
 	return slices.Contains(w.faults, kind)
 }
 
-// flushLatencies writes buffered latencies to disk, for a run that may be killed soon.
 func (w *seriesWriter) flushLatencies(now time.Duration) {
 	w.mu.Lock()
 	defer w.mu.Unlock()

@@ -75,7 +75,7 @@ func (q *Queues) Observe(e *wiretap.Event) {
 }
 
 // queuesInterval is the pause between two polls. If hundreds of queues make a poll slow, the pause
-// is three times its duration.
+// is three times its duration: a third of completion.PauseAfter.
 const queuesInterval = time.Second
 
 // Start implements lifecycle.Part.
@@ -111,7 +111,8 @@ func (q *Queues) Audit(_ context.Context, truth *account.Truth) error {
 
 // Report implements lifecycle.Part.
 func (q *Queues) Report(_ *lifecycle.Facts, res *result.Result, f *validate.Findings) {
-	unseen := res.Messages.Parked // minus those with a reason: messages in queues that were not watched during the load
+	// Parked messages without a reason were in queues that were not watched during the load.
+	unseen := res.Messages.Parked
 	for _, n := range res.Messages.ParkedByReason {
 		unseen -= n
 	}
@@ -206,7 +207,8 @@ func (q *Queues) countPlanQueues(ctx context.Context) (depths ledger.QueueDepths
 	return depths, nil
 }
 
-// parking tracks the parking queue. It is not safe for concurrent use.
+// parking tracks the parking queue. When the queue's depth has grown, it peeks into the queue to identify the new
+// messages. Until a peek succeeds, or if peeking is impossible, it only counts them. It is not safe for concurrent use.
 type parking struct {
 	run, queue  string
 	peek        func(ctx context.Context, queue string) ([]admin.Stored, error) // nil if a peek counts as a delivery

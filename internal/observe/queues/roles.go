@@ -50,7 +50,7 @@ func (e *evidence) inferRoles() []Queue {
 		default:
 			role = account.InParking
 		}
-		if listed.DeadLettersByKey {
+		if listed.DeadLettersByKey { // the target depends on each message's routing key; assume the work queue
 			listed.DeadLettersTo = []string{e.workQueue}
 		}
 		queues[i] = Queue{Queue: listed, Role: role, OnPath: named}
@@ -60,7 +60,7 @@ func (e *evidence) inferRoles() []Queue {
 	for changed := true; changed; {
 		changed = e.followDeadLetters(queues, byName)
 	}
-	for i := range queues {
+	for i := range queues { // the dead-letter routes may have shown that a queue belongs to the service after all
 		queues[i].OtherSubscriber = queues[i].OtherSubscriber && !queues[i].OnPath && queues[i].Role == account.InParking
 	}
 	return queues
@@ -84,8 +84,8 @@ func (e *evidence) markInputs(byName map[string]*Queue) {
 	}
 }
 
-// followDeadLetters takes one step along every dead-letter route, and reports whether that changed
-// a queue.
+// followDeadLetters takes one step along every dead-letter route, and reports whether that changed a queue. A presumed
+// parking queue becomes a retry queue if its dead letters go to a work or retry queue.
 func (e *evidence) followDeadLetters(queues []Queue, byName map[string]*Queue) (changed bool) {
 	for i := range queues {
 		from := &queues[i]
@@ -155,9 +155,9 @@ func (o Overlap) Content() Content {
 	switch {
 	case o.Handled < minEvents:
 		return ParkedMessages
-	case 10*o.Handled >= 9*o.AllHandled:
+	case 10*o.Handled >= 9*o.AllHandled: // the queue has at least 90 % of all handled messages
 		return OutputEvents
-	case o.Handled > 2*o.Repeats:
+	case o.Handled > 2*o.Repeats: // more than twice as many as the repeats explain
 		return Ambiguous
 	default:
 		return ParkedMessages

@@ -31,8 +31,8 @@ type Vhost struct {
 	last         Snapshot
 	polledAt     time.Time
 	pollDuration time.Duration         // duration of the last poll
-	transient    map[string]bool       // exclusive and auto-delete queues that had or expected messages at the last poll
-	deleted      map[string]bool       // transient queues that were gone at the next poll
+	atRisk       map[string]bool       // exclusive and auto-delete queues that had or expected messages at the last poll
+	deleted      map[string]bool       // queues of atRisk that were gone at the next poll
 	peeked       map[string]peekResult // queues that the run itself has peeked into
 }
 
@@ -74,14 +74,14 @@ type peekResult struct {
 
 // NewVhost returns a Vhost. It does not contact the broker.
 func NewVhost(cfg VhostConfig) *Vhost {
-	return &Vhost{cfg: cfg, consumed: map[string]bool{}, carried: map[string]bool{}, transient: map[string]bool{}, deleted: map[string]bool{}, peeked: map[string]peekResult{}}
+	return &Vhost{cfg: cfg, consumed: map[string]bool{}, carried: map[string]bool{}, atRisk: map[string]bool{}, deleted: map[string]bool{}, peeked: map[string]peekResult{}}
 }
 
 // Observe implements wiretap.Observer. Unlike polling, the proxy also sees consumers that exist
 // only between two polls, and basic.get.
 func (v *Vhost) Observe(e *wiretap.Event) {
 	if e.Kind == wiretap.Cancelled && e.Queue == v.cfg.WorkQueue {
-		v.noteDropped()
+		v.noteWorkQueueDropped()
 	}
 	if e.Kind != wiretap.Declared && e.Kind != wiretap.Consuming && e.Kind != wiretap.Delivered {
 		return
@@ -136,10 +136,12 @@ func (v *Vhost) Poll(ctx context.Context, maxAge time.Duration) (Snapshot, error
 	return v.last, nil
 }
 
+// list refreshes v.layout if that is due. The caller holds mu.
 func (v *Vhost) list(ctx context.Context, maxAge time.Duration) error {
 	v.wireMu.Lock()
 	age := time.Since(v.listedAt)
-	due := age >= maxAge || v.declared && age >= listAfterDeclare
+	outdated := v.declared && age >= listAfterDeclare
+	due := age >= maxAge || outdated
 	v.declared = v.declared && !due
 	v.wireMu.Unlock()
 	if !due {
@@ -162,7 +164,8 @@ func (v *Vhost) evidence() *evidence {
 	return &evidence{layout: v.layout, namedRoles: v.cfg.NamedRoles, consumed: consumed, workQueue: v.cfg.WorkQueue, loadRoutes: v.cfg.LoadRoutes()}
 }
 
-// count queries the depth of one queue, and records whether it has consumers.
+// count queries the depth of one queue, and records whether it has consumers. If the queue is exclusive or denies
+// access, only its total is known, and all its messages count as unacked.
 func (v *Vhost) count(ctx context.Context, q admin.Queue, exactUnacked map[string]int) (c Count, err error) {
 	if q.Exclusive {
 		c.Unreadable = "is exclusive"
@@ -203,14 +206,14 @@ func (v *Vhost) count(ctx context.Context, q admin.Queue, exactUnacked map[strin
 // messages and other queues had work: it may have received some since.
 func (v *Vhost) noteDeleted(counts map[string]Count) {
 	if _, exists := counts[v.cfg.WorkQueue]; !exists {
-		v.noteDropped()
+		v.noteWorkQueueDropped()
 	}
-	for name := range v.transient {
-		if _, exists := counts[name]; !exists && !v.deletionLoses() {
+	for name := range v.atRisk {
+		if _, exists := counts[name]; !exists && !v.deletionCountsAsLoss() {
 			v.deleted[name] = true
 		}
 	}
-	clear(v.transient)
+	clear(v.atRisk)
 	onPath, others := v.last.pending()
 	v.wireMu.Lock()
 	defer v.wireMu.Unlock()
@@ -219,7 +222,7 @@ func (v *Vhost) noteDeleted(counts map[string]Count) {
 		mayReceive := v.carried[q.Name] && onPath+others > 0
 		mayHoldMessages := q.Ready+q.Unacked > 0 || mayReceive
 		if endsWithService && mayHoldMessages {
-			v.transient[q.Name] = true
+			v.atRisk[q.Name] = true
 		}
 	}
 }
@@ -290,27 +293,32 @@ func (v *Vhost) Parked(ctx context.Context) map[int64]struct{} {
 	return parked
 }
 
-// Stopping records that the run is about to stop the service. Poll just before.
+// Stopping records that the run is about to stop the service, so that a queue that disappears from now on is not
+// blamed on the service. Call Poll just before it.
 func (v *Vhost) Stopping() {
 	v.wireMu.Lock()
 	defer v.wireMu.Unlock()
 	v.stopping = true
 }
 
-// deletionLoses reports whether the messages of a queue that is deleted now count as lost.
-func (v *Vhost) deletionLoses() bool {
+// deletionCountsAsLoss reports whether the messages of a queue that is deleted now count as lost. They do if the work
+// queue is known to be transient, unless the run itself is stopping the service. Otherwise Unreadable lists the queue.
+func (v *Vhost) deletionCountsAsLoss() bool {
 	v.wireMu.Lock()
 	defer v.wireMu.Unlock()
 	return v.cfg.Transient && !v.stopping
 }
 
-func (v *Vhost) noteDropped() {
+func (v *Vhost) noteWorkQueueDropped() {
 	v.wireMu.Lock()
 	defer v.wireMu.Unlock()
-	v.dropped = v.dropped || v.cfg.Transient && !v.stopping
+	if v.cfg.Transient && !v.stopping {
+		v.dropped = true
+	}
 }
 
-// DroppedWorkQueue reports whether the work queue was seen to go before the run stopped the service.
+// DroppedWorkQueue reports whether a transient work queue disappeared or lost a consumer before the run stopped the
+// service.
 func (v *Vhost) DroppedWorkQueue() bool {
 	v.wireMu.Lock()
 	defer v.wireMu.Unlock()

@@ -61,7 +61,8 @@ func (v *Vhost) DeliveryLimits() map[string]int64 {
 	return limits
 }
 
-// WorkQueue returns the work queue as of the last poll. It returns nil if that did not list it, and for a nil Vhost.
+// WorkQueue returns the work queue as of the last poll. It returns nil if the poll did not find the queue, and for a
+// nil Vhost.
 func (v *Vhost) WorkQueue() *admin.Queue {
 	if v == nil {
 		return nil
@@ -92,7 +93,7 @@ func (v *Vhost) QueuesOnPath() (queues []Queue) {
 	return queues
 }
 
-// BrokenDeadLettering says for each queue with a dead-letter exchange why that reaches no queue. It returns
+// BrokenDeadLettering returns the queues whose dead-letter exchange leads to no queue, each with the reason. It returns
 // nil for a nil Vhost.
 func (v *Vhost) BrokenDeadLettering() map[string]string {
 	if v == nil {

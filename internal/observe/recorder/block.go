@@ -8,8 +8,9 @@ import (
 
 // Sizes in bytes.
 const (
-	blockSize    = 64 << 10
-	maxTextSize  = 2 << 10 // limit of a text before it is redacted; far more than a timeline shows
+	blockSize   = 64 << 10
+	maxTextSize = 2 << 10 // limit of a text before it is redacted; far more than a timeline shows
+	// maxEntrySize allows for the header, five varints (sequence number, time, number, two lengths) and two texts.
 	maxEntrySize = 1 + 5*binary.MaxVarintLen64 + 2*maxTextSize
 )
 
@@ -28,9 +29,9 @@ type block struct {
 	data           []byte
 	minSeq, maxSeq int64
 
-	seq      int64
-	at       time.Duration
-	previous [kindCount]entry
+	seq      int64            // of the previous entry
+	at       time.Duration    // of the previous entry
+	previous [kindCount]entry // number and texts of the previous entry of each kind
 }
 
 func (b *block) full() bool { return len(b.data) > blockSize-maxEntrySize }
@@ -54,6 +55,7 @@ func (b *block) append(seq int64, e *entry) {
 		header |= stringsBit
 	}
 	data := binary.AppendVarint(binary.AppendVarint(append(b.data, header), seq-b.seq), int64(e.at-b.at))
+
 	if header&numberBit != 0 {
 		data = binary.AppendVarint(data, e.number)
 		previous.number = e.number
@@ -129,7 +131,8 @@ func decode(data []byte, visit func(seq int64, e *entry)) error {
 			e.number = d.varint()
 		}
 		if header&stringsBit != 0 {
-			e.text, e.extra = d.text(), d.text()
+			e.text = d.text()
+			e.extra = d.text()
 		}
 		if d.err == nil {
 			visit(seq, e)

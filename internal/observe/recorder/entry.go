@@ -31,6 +31,9 @@ const (
 	requested
 	responded // text: the status, or why there was no response
 
+	// The remaining kinds come from the wiretap proxy. Their order matters: they are compared with wireDelivered and
+	// wirePublished.
+
 	wireDelivered // text: the queue, also for the next four; number: the connection; flag: redelivered
 	wireAutoAcked // the same fields as wireDelivered
 	wireAcked

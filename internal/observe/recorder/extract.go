@@ -26,7 +26,8 @@ type Audit struct {
 	OfferedUntil time.Duration // when the load ended
 }
 
-// extraction picks the entries of the selected messages out of the recording.
+// extraction picks the entries of the selected messages out of the recording. A first pass over all blocks (index)
+// finds which blocks each group of messages needs. The timelines are then built one group at a time, to bound memory.
 type extraction struct {
 	*selection
 	recorder     *Recorder
@@ -55,7 +56,9 @@ func (r *Recorder) extract(a Audit, maxListed int64) (*journal.Summary, iter.Seq
 	if x.total == 0 {
 		return nil, nil
 	}
-	x.limits, x.dropped, x.parseFailure = limitsFor(len(x.listed)), r.spool.dropped, r.parseFailure.Load()
+	x.limits = limitsFor(len(x.listed))
+	x.dropped = r.spool.dropped
+	x.parseFailure = r.parseFailure.Load()
 	for i := range x.due {
 		x.due[i] = newDueTimes(r.cfg.Start, a.OfferedUntil)
 	}
@@ -115,11 +118,12 @@ func (ex *extraction) summary(offered int64) *journal.Summary {
 type listedProblem struct {
 	count    int64
 	firstIDs []string
-	inFlight map[string]int64 // by the kind of fault
+	inFlight map[string]int64 // messages that were in flight when a fault started, by the kind of fault
 }
 
 func (p *listedProblem) add(id func(*timeline) string, t *timeline, laterFaults []string) {
-	if p.count++; p.count == 1 {
+	p.count++
+	if p.inFlight == nil {
 		p.inFlight = map[string]int64{}
 	}
 	if p.count <= maxFirstIDs {

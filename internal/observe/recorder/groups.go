@@ -12,7 +12,7 @@ import (
 // A block is read again for each group that has entries in it.
 const groupSize = 10_000
 
-// group is a run of listed messages.
+// group is up to groupSize consecutive messages of those that the journal lists (selection.listed).
 type group struct {
 	listed []account.Exception
 	blocks []int // the blocks with their entries, in ascending order; see Recorder.blocks
@@ -75,7 +75,8 @@ func (ex *extraction) timelines(yield func(*timeline) bool) {
 			ex.scan(block, func(seq int64, e *entry) {
 				if i, inGroup := indexOf(g.listed, seq); inGroup {
 					kept := *e
-					kept.text, kept.extra = ex.redact(e.text), ex.redact(e.extra)
+					kept.text = ex.redact(e.text)
+					kept.extra = ex.redact(e.extra)
 					all[i].add(kept, ex.limits)
 				}
 			})

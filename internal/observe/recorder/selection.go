@@ -79,9 +79,10 @@ func indexOf(listed []account.Exception, seq int64) (i int, found bool) {
 }
 
 // fairShares divides total equally among the demands. The unused part of a small demand's share
-// goes to the larger ones.
+// goes to the larger ones: a total of 100 for demands of 10, 200 and 900 gives 10, 45 and 45.
 func fairShares(demands perProblem, total int64) (shares perProblem) {
-	order := slices.SortedFunc(problemIndexes(1<<len(problemNames)-1), func(a, b int) int { return cmp.Compare(demands[a], demands[b]) })
+	const allProblems = 1<<len(problemNames) - 1
+	order := slices.SortedFunc(problemIndexes(allProblems), func(a, b int) int { return cmp.Compare(demands[a], demands[b]) })
 	for n, i := range order {
 		shares[i] = min(demands[i], total/int64(len(order)-n))
 		total -= shares[i]

@@ -65,14 +65,11 @@ func (s *shard) record(seq int64, e *entry) {
 
 // flush emits the entries in the tail, preceded by an entry that counts the overwritten ones.
 func (s *slot) flush(to func(seq int64, e *entry)) {
-	if s.count <= headLength {
-		return
+	overwritten := max(0, s.count-headLength-tailLength)
+	if overwritten > 0 {
+		to(s.seq, &entry{kind: omitted, number: overwritten})
 	}
-	first := max(headLength, s.count-tailLength) + 1
-	if n := first - 1 - headLength; n > 0 {
-		to(s.seq, &entry{kind: omitted, number: n})
-	}
-	for i := first; i <= s.count; i++ {
+	for i := headLength + overwritten + 1; i <= s.count; i++ { // events are numbered from 1
 		to(s.seq, &s.tail[i%tailLength])
 	}
 }

@@ -30,6 +30,7 @@ type timeline struct {
 	omitted        int64 // entries between head and tail
 }
 
+// add appends an entry to the head until that is full, and then to the tail, which drops its oldest entry when full.
 func (t *timeline) add(e entry, l limits) {
 	if e.kind == confirmed && t.confirmed == nil {
 		t.confirmed = new(e.at)
@@ -37,7 +38,7 @@ func (t *timeline) add(e entry, l limits) {
 	switch {
 	case e.kind == due:
 		t.due = new(e.at)
-	case e.kind == omitted:
+	case e.kind == omitted: // the shard has dropped entries here; a timeline has only one gap, so the tail joins it
 		t.omitted += e.number + int64(len(t.tail))
 		t.tail = t.tail[:0]
 	case len(t.head) < l.head && t.omitted == 0:

@@ -33,8 +33,10 @@ func (t *Tracker) inWindow(start, end time.Duration) time.Duration {
 	return end - start
 }
 
+// addAttempt adds an attempt's times to b. The event has only the lengths of the pool wait and the database work, so
+// they are placed at the end of the attempt, in that order.
 func (t *Tracker) addAttempt(b *Busy, e *event.Handled) {
-	if e.Started == 0 {
+	if e.Started == 0 { // only completion was observed
 		return
 	}
 	connected := e.Finished - e.Database

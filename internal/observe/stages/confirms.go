@@ -55,11 +55,12 @@ func (c *confirms) addConfirm(seq int64, latency time.Duration) transit {
 	c.n++
 	s, lap := c.slot(seq)
 	switch {
-	case s.lap > lap:
+	case s.lap > lap: // a later message has taken the slot
 		return transit{}
 	case s.lap == lap && s.holds == transitTime:
-		old := c.replace(s, slot{lap: lap})
-		return split(old.broker, latency, old.stage)
+		own := split(s.length, latency, s.stage)
+		c.replace(s, slot{lap: lap})
+		return own
 	default:
 		return c.replace(s, slot{length: latency, lap: lap, holds: confirmLatency})
 	}
@@ -80,7 +81,8 @@ func (c *confirms) addTransit(seq int64, length time.Duration, stage Stage) tran
 	}
 }
 
-// replace overwrites a slot. A transit in it is returned, attributed entirely to the broker.
+// replace overwrites a slot. If a transit was still waiting there for its confirm, replace returns it, attributed
+// entirely to the broker.
 func (c *confirms) replace(s *slot, next slot) (old transit) {
 	if s.holds == transitTime {
 		c.pending -= s.length

@@ -33,12 +33,12 @@ func (h *history) advance(to time.Duration, stage Stage) {
 // the handler, which has no new delivery, takenAt ends the retry delay.
 func (h *history) deliver(delivered, takenAt time.Duration) {
 	switch {
-	case !h.waiting:
+	case !h.waiting: // no failure or release explains the time since the cursor
 		h.advance(delivered, Unseen)
-	case delivered > h.cursor:
+	case delivered > h.cursor: // a new delivery after a failure or a release
 		h.advance(min(h.readyAt, delivered), RetryDelay)
 		h.advance(delivered, Ready)
-	default:
+	default: // a retry within the handler
 		h.advance(min(h.readyAt, takenAt), RetryDelay)
 	}
 	h.waiting = false
@@ -56,7 +56,8 @@ func (h *history) attempt(e *event.Handled) {
 	h.advance(e.Finished-e.Database-e.PoolWait, Handler)
 	h.advance(e.Finished-e.Database, Pool)
 	h.advance(e.Finished, Database)
-	h.waiting, h.readyAt = true, never // until Retried gives the delay
+	h.waiting = true  // matters only if the attempt failed
+	h.readyAt = never // until Retried gives the delay
 }
 
 // release advances to the moment when a consumer released the message. What the consumer did with

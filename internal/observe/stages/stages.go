@@ -44,7 +44,8 @@ type Config struct {
 	// UserService is set for a user's service whose effects are checked. Its Handled events carry only
 	// the finish time, so the tracker takes the delivery times from Delivered events.
 	UserService bool
-	// Unreported, if not nil, reports that such a service has turned out to have no Handled events.
+	// Unreported reports whether the user's service has turned out to produce no Handled events. Its deliveries are
+	// then ignored, since their histories would never finish. It may be nil.
 	Unreported func() bool
 	// RetriesSleep is set if a handler holds a failed message during its retry delay.
 	RetriesSleep bool
@@ -105,7 +106,10 @@ func (t *Tracker) Settled(e event.Settled) {
 // Delivered advances a message's history to a delivery to a user's service. Built-in workers report
 // the time of delivery in Handled instead.
 func (t *Tracker) Delivered(e event.Delivered) {
-	if !t.cfg.UserService || e.Seq < 0 || t.cfg.Unreported != nil && t.cfg.Unreported() {
+	if !t.cfg.UserService || e.Seq < 0 {
+		return
+	}
+	if t.cfg.Unreported != nil && t.cfg.Unreported() {
 		return
 	}
 	s := t.lockShard(e.Seq)
@@ -130,7 +134,8 @@ func (t *Tracker) Handled(e event.Handled) {
 		return
 	}
 	delete(s.histories, e.Seq)
-	if !e.Warmup && (e.Result == event.Applied || e.Result == event.Refused) && e.Finished >= e.Scheduled { // the same messages that have a sojourn time in package latency
+	tookEffect := e.Result == event.Applied || e.Result == event.Refused
+	if tookEffect && !e.Warmup && e.Finished >= e.Scheduled { // the messages with a sojourn time in package latency
 		s.finish(&h, &e)
 	}
 }
@@ -195,23 +200,27 @@ func (s *shard) history(seq int64, attempt int, delivered time.Duration) history
 	return history{firstDelivery: delivered, cursor: delivered, partial: attempt > 1}
 }
 
-// finish adds the stages of a message that took effect to the shard's totals.
+// finish adds the stages of a message that took effect to the shard's totals. Its times are clamped so that
+// due <= sent <= delivered <= finished. The three intervals between them are BeforePublish, the transit (see confirms)
+// and the history.
 func (s *shard) finish(h *history, e *event.Handled) {
 	sent := min(max(e.SentAt, e.Scheduled), e.Finished)
-	first := min(max(h.firstDelivery, sent), e.Finished)
-	seen := h.firstDelivery != 0
-	if !seen {
-		first = e.Finished
+	delivered := e.Finished
+	deliverySeen := h.firstDelivery != 0
+	if deliverySeen {
+		delivered = min(max(h.firstDelivery, sent), e.Finished)
 	}
-	h.fit(first, e.Finished)
+	h.fit(delivered, e.Finished)
 	h.spent[BeforePublish] = sent - e.Scheduled
 	switch {
-	case e.SentAt == 0, seen && (h.partial || e.Redriven):
-		h.spent[Unseen] += first - sent
-	case seen:
-		s.charge(s.confirms.addTransit(e.Seq, first-sent, Ready))
+	case e.SentAt == 0: // the time of the publish is unknown
+		h.spent[Unseen] += delivered - sent
+	case !deliverySeen:
+		s.charge(s.confirms.addTransit(e.Seq, delivered-sent, Unseen))
+	case h.partial, e.Redriven: // the interval includes earlier attempts
+		h.spent[Unseen] += delivered - sent
 	default:
-		s.charge(s.confirms.addTransit(e.Seq, first-sent, Unseen))
+		s.charge(s.confirms.addTransit(e.Seq, delivered-sent, Ready))
 	}
 	s.messages++
 	for stage, d := range h.spent {

@@ -1,18 +1,21 @@
 package storm
 
 import (
+	"math"
 	"slices"
 	"time"
 )
 
-// This file estimates the recovery of a system whose load ended first.
+// This file estimates the recovery time of a system that had not recovered when the load ended. Without load a backlog
+// drains faster, so the observed time is too short. The estimate divides the unfinished messages by the spare rate,
+// the capacity that the load leaves free: 600 messages take 30 s at a capacity of 120/s and a load of 100/s.
 
 const (
 	// minDrainSamples is the fewest samples whose trend is taken as a rate.
 	minDrainSamples = 4
-	// minDrainSpan is the shortest second half of the load after a fault that gives a rate by itself.
+	// minDrainSpan is the minimum time that the second half of the samples must cover; see steadyPart.
 	minDrainSpan = 2 * time.Second
-	// maxEstimate is beyond any run. A longer estimate comes from a rate that is 0 but for noise.
+	// maxEstimate is longer than any run. An estimate that reaches it is discarded, because its rate is only noise.
 	maxEstimate = 7 * 24 * time.Hour
 )
 
@@ -63,8 +66,8 @@ func timeToDrain(messages int, perSecond float64) time.Duration {
 	return time.Duration(min(float64(max(0, messages))/perSecond, maxEstimate.Seconds()) * float64(time.Second))
 }
 
-// offeredRate returns the arrivals per second that further load would have. With random arrivals, the
-// few seconds of the baseline would be off by as much as a small spare rate.
+// offeredRate returns the arrivals per second that further load would have. It averages until the end of the load:
+// with random arrivals, the error of the baseline's few seconds could be as large as the spare rate.
 func (s Series) offeredRate(w Window) float64 {
 	return s.rate(max(w.LoadStart, w.Start-baselineSpan), w.LoadEnd)
 }
@@ -74,16 +77,8 @@ func (s Series) offeredRate(w Window) float64 {
 func (s Series) estimateRecovery(w Window, b bounds, r recovery) time.Duration {
 	offered := s.offeredRate(w)
 	sinceLoad := s.sinceLoadEnd(w, w.RunEnd+1)
-	steady := steadyPart(s.between(w.lastFaultEnd, w.LoadEnd+1))
-	spare := drainRate(steady)
-	wasIdle := len(steady) < minDrainSamples || slices.ContainsFunc(steady, func(x Sample) bool { return x.Queued <= b.queued })
-	if w.MaxRate > 0 {
-		spare = min(spare, w.MaxRate-offered)
-	}
-	if w.MaxRate > 0 && wasIdle { // the rate was that of the retry delays, and not the capacity
-		spare = w.MaxRate - offered
-	}
-	if !(spare > 0) || len(sinceLoad) == 0 {
+	spare := s.spareRate(w, b, offered)
+	if spare <= 0 || math.IsNaN(spare) || len(sinceLoad) == 0 {
 		return 0
 	}
 	finish := finishUnderLoad(sinceLoad, b, spare)
@@ -96,9 +91,23 @@ func (s Series) estimateRecovery(w Window, b bounds, r recovery) time.Duration {
 	return 0
 }
 
-// finishUnderLoad returns when a system with the given spare messages per second would have finished
-// what was left at the end of the load, the first sample. Messages in retry tiers cannot start before
-// their delays end, which the later samples show.
+// spareRate returns by how many messages per second a backlog would shrink under the offered rate.
+func (s Series) spareRate(w Window, b bounds, offered float64) float64 {
+	steady := steadyPart(s.between(w.lastFaultEnd, w.LoadEnd+1))
+	wasIdle := len(steady) < minDrainSamples || slices.ContainsFunc(steady, func(x Sample) bool { return x.Queued <= b.queued })
+	switch {
+	case w.MaxRate > 0 && wasIdle: // the measured rate would show the retry delays, not the consumers' capacity
+		return w.MaxRate - offered
+	case w.MaxRate > 0:
+		return min(drainRate(steady), w.MaxRate-offered)
+	default:
+		return drainRate(steady)
+	}
+}
+
+// finishUnderLoad returns when a system with the given spare rate would have worked off the messages that exceeded its
+// bounds at the end of the load, in sinceLoad[0]. Messages in retry tiers cannot start before their delays end, so the
+// retry debt of each later sample can postpone that time.
 func finishUnderLoad(sinceLoad []Sample, b bounds, spare float64) time.Duration {
 	last := sinceLoad[0]
 	finish := last.At + timeToDrain(last.unfinished()-b.debt-b.queued, spare)

@@ -13,12 +13,12 @@ type bounds struct {
 	age  time.Duration
 	debt int
 
-	// queued is the most messages outside the retry tiers that are no backlog. It only tells a backlog
-	// from retry delays; hold does not test it.
+	// queued is the normal number of messages outside the retry tiers; more than that is a backlog. It is no condition
+	// of a recovery, and only shows whether a late recovery was due to a backlog or to retry delays.
 	queued int
 }
 
-func (b bounds) hold(s Sample) bool { return s.Age <= b.age && s.Debt <= b.debt }
+func (b bounds) exceededBy(s Sample) bool { return s.Age > b.age || s.Debt > b.debt }
 
 // boundsOf derives the bounds from the samples of the fault-free period, and the arrivals per second.
 func (s Series) boundsOf(faultFree interval, baseline float64) bounds {
@@ -32,7 +32,8 @@ func (s Series) boundsOf(faultFree interval, baseline float64) bounds {
 	}
 	if len(ages) > 0 {
 		slices.Sort(ages)
-		b.age = max(ageFloor, ageFactor*ages[(len(ages)*99+99)/100-1]) // the nearest rank, as in the result's ages
+		p99 := ages[(len(ages)*99+99)/100-1] // by nearest rank, as in the result's ages
+		b.age = max(ageFloor, ageFactor*p99)
 	}
 	b.queued = max(b.queued, int(math.Ceil(baseline*b.age.Seconds()))) // Little's law
 	return b
@@ -50,15 +51,15 @@ type recovery struct {
 // effects are delayed.
 func (s Series) findRecovery(w Window, b bounds) recovery {
 	during := s.between(w.Start, w.End)
-	neverExceeded := !slices.ContainsFunc(during, func(x Sample) bool { return !b.hold(x) })
-	r := recovery{at: w.End, found: true, neverExceeded: neverExceeded}
+	// r is the candidate: a sample out of bounds discards it, and the next sample within bounds starts a new one.
+	r := recovery{at: w.End, found: true, neverExceeded: !slices.ContainsFunc(during, b.exceededBy)}
 	after := s.between(w.End, w.RunEnd+1)
 	for _, sample := range after {
 		if r.neverExceeded && w.belongsToNext(sample.At) {
 			return r
 		}
 		switch {
-		case !b.hold(sample):
+		case b.exceededBy(sample):
 			r = recovery{}
 		case !r.found:
 			r = recovery{at: sample.At, found: true}
@@ -70,7 +71,7 @@ func (s Series) findRecovery(w Window, b bounds) recovery {
 	switch {
 	case !r.found && w.Drained: // the last message was settled between two samples
 		return recovery{at: w.RunEnd, found: true}
-	case r.found && !w.Drained && w.RunEnd-r.at < holdFor:
+	case r.found && !w.Drained && w.RunEnd-r.at < holdFor: // the run ended too early to confirm the candidate
 		return recovery{}
 	default:
 		return r
@@ -85,25 +86,25 @@ func (w Window) belongsToNext(at time.Duration) bool {
 // lastExceeded returns the time of the last sample since the fault's start that is out of bounds.
 func (s Series) lastExceeded(w Window, b bounds) (at time.Duration, seen bool) {
 	for _, sample := range slices.Backward(s.between(w.Start, w.RunEnd+1)) {
-		if !b.hold(sample) {
+		if b.exceededBy(sample) {
 			return sample.At, true
 		}
 	}
 	return 0, false
 }
 
-// metUnderLoad reports whether the bounds were met before the load ended. A recovery is dated no
-// earlier than the end of its fault, which may outlast the load.
+// metUnderLoad reports whether the bounds were met before the load ended. If the fault outlasts the load, r.at cannot
+// show that, because it is never before the fault's end. The bounds must then have held ever since the end of the load.
 func (s Series) metUnderLoad(w Window, b bounds, r recovery) bool {
 	if r.at <= w.LoadEnd {
 		return true
 	}
 	sinceLoad := s.sinceLoadEnd(w, r.at)
-	return r.at == w.End && len(sinceLoad) > 0 && !slices.ContainsFunc(sinceLoad, func(x Sample) bool { return !b.hold(x) })
+	return r.at == w.End && len(sinceLoad) > 0 && !slices.ContainsFunc(sinceLoad, b.exceededBy)
 }
 
-// delayTolerance is the share of a recovery time by which further load may lengthen it, for retry
-// delays to count as its only cause.
+// delayTolerance is the share by which further load may lengthen a recovery that is still attributed to retry delays
+// alone: a recovery of 30 s may grow to 33 s.
 const delayTolerance = 0.1
 
 // onlyDelaysRemained reports whether a recovery after the load would have come as soon under further

@@ -14,20 +14,20 @@ func (s Series) SmoothedPeak(from, until time.Duration) float64 {
 	return smoothedPeak(s.bins(s.Returns, from, until), 0, s.Width)
 }
 
-// smoothedPeak returns the highest smoothed rate at the end of any bin from the index first on. That
-// rate is taken over the fewest bins up to there that hold minReturns, and over about a second at
-// most. A narrow bin alone would turn a single return into a high rate.
+// smoothedPeak slides a window over the bins, and returns its highest rate of returns per second. The window is the
+// shortest that holds minReturns, but at most about a second long: a narrow bin alone would turn a single return into a
+// high rate. Windows that end before the bin with the index first are ignored.
 func smoothedPeak(bins []int, first int, width time.Duration) (peak float64) {
-	maxBins := binsPerSecond(width)
+	maxLength := binsPerSecond(width)
 	start := 0 // of the window that ends at the current bin
 	returns := 0
 	for end, count := range bins {
 		returns += count
-		for end-start >= maxBins || returns-bins[start] >= minReturns {
+		for end-start >= maxLength || returns-bins[start] >= minReturns {
 			returns -= bins[start]
 			start++
 		}
-		length := maxBins
+		length := maxLength
 		if returns >= minReturns {
 			length = end - start + 1
 		}

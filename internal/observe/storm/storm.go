@@ -13,7 +13,6 @@ package storm
 
 import (
 	"cmp"
-	"math"
 	"slices"
 	"time"
 
@@ -73,7 +72,8 @@ type Storm struct {
 	Recovery             time.Duration // from the end of the fault until the bounds hold; see HasRecovered
 	Outcome              Stability
 
-	// LoadEndedFirst is set if the outcome is Undecided and the bounds were exceeded, and so are the two times.
+	// LoadEndedFirst means that the bounds were exceeded and the outcome is Undecided. Only then are UnderLoad and
+	// Estimate set.
 	LoadEndedFirst bool
 	UnderLoad      time.Duration // from the end of the fault to the end of the load; the recovery takes longer
 	Estimate       time.Duration // the recovery time under further load; 0 without an estimate
@@ -102,8 +102,6 @@ func Analyse(s Series, w Window) Storm { return AnalyseAll(s, []Window{w})[0] }
 // interval is a time range of a run.
 type interval struct{ from, until time.Duration }
 
-func faultFreeBefore(w Window) interval { return interval{w.LoadStart, max(w.LoadStart, w.Start)} }
-
 // AnalyseAll measures all fault windows of a run, and returns the storms in the same order. It
 // derives each window's Next itself. All are compared with the fault-free period before the first fault,
 // because the aftermath of one fault is no baseline for the others. If the first fault started with
@@ -114,7 +112,7 @@ func AnalyseAll(s Series, windows []Window) []Storm {
 	for nth, i := range byStart(windows) {
 		w := windows[i]
 		if nth == 0 {
-			faultFree = faultFreeBefore(w)
+			faultFree = interval{w.LoadStart, max(w.LoadStart, w.Start)}
 		}
 		w.Next = cmp.Or(nextAfter(w, windows), w.Next)
 		for _, other := range windows {
@@ -188,17 +186,26 @@ func (s Series) baseline(w Window) float64 {
 // rate returns the arrivals per second over the bins that are entirely in [from, until), or 0 if
 // there are none.
 func (s Series) rate(from, until time.Duration) float64 {
-	first := int((from + s.Width - 1) / s.Width)
-	end := int(until / s.Width)
-	if first >= end {
-		return 0
-	}
-	arrivals := 0
-	for i := first; i < end; i++ {
-		arrivals += countAt(s.Arrivals, i)
-	}
-	return float64(arrivals) / (float64(end-first) * s.Width.Seconds())
+	perSecond, _ := meanRate(s.Arrivals, s.Width, from, until)
+	return perSecond
 }
+
+// meanRate returns the events per second over the bins that are entirely in [from, until), and false if there are none.
+func meanRate(counts []int, width, from, until time.Duration) (perSecond float64, ok bool) {
+	first := firstBinFrom(from, width)
+	end := int(until / width)
+	if first >= end {
+		return 0, false
+	}
+	events := 0
+	for i := first; i < end; i++ {
+		events += countAt(counts, i)
+	}
+	return float64(events) / (float64(end-first) * width.Seconds()), true
+}
+
+// firstBinFrom returns the index of the first bin that starts at or after the given time.
+func firstBinFrom(at, width time.Duration) int { return int((at + width - 1) / width) }
 
 // measureReturns sets the peak, synchronisation and area of out over an interval.
 func (s Series) measureReturns(out *Storm, from, until time.Duration) {
@@ -246,40 +253,28 @@ func (s Series) outcome(w Window, b bounds, r recovery, baseline float64) Stabil
 }
 
 // goodputStayedLow reports whether messages arrived for long enough after the fault, and too few
-// took effect.
+// took effect. Goodput is measured over the whole seconds in the second half of the load after the fault. That period
+// is long enough that a stall of the machine does not decide the outcome, and late enough to allow for a slow recovery.
 func (s Series) goodputStayedLow(w Window, baseline float64) bool {
-	longEnough := w.LoadEnd-w.End >= loadFactor*(w.End-w.Start)
-	return longEnough && s.rate(w.End, w.LoadEnd) > 0 && s.lastGoodput(w) < goodputShare*baseline
-}
-
-// lastGoodput returns the effects per second over the second half of the load after the fault,
-// using whole seconds. That period is long enough that a stall of the machine does not decide the
-// outcome, and late enough to allow for a slow recovery. Without a whole second it returns +Inf, so
-// goodput never counts as low.
-func (s Series) lastGoodput(w Window) float64 {
-	first := int((w.End + (w.LoadEnd-w.End)/2 + time.Second - 1) / time.Second)
-	end := int(w.LoadEnd / time.Second)
-	if first >= end {
-		return math.Inf(1)
+	loadAfterFault := w.LoadEnd - w.End
+	if loadAfterFault < loadFactor*(w.End-w.Start) || s.rate(w.End, w.LoadEnd) == 0 {
+		return false
 	}
-	effects := 0
-	for i := first; i < end; i++ {
-		effects += countAt(s.Goodput, i)
-	}
-	return float64(effects) / float64(end-first)
+	goodput, ok := meanRate(s.Goodput, time.Second, w.End+loadAfterFault/2, w.LoadEnd)
+	return ok && goodput < goodputShare*baseline
 }
 
 // bins returns the bins that start in [from, until).
 func (s Series) bins(counts []int, from, until time.Duration) []int {
-	first := int((from + s.Width - 1) / s.Width)
-	end := min(int((until+s.Width-1)/s.Width), len(counts))
+	first := firstBinFrom(from, s.Width)
+	end := min(firstBinFrom(until, s.Width), len(counts))
 	if first >= end {
 		return nil
 	}
 	return counts[first:end]
 }
 
-// between returns the samples taken in [from, until).
+// between returns the samples taken in [from, until). Callers add 1 ns to until to include it.
 func (s Series) between(from, until time.Duration) []Sample {
 	compareTime := func(x Sample, t time.Duration) int { return cmp.Compare(x.At, t) }
 	first, _ := slices.BinarySearchFunc(s.Samples, from, compareTime)

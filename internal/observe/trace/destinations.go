@@ -1,6 +1,7 @@
 package trace
 
 import (
+	"slices"
 	"strings"
 	"time"
 
@@ -10,13 +11,8 @@ import (
 // destination builds a destination name by the OpenTelemetry conventions for RabbitMQ: exchange,
 // routing key and queue, joined by colons, omitting empty and repeated parts.
 func destination(parts ...string) string {
-	var out []string
-	for _, part := range parts {
-		if part != "" && (len(out) == 0 || out[len(out)-1] != part) {
-			out = append(out, part)
-		}
-	}
-	return strings.Join(out, ":")
+	parts = slices.DeleteFunc(parts, func(part string) bool { return part == "" })
+	return strings.Join(slices.Compact(parts), ":")
 }
 
 // consumedFrom returns the destination from which an attempt was consumed. For a retry it can
@@ -46,8 +42,8 @@ func retryRoutingKey(p *topology.Plan) string {
 	return ""
 }
 
-// tierOf returns the name of a step's tier and the routing key of its queue. The key is "" if
-// several queues have the same delay.
+// tierOf returns the name of a retry step's tier and the routing key of its queue. The step does not record the queue,
+// so the queue is found by its delay. The key is "" if several queues have that delay.
 func (c *Config) tierOf(st *step) (name, key string) {
 	if int(st.detail) >= len(c.Plan.Tiers) {
 		return "unknown", ""

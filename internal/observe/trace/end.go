@@ -50,15 +50,17 @@ func (r *Recorder) End(finalState func(seq int64, wasReportedParked bool) string
 	defer cancel()
 	defer context.AfterFunc(ctx, r.exporter.abort)()
 	r.evictAll()
+	stateOf := func(seq int64, first *step) string { return finalState(seq, first.marks&reportedParked != 0) }
+	isLost := func(seq int64, first *step) bool { return first.marks&confirmed != 0 && stateOf(seq, first) == Lost }
+	isParked := func(seq int64, first *step) bool { return stateOf(seq, first) == Parked }
 	var sum Summary
-	sum.addExamples(&r.cfg, r.traceOpen(ctx, Lost, func(seq int64, first *step) bool {
-		return first.marks&confirmed != 0 && finalState(seq, first.marks&reportedParked != 0) == Lost
-	}))
+	sum.addExamples(&r.cfg, r.traceOpen(ctx, Lost, isLost))
 	sum.addExamples(&r.cfg, r.traceSlowest(ctx))
-	sum.addExamples(&r.cfg, r.traceOpen(ctx, Parked, func(seq int64, first *step) bool { return finalState(seq, first.marks&reportedParked != 0) == Parked }))
+	sum.addExamples(&r.cfg, r.traceOpen(ctx, Parked, isParked))
 	r.traceOpen(ctx, Sampled, func(seq int64, _ *step) bool { return r.sampled(seq) })
 	r.flush()
-	sum.Traced, sum.Dropped = r.traced.Load(), r.dropped.Load()
+	sum.Traced = r.traced.Load()
+	sum.Dropped = r.dropped.Load()
 	sum.Sent, sum.Unsent, sum.Err = r.exporter.state()
 	return sum
 }
@@ -121,13 +123,14 @@ func (r *Recorder) enqueue(ctx context.Context, m *message) bool {
 	return false
 }
 
-// addExamples adds messages to the summary.
 func (s *Summary) addExamples(cfg *Config, messages []message) {
 	for _, m := range messages {
 		id := traceOf(cfg, &m).ID
 		out := Example{Why: m.tracedFor, Seq: m.seq, MessageID: cfg.Message(m.seq, m.due).MessageID, TraceID: hex.EncodeToString(id[:]), Took: m.took}
-		if i := slices.IndexFunc(m.steps, func(st step) bool { return st.kind == parked }); m.tracedFor == Parked && i >= 0 { // i is -1 if only the audit found it parked
-			out.Took, out.Reason = m.steps[i].from-m.due, m.steps[i].reason()
+		i := slices.IndexFunc(m.steps, func(st step) bool { return st.kind == parked })
+		if m.tracedFor == Parked && i >= 0 { // there is no such step if only the audit found the message parked
+			out.Took = m.steps[i].from - m.due
+			out.Reason = m.steps[i].reason()
 		}
 		s.Examples = append(s.Examples, out)
 	}
@@ -155,10 +158,8 @@ func (s *slowest) offer(m *message) {
 	defer s.mu.Unlock()
 	i, _ := slices.BinarySearchFunc(s.messages, m.took, func(m message, took time.Duration) int { return cmp.Compare(took, m.took) })
 	s.messages = slices.Insert(s.messages, i, *m)
-	if len(s.messages) > maxExamples {
+	if len(s.messages) >= maxExamples {
 		s.messages = s.messages[:maxExamples]
-	}
-	if len(s.messages) == maxExamples {
 		s.bound.Store(int64(s.messages[maxExamples-1].took))
 	}
 }

@@ -11,6 +11,10 @@ import (
 	"spillway/workers/retry"
 )
 
+// An open message is kept in one of two places. A slot (slots.go) has room for its first publish and its first
+// attempt. Any other event goes through update, which moves the message to a shard (steps.go). There it is a list of
+// steps, headed by the step called first.
+
 // Arrived records that a message is due, if it is sampled. The records of other messages start with
 // their publish.
 func (r *Recorder) Arrived(e event.Arrival) {
@@ -54,7 +58,7 @@ func (r *Recorder) Settled(e event.Settled) {
 		m |= done
 	}
 	sl := r.lockSlot(e.Seq)
-	if sl != nil && sl.sent == 0 {
+	if sl != nil && sl.sent == 0 { // the first publish fits in the slot
 		sl.setDue(e.Scheduled, e.Warmup)
 		sl.sent = e.Sent
 		sl.settled = e.At
@@ -66,7 +70,7 @@ func (r *Recorder) Settled(e event.Settled) {
 	r.update(sl, e.Seq, func(s *shard, first *step) {
 		first.setDue(e.Scheduled, e.Warmup)
 		first.marks |= m
-		if first.from == 0 {
+		if first.from == 0 { // no publish is recorded yet
 			first.from = e.Sent
 			first.to = e.At
 			first.detail = uint8(e.Outcome)
@@ -88,7 +92,7 @@ func (r *Recorder) Handled(e event.Handled) {
 	default: // not finished yet
 	}
 	sl := r.lockSlot(e.Seq)
-	if sl != nil && sl.finished == 0 && e.Attempt == 1 {
+	if sl != nil && sl.finished == 0 && e.Attempt == 1 { // the first attempt fits in the slot
 		sl.delivered = e.Delivered
 		sl.started = e.Started
 		sl.finished = e.Finished
@@ -104,7 +108,7 @@ func (r *Recorder) Handled(e event.Handled) {
 		s.add(first, handledStep(&e))
 		first.marks |= m
 	})
-	if !found && e.Seq >= 0 && r.sampled(e.Seq) {
+	if !found && e.Seq >= 0 && r.sampled(e.Seq) { // such as a duplicate delivery after the message has ended
 		e.Delivered = e.Started
 		r.tryEnqueue(&message{seq: e.Seq, due: e.Scheduled, late: true, steps: []step{handledStep(&e)}})
 	}
@@ -242,7 +246,7 @@ func (s *shard) sojourn(first *step) time.Duration {
 	}
 	for i := first.link; i != 0; i = s.at(i).link {
 		st := s.at(i)
-		if st.kind == delivered && (event.Result(st.detail) == event.Applied || event.Result(st.detail) == event.Refused) {
+		if st.kind == delivered && tookEffect(event.Result(st.detail)) {
 			return st.to - first.since
 		}
 	}

@@ -71,7 +71,8 @@ func (e *exporter) export(batch []byte, spans int64) {
 	e.sent = e.sent + spans - rejected
 	e.unsent += rejected
 	e.failing = err != nil
-	if err != nil && (e.lastErr == nil || !errors.Is(err, errTimeout)) { // an earlier error is more informative than a timeout
+	keepEarlier := e.lastErr != nil && errors.Is(err, errTimeout) // an earlier error is more informative than a timeout
+	if err != nil && !keepEarlier {
 		e.lastErr = err
 	}
 }
@@ -99,7 +100,8 @@ type retryableError struct {
 func (e *exporter) send(batch []byte) (rejected int64, err error) {
 	ctx, cancel := context.WithTimeout(e.ctx, e.timeout)
 	defer cancel()
-	for attempt, backoff := 1, firstBackoff; ; attempt, backoff = attempt+1, 2*backoff {
+	backoff := firstBackoff
+	for attempt := 1; ; attempt++ {
 		rejected, err = e.post(ctx, batch)
 		retry, ok := errors.AsType[retryableError](err)
 		if !ok || attempt == maxAttempts {
@@ -107,6 +109,7 @@ func (e *exporter) send(batch []byte) (rejected int64, err error) {
 		}
 		select {
 		case <-time.After(max(retry.after, backoff)):
+			backoff *= 2
 		case <-ctx.Done():
 			return 0, err
 		}
@@ -164,37 +167,30 @@ func retryAfter(header string) time.Duration {
 }
 
 // rejectedSpans reads partial_success.rejected_spans from an ExportTraceServiceResponse (OTLP 1.0,
-// partial success). Both fields have number 1.
+// partial success). Both fields have number 1. It returns 0 if either is missing or malformed.
 func rejectedSpans(response []byte) int64 {
-	partial, ok := seekFieldOne(response, protowire.BytesType)
-	if !ok {
-		return 0
-	}
-	inner, _ := protowire.ConsumeBytes(partial)
-	if number, ok := seekFieldOne(inner, protowire.VarintType); ok {
-		n, _ := protowire.ConsumeVarint(number)
-		return int64(n)
-	}
-	return 0
+	partialSuccess, _ := protowire.ConsumeBytes(seekFieldOne(response, protowire.BytesType))
+	rejected, _ := protowire.ConsumeVarint(seekFieldOne(partialSuccess, protowire.VarintType))
+	return int64(rejected)
 }
 
-// seekFieldOne returns the rest of a protobuf message, starting at the value of field 1.
-func seekFieldOne(message []byte, want protowire.Type) (value []byte, ok bool) {
+// seekFieldOne returns the rest of a protobuf message, starting at the value of field 1, or nil without that field.
+func seekFieldOne(message []byte, want protowire.Type) []byte {
 	for len(message) > 0 {
-		number, kind, tag := protowire.ConsumeTag(message)
-		if tag < 0 {
-			return nil, false
+		number, kind, tagSize := protowire.ConsumeTag(message)
+		if tagSize < 0 {
+			return nil
 		}
 		if number == 1 && kind == want {
-			return message[tag:], true
+			return message[tagSize:]
 		}
-		size := protowire.ConsumeFieldValue(number, kind, message[tag:])
-		if size < 0 {
-			return nil, false
+		valueSize := protowire.ConsumeFieldValue(number, kind, message[tagSize:])
+		if valueSize < 0 {
+			return nil
 		}
-		message = message[tag+size:]
+		message = message[tagSize+valueSize:]
 	}
-	return nil, false
+	return nil
 }
 
 // state returns how many spans were accepted, how many were not, and why.

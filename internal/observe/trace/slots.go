@@ -69,11 +69,16 @@ func (d *slotData) steps() []step {
 // sojourn returns the time from the message's due time until its handler finished. It returns 0 if
 // the message was neither applied nor refused, or is part of the warm-up.
 func (d *slotData) sojourn() time.Duration {
-	if d.marks&warmup != 0 || d.result != event.Applied && d.result != event.Refused {
+	if d.marks&warmup != 0 || !tookEffect(d.result) {
 		return 0
 	}
 	return d.finished - d.due
 }
+
+func tookEffect(r event.Result) bool { return r == event.Applied || r == event.Refused }
+
+// seqOf returns the sequence number of the message that has the given turn in the slot at index.
+func seqOf(turn uint32, index int64) int64 { return int64(turn)<<slotBits | index }
 
 // lockSlot locks and returns the slot of an open message, or returns nil if the message is not in a
 // slot.
@@ -94,9 +99,11 @@ func (r *Recorder) lockSlot(seq int64) *slot {
 		if sl.open {
 			r.evict(sl, index)
 		}
-		sl.slotData = slotData{nextTurn: sl.nextTurn + 1, open: sl.nextTurn == turn || !r.sampled(int64(sl.nextTurn)<<slotBits|index)}
+		// A skipped message is opened only so that the next iteration evicts it to its shard.
+		open := sl.nextTurn == turn || !r.sampled(seqOf(sl.nextTurn, index))
+		sl.slotData = slotData{nextTurn: sl.nextTurn + 1, open: open}
 	}
-	if sl.nextTurn != turn+1 || !sl.open {
+	if sl.nextTurn != turn+1 || !sl.open { // a later message has the slot, or this one has ended or was evicted
 		sl.mu.Unlock()
 		return nil
 	}
@@ -110,7 +117,7 @@ const maxMessages = 1 << 30
 // evict moves the message in a slot to its shard. The caller holds the slot's lock.
 func (r *Recorder) evict(sl *slot, index int64) {
 	sl.open = false
-	seq := int64(sl.nextTurn-1)<<slotBits | index
+	seq := seqOf(sl.nextTurn-1, index)
 	s := r.shard(seq)
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -68,9 +68,9 @@ type shard struct {
 	mu     sync.Mutex
 	open   map[int64]uint32 // sequence number -> first step
 	chunks []*[chunkSize]step
-	used   uint32 // steps ever allocated; their indexes are 1-based
-	free   uint32 // head of the free list; 0 if empty
-	_      [64]byte
+	used   uint32   // steps ever allocated; their indexes are 1-based
+	free   uint32   // head of the free list; 0 if empty
+	_      [64]byte // padding against false sharing
 }
 
 func (s *shard) at(i uint32) *step { return &s.chunks[(i-1)/chunkSize][(i-1)%chunkSize] }
@@ -113,7 +113,8 @@ func (s *shard) add(first *step, st step) {
 		first.marks |= truncated
 		return
 	}
-	st.link, first.link = first.link, i
+	st.link = first.link
+	first.link = i
 	*s.at(i) = st
 }
 

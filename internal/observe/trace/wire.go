@@ -85,6 +85,8 @@ func (w *wire) begin(field protowire.Number) (offset int) {
 	return len(*w)
 }
 
+// end closes a nested message by writing its length over the placeholder. If the length needs more than one byte, it
+// first moves the content to make room.
 func (w *wire) end(offset int) {
 	length := len(*w) - offset
 	if more := protowire.SizeVarint(uint64(length)) - 1; more > 0 {

@@ -238,13 +238,16 @@ func endOf(m *message) string {
 	case first.marks&done == 0:
 		return "open"
 	}
-	end := event.Result(0)
+	var end event.Result // of the attempt that took effect or, without one, of the first attempt
 	for _, st := range m.steps[1:] {
-		if result := event.Result(st.detail); st.kind == delivered && (end == 0 || result == event.Applied || result == event.Refused) {
+		if st.kind != delivered {
+			continue
+		}
+		if result := event.Result(st.detail); end == 0 || tookEffect(result) {
 			end = result
 		}
 	}
-	if end == 0 {
+	if end == 0 { // done without an attempt, so the broker returned it as unroutable
 		return broker.Returned.String()
 	}
 	return end.String()
@@ -267,17 +270,17 @@ func (s *spanBuilder) publish(st *step) {
 func (s *spanBuilder) attempt(st *step) {
 	number := attribute.Int("spillway.attempt", int(st.attempt))
 	wait := span{name: "wait for handler", kind: tracepb.Span_SPAN_KIND_INTERNAL, from: st.since, to: st.from, attrs: []attribute.KeyValue{number}}
-	if st.from == 0 {
+	if st.from == 0 { // released before a handler started
 		wait.to = max(st.since, st.to)
 		wait.errorType = "released"
-	}
-	if wait.to > wait.from || wait.errorType != "" { // a retry within a delivery has no wait
 		s.add(wait)
-	}
-	s.lastAttemptEnd = max(st.to, wait.to)
-	if st.from == 0 {
+		s.lastAttemptEnd = wait.to
 		return
 	}
+	if wait.to > wait.from { // a retry within a delivery has no wait
+		s.add(wait)
+	}
+	s.lastAttemptEnd = max(st.from, st.to)
 	result := event.Result(st.detail)
 	p := span{kind: tracepb.Span_SPAN_KIND_CONSUMER, from: st.from, to: st.to, attrs: []attribute.KeyValue{number, attribute.String("spillway.result", result.String())}}
 	if result == event.Transient || result == event.Permanent || result == event.UnknownError {

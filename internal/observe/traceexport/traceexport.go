@@ -35,11 +35,11 @@ func (t *Traces) Audit(_ context.Context, truth *account.Truth) error {
 
 // Report exports the traces that depend on the audit, and lists example traces in the result.
 func (t *Traces) Report(facts *lifecycle.Facts, res *result.Result, f *validate.Findings) {
-	sum := t.End(func(seq int64, reported bool) string {
+	sum := t.End(func(seq int64, reportedParked bool) string {
 		switch found := t.truth.Found(seq); {
-		case !found && facts.Account.Lost > 0:
+		case !found && facts.Account.Lost > 0: // a missing message counts as lost only if the audit has proved a loss
 			return trace.Lost
-		case !found && reported, t.truth.Parked(seq):
+		case !found && reportedParked, t.truth.Parked(seq):
 			return trace.Parked
 		default:
 			return ""

@@ -15,12 +15,12 @@ import (
 
 // databaseSamples sums the samples of pg_stat_activity.
 type databaseSamples struct {
-	n              int // successful samples
-	sessions       map[postgres.Wait]int
-	busy           []int // number of samples by their number of busy sessions
-	connections    int   // the most sessions in a sample
-	err            error // first error
-	hidden         bool  // a sample could not see what sessions were doing, so all samples are unreliable
+	n              int                   // successful samples
+	sessions       map[postgres.Wait]int // busy sessions by wait event, summed over the samples
+	busy           []int                 // busy[k] is the number of samples with k busy sessions
+	connections    int                   // the most sessions in a sample
+	err            error                 // first error
+	hidden         bool                  // a sample could not see what sessions were doing, so all samples are unreliable
 	roundTripCount int
 	roundTrips     []time.Duration // reservoir sample of the round-trip times
 }
@@ -79,8 +79,9 @@ func (d *databaseSamples) add(a postgres.Activity, err error) {
 	}
 }
 
-// peak returns the 95th percentile of the number of busy sessions, and the share of the samples that
-// reached it; zeros if it is 0. The maximum would depend on a single job with its own connection.
+// peak returns the 95th percentile of the number of busy sessions, and the share of the samples with at least that
+// many. Both are 0 if the percentile is. The maximum is not used, because a single job with its own connection would
+// raise it.
 func (d *databaseSamples) peak() (sessions int, share float64) {
 	const outliers = 0.05
 	for sessions = len(d.busy) - 1; sessions > 0; sessions-- {
@@ -106,7 +107,9 @@ func (d *databaseSamples) report(u *result.Utilization) {
 		return
 	}
 	peak, share := d.peak()
-	if u.InProgressMean != nil { // each busy session has a handler
+	// The wire shows only a lower bound of the deliveries in progress. Each busy session has a handler, so the peak can
+	// raise that bound, up to the number of unacked deliveries.
+	if u.InProgressMean != nil {
 		u.InProgressMean = new(max(*u.InProgressMean, min(float64(peak), *u.UnackedMean)))
 	}
 	u.DatabaseConnections = result.Number(float64(d.connections))

@@ -11,7 +11,7 @@ import (
 // Held describes the deliveries that a service has not settled yet.
 type Held struct {
 	Unacked    int
-	InProgress int           // how many of them it works on, at least
+	InProgress int           // lower bound of the unacked deliveries that the service is working on
 	Fastest    time.Duration // the shortest time from a delivery to its ack so far; 0 if there was none
 	AckBatch   float64       // the mean number of deliveries that it has acked together so far
 }
@@ -54,13 +54,15 @@ func (w *WireHeld) Observe(e *wiretap.Event) {
 	c := w.channels[id]
 	switch {
 	case e.Kind == wiretap.Delivered && c == nil:
-		w.channels[id], w.seen = &heldChannel{delivered: []time.Time{e.At}}, true
+		w.channels[id] = &heldChannel{delivered: []time.Time{e.At}}
+		w.seen = true
 	case e.Kind == wiretap.Delivered:
 		c.delivered = append(c.delivered, e.At)
 	case c == nil:
 	case e.Kind == wiretap.Acked:
 		c.ack(e)
-		if w.acks++; c.startsBatch(e) {
+		w.acks++
+		if c.startsBatch(e) {
 			w.batches++
 		}
 		if took := e.At.Sub(e.DeliveredAt); w.fastest == 0 || took < w.fastest {
@@ -73,7 +75,8 @@ func (w *WireHeld) Observe(e *wiretap.Event) {
 	}
 }
 
-// ack ignores the order of the first deliveries, which pile up while the service opens its connections.
+// ack removes an acked delivery, and records how many earlier ones it overtook. Deliveries from before the channel's
+// first ack do not count as overtaking, because they pile up while the service opens its connections.
 func (c *heldChannel) ack(e *wiretap.Event) {
 	if c.firstAck.IsZero() {
 		c.firstAck = e.At
@@ -83,8 +86,9 @@ func (c *heldChannel) ack(e *wiretap.Event) {
 	}
 }
 
-// startsBatch reports whether an ack is the first of a batch. The others follow it at once: within a hundredth of
-// the time for which their deliveries were held, and within maxBatchGap.
+// startsBatch reports whether an ack starts a new batch, and if so records its time. An ack belongs to the current
+// batch if it follows the batch's first ack within maxBatchGap, and within a hundredth of the time for which its
+// delivery was held: 2 ms for a delivery that was held for 200 ms.
 func (c *heldChannel) startsBatch(e *wiretap.Event) bool {
 	const maxBatchGap = 5 * time.Millisecond
 	if e.At.Sub(c.batchAt) <= min(maxBatchGap, e.At.Sub(e.DeliveredAt)/100) {
@@ -94,8 +98,8 @@ func (c *heldChannel) startsBatch(e *wiretap.Event) bool {
 	return true
 }
 
-// remove forgets a delivery, and returns the number of earlier ones. It moves only those, because
-// the later ones are many without a prefetch limit.
+// remove forgets a delivery, and returns the number of earlier unacked deliveries. Unlike slices.Delete, it closes the
+// gap by moving the earlier deliveries, because without a prefetch limit there can be very many later ones.
 func (c *heldChannel) remove(deliveredAt time.Time) (earlier int) {
 	earlier, found := slices.BinarySearchFunc(c.delivered, deliveredAt, time.Time.Compare)
 	if !found {

@@ -15,7 +15,8 @@ func WorkerPrefetch(p *profile.Profile, counts func() ledger.Counts, held func()
 	if p.Workers.Ack == profile.AckOnDelivery || p.Workers.Ack == profile.AckAuto {
 		return nil
 	}
-	var lostAcks, closeEvents int64
+	var lostAcks int64    // deliveries that will never be acked, because their channel closed
+	var closeEvents int64 // reconnects plus released deliveries at the last call; it grows when a channel closes
 	return func(workers int) (float64, bool) {
 		c := counts()
 		unacked := c.Delivered - c.Acked - c.Released - rejected(&p.Topology, &c)
@@ -66,7 +67,8 @@ func NewWirePrefetch(queue string, unacked func() map[string]int) *WirePrefetch 
 
 // Observe updates the limits when a consumer of the queue starts, stops or changes its prefetch.
 func (w *WirePrefetch) Observe(e *wiretap.Event) {
-	if e.Kind != wiretap.Consuming && e.Kind != wiretap.PrefetchChanged && e.Kind != wiretap.Cancelled || e.Queue != w.queue {
+	changesLimit := e.Kind == wiretap.Consuming || e.Kind == wiretap.PrefetchChanged || e.Kind == wiretap.Cancelled
+	if !changesLimit || e.Queue != w.queue {
 		return
 	}
 	w.mu.Lock()

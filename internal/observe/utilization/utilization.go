@@ -48,22 +48,24 @@ type Meter struct {
 	sampling lifecycle.Background
 	database databaseSamples // owned by the sampling goroutine until Finish
 
-	mu           sync.Mutex // guards all below
-	measureCalls int        // calls of Measure so far: 0 before the measured load, 1 during it, 2 after it
-	span         time.Duration
-	blocked      time.Duration
-	mainThreads  []map[int]time.Duration // one reading for each call of Measure
-	slotTime     time.Duration
-	workers      int
-	meanWorkers  mean
-	prefetch     mean
-	unacked      mean
-	inProgress   mean
-	pool         mean
-	relay        mean
-	ready        mean
-	flow         mean
-	flowErr      error
+	mu          sync.Mutex // guards all below
+	start, end  *reading   // at the start and the end of the measured load; nil until then
+	workers     int
+	meanWorkers mean
+	prefetch    mean
+	unacked     mean
+	inProgress  mean
+	pool        mean
+	relay       mean
+	ready       mean
+	flow        mean
+	flowErr     error
+}
+
+// reading holds the cumulative times that Config's functions of the same names return at one instant.
+type reading struct {
+	at, blocked, slotTime time.Duration
+	mainThreads           map[int]time.Duration // by process id
 }
 
 // New returns a Meter. Start starts its sampling.
@@ -101,16 +103,16 @@ func (m *Meter) Start(hardStopCtx context.Context) error {
 func (m *Meter) sampleEvery(ctx context.Context, interval time.Duration, sample func(context.Context)) {
 	for broker.Wait(ctx, interval/2+rand.N(interval)) {
 		m.mu.Lock()
-		measures := m.measureCalls
+		started := m.start != nil
+		ended := m.end != nil
 		m.mu.Unlock()
-		switch measures {
-		case 0:
-		case 1:
+		if ended {
+			return
+		}
+		if started {
 			sampleCtx, cancel := context.WithTimeout(ctx, sampleTimeout)
 			sample(sampleCtx)
 			cancel()
-		default:
-			return
 		}
 	}
 }
@@ -163,7 +165,7 @@ func (m *Meter) Polled(ready, workers int) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	m.workers = workers
-	if m.measureCalls == 1 {
+	if m.start != nil && m.end == nil {
 		m.ready.add(float64(ready))
 	}
 }
@@ -172,19 +174,21 @@ func (m *Meter) Polled(ready, workers int) {
 func (m *Meter) Measure(_ context.Context, at time.Duration) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	m.measureCalls++
-	if m.measureCalls == 1 {
+	now := &reading{at: at}
+	if m.start == nil {
+		m.start = now
 		m.cfg.Tracker.Begin(at)
 	} else {
+		m.end = now
 		m.cfg.Tracker.End(at)
 	}
 	if m.cfg.MainThreads != nil {
-		m.mainThreads = append(m.mainThreads, m.cfg.MainThreads())
+		now.mainThreads = m.cfg.MainThreads()
 	}
 	if m.cfg.SlotTime != nil {
-		m.slotTime = m.cfg.SlotTime() - m.slotTime
+		now.slotTime = m.cfg.SlotTime()
 	}
-	m.span, m.blocked = at-m.span, m.cfg.Blocked(at)-m.blocked // the first call stores the initial values, and the second turns them into differences
+	now.blocked = m.cfg.Blocked(at)
 }
 
 // Finish stops the sampling.
@@ -200,19 +204,26 @@ func (m *Meter) Report(_ *lifecycle.Facts, res *result.Result, _ *validate.Findi
 	res.Stages = m.cfg.Tracker.Totals().Means(m.cfg.Hidden()...)
 	u := &result.Utilization{Unknown: []string{}}
 	res.Utilization = u
-	if m.measureCalls < 2 || m.span <= 0 {
+	if m.end == nil || m.end.at <= m.start.at {
 		u.Unknown = append(u.Unknown, "Utilization is unknown: the run ended before its measured load.")
 		return
 	}
-	m.reportBusy(u)
-	u.Prefetch, u.Relay, u.ReadyMean, u.BrokerFlow = m.prefetch.value(), m.relay.value(), m.ready.value(), m.flow.value()
+	loadSeconds := (m.end.at - m.start.at).Seconds()
+	m.reportBusy(u, loadSeconds)
+	u.Prefetch = m.prefetch.value()
+	u.Relay = m.relay.value()
+	u.ReadyMean = m.ready.value()
+	u.BrokerFlow = m.flow.value()
 	if h, ok := m.held(); ok && h.Fastest > 0 {
-		u.UnackedMean, u.InProgressMean, u.FastestAckSeconds = m.unacked.value(), m.inProgress.value(), result.Seconds(h.Fastest)
+		u.UnackedMean = m.unacked.value()
+		u.InProgressMean = m.inProgress.value()
+		u.FastestAckSeconds = result.Seconds(h.Fastest)
 		u.AckBatchMean = result.Number(h.AckBatch)
 	}
-	u.BrokerBlocked, u.MainThread = share(m.blocked, m.span.Seconds()), m.busiestMainThread()
+	u.BrokerBlocked = share(m.end.blocked-m.start.blocked, loadSeconds)
+	u.MainThread = m.busiestMainThread(loadSeconds)
 	if m.cfg.SlotTime != nil {
-		u.DependencySlots = share(m.slotTime, m.span.Seconds())
+		u.DependencySlots = share(m.end.slotTime-m.start.slotTime, loadSeconds)
 	}
 	if u.BrokerFlow == nil && m.flowErr != nil {
 		u.Unknown = append(u.Unknown, "The broker's flow state is unknown: "+m.flowErr.Error()+".")
@@ -225,14 +236,12 @@ func (m *Meter) Report(_ *lifecycle.Facts, res *result.Result, _ *validate.Findi
 	}
 }
 
-// busiestMainThread returns the highest share among the processes that lasted for the whole load.
-func (m *Meter) busiestMainThread() (busiest *float64) {
-	if len(m.mainThreads) < 2 {
-		return nil
-	}
-	for pid, before := range m.mainThreads[0] {
-		if after, ok := m.mainThreads[1][pid]; ok {
-			if s := share(after-before, m.span.Seconds()); busiest == nil || *s > *busiest {
+// busiestMainThread returns the highest share of the load for which a main thread ran or waited for a CPU. Only
+// processes that lasted for the whole load count.
+func (m *Meter) busiestMainThread(loadSeconds float64) (busiest *float64) {
+	for pid, before := range m.start.mainThreads {
+		if after, ok := m.end.mainThreads[pid]; ok {
+			if s := share(after-before, loadSeconds); busiest == nil || *s > *busiest {
 				busiest = s
 			}
 		}
@@ -240,26 +249,26 @@ func (m *Meter) busiestMainThread() (busiest *float64) {
 	return busiest
 }
 
-func (m *Meter) reportBusy(u *result.Utilization) {
+func (m *Meter) reportBusy(u *result.Utilization, loadSeconds float64) {
 	c := &m.cfg
 	busy := m.cfg.Tracker.Busy()
-	span := m.span.Seconds()
 	workers := float64(c.Workers)
 	if sampled := m.meanWorkers.value(); sampled != nil {
 		workers = *sampled
 	}
-	capacity := span * workers * float64(c.Concurrency)
+	capacity := loadSeconds * workers * float64(c.Concurrency)
 	u.Handlers = share(busy.Handlers, capacity)
 	u.Admission = share(busy.Admission, capacity)
 	u.Retries = share(busy.Failed, busy.Handlers.Seconds())
-	u.ConfirmWindow = share(busy.Unconfirmed, span*float64(c.ConfirmWindow))
+	u.ConfirmWindow = share(busy.Unconfirmed, loadSeconds*float64(c.ConfirmWindow))
 	if c.PoolSize == 0 {
 		return
 	}
-	u.PoolWait, u.Database = share(busy.PoolWait, busy.Handlers.Seconds()), share(busy.Database, busy.Handlers.Seconds())
+	u.PoolWait = share(busy.PoolWait, busy.Handlers.Seconds())
+	u.Database = share(busy.Database, busy.Handlers.Seconds())
 	u.Pool = m.pool.value()
 	if c.Acquired == nil {
-		u.Pool = share(busy.Database, span*float64(c.PoolSize))
+		u.Pool = share(busy.Database, loadSeconds*float64(c.PoolSize))
 	}
 }
 
@@ -277,7 +286,10 @@ type mean struct {
 	n   int
 }
 
-func (m *mean) add(x float64) { m.sum, m.n = m.sum+x, m.n+1 }
+func (m *mean) add(x float64) {
+	m.sum += x
+	m.n++
+}
 
 // value returns the mean, or nil without samples.
 func (m *mean) value() *float64 {

@@ -69,15 +69,18 @@ func (ev *evidence) commitTarget() (target injector.Commits, unavailable string)
 	}
 }
 
-// addCommits adds the part that reads the commits.
-func (ev *evidence) addCommits() {
+// addCommits adds the part that reads the commits, and passes each to followUps and outcomes. Both may be nil.
+func (ev *evidence) addCommits(followUps *followUps, outcomes *outcomeCounter) {
 	if ev.commits == nil {
 		return
 	}
 	w := &ev.wiring
 	ev.commits.Wire(commits.Wiring{
 		Clock: w.Clock, Messages: w.Messages, Committed: ev.committed, Rejected: ev.recorder.Rejected,
-		Transaction:  ev.transactionCommitted,
+		Transaction: func(tx *attribution.Transaction) {
+			followUps.committed(tx)
+			outcomes.committed(tx)
+		},
 		IsBad:        func(seq int64) bool { return w.Load().IsBad(seq) },
 		TypeOf:       func(seq int64) int { return w.Load().TypeOf(seq) },
 		FirstOfOrder: func(order int64) int64 { return w.Load().FirstOfOrder(order) },
@@ -90,11 +93,6 @@ func (ev *evidence) addCommits() {
 	if ev.turns != nil {
 		w.Add(ev.turns)
 	}
-}
-
-func (ev *evidence) transactionCommitted(tx *attribution.Transaction) {
-	ev.followUps.committed(tx)
-	ev.outcomes.committed(tx)
 }
 
 func (ev *evidence) committed(seq int64, at time.Duration, shape string, tx *attribution.Transaction) {

@@ -8,7 +8,7 @@ import (
 )
 
 // doneSource returns the source that reports which messages the user's service has handled.
-func (ev *evidence) doneSource() completion.Done {
+func (ev *evidence) doneSource(effects *completion.Effects) completion.Done {
 	done := &ev.Profile.Service.Done
 	switch {
 	case ev.Profile.EndsAtQueue():
@@ -26,7 +26,7 @@ func (ev *evidence) doneSource() completion.Done {
 	case done.Event.Exchange != "":
 		return ev.newEvents()
 	default:
-		return ev.effects.Load().Done()
+		return effects.Done()
 	}
 }
 

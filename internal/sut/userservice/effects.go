@@ -74,8 +74,11 @@ func (src *sources) dependencyTarget() injector.Dependency {
 	return src.dependency
 }
 
-// newEffects connects the sources to the run. It returns nil if there are none.
+// newEffects connects the sources to the run. It returns nil if there are none, or if the run ends at the queue.
 func (ev *evidence) newEffects() *completion.Effects {
+	if ev.Profile.EndsAtQueue() {
+		return nil
+	}
 	w := &ev.wiring
 	counters := map[string]completion.Counter{}
 	if ev.Profile.Service.Has(profile.SourceEvent) {

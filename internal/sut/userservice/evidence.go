@@ -62,17 +62,27 @@ func openEvidence(ctx context.Context, svc *service, shared *sharedQueues) *evid
 // assemble adds the observers to the run. Parts finish and report in the order in which they are added.
 func (ev *evidence) assemble(w sut.Wiring) {
 	ev.wiring = w
-	if !ev.Plan.InUse { // a running service shares its virtual host
-		ev.vhost = ev.newVhostWatcher()
-	}
-	ev.addFollowUps()
+	vhost := ev.newVhostWatcher()
+	outcomes := ev.newOutcomeCounter()
+	followUps := ev.addFollowUps()
+	ev.vhost = vhost
+	ev.outcomes = outcomes
+	ev.followUps = followUps
+
 	ev.addValues()
-	ev.addCommits() // passes commits to the follow-ups
+	ev.addCommits(followUps, outcomes)
 	if ev.service.producer != nil {
 		ev.addProducer()
 	}
-	ev.addWatchers() // their last poll needs all commits and requests
-	ev.addOutcomes() // needs the watchers' report on whether the effects are known
+	effects := ev.newEffects()
+	ev.effects.Store(effects)
+	watcher := ev.newWatcher(effects)
+	ev.watcher.Store(watcher)
+	ev.addQueues(vhost, watcher)
+	w.Add(watcher) // after commits, producer and queues: its last poll needs all commits, requests and parked messages
+	if outcomes != nil {
+		w.Add(outcomes) // after the watcher, whose report says whether the effects are known
+	}
 	ev.addCounted()
 	ev.addResources()
 	ev.addDatabaseStats()
@@ -82,13 +92,11 @@ func (ev *evidence) assemble(w sut.Wiring) {
 	}
 }
 
-// addWatchers adds the parts that watch the service's queues and results.
-func (ev *evidence) addWatchers() {
+// newWatcher returns the part that learns which messages the service has handled. It sends its events to the parts
+// that were added so far. effects may be nil.
+func (ev *evidence) newWatcher(effects *completion.Effects) *completion.Watcher {
 	w := &ev.wiring
-	if !ev.Profile.EndsAtQueue() {
-		ev.effects.Store(ev.newEffects())
-	}
-	c := completion.WatcherConfig{Done: ev.doneSource(), Effects: ev.effects.Load(), Commits: ev.commits, Base: w.Clock, Observer: w.Observer(), Plan: ev.Plan, SetDepths: w.Messages.SetDepths}
+	c := completion.WatcherConfig{Done: ev.doneSource(effects), Effects: effects, Commits: ev.commits, Base: w.Clock, Observer: w.Observer(), Plan: ev.Plan, SetDepths: w.Messages.SetDepths}
 	if p := ev.WritePairing; p != nil && p.References != nil && !p.Refuses && len(ev.Profile.Faults) > 0 { // a missing write would fail the drill
 		c.AwaitsRest = func(seq int64) bool { return !w.Load().IsBad(seq) }
 	}
@@ -103,19 +111,21 @@ func (ev *evidence) addWatchers() {
 	if observed {
 		fullLedger.SetPoller(watcher.Polled)
 	}
-	ev.watcher.Store(watcher)
-	if ev.Profile.EndsAtQueue() {
-		w.Add(watcher)
-		return
-	}
-	queues := queues.New(queues.Config{
-		Run: ev.RunID, Plan: ev.Plan, Base: w.Clock, Observer: watcher.Parking(), SetDepths: watcher.SetDepths, Stats: ev.Namespace, Vhost: ev.vhost,
-		Peek: ev.shared.peekFunc(), ParkedBefore: ev.shared.initialReady[ev.Plan.Parking],
-	})
-	w.Add(queues, watcher) // queues must finish first, so that the watcher learns of the last parked messages
+	return watcher
 }
 
-// addCounted adds the part that reports those deliveries.
+// addQueues adds the part that polls the queues, and passes their depths and the parked messages to watcher.
+func (ev *evidence) addQueues(vhost *queues.Vhost, watcher *completion.Watcher) {
+	if ev.Profile.EndsAtQueue() {
+		return
+	}
+	ev.wiring.Add(queues.New(queues.Config{
+		Run: ev.RunID, Plan: ev.Plan, Base: ev.wiring.Clock, Observer: watcher.Parking(), SetDepths: watcher.SetDepths, Stats: ev.Namespace, Vhost: vhost,
+		Peek: ev.shared.peekFunc(), ParkedBefore: ev.shared.initialReady[ev.Plan.Parking],
+	}))
+}
+
+// addCounted adds the part that reports the deliveries that proxies.counter counts on a broker other than RabbitMQ.
 func (ev *evidence) addCounted() {
 	if w := &ev.wiring; ev.service.proxies.counter != nil {
 		ev.counted.Store(completion.NewCounted(completion.CountedConfig{Counter: ev.service.proxies.counter, Base: w.Clock, Counts: w.Messages.Counts, Observer: w.Observer()}))
@@ -137,8 +147,8 @@ func (ev *evidence) addDatabaseStats() {
 	ev.wiring.Add(stats)
 }
 
-// openWork starts to count the work of a service that the run started. That of a running service cannot be
-// told from the work of other clients.
+// openWork starts to count the work, such as SQL statements, of a service that the run started. The work of a service
+// that was already running cannot be told from that of other clients.
 func (ev *evidence) openWork(ctx context.Context) {
 	if ev.Plan.InUse || ev.Unobserved {
 		return

@@ -41,10 +41,11 @@ func tracesFollowUps(env *sut.Env) bool {
 	return isCompared && !env.Profile.SendsRequests()
 }
 
-// addFollowUps adds that part, if the wire observer reads the service's events.
-func (ev *evidence) addFollowUps() {
+// addFollowUps adds and returns the followUps part. It returns nil unless the wire observer reads the service's
+// events.
+func (ev *evidence) addFollowUps() *followUps {
 	if ev.service.proxies.tap == nil || !tracesFollowUps(ev.Env) {
-		return
+		return nil
 	}
 	p := ev.Profile
 	names := attribution.NewNames(ev.RunID, ev.Files.BusinessKeys(p), ev.wiring.Messages.Span, ev.WritePairing.MessageOrder())
@@ -53,9 +54,9 @@ func (ev *evidence) addFollowUps() {
 		BrokerFails: slices.ContainsFunc(p.Faults, func(f profile.Fault) bool { return strings.HasPrefix(f.Kind, "broker.") }),
 	})}
 	f.hasReplyTo = slices.ContainsFunc(p.Message.Types(), func(m profile.Message) bool { return m.Properties["reply_to"] != "" })
-	ev.followUps = f
 	ev.service.proxies.tracer.Store(f)
 	ev.wiring.Add(&uuidLearner{names: names, wiring: &ev.wiring}, f)
+	return f
 }
 
 // Arrived implements event.LoadObserver.

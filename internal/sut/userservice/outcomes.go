@@ -25,15 +25,14 @@ type outcomeCounter struct {
 	audited  *outcomes.Evidence // set by the audit, unless that is incomplete
 }
 
-// addOutcomes adds that part, unless it has no use: drills judge their messages themselves,
+// newOutcomeCounter returns nil if the run has no use for the counts: drills judge their messages themselves,
 // and the queues of a running service are not read.
-func (ev *evidence) addOutcomes() {
+func (ev *evidence) newOutcomeCounter() *outcomeCounter {
 	if ev.Unobserved || ev.Plan.InUse || ev.WritePairing != nil || ev.EventPairing != nil {
-		return
+		return nil
 	}
 	writes := &ev.Profile.Service.Writes
-	ev.outcomes = &outcomeCounter{evidence: ev, recorder: outcomes.NewRecorder(rows.Rules{Effects: writes.Effects, Ignore: writes.Ignore})}
-	ev.wiring.Add(ev.outcomes)
+	return &outcomeCounter{evidence: ev, recorder: outcomes.NewRecorder(rows.Rules{Effects: writes.Effects, Ignore: writes.Ignore})}
 }
 
 func (c *outcomeCounter) committed(tx *attribution.Transaction) {

@@ -18,11 +18,11 @@ import (
 	"spillway/internal/validate/account"
 )
 
-// newVhostWatcher returns the watcher of all queues of a started service, or nil if the broker cannot list
-// queues.
+// newVhostWatcher returns the watcher of all queues in the virtual host. It returns nil if the broker cannot list
+// queues, or if the service was already running and so shares its virtual host.
 func (ev *evidence) newVhostWatcher() *queues.Vhost {
 	namespace, ok := ev.Namespace.(queues.VhostAdmin)
-	if !ok {
+	if !ok || ev.Plan.InUse {
 		return nil
 	}
 	c := queues.VhostConfig{Run: ev.RunID, Admin: namespace, WorkQueue: ev.Plan.Work, Transient: ev.Plan.Transient, NamedRoles: ev.namedQueues(), LoadRoutes: sync.OnceValue(ev.loadRoutes), Unacked: ev.exactUnacked}

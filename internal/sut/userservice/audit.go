@@ -22,8 +22,8 @@ type audit struct {
 	evidence *evidence
 	drain    *drain
 
-	suspicion string         // the code of the finding that no message was seen to take effect, or ""
-	overdue   map[int64]bool // see validate.Stored.Doubt
+	noEffectCode string         // the code of the finding that no message was seen to take effect, or ""
+	overdue      map[int64]bool // messages that have awaited the service's job for longer than Env.JobLimit
 }
 
 // readQueues adds what the queues hold to truth, and then what each observer concludes from that.
@@ -35,7 +35,7 @@ func (au *audit) readQueues(ctx context.Context, facts *lifecycle.Facts, truth *
 		au.readEvents(ctx, truth)
 	case au.evidence.vhost != nil:
 		au.drain.markQuiescent(facts)
-		au.readVhost(ctx, au.evidence.vhost, truth)
+		au.readVhost(ctx, truth)
 	default:
 		au.setOutputs()
 		au.ReadPlanQueues(ctx, &au.evidence.wiring, truth)
@@ -64,7 +64,7 @@ func (au *audit) readEvents(ctx context.Context, truth *account.Truth) {
 	for _, messages := range contents.Found {
 		for _, m := range messages {
 			if seq := m.Sequence(au.RunID); seq != envelope.NoSeq && !truth.Handled(seq) {
-				truth.Effects(seq, 1, 0)
+				truth.Effects(seq, 1, 0) // applied once, never refused
 			}
 		}
 	}
@@ -80,7 +80,8 @@ func (au *audit) setOutputs() {
 	}
 }
 
-// doubtLosses records why messages that the audit has not found need not be lost, and which of them are.
+// doubtLosses examines the messages that the audit has not found. It records which of them the broker has dropped, and
+// why the rest need not be lost: for example, the set-up is suspect if no message at all took effect.
 func (au *audit) doubtLosses(facts *lifecycle.Facts, truth *account.Truth) {
 	p := au.Profile
 	if au.Unobserved || p.EndsAtQueue() {
@@ -91,13 +92,15 @@ func (au *audit) doubtLosses(facts *lifecycle.Facts, truth *account.Truth) {
 		au.doubtUnreported(facts, isSuspect, truth)
 		return
 	}
-	au.markDropped(diagnosis.Requeued, truth)                    // a consumer whose channel closed may have had an unseen effect
-	switch written, read := au.evidence.commits.FirstWrites(); { // loss is unknown anyway, and the effects may be elsewhere
-	case !isSuspect || !read:
+	// Released deliveries do not count here: a consumer whose channel closed may have had an unseen effect.
+	au.markDropped(diagnosis.Requeued, truth)
+	// A suspect set-up only gets a finding, since loss is unknown anyway, and the effects may be outside the database.
+	switch written, allRead := au.evidence.commits.FirstWrites(); {
+	case !isSuspect || !allRead:
 	case len(written) > 0:
-		au.suspicion = result.CodeNoKnownID
+		au.noEffectCode = result.CodeNoKnownID
 	case validate.InjectsNoFailure(p) && !au.evidence.commits.HasUnlogged():
-		au.suspicion = result.CodeSetupSuspect
+		au.noEffectCode = result.CodeSetupSuspect
 	}
 }
 
@@ -109,14 +112,15 @@ func (au *audit) doubtUnreported(facts *lifecycle.Facts, isSuspect bool, truth *
 	validate.DoubtUnfinished(facts.Drain, au.Profile.Drain.Timeout, truth)
 	switch {
 	case isSuspect:
-		au.suspicion = result.CodeSetupSuspect
+		au.noEffectCode = result.CodeSetupSuspect
 		truth.Inconclusive(validate.NoEffect)
 	case !au.Profile.Unchecked() && au.service.producer == nil:
 		au.overdue = au.evidence.watcher.Load().Stored(au.evidence.stoppedAt).Doubt(truth, au.JobLimit)
 	}
 }
 
-// markDropped records the messages that no queue has, although their last delivery ended in one of the ways.
+// markDropped records the messages that the audit has not found, although their last delivery went back to the broker
+// in one of the given ways.
 func (au *audit) markDropped(ways diagnosis.Flag, truth *account.Truth) {
 	if !au.evidence.seesDeliveries() || au.service.producer != nil || !truth.Complete() {
 		return

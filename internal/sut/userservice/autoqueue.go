@@ -11,8 +11,8 @@ import (
 
 // This file finds a work queue that has no fixed name (see topology.AutoQueue).
 
-// serverNamedWait is how long a service has to declare the queue that the profile names, after the load's
-// route has come to end at queues that the broker has named. Then one of those is the work queue.
+// serverNamedWait is how long the run waits for the queue that the profile names, from the service's last declaration.
+// If by then the service consumes the load only from server-named queues (amq.gen-...), one of them is the work queue.
 const serverNamedWait = 5 * time.Second
 
 var errNoInput = errors.New("the messages would reach no queue that has a consumer")
@@ -21,20 +21,21 @@ func (d *declarations) hasWorkQueue() bool {
 	return slices.Contains(d.queues, d.path.Work) || slices.Contains(d.exclusive, d.path.Work)
 }
 
-// findWorkQueue sets path.Work to a queue that the load reaches and the service consumes, if it may.
+// findWorkQueue sets path.Work to a queue that the load reaches and the service consumes, and reports whether it did.
+// It prefers a queue that is not exclusive. If the profile names another queue, serverNamedWait applies.
 func (d *declarations) findWorkQueue(ctx context.Context) bool {
-	asked := d.path.Work == topology.AutoQueue || d.path.Found
-	if !asked && d.now().Sub(d.changedAt) < serverNamedWait {
+	isAuto := d.path.Work == topology.AutoQueue || d.path.Found
+	if !isAuto && d.now().Sub(d.changedAt) < serverNamedWait {
 		return false
 	}
 	consumed := d.consumed(ctx, d.inputs)
 	hasNamedQueue := slices.ContainsFunc(consumed, func(queue string) bool { return !topology.IsServerNamed(queue) })
-	isAmbiguous := !asked && hasNamedQueue
+	isAmbiguous := !isAuto && hasNamedQueue
 	if len(consumed) == 0 || isAmbiguous {
 		return false
 	}
-	lasting := slices.IndexFunc(consumed, func(queue string) bool { return !slices.Contains(d.exclusive, queue) })
-	d.path.Work = consumed[max(0, lasting)]
+	nonExclusive := slices.IndexFunc(consumed, func(queue string) bool { return !slices.Contains(d.exclusive, queue) })
+	d.path.Work = consumed[max(0, nonExclusive)] // the first queue if all are exclusive
 	d.path.Found = true
 	return true
 }
@@ -55,7 +56,7 @@ func (d *declarations) isReady(ctx context.Context) error {
 	return err
 }
 
-// consumed returns those of the queues that have a consumer.
+// consumed returns the queues that have a consumer. It checks only the first maxProbed.
 func (d *declarations) consumed(ctx context.Context, queues []string) []string {
 	return slices.DeleteFunc(slices.Clone(queues[:min(len(queues), maxProbed)]), func(queue string) bool {
 		depth, err := d.namespace.Depth(ctx, queue)

@@ -2,7 +2,6 @@ package userservice
 
 import (
 	"context"
-	"slices"
 	"strings"
 	"time"
 
@@ -23,13 +22,10 @@ func (ev *evidence) openCommits(ctx context.Context) {
 	if !p.ReadsCommits() || ev.Unobserved {
 		return
 	}
-	has := func(kinds ...string) bool {
-		return slices.ContainsFunc(p.Faults, func(f profile.Fault) bool { return slices.Contains(kinds, f.Kind) })
-	}
 	reader := decoding.Config{
 		Database: ev.service.db.runConfig, Pool: ev.service.db.Pool(), Slot: slotName(ev.service.db.name), Owned: ev.OwnDatabase,
-		Durable: ev.OwnDatabase && has(profile.FaultPostgresStop, profile.FaultPostgresFreeze),
-		Standby: ev.OwnDatabase && has(profile.FaultCrashAfterCommit, profile.FaultLostCommitResponse),
+		Durable: ev.OwnDatabase && hasFault(p, profile.FaultPostgresStop, profile.FaultPostgresFreeze),
+		Standby: ev.OwnDatabase && hasFault(p, profile.FaultCrashAfterCommit, profile.FaultLostCommitResponse),
 	}
 	if reader.Standby {
 		reader.Database.ApplicationName = stack.StandbyName
@@ -50,7 +46,7 @@ func (ev *evidence) openCommits(ctx context.Context) {
 // slotName replaces what the name of a replication slot cannot have.
 func slotName(database string) string {
 	return strings.Map(func(r rune) rune {
-		if 'a' <= r && r <= 'z' || '0' <= r && r <= '9' {
+		if strings.ContainsRune("abcdefghijklmnopqrstuvwxyz0123456789", r) {
 			return r
 		}
 		return '_'

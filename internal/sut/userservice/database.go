@@ -56,7 +56,8 @@ func (d *serviceDatabase) queries() *completion.Queries {
 // Provision creates the database, runs setup.sql in it, and checks the profile's queries against
 // the tables.
 func (d *serviceDatabase) Provision(ctx context.Context, _ postgres.Settings) error {
-	if d.env.BrokerAddress.Dedicated && d.env.Temporary { // as with the broker, a reference run starts before its drill has ended
+	// The service's scripts expect a new server, but a reference run starts before its drill has cleaned up.
+	if d.env.BrokerAddress.Dedicated && d.env.Temporary {
 		if err := d.Reset(ctx); err != nil {
 			return err
 		}
@@ -92,16 +93,21 @@ func (d *serviceDatabase) initialise(ctx context.Context) error {
 		return nil
 	}
 	err = d.queries().Check(ctx)
-	if isUndefinedTable(err) {
+	if hasSQLState(err, undefinedTable) {
 		return nil // the service may create the tables; checked again when it is ready
 	}
 	return err
 }
 
-func isUndefinedTable(err error) bool {
-	const undefinedTable = "42P01" // SQLSTATE
+// SQLSTATE codes.
+const (
+	undefinedTable        = "42P01"
+	insufficientPrivilege = "42501"
+)
+
+func hasSQLState(err error, code string) bool {
 	refused, ok := errors.AsType[*pgconn.PgError](err)
-	return ok && refused.Code == undefinedTable
+	return ok && refused.Code == code
 }
 
 // applyScripts runs the scripts of a profile key in one session, and returns the search_path that they
@@ -128,7 +134,7 @@ func (d *serviceDatabase) applyScripts(ctx context.Context, runConfig postgres.C
 func (d *serviceDatabase) seed(ctx context.Context) error {
 	setup := &d.env.Profile.Setup
 	_, err := d.applyScripts(ctx, d.runConfig, "setup.seed", setup.Seed)
-	if isUndefinedTable(err) && len(setup.Command) == 0 {
+	if hasSQLState(err, undefinedTable) && len(setup.Command) == 0 {
 		return fmt.Errorf("%w; the seed runs before the service starts, so create the table with setup.sql or setup.command", err)
 	}
 	return err
@@ -181,7 +187,7 @@ func openDatabaseInUse(ctx context.Context, env *sut.Env) (*serviceDatabase, err
 // Provision only checks the profile's queries against the tables.
 func (d databaseInUse) Provision(ctx context.Context, _ postgres.Settings) error {
 	err := d.queries().Check(ctx)
-	if refused, ok := errors.AsType[*pgconn.PgError](err); ok && refused.Code == "42501" {
+	if hasSQLState(err, insufficientPrivilege) {
 		return fmt.Errorf("%w; grant SELECT on it to the user in the database address", err)
 	}
 	return err

@@ -41,7 +41,7 @@ func (ln *launcher) startDeclaring(ctx context.Context, c process.Config) (*proc
 		}
 		return nil, fmt.Errorf("%w%s", err, d.explain())
 	}
-	if d.produces { // only its first event shows that it has bound the queue
+	if d.produces { // a producer might not bind its queue until it publishes its first event
 		if err := d.replan(ctx); err != nil {
 			s.Close()
 			return nil, err
@@ -93,7 +93,7 @@ type declarations struct {
 	polledAt          time.Time
 	lastPollErr       error // result of the last poll
 	queues, exchanges []string
-	inputs, exclusive []string       // see topology.Inputs
+	inputs, exclusive []string       // the queues that the load may reach, and all exclusive queues
 	changedAt         time.Time      // when queues or exchanges last changed
 	readySince        time.Time      // zero until the service is ready
 	plan              *topology.Plan // nil until everything is declared
@@ -111,6 +111,7 @@ func (d *declarations) poll(ctx context.Context) error {
 	return d.lastPollErr
 }
 
+// check sets d.plan if the work queue exists, the service is ready, and the load has a route to that queue.
 func (d *declarations) check(ctx context.Context) error {
 	if _, err := d.export(ctx); err != nil {
 		return err
@@ -144,6 +145,7 @@ func (d *declarations) replan(ctx context.Context) error {
 	return err
 }
 
+// export returns the broker's definitions, and updates d's lists of names and changedAt from them.
 func (d *declarations) export(ctx context.Context) ([]byte, error) {
 	text, err := d.namespace.Export(ctx)
 	if err != nil {

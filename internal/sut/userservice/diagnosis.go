@@ -2,7 +2,6 @@ package userservice
 
 import (
 	"slices"
-	"strings"
 	"time"
 
 	"spillway/internal/lifecycle"
@@ -47,7 +46,7 @@ func (d *diagnoser) Report(facts *lifecycle.Facts, res *result.Result, f *valida
 	if isStalled(facts) && facts.Account.Queued > 0 {
 		d.service.logs.quoteLastException(f)
 	}
-	f.LoggedErrors(logged, d.Profile, facts.Account.Offered, d.audit.suspicion == result.CodeSetupSuspect)
+	f.LoggedErrors(logged, d.Profile, facts.Account.Offered, d.audit.noEffectCode == result.CodeSetupSuspect)
 }
 
 // diagnose collects the diagnoses of all observers. logsErrors means that the service or its
@@ -55,7 +54,7 @@ func (d *diagnoser) Report(facts *lifecycle.Facts, res *result.Result, f *valida
 func (d *diagnoser) diagnose(facts *lifecycle.Facts, res *result.Result, logsErrors bool) []result.Finding {
 	ev := d.evidence
 	audited := d.summarizeAudit(facts, res.Faults, logsErrors)
-	ofWrites := ev.commits.Diagnoses(facts) // these name the writes, so they replace others with their code
+	ofWrites := ev.commits.Diagnoses(facts) // these name the writes, so they replace wire diagnoses of the same code
 	var ofWire []result.Finding
 	d.Read(func(w *diagnosis.Wire) { ofWire = w.Diagnose(audited) })
 	ofWire = slices.DeleteFunc(ofWire, func(other result.Finding) bool {
@@ -106,7 +105,7 @@ func (d *diagnoser) diagnoseHosted(facts *lifecycle.Facts, audit *diagnosis.Audi
 	}
 	h := diagnosis.Hosted{
 		Broker: p.Broker, Queue: p.Service.Queue, IdleRepeats: d.evidence.counted.Load().IdleRepeats(), Timers: timers,
-		BrokerFault: slices.ContainsFunc(p.Faults, func(f profile.Fault) bool { return strings.HasPrefix(f.Kind, "broker.") }),
+		BrokerFault: hasBrokerFault(p),
 		Stalled:     isStalled(facts),
 	}
 	return h.Diagnose(audit)

@@ -69,7 +69,8 @@ func (dr *drain) unfinished() int {
 	return int(c.Confirmed - c.Repeated - c.Applied - c.Parked)
 }
 
-// withoutResult counts the open messages that a drill need not wait for, since no row names their type.
+// withoutResult counts the unresolved messages that a drill need not wait for: under steady load, no commit named a
+// message of their type, so none is expected now.
 func (dr *drain) withoutResult() int {
 	if dr.WritePairing == nil || len(dr.WritePairing.UnnamedTypes) == 0 || !dr.Profile.Unchecked() || !dr.evidence.commits.Names() {
 		return 0
@@ -103,8 +104,8 @@ func (dr *drain) mayIgnoreRest() bool {
 	return last > 0 && dr.evidence.wiring.Clock.Now()-last >= result.StallTime
 }
 
-// mayHaveDiscarded reports whether a drain need not wait for n messages, since they may be invalid ones that
-// the service has dropped, and it has stopped finishing any.
+// mayHaveDiscarded reports whether a drain need not wait for n missing messages: the service drops invalid messages,
+// the load had at least n of them, and no message was handled for result.StallTime.
 func (dr *drain) mayHaveDiscarded(n int) bool {
 	if !dr.Profile.Service.DiscardsInvalid || len(dr.Profile.Load.Bad) == 0 || dr.evidence.wiring.Clock.Now()-dr.evidence.watcher.Load().LastHandled() < result.StallTime {
 		return false
@@ -117,8 +118,8 @@ func (dr *drain) mayHaveDiscarded(n int) bool {
 	return n <= 0
 }
 
-// finish gives a drained service time to ack, and then records the
-// state of its consumers for the diagnosis.
+// finish runs between the drain and the stop of the service. It first waits for late work, acks, events and writes,
+// and then records what can only be read while the service runs.
 func (dr *drain) finish(ctx context.Context, facts *lifecycle.Facts) {
 	dr.evidence.stoppedAt = dr.evidence.wiring.Clock.Now()
 	dr.drainedAt = time.Now()

@@ -14,7 +14,7 @@ import (
 	"spillway/internal/sut/process"
 )
 
-// sources has what counts the service's effects outside PostgreSQL. Each field is nil if the run has no use for it.
+// sources holds the counters of the service's effects outside PostgreSQL. A field is nil if the run does not need it.
 type sources struct {
 	*sut.Env
 
@@ -23,7 +23,7 @@ type sources struct {
 	command    *process.Command
 }
 
-// startStandIns starts those whose placeholders the service has, and adds their addresses to servers.
+// startStandIns starts the stand-ins whose placeholders the service uses, and adds their addresses to servers.
 func (src *sources) startStandIns(servers *process.Servers) (err error) {
 	p := &src.Profile.Service
 	if p.Has(profile.SourceHTTP) {
@@ -80,21 +80,22 @@ func (ev *evidence) newEffects() *completion.Effects {
 		return nil
 	}
 	w := &ev.wiring
+	src := ev.service.sources
 	counters := map[string]completion.Counter{}
 	if ev.Profile.Service.Has(profile.SourceEvent) {
 		counters[profile.SourceEvent] = ev.newEvents()
 	}
-	if ev.service.sources.command != nil {
-		ev.service.sources.command.Span = w.Messages.Span
-		counters[profile.SourceCommand] = ev.service.sources.command
+	if src.command != nil {
+		src.command.Span = w.Messages.Span
+		counters[profile.SourceCommand] = src.command
 	}
-	if ev.service.sources.dependency != nil {
-		counters[profile.SourceHTTP] = completion.StandIn{Tally: ev.service.sources.dependency.Tally, Source: profile.SourceHTTP}
+	if src.dependency != nil {
+		counters[profile.SourceHTTP] = completion.StandIn{Tally: src.dependency.Tally, Source: profile.SourceHTTP}
 	}
-	if ev.service.sources.mail != nil {
-		counters[profile.SourceMail] = completion.StandIn{Tally: ev.service.sources.mail.Tally, Source: profile.SourceMail}
+	if src.mail != nil {
+		counters[profile.SourceMail] = completion.StandIn{Tally: src.mail.Tally, Source: profile.SourceMail}
 	}
-	if ev.service.sources.dependency != nil || ev.service.sources.mail != nil || ev.service.sources.command != nil {
+	if src.dependency != nil || src.mail != nil || src.command != nil {
 		ev.teachNames(counters)
 	}
 	return completion.NewEffects(completion.EffectsConfig{
@@ -105,7 +106,7 @@ func (ev *evidence) newEffects() *completion.Effects {
 	})
 }
 
-// teachNames lets the stand-ins and the command recognise a message as commits do.
+// teachNames lets the stand-ins and the command recognise a message by its id, business key or {{uuid}}.
 func (ev *evidence) teachNames(counters map[string]completion.Counter) {
 	names := attribution.NewNames(ev.RunID, ev.Files.BusinessKeys(ev.Profile), ev.wiring.Messages.Span, ev.WritePairing.MessageOrder())
 	for _, c := range counters {
@@ -124,7 +125,7 @@ func (ev *evidence) teachNames(counters map[string]completion.Counter) {
 	ev.wiring.Add(&uuidLearner{names: names, wiring: &ev.wiring})
 }
 
-// uuidLearner is the part that tells names the values of {{uuid}} in each message before it is sent.
+// uuidLearner is the part that adds each message's values of {{uuid}} to an attribution.Names before it is sent.
 type uuidLearner struct {
 	lifecycle.None
 	event.NopLoad

@@ -2,10 +2,13 @@ package userservice
 
 import (
 	"context"
+	"slices"
+	"strings"
 	"time"
 
 	"spillway/internal/broker"
 	"spillway/internal/broker/admin"
+	"spillway/internal/profile"
 	"spillway/internal/sut"
 	"spillway/internal/sut/process"
 	"spillway/internal/validate/account"
@@ -30,9 +33,9 @@ func (t faultTarget) Committed(ctx context.Context) (offsets map[int32]int64, co
 // resultPoll is how often InHand checks whether the watcher has read the service's results again.
 const resultPoll = 10 * time.Millisecond
 
-// InHand implements injector.Service. Deliveries that the proxy has seen unacked are proof enough.
-// Otherwise it counts the messages before it asks the broker and reads the results, so that whatever
-// changes meanwhile lowers the count.
+// InHand implements injector.Service. Deliveries that the proxy has seen unacked are proof enough. Without any, the
+// service holds the unfinished messages that wait neither in the work queue nor for a retry. The confirmed messages
+// are counted first and the finished ones last, so that whatever changes meanwhile lowers the result.
 func (t faultTarget) InHand(ctx context.Context) (int, error) {
 	since := time.Now()
 	unacked := t.evidence.exactUnacked()[t.Plan.Work]
@@ -59,7 +62,8 @@ func (t faultTarget) InHand(ctx context.Context) (int, error) {
 		}
 	}
 	after := t.evidence.wiring.Messages.Counts()
-	return max(0, int(before.Confirmed-before.Repeated-after.Applied-after.Parked)-waiting-t.evidence.view().RetryDebt), nil
+	unfinished := int(before.Confirmed - before.Repeated - after.Applied - after.Parked)
+	return max(0, unfinished-waiting-t.evidence.view().RetryDebt), nil
 }
 
 // undelivered returns the number of messages that the broker has not handed to the service. Kafka
@@ -85,4 +89,12 @@ func (t faultTarget) undelivered(ctx context.Context) (int, error) {
 		return 0, err
 	}
 	return max(0, depth.Ready-p.Hidden), err
+}
+
+func hasFault(p *profile.Profile, kinds ...string) bool {
+	return slices.ContainsFunc(p.Faults, func(f profile.Fault) bool { return slices.Contains(kinds, f.Kind) })
+}
+
+func hasBrokerFault(p *profile.Profile) bool {
+	return slices.ContainsFunc(p.Faults, func(f profile.Fault) bool { return strings.HasPrefix(f.Kind, "broker.") })
 }

@@ -13,7 +13,8 @@ import (
 
 // This file reports what happened to the first messages, if none takes effect.
 
-// firstMessagesWait is how long they have to take effect before the run says so. It is less than the steady load of a drill.
+// firstMessagesWait is how long the first messages have to take effect before the run prints a notice. It is shorter
+// than the steady load of a drill.
 const firstMessagesWait = 3 * time.Second
 
 // firstMessages is the part that prints the report during the load. It does not end the run, since the service may be slow.
@@ -40,7 +41,10 @@ func (p *firstMessages) Close() { p.watching.Stop() }
 // expectsPromptEffects reports whether the run expects to see messages take effect at once.
 func (ev *evidence) expectsPromptEffects() bool {
 	p := ev.Profile
-	isReference := ev.WritePairing != nil && ev.WritePairing.References == nil && (p.ComparesWrites() || ev.WritePairing.Order != nil)
+	isReference := false
+	if pairing := ev.WritePairing; pairing != nil && pairing.References == nil { // only a drill has References
+		isReference = p.ComparesWrites() || pairing.Order != nil
+	}
 	if ev.Unobserved || isReference || p.SendsRequests() || p.Load.Backlog != 0 {
 		return false
 	}
@@ -111,13 +115,13 @@ func (ev *evidence) firstEvidence() *validate.FirstMessages {
 
 // reportFirstMessages records the report, if the audit has not seen a message take effect either.
 func (d *diagnoser) reportFirstMessages(logged bool, f *validate.Findings) {
-	if d.audit.suspicion == "" {
+	if d.audit.noEffectCode == "" {
 		return
 	}
 	e := d.evidence.firstEvidence()
-	finding := e.Finding(d.audit.suspicion, logged)
-	if last := d.service.processes.LastOutput(); d.audit.suspicion == result.CodeSetupSuspect && !logged && last != "" {
+	finding := e.Finding(d.audit.noEffectCode, logged)
+	if last := d.service.processes.LastOutput(); d.audit.noEffectCode == result.CodeSetupSuspect && !logged && last != "" {
 		finding.WithDetail("the service's last output was: %s", last)
 	}
-	f.WarnOf(d.audit.suspicion, finding)
+	f.WarnOf(d.audit.noEffectCode, finding)
 }

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"slices"
-	"strings"
 	"time"
 
 	"spillway/internal/broker"
@@ -21,23 +20,23 @@ import (
 	"spillway/internal/validate/rows"
 )
 
-// followUps is the part that records the events of a consumer in a drill, a reference run or a gate, and has those
-// of a drill judged. The methods that a run always calls accept a nil receiver.
+// followUps is the part that records the events that a consumer publishes, in a drill, a reference run or a gate. In a
+// drill, it also passes them to followups.Judge. The methods that a run always calls accept a nil receiver.
 type followUps struct {
 	lifecycle.None
 	event.NopLoad
 	*publishes.Recorder
 
-	hasReplyTo bool // some type of message has that property
+	hasReplyTo bool // some type of message has the property reply_to
 
 	evidence  *evidence
-	quiet     time.Duration // see followups.Evidence
+	quiet     time.Duration // how long await had seen no new event when it returned
 	judgement followups.Judgement
 }
 
 // tracesFollowUps reports whether the wire observer, if there is one, must read the service's events.
 func tracesFollowUps(env *sut.Env) bool {
-	isCompared := env.EventPairing != nil || env.WritePairing != nil || env.PairSeed != 0
+	isCompared := env.EventPairing != nil || env.WritePairing != nil || isGatePair(env)
 	return isCompared && !env.Profile.SendsRequests()
 }
 
@@ -51,7 +50,7 @@ func (ev *evidence) addFollowUps() *followUps {
 	names := attribution.NewNames(ev.RunID, ev.Files.BusinessKeys(p), ev.wiring.Messages.Span, ev.WritePairing.MessageOrder())
 	f := &followUps{evidence: ev, Recorder: publishes.NewRecorder(publishes.Config{
 		Names: names, Order: ev.WritePairing.MessageOrder(), Queue: ev.Plan.Work, IsExempt: p.Service.ExemptEvents(),
-		BrokerFails: slices.ContainsFunc(p.Faults, func(f profile.Fault) bool { return strings.HasPrefix(f.Kind, "broker.") }),
+		BrokerFails: hasBrokerFault(p),
 	})}
 	f.hasReplyTo = slices.ContainsFunc(p.Message.Types(), func(m profile.Message) bool { return m.Properties["reply_to"] != "" })
 	ev.service.proxies.tracer.Store(f)
@@ -93,7 +92,7 @@ const followUpPoll = 100 * time.Millisecond
 
 // await waits for the events that seem to be missing, up to drain.timeout.
 func (f *followUps) await(ctx context.Context, facts *lifecycle.Facts) {
-	if f == nil || facts.Interrupted || f.evidence.PairSeed != 0 || !f.evidence.seesWire() {
+	if f == nil || facts.Interrupted || isGatePair(f.evidence.Env) || !f.evidence.seesWire() {
 		return
 	}
 	ctx, cancel := context.WithTimeout(ctx, f.evidence.Profile.Drain.Timeout)
@@ -119,9 +118,10 @@ func (f *followUps) stopping() {
 	}
 }
 
-// reconcile has the events judged, once truth has all else, and keeps them for later drills.
+// reconcile has the events judged. Call it after the database and the queues were added to truth. The events of the
+// steady-load drill are kept as a reference for later drills.
 func (f *followUps) reconcile(facts *lifecycle.Facts, truth *account.Truth) {
-	if f == nil || facts.Interrupted || f.evidence.PairSeed != 0 {
+	if f == nil || facts.Interrupted || isGatePair(f.evidence.Env) {
 		return
 	}
 	ev := f.evidence

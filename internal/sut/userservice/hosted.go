@@ -78,22 +78,22 @@ func (ln *launcher) startHosted(ctx context.Context, c process.Config) (*process
 	if ln.Plan.Literal == nil {
 		return ln.startShared(ctx, c, hosting)
 	}
-	s, first := startAndDiscover(ctx, c, hosting)
-	err := first
-	last := ""
-	for _, what := range provisions(ln.Profile, ln.Plan.Literal)[1:] {
+	s, firstErr := startAndDiscover(ctx, c, hosting)
+	err := firstErr
+	lastProvided := ""
+	for _, what := range provisions(ln.Profile, ln.Plan.Literal)[1:] { // planHosted has chosen the first
 		if !mayNotFit(err) {
 			break
 		}
-		last = providedText[what]
-		ln.Logf("service: %v; starting it again %s", err, last)
+		lastProvided = providedText[what]
+		ln.Logf("service: %v; starting it again %s", err, lastProvided)
 		if err := hosting.Provide(ctx, what); err != nil {
-			return nil, fmt.Errorf("%w; broker: %w", first, err)
+			return nil, fmt.Errorf("%w; broker: %w", firstErr, err)
 		}
 		s, err = startAndDiscover(ctx, c, hosting)
 	}
-	if err != nil && err.Error() != first.Error() {
-		err = fmt.Errorf("%w; started again %s: %w", first, last, err)
+	if err != nil && err.Error() != firstErr.Error() {
+		err = fmt.Errorf("%w; started again %s: %w", firstErr, lastProvided, err)
 	}
 	return s, err
 }
@@ -101,7 +101,7 @@ func (ln *launcher) startHosted(ctx context.Context, c process.Config) (*process
 const missingKafkaLogin = "this Kafka needs a login, but the profile gives the service none; " +
 	"add {{security_protocol}}, {{sasl_mechanism}}, {{broker_user}} and {{broker_password}} to service.env, or run without --uri and after `spillway stack down`"
 
-// startShared starts the service on a broker that others use. One without the run's login is still started,
+// startShared starts the service on a broker that others use. A service without the run's login is still started,
 // since it may have a login of its own.
 func (ln *launcher) startShared(ctx context.Context, c process.Config, hosting admin.Hosting) (*process.Service, error) {
 	address, _ := hosting.Address()

@@ -18,8 +18,8 @@ import (
 // This file ends the start of a service that does not arrive in the run's virtual host.
 
 const (
-	// shutOutTimeout is how long the broker may refuse every connection. A service may be about to
-	// create its own login.
+	// shutOutTimeout is how long the broker may refuse every connection before the start fails. The wait lets a
+	// service create its own login first.
 	shutOutTimeout = 5 * time.Second
 	// elsewhereInterval is how often the broker's statistics, which are renewed every 5 s, are searched.
 	elsewhereInterval = 2 * time.Second
@@ -49,8 +49,9 @@ func (ln *launcher) awaitRefusal(ctx context.Context) error {
 		if !ln.proxies.tap.ShutOut() {
 			admitted = time.Now()
 		}
+		openedOtherVhost := ln.proxies.tap.Left() != ""
 		switch {
-		case ln.proxies.tap.Left() == "" && time.Since(admitted) < shutOutTimeout:
+		case !openedOtherVhost && time.Since(admitted) < shutOutTimeout: // keep waiting
 		case strings.HasPrefix(ln.proxies.refusal(), wiretap.SmallFramePrefix):
 			return errors.New("it cannot connect")
 		default:
@@ -78,7 +79,7 @@ func (ln *launcher) awaitConsumerElsewhere(ctx context.Context, owner admin.Owne
 	return nil
 }
 
-// explainRefusal adds the reason for which the service was refused, if it was, and its fix to the error of its start.
+// explainRefusal adds the reason and the fix to the error of a failed start, if the service was refused.
 func (ln *launcher) explainRefusal(err error) error {
 	if fix := ln.refusalFix(err); fix != "" {
 		err = fmt.Errorf("%w; %s", err, fix)

@@ -13,8 +13,8 @@ import (
 // no consumer for a client that is busy with a batch, or that polls. So progress proves life too.
 
 const (
-	// recently is for how long progress proves life.
-	recently = 5 * time.Second
+	// progressWindow is how long a service counts as alive after it has made progress.
+	progressWindow = 5 * time.Second
 	// firstPollWait is how long a process on SQS has to ask for messages. After that it counts as ready,
 	// since it may reach the server without the proxy, or start to poll later.
 	firstPollWait = 8 * time.Second
@@ -28,12 +28,12 @@ type liveness struct {
 	now      func() time.Time
 
 	mu        sync.Mutex // guards all below
-	mustPass  bool       // check is the user's, and has not passed yet
+	mustPass  bool       // check is the user's health URL and has never passed, so progress does not count yet
 	down      int        // processes that have exited, and have no successor yet
 	changedAt time.Time  // when a process last started or exited; earlier progress may be its predecessor's
 	count     int64      // the last value of activity
-	readAt    time.Time  // when that was asked for
-	movedFrom time.Time  // the readAt before its last change
+	readAt    time.Time  // when count was read
+	movedFrom time.Time  // the last reading before count changed, so the earliest time of that progress
 }
 
 // ready passes if the check does, or if the service's present processes have made progress recently.
@@ -62,13 +62,13 @@ func (l *liveness) hasMoved(count int64, at time.Time) bool {
 	}
 	l.count = count
 	l.readAt = at
-	return l.movedFrom.After(l.changedAt) && at.Sub(l.movedFrom) <= recently
+	return l.movedFrom.After(l.changedAt) && at.Sub(l.movedFrom) <= progressWindow
 }
 
-func (l *liveness) started() { l.countDown(-1) }
-func (l *liveness) exited()  { l.countDown(1) }
+func (l *liveness) started() { l.addDown(-1) }
+func (l *liveness) exited()  { l.addDown(1) }
 
-func (l *liveness) countDown(n int) {
+func (l *liveness) addDown(n int) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.down = max(0, l.down+n)
@@ -88,7 +88,7 @@ func (l *liveness) hasAsked(lastPoll time.Time) error {
 	return errNotAsked
 }
 
-// activity implements liveness.activity. It is constant if the run can see none of that.
+// activity implements liveness.activity. It is constant if the run can see no polls, deliveries or acks.
 func (px *proxies) activity(ctx context.Context) (int64, error) {
 	if px.tap != nil {
 		return px.tap.Gets(), nil // any other client is listed as a consumer

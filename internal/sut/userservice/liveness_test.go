@@ -39,7 +39,7 @@ func TestLiveness_progressProvesLife(t *testing.T) {
 	w.expect(t, time.Second, 0, errNoConsumer, "no progress")
 	w.expect(t, time.Second, 1, nil, "a message was settled")
 	w.expect(t, time.Second, 0, nil, "a second later")
-	w.expect(t, recently, 0, errNoConsumer, "it has stalled since")
+	w.expect(t, progressWindow, 0, errNoConsumer, "it has stalled since")
 	w.expect(t, time.Minute, 1, errNoConsumer, "progress at some time in a minute")
 	w.expect(t, time.Second, 1, nil, "it goes on")
 	w.exited()

@@ -50,7 +50,7 @@ func (ev *evidence) seesDeliveries() bool {
 
 // countsDeliveries reports whether the broker's count of deliveries is complete so far.
 func (ev *evidence) countsDeliveries() bool {
-	counted := ev.counted.Load()
+	counted := ev.counted.Load() // nil until assemble
 	return ev.service.proxies.counter != nil && (counted == nil || counted.Complete())
 }
 

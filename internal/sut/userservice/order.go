@@ -18,13 +18,14 @@ func (ev *evidence) serialWait() func(ctx context.Context, seq int64) bool {
 	}
 	serial := ev.WritePairing.Serial
 	return func(ctx context.Context, seq int64) bool {
-		inTime := ev.turns.Await(ctx, seq, serial.Committed[ev.WritePairing.Order.DrillSeq(seq)] != nil)
+		expectsCommit := serial.Committed[ev.WritePairing.Order.DrillSeq(seq)] != nil
+		inTime := ev.turns.Await(ctx, seq, expectsCommit)
 		serial.GaveUp = !inTime && ctx.Err() == nil
 		return inTime
 	}
 }
 
-// aggregateOf returns the order that each message is an event of, or nil if each order has one.
+// aggregateOf returns a function that maps a message to its order, or nil if each order has a single event.
 func (ev *evidence) aggregateOf() writes.AggregateOf {
 	if !ev.Profile.ChecksOrder() {
 		return nil
@@ -35,7 +36,7 @@ func (ev *evidence) aggregateOf() writes.AggregateOf {
 	}
 }
 
-// inHandOfOrder implements commits.Wiring.InHand.
+// inHandOfOrder makes ev.turns group the deliveries by order, and returns commits.Wiring.InHand, which needs that.
 func (ev *evidence) inHandOfOrder() func(first int64, at time.Time) []int64 {
 	aggregateOf := ev.aggregateOf()
 	if ev.turns == nil || aggregateOf == nil {
@@ -46,8 +47,9 @@ func (ev *evidence) inHandOfOrder() func(first int64, at time.Time) []int64 {
 	return func(first int64, at time.Time) []int64 { return ev.turns.InHand(orderOf(first), at) }
 }
 
-// cameLate returns a test for the events that came after a newer one of their order, or nil if each order has one.
-// Only a drill that compares writes knows the order of the acks; other runs go by that of the publishes.
+// cameLate returns a function that reports whether an event came after a newer event of its order, or nil if each
+// order has a single event. A drill that compares writes goes by the sequence of the acks. Other runs do not know that
+// sequence, and go by the publishes.
 func (ev *evidence) cameLate() func(seq int64) bool {
 	if !ev.Profile.ChecksOrder() {
 		return nil
@@ -60,6 +62,8 @@ func (ev *evidence) cameLate() func(seq int64) bool {
 	}
 	return func(seq int64) bool {
 		order, version := ev.wiring.Load().OrderVersion(seq)
+		// An order's events are step messages apart, so all lie within reach of seq. With 10 open orders of 3 events,
+		// the loop compares message 25 with 5, 15, ... 45.
 		step := int64(aggregates.Open)
 		reach := step * int64(aggregates.Versions)
 		for other := max(seq%step, seq-reach); other < min(offered, seq+reach); other += step {

@@ -43,7 +43,7 @@ func (c *outcomeCounter) committed(tx *attribution.Transaction) {
 
 // await gives the jobs and relays of a gate's service time to reach the last messages, up to drain.timeout.
 func (c *outcomeCounter) await(ctx context.Context, facts *lifecycle.Facts) {
-	if c == nil || c.evidence.PairSeed == 0 || !facts.Drained || facts.Interrupted {
+	if c == nil || !isGatePair(c.evidence.Env) || !facts.Drained || facts.Interrupted {
 		return
 	}
 	ctx, cancel := context.WithTimeout(ctx, c.evidence.Profile.Drain.Timeout)
@@ -57,7 +57,7 @@ func (c *outcomeCounter) await(ctx context.Context, facts *lifecycle.Facts) {
 	}
 }
 
-// published returns the events about some messages, or nil if one may have been missed.
+// published returns the events about the messages that include selects, or nil if an event may have been missed.
 func (c *outcomeCounter) published(include func(seq int64, m *followups.Message) bool) *followups.Run {
 	f := c.evidence.followUps
 	if f == nil || !c.evidence.seesWire() || f.Overflow() != "" {
@@ -74,7 +74,7 @@ func (c *outcomeCounter) reconcile(facts *lifecycle.Facts, truth *account.Truth)
 	ev := c.evidence
 	isBad := ev.wiring.Load().IsBad
 	c.audited = &outcomes.Evidence{
-		Truth: truth, IsBad: isBad, HasCommits: ev.commits.Names(), ByCommits: ev.Profile.Unchecked(), ListsEach: ev.PairSeed != 0,
+		Truth: truth, IsBad: isBad, HasCommits: ev.commits.Names(), ByCommits: ev.Profile.Unchecked(), ListsEach: isGatePair(ev.Env),
 		Published: c.published(func(seq int64, _ *followups.Message) bool { return !truth.Held(seq) && !isBad(seq) }),
 	}
 	if ev.service.producer != nil {

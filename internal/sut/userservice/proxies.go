@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"net"
 	"net/url"
-	"slices"
 	"strconv"
 	"sync/atomic"
 
@@ -61,7 +60,7 @@ func (px *proxies) serviceAddresses(db *serviceDatabase) (*process.Servers, erro
 	}
 	brokerURL, tlsSettings := namespace.Address()
 	database := &url.URL{}
-	err := error(nil)
+	var err error
 	if db != nil {
 		database, err = postgres.AddressOf(px.PostgresURI, db.name)
 	}
@@ -171,11 +170,10 @@ func (px *proxies) frontFaultProxy(address *string, s server) error {
 }
 
 func (px *proxies) mayStop(s server) bool {
-	kinds := []string{profile.FaultBrokerRestart, profile.FaultBrokerKill, profile.FaultLeaderLoss, profile.FaultNodeKill}
 	if s.service == stack.PostgreSQL {
-		kinds = []string{profile.FaultPostgresStop}
+		return hasFault(px.Profile, profile.FaultPostgresStop)
 	}
-	return slices.ContainsFunc(px.Profile.Faults, func(f profile.Fault) bool { return slices.Contains(kinds, f.Kind) })
+	return hasFault(px.Profile, profile.FaultBrokerRestart, profile.FaultBrokerKill, profile.FaultLeaderLoss, profile.FaultNodeKill)
 }
 
 func (px *proxies) close() {

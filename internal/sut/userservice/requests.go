@@ -54,7 +54,7 @@ func newProducer(env *sut.Env, port string) (p *producer, err error) {
 	}
 	var m broker.Message
 	p.first.Head(&m, 0, 0, 0)
-	endpoint, err := url.Parse(m.RoutingKey)
+	endpoint, err := url.Parse(m.RoutingKey) // a request is rendered as a message, with its URL as the routing key
 	if err != nil {
 		return nil, sut.Errorf("request.url: %w", errors.Unwrap(err)) // without the URL, which may have a token
 	}
@@ -96,9 +96,14 @@ func (p *producer) listening(ctx context.Context) error {
 	return conn.Close()
 }
 
-// start is process.Start with a first request as soon as the service is up. The rest of c.Ready follows that,
-// since the request may make the service declare its queue, and then the wait for the request's event. After a
-// fault, the service only has to be up.
+// start is process.Start for a service that takes requests. It waits, in this order, until:
+//
+//  1. the service is up: it listens, or passes its health check;
+//  2. it has accepted a first request, which may make it declare its queue;
+//  3. c.Ready passes;
+//  4. the request's event has appeared.
+//
+// After a fault, the readiness probe checks only the first step.
 func (p *producer) start(ctx context.Context, c process.Config) (*process.Service, error) {
 	starting, abort := context.WithCancelCause(ctx)
 	defer abort(nil)

@@ -8,8 +8,8 @@ import (
 	"spillway/internal/validate"
 )
 
-// readRowSecurity finds the tables whose policies do not apply to the service. That must still be running, since
-// its sessions show its role.
+// readRowSecurity finds the tables whose row-level security policies the service bypasses. The service must still be
+// running, since its sessions show its role.
 func (ev *evidence) readRowSecurity(ctx context.Context) {
 	if ev.work == nil || !ev.Profile.Service.UsesDatabase() {
 		return

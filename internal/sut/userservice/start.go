@@ -59,10 +59,10 @@ func (ln *launcher) checkQueries(ctx context.Context) error {
 		return nil
 	}
 	err := ln.db.queries().Check(ctx)
-	if isUndefinedTable(err) {
+	if hasSQLState(err, undefinedTable) {
 		return fmt.Errorf("%w; create the tables with setup.sql or setup.command, or in the service before it is ready", err)
 	}
-	if err != nil || ln.producer != nil { // its first request may have left a key
+	if err != nil || ln.producer != nil { // a producer's first request may already have stored a key of this run
 		return err
 	}
 	return ln.db.queries().CheckNoRunKeys(ctx)

@@ -15,7 +15,8 @@ import (
 var (
 	// aboutBroker matches an error that a wrong address or a missing queue may have caused.
 	aboutBroker = regexp.MustCompile(`(?i)amqp|rabbit|broker|queue|exchange|5672|nats|stream|subject|consumer|connect|refused|dial|host|resolve|address|ENOTFOUND|gaierror`)
-	// aboutCodeOrDatabase matches an error that they cannot have caused, even if it has such a word, as the name of a module may.
+	// aboutCodeOrDatabase matches an error of the service's code or database. It overrides aboutBroker, which also
+	// matches an error such as "Cannot find module 'amqplib'".
 	aboutCodeOrDatabase = regexp.MustCompile(`(?:ModuleNotFound|Import|Syntax|Name|NoClassDefFound|Load)Error|ClassNotFound|Cannot find (?:module|package)|` +
 		`can't open file|: (?:command )?not found$|(?i:postgres|psycopg|asyncpg|jdbc|database)|\bpq: |\b5432\b`)
 )
@@ -26,7 +27,7 @@ func crashedByItself(err error, logDir string) bool {
 	return errors.Is(err, process.ErrExitedEarly) && isSpecific(result.Joined("; ", process.LoggedError(logDir).Text, lastWords(err)))
 }
 
-// isSpecific reports whether the text of an error rules out those two causes.
+// isSpecific reports whether the text of an error rules out a wrong broker address and a missing queue.
 func isSpecific(text string) bool {
 	if text == "" {
 		return false
@@ -49,10 +50,11 @@ func lastWords(err error) string {
 // refusal says it all. RabbitMQ starts a reply text with the name of its code.
 func (ln *launcher) refusalFix(err error) string {
 	code, _, _ := strings.Cut(ln.proxies.refusal(), " - ")
+	isDenied := code == "ACCESS_REFUSED" || code == "NOT_ALLOWED"
 	switch {
 	case code == "NOT_FOUND":
 		return diagnosis.NotFoundFix
-	case (code == "ACCESS_REFUSED" || code == "NOT_ALLOWED") && ln.proxies.tap.ShutOut() && errors.Is(err, process.ErrExitedEarly):
+	case isDenied && ln.proxies.tap.ShutOut() && errors.Is(err, process.ErrExitedEarly):
 		return ln.vhostRemedy()
 	default:
 		return diagnosis.OlderBrokerFix(ln.proxies.refusal() + lastWords(err)) // without a proxy, only the service has seen the refusal

@@ -18,16 +18,16 @@ import (
 // the broker, and points address at the proxy. If the profile or the address rules that out, it counts
 // deliveries where the broker allows it.
 func (px *proxies) startTap(address *url.URL) error {
-	wire, err := observesWire(px.Profile.Service.Observe, address.Scheme)
+	wire, observeErr := observesWire(px.Profile.Service.Observe, address.Scheme)
 	if !wire && px.producer != nil {
 		return sut.Errorf("request: the run cannot see the service's publishes inside TLS; use the broker's amqp:// address, or omit --uri")
 	}
-	shortener, unshortened := px.newShortener(wire)
-	if unshortened != nil {
-		return unshortened
+	shortener, err := px.newShortener(wire)
+	if err != nil {
+		return err
 	}
 	if !wire {
-		return cmp.Or(err, px.startCounting(address))
+		return cmp.Or(observeErr, px.startCounting(address))
 	}
 	id, _ := envelope.ParseIDPlace(px.Profile.Message.ID) // validated with the profile
 	c := wiretap.Config{Host: proxyHost, Upstream: address.Host, Run: px.RunID, ID: id, Work: px.Profile.Service.Queue, Shortener: shortener}

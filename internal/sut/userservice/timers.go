@@ -14,7 +14,8 @@ import (
 
 // This file reads the timers that withhold messages from the service, or take deliveries back.
 
-// timer implements sut.Consumers.Timer. A stall of the database pauses a service as a rebalance does.
+// timer implements sut.Consumers.Timer. It returns a producer's service.pending_timeout while events are in its
+// outbox, and otherwise the broker's timer. A stall of the database counts as a pause, like a Kafka rebalance.
 func (dr *drain) timer(ctx context.Context) (admin.Progress, error) {
 	if timeout := dr.Profile.Service.PendingTimeout; timeout > 0 && dr.service.producer.InOutbox() > 0 {
 		return admin.Progress{Timer: "service.pending_timeout", Hold: timeout, Hidden: dr.service.producer.InOutbox()}, nil

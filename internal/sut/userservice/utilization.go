@@ -37,9 +37,7 @@ func (ev *evidence) configureMeter(c *utilization.Config) {
 		sampled.Untracked = true
 		c.Database = postgres.NewServiceSampler(sampled)
 	}
-	if ev.service.processes != nil {
-		c.MainThreads = ev.service.processes.MainThreads
-	}
+	c.MainThreads = ev.service.processes.MainThreads
 	if d := &ev.Profile.Service.Dependency; ev.service.sources.dependency != nil && d.Slots > 0 && d.Time > 0 {
 		c.SlotTime = ev.service.sources.dependency.SlotTime
 	}

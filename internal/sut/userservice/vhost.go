@@ -61,7 +61,7 @@ func (ev *evidence) loadRoutes() (routes []queues.Route) {
 	for seq := range int64(routeSample) {
 		sample = append(sample, seq)
 	}
-	for i := range ev.Profile.Message.Versions { // a type may begin later
+	for i := range ev.Profile.Message.Versions { // the first message of each version, which may lie beyond routeSample
 		sample = append(sample, int64(i*ev.Profile.Load.Aggregates.Open))
 	}
 	for _, seq := range sample {
@@ -74,8 +74,8 @@ func (ev *evidence) loadRoutes() (routes []queues.Route) {
 }
 
 // readVhost reads the ids in every queue of the run's virtual host.
-func (au *audit) readVhost(ctx context.Context, vhost *queues.Vhost, truth *account.Truth) {
-	snapshot, err := pollForAudit(ctx, vhost)
+func (au *audit) readVhost(ctx context.Context, truth *account.Truth) {
+	snapshot, err := pollForAudit(ctx, au.evidence.vhost)
 	if err != nil {
 		truth.Unaudited(fmt.Sprintf("read the queues: %v", err))
 		return
@@ -103,6 +103,12 @@ func (au *audit) readVhost(ctx context.Context, vhost *queues.Vhost, truth *acco
 	au.doubtWorkQueue(snapshot, truth)
 	truth.Unreadable(contents.Unreadable)
 	truth.QueuesRead()
+	au.doubtUnreadable(ctx, snapshot, truth)
+}
+
+// doubtUnreadable records that missing messages may be in queues that the audit cannot read, such as streams.
+func (au *audit) doubtUnreadable(ctx context.Context, snapshot queues.Snapshot, truth *account.Truth) {
+	vhost := au.evidence.vhost
 	places := vhost.Unreadable()
 	if slices.ContainsFunc(snapshot, func(q queues.Count) bool { return q.Stream }) && au.evidence.wiring.Messages.Account(truth).Lost > 0 {
 		_, _ = vhost.Poll(ctx, 0) // a stream's depth lags; on error, keep the last poll
@@ -207,6 +213,7 @@ func (a *vhostAudit) readOtherVhost(ctx context.Context, scope string) error {
 	return err
 }
 
+// classify decides whether a queue off the load's path holds parked messages, or may hold output events.
 func (a *vhostAudit) classify(queue string, o queues.Overlap) {
 	content := o.Content()
 	a.mayHoldEvents[queue] = content != queues.ParkedMessages

@@ -10,8 +10,7 @@ import (
 	"spillway/internal/validate/account"
 )
 
-// This file ends the waits of the drain and the audit when evidence shows that they would find nothing. All of it
-// needs the wire observer, and a run without faults.
+// This file ends the waits of the drain and the audit early, when evidence shows that they would find nothing.
 
 // idleService is what the drain saw when the service first had nothing left to do.
 type idleService struct {
@@ -19,15 +18,16 @@ type idleService struct {
 	activity completion.Activity
 }
 
-// mayShortenWaits reports whether the run has such evidence.
+// mayShortenWaits reports whether the run injects no failure, and sees every queue and delivery of a consumer.
 func (dr *drain) mayShortenWaits() bool {
 	return validate.InjectsNoFailure(dr.Profile) && dr.service.producer == nil && dr.evidence.vhost != nil && dr.evidence.seesDeliveries() && !dr.Unobserved
 }
 
-// ignoresRest implements sut.Consumers.IgnoresRest. Only the pairs of a gate use it. A reference run that had missed a
-// late write would make a sound drill fail.
+// ignoresRest implements sut.Consumers.IgnoresRest. It decides once, when the service is first idle with messages
+// unfinished: the drain may end if earlier runs have shown that the service ignores such messages. Only the pairs of a
+// gate take this shortcut. A reference run that had missed a late write would make a sound drill fail.
 func (dr *drain) ignoresRest() bool {
-	if dr.PairSeed == 0 || dr.idle != nil || !dr.mayShortenWaits() { // a wait that has begun lasts in full
+	if !isGatePair(dr.Env) || dr.idle != nil || !dr.mayShortenWaits() { // a wait that has begun lasts in full
 		return false
 	}
 	watcher := dr.evidence.watcher.Load()
@@ -55,7 +55,7 @@ func (dr *drain) ignoringRun(ignored completion.Ignored) completion.IgnoringRun 
 func (dr *drain) learnIgnoring(facts *lifecycle.Facts) {
 	watcher := dr.evidence.watcher.Load()
 	switch {
-	case dr.PairSeed == 0:
+	case !isGatePair(dr.Env):
 	case watcher.FinishesLate(), dr.idle != nil && dr.idle.activity != watcher.Activity():
 		dr.Ignoring.Refute()
 	case !dr.mayShortenWaits() || !facts.Drained || facts.Interrupted:

@@ -8,14 +8,14 @@ import (
 
 // graph follows messages through the queues of a virtual host. It does no I/O.
 type graph struct {
-	layout admin.Layout
-	queues map[string]*admin.Queue
-	work   map[string]bool // queues that have or had a consumer
-	fixed  map[string]bool // other queues that are never delay queues
+	layout     admin.Layout
+	queues     map[string]*admin.Queue
+	work       map[string]bool // queues that have or had a consumer
+	neverDelay map[string]bool // other queues that are never delay queues
 }
 
-func newGraph(layout admin.Layout, work, fixed map[string]bool) *graph {
-	g := &graph{layout: layout, queues: map[string]*admin.Queue{}, work: work, fixed: fixed}
+func newGraph(layout admin.Layout, work, neverDelay map[string]bool) *graph {
+	g := &graph{layout: layout, queues: map[string]*admin.Queue{}, work: work, neverDelay: neverDelay}
 	for i := range layout.Queues {
 		g.queues[layout.Queues[i].Name] = &layout.Queues[i]
 	}
@@ -54,8 +54,8 @@ func (g *graph) rejected(queue, key string) route {
 	return g.route(q.DeadLetterExchange, deadLetterKey(q, key))
 }
 
-// delaysFrom returns the queues in which a message waits, from this one until it reaches a work queue. It
-// returns none unless it does. visited guards against cycles.
+// delaysFrom returns the delay queues through which a message is dead-lettered from queue to a work queue, including
+// queue itself. It returns nil if the message never reaches a work queue. visited guards against cycles.
 func (g *graph) delaysFrom(queue, key string, visited map[string]bool) (delays []string) {
 	q := g.queues[queue]
 	if q == nil || !q.DeadLetters || !g.mayDelay(queue) || visited[queue] {
@@ -63,19 +63,19 @@ func (g *graph) delaysFrom(queue, key string, visited map[string]bool) (delays [
 	}
 	visited[queue] = true
 	key = deadLetterKey(q, key)
-	returns := false
+	reachesWork := false
 	for _, next := range g.layout.MayRoute(q.DeadLetterExchange, key) {
 		later := g.delaysFrom(next, key, visited)
 		delays = append(delays, later...)
-		returns = returns || g.work[next] || len(later) > 0
+		reachesWork = reachesWork || g.work[next] || len(later) > 0
 	}
-	if !returns {
+	if !reachesWork {
 		return nil
 	}
 	return append(delays, queue)
 }
 
-func (g *graph) mayDelay(queue string) bool { return !g.work[queue] && !g.fixed[queue] }
+func (g *graph) mayDelay(queue string) bool { return !g.work[queue] && !g.neverDelay[queue] }
 
 // deadLetterKey returns the routing key with which a message leaves q, after it has entered with key.
 func deadLetterKey(q *admin.Queue, key string) string {

@@ -8,8 +8,8 @@ import (
 	"spillway/internal/observe/wiretap"
 )
 
-// This file estimates how long the service works on a delivery. The time from a delivery to its end also has its
-// wait in the prefetch buffer, so each estimate is a lower bound.
+// This file estimates how long the service works on a delivery. The proxy sees only how long a delivery is held, which
+// includes its wait in the client's prefetch buffer. The estimates leave that wait out, and are lower bounds.
 
 type channelID struct {
 	connection int
@@ -19,14 +19,16 @@ type channelID struct {
 // channel is what the service has done with the deliveries of one channel.
 type channel struct {
 	unsettled int
-	newest    []settlement // those of a later delivery than all before, in order
+	newest    []settlement // only those that settle a later delivery than any before, so sorted by both times
 }
 
 type settlement struct{ delivered, at time.Time }
 
 func (c *channel) settled(e *wiretap.Event) {
 	c.unsettled--
-	if n := len(c.newest); e.Kind == wiretap.Released || n > 0 && !e.DeliveredAt.After(c.newest[n-1].delivered) {
+	n := len(c.newest)
+	isNewest := n == 0 || e.DeliveredAt.After(c.newest[n-1].delivered)
+	if e.Kind == wiretap.Released || !isNewest {
 		return
 	}
 	if len(c.newest) == maxRemembered {
@@ -45,12 +47,14 @@ func (c *channel) overtakenFor(delivered, now time.Time) time.Duration {
 	return now.Sub(c.newest[i].at)
 }
 
-// holds is a sample of attempts.
+// holds is a sample of how long the service has held deliveries.
 type holds struct {
 	shortest time.Duration   // from a delivery to its end
 	own      []time.Duration // the part of that time which is certainly not a wait for other deliveries
 }
 
+// add records an attempt. Its own time is the greater of two estimates: an equal share of the time held (100 ms behind
+// 4 other deliveries gives 20 ms), and the time since a later delivery overtook it.
 func (h *holds) add(a *attempt, end time.Time) {
 	held := end.Sub(a.delivered)
 	if len(h.own) == 0 || held < h.shortest {
@@ -63,6 +67,7 @@ func (h *holds) add(a *attempt, end time.Time) {
 // median for a sequential one.
 func (h *holds) typical() time.Duration { return max(h.shortest, median(h.own)) }
 
+// sample appends value, unless values already has maxSamples entries.
 func sample[T any](values []T, value T) []T {
 	if len(values) == maxSamples {
 		return values

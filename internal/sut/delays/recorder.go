@@ -16,16 +16,16 @@ import (
 )
 
 const (
-	// maxSamples bounds each sample, which is of the first values.
+	// maxSamples is the size limit of each sample. Later values are dropped.
 	maxSamples = 1000
 	// minSamples is how many values must show that a scale is too small before the load is stopped for it.
 	minSamples = 20
 	// minHandlerSamples is the same for the handler's time. The first deliveries find the service cold.
 	minHandlerSamples = 100
-	// maxFollowed bounds the messages that are followed. Then all are forgotten.
+	// maxFollowed is the size limit of Recorder.attempts. A full map is cleared.
 	maxFollowed = 1 << 18
-	// minGrowth is the lowest typical ratio of a message's second expiration to its first. A constant delay with
-	// jitter has about 1.
+	// minGrowth is the median ratio of a message's second expiration to its first, below which the delays count as
+	// shrinking. A constant delay with jitter has a ratio of about 1.
 	minGrowth = 0.7
 )
 
@@ -38,19 +38,21 @@ type Recorder struct {
 	queues   map[string]time.Duration // production TTLs
 	delaying map[string]bool          // work queues whose dead letters go to a shortened delay
 	fates    map[address]fate         // of the last publish to each address
-	missed   string
+	missed   string                   // see Miss
 	timers   result.WorkTimers
 
-	expirations     int64
-	firstExpiration []time.Duration // at production length
-	growth          []float64       // of messages, the second expiration divided by the first
+	expirations      int64
+	expirationSample []time.Duration // the first rewritten expirations, at production length
+	growth           []float64       // of messages, the second expiration divided by the first
 
-	attempts                   map[int64]*attempt // by sequence, the last one of each message
-	channels                   map[channelID]*channel
-	handler, failing, returned holds // of attempts that succeed without a retry, end in a delay, and follow one
-	shortened                  int64
-	bypassed                   []time.Duration
-	bypassedCount              int64
+	attempts      map[int64]*attempt // by sequence, the last one of each message
+	channels      map[channelID]*channel
+	handler       holds           // attempts that succeed without a retry
+	failing       holds           // attempts that end in a shortened delay
+	returned      holds           // attempts that follow a shortened delay
+	shortened     int64           // retries that went to a shortened delay
+	bypassed      []time.Duration // for a sample of the other retries, from the failed delivery to the end of the next attempt
+	bypassedCount int64
 }
 
 // fate is where the service has sent a message.
@@ -59,7 +61,7 @@ type fate uint8
 const (
 	nowhere fate = iota // not back to a work queue
 	toDelay             // to a shortened delay
-	around              // to a work queue, or perhaps to one, by any other way
+	bypass              // to a work queue, or perhaps to one, by any other way
 )
 
 // attempt is a delivery, and what the service has done with it.
@@ -95,7 +97,8 @@ func (r *Recorder) setQueues(limited map[string]time.Duration) {
 func (r *Recorder) setWork(q *admin.Queue, delaying map[string]bool) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if r.delaying = delaying; q != nil {
+	r.delaying = delaying
+	if q != nil {
 		r.timers.TTL = q.TTL
 		r.timers.ConsumerTimeout = q.ConsumerTimeout
 		r.timers.NoConsumerTimeout = q.NoConsumerTimeout
@@ -114,22 +117,23 @@ func (r *Recorder) publishing(to address, route *route, expiration time.Duration
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	rewrite = expiration > 0 && route.onlyDelays
+	waitsForTTL := route.timed && expiration == 0
 	f := nowhere
 	switch {
-	case rewrite || route.timed && expiration == 0:
+	case rewrite || waitsForTTL:
 		f = toDelay
 		r.shortened++
 	case expiration > 0 && len(route.delays) > 0:
 		r.missed = cmp.Or(r.missed, fmt.Sprintf("an expiration kept its length, since exchange %q also routes key %q to a queue that is no delay queue", to.exchange, to.key))
 	case route.toWork || route.unroutable || len(route.delays) > 0:
-		f = around
+		f = bypass
 	}
 	if slices.ContainsFunc(route.delays, isCeleryDelay) {
 		r.missed = cmp.Or(r.missed, "Celery holds a task until its original ETA, also after its delay queues")
 	}
 	if rewrite {
 		r.expirations++
-		r.firstExpiration = sample(r.firstExpiration, expiration)
+		r.expirationSample = sample(r.expirationSample, expiration)
 	}
 	remember(r.fates, to, f)
 	return rewrite
@@ -184,7 +188,7 @@ func (r *Recorder) delivered(e *wiretap.Event) {
 	}
 	if !slices.Contains(next.visited, e.Queue) {
 		next.visited = append(next.visited, e.Queue)
-	} else if last.fate == around {
+	} else if last.fate == bypass {
 		next.since = last.delivered
 		r.bypassedCount++
 	}
@@ -194,7 +198,7 @@ func (r *Recorder) delivered(e *wiretap.Event) {
 func (r *Recorder) settled(e *wiretap.Event) {
 	r.channel(e).settled(e)
 	r.timers.LongestHold = max(r.timers.LongestHold, e.At.Sub(e.DeliveredAt))
-	f := around
+	f := bypass
 	switch {
 	case e.Kind == wiretap.Released:
 		return
@@ -204,7 +208,7 @@ func (r *Recorder) settled(e *wiretap.Event) {
 		f = toDelay
 		r.shortened++
 	}
-	if a := r.attempts[e.Seq]; a != nil && a.delivered.Equal(e.DeliveredAt) { // else its copy has overtaken the ack
+	if a := r.attempts[e.Seq]; a != nil && a.delivered.Equal(e.DeliveredAt) { // otherwise the retry was delivered before this ack
 		r.end(e, f)
 	}
 }
@@ -212,7 +216,10 @@ func (r *Recorder) settled(e *wiretap.Event) {
 // end records the end of a message's attempt. A publish after the ack still changes its fate.
 func (r *Recorder) end(e *wiretap.Event, f fate) {
 	a := r.attempts[e.Seq]
-	if a == nil || a.fate == toDelay || a.ended && f == nowhere {
+	if a == nil || a.fate == toDelay {
+		return
+	}
+	if a.ended && f == nowhere { // an ack after a publish does not undo the retry
 		return
 	}
 	if !a.ended && !a.since.IsZero() {
@@ -259,8 +266,11 @@ func (r *Recorder) Evidence(final bool) *validate.Shortening {
 		s.ShortestOf = fmt.Sprintf("the TTL of queue %q", names[0])
 	}
 	// The first expirations are mostly those of first retries. Jitter can make single ones arbitrarily short.
-	first := r.firstExpiration[:min(len(r.firstExpiration), minSamples)]
-	if usual := median(first); usual > 0 && (final || len(first) == minSamples) && (s.Shortest == 0 || usual < s.Shortest) {
+	first := r.expirationSample[:min(len(r.expirationSample), minSamples)]
+	usual := median(first)
+	hasEnough := final || len(first) == minSamples
+	isShortest := s.Shortest == 0 || usual < s.Shortest
+	if usual > 0 && hasEnough && isShortest {
 		s.Shortest = usual
 		s.ShortestOf = "the expiration of a retry"
 	}

@@ -73,7 +73,7 @@ func (s *Shortener) Start(ctx context.Context, p Path) error {
 	defer s.mu.Unlock()
 	s.path = p
 	s.work[p.Work] = true
-	return s.list(ctx)
+	return s.refresh(ctx)
 }
 
 // Delay returns how long a message waits in a retry queue whose TTL was declared as ttl.
@@ -128,7 +128,8 @@ func (s *Shortener) Consuming(ctx context.Context, queue string) {
 	if s.work[queue] {
 		return
 	}
-	s.work[queue], s.stale = true, true
+	s.work[queue] = true
+	s.stale = true
 	if _, limited := s.limited[queue]; limited {
 		delete(s.limited, queue)
 		s.setQueues(s.limited)
@@ -141,7 +142,7 @@ func (s *Shortener) Rejecting(ctx context.Context) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.graph != nil && s.stale {
-		s.fail(ctx, s.list(ctx))
+		s.fail(ctx, s.refresh(ctx))
 	}
 }
 
@@ -164,7 +165,7 @@ func (s *Shortener) Publishing(ctx context.Context, exchange, key string, expira
 // route returns the route of a publish, after it has shortened the queues on it.
 func (s *Shortener) route(ctx context.Context, to address) (route, error) {
 	if s.stale {
-		if err := s.list(ctx); err != nil {
+		if err := s.refresh(ctx); err != nil {
 			return route{}, err
 		}
 	}
@@ -179,26 +180,29 @@ func (s *Shortener) route(ctx context.Context, to address) (route, error) {
 	return r, nil
 }
 
-// list reads the queues, and shortens those that are known to be delay queues without a publish: on the way of a
-// rejected message, or of one that is sent to a queue by its name.
-func (s *Shortener) list(ctx context.Context) error {
+// refresh rebuilds the graph from the broker's queues. It shortens the delay queues that can be found without seeing a
+// publish: those that a rejected message would pass, or a message that is sent through the default exchange.
+func (s *Shortener) refresh(ctx context.Context) error {
 	layout, err := s.admin.Layout(ctx)
 	if err != nil {
 		return err
 	}
-	fixed := map[string]bool{s.path.Parking: true}
+	neverDelay := map[string]bool{s.path.Parking: true}
 	for _, key := range s.path.Keys {
 		for _, name := range layout.MayRoute(s.path.Exchange, key) { // the work queues of other subscribers
-			fixed[name] = true
+			neverDelay[name] = true
 		}
 	}
-	g := newGraph(layout, s.work, fixed)
+	g := newGraph(layout, s.work, neverDelay)
 	delaying := map[string]bool{}
 	var delays []string
 	for _, q := range layout.Queues {
 		delays = append(delays, g.route("", q.Name).delays...)
-		for i := 0; s.work[q.Name] && i < len(s.path.Keys); i++ {
-			r := g.rejected(q.Name, s.path.Keys[i])
+		if !s.work[q.Name] {
+			continue
+		}
+		for _, key := range s.path.Keys {
+			r := g.rejected(q.Name, key)
 			delays = append(delays, r.delays...)
 			delaying[q.Name] = delaying[q.Name] || r.timed
 		}
@@ -213,7 +217,7 @@ func (s *Shortener) list(ctx context.Context) error {
 	return nil
 }
 
-// limit lowers the TTL of those delay queues that still have their own.
+// limit lowers the TTL of each of the delay queues, unless it has none or was already lowered.
 func (s *Shortener) limit(ctx context.Context, delays []string) error {
 	for _, name := range slices.Compact(slices.Sorted(slices.Values(delays))) {
 		ttl := s.graph.queues[name].TTL

@@ -72,9 +72,11 @@ func (c *Checkout) Redirect(text string) string {
 		if at == nil {
 			return b.String() + text
 		}
-		b.WriteString(text[:at[3]] + c.Root)
-		text = text[at[4]:]
-		if strings.HasPrefix(text, "/") { // the rest of this path starts no other
+		rootStart := at[3] // the end of group 1, the character before the root
+		rootEnd := at[4]   // the start of group 2, the character after it
+		b.WriteString(text[:rootStart] + c.Root)
+		text = text[rootEnd:]
+		if strings.HasPrefix(text, "/") { // skip the slash, so that the root /app matches only once in /app/app
 			b.WriteByte('/')
 			text = text[1:]
 		}

@@ -26,13 +26,13 @@ import (
 	"spillway/internal/validate/effects"
 )
 
-// Command implements Counter by service.done.command, which prints a line for each effect. Call Check, and
+// Command is a completion.Counter. It runs service.done.command, which prints a line for each effect. Call Check, and
 // set Span, before the first poll.
 type Command struct {
 	Run     string
 	Args    []string
 	Key     string  // service.done.key
-	Service *Config // whose directory, environment and logs the command has
+	Service *Config // gives the command its directory, environment and {{log}}
 	Timeout time.Duration
 	Span    func() int64 // returns a bound above every sequence sent so far
 	// Find returns the messages that have a value of {{uuid}}. It may be nil.
@@ -111,8 +111,7 @@ func (c *Command) read(ctx context.Context, attempts int) (p printed, err error)
 	}
 	p = c.parse(output)
 	if p.other > 0 && p.keys == 0 {
-		why := c.otherText(&p).Message()
-		return p, completion.Permanent(errors.New(why))
+		return p, completion.Permanent(errors.New(c.otherText(&p).Message()))
 	}
 	return p, nil
 }
@@ -161,9 +160,12 @@ func withLogs(args []string, service *Config) (replaced []string, err error) {
 	}
 	var paths, words []string
 	for _, slot := range service.slots() {
-		path, err := filepath.Abs(filepath.Join(service.Dir, strings.Replace(Logs, "*", slot.label, 1)))
-		if info, _ := os.Stat(path); err != nil || info != nil && info.Size() >= maxLog {
-			return nil, cmp.Or(err, errLogFull)
+		path, err := filepath.Abs(logPath(service.Dir, slot.label))
+		if err != nil {
+			return nil, err
+		}
+		if info, err := os.Stat(path); err == nil && info.Size() >= maxLog {
+			return nil, errLogFull
 		}
 		paths = append(paths, path)
 		words = append(words, profile.ShellWord(path))
@@ -197,6 +199,8 @@ func (b *cappedBuffer) Write(p []byte) (int, error) {
 	return len(p), nil
 }
 
+// parse sorts the lines of the output into keys or ids of this run, keys or ids of other runs, and other text. A line
+// that names a message that was sent counts as one effect of that message.
 func (c *Command) parse(output []byte) (p printed) {
 	key, _ := envelope.ParseKey(c.Key) // validated with the profile
 	match := key.Matcher(c.Run)
@@ -244,6 +248,7 @@ func keyPattern(template string) *regexp.Regexp {
 	return regexp.MustCompile(`^(?:` + id + `|` + key + `)$`)
 }
 
+// quotedPlaceholder matches a placeholder such as {{run}} after regexp.QuoteMeta has escaped its braces.
 var quotedPlaceholder = regexp.MustCompile(`\\\{\\\{[\w\s]*\\\}\\\}`)
 
 func (c *Command) otherText(p *printed) result.Finding {

@@ -10,10 +10,10 @@ import (
 )
 
 // Companions supervises the servers that run beside the service, such as Redis. They are not part of it: no fault
-// reaches them, and neither their errors nor their CPU time count. A nil value has none.
+// reaches them, and neither their errors nor their CPU time count. Close accepts a nil receiver.
 type Companions struct{ processes *Service }
 
-// companionPrefix starts the label of a companion. No name of a process has a dot.
+// companionPrefix starts the label of a companion. Process names have no dot, so the labels cannot collide.
 const companionPrefix = "companion."
 
 // listenTimeout bounds the wait for companions that are not seen to listen, such as containers.
@@ -45,7 +45,7 @@ func (c *Companions) awaitListening(ctx context.Context) error {
 	waiting, cancel := context.WithTimeout(ctx, listenTimeout)
 	defer cancel()
 	for {
-		if len(c.processes.earlyExits) > 0 { // just as Start returned
+		if len(c.processes.earlyExits) > 0 { // a companion exited just as Start returned
 			return <-c.processes.earlyExits
 		}
 		if exits := c.processes.Exits(); len(exits) > 0 {

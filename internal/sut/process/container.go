@@ -30,7 +30,7 @@ type container struct {
 }
 
 // removeScript removes the containers that match the filter $1, with the client that the other arguments
-// name. A paused one dies only when it runs again.
+// name. A paused container dies only once it is unpaused.
 const removeScript = `filter=$1; shift; for id in $("$@" ps --all --quiet --filter "$filter"); do "$@" kill "$id"; "$@" unpause "$id"; "$@" rm --force --volumes "$id"; done`
 
 // engineVariables tell a client where its engine and its images are, and how to talk to it.
@@ -52,8 +52,9 @@ func withEngine(p child.Program) child.Program {
 	return p
 }
 
-// inContainer returns nil and p unless p runs a container. Then it adds the host's network, in which the
-// run's addresses are valid, and the named variables. Their values stay out of the arguments.
+// inContainer prepares p if it is a `docker run` or `podman run`, and otherwise returns nil and p. It adds a label by
+// which to find the container, the named variables and, unless p names a network, the host's network, in which the
+// run's addresses are valid. The values of the variables stay out of the arguments.
 func inContainer(p child.Program, variables []string) (*container, child.Program, error) {
 	line, ok := parseRun(p.Args)
 	if !ok {
@@ -76,7 +77,7 @@ func inContainer(p child.Program, variables []string) (*container, child.Program
 
 const engineTimeout = 30 * time.Second
 
-func (c *container) ask(args ...string) (string, error) {
+func (c *container) runClient(args ...string) (string, error) {
 	ctx, cancel := context.WithTimeout(context.Background(), engineTimeout)
 	defer cancel()
 	var output strings.Builder
@@ -96,14 +97,14 @@ func (c *container) ask(args ...string) (string, error) {
 // The caller holds mu.
 func (c *container) do(args ...string) (err error) {
 	if c.id == "" {
-		if c.id, err = c.ask("ps", "--quiet", "--filter", c.filter); err != nil {
+		if c.id, err = c.runClient("ps", "--quiet", "--filter", c.filter); err != nil {
 			return err
 		}
 	}
 	if c.id == "" {
 		return os.ErrProcessDone
 	}
-	_, err = c.ask(append(args, c.id)...)
+	_, err = c.runClient(append(args, c.id)...)
 	return err
 }
 

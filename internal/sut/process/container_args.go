@@ -48,18 +48,21 @@ func parseRun(args []string) (line runLine, ok bool) {
 // another long option follows it.
 func readOptions(args []string, at int) (names []string, end int) {
 	for at < len(args) && strings.HasPrefix(args[at], "-") && args[at] != "--" {
-		name, _, complete := strings.Cut(args[at], "=")
+		name, _, hasValue := strings.Cut(args[at], "=")
+		at++
+		var takesValue bool
 		if strings.HasPrefix(name, "--") {
 			names = append(names, name)
-			complete = complete || slices.Contains(longSwitches, name)
+			takesValue = !slices.Contains(longSwitches, name)
 		} else { // as in -itp8080:80: switches, then at most one option, whose value may follow at once
-			rest := strings.TrimLeft(name[1:], shortSwitches)
-			for _, letter := range name[1:min(len(name), len(name)-len(rest)+1)] {
+			rest := strings.TrimLeft(name[1:], shortSwitches) // p8080:80
+			attachedValueLen := max(0, len(rest)-1)
+			for _, letter := range name[1 : len(name)-attachedValueLen] {
 				names = append(names, "-"+string(letter))
 			}
-			complete = complete || len(rest) != 1
+			takesValue = len(rest) == 1
 		}
-		if at++; !complete && at < len(args) && !strings.HasPrefix(args[at], "--") {
+		if takesValue && !hasValue && at < len(args) && !strings.HasPrefix(args[at], "--") {
 			at++
 		}
 	}

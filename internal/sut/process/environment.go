@@ -78,7 +78,7 @@ func AddSecrets(p *profile.Profile, to *secret.Set, bodies ...string) {
 	for _, text := range p.Service.Templates {
 		to.Scan("", text)
 		for _, m := range setting.FindAllStringSubmatch(text, -1) {
-			to.Scan(m[1], m[2]+m[3]+m[4])
+			to.Scan(m[1], m[2]+m[3]+m[4]) // the value is in one of three groups, depending on its quotes
 		}
 	}
 }

@@ -13,7 +13,8 @@ import (
 // This file finds the error in one line of a log, and makes it safe to quote.
 
 var (
-	// errorHints are lower-case parts of which a line with an error has one. Most lines thus skip the regexps.
+	// errorHints is a quick filter: a line with none of these substrings, in any case, skips the regexps. 50 and 60
+	// are Pino's levels for error and fatal.
 	errorHints = strings.Fields(`err exception violation panic fatal critical fail :50 :60`)
 	// namedError matches the name of an error and its message, anywhere in a line.
 	namedError = regexp.MustCompile(`\b(?:(?:[\w.$]*(?:Error|Exception|Violation)|[\w.]+\.(?:errors|exceptions)\.\w+)(?: \[\w+\])?|panic|fatal error): \S.*`)
@@ -26,7 +27,8 @@ var (
 		`Node\.js v\d[\d.]*$|npm (?:error|ERR!) A complete log|note: run with .RUST_BACKTRACE)`)
 	// footerLinks begin the footers of SQLAlchemy and Pydantic, which may also follow the error in its line.
 	footerLinks = []string{"(Background on this error at: ", "For further information visit "}
-	// errorWord matches what other lines call an error, but not a count or an empty field such as failed=0.
+	// errorWord matches a word such as "error" or "failed". Its second half rules out a field whose value reports no
+	// error: a number as in failed=0, "", <nil>, nil, null or false.
 	errorWord = regexp.MustCompile(`(?:[a-z](?:Error|Exception|Violation)|\b(?i:error|err|fatal|critical|failed))\b(?:$|[^=:"]|"?[=:] ?(?:[^\s\d"<nf]|"[^"]|n[^iu]|f[^a]|fa[^l]))`)
 	// routineLevel matches the level of a line that reports no error, whatever its words.
 	routineLevel = regexp.MustCompile(`\b(?:INFO|DEBUG|TRACE|INF|DBG)\b|\[(?:info|debug)\]|\b0 (?i:failed|errors?)\b`)
@@ -37,7 +39,7 @@ var (
 	leadingTime = regexp.MustCompile(`^(?:\[?\d[\d:/.,+TZ-]*[:/-][\d:/.,+TZ-]*\]?\s+)+`)
 	// stopException matches the exceptions that the end of the run causes.
 	stopException = regexp.MustCompile(`^\S*(?:Interrupted|Cancelled|Shutdown|KeyboardInterrupt|SystemExit|GeneratorExit)\w*(?::|$)`)
-	// escapeSequence matches those with which a program colours its output or sets a terminal's title.
+	// escapeSequence matches the ANSI sequences with which a program colours its output or sets a terminal's title.
 	escapeSequence = regexp.MustCompile(`\x1b(?:\[[\d;:?]*[A-Za-z]|\][^\a\x1b]*(?:\a|\x1b\\))`)
 )
 
@@ -58,7 +60,7 @@ func errorIn(line string) (text string, named bool) {
 	case named:
 	case level != nil:
 		text = line
-	case strings.TrimLeft(line, " \t") != line: // a trace quotes code
+	case strings.TrimLeft(line, " \t") != line: // an indented line is code that a stack trace quotes
 	case errorWord.MatchString(withoutFooter(line)) && !routineLevel.MatchString(line):
 		text = leadingTime.ReplaceAllString(line, "")
 	}
@@ -99,7 +101,8 @@ type errorFinder struct {
 // find is errorIn, and also knows the exception that ends a traceback of Python, whatever its name.
 func (f *errorFinder) find(line string) (text string, named bool) {
 	endsTraceback := f.inTraceback && !strings.HasPrefix(line, " ")
-	f.inTraceback = f.inTraceback && !endsTraceback || strings.HasSuffix(line, "Traceback (most recent call last):")
+	continuesTraceback := f.inTraceback && !endsTraceback
+	f.inTraceback = continuesTraceback || strings.HasSuffix(line, "Traceback (most recent call last):")
 	if endsTraceback && pythonException.MatchString(line) && !causedByStop(line) {
 		return withoutFooter(line), true
 	}
@@ -118,7 +121,8 @@ func errorInFields(level, line string) string {
 		if text, _, _ = strings.Cut(text, "\n"); !slices.Contains(texts, text) {
 			texts = append(texts, text)
 		}
-		isError = isError || strings.HasPrefix(level, "warn") && strings.HasPrefix(field[1], "err")
+		warnsOfError := strings.HasPrefix(level, "warn") && strings.HasPrefix(field[1], "err")
+		isError = isError || warnsOfError
 	}
 	if !isError {
 		return ""

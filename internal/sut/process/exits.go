@@ -15,7 +15,7 @@ type Exit struct {
 	at          time.Time
 }
 
-// recordExit logs and keeps an exit. status is nil unless the process exited by itself with one.
+// recordExit logs and keeps an exit. status is nil if there is no exit status, as after a signal.
 func (s *Service) recordExit(process string, status *int, description string) {
 	s.cfg.Logf("%s", description)
 	s.mu.Lock()

@@ -26,14 +26,13 @@ func (s *Service) FaultCounts() (ended, frozen int64) {
 	return s.faulted.ended.Load(), s.faulted.frozen.Load()
 }
 
-// A process that was restarted has had work after its backoff, one and a half times its first start-up, and workTime.
 const (
-	workTime   = time.Second
-	maxStartup = 15 * time.Second // keeps the wait below that of a fault for its hit
+	workTime   = time.Second      // how long a restarted process gets to work, once it is up
+	maxStartup = 15 * time.Second // keeps Restarting shorter than the time that a fault waits for its hit
 )
 
-// Restarting reports whether a process has exited unexpectedly after since, and its successor has not had time to
-// work yet. If the successors have exited too, the service does not work in this state at all, and it is false.
+// Restarting reports whether a process has exited unexpectedly after since, and its successor has not had time to work
+// yet. It returns false once there are more such exits than processes: the service is then in a crash loop.
 func (s *Service) Restarting(since time.Time) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -41,7 +40,8 @@ func (s *Service) Restarting(since time.Time) bool {
 	if i < 0 || len(s.exits)-i > len(s.slots) {
 		return false
 	}
-	return time.Since(s.exits[len(s.exits)-1].at) < minBackoff+min(s.startup, maxStartup)*3/2+workTime
+	restartTime := minBackoff + min(s.startup, maxStartup)*3/2 // allows for a start 50 % slower than the first
+	return time.Since(s.exits[len(s.exits)-1].at) < restartTime+workTime
 }
 
 // Selection is the processes that a fault acts on.
@@ -61,11 +61,14 @@ func (s Selection) has(i int) bool {
 func (s Selection) nextTargets() (targets []*process) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	for n := 0; n < len(s.processes) && (targets == nil || s.name == profile.ProcessAll); n++ {
+	for range s.processes {
 		i := s.next % len(s.processes)
 		s.next++
 		if s.processes[i] != nil && s.has(i) {
 			targets = append(targets, s.processes[i])
+			if s.name != profile.ProcessAll {
+				break
+			}
 		}
 	}
 	return targets
@@ -185,7 +188,7 @@ func (s *Service) grace() time.Duration { return cmp.Or(s.cfg.HaltGrace, haltGra
 
 // AwaitGrace waits for as long as a process has to exit after a SIGTERM that was sent just now. It returns
 // false if ctx is done first. A sound consumer finishes a long poll that is open, so the grace period lasts at
-// least until then, and for a fifth of its length more.
+// least until that poll ends, plus a fifth of the usual period: with 10 s of grace, a poll of 20 s gives 22 s.
 func (s *Service) AwaitGrace(ctx context.Context) bool {
 	began := time.Now()
 	if s.cfg.AwaitOpenPolls != nil {

@@ -96,7 +96,8 @@ func WriteFiles(p *profile.UserService, s *Servers, in *Checkout) (files Files, 
 
 var errUnread = errors.New("its template has not been read")
 
-// claim makes an empty stash for a path, after it has cleaned up for a run that could not.
+// claim creates and locks an empty stash for a path. If a dead run has left a stash, it first restores the user's
+// file.
 func claim(path string) (renderedFile, error) {
 	if info, err := os.Stat(path); err == nil && !info.Mode().IsRegular() {
 		return renderedFile{}, fmt.Errorf("%s is not a file; name the file that the service reads", path)

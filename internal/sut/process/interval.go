@@ -32,8 +32,8 @@ func countFinished(samples []sample, h *lifecycle.History) {
 	}
 }
 
-// steadyIntervals returns the samples from loadStart on, without those of a start-up. That lasts
-// until a message is finished, and the queue has all its consumers.
+// steadyIntervals splits the samples from loadStart on wherever a process started or exited. It leaves out the
+// start-up after each such change, which lasts until a message is finished and the queue has all its consumers.
 func steadyIntervals(samples []sample, loadStart time.Duration) (all []steadyInterval) {
 	allConsumers := 0
 	for _, s := range samples {
@@ -57,7 +57,7 @@ func steadyIntervals(samples []sample, loadStart time.Duration) (all []steadyInt
 	return slices.DeleteFunc(all, func(s steadyInterval) bool { return len(s) == 0 })
 }
 
-// progress returns the first sample at each message count, so it ends with the last message.
+// progress drops the samples at which no further message was finished, and so the idle time after the last message.
 func (s steadyInterval) progress() steadyInterval {
 	return slices.CompactFunc(slices.Clone(s), func(a, b sample) bool { return a.finished == b.finished })
 }
@@ -69,7 +69,8 @@ func (s steadyInterval) used() (cpu, elapsed time.Duration, messages int64) {
 	}
 	first := s[0]
 	last := s[len(s)-1]
-	return max(0, last.cpu-first.cpu), last.at - first.at, last.finished - first.finished // the time of a child that nobody waits for vanishes with it
+	cpu = max(0, last.cpu-first.cpu) // the sum can fall: the CPU time of a child that nobody waits for is lost at its exit
+	return cpu, last.at - first.at, last.finished - first.finished
 }
 
 // cpuPerMessage returns the CPU time per finished message in seconds, or nil without any.

@@ -51,7 +51,7 @@ func (p *job) Kill() {
 		return
 	}
 	go p.killed.Do(func() {
-		_ = p.container.signal("KILL") // Wait removes one that this has missed
+		_ = p.container.signal("KILL") // if this fails, Wait still removes the container
 		p.Tree.Kill()
 	})
 }
@@ -110,14 +110,15 @@ func (p *process) wait() (status *int, description string) {
 	err := p.Wait()
 	if err == nil {
 		status = new(0)
-	} else if exit, ok := errors.AsType[child.ExitError](err); ok && exit.Exited() {
-		status = new(exit.ExitStatus())
-	}
-	description = "exit status 0"
-	if err != nil {
+		description = "exit status 0"
+		if p.container != nil {
+			description += " (a container must not be detached)"
+		}
+	} else {
 		description = err.Error()
-	} else if p.container != nil {
-		description += " (a container must not be detached)"
+		if exit, ok := errors.AsType[child.ExitError](err); ok && exit.Exited() {
+			status = new(exit.ExitStatus())
+		}
 	}
 	if last := p.log.lastWords(); last != "" {
 		description += ": " + last

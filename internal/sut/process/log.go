@@ -44,9 +44,13 @@ type logFile struct {
 // Logs is the glob pattern of the log files.
 const Logs = "service-*.log"
 
-// openLog creates a log file. Its suffix, a process number, "setup" or "build", replaces the * in Logs.
+// logPath returns the path of a log. suffix is the label of a process, "setup" or "build".
+func logPath(dir, suffix string) string {
+	return filepath.Join(dir, strings.Replace(Logs, "*", suffix, 1))
+}
+
 func openLog(dir, suffix string, secrets *secret.Set) (*log, error) {
-	path := filepath.Join(dir, strings.Replace(Logs, "*", suffix, 1))
+	path := logPath(dir, suffix)
 	err := os.MkdirAll(dir, 0o755) // this may be the run's first file
 	if err != nil {
 		return nil, fmt.Errorf("create service log: %w", err)

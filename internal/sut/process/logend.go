@@ -27,12 +27,12 @@ func startsError(line string) bool {
 	return errorLine.MatchString(line) || namedError.MatchString(line) || wrappedError.MatchString(line)
 }
 
-// lastWords returns the error above a stack trace or a library's footer at the end of a process's output. Without one,
-// it returns the last line, after the last error that the process has logged, if any.
+// lastWords returns what best explains the exit of a process. If its output ends with an error and its stack trace or
+// footer, that is the error. Otherwise it is "LAST ERROR ... LAST LINE", or the last line alone.
 func (l *log) lastWords() string {
-	words := l.String()
+	last := l.String()
 	lines := l.file.lastLines()
-	if ending := endingError(lines, words); ending != "" {
+	if ending := endingError(lines, last); ending != "" {
 		return quoteLine(ending)
 	}
 	var finder errorFinder
@@ -40,21 +40,21 @@ func (l *log) lastWords() string {
 	for _, line := range lines {
 		text, _ := finder.find(line)
 		logged = cmp.Or(text, logged)
-		if line == words && text != "" {
-			logged = ""
+		if line == last && text != "" {
+			logged = "" // the last line is itself the error, so do not quote it twice
 		}
 	}
-	return result.Joined(" "+omitted+" ", quoteLine(logged), quoteLine(words))
+	return result.Joined(" "+omitted+" ", quoteLine(logged), quoteLine(last))
 }
 
 // endingError returns the error that only a trace or a footer follows, or "".
 func endingError(lines []string, last string) string {
-	belowError := hasFooter(last) // anything may stand between the two, such as a statement
+	endsWithFooter := hasFooter(last) // any text, such as an SQL statement, may stand between an error and its footer
 	for _, line := range slices.Backward(lines) {
 		if startsError(line) && !strings.ContainsAny(line[:1], " \t") && withoutFooter(line) != "" {
 			return cmp.Or(namedError.FindString(line), line)
 		}
-		if !belowError && line != last && !traceLine.MatchString(line) {
+		if !endsWithFooter && line != last && !traceLine.MatchString(line) {
 			break
 		}
 	}
@@ -94,8 +94,8 @@ func quotable(line string) string {
 	return withoutRows(line)
 }
 
-// lastLines returns the end of a log, indented, with filter applied to each line. If a stack trace has pushed the
-// error out of it, it returns that and fewer lines.
+// lastLines returns the last maxLines lines of a log, indented, with filter applied to each. If a long stack trace has
+// pushed the error out of them, it returns the error's line, "..." and only the last afterError lines.
 func lastLines(path string, filter func(line string) string) string {
 	const maxLines, afterError = 15, 2
 	lines := readEnd(path, 0)

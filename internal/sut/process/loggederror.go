@@ -33,7 +33,7 @@ func (l Logged) Quote(who string) string {
 }
 
 const (
-	maxErrors     = 20_000 // take up to a second to count
+	maxErrors     = 20_000 // counting stops here; this many take up to a second
 	maxErrorKinds = 1000
 	maxErrorBytes = 200
 	maxLineBytes  = 4096     // the rest of a longer line is skipped
@@ -44,8 +44,8 @@ const (
 // their secrets masked.
 func LoggedError(dir string) Logged { return countErrors(dir).mostFrequent() }
 
-// LastException returns the last exception in those logs, or "" if LoggedError returns it too. Of several logs, the last
-// one with an exception counts.
+// LastException returns the last exception in the logs of the service's processes, or "" if LoggedError returns the
+// same error. If several logs have exceptions, the last log by name counts.
 func LastException(dir string) string {
 	c := countErrors(dir)
 	frequent := c.mostFrequent()
@@ -83,8 +83,8 @@ func countLastErrors(dir string) *errorCounter {
 func eachLog(dir string, read func(log *os.File)) {
 	entries, _ := os.ReadDir(dir) // without logs, there is nothing to quote
 	for _, e := range entries {
-		isOthers := e.Name() == "service-setup.log" || strings.HasPrefix(e.Name(), "service-"+companionPrefix)
-		if isLog, _ := filepath.Match(Logs, e.Name()); !isLog || isOthers {
+		isAuxiliary := e.Name() == "service-setup.log" || strings.HasPrefix(e.Name(), "service-"+companionPrefix)
+		if isLog, _ := filepath.Match(Logs, e.Name()); !isLog || isAuxiliary {
 			continue
 		}
 		if file, err := os.Open(filepath.Join(dir, e.Name())); err == nil {
@@ -140,7 +140,7 @@ type cleanedError struct {
 func cleanError(original string) cleanedError {
 	text := inert(withoutRows(original[:min(len(original), 4*maxErrorBytes)]), 2*maxErrorBytes)
 	key := variablePart.ReplaceAllString(text, "0")
-	key = key[:min(len(key), maxErrorBytes/2)] // longer ids move the cut
+	key = key[:min(len(key), maxErrorBytes/2)] // well before the end of text, which depends on the length of its ids
 	return cleanedError{original: original, text: text, key: key}
 }
 
@@ -148,15 +148,15 @@ func cleanError(original string) cleanedError {
 func (c *errorCounter) read(log io.Reader, find func(line string) (text string, named bool)) {
 	limited := &io.LimitedReader{R: log, N: maxLog}
 	lines := bufio.NewReaderSize(limited, maxLineBytes)
-	for isRest := false; c.total < maxErrors; {
+	for inLongLine := false; c.total < maxErrors; {
 		line, more, err := lines.ReadLine()
 		if err != nil {
 			break
 		}
-		if !isRest {
+		if !inLongLine {
 			c.add(find(string(line)))
 		}
-		isRest = more
+		inLongLine = more
 	}
 	c.incomplete = c.incomplete || limited.N == 0 || c.total == maxErrors
 }
@@ -180,10 +180,10 @@ func (c *errorCounter) add(text string, named bool) {
 			c.last = &Logged{Text: text}
 		}
 		return
-	case c.kinds == nil:
-		c.kinds = map[string]*Logged{}
-	}
-	if kind == nil {
+	case kind == nil:
+		if c.kinds == nil {
+			c.kinds = map[string]*Logged{}
+		}
 		kind = &Logged{Text: text}
 		c.kinds[key] = kind
 	}
@@ -193,12 +193,14 @@ func (c *errorCounter) add(text string, named bool) {
 		most = &c.named
 		c.last = kind
 	}
-	if kind.Count++; *most == nil || kind.Count >= (*most).Count {
+	kind.Count++
+	if *most == nil || kind.Count >= (*most).Count {
 		*most = kind
 	}
 }
 
-// commonWords returns a text without the words in which another differs.
+// commonWords masks the words of text that differ in other: "order 17 failed" and "order 18 failed" give "order ...
+// failed".
 func commonWords(text, other string) string {
 	if text == other {
 		return text
@@ -213,10 +215,12 @@ func commonWords(text, other string) string {
 	return strings.Join(words, " ")
 }
 
-// mostFrequent prefers an exception to the line that announces it, which may be logged a little more often.
+// mostFrequent returns the most frequent named error, unless another error is more than twice as frequent. The line
+// that announces an exception says less than the exception, but may be logged a little more often.
 func (c *errorCounter) mostFrequent() Logged {
 	most := c.named
-	if most == nil || c.other != nil && c.other.Count > 2*most.Count {
+	otherDominates := most != nil && c.other != nil && c.other.Count > 2*most.Count
+	if most == nil || otherDominates {
 		most = c.other
 	}
 	if most == nil {

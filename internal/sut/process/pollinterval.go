@@ -8,7 +8,7 @@ import (
 	"strings"
 )
 
-// pollIntervalExceeded matches what Kafka clients log when a consumer has left its group for that reason. The name
+// pollIntervalExceeded matches what Kafka clients log when a consumer has left its group by polling late. The name
 // of the setting alone would also match a dump of the configuration, and errors that only guess at their cause.
 var pollIntervalExceeded = regexp.MustCompile(strings.Join([]string{
 	`maximum poll interval \(\d+ms\) exceeded`, // librdkafka

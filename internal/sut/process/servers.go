@@ -131,7 +131,8 @@ func (s *Servers) validate(used map[string]bool) error {
 		return fmt.Errorf("service.env: the broker %w: its certificate is for %s, but the service connects to a proxy at %s; configure the service to expect the name {{%s_server_name}}",
 			errUnreachable, s.TLS.ServerName, s.Broker.Host, s.prefix())
 	}
-	if s.Management == "" && (used["management"] || used["management_port"]) {
+	usesManagement := used["management"] || used["management_port"]
+	if s.Management == "" && usesManagement {
 		return fmt.Errorf("service.env: the management API %w: give its address with --management", errUnreachable)
 	}
 	if s.Postgres.Host == "" && used["jdbc"] {

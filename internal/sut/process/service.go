@@ -91,7 +91,7 @@ type Service struct {
 	exits      []Exit        // guarded by mu
 	next       int           // index of the next fault's target, modulo the number of processes; guarded by mu
 	halts      []int         // active Halt calls, by index; guarded by mu
-	released   chan struct{} // closed and replaced when one ends; guarded by mu
+	released   chan struct{} // closed and replaced when a Halt ends; guarded by mu
 	generation int           // rises when a process starts or exits, and at Stop; guarded by mu
 
 	faulted struct{ ended, frozen atomic.Int64 } // processes hit by faults
@@ -192,13 +192,14 @@ func (s *Service) awaitReady(ctx context.Context) error {
 			return fmt.Errorf("the service is not ready (%s)%s", s.logs[i].path, s.logs[i].hint())
 		}
 		if !broker.Wait(ctx, broker.PollPause(time.Since(began), shortestProbePause, longestProbePause)) {
-			if errors.Is(ctx.Err(), context.DeadlineExceeded) && len(s.logs) == 0 {
+			switch {
+			case !errors.Is(ctx.Err(), context.DeadlineExceeded):
+				return context.Cause(ctx)
+			case len(s.logs) == 0:
 				return fmt.Errorf("the service was not ready within %v: %w", timeout, missing)
-			}
-			if errors.Is(ctx.Err(), context.DeadlineExceeded) {
+			default:
 				return fmt.Errorf("the service was not ready within %v: %w; its last output was %q (%s)", timeout, missing, s.LastOutput(), s.logs[0].path)
 			}
-			return context.Cause(ctx)
 		}
 	}
 }
@@ -265,12 +266,10 @@ func (s *Service) supervise(i int, p *process) {
 			return
 		case !p.faulted.Load():
 			s.recordExit(label, status, fmt.Sprintf("process %s of the service exited unexpectedly: %s (%s)", label, description, filepath.Base(s.logs[i].path)))
-			if end := LogEnd(s.logs[i].path); pause == minBackoff && strings.Contains(end, "\n") { // once, also in a crash loop
+			if end := LogEnd(s.logs[i].path); pause == minBackoff && strings.Contains(end, "\n") { // only after the first crash
 				s.cfg.Logf("the end of its output:\n%s", end)
 			}
-			timer := time.NewTimer(pause)
-			await(timer.C, s.stopping)
-			timer.Stop()
+			await(time.After(pause), s.stopping)
 			pause = min(2*pause, maxBackoff)
 		}
 		var err error

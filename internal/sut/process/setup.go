@@ -36,7 +36,7 @@ const buildTimeout = time.Hour
 func Build(ctx context.Context, command []string, in *Checkout) error {
 	defer walltime.Begin(ctx, walltime.SetUp)()
 	for _, variable := range os.Environ() {
-		if name, value, _ := strings.Cut(variable, "="); name != "PWD" && name != "OLDPWD" { // these are no passwords
+		if name, value, _ := strings.Cut(variable, "="); name != "PWD" && name != "OLDPWD" { // directories, despite "PWD"
 			for _, found := range secret.Find(name, value) {
 				secret.From(ctx).AddPrivate(found)
 			}

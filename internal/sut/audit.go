@@ -68,6 +68,5 @@ func (a *queueAudit) record(found map[string][]admin.Stored) {
 // anyMissing records the messages found so far, and reports whether any are still unaccounted for.
 func (a *queueAudit) anyMissing(found map[string][]admin.Stored) bool {
 	a.record(found)
-	account := a.wiring.Messages.Account(a.truth)
-	return account.Absent > 0
+	return a.wiring.Messages.Account(a.truth).Absent > 0
 }

@@ -66,7 +66,7 @@ type Started struct {
 	Fronts  []injector.Front                      // the proxies at which a user's service connects
 
 	Commits            injector.Commits // the target of faults at commits; nil if they are not read
-	CommitsUnavailable string           // then why not
+	CommitsUnavailable string           // why Commits is nil
 
 	Dependency injector.Dependency // the target of lost responses; nil without that stand-in
 
@@ -93,7 +93,7 @@ type Wiring struct {
 	Load       func() *traffic.Load          // the load is created after its observers, so call it only later
 	ServerDied func() bool
 	Committed  func(seq int64, at time.Duration, tables string) // adds a commit to the timeline of a message; not with Env.Unobserved
-	Timeline   requests.Timeline                                // the same
+	Timeline   requests.Timeline                                // adds the steps of a request to its timeline; not with Env.Unobserved
 	// Remote returns the constructor of workers in other instances. It is nil if there are none.
 	Remote func(c *workergroup.GroupConfig) func([]workergroup.WorkerConfig) workergroup.Remote
 }

@@ -71,10 +71,7 @@ func DatabaseConnections(p *profile.Profile) int {
 
 // pooledConnections returns the total size of the run's connection pools.
 func pooledConnections(p *profile.Profile) int {
-	if n := p.Workers.Processes; n > 0 {
-		return n*HandlerConnections(p) + overheadConnections
-	}
-	return HandlerConnections(p) + overheadConnections
+	return max(1, p.Workers.Processes)*HandlerConnections(p) + overheadConnections
 }
 
 // HandlerConnections returns the maximum number of connections that the handlers of one process
@@ -86,8 +83,9 @@ func HandlerConnections(p *profile.Profile) int {
 	if p.Inbox.Strategy == inbox.StrategyBatch { // only the batch writers (lanes) use the database
 		return p.Inbox.Batch.Lanes
 	}
-	n := max(1, p.Workers.Processes)
-	return (max(p.Workers.Count, p.Workers.Scale.Max) + n - 1) / n * p.Workers.Concurrency
+	processes := max(1, p.Workers.Processes)
+	workersPerProcess := (max(p.Workers.Count, p.Workers.Scale.Max) + processes - 1) / processes // rounded up
+	return workersPerProcess * p.Workers.Concurrency
 }
 
 // conflicts is the part that reports serialisation failures, along with the isolation level that

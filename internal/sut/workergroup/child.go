@@ -7,10 +7,9 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"sync"
 	"sync/atomic"
 	"time"
-
-	"golang.org/x/sync/errgroup"
 
 	"spillway/internal/broker/drivers"
 	"spillway/internal/event"
@@ -61,16 +60,14 @@ func serve(in io.Reader, out io.Writer) error {
 		return err
 	}
 	go c.handleCommands(commands, cancel) // lives until the process exits: a pipe read cannot be cancelled
-	var serving errgroup.Group
-	serving.Go(func() error { return c.service.Run(ctx) })
 
 	workersDone := make(chan struct{})
-	var reporting errgroup.Group
-	reporting.Go(func() error { c.run(workersDone); return nil })
-	reporting.Go(func() error { c.reportStatus(workersDone); return nil })
-	err := serving.Wait()
+	var reporting sync.WaitGroup
+	reporting.Go(func() { c.run(workersDone) })
+	reporting.Go(func() { c.reportStatus(workersDone) })
+	err := c.service.Run(ctx)
 	close(workersDone)
-	_ = reporting.Wait()
+	reporting.Wait()
 	return errors.Join(err, c.flush(report{Status: c.status()}))
 }
 
@@ -112,12 +109,12 @@ func (t *taskRunner) handleCommands(commands *gob.Decoder, cancel context.Cancel
 
 // blockIfArmed is called at every kill point p of every delivery. It reports the first delivery to reach
 // the armed point, and blocks it there until the parent sends SIGKILL.
-func (t *taskRunner) blockIfArmed(p workers.Point, seq int64) {
+func (t *taskRunner) blockIfArmed(p workers.Point, _ int64) {
 	armed := t.armed.Load()
 	if armed == nil || *armed != p || !t.armed.CompareAndSwap(armed, nil) {
 		return
 	}
-	t.sendLast(killPointHit{p, seq})
+	t.sendLast()
 	select {}
 }
 

@@ -199,7 +199,9 @@ func (g *Group) Pool() postgres.PoolStats {
 // concurrency limit into the result, and records processes that died.
 func (g *Group) Report(_ *lifecycle.Facts, res *result.Result, f *validate.Findings) {
 	s := &res.Signals
-	s.WorkersMax = g.scaler.report()
+	if g.scaler != nil {
+		s.WorkersMax = new(int64(g.scaler.peak))
+	}
 	if g.poolStats != nil { // without a database, the wait is null rather than 0
 		s.PoolWaitSeconds = result.Seconds(g.Pool().Wait)
 	}
@@ -242,15 +244,6 @@ func (s *scaler) observe(at time.Duration, ready int) {
 	}
 	s.current = want
 	s.peak = max(s.peak, want)
-}
-
-// report returns the peak number of workers, or nil without autoscaling.
-func (s *scaler) report() *int64 {
-	if s == nil {
-		return nil
-	}
-	peak := int64(s.peak)
-	return &peak
 }
 
 // Connected is a Service that owns its database pool, as in a worker process or a work instance.

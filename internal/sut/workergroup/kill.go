@@ -28,7 +28,7 @@ func (p *Processes) KillAt(ctx context.Context, at workers.Point) (bool, error) 
 	case <-c.exited:
 		return false, nil
 	case <-ctx.Done():
-		s.send(command{})
+		s.send(command{Arm: ""}) // disarms the kill point
 		return false, ctx.Err()
 	}
 }

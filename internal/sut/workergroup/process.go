@@ -23,13 +23,13 @@ type process struct {
 	stderr       child.Tail
 	latestStatus status // guarded by the slot's mutex
 
-	reachedPoint chan killPointHit // signals that the armed kill point was reached; only one is armed at a time
-	exited       chan struct{}     // closed when the process has exited
-	exitErr      chan error        // receives the exit error
-	killed       atomic.Bool       // killed deliberately
-	reportedAt   atomic.Int64      // time of the last report or the start, on the run's clock
-	consuming    atomic.Bool       // one of its workers has started consuming
-	clockSet     chan struct{}     // closed when the process has adopted the run's clock
+	reachedPoint chan struct{} // signals that the armed kill point was reached; only one is armed at a time
+	exited       chan struct{} // closed when the process has exited
+	exitErr      chan error    // receives the exit error
+	killed       atomic.Bool   // killed deliberately
+	reportedAt   atomic.Int64  // time of the last report or the start, on the run's clock
+	consuming    atomic.Bool   // one of its workers has started consuming
+	clockSet     chan struct{} // closed when the process has adopted the run's clock
 
 	freezeMu sync.Mutex // held while suspending or resuming the process
 	freezes  int        // number of faults that keep the process suspended; guarded by freezeMu
@@ -41,7 +41,7 @@ func startProcess() (*process, error) {
 	if err != nil {
 		return nil, err
 	}
-	c := &process{cmd: cmd, reachedPoint: make(chan killPointHit, 1), exited: make(chan struct{}), exitErr: make(chan error, 1), clockSet: make(chan struct{})}
+	c := &process{cmd: cmd, reachedPoint: make(chan struct{}, 1), exited: make(chan struct{}), exitErr: make(chan error, 1), clockSet: make(chan struct{})}
 	c.cmd.Stderr = &c.stderr
 	in, err := c.cmd.StdinPipe()
 	if err != nil {
@@ -56,14 +56,12 @@ func startProcess() (*process, error) {
 	c.commands = gob.NewEncoder(in)
 	c.stdout = read
 	ended, err := child.Start(c.cmd)
-	if err == nil {
-		go func() { c.exitErr <- <-ended; close(c.exited) }()
-	}
 	_ = write.Close() // the child has its own copy
 	if err != nil {
 		_ = read.Close()
 		return nil, err
 	}
+	go func() { c.exitErr <- <-ended; close(c.exited) }()
 	return c, nil
 }
 
@@ -87,10 +85,10 @@ func (p *process) killOnPurpose() {
 
 // killAtPoint kills a process that has reached the armed point. The process is blocked for good, so
 // it is killed even if the caller that armed it has stopped waiting.
-func (p *process) killAtPoint(r killPointHit) {
+func (p *process) killAtPoint() {
 	p.killOnPurpose()
 	select {
-	case p.reachedPoint <- r:
+	case p.reachedPoint <- struct{}{}:
 	default: // already signalled
 	}
 }

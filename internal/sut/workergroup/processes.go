@@ -173,8 +173,8 @@ func (p *Processes) handleReport(s *slot, c *process, r *report) {
 	if r.ClockSet {
 		close(c.clockSet)
 	}
-	if r.KillPoint != nil {
-		c.killAtPoint(*r.KillPoint)
+	if r.AtKillPoint {
+		c.killAtPoint()
 	}
 }
 

@@ -36,22 +36,16 @@ type command struct {
 
 // report is a message from the child. Its events are handled before its other fields.
 type report struct {
-	Events    []byte // see codec.Writer
-	Status    *status
-	KillPoint *killPointHit
-	ClockSet  bool // the child has adopted the run's clock
+	Events      []byte // see codec.Writer
+	Status      *status
+	AtKillPoint bool // a delivery has reached the armed kill point; see command.Arm
+	ClockSet    bool // the child has adopted the run's clock
 }
 
 // status holds the child's counters that no event carries.
 type status struct {
 	Pool      postgres.PoolStats
 	Simulated int64 // number of simulated failures
-}
-
-// killPointHit identifies the delivery that reached the armed kill point; see command.Arm.
-type killPointHit struct {
-	Point workers.Point
-	Seq   int64
 }
 
 // reporter sends a child's events to the parent, and is safe for concurrent use. If the parent is
@@ -71,9 +65,9 @@ func newReporter(w io.Writer) *reporter {
 // sendLast sends the pending events, reports that the kill point was hit, and blocks every later
 // event forever. The process is about to be killed, and must not settle a message with the broker
 // without the parent knowing the result.
-func (r *reporter) sendLast(hit killPointHit) {
+func (r *reporter) sendLast() {
 	r.Freeze()
-	_ = r.flush(report{KillPoint: &hit}) // fails only if the parent is gone
+	_ = r.flush(report{AtKillPoint: true}) // fails only if the parent is gone
 }
 
 // flush sends a report with the pending events. Events stay in order even with concurrent callers.
@@ -82,7 +76,7 @@ func (r *reporter) flush(rep report) error {
 	defer r.mu.Unlock()
 	rep.Events, _ = r.Take(r.scratch)
 	r.scratch = rep.Events
-	if len(rep.Events) == 0 && rep.Status == nil && rep.KillPoint == nil && !rep.ClockSet {
+	if len(rep.Events) == 0 && rep.Status == nil && !rep.AtKillPoint && !rep.ClockSet {
 		return nil
 	}
 	return r.encoder.Encode(rep)

@@ -221,7 +221,10 @@ func (c *WorkerConfig) split(n int) []WorkerConfig {
 	first := c.First
 	for i := range out {
 		out[i] = *c
-		out[i].Workers.Count = c.Workers.Count/n + min(1, max(0, c.Workers.Count%n-i))
+		out[i].Workers.Count = c.Workers.Count / n
+		if i < c.Workers.Count%n {
+			out[i].Workers.Count++
+		}
 		out[i].Workers.RateLimit = c.Workers.RateLimit * float64(out[i].Workers.Count) / float64(c.Workers.Count)
 		out[i].Tokens.Floor = c.Tokens.Floor * float64(out[i].Workers.Count) / float64(c.Workers.Count)
 		out[i].First = first

@@ -96,7 +96,8 @@ func (ec *ExternalCalls) url(e *profile.Effect) string {
 // calls. The receiver may be nil, as in a redrive after the run; the simulated service has then
 // ended with its run, so calls to it become none too.
 func (ec *ExternalCalls) HandlerEffect(e profile.Effect) profile.Effect {
-	if e.Via == profile.ViaIntent || e.UsesBuiltinEndpoint() && ec == nil {
+	serviceEnded := ec == nil && e.UsesBuiltinEndpoint()
+	if e.Via == profile.ViaIntent || serviceEnded {
 		return profile.Effect{Kind: profile.EffectNone}
 	}
 	if ec != nil {
@@ -166,7 +167,6 @@ func (ec *ExternalCalls) Audit(ctx context.Context, truth *account.Truth) error 
 // messages.
 func (ec *ExternalCalls) Report(_ *lifecycle.Facts, res *result.Result, f *validate.Findings) {
 	e := &ec.cfg.Profile.Effect
-	allowed := &ec.cfg.Profile.Expect
 	res.Effect = &result.Effect{Kind: e.Kind}
 	ec.reportCommand(res.Effect, f)
 	ec.reportRelay(res.Effect, f)
@@ -178,7 +178,7 @@ func (ec *ExternalCalls) Report(_ *lifecycle.Facts, res *result.Result, f *valid
 		return
 	}
 	res.Effect.Service = ec.compare()
-	f.RemoteEffects(res.Effect.Service, allowed)
+	f.RemoteEffects(res.Effect.Service, &ec.cfg.Profile.Expect)
 }
 
 func (ec *ExternalCalls) reportCommand(out *result.Effect, f *validate.Findings) {

@@ -39,7 +39,8 @@ type Breaches func(ctx context.Context, each func(postgres.OrderBreach) error) e
 // NewOrder returns an Order for a profile whose events can overtake each other.
 func NewOrder(p *profile.Profile, breaches Breaches) *Order {
 	o := &Order{policy: p.Order.Policy, limit: p.Expect.OrderViolations, breaches: breaches, waitStarts: map[int64]time.Duration{}, republished: map[int64]bool{}}
-	o.found.RequireEveryVersion, o.found.RequireShardOrder = o.policy == profile.OrderWaitForGap, p.Sharded()
+	o.found.RequireEveryVersion = o.policy == profile.OrderWaitForGap
+	o.found.RequireShardOrder = p.Sharded()
 	return o
 }
 
@@ -132,6 +133,7 @@ func (o *Order) Report(_ *lifecycle.Facts, res *result.Result, f *validate.Findi
 	out.WentBack = o.found.Backwards
 	out.Skipped = o.found.Skipped
 	out.Overtaken = o.found.Overtaken
-	res.Order, res.Messages.OrderViolations = &out, new(o.found.Violations())
+	res.Order = &out
+	res.Messages.OrderViolations = new(o.found.Violations())
 	f.Order(&o.found, o.policy, o.limit)
 }

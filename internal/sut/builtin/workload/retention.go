@@ -1,6 +1,6 @@
 // Package workload holds the parts of a run that belong to the built-in inventory workload: its
-// outgoing events, its calls to external services, event ordering, inbox retention, database
-// statistics, and a second subscriber.
+// outgoing events, its calls to external services, event ordering, inbox retention, delivery
+// counts, and a second subscriber.
 package workload
 
 import (

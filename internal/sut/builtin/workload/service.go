@@ -101,7 +101,8 @@ func (r *remoteService) record(id, key string, hasEffect bool) {
 // apply performs the effect, unless a call with the same key already has. The run's own messages
 // are stored compactly, by sequence number.
 func (r *remoteService) apply(id, key string) {
-	if seq := envelope.Sequence(r.run, &envelope.Headers{Seq: envelope.NoSeq}, id); seq != envelope.NoSeq && (key == "" || key == strconv.Quote(id)) {
+	seq := envelope.Sequence(r.run, &envelope.Headers{Seq: envelope.NoSeq}, id) // from the id alone
+	if seq != envelope.NoSeq && isImpliedKey(key, id) {
 		rec := r.runEffects.At(seq)
 		if key == "" || !rec.keyed {
 			rec.effects++
@@ -117,6 +118,9 @@ func (r *remoteService) apply(id, key string) {
 		r.appliedKeys[key] = true
 	}
 }
+
+// isImpliedKey reports whether key need not be stored, because it is absent or follows from id.
+func isImpliedKey(key, id string) bool { return key == "" || key == strconv.Quote(id) }
 
 // EachEffect calls the given function for every message that had effects, with their number. It returns
 // how many HTTP calls the service received. The ids of the run's own messages are rebuilt without

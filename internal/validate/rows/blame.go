@@ -58,12 +58,13 @@ func (w commitCounts) equals(other commitCounts) bool {
 }
 
 // countCommits counts the commits that wrote a column of the items.
-func (t *table) countCommits(items []*item, column string) commitCounts {
+func countCommits(items []*item, column string) commitCounts {
 	counts := commitCounts{byOwner: map[int64]int64{}}
-	seen := map[[2]int64]bool{}
+	type ownedCommit struct{ commit, owner int64 }
+	seen := map[ownedCommit]bool{}
 	for _, it := range items {
 		for _, c := range it.changes {
-			if id := [2]int64{int64(c.Commit), c.Owner}; !seen[id] && c.writesColumn(column) {
+			if id := (ownedCommit{int64(c.Commit), c.Owner}); !seen[id] && c.writesColumn(column) {
 				seen[id] = true
 				counts.hasBatches = counts.hasBatches || c.InBatch
 				counts.byOwner[c.Owner]++
@@ -135,7 +136,9 @@ func (b *Blame) blameRows(got, want []*item) {
 	wantBy := countByInserter(want)
 	var byMessage Blame
 	byMessage.addSurplus(gotBy, wantBy)
-	if byMessage.HasRepeats() == byMessage.HasMissing() { // which message inserts a shared row is a matter of chance
+	// Which message inserts a shared row is a matter of chance. So messages are named only if all that differ have
+	// too many rows, or all have too few.
+	if byMessage.HasRepeats() == byMessage.HasMissing() {
 		b.addSurplusOf(Unowned, surplus)
 	} else {
 		b.addSurplus(gotBy, wantBy)

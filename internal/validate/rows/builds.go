@@ -9,12 +9,11 @@ import (
 	"strings"
 )
 
-// This file compares the rows of two builds of a service. Unlike a drill, a new build may add rows, columns and
-// paths. So the question is only which values of want it lacks.
-// An item is a row of one side, a cell one of its fields, and an atom a value in a cell. A group
-// holds the items that agree in all fields so far.
+// This file compares the rows of two builds of a service: want is the base, and got the new build. Unlike a drill, a
+// new build may add rows, columns and paths, so the only question is which values of want it lacks. The comment on
+// the type table explains items, cells and groups.
 
-// Loss is a column, a path or a set of rows that got does not have as want does.
+// Loss is a column, a path or a set of rows of the base that the new build has changed or no longer writes.
 type Loss struct {
 	Field
 	Rows         map[string][]int64 // the messages that wrote each such row, by a text that identifies it in every run
@@ -107,8 +106,8 @@ func (c *buildComparison) divideBy(f *field) {
 	}
 }
 
-// addLosses adds the rows with another value, and apart from them those without any, which count even if the
-// values vary.
+// addLosses records the rows in which a field has changed. Rows that no longer have the field at all get a Loss of
+// their own, since that counts even for a field whose values vary between runs.
 func (c *buildComparison) addLosses(f *field) {
 	// A path that only some rows of want lack is new in those, but a column that was null has changed.
 	isWholeColumn := f.path == "" && f.part == content
@@ -152,7 +151,7 @@ func (c *buildComparison) isExplained(f *field) bool {
 }
 
 // findLoss finds the rows of want whose value no row of got in their group has, beyond the rows that got lacks
-// altogether. nullCounts means that the absence of a value is one too.
+// altogether. If nullCounts is true, null is compared like any other value; otherwise null cells are skipped.
 func (c *buildComparison) findLoss(f *field, nullCounts bool) Loss {
 	loss := c.newLoss(Field{Name: c.nameOf(f), part: f.part})
 	loss.Column = f.column
@@ -186,7 +185,7 @@ func (c *buildComparison) findLoss(f *field, nullCounts bool) Loss {
 	return loss
 }
 
-// findMissingRows compares the number of rows in each group. It leaves out those of no message, as of a timer.
+// findMissingRows compares the number of rows in each group. It skips new rows of no message, such as a timer's.
 func (c *buildComparison) findMissingRows() {
 	loss := c.newLoss(Field{Name: c.name, IsWholeRow: true})
 	groups := c.itemsByGroup()

@@ -11,7 +11,8 @@ import (
 
 // This file says which values of two builds are equal.
 
-// buildEquality allows for times and UUIDs without a run that shows them to vary.
+// buildEquality returns how a field is compared between two builds. No reversed run shows which fields vary, so it
+// recognises Unix times and random UUIDs by their values.
 func (t *table) buildEquality(f *field) equality {
 	eq := t.usualEquality(f)
 	if scale := t.epochScale(f); f.part == content && scale != 0 && !f.namesMessage && !maps.Equal(f.distinctTexts()) {
@@ -21,12 +22,13 @@ func (t *table) buildEquality(f *field) equality {
 	return eq
 }
 
-// unmatchedCells returns the cells of each side that have no equal one on the other.
+// unmatchedCells returns the cells that only want has (lost), and those that only got has (spare). Values that are
+// equal within a tolerance cannot be looked up in a map, so it sorts both sides and walks them as in a merge.
 func (t *table) unmatchedCells(want, got []cell, eq equality) (lost, spare []cell) {
 	type sortable struct {
 		cell
-		text  string
-		value float64
+		text  string  // the number of atoms and, for an exact comparison, their text
+		value float64 // for a comparison with a tolerance, the first point
 	}
 	compare := func(a, b sortable) int { return cmp.Or(strings.Compare(a.text, b.text), cmp.Compare(a.value, b.value)) }
 	sorted := func(cells []cell) (all []sortable) {

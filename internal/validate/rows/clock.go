@@ -43,7 +43,7 @@ func (r *Run) sinceMiddle(seconds float64) float64 {
 }
 
 const (
-	minute      = 60
+	minute      = 60          // seconds
 	quarterHour = 15 * minute // every time zone begins its hours at a multiple of this
 )
 
@@ -83,14 +83,14 @@ func (t *table) crossesTimePeriod() bool {
 		switch {
 		case len(got) == 0 || maps.Equal(got, want):
 			return false
-		case f.part == content:
+		case f.part == content: // a key with one value in the reference run may be a period in an unknown format
 			return len(want) == 1 && t.schema.isKey(f.column) && crosses(minute)
 		case f.part != times:
 			return false
 		case f.allAtoms(func(a atom) bool { return t.got.run.isPeriodStart(a.number) || t.want.run.isPeriodStart(a.number) }):
-			return len(got) > 1 || len(want) > 1
+			return len(got) > 1 || len(want) > 1 // one of the runs has written two periods
 		case f.allAtoms(func(a atom) bool { return math.Mod(a.number, quarterHour) == 0 }):
-			return crosses(quarterHour)
+			return crosses(quarterHour) // the times may be whole hours in some time zone
 		default:
 			return len(want) == 1 && len(got) > 1 && t.schema.isKey(f.column)
 		}

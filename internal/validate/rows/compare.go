@@ -85,7 +85,7 @@ func Compare(got, want *State, rules *Rules, variation *Variation) (comparison C
 func (t *table) findDifferences(variation *Variation, comparison *Comparison) (found []Difference) {
 	t.noteOmissions(variation, comparison)
 	var exact, inexact []*field
-	identity := Stable
+	keyStability := Stable // that of the least stable field by which rows are matched
 	for _, f := range t.fields {
 		known := variation.behaviourOf(t.name, f.fieldID)
 		eq := t.equalityOf(f, variation)
@@ -96,13 +96,13 @@ func (t *table) findDifferences(variation *Variation, comparison *Comparison) (f
 			inexact = append(inexact, f)
 		case f.identifiesRow:
 			t.divideGroups(f, eq)
-			identity = max(identity, known.Stability)
+			keyStability = max(keyStability, known.Stability)
 		default:
 			exact = append(exact, f)
 		}
 	}
 	if d, differs := t.compareRows(); differs {
-		d.Stability = identity
+		d.Stability = keyStability
 		found = append(found, d)
 	}
 	if d, differs := t.findLeftoverRows(); differs {
@@ -213,6 +213,7 @@ func (t *table) findLeftoverRows() (d Difference, differs bool) {
 	return d, true
 }
 
+// compareField compares a field within each group. If the sides agree exactly, it also divides the groups by it.
 func (t *table) compareField(f *field, variation *Variation) (d Difference, differs bool) {
 	eq := t.equalityOf(f, variation)
 	mismatches := t.findMismatches(f, eq)
@@ -226,14 +227,14 @@ func (t *table) compareField(f *field, variation *Variation) (d Difference, diff
 	d.Stability = variation.behaviourOf(t.name, f.fieldID).Stability
 	d.InPlace = t.updated[f.column]
 	d.IsLayout = f.part == layout
-	d.IsCounter = d.InPlace && f.part == content && f.allAtoms(func(a atom) bool { return a.isNumber })
+	d.IsCounter = d.InPlace && f.part == content && f.allAtoms(isNumeric)
 	d.WritersVary = d.IsCounter && !t.isCountable(f.column, variation)
 	groups := t.itemsByGroup()
 	var bySize Blame // a fallback if the commits blame nobody: one wrong value can shift all later ones
 	for i := range mismatches {
 		m := &mismatches[i]
 		got, want := sidesOf(groups[m.group])
-		if !d.blameCommits(t.countCommits(got, f.column), t.countCommits(want, f.column), t.isCountable(f.column, variation)) {
+		if !d.blameCommits(countCommits(got, f.column), countCommits(want, f.column), t.isCountable(f.column, variation)) {
 			bySize.blameSize(t.distanceMoved(f, m.got) > t.distanceMoved(f, m.want), groups[m.group])
 		}
 		gotText, wantText := mismatchTexts(m)

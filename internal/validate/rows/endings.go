@@ -20,9 +20,9 @@ func (r *row) isOfMessage() bool { return !r.isSeeded() && r.changes[0].Owner !=
 // endings returns the marks that later commits have given a new row.
 func (r *row) endings() (all []ending) {
 	if r.after == nil {
-		return []ending{{}}
+		return []ending{{column: ""}} // deleted
 	}
-	var stored Row
+	var stored Row // the row as its first commit left it
 	for _, c := range r.changes {
 		if c.Commit == r.changes[0].Commit {
 			stored = c.New

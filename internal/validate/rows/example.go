@@ -19,7 +19,8 @@ func (d *Difference) addLine(where, got, want string) {
 // labelPart is a field that identifies a row for the user, with its whole value.
 type labelPart struct{ name, value string }
 
-// labelOf names a row by its label. If that must be shortened, it keeps what differs from other rows, and adds the message.
+// labelOf names a row for the user, such as accounts[id=1]. If a value is too long, it shows the part that differs
+// from another row's value, and adds the number of the message that wrote the row.
 func (t *table) labelOf(it *item) string {
 	if len(it.label) == 0 {
 		return t.name
@@ -109,8 +110,8 @@ func shortenValue(text, other string) string {
 	if limit := maxValueBytes + len("…"); len(text) > limit {
 		text = strings.ToValidUTF8(text[:maxValueBytes], "") + "…"
 	}
-	if quoted := strconv.Quote(text); text == "" || strings.ContainsFunc(text, func(r rune) bool { return !strconv.IsPrint(r) || r == '\uFFFD' }) {
-		return quoted
+	if text == "" || strings.ContainsFunc(text, func(r rune) bool { return !strconv.IsPrint(r) || r == '\uFFFD' }) {
+		return strconv.Quote(text)
 	}
 	return text
 }

@@ -50,7 +50,7 @@ func (f *field) distinctTexts() (got, want map[string]bool) {
 
 // equality is how the values of a field are compared. The zero value wants identical texts.
 type equality struct {
-	masksUUIDs     bool    // a UUID that only one run has equals any other such
+	masksUUIDs     bool    // UUIDs that only one run has are random, and all count as equal
 	maxError       float64 // relative, for floating-point numbers
 	unitsPerSecond float64 // set for times that are compared relative to their run; otherwise 0
 }
@@ -63,6 +63,7 @@ const maxErrorOfDouble, maxErrorOfReal = 1e-9, 1e-4
 // usualEquality returns how a field is compared until reference runs show that it needs a weaker equality.
 func (t *table) usualEquality(f *field) equality {
 	typ := strings.TrimSuffix(t.schema.Columns[f.column].Type, "[]")
+	isExactNumber := func(a atom) bool { return isInteger(a) || !longFraction.MatchString(a.text) }
 	switch {
 	case f.part == times:
 		got, want := f.distinctTexts()
@@ -72,11 +73,11 @@ func (t *table) usualEquality(f *field) equality {
 			}
 		}
 		return equality{unitsPerSecond: 1}
-	case f.part != content || typ == "numeric" || f.identifiesRow || !f.allAtoms(func(a atom) bool { return a.isNumber }):
+	case f.part != content || typ == "numeric" || f.identifiesRow || !f.allAtoms(isNumeric):
 		return equality{}
 	case typ == "real":
 		return equality{maxError: maxErrorOfReal}
-	case typ == "double precision" || !f.allAtoms(func(a atom) bool { return isInteger(a) || !longFraction.MatchString(a.text) }):
+	case typ == "double precision" || !f.allAtoms(isExactNumber):
 		return equality{maxError: maxErrorOfDouble}
 	default:
 		return equality{}

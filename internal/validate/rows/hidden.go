@@ -32,8 +32,8 @@ func (t *table) findCancelledEffects(variation *Variation) (found []Difference) 
 	got, want := t.itemsBySide()
 	for _, column := range t.effectColumns() {
 		d := Difference{Column: column, OnlyWriters: true}
-		wrote := t.countCommits(got, column)
-		d.blameCommits(wrote, t.countCommits(want, column), t.isCountable(column, variation))
+		wrote := countCommits(got, column)
+		d.blameCommits(wrote, countCommits(want, column), t.isCountable(column, variation))
 		d.Missing = slices.DeleteFunc(d.Missing, func(message int64) bool { return wrote.byOwner[message] > 0 })
 		if len(d.Missing) == 0 || !d.HasRepeats() {
 			continue
@@ -57,7 +57,8 @@ func (t *table) findWriteCountDifferences(variation *Variation) (found []Differe
 			continue
 		}
 		d := Difference{Column: f.column}
-		if !d.blameCommits(t.countCommits(got, f.column), t.countCommits(want, f.column), t.isCountable(f.column, variation)) || d.Writes == d.ReferenceWrites {
+		blamed := d.blameCommits(countCommits(got, f.column), countCommits(want, f.column), t.isCountable(f.column, variation))
+		if !blamed || d.Writes == d.ReferenceWrites {
 			continue
 		}
 		d.Doubt = "only in its number of writes: its values are random or rounded"

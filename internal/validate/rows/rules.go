@@ -24,10 +24,13 @@ var bookkeepingColumn = regexp.MustCompile(`(?i)(?:^|_)(?:version|offset|seq|seq
 // IsBookkeeping reports whether a column has the usual name of a number that a duplicate may change without harm.
 func IsBookkeeping(column string) bool { return bookkeepingColumn.MatchString(column) }
 
-func isListed(names []string, name string) bool {
-	return slices.ContainsFunc(names, func(entry string) bool {
-		return strings.EqualFold(entry, name) || strings.EqualFold(entry, "public."+name)
-	})
+// entryNames reports whether an entry of the rules names a table or column. The entry may add the schema public.
+func entryNames(entry, name string) bool {
+	return strings.EqualFold(entry, name) || strings.EqualFold(entry, "public."+name)
+}
+
+func isListed(entries []string, name string) bool {
+	return slices.ContainsFunc(entries, func(entry string) bool { return entryNames(entry, name) })
 }
 
 // Lists reports whether Effects has an entry for exactly this column, or for the table if column is
@@ -60,8 +63,8 @@ func (r *Rules) HasEffectIn(table string) bool { return r.Position(table) < len(
 func (r *Rules) Position(table string) int {
 	for i, entry := range r.Effects {
 		dot := strings.LastIndex(entry, ".")
-		isColumnOfTable := dot > 0 && isListed([]string{entry[:dot]}, table)
-		if isColumnOfTable || isListed([]string{entry}, table) {
+		isColumnOfTable := dot > 0 && entryNames(entry[:dot], table)
+		if isColumnOfTable || entryNames(entry, table) {
 			return i
 		}
 	}
@@ -70,23 +73,15 @@ func (r *Rules) Position(table string) int {
 
 // Unwritten returns the entries of Effects that no change of a state has written.
 func (r *Rules) Unwritten(s *State) []string {
-	written := map[string]bool{}
+	unwritten := slices.Clone(r.Effects)
 	for table, rows := range s.tables {
-		written[table] = true
-		columns := map[string]bool{}
+		columns := map[string]bool{"": true} // "" stands for the table itself
 		for _, row := range rows {
 			row.eachWritten(func(column string) { columns[column] = true })
 		}
 		for column := range columns {
-			written[Name(table, column)] = true
+			unwritten = slices.DeleteFunc(unwritten, func(entry string) bool { return entryNames(entry, Name(table, column)) })
 		}
 	}
-	return slices.DeleteFunc(slices.Clone(r.Effects), func(entry string) bool {
-		for name := range written {
-			if isListed([]string{entry}, name) {
-				return true
-			}
-		}
-		return false
-	})
+	return unwritten
 }

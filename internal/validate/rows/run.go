@@ -54,6 +54,12 @@ type Value struct {
 	Names        bool // it names a message
 }
 
+// textOrEmpty returns the text of a column, or "" if it is null.
+func (r Row) textOrEmpty(column string) string {
+	text, _ := r.columnText(column)
+	return text
+}
+
 func (r Row) columnText(column string) (text string, found bool) {
 	i := slices.IndexFunc(r, func(v Value) bool { return v.Column == column })
 	if i < 0 {
@@ -61,6 +67,8 @@ func (r Row) columnText(column string) (text string, found bool) {
 	}
 	return r[i].Text, true
 }
+
+func (c *Change) isTruncation() bool { return c.Old == nil && c.New == nil }
 
 // writesColumn reports whether the change gave a column a new value. If column is "", it reports
 // whether the change inserted or deleted the row.

@@ -11,7 +11,8 @@ import (
 )
 
 // This file splits the value of a column into fields, so that one part of it can vary while the others are
-// compared.
+// compared. For example, {"at": "2026-01-02", "tags": ["a", "b"]} has four fields: the content "<time>" and the time
+// itself at /at, the layout ["a","b"] at /tags, and the content a and b at /tags/*.
 
 // fieldID identifies a part of a column.
 type fieldID struct {

@@ -50,7 +50,7 @@ func (r *Run) State() *State {
 	live := map[string]map[string][]*row{} // by table and valuesKey
 	for i := range r.Changes {
 		c := &r.Changes[i]
-		if c.Old == nil && c.New == nil {
+		if c.isTruncation() {
 			s.truncate(c, live[c.Table])
 			continue
 		}
@@ -96,7 +96,7 @@ func (s *State) truncate(c *Change, live map[string][]*row) {
 		}
 	}
 	clear(live)
-	if rows := s.tables[c.Table]; len(rows) == 0 || rows[0].changes[0].New != nil || rows[0].changes[0].Old != nil {
+	if rows := s.tables[c.Table]; len(rows) == 0 || !rows[0].changes[0].isTruncation() {
 		s.tables[c.Table] = slices.Insert(rows, 0, &row{before: Row{}, changes: []*Change{c}})
 	}
 }
@@ -121,10 +121,10 @@ func (s *State) Only(keep func(owner int64) bool) *State {
 	for table, rows := range s.tables {
 		for _, r := range rows {
 			switch cut := slices.IndexFunc(r.changes, dropped); {
-			case cut < 0:
+			case cut < 0: // no change is dropped
 			case slices.ContainsFunc(r.changes[cut:], kept):
 				only.Mixed[table] = true
-			case cut == 0:
+			case cut == 0: // every change is dropped
 				continue
 			default:
 				r = &row{before: r.before, after: r.changes[cut-1].New, changes: r.changes[:cut]}

@@ -20,32 +20,31 @@ type StaleWrite struct {
 
 // updateKey identifies an update by its message and by the old value of the column.
 type updateKey struct {
-	owner int64
-	found string
+	owner    int64
+	oldValue string
 }
 
 // updatedValues returns the new value of each update of a column. It omits ambiguous updates, whose
 // message has changed the same old value to different new ones.
 func (r *Run) updatedValues(table, column string) map[updateKey]string {
-	left := map[updateKey]string{}
+	newValues := map[updateKey]string{}
 	ambiguous := map[updateKey]bool{}
 	for i := range r.Changes {
 		c := &r.Changes[i]
 		if c.Table != table || c.Owner == Unowned || !slices.Contains(c.Updated, column) {
 			continue
 		}
-		found, _ := c.Old.columnText(column)
-		value, _ := c.New.columnText(column)
-		s := updateKey{c.Owner, found}
-		if other, seen := left[s]; seen && other != value {
-			ambiguous[s] = true
+		key := updateKey{c.Owner, c.Old.textOrEmpty(column)}
+		value := c.New.textOrEmpty(column)
+		if other, seen := newValues[key]; seen && other != value {
+			ambiguous[key] = true
 		}
-		left[s] = value
+		newValues[key] = value
 	}
-	for s := range ambiguous {
-		delete(left, s)
+	for key := range ambiguous {
+		delete(newValues, key)
 	}
-	return left
+	return newValues
 }
 
 // StaleWrites compares the updates of a column with those of two runs in the same order.
@@ -55,23 +54,24 @@ func (s *State) StaleWrites(reference, repeated *Run, table, column string) (sta
 	inRepeatedRun := repeated.updatedValues(table, column)
 	for _, r := range s.tables[table] {
 		for i, c := range r.changes {
-			found, _ := c.Old.columnText(column)
-			value, updated := inThisRun[updateKey{c.Owner, found}]
-			want, inReference := inReferenceRun[updateKey{c.Owner, found}]
-			if updated && inReference && slices.Contains(c.Updated, column) && want == inRepeatedRun[updateKey{c.Owner, found}] && want != value {
-				base := parseNumber(value) - (parseNumber(want) - parseNumber(found))
-				stale = append(stale, StaleWrite{c.Owner, lastToFind(r.changes[:i], column, base)})
+			key := updateKey{c.Owner, c.Old.textOrEmpty(column)}
+			value, updated := inThisRun[key]
+			want, inReference := inReferenceRun[key]
+			if updated && inReference && slices.Contains(c.Updated, column) && want == inRepeatedRun[key] && want != value {
+				// If the message turns 110 into 115 in the reference run, and into 105 here, it has read a stale 100.
+				staleRead := parseNumber(value) - (parseNumber(want) - parseNumber(key.oldValue))
+				stale = append(stale, StaleWrite{c.Owner, lastToOverwrite(r.changes[:i], column, staleRead)})
 			}
 		}
 	}
 	return stale
 }
 
-// lastToFind returns the owner of the last change that overwrote the number n in a column, or
+// lastToOverwrite returns the owner of the last change that overwrote the number n in a column, or
 // Unowned.
-func lastToFind(changes []*Change, column string, n float64) int64 {
+func lastToOverwrite(changes []*Change, column string, n float64) int64 {
 	for _, c := range slices.Backward(changes) {
-		if found, _ := c.Old.columnText(column); isClose(parseNumber(found), n) && c.writesColumn(column) {
+		if isClose(parseNumber(c.Old.textOrEmpty(column)), n) && c.writesColumn(column) {
 			return c.Owner
 		}
 	}
@@ -118,13 +118,11 @@ func (r *Run) additionsByOwner(table, column string) map[int64]addition {
 		if c.Table != table || c.Owner == Unowned || c.New == nil || !c.writesColumn(column) {
 			continue
 		}
-		found, _ := c.Old.columnText(column)
-		value, _ := c.New.columnText(column)
 		sum, seen := byOwner[c.Owner]
 		if !seen {
-			sum.found = parseNumber(found)
+			sum.found = parseNumber(c.Old.textOrEmpty(column))
 		}
-		sum.amount += parseNumber(value) - parseNumber(found)
+		sum.amount += c.amountAdded(column)
 		byOwner[c.Owner] = sum
 	}
 	return byOwner
@@ -135,7 +133,7 @@ func (r *Run) additionsByOwner(table, column string) map[int64]addition {
 // column may then be a revision number.
 func (r *Run) AddsAmounts(other *Run, table, column string) bool {
 	theirs := other.additionsByOwner(table, column)
-	amounts := map[float32]bool{} // so that rounding errors do not tell two apart
+	amounts := map[float32]bool{} // float32 merges amounts that differ only by a rounding error
 	foundOtherValue := false
 	for owner, ours := range r.additionsByOwner(table, column) {
 		their, inBoth := theirs[owner]
@@ -151,11 +149,11 @@ func (r *Run) AddsAmounts(other *Run, table, column string) bool {
 	return column != "" && foundOtherValue && len(amounts) > 1 && !r.keepsPrevious(table, column)
 }
 
-// keepsPrevious reports whether each update of a column stores what another column had before. The steps of such a
-// column can be equal by chance.
+// keepsPrevious reports whether each update of a column copies an old value of its row, as previous_balance = balance
+// does. Such a column is no sum, although it can change by equal amounts in two runs by chance.
 func (r *Run) keepsPrevious(table, column string) bool {
 	return !slices.ContainsFunc(r.Changes, func(c Change) bool {
-		value, _ := c.New.columnText(column)
+		value := c.New.textOrEmpty(column)
 		return c.Table == table && slices.Contains(c.Updated, column) && !slices.ContainsFunc(c.Old, func(old Value) bool { return old.Text == value })
 	})
 }

@@ -9,7 +9,12 @@ import (
 	"strings"
 )
 
-// table has the rows of one table in two states, split into fields.
+// table has the rows of one table in two states, split into fields. An item is a row of one side, a cell is one field
+// of an item, and an atom is one value in a cell.
+//
+// Generated keys differ between runs, so rows are matched by their values. All items start in one group, and each
+// field in turn divides the groups by its values. A difference is a group whose two sides have different numbers of
+// items, or different values in the next field.
 type table struct {
 	name      string
 	schema    Table
@@ -211,8 +216,9 @@ func (t *table) identifiesRow(f *field) bool {
 // isEffect reports whether the user has listed a column as an effect. The column "" stands for the
 // rows.
 //
-// A listed table covers the numbers that updates change by amounts other than one. A counter of ones may be a
-// version, or count attempts. It covers its other columns only if the reference run neither inserts nor deletes a row.
+// If only the table is listed, a column is an effect if the reference run updates it as a sum. Steps of one do not
+// count, since the column may be a version or a number of attempts. If the reference run neither inserts nor deletes a
+// row, the listing can only mean updates, so any update counts that does not add one.
 func (t *table) isEffect(column string) bool {
 	if column == "" {
 		return t.rules.HasEffectIn(t.name)
@@ -236,9 +242,7 @@ func (t *table) isEffect(column string) bool {
 
 // amountAdded returns what an update has added to a column, or NaN if that is no number.
 func (c *Change) amountAdded(column string) float64 {
-	from, _ := c.Old.columnText(column)
-	to, _ := c.New.columnText(column)
-	return parseNumber(to) - parseNumber(from)
+	return parseNumber(c.New.textOrEmpty(column)) - parseNumber(c.Old.textOrEmpty(column))
 }
 
 // addsToSum reports whether an update has changed one number to another, and not by one.
@@ -267,6 +271,7 @@ func (t *table) comparisonRank(f *field) int {
 	}
 }
 
+// maybeSerial reports whether a field has integers that are never updated, and that identify a row or never repeat.
 func (t *table) maybeSerial(f *field) bool {
 	if t.updated[f.column] || !f.allAtoms(isInteger) {
 		return false
@@ -274,5 +279,7 @@ func (t *table) maybeSerial(f *field) bool {
 	got, want := f.distinctTexts()
 	return f.identifiesRow || len(got)+len(want) == len(f.cells)
 }
+
+func isNumeric(a atom) bool { return a.isNumber }
 
 func isInteger(a atom) bool { return a.isNumber && !strings.ContainsAny(a.text, ".eE") }

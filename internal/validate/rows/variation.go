@@ -95,25 +95,27 @@ func (t *table) learnBehaviours(found map[fieldID]behaviour) map[fieldID]behavio
 		found[f.fieldID] = t.learnInexact(f)
 	}
 	for _, column := range slices.Concat(t.effectColumns(), slices.Sorted(maps.Keys(t.updated))) {
-		if !t.countCommits(got, column).equals(t.countCommits(want, column)) {
+		if !countCommits(got, column).equals(countCommits(want, column)) {
 			found[fieldID{column: column, part: commits}] = behaviour{Stability: noise}
 		}
 	}
 	return found
 }
 
+// learnInexact returns the behaviour of a field that could not be matched exactly. It tries the usual equality, and
+// then compares the values as times relative to their run.
 func (t *table) learnInexact(f *field) behaviour {
-	moving := equality{unitsPerSecond: 1}
+	asTimes := equality{unitsPerSecond: 1}
 	if f.part != times {
-		moving.unitsPerSecond = t.epochScale(f)
+		asTimes.unitsPerSecond = t.epochScale(f)
 	}
 	switch {
 	case f.isRandomSeed():
 		return behaviour{Stability: noise}
 	case t.findMismatches(f, t.usualEquality(f)) == nil:
 		return behaviour{}
-	case moving.unitsPerSecond != 0 && t.findMismatches(f, moving) == nil:
-		return behaviour{equality: &moving}
+	case asTimes.unitsPerSecond != 0 && t.findMismatches(f, asTimes) == nil:
+		return behaviour{equality: &asTimes}
 	default:
 		return t.varyingBehaviour(f)
 	}
@@ -143,7 +145,7 @@ func (f *field) hasUUID() bool {
 // is noise only if it cannot be an effect. A number that is updated in place may have lost an
 // update, and a field that names messages shows which of them have a row.
 func (t *table) varyingBehaviour(f *field) behaviour {
-	inPlace := t.updated[f.column] && f.part == content && f.allAtoms(func(a atom) bool { return a.isNumber })
+	inPlace := t.updated[f.column] && f.part == content && f.allAtoms(isNumeric)
 	identifiesListedRow := f.namesMessage && f.identifiesRow && t.rules.Lists(t.name, "")
 	mayBeEffect := f.isEffect || inPlace || identifiesListedRow
 	if f.part != layout && mayBeEffect {
@@ -155,25 +157,27 @@ func (t *table) varyingBehaviour(f *field) behaviour {
 // findSerialNumbers returns the fields that rise from one new row to the next in both runs, although their orders
 // are opposite. They are serial numbers that the catalog does not show, and a rollback leaves gaps in them.
 func (t *table) findSerialNumbers() map[fieldID]behaviour {
-	const minRises, risesPerFall = 3, 4 // concurrent handlers commit some numbers late
+	// Concurrent handlers commit some numbers late, so falls are allowed, but each cancels risesPerFall rises.
+	const minRises = 3
+	const risesPerFall = 4
 	found := map[fieldID]behaviour{}
 	for _, f := range t.fields {
 		if f.part != content || t.updated[f.column] || !f.allAtoms(isInteger) {
 			continue
 		}
-		balance := map[bool]int{} // by side
+		netRises := map[bool]int{} // by item.isGot
 		for i := 1; i < len(f.cells); i++ {
 			a := f.cells[i-1]
 			b := f.cells[i]
 			switch {
 			case a.isGot != b.isGot || a.isSeeded() || b.isSeeded():
 			case a.atoms[0].number < b.atoms[0].number:
-				balance[a.isGot]++
+				netRises[a.isGot]++
 			case a.atoms[0].number > b.atoms[0].number:
-				balance[a.isGot] -= risesPerFall
+				netRises[a.isGot] -= risesPerFall
 			}
 		}
-		if min(balance[true], balance[false]) >= minRises {
+		if min(netRises[true], netRises[false]) >= minRises {
 			found[f.fieldID] = t.varyingBehaviour(f)
 		}
 	}
@@ -198,8 +202,8 @@ func (t *table) refineWithRepeat(reversed map[fieldID]behaviour) map[fieldID]beh
 	return found
 }
 
-// drawsFromPool reports whether each message takes the next free one of the seeded rows, such as a seat.
-// After a rollback, a sound service may then take others.
+// drawsFromPool reports whether each message takes the next free seeded row, such as a seat. The sign is that most
+// rows go to another message in the reversed run. After a rollback, a sound service may then take different rows.
 func (t *table) drawsFromPool() bool {
 	takenBy := map[string]int64{}
 	sameOwner := 0

@@ -13,7 +13,7 @@ type Run struct {
 	Rows   rows.Run
 	Events rows.Run // each route is a table, and each event a row with the column "body"
 	Rules  rows.Rules
-	// OrderOf has the order of each message. It is nil if each has its own.
+	// OrderOf has the customer order of each message. It is nil if each message has an order of its own.
 	OrderOf []int64
 	Unseen  []string // the tables and routes whose values are not all there
 }
@@ -50,14 +50,14 @@ func (r *Run) orderOf(message int64) int64 {
 	return message
 }
 
-// comparison is what one run lacks of another.
+// comparison has the values of one run (want) that another run (got) has changed or lacks.
 type comparison struct {
 	got, want *Run
 
 	losses                   []loss
 	compared, added, omitted []string
-	entangled                []string       // the tables that are omitted with the orders that only one side applied
-	reordered                map[int64]bool // the messages before which the runs committed different ones
+	entangled                []string       // see Findings.Entangled
+	reordered                map[int64]bool // the messages whose place in the commit order differs; see reorderedFrom
 }
 
 type loss struct {
@@ -103,8 +103,8 @@ func (c *comparison) inSchemaOfWant() *rows.Run {
 	return &run
 }
 
-// without returns a test for the messages whose order has none of the given ones.
-func (c *comparison) without(messages []int64) (isKept func(message int64) bool) {
+// omitOrdersOf returns a filter that drops every message of these messages' orders, and notes that in c.omitted.
+func (c *comparison) omitOrdersOf(messages []int64) (isKept func(message int64) bool) {
 	leftOut := map[int64]bool{}
 	for _, message := range messages {
 		leftOut[c.want.orderOf(message)] = true
@@ -118,14 +118,14 @@ func (c *comparison) without(messages []int64) (isKept func(message int64) bool)
 func (c *comparison) compareTables(got, want *rows.Run, inEvents bool) {
 	ours := progressOf(got)
 	theirs := progressOf(want)
-	unlike := ours.unlike(theirs)
+	incomparable := ours.incomparable(theirs)
 	if c.reordered == nil { // the events tell the order only if no commit does
-		c.reordered = ours.reorderedFrom(theirs, c.without(unlike))
+		c.reordered = ours.reorderedFrom(theirs, c.omitOrdersOf(incomparable))
 	}
 	gotState := got.State()
 	wantState := want.State()
 	for table := range theirs.writers {
-		leftOut := slices.Concat(unlike, ours.lostWriters(theirs, table))
+		leftOut := slices.Concat(incomparable, ours.lostWriters(theirs, table))
 		switch {
 		case c.isExempt(table), theirs.isOfTimer(table):
 			c.omitted = append(c.omitted, table)
@@ -134,7 +134,7 @@ func (c *comparison) compareTables(got, want *rows.Run, inEvents bool) {
 		case len(leftOut) == 0:
 			c.compareTable(table, gotState, wantState, inEvents)
 		default:
-			isKept := c.without(leftOut)
+			isKept := c.omitOrdersOf(leftOut)
 			c.compareRest(table, gotState.Only(isKept), wantState.Only(isKept), inEvents)
 		}
 	}
@@ -144,8 +144,8 @@ func (c *comparison) isExempt(table string) bool {
 	return slices.Contains(c.got.Unseen, table) || slices.Contains(c.want.Unseen, table) || c.got.Rules.IgnoresTable(table)
 }
 
-// noteUnwritten adds the loss of a route, or of a table that is still there, if it names no message. Any other is
-// an outcome.
+// noteUnwritten records the loss of a whole table or route that only want has written, unless got has dropped the
+// table. If the writes name their messages, it records nothing, since a gate then judges them as outcomes.
 func (c *comparison) noteUnwritten(table string, theirs *progress, inEvents bool) {
 	_, exists := c.got.Rows.Tables[table]
 	isDroppedTable := !exists && !inEvents

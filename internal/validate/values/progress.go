@@ -39,7 +39,7 @@ func progressOf(run *rows.Run) *progress {
 	return p
 }
 
-// isOfTimer reports whether only commits of no message update a table, although others name theirs.
+// isOfTimer reports whether a timer seems to update a table: its changes name no message, unlike those elsewhere.
 func (p *progress) isOfTimer(table string) bool {
 	return len(p.order) > 0 && p.updated[table] && p.namesNone(table)
 }
@@ -63,8 +63,8 @@ func (p *progress) lostWriters(other *progress, table string) (messages []int64)
 	return messages
 }
 
-// unlike returns the messages that only one run has applied, and those that a job had yet to finish.
-func (p *progress) unlike(base *progress) (messages []int64) {
+// incomparable returns the messages that only one run has applied, and those that a job had yet to finish.
+func (p *progress) incomparable(base *progress) (messages []int64) {
 	for table := range base.writers {
 		messages = slices.Concat(messages, p.lostWriters(base, table), base.lostWriters(p, table))
 	}
@@ -72,7 +72,9 @@ func (p *progress) unlike(base *progress) (messages []int64) {
 	return slices.Concat(messages, p.unfinished(base), base.unfinished(p))
 }
 
-// unfinished returns the last messages, if they have fewer later commits than in the other run, unlike earlier ones.
+// unfinished returns the messages that a background job had not reached when the run ended: they have fewer commits
+// than in the other run, and follow the last message that has all of its several commits. If there is no such complete
+// message, the service may simply commit less often, and the result is nil.
 func (p *progress) unfinished(other *progress) (last []int64) {
 	for _, message := range slices.Backward(p.order) {
 		switch theirs := len(other.commits[message]); {
@@ -85,8 +87,8 @@ func (p *progress) unfinished(other *progress) (last []int64) {
 	return nil
 }
 
-// reorderedFrom returns the kept messages that have other predecessors than in the other run, or follow such a
-// message. It returns nil if the order is unknown.
+// reorderedFrom returns the kept messages whose place in the commit order differs from the other run, or nil if the
+// order is unknown. For 1 2 3 4 5 and 1 3 2 4 5, those are 2 and 3, and also 4, whose direct predecessor differs.
 func (p *progress) reorderedFrom(other *progress, isKept func(message int64) bool) map[int64]bool {
 	isLeftOut := func(m int64) bool { return !isKept(m) || p.commits[m] == nil || other.commits[m] == nil }
 	ours := slices.DeleteFunc(slices.Clone(p.order), isLeftOut)
@@ -102,7 +104,8 @@ func (p *progress) reorderedFrom(other *progress, isKept func(message int64) boo
 	furthest := 0
 	for i, message := range ours {
 		furthest = max(furthest, place[message])
-		if previous := max(0, i-1); furthest > i || theirs[i] != message || theirs[previous] != ours[previous] {
+		wasOvertaken := furthest > i // some message so far comes after position i in the other run
+		if previous := max(0, i-1); wasOvertaken || theirs[i] != message || theirs[previous] != ours[previous] {
 			reordered[message] = true
 		}
 	}

@@ -36,7 +36,7 @@ type Change struct {
 	Example    string `json:"-"`
 }
 
-// weight ranks the changes with one name: by their rows, and then a missing value before another one.
+// weight ranks the changes with one name by their number of rows. In a tie, a missing value outranks a changed one.
 func (c *Change) weight() int {
 	if c.IsGone {
 		return 2*c.Rows + 1
@@ -49,10 +49,10 @@ type Proof string
 
 // The proofs.
 const (
-	Unrepeated Proof = "unrepeated"
-	Reordered  Proof = "reordered" // it has repeated, but only where the sides committed in different orders
-	Suspected  Proof = "suspected" // a further pair with the same seed will tell
-	Erratic    Proof = "erratic"   // every pair has it, but in other rows, while the runs of the base agree
+	Unrepeated Proof = "unrepeated" // a further pair did not have it in the same rows
+	Reordered  Proof = "reordered"  // it has repeated, but only where the sides committed in different orders
+	Suspected  Proof = "suspected"  // a further pair with the same seed will tell
+	Erratic    Proof = "erratic"    // every pair has it, but in other rows, while the runs of the base agree
 	Proven     Proof = "proven"
 )
 
@@ -72,11 +72,12 @@ func (f *Findings) IsIncomplete() bool {
 
 const (
 	pairsToProve = 3
-	// If both sides deviate by chance, at most 0.4 % of the series see that in so many runs of the change and in none of the base.
+	// If both sides deviate by chance, at most 0.4 % of the series see a deviation in this many runs of the candidate
+	// and in no run of the base.
 	pairsForErratic = 4
-	// If so many rows keep their value although the base's runs differ in order, that order is not what decides it.
+	// If this many rows keep their value although the base's runs differ in commit order, that order does not decide it.
 	minRowsDespiteOrder = 5
-	// After so many suspicions of a field have proven nothing, a further one gets no repeat.
+	// A field that has been a suspect this many times is not investigated again.
 	maxSuspicions = 2
 )
 
@@ -96,11 +97,10 @@ type Series struct {
 type suspect struct {
 	loss
 	pairs int
-	// unexplained counts the pairs that differed in some row whose messages both sides committed after the same others.
-	unexplained int
-	// inOrder has the rows whose messages both sides of some pair committed after the same others. despiteOrder has those
-	// whose messages two runs of the base did not.
-	inOrder, despiteOrder map[string]bool
+	// These fields rule out the commit order as the cause; see comparison.isReordered.
+	unexplained  int             // the pairs that differed in a row whose writers were not reordered
+	inOrder      map[string]bool // by row: it differed in some pair, although its writers were not reordered
+	despiteOrder map[string]bool // by row: two runs of the base agreed, although its writers were reordered
 }
 
 // Add compares a pair. successors has the new name of each table that the change renames.

@@ -14,14 +14,16 @@ import (
 type Judgement struct {
 	*Model
 
-	counts                                                                             result.Requests
-	orders, withoutEvent, withoutOrder, acceptedWithoutOrder, changedIDs, secondOrders int64
+	counts result.Requests
+	orders int64
+	// The number of violations of each kind; see reportViolations.
+	withoutEvent, withoutOrder, acceptedWithoutOrder, changedIDs, secondOrders int64
 
 	causes           map[cause]int64 // of the violations
 	stuck            map[cause]int64 // of the pending events
 	doubts           map[doubt]int64
 	auditComplete    bool          // every queue was read
-	hasPartialOrder  bool          // an order that lacks an event has another
+	hasPartialOrder  bool          // some order has only a part of its events
 	orphanRows       int           // in the outbox, of requests without an order or a known event
 	idsUnknown       bool          // a copy of some event cannot be told from a further event
 	lastPublishedDue time.Duration // when the last request that has all its events was due
@@ -37,7 +39,7 @@ func Judge(e *Evidence, truth *account.Truth) *Judgement {
 	if !e.Unread {
 		j.counts.OrdersFrom = j.ordersFrom
 	}
-	for _, r := range e.Requests {
+	for _, r := range e.Requests { // a pass of its own, since causeOfStuck needs the final lastPublishedDue
 		if j.stateOf(r, j.summarizeCommits(r), j.countEvents(r, (*Event).existsAtAudit)) == published {
 			j.lastPublishedDue = r.Due
 			j.counts.LastPublishedDueSeconds = result.Seconds(r.Due)
@@ -73,8 +75,8 @@ func (j *Judgement) countResponse(c Class) {
 	}
 }
 
-// classifyRequest counts a request under its final state, and returns its problem. A request whose key is unknown
-// takes one of the stray events, which may be its own.
+// classifyRequest counts a request under its final state, and returns its problem, or 0. strays counts the stray
+// events. A request that is undecided for lack of its key lowers it by one, since that event may be its own.
 func (j *Judgement) classifyRequest(r *Request, summary commitSummary, strays *int64) account.Problem {
 	s := j.finalState(r, summary)
 	if slices.Contains([]state{published, withoutEvent, lacksEvent, mayLackEvent, extraEvent, unfinished, eventAhead, mayBeSwallowed}, s) {
@@ -202,7 +204,8 @@ func (j *Judgement) countStrays(events int64) {
 	}
 }
 
-// compareCopies counts a request that has more commits or publishes than usual, and returns its problem.
+// compareCopies counts a request that has more commits or publishes than usual, and returns its problem, or 0. A
+// repeated publish is a defect only under a new id, which shows as more distinct ids than the request owes events.
 func (j *Judgement) compareCopies(r *Request, summary commitSummary) account.Problem {
 	if r.Resent && j.Profile.Request.Idempotent && summary.commits > cmp.Or(j.referenceMaxima().commits, 1) {
 		j.secondOrders++

@@ -12,9 +12,8 @@ type counter struct {
 	// events count. They count only if some event there preceded its request's delivery; otherwise
 	// a consumer may have published them.
 	otherRoutes map[string]bool
-	// An event may name several requests. On the routes in mentioning, it belongs only to the last
-	// of them, since the earlier ones have events of their own. On the routes in batched, it
-	// belongs to all of them.
+	// An event may name several requests. On a route in mentioning, the event counts only for the last request, since
+	// the earlier requests have events of their own. On a route in batched, it counts for every request that it names.
 	mentioning, batched map[string]bool
 	sharesIDs           bool // the events of a request do not each have an id of their own
 }
@@ -73,14 +72,14 @@ func (c *counter) isCopyByID(a, b *Event) bool {
 
 // countEvents returns the number of a request's events that meet a condition. A copy does not count, even if it has
 // another time in its body. Batches count once, since the relay may divide the events among them in any way.
-func (c *counter) countEvents(r *Request, has func(*Event) bool) (n int) {
+func (c *counter) countEvents(r *Request, qualifies func(*Event) bool) (n int) {
 	for i := range r.Events {
 		e := &r.Events[i]
 		isCopy := func(earlier Event) bool {
 			countsOnce := c.batched[e.Name] || c.isCopyByID(&earlier, e)
-			return c.isOwed(&earlier) && has(&earlier) && earlier.Name == e.Name && countsOnce
+			return c.isOwed(&earlier) && qualifies(&earlier) && earlier.Name == e.Name && countsOnce
 		}
-		if c.isOwed(e) && has(e) && !slices.ContainsFunc(r.Events[:i], isCopy) {
+		if c.isOwed(e) && qualifies(e) && !slices.ContainsFunc(r.Events[:i], isCopy) {
 			n++
 		}
 	}
@@ -90,7 +89,7 @@ func (c *counter) countEvents(r *Request, has func(*Event) bool) (n int) {
 	return n
 }
 
-// missingEvent returns a published event of a request that is nowhere, and has no copy. It is nil if there is none.
+// missingEvent returns the last owed event of a request that the audit has not found, not even as a copy, or nil.
 func (c *counter) missingEvent(r *Request) *Event {
 	for i := range slices.Backward(r.Events) {
 		e := &r.Events[i]

@@ -130,10 +130,10 @@ func causeOfPhantom(outboxRows int) cause {
 // causeOfLoss is the cause for an order whose event is nowhere.
 func (j *Judgement) causeOfLoss(r *Request, summary commitSummary) cause {
 	e := j.missingEvent(r)
-	rowsLeft := j.lacksOutboxEvent(r, summary)
-	leftBeforeConfirm := rowsLeft && e != nil && e.State == Unconfirmed
+	wasInOutbox := j.lacksOutboxEvent(r, summary)
+	leftBeforeConfirm := wasInOutbox && e != nil && e.State == Unconfirmed
 	switch uncommitted := j.causeOfMissingRow(r, summary); {
-	case rowsLeft && j.failedAttempts(r, summary) > 0:
+	case wasInOutbox && j.failedAttempts(r, summary) > 0:
 		return gaveUp
 	case e != nil && !leftBeforeConfirm:
 		return j.causeAfterPublish(e)
@@ -143,7 +143,7 @@ func (j *Judgement) causeOfLoss(r *Request, summary commitSummary) cause {
 		return skippedByCursor
 	case !j.mayInterruptPublishing():
 		return cause{}
-	case rowsLeft:
+	case wasInOutbox:
 		return markedFirst
 	default:
 		return onlyInMemory
@@ -169,13 +169,14 @@ func (j *Judgement) causeOfMissingRow(r *Request, summary commitSummary) cause {
 	}
 }
 
-// lacksOutboxEvent reports whether an event that is missing has had a row in the outbox. If the service also
-// publishes directly, the relay's success at the row shows that it has not.
+// lacksOutboxEvent reports whether a request's missing event had an outbox row, rather than being published directly.
+// The sign is fewer events than outbox rows. If no commit of the producer was seen, it is enough that the profile has
+// service.pending.
 func (j *Judgement) lacksOutboxEvent(r *Request, summary commitSummary) bool {
 	if !j.HasOutbox() {
 		return j.hasOutbox() && len(j.shapes) == 0
 	}
-	c := j.counter
+	c := j.counter // a copy, so that the change below stays local
 	if kind := j.kinds[summary.form]; kind != nil && kind.mostEvents > summary.rows {
 		c.mentioning = nil // beside a direct event on its route, a batch of the relay looks like a mere mention
 	}

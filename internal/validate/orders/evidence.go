@@ -63,7 +63,7 @@ type Strays struct {
 	Published     int64 // an order has an event
 	Events        int64 // an event has reached the queue, and no order has its key
 	Orders        int64 // an order has no event
-	PendingOrders int64 // the same, but service.pending lists it
+	PendingOrders int64 // an order has no event, and service.pending lists it
 }
 
 // Request is what is known of one request. A time of 0 means not yet.

@@ -11,8 +11,8 @@ import (
 	"spillway/internal/validate/rows"
 )
 
-// Layout tells the commits of an order and its outbox from the others that name a request: those of a relay,
-// of a consumer, or of a log.
+// Layout says which transactions are the producer's, and which tables hold the order and the outbox. A relay, a
+// consumer or a log may name a request too, but the producer commits before it responds or publishes.
 type Layout struct {
 	shapes       []*shape        // of the producer, in the order of their first commits
 	tables       map[string]bool // the tables that those shapes write; false for an ignored one
@@ -20,9 +20,9 @@ type Layout struct {
 
 	reference map[string]*shape // every shape, by its name
 
-	outbox, order  []string
-	orderIsCertain bool // the profile or the URL has named the order's tables
-	hasEffects     bool // service.writes.effects lists one of the producer's tables
+	outbox, order  []string // table names
+	orderIsCertain bool     // the profile or the URL has named the order's tables
+	hasEffects     bool     // service.writes.effects lists one of the producer's tables
 }
 
 // shape counts the accepted requests that have a commit of one shape, and how often the first such
@@ -33,9 +33,8 @@ type shape struct {
 	published, beforePublish              int
 }
 
-// precedesResponse reports whether the commit usually comes before the response. A tenth may come
-// later, because of clock errors. Some must also precede the delivery, which a consumer's commit
-// never does.
+// precedesResponse reports whether at least 90 % of the commits came before the response; the rest allows for clock
+// errors. More than 10 % must also precede the delivery of the event, which a consumer's commit never does.
 func (s *shape) precedesResponse() bool {
 	return 10*s.beforeResponse >= 9*s.total && 10*s.beforeDelivery > s.total
 }
@@ -91,7 +90,10 @@ func LearnLayout(p *profile.Profile, requests iter.Seq[*Request]) *Layout {
 func shapesOf(requests iter.Seq[*Request]) (all []*shape) {
 	byName := map[string]*shape{}
 	for r := range requests {
-		for i := 0; i < len(r.Commits) && r.Class == Accepted; i++ {
+		if r.Class != Accepted {
+			continue
+		}
+		for i := range r.Commits {
 			c := &r.Commits[i]
 			if byName[c.Shape] == nil {
 				byName[c.Shape] = &shape{Transaction: c.Transaction}
@@ -110,7 +112,8 @@ var (
 	bookkeepingName = regexp.MustCompile(`(?i)audit|idem|dedup|history|attempt|(^|[_.])logs?($|_)`)
 )
 
-// findRoles finds the tables of the outbox and of the order, each by the best evidence that names any.
+// findRoles finds the tables of the outbox and of the order. Each call of firstNonEmpty lists the clues from the
+// strongest to the weakest: what the profile says comes before what the name of a table suggests.
 func (l *Layout) findRoles(p *profile.Profile, rules *rows.Rules, inserted []string) {
 	filter := func(tables []string, keep func(string) bool) []string {
 		return slices.DeleteFunc(slices.Clone(tables), func(table string) bool { return !keep(table) })
@@ -154,7 +157,9 @@ func isResource(url, table string) bool {
 	path, _, _ := strings.Cut(url, "?")
 	path = strings.TrimRight(path, "/")
 	singular := func(name string) string { return strings.TrimSuffix(strings.ToLower(name), "s") }
-	return singular(path[strings.LastIndex(path, "/")+1:]) == singular(table[strings.LastIndexAny(table, "._")+1:]) && !bookkeepingName.MatchString(table)
+	lastSegment := path[strings.LastIndex(path, "/")+1:]
+	lastWord := table[strings.LastIndexAny(table, "._")+1:]
+	return singular(lastSegment) == singular(lastWord) && !bookkeepingName.MatchString(table)
 }
 
 // isProducerTransaction reports whether a transaction is the producer's. A fault may have given it a new shape.

@@ -20,7 +20,7 @@ type Model struct {
 	redirects  redirects
 
 	roles      map[*Transaction]role
-	signatures []string // the tables of each transaction that counts; see form
+	signatures []string // each distinct list of significantTables that writes the order or the outbox
 	orderBits  uint64   // the bits of the signatures that write the order
 
 	sequences []sequence
@@ -29,22 +29,22 @@ type Model struct {
 
 // form is what a request has committed. Requests of one form are of one kind.
 type form struct {
-	transactions    uint64 // a bit for each of Model.signatures
+	transactions    uint64 // bit i is set if the request has a commit with Model.signatures[i]
 	rows            int    // in the outbox
-	listed, refused bool
+	listed, refused bool   // Request.Listed, and whether its class is Refused
 }
 
 // kindRange is the range of what the reference requests of a kind have.
 type kindRange struct {
-	fewestEvents, mostEvents   int // events
+	fewestEvents, mostEvents   int
 	commits, updates, separate int // the maximum of each; see commitSummary
 }
 
 // role is what a transaction means for a request.
 type role struct {
-	bit     uint64 // 0 unless it writes the order or the outbox
-	rows    int
-	isRelay bool // it changes the outbox, and is not the producer's
+	bit     uint64 // in form.transactions; 0 unless it is the producer's, and writes the order or the outbox
+	rows    int    // inserted into the outbox
+	isRelay bool   // it changes the outbox, and is not the producer's
 	step    step
 }
 
@@ -59,13 +59,12 @@ type commitSummary struct {
 
 // Learn returns the model of a run's requests.
 func Learn(e *Evidence) *Model {
-	all := requestsOf(e.Requests)
 	sample := e.requestsBeforeFaults()
 	if e.Reference != nil && len(e.Reference.Requests) > 0 {
 		sample = e.Reference.All
 	}
 	m := &Model{Evidence: e, Layout: e.LearnLayout(), kinds: map[form]*kindRange{}, redirects: redirects{}, roles: map[*Transaction]role{}}
-	m.counter = newCounter(sample, all)
+	m.counter = newCounter(sample, requestsOf(e.Requests))
 	switch {
 	case e.HasQuery:
 		m.ordersFrom = result.OrdersFromQuery
@@ -228,7 +227,9 @@ func (m *Model) publishesAny() bool {
 	return false
 }
 
-// estimateOwedEvents is owedEvents for a form that no reference request has.
+// estimateOwedEvents is owedEvents for a form that no reference request has. It returns the range of the similar
+// kinds. If their events always exceed their outbox rows by the same number, it extrapolates instead: given 2 events
+// for 1 row and 3 events for 2 rows, a request with 5 rows owes 6.
 func (m *Model) estimateOwedEvents(f form, class Class) (fewest, most int) {
 	fewest = math.MaxInt
 	surplus := map[int]bool{} // each difference between a kind's events and its outbox rows

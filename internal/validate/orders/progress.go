@@ -171,7 +171,6 @@ func (m *Model) stateOfSteps(r *Request, c comparison, s state, events int) stat
 		if events == 0 && m.mayBeDraft(r, s) {
 			return draft
 		}
-	case complete, otherKind:
 	}
 	return s
 }

@@ -6,8 +6,8 @@ type Redirect struct {
 	Pattern uint32 // the target without the parts that may be ids
 }
 
-// redirects is where the responses to reference requests with an order lead. The status after a
-// form does not show a success: a failure redirects too, or shows the form again with a 200.
+// redirects records where the service redirected the reference requests that have an order. After an HTML form is
+// posted, the status does not show a success: a failure redirects too, or shows the form again with a 200.
 type redirects map[uint32]targets // by pattern
 
 type targets struct {
@@ -24,7 +24,7 @@ func (known redirects) addRedirect(r Redirect) {
 	known[r.Pattern] = t
 }
 
-// showsSuccess reports whether an accepted response leads where those with an order do.
+// showsSuccess reports whether a response leads to the same page as for the reference requests with an order.
 func (known redirects) showsSuccess(r Redirect) bool {
 	if len(known) == 0 {
 		return r == Redirect{}
@@ -34,8 +34,8 @@ func (known redirects) showsSuccess(r Redirect) bool {
 	return ok && matchesTarget
 }
 
-// mayHaveFailed reports whether only its status suggests that a request was taken, while its
-// response may have told the client otherwise.
+// mayHaveFailed reports whether an accepted response may really have reported a failure: it leads to an unusual page,
+// and without its status the request would not look like a complete order.
 func (m *Model) mayHaveFailed(r *Request, summary commitSummary) bool {
 	if r.Class != Accepted || m.redirects.showsSuccess(r.Redirect) {
 		return false

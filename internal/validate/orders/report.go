@@ -41,15 +41,15 @@ func provenCount(n int64, sawAll bool) *int64 {
 }
 
 func (j *Judgement) reportViolations(f *validate.Findings) {
-	late := "find out why in the timeline of a request"
+	fixForNoEvent := "find out why in the timeline of a request"
 	if j.Profile.Service.Pending == "" {
-		late = "if an outbox may still have them, set service.pending, or raise drain.timeout"
+		fixForNoEvent = "if an outbox may still have them, set service.pending, or raise drain.timeout"
 	}
 	for _, v := range []struct {
 		n int64
 		cause
 	}{
-		{j.withoutEvent, cause{result.CodeOrderWithoutEvent, noEvent, "", late}},
+		{j.withoutEvent, cause{result.CodeOrderWithoutEvent, noEvent, "", fixForNoEvent}},
 		{j.withoutOrder, cause{result.CodeEventWithoutOrder, noOrder, "", "publish only what is committed"}},
 		{j.acceptedWithoutOrder, cause{result.CodeAcceptedWithoutOrder, only2xx, "", "respond after the commit"}},
 		{j.changedIDs, cause{result.CodeChangedEventID, newID.symptom, "", "keep the id"}},
@@ -71,11 +71,12 @@ func (j *Judgement) reportPending(res *result.Result, f *validate.Findings) {
 		f.Invalid(result.CodeAccount, "%s could not be audited, since a queue or some of the service's traffic was not read",
 			countText(j.counts.NotAudited, "request"))
 	}
+	if j.counts.Pending == 0 {
+		return
+	}
 	isAllowed := p.Expect.Queued == nil || j.counts.Pending <= *p.Expect.Queued
 	record := f.Invalid
 	switch behind := j.Cut && len(p.Faults) == 0; {
-	case j.counts.Pending == 0:
-		return
 	case res.Drain == nil, behind && isAllowed:
 		record = f.Warn
 	case behind:
@@ -96,7 +97,7 @@ func (j *Judgement) decidingWait() string {
 	return fmt.Sprintf("the run waited %.0f s; to decide it, set service.pending_timeout to the relay's longest lease or backoff", j.Waited.Seconds())
 }
 
-// doubt is why a request is undecided.
+// doubt is why a request is undecided. reportDoubts has the explanation of each.
 type doubt uint8
 
 const (

@@ -10,22 +10,22 @@ import (
 type state uint8
 
 const (
-	notTaken     state = iota
-	published          // it has its order and all its events
-	withoutEvent       // it is complete, and its kind has no event
-	lacksEvent
-	lacksOrder   // it has an event, but no order
-	onlyAccepted // it was accepted, but has neither an order nor an event
-	partOfOrder  // some of its commits are missing, which may be bookkeeping
-	mayLackEvent // the reference has requests of its kind with as few events, and with more
+	notTaken     state = iota // it was not accepted, and has neither an order nor an event
+	published                 // it has its order and all its events
+	withoutEvent              // it is complete, and its kind has no event
+	lacksEvent                // it has its order, but too few events
+	lacksOrder                // it has an event, but no order
+	onlyAccepted              // it was accepted, but has neither an order nor an event
+	partOfOrder               // some of its commits are missing, which may be bookkeeping
+	mayLackEvent              // the reference has requests of its kind with as few events, and with more
 
-	draft          // see lastWithoutRow
+	draft          // its last commit has no outbox row, so the order may not need an event yet
 	unfinished     // it was accepted, although a later commit is missing, or has no outbox row
-	eventAhead     // see rowAhead
+	eventAhead     // it has an outbox row without the commit that usually follows
 	mayBeSwallowed // an error of the outbox was swallowed, and others with its commits have more outbox rows
 
-	unclearResponse // see mayHaveFailed
-	extraEvent      // see mayHavePhantom
+	unclearResponse // its response may have reported a failure; see mayHaveFailed
+	extraEvent      // one of its events may be that of a failed attempt; see mayHavePhantom
 )
 
 // finalState is stateOf for the audit. It adds the doubts that must not end a drain.
@@ -107,7 +107,7 @@ func (m *Model) stateOfOrder(r *Request, f form, events int) state {
 	hasClearResponse := r.Class == Accepted || r.Class == Refused
 	isReference := len(m.Profile.Faults) == 0 && hasClearResponse
 	switch {
-	case isReference && r.Pending && m.PendingClears: // what it has so far would be taken for all
+	case isReference && r.Pending && m.PendingClears: // as its own reference, it would otherwise look complete
 		return lacksEvent
 	case len(r.Events) == MaxEvents:
 		return mayLackEvent

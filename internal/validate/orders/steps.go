@@ -9,9 +9,9 @@ import (
 type step struct {
 	writes           string // what it does besides the outbox; "" if it only adds the event of the step before
 	outboxRows       int    // the rows that each such commit inserts into an outbox table
-	times            int
-	isBookkeeping    bool // it writes only outbox and bookkeeping tables
-	mayFinaliseDraft bool // it precedes an event in the reference, and may be what turns a draft into an order
+	times            int    // how often the request has made this commit
+	isBookkeeping    bool   // it writes only outbox and bookkeeping tables
+	mayFinaliseDraft bool   // it precedes an event in the reference, and may be what turns a draft into an order
 }
 
 func (s step) onlyAddsEvent() bool { return s.writes == "" }
@@ -130,7 +130,7 @@ func outboxOf(steps []step) (c outboxCount) {
 // position is how far a request has come in a sequence.
 type position struct {
 	reached int         // steps, without those that only add an event
-	owed    outboxCount // what the sequence has inserted with those, or just after them
+	owed    outboxCount // what the sequence inserts with the reached steps, or just after them
 
 	awaitsStep     bool // it lacks a step that may confirm a draft
 	endsWithoutRow bool // the last step that it has reached has no outbox row
@@ -140,27 +140,27 @@ type position struct {
 // positionOf matches the steps of a request with the sequence, by what they write. A step that
 // only adds an event counts as reached if the one before it is.
 func (usual *sequence) positionOf(own []step) (pos position) {
-	left := map[string]int{}
+	unmatched := map[string]int{}
 	for _, s := range own {
-		left[s.writes] += s.times
+		unmatched[s.writes] += s.times
 	}
 	isReached := true
-	afterRow := false
+	afterOutboxOnlyStep := false
 	for _, s := range usual.steps {
 		times := s.times
 		if !s.onlyAddsEvent() {
-			times = min(times, left[s.writes])
-			left[s.writes] -= times
+			times = min(times, unmatched[s.writes])
+			unmatched[s.writes] -= times
 			isReached = times > 0
 		}
 		if isReached {
 			pos.reachStep(s, times)
 		} else if !s.onlyAddsEvent() {
 			pos.awaitsStep = pos.awaitsStep || s.mayFinaliseDraft
-			followsItsRow := afterRow && s.outboxRows == 0
+			followsItsRow := afterOutboxOnlyStep && s.outboxRows == 0
 			pos.rowIsAhead = pos.rowIsAhead || followsItsRow
 		}
-		afterRow = isReached && s.onlyAddsEvent()
+		afterOutboxOnlyStep = isReached && s.onlyAddsEvent()
 	}
 	return pos
 }

@@ -12,15 +12,15 @@ import (
 
 // comparison compares the rows of a drill with those of reference runs. It asks for as few of them as it can:
 //
-//  1. Equality with any run of the same messages is a pass. So is equality with a part of a longer one.
+//  1. The drill passes if its rows equal what the same messages wrote in any known run, even a longer run.
 //  2. Otherwise a run gets the messages in the order of the drill's commits.
 //  3. If that differs too, a run in reverse order shows which fields vary.
 //  4. If an effect varies, up to two serial runs in the drill's order tell order from chance and from a race.
 //  5. If an event came late, a run in published order shows what that did; see judgeLateEvents.
 type comparison struct {
 	*Evidence
-	applied    Order // the messages that the drill has finished, in the order of their commits
-	orderKnown bool
+	applied    Order          // the messages that the drill has finished, in the order of their commits
+	orderKnown bool           // every applied message has a commit, so no position in applied is a guess
 	late       map[int64]bool // the applied messages that came after a newer event of their aggregate
 	isApplied  map[int64]bool
 	state      *rows.State // the rows that the applied messages have written
@@ -61,7 +61,7 @@ func (c *comparison) compareOrRequest() (verdict, *Request, error) {
 
 // compareInOwnOrder takes steps 1 to 4 of the comparison.
 func (c *comparison) compareInOwnOrder() (verdict, *Request, error) {
-	ordered := firstOther(c.References.runsInOrder(c.applied, c.Tally.isInvalid), nil)
+	ordered := c.runInOwnOrder()
 	candidates := c.candidateRuns(ordered)
 	if v, decided := c.tryKnownRuns(candidates); decided {
 		if c.mayShareRace(v.reference, candidates) {
@@ -79,6 +79,11 @@ func (c *comparison) compareInOwnOrder() (verdict, *Request, error) {
 	default:
 		return c.explainDifferences(ordered)
 	}
+}
+
+// runInOwnOrder returns a reference run that sent the messages in the order of the drill's commits, or nil.
+func (c *comparison) runInOwnOrder() *Tally {
+	return firstOther(c.References.runsInOrder(c.applied, c.Tally.isInvalid), nil)
 }
 
 // candidateRuns returns the reference runs that the drill may equal. ordered is the best run in the
@@ -140,7 +145,7 @@ func whyIncomplete(reference *Tally, messages Order) error {
 // accepts one whose differences no further run could turn into a proof.
 func (c *comparison) tryKnownRuns(candidates []*Tally) (best verdict, decided bool) {
 	if len(candidates) == 0 {
-		return best, false
+		return verdict{}, false
 	}
 	varies := c.References.knownVariation(func(*Tally) bool { return true })
 	mayChange := func(d rows.Difference) bool {
@@ -205,8 +210,8 @@ const doubtUnfinished = "some messages were not applied, and their writes cannot
 // doubts about the order of the messages to doubtOfOrder.
 func (c *comparison) doubtOfDifference(d *rows.Difference, reference *Tally) string {
 	busy := slices.Concat(c.Tally.Busy, reference.Busy)
-	validLeft := slices.Contains(slices.Collect(maps.Values(c.Tally.sent)), messageStatus{unfinished: true})
-	unfinishedMayHaveWritten := validLeft && c.mayHaveWrittenUnnamed(d.Table, reference)
+	hasValidUnfinished := slices.Contains(slices.Collect(maps.Values(c.Tally.sent)), messageStatus{unfinished: true})
+	unfinishedMayHaveWritten := hasValidUnfinished && c.mayHaveWrittenUnnamed(d.Table, reference)
 	switch {
 	case c.state.Mixed[d.Table] || unfinishedMayHaveWritten:
 		return doubtUnfinished

@@ -13,7 +13,7 @@ import (
 // gap is why some writes were not compared.
 type gap struct {
 	why, fix    string
-	hidesEffect bool // a listed effect is among them, so the drill is inconclusive
+	hidesEffect bool // those writes include a listed effect, so the drill is inconclusive
 }
 
 // gapBeforeComparing returns why no reference run is worth making, or the zero value.
@@ -45,17 +45,18 @@ func (t *Tally) OverflowFinding() result.Finding {
 		}
 	}
 	f := result.Finding{What: fmt.Sprintf("the service changed more than %d MiB of rows, and the largest table is %s", MaxBytes>>20, t.Largest)}
+	f.Fix = "send messages that write fewer rows to " + t.Largest
 	if t.Rules.HasEffectIn(t.Largest) {
-		f.Fix = "send messages that write fewer rows to " + t.Largest + ", or " + countEffects + ", and remove service.writes"
+		f.Fix += ", or " + countEffects + ", and remove service.writes"
 	} else {
-		f.Fix = "send messages that write fewer rows to " + t.Largest + ", or, if it is bookkeeping, put under service: " +
+		f.Fix += ", or, if it is bookkeeping, put under service: " +
 			writesLine(t.Rules.Effects, slices.Concat(t.Rules.Ignore, []string{t.Largest}))
 	}
 	return f
 }
 
-// gapOfUnnamedType returns a gap if equal rows may hide a lost message of a type that no commit names: the
-// next message of its order overwrites what it would have written. Only the number of changes shows that.
+// gapOfUnnamedType returns a gap if equal rows may hide a lost message. If no commit names the messages of some type,
+// and the next message of the same order overwrites their writes, a loss shows only as fewer changes.
 func (c *comparison) gapOfUnnamedType(v *verdict) gap {
 	missing := v.reference.changedRows() - c.Tally.changedRows()
 	if len(v.reference.UnnamedTypes) == 0 || len(v.Differences) > 0 || missing <= 0 {

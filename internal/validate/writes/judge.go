@@ -11,6 +11,8 @@
 //     service handled at the same time.
 //   - A difference is a proof if it is in an effect and only a defect explains it, and otherwise a
 //     doubt. Package rows defines blame and unowned changes.
+//   - An absent message has left the queues without a commit that names it. It was either ignored or lost.
+//   - A job is background work of the service that finishes stored messages later.
 //   - The truth is what the audit knows of each message; see account.Truth.
 //
 // Invariants: only Judgement.Diff has the values of rows, and what the evidence does not decide is unknown.
@@ -42,7 +44,7 @@ type Evidence struct {
 	Unlogged     []string // tables whose writes the commits do not show
 	Interrupted  bool
 	HasJob       bool         // the service was seen to store messages, and to finish them later
-	JobEndings   rows.Endings // of steady-load; nil in other runs than the later drills
+	JobEndings   rows.Endings // learnt in steady-load, and set only in the drills after it
 	TimeIsUp     bool         // see account.Job
 	Asynchronous bool         // a commit of a message did not wait for the disk
 
@@ -99,9 +101,8 @@ func Judge(e Evidence, truth *account.Truth) Judgement {
 	return j
 }
 
-// notHandled returns the messages that were not applied. The service has settled the absent ones
-// without a commit that names them. unfinished has all others, and is filled only if there is a
-// tally.
+// notHandled returns the messages that were not applied: the absent ones, which no commit names, and the rest, such as
+// parked or stuck messages. unfinished is filled only if there is a tally.
 func (e *Evidence) notHandled(truth *account.Truth, a account.Account) (absent []int64, unfinished map[int64]bool) {
 	const notFound = account.Lost | account.NotAudited
 	unfinished = map[int64]bool{}
@@ -125,8 +126,9 @@ func (j *Judgement) judgeTally(absent []int64, truth *account.Truth) (lossKnown 
 		return false
 	}
 	c := newComparison(e)
-	var judged absences
-	if judged, j.Needs = c.judgeAbsent(absent); j.Needs != nil {
+	judged, needs := c.judgeAbsent(absent)
+	if needs != nil {
+		j.Needs = needs
 		return false
 	}
 	if len(judged.lost) > 0 {
@@ -155,9 +157,9 @@ func (j *Judgement) failReference(err error) {
 	j.referenceFailed = true
 }
 
-// compareRows adds the differences from a reference run to truth, and returns that run.
+// compareRows adds the differences from a reference run to truth, and returns that run. If it returns nil, j.gap or
+// j.Needs says why.
 func (j *Judgement) compareRows(c *comparison, truth *account.Truth) *Tally {
-	e := &j.evidence
 	if j.gap = c.gapBeforeComparing(); j.gap.why != "" {
 		return nil
 	}
@@ -165,7 +167,8 @@ func (j *Judgement) compareRows(c *comparison, truth *account.Truth) *Tally {
 	if err != nil {
 		j.failReference(err)
 	}
-	if j.Needs = needs; v.reference == nil {
+	j.Needs = needs
+	if v.reference == nil {
 		return nil
 	}
 	j.gap = c.gapAfterComparing(&v)
@@ -181,7 +184,7 @@ func (j *Judgement) compareRows(c *comparison, truth *account.Truth) *Tally {
 	if complete && len(j.proofs) == 0 {
 		j.equal = &v.Comparison
 	}
-	isSteadyWithoutDefect := e.IsSteady && len(j.proofs) == 0
+	isSteadyWithoutDefect := c.IsSteady && len(j.proofs) == 0
 	j.Compared = complete && !isSteadyWithoutDefect
 	return v.reference
 }

@@ -16,7 +16,8 @@ import (
 
 const doubtReordered = "that may rightly depend on which event of an order comes first"
 
-// judgeLateEvents adds the differences from the published order to the verdict of the drill's own order.
+// judgeLateEvents adds the differences from the published order to the verdict of the drill's own order. A run without
+// the late events shows the cause: where the drill equals that run, the service has skipped the late events.
 func (c *comparison) judgeLateEvents(own verdict) (verdict, *Request, error) {
 	if len(c.late) == 0 || slices.ContainsFunc(c.References.Runs, c.hasPublishedEffects) {
 		return own, nil, nil
@@ -56,7 +57,8 @@ func (c *comparison) judgeLateEvents(own verdict) (verdict, *Request, error) {
 	return own, nil, nil
 }
 
-// hasPublishedEffects reports whether a run has handled the events as published, with the effects of the drill.
+// hasPublishedEffects reports whether a reference run has handled the events in published order, and still has the
+// same effects as the drill. The late events have then done no harm.
 func (c *comparison) hasPublishedEffects(reference *Tally) bool {
 	if !reference.isAsPublished() || !c.isCoveredBy(reference) || len(c.stateOfApplied(reference).Mixed) > 0 ||
 		!reference.keepsSequences(c.AggregateOf.asPublished(c.applied)) {

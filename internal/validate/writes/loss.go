@@ -28,7 +28,8 @@ func (c *comparison) judgeAbsent(absent []int64) (judged absences, needs *Reques
 		switch {
 		case c.Rejected(seq) && c.anyRun(func(t *Tally) bool { return t.Named[seq] != nil }):
 			judged.lost = append(judged.lost, seq)
-		case reference.ignoresMessage(seq), c.Tally.Named[seq] != nil: // it stands for its order, whose rows are compared
+		case reference.ignoresMessage(seq), c.Tally.Named[seq] != nil:
+			// A message that a commit names stands for its whole order, whose rows are compared.
 			judged.ignored = append(judged.ignored, seq)
 		default:
 			judged.undecided = append(judged.undecided, seq)
@@ -52,8 +53,9 @@ func (c *comparison) judgeAbsent(absent []int64) (judged absences, needs *Reques
 	return judged, nil
 }
 
-// lostInHand returns a test for the lost among the messages that no row names. Such a message had a commit in the
-// reference run, none while the drill's service held it, and the rows of its order differ.
+// lostInHand returns a function that reports whether a message that no row names was lost. Only timing shows that: the
+// service committed to the message's aggregate while it held the message in the reference run, but not in the drill,
+// and the rows of that aggregate differ.
 func (c *comparison) lostInHand(reference *Tally, differences []rows.Difference) func(seq int64) bool {
 	if reference == nil || c.AggregateOf == nil || c.Tally.Unheld || reference.Unheld {
 		return func(int64) bool { return false }
@@ -93,7 +95,7 @@ func (c *comparison) excuseBySequence(judged *absences) (unsure []int64, needs *
 	if !slices.ContainsFunc(judged.undecided, inIrregularAggregate) {
 		return nil, nil
 	}
-	ordered := firstOther(c.References.runsInOrder(c.applied, c.Tally.isInvalid), nil)
+	ordered := c.runInOwnOrder()
 	if ordered == nil {
 		return nil, c.Tally.requestRun(c.applied)
 	}
@@ -155,7 +157,7 @@ func (e *Evidence) anyRun(test func(*Tally) bool) bool {
 	return holdsForSteady || slices.ContainsFunc(e.References.Runs, test)
 }
 
-// nameSameMessages reports whether the order of the messages has no bearing on which of them write.
+// nameSameMessages reports whether the same messages have a commit in both runs, despite their opposite orders.
 func nameSameMessages(reference, reversed *Tally) bool {
 	return maps.EqualFunc(reference.Named, reversed.Named, func(_, _ *Span) bool { return true })
 }

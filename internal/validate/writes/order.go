@@ -92,7 +92,7 @@ type Turns struct {
 	Concurrent bool
 }
 
-// Turn has positions among all deliveries and settlements of a run, from 1.
+// Turn is when one message was delivered and settled. A run numbers its deliveries and settlements together, from 1.
 type Turn struct {
 	Delivered int // the first delivery
 	Settled   int // the ack or reject that finished the message; 0 if there was none, as with auto-ack
@@ -102,7 +102,7 @@ type Turn struct {
 // commitOrder sorts messages by their first commit with a listed effect, or else by their first
 // commit. A message without a commit stays behind its predecessor, and known is then false.
 func (t *Tally) commitOrder(messages Order) (order Order, known bool) {
-	position := map[int64]int{}
+	position := map[int64]int{} // by message: an index of t.Changes
 	hasEffect := map[int64]bool{}
 	for i := range t.Changes {
 		c := &t.Changes[i]
@@ -138,7 +138,7 @@ func (t *Tally) handledOrder(messages Order) (order Order, known bool) {
 		messages = slices.SortedFunc(slices.Values(messages), func(a, b int64) int { return t.turns[a].Settled - t.turns[b].Settled })
 	}
 	byCommit, known := t.commitOrder(messages)
-	followers := map[int64]Order{}
+	followers := map[int64]Order{} // by event: the skipped events that move behind it
 	moved := map[int64]bool{}
 	for _, events := range t.aggregateOf.eventsByAggregate(byCommit) {
 		for i, m := range events {

@@ -36,7 +36,7 @@ func (r *References) runsInOrder(order Order, invalid func(drillSeq int64) bool)
 	var serial, parallel []*Tally
 	for _, t := range r.Runs {
 		switch {
-		case !slices.Equal(t.Order, order), slices.ContainsFunc(order, func(m int64) bool { return t.sent[m].invalid != invalid(m) }):
+		case !slices.Equal(t.Order, order), slices.ContainsFunc(order, func(m int64) bool { return t.isInvalid(m) != invalid(m) }):
 		case t.Serial:
 			serial = append(serial, t)
 		default:
@@ -56,8 +56,9 @@ func (r *References) repeatOf(t *Tally) *Tally {
 	return firstOther(r.runsInOrder(t.Order, t.isInvalid), t)
 }
 
-func firstOther(runs []*Tally, than *Tally) *Tally {
-	if i := slices.IndexFunc(runs, func(t *Tally) bool { return t != than }); i >= 0 {
+// firstOther returns the first of the runs that is not except, or nil. except may be nil.
+func firstOther(runs []*Tally, except *Tally) *Tally {
+	if i := slices.IndexFunc(runs, func(t *Tally) bool { return t != except }); i >= 0 {
 		return runs[i]
 	}
 	return nil
@@ -109,8 +110,9 @@ func (r *References) variationOf(t *Tally) (v variation) {
 // fields vary is a property of the service, so it holds for other messages too.
 func (r *References) knownVariation(eligible func(*Tally) bool) variation {
 	for i, t := range slices.Backward(r.Runs) {
+		// Two runs are each other's reverse. The earlier one is the original.
 		if reversed := r.reverseOf(t); reversed != nil && slices.Index(r.Runs, reversed) > i && eligible(t) {
-			return r.variationOf(r.runsInOrder(t.Order, t.isInvalid)[0])
+			return r.variationOf(r.runsInOrder(t.Order, t.isInvalid)[0]) // a serial run, if there is one
 		}
 	}
 	return variation{}

@@ -107,7 +107,8 @@ func (j *Judgement) Diagnoses(a *account.Account) (all []result.Finding) {
 	return all
 }
 
-// blamedText counts the messages of a difference. If rows name only an order, its first message stands for all.
+// blamedText counts the messages of a difference. If rows name only an order, all its writes are credited to its first
+// message, so the count is a lower bound.
 func (j *Judgement) blamedText(messages []int64) string {
 	if len(messages) > 0 && len(j.evidence.Tally.UnnamedTypes) > 0 {
 		return "at least " + messageCountText(messages)
@@ -200,12 +201,12 @@ func (j *Judgement) fixesForDoubts() (fix, orFix string) {
 	// unlisted names the differences that service.writes.effects does not list. provable names
 	// those among them that would prove a defect if it did.
 	var provable, unlisted []string
-	addsToUnlisted := false
+	hasUnlistedCounter := false
 	for i := range j.doubts {
 		d := &j.doubts[i]
 		if !d.IsEffect {
 			unlisted = append(unlisted, d.Name())
-			addsToUnlisted = addsToUnlisted || d.IsCounter
+			hasUnlistedCounter = hasUnlistedCounter || d.IsCounter
 		}
 		if !d.IsEffect && d.Doubt == "" {
 			provable = append(provable, d.Name())
@@ -216,7 +217,7 @@ func (j *Judgement) fixesForDoubts() (fix, orFix string) {
 	switch {
 	case len(provable) > 0:
 		return "if it is a business effect, put under service: " + writesLine(slices.Concat(rules.Effects, provable), rules.Ignore), ignore
-	case addsToUnlisted:
+	case hasUnlistedCounter:
 		return "if it is a business effect, " + lookForRaces + ", and " + countEffects, ignore
 	case len(unlisted) > 0:
 		return ignore, "if it is a business effect, " + countEffects
@@ -239,7 +240,7 @@ var plainName = regexp.MustCompile(`^[A-Za-z_][\w.]*$`)
 // writesLine returns service.writes as a line of YAML.
 func writesLine(effects, ignore []string) string {
 	var parts []string
-	for i, names := range [][]string{effects, ignore} {
+	addList := func(key string, names []string) {
 		var items []string
 		for _, name := range names {
 			if !plainName.MatchString(name) || strings.EqualFold(name, "null") {
@@ -251,8 +252,10 @@ func writesLine(effects, ignore []string) string {
 			}
 		}
 		if len(items) > 0 {
-			parts = append(parts, []string{"effects", "ignore"}[i]+": ["+strings.Join(items, ", ")+"]")
+			parts = append(parts, key+": ["+strings.Join(items, ", ")+"]")
 		}
 	}
+	addList("effects", effects)
+	addList("ignore", ignore)
 	return "writes: {" + strings.Join(parts, ", ") + "}"
 }

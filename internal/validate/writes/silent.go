@@ -47,5 +47,6 @@ func isBurst(seqs []int64, n int64) bool {
 	first := seqs[0]
 	last := seqs[len(seqs)-1]
 	rate := float64(len(seqs)-1) / float64(last-first+1)
-	return math.Pow(1-rate, float64(min(first, n-1-last))) < chance
+	shorterSide := min(first, n-1-last) // the number of messages before the burst, or after it
+	return math.Pow(1-rate, float64(shorterSide)) < chance
 }

@@ -12,7 +12,7 @@ import (
 // different orders compare directly. Its memory grows with the changed rows, so it is for drills.
 type Tally struct {
 	Rules *rows.Rules
-	Order Order // complete after End
+	Order Order // complete after endTally
 	rows.Run
 	Serial bool // it is a reference run with one message in flight at a time
 
@@ -24,13 +24,13 @@ type Tally struct {
 	// UnnamedTypes are the items of message.versions whose messages no row names. The writes
 	// of those messages are credited to an earlier message of their order.
 	UnnamedTypes []int
-	// InHand has the messages that the service held at a commit which names only their order: true if it held no other
-	// of that order. Unheld means that it held none at some such commit, as far as the proxy saw.
-	InHand map[int64]bool
-	Unheld bool
+	// A commit that names only a customer order is traced to the messages of that order which the service held at the
+	// time, as far as the proxy saw.
+	InHand map[int64]bool // the messages held at such a commit; true if a message was once the only one
+	Unheld bool           // at some such commit, the service held no message of the order
 
 	// An outbox is often ignored, and still shows whether a job has finished.
-	Ignored    []rows.Change       // those of ignored tables; nil if there were too many
+	Ignored    []rows.Change       // the changes of ignored tables; nil if there were too many
 	LastCommit map[int64]time.Time // by message, including those of ignored tables
 
 	Quiet time.Duration // how long the service had written nothing when it was stopped
@@ -90,7 +90,8 @@ func (t *Tally) QuietTime() time.Duration {
 		lags = append(lags, s.Last.Sub(s.First))
 	}
 	slices.Sort(lags)
-	return max(minQuiet, 4*lags[len(lags)/2])
+	medianLag := lags[len(lags)/2]
+	return max(minQuiet, 4*medianLag)
 }
 
 // endTally completes the tally of a run with n messages. unfinished has their sequence numbers.

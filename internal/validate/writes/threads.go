@@ -91,7 +91,7 @@ func (c *comparison) proveLostUpdate(d *rows.Difference, reference, repeated *Ta
 	if !d.InPlace || d.Writes > d.ReferenceWrites { // a repeated effect explains more
 		return false
 	}
-	if repeated == nil { // the reversed run has agreed
+	if repeated == nil { // no repetition was needed, since the reversed run agreed with the reference
 		repeated = reference
 	}
 	overlap := c.Tally.mayOverlap()
@@ -149,7 +149,8 @@ func (c *comparison) doubtOfOrder(d *rows.Difference, reference, repeated *Tally
 	}
 }
 
-// mayHaveDecidedEarly reports whether handlers that read before their neighbours committed could explain a difference.
+// mayHaveDecidedEarly reports whether a difference may come from a handler that read a row before a concurrent handler
+// committed. That cannot explain a message that has committed too often.
 func (c *comparison) mayHaveDecidedEarly(d *rows.Difference, reference *Tally) bool {
 	return c.wasConcurrent() && !c.Tally.RepeatsMessage(&reference.Run, d.Table, d.Repeated) && !c.isUnnamedRepeat(d, reference)
 }

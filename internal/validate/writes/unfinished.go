@@ -65,7 +65,8 @@ func (j *Judgement) markUnfinished(truth *account.Truth) {
 	truth.Job = j.job
 }
 
-// blameUnfinished counts the state of an unfinished row as a missing effect, even if it sorts after the final one.
+// blameUnfinished moves the blame from repeated to missing if all the repeated messages await the job. Package rows
+// may take a longer text for a repeated effect, but "pending" instead of "sent" is an effect that is still missing.
 func (j *Judgement) blameUnfinished(d *rows.Difference) {
 	isFinished := func(seq int64) bool { return !j.job.Unfinished[seq] }
 	if d.Column != "" && !d.IsCounter && !slices.ContainsFunc(d.Repeated, isFinished) {

@@ -80,13 +80,14 @@ func (e *Evidence) AsReference(truth *account.Truth, drillSeqOf func(seq int64) 
 		}
 		run.Records[drillSeqOf(seq)] = record
 	}
-	for offered := e.Messages.Account(truth).Offered; run.Sent < offered && drillSeqOf(run.Sent) == run.Sent; {
+	offered := e.Messages.Account(truth).Offered
+	for run.Sent < offered && drillSeqOf(run.Sent) == run.Sent {
 		run.Sent++
 	}
 	return run
 }
 
-// noteCompared records whether the reference runs had a number for every message of a drill.
+// noteCompared records in s.totals whether the reference runs tell how many effects each message should have.
 func (s *source) noteCompared(e *Evidence, truth *account.Truth) {
 	if e.Reference == nil || s.PerMessage > 0 {
 		return

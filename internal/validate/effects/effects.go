@@ -25,7 +25,7 @@ type Evidence struct {
 	IsBad     func(seq int64) bool // whether load.bad made a message invalid
 	TypeOf    func(seq int64) int  // a message's place in message.versions; nil if all have one type
 	Reference *Reference           // nil unless the run is a drill that is compared
-	// Leading means that only the sources with Leads show which messages were handled.
+	// Leading means that effects are the only evidence of which messages were handled; see Source.Leads.
 	Leading bool
 	// RowsCount means that the audit has marked the messages whose rows show no effect.
 	RowsCount bool
@@ -177,21 +177,20 @@ func (j *Judgement) judgeMessage(seq int64, counted []*source, truth *account.Tr
 			j.findMissing(s, seq, c, finished, truth)
 		}
 	}
+	invalidWasHandled := bad && truth.TookEffect(seq) && !j.evidence.RowsCount
+	validLacksEffect := !bad && finished && sourcesWithout > 0 && !truth.Job.Awaits(seq)
 	switch {
 	case bad && sourcesWithout < len(counted):
 		truth.HadEffect(seq)
-	case bad && truth.TookEffect(seq) && !j.evidence.RowsCount, !bad && finished && sourcesWithout > 0 && !truth.Job.Awaits(seq):
+	case invalidWasHandled, validLacksEffect:
 		truth.NoEffect(seq)
 	}
 }
 
-// needsNone reports whether a message is of a type without effects in the source.
-func (s *source) needsNone(seq int64) bool { return s.isExempt(seq) && s.expect(seq).Effects == 0 }
-
 // mayHaveNone reports whether a message needs no effect in a source, or came late and may have been skipped on purpose.
-// It notes the latter.
+// If a late message lacks an expected effect, it is added to s.skipped.
 func (j *Judgement) mayHaveNone(s *source, seq int64, truth *account.Truth) bool {
-	if s.needsNone(seq) {
+	if s.isExempt(seq) && s.expect(seq).Effects == 0 {
 		return true
 	}
 	c := s.Count(seq)
@@ -228,23 +227,21 @@ func (j *Judgement) markRepeated(s *source, seq int64, c Count, truth *account.T
 // message had used its idempotency key, the effect is missing for certain, and the call shows that
 // the message was handled.
 func (j *Judgement) findMissing(s *source, seq int64, c Count, finished bool, truth *account.Truth) {
-	if !c.KeyTaken || c.Effects >= max(s.PerMessage, s.totals.Most) {
-		switch {
-		case !finished || c.Effects >= s.expect(seq).Effects:
-		case truth.Job.Awaits(seq):
-			s.awaited = append(s.awaited, seq)
-		case c.Effects == 0 && j.evidence.Profile.Expect.WithoutEffect != nil: // that limit decides
-		case s.expect(seq).Certainty == Certain:
-			s.missing = append(s.missing, seq)
+	switch {
+	case c.KeyTaken && c.Effects < max(s.PerMessage, s.totals.Most):
+		if j.evidence.Leading && !truth.Handled(seq) {
+			truth.Effects(seq, 1, 0)
 		}
-		return
+		truth.Incomplete(seq)
+		j.explained[seq] |= account.WithoutEffect
+		s.keyTaken = append(s.keyTaken, seq)
+	case !finished || c.Effects >= s.expect(seq).Effects: // nothing is missing so far
+	case truth.Job.Awaits(seq):
+		s.awaited = append(s.awaited, seq)
+	case c.Effects == 0 && j.evidence.Profile.Expect.WithoutEffect != nil: // expect.without_effect decides
+	case s.expect(seq).Certainty == Certain:
+		s.missing = append(s.missing, seq)
 	}
-	if j.evidence.Leading && !truth.Handled(seq) {
-		truth.Effects(seq, 1, 0)
-	}
-	truth.Incomplete(seq)
-	j.explained[seq] |= account.WithoutEffect
-	s.keyTaken = append(s.keyTaken, seq)
 }
 
 // markMissing marks the messages that lack an effect in a source, unless the evidence is

@@ -10,7 +10,7 @@ import (
 // Run has the valid messages that a run without faults has finished, by their drillSeq (see writes.Order).
 type Run struct {
 	Records  map[int64]Record
-	Sent     int64 // it had the first so many messages of a drill
+	Sent     int64 // the run has sent the messages 0 to Sent-1 of a drill
 	Reversed bool
 }
 
@@ -43,7 +43,7 @@ type pattern struct {
 	varies       bool // one message had different numbers in two runs
 }
 
-// With returns the reference that has a further run.
+// With returns a copy of the reference that includes a further run.
 func (r *Reference) With(run *Run) *Reference {
 	next := &Reference{runs: []*Run{run}, patterns: map[typeInSource]pattern{}}
 	if r != nil {
@@ -63,7 +63,7 @@ func (r *Reference) With(run *Run) *Reference {
 	return next
 }
 
-// recorded returns the number of a message in the first run that has finished it.
+// recorded returns how many effects a message had in a source, in the first run that has finished the message.
 func (r *Reference) recorded(source string, drillSeq int64) (n int, found bool) {
 	for _, run := range r.runs {
 		if n, found = run.Records[drillSeq].Effects[source]; found {
@@ -115,8 +115,8 @@ const (
 	Certain
 )
 
-// expect returns the expectation for a message. If others of its type have other numbers, those may depend on their
-// order or on chance, which a reversed run rules out.
+// expect returns the expectation for a message. If the messages of its type differ in their number of effects, that
+// number may depend on their order or on chance. It is then certain only once a reversed run has confirmed it.
 func (r *Reference) expect(source string, drillSeq int64, messageType int) Expectation {
 	if r == nil {
 		return Expectation{}

@@ -10,8 +10,8 @@ import (
 
 // This file allows for message.versions: a service may charge only for a payment, and mail only about a shipment.
 
-// ExemptTypes returns a test for the messages that need no effect in the source, since only other types
-// have any there. It learns that from some valid messages. typeOf may be nil.
+// ExemptTypes returns a function that reports whether a message needs no effect in the source: no valid message of its
+// type has an effect there, while another type does. If typeOf is nil, no message is exempt.
 func (s *Source) ExemptTypes(typeOf func(seq int64) int, valid iter.Seq[int64]) func(seq int64) bool {
 	hasEffects := map[int]bool{}
 	for seq := range valid {

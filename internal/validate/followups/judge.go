@@ -30,7 +30,7 @@ func Judge(e Evidence, truth *account.Truth) Judgement {
 			j.pairs = append(j.pairs, newRunPair(e.Drill, reference))
 		}
 	}
-	all := Judgement{job: truth.Job}
+	all := Judgement{job: truth.Job, missed: e.Missed}
 	for _, name := range slices.Sorted(maps.Keys(j.routes)) {
 		all.routes = append(all.routes, j.judgeRoute(j.routes[name]))
 	}
@@ -40,7 +40,6 @@ func Judge(e Evidence, truth *account.Truth) Judgement {
 	for seq := range all.lostMessages() {
 		truth.Incomplete(seq)
 	}
-	all.missed = e.Missed
 	return all
 }
 
@@ -66,13 +65,13 @@ const (
 	stillComing   // the service was not waited for long enough
 	maybeIntended // the service may have meant to publish something else, or nothing
 	notCompared   // it is unknown whether the message wrote the same as without a fault
-	fewerUntraced // of the events that name no message
+	fewerUntraced // there are fewer untraced events than without a fault
 
 	// These leave the events unchecked.
-	varying
-	unconfirmed
-	untraced
-	unseen // the proxy has missed some publishes
+	varying     // whether the message has an event may depend on order or on time
+	unconfirmed // the broker may not have taken the event
+	untraced    // the route's events name no message
+	unseen      // the proxy has missed some publishes
 )
 
 func (state eventState) isInconclusive() bool { return state > lost && state < varying }
@@ -80,7 +79,7 @@ func (state eventState) isInconclusive() bool { return state > lost && state < v
 // routeJudgement has the messages of each state, on one route.
 type routeJudgement struct {
 	name     string
-	messages map[eventState][]int64
+	messages map[eventState][]int64 // a key with a nil value is a state of the whole route
 	// got and want count the events that name no message. want is 0 for other routes, and if it varies.
 	got, want int
 }
@@ -113,6 +112,8 @@ func (j *judge) judgeRoute(r *route) routeJudgement {
 	return found
 }
 
+// judgeMessage decides whether a message lacks an event. A service may rightly publish nothing after another decision,
+// so the message is compared only with the reference runs in which it wrote the same rows.
 func (j *routeJudge) judgeMessage(seq int64, m *Message) eventState {
 	if !j.lacksEvents(m) {
 		if m.Events[j.name].Unconfirmed {
@@ -136,7 +137,7 @@ func (j *routeJudge) judgeMessage(seq int64, m *Message) eventState {
 		return j.judgeMissing(seq, m, alike[withEvent])
 	case j.eventsPerMessage[m.Shape] > 0 && !j.hasSubstituteEvent(j.route, seq, m):
 		return varying
-	default: // it has decided otherwise, as when a version is stale or the stock is sold out
+	default: // the service has decided otherwise, as when a version is stale or the stock is sold out
 		return notMissing
 	}
 }
@@ -235,9 +236,8 @@ func (e *Evidence) findOutOfOrder() map[int64]bool {
 		return found
 	}
 	earlier := map[int64][]int64{} // by order
-	for _, seq := range slices.SortedFunc(maps.Keys(e.Drill.Messages), func(a, b int64) int {
-		return e.Drill.Messages[a].Began().Compare(e.Drill.Messages[b].Began())
-	}) {
+	byBegin := func(a, b int64) int { return e.Drill.Messages[a].Began().Compare(e.Drill.Messages[b].Began()) }
+	for _, seq := range slices.SortedFunc(maps.Keys(e.Drill.Messages), byBegin) {
 		order, version := e.OrderVersion(seq)
 		for _, other := range earlier[order] {
 			if _, theirs := e.OrderVersion(other); theirs > version {

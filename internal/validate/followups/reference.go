@@ -12,7 +12,7 @@ import (
 // Reference is what a service publishes without a fault.
 type Reference struct {
 	runs      []*Run
-	routes    map[string]*route // those with traced events, and not with copies
+	routes    map[string]*route // the routes whose events name a message, except those to retry or parking queues
 	shapes    map[string]bool   // of the messages' first commits
 	revisited map[string]bool
 }
@@ -169,12 +169,12 @@ func (ref *Reference) Wait(drill *Run) (wait time.Duration) {
 }
 
 func (ref *Reference) waitOn(r *route, drill *Run) (wait time.Duration) {
-	usual := usualShapes(drill, r.name)
+	majority := majorityByShape(drill, r.name)
 	for drillSeq, m := range drill.Messages {
 		if !r.lacksEvents(m) || ref.hasSubstituteEvent(r, drillSeq, m) || ref.wasCopied(m) {
 			continue
 		}
-		isUsualForNewShape := !ref.shapes[m.Shape] && usual[m.Shape]
+		isUsualForNewShape := !ref.shapes[m.Shape] && majority[m.Shape] > 0
 		isDue := r.eventsPerMessage[m.Shape] > 0 || isUsualForNewShape
 		mayHaveRelay := !r.isDirect || len(m.outboxTables(ref.revisited)) > 0
 		switch {
@@ -187,8 +187,8 @@ func (ref *Reference) waitOn(r *route, drill *Run) (wait time.Duration) {
 	return wait
 }
 
-// usualShapes returns the shapes with which most messages of a run have an event on a route.
-func usualShapes(run *Run, name string) map[string]bool {
+// majorityByShape returns, for each shape, the messages with an event on a route minus the messages without one.
+func majorityByShape(run *Run, name string) map[string]int {
 	surplus := map[string]int{}
 	for _, m := range run.Messages {
 		if m.Events[name].Count > 0 {
@@ -197,11 +197,7 @@ func usualShapes(run *Run, name string) map[string]bool {
 			surplus[m.Shape]--
 		}
 	}
-	usual := map[string]bool{}
-	for shape, n := range surplus {
-		usual[shape] = n > 0
-	}
-	return usual
+	return surplus
 }
 
 // wasCopied reports whether a message without a commit has gone to a retry or parking queue.

@@ -71,7 +71,7 @@ func (j *Judgement) Report(res *result.Result, f *validate.Findings) {
 			summary.Checked = append(summary.Checked, r.name)
 		}
 	}
-	for state := lost + 1; state <= unseen; state++ {
+	for state := pending; state <= unseen; state++ { // only the first undecided state that occurs is reported
 		i := slices.IndexFunc(j.routes, func(r routeJudgement) bool { _, has := r.messages[state]; return has })
 		if i < 0 {
 			continue

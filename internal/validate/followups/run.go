@@ -40,7 +40,7 @@ type Message struct {
 	written written
 }
 
-// Events are those of one message on one route.
+// Events summarises the events of one message on one route.
 type Events struct {
 	Count int // of distinct events that the broker has not refused
 	First time.Time
@@ -48,7 +48,7 @@ type Events struct {
 	Unconfirmed bool // the broker may not have taken one of them
 	Shared      bool // one names other messages too
 	SameID      bool // one has the id of the message
-	SameBody    bool // one has its body
+	SameBody    bool // one has the body of the message
 	CameBack    bool // the message was delivered again after such a publish, as after a retry
 }
 

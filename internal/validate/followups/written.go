@@ -26,7 +26,8 @@ const (
 	replaced // the old value of an updated number
 )
 
-// written has the values that a message has written, in the order of its commits.
+// written has the values that a message has written to each field, in the order of its commits, each ended by "\x00".
+// The field of a whole row has a "+" for each row. An empty text means that blankIdentifiers has dropped the values.
 type written map[field]string
 
 // AddRows records what each message of the run has written.
@@ -67,7 +68,7 @@ func (w written) addChange(c *rows.Change, columns map[string]rows.Column, rules
 	}
 }
 
-// addUpdate keeps a number as a difference, which does not depend on the order of the messages.
+// addUpdate records an updated column. For a number it records the amount added, which message order does not change.
 func (w written) addUpdate(c *rows.Change, column, text string) {
 	if i := slices.IndexFunc(c.Old, func(v rows.Value) bool { return v.Column == column }); i >= 0 {
 		from, fromErr := strconv.ParseFloat(c.Old[i].Text, 64)
@@ -130,7 +131,7 @@ func newRunPair(drill, reference *Run) *runPair {
 			}
 		}
 	}
-	const minDiffering = 3
+	const minDiffering = 3 // messages
 	for f, n := range differing {
 		p.noise[f] = n >= minDiffering && !wasEqual[f] && f.kind != replaced
 	}

@@ -33,6 +33,7 @@ func TooWeak(res *result.Result, drill *profile.Profile) bool {
 	return slices.ContainsFunc(res.Thresholds, func(t result.ThresholdOutcome) bool { return !t.OK })
 }
 
+// measuresLoadOrFault reports whether a missed threshold shows a weak load or fault, and no defect of the workers.
 func measuresLoadOrFault(t profile.Threshold, res *result.Result, drill *profile.Profile) bool {
 	switch t.Path {
 	case "messages.applied": // under the drill's full load, too few mean that the workers parked or ignored valid messages

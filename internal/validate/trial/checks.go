@@ -204,7 +204,7 @@ func (t *Trial) checkRecovery() result.Check {
 		return t.checkProducerRecovery(c, res.Phases[i].EndSeconds)
 	}
 	load := res.Phases[i]
-	if t.CatchUp { // an early end does not lower the bar
+	if t.CatchUp { // the load may have ended early, but the requirement follows from its planned duration
 		load.EndSeconds = load.StartSeconds + t.Profile.Load.Duration.Seconds()
 	}
 	secondsBefore := t.Profile.Load.Warmup.Seconds() + (res.Faults[0].StartSeconds - load.StartSeconds)
@@ -235,13 +235,13 @@ func (t *Trial) checkRecovery() result.Check {
 // checkProducerRecovery is checkRecovery for a producer, which must publish a request that was due
 // after its faults.
 func (t *Trial) checkProducerRecovery(c result.Check, loadEnd float64) result.Check {
-	healed := 0.0
-	last := t.Result.Requests.LastPublishedDueSeconds
+	faultsEnd := 0.0
+	lastPublishedDue := t.Result.Requests.LastPublishedDueSeconds
 	for _, f := range t.Result.Faults {
-		healed = max(healed, f.EndSeconds)
+		faultsEnd = max(faultsEnd, f.EndSeconds)
 	}
-	switch after := loadEnd - healed; {
-	case last != nil && *last >= healed:
+	switch after := loadEnd - faultsEnd; {
+	case lastPublishedDue != nil && *lastPublishedDue >= faultsEnd:
 		return c.With(result.CheckPass, "a request after the fault was published")
 	case after < minRecoveryLoadSeconds:
 		return c.With(result.CheckUnknown, "only %.1f s of load followed the fault", max(0, after))

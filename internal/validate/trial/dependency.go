@@ -10,7 +10,7 @@ import (
 	"spillway/internal/validate/effects"
 )
 
-// This file has what only an outage of the dependency shows.
+// This file has the checks for an outage of the HTTP dependency that the service calls.
 
 // hitDependency is not applicable to a service whose messages cause no call.
 func hitDependency(res *result.Result) result.Check {
@@ -43,8 +43,8 @@ func (t *Trial) checkCallLoops(c result.Check) result.Check {
 	}
 }
 
-// A service retries at once if none of its first quickRetries added a delay, and a message had manyRetries.
-// Later retries prove nothing, since they wait behind each other in the work queue.
+// A service retries at once if some message had at least manyRetries retries, and none of the first quickRetries added
+// a delay. Later retries prove nothing, since they wait behind each other in the work queue.
 const (
 	quickRetries = 4
 	manyRetries  = 6
@@ -64,8 +64,8 @@ func retriesAtOnce(res *result.Result) bool {
 	})
 }
 
-// allowPendingRetries replaces the check of progress while messages are left. A handler that sleeps before
-// its retry looks like one that is stuck, and the message may yet be dropped.
+// allowPendingRetries makes c, the check of progress, unknown if the drill awaits retries and messages are left. A
+// handler that sleeps before its retry looks like one that is stuck, and the message may yet be dropped.
 func (t *Trial) allowPendingRetries(c result.Check) result.Check {
 	res := t.Result
 	consumerGone := res.HasFinding(result.CodeNoReconnect, result.CodeConsumerTimeout) && c.Status == result.CheckFail

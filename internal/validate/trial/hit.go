@@ -34,12 +34,16 @@ func noFault(*result.Result) result.Check {
 	return faultCheck.With(result.CheckNotApplicable, "the drill has no fault")
 }
 
-// hitIf passes if n, the count of what, is positive. Otherwise the fault missed: the check is
-// unknown, and gives the fault's error as the reason, or else miss.
+// hitIf passes if n, the count of what, is positive. Otherwise the fault missed, for the reason miss.
 func hitIf(res *result.Result, n int64, what, miss string) result.Check {
 	if n > 0 {
 		return faultCheck.With(result.CheckPass, "%s: %s", what, numberText(n))
 	}
+	return faultMissed(res, miss)
+}
+
+// faultMissed returns an unknown check. Its reason is the fault's error, if there is one, or else miss.
+func faultMissed(res *result.Result, miss string) result.Check {
 	failure, _ := res.FindingMessage(result.CodeFaultFailed)
 	return faultCheck.With(result.CheckUnknown, "%s", cmp.Or(failure, miss))
 }
@@ -64,7 +68,7 @@ func hitCrash(res *result.Result) result.Check {
 	acks := res.Service != nil && slices.ContainsFunc(res.Service.Consumers, func(c result.ServiceConsumer) bool { return c.Acked > 0 })
 	switch {
 	case res.Evidence().Count(profile.CounterProcessesEnded) == 0:
-		return hitIf(res, 0, "", "the service was not killed")
+		return faultMissed(res, "the service was not killed")
 	case inHand == 0:
 		return faultCheck.With(result.CheckUnknown,
 			"the kill did not hit a consumer at work: it needs messages in hand, on Kafka just after an offset commit, "+
@@ -176,13 +180,13 @@ func hitOvertaken(res *result.Result) result.Check {
 }
 
 func hitRepeated(res *result.Result) result.Check {
-	switch failed := res.Evidence().Count(profile.CounterCommitsFailed); {
-	case failed == 0:
+	switch repeated := res.Evidence().Count(profile.CounterRequestsRepeated); {
+	case res.Evidence().Count(profile.CounterCommitsFailed) == 0:
 		return hitFailedCommits(res)
-	case res.Evidence().Count(profile.CounterRequestsRepeated) == 0 && res.Requests.Unknown == 0:
+	case repeated == 0 && res.Requests.Unknown == 0:
 		return faultCheck.With(result.CheckNotApplicable, "no request failed, so none was repeated; if the API is idempotent, set request.idempotent")
 	default:
-		return hitIf(res, res.Evidence().Count(profile.CounterRequestsRepeated), "requests repeated", "no request was repeated")
+		return hitIf(res, repeated, "requests repeated", "no request was repeated")
 	}
 }
 

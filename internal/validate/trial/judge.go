@@ -91,8 +91,8 @@ var setupWarnings = []string{
 	result.CodeAsynchronousCommit, result.CodeRowSecurityBypassed, result.CodeVersionWithoutEffect,
 }
 
-// suspectedSetup returns the finding that the broker refused the service or that the messages had no effect,
-// in a drill without faults. What follows from that says nothing about the service.
+// suspectedSetup returns a finding that points to a wrong set-up, such as a broker that refuses the service, or nil.
+// It applies only to a drill without faults, whose failed checks then say nothing about the service.
 func (t *Trial) suspectedSetup() *result.Finding {
 	for _, code := range []string{result.CodeBrokerRefused, result.CodeSetupSuspect, result.CodeConstraintViolations} {
 		if f, found := t.Result.Finding(code); found && len(t.Profile.Faults) == 0 {
@@ -188,7 +188,7 @@ func (t *Trial) failureDiagnoses() []result.Finding {
 	})
 }
 
-// asFindings returns a finding for each failed check that no other finding of the failure states.
+// asFindings returns a finding for each failed check, unless a diagnosis or a missed threshold already reports it.
 func (t *Trial) asFindings(failed result.Checks) (all []result.Finding) {
 	for _, c := range failed {
 		diagnosed := slices.ContainsFunc(t.failureDiagnoses(), func(f result.Finding) bool { return f.Code == c.Finding.Code })
@@ -227,16 +227,7 @@ func (t *Trial) problemsOf(failures []result.Finding) []result.Problem {
 func (t *Trial) invalidReason() string {
 	res := t.Result
 	m := &t.Result.Messages
-	invalid := t.findingsWhere(func(f result.Finding) bool {
-		if f.Code == result.CodeFaultFailed {
-			return t.stopsServer
-		}
-		judged := []string{
-			result.CodeThreshold, result.CodeExpectation, result.CodeFaultWithoutEvidence,
-			result.CodeFaultMissing, result.CodeTooFewSamples, result.CodeDrainTooShort,
-		}
-		return f.Severity == result.Error && !f.IsHostIssue() && !result.IsDiagnosis(f.Code) && !slices.Contains(judged, f.Code)
-	})
+	invalid := t.findingsWhere(t.invalidatesRun)
 	switch {
 	case res.Interrupted():
 		return "interrupted"
@@ -251,6 +242,17 @@ func (t *Trial) invalidReason() string {
 	default:
 		return ""
 	}
+}
+
+func (t *Trial) invalidatesRun(f result.Finding) bool {
+	if f.Code == result.CodeFaultFailed {
+		return t.stopsServer
+	}
+	judgedElsewhere := []string{
+		result.CodeThreshold, result.CodeExpectation, result.CodeFaultWithoutEvidence,
+		result.CodeFaultMissing, result.CodeTooFewSamples, result.CodeDrainTooShort,
+	}
+	return f.Severity == result.Error && !f.IsHostIssue() && !result.IsDiagnosis(f.Code) && !slices.Contains(judgedElsewhere, f.Code)
 }
 
 // effectsText names where effects were counted, if the drill has provoked a duplicate.

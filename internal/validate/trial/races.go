@@ -2,8 +2,8 @@ package trial
 
 import "spillway/internal/result"
 
-// JudgeRaces decides what a drill with two instances adds to its pass with one. The service may be meant to run
-// alone, so a defect is only a warning. res is nil if the instances did not start.
+// JudgeRaces judges the rerun with two instances of a drill that has passed with one. res is nil if the instances did
+// not start. The service may be meant to run alone, so a defect is only a warning.
 func JudgeRaces(status Status, summary string, res *result.Result) (c result.Check, warnings []result.Finding) {
 	const setCount = "if it runs more than once, set service.count: 2, or else service.count: 1"
 	c.Name = result.CheckRaces

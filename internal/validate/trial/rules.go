@@ -41,9 +41,9 @@ var consumerRules = map[string]rules{
 	"crash-before-ack":      {hit: hitCrash, summary: summaryCrash},
 	"crash-after-commit":    {hit: hitHeldCommit, summary: summaryHeld("SIGKILL after")},
 	"lost-commit-response":  {hit: hitHeldCommit, summary: summaryHeld("no response to")},
-	"serialization-failure": {hit: hitFailedCommits, summary: summaryFailedCommits},
-	Deadlock:                {hit: hitDeadlock, summary: summaryDeadlock},
-	"lost-response":         {hit: hitLostResponse, summary: summaryLostResponses},
+	"serialization-failure": {hit: hitFailedCommits, summary: summaryCount(profile.CounterCommitsFailed, "commit", "failed: nothing lost")},
+	Deadlock:                {hit: hitDeadlock, summary: summaryCount(profile.CounterStatementsFailed, "statement", "failed: nothing lost")},
+	"lost-response":         {hit: hitLostResponse, summary: summaryCount(profile.CounterResponsesLost, "response", "dropped: nothing lost")},
 	PoisonMessage:           {hit: hitPoison, summary: summaryPoison, poisons: true},
 	DatabaseOutage:          {hit: hitServer("the service did not notice the outage"), summary: summaryOutage, stopsServer: true, mustRecover: true},
 	DependencyOutage:        {hit: hitDependency, summary: summaryDependency, mustRecover: true, awaitsRetries: true},
@@ -74,7 +74,7 @@ var producerRules = map[string]rules{
 }
 
 // producerFaultRules returns the rules for a drill of a producer with a fault. fault summarises
-// what the fault has done.
+// what the fault has done. The drill has hit only if hit passes and every one of its faults has left evidence.
 func producerFaultRules(hit func(*result.Result) result.Check, fault func(*Trial) string) rules {
 	hitByAll := func(res *result.Result) result.Check {
 		c := hit(res)

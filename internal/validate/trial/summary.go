@@ -12,13 +12,7 @@ import (
 
 func numberText(n int64) string { return result.NumberText(float64(n)) }
 
-// countText returns a number with its noun, such as "1 ack" or "3 acks".
-func countText(n int64, noun string) string {
-	if n == 1 {
-		return "1 " + noun
-	}
-	return numberText(n) + " " + noun + "s"
-}
+func countText(n int64, noun string) string { return result.Plural(int(n), noun) }
 
 func fixedSummary(text string) func(*Trial) string {
 	return func(*Trial) string { return text }
@@ -68,14 +62,6 @@ func summaryHeld(what string) func(*Trial) string {
 	}
 }
 
-func summaryFailedCommits(t *Trial) string {
-	return countText(t.Result.Evidence().Count(profile.CounterCommitsFailed), "commit") + " failed: nothing lost"
-}
-
-func summaryDeadlock(t *Trial) string {
-	return countText(t.Result.Evidence().Count(profile.CounterStatementsFailed), "statement") + " failed: nothing lost"
-}
-
 func summaryPoison(t *Trial) string {
 	res := t.Result
 	var parts []string
@@ -122,19 +108,16 @@ func summaryBlocked(t *Trial) string {
 	return text + ", nothing lost"
 }
 
-func summaryLostResponses(t *Trial) string {
-	return countText(t.Result.Evidence().Count(profile.CounterResponsesLost), "response") + " dropped: nothing lost"
-}
-
 func summaryRefused(t *Trial) string {
 	return "publishes refused " + countText(t.Result.Evidence().Count(blockEvidence...), "time")
 }
 
 func summaryRepeated(t *Trial) string {
-	if n := t.Result.Evidence().Count(profile.CounterRequestsRepeated); !t.Profile.Request.Idempotent {
+	n := t.Result.Evidence().Count(profile.CounterRequestsRepeated)
+	if !t.Profile.Request.Idempotent {
 		return countText(n, "failed request") + " repeated (request.idempotent repeats the others too)"
 	}
-	return summaryCount(profile.CounterRequestsRepeated, "request", "repeated")(t)
+	return countText(n, "request") + " repeated"
 }
 
 // summaryOutageOf says how long an outage the producer has survived.

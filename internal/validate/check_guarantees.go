@@ -100,11 +100,11 @@ func (j checker) checkLoss() result.Check {
 	if f, found := j.findViolation(result.CodeLost, result.CodeRowsSkipped, result.CodeEventsMismatch); found {
 		return c.FailedBy(f)
 	}
-	_, disputed := j.result.FindingMessage(result.CodeAccount)
-	silent, _ := j.result.FindingMessage(result.CodeEffectsNotChecked)
+	accountIsInvalid := j.result.HasFinding(result.CodeAccount)
+	whyEffectsUnchecked, _ := j.result.FindingMessage(result.CodeEffectsNotChecked)
 	switch {
-	case disputed || !j.result.Known("messages.lost") || j.messages.NotAudited+j.messages.Settled > 0:
-		return c.With(result.CheckUnknown, "%s", j.whyUnknown(cmp.Or(silent, "the run was not audited")))
+	case accountIsInvalid || !j.result.Known("messages.lost") || j.messages.NotAudited+j.messages.Settled > 0:
+		return c.With(result.CheckUnknown, "%s", j.whyUnknown(cmp.Or(whyEffectsUnchecked, "the run was not audited")))
 	case j.profile.ServiceAlreadyRunning() && j.messages.QueuedAtEnd > 0:
 		return c.With(result.CheckUnknown, "%s messages count as queued, but the queues of a running service are not read",
 			result.CountText(j.messages.QueuedAtEnd))
@@ -164,8 +164,8 @@ func (j checker) effectSource() string {
 	return strings.Join(sources, " or ")
 }
 
-// writesLeftOut reports whether effects were counted only outside PostgreSQL, although the profile has the
-// service's writes judged too.
+// writesLeftOut reports whether the run has counted effects outside PostgreSQL, such as mails, but has not compared the
+// service's database writes as the profile asks. A wrong write would then go unnoticed.
 func (j checker) writesLeftOut() bool {
 	c := j.result.Commits()
 	return len(j.result.Counted()) > 0 && j.profile.ComparesWrites() && c != nil && len(c.Tables) > 0 && !c.Compared && !j.profile.Service.Done.CountsEffects()
@@ -192,8 +192,10 @@ func EffectSource(p *profile.Profile) string {
 	}
 	var tables []string
 	for _, match := range tableName.FindAllStringSubmatch(p.Service.Done.Effects, -1) {
-		if match[2] == "" && !slices.Contains(tables, match[1]) {
-			tables = append(tables, match[1])
+		name := match[1]
+		hasParenthesis := match[2] != ""
+		if !hasParenthesis && !slices.Contains(tables, name) {
+			tables = append(tables, name)
 		}
 	}
 	if len(tables) == 0 {
@@ -265,8 +267,9 @@ func (j checker) checkOrder() result.Check {
 	}
 }
 
-// whyUneven returns why the effects of a source cannot be judged, if their number differs between
-// messages. It takes the first source for which matters is true, and returns "" if there is none.
+// whyUneven returns why the effects in some source, such as the mails, cannot be judged, or "" if all can. The usual
+// reason is that messages have different numbers of effects. matters reports whether those numbers could hide the
+// defect that the caller checks for. Its perMessage is service.done.per_message, or 0 if that is not set.
 func (j checker) whyUneven(matters func(e *result.Effects, perMessage int) bool) string {
 	for _, e := range j.result.Counted() {
 		switch perMessage := j.profile.Service.Done.PerMessage.Of(e.Source); {
@@ -285,7 +288,7 @@ func (j checker) whyUneven(matters func(e *result.Effects, perMessage int) bool)
 
 // mayLackEffects reports whether messages have fewer effects than others, and nothing says whether they may.
 func (j checker) mayLackEffects(e *result.Effects, perMessage int) bool {
-	if e.Fewest == 0 && j.profile.Expect.WithoutEffect != nil {
+	if e.Fewest == 0 && j.profile.Expect.WithoutEffect != nil { // that limit judges the messages without any effect
 		return e.Uneven(perMessage)
 	}
 	if perMessage == 0 {

@@ -27,13 +27,14 @@ func (j checker) checkThresholds() (all result.Checks) {
 // expectation is a key of the profile's expect section that limits a count. The guarantees have
 // their limits in the checks of their own.
 type expectation struct {
-	key, count string
-	limit      *int64 // nil disables the check
-	found      int64
-	exact      bool
-	where      string         // the queues that hold the messages; "" if unknown
-	unknown    result.Finding // why found proves nothing; zero if it is the whole count
-	atLeast    bool           // with unknown: found is a lower bound
+	key     string // under expect
+	count   string // name of the count in the evidence
+	limit   *int64 // nil disables the check
+	found   int64
+	exact   bool           // a count below the limit fails too
+	where   string         // the queues that hold the messages; "" if unknown
+	unknown result.Finding // why found proves nothing; zero if it is the whole count
+	atLeast bool           // despite unknown, found is a lower bound, so it fails if it is above the limit
 }
 
 func (j checker) checkExpectations() (all result.Checks) {

@@ -21,13 +21,14 @@ func (j checker) withProducerChecks(consumer result.Checks) result.Checks {
 		consumer = result.Checks{result.Check{Name: result.CheckLoss}.With(result.CheckUnknown,
 			"the run follows an event only to the queue; set service.done to check its consumer")}
 	}
-	return append(result.Checks{
+	producer := result.Checks{
 		j.checkEvents(),
 		j.checkWithoutOrder(result.CheckPhantoms, result.CodeEventWithoutOrder, j.result.Publish.EventsWithoutOrder, "every event has its order"),
 		j.checkWithoutOrder(result.CheckAcceptance, result.CodeAcceptedWithoutOrder, requests.AcceptedWithoutOrder, "every accepted request has its order"),
 		j.checkEventIDs(),
 		j.checkResponses(),
-	}, append(j.checkRepeatedRequests(), consumer...)...)
+	}
+	return slices.Concat(producer, j.checkRepeatedRequests(), consumer)
 }
 
 func (j checker) checkEvents() result.Check {
@@ -60,6 +61,8 @@ func (j checker) checkEvents() result.Check {
 
 const setCommitted = "set service.committed to a query for the committed orders"
 
+// checkWithoutOrder checks that no event, or no accepted request, lacks its order. A finding with the code fails the
+// check. count is nil if the run could not count such cases, and passed is the evidence of a pass.
 func (j checker) checkWithoutOrder(name, code string, count *int64, passed string) result.Check {
 	c := result.Check{Name: name}
 	if f, found := j.findViolation(code); found {
@@ -119,7 +122,7 @@ func (j checker) checkResponses() result.Check {
 		return c.With(result.CheckFail, "%s of %s requests had no 2xx response (%s)",
 			result.CountText(failed), result.CountText(j.messages.Offered), requests.StatusText()).
 			WithFix("see the service's log, list an ordinary status in request.refusal or request.success, or allow a number in expect.confirmed_shortage")
-	case failed > *limit:
+	case failed > *limit: // only the requests that broke on a reused connection take it over the limit
 		why, _ := j.result.FindingMessage(result.CodeConnectionReused)
 		return c.With(result.CheckUnknown, "%s", why)
 	default:

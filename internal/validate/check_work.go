@@ -14,6 +14,8 @@ import (
 
 // This file has the checks of how the consumers finished their work.
 
+// checkAcks checks that a user's service acks what it applies. Unacked counts the applied messages that are still in
+// the work queue. They may be duplicates, so only NeverAcked, the part with a proven missing ack, can fail the check.
 func (j checker) checkAcks() result.Check {
 	c := result.Check{Name: result.CheckAcks}
 	never := j.messages.NeverAcked

@@ -30,7 +30,7 @@ type TableWrite struct {
 	Naming    []string // the columns that name a message
 }
 
-// Finding returns the report for result.CodeSetupSuspect or result.CodeNoKnownID. logged means that an error is quoted too.
+// Finding returns the report for result.CodeSetupSuspect or result.CodeNoKnownID. See Fix for logged.
 func (e *FirstMessages) Finding(code string, logged bool) result.Finding {
 	what := NoEffect
 	if code == result.CodeNoKnownID {
@@ -107,7 +107,8 @@ func firstNames(names []string, n int) string {
 	return text
 }
 
-// Fix returns what to change. logged means that an error is quoted too.
+// Fix returns what to change. logged means that the run also reports a logged error. The advised key 207{{seq 7}} is a
+// number that is long enough to name a message; see docs/reference/commits.md.
 func (e *FirstMessages) Fix(logged bool) string {
 	p := e.Profile
 	body := result.Plain(cmp.Or(strings.Join(p.Message.Bodies(), ", "), p.Request.Body, "message.body"))

@@ -38,7 +38,7 @@ func (f *Findings) Progress(e Progress, res *result.Result, p *profile.Profile) 
 	done := e.rateText(e.Done)
 	switch who := res.Signals.FellBehind; {
 	case who == "":
-	case res.NotTaken() > 0: // they are in no backlog, so its size is unknown
+	case res.NotTaken() > 0: // requests that were not taken wait nowhere, so the size of the backlog is unknown
 		f.Warn(result.CodeFellBehind, "%s requests/s were offered, but only %s were processed each second during the load: %s were not taken",
 			offered, done, result.CountText(res.NotTaken()))
 	case who == result.BehindProducer:
@@ -89,16 +89,17 @@ func (e *Progress) whoFellBehind(res *result.Result, p *profile.Profile) string 
 		return result.BehindConsumers
 	case !e.exceedsTolerance(unfinished, offered):
 		return ""
-	case unsent > unfinished-unsent: // only their sum is too much
+	case unsent > unfinished-unsent: // neither side exceeds the tolerance alone, so blame the one that left more
 		return result.BehindProducer
 	default:
 		return result.BehindConsumers
 	}
 }
 
-// exceedsTolerance reports whether too many of a number of messages were left over.
-func (e *Progress) exceedsTolerance(left, of float64) bool {
-	return of-left < minProcessedShare*of && left > of/e.Span.Seconds()*maxInProgress.Seconds()
+// exceedsTolerance reports whether too many of total messages were left over, by both minProcessedShare and
+// maxInProgress. Of 500 messages in 5 s, up to 100 may be left; of 6,000 in 60 s, up to 600.
+func (e *Progress) exceedsTolerance(left, total float64) bool {
+	return total-left < minProcessedShare*total && left > total/e.Span.Seconds()*maxInProgress.Seconds()
 }
 
 // finishedPromptly reports whether the consumers finished every message soon after the broker had it.

@@ -24,12 +24,12 @@ func InjectsNoFailure(p *profile.Profile) bool {
 func (f *Findings) LoggedErrors(all []LoggedError, p *profile.Profile, offered int64, noEffect bool) {
 	for _, logged := range all {
 		record := f.Info
-		ofMost := InjectsNoFailure(p) && 2*logged.Count >= offered
-		if noEffect || ofMost {
+		affectsMost := InjectsNoFailure(p) && 2*logged.Count >= offered
+		if noEffect || affectsMost {
 			record = f.Warn
 		}
 		record(result.CodeLoggedError, "%s", logged.Quote)
-		if ofMost && logged.Constraint && !noEffect && p.Unchecked() && len(p.Service.Writes.Effects) == 0 {
+		if affectsMost && logged.Constraint && !noEffect && p.Unchecked() && len(p.Service.Writes.Effects) == 0 {
 			f.Warn(result.CodeConstraintViolations, "PostgreSQL refused %s writes for %s messages, so their commits may only record a failure",
 				result.CountText(logged.Count), result.CountText(offered)).
 				WithFix("vary the field in the message with {{seq}}, or add the row that it refers to; if the service expects the violations, set service.writes.effects")
@@ -37,7 +37,8 @@ func (f *Findings) LoggedErrors(all []LoggedError, p *profile.Profile, offered i
 	}
 }
 
-// adviseOnErrors replaces the advice on a bottleneck, if the run has measured how fast the service fails.
+// adviseOnErrors replaces the advice on a bottleneck if the service logs an error for most messages. Such a run has
+// only measured how fast the service fails.
 func adviseOnErrors(res *result.Result) {
 	if b := res.Bottleneck; b != nil && b.Advice != "" && res.LogsManyErrors() {
 		b.Advice = "Fix the logged error first."

@@ -6,8 +6,9 @@ import (
 	"spillway/internal/validate/account"
 )
 
-// MessageVersions warns of the first item of message.versions whose valid messages all lack an effect, while
-// another item has some. The run may then not have reached its handler. truth is nil without an audit.
+// MessageVersions warns of the first item of message.versions of which no valid message took effect, although messages
+// of another item did. The run may then not have tested the handler for that item. typeOf returns the index of a
+// message's item. truth is nil without an audit.
 func (f *Findings) MessageVersions(m *profile.Message, truth *account.Truth, typeOf func(seq int64) int, isBad func(seq int64) bool) {
 	if len(m.Versions) == 0 || truth == nil {
 		return

@@ -19,7 +19,7 @@ type mistake struct {
 	explains []string // prefixes of the names of the checks that its harm can fail
 }
 
-// diagnoseMistakes records the mistakes of a run that has its checks.
+// diagnoseMistakes records the mistakes of a run. res must already have its checks and its bottleneck.
 func (f *Findings) diagnoseMistakes(res *result.Result, p *profile.Profile) {
 	if !res.CountsValid() || res.Messages.NotAudited > 0 {
 		return
@@ -33,8 +33,8 @@ func (f *Findings) diagnoseMistakes(res *result.Result, p *profile.Profile) {
 		if m == nil {
 			continue
 		}
-		// A mistake is an error only if it explains a failed check. None explains a broken guarantee, so
-		// beside one it stays a warning, which the answer cannot take for the cause.
+		// A mistake is an error only if it explains a failed check. If a guarantee is broken, the mistake stays a
+		// warning: no mistake explains that, and the answer would present an error as the cause.
 		m.Severity = result.ErrorIf(len(f.byWeight[broken]) == 0 && slices.ContainsFunc(res.Checks, m.explainsFailure))
 		if isValidWith(p, m.settings) {
 			m.Fix += ": --set " + strings.Join(m.settings, " --set ")

@@ -55,9 +55,10 @@ func requeueLoop(res *result.Result, p *profile.Profile) *mistake {
 	return m
 }
 
-// retriesAtOnce reports whether a failed message returns without a delay. A delayed retry does if its type
-// excludes the way in which the workers return it (RabbitMQ 4.3).
+// retriesAtOnce reports whether a failed message returns without a delay, as it may even with the delayed retry of
+// RabbitMQ 4.3.
 func retriesAtOnce(t *profile.Topology) bool {
+	// The type "failed" does not delay a nack, and the type "returned" does not delay a reject.
 	undelayed := map[string]string{"failed": profile.ReturnByNack, "returned": profile.ReturnByReject}[t.DelayedRetryType]
 	bypassesDelay := t.Strategy == profile.StrategyDelayedRetry && t.ReturnBy == undelayed
 	return t.Strategy == profile.StrategyRequeue || bypassesDelay
@@ -66,7 +67,7 @@ func retriesAtOnce(t *profile.Topology) bool {
 // parkedByLoop returns the number of messages that were parked after their last immediate retry.
 func parkedByLoop(res *result.Result, p *profile.Profile) int64 {
 	var parked int64
-	retries := loopRetries
+	retries := loopRetries // a loop cannot be longer than the lowest limit that has parked a message
 	for reason, allowed := range map[retry.Reason]int{
 		retry.DeliveryLimit: p.Topology.DeliveryLimit, retry.AttemptsExhausted: p.Retry.Attempts - 1, retry.UnknownExhausted: p.Retry.UnknownAttempts - 1,
 	} {
@@ -182,6 +183,7 @@ func sharedRetryQueue(res *result.Result, p *profile.Profile) *mistake {
 	}
 	shortest := p.Topology.Delays(0)[0].Seconds()
 	longest := slices.Max(p.Topology.Delays(max(0, res.Messages.MaxRetries()-1))).Seconds()
+	// A short delay can be held up for at most longest-shortest, so any further lateness has another cause.
 	if min(late.P90, longest-shortest) < max(minBlockedSeconds, shortest/4) {
 		return nil
 	}

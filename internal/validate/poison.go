@@ -50,7 +50,7 @@ func (f *Findings) Poison(kindOf func(seq int64) string, truth *account.Truth, a
 		return
 	}
 	var invalid, applied int64
-	first := int64(0)
+	var first int64 // the first invalid message that was applied
 	parked := map[string]int64{}
 	for seq := range a.Offered {
 		kind := kindOf(seq)
@@ -89,8 +89,8 @@ func (f *Findings) Poison(kindOf func(seq int64) string, truth *account.Truth, a
 	}
 }
 
-// wronglyApplied reports whether an invalid message took effect, or may have, since it left the queues. A
-// service that can apply a NUL character has not failed.
+// wronglyApplied reports whether an invalid message took effect. If effects were not counted, a message that left the
+// queues may have. A message with a NUL character is exempt, since a service that can store one has not failed.
 func wronglyApplied(seq int64, kind string, truth *account.Truth, m *result.Messages) bool {
 	if kind == profile.BadNULCharacter {
 		return false

@@ -24,8 +24,8 @@ type Bypass struct {
 // maxBypassesNamed is the number of tables that the warning names.
 const maxBypassesNamed = 3
 
-// ordinaryRole may write every table of the server, so it is only for one that spillway has started.
-const ordinaryRole = "to drill with an ordinary role, add `CREATE ROLE drill IN ROLE pg_read_all_data, pg_write_all_data` to setup.sql, " +
+// ordinaryRoleFix creates a role that may write every table, so it is advised only for a server that spillway started.
+const ordinaryRoleFix = "to drill with an ordinary role, add `CREATE ROLE drill IN ROLE pg_read_all_data, pg_write_all_data` to setup.sql, " +
 	"and `PGOPTIONS: -c role=drill` to service.env (for JDBC and others, see docs/reference/setup.md)"
 
 // RowSecurity warns that a run says nothing about the policies that the service has bypassed.
@@ -51,7 +51,7 @@ func (f *Findings) RowSecurity(e RowSecurity) {
 		warning.Fix = "to drill as an ordinary role would run, end setup.sql with `ALTER TABLE " + first.Quoted + " FORCE ROW LEVEL SECURITY` for each such table"
 	}
 	if e.OwnServer {
-		warning.Fix = ordinaryRole
+		warning.Fix = ordinaryRoleFix
 	}
 	f.WarnOf(result.CodeRowSecurityBypassed, warning)
 }

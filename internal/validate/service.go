@@ -44,13 +44,14 @@ type Acks struct {
 // Count sets m.Unacked and m.NeverAcked, as far as they are known.
 func (e Acks) Count(p *profile.Profile, m *result.Messages) {
 	a := e.Account
-	mayBeHidden := a.Unacked == 0 && a.Hidden > a.Unreadable
+	mayBeHidden := a.Unacked == 0 && a.Hidden > a.Unreadable // some messages that could not be read may be applied ones
 	if len(a.Unaudited) > 0 || mayBeHidden {
 		return
 	}
 	m.Unacked = &a.Unacked
 	never := neverAcked(p, a.Unacked-e.TimedOut, m.Applied, e.Drain, e.HeldIdle)
-	if e.TimedOut == 0 || result.OrZero(never) > 0 { // a service that never acks runs into the timeout too, so that is no pass
+	// A service that never acks also runs into the consumer timeout, so after a timeout a count of 0 proves nothing.
+	if e.TimedOut == 0 || result.OrZero(never) > 0 {
 		m.NeverAcked = never
 	}
 }
@@ -62,10 +63,6 @@ func (e Acks) Count(p *profile.Profile, m *result.Messages) {
 // reached yet. They then count only with further proof: all applied messages are back, or the proxy
 // saw the idle service holding them (heldIdle, which is nil without a proxy), or the service
 // stopped making progress.
-//
-// After a drain timeout, a fault or a replay, they may be duplicates that the service had not reached
-// yet. The proof is then heldIdle, the number that the proxy saw the idle service holding, which is nil
-// without a proxy; or that all of them are back; or that the service stopped making progress.
 func neverAcked(p *profile.Profile, requeued, applied int64, drain *result.Drain, heldIdle *int64) *int64 {
 	faults := len(p.Faults) > 0
 	switch {

@@ -8,9 +8,9 @@ import (
 
 // Stored is the evidence on whether a service stores messages for a job that finishes them later.
 //
-// A message that a commit names, and that service.done does not report, looks the same in two services: one has
-// stored it for its job, and the other has committed its claim and then lost its effect. The messages that they did
-// finish tell them apart. Only the first service finishes messages after it has let go of them.
+// A message may have a commit although service.done does not report it. Either the service has stored it for a job, or
+// it has committed the claim and then lost the effect. The finished messages show which: only a service with a job
+// finishes messages after their ack, or well after their first commit.
 type Stored struct {
 	// Unfinished has the messages that service.done has not reported, with the time from their first commit to the end of the drain.
 	Unfinished map[int64]time.Duration
@@ -23,7 +23,7 @@ type Stored struct {
 // Finish has the times of a message that was finished at its first delivery, as offsets on the run's clock.
 type Finish struct {
 	FirstCommit time.Duration
-	AcksSeen    bool
+	AcksSeen    bool          // the run observes the service's acks
 	Ack         time.Duration // 0 if it was not seen
 	StillOpen   time.Duration // the start of the last poll that proves it unfinished, or 0
 	At          time.Duration // when it took effect
@@ -58,10 +58,10 @@ func (s *Stored) HasJob() bool {
 	return s.afterAck > 0 || oftenDelayed
 }
 
-// Doubt records that the unfinished messages need not be lost, if they may await a job. It returns those that have
-// awaited it beyond a limit, unless that is 0.
+// Doubt records that the unfinished messages need not be lost, if they may be waiting for a job. If a job was seen, it
+// does not excuse the messages that have waited for limit or longer, and returns them. A limit of 0 means no limit.
 func (s *Stored) Doubt(truth *account.Truth, limit time.Duration) (overdue map[int64]bool) {
-	if !s.HasJob() && s.finished > 0 { // otherwise the job may not have run yet
+	if !s.HasJob() && s.finished > 0 { // if nothing was finished, there may be a job that has not run yet
 		return nil
 	}
 	overdue = map[int64]bool{}

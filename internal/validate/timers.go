@@ -56,6 +56,10 @@ func (s shortenedRun) atFullLength(d time.Duration) time.Duration {
 	return time.Duration(float64(d) / s.scale)
 }
 
+func (s shortenedRun) expiresOnlyAtFullLength(timer, wait time.Duration) bool {
+	return wait < timer && s.atFullLength(wait) >= timer
+}
+
 // warnOfTimer warns that a timer was not shortened, and advises its shortened value. consequence
 // completes the words "at full length would have".
 func (s shortenedRun) warnOfTimer(timer profile.Timer, consequence string) *result.Finding {
@@ -67,7 +71,7 @@ func (s shortenedRun) warnOfTimer(timer profile.Timer, consequence string) *resu
 // full length. The full length of the wait is appended to consequence. It returns the warning, or
 // nil.
 func (s shortenedRun) warnIfWouldExpire(timer profile.Timer, wait time.Duration, consequence string) *result.Finding {
-	if wait >= timer.Value || s.atFullLength(wait) < timer.Value {
+	if !s.expiresOnlyAtFullLength(timer.Value, wait) {
 		return nil
 	}
 	warning := s.warnOfTimer(timer, consequence+" "+result.DurationText(s.atFullLength(wait).Seconds()))
@@ -83,7 +87,7 @@ func (s shortenedRun) warnIfWouldExpire(timer profile.Timer, wait time.Duration,
 func (s shortenedRun) checkWorkQueueTimers(timers result.WorkTimers) {
 	fault := s.longestFault()
 	wouldReach := func(timer, wait time.Duration) bool {
-		return fault > 0 && float64(wait) > maxTimerShare*float64(fault) && wait < timer && s.atFullLength(wait) >= timer
+		return fault > 0 && float64(wait) > maxTimerShare*float64(fault) && s.expiresOnlyAtFullLength(timer, wait)
 	}
 	warn := func(timer profile.Timer, wait time.Duration, consequence string) *result.Finding {
 		return s.findings.Warn(result.CodeUnscaledTimer, "the %s of queue %q is %s. It was not shortened, and at full length would have %s for %s",
@@ -164,23 +168,14 @@ func (s shortenedRun) checkRetentions() {
 // checkTimeouts warns of the timeouts that a blocked handler, connection or publisher would have
 // reached.
 func (s shortenedRun) checkTimeouts() {
-	workers := &s.profile.Workers
 	topology := &s.profile.Topology
-	handler := profile.Timer{Key: "workers.handler_timeout", Value: workers.HandlerTimeout}
+	handler := profile.Timer{Key: "workers.handler_timeout", Value: s.profile.Workers.HandlerTimeout}
 	if latency := s.result.Latency.Service; latency != nil {
-		handler.Min = fromSeconds(latency.P50 / maxTimerShare)
+		handler.Min = fromSeconds(latency.P50 / maxTimerShare) // the advice must leave time for a normal attempt
 	}
 	databaseBlocked := s.longestFault(profile.FaultPostgresFreeze, profile.FaultRowLock, profile.FaultPoolSqueeze)
 	s.warnIfWouldExpire(handler, databaseBlocked, "failed the attempts that were blocked for")
-	frozen := s.longestFault(profile.FaultWorkersFreeze, profile.FaultBrokerFreeze)
-	if deadAfter := 2 * workers.Heartbeat; frozen < deadAfter && s.atFullLength(frozen) >= deadAfter {
-		scaled := time.Duration(float64(workers.Heartbeat) * s.scale)
-		roundedUp := (scaled + time.Second - 1).Truncate(time.Second)
-		heartbeat := profile.Timer{Key: "workers.heartbeat", Value: workers.Heartbeat, Min: max(minHeartbeat, roundedUp)}
-		if warning := s.warnOfTimer(heartbeat, "closed the frozen connections, and redelivered their messages"); frozen < 2*heartbeat.Min {
-			warning.WithDetail("and make the freeze last more than %v", 2*heartbeat.Min)
-		}
-	}
+	s.checkHeartbeat()
 	if retries := s.result.Messages.MaxRetries(); s.profile.Broker == profile.BrokerRabbitMQ && topology.Strategy == profile.StrategySleep && retries > 0 {
 		timeout := profile.Timer{Key: "topology.consumer_timeout", Value: cmp.Or(topology.ConsumerTimeout, result.DefaultConsumerTimeout)}
 		if warning := s.warnIfWouldExpire(timeout, slices.Max(topology.Delays(retries-1)), "cancelled the consumers that slept for"); warning != nil {
@@ -192,6 +187,22 @@ func (s shortenedRun) checkTimeouts() {
 			profile.FaultBrokerFreeze, profile.FaultBrokerRestart, profile.FaultBrokerKill)
 		s.warnIfWouldExpire(profile.Timer{Key: "load.shed_after", Value: s.profile.Load.ShedAfter},
 			min(blocked, fromSeconds(latency.Max)), "shed the messages that waited for")
+	}
+}
+
+// checkHeartbeat warns if a freeze at full length would have closed the connections, which takes two missed heartbeats.
+func (s shortenedRun) checkHeartbeat() {
+	interval := s.profile.Workers.Heartbeat
+	frozen := s.longestFault(profile.FaultWorkersFreeze, profile.FaultBrokerFreeze)
+	if !s.expiresOnlyAtFullLength(2*interval, frozen) {
+		return
+	}
+	scaled := time.Duration(float64(interval) * s.scale)
+	roundedUp := (scaled + time.Second - 1).Truncate(time.Second)
+	heartbeat := profile.Timer{Key: "workers.heartbeat", Value: interval, Min: max(minHeartbeat, roundedUp)}
+	warning := s.warnOfTimer(heartbeat, "closed the frozen connections, and redelivered their messages")
+	if frozen < 2*heartbeat.Min {
+		warning.WithDetail("and make the freeze last more than %v", 2*heartbeat.Min)
 	}
 }
 

@@ -32,7 +32,7 @@ type Shortening struct {
 
 	Shortened int64 // retries that went to a shortened delay
 	// Bypassed has, for each other retry, the time from the failed delivery to the end of the next attempt.
-	// It is a sample of BypassedCount.
+	// It is only a sample; BypassedCount is the number of all such retries.
 	Bypassed      []time.Duration
 	BypassedCount int64
 
@@ -80,6 +80,7 @@ func (s *Shortening) Incomplete() result.Finding {
 		ownTimers = "the service's own waits were not shortened"
 		unused    = "no retry passed a delay queue"
 	)
+	// An attempt that takes longer than this is taken to include a wait of the service's own.
 	noticeable := s.Handler + s.shortestAfterScaling()/minDelayToHandler
 	retries := s.Shortened + s.BypassedCount
 	slow := s.countSlowBypasses(noticeable)

@@ -37,8 +37,8 @@ func (f *Findings) Punctuality(instance string, lag []time.Duration, slow *float
 	}
 }
 
-// addScheduleLag keeps the generator's own lag from being read as the whole delay. Messages that it
-// has offered late wait again for their turn, so they may be sent much later.
+// addScheduleLag adds to the findings about a late generator how late the messages were finally sent, if that is much
+// later. A message that is offered late still waits for its turn, so the generator's lag may understate the delay.
 func (f *Findings) addScheduleLag(sent *result.Latency, process *result.Process) {
 	const muchLater = 2
 	if sent == nil || sent.P50 <= max(maxLagP50.Seconds(), muchLater*result.OrZero(process.GeneratorLagP50Seconds)) {
@@ -83,7 +83,8 @@ const (
 
 // Instance judges how far the clock and the network of another instance may have distorted the results.
 func (f *Findings) Instance(name string, clockError, eventDelay time.Duration, sojourn *result.Latency) {
-	if clockError > maxClockError && distortsSojourn(clockError, sojourn) {
+	distortsSojourn := sojourn != nil && clockError.Seconds() > maxClockErrorShare*sojourn.P50
+	if clockError > maxClockError && distortsSojourn {
 		f.HostIssue(result.CodeClocksApart, "the clock of %s may have been off by %v (limit %v, or %s of the median sojourn): latencies that start on one machine "+
 			"and end on another are unreliable", name, clockError.Round(time.Microsecond), maxClockError, percentText(maxClockErrorShare))
 	}
@@ -91,12 +92,6 @@ func (f *Findings) Instance(name string, clockError, eventDelay time.Duration, s
 		f.HostIssue(result.CodeEventsLate, "events from %s arrived up to %v late (limit %v): the network or the lead's machine could not keep up, so "+
 			"message ages are unreliable", name, eventDelay.Round(time.Millisecond), maxEventDelay)
 	}
-}
-
-// distortsSojourn reports whether a clock error is significant relative to the median sojourn. It
-// is false if no sojourn was measured.
-func distortsSojourn(clockError time.Duration, sojourn *result.Latency) bool {
-	return sojourn != nil && clockError.Seconds() > maxClockErrorShare*sojourn.P50
 }
 
 // OfInstance records a finding that another instance has made about itself, as if it were made here.

@@ -8,9 +8,9 @@
 // behind a violation, and trial judges a run as a drill.
 //
 // The most severe kind of finding decides: a violated guarantee outranks an invalid measurement,
-// which outranks a missed threshold, and that an undecided one. In any other order, a slow load
-// generator could hide a lost message. An interrupted run without errors passes, but has its own exit code so that a script
-// does not mistake it for a complete run.
+// which outranks a missed threshold, which outranks an undecided one. In any other order, a slow load
+// generator could hide a lost message. An interrupted run without errors passes, but has its own exit
+// code so that a script does not mistake it for a complete run.
 //
 // docs/reference/findings.md lists every finding code.
 //
@@ -133,10 +133,8 @@ func (f *Findings) AddDetail(code, text string) {
 // nil.
 func (f *Findings) All() []result.Finding {
 	all := []result.Finding{}
-	for _, some := range f.byWeight {
-		for _, finding := range some {
-			all = append(all, *finding)
-		}
+	for _, finding := range slices.Concat(f.byWeight[:]...) {
+		all = append(all, *finding)
 	}
 	return all
 }
@@ -198,7 +196,7 @@ func (f *Findings) Check(res *result.Result, p *profile.Profile) {
 		case isThreshold && c.Status != result.CheckPass: // what is unknown meets no threshold
 			f.Missed(result.CodeThreshold, "%s does not hold", c.Name)
 		case c.Status == result.CheckFail && isExpectation:
-			f.record(missed, result.Error, result.CodeExpectation, c.Finding) // the other checks rest on a finding
+			f.record(missed, result.Error, result.CodeExpectation, c.Finding) // other failures already have a finding
 		case c.Status == result.CheckUnknown && c.Name == result.CheckQueued && res.Drain.TooShort():
 			f.record(invalid, result.Error, result.CodeDrainTooShort, c.Finding)
 		}

@@ -2,11 +2,11 @@ package account
 
 import "slices"
 
-// This file has the evidence about single messages that the audit has not found. It takes precedence over
-// what a run assumes of the others.
+// A confirmed message that the audit has not found is absent. Most absent messages are classified together, by
+// counts. This file handles those with evidence of their own, which takes precedence.
 
-// Dropped records that the broker had a message last, since its consumer gave it back. Unless it is found, it
-// is lost, despite Unchecked and Inconclusive. Call it only if every queue was read.
+// Dropped records that a consumer gave a message back to the broker. If the audit does not find the message, the
+// broker has dropped it, so it is lost even after Unchecked or Inconclusive. Call Dropped only if every queue was read.
 func (t *Truth) Dropped(seq int64) { t.dropped.Set(seq, true) }
 
 // WasDropped reports whether Dropped was called for a message.
@@ -45,7 +45,8 @@ func (a *Account) countAbsent(seq int64, entry Entry, truth *Truth, waiting *abs
 	}
 }
 
-// addKnownAbsences adds the messages with evidence of their own, once the others have their states.
+// addKnownAbsences adds the absent messages with evidence of their own. It must be the last step of Log.Account,
+// because the earlier steps reclassify what is counted as lost.
 func (a *Account) addKnownAbsences(truth *Truth) {
 	a.Lost += a.known.dropped
 	a.Absent += a.known.dropped

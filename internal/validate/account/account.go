@@ -53,7 +53,8 @@ type Account struct {
 	known knownAbsences
 }
 
-// Account joins the producer's outcomes with what the audit found on the servers.
+// Account joins the producer's outcomes with what the audit found on the servers. It first counts the confirmed
+// messages that were not found as lost, and then reclassifies those that may be in a place that was not read.
 func (l Log) Account(truth *Truth) Account {
 	a := Account{
 		Offered: l.Offered, Publishes: l.Publishes, Republished: l.Republished,
@@ -68,7 +69,7 @@ func (l Log) Account(truth *Truth) Account {
 		entry := l.Entry(seq)
 		m := truth.marks.At(seq)
 		if !entry.Offered { // the audit found a sequence number that was never offered
-			a.Foreign += int64(bits.OnesCount16(uint16(m &^ markEffectRows)))
+			a.Foreign += int64(bits.OnesCount16(uint16(m &^ markEffectRows))) // one for each place that has it
 			continue
 		}
 		if truth.unchecked && entry.Outcome == broker.Confirmed {
@@ -111,17 +112,20 @@ type absentWaiting struct {
 // Messages that may or may not be lost are counted as NotAudited.
 func (a *Account) creditUnreadable(waiting *absentWaiting, truth *Truth) {
 	a.Unreadable = min(truth.unreadable, waiting.confirmed+waiting.unconfirmed)
-	unmatched := waiting.confirmed + waiting.unconfirmed - a.Unreadable
+	// The other waiting messages are gone. Their ids are unknown, and only confirmed ones are lost, so the loss is a
+	// range: with 5 confirmed, 2 unconfirmed and 4 unreadable messages, 3 are gone, of which 1 to 3 are lost.
+	gone := waiting.confirmed + waiting.unconfirmed - a.Unreadable
 	minLost := max(0, waiting.confirmed-a.Unreadable)
-	maxLost := min(waiting.confirmed, unmatched)
+	maxLost := min(waiting.confirmed, gone)
 	surplus := min(truth.unreadable-a.Unreadable, a.Lost-waiting.confirmed)
 	undecided := maxLost - minLost + surplus
-	if truth.unreadable > a.Unreadable+surplus {
+	if truth.unreadable > a.Unreadable+surplus { // more are unreadable than are missing at all
 		a.Unreadable -= waiting.confirmed
 		undecided += waiting.confirmed
 	}
 	a.Queued += a.Unreadable
-	a.NeverSent += unmatched - maxLost - waiting.unconfirmed
+	// So far, all waiting messages count as never sent or as lost. Replace those counts by what is certain.
+	a.NeverSent += gone - maxLost - waiting.unconfirmed
 	a.Lost += minLost - waiting.confirmed - surplus
 	a.NotAudited += undecided
 	switch {
@@ -173,7 +177,7 @@ func (a *Account) withdrawAbsences(truth *Truth) {
 	if len(truth.unaudited) == 0 && !inconclusive {
 		return
 	}
-	a.NotAudited = a.NotAudited + a.Lost + a.Settled
+	a.NotAudited += a.Lost + a.Settled
 	a.Lost = 0
 	a.Settled = 0
 	a.Absent = 0
@@ -189,24 +193,20 @@ func (a *Account) countOutcome(entry Entry, m mark) {
 		a.Shed++
 		return
 	}
+	switch entry.Outcome {
+	case broker.Confirmed:
+		a.Confirmed++
+	case broker.Returned:
+		a.Returned++
+	case broker.Nacked:
+		a.Nacked++
+	case broker.Unknown:
+		a.Unknown++
+	default:
+		a.NoOutcome++
+	}
 	if entry.Outcome == 0 && m&markUnsent != 0 {
 		a.OutboxPending++
-	}
-	*a.outcomeCount(entry.Outcome)++
-}
-
-func (a *Account) outcomeCount(o broker.Outcome) *int64 {
-	switch o {
-	case broker.Confirmed:
-		return &a.Confirmed
-	case broker.Returned:
-		return &a.Returned
-	case broker.Nacked:
-		return &a.Nacked
-	case broker.Unknown:
-		return &a.Unknown
-	default:
-		return &a.NoOutcome
 	}
 }
 
@@ -277,7 +277,7 @@ func (a *Account) countAnomalies(seq int64, m mark) {
 	if bits.OnesCount16(uint16(m.distinctPlaces())) > 1 {
 		a.Overlaps++
 	}
-	if m.distinctPlaces()&markApplied != 0 && m&markWork != 0 {
+	if m&markHandled != 0 && m&markWork != 0 {
 		a.Unacked++
 	}
 	if m&markNoEffect != 0 {
@@ -285,7 +285,6 @@ func (a *Account) countAnomalies(seq int64, m mark) {
 	}
 }
 
-// lacksEffect reports whether a message has a missing effect.
 func (m mark) lacksEffect() bool {
 	isOnlyClaimed := m&markClaimed != 0 && m&markEffect == 0
 	return m&markIncomplete != 0 || isOnlyClaimed
@@ -294,7 +293,7 @@ func (m mark) lacksEffect() bool {
 // distinctPlaces reduces a mark to one bit per distinct place: done, parked, queued.
 func (m mark) distinctPlaces() mark {
 	var p mark
-	if m&(markApplied|markRefused|markIgnored) != 0 {
+	if m&markHandled != 0 {
 		p |= markApplied
 	}
 	if m&(markWork|markTier) != 0 {

@@ -49,7 +49,7 @@ type Exception struct {
 }
 
 // Exceptions returns the messages with a problem, in sequence order. The account must be the one
-// built from t. If it knows how many absent messages are lost, but not which, they are all
+// built from truth. If it knows how many absent messages are lost, but not which, they are all
 // NotAudited.
 func (l Log) Exceptions(truth *Truth, a Account) iter.Seq[Exception] {
 	names := slices.Sorted(maps.Keys(truth.queues))
@@ -119,14 +119,18 @@ func (entry Entry) isAbsent(m mark) bool {
 	return entry.Outcome == broker.Confirmed && m&(markHandled|markParked|markWork|markTier) == 0 && !expired
 }
 
-// inferAbsence returns how the account classified the absent messages without evidence of their own.
+// inferAbsence returns the problem of an absent message without evidence of its own. The account has only counted such
+// messages. If it gave them all the same state, this message has that state too. Otherwise it is NotAudited.
 func (a *Account) inferAbsence(entry Entry, truth *Truth) Problem {
 	queued := a.Unreadable + a.UnreadQueued
 	notAudited := a.NotAudited - a.known.undecided
+	allLost := notAudited+queued+a.UnreadParked == 0
+	// creditUnreadable keeps the samples only if the waiting messages account for all unreadable ones.
+	cannotBeUnreadable := len(a.LostSamples) > 0 && truth.unreadable > 0 && !entry.Waiting
 	switch {
-	case a.Settled > 0:
+	case a.Settled > 0: // the run does not check effects, so leaving the queues is no problem
 		return 0
-	case notAudited+queued+a.UnreadParked == 0, len(a.LostSamples) > 0 && truth.unreadable > 0 && !entry.Waiting:
+	case allLost || cannotBeUnreadable:
 		return Lost
 	case a.Lost+notAudited+a.UnreadParked == 0:
 		return Stuck

@@ -2,10 +2,10 @@ package account
 
 import "slices"
 
-// Job is what a run knows of the work that a service stores, and finishes later.
+// Job describes the background job of a service that stores messages in its database, and finishes them later.
 type Job struct {
-	Exists     bool
-	Unfinished map[int64]bool // the messages whose rows still await it
+	Exists     bool           // the service has such a job
+	Unfinished map[int64]bool // the messages that are stored, and that the job has not finished
 	TimeIsUp   bool           // a drain.timeout that the user set has passed
 }
 
@@ -18,7 +18,7 @@ func (j *Job) IsOverdue(seq int64) bool { return j.Unfinished[seq] && j.TimeIsUp
 // FixOverdue is the fix for stored work that was not finished in time.
 const FixOverdue = "the stored work outlasted drain.timeout: make the job take up every row that it has not finished, as when a lease expires"
 
-// FixFor returns the fix for messages that lack an effect. It never advises a job to a service that has one.
+// FixFor returns the fix for messages that lack an effect. withoutJob is the fix for a service that has no job.
 func (j *Job) FixFor(seqs []int64, withoutJob string) string {
 	switch {
 	case slices.ContainsFunc(seqs, j.IsOverdue):

@@ -106,7 +106,8 @@ func (t *Truth) Ignored(seq, rows int64) {
 	t.countEffectRows(seq, markIgnored, rows)
 }
 
-// countEffectRows records rows of the effect log, and their marks.
+// countEffectRows adds marks to a message, and counts its rows in the effect log. Its first row is its effect, and each
+// further row is a duplicate.
 func (t *Truth) countEffectRows(seq int64, m mark, rows int64) {
 	before := t.marks.At(seq)
 	m |= before
@@ -178,7 +179,7 @@ func (t *Truth) UnreadDatabase(reason string) {
 
 // Found reports whether the audit found an effect of the message, or a copy in a queue.
 func (t *Truth) Found(seq int64) bool {
-	return t.marks.At(seq)&(markApplied|markRefused|markIgnored|markParked|markWork|markTier|markExpirable) != 0
+	return t.marks.At(seq)&(markHandled|markParked|markWork|markTier|markExpirable) != 0
 }
 
 // Span returns the span given to NewTruth.

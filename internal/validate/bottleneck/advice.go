@@ -54,6 +54,7 @@ func (r *run) targetRate() float64 {
 	return r.offeredRate / targetUtilization
 }
 
+// targetAttempts returns the attempts per second at the target rate, retries included.
 func (r *run) targetAttempts() float64 { return r.targetRate() / (1 - r.retriedShare) }
 
 // sizeWorkers advises raising every worker limit that is too low for the target rate, given the service

@@ -58,7 +58,7 @@ type finding struct {
 // kind of run that the rule needs: *run, *workerRun or *serviceRun.
 type rule[R any] func(R) *finding
 
-// Find returns what limited a run of the profile. It never returns nil. r.Findings must already
+// Find returns what limited a run of the profile. It never returns nil. res.Findings must already
 // contain the run's warnings, because some of them, such as a CPU shortage, affect the answer.
 func Find(res *result.Result, p *profile.Profile) *result.Bottleneck {
 	if res.Stages == nil || res.Utilization == nil {
@@ -174,7 +174,7 @@ func mergeFindings(found []*finding) *finding {
 func (r *run) toBottleneck(f *finding, unexplained string) *result.Bottleneck {
 	doubts := r.doubtsAbout(f)
 	if kinds := r.distortingFaults(f); len(kinds) > 0 {
-		return r.behindFaults(kinds, f, doubts)
+		return r.unclearByFaults(kinds, f, doubts)
 	}
 	if unexplained != "" {
 		doubts = append(doubts, "Messages waited even longer "+unexplained+", where nothing is saturated on average.")
@@ -192,10 +192,10 @@ func (r *run) toBottleneck(f *finding, unexplained string) *result.Bottleneck {
 	return b
 }
 
-// behindFaults builds the result of a run whose measurements include faults. It gives no settings,
+// unclearByFaults builds the result of a run whose measurements include faults. It gives no settings,
 // which would rest on the distorted data. If the system recovered, the faults are the whole
 // explanation.
-func (r *run) behindFaults(kinds []string, f *finding, doubts []string) *result.Bottleneck {
+func (r *run) unclearByFaults(kinds []string, f *finding, doubts []string) *result.Bottleneck {
 	faults := "the injected " + strings.Join(kinds, " and ")
 	b := unclearBottleneck("The waits follow from "+faults+".", "Run without faults to find the limit.")
 	b.Faults = kinds
@@ -217,6 +217,4 @@ func candidatesSentence(names []string) string {
 	}
 }
 
-func joinSentences(all ...string) string {
-	return strings.Join(slices.DeleteFunc(all, func(s string) bool { return s == "" }), " ")
-}
+func joinSentences(all ...string) string { return result.Joined(" ", all...) }

@@ -8,12 +8,14 @@ import (
 	"spillway/internal/result"
 )
 
-// serviceCPU applies if the service uses all the CPU that it can get: a main thread, such as an
-// event loop, is never idle and does not merely wait for its turn, or CPU time is most of even the fastest message.
+// serviceCPU applies if the service uses all the CPU that it can get. There are two signs of that:
+//   - Its instances fill their CPUs, and CPU time is most of the time of even the fastest message.
+//   - A main thread, such as an event loop, is hardly ever idle. The service must also use CPU time, or the thread
+//     may only be waiting for a CPU.
 func serviceCPU(r *serviceRun) *finding {
 	cores := r.serviceCores()
-	fillsFastest := r.split.fastest > 0 && cores/r.attemptRate >= dominant*r.split.fastest
-	computes := r.mayFillCPU() && fillsFastest && cores*r.cpuStretch() >= dominant*min(r.split.working, r.hostCPUs())
+	cpuDominatesFastest := r.split.fastest > 0 && cores/r.attemptRate >= dominant*r.split.fastest
+	computes := r.mayFillCPU() && cpuDominatesFastest && cores*r.cpuStretch() >= dominant*min(r.split.working, r.hostCPUs())
 	fillsMainThread := r.mainThreadFull() && cores >= significant
 	if !computes && !fillsMainThread {
 		return nil
@@ -25,7 +27,7 @@ func serviceCPU(r *serviceRun) *finding {
 	if s := r.costliestStatement(); s.calls >= loopCalls {
 		f.evidence = joinSentences(f.evidence, s.String())
 	}
-	if cores*r.targetRate()/r.finishedRate <= saturated*r.freeCPUs() {
+	if cores*r.targetRate()/r.finishedRate <= saturated*r.freeCPUs() { // the machine has the CPUs for the target rate
 		r.adviseInstances(f)
 	}
 	return f
@@ -55,13 +57,13 @@ func (r *serviceRun) suspectCPU(f *finding) {
 
 func (r *serviceRun) mainThreadFull() bool { return orNaN(r.util.MainThread) >= saturated }
 
-// mayFillCPU reports whether each instance, or as many as there are CPUs, may have used all of one.
+// mayFillCPU reports whether the service may have saturated one CPU per instance, or all CPUs if there are fewer.
 func (r *serviceRun) mayFillCPU() bool {
 	return r.serviceCores()*r.cpuStretch() >= saturated*min(r.activeInstances(), r.hostCPUs())
 }
 
-// cpuStretch returns how much longer than its CPU time a computation may take, because other
-// programs keep the machine busy. Its cap keeps a mostly idle service from being suspected.
+// cpuStretch returns the factor by which other programs may slow down a computation: 2 if they use half of the
+// machine. Its cap keeps a mostly idle service from being suspected.
 func (r *serviceRun) cpuStretch() float64 {
 	const maxStretch = 3
 	return min(maxStretch, r.hostCPUs()/r.freeCPUs())

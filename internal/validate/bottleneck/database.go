@@ -28,6 +28,7 @@ func rowLock(r *workerRun) *finding {
 	trip := r.databaseDistance()
 	switch {
 	case lockSpansTrip && demand*trip >= dominant:
+		// With the advised strategy, one round trip replaces an attempt's time in the database and in the pool.
 		f.advice = r.sizeWorkers(r.serviceTime - r.databaseTime() - r.poolTime() + trip)
 		f.advice.text = "More handlers alone do not help. Avoid holding the lock across a round trip, or spread the writes over more rows."
 		f.advice.addSetting("inbox.strategy", strategyStatement)
@@ -55,10 +56,14 @@ func (r *workerRun) lockEvidence() string {
 // it at 75 % utilization (M/M/1: 1/(1-ρ)).
 const queueingRatio = 4
 
+func (r *workerRun) queuesInDatabase() bool {
+	return r.databaseTime() >= queueingRatio*latencyOrNaN(r.result.Latency.Service).Min
+}
+
 // databaseServer applies if handlers spend their time in the database, and more sessions are active
 // than it can run, so they slow each other down.
 func databaseServer(r *workerRun) *finding {
-	if orNaN(r.util.Database) >= dominant && r.result.DatabaseContended() && r.databaseTime() >= queueingRatio*latencyOrNaN(r.result.Latency.Service).Min {
+	if orNaN(r.util.Database) >= dominant && r.result.DatabaseContended() && r.queuesInDatabase() {
 		f := &finding{
 			names: []string{result.BottleneckDatabase},
 			evidence: fmt.Sprintf("Handlers spend %s of their time in the database, with %s sessions active (%s). An attempt takes %s there, and the fastest took %s.",
@@ -153,7 +158,7 @@ func (r *workerRun) suspectDatabase(f *finding) {
 		f.names = append(f.names, result.BottleneckRowLock, result.BottleneckDatabase)
 		f.evidence = joinSentences(f.evidence, r.waitsUnknownText())
 		f.advice.text = caveat
-	case r.sessions.Busy > 1 && r.databaseTime() >= queueingRatio*latencyOrNaN(r.result.Latency.Service).Min:
+	case r.sessions.Busy > 1 && r.queuesInDatabase():
 		f.names = append(f.names, result.BottleneckDatabase)
 		f.advice.text = caveat
 		f.evidence += fmt.Sprintf(" An attempt takes %s in the database (%s), and the fastest took %s.",

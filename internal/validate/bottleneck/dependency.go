@@ -8,15 +8,16 @@ import (
 
 // This file has the rules for the slots of the stand-in dependency, which all instances of a service share.
 
-// serviceDependency applies if those slots are full. The other rules would take the handlers that
+// serviceDependency applies if the slots are full. The other rules would take the handlers that
 // wait for a slot for busy ones, and advise more of them. Like serviceSlots, it reports the
 // bottleneck as concurrency.
 func serviceDependency(r *serviceRun) *finding {
 	busy := orNaN(r.util.DependencySlots)
-	if !(busy >= saturated) {
+	if !(busy >= saturated) { // also if busy is NaN
 		return nil
 	}
-	limit := fmt.Sprintf("The dependency's %s calls/s are the limit", numberText(r.dependencyCalls())) // a full screen keeps only the advice
+	// The advice repeats the limit, because an answer that must fit a screen may omit the evidence.
+	limit := fmt.Sprintf("The dependency's %s calls/s are the limit", numberText(r.dependencyCalls()))
 	f := &finding{
 		names: []string{result.BottleneckConcurrency}, causedByProfile: true, shared: true,
 		evidence: fmt.Sprintf("The dependency is full: it serves at most %s calls/s, and its slots (%d) are busy %s of the time. %s",

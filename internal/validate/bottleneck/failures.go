@@ -33,16 +33,18 @@ func (r *serviceRun) failedShare() float64 {
 // serviceSlowFailures applies if many attempts fail after a long wait, while the database does next to nothing. The
 // other rules would take the waiting handlers for busy ones, and advise more of them.
 //
-// Handlers that each hold a connection of a pool and wait for a second one do that. The pool is named if its
-// connections are all idle in a transaction, and more attempts wait than it has. One that is held without a
-// transaction cannot be seen.
+// A typical cause is a pool deadlock: each handler holds one connection, and times out waiting for a second. The rule
+// names the pool alone if its connections are idle in a transaction, and more attempts wait than it has connections.
+// A connection that is held outside a transaction cannot be seen, so otherwise the pool is only a candidate.
 func serviceSlowFailures(r *serviceRun) *finding {
 	held := r.failureTime()
 	share := r.failedShare()
-	if !r.saturatesService() || share < significant || held < minTimeout || r.sessions.Active+r.sessions.AnyLock >= dominant {
+	databaseIsWorking := r.sessions.Active+r.sessions.AnyLock >= dominant
+	if !r.saturatesService() || share < significant || held < minTimeout || databaseIsWorking {
 		return nil
 	}
-	waiting := r.finishedRate * share / (1 - share) * held
+	failuresPerSecond := r.finishedRate * share / (1 - share)
+	waiting := failuresPerSecond * held // attempts that wait at once (Little's law)
 	f := &finding{evidence: fmt.Sprintf("%s of the attempts fail, each after %s or more, while the database runs next to no statement.",
 		percentText(share), formatSeconds(held))}
 	if r.sessionsCapped() && r.sessions.Idle >= saturated*r.sessions.Busy && saturated*waiting > r.sessions.Busy {
@@ -63,7 +65,8 @@ func serviceSlowFailures(r *serviceRun) *finding {
 func (r *serviceRun) retrySleepText() string {
 	held := r.failureTime()
 	share := r.failedShare()
-	if held < minTimeout || share/(1-share)*held < significant*r.split.total/(1-r.retriedShare) {
+	heldPerMessage := share / (1 - share) * held // a message has share/(1-share) failed attempts
+	if held < minTimeout || heldPerMessage < significant*r.split.total/(1-r.retriedShare) {
 		return ""
 	}
 	return fmt.Sprintf("Much of the time goes to the %s of the attempts that hold their message for %s before a retry, which could wait in the broker.",

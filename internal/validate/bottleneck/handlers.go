@@ -40,6 +40,8 @@ func (r *workerRun) handlerOccupiedShare() float64 {
 	return r.ofActiveHandlers(orNaN(r.util.Handlers) + orZero(r.util.Admission))
 }
 
+// ofActiveHandlers converts a share of all handlers to a share of those that could receive messages. If 2 of 4 workers
+// have a partition, 40 % becomes 80 %.
 func (r *workerRun) ofActiveHandlers(share float64) float64 {
 	return min(1, share*max(1, float64(r.profile.Workers.Count)/r.activeWorkers()))
 }
@@ -50,7 +52,7 @@ func (r *workerRun) databaseTime() float64 { return r.serviceTime * orZero(r.uti
 // databaseTrips returns the number of database round trips per attempt.
 func (r *workerRun) databaseTrips() float64 {
 	if r.profile.Inbox.Strategy == strategyTransaction {
-		return 3
+		return 3 // BEGIN and claim; reserve; log and COMMIT
 	}
 	return 1
 }

@@ -45,7 +45,7 @@ func (r *serviceRun) adviseInstances(f *finding) {
 			fix.text = joinSentences(fix.text, "Instances beyond the topic's partitions are idle.")
 		}
 		return
-	case needed == 0 || !r.profile.IsConsumerGroup():
+	case needed == 0 || !r.profile.IsConsumerGroup(): // partitions do not matter
 	case needed <= partitions:
 		needed = evenInstances(needed, partitions)
 	case partitions == 0: // the run creates one for each instance
@@ -57,8 +57,8 @@ func (r *serviceRun) adviseInstances(f *finding) {
 	fix.raiseSetting("service.count", count, float64(needed))
 }
 
-// evenInstances returns the fewest instances of which none gets more than 1/needed of the partitions. With 6
-// partitions, 4 or 5 instances keep up with no more than 3 do, because one of them still has 2.
+// evenInstances returns the fewest instances of which none gets more than 1/needed of the partitions. If 4 are needed
+// for 6 partitions, it returns 6: with 4 or 5 instances, one would still have 2 partitions, as with 3.
 func evenInstances(needed, partitions int) int {
 	each := partitions / needed
 	return (partitions + each - 1) / each

@@ -46,8 +46,9 @@ func serviceHoarding(r *serviceRun) *finding {
 	}
 }
 
-// hoardedWait returns the mean wait in the service's buffer, if half of its instances are idle under an
-// even load; otherwise 0. Each instance that holds a message has one in progress.
+// hoardedWait returns the mean wait in the service's buffer, if at least half of its instances are idle under an even
+// load, and otherwise 0. An instance that holds messages works on at least one, so the number of messages in progress
+// is an upper bound of the busy instances.
 func (r *serviceRun) hoardedWait() float64 {
 	s := &r.split
 	load := &r.profile.Load
@@ -61,12 +62,12 @@ func (r *serviceRun) hoardedWait() float64 {
 // servicePrefetchTrip applies if a prefetch slot spends more time on the round trip to the broker than
 // in the service.
 func servicePrefetchTrip(r *serviceRun) *finding {
-	inside := orNaN(r.result.Stages.Unseen) * (1 - r.retriedShare)
-	if r.prefetchMayLimit() && r.roundTrip >= inside {
+	attemptSeconds := orNaN(r.result.Stages.Unseen) * (1 - r.retriedShare)
+	if r.prefetchMayLimit() && r.roundTrip >= attemptSeconds {
 		return r.windowOrBroker(r.attemptRate*r.roundTrip, &finding{
 			names: []string{result.BottleneckPrefetch}, causedByProfile: r.injectedDelay(profile.TargetBroker) >= dominant*r.roundTrip,
 			evidence: fmt.Sprintf("The service acks a message after %s, and a round trip to the broker takes %s.",
-				formatSeconds(inside), formatSeconds(r.roundTrip)),
+				formatSeconds(attemptSeconds), formatSeconds(r.roundTrip)),
 			advice: advice{text: fmt.Sprintf("Try a prefetch of %.0f in the service.", r.neededPrefetch())},
 		})
 	}
@@ -127,9 +128,9 @@ func serviceBatch(r *serviceRun) *finding {
 // servicePrefetchFull applies if the service is proven to work on most of what its prefetch allows. Its handlers
 // may be just as few, so the advice covers them.
 func servicePrefetchFull(r *serviceRun) *finding {
-	const most = 2.0 / 3 // enough for a lower bound
+	const most = 2.0 / 3 // below saturated, since provenWorking is only a lower bound
 	s := &r.split
-	worksOnMost := orNaN(r.util.Prefetch) >= dominant && s.proven >= most*s.unacked
+	worksOnMost := orNaN(r.util.Prefetch) >= dominant && s.provenWorking >= most*s.unacked
 	if !r.prefetchMayLimit() || !worksOnMost {
 		return nil
 	}

@@ -50,7 +50,7 @@ func confirmWindow(r *run) *finding {
 		l := &r.profile.Load
 		key, connections := r.publisherConnections()
 		var a advice
-		need := r.targetRate() * r.roundTripMean
+		need := r.targetRate() * r.roundTripMean // messages in flight (Little's law)
 		window := a.raiseSetting("load.confirm_window", l.ConfirmWindow, need/float64(connections))
 		a.raiseSetting(key, connections, need/float64(window))
 		return r.windowOrBroker(float64(l.ConfirmWindow*connections), &finding{
@@ -111,7 +111,7 @@ func outboxRelay(r *run) *finding {
 	rate := *r.result.Rates.Confirmed
 	if orNaN(r.util.Relay) >= saturated && lag >= dominant*r.wait.publish && rows >= dominant*float64(o.Batch) && rate > 0 {
 		var a advice
-		need := float64(o.Batch) * r.targetRate() / rate
+		need := float64(o.Batch) * r.targetRate() / rate // rows per batch, with the present relays
 		batch := a.raiseSetting("publish.outbox.batch", o.Batch, min(need, largeWindow))
 		a.raiseSetting("publish.outbox.relays", o.Relays, float64(o.Relays)*need/float64(batch))
 		batchTime := float64(o.Relays*o.Lanes) * rows / rate // Little's law
@@ -169,8 +169,8 @@ func lateProducer(r *run) *finding {
 	return f
 }
 
-// slowProducer applies to a user's producer, whose inside is not measured. It says on which side of the
-// response the events wait.
+// slowProducer applies to a user's producer, whose internals are not measured. It says whether the time passes
+// before the HTTP response, in the API, or after it, in the relay.
 func slowProducer(r *run) *finding {
 	response := latencyOrNaN(r.result.Latency.Response).Mean
 	if math.IsNaN(response) {

@@ -39,8 +39,8 @@ func orRetries(resource rule[*workerRun]) rule[*workerRun] {
 	}
 }
 
-// addRetries amends the finding about a resource, which may be nil, if the run has many retries. If
-// the resource would suffice without them, the finding names them instead of it, and otherwise both.
+// addRetries adds retries as a candidate to the finding about a resource, if the run has many. If the resource would
+// keep up without the retries, they become the only candidate. f may be nil.
 func (r *run) addRetries(f *finding) {
 	if f == nil || r.retriedShare < significant {
 		return

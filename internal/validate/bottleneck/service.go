@@ -27,8 +27,8 @@ var serviceRules = []rule[*serviceRun]{
 	serviceLimit(serviceHoarding), serviceLimit(servicePrefetchTrip), serviceLimit(serviceWork),
 }
 
-// workRules explain where a saturated service spends its time. A lack of CPU also keeps transactions
-// open, so it comes before them; a repeated statement also costs CPU, so it comes first.
+// workRules explain where a saturated service spends its time. The first that applies wins, so causes precede their
+// symptoms: a repeated statement costs CPU time, and a lack of CPU keeps transactions open.
 var workRules = []rule[*serviceRun]{repeatedStatement, serviceCPU, slowStatement, serviceDatabase, openTransaction, serviceBatch, servicePrefetchFull, serviceCapacity}
 
 const (
@@ -62,7 +62,7 @@ func (r *serviceRun) fastestWasSlow() bool { return orNaN(r.util.FastestAckSecon
 
 // suspectConcurrency adds concurrency as a candidate if the database may be only a small part of the time.
 func (r *serviceRun) suspectConcurrency(f *finding) {
-	if !r.split.disputed || f.shared {
+	if !r.split.mayBeMostlyOutside || f.shared {
 		return
 	}
 	if f.names[0] == result.BottleneckSlowStatement || f.names[0] == result.BottleneckOpenTransaction {
@@ -102,7 +102,7 @@ func (r *serviceRun) suspectLock(f *finding) {
 	f.shared = true
 }
 
-// serviceWork applies if the service takes no more messages than it does.
+// serviceWork applies workRules if the service is saturated.
 func serviceWork(r *serviceRun) *finding {
 	if !r.saturatesService() {
 		return nil
@@ -110,6 +110,7 @@ func serviceWork(r *serviceRun) *finding {
 	return firstFinding(r, workRules)
 }
 
+// saturatesService reports whether the service is at its capacity: there is a backlog, or its prefetch is full.
 func (r *serviceRun) saturatesService() bool {
 	return r.backlogged || r.profile.Load.Backlog > 0 || orNaN(r.util.Prefetch) >= saturated
 }
@@ -183,8 +184,8 @@ func openTransaction(r *serviceRun) *finding {
 	}
 }
 
-// sessionsCapped reports whether the number of busy sessions stays at its peak, or mostly does and is
-// near it on average. Without a cap, it is at its peak only now and then.
+// sessionsCapped reports whether something, such as a pool, seems to cap the number of busy database sessions. A capped
+// number stays at or near its peak, whereas an uncapped one reaches its peak only now and then.
 func (r *serviceRun) sessionsCapped() bool {
 	atPeak := orNaN(r.util.SessionsAtPeak)
 	staysNearPeak := atPeak >= dominant && r.sessions.Busy >= saturated*orNaN(r.util.InProgressMean)
@@ -221,7 +222,7 @@ func serviceCapacity(r *serviceRun) *finding {
 		f.shared = true
 		f.evidence += fmt.Sprintf(" On average %s sessions are active (%s).", numberText(r.sessions.Active), r.topWait())
 		f.advice.text = "The database may be saturated. Reduce its work before you add handlers or instances."
-	case r.sessionsCapped() || s.outside < dominant*s.total || r.sessions.Busy > dominant*s.proven:
+	case r.sessionsCapped() || s.outside < dominant*s.total || r.sessions.Busy > dominant*s.provenWorking:
 		r.suspectPool(f)
 	case r.prefetchMayLimit() && usesItsPrefetch:
 		f.names = append(f.names, result.BottleneckPrefetch)

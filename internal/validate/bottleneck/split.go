@@ -18,12 +18,17 @@ type timeSplit struct {
 	transaction float64 // in an open transaction, between statements
 	outside     float64 // outside the database
 
-	fastest  float64 // the shortest time in the service; 0 if unknown
-	atLeast  float64 // the proven part of total, if the rest may be a cold start; otherwise 0
-	proven   float64 // mean number of messages in handlers, at least
-	working  float64 // the same, as estimated
-	unacked  float64 // NaN if unknown
-	disputed bool    // the parts rest on proven, although by the estimate most work is outside the database
+	fastest     float64 // the shortest time in the service; 0 if unknown
+	provenTotal float64 // the proven part of total, if the rest may be a cold start; otherwise 0
+
+	// Mean numbers of messages.
+	working       float64 // in handlers, as estimated
+	provenWorking float64 // in handlers, at least
+	unacked       float64 // in handlers or in the service's buffer; NaN if unknown
+
+	// mayBeMostlyOutside means that the parts were computed from provenWorking, which puts most of the time in the
+	// database, although the time of the fastest message suggests that most is spent outside.
+	mayBeMostlyOutside bool
 }
 
 // splitService computes the timeSplit. The service's handlers cannot be observed, so the number of
@@ -33,28 +38,29 @@ type timeSplit struct {
 // which a cold start slows down.
 func (r *serviceRun) splitService() timeSplit {
 	s := timeSplit{fastest: cmp.Or(orZero(r.util.FastestAckSeconds), fastestWork(r.result)), unacked: orNaN(r.util.UnackedMean)}
-	s.proven = max(cmp.Or(orZero(r.util.InProgressMean), r.activeInstances()), finiteOrZero(r.sessions.Busy))
+	s.provenWorking = max(cmp.Or(orZero(r.util.InProgressMean), r.activeInstances()), finiteOrZero(r.sessions.Busy))
 	estimate := r.attemptRate * s.fastest
-	if s.unacked < estimate {
+	if s.unacked < estimate { // unlike min, this ignores a NaN
 		estimate = s.unacked
 	}
-	switch inDatabase := r.sessions.Busy >= dominant*s.proven; {
+	switch inDatabase := r.sessions.Busy >= dominant*s.provenWorking; {
 	case inDatabase && r.sessionsCapped(): // what happens elsewhere is no limit
-		s.working = s.proven
+		s.working = s.provenWorking
 	case inDatabase && r.sessions.Busy < dominant*estimate:
-		s.working = s.proven
-		s.disputed = true
+		s.working = s.provenWorking
+		s.mayBeMostlyOutside = true
 	default:
-		s.working = max(s.proven, estimate)
+		s.working = max(s.provenWorking, estimate)
 	}
 	perAttempt := func(n float64) float64 { return finiteOrZero(n / r.attemptRate) }
 	s.total = perAttempt(s.working)
 	s.locks = perAttempt(r.sessions.AnyLock)
-	if r.saturatesService() && s.proven < saturated*s.working {
-		s.atLeast = perAttempt(s.proven)
+	if r.saturatesService() && s.provenWorking < saturated*s.working {
+		s.provenTotal = perAttempt(s.provenWorking)
 	}
 	idle := perAttempt(r.sessions.Idle)
 	executing := perAttempt(r.sessions.Busy) - s.locks - idle
+	// PostgreSQL sees a session as idle during a round trip, but that time belongs to the statements.
 	trips := min(r.roundTrips(), s.total-s.locks-executing)
 	s.statements = executing + trips
 	s.transaction = max(0, idle-trips)
@@ -83,8 +89,8 @@ func (s *timeSplit) String() string {
 		}
 	}
 	takes := "about"
-	if s.atLeast > 0 {
-		takes = "at least " + formatSeconds(s.atLeast) + ", and perhaps"
+	if s.provenTotal > 0 {
+		takes = "at least " + formatSeconds(s.provenTotal) + ", and perhaps"
 	}
 	return fmt.Sprintf("A message takes %s %s, %s.", takes, formatSeconds(s.total), strings.Join(texts, " and "))
 }
@@ -143,16 +149,16 @@ func (r *serviceRun) prefetchText() string {
 	if prefetch := r.servicePrefetch(); prefetch != 0 {
 		parts[0] = "Its prefetch is " + countText(float64(prefetch))
 	}
-	working := r.split.proven
-	if !r.saturatesService() { // some messages found it idle and warm, so the estimate holds
+	working := r.split.provenWorking
+	if !r.saturatesService() { // some messages found the service idle and warm, so the estimate holds
 		working = r.split.working
 	}
 	buffered := r.split.unacked - working
 	switch {
-	case r.acksItsWindow(): // they are in the batch
+	case r.acksItsWindow(): // the unacked messages are its current batch, and do not wait
 	case buffered >= 1:
 		parts = append(parts, "up to "+countText(max(2, buffered))+" messages wait in its buffer")
-	case buffered < 1:
+	case buffered < 1: // neither comparison holds for NaN
 		parts = append(parts, "no message waits in its buffer")
 	}
 	if r.meanReady >= 1 {

@@ -24,7 +24,8 @@ func brokerTimer(r *run) *finding {
 	}
 }
 
-// sawFailures reports whether there is evidence that the retries followed failures.
+// sawFailures reports whether the retries can be put down to failures. Where the run only has the broker's count of
+// redeliveries, a timer may have caused them, so an injected failure, a logged error or an exit is required.
 func (r *run) sawFailures() bool {
 	p := r.profile
 	provoked := len(p.Faults)+len(p.Load.Bad) > 0 || p.Service.Dependency.Refused() > 0

@@ -47,7 +47,7 @@ func InProgress(r *result.Result, p *profile.Profile, rate float64) float64 {
 		}
 		inHandlers = min(rate*work, float64(cmp.Or(w.Service.Slots, max(w.Count, w.Scale.Max)*w.Concurrency)))
 	}
-	return max(0, rate*transit+inHandlers-rate*p.Load.Warmup.Seconds())
+	return max(0, rate*transit+inHandlers-rate*p.Load.Warmup.Seconds()) // the warm-up has already filled a part
 }
 
 // InTransit is the part of InProgress that is on its way to the broker.
@@ -69,7 +69,7 @@ func (r *run) keptUpEvidence() string {
 		return joinSentences(newServiceRun(r).prefetchText(), "The service kept up: "+Waits(r.result)+".")
 	}
 	text := "No queue built up: " + Waits(r.result) + "."
-	if busy := newWorkerRun(r).handlerBusyShare(); busy >= 0 {
+	if busy := newWorkerRun(r).handlerBusyShare(); busy >= 0 { // false for NaN
 		text += " Handlers are busy " + percentText(busy) + " of the time."
 	}
 	return text
@@ -80,6 +80,6 @@ func (r *run) nothingSaturatedEvidence() string {
 	return joinSentences(append([]string{"No measured resource is saturated on average, but " + Waits(r.result) + "."}, r.util.Unknown...)...)
 }
 
-func percentText(share float64) string     { return fmt.Sprintf("%.0f %%", 100*share) }
+func percentText(share float64) string     { return result.PercentText(share) }
 func numberText(x float64) string          { return result.NumberText(x) }
 func formatSeconds(seconds float64) string { return result.DurationText(seconds) }

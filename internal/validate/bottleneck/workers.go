@@ -28,8 +28,9 @@ var workerRules = []rule[*workerRun]{
 	prefetchTooHigh,
 }
 
-// rateLimit applies if handlers wait for the rate limit. The breaker and the adaptive limit cause the
-// same kind of wait, so either they cannot explain it, or attempts start as fast as the limit allows.
+// rateLimit applies if handlers wait for the rate limit. That wait is measured together with those for the breaker and
+// the adaptive limit. The rule therefore needs attempts to start about as fast as the rate limit allows, or a wait that
+// the other two cannot explain.
 func rateLimit(r *workerRun) *finding {
 	limit := r.profile.Workers.RateLimit
 	handlersWait := r.handlerAdmissionShare() >= significant || orZero(r.result.Stages.Admission) >= dominant*r.wait.consume
@@ -104,6 +105,7 @@ func prefetchTooLow(r *workerRun) *finding {
 	s := r.result.Stages
 	slots := r.activeWorkers() * float64(w.Prefetch)
 	cycle := slots / r.attemptRate // Little's law: from one delivery of a prefetch slot to its next
+	// transit is the part of the cycle outside the worker. The stages are per message, and the cycle is per attempt.
 	transit := cycle - r.serviceTime - (orZero(s.Prefetch)+orZero(s.Admission))*(1-r.retriedShare)
 	expected := r.roundTripMean + w.AckInterval.Seconds()
 	handlersStarve := r.handlerOccupiedShare() < saturated && r.meanReady >= 1
@@ -130,8 +132,8 @@ func prefetchHidesBacklog(r *workerRun) *finding {
 	enough := 2 * w.Concurrency // per handler, one message in progress and one buffered
 	if float64(w.Scale.Max) > r.activeWorkers() && r.handlersFull() && w.Prefetch > enough && buffered >= ready {
 		a := r.lowerPrefetch(enough)
-		if need := r.targetAttempts() * r.serviceTime / float64(w.Concurrency); float64(w.Scale.Depth)*need > ready+buffered {
-			a.addSetting("workers.scale.depth", max(1, int((ready+buffered)/need)))
+		if neededWorkers := r.targetAttempts() * r.serviceTime / float64(w.Concurrency); float64(w.Scale.Depth)*neededWorkers > ready+buffered {
+			a.addSetting("workers.scale.depth", max(1, int((ready+buffered)/neededWorkers)))
 		}
 		return &finding{
 			names: []string{result.BottleneckPrefetch}, advice: a, causedByProfile: r.profile.SimulatedWork() >= dominant*r.serviceTime,
@@ -148,6 +150,7 @@ func prefetchTooHigh(r *workerRun) *finding {
 	w := &r.profile.Workers
 	buffered := orZero(r.result.Stages.Prefetch)
 	uneven := w.Service.Distribution != "fixed" && len(r.profile.Load.Shape) == 0 && r.profile.Load.Backlog == 0
+	// This prefetch keeps the handlers busy during the round trip from an ack to the next delivery.
 	enough := max(w.Concurrency, int(math.Round(finiteOrZero(float64(w.Concurrency)*(r.serviceTime+r.roundTrip)/r.serviceTime))))
 	othersAreIdle := r.activeWorkers() > 1 && r.handlerOccupiedShare() < saturated
 	waitIsInBuffer := buffered >= saturated*r.wait.consume && buffered >= dominant*r.work

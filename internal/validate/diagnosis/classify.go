@@ -15,10 +15,10 @@ func (d *diagnoser) classifyException(e account.Exception) {
 	switch {
 	case e.Problems&account.Lost != 0 && d.audit.QueueDeleted && !history.Has(Acked|AutoAcked|Rejected):
 		d.groups[lostWithQueue].messages++
-		d.groups[lostWithQueue].queue = &Queue{} // its name changes
+		d.groups[lostWithQueue].queue = &Queue{} // the finding names no queue, since the queue's name changes
 	case e.Problems&account.Lost != 0 && d.lacksOnlyEvent(e.Seq, &history):
 		d.addToGroup(lostEvent, e.Seq, &history)
-	case !d.Complete:
+	case !d.Complete: // the causes below rest on the last delivery, which the proxy may have missed
 	case e.Problems&account.Lost != 0:
 		d.addLooping(d.whyLost(e.Seq, &history), e.Seq, &history)
 	case e.Problems&(account.Stuck|account.Unacked) != 0:
@@ -34,10 +34,10 @@ func (d *diagnoser) lacksOnlyEvent(seq int64, history *History) bool {
 }
 
 func (d *diagnoser) whyDuplicated(seq int64, history *History) cause {
-	switch republished := d.Republished.At(seq); {
+	switch {
 	case d.Complete && history.Has(Delivered) && !history.Has(DeliveredAgain):
 		return duplicatedInOneDelivery
-	case republished:
+	case d.Republished.At(seq):
 		return duplicatedByPublish
 	case history.Has(Redelivered):
 		return duplicatedByRedelivery
@@ -114,6 +114,7 @@ func (d *diagnoser) whyCopyLost(history *History) cause {
 	}
 }
 
+// inCrashLoop reports whether channels closed while holding the message clearly more often than the faults explain.
 func (d *diagnoser) inCrashLoop(history *History) bool {
 	return int(history.Releases) >= d.audit.Disruptions+crashThreshold
 }
@@ -153,8 +154,9 @@ func (d *diagnoser) addStuck(e account.Exception, history *History) {
 	}
 }
 
-// provesConsumerTimeout reports whether a revoked message that is back in its queue proves a consumer timeout.
-// The queue was not deleted, so only a fault of its node could also have cancelled the consumer.
+// provesConsumerTimeout reports whether a consumer timeout is why the broker stopped the consumer of a message. Either
+// the broker said so, or no other cause is left: there was no disruption, and the queue was not deleted, since it got
+// the message back.
 func (d *diagnoser) provesConsumerTimeout(history *History) bool {
 	return d.queueAt(history.Queue).TimeoutNamed || d.audit.Disruptions == 0
 }

@@ -5,8 +5,8 @@ import (
 	"spillway/internal/validate/account"
 )
 
-// crashLoop diagnoses a crash loop by what every broker shows: the service has crashed repeatedly, and the
-// oldest message that is left is invalid. Valid ones may wait behind it.
+// crashLoop diagnoses a crash loop from the audit alone: the service has crashed repeatedly, and the oldest stuck
+// message is invalid. The finding also counts the valid messages that wait behind that one.
 func (a *Audit) crashLoop() []result.Finding {
 	if a.Crashes < crashThreshold {
 		return nil
@@ -16,11 +16,12 @@ func (a *Audit) crashLoop() []result.Finding {
 		if e.Problems&account.Stuck == 0 {
 			continue
 		}
-		if left.addMessage(a.Bad(e.Seq)); left.bad == 0 {
-			break
+		left.addMessage(a.Bad(e.Seq))
+		if left.bad == 0 { // the oldest stuck message is valid
+			return nil
 		}
 	}
-	if left.bad == 0 {
+	if left.messages == 0 {
 		return nil
 	}
 	return []result.Finding{{

@@ -44,7 +44,8 @@ type Audit struct {
 	Overdue map[int64]bool
 	// CameLate, if not nil, reports whether a message came after a newer event of the same order.
 	CameLate func(seq int64) bool
-	// LossAllowsForLate means that the commits tell which messages are lost, so none is a skipped late event.
+	// LossAllowsForLate means that loss was judged from the service's commits, which already excuses a late event that
+	// the service skipped. Being late is then not the cause of any loss.
 	LossAllowsForLate bool
 	// AwaitsEvent, if not nil, reports whether a message has a commit, but counts as handled only
 	// once the service publishes the event of service.done.event.
@@ -61,7 +62,7 @@ const crashThreshold = 2
 // Diagnose returns the defects that the evidence shows, most severe first, and then the risks.
 func (w *Wire) Diagnose(audit Audit) []result.Finding {
 	d := &diagnoser{Wire: w, audit: audit, waiting: map[string]int64{}, explained: map[int64]bool{}}
-	d.countOutputs()
+	d.countHealthyByRoute() // classifyException needs these counts
 	for e := range audit.Exceptions {
 		d.classifyException(e)
 	}
@@ -133,9 +134,8 @@ type group struct {
 // returned an error.
 const outputThreshold = 10
 
-// countOutputs fills healthyByRoute: it counts the messages that were delivered once, and subtracts
-// those with a problem.
-func (d *diagnoser) countOutputs() {
+// countHealthyByRoute counts the messages that were delivered once, and subtracts those with a problem.
+func (d *diagnoser) countHealthyByRoute() {
 	for _, history := range d.Histories.All() {
 		if !history.Has(DeliveredAgain) {
 			d.healthyByRoute[history.Route]++

@@ -13,7 +13,7 @@ type Hosted struct {
 	Broker, Queue string
 	BrokerFault   bool  // the broker itself may have lost messages
 	Stalled       bool  // the service finished nothing for result.StallTime, and waited for no timer
-	IdleRepeats   int64 // deliveries that were repeated after it had finished its last message
+	IdleRepeats   int64 // deliveries that were repeated after the service had finished its last message
 	Timers        Timers
 }
 
@@ -41,15 +41,15 @@ const MaxPoisonDeliveries = 10
 // Diagnose returns the defects that the audit and the broker's counts show.
 func (h *Hosted) Diagnose(audit *Audit) (all []result.Finding) {
 	var lost, stuck group
-	var queued int64 // also the applied ones, which come back as well
-	blockedByBad := false
+	var queued int64 // the stuck messages, and the applied but unacked ones, which the broker redelivers too
+	oldestStuckIsBad := false
 	for e := range audit.Exceptions {
 		switch {
 		case e.Problems&account.Lost != 0:
 			lost.addMessage(audit.Bad(e.Seq))
 		case e.Problems&account.Stuck != 0:
 			if stuck.messages == 0 {
-				blockedByBad = audit.Bad(e.Seq)
+				oldestStuckIsBad = audit.Bad(e.Seq)
 			}
 			stuck.addMessage(audit.Bad(e.Seq))
 		}
@@ -69,7 +69,7 @@ func (h *Hosted) Diagnose(audit *Audit) (all []result.Finding) {
 	case stuck.messages > 0 && h.IdleRepeats >= MaxPoisonDeliveries*queued:
 		what := fmt.Sprintf("%s delivered about %s times each from %s and never finished", stuck.subjectText(true), numberText(1+h.IdleRepeats/queued), h.Queue)
 		add(result.CodeRequeueLoop, account.Stuck, what, "the service does not give up on a failing message", texts.limit)
-	case blockedByBad && h.Stalled && h.Broker == profile.BrokerKafka: // the first unfinished record heads its partition
+	case oldestStuckIsBad && h.Stalled && h.Broker == profile.BrokerKafka: // that record heads its partition
 		what := stuck.subjectText(true) + " left in " + h.Queue
 		add(result.CodeRequeueLoop, account.Stuck, what, "the service does not get past an invalid record, which blocks its partition", texts.limit)
 	}

@@ -24,7 +24,8 @@ const (
 	deadLetterAtLeastOnce = "declare {queue} with x-queue-type: quorum, x-dead-letter-strategy: at-least-once and x-overflow: reject-publish"
 )
 
-// causeTexts has the finding of each cause. placeholderReplacer fills in the names in braces.
+// causeTexts has the finding of each cause. placeholderReplacer fills in the names in braces, and findingFor
+// supplies the texts that depend on the run.
 var causeTexts = [numCauses]struct{ what, why, fix string }{
 	lostWithQueue: {
 		"{messages} lost, and the work queue is exclusive or auto-delete",
@@ -165,15 +166,15 @@ var causeTexts = [numCauses]struct{ what, why, fix string }{
 }
 
 func (d *diagnoser) findingFor(c cause) result.Finding {
-	fill := d.placeholderReplacer(&d.groups[c], c).Replace
+	g := &d.groups[c]
+	fill := d.placeholderReplacer(g, c).Replace
 	kind := causeKinds[c]
 	f := result.Finding{
 		Severity: result.ErrorIf(d.audit.Failing&kind.problem != 0), Code: kind.code,
 		What: fill(causeTexts[c].what), Why: fill(causeTexts[c].why), Fix: fill(causeTexts[c].fix),
 	}
-	g := &d.groups[c]
-	if route := d.audit.BrokenDeadLettering[g.queue.Counts.Queue]; route != "" && c == lostByReject {
-		f.Why = route
+	if whyBroken := d.audit.BrokenDeadLettering[g.queue.Counts.Queue]; whyBroken != "" && c == lostByReject {
+		f.Why = whyBroken
 		f.Fix = "declare that exchange, and bind a queue to it"
 	}
 	if c == lostAsDeadLetter && d.audit.ParkingRefused {

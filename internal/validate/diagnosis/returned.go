@@ -18,9 +18,9 @@ func (w *Wire) Returned(ways Flag) iter.Seq[int64] {
 	}
 }
 
-// addBeyondLimit finds the messages that came back more often than RabbitMQ 4.0 to 4.2 deliver them. Those
-// versions count every requeue towards the delivery limit of a quorum queue. Version 4.3 does not count a
-// basic.nack, and 3.x has no limit by default. A broker that does count them never gets there.
+// addBeyondLimit finds the messages that would have exceeded the delivery limit of their quorum queue on RabbitMQ 4.0
+// to 4.2, which count every requeue. Only a run on another version can have such messages: 4.3 does not count a
+// basic.nack, and 3.x has no limit by default.
 func (d *diagnoser) addBeyondLimit() {
 	for seq, l := range d.Loops {
 		returns := l.Longest.Returns

@@ -10,7 +10,7 @@ import (
 
 // Timers is the evidence that a timer of Kafka, JetStream or SQS has taken deliveries back from a service.
 type Timers struct {
-	PollIntervalExceeded bool // the Kafka client has logged that
+	PollIntervalExceeded bool // the service's Kafka client has logged that it exceeded max.poll.interval.ms
 
 	// Unexplained is the number of repeated deliveries, if no fault, invalid message, exit or logged error may explain them.
 	Unexplained int64
@@ -34,13 +34,13 @@ var holdTexts = map[string]struct{ timer, settled, fix string }{
 func (h *Hosted) diagnoseTimers() []result.Finding {
 	timers := &h.Timers
 	f := result.Finding{Severity: result.Warning, Code: result.CodeConsumerTimeout}
-	texts, holds := holdTexts[h.Broker]
+	texts, hasHoldTimer := holdTexts[h.Broker]
 	switch {
 	case h.Broker == profile.BrokerKafka && timers.PollIntervalExceeded:
 		f.What = "the service logged that it exceeded max.poll.interval.ms"
 		f.Why = "it then loses its partitions of " + h.Queue + ", cannot commit its batch, and gets it again"
 		f.Fix = "lower the batch size (max.poll.records, or the count that the service consumes at a time) until a batch takes less than max.poll.interval.ms, or raise that"
-	case holds && timers.Unexplained > 0 && timers.Hold > 0 && timers.Slowest >= timers.Hold:
+	case hasHoldTimer && timers.Unexplained > 0 && timers.Hold > 0 && timers.Slowest >= timers.Hold:
 		f.What = fmt.Sprintf("%s had %s without a fault or a logged error", h.Queue, redeliveriesText(timers.Unexplained))
 		f.Why = fmt.Sprintf("messages took up to %s, so %s of %s probably expired before they were %s",
 			formatDuration(timers.Slowest), texts.timer, formatDuration(timers.Hold), texts.settled)

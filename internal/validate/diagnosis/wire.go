@@ -138,7 +138,6 @@ func (history *History) Has(f Flag) bool { return history.Flags&f != 0 }
 func (history *History) isUnsettled() bool { return history.Has(HeldAtStop) || history.Held > 0 }
 
 const (
-
 	// loopThreshold is the number of requeues at which an unhandled message counts as looping.
 	loopThreshold = 3
 	// A loop is hot if it has at least hotThreshold requeues, less than hotInterval apart on average. A

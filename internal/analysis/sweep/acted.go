@@ -8,20 +8,15 @@ import (
 	"spillway/workers/retry"
 )
 
-// The runs say nothing about a key that never acted in them, so no value is recommended for it, and
-// cells that differ only in such keys are one setting.
+// A key acts when the event that it governs happens: a retry delay acts only if a message is retried. The runs say
+// nothing about a key that never acted, so no value is recommended for it, and cells that differ only in such keys
+// count as one setting.
 
 // IdleKey is a varied key that acted in no run.
 type IdleKey struct {
 	Key    string `json:"key"`
 	Reason string `json:"reason"`
 }
-
-// The keys of the circuit breaker: those that decide when it opens, and those that act once it has.
-const (
-	breakerThresholds = "workers.breaker.failure_ratio workers.breaker.window workers.breaker.min_samples"
-	breakerRecovery   = "workers.breaker.open_for workers.breaker.half_open_probes"
-)
 
 // trigger is the event without which some keys do nothing.
 type trigger struct {

@@ -102,13 +102,14 @@ func (s *Series) measureCapacities(ctx context.Context, report *Report) error {
 	return nil
 }
 
-// measureCapacity overloads a cell, unless its own load does, or the budget has no time left.
+// measureCapacity measures a cell's throughput in a run with an overload. A closed loop or a backlog has saturated the
+// cell already, and needs no such run. The capacity stays unknown if the budget has no time left.
 func (s *Series) measureCapacity(ctx context.Context, report *Report, cell int) (Capacity, error) {
 	p := s.Profiles[cell]
 	if p.Load.Closed() || p.Load.BacklogOnly() {
-		return Capacity{Cell: cell, PerSecond: report.Shown(cell, 0)}, nil
+		return Capacity{Cell: cell, PerSecond: report.Shown(cell, 0)}, nil // the first objective is the throughput
 	}
-	earlier := validRuns(report.runs[cell])[0] // an eligible cell has one
+	earlier := validRuns(report.runs[cell])[0] // an eligible cell has a valid run
 	rate := p.Load.Rate
 	if len(p.Load.Shape) > 0 { // its levels may be above load.rate, and a replay has no such rate
 		rate = max(rate, math.Round(result.OrZero(earlier.Rates.Offered)))
@@ -139,16 +140,16 @@ func (s *Series) measureCapacity(ctx context.Context, report *Report, cell int) 
 	return c, nil
 }
 
-// overloadWarmup returns the time after which messages finish at the full rate: twice what one took
-// in an earlier run, but no more than the load lasts.
+// overloadWarmup returns a warm-up after which messages finish at the full rate: twice the median sojourn of an earlier
+// run, up to load.duration. It is never below the profile's own warm-up or minOverloadWarmup.
 func overloadWarmup(p *profile.Profile, earlier *result.Result) time.Duration {
 	sojourn, _, _ := earlier.Lookup("latency_seconds.sojourn.p50")
 	filled := time.Duration(math.Ceil(2*sojourn)) * time.Second
 	return max(p.Load.Warmup, minOverloadWarmup, min(filled, p.Load.Duration))
 }
 
-// overloadProfile returns a cell's profile with a constant overload, and without what an overload
-// would fail.
+// overloadProfile returns a cell's profile with a constant overload, and without the thresholds and expectations that
+// an overload would miss.
 func overloadProfile(cell *profile.Profile, rate float64, warmup time.Duration) *profile.Profile {
 	p := *cell
 	p.Load.Rate = min(overloadFactor*rate, float64(plan.MaximumOf("load.rate")))

@@ -143,7 +143,6 @@ func (g grid) chooseFinalists() *Choice {
 	if len(options) == 0 {
 		return nil
 	}
-	slices.SortStableFunc(options, func(a, b option) int { return cmp.Compare(a.penalty, b.penalty) })
 	first := options[0]
 	// An option that differs from the first only in unused keys is the same setting.
 	settingsOf := func(o option) []string { return g.rows[o.rows[0]].usedSettings(g.axes) }
@@ -151,13 +150,13 @@ func (g grid) chooseFinalists() *Choice {
 	if len(others) == 0 {
 		return &Choice{Best: first.rows[0]}
 	}
-	second := g.pickRunnerUp(append([]option{first}, others...))
+	second := g.pickRunnerUp(first, others)
 	by := g.objectives.decisiveObjective(first, second)
 	condition := g.widestGap(first, second, by)
 	return &Choice{Best: first.rows[condition], RunnerUp: &second.rows[condition], By: by}
 }
 
-// eligibleOptions returns the settings that are eligible under every condition.
+// eligibleOptions returns the settings that are eligible under every condition, the lowest penalty first.
 func (g grid) eligibleOptions() (all []option) {
 	conditions := len(g.groupRows(IsCondition))
 	for _, rows := range g.groupRows(isSetting) {
@@ -175,6 +174,7 @@ func (g grid) eligibleOptions() (all []option) {
 		}
 		all = append(all, o)
 	}
+	slices.SortStableFunc(all, func(a, b option) int { return cmp.Compare(a.penalty, b.penalty) })
 	return all
 }
 

@@ -115,7 +115,7 @@ func (l ObjectiveList) finalVerdict(c *compare.Comparison) (compare.Row, compare
 	sum := 0.0
 	penalties := make([]float64, len(c.Rows)) // by how much the runner-up's penalty exceeds the best's
 	for i, row := range c.Rows {
-		risk := earlyRisk / float64(2*len(c.Rows))
+		risk := earlyRisk / float64(2*len(c.Rows)) // split over both bounds of every objective
 		low, high := row.MeanBounds(risk, risk)
 		mayBeEqual := row.Change() == compare.Undecided && low <= 1 && high >= 1
 		if row.NoData != "" || mayBeEqual {

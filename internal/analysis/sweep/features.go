@@ -55,11 +55,13 @@ func producerFeatures(p *profile.Profile) []feature {
 }
 
 func workerFeatures(p *profile.Profile) []feature {
+	const breakerKeys = "workers.breaker.failure_ratio workers.breaker.window workers.breaker.min_samples " +
+		"workers.breaker.open_for workers.breaker.half_open_probes"
 	w := &p.Workers
 	effect := &p.Effect
 	isHTTP := effect.Kind == profile.EffectHTTP
 	return []feature{
-		{breakerThresholds + " " + breakerRecovery, w.Breaker.Enabled, []string{"workers.breaker.enabled=true"}},
+		{breakerKeys, w.Breaker.Enabled, []string{"workers.breaker.enabled=true"}},
 		{"workers.adaptive.target workers.adaptive.least", w.Adaptive.Enabled, []string{"workers.adaptive.enabled=true"}},
 		{"workers.scale.depth workers.scale.hold", w.Scale.Max > 0, []string{fmt.Sprint("workers.scale.most=", 2*w.Count)}},
 		{"workers.ack_batch workers.ack_interval", w.Ack != profile.AckAuto, []string{"workers.ack=" + profile.AckAfterCommit}},

@@ -92,8 +92,8 @@ func medianMeasure(m result.Measure, runs []*result.Result) *float64 {
 	return medianOf(values)
 }
 
-// MeasureOf returns the index in r.Measures of the measure that the k-th objective scores, or -1.
-// Goodput scores the inbox throughput, up to the offered rate.
+// MeasureOf returns the index in r.Measures of the measure to display in place of the k-th objective, or -1. Only
+// goodput has one: the inbox throughput, which unlike the objective is not capped at the offered rate.
 func (r *Report) MeasureOf(k int) int {
 	i := slices.IndexFunc(r.Measures, func(m result.Measure) bool { return m.Name == result.InboxThroughputName })
 	if i < 0 || r.Objectives[k].Path != goodputPath || !slices.ContainsFunc(r.Rows, func(row Row) bool { return row.Measures[i] != nil }) {

@@ -119,8 +119,8 @@ func (s *Series) runFinalPair(ctx context.Context, report *Report, n int) (map[s
 	return runs, nil
 }
 
-// runFinalist performs a run of the final. If noise may have spoilt it, one repeat takes its place
-// in the pair. The table counts both.
+// runFinalist performs a run of the final. If noise may have spoilt the run, it is repeated once, and the repeat takes
+// its place in the pair. The cell's medians include both runs.
 func (s *Series) runFinalist(ctx context.Context, report *Report, cell int, dir string) (*result.Result, error) {
 	r, err := s.runInFinal(ctx, report, cell, dir)
 	if err != nil || !report.spoilsFinal(cell, r, s.Pairs) || !s.hasTime(s.pace.Estimate(cell)) {

@@ -46,7 +46,7 @@ func (r *Row) countGivenUp(run *result.Result) {
 	}
 	n, known := messagesGivenUp(run)
 	r.lossUnknown = r.lossUnknown || !known
-	r.Outvoted = r.Outvoted && n == 0
+	r.Outvoted = r.Outvoted && n == 0 // a second run that gives up cannot be put down to noise
 	if n > result.OrZero(r.GivenUp) {
 		r.WhyParked = run.ParkedProblem().Text()
 	}
@@ -90,7 +90,7 @@ func (r *Report) withdrawIneligibleFinalists(best, runnerUp *result.Result) bool
 	if r.Ineligible() == before {
 		return false
 	}
-	for _, cell := range choice.Final.Missed { // the next final must not forget them
+	for _, cell := range choice.Final.Missed { // rankCells replaces the choice, so the rows must keep these failures
 		row := &r.Rows[cell]
 		row.Eligible = false
 		row.failed = true

@@ -46,7 +46,7 @@ func findOutvotedRun(runs []*result.Result) *result.Result {
 	return runs[i]
 }
 
-func runsAgainst(runs []*result.Result) []*result.Result {
+func runsThatRuleOut(runs []*result.Result) []*result.Result {
 	return slices.DeleteFunc(slices.Clone(runs), func(r *result.Result) bool { return !rulesOut(r) })
 }
 
@@ -54,7 +54,7 @@ func validRuns(runs []*result.Result) []*result.Result {
 	return slices.DeleteFunc(slices.Clone(runs), func(r *result.Result) bool { return !r.Measured() })
 }
 
-// uncertainCells marks the cells whose place rests on one noisy run.
+// uncertainCells reports for each cell whether a single noisy run may have lowered its rank.
 func (r *Report) uncertainCells() []bool {
 	uncertain := make([]bool, len(r.Rows))
 	limit := r.grid().lowestPenalty() + farBehind
@@ -74,12 +74,12 @@ func (l ObjectiveList) couldImprove(row *Row) bool { return !row.Eligible || !l.
 // restsOnOneRun reports whether a cell's result depends on a single run, so that another run could
 // change it. contends reports whether a run is good enough for the cell to have a chance.
 func (g grid) restsOnOneRun(runs []*result.Result, contends func(*result.Result) bool) bool {
-	against := runsAgainst(runs)
+	against := runsThatRuleOut(runs)
 	if len(against) > 0 && findOutvotedRun(runs) == nil {
 		return len(against) == 1 && noiseMayExplain(against[0])
 	}
 	switch valid := validRuns(runs); len(valid) {
-	case 0:
+	case 0: // a single invalid run gets a second try
 		return len(runs) == 1
 	case 1:
 		return isNoisy(valid[0])
@@ -137,7 +137,7 @@ func (r *Report) cellsToRepeat() (cells []int) {
 // such run can turn a win into a tie, which the cheaper setting would then take.
 func (r *Report) spoilsFinal(cell int, run *result.Result, maxPairs int) bool {
 	if rulesOut(run) {
-		return noiseMayExplain(run) && len(runsAgainst(r.runs[cell])) == 1
+		return noiseMayExplain(run) && len(runsThatRuleOut(r.runs[cell])) == 1
 	}
 	if maxPairs < compare.MinMeanPairs { // such a final decides nothing in any case
 		return false

@@ -69,7 +69,7 @@ func Objectives() []Objective {
 	}
 }
 
-// objectivesOf returns the objectives that the runs of each cell have measured.
+// objectivesOf returns the objectives that the runs have measured, adapted to what was under test. runs is by cell.
 func objectivesOf(runs [][]*result.Result) (out []Objective) {
 	all := slices.Concat(runs...)
 	for _, o := range Objectives() {
@@ -171,22 +171,13 @@ func (o Objective) bestValue(values []float64) float64 {
 	return slices.Min(values)
 }
 
-// conditionSections returns the profile sections that describe a system's environment rather than
-// its settings.
-func conditionSections() []string {
-	return []string{"load", "network", "faults", "workers.service", "workers.fail", "effect.service"}
-}
-
-// producerSettings returns the keys in those sections that are settings of the producer.
-func producerSettings() []string {
-	return []string{"load.publishers", "load.confirm_window", "load.catch_up"}
-}
-
 // IsCondition reports whether an axis is a condition, such as a load, a network delay or a fault. A
 // recommendation must hold under each of its values.
 func IsCondition(a profile.Axis) bool {
-	return !slices.Contains(producerSettings(), a.Key) &&
-		slices.ContainsFunc(conditionSections(), func(section string) bool { return strings.HasPrefix(a.Key+".", section+".") })
+	environment := []string{"load", "network", "faults", "workers.service", "workers.fail", "effect.service"}
+	producerSettings := []string{"load.publishers", "load.confirm_window", "load.catch_up"}
+	return !slices.Contains(producerSettings, a.Key) &&
+		slices.ContainsFunc(environment, func(section string) bool { return strings.HasPrefix(a.Key+".", section+".") })
 }
 
 func isSetting(a profile.Axis) bool { return !IsCondition(a) }

@@ -209,7 +209,8 @@ func (a Answer) MainNotes() (out []string) {
 	}
 	seen := map[string]bool{string(result.Fail) + ": " + a.commonFailure(): true} // it is in the headline
 	order := r.Ranked()
-	broken := slices.DeleteFunc(slices.Clone(order), func(i int) bool { return !r.Rows[i].Broken }) // their rows may be cut off
+	// Cells that broke a guarantee come first, since a short table may not show their rows.
+	broken := slices.DeleteFunc(slices.Clone(order), func(i int) bool { return !r.Rows[i].Broken })
 	for _, i := range slices.Concat(broken, order) {
 		row := &r.Rows[i]
 		onlyGaveUp := row.gaveUp() && !row.failed

@@ -210,11 +210,11 @@ func anyFailed(runs []*result.Result, outvoted *result.Result) bool {
 	return slices.ContainsFunc(runs, func(run *result.Result) bool { return run != outvoted && run.Verdict == result.Fail })
 }
 
-// addOutvoted counts and notes a run that does not rule out its cell.
+// addOutvoted records a noisy run that would have ruled out its cell, had the cell's other runs not passed.
 func (r *Row) addOutvoted(run *result.Result) {
-	gaveUp := r.gaveUp()
+	anotherRunGaveUp := r.gaveUp()
 	r.countGivenUp(run)
-	r.Outvoted = !gaveUp && result.OrZero(r.GivenUp) > 0
+	r.Outvoted = !anotherRunGaveUp && result.OrZero(r.GivenUp) > 0
 	what := run.FirstError()
 	if n, _ := messagesGivenUp(run); n > 0 {
 		what = "it parked " + result.Plural(int(n), "valid message")

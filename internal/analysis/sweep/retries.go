@@ -65,7 +65,7 @@ func withProduction(measured, production *float64, format func(float64) string) 
 	}
 }
 
-// Shortened reports whether the runs of some cell stand for longer ones.
+// Shortened reports whether some cell ran with topology.time_scale, and has production values.
 func (r *Report) Shortened() bool {
 	return slices.ContainsFunc(r.Rows, func(row Row) bool { return row.Retries != nil && row.Retries.Production != nil })
 }

@@ -35,7 +35,7 @@ type Series struct {
 	start      time.Time
 	runs       int  // number of runs so far
 	leader     *int // the first cell that kept up with the load
-	runsInFull bool // no run may be shortened
+	runsInFull bool // no run may end early
 }
 
 // Job is one run of a series.
@@ -84,6 +84,7 @@ func (s *Series) Go(ctx context.Context) (*Report, error) {
 	s.pace = NewPace(s.Profiles)
 	s.start = time.Now()
 	report, err := s.runRoundsAndFinal(ctx)
+	// Runs end early only because the leader kept up. Without the leader, one of their cells may be the best.
 	leaderIsRuledOut := err == nil && s.leader != nil && !report.Rows[*s.leader].Eligible
 	if leaderIsRuledOut && compare.ShortenedNotes(report.Results) != nil {
 		s.Logf("the setting that kept up is ruled out; repeating the shortened runs in full")
@@ -93,7 +94,6 @@ func (s *Series) Go(ctx context.Context) (*Report, error) {
 	return report, err
 }
 
-// runRoundsAndFinal performs the rounds and the final.
 func (s *Series) runRoundsAndFinal(ctx context.Context) (*Report, error) {
 	report, err := s.runRounds(ctx)
 	if err != nil {
@@ -121,7 +121,7 @@ func (s *Series) runRounds(ctx context.Context) (*Report, error) {
 	behind := make([]bool, len(s.Cells))
 	for len(steps) > 0 {
 		step := steps[0]
-		if s.StopEarly && step.Round > round {
+		if s.StopEarly && step.Round > round { // before each new round, drop the cells that can no longer win
 			behind = NewReport(s.Name, s.Axes, round, s.Cells, runs, behind).Behind()
 			round = step.Round
 			steps = slices.DeleteFunc(steps, func(later Step) bool { return behind[later.Cell] })
@@ -183,8 +183,9 @@ func (s *Series) repeatNoisy(ctx context.Context, runs [][]*result.Result, behin
 func keptUp(r *result.Result) bool {
 	n, known := messagesGivenUp(r)
 	rates := &r.Rates
+	goodput := Objectives()[0]
 	return r.Verdict == result.Pass && n == 0 && known && rates.Offered != nil && rates.Applied != nil &&
-		Objectives()[0].WithinTolerance(*rates.Offered / *rates.Applied)
+		goodput.WithinTolerance(*rates.Offered / *rates.Applied)
 }
 
 // earlyStopObjective returns the Job.Objective of a cell's run, or "" if the run must not end

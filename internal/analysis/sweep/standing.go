@@ -21,9 +21,7 @@ func (r *Report) TooBusy() bool {
 // messages. A cell that broke a guarantee without giving up comes first, so that even a truncated
 // table shows it.
 func (r *Report) Ranked() (order []int) {
-	options := r.grid().eligibleOptions()
-	slices.SortStableFunc(options, func(a, b option) int { return cmp.Compare(a.penalty, b.penalty) })
-	for _, o := range options {
+	for _, o := range r.grid().eligibleOptions() {
 		order = append(order, o.rows...)
 	}
 	for i := range r.Rows {
@@ -31,13 +29,13 @@ func (r *Report) Ranked() (order []int) {
 			order = append(order, i)
 		}
 	}
-	places := make([]int, len(r.Rows))
-	for i := range places {
-		places[i] = slices.Index([]string{finalist, recommended, brokeGuarantee}, r.Standing(i))
+	priority := make([]int, len(r.Rows)) // higher comes first; -1 for all other standings
+	for i := range priority {
+		priority[i] = slices.Index([]string{finalist, recommended, brokeGuarantee}, r.Standing(i))
 	}
 	givenUp := r.grid().mostGivenUp()
 	slices.SortStableFunc(order, func(a, b int) int {
-		return cmp.Or(cmp.Compare(givenUp[a], givenUp[b]), cmp.Compare(places[b], places[a]))
+		return cmp.Or(cmp.Compare(givenUp[a], givenUp[b]), cmp.Compare(priority[b], priority[a]))
 	})
 	return order
 }

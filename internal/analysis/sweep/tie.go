@@ -120,21 +120,22 @@ func (g grid) axisValue(row *Row, key string) string {
 	return ""
 }
 
-// pickRunnerUp returns the option that meets the best one, options[0], in the final. That is the
+// pickRunnerUp returns the option that meets the best one in the final. That is the
 // cheapest option within tolerance of the best, if it is cheaper than the best, because among many
-// equal settings the second best is merely another lucky one. Otherwise it is the second best.
-func (g grid) pickRunnerUp(options []option) option {
-	best := options[0]
-	cheapest := 0
-	for i, o := range options {
-		if i == 0 || !g.objectives.isTied(best, o) {
+// equal settings the second best is merely another lucky one. Otherwise it is the second best, others[0].
+func (g grid) pickRunnerUp(best option, others []option) option {
+	runnerUp := others[0]
+	cheapest := best
+	for _, o := range others {
+		if !g.objectives.isTied(best, o) {
 			continue
 		}
-		if tie := g.cheaperCell(options[cheapest].rows[0], o.rows[0]); tie.Winner == o.rows[0] && tie.Because != "" {
-			cheapest = i
+		if tie := g.cheaperCell(cheapest.rows[0], o.rows[0]); tie.Winner == o.rows[0] && tie.Because != "" {
+			cheapest = o
+			runnerUp = o
 		}
 	}
-	return options[max(cheapest, 1)] // 0 means that none is cheaper, so take the second best
+	return runnerUp
 }
 
 // isTied reports whether o is within tolerance of best in every objective.
@@ -161,8 +162,8 @@ func (f *Final) foundNoDifference() bool {
 	return f.Verdict == compare.Undecided && !f.Broken && len(f.Missed) == 0 && !tooFewPairs
 }
 
-// breakTie returns the tie of the finalists. The cheaper one wins, unless it saves prefetch or
-// concurrency without the headroom for that. If the other then has even less capacity, neither wins.
+// breakTie picks the winner of a tie, normally the cheaper finalist. If the finalists differ in prefetch or concurrency
+// and the cheaper one lacks headroom, the other wins. It returns nil if that other one has even less capacity.
 func (r *Report) breakTie() *Tie {
 	choice := r.Choice
 	tie := r.grid().cheaperCell(choice.Best, *choice.RunnerUp)

@@ -34,8 +34,8 @@ func (ev evidence) buildAccount(held int64) *Account {
 	a.countWhere(ev, "refused", func(m *message) bool { return m.applied == 0 && m.refused > 0 })
 	a.countWhere(ev, "ignored", func(m *message) bool { return m.applied+m.refused == 0 && m.ignored > 0 })
 	a.countWhere(ev, "parked", func(m *message) bool { return m.effectLogRows() == 0 && m.parked })
-	a.countWhere(ev, "queued", func(m *message) bool { return m.effectLogRows() == 0 && !m.parked && m.queued })
-	a.counts[len(a.counts)-1].n += undelivered
+	queued := ev.messagesWhere(func(m *message) bool { return m.effectLogRows() == 0 && !m.parked && m.queued })
+	a.addCount("queued", int64(len(queued))+undelivered, queued)
 	a.addCount("expired", 0, nil) // the auditor assumes a parking queue without a TTL
 	a.addCount("lost", int64(len(missing))-undelivered, missing)
 	a.sumOver(ev, "duplicate effects", func(m *message) int64 { return max(0, m.effectLogRows()-1) })
@@ -91,7 +91,7 @@ func (a *Account) String() string {
 	return strings.Join(parts, ", ")
 }
 
-// commonCounts is the number of counts, at the start of an account, that every run has.
+// commonCounts is the number of counts that every run has: those of buildAccount up to "missing effects".
 const commonCounts = 11
 
 // Diff compares the account with the run's own. It returns a readable line with the counts that

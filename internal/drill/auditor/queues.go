@@ -79,12 +79,13 @@ func openReader(conn *amqp.Connection, queue string) (rd reader, err error) {
 func (ev evidence) consumeUntilQuiet(ctx context.Context, r Run, readers []reader, emptyPolls int) (n int64, err error) {
 	ticker := time.Tick(pollInterval)
 	detail := ""
-	for empty := 0; empty < emptyPolls; empty++ {
+	for empty := 0; empty < emptyPolls; {
 		select {
 		case <-ticker:
 		case <-ctx.Done():
 			return n, fmt.Errorf("%w%s", ctx.Err(), detail)
 		}
+		empty++
 		for _, rd := range readers {
 			received := ev.recordDeliveries(r, rd)
 			state, err := rd.channel.QueueDeclarePassive(rd.queue, true, false, false, false, nil)
@@ -93,7 +94,7 @@ func (ev evidence) consumeUntilQuiet(ctx context.Context, r Run, readers []reade
 			}
 			n += received
 			if received > 0 || state.Messages > 0 {
-				empty = -1
+				empty = 0
 				detail = fmt.Sprintf(": queue %s has %d undelivered messages, after %d were delivered", rd.queue, state.Messages, n)
 			}
 		}

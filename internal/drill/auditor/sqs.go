@@ -1,6 +1,7 @@
 package auditor
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -53,6 +54,8 @@ const (
 	countsLag = 70 * time.Second
 	// sqsAttempts is the SDK's maximum number of attempts for a throttled request.
 	sqsAttempts = 10
+	// maxSQSBatch is the most messages that SQS allows in one request.
+	maxSQSBatch = 10
 )
 
 // readAllSQS reads each queue once, which takes a second or more.
@@ -62,6 +65,7 @@ func (ev evidence) readAllSQS(ctx context.Context, r Run, client *sqs.Client) (h
 		return 0, err
 	}
 	for _, queueURL := range listed.QueueUrls {
+		// A URL ends with "<scope>_<name>", and then ".fifo" for a FIFO queue.
 		name := strings.TrimSuffix(queueURL[strings.LastIndex(queueURL, "_")+1:], ".fifo")
 		i := slices.IndexFunc(r.Queues, func(queue string) bool {
 			if queue == r.Parking {
@@ -92,13 +96,10 @@ func connectSQS(r Run) (*sqs.Client, error) {
 	}
 	region := uri.Query().Get("region")
 	if parts := strings.Split(uri.Hostname(), "."); region == "" && len(parts) > 3 && parts[0] == "sqs" {
-		region = parts[1]
-	}
-	if region == "" {
-		region = "us-east-1"
+		region = parts[1] // as in sqs.eu-west-1.amazonaws.com
 	}
 	o := sqs.Options{
-		BaseEndpoint: aws.String(uri.Scheme + "://" + uri.Host), Region: region,
+		BaseEndpoint: aws.String(uri.Scheme + "://" + uri.Host), Region: cmp.Or(region, "us-east-1"),
 		Retryer: retry.NewStandard(func(o *retry.StandardOptions) {
 			o.MaxAttempts = sqsAttempts
 			o.MaxBackoff = time.Second
@@ -126,7 +127,7 @@ func sqsKey(user *url.Userinfo, path string) (aws.Credentials, error) {
 		return aws.Credentials{AccessKeyID: user.Username(), SecretAccessKey: secret}, nil
 	}
 	type key struct{ AccessKeyID, SecretAccessKey, SessionToken string }
-	var file struct {
+	var file struct { // the key is at the top level, or under "Credentials"
 		key
 		Credentials *key
 	}
@@ -146,7 +147,7 @@ func (ev evidence) readSQSQueue(ctx context.Context, r Run, client *sqs.Client, 
 	var receipts []*string
 	for {
 		got, err := client.ReceiveMessage(ctx, &sqs.ReceiveMessageInput{
-			QueueUrl: &queueURL, MaxNumberOfMessages: 10, WaitTimeSeconds: 1, VisibilityTimeout: visibilityTimeout, MessageAttributeNames: []string{"headers"},
+			QueueUrl: &queueURL, MaxNumberOfMessages: maxSQSBatch, WaitTimeSeconds: 1, VisibilityTimeout: visibilityTimeout, MessageAttributeNames: []string{"headers"},
 		})
 		if err != nil {
 			return 0, err
@@ -174,7 +175,7 @@ func (ev evidence) readSQSQueue(ctx context.Context, r Run, client *sqs.Client, 
 		n, _ := strconv.ParseInt(state.Attributes[name], 10, 64)
 		remaining += n
 	}
-	for batch := range slices.Chunk(receipts, 10) {
+	for batch := range slices.Chunk(receipts, maxSQSBatch) { // a visibility timeout of 0 releases the messages
 		entries := make([]types.ChangeMessageVisibilityBatchRequestEntry, len(batch))
 		for i, receipt := range batch {
 			entries[i] = types.ChangeMessageVisibilityBatchRequestEntry{Id: aws.String(strconv.Itoa(i)), ReceiptHandle: receipt}

@@ -19,7 +19,7 @@ func (ev evidence) readTables(ctx context.Context, r Run) error {
 	if _, err := db.Exec(ctx, "set search_path to "+pgx.Identifier{r.Schema}.Sanitize()); err != nil {
 		return err
 	}
-	var seq, rows int64
+	var seq, rows int64 // the two columns of the current row, which note may read
 	for _, q := range []struct {
 		table, query string
 		note         func(*message)

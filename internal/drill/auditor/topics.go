@@ -22,6 +22,17 @@ import (
 	"spillway/internal/input/address"
 )
 
+type partitionID struct {
+	topic  string
+	number int32
+}
+
+type recordID struct {
+	topic     string
+	partition int32
+	offset    int64
+}
+
 // readTopics records the Kafka records that their consumer or share groups have not finished, and
 // leaves them there. A consumer group has finished everything before its committed offset, and the
 // later offsets listed in the commit's metadata. Every record can be read, so held is always 0.
@@ -36,7 +47,7 @@ func (ev evidence) readTopics(ctx context.Context, r Run) (held int64, err error
 	}
 	defer client.Close()
 	startOffsets := map[string]map[int32]kgo.Offset{}
-	endOffsets := map[string]int64{}
+	endOffsets := map[partitionID]int64{}
 	admin := kadm.NewClient(client)
 	for _, queue := range r.Queues {
 		topic := r.Scope + "." + queue
@@ -51,7 +62,7 @@ func (ev evidence) readTopics(ctx context.Context, r Run) (held int64, err error
 		for _, end := range ends[topic] {
 			if end.Offset > 0 {
 				startOffsets[topic][end.Partition] = kgo.NewOffset().AtStart()
-				endOffsets[recordKey(topic, end.Partition, 0)] = end.Offset
+				endOffsets[partitionID{topic, end.Partition}] = end.Offset
 			}
 		}
 	}
@@ -62,10 +73,10 @@ func (ev evidence) readTopics(ctx context.Context, r Run) (held int64, err error
 	return 0, ev.readUpTo(ctx, r, append(options, kgo.ConsumePartitions(startOffsets)), endOffsets, finished)
 }
 
-// finishedBy returns the records that the queues' groups have finished, by recordKey. ends has the
+// finishedBy returns the records that the queues' groups have finished. ends has the
 // end offset of each partition. Not every queue has a group.
-func finishedBy(ctx context.Context, admin *kadm.Client, r Run, ends map[string]int64) (map[string]bool, error) {
-	finished := map[string]bool{}
+func finishedBy(ctx context.Context, admin *kadm.Client, r Run, ends map[partitionID]int64) (map[recordID]bool, error) {
+	finished := map[recordID]bool{}
 	for _, queue := range r.Queues {
 		group := r.Scope + "." + queue
 		shared, err := withRetry(ctx, func() (kadm.ShareOffsets, error) {
@@ -79,7 +90,7 @@ func finishedBy(ctx context.Context, admin *kadm.Client, r Run, ends map[string]
 			return nil, fmt.Errorf("share group of %s: %w", queue, err)
 		}
 		if len(shared) > 0 { // otherwise the queue has no share group, but may have a consumer group
-			shared.Each(func(o kadm.ShareOffset) { markShareFinished(finished, o, ends[recordKey(o.Topic, o.Partition, 0)]) })
+			shared.Each(func(o kadm.ShareOffset) { markShareFinished(finished, o, ends[partitionID{o.Topic, o.Partition}]) })
 			continue
 		}
 		commits, err := withRetry(ctx, func() (kadm.OffsetResponses, error) {
@@ -92,10 +103,10 @@ func finishedBy(ctx context.Context, admin *kadm.Client, r Run, ends map[string]
 		for topic, partitions := range commits {
 			for number, commit := range partitions {
 				for offset := range commit.At {
-					finished[recordKey(topic, number, offset)] = true
+					finished[recordID{topic, number, offset}] = true
 				}
 				for _, offset := range finishedAfter(commit.At, commit.Metadata) {
-					finished[recordKey(topic, number, offset)] = true
+					finished[recordID{topic, number, offset}] = true
 				}
 			}
 		}
@@ -124,23 +135,18 @@ func withRetry[T any](ctx context.Context, request func() (T, error)) (T, error)
 
 // markShareFinished marks the records of a partition that a share group has finished. A group that
 // has finished all of them still reports an older start offset, so a lag of 0 means all.
-func markShareFinished(finished map[string]bool, o kadm.ShareOffset, end int64) {
+func markShareFinished(finished map[recordID]bool, o kadm.ShareOffset, end int64) {
 	if o.Lag != 0 {
 		end = o.StartOffset
 	}
 	for offset := range end {
-		finished[recordKey(o.Topic, o.Partition, offset)] = true
+		finished[recordID{o.Topic, o.Partition, offset}] = true
 	}
 }
 
-// recordKey identifies a record or, with offset 0, its partition.
-func recordKey(topic string, partition int32, offset int64) string {
-	return fmt.Sprintf("%s/%d/%d", topic, partition, offset)
-}
-
-// finishedAfter returns the offsets beyond the committed one that a commit's metadata lists as
-// finished. In "7 1+2 3+1", each pair is a number of unfinished records and the number of finished
-// records after them; words without "+" are ignored.
+// finishedAfter returns the offsets beyond the committed one that a commit's metadata lists as finished. Each word
+// "N+M" stands for N unfinished records followed by M finished ones, and other words are ignored. From offset 10,
+// "7 1+2 3+1" gives 11, 12 and 16.
 func finishedAfter(offset int64, metadata string) (offsets []int64) {
 	for _, word := range strings.Fields(metadata) {
 		gap, length, pair := strings.Cut(word, "+")
@@ -157,8 +163,8 @@ func finishedAfter(offset int64, metadata string) (offsets []int64) {
 	return offsets
 }
 
-// readUpTo reads partitions from their start to the given end offsets.
-func (ev evidence) readUpTo(ctx context.Context, r Run, options []kgo.Opt, endOffsets map[string]int64, finished map[string]bool) error {
+// readUpTo records the unfinished records of each partition, from its start to its end offset. It empties endOffsets.
+func (ev evidence) readUpTo(ctx context.Context, r Run, options []kgo.Opt, endOffsets map[partitionID]int64, finished map[recordID]bool) error {
 	if len(endOffsets) == 0 {
 		return nil
 	}
@@ -173,11 +179,11 @@ func (ev evidence) readUpTo(ctx context.Context, r Run, options []kgo.Opt, endOf
 			return err
 		}
 		fetched.EachRecord(func(m *kgo.Record) {
-			partition := recordKey(m.Topic, m.Partition, 0)
+			partition := partitionID{m.Topic, m.Partition}
 			if m.Offset >= endOffsets[partition]-1 {
 				delete(endOffsets, partition)
 			}
-			if !finished[recordKey(m.Topic, m.Partition, m.Offset)] {
+			if !finished[recordID{m.Topic, m.Partition, m.Offset}] {
 				ev.readFromTopic(r, m)
 			}
 		})

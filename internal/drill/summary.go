@@ -128,6 +128,18 @@ func (r *Report) comparisonLimits() (all *result.EqualRows) {
 	return all
 }
 
+// Remedies returns the distinct remedies of all drills.
+func (r *Report) Remedies() (all []string) {
+	for i := range r.Drills {
+		for _, remedy := range r.Drills[i].Remedies {
+			if !slices.Contains(all, remedy) {
+				all = append(all, remedy)
+			}
+		}
+	}
+	return all
+}
+
 // Warnings returns the first warning of each code.
 func (r *Report) Warnings() (messages []string) {
 	var codes []string

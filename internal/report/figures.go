@@ -16,7 +16,7 @@ type Figure struct {
 }
 
 // noValue stands in a table for a value that one run lacks.
-const noValue = "–"
+const noValue = format.NoValue
 
 // Figures returns the key metrics by which runs are shown and compared, in display order.
 func Figures(runs ...*result.Result) []Figure {

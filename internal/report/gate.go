@@ -3,7 +3,6 @@ package report
 import (
 	"cmp"
 	"slices"
-	"strings"
 
 	"spillway/internal/analysis/compare"
 	"spillway/internal/analysis/gate"
@@ -15,11 +14,11 @@ import (
 // its limit.
 func gatePage(a *gate.Answer, links linker) *answerPage {
 	p := &answerPage{Class: cmp.Or(outcomeClasses[string(a.Status)], "warn"), Next: nextOf(a.NextWhy, a.Next)}
-	verdict, outcome, reasons := a.HeadlineParts()
-	p.Verdict = verdict
-	p.Headline = outcome
+	parts := a.Parts()
+	p.Verdict = parts.Verdict
+	p.Headline = parts.Outcome
 	p.NextFirst = a.Status != gate.Pass
-	for _, clause := range append(reasons, a.Certainty) {
+	for _, clause := range append(parts.Reasons, a.Certainty) {
 		if clause != "" {
 			p.Details = append(p.Details, asSentence(clause))
 		}
@@ -27,37 +26,18 @@ func gatePage(a *gate.Answer, links linker) *answerPage {
 	if a.Status == gate.Broken {
 		explainBreach(p, a, links)
 	}
-	if slices.ContainsFunc(a.Checks, func(c gate.CheckAnswer) bool { return c.Name == checkComparable && c.Status != gate.Pass }) {
-		withdrawOutcomes(a)
-	}
-	for _, c := range a.Checks { // their table has the reasons
-		a.DropNotesOn(c.Name)
-	}
 	s := sides{"baseline", "candidate", a.Baseline, a.Candidate, a.Paired, a.Interval}
 	var rows []compare.RowSummary
-	for _, m := range a.ShownMetrics() {
+	for _, m := range a.JudgedMetrics() {
 		rows = append(rows, m.RowSummary)
 	}
 	p.addSections(
-		section{Title: "Behaviour and other checks", Table: checksTable(a)},
+		section{Title: "Behaviour and other checks", Table: checksTable(parts.Checks)},
 		limitsSection(a, &s),
-		section{Title: "Notes", List: a.Notes},
+		section{Title: "Notes", List: parts.Notes},
 		s.runsSection("", rows, links),
 	)
 	return p
-}
-
-// withdrawOutcomes removes the outcomes and limits of the metrics, and keeps their values. It is
-// for runs that cannot be compared.
-func withdrawOutcomes(a *gate.Answer) {
-	for i := range a.Metrics {
-		m := &a.Metrics[i]
-		m.Outcome = "not judged"
-		m.Limit = nil
-		m.WorseBy = noValue
-		m.Allowed = noValue
-		a.DropNotesOn(m.Metric)
-	}
 }
 
 // explainBreach gives the cause and the fix from the first run of the candidate that broke a
@@ -84,7 +64,7 @@ func limitsSection(a *gate.Answer, s *sides) section {
 	table := &grid{Head: append(s.tableHead(), "worse by", "allowed")}
 	var changes []change
 	var unmeasured []string
-	for _, m := range slices.SortedStableFunc(slices.Values(a.ShownMetrics()), func(a, b gate.MetricAnswer) int { return rank(b) - rank(a) }) {
+	for _, m := range slices.SortedStableFunc(slices.Values(a.JudgedMetrics()), func(a, b gate.MetricAnswer) int { return rank(b) - rank(a) }) {
 		if m.A == nil && m.B == nil {
 			unmeasured = append(unmeasured, result.NameOf(m.Metric))
 			continue
@@ -115,27 +95,21 @@ func limitsSection(a *gate.Answer, s *sides) section {
 	}
 }
 
-// checkComparable is the check on which the outcomes of all metrics depend.
-const checkComparable = "comparable"
-
 // gateCheckNames has the checks of a gate whose names in answer.json do not explain themselves.
 var gateCheckNames = map[string]string{
-	"guarantees":    "Delivery guarantees",
-	checkComparable: "Comparable runs",
-	"outcomes":      "Outcomes of the messages",
-	"valid runs":    "Valid runs of the candidate",
+	"guarantees": "Delivery guarantees",
+	"comparable": "Comparable runs",
+	"outcomes":   "Outcomes of the messages",
+	"valid runs": "Valid runs of the candidate",
 }
 
-// checksTable lists the checks other than metrics. It leaves out a reason that the headline gives.
-func checksTable(a *gate.Answer) *grid {
+// checksTable lists the checks other than metrics.
+func checksTable(checks []gate.CheckAnswer) *grid {
 	g := &grid{Head: []string{"check", "outcome", "reason"}}
-	for _, c := range a.Checks {
+	for _, c := range checks {
 		name := cell{Text: gateCheckNames[c.Name]}
 		if name.Text == "" {
 			name = thresholdCell(c.Name)
-		}
-		if strings.Contains(a.Headline, c.Reason) {
-			c.Reason = ""
 		}
 		g.Rows = append(g.Rows, []cell{name, {Text: string(c.Status), Class: outcomeClasses[string(c.Status)]}, {Text: c.Reason, Class: "prose"}})
 	}

@@ -42,7 +42,7 @@ func (l *noteList) add(label, clause string) {
 func LeadOf(r *result.Result) Lead {
 	problems := r.Problems()
 	l := problemsLead(r, problems)
-	l.Notes = slices.Concat(serviceNotes(r), speedNotes(r, problems), faultNotes(r), recoveryNotes(r), retryNotes(r, problems), checkNotes(r))
+	l.Notes = slices.Concat(serviceNotes(r), speedNotes(r), faultNotes(r), recoveryNotes(r), retryNotes(r, problems), checkNotes(r))
 	return l
 }
 
@@ -87,7 +87,7 @@ func serviceNotes(r *result.Result) []Note {
 
 // speedNotes says whether the system fell behind or pushed back, what limited it, and whether the
 // machine was too busy to tell.
-func speedNotes(r *result.Result, problems []result.Problem) []Note {
+func speedNotes(r *result.Result) []Note {
 	var notes noteList
 	if behind, found := r.Finding(result.CodeFellBehind); found {
 		notes.add("Fell behind", behind.Headline())
@@ -96,8 +96,8 @@ func speedNotes(r *result.Result, problems []result.Problem) []Note {
 	if b := bottleneckOf(r.Bottleneck); b.Identified {
 		notes = append(notes, Note{"Bottleneck", asSentence(b.Name) + " " + b.Text, b.Try})
 	}
-	if noise := r.Noise(); !slices.ContainsFunc(problems, func(p result.Problem) bool { return p.Why == noise }) {
-		notes.add("Noisy timings", noise)
+	if !r.NoiseIsProblem() {
+		notes.add("Noisy timings", r.Noise())
 	}
 	return notes
 }

@@ -23,6 +23,11 @@ func (r *Result) Noise() string {
 	}
 }
 
+// NoiseIsProblem reports whether Noise is among the Problems.
+func (r *Result) NoiseIsProblem() bool {
+	return slices.ContainsFunc(r.Findings, func(f Finding) bool { return f.IsHostIssue() && f.Severity == Error })
+}
+
 // OthersText describes the CPU time of other programs, if it reached a share.
 func (r *Result) OthersText(minShare float64) string {
 	if share := r.Process.OthersShareOfMachine; share != nil && *share >= minShare {

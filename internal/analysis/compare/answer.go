@@ -2,7 +2,6 @@ package compare
 
 import (
 	"cmp"
-	"math"
 	"path/filepath"
 
 	"spillway/internal/result"
@@ -70,7 +69,7 @@ func (c *Comparison) Summary(dir string) Summary {
 		Interval:  c.IntervalLabel(),
 		Rows:      make([]RowSummary, len(c.Rows)),
 		Settings:  differenceTexts(c.Settings),
-		Warnings:  append([]string{}, c.Warnings...),
+		Warnings:  c.Warnings.TextsWithout(),
 		Measures:  c.measureSummaries(),
 		Absent:    c.Absent,
 	}
@@ -114,23 +113,15 @@ func (r Row) Summary() RowSummary {
 	if r.NoData != "" {
 		return s
 	}
-	s.A = Finite(r.A)
-	s.B = Finite(r.B)
-	s.Noise = Finite(r.Noise)
-	s.P = Finite(r.P)
-	s.Change = Finite(r.Ratio.Mid - 1)
-	s.Low = Finite(r.Ratio.Low - 1)
-	s.High = Finite(r.Ratio.High - 1)
+	s.A = result.Number(r.A)
+	s.B = result.Number(r.B)
+	s.Noise = result.Number(r.Noise)
+	s.P = result.Number(r.P)
+	s.Change = result.Number(r.Ratio.Mid - 1)
+	s.Low = result.Number(r.Ratio.Low - 1)
+	s.High = result.Number(r.Ratio.High - 1)
 	s.Outcome = cmp.Or(string(r.Change()), OutcomeUndecided)
 	s.ValuesA = r.ValuesA
 	s.ValuesB = r.ValuesB
 	return s
-}
-
-// Finite returns a pointer to x, or nil if x is NaN or infinite, which JSON cannot represent.
-func Finite(x float64) *float64 {
-	if math.IsInf(x, 0) || math.IsNaN(x) {
-		return nil
-	}
-	return &x
 }

@@ -78,10 +78,8 @@ func (b Busy) Notes() []string {
 	if b.Noisy == 0 {
 		return nil
 	}
-	return []string{busyNote + b.Text() + "; " + b.Remedy()}
+	return []string{"busy machine, timings are " + b.Text() + "; " + b.Remedy()}
 }
-
-const busyNote = "busy machine, timings are "
 
 // Explain adds cause and remedy to an error if the machine invalidated a run. It returns nil for
 // nil.

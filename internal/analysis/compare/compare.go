@@ -48,7 +48,7 @@ type Comparison struct {
 	Absent       []string     // metrics omitted because no run has them
 	Settings     []Difference // differences between the profiles
 	Environments []Difference // differences between the machines and servers
-	Warnings     []string
+	Warnings     Warnings
 
 	usedPairs      []int // 0-based indices of the pairs that were used
 	measuresTested bool
@@ -143,14 +143,14 @@ func Of(a, b Side, o Options) (*Comparison, error) {
 	}
 	c.recordBroken()
 	if busy := c.Busy(); busy.Invalid > 0 {
-		c.Warnings = append(c.Warnings, busy.Notes()...)
+		c.Warnings.Addf(OfBusyMachine, "%s", busy.Notes()[0])
 	}
 	if err := checkDistinctRuns(a, b); err != nil {
 		return c, err
 	}
 	if o.Paired && len(a.Runs) != len(b.Runs) {
 		err := fmt.Errorf("%d runs of %s and %d of %s %w", len(a.Runs), a.Name, len(b.Runs), b.Name, ErrNoPairs)
-		c.Warnings = append(c.Warnings, err.Error())
+		c.Warnings.Addf(OfResults, "%v", err)
 		return c, err
 	}
 	if err := c.excludeInvalid(); err != nil {
@@ -194,8 +194,8 @@ func (c *Comparison) recordBroken() {
 			}
 		}
 		if broken := len(c.Broken) - before; broken > 0 {
-			c.Warnings = append(c.Warnings, fmt.Sprintf("%d of %d runs of %s broke a guarantee: see the findings in their result.json",
-				broken, len(s.Runs), s.Name))
+			c.Warnings.Addf(OfResults, "%d of %d runs of %s broke a guarantee: see the findings in their result.json",
+				broken, len(s.Runs), s.Name)
 		}
 	}
 }
@@ -236,7 +236,7 @@ func (c *Comparison) excludeInvalid() error {
 		all  int
 	}{{c.A, len(a)}, {c.B, len(b)}} {
 		if out := s.all - len(s.side.Runs); out > 0 {
-			c.Warnings = append(c.Warnings, fmt.Sprintf("%d of %d runs of %s are excluded: %s", out, s.all, s.side.Name, why))
+			c.Warnings.Addf(OfResults, "%d of %d runs of %s are excluded: %s", out, s.all, s.side.Name, why)
 		}
 	}
 	return nil

@@ -49,7 +49,7 @@ func TestWarnings_nameAProducerThatFellBehind(t *testing.T) {
 	a.Runs[0].Signals.FellBehind = result.BehindProducer
 	a.Runs[1].Signals.FellBehind = result.BehindConsumers
 	const want = "the producer fell behind in 1 of 5 runs of a, so those do not show what the consumers can do"
-	if got := MainWarnings(compared(t, a, side("b", 5, 40, 2), Options{}).Warnings); !slices.Contains(got, want) {
+	if got := compared(t, a, side("b", 5, 40, 2), Options{}).Warnings.Main(); !slices.Contains(got, want) {
 		t.Errorf("warnings %q lack %q", got, want)
 	}
 }

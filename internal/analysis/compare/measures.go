@@ -124,7 +124,7 @@ func medianOf(m Metric, runs []*result.Result) *float64 {
 	if missing > 0 {
 		return nil
 	}
-	return Finite(stats.Median(values))
+	return result.Number(stats.Median(values))
 }
 
 // OtherRows returns the rows that are not among the measures.

@@ -12,29 +12,70 @@ import (
 	"spillway/internal/result"
 )
 
-const allowedBusyWarning = "allowed a busy machine (expect.busy_machine), so their times are unreliable"
+// Warning qualifies the results of a comparison.
+type Warning struct {
+	Topic Topic
+	Text  string
+}
+
+// Topic is what a warning is about. An answer leaves out the topics that it covers elsewhere.
+type Topic int
+
+// Topics of warnings.
+const (
+	OfResults     Topic = iota // anything but the following
+	OfTooFewRuns               // for the rank-based test, on which only the compare command relies
+	OfBusyMachine              // a screen has a field of its own for this
+	OfOwnCost                  // a metric of spillway's own resource use
+)
+
+// Warnings is a list of warnings, in the order in which they are shown.
+type Warnings []Warning
+
+// TextsWithout returns the texts of the warnings that have none of the topics. It never returns nil.
+func (warnings Warnings) TextsWithout(topics ...Topic) []string {
+	texts := []string{}
+	for _, w := range warnings {
+		if !slices.Contains(topics, w.Topic) {
+			texts = append(texts, w.Text)
+		}
+	}
+	return texts
+}
+
+// Main returns the texts for the screen of a gate or a sweep.
+func (warnings Warnings) Main() []string {
+	return warnings.TextsWithout(OfTooFewRuns, OfBusyMachine, OfOwnCost)
+}
+
+// Addf appends a warning, unless its text is empty.
+func (warnings *Warnings) Addf(topic Topic, format string, args ...any) {
+	if text := fmt.Sprintf(format, args...); text != "" {
+		*warnings = append(*warnings, Warning{Topic: topic, Text: text})
+	}
+}
 
 // addWarnings adds the warnings that qualify the results.
 func (c *Comparison) addWarnings() {
-	if warning := c.TooFewRunsText(); warning != "" {
-		c.Warnings = append(c.Warnings, warning)
-	}
-	if warning := c.EndDifference(); warning != "" {
-		c.Warnings = append(c.Warnings, warning)
-	}
+	c.Warnings.Addf(OfTooFewRuns, "%s", c.TooFewRunsText())
+	c.Warnings.Addf(OfResults, "%s", c.EndDifference())
 	for _, d := range c.Environments {
-		c.Warnings = append(c.Warnings, "the environments differ in "+d.String())
+		c.Warnings.Addf(OfResults, "the environments differ in %s", d.String())
 	}
 	for _, s := range []Side{c.A, c.B} {
 		if strict := slices.DeleteFunc(slices.Clone(s.Runs), allowsBusyMachine); len(strict) < len(s.Runs) {
-			c.Warnings = append(c.Warnings, fmt.Sprintf("%d of %d runs of %s %s", len(s.Runs)-len(strict), len(s.Runs), s.Name, allowedBusyWarning))
+			c.Warnings.Addf(OfBusyMachine, "%d of %d runs of %s allowed a busy machine (expect.busy_machine), so their times are unreliable",
+				len(s.Runs)-len(strict), len(s.Runs), s.Name)
 		}
 		if behind := producerBehind(s.Runs); behind > 0 {
-			c.Warnings = append(c.Warnings, fmt.Sprintf("the producer fell behind in %d of %d runs of %s, so those do not show what the consumers can do",
-				behind, len(s.Runs), s.Name))
+			c.Warnings.Addf(OfResults, "the producer fell behind in %d of %d runs of %s, so those do not show what the consumers can do",
+				behind, len(s.Runs), s.Name)
 		}
 	}
-	c.Warnings = append(c.Warnings, c.bimodalWarnings()...)
+	for _, row := range c.Rows {
+		c.warnOfModes(row.Metric, c.A, row.ModesA)
+		c.warnOfModes(row.Metric, c.B, row.ModesB)
+	}
 	c.warnOfDrift()
 }
 
@@ -56,28 +97,20 @@ func (c *Comparison) isIncidental(m Metric) bool {
 	return strings.HasPrefix(m.Path, OwnCostPrefix) && c.B.Runs[0].Service != nil
 }
 
-// MainWarnings returns the warnings for a screen. It omits those about a busy machine, for which a
-// screen has a field of its own, and those about spillway's own cost.
-func MainWarnings(warnings []string) []string {
-	return slices.DeleteFunc(slices.Clone(warnings), func(w string) bool {
-		return strings.HasPrefix(w, busyNote) || strings.HasSuffix(w, allowedBusyWarning) || strings.HasPrefix(w, OwnCostPrefix)
-	})
+// Topic returns the topic of a warning about the metric.
+func (m Metric) Topic() Topic {
+	if strings.HasPrefix(m.Path, OwnCostPrefix) {
+		return OfOwnCost
+	}
+	return OfResults
 }
 
-// bimodalWarnings describes the metrics whose values form two groups on a side. A median represents
-// at most one of the groups.
-func (c *Comparison) bimodalWarnings() (out []string) {
-	for _, row := range c.Rows {
-		for _, side := range []struct {
-			side  Side
-			modes *stats.Modes
-		}{{c.A, row.ModesA}, {c.B, row.ModesB}} {
-			if side.modes != nil && !c.isIncidental(row.Metric) {
-				out = append(out, fmt.Sprintf("%s of %s: %s", row.Metric.Path, side.side.Name, BimodalText(*side.modes)))
-			}
-		}
+// warnOfModes warns if a side's values of a metric form two groups. A median represents at most one
+// of the groups.
+func (c *Comparison) warnOfModes(m Metric, side Side, modes *stats.Modes) {
+	if modes != nil && !c.isIncidental(m) {
+		c.Warnings.Addf(m.Topic(), "%s of %s: %s", m.Path, side.Name, BimodalText(*modes))
 	}
-	return out
 }
 
 // BimodalText describes the two groups of a bimodal sample.
@@ -149,8 +182,8 @@ func (c *Comparison) warnOfDrift() {
 			y[i] = math.Log(v)
 		}
 		if trend := stats.Slope(x, y); trend.Excludes(0) && math.Abs(math.Expm1(trend.Mid)) > maxDrift {
-			c.Warnings = append(c.Warnings, fmt.Sprintf("%s of %s drifted by %s from the first pair to the last: the machine's performance was not stable",
-				row.Metric.Path, c.A.Name, format.Change(math.Expm1(trend.Mid))))
+			c.Warnings.Addf(row.Metric.Topic(), "%s of %s drifted by %s from the first pair to the last: the machine's performance was not stable",
+				row.Metric.Path, c.A.Name, format.Change(math.Expm1(trend.Mid)))
 		}
 	}
 }

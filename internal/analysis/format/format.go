@@ -105,6 +105,9 @@ func Names(text string) string {
 	})
 }
 
+// NoValue fills a cell without a value on a page or in Markdown.
+const NoValue = "–"
+
 // AllNames applies Names to each text.
 func AllNames(texts []string) []string {
 	out := make([]string, len(texts))

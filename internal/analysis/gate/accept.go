@@ -47,18 +47,18 @@ func (r *Report) canAccept() bool {
 
 // acceptedText describes the accepted outcomes or, if there are none, the first accepted slowdown.
 // It only counts the other slowdowns, which are often side effects, such as the rows and blocks of
-// an added query.
-func (r *Report) acceptedText() string {
+// an added query. named has the texts of the checks that it describes.
+func (r *Report) acceptedText() (text string, named []string) {
 	all := slices.DeleteFunc(slices.Clone(r.Checks), func(c Check) bool { return c.Status != Accepted })
-	named := r.acceptedOutcomes()
+	named = r.acceptedOutcomes()
 	if len(named) == 0 {
 		named = []string{all[max(0, slices.IndexFunc(all, func(c Check) bool { return c.Significant }))].Text()}
 	}
-	text := strings.Join(named, "; ")
-	if len(all) == len(named) {
-		return text
+	text = strings.Join(named, "; ")
+	if more := len(all) - len(named); more > 0 {
+		text += fmt.Sprintf(" (and %d more)", more)
 	}
-	return fmt.Sprintf("%s (and %d more)", text, len(all)-len(named))
+	return text, named
 }
 
 func (r *Report) acceptedOutcomes() (reasons []string) {

@@ -1,11 +1,11 @@
 package gate
 
 import (
-	"regexp"
 	"slices"
 	"strings"
 
 	"spillway/internal/analysis/compare"
+	"spillway/internal/analysis/format"
 	"spillway/internal/result"
 )
 
@@ -75,7 +75,7 @@ func (r *Report) Answer(dir string) *Answer {
 		m.Reason = check.Reason
 		m.WorseBy, m.Allowed = check.Margins()
 		if check.scale > 0 {
-			m.Judged = compare.Finite(check.Row.A + check.Worse*check.scale)
+			m.Judged = result.Number(check.Row.A + check.Worse*check.scale)
 		}
 		a.Metrics = append(a.Metrics, m)
 	}
@@ -91,36 +91,60 @@ func (a *Answer) ShownMetrics() []MetricAnswer {
 	})
 }
 
+// JudgedMetrics returns ShownMetrics. If the runs cannot be compared, the metrics have their values,
+// but no outcomes or limits.
+func (a *Answer) JudgedMetrics() []MetricAnswer {
+	return a.withoutVoidOutcomes(a.ShownMetrics())
+}
+
+func (a *Answer) withoutVoidOutcomes(metrics []MetricAnswer) []MetricAnswer {
+	if a.isComparable() {
+		return metrics
+	}
+	for i := range metrics {
+		m := &metrics[i]
+		m.Outcome = "not judged"
+		m.Limit = nil
+		m.WorseBy = format.NoValue
+		m.Allowed = format.NoValue
+	}
+	return metrics
+}
+
+func (a *Answer) isComparable() bool {
+	return !slices.ContainsFunc(a.Checks, func(c CheckAnswer) bool { return c.Name == checkComparable && c.Status != Pass })
+}
+
+// MetricsToReview returns the metrics that a reviewer must see, and the others that were measured.
+// It leaves out spillway's own costs, unless they are judged.
+func (a *Answer) MetricsToReview() (open, rest []MetricAnswer) {
+	measured := slices.DeleteFunc(a.ShownMetrics(), func(m MetricAnswer) bool {
+		isUnmeasured := m.A == nil && m.B == nil
+		return isUnmeasured || isUnjudgedOwnCost(m.Metric, Status(m.Outcome))
+	})
+	for _, m := range a.withoutVoidOutcomes(measured) {
+		if slices.Contains([]Status{Accepted, Undecided, Fail, Invalid}, Status(m.Outcome)) {
+			open = append(open, m)
+		} else {
+			rest = append(rest, m)
+		}
+	}
+	return open, rest
+}
+
+func isUnjudgedOwnCost(path string, status Status) bool {
+	return strings.HasPrefix(path, compare.OwnCostPrefix) && status == Info
+}
+
 func (c *Check) worstAllowedValue() *float64 {
 	switch {
 	case c.Row.NoData != "" || c.Status == Info:
 		return nil
 	case c.scale > 0:
-		return compare.Finite(c.Row.A + c.Allowed*c.scale)
+		return result.Number(c.Row.A + c.Allowed*c.scale)
 	case c.Row.Metric.HigherIsBetter():
-		return compare.Finite(c.Row.A / (1 + c.Allowed))
+		return result.Number(c.Row.A / (1 + c.Allowed))
 	default:
-		return compare.Finite(c.Row.A * (1 + c.Allowed))
+		return result.Number(c.Row.A * (1 + c.Allowed))
 	}
-}
-
-// HeadlineParts splits the headline of a stored answer into the parts that Report.Headline joined:
-// the verdict, the profile's name with the outcome, and each reason. It leaves out the lists of
-// message ids.
-func (a *Answer) HeadlineParts() (verdict, outcome string, reasons []string) {
-	verdict, rest, ok := strings.Cut(a.Headline, "  ")
-	if !ok {
-		verdict = noVerdict
-		rest = a.Headline
-	}
-	clauses := strings.Split(rest, "; ")
-	return verdict, clauses[0], slices.DeleteFunc(clauses[1:], idClause.MatchString)
-}
-
-// idClause matches the clauses in which the finding of a violation lists its messages.
-var idClause = regexp.MustCompile("^(x-seq |first ids |run `spillway explain)")
-
-// DropNotesOn removes the notes of a stored answer that give the reason of a check.
-func (a *Answer) DropNotesOn(check string) {
-	a.Notes = slices.DeleteFunc(a.Notes, func(note string) bool { return strings.HasPrefix(note, check+" (") })
 }

@@ -60,7 +60,7 @@ func (r *Report) acceptedClause() string {
 
 // Limits returns the end of the headline, which says what the verdict does not cover. It may be "".
 func (r *Report) Limits() (text string) {
-	if r.Status == Pass || r.Status == Undecided { // only with these may a change be merged
+	if r.mayBeMerged() {
 		text = result.NotChecked(slices.Concat(r.passedUndecided(), r.Unchecked(), r.undecidedMetrics()))
 		text = r.removedTablesClause() + r.knownDefectsClause() + text + r.editedRulesClause()
 	}
@@ -70,12 +70,15 @@ func (r *Report) Limits() (text string) {
 	return text
 }
 
+// mayBeMerged reports whether the status lets a change through, at least with --undecided pass.
+func (r *Report) mayBeMerged() bool { return r.Status == Pass || r.Status == Undecided }
+
 // knownDefectsClause returns a clause with the drills that both sides fail, or "".
 func (r *Report) knownDefectsClause() string {
 	var names []string
 	for _, c := range r.Checks {
 		if c.Status == Known {
-			names = append(names, strings.TrimPrefix(c.Name, drillPrefix))
+			names = append(names, c.DrillName())
 		}
 	}
 	if len(names) == 0 {
@@ -102,10 +105,8 @@ func (r *Report) editedRulesClause() string {
 
 // Unchecked returns the names of the checks that runs of the candidate could not make.
 func (r *Report) Unchecked() (names []string) {
-	for _, c := range r.Checks {
-		if c.Status == Unknown && c.Row == nil {
-			names = append(names, c.Name)
-		}
+	for _, c := range r.unknownChecks() {
+		names = append(names, c.Name)
 	}
 	return names
 }
@@ -134,21 +135,9 @@ func (r *Report) undecidedMetrics() (names []string) {
 
 // Reason describes the checks that determined the status.
 func (r *Report) Reason() string {
-	if r.Status == Pass && len(r.AcceptedFor) > 0 {
-		return r.acceptedText()
-	}
 	if r.Status == Pass {
-		if c := r.worstMetric((*Check).isToleratedRegression); c != nil {
-			return fmt.Sprintf("%s is worse by %s, within the %s allowed", c.Name, c.FormatShare(c.Worse), c.FormatShare(c.Allowed))
-		}
-		if i := slices.IndexFunc(r.Checks, func(c Check) bool { return c.Row == nil && !c.Conclusive }); i >= 0 {
-			return r.Checks[i].Text()
-		}
-		text := fmt.Sprintf("no worse than its baseline in %d metrics", r.judgedCount())
-		if c := r.worstMetric(func(c *Check) bool { return c.LimitIsMinWait && c.Status == Pass }); c != nil {
-			text += fmt.Sprintf(" (%s may increase by %s)", c.Name, c.FormatShare(c.Allowed))
-		}
-		return text
+		reason, _ := r.passReason()
+		return reason
 	}
 	var why []string
 	for _, c := range WorstFirst(r.Checks) {
@@ -157,6 +146,26 @@ func (r *Report) Reason() string {
 		}
 	}
 	return strings.Join(why, "; ")
+}
+
+// passReason returns the main reservation about a pass, or else the number of metrics that passed.
+// stated has the texts of the checks that the reason quotes.
+func (r *Report) passReason() (reason string, stated []string) {
+	if len(r.AcceptedFor) > 0 {
+		return r.acceptedText()
+	}
+	if c := r.worstMetric((*Check).isToleratedRegression); c != nil {
+		return fmt.Sprintf("%s is worse by %s, within the %s allowed", c.Name, c.FormatShare(c.Worse), c.FormatShare(c.Allowed)), nil
+	}
+	if i := slices.IndexFunc(r.Checks, func(c Check) bool { return c.Row == nil && !c.Conclusive }); i >= 0 {
+		reason = r.Checks[i].Text()
+		return reason, []string{reason}
+	}
+	reason = fmt.Sprintf("no worse than its baseline in %d metrics", r.judgedCount())
+	if c := r.worstMetric(func(c *Check) bool { return c.LimitIsMinWait && c.Status == Pass }); c != nil {
+		reason += fmt.Sprintf(" (%s may increase by %s)", c.Name, c.FormatShare(c.Allowed))
+	}
+	return reason, nil
 }
 
 // isToleratedRegression reports whether a metric has passed although it is measurably worse.
@@ -299,16 +308,9 @@ func (r *Report) allNotes() (out []string) {
 	for _, d := range r.Comparison.Settings {
 		out = append(out, "setting "+d.String())
 	}
-	out = append(out, r.comparisonWarnings()...)
+	out = append(out, r.Comparison.Warnings.TextsWithout(compare.OfTooFewRuns)...) // a check reports too few runs
 	if len(r.Comparison.Absent) > 0 {
 		out = append(out, notMeasured+": "+strings.Join(r.Comparison.Absent, ", "))
 	}
 	return out
-}
-
-func (r *Report) comparisonWarnings() []string {
-	// This warning concerns only the rank-based test. If it affects the verdict, a check reports
-	// it.
-	tooFew := r.Comparison.TooFewRunsText()
-	return slices.DeleteFunc(slices.Clone(r.Comparison.Warnings), func(w string) bool { return w == tooFew })
 }

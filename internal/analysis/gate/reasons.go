@@ -21,12 +21,16 @@ type Cause struct {
 
 	Others      []string // the further reasons, most severe first
 	Regressions int      // the further metrics that have failed, which are only counted
+
+	stated []string // the texts of the checks that What and Others give
 }
 
 // Cause returns the first reason of the verdict, with its cause and fix if they are known.
 func (r *Report) Cause() (cause Cause) {
 	if r.Status == Pass {
-		cause.What = format.Names(r.Reason())
+		reason, stated := r.passReason()
+		cause.What = format.Names(reason)
+		cause.stated = format.AllNames(stated)
 		return cause
 	}
 	for _, b := range r.Comparison.Broken {
@@ -35,10 +39,10 @@ func (r *Report) Cause() (cause Cause) {
 		}
 	}
 	cause.Why, cause.Fix, _ = r.Advice()
-	var texts []string
-	if texts, cause.Regressions = r.reasons(); len(texts) > 0 {
-		cause.What = texts[0]
-		cause.Others = texts[1:]
+	cause.stated, cause.Regressions = r.reasons()
+	if len(cause.stated) > 0 {
+		cause.What = cause.stated[0]
+		cause.Others = cause.stated[1:]
 	}
 	return cause
 }
@@ -65,10 +69,10 @@ func (r *Report) reasons() (texts []string, regressions int) {
 	return slices.Compact(texts), regressions
 }
 
-// Includes reports whether the cause gives the reason of a check.
+// Includes reports whether the cause gives the reason of a check. Checks can share a reason, as
+// when one new query raises both the statements and the rows per message.
 func (c *Cause) Includes(check *Check) bool {
-	text := format.Names(check.Text())
-	return c.What == text || slices.Contains(c.Others, text)
+	return slices.Contains(c.stated, format.Names(check.Text()))
 }
 
 // WorstFirst returns the checks by decreasing severity.
@@ -113,7 +117,7 @@ func (r *Report) adviceNotes() (out []string) {
 func (r *Report) DrillsText() (out []string) {
 	var passed []string
 	for _, c := range r.Checks {
-		switch name := strings.TrimPrefix(c.Name, drillPrefix); {
+		switch name := c.DrillName(); {
 		case c.IsDrill() && c.Status == Pass:
 			passed = append(passed, name)
 		case c.Status == Known:
@@ -141,17 +145,39 @@ func (r *Report) NewDiagnoses() (out []string) {
 }
 
 // NotJudged returns what the verdict does not cover, apart from the checks that the headline names.
-func (r *Report) NotJudged() (out []string) {
-	if r.Status != Pass && r.Status != Undecided {
-		out = r.Unchecked()
-	}
-	for _, c := range r.Checks {
-		showsReason := c.IsDrill() || c.isValue() || c.Name == checkCapacity
-		if c.Status == Unknown && showsReason {
-			out = append(slices.DeleteFunc(out, func(name string) bool { return name == c.Name }), c.Name+" ("+c.Reason+")")
+// It gives a reason only where the name does not imply one.
+func (r *Report) NotJudged() []string {
+	var names, explained []string
+	for _, c := range r.unknownChecks() {
+		switch {
+		case c.IsDrill(), c.isValue(), c.Name == checkCapacity:
+			explained = append(explained, c.Name+" ("+c.Reason+")")
+		case !r.mayBeMerged():
+			names = append(names, c.Name)
 		}
 	}
-	return append(out, r.metricsNotJudged()...)
+	return slices.Concat(names, explained, r.metricsNotJudged())
+}
+
+// NotJudgedInFull returns all that the verdict does not cover, each with its reason.
+func (r *Report) NotJudgedInFull() []string {
+	var checks, drills []string
+	for _, c := range r.unknownChecks() {
+		if c.IsDrill() {
+			drills = append(drills, c.Name+" ("+c.Reason+")")
+		} else {
+			checks = append(checks, format.Names(c.Text()))
+		}
+	}
+	if !r.Comparable() {
+		return append(checks, "performance")
+	}
+	return slices.Concat(checks, drills, r.metricsNotJudged())
+}
+
+// unknownChecks returns the checks other than metrics that runs of the candidate could not make.
+func (r *Report) unknownChecks() []Check {
+	return slices.DeleteFunc(slices.Clone(r.Checks), func(c Check) bool { return c.Status != Unknown || c.Row != nil })
 }
 
 func (r *Report) metricsNotJudged() (out []string) {
@@ -212,12 +238,41 @@ func (r *Report) Covered() (out []string) {
 // Reservations returns the reservations about checks that passed, and the warnings that no other line
 // of the answer covers.
 func (r *Report) Reservations() (out []string) {
+	cause := r.Cause()
 	for _, c := range r.Checks {
 		isReservation := c.Status == Pass && c.Reason != "" && !c.IsDrill() && !c.isCoverage()
-		isInHeadline := isReservation && r.Status == Pass && c.Text() == r.Reason()
-		if isReservation && !isInHeadline {
+		if isReservation && !cause.Includes(&c) {
 			out = append(out, c.Text())
 		}
 	}
-	return format.AllNames(append(out, compare.MainWarnings(r.comparisonWarnings())...))
+	return format.AllNames(append(out, r.Comparison.Warnings.Main()...))
+}
+
+// Remarks returns the texts of the checks that did not fail but have something to report, apart from
+// metrics, drills and the Cause.
+func (r *Report) Remarks() (texts []string) {
+	cause := r.Cause()
+	for _, c := range r.Checks {
+		isRemark := c.Row == nil && !c.IsDrill() && slices.Contains([]Status{Info, Accepted, Known}, c.Status)
+		if isRemark && !cause.Includes(&c) {
+			texts = append(texts, c.Text())
+		}
+	}
+	return format.AllNames(texts)
+}
+
+// MetricReasons explains the metrics that failed, were accepted, or would fail if they were judged,
+// apart from the Cause.
+func (r *Report) MetricReasons() (texts []string) {
+	if !r.Comparable() {
+		return nil
+	}
+	cause := r.Cause()
+	for _, c := range r.Checks {
+		isExplained := c.Row != nil && c.Reason != "" && slices.Contains([]Status{Fail, Accepted, Info}, c.Status)
+		if isExplained && !isUnjudgedOwnCost(c.Name, c.Status) && !cause.Includes(&c) {
+			texts = append(texts, c.Text())
+		}
+	}
+	return slices.Compact(format.AllNames(texts))
 }

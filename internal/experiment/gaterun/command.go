@@ -66,14 +66,14 @@ func keepCommands(p, previous *profile.Profile, sets []string) (lines []string) 
 
 // adviseBaseFlag returns a warning if the sides of a gate with --baseline differ in their build or schema, or
 // share a build. A baseline is stored, so it does not follow the target branch in these.
-func adviseBaseFlag(settings []compare.Difference, candidate *profile.Profile) []string {
+func adviseBaseFlag(settings []compare.Difference, candidate *profile.Profile) compare.Warnings {
 	differs := slices.ContainsFunc(settings, func(d compare.Difference) bool {
 		return d.Path == "service.command" || d.Path == "service.build" || strings.HasPrefix(d.Path, "setup.")
 	})
 	if len(candidate.Service.Command) == 0 || !differs && len(candidate.Service.Build) == 0 {
 		return nil
 	}
-	return []string{"use --base REF to give each side the build and the schema of its own revision"}
+	return compare.Warnings{{Text: "use --base REF to give each side the build and the schema of its own revision"}}
 }
 
 // sameProgram returns a caveat if both sides start the same file, and "" otherwise. Such a gate

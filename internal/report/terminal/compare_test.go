@@ -61,7 +61,7 @@ func TestAServiceIsComparedByItsOwnCosts(t *testing.T) {
 		t.Errorf("want only the statements to be worse, and neither spillway's cost nor a metric that a run lacks:\n%s", said)
 	}
 	if c := compared(t, a, b, compare.Options{Metrics: compare.Default(), OmitAbsent: true, Paired: true}); len(c.Warnings) > 0 {
-		t.Errorf("warnings %q, want none about the drift of spillway's allocations", c.Warnings)
+		t.Errorf("warnings %v, want none about the drift of spillway's allocations", c.Warnings)
 	}
 }
 

@@ -56,14 +56,12 @@ func Suite(w io.Writer, r *drill.Report) error {
 func suiteFooter(r *drill.Report) (lines []string) {
 	add := func(label string, texts ...string) {
 		for _, text := range texts {
-			if line := fmt.Sprintf("%-11s %s", label+":", table.OneLine(text)); text != "" && !slices.Contains(lines, line) {
-				lines = append(lines, line)
+			if text != "" {
+				lines = append(lines, fmt.Sprintf("%-11s %s", label+":", table.OneLine(text)))
 			}
 		}
 	}
-	for i := range r.Drills {
-		add("Fix", r.Drills[i].Remedies...)
-	}
+	add("Fix", r.Remedies()...)
 	add("Covered", r.Covered())
 	add("Omitted", r.Omitted())
 	for _, c := range drill.Unchecked(r.Drills) {

@@ -142,7 +142,7 @@ func Of(a, b Side, o Options) (*Comparison, error) {
 		Settings: SettingDifferences(a.Runs, b.Runs), Environments: environmentDifferences(a.Runs, b.Runs),
 	}
 	c.recordBroken()
-	if busy := c.Busy(); busy.Invalid > 0 {
+	if busy := c.Busy(); busy.Invalid > 0 && busy.Noisy > 0 {
 		c.Warnings.Addf(OfBusyMachine, "%s", busy.Notes()[0])
 	}
 	if err := checkDistinctRuns(a, b); err != nil {

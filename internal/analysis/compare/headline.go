@@ -65,7 +65,7 @@ func (c *Comparison) outcomeText() string {
 	case other != "":
 		return "B is neither better nor worse, but differs in " + other
 	case len(groups) > 0:
-		return "Inconsistent runs; find the cause before you choose: " + groups[0]
+		return "Inconsistent runs; find the cause before you choose: " + groups[0].Text
 	default:
 		return "No significant difference; more runs may reveal a small one"
 	}

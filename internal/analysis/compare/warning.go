@@ -72,10 +72,7 @@ func (c *Comparison) addWarnings() {
 				behind, len(s.Runs), s.Name)
 		}
 	}
-	for _, row := range c.Rows {
-		c.warnOfModes(row.Metric, c.A, row.ModesA)
-		c.warnOfModes(row.Metric, c.B, row.ModesB)
-	}
+	c.Warnings = append(c.Warnings, c.bimodalWarnings()...)
 	c.warnOfDrift()
 }
 
@@ -105,12 +102,19 @@ func (m Metric) Topic() Topic {
 	return OfResults
 }
 
-// warnOfModes warns if a side's values of a metric form two groups. A median represents at most one
-// of the groups.
-func (c *Comparison) warnOfModes(m Metric, side Side, modes *stats.Modes) {
-	if modes != nil && !c.isIncidental(m) {
-		c.Warnings.Addf(m.Topic(), "%s of %s: %s", m.Path, side.Name, BimodalText(*modes))
+// bimodalWarnings describes the metrics whose values form two groups on a side. A median represents
+// at most one of the groups.
+func (c *Comparison) bimodalWarnings() (warnings Warnings) {
+	warn := func(m Metric, side Side, modes *stats.Modes) {
+		if modes != nil && !c.isIncidental(m) {
+			warnings.Addf(m.Topic(), "%s of %s: %s", m.Path, side.Name, BimodalText(*modes))
+		}
 	}
+	for _, row := range c.Rows {
+		warn(row.Metric, c.A, row.ModesA)
+		warn(row.Metric, c.B, row.ModesB)
+	}
+	return warnings
 }
 
 // BimodalText describes the two groups of a bimodal sample.

@@ -32,7 +32,7 @@ func isSpeed(path string) bool {
 var (
 	// speedPaths match the times and costs that a trailer accepts as metrics and as thresholds.
 	speedPaths = regexp.MustCompile(`^(latency_seconds\.|stages_seconds\.|oldest_age_seconds\.|rates\.|work\.|service\.cpu_|service\.memory_)`)
-	// costPaths match those that it accepts only as metrics. A path in neither is never accepted.
+	// costPaths match the costs that a trailer accepts only as metrics. A path in neither is never accepted.
 	costPaths = regexp.MustCompile(strings.Join([]string{
 		`_seconds(_max)?$`,
 		`^(process|utilization|backlog|retry_storm|faults\.\d+\.storm)\.`,
@@ -52,7 +52,8 @@ func (r *Report) acceptedText() (text string, named []string) {
 	all := slices.DeleteFunc(slices.Clone(r.Checks), func(c Check) bool { return c.Status != Accepted })
 	named = r.acceptedOutcomes()
 	if len(named) == 0 {
-		named = []string{all[max(0, slices.IndexFunc(all, func(c Check) bool { return c.Significant }))].Text()}
+		firstSignificant := slices.IndexFunc(all, func(c Check) bool { return c.Significant })
+		named = []string{all[max(0, firstSignificant)].Text()}
 	}
 	text = strings.Join(named, "; ")
 	if more := len(all) - len(named); more > 0 {
@@ -79,7 +80,7 @@ func (r *Report) HowToAccept() (introduction string, trailers []string) {
 		return "", nil
 	case len(trailers) > 0:
 		return "if this is intended, end a commit message with", trailers
-	case r.canAccept(): // only that trailer accepts a threshold
+	case r.canAccept(): // a missed threshold can be accepted only by AcceptTrailer
 		return "if the slowdown is intended, end a commit message with", []string{AcceptTrailer + ": REASON"}
 	default:
 		return "", nil
@@ -91,7 +92,7 @@ func (r *Report) IgnoredTrailers() []string {
 	ignored := slices.Clone(r.trailers.unreadable)
 	for _, a := range r.trailers.allowances {
 		switch i := slices.IndexFunc(r.Checks, func(c Check) bool { return a.names(c.trailerName()) }); {
-		case i < 0 && a.name == checkCapacity: // the gate has ended before that
+		case i < 0 && a.name == checkCapacity: // the gate ended before it measured the capacity
 		case i < 0:
 			ignored = append(ignored, a.withoutEffect("it names no cost, and no outcome or value that has changed"))
 		case r.Checks[i].Row == nil && !a.isRelative:
@@ -101,7 +102,8 @@ func (r *Report) IgnoredTrailers() []string {
 	return ignored
 }
 
-// noteTrailers records which trailers have accepted a check, or says that its trailer falls short.
+// noteTrailers adds the trailers that accepted a check to r.AcceptedFor. If the check exceeds the bound of its
+// trailer instead, it says so in the check's reason.
 func (r *Report) noteTrailers(c *Check) {
 	d := c.difference
 	if d == nil || c.Status == Info {

@@ -94,10 +94,10 @@ func (a *Answer) ShownMetrics() []MetricAnswer {
 // JudgedMetrics returns ShownMetrics. If the runs cannot be compared, the metrics have their values,
 // but no outcomes or limits.
 func (a *Answer) JudgedMetrics() []MetricAnswer {
-	return a.withoutVoidOutcomes(a.ShownMetrics())
+	return a.withdrawOutcomesIfIncomparable(a.ShownMetrics())
 }
 
-func (a *Answer) withoutVoidOutcomes(metrics []MetricAnswer) []MetricAnswer {
+func (a *Answer) withdrawOutcomesIfIncomparable(metrics []MetricAnswer) []MetricAnswer {
 	if a.isComparable() {
 		return metrics
 	}
@@ -122,7 +122,7 @@ func (a *Answer) MetricsToReview() (open, rest []MetricAnswer) {
 		isUnmeasured := m.A == nil && m.B == nil
 		return isUnmeasured || isUnjudgedOwnCost(m.Metric, Status(m.Outcome))
 	})
-	for _, m := range a.withoutVoidOutcomes(measured) {
+	for _, m := range a.withdrawOutcomesIfIncomparable(measured) {
 		if slices.Contains([]Status{Accepted, Undecided, Fail, Invalid}, Status(m.Outcome)) {
 			open = append(open, m)
 		} else {

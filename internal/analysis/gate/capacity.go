@@ -10,14 +10,16 @@ import (
 	"spillway/internal/result"
 )
 
-// This file compares how fast the sides drain a backlog. Below their limits, goodput only repeats the offered rate.
+// This file compares how fast the sides drain a backlog. The ordinary pairs cannot show a loss of capacity,
+// because goodput equals the offered rate as long as a service keeps up.
 
 const (
-	checkCapacity = "capacity"
-	capacityPairs = 3 // for a failure
-	// The capacity may be lower by these shares. The second holds if other programs have slowed
-	// every run of the candidate, since they can take half of a machine.
-	maxCapacityLoss, maxNoisyLoss = 1.0 / 3, 2.0 / 3
+	checkCapacity   = "capacity"
+	capacityPairs   = 3       // the number of pairs that a failure needs
+	maxCapacityLoss = 1.0 / 3 // losing this share of the capacity fails the gate
+	// maxNoisyLoss applies instead if other programs have slowed every run of the candidate, since they can take
+	// half of a machine.
+	maxNoisyLoss = 2.0 / 3
 )
 
 // ErrNoBacklog is wrapped by Gate.Drain if the profile allows no backlog.
@@ -39,7 +41,7 @@ func (g Gate) compareCapacity(ctx context.Context, c *compare.Comparison) ([]Che
 	}
 	a, b, err := loop.Go(ctx)
 	switch {
-	case errors.Is(err, ErrNoBacklog) && lastSide == compare.B: // the baseline runs first
+	case errors.Is(err, ErrNoBacklog) && lastSide == compare.B: // the baseline ran first, and could have a backlog
 		check := Check{Name: checkCapacity, Reason: "unlike in the base, " + errors.Unwrap(err).Error(), Conclusive: true}
 		check.difference = &difference{harm: slowdown, evidence: suspected, label: checkCapacity, share: 1}
 		return []Check{check}, nil
@@ -52,10 +54,15 @@ func (g Gate) compareCapacity(ctx context.Context, c *compare.Comparison) ([]Che
 	}
 }
 
-// backlogFor returns what one handler of the baseline finishes in a second. It keeps that between 4 and 60 s of the load,
-// whose rate both sides sustain.
+// backlogFor returns the number of messages to drain. It starts from the usual number, kept between 4 and 20 s of
+// the load, whose rate both sides sustain. For a fast service, it raises that to what one handler of the baseline
+// finishes in a second, up to 60 s of the load. The result is always between fewest and most.
 func backlogFor(baseline []*result.Result) int64 {
-	const fewest, usual, most = 100, 400, 20_000
+	const (
+		fewest = 100
+		usual  = 400
+		most   = 20_000
+	)
 	if len(baseline) == 0 {
 		return usual
 	}
@@ -75,23 +82,21 @@ func (p pairedRuns) backlogChecks() []Check {
 		return checks
 	}
 	breach := Check{Name: "under a backlog", difference: &difference{harm: brokenGuarantee, evidence: suspected}, Conclusive: len(p.candidate) == capacityPairs}
-	breach.Reason = fmt.Sprintf("%s (in %d of %d runs, and in none of the baseline)", broken[0].FirstError(), len(broken), len(p.candidate))
+	breach.Reason = broken[0].FirstError() + onlyInCandidate(len(broken), p.candidate)
 	if len(broken) == capacityPairs {
 		breach.difference.evidence = proven
 	}
 	return append(checks, breach)
 }
 
-// capacityCheck goes by the best run of the candidate, since other programs can only slow a run down.
+// capacityCheck compares the candidate's fastest drain with the baseline's slowest, since other programs can only
+// slow a run down. The check is Unknown if the loss shows only against the baseline's fastest drain, or if noise
+// may explain or hide it.
 func (p pairedRuns) capacityCheck() Check {
 	const path = "backlog.level_per_second"
-	rateOf := measure(func(r *result.Result) (float64, bool) {
-		rate, ok, _ := r.Lookup(path)
-		return rate, ok
-	})
-	was := rateOf.valuesOf(p.baseline)
-	now := rateOf.valuesOf(p.candidate)
-	if len(was) < len(p.baseline) || len(now) < len(p.candidate) || slices.Min(was) == 0 {
+	was, missingA := compare.Metric{Path: path}.Values(p.baseline)
+	now, missingB := compare.Metric{Path: path}.Values(p.candidate)
+	if missingA+missingB > 0 || slices.Min(was) == 0 {
 		return notChecked(checkCapacity, "a drain could not be timed, as when it ends before all instances work")
 	}
 	allNoisy := func(runs []*result.Result) bool { return compare.BusyOf(runs...).Noisy == len(runs) }

@@ -22,7 +22,9 @@ const (
 	failRisk        = 0.01 // probability per analysis of failing an unchanged candidate
 )
 
-// checkMetric judges one metric, out of metricCount in the comparison.
+// checkMetric judges one metric, out of metricCount in the comparison. Its limit is the policy's minimum effect or
+// twice the noise, whichever is larger. The metric fails if its median regression is beyond the limit and
+// significant. A pass is conclusive once the upper confidence bound is within the limit.
 func (p Policy) checkMetric(row *compare.Row, metricCount int) Check {
 	c := Check{Name: row.Metric.Path, Row: row, Status: Pass}
 	if row.NoData != "" {
@@ -178,7 +180,9 @@ func (r *Report) CanStop() bool {
 	case pairs >= defaultPairs:
 		return true
 	}
-	if r.Status == Fail { // a value needs one pair more than an outcome, and the answer should have its trailer too
+	if r.Status == Fail {
+		// Proving a changed value takes one pair more than proving a changed outcome. Wait for that pair, so that
+		// the answer suggests the trailers for both.
 		awaitsValue := slices.ContainsFunc(r.Checks, func(c Check) bool { return c.isValue() && !c.Conclusive })
 		return !awaitsValue && slices.ContainsFunc(r.Checks, func(c Check) bool { return c.Conclusive && c.Status == Fail })
 	}

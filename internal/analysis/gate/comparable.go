@@ -17,11 +17,8 @@ import (
 
 // checkComparability rejects a comparison that cannot isolate the effect of the change.
 func checkComparability(c *compare.Comparison) Check {
-	check := Check{Name: checkComparable, Status: Pass, Conclusive: true}
 	reject := func(format string, args ...any) Check {
-		check.Status = Invalid
-		check.Reason = fmt.Sprintf(format, args...)
-		return check
+		return Check{Name: checkComparable, Status: Invalid, Reason: fmt.Sprintf(format, args...), Conclusive: true}
 	}
 	if isUnreached(c) {
 		return reject("%s: the broker has returned every one; %s", Unreached, AcceptBothRoutes)
@@ -42,7 +39,7 @@ func checkComparability(c *compare.Comparison) Check {
 	if len(c.Rows) == 0 {
 		return reject("no run of either side has any of the metrics")
 	}
-	return check
+	return Check{Name: checkComparable, Status: Pass, Conclusive: true}
 }
 
 // The problem and the remedy if the broker cannot route the gate's messages to the candidate.

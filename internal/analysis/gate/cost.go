@@ -51,7 +51,9 @@ var costs = []cost{
 	{path: pathWAL, share: 0.25, floor: 256, minPairs: 3, includesTimers: true},
 }
 
-// checkCost judges a cost on all pairs that have it, also on those with invalid timings.
+// checkCost judges a cost on all pairs that have it, even on pairs with invalid timings. The allowed increase is a
+// share of the baseline's value or the cost's floor, whichever is larger. With 20 % and a floor of 10, a baseline
+// of 30 blocks may grow by 10, and one of 100 by 20.
 func (p Policy) checkCost(c *compare.Comparison, judged *cost) Check {
 	m := compare.Metric{Path: judged.path, Counted: true}
 	runs := pairsWith(c, judged.valueIn)
@@ -67,7 +69,7 @@ func (p Policy) checkCost(c *compare.Comparison, judged *cost) Check {
 	}
 	check := Check{Name: judged.path, Row: &row, Allowed: share, scale: max(row.A, floor/share)}
 	limit := share * check.scale
-	check.Worse = math.Round(1000*stats.Median(pairIncreases(&row))/check.scale) / 1000 // a smaller change is an artefact
+	check.Worse = math.Round(1000*stats.Median(pairIncreases(&row))/check.scale) / 1000 // less than 0.1 % is an artefact
 	check.Status = judgeRepeatedIncrease(&row, limit, judged.minPairs)
 	check.Significant = check.Status == Fail
 	check.Conclusive = check.Status != Unknown || check.Worse <= share
@@ -93,7 +95,7 @@ func (k *cost) valueIn(r *result.Result) (float64, bool) {
 	case ok && k.path == pathPublishes && w.IdlePublishesPerSecond != nil:
 		return max(0, x-*w.IdlePublishesPerSecond*w.Seconds/float64(w.Messages)), true
 	default:
-		return x, ok && k.path != pathPublishes
+		return x, ok && k.path != pathPublishes // publishes count only if those of timers can be subtracted
 	}
 }
 
@@ -118,10 +120,10 @@ func (k *cost) whyUnmeasured(c *compare.Comparison) string {
 func (k *cost) explainFailure(check *Check, runs pairedRuns, limit float64) {
 	switch {
 	case k.counter != nil:
-		regular := k.counter.messageDrivenStatements(runs)
-		row := runs.compareBy(check.Row.Metric, func(r *result.Result) (float64, bool) { return k.counter.sumPerMessage(r.Work, regular), true })
+		messageDriven := k.counter.messageDrivenStatements(runs)
+		row := runs.compareBy(check.Row.Metric, func(r *result.Result) (float64, bool) { return k.counter.sumPerMessage(r.Work, messageDriven), true })
 		if judgeRepeatedIncrease(&row, limit, k.minPairs) == Fail {
-			check.Reason = cmp.Or(k.counter.causeText(runs, regular), check.Reason)
+			check.Reason = cmp.Or(k.counter.causeText(runs, messageDriven), check.Reason)
 			check.standsAlone = true
 			return
 		}
@@ -135,7 +137,7 @@ func (k *cost) explainFailure(check *Check, runs pairedRuns, limit float64) {
 
 // minGaps maps a number of pairs to the gap that a failure needs between the baseline's highest run
 // and the candidate's lowest. The gap is a multiple of the spread within a side. With normally
-// distributed noise, chance causes such a gap in at most 1 of 200 gates.
+// distributed noise, chance causes such a gap in at most 1 of 200 gates. From 6 pairs on, any gap is enough.
 var minGaps = map[int]float64{2: 5, 3: 1.5, 4: 0.5, 5: 0.1}
 
 // judgeRepeatedIncrease returns Pass if no pair increased by more than limit, Fail if a larger
@@ -153,7 +155,7 @@ func judgeRepeatedIncrease(row *compare.Row, limit float64, minPairs int) Status
 		return Pass
 	case pairs >= minPairs && slices.Min(increases) > limit && gap > minGaps[pairs]*spread:
 		return Fail
-	case stats.Median(increases) > limit && row.P/2 < tailSignRisk: // with many pairs, one outlier hides nothing
+	case stats.Median(increases) > limit && row.P/2 < tailSignRisk: // the sign test tolerates an outlier
 		return Fail
 	default:
 		return Unknown

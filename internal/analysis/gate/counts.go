@@ -37,17 +37,18 @@ const tooFewPairs = "too few pairs"
 // withCounts adds the checks of the costs and the low percentile, and relaxes those of the other
 // times.
 func (p Policy) withCounts(c *compare.Comparison, checks []Check) []Check {
-	var added []Check
+	var costChecks []Check
 	for i := range costs {
-		added = append(added, p.checkCost(c, &costs[i]))
+		costChecks = append(costChecks, p.checkCost(c, &costs[i]))
 	}
 	low := p.checkLowLatency(c)
 	if len(low) > 0 && c.Busy().Noisy > 0 {
 		p.confirmFailure(c, &low[0])
 	}
+	// These two default metrics are also costs, whose checks replace theirs.
 	rest := slices.DeleteFunc(checks, func(check Check) bool { return check.Name == pathDeliveries || check.Name == pathWAL })
-	checks = slices.Concat(added, low, rest)
-	for i := len(added); i < len(checks); i++ {
+	checks = slices.Concat(costChecks, low, rest)
+	for i := len(costChecks); i < len(checks); i++ {
 		check := &checks[i]
 		switch {
 		case check.Row == nil || !slices.Contains([]Status{Pass, Undecided, Fail}, check.Status):
@@ -63,7 +64,8 @@ func (p Policy) withCounts(c *compare.Comparison, checks []Check) []Check {
 	return checks
 }
 
-// comparabilityFor is checkComparability, except that a cost or the low percentile needs no more runs once it has failed.
+// comparabilityFor is like checkComparability, but does not ask for more valid pairs once a cost or the low
+// percentile has failed, since those need fewer pairs than the other metrics.
 func (p Policy) comparabilityFor(c *compare.Comparison, metrics []Check) Check {
 	hasRepeated := func(m Check) bool {
 		resistsNoise := m.Name == pathLowLatency || slices.ContainsFunc(costs, func(k cost) bool { return k.path == m.Name })
@@ -84,45 +86,51 @@ func (p Policy) checkLowLatency(c *compare.Comparison) []Check {
 	baseline, missingA := metric.Values(c.A.Runs)
 	candidate, missingB := metric.Values(c.B.Runs)
 	if len(baseline) == 0 || missingA+missingB > 0 || c.LacksCommonEnd(metric.Path) {
-		return nil // the median reports it
+		return nil // the check of the median latency reports the missing data
 	}
 	row := c.RowOf(metric, baseline, candidate)
 	paired := p.checkMetric(&row, 2) // it shares the risk of a false failure with the median
 	if paired.Conclusive || len(baseline) < earlyPairs {
 		return []Check{paired}
 	}
-	baseline = slices.Sorted(slices.Values(baseline))
-	candidate = slices.Sorted(slices.Values(candidate))
-	best := row
+	return p.checkBestRuns(c, paired)
+}
+
+// checkBestRuns judges the low percentile by the two fastest runs of each side. paired is the inconclusive check
+// of all pairs, which stands if the fastest runs do not decide either.
+func (p Policy) checkBestRuns(c *compare.Comparison, paired Check) []Check {
+	baseline := slices.Sorted(slices.Values(paired.Row.ValuesA))
+	candidate := slices.Sorted(slices.Values(paired.Row.ValuesB))
+	best := *paired.Row
 	best.A = baseline[0]
 	best.B = candidate[0]
 	best.Ratio = stats.Interval{Low: math.Inf(-1), Mid: candidate[0] / baseline[0], High: math.Inf(1)}
 	limit := max(p.MinEffect, p.waitAllowance(&best))
 	check := Check{
-		Name:       metric.Path,
+		Name:       pathLowLatency,
 		Status:     Pass,
 		Row:        &best,
 		Worse:      relativeRegression(&best),
 		Allowed:    limit,
 		Conclusive: true,
 	}
-	atLeast := candidate[0]/baseline[1] - 1
-	atMost := candidate[1]/baseline[0] - 1
+	minSlowdown := candidate[0]/baseline[1] - 1
+	maxSlowdown := candidate[1]/baseline[0] - 1
 	clearGap := candidate[0]-baseline[1] > minEarlyGap*max(baseline[1]-baseline[0], candidate[1]-candidate[0])
 	// Two runs of a side can be fast by luck, for example by being in phase with a poller. So the
 	// pairs must show the slowdown too, and most runs of the baseline, at least three, must beat
 	// every run of the candidate.
 	notByLuck := pairsShowSlowdown(c, &paired, limit) && candidate[0] > baseline[max(2, len(baseline)/2)]
 	switch {
-	case atLeast > max(limit, minEarlyEffect) && clearGap && notByLuck:
+	case minSlowdown > max(limit, minEarlyEffect) && clearGap && notByLuck:
 		check.Status = Fail
 		check.Significant = true
 		check.Reason = check.regressionText()
-	case paired.Status == Fail || check.Worse > limit || atMost > max(coarseEffect, coarseWaits*p.waitAllowance(&best)):
+	case paired.Status == Fail || check.Worse > limit || maxSlowdown > max(coarseEffect, coarseWaits*p.waitAllowance(&best)):
 		check = paired
-	case atMost > limit:
-		check.Allowed = atMost
-		return []Check{check, notChecked("slowdowns below "+format.Magnitude(atMost), "the timings are too noisy")}
+	case maxSlowdown > limit:
+		check.Allowed = maxSlowdown
+		return []Check{check, notChecked("slowdowns below "+format.Magnitude(maxSlowdown), "the timings are too noisy")}
 	}
 	return []Check{check}
 }

@@ -31,7 +31,7 @@ func newDiagnoses(c *compare.Comparison) (checks []Check) {
 			check := Check{
 				Name:        f.Code,
 				difference:  &difference{harm: harmless},
-				Reason:      f.Headline() + onlyInCandidate(runsWithIt, c),
+				Reason:      f.Headline() + onlyInCandidate(runsWithIt, c.AllB),
 				isDiagnosis: true,
 			}
 			check.newFinding = newDiagnosisName(c, f, runsWithIt)
@@ -58,7 +58,7 @@ func checkChannels(c *compare.Comparison) []Check {
 		return nil
 	}
 	check := Check{Name: "channel errors", difference: provenDefect(), Conclusive: failed >= roundsToProve, standsAlone: true}
-	check.Reason = "an error closed a channel with unsettled deliveries" + onlyInCandidate(failed, c)
+	check.Reason = "an error closed a channel with unsettled deliveries" + onlyInCandidate(failed, c.AllB)
 	check.problem.Fix = fixChannelErrors
 	if !check.Conclusive {
 		check.difference.evidence = unrepeated
@@ -83,8 +83,8 @@ func maySeeLess(baseline, candidate *result.Result) bool {
 	return isOtherRelease || lacksDeliveries || lacksCommits
 }
 
-func onlyInCandidate(n int, c *compare.Comparison) string {
-	return fmt.Sprintf(" (in %d of %d runs, and in none of the baseline)", n, len(c.AllB))
+func onlyInCandidate(n int, candidate []*result.Result) string {
+	return fmt.Sprintf(" (in %d of %d runs, and in none of the baseline)", n, len(candidate))
 }
 
 func countRuns(runs []*result.Result, match func(*result.Result) bool) (n int) {
@@ -113,8 +113,8 @@ func (g Gate) checkServiceWorks(c *compare.Comparison) []Check {
 	case crashes > 0:
 		example = runs[slices.IndexFunc(runs, (*result.Result).Crashed)]
 		check.Conclusive = crashes > 1
-		check.Reason = "the candidate crashed" + onlyInCandidate(crashes, c)
-		if 2*crashes <= len(runs) {
+		check.Reason = "the candidate crashed" + onlyInCandidate(crashes, runs)
+		if 2*crashes <= len(runs) { // only crashes in most runs fail the gate
 			check.Status = Pass
 			check.difference = nil
 			check.Conclusive = false
@@ -147,8 +147,8 @@ func allWork(runs []*result.Result) bool {
 	return len(runs) > 0 && !slices.ContainsFunc(runs, isBroken)
 }
 
-// completedNothing reports whether a service got messages, and neither applied one nor made a
-// commit that might be one.
+// completedNothing reports whether a service got messages, and is known to have applied none. If the run cannot
+// see which messages were applied, that is known only if the service never committed.
 func completedNothing(r *result.Result) bool {
 	neverCommitted := r.Commits() != nil && r.Commits().Count == 0
 	isSure := r.Known("messages.applied") || neverCommitted

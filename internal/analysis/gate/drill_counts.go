@@ -18,7 +18,7 @@ import (
 type drillCount struct {
 	verb, noun string
 	check      string  // the check that a run must have made for the count to be known
-	factor     float64 // by which the candidate's number must exceed the baseline's
+	factor     float64 // the tolerated multiple of the baseline's count; with +Inf, only a rise from 0 counts
 	harm       harm
 	fix        string // advice that replaces the drill's own; may be ""
 	countIn    func(*DrillOutcome) *int64
@@ -68,6 +68,7 @@ func (dc *drillCount) compareCounts(rounds *drillRounds) []Check {
 		return nil
 	}
 	roundCount := len(rounds.candidate)
+	roundsLeft := maxRounds - roundCount
 	c := Check{difference: &difference{harm: dc.harm, evidence: incomparable}, Conclusive: true, problem: excessive[0].Problem, details: excessive[0].Details}
 	c.problem.Fix = cmp.Or(dc.fix, c.problem.Fix)
 	c.Reason = "the candidate " + dc.verb + " " + dc.countsText(excessive)
@@ -80,7 +81,7 @@ func (dc *drillCount) compareCounts(rounds *drillRounds) []Check {
 	case len(excessive) >= roundsToProve && len(baseline) >= roundsToProve:
 		c.difference.evidence = proven
 		c.Reason += fmt.Sprintf(", and the baseline %s (in %d of %d runs)", dc.rangeIn(baseline), len(excessive), roundCount)
-	case len(excessive)+maxRounds-roundCount >= roundsToProve && roundCount < maxRounds:
+	case roundsLeft > 0 && len(excessive)+roundsLeft >= roundsToProve: // further rounds can still prove it
 		c.difference.evidence = unrepeated
 		c.Conclusive = false
 	default:

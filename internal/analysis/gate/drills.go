@@ -11,7 +11,8 @@ import (
 	"spillway/internal/validate/trial"
 )
 
-// This file decides which failures of a drill the change has caused.
+// This file decides which failures of a drill the change has caused. The candidate runs each drill once. A drill
+// that shows a problem is then repeated in rounds, of one run on each side, until its check is conclusive.
 
 // Drills are the drills that a gate adds to its pairs.
 type Drills struct {
@@ -64,7 +65,7 @@ func (d Drills) addTo(ctx context.Context, r *Report) error {
 	slices.SortStableFunc(first, func(a, b DrillOutcome) int { return cmp.Compare(failureSeverity(&b), failureSeverity(&a)) })
 	drills := make([]*drillRounds, len(first))
 	for i := range first {
-		drills[i] = &drillRounds{candidate: first[i : i+1 : i+1], parkedOnPurpose: r.parkedOnPurpose()}
+		drills[i] = &drillRounds{candidate: []DrillOutcome{first[i]}, parkedOnPurpose: r.parkedOnPurpose()}
 	}
 	for next := nextToRepeat(drills); next != nil; next = nextToRepeat(drills) {
 		if err := d.runRound(ctx, next); err != nil {
@@ -114,7 +115,8 @@ func (d Drills) runRound(ctx context.Context, rounds *drillRounds) error {
 	names := []string{rounds.candidate[0].Name}
 	if len(rounds.baseline) == len(rounds.candidate) {
 		next, err := d.Run(ctx, compare.B, names)
-		if rounds.candidate = append(rounds.candidate, next...); err != nil || rounds.judgeRounds().Conclusive {
+		rounds.candidate = append(rounds.candidate, next...)
+		if err != nil || rounds.judgeRounds().Conclusive {
 			return err
 		}
 	}
@@ -139,7 +141,7 @@ func (d *drillRounds) judgeRounds() Check {
 	for i := range drillCounts {
 		all = append(all, drillCounts[i].compareCounts(d)...)
 	}
-	all = judged(&trailers{}, all...)
+	all = judged(&trailers{}, all...) // no trailer accepts the failure of a drill
 	worst := slices.MaxFunc(all, func(a, b Check) int { return slices.Index(drillOrder, a.Status) - slices.Index(drillOrder, b.Status) })
 	worst.Name = drillPrefix + d.candidate[0].Name
 	worst.Conclusive = isDefect(worst) || !slices.ContainsFunc(all, func(c Check) bool { return !c.Conclusive })
@@ -154,7 +156,7 @@ func (d *drillRounds) judgeRounds() Check {
 // checkStatuses returns a difference for each check that the candidate has failed, or else one check for the drill.
 func (d *drillRounds) checkStatuses() (all []Check) {
 	last := &d.candidate[len(d.candidate)-1]
-	c := notChecked("", last.Summary)
+	c := notChecked("", last.Summary) // judgeRounds sets the name
 	var failed []string
 	for i := range d.candidate {
 		failed = append(failed, failedChecks(&d.candidate[i])...)
@@ -198,7 +200,7 @@ func (d *drillRounds) compareCheck(name string) Check {
 		c.difference.harm = brokenGuarantee
 	}
 	counts := fmt.Sprintf("in %d of %d runs, and in none of the baseline", len(failed), rounds)
-	if len(failedChecks(&worst)) > 1 { // the summary may be about another one
+	if len(failedChecks(&worst)) > 1 { // the summary may be about another check
 		counts = "the check of " + name + " fails " + counts
 	}
 	c.Reason = worst.Summary + " (" + counts + ")"

@@ -56,8 +56,7 @@ func (p pairedRuns) matchEditedStatements() map[string]string {
 	return newText
 }
 
-// unmatchedStatements returns the statements that only the baseline's messages cause, and those of
-// the candidate.
+// unmatchedStatements returns the statements that messages cause only in the baseline, and only in the candidate.
 func (p pairedRuns) unmatchedStatements() (vanished, added []statementOutline) {
 	for _, text := range p.statementTexts() {
 		switch was, now := callCounter.mediansPerMessage(p, text); {
@@ -107,7 +106,7 @@ const minSharedWords = 0.5
 // their similarity. An edit either keeps the verb and the table, or keeps the number of calls and
 // most words, as when a table is renamed.
 func (o statementOutline) similarityTo(other statementOutline) float64 {
-	shared := sharedShare(o.words, other.words)
+	shared := jaccardIndex(o.words, other.words)
 	sameCalls := math.Abs(o.calls-other.calls) <= 0.1*o.calls // messages in progress blur the count
 	sameTarget := o.table != "" && o.table == other.table && o.verb == other.verb
 	switch {

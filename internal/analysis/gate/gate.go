@@ -116,10 +116,10 @@ type Check struct {
 	difference *difference    // nil unless the sides differ; statusOf then gives the Status
 	outcome    *outcomeChange // nil unless the check is that of an outcome
 
-	scale       float64 // if above 0, Worse and Allowed are fractions of it, and are shown in the metric's unit
+	scale       float64 // for a cost or a tail, the factor that converts Worse and Allowed to the metric's unit; else 0
 	standsAlone bool    // Reason needs no name before it
 	isDiagnosis bool
-	newFinding  string // how the headline names it among what is new; see NewFindingsClause
+	newFinding  string // its name in the headline's "new:" clause, or ""; see NewFindingsClause
 
 	problem    result.Problem // the cause and the fix of a failure, if known
 	exampleRow string         // an example of a changed value
@@ -197,8 +197,8 @@ func Judge(name string, c *compare.Comparison, p Policy, at time.Time) *Report {
 	return Gate{Policy: p}.report(name, c, at)
 }
 
-// report collects the differences, and judges them. The outcomes come first, since messages that are skipped on
-// purpose explain some of the others.
+// report makes all checks of the pairs. It judges the outcomes first: if the change parks or ignores messages on
+// purpose, that explains a lower goodput, and checks that the runs could not make.
 func (g Gate) report(name string, c *compare.Comparison, at time.Time) *Report {
 	p := g.Policy
 	r := &Report{Comparison: c, At: at, Name: name, judgesCosts: p.judgesCosts, trailers: readTrailers(g.AcceptFor, g.Allowances)}
@@ -363,7 +363,7 @@ func (p Policy) latencyEnds(c *compare.Comparison) []Check {
 	if !c.OmitsTimes() {
 		return nil
 	}
-	check := Check{Name: checkLatency, Status: Unknown, Reason: c.EndDifference(), Conclusive: true}
+	check := notChecked(checkLatency, c.EndDifference())
 	if c.Paired || p.MetricsChosen {
 		check.Status = Invalid
 	}

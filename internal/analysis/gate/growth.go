@@ -48,6 +48,7 @@ func (counter *statementCounter) causeText(runs pairedRuns, texts []string) stri
 	}
 	first := counter.describeGrowth(runs, grown[0])
 	others := slices.DeleteFunc(grown[1:], growth.isSlight)
+	// Name as many of the other statements as fit in maxCause.
 	for shown := len(others); ; shown-- {
 		if text := first + listGrowths(others, shown); shown == 0 || utf8.RuneCountInString(text) <= maxCause {
 			return text
@@ -96,7 +97,8 @@ func listGrowths(grown []growth, shown int) string {
 	return "; also grew: " + strings.Join(items, ", ")
 }
 
-// roundedCountText formats a count without the error that messages in progress cause.
+// roundedCountText formats a count per message or per call. Messages in progress make such a count inexact, so it
+// rounds to a whole number within 3 % of one and from 10 on, and otherwise to one decimal: 1.98 is "2".
 func roundedCountText(x float64) string {
 	if whole := math.Round(x); x >= 10 || math.Abs(x-whole) < 0.03*whole {
 		return result.NumberText(whole)

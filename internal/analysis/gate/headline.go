@@ -21,7 +21,8 @@ func (r *Report) Headline() string {
 
 const noVerdict = "NO VERDICT"
 
-// Verdict returns the first word of an answer, and what it means. That is "" for an unset status.
+// Verdict returns the first word of an answer, and a phrase that explains it. The phrase is "" for an unset
+// status.
 func (r *Report) Verdict() (word, outcome string) {
 	switch {
 	case r.LacksData():
@@ -302,7 +303,7 @@ func (r *Report) allNotes() (out []string) {
 			out = append(out, fmt.Sprintf("%s (%s): %s", c.Name, c.Status, c.Reason))
 		}
 	}
-	if busy := r.Comparison.Busy(); r.Status == Undecided && busy.Invalid == 0 { // for invalid runs, it is a warning
+	if busy := r.Comparison.Busy(); r.Status == Undecided && busy.Invalid == 0 { // otherwise the warnings have this note
 		out = append(out, busy.Notes()...)
 	}
 	for _, d := range r.Comparison.Settings {

@@ -123,7 +123,7 @@ func openHistory(path string) (*history, error) {
 	if err != nil {
 		return nil, err
 	}
-	h := &history{text: text, separator: ','}
+	h := &history{text: text}
 	table := textfile.NewTable(bytes.NewReader(text))
 	for rows := 0; ; rows++ {
 		row, err := table.Next()
@@ -225,7 +225,7 @@ func (h *history) formatRow(head, row []string) (string, error) {
 	}
 	_ = w.Write(row)
 	w.Flush()
-	if n := len(h.text); n == 0 || h.text[n-1] == '\n' || h.head == nil {
+	if h.head == nil || bytes.HasSuffix(h.text, []byte("\n")) {
 		return b.String(), w.Error()
 	}
 	if w.UseCRLF {
@@ -269,7 +269,8 @@ func CheckHistory(path string, metrics []compare.Metric, metricsChosen bool) err
 			want = append(want, m.Path, m.Path+ratioSuffix)
 		}
 	}
-	if _, err := h.inColumnOrder(want, slices.Repeat([]string{"0"}, len(want))); err != nil {
+	dummyRow := slices.Repeat([]string{"0"}, len(want))
+	if _, err := h.inColumnOrder(want, dummyRow); err != nil {
 		return fmt.Errorf("%s %w", path, err)
 	}
 	return nil

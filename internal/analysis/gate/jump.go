@@ -20,10 +20,10 @@ const minJump = 2
 // explainLatencyByStatement puts the statement whose blocks have jumped into the reason of the
 // first latency that failed. It changes no verdict.
 func explainLatencyByStatement(c *compare.Comparison, checks []Check) {
-	blockCost := &costs[slices.IndexFunc(costs, func(blockCost cost) bool { return blockCost.counter == &blockCounter })]
-	total := &checks[slices.IndexFunc(checks, func(c Check) bool { return c.Name == blockCost.path })]
+	blockCost := &costs[slices.IndexFunc(costs, func(k cost) bool { return k.counter == &blockCounter })]
+	blocksCheck := &checks[slices.IndexFunc(checks, func(c Check) bool { return c.Name == blockCost.path })]
 	failed := slices.IndexFunc(checks, isFailedLatency)
-	if failed < 0 || total.Status == Fail { // that failure names its statement, and comes first
+	if failed < 0 || blocksCheck.Status == Fail { // a failed cost names the statement itself, and is shown first
 		return
 	}
 	jump := blockCost.largestJump(c)
@@ -33,10 +33,10 @@ func explainLatencyByStatement(c *compare.Comparison, checks []Check) {
 	latency := &checks[failed]
 	latency.Reason = fmt.Sprintf("%s, and %s is worse by %s", jump, latency.Name, latency.FormatShare(latency.Worse))
 	latency.standsAlone = true
-	if total.Status == Unknown {
-		total.Status = Info
-		total.Reason = "the cause of the higher latency"
-		total.Conclusive = true
+	if blocksCheck.Status == Unknown {
+		blocksCheck.Status = Info
+		blocksCheck.Reason = "the cause of the higher latency"
+		blocksCheck.Conclusive = true
 	}
 }
 

@@ -34,10 +34,9 @@ func (r *Report) NewFindingsClause() string {
 	}
 }
 
-// newDiagnosisName returns the headline's name for a diagnosis that n runs of the candidate have,
-// and no run of the baseline. It returns "" if chance or a difference in observation may explain
-// the diagnosis. It also does for the cause of a broken guarantee, which the headline describes
-// already.
+// newDiagnosisName returns the headline's name for a diagnosis that n runs of the candidate have, and no run of
+// the baseline. It returns "" if at most half of the runs have the diagnosis, if the baseline may have been
+// observed less closely, or if the headline already gives it as the cause of a broken guarantee.
 func newDiagnosisName(c *compare.Comparison, f result.Finding, n int) string {
 	mayLackIt := func(r *result.Result) bool { return maySeeLess(r, c.AllB[0]) }
 	isCause := f.Severity == result.Error && c.BrokeGuarantee(c.B)

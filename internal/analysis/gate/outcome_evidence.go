@@ -8,7 +8,9 @@ import (
 	"spillway/internal/result"
 )
 
-// This file decides whether an outcome is worse in the candidate, or differs by chance.
+// This file decides whether an outcome is worse in the candidate, or differs by chance. It has two tests:
+// compareShares compares how many messages are affected, and addMessageEvidence compares which ones. The package
+// comment defines "affected".
 
 // regression is the evidence that the candidate affects more messages than the baseline, or other
 // ones.
@@ -31,14 +33,14 @@ func (s *outcomeSamples) addMessageEvidence(found regression) regression {
 		return found
 	}
 	var repeated messageComparison
-	var unrepeated uint64
+	var seedToRepeat uint64
 	for _, seed := range s.candidateSeeds() {
 		same := s.compareMessages(seed)
 		switch {
 		case same.pairs > 1:
 			repeated.add(same)
 		case same.newlyAffected > 0:
-			unrepeated = seed
+			seedToRepeat = seed
 		}
 	}
 	byChance := repeated.improved+repeated.unstable > 0
@@ -49,9 +51,9 @@ func (s *outcomeSamples) addMessageEvidence(found regression) regression {
 		if repeated.improved > 0 {
 			found.share = float64(repeated.newlyAffected) / float64(repeated.compared)
 		}
-	case unrepeated != 0 && !byChance:
+	case seedToRepeat != 0 && !byChance:
 		found.suspected = true
-		found.repeatSeed = unrepeated
+		found.repeatSeed = seedToRepeat
 	}
 	return found
 }
@@ -120,7 +122,8 @@ func (s *outcomeSamples) runsThatAffect(samples []sample, seq int) (n int, known
 		if seq >= len(x.Each) || x.Each[seq] == result.OutcomeUnknown {
 			return 0, false
 		}
-		if (x.Each[seq] == result.OutcomeHas) == s.isSkip() {
+		hasOutcome := x.Each[seq] == result.OutcomeHas
+		if hasOutcome == s.isSkip() { // a message is affected if it is skipped, or lacks any other outcome
 			n++
 		}
 	}
@@ -150,6 +153,7 @@ func (s *outcomeSamples) compareShares() regression {
 	if found.share == 0 {
 		return found
 	}
+	// This is the two-proportion z-test.
 	pooled := (baseline.affected + candidate.affected) / (baseline.messages + candidate.messages)
 	standardErrors := found.share / math.Sqrt(pooled*(1-pooled)*(1/baseline.messages+1/candidate.messages))
 	risk := stats.MannWhitney(baseline.runShares, candidate.runShares) / 2
@@ -201,10 +205,13 @@ func (r *regression) shareBound(z float64) float64 {
 // stoppedShare detects a candidate that stops producing the outcome partway through every run,
 // although the baseline never does. It returns the share of the messages after that point, or 0.
 func (s *outcomeSamples) stoppedShare() float64 {
+	// A run has stopped if more than minOpenShare of its messages, all at its end, lack the outcome (Outcome.Open),
+	// and so long a streak is unlikely at the frequency that the outcome had before.
+	const minOpenShare = 0.1
 	const unlikely = 0.001
 	openShare := func(x sample) float64 { return float64(x.Open) / float64(max(1, x.Open+x.Of)) }
 	stopped := func(x sample) bool {
-		return openShare(x) > 0.1 && math.Pow(1-shareWith([]sample{x}), float64(x.Open)) < unlikely
+		return openShare(x) > minOpenShare && math.Pow(1-shareWith([]sample{x}), float64(x.Open)) < unlikely
 	}
 	continued := func(x sample) bool { return !stopped(x) }
 	if len(s.candidate) < minSeparatedRuns || slices.ContainsFunc(s.baseline, stopped) || slices.ContainsFunc(s.candidate, continued) {

@@ -20,7 +20,7 @@ type outcomeSamples struct {
 	name                string
 	listed              bool   // a side's profile lists the table as an effect
 	successor           string // the new name of a renamed table
-	isDropped           bool   // see joinRenamed
+	isDropped           bool   // the table is gone, and no new table resembles it
 	baseline, candidate []sample
 }
 
@@ -132,7 +132,7 @@ func (s *outcomeSamples) samplesOf(runs []countedRun) (samples []sample) {
 		switch {
 		case i >= 0:
 			next.Outcome = run.outcomes[i]
-		case run.wouldHaveSeen(s.kind, s.name):
+		case run.wouldHaveSeen(s.kind, s.name): // every finished message lacks the outcome
 			next.Of = run.outcomes[0].Of
 			next.Each = strings.ReplaceAll(run.outcomes[0].Each, string(result.OutcomeHas), string(result.OutcomeLacks))
 		default:
@@ -216,7 +216,8 @@ func (s *outcomeSamples) isOnlyInBaseline() bool {
 	return s.isGone() && !slices.ContainsFunc(s.baseline, func(x sample) bool { return x.Messages == 0 })
 }
 
-// isGone reports whether no run of the candidate has a table or a route.
+// isGone reports whether the outcome is a table or a route that messages reach in the baseline, but never in the
+// candidate.
 func (s *outcomeSamples) isGone() bool {
 	return s.name != "" && shareWith(s.candidate) == 0 && shareWith(s.baseline) > 0
 }
@@ -245,7 +246,7 @@ func rulesOf(r *result.Result) *serviceRules {
 	return &p.Service
 }
 
-// isExempted reports whether the profile of a side is why that side lacks a table or a route.
+// isExempted reports whether one side lacks a table or a route because its profile excludes it; see exemptingKeys.
 func (s *outcomeSamples) isExempted(c *compare.Comparison) bool {
 	rules := rulesOf(c.AllB[0])
 	if s.withSidesSwapped().isGone() {

@@ -22,19 +22,20 @@ type outcomeChange struct {
 	how outcomeShift
 }
 
-// outcomeShift is how an outcome has changed. The order matters: followsFrom compares the values.
+// outcomeShift is how an outcome has changed. The order matters to followsFrom, which selects the shifts
+// from ignoredEarlier on, and from stopped on.
 type outcomeShift uint8
 
 const (
 	unchanged outcomeShift = iota
 	added
 	improved
-	renamed        // its successor is compared with it
+	renamed        // a table has a new name, under which it is compared
 	dropped        // a table is gone from the schema, and no profile lists it
 	ignoredEarlier // messages that had no effect now have no commit either
-	exempted       // the profile of one side leaves it out
+	exempted       // the profile of one side excludes the table or the route
 	stillListed    // a renamed table is listed by its old name
-	stopped        // the last messages of every run lack it
+	stopped        // the last messages of every run lack the outcome
 	regressed
 )
 
@@ -110,7 +111,8 @@ func (s *outcomeSamples) findChange(c *compare.Comparison, all []*outcomeSamples
 	return o
 }
 
-// keepsAllEffects reports whether the effects are known, no message has lost one or an event, and as many are parked.
+// keepsAllEffects reports whether the candidate still does all that counts for its messages: the runs have counted
+// the effects, no effect, event or listed table may have regressed, and no fewer messages are parked.
 func keepsAllEffects(all []*outcomeSamples) bool {
 	knowsEffects := false
 	for _, s := range all {
@@ -128,8 +130,9 @@ func keepsAllEffects(all []*outcomeSamples) bool {
 	return knowsEffects
 }
 
-// followsFrom reports whether other changes explain a loss. A message that is parked or vanishes also writes
-// nothing, and a message that no longer writes a listed table may also lack its effect.
+// followsFrom reports whether o is only a consequence of other changes, and so needs no check of its own. If 10 %
+// of the messages are now parked or vanish, then 10 % also write no table. Likewise, a message that no longer
+// writes a listed table may also lack its effect.
 func (o *outcomeChange) followsFrom(changes []*outcomeChange, all []*outcomeSamples) bool {
 	var skipped, lostTables float64
 	for _, other := range changes {
@@ -146,7 +149,7 @@ func (o *outcomeChange) followsFrom(changes []*outcomeChange, all []*outcomeSamp
 		return false
 	case o.kind == result.OutcomeEffect && o.share <= tolerance*lostTables:
 		return true
-	default:
+	default: // the skipped messages must be enough, and no other message may have lost the outcome
 		return o.share <= tolerance*skipped && !o.withoutSkipped(all).addMessageEvidence(regression{}).proven
 	}
 }
@@ -169,7 +172,8 @@ func skippedOnPurpose(checks []Check, kind result.OutcomeKind) float64 {
 	return 0
 }
 
-// decidesParking reports whether the runs' own check of parked messages would only repeat an outcome.
+// decidesParking reports whether the outcome "parked" has failed or was accepted. The runs' own check of parked
+// messages is then redundant.
 func decidesParking(checks []Check) bool {
 	status := outcomeCheck(checks, result.OutcomeParked).Status
 	return status == Accepted || status == Fail

@@ -15,7 +15,7 @@ func (r *Report) Comparable() bool {
 	return !slices.ContainsFunc(r.Checks, func(c Check) bool { return c.Name == checkComparable && c.Status != Pass })
 }
 
-// Cause is what has decided a gate, in the words of every format.
+// Cause is what has decided a gate. The terminal and the Markdown comment share its wording.
 type Cause struct {
 	result.Problem
 
@@ -69,8 +69,7 @@ func (r *Report) reasons() (texts []string, regressions int) {
 	return slices.Compact(texts), regressions
 }
 
-// Includes reports whether the cause gives the reason of a check. Checks can share a reason, as
-// when one new query raises both the statements and the rows per message.
+// Includes reports whether the cause already gives the reason of a check.
 func (c *Cause) Includes(check *Check) bool {
 	return slices.Contains(c.stated, format.Names(check.Text()))
 }
@@ -192,7 +191,7 @@ func (r *Report) metricsNotJudged() (out []string) {
 			unjudged = append(unjudged, c)
 		}
 	}
-	out = append(out, byReason(unjudged)...)
+	out = byReason(unjudged)
 	unmeasured = slices.DeleteFunc(append(unmeasured, r.Comparison.Absent...), func(path string) bool { return strings.HasPrefix(path, compare.OwnCostPrefix) })
 	if len(unmeasured) > 0 {
 		out = append(out, strings.Join(format.AllNames(unmeasured), ", ")+" ("+result.NotMeasured+")")
@@ -200,7 +199,7 @@ func (r *Report) metricsNotJudged() (out []string) {
 	return out
 }
 
-// byReason names the checks, and gives each reason once.
+// byReason returns a text for each distinct reason of the checks, in the form "name, name (reason)".
 func byReason(checks []Check) (out []string) {
 	var reasons []string
 	names := map[string][]string{}

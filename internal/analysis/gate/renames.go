@@ -28,18 +28,22 @@ func (s *outcomeSamples) isMissingFrom(schema map[string][]string) bool {
 	return s.kind == result.OutcomeTable && s.isGone() && !exists
 }
 
-// likeness compares the columns of a table with those of a new one. From minLikeness on, that is its successor.
+// likeness scores how well the columns of a new table (now) match those of a missing table (was). A successor
+// needs minLikeness, which a table that keeps all old columns always reaches.
 func likeness(was, now []string) float64 {
 	if keepsAll := len(was) > 0 && !slices.ContainsFunc(was, func(column string) bool { return !slices.Contains(now, column) }); keepsAll {
-		return minLikeness + sharedShare(was, now)
+		return minLikeness + jaccardIndex(was, now)
 	}
-	return sharedShare(was, now)
+	return jaccardIndex(was, now)
 }
 
 const minLikeness = 0.5
 
-// joinRenamed finds the successor of each missing table, which gets its baseline. A listed table that is the only one
-// to replace another needs no likeness. A table is dropped only if no new one is like it, written or not.
+// joinRenamed matches each table that is gone with the new table that is most like it, its successor. The
+// successor inherits the old table's baseline samples, so that the two are compared. If exactly one listed table
+// is gone and exactly one is new, they match whatever their columns.
+//
+// It also marks an old table as dropped if no new table in the schema is like it, even one that no message writes.
 func joinRenamed(all []*outcomeSamples, allA, allB []*result.Result) {
 	was := schemaOf(allA)
 	now := schemaOf(allB)
@@ -69,8 +73,8 @@ func countListed(all []*outcomeSamples) int {
 	return len(slices.DeleteFunc(slices.Clone(all), func(s *outcomeSamples) bool { return !s.listed }))
 }
 
-// sharedShare returns the share of all words that both lists have.
-func sharedShare(a, b []string) float64 {
+// jaccardIndex returns the number of words in both lists, divided by the number of words in either.
+func jaccardIndex(a, b []string) float64 {
 	both := len(slices.DeleteFunc(slices.Clone(a), func(word string) bool { return !slices.Contains(b, word) }))
 	return float64(both) / float64(max(1, len(a)+len(b)-both))
 }

@@ -12,7 +12,7 @@ type difference struct {
 	label    string  // its name in an AllowTrailer; "" if none accepts it
 	share    float64 // its size, as a share of the messages or of the base's value
 	amount   float64 // for a metric, its size in the metric's unit
-	// isMeasured is set for a metric or a threshold. Unlike behaviour, those mean nothing in invalid runs.
+	// isMeasured is set for a metric or a threshold, which needs valid runs. Other differences count in any run.
 	isMeasured bool
 }
 
@@ -30,10 +30,10 @@ const (
 type evidence uint8
 
 const (
-	incomparable evidence = iota // one side could not show it
-	inBaseToo
-	unrepeated // chance, noise or the order of the commits may explain it
-	suspected  // it is neither proven nor explained
+	incomparable evidence = iota // one side could not be observed
+	inBaseToo                    // the base has the same defect
+	unrepeated                   // chance, noise or the order of the commits may explain it
+	suspected                    // it is neither proven nor explained
 	proven
 )
 
@@ -59,7 +59,7 @@ func statusOf(d *difference, t *trailers) Status {
 	}
 }
 
-// judged returns the checks with the status of each difference among them.
+// judged returns a copy of the checks, in which statusOf has set the status of each check that has a difference.
 func judged(t *trailers, checks ...Check) []Check {
 	checks = slices.Clone(checks)
 	for i := range checks {
@@ -103,8 +103,8 @@ func withDifferences(checks []Check, skipped float64) []Check {
 		}
 		hasData := c.Row != nil && c.Row.NoData == ""
 		if hasData {
-			d.share = c.amountOf(c.Worse, true)
-			d.amount = c.amountOf(c.Worse, false)
+			d.share = c.relativeAmount(c.Worse)
+			d.amount = c.absoluteAmount(c.Worse)
 		}
 		switch {
 		case hasData && c.isExplainedBy(skipped):
@@ -124,6 +124,8 @@ func withDifferences(checks []Check, skipped float64) []Check {
 	return checks
 }
 
+// isExplainedBy reports whether the check is the goodput, and would be within its limit if the skipped share of
+// the messages had been applied.
 func (c *Check) isExplainedBy(skipped float64) bool {
 	return skipped > 0 && c.Name == pathGoodput && (1+c.Worse)*(1-skipped) <= 1+c.Allowed
 }

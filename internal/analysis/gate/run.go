@@ -16,7 +16,7 @@ import (
 type Gate struct {
 	Policy  Policy
 	Metrics []compare.Metric // chosen by the user; nil means GatedMetrics and tailMetrics
-	// Counts judges a user's service by what does not depend on the machine, too: its work per message,
+	// Counts also judges a user's service by metrics that a busy machine barely affects: its work per message,
 	// CPU time and memory, and a low percentile of its latency. A busy machine then invalidates no run.
 	Counts     bool
 	StopEarly  bool      // stop as soon as the outcome is clear; see Report.CanStop
@@ -28,7 +28,7 @@ type Gate struct {
 	// CompareValues compares the rows and events of a further pair, and returns what all pairs so far have shown.
 	// successors has the new names of renamed tables. It may be nil.
 	CompareValues func(baseline, candidate *result.Result, successors map[string]string) (values.Findings, error)
-	// Drain makes a run that drains a backlog of so many messages. If it is nil, the gate says nothing of the capacity.
+	// Drain makes a run that drains a backlog of the given size. If it is nil, the capacity is not compared.
 	Drain func(ctx context.Context, step compare.Step, messages int64) (*result.Result, error)
 
 	values *values.Findings // the last result of CompareValues
@@ -159,25 +159,24 @@ func (g Gate) cannotSeeCompletions(r *Report) bool {
 func (g Gate) Judge(baseline, candidate compare.Side, paired bool) (*Report, error) {
 	baseline.Name = nameBaseline
 	candidate.Name = nameCandidate
-	policy := g.Policy
 	metrics := g.Metrics
-	if policy.MetricsChosen = len(metrics) > 0; !policy.MetricsChosen {
+	g.Policy.MetricsChosen = len(metrics) > 0
+	if !g.Policy.MetricsChosen {
 		metrics = GatedMetrics(IsUserService(candidate.Runs))
-		policy.judgesCosts = g.Counts && paired && IsUserService(candidate.Runs)
+		g.Policy.judgesCosts = g.Counts && paired && IsUserService(candidate.Runs)
 	}
 	c, err := compare.Of(baseline, candidate, compare.Options{
 		Metrics:    metrics,
-		OmitAbsent: !policy.MetricsChosen,
+		OmitAbsent: !g.Policy.MetricsChosen,
 		Paired:     paired,
 	})
 	if err != nil && !errors.Is(err, compare.ErrNoUsableRuns) && !c.BrokeGuarantee(candidate) { // otherwise the report describes the problem
 		return nil, err
 	}
-	if policy.judgesCosts { // the costs report their own absence
+	if g.Policy.judgesCosts { // the costs report their own absence
 		c.Absent = slices.DeleteFunc(c.Absent, func(path string) bool {
 			return slices.Contains([]string{"inbox.commits_per_message", pathDeliveries, pathWAL}, path)
 		})
 	}
-	g.Policy = policy
 	return g.report(candidate.Runs[0].Run.Name, c, time.Now()), nil
 }

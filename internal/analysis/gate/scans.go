@@ -22,7 +22,8 @@ const (
 	// A table grows with the messages if it gains minRowsAdded rows, and one for every messagesPerRow.
 	minRowsAdded   = 10
 	messagesPerRow = 20
-	// A scan is new if the candidate has newScanFactor times as many, so that a slow timer hides none.
+	// Scans count as new if the candidate makes newScanFactor times as many per message as the baseline. A few
+	// scans by a timer of the baseline thus do not hide them.
 	newScanFactor = 10
 	// smallTableRows is about the size below which the planner prefers a scan to a unique index,
 	// with the default costs of PostgreSQL 18. It takes a table of unknown size for ten pages, and
@@ -34,7 +35,7 @@ const (
 // checkScan starts the name of each check of a new scan.
 const checkScan = "sequential scan of "
 
-// newScans returns a check for each such table. None affects the verdict.
+// newScans returns a check for each growing table that only the candidate scans. None affects the verdict.
 func newScans(c *compare.Comparison) (checks []Check) {
 	runs := pairsWith(c, func(r *result.Result) (float64, bool) { return 0, r.Work != nil && r.Work.Tables != nil })
 	if len(runs.candidate) < minScanPairs {
@@ -50,7 +51,7 @@ func newScans(c *compare.Comparison) (checks []Check) {
 		renamed := slices.IndexFunc(vanished, func(old tableUses) bool { return old.scannedLike(now) })
 		switch {
 		case was.scannedLike(now):
-		case was.isUnused() && renamed >= 0:
+		case was.isUnused() && renamed >= 0: // the baseline scanned it too, under its old name
 			vanished = slices.Delete(vanished, renamed, renamed+1)
 		default:
 			checks = append(checks, scanCheck(was, now))
@@ -118,7 +119,7 @@ func tableIn(runs []*result.Result, name string) (uses tableUses) {
 		use := tableUse{messages: r.Messages.Offered}
 		if i := slices.IndexFunc(tables, func(t result.Table) bool { return t.Name == name }); i >= 0 {
 			use.Table = tables[i]
-		} else if len(tables) == result.MaxTables { // it may have as many scans as the last one
+		} else if len(tables) == result.MaxTables { // a table that was cut off may have as many scans as the last one
 			use.SeqScans = tables[len(tables)-1].SeqScans
 		}
 		uses = append(uses, use)

@@ -9,9 +9,9 @@ import (
 // maxSeed keeps a seed exact in programs that read JSON numbers as floats.
 const maxSeed = 1 << 53
 
-// nextSeed returns the seed of the next run, given the runs so far. Both runs of a pair get the
-// same seed, and so the same messages. Each pair gets a new seed, unless an earlier pair differed
-// in an outcome. Repeating that pair's seed then tells a change from chance. valuesDiffer is for the last pair.
+// nextSeed returns the seed of the next run, given the runs so far. Both runs of a pair get the same seed, and so
+// the same messages. Each pair gets a new seed, unless an earlier pair differed in an outcome, or the last pair in
+// a value (valuesDiffer). Repeating that pair's seed then tells a change from chance.
 func nextSeed(baseline, candidate []*result.Result, valuesDiffer bool) uint64 {
 	switch {
 	case len(baseline) > len(candidate):

@@ -12,9 +12,8 @@ import (
 // statementCounter is one of the numbers that a result has for each statement.
 type statementCounter struct {
 	valueIn func(result.Statement) int64
-	// minCalls is the number of calls per message from which a statement can fail the gate. Fewer
-	// are those of a timer that was too slow to be seen, or of batches, whose size follows the
-	// machine's load.
+	// minCalls is the number of calls per message from which a statement can fail the gate. A rarer statement may
+	// come from a timer that was too slow to be seen, or run once per batch, whose size follows the machine's load.
 	minCalls float64
 	unit     string // "" for the calls themselves
 }
@@ -76,8 +75,8 @@ func (p pairedRuns) statementTexts() (texts []string) {
 	return slices.Compact(texts)
 }
 
-// maxTimerShare is the share of timers from which a statement cannot fail the gate. A poller slows down
-// under load, so what is left of its calls is inexact.
+// maxTimerShare is the timerShare from which a statement cannot fail the gate. A poller slows down under load, so
+// subtracting its idle rate gives an inexact number of calls.
 const maxTimerShare = 0.5
 
 // messageDrivenStatements returns the statements that messages cause. Such a statement has at least
@@ -101,7 +100,8 @@ func (counter *statementCounter) mediansPerMessage(runs pairedRuns, text string)
 	return stats.Median(value.valuesOf(runs.baseline)), stats.Median(value.valuesOf(runs.candidate))
 }
 
-// timersGrew reports whether the candidate runs clearly more statements without messages.
+// timersGrew reports whether the candidate's timers run clearly more statements per second than the baseline's:
+// more than 25 % plus one.
 func timersGrew(runs pairedRuns) bool {
 	rate := measure(func(r *result.Result) (total float64, ok bool) {
 		if !sawTimers(r) {

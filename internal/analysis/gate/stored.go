@@ -12,8 +12,8 @@ type Parts struct {
 	Verdict string        // the first word of the headline
 	Outcome string        // the profile's name, and what the verdict means
 	Reasons []string      // the other clauses of the headline, without lists of message ids
-	Checks  []CheckAnswer // without a Reason that the headline gives
-	Notes   []string      // without those on Checks, or on metrics that cannot be compared
+	Checks  []CheckAnswer // Reason is cleared where the headline gives it
+	Notes   []string      // except the notes about Checks, and about metrics that cannot be compared
 }
 
 // idClause matches the clauses in which the finding of a violation lists its messages.

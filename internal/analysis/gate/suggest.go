@@ -24,15 +24,19 @@ func (c *Check) trailerName() string {
 	}
 }
 
-// amountOf converts Worse or Allowed to a share of the baseline's value, or to the metric's unit.
-func (c *Check) amountOf(share float64, relative bool) float64 {
-	switch {
-	case c.scale > 0 && relative:
+// relativeAmount converts Worse or Allowed to a share of the baseline's value.
+func (c *Check) relativeAmount(share float64) float64 {
+	if c.scale > 0 {
 		return share * c.scale / c.Row.A
+	}
+	return c.shareOfBaseline(share)
+}
+
+// absoluteAmount converts Worse or Allowed to the metric's unit.
+func (c *Check) absoluteAmount(share float64) float64 {
+	switch {
 	case c.scale > 0:
 		return share * c.scale
-	case relative:
-		return c.shareOfBaseline(share)
 	case c.Row.A == 0:
 		return c.Row.B
 	default:
@@ -55,6 +59,8 @@ func (c *Check) suggestedTrailer() string {
 	return fmt.Sprintf("%s: %s by %s; REASON", AllowTrailer, c.trailerName(), boundText(roundedUp(bound), relative))
 }
 
+// suggestedBound returns the measured change plus a margin. The bound is a share if relative is true, and
+// otherwise in the metric's unit.
 func (c *Check) suggestedBound() (bound float64, relative bool) {
 	switch {
 	case c.outcome != nil:
@@ -64,11 +70,15 @@ func (c *Check) suggestedBound() (bound float64, relative bool) {
 	}
 	countsWork := strings.HasPrefix(c.Name, "work.") && !strings.Contains(c.Name, "seconds")
 	relative = !countsWork && c.Name != pathDeliveries && c.Row.A > 0
-	change := c.amountOf(c.Worse, relative)
-	if relative && !c.Row.Metric.HigherIsBetter() {
-		return change + max(c.amountOf(c.Allowed, true), timeMargin*(1+change)), true
+	if !relative {
+		return c.absoluteAmount(c.Worse) + c.absoluteAmount(c.Allowed), false
 	}
-	return change + c.amountOf(c.Allowed, relative), relative
+	change := c.relativeAmount(c.Worse)
+	margin := c.relativeAmount(c.Allowed)
+	if !c.Row.Metric.HigherIsBetter() {
+		margin = max(margin, timeMargin*(1+change))
+	}
+	return change + margin, true
 }
 
 // roundedUp returns x with two significant digits.
@@ -127,7 +137,7 @@ func (c *Check) isAlwaysBeyondLimit() bool {
 	}
 	increases := pairIncreases(c.Row)
 	if c.Row.Metric.HigherIsBetter() {
-		return -slices.Max(increases) > c.amountOf(c.Allowed, false)
+		return -slices.Max(increases) > c.absoluteAmount(c.Allowed)
 	}
-	return slices.Min(increases) > c.amountOf(c.Allowed, false)
+	return slices.Min(increases) > c.absoluteAmount(c.Allowed)
 }

@@ -82,7 +82,7 @@ func (p Policy) checkUnsmoothedStorm(c *compare.Comparison, tails []Check) []Che
 	if slices.ContainsFunc(tails, func(tail Check) bool {
 		return tail.Name == result.StormPath && tail.Significant && tail.Worse > tail.Allowed
 	}) {
-		check.Status = Info // the smoothed size says it already
+		check.Status = Info // the smoothed size reports the increase, so markInfo must not add a reason
 	}
 	check.markInfo("it is judged only with --metric " + path + ", or by a threshold")
 	check.Superseded = true
@@ -120,7 +120,8 @@ func (p Policy) checkTail(c *compare.Comparison, t tailMetric) Check {
 	check.Significant = check.Worse > 0 && eitherTestShowsIt
 	if check.Worse <= check.Allowed {
 		check.Conclusive = high-1 < check.Allowed
-		if t.path == pathRecovery && unrecoveredShare(c.B.Runs) > unrecoveredShare(c.A.Runs) { // their times are only lower bounds
+		if t.path == pathRecovery && unrecoveredShare(c.B.Runs) > unrecoveredShare(c.A.Runs) {
+			// The time of a run that never recovered is only a lower bound, so it cannot show a pass.
 			check.Status = Undecided
 			check.Conclusive = false
 		}

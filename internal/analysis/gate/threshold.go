@@ -104,9 +104,9 @@ func countChecks(runs []*result.Result, name string) missCounts {
 	return counts
 }
 
-// unknownChecks returns a check for each one that a run of the candidate could not make. It is
-// invalid if the baseline made it: the change may have removed what would have exposed it. ignoresSome means
-// that the change leaves messages without a commit on purpose, which no run can check.
+// unknownChecks reports the checks that some run of the candidate could not make. Such a check is Invalid if the
+// baseline made it, since the change may have removed the evidence of a defect. It stays Unknown if ignoresSome is
+// true: the change then leaves messages without a commit on purpose, which no run can check.
 func unknownChecks(c *compare.Comparison, ignoresSome bool) (checks []Check) {
 	for _, name := range checkNames(c.B.Runs, result.CheckUnknown) {
 		unknown := withStatus(c.B.Runs, name, result.CheckUnknown)

@@ -27,11 +27,11 @@ func (t Trailer) withoutEffect(why string) string {
 	return fmt.Sprintf("%s: %s has no effect: %s", AllowTrailer, t, why)
 }
 
-// trailers are those of a change. The zero value accepts nothing.
+// trailers holds the parsed commit trailers of a change. The zero value accepts nothing.
 type trailers struct {
-	reasons    []string // of AcceptTrailer
+	reasons    []string // the values of AcceptTrailer
 	allowances []allowance
-	unreadable []string // why each of the others has no effect
+	unreadable []string // a message for each trailer that could not be parsed
 }
 
 // allowance is a parsed AllowTrailer.
@@ -59,7 +59,7 @@ func readTrailers(reasons []string, allowances []Trailer) trailers {
 	return all
 }
 
-// A reason may follow either form.
+// The two forms of an AllowTrailer, such as "parked by 5%" and "value orders.total". A reason may follow either.
 var (
 	boundSyntax = regexp.MustCompile(`^(\S.*?)\s+by\s+\+?(\d+(?:\.\d+)?)\s*(%?)(?:\s*[;:]|,\s|\s*$)`)
 	valueSyntax = regexp.MustCompile(`^value\s+([^;]+?)\s*(?:;|$)`)
@@ -93,15 +93,16 @@ func (t *trailers) accept(d *difference) bool {
 func (t *trailers) allowanceFor(d *difference) (found *allowance) {
 	for i := range t.allowances {
 		a := &t.allowances[i]
-		hasUnit := a.isRelative || d.isMeasured
-		if a.names(d.label) && hasUnit && !found.covers(d) {
+		boundApplies := a.isRelative || d.isMeasured // only a metric has a unit for an absolute bound
+		if a.names(d.label) && boundApplies && !found.covers(d) {
 			found = a
 		}
 	}
 	return found
 }
 
-// names reports whether the allowance has a label. That of a document also has those of the paths within it.
+// names reports whether the allowance is for the difference with this label. An allowance for a column also
+// applies to the paths in its documents: "value outbox.payload" names "value outbox.payload/price".
 func (a *allowance) names(label string) bool {
 	isColumn := strings.HasPrefix(a.name, valuePrefix) && strings.Contains(a.name, ".")
 	isPathInColumn := isColumn && strings.HasPrefix(label, a.name+"/")

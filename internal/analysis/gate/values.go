@@ -49,17 +49,17 @@ func valueChecks(found *values.Findings) (checks []Check) {
 	if len(found.Added) > 0 {
 		checks = append(checks, Check{Name: checkNewValues, Reason: "new values: " + namesText(found.Added), difference: &difference{harm: harmless}, standsAlone: true})
 	}
-	all := Check{Name: checkValues, Status: Pass, Reason: "compared " + namesText(found.Compared), Conclusive: true}
+	coverage := Check{Name: checkValues, Status: Pass, Reason: "compared " + namesText(found.Compared), Conclusive: true}
 	if len(found.Compared) == 0 {
-		all = notChecked(checkValues, "no pair had rows or JSON events to compare")
+		coverage = notChecked(checkValues, "no pair had rows or JSON events to compare")
 	}
 	if found.IsIncomplete() {
-		all.Status = Unknown
+		coverage.Status = Unknown
 	}
 	if len(found.Omitted) > 0 {
-		all.Reason = "left out " + namesText(found.Omitted) + "; " + all.Reason // a full screen cuts the end
+		coverage.Reason = "left out " + namesText(found.Omitted) + "; " + coverage.Reason // a screen may cut the end
 	}
-	return append(checks, all)
+	return append(checks, coverage)
 }
 
 func valueText(v *values.Change) string {

@@ -18,9 +18,9 @@ const minSteal = 0.02
 // Busy describes the runs whose timings are noisy because of other work on the machine.
 type Busy struct {
 	Runs    int    // all runs
-	Noisy   int    // those that show a cause
-	Invalid int    // those that are invalid only because of the machine
-	Cause   string // with its figures, from the first invalid run or else the first noisy one; "" if there is none
+	Noisy   int    // runs with a sign of other work on the machine
+	Invalid int    // runs that are invalid only because of the machine
+	Cause   string // what disturbed the first invalid run, or else the first noisy one; may be ""
 }
 
 // BusyOf returns what the runs show of a busy machine.

@@ -40,7 +40,7 @@ type Options struct {
 // Comparison compares side B with side A. A side is the set of runs of one variant.
 type Comparison struct {
 	A, B         Side             // the runs that were used
-	AllA, AllB   []*result.Result // those and the excluded ones
+	AllA, AllB   []*result.Result // all runs, including the excluded ones
 	Broken       []Breach
 	Paired       bool
 	Measures     []Row        // see MeasureUse
@@ -207,19 +207,17 @@ func (c *Comparison) BrokeGuarantee(side Side) bool {
 
 // excludeInvalid drops invalid runs. In a paired comparison it drops the whole pair.
 func (c *Comparison) excludeInvalid() error {
-	a := c.A.Runs
-	b := c.B.Runs
 	c.A.Runs = nil
 	c.B.Runs = nil
-	for i, r := range a {
-		partnerIsInvalid := c.Paired && !b[i].Measured()
+	for i, r := range c.AllA {
+		partnerIsInvalid := c.Paired && !c.AllB[i].Measured()
 		if r.Measured() && !partnerIsInvalid {
 			c.A.Runs = append(c.A.Runs, r)
 			c.usedPairs = append(c.usedPairs, i)
 		}
 	}
-	for i, r := range b {
-		partnerIsInvalid := c.Paired && !a[i].Measured()
+	for i, r := range c.AllB {
+		partnerIsInvalid := c.Paired && !c.AllA[i].Measured()
 		if r.Measured() && !partnerIsInvalid {
 			c.B.Runs = append(c.B.Runs, r)
 		}
@@ -231,14 +229,13 @@ func (c *Comparison) excludeInvalid() error {
 	if c.Paired {
 		why = "they, or the other runs of their pairs, are invalid or were interrupted"
 	}
-	for _, s := range []struct {
-		side Side
-		all  int
-	}{{c.A, len(a)}, {c.B, len(b)}} {
-		if out := s.all - len(s.side.Runs); out > 0 {
-			c.Warnings.Addf(OfResults, "%d of %d runs of %s are excluded: %s", out, s.all, s.side.Name, why)
+	warn := func(side Side, total int) {
+		if excluded := total - len(side.Runs); excluded > 0 {
+			c.Warnings.Addf(OfResults, "%d of %d runs of %s are excluded: %s", excluded, total, side.Name, why)
 		}
 	}
+	warn(c.A, len(c.AllA))
+	warn(c.B, len(c.AllB))
 	return nil
 }
 
@@ -347,7 +344,7 @@ func controlRatios(pairs []int, a, b []float64) (out []float64) {
 			continue
 		}
 		side := b
-		if pairs[i]%2 == 1 {
+		if pairs[i]%2 == 1 { // this pair ran B A, and the next one starts with A
 			side = a
 		}
 		out = append(out, stats.Ratio(side[i], side[i+1]))
@@ -355,7 +352,7 @@ func controlRatios(pairs []int, a, b []float64) (out []float64) {
 	return out
 }
 
-// adjustPValues adjusts the p-values for multiple comparisons, within each family.
+// adjustPValues adjusts the p-values for multiple comparisons, within each family of metrics; see testFamily.
 func (c *Comparison) adjustPValues() {
 	for kind := range testFamilyCount {
 		var family []*Row

@@ -8,8 +8,8 @@ import (
 	"spillway/internal/result"
 )
 
-// MeasureUse says what a comparison does with the main measures. These are the four of
-// result.Measures and, if a run had a fault, the recovery time and the parked messages.
+// MeasureUse says what a comparison does with the measures, the headline metrics of a run. These are the four
+// metrics of result.Measures and, if a run had a fault, the recovery time and the parked messages.
 type MeasureUse int8
 
 // Uses of the measures.
@@ -30,7 +30,8 @@ const (
 // OutcomeInfo is the outcome of a measure that is shown, but not tested.
 const OutcomeInfo = "info"
 
-// addMeasures fills in c.Measures. A measure that is also among c.Rows has that row.
+// addMeasures fills in c.Measures. A measure that is also among c.Rows reuses that row, so the p-values of c.Rows
+// must have been adjusted already.
 func (c *Comparison) addMeasures(use MeasureUse) {
 	if use == OmitMeasures {
 		return

@@ -164,19 +164,23 @@ func DefaultFor(runs []*result.Result) []Metric {
 	return metrics
 }
 
-// testFamilyCount is the number of groups of metrics that are corrected for multiple comparisons
-// separately: times, counts, and a service's resources. Noisy neighbours affect them differently,
-// and adding a count should not weaken the test of a time.
-const testFamilyCount = 3
+// The families of metrics, each of which is corrected for multiple comparisons separately. Noisy neighbours
+// affect them differently, and adding a count should not weaken the test of a time.
+const (
+	familyTimes = iota
+	familyCounts
+	familyServiceResources
+	testFamilyCount
+)
 
 func (m Metric) testFamily() int {
 	switch {
 	case m.Counted:
-		return 1
+		return familyCounts
 	case strings.HasPrefix(m.Path, "service."):
-		return 2
+		return familyServiceResources
 	default:
-		return 0
+		return familyTimes
 	}
 }
 

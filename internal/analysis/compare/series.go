@@ -61,13 +61,11 @@ type Step struct {
 func Order(pairs int) []Step {
 	var out []Step
 	for i := 1; i <= pairs; i++ {
-		first := A
-		second := B
-		if i%2 == 0 {
-			first = B
-			second = A
+		if i%2 == 1 {
+			out = append(out, Step{Side: A, Pair: i}, Step{Side: B, Pair: i})
+		} else {
+			out = append(out, Step{Side: B, Pair: i}, Step{Side: A, Pair: i})
 		}
-		out = append(out, Step{Side: first, Pair: i}, Step{Side: second, Pair: i})
 	}
 	return out
 }

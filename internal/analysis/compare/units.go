@@ -61,9 +61,6 @@ var listIndex = regexp.MustCompile(`\.\d+(\.|$)`)
 // withUnits adds each setting's unit. For a list item that only one side has, it keeps just the
 // required fields, since the others are mostly defaults.
 func withUnits(all []Difference) (out []Difference) {
-	if len(all) == 0 {
-		return nil
-	}
 	for _, d := range all {
 		path := listIndex.ReplaceAllString(d.Path, "[]$1")
 		if field, found := profile.FieldAt(path); found {

@@ -185,6 +185,7 @@ func (c *Comparison) warnOfDrift() {
 			x[i] = float64(i) / float64(len(values)-1)
 			y[i] = math.Log(v)
 		}
+		// x runs from 0 to 1 and y is a logarithm, so e^slope - 1 is the relative change over the whole series.
 		if trend := stats.Slope(x, y); trend.Excludes(0) && math.Abs(math.Expm1(trend.Mid)) > maxDrift {
 			c.Warnings.Addf(row.Metric.Topic(), "%s of %s drifted by %s from the first pair to the last: the machine's performance was not stable",
 				row.Metric.Path, c.A.Name, format.Change(math.Expm1(trend.Mid)))

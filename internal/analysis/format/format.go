@@ -89,8 +89,9 @@ func TruncatedList(ids []string) string {
 	return fmt.Sprintf("%s and %d more", strings.Join(ids[:maxListed], ", "), len(ids)-maxListed)
 }
 
-// pathInText matches a dotted word, with the flag before it or the comparison after it; or else a
-// quotation between backticks, such as a user's SQL.
+// pathInText matches a dotted word that may be a path. The match includes a flag before the word and a comparison
+// operator after it, so that Names can recognise those uses and leave them alone. For the same reason it matches a
+// whole quotation between backticks, such as a user's SQL.
 var pathInText = regexp.MustCompile("`[^`]*`|" + `(--[a-z]+[ =])?\b[a-z_]+(\.\w+)+( ?[<>=!])?`)
 
 // Names replaces the paths of result.json in a text by their names; see result.NameOf. A path stays

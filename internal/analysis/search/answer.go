@@ -53,8 +53,9 @@ func (s *Series) summaryNotes() []string {
 	return notes
 }
 
-// TimeScaleText converts the longest survived outage of a shortened search to production time. It
-// returns "" if the runs were not shortened, and a warning instead if some timer was not.
+// TimeScaleText converts the longest survived outage to production time, if topology.time_scale sped up the runs.
+// Otherwise it returns "". If a timer was not scaled, the conversion does not hold, and it returns a warning about
+// that timer instead. Either text starts with the scale.
 func (s *Series) TimeScaleText() string {
 	if len(s.Results) == 0 || s.Searches[0].IsRate() {
 		return ""

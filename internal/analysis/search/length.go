@@ -67,10 +67,9 @@ func (rt Rate) warmupDuration() time.Duration {
 	return max(rt.Profile.Load.Warmup, min((warmupHandlerTimes*rt.handlerTime()).Truncate(time.Second), maxWarmup))
 }
 
-// lengthenForSlowHandlers measures the handler time in the first run of a rate search, because the
-// profile does not give it for a user's service, an external call or a distant database. It reports
-// whether that run was too short by more than a third. If so, later runs are longer and the caller
-// must repeat the first.
+// lengthenForSlowHandlers measures the handler time in the first run of a rate search, because the profile does
+// not give it for a user's service, an external call or a distant database. It reports whether such handlers need
+// more than 1.5 times the duration of that run. If so, later runs are longer and the caller must repeat the first.
 func (s *Search) lengthenForSlowHandlers(r *result.Result, rate float64) (handler time.Duration, longer bool) {
 	goal, ok := s.Goal.(Rate)
 	if !ok || len(s.Probes) > 0 || goal.firstRunHandlerTime > 0 || !r.Measured() {
@@ -130,8 +129,8 @@ func (rt Rate) lengthNotes(rates []float64) (notes []string) {
 	return notes
 }
 
-// LongerRuns returns a load duration with which a search could test lower rates than it did. It is
-// 0 unless the consumers fell behind at the lowest rate that the search's own duration allows.
+// LongerRuns returns the load duration that a search would need to go two steps below its minimum rate. It returns
+// 0 unless no rate held, and the backlog grew even at that minimum.
 func (s *Search) LongerRuns() time.Duration {
 	goal, ok := s.Goal.(Rate)
 	if low, high := s.Answer(); !ok || low > 0 || high > s.Min || !s.fellBehind(high) {

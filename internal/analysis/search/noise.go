@@ -24,8 +24,8 @@ func (s *Search) restsOnOneNoisyRun(value float64) bool {
 
 // failedOnlyInNoise reports whether a value has failed runs, all of them noisy.
 func (s *Search) failedOnlyInNoise(value float64) bool {
-	probes := s.probesAt(value)
-	return slices.ContainsFunc(probes, Probe.failedInNoise) && !slices.ContainsFunc(probes, func(p Probe) bool { return !p.Holds && !p.Noisy })
+	failures := s.failuresAt(value)
+	return len(failures) > 0 && !slices.ContainsFunc(failures, func(p Probe) bool { return !p.Noisy })
 }
 
 // noiseJustBegan reports whether the last run was noisy, and the one before it was not. Such noise

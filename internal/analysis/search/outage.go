@@ -1,6 +1,7 @@
 package search
 
 import (
+	"cmp"
 	"fmt"
 	"math"
 	"time"
@@ -17,7 +18,7 @@ type Outage struct {
 	Profile *profile.Profile    // sets the load
 	Fault   profile.Fault       // the fault whose duration is varied
 	Delays  []time.Duration     // delays of the retry queues of a user's service; built-in tiers are in Profile
-	SLOs    []profile.Threshold // the objectives, of which those on the recovery time need load to be decided
+	SLOs    []profile.Threshold // the objectives; a limit on the recovery time lengthens the load
 }
 
 // Outage durations.
@@ -33,10 +34,7 @@ const outageResolution = 1.1
 // ForOutage returns a search for the longest outage that a profile survives, in seconds, starting
 // at the fault's duration. It tries nothing above longest, which must be at least ShortestOutage.
 func ForOutage(goal Outage, longest time.Duration) *Search {
-	first := goal.Fault.For
-	if first == 0 {
-		first = firstOutage
-	}
+	first := cmp.Or(goal.Fault.For, firstOutage)
 	return &Search{
 		Goal: goal, First: min(max(first, ShortestOutage), longest).Seconds(),
 		Min: ShortestOutage.Seconds(), Max: longest.Seconds(), Resolution: outageResolution,
@@ -82,11 +80,11 @@ func (o Outage) recoveryLimit() (limit time.Duration) {
 func (o Outage) longestWait(outage time.Duration) (wait time.Duration) {
 	delays := o.Profile.Topology.Tiers
 	scale := o.Profile.Topology.TimeScale
-	earliestAge := 0.0
 	if o.Profile.Service.Configured() {
 		delays = o.Delays
 		scale = 1
 	}
+	earliestAge := 0.0 // nanoseconds after its first failure at which a message can enter the next tier
 	for _, nominal := range delays {
 		if earliestAge > float64(outage) {
 			break
@@ -133,7 +131,7 @@ const shrinkAlpha = 0.05
 func remainingDrain(s *result.Series, outageEnd float64) *float64 {
 	after := netDrained(s, outageEnd)
 	lowerBound, _ := stats.MeanBounds(after[len(after)/2:], shrinkAlpha, shrinkAlpha)
-	if !(lowerBound > 0) {
+	if !(lowerBound > 0) { // also true for NaN
 		return nil
 	}
 	var samples []storm.Sample

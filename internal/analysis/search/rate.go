@@ -89,7 +89,7 @@ const (
 // retryWarmup returns the time until nearly all retries of a load are returning: the sum of the
 // delays of the tiers that at least minTierShare of the messages reach.
 func retryWarmup(p *profile.Profile) (wait time.Duration) {
-	reach := 1.0
+	reach := 1.0 // the share of the messages that reach a tier
 	for _, tier := range p.Topology.Tiers {
 		reach *= p.Workers.Fail.Transient
 		if reach < minTierShare {
@@ -143,19 +143,19 @@ func (rt Rate) Judge(r *result.Result, s *result.Series, slos []profile.Threshol
 func (p *Probe) judgeGrowth(r *result.Result, trend trend) {
 	p.Growth = trend.Mid
 	p.FellBehind = true
-	beforeQueue := trend.what == confirmWait
+	publishingIsSlow := trend.what == confirmWait
 	switch {
 	case r.Run.Shortened != nil:
 		p.markFailed("%s", r.Run.Shortened.Reason)
 	case trend.Low > maxGrowth:
 		p.markFailed("%s", trend)
 	case r.ProducerFellBehind(): // after a stall, no wait grows, but the rate was not sent
-		beforeQueue = true
+		publishingIsSlow = true
 		p.markFailed("the producer fell behind")
 	default:
 		p.FellBehind = false
 	}
-	if p.FellBehind && beforeQueue && p.CPUShortage != "" {
+	if p.FellBehind && publishingIsSlow && p.CPUShortage != "" {
 		p.OwnLimit = true
 		p.FellBehind = false
 		p.Because = fmt.Sprintf("spillway's own limit: it was short of CPU (%s), and published too slowly", p.CPUShortage)

@@ -113,12 +113,16 @@ func (OutageReport) isReport() {}
 func (s *Series) Report(next []series.Next) Report {
 	first := s.Searches[0]
 	if goal, ok := first.Goal.(Outage); ok {
+		loads := make([]LoadReport, len(s.Searches))
+		for i, search := range s.Searches {
+			loads[i] = search.Load()
+		}
 		return OutageReport{
 			Command: Command,
 			For:     ForOutages,
 			Fault:   goal.Fault.Kind,
 			Summary: s.buildSummary(next),
-			Loads:   s.loadReports(),
+			Loads:   loads,
 		}
 	}
 	low, high := first.Answer()
@@ -141,14 +145,6 @@ func (s *Series) Report(next []series.Next) Report {
 		out.Probes[i] = RateProbe{p.Value, p.Holds, p.Growth, p.Because, p.Run}
 	}
 	return out
-}
-
-func (s *Series) loadReports() []LoadReport {
-	loads := make([]LoadReport, len(s.Searches))
-	for i, search := range s.Searches {
-		loads[i] = search.Load()
-	}
-	return loads
 }
 
 // Load returns the result of an outage search at its load.
@@ -234,8 +230,9 @@ func (s *Search) Knee() *float64 {
 		return nil
 	}
 	knee := points[0].Rate
+	lowestRateP99 := *points[0].P99
 	for _, p := range points[1:] {
-		if *p.P99 > kneeFactor**points[0].P99 {
+		if *p.P99 > kneeFactor*lowestRateP99 {
 			break
 		}
 		knee = p.Rate

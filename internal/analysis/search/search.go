@@ -91,9 +91,12 @@ func (s *Search) Next() (value float64, more bool) {
 	return value, more
 }
 
-// narrowInterval returns the value that narrows or confirms an interval. Noise matters most at its
-// ends, so an end whose only run was not decisive is tested again, and a third time if the two runs
-// disagree.
+// narrowInterval returns the next value to test between low and high, which are the results of Answer. It doubles
+// or halves the value until one has held and one has failed, and then bisects at the geometric mean. A guess from
+// nearGoodput takes precedence over halving and bisecting.
+//
+// Noise matters most at the ends of the interval, so an end whose only run was not decisive is tested again, and a
+// third time if the two runs disagree.
 func (s *Search) narrowInterval(low, high float64) (value float64, more bool) {
 	switch guess := s.nearGoodput(low, high); {
 	case len(s.Probes) >= s.maxProbes():
@@ -168,16 +171,11 @@ func (s *Search) Clamp(value float64) float64 {
 // none.
 func (s *Search) endToRetest(low, high float64) (value float64, more bool) {
 	for _, end := range []float64{low, high} {
-		if s.RunsAt(end) == 1 && !s.isDecisive(end) {
+		if probes := s.probesAt(end); len(probes) == 1 && !probes[0].Decisive {
 			return end, true
 		}
 	}
 	return 0, false
-}
-
-// isDecisive reports whether a run of the value was decisive; see Probe.Decisive.
-func (s *Search) isDecisive(value float64) bool {
-	return slices.ContainsFunc(s.Probes, func(p Probe) bool { return p.Value == value && p.Decisive })
 }
 
 // Answer returns the highest value that held, or 0, and the lowest that failed, or infinity. A
@@ -198,25 +196,20 @@ func (s *Search) Answer() (low, high float64) {
 }
 
 // HitOwnLimit reports whether a value has failed runs, all of them because of spillway's own limit.
-func (s *Search) HitOwnLimit(value float64) (hit bool) {
-	for _, p := range s.Probes {
-		if p.Value == value && !p.Holds {
-			if !p.OwnLimit {
-				return false
-			}
-			hit = true
-		}
-	}
-	return hit
+func (s *Search) HitOwnLimit(value float64) bool {
+	failures := s.failuresAt(value)
+	return len(failures) > 0 && !slices.ContainsFunc(failures, func(p Probe) bool { return !p.OwnLimit })
+}
+
+func (s *Search) failuresAt(value float64) []Probe {
+	return slices.DeleteFunc(s.probesAt(value), func(p Probe) bool { return p.Holds })
 }
 
 // FailureReason returns the reason of the last failed run at a value. It says so if other runs
 // passed, since the medians of all runs may then look sound.
 func (s *Search) FailureReason(value float64) (why string) {
-	for _, p := range s.Probes {
-		if p.Value == value && !p.Holds {
-			why = p.Because
-		}
+	if failures := s.failuresAt(value); len(failures) > 0 {
+		why = failures[len(failures)-1].Because
 	}
 	if passed, failed := s.Votes(value); passed > 0 && failed > 0 {
 		return fmt.Sprintf("in %d of %d runs, %s", failed, passed+failed, why)
@@ -275,13 +268,13 @@ func (s *Search) Remaining() []float64 {
 // tested so far or, before any run, just below First.
 func (s *Search) guessLimit() float64 {
 	low, high := s.Answer()
-	switch half := math.Sqrt(stepFactor); {
+	switch halfStep := math.Sqrt(stepFactor); {
 	case len(s.Probes) == 0:
-		return s.First / half
+		return s.First / halfStep
 	case math.IsInf(high, 1):
-		return low * half
+		return low * halfStep
 	case low == 0:
-		return high / half
+		return high / halfStep
 	default:
 		return math.Sqrt(low * high)
 	}

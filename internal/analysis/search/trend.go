@@ -30,10 +30,9 @@ func (t trend) String() string { return fmt.Sprintf("%s grows by %.2f s per seco
 // smallest growth between any two of them.
 const minOverloadSeconds = 5
 
-// Overload returns why a run that is under way cannot sustain the constant rate of p, or "" if that
-// is not certain yet. A third of the load must be over, and a wait must have grown decisively both
-// throughout and in the last seconds, so that a service that is recovering from a slow start gets
-// its time.
+// Overload returns why a run that is under way cannot sustain the constant rate of p, or "" if that is not certain
+// yet. A third of the load must be over. A wait must also have grown faster than decisiveGrowth, both over the
+// whole load and in the last seconds, so that a service that is recovering from a slow start is not cut off.
 func Overload(p *profile.Profile, s *result.Series) string {
 	times, _ := loadSamples(s, result.ElapsedColumn, 0)
 	backlogMayShrink := p.Load.Closed() || p.Load.Backlog > 0 || len(p.Load.Shape) > 0 || len(p.Faults) > 0
@@ -81,8 +80,9 @@ func (rt Rate) handlerTrend(s *result.Series, rate, from float64) trend {
 	for i, at := range readyAt {
 		if j, known := slices.BinarySearch(unackedAt, at); known && rt.Profile != nil { // a row may lack either count
 			w := &rt.Profile.Workers
+			handlers := max(w.Count, w.Scale.Max) * w.Concurrency
 			times = append(times, at)
-			waiting = append(waiting, max(0, ready[i]+unacked[j]-float64(max(w.Count, w.Scale.Max)*w.Concurrency)))
+			waiting = append(waiting, max(0, ready[i]+unacked[j]-float64(handlers)))
 		}
 	}
 	return trend{waitGrowth(times, waiting, rate), queueWait}

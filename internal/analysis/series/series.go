@@ -73,7 +73,8 @@ func (o Overheads) Median(assumed time.Duration) time.Duration {
 	return slices.Sorted(slices.Values(o))[(len(o)-1)/2]
 }
 
-// Damped follows the Median from assumed on, by at most a factor of 1.5 for each run, so that an estimate does not jump.
+// Damped returns an estimate that does not jump. It starts at assumed, and after each run moves towards the Median
+// so far by at most a factor of 1.5. From 4 s, a median of 20 s gives 6 s, 9 s, 13.5 s and then 20 s.
 func (o Overheads) Damped(assumed time.Duration) time.Duration {
 	damped := assumed
 	for i := range o {

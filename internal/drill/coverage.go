@@ -30,11 +30,10 @@ func coverageOptions() []coverageOption {
 
 // Coverage counts how often each kind of fault was combined with each setting in the drills so far.
 type Coverage struct {
-	broker string // "" before the first drill
-	cells  map[string]map[string]int
+	broker string                    // "" before the first drill
+	cells  map[string]map[string]int // by kind of fault, then by column
 }
 
-// coverageColumns returns the columns of the coverage table.
 func coverageColumns() []string {
 	all := []string{"direct", "outbox", "db-first", "publish-first", "transaction", "statement", "batch", "in process", "processes", "ttl-tiers", "message-ttl",
 		"delayed-retry", "requeue", "sleep", anyOrder, "ignore-stale", "wait-for-gap", "sharded"}

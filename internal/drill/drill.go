@@ -5,6 +5,8 @@
 //
 // Terms:
 //   - A trial is one run of a drill of a user's service. Package trial judges it.
+//   - steady-load is the first drill of a service, and has no fault. "steady" in a name refers to it.
+//   - An unnamed drill was not selected by the user. It runs because others learn from it, and is not reported.
 //   - A lane is a Runner with servers of its own, so that drills can run side by side.
 //   - A pairing connects an observer of one run to the reference runs of its suite. Through it, a
 //     reference run stores what it saw, and a drill reads that or asks for another run.
@@ -274,5 +276,5 @@ func JSON(w io.Writer, all []Result) error {
 	return e.Encode(struct {
 		Schema string   `json:"schema"`
 		Drills []Result `json:"drills"`
-	}{"spillway.drills/1", all})
+	}{answerSchema, all})
 }

@@ -12,7 +12,9 @@ import (
 	"spillway/internal/validate/writes"
 )
 
-// effectsPairingFor is like pairingFor, for the effects outside PostgreSQL.
+// effectsPairingFor returns the pairing for a drill's effects outside PostgreSQL, such as HTTP calls, or nil if they
+// are not compared. steady-load records its effects. A later drill reads them, and may ask for further reference runs.
+// longerFollows means that a later drill may have more messages than steady-load.
 func (s *Series) effectsPairingFor(ctx context.Context, t *task, suite *Suite, d *ServiceDrill, p *profile.Profile, longerFollows bool) *completion.Pairing {
 	runs := &suite.references
 	switch {
@@ -28,7 +30,7 @@ func (s *Series) effectsPairingFor(ctx context.Context, t *task, suite *Suite, d
 		s.mu.Lock()
 		defer s.mu.Unlock()
 		n := r.Messages
-		if longerFollows && !p.ServiceAlreadyRunning() { // so that it serves the later drills too
+		if longerFollows && !p.ServiceAlreadyRunning() { // make the run long enough for the later drills too
 			n = max(n, int64(longestLoad.Seconds()*p.Load.Rate))
 		}
 		request := &writes.Request{Order: writes.FirstMessages(n), Reversed: r.Reversed}
@@ -37,7 +39,9 @@ func (s *Series) effectsPairingFor(ctx context.Context, t *task, suite *Suite, d
 		}
 		name := runs.newDirName(request)
 		s.Logf("drill %s: running %s to compare the effects", t.name, name)
-		_, _ = s.runReference(ctx, t.lane, runs, name, p, request) // the judge names the messages that it has not recorded
+		// The run records its own effects. If it fails, the judge reports the messages that have no reference. The
+		// empty Run below marks the request as served in either case, so that the judge does not repeat it.
+		_, _ = s.runReference(ctx, t.lane, runs, name, p, request)
 		runs.effects = runs.effects.With(&effects.Run{Sent: n, Reversed: r.Reversed})
 		return runs.effects
 	}
@@ -49,7 +53,7 @@ func (s *Series) effectsPairingFor(ctx context.Context, t *task, suite *Suite, d
 	return &completion.Pairing{Reference: current, Extend: extend}
 }
 
-// recordingEffects returns the pairing of a run without faults.
+// recordingEffects returns the pairing of a run without faults, which adds the run's effects to the references.
 func (s *Series) recordingEffects(runs *referenceRuns, reversed bool) *completion.Pairing {
 	return &completion.Pairing{Record: func(run *effects.Run) {
 		s.mu.Lock()

@@ -29,15 +29,17 @@ type task struct {
 	result       *Result
 }
 
-// runTasks runs the tasks until all are done. They run with s.mu held.
+// runTasks gives each ready task a free lane, until all tasks are done. A task runs with s.mu held, and releases it
+// only while its run executes (see runOn) or while it waits for another lane's reference run.
 func (s *Series) runTasks(ctx context.Context, tasks []*task) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.changed.L = &s.mu
 	s.started = 0
 	free := append([]Runner{s.Runner}, s.Lanes...)
+	laneCount := len(free)
 	for {
-		idle := len(free) > len(s.Lanes)
+		idle := len(free) == laneCount
 		t := nextTask(tasks, idle)
 		if t == nil && idle {
 			return
@@ -121,29 +123,35 @@ func (o *Result) withdrawVerdict() {
 	o.Checks = result.Checks{}
 }
 
-// attemptJob runs the job of a task. It reports whether the result is final.
-func (s *Series) attemptJob(ctx context.Context, t *task, job Job) (final bool) {
+// attemptJob runs the job of a task, and sets t.result. If the drill must be repeated alone, it sets t.awaitsRepeat.
+func (s *Series) attemptJob(ctx context.Context, t *task, job Job) {
 	if t.alone {
-		var before *Result
-		if t.awaitsRepeat {
-			before = &Result{Status: t.result.Status, Attempts: 1, Reasons: []string{fmt.Sprintf("%s (%s)", RepeatedAlone, t.result.Line())}}
-		}
-		brokeGuarantee := t.awaitsRepeat && t.result.Status == Fail && t.result.ExitCode == result.ExitBroken
-		t.result = new(s.untilConclusive(ctx, t.lane, job, before))
-		t.result.RepeatedAlone = t.awaitsRepeat
-		t.awaitsRepeat = false
-		if o := t.result; brokeGuarantee && o.Status == Pass {
-			o.Status = Inconclusive
-			o.ExitCode = result.ExitInvalid
-			o.Summary = ""
-			o.Reasons = []string{passedOnlyAlone}
-		}
-		return true
+		s.attemptAlone(ctx, t, job)
+		return
 	}
 	t.result = new(s.runOnce(ctx, t.lane, job))
 	t.awaitsRepeat = mayBeCausedByOtherLane(job, t.result)
 	t.alone = t.awaitsRepeat
-	return !t.awaitsRepeat
+}
+
+// attemptAlone runs the job of a task while all other lanes are idle.
+func (s *Series) attemptAlone(ctx context.Context, t *task, job Job) {
+	if !t.awaitsRepeat {
+		t.result = new(s.untilConclusive(ctx, t.lane, job, nil))
+		return
+	}
+	first := t.result // of the attempt beside other drills
+	brokeGuarantee := first.Status == Fail && first.ExitCode == result.ExitBroken
+	before := &Result{Status: first.Status, Attempts: 1, Reasons: []string{fmt.Sprintf("%s (%s)", RepeatedAlone, first.Line())}}
+	t.result = new(s.untilConclusive(ctx, t.lane, job, before))
+	t.result.RepeatedAlone = true
+	t.awaitsRepeat = false
+	if o := t.result; brokeGuarantee && o.Status == Pass {
+		o.Status = Inconclusive
+		o.ExitCode = result.ExitInvalid
+		o.Summary = ""
+		o.Reasons = []string{passedOnlyAlone}
+	}
 }
 
 // passedOnlyAlone is the reason why a later pass does not undo a lost or duplicated message.

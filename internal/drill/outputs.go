@@ -6,9 +6,9 @@ import (
 	"spillway/internal/validate/trial"
 )
 
-// outputsOf returns what a drill learns or knows about the topics that hold the service's output.
-// Later drills take the topics that steady-load has filled for output only if all its messages took
-// effect. Otherwise such a topic may hold the messages that failed.
+// outputsOf returns what a drill knows about the topics to which the service writes its output. steady-load records
+// which topics fill up. Later drills treat those topics as output, but only if every message of steady-load took
+// effect: otherwise a topic may have filled up with failed messages.
 func (s *Suite) outputsOf(d *ServiceDrill) admin.Outputs {
 	if d.Name == trial.SteadyLoad {
 		s.fills = admin.Fills{}

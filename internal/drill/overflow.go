@@ -16,8 +16,8 @@ func (s *Suite) cannotPassForOverflow(d *ServiceDrill) bool {
 	return steady != nil && steady.Overflow && len(s.Profile.Service.Writes.Effects) > 0 && isCompared && !s.SeeksFailures
 }
 
-// notRunForOverflow returns the result of a drill that cannot pass. It has the cause and the fix, unless the
-// result of steady-load does.
+// notRunForOverflow returns the result of a drill that cannotPassForOverflow. If steady-load is not reported itself,
+// this result states the cause and the fix.
 func (s *Suite) notRunForOverflow(d *ServiceDrill) Result {
 	overflow := s.references.Steady.OverflowFinding()
 	o := notRun(d.Name, "not run: steady load changed too many rows", result.ExitInvalid)

@@ -27,18 +27,20 @@ func (l loadSizer) poisonKinds() []profile.Bad {
 	return kinds
 }
 
-// shareOfKind divides a share among a number of kinds, but gives each at least a third of
-// poisonShare.
-func shareOfKind(share float64, kinds int) float64 {
+// shareOfKind returns the share of a drill's messages that each kind of invalid message gets. It is at least a third
+// of poisonShare, and is rounded to the four decimals that poisonSetting writes.
+func shareOfKind(messages float64, kinds int) float64 {
+	share := shareWithMinAffected(messages, poisonShare)
 	return math.Round(1e4*max(share/float64(kinds), poisonShare/3)) / 1e4
 }
 
 // poisonSetting returns the setting for invalid messages.
 func (l loadSizer) poisonSetting() profile.Set {
 	kinds := l.poisonKinds()
+	share := shareOfKind(l.shortestDrillMessages(), len(kinds))
 	items := make([]string, len(kinds))
 	for i, bad := range kinds {
-		items[i] = fmt.Sprintf("{kind: %s, field: %q, share: %.4f}", bad.Kind, bad.Field, shareOfKind(l.affectedShare(poisonShare), len(kinds)))
+		items[i] = fmt.Sprintf("{kind: %s, field: %q, share: %.4f}", bad.Kind, bad.Field, share)
 	}
 	return drillSetting("load.bad", "["+strings.Join(items, ", ")+"]")
 }
@@ -55,13 +57,15 @@ func seedWithEveryKind(start uint64, kinds int) uint64 {
 	return start
 }
 
+// sendsEveryKind reports whether a seed draws each kind of invalid message, for every number of messages that the
+// drill may have.
 func sendsEveryKind(seed uint64, kinds int) bool {
 	for messages := minMessages; float64(messages) <= maxRate*steadyDuration.Seconds(); messages++ {
 		f := publish.Factory{Seed: seed}
 		for i := range kinds {
-			f.Bad = append(f.Bad, publish.Bad{Kind: fmt.Sprint(i), Share: shareOfKind(shareAmong(float64(messages), poisonShare), kinds)})
+			f.Bad = append(f.Bad, publish.Bad{Kind: fmt.Sprint(i), Share: shareOfKind(float64(messages), kinds)})
 		}
-		sent := map[string]bool{"": true}
+		sent := map[string]bool{"": true} // "" is a valid message, so a complete set has kinds+1 entries
 		for seq := 0; seq < messages && len(sent) <= kinds; seq++ {
 			sent[f.BadKind(int64(seq))] = true
 		}

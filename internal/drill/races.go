@@ -2,7 +2,6 @@ package drill
 
 import (
 	"context"
-	"path/filepath"
 
 	"spillway/internal/result"
 	"spillway/internal/validate/trial"
@@ -16,13 +15,13 @@ func (s *Series) checkRaces(ctx context.Context, t *task, job Job) {
 	job.Profile.Service.Count = 2
 	job.Trial = &Trial{Drill: job.Trial.Drill, Profile: job.Profile}
 	s.Logf("drill %s: running two instances", t.name)
-	pair := s.runOn(ctx, t.lane, job, filepath.Join(s.Dir, DirReferences, job.Name))
+	withTwo := s.runOnce(ctx, t.lane, job)
 
-	check, warnings := trial.JudgeRaces(pair.Status, pair.Line(), job.Trial.Result)
+	check, warnings := trial.JudgeRaces(withTwo.Status, withTwo.Line(), job.Trial.Result)
 	o := t.result
-	o.Seconds += pair.Seconds
+	o.Seconds += withTwo.Seconds
 	o.Checks = append(o.Checks, check)
-	o.Warnings = append(warnings, o.Warnings...)
+	o.Warnings = append(warnings, o.Warnings...) // raceClause looks only at the first warning
 }
 
 // raceClause returns the end of a headline if only two instances have shown a defect, or "".

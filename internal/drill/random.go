@@ -21,7 +21,7 @@ import (
 // repeat effects, the profile's expect section allows that. Any other loss or duplicate is a defect
 // in spillway or the servers.
 func Random(seed uint64, broker string) profile.Source {
-	d := &draws{rand.New(rand.NewPCG(seed, 0x7370696c6c776179))}
+	d := &draws{rand.New(rand.NewPCG(seed, 0x7370696c6c776179))} // "spillway" in ASCII
 	s := d.drawSetting()
 	command := fmt.Sprintf("spillway drill --random 1 --seed %d", seed)
 	if broker != profile.BrokerRabbitMQ {
@@ -332,7 +332,7 @@ func (s *Series) passedBefore(job Job) (Result, bool) {
 	if err != nil || json.Compact(&earlierProfile, res.Profile) != nil || !bytes.Equal(earlierProfile.Bytes(), currentProfile) {
 		return Result{}, false
 	}
-	o := NewResult(job.Name, res, nil, res.Run.FinishedAt.Sub(res.Run.StartedAt).Seconds())
+	o := resultOfRun(job.Name, res)
 	o.Notes = append(o.Notes, "not repeated: it already passed with the same build and settings")
 	return o, true
 }

@@ -1,7 +1,6 @@
 package drill
 
 import (
-	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -22,7 +21,6 @@ type faultCandidate struct {
 
 func alwaysFits(randomSettings) bool { return true }
 
-// faultKind returns the kind of the fault.
 func (c *faultCandidate) faultKind() string {
 	kind, _, _ := strings.Cut(strings.TrimPrefix(c.yaml, "kind: "), ",")
 	return kind
@@ -80,10 +78,13 @@ func (d *draws) drawFaults(s randomSettings, broker string) []string {
 			drawn = append(drawn, c)
 		}
 	}
-	slices.SortStableFunc(drawn, func(a, b faultCandidate) int { return cmp.Compare(slowRank(a), slowRank(b)) })
+	if len(drawn) == 2 && drawn[0].slow && !drawn[1].slow {
+		slices.Reverse(drawn)
+	}
 	var all []string
 	for i, c := range drawn {
-		all = append(all, fmt.Sprintf("%s, from: %.1fs, for: %.1fs", c.yaml, windows[i].from+d.Float64()/4, windows[i].length))
+		from := windows[i].from + d.Float64()/4 // up to 0.25 s of jitter
+		all = append(all, fmt.Sprintf("%s, from: %.1fs, for: %.1fs", c.yaml, from, windows[i].length))
 	}
 	return all
 }
@@ -91,10 +92,3 @@ func (d *draws) drawFaults(s randomSettings, broker string) []string {
 // windows are the fault windows, in seconds. Injecting and healing a fault may each take two
 // seconds, so the second window outlasts the first by more than that.
 var windows = []struct{ from, length float64 }{{0.5, 2.5}, {2.2, 4.5}}
-
-func slowRank(c faultCandidate) int {
-	if c.slow {
-		return 1
-	}
-	return 0
-}

@@ -58,32 +58,34 @@ func (l loadSizer) sustainedRate() float64 {
 	}
 }
 
-// drillRate returns the rate of a drill whose load lasts for the duration.
+// drillRate returns the rate of a drill whose load lasts for the duration, rounded down to two decimals.
 func (l loadSizer) drillRate(duration time.Duration) float64 {
 	return float64(int(100*max(l.sustainedRate(), l.lowestRate(duration)))) / 100
 }
 
-// lengthIsFree reports whether a drill may have any number of messages. Otherwise each number needs a reference run of its own,
-// which costs more time than an early end saves.
-func (s *Suite) lengthIsFree() bool {
+// referencesFitAnyLength reports whether a reference run also serves drills with fewer messages, as it does if every
+// write belongs to one message. Otherwise each length needs a reference run of its own, which costs more time than
+// ending a drill early saves.
+func (s *Suite) referencesFitAnyLength() bool {
 	if steady := s.references.Steady; steady != nil {
 		return steady.AllOwned()
 	}
 	return len(s.references.Runs) == 0 || s.references.Runs[0].AllOwned()
 }
 
-// endsWhenCaughtUp returns Trial.CatchUp. A duration from --set is kept.
+// endsWhenCaughtUp reports whether a drill's load may end early, once the service has caught up after the faults. A
+// load whose duration the user has changed with --set does not end early.
 func (s *Suite) endsWhenCaughtUp(d *ServiceDrill, p *profile.Profile) bool {
-	return len(p.Faults) > 0 && !d.UntilHealed && s.lengthIsFree() && p.Load.Duration == d.plan(s).duration
+	return len(p.Faults) > 0 && !d.UntilHealed && s.referencesFitAnyLength() && p.Load.Duration == d.plan(s).duration
 }
 
-// affectedShare returns the share of messages to make invalid: usual, or more if the shortest drill
-// would otherwise have fewer than minAffected of them.
-func (l loadSizer) affectedShare(usual float64) float64 {
-	return shareAmong(l.drillRate(steadyDuration)*steadyDuration.Seconds(), usual)
+// shortestDrillMessages returns how many messages a drill of steadyDuration sends.
+func (l loadSizer) shortestDrillMessages() float64 {
+	return l.drillRate(steadyDuration) * steadyDuration.Seconds()
 }
 
-func shareAmong(messages, usual float64) float64 { return max(usual, minAffected/messages) }
+// shareWithMinAffected returns the usual share, raised if needed to affect minAffected of the messages.
+func shareWithMinAffected(messages, usual float64) float64 { return max(usual, minAffected/messages) }
 
 // drainTimeout returns a drill's drain.timeout. It leaves time for a restart of the service, and for a slow
 // one to handle all messages.

@@ -20,7 +20,9 @@ import (
 // This file recovers the Answer of a directory that has no saved one, such as a directory that
 // release 16933ef2 wrote.
 
-// The parts of that release's page, in which html/template has escaped every text.
+// The parts of that release's page, in which html/template has escaped every text. The patterns with two groups
+// capture: the profile's name and the number of drills (pageHeadline), status and title (pageTitle), description and
+// run id (pageAbout), and the prefix of an earlier attempt and the text (pageNote).
 var (
 	pageHeadline  = regexp.MustCompile(`<h1><bdi>([^<]*)</bdi>: \d+ of (\d+) drill`)
 	pageSection   = regexp.MustCompile(`(?s)<section class="drill .*?</section>`)
@@ -54,10 +56,12 @@ func RecoverSuite(dir, page string) (*Answer, error) {
 
 // recoverResult returns the result in a section of the page, whose unescaped text is pageText.
 func recoverResult(dir, section, pageText string) (Result, error) {
-	title := unescapedGroups(pageTitle, section)
+	heading := unescapedGroups(pageTitle, section)
+	status := Status(heading[1])
+	title := heading[2]
 	about := unescapedGroups(pageAbout, section)
-	o := Skip(strings.ReplaceAll(title[2], " ", "-"), "")
-	o.Status = Status(title[1])
+	o := Skip(strings.ReplaceAll(title, " ", "-"), "")
+	o.Status = status
 	if err := o.checkSaved(); err != nil {
 		return o, err
 	}
@@ -67,11 +71,11 @@ func recoverResult(dir, section, pageText string) (Result, error) {
 			return o, fmt.Errorf("drill %s: %w", o.Name, err)
 		}
 		o = resultOfRun(o.Name, res)
-		o.Status = Status(title[1])
+		o.Status = status
 		o.RunID = runID
-		o.recoverFindings(res, title[2], pageText)
+		o.recoverFindings(res, title, pageText)
 	}
-	o.Title = title[2]
+	o.Title = title
 	o.Description = about[1]
 	o.Summary = unescapedGroups(pageLine, section)[1]
 	if len(o.Problems) > 0 && o.Problems[0].What == o.Summary { // the page shows the cause separately

@@ -28,17 +28,17 @@ type referenceRuns struct {
 	effects  *effects.Reference
 	names    map[string]int    // how many directories have each name
 	madeLong bool              // a run of longestLoad has been requested
-	making   []*writes.Request // what the lanes are making now
-	shared   []*writes.Tally   // those of Runs that were made beside other drills
+	making   []*writes.Request // the reference runs that are in progress
+	shared   []*writes.Tally   // the entries of Runs that were made while other lanes could be busy
 	slowRate float64           // messages per second in steady-load, if later drills are slowed down to that; else 0
 }
 
 // longestLoad is the load of the longest drill that does not end with its faults.
 const longestLoad = 10 * time.Second
 
-// measureRate sets slowRate from the commits of steady-load, whose audit may need a reference run before there
-// is a result. It applies the rule of Suite.sustainedRate: most messages wait for longer than the load lasted
-// if they take three times that.
+// measureRate sets slowRate from the commits of steady-load. The audit of steady-load may need a reference run before
+// there is a result for loadSizer.sustainedRate, so this applies the same rule to the commits: if the service needs 12
+// s for a load of 4 s, the median message waits 4 s, as long as the load lasted.
 func (r *referenceRuns) measureRate(steady *writes.Tally) {
 	r.slowRate = 0
 	if took := steady.Duration(); took > 3*steadyDuration {
@@ -51,12 +51,13 @@ func (r *referenceRuns) longestDrill(rate float64) int64 {
 	return int64(longestLoad.Seconds() * cmp.Or(r.slowRate, max(rate, usualRate)))
 }
 
-// pairingFor returns what a drill does with its rows, or nil if it needs none. Rows that are not compared still show
-// which calls and mails await a job. longerFollows is set if a later drill may have more messages than steady-load.
+// pairingFor returns the pairing for a drill's database writes, or nil if the drill does not need its rows. Even rows
+// that are not compared are of use: they show which calls and mails still wait for a background job of the service.
+// longerFollows means that a later drill may have more messages than steady-load.
 func (s *Series) pairingFor(ctx context.Context, t *task, suite *Suite, d *ServiceDrill, p *profile.Profile, longerFollows bool) *commits.Pairing {
 	mayHaveJob := p.ComparesEffects() && p.ReadsCommits() && !p.SendsRequests()
 	needsRows := p.ComparesWrites() || mayHaveJob
-	if !needsRows || d.Name == trial.Reordering { // the order decides what its messages write
+	if !needsRows || d.Name == trial.Reordering { // reordered events may rightly write other rows
 		return nil
 	}
 	runs := &suite.references
@@ -71,7 +72,7 @@ func (s *Series) pairingFor(ctx context.Context, t *task, suite *Suite, d *Servi
 		pairing.JobEndings = runs.Steady.JobEndings()
 		pairing.UnnamedTypes = runs.Steady.UnnamedTypes
 	}
-	if p.ComparesWrites() && !d.unnamed { // otherwise its own writes need no verdict
+	if p.ComparesWrites() && !d.unnamed { // an unnamed drill is not reported, so it needs no comparison
 		pairing.References = &runs.References
 	}
 	if d.Name == trial.SteadyLoad {
@@ -82,7 +83,8 @@ func (s *Series) pairingFor(ctx context.Context, t *task, suite *Suite, d *Servi
 	return pairing
 }
 
-// referenceMaker returns commits.Pairing.Make.
+// referenceMaker returns the callback with which a drill's audit asks for a reference run, with s.mu held. If another
+// lane is already making a suitable run, the callback waits and returns nil, and the audit judges again.
 func (s *Series) referenceMaker(ctx context.Context, t *task, runs *referenceRuns, p *profile.Profile, longerFollows bool) func(*writes.Request) (*writes.Tally, error) {
 	return func(r *writes.Request) (*writes.Tally, error) {
 		defer walltime.Suspend(ctx, walltime.Audit)()
@@ -90,7 +92,7 @@ func (s *Series) referenceMaker(ctx context.Context, t *task, runs *referenceRun
 			s.changed.Wait()
 			return nil, nil //nolint:nilnil // see commits.Pairing
 		}
-		if r.MayBeLonger && longerFollows && !runs.madeLong { // so that it serves the later drills too
+		if r.MayBeLonger && longerFollows && !runs.madeLong { // make the run long enough for the later drills too
 			runs.madeLong = true
 			r = &writes.Request{Order: writes.FirstMessages(max(int64(len(r.Order)), runs.longestDrill(p.Load.Rate)))}
 		}
@@ -179,7 +181,7 @@ func (r *referenceRuns) newDirName(request *writes.Request) string {
 
 var errTooSlow = errors.New("the service is too slow with one message at a time")
 
-// loadDurationFor returns the duration of a constant load with n messages.
+// loadDurationFor returns the duration of a constant load with n messages, with a quarter of an interval to spare.
 func loadDurationFor(n int, rate float64) time.Duration {
 	return time.Duration((float64(n) + 0.25) / rate * float64(time.Second)).Round(time.Microsecond)
 }
@@ -195,7 +197,7 @@ func (s *Series) runReference(ctx context.Context, lane Runner, runs *referenceR
 	p.Load.Warmup = 0
 	p.Load.Duration = loadDurationFor(n, p.Load.Rate)
 	p.Service.Count = 1
-	// The one instance also gets the time that each of the others had.
+	// One instance does the work of all, so the drain grows by the length of a run for each missing instance.
 	p.Drain.Timeout += time.Duration(max(0, drill.Service.Count-1)) * (p.Load.Duration + p.Drain.Timeout)
 	if !r.Invalid {
 		p.Load.Bad = nil

@@ -16,8 +16,10 @@ import (
 	"spillway/internal/validate/writes"
 )
 
-// This file finds out whether a template's messages take effect and name a row, before steady-load and after one that
-// has failed. It sends the user's unchanged sample, and then tries the templates that its rows suggest.
+// This file checks the message template of a service. The sample is the real message from which the template was
+// drafted. A template works if each of its messages takes effect, and has its id or key in a row ("names" the row).
+// The check sends the sample unchanged, derives candidate templates from the rows that it writes, and tries each in a
+// short run. It runs before steady-load, and again if the messages of steady-load did not work.
 
 const (
 	// candidateOrders is enough to show that a field must differ between messages.
@@ -34,12 +36,12 @@ type sampleSearch struct {
 	series *Series
 	lane   Runner
 	steady *Trial
-	kept   *sample.Kept
+	kept   *sample.Kept // the templates with their samples
 
 	unchanged *sampleRun // the run of the sample before steady-load, if it has written rows
 }
 
-// sampleRun is one of its runs.
+// sampleRun is a short run with the sample or with a template.
 type sampleRun struct {
 	Result
 	result    *result.Result // nil if the run failed
@@ -47,7 +49,8 @@ type sampleRun struct {
 	templates []string       // paths
 }
 
-// newSampleSearch returns nil unless each template has a sample. If one cannot be read, the error is for a note.
+// newSampleSearch returns nil unless each template has a sample. An error means that a sample cannot be read, which
+// does not stop the drills.
 func (s *Series) newSampleSearch(t *task, suite *Suite, steady *Trial) (*sampleSearch, error) {
 	if steady.Profile.SendsRequests() || len(suite.TemplatePaths) != len(steady.Profile.Message.Types()) {
 		return nil, nil
@@ -59,9 +62,11 @@ func (s *Series) newSampleSearch(t *task, suite *Suite, steady *Trial) (*sampleS
 	return &sampleSearch{series: s, lane: t.lane, steady: steady, kept: kept}, nil
 }
 
-// checkTemplate sends the sample before the first load, and returns the result of steady-load if the template is
-// proven wrong, or else nil. That takes rows that speak against it, a short run in which it fails, and either a template that
-// works or a row that each message needs. So a sample whose effect is late or missing stops nothing.
+// checkTemplate runs before steady-load. If it proves the template wrong, it returns the result to report in place of
+// steady-load, and otherwise nil. A late or missing effect is no proof. All of these must hold:
+//   - The rows that the unchanged sample writes cast doubt on the template.
+//   - A short run with the template fails.
+//   - A candidate template works, or the messages violate a constraint because each needs an existing row.
 func (s *sampleSearch) checkTemplate(ctx context.Context) *Result {
 	p := *s.steady.Profile
 	if !p.Unchecked() || !p.Service.UsesDatabase() || p.ServiceAlreadyRunning() {
@@ -77,7 +82,7 @@ func (s *sampleSearch) checkTemplate(ctx context.Context) *Result {
 		return nil
 	}
 	s.series.Logf("drill %s: trying the template", s.steady.Drill.Name)
-	own := s.runBodies(ctx, "template", &p, s.kept.Templates(), candidateOrders+1)
+	own := s.runBodies(ctx, "template", &p, s.kept.Templates(), candidateOrders+1) // onlyFirstWorked needs more than candidateOrders
 	short := &Trial{Drill: s.steady.Drill, Profile: &p, Result: own.result}
 	if own.tally == nil {
 		return nil
@@ -99,7 +104,8 @@ func (s *sampleSearch) checkTemplate(ctx context.Context) *Result {
 	return &o
 }
 
-// collides reports whether the messages of a run, which must have a tally, all met in the same rows.
+// collides reports whether all messages of a run went to the rows of the first message, as they do if a unique field
+// is constant in the template. The run must have a tally.
 func (s *sampleSearch) collides(probe *sample.Probe, run *sampleRun) bool {
 	return probe.CollidesIn(&run.tally.Run, s.steady.Profile.Service.Writes.Effects, run.result.LogsManyErrors())
 }
@@ -129,8 +135,8 @@ func (t *Trial) uselessMessages() (cause result.Finding, found bool) {
 	return t.Result.Finding(result.CodeConstraintViolations)
 }
 
-// provesMessagesUseless reports whether a short run has failed for its messages. Without a commit or an error, their
-// effects may just be late.
+// provesMessagesUseless reports whether the messages of a short run provably did not work. If the service has neither
+// committed nor logged an error, their effects may just be late.
 func (t *Trial) provesMessagesUseless() bool {
 	_, isUseless := t.uselessMessages()
 	hasResponded := t.Result.Commits().Count > 0 || len(t.Result.LoggedErrors()) > 0
@@ -270,7 +276,8 @@ func (s *sampleSearch) runBodies(ctx context.Context, name string, p *profile.Pr
 	return run
 }
 
-// writeTemplates writes the bodies of a run beside its directory, and returns their paths. A sample may be private.
+// writeTemplates writes the bodies of a run beside its directory, and returns their paths. Only the owner can read the
+// files, since a sample may hold private data.
 func writeTemplates(dir string, bodies []string) (paths []string, err error) {
 	if err := os.MkdirAll(filepath.Dir(dir), 0o755); err != nil {
 		return nil, err

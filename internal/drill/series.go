@@ -78,7 +78,7 @@ type Series struct {
 	mu         sync.Mutex // guards the series, its tasks and its suite; a lane releases it only for a run
 	changed    sync.Cond  // a task or a reference run has ended
 	started    int        // the number of tasks that have started, not counting repeats
-	persistent bool
+	persistent bool       // the servers outlive the command
 	overheads  series.Overheads
 }
 
@@ -144,8 +144,8 @@ func (s *Series) timeOf(job Job) time.Duration {
 	return series.LoadTime(job.Profile) + s.overheads.Mean(series.DefaultOverhead)
 }
 
-// notStarted records a drill whose servers did not start, which also cancels the remaining drills.
-// If it is the first, it returns the error instead.
+// notStarted gives an inconclusive result to a drill whose servers did not start, and says in it how many drills
+// remain unrun. If no drill has a result yet, it returns err instead.
 func (s *Series) notStarted(tasks []*task, t *task, err error) error {
 	remaining := len(slices.DeleteFunc(slices.Clone(tasks), func(other *task) bool { return other == t || other.result != nil }))
 	if remaining == len(tasks)-1 && !t.awaitsRepeat {

@@ -69,8 +69,8 @@ func (s *Suite) profileOf(ctx context.Context, d *ServiceDrill, later []ServiceD
 	switch p, skip, err := derive(d); {
 	case skip != "", d.unnamed && !s.mayRunAny(later):
 		return nil, Skip(d.Name, skip)
-	case s.failedStart != nil:
-		return nil, s.notRunAfter(d.Name, s.failedStart)
+	case s.failedSteady != nil:
+		return nil, s.notRunAfter(d.Name, s.failedSteady)
 	case s.cannotPassForOverflow(d):
 		return nil, s.notRunForOverflow(d)
 	case err != nil:
@@ -94,31 +94,34 @@ func (s *Series) runTrial(ctx context.Context, t *task, suite *Suite, d *Service
 	job.Pairing = s.pairingFor(ctx, t, suite, d, p, longerFollows)
 	job.FollowUps = suite.followUpsOf(d, p)
 	job.Effects = s.effectsPairingFor(ctx, t, suite, d, p, longerFollows)
-	if !suite.DefaultDrain && suite.Profile.Description != d.Doc { // the saved profile of a drill has the drain that it chose
+	// A drain.timeout from the user also limits the service's background jobs. A profile with the drill's own
+	// description was saved by an earlier drill, so its timeout is not the user's.
+	if !suite.DefaultDrain && suite.Profile.Description != d.Doc {
 		job.JobLimit = p.Drain.Timeout
 	}
 	job.Outputs = suite.outputsOf(d)
 	if p.SendsRequests() {
 		job.Reference = &suite.requests
 	}
-	final := true
 	if d.Name == trial.SteadyLoad {
 		s.runSteady(ctx, t, suite, job)
 	} else {
-		final = s.attemptJob(ctx, t, job)
+		s.attemptJob(ctx, t, job)
 	}
 	if d.Name == trial.DuplicateDelivery && t.result.Status == Pass && suite.DefaultCount && !p.ServiceAlreadyRunning() {
 		s.checkRaces(ctx, t, job)
 	}
 	switch {
-	case final && d.unnamed:
+	case t.awaitsRepeat: // later drills learn only from a final result
+	case d.unnamed:
 		suite.learnFromRun(t.result, job.Trial.Result)
-	case final:
+	default:
 		suite.Record(t.result, job.Trial.Result)
 	}
 }
 
-// runSteady runs steady-load, which is alone, unless the sample proves its template wrong.
+// runSteady runs steady-load, unless a short check with the user's sample proves the message template wrong. If the
+// messages of steady-load then have no effect, it looks for a template that works. See sample.go.
 func (s *Series) runSteady(ctx context.Context, t *task, suite *Suite, job Job) {
 	search, err := s.newSampleSearch(t, suite, job.Trial)
 	if search != nil {
@@ -135,8 +138,8 @@ func (s *Series) runSteady(ctx context.Context, t *task, suite *Suite, job Job) 
 	}
 }
 
-// timeOfTrial estimates the time of a service's drill from its plan, since its profile is derived only
-// when it starts. One slow drill is not charged to all the others.
+// timeOfTrial estimates the time of a service's drill from its plan, since its profile is derived only when it starts.
+// The overhead of earlier runs is damped, so that one slow drill does not inflate every estimate.
 func (s *Series) timeOfTrial(suite *Suite, d *ServiceDrill, setDuration time.Duration) time.Duration {
 	planned := d.plan(suite)
 	if planned.skip != "" {
@@ -144,7 +147,7 @@ func (s *Series) timeOfTrial(suite *Suite, d *ServiceDrill, setDuration time.Dur
 	}
 	load := cmp.Or(setDuration, planned.duration)
 	hasFaults := len(planned.faults) > 0
-	endsWhenCaughtUp := hasFaults && suite.lengthIsFree() && setDuration == 0
+	endsWhenCaughtUp := hasFaults && suite.referencesFitAnyLength() && setDuration == 0
 	if d.UntilHealed || endsWhenCaughtUp {
 		load = min(load, longestLoad)
 	}

@@ -21,10 +21,10 @@ type ServiceDrill struct {
 	UntilHealed bool
 
 	plan func(*Suite) plan
-	// needs returns the drills, besides steady-load, that must run first because plan learns from
-	// them what the profile does not say. It may be nil.
+	// needs returns the drills that Select must add, because plan learns from them what the profile does not say, such
+	// as the name of the parking queue. It may be nil. steady-load is always added.
 	needs   func(*profile.UserService) []string
-	reads   []string // the drills besides steady-load whose results plan reads, so that it must wait for them
+	reads   []string // drills that must finish first if they are selected, since plan reads their results
 	unnamed bool     // the user has not named it; it runs only because another drill needs it
 }
 
@@ -47,7 +47,8 @@ func Select(p *profile.Profile, drills []ServiceDrill, names []string) (selected
 	return selected
 }
 
-// Select is like the function, for the drills of the suite's profile. It adds none that the suite has already learned from.
+// Select calls the function Select with the drills of the suite's profile. It leaves out the unnamed drills that the
+// suite has already run.
 func (s *Suite) Select(names []string) []ServiceDrill {
 	return slices.DeleteFunc(Select(s.Profile, DrillsOf(s.Profile), names), func(d ServiceDrill) bool { return d.unnamed && s.results[d.Name] != nil })
 }
@@ -66,17 +67,17 @@ func Essential(p *profile.Profile) []string {
 	}
 }
 
-// IsNamed reports whether the drill has a result.
+// IsNamed reports whether the user has selected the drill, so that its result is reported.
 func (d *ServiceDrill) IsNamed() bool { return !d.unnamed }
 
-func findsRetryQueues(s *profile.UserService) []string {
+func drillsThatFindRetryQueues(s *profile.UserService) []string {
 	if len(s.Retry) > 0 {
 		return nil
 	}
 	return []string{trial.PoisonMessage, trial.DatabaseOutage}
 }
 
-func findsParking(s *profile.UserService) []string {
+func drillsThatFindParking(s *profile.UserService) []string {
 	if s.Parking != "" {
 		return nil
 	}
@@ -108,9 +109,9 @@ func ServiceDrills() []ServiceDrill {
 		{Name: trial.LostRetryAck, Doc: "The service publishes a retry, and its ack of the original is lost.", plan: (*Suite).planLostRetryAck,
 			reads: []string{trial.DatabaseOutage}},
 		{Name: "retry-queue-unavailable", Doc: "The retry queues reject publishes during a database outage.", plan: (*Suite).planRetryUnavailable,
-			needs: findsRetryQueues, reads: []string{trial.PoisonMessage, trial.DatabaseOutage}},
+			needs: drillsThatFindRetryQueues, reads: []string{trial.PoisonMessage, trial.DatabaseOutage}},
 		{Name: "parking-unavailable", Doc: "The parking queue rejects publishes while invalid messages arrive.", plan: (*Suite).planParkingUnavailable,
-			needs: findsParking, reads: []string{trial.PoisonMessage}},
+			needs: drillsThatFindParking, reads: []string{trial.PoisonMessage}},
 		{Name: trial.Reordering, Doc: "Events about one order arrive out of order.", plan: (*Suite).planReordering},
 	}
 }

@@ -24,8 +24,8 @@ func (r *Report) StopReason() (reason string) {
 	return reason
 }
 
-// Rows returns the drills as a reader gets them. If the series stopped early, those that did not run share the last row,
-// and no row repeats the reason, which is in the Headline.
+// Rows returns the rows of the table of drills. If the series stopped early, the drills that did not run share the
+// last row, and no row repeats the reason, which is in the Headline.
 func (r *Report) Rows() (rows []Result) {
 	reason := r.StopReason()
 	if reason == "" {
@@ -48,10 +48,12 @@ func (r *Report) Rows() (rows []Result) {
 	return append(rows, joinLeftOut(left))
 }
 
-// wasLeftOut reports whether a drill has neither run, nor found that the messages are of no use.
+// wasLeftOut reports whether a drill was not run and has nothing to report. A steady-load whose template was proven
+// wrong has no attempt either, but it has a summary.
 func (o *Result) wasLeftOut() bool { return o.Attempts == 0 && o.Summary == "" }
 
-// joinLeftOut returns the row of drills that did not run. Their advice is the same, so it has that of the worst.
+// joinLeftOut returns one row for all drills that did not run. They share their advice, so the worst result stands for
+// all.
 func joinLeftOut(left []Result) Result {
 	row := worstResult(left)
 	row.Summary = "not run"
@@ -75,8 +77,8 @@ func (s *Suite) notRunAfter(name string, steady *Result) Result {
 	return o
 }
 
-// markInterrupted makes the first named drill that an interrupt leaves without a verdict inconclusive, so that
-// the suite does not pass.
+// markInterrupted is called for each named drill that ends after an interrupt. It makes the first one that has neither
+// passed nor failed inconclusive, so that an interrupted suite does not pass.
 func markInterrupted(t *task, tasks []*task) {
 	isMarked := func(other *task) bool {
 		return other.done && !other.unnamed && other.result.ExitCode == result.ExitInterrupted

@@ -37,16 +37,16 @@ type Suite struct {
 	// TemplatePaths are the files of the bodies. If they do not work, the samples beside them are sent.
 	TemplatePaths []string
 
-	results     map[string]*result.Result // by drill name
-	startup     time.Duration             // time that the steady-load drill spent outside its phases; estimates the service's start-up time
-	failedStart *Result                   // the result of steady-load, if it makes the other drills pointless
-	references  referenceRuns
-	followUps   *publishes.Pairing // of steady-load
-	fills       admin.Fills        // of steady-load
-	requests    orders.Reference   // of a producer
-	seed        uint64             // of poison-message, and of all drills if their writes or counts are compared
+	results      map[string]*result.Result // by drill name
+	startup      time.Duration             // time that the steady-load drill spent outside its phases; estimates the service's start-up time
+	failedSteady *Result                   // the result of steady-load, if it makes the other drills pointless
+	references   referenceRuns
+	followUps    *publishes.Pairing // the events that the service published in steady-load
+	fills        admin.Fills        // the topics that steady-load has filled
+	requests     orders.Reference   // what the requests of a producer must commit and publish
+	seed         uint64             // of poison-message, and of all drills if their writes or counts are compared
 
-	reportsSteady bool // the steady-load drill has a result
+	reportsSteady bool // steady-load is a named drill, so the user sees its result
 }
 
 // plan is what a drill adds to the profile, or why it is skipped.
@@ -69,10 +69,12 @@ func (s *Suite) Settings(d *ServiceDrill) (sets []profile.Set, skip string) {
 		warmup = sizer.warmupDuration()
 	}
 	rate := sizer.drillRate(p.duration)
-	sets = append(s.resetSettings(),
+	sets = append(resetSettings(),
 		drillSetting("description", d.Doc), drillSetting("load.warmup", warmup.String()), drillSetting("load.rate", strconv.FormatFloat(rate, 'f', -1, 64)),
 		drillSetting("load.duration", p.duration.String()),
 		drillSetting("faults", "["+strings.Join(p.faults, ", ")+"]"), drillSetting("expect", s.expectSection(d)))
+	// Runs that are compared must send the same messages, and poison-message must send every kind of invalid one. So
+	// these drills share a seed, which is chosen once.
 	if s.SharedSeed != 0 || s.Profile.ComparesWrites() || s.Profile.ComparesEffects() || d.Name == trial.PoisonMessage {
 		if s.seed = cmp.Or(s.seed, s.Profile.Seed); s.seed == 0 {
 			s.seed = seedWithEveryKind(cmp.Or(s.SharedSeed, uint64(time.Now().UnixMicro())), len(sizer.poisonKinds()))
@@ -109,8 +111,8 @@ var inherited = []string{
 	"load.publishers", "load.confirm_window", "load.skus", "load.sku_draw", "load.aggregates",
 }
 
-// resetSettings returns the settings that remove all other keys.
-func (s *Suite) resetSettings() (sets []profile.Set) {
+// resetSettings returns the settings that unset each top-level key and each key of load, unless it is inherited.
+func resetSettings() (sets []profile.Set) {
 	for _, f := range profile.Fields() {
 		key := strings.TrimPrefix(f.Path, "load.")
 		if key != "load" && !strings.ContainsAny(key, ".[") && !slices.Contains(inherited, f.Path) {
@@ -136,7 +138,7 @@ func (s *Suite) Record(o *Result, res *result.Result) {
 	}
 	laterDrillsCanTell := s.onlyLossUnknown(o) || onlyWritesUnknown(o, res)
 	if o.constraintViolations != "" || !laterDrillsCanTell {
-		s.failedStart = new(*o)
+		s.failedSteady = new(*o)
 	}
 }
 
@@ -147,7 +149,7 @@ func (s *Suite) learnFromRun(o *Result, res *result.Result) {
 	}
 	s.results[o.Name] = res
 	if o.messageProblem != "" {
-		s.failedStart = new(*o)
+		s.failedSteady = new(*o)
 	}
 	if o.Name == trial.SteadyLoad && res != nil && len(res.Phases) > 0 {
 		s.startup = time.Duration(max(0, o.Seconds-res.Phases[len(res.Phases)-1].EndSeconds) * float64(time.Second))

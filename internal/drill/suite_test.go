@@ -321,8 +321,8 @@ func TestSuite_stopsAfterViolatedConstraints(t *testing.T) {
 		}
 		o := NewResult(trial.SteadyLoad, res, nil, 1)
 		o.Status = Inconclusive
-		if suite.Record(&o, res); (suite.failedStart != nil) != violated {
-			t.Errorf("with violations: %t; later drills are stopped by %+v", violated, suite.failedStart)
+		if suite.Record(&o, res); (suite.failedSteady != nil) != violated {
+			t.Errorf("with violations: %t; later drills are stopped by %+v", violated, suite.failedSteady)
 		}
 	}
 }

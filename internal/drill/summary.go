@@ -32,7 +32,7 @@ func (r *Report) Headline() string {
 	return result.Joined("; ", reason, countsText(counted, len(r.Drills))) + r.raceClause() + result.NotChecked(Unchecked(r.Drills).Unchecked())
 }
 
-// countsText counts some drills by their status, out of a total.
+// countsText counts drills by their status, as in "1 of 9 drills failed, 8 passed".
 func countsText(drills []Result, total int) string {
 	counts := map[Status]int64{}
 	for i := range drills {
@@ -52,8 +52,8 @@ func countsText(drills []Result, total int) string {
 	return strings.Join(parts, ", ")
 }
 
-// Unchecked returns the checks that passed drills could not make, the first of each name. Each fault has its
-// own other paths, so their evidence is joined.
+// Unchecked returns the checks that passed drills could not make, each name once. The evidence of the check
+// other-paths differs from fault to fault, so it is joined over all drills.
 func Unchecked(drills []Result) (all result.Checks) {
 	for i := range drills {
 		for _, c := range drills[i].Checks.With(result.CheckUnknown) {
@@ -116,7 +116,8 @@ func (r *Report) Omitted() string {
 	return strings.Join(parts, "; ")
 }
 
-// comparisonLimits returns the widest limits of the passed drills that have compared rows, or nil.
+// comparisonLimits returns all that the passed drills omitted when they compared rows, and their largest tolerance for
+// times. It returns nil if no passed drill has such limits.
 func (r *Report) comparisonLimits() (all *result.EqualRows) {
 	for i := range r.Drills {
 		if e := r.Drills[i].Equal; e != nil && r.Drills[i].Status == Pass {

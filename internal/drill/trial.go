@@ -18,10 +18,10 @@ type Trial struct {
 // Judgement is the verdict on a trial.
 type Judgement struct {
 	trial.Judgement
-	counted []string // the effects that the run has seen besides those of Result.counted
+	counted []string // further kinds of effect that the run has counted; Apply adds them to Result.counted
 }
 
-// Judge has package trial decide the run.
+// Judge returns the verdict on the run, by the rules of package trial.
 func (t *Trial) Judge() Judgement {
 	j := Judgement{Judgement: trial.Judge(trial.Trial{Name: t.Drill.Name, Profile: t.Profile, Result: t.Result, CatchUp: t.CatchUp})}
 	if done := &t.Profile.Service.Done; done.Event.Exchange != "" && done.SQL == "" {
@@ -55,9 +55,9 @@ func (j *Judgement) Apply(o *Result) {
 		isSummary := i == 0 && j.SummaryIsFirstFailure
 		explainsFailure := result.IsDiagnosis(f.Code) || isSummary
 		o.Reasons = append(o.Reasons, f.Message())
-		if f.Code == result.CodeWritesDiffer { // each line to paste is a remedy of its own
+		if f.Code == result.CodeWritesDiffer { // its two fixes are alternative lines to paste into the profile
 			o.Remedies = append(o.Remedies, f.Fix, f.OrFix)
-			if !isSummary { // an inconclusive drill has no Problems to list it
+			if !isSummary { // an inconclusive drill has no Problems that would list this finding
 				o.Notes = append(o.Notes, f.Headline())
 			}
 		} else if remedy := f.Remedy(); remedy != "" && explainsFailure {

@@ -11,8 +11,9 @@ import (
 	"spillway/internal/profile"
 )
 
-// This file decides which events of an order a drill sends. A round is the events of the orders that are open together.
-// An order has one event for each entry of message.versions, so each version is a type of message.
+// This file decides which events of an order a drill sends. An order has one event for each entry of message.versions,
+// so each version is a type of message. The load interleaves the events of several orders, which are called open. A
+// round is all events of those orders: 10 open orders with 3 versions make a round of 30 messages.
 
 const (
 	// maxOpen keeps a round near a second, so that a fault meets every type of message.
@@ -55,7 +56,7 @@ func (l loadSizer) lowestRate(duration time.Duration) float64 {
 func (l loadSizer) duplicateShare() float64 {
 	const usual = 0.2
 	types := float64(max(1, len(l.profile.Message.Versions)))
-	return min(1, shareAmong(l.drillRate(steadyDuration)*steadyDuration.Seconds()/types, usual))
+	return min(1, shareWithMinAffected(l.shortestDrillMessages()/types, usual))
 }
 
 // planReordering sends the last two events of each order in reverse. Without message.versions, an order has three. The

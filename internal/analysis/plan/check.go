@@ -84,7 +84,9 @@ func (check *Check) SteadyLoad(p *profile.Profile, length, defaultLength time.Du
 	load.Duration = cmp.Or(length, max(defaultLength, enoughMessages))
 	if backlog := float64(check.Request.Backlog); backlog > 0 {
 		drain := *check.Plan.Simulated.DrainSeconds
-		check.BacklogShare = min(1, max(cmp.Or(length, defaultLength).Seconds()/drain, MinCheckMessages*queues/backlog))
+		shareThatDrainsInTime := cmp.Or(length, defaultLength).Seconds() / drain
+		shareWithEnoughMessages := MinCheckMessages * queues / backlog
+		check.BacklogShare = min(1, max(shareThatDrainsInTime, shareWithEnoughMessages))
 		load.Backlog = math.Ceil(check.BacklogShare * backlog / queues)
 		load.Warmup = 0
 		load.Duration = max(seconds(drainReserve*check.BacklogShare*drain)+CheckWarmup, enoughMessages)

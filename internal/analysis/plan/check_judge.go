@@ -42,7 +42,7 @@ func (check *Check) Judge(r *result.Result, directory string) {
 		verification.Met = false
 	}
 	switch {
-	case len(check.Plan.Misses) > 0:
+	case len(check.Plan.Misses) > 0: // the plan is already missed
 	case !verification.Met:
 		check.Plan.Assumption = ""
 		check.Plan.MarkUndecided("the verification run refutes the prediction: " + format.Clauses(verification.Misses...))
@@ -61,7 +61,7 @@ func (check *Check) worseThanPredicted(rows []Comparison) (out []string) {
 		}
 		slack := *check.productionValue(row.Path, new(1.0))
 		if *row.Measured-*row.Greatest > max(PredictionTolerance**row.Greatest, slack) {
-			out = append(out, fmt.Sprintf("its %s was %s, not at most %s", row.Name, row.measuredText(), result.ValueText(row.Path, *row.Greatest)))
+			out = append(out, fmt.Sprintf("its %s was %s, not at most %s", row.Name, row.valueText(row.Measured), result.ValueText(row.Path, *row.Greatest)))
 		}
 	}
 	return out
@@ -102,18 +102,18 @@ func (check *Check) judgeObjectives(verification *Verification, r *result.Result
 	if verification.Met && r.Bottleneck != nil { // the run's own advice would compete with the plan's settings
 		verification.Bottleneck = (&result.Bottleneck{Name: r.Bottleneck.Name, Evidence: r.Bottleneck.Evidence}).String()
 	}
-	undecided := check.Plan.Undecided
+	undecidedBefore := check.Plan.Undecided // applyVerification clears it
 	check.Plan.applyVerification(verification, outcomes)
-	open := slices.IndexFunc(outcomes, func(o result.ThresholdOutcome) bool { return o.Undecided })
+	firstUndecided := slices.IndexFunc(outcomes, func(o result.ThresholdOutcome) bool { return o.Undecided })
 	switch {
-	case verification.Met && open >= 0:
+	case verification.Met && firstUndecided >= 0:
 		verification.Met = false
-		verification.Misses = []string{outcomes[open].UndecidedText()}
-		check.Plan.MarkUndecided("in the verification run, " + outcomes[open].UndecidedText())
+		verification.Misses = []string{outcomes[firstUndecided].UndecidedText()}
+		check.Plan.MarkUndecided("in the verification run, " + outcomes[firstUndecided].UndecidedText())
 	case verification.Met && check.Request.Queues == 1:
 		check.markTested()
-	case verification.Met && undecided != "": // the run had only one queue, so the servers' total rate is still untested
-		check.Plan.MarkUndecided(undecided)
+	case verification.Met && undecidedBefore != "": // the run had only one queue, so the servers' total rate is still untested
+		check.Plan.MarkUndecided(undecidedBefore)
 	}
 }
 
@@ -131,7 +131,7 @@ func (check *Check) implicitMisses(r *result.Result, first Comparison, exhausted
 		misses = append(misses, MissedDrain(check.fullDrain(r, first), check.Request.Within)...)
 	case first.Path == goodputPath && first.Predicted != nil:
 		if first.Measured == nil || *first.Measured < minGoodputRatio**first.Predicted {
-			misses = append(misses, fmt.Sprintf("the run did not keep up: goodput was %s/s, not %s/s", first.measuredText(), first.predictedText()))
+			misses = append(misses, fmt.Sprintf("the run did not keep up: goodput was %s/s, not %s/s", first.valueText(first.Measured), first.valueText(first.Predicted)))
 		}
 	}
 	for _, leftover := range []struct {
@@ -176,7 +176,7 @@ func (p *Plan) applyVerification(verification *Verification, outcomes []result.T
 	}
 	for _, row := range verification.Rows {
 		if share, ok := row.Deviation(); ok && math.Abs(share) > PredictionTolerance {
-			certainty.AddCaveat("%s was predicted as %s, but the run measured %s", row.Name, row.predictedText(), row.measuredText())
+			certainty.AddCaveat("%s was predicted as %s, but the run measured %s", row.Name, row.valueText(row.Predicted), row.valueText(row.Measured))
 		}
 	}
 	switch {
@@ -211,8 +211,8 @@ const UntestedLimit = "broker and database are untested: no run reached a higher
 // GrowsWithOutage reports whether a metric is proportional to the length of the outage. For such a
 // metric, the production value is the value of a shortened run divided by its time scale.
 func GrowsWithOutage(path string) bool {
-	return strings.HasPrefix(path, "messages.parked") || slices.Contains([]string{
-		"oldest_age_seconds.unsettled.max", "latency_seconds.sojourn.max", "retry_storm.recovery_seconds", "retry_storm.debt_max", "messages.lost",
+	return strings.HasPrefix(path, ParkedPath) || slices.Contains([]string{
+		OldestPath, "latency_seconds.sojourn.max", RecoveryPath, "retry_storm.debt_max", "messages.lost",
 	}, path)
 }
 

@@ -58,7 +58,8 @@ const (
 	FinalEvents  = 12e6
 )
 
-// LongOutage is the length from which the backlog of an outage is so large that fewer events resolve it.
+// LongOutage is the length from which an outage is simulated with fewer events. Its backlog is so large that a coarser
+// simulation is enough.
 const LongOutage = time.Hour
 
 // InboxBatch is the inbox.strategy that commits messages in batches.

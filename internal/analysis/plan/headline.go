@@ -135,8 +135,9 @@ func (p *Plan) retryAdvice() string {
 	}
 }
 
-// OtherMisses returns the misses that the objectives do not show. A stored plan has its misses only
-// as sentences, in which that of an objective starts with its expression (see MissedObjectives).
+// OtherMisses returns the misses that the list of objectives does not already show; after a verification run, it
+// returns all. A stored plan has its misses only as sentences, so a missed objective is recognised by the expression
+// that its sentence starts with (see MissedObjectives).
 func (p *Plan) OtherMisses() []string {
 	return slices.DeleteFunc(slices.Clone(p.Misses), func(miss string) bool {
 		showsIt := func(o result.ThresholdOutcome) bool { return strings.HasPrefix(miss, o.Expression) }

@@ -83,10 +83,12 @@ func IgnoredKeys(p, measured *profile.Profile) (out []string) {
 	}
 	for _, path := range slices.Sorted(maps.Keys(values)) {
 		t := treatmentOf(path)
+		if t == modelled || t == irrelevant {
+			continue
+		}
 		value := values[path]
 		lacksNeededDefault := t != calibrated && value != defaults[path]
-		differs := value != measuredValues[path] || lacksNeededDefault
-		if t != modelled && t != irrelevant && differs {
+		if value != measuredValues[path] || lacksNeededDefault {
 			out = append(out, path+"="+value)
 		}
 	}

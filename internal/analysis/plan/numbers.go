@@ -16,7 +16,9 @@ func seconds(x float64) time.Duration { return time.Duration(x * float64(time.Se
 // RoundedUp rounds a positive number up to two significant digits.
 func RoundedUp(x float64) float64 {
 	unit := math.Pow(10, math.Floor(math.Log10(x))-1)
-	rounded, _ := strconv.ParseFloat(strconv.FormatFloat(math.Ceil(x/unit-1e-9)*unit, 'g', 2, 64), 64) // it was just formatted
+	units := math.Ceil(x/unit - 1e-9) // a floating-point error must not raise a number that is already round
+	// Formatting and parsing turns a product such as 0.30000000000000004 into 0.3, and cannot fail.
+	rounded, _ := strconv.ParseFloat(strconv.FormatFloat(units*unit, 'g', 2, 64), 64)
 	return rounded
 }
 

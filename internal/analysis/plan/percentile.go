@@ -9,11 +9,11 @@ import (
 	"spillway/internal/result"
 )
 
-// Sampled is what a run shows of an objective. For a percentile of a latency, it allows for chance.
+// Sampled says whether a run proves or refutes an objective. For a latency percentile, it allows for sampling error.
 type Sampled struct {
 	Holds, Fails bool // neither is set if the confidence interval includes the limit
-	// Needs is how long a load with the same latencies would have to be for the objective to hold. It is 0 unless
-	// only its interval misses the objective.
+	// Needs is set if the run met the objective, but with too few messages to prove it. It is how long a load with the
+	// same latencies would have to last.
 	Needs time.Duration
 }
 
@@ -26,11 +26,12 @@ var percentiles = []struct {
 // confidenceZ gives an interval of 99 %, since a search tries several counts, and chance may favour any of them.
 const confidenceZ = 2.576
 
-// Sample judges an objective by a run at a constant rate, in which so many instances worked. noise is the share by
-// which all times may differ in another run.
+// Sample judges an objective by a run at a constant rate. instances is the number of instances that worked in the run,
+// and noise is the share by which all times may differ in another run.
 //
-// A percentile holds if Wilson's interval for the share of slower messages does. Slow messages come in groups, since
-// each delays those that reach its instance meanwhile. So a group counts as one sample.
+// An objective such as p99 < 1 s allows 1 % of the messages to take longer than 1 s. The run decides it if that
+// allowed share is outside Wilson's confidence interval for the observed share. Slow messages come in groups, since
+// each delays the messages that reach its instance meanwhile. So a group counts as one sample.
 func Sample(t profile.Threshold, r Run, instances int, noise float64) Sampled {
 	holds := AllMet(result.Evaluate([]profile.Threshold{t}, r.Result))
 	prefix, allowed := percentileOf(t)
@@ -40,7 +41,9 @@ func Sample(t profile.Threshold, r Run, instances int, noise float64) Sampled {
 	}
 	valueOf := func(name string) float64 { return result.OrZero(NumberAt(r.Result, prefix+name)) }
 	load := &r.Profile.Load
-	group := 1 + load.Rate/float64(instances)*(max(valueOf("p90"), result.OrZero(NumberAt(r.Result, t.Path)))-valueOf("p50"))
+	slowSeconds := max(valueOf("p90"), result.OrZero(NumberAt(r.Result, t.Path)))
+	groupSize := 1 + load.Rate/float64(instances)*(slowSeconds-valueOf("p50"))
+	// The outcome must survive the noise, so a missed limit is raised, and a met one is lowered.
 	limit := (1 + noise) * t.Value
 	if holds {
 		limit = t.Value / (1 + noise)
@@ -49,7 +52,8 @@ func Sample(t profile.Threshold, r Run, instances int, noise float64) Sampled {
 	if isWithinNoise := holds != (share < allowed); isWithinNoise {
 		return Sampled{}
 	}
-	samples := count / group
+	samples := count / groupSize
+	// This solves |share - allowed| = z * sqrt(allowed * (1-allowed) / n) for the number of samples n.
 	needed := confidenceZ * confidenceZ * allowed * (1 - allowed) / ((share - allowed) * (share - allowed))
 	switch {
 	case samples >= needed:
@@ -62,8 +66,8 @@ func Sample(t profile.Threshold, r Run, instances int, noise float64) Sampled {
 	}
 }
 
-// percentileOf returns the path of the latency whose percentile an objective limits, with a final dot, and the share
-// of the messages that may take longer. That is 0 for any other objective.
+// percentileOf parses an upper limit on a latency percentile. For latency_seconds.sojourn.p99, prefix is
+// "latency_seconds.sojourn.", and the share that is allowed to take longer is 0.01. Other objectives give 0.
 func percentileOf(t profile.Threshold) (prefix string, allowed float64) {
 	if !strings.HasPrefix(t.Path, "latency_seconds.") || !strings.HasPrefix(t.Op, "<") {
 		return "", 0

@@ -9,12 +9,13 @@ import (
 type Probe struct {
 	Purpose string
 	Sets    []string
-	// Saturates has the backlog topped up until the rate is level. A rate below ExpectedRate would be a surprise.
+	// Saturates means that the run tops up its backlog until the throughput stops changing. It waits longer for that
+	// while the throughput is below ExpectedRate, in messages per second.
 	Saturates    bool
 	ExpectedRate float64
 }
 
-// Key is equal for two probes only if the second would add nothing to the first.
+// Key identifies a probe by its purpose and settings. Two probes with the same key measure the same thing.
 func (p *Probe) Key() string { return p.Purpose + ": " + strings.Join(p.Sets, " ") }
 
 // Unshortened returns the probe at full length, for a service whose delays are too short to be

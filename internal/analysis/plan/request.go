@@ -111,12 +111,12 @@ func (r *Request) checkBacklog() error {
 
 // checkKeysSetByUser rejects a --set of a key that the request itself determines.
 func (r *Request) checkKeysSetByUser() error {
-	for _, key := range [][2]string{
+	for _, key := range []struct{ path, flags string }{
 		{"load.rate", "--rate"}, {"load.backlog", "--backlog"}, {"load.mode", "--rate"},
 		{"load.shape", "--peak, --day or --traffic"}, {"faults", "--outage"}, {"thresholds", "--slo"},
 	} {
-		if r.SetByUser(key[0]) {
-			return fmt.Errorf("%w: the plan sets %s itself; use %s, or --predict for a whole profile", ErrRequest, key[0], key[1])
+		if r.SetByUser(key.path) {
+			return fmt.Errorf("%w: the plan sets %s itself; use %s, or --predict for a whole profile", ErrRequest, key.path, key.flags)
 		}
 	}
 	return nil

@@ -97,6 +97,7 @@ func AlternativeDelays(current []time.Duration) (lists [][]time.Duration) {
 			lists = append(lists, list)
 		}
 	}
+	// upTo keeps the current delays below last, and appends last: [5s 30s 5m] up to 1m is [5s 30s 1m].
 	upTo := func(last time.Duration) []time.Duration {
 		cut, _ := slices.BinarySearch(current, last)
 		return append(slices.Clone(current[:cut]), last)
@@ -134,8 +135,8 @@ func TriedDelaysText() string {
 	return "delays from " + DelayNames(roundDelays[:1]) + " to " + DelayNames(roundDelays[len(roundDelays)-1:])
 }
 
-// BadLuck is the expected number of affected messages from which a plan counts a rare outcome.
-// Anything worse then happens in fewer than 1 of 100 such scenarios.
+// BadLuck is the threshold for rare outcomes: a plan ignores an outcome that is expected to affect fewer messages than
+// this. Such an outcome occurs in fewer than 1 of 100 scenarios.
 const BadLuck = 0.01
 
 // EnoughAttempts returns the attempts with which the delays outlast an outage. It adds spare ones for

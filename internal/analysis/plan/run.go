@@ -29,7 +29,7 @@ var (
 type Run struct {
 	Result  *result.Result
 	Profile *profile.Profile
-	Series  *result.Series // nil for the one in the result's directory
+	Series  *result.Series // if nil, ReadSeries reads it from the result's directory
 }
 
 // ReadSeries returns the run's series. It is empty if there is none, since the result is still usable.
@@ -77,7 +77,7 @@ type Throughput struct {
 	Backlogged bool
 
 	// These are set only for a user's service.
-	Level stats.Level // of the seconds that gave Rate; zero if the series did not
+	Level stats.Level // describes the seconds over which Rate was measured; zero if Rate is not from the series
 	// FollowsSlowest is set if Rate is one at which no partition falls behind, and not the sum of all partitions' rates.
 	FollowsSlowest bool
 }

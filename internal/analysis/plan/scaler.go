@@ -4,10 +4,10 @@ package plan
 // Autoscaling"). In each period it may double the instances or add scalerMinStep, and it keeps the
 // highest number that it wanted within ScalerWindow.
 const (
-	ScalerPeriod    = 15.0 // seconds
-	ScalerWindow    = 300.0
-	ScalerTolerance = 0.1
-	scalerMinStep   = 4
+	ScalerPeriod    = 15.0  // seconds
+	ScalerWindow    = 300.0 // seconds
+	ScalerTolerance = 0.1   // it does not scale while the metric is within this share of its target
+	scalerMinStep   = 4     // instances
 )
 
 // MostInstancesAfter returns the most instances that the autoscaler sets one period later.

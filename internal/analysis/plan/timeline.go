@@ -28,7 +28,7 @@ type Moment struct {
 	Current       *State  `json:"current,omitempty"` // with the built-in workers as they are, if the plan changes them
 }
 
-// State has the highest values of an interval.
+// State has the highest backlog and age of an interval, and the instances of its last sample.
 type State struct {
 	Instances     int     `json:"instances"`
 	Backlog       float64 `json:"backlog_messages"`
@@ -38,7 +38,8 @@ type State struct {
 // TimelineMoments is the resolution of a timeline.
 const TimelineMoments = 240
 
-// HighestStates returns the highest values of samples, which are step seconds apart, in intervals of width seconds.
+// HighestStates divides a simulation into TimelineMoments intervals of width seconds, and returns the State of each. A
+// sample stands for the step seconds before it, and counts for every interval that this time overlaps.
 func HighestStates(samples []sim.Step, step, width float64, read func(sim.Step) (instances int, backlog float64)) []State {
 	states := make([]State, TimelineMoments)
 	for _, sample := range samples {

@@ -50,6 +50,7 @@ func countArrivals(arrivals []time.Duration, span time.Duration, tolerance float
 		for counted < len(arrivals) && arrivals[counted] < now {
 			counted++
 		}
+		// The open step starts at t.End(). If its mean rate no longer fits, it is closed before this second.
 		if rate := (float64(counted) - t.Messages()) / (now.Seconds() - t.End()); rate < lowest || rate > highest {
 			t.stepStarts = append(t.stepStarts, now.Seconds()-1)
 			t.messagesBefore = append(t.messagesBefore, float64(before))
@@ -78,7 +79,7 @@ func (t Traffic) IsConstant() bool { return len(t.stepStarts) == 2 }
 // FinalRate returns the rate of the last step.
 func (t Traffic) FinalRate() float64 { return t.rateOf(len(t.stepStarts) - 2) }
 
-// Add appends a step.
+// Add appends a step of length seconds, at a rate in messages per second.
 func (t *Traffic) Add(rate, length float64) {
 	if len(t.stepStarts) == 0 {
 		t.stepStarts = []float64{0}

@@ -5,19 +5,22 @@ import (
 	"slices"
 )
 
-// This file calculates the backlog of traffic as a fluid. All times are in seconds.
+// This file calculates backlogs without simulating single messages: they are a fluid, which leaves a FIFO queue at a
+// fixed rate. Throughout the file, capacity is that rate in messages per second, outage is the length of the outage,
+// and last is the latest time at which it may start. All times are in seconds.
 
-// OutageStarts returns each start time at which an outage may do the most harm. See worstMoments.
+// OutageStarts returns the start times at which an outage may do the most harm, for the caller to simulate.
 func (t Traffic) OutageStarts(capacity, outage, last float64, hasShortBursts, hasRetries bool) []float64 {
-	moments := t.worstMoments(capacity, outage, last)
-	if t.End()/fluidSteps > outage/minStepsInOutage {
-		moments = append(moments, t.worstMomentsNearby(t.largestOutageStart(capacity, outage, last), capacity, outage, last)...)
+	moments := t.worstOutageStarts(capacity, outage, last)
+	if t.End()/fluidSteps > outage/minStepsInOutage { // the steps are too coarse, so also search a shorter part
+		moments = append(moments, t.worstOutageStartsNear(t.largestOutageStart(capacity, outage, last), capacity, outage, last)...)
 	}
 	backlog := t.BacklogAt(capacity)
-	if hasShortBursts { // worstMoments is too coarse for them
+	if hasShortBursts { // worstOutageStarts is too coarse for them
 		moments = append(moments, min(last, backlog.LargestAt))
 	}
-	// A message may wait in the backlog, fail in the outage, and then wait in the backlog again.
+	// A message may wait in the backlog, fail in the outage, and then wait in the backlog again. So try outages
+	// centred on each quarter mark of the build-up, one at the peak, and one when half of that backlog is handled.
 	if hasRetries && backlog.Largest > 0 {
 		const parts = 4
 		for i := 1.0; i <= parts; i++ {
@@ -30,8 +33,8 @@ func (t Traffic) OutageStarts(capacity, outage, last float64, hasShortBursts, ha
 
 // Resolution of the search for the worst moment.
 const (
-	fluidSteps   = 2000
-	fluidMoments = 250
+	fluidSteps   = 2000 // equal time steps into which the traffic is divided
+	fluidMoments = 250  // evenly spaced starts of the outage that are tried
 	// With fewer steps in the outage, the spare capacity in the rest of a step hides its backlog.
 	minStepsInOutage = 4
 )
@@ -50,24 +53,22 @@ func (t Traffic) largestOutageStart(capacity, outage, last float64) (moment floa
 	return moment
 }
 
-// worstMomentsNearby is worstMoments for only the time around the backlog of an outage at a moment.
-func (t Traffic) worstMomentsNearby(moment, capacity, outage, last float64) []float64 {
+// worstOutageStartsNear applies worstOutageStarts to a part of the traffic, which gives finer steps. The part is the
+// time for which an outage at moment has a backlog, with as much time again on either side.
+func (t Traffic) worstOutageStartsNear(moment, capacity, outage, last float64) []float64 {
 	from, to := t.BacklogAround(capacity, moment, outage)
 	margin := to - from
 	from = max(0, from-margin)
-	moments := t.Cut(from, to+margin).worstMoments(capacity, outage, min(last, to)-from)
+	moments := t.Cut(from, to+margin).worstOutageStarts(capacity, outage, min(last, to)-from)
 	for i := range moments {
 		moments[i] += from
 	}
 	return moments
 }
 
-// worstMoments returns the start times, no later than last, at which an outage does the most harm.
-// The first gives the largest total wait. A second is added if another start gives a clearly older
-// message. All times are in seconds.
-//
-// It treats the messages as a fluid that leaves a FIFO queue at the given capacity.
-func (t Traffic) worstMoments(capacity, outage, last float64) []float64 {
+// worstOutageStarts returns one or two start times at which an outage does the most harm. The first gives the largest
+// total wait. A second is added if another start gives a clearly older message.
+func (t Traffic) worstOutageStarts(capacity, outage, last float64) []float64 {
 	step := t.End() / fluidSteps
 	arrived := make([]float64, fluidSteps+1)
 	for i := range arrived {
@@ -106,8 +107,8 @@ type outageHarm struct {
 	waits      float64 // sum of the waiting messages over all steps so far
 }
 
-// advance adds a step in which up to handled messages leave the queue. arrived has the number of
-// messages before each step, and ends with that after this one.
+// advance adds a step in which up to handled messages leave the queue. arrived has the cumulative number of messages
+// at each step boundary, up to the end of this step.
 func (h *outageHarm) advance(arrived []float64, handled float64) {
 	now := len(arrived) - 1
 	h.done = min(arrived[now], h.done+handled)
@@ -118,7 +119,7 @@ func (h *outageHarm) advance(arrived []float64, handled float64) {
 	h.waits = h.waits + arrived[now] - h.done
 }
 
-// candidateOutageStarts returns the start times that worstMoments tries: evenly spaced ones, the
+// candidateOutageStarts returns the start times that worstOutageStarts tries: evenly spaced ones, the
 // start of each step if there are few steps, and the step at which the most messages would arrive
 // during the outage.
 func (t Traffic) candidateOutageStarts(outage, last float64) (times []float64) {
@@ -161,6 +162,8 @@ func (t Traffic) BacklogAt(capacity float64) (b Backlog) {
 // BacklogAround returns when the queue was last empty before a moment, and when it is next empty, if an outage
 // begins at that moment. The outage may be 0.
 func (t Traffic) BacklogAround(capacity, moment, outage float64) (from, to float64) {
+	// excess is the messages that have arrived, less those that could have been handled. The queue was last empty
+	// where excess was lowest, and the backlog is its rise since then.
 	excess := func(at float64) float64 { return t.Before(at) - capacity*at }
 	from = moment
 	for _, start := range t.stepStarts[:stepOf(t.stepStarts, moment)+1] {

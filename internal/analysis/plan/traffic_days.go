@@ -6,14 +6,14 @@ import (
 	"slices"
 )
 
-// This file shortens long traffic, because a simulation has a fixed number of samples, and takes at
-// most 104 days. A backlog depends on the most messages that arrive within each length of time, so the
-// days that hold those stand for all. All times are in seconds.
+// This file shortens long traffic, because a simulation has a fixed number of samples, and covers at most 104 days.
+// The largest backlog comes from the busiest window of some length: a minute, an hour or a week, depending on the
+// capacity. So it is enough to keep the days that hold the busiest window of each length. All times are in seconds.
 
 const (
 	// maxWholeTraffic is the longest traffic that is simulated as it is.
 	maxWholeTraffic = 32 * Day
-	// maxHardDays leaves room for the drain after them.
+	// maxHardDays is the most days that are kept. It leaves the simulation time for the drain.
 	maxHardDays = 64
 	// longestWindow is the longest backlog that the choice of days considers.
 	longestWindow = 7 * Day
@@ -32,7 +32,8 @@ func (t Traffic) HardestDays() (hardest *Traffic, numbers []int, err error) {
 	days := int(math.Ceil(t.End() / Day.Seconds()))
 	split := t.joinDays(slices.Repeat([]bool{true}, days)) // now no step lasts beyond its day
 	chosen := make([]bool, days)
-	// The peak comes first, so that no margin applies to it. Long windows then cover many shorter ones.
+	// The shortest window, which is the peak, comes first, so that hardDayMargin cannot exclude it. The other lengths
+	// follow from long to short, since the days of a long window often hold the shorter ones too.
 	shortest := split.ShortestStep()
 	split.chooseBusiestWindow(shortest, chosen)
 	for length := longestWindow.Seconds(); length > shortest; length /= windowRatio {
@@ -51,15 +52,15 @@ func (t Traffic) HardestDays() (hardest *Traffic, numbers []int, err error) {
 	return &joined, numbers, nil
 }
 
-// chooseBusiestWindow chooses the days of the window that has the most messages, among those of one length
-// that end with a step, unless the days chosen so far have nearly as many.
+// chooseBusiestWindow slides a window of the given length over the ends of the steps, and marks in chosen the days of
+// the window with the most messages. It marks none if the chosen days already hold a window that is nearly as busy.
 func (t Traffic) chooseBusiestWindow(length float64, chosen []bool) {
 	starts := t.stepStarts
 	before := t.messagesBefore
 	dayOf := func(step int) int { return int(starts[step] / Day.Seconds()) }
 	var most, mostInChosen float64
-	var busiestDays []bool // part of chosen
-	first := 0
+	var busiestDays []bool // a subslice of chosen, so that setting it marks the days
+	first := 0             // the step in which the window starts
 	for end := 1; end < len(starts); end++ {
 		from := max(0, starts[end]-length)
 		for starts[first+1] <= from {

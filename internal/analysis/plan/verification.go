@@ -28,7 +28,7 @@ type Comparison struct {
 }
 
 // Deviation returns the prediction's signed error relative to the measured value. ok is false if
-// either value is missing.
+// either value is missing, or the measured one is 0.
 func (c Comparison) Deviation() (share float64, ok bool) {
 	if c.Predicted == nil || c.Measured == nil || *c.Measured == 0 {
 		return 0, false
@@ -38,21 +38,19 @@ func (c Comparison) Deviation() (share float64, ok bool) {
 
 // Cells returns name, predicted value, measured value and error as text.
 func (c Comparison) Cells() []string {
-	cells := []string{cmp.Or(result.NameOf(c.Path), c.Name), "-", "-", "-"}
-	for i, x := range []*float64{c.Predicted, c.Measured} {
-		if x != nil {
-			cells[1+i] = result.ValueText(c.Path, *x)
-		}
-	}
+	deviation := "-"
 	if share, ok := c.Deviation(); ok {
-		cells[3] = fmt.Sprintf("%+.0f %%", 100*share)
+		deviation = fmt.Sprintf("%+.0f %%", 100*share)
 	}
-	return cells
+	return []string{cmp.Or(result.NameOf(c.Path), c.Name), c.valueText(c.Predicted), c.valueText(c.Measured), deviation}
 }
 
-func (c Comparison) predictedText() string { return c.Cells()[1] }
-
-func (c Comparison) measuredText() string { return c.Cells()[2] }
+func (c Comparison) valueText(x *float64) string {
+	if x == nil {
+		return "-"
+	}
+	return result.ValueText(c.Path, *x)
+}
 
 // Verifiable reports whether the plan recommends settings that a run can confirm.
 func (p *Plan) Verifiable() bool {

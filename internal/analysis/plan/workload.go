@@ -35,7 +35,7 @@ func WorkloadOf(req *Request) *Workload {
 		}
 	case req.Peak == 0:
 		w.Traffic = ConstantTraffic(req.Rate, time.Minute)
-	default:
+	default: // a short lead-in at the normal rate, and then the peak
 		w.Traffic.Add(req.Rate, max(time.Minute, req.PeakFor/8).Seconds())
 		w.Traffic.Add(req.Peak, req.PeakFor.Seconds())
 	}
@@ -70,7 +70,8 @@ func recordingLength(s float64) string {
 	return RoundText(s)
 }
 
-// DrainSeconds returns how long after the traffic a backlog can last, with an outage of some seconds.
+// DrainSeconds returns how long a backlog can outlast the traffic, if an outage of the given seconds hits the peak
+// rate. capacity is in messages per second.
 func (w *Workload) DrainSeconds(capacity, outage float64) float64 {
 	const minSpareShare = 0.01 // with less, the drain is too long to simulate
 	spare := max(capacity-w.RateAfter, minSpareShare*w.RateAfter)

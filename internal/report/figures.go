@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"math"
 
+	"spillway/internal/analysis/format"
 	"spillway/internal/result"
 )
 

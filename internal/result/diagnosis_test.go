@@ -88,7 +88,7 @@ func TestProblems_duplicatesAfterAPurgeBlameTheRetention(t *testing.T) {
 	r := &Result{Verdict: Fail, Messages: Messages{DuplicateEffects: 2}, Findings: []Finding{
 		{Severity: Error, Code: CodeDuplicateEffects}, {Severity: Info, Code: CodeForgotten, What: "the inbox had purged 9 claims"},
 	}}
-	want := []Problem{{What: "2 messages were applied twice", Why: "the inbox had purged 9 claims", Fix: "raise inbox.retention.keep above the age of the latest duplicate"}}
+	want := []Problem{{"2 messages were applied twice", "the inbox had purged 9 claims", "raise inbox.retention.keep above the age of the latest duplicate"}}
 	if got := r.Problems(); !slices.Equal(got, want) {
 		t.Errorf("got %q, want %q", got, want)
 	}

@@ -67,7 +67,7 @@ func (r *Result) ParkedText(problems []Problem) string {
 	if n := r.Production().Parked; n != nil {
 		production = extrapolatedText(*n, r.Messages.Parked) + " in production"
 	}
-	if len(problems) > 0 && problems[0].explainsParking {
+	if len(problems) > 0 && strings.HasPrefix(problems[0].Why, parked.Why) {
 		return production
 	}
 	if loop, found := r.Finding(CodeRequeueLoop); found && loop.Fix == parked.Fix { // the diagnosis is shown too

@@ -8,11 +8,7 @@ import (
 
 // Problem is one reason that a run did not pass, for a reader. Its parts are clauses without a full
 // stop, and are untrusted text. Why and Fix are "" if they are not known.
-type Problem struct {
-	What, Why, Fix string
-
-	explainsParking bool // Why and Fix are those of ParkedProblem
-}
+type Problem struct{ What, Why, Fix string }
 
 // violation describes a broken guarantee. Its finding lists message ids, which a Problem omits.
 type violation struct {
@@ -64,12 +60,12 @@ func (r *Result) Problems() []Problem {
 		switch {
 		case f.Severity != Error, f.Code == CodeThreshold, f.IsHostIssue() && hostShown, isViolation && r.diagnosed(v.diagnoses), r.countsOnlyDiagnosed(f):
 		case IsDiagnosis(f.Code):
-			diagnoses = append(diagnoses, Problem{What: f.What, Why: f.Why, Fix: f.Remedy()})
+			diagnoses = append(diagnoses, Problem{f.What, f.Why, f.Remedy()})
 		case isViolation && v.count > 0:
-			others = append(others, Problem{What: messagesWere(v.count) + " " + v.what, Why: v.why, Fix: v.fix})
+			others = append(others, Problem{messagesWere(v.count) + " " + v.what, v.why, v.fix})
 		case f.IsHostIssue():
 			hostShown = true
-			others = append(others, Problem{What: "timings and rates cannot be trusted", Why: r.Noise(), Fix: r.Advice()})
+			others = append(others, Problem{"timings and rates cannot be trusted", r.Noise(), r.Advice()})
 		default:
 			others = append(others, r.problemOf(f))
 		}
@@ -109,10 +105,10 @@ func (r *Result) problemOf(f Finding) Problem {
 	case f.Code == CodeAccount: // it lists the places that could not be read
 		return Problem{What: f.Message()}
 	case f.Check == CheckQueued:
-		return Problem{What: messagesWere(m.QueuedAtEnd) + " still queued at the end, more than expect.queued allows", Why: m.WhereQueued()}
+		return Problem{messagesWere(m.QueuedAtEnd) + " still queued at the end, more than expect.queued allows", m.WhereQueued(), ""}
 	case f.Check == "expect.parked":
 		parked := r.ParkedProblem()
-		return Problem{What: f.Headline(), Why: Joined("; ", parked.Why, m.WhereParked()), Fix: parked.Fix, explainsParking: true}
+		return Problem{f.Headline(), Joined("; ", parked.Why, m.WhereParked()), parked.Fix}
 	default:
 		return Problem{What: f.Headline(), Fix: f.Remedy()}
 	}
@@ -133,7 +129,6 @@ func (r *Result) missedThresholds() (all []Problem) {
 		var p Problem
 		if strings.HasPrefix(t.Expression, "messages.parked") && !strings.Contains(t.Expression, ">") {
 			p = r.ParkedProblem()
-			p.explainsParking = true
 		}
 		p.What = "threshold " + t.Expression + " was missed: " + cmp.Or(t.Text(), NotMeasured)
 		all = append(all, p)

@@ -91,10 +91,13 @@ func (a *Answer) ShownMetrics() []MetricAnswer {
 	})
 }
 
-// JudgedMetrics returns ShownMetrics. If the runs cannot be compared, the metrics have their values,
-// but no outcomes or limits.
+// JudgedMetrics returns ShownMetrics. If the runs cannot be compared, it returns all metrics with
+// their values, but without outcomes or limits.
 func (a *Answer) JudgedMetrics() []MetricAnswer {
-	return a.withdrawOutcomesIfIncomparable(a.ShownMetrics())
+	if a.isComparable() {
+		return a.ShownMetrics()
+	}
+	return a.withdrawOutcomesIfIncomparable(slices.Clone(a.Metrics))
 }
 
 func (a *Answer) withdrawOutcomesIfIncomparable(metrics []MetricAnswer) []MetricAnswer {

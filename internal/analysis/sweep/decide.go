@@ -25,8 +25,16 @@ type Final struct {
 	Warnings []string       `json:"warnings"`
 	Tie      *Tie           `json:"tie"` // null unless the final found no difference
 
-	equivalent bool                // every difference is shown to be within tolerance
-	comparison *compare.Comparison // nil in a report that was read
+	equivalent   bool                // every difference is shown to be within tolerance
+	comparison   *compare.Comparison // nil in a report that was read
+	mainWarnings []string            // the Warnings that a screen shows; nil in a report that was read
+}
+
+func (f *Final) warn(topic compare.Topic, text string) {
+	f.Warnings = append(f.Warnings, text)
+	if topic == compare.OfResults {
+		f.mainWarnings = append(f.mainWarnings, text)
+	}
 }
 
 // Contested returns the objectives that can decide the final: the one that separates the finalists
@@ -53,16 +61,16 @@ func (r *Report) Decide(c *compare.Comparison) {
 		P:        1,
 		Broken:   len(c.Broken) > 0,
 		Missed:   []int{},
-		Warnings: append([]string{}, c.Warnings...),
+		Warnings: c.Warnings.TextsWithout(compare.OfTooFewRuns), // that advice applies only to the compare command
+
+		mainWarnings: c.Warnings.Main(),
 	}
-	// The advice in the warning about too few runs applies only to the compare command.
-	final.Warnings = slices.DeleteFunc(final.Warnings, func(warning string) bool { return warning == c.TooFewRunsText() })
 	r.Choice.Final = final
 	cells := r.Choice.finalists()
 	for i, side := range []compare.Side{c.A, c.B} {
 		if missed := countFailed(side.Runs); missed > 0 {
 			final.Missed = append(final.Missed, cells[i])
-			final.Warnings = append(final.Warnings, fmt.Sprintf("%s failed the profile's checks in %d of %d runs", side.Name, missed, len(side.Runs)))
+			final.warn(compare.OfResults, fmt.Sprintf("%s failed the profile's checks in %d of %d runs", side.Name, missed, len(side.Runs)))
 		}
 	}
 	if len(c.Rows) == 0 {
@@ -79,7 +87,7 @@ func (r *Report) Decide(c *compare.Comparison) {
 		final.Tie = r.findTie(c)
 	}
 	if final.Verdict == compare.Undecided && final.Tie == nil && final.Pairs < stats.MinPairs(1) {
-		final.Warnings = append(final.Warnings, fmt.Sprintf("Too few pairs to detect a small difference or a tie: use --pairs %d or more.", stats.MinPairs(1)))
+		final.warn(compare.OfResults, fmt.Sprintf("Too few pairs to detect a small difference or a tie: use --pairs %d or more.", stats.MinPairs(1)))
 	}
 	final.Ratio = stats.Interval{
 		Low:  bounded(row.Ratio.Low),
@@ -88,7 +96,7 @@ func (r *Report) Decide(c *compare.Comparison) {
 	}
 	r.Choice.By = r.Objectives.indexOf(row.Metric)
 	if row.NoData != "" {
-		final.Warnings = append(final.Warnings, row.Metric.Path+": "+row.NoData)
+		final.warn(row.Metric.Topic(), row.Metric.Path+": "+row.NoData)
 	}
 }
 

@@ -205,7 +205,7 @@ func (a Answer) Unchecked() []string {
 func (a Answer) MainNotes() (out []string) {
 	r := a.report
 	if c := r.Choice; c != nil && c.Final != nil {
-		out = compare.MainWarnings(c.Final.Warnings)
+		out = slices.Clone(c.Final.mainWarnings)
 	}
 	seen := map[string]bool{string(result.Fail) + ": " + a.commonFailure(): true} // it is in the headline
 	order := r.Ranked()

@@ -61,7 +61,7 @@ func (r *Report) acceptedClause() string {
 
 // Limits returns the end of the headline, which says what the verdict does not cover. It may be "".
 func (r *Report) Limits() (text string) {
-	if r.mayBeMerged() {
+	if r.Status.mayBeMerged() {
 		text = result.NotChecked(slices.Concat(r.passedUndecided(), r.Unchecked(), r.undecidedMetrics()))
 		text = r.removedTablesClause() + r.knownDefectsClause() + text + r.editedRulesClause()
 	}
@@ -72,7 +72,7 @@ func (r *Report) Limits() (text string) {
 }
 
 // mayBeMerged reports whether the status lets a change through, at least with --undecided pass.
-func (r *Report) mayBeMerged() bool { return r.Status == Pass || r.Status == Undecided }
+func (s Status) mayBeMerged() bool { return s == Pass || s == Undecided }
 
 // knownDefectsClause returns a clause with the drills that both sides fail, or "".
 func (r *Report) knownDefectsClause() string {
@@ -106,7 +106,7 @@ func (r *Report) editedRulesClause() string {
 
 // Unchecked returns the names of the checks that runs of the candidate could not make.
 func (r *Report) Unchecked() (names []string) {
-	for _, c := range r.unknownChecks() {
+	for _, c := range unmadeChecks(r.Checks) {
 		names = append(names, c.Name)
 	}
 	return names
@@ -229,7 +229,7 @@ func (r *Report) Certainty() string {
 		if r.CanStop() && len(r.AcceptedFor) == 0 && !slices.ContainsFunc(r.Checks, func(c Check) bool { return !c.Conclusive }) {
 			return fmt.Sprintf("high after %s; a regression beyond the limits has at most a %.0f %% chance of such a result", sample, 100*passRisk)
 		}
-		return fmt.Sprintf("based on the medians of %s; run-to-run noise is up to %s", sample, format.Magnitude(r.maxTimingNoise()))
+		return fmt.Sprintf("based on the medians of %s; run-to-run noise is up to %s", sample, format.Magnitude(maxTimingNoise(r.Checks)))
 	default:
 		return ""
 	}
@@ -251,8 +251,8 @@ func (r *Report) failureEvidence(sample string) string {
 }
 
 // maxTimingNoise returns the largest noise among the timed metrics.
-func (r *Report) maxTimingNoise() (noise float64) {
-	for _, c := range r.Checks {
+func maxTimingNoise(checks []Check) (noise float64) {
+	for _, c := range checks {
 		if c.Row != nil && !c.Row.Metric.Counted && !c.IsTailMetric {
 			noise = max(noise, c.Row.Noise)
 		}

@@ -147,11 +147,11 @@ func (r *Report) NewDiagnoses() (out []string) {
 // It gives a reason only where the name does not imply one.
 func (r *Report) NotJudged() []string {
 	var names, explained []string
-	for _, c := range r.unknownChecks() {
+	for _, c := range unmadeChecks(r.Checks) {
 		switch {
 		case c.IsDrill(), c.isValue(), c.Name == checkCapacity:
 			explained = append(explained, c.Name+" ("+c.Reason+")")
-		case !r.mayBeMerged():
+		case !r.Status.mayBeMerged():
 			names = append(names, c.Name)
 		}
 	}
@@ -161,7 +161,7 @@ func (r *Report) NotJudged() []string {
 // NotJudgedInFull returns all that the verdict does not cover, each with its reason.
 func (r *Report) NotJudgedInFull() []string {
 	var checks, drills []string
-	for _, c := range r.unknownChecks() {
+	for _, c := range unmadeChecks(r.Checks) {
 		if c.IsDrill() {
 			drills = append(drills, c.Name+" ("+c.Reason+")")
 		} else {
@@ -174,9 +174,9 @@ func (r *Report) NotJudgedInFull() []string {
 	return slices.Concat(checks, drills, r.metricsNotJudged())
 }
 
-// unknownChecks returns the checks other than metrics that runs of the candidate could not make.
-func (r *Report) unknownChecks() []Check {
-	return slices.DeleteFunc(slices.Clone(r.Checks), func(c Check) bool { return c.Status != Unknown || c.Row != nil })
+// unmadeChecks returns the checks other than metrics that runs of the candidate could not make.
+func unmadeChecks(checks []Check) []Check {
+	return slices.DeleteFunc(slices.Clone(checks), func(c Check) bool { return c.Status != Unknown || c.Row != nil })
 }
 
 func (r *Report) metricsNotJudged() (out []string) {

@@ -17,7 +17,7 @@ func TestAdviseBaseFlag(t *testing.T) {
 	p := &profile.Profile{Service: profile.UserService{Command: []string{"service"}}}
 	for path, want := range map[string]int{"service.command": 1, "setup.sql": 1, "service.env.PREFETCH": 0} {
 		if got := adviseBaseFlag([]compare.Difference{{Path: path}}, p); len(got) != want {
-			t.Errorf("%s: %q, want %d", path, got, want)
+			t.Errorf("%s: %v, want %d", path, got, want)
 		}
 	}
 }

@@ -111,7 +111,8 @@ func (c *Command) read(ctx context.Context, attempts int) (p printed, err error)
 	}
 	p = c.parse(output)
 	if p.other > 0 && p.keys == 0 {
-		return p, completion.Permanent(errors.New(c.otherText(&p).Message()))
+		why := c.otherText(&p).Message()
+		return p, completion.Permanent(errors.New(why))
 	}
 	return p, nil
 }

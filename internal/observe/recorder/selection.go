@@ -42,8 +42,8 @@ type selection struct {
 	listed   []account.Exception // in sequence order
 }
 
-// selectMessages lists at most limit messages: the first of each problem, so that a large backlog
-// cannot displace a few lost ones.
+// selectMessages lists at most limit messages: the earliest ones of each problem, in equal shares, so
+// that a large backlog cannot displace a few lost ones.
 func selectMessages(exceptions iter.Seq[account.Exception], limit int64) *selection {
 	s := &selection{}
 	var byWorst perProblem

@@ -111,7 +111,7 @@ func (d *Dependency) process(r *http.Request, body []byte) (status int, hasEffec
 	case d.outage.active.Load():
 		d.countRefusal(r, body, time.Now())
 		return http.StatusServiceUnavailable, false
-	case d.find.Load() == nil:
+	case d.find.Load() == nil: // Watch has not been called yet
 		return http.StatusOK, true
 	default:
 		return d.remote.Process()

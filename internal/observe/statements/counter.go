@@ -50,7 +50,7 @@ type Counter struct {
 	measures                int // calls of Measure
 	measuring               sync.WaitGroup
 
-	readyTables, stoppedTables map[uint32]postgres.Table // nil if they were not read
+	tablesAtStart, tablesAtExit map[uint32]postgres.Table // nil if they were not read
 }
 
 // interval has the readings at the start and the end of a phase.
@@ -78,7 +78,7 @@ func Open(ctx context.Context, cfg Config) *Counter {
 		c.statements, c.unread = cfg.DB.OpenStatements(opening)
 	}
 	c.setUpCalls = c.callsByRole(ctx)
-	c.readyTables = c.readTables(ctx)
+	c.tablesAtStart = c.readTables(ctx)
 	c.ready = c.read(ctx)
 	return c
 }
@@ -179,11 +179,11 @@ const (
 
 // Finish implements lifecycle.Part. The sessions report the rest of their times and scans as they end.
 func (c *Counter) Finish(ctx context.Context) {
-	if c.underLoad() && c.readyTables == nil {
+	if c.underLoad() && c.tablesAtStart == nil {
 		return
 	}
 	c.awaitExit(ctx)
-	c.stoppedTables = c.readTables(ctx)
+	c.tablesAtExit = c.readTables(ctx)
 }
 
 func (c *Counter) awaitExit(ctx context.Context) {

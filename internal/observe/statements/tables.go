@@ -13,7 +13,8 @@ import (
 // This file counts the scans of tables. Sessions report them late, so they are counted until the service
 // has exited, and with the warm-up.
 
-// readTables returns nil if the tables are not counted, or cannot be read.
+// readTables returns the statistics of the tables, by OID. It returns nil if Config.Idle does not ask for
+// them, or if they cannot be read.
 func (c *Counter) readTables(ctx context.Context) map[uint32]postgres.Table {
 	if !c.cfg.Idle || c.statements == nil {
 		return nil
@@ -26,12 +27,12 @@ func (c *Counter) readTables(ctx context.Context) map[uint32]postgres.Table {
 
 // tables returns the tables that were scanned or changed their size, or nil if that is unknown.
 func (c *Counter) tables() []result.Table {
-	if c.readyTables == nil || c.stoppedTables == nil || c.stopped.err != nil { // a crash resets the statements and the scans
+	if c.tablesAtStart == nil || c.tablesAtExit == nil || c.stopped.err != nil { // a crash resets the statements and the scans
 		return nil
 	}
 	byName := map[string]result.Table{}
-	for oid, now := range c.stoppedTables {
-		was := c.readyTables[oid]
+	for oid, now := range c.tablesAtExit {
+		was := c.tablesAtStart[oid]
 		if now.SeqScans < was.SeqScans { // the counters were reset
 			return nil
 		}

@@ -44,7 +44,7 @@ func (c *Client) pushBatch(ctx context.Context, batch []Sample, p *Pushed) error
 	case batch[0].at == batch[len(batch)-1].at:
 		p.Skipped += len(batch)
 	default:
-		for moment := range batches(slices.Values(batch), 1) {
+		for moment := range batches(slices.Values(batch), 1) { // the smallest batch has all samples of one timestamp
 			if err := c.pushBatch(ctx, moment, p); err != nil {
 				return err
 			}

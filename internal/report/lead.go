@@ -14,7 +14,7 @@ const (
 	maxLeadFaults   = 3
 )
 
-// Lead is what a reader must know of a run, each fact once. Its texts are untrusted.
+// Lead is a result.Answer and the main figures, as pages and Markdown show them. Its texts are untrusted.
 type Lead struct {
 	Headline string `json:"headline"` // the first problem, or else what happened to the messages
 	Problems []Note `json:"problems"` // cause and fix of the first problem, then the other problems
@@ -40,9 +40,9 @@ func (l *noteList) add(label, clause string) {
 
 // LeadOf returns the lead of a run.
 func LeadOf(r *result.Result) Lead {
-	problems := r.Problems()
-	l := problemsLead(r, problems)
-	l.Notes = slices.Concat(serviceNotes(r), speedNotes(r), faultNotes(r), recoveryNotes(r), retryNotes(r, problems), checkNotes(r))
+	a := r.Answer()
+	l := problemsLead(r, a.Problems)
+	l.Notes = slices.Concat(serviceNotes(a), speedNotes(r), faultNotes(r), retryNotes(r, a), checkNotes(r, a))
 	return l
 }
 
@@ -75,13 +75,14 @@ func leadOfProblems(problems []result.Problem, limit int) Lead {
 }
 
 // serviceNotes quotes the logged errors, and says what happened to messages that had no effect.
-func serviceNotes(r *result.Result) []Note {
+func serviceNotes(a *result.Answer) []Note {
 	var notes noteList
-	for _, quote := range r.ErrorsToShow() {
+	for _, quote := range a.Errors {
 		notes.add("Error", quote)
 	}
-	first, _ := r.FirstMessages()
-	notes.add("First messages", first.Message())
+	if a.Setup != nil {
+		notes.add("First messages", a.Setup.Message())
+	}
 	return notes
 }
 
@@ -113,30 +114,25 @@ func faultNotes(r *result.Result) (notes []Note) {
 	return notes
 }
 
-// recoveryNotes says how to measure a recovery that outlasted the load.
-func recoveryNotes(r *result.Result) []Note {
+// retryNotes says how to measure the recovery, why valid messages were parked, and what a shortened
+// run stands for.
+func retryNotes(r *result.Result, a *result.Answer) []Note {
 	var notes noteList
-	notes.add("Recovery", r.RecoveryAdvice())
-	return notes
-}
-
-// retryNotes says why valid messages were parked, and what a shortened run stands for.
-func retryNotes(r *result.Result, problems []result.Problem) []Note {
-	var notes noteList
-	notes.add("Parked", r.ParkedText(problems))
+	notes.add("Recovery", a.Recovery)
+	notes.add("Parked", a.Parked)
 	age := ""
 	if x := r.Production().OldestAge; x != nil {
 		age = "the oldest age stands for " + result.DurationText(*x)
 	}
 	notes.add("Time scale", result.Joined("; ", r.TimeScaleText(), age))
-	for _, text := range r.UnscaledTimers() {
+	for _, text := range a.Timers {
 		notes.add("Timer", text)
 	}
 	return notes
 }
 
 // checkNotes says which thresholds the verdict covers, and what was not checked.
-func checkNotes(r *result.Result) []Note {
+func checkNotes(r *result.Result, a *result.Answer) []Note {
 	var notes noteList
 	if r.Interrupted() {
 		notes.add("Interrupted", "the verdict covers only the part of the run before that")
@@ -153,10 +149,7 @@ func checkNotes(r *result.Result) []Note {
 	if !r.Known("messages.lost") && r.Checks.Named(result.CheckLoss).Name == "" { // a result without checks
 		notes.add("Not checked", "it is unknown whether messages were lost")
 	}
-	unknown := slices.DeleteFunc(r.Checks.With(result.CheckUnknown), func(c result.Check) bool { // an unknown threshold is among the problems
-		return slices.ContainsFunc(r.Thresholds, func(t result.ThresholdOutcome) bool { return t.Expression == c.Name })
-	})
-	for _, text := range unknown.Reasons() {
+	for _, text := range a.Unchecked {
 		notes.add("Not checked", text)
 	}
 	return notes

@@ -3,6 +3,9 @@
 // rows that both show. None of them runs or judges anything: every statement about a run comes from
 // its result.json.
 //
+// The formats of a command render one model: result.Answer, drill.Answer, gate.Answer, sweep.Answer,
+// search.Report or plan.Plan. The model chooses the cause, and leaves out repetitions.
+//
 // All strings in a result are untrusted: names, labels and error texts come from profiles, brokers
 // and command lines. HTML is written only by html/template, and the page's Content-Security-Policy
 // allows no script but its own.

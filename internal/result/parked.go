@@ -59,21 +59,21 @@ func (r *Result) ParkedProblem() Problem {
 	return Problem{What: strings.Replace(messagesWere(valid), " ", " valid ", 1) + " parked", Why: why, Fix: Joined("; ", slices.Compact(fixes)...)}
 }
 
-// ParkedText gives the cause and the fix of ParkedProblem, unless the first of the problems has them, and
-// the number in production.
-func (r *Result) ParkedText(problems []Problem) string {
+// ParkedText gives the cause and the fix of ParkedProblem, and the number in production.
+func (r *Result) ParkedText() string {
 	parked := r.ParkedProblem()
-	production := ""
-	if n := r.Production().Parked; n != nil {
-		production = extrapolatedText(*n, r.Messages.Parked) + " in production"
-	}
-	if len(problems) > 0 && strings.HasPrefix(problems[0].Why, parked.Why) {
-		return production
-	}
 	if loop, found := r.Finding(CodeRequeueLoop); found && loop.Fix == parked.Fix { // the diagnosis is shown too
-		return Joined("; ", parked.Why, production)
+		parked.Fix = ""
 	}
-	return Joined("; ", parked.Why, production, parked.Fix)
+	return Joined("; ", parked.Why, r.parkedInProductionText(), parked.Fix)
+}
+
+// parkedInProductionText says how many parked messages a shortened run stands for, or is "".
+func (r *Result) parkedInProductionText() string {
+	if n := r.Production().Parked; n != nil {
+		return extrapolatedText(*n, r.Messages.Parked) + " in production"
+	}
+	return ""
 }
 
 // extrapolatedText formats a number that was extrapolated from a count. Where chance moves that count by more than 15 %, it

@@ -10,6 +10,27 @@ import (
 // stop, and are untrusted text. Why and Fix are "" if they are not known.
 type Problem struct{ What, Why, Fix string }
 
+// topic marks a problem that gives a part of the Answer itself, so that the answer does not repeat it.
+type topic int
+
+const (
+	topicOther    topic = iota
+	topicParking        // it has the cause and the fix of ParkedProblem
+	topicRecovery       // its fix is RecoveryFix
+)
+
+type topicProblem struct {
+	Problem
+	topic topic
+}
+
+func withoutTopics(all []topicProblem) (problems []Problem) {
+	for _, p := range all {
+		problems = append(problems, p.Problem)
+	}
+	return problems
+}
+
 // violation describes a broken guarantee. Its finding lists message ids, which a Problem omits.
 type violation struct {
 	count     int64
@@ -52,22 +73,27 @@ func (r *Result) violations() map[string]violation {
 
 // Problems returns the reasons for a verdict other than a pass, most important first. A diagnosis
 // replaces the violation that it explains, and all interference by the machine is one problem.
-func (r *Result) Problems() []Problem {
-	var diagnoses, others []Problem
+func (r *Result) Problems() []Problem { return withoutTopics(r.rankedProblems()) }
+
+func (r *Result) rankedProblems() []topicProblem {
+	var diagnoses, others []topicProblem
 	hostShown := false
 	for _, f := range r.Findings {
-		v, isViolation := r.violations()[f.Code]
+		if f.Severity != Error || f.Code == CodeThreshold {
+			continue
+		}
+		isExplained := r.diagnosed(r.violations()[f.Code].diagnoses) || r.countsOnlyDiagnosed(f)
 		switch {
-		case f.Severity != Error, f.Code == CodeThreshold, f.IsHostIssue() && hostShown, isViolation && r.diagnosed(v.diagnoses), r.countsOnlyDiagnosed(f):
+		case isExplained, f.IsHostIssue() && hostShown:
 		case IsDiagnosis(f.Code):
-			diagnoses = append(diagnoses, Problem{f.What, f.Why, f.Remedy()})
-		case isViolation && v.count > 0:
-			others = append(others, Problem{messagesWere(v.count) + " " + v.what, v.why, v.fix})
-		case f.IsHostIssue():
-			hostShown = true
-			others = append(others, Problem{"timings and rates cannot be trusted", r.Noise(), r.Advice()})
+			diagnoses = append(diagnoses, topicProblem{Problem{f.What, f.Why, f.Remedy()}, topicOther})
+		case f.Check == "expect.parked":
+			parked := r.ParkedProblem()
+			why := Joined("; ", parked.Why, r.Messages.WhereParked())
+			others = append(others, topicProblem{Problem{f.Headline(), why, parked.Fix}, topicParking})
 		default:
-			others = append(others, r.problemOf(f))
+			hostShown = hostShown || f.IsHostIssue()
+			others = append(others, topicProblem{r.problemOf(f), topicOther})
 		}
 	}
 	others = append(others, r.missedThresholds()...)
@@ -101,20 +127,21 @@ func (r *Result) countsOnlyDiagnosed(f Finding) bool {
 // problemOf returns the problem of an error that is no diagnosis.
 func (r *Result) problemOf(f Finding) Problem {
 	m := &r.Messages
-	switch {
+	switch v := r.violations()[f.Code]; {
+	case v.count > 0:
+		return Problem{messagesWere(v.count) + " " + v.what, v.why, v.fix}
+	case f.IsHostIssue():
+		return Problem{"timings and rates cannot be trusted", r.Noise(), r.Advice()}
 	case f.Code == CodeAccount: // it lists the places that could not be read
 		return Problem{What: f.Message()}
 	case f.Check == CheckQueued:
 		return Problem{messagesWere(m.QueuedAtEnd) + " still queued at the end, more than expect.queued allows", m.WhereQueued(), ""}
-	case f.Check == "expect.parked":
-		parked := r.ParkedProblem()
-		return Problem{f.Headline(), Joined("; ", parked.Why, m.WhereParked()), parked.Fix}
 	default:
 		return Problem{What: f.Headline(), Fix: f.Remedy()}
 	}
 }
 
-func (r *Result) missedThresholds() (all []Problem) {
+func (r *Result) missedThresholds() (all []topicProblem) {
 	if _, decides := r.FindingMessage(CodeThreshold); !decides || r.Verdict == Pass {
 		return nil
 	}
@@ -126,15 +153,16 @@ func (r *Result) missedThresholds() (all []Problem) {
 		if t.OK || t.Undecided {
 			continue
 		}
-		var p Problem
+		var p topicProblem
 		if strings.HasPrefix(t.Expression, "messages.parked") && !strings.Contains(t.Expression, ">") {
-			p = r.ParkedProblem()
+			p = topicProblem{r.ParkedProblem(), topicParking}
 		}
 		p.What = "threshold " + t.Expression + " was missed: " + cmp.Or(t.Text(), NotMeasured)
 		all = append(all, p)
 	}
 	if undecided > 0 { // the checks name them
-		all = append(all, Problem{What: "the load ended before the recovery, which leaves " + Plural(undecided, "threshold") + " undecided", Fix: r.RecoveryFix()})
+		what := "the load ended before the recovery, which leaves " + Plural(undecided, "threshold") + " undecided"
+		all = append(all, topicProblem{Problem{What: what, Fix: r.RecoveryFix()}, topicRecovery})
 	}
 	return all
 }

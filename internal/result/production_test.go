@@ -2,6 +2,7 @@ package result
 
 import (
 	"encoding/json"
+	"strings"
 	"testing"
 )
 
@@ -82,10 +83,20 @@ func TestParkedProblem(t *testing.T) {
 		if got := r.ParkedProblem().Text(); got != row.want {
 			t.Errorf("got  %s\nwant %s", got, row.want)
 		}
+		why := r.ParkedProblem().Why
+		if got := r.Answer().Parked; !strings.HasPrefix(got, why) {
+			t.Errorf("without a problem, the answer lacks the cause: %q", got)
+		}
 		r.Verdict, r.Findings = Fail, []Finding{{Severity: Error, Code: CodeThreshold}}
 		r.Thresholds = []ThresholdOutcome{{Expression: "messages.parked==0", Observed: Number(43)}}
 		if got := r.Problems()[0].Text(); got != row.want {
 			t.Errorf("a missed threshold has %q", got)
+		}
+		for _, f := range []Finding{r.Findings[0], {Severity: Error, Code: CodeExpectation, Check: "expect.parked"}} {
+			r.Findings = []Finding{f}
+			if a := r.Answer(); strings.Count(a.Problems[0].Why+a.Parked, why) != 1 {
+				t.Errorf("%s: want the cause once, got %+v", f.Code, a)
+			}
 		}
 		if r.Messages.ParkedValid = new(int64(0)); r.ParkedProblem() != (Problem{}) {
 			t.Errorf("poison has the problem %+v", r.ParkedProblem())

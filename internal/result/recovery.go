@@ -67,14 +67,6 @@ func (r *Result) RecoveryFix() string {
 	return ""
 }
 
-// RecoveryAdvice is RecoveryFix, unless that is the fix of the run's first problem.
-func (r *Result) RecoveryAdvice() string {
-	if problems := r.Problems(); len(problems) > 0 && problems[0].Fix == r.RecoveryFix() {
-		return ""
-	}
-	return r.RecoveryFix()
-}
-
 // IsRecoveryPath reports whether a path names the recovery time or the outcome of a storm.
 func IsRecoveryPath(path string) bool {
 	return strings.HasSuffix(path, "storm.recovery_seconds") || strings.HasSuffix(path, "storm.outcome")

@@ -185,7 +185,7 @@ func TestMistakes_requeueLoopNeedsNoHigherLimit(t *testing.T) {
 	if fix := res.ParkedProblem().Fix; res.Verdict != result.Pass || fix != "retry after a delay: --set topology.strategy=ttl-tiers" {
 		t.Errorf("%s, with the fix %q", res.Verdict, fix)
 	}
-	if text := res.ParkedText(nil); !strings.HasSuffix(text, "before retry.attempts 10") {
+	if text := res.ParkedText(); !strings.HasSuffix(text, "before retry.attempts 10") {
 		t.Errorf("%q repeats the fix of the diagnosis", text)
 	}
 	if loops := concluded(t, "requeue-loop", "", nil).Checks.Named(result.CheckLoops); loops.Status != result.CheckFail {

@@ -1,6 +1,7 @@
 package validate_test
 
 import (
+	"strings"
 	"testing"
 
 	"spillway/internal/profile"
@@ -54,6 +55,9 @@ func TestCheck_recoveryThatOutlastedTheLoad(t *testing.T) {
 		}
 		if got := res.Problems(); len(got) != 1 || got[0] != want {
 			t.Errorf("problems %q, want %q", got, want)
+		}
+		if a := res.Answer(); a.Recovery != "" || strings.Contains(strings.Join(a.Unchecked, ""), "recovery") {
+			t.Errorf("the answer repeats its problem: %+v", a)
 		}
 	}
 }

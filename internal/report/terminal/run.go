@@ -19,10 +19,10 @@ const (
 // RunScreen returns what a run prints: its verdict, and only the figures that apply to it.
 func RunScreen(r *result.Result) Screen {
 	p := profile.Recorded(r.Profile)
-	problems := r.Problems()
-	s := Screen{Verdict: r.Verdict.Word(), Headline: runHeadline(r, problems)}
-	s.Fields = slices.Concat(problemFields(r, problems), caveatFields(r, problems), uncheckedFields(r),
-		figureFields(r, p), limitFields(r), warningFields(r), []Field{machineField(r)})
+	a := r.Answer()
+	s := Screen{Verdict: r.Verdict.Word(), Headline: runHeadline(r, a.Problems)}
+	s.Fields = slices.Concat(problemFields(a), caveatFields(r, a),
+		figureFields(r, a, p), limitFields(r), warningFields(r, a), []Field{machineField(r)})
 	if r.Dir != "" {
 		s.Links = []Field{{Label: "Details", Text: "spillway report " + profile.ShellPath(r.Dir)}, {Label: "Report", Text: reportPath(r)}}
 	}
@@ -70,10 +70,10 @@ func runHeadline(r *result.Result, problems []result.Problem) string {
 
 // problemFields explains the problem in the headline, quotes the errors that the service logged,
 // and names the other problems. If no message took effect, it advises on the set-up instead.
-func problemFields(r *result.Result, problems []result.Problem) (fields []Field) {
+func problemFields(a *result.Answer) (fields []Field) {
 	var first result.Problem
 	var others []string
-	for i, p := range problems {
+	for i, p := range a.Problems {
 		if i == 0 {
 			first = p
 		} else {
@@ -89,36 +89,25 @@ func problemFields(r *result.Result, problems []result.Problem) (fields []Field)
 		}) // it may end with the fix
 	}
 	fields = append(fields, Field{Label: "Why", Text: first.Why, Lines: 3})
-	for _, quote := range r.ErrorsToShow() {
+	for _, quote := range a.Errors {
 		fields = append(fields, Field{Label: "Error", Text: quote, Lines: 3, Whole: true})
 	}
-	if setup, found := r.FirstMessages(); found {
-		fields = append(fields, Field{Label: "Set-up", Text: setup.Headline(), Lines: 3, Whole: true})
-		first.Fix = setup.Remedy()
+	if a.Setup != nil {
+		fields = append(fields, Field{Label: "Set-up", Text: a.Setup.Headline(), Lines: 3, Whole: true})
+		first.Fix = a.Setup.Remedy()
 	}
 	return append(append(fields, fixField(first.Fix)), numberedFields("Also", others, 2, false)...)
 }
 
-// caveatFields says why valid messages were parked, which policies did not apply, and which timers
-// a shortened run has left as they are.
-func caveatFields(r *result.Result, problems []result.Problem) []Field {
+// caveatFields says why valid messages were parked, which policies did not apply, which timers a
+// shortened run has left as they are, and how to make the checks that the headline names.
+func caveatFields(r *result.Result, a *result.Answer) []Field {
 	bypassed, _ := r.FindingMessage(result.CodeRowSecurityBypassed)
-	fields := []Field{{
-		Label: "Parked",
-		Text:  r.ParkedText(problems),
-		Lines: 3,
-		Whole: true,
-	}, {Label: "Policies", Text: bypassed, Lines: 3, Whole: true}}
-	return append(fields, numberedFields("Time scale", r.UnscaledTimers(), 3, true)...)
-}
-
-// uncheckedFields says how to make the checks that the headline names. An unknown threshold is among
-// the problems.
-func uncheckedFields(r *result.Result) []Field {
-	unknown := slices.DeleteFunc(r.Checks.With(result.CheckUnknown), func(c result.Check) bool {
-		return c.Evidence == result.NotMeasured || r.Threshold(c.Name).Undecided
-	})
-	return numberedFields("Not checked", unknown.Reasons(), 2, true)
+	fields := []Field{
+		{Label: "Parked", Text: a.Parked, Lines: 3, Whole: true},
+		{Label: "Policies", Text: bypassed, Lines: 3, Whole: true},
+	}
+	return slices.Concat(fields, numberedFields("Time scale", a.Timers, 3, true), numberedFields("Not checked", a.Unchecked, 2, true))
 }
 
 // limitFields names the bottleneck and its remedy. If there was no bottleneck, it says so only for
@@ -148,15 +137,15 @@ func limitFields(r *result.Result) []Field {
 }
 
 // warningFields lists the warnings that no other field covers.
-func warningFields(r *result.Result) []Field {
+func warningFields(r *result.Result, a *result.Answer) []Field {
 	covered := []string{
 		result.CodeFellBehind, result.CodeInterrupted, result.CodeEffectsNotChecked, result.CodeMetastable,
 		result.CodeUnscaledTimer, result.CodeLoggedError, result.CodeRowSecurityBypassed,
 	}
-	first, _ := r.FirstMessages()
 	var texts []string
 	for _, f := range r.Findings {
-		if f.Severity == result.Warning && !f.IsHostIssue() && !slices.Contains(covered, f.Code) && f != first {
+		isSetup := a.Setup != nil && f == *a.Setup
+		if f.Severity == result.Warning && !f.IsHostIssue() && !slices.Contains(covered, f.Code) && !isSetup {
 			texts = append(texts, f.Message())
 		}
 	}

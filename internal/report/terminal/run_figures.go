@@ -11,7 +11,7 @@ import (
 )
 
 // figureFields returns the load, the account, the four measures, and what the faults did.
-func figureFields(r *result.Result, p *profile.Profile) []Field {
+func figureFields(r *result.Result, a *result.Answer, p *profile.Profile) []Field {
 	timing := func(label, text string) Field {
 		if hasNoisyTimings(r) && text != result.NotMeasured && text != "" {
 			text += " *" // machineField explains it
@@ -45,7 +45,7 @@ func figureFields(r *result.Result, p *profile.Profile) []Field {
 		timing("Retry storm", retries),
 		timing("Backlog", backlogText(r.Backlog)),
 		{Label: "Per message", Text: perMessageText(r), Lines: 1},
-	}, faultFields(r), []Field{{Label: "Thresholds", Text: thresholdsText(r)}})
+	}, faultFields(r, a), []Field{{Label: "Thresholds", Text: thresholdsText(r)}})
 }
 
 // withStatistic returns a measure with its statistic, such as "p99 144 ms".
@@ -251,7 +251,7 @@ func perMessageText(r *result.Result) string {
 }
 
 // faultFields describes the worst faults, and says how many there were.
-func faultFields(r *result.Result) []Field {
+func faultFields(r *result.Result, a *result.Answer) []Field {
 	faults := r.FaultsWorstFirst()
 	if len(faults) == 0 {
 		return nil
@@ -261,7 +261,7 @@ func faultFields(r *result.Result) []Field {
 		worst.Lines = 2
 	}
 	worst.Whole = faults[0].Storm.LoadEndedFirst() // the estimate comes last
-	measure := Field{Label: "Recovery", Text: r.RecoveryAdvice(), Lines: 1, Whole: true}
+	measure := Field{Label: "Recovery", Text: a.Recovery, Lines: 1, Whole: true}
 	if len(faults) == 1 {
 		return []Field{worst, measure}
 	}

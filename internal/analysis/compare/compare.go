@@ -1,12 +1,3 @@
-// Package compare compares two sets of runs: the change in each metric, its confidence interval,
-// and its statistical significance. It reads results; callers supply the function that performs a
-// run.
-//
-// Invariants:
-//   - An invalid or interrupted run is excluded, with a warning.
-//   - A run that broke a guarantee is always reported.
-//   - A metric that some run lacks is not compared, nor is a time whose end point differs between runs.
-//   - A difference that is not significant is reported as undecided, never as equal.
 package compare
 
 import (
@@ -32,18 +23,18 @@ var (
 // Options configures a comparison.
 type Options struct {
 	Metrics    []Metric
-	OmitAbsent bool // omit metrics that no run has, instead of adding a row without data
-	Paired     bool // the k-th runs of both sides ran back to back
-	Measures   MeasureUse
+	OmitAbsent bool       // omit metrics that no run has, instead of adding a row without data
+	Paired     bool       // the k-th runs of both sides ran back to back
+	Measures   MeasureUse // whether to also show or test a run's headline metrics, such as the oldest age
 }
 
-// Comparison compares side B with side A. A side is the set of runs of one variant.
+// Comparison compares side B with side A.
 type Comparison struct {
 	A, B         Side             // the runs that were used
 	AllA, AllB   []*result.Result // all runs, including the excluded ones
 	Broken       []Breach
 	Paired       bool
-	Measures     []Row        // see MeasureUse
+	Measures     []Row        // of the headline metrics; see Options.Measures
 	Rows         []Row        // of Options.Metrics
 	Absent       []string     // metrics omitted because no run has them
 	Settings     []Difference // differences between the profiles
@@ -51,7 +42,7 @@ type Comparison struct {
 	Warnings     Warnings
 
 	usedPairs      []int // 0-based indices of the pairs that were used
-	measuresTested bool
+	measuresTested bool  // Measures are tested for significance, not just shown
 }
 
 // Breach is a run that broke a guarantee. It may have been excluded because the other run of its
@@ -98,7 +89,9 @@ func (r Row) Change() Change {
 		return More
 	case direction == Neither:
 		return Less
-	case more == (direction == MoreIsBetter):
+	case direction == MoreIsBetter && more:
+		return Better
+	case direction == LessIsBetter && !more:
 		return Better
 	default:
 		return Worse
@@ -128,7 +121,7 @@ func (r Row) MeanBounds(riskBelow, riskAbove float64) (low, high float64) {
 		return 0, math.Inf(1)
 	}
 	low, high = stats.MeanBounds(logs, riskBelow, riskAbove)
-	if low == high && low != 0 {
+	if low == high && low != 0 { // the ratios are all equal, but not 1, whose logarithm is 0
 		return 0, math.Inf(1)
 	}
 	return math.Exp(low), math.Exp(high)
@@ -142,7 +135,8 @@ func Of(a, b Side, o Options) (*Comparison, error) {
 		Settings: SettingDifferences(a.Runs, b.Runs), Environments: environmentDifferences(a.Runs, b.Runs),
 	}
 	c.recordBroken()
-	if busy := c.Busy(); busy.Invalid > 0 && busy.Noisy > 0 {
+	// Warn if other work on the machine has invalidated a run.
+	if busy := c.Busy(); busy.Invalid > 0 && busy.Noisy > 0 { // Notes is empty without a noisy run
 		c.Warnings.Addf(OfBusyMachine, "%s", busy.Notes()[0])
 	}
 	if err := checkDistinctRuns(a, b); err != nil {
@@ -251,7 +245,7 @@ func (c *Comparison) CheckUsable() error {
 		}
 		return fmt.Errorf("%s %w", s.Name, ErrNoUsableRuns)
 	}
-	if len(c.A.Runs) == 0 {
+	if len(c.A.Runs) == 0 { // both sides have valid runs, but never in the same pair
 		return fmt.Errorf("%s %w in a pair with a valid run of %s", c.A.Name, ErrNoUsableRuns, c.B.Name)
 	}
 	return nil

@@ -41,7 +41,8 @@ const absent = "nothing"
 // default is unknown. Referenced files are compared by content.
 func SettingDifferences(a, b []*result.Result) []Difference {
 	differs := func(r *result.Result) bool { return !sameProfile(r, a[0]) }
-	if len(a) > 0 && len(b) > 0 && !slices.ContainsFunc(a, differs) && !slices.ContainsFunc(b, differs) {
+	bothHaveRuns := len(a) > 0 && len(b) > 0
+	if bothHaveRuns && !slices.ContainsFunc(a, differs) && !slices.ContainsFunc(b, differs) {
 		return nil // the common case, which needs no parsing
 	}
 	settingsA, unknownA := settingsOf(a)
@@ -69,8 +70,8 @@ func settingsOf(runs []*result.Result) (settings, unknown pathValues) {
 	return settings, unknown
 }
 
-// sameProfile reports whether two runs have byte-identical profiles and files, which is the common
-// case.
+// sameProfile reports whether two runs have byte-identical profiles and files. Run.Replays has the checksums of the
+// files that the profile refers to.
 func sameProfile(a, b *result.Result) bool {
 	return bytes.Equal(a.Profile, b.Profile) && slices.Equal(a.Run.Replays, b.Run.Replays)
 }
@@ -82,7 +83,7 @@ func nameByContent(settings map[string]any, files []result.Replay) {
 		sums[f.File] = "sha256:" + f.SHA256
 	}
 	load, _ := settings["load"].(map[string]any)
-	for _, section := range []any{load["shape"], settings["message"], settings["setup"]} {
+	for _, section := range []any{load["shape"], settings["message"], settings["setup"]} { // those that name such files
 		replaceStrings(section, sums)
 	}
 }
@@ -132,11 +133,13 @@ func environmentDifferences(a, b []*result.Result) []Difference {
 	out := differingPaths(intersectPaths(envA, envB), intersectPaths(envB, envA), "host.steal_ratio", "host.fsync_seconds")
 	isNegligible := func(d Difference) bool { return d.Path == pathMemory && similarMemory(a, b) }
 	out = slices.DeleteFunc(out, isNegligible)
-	if i := slices.IndexFunc(out, func(d Difference) bool { return d.Path == pathProduct }); i >= 0 { // versions of different products are not comparable
+	// The versions of different brokers are not comparable, so one difference names each product with its version.
+	if i := slices.IndexFunc(out, func(d Difference) bool { return d.Path == pathProduct }); i >= 0 {
 		out[i] = Difference{Path: pathProduct, A: brokersText(a), B: brokersText(b)}
 		out = slices.DeleteFunc(out, func(d Difference) bool { return d.Path == pathBrokerVersion })
 	}
-	// Two sides that both mix runs from several machines look equal, but must be reported too.
+	// Two sides that both mix runs from several machines look equal ("host.cpus: 2 or 4" on each), but must be
+	// reported too.
 	for _, path := range slices.Sorted(maps.Keys(envA)) {
 		d := Difference{Path: path, A: envA.textAt(path), B: envB.textAt(path)}
 		bothAreMixed := d.A == d.B && len(envA[path]) > 1
@@ -181,6 +184,7 @@ func environmentOf(runs []*result.Result) pathValues {
 			out.addLeaves(pathProcessors, n)
 		}
 	}
+	// Drop the values that a run could not find out, so that they do not count as differences.
 	for path, found := range out {
 		out[path] = slices.DeleteFunc(found, func(v string) bool {
 			isUnknownMemory := path == pathMemory && v == "0"
@@ -210,7 +214,7 @@ func similarMemory(a, b []*result.Result) bool {
 }
 
 // OtherMachine reports whether the difference implies different machines. Kernel and server
-// versions do not, since updates change them.
+// versions do not, since updates change them. "colocated" says whether the servers ran on spillway's machine.
 func (d Difference) OtherMachine() bool {
 	return slices.Contains([]string{"host.os", "host.cpus", pathMemory, pathProcessors, "colocated"}, d.Path)
 }
@@ -219,10 +223,11 @@ func (d Difference) OtherMachine() bool {
 // set in the profile.
 func (d Difference) OtherBroker() bool { return d.Path == pathProduct || d.Path == "broker" }
 
-// pathValues maps each path to its distinct values in several documents.
+// pathValues maps each path to its distinct values in the runs of a side, such as "host.cpus" to "2" and "4".
 type pathValues map[string][]string
 
-// addLeaves records the leaves of node. A list counts as one leaf, because its items have no names.
+// addLeaves records the leaves of node, which is the decoded JSON at path ("" for the root).
+// A list counts as one leaf, because its items have no names.
 func (v pathValues) addLeaves(path string, node any) {
 	if branches, ok := node.(map[string]any); ok {
 		for name, below := range branches {

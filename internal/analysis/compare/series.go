@@ -42,8 +42,8 @@ type Series struct {
 	Progress func(step Step, done int, left time.Duration)
 	// Expected is the estimated duration of a run, used until one has been timed.
 	Expected time.Duration
-	// Counts is true if the runs are for a gate that sets gate.Gate.Counts. The series does not use
-	// it; it is for the code that provides Run.
+	// Counts tells the code that provides Run that a gate will judge the service's work per message, such as its SQL
+	// statements; see gate.Gate.Counts. The series itself does not read it.
 	Counts bool
 	// Run performs one run in dir and returns its result.
 	Run func(ctx context.Context, step Step, dir string) (*result.Result, error)
@@ -93,17 +93,17 @@ func (s *Series) Loop() (Loop, error) {
 	}
 	loopStart := time.Now()
 	done := 0
-	// The loads are not known here, so the whole time of a run counts as overhead. Stored runs do
-	// not count.
+	// Overheads averages how much longer runs take than their load. With a load of 0, that is their whole duration.
+	const noLoad = 0
 	var took series.Overheads
 	run := func(ctx context.Context, step Step) (*result.Result, error) {
 		defer func() { done++ }()
 		dir := filepath.Join(s.SideDir(step.Side), fmt.Sprintf("%02d", step.Pair))
-		return ReadOrRun(ctx, dir, "", func(ctx context.Context, dir string) (*result.Result, error) {
+		return ReadOrRun(ctx, dir, noObjective, func(ctx context.Context, dir string) (*result.Result, error) {
 			s.reportProgress(step, done, took.Mean(s.Expected), time.Since(loopStart))
 			start := time.Now()
 			r, err := s.Run(ctx, step, dir)
-			took.Add(0, time.Since(start))
+			took.Add(noLoad, time.Since(start))
 			return r, err
 		})
 	}
@@ -118,7 +118,7 @@ func (s *Series) reportProgress(step Step, done int, perRun, elapsed time.Durati
 	}
 	left := perRun * time.Duration(2*s.Pairs-done)
 	if s.Budget > 0 {
-		left = min(left, max(perRun, s.Budget-elapsed))
+		left = min(left, max(perRun, s.Budget-elapsed)) // the run that is starting will finish, even beyond the budget
 	}
 	s.Progress(step, done, left)
 }
@@ -156,10 +156,15 @@ func shouldGiveUp(attempts int, r *result.Result) bool {
 	return attempts >= maxAttempts
 }
 
+// noObjective makes ReadOrRun reuse only the runs that had their full load.
+const noObjective = ""
+
 // ReadOrRun returns the stored result in dir if it is valid. Otherwise it performs the run, and
 // repeats it while it is invalid, up to the limits above. A run that broke a guarantee is never
-// repeated, even if it is also invalid. A stored run whose load was ended early (see
-// result.Shortened) is reused only if objective is the one that it was certain to miss.
+// repeated, even if it is also invalid.
+//
+// objective is the goal that the caller will judge the run by. A load may be ended early once it is certain to miss
+// that goal. Such a shortened run says nothing about any other goal, so it is reused only for the same objective.
 func ReadOrRun(ctx context.Context, dir, objective string, run func(ctx context.Context, dir string) (*result.Result, error)) (r *result.Result, err error) {
 	if r, err := stored.Read(dir); err == nil {
 		fitsObjective := r.Run.Shortened == nil || r.Run.Shortened.Objective == objective
@@ -172,8 +177,11 @@ func ReadOrRun(ctx context.Context, dir, objective string, run func(ctx context.
 		if ctx.Err() != nil {
 			return nil, context.Cause(ctx)
 		}
-		if r, err = run(ctx, dir); err != nil || r.Measured() || r.BrokeGuarantee() || shouldGiveUp(attempt, r) {
+		if r, err = run(ctx, dir); err != nil {
 			return r, err
+		}
+		if r.Measured() || r.BrokeGuarantee() || shouldGiveUp(attempt, r) {
+			return r, nil
 		}
 	}
 }

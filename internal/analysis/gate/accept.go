@@ -15,25 +15,25 @@ import (
 // isSlowdown reports whether a check is about time or cost, rather than about what became of the
 // messages.
 func (c *Check) isSlowdown() bool {
-	if c.Row != nil {
-		return isSpeed(c.Name) || costPaths.MatchString(c.Name)
+	if c.isMetric() {
+		return isSpeed(c.Name) || metricOnlyPaths.MatchString(c.Name)
 	}
-	t, err := profile.ParseThreshold(c.Name)
+	t, err := profile.ParseThreshold(c.Name) // the check of a threshold is named by its expression
 	isSpeedThreshold := err == nil && isSpeed(t.Path)
 	return isSpeedThreshold || c.Name == checkCapacity
 }
 
-// isSpeed reports whether a metric is a time, a rate or a service's cost. The rate of parked
+// isSpeed reports whether a metric is a latency, an age, a rate or a cost of a user's service. The rate of parked
 // messages is not, since it measures an outcome.
 func isSpeed(path string) bool {
 	return speedPaths.MatchString(path) && path != "rates.parked_per_second"
 }
 
 var (
-	// speedPaths match the times and costs that a trailer accepts as metrics and as thresholds.
+	// speedPaths match the metrics for which a trailer can accept both a regression and a missed threshold.
 	speedPaths = regexp.MustCompile(`^(latency_seconds\.|stages_seconds\.|oldest_age_seconds\.|rates\.|work\.|service\.cpu_|service\.memory_)`)
-	// costPaths match the costs that a trailer accepts only as metrics. A path in neither is never accepted.
-	costPaths = regexp.MustCompile(strings.Join([]string{
+	// metricOnlyPaths match further metrics, for which it can accept a regression, but never a missed threshold.
+	metricOnlyPaths = regexp.MustCompile(strings.Join([]string{
 		`_seconds(_max)?$`,
 		`^(process|utilization|backlog|retry_storm|faults\.\d+\.storm)\.`,
 		`^inbox\.(applied_per_second|claims_per_second|rows_per_commit|commits_per_message|wal_bytes|dead_tuples)`,
@@ -76,7 +76,7 @@ func (r *Report) acceptedOutcomes() (reasons []string) {
 func (r *Report) HowToAccept() (introduction string, trailers []string) {
 	trailers = r.boundedTrailers()
 	switch {
-	case r.Base == "":
+	case r.Base == "": // only a gate against a git revision reads trailers
 		return "", nil
 	case len(trailers) > 0:
 		return "if this is intended, end a commit message with", trailers
@@ -91,11 +91,14 @@ func (r *Report) HowToAccept() (introduction string, trailers []string) {
 func (r *Report) IgnoredTrailers() []string {
 	ignored := slices.Clone(r.trailers.unreadable)
 	for _, a := range r.trailers.allowances {
-		switch i := slices.IndexFunc(r.Checks, func(c Check) bool { return a.names(c.trailerName()) }); {
-		case i < 0 && a.name == checkCapacity: // the gate ended before it measured the capacity
-		case i < 0:
+		i := slices.IndexFunc(r.Checks, func(c Check) bool { return a.names(c.trailerName()) })
+		namesNoCheck := i < 0
+		switch {
+		case namesNoCheck && a.name == checkCapacity:
+			continue // the trailer is sound, but the gate ended before it measured the capacity
+		case namesNoCheck:
 			ignored = append(ignored, a.withoutEffect("it names no cost, and no outcome or value that has changed"))
-		case r.Checks[i].Row == nil && !a.isRelative:
+		case !r.Checks[i].isMetric() && !a.isRelative:
 			ignored = append(ignored, a.withoutEffect("the bound of an outcome or of the capacity is a percentage"))
 		}
 	}
@@ -109,22 +112,32 @@ func (r *Report) noteTrailers(c *Check) {
 	if d == nil || c.Status == Info {
 		return
 	}
-	reasons := r.trailers.reasons
-	switch a := r.trailers.allowanceFor(d); {
+	allowed := r.trailers.allowanceFor(d) // nil if no AllowTrailer names the difference
+	switch {
 	case c.Status == Accepted:
-		if a.covers(d) {
-			reasons = []string{a.String()}
+		reasons := r.trailers.acceptReasons
+		if allowed.covers(d) { // false for nil
+			reasons = []string{allowed.String()}
 		}
-		if !slices.Contains(r.AcceptedFor, reasons[0]) {
+		isNoted := slices.Contains(r.AcceptedFor, reasons[0]) // they are added together, so the first stands for all
+		if !isNoted {
 			r.AcceptedFor = append(r.AcceptedFor, reasons...)
 		}
-	case a != nil:
-		c.Reason += ", which is more than the trailer's " + boundText(a.bound, a.isRelative)
-		const standardErrors = 2
-		// The excess is within chance, so further pairs with other messages may come within the bound.
-		if c.outcome != nil && c.Status == Fail && c.outcome.shareBound(-standardErrors) <= a.bound {
-			c.Conclusive = false
-		}
+	case allowed != nil:
+		c.noteExcess(allowed)
+	}
+}
+
+// noteExcess adds to a check's reason that it exceeds its allowance. If an outcome does so by no more than chance,
+// the check stays open, since further pairs with other messages may come within the bound.
+func (c *Check) noteExcess(a *allowance) {
+	c.Reason += ", which is more than the trailer's " + boundText(a.bound, a.isRelative)
+	if c.outcome == nil || c.Status != Fail {
+		return
+	}
+	const standardErrors = 2
+	if lowestLikelyShare := c.outcome.shareBound(-standardErrors); lowestLikelyShare <= a.bound {
+		c.Conclusive = false
 	}
 }
 

@@ -16,8 +16,8 @@ import (
 // interim analysis at which the gate may stop; see Report.CanStop.
 const (
 	minPairsToJudge = compare.MinMeanPairs
-	defaultPairs    = 10   // from this many pairs on, the sign test decides
-	minRankPairs    = 8    // with fewer pairs, a metric passes only if its bounds are within the limit
+	defaultPairs    = 10   // from this many pairs on, every pass and failure is final
+	minMedianPairs  = 8    // from this many pairs on, a median within the limit can pass despite wider bounds
 	passRisk        = 0.02 // probability per analysis of passing a regression beyond the limit
 	failRisk        = 0.01 // probability per analysis of failing an unchanged candidate
 )
@@ -32,16 +32,17 @@ func (p Policy) checkMetric(row *compare.Row, metricCount int) Check {
 	}
 	minWaitShare := p.waitAllowance(row)
 	minEffect := max(p.minEffect(row.Metric), minWaitShare)
-	maxNoise := max(p.MaxNoise, minWaitShare/2)
+	maxNoise := max(p.MaxNoise, minWaitShare/2) // noise up to half of minWaitShare does not widen the limit
 	c.Worse = relativeRegression(row)
 	c.Allowed = max(minEffect, 2*row.Noise)
-	noisy := p.inconclusiveStatus(row.Metric, Noisy)
-	unproven := p.inconclusiveStatus(row.Metric, Unknown)
 	low, high := regressionBounds(row, metricCount)
+	// The bounds show a large change after a few pairs. The rank test needs more runs, but works without pairs too.
 	c.Significant = low > 0 || isSignificant(row)
 	c.LimitIsMinWait = minWaitShare > 0 && c.Allowed == minWaitShare
 	tooMuch := c.Worse > c.Allowed
+	becameBimodal := row.ModesB != nil && row.ModesA == nil // only the candidate's runs fall into two groups
 	pairs := len(row.Ratios)
+	isPaired := pairs > 0
 	switch {
 	case tooMuch && c.Significant:
 		c.Status = Fail
@@ -50,18 +51,18 @@ func (p Policy) checkMetric(row *compare.Row, metricCount int) Check {
 	case high < minEffect:
 		c.Conclusive = true // the change is within the limit regardless of noise
 	case row.Noise > maxNoise:
-		c.Status = noisy
+		c.Status = p.inconclusiveStatus(row.Metric, Noisy)
 		c.Reason = fmt.Sprintf("run-to-run noise is %s, above the %s of --max-noise", format.Magnitude(row.Noise), format.Magnitude(maxNoise))
 	case tooMuch:
-		c.Status = unproven
+		c.Status = p.inconclusiveStatus(row.Metric, Unknown)
 		c.Reason = fmt.Sprintf("worse by %s, which is not significant", c.FormatShare(c.Worse))
-	case row.ModesB != nil && row.ModesA == nil && high > c.Allowed:
-		c.Status = noisy
+	case becameBimodal && high > c.Allowed: // the median may hide the worse group
+		c.Status = p.inconclusiveStatus(row.Metric, Noisy)
 		c.Reason = "in the candidate, " + compare.BimodalText(*row.ModesB)
 	case high < c.Allowed:
 		c.Conclusive = true
-	case pairs > 0 && pairs < minRankPairs:
-		c.Status = unproven
+	case isPaired && pairs < minMedianPairs:
+		c.Status = p.inconclusiveStatus(row.Metric, Unknown)
 		c.Reason = fmt.Sprintf("%d pairs cannot show whether it is worse by more than %s", pairs, c.FormatShare(c.Allowed))
 	}
 	return c
@@ -70,7 +71,8 @@ func (p Policy) checkMetric(row *compare.Row, metricCount int) Check {
 // withoutData returns the check of a metric that could not be compared.
 func withoutData(row *compare.Row) Check {
 	c := Check{Name: row.Metric.Path, Row: row, Status: Invalid, Reason: row.NoData}
-	if row.NoData == compare.NoCommonEnd { // latencyEnds decides what follows
+	// Times that end at different points, such as the ack and the commit, get one check for all from latencyEnds.
+	if row.NoData == compare.NoCommonEnd {
 		c.Status = Unknown
 		c.Conclusive = true
 	}
@@ -113,7 +115,7 @@ func (p Policy) waitAllowance(row *compare.Row) float64 {
 // otherwise as a percentage of the baseline's value.
 func (c *Check) FormatShare(share float64) string {
 	switch {
-	case c.scale > 0:
+	case c.isCostOrTail():
 		return result.ValueText(c.Name, share*c.scale)
 	case c.LimitIsMinWait:
 		return result.DurationText(share * c.Row.A)
@@ -125,7 +127,7 @@ func (c *Check) FormatShare(share float64) string {
 // shareOfBaseline converts a result of relativeRegression to a fraction of the baseline's value.
 // For example, a rate that is worse by 1 is lower by 0.5.
 func (c *Check) shareOfBaseline(share float64) float64 {
-	unlimited := math.IsInf(share, 1) && math.IsInf(c.Allowed, 1)
+	unlimited := math.IsInf(share, 1) && math.IsInf(c.Allowed, 1) // an infinite limit must not read as 100 %
 	if !c.Row.Metric.HigherIsBetter() || unlimited {
 		return share
 	}
@@ -142,14 +144,14 @@ func (p Policy) inconclusiveStatus(m compare.Metric, unjudged Status) Status {
 	return Undecided
 }
 
-// isSignificant reports whether the one-sided p-value is below Alpha. Row.P is two-sided.
+// isSignificant reports whether the one-sided p-value of the rank test is below Alpha. Row.P is two-sided.
 func isSignificant(row *compare.Row) bool { return row.P/2 < stats.Alpha }
 
 // regressionBounds returns confidence bounds for the mean regression over the pairs. failRisk is
 // divided among the metrics, since any one of them can fail the gate.
 func regressionBounds(row *compare.Row, metricCount int) (low, high float64) {
 	failRiskPerMetric := failRisk / float64(metricCount)
-	if row.Metric.HigherIsBetter() {
+	if row.Metric.HigherIsBetter() { // the highest ratio is then the lowest regression, so bounds and risks swap
 		low, high = row.MeanBounds(passRisk, failRiskPerMetric)
 		return 1/high - 1, 1/low - 1
 	}
@@ -173,10 +175,12 @@ func (r *Report) CanStop() bool {
 	pairs := len(r.Comparison.A.Runs)
 	isDecided := r.Status == Pass || r.Status == Fail // with too few pairs, it is invalid
 	switch {
-	case r.Status == Broken, r.Comparison.Paired && r.StaysUndecided():
+	case r.Status == Broken:
 		return true
-	case !r.Comparison.Paired || !isDecided:
+	case !r.Comparison.Paired:
 		return false
+	case !isDecided:
+		return r.StaysUndecided()
 	case pairs >= defaultPairs:
 		return true
 	}
@@ -190,6 +194,6 @@ func (r *Report) CanStop() bool {
 }
 
 func (r *Report) mayYetFail(c Check) bool {
-	wouldBeAccepted := len(r.trailers.reasons) > 0 && c.isSlowdown()
+	wouldBeAccepted := len(r.trailers.acceptReasons) > 0 && c.isSlowdown()
 	return !c.Conclusive && !wouldBeAccepted
 }

@@ -42,7 +42,8 @@ func checkComparability(c *compare.Comparison) Check {
 	return Check{Name: checkComparable, Status: Pass, Conclusive: true}
 }
 
-// The problem and the remedy if the broker cannot route the gate's messages to the candidate.
+// Both sides get the messages that the key "message" of the base's profile describes. These are the problem and the
+// remedy if the candidate no longer binds a queue to their route.
 const (
 	Unreached        = "the base's message no longer reaches the candidate"
 	AcceptBothRoutes = "first merge a change that accepts both routes and edits message, and then drop the old route"
@@ -52,10 +53,11 @@ const (
 // baseline.
 func isUnreached(c *compare.Comparison) bool {
 	someReturned := func(r *result.Result) bool { return r.Messages.Returned > 0 }
-	someRouted := func(r *result.Result) bool {
-		return r.Messages.Returned == 0 || r.Messages.Confirmed > 0 || r.Requests != nil
+	allReturned := func(r *result.Result) bool {
+		isConsumer := r.Requests == nil // a producer gets HTTP requests, and publishes its own messages
+		return isConsumer && r.Messages.Returned > 0 && r.Messages.Confirmed == 0
 	}
-	return len(c.AllB) > 0 && !slices.ContainsFunc(c.AllA, someReturned) && !slices.ContainsFunc(c.AllB, someRouted)
+	return len(c.AllB) > 0 && countRuns(c.AllA, someReturned) == 0 && countRuns(c.AllB, allReturned) == len(c.AllB)
 }
 
 // whyIncomparable returns how the sides differ apart from the change, or "" if they do not.
@@ -99,11 +101,15 @@ func WorkloadDifference(settings []compare.Difference) *compare.Difference {
 	return nil
 }
 
-// validityChecks returns a check if runs of the candidate are invalid. The comparison excludes
-// them, but the change may be their cause, and the remaining runs would then flatter it.
+// validityChecks returns a check if the candidate's runs are invalid more often than the baseline's. The comparison
+// excludes them, but the change may be their cause, and the remaining runs would then flatter it. Validity is tested
+// like a threshold, which an invalid run has "missed". A difference that may be chance passes, with a remark.
 func validityChecks(c *compare.Comparison) []Check {
-	counts := thresholdCounts{checkValidity, invalidRuns(c.AllA), invalidRuns(c.AllB)}
-	if !counts.missedMoreOften() || len(c.B.Runs) == 0 {
+	if len(c.B.Runs) == 0 { // checkComparability reports that no valid run is left
+		return nil
+	}
+	counts := thresholdCounts{name: checkValidity, baseline: invalidRuns(c.AllA), candidate: invalidRuns(c.AllB)}
+	if !counts.missedMoreOften() {
 		return nil
 	}
 	check := Check{Name: checkValidity, Status: Pass, Reason: counts.summaryText("invalid")}

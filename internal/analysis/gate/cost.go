@@ -25,6 +25,8 @@ type cost struct {
 	counter *statementCounter // set if the cost is a sum over SQL statements
 }
 
+func (k *cost) sumsStatements() bool { return k.counter != nil }
+
 const (
 	pathDeliveries = "retry_storm.amplification"
 	pathPublishes  = "work.publishes_per_message"
@@ -62,22 +64,25 @@ func (p Policy) checkCost(c *compare.Comparison, judged *cost) Check {
 		return Check{Name: judged.path, Status: Unknown, Reason: row.NoData, Row: row, Conclusive: true}
 	}
 	row := runs.compareBy(m, judged.valueIn)
-	share := max(judged.share, p.MinCountedEffect, minTailEffect)
+	share := max(judged.share, p.MinCountedEffect, minAllowedShare)
 	floor := judged.floor
 	if judged.perRun {
 		floor /= float64(max(1, runs.baseline[0].Messages.Offered))
 	}
-	check := Check{Name: judged.path, Row: &row, Allowed: share, scale: max(row.A, floor/share)}
-	limit := share * check.scale
-	check.Worse = math.Round(1000*stats.Median(pairIncreases(&row))/check.scale) / 1000 // less than 0.1 % is an artefact
+	// The scale makes the floor a share too: in the example, 30 blocks count as 50, of which 20 % are 10.
+	scale := max(row.A, floor/share)
+	limit := share * scale
+	check := Check{Name: judged.path, Row: &row, Allowed: share, scale: scale}
+	check.Worse = math.Round(1000*stats.Median(pairIncreases(&row))/scale) / 1000 // less than 0.1 % is an artefact
 	check.Status = judgeRepeatedIncrease(&row, limit, judged.minPairs)
 	check.Significant = check.Status == Fail
-	check.Conclusive = check.Status != Unknown || check.Worse <= share
+	isDecided := check.Status != Unknown
+	check.Conclusive = isDecided || check.Worse <= share // more pairs are worthwhile only for a median beyond the limit
 	switch {
 	case check.Status == Fail:
 		check.Reason = fmt.Sprintf("%s, up from %s (limit +%s)",
 			result.ValueText(judged.path, row.B), result.ValueText(judged.path, row.A), check.FormatShare(share))
-		judged.explainFailure(&check, runs, limit)
+		judged.attributeFailure(&check, runs, limit)
 	case check.Status == Unknown && len(runs.baseline) < judged.minPairs:
 		check.Reason = tooFewPairs
 	case check.Status == Unknown:
@@ -86,22 +91,29 @@ func (p Policy) checkCost(c *compare.Comparison, judged *cost) Check {
 	return check
 }
 
-// valueIn returns the cost in a run, without the work of timers if that is known.
+// valueIn returns the cost in a run, and whether it is known. From statements and publishes it subtracts the work
+// of timers, so these are known only if the run has also watched the idle service.
 func (k *cost) valueIn(r *result.Result) (float64, bool) {
-	x, ok, _ := r.Lookup(k.path)
+	total, ok, _ := r.Lookup(k.path)
 	switch w := r.Work; {
-	case ok && k.counter != nil:
-		return max(0, x-k.counter.timerPartPerMessage(w)), sawTimers(r)
-	case ok && k.path == pathPublishes && w.IdlePublishesPerSecond != nil:
-		return max(0, x-*w.IdlePublishesPerSecond*w.Seconds/float64(w.Messages)), true
+	case !ok:
+		return total, false
+	case k.sumsStatements():
+		return max(0, total-k.counter.timerPartPerMessage(w)), sawTimers(r)
+	case k.path == pathPublishes:
+		if w.IdlePublishesPerSecond == nil {
+			return total, false
+		}
+		timerPart := *w.IdlePublishesPerSecond * w.Seconds / float64(w.Messages)
+		return max(0, total-timerPart), true
 	default:
-		return x, ok && k.path != pathPublishes // publishes count only if those of timers can be subtracted
+		return total, true
 	}
 }
 
 // whyUnmeasured returns why no pair has the cost.
 func (k *cost) whyUnmeasured(c *compare.Comparison) string {
-	if k.counter == nil {
+	if !k.sumsStatements() {
 		return notMeasured
 	}
 	for _, r := range slices.Concat(c.AllB, c.AllA) {
@@ -115,13 +127,15 @@ func (k *cost) whyUnmeasured(c *compare.Comparison) string {
 	return notMeasured
 }
 
-// explainFailure names the statement behind a failed cost. If the service's timers or its batch
+// attributeFailure names the statement behind a failed cost. If the service's timers or its batch
 // sizes may have caused the increase, it changes the failure to Unknown.
-func (k *cost) explainFailure(check *Check, runs pairedRuns, limit float64) {
+func (k *cost) attributeFailure(check *Check, runs pairedRuns, limit float64) {
 	switch {
-	case k.counter != nil:
+	case k.sumsStatements():
+		// Judge again, without the statements that mostly timers run, or that are rare enough to run once per batch.
 		messageDriven := k.counter.messageDrivenStatements(runs)
-		row := runs.compareBy(check.Row.Metric, func(r *result.Result) (float64, bool) { return k.counter.sumPerMessage(r.Work, messageDriven), true })
+		messageDrivenCost := func(r *result.Result) (float64, bool) { return k.counter.sumPerMessage(r.Work, messageDriven), true }
+		row := runs.compareBy(check.Row.Metric, messageDrivenCost)
 		if judgeRepeatedIncrease(&row, limit, k.minPairs) == Fail {
 			check.Reason = cmp.Or(k.counter.causeText(runs, messageDriven), check.Reason)
 			check.standsAlone = true
@@ -137,7 +151,8 @@ func (k *cost) explainFailure(check *Check, runs pairedRuns, limit float64) {
 
 // minGaps maps a number of pairs to the gap that a failure needs between the baseline's highest run
 // and the candidate's lowest. The gap is a multiple of the spread within a side. With normally
-// distributed noise, chance causes such a gap in at most 1 of 200 gates. From 6 pairs on, any gap is enough.
+// distributed noise, chance causes such a gap in at most 1 of 200 gates. From 6 pairs on, the map yields 0, so any
+// gap is enough. For example, 2.0 and 2.1 statements against 3.0 and 3.1 have a gap of 9 times the spread, and fail.
 var minGaps = map[int]float64{2: 5, 3: 1.5, 4: 0.5, 5: 0.1}
 
 // judgeRepeatedIncrease returns Pass if no pair increased by more than limit, Fail if a larger
@@ -155,7 +170,7 @@ func judgeRepeatedIncrease(row *compare.Row, limit float64, minPairs int) Status
 		return Pass
 	case pairs >= minPairs && slices.Min(increases) > limit && gap > minGaps[pairs]*spread:
 		return Fail
-	case stats.Median(increases) > limit && row.P/2 < tailSignRisk: // the sign test tolerates an outlier
+	case stats.Median(increases) > limit && row.P/2 < signTestRisk: // the one-sided sign test tolerates an outlier
 		return Fail
 	default:
 		return Unknown

@@ -10,9 +10,9 @@ import (
 	"spillway/internal/analysis/stats"
 )
 
-// This file decides a gate with Gate.Counts. The costs and the low latency percentile are reliable
-// even on a busy machine, so they carry the verdict. The other times are judged only as far as
-// their noise allows.
+// This file lets a gate judge a user's service on a busy machine (Gate.Counts). The costs and the low latency
+// percentile are reliable even there, so they carry the verdict. The other times, such as the median and the p99, are
+// judged only as far as their noise allows. Beyond that they get the status Noisy, which does not affect the verdict.
 
 // pathLowLatency is the latency of the fastest messages, which other programs have delayed least. A
 // slower handler raises it as much as it raises the median.
@@ -41,28 +41,36 @@ func (p Policy) withCounts(c *compare.Comparison, checks []Check) []Check {
 	for i := range costs {
 		costChecks = append(costChecks, p.checkCost(c, &costs[i]))
 	}
-	low := p.checkLowLatency(c)
-	if len(low) > 0 && c.Busy().Noisy > 0 {
-		p.confirmFailure(c, &low[0])
+	lowLatency := p.checkLowLatency(c)
+	hasLowLatency := len(lowLatency) > 0
+	if hasLowLatency && wasBusy(c) {
+		p.confirmFailure(c, &lowLatency[0])
 	}
 	// These two default metrics are also costs, whose checks replace theirs.
 	rest := slices.DeleteFunc(checks, func(check Check) bool { return check.Name == pathDeliveries || check.Name == pathWAL })
-	checks = slices.Concat(costChecks, low, rest)
-	for i := len(costChecks); i < len(checks); i++ {
-		check := &checks[i]
+	times := slices.Concat(lowLatency, rest)
+	for i := range times {
+		check := &times[i]
+		isJudged := check.isMetric() && slices.Contains([]Status{Pass, Undecided, Fail}, check.Status)
+		if !isJudged {
+			continue
+		}
 		switch {
-		case check.Row == nil || !slices.Contains([]Status{Pass, Undecided, Fail}, check.Status):
-		case check.Status != Fail && len(c.A.Runs) < minPairsToJudge:
+		case check.Status != Fail && len(c.A.Runs) < minPairsToJudge: // so few pairs can show a failure, but no pass
 			check.Status = Unknown
 			check.Reason = tooFewPairs
 			check.Conclusive = false
-		case len(low) > 0 && check.Name != pathLowLatency:
+		case hasLowLatency && check.Name != pathLowLatency: // the low percentile stands in for a time that is relaxed
 			p.allowForNoise(c, check)
 		}
 	}
-	explainLatencyByStatement(c, checks)
-	return checks
+	all := slices.Concat(costChecks, times)
+	explainLatencyByStatement(c, all)
+	return all
 }
+
+// wasBusy reports whether other work on the machine has disturbed any run.
+func wasBusy(c *compare.Comparison) bool { return c.Busy().Noisy > 0 }
 
 // comparabilityFor is like checkComparability, but does not ask for more valid pairs once a cost or the low
 // percentile has failed, since those need fewer pairs than the other metrics.
@@ -89,7 +97,8 @@ func (p Policy) checkLowLatency(c *compare.Comparison) []Check {
 		return nil // the check of the median latency reports the missing data
 	}
 	row := c.RowOf(metric, baseline, candidate)
-	paired := p.checkMetric(&row, 2) // it shares the risk of a false failure with the median
+	const metricCount = 2 // the low percentile shares the risk of a false failure with the median
+	paired := p.checkMetric(&row, metricCount)
 	if paired.Conclusive || len(baseline) < earlyPairs {
 		return []Check{paired}
 	}
@@ -98,6 +107,9 @@ func (p Policy) checkLowLatency(c *compare.Comparison) []Check {
 
 // checkBestRuns judges the low percentile by the two fastest runs of each side. paired is the inconclusive check
 // of all pairs, which stands if the fastest runs do not decide either.
+//
+// If the baseline's fastest runs take 10 and 11 ms, and the candidate's 14 and 15 ms, the slowdown is at least 27 %
+// (from 11 to 14) and at most 50 % (from 10 to 15). The gap of 3 ms is clear, since a side's runs are 1 ms apart.
 func (p Policy) checkBestRuns(c *compare.Comparison, paired Check) []Check {
 	baseline := slices.Sorted(slices.Values(paired.Row.ValuesA))
 	candidate := slices.Sorted(slices.Values(paired.Row.ValuesB))
@@ -120,15 +132,17 @@ func (p Policy) checkBestRuns(c *compare.Comparison, paired Check) []Check {
 	// Two runs of a side can be fast by luck, for example by being in phase with a poller. So the
 	// pairs must show the slowdown too, and most runs of the baseline, at least three, must beat
 	// every run of the candidate.
-	notByLuck := pairsShowSlowdown(c, &paired, limit) && candidate[0] > baseline[max(2, len(baseline)/2)]
+	mostBaselineRunsAreFaster := baseline[max(2, len(baseline)/2)] < candidate[0]
+	notByLuck := pairsShowSlowdown(c, &paired, limit) && mostBaselineRunsAreFaster
+	coarseLimit := max(coarseEffect, coarseWaits*p.waitAllowance(&best))
 	switch {
 	case minSlowdown > max(limit, minEarlyEffect) && clearGap && notByLuck:
 		check.Status = Fail
 		check.Significant = true
 		check.Reason = check.regressionText()
-	case paired.Status == Fail || check.Worse > limit || maxSlowdown > max(coarseEffect, coarseWaits*p.waitAllowance(&best)):
-		check = paired
-	case maxSlowdown > limit:
+	case paired.Status == Fail || check.Worse > limit || maxSlowdown > coarseLimit: // too doubtful for a pass
+		return []Check{paired}
+	case maxSlowdown > limit: // a pass, but only by the coarse limit
 		check.Allowed = maxSlowdown
 		return []Check{check, notChecked("slowdowns below "+format.Magnitude(maxSlowdown), "the timings are too noisy")}
 	}
@@ -138,7 +152,7 @@ func (p Policy) checkBestRuns(c *compare.Comparison, paired Check) []Check {
 // pairsShowSlowdown reports whether the pairs are worse by more than limit. On a busy machine that must be
 // significant too, once there are enough pairs to fail; with fewer, confirmFailure asks for more.
 func pairsShowSlowdown(c *compare.Comparison, paired *Check, limit float64) bool {
-	needsTest := c.Busy().Noisy > 0 && len(paired.Row.ValuesA) >= minBusyPairs
+	needsTest := wasBusy(c) && len(paired.Row.ValuesA) >= minBusyPairs
 	isCredible := paired.Significant || !needsTest
 	return paired.Worse > limit && isCredible
 }
@@ -150,10 +164,12 @@ const minBusyPairs = 6
 // confirmFailure decides whether the failure of a time stands on a busy machine. It is Noisy if the
 // candidate's best run is as good as the baseline's, and Undecided with fewer than minBusyPairs.
 func (p Policy) confirmFailure(c *compare.Comparison, check *Check) {
+	if check.Status != Fail {
+		return
+	}
 	switch pairs := len(c.A.Runs); {
-	case check.Status != Fail:
 	case p.bestRunsAgree(check):
-		check.markNoisy(pairs, true)
+		check.markNoisy(pairs)
 	case pairs < minBusyPairs:
 		check.Status = Undecided
 		check.Conclusive = false
@@ -164,25 +180,30 @@ func (p Policy) confirmFailure(c *compare.Comparison, check *Check) {
 // allowForNoise marks a time other than the low percentile as Noisy if noise keeps it undecided, or may
 // explain its change.
 func (p Policy) allowForNoise(c *compare.Comparison, check *Check) {
-	busy := c.Busy().Noisy > 0
+	busy := wasBusy(c)
 	exceedsMaxNoise := !check.IsTailMetric && check.Row.Noise > p.MaxNoise
 	pairs := len(c.A.Runs)
 	switch {
 	case check.Status == Pass && check.Conclusive:
+		return
 	case busy && check.Status == Fail:
 		p.confirmFailure(c, check)
 	case busy && p.bestRunsAgree(check):
-		check.markNoisy(pairs, true)
-	case check.Worse > check.Allowed: // it has failed, or needs more pairs
+		check.markNoisy(pairs)
+	case check.Worse > check.Allowed:
+		return // it has failed, or needs more pairs
 	case busy || exceedsMaxNoise:
-		check.markNoisy(pairs, check.IsTailMetric || check.Worse <= coarseEffect)
+		check.markNoisy(pairs)
+		// Noise may have widened the limit beyond coarseEffect, and so large a slowdown deserves more pairs. The limit
+		// of a tail is wide anyway.
+		check.Conclusive = check.IsTailMetric || check.Worse <= coarseEffect
 	}
 }
 
-func (c *Check) markNoisy(pairs int, conclusive bool) {
+func (c *Check) markNoisy(pairs int) {
 	c.Status = Noisy
 	c.Reason = fmt.Sprintf("too noisy in %d pairs", pairs)
-	c.Conclusive = conclusive
+	c.Conclusive = true
 }
 
 // bestRunsAgree reports whether the candidate's best run is within the policy's limit of the

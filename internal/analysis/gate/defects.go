@@ -19,12 +19,15 @@ const checkWorks = "service works"
 // them lost none.
 var unsafeDiagnoses = []string{result.CodeAutoAck, result.CodeAckBeforeCommit, result.CodeAckBeforeConfirm}
 
-// newDiagnoses returns a check for each diagnosis that only the candidate has.
+// newDiagnoses returns a check for each diagnosis that only the candidate has. An unsafe one fails the gate if every
+// run of the candidate has it. Any other is only a note.
 func newDiagnoses(c *compare.Comparison) (checks []Check) {
 	for _, r := range c.AllB {
 		for _, f := range r.Findings {
 			has := func(r *result.Result) bool { return r.HasFinding(f.Code) }
-			if !result.IsDiagnosis(f.Code) || slices.ContainsFunc(c.AllA, has) || slices.ContainsFunc(checks, func(c Check) bool { return c.Name == f.Code }) {
+			isNewDiagnosis := result.IsDiagnosis(f.Code) && !slices.ContainsFunc(c.AllA, has)
+			isReported := slices.ContainsFunc(checks, func(check Check) bool { return check.Name == f.Code })
+			if !isNewDiagnosis || isReported {
 				continue
 			}
 			runsWithIt := countRuns(c.AllB, has)
@@ -53,15 +56,17 @@ const fixChannelErrors = "settle each delivery once, and use only exchanges and 
 // checkChannels returns a check if an error has closed a channel only in runs of the candidate.
 func checkChannels(c *compare.Comparison) []Check {
 	failed := countRuns(c.AllB, func(r *result.Result) bool { return result.OrZero(r.ChannelErrors()) > 0 })
+	// A count of nil means that the run could not observe the channels.
 	mayHaveFailed := func(r *result.Result) bool { return r.ChannelErrors() == nil || *r.ChannelErrors() > 0 }
 	if failed == 0 || slices.ContainsFunc(c.AllA, mayHaveFailed) {
 		return nil
 	}
-	check := Check{Name: "channel errors", difference: provenDefect(), Conclusive: failed >= roundsToProve, standsAlone: true}
+	check := Check{Name: "channel errors", difference: &difference{harm: behaviour, evidence: unrepeated}, standsAlone: true}
 	check.Reason = "an error closed a channel with unsettled deliveries" + onlyInCandidate(failed, c.AllB)
 	check.problem.Fix = fixChannelErrors
-	if !check.Conclusive {
-		check.difference.evidence = unrepeated
+	if failed >= roundsToProve { // as often as the failure of a drill must repeat
+		check.difference.evidence = proven
+		check.Conclusive = true
 	}
 	return []Check{check}
 }
@@ -102,22 +107,23 @@ func (g Gate) checkServiceWorks(c *compare.Comparison) []Check {
 	if !IsUserService(c.AllB) || !allWork(c.AllA) {
 		return nil
 	}
-	check := Check{Name: checkWorks, difference: provenDefect(), standsAlone: true}
+	check := Check{Name: checkWorks, standsAlone: true}
 	runs := c.AllB
 	var example *result.Result
 	switch crashes := countRuns(runs, (*result.Result).Crashed); {
 	case countRuns(runs, completedNothing) == len(runs):
 		example = runs[0]
+		check.difference = provenDefect()
 		check.Conclusive = true
 		check.Reason = "the candidate completed no message"
 	case crashes > 0:
 		example = runs[slices.IndexFunc(runs, (*result.Result).Crashed)]
-		check.Conclusive = crashes > 1
 		check.Reason = "the candidate crashed" + onlyInCandidate(crashes, runs)
-		if 2*crashes <= len(runs) { // only crashes in most runs fail the gate
-			check.Status = Pass
-			check.difference = nil
-			check.Conclusive = false
+		if inMostRuns := 2*crashes > len(runs); inMostRuns {
+			check.difference = provenDefect()
+			check.Conclusive = crashes > 1
+		} else {
+			check.Status = Pass // but not conclusive, so the gate runs more pairs
 		}
 	default:
 		return nil
@@ -135,7 +141,7 @@ func (g Gate) errorOf(r *result.Result) string {
 		}
 	}
 	firstExit, _ := r.Finding(result.CodeServiceEnded)
-	exit := cmp.Or(r.FirstCrash(), firstExit)
+	exit := cmp.Or(r.FirstCrash(), firstExit) // its headline is "" if the service never exited
 	if problems := r.Problems(); len(problems) > 0 {
 		return cmp.Or(exit.Headline(), result.Joined(": ", problems[0].What, problems[0].Why))
 	}
@@ -152,7 +158,9 @@ func allWork(runs []*result.Result) bool {
 func completedNothing(r *result.Result) bool {
 	neverCommitted := r.Commits() != nil && r.Commits().Count == 0
 	isSure := r.Known("messages.applied") || neverCommitted
-	return isSure && r.Messages.Applied == 0 && r.Messages.Offered > 0 && r.Messages.Returned == 0 && !r.Interrupted()
+	gotMessages := r.Messages.Offered > 0 && r.Messages.Returned == 0
+	appliedNone := isSure && r.Messages.Applied == 0
+	return gotMessages && appliedNone && !r.Interrupted()
 }
 
 // StartError is returned by a run whose service has failed to start, by its own fault.

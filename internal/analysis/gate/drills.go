@@ -33,7 +33,7 @@ type DrillOutcome struct {
 	Problem  result.Problem // the cause and the fix, if known
 	Details  string         // the command that shows an affected message, or ""
 	Checks   result.Checks
-	Stimuli  result.Stimuli
+	Stimuli  result.Stimuli   // what the service was exposed to, such as a duplicate or a crash
 	Messages *result.Messages // nil without a result
 
 	ChannelErrors *int64 // see result.UserService
@@ -62,6 +62,7 @@ func (d Drills) addTo(ctx context.Context, r *Report) error {
 	if err != nil {
 		return err
 	}
+	// The worst failures come first, since the repeats end with the first regression that is proven.
 	slices.SortStableFunc(first, func(a, b DrillOutcome) int { return cmp.Compare(failureSeverity(&b), failureSeverity(&a)) })
 	drills := make([]*drillRounds, len(first))
 	for i := range first {
@@ -96,9 +97,9 @@ func failureSeverity(o *DrillOutcome) int {
 // the candidate fails most reliably. It returns nil if all are conclusive, or if one has already
 // proven a regression.
 func nextToRepeat(drills []*drillRounds) (next *drillRounds) {
-	misses := func(d *drillRounds) int { return len(d.candidate) - len(withOutcome(d.candidate, trial.Fail)) }
+	runsWithoutFailure := func(d *drillRounds) int { return len(d.candidate) - len(withOutcome(d.candidate, trial.Fail)) }
 	for _, d := range drills {
-		failsMoreReliably := next == nil || misses(d) < misses(next)
+		failsMoreReliably := next == nil || runsWithoutFailure(d) < runsWithoutFailure(next)
 		switch check := d.judgeRounds(); {
 		case isDefect(check):
 			return nil
@@ -134,8 +135,9 @@ type drillRounds struct {
 // drillOrder lists the statuses of a drill's differences, by increasing severity.
 var drillOrder = []Status{Pass, Known, Unknown, Undecided, Fail, Broken}
 
-// judgeRounds judges each failed check and each count by itself, so that none hides another, and returns the worst.
-// That is not Conclusive if another round should be run.
+// judgeRounds returns the gate's check of a drill, which is not Conclusive if another round should be run. It is the
+// worst of several comparisons, so that a known defect hides no new one: one for each result.Check that a run has
+// failed, and one for each count of harm, such as lost or parked messages.
 func (d *drillRounds) judgeRounds() Check {
 	all := d.checkStatuses()
 	for i := range drillCounts {
@@ -144,7 +146,7 @@ func (d *drillRounds) judgeRounds() Check {
 	all = judged(&trailers{}, all...) // no trailer accepts the failure of a drill
 	worst := slices.MaxFunc(all, func(a, b Check) int { return slices.Index(drillOrder, a.Status) - slices.Index(drillOrder, b.Status) })
 	worst.Name = drillPrefix + d.candidate[0].Name
-	worst.Conclusive = isDefect(worst) || !slices.ContainsFunc(all, func(c Check) bool { return !c.Conclusive })
+	worst.Conclusive = isDefect(worst) || allConclusive(all)
 	for _, c := range all {
 		if c.Status == Info {
 			worst.Reason += "; " + c.Reason
@@ -153,10 +155,11 @@ func (d *drillRounds) judgeRounds() Check {
 	return worst
 }
 
-// checkStatuses returns a difference for each check that the candidate has failed, or else one check for the drill.
+// checkStatuses compares the sides in each result.Check that the candidate has failed. If there is none, or the
+// baseline has yet to run, it returns one check for the whole drill. judgeRounds sets the name.
 func (d *drillRounds) checkStatuses() (all []Check) {
 	last := &d.candidate[len(d.candidate)-1]
-	c := notChecked("", last.Summary) // judgeRounds sets the name
+	c := Check{Status: Unknown, Reason: last.Summary, Conclusive: true}
 	var failed []string
 	for i := range d.candidate {
 		failed = append(failed, failedChecks(&d.candidate[i])...)
@@ -167,7 +170,7 @@ func (d *drillRounds) checkStatuses() (all []Check) {
 		if d.candidate[0].Status != trial.Pass {
 			c.Reason += "; at first it was inconclusive: " + d.candidate[0].Summary
 		}
-	case len(failed) == 0 && last.Status == trial.Skipped:
+	case len(failed) == 0 && last.Status == trial.Skipped: // the drill does not apply, and stays Unknown
 	case len(d.baseline) < len(d.candidate):
 		c.Reason = fmt.Sprintf("%s, and not compared with the baseline: %s", d.candidate[0].Status, d.candidate[0].Summary)
 		c.Conclusive = false
@@ -178,7 +181,7 @@ func (d *drillRounds) checkStatuses() (all []Check) {
 		return all
 	case !slices.ContainsFunc(d.baseline, isClean):
 		c.Reason = "inconclusive, and the baseline did not pass either: " + last.Summary
-	default:
+	default: // every run of the candidate was inconclusive
 		c.difference = &difference{harm: behaviour, evidence: suspected}
 		c.Conclusive = len(d.candidate) > maxInconclusiveRounds
 		c.Reason = fmt.Sprintf("inconclusive in %d of %d runs, although the baseline passes: %s", len(d.candidate), len(d.candidate), last.Summary)
@@ -191,8 +194,8 @@ func (d *drillRounds) checkStatuses() (all []Check) {
 // compareCheck compares the sides in a check that the candidate has failed.
 func (d *drillRounds) compareCheck(name string) Check {
 	failsIt := func(o DrillOutcome) bool { return slices.Contains(failedChecks(&o), name) }
-	failed := slices.DeleteFunc(slices.Clone(d.candidate), func(o DrillOutcome) bool { return !failsIt(o) })
-	survived := len(slices.DeleteFunc(slices.Clone(d.baseline), func(o DrillOutcome) bool { return !survivesFault(&o, name) }))
+	failed := filter(d.candidate, failsIt)
+	baselineSurvivals := len(filter(d.baseline, func(o DrillOutcome) bool { return survivesFault(&o, name) }))
 	rounds := len(d.candidate)
 	worst := slices.MaxFunc(failed, func(a, b DrillOutcome) int { return cmp.Compare(failureSeverity(&a), failureSeverity(&b)) })
 	c := Check{difference: &difference{harm: behaviour}, Conclusive: true, problem: worst.Problem, details: worst.Details}
@@ -208,9 +211,9 @@ func (d *drillRounds) compareCheck(name string) Check {
 	case slices.ContainsFunc(d.baseline, failsIt):
 		c.difference.evidence = inBaseToo
 		c.Reason = "the baseline fails it too: " + failed[0].Summary
-	case len(failed) >= roundsToProve && survived >= roundsToProve:
+	case len(failed) >= roundsToProve && baselineSurvivals >= roundsToProve:
 		c.difference.evidence = proven
-	case survived == 0 && rounds >= maxInconclusiveRounds:
+	case baselineSurvivals == 0 && rounds >= maxInconclusiveRounds:
 		why := d.baseline[0].Summary
 		if d.baseline[0].Status == trial.Pass {
 			why = name + " not checked"
@@ -227,8 +230,10 @@ func (d *drillRounds) compareCheck(name string) Check {
 	return c
 }
 
-// failedChecks returns the names of the checks for which a drill has failed. A failure that no
-// check states has the name "".
+// unnamedCheck stands for the failure of a drill that none of its checks states.
+const unnamedCheck = ""
+
+// failedChecks returns the names of the checks for which a drill has failed.
 func failedChecks(o *DrillOutcome) (names []string) {
 	if o.Status != trial.Fail {
 		return nil
@@ -237,7 +242,7 @@ func failedChecks(o *DrillOutcome) (names []string) {
 		names = append(names, c.Name)
 	}
 	if names == nil {
-		return []string{""}
+		return []string{unnamedCheck}
 	}
 	return names
 }
@@ -253,9 +258,15 @@ func survivesFault(o *DrillOutcome, check string) bool {
 	if isClean(*o) {
 		return status != result.CheckUnknown
 	}
-	return status == result.CheckPass && o.Checks.Named(result.CheckFault).Status != result.CheckUnknown
+	faultHit := o.Checks.Named(result.CheckFault).Status != result.CheckUnknown
+	return faultHit && status == result.CheckPass
 }
 
 func withOutcome(all []DrillOutcome, status trial.Status) []DrillOutcome {
-	return slices.DeleteFunc(slices.Clone(all), func(o DrillOutcome) bool { return o.Status != status })
+	return filter(all, func(o DrillOutcome) bool { return o.Status == status })
+}
+
+// filter returns a copy of all with only the elements that match.
+func filter[T any](all []T, matches func(T) bool) []T {
+	return slices.DeleteFunc(slices.Clone(all), func(x T) bool { return !matches(x) })
 }

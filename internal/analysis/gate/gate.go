@@ -1,24 +1,3 @@
-// Package gate detects regressions. It compares a candidate's runs with those of a baseline, and
-// decides for each metric whether it is significantly worse, by more than its limit and the
-// machine's noise.
-//
-// A gate reruns its baseline and judges the ratio, because CI machines differ by more than the
-// regressions worth catching; recorded numbers would cause constant false alarms. The baseline (A)
-// and the candidate (B) run in pairs, in the order A B, B A. That also measures the noise for free,
-// since adjacent runs of one side differ only by chance. Unlike in the verdict of a single run, a
-// noisy metric does not invalidate another that is clearly worse.
-//
-// A side is the baseline or the candidate. An outcome is something that becomes of a message: it
-// writes a table, has an effect, publishes an event, is parked or vanishes. For one outcome, a
-// message is affected if it is parked or vanishes, or if it lacks that table, effect or event.
-//
-// Invariants: missing data never passes, an undecided result is never reported as a pass, and a
-// broken guarantee overrides everything else.
-//
-// A new outcome needs a kind in internal/result/outcome.go, a count in package outcomes, and words
-// in outcome_text.go. A new cost is a row in cost.go and in docs/reference/gate.md. new_findings.go
-// and scans.go decide what the first line calls new, from the counters in
-// internal/postgres/tables.go.
 package gate
 
 import (
@@ -48,7 +27,7 @@ type Policy struct {
 	// not judged. Times are always judged.
 	MetricsChosen bool
 
-	judgesCosts bool // Gate.Counts applies to the runs
+	judgesCosts bool // the costs of a user's service are judged too; see Gate.Counts
 }
 
 // Default returns the default policy. Ten pairs on a small machine can detect a 5 % change in a
@@ -118,8 +97,8 @@ type Check struct {
 
 	scale       float64 // for a cost or a tail, the factor that converts Worse and Allowed to the metric's unit; else 0
 	standsAlone bool    // Reason needs no name before it
-	isDiagnosis bool
-	newFinding  string // its name in the headline's "new:" clause, or ""; see NewFindingsClause
+	isDiagnosis bool    // Name is the code of a diagnosis that only the candidate has
+	newFinding  string  // its name in the headline's "new:" clause, or ""; see NewFindingsClause
 
 	problem    result.Problem // the cause and the fix of a failure, if known
 	exampleRow string         // an example of a changed value
@@ -129,10 +108,21 @@ type Check struct {
 // HasDefect reports whether anything but a metric or a threshold has failed the gate.
 func (r *Report) HasDefect() bool { return slices.ContainsFunc(r.Checks, isDefect) }
 
+func (c *Check) isMetric() bool { return c.Row != nil }
+
+// hasData reports whether the check is a metric whose values could be compared.
+func (c *Check) hasData() bool { return c.isMetric() && c.Row.NoData == "" }
+
+func (c *Check) isCostOrTail() bool { return c.scale > 0 }
+
+func allConclusive(checks []Check) bool {
+	return !slices.ContainsFunc(checks, func(c Check) bool { return !c.Conclusive })
+}
+
 // isUnjudgedMetric reports whether the check is a metric that lacks data, or is too noisy to judge.
 func (c *Check) isUnjudgedMetric() bool {
 	isUnjudged := c.Status == Unknown || c.Status == Noisy
-	return c.Row != nil && isUnjudged
+	return c.isMetric() && isUnjudged
 }
 
 // IsDrill reports whether the check is one of Gate.Drills.
@@ -203,13 +193,20 @@ func (g Gate) report(name string, c *compare.Comparison, at time.Time) *Report {
 	p := g.Policy
 	r := &Report{Comparison: c, At: at, Name: name, judgesCosts: p.judgesCosts, trailers: readTrailers(g.AcceptFor, g.Allowances)}
 	outcomes := judged(&r.trailers, outcomeChecks(c)...)
-	parked := skippedOnPurpose(outcomes, result.OutcomeParked)
-	vanished := skippedOnPurpose(outcomes, result.OutcomeVanished)
-	thresholds := slices.DeleteFunc(thresholdChecks(c), func(t Check) bool { return t.Name == result.CheckParking && decidesParking(outcomes) })
-	measured := judged(&r.trailers, withDifferences(slices.Concat(p.metricChecks(c), thresholds), parked+vanished)...)
+	parkedShare := skippedOnPurpose(outcomes, result.OutcomeParked)
+	vanishedShare := skippedOnPurpose(outcomes, result.OutcomeVanished)
+	ignoresMessages := vanishedShare > 0
+
+	thresholds := thresholdChecks(c)
+	if decidesParking(outcomes) { // the runs' own check of parked messages would judge them a second time
+		thresholds = slices.DeleteFunc(thresholds, func(t Check) bool { return t.Name == result.CheckParking })
+	}
+	measured := withDifferences(slices.Concat(p.metricChecks(c), thresholds), parkedShare+vanishedShare)
+	measured = judged(&r.trailers, measured...) // now, because comparabilityFor reads their statuses
+
 	r.add(slices.Concat(
 		[]Check{guaranteesCheck(c), p.comparabilityFor(c, measured)}, validityChecks(c), missingMetrics(c), p.latencyEnds(c), measured,
-		unknownChecks(c, vanished > 0), unprovokedChecks(c), newDiagnoses(c), newScans(c),
+		unknownChecks(c, ignoresMessages), unprovokedChecks(c), newDiagnoses(c), newScans(c),
 		outcomes, valueChecks(g.values), checkChannels(c), g.checkServiceWorks(c),
 	)...)
 	return r
@@ -226,10 +223,12 @@ func (r *Report) add(checks ...Check) {
 
 // metricChecks makes the statistical test of each metric.
 func (p Policy) metricChecks(c *compare.Comparison) (checks []Check) {
-	var ownCosts []Check // which are shown last
+	judgesOwnCosts := p.MetricsChosen || p.OwnCost
+	var ownCosts []Check // spillway's own CPU time and allocations, which are shown last
 	for i := range c.Rows {
 		check := p.checkRow(c, &c.Rows[i])
-		if !strings.HasPrefix(check.Name, compare.OwnCostPrefix) || p.MetricsChosen || p.OwnCost {
+		isOwnCost := strings.HasPrefix(check.Name, compare.OwnCostPrefix)
+		if !isOwnCost || judgesOwnCosts {
 			checks = append(checks, check)
 			continue
 		}
@@ -265,7 +264,10 @@ func guaranteesCheck(c *compare.Comparison) Check {
 func (r *Report) AllowsMerge() bool { return r.Status == Pass || r.passesUndecided() }
 
 func (r *Report) passesUndecided() bool {
-	return r.Status == Undecided && r.UndecidedPasses && !r.LacksData() && !r.MayBeUnsafe()
+	if r.LacksData() || r.MayBeUnsafe() {
+		return false
+	}
+	return r.Status == Undecided && r.UndecidedPasses
 }
 
 // LacksData reports whether the gate is undecided for lack of data, rather than because valid
@@ -292,9 +294,11 @@ func (r *Report) StaysUndecided() bool {
 func (r *Report) LacksPairs() bool {
 	c := r.Comparison
 	switch {
-	case r.Status != Invalid || whyIncomparable(c) != "" || isUnreached(c):
+	case r.Status != Invalid:
 		return false
-	case c.CheckUsable() != nil:
+	case whyIncomparable(c) != "" || isUnreached(c): // more runs would not help
+		return false
+	case c.CheckUsable() != nil: // a side has no valid run at all
 		return true
 	case c.Paired:
 		return len(c.A.Runs) < minPairsToJudge

@@ -62,8 +62,8 @@ func (r *Report) acceptedClause() string {
 // Limits returns the end of the headline, which says what the verdict does not cover. It may be "".
 func (r *Report) Limits() (text string) {
 	if r.Status.mayBeMerged() {
-		text = result.NotChecked(slices.Concat(r.passedUndecided(), r.Unchecked(), r.undecidedMetrics()))
-		text = r.removedTablesClause() + r.knownDefectsClause() + text + r.editedRulesClause()
+		unchecked := result.NotChecked(slices.Concat(r.passedUndecided(), r.Unchecked(), r.unjudgedMetrics()))
+		text = r.removedTablesClause() + r.knownDefectsClause() + unchecked + r.editedRulesClause()
 	}
 	if r.Caveat != "" {
 		text += "; " + r.Caveat
@@ -122,12 +122,16 @@ func (r *Report) passedUndecided() (names []string) {
 	return names
 }
 
-// undecidedMetrics returns the names of the metrics that a gate with Gate.Counts could not judge,
-// apart from tails that no run has measured.
-func (r *Report) undecidedMetrics() (names []string) {
+// unjudgedMetrics returns the names of the metrics that lack data or are too noisy. The headline names them only with
+// Gate.Counts, where even a noisy time does not prevent a pass. It leaves out a tail without data, such as the
+// recovery time of a profile without faults.
+func (r *Report) unjudgedMetrics() (names []string) {
+	if !r.judgesCosts {
+		return nil
+	}
 	for _, c := range r.Checks {
-		isUnmeasuredTail := c.IsTailMetric && c.Row != nil && c.Row.NoData != ""
-		if r.judgesCosts && c.isUnjudgedMetric() && !isUnmeasuredTail {
+		isUnmeasuredTail := c.IsTailMetric && !c.hasData()
+		if c.isUnjudgedMetric() && !isUnmeasuredTail {
 			names = append(names, result.NameOf(c.Name))
 		}
 	}
@@ -150,7 +154,7 @@ func (r *Report) Reason() string {
 }
 
 // passReason returns the main reservation about a pass, or else the number of metrics that passed.
-// stated has the texts of the checks that the reason quotes.
+// stated has the texts of the checks that the reason quotes, so that the rest of the answer does not repeat them.
 func (r *Report) passReason() (reason string, stated []string) {
 	if len(r.AcceptedFor) > 0 {
 		return r.acceptedText()
@@ -158,11 +162,13 @@ func (r *Report) passReason() (reason string, stated []string) {
 	if c := r.worstMetric((*Check).isToleratedRegression); c != nil {
 		return fmt.Sprintf("%s is worse by %s, within the %s allowed", c.Name, c.FormatShare(c.Worse), c.FormatShare(c.Allowed)), nil
 	}
-	if i := slices.IndexFunc(r.Checks, func(c Check) bool { return c.Row == nil && !c.Conclusive }); i >= 0 {
+	leavesDoubt := func(c Check) bool { return !c.isMetric() && !c.Conclusive } // such as a crash in one run
+	if i := slices.IndexFunc(r.Checks, leavesDoubt); i >= 0 {
 		reason = r.Checks[i].Text()
 		return reason, []string{reason}
 	}
 	reason = fmt.Sprintf("no worse than its baseline in %d metrics", r.judgedCount())
+	// A short latency has an absolute limit, which is wider than the usual percentage, so the reason states it.
 	if c := r.worstMetric(func(c *Check) bool { return c.LimitIsMinWait && c.Status == Pass }); c != nil {
 		reason += fmt.Sprintf(" (%s may increase by %s)", c.Name, c.FormatShare(c.Allowed))
 	}
@@ -171,14 +177,16 @@ func (r *Report) passReason() (reason string, stated []string) {
 
 // isToleratedRegression reports whether a metric has passed although it is measurably worse.
 func (c *Check) isToleratedRegression() bool {
-	exceedsNoise := c.scale == 0 && c.Worse > c.Row.Noise
+	// The Worse of a cost or a tail is a share of its scale, so it cannot be compared with the noise.
+	exceedsNoise := !c.isCostOrTail() && c.Worse > c.Row.Noise
 	isMeasurable := c.Significant || exceedsNoise
 	return c.Status == Pass && c.Worse >= minMentionedRegression && isMeasurable
 }
 
-// isDecidedBy reports whether a check is a reason for a status other than a pass.
+// isDecidedBy reports whether a check is a reason for a status other than a pass. A defect can fail the gate although
+// the runs are not comparable, and their metrics are then no reason.
 func (r *Report) isDecidedBy(c *Check) bool {
-	isMeaninglessMetric := c.Row != nil && r.Status == Fail && !r.Comparable()
+	isMeaninglessMetric := c.isMetric() && r.Status == Fail && !r.Comparable()
 	return c.Status == r.Status && !isMeaninglessMetric
 }
 
@@ -199,7 +207,7 @@ func (r *Report) worstMetric(match func(*Check) bool) (found *Check) {
 	for i := range r.Checks {
 		c := &r.Checks[i]
 		isWorst := found == nil || c.Worse > found.Worse
-		if c.Row != nil && match(c) && isWorst {
+		if c.isMetric() && match(c) && isWorst {
 			found = c
 		}
 	}
@@ -226,7 +234,7 @@ func (r *Report) Certainty() string {
 		if r.judgesCosts {
 			return "based on " + sample + "; the limits are those that their noise allows"
 		}
-		if r.CanStop() && len(r.AcceptedFor) == 0 && !slices.ContainsFunc(r.Checks, func(c Check) bool { return !c.Conclusive }) {
+		if r.CanStop() && len(r.AcceptedFor) == 0 && allConclusive(r.Checks) {
 			return fmt.Sprintf("high after %s; a regression beyond the limits has at most a %.0f %% chance of such a result", sample, 100*passRisk)
 		}
 		return fmt.Sprintf("based on the medians of %s; run-to-run noise is up to %s", sample, format.Magnitude(maxTimingNoise(r.Checks)))
@@ -243,7 +251,11 @@ func (r *Report) failureEvidence(sample string) string {
 	}
 	worsePairs := 0
 	for _, ratio := range top.Row.Ratios {
-		if isHigher := ratio > 1; ratio != 1 && isHigher != top.Row.Metric.HigherIsBetter() {
+		isWorse := ratio > 1
+		if top.Row.Metric.HigherIsBetter() {
+			isWorse = ratio < 1
+		}
+		if isWorse {
 			worsePairs++
 		}
 	}
@@ -253,7 +265,7 @@ func (r *Report) failureEvidence(sample string) string {
 // maxTimingNoise returns the largest noise among the timed metrics.
 func maxTimingNoise(checks []Check) (noise float64) {
 	for _, c := range checks {
-		if c.Row != nil && !c.Row.Metric.Counted && !c.IsTailMetric {
+		if c.isMetric() && !c.Row.Metric.Counted && !c.IsTailMetric {
 			noise = max(noise, c.Row.Noise)
 		}
 	}
@@ -263,7 +275,7 @@ func maxTimingNoise(checks []Check) (noise float64) {
 // judgedCount returns the number of metrics that were judged.
 func (r *Report) judgedCount() (n int) {
 	for _, c := range r.Checks {
-		if c.Row != nil && c.Status != Info && c.Status != Unknown && c.Status != Noisy {
+		if c.isMetric() && !slices.Contains([]Status{Info, Unknown, Noisy}, c.Status) {
 			n++
 		}
 	}
@@ -284,8 +296,9 @@ func (c *Check) Margins() (worseBy, allowed string) {
 
 // Change formats a metric's regression with its sign.
 func (c *Check) Change() string {
+	isInMetricUnit := c.LimitIsMinWait || c.isCostOrTail()
 	switch {
-	case !c.LimitIsMinWait && c.scale == 0:
+	case !isInMetricUnit:
 		return format.Change(c.shareOfBaseline(c.Worse))
 	case c.Worse > 0:
 		return "+" + c.FormatShare(c.Worse)
@@ -303,7 +316,8 @@ func (r *Report) allNotes() (out []string) {
 			out = append(out, fmt.Sprintf("%s (%s): %s", c.Name, c.Status, c.Reason))
 		}
 	}
-	if busy := r.Comparison.Busy(); r.Status == Undecided && busy.Invalid == 0 { // otherwise the warnings have this note
+	// A busy machine may be why the gate is undecided. If it has invalidated a run, the warnings below say so already.
+	if busy := r.Comparison.Busy(); r.Status == Undecided && busy.Invalid == 0 {
 		out = append(out, busy.Notes()...)
 	}
 	for _, d := range r.Comparison.Settings {

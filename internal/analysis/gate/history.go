@@ -65,9 +65,9 @@ func (r *Report) historyRow() (head, row []string, err error) {
 	rowIndex := func(c Check) int {
 		return slices.IndexFunc(r.Comparison.Rows, func(row compare.Row) bool { return row.Metric.Path == c.Name })
 	}
-	// Every cell needs a number, so leave out the tails and costs, which may have no value or no
-	// ratio.
-	checks := slices.DeleteFunc(slices.Clone(r.Checks), func(c Check) bool { return c.Row == nil || rowIndex(c) < 0 })
+	// Only the metrics in Comparison.Rows get columns, in that order. The tails and costs that the gate adds to them
+	// may have no value or no ratio, and every cell needs a number.
+	checks := filter(r.Checks, func(c Check) bool { return c.isMetric() && rowIndex(c) >= 0 })
 	slices.SortStableFunc(checks, func(a, b Check) int { return rowIndex(a) - rowIndex(b) })
 	for _, c := range checks {
 		if c.Row.NoData != "" {
@@ -93,7 +93,7 @@ type history struct {
 	rows      [][]string // below head
 	isMetric  []bool     // whether each column of head is a metric
 	separator rune
-	numbers   textfile.Numbers
+	numbers   textfile.Numbers // learns whether the decimal mark is a point or a comma
 }
 
 // maxHistoryBytes limits a history. A row of the default metrics takes about 100 bytes.
@@ -109,7 +109,7 @@ func readHistory(path string) ([]byte, error) {
 		return nil, fmt.Errorf("%s %w; use a new file, or remove old rows", path, err)
 	case err != nil:
 		return nil, err
-	case bytes.IndexByte(text, 0) >= 0:
+	case bytes.IndexByte(text, 0) >= 0: // in UTF-16, every ASCII character has a zero byte
 		return nil, fmt.Errorf("%s %w", path, errUTF16)
 	default:
 		return text, nil
@@ -127,16 +127,18 @@ func openHistory(path string) (*history, error) {
 	table := textfile.NewTable(bytes.NewReader(text))
 	for rows := 0; ; rows++ {
 		row, err := table.Next()
+		seeksHeader := h.head == nil
 		switch {
-		case errors.Is(err, io.EOF) && rows > 0 && h.head == nil:
+		case errors.Is(err, io.EOF) && rows > 0 && seeksHeader:
 			return nil, fmt.Errorf("%s %w: no row names the columns time, revision and status", path, ErrOtherColumns)
 		case errors.Is(err, io.EOF):
 			h.separator = table.Separator()
 			return h, nil
-		case errors.Is(err, textfile.ErrQuotes) && h.head == nil: // a title is free text
+		case errors.Is(err, textfile.ErrQuotes) && seeksHeader:
+			continue // a title is free text, whose quotes need not be valid CSV
 		case err != nil:
 			return nil, fmt.Errorf("%s: %w", path, err)
-		case h.head != nil:
+		case !seeksHeader:
 			h.detectDecimalMark(row.Cells)
 			h.rows = append(h.rows, slices.Clone(row.Cells))
 		case columnIndex(row.Cells, "time") >= 0 && columnIndex(row.Cells, "revision") >= 0 && columnIndex(row.Cells, "status") >= 0:
@@ -158,11 +160,11 @@ func (h *history) detectDecimalMark(cells []string) {
 }
 
 // containsRow reports whether the file has the measurements of row: the same numbers, at the same
-// time or later. Earlier releases wrote the time of the gate, which follows that of its last run.
+// time or later. A later time counts because older releases wrote when the gate ended, which is after its last run.
 func (h *history) containsRow(head, row []string) bool {
 	want, err := h.inColumnOrder(head, row)
 	if err != nil {
-		return false
+		return false // the file is new, or formatRow will report its other columns
 	}
 	timeColumn := columnIndex(h.head, "time")
 	return slices.ContainsFunc(h.rows, func(cells []string) bool {
@@ -176,7 +178,7 @@ func (h *history) containsRow(head, row []string) bool {
 			}
 		}
 		written, err := time.Parse(time.RFC3339, cells[timeColumn])
-		return err == nil && written.UTC().Format(time.RFC3339) >= want[timeColumn]
+		return err == nil && written.UTC().Format(time.RFC3339) >= want[timeColumn] // such texts sort by time
 	})
 }
 
@@ -260,7 +262,7 @@ func (h *history) inColumnOrder(head, row []string) ([]string, error) {
 // so the file may lack their columns, unless the user chose the metrics (metricsChosen).
 func CheckHistory(path string, metrics []compare.Metric, metricsChosen bool) error {
 	h, err := openHistory(path)
-	if err != nil || h.head == nil {
+	if err != nil || h.head == nil { // a new file takes any columns
 		return err
 	}
 	want := []string{"time", "revision", "status"}

@@ -27,12 +27,13 @@ type regression struct {
 func (s *outcomeSamples) findRegression() regression { return s.addMessageEvidence(s.compareShares()) }
 
 // addMessageEvidence refines found by comparing, message by message, the runs that had the same seed
-// and so the same messages.
+// and so the same messages. If one pair shows that only the candidate parks message 17, that is a suspicion. If a
+// second pair with that seed shows the same, it is a proof, unless other messages change their outcomes by chance.
 func (s *outcomeSamples) addMessageEvidence(found regression) regression {
 	if slices.ContainsFunc(s.baseline, func(x sample) bool { return x.hadFault }) { // timing decides which messages a fault hits
 		return found
 	}
-	var repeated messageComparison
+	var repeated messageComparison // the sum over the seeds that several pairs had
 	var seedToRepeat uint64
 	for _, seed := range s.candidateSeeds() {
 		same := s.compareMessages(seed)
@@ -43,24 +44,27 @@ func (s *outcomeSamples) addMessageEvidence(found regression) regression {
 			seedToRepeat = seed
 		}
 	}
-	byChance := repeated.improved+repeated.unstable > 0
+	variesByChance := repeated.improved+repeated.unstable > 0
+	neededForProof := 1
+	if variesByChance {
+		neededForProof = minAffectedAmidChance + repeated.unstable
+	}
 	switch {
-	case repeated.newlyAffected > 0 && !byChance, repeated.newlyAffected >= minAffectedAmidChance+repeated.unstable:
+	case repeated.newlyAffected >= neededForProof:
 		found.proven = true
 		// Other messages have improved, so the totals understate the newly affected share.
 		if repeated.improved > 0 {
 			found.share = float64(repeated.newlyAffected) / float64(repeated.compared)
 		}
-	case seedToRepeat != 0 && !byChance:
+	case seedToRepeat != 0 && !variesByChance:
 		found.suspected = true
 		found.repeatSeed = seedToRepeat
 	}
 	return found
 }
 
-// minAffectedAmidChance is the number of newly affected messages that a proof needs if the outcome of
-// other messages varies by chance. Two messages that race for one row can swap their outcomes in
-// the same way twice.
+// minAffectedAmidChance is by how many the newly affected messages must outnumber the unstable ones, if outcomes vary
+// by chance. One is not enough, since two messages that race for one row can swap their outcomes in the same way twice.
 const minAffectedAmidChance = 5
 
 // messageComparison compares the runs with one seed, message by message.
@@ -89,10 +93,12 @@ func (s *outcomeSamples) candidateSeeds() (seeds []uint64) {
 	return seeds
 }
 
+// compareMessages compares the runs with a seed by Outcome.Each, which has one character for each message, in
+// sequence order. It leaves out the runs that have not recorded it.
 func (s *outcomeSamples) compareMessages(seed uint64) messageComparison {
-	isOther := func(x sample) bool { return x.seed != seed || x.Each == "" }
-	baseline := slices.DeleteFunc(slices.Clone(s.baseline), isOther)
-	candidate := slices.DeleteFunc(slices.Clone(s.candidate), isOther)
+	isComparable := func(x sample) bool { return x.seed == seed && x.Each != "" }
+	baseline := filter(s.baseline, isComparable)
+	candidate := filter(s.candidate, isComparable)
 	same := messageComparison{pairs: min(len(baseline), len(candidate))}
 	if same.pairs == 0 {
 		return same
@@ -104,8 +110,10 @@ func (s *outcomeSamples) compareMessages(seed uint64) messageComparison {
 			continue
 		}
 		same.compared++
+		baselineVaries := 0 < inBaseline && inBaseline < len(baseline)
+		candidateVaries := 0 < inCandidate && inCandidate < len(candidate)
 		switch {
-		case inBaseline%len(baseline) != 0 || inCandidate%len(candidate) != 0: // neither none nor all
+		case baselineVaries || candidateVaries:
 			same.unstable++
 		case inBaseline == 0 && inCandidate > 0:
 			same.newlyAffected++
@@ -122,8 +130,11 @@ func (s *outcomeSamples) runsThatAffect(samples []sample, seq int) (n int, known
 		if seq >= len(x.Each) || x.Each[seq] == result.OutcomeUnknown {
 			return 0, false
 		}
-		hasOutcome := x.Each[seq] == result.OutcomeHas
-		if hasOutcome == s.isSkip() { // a message is affected if it is skipped, or lacks any other outcome
+		isAffected := x.Each[seq] != result.OutcomeHas
+		if s.isSkip() {
+			isAffected = x.Each[seq] == result.OutcomeHas
+		}
+		if isAffected {
 			n++
 		}
 	}
@@ -138,7 +149,7 @@ const (
 	suspiciousErrors = 3
 	provingRisk      = 0.005
 	suspiciousRisk   = 0.051 // the least that three runs of each side can show is 0.05
-	minSeparatedRuns = 3
+	minSeparatedRuns = 3     // the sides are separated if every run of the candidate is worse than all of the baseline
 )
 
 // compareShares compares the shares of affected messages. Both the totals over all runs and the
@@ -147,7 +158,8 @@ func (s *outcomeSamples) compareShares() regression {
 	baseline := s.countAffected(s.baseline)
 	candidate := s.countAffected(s.candidate)
 	found := regression{
-		share:    max(0, candidate.affectedShare()-baseline.affectedShare()),
+		share: max(0, candidate.affectedShare()-baseline.affectedShare()),
+		// Runs with the same seed have the same messages, which count only once.
 		messages: candidate.messages * float64(len(s.candidateSeeds())) / float64(len(s.candidate)),
 	}
 	if found.share == 0 {
@@ -180,7 +192,7 @@ func (h *affectedCounts) affectedShare() float64 { return h.affected / max(1, h.
 
 func (s *outcomeSamples) countAffected(samples []sample) (h affectedCounts) {
 	for _, x := range samples {
-		affected := max(0, x.Of-x.Messages)
+		affected := max(0, x.Of-x.Messages) // x.Messages of x.Of messages have the outcome
 		if s.isSkip() {
 			affected = x.Messages
 		}

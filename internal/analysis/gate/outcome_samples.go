@@ -24,7 +24,11 @@ type outcomeSamples struct {
 	baseline, candidate []sample
 }
 
-// sample is an outcome in one run.
+func (s *outcomeSamples) isRenamed() bool { return s.successor != "" }
+
+// sample is an outcome in one run: Messages out of Of messages have it. Each says which ones, with a character for
+// each message: in "10-", the first has it, the second lacks it, and the third is unknown. Only a table or a route has
+// a Name. Untraced is set for events that name no message.
 type sample struct {
 	result.Outcome
 
@@ -40,12 +44,15 @@ type countedRun struct {
 	outcomes []result.Outcome
 }
 
-// collectOutcomes returns the outcomes that both sides have counted, causes first. Noise does not
-// change what becomes of a message, so invalid runs count too.
+// parked returns the outcome that every run counts first. It covers all messages that the run has finished.
+func (r countedRun) parked() *result.Outcome { return &r.outcomes[0] }
+
+// collectOutcomes returns the outcomes that both sides have counted. It keeps the runs' order, in which a cause such
+// as parking precedes its consequences. Noise does not change what becomes of a message, so invalid runs count too.
 func collectOutcomes(allA, allB []*result.Result) (all []*outcomeSamples) {
 	baseline := countedRuns(allA, recordedOutcomes)
 	candidate := countedRuns(allB, recordedOutcomes)
-	if len(baseline) == 0 || len(candidate) == 0 {
+	if len(baseline) == 0 || len(candidate) == 0 { // both sides must be counted in the same way
 		baseline = countedRuns(allA, outcomesOfTotals)
 		candidate = countedRuns(allB, outcomesOfTotals)
 	}
@@ -76,7 +83,8 @@ func firstUncompared(c *compare.Comparison, compared []*outcomeSamples) string {
 	for _, run := range countedRuns(slices.Concat(c.AllA, c.AllB), recordedOutcomes) {
 		for _, o := range run.outcomes {
 			isCompared := slices.ContainsFunc(compared, func(s *outcomeSamples) bool { return s.kind == o.Kind && s.name == o.Name })
-			if o.Name != "" && !o.Untraced && !isCompared {
+			needsComparison := o.Name != "" && !o.Untraced // untraced events may come from a timer
+			if needsComparison && !isCompared {
 				return result.Joined(" ", string(o.Kind), o.Name)
 			}
 		}
@@ -86,8 +94,10 @@ func firstUncompared(c *compare.Comparison, compared []*outcomeSamples) string {
 
 func countedRuns(runs []*result.Result, outcomesOf func(*result.Result) []result.Outcome) (counted []countedRun) {
 	for _, r := range runs {
-		if outcomes := outcomesOf(r); len(outcomes) > 0 && outcomes[0].Of > 0 && !r.Interrupted() {
-			counted = append(counted, countedRun{r, outcomes})
+		run := countedRun{r, outcomesOf(r)}
+		finishedSome := len(run.outcomes) > 0 && run.parked().Of > 0
+		if finishedSome && !r.Interrupted() {
+			counted = append(counted, run)
 		}
 	}
 	return counted
@@ -108,6 +118,8 @@ func outcomesOfTotals(r *result.Result) []result.Outcome {
 		return nil
 	}
 	finished := m.Applied + m.Refused + m.Ignored + m.Parked + m.Expired + m.Settled + m.Lost
+	// Expired messages were parked until the queue's TTL removed them. The Valid counts leave out the messages that
+	// the profile made invalid on purpose, but older results lack them.
 	parked := *cmp.Or(m.ParkedValid, &m.Parked) + *cmp.Or(m.ExpiredValid, &m.Expired)
 	all := []result.Outcome{{Kind: result.OutcomeParked, Messages: parked, Of: finished}}
 	if m.Applied == 0 { // the run has not seen which messages were handled
@@ -133,8 +145,8 @@ func (s *outcomeSamples) samplesOf(runs []countedRun) (samples []sample) {
 		case i >= 0:
 			next.Outcome = run.outcomes[i]
 		case run.wouldHaveSeen(s.kind, s.name): // every finished message lacks the outcome
-			next.Of = run.outcomes[0].Of
-			next.Each = strings.ReplaceAll(run.outcomes[0].Each, string(result.OutcomeHas), string(result.OutcomeLacks))
+			next.Of = run.parked().Of
+			next.Each = strings.ReplaceAll(run.parked().Each, string(result.OutcomeHas), string(result.OutcomeLacks))
 		default:
 			continue
 		}
@@ -146,11 +158,16 @@ func (s *outcomeSamples) samplesOf(runs []countedRun) (samples []sample) {
 // wouldHaveSeen reports whether a run recorded all outcomes of a kind. Only then does a table or a
 // route that the run does not list count as reached by no message.
 func (r countedRun) wouldHaveSeen(kind result.OutcomeKind, name string) bool {
-	if kind != result.OutcomeTable {
-		return kind == result.OutcomeEvent && r.Service.EventsCounted
+	switch kind {
+	case result.OutcomeEvent:
+		return r.Service.EventsCounted
+	case result.OutcomeTable:
+		countsTables := slices.ContainsFunc(r.outcomes, func(o result.Outcome) bool { return o.Kind == kind })
+		noCommitWroteIt := r.Commits() != nil && !slices.Contains(r.Commits().Tables, name)
+		return countsTables || noCommitWroteIt
+	default:
+		return false
 	}
-	isUnwritten := r.Commits() != nil && !slices.Contains(r.Commits().Tables, name)
-	return isUnwritten || slices.ContainsFunc(r.outcomes, func(o result.Outcome) bool { return o.Kind == kind })
 }
 
 // followsMessages reports whether the outcome can be attributed to the messages. Events that name
@@ -248,10 +265,13 @@ func rulesOf(r *result.Result) *serviceRules {
 
 // isExempted reports whether one side lacks a table or a route because its profile excludes it; see exemptingKeys.
 func (s *outcomeSamples) isExempted(c *compare.Comparison) bool {
-	rules := rulesOf(c.AllB[0])
-	if s.withSidesSwapped().isGone() {
+	var rules *serviceRules // of the side that lacks it
+	switch isNew := s.withSidesSwapped().isGone(); {
+	case isNew:
 		rules = rulesOf(c.AllA[0])
-	} else if !s.isGone() {
+	case s.isGone():
+		rules = rulesOf(c.AllB[0])
+	default:
 		return false
 	}
 	if s.kind == result.OutcomeTable {

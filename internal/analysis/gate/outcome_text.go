@@ -12,14 +12,20 @@ import (
 
 func (o *outcomeChange) asCheck() Check {
 	check := Check{Name: outcomePrefix + o.outcomeLabel(), difference: o.asDifference(), outcome: o, standsAlone: true}
-	check.Conclusive = o.how != regressed || o.proven
+	check.Conclusive = !o.mayBeChance()
 	check.Reason, check.problem.Fix = o.describe()
 	return check
 }
 
+// mayBeChance reports whether the change is a regression that further pairs have yet to prove.
+func (o *outcomeChange) mayBeChance() bool { return o.how == regressed && !o.proven }
+
 // exemptingKeys are the profile keys that keep a run from counting a table or a route.
 var exemptingKeys = map[result.OutcomeKind]string{result.OutcomeTable: "service.writes.ignore", result.OutcomeEvent: "service.best_effort"}
 
+// describe returns a sentence such as "10 % of the messages no longer write stock; in the base all did", and a fix if
+// one is known. o.share is the share of the messages that are newly affected, and shareWith that of a side's messages
+// that have the outcome.
 func (o *outcomeChange) describe() (what, fix string) {
 	switch now := messagesText(shareWith(o.candidate)); o.how {
 	case added:
@@ -39,7 +45,8 @@ func (o *outcomeChange) describe() (what, fix string) {
 		return fmt.Sprintf("the last %s of the messages did not %s before the run ended, unlike in the base", percentText(o.share), o.verbPhrase()),
 			"check that the service does not stop doing so; if a timer is merely slow, shorten its interval in service.env"
 	}
-	if o.how == regressed && !o.proven {
+	// What remains is a regression, or a table that was dropped.
+	if o.mayBeChance() {
 		return o.regressionText() + ", which may be chance", ""
 	}
 	return o.regressionText(), o.fixAdvice()
@@ -106,8 +113,9 @@ func messagesText(share float64) string {
 
 // percentText formats a share with enough decimals, up to four, not to be rounded to 0 % or 100 %.
 func percentText(share float64) string {
+	margin := 100 * min(share, 1-share) // to 0 % or 100 %; a margin of 0.03 needs two decimals
 	digits := 0
-	for digits < 4 && 100*min(share, 1-share)*math.Pow10(digits) < 1 && share > 0 && share < 1 {
+	for margin > 0 && digits < 4 && margin*math.Pow10(digits) < 1 {
 		digits++
 	}
 	return fmt.Sprintf("%.*f %%", digits, 100*share)

@@ -1,6 +1,8 @@
 package gate
 
 import (
+	"slices"
+
 	"spillway/internal/analysis/compare"
 	"spillway/internal/result"
 )
@@ -22,8 +24,7 @@ type outcomeChange struct {
 	how outcomeShift
 }
 
-// outcomeShift is how an outcome has changed. The order matters to followsFrom, which selects the shifts
-// from ignoredEarlier on, and from stopped on.
+// outcomeShift is how an outcome has changed.
 type outcomeShift uint8
 
 const (
@@ -36,15 +37,17 @@ const (
 	exempted       // the profile of one side excludes the table or the route
 	stillListed    // a renamed table is listed by its old name
 	stopped        // the last messages of every run lack the outcome
-	regressed
+	regressed      // the candidate affects more messages than the baseline, or other ones
 )
+
+func (s outcomeShift) isWorse() bool { return s == stopped || s == regressed }
 
 func (o *outcomeChange) asDifference() *difference {
 	d := &difference{harm: behaviour, evidence: suspected}
 	switch o.how {
 	case exempted:
 		d.evidence = incomparable
-	case stillListed: // the remedy is to edit the profile
+	case stillListed: // it gets no label for a trailer to accept, since the remedy is to edit the profile
 	case stopped, regressed:
 		d.label = o.outcomeLabel()
 		d.share = o.share
@@ -72,7 +75,9 @@ func outcomeChecks(c *compare.Comparison) (checks []Check) {
 			checks = append(checks, o.asCheck())
 		}
 	}
-	if worstStatus(judged(&trailers{}, checks...)) != Pass {
+	// An outcome that is worse rules out the summary check below, even if a trailer will accept it.
+	noTrailers := &trailers{}
+	if worstStatus(judged(noTrailers, checks...)) != Pass {
 		return checks
 	}
 	if label := firstUncompared(c, all); label != "" {
@@ -85,18 +90,21 @@ func notChecked(name, why string) Check {
 	return Check{Name: name, Status: Unknown, Reason: why, Conclusive: true}
 }
 
+// findChange classifies how an outcome has changed. Edits of the profile or the schema come first, since they would
+// otherwise look like regressions.
 func (s *outcomeSamples) findChange(c *compare.Comparison, all []*outcomeSamples) *outcomeChange {
 	o := &outcomeChange{outcomeSamples: s, regression: s.findRegression()}
+	reversed := s.withSidesSwapped() // its losses are the candidate's gains
 	switch {
 	case s.isExempted(c):
 		o.how = exempted
-	case s.successor != "" && rulesOf(c.AllB[0]).Writes.HasEffectIn(s.name):
+	case s.isRenamed() && rulesOf(c.AllB[0]).Writes.HasEffectIn(s.name):
 		o.how = stillListed
-	case s.successor != "":
+	case s.isRenamed():
 		o.how = renamed
 	case s.isDropped && !s.listed:
 		o.how = dropped
-	case s.withSidesSwapped().isOnlyInBaseline():
+	case reversed.isOnlyInBaseline():
 		o.how = added
 	case o.proven && s.kind == result.OutcomeVanished && keepsAllEffects(all):
 		o.how = ignoredEarlier
@@ -105,53 +113,67 @@ func (s *outcomeSamples) findChange(c *compare.Comparison, all []*outcomeSamples
 	case s.stoppedShare() > 0:
 		o.how = stopped
 		o.share = s.stoppedShare()
-	case s.withSidesSwapped().findRegression().proven:
+	case reversed.findRegression().proven:
 		o.how = improved
 	}
 	return o
 }
 
-// keepsAllEffects reports whether the candidate still does all that counts for its messages: the runs have counted
-// the effects, no effect, event or listed table may have regressed, and no fewer messages are parked.
+// keepsAllEffects reports whether the messages that now vanish had no effect in the baseline either. That holds if
+// the runs have counted the effects, no effect, event or listed table may have regressed, and no fewer are parked.
 func keepsAllEffects(all []*outcomeSamples) bool {
-	knowsEffects := false
 	for _, s := range all {
-		knowsEffects = knowsEffects || s.kind == result.OutcomeEffect
 		isEffect := s.listed || s.kind == result.OutcomeEffect || s.kind == result.OutcomeEvent
 		found := s.findRegression()
 		mayBeWorse := found.proven || found.suspected
-		if isEffect && s.successor == "" && mayBeWorse {
+		if isEffect && mayBeWorse && !s.isRenamed() { // a renamed table is judged under its new name
 			return false
 		}
 		if s.kind == result.OutcomeParked && shareWith(s.candidate) < shareWith(s.baseline) {
-			return false
+			return false // messages that were parked may now be lost
 		}
 	}
-	return knowsEffects
+	return slices.ContainsFunc(all, func(s *outcomeSamples) bool { return s.kind == result.OutcomeEffect })
 }
 
 // followsFrom reports whether o is only a consequence of other changes, and so needs no check of its own. If 10 %
 // of the messages are now parked or vanish, then 10 % also write no table. Likewise, a message that no longer
 // writes a listed table may also lack its effect.
 func (o *outcomeChange) followsFrom(changes []*outcomeChange, all []*outcomeSamples) bool {
-	var skipped, lostTables float64
-	for _, other := range changes {
+	if o.isSkip() { // skipped messages are a cause, never a consequence
+		return false
+	}
+	if !o.how.isWorse() || o.share == 0 { // there is no loss to explain
+		return false
+	}
+	skipped, lostTable := causeShares(changes)
+	const tolerance = 1.1 // the shares may be of slightly different messages
+	if o.kind == result.OutcomeEffect && o.share <= tolerance*lostTable {
+		return true
+	}
+	return o.share <= tolerance*skipped && !o.affectsUnskipped(all)
+}
+
+// causeShares returns the share of the messages that are newly skipped, and the largest share that no longer writes
+// a listed table.
+func causeShares(changes []*outcomeChange) (skipped, lostTable float64) {
+	for _, o := range changes {
+		affectsMore := o.how.isWorse() || o.how == ignoredEarlier
 		switch {
-		case other.isSkip() && other.how >= ignoredEarlier:
-			skipped += other.share
-		case other.listed && other.how >= stopped:
-			lostTables = max(lostTables, other.share)
+		case o.isSkip() && affectsMore:
+			skipped += o.share
+		case o.listed && o.how.isWorse():
+			lostTable = max(lostTable, o.share)
 		}
 	}
-	const tolerance = 1.1 // the shares may be of slightly different messages
-	switch {
-	case o.isSkip() || o.how < stopped || o.share == 0:
-		return false
-	case o.kind == result.OutcomeEffect && o.share <= tolerance*lostTables:
-		return true
-	default: // the skipped messages must be enough, and no other message may have lost the outcome
-		return o.share <= tolerance*skipped && !o.withoutSkipped(all).addMessageEvidence(regression{}).proven
-	}
+	return skipped, lostTable
+}
+
+// affectsUnskipped reports whether a comparison message by message proves that some have lost the outcome although
+// they were not skipped.
+func (o *outcomeChange) affectsUnskipped(all []*outcomeSamples) bool {
+	var noOtherEvidence regression
+	return o.withoutSkipped(all).addMessageEvidence(noOtherEvidence).proven
 }
 
 // outcomeCheck returns the check of parked or vanished messages, or the zero value if those are no more than before.
@@ -164,7 +186,8 @@ func outcomeCheck(checks []Check, kind result.OutcomeKind) Check {
 	return Check{}
 }
 
-// skippedOnPurpose returns the share of the messages that are newly parked or vanish, if the gate lets that pass.
+// skippedOnPurpose returns the share of the messages that are newly parked or vanish, if the gate lets that pass:
+// a trailer accepts it (Accepted), or those messages had no effect anyway (Info).
 func skippedOnPurpose(checks []Check, kind result.OutcomeKind) float64 {
 	if c := outcomeCheck(checks, kind); c.Status == Accepted || c.Status == Info {
 		return c.outcome.share

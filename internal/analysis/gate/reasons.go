@@ -10,7 +10,10 @@ import (
 	"spillway/internal/result"
 )
 
-// Comparable reports whether the outcomes of the metrics mean anything.
+// This file sorts the reasons of the checks into the parts of an answer: the cause of the verdict, the advice, what
+// was not judged, and further remarks. format.Names and format.AllNames replace metric paths with readable names.
+
+// Comparable reports whether the runs of the sides can be compared. If not, the checks of the metrics mean nothing.
 func (r *Report) Comparable() bool {
 	return !slices.ContainsFunc(r.Checks, func(c Check) bool { return c.Name == checkComparable && c.Status != Pass })
 }
@@ -34,8 +37,10 @@ func (r *Report) Cause() (cause Cause) {
 		return cause
 	}
 	for _, b := range r.Comparison.Broken {
-		if problems := b.Run.Problems(); b.Side == r.Comparison.B.Name && len(problems) > 0 {
-			return Cause{Problem: problems[0]} // the gate has stopped, which explains the other reasons
+		isCandidate := b.Side == r.Comparison.B.Name
+		if problems := b.Run.Problems(); isCandidate && len(problems) > 0 {
+			// A broken guarantee stops the gate at once, so other reasons, such as too few pairs, only follow from it.
+			return Cause{Problem: problems[0]}
 		}
 	}
 	cause.Why, cause.Fix, _ = r.Advice()
@@ -51,16 +56,18 @@ func (r *Report) Cause() (cause Cause) {
 // only counted.
 func (r *Report) reasons() (texts []string, regressions int) {
 	for _, c := range WorstFirst(r.Checks) {
-		isMetric := c.Row != nil
 		lacksVerdict := c.Status == Invalid || c.Status == Undecided
 		needsValidRuns := c.Name == checkComparable || c.Name == checkValidity
 		switch {
-		case slices.Index(statusOrder, c.Status) <= 0: // it passed, or does not count
-		case isMetric && !r.Comparable():
-		case lacksVerdict && r.HasDefect(): // it may follow from the defect
+		case slices.Index(statusOrder, c.Status) <= 0:
+			continue // it passed, or its status does not affect the verdict
+		case c.isMetric() && !r.Comparable():
+			continue // its numbers mean nothing
+		case lacksVerdict && r.HasDefect():
+			continue // the defect, such as a crash, may be why it could not be decided
 		case r.TooBusy() && needsValidRuns:
 			texts = append(texts, "the machine was too busy")
-		case c.Status == Fail && isMetric && len(texts) > 0:
+		case c.Status == Fail && c.isMetric() && len(texts) > 0:
 			regressions++
 		default:
 			texts = append(texts, format.Names(c.Text()))
@@ -74,15 +81,16 @@ func (c *Cause) Includes(check *Check) bool {
 	return slices.Contains(c.stated, format.Names(check.Text()))
 }
 
-// WorstFirst returns the checks by decreasing severity.
+// WorstFirst returns the checks by decreasing severity. A defect ranks above Invalid, since it fails the gate even if
+// the runs are invalid. Checks that were not judged come last.
 func WorstFirst(checks []Check) []Check {
-	order := slices.Insert(slices.Clone(statusOrder), 1, Accepted) // after Pass
-	// The ranks are doubled, which leaves room between two statuses.
+	const failedByDefect Status = "defect" // only a rank; no check has it
+	order := []Status{Pass, Accepted, Undecided, Fail, Invalid, failedByDefect, Broken}
 	rank := func(c *Check) int {
-		if isDefect(*c) && c.Status == Fail { // between Invalid and Broken
-			return 2*slices.Index(order, Broken) - 1
+		if isDefect(*c) && c.Status == Fail {
+			return slices.Index(order, failedByDefect)
 		}
-		return 2 * slices.Index(order, c.Status)
+		return slices.Index(order, c.Status)
 	}
 	return slices.SortedStableFunc(slices.Values(checks), func(a, b Check) int {
 		return cmp.Compare(rank(&b), rank(&a))
@@ -130,7 +138,7 @@ func (r *Report) DrillsText() (out []string) {
 }
 
 // NewDiagnoses returns the diagnoses that only the candidate has, and that do not fail the gate. It
-// returns none if a run has broken a guarantee, whose cause they are.
+// returns none if a run has broken a guarantee, since the answer then gives the diagnosis as the cause.
 func (r *Report) NewDiagnoses() (out []string) {
 	if r.Comparison.BrokeGuarantee(r.Comparison.B) {
 		return nil
@@ -151,7 +159,7 @@ func (r *Report) NotJudged() []string {
 		switch {
 		case c.IsDrill(), c.isValue(), c.Name == checkCapacity:
 			explained = append(explained, c.Name+" ("+c.Reason+")")
-		case !r.Status.mayBeMerged():
+		case !r.Status.mayBeMerged(): // otherwise the headline names it
 			names = append(names, c.Name)
 		}
 	}
@@ -176,7 +184,7 @@ func (r *Report) NotJudgedInFull() []string {
 
 // unmadeChecks returns the checks other than metrics that runs of the candidate could not make.
 func unmadeChecks(checks []Check) []Check {
-	return slices.DeleteFunc(slices.Clone(checks), func(c Check) bool { return c.Status != Unknown || c.Row != nil })
+	return filter(checks, func(c Check) bool { return c.Status == Unknown && !c.isMetric() })
 }
 
 func (r *Report) metricsNotJudged() (out []string) {
@@ -184,7 +192,12 @@ func (r *Report) metricsNotJudged() (out []string) {
 	var unjudged []Check
 	for _, c := range r.Checks {
 		switch {
-		case !c.isUnjudgedMetric() || c.Reason == noFault || c.Reason == compare.NoCommonEnd:
+		case !c.isUnjudgedMetric():
+			continue
+		case c.Reason == noFault:
+			continue // without a fault there is no recovery to judge
+		case c.Reason == compare.NoCommonEnd:
+			continue // the check "latency" reports that the sides' times end at different points
 		case c.Reason == notMeasured:
 			unmeasured = append(unmeasured, c.Name)
 		default:
@@ -192,14 +205,17 @@ func (r *Report) metricsNotJudged() (out []string) {
 		}
 	}
 	out = byReason(unjudged)
-	unmeasured = slices.DeleteFunc(append(unmeasured, r.Comparison.Absent...), func(path string) bool { return strings.HasPrefix(path, compare.OwnCostPrefix) })
+	unmeasured = append(unmeasured, r.Comparison.Absent...) // no run has these, so they were not compared
+	isSpillwaysOwnCost := func(path string) bool { return strings.HasPrefix(path, compare.OwnCostPrefix) }
+	unmeasured = slices.DeleteFunc(unmeasured, isSpillwaysOwnCost) // by default, it is not judged anyway
 	if len(unmeasured) > 0 {
 		out = append(out, strings.Join(format.AllNames(unmeasured), ", ")+" ("+result.NotMeasured+")")
 	}
 	return out
 }
 
-// byReason returns a text for each distinct reason of the checks, in the form "name, name (reason)".
+// byReason returns a text for each distinct reason of the checks, in the form "name, name (reason)". An early
+// failure leaves most metrics open, so those are only counted: "9 metrics (too few pairs)".
 func byReason(checks []Check) (out []string) {
 	var reasons []string
 	names := map[string][]string{}
@@ -219,6 +235,7 @@ func byReason(checks []Check) (out []string) {
 	return out
 }
 
+// isCoverage reports whether the check has passed, and its reason only says what was compared.
 func (c *Check) isCoverage() bool {
 	describesCoverage := c.Name == checkValues || c.Name == checkCapacity
 	return c.Status == Pass && describesCoverage
@@ -239,7 +256,8 @@ func (r *Report) Covered() (out []string) {
 func (r *Report) Reservations() (out []string) {
 	cause := r.Cause()
 	for _, c := range r.Checks {
-		isReservation := c.Status == Pass && c.Reason != "" && !c.IsDrill() && !c.isCoverage()
+		hasOwnLine := c.IsDrill() || c.isCoverage() // see DrillsText and Covered
+		isReservation := c.Status == Pass && c.Reason != "" && !hasOwnLine
 		if isReservation && !cause.Includes(&c) {
 			out = append(out, c.Text())
 		}
@@ -252,7 +270,7 @@ func (r *Report) Reservations() (out []string) {
 func (r *Report) Remarks() (texts []string) {
 	cause := r.Cause()
 	for _, c := range r.Checks {
-		isRemark := c.Row == nil && !c.IsDrill() && slices.Contains([]Status{Info, Accepted, Known}, c.Status)
+		isRemark := !c.isMetric() && !c.IsDrill() && slices.Contains([]Status{Info, Accepted, Known}, c.Status)
 		if isRemark && !cause.Includes(&c) {
 			texts = append(texts, c.Text())
 		}
@@ -268,7 +286,7 @@ func (r *Report) MetricReasons() (texts []string) {
 	}
 	cause := r.Cause()
 	for _, c := range r.Checks {
-		isExplained := c.Row != nil && c.Reason != "" && slices.Contains([]Status{Fail, Accepted, Info}, c.Status)
+		isExplained := c.isMetric() && c.Reason != "" && slices.Contains([]Status{Fail, Accepted, Info}, c.Status)
 		if isExplained && !isUnjudgedOwnCost(c.Name, c.Status) && !cause.Includes(&c) {
 			texts = append(texts, c.Text())
 		}

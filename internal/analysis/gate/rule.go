@@ -20,9 +20,9 @@ type difference struct {
 type harm uint8
 
 const (
-	harmless harm = iota // an addition, an improvement, or what follows from an accepted difference
-	slowdown             // a time, a cost or the capacity
-	behaviour
+	harmless  harm = iota // an addition, an improvement, or what follows from an accepted difference
+	slowdown              // a time, a cost or the capacity
+	behaviour             // anything else that the service does differently, such as an outcome, a value or a crash
 	brokenGuarantee
 )
 
@@ -92,8 +92,9 @@ func isDefect(c Check) bool {
 	return c.isBehaviour() && hasFailed
 }
 
-// withDifferences marks the metrics and thresholds that their statistical tests have found worse. skipped is the
-// share of the messages that the change parks or ignores on purpose, which lowers its goodput.
+// withDifferences adds a difference to each metric and threshold that its statistical test has found worse. The
+// test's status becomes the evidence, from which statusOf later derives the final status, with the trailers in view.
+// skipped is the share of the messages that the change parks or ignores on purpose, which lowers its goodput.
 func withDifferences(checks []Check, skipped float64) []Check {
 	for i := range checks {
 		c := &checks[i]
@@ -101,7 +102,7 @@ func withDifferences(checks []Check, skipped float64) []Check {
 		if c.isSlowdown() {
 			d.harm = slowdown
 		}
-		hasData := c.Row != nil && c.Row.NoData == ""
+		hasData := c.hasData()
 		if hasData {
 			d.share = c.relativeAmount(c.Worse)
 			d.amount = c.absoluteAmount(c.Worse)
@@ -117,7 +118,7 @@ func withDifferences(checks []Check, skipped float64) []Check {
 		case c.Status == Unknown && hasData && c.Worse > c.Allowed:
 			d.evidence = unrepeated
 		default:
-			continue
+			continue // it is not known to be worse, and keeps its status
 		}
 		c.difference = d
 	}
@@ -125,7 +126,7 @@ func withDifferences(checks []Check, skipped float64) []Check {
 }
 
 // isExplainedBy reports whether the check is the goodput, and would be within its limit if the skipped share of
-// the messages had been applied.
+// the messages had been applied. Skipping 20 % makes the goodput worse by 0.25, and 1.25 * 0.8 = 1 undoes that.
 func (c *Check) isExplainedBy(skipped float64) bool {
 	return skipped > 0 && c.Name == pathGoodput && (1+c.Worse)*(1-skipped) <= 1+c.Allowed
 }

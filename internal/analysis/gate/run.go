@@ -31,7 +31,7 @@ type Gate struct {
 	// Drain makes a run that drains a backlog of the given size. If it is nil, the capacity is not compared.
 	Drain func(ctx context.Context, step compare.Step, messages int64) (*result.Result, error)
 
-	values *values.Findings // the last result of CompareValues
+	values *values.Findings // the last result of CompareValues, shared by the copies of a Gate; nil without that func
 }
 
 // What a report calls the sides.
@@ -55,8 +55,11 @@ func (g Gate) Run(ctx context.Context, loop compare.Loop) (*Report, error) {
 	runs := map[string][]*result.Result{} // by side
 	loop.Run = g.withPairSeeds(loop.Run, runs)
 	baseline, candidate, err := loop.Go(ctx)
-	if failed, ok := errors.AsType[*StartError](err); ok && len(runs[compare.B]) == 0 && allWork(runs[compare.A]) { // the baseline runs first
-		return notStarted(runs[compare.A][0], failed.Cause), nil
+	if failed, ok := errors.AsType[*StartError](err); ok {
+		// The baseline runs first. If it worked, and the candidate has no run, then the change has broken the start.
+		if allWork(runs[compare.A]) && len(runs[compare.B]) == 0 {
+			return notStarted(runs[compare.A][0], failed.Cause), nil
+		}
 	}
 	if err != nil {
 		return nil, err
@@ -80,7 +83,8 @@ type runFunc = func(ctx context.Context, step compare.Step) (*result.Result, err
 // each result to runs, and compares the values of a complete pair.
 func (g Gate) withPairSeeds(run runFunc, runs map[string][]*result.Result) runFunc {
 	return func(ctx context.Context, step compare.Step) (*result.Result, error) {
-		step.Seed = nextSeed(runs[compare.A], runs[compare.B], g.values != nil && g.values.NeedsRepeat())
+		repeatsSeed := g.values != nil && g.values.NeedsRepeat() // to tell a changed value from chance
+		step.Seed = nextSeed(runs[compare.A], runs[compare.B], repeatsSeed)
 		r, err := run(ctx, step)
 		if err != nil {
 			return r, err
@@ -95,7 +99,7 @@ func (g Gate) withPairSeeds(run runFunc, runs map[string][]*result.Result) runFu
 
 // addFurtherRuns measures the capacity, and runs the drills.
 func (g Gate) addFurtherRuns(ctx context.Context, r *Report) error {
-	if g.Drain != nil && r.Comparable() && r.Status != Broken && !r.HasDefect() {
+	if g.Drain != nil && r.Comparable() && !failedForBehaviour(r) {
 		checks, err := g.compareCapacity(ctx, r.Comparison)
 		if err != nil {
 			return err
@@ -107,6 +111,9 @@ func (g Gate) addFurtherRuns(ctx context.Context, r *Report) error {
 	}
 	return nil
 }
+
+// failedForBehaviour reports whether the candidate has failed in a way that no measurement of its speed can change.
+func failedForBehaviour(r *Report) bool { return r.Status == Broken || r.HasDefect() }
 
 // needsDrills reports whether drills can add to the verdict. They cannot if it is the worst one
 // already, or if a side does not work.
@@ -137,7 +144,7 @@ func (g Gate) canStop(baseline, candidate compare.Side) bool {
 	if err != nil {
 		return false
 	}
-	cannotBecomeValid := staysInvalid(baseline.Runs) || isUnreached(r.Comparison)
+	cannotBecomeValid := staysInvalid(baseline.Runs) || isUnreached(r.Comparison) // the candidate gets no message
 	isInvalidForGood := r.Status == Invalid && cannotBecomeValid
 	return r.CanStop() || g.cannotSeeCompletions(r) || isInvalidForGood
 }
@@ -151,7 +158,7 @@ func staysInvalid(runs []*result.Result) bool {
 // cannotSeeCompletions reports whether the default metrics are missing because the commits of a
 // service turned out not to show which messages it has completed. More pairs would not change that.
 func (g Gate) cannotSeeCompletions(r *Report) bool {
-	return len(g.Metrics) == 0 && r.Status != Broken && !r.HasDefect() && lacksDoneSignal(r.Comparison)
+	return len(g.Metrics) == 0 && !failedForBehaviour(r) && lacksDoneSignal(r.Comparison)
 }
 
 // Judge compares the candidate's runs, of which there must be at least one, with the baseline's. It
@@ -170,10 +177,15 @@ func (g Gate) Judge(baseline, candidate compare.Side, paired bool) (*Report, err
 		OmitAbsent: !g.Policy.MetricsChosen,
 		Paired:     paired,
 	})
-	if err != nil && !errors.Is(err, compare.ErrNoUsableRuns) && !c.BrokeGuarantee(candidate) { // otherwise the report describes the problem
-		return nil, err
+	if err != nil {
+		// compare.Of returns a comparison even with an error. In these two cases, the report describes the problem.
+		isReportable := errors.Is(err, compare.ErrNoUsableRuns) || c.BrokeGuarantee(candidate)
+		if !isReportable {
+			return nil, err
+		}
 	}
-	if g.Policy.judgesCosts { // the costs report their own absence
+	// Commits, deliveries and WAL bytes are also costs, whose checks say so themselves if no run has measured them.
+	if g.Policy.judgesCosts {
 		c.Absent = slices.DeleteFunc(c.Absent, func(path string) bool {
 			return slices.Contains([]string{"inbox.commits_per_message", pathDeliveries, pathWAL}, path)
 		})

@@ -17,7 +17,9 @@ func (c *Check) trailerName() string {
 	switch {
 	case c.difference != nil:
 		return c.difference.label
-	case c.Row != nil && c.isSlowdown(), c.Name == checkCapacity:
+	case c.Name == checkCapacity:
+		return c.Name
+	case c.isMetric() && c.isSlowdown(): // a trailer may name it even if it is no worse
 		return c.Name
 	default:
 		return ""
@@ -26,7 +28,7 @@ func (c *Check) trailerName() string {
 
 // relativeAmount converts Worse or Allowed to a share of the baseline's value.
 func (c *Check) relativeAmount(share float64) float64 {
-	if c.scale > 0 {
+	if c.isCostOrTail() {
 		return share * c.scale / c.Row.A
 	}
 	return c.shareOfBaseline(share)
@@ -35,9 +37,9 @@ func (c *Check) relativeAmount(share float64) float64 {
 // absoluteAmount converts Worse or Allowed to the metric's unit.
 func (c *Check) absoluteAmount(share float64) float64 {
 	switch {
-	case c.scale > 0:
+	case c.isCostOrTail():
 		return share * c.scale
-	case c.Row.A == 0:
+	case c.Row.A == 0: // from a baseline of 0, the increase is the candidate's whole value
 		return c.Row.B
 	default:
 		return c.shareOfBaseline(share) * c.Row.A
@@ -66,28 +68,33 @@ func (c *Check) suggestedBound() (bound float64, relative bool) {
 	case c.outcome != nil:
 		return c.outcome.shareBound(outcomeMargin), true
 	case c.Name == checkCapacity:
-		return c.difference.share + timeMargin*(1-c.difference.share), true
+		lost := c.difference.share
+		remaining := 1 - lost
+		return lost + timeMargin*remaining, true
 	}
+	// A count, such as statements per message, depends little on the machine, so its bound is in its own unit. So is
+	// that of a metric whose baseline is 0. In either form, the margin is at least the metric's usual limit.
 	countsWork := strings.HasPrefix(c.Name, "work.") && !strings.Contains(c.Name, "seconds")
-	relative = !countsWork && c.Name != pathDeliveries && c.Row.A > 0
-	if !relative {
+	isCount := countsWork || c.Name == pathDeliveries
+	if isCount || c.Row.A <= 0 {
 		return c.absoluteAmount(c.Worse) + c.absoluteAmount(c.Allowed), false
 	}
 	change := c.relativeAmount(c.Worse)
 	margin := c.relativeAmount(c.Allowed)
 	if !c.Row.Metric.HigherIsBetter() {
-		margin = max(margin, timeMargin*(1+change))
+		margin = max(margin, timeMargin*(1+change)) // a time that has doubled gets a bound of 100 % + 50 %
 	}
 	return change + margin, true
 }
 
-// roundedUp returns x with two significant digits.
+// roundedUp rounds x up to two significant digits, but ignores a small excess: 1.53 becomes 1.6, and 1.51 becomes 1.5.
+// Messages that are in progress when a measurement starts or ends cause such an excess in an otherwise exact count.
 func roundedUp(x float64) float64 {
 	if x <= 0 {
 		return 0
 	}
 	unit := math.Pow10(int(math.Floor(math.Log10(x))) - 1)
-	const slack = 0.2 // of the last digit, for the error that messages in progress cause
+	const slack = 0.2 // of the last digit
 	return math.Ceil(x/unit-slack) * unit
 }
 
@@ -97,7 +104,7 @@ func boundText(bound float64, relative bool) string {
 		bound *= 100
 		suffix = "%"
 	}
-	short, _ := strconv.ParseFloat(strconv.FormatFloat(bound, 'g', 10, 64), 64) // without the error of binary fractions
+	short, _ := strconv.ParseFloat(strconv.FormatFloat(bound, 'g', 10, 64), 64) // 7.000000000000001 becomes 7
 	return format.Exact(short) + suffix
 }
 
@@ -119,12 +126,13 @@ func (r *Report) boundedTrailers() (lines []string) {
 	return lines
 }
 
+// needsTrailer reports whether the check blocks the change, or would do so after more pairs.
 func (c *Check) needsTrailer() bool {
 	switch {
 	case c.Status == Fail:
 		return true
-	case c.Row == nil:
-		return c.Status == Undecided && c.Conclusive
+	case !c.isMetric():
+		return c.Status == Undecided && c.Conclusive // more pairs would leave it undecided
 	default:
 		return c.Status != Accepted && c.Status != Info && c.isAlwaysBeyondLimit()
 	}
@@ -137,7 +145,8 @@ func (c *Check) isAlwaysBeyondLimit() bool {
 	}
 	increases := pairIncreases(c.Row)
 	if c.Row.Metric.HigherIsBetter() {
-		return -slices.Max(increases) > c.absoluteAmount(c.Allowed)
+		smallestDrop := -slices.Max(increases)
+		return smallestDrop > c.absoluteAmount(c.Allowed)
 	}
 	return slices.Min(increases) > c.absoluteAmount(c.Allowed)
 }

@@ -38,11 +38,11 @@ func tailMetrics(runs []*result.Result) []tailMetric {
 // failing an unchanged candidate, per tail and each time that the gate judges the pairs so far.
 const (
 	tailMeanRisk = 0.001 // by Student's t
-	tailSignRisk = 0.004 // by the sign test: 8 of 8 pairs, 11 of 12, or 13 of 15
+	signTestRisk = 0.004 // by the sign test: 8 of 8 pairs, 11 of 12, or 13 of 15
 )
 
-// minTailEffect replaces a smaller Policy.MinTailEffect, because checkTail divides the floor by it.
-const minTailEffect = 0.01
+// minAllowedShare is the least relative limit of a tail or a cost. It is above 0, because floors are divided by it.
+const minAllowedShare = 0.01
 
 // checkTails checks the tails that are not among the comparison's own metrics. If the user chose the
 // metrics, these tails are shown but not judged.
@@ -67,9 +67,9 @@ func hasRow(c *compare.Comparison, path string) bool {
 	return slices.ContainsFunc(c.Rows, func(r compare.Row) bool { return r.Metric.Path == path })
 }
 
-// checkUnsmoothedStorm returns an Info check of the unsmoothed storm size, unless that metric is
-// checked already. Releases up to 6a0c850c judged it, so scripts may read it from the gate's files.
-// The check also tells the user if the metric is beyond its limit.
+// checkUnsmoothedStorm returns an Info check of the unsmoothed storm size, unless that metric is checked already.
+// The gate judges the smoothed size, but scripts may read the unsmoothed one from its files, since releases up to
+// 6a0c850c judged that.
 func (p Policy) checkUnsmoothedStorm(c *compare.Comparison, tails []Check) []Check {
 	const path = result.UnsmoothedStormPath
 	if hasRow(c, path) || slices.ContainsFunc(tails, func(tail Check) bool { return tail.Name == path }) {
@@ -79,30 +79,31 @@ func (p Policy) checkUnsmoothedStorm(c *compare.Comparison, tails []Check) []Che
 	if check.Row.NoData != "" {
 		return nil
 	}
-	if slices.ContainsFunc(tails, func(tail Check) bool {
-		return tail.Name == result.StormPath && tail.Significant && tail.Worse > tail.Allowed
-	}) {
-		check.Status = Info // the smoothed size reports the increase, so markInfo must not add a reason
-	}
 	check.markInfo("it is judged only with --metric " + path + ", or by a threshold")
+	smoothedSizeGrew := slices.ContainsFunc(tails, func(tail Check) bool {
+		return tail.Name == result.StormPath && tail.Significant && tail.Worse > tail.Allowed
+	})
+	if smoothedSizeGrew {
+		check.Reason = "" // report the increase only once
+	}
 	check.Superseded = true
 	return []Check{check}
 }
 
-// checkTail judges the ratio (b + offset) / (a + offset), where a is the baseline's value, b is the
-// candidate's, and offset is floor / share. That ratio exceeds 1 + share exactly if b > a + share*a
-// + floor, and it is finite for a baseline of 0.
+// checkTail judges one tail. The statistical tests work on ratios, so it turns the limit "share plus floor" into a
+// ratio by adding floor / share to the values of both sides. With 30 % and a floor of 30 ms, a baseline of 200 ms may
+// grow to 290 ms. Shifted by 100 ms, that is 390 / 300, or just 30 % more. The ratio is finite for a baseline of 0 too.
 func (p Policy) checkTail(c *compare.Comparison, t tailMetric) Check {
 	metric := compare.Metric{Path: t.path}
 	a, b, note := t.valuesBySide(c)
 	if len(a) < len(c.A.Runs) || len(b) < len(c.B.Runs) {
 		return t.checkWithMissingValues(c, len(c.A.Runs)-len(a), len(c.B.Runs)-len(b))
 	}
-	if c.LacksCommonEnd(t.path) {
+	if c.LacksCommonEnd(t.path) { // for example, some runs time the ack, and others the commit
 		row := &compare.Row{Metric: metric, NoData: compare.NoCommonEnd}
 		return Check{Name: t.path, Status: Unknown, Reason: row.NoData, Row: row, IsTailMetric: true, Conclusive: true}
 	}
-	share := max(p.MinTailEffect, minTailEffect)
+	share := max(p.MinTailEffect, minAllowedShare)
 	offset := t.floor / share
 	row := c.RowOf(metric, a, b)
 	shifted := c.RowOf(metric, addToEach(a, offset), addToEach(b, offset))
@@ -110,13 +111,13 @@ func (p Policy) checkTail(c *compare.Comparison, t tailMetric) Check {
 		Name: t.path, Status: Pass, Reason: note, Row: &row, IsTailMetric: true, scale: row.A + offset,
 		Worse: shifted.Ratio.Mid - 1, Allowed: max(share, 2*shifted.Noise),
 	}
-	if math.IsInf(check.Allowed, 1) {
+	if math.IsInf(check.Allowed, 1) { // noise that cannot be estimated is infinite
 		check.Status = Unknown
 		check.Reason = "one run of each side shows no noise, so there is no limit"
 		return check
 	}
 	low, high := shifted.MeanBounds(tailMeanRisk, passRisk)
-	eitherTestShowsIt := low > 1 || shifted.P/2 < tailSignRisk
+	eitherTestShowsIt := low > 1 || shifted.P/2 < signTestRisk
 	check.Significant = check.Worse > 0 && eitherTestShowsIt
 	if check.Worse <= check.Allowed {
 		check.Conclusive = high-1 < check.Allowed
@@ -150,7 +151,8 @@ func (t tailMetric) valuesBySide(c *compare.Comparison) (a, b []float64, note st
 	m := compare.Metric{Path: t.path}
 	a, missingA := m.Values(c.A.Runs)
 	b, missingB := m.Values(c.B.Runs)
-	if t.path != pathRecovery || missingA+missingB == 0 || len(a)+len(b) == 0 {
+	onlySomeHaveIt := missingA+missingB > 0 && len(a)+len(b) > 0
+	if t.path != pathRecovery || !onlySomeHaveIt {
 		return a, b, ""
 	}
 	note = fmt.Sprintf("no recovery was seen in %d runs of the candidate and %d of the baseline; these count until the end of the run", missingB, missingA)
@@ -165,15 +167,17 @@ func unrecoveredShare(runs []*result.Result) float64 {
 
 func recoveryTimes(runs []*result.Result) (out []float64) {
 	for _, r := range runs {
+		watchedForRecovery := r.RetryStorm.Outcome != "" && len(r.Faults) > 0
 		switch {
 		case r.RetryStorm.RecoverySeconds != nil:
 			out = append(out, *r.RetryStorm.RecoverySeconds)
-		case r.RetryStorm.Outcome != "" && len(r.Faults) > 0 && len(r.Phases) > 0:
-			healed := r.Faults[0].EndSeconds
+		case watchedForRecovery && len(r.Phases) > 0:
+			firstFaultEnd := r.Faults[0].EndSeconds
 			for _, f := range r.Faults {
-				healed = min(healed, f.EndSeconds)
+				firstFaultEnd = min(firstFaultEnd, f.EndSeconds)
 			}
-			out = append(out, max(0, r.Phases[len(r.Phases)-1].EndSeconds-healed))
+			runEnd := r.Phases[len(r.Phases)-1].EndSeconds
+			out = append(out, max(0, runEnd-firstFaultEnd))
 		}
 	}
 	return out

@@ -37,6 +37,8 @@ func thresholdChecks(c *compare.Comparison) []Check {
 	out := make([]Check, len(counts))
 	for i := range counts {
 		out[i] = counts[i].judgeThreshold(pValues[i])
+		// Misses cannot be compared if the runs' times end at different points, such as the ack and the commit. But a
+		// threshold without samples stays invalid.
 		if counts[i].candidate.noSamples == 0 && thresholdLacksCommonEnd(c, counts[i].name) {
 			out[i] = notChecked(counts[i].name, compare.NoCommonEnd+"; "+counts[i].summaryText("missed"))
 		}
@@ -47,7 +49,7 @@ func thresholdChecks(c *compare.Comparison) []Check {
 // missCounts counts how many of a side's runs missed a threshold, and how many had no samples for it.
 type missCounts struct {
 	missed, noSamples, runs int
-	undecided               int    // of noSamples, those whose load ended before the recovery
+	endedEarly              int    // of noSamples, the runs whose load ended before the system had recovered
 	example                 string // message of one miss, if the check's name does not describe it
 }
 
@@ -56,9 +58,9 @@ func countThresholdMisses(runs []*result.Result, expression string) missCounts {
 	for _, r := range runs {
 		switch t := r.Threshold(expression); {
 		case t.Undecided:
-			counts.undecided++
+			counts.endedEarly++
 			counts.noSamples++
-		case t.Text() == "":
+		case t.Text() == "": // the run has observed no value
 			counts.noSamples++
 		case !t.OK:
 			counts.missed++
@@ -90,8 +92,8 @@ func withStatus(runs []*result.Result, name string, statuses ...result.CheckStat
 	return found
 }
 
-// countChecks counts the runs that failed a check. Only a side that never made the check has no
-// samples; unknownChecks judges the rest.
+// countChecks counts the runs that failed a check. The side counts as having no samples only if the check is
+// unknown in all its runs. unknownChecks reports a check that is unknown in just some.
 func countChecks(runs []*result.Result, name string) missCounts {
 	failed := withStatus(runs, name, result.CheckFail)
 	counts := missCounts{runs: len(runs), missed: len(failed)}
@@ -112,9 +114,10 @@ func unknownChecks(c *compare.Comparison, ignoresSome bool) (checks []Check) {
 		unknown := withStatus(c.B.Runs, name, result.CheckUnknown)
 		known := len(withStatus(c.A.Runs, name, result.CheckPass, result.CheckFail))
 		check := Check{Name: name, Status: Unknown, Conclusive: true}
-		isMostlyLost := 2*known > len(c.A.Runs) && 2*len(unknown) > len(c.B.Runs)
-		baselineMadeIt := known == len(c.A.Runs) || isMostlyLost
-		if baselineMadeIt && !ignoresSome {
+		baselineAlwaysChecked := known == len(c.A.Runs)
+		majorityFlipped := 2*known > len(c.A.Runs) && 2*len(unknown) > len(c.B.Runs) // from checked to unknown
+		changeRemovedCheck := baselineAlwaysChecked || majorityFlipped
+		if changeRemovedCheck && !ignoresSome {
 			check.Status = Invalid
 		}
 		check.Reason = fmt.Sprintf("not checked in %d of %d runs, and checked in %d of %d of the baseline: %s",
@@ -136,6 +139,7 @@ func (c thresholdCounts) pValue() float64 {
 	return stats.Fisher(c.baseline.missed, c.baseline.runs-c.baseline.missed, c.candidate.missed, c.candidate.runs-c.candidate.missed)
 }
 
+// missedMoreOften reports whether missed / runs is higher for the candidate, without dividing.
 func (c thresholdCounts) missedMoreOften() bool {
 	return c.candidate.missed*c.baseline.runs > c.baseline.missed*c.candidate.runs
 }
@@ -150,14 +154,16 @@ func (c thresholdCounts) summaryText(what string) string {
 	return text
 }
 
+// judgeThreshold applies the rules of thresholdChecks, given the corrected p-value. The last two cases pass, with a
+// reservation as their reason.
 func (c thresholdCounts) judgeThreshold(p float64) Check {
 	summary := c.summaryText("missed")
 	missedMoreOften := c.missedMoreOften()
 	check := Check{Name: c.name, Status: Pass, Conclusive: !missedMoreOften}
 	switch {
-	case c.candidate.undecided > 0:
+	case c.candidate.endedEarly > 0:
 		check.Status = Invalid
-		check.Reason = fmt.Sprintf("the load ended before the recovery in %d of %d runs; raise load.duration", c.candidate.undecided, c.candidate.runs)
+		check.Reason = fmt.Sprintf("the load ended before the recovery in %d of %d runs; raise load.duration", c.candidate.endedEarly, c.candidate.runs)
 	case c.candidate.noSamples > 0:
 		check.Status = Invalid
 		check.Reason = fmt.Sprintf("no samples in %d of %d runs", c.candidate.noSamples, c.candidate.runs)

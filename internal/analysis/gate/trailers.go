@@ -29,9 +29,9 @@ func (t Trailer) withoutEffect(why string) string {
 
 // trailers holds the parsed commit trailers of a change. The zero value accepts nothing.
 type trailers struct {
-	reasons    []string // the values of AcceptTrailer
-	allowances []allowance
-	unreadable []string // a message for each trailer that could not be parsed
+	acceptReasons []string // the values of AcceptTrailer
+	allowances    []allowance
+	unreadable    []string // a message for each trailer that could not be parsed
 }
 
 // allowance is a parsed AllowTrailer.
@@ -45,7 +45,7 @@ type allowance struct {
 
 // readTrailers takes the allowances newest first. Of several commits that name a difference, only the newest counts.
 func readTrailers(reasons []string, allowances []Trailer) trailers {
-	all := trailers{reasons: reasons}
+	all := trailers{acceptReasons: reasons}
 	for _, t := range allowances {
 		switch a, ok := parseAllowance(t); {
 		case t.Malformed:
@@ -82,7 +82,7 @@ func parseAllowance(t Trailer) (allowance, bool) {
 }
 
 func (t *trailers) accept(d *difference) bool {
-	if d.harm == slowdown && d.evidence > unrepeated && len(t.reasons) > 0 {
+	if d.harm == slowdown && d.evidence > unrepeated && len(t.acceptReasons) > 0 {
 		return true
 	}
 	return t.allowanceFor(d).covers(d)

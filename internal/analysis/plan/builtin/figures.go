@@ -18,6 +18,7 @@ func (pl *planner) fillPlan() error {
 	pl.req.ReportStep("the limits of the chosen settings")
 	answer := pl.plan
 	answer.Objectives = m.judgeObjectives(pl.forecast)
+	// A missed objective does not say what caused it, so add the cause unless another miss gives one.
 	if !answer.Met && len(answer.OtherMisses()) == 0 {
 		answer.Misses = append(answer.Misses, pl.whyMissed())
 	}
@@ -42,8 +43,7 @@ func (pl *planner) fillPlan() error {
 	return errors.Join(pl.addScenario(), pl.addLimits(), pl.addVariants(), pl.addDay(), pl.addDrainTable())
 }
 
-// diskBytes returns the bytes that a backlog occupies on one node, summed over all stacks (broker and
-// database pairs).
+// diskBytes returns the disk space for one replica of a backlog: its messages, and each broker's write-ahead log.
 func (m *model) diskBytes(backlog float64) *float64 {
 	return result.Number(backlog*float64(m.req.Size+plan.MessageOverheadBytes) + float64(m.stacks)*plan.BrokerLogBytes)
 }
@@ -69,10 +69,11 @@ func (m *model) parkedByOutage(f *Forecast) float64 {
 	fail := &m.profile.Workers.Fail
 	messages := &f.Result.Messages
 	parked := messages.Parked
-	if fail.Permanent+fail.Unknown > 0 {
+	if fail.Permanent+fail.Unknown > 0 { // such errors park messages anyway, so count only those that ran out of retries
 		parked = plan.Exhausted(f.Result)
 	}
-	byChance := float64(messages.Offered-parked) * math.Pow(fail.Transient, float64(m.profile.Retry.Attempts))
+	chanceToFailEveryAttempt := math.Pow(fail.Transient, float64(m.profile.Retry.Attempts))
+	byChance := float64(messages.Offered-parked) * chanceToFailEveryAttempt
 	return max(0, math.Round(m.totalQueues()*(float64(parked)-byChance)))
 }
 
@@ -85,7 +86,8 @@ func (m *model) outageDrain(f *Forecast) *float64 {
 	}
 	end := f.outageEnd()
 	for _, step := range f.FirstRun.Steps {
-		if step.At-step.Age > end && step.Ready == 0 {
+		oldestArrival := step.At - step.Age
+		if oldestArrival > end && step.Ready == 0 {
 			return result.Seconds(step.At - end)
 		}
 	}
@@ -108,6 +110,7 @@ func (m *model) simulatedFigures(f *Forecast) plan.Figures {
 	if m.profile.Workers.Fail.Transient > 0 {
 		figures.ParkedPerDay = result.Number(queues * m.parkedPerDay())
 	}
+	// Only the hardest part of varying traffic is simulated, so its percentiles would mislead.
 	if r.Latency.Sojourn != nil && !trafficVaries(&m.req) {
 		figures.SojournP99Seconds = &r.Latency.Sojourn.P99
 	}
@@ -134,12 +137,14 @@ func (m *model) formulaFigures(f *Forecast) (plan.Figures, error) {
 	if !m.formulasApply(f) {
 		return plan.Figures{}, nil
 	}
-	rate := m.profile.Load.Rate
-	outage := m.req.Outage.Seconds()
 	times, err := m.handlerTimes()
 	if err != nil {
 		return plan.Figures{}, err
 	}
+	if m.req.Outage > 0 {
+		return outageFormulaFigures(m), nil
+	}
+	rate := m.profile.Load.Rate
 	station := queueing.Station{
 		Arrivals:         m.attemptRate(rate),
 		Service:          m.handlerSeconds(),
@@ -147,23 +152,30 @@ func (m *model) formulaFigures(f *Forecast) (plan.Figures, error) {
 		ServiceVariation: times.Variation(),
 	}
 	if m.profile.Load.Arrivals == "poisson" {
-		station.ArrivalVariation = 1
+		station.ArrivalVariation = 1 // variance / mean^2 of the gaps between arrivals; 0 if they are evenly spaced
 	}
+	// The oldest message is unlucky three times: a long wait in the queue, the slowest handler and the most retries.
+	oldest := station.WaitQuantile(0.999) + slices.Max(times).Seconds() + longestRetryWait(m.profile).Seconds()
+	return plan.Figures{Utilisation: result.Number(m.utilisationAt(rate)), OldestAgeMaxSeconds: result.Number(oldest)}, nil
+}
+
+// outageFormulaFigures returns the figures of an outage in which all arriving messages pile up, and after which the
+// workers' spare capacity drains them.
+func outageFormulaFigures(m *model) plan.Figures {
+	rate := m.profile.Load.Rate
 	figures := plan.Figures{Utilisation: result.Number(m.utilisationAt(rate))}
-	if outage == 0 {
-		figures.OldestAgeMaxSeconds = result.Number(station.WaitQuantile(0.999) + slices.Max(times).Seconds() + longestRetryWait(m.profile).Seconds())
-		return figures, nil
-	}
-	backlog := rate * outage
+	backlog := rate * m.req.Outage.Seconds()
 	drain := queueing.DrainTime(backlog, m.attemptCapacity(), m.attemptRate(rate))
-	// Messages return from the retry tiers in any order, as do those that a breaker used as probes.
-	// The oldest message may therefore be last in the outage's backlog, but new arrivals queue
-	// behind it.
+	// Retries reorder the backlog, so the outage's first message may be handled last. New arrivals queue behind it, so it
+	// waits for the outage, and then for the backlog at the workers' full capacity.
 	oldest := m.req.Outage + seconds(backlog/m.attemptCapacity())
 	if !m.profile.Workers.Breaker.Enabled {
+		// Without a breaker, messages wait in the retry tiers, and a long delay may end after the queue has drained.
 		pattern := retryPatternOf(m.profile, m.req.Outage)
 		oldest = max(pattern.oldest, oldest)
 		drain = max(drain, pattern.lastReturn.Seconds())
+		// At the end of the outage, first retries return at the arrival rate, as do second retries, and so on. But they
+		// cannot return faster than the handlers fail them.
 		figures.PeakReturnsPerSecond = result.Number(m.totalQueues() * min(m.maxFailureRate(), rate*float64(pattern.retries)))
 	}
 	oldest = max(oldest, longestRetryWait(m.profile))
@@ -171,11 +183,11 @@ func (m *model) formulaFigures(f *Forecast) (plan.Figures, error) {
 	figures.DrainSeconds = result.Number(drain)
 	figures.BacklogMessages = result.Number(backlog * m.totalQueues())
 	figures.DiskBytes = m.diskBytes(backlog * m.totalQueues())
-	return figures, nil
+	return figures
 }
 
-// formulasApply reports whether the rate is constant, and an outage delays every message, without holding
-// its handler or parking it.
+// formulasApply reports whether the formulas describe the request. They assume a constant rate. They also assume that
+// an outage only delays messages: every call fails, none hangs, and no message is parked.
 func (m *model) formulasApply(f *Forecast) bool {
 	if trafficVaries(&m.req) {
 		return false
@@ -184,17 +196,19 @@ func (m *model) formulasApply(f *Forecast) bool {
 	return m.req.Outage == 0 || outageOnlyDelays
 }
 
-// maxFailureRate returns the maximum failed attempts per second of one queue in the outage.
+// maxFailureRate returns the maximum failed attempts per second of one queue in the outage. A failure occupies a
+// handler for the call, and then until the broker has confirmed the message's copy in the retry tier.
 func (m *model) maxFailureRate() float64 {
 	return float64(m.handlerCount()) / (m.callSecondsInOutage() + max(plan.MinCallTime, m.calibration.Confirm).Seconds())
 }
 
-// maxDeadLetterRate returns the maximum messages per second that one retry tier can dead-letter.
+// maxDeadLetterRate returns the maximum messages per second that one retry tier can dead-letter. Only at-least-once
+// dead-lettering has a limit, since it waits for confirms.
 func (m *model) maxDeadLetterRate() float64 {
 	if m.profile.Topology.DeadLetterStrategy != "at-least-once" {
 		return math.Inf(1)
 	}
-	queues := max(1, m.profile.Topology.Shards) * len(m.profile.Topology.Delays(0))
+	queues := max(1, m.profile.Topology.Shards) * len(m.profile.Topology.Delays(0)) // one per shard and jittered delay
 	return queueing.DeadLetterCeiling(queues, m.calibration.brokerLatency().Seconds())
 }
 
@@ -202,10 +216,9 @@ func (m *model) maxDeadLetterRate() float64 {
 // exceeds the expected error of either.
 const disagreementFactor = 1.3
 
-// addDisagreements lists the figures for which the formulas disagree with the whole simulated
-// range. It returns, as caveats, only the cases in which the simulation is the more optimistic, since the plan rests
-// on the simulation.
-func addDisagreements(p *plan.Plan) (disagreements []string) {
+// addDisagreements adds to p.Differences each figure whose formula is far outside the simulated range. The plan rests
+// on the simulation, so only a formula that predicts something worse is a risk. Those are returned as caveats.
+func addDisagreements(p *plan.Plan) (caveats []string) {
 	for _, row := range []struct {
 		what  string
 		value func(*plan.Figures) *float64
@@ -224,12 +237,13 @@ func addDisagreements(p *plan.Plan) (disagreements []string) {
 		from, to := plan.ReportedRange(*simulated, row.value(&p.Least), row.value(&p.Greatest))
 		text := fmt.Sprintf("%s is %s in the simulation and %s by queueing formulas", row.what, plan.RangeText(from, to, row.show), row.show(*formula))
 		isWorse := *formula > disagreementFactor*to
-		if isWorse || from > disagreementFactor**formula {
+		isBetter := *formula*disagreementFactor < from
+		if isWorse || isBetter {
 			p.Differences = append(p.Differences, text)
 		}
 		if isWorse && *formula-to > 1 { // less than a second or a message is not worth a caveat
-			disagreements = append(disagreements, text)
+			caveats = append(caveats, text)
 		}
 	}
-	return disagreements
+	return caveats
 }

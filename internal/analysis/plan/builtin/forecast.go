@@ -1,7 +1,6 @@
 package builtin
 
 import (
-	"cmp"
 	"fmt"
 	"math"
 	"slices"
@@ -24,7 +23,7 @@ type Forecast struct {
 	Missing   []string          // settings and faults of the profile that the model ignores
 	uncertain map[string]string // why a prediction is uncertain, by metric path
 	system    *system           // as simulated in the first run
-	start     float64           // see simulator.start
+	start     float64           // seconds into the request's varying traffic at which the simulated part begins
 
 	// Min and Max hold the range of each metric over the simulated runs. They are nil if only one
 	// run was simulated.
@@ -40,12 +39,18 @@ var predictedPrefixes = []string{
 	plan.DrainPath,
 }
 
-// Predicts reports whether forecasts include the metric at a path in result.json.
+// Predicts reports whether forecasts include the metric at a path in result.json. A prefix must match whole words:
+// "messages.parked" covers "messages.parked_by_reason", but would not cover "messages.parkedx".
 func Predicts(path string) bool {
 	return slices.ContainsFunc(predictedPrefixes, func(prefix string) bool {
 		rest, hasPrefix := strings.CutPrefix(path, prefix)
-		endsAtWord := rest == "" || strings.HasSuffix(prefix, ".") || rest[0] == '.' || rest[0] == '_'
-		return hasPrefix && endsAtWord
+		if !hasPrefix {
+			return false
+		}
+		if isWholeSection := strings.HasSuffix(prefix, "."); isWholeSection {
+			return true
+		}
+		return rest == "" || rest[0] == '.' || rest[0] == '_'
 	})
 }
 
@@ -72,7 +77,7 @@ func Predict(p *profile.Profile, c *Calibration, events float64) (*Forecast, err
 
 // simulator holds the options of a simulation. The zero value simulates the profile's own load.
 type simulator struct {
-	coarse  bool          // percentiles are not needed; see sim.RunCoarse
+	coarse  bool          // one message may stand for a batch, which is faster but spoils the percentiles
 	traffic arrival.Shape // if not nil, it replaces the profile's load
 	start   float64       // where traffic begins within the request's whole traffic, in seconds
 }
@@ -84,8 +89,10 @@ func (how simulator) repeat(p *profile.Profile, c *Calibration, events, runs flo
 	if err != nil {
 		return nil, err
 	}
-	n := int(min(runs, allRunsEvents/float64(max(1, first.FirstRun.Events))))
-	if n < minRuns || first.FirstRun.Slices > 1 {
+	affordableRuns := allRunsEvents / float64(max(1, first.FirstRun.Events))
+	n := int(min(runs, affordableRuns))
+	wasScaledDown := first.FirstRun.Slices > 1
+	if n < minRuns || wasScaledDown {
 		return first, nil
 	}
 	results := []*result.Result{first.Result}
@@ -108,7 +115,7 @@ func Simulate(p *profile.Profile, c *Calibration, replicate int, events float64)
 }
 
 func (how simulator) once(p *profile.Profile, c *Calibration, replicate int, events float64) (*Forecast, error) {
-	if p.Seed == 0 {
+	if p.Seed == 0 { // the profile has no seed, so each replicate gets other messages
 		seeded := *p
 		seeded.Seed = uint64(replicate) + 1
 		p = &seeded
@@ -131,7 +138,8 @@ func (how simulator) once(p *profile.Profile, c *Calibration, replicate int, eve
 	if how.coarse {
 		run = sim.RunCoarse
 	}
-	o, err := run(s.Config, s.estimateEvents(p)/events) // only a slice, if the system is too large
+	scaleDownBy := s.estimateEvents(p) / events // 4 simulates a quarter of the workers and the load; 1 or less, all
+	o, err := run(s.Config, scaleDownBy)
 	if err != nil {
 		return nil, err
 	}
@@ -154,14 +162,16 @@ func (s *system) resultOf(p *profile.Profile, o *sim.Result) *result.Result {
 	r.Latency.Sojourn = sojournOf(o)
 	r.OldestAge.Work = ageOf(o, func(x *sim.Step) time.Duration { return x.WorkAge })
 	r.OldestAge.Unsettled = ageOf(o, func(x *sim.Step) time.Duration { return x.Age })
-	if o.Step > plan.SamplingInterval { // samples that are sparser than a real run's may miss the peak
+	if o.Step > plan.SamplingInterval {
+		// Samples that are sparser than a real run's may miss the peak age, which is the longest sojourn. A real run
+		// would sample that message half an interval before it finishes, on average.
 		r.OldestAge.Unsettled.Max = max(r.OldestAge.Unsettled.Max, (o.LongestSojourn - plan.SamplingInterval/2).Seconds())
 	}
 	r.Signals.BreakerOpens = o.BreakerOpens
 	r.Signals.BreakerOpenSeconds = result.Seconds(o.BreakerOpen)
 	if s.Backlog > 0 {
 		r.Backlog = &result.Backlog{Messages: s.Backlog}
-		if o.Drained > 0 {
+		if o.Drained > 0 { // 0 if the backlog never drained
 			r.Backlog.DrainSeconds = result.Seconds(o.Drained)
 		}
 	}
@@ -171,7 +181,7 @@ func (s *system) resultOf(p *profile.Profile, o *sim.Result) *result.Result {
 	return r
 }
 
-// levelsAt returns the step that ends at the given time, for its queue depths and ages. After the
+// levelsAt returns the step (sampling interval) that ends at the given time, for its queue depths and ages. After the
 // last event all queues are empty, and it returns the zero Step.
 func levelsAt(o *sim.Result, at time.Duration) sim.Step {
 	if i := max(0, int(at/o.Step)-1); i < len(o.Steps) {
@@ -221,15 +231,18 @@ func ageOf(o *sim.Result, age func(*sim.Step) time.Duration) *result.Age {
 	}
 	end := ages[n-1]
 	slices.Sort(ages)
-	rank := func(percent int) float64 { return ages[(n*percent+99)/100-1].Seconds() }
-	return &result.Age{P50: rank(50), P99: rank(99), Max: ages[n-1].Seconds(), End: end.Seconds()}
+	percentile := func(percent int) float64 {
+		rank := (n*percent + 99) / 100 // that percentage of n, rounded up
+		return ages[rank-1].Seconds()
+	}
+	return &result.Age{P50: percentile(50), P99: percentile(99), Max: ages[n-1].Seconds(), End: end.Seconds()}
 }
 
 // maxAttemptRate returns the attempts per second that the simulated system cannot exceed.
 func (s *system) maxAttemptRate(p *profile.Profile) float64 {
 	rate := float64(s.Workers*s.Concurrency) / (meanWorkTime(p) + s.Database.Mean().Seconds())
 	for _, limit := range []float64{p.MaxAttemptRate(), s.Capacity} {
-		if limit > 0 {
+		if limit > 0 { // 0 means no limit
 			rate = min(rate, limit)
 		}
 	}
@@ -237,8 +250,7 @@ func (s *system) maxAttemptRate(p *profile.Profile) float64 {
 }
 
 // worstStorm analyses each outage as a real run does, and returns the one with the longest
-// recovery. See package storm. If the simulated load ended first, the prediction is the estimate under
-// further load, since a production load does not end.
+// recovery. See package storm.
 func (s *system) worstStorm(o *sim.Result, loadEnd time.Duration, maxRate float64) result.Storm {
 	series := seriesOf(o)
 	var worst result.Storm
@@ -253,7 +265,7 @@ func (s *system) worstStorm(o *sim.Result, loadEnd time.Duration, maxRate float6
 			MaxRate: maxRate,
 		}
 	}
-	for _, m := range storm.AnalyseAll(series, windows) {
+	for i, m := range storm.AnalyseAll(series, windows) {
 		found := result.Storm{
 			Amplification:        result.Number(float64(o.Deliveries) / float64(max(1, o.Offered))),
 			BaselinePerSecond:    result.Number(m.BaselinePerSecond),
@@ -267,31 +279,41 @@ func (s *system) worstStorm(o *sim.Result, loadEnd time.Duration, maxRate float6
 		if m.HasRecovered() {
 			found.RecoverySeconds = result.Seconds(m.Recovery)
 		}
+		// If the load ended before the recovery, the analysis may estimate how long that would have taken under further
+		// load. A production load does not end, so that estimate is the prediction.
 		if m.Estimate > 0 {
 			found.RecoverySeconds = result.Seconds(m.Estimate)
 			found.Outcome = result.StormRecovered
 		}
-		never := new(math.Inf(1))
-		recoversLater := *cmp.Or(found.RecoverySeconds, never) > *cmp.Or(worst.RecoverySeconds, never)
-		if worst.Outcome == "" || recoversLater {
+		if i == 0 || secondsToRecover(&found) > secondsToRecover(&worst) {
 			worst = found
 		}
 	}
 	return worst
 }
 
+// secondsToRecover returns the recovery time after a storm, which is infinite if there was no recovery.
+func secondsToRecover(s *result.Storm) float64 {
+	if s.RecoverySeconds == nil {
+		return math.Inf(1)
+	}
+	return *s.RecoverySeconds
+}
+
 // seriesOf converts an outcome to the bins and samples of a real run.
 func seriesOf(o *sim.Result) storm.Series {
+	length := time.Duration(len(o.Steps)) * o.Step
 	out := storm.Series{
 		Width:    o.Bin,
 		Arrivals: o.Arrived,
 		Returns:  o.Returned,
-		Goodput:  make([]int, len(o.Steps)*int(o.Step)/int(time.Second)+1),
+		Goodput:  make([]int, int(length/time.Second)+1), // one count per second
 		Samples:  make([]storm.Sample, 0, len(o.Steps)),
 	}
 	for i := range o.Steps {
 		step := &o.Steps[i]
-		out.Goodput[time.Duration(i)*o.Step/time.Second] += int(step.Applied)
+		stepStart := time.Duration(i) * o.Step
+		out.Goodput[stepStart/time.Second] += int(step.Applied)
 		out.Samples = append(out.Samples, storm.Sample{At: step.At, Age: step.Age, Debt: int(step.Waiting), Queued: int(step.Ready + step.Unacked)})
 	}
 	return out

@@ -13,33 +13,40 @@ import (
 	"spillway/internal/result"
 )
 
-// addLimits lists the rates above which a component no longer keeps up, in ascending order.
+// addLimits lists the rates above which a component no longer keeps up, in ascending order. The rates are new
+// messages per second over all queues, whereas the model's bounds are attempts per second of one queue.
 func (pl *planner) addLimits() error {
 	m := pl.model
 	queues := m.totalQueues()
 	attemptsPerMessage := m.attemptRate(1)
 	add := func(what string, rate float64) {
-		if what != "" && rate > 0 && !math.IsInf(rate, 1) {
+		if rate > 0 && !math.IsInf(rate, 1) {
 			pl.plan.Limits = append(pl.plan.Limits, plan.Limit{What: what, RatePerSecond: rate})
 		}
 	}
 	for _, b := range m.throughputBounds() {
-		add(b.whenReached, queues*b.rate/attemptsPerMessage)
+		// The only bound without a text is the highest measured rate, which is listed as UntestedLimit below.
+		if b.whenReached != "" {
+			add(b.whenReached, queues*b.rate/attemptsPerMessage)
+		}
 	}
 	if !m.calibration.hasMeasuredCeiling() {
 		add(plan.UntestedLimit, m.calibration.MaxRate*float64(pl.plan.Asked.Stacks))
 	}
+	// A retry tier can fall behind only if the handlers fail messages faster than it can return them. The last tier is
+	// the busiest, since a message passes it again and again until the outage ends.
 	if m.outageUsesTiers() && m.maxFailureRate() > m.maxDeadLetterRate() {
-		returns := retryPatternOf(m.profile, pl.req.Outage).lastTierRetries
-		add("a retry tier dead-letters messages more slowly than they expire", queues*m.maxDeadLetterRate()/float64(returns))
+		passesPerMessage := retryPatternOf(m.profile, pl.req.Outage).lastTierRetries
+		add("a retry tier dead-letters messages more slowly than they expire", queues*m.maxDeadLetterRate()/float64(passesPerMessage))
 	}
-	if pl.plan.Met && len(pl.req.SLOs) > 0 && !trafficVaries(&pl.req) {
+	meetsObjectives := pl.plan.Met && len(pl.req.SLOs) > 0
+	if meetsObjectives && !trafficVaries(&pl.req) { // varying traffic has no single rate to raise
 		rate, err := m.lowestMissedRate()
 		if err != nil {
 			return err
 		}
 		what := "an objective is missed with these settings"
-		if m.calibration.ceilingIsLowerBound {
+		if m.calibration.ceilingIsLowerBound { // the simulated servers were capped at the highest measured rate
 			what = "an objective is missed, unless the servers are faster than in any run"
 		}
 		add(what, rate*queues)
@@ -53,13 +60,14 @@ func (pl *planner) addLimits() error {
 const bisections = 4
 
 // lowestMissedRate returns the lowest tested per-queue rate, between the planned rate and the capacity,
-// at which an objective is missed.
+// at which an objective is missed. If no tested rate misses one, it returns the capacity.
 func (m *model) lowestMissedRate() (float64, error) {
 	good := m.profile.Load.Rate
-	bad := m.attemptCapacity() / m.attemptRate(1)
+	attemptsPerMessage := m.attemptRate(1)
+	bad := m.attemptCapacity() / attemptsPerMessage
 	for range bisections {
 		rate := (good + bad) / 2
-		other := m.withProfile(new(*m.profile))
+		other := m.clone()
 		other.profile.Load.Rate = rate
 		f, err := other.simulate(plan.SearchEvents, 1)
 		if err != nil {
@@ -83,7 +91,9 @@ const metadataBytes = 32
 func (pl *planner) addAlarms() {
 	rate := pl.model.highestRate() / float64(pl.plan.Asked.Stacks)
 	if pl.req.Disk > 0 {
-		pl.plan.Alarms.DiskSeconds = result.Number(max(0, pl.req.Disk-plan.BrokerLogBytes) / (rate * float64(pl.req.Size+plan.MessageOverheadBytes)))
+		freeBytes := max(0, pl.req.Disk-plan.BrokerLogBytes)
+		bytesPerSecond := rate * float64(pl.req.Size+plan.MessageOverheadBytes)
+		pl.plan.Alarms.DiskSeconds = result.Number(freeBytes / bytesPerSecond)
 	}
 	if pl.req.Memory > 0 {
 		pl.plan.Alarms.MemorySeconds = result.Number(pl.req.Memory / (rate * metadataBytes))
@@ -94,7 +104,7 @@ func (pl *planner) addAlarms() {
 // brokers, with one fewer.
 func (pl *planner) addVariants() error {
 	m := pl.model
-	if !pl.plan.Met || pl.req.Backlog > 0 {
+	if !pl.plan.Met || pl.req.Backlog > 0 { // the plan of a backlog has a table of drain times by workers instead
 		return nil
 	}
 	if m.profile.Workers.Count > m.minWorkers() {
@@ -111,7 +121,8 @@ func (pl *planner) addVariants() error {
 			return err
 		}
 	}
-	if n := pl.plan.Asked.Stacks; n > 1 && !trafficVaries(&pl.req) && m.calibration.hasMeasuredCeiling() { // otherwise the broker's limit is unknown
+	// The other brokers take over the load. That needs a constant rate to raise, and a known limit to judge it by.
+	if n := pl.plan.Asked.Stacks; n > 1 && !trafficVaries(&pl.req) && m.calibration.hasMeasuredCeiling() {
 		higherRate := *m.profile
 		higherRate.Load.Rate *= float64(n) / float64(n-1)
 		return pl.addVariant("with one broker fewer", &higherRate)
@@ -131,16 +142,27 @@ func (pl *planner) addVariant(name string, p *profile.Profile) error {
 		Name:    name,
 		Met:     len(misses) == 0,
 		Figures: other.simulatedFigures(f),
-		Outcome: "every objective is met",
 	}
-	if !variant.Met {
+	if variant.Met {
+		variant.Outcome, err = metOutcome(other)
+	} else {
 		variant.Outcome = misses[0]
-	} else if misses, err = other.pessimisticCase().simulateMisses(plan.SearchEvents); len(misses) > 0 {
-		variant.Outcome = fmt.Sprintf("every objective is met at the measured speed, but if %s slower, %s",
-			format.Percent(pl.model.calibration.safetyMargin()), misses[0])
 	}
 	pl.plan.Variants = append(pl.plan.Variants, variant)
 	return err
+}
+
+// metOutcome describes settings that meet every objective, and says if they would miss one in the pessimistic case.
+func metOutcome(m *model) (string, error) {
+	misses, err := m.pessimisticCase().simulateMisses(plan.SearchEvents)
+	if err != nil {
+		return "", err
+	}
+	if len(misses) == 0 {
+		return "every objective is met", nil
+	}
+	return fmt.Sprintf("every objective is met at the measured speed, but if %s slower, %s",
+		format.Percent(m.calibration.safetyMargin()), misses[0]), nil
 }
 
 // addDay simulates the daily load curve, without an outage.
@@ -158,13 +180,13 @@ func (pl *planner) addDay() error {
 		return err
 	}
 	interval := p.Load.Duration / time.Duration(len(pl.req.Day))
-	for i, level := range pl.req.Day {
+	for i, shareOfRate := range pl.req.Day {
 		from := time.Duration(i) * interval
 		oldest := time.Duration(0)
 		for at := from + f.FirstRun.Step; at <= from+interval; at += f.FirstRun.Step {
 			oldest = max(oldest, levelsAt(f.FirstRun, at).Age)
 		}
-		rate := level * m.profile.Load.Rate
+		rate := shareOfRate * m.profile.Load.Rate
 		pl.plan.Day = append(pl.plan.Day, plan.DayInterval{
 			FromSeconds:   from.Seconds(),
 			RatePerSecond: rate * m.totalQueues(),

@@ -15,7 +15,7 @@ import (
 // Safety margins. A single run gets a wider margin because its variation is unknown.
 const (
 	singleRunMargin = 0.2
-	maxMargin       = 0.5 // a larger spread is reported as a caveat
+	maxMargin       = 0.5 // runs that differ by more than this also get a caveat
 )
 
 // sizeTolerance is the factor by which the body size may differ from the measured one without a
@@ -23,17 +23,20 @@ const (
 const sizeTolerance = 1.5
 
 // safetyMargin returns the fraction by which handlers and servers may be slower than measured.
+//
+// It follows from how much the runs differ. Mean database times of 4 ms and 8 ms are a Calibration.Spread of 100 %. If
+// a handler also does 6 ms of work, which is the same in every run, its whole time differs by 40 %. Only the slower
+// half of that range is a risk, so the margin is 20 %.
 func (c *Calibration) safetyMargin() float64 {
 	if len(c.Used) == 1 {
 		return singleRunMargin
 	}
 	spread := c.Spread
-	// The work is the same in every run, so relate the spread to database time plus work.
-	if c.measuredProfile != nil {
-		database := (c.Database.Mean() - c.databaseDelay).Seconds()
+	if c.measuredProfile != nil { // the profile of the fastest run, from which c.Database comes
+		database := (c.Database.Mean() - c.databaseDelay).Seconds() // without the injected network delay
 		spread *= database / (database + meanWorkTime(c.measuredProfile))
 	}
-	return math.Min(maxMargin, math.Max(plan.MinMargin, spread/2)) // only the slower half of the spread counts
+	return math.Min(maxMargin, math.Max(plan.MinMargin, spread/2))
 }
 
 // addCertainty collects the plan's caveats and sets its confidence. disagreements are the caveats
@@ -51,8 +54,10 @@ func (pl *planner) addCertainty(f *Forecast, disagreements []string) {
 	}
 	certainty.Reasons = append(certainty.Reasons, disagreements...)
 	addRunCaveats(&certainty, c.throughputs)
-	mattersBesideWork := c.Spread*c.Database.Mean().Seconds() > plan.MinMargin*meanWorkTime(pl.model.profile)
-	if c.Spread > maxMargin && mattersBesideWork {
+	// Even a large spread of the database time is harmless if a handler spends nearly all its time on its work.
+	spreadSeconds := c.Spread * c.Database.Mean().Seconds()
+	spreadAffectsHandlers := spreadSeconds > plan.MinMargin*meanWorkTime(pl.model.profile)
+	if c.Spread > maxMargin && spreadAffectsHandlers {
 		certainty.AddCaveat("database time differs by %s between the runs: some ran near saturation or on a busy machine", format.Percent(c.Spread))
 	}
 	requested := float64(pl.req.Size)
@@ -108,23 +113,30 @@ const (
 	workDrift   = 1.02
 )
 
+// withDrift returns the calibration with the longer server times that another run of p may have.
+func (c *Calibration) withDrift(p *profile.Profile) *Calibration {
+	drifted := c.slowedBy(serverDrift)
+	// slowedBy also lowers the measured limits of throughput. Restore them, since only the times drift.
+	drifted.Ceiling = c.Ceiling
+	drifted.Curve = c.Curve
+	if p.Network.DatabaseDelay > 0 {
+		// A timer injects this delay into each round trip, and fires up to one tick late. The calibration includes the
+		// mean of half a tick, so the worst case adds the other half.
+		late := time.Duration(roundTrips(p)) * timerResolution / 2
+		drifted.Database = shiftTimes(drifted.Database, late)
+		drifted.unstalled = shiftTimes(drifted.unstalled, late) // the same times, without those of server pauses
+	}
+	return drifted
+}
+
 // findUncertain records which predictions may be off by more than 15 %, and why.
 // It tests their sensitivity by simulating again with servers and handlers slowed by serverDrift and workDrift.
 func (f *Forecast) findUncertain(p *profile.Profile, c *Calibration, events float64) error {
-	// Only the times get longer; the measured limits of throughput stay.
-	varied := c.slowedBy(serverDrift)
-	varied.Ceiling = c.Ceiling
-	varied.Curve = c.Curve
-	if p.Network.DatabaseDelay > 0 {
-		late := time.Duration(roundTrips(p)) * timerResolution / 2
-		varied.Database = shiftTimes(varied.Database, late)
-		varied.unstalled = shiftTimes(varied.unstalled, late)
-	}
-	slow, err := simulator{}.repeat(slowerWork(p, workDrift), varied, events, minRuns)
+	slow, err := simulator{}.repeat(slowerWork(p, workDrift), c.withDrift(p), events, minRuns)
 	if err != nil {
 		return err
 	}
-	commonReason := ""
+	commonReason := "" // a reason to doubt every metric, if there is one
 	switch applied := f.Result.Rates.Applied; {
 	case len(f.Missing) > 0:
 		commonReason = "the model ignores " + strings.Join(f.Missing, ", ")
@@ -135,14 +147,14 @@ func (f *Forecast) findUncertain(p *profile.Profile, c *Calibration, events floa
 	}
 	f.uncertain = map[string]string{}
 	for _, m := range f.Measures() {
-		from, to := m.Range()
-		other := plan.NumberAt(slow.Result, m.Path)
+		from, to := m.Range() // equal unless the simulated runs vary by more than 15 %
+		whenSlow := plan.NumberAt(slow.Result, m.Path)
 		switch {
 		case commonReason != "":
 			f.uncertain[m.Path] = commonReason
 		case from != to:
 			f.uncertain[m.Path] = "it varies from run to run"
-		case other == nil || math.Abs(*other-m.Value) > plan.PredictionTolerance*m.Value:
+		case whenSlow == nil || math.Abs(*whenSlow-m.Value) > plan.PredictionTolerance*m.Value:
 			f.uncertain[m.Path] = "it is sensitive to small changes in the speed of handlers or servers"
 		}
 	}
@@ -151,7 +163,7 @@ func (f *Forecast) findUncertain(p *profile.Profile, c *Calibration, events floa
 
 // borderlineObjectives returns the objectives that hold in only some of the simulated runs.
 func (f *Forecast) borderlineObjectives(slos []profile.Threshold) (objectives []string) {
-	if f.Min == nil {
+	if f.Min == nil { // only one run was simulated
 		return nil
 	}
 	low := evaluatePredicted(slos, f.Min)

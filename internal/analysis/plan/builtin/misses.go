@@ -99,3 +99,27 @@ func validationErrors(p *profile.Profile, answer *plan.Plan) (out []string) {
 	}
 	return out
 }
+
+// fewEvents is the number of simulation events below which random variation matters, so that the
+// median of several runs is used.
+const fewEvents = 30_000
+
+// simulateMisses simulates the settings and returns the reasons why they are insufficient.
+func (m *model) simulateMisses(events float64) ([]string, error) {
+	if u := m.attemptRate(m.profile.Load.Rate) / m.workerBound().rate; u > plan.MaxUtilisation {
+		return []string{fmt.Sprintf("utilization is %s, above %s", format.Percent(u), format.Percent(plan.MaxUtilisation))}, nil
+	}
+	if misses := m.missesByFormula(); len(misses) > 0 {
+		return misses, nil
+	}
+	f, err := m.simulate(events, 1)
+	if err != nil {
+		return nil, err
+	}
+	if f.FirstRun.Events < fewEvents && len(m.req.SLOs) > 0 {
+		if f, err = m.simulate(events, minRuns); err != nil {
+			return nil, err
+		}
+	}
+	return m.findMisses(f), nil
+}

@@ -21,6 +21,9 @@ type model struct {
 // withProfile returns the model with other settings.
 func (m *model) withProfile(p *profile.Profile) *model { return m.copyWith(m.calibration, p) }
 
+// clone returns the model with its own copy of the profile, for trying out other settings.
+func (m *model) clone() *model { return m.withProfile(new(*m.profile)) }
+
 // copyWith returns a model for the same request with another calibration or other settings.
 func (m *model) copyWith(c *Calibration, p *profile.Profile) *model {
 	other := *m

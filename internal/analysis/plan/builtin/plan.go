@@ -9,6 +9,17 @@
 // Build has three parts. A model predicts one choice of settings, a sizer searches for the workers
 // with which a model meets the objectives, and the planner chooses the rest and writes the plan.
 //
+// Terms, besides those of package plan:
+//   - A handler does its work (workers.service), which stands for a call to a dependency, and then spends database time
+//     on its commit. A chance failure is an attempt that fails at random, outside an outage (workers.fail.transient).
+//   - A stack is a broker with its database. All work queues of all stacks get the same load, so a model's profile
+//     describes one queue, whereas the request and the plan have the totals.
+//   - The ceiling is the rate at which a stack is saturated. It is measured only if a run saturated a server.
+//   - The pessimistic case has handlers and servers slower than measured, by the safety margin.
+//   - A forecast is the median result of several simulated runs. A parameter named events limits the simulator's events
+//     in one run, and so its cost; a larger system is scaled down to fit.
+//   - The breaker is the workers' circuit breaker. While it is open, messages wait without using up attempts.
+//
 // Invariant: only a run that saturated a server shows that server's limit.
 package builtin
 
@@ -29,7 +40,7 @@ import (
 type planner struct {
 	req      plan.Request
 	original *profile.Profile // the profile before the plan's changes
-	current  *profile.Profile // original under the planned load
+	current  *profile.Profile // the user's present workers and retries under the requested load, for comparison
 	model    *model           // has the settings chosen so far
 	plan     *plan.Plan
 
@@ -63,67 +74,99 @@ func Build(req plan.Request, p *profile.Profile, c *Calibration) (*plan.Plan, er
 
 // chooseSettings finds the settings, and reports whether the runs show that the servers can deliver the
 // throughput that those settings need.
-//
-// The backlog of an outage drains as fast as the servers allow. If no run showed their limit, an
-// outage of the database at a constant rate is therefore planned with the highest measured rate as the
-// limit, and with no limit only if that plan misses an objective. Other outages are planned without a
-// limit, since their workers are often far faster than any run was. The resulting settings are then checked against
-// the highest measured rate.
 func chooseSettings(req plan.Request, p *profile.Profile, c *Calibration) (pl *planner, throughputProven bool, err error) {
-	cappedFirst := req.Outage > 0 && req.OutageOf != plan.OfDependency && !trafficVaries(&req)
-	if cappedFirst && !c.hasMeasuredCeiling() {
-		if pl, err = findSettings(req, p, c.cappedAtMaxRate()); err != nil || pl.plan.Met {
-			return pl, true, err
-		}
-	}
-	pl, err = findSettings(req, p, c)
-	switch {
-	case err != nil, c.hasMeasuredCeiling():
+	if c.hasMeasuredCeiling() { // the search itself stays within the servers' limit
+		pl, err = findSettings(req, p, c)
 		return pl, true, err
-	case cappedFirst, c.isUntestedRate(pl.model.peakRate() * float64(req.Queues)):
-		return pl, false, nil // the capped plan has missed, or no run has reached this rate
-	case req.Outage == 0:
+	}
+	isDatabaseOutage := req.Outage > 0 && req.OutageOf != plan.OfDependency
+	if isDatabaseOutage && !trafficVaries(&req) {
+		return chooseWithinMeasuredRate(req, p, c)
+	}
+	// The workers of other plans are often far faster than any run was, so search without a limit, and check afterwards.
+	pl, err = findSettings(req, p, c)
+	if err != nil {
+		return nil, false, err
+	}
+	throughputProven, err = pl.holdsAtMeasuredRate(c)
+	return pl, throughputProven, err
+}
+
+// chooseWithinMeasuredRate is chooseSettings for a database outage on servers whose limit is unknown. The backlog
+// drains as fast as the servers allow, so it first assumes that they are no faster than in the fastest run. Only if
+// that misses an objective does it plan without a limit, which leaves the throughput unproven.
+func chooseWithinMeasuredRate(req plan.Request, p *profile.Profile, c *Calibration) (pl *planner, throughputProven bool, err error) {
+	pl, err = findSettings(req, p, c.cappedAtMaxRate())
+	if err != nil {
+		return nil, false, err
+	}
+	if pl.plan.Met {
 		return pl, true, nil
 	}
-	// The settings are proven only if they also hold at the highest measured rate.
-	misses, err := pl.model.copyWith(c.cappedAtMaxRate().sharedBy(req.Queues), pl.model.profile).simulateMisses(plan.SearchEvents)
-	return pl, len(misses) == 0, err
+	pl, err = findSettings(req, p, c)
+	return pl, false, err
 }
+
+// holdsAtMeasuredRate reports whether the chosen settings work on servers that are no faster than in the fastest run.
+func (pl *planner) holdsAtMeasuredRate(c *Calibration) (bool, error) {
+	ratePerStack := pl.model.peakRate() * float64(pl.req.Queues)
+	if c.isUntestedRate(ratePerStack) {
+		return false, nil
+	}
+	if pl.req.Outage == 0 {
+		return true, nil
+	}
+	// Catching up after an outage takes more throughput than the load itself, so simulate it.
+	capped := pl.model.copyWith(c.cappedAtMaxRate().sharedBy(pl.req.Queues), pl.model.profile)
+	misses, err := capped.simulateMisses(plan.SearchEvents)
+	return len(misses) == 0, err
+}
+
+// maxSearches limits the retry choices for which findSettings searches the workers, since a search is costly. Choices
+// that add the breaker come last, and have a limit of their own.
+const maxSearches = 4
 
 // findSettings searches for settings within the calibration's server limit. Without a limit, the
 // servers keep up with any rate.
 //
-// It returns the first of retryChoices that meets every objective. If none does, other delays would
-// only add retries, so it keeps the current ones.
+// It returns the first of retryChoices that meets every objective. If none does, it returns a missed plan with the
+// current delays, since other delays would only add retries.
 func findSettings(req plan.Request, p *profile.Profile, c *Calibration) (*planner, error) {
-	const maxSearches = 4      // counted separately with and without the breaker, since a search is costly
-	searches := map[bool]int{} // by retryChoice.addsBreaker
-	skipped := false
+	searchesByBreaker := map[bool]int{}
+	skippedDelays := false
 	base := newPlanner(req, p, c)
-	plain := base.withRetries(retryChoice{})
+	fallback := base.withRetries(retryChoice{outlastsOutage: true})
 	for _, choice := range retryChoices(&req, p) {
-		pl := plain
-		if !choice.isPlain() {
+		pl := fallback // the fallback is one of the choices, and need not be searched twice
+		if !choice.isFallback() {
 			pl = base.withRetries(choice)
 		}
 		req.ReportStep(retriesOf(pl.model.profile).String())
 		promising, err := pl.isPromising(choice)
-		if promising && searches[choice.addsBreaker] == maxSearches {
-			skipped = true
-		} else if promising {
-			searches[choice.addsBreaker]++
-			err = pl.search()
+		if err != nil {
+			return nil, err
 		}
-		if err != nil || pl.plan.Met {
-			return pl, err
+		if !promising {
+			continue
+		}
+		if searchesByBreaker[choice.addsBreaker] == maxSearches {
+			skippedDelays = true
+			continue
+		}
+		searchesByBreaker[choice.addsBreaker]++
+		if err := pl.search(); err != nil {
+			return nil, err
+		}
+		if pl.plan.Met {
+			return pl, nil
 		}
 	}
-	plain.skippedDelays = skipped
-	if plain.forecast != nil { // the loop has already searched its workers
-		return plain, nil
+	fallback.skippedDelays = skippedDelays
+	if alreadySearched := fallback.forecast != nil; alreadySearched {
+		return fallback, nil
 	}
-	err := plain.search()
-	return plain, err
+	err := fallback.search()
+	return fallback, err
 }
 
 // newPlanner returns a planner for the request's load, with the current workers and retries.
@@ -138,7 +181,7 @@ func newPlanner(req plan.Request, p *profile.Profile, c *Calibration) *planner {
 	}
 	pl := &planner{req: req, original: p, current: m.profile, model: m, plan: plan.New(req)}
 	rate := neededRate(&req, m.workload)
-	pl.planStacks(rate)
+	pl.planStacks(rate) // needs the ceiling of a whole stack, before that is divided among its queues
 	m.calibration = m.calibration.sharedBy(req.Queues)
 	m.slowCalibration = m.slowCalibration.sharedBy(req.Queues)
 	pl.planLoad(rate)
@@ -148,7 +191,7 @@ func newPlanner(req plan.Request, p *profile.Profile, c *Calibration) *planner {
 // withRetries returns a copy of the planner with a retry choice applied. The copy has its own profile and plan.
 func (pl *planner) withRetries(choice retryChoice) *planner {
 	other := new(*pl)
-	other.model = pl.model.withProfile(new(*pl.model.profile))
+	other.model = pl.model.clone()
 	other.plan = new(*pl.plan)
 	other.plan.Settings = slices.Clone(pl.plan.Settings)
 	other.planRetries(choice)
@@ -175,11 +218,12 @@ func (pl *planner) planStacks(rate float64) {
 	if need > pl.req.Stacks && pl.req.Backlog == 0 { // a backlog stays on the broker that has it
 		pl.model.stacks = need
 		pl.plan.Asked.Stacks = need
-		pl.addSetting("", strconv.Itoa(need)+" brokers, each with a database", "one was saturated at "+format.Rate(pl.model.calibration.Ceiling))
+		pl.addSetting(noProfileKey, strconv.Itoa(need)+" brokers, each with a database", "one was saturated at "+format.Rate(pl.model.calibration.Ceiling))
 	}
 }
 
-// planLoad sets the profile to one queue's share of the load, including the outage.
+// planLoad sets the profile to one queue's share of the load, including the outage. It replaces what suited
+// only the measured run, such as its faults and its duration.
 func (pl *planner) planLoad(rate float64) {
 	m := pl.model
 	if m.profile.Topology.TimeScale != 1 && !pl.req.SetByUser("topology.time_scale") {
@@ -220,8 +264,12 @@ const (
 	maxLoadDuration     = 7 * 24 * time.Hour
 )
 
+// loadDuration returns how long the simulated load lasts. It covers the time before an outage, the outage, and the
+// recovery. A load without an outage or a backlog is lengthened until its percentiles are stable.
 func (m *model) loadDuration() time.Duration {
-	minDuration := outageFault(&m.req).From + (1+plan.LoadAfterFactor)*m.req.Outage + plan.ExtraLoadTime
+	beforeOutage := outageFault(&m.req).From
+	afterOutage := plan.LoadAfterFactor*m.req.Outage + plan.ExtraLoadTime
+	minDuration := beforeOutage + m.req.Outage + afterOutage
 	if m.req.Outage > 0 || m.req.Backlog > 0 {
 		return minDuration
 	}
@@ -229,9 +277,12 @@ func (m *model) loadDuration() time.Duration {
 	return max(minDuration, seconds(min(maxLoadDuration.Seconds(), needed)))
 }
 
+// noProfileKey is the path of a recommendation that no --set can apply, such as more brokers.
+const noProfileKey = ""
+
 func (pl *planner) addSetting(path, value, reason string) {
 	setting := plan.Setting{Path: path, Value: value, Reason: reason}
-	if path != "" {
+	if path != noProfileKey {
 		setting.Current = pl.original.ValueText(path)
 	}
 	pl.plan.Settings = append(pl.plan.Settings, setting)

@@ -15,38 +15,52 @@ import (
 
 // retryChoice is a candidate change to the retry settings.
 type retryChoice struct {
-	delays        []time.Duration // nil keeps the current ones
-	keepsAttempts bool            // retry.attempts is not raised to outlast the outage
-	addsBreaker   bool
+	delays []time.Duration // nil keeps the current ones
+	// outlastsOutage raises retry.attempts until the retries outlast the outage. Without it, or without an outage, the
+	// attempts are raised only as far as chance failures require.
+	outlastsOutage bool
+	addsBreaker    bool
 }
 
-// isPlain reports whether the choice is the zero value, which changes only the attempts.
-func (c retryChoice) isPlain() bool { return c.delays == nil && !c.keepsAttempts && !c.addsBreaker }
+// isFallback reports whether this is the choice that a plan shows if none meets the objectives: the current delays and
+// breaker, with enough attempts.
+func (c retryChoice) isFallback() bool { return c.delays == nil && c.outlastsOutage && !c.addsBreaker }
 
-// retryChoices returns the choices to try, the smallest change first: none, more attempts, other delays, the breaker.
+// retryChoices returns the choices to try, the smallest change first: the current retries, more attempts, other delays,
+// the breaker.
 func retryChoices(req *plan.Request, p *profile.Profile) (choices []retryChoice) {
-	lists := [][]time.Duration{nil} // nil stands for the current delays, which AlternativeDelays also lists first
-	judgesChanceFailures := p.Workers.Fail.Transient > 0 && len(req.SLOs) > 0
-	delaysMatter := req.Outage > 0 || judgesChanceFailures
-	if delaysMatter && !req.SetByUser("topology.tiers") && p.Topology.Strategy != profile.StrategyRequeue {
-		lists = append(lists, plan.AlternativeDelays(p.Topology.Tiers)[1:]...)
-	}
-	// A message uses up few attempts if the breaker holds it back, or if each of its calls is slow.
+	lists := delaysToTry(req, p)
+	// The current attempts may be enough if a message uses up few of them, because the breaker holds it back or its calls
+	// hang, or if the user accepts that some messages are parked.
 	attemptsMaySuffice := p.Workers.Breaker.Enabled || holdsCalls(req) || allowsSomeParked(req)
 	if req.Outage > 0 && attemptsMaySuffice {
-		choices = append(choices, retryChoice{keepsAttempts: true})
+		choices = append(choices, retryChoice{outlastsOutage: false})
 	}
 	for _, delays := range lists {
-		choices = append(choices, retryChoice{delays: delays})
+		choices = append(choices, retryChoice{delays: delays, outlastsOutage: true})
 	}
 	if req.Outage > 0 && !p.Workers.Breaker.Enabled && !req.SetByUser("workers.breaker.enabled") {
 		for _, delays := range lists {
-			choices = append(choices, retryChoice{delays: delays, keepsAttempts: true, addsBreaker: true})
+			choices = append(choices, retryChoice{delays: delays, addsBreaker: true})
 		}
 	}
 	return choices
 }
 
+// delaysToTry returns the candidates for retryChoice.delays, starting with nil for the current delays.
+func delaysToTry(req *plan.Request, p *profile.Profile) [][]time.Duration {
+	lists := [][]time.Duration{nil}
+	chanceMayMissObjective := p.Workers.Fail.Transient > 0 && len(req.SLOs) > 0
+	delaysMatter := req.Outage > 0 || chanceMayMissObjective
+	usesDelays := p.Topology.Strategy != profile.StrategyRequeue
+	if delaysMatter && usesDelays && !req.SetByUser("topology.tiers") {
+		lists = append(lists, plan.AlternativeDelays(p.Topology.Tiers)[1:]...) // its first list is the current one
+	}
+	return lists
+}
+
+// allowsSomeParked reports whether an objective accepts parked messages. A limit of 1 does not count, since
+// messages.parked<1 accepts none.
 func allowsSomeParked(req *plan.Request) bool {
 	return slices.ContainsFunc(req.SLOs, func(t profile.Threshold) bool { return t.Path == plan.ParkedPath && t.Value > 1 })
 }
@@ -82,19 +96,22 @@ func (pl *planner) planRetries(choice retryChoice) {
 		pl.model.profile.Workers.Breaker.Enabled = true
 		pl.addSetting("workers.breaker.enabled", "true", "it holds messages back in the outage; without it, no retry settings meet every objective")
 	}
-	if pl.req.Outage == 0 || choice.keepsAttempts {
-		pl.planAttemptsForChance()
-	} else {
+	if pl.req.Outage > 0 && choice.outlastsOutage {
 		pl.planAttemptsForOutage()
+	} else {
+		pl.planAttemptsForChance()
 	}
 	if pl.req.Outage > 0 {
 		pl.planMaxAge()
 	}
 }
 
+// planAttemptsForOutage raises retry.attempts so that a message that fails at the start of the outage has an attempt
+// left at its end.
 func (pl *planner) planAttemptsForOutage() {
 	p := pl.model.profile
-	outage := pl.req.Outage + min(pl.req.Outage, p.Topology.LongestDelay()) // a server takes time to return
+	// A server takes time to return, so allow for one more retry delay, but at most for twice the outage.
+	outage := pl.req.Outage + min(pl.req.Outage, p.Topology.LongestDelay())
 	attempts := plan.EnoughAttempts(shortestRetries(p).Delays, outage, pl.model.highestRate(), p.Workers.Fail.Transient)
 	if attempts > p.Retry.Attempts && !pl.req.SetByUser("retry.attempts") {
 		p.Retry.Attempts = attempts
@@ -103,10 +120,12 @@ func (pl *planner) planAttemptsForOutage() {
 	}
 }
 
+// planMaxAge raises retry.max_age, the age from which a failed message is parked, to outlast the outage with a margin
+// of two retry delays.
 func (pl *planner) planMaxAge() {
 	p := pl.model.profile
 	age := pl.req.Outage + 2*p.Topology.LongestDelay()
-	if p.Workers.Fail.Transient > 0 { // a message may also fail at the end of the backlog
+	if p.Workers.Fail.Transient > 0 { // a message may wait behind the outage's backlog, and then fail by chance
 		age += pl.req.Outage
 	}
 	if p.Retry.MaxAge < age && !pl.req.SetByUser("retry.max_age") {
@@ -126,19 +145,22 @@ func (pl *planner) planAttemptsForChance() {
 	pl.addSetting("retry.attempts", strconv.Itoa(m.profile.Retry.Attempts), format.Count(perDay)+" messages a day would fail all of their attempts by chance")
 }
 
-// breakerWindow returns a window long enough for the outage to fail twice the calls that the breaker needs to open.
-// The original window may be too short if calls hang, since a handler then fails only once per timeout.
+// breakerWindow returns a window in which the breaker sees twice the failures that it needs to open (MinSamples). The
+// original window may be too short if calls hang: 4 handlers with a timeout of 10 s fail only 0.4 calls per second, so
+// a MinSamples of 20 gives a window of 100 s.
 func (m *model) breakerWindow(original *profile.Profile) time.Duration {
 	breaker := &original.Workers.Breaker
-	needed := 2 * float64(breaker.MinSamples) / min(m.profile.Load.Rate, m.maxFailureRate())
+	failuresPerSecond := min(m.profile.Load.Rate, m.maxFailureRate())
+	needed := 2 * float64(breaker.MinSamples) / failuresPerSecond
 	return max(breaker.Window, seconds(math.Ceil(needed)))
 }
 
 // isPromising reports whether a choice is worth a search for its workers.
 func (pl *planner) isPromising(choice retryChoice) (bool, error) {
 	m := pl.model
-	if choice.delays != nil && m.outageUsesTiers() && shortestRetries(m.profile).FailuresIn(pl.req.Outage) >= plan.MaxAttempts {
-		return false, nil // no number of attempts outlasts the outage
+	changesDelays := choice.delays != nil
+	if changesDelays && m.outageUsesTiers() && shortestRetries(m.profile).FailuresIn(pl.req.Outage) >= plan.MaxAttempts {
+		return false, nil // the new delays are so short that even the maximum of retry.attempts does not outlast the outage
 	}
-	return pl.sizerOf(m.withProfile(new(*m.profile))).anyCountMaySuffice()
+	return pl.sizerOf(m.clone()).anyCountMaySuffice() // a sizer overwrites the workers of its model
 }

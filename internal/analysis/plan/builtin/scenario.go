@@ -36,19 +36,23 @@ func (pl *planner) addScenario() error {
 		s.Timeline = f.timeline(f.loadEnd().Seconds(), m.totalQueues(), nil)
 		return nil
 	}
+	// Simulated times count from f.start, the second of the request's traffic at which the simulated part begins.
 	s.OutageFromSeconds = new(f.start + f.system.Outages[0].From.Seconds())
 	current, err := pl.addRetryRows()
-	hasSameWorstMoment := current != nil && current.start == f.start && current.outageEnd() == f.outageEnd()
-	if !hasSameWorstMoment {
-		current = nil // one chart cannot show both
+	// In varying traffic, each forecast has the outage at the worst moment for its own settings. The chart can compare
+	// the two only if they simulated the same period.
+	sharesTimeAxis := current != nil && current.start == f.start && current.outageEnd() == f.outageEnd()
+	if !sharesTimeAxis {
+		current = nil
 	}
 	s.Timeline = f.timeline(pl.chartSeconds(), m.totalQueues(), current)
 	pl.noteIdleBreaker()
 	return err
 }
 
-// addRetryRows adds the table of retries. It returns the forecast of the current settings, or nil if the plan keeps
-// them, or if they do not keep up.
+// addRetryRows adds the table that compares the user's current settings with the planned ones in the outage. It returns
+// the forecast of the current settings. That is nil if the plan changes nothing, or if the current workers are too slow
+// even for the normal load.
 func (pl *planner) addRetryRows() (current *Forecast, err error) {
 	m := pl.model
 	if len(plan.DifferingKeys(m.profile, pl.current)) == 0 {
@@ -56,7 +60,8 @@ func (pl *planner) addRetryRows() (current *Forecast, err error) {
 		return nil, nil
 	}
 	before := m.withProfile(pl.current)
-	if before.capacity() > m.workload.RateAfter {
+	normalRate := m.workload.RateAfter // the rate after any peak
+	if before.capacity() > normalRate {
 		current, err = before.simulate(plan.FinalEvents, maxRuns)
 	}
 	pl.addRetryRow("current", before, current)
@@ -71,7 +76,7 @@ func (pl *planner) addRetryRows() (current *Forecast, err error) {
 // addRetryRow adds a model's settings to the table, without figures if f is nil.
 func (pl *planner) addRetryRow(name string, m *model, f *Forecast) {
 	row := retriesOf(m.profile).Row(name, m.profile.Workers.Count)
-	row.SurvivesSeconds = sumOfDelays(m.profile)
+	row.SurvivesSeconds = sumOfDelays(m.profile) // the longest outage that the retries outlast
 	row.Breaker = m.profile.Workers.Breaker.Enabled
 	if f != nil {
 		row.Simulated, row.Least, row.Greatest = m.figureRange(f)
@@ -80,25 +85,30 @@ func (pl *planner) addRetryRow(name string, m *model, f *Forecast) {
 }
 
 // chartSeconds returns the length of the chart of an outage, which ends a little after the last recovery.
+// If the traffic varies, or the planned workers never recover, the chart shows the whole simulated load.
 func (pl *planner) chartSeconds() float64 {
 	const margin = 1.15
 	f := pl.forecast
-	end := 0.0
-	for _, row := range pl.plan.Retries {
-		end = max(end, margin*(f.outageEnd().Seconds()+result.OrZero(row.Simulated.DrainSeconds)))
-	}
-	if trafficVaries(&pl.req) || pl.plan.Simulated.DrainSeconds == nil {
+	neverRecovers := pl.plan.Simulated.DrainSeconds == nil
+	if trafficVaries(&pl.req) || neverRecovers {
 		return f.loadEnd().Seconds()
 	}
-	return min(end, max(f.loadEnd(), f.FirstRun.End).Seconds())
+	end := 0.0
+	for _, row := range pl.plan.Retries {
+		recoveredAt := f.outageEnd().Seconds() + result.OrZero(row.Simulated.DrainSeconds)
+		end = max(end, margin*recoveredAt)
+	}
+	return min(end, f.simulationEnd().Seconds())
 }
 
 // noteIdleBreaker adds a note if the breaker's window is too short for it to open, although every call fails.
 func (pl *planner) noteIdleBreaker() {
 	b := &pl.model.profile.Workers.Breaker
-	window := pl.model.breakerWindow(pl.original)
-	if b.Enabled && pl.model.outageFailsEveryCall() && pl.forecast.Result.Signals.BreakerOpens == 0 && window > b.Window {
-		note := fmt.Sprintf("the breaker never opens: fewer than %d calls end within %s; set workers.breaker.window=%s", b.MinSamples, b.Window, window)
+	neededWindow := pl.model.breakerWindow(pl.original)
+	shouldOpen := b.Enabled && pl.model.outageFailsEveryCall()
+	neverOpened := pl.forecast.Result.Signals.BreakerOpens == 0
+	if shouldOpen && neverOpened && b.Window < neededWindow {
+		note := fmt.Sprintf("the breaker never opens: fewer than %d calls end within %s; set workers.breaker.window=%s", b.MinSamples, b.Window, neededWindow)
 		pl.plan.Notes = append(pl.plan.Notes, note)
 	}
 }
@@ -107,7 +117,9 @@ func (pl *planner) noteIdleBreaker() {
 func handlerText(p *profile.Profile) string {
 	var parts []string
 	for _, change := range p.Changes() {
-		if key, found := strings.CutPrefix(change.Path, "workers.service."); found && change.Value != profile.ByPercentiles {
+		key, describesWork := strings.CutPrefix(change.Path, "workers.service.")
+		isRedundant := change.Value == profile.ByPercentiles // keys such as p99 already show this distribution
+		if describesWork && !isRedundant {
 			parts = append(parts, key+" "+change.Value)
 		}
 	}
@@ -119,12 +131,16 @@ func handlerText(p *profile.Profile) string {
 }
 
 func (f *Forecast) loadEnd() time.Duration {
-	if f.system.Load == nil {
+	if f.system.Load == nil { // a backlog without new messages
 		return f.FirstRun.End
 	}
 	return f.system.Load.Span()
 }
 
+// simulationEnd returns the end of the load or of the drain after it, whichever is later.
+func (f *Forecast) simulationEnd() time.Duration { return max(f.loadEnd(), f.FirstRun.End) }
+
+// outageEnd returns when the request's outage ends, which is the only one that a plan simulates.
 func (f *Forecast) outageEnd() time.Duration {
 	return f.system.Outages[0].From + f.system.Outages[0].For
 }
@@ -132,13 +148,14 @@ func (f *Forecast) outageEnd() time.Duration {
 // timeline returns the chart of the forecast's first length seconds, with rates and backlogs multiplied by queues.
 // current is the forecast of the current settings, for comparison, and may be nil.
 func (f *Forecast) timeline(length, queues float64, current *Forecast) []plan.Moment {
-	width := length / plan.TimelineMoments
+	width := length / plan.TimelineMoments // the seconds that one point of the chart covers
 	moments := make([]plan.Moment, plan.TimelineMoments)
 	for i, state := range f.states(width, queues) {
 		from := float64(i) * width
-		moments[i] = plan.Moment{Seconds: f.start + from, Fixed: state}
+		moments[i] = plan.Moment{Seconds: f.start + from, Fixed: state} // Fixed is the curve without an autoscaler
 		if load := f.system.Load; load != nil {
-			moments[i].RatePerSecond = queues * (load.Integral(seconds(from+width)) - load.Integral(seconds(from))) / width
+			arrivals := load.Integral(seconds(from+width)) - load.Integral(seconds(from))
+			moments[i].RatePerSecond = queues * arrivals / width
 		}
 	}
 	if current != nil {
@@ -149,6 +166,7 @@ func (f *Forecast) timeline(length, queues float64, current *Forecast) []plan.Mo
 	return moments
 }
 
+// states returns the workers, the highest backlog and the highest age in each interval of width seconds.
 func (f *Forecast) states(width, queues float64) []plan.State {
 	return plan.HighestStates(f.FirstRun.Steps, f.FirstRun.Step.Seconds(), width, func(s sim.Step) (workers int, backlog float64) {
 		return f.system.Workers, queues * float64(s.Ready+s.Unacked+s.Waiting)
@@ -173,6 +191,6 @@ func (f *Forecast) Prediction(p *profile.Profile) *plan.Prediction {
 		Measures:       f.Measures(),
 		ConfirmSeconds: f.system.PublishDelay.Seconds(),
 		Ignored:        append([]string{}, f.Missing...),
-		Timeline:       f.timeline(max(f.loadEnd(), f.FirstRun.End).Seconds(), 1, nil),
+		Timeline:       f.timeline(f.simulationEnd().Seconds(), 1, nil),
 	}
 }

@@ -109,3 +109,10 @@ func (pl *planner) planTierShards() {
 		pl.addSetting("topology.shards", strconv.Itoa(need), format.Rate(returns)+" return from the longest retry tier")
 	}
 }
+
+// poolNeeded returns a pool size at which handlers rarely wait: twice the mean use when all are
+// busy, plus an allowance for bursts.
+func (m *model) poolNeeded() int {
+	const bursts = 8
+	return bursts + int(math.Ceil(2*float64(m.handlerCount())*m.calibration.Database.Mean().Seconds()/m.handlerSeconds()))
+}

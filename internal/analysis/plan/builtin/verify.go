@@ -21,23 +21,26 @@ const (
 	checkBeforeOutage = 10 * time.Second
 )
 
-// NewCheck prepares and predicts a run of one of the plan's work queues. req, p and c are as for
-// Build. length is how long the load lasts, or 0 for a default. With an outage it counts from the
-// end of the outage. With a backlog it is the intended drain time.
+// NewCheck prepares and predicts the real run that verifies a plan, on one of its work queues. req, p and c are as for
+// Build. length is the value of --verify-for, or 0 for a default. It is how long the load lasts, counted from the end
+// of the outage if there is one. A backlog is cut down to the part that drains in that time.
 func NewCheck(answer *plan.Plan, req plan.Request, p *profile.Profile, c *Calibration, length time.Duration) (*plan.Check, error) {
 	if !answer.Verifiable() {
 		return nil, fmt.Errorf("%w: there are no settings to verify", plan.ErrRequest)
 	}
 	check := &plan.Check{Plan: answer, Request: req}
-	if req.Within > 0 && req.Outage > 0 && answer.Undecided != "" {
+	limitsOutageDrain := req.Within > 0 && req.Outage > 0
+	if limitsOutageDrain && answer.Undecided != "" {
 		check.StaysUndecided = "the verification run does not judge --within, and " + answer.Undecided
 	}
+	// Prepare sets check.Profile. Apply the plan's settings alone first, since the time scale and the load depend on them.
 	if err := check.Prepare(p, answer.Sets()); err != nil {
 		return nil, err
 	}
-	check.TimeScale = checkScale(check, check.Profile)
-	shortening := shorteningSets(check, check.Profile)
-	if err := check.Prepare(p, slices.Concat(answer.Sets(), shortening, loadSets(check, check.Profile, length))); err != nil {
+	planned := check.Profile
+	check.TimeScale = chooseTimeScale(check, planned)
+	sets := slices.Concat(answer.Sets(), shorteningSets(check, planned), loadSets(check, planned, length))
+	if err := check.Prepare(p, sets); err != nil {
 		return nil, err
 	}
 	forecast, err := Predict(check.Profile, c, plan.FinalEvents)
@@ -77,29 +80,36 @@ func loadAfterOutage(check *plan.Check) time.Duration {
 	const reserve = 1.3
 	after := plan.LoadAfterFactor * outageInRun(check)
 	if drain := check.Plan.Simulated.DrainSeconds; drain != nil && check.TimeScale == 1 {
-		return min(after, seconds(reserve**drain))
+		return min(after, seconds(*drain*reserve))
 	}
 	return after
 }
 
 // replayHardestPart changes a steady load to the hardest part of varying traffic, at its full rate. length, if not 0,
-// is how long that goes on after an outage.
+// is how long that goes on after an outage. Times in the traffic are seconds of production time; multiplying them by
+// check.TimeScale gives those of the run.
 func replayHardestPart(check *plan.Check, planned *profile.Profile, load *plan.Load, length time.Duration) {
 	scenario := check.Plan.Scenario
-	start := scenario.OutageFromSeconds
+	outageStart := scenario.OutageFromSeconds // nil without an outage
 	traffic := newPaddedTraffic(&check.Request, plan.WorkloadOf(&check.Request), planned, scenario.CapacityPerSecond)
-	from, to := traffic.periodAround(*cmp.Or(start, &traffic.hardestMoments()[0]), load.Duration.Seconds())
-	if start != nil {
-		load.Fault = FaultItem(&check.Request, seconds(check.TimeScale*(*start-from)).Round(time.Millisecond), outageInRun(check))
+	hardestMoment := traffic.hardestMoments()[0]
+	if outageStart != nil {
+		hardestMoment = *outageStart // the plan has put the outage at the worst moment
+	}
+	from, to := traffic.periodAround(hardestMoment, load.Duration.Seconds())
+	if outageStart != nil {
+		startInRun := seconds(check.TimeScale * (*outageStart - from)).Round(time.Millisecond)
+		load.Fault = FaultItem(&check.Request, startInRun, outageInRun(check))
 		if length > 0 {
-			to = min(to, *start+traffic.outage+length.Seconds()/check.TimeScale)
+			to = min(to, *outageStart+traffic.outage+length.Seconds()/check.TimeScale)
 		}
 	}
 	load.Rate = traffic.workload.PeakRate / float64(check.Plan.Asked.Stacks*check.Plan.Asked.Queues)
 	load.Levels = traffic.Levels(from, to, traffic.workload.PeakRate)
 	load.Warmup = 0
 	load.Duration = seconds(check.TimeScale * (to - from)).Round(time.Millisecond)
-	load.DrainTimeout += seconds(check.TimeScale * *check.Plan.Simulated.OldestAgeMaxSeconds).Round(time.Second)
+	longestWait := *check.Plan.Simulated.OldestAgeMaxSeconds // the load's last message may wait this long
+	load.DrainTimeout += seconds(check.TimeScale * longestWait).Round(time.Second)
 }
 
 // timeToJudgeRecovery returns the predicted recovery time of the run if an objective is about the
@@ -122,30 +132,56 @@ const (
 	maxCheckScale = 0.2
 )
 
-// checkScale returns the factor by which the run of a plan for the built-in workers shortens its
-// outage, its varying traffic and its retry delays, or 1. planned has the plan's settings.
-func checkScale(check *plan.Check, planned *profile.Profile) float64 {
+// chooseTimeScale returns the factor by which the run shortens its outage, its varying traffic and its retry delays, or
+// 1. It is the smallest that the limits above allow: an outage of 10 minutes allows 0.05, but a first retry delay of
+// 1 s raises that to 0.1. planned has the plan's settings.
+func chooseTimeScale(check *plan.Check, planned *profile.Profile) float64 {
 	req := &check.Request
-	topo := &planned.Topology
-	switch {
-	case req.Outage == 0 && !trafficVaries(req), req.Backlog > 0, holdsCalls(req), len(topo.Tiers) == 0,
-		slices.ContainsFunc([]string{"topology.time_scale", "faults", "load.duration"}, req.SetByUser),
-		planned.Broker == profile.BrokerSQS,                  // its delays are whole seconds
-		planned.Retry.Tokens.Ratio > 0 || topo.MaxLength > 0, // a shorter outage would not exhaust these limits
-		topo.Strategy == profile.StrategySleep,               // nor reach the consumer timeout
-		slices.ContainsFunc(req.SLOs, needsFullLength):
+	if !requestAllowsShortening(req) || !settingsAllowShortening(planned) {
 		return 1
 	}
-	delay := max(minWorkerDelay.Seconds(), plan.MinDelayAttempts*meanWorkTime(planned))
-	wait := cmp.Or(req.Outage.Seconds(), *check.Plan.Simulated.OldestAgeMaxSeconds) // in the outage, or behind the backlog of a peak
+	wait := req.Outage.Seconds()
+	if req.Outage == 0 { // messages wait behind the backlog of a peak instead
+		wait = *check.Plan.Simulated.OldestAgeMaxSeconds
+	}
 	scale := minWorkerOutage.Seconds() / wait
-	if req.Outage > 0 || planned.Workers.Fail.Transient > 0 {
-		scale = max(scale, delay/topo.Tiers[0].Seconds())
+	if hasRetries := req.Outage > 0 || planned.Workers.Fail.Transient > 0; hasRetries {
+		// The handlers' work is not shortened, and a delay must stay much longer than an attempt.
+		minDelay := max(minWorkerDelay.Seconds(), plan.MinDelayAttempts*meanWorkTime(planned))
+		scale = max(scale, minDelay/planned.Topology.Tiers[0].Seconds())
 	}
 	if scale > maxCheckScale {
 		return 1
 	}
 	return plan.RoundedUp(scale)
+}
+
+func requestAllowsShortening(req *plan.Request) bool {
+	switch {
+	case req.Backlog > 0: // the run drains only a part of it instead
+		return false
+	case holdsCalls(req): // a time scale does not shorten calls that are slow or hang
+		return false
+	case req.SetByUser("topology.time_scale"), req.SetByUser("faults"), req.SetByUser("load.duration"):
+		return false // shortening would change these keys
+	case slices.ContainsFunc(req.SLOs, needsFullLength):
+		return false
+	default:
+		return req.Outage > 0 || trafficVaries(req) // a steady load has nothing to shorten
+	}
+}
+
+func settingsAllowShortening(p *profile.Profile) bool {
+	switch {
+	case p.Broker == profile.BrokerSQS: // its delays are whole seconds
+		return false
+	case p.Retry.Tokens.Ratio > 0, p.Topology.MaxLength > 0: // a shorter outage would not exhaust these limits
+		return false
+	case p.Topology.Strategy == profile.StrategySleep: // a shorter sleep would not reach the consumer timeout
+		return false
+	default:
+		return len(p.Topology.Tiers) > 0 // a time scale applies to the retry tiers
+	}
 }
 
 // needsFullLength reports whether a shortened run cannot judge an objective, such as a percentile of the sojourn.
@@ -160,44 +196,53 @@ func isScaleInvariant(path string) bool {
 
 // shorteningSets returns the --set arguments for check.TimeScale, and for the
 // timers that topology.time_scale does not shorten by itself.
-//
-// If the user has set topology.time_scale, the request is in shortened time already. So are the
-// timers that the user or the plan has set, which therefore stay as they are.
-func shorteningSets(check *plan.Check, planned *profile.Profile) (sets []string) {
-	scale := check.TimeScale
-	userSetScale := planned.Topology.TimeScale < 1
-	switch {
-	case check.Request.Outage == 0 && scale == 1:
-		return nil
-	case userSetScale:
-		scale = planned.Topology.TimeScale
-	case scale == 1:
-		return nil
-	default:
-		sets = append(sets, "topology.time_scale="+format.Exact(scale))
+func shorteningSets(check *plan.Check, planned *profile.Profile) []string {
+	if shortenedByUser := planned.Topology.TimeScale < 1; shortenedByUser {
+		return setsForUserScale(check, planned)
 	}
-	for _, timer := range outageTimers(check, planned, scale) {
-		inPlan := slices.ContainsFunc(check.Plan.Sets(), func(set string) bool { return strings.HasPrefix(set, timer.Key+"=") })
-		isUnset := !inPlan && !check.Request.SetByUser(timer.Key)
-		if !userSetScale || isUnset {
-			sets = append(sets, timer.Set(scale))
-		}
+	if check.TimeScale == 1 {
+		return nil
+	}
+	sets := []string{"topology.time_scale=" + format.Exact(check.TimeScale)}
+	for _, timer := range outageTimers(check, planned, check.TimeScale) {
+		sets = append(sets, timer.Set(check.TimeScale))
 	}
 	return sets
 }
 
-// outageTimers returns the timers that can expire during the outage, and so must be shortened with it.
+// setsForUserScale shortens the timers by a topology.time_scale that the user has set. The request is then in shortened
+// time already, so check.TimeScale is 1. The timers that the user or the plan has set are too, and stay as they are.
+func setsForUserScale(check *plan.Check, planned *profile.Profile) (sets []string) {
+	if check.Request.Outage == 0 {
+		return nil
+	}
+	scale := planned.Topology.TimeScale
+	for _, timer := range outageTimers(check, planned, scale) {
+		setByPlan := slices.ContainsFunc(check.Plan.Sets(), func(set string) bool { return strings.HasPrefix(set, timer.Key+"=") })
+		if setByPlan || check.Request.SetByUser(timer.Key) {
+			continue
+		}
+		sets = append(sets, timer.Set(scale))
+	}
+	return sets
+}
+
+// outageTimers returns the timers that can expire during the outage, and so must be shortened with it. scale is the
+// run's topology.time_scale, whether the check or the user chose it.
 func outageTimers(check *plan.Check, planned *profile.Profile, scale float64) (timers []profile.Timer) {
 	longestDelayInRun := seconds(check.TimeScale * planned.Topology.LongestDelay().Seconds())
-	oldest := (outageInRun(check) + 2*longestDelayInRun).Seconds() / scale // the oldest age at full length
-	// The max_age that a plan recommends is just long enough, so it is not among these timers.
-	if age := planned.Retry.MaxAge; age.Seconds() < oldest-1 {
+	// planMaxAge asks for a retry.max_age of the outage plus two delays, in production time. One that is long enough
+	// never expires. The tolerance keeps rounding from making it look too short.
+	const toleranceSeconds = 1
+	neededAge := (outageInRun(check) + 2*longestDelayInRun).Seconds() / scale
+	if age := planned.Retry.MaxAge; age.Seconds() < neededAge-toleranceSeconds {
 		timers = append(timers, profile.Timer{Key: "retry.max_age", Value: age})
 	}
 	if planned.Order.Policy == profile.OrderWaitForGap {
 		timers = append(timers, profile.Timer{Key: "order.wait", Value: planned.Order.Wait})
 	}
 	if planned.Workers.Breaker.Enabled {
+		// The window must still hold enough calls for the breaker to open, so its minimum depends on the run's rate.
 		loaded := *planned
 		loaded.Load.Rate = check.Request.Rate / float64(check.Plan.Asked.Stacks*check.Plan.Asked.Queues)
 		window, openFor := loaded.BreakerTimers()

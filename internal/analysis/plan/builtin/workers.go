@@ -16,11 +16,16 @@ type sizing struct {
 	workers     int
 	concurrency int
 	// prefetchHeadroom is the prefetch beyond one message per handler. Its unit is the number of
-	// messages that a worker finishes during the round trip of an ack.
+	// messages that a worker finishes during the round trip of an ack. If 8 handlers finish 3 messages in that time, a
+	// headroom of 2 gives a prefetch of 8 + 2*3.
 	prefetchHeadroom int
 }
 
-// sizer searches for the workers of a model. It writes each sizing that it tries to that model.
+// sizer searches for the workers of a model. It writes each sizing that it tries to that model, so a step
+// calls applySizing before it asks the model for a rate or a simulation.
+//
+// The search has three nested levels: searchSizing tries concurrencies, searchPrefetch tries prefetches for each, and
+// searchCount finds the fewest workers for each of those.
 type sizer struct {
 	model       *model
 	original    *profile.Profile // has the values of the keys that the user has set
@@ -37,30 +42,13 @@ func (s *sizer) judgedModel() *model {
 	return s.model
 }
 
-// planWorkers finds the minimum number of workers, and their prefetch, that meets every objective in
-// the pessimistic case or, failing that, at the measured speed.
+// planWorkers chooses the workers and the settings that depend on them, and forecasts the result.
 func (pl *planner) planWorkers() error {
-	search := &sizer{model: pl.model, original: pl.original, pessimistic: true}
-	reason := fmt.Sprintf("the minimum that meets every objective at no more than %s utilization, even if handlers and servers are %s slower",
-		format.Percent(plan.MaxUtilisation), format.Percent(pl.model.calibration.safetyMargin()))
-	best, found, err := search.searchSizing()
-	if err == nil && !found {
-		reason = fmt.Sprintf("the minimum that meets every objective at the measured speed and no more than %s utilization",
-			format.Percent(plan.MaxUtilisation))
-		search.pessimistic = false
-		best, found, err = search.searchSizing()
-		if found {
-			pl.plan.Certainty.Reasons = []string{fmt.Sprintf("there is no margin: an objective is missed if handlers and servers are %s slower",
-				format.Percent(pl.model.calibration.safetyMargin()))}
-		}
-	}
+	best, reason, err := pl.chooseSizing()
 	if err != nil {
 		return err
 	}
-	if !found {
-		reason = "more workers do not help"
-	}
-	search.applySizing(best)
+	pl.sizerOf(pl.model).applySizing(best)
 	pl.size = best
 	pl.addWorkerSettings(reason)
 	if window := pl.model.profile.Workers.Breaker.Window; window != pl.original.Workers.Breaker.Window {
@@ -72,32 +60,59 @@ func (pl *planner) planWorkers() error {
 	return err
 }
 
-// maxWorkersFactor limits the search to this multiple of the workers that the rate needs without any
-// objective. If that many miss an objective, more workers are not the fix.
-const maxWorkersFactor = 16
+// chooseSizing finds the minimum number of workers, and their prefetch, that meets every objective in
+// the pessimistic case or, failing that, at the measured speed. The latter adds a caveat to the plan.
+func (pl *planner) chooseSizing() (best sizing, reason string, err error) {
+	utilisation := format.Percent(plan.MaxUtilisation)
+	margin := format.Percent(pl.model.calibration.safetyMargin())
+	withMargin := &sizer{model: pl.model, original: pl.original, pessimistic: true}
+	best, found, err := withMargin.searchSizing()
+	if err != nil {
+		return sizing{}, "", err
+	}
+	if found {
+		return best, fmt.Sprintf("the minimum that meets every objective at no more than %s utilization, even if handlers and servers are %s slower",
+			utilisation, margin), nil
+	}
+	best, found, err = pl.sizerOf(pl.model).searchSizing()
+	if err != nil {
+		return sizing{}, "", err
+	}
+	if !found {
+		return best, "more workers do not help", nil
+	}
+	pl.plan.Certainty.Reasons = []string{fmt.Sprintf("there is no margin: an objective is missed if handlers and servers are %s slower", margin)}
+	return best, fmt.Sprintf("the minimum that meets every objective at the measured speed and no more than %s utilization", utilisation), nil
+}
 
-// workersFactor returns maxWorkersFactor, or more if a peak, slow calls or a short drain need more handlers than that.
+// workersFactor returns how far the search goes, as a multiple of the workers that the rate alone needs. If that many
+// miss an objective, more workers are not the fix. A peak, slow calls or a short drain can raise the usual factor.
 func (m *model) workersFactor() int {
+	const usualFactor = 16
 	const spare = 2
 	factor := 1.0
 	if trafficVaries(&m.req) {
 		factor = m.highestRate() / m.totalQueues() / m.profile.Load.Rate
 	}
-	if !m.outageFailsEveryCall() {
+	secondsToDrain := m.req.AgeObjective() - m.req.Outage.Seconds()
+	switch {
+	case !m.outageFailsEveryCall(): // calls that take ten times as long need ten times the handlers
 		factor *= max(1, m.callSecondsInOutage()/m.handlerSeconds())
-	} else if toDrain := m.req.AgeObjective() - m.req.Outage.Seconds(); toDrain > 0 {
-		factor *= max(1, m.req.Outage.Seconds()/max(1, toDrain))
+	case secondsToDrain > 0: // an age limit of 11 minutes leaves 1 minute for the messages of a 10-minute outage
+		factor *= max(1, m.req.Outage.Seconds()/max(1, secondsToDrain))
 	}
-	return max(maxWorkersFactor, int(spare*factor))
+	return max(usualFactor, int(spare*factor))
 }
 
-// initialSizing returns one worker with the concurrency at which the search starts.
+// initialSizing returns one worker with the concurrency at which the search starts. That is the profile's, unless even
+// the maximum of workers.count would then have too few handlers.
 func (s *sizer) initialSizing() sizing {
 	size := sizing{workers: 1, concurrency: s.original.Workers.Concurrency, prefetchHeadroom: 1}
 	s.applySizing(size)
-	limit := plan.MaximumOf("workers.count")
+	maxWorkers := plan.MaximumOf("workers.count")
 	neededHandlers := s.initialWorkers(s.judgedModel()) * size.concurrency
-	size.concurrency = max(size.concurrency, min(s.maxConcurrency(), (neededHandlers+limit-1)/limit))
+	neededConcurrency := (neededHandlers + maxWorkers - 1) / maxWorkers // rounded up
+	size.concurrency = max(size.concurrency, min(s.maxConcurrency(), neededConcurrency))
 	return size
 }
 
@@ -114,8 +129,12 @@ func (s *sizer) anyCountMaySuffice() (bool, error) {
 	for _, count := range slices.Compact(counts) {
 		size.workers = count
 		s.applySizing(size)
-		if misses, err := s.model.simulateMisses(events); err != nil || len(misses) == 0 {
-			return err == nil, err
+		misses, err := s.model.simulateMisses(events)
+		if err != nil {
+			return false, err
+		}
+		if len(misses) == 0 {
+			return true, nil
 		}
 	}
 	return false, nil
@@ -126,14 +145,18 @@ func (s *sizer) anyCountMaySuffice() (bool, error) {
 // the maximum of workers.count is not enough.
 func (s *sizer) searchSizing() (best sizing, found bool, err error) {
 	best = s.initialSizing()
-	limit := plan.MaximumOf("workers.count")
+	maxWorkers := plan.MaximumOf("workers.count")
 	mostHandlers := s.model.workersFactor() * s.initialWorkers(s.judgedModel()) * s.original.Workers.Concurrency
 	for concurrency := best.concurrency; concurrency <= s.maxConcurrency(); concurrency *= 2 {
-		if size, ok, err := s.searchPrefetch(concurrency); ok || err != nil {
-			return size, ok, err
+		size, ok, err := s.searchPrefetch(concurrency)
+		if err != nil {
+			return sizing{}, false, err
 		}
-		if concurrency*limit >= mostHandlers {
-			break
+		if ok {
+			return size, true, nil
+		}
+		if concurrency*maxWorkers >= mostHandlers {
+			break // the maximum of workers.count did not cut this search short, so more handlers would not help
 		}
 	}
 	best.prefetchHeadroom = s.headroomCandidates(best.concurrency)[0]
@@ -146,10 +169,12 @@ func (s *sizer) searchSizing() (best sizing, found bool, err error) {
 func (s *sizer) maxConcurrency() int {
 	original := &s.original.Workers
 	switch {
-	case s.model.req.SetByUser("workers.concurrency"), s.model.req.SetByUser("workers.count"), s.original.Sharded():
+	case s.model.req.SetByUser("workers.concurrency"), s.model.req.SetByUser("workers.count"):
+		return original.Concurrency
+	case s.original.Sharded(): // more handlers would reorder a shard's messages
 		return original.Concurrency
 	case s.model.req.SetByUser("workers.prefetch"):
-		return original.Prefetch
+		return original.Prefetch // further handlers would never get a message
 	default:
 		return plan.MaximumOf("workers.concurrency")
 	}
@@ -181,7 +206,8 @@ func (s *sizer) searchPrefetch(concurrency int) (best sizing, found bool, err er
 // It resets the model to one worker, so the caller must apply its sizing afterwards.
 func (s *sizer) headroomCandidates(concurrency int) []int {
 	s.applySizing(sizing{workers: 1, concurrency: concurrency, prefetchHeadroom: 0})
-	if s.model.req.SetByUser("workers.prefetch") || s.model.refillSeconds() <= idleShare*s.model.handlerSeconds() {
+	waitForDeliveryIsNegligible := s.model.refillSeconds() <= idleShare*s.model.handlerSeconds()
+	if s.model.req.SetByUser("workers.prefetch") || waitForDeliveryIsNegligible {
 		return []int{0}
 	}
 	return []int{2, 0}
@@ -189,44 +215,55 @@ func (s *sizer) headroomCandidates(concurrency int) []int {
 
 // searchCount returns the minimum sufficient number of workers up to limit, or 0 if there is none.
 // It doubles the count and then bisects.
-func (s *sizer) searchCount(candidate sizing, limit int) (n int, err error) {
-	enough := func(workers int) bool {
-		var misses []string
-		candidate.workers = workers
-		if err == nil {
-			s.applySizing(candidate)
-			misses, err = s.judgedModel().simulateMisses(plan.SearchEvents)
-		}
-		return err == nil && len(misses) == 0
-	}
+func (s *sizer) searchCount(candidate sizing, limit int) (int, error) {
 	s.applySizing(candidate)
-	start := s.clampWorkers(s.initialWorkers(s.judgedModel()))
-	limit = min(limit, s.clampWorkers(s.model.workersFactor()*start))
-	tooFew := start - 1
-	for n = start; n <= limit && !enough(n); n = min(2*n, limit) {
-		tooFew = n
-		if n == limit {
+	count := s.clampWorkers(s.initialWorkers(s.judgedModel()))
+	limit = min(limit, s.clampWorkers(s.model.workersFactor()*count))
+	tooFew := count - 1
+	for tooFew < limit {
+		candidate.workers = count
+		ok, err := s.suffices(candidate)
+		if err != nil {
 			return 0, err
 		}
+		if ok {
+			return s.bisectCount(candidate, tooFew, count)
+		}
+		tooFew = count
+		count = min(2*count, limit)
 	}
-	if n > limit {
-		return 0, err
-	}
-	for n-tooFew > 1 {
-		if middle := (tooFew + n) / 2; enough(middle) {
-			n = middle
+	return 0, nil
+}
+
+// bisectCount returns the minimum sufficient number of workers, which is above tooFew and at most enough.
+func (s *sizer) bisectCount(candidate sizing, tooFew, enough int) (int, error) {
+	for enough-tooFew > 1 {
+		candidate.workers = (tooFew + enough) / 2
+		ok, err := s.suffices(candidate)
+		if err != nil {
+			return 0, err
+		}
+		if ok {
+			enough = candidate.workers
 		} else {
-			tooFew = middle
+			tooFew = candidate.workers
 		}
 	}
-	return n, err
+	return enough, nil
+}
+
+// suffices applies a sizing, and reports whether it meets every objective in a simulation.
+func (s *sizer) suffices(size sizing) (bool, error) {
+	s.applySizing(size)
+	misses, err := s.judgedModel().simulateMisses(plan.SearchEvents)
+	return len(misses) == 0, err
 }
 
 // initialWorkers returns the number of workers at which the search starts, at the speed of m.
 func (s *sizer) initialWorkers(m *model) int {
 	if m.req.Within > 0 && m.req.Backlog > 0 {
 		draining := float64(m.req.Backlog) / m.totalQueues() / m.req.Within.Seconds()
-		// A drain may use the workers fully, so the factor cancels the headroom of workersFor.
+		// A drain may use the workers fully, so multiply by the MaxUtilisation that workersFor divides by.
 		return max(m.workersFor(m.profile.Load.Rate), m.workersFor(plan.MaxUtilisation*(m.profile.Load.Rate+draining)))
 	}
 	if m.keepsWorkers() {
@@ -266,28 +303,6 @@ func (s *sizer) clampWorkers(workers int) int {
 	return min(max(workers, s.model.minWorkers()), plan.MaximumOf("workers.count"))
 }
 
-// fewEvents is the number of simulation events below which random variation matters, so that the
-// median of several runs is used.
-const fewEvents = 30_000
-
-// simulateMisses simulates the settings and returns the reasons why they are insufficient.
-func (m *model) simulateMisses(events float64) ([]string, error) {
-	if u := m.attemptRate(m.profile.Load.Rate) / m.workerBound().rate; u > plan.MaxUtilisation {
-		return []string{fmt.Sprintf("utilization is %s, above %s", format.Percent(u), format.Percent(plan.MaxUtilisation))}, nil
-	}
-	if misses := m.missesByFormula(); len(misses) > 0 {
-		return misses, nil
-	}
-	f, err := m.simulate(events, 1)
-	if err == nil && f.FirstRun.Events < fewEvents && len(m.req.SLOs) > 0 {
-		f, err = m.simulate(events, minRuns)
-	}
-	if err != nil {
-		return nil, err
-	}
-	return m.findMisses(f), nil
-}
-
 // applySizing writes a sizing to the model's profile, and derives prefetch, ack batch, pool size, simulated backlog
 // and breaker window from it.
 func (s *sizer) applySizing(size sizing) {
@@ -306,11 +321,7 @@ func (s *sizer) applySizing(size sizing) {
 		}
 	}
 	workers.AckBatch = min(original.AckBatch, workers.Prefetch)
-	workers.PoolSize = original.PoolSize
-	free := m.calibration.freeConnections()
-	if workers.PoolSize == 0 && free > 0 && m.databaseConnections() > free && !m.req.SetByUser("workers.pool_size") {
-		workers.PoolSize = max(1, min(free/m.req.Queues, m.poolNeeded())/max(1, workers.Processes))
-	}
+	s.fitPool()
 	if m.req.Backlog > 0 {
 		m.fitBacklog()
 	}
@@ -320,13 +331,22 @@ func (s *sizer) applySizing(size sizing) {
 	}
 }
 
-// poolNeeded returns a pool size at which handlers rarely wait: twice the mean use when all are
-// busy, plus an allowance for bursts.
-func (m *model) poolNeeded() int {
-	const bursts = 8
-	return bursts + int(math.Ceil(2*float64(m.handlerCount())*m.calibration.Database.Mean().Seconds()/m.handlerSeconds()))
+// fitPool gives the handlers a connection pool if one connection for each would be more than the database allows.
+func (s *sizer) fitPool() {
+	m := s.model
+	workers := &m.profile.Workers
+	workers.PoolSize = s.original.Workers.PoolSize // undoes the pool of the previous sizing
+	if hasPool := workers.PoolSize != 0; hasPool || m.req.SetByUser("workers.pool_size") {
+		return
+	}
+	free := m.calibration.freeConnections() // 0 if unknown
+	if free > 0 && m.databaseConnections() > free {
+		perQueue := min(free/m.req.Queues, m.poolNeeded())
+		workers.PoolSize = max(1, perQueue/max(1, workers.Processes)) // each process has a pool of its own
+	}
 }
 
+// addWorkerSettings lists the chosen workers in the plan. reason says why the search chose their number.
 func (pl *planner) addWorkerSettings(reason string) {
 	m := pl.model
 	workers := &m.profile.Workers
@@ -358,6 +378,7 @@ func (pl *planner) addWorkerSettings(reason string) {
 	} else {
 		add("workers.prefetch", workers.Prefetch, "one message per handler, plus enough to cover an ack's round trip")
 	}
+	// A --set of a small prefetch has already lowered the original's ack batch, so also compare with the measured run.
 	measured := m.calibration.measuredProfile
 	isBelowMeasured := measured != nil && workers.AckBatch < measured.Workers.AckBatch
 	if workers.AckBatch != original.AckBatch || isBelowMeasured {

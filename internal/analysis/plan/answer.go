@@ -3,6 +3,15 @@
 // userservice make the plans, both with the simulator in package sim. Apart from reading result
 // files, none of them does I/O.
 //
+// Terms:
+//   - An objective is a limit that the plan must meet: an --slo, or --within. A miss is a sentence that says why a plan
+//     is MISSED. A plan that the runs neither prove nor refute is UNDECIDED.
+//   - A figure is a number that a plan predicts. For a user's service it has a range, whose bad end assumes slow
+//     instances and bad luck.
+//   - A caveat lowers the confidence in a plan (Certainty), but does not change its verdict.
+//   - A fleet is the instances of a user's service, sized for varying traffic.
+//   - A shortened run multiplies the outage and the retry delays by a time scale below 1.
+//
 // Invariants:
 //   - A plan that needs more than any run reached is undecided.
 //   - Every profile key is classified in keys.go.

@@ -32,19 +32,26 @@ func (check *Check) Judge(r *result.Result, directory string) {
 		Bottleneck: r.Bottleneck.String(),
 	}
 	check.Plan.Verification = verification
-	if check.OnlyRefutes {
+	if check.OnlyRefutes { // the run had less than the planned load
 		check.judgeScaledDown(verification, r)
 	} else {
 		check.judgeObjectives(verification, r)
 	}
-	if worse := check.worseThanPredicted(verification.Rows); len(worse) > 0 && len(check.Plan.Misses) == 0 {
+	if len(check.Plan.Misses) > 0 {
+		return // a missed plan stays missed, however good or bad its prediction was
+	}
+	check.judgePrediction(verification)
+}
+
+// judgePrediction makes the plan undecided if the run was worse than predicted, or could not confirm it.
+func (check *Check) judgePrediction(verification *Verification) {
+	if worse := check.worseThanPredicted(verification.Rows); len(worse) > 0 {
 		verification.Misses = append(verification.Misses, worse...)
 		verification.Met = false
 	}
 	switch {
-	case len(check.Plan.Misses) > 0: // the plan is already missed
 	case !verification.Met:
-		check.Plan.Assumption = ""
+		check.Plan.Assumption = "" // the headline must no longer say "may be enough, if ..."
 		check.Plan.MarkUndecided("the verification run refutes the prediction: " + format.Clauses(verification.Misses...))
 	case check.StaysUndecided != "" && check.Plan.Undecided == "":
 		check.Plan.MarkUndecided(check.StaysUndecided)
@@ -52,30 +59,33 @@ func (check *Check) Judge(r *result.Result, directory string) {
 }
 
 // worseThanPredicted describes the figures that clearly exceed the bad end of their predicted
-// range. The excess must be above PredictionTolerance, and above one unit (such as a second or a
-// message) as measured in the run.
+// range. That end is Comparison.Greatest, which is nil for a figure without a range. The excess must be above
+// PredictionTolerance, and above one second or message of the run: 10 s in production at a time scale of 0.1.
 func (check *Check) worseThanPredicted(rows []Comparison) (out []string) {
 	for _, row := range rows {
 		if row.Greatest == nil || row.Measured == nil {
 			continue
 		}
-		slack := *check.productionValue(row.Path, new(1.0))
-		if *row.Measured-*row.Greatest > max(PredictionTolerance**row.Greatest, slack) {
-			out = append(out, fmt.Sprintf("its %s was %s, not at most %s", row.Name, row.valueText(row.Measured), result.ValueText(row.Path, *row.Greatest)))
+		badEnd := *row.Greatest
+		oneUnitOfRun := *check.productionValue(row.Path, new(1.0))
+		if *row.Measured-badEnd > max(PredictionTolerance*badEnd, oneUnitOfRun) {
+			out = append(out, fmt.Sprintf("its %s was %s, not at most %s", row.Name, row.valueText(row.Measured), result.ValueText(row.Path, badEnd)))
 		}
 	}
 	return out
 }
 
 // judgeScaledDown judges a run with less than the planned load. The run refutes the plan if it
-// lacks a figure to compare, or parks valid messages although none were predicted. Judge compares
+// lacks a figure to compare, or parks valid messages although none were predicted. judgePrediction compares
 // the figures themselves.
 func (check *Check) judgeScaledDown(verification *Verification, r *result.Result) {
 	for _, row := range verification.Rows {
+		hasPredictedRange := row.Greatest != nil
+		lacksMeasurement := hasPredictedRange && row.Measured == nil
 		switch {
-		case row.Measured == nil && row.Greatest != nil && row.Path == DrainPath:
+		case lacksMeasurement && row.Path == DrainPath:
 			verification.Misses = append(verification.Misses, "its backlog outlasted the load, and was to drain within "+result.DurationText(*row.Greatest))
-		case row.Measured == nil && row.Greatest != nil, row.Predicted == nil:
+		case lacksMeasurement, row.Predicted == nil:
 			verification.Misses = append(verification.Misses, "it has no "+row.Name+" to compare")
 		}
 	}
@@ -88,31 +98,30 @@ func (check *Check) judgeScaledDown(verification *Verification, r *result.Result
 // judgeObjectives lets the run decide whether the plan is met.
 func (check *Check) judgeObjectives(verification *Verification, r *result.Result) {
 	judged := *r
-	exhausted := Exhausted(r)
-	if check.Plan.ChoosesServiceRetries() { // a user's service gives no reasons for parking
+	if check.Plan.ChoosesServiceRetries() { // no retry settings can save a poison message
 		judged.Messages.Parked = ParkedValid(r)
-		exhausted = ParkedValid(r)
-	}
-	if check.Request.AllowsParkedInOutage() {
-		exhausted = 0
 	}
 	outcomes := check.evaluateObjectives(&judged)
-	verification.Misses = append(check.implicitMisses(r, verification.Rows[0], exhausted), MissedObjectives(outcomes, "measured")...)
+	verification.Misses = append(check.implicitMisses(r, verification.Rows), MissedObjectives(outcomes, "measured")...)
 	verification.Met = len(verification.Misses) == 0
 	if verification.Met && r.Bottleneck != nil { // the run's own advice would compete with the plan's settings
 		verification.Bottleneck = (&result.Bottleneck{Name: r.Bottleneck.Name, Evidence: r.Bottleneck.Evidence}).String()
 	}
 	undecidedBefore := check.Plan.Undecided // applyVerification clears it
 	check.Plan.applyVerification(verification, outcomes)
+	if !verification.Met {
+		return
+	}
+	// An objective on the recovery is neither met nor missed if the load ended first.
 	firstUndecided := slices.IndexFunc(outcomes, func(o result.ThresholdOutcome) bool { return o.Undecided })
 	switch {
-	case verification.Met && firstUndecided >= 0:
+	case firstUndecided >= 0:
 		verification.Met = false
 		verification.Misses = []string{outcomes[firstUndecided].UndecidedText()}
 		check.Plan.MarkUndecided("in the verification run, " + outcomes[firstUndecided].UndecidedText())
-	case verification.Met && check.Request.Queues == 1:
+	case check.Request.Queues == 1: // a verification run has one queue, so it put the whole planned load on the servers
 		check.markTested()
-	case verification.Met && undecidedBefore != "": // the run had only one queue, so the servers' total rate is still untested
+	case undecidedBefore != "": // the servers are still untested at the total rate of several queues
 		check.Plan.MarkUndecided(undecidedBefore)
 	}
 }
@@ -122,15 +131,16 @@ const minGoodputRatio = 0.95
 
 // implicitMisses returns the objectives of every plan that the run missed. The run must drain its
 // backlog in time, or else keep up with the load. It must leave no message unsent, queued, or
-// parked after its last retry. first is the first of MeasuredRows, and exhausted is the number of
-// messages that were parked after their last retry.
-func (check *Check) implicitMisses(r *result.Result, first Comparison, exhausted int64) []string {
+// parked after its last retry.
+func (check *Check) implicitMisses(r *result.Result, rows []Comparison) []string {
 	misses := []string{}
+	first := rows[0] // MeasuredRows starts with the drain time of a backlog, or else with the goodput
 	switch {
 	case check.Request.Backlog > 0:
 		misses = append(misses, MissedDrain(check.fullDrain(r, first), check.Request.Within)...)
 	case first.Path == goodputPath && first.Predicted != nil:
-		if first.Measured == nil || *first.Measured < minGoodputRatio**first.Predicted {
+		minGoodput := *first.Predicted * minGoodputRatio
+		if first.Measured == nil || *first.Measured < minGoodput {
 			misses = append(misses, fmt.Sprintf("the run did not keep up: goodput was %s/s, not %s/s", first.valueText(first.Measured), first.valueText(first.Predicted)))
 		}
 	}
@@ -138,8 +148,9 @@ func (check *Check) implicitMisses(r *result.Result, first Comparison, exhausted
 		messages int64
 		what     string
 	}{
-		{r.Messages.Shed, "were never sent"}, {r.Messages.QueuedAtEnd, "were still queued at the end"},
-		{exhausted, result.Joined(": ", "were parked after their last retry", r.ParkedProblem().Text())},
+		{r.Messages.Shed, "were never sent"},
+		{r.Messages.QueuedAtEnd, "were still queued at the end"},
+		{check.wronglyParked(r), result.Joined(": ", "were parked after their last retry", r.ParkedProblem().Text())},
 	} {
 		if leftover.messages > 0 {
 			misses = append(misses, format.Count(leftover.messages)+" messages "+leftover.what)
@@ -148,19 +159,36 @@ func (check *Check) implicitMisses(r *result.Result, first Comparison, exhausted
 	return misses
 }
 
-// fullDrain extrapolates the drain time of the full backlog from the part that was run. It returns
-// nil if that part did not drain under load.
+// wronglyParked returns the number of messages that ran out of retries although the request allows none to.
+func (check *Check) wronglyParked(r *result.Result) int64 {
+	switch {
+	case check.Request.AllowsParkedInOutage():
+		return 0 // the objective on parked messages judges them
+	case check.Plan.ChoosesServiceRetries():
+		return ParkedValid(r) // a user's service gives no reasons for parking, so every valid message counts
+	default:
+		return Exhausted(r)
+	}
+}
+
+// fullDrain extrapolates the drain time of the full backlog from the part that was run: if that part took 10 % longer
+// than predicted, so does the whole. It returns nil if that part did not drain under load.
 func (check *Check) fullDrain(r *result.Result, row Comparison) *float64 {
 	if row.Measured == nil || row.Predicted == nil {
 		return nil
 	}
-	if r.Backlog.OutlastedLoad && *row.Measured > drainReserve**row.Predicted {
+	// The load was sized for this drain time. A slower drain ended without new arrivals, so its time is too optimistic.
+	longestMeasurable := *row.Predicted * drainReserve
+	if r.Backlog.OutlastedLoad && *row.Measured > longestMeasurable {
 		return nil
 	}
 	if check.BacklogShare == 1 {
 		return row.Measured
 	}
-	return result.Number(*check.Plan.Simulated.DrainSeconds * *row.Measured / *row.Predicted)
+	predictedInFull := *check.Plan.Simulated.DrainSeconds
+	measured := *row.Measured
+	predicted := *row.Predicted
+	return result.Number(predictedInFull * measured / predicted)
 }
 
 // applyVerification sets the verdict and the confidence from a verification run.
@@ -189,7 +217,8 @@ func (p *Plan) applyVerification(verification *Verification, outcomes []result.T
 	}
 }
 
-// markTested removes the warnings about rates that the run has reached.
+// markTested records what a successful run has proven. The rows of the drain table with up to as many workers as the
+// run had now count as measured, and an UntestedLimit below the proven rate is removed.
 func (check *Check) markTested() {
 	reached := max(check.Request.Rate, check.Profile.Load.Rate)
 	workers := check.Profile.Workers.Count
@@ -222,7 +251,7 @@ func (check *Check) scaledObjectives() []profile.Threshold {
 	all := slices.Clone(check.Request.SLOs)
 	for i := range all {
 		if t := &all[i]; check.TimeScale < 1 && GrowsWithOutage(t.Path) {
-			t.Value = math.Round(t.Value*check.TimeScale*1e6) / 1e6
+			t.Value = math.Round(t.Value*check.TimeScale*1e6) / 1e6 // keeps floating-point noise out of the text
 			t.Text = t.Path + t.Op + format.Exact(t.Value)
 			if strings.Contains(t.Path, "_seconds") {
 				t.Text += "s"

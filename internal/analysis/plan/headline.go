@@ -12,15 +12,16 @@ import (
 )
 
 // Headline summarises the request and the recommendation in one line. A stored plan does not name
-// its kind, so that follows from its fields:
-//   - Fleet is set for a user's service in varying traffic, or in an outage without retry delays.
-//   - Retries without a Scenario are those of a user's service in an outage at a constant rate.
-//   - Any other plan recommends a number of workers or instances.
+// its kind, so that follows from its fields. There are three kinds:
+//   - A fleet, for a user's service in varying traffic, or in an outage if the service has no retry delays.
+//   - The retry settings of a user's service, for an outage at a constant rate.
+//   - A number of built-in workers or of instances. This headline also serves a plan that found no retry settings.
 func (p *Plan) Headline() string {
 	if p.Fleet != nil {
 		return p.fleetHeadline()
 	}
-	if p.ChoosesServiceRetries() && len(p.Settings) > 0 {
+	foundSettings := len(p.Settings) > 0
+	if p.ChoosesServiceRetries() && foundSettings {
 		return p.questionText() + ": " + p.retryAdvice()
 	}
 	return p.questionText() + ": " + p.settingsAdvice()
@@ -51,8 +52,9 @@ func (p *Plan) questionText() string {
 	return question
 }
 
-// countText returns the setting for the workers or instances, with the drain time of a backlog.
-func (p *Plan) countText() (advice string) {
+// mainSettingsText returns the number of workers or instances, with the drain time of a backlog or with any change to
+// the retries, such as "workers.count=8, and the breaker".
+func (p *Plan) mainSettingsText() (advice string) {
 	for _, s := range p.Settings {
 		if s.Path == "workers.count" || s.Path == "service.count" {
 			advice = s.Path + "=" + s.Value
@@ -64,9 +66,13 @@ func (p *Plan) countText() (advice string) {
 	return advice + p.retryChanges()
 }
 
+// hasPlannedRetries reports whether the table of retries has a row for the planned settings. Only the plan of an outage
+// has that table. Its first row has the current settings, and a second has the planned ones if they differ.
+func (p *Plan) hasPlannedRetries() bool { return len(p.Retries) > 1 }
+
 // retryChanges returns what the plan changes in the retries of the built-in workers, with a leading comma, or "".
 func (p *Plan) retryChanges() (text string) {
-	if len(p.Retries) < 2 {
+	if !p.hasPlannedRetries() {
 		return ""
 	}
 	current := &p.Retries[0]
@@ -80,9 +86,10 @@ func (p *Plan) retryChanges() (text string) {
 	return text
 }
 
+// settingsAdvice recommends a number of workers or instances, as firmly as the verdict allows.
 func (p *Plan) settingsAdvice() string {
-	isUserService := len(p.Instances) > 0
-	switch advice := p.countText(); {
+	isUserService := len(p.Instances) > 0 // only a service has a table of measured instances
+	switch advice := p.mainSettingsText(); {
 	case p.Met:
 		return p.metAdvice()
 	case len(p.MissingRunSets) > 0:
@@ -101,47 +108,53 @@ func (p *Plan) settingsAdvice() string {
 }
 
 func (p *Plan) metAdvice() string {
-	switch advice := p.countText(); {
+	otherSettings := len(p.Settings) - 1 // besides the number of workers or instances
+	hasOutage := len(p.Retries) > 0
+	switch advice := p.mainSettingsText(); {
 	case p.Asked.Backlog > 0:
-		return advice
-	case len(p.Settings) == 1, p.retryChanges() != "":
+		return advice // it starts with "drained in"
+	case otherSettings == 0, p.retryChanges() != "":
 		return "use " + advice
-	case len(p.Retries) > 0:
+	case hasOutage:
 		return "use " + advice + ", with the current delays and attempts"
 	default:
-		return "use " + advice + " and " + result.Plural(len(p.Settings)-1, "other setting")
+		return "use " + advice + " and " + result.Plural(otherSettings, "other setting")
 	}
 }
 
 // retryAdvice is the advice for a user's service in an outage.
 func (p *Plan) retryAdvice() string {
-	row := &p.Retries[len(p.Retries)-1]
-	advice := RetriesText(row.delayDurations(), row.Attempts)
-	if row.OrMoreAttempts {
-		advice = "delays of " + row.DelaysText() + " with " + row.AttemptsText() + " attempts"
+	current := &p.Retries[0]
+	planned := &p.Retries[len(p.Retries)-1] // the same row if nothing changes
+	advice := RetriesText(planned.delayDurations(), planned.Attempts)
+	if planned.OrMoreAttempts { // no run saw the service give up, so the text says "at least"
+		advice = "delays of " + planned.DelaysText() + " with " + planned.AttemptsText() + " attempts"
 	}
-	if row.Instances != p.Retries[0].Instances {
-		advice += fmt.Sprintf(", and service.count=%d", row.Instances)
+	if planned.Instances != current.Instances {
+		advice += fmt.Sprintf(", and service.count=%d", planned.Instances)
 	}
 	switch {
 	case p.Undecided != "":
 		return advice + " may be enough"
-	case !p.Met:
+	case !p.Met: // the settings were chosen to meet the objectives, so only a run can have missed them
 		return "the verification run failed"
-	case len(p.Retries) == 1:
-		return "keep " + advice
-	default:
+	case p.hasPlannedRetries():
 		return "use " + advice
+	default:
+		return "keep " + advice
 	}
 }
 
-// OtherMisses returns the misses that the list of objectives does not already show; after a verification run, it
-// returns all. A stored plan has its misses only as sentences, so a missed objective is recognised by the expression
-// that its sentence starts with (see MissedObjectives).
+// OtherMisses returns the misses that Plan.Objectives does not already show.
 func (p *Plan) OtherMisses() []string {
-	return slices.DeleteFunc(slices.Clone(p.Misses), func(miss string) bool {
+	misses := slices.Clone(p.Misses)
+	if p.Verification != nil {
+		return misses // they have the measured values, whereas the objectives show the predicted ones
+	}
+	// A miss is only a sentence. That of an objective starts with its expression: "messages.parked<1 is missed: ...".
+	return slices.DeleteFunc(misses, func(miss string) bool {
 		showsIt := func(o result.ThresholdOutcome) bool { return strings.HasPrefix(miss, o.Expression) }
-		return p.Verification == nil && slices.ContainsFunc(p.Objectives, showsIt)
+		return slices.ContainsFunc(p.Objectives, showsIt)
 	})
 }
 
@@ -150,7 +163,7 @@ func (p *Plan) OtherMisses() []string {
 func (p *Plan) NoteUnusable(r *result.Result) {
 	why := r.FirstError()
 	if r.InvalidOnlyByHost() {
-		why = compare.BusyOf(r).Notes()[0]
+		why = compare.BusyOf(r).Notes()[0] // the one note says what kept the machine busy, and what to do about it
 	}
 	p.Notes = append(p.Notes, NotVerified(r)+": "+why)
 }

@@ -7,6 +7,10 @@ import (
 	"spillway/workers/service"
 )
 
+// This file follows a message through a worker. deliverReady puts it into the worker's buffer, and startHandler draws
+// the result of the attempt and schedules its end. endHandler applies, retries or parks the message. flushAcks then
+// returns the worker's credit, its unused prefetch, so that the broker can deliver the next one.
+
 // worker is one consumer of the work queue.
 type worker struct {
 	buffered      ring[message] // delivered, but not yet started
@@ -34,11 +38,12 @@ func (s *simulation) deliverReady() {
 		i := s.roundRobin.pop()
 		w := &s.workers[i]
 		m := s.ready.pop().message
-		if s.config.ReturnsAtDelivery && m.attempt() > 1 {
+		if s.config.ReturnsAtDelivery && m.attempt() > 1 { // otherwise retryOrPark has counted the retry's return
 			s.out.Returned.increment(s.now / s.out.Bin)
 		}
 		w.buffered.push(m)
-		if w.credit--; w.credit > 0 {
+		w.credit--
+		if w.credit > 0 {
 			s.roundRobin.push(i)
 		} else {
 			w.inRoundRobin = false
@@ -47,8 +52,9 @@ func (s *simulation) deliverReady() {
 		s.out.Deliveries++
 		s.startBuffered(i)
 	}
-	if s.deliveriesToEmpty == 0 && s.config.Backlog > 0 && s.ready.len() == 0 {
-		s.deliveriesToEmpty = s.out.Deliveries
+	isDeliveringBacklog := s.deliveriesToEmpty == 0 && s.config.Backlog > 0
+	if isDeliveringBacklog && s.ready.len() == 0 {
+		s.deliveriesToEmpty = s.out.Deliveries // the queue is empty for the first time; see watchBacklog
 	}
 }
 
@@ -71,15 +77,17 @@ func (s *simulation) startAll() {
 	s.gate.blocked = false
 	for range s.workers {
 		s.gate.lastWorker = (s.gate.lastWorker + 1) % int32(len(s.workers))
-		if s.startBuffered(s.gate.lastWorker); s.gate.blocked {
+		s.startBuffered(s.gate.lastWorker)
+		if s.gate.blocked { // set by askBreaker: the breaker has denied a handler again
 			return
 		}
 	}
 }
 
+// startHandler begins an attempt, which is the handler's own work followed by a commit, and schedules its next event.
 func (s *simulation) startHandler(workerIndex int32, m message, ticket breaker.Ticket) {
 	if m.attempt() == 1 {
-		s.tokens.First(s.now)
+		s.tokens.First(s.now) // first attempts earn the tokens that retries spend
 	}
 	slotIndex := s.freeSlots[len(s.freeSlots)-1]
 	s.freeSlots = s.freeSlots[:len(s.freeSlots)-1]
@@ -93,17 +101,17 @@ func (s *simulation) startHandler(workerIndex int32, m message, ticket breaker.T
 	end := s.simulateWork(handler, s.rateLimitedStart())
 	next := handlerEnds
 	switch {
-	case handler.failureClass(false) != noFailure:
+	case handler.failureClass(handler.databaseDown) != noFailure:
 		end += s.config.FailedAttempt.draw(s.rng)
 	case s.config.Pool > 0:
-		next = workEnds
+		next = workEnds // the commit must wait for a connection, so the pool schedules handlerEnds
 	default:
 		end += s.simulateCommit(end)
 	}
-	if s.speed > 0 {
+	if s.speed > 0 { // an autoscaler is modelled by faster or slower handlers, instead of more or fewer
 		end = s.now + time.Duration(float64(end-s.now)/s.speed)
 	}
-	if o := s.activeOutage(); o != nil && o.Blocks {
+	if o := s.activeOutage(); o != nil && o.Blocks { // the attempt hangs for the rest of the outage
 		end += o.From + o.For - s.now
 	}
 	s.busyTime += end - s.now
@@ -112,7 +120,8 @@ func (s *simulation) startHandler(workerIndex int32, m message, ticket breaker.T
 }
 
 // rateLimitedStart returns when the rate limit lets the next handler start. Like the workers' token
-// bucket, it allows a burst of 10 ms.
+// bucket, it allows a burst of 10 ms: at 1,000 starts per second, 10 handlers start at once, and then one every
+// millisecond. Each start takes a token, so the bucket is full again one interval later.
 func (s *simulation) rateLimitedStart() time.Duration {
 	if s.config.RateLimit == 0 {
 		return s.now
@@ -123,7 +132,8 @@ func (s *simulation) rateLimitedStart() time.Duration {
 	return max(s.now, s.bucketFullAt-time.Duration(burst)*interval)
 }
 
-// currentShares returns the failure model at the current time.
+// currentShares returns the shares of the attempts that fail in each way: the outage's if it has any, or else the usual
+// ones.
 func (s *simulation) currentShares() *service.Shares {
 	if o := s.activeOutage(); o != nil && isSet(&o.Fail) {
 		return &o.Fail
@@ -144,11 +154,13 @@ func (s *simulation) simulateWork(handler *slot, start time.Duration) time.Durat
 	if isSet(shares) {
 		handler.result = service.Draw(*shares, c.Seed, handler.seq(), handler.attempt())
 	}
+	// stretched changes a time only under RunCoarse, where one simulated message stands for a batch.
 	d := c.stretched(shares.Delay)
-	if shares.HasOwnTime(handler.result) {
+	if shares.HasOwnTime(handler.result) { // a failure that takes shares.Time instead of the usual work
 		d += c.stretched(shares.Time)
 	} else if s.hasWork {
-		d += s.workSlots.Call(start, c.stretched(c.Work.Draw(handler.seq(), handler.attempt())))
+		work := c.stretched(c.Work.Draw(handler.seq(), handler.attempt()))
+		d += s.workSlots.Call(start, work) // the work, plus any wait for a dependency that limits concurrent calls)
 	}
 	if c.Timeout > 0 && d > c.Timeout {
 		d = c.Timeout
@@ -161,7 +173,8 @@ func (s *simulation) simulateWork(handler *slot, start time.Duration) time.Durat
 // simulateCommit draws the database time of a request made at the given time, including any stall. If
 // Config.Capacity is set, commits also wait their turn, commitGap apart.
 func (s *simulation) simulateCommit(at time.Duration) time.Duration {
-	d := s.config.Database.draw(s.rng) + s.servers.readyAt(s.now, at) - at
+	d := s.config.Database.draw(s.rng)
+	d += s.servers.readyAt(s.now, at) - at // the wait for the end of a stall, a random pause of the servers
 	if s.commitGap == 0 {
 		return d
 	}
@@ -189,15 +202,20 @@ func (s *simulation) endHandler(slotIndex int32) {
 // caughtUpWithin is the backlog, in seconds of load, that still counts as caught up: 100 messages at 1,000 msg/s.
 const caughtUpWithin = 0.1
 
-// watchBacklog records when Config.Backlog has drained. It is called after each attempt.
+// watchBacklog is called after each attempt, and records two times for Config.Backlog:
+//   - Emptied, when as many attempts have ended as it took deliveries to empty the work queue for the first time.
+//   - Drained, when every message of the backlog is finished, retries included, and the workers have caught up.
 func (s *simulation) watchBacklog() {
 	if s.config.Backlog == 0 {
 		return
 	}
-	if s.attempts++; s.attempts == s.deliveriesToEmpty {
+	s.attempts++
+	if s.attempts == s.deliveriesToEmpty {
 		s.out.Emptied = s.now
 	}
-	if s.out.Drained > 0 || s.unfinished.first < s.config.Backlog {
+	alreadyRecorded := s.out.Drained > 0
+	backlogRemains := s.unfinished.first < s.config.Backlog // the backlog's messages have the lowest sequence numbers
+	if alreadyRecorded || backlogRemains {
 		return
 	}
 	ready := float64(s.ready.len())

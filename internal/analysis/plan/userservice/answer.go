@@ -36,7 +36,8 @@ const maxInstances = 100_000
 // settings of a service that has retry delays. In all other cases it plans service.count.
 //
 // If the runs show too little, the plan is undecided, and its MissingRunSets describe a further
-// run. So is a plan whose miss rests on a weakPoint. Errors wrap plan.ErrRequest, ErrNoMetric or ErrNoRun.
+// run. The same holds for a miss that rests on a weak point: a part of the curve that a further run may raise.
+// Errors wrap plan.ErrRequest, ErrNoMetric or ErrNoRun.
 func Build(req plan.Request, p *profile.Profile, runs []plan.Run) (*Answer, error) {
 	if err := CheckRequest(&req, p); err != nil {
 		return nil, err
@@ -108,11 +109,10 @@ func (a *Answer) decideVerdict() {
 	a.addCapacityDoubts()
 	a.Certainty.AddCPUCaveat(a.model.runs)
 	a.Certainty.SetLevel()
-	if ignored := a.Certainty.Ignored; len(ignored) > 0 && len(a.MissingRunSets) == 0 {
-		a.distrustModel("no run had " + strings.Join(ignored, ", ") + ", which the plan cannot simulate")
-	}
-	if len(a.MissingRunSets) > 0 {
-		a.lastingDoubt = ""
+	if asksForRun := len(a.MissingRunSets) > 0; asksForRun {
+		a.lastingDoubt = "" // it would hide a.doubt, which says why that run is needed
+	} else if unmeasuredKeys := a.Certainty.Ignored; len(unmeasuredKeys) > 0 {
+		a.distrustModel("no run had " + strings.Join(unmeasuredKeys, ", ") + ", which the plan cannot simulate")
 	}
 	if doubt := cmp.Or(a.lastingDoubt, a.doubt); doubt != "" && len(a.Misses) == 0 {
 		a.MarkUndecided(doubt)
@@ -152,8 +152,8 @@ func (a *Answer) noteExtrapolation(n int) {
 	a.doubt = curve.untestedReason()
 	a.extrapolated = curve.isUntested(n)
 	switch {
-	case !a.extrapolated:
-	case curve.outOfCPU.Count > 0:
+	case !a.extrapolated: // there is nothing to assume
+	case curve.ranOutOfCPU():
 		a.Assumption = fmt.Sprintf("each has CPUs of its own and handles %s, and the servers keep up", format.Rate(curve.busiestInstanceRate(n)))
 	default:
 		a.Assumption = fmt.Sprintf("each beyond the %d that ran adds %s", curve.largestRow().Count, format.Rate(curve.extrapolatedGain()))
@@ -162,12 +162,15 @@ func (a *Answer) noteExtrapolation(n int) {
 
 // addCapacityDoubts makes the plan undecided if a point of the curve may be above the capacity.
 func (a *Answer) addCapacityDoubts() {
+	// With message keys, one Kafka partition may get more than its share, and fall behind below the total capacity.
+	// A load test that passed rules that out. So does a rate that was measured at the slowest partition.
+	mayHaveHotPartition := a.model.hasPartitions() && a.model.profile.Message.Key != "" && a.loadTests.passing() == nil
 	for _, row := range a.model.curve.rows {
 		run := runOf(a.model.runs, row)
 		switch subject := "the run of " + plan.InstancesText(row.Count); {
 		case run.Level.Change <= -plan.MinMargin:
 			a.doubtFallingRate(subject + " did not reach a level rate, and was still getting slower at " + format.Rate(run.Rate))
-		case a.model.hasPartitions() && a.model.profile.Message.Key != "" && !run.FollowsSlowest && a.loadTests.passing() == nil:
+		case mayHaveHotPartition && !run.FollowsSlowest:
 			a.doubt = cmp.Or(a.doubt, subject+" does not show whether message.key makes one partition fall behind first")
 		}
 	}
@@ -205,7 +208,9 @@ func (a *Answer) addCapacityCaveats() {
 // addRetryCaveats states what the model assumes about failed attempts.
 func (a *Answer) addRetryCaveats() {
 	m := a.model
-	if r := &m.retries; r.delaysAreMeasured && len(r.current.Delays) > 0 && r.current.Attempts > r.maxRetriesSeen+1 {
+	r := &m.retries
+	allowsUnseenRetries := r.current.Attempts > r.maxRetriesSeen+1
+	if r.hasDelaysFromRuns() && allowsUnseenRetries {
 		a.Certainty.AddCaveat("no message had more than %d retries in a run, so later ones are taken to have the same delay", r.maxRetriesSeen)
 	}
 	if !m.attempts.failShareKnown && m.profile.Broker == profile.BrokerRabbitMQ {

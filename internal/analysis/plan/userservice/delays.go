@@ -18,7 +18,7 @@ import (
 func (a *Answer) planRetries() error {
 	m := a.model
 	a.addRetryCaveats()
-	if m.attempts.successTime == 0 || m.outage.behaviour != returnsAfterDelays {
+	if !m.attempts.wereTimed() || m.outage.behaviour != returnsAfterDelays {
 		a.requestOutage(whyRetriesAreUnknown(m))
 		return nil
 	}
@@ -29,7 +29,7 @@ func (a *Answer) planRetries() error {
 	if err := a.addCurrentRow(); err != nil {
 		return err
 	}
-	if best.verdict > missedThroughout {
+	if best.mayMeetObjectives() {
 		err = a.recommendRetries(&best.Range)
 	} else {
 		err = a.explainMissedRetries(&best.Median)
@@ -61,39 +61,50 @@ func outageScenario(m *Model, req *plan.Request, n int, outage time.Duration) Sc
 }
 
 // candidate is the prediction for one choice of instances and retry settings, with its verdict. The
-// zero value means that there is no such choice.
+// zero value means that there is no such choice, and has the verdict missedThroughout.
 type candidate struct {
 	Range
 
-	verdict rangeVerdict
+	verdict rangeVerdict // ordered: missedThroughout < metAtGoodEnd < metUsually < metThroughout
 }
+
+// mayMeetObjectives reports whether the objectives hold in some part of the range.
+func (c *candidate) mayMeetObjectives() bool { return c.verdict > missedThroughout }
 
 // searchCountsAndRetries finds the fewest instances, and their retry settings, that meet the
 // objectives as well as possible. It judges the smallest and the largest instance count first, and
 // then returns the first count that does at least as well as the largest. If both have the verdict
 // missedThroughout, it returns the closest miss of the largest count. It returns the zero candidate
 // if no count keeps up with the rate.
-func searchCountsAndRetries(m *Model, req *plan.Request) (best candidate, err error) {
+func searchCountsAndRetries(m *Model, req *plan.Request) (candidate, error) {
 	counts := slices.DeleteFunc(countsToTry(m, req), func(n int) bool { return req.Rate > plan.MaxUtilisation*m.curve.capacityOf(n) })
 	if len(counts) == 0 {
-		return best, nil
+		return candidate{}, nil
 	}
 	search := func(n int) (candidate, error) { return searchRetries(m, req, outageScenario(m, req, n, req.Outage)) }
-	if best, err = search(counts[0]); err != nil || best.verdict == metThroughout || len(counts) == 1 {
-		return best, err
+	best, err := search(counts[0])
+	if err != nil {
+		return candidate{}, err
+	}
+	if best.verdict == metThroughout || len(counts) == 1 {
+		return best, nil
 	}
 	withMostInstances, err := search(slices.Max(counts))
-	bothMiss := withMostInstances.verdict == missedThroughout && best.verdict == missedThroughout
-	if err != nil || bothMiss {
-		return withMostInstances, err
+	if err != nil {
+		return candidate{}, err
+	}
+	if best.verdict == missedThroughout && withMostInstances.verdict == missedThroughout {
+		return withMostInstances, nil
 	}
 	for _, n := range counts[1:] {
-		if err != nil || best.verdict >= withMostInstances.verdict {
+		if best.verdict >= withMostInstances.verdict {
 			break
 		}
-		best, err = search(n)
+		if best, err = search(n); err != nil {
+			return candidate{}, err
+		}
 	}
-	return best, err
+	return best, nil
 }
 
 // countsToTry returns instance counts in ascending order. The first is the profile's service.count, raised if it does
@@ -114,7 +125,7 @@ func countsToTry(m *Model, req *plan.Request) []int {
 }
 
 // retriesToTry returns the current settings, and then every alternative that the service can have. If
-// the current delays block each other, it returns single delays, the longest first.
+// the current delays block each other, it returns only the alternatives, those with the longest first delay first.
 func retriesToTry(m *Model, req *plan.Request) (settings []plan.Retries) {
 	current := m.retries.currentWithKnownAttempts()
 	lists := plan.AlternativeDelays(current.Delays)
@@ -140,19 +151,31 @@ func searchRetries(m *Model, req *plan.Request, scenario Scenario) (best candida
 	for i, retries := range retriesToTry(m, req) {
 		req.ReportStep(retries.String())
 		scenario.Retries = retries
-		var tried candidate
-		if tried.Median, err = Predict(m, scenario); err == nil && nearlyMeets(req, tried.Median) {
-			tried.Range, err = PredictRange(m, scenario)
-			tried.verdict = judgeRange(req, &tried.Range)
+		tried, err := judgeCandidate(m, req, scenario)
+		if err != nil {
+			return candidate{}, err
 		}
-		if err != nil || tried.verdict == metThroughout {
-			return tried, err
+		if tried.verdict == metThroughout {
+			return tried, nil
 		}
 		if i == 0 || tried.isBetterThan(&best) {
 			best = tried
 		}
 	}
 	return best, nil
+}
+
+// judgeCandidate predicts and judges a scenario. For a clear miss, it fills in only the Median.
+func judgeCandidate(m *Model, req *plan.Request, scenario Scenario) (candidate, error) {
+	usual, err := Predict(m, scenario)
+	if err != nil {
+		return candidate{}, err
+	}
+	if !nearlyMeets(req, usual) {
+		return candidate{Range: Range{Median: usual}, verdict: missedThroughout}, nil
+	}
+	predicted, err := PredictRange(m, scenario)
+	return candidate{Range: predicted, verdict: judgeRange(req, &predicted)}, err
 }
 
 // withEnoughAttempts returns retry settings with the given delays, and enough attempts to outlast
@@ -172,7 +195,7 @@ func nearlyMeets(req *plan.Request, p Prediction) bool {
 	better.OldestAgeMaxSeconds = result.Number(share * *p.OldestAgeMaxSeconds)
 	better.PeakReturnsPerSecond = result.Number(share * *p.PeakReturnsPerSecond)
 	// Parked gets one more message of slack, since no factor would bring a small count to 0.
-	better.Parked = result.Number(max(0, share**p.Parked-1))
+	better.Parked = result.Number(max(0, share*(*p.Parked)-1))
 	better.queueWait = result.Number(share * *p.queueWait)
 	better.queueLength = result.Number(share * *p.queueLength)
 	return meetsObjectives(req, &p) || meetsObjectives(req, &better)
@@ -192,21 +215,19 @@ func (c *candidate) isBetterThan(other *candidate) bool {
 // addCurrentRow adds the row for the service's current retry settings. The row has no figures if
 // the instances do not keep up, or if the delays block each other.
 //
-// If no run saw the service give up on a message, the simulation assumes that it never does. The
-// number of parked messages is then unknown if the outage takes more attempts than any run has
-// shown.
+// The service's limit of attempts may be unknown. If the runs saw 4 attempts, the row then shows 4 or more, and the
+// simulation never gives up on a message. If the outage uses up those 4, the row leaves the parked messages unknown.
 func (a *Answer) addCurrentRow() (err error) {
 	m := a.model
-	scenario := outageScenario(m, &a.req, m.profile.Service.Count, a.req.Outage)
-	// If the number of attempts is unknown, the simulation assumes plan.MaxAttempts. The row shows
-	// knownRetries instead, which has the most attempts that a run has seen.
-	knownRetries := scenario.Retries
-	scenario.Retries = m.outage.retries
+	shown := outageScenario(m, &a.req, m.profile.Service.Count, a.req.Outage)
+	simulated := shown
+	simulated.Retries = m.outage.retries // the same, but with plan.MaxAttempts for an unknown limit
 	var predicted Range
-	if a.req.Rate < scenario.Capacity && !m.queues.blocksDelays(knownRetries.Delays) {
-		predicted, err = PredictRange(m, scenario)
+	if a.req.Rate < shown.Capacity && !m.queues.blocksDelays(shown.Retries.Delays) {
+		predicted, err = PredictRange(m, simulated)
 	}
-	if knownRetries.Attempts < scenario.Retries.Attempts && knownRetries.FailuresIn(a.req.Outage) >= knownRetries.Attempts {
+	assumesMoreAttempts := shown.Retries.Attempts < simulated.Retries.Attempts
+	if assumesMoreAttempts && shown.Retries.FailuresIn(a.req.Outage) >= shown.Retries.Attempts {
 		for _, p := range []*Prediction{&predicted.Median, &predicted.Least, &predicted.Greatest} {
 			p.Parked = nil
 		}
@@ -216,14 +237,13 @@ func (a *Answer) addCurrentRow() (err error) {
 			a.Notes = append(a.Notes, "with the current settings, "+limit)
 		}
 	}
-	scenario.Retries = knownRetries
-	a.addRetryRow("current", scenario, &predicted)
+	a.addRetryRow("current", shown, &predicted)
 	return err
 }
 
 func (a *Answer) addRetryRow(name string, s Scenario, r *Range) {
 	row := s.Retries.Row(name, s.Instances)
-	row.OrMoreAttempts = a.model.retries.current.Attempts == 0
+	row.OrMoreAttempts = a.model.retries.attemptsAreUnknown()
 	row.Simulated = r.Median.Figures
 	row.Least = r.Least.Figures
 	row.Greatest = r.Greatest.Figures
@@ -287,9 +307,13 @@ func (a *Answer) explainMissedRetries(closest *Prediction) error {
 	if !m.curve.anySaturated() {
 		scenario := outageScenario(m, &a.req, m.profile.Service.Count, a.req.Outage)
 		scenario.Capacity = m.bestCapacity(scenario.Instances)
-		if best, err := searchRetries(m, &a.req, scenario); best.verdict > missedThroughout || err != nil {
-			a.requestCapacityRun()
+		best, err := searchRetries(m, &a.req, scenario)
+		if err != nil {
 			return err
+		}
+		if best.mayMeetObjectives() {
+			a.requestCapacityRun()
+			return nil
 		}
 	}
 	scenario := closest.Scenario

@@ -17,7 +17,7 @@ const stateRetriesAdvice = "state them with --set '" + tiersKey + "=[30s, 5m]' -
 // whyRetriesAreUnknown says what the runs do not show of the service's retries.
 func whyRetriesAreUnknown(m *Model) string {
 	switch r := &m.retries; {
-	case m.attempts.successTime == 0:
+	case !m.attempts.wereTimed():
 		return "no run timed the service's attempts, which takes a run of this release with the wire observer, and its commits or service.done"
 	case r.maxRetriesSeen > 0:
 		return "the retries show no delays, since they waited in the service's process or behind a backlog; " +
@@ -41,10 +41,11 @@ func (a *Answer) compareWithOutageRuns() (difference string, err error) {
 		a.Certainty.AddCaveat("no run had %s, so the plan assumes that the service retries each failed message through the broker", lacking)
 	}
 	for _, run := range outages {
+		// The run had the settings that its profile passed to the service, or else the observed or the current ones.
 		retries := passedRetries(run.Profile).WithDefaults(m.retries.observed).WithDefaults(m.outage.retries)
 		scenario := m.scenarioOfRun(run.Run, retries)
 		if refused := run.Profile.Service.Dependency.Refused(); refused != m.profile.Service.Dependency.Refused() {
-			scenario.FailShare = refused
+			scenario.FailShare = refused // this run's dependency was set to fail another share of its calls
 		}
 		predicted, err := predictRealRun(m, scenario)
 		if err != nil {
@@ -98,6 +99,7 @@ func (r *Range) differenceFrom(run *result.Result) string {
 		tooHigh := x > *greatest*(1+plan.PredictionTolerance)+noise
 		return tooLow || tooHigh
 	}
+	// The parked count may be off by one message, plus a tenth of those that arrive within the outage's slack.
 	parkedNoise := r.Median.Scenario.Peak*outageSlackSeconds/10 + 1
 	if parked := plan.ParkedValid(run); outside(float64(parked), r.Least.Parked, r.Greatest.Parked, parkedNoise) {
 		return fmt.Sprintf("it parked %s messages, not %s", format.Count(parked), format.Count(*r.Median.Parked))
@@ -116,7 +118,7 @@ func doubtWithoutOutage(m *Model, req *plan.Request) string {
 		return ""
 	case m.outage.behaviour != returnsAfterDelays && m.retriesAtBroker():
 		return format.Share(m.attempts.failShare) + " of the attempts fail, and no run shows the delays of their retries; " + stateRetriesAdvice
-	case req.LimitsParked() && m.retries.current.Attempts == 0:
+	case req.LimitsParked() && m.retries.attemptsAreUnknown():
 		return "no run shows how many attempts a message has; " + stateRetriesAdvice
 	default:
 		return ""
@@ -128,23 +130,31 @@ func doubtWithoutOutage(m *Model, req *plan.Request) string {
 func (a *Answer) doubtUnseenDelays() {
 	model := &a.model.retries
 	scenario := a.model.worstCaseOf(a.chosenPrediction.Scenario)
-	delaysStoppedGrowing := model.maxRetriesSeen >= len(model.current.Delays)+plateauLength-1
-	if !model.delaysAreMeasured || len(model.current.Delays) == 0 || delaysStoppedGrowing {
+	// Delays lists its last value once: with [1s 5s] and 4 retries seen, the runs have shown 5s three times.
+	timesLastDelaySeen := model.maxRetriesSeen - len(model.current.Delays) + 1
+	delaysStoppedGrowing := timesLastDelaySeen >= plateauLength
+	if !model.hasDelaysFromRuns() || delaysStoppedGrowing {
 		return
 	}
-	retries := 0
+	if retries := mostRetriesIn(scenario); retries > model.maxRetriesSeen {
+		a.addLastingDoubt(fmt.Sprintf("a message may have %d retries, and the runs show the delays of only %d; %s",
+			retries, model.maxRetriesSeen, stateRetriesAdvice))
+	}
+}
+
+// mostRetriesIn returns the retries of the unluckiest message: those that the outage causes, and then chance failures
+// in a row. If 1 % of 5,000 messages fail, 50 fail once, 0.5 twice and 0.005 three times. The last is below
+// plan.BadLuck, so chance adds two retries.
+func mostRetriesIn(scenario Scenario) (retries int) {
 	if scenario.Outage.For > 0 {
 		retries = scenario.Retries.FailuresIn(seconds(scenario.Outage.For))
 	}
-	failing := scenario.Traffic.Messages() * scenario.FailShare // expected messages that need one more retry
+	failing := scenario.Traffic.Messages() * scenario.FailShare
 	for failing >= plan.BadLuck && retries < scenario.Retries.Attempts {
 		retries++
 		failing *= scenario.FailShare
 	}
-	if retries = min(retries, scenario.Retries.Attempts-1); retries > model.maxRetriesSeen {
-		a.addLastingDoubt(fmt.Sprintf("a message may have %d retries, and the runs show the delays of only %d; %s",
-			retries, model.maxRetriesSeen, stateRetriesAdvice))
-	}
+	return min(retries, scenario.Retries.Attempts-1)
 }
 
 // assessDelays checks the model of a service with retry delays against the outage of a fleet plan.
@@ -152,7 +162,7 @@ func (a *Answer) doubtUnseenDelays() {
 func (a *Answer) assessDelays() (doubt string, err error) {
 	m := a.model
 	retries := m.outage.retries
-	if failures := retries.FailuresIn(a.req.Outage); m.retries.current.Attempts == 0 && failures > m.retries.maxRetriesSeen {
+	if failures := retries.FailuresIn(a.req.Outage); m.retries.attemptsAreUnknown() && failures > m.retries.maxRetriesSeen {
 		return fmt.Sprintf("the outage takes %d retries, and no message had more than %d in a run; "+
 			"state the attempts with --set %s=N, or %d if it never gives up",
 			failures, m.retries.maxRetriesSeen, attemptsKey, plan.MaxAttempts), nil
@@ -160,7 +170,7 @@ func (a *Answer) assessDelays() (doubt string, err error) {
 	if len(retries.Delays) > 0 {
 		a.Fleet.AddAssumption("In the outage, the service retries through the broker, with delays of %s.", plan.DelayNames(retries.Delays))
 	}
-	if m.attempts.successTime == 0 {
+	if !m.attempts.wereTimed() {
 		return "no run timed the service's attempts", nil
 	}
 	return a.compareWithOutageRuns()
@@ -173,8 +183,9 @@ func (a *Answer) assessOutageRun() (doubt string) {
 	outage := &a.model.outage
 	id := outage.run.Result.Run.ID
 	length := plan.RoundText(math.Round(outage.runSeconds))
+	wasClearlyLonger := outage.runSeconds > (1+plan.MinMargin)*a.req.Outage.Seconds()+outageSlackSeconds
 	switch parked := plan.ParkedValid(outage.run.Result); {
-	case parked > 0 && outage.runSeconds > (1+plan.MinMargin)*a.req.Outage.Seconds()+outageSlackSeconds:
+	case parked > 0 && wasClearlyLonger:
 		return fmt.Sprintf("run %s parked %s valid messages in an outage of %s, and no run shows a shorter one", id, format.Count(parked), length)
 	case parked > 0:
 		a.Misses = []string{fmt.Sprintf("an outage of only %s parked %s valid messages in run %s; give them more attempts, or longer delays",
@@ -191,7 +202,7 @@ func (a *Answer) assessOutageRun() (doubt string) {
 	}
 	a.Fleet.AddAssumption("In the outage, the service %s, gives none up, and continues within %s after it. A run shows that for an outage of %s only.",
 		behaviour, result.DurationText(max(1, outage.resumeSeconds)), length)
-	if (1+plan.MinMargin)*outage.runSeconds >= a.req.Outage.Seconds() {
+	if wasLongEnough := (1+plan.MinMargin)*outage.runSeconds >= a.req.Outage.Seconds(); wasLongEnough {
 		return ""
 	}
 	a.assessHeldDeliveries()

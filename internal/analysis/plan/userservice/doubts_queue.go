@@ -23,7 +23,8 @@ func (a *Answer) addQueueDoubts() {
 		return
 	}
 	hasRetries := a.req.Outage > 0 || m.attempts.failShare > 0
-	if delays := m.retries.current.Delays; a.Fleet != nil && m.queues.blocksDelays(delays) && hasRetries {
+	keepsDelays := a.Fleet != nil // a plan of retry settings replaces delays that block each other
+	if delays := m.retries.current.Delays; keepsDelays && m.queues.blocksDelays(delays) && hasRetries {
 		a.addLastingDoubt(blockedDelaysText(delays) + "; use one delay, or a queue for each")
 	}
 	if !m.queues.limitsKnown {
@@ -42,8 +43,9 @@ func blockedDelaysText(delays []time.Duration) string {
 }
 
 // addWarningsOf adds a run's warnings about timers and the delivery limit to a plan with an outage.
-// A warning about the delivery limit is only a caveat. One about a timer makes the plan undecided,
-// unless the run stood for a longer outage than the requested one and the queue's limits are known.
+// A warning about the delivery limit is only a caveat. One about a timer, such as a TTL, says that the run shortened
+// its outage but not that timer, which may fire in production. That makes the plan undecided, unless the warning is
+// about a longer outage than the requested one, and the plan can check the queue's limits itself.
 func (a *Answer) addWarningsOf(r plan.Run) {
 	scale, _ := r.Result.TimeScale()
 	for _, f := range r.Result.Findings {
@@ -53,8 +55,8 @@ func (a *Answer) addWarningsOf(r plan.Run) {
 		}
 		warning := fmt.Sprintf("run %s warns: %s", r.Result.Run.ID, f.Headline())
 		wasLonger := outageOf(r) != "" && r.Profile.Faults[0].For.Seconds()/scale > (1+plan.MinMargin)*a.req.Outage.Seconds()
-		isCoveredByRun := wasLonger && a.model.queues.limitsKnown
-		if f.Code == result.CodeDeliveryLimit || isCoveredByRun {
+		mayNotApply := wasLonger && a.model.queues.limitsKnown
+		if f.Code == result.CodeDeliveryLimit || mayNotApply {
 			a.Certainty.AddCaveat("%s", warning)
 		} else {
 			a.addLastingDoubt(warning)
@@ -68,7 +70,7 @@ func (a *Answer) addWarningsOf(r plan.Run) {
 func (a *Answer) assessHeldDeliveries() {
 	m := a.model
 	limits := m.queues.limits
-	requeues := len(attemptsOf(*m.outage.run).Retries)
+	requeues := m.outage.mostRequeues()
 	switch outage := a.req.Outage.Seconds(); {
 	case outage < m.longestHeldOutage(): // neither limit is reached
 	case requeues == 0:
@@ -85,6 +87,10 @@ func (a *Answer) assessHeldDeliveries() {
 	}
 }
 
+// mostRequeues returns the most times that one message came back in the measured outage. With none, the service has
+// held its deliveries unacked.
+func (o *outageModel) mostRequeues() int64 { return int64(len(attemptsOf(*o.run).Retries)) }
+
 // longestHeldOutage returns how many seconds an outage may last before held deliveries reach the consumer timeout, or
 // requeued ones exceed the delivery limit. It is infinite if no such limit applies, or if a run went beyond the limit
 // and so shows what happens there.
@@ -93,10 +99,11 @@ func (m *Model) longestHeldOutage() float64 {
 		return math.Inf(1)
 	}
 	limits := m.queues.limits
-	switch requeues := int64(len(attemptsOf(*m.outage.run).Retries)); {
+	switch requeues := m.outage.mostRequeues(); {
 	case requeues == 0 && m.outage.runSeconds < limits.consumerTimeout:
 		return limits.consumerTimeout
 	case requeues > 0 && requeues <= limits.deliveries:
+		// At 10 requeues in 20 s, the 21st exceeds a limit of 20 after 42 s.
 		return m.outage.runSeconds * float64(limits.deliveries+1) / float64(requeues)
 	default:
 		return math.Inf(1)

@@ -25,6 +25,7 @@ func (a *Answer) planFleet() (err error) {
 		a.requestSecondCount()
 		return nil
 	case slices.ContainsFunc(a.req.SLOs, func(t profile.Threshold) bool { return t.Path == plan.StormPath }):
+		// CheckRequest rejects this objective for varying traffic, so this is the service without retry delays.
 		doubt = "the service has no delays at the broker, so its retry storm cannot be predicted; plan without that objective"
 	case a.req.Outage == 0:
 		doubt = doubtWithoutOutage(m, &a.req)
@@ -39,6 +40,7 @@ func (a *Answer) planFleet() (err error) {
 	if err == nil && len(a.Misses) == 0 {
 		err = a.sizeFleet(w)
 	}
+	// The doubt comes last, so that it also drops the misses of sizeFleet. A request for a run keeps its own reason.
 	if doubt != "" && len(a.MissingRunSets) == 0 {
 		a.distrustModel(doubt)
 	}
@@ -56,17 +58,22 @@ func (a *Answer) addFleet() *workload {
 	return w
 }
 
-// sizeFleet finds the instances without the outage, and then with it.
+// sizeFleet finds the instances without the outage, and then with it if the request has one. The plan lists both
+// sizes, and recommends the last.
 func (a *Answer) sizeFleet(w *workload) error {
 	m := a.model
+	outages := []float64{0}
+	if a.req.Outage != 0 {
+		outages = append(outages, a.req.Outage.Seconds())
+	}
 	var size sizing
 	var predicted Range
-	for _, outage := range slices.Compact([]float64{0, a.req.Outage.Seconds()}) {
+	for _, outage := range outages {
 		var err error
 		if size, err = searchFleet(m, w, outage); err != nil {
 			return err
 		}
-		if size.countToMeasure > 0 || size.shortfall != "" {
+		if size.needsRun() || size.fallsShort() {
 			a.explainNoFleet(size)
 			return nil
 		}
@@ -97,7 +104,7 @@ func (a *Answer) explainNoFleet(size sizing) {
 		a.Notes = append(a.Notes, "without the outage, "+plan.InstancesText(withoutOutage.Instances)+" would be enough")
 	}
 	a.Fleet.Sizes = []plan.FleetSize{}
-	if size.countToMeasure > 0 {
+	if size.needsRun() {
 		a.requestPlateauRun(size)
 	} else {
 		a.Misses = []string{size.shortfall}
@@ -108,7 +115,7 @@ func (a *Answer) recommendFleet(size sizing, r *Range) {
 	a.setPrediction(r)
 	a.doubtUnseenDelays()
 	reason := givenReason
-	if size.neededCapacity > 0 {
+	if size.wasSearched() {
 		reason = a.model.curve.sizingReason(size, "meets every objective")
 	}
 	a.recommendSize(size, reason)
@@ -125,6 +132,7 @@ func (a *Answer) recommendFleet(size sizing, r *Range) {
 func searchFleet(m *Model, w *workload, outage float64) (sizing, error) {
 	curve := &m.curve
 	if n := givenCount(w.req, m.profile); n > 0 {
+		// A backlog drains only if the instances are faster than the rate that follows the peak.
 		if (1+curve.noise)*curve.capacityOf(n) <= w.RateAfter {
 			return sizing{shortfall: curve.whyTooFew(n, w.RateAfter)}, nil
 		}
@@ -133,8 +141,9 @@ func searchFleet(m *Model, w *workload, outage float64) (sizing, error) {
 	}
 	const plenty = 100 // times the peak
 	highest := plenty * max(w.PeakRate, 1)
-	var closest Prediction
-	// Size the fleet for the most pessimistic of the three cases in which plenty of capacity meets the objectives.
+	// Bad luck, such as a message that fails several times, may miss an objective at any capacity. So size the fleet
+	// for the worst case if plenty of capacity is enough there, or else for the usual case, or else for the best.
+	var closest Prediction // of the last case that was tried
 	for _, scenarios := range []func(*Model, float64, float64) []Scenario{w.worstCaseScenarios, w.usualScenarios, w.bestCaseScenarios} {
 		var err error
 		if closest, err = predictWorst(m, w.req, scenarios(m, highest, outage)); err != nil {
@@ -147,7 +156,7 @@ func searchFleet(m *Model, w *workload, outage float64) (sizing, error) {
 			return allMeet(m, w.req, scenarios(m, capacity, outage))
 		})
 		size := curve.sizeFor(needed)
-		if size.shortfall != "" {
+		if size.fallsShort() {
 			size.shortfall = fmt.Sprintf("it takes %s, and %s", format.Rate(needed), size.shortfall)
 		}
 		return size, err
@@ -164,18 +173,19 @@ func searchFleet(m *Model, w *workload, outage float64) (sizing, error) {
 // on their speed, so it is found again for each end of the range.
 func predictFleet(m *Model, w *workload, n int, outage float64) (Range, error) {
 	capacity := m.curve.capacityOf(n)
-	worst, err := predictWorst(m, w.req, w.usualScenarios(m, capacity, outage))
+	usual, err := predictWorst(m, w.req, w.usualScenarios(m, capacity, outage))
 	if err != nil {
 		return Range{}, err
 	}
-	best, err := predictWorst(m, w.req, w.bestCaseScenarios(m, (1+m.curve.noise)*capacity, outage))
+	goodEnd, err := predictWorst(m, w.req, w.bestCaseScenarios(m, (1+m.curve.noise)*capacity, outage))
 	if err != nil {
 		return Range{}, err
 	}
-	worst.Scenario.Instances = n
-	predicted := Range{Median: worst, Least: figuresAtRank([]Prediction{worst, best}, 0)}
+	usual.Scenario.Instances = n
+	// The first rank has the minimum of each figure, and the last rank its maximum.
+	predicted := Range{Median: usual, Least: figuresAtRank([]Prediction{usual, goodEnd}, 0)}
 	badEnd, err := predictAll(m, w.worstCaseScenarios(m, (1-m.curve.noise)*capacity, outage)...)
-	predicted.Greatest = figuresAtRank(append([]Prediction{worst}, badEnd...), len(badEnd))
+	predicted.Greatest = figuresAtRank(append([]Prediction{usual}, badEnd...), len(badEnd))
 	return predicted, err
 }
 

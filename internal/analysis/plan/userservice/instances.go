@@ -19,14 +19,15 @@ func (a *Answer) planInstances() error {
 	a.loadTests = loadTestsOf(m, &a.req)
 	size, reason := chooseCount(m, &a.req)
 	a.fewestToTry = size.count
-	if size.countToMeasure > 0 {
+	if size.needsRun() {
 		a.requestPlateauRun(size)
 		return nil
 	}
 	// Load tests may show that the objectives need more instances than the capacity alone does.
-	isSizedByCapacity := size.neededCapacity > 0 && size.shortfall == ""
-	if tried, why := a.loadTests.bestFrom(size.count); isSizedByCapacity && tried > size.count && a.needsLoadTest() {
-		size = sizing{count: m.curve.busyInstances(tried)}
+	isSizedByCapacity := size.wasSearched() && !size.fallsShort()
+	testedCount, why := a.loadTests.bestFrom(size.count)
+	if isSizedByCapacity && testedCount > size.count && a.needsLoadTest() {
+		size = sizing{count: m.curve.busyInstances(testedCount)}
 		reason = why
 	}
 	n := size.count
@@ -59,26 +60,30 @@ func (a *Answer) qualifySteadyVerdict(size sizing, r *Range) {
 	m := a.model
 	n := size.count
 	passing := a.loadTests.passing()
-	hasPassed := passing != nil && passing.count <= n
+	passedLoadTest := passing != nil && passing.count <= n
+	capacityIsLowerBound := !m.curve.largestRow().Saturated && !m.curve.ceiling.wasMeasured()
+	hasImpossibleObjective := objectiveBelow(&a.req, m.attempts.latency) != "" // even the fastest message misses it
 	switch missed := len(a.Misses) > 0; {
-	case missed && !m.curve.largestRow().Saturated && m.curve.ceiling.count == 0:
-		a.distrustModel(m.curve.untestedReason()) // the capacity is only a lower bound
-	case missed && len(r.Median.limits.exceededBy(&r.Median)) == 0:
+	case missed && capacityIsLowerBound:
+		a.distrustModel(m.curve.untestedReason())
+	case missed && len(r.Median.limits.exceededBy(&r.Median)) > 0:
+		// The misses already name the limit of the work queue.
+	case missed:
 		a.Misses = []string{cmp.Or(size.shortfall, m.curve.whyTooFew(n, steadyCapacity(m, &a.req)))}
-	case missed: // a limit of the work queue is exceeded, as the misses already say
-	case !hasPassed && objectiveBelow(&a.req, m.attempts.latency) != "":
+	case !passedLoadTest && hasImpossibleObjective: // a miss at any count, so it goes before the doubt below
 		a.judgeLoadTests()
-	case m.curve.isUntested(n) && a.needsUnmeasuredRate(hasPassed):
+	case m.curve.isUntested(n) && a.needsUnmeasuredRate(passedLoadTest):
 		a.noteExtrapolation(n)
-	case !hasPassed && a.needsLoadTest():
+	case !passedLoadTest && a.needsLoadTest():
 		a.judgeLoadTests()
 	}
 }
 
-// needsUnmeasuredRate reports whether the plan drains a backlog, or has a rate that no run has reached.
-func (a *Answer) needsUnmeasuredRate(hasPassed bool) bool {
+// needsUnmeasuredRate reports whether the plan relies on the instances that no run had: to drain a backlog, or for a
+// rate that no run has reached. Otherwise they are only a margin, like a third one for 93 msg/s if two reached 103.
+func (a *Answer) needsUnmeasuredRate(passedLoadTest bool) bool {
 	curve := &a.model.curve
-	isAboveRuns := !hasPassed && a.req.Rate > (1-curve.noise)*curve.capacityOf(curve.fastestRow().Count)
+	isAboveRuns := !passedLoadTest && a.req.Rate > (1-curve.noise)*curve.capacityOf(curve.fastestRow().Count)
 	return a.req.Backlog > 0 || isAboveRuns
 }
 
@@ -122,7 +127,8 @@ func chooseCount(m *Model, req *plan.Request) (size sizing, reason string) {
 	if n := givenCount(req, m.profile); n > 0 {
 		return sizing{count: n}, givenReason
 	}
-	if n := m.profile.Service.Count; req.Backlog > 0 && req.Within == 0 && curve.capacityOf(n) >= (1+curve.margin)*needed {
+	drainsWithoutDeadline := req.Backlog > 0 && req.Within == 0
+	if n := m.profile.Service.Count; drainsWithoutDeadline && curve.capacityOf(n) >= (1+curve.margin)*needed {
 		return sizing{count: n}, "as measured; use --within to size the instances for a drain time"
 	}
 	size = curve.sizeFor(needed)

@@ -25,16 +25,21 @@ const (
 // loadTest is what a run shows of the requested rate and objectives.
 type loadTest struct {
 	plan.Throughput
-	plan.Sampled // the verdict on all objectives together; a run that fell behind fails
+	// Sampled is the verdict on all objectives together: the run Holds, Fails, or is too close to tell. A run that fell
+	// behind fails. If it was only too short to prove a percentile, Needs is the duration that would.
+	plan.Sampled
 
 	count int // the run's service.count
 }
+
+func (t *loadTest) wasTooShort() bool { return t.Needs > 0 }
 
 // loadTests are in ascending order of count.
 type loadTests []loadTest
 
 // loadTestsOf returns the runs that are evidence for the request: every run at exactly the requested rate, and other
-// runs that reached this rate and met the objectives. Even arrivals are no evidence for Poisson arrivals.
+// runs that reached this rate and met the objectives. Evenly spaced arrivals hide queueing delay, so they are no
+// evidence for Poisson arrivals.
 func loadTestsOf(m *Model, req *plan.Request) (all loadTests) {
 	for _, t := range m.runs {
 		load := &t.Profile.Load
@@ -99,7 +104,7 @@ func (all loadTests) bestFrom(fewest int) (count int, reason string) {
 	}
 	count = fewest
 	for _, t := range all.between(fewest, maxInstances) {
-		if t.Needs > 0 {
+		if t.wasTooShort() {
 			return t.count, "the minimum with which a run came within every objective at this rate"
 		}
 		count = t.count + 1
@@ -124,16 +129,16 @@ func (all loadTests) next(fewest, most int) (count int, length time.Duration) {
 	if passing != nil {
 		most = passing.count - 1
 	}
-	failed := all.between(fewest, most)
+	failed := all.between(fewest, most) // none of these has passed, since most is below the first that did
 	for _, t := range slices.Backward(failed) {
-		wasProlonged := slices.ContainsFunc(all.withCount(t.count), func(other loadTest) bool { return other.Profile.Load.Duration >= t.Needs })
-		if t.Needs > 0 && t.Needs <= maxLoadTestLength && !wasProlonged {
+		hadLongEnoughRun := slices.ContainsFunc(all.withCount(t.count), func(other loadTest) bool { return other.Profile.Load.Duration >= t.Needs })
+		if t.wasTooShort() && t.Needs <= maxLoadTestLength && !hadLongEnoughRun {
 			return t.count, t.Needs
 		}
 	}
 	switch {
 	case passing != nil:
-		return failed.middleOfUntried(fewest, most), passing.Profile.Load.Duration // fewer instances need at least as long a run
+		return middleOfUntried(failed, fewest, most), passing.Profile.Load.Duration // fewer instances need at least as long a run
 	case len(failed) == 0:
 		return fewest, 0
 	}
@@ -143,15 +148,15 @@ func (all loadTests) next(fewest, most int) (count int, length time.Duration) {
 	return 0, 0
 }
 
-// middleOfUntried returns the middle one of the untested counts from low to high, or 0. The receiver holds the failed
-// tests. One failure may be noise, so only the second highest failure rules out the counts below it.
-func (all loadTests) middleOfUntried(low, high int) int {
-	if len(all) > 1 {
-		low = all[len(all)-2].count
+// middleOfUntried returns the middle one of the untested counts from low to high, or 0.
+// One failure may be noise, so only the second highest failure rules out the counts below it.
+func middleOfUntried(failed loadTests, low, high int) int {
+	if len(failed) > 1 {
+		low = failed[len(failed)-2].count
 	}
 	var untried []int
 	for n := low; n <= high; n++ {
-		if len(all.withCount(n)) == 0 {
+		if len(failed.withCount(n)) == 0 {
 			untried = append(untried, n)
 		}
 	}
@@ -174,7 +179,10 @@ func (a *Answer) judgeLoadTests() {
 		a.Misses = []string{failures[0].describe(&a.req) + ", as in a second run"}
 	case len(tried) > 0:
 		// Describe the largest test up to the planned count, or else the smallest above it.
-		nearest := tried[max(0, len(tried.between(0, a.plannedCount))-1)]
+		nearest := tried[0]
+		if upToPlanned := tried.between(0, a.plannedCount); len(upToPlanned) > 0 {
+			nearest = upToPlanned[len(upToPlanned)-1]
+		}
 		a.doubt = nearest.describe(&a.req)
 	case len(a.req.SLOs) > 0:
 		a.doubt = "objectives cannot be predicted for your own service, and no run at this rate and arrival pattern has met them"

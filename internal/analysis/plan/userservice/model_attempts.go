@@ -22,6 +22,8 @@ type attemptModel struct {
 	failShareError      float64 // relative amount by which a measured failShare may be too low
 }
 
+func (m *attemptModel) wereTimed() bool { return m.successTime != 0 }
+
 func calibrateAttempts(req *plan.Request, p *profile.Profile, runs []plan.Throughput) attemptModel {
 	var m attemptModel
 	for _, t := range runs {
@@ -34,7 +36,7 @@ func calibrateAttempts(req *plan.Request, p *profile.Profile, runs []plan.Throug
 		fastest = shorterTime(fastest, fastestSuccess(t.Run))
 	}
 	m.latency = fastest.Seconds()
-	m.failShare = p.Service.Dependency.Refused()
+	m.failShare = p.Service.Dependency.Refused() // the share of calls that the profile makes the stand-in fail
 	m.failShareKnown = m.failShare > 0 || slices.ContainsFunc(runs, showsFailShare)
 	if counts := countFailures(runs); counts.contradictProfile() && !req.SetByUser("service.dependency") {
 		const deviations = 2 // a count of n random failures has a relative standard deviation of 1/√n
@@ -49,13 +51,15 @@ func calibrateAttempts(req *plan.Request, p *profile.Profile, runs []plan.Throug
 // only if no attempt failed, since a failed attempt may be acked too. Otherwise it uses the shortest sojourn.
 func fastestSuccess(r plan.Run) *float64 {
 	res := r.Result
-	if c := consumerOf(r); c != nil && res.Utilization != nil && res.Utilization.FastestAckSeconds != nil {
-		if len(res.Faults) == 0 && !res.AcksEarly() && failedAttempts(r, c)+res.Messages.Parked == 0 {
+	timedAcks := res.Utilization != nil && res.Utilization.FastestAckSeconds != nil
+	if c := consumerOf(r); c != nil && timedAcks {
+		noneFailed := len(res.Faults) == 0 && failedAttempts(r, c)+res.Messages.Parked == 0
+		if noneFailed && !res.AcksEarly() {
 			return res.Utilization.FastestAckSeconds
 		}
 	}
-	isPaused := res.Backlog != nil && !res.Backlog.ToppedUp // each message has waited for the service to start
-	if res.Latency.Sojourn == nil || res.Latency.Sojourn.Min == 0 || isPaused {
+	wasPrefilled := res.Backlog != nil && !res.Backlog.ToppedUp // each message has waited for the service to start
+	if res.Latency.Sojourn == nil || res.Latency.Sojourn.Min == 0 || wasPrefilled {
 		return nil
 	}
 	return &res.Latency.Sojourn.Min
@@ -74,7 +78,7 @@ func shorterTime(d time.Duration, measuredSeconds *float64) time.Duration {
 // has a lower bound, since even an immediate failure costs a delivery and a publish.
 func (m *attemptModel) failCost() float64 {
 	const minCost, maxCost = 0.05, 1000
-	if m.successTime == 0 {
+	if !m.wereTimed() {
 		return 1
 	}
 	return max(minCost, min(maxCost, m.failureTime.Seconds()/m.successTime.Seconds()))
@@ -88,7 +92,8 @@ func attemptsOf(r plan.Run) *result.ServiceAttempts {
 	return &result.ServiceAttempts{}
 }
 
-// showsFailShare reports whether a run counted retries that no fault caused.
+// showsFailShare reports whether a run had no fault, and counted its retries. An empty list means that there were
+// none, and nil that they were not counted.
 func showsFailShare(t plan.Throughput) bool {
 	return len(t.Result.Faults) == 0 && attemptsOf(t.Run).Retries != nil
 }
@@ -108,6 +113,8 @@ type failureCounts struct {
 	mayBeMore        bool    // a run ended with a backlog, which may hide further retries
 }
 
+// countFailures derives the first attempts from each run's totals. With 111 attempts, 10 first retries and 1 second
+// retry, there were 100 messages. Of the 11 failures, 10 were of a first attempt.
 func countFailures(runs []plan.Throughput) (counts failureCounts) {
 	for _, run := range runs {
 		consumer := consumerOf(run.Run)
@@ -116,7 +123,9 @@ func countFailures(runs []plan.Throughput) (counts failureCounts) {
 		}
 		failed := failedAttempts(run.Run, consumer)
 		returned := retryCountOf(run.Run)
-		attempts := max(consumer.Acked+consumer.Rejected+consumer.Requeued, consumer.Deliveries-consumer.Released)
+		settled := consumer.Acked + consumer.Rejected + consumer.Requeued
+		// Released were unacked when their channel closed.
+		attempts := max(settled, consumer.Deliveries-consumer.Released)
 		messages := float64(attempts - returned)
 		counts.messages += messages
 		counts.expected += messages * run.Profile.Service.Dependency.Refused()
@@ -128,6 +137,7 @@ func countFailures(runs []plan.Throughput) (counts failureCounts) {
 		for _, p := range run.Result.Service.Publishes {
 			published += p.Published
 		}
+		// What the service published beyond the known failures may be retries that still wait in the backlog.
 		mayHideRetries := run.Result.Messages.QueuedAtEnd > 0 && published > failed
 		counts.mayBeMore = counts.mayBeMore || mayHideRetries
 	}

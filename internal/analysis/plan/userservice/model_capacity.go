@@ -43,7 +43,7 @@ const (
 	outlierShare = 0.8
 )
 
-// calibrateCurve builds the curve from the runs. Its noise is that of the first row that reaches
+// calibrateCurve builds the curve from the runs. Its noise is two standard errors of the first row that reaches
 // the wanted rate, or else of the largest.
 func calibrateCurve(p *profile.Profile, runs []plan.Throughput, wanted float64) (c capacityCurve) {
 	if p.IsConsumerGroup() {
@@ -52,7 +52,9 @@ func calibrateCurve(p *profile.Profile, runs []plan.Throughput, wanted float64) 
 	for _, t := range runs {
 		row := plan.InstanceRow{Count: t.Profile.Service.Count, RatePerSecond: t.Rate, Saturated: t.Backlogged, Run: t.Result.Run.ID}
 		c.measured = withRow(c.measured, row)
-		if t.FollowsSlowest { // convert to the rate with every instance busy
+		if t.FollowsSlowest {
+			// The instance with the most partitions set this rate, while the others had time to spare. Scale it to all
+			// of them working: by 4/3 for 4 instances on 6 partitions. capacityOf converts it back.
 			row.RatePerSecond *= float64(c.busyInstances(row.Count)) / c.effectiveInstances(row.Count)
 		}
 		row.Count = c.busyInstances(row.Count)
@@ -66,7 +68,7 @@ func calibrateCurve(p *profile.Profile, runs []plan.Throughput, wanted float64) 
 		nearest = c.rows[i]
 	}
 	c.noise = min(maxNoise, max(minNoise, 2*runOf(runs, nearest).Level.Error))
-	c.margin = max(plan.MinMargin, c.noise/(1-c.noise))
+	c.margin = max(plan.MinMargin, c.noise/(1-c.noise)) // 25 % more makes up for being 20 % slower
 	return c
 }
 
@@ -87,11 +89,8 @@ func (c *capacityCurve) classifyRows(runs []plan.Throughput) (capacities, bounds
 		if isOutlier && len(runsAtCount) < 2 {
 			c.outliers = append(c.outliers, row)
 		}
-		hadSpareCPU := slices.ContainsFunc(runsAtCount, func(t plan.Throughput) bool {
-			return !wasOutOfCPU(t.Result) && t.Rate > outlierShare*runOf(runs, row).Rate
-		})
-		if slowerThanSmaller && !hadSpareCPU && !c.ceiling.isReachedBy(row) {
-			c.outOfCPU = cmp.Or(c.outOfCPU, row)
+		if slowerThanSmaller && !c.ceiling.isReachedBy(row) && allLackedCPU(runsAtCount, runOf(runs, row).Rate) {
+			c.outOfCPU = cmp.Or(c.outOfCPU, row) // keeps the first
 			row.Saturated = false
 		}
 		if row.Saturated {
@@ -103,6 +102,18 @@ func (c *capacityCurve) classifyRows(runs []plan.Throughput) (capacities, bounds
 	return capacities, bounds
 }
 
+// allLackedCPU reports whether every run that came near a rate was out of CPU.
+func allLackedCPU(runs []plan.Throughput, rate float64) bool {
+	for _, t := range runs {
+		if t.Rate > outlierShare*rate && !wasOutOfCPU(t.Result) {
+			return false
+		}
+	}
+	return true
+}
+
+func (c *capacityCurve) ranOutOfCPU() bool { return c.outOfCPU.Count > 0 }
+
 // saturatedRuns returns the saturated runs with low to high busy instances, inclusive.
 func (c *capacityCurve) saturatedRuns(runs []plan.Throughput, low, high int) []plan.Throughput {
 	return slices.DeleteFunc(slices.Clone(runs), func(t plan.Throughput) bool {
@@ -111,7 +122,8 @@ func (c *capacityCurve) saturatedRuns(runs []plan.Throughput, low, high int) []p
 	})
 }
 
-// withLowerBounds returns the capacities, and the bounds that are not below their curve.
+// withLowerBounds returns the capacities, and the bounds that are not below their curve. Each added bound raises the
+// curve that the next must reach, so the highest rate per instance goes first.
 func (c *capacityCurve) withLowerBounds(capacities, bounds []plan.InstanceRow) []plan.InstanceRow {
 	curve := *c
 	curve.rows = capacities
@@ -150,7 +162,7 @@ func (c *capacityCurve) capacityOf(n int) float64 {
 	return c.busyThroughput(busy) * c.effectiveInstances(n) / float64(busy)
 }
 
-// busyInstances returns how many of n instances have a partition.
+// busyInstances returns how many of n instances get messages: all, unless there are fewer partitions.
 func (c *capacityCurve) busyInstances(n int) int { return min(n, cmp.Or(c.partitions, n)) }
 
 // effectiveInstances returns the number of evenly loaded instances that n instances are worth. It
@@ -165,17 +177,20 @@ func (c *capacityCurve) effectiveInstances(n int) float64 {
 
 // busyThroughput returns the messages per second that n instances handle while each has work. It is
 // interpolated between the measured counts, and extrapolated beyond them up to the ceiling.
-func (c *capacityCurve) busyThroughput(n int) (rate float64) {
-	switch last := c.largestRow(); {
-	case c.ceiling.count > 0 && n >= c.ceiling.count:
+func (c *capacityCurve) busyThroughput(n int) float64 {
+	if c.ceiling.wasMeasured() && n >= c.ceiling.count {
 		return c.ceiling.rate
-	case n <= last.Count:
+	}
+	last := c.largestRow()
+	if n <= last.Count {
 		i := c.rowAtOrAbove(n)
 		return c.rows[i].RatePerSecond + c.slopeUpTo(i)*float64(n-c.rows[i].Count)
-	default:
-		rate = last.RatePerSecond + c.extrapolatedGain()*float64(n-last.Count)
 	}
-	return min(rate, cmp.Or(c.ceiling.rate, rate))
+	rate := last.RatePerSecond + c.extrapolatedGain()*float64(n-last.Count)
+	if hasCeiling := c.ceiling.rate != 0; hasCeiling {
+		return min(rate, c.ceiling.rate)
+	}
+	return rate
 }
 
 // rowAtOrAbove returns the index of the first row with at least n instances, or -1.
@@ -253,8 +268,12 @@ func (c *capacityCurve) anySaturated() bool {
 // showsScaling reports whether the runs show what a further instance adds.
 func (c *capacityCurve) showsScaling() bool {
 	hasTwoCounts := c.busyInstances(c.measured[0].Count) < c.largestCount()
-	return hasTwoCounts || c.ceiling.count > 0 || c.largestRow().Count == c.partitions
+	moreAddNothing := c.ceiling.wasMeasured() || c.fillsPartitions()
+	return hasTwoCounts || moreAddNothing
 }
+
+// fillsPartitions reports whether the largest row has an instance for each of Kafka's partitions.
+func (c *capacityCurve) fillsPartitions() bool { return c.largestRow().Count == c.partitions }
 
 // largestCount returns the most busy instances that any run had.
 func (c *capacityCurve) largestCount() int {
@@ -266,7 +285,7 @@ func (c *capacityCurve) largestCount() int {
 func (c *capacityCurve) isUntested(n int) bool { return c.busyInstances(n) > c.largestRow().Count }
 
 func (c *capacityCurve) untestedReason() string {
-	if c.outOfCPU.Count > 0 {
+	if c.ranOutOfCPU() {
 		return fmt.Sprintf("this machine's CPUs limited the run of %s to %s", plan.InstancesText(c.outOfCPU.Count), format.Rate(c.outOfCPU.RatePerSecond))
 	}
 	fastest := c.fastestRow()

@@ -18,6 +18,9 @@ type ceiling struct {
 	text  string  // describes the limit to the user
 }
 
+// wasMeasured reports whether a run has reported the ceiling. Otherwise it is only calculated, or there is none.
+func (c ceiling) wasMeasured() bool { return c.count > 0 }
+
 // findCeiling returns the limit that the instances share: the dependency's slots if the fastest run
 // came close to filling them, or else a shared limit that a saturated run has reported. Without
 // either, it returns the dependency's calculated limit, if there is one.

@@ -32,25 +32,31 @@ type outageModel struct {
 	resumeSeconds float64   // how long after an outage the service continues
 }
 
-// calibrateOutage determines what the service does in an outage. m is a copy of the model so far, with which it
-// predicts the run with the longest outage. If that run's oldest age was 23 s and the prediction is 20 s, the service
-// took 3 s to resume.
+// calibrateOutage determines what the service does in an outage. m is the model so far.
 func calibrateOutage(req *plan.Request, m Model) (outageModel, error) {
+	// Known delays describe the outage without a run. So does a single attempt, after which a message is parked.
 	if current := m.retries.current; len(current.Delays) > 0 || current.Attempts == 1 {
 		return outageModel{behaviour: returnsAfterDelays, retries: current.WithDefaults(plan.Retries{Attempts: plan.MaxAttempts})}, nil
 	}
 	outages := slices.DeleteFunc(slices.Clone(m.runs), func(t plan.Throughput) bool { return !hadOutage(req, t.Run) })
 	if req.Outage <= 0 || len(outages) == 0 {
+		// Even without an outage, the simulation needs to know where a message goes after a chance failure.
 		if m.attempts.failShare > 0 && slices.ContainsFunc(m.runs, mayRepublish) {
 			return outageModel{behaviour: returnsAtOnce, retries: immediateRetries()}, nil
 		}
-		return outageModel{}, nil
+		return outageModel{behaviour: keepsOrder}, nil
 	}
 	longestRun := slices.MaxFunc(outages, func(a, b plan.Throughput) int { return cmp.Compare(a.Profile.Faults[0].For, b.Profile.Faults[0].For) }).Run
+	return outageFromRun(m, longestRun)
+}
+
+// outageFromRun derives the behaviour from the run with the longest outage, and tries it out in m, a copy of the model.
+// If the run's oldest age was 23 s and the copy predicts 20 s, the service took 3 s to resume.
+func outageFromRun(m Model, longestRun plan.Run) (outageModel, error) {
 	scenario := m.scenarioOfRun(longestRun, plan.Retries{})
 	m.outage = outageModel{run: &longestRun, runSeconds: scenario.Outage.For}
 	if plan.ParkedValid(longestRun.Result) > 0 || retriesWaitedAtBroker(longestRun) || !recoveredFromOutage(longestRun) {
-		return m.outage, nil
+		return m.outage, nil // the run shows no time to resume; the plan reports it as a miss or a doubt
 	}
 	if retriesByRepublishing(longestRun) {
 		m.outage.behaviour = returnsAtOnce
@@ -58,7 +64,7 @@ func calibrateOutage(req *plan.Request, m Model) (outageModel, error) {
 	}
 	scenario.Retries = m.outage.retries
 	scenario.Arrivals = arrival.Constant
-	scenario.Capacity = max(scenario.Capacity, scenario.Peak/plan.MaxUtilisation)
+	scenario.Capacity = max(scenario.Capacity, scenario.Peak/plan.MaxUtilisation) // it recovered, so it kept up
 	predicted, err := Predict(&m, scenario)
 	m.outage.resumeSeconds = max(0, longestRun.Result.OldestAge.Unsettled.Max-result.OrZero(predicted.OldestAgeMaxSeconds))
 	return m.outage, err
@@ -85,7 +91,9 @@ func (o *outageModel) hasNoDelays() bool { return o.run != nil && !retriesWaited
 // plan.OfDependency. It returns "" for any other run.
 func outageOf(r plan.Run) string {
 	load := &r.Profile.Load
-	if len(r.Result.Faults) != 1 || len(r.Profile.Faults) != 1 || len(load.Shape) > 0 || load.Backlog > 0 || load.Rate == 0 {
+	hasOneFault := len(r.Result.Faults) == 1 && len(r.Profile.Faults) == 1
+	isUnsteady := len(load.Shape) > 0 || load.Backlog > 0 || load.Rate == 0
+	if !hasOneFault || isUnsteady {
 		return ""
 	}
 	switch f := r.Profile.Faults[0]; {
@@ -120,6 +128,7 @@ func recoveredFromOutage(r plan.Run) bool {
 // retriesWaitedAtBroker reports whether a run's retries waited at the broker, or still did at its end.
 func retriesWaitedAtBroker(r plan.Run) bool {
 	seen := attemptsOf(r).Retries
+	// A wait shows a delay only if it is longer than a delivery takes, and no backlog in the work queue explains it.
 	firstRetryWaited := len(seen) > 0 && seen[0].MinWaitSeconds >= returnTime.Seconds() && seen[0].QueueEmpty
 	return firstRetryWaited || slices.ContainsFunc(r.Result.Messages.Queues, func(q result.QueueAtEnd) bool { return q.Role == result.RoleRetry })
 }
@@ -127,15 +136,15 @@ func retriesWaitedAtBroker(r plan.Run) bool {
 // retriesByRepublishing reports whether most retries of a run were new copies, which go to the end
 // of the queue.
 func retriesByRepublishing(r plan.Run) bool {
-	var putBack int64
+	var putBack int64 // originals that returned to the queue, by a nack or because their channel closed
 	if c := consumerOf(r); c != nil {
 		putBack = c.Requeued + c.Released
 	}
 	return retryCountOf(r) > 2*putBack
 }
 
-// backsOff reports whether the service may wait longer after a longer outage: its later retries
-// took clearly longer than the first, or it resumed only after a third of the outage's length.
+// backsOff reports whether the service may wait longer after a longer outage: its middle retry took over a
+// second and three times as long as the first, or it resumed only after a third of the outage's length.
 func (o *outageModel) backsOff() bool {
 	const growth, maxResumeRatio = 3, 3
 	seen := attemptsOf(*o.run).Retries

@@ -27,8 +27,8 @@ type queueModel struct {
 	// onlyRejects is set if the service retries by rejecting messages. The work queue has one
 	// dead-letter route, so such a service can have only one delay.
 	onlyRejects bool
-	// expiringQueues is the number of queues for retries that carry their delay as an expiration; 0
-	// if none do.
+	// A service delays a retry either by the TTL of a queue, or by an expiration on the message. expiringQueues is the
+	// number of its retry queues in the second case, and 0 in the first.
 	expiringQueues int
 }
 
@@ -76,7 +76,7 @@ func calibrateQueues(runs []plan.Throughput) queueModel {
 	slices.Sort(q.retry)
 	q.retry = slices.Compact(q.retry)
 	q.onlyRejects = retried > 0 && rejected >= retried
-	if q.expiringQueues > 0 {
+	if q.expiringQueues > 0 { // the runs may not have published to every retry queue
 		q.expiringQueues = max(q.expiringQueues, len(q.retry))
 	}
 	return q
@@ -93,7 +93,8 @@ func (q *queueModel) addPath(path *result.MessagePath, expiring bool) {
 		if !expiring {
 			queue.delay = seconds(listed.Limits.TTLSeconds)
 		}
-		if expiring || listed.Limits.TTLSeconds < listed.DeclaredTTLSeconds {
+		loweredByPolicy := listed.Limits.TTLSeconds < listed.DeclaredTTLSeconds
+		if expiring || loweredByPolicy {
 			queue.cutsAt = seconds(listed.Limits.TTLSeconds)
 		}
 		q.retryLimits = append(q.retryLimits, queue)
@@ -108,7 +109,7 @@ func (q *queueModel) addPath(path *result.MessagePath, expiring bool) {
 		q.limits.consumerTimeout = cmp.Or(limits.ConsumerTimeoutSeconds, result.DefaultConsumerTimeout.Seconds())
 	}
 	if limits.DeliveryLimit != nil {
-		q.limits.deliveries = max(1, *limits.DeliveryLimit)
+		q.limits.deliveries = max(1, *limits.DeliveryLimit) // a limit of 0 must not read as no limit
 	}
 }
 
@@ -146,24 +147,18 @@ func (l queueLimits) exceededBy(p *Prediction) (out []string) {
 
 // findUnsimulatedLimit describes a limit of a retry or parking queue that a prediction reaches, or
 // returns "". A full retry queue returns its oldest message early, or refuses the newest, and the
-// simulation has neither. A delay without a queue of its own may be in any queue that no delay uses.
+// simulation has neither.
 func (q *queueModel) findUnsimulatedLimit(p *Prediction) string {
 	delays := plan.DistinctDelays(p.Scenario.Retries.Delays)
 	for _, queue := range q.retryLimits {
-		isUnused := !slices.ContainsFunc(delays, queue.hasDelay)
-		var messages float64
 		for _, delay := range delays {
-			hasNoQueue := !slices.ContainsFunc(q.retryLimits, func(other retryQueue) bool { return other.hasDelay(delay) })
-			waiting := p.mostRetrying(delay)
-			if isCut := queue.cutsAt > 0 && delay > queue.cutsAt; isCut && hasNoQueue && waiting >= plan.BadLuck {
+			isCut := queue.cutsAt > 0 && delay > queue.cutsAt
+			// Fewer messages are too unlikely.
+			if isCut && !q.hasQueueFor(delay) && p.mostRetrying(delay) >= plan.BadLuck {
 				return fmt.Sprintf("the TTL of queue %q ends a delay of %s after %s", queue.name, plan.RoundText(delay.Seconds()), plan.RoundText(queue.cutsAt.Seconds()))
 			}
-			mayHold := isUnused && hasNoQueue
-			if mayHold || queue.hasDelay(delay) {
-				messages += waiting
-			}
 		}
-		if queue.length > 0 && messages > queue.length {
+		if messages := q.mostWaitingIn(queue, delays, p); queue.length > 0 && messages > queue.length {
 			return fmt.Sprintf("%s retries would wait in queue %q, whose maximum length is %s", format.Count(math.Ceil(messages)), queue.name, format.Count(queue.length))
 		}
 	}
@@ -171,6 +166,23 @@ func (q *queueModel) findUnsimulatedLimit(p *Prediction) string {
 		return fmt.Sprintf("%s messages would be parked in queue %q, whose maximum length is %s", format.Count(parked), q.parking, format.Count(q.parkingLength))
 	}
 	return ""
+}
+
+// mostWaitingIn returns the most retries that may wait in a queue. A delay that matches no queue's TTL may use any
+// spare queue: with queues of 5s and 30s, and planned delays of 5s and 1m, the retries of 1m count for the second.
+func (q *queueModel) mostWaitingIn(queue retryQueue, delays []time.Duration, p *Prediction) (messages float64) {
+	isSpare := !slices.ContainsFunc(delays, queue.hasDelay)
+	for _, delay := range delays {
+		mayMoveHere := isSpare && !q.hasQueueFor(delay)
+		if queue.hasDelay(delay) || mayMoveHere {
+			messages += p.mostRetrying(delay)
+		}
+	}
+	return messages
+}
+
+func (q *queueModel) hasQueueFor(delay time.Duration) bool {
+	return slices.ContainsFunc(q.retryLimits, func(queue retryQueue) bool { return queue.hasDelay(delay) })
 }
 
 // hasDelay reports whether the queue's TTL matches a delay. It tolerates 10 %, since a measured delay is inexact.

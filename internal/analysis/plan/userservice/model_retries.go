@@ -29,6 +29,12 @@ func calibrateRetries(req *plan.Request, p *profile.Profile, runs []plan.Through
 	return m, err
 }
 
+func (m *retryModel) attemptsAreUnknown() bool { return m.current.Attempts == 0 }
+
+func (m *retryModel) hasDelaysFromRuns() bool {
+	return m.delaysAreMeasured && len(m.current.Delays) > 0
+}
+
 // currentWithKnownAttempts returns the current settings. If the number of attempts is unknown, it
 // fills in the most that a message had in any run. That is a lower bound.
 func (m *retryModel) currentWithKnownAttempts() plan.Retries {
@@ -68,23 +74,19 @@ func retrySets(r plan.Retries, p *profile.Profile) (sets []string) {
 	if passed.Delays != nil && len(r.Delays) > 0 {
 		sets = append(sets, tiersKey+"="+r.TiersValue())
 	}
-	if passed.Attempts > 0 {
+	if passed.Attempts > 0 { // a profile is invalid if retry.unknown_attempts exceeds the attempts
 		sets = append(sets, attemptsKey+"="+strconv.Itoa(r.Attempts), "retry.unknown_attempts=1")
 	}
 	return sets
 }
 
 // observedRetries returns the retry settings that the runs show, and the most retries that any
-// message had. The number of attempts is known only from a run with a fault that parked valid
-// messages, and only if at least as many messages reached the last observed retry.
+// message had.
 func observedRetries(runs []plan.Throughput) (observed plan.Retries, mostRetries int) {
-	var waits []retryWait
+	var waits []retryWait // before the first retry, the second, and so on; the shortest of all runs
 	for _, t := range runs {
-		seen := attemptsOf(t.Run)
-		parked := plan.ParkedValid(t.Result)
-		retryCount := len(seen.Retries)
-		parkedHadEveryRetry := retryCount == 0 || seen.Retries[retryCount-1].Messages >= parked
-		if len(t.Result.Faults) > 0 && seen.Retries != nil && parked > 0 && parkedHadEveryRetry {
+		retryCount := len(attemptsOf(t.Run).Retries)
+		if usedUpAttempts(t.Run) {
 			observed.Attempts = max(observed.Attempts, retryCount+1)
 		}
 		for i, w := range observedWaits(t.Run) {
@@ -100,6 +102,17 @@ func observedRetries(runs []plan.Throughput) (observed plan.Retries, mostRetries
 	}
 	observed.Delays = delaysOf(waits)
 	return observed, mostRetries
+}
+
+// usedUpAttempts reports whether a run shows the limit of attempts: a fault parked valid messages, and at least as many
+// reached the last observed retry.
+func usedUpAttempts(r plan.Run) bool {
+	retries := attemptsOf(r).Retries // nil if they were not counted
+	parked := plan.ParkedValid(r.Result)
+	if len(r.Result.Faults) == 0 || retries == nil || parked <= 0 {
+		return false
+	}
+	return len(retries) == 0 || retries[len(retries)-1].Messages >= parked
 }
 
 // returnTime is how long the broker may take to deliver a message after its delay. A shorter wait
@@ -118,16 +131,20 @@ type retryWait struct {
 // shortened.
 func observedWaits(r plan.Run) (waits []retryWait) {
 	scale, _ := r.Result.TimeScale()
-	var declared float64
+	isScaleKnown := scale == r.Profile.Topology.TimeScale // false if the run could shorten only some delays
+	var previous float64
 	for _, retry := range attemptsOf(r).Retries {
-		isTimed := scale == r.Profile.Topology.TimeScale && retry.MinWaitSeconds >= returnTime.Seconds()
-		isMeasured := isTimed && retry.QueueEmpty
-		switch declared = declaredDelay(r.Result.Service, retry, declared); {
-		case declared > 0 && !isMeasured:
+		declared := declaredDelay(r.Result.Service, retry, previous)
+		previous = declared
+		showsWait := isScaleKnown && retry.MinWaitSeconds >= returnTime.Seconds()
+		showsDelayAlone := showsWait && retry.QueueEmpty // no backlog in the work queue added to the wait
+		switch {
+		case declared > 0 && !showsDelayAlone:
 			waits = append(waits, retryWait{length: seconds(declared), isDelay: true})
-		case isTimed:
+		case showsWait:
 			d := seconds(retry.MinWaitSeconds / scale)
-			slack := min(d/5, d/100+seconds(returnTime.Seconds()/scale)) // by how much the wait may exceed the delay
+			// The wait may exceed the delay by 1 % plus returnTime, but by no more than a fifth.
+			slack := min(d/5, d/100+seconds(returnTime.Seconds()/scale))
 			waits = append(waits, retryWait{length: roundedDown(d, slack), isDelay: retry.QueueEmpty})
 		default:
 			return nil
@@ -139,8 +156,9 @@ func observedWaits(r plan.Run) (waits []retryWait) {
 // declaredDelay returns the production TTL, in seconds, of the queue in which a retry waited, or 0 if that is unknown.
 // It takes the longest TTL that fits into the retry's wait and is not below the previous retry's delay.
 //
-// That TTL must explain the whole wait. Behind a backlog the wait may be longer, provided that no other TTL fits. If
-// the service also held the message in its own process, the TTL is not the whole delay, and the result is 0.
+// With TTLs of 5 s and 30 s, a wait of 31 s gives 30 s. A wait of 12 s gives 5 s, but only if a backlog explains the
+// rest. A wait of 50 s gives 0 even then, since either TTL fits. If the service also held the message in its own
+// process, the TTL is not the whole delay, and the result is 0.
 func declaredDelay(s *result.UserService, retry result.ServiceRetry, previous float64) float64 {
 	const tolerance = 0.1
 	fitting := slices.DeleteFunc(s.RetryTTLs(), func(q result.ShortenedQueue) bool {
@@ -174,7 +192,7 @@ const plateauLength = 3
 
 // delaysOf derives the retry delays from the observed waits, without repeating the last delay. It
 // returns nil if a backlog in the work queue hides one of them. Delays are assumed never to shrink,
-// so each wait is first capped at the next.
+// so each wait is first capped at the next. Waits of 1s, 7s, 5s and 5.2s give [1s 5s].
 func delaysOf(waits []retryWait) (delays []time.Duration) {
 	for i := len(waits) - 2; i >= 0; i-- {
 		waits[i].length = min(waits[i].length, waits[i+1].length)

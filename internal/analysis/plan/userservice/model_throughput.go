@@ -20,7 +20,8 @@ const (
 )
 
 // throughputOf returns the level rate of a run while messages waited, or else its rate under the whole load.
-// Backlogged is set if that is the service's capacity.
+// Backlogged is set if that is the service's capacity. FollowsSlowest is set if even the slowest Kafka partition keeps
+// up at that rate, which the sum of all partitions' rates does not show.
 func throughputOf(r plan.Run) plan.Throughput {
 	series := r.ReadSeries()
 	t := plan.Throughput{Run: r, Rate: result.OrZero(r.Result.Handled())}
@@ -33,8 +34,11 @@ func throughputOf(r plan.Run) plan.Throughput {
 	}
 	t.Backlogged = fellBehind
 	drained := drainedRate(r.Result)
-	switch rates := saturatedRates(r, series, fellBehind); {
-	case drained > 0 && r.Profile.IsConsumerGroup(), drained > 0 && len(rates) < minSaturatedSeconds:
+	rates := saturatedRates(r, series, fellBehind)
+	// A drain ends only with the slowest partition, so it is the better measure for a consumer group.
+	prefersDrain := r.Profile.IsConsumerGroup() || len(rates) < minSaturatedSeconds
+	switch {
+	case drained > 0 && prefersDrain:
 		t.Rate = drained
 		t.Backlogged = true
 		t.FollowsSlowest = true
@@ -64,11 +68,11 @@ func followSlowest(t *plan.Throughput, growth float64) {
 	isToppedUp := t.Result.Backlog != nil && t.Result.Backlog.ToppedUp
 	switch confirmed := t.Result.Rates.Confirmed; {
 	case growth >= stuck:
-	case isToppedUp:
+	case isToppedUp: // messages were published as fast as they were handled, so t.Rate is also the incoming rate
 		t.Rate *= 1 - growth
 		t.FollowsSlowest = true
 	case isConstantLoad(t.Run) && confirmed != nil:
-		t.Rate = min(t.Rate, (1-growth)**confirmed)
+		t.Rate = min(t.Rate, (1-growth)*(*confirmed))
 		t.FollowsSlowest = true
 	}
 }
@@ -84,9 +88,9 @@ func isBehind(t plan.Throughput) bool {
 	if len(r.Faults) > 0 {
 		return false
 	}
-	isSlower := r.Rates.Confirmed != nil && t.Rate < keptUpRatio**r.Rates.Confirmed
+	isSlower := r.Rates.Confirmed != nil && t.Rate < keptUpRatio*(*r.Rates.Confirmed)
 	leftBacklog := r.Backlog != nil && slices.ContainsFunc(r.Messages.Queues, func(q result.QueueAtEnd) bool { return q.Role == result.RoleWork })
-	leftWork := r.AcksEarly() && r.HasFinding(result.CodeNotDrained)
+	leftWork := r.AcksEarly() && r.HasFinding(result.CodeNotDrained) // the backlog is inside the service
 	return isSlower || leftBacklog || leftWork
 }
 
@@ -117,12 +121,17 @@ func saturatedRates(r plan.Run, series *result.Series, fellBehind bool) []float6
 	for i := 1; i < len(applied); i++ {
 		length := elapsed[i] - elapsed[i-1]
 		isUsable := !math.IsNaN(applied[i]) && length > 0 && series.TextAt("fault", i) == ""
-		isLoad := series.TextAt("phase", i) == phaseLoad
-		if isUsable && isLoad {
+		if !isUsable {
+			continue
+		}
+		phase := series.TextAt("phase", i)
+		if phase == phaseLoad {
 			underLoad = append(underLoad, applied[i]/length)
 		}
-		isStopping := fellBehind && series.TextAt("phase", i) == "drain" && i >= len(applied)-minSaturatedSeconds
-		if isUsable && !isStopping && ready != nil && min(ready[i-1], ready[i]) > float64(r.Profile.Service.Count) { // false for NaN
+		// A run that fell behind may end with a backlog, so messages still wait while the service is being stopped.
+		isStopping := fellBehind && phase == "drain" && i >= len(applied)-minSaturatedSeconds
+		everyInstanceHadWork := ready != nil && min(ready[i-1], ready[i]) > float64(r.Profile.Service.Count) // false for NaN
+		if everyInstanceHadWork && !isStopping {
 			queued = append(queued, applied[i]/length)
 		}
 	}
@@ -141,7 +150,8 @@ func drainedRate(r *result.Result) float64 {
 }
 
 // timeVariance returns the variance of a handler's time, as a share of its squared mean. The runs do not time a
-// handler, but the variance of a saturated rate is that of its time (Cox 1962, for renewal processes).
+// handler, but uneven times make a saturated rate uneven: the relative variance of the time is that of the messages
+// per second, multiplied by the rate (Cox 1962, for renewal processes). So 10 ± 2 msg/s give 0.2² × 10 = 0.4.
 func timeVariance(runs []plan.Throughput, rows []plan.InstanceRow) float64 {
 	var variances []float64
 	for _, row := range rows {

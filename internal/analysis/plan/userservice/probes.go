@@ -45,7 +45,8 @@ func NextProbe(p *profile.Profile, runs []plan.Run, answer *Answer) *plan.Probe 
 		return probe
 	}
 	count := answer.nextCount()
-	if count > 0 && !m.curve.showsScaling() && answer.Fleet != nil {
+	fleetLacksSecondCount := answer.Fleet != nil && !m.curve.showsScaling() // it cannot be planned at all until then
+	if count > 0 && fleetLacksSecondCount {
 		return capacityProbe(m, count)
 	}
 	if req := probedOutage(m, answer.req); req.Outage > 0 && !slices.ContainsFunc(runs, func(r plan.Run) bool { return hadOutage(req, r) }) {
@@ -54,7 +55,8 @@ func NextProbe(p *profile.Profile, runs []plan.Run, answer *Answer) *plan.Probe 
 	if count > 0 { // after the outage, which may change the planned count
 		return capacityProbe(m, count)
 	}
-	if len(answer.MissingRunSets) > 0 && answer.countToMeasure == 0 {
+	// If the plan still asks for a count here, nextCount has found it too large for this machine.
+	if asksForOtherRun := len(answer.MissingRunSets) > 0 && answer.countToMeasure == 0; asksForOtherRun {
 		sets := slices.Concat(answer.MissingRunSets, []string{"thresholds=[]", "load.shape=[]", "expect.queued=any"})
 		return &plan.Probe{Purpose: "what the runs do not show", Sets: sets}
 	}
@@ -64,7 +66,7 @@ func NextProbe(p *profile.Profile, runs []plan.Run, answer *Answer) *plan.Probe 
 // MarkUnfinished records that a needed probe was not run. A plan that is met becomes undecided, unless its number of
 // instances has been run.
 func (a *Answer) MarkUnfinished(probe *plan.Probe) {
-	wasRun := a.plannedCount == 0 || a.model.wasSaturated(a.plannedCount)
+	wasRun := a.plannedCount == 0 || a.model.triedToSaturate(a.plannedCount)
 	if a.usesLoadTests() {
 		wasRun = a.RunOfSettings != ""
 	}
@@ -74,10 +76,11 @@ func (a *Answer) MarkUnfinished(probe *plan.Probe) {
 }
 
 // usesLoadTests reports whether load tests can check the plan: it is for a constant rate, without outage or backlog.
+// Only a plan for a constant rate without an outage sets fewestToTry.
 func (a *Answer) usesLoadTests() bool { return a.fewestToTry > 0 && a.req.Backlog == 0 }
 
-// wasSaturated reports whether a run has tried to saturate n instances.
-func (m *Model) wasSaturated(n int) bool {
+// triedToSaturate reports whether a run has tried to saturate n instances.
+func (m *Model) triedToSaturate(n int) bool {
 	return slices.ContainsFunc(m.runs, func(t plan.Throughput) bool {
 		isFull := t.Backlogged || t.Result.Backlog != nil
 		return isFull && m.curve.busyInstances(t.Profile.Service.Count) == m.curve.busyInstances(n)
@@ -87,10 +90,9 @@ func (m *Model) wasSaturated(n int) bool {
 // nextLoadTest returns a run at the requested constant rate, or nil.
 func (a *Answer) nextLoadTest() *plan.Probe {
 	most := a.model.mostToRun()
-	if !a.usesLoadTests() || a.plannedCount == 0 || a.fewestToTry > most || len(a.Misses) > 0 {
-		return nil
-	}
-	if a.lastingDoubt != "" { // no load test would remove it
+	hasCountToTest := a.usesLoadTests() && a.plannedCount != 0 && a.fewestToTry <= most
+	isVerdictFinal := len(a.Misses) > 0 || a.lastingDoubt != ""
+	if !hasCountToTest || isVerdictFinal {
 		return nil
 	}
 	isGiven := givenCount(&a.req, a.model.profile) > 0
@@ -101,9 +103,9 @@ func (a *Answer) nextLoadTest() *plan.Probe {
 	purpose := " at " + format.Rate(a.req.Rate)
 	switch tried := a.loadTests.withCount(a.plannedCount); {
 	case n > 0: // the search goes on
-	case a.Met && len(tried) == 0:
+	case a.Met && len(tried) == 0: // the recommended count itself has not run yet
 		n = a.plannedCount
-	case isGiven && len(tried) == 1 && tried[0].Fails:
+	case isGiven && len(tried) == 1 && tried[0].Fails: // one failure may be noise, so a miss takes two
 		n = a.plannedCount
 		purpose += " again"
 	default:
@@ -146,6 +148,7 @@ func probedOutage(m *Model, req plan.Request) *plan.Request {
 	if !needsDelaysFromRun || !simulatesRetries {
 		return &req
 	}
+	// The probe can stop only what the service uses: the HTTP stand-in, or the database.
 	if req.Outage == 0 && m.profile.Service.Has(profile.SourceHTTP) {
 		req.OutageOf = plan.OfDependency
 	}
@@ -166,12 +169,15 @@ func runSets(n int, load plan.Load, more ...string) []string {
 func (a *Answer) nextCount() int {
 	curve := &a.model.curve
 	n := curve.busyInstances(min(a.plannedCount, a.model.mostToRun()))
+	// A curve needs a second count, even on a small machine.
+	limit := max(a.model.mostToRun(), 2*curve.rows[0].Count)
+	isExtrapolatedFromCapacity := a.extrapolated && a.plannedCount == a.fewestToTry // load tests have not raised the count
 	switch {
-	case a.countToMeasure > 0 && a.countToMeasure <= max(a.model.mostToRun(), 2*curve.rows[0].Count):
+	case a.countToMeasure > 0 && a.countToMeasure <= limit:
 		return a.countToMeasure
-	case a.model.wasSaturated(n), len(a.Misses) > 0:
+	case a.model.triedToSaturate(n), len(a.Misses) > 0:
 		return 0
-	case a.usesLoadTests() && !a.extrapolated, a.usesLoadTests() && a.plannedCount != a.fewestToTry:
+	case a.usesLoadTests() && !isExtrapolatedFromCapacity:
 		return 0
 	default:
 		return n
@@ -181,7 +187,7 @@ func (a *Answer) nextCount() int {
 // mostToRun returns the most instances that a probe may have: those that fit on this machine, or that have run.
 func (m *Model) mostToRun() int {
 	curve := &m.curve
-	if curve.outOfCPU.Count > 0 {
+	if curve.ranOutOfCPU() {
 		return curve.largestCount()
 	}
 	return max(maxCountOnThisMachine(m), curve.measured[len(curve.measured)-1].Count)
@@ -209,7 +215,8 @@ func maxCountOnThisMachine(m *Model) int {
 	return int(min(maxProbeCount, float64(run.Profile.Service.Count)*min(byCPU, byMemory)/2))
 }
 
-// capacityProbe returns a run that saturates n instances.
+// capacityProbe returns a run that saturates n instances. It gets more time to warm up while its rate is below
+// ExpectedRate, where it would count as an outlier.
 func capacityProbe(m *Model, n int) *plan.Probe {
 	probe := saturatingProbe(m.profile, n, m.curve.capacityOf(n)*probeLength.Seconds())
 	probe.ExpectedRate = outlierShare * m.curve.bestRatePerInstance() * m.curve.effectiveInstances(n)
@@ -217,8 +224,10 @@ func capacityProbe(m *Model, n int) *plan.Probe {
 }
 
 // saturatingProbe returns a run that ends without waiting for its backlog or its retries. handled is
-// the number of messages that it is expected to handle. Each type in message.versions has a cost of
-// its own, so the probe keeps few enough orders open to go through all types several times.
+// the number of messages that it is expected to handle.
+//
+// With message.versions, each order goes through a sequence of event types, and each type has a cost of its own. With
+// many orders open at once, a short probe would see only the first type. So it opens few enough for several rounds.
 func saturatingProbe(p *profile.Profile, n int, handled float64) *plan.Probe {
 	const rounds = 4
 	load := plan.Load{Backlog: float64(minBacklog + backlogPerInstance*n), Duration: maxProbeLength, DrainTimeout: time.Second}

@@ -31,13 +31,18 @@ func CheckRequest(r *plan.Request, p *profile.Profile) error {
 }
 
 func checkFlags(r *plan.Request, p *profile.Profile) error {
+	hasSeveralQueues := r.Stacks > 1 || r.Queues > 1 // Stacks is --brokers
+	hasBrokerLimits := r.Disk > 0 || r.Memory > 0
+	isStartTimeInvalid := r.StartTime < 0 || r.StartTime > plan.Day
+	countExceedsRun := r.Instances > 0 // see givenCount
+	plansRetries := r.Outage > 0 && !r.HasTraffic()
 	switch {
-	case r.Stacks > 1 || r.Queues > 1 || r.Disk > 0 || r.Memory > 0:
+	case hasSeveralQueues || hasBrokerLimits:
 		return fmt.Errorf("%w: --brokers, --queues, --disk and --memory are for the built-in workers, not for your own service", plan.ErrRequest)
-	case r.StartTime < 0 || r.StartTime > plan.Day || r.MaxConnections < 0 || r.Instances > maxInstances:
+	case isStartTimeInvalid || r.MaxConnections < 0 || r.Instances > maxInstances:
 		return fmt.Errorf("%w: --start-time must be from 0 to 24 h, --max-connections 0 or more, and service.count at most %s",
 			plan.ErrRequest, format.Count(maxInstances))
-	case r.Instances > 0 && r.Outage > 0 && !r.HasTraffic():
+	case countExceedsRun && plansRetries:
 		return fmt.Errorf("%w: retry delays are planned for a service.count of up to %d; lower it and --rate alike",
 			plan.ErrRequest, MaxRunInstances())
 	case len(p.Service.Command) == 0:
@@ -48,6 +53,7 @@ func checkFlags(r *plan.Request, p *profile.Profile) error {
 	}
 }
 
+// checkFleetRequest checks a request for varying traffic: one with --peak, --day or --traffic.
 func checkFleetRequest(r *plan.Request) error {
 	if !r.HasTraffic() {
 		return nil
@@ -92,7 +98,8 @@ func checkOutageRequest(r *plan.Request, p *profile.Profile) error {
 
 const givenReason = "as given with --set"
 
-// givenCount returns the service.count that the user has set, or 0.
+// givenCount returns the service.count that the user has set, or 0. A profile cannot hold a count above
+// MaxRunInstances, so such a count, and no other, is in r.Instances.
 func givenCount(r *plan.Request, p *profile.Profile) int {
 	if r.SetByUser(countKey) {
 		return cmp.Or(r.Instances, p.Service.Count)

@@ -20,6 +20,10 @@ type sizing struct {
 	countToMeasure int     // a count that must be run before the search can decide, or 0
 }
 
+func (s sizing) wasSearched() bool { return s.neededCapacity > 0 }
+func (s sizing) fallsShort() bool  { return s.shortfall != "" }
+func (s sizing) needsRun() bool    { return s.countToMeasure > 0 }
+
 // sizeFor returns the fewest instances that have the needed capacity plus the margin. If no number
 // has, it returns the fewest that reach the highest possible capacity.
 func (c *capacityCurve) sizeFor(needed float64) sizing {
@@ -28,7 +32,8 @@ func (c *capacityCurve) sizeFor(needed float64) sizing {
 		size.hasMargin = true
 		return size
 	}
-	most := max(c.capacityOf(maxInstances), c.capacityOf(c.fastestRow().Count))
+	most := max(c.capacityOf(maxInstances), c.capacityOf(c.fastestRow().Count)) // more instances may be slower
+	// A gain within the noise is worth no further instance.
 	size.count = c.fewestWith((1 - minNoise/2) * most)
 	if belowCeiling := c.ceiling.rate == 0 || needed < c.ceiling.rate; belowCeiling {
 		size.countToMeasure = c.countToConfirmPlateau()
@@ -55,26 +60,31 @@ func fewestInstances(enough func(n int) bool) int {
 }
 
 // countToConfirmPlateau returns the number of instances whose run would show whether a flattened
-// curve still rises. It returns 0 if no run is needed, because doubling the instances added next to
-// nothing.
+// curve still rises. A plateau is confirmed once twice the instances have added less than 10 %. It returns 0 if no run
+// is needed or possible.
 func (c *capacityCurve) countToConfirmPlateau() int {
 	const reserve = 1.2
-	if !c.hasFlattened() || c.ceiling.count > 0 || c.largestRow().Count == c.partitions {
+	hasKnownLimit := c.ceiling.wasMeasured() || c.fillsPartitions()
+	if !c.hasFlattened() || hasKnownLimit {
 		return 0
 	}
 	last := c.largestRow()
-	if last.RatePerSecond < (1+plan.MinMargin)*c.busyThroughput(max(c.rows[0].Count, last.Count/2)) {
+	half := last.Count / 2
+	if isConfirmed := last.RatePerSecond < (1+plan.MinMargin)*c.busyThroughput(max(c.rows[0].Count, half)); isConfirmed {
 		return 0
 	}
-	// If the last two counts are far apart, the curve may level off between them. Try a little above that point.
+	// If the last two counts are far apart, the curve may level off between them. Try a little above that point: if 2
+	// instances handled 100 msg/s and 16 handled 300, then 6 may reach 300 too, so try 8.
 	before := c.rows[len(c.rows)-2]
-	if n := int(math.Ceil(reserve * last.RatePerSecond / ratePerInstance(before))); n < last.Count && 2*before.Count < last.Count {
+	areFarApart := 2*before.Count < last.Count
+	if n := int(math.Ceil(reserve * last.RatePerSecond / ratePerInstance(before))); areFarApart && n < last.Count {
 		return n
 	}
 	isOnPlateau := func(rate float64) bool { return (1+plan.MinMargin)*rate >= last.RatePerSecond }
 	// Try half the largest count, if it is unmeasured and may be nearly as fast.
-	half := last.Count / 2
-	if i := c.rowAtOrAbove(half); i > 0 && c.rows[i].Count > half && isOnPlateau(ratePerInstance(c.rows[i-1])*float64(half)) {
+	i := c.rowAtOrAbove(half)
+	isBetweenRows := i > 0 && c.rows[i].Count > half
+	if isBetweenRows && isOnPlateau(ratePerInstance(c.rows[i-1])*float64(half)) {
 		return half
 	}
 	// Try twice the first count on the plateau.
@@ -90,7 +100,8 @@ func (c *capacityCurve) countToConfirmPlateau() int {
 // returned count would be enough on such a curve.
 func (c *capacityCurve) smallerCountToMeasure(size sizing) int {
 	i := c.rowAtOrAbove(c.busyInstances(size.count))
-	if i < 1 || !size.hasMargin || size.neededCapacity == 0 {
+	hasRowsAround := i > 0
+	if !hasRowsAround || !size.hasMargin || size.neededCapacity == 0 {
 		return 0
 	}
 	below := c.rows[i-1]
@@ -107,7 +118,7 @@ func (c *capacityCurve) whyNoneSuffice(needed float64) string {
 	switch {
 	case c.ceiling.rate > 0 && c.ceiling.rate < needed:
 		return "more instances would share the same limit: " + c.ceiling.text
-	case c.largestRow().Count == c.partitions && c.hasFlattened():
+	case c.fillsPartitions() && c.hasFlattened():
 		return fmt.Sprintf("each of the %d partitions has an instance, and the busiest falls behind at %s in all; spread the keys more evenly, "+
 			"or find a limit that the instances share", c.partitions, format.Rate(c.capacityOf(c.partitions)))
 	case c.hasFlattened():
@@ -131,7 +142,9 @@ func (c *capacityCurve) partitionsFor(needed float64) int {
 
 // whyTooFew explains why n instances do not have the needed capacity.
 func (c *capacityCurve) whyTooFew(n int, needed float64) string {
-	if c.capacityOf(n) >= c.capacityOf(maxInstances) && c.showsScaling() {
+	moreAddNothing := c.capacityOf(n) >= c.capacityOf(maxInstances)
+	if moreAddNothing && c.showsScaling() {
+		// The rate may be just within the capacity, yet too close to it. whyNoneSuffice expects one beyond it.
 		return c.whyNoneSuffice(max(needed, (1+c.noise)*c.capacityOf(n)))
 	}
 	return fmt.Sprintf("service.count=%d handles %s, which is not enough", n, format.Rate(c.capacityOf(n)))
@@ -146,7 +159,7 @@ func (a *Answer) recommendSize(size sizing, reason string) {
 		a.countToMeasure = n
 		a.Certainty.AddCaveat("the throughput flattens between two measured counts, so a run with service.count=%d may show that to be enough", n)
 	}
-	if a.model.hasPartitions() && size.shortfall == "" {
+	if a.model.hasPartitions() && !size.fallsShort() {
 		a.Notes = append(a.Notes, curve.partitionsText(size))
 	}
 }
@@ -154,11 +167,11 @@ func (a *Answer) recommendSize(size sizing, reason string) {
 // partitionsText says how the instances of a Kafka consumer group share the topic.
 func (c *capacityCurve) partitionsText(size sizing) string {
 	switch {
-	case c.partitions == 0:
+	case c.partitions == 0: // the profile does not set kafka.partitions
 		return fmt.Sprintf("the topic needs a multiple of %s partitions; if it has another number, set kafka.partitions", format.Count(size.count))
 	case size.count > c.partitions:
 		return fmt.Sprintf("with kafka.partitions=%d, %d of the instances are idle", c.partitions, size.count-c.partitions)
-	case size.neededCapacity > 0 && !size.hasMargin && size.count == c.partitions:
+	case size.wasSearched() && !size.hasMargin && size.count == c.partitions:
 		return fmt.Sprintf("kafka.partitions=%d allows no more instances; a margin needs %s",
 			c.partitions, format.Count(c.partitionsFor(size.neededCapacity)))
 	case size.count == c.partitions:

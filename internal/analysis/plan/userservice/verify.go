@@ -33,16 +33,21 @@ func (a *Answer) WhyNotRun() string {
 	const needs = "the %s would not reach the service without {{%s}} in service.env or service.files"
 	chosen := a.chosenPrediction.Scenario.Retries
 	current := a.model.retries.current
-	switch passed := passedRetries(a.model.profile); {
-	case !a.Verifiable() || a.Fleet != nil:
+	// This has only the settings that reach the service through a placeholder.
+	passed := passedRetries(a.model.profile)
+	changesAttempts := current.Attempts > 0 && chosen.Attempts != current.Attempts // 0 is an unknown limit
+	switch {
+	case !a.Verifiable():
 		return a.Plan.WhyNotRun()
+	case a.Fleet != nil: // its run is scaled down, and keeps the retry settings
+		return ""
 	case a.ExceedsRun():
 		return fmt.Sprintf("a run starts at most %d instances", MaxRunInstances())
-	case len(a.Retries) == 0:
+	case len(a.Retries) == 0: // the plan changes only the count
 		return ""
 	case passed.Delays == nil && !slices.Equal(chosen.Delays, current.Delays):
 		return fmt.Sprintf(needs, "delays", profile.PlaceholderDelays)
-	case passed.Attempts == 0 && current.Attempts > 0 && chosen.Attempts != current.Attempts:
+	case passed.Attempts == 0 && changesAttempts:
 		return fmt.Sprintf(needs, "attempts", profile.PlaceholderAttempts)
 	default:
 		return ""
@@ -70,7 +75,9 @@ func (a *Answer) NewCheck(length time.Duration) (*plan.Check, error) {
 		}
 		sets = append(a.Sets(), a.req.WithoutUserKeys(load.Sets())...)
 		check.Compare = func(r *result.Result) (string, []plan.Comparison, error) {
-			if sampled := sampleAll(a.model, &a.req, plan.Run{Result: r, Profile: check.Profile}); !sampled.Holds && !plan.AllMet(a.Objectives) {
+			// A percentile must also hold with its confidence interval, in this run or in an earlier load test.
+			sampled := sampleAll(a.model, &a.req, plan.Run{Result: r, Profile: check.Profile})
+			if isProven := sampled.Holds || plan.AllMet(a.Objectives); !isProven {
 				check.StaysUndecided = cmp.Or(check.StaysUndecided, "in the verification run, "+tooCloseText(sampled.Needs))
 			}
 			return check.DescribeLoad(), a.steadyRows(check, r), nil
@@ -103,11 +110,14 @@ type verifier struct {
 }
 
 // shortenOutage returns the settings of a run with the full rate and fleet, in which the outage and
-// the delays are shortened alike.
+// the delays are shortened alike. after is how long the load goes on after the outage, or 0 for the predicted drain.
 func (v *verifier) shortenOutage(check *plan.Check, after time.Duration) []string {
 	m := v.model
 	scenario := v.chosen.Scenario
-	drain := *cmp.Or(v.chosen.DrainSeconds, new(plan.LoadAfterFactor*scenario.Outage.For))
+	drain := plan.LoadAfterFactor * scenario.Outage.For // stands in for a drain that did not end in the simulation
+	if v.chosen.DrainSeconds != nil {
+		drain = *v.chosen.DrainSeconds
+	}
 	wantedScale := outageCheckLength / (scenario.Outage.For + drain)
 	lowestScale := max(minCheckOutage/scenario.Outage.For, minTimeScale(m, scenario.Retries))
 	scale := min(1, plan.RoundedUp(max(wantedScale, lowestScale)))
@@ -192,14 +202,7 @@ func (v *verifier) scaleDownFleet(check *plan.Check, length time.Duration) []str
 	full := v.chosen.Scenario
 	n := min(full.Instances, verificationCount(m))
 	from, to := backlogSpan(v.chosen)
-	scale := length.Seconds() / (to - from)
-	// By default, the replay is as short as minCheckOutage allows, within minFleetCheck and maxFleetCheck.
-	if length == 0 && full.Outage.For > 0 {
-		scale = min(maxFleetCheck/(to-from), minCheckOutage/full.Outage.For)
-	}
-	if length == 0 {
-		scale = min(1, max(scale, minFleetCheck/(to-from)))
-	}
+	scale := replayScale(length, to-from, full.Outage.For)
 	load := plan.Load{
 		Rate:         m.curve.capacityOf(n) / full.Capacity * full.Peak,
 		Arrivals:     arrival.Constant,
@@ -215,15 +218,28 @@ func (v *verifier) scaleDownFleet(check *plan.Check, length time.Duration) []str
 	if m.outage.behaviour == returnsAfterDelays && len(full.Retries.Delays) > 0 {
 		sets = append(sets, timeScaleSet(min(1, plan.RoundedUp(max(scale, minTimeScale(m, full.Retries))))))
 	}
-	check.OnlyRefutes = true
+	check.OnlyRefutes = true // a smaller fleet cannot prove that the full one works
 	check.Compare = func(r *result.Result) (string, []plan.Comparison, error) {
 		return compareFleet(m, plan.Run{Result: r, Profile: check.Profile}, load)
 	}
 	return append(sets, retrySets(m.retries.current, m.profile)...)
 }
 
+// replayScale returns the factor that shortens a span of traffic to length. With a length of 0, the replay is as short
+// as minCheckOutage allows, within minFleetCheck and maxFleetCheck.
+func replayScale(length time.Duration, spanSeconds, outageSeconds float64) float64 {
+	if length != 0 {
+		return length.Seconds() / spanSeconds
+	}
+	var forOutage float64
+	if outageSeconds > 0 {
+		forOutage = min(maxFleetCheck/spanSeconds, minCheckOutage/outageSeconds)
+	}
+	return min(1, max(forOutage, minFleetCheck/spanSeconds))
+}
+
 // verificationCount returns the instances of a scaled-down run: the largest measured count that leaves
-// this machine CPUs to spare, or else the smallest.
+// this machine CPUs to spare, or else the smallest. Two instances are taken to fit on any machine.
 func verificationCount(m *Model) int {
 	count := m.curve.rows[0].Count
 	for _, row := range m.curve.rows {
@@ -235,7 +251,8 @@ func verificationCount(m *Model) int {
 }
 
 // backlogSpan returns the period, in seconds, of the backlog that holds a prediction's oldest
-// message. The period begins a little before that backlog and ends some time after it.
+// message. The period begins a little before that backlog and ends some time after it. Without a backlog, it is the
+// whole scenario. The simulation moves messages in batches, so a single waiting batch is no backlog.
 func backlogSpan(p *Prediction) (from, to float64) {
 	scenario := p.Scenario
 	hasBacklog := func(i int) bool { return p.backlogAt(p.samples[i]) > p.batchSize }
@@ -281,6 +298,7 @@ func compareFleet(m *Model, run plan.Run, load plan.Load) (description string, r
 	rows = []plan.Comparison{{Name: "oldest age", Path: plan.OldestPath, Measured: oldest}}
 	if len(r.Faults) == 1 {
 		scenario.Outage = Outage{From: run.Profile.Faults[0].From.Seconds(), For: r.Faults[0].EndSeconds - r.Faults[0].StartSeconds}
+		// Even without a backlog, a message gets as old as its handling takes.
 		drainedAge := drainedShare*result.OrZero(oldest) + cmp.Or(m.attempts.successTime.Seconds(), m.attempts.latency)
 		rows = append(rows, plan.Comparison{
 			Name:     "drain time",

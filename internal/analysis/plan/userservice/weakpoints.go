@@ -41,7 +41,7 @@ func (m *Model) weakPoints(given int) (all []weakPoint) {
 		why := cmp.Or(c.ceiling.text, "the service reached "+format.Rate(atLimit[0].Rate)+" with "+plan.InstancesText(count))
 		all = append(all, weakPoint{why + mayBeNoise, c.busyInstances(secondCount(count)), m.withoutRateOf(&atLimit[0])})
 	}
-	if given > 0 && given <= MaxRunInstances() && !m.wasSaturated(given) {
+	if given > 0 && given <= MaxRunInstances() && !m.triedToSaturate(given) {
 		all = append(all, weakPoint{"no run shows the capacity of " + plan.InstancesText(given), c.busyInstances(given), m.withLinearGainUpTo(given)})
 	}
 	return all

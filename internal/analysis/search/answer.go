@@ -19,8 +19,8 @@ func (s *Series) Started() []*Search {
 	return slices.DeleteFunc(slices.Clone(s.Searches), func(search *Search) bool { return len(search.Probes) == 0 })
 }
 
-// buildSummary returns the text of the result, under the first search's headline. The headlines of
-// other loads go into the details.
+// buildSummary returns the text of the result, under the first search's headline. A series has several
+// searches if it finds the longest outage at several loads. Their headlines go into the details.
 func (s *Series) buildSummary(next []series.Next) Summary {
 	first := s.Searches[0]
 	out := Summary{
@@ -63,20 +63,28 @@ func (s *Series) TimeScaleText() string {
 	var survived, timers []string
 	for _, search := range s.Started() {
 		low, _ := search.Answer()
-		for _, r := range s.Results {
-			scale, shortened := r.TimeScale()
-			if shortened && slices.ContainsFunc(search.Probes, func(p Probe) bool { return p.Run == r.Run.ID && p.Value == low && p.Holds }) {
-				timers = append(timers, r.UnscaledTimers()...)
-				survived = append(survived, fmt.Sprintf("%g: an outage of %s stands for %s",
-					scale, search.ValueText(low), search.ValueText(low/scale)))
-				break
-			}
+		if r := s.scaledRunThatHeld(search, low); r != nil {
+			scale, _ := r.TimeScale()
+			timers = append(timers, r.UnscaledTimers()...)
+			survived = append(survived, fmt.Sprintf("%g: an outage of %s stands for %s",
+				scale, search.ValueText(low), search.ValueText(low/scale)))
 		}
 	}
 	if len(timers) > 0 { // at full length, the outage may not be survived
 		return fmt.Sprintf("%g: %s", s.Searches[0].ProfileFor(s.Searches[0].First).Topology.TimeScale, timers[0])
 	}
 	return strings.Join(survived, "; ")
+}
+
+// scaledRunThatHeld returns the first run of a search that passed at a value with shortened delays, or nil.
+func (s *Series) scaledRunThatHeld(search *Search, value float64) *result.Result {
+	for _, r := range s.Results {
+		held := slices.ContainsFunc(search.probesAt(value), func(p Probe) bool { return p.Run == r.Run.ID && p.Holds })
+		if _, shortened := r.TimeScale(); shortened && held {
+			return r
+		}
+	}
+	return nil
 }
 
 // LengthNotes says which runs of a rate search were lengthened or ended early.
@@ -96,7 +104,8 @@ func (s *Search) IsRate() bool {
 
 // Verdict says in a few words how much is known of the limit.
 func (r RateReport) Verdict() string {
-	return verdictOf(r.Sustained > 0, r.Missed != nil && !r.OwnLimit)
+	systemFailed := r.Missed != nil && !r.OwnLimit
+	return verdictOf(r.Sustained > 0, systemFailed)
 }
 
 // Verdict says in a few words how much is known of the limit, over all loads.
@@ -129,7 +138,7 @@ func (s *Search) Headline() string {
 func (s *Search) detailLines() []string {
 	low, high := s.Answer()
 	lines := []string{"Based on " + s.Support(low, high) + "."}
-	if low == 0 && !s.HitOwnLimit(high) {
+	if noneHeld := low == 0; noneHeld && !s.HitOwnLimit(high) {
 		lines = append(lines, fmt.Sprintf("At %s: %s.", s.ValueText(high), s.FailureReason(high)))
 	}
 	lines = append(lines, s.Caveats()...)
@@ -140,7 +149,7 @@ func (s *Search) detailLines() []string {
 		lines = append(lines, fmt.Sprintf("Knee: %s. Above it, the sojourn p99 is more than twice that at %s.",
 			s.ValueText(*knee), s.ValueText(s.Values()[0])))
 	}
-	if b, at := s.Bottleneck(); b != nil {
+	if b, at := s.Bottleneck(); b != nil { // "Bottleneck: …" becomes "Bottleneck at 739 msg/s: …"
 		lines = append(lines, strings.Replace(b.String(), ":", " at "+s.ValueText(at)+":", 1))
 	}
 	return lines
@@ -155,13 +164,16 @@ func (s *Summary) DetailsWithoutBottleneck() []string {
 // Caveats returns sentences on why the system's limit may differ from the result.
 func (s *Search) Caveats() (lines []string) {
 	_, high := s.Answer()
-	if i := slices.IndexFunc(s.Probes, func(p Probe) bool { return p.Value == high && !p.Holds && !p.OwnLimit && p.CPUShortage != "" }); i >= 0 {
+	// A failure at spillway's own limit needs no caveat: it does not count as the system's limit.
+	failures := s.failuresAt(high)
+	if i := slices.IndexFunc(failures, func(p Probe) bool { return p.CPUShortage != "" && !p.OwnLimit }); i >= 0 {
 		lines = append(lines, fmt.Sprintf("spillway was short of CPU at %s (%s), so the system's limit may be higher.",
-			s.ValueText(high), s.Probes[i].CPUShortage))
+			s.ValueText(high), failures[i].CPUShortage))
 	} else if s.failedOnlyInNoise(high) && !s.HitOwnLimit(high) {
 		lines = append(lines, fmt.Sprintf("%s failed only in noisy runs, so the limit may be higher.", s.ValueText(high)))
 	}
-	if goal, ok := s.Goal.(Rate); ok && s.LongerRuns() > 0 {
+	fellBehindAtLowestRate := s.LongerRuns() > 0
+	if goal, ok := s.Goal.(Rate); ok && fellBehindAtLowestRate {
 		lines = append(lines, fmt.Sprintf("The system's limit is unknown. spillway cannot test a lower rate in runs of %v, since a run needs %d messages.",
 			goal.longestDuration(), minMessages))
 	}

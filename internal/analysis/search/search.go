@@ -1,6 +1,8 @@
 // Package search finds the limit of what a system sustains in one variable: the offered rate, or
 // the length of an outage. It chooses the next value, builds the profile that tests it, judges the
-// run, and returns an interval.
+// run, and returns an interval. Its end low is the highest value that held, or 0 if none did. Its end high is the
+// lowest that failed, or infinity. A probe is one judged run. It hit spillway's own limit if spillway, and not the
+// system under test, could not keep up.
 //
 // Series drives the search. It performs runs through a callback, so that simulations exercise the
 // same code as real runs.
@@ -84,6 +86,8 @@ type Search struct {
 func (s *Search) Next() (value float64, more bool) {
 	low, high := s.Answer()
 	value, more = s.narrowInterval(low, high)
+	// Noise that began with the last run may be brief, so that run is repeated at once. Otherwise the repeat waits until
+	// the end, since it is needless if a lower value fails too.
 	isTimeToRepeat := !more || s.noiseJustBegan()
 	if s.restsOnOneNoisyRun(high) && isTimeToRepeat {
 		return high, true
@@ -98,6 +102,8 @@ func (s *Search) Next() (value float64, more bool) {
 // Noise matters most at the ends of the interval, so an end whose only run was not decisive is tested again, and a
 // third time if the two runs disagree.
 func (s *Search) narrowInterval(low, high float64) (value float64, more bool) {
+	noneHeld := low == 0
+	noneFailed := math.IsInf(high, 1)
 	switch guess := s.nearGoodput(low, high); {
 	case len(s.Probes) >= s.maxProbes():
 		return 0, false
@@ -107,11 +113,11 @@ func (s *Search) narrowInterval(low, high float64) (value float64, more bool) {
 		return high, true
 	case s.Max > 0 && low >= s.Max:
 		return 0, false
-	case math.IsInf(high, 1):
+	case noneFailed:
 		return s.Clamp(low * stepFactor), true
 	case guess > 0:
 		return guess, true
-	case low == 0 && high > s.Min && !s.isLowerValueFutile(high):
+	case noneHeld && high > s.Min && !s.isLowerValueFutile(high):
 		return s.Clamp(high / stepFactor), true
 	case low > 0 && high/low > s.Resolution:
 		return s.Clamp(math.Sqrt(low * high)), true
@@ -120,17 +126,21 @@ func (s *Search) narrowInterval(low, high float64) (value float64, more bool) {
 	}
 }
 
-// goodputFactors give the rates to try after an overload, as multiples of its goodput. Adjacent
-// factors are less than rateResolution apart, even after rounding. None is just above 1, where a
-// short run passes or fails by chance.
+// goodputFactors give the rates to try after an overload, as multiples of its goodput. They are so close
+// together that the search is over if one holds and the next fails (see rateResolution). They skip the rates within
+// about 2 % above the goodput, where a short run passes or fails by chance.
 var goodputFactors = []float64{0.99, 1.028, 1.067}
 
 // nearGoodput returns an untested rate between low and high that is near the goodput of the first
 // overloaded run, or 0. Consumers that fall behind work at their limit, so that goodput is a good
 // guess. If the guess is wrong, bisection still finds the limit.
 func (s *Search) nearGoodput(low, high float64) float64 {
-	i := slices.IndexFunc(s.Probes, func(p Probe) bool { return p.Value >= high && p.FellBehind && p.Decisive && p.Goodput != nil })
-	if i < 0 || high <= low*s.Resolution {
+	i := slices.IndexFunc(s.Probes, func(p Probe) bool {
+		isClearOverload := p.Value >= high && p.FellBehind && p.Decisive
+		return isClearOverload && p.Goodput != nil
+	})
+	isNarrowEnough := high <= low*s.Resolution
+	if i < 0 || isNarrowEnough {
 		return 0
 	}
 	for _, factor := range goodputFactors {
@@ -147,9 +157,11 @@ const futileAfter = 3
 
 // isLowerValueFutile reports whether the next lower value would need a long run and still fail,
 // because load is not the cause of the failures. An example is a latency objective below the
-// service time.
+// service time. It is called only while every value has failed.
 func (s *Search) isLowerValueFutile(high float64) bool {
-	return high/stepFactor < s.SlowBelow && len(slices.DeleteFunc(s.Values(), s.fellBehind)) >= futileAfter
+	needsLongRun := high/stepFactor < s.SlowBelow
+	failedWithoutBacklog := slices.DeleteFunc(s.Values(), s.fellBehind)
+	return needsLongRun && len(failedWithoutBacklog) >= futileAfter
 }
 
 // fellBehind reports whether the backlog grew in a run of the value.
@@ -331,9 +343,8 @@ func whyParked(r *result.Result, objective string) string {
 }
 
 // parkedByLoad returns the number of messages parked for a reason other than their content.
-// Messages that a later redrive recovered still count, since the load was not sustained. Messages
-// with bad content are parked again after a redrive, so the final counts by reason include them and
-// can be subtracted.
+// Messages that a later redrive recovered still count, since the load was not sustained. If 100 were parked
+// before the redrive, and 3 poison messages were parked again after it, the load has parked 97.
 func parkedByLoad(r *result.Result) int64 {
 	n := r.Messages.Parked
 	if r.Redrive != nil {

@@ -19,7 +19,8 @@ type Level struct {
 }
 
 const (
-	// A batch has enough messages that rounding to whole ones hardly counts as noise.
+	// The error is estimated from batches: groups of consecutive seconds with at least batchMessages on average, so
+	// that rounding to whole messages hardly counts as noise. An error from fewer than minBatches is not trusted.
 	batchMessages = 10
 	minBatches    = 5
 	// Two halves are level if they differ by less than this share, or than this many standard errors.
@@ -38,30 +39,39 @@ func LevelOf(rates []float64) Level {
 	}
 	rates = rates[first:]
 	const steps = 6 // from the shortest warm-up to the longest
-	var level, best Level
+	var levelParts []Level
 	for i := range steps + 1 {
 		warmUpShare := 0.2 + 0.3*float64(i)/steps
-		level = describeLevel(rates[int(warmUpShare*float64(len(rates))):])
-		isBetter := level.batches >= minBatches && level.Error < best.Error
-		isBest := best.Seconds == 0 || isBetter
-		if isBest && level.Change == 0 {
-			best = level
+		if part := describeLevel(rates[int(warmUpShare*float64(len(rates))):]); part.Change == 0 {
+			levelParts = append(levelParts, part)
 		}
 	}
-	if best.Seconds > 0 {
-		warmUp := rates[:len(rates)-best.Seconds]
-		if len(warmUp) > 0 && best.Rate > 0 {
-			best.Lost = float64(len(warmUp)) * max(0, 1-Mean(warmUp)/best.Rate)
-		}
-		return best
+	if len(levelParts) == 0 {
+		return describeLastQuarter(rates)
 	}
-	level.Seconds -= level.Seconds / 2 // the last attempt covered half of the series
+	best := levelParts[0]
+	for _, part := range levelParts[1:] {
+		if part.batches >= minBatches && part.Error < best.Error {
+			best = part
+		}
+	}
+	// A warm-up of 10 s at 70 % of the rate has lost 3 s of work.
+	if warmUp := rates[:len(rates)-best.Seconds]; len(warmUp) > 0 && best.Rate > 0 {
+		best.Lost = float64(len(warmUp)) * max(0, 1-Mean(warmUp)/best.Rate)
+	}
+	return best
+}
+
+// describeLastQuarter returns the latest rate of a series that still changes. Error and Change are of its last half.
+func describeLastQuarter(rates []float64) Level {
+	level := describeLevel(rates[len(rates)/2:])
+	level.Seconds -= level.Seconds / 2
 	level.Rate = Mean(rates[len(rates)-level.Seconds:])
 	return level
 }
 
-// Growth returns the slope of waits, which has a sample for each second, over its last seconds. It
-// is 0 unless the slope is significantly above what consumers that keep up can cause.
+// Growth returns how fast the oldest message's age rises in the last seconds of waits, which has that age for each
+// second. The age also varies while consumers keep up, so it returns 0 unless the slope is significantly above 3 %.
 func Growth(waits []float64, seconds int) float64 {
 	const minSamples = 6
 	const maxKeptUp = 0.03 // seconds per second
@@ -98,7 +108,7 @@ func HasLevelled(rates, waits []float64, expected float64) bool {
 func describeLevel(rates []float64) Level {
 	level := Level{Rate: Mean(rates), Seconds: len(rates)}
 	if level.Rate == 0 {
-		level.Change = -1
+		level.Change = -1 // the work has stopped, which counts as a fall of 100 %
 		return level
 	}
 	batchSeconds := int(math.Ceil(batchMessages / level.Rate))

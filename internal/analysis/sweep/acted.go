@@ -59,15 +59,25 @@ func isZero(r *result.Result, paths ...string) bool {
 	})
 }
 
-// noRetry reports whether nothing was retried. A message that was parked instead, an event that
-// waited in the retry tiers and a redelivery that the broker may have delayed all count as retries.
+// noRetry reports whether a run shows that the retry settings affected no message.
 func noRetry(r *result.Result) bool {
-	topology := &profile.Recorded(r.Profile).Topology
-	delaysRedeliveries := !topology.RetriesByCopy() || topology.DeliveryLimitTo != "parking"
-	mayBeDelayed := delaysRedeliveries && !isZero(r, "messages.redelivered")
-	parkedInstead := r.Messages.ParkedByReason[string(retry.BudgetExhausted)] != 0
+	wasDeniedRetry := r.Messages.ParkedByReason[string(retry.BudgetExhausted)] != 0 // by retry.tokens
+	// An early event waits in the retry tiers.
 	waitedForOrder := r.Order != nil && r.Order.Waits+r.Order.Blocks != 0
-	return isZero(r, "messages.retries_scheduled") && !parkedInstead && !waitedForOrder && !mayBeDelayed
+	if wasDeniedRetry || waitedForOrder {
+		return false
+	}
+	if mayDelayRedeliveries(&profile.Recorded(r.Profile).Topology) {
+		return isZero(r, "messages.retries_scheduled", "messages.redelivered")
+	}
+	return isZero(r, "messages.retries_scheduled")
+}
+
+// mayDelayRedeliveries reports whether a redelivered message may have had a retry delay that no worker scheduled.
+func mayDelayRedeliveries(t *profile.Topology) bool {
+	retriesByRedelivery := !t.RetriesByCopy()
+	deadLettersToRetryTier := t.DeliveryLimitTo != "parking"
+	return retriesByRedelivery || deadLettersToRetryTier
 }
 
 // noneExhausted reports whether only poison messages were parked. A redrive hides the reasons.
@@ -121,12 +131,18 @@ func (r *Report) whyNeverActed(key string) string {
 	return t.reason
 }
 
-// isFeatureOff reports whether the runs of a cell had the feature of a key turned off.
+// isFeatureOff reports whether the runs of a cell had the feature of a key turned off, as
+// workers.breaker.enabled=false does for workers.breaker.window.
 func isFeatureOff(runs []*result.Result, key string) bool {
-	return len(runs) > 0 && len(runs[0].Profile) > 0 && SetsToEnable(profile.Recorded(runs[0].Profile), key) != nil
+	if len(runs) == 0 || len(runs[0].Profile) == 0 {
+		return false
+	}
+	missingSettings := SetsToEnable(profile.Recorded(runs[0].Profile), key)
+	return len(missingSettings) > 0
 }
 
-// findUnusedKeys sets NeverActed, and Unused in each row.
+// findUnusedKeys fills two lists. Report.NeverActed has the varied keys that were idle in the whole sweep. Row.Unused
+// has the keys that make no difference to one cell: the idle ones, and those whose feature its setting turns off.
 func (r *Report) findUnusedKeys() {
 	r.NeverActed = []IdleKey{}
 	settings := r.grid().groupRows(isSetting)
@@ -135,12 +151,13 @@ func (r *Report) findUnusedKeys() {
 	}
 	for _, key := range r.settingKeys() {
 		reason := r.whyNeverActed(key)
-		if reason != "" && isVaried(key, r.Axes) {
+		mayHaveActed := reason == ""
+		if !mayHaveActed && isVaried(key, r.Axes) {
 			r.NeverActed = append(r.NeverActed, IdleKey{key, reason})
 		}
 		for _, rows := range settings {
 			isOn := slices.ContainsFunc(rows, func(cell int) bool { return !isFeatureOff(r.runs[cell], key) })
-			if isOn && reason == "" {
+			if isOn && mayHaveActed {
 				continue
 			}
 			for _, cell := range rows {

@@ -74,6 +74,7 @@ func (a Answer) recommendationText() string {
 // whyNone says why no setting is eligible.
 func (a Answer) whyNone() string {
 	r := a.report
+	everySettingGaveUp := !slices.Contains(r.grid().mostGivenUp(), 0)
 	switch {
 	case r.countRows(func(row Row) bool { return row.tooBusy }) == len(r.Rows):
 		return "no run is valid; the machine was too busy"
@@ -81,7 +82,7 @@ func (a Answer) whyNone() string {
 		return "no run is valid; see the notes"
 	case a.commonFailure() != "":
 		return "with every setting " + a.commonFailure() + "; relax the requirement, or vary another key"
-	case !slices.Contains(r.grid().mostGivenUp(), 0):
+	case everySettingGaveUp:
 		return "every setting lost or parked valid messages; try other values, or vary another key"
 	default:
 		return "no setting passed under every tested condition; see the notes"
@@ -91,9 +92,9 @@ func (a Answer) whyNone() string {
 // undecidedText appends the reason why neither finalist is recommended.
 func (a Answer) undecidedText(both string) string {
 	switch f := a.report.Choice.Final; {
-	case f == nil:
+	case f == nil: // the final was not run
 		return both
-	case f.Pairs == 0 && !f.Broken:
+	case f.Pairs == 0 && !f.Broken: // it had no valid pair of runs
 		return both
 	case f.Broken || a.report.brokeUnderOverload():
 		return both + ", of which one broke a guarantee"
@@ -106,12 +107,17 @@ func (a Answer) undecidedText(both string) string {
 	}
 }
 
-// commonFailure returns the message of a check that failed in every cell, or "".
+// commonFailure returns the message of a check that failed in every cell, or "". It also returns "" after a broken
+// guarantee, which is no requirement that the user could relax.
 func (a Answer) commonFailure() string {
-	for _, note := range a.report.Rows[0].Notes {
+	r := a.report
+	if r.Broken() {
+		return ""
+	}
+	for _, note := range r.Rows[0].Notes { // a failed run leaves the note "<verdict>: <message>"
 		missed, failed := strings.CutPrefix(note, string(result.Fail)+": ")
-		lacksNote := func(row Row) bool { return !slices.Contains(row.Notes, note) }
-		if failed && !a.report.Broken() && !slices.ContainsFunc(a.report.Rows, lacksNote) {
+		hasNote := func(row Row) bool { return slices.Contains(row.Notes, note) }
+		if failed && r.countRows(hasNote) == len(r.Rows) {
 			return missed
 		}
 	}
@@ -169,6 +175,7 @@ func (a Answer) comparisonLines() []string {
 	if len(matching) > 0 {
 		lines = slices.Insert(lines, 0, name+" matches the best setting in "+strings.Join(matching, ", ")+everywhere+".")
 	}
+	// A stored report of an earlier release may have chosen a setting that gave up.
 	if r.lacksGivenUp && slices.ContainsFunc(chosen.rows, func(i int) bool { return r.Rows[i].Retries.parkedAny() }) {
 		lines = append(lines, name+" parked messages, and the release that ran this sweep did not check whether they were valid.")
 	}
@@ -219,7 +226,7 @@ func (a Answer) FinalText(first, second, conditions string) string {
 
 func (a Answer) tieLines() (lines []string) {
 	switch tie := a.report.Choice.Final.Tie; {
-	case tie == nil:
+	case tie == nil: // the capacities may have been measured all the same
 	case tie.LacksHeadroom:
 		lines = append(lines, "Tie: the final found no significant difference. "+result.Capitalised(a.TieText())+".")
 	case tie.Because == "":

@@ -39,7 +39,7 @@ type Capacity struct {
 	Cell      int      `json:"cell"`       // index of the cell
 	PerSecond *float64 `json:"per_second"` // null if it was not measured
 	AtLeast   bool     `json:"at_least"`   // the run kept up or was noisy, so PerSecond is a lower bound
-	Rate      *float64 `json:"rate"`       // the cell's load; null if that has no rate, and takes all capacity
+	Rate      *float64 `json:"rate"`       // the cell's load; null for a closed loop or a backlog, which saturate the cell
 }
 
 // headroom returns the capacity as a multiple of the rate, or 0 if it is unknown.
@@ -47,7 +47,7 @@ func (c Capacity) headroom() float64 {
 	switch {
 	case c.PerSecond == nil:
 		return 0
-	case c.Rate == nil: // the final has compared the capacities themselves
+	case c.Rate == nil: // the final ran saturated, so its tie already shows that the cheaper setting is no slower
 		return math.Inf(1)
 	default:
 		return *c.PerSecond / *c.Rate
@@ -69,7 +69,8 @@ func (r *Report) capacityOf(finalist int) Capacity {
 	return Capacity{Cell: finalist}
 }
 
-// brokeUnderOverload reports whether a finalist broke a guarantee while its capacity was measured.
+// brokeUnderOverload reports whether a finalist broke a guarantee while its capacity was measured. Only such a
+// cell is both broken and eligible, since eligibility was decided before that run.
 func (r *Report) brokeUnderOverload() bool {
 	return slices.ContainsFunc(r.Rows, func(row Row) bool { return row.Eligible && row.Broken })
 }
@@ -79,8 +80,9 @@ func (r *Report) finalistsDifferInCapacity() bool {
 	a := &r.Rows[r.Choice.Best]
 	b := &r.Rows[*r.Choice.RunnerUp]
 	differs := func(key string) bool { return r.grid().axisValue(a, key) != r.grid().axisValue(b, key) }
-	byPrefetch, _ := byServicePrefetch(a, b)
-	return differs("workers.prefetch") || differs("workers.concurrency") || byPrefetch != 0
+	order, _ := byServicePrefetch(a, b)
+	servicePrefetchDiffers := order != 0
+	return differs("workers.prefetch") || differs("workers.concurrency") || servicePrefetchDiffers
 }
 
 // measureCapacities sets the capacities of the finalists.
@@ -107,11 +109,13 @@ func (s *Series) measureCapacities(ctx context.Context, report *Report) error {
 func (s *Series) measureCapacity(ctx context.Context, report *Report, cell int) (Capacity, error) {
 	p := s.Profiles[cell]
 	if p.Load.Closed() || p.Load.BacklogOnly() {
-		return Capacity{Cell: cell, PerSecond: report.Shown(cell, 0)}, nil // the first objective is the throughput
+		const throughputObjective = 0
+		return Capacity{Cell: cell, PerSecond: report.Shown(cell, throughputObjective)}, nil
 	}
 	earlier := validRuns(report.runs[cell])[0] // an eligible cell has a valid run
 	rate := p.Load.Rate
-	if len(p.Load.Shape) > 0 { // its levels may be above load.rate, and a replay has no such rate
+	// A varying load may offer more than load.rate, and replayed traffic does not use that key.
+	if len(p.Load.Shape) > 0 {
 		rate = max(rate, math.Round(result.OrZero(earlier.Rates.Offered)))
 	}
 	c := Capacity{Cell: cell, Rate: &rate}
@@ -122,9 +126,9 @@ func (s *Series) measureCapacity(ctx context.Context, report *Report, cell int) 
 	}
 	text := fmt.Sprintf("measuring the capacity at %s: %s", format.Rate(overloaded.Load.Rate), s.Cells[cell].Name(s.Axes))
 	s.Announce(text, s.runs, s.runs+1, duration)
-	// A directory holds one profile, and a resumed sweep may derive another from its earlier run.
+	// A resumed sweep may arrive at another rate or warm-up. Both are in the name, since a directory holds one profile.
 	dir := fmt.Sprintf("%02d-rate-%v-warmup-%v", cell+1, overloaded.Load.Rate, overloaded.Load.Warmup)
-	run, err := s.runJob(ctx, Job{cell, overloaded, filepath.Join(s.Dir, "capacity", dir, "01"), ""})
+	run, err := s.runJob(ctx, Job{Cell: cell, Profile: overloaded, Dir: filepath.Join(s.Dir, "capacity", dir, "01")})
 	if err != nil {
 		return c, err
 	}
@@ -156,7 +160,7 @@ func overloadProfile(cell *profile.Profile, rate float64, warmup time.Duration) 
 	p.Load.Shape = nil
 	p.Load.Backlog = 0
 	p.Load.Warmup = warmup
-	// A fault that lasts for most of the load, such as a network delay, is part of the conditions.
+	// Keep only the faults that last for most of the load, such as a network delay: they are part of the conditions.
 	p.Faults = slices.DeleteFunc(slices.Clone(p.Faults), func(f profile.Fault) bool { return f.For < p.Load.Duration*9/10 })
 	p.Drain.Timeout = min(p.Drain.Timeout, maxOverloadDrain)
 	p.Redrive.Rate = 0

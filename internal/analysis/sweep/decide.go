@@ -27,7 +27,7 @@ type Final struct {
 
 	equivalent   bool                // every difference is shown to be within tolerance
 	comparison   *compare.Comparison // nil in a report that was read
-	mainWarnings []string            // the Warnings that a screen shows; nil in a report that was read
+	mainWarnings []string            // the Warnings for the short answer; nil in a report that was read
 }
 
 func (f *Final) warn(topic compare.Topic, text string) {
@@ -61,7 +61,7 @@ func (r *Report) Decide(c *compare.Comparison) {
 		P:        1,
 		Broken:   len(c.Broken) > 0,
 		Missed:   []int{},
-		Warnings: c.Warnings.TextsWithout(compare.OfTooFewRuns), // that advice applies only to the compare command
+		Warnings: c.Warnings.TextsWithout(compare.OfTooFewRuns), // a sweep has its own advice on --pairs, below
 
 		mainWarnings: c.Warnings.Main(),
 	}
@@ -86,8 +86,9 @@ func (r *Report) Decide(c *compare.Comparison) {
 	if final.foundNoDifference() {
 		final.Tie = r.findTie(c)
 	}
-	if final.Verdict == compare.Undecided && final.Tie == nil && final.Pairs < stats.MinPairs(1) {
-		final.warn(compare.OfResults, fmt.Sprintf("Too few pairs to detect a small difference or a tie: use --pairs %d or more.", stats.MinPairs(1)))
+	minPairs := stats.MinPairs(1) // the fewest with which a difference in one metric can be significant
+	if final.Verdict == compare.Undecided && final.Tie == nil && final.Pairs < minPairs {
+		final.warn(compare.OfResults, fmt.Sprintf("Too few pairs to detect a small difference or a tie: use --pairs %d or more.", minPairs))
 	}
 	final.Ratio = stats.Interval{
 		Low:  bounded(row.Ratio.Low),
@@ -107,7 +108,7 @@ func (f *Final) boundsText() string {
 	if level == 0 || bounds.Low == bounds.High {
 		return ""
 	}
-	if bounds.High == maxRegret {
+	if bounds.High == maxRegret { // Decide has stored infinity as this
 		bounds.High = math.Inf(1)
 	}
 	return format.Percent(level) + " interval " + compare.BoundsText(bounds)
@@ -119,6 +120,9 @@ const earlyRisk = 0.01
 // finalVerdict returns the verdict on the runner-up, weighing all objectives with a significant
 // difference, and the row that contributes most. If there is no such objective, it returns the
 // first row and Undecided.
+//
+// Either of two tests makes a difference significant: the rank test of row.Change, or bounds of the mean ratio that
+// exclude 1. The second finds a large difference after fewer pairs, and so allows an early decision.
 func (l ObjectiveList) finalVerdict(c *compare.Comparison) (compare.Row, compare.Change) {
 	sum := 0.0
 	penalties := make([]float64, len(c.Rows)) // by how much the runner-up's penalty exceeds the best's
@@ -130,7 +134,8 @@ func (l ObjectiveList) finalVerdict(c *compare.Comparison) (compare.Row, compare
 			continue
 		}
 		o := l[l.indexOf(row.Metric)]
-		penalties[i] = o.Weight * o.inTolerances(min(maxRegret, max(1/maxRegret, row.Ratio.Mid)))
+		ratio := min(maxRegret, max(1/maxRegret, row.Ratio.Mid)) // 0 or infinity would give an infinite penalty
+		penalties[i] = o.Weight * o.inTolerances(ratio)
 		if o.Metric().HigherIsBetter() {
 			penalties[i] = -penalties[i]
 		}
@@ -166,11 +171,14 @@ func (r *Report) CanStop(c *compare.Comparison) bool {
 
 // areFinalistsEquivalent reports whether every contested objective is shown to be within tolerance.
 func (l ObjectiveList) areFinalistsEquivalent(c *compare.Comparison) bool {
-	return !slices.ContainsFunc(c.Rows, func(row compare.Row) bool {
+	for _, row := range c.Rows {
 		o := l[l.indexOf(row.Metric)]
 		low, high := row.MeanBounds(earlyRisk, earlyRisk)
-		return !o.WithinTolerance(high) || !o.WithinTolerance(1/low)
-	})
+		if isEquivalent := o.WithinTolerance(high) && o.WithinTolerance(1/low); !isEquivalent {
+			return false
+		}
+	}
+	return true
 }
 
 // countFailed counts the runs that missed a threshold or an expectation, or left one undecided.
@@ -204,7 +212,7 @@ func (r *Report) Decision() (Decision, int) {
 		return None, 0
 	case r.NothingActed():
 		return Undecided, choice.Best
-	case choice.RunnerUp == nil && r.Unmeasured() == 0:
+	case choice.RunnerUp == nil && r.Unmeasured() == 0: // every other setting was measured, and is no rival
 		return Recommended, choice.Best
 	case !choice.hasValidWinner() || r.brokeUnderOverload():
 		return Undecided, choice.Best

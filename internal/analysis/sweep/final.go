@@ -24,7 +24,8 @@ func (s *Series) runFinal(ctx context.Context, report *Report) error {
 	if report.Choice != choice { // a finalist was withdrawn
 		return nil
 	}
-	if choice.Final == nil || !choice.Final.foundNoDifference() || !report.finalistsDifferInCapacity() {
+	mayBeTie := choice.Final != nil && choice.Final.foundNoDifference()
+	if needsCapacities := mayBeTie && report.finalistsDifferInCapacity(); !needsCapacities {
 		return nil
 	}
 	if err := s.measureCapacities(ctx, report); err != nil {
@@ -44,7 +45,8 @@ func (s *Series) runFinalPairs(ctx context.Context, report *Report) error {
 	runnerUp := compare.Side{Name: s.Cells[*choice.RunnerUp].Name(s.Axes)}
 	for i := range finalPasses * s.Pairs {
 		pair := i % s.Pairs
-		if pair < len(best.Runs) && best.Runs[pair].Measured() && runnerUp.Runs[pair].Measured() {
+		wasValidInFirstPass := pair < len(best.Runs) && best.Runs[pair].Measured() && runnerUp.Runs[pair].Measured()
+		if wasValidInFirstPass {
 			continue
 		}
 		if !s.hasTime(s.pace.Estimate(choice.Best) + s.pace.Estimate(*choice.RunnerUp)) {
@@ -60,7 +62,7 @@ func (s *Series) runFinalPairs(ctx context.Context, report *Report) error {
 		if err != nil && !errors.Is(err, compare.ErrNoUsableRuns) { // not an error of the sweep: the final is then undecided
 			return err
 		}
-		report.Decide(comparison)
+		report.Decide(comparison) // sets choice.Final, even without usable runs
 		if choice.Final.Broken {
 			return nil
 		}
@@ -104,7 +106,7 @@ func (s *Series) runFinalPair(ctx context.Context, report *Report, n int) (map[s
 	cells := map[string]int{compare.A: choice.Best, compare.B: *choice.RunnerUp}
 	runs := map[string]*result.Result{}
 	dir := filepath.Join("final", fmt.Sprintf("%02d-%02d", choice.Best+1, *choice.RunnerUp+1))
-	// The last two steps in the order of n pairs are those of pair n.
+	// compare.Order alternates which side runs first. It lists the runs of pairs 1 to n, so the last two are pair n.
 	for i, step := range compare.Order(n)[2*(n-1):] {
 		cell := cells[step.Side]
 		runsLeft := 2*(s.Pairs-n+1) - i
@@ -123,20 +125,26 @@ func (s *Series) runFinalPair(ctx context.Context, report *Report, n int) (map[s
 // its place in the pair. The cell's medians include both runs.
 func (s *Series) runFinalist(ctx context.Context, report *Report, cell int, dir string) (*result.Result, error) {
 	r, err := s.runInFinal(ctx, report, cell, dir)
-	if err != nil || !report.spoilsFinal(cell, r, s.Pairs) || !s.hasTime(s.pace.Estimate(cell)) {
-		return r, err
+	if err != nil {
+		return nil, err
+	}
+	if shouldRepeat := report.spoilsFinal(cell, r, s.Pairs) && s.hasTime(s.pace.Estimate(cell)); !shouldRepeat {
+		return r, nil
 	}
 	s.Logf("repeating a noisy run of the final: %s", s.Cells[cell].Name(s.Axes))
 	again, err := s.runInFinal(ctx, report, cell, dir+repeatSuffix)
-	// The repeat replaces r in the pair, so the row must record here what r held against the cell.
+	if err != nil {
+		return nil, err
+	}
+	// The caller sees only the repeat. So if r failed or gave up, which rules out a cell, that is recorded here.
 	switch {
-	case err != nil || !rulesOut(r): // there is nothing to record
+	case !rulesOut(r): // r only had poor figures
 	case rulesOut(again): // the repeat confirms r
-		report.Rows[cell].countGivenUp(r)
+		report.Rows[cell].recordGivenUp(r)
 	default: // the repeat passed, so r is put down to noise
 		report.Rows[cell].addOutvoted(r)
 	}
-	return again, err
+	return again, nil
 }
 
 // repeatSuffix ends the directory of a run that repeats a noisy one in the final.
@@ -145,7 +153,7 @@ const repeatSuffix = "-again"
 func (s *Series) runInFinal(ctx context.Context, report *Report, cell int, dir string) (*result.Result, error) {
 	p := *s.Profiles[cell]
 	p.Seed = 0 // each run draws its own seed
-	r, err := s.runJob(ctx, Job{cell, &p, filepath.Join(s.Dir, dir), ""})
+	r, err := s.runJob(ctx, Job{Cell: cell, Profile: &p, Dir: filepath.Join(s.Dir, dir)})
 	if err == nil {
 		report.addFinalRun(cell, dir, r)
 	}

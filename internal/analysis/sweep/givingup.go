@@ -15,6 +15,8 @@ import (
 // that. known is false if it found none, but could not check for loss.
 func messagesGivenUp(r *result.Result) (n int64, known bool) {
 	m := &r.Messages
+	// Two counts leave out the messages that nobody could handle: one by the reason for parking, and the run's own by
+	// what its profile made invalid on purpose. Each may miss some of them, so the lower one is used.
 	parked := max(0, m.Parked+m.Expired-countPoisonMessages(r))
 	if m.ParkedValid != nil && m.ExpiredValid != nil { // older results have only the reasons
 		parked = min(parked, *m.ParkedValid+*m.ExpiredValid)
@@ -34,26 +36,30 @@ func countPoisonMessages(r *result.Result) (n int64) {
 	return n
 }
 
+// crashesHandlers reports whether a profile has messages that crash every handler, until their delivery limit.
 func crashesHandlers(p *profile.Profile) bool {
 	return p.Workers.Fail.Dies > 0 || slices.ContainsFunc(p.Faults, func(f profile.Fault) bool { return f.Fail.Dies > 0 })
 }
 
-// countGivenUp updates GivenUp with a run. It skips an invalid run, unless only a busy machine
-// invalidated it, which leaves its counts valid.
-func (r *Row) countGivenUp(run *result.Result) {
+// recordGivenUp adds a run to GivenUp, which is the count of the cell's worst run, not a sum. It skips an invalid run,
+// unless only a busy machine invalidated it, which leaves its counts valid.
+func (r *Row) recordGivenUp(run *result.Result) {
 	if !run.Measured() && !run.InvalidOnlyByHost() {
 		return
 	}
 	n, known := messagesGivenUp(run)
 	r.lossUnknown = r.lossUnknown || !known
-	r.Outvoted = r.Outvoted && n == 0 // a second run that gives up cannot be put down to noise
-	if n > result.OrZero(r.GivenUp) {
+	if n != 0 {
+		r.Outvoted = false // an earlier run may have been put down to noise, but a second one cannot
+	}
+	most := result.OrZero(r.GivenUp)
+	if n > most {
+		most = n
 		r.WhyParked = run.ParkedProblem().Text()
 	}
-	n = max(n, result.OrZero(r.GivenUp))
-	r.GivenUp = &n
-	if n == 0 && r.lossUnknown {
-		r.GivenUp = nil
+	r.GivenUp = &most
+	if most == 0 && r.lossUnknown {
+		r.GivenUp = nil // a 0 would claim that nothing was lost
 	}
 }
 
@@ -61,7 +67,10 @@ func (r *Row) countGivenUp(run *result.Result) {
 func (r *Row) gaveUp() bool { return result.OrZero(r.GivenUp) > 0 && !r.Outvoted }
 
 // keptAll reports whether the runs that count for the cell are known to have given up on no message.
-func (r *Row) keptAll() bool { return r.GivenUp != nil && !r.gaveUp() && !r.lossUnknown }
+func (r *Row) keptAll() bool {
+	isCountComplete := r.GivenUp != nil && !r.lossUnknown
+	return isCountComplete && !r.gaveUp()
+}
 
 // excludeGivingUp takes the row indices of one condition, and makes the cells that gave up
 // ineligible. If some cell is known to have kept every message, it also excludes the cells whose
@@ -84,8 +93,8 @@ func (g grid) excludeGivingUp(group []int) {
 func (r *Report) withdrawIneligibleFinalists(best, runnerUp *result.Result) bool {
 	choice := r.Choice
 	before := r.Ineligible()
-	r.Rows[choice.Best].countGivenUp(best)
-	r.Rows[*choice.RunnerUp].countGivenUp(runnerUp)
+	r.Rows[choice.Best].recordGivenUp(best)
+	r.Rows[*choice.RunnerUp].recordGivenUp(runnerUp)
 	r.grid().excludeGivingUp(choice.finalists())
 	if r.Ineligible() == before {
 		return false

@@ -13,8 +13,8 @@ import (
 // ErrNotReport is returned by Read for JSON whose parts do not fit together.
 var ErrNotReport = errors.New("not the report of a sweep")
 
-// Read decodes what Report.JSON wrote, as far as its full text needs it. It returns ErrNotReport or
-// an error of the decoder.
+// Read decodes what Report.JSON wrote. The report can be printed again, but has no runs. Read checks the lengths
+// and indices that printing relies on, and returns ErrNotReport or an error of the decoder.
 func Read(data []byte) (*Report, error) {
 	r := &Report{lacksGivenUp: !recordsGivenUp(data)}
 	if err := textfile.JSON(data, r); err != nil {
@@ -58,6 +58,7 @@ func (r *Report) isMalformedRow(row Row) bool {
 			return true
 		}
 	}
+	// Either all rows have retry metrics, or none has.
 	return (row.Retries == nil) != (r.Rows[0].Retries == nil)
 }
 
@@ -69,7 +70,8 @@ func (r *Report) hasValidFinalists() bool {
 	for _, capacity := range choice.Capacities {
 		cells = append(cells, capacity.Cell)
 	}
-	if slices.ContainsFunc(cells, func(cell int) bool { return r.grid().optionOf(cell) == nil }) {
+	isIneligible := func(cell int) bool { return r.grid().optionOf(cell) == nil } // also true for an index out of range
+	if slices.ContainsFunc(cells, isIneligible) {
 		return false
 	}
 	if choice.RunnerUp == nil { // a single setting has no final

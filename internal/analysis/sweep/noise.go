@@ -28,7 +28,8 @@ func rulesOut(r *result.Result) bool {
 // noiseMayExplain reports whether noise may be why a run rules out its cell. The run must be noisy,
 // and must not have lost a message or broken a guarantee.
 func noiseMayExplain(r *result.Result) bool {
-	return rulesOut(r) && isNoisy(r) && !r.BrokeGuarantee() && r.Messages.Lost+r.Messages.MissingEffects == 0
+	isInexcusable := r.BrokeGuarantee() || r.Messages.Lost+r.Messages.MissingEffects != 0
+	return rulesOut(r) && isNoisy(r) && !isInexcusable
 }
 
 // findOutvotedRun returns the run of a cell that its other runs outvote, or nil. That run must be
@@ -57,7 +58,7 @@ func validRuns(runs []*result.Result) []*result.Result {
 // uncertainCells reports for each cell whether a single noisy run may have lowered its rank.
 func (r *Report) uncertainCells() []bool {
 	uncertain := make([]bool, len(r.Rows))
-	limit := r.grid().lowestPenalty() + farBehind
+	limit := r.grid().lowestPenalty() + farBehind // the highest penalty with which a setting still has a chance
 	for _, group := range r.grid().groupRows(IsCondition) {
 		for _, cell := range group {
 			contends := func(run *result.Result) bool { return r.grid().penaltyOf(run, group) <= limit }
@@ -75,7 +76,7 @@ func (l ObjectiveList) couldImprove(row *Row) bool { return !row.Eligible || !l.
 // change it. contends reports whether a run is good enough for the cell to have a chance.
 func (g grid) restsOnOneRun(runs []*result.Result, contends func(*result.Result) bool) bool {
 	against := runsThatRuleOut(runs)
-	if len(against) > 0 && findOutvotedRun(runs) == nil {
+	if isRuledOut := len(against) > 0 && findOutvotedRun(runs) == nil; isRuledOut {
 		return len(against) == 1 && noiseMayExplain(against[0])
 	}
 	switch valid := validRuns(runs); len(valid) {
@@ -84,14 +85,17 @@ func (g grid) restsOnOneRun(runs []*result.Result, contends func(*result.Result)
 	case 1:
 		return isNoisy(valid[0])
 	case 2: // their median is their mean, which one run can spoil
-		spoils := func(a, b *result.Result) bool { return isNoisy(a) && g.objectives.isWorse(a, b) && contends(b) }
+		spoils := func(bad, good *result.Result) bool {
+			return isNoisy(bad) && g.objectives.isWorse(bad, good) && contends(good)
+		}
 		return spoils(valid[0], valid[1]) || spoils(valid[1], valid[0])
 	default:
 		return false
 	}
 }
 
-// isWorse reports whether run a is worse than run b in some objective, by more than the tolerance.
+// isWorse reports whether run a is worse than run b in some objective, by more than the tolerance. A run
+// without samples is worse than one that has some.
 func (l ObjectiveList) isWorse(a, b *result.Result) bool {
 	return slices.ContainsFunc(l, func(o Objective) bool {
 		x := objectiveMedian(o, []*result.Result{a})
@@ -143,7 +147,11 @@ func (r *Report) spoilsFinal(cell int, run *result.Result, maxPairs int) bool {
 		return false
 	}
 	repeats := slices.DeleteFunc(slices.Clone(r.finalDirs[cell]), func(dir string) bool { return !strings.HasSuffix(dir, repeatSuffix) })
-	return run.Measured() && isNoisy(run) && len(repeats) < votesAgainstNoise && r.grid().penaltyOf(run, []int{cell}) > maxTieTolerances
+	if mayRepeat := run.Measured() && isNoisy(run) && len(repeats) < votesAgainstNoise; !mayRepeat {
+		return false
+	}
+	behindOwnMedians := r.grid().penaltyOf(run, []int{cell})
+	return behindOwnMedians > maxTieTolerances
 }
 
 // skipRepeats records that the budget had no room to repeat these cells.

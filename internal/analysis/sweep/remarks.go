@@ -16,7 +16,7 @@ import (
 
 // IdleKeysText names the keys that never acted, unless the headline does. It may return "".
 func (a Answer) IdleKeysText() string {
-	if a.report.Choice != nil && a.report.NothingActed() {
+	if isInHeadline := a.report.Choice != nil && a.report.NothingActed(); isInHeadline {
 		return ""
 	}
 	return a.neverActedText()
@@ -151,6 +151,7 @@ func (a Answer) tradeOffs() (clauses []string) {
 		if o.WithinTolerance(chosen.regrets[k]) {
 			continue
 		}
+		// The setting's regret is that of its worst cell, so this finds that cell.
 		worst := chosen.rows[slices.IndexFunc(chosen.rows, func(i int) bool { return r.Rows[i].Regrets[k] == chosen.regrets[k] })]
 		best := r.grid().bestUnderSameConditions(worst, k)
 		clause := fmt.Sprintf("%s is %s in cell %d", o.Title(), differenceText(*r.Rows[worst].Medians[k], *r.Rows[best].Medians[k]), best+1)
@@ -187,6 +188,8 @@ func (a Answer) NeedsQuietMachine() bool {
 func (a Answer) Unchecked() []string {
 	r := a.report
 	clauses := compare.Unchecked(r.Results...)
+	// A user's service may retry within its process, where no run sees it. So without a visible retry, it is unknown
+	// whether a key acted that needs a trigger, such as a failure.
 	showsRetries := func(run *result.Result) bool { return run.Service == nil || serviceRetried(run) }
 	retriesAreUnknown := len(r.Results) > 0 && !slices.ContainsFunc(r.Results, showsRetries)
 	for _, axis := range r.Axes {
@@ -209,15 +212,18 @@ func (a Answer) MainNotes() (out []string) {
 	}
 	seen := map[string]bool{string(result.Fail) + ": " + a.commonFailure(): true} // it is in the headline
 	order := r.Ranked()
-	// Cells that broke a guarantee come first, since a short table may not show their rows.
+	// Cells that broke a guarantee come first, since a short table may not show their rows. seen skips their repeats.
 	broken := slices.DeleteFunc(slices.Clone(order), func(i int) bool { return !r.Rows[i].Broken })
 	for _, i := range slices.Concat(broken, order) {
 		row := &r.Rows[i]
 		onlyGaveUp := row.gaveUp() && !row.failed
 		hasOwnRemark := row.tooBusy || onlyGaveUp
-		if !row.Eligible && !hasOwnRemark && len(row.Notes) > 0 && !seen[row.Notes[0]] {
-			seen[row.Notes[0]] = true
-			out = append(out, fmt.Sprintf("cell %d: %s", i+1, row.Notes[0]))
+		if row.Eligible || hasOwnRemark || len(row.Notes) == 0 {
+			continue
+		}
+		if reason := row.Notes[0]; !seen[reason] {
+			seen[reason] = true
+			out = append(out, fmt.Sprintf("cell %d: %s", i+1, reason))
 		}
 	}
 	if text := a.NoiseText(); text != "" {
@@ -226,14 +232,17 @@ func (a Answer) MainNotes() (out []string) {
 	return append(format.AllNames(out), compare.ShortenedNotes(r.Results)...)
 }
 
-// NoiseText names the cells that fell behind without a single quiet run, or returns "".
+// NoiseText names the cells that missed the final without a single quiet run, or returns "".
 func (a Answer) NoiseText() string {
 	r := a.report
 	var cells []int
 	for cell := range r.Rows {
 		row := &r.Rows[cell]
 		allNoisy := row.Runs > 0 && row.NoisyRuns == row.Runs
-		if allNoisy && !row.Broken && !r.hasChosenSetting(cell) && r.Objectives.couldImprove(row) {
+		if !allNoisy || row.Broken { // noise excuses no broken guarantee
+			continue
+		}
+		if !r.hasChosenSetting(cell) && r.Objectives.couldImprove(row) {
 			cells = append(cells, cell)
 		}
 	}
@@ -243,7 +252,7 @@ func (a Answer) NoiseText() string {
 	return fmt.Sprintf("%s had only noisy runs, and may do better on a quiet machine", cellsText(cells))
 }
 
-// StandingTexts names the cells of each standing, such as "finalist: cells 2, 3", the best first.
+// StandingTexts groups the cells by what became of them, such as "finalist: cells 2, 3", the best first.
 func (a Answer) StandingTexts() (texts []string) {
 	var standings []string
 	cells := map[string][]int{}

@@ -25,7 +25,7 @@ type Report struct {
 	Adjusted   []Adjusted       `json:"adjusted"`
 	NeverActed []IdleKey        `json:"never_acted"` // null in reports of earlier releases
 	Repeat     int              `json:"repeat"`
-	Measures   []result.Measure `json:"measures"`   // the four measures; null in reports of earlier releases
+	Measures   []result.Measure `json:"measures"`   // the four main metrics, such as oldest age; null in older reports
 	Objectives ObjectiveList    `json:"objectives"` // only those with samples in some run
 	Rows       []Row            `json:"cells"`
 	LeftOut    int              `json:"runs_left_out"` // runs skipped for lack of budget
@@ -54,7 +54,7 @@ type Row struct {
 	// Outvoted means that only an outvoted run gave up, so that GivenUp does not count against the
 	// cell.
 	Outvoted bool `json:"given_up_outvoted,omitempty"`
-	// WhyParked has the cause and the fix for the parked messages of that run, or is "".
+	// WhyParked has the cause and the fix for the parked messages of the run that GivenUp counts, or is "".
 	WhyParked string   `json:"why_parked,omitempty"`
 	Notes     []string `json:"notes"` // problems in its runs
 	// Unused are the varied and adjusted keys that are no part of the cell's setting: they never
@@ -117,7 +117,7 @@ const notRepeated = "not repeated: under some condition, its setting failed or w
 // rankCells compares the cells under each condition, and chooses the finalists.
 func (r *Report) rankCells() {
 	for _, group := range r.grid().groupRows(IsCondition) {
-		if slices.ContainsFunc(r.Axes, isSetting) {
+		if slices.ContainsFunc(r.Axes, isSetting) { // with only conditions, there is no contest to exclude a cell from
 			r.grid().excludeGivingUp(group)
 		}
 		r.grid().computeRegrets(group)
@@ -126,8 +126,7 @@ func (r *Report) rankCells() {
 }
 
 // farBehind is how much a setting's penalty may exceed the best one's before the setting is not
-// repeated. Its unit is the tolerance of goodput, so it equals 16 % of goodput, or the same weight
-// in other objectives.
+// repeated. It is in tolerances: five of goodput's 3 % compound to a gap of 16 %.
 const farBehind = 5
 
 // Behind marks the cells that can no longer win, because their setting is far behind the best, or
@@ -155,7 +154,7 @@ func (r *Report) Behind() []bool {
 
 // isRuledOut reports whether a cell is ineligible because of what a run showed, not for lack of data.
 func (r *Row) isRuledOut() bool {
-	excludedForGivingUp := r.gaveUp() && !r.Eligible
+	excludedForGivingUp := r.gaveUp() && !r.Eligible // it stays eligible if only conditions are varied
 	return r.failed || excludedForGivingUp
 }
 
@@ -179,7 +178,8 @@ func (r *Report) judgeEligibility(row *Row, runs []*result.Result) {
 		}
 		row.addRun(run)
 	}
-	row.undecided = row.failed && !anyFailed(runs, outvoted)
+	// addRun also sets row.failed for a run that only left a threshold undecided.
+	row.undecided = row.failed && !hasFailVerdict(runs, outvoted)
 	row.tooBusy = len(runs) > 0 && compare.BusyOf(runs...).Invalid == len(runs)
 	for i, o := range r.Objectives {
 		if row.Medians[i] == nil && row.Runs > 0 {
@@ -200,20 +200,20 @@ func (r *Row) addRun(run *result.Result) {
 	if why := run.Run.Shortened; why != nil {
 		r.addNote("ended early, since another setting kept up: %s", why.Reason)
 	}
-	r.countGivenUp(run)
+	r.recordGivenUp(run)
 	r.Broken = r.Broken || run.BrokeGuarantee()
 	r.failed = r.failed || run.Unmet()
 }
 
-// anyFailed reports whether a run other than the outvoted one has failed.
-func anyFailed(runs []*result.Result, outvoted *result.Result) bool {
+// hasFailVerdict reports whether a run other than the outvoted one has the verdict Fail.
+func hasFailVerdict(runs []*result.Result, outvoted *result.Result) bool {
 	return slices.ContainsFunc(runs, func(run *result.Result) bool { return run != outvoted && run.Verdict == result.Fail })
 }
 
 // addOutvoted records a noisy run that would have ruled out its cell, had the cell's other runs not passed.
 func (r *Row) addOutvoted(run *result.Result) {
 	anotherRunGaveUp := r.gaveUp()
-	r.countGivenUp(run)
+	r.recordGivenUp(run)
 	r.Outvoted = !anotherRunGaveUp && result.OrZero(r.GivenUp) > 0
 	what := run.FirstError()
 	if n, _ := messagesGivenUp(run); n > 0 {

@@ -22,9 +22,9 @@ type Retries struct {
 	Parked      *float64 `json:"parked"`                  // number of parked messages
 
 	// These are null in reports of earlier releases.
-	Smoothed   *float64           `json:"smoothed_per_second"` // PeakReturns over enough bins
+	Smoothed   *float64           `json:"smoothed_per_second"` // like PeakReturns, but averaged over a longer interval
 	OldestAge  *float64           `json:"oldest_age_seconds"`
-	Production *result.Production `json:"production"` // what the figures stand for; null unless the runs were shortened
+	Production *result.Production `json:"production"` // the figures in production time; null without a time scale
 }
 
 func (r *Retries) parkedAny() bool { return r != nil && r.Parked != nil && *r.Parked > 0 }
@@ -81,8 +81,8 @@ func aboutRetries(axes []profile.Axis, runs []*result.Result) bool {
 	})
 }
 
-// serviceRetried reports whether a user's service retried. Any key under service.env may hold its
-// delays.
+// serviceRetried reports whether a user's service retried. The axes cannot show that its retries are varied,
+// since any key under service.env may hold its delays.
 func serviceRetried(r *result.Result) bool {
 	return r.Service != nil && r.Messages.RetriesScheduled > 0
 }
@@ -94,7 +94,7 @@ func retriesOf(runs []*result.Result) *Retries {
 		switch {
 		case storm.RecoverySeconds != nil:
 			recovery = append(recovery, *storm.RecoverySeconds)
-		case storm.Outcome != "":
+		case storm.Outcome != "": // the run had a fault
 			recovery = append(recovery, math.Inf(1)) // no recovery; omitting the run would flatter the cell
 		}
 		switch {
@@ -201,7 +201,10 @@ func scaleCaveat(runs []*result.Result) string {
 		if timers := run.UnscaledTimers(); len(timers) > 0 {
 			return "In some runs, " + timers[0] + "."
 		}
-		if run.Service != nil && run.Measured() && !isShortened(run) && profile.Recorded(run.Profile).Topology.TimeScale < 1 {
+		if run.Service == nil || !run.Measured() {
+			continue
+		}
+		if askedToShorten := profile.Recorded(run.Profile).Topology.TimeScale < 1; askedToShorten && !isShortened(run) {
 			return "Not every delay of the service was shortened, so some cells have no production values; see their runs."
 		}
 	}

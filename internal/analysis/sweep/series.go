@@ -34,7 +34,7 @@ type Series struct {
 	pace       *Pace
 	start      time.Time
 	runs       int  // number of runs so far
-	leader     *int // the first cell that kept up with the load
+	leader     *int // the first cell that kept up with the load, or nil; others may then end early if they fall behind
 	runsInFull bool // no run may end early
 }
 
@@ -43,7 +43,8 @@ type Job struct {
 	Cell    int // index into Series.Cells
 	Profile *profile.Profile
 	Dir     string // directory of the run; its parent has all runs of the same profile
-	// Objective is not "" if the run may end once it is certain to fall behind the load.
+	// Objective lets the run end early once it is certain to fall behind the load. It is the text that tells the user
+	// what the run failed to do. With "", the run has its full length.
 	Objective string
 }
 
@@ -84,14 +85,18 @@ func (s *Series) Go(ctx context.Context) (*Report, error) {
 	s.pace = NewPace(s.Profiles)
 	s.start = time.Now()
 	report, err := s.runRoundsAndFinal(ctx)
+	if err != nil {
+		return report, err
+	}
 	// Runs end early only because the leader kept up. Without the leader, one of their cells may be the best.
-	leaderIsRuledOut := err == nil && s.leader != nil && !report.Rows[*s.leader].Eligible
-	if leaderIsRuledOut && compare.ShortenedNotes(report.Results) != nil {
+	leaderIsRuledOut := s.leader != nil && !report.Rows[*s.leader].Eligible
+	anyEndedEarly := compare.ShortenedNotes(report.Results) != nil
+	if leaderIsRuledOut && anyEndedEarly {
 		s.Logf("the setting that kept up is ruled out; repeating the shortened runs in full")
 		s.runsInFull = true
 		return s.runRoundsAndFinal(ctx)
 	}
-	return report, err
+	return report, nil
 }
 
 func (s *Series) runRoundsAndFinal(ctx context.Context) (*Report, error) {
@@ -103,12 +108,16 @@ func (s *Series) runRoundsAndFinal(ctx context.Context) (*Report, error) {
 	report.Adjusted = adjustedKeys(s.Axes, s.Profiles)
 	// If a finalist gives up, the final withdraws it for good and replaces report.Choice. The new
 	// finalists need another final.
-	var tested *Choice
-	for err == nil && report.Choice != tested && report.Choice.HasRunnerUp() {
-		tested = report.Choice
-		err = s.runFinal(ctx, report)
+	for report.Choice.HasRunnerUp() {
+		tested := report.Choice
+		if err = s.runFinal(ctx, report); err != nil {
+			break // the report is still completed
+		}
+		if report.Choice == tested {
+			break
+		}
 	}
-	report.countFinal()
+	report.countFinal() // adds the final's runs to the medians
 	_, cell := report.Decision()
 	report.RealTime = report.realTimeText(s.Profiles[cell])
 	return report, err
@@ -165,7 +174,7 @@ func (s *Series) repeatNoisy(ctx context.Context, runs [][]*result.Result, behin
 		if len(cells) == 0 {
 			return report, nil
 		}
-		step := Step{cells[0], len(runs[cells[0]]) + 1}
+		step := Step{Cell: cells[0], Round: len(runs[cells[0]]) + 1}
 		if !s.pace.Fits(step, time.Since(s.start), s.Budget, s.Pairs) {
 			report.skipRepeats(cells)
 			return report, nil
@@ -184,18 +193,21 @@ func keptUp(r *result.Result) bool {
 	n, known := messagesGivenUp(r)
 	rates := &r.Rates
 	goodput := Objectives()[0]
-	return r.Verdict == result.Pass && n == 0 && known && rates.Offered != nil && rates.Applied != nil &&
-		goodput.WithinTolerance(*rates.Offered / *rates.Applied)
+	keptAll := known && n == 0
+	matchedLoad := rates.Offered != nil && rates.Applied != nil && goodput.WithinTolerance(*rates.Offered / *rates.Applied)
+	return r.Verdict == result.Pass && keptAll && matchedLoad
 }
 
 // earlyStopObjective returns the Job.Objective of a cell's run, or "" if the run must not end
 // early. No run ends early in a sweep with conditions, since a setting that falls behind under one
 // condition may still be the best.
 func (s *Series) earlyStopObjective(cell int) string {
-	if !s.StopEarly || s.runsInFull || s.leader == nil || *s.leader == cell || slices.ContainsFunc(s.Axes, IsCondition) {
-		return ""
+	mayEndEarly := s.StopEarly && !s.runsInFull && !slices.ContainsFunc(s.Axes, IsCondition)
+	anotherKeptUp := s.leader != nil && *s.leader != cell
+	if mayEndEarly && anotherKeptUp {
+		return "keep up with the load, as another setting does"
 	}
-	return "keep up with the load, as another setting does"
+	return ""
 }
 
 func (s *Series) runJob(ctx context.Context, job Job) (*result.Result, error) {

@@ -12,6 +12,10 @@
 // the luckiest, so it runs again in a final against a runner-up, with new seeds.
 //
 // Terms:
+//   - An objective is a metric that cells are compared by. Its tolerance is how much it varies from run to run. Ratios
+//     are counted in tolerances, on a log scale: with a tolerance of 3 %, a ratio of 1.06 is about 2, and 0.97 is -1.
+//   - A Row holds the results of the cell with the same index. A cell is eligible if it may be recommended.
+//   - A run is valid if it is Measured, even if it failed. It is noisy if other work on the machine affected it.
 //   - A cell's regret in an objective is the factor by which it is worse than the best cell under
 //     the same conditions, as in decision theory. The best has 1; twice its latency gives 2.
 //   - An option is one combination of settings, with its cell for each condition. Its penalty is
@@ -19,7 +23,9 @@
 //   - The Choice holds the two finalists and the result of their final. The Decision says whether
 //     that is enough for a recommendation.
 //   - A cell gave up if one of its runs lost or parked a valid message.
-//   - A key acted if the event that it governs happened in a run, such as a retry for a delay.
+//   - A key acted if the event that it governs happened in a run, such as a retry for a delay. Otherwise it is idle.
+//   - An adjusted key is not varied, but follows one that is, as workers.ack_batch is lowered to fit the prefetch.
+//   - A setting's headroom is its capacity as a multiple of the load.
 //
 // Invariants:
 //   - A cell that has no valid run, broke a guarantee or failed the profile's checks is never

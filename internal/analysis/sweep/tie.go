@@ -64,8 +64,9 @@ func (g grid) byResource(a, b *Row) (order int, why string) {
 	for _, res := range resourceKeys() {
 		x, errA := strconv.ParseFloat(g.axisValue(a, res.key), 64)
 		y, errB := strconv.ParseFloat(g.axisValue(b, res.key), 64)
-		isAutomatic := res.key == "workers.pool_size" && min(x, y) == 0 // one connection per handler
-		if errA != nil || errB != nil || x == y || isAutomatic {
+		areNumbers := errA == nil && errB == nil                        // false for a key that is not varied
+		isAutomatic := res.key == "workers.pool_size" && min(x, y) == 0 // 0 is no small pool, but a connection per handler
+		if !areNumbers || x == y || isAutomatic {
 			continue
 		}
 		return cmp.Compare(x, y), fmt.Sprintf("a lower %s means %s", res.key, res.saves)
@@ -73,7 +74,8 @@ func (g grid) byResource(a, b *Row) (order int, why string) {
 	return 0, ""
 }
 
-// byServicePrefetch compares what a user's service asked of the broker, since any key may set that.
+// byServicePrefetch compares the observed prefetch of a user's service, since no axis is known to be the one that
+// sets it. A prefetch of 0 is unknown or unlimited, and decides nothing.
 func byServicePrefetch(a, b *Row) (order int, why string) {
 	if a.servicePrefetch == 0 || b.servicePrefetch == 0 {
 		return 0, ""
@@ -106,7 +108,7 @@ func (l ObjectiveList) byMeasuredCost(a, b *Row) (order int, why string) {
 }
 
 func (g grid) byTiers(a, b *Row) (order int, why string) {
-	tiers := func(row *Row) int {
+	tiers := func(row *Row) int { // 2 for "[1s, 5s]"
 		return len(strings.FieldsFunc(g.axisValue(row, keyTiers), func(c rune) bool { return strings.ContainsRune("[], ", c) }))
 	}
 	return cmp.Compare(tiers(a), tiers(b)), "fewer retry tiers mean fewer queues"
@@ -130,7 +132,9 @@ func (g grid) pickRunnerUp(best option, others []option) option {
 		if !g.objectives.isTied(best, o) {
 			continue
 		}
-		if tie := g.cheaperCell(cheapest.rows[0], o.rows[0]); tie.Winner == o.rows[0] && tie.Because != "" {
+		tie := g.cheaperCell(cheapest.rows[0], o.rows[0])
+		isOnlyListedFirst := tie.Because == ""
+		if tie.Winner == o.rows[0] && !isOnlyListedFirst {
 			cheapest = o
 			runnerUp = o
 		}
@@ -159,7 +163,8 @@ func (f *Final) foundNoDifference() bool {
 	// could have been significant.
 	mayHideDifference := !f.equivalent && f.Pairs < stats.MinPairs(1)
 	tooFewPairs := f.Pairs < compare.MinMeanPairs || mayHideDifference
-	return f.Verdict == compare.Undecided && !f.Broken && len(f.Missed) == 0 && !tooFewPairs
+	bothPassed := !f.Broken && len(f.Missed) == 0
+	return f.Verdict == compare.Undecided && bothPassed && !tooFewPairs
 }
 
 // breakTie picks the winner of a tie, normally the cheaper finalist. If the finalists differ in prefetch or concurrency
@@ -182,10 +187,11 @@ func (r *Report) breakTie() *Tie {
 // BothLackHeadroom reports whether a final has no winner, and both finalists are known to have too
 // little capacity.
 func (r *Report) BothLackHeadroom() bool {
-	if r.Choice == nil || len(r.Choice.Capacities) != 2 || r.Choice.Final == nil || r.Choice.Final.Tie != nil {
+	if r.Choice == nil || r.Choice.Final == nil || r.Choice.Final.Tie != nil {
 		return false
 	}
-	return !slices.ContainsFunc(r.Choice.Capacities, func(c Capacity) bool { return c.PerSecond == nil || c.AtLeast || c.headroom() >= minHeadroom })
+	mayBeEnough := func(c Capacity) bool { return c.PerSecond == nil || c.AtLeast || c.headroom() >= minHeadroom }
+	return len(r.Choice.Capacities) == 2 && !slices.ContainsFunc(r.Choice.Capacities, mayBeEnough)
 }
 
 func (c *Choice) otherFinalist(cell int) int {
@@ -204,14 +210,15 @@ func (r *Report) findTie(c *compare.Comparison) *Tie {
 	}
 	for _, row := range c.Rows {
 		o := r.Objectives[r.Objectives.indexOf(row.Metric)]
-		// behind is how far the winner of the tie trails the other. The ratio is the runner-up's
-		// value divided by the best's, so it has the right sign if the best wins and higher
-		// is better, or if the runner-up wins and lower is better.
-		behind := o.inTolerances(row.Ratio.Mid)
-		if o.Metric().HigherIsBetter() != (tie.Winner == r.Choice.Best) {
-			behind = -behind
+		runnerUpLead := o.inTolerances(row.Ratio.Mid) // the ratio is the runner-up's value divided by the best's
+		if !o.Metric().HigherIsBetter() {
+			runnerUpLead = -runnerUpLead
 		}
-		if row.NoData != "" || behind > maxTieTolerances {
+		loserLead := runnerUpLead
+		if tie.Winner != r.Choice.Best {
+			loserLead = -runnerUpLead
+		}
+		if row.NoData != "" || loserLead > maxTieTolerances {
 			return nil
 		}
 	}

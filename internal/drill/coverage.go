@@ -35,8 +35,12 @@ type Coverage struct {
 }
 
 func coverageColumns() []string {
-	all := []string{"direct", "outbox", "db-first", "publish-first", "transaction", "statement", "batch", "in process", "processes", "ttl-tiers", "message-ttl",
-		"delayed-retry", "requeue", "sleep", anyOrder, "ignore-stale", "wait-for-gap", "sharded"}
+	publishModes := []string{"direct", "outbox", "db-first", "publish-first"}
+	inboxStrategies := []string{"transaction", "statement", "batch"}
+	workers := []string{"in process", "processes"}
+	retryStrategies := []string{"ttl-tiers", "message-ttl", "delayed-retry", "requeue", "sleep"}
+	orderPolicies := []string{anyOrder, "ignore-stale", "wait-for-gap", "sharded"}
+	all := slices.Concat(publishModes, inboxStrategies, workers, retryStrategies, orderPolicies)
 	for _, o := range coverageOptions() {
 		all = append(all, o.name)
 	}

@@ -4,6 +4,7 @@
 // connects to no server.
 //
 // Terms:
+//   - A suite is the drills of one user's service. A built-in drill tests the built-in workers instead.
 //   - A trial is one run of a drill of a user's service. Package trial judges it.
 //   - steady-load is the first drill of a service, and has no fault. "steady" in a name refers to it.
 //   - An unnamed drill was not selected by the user. It runs because others learn from it, and is not reported.
@@ -11,6 +12,8 @@
 //   - A pairing connects an observer of one run to the reference runs of its suite. Through it, a
 //     reference run stores what it saw, and a drill reads that or asks for another run.
 //   - A tally is all that one run has written to the database; see writes.Tally.
+//   - A Job is a run to make. A background job is work that the service stores in a table and finishes later.
+//   - service.done is the profile key that tells which messages were handled. A profile without it is "unchecked".
 //   - A run's stimuli are the situations that it provoked, such as a duplicate delivery.
 package drill
 
@@ -73,14 +76,14 @@ type Result struct {
 	StartedAt     time.Time        `json:"-"` // start of the run
 	Problems      []result.Problem `json:"-"` // why a service failed the drill
 	Diff          []string         `json:"-"` // rows that differ from a reference run; their values stay out of files
-	NotMeasured   []string         `json:"-"` // see result.Result.NotMeasured
+	NotMeasured   []string         `json:"-"` // the values of the run's result that were not measured
 	Stimuli       result.Stimuli   `json:"-"`
 	ChannelErrors *int64           `json:"-"` // see result.UserService
 	// RepeatedAlone means that the first attempt ran beside other drills and did not pass, so the
 	// drill was run again alone.
 	RepeatedAlone bool `json:"-"`
 
-	counted              []string // see result.Result.CountedText and FollowUpsText
+	counted              []string // the effects outside PostgreSQL and the events that the run counted, as text
 	faultMissed          bool     // the fault did not hit
 	messageProblem       string   // what is wrong with the messages of steady-load, or ""
 	stopReason           string   // of a drill that was not run: why the series stopped before it, or ""
@@ -120,7 +123,7 @@ func notRun(name, reason string, exitCode int) Result {
 }
 
 // NewResult builds the Result of a drill from that of its run, or from the error that prevented
-// a result.
+// a result. With neither, the caller sets the status.
 func NewResult(name string, res *result.Result, err error, seconds float64) Result {
 	o := Result{
 		Name: name, Seconds: seconds, Attempts: 1,
@@ -216,7 +219,8 @@ func (o *Result) fillFromResult(res *result.Result) {
 	o.excuseIfTooWeak(res)
 }
 
-// excuseIfTooWeak makes a built-in drill inconclusive if it failed only because too little happened.
+// excuseIfTooWeak makes a built-in drill inconclusive if it failed only because too little happened, as when its
+// thresholds demand 100 retries and a lowered rate caused 40. Reasons[0] is then such a threshold.
 func (o *Result) excuseIfTooWeak(res *result.Result) {
 	if tooWeak(o.Name, res) {
 		o.Status = Inconclusive
@@ -229,15 +233,17 @@ func (o *Result) excuseIfTooWeak(res *result.Result) {
 // tooWeak reports whether res is the run of a built-in drill that failed only because too little happened.
 func tooWeak(name string, res *result.Result) bool {
 	source, err := profiles.Drill(name)
-	if err != nil || res.Verdict != result.Fail {
+	isBuiltInName := err == nil
+	if !isBuiltInName || res.Verdict != result.Fail {
 		return false
 	}
 	ran := profile.Recorded(res.Profile)
 	if ran.Service.Configured() { // some drills of a service have the names of built-in ones
 		return false
 	}
-	own, err := profiles.Parse(source, []profile.Set{{Path: "broker", Value: ran.Broker}})
-	return err == nil && trial.TooWeak(res, own)
+	// The run's profile may have thresholds of the user too. Only those of the original say how much must happen.
+	original, err := profiles.Parse(source, []profile.Set{{Path: "broker", Value: ran.Broker}})
+	return err == nil && trial.TooWeak(res, original)
 }
 
 // noteParked adds a note on why valid messages were parked, if a setting explains it.
@@ -248,10 +254,12 @@ func (o *Result) noteParked(res *result.Result) {
 }
 
 func missedThresholdText(t result.ThresholdOutcome) string {
+	isWord := t.Word != ""           // the outcome of a retry storm is a word, not a number
+	isLowerBound := t.AtLeast != nil // the recovery outlasted the load
 	switch {
 	case t.Undecided:
 		return t.UndecidedText()
-	case t.Word != "" || t.AtLeast != nil:
+	case isWord || isLowerBound:
 		return t.Expression + ": observed " + t.Text()
 	case t.Observed == nil:
 		return t.Expression + ": " + result.NotMeasured

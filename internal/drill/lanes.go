@@ -16,17 +16,30 @@ import (
 // mayBeCausedByOtherLane.
 
 // task is a drill of a series. Series.mu guards it.
+//
+// A task runs once or twice. If its first run, beside other drills, must be repeated, attemptJob sets awaitsRepeat and
+// alone, and the task is ready again. The second run clears awaitsRepeat, and then the task is done.
 type task struct {
 	name    string
 	after   []*task // the tasks whose final results it is derived from
 	alone   bool    // no other drill may run beside it
 	unnamed bool    // its result is not reported
-	run     func()  // sets result, unless the drill is not reached
+	run     func()  // runs the drill through attemptJob; may leave result nil if the series has stopped
 
 	lane         Runner // nil unless it is running
 	done         bool
 	awaitsRepeat bool // the result is from a run beside other drills, and is not final
 	result       *Result
+}
+
+// isReady reports whether the task has yet to run, and all tasks that it depends on are done.
+func (t *task) isReady() bool {
+	isRunning := t.lane != nil
+	if t.done || isRunning {
+		return false
+	}
+	isUnfinished := func(earlier *task) bool { return !earlier.done }
+	return !slices.ContainsFunc(t.after, isUnfinished)
 }
 
 // runTasks gives each ready task a free lane, until all tasks are done. A task runs with s.mu held, and releases it
@@ -48,7 +61,7 @@ func (s *Series) runTasks(ctx context.Context, tasks []*task) {
 			s.changed.Wait()
 			continue
 		}
-		if t.alone {
+		if t.alone { // all lanes are idle, and they stay so because the task runs on this goroutine
 			t.lane = s.Runner
 			s.runTask(ctx, t)
 			continue
@@ -71,9 +84,7 @@ func (s *Series) runTasks(ctx context.Context, tasks []*task) {
 // later drills of a suite take longer. The tasks that must run alone come after those, in their
 // order, and only when idle.
 func nextTask(tasks []*task, idle bool) *task {
-	ready := slices.DeleteFunc(slices.Clone(tasks), func(t *task) bool {
-		return t.done || t.lane != nil || slices.ContainsFunc(t.after, func(earlier *task) bool { return !earlier.done })
-	})
+	ready := slices.DeleteFunc(slices.Clone(tasks), func(t *task) bool { return !t.isReady() })
 	isAwaited := func(t *task) bool {
 		return slices.ContainsFunc(tasks, func(later *task) bool { return slices.Contains(later.after, t) })
 	}
@@ -90,14 +101,15 @@ func nextTask(tasks []*task, idle bool) *task {
 	}
 }
 
-// runTask runs a task once, and frees its lane.
+// runTask makes the first run of a task or, unless the series is interrupted, its repeat.
 func (s *Series) runTask(ctx context.Context, t *task) {
-	if !t.awaitsRepeat {
+	if isFirstRun := !t.awaitsRepeat; isFirstRun {
 		s.started++
-	}
-	if !t.awaitsRepeat || ctx.Err() == nil {
+		t.run()
+	} else if ctx.Err() == nil {
 		t.run()
 	}
+	// t.run may have set or cleared awaitsRepeat. After an interrupt, a repeat that is still due never comes.
 	if t.awaitsRepeat && ctx.Err() != nil {
 		t.awaitsRepeat = false
 		t.result.withdrawVerdict()
@@ -160,13 +172,18 @@ const passedOnlyAlone = "it broke a guarantee beside other drills, but not alone
 // RepeatedAlone is the reason that Result.Earlier gives for an attempt beside other drills.
 const RepeatedAlone = "it ran beside other drills, so it was repeated alone"
 
-// mayBeCausedByOtherLane reports whether another lane could have caused a result. The built-in
-// workers share only the CPUs with other lanes, which excuses neither a broken guarantee nor a
-// wrong count.
+// mayBeCausedByOtherLane reports whether another lane could be the reason why a drill did not pass.
 func mayBeCausedByOtherLane(job Job, o *Result) bool {
-	isBrokenOrMiscounted := o.ExitCode == result.ExitBroken || o.ExitCode == result.ExitInternal
-	isOwnDefect := job.Trial == nil && o.Status == Fail && isBrokenOrMiscounted
-	return o.Status != Pass && o.Attempts > 0 && !isOwnDefect
+	wasRun := o.Attempts > 0
+	if o.Status == Pass || !wasRun {
+		return false
+	}
+	if job.isBuiltIn() && o.Status == Fail {
+		// The built-in workers share only the CPUs with other lanes. That excuses neither a broken guarantee nor an
+		// internal error, such as a wrong count.
+		return o.ExitCode != result.ExitBroken && o.ExitCode != result.ExitInternal
+	}
+	return true
 }
 
 // runOn makes one run on a lane. The caller holds s.mu, which is released for the length of the

@@ -34,6 +34,7 @@ func Random(seed uint64, broker string) profile.Source {
 	if broker == profile.BrokerSQS {
 		s.adaptToSQS()
 	}
+	profileSeed := seed | 1 // never 0, with which the run would take a seed from the clock
 	text := &strings.Builder{}
 	fmt.Fprintf(text, `name: random
 description: Drawn by %s.
@@ -59,7 +60,7 @@ topology: {strategy: %s, shards: %d, return_by: %s, tiers: %s, time_scale: %v, j
 drain: {timeout: %s}
 redrive: {rate: %d, stop_share: 0}
 faults:
-`, command, seed|1, broker,
+`, command, profileSeed, broker,
 		s.rate, randomLoadSeconds, s.arrivals, s.versions, s.bad,
 		s.publishMode, s.killShare, s.replay, s.replayAfter,
 		s.inboxStrategy, s.eventsKillShare,
@@ -77,7 +78,9 @@ faults:
 	if s.callsWithoutKey() { // expect.duplicate_effects alone would also allow duplicates in the database
 		text.WriteString("thresholds: [messages.duplicate_effects==0]\n")
 	}
-	if broker == profile.BrokerKafka && !s.retriesByCopy() && s.order != profile.OrderSharded {
+	// A Kafka share group can neither let a retry wait in a topic nor keep the order of a shard.
+	allowsShareGroup := !s.retriesByCopy() && s.order != profile.OrderSharded
+	if broker == profile.BrokerKafka && allowsShareGroup {
 		fmt.Fprintf(text, "kafka: {group: %s}\n", pickOne(d, profile.GroupConsumer, profile.GroupShare))
 	}
 	return profile.Source{Name: fmt.Sprintf("random drill, seed %d", seed), Data: []byte(text.String())}
@@ -115,8 +118,10 @@ type randomSettings struct {
 // seed.
 type draws struct{ *rand.Rand }
 
+// pickOne draws one of the choices. A choice that is listed twice is twice as likely.
 func pickOne[T any](d *draws, choices ...T) T { return choices[d.IntN(len(choices))] }
 
+// drawSetting draws the independent settings first. Each later step overrides those that conflict with its own.
 func (d *draws) drawSetting() randomSettings {
 	s := randomSettings{
 		rate: 200 + d.IntN(200), arrivals: pickOne(d, "constant", "poisson"),
@@ -127,6 +132,7 @@ func (d *draws) drawSetting() randomSettings {
 		breaker: pickOne(d, true, false), jitter: pickOne(d, true, false), replayAfter: pickOne(d, "500ms", "2s"), effect: "kind: none",
 		deliveryLimit: -1, deliveryLimitTo: "parking", deadLetters: "at-least-once", drain: fullDrain, tiers: "[5s, 30s, 5m]", timeScale: 0.01, heartbeat: "2s",
 	}
+	// Only direct mode supports replays, and only the others have two steps between which the producer can crash.
 	if s.publishMode == "direct" {
 		s.replay = pickOne(d, 0, 0.3)
 	} else {
@@ -134,7 +140,8 @@ func (d *draws) drawSetting() randomSettings {
 	}
 	d.drawRetries(&s)
 	d.drawOrdering(&s)
-	if s.order != profile.OrderWaitForGap && s.order != profile.OrderSharded {
+	needsEveryEventInOrder := s.order == profile.OrderWaitForGap || s.order == profile.OrderSharded
+	if !needsEveryEventInOrder {
 		d.drawLossySettings(&s)
 		d.drawParking(&s)
 		s.effect = d.drawEffect()
@@ -143,7 +150,7 @@ func (d *draws) drawSetting() randomSettings {
 		s.drain = shortDrain.String()
 		s.timeScale = 0.1
 	}
-	if s.refused > 0 {
+	if s.refused > 0 { // only refusals give the workers events to relay, and so a relay that can crash
 		s.eventsKillShare = pickOne(d, 0, 0.02)
 	}
 	if s.inboxStrategy == "batch" { // each handler waits for its batch, so few handlers would keep the batches small
@@ -202,12 +209,13 @@ func (d *draws) drawOrdering(s *randomSettings) {
 	s.versions = 1
 	s.order = profile.OrderNone
 	s.workShards = defaultWorkShards
-	if s.inboxStrategy == "statement" || d.IntN(3) == 0 {
+	inboxTracksVersions := s.inboxStrategy != "statement"
+	if !inboxTracksVersions || d.IntN(3) == 0 {
 		return
 	}
 	s.versions = 5
 	s.order = pickOne(d, profile.OrderNone, profile.OrderIgnoreStale, profile.OrderWaitForGap, profile.OrderSharded)
-	canWaitForGap := s.retriesByCopy() && s.publishMode == "direct"
+	canWaitForGap := s.retriesByCopy() && s.publishMode == "direct" // an early event waits in the retry tiers
 	switch {
 	case s.order == profile.OrderWaitForGap && !canWaitForGap:
 		s.order = profile.OrderIgnoreStale
@@ -217,6 +225,7 @@ func (d *draws) drawOrdering(s *randomSettings) {
 		s.attempts = manyAttempts
 		s.overBudget = profile.OverDefer
 	case s.order == profile.OrderSharded:
+		// Nothing may reorder a shard: it needs a worker with one handler, direct publishes, and retries in place.
 		s.workShards = 4
 		s.workers = 5
 		s.concurrency = 1
@@ -235,13 +244,13 @@ func (d *draws) drawOrdering(s *randomSettings) {
 }
 
 // drawLossySettings draws settings that inevitably lose messages when a worker dies: an early ack,
-// or a dead-letter cycle.
+// or a dead-letter cycle (see hasDeadLetterCycle).
 func (d *draws) drawLossySettings(s *randomSettings) {
 	if !s.retriesByCopy() {
 		return
 	}
 	s.ack = pickOne(d, profile.AckAfterCommit, profile.AckBeforeCommit, profile.AckOnDelivery, profile.AckAuto)
-	if s.ack == profile.AckBeforeCommit {
+	if s.ack == profile.AckBeforeCommit { // the other inbox strategies send the effect and COMMIT together
 		s.inboxStrategy = "transaction"
 	}
 	if s.ack == profile.AckAfterCommit && s.retryStrategy == profile.StrategyTTLTiers && d.IntN(2) == 0 {
@@ -251,6 +260,10 @@ func (d *draws) drawLossySettings(s *randomSettings) {
 		s.deadLetters = "at-most-once" // otherwise the broker holds cycling messages forever, where they cannot be read
 	}
 }
+
+// hasDeadLetterCycle reports whether a message that exceeds the delivery limit is dead-lettered to a retry tier, and
+// from there back to the work queue. RabbitMQ loses messages in such a cycle.
+func (s *randomSettings) hasDeadLetterCycle() bool { return s.deliveryLimitTo == "retry" }
 
 // drawParking draws further causes of parking, and whether to redrive.
 func (d *draws) drawParking(s *randomSettings) {
@@ -273,13 +286,13 @@ func (d *draws) drawEffect() string {
 // expectSection returns the profile's expect section, which allows the losses and duplicates that the
 // settings cause. The run and the independent auditor must still agree on their number.
 func (s *randomSettings) expectSection() string {
-	offered := s.rate * (randomLoadSeconds + 1)
+	offered := s.rate * (randomLoadSeconds + 1) // including the warm-up
 	// Not all messages are confirmed: a fault can make some unroutable, and the broker returns those.
 	declared := []string{"busy_machine: true", "confirmed_shortage: any", "shed: any"}
-	if s.ack != profile.AckAfterCommit || s.deliveryLimitTo == "retry" {
+	if s.ack != profile.AckAfterCommit || s.hasDeadLetterCycle() {
 		declared = append(declared, fmt.Sprintf("lost: %d", offered))
 	}
-	if s.drain != fullDrain || s.deliveryLimitTo == "retry" {
+	if s.drain != fullDrain || s.hasDeadLetterCycle() {
 		declared = append(declared, "queued: any")
 	}
 	if s.callsWithoutKey() { // each delivery may repeat the effect
@@ -324,15 +337,27 @@ func (s *Series) passedBefore(job Job) (Result, bool) {
 		return Result{}, false
 	}
 	res, err := stored.Read(filepath.Join(s.Dir, job.Name))
-	if err != nil || res.Verdict != result.Pass || res.Run.ExitCode != result.ExitPass || *s.Resume != (Build{res.Run.Version, res.Run.Revision}) {
+	if err != nil {
 		return Result{}, false
 	}
-	var earlierProfile bytes.Buffer
-	currentProfile, err := json.Marshal(job.Profile)
-	if err != nil || json.Compact(&earlierProfile, res.Profile) != nil || !bytes.Equal(earlierProfile.Bytes(), currentProfile) {
+	passed := res.Verdict == result.Pass && res.Run.ExitCode == result.ExitPass
+	isSameBuild := *s.Resume == Build{res.Run.Version, res.Run.Revision}
+	isReusable := passed && isSameBuild && ranWithProfile(res, job.Profile)
+	if !isReusable {
 		return Result{}, false
 	}
 	o := resultOfRun(job.Name, res)
 	o.Notes = append(o.Notes, "not repeated: it already passed with the same build and settings")
 	return o, true
+}
+
+// ranWithProfile reports whether p is the profile that a result has recorded.
+func ranWithProfile(res *result.Result, p *profile.Profile) bool {
+	current, err := json.Marshal(p)
+	if err != nil {
+		return false
+	}
+	var recorded bytes.Buffer
+	err = json.Compact(&recorded, res.Profile)
+	return err == nil && bytes.Equal(recorded.Bytes(), current)
 }

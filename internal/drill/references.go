@@ -24,21 +24,24 @@ const DirReferences = "twins"
 
 // referenceRuns keeps the reference runs of a suite.
 type referenceRuns struct {
-	writes.References
-	effects  *effects.Reference
-	names    map[string]int    // how many directories have each name
-	madeLong bool              // a run of longestLoad has been requested
-	making   []*writes.Request // the reference runs that are in progress
-	shared   []*writes.Tally   // the entries of Runs that were made while other lanes could be busy
-	slowRate float64           // messages per second in steady-load, if later drills are slowed down to that; else 0
+	writes.References // Runs has their tallies, oldest first, and Steady that of steady-load
+
+	effects  *effects.Reference // their effects outside PostgreSQL
+	names    map[string]int     // how many directories have each name
+	madeLong bool               // one run has been lengthened to serve the later drills too
+	making   []*writes.Request  // the reference runs that are in progress
+	shared   []*writes.Tally    // the entries of Runs that were made while other lanes could be busy
+	slowRate float64            // messages per second of a service that fell far behind in steady-load; otherwise 0
 }
 
-// longestLoad is the load of the longest drill that does not end with its faults.
+// longestLoad is the load duration of the longest drill, apart from those whose load stops once the faults are healed.
 const longestLoad = 10 * time.Second
 
-// measureRate sets slowRate from the commits of steady-load. The audit of steady-load may need a reference run before
-// there is a result for loadSizer.sustainedRate, so this applies the same rule to the commits: if the service needs 12
-// s for a load of 4 s, the median message waits 4 s, as long as the load lasted.
+// measureRate sets slowRate if the service is so slow that later drills will get a lower rate, and so fewer messages.
+//
+// loadSizer.sustainedRate lowers the rate if the median message waited for longer than the load lasted. But it needs
+// the result of steady-load, whose audit may ask for a reference run first. So this applies that rule to the commits.
+// Hence the factor 3: if a load of 4 s takes 12 s, the median message is due at 2 s and done at 6 s, and waits 4 s.
 func (r *referenceRuns) measureRate(steady *writes.Tally) {
 	r.slowRate = 0
 	if took := steady.Duration(); took > 3*steadyDuration {
@@ -48,29 +51,31 @@ func (r *referenceRuns) measureRate(steady *writes.Tally) {
 
 // longestDrill returns how many messages a drill is expected to have at most, if the profile has that rate.
 func (r *referenceRuns) longestDrill(rate float64) int64 {
-	return int64(longestLoad.Seconds() * cmp.Or(r.slowRate, max(rate, usualRate)))
+	drillRate := cmp.Or(r.slowRate, max(rate, usualRate)) // the drills of a fast service are sped up to usualRate
+	return int64(longestLoad.Seconds() * drillRate)
 }
 
-// pairingFor returns the pairing for a drill's database writes, or nil if the drill does not need its rows. Even rows
-// that are not compared are of use: they show which calls and mails still wait for a background job of the service.
+// pairingFor returns the pairing for a drill's database writes, or nil if the drill does not need its rows.
 // longerFollows means that a later drill may have more messages than steady-load.
 func (s *Series) pairingFor(ctx context.Context, t *task, suite *Suite, d *ServiceDrill, p *profile.Profile, longerFollows bool) *commits.Pairing {
-	mayHaveJob := p.ComparesEffects() && p.ReadsCommits() && !p.SendsRequests()
-	needsRows := p.ComparesWrites() || mayHaveJob
+	// Even if a consumer's rows are not compared, they show which calls and mails still wait for a background job.
+	rowsExplainEffects := p.ComparesEffects() && p.ReadsCommits() && !p.SendsRequests()
+	needsRows := p.ComparesWrites() || rowsExplainEffects
 	if !needsRows || d.Name == trial.Reordering { // reordered events may rightly write other rows
 		return nil
 	}
 	runs := &suite.references
 	runs.trimToMemoryLimit()
 	steady := suite.results[trial.SteadyLoad]
+	refusesWithoutFault := steady != nil && result.OrZero(steady.Messages.WithoutEffect) > 0
 	pairing := &commits.Pairing{
 		Lock:    &s.mu,
 		Make:    s.referenceMaker(ctx, t, runs, p, longerFollows),
-		Refuses: steady != nil && result.OrZero(steady.Messages.WithoutEffect) > 0,
+		Refuses: refusesWithoutFault,
 	}
 	if runs.Steady != nil {
-		pairing.JobEndings = runs.Steady.JobEndings()
-		pairing.UnnamedTypes = runs.Steady.UnnamedTypes
+		pairing.JobEndings = runs.Steady.JobEndings()   // how background jobs mark a row as finished
+		pairing.UnnamedTypes = runs.Steady.UnnamedTypes // the types of message that no row names
 	}
 	if p.ComparesWrites() && !d.unnamed { // an unnamed drill is not reported, so it needs no comparison
 		pairing.References = &runs.References
@@ -87,7 +92,7 @@ func (s *Series) pairingFor(ctx context.Context, t *task, suite *Suite, d *Servi
 // lane is already making a suitable run, the callback waits and returns nil, and the audit judges again.
 func (s *Series) referenceMaker(ctx context.Context, t *task, runs *referenceRuns, p *profile.Profile, longerFollows bool) func(*writes.Request) (*writes.Tally, error) {
 	return func(r *writes.Request) (*writes.Tally, error) {
-		defer walltime.Suspend(ctx, walltime.Audit)()
+		defer walltime.Suspend(ctx, walltime.Audit)() // this time does not count as the audit's
 		if runs.isMaking(r) {
 			s.changed.Wait()
 			return nil, nil //nolint:nilnil // see commits.Pairing
@@ -118,7 +123,8 @@ func (s *Series) makeReference(ctx context.Context, t *task, runs *referenceRuns
 	return tally, err
 }
 
-// isMaking reports whether a lane is making a run that would serve a request.
+// isMaking reports whether a lane is making a run that would serve a request. Order lists the messages of a run. If
+// the request accepts a longer run, those messages only need to come first.
 func (r *referenceRuns) isMaking(want *writes.Request) bool {
 	return slices.ContainsFunc(r.making, func(other *writes.Request) bool {
 		order := other.Order
@@ -181,7 +187,8 @@ func (r *referenceRuns) newDirName(request *writes.Request) string {
 
 var errTooSlow = errors.New("the service is too slow with one message at a time")
 
-// loadDurationFor returns the duration of a constant load with n messages, with a quarter of an interval to spare.
+// loadDurationFor returns the duration of a constant load with n messages. It adds a quarter of the interval between
+// two messages, so that rounding does not change their number.
 func loadDurationFor(n int, rate float64) time.Duration {
 	return time.Duration((float64(n) + 0.25) / rate * float64(time.Second)).Round(time.Microsecond)
 }
@@ -215,9 +222,9 @@ func (s *Series) runReference(ctx context.Context, lane Runner, runs *referenceR
 	switch {
 	case r.Serial && pairing.Serial.GaveUp:
 		return nil, errTooSlow
-	case tally == nil:
+	case tally == nil: // the run calls Record only with a complete tally
 		return nil, errors.New(cmp.Or(o.Line(), "not all of its messages and commits were seen"))
-	case o.constraintViolations != "":
+	case o.violatedConstraints():
 		return nil, errors.New(o.constraintViolations)
 	case len(tally.Order) != n:
 		return nil, fmt.Errorf("it has %d messages instead of %d; it needs a constant load.rate", len(tally.Order), n)

@@ -17,9 +17,11 @@ import (
 )
 
 // This file checks the message template of a service. The sample is the real message from which the template was
-// drafted. A template works if each of its messages takes effect, and has its id or key in a row ("names" the row).
-// The check sends the sample unchanged, derives candidate templates from the rows that it writes, and tries each in a
-// short run. It runs before steady-load, and again if the messages of steady-load did not work.
+// drafted. A template works if each of its messages takes effect, and a row has the message's id or key.
+//
+// The check sends the sample unchanged. A probe (sample.Probe) finds the sample's fields in the rows that the service
+// then writes, and proposes candidate templates. Each candidate is tried in a short run. checkTemplate does this before
+// steady-load, and explainFailure after it, if its messages did not work.
 
 const (
 	// candidateOrders is enough to show that a field must differ between messages.
@@ -43,8 +45,8 @@ type sampleSearch struct {
 
 // sampleRun is a short run with the sample or with a template.
 type sampleRun struct {
-	Result
-	result    *result.Result // nil if the run failed
+	Result                   // the run, reported as a drill
+	result    *result.Result // its measurements; nil if an error prevented them
 	tally     *writes.Tally  // nil unless all commits were read
 	templates []string       // paths
 }
@@ -69,7 +71,8 @@ func (s *Series) newSampleSearch(t *task, suite *Suite, steady *Trial) (*sampleS
 //   - A candidate template works, or the messages violate a constraint because each needs an existing row.
 func (s *sampleSearch) checkTemplate(ctx context.Context) *Result {
 	p := *s.steady.Profile
-	if !p.Unchecked() || !p.Service.UsesDatabase() || p.ServiceAlreadyRunning() {
+	reliesOnCommits := p.Unchecked() && p.ReadsCommits()
+	if !reliesOnCommits {
 		return nil
 	}
 	p.Drain.Timeout = min(p.Drain.Timeout, candidateDrain)
@@ -81,23 +84,29 @@ func (s *sampleSearch) checkTemplate(ctx context.Context) *Result {
 	if !sample.NewProbe(s.kept, &unchanged.tally.Run, nil).DoubtsTemplate() || ctx.Err() != nil {
 		return nil
 	}
+	return s.tryOwnTemplate(ctx, &p)
+}
+
+// tryOwnTemplate makes a short run with the user's template, and tests the last two conditions of checkTemplate.
+func (s *sampleSearch) tryOwnTemplate(ctx context.Context, p *profile.Profile) *Result {
 	s.series.Logf("drill %s: trying the template", s.steady.Drill.Name)
-	own := s.runBodies(ctx, "template", &p, s.kept.Templates(), candidateOrders+1) // onlyFirstWorked needs more than candidateOrders
-	short := &Trial{Drill: s.steady.Drill, Profile: &p, Result: own.result}
+	own := s.runBodies(ctx, "template", p, s.kept.Templates(), candidateOrders+1) // onlyFirstWorked needs more than candidateOrders
 	if own.tally == nil {
 		return nil
 	}
-	probe := sample.NewProbe(s.kept, &unchanged.tally.Run, own.result.Commits().Tables)
-	if !short.provesMessagesUseless() && !s.collides(probe, &own) {
+	short := &Trial{Drill: s.steady.Drill, Profile: p, Result: own.result}
+	probe := sample.NewProbe(s.kept, &s.unchanged.tally.Run, own.result.Commits().Tables)
+	templateFailed := short.provesMessagesUseless() || s.collides(probe, &own)
+	if !templateFailed {
 		return nil
 	}
 	finding, found := s.tryCandidates(ctx, probe)
-	if !found && probe.NeedsSeed() && own.constraintViolations != "" && ctx.Err() == nil {
-		finding = probe.Unproven()
-		found = true
-	}
 	if !found {
-		return nil
+		needsExistingRows := probe.NeedsSeed() && own.violatedConstraints()
+		if !needsExistingRows || ctx.Err() != nil {
+			return nil
+		}
+		finding = probe.Unproven() // advice without a working template
 	}
 	o := notRun(s.steady.Drill.Name, "", result.ExitInvalid)
 	o.setCause(finding, slices.Concat([]string{probe.Stored()}, own.result.LoggedErrors()))
@@ -110,18 +119,27 @@ func (s *sampleSearch) collides(probe *sample.Probe, run *sampleRun) bool {
 	return probe.CollidesIn(&run.tally.Run, s.steady.Profile.Service.Writes.Effects, run.result.LogsManyErrors())
 }
 
-// explainSteady records the cause if the messages of steady-load took no effect or named no row,
-// which stops the series. It reports whether the sample may show a template that works.
-func explainSteady(o *Result, steady *Trial) (mayBeTemplate bool) {
+// noteMessageProblem records the cause if steady-load is inconclusive and its messages were useless. That stops the
+// series.
+func (o *Result) noteMessageProblem(steady *Trial) {
 	cause, isUseless := steady.uselessMessages()
 	if isUseless && o.Status == Inconclusive && !steady.wroteListedEffect() {
 		o.messageProblem = cause.What
 	}
-	if !steady.hasDelivered() {
+}
+
+func (o *Result) hasMessageProblem() bool { return o.messageProblem != "" }
+
+func (o *Result) violatedConstraints() bool { return o.constraintViolations != "" }
+
+// suspectsTemplate reports whether the messages of a run did not work, and the sample may show a template that does.
+func (t *Trial) suspectsTemplate() bool {
+	if !t.hasDelivered() {
 		return false
 	}
-	messagesFailed := isUseless || steady.onlyFirstWorked()
-	return messagesFailed && steady.mayProbe()
+	_, isUseless := t.uselessMessages()
+	messagesFailed := isUseless || t.onlyFirstWorked()
+	return messagesFailed && t.mayProbe()
 }
 
 // uselessMessages returns the finding that the delivered messages took no effect, named no row or violated a constraint.
@@ -129,7 +147,7 @@ func (t *Trial) uselessMessages() (cause result.Finding, found bool) {
 	if !t.hasDelivered() {
 		return cause, false
 	}
-	if cause, found = t.Result.FirstMessages(); found {
+	if cause, found = t.Result.FirstMessages(); found { // found only if no message was seen to take effect
 		return cause, true
 	}
 	return t.Result.Finding(result.CodeConstraintViolations)
@@ -149,7 +167,10 @@ func (t *Trial) provesMessagesUseless() bool {
 // hasDelivered reports whether nothing kept the messages of a run from the service.
 func (t *Trial) hasDelivered() bool {
 	res := t.Result
-	return res != nil && !res.Interrupted() && !t.Profile.SendsRequests() && res.Messages.Returned == 0 && !res.HasFinding(result.CodeBrokerRefused)
+	if res == nil || res.Interrupted() || t.Profile.SendsRequests() {
+		return false
+	}
+	return res.Messages.Returned == 0 && !res.HasFinding(result.CodeBrokerRefused)
 }
 
 // wroteListedEffect reports whether a service without service.done wrote to a table of service.writes.effects.
@@ -160,7 +181,8 @@ func (t *Trial) wroteListedEffect() bool {
 	return c != nil && t.Profile.Unchecked() && slices.ContainsFunc(c.Tables, rules.HasEffectIn)
 }
 
-// onlyFirstWorked reports whether the service may have taken all later messages for duplicates.
+// onlyFirstWorked reports whether the service may have taken all later messages for duplicates: of more than
+// candidateOrders orders, it applied no more messages than one order has, which is one of each type.
 func (t *Trial) onlyFirstWorked() bool {
 	m := &t.Result.Messages
 	types := int64(len(t.Profile.Message.Types()))
@@ -189,7 +211,8 @@ func (s *sampleSearch) explainFailure(ctx context.Context, steady *Result) {
 		return
 	}
 	if !unchanged.hasRows() {
-		if steady.messageProblem != "" && s.steady.Result.Commits().Count == 0 {
+		// If steady-load has written nothing either, the template is not to blame.
+		if steady.hasMessageProblem() && s.steady.Result.Commits().Count == 0 {
 			steady.setCause(s.withoutEffect(unchanged), unchanged.result.LoggedErrors())
 		}
 		return
@@ -198,7 +221,10 @@ func (s *sampleSearch) explainFailure(ctx context.Context, steady *Result) {
 	notes := slices.Concat([]string{probe.Stored()}, s.steady.Result.LoggedErrors())
 	if finding, found := s.tryCandidates(ctx, probe); found {
 		steady.setCause(finding, notes)
-	} else if steady.messageProblem != "" && steady.constraintViolations == "" && ctx.Err() == nil {
+		return
+	}
+	// No candidate works. The probe's advice still improves on "no effect", but not on a violated constraint.
+	if steady.hasMessageProblem() && !steady.violatedConstraints() && ctx.Err() == nil {
 		steady.setCause(probe.Unproven(), notes)
 	}
 }
@@ -206,7 +232,7 @@ func (s *sampleSearch) explainFailure(ctx context.Context, steady *Result) {
 // sendSample runs a profile with the unchanged sample as its only order.
 func (s *sampleSearch) sendSample(ctx context.Context, p profile.Profile) sampleRun {
 	s.series.Logf("drill %s: sending %s unchanged", s.steady.Drill.Name, s.kept.Files())
-	p.Message.ID = "message_id" // the body has the sample's own id
+	p.Message.ID = "message_id" // the body has the sample's own id, so the run's id goes into this property
 	p.Service.Done = profile.Done{}
 	return s.runBodies(ctx, "sample", &p, s.kept.Unchanged(), 1)
 }
@@ -224,7 +250,7 @@ func (s *sampleSearch) withoutEffect(run *sampleRun) result.Finding {
 	}
 }
 
-// tryCandidates returns the finding of the first template with which every message names a row, in the tables of the sample.
+// tryCandidates returns a finding that recommends the first candidate template that works.
 func (s *sampleSearch) tryCandidates(ctx context.Context, probe *sample.Probe) (_ result.Finding, found bool) {
 	for i, c := range probe.Candidates() {
 		if ctx.Err() != nil {
@@ -233,16 +259,23 @@ func (s *sampleSearch) tryCandidates(ctx context.Context, probe *sample.Probe) (
 		s.series.Logf("drill %s: trying template %d", s.steady.Drill.Name, i+1)
 		p := *s.steady.Profile
 		p.Drain.Timeout = min(p.Drain.Timeout, candidateDrain)
-		if !c.KeepsID(p.Message.ID) {
+		if !c.KeepsID(p.Message.ID) { // the candidate's body no longer has the id, so the property carries it
 			p.Message.ID = "message_id"
 		}
 		run := s.runBodies(ctx, fmt.Sprintf("template-%d", i+1), &p, c.Bodies, candidateOrders)
-		if run.tally != nil && run.constraintViolations == "" && !s.collides(probe, &run) &&
-			run.result.Messages.Applied == run.result.Messages.Offered && probe.IsWrittenIn(run.result.Commits().Tables) {
+		if s.hasWorked(probe, &run) {
 			return probe.Proven(&c, run.templates, s.steady.Profile.Message.ID), true
 		}
 	}
 	return result.Finding{}, false
+}
+
+// hasWorked reports whether each message of a run was applied to rows of its own, in the tables that the sample wrote.
+func (s *sampleSearch) hasWorked(probe *sample.Probe, run *sampleRun) bool {
+	if run.tally == nil || run.violatedConstraints() || s.collides(probe, run) {
+		return false
+	}
+	return run.result.Messages.Applied == run.result.Messages.Offered && probe.IsWrittenIn(run.result.Commits().Tables)
 }
 
 // runBodies offers some orders to one instance, each with one message of each body. It changes p.
@@ -258,7 +291,9 @@ func (s *sampleSearch) runBodies(ctx context.Context, name string, p *profile.Pr
 	p.Message.Versions = slices.Clone(p.Message.Versions)
 	for i := range p.Message.Versions {
 		p.Message.Versions[i].Body = filepath.Base(templates[i])
-		p.Load.Aggregates.Open = 1
+	}
+	if len(p.Message.Versions) > 0 {
+		p.Load.Aggregates.Open = 1 // send all messages of an order before the next order starts
 	}
 	n := orders * len(bodies)
 	if len(bodies) > 1 {
@@ -270,7 +305,8 @@ func (s *sampleSearch) runBodies(ctx context.Context, name string, p *profile.Pr
 	trial := &Trial{Drill: s.steady.Drill, Profile: p}
 	pairing := &commits.Pairing{Order: writes.FirstMessages(int64(n)), Inspect: func(t *writes.Tally) { run.tally = t }}
 	run.Result = s.series.runOn(ctx, s.lane, Job{Name: name, Profile: p, Trial: trial, Pairing: pairing, IsReference: true, Templates: templates}, dir)
-	if run.result = trial.Result; run.result == nil || run.result.Commits() == nil {
+	run.result = trial.Result // the runner has set it
+	if run.result == nil || run.result.Commits() == nil {
 		run.tally = nil
 	}
 	return run
@@ -305,6 +341,7 @@ func (o *Result) setCause(f result.Finding, notes []string) {
 	o.Remedies = []string{f.Fix}
 	o.Notes = notes
 	o.Problems = nil
+	// The cause replaces the general warning that no row has a known id.
 	o.Warnings = slices.DeleteFunc(o.Warnings, func(w result.Finding) bool { return w.Code == result.CodeNoKnownID })
 	o.Details = ""
 	o.Reproduce = "" // it would use the old template

@@ -29,23 +29,26 @@ type Job struct {
 	Trial       *Trial // nil for a built-in drill
 	// Pairing is nil unless the run's writes are compared with those of others.
 	Pairing *commits.Pairing
-	// Reference is nil unless the run is a drill of a producer.
+	// Reference is what the requests of a producer must commit and publish. It is nil for a consumer.
 	Reference *orders.Reference
 	// FollowUps is nil unless the events of a consumer are compared with those of other runs.
 	FollowUps *publishes.Pairing
 	// Effects is nil unless effects outside PostgreSQL are compared with those of other runs.
 	Effects *completion.Pairing
-	// JobLimit is how long the service may take for work that it has stored, or 0 if the user has not said.
+	// JobLimit is how long the service may take for a background job, or 0 if the user has not said.
 	JobLimit time.Duration
 	// Outputs is what the run learns or knows about the output topics of a user's service.
 	Outputs admin.Outputs
 	// Nested marks a reference run that a drill has asked for. That drill is still in its audit, and has the servers.
 	Nested bool
-	// IsReference marks a drill that runs only for the sake of others. Nothing of it is kept or exported.
+	// IsReference marks a run that only serves other drills, such as an unnamed drill. Unlike a Nested run, it has the
+	// servers to itself. Nothing of it is kept or exported.
 	IsReference bool
 	// Templates are the paths of bodies that were not read with the user's profile. Profile has their base names.
 	Templates []string
 }
+
+func (j *Job) isBuiltIn() bool { return j.Trial == nil }
 
 // Runner executes the runs of a Series.
 type Runner interface {
@@ -84,18 +87,22 @@ type Series struct {
 
 // Run runs built-in drills. It stops at a drill whose servers cannot be started, since later drills
 // would need them too. If that is the first drill, it returns the error.
+//
+// Each drill becomes a task, which runTasks runs with s.mu held. If a drill does not pass beside others, its task
+// "awaits a repeat", and is run a second time, alone.
 func (s *Series) Run(ctx context.Context, jobs []Job) (err error) {
 	tasks := make([]*task, len(jobs))
-	stopped := false
+	stopped := false // the servers of some drill did not start
+	timeOf := func(i int) time.Duration { return s.timeOf(jobs[i]) }
 	for i, job := range jobs {
-		t := &task{name: job.Name, alone: len(s.Lanes) == 0 || job.Profile.Topology.Nodes > 1} // a cluster for each lane would not fit
+		t := &task{name: job.Name, alone: s.mustRunAlone(job)}
 		tasks[i] = t
 		t.run = func() {
-			isNotReached := stopped && !t.awaitsRepeat
+			isNotReached := stopped && !t.awaitsRepeat // a drill that has begun still gets its repeat
 			if ctx.Err() != nil || isNotReached {
 				return
 			}
-			announce := func() { s.announceTask(tasks, t, job.Name, func(i int) time.Duration { return s.timeOf(jobs[i]) }) }
+			announce := func() { s.announceTask(tasks, t, job.Name, timeOf) }
 			if startErr := s.runJob(ctx, t, job, announce); startErr != nil {
 				stopped = true
 				err = s.notStarted(tasks, t, startErr)
@@ -115,6 +122,11 @@ func (s *Series) Run(ctx context.Context, jobs []Job) (err error) {
 	return err
 }
 
+// mustRunAlone reports whether there is only one lane, or the drill needs a cluster: one for each lane would not fit.
+func (s *Series) mustRunAlone(job Job) bool {
+	return len(s.Lanes) == 0 || job.Profile.Topology.Nodes > 1
+}
+
 // runJob runs a built-in drill, unless its result is known. It fails if the servers do not start.
 func (s *Series) runJob(ctx context.Context, t *task, job Job, announce func()) (err error) {
 	if job.Unsupported != nil {
@@ -126,15 +138,17 @@ func (s *Series) runJob(ctx context.Context, t *task, job Job, announce func()) 
 		return nil
 	}
 	announce()
-	if s.persistent, err = t.lane.Prepare(ctx, job.Profile); errors.Is(err, fault.ErrUnavailable) {
+	s.persistent, err = t.lane.Prepare(ctx, job.Profile)
+	if errors.Is(err, fault.ErrUnavailable) { // this machine cannot run the drill, so it is skipped for good
 		t.result = new(NewResult(job.Name, nil, err, 0))
 		t.awaitsRepeat = false
 		return nil
 	}
-	if err == nil {
-		s.attemptJob(ctx, t, job)
+	if err != nil {
+		return err
 	}
-	return err
+	s.attemptJob(ctx, t, job)
+	return nil
 }
 
 func (s *Series) timeOf(job Job) time.Duration {
@@ -148,7 +162,8 @@ func (s *Series) timeOf(job Job) time.Duration {
 // remain unrun. If no drill has a result yet, it returns err instead.
 func (s *Series) notStarted(tasks []*task, t *task, err error) error {
 	remaining := len(slices.DeleteFunc(slices.Clone(tasks), func(other *task) bool { return other == t || other.result != nil }))
-	if remaining == len(tasks)-1 && !t.awaitsRepeat {
+	hasAnyResult := remaining < len(tasks)-1 || t.awaitsRepeat
+	if !hasAnyResult {
 		return err
 	}
 	o := NewResult(t.name, nil, err, 0)
@@ -172,16 +187,21 @@ func (s *Series) untilConclusive(ctx context.Context, lane Runner, job Job, befo
 	if before != nil {
 		o.RecordPrevious(before)
 	}
-	mayRepeat := func(repeats int) bool {
-		repeatsFirstMiss := repeats == 0 && s.RepeatMissed && o.faultMissed
-		return repeats < s.MaxRepeats || repeatsFirstMiss
-	}
-	for repeats := 0; o.Status == Inconclusive && !job.IsReference && mayRepeat(repeats) && ctx.Err() == nil; repeats++ {
+	for repeats := 0; s.needsRepeat(job, &o, repeats) && ctx.Err() == nil; repeats++ {
 		next := s.runOnce(ctx, lane, job)
 		next.RecordPrevious(&o)
 		o = next
 	}
 	return o
+}
+
+// needsRepeat reports whether a drill is run again, given its last result and the number of its repeats so far.
+func (s *Series) needsRepeat(job Job, last *Result, repeats int) bool {
+	if last.Status != Inconclusive || job.IsReference {
+		return false
+	}
+	repeatsFirstMiss := repeats == 0 && s.RepeatMissed && last.faultMissed
+	return repeats < s.MaxRepeats || repeatsFirstMiss
 }
 
 // drillTimeout is how long a built-in drill may take before its load is stopped and it fails. The
@@ -190,21 +210,24 @@ const drillTimeout = 4 * time.Minute
 
 var errTimeout = fmt.Errorf("the drill timed out after %v", drillTimeout)
 
+// runOnce makes one attempt at a drill.
 func (s *Series) runOnce(ctx context.Context, lane Runner, job Job) Result {
 	if job.IsReference {
 		return s.runOn(ctx, lane, job, filepath.Join(s.Dir, DirReferences, job.Name))
 	}
-	var dropped []string
+	var dropped []string // the thresholds that --keep leaves unchecked
 	if s.Keep && s.persistent {
 		job.Profile, dropped = withoutRedrive(job.Profile)
 	}
-	if job.Trial == nil { // no limit for a service's drill: --set may lengthen it, and each of its steps has a timeout
+	if job.isBuiltIn() { // no limit for a service's drill: --set may lengthen it, and each of its steps has a timeout
 		var cancel context.CancelFunc
 		ctx, cancel = context.WithTimeoutCause(ctx, drillTimeout, errTimeout)
 		defer cancel()
 	}
 	o := s.runOn(ctx, lane, job, filepath.Join(s.Dir, job.Name))
-	if job.Trial == nil || !job.Trial.Drill.UntilHealed { // otherwise the length of its load is unknown
+	// The time spent outside the load goes into the estimate of the time left.
+	loadTimeIsKnown := job.isBuiltIn() || !job.Trial.Drill.UntilHealed
+	if loadTimeIsKnown {
 		s.overheads.Add(series.LoadTime(job.Profile), time.Duration(o.Seconds*float64(time.Second)))
 	}
 	if errors.Is(context.Cause(ctx), errTimeout) {
@@ -220,6 +243,7 @@ func (s *Series) runOnce(ctx context.Context, lane Runner, job Job) Result {
 	return o
 }
 
+// failOnTimeout fails a drill as if it had missed a threshold, unless it already has a more serious exit code.
 func (o *Result) failOnTimeout() {
 	o.Status = Fail
 	o.Reasons = append(o.Reasons, errTimeout.Error())

@@ -20,13 +20,16 @@ type Derive func(*ServiceDrill) (p *profile.Profile, skip string, err error)
 // RunSuite runs the drills of a user's service on servers that the caller has prepared.
 func (s *Series) RunSuite(ctx context.Context, suite *Suite, drills []ServiceDrill, persistent bool, derive Derive) {
 	s.persistent = persistent
-	var setDuration time.Duration // from --set, which applies to every drill; 0 if there is none
+	// A load.duration from --set applies to every drill, and so to the estimate of the time left. It shows only when a
+	// derived profile differs from its drill's plan, and is 0 until then.
+	var setDuration time.Duration
 	timeOf := func(i int) time.Duration { return s.timeOfTrial(suite, &drills[i], setDuration) }
 	tasks := s.tasksOf(drills)
 	for i, t := range tasks {
 		d := &drills[i]
-		t.run = func() {
-			p, notRunResult := suite.profileOf(ctx, d, drills[i+1:], derive)
+		later := drills[i+1:]
+		t.run = func() { // called a second time if the drill does not pass beside others, and so awaits a repeat alone
+			p, notRunResult := suite.profileOf(ctx, d, later, derive)
 			if p == nil {
 				t.result = &notRunResult
 				t.awaitsRepeat = false
@@ -35,7 +38,7 @@ func (s *Series) RunSuite(ctx context.Context, suite *Suite, drills []ServiceDri
 					setDuration = p.Load.Duration
 				}
 				s.announceTask(tasks, t, d.Title(), timeOf)
-				s.runTrial(ctx, t, suite, d, p, suite.mayBeLonger(drills[i+1:]))
+				s.runTrial(ctx, t, suite, d, p, suite.mayBeLonger(later))
 			}
 			if ctx.Err() != nil && !d.unnamed {
 				markInterrupted(t, tasks)
@@ -55,8 +58,13 @@ func (s *Series) RunSuite(ctx context.Context, suite *Suite, drills []ServiceDri
 // tasksOf returns a task for each drill. steady-load runs alone, since all others adapt to its latency.
 func (s *Series) tasksOf(drills []ServiceDrill) (tasks []*task) {
 	for _, d := range drills {
-		after := slices.DeleteFunc(slices.Clone(tasks), func(t *task) bool { return t.name != trial.SteadyLoad && !slices.Contains(d.reads, t.name) })
-		tasks = append(tasks, &task{name: d.Name, after: after, alone: len(s.Lanes) == 0 || d.Name == trial.SteadyLoad, unnamed: d.unnamed})
+		t := &task{name: d.Name, alone: len(s.Lanes) == 0 || d.Name == trial.SteadyLoad, unnamed: d.unnamed}
+		for _, earlier := range tasks {
+			if earlier.name == trial.SteadyLoad || slices.Contains(d.reads, earlier.name) {
+				t.after = append(t.after, earlier)
+			}
+		}
+		tasks = append(tasks, t)
 	}
 	return tasks
 }
@@ -66,12 +74,15 @@ func (s *Suite) profileOf(ctx context.Context, d *ServiceDrill, later []ServiceD
 	if ctx.Err() != nil {
 		return nil, Skip(d.Name, interrupted)
 	}
-	switch p, skip, err := derive(d); {
-	case skip != "", d.unnamed && !s.mayRunAny(later):
+	p, skip, err := derive(d)
+	switch {
+	case skip != "":
 		return nil, Skip(d.Name, skip)
+	case d.unnamed && !s.mayRunAny(later): // no drill would learn from it; it is not reported, so it needs no reason
+		return nil, Skip(d.Name, "")
 	case s.failedSteady != nil:
 		return nil, s.notRunAfter(d.Name, s.failedSteady)
-	case s.cannotPassForOverflow(d):
+	case s.cannotPassForOverflow(d): // steady-load has already changed more rows than can be compared
 		return nil, s.notRunForOverflow(d)
 	case err != nil:
 		return nil, notRun(d.Name, "the drill's profile is invalid: "+err.Error(), result.ExitInvalid)
@@ -80,23 +91,20 @@ func (s *Suite) profileOf(ctx context.Context, d *ServiceDrill, later []ServiceD
 	}
 }
 
-// runTrial runs a drill of a service, and records what later drills learn from it. A drill that the
-// user has not named counts as a reference run: its verdict stops no other drill, unless its
-// messages took no effect or named no row.
+// runTrial runs a drill of a service, and records what later drills learn from it. longerFollows means that a later
+// drill may have more messages than steady-load.
 func (s *Series) runTrial(ctx context.Context, t *task, suite *Suite, d *ServiceDrill, p *profile.Profile, longerFollows bool) {
-	// Random failures would spoil the reference runs, so they are off even if --set asks for them.
+	// Random failures of the stand-in would spoil the reference runs, so they are off even if --set asks for them.
 	p.Service.Dependency.Busy = 0
 	p.Service.Dependency.Down = 0
-	if t.alone {
+	if t.alone { // its result is final, so it must not rest on reference runs that other lanes may have disturbed
 		suite.references.dropShared()
 	}
 	job := Job{Name: d.Name, Profile: p, IsReference: d.unnamed, Trial: &Trial{Drill: d, Profile: p, CatchUp: suite.endsWhenCaughtUp(d, p)}}
 	job.Pairing = s.pairingFor(ctx, t, suite, d, p, longerFollows)
 	job.FollowUps = suite.followUpsOf(d, p)
 	job.Effects = s.effectsPairingFor(ctx, t, suite, d, p, longerFollows)
-	// A drain.timeout from the user also limits the service's background jobs. A profile with the drill's own
-	// description was saved by an earlier drill, so its timeout is not the user's.
-	if !suite.DefaultDrain && suite.Profile.Description != d.Doc {
+	if suite.userSetDrainTimeout(d) { // that timeout also limits the service's background jobs
 		job.JobLimit = p.Drain.Timeout
 	}
 	job.Outputs = suite.outputsOf(d)
@@ -108,32 +116,45 @@ func (s *Series) runTrial(ctx context.Context, t *task, suite *Suite, d *Service
 	} else {
 		s.attemptJob(ctx, t, job)
 	}
-	if d.Name == trial.DuplicateDelivery && t.result.Status == Pass && suite.DefaultCount && !p.ServiceAlreadyRunning() {
+	// One instance may be unable to race with itself, so a passed duplicate-delivery is repeated with two.
+	mayAddInstance := suite.DefaultCount && !p.ServiceAlreadyRunning()
+	if d.Name == trial.DuplicateDelivery && t.result.Status == Pass && mayAddInstance {
 		s.checkRaces(ctx, t, job)
 	}
 	switch {
 	case t.awaitsRepeat: // later drills learn only from a final result
-	case d.unnamed:
+	case d.unnamed: // unlike Record, this does not stop the suite just because steady-load did not pass
 		suite.learnFromRun(t.result, job.Trial.Result)
 	default:
 		suite.Record(t.result, job.Trial.Result)
 	}
 }
 
+// userSetDrainTimeout reports whether the profile's drain.timeout comes from the user. It does not if the profile is
+// one that an earlier run of this drill has saved, which shows in its description.
+func (s *Suite) userSetDrainTimeout(d *ServiceDrill) bool {
+	wasSavedByDrill := s.Profile.Description == d.Doc
+	return !s.DefaultDrain && !wasSavedByDrill
+}
+
 // runSteady runs steady-load, unless a short check with the user's sample proves the message template wrong. If the
 // messages of steady-load then have no effect, it looks for a template that works. See sample.go.
 func (s *Series) runSteady(ctx context.Context, t *task, suite *Suite, job Job) {
-	search, err := s.newSampleSearch(t, suite, job.Trial)
+	search, sampleErr := s.newSampleSearch(t, suite, job.Trial) // search is nil without a readable sample
 	if search != nil {
 		if t.result = search.checkTemplate(ctx); t.result != nil {
 			return
 		}
 	}
 	s.attemptJob(ctx, t, job)
-	switch mayBeTemplate := explainSteady(t.result, job.Trial); {
-	case mayBeTemplate && err != nil:
-		t.result.Notes = append(t.result.Notes, "the sample was not sent: "+err.Error())
-	case mayBeTemplate && search != nil:
+	t.result.noteMessageProblem(job.Trial)
+	if !job.Trial.suspectsTemplate() {
+		return
+	}
+	switch {
+	case sampleErr != nil:
+		t.result.Notes = append(t.result.Notes, "the sample was not sent: "+sampleErr.Error())
+	case search != nil:
 		search.explainFailure(ctx, t.result)
 	}
 }
@@ -147,6 +168,8 @@ func (s *Series) timeOfTrial(suite *Suite, d *ServiceDrill, setDuration time.Dur
 	}
 	load := cmp.Or(setDuration, planned.duration)
 	hasFaults := len(planned.faults) > 0
+	// A load may end early: once the faults are healed, or once the service has caught up (see Suite.endsWhenCaughtUp).
+	// Its planned duration is then only an upper limit, so assume no more than that of the longest ordinary drill.
 	endsWhenCaughtUp := hasFaults && suite.referencesFitAnyLength() && setDuration == 0
 	if d.UntilHealed || endsWhenCaughtUp {
 		load = min(load, longestLoad)

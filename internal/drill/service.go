@@ -13,11 +13,15 @@ import (
 	"spillway/internal/validate/trial"
 )
 
+// This file lists the drills of a consumer, each with a method that plans its load and faults. The methods named
+// needs... return the reason to skip a drill, or "" if the service has what it needs, so cmp.Or picks the first reason.
+// For example, needsStarted requires that spillway starts the service, and needsWire that the wire observer sees it.
+
 // ServiceDrill is one drill of the suite for a user's service. Package trial has its rules, under its name.
 type ServiceDrill struct {
 	Name string // directory name, and the name for --only
 	Doc  string
-	// UntilHealed means that the load only serves the faults, and ends once they are healed.
+	// UntilHealed means that the load ends as soon as the faults are over. Its planned duration is an upper limit.
 	UntilHealed bool
 
 	plan func(*Suite) plan
@@ -30,7 +34,7 @@ type ServiceDrill struct {
 
 // Select returns the named drills in the order of the suite, or all drills if names is empty. It
 // adds the drills that the named ones learn from, so that no verdict depends on which other drills
-// are named. The added drills have no result.
+// are named. The added drills are marked as unnamed.
 func Select(p *profile.Profile, drills []ServiceDrill, names []string) (selected []ServiceDrill) {
 	needed := []string{trial.SteadyLoad}
 	for _, d := range drills {
@@ -40,7 +44,7 @@ func Select(p *profile.Profile, drills []ServiceDrill, names []string) (selected
 	}
 	for _, d := range drills {
 		d.unnamed = len(names) > 0 && !slices.Contains(names, d.Name)
-		if !d.unnamed || slices.Contains(needed, d.Name) {
+		if d.IsNamed() || slices.Contains(needed, d.Name) {
 			selected = append(selected, d)
 		}
 	}
@@ -121,15 +125,17 @@ func (s *Suite) planDuplicates() plan {
 	return plan{duration: 4 * time.Second, sets: []profile.Set{drillSetting("publish.replay", replay)}}
 }
 
-// planCrash kills the service, which exposes early acks. If the run's proxy observes the service's
-// AMQP traffic (the wire), it drops acks first. The load is long enough for a slow reconnect and for an
-// offset commit, but ends with the faults.
+// planCrash kills the service while it works, which exposes early acks. The load allows for a slow reconnect and for
+// Kafka's periodic commit of offsets.
 func (s *Suite) planCrash() plan {
 	p := plan{skip: s.needsStarted(), duration: 20 * time.Second}
+	canDropAcks := s.needsWire() == ""
 	switch {
-	case s.Profile.Broker == profile.BrokerKafka: // the kill needs the delay's proxy, but must see the usual pace of commits
+	case s.Profile.Broker == profile.BrokerKafka:
+		// On Kafka, the kill first holds a statement in the database proxy, until offsets may have been auto-committed.
+		// The delay is there to set up that proxy. It ends before the kill, which must see the usual pace of commits.
 		p.faults = append(s.slowDatabase("0s"), "{kind: service.kill, from: 2s, for: 500ms}")
-	case s.needsWire() != "":
+	case !canDropAcks:
 		p.faults = append(s.slowDatabase("2s"), "{kind: service.kill, from: 3s, for: 500ms}")
 	default:
 		p.faults = append(s.slowDatabase("3s"), "{kind: service.lost-ack, from: 500ms, for: 2s, times: 2}", "{kind: service.kill, from: 4s, for: 500ms}")
@@ -137,7 +143,8 @@ func (s *Suite) planCrash() plan {
 	return p
 }
 
-// planCrashAfterCommit has load for several restarts, but ends with its fault.
+// planCrashAfterCommit allows time for several restarts: one for each shape of transaction, that is, for each
+// combination of tables and operations that the service commits.
 func (s *Suite) planCrashAfterCommit() plan {
 	return plan{skip: s.needsHeldCommits(), duration: 90 * time.Second, faults: []string{"{kind: service.crash-after-commit, from: 1s, for: 1s}"}}
 }
@@ -204,6 +211,7 @@ func (s *Suite) planRetryUnavailable() plan {
 		skip: cmp.Or(s.needsStarted(), s.needsWire(), s.needsDatabase(), s.needsRetries()), duration: 4 * time.Second,
 		faults: []string{shortOutage, "{kind: topology.binding-removed, binding: retry, from: 0s, for: 3500ms}"},
 	}
+	// The fault must know the retry queues. If the profile lists none, use those that earlier drills have seen.
 	if names := s.retryQueues(); len(s.Profile.Service.Retry) == 0 && len(names) > 0 {
 		for i, name := range names {
 			names[i] = strconv.Quote(name)
@@ -222,6 +230,7 @@ func (s *Suite) planParkingUnavailable() plan {
 	if poisoned != nil && poisoned.Messages.Parked == 0 {
 		p.skip = cmp.Or(p.skip, "the service parked no poison message")
 	}
+	// The fault must know the parking queue. If the profile names none, use the one that poison-message has seen.
 	if names := trial.ParkingQueues(poisoned); s.Profile.Service.Parking == "" && len(names) > 0 {
 		p.sets = append(p.sets, drillSetting("service.parking", names[0]))
 	}
@@ -233,6 +242,7 @@ func (s *Suite) planLostResponse() plan {
 	return plan{skip: skip, duration: 4 * time.Second, faults: []string{"{kind: service.lost-response, from: 1s, for: 2s}"}}
 }
 
+// needsDependency skips a drill unless the service gets the address of the HTTP stand-in.
 func (s *Suite) needsDependency() string {
 	if !s.Profile.Service.Has(profile.SourceHTTP) {
 		return "the service is not given {{dependency}}"
@@ -240,6 +250,7 @@ func (s *Suite) needsDependency() string {
 	return ""
 }
 
+// needsCalls skips a drill if steady-load has run, and has counted no effect at the HTTP stand-in.
 func (s *Suite) needsCalls() string {
 	isHTTP := func(e result.Effects) bool { return e.Source == profile.SourceHTTP }
 	if steady := s.results[trial.SteadyLoad]; steady != nil && !slices.ContainsFunc(steady.Counted(), isHTTP) {

@@ -27,8 +27,8 @@ type Suite struct {
 	DefaultDrain bool
 	// DefaultCount means that the user has not set service.count, so duplicate-delivery also tries two instances.
 	DefaultCount bool
-	// HasJSONText means that every body is JSON with a string value, into which a NUL character can
-	// be put.
+	// HasJSONText means that every body is JSON with a string value, so that a NUL character in that string can make a
+	// poison message.
 	HasJSONText bool
 	// SeeksFailures means that a drill runs even if it cannot pass, since the caller acts only on failures.
 	SeeksFailures bool
@@ -44,7 +44,7 @@ type Suite struct {
 	followUps    *publishes.Pairing // the events that the service published in steady-load
 	fills        admin.Fills        // the topics that steady-load has filled
 	requests     orders.Reference   // what the requests of a producer must commit and publish
-	seed         uint64             // of poison-message, and of all drills if their writes or counts are compared
+	seed         uint64             // see commonSeed; 0 until it is chosen
 
 	reportsSteady bool // steady-load is a named drill, so the user sees its result
 }
@@ -73,33 +73,44 @@ func (s *Suite) Settings(d *ServiceDrill) (sets []profile.Set, skip string) {
 		drillSetting("description", d.Doc), drillSetting("load.warmup", warmup.String()), drillSetting("load.rate", strconv.FormatFloat(rate, 'f', -1, 64)),
 		drillSetting("load.duration", p.duration.String()),
 		drillSetting("faults", "["+strings.Join(p.faults, ", ")+"]"), drillSetting("expect", s.expectSection(d)))
-	// Runs that are compared must send the same messages, and poison-message must send every kind of invalid one. So
-	// these drills share a seed, which is chosen once.
-	if s.SharedSeed != 0 || s.Profile.ComparesWrites() || s.Profile.ComparesEffects() || d.Name == trial.PoisonMessage {
-		if s.seed = cmp.Or(s.seed, s.Profile.Seed); s.seed == 0 {
-			s.seed = seedWithEveryKind(cmp.Or(s.SharedSeed, uint64(time.Now().UnixMicro())), len(sizer.poisonKinds()))
-		}
-		sets = append(sets, drillSetting("seed", strconv.FormatUint(s.seed, 10)))
+	// Runs that are compared must send the same messages, and poison-message must send every kind of invalid one.
+	runsAreCompared := s.SharedSeed != 0 || s.Profile.ComparesWrites() || s.Profile.ComparesEffects()
+	if runsAreCompared || d.Name == trial.PoisonMessage {
+		sets = append(sets, drillSetting("seed", strconv.FormatUint(s.commonSeed(), 10)))
 	}
 	if s.DefaultDrain {
-		sets = append(sets, drillSetting("drain.timeout", sizer.drainTimeout(rate*(warmup+p.duration).Seconds()).String()))
+		messages := rate * (warmup + p.duration).Seconds()
+		sets = append(sets, drillSetting("drain.timeout", sizer.drainTimeout(messages).String()))
 	}
 	return slices.Concat(sets, sizer.openOrdersSetting(), p.sets), ""
 }
 
-// expectSection returns what a drill allows: of the profile's expectations, only those that describe the service.
+// commonSeed returns the same seed on every call: that of the profile, or else one with which poison-message sends
+// every kind of invalid message.
+func (s *Suite) commonSeed() uint64 {
+	s.seed = cmp.Or(s.seed, s.Profile.Seed)
+	if s.seed == 0 {
+		searchFrom := cmp.Or(s.SharedSeed, uint64(time.Now().UnixMicro()))
+		s.seed = seedWithEveryKind(searchFrom, len(s.sizer().poisonKinds()))
+	}
+	return s.seed
+}
+
+// expectSection returns the expect section of a drill's profile. It keeps only the user's limits that describe the
+// service itself: on messages without an effect and, for a producer, on failed requests (confirmed_shortage).
 func (s *Suite) expectSection(d *ServiceDrill) string {
 	e := &s.Profile.Expect
 	pairs := []string{"busy_machine: true"}
-	if e.WithoutEffect != nil && !trial.Poisons(d.Name) { // a refused poison message has no effect
+	// Poison messages have no effect either, so the user's limit does not fit a drill that sends them.
+	if e.WithoutEffect != nil && !trial.Poisons(d.Name) {
 		pairs = append(pairs, fmt.Sprint("without_effect: ", *e.WithoutEffect))
 	}
-	switch {
-	case !s.Profile.SendsRequests():
-	case e.ConfirmedShortage == nil:
-		pairs = append(pairs, "confirmed_shortage: any")
-	default:
-		pairs = append(pairs, fmt.Sprint("confirmed_shortage: ", *e.ConfirmedShortage))
+	if s.Profile.SendsRequests() {
+		limit := "any"
+		if e.ConfirmedShortage != nil {
+			limit = fmt.Sprint(*e.ConfirmedShortage)
+		}
+		pairs = append(pairs, "confirmed_shortage: "+limit)
 	}
 	return "{" + strings.Join(pairs, ", ") + "}"
 }
@@ -115,7 +126,11 @@ var inherited = []string{
 func resetSettings() (sets []profile.Set) {
 	for _, f := range profile.Fields() {
 		key := strings.TrimPrefix(f.Path, "load.")
-		if key != "load" && !strings.ContainsAny(key, ".[") && !slices.Contains(inherited, f.Path) {
+		isNested := strings.ContainsAny(key, ".[")
+		if isNested || key == "load" { // a nested key goes with its parent, and load is reset key by key
+			continue
+		}
+		if !slices.Contains(inherited, f.Path) {
 			sets = append(sets, profile.Set{Path: f.Path, Unset: true, Origin: "the drill"})
 		}
 	}
@@ -126,7 +141,8 @@ func drillSetting(path, value string) profile.Set {
 	return profile.Set{Path: path, Value: value, Origin: "the drill"}
 }
 
-// Record stores the result of a drill that was run. res is that of its run, or nil.
+// Record stores the result of a named drill that was run. res is that of its run, or nil. If steady-load did not pass,
+// the later drills are not run, unless they can still find a defect.
 func (s *Suite) Record(o *Result, res *result.Result) {
 	s.learnFromRun(o, res)
 	if o.Name != trial.SteadyLoad {
@@ -136,8 +152,8 @@ func (s *Suite) Record(o *Result, res *result.Result) {
 	if o.Status == Pass {
 		return
 	}
-	laterDrillsCanTell := s.onlyLossUnknown(o) || onlyWritesUnknown(o, res)
-	if o.constraintViolations != "" || !laterDrillsCanTell {
+	laterDrillsAreUseful := s.onlyLossUnknown(o) || onlyWritesUnknown(o, res)
+	if o.violatedConstraints() || !laterDrillsAreUseful {
 		s.failedSteady = new(*o)
 	}
 }
@@ -148,7 +164,7 @@ func (s *Suite) learnFromRun(o *Result, res *result.Result) {
 		s.results = map[string]*result.Result{}
 	}
 	s.results[o.Name] = res
-	if o.messageProblem != "" {
+	if o.hasMessageProblem() { // only steady-load has one; the messages of later drills would not work either
 		s.failedSteady = new(*o)
 	}
 	if o.Name == trial.SteadyLoad && res != nil && len(res.Phases) > 0 {
@@ -156,21 +172,26 @@ func (s *Suite) learnFromRun(o *Result, res *result.Result) {
 	}
 }
 
-// mayRunAny reports whether some named drill is not known to be skipped.
+// mayRunAny reports whether some named drill would run, by what the suite has learned so far.
 func (s *Suite) mayRunAny(drills []ServiceDrill) bool {
-	return slices.ContainsFunc(drills, func(d ServiceDrill) bool { return !d.unnamed && d.plan(s).skip == "" })
+	return slices.ContainsFunc(drills, func(d ServiceDrill) bool { return d.IsNamed() && d.plan(s).skip == "" })
 }
 
 // onlyLossUnknown reports whether a drill was inconclusive just because the profile has no service.done.
 // Later drills can still find loops and stalls.
 func (s *Suite) onlyLossUnknown(o *Result) bool {
-	return s.Profile.Unchecked() && o.Status == Inconclusive && o.Checks.Named(result.CheckProgress).Status == result.CheckPass
+	return s.Profile.Unchecked() && o.isInconclusiveWithProgress()
+}
+
+// isInconclusiveWithProgress reports whether a drill was inconclusive although the service kept handling messages.
+func (o *Result) isInconclusiveWithProgress() bool {
+	return o.Status == Inconclusive && o.Checks.Named(result.CheckProgress).Status == result.CheckPass
 }
 
 // onlyWritesUnknown reports whether a drill was inconclusive because of the comparison of its writes. Later
 // drills can still find losses.
 func onlyWritesUnknown(o *Result, res *result.Result) bool {
-	return o.Status == Inconclusive && res != nil && o.Checks.Named(result.CheckProgress).Status == result.CheckPass &&
+	return res != nil && o.isInconclusiveWithProgress() &&
 		res.HasFinding(result.CodeWritesDiffer, result.CodeEffectNotCompared, result.CodeReferenceFailed)
 }
 
@@ -184,7 +205,7 @@ func (s *Suite) needsStarted() string {
 }
 
 func (s *Suite) needsWire() string {
-	if s.Profile.Hosted() {
+	if isOtherBroker := s.Profile.Hosted(); isOtherBroker {
 		return "it needs the wire observer, which supports only RabbitMQ"
 	}
 	steady := s.results[trial.SteadyLoad]
@@ -204,9 +225,12 @@ func (s *Suite) needsDatabase() string {
 
 // needsCommits skips a drill if the steady-load drill has read no commit.
 func (s *Suite) needsCommits() string {
-	steady := s.results[trial.SteadyLoad]
-	if why := cmp.Or(s.needsStarted(), s.needsDatabase()); why != "" || steady == nil {
+	if why := cmp.Or(s.needsStarted(), s.needsDatabase()); why != "" {
 		return why
+	}
+	steady := s.results[trial.SteadyLoad]
+	if steady == nil { // nothing is known about the commits yet
+		return ""
 	}
 	if why, unread := steady.Finding(result.CodeCommitsUnread); unread {
 		return why.Headline()
@@ -217,11 +241,15 @@ func (s *Suite) needsCommits() string {
 	return ""
 }
 
+// needsHeldCommits is for the faults that hold back the response to a commit.
 func (s *Suite) needsHeldCommits() string {
-	if why := s.needsCommits(); why != "" || s.OwnDatabase {
+	if why := s.needsCommits(); why != "" {
 		return why
 	}
-	return "holding a commit affects the whole server, so spillway does that only on its own: omit --postgres"
+	if !s.OwnDatabase {
+		return "holding a commit affects the whole server, so spillway does that only on its own: omit --postgres"
+	}
+	return ""
 }
 
 func (s *Suite) needsBrokerRestart() string {

@@ -22,8 +22,9 @@ type namedCount struct {
 // parking queue, other queues. A message in none of them is lost if the broker confirmed any
 // publish of it.
 //
-// The parameter held is the number of messages that the broker has but does not deliver. Up to that
-// many of the missing messages count as queued instead of lost.
+// held is the number of messages that the broker has but does not deliver, such as delayed ones. The broker does not
+// say which they are. So with 5 missing messages and 3 held, 3 count as queued and 2 as lost, and the ids of "lost"
+// list all 5.
 func (ev evidence) buildAccount(held int64) *Account {
 	a := &Account{}
 	missing := ev.missingMessages()
@@ -40,10 +41,13 @@ func (ev evidence) buildAccount(held int64) *Account {
 	a.addCount("lost", int64(len(missing))-undelivered, missing)
 	a.sumOver(ev, "duplicate effects", func(m *message) int64 { return max(0, m.effectLogRows()-1) })
 	a.countWhere(ev, "missing effects", func(m *message) bool { return m.claimed && m.effectLogRows() == 0 })
+
+	// Only some runs have the remaining counts. An event that is still unsent in the outbox is not missing.
 	a.countWhere(ev, "orders without an event", func(m *message) bool { return m.hasOrder && !m.confirmed && !m.unsent })
-	a.sumOver(ev, "duplicates at the service", func(m *message) int64 { return max(0, m.effects-1) })
-	a.countWhere(ev, "missing at the service", func(m *message) bool { return m.applied > 0 && m.effects == 0 && !m.effectPending })
-	a.countWhere(ev, "pending at the service", func(m *message) bool { return m.applied > 0 && m.effects == 0 && m.effectPending })
+	// "The service" in these names is the downstream.
+	a.sumOver(ev, "duplicates at the service", func(m *message) int64 { return max(0, m.downstreamEffects-1) })
+	a.countWhere(ev, "missing at the service", func(m *message) bool { return m.applied > 0 && m.downstreamEffects == 0 && !m.effectPending })
+	a.countWhere(ev, "pending at the service", func(m *message) bool { return m.applied > 0 && m.downstreamEffects == 0 && m.effectPending })
 	return a
 }
 
@@ -108,9 +112,9 @@ func (a *Account) Diff(r *result.Result) string {
 	return strings.Join(parts, ", ")
 }
 
-// resolveUnaudited corrects the run's reported counts, in which countsOf treats unaudited messages
-// as lost. As many of those as the auditor found in queues move to "queued", because the run does
-// not claim that they are lost.
+// resolveUnaudited corrects the run's reported counts, in which countsOf treats unaudited messages as lost. The run
+// does not claim that they are, so the auditor may find them in queues. For example, if the run has 10 queued and 4
+// unaudited, and the auditor finds 13 queued, the run's counts become 13 queued and 1 lost.
 func (a *Account) resolveUnaudited(reported map[string]int64, notAudited int64) {
 	i := slices.IndexFunc(a.counts, func(c namedCount) bool { return c.name == "queued" })
 	found := min(max(0, a.counts[i].n-reported["queued"]), notAudited)
@@ -121,7 +125,8 @@ func (a *Account) resolveUnaudited(reported map[string]int64, notAudited int64) 
 // maxSamples is the maximum number of messages that Diff lists for one count.
 const maxSamples = 5
 
-// samplesText lists some of the counted messages, or returns "" if the run reported a higher count.
+// samplesText lists some of the counted messages by their x-seq header. It returns "" if the run reported a higher
+// count, since the difference then lies in messages that the auditor has not counted.
 func (c *namedCount) samplesText(reported int64) string {
 	if c.n < reported || len(c.ids) == 0 {
 		return ""

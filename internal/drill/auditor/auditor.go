@@ -3,6 +3,9 @@
 // publishes, the tables and the queues itself, and adds them up in the simplest way. A bug in
 // either account shows up as a difference.
 //
+// The effect log is the table in which the built-in workers add a row whenever they apply, refuse or ignore a message.
+// The downstream is the HTTP service that their handlers may call. Type evidence has all that was read, by message.
+//
 // It is designed for runs of a few thousand messages, which it keeps in memory. It does not support
 // runs in which parked messages or inbox rows expire.
 package auditor
@@ -75,7 +78,7 @@ type message struct {
 	claimed                   bool  // its id is in the inbox
 	hasOrder, unsent          bool  // its order was written; its event is unsent in the outbox
 	parked, queued            bool
-	effects                   int64 // number of effects at the downstream
+	downstreamEffects         int64 // number of effects at the downstream
 	effectPending             bool  // its downstream effect is requested and pending
 }
 

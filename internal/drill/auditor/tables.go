@@ -68,7 +68,7 @@ func (ev evidence) readDownstream(r Run) {
 	r.ForEachEffect(func(id string, effects int64) {
 		digits := strings.ReplaceAll(id, "-", "")
 		if seq, err := strconv.ParseInt(digits[max(0, len(digits)-10):], 16, 64); err == nil {
-			ev.messageAt(seq).effects += effects
+			ev.messageAt(seq).downstreamEffects += effects
 		}
 	})
 }

@@ -22,6 +22,10 @@ import (
 	"spillway/internal/input/address"
 )
 
+// This file reads the queues of a run on Kafka. Each queue is a topic, whose consumers form a group of the same name.
+// Kafka keeps a record after it is consumed, so a record is "in the queue" only if that group has not finished it. The
+// group is a consumer group, which commits offsets, or a share group, which acks single records.
+
 type partitionID struct {
 	topic  string
 	number int32
@@ -33,9 +37,8 @@ type recordID struct {
 	offset    int64
 }
 
-// readTopics records the Kafka records that their consumer or share groups have not finished, and
-// leaves them there. A consumer group has finished everything before its committed offset, and the
-// later offsets listed in the commit's metadata. Every record can be read, so held is always 0.
+// readTopics adds the unfinished records to the evidence, and leaves them in their topics. held, the number of
+// messages that the broker has but does not deliver, is always 0 on Kafka.
 func (ev evidence) readTopics(ctx context.Context, r Run) (held int64, err error) {
 	options, err := kafkaOptions(r)
 	if err != nil {
@@ -60,7 +63,7 @@ func (ev evidence) readTopics(ctx context.Context, r Run) (held int64, err error
 		}
 		startOffsets[topic] = map[int32]kgo.Offset{}
 		for _, end := range ends[topic] {
-			if end.Offset > 0 {
+			if end.Offset > 0 { // readUpTo would wait in vain for the last record of an empty partition
 				startOffsets[topic][end.Partition] = kgo.NewOffset().AtStart()
 				endOffsets[partitionID{topic, end.Partition}] = end.Offset
 			}
@@ -100,6 +103,8 @@ func finishedBy(ctx context.Context, admin *kadm.Client, r Run, ends map[partiti
 		if err != nil {
 			return nil, fmt.Errorf("group of %s: %w", queue, err)
 		}
+		// A consumer group has finished all records before its committed offset. The built-in workers list in the
+		// commit's metadata the later ones that they have finished out of order.
 		for topic, partitions := range commits {
 			for number, commit := range partitions {
 				for offset := range commit.At {
@@ -133,13 +138,13 @@ func withRetry[T any](ctx context.Context, request func() (T, error)) (T, error)
 	}
 }
 
-// markShareFinished marks the records of a partition that a share group has finished. A group that
-// has finished all of them still reports an older start offset, so a lag of 0 means all.
+// markShareFinished marks the records of a partition that a share group has finished: those before its start offset.
 func markShareFinished(finished map[recordID]bool, o kadm.ShareOffset, end int64) {
-	if o.Lag != 0 {
-		end = o.StartOffset
+	firstUnfinished := o.StartOffset
+	if o.Lag == 0 { // a group that has finished all records still reports an older start offset
+		firstUnfinished = end
 	}
-	for offset := range end {
+	for offset := range firstUnfinished {
 		finished[recordID{o.Topic, o.Partition, offset}] = true
 	}
 }
@@ -163,7 +168,8 @@ func finishedAfter(offset int64, metadata string) (offsets []int64) {
 	return offsets
 }
 
-// readUpTo records the unfinished records of each partition, from its start to its end offset. It empties endOffsets.
+// readUpTo adds the unfinished records of each partition to the evidence. It deletes a partition from endOffsets once
+// it has read the last record, which is the one before the end offset.
 func (ev evidence) readUpTo(ctx context.Context, r Run, options []kgo.Opt, endOffsets map[partitionID]int64, finished map[recordID]bool) error {
 	if len(endOffsets) == 0 {
 		return nil
@@ -224,7 +230,9 @@ func kafkaOptions(r Run) ([]kgo.Opt, error) {
 			if err != nil {
 				return nil, err
 			}
-			if host != uri.Hostname() && !slices.Contains(r.AllowHosts, host) && !(address.IsLoopback(host) && address.IsLoopback(uri.Hostname())) {
+			bothAreLoopback := address.IsLoopback(host) && address.IsLoopback(uri.Hostname())
+			isAllowed := host == uri.Hostname() || slices.Contains(r.AllowHosts, host) || bothAreLoopback
+			if !isAllowed {
 				return nil, fmt.Errorf("%w: %s", errKafkaHost, host)
 			}
 			if r.TLS != nil {

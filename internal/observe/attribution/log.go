@@ -15,8 +15,10 @@ import (
 type footprint uint64
 
 const (
-	otherTables footprint = 1 << 62 // all tables beyond the first 62
-	hasEffect   footprint = 1 << 63 // one of the tables has a listed effect
+	tableBits = 62 // this many tables get a bit of their own
+
+	otherTables footprint = 1 << tableBits // all further tables
+	hasEffect   footprint = 1 << 63        // one of the tables has a listed effect
 )
 
 // typedFootprint is a footprint among the messages of one type.
@@ -46,8 +48,8 @@ type Log struct {
 
 // history has the times of a message's commits.
 type history struct {
-	commits []time.Time // the first, and the newest
-	grown   time.Time   // the last one that wrote a further table
+	commits []time.Time // oldest first; beyond maxHistory, the second oldest is dropped
+	grown   time.Time   // the last commit to a table that the message had not written before
 }
 
 // maxHistory is the number of commits that a history keeps.
@@ -58,7 +60,7 @@ func NewLog(rules *rows.Rules) *Log {
 	return &Log{rules: rules, tables: map[string]footprint{}, messages: map[typedFootprint]int64{}, open: map[int64]*history{}}
 }
 
-// Add records a commit, and reports whether it wrote more than bookkeeping.
+// Add records a commit, and reports whether it wrote more than bookkeeping, that is, a table that is not ignored.
 func (l *Log) Add(t *Transaction, at time.Time) bool {
 	if len(t.writes) > 0 {
 		l.commits++
@@ -92,7 +94,7 @@ func (l *Log) recount(messageType int, from, to footprint) {
 	l.messages[typedFootprint{messageType, to}]++
 	before := typedFootprint{messageType, from}
 	l.messages[before]--
-	if l.messages[before] <= 0 {
+	if l.messages[before] <= 0 { // -1 at a message's first commit, since the empty footprint is not counted
 		delete(l.messages, before)
 	}
 }
@@ -104,6 +106,7 @@ func (l *Log) typeOf(seq int64) int {
 	return l.TypeOf(seq)
 }
 
+// with adds a commit to the history, which is nil before the first one.
 func (h *history) with(at time.Time, grew bool) *history {
 	if h == nil {
 		h = &history{}
@@ -124,9 +127,9 @@ func (l *Log) footprintOf(table string) footprint {
 	if known || l.rules.IgnoresTable(table) {
 		return f
 	}
-	f = 1 << len(l.tables)
-	if f == 0 || f > otherTables {
-		f = otherTables
+	f = otherTables
+	if len(l.tables) < tableBits {
+		f = 1 << len(l.tables)
 	}
 	if l.rules.HasEffectIn(table) {
 		f |= hasEffect
@@ -151,7 +154,7 @@ func (l *Log) usual() map[int]footprint {
 	usual := map[int]footprint{}
 	for f, n := range l.messages {
 		best := typedFootprint{f.messageType, usual[f.messageType]}
-		winsTie := n == l.messages[best] && f.footprint > best.footprint
+		winsTie := n == l.messages[best] && f.footprint > best.footprint // so that the map's order does not matter
 		if n > l.messages[best] || winsTie {
 			usual[f.messageType] = f.footprint
 		}
@@ -177,8 +180,8 @@ func (l *Log) Named() iter.Seq[writes.Progress] {
 	}
 }
 
-// KnowsEffects reports whether Progress.HasEffect is evidence: effects are listed, were written, and
-// always with the name of one message.
+// KnowsEffects reports whether Progress.HasEffect can be trusted: some commit has written a listed effect, and
+// each such commit named exactly one message.
 func (l *Log) KnowsEffects() bool {
 	return !l.sharedEffects && slices.ContainsFunc(l.Tables(), l.rules.HasEffectIn)
 }
@@ -197,21 +200,27 @@ func (l *Log) Open() (all []writes.Progress) {
 // Times are the commits of a message that matter for its latency. All are zero if it has none.
 type Times struct {
 	First time.Time
-	// BeforeAck is the last commit before the ack. Without one, it is the first.
+	// BeforeAck is normally the last commit before the ack. If the service acked early, or the ack is unknown, it falls
+	// back to the first commit.
 	BeforeAck time.Time
-	Grown     time.Time // the last commit that wrote a further table
+	Grown     time.Time // the last commit to a table that the message had not written before
 }
 
-// Times returns the times of an open message. BeforeAck leaves out the commits before from, unless there
-// are no others. ack is zero if it is unknown.
-func (l *Log) Times(seq int64, from, ack time.Time) Times {
+// Times returns the times of an open message. notBefore is the earliest time at which the message can have been
+// finished. BeforeAck passes over the commits before that, as long as there is a later one. notBefore and ack are zero
+// if they are unknown.
+//
+// For example, with commits at 1, 3 and 5 s and an ack at 4 s, BeforeAck is 3 s. With notBefore at 4.5 s, it is 5 s.
+func (l *Log) Times(seq int64, notBefore, ack time.Time) Times {
 	h := l.open[seq]
 	if h == nil {
 		return Times{}
 	}
 	t := Times{First: h.commits[0], Grown: h.grown}
 	for _, at := range h.commits {
-		if t.BeforeAck.IsZero() || t.BeforeAck.Before(from) || !at.After(ack) {
+		needsLaterCommit := t.BeforeAck.IsZero() || t.BeforeAck.Before(notBefore)
+		precedesAck := !at.After(ack)
+		if needsLaterCommit || precedesAck {
 			t.BeforeAck = at
 		}
 	}

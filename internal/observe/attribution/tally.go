@@ -6,10 +6,17 @@
 // Invariant: without a Tally, the memory for a transaction does not grow with its rows. Only Names and Bodies are safe for
 // concurrent use.
 //
-// A row names a message if it has the message's id or business key; a row that names none is
-// unowned. The shape of a transaction is the list of its operations and tables. A table is blind if
-// PostgreSQL sent its updates or deletes without the old rows. A new way in which a row names a
-// message goes into names.go, and keys.go of package traffic.
+// Terms:
+//   - A row names a message if it has the message's id or business key. A row that names none is unowned.
+//   - The shape of a transaction is the list of its operations and tables.
+//   - A table is blind if PostgreSQL sent its updates or deletes without the old rows.
+//   - An effect is listed if it is in service.writes.effects. A table is ignored if it is in service.writes.ignore.
+//   - seq is the sequence number of a message in this run. A reference run may send a drill's messages in another
+//     sequence (writes.Order), so drillSeq, the number in the drill, identifies a message across runs.
+//   - A customer order may have several messages, of different types. A row may name just the order.
+//   - A message is in hand, or held, from its delivery until the service settles it.
+//
+// A new way in which a row names a message goes into names.go, and keys.go of package traffic.
 package attribution
 
 import (
@@ -27,10 +34,10 @@ type Tally struct {
 	*writes.Tally
 	names   *Names
 	commits int
-	// written has the time at which each table or column was last seen written, and lastNamed that of a commit
-	// that named a message.
-	written   map[string]time.Time
-	lastNamed time.Time
+
+	// These are for IsQuiet, so they have the time at which a commit was read, not that at which it was made.
+	written   map[string]time.Time // the last write to each table or column
+	lastNamed time.Time            // the last commit that named a message; zero if none has
 }
 
 // NewTally returns an empty tally. start is when the set-up of the database began.
@@ -51,10 +58,11 @@ func (t *Tally) NewTransaction() *Transaction {
 // maxUnnamed is how long IsQuiet waits for writes that name no message. Such writes may never end.
 const maxUnnamed = 3 * time.Second
 
-// maxWorkPause is the longest time between two commits of a service that works off a buffer. A heartbeat is slower.
+// maxWorkPause is the longest time between two commits of a service that is working through messages in its memory.
+// Periodic writes, such as a heartbeat, are further apart.
 const maxWorkPause = 500 * time.Millisecond
 
-// Add adds a commit. beyondBookkeeping is the result of Log.Add.
+// Add adds a commit. beyondBookkeeping means that it wrote a table that is not ignored.
 func (t *Tally) Add(tx *Transaction, at time.Time, beyondBookkeeping bool) {
 	for seq := range tx.namedByRows() {
 		drillSeq := t.Order.DrillSeq(seq)
@@ -68,11 +76,12 @@ func (t *Tally) Add(tx *Transaction, at time.Time, beyondBookkeeping bool) {
 		}
 	}
 	t.Bytes += tx.rows.bytes
-	if !t.Overflow && t.Bytes > writes.MaxBytes {
+	isTooLarge := t.Bytes > writes.MaxBytes
+	if isTooLarge && !t.Overflow {
 		t.Largest = t.largestTable(tx)
 	}
-	t.Overflow = t.Overflow || tx.overflow || t.Bytes > writes.MaxBytes
-	if t.Overflow {
+	t.Overflow = t.Overflow || tx.overflow || isTooLarge
+	if t.Overflow { // a part of the changes cannot be compared, so none is kept from now on
 		t.Changes = nil
 		t.Bytes = 0
 		return
@@ -96,19 +105,21 @@ func (t *Tally) addChanges(tx *Transaction, at time.Time) {
 		c.Owner = t.Order.DrillSeq(c.Owner)
 		c.Commit = t.commits
 		c.InBatch = len(named) > 1
-		if i < len(tx.rows.changes) {
+		if isCompared := i < len(tx.rows.changes); isCompared {
 			t.add(&c, at)
 		} else {
 			t.Ignored = append(t.Ignored, c.Change)
 		}
 	}
-	if tx.rows.ignoredBytes > maxIgnoredBytes {
+	if tx.rows.ignoredBytes > maxIgnoredBytes { // that is the total of the run, so Ignored is incomplete from now on
 		t.Ignored = nil
 	}
 	maps.Copy(t.WithoutOldRows, tx.rows.blind)
 }
 
-// AddInHand records which messages the service held at a commit that names only their order.
+// AddInHand records which messages the service held at a commit that names only their order. Each gets an entry in
+// InHand, which is true if it was ever the only one, so that the commit can be traced to it. Unheld records that the
+// service held none at some such commit.
 func (t *Tally) AddInHand(held []int64) {
 	t.Unheld = t.Unheld || len(held) == 0
 	for _, seq := range held {
@@ -130,6 +141,8 @@ func (t *Tally) largestTable(tx *Transaction) string {
 	return slices.MaxFunc(slices.Sorted(maps.Keys(bytes)), func(a, b string) int { return bytes[a] - bytes[b] })
 }
 
+// add keeps a change. c.written is empty for an update of only ignored columns and timestamps. That is bookkeeping, as
+// a heartbeat is, unless it sets a timestamp for a message.
 func (t *Tally) add(c *keptChange, at time.Time) {
 	for _, name := range c.written {
 		t.written[name] = time.Now()
@@ -152,23 +165,31 @@ func (t *Tally) Describe(tables map[string]decoding.Table) {
 	}
 }
 
-// IsQuiet reports whether there is no point in waiting for more writes of a service whose queues have
-// been empty since the given time, after it got this many messages. The last call must come just
-// before the service is stopped.
+// IsQuiet reports whether there is no point in waiting for more writes. drained is when the queues became empty, and
+// messages is how many the service got.
+//
+// It also records what the service is still writing (Busy), and the time since its last write (Quiet). So the last
+// call must come just before the service is stopped.
 func (t *Tally) IsQuiet(drained time.Time, messages int64) bool {
 	now := time.Now()
 	quietTime := t.QuietTime()
 	t.Busy = nil
-	t.Quiet = time.Hour
+	t.Quiet = time.Hour // stands for "never wrote"
 	for name, at := range t.written {
 		t.Quiet = min(t.Quiet, now.Sub(at))
 		if now.Sub(at) < quietTime {
 			t.Busy = append(t.Busy, name)
 		}
 	}
-	// With auto-ack, the queues are empty at once. If no commit names a message, only their number shows that work remains.
-	worksOffBuffer := t.lastNamed.IsZero() && int64(t.commits) < messages && t.Quiet < maxWorkPause
-	hasWaitedEnough := now.Sub(t.lastNamed) >= quietTime+maxUnnamed && now.Sub(drained) >= maxUnnamed
-	givesUp := !worksOffBuffer && hasWaitedEnough
-	return len(t.Busy) == 0 || givesUp
+	if len(t.Busy) == 0 {
+		return true
+	}
+	// With auto-ack, the queues are empty while messages still wait in the service's memory. If no commit names a
+	// message, the only sign of that is a quick succession of commits that are still fewer than the messages.
+	namesNoMessage := t.lastNamed.IsZero()
+	if namesNoMessage && int64(t.commits) < messages && t.Quiet < maxWorkPause {
+		return false
+	}
+	// The service still writes. Stop waiting once its writes have named no message for long enough.
+	return now.Sub(t.lastNamed) >= quietTime+maxUnnamed && now.Sub(drained) >= maxUnnamed
 }

@@ -17,23 +17,24 @@ type write struct {
 	op    decoding.Op
 }
 
-// newRow is a table, and the message of a row that is inserted into it: the last that it names, or envelope.NoSeq.
+// newRow is the key by which inserted rows are counted: their table, and the message that they name.
 type newRow struct {
 	table string
-	seq   int64
+	seq   int64 // the highest if a row names several; envelope.NoSeq if it names none
 }
 
 // Transaction collects the changes of one transaction, and finds the messages that it is about. Those are the
-// messages whose ids or keys it wrote. If it wrote none, they are the messages that its changed rows already named,
-// and failing that, the first messages of the orders that the rows name.
+// first of these that is not empty:
+//  1. fresh: the messages whose ids or keys it wrote, as by inserting an id into an inbox.
+//  2. existing: the messages that its changed rows already named, as when it updates the status of such a row.
+//  3. ofOrders: the first message of each customer order that its rows name.
 type Transaction struct {
 	names *Names
 
-	writes map[write]bool
-	// fresh are the messages whose names were written, and existing those that a changed row already named.
+	writes          map[write]bool
 	fresh, existing map[int64]bool
-	ofOrders        []int64        // the first messages of the orders whose rows were changed
-	inHand          map[int64]bool // see AttributeTo
+	ofOrders        []int64
+	inHand          map[int64]bool // overrides those three; nil unless AttributeTo was called
 	rows            *keptRows      // nil unless it is for a Tally
 	inserts         map[newRow]int
 	overflow        bool // it wrote more than writes.MaxTables
@@ -68,7 +69,36 @@ func (t *Transaction) Add(c *decoding.Change) {
 		return
 	}
 	t.writes[w] = true
-	var fresh, existing mentions
+	fresh, existing := t.mentionsIn(c)
+	t.ofOrders = append(t.ofOrders, fresh.byOrder...)
+	t.ofOrders = append(t.ofOrders, existing.byOrder...)
+	named := fresh.best()
+	if len(named) > 0 {
+		addAll(t.fresh, named)
+	} else {
+		named = existing.best()
+		addAll(t.existing, named)
+	}
+	if t.rows != nil {
+		t.rows.add(c, named)
+	}
+	if c.Op == decoding.Insert {
+		row := newRow{c.Table, envelope.NoSeq}
+		if len(named) > 0 {
+			row.seq = slices.Max(named)
+		}
+		t.inserts[row]++
+	}
+}
+
+func addAll(set map[int64]bool, seqs []int64) {
+	for _, seq := range seqs {
+		set[seq] = true
+	}
+}
+
+// mentionsIn returns the messages whose ids or keys a change wrote, and those that its row already named.
+func (t *Transaction) mentionsIn(c *decoding.Change) (fresh, existing mentions) {
 	for i := range c.New {
 		to := &c.New[i]
 		switch from := valueIn(c.Old, i, to.Name); {
@@ -76,7 +106,7 @@ func (t *Transaction) Add(c *decoding.Change) {
 			t.names.find(to, &fresh)
 		case c.WholeOld && changed(from, to):
 			t.findAdded(from, to, &fresh, &existing)
-		default:
+		default: // the value is the same, or PostgreSQL did not send the whole old row to compare it with
 			t.names.find(to, &existing)
 		}
 	}
@@ -85,30 +115,18 @@ func (t *Transaction) Add(c *decoding.Change) {
 			t.names.find(&c.Old[i], &existing)
 		}
 	}
-	t.ofOrders = append(append(t.ofOrders, fresh.byOrder...), existing.byOrder...)
-	named := fresh.best()
-	into := t.fresh
-	if len(named) == 0 {
-		named = existing.best()
-		into = t.existing
-	}
-	for _, seq := range named {
-		into[seq] = true
-	}
-	if t.rows != nil {
-		t.rows.add(c, named)
-	}
-	if c.Op == decoding.Insert {
-		t.inserts[newRow{c.Table, slices.Max(append(named, envelope.NoSeq))}]++
-	}
+	return fresh, existing
 }
 
-// Inserts returns the new rows of a message, by table. Rows that name none are divided among the messages.
+// Inserts returns the number of rows inserted for one of the transaction's messages, by table. If it is the only
+// message, the rows that name none count for it too. In a batch, it gets an equal share of those, at least one, in
+// each table where no row names it: 6 such rows in a batch of 3 count as 2.
 func (t *Transaction) Inserts(seq int64) map[string]int {
 	rows := map[string]int{}
 	for w := range t.writes {
 		n := t.inserts[newRow{w.table, seq}]
-		if unnamed := t.inserts[newRow{w.table, envelope.NoSeq}]; len(t.named()) == 1 {
+		unnamed := t.inserts[newRow{w.table, envelope.NoSeq}]
+		if len(t.named()) == 1 {
 			n += unnamed
 		} else if n == 0 && unnamed > 0 {
 			n = max(1, unnamed/len(t.named()))
@@ -124,13 +142,14 @@ func (t *Transaction) Inserts(seq int64) map[string]int {
 // table with a row per message: if a batch of messages 1 to 3 only inserts rows for 1 and 2, then 3 has not written it.
 func (t *Transaction) Writers() iter.Seq2[string, int64] {
 	return func(yield func(string, int64) bool) {
-		owners := map[string]int{}
+		owners := map[string]int{} // by table, the number of different messages that have a new row
 		for row := range t.inserts {
 			owners[row.table]++
 		}
 		for _, table := range t.Tables() {
 			onlyInserts := !t.writes[write{table, decoding.Update}] && !t.writes[write{table, decoding.Delete}]
-			rowPerMessage := onlyInserts && owners[table] > 1 && t.inserts[newRow{table, envelope.NoSeq}] == 0
+			allRowsNamed := t.inserts[newRow{table, envelope.NoSeq}] == 0
+			rowPerMessage := onlyInserts && allRowsNamed && owners[table] > 1
 			for seq := range t.named() {
 				wrote := !rowPerMessage || t.inserts[newRow{table, seq}] > 0
 				if wrote && !yield(intern(table), seq) {
@@ -141,7 +160,7 @@ func (t *Transaction) Writers() iter.Seq2[string, int64] {
 	}
 }
 
-// findAdded sorts the names in an updated value. New names go to fresh. Names that the old value had too, as when
+// findAdded divides the names in an updated value. New names go to fresh. Names that the old value had too, as when
 // an id is appended to a list, go to existing. from may be nil.
 func (t *Transaction) findAdded(from, to *decoding.Column, fresh, existing *mentions) {
 	var before, now mentions
@@ -155,7 +174,7 @@ func (t *Transaction) findAdded(from, to *decoding.Column, fresh, existing *ment
 		if _, had := slices.BinarySearch(old, seq); had {
 			into = existing
 		}
-		if len(now.byID) > 0 {
+		if len(now.byID) > 0 { // best returns the matches by id if there are any, and otherwise those by key
 			into.byID = append(into.byID, seq)
 		} else {
 			into.byKey = append(into.byKey, seq)
@@ -174,11 +193,16 @@ func valueIn(row []decoding.Column, i int, name string) *decoding.Column {
 	return nil
 }
 
+// changed reports whether an update has altered a column. from is nil if the old value was null.
 func changed(from, to *decoding.Column) bool {
-	if from == nil {
-		return !to.Null && !to.Unchanged
+	switch {
+	case to.Unchanged: // PostgreSQL has left out a value that stayed the same
+		return false
+	case from == nil:
+		return !to.Null
+	default:
+		return to.Null || from.Value != to.Value
 	}
-	return !to.Unchanged && (to.Null || from.Value != to.Value)
 }
 
 // NamesOnlyOrders reports whether the rows name orders, but no message. Messages then returns each order's first.
@@ -186,8 +210,8 @@ func (t *Transaction) NamesOnlyOrders() bool {
 	return len(t.fresh)+len(t.existing) == 0 && len(t.ofOrders) > 0
 }
 
-// AttributeTo makes the transaction one of a message that its rows do not name. A Tally goes by the rows alone, so
-// that no timing changes what is compared.
+// AttributeTo assigns a transaction that names only an order to the message that the service had in hand. That
+// depends on timing, which must not affect the comparison of runs, so a Tally disregards it.
 func (t *Transaction) AttributeTo(seq int64) { t.inHand = map[int64]bool{seq: true} }
 
 // named returns the messages that the transaction is about.
@@ -203,13 +227,11 @@ func (t *Transaction) namedByRows() map[int64]bool {
 	if len(t.fresh) > 0 {
 		return t.fresh
 	}
-	if len(t.existing) > 0 || len(t.ofOrders) == 0 {
-		return t.existing
+	if !t.NamesOnlyOrders() {
+		return t.existing // may be empty
 	}
 	first := map[int64]bool{}
-	for _, seq := range t.ofOrders {
-		first[seq] = true
-	}
+	addAll(first, t.ofOrders)
 	return first
 }
 
@@ -222,7 +244,7 @@ func (t *Transaction) Shape() string {
 	var parts []string
 	for _, table := range t.Tables() {
 		var ops []string
-		for op := range decoding.Truncate + 1 {
+		for op := range decoding.Truncate + 1 { // all operations; Truncate is the last
 			if t.writes[write{table, op}] {
 				ops = append(ops, op.String())
 			}

@@ -14,35 +14,51 @@ import (
 	"spillway/internal/validate/writes"
 )
 
-// MarkHandled marks in truth the messages that rows name, and that have all the usual writes. Whether any other
-// message was handled depends on the queues, so Reconcile decides that.
+// MarkHandled marks a message as applied if a row names it, and it wrote all tables that most messages of its type
+// write. Whether any other message was handled depends on the queues, so Reconcile decides that.
 func (o *Observer) MarkHandled(truth *account.Truth) {
 	for p := range o.log.Named() {
 		if !p.Partial && !o.wasOnlyInHand(p.Seq) {
-			truth.Effects(p.Seq, 1, 0)
+			truth.Effects(p.Seq, 1, 0) // applied once, never refused
 		}
 	}
 }
 
-// Reconcile has the commits judged, once truth has the queues. It makes the reference runs that the
-// judgement needs. The reader has stopped by then.
+// Reconcile has the commits judged. Call it after the audit has added the contents of the queues to truth. The reader
+// has stopped by then, so o.mu is not needed.
 func (o *Observer) Reconcile(outcome *lifecycle.Facts, truth *account.Truth) {
-	if o.gap.Load() != nil {
+	if o.mayHaveMissedCommits() {
 		return
 	}
 	e := o.evidence(outcome)
-	if e.Named != nil {
+	if commitsShowHandled := e.Named != nil; commitsShowHandled {
 		o.markInHand(truth)
 	}
 	pairing := o.cfg.Pairing
-	defer pairing.lock()()
-	if pairing != nil && pairing.Inspect != nil && !e.Tally.Overflow {
+	if pairing == nil {
+		o.judge(e, truth)
+		return
+	}
+	unlock := pairing.lock()
+	defer unlock()
+	if pairing.Inspect != nil && !e.Tally.Overflow {
 		pairing.Inspect(e.Tally)
 	}
+	o.judge(e, truth)
+	pairing.Diff = o.judgement.Diff()
+	if o.judgement.IsReference && pairing.Record != nil {
+		pairing.Record(e.Tally)
+	}
+}
+
+// judge sets o.judgement. In a drill, which always has a pairing, a judgement may ask for a further reference run.
+// judge then has that run made, and tries again with the new run, or with the error that prevented it.
+func (o *Observer) judge(e writes.Evidence, truth *account.Truth) {
+	pairing := o.cfg.Pairing
 	o.judgement = writes.Judge(e, truth)
 	for o.judgement.Needs != nil {
 		made, err := pairing.Make(o.judgement.Needs)
-		if made != nil {
+		if made != nil { // nil after an error, or if Make has waited for another drill, which adds its run itself
 			made.Serial = o.judgement.Needs.Serial
 			pairing.References.Runs = append(pairing.References.Runs, made)
 		}
@@ -50,19 +66,18 @@ func (o *Observer) Reconcile(outcome *lifecycle.Facts, truth *account.Truth) {
 		o.judgement = writes.Judge(e, truth)
 	}
 	o.compared.Store(o.judgement.Compared)
-	if pairing != nil {
-		pairing.Diff = o.judgement.Diff()
-	}
-	if o.judgement.IsReference && pairing.Record != nil {
-		pairing.Record(e.Tally)
-	}
 }
 
-// unnamedTypes returns the items of message.versions of which no row names a message.
+// reliesOnCommits reports whether the commits tell which messages were handled, in place of service.done. The observer
+// may be nil.
+func (o *Observer) reliesOnCommits() bool { return o.Names() && o.cfg.Profile.Unchecked() }
+
+// unnamedTypes returns the types of message that no row ever names, as indexes into message.versions.
 func (o *Observer) unnamedTypes() (unnamed []int) {
 	isNamed := map[int]bool{}
 	for seq := range o.wiring.Messages.Span() {
-		if o.wiring.TypeOf != nil && o.tally.Named[o.tally.Order.DrillSeq(seq)] != nil {
+		drillSeq := o.tally.Order.DrillSeq(seq) // a tally numbers the messages as the drill does
+		if o.wiring.TypeOf != nil && o.tally.Named[drillSeq] != nil {
 			isNamed[o.wiring.TypeOf(seq)] = true
 		}
 	}
@@ -74,10 +89,10 @@ func (o *Observer) unnamedTypes() (unnamed []int) {
 	return unnamed
 }
 
-// HasUnnamedType reports whether a drill goes by commits that do not name every type of message. Call it after
+// HasUnnamedType reports whether a drill relies on commits that do not name every type of message. Call it after
 // Reconcile. The observer may be nil.
 func (o *Observer) HasUnnamedType() bool {
-	return o.Names() && o.cfg.Profile.Unchecked() && o.tally != nil && len(o.tally.UnnamedTypes) > 0
+	return o.reliesOnCommits() && o.tally != nil && len(o.tally.UnnamedTypes) > 0
 }
 
 func (o *Observer) evidence(outcome *lifecycle.Facts) writes.Evidence {
@@ -85,7 +100,7 @@ func (o *Observer) evidence(outcome *lifecycle.Facts) writes.Evidence {
 		Profile: o.cfg.Profile, Rules: &o.rules, Messages: o.wiring.Messages, IsBad: o.wiring.IsBad, Rejected: o.wiring.Rejected,
 		LastExposed: o.lastExposed.Load(), Unlogged: o.unlogged, Interrupted: outcome.Interrupted, Asynchronous: o.asynchronous.Load(),
 	}
-	if o.cfg.Profile.Unchecked() && o.Names() {
+	if o.reliesOnCommits() {
 		e.Named = o.log.Named()
 		e.KnowsEffects = o.log.KnowsEffects()
 		e.HasJob = o.wiring.HasJob != nil && o.wiring.HasJob()
@@ -102,7 +117,8 @@ func (o *Observer) evidence(outcome *lifecycle.Facts) writes.Evidence {
 		e.References = p.References
 		e.IsSteady = p.IsSteady
 		e.JobEndings = p.JobEndings
-		// If the drain was cut off, a row may have been stored only just now.
+		// An unfinished job is overdue once the user's limit has passed. That holds only after a complete drain:
+		// otherwise the service was still handling messages, and may have stored the job's row a moment ago.
 		e.TimeIsUp = o.cfg.JobLimit > 0 && outcome.Drained && o.waited >= o.cfg.JobLimit
 	}
 	return e
@@ -131,9 +147,8 @@ func (o *Observer) Diagnoses(outcome *lifecycle.Facts) []result.Finding {
 }
 
 // exposedUntil returns the due time of the last message that a fault may reach, or -1 without faults.
-// Broken connections still fail for a while after it.
 func exposedUntil(p *profile.Profile) time.Duration {
-	const aftermath = 5 * time.Second
+	const aftermath = 5 * time.Second // broken connections still fail for a while after a fault
 	until := time.Duration(-1)
 	for _, f := range p.Faults {
 		until = max(until, lifecycle.LeadTime+p.Load.Warmup+f.From+f.For+aftermath)
@@ -143,7 +158,7 @@ func exposedUntil(p *profile.Profile) time.Duration {
 
 // FirstWrites returns what the first commits wrote, and whether all commits were read. The observer may be nil.
 func (o *Observer) FirstWrites() (written []validate.TableWrite, read bool) {
-	if o == nil || o.gap.Load() != nil {
+	if o == nil || o.mayHaveMissedCommits() {
 		return nil, false
 	}
 	o.mu.Lock()
@@ -153,12 +168,13 @@ func (o *Observer) FirstWrites() (written []validate.TableWrite, read bool) {
 
 // MayHaveWritten reports whether a commit has changed a table, or that is unknown. The observer may be nil.
 func (o *Observer) MayHaveWritten(table string) bool {
-	if o == nil || o.gap.Load() != nil {
+	if o == nil || o.mayHaveMissedCommits() {
 		return true
 	}
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	return o.written[table] || len(o.written) == writes.MaxTables || slices.Contains(o.unlogged, table)
+	mayBeUnrecorded := len(o.written) == writes.MaxTables
+	return o.written[table] || mayBeUnrecorded || slices.Contains(o.unlogged, table)
 }
 
 // HasUnlogged reports whether the database has tables whose writes no commit shows. Call it after Finish.
@@ -171,7 +187,7 @@ func (o *Observer) Compared() bool { return o != nil && o.compared.Load() }
 // KnowsEffects reports whether the audit has marked the messages without an effect. The observer may be nil.
 func (o *Observer) KnowsEffects() bool { return o != nil && o.judgement.KnowsEffects }
 
-// Pairing connects a run to the others of its drills.
+// Pairing connects a run to the other drills and reference runs of the same service.
 type Pairing struct {
 	Order   writes.Order        // the messages of a reference run; nil for a drill
 	Serial  *Serial             // nil unless the reference run has one message in flight at a time
@@ -182,17 +198,17 @@ type Pairing struct {
 	Lock       sync.Locker                                  // guards References and their tallies; Reconcile holds it, and Make may release it meanwhile
 	References *writes.References                           // Reconcile adds the runs that it has made
 	Make       func(*writes.Request) (*writes.Tally, error) // makes a reference run, or waits for that of another drill and returns nil
-	IsSteady   bool                                         // see writes.Evidence
+	IsSteady   bool                                         // the drill is steady-load, which has no fault
 	Refuses    bool                                         // under steady load, the service left some messages without an effect
-	Diff       []string                                     // set by Reconcile; see writes.Judgement.Diff
+	Diff       []string                                     // the rows that differ from a reference run; set by Reconcile
 
-	JobEndings   rows.Endings // as found by the drill steady-load
-	UnnamedTypes []int        // writes.Tally.UnnamedTypes of steady-load
+	JobEndings   rows.Endings // how the service's job marked rows as finished in steady-load
+	UnnamedTypes []int        // the types of message that no row named in steady-load
 }
 
 // Serial describes a serial reference run.
 type Serial struct {
-	Committed map[int64]*writes.Span // see writes.Request
+	Committed map[int64]*writes.Span // the messages whose commit the run awaits before it sends the next
 	GaveUp    bool                   // set by the run if the service was too slow
 }
 

@@ -39,7 +39,7 @@ func (o *Observer) readSchema(ctx context.Context) (err error) {
 
 // AddRows adds the changed rows to a run. Call it after Finish. The observer may be nil.
 func (o *Observer) AddRows(run *values.Run) {
-	if o == nil || o.gap.Load() != nil || o.kept.Overflow {
+	if o == nil || o.mayHaveMissedCommits() || o.kept.Overflow {
 		run.Unseen = append(run.Unseen, values.AllRows)
 		return
 	}

@@ -25,7 +25,7 @@ import (
 // Counter counts the effects of each message in one place outside PostgreSQL. It is not safe for
 // concurrent use.
 type Counter interface {
-	// Poll returns a row for each new effect. The last poll comes after the service has exited.
+	// Poll returns a Row (a message and a time) for each new effect. The last poll comes after the service has exited.
 	Poll(ctx context.Context, last bool) ([]Row, error)
 	// Count returns the effects of a message, as of the last poll or later.
 	Count(seq int64) effects.Count
@@ -59,11 +59,11 @@ type EffectsConfig struct {
 	Counters map[string]Counter // by the names in profile.Sources
 	Messages account.Messages
 	IsBad    func(seq int64) bool // whether load.bad made a message invalid
-	TypeOf   func(seq int64) int  // see effects.Evidence
+	TypeOf   func(seq int64) int  // a message's type under message.versions
 	// RowsCount reports whether the audit has marked the messages whose rows show no effect.
 	RowsCount  func() bool
-	Pairing    *Pairing              // nil outside drills
-	DrillSeqOf func(seq int64) int64 // see writes.Order
+	Pairing    *Pairing              // connects a drill to its reference runs; nil outside drills
+	DrillSeqOf func(seq int64) int64 // maps a message of a reference run to the same one in the drill
 }
 
 // source is a counter, and what the run knows of it.
@@ -83,6 +83,7 @@ func NewEffects(cfg EffectsConfig) *Effects {
 	done := &cfg.Profile.Service.Done
 	for _, name := range profile.Sources {
 		if c := cfg.Counters[name]; c != nil {
+			// service.done.command is there to list the handled messages. Other sources lead only without service.done.
 			leads := name == profile.SourceCommand || !done.Configured()
 			e.sources = append(e.sources, &source{Counter: c, evidence: effects.Source{Name: name, Count: c.Count, PerMessage: done.PerMessage.Of(name), Leads: leads}})
 		}
@@ -160,7 +161,7 @@ func (e *Effects) expect(seq int64) {
 }
 
 // Await waits for the effects that follow an ack, as from an outbox. Call it before the service is
-// stopped, with a ctx that ends.
+// stopped. ctx must have a deadline, since a missing effect may never come. A run that has not drained does not wait.
 func (e *Effects) Await(ctx context.Context, drained bool) {
 	if e == nil {
 		return
@@ -175,34 +176,45 @@ func (e *Effects) Await(ctx context.Context, drained bool) {
 	e.stoppedAt = time.Now()
 }
 
-// awaits reports whether a handled message still lacks an effect. An effect that is known to be due is awaited without
-// limit, unless the profile sets expect.without_effect. In that case, or if a message merely has fewer effects than
-// others, the wait ends when the source has stalled.
+// awaits reports whether some source is still worth waiting for, in a wait that began at start.
 func (e *Effects) awaits(start time.Time) bool {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	known := effects.Evidence{TypeOf: e.cfg.TypeOf, Reference: e.cfg.Pairing.Known()}
 	return slices.ContainsFunc(e.sources, func(s *source) bool {
-		fewest := math.MaxInt // among the messages whose number is not known
-		most := 1
-		isDue := false
-		isExempt := s.evidence.ExemptTypes(e.cfg.TypeOf, e.handledMessages())
-		expect := known.Expectations(&s.evidence, isExempt)
-		for seq := range e.handledMessages() {
-			n := s.evidence.Number(s.Count(seq))
-			want := expect(seq)
-			isDue = isDue || n < want.Effects
-			most = max(most, n)
-			if want.Certainty < effects.Likely && !isExempt(seq) {
-				fewest = min(fewest, n)
-			}
+		isMissing, mayBeMissing := e.missingEffects(s, &known)
+		switch {
+		case s.failing():
+			return false
+		case isMissing && e.cfg.Profile.Expect.WithoutEffect == nil: // the profile makes no allowance for that
+			return true
+		case isMissing || mayBeMissing:
+			quietFor := min(time.Since(start), time.Since(s.changedAt))
+			return quietFor < result.StallTime
+		default:
+			return false
 		}
-		stalled := min(time.Since(start), time.Since(s.changedAt)) >= result.StallTime
-		isRequired := isDue && e.cfg.Profile.Expect.WithoutEffect == nil
-		isIncomplete := isDue || fewest < most
-		mayStillCome := isIncomplete && !stalled
-		return !s.failing() && (isRequired || mayStillCome)
 	})
+}
+
+// missingEffects checks the handled messages in one source. An effect is missing if a message has fewer than the
+// profile or the reference runs expect. Where those give no reliable number, one may be missing if the message has
+// none, or fewer than another: 1 mail, say, while another message has 2. The caller holds e.mu.
+func (e *Effects) missingEffects(s *source, known *effects.Evidence) (isMissing, mayBeMissing bool) {
+	fewest := math.MaxInt // among the messages without a reliable number
+	most := 1
+	needsNoEffect := s.evidence.ExemptTypes(e.cfg.TypeOf, e.handledMessages()) // only other message types have any
+	expect := known.Expectations(&s.evidence, needsNoEffect)
+	for seq := range e.handledMessages() {
+		n := s.evidence.Number(s.Count(seq))
+		want := expect(seq)
+		isMissing = isMissing || n < want.Effects
+		most = max(most, n)
+		if want.Certainty < effects.Likely && !needsNoEffect(seq) {
+			fewest = min(fewest, n)
+		}
+	}
+	return isMissing, fewest < most
 }
 
 // handledMessages yields the valid messages that were handled. The caller holds e.mu.
@@ -259,10 +271,11 @@ func (e *Effects) report(facts *lifecycle.Facts, res *result.Result, f *validate
 		s.Report(facts, res, f)
 		totals := e.judgement.Totals(i)
 		if standIn, ok := s.Counter.(StandIn); ok {
-			totals.Unnamed, totals.Absorbed = standIn.Totals().Unnamed, standIn.Totals().Absorbed
+			totals.Unnamed = standIn.Totals().Unnamed
+			totals.Absorbed = standIn.Totals().Absorbed
 		}
 		res.Service.Effects = append(res.Service.Effects, totals)
-		if totals.Total > 0 && s.evidence.Err == nil {
+		if totals.Total > 0 && s.evidence.Err == nil { // the count stays null unless a source can show an effect
 			res.Messages.WithoutEffect = &facts.Account.WithoutEffect
 		}
 	}
@@ -290,7 +303,7 @@ func (e fromEffects) Poll(context.Context, bool) ([]Row, error) { return e.rows,
 func (e fromEffects) Audit(_ context.Context, truth *account.Truth) error {
 	for seq := range truth.Span() {
 		if slices.ContainsFunc(e.sources, func(s *source) bool { return s.evidence.Leads && s.Count(seq).Effects > 0 }) {
-			truth.Effects(seq, 1, 0)
+			truth.Effects(seq, 1, 0) // applied once; reconcile looks for repeats
 		}
 	}
 	return e.leadingErr()
@@ -354,7 +367,7 @@ func (s StandIn) Report(_ *lifecycle.Facts, _ *result.Result, f *validate.Findin
 		f.WarnOf(result.CodeEffectsUnread, s.Doubt())
 	}
 	switch t := s.Totals(); {
-	case t.Named > 0:
+	case t.Named > 0: // the stand-in works
 	case t.Unnamed > 0:
 		f.Warn(result.CodeNoKnownID, "none of %s (%d) names a message, so they were not counted",
 			result.SourceText(s.Source), t.Unnamed).

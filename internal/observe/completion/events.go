@@ -23,6 +23,9 @@ import (
 // Events implements Done and Counter by consuming the events that the service publishes about its work. They
 // collect in a queue owned by the run, so none is lost between polls. Each is acked once it is
 // recorded.
+//
+// An event has two ids. Its subject is the id of the message that it is about. Its own message_id tells a second
+// effect (a new id) from the same event published twice.
 type Events struct {
 	cfg       EventsConfig
 	place     envelope.IDPlace
@@ -109,8 +112,8 @@ func (e *Events) receive() (rows []Row) {
 	}
 }
 
-// drain reads until the queue is empty. It does not wait for further events of a service that keeps
-// running.
+// drain reads until quietPolls polls in a row have found the queue empty and made no progress. If the service keeps
+// running, its other traffic may never end, so new events do not count as progress.
 func (e *Events) drain(ctx context.Context) (rows []Row, err error) {
 	lastEvent := time.Now()
 	for quiet := 0; quiet < quietPolls; {
@@ -125,8 +128,10 @@ func (e *Events) drain(ctx context.Context) (rows []Row, err error) {
 		if progressed {
 			lastEvent = time.Now()
 		}
-		quiet++
-		if err != nil || ready > 0 || progressed {
+		isEmpty := err == nil && ready <= 0
+		if isEmpty && !progressed {
+			quiet++
+		} else {
 			quiet = 0
 		}
 		if time.Since(lastEvent) > drainTimeout || !broker.Wait(ctx, quietInterval) {
@@ -252,12 +257,16 @@ func (e *Events) Report(facts *lifecycle.Facts, _ *result.Result, f *validate.Fi
 // message, and more only for messages with several events.
 type eventIDs struct {
 	seed  maphash.Seed
-	first []uint64           // hash of the first event's id, by sequence; 0 if there is no event
+	first []uint64           // hash of the first event's id, by sequence
 	more  map[int64][]uint64 // hashes of further events
 }
 
-// noEventID stands in for the hash of an event that has no id.
-const noEventID = 1
+// Two values of eventIDs.first are no hashes. Every hash has hashBit set, so that it differs from both.
+const (
+	noEvent   = 0
+	noEventID = 1 // an event without an id
+	hashBit   = 2
+)
 
 func newEventIDs() eventIDs { return eventIDs{seed: maphash.MakeSeed(), more: map[int64][]uint64{}} }
 
@@ -266,22 +275,24 @@ func newEventIDs() eventIDs { return eventIDs{seed: maphash.MakeSeed(), more: ma
 func (e *eventIDs) add(seq int64, event string) {
 	id := uint64(noEventID)
 	if event != "" {
-		id = maphash.String(e.seed, event) | 2 // never 0 or noEventID
+		id = maphash.String(e.seed, event) | hashBit
 	}
 	if missing := int(seq) + 1 - len(e.first); missing > 0 {
 		e.first = append(e.first, make([]uint64, missing)...)
 	}
 	switch first := &e.first[seq]; {
-	case *first <= noEventID:
+	case *first == noEvent, *first == noEventID:
 		*first = id
-	case id != noEventID && id != *first && !slices.Contains(e.more[seq], id):
+	case id == noEventID: // it may repeat any of the others
+	case id == *first, slices.Contains(e.more[seq], id): // a duplicate
+	default:
 		e.more[seq] = append(e.more[seq], id)
 	}
 }
 
 // count returns the number of events about a message.
 func (e *eventIDs) count(seq int64) int {
-	if seq >= int64(len(e.first)) || e.first[seq] == 0 {
+	if seq >= int64(len(e.first)) || e.first[seq] == noEvent {
 		return 0
 	}
 	return 1 + len(e.more[seq])

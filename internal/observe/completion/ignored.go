@@ -8,7 +8,9 @@ import (
 	"spillway/internal/profile"
 )
 
-// This file learns whether a service means to ignore the messages that it acks without their usual writes.
+// A service may ack a message without the usual writes because it ignores the message, or because it writes later. A
+// drain can tell these apart only by waiting. To save a gate that wait in every run, the Watcher lists such messages,
+// and Ignoring learns from the first runs whether anything ever follows.
 
 // Ignored is the messages of a run that a service has acked without their usual writes, by sequence number.
 type Ignored struct {
@@ -16,7 +18,8 @@ type Ignored struct {
 	Partial   []int64 // they have only some of the usual writes, such as a row in an inbox
 }
 
-// lateAfter is how long after an ack a write counts as late. A shortened wait lasts that long.
+// lateAfter is how long after an ack a write counts as late. A drain that skips the full wait still
+// waits that long.
 const lateAfter = 250 * time.Millisecond
 
 // Ignored returns the ignored messages. idle is false unless the proxy has seen the service ack every unfinished
@@ -24,19 +27,22 @@ const lateAfter = 250 * time.Millisecond
 func (w *Watcher) Ignored() (ignored Ignored, idle bool) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	if !w.seesDeliveries() || w.isUnchecked() || w.polledAt.Sub(w.wire.lastEvent) < lateAfter {
+	if !w.seesDeliveries() || w.isUnchecked() {
+		return Ignored{}, false
+	}
+	if quietBeforePoll := w.polledAt.Sub(w.wire.lastEvent); quietBeforePoll < lateAfter {
 		return Ignored{}, false
 	}
 	for seq, m := range w.unresolved {
 		switch s := w.observations[seq]; {
-		case m.parked > 0:
-		case m.acked == 0 || m.held || m.copied || m.retried:
+		case m.parked > 0: // neither ignored nor awaited
+		case m.acked == 0 || m.held || m.mayComeBack(): // the service is not done with it
 			return Ignored{}, false
-		case s == nil:
+		case s == nil: // no poll has found a write
 			ignored.Traceless = append(ignored.Traceless, seq)
 		case s.Partial:
 			ignored.Partial = append(ignored.Partial, seq)
-		default:
+		default: // it was handled in full, and its result is about to be reported
 			return Ignored{}, false
 		}
 	}
@@ -44,7 +50,7 @@ func (w *Watcher) Ignored() (ignored Ignored, idle bool) {
 	return ignored, true
 }
 
-// Partial returns the finished messages that have only some of the usual writes.
+// Partial returns the resolved messages that have only some of the usual writes.
 func (w *Watcher) Partial() []int64 {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -75,8 +81,8 @@ func (w *Watcher) FinishesLate() bool {
 	return w.finishesLate
 }
 
-// addToIgnored records how a handled message has ended. The caller holds mu.
-func (w *Watcher) addToIgnored(s *observation, m *message, at time.Duration) {
+// recordEnding records whether a handled message was partial, and whether it took effect late. The caller holds mu.
+func (w *Watcher) recordEnding(s *observation, m *message, at time.Duration) {
 	if s.Partial {
 		w.partial = append(w.partial, s.Seq)
 	} else {
@@ -134,6 +140,7 @@ func (i *Ignoring) Learn(r IgnoringRun) {
 	i.mu.Lock()
 	defer i.mu.Unlock()
 	earlier, seen := i.bySeed[r.Seed]
+	isOtherBuild := earlier.Profile != r.Profile // one is the baseline, and the other the candidate
 	switch {
 	case !seen && i.bySeed == nil:
 		i.bySeed = map[uint64]IgnoringRun{r.Seed: r}
@@ -141,7 +148,8 @@ func (i *Ignoring) Learn(r IgnoringRun) {
 		i.bySeed[r.Seed] = r
 	case !earlier.agreesWith(r):
 		i.refuted = true
-	case earlier.WaitedInFull && r.WaitedInFull && earlier.Profile != r.Profile:
+	case earlier.WaitedInFull && r.WaitedInFull && isOtherBuild:
+		// Only a message that both runs had is proof.
 		i.traceless = i.traceless || len(below(r.Traceless, earlier.Messages)) > 0
 		i.partial = i.partial || len(below(r.Partial, earlier.Messages)) > 0
 	}
@@ -164,6 +172,7 @@ func (r IgnoringRun) agreesWith(other IgnoringRun) bool {
 		slices.Equal(below(r.Partial, common), below(other.Partial, common))
 }
 
+// below returns the sequence numbers that are less than limit.
 func below(sorted []int64, limit int64) []int64 {
 	n, _ := slices.BinarySearch(sorted, limit)
 	return sorted[:n]

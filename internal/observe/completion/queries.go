@@ -17,7 +17,8 @@ import (
 )
 
 // Queries implements Done by running the profile's queries on the service's database, in read-only
-// transactions.
+// transactions. SQL returns a row for each handled message: its key and, optionally, its time. It may take the earliest
+// time of interest as $1. Effects returns a key and its number of effects. A foreign row has no key of the run.
 type Queries struct {
 	Run               string
 	SQL               string       // service.done.sql; see profile.Done
@@ -29,7 +30,7 @@ type Queries struct {
 	Span              func() int64                    // returns a bound above every sequence sent so far
 	Started           time.Time                       // start of the run; no message was handled earlier
 	Shared            bool                            // the run does not own the database, which may hold years of other rows
-	OfEvent           func(id string) int64           // returns the request of an event, or envelope.NoSeq; may be nil
+	OfEvent           func(id string) int64           // under HTTP load, maps an event's id to its request's sequence; may be nil
 
 	retired      sparse.Table[bool] // messages that Poll no longer returns
 	deepPollSpan int64              // Span at the last deep poll; see deepEvery
@@ -65,12 +66,13 @@ func (q *Queries) Poll(ctx context.Context, last bool) ([]Row, error) {
 	ctx, cancel := context.WithTimeout(ctx, PollTimeout)
 	defer cancel()
 	q.polls++
+	isDeep := q.polls%deepEvery == 0
 	var rows []Row
 	match := q.matcher()
 	span := int64(0)
 	err := q.inReadOnlyTx(ctx, func(tx pgx.Tx) error {
-		return q.eachHandled(ctx, tx, q.since(last || q.polls%deepEvery == 0), func(key string, at time.Time) {
-			if span == 0 { // read after the query has started, so that it covers every row of the snapshot
+		return q.eachHandled(ctx, tx, q.since(last || isDeep), func(key string, at time.Time) {
+			if span == 0 { // read at the first row, not before the query, so that it covers the query's whole snapshot
 				span = q.Span()
 			}
 			if seq := match(key); seq >= 0 && seq < span && !q.retired.At(seq) {
@@ -82,13 +84,13 @@ func (q *Queries) Poll(ctx context.Context, last bool) ([]Row, error) {
 		return nil, err
 	}
 	q.checkTimes(rows, time.Now())
-	if q.polls%deepEvery == 0 {
+	if isDeep {
 		q.retire(rows, span)
 	}
 	return rows, nil
 }
 
-// matcher returns the function that finds the message of a first column.
+// matcher returns the function that maps a row's key to its message's sequence, or to envelope.NoSeq.
 func (q *Queries) matcher() func(key string) int64 {
 	match := q.Key.Matcher(q.Run)
 	if q.OfEvent == nil {
@@ -118,7 +120,9 @@ func (q *Queries) retire(rows []Row, span int64) {
 // that may belong to the run.
 func (q *Queries) since(deep bool) time.Time {
 	switch {
-	case !q.matched && q.Shared && !deep: // only deep polls scan a large table for rows whose times are in the wrong zone
+	case q.Shared && !q.matched && !deep:
+		// The run's rows may be hiding hours back, in the wrong time zone. A shared table is large, so only deep polls
+		// look that far.
 		return q.Started.Add(-maxSkew)
 	case q.newest.IsZero():
 		return q.earliest()
@@ -137,7 +141,8 @@ func (q *Queries) earliest() time.Time {
 	return time.Unix(0, 0)
 }
 
-// checkTimes tracks the newest row time, and clears all times once one of them is outside the run.
+// checkTimes tracks the newest row time. One time outside the run discredits the whole column: from that row on, and
+// in all later polls, it clears the times.
 func (q *Queries) checkTimes(rows []Row, now time.Time) {
 	for i := range rows {
 		at := rows[i].At
@@ -160,23 +165,22 @@ func (q *Queries) checkTimes(rows []Row, now time.Time) {
 
 // Audit implements Done.
 func (q *Queries) Audit(ctx context.Context, truth *account.Truth) error {
-	err := q.AwaitTransactions(ctx)
-	anyOfRun := false
-	others := false
-	if err == nil {
-		others, err = q.readEffects(ctx, truth.Span(), func(seq, n int64, noEffect bool) {
-			anyOfRun = anyOfRun || seq != envelope.NoSeq
-			truth.Effects(seq, n, 0)
-			if noEffect {
-				truth.NoEffect(seq)
-			}
-		})
+	if err := q.AwaitTransactions(ctx); err != nil {
+		return fmt.Errorf("service.done: %w", err)
 	}
+	anyOfRun := false
+	anyForeign, err := q.readEffects(ctx, truth.Span(), func(seq, n int64, noEffect bool) {
+		anyOfRun = anyOfRun || seq != envelope.NoSeq
+		truth.Effects(seq, n, 0)
+		if noEffect {
+			truth.NoEffect(seq)
+		}
+	})
 	if err != nil {
 		return fmt.Errorf("service.done: %w", err)
 	}
 	q.audited = true
-	if others && !anyOfRun {
+	if anyForeign && !anyOfRun { // the rows may be the run's, with keys in another format
 		truth.Inconclusive("service.done.sql returned no message of this run; " + q.keyHint())
 	}
 	return nil
@@ -190,14 +194,14 @@ func (q *Queries) keyHint() string {
 	return "its first column must be exactly service.done.key"
 }
 
-// readEffects calls each for every handled message with its number of effects, which is at least 1.
-// noEffect is set if the message is known to have had none.
+// readEffects calls each for every handled message. n is how often it was handled: the larger of its rows in SQL and
+// its count in Effects. noEffect means that it has a row, but Effects shows no effect.
 //
-// The run's sequences are below span. All other rows are reported together under envelope.NoSeq; in
-// a shared database, only those known to be recent count. others reports whether any such row may
-// be recent.
-func (q *Queries) readEffects(ctx context.Context, span int64, each func(seq, n int64, noEffect bool)) (others bool, err error) {
+// Foreign rows are reported together under envelope.NoSeq; in a shared database, only those dated during the run.
+// anyForeign reports whether there were such rows, or undated ones, which may be from the run's time too.
+func (q *Queries) readEffects(ctx context.Context, span int64, each func(seq, n int64, noEffect bool)) (anyForeign bool, err error) {
 	var rows, effects perMessage
+	anyUndatedForeign := false
 	match := q.matcher()
 	recent := q.Started.Add(-maxSkew)
 	err = q.inReadOnlyTx(ctx, func(tx pgx.Tx) error {
@@ -207,7 +211,7 @@ func (q *Queries) readEffects(ctx context.Context, span int64, each func(seq, n 
 			if isOfRun || !q.Shared || at.After(recent) {
 				rows.add(seq, span, 1)
 			} else if at.IsZero() {
-				others = true
+				anyUndatedForeign = true
 			}
 		})
 		if err != nil {
@@ -226,9 +230,10 @@ func (q *Queries) readEffects(ctx context.Context, span int64, each func(seq, n 
 	if foreign > 0 {
 		each(envelope.NoSeq, foreign, q.Effects != "" && effects.others == 0)
 	}
-	return others || foreign > 0, nil
+	return anyUndatedForeign || foreign > 0, nil
 }
 
+// eachOfRun calls each for the run's messages that have a row, and then for those that have only effects.
 func (q *Queries) eachOfRun(rows, effects *perMessage, each func(seq, n int64, noEffect bool)) {
 	for seq, n := range rows.bySeq.All() {
 		effectCount := effects.bySeq.At(seq)
@@ -322,10 +327,12 @@ func eachRow(ctx context.Context, tx pgx.Tx, query string, second any, each func
 		return err
 	}
 	columns := min(2, len(prepared.Fields))
-	args := []any{pgx.QueryResultFormats{pgx.TextFormatCode, pgx.BinaryFormatCode}[:columns]}
+	formats := pgx.QueryResultFormats{pgx.TextFormatCode, pgx.BinaryFormatCode}[:columns]
+	targets := []any{nil, second}[:columns] // nil skips the key, which is read raw below
 	params := since[:min(len(since), len(prepared.ParamOIDs))]
-	rows, _ := tx.Query(ctx, query, append(args, params...)...) // ForEachRow returns the error
-	_, err = pgx.ForEachRow(rows, []any{nil, second}[:columns], func() error {
+	args := append([]any{formats}, params...) // pgx takes its options before the parameters
+	rows, _ := tx.Query(ctx, query, args...)  // ForEachRow returns the error
+	_, err = pgx.ForEachRow(rows, targets, func() error {
 		each(string(rows.RawValues()[0]))
 		return nil
 	})

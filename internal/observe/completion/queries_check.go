@@ -17,6 +17,7 @@ import (
 // checkTimeout bounds the checks before the load.
 const checkTimeout = 30 * time.Second
 
+// These errors continue a sentence that starts with the name of the query, such as "service.done.sql".
 var (
 	errQuery  = errors.New("must return these columns")
 	errNoZone = errors.New("returns a timestamp without time zone; name the zone in which the service writes it, in select and in where, " +
@@ -41,10 +42,17 @@ func (q *Queries) Check(ctx context.Context) error {
 	if err := q.checkColumns(statement); err != nil {
 		return fmt.Errorf("service.done.sql %w", err)
 	}
-	if err := q.checkVersions(ctx, conn.Conn()); err != nil || q.Effects == "" {
+	if err := q.checkVersions(ctx, conn.Conn()); err != nil {
 		return err
 	}
-	statement, err = conn.Conn().Prepare(ctx, "", q.Effects)
+	return q.checkEffects(ctx, conn.Conn())
+}
+
+func (q *Queries) checkEffects(ctx context.Context, conn *pgx.Conn) error {
+	if q.Effects == "" {
+		return nil
+	}
+	statement, err := conn.Prepare(ctx, "", q.Effects)
 	switch {
 	case err != nil:
 		return fmt.Errorf("service.done.effects: %w", err)
@@ -75,12 +83,15 @@ func isNumber(column pgconn.FieldDescription) bool {
 	return slices.Contains([]uint32{pgtype.Int2OID, pgtype.Int4OID, pgtype.Int8OID, pgtype.NumericOID}, column.DataTypeOID)
 }
 
+// checkColumns checks the columns and parameters of service.done.sql.
 func (q *Queries) checkColumns(statement *pgconn.StatementDescription) error {
 	n := len(statement.Fields)
+	isKeyAndTime := n == 2 && statement.Fields[1].DataTypeOID == pgtype.TimestamptzOID
+	hasValidColumns := n == 1 || isKeyAndTime
 	switch {
 	case n == 2 && statement.Fields[1].DataTypeOID == pgtype.TimestampOID:
 		return errNoZone
-	case n < 1, n > 2, n == 2 && statement.Fields[1].DataTypeOID != pgtype.TimestamptzOID, len(statement.ParamOIDs) > 1:
+	case !hasValidColumns, len(statement.ParamOIDs) > 1:
 		return fmt.Errorf("%w: the message id or service.done.key, and optionally its time (timestamptz); its only parameter may be $1, the earliest time to return", errQuery)
 	case q.missingKey(statement):
 		return errNumberID
@@ -98,13 +109,13 @@ func (q *Queries) missingKey(statement *pgconn.StatementDescription) bool {
 // CheckNoRunKeys fails if the tables contain a key of the run before its first message is sent, for
 // example from seed data.
 func (q *Queries) CheckNoRunKeys(ctx context.Context) error {
-	if q.Key.UniqueToRun() {
+	if q.Key.UniqueToRun() { // no earlier row can have such a key
 		return nil
 	}
 	ctx, cancel := context.WithTimeout(ctx, checkTimeout)
 	defer cancel()
 	match := q.Key.Matcher(q.Run)
-	used := ""
+	used := "" // the first key of the run that a query returns
 	note := func(key string) {
 		if used == "" && match(key) != envelope.NoSeq {
 			used = key

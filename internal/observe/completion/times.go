@@ -20,9 +20,10 @@ type timekeeper struct {
 
 // observation is a handled message whose time may not be known yet.
 type observation struct {
-	Row
+	Row // At is zero if the source has no times; End is set if At is the arrival of an event or an effect
+
 	seen       time.Duration // when a poll first returned it
-	notBefore  time.Duration // the start of the last poll that did not; 0 if that failed
+	notBefore  time.Duration // the start of the poll before that, which did not find it; 0 if that poll failed
 	fromCommit bool          // a commit has named it, rather than service.done
 }
 
@@ -30,28 +31,36 @@ type observation struct {
 // part of its latency.
 const maxPostponed = 2 * time.Second
 
-// postponed reports whether it is too early to tell when a message took effect. After the last poll, it
-// reports that a message has only left a trace, and was not applied.
+// isArrival reports whether an event or an effect has shown the message, so that At is its final time.
+func (s *observation) isArrival() bool { return s.End != "" }
+
+// postponed reports whether it is too early to tell when a message took effect. last is set in the run's last poll: a
+// message that is postponed even then is never reported as applied.
 func (k *timekeeper) postponed(s *observation, m *message, now time.Duration, last bool) bool {
 	if s.fromCommit {
 		return k.mayCommitAgain(s, m, now, last)
 	}
-	awaitsAck := !last && s.End == "" && m.held && k.seesDeliveries() && now-s.seen < maxPostponed
-	return awaitsAck && !k.hasCommit(s.Seq)
+	if last || s.isArrival() {
+		return false
+	}
+	awaitsAck := m.held && k.seesDeliveries() && now-s.seen < maxPostponed
+	return awaitsAck && !k.hasCommit(s.Seq) // a commit gives a better time than the ack would
 }
 
 func (k *timekeeper) hasCommit(seq int64) bool {
 	return !k.cfg.Commits.Times(seq, time.Time{}, time.Time{}).First.IsZero()
 }
 
-// mayCommitAgain reports whether a message that a commit has named may get a further commit.
+// mayCommitAgain reports whether a message that a commit has named may get a further commit. One with all the usual
+// writes waits only briefly for its ack. A partial one also waits for as long as the service has not finished it.
 func (k *timekeeper) mayCommitAgain(s *observation, m *message, now time.Duration, last bool) bool {
 	recent := !last && now-k.cfg.Base.Offset(s.At) < maxPostponed
 	if !s.Partial {
 		return recent && m.held
 	}
 	awaited := !last && k.cfg.AwaitsRest != nil && k.cfg.AwaitsRest(s.Seq)
-	return recent || awaited || m.held || m.retried || m.parked > 0
+	isUnfinished := m.held || m.retried || m.parked > 0
+	return recent || awaited || isUnfinished
 }
 
 // timeOf returns when a message took effect, and what marks that time: one of result.EndCommit and the
@@ -60,60 +69,66 @@ func (k *timekeeper) timeOf(s *observation, m *message) (at time.Duration, end s
 	if at, ok := k.commitTime(s, m); ok {
 		return at, result.EndCommit
 	}
+	if s.isArrival() {
+		return k.cfg.Base.Offset(s.At), s.End
+	}
 	ack := m.settled
-	onWire := m.attempt > 0 && k.seesDeliveries()
-	if m.held { // the row was seen before the ack
+	if m.held { // the ack is still to come, so the time of the poll stands in for it
 		ack = s.seen
 	}
+	knowsAck := m.attempt > 0 && k.seesDeliveries()
+	knowsRowTime := !s.At.IsZero()
 	switch {
-	case s.End != "":
-		return k.cfg.Base.Offset(s.At), s.End
-	case s.At.IsZero() && !onWire:
-		return s.seen, ""
-	case s.At.IsZero(): // an ack before a poll that did not find the row was too early
-		return max(ack, s.notBefore), result.EndAck
-	case !onWire || k.cfg.Base.Offset(s.At) > ack:
-		return k.cfg.Base.Offset(s.At), result.EndRow
-	default:
+	case knowsAck && knowsRowTime && k.cfg.Base.Offset(s.At) <= ack:
 		return ack, result.EndAck
+	case knowsRowTime:
+		return k.cfg.Base.Offset(s.At), result.EndRow
+	case knowsAck: // if a poll after the ack still found no row, the work lasted at least until that poll
+		return max(ack, s.notBefore), result.EndAck
+	default:
+		return s.seen, ""
 	}
 }
 
-// commitTime returns the time of the commit that finished a message: the last one before its ack. A commit
-// after that counts if it made the row of service.done.sql visible or, without that query, if it wrote a
-// further table. That includes a job that applies stored messages, but not a relay that marks them as sent.
+// commitTime returns the time of the commit that finished a message, and counts the message if it was acked early.
+//
+// That commit is usually the last one before the ack. A later one counts if it made the row of service.done.sql visible
+// or, without that query, if it wrote a table that the message had not written yet. So a job that applies a stored
+// message extends its latency, but a relay that marks its outbox row as sent does not.
 func (k *timekeeper) commitTime(s *observation, m *message) (at time.Duration, ok bool) {
 	base := k.cfg.Base
-	var from, ack time.Time
+	var from time.Time // no earlier commit can have written the row of service.done.sql; zero if unknown
 	if _, byQuery := k.cfg.Done.(*Queries); byQuery {
 		from = s.At
 		if from.IsZero() && s.notBefore > 0 {
 			from = base.Wall(s.notBefore)
 		}
 	}
+	var ack time.Time // zero if unknown
 	switch {
 	case m.acked > 0:
 		ack = base.Wall(m.acked)
-	case m.held:
+	case m.held: // every commit so far precedes the ack
 		ack = time.Now()
 	}
 	t := k.cfg.Commits.Times(s.Seq, from, ack)
-	if t.First.IsZero() {
+	if t.First.IsZero() { // no commit names the message
 		return 0, false
 	}
 	if m.ackedAsFinished() && t.First.Sub(ack) > k.cfg.Commits.ClockError(t.First) {
 		k.earlyAcks++
 	}
-	furtherTableCounts := s.fromCommit || ack.IsZero()
-	if furtherTableCounts && t.Grown.After(t.BeforeAck) {
-		return base.Offset(t.Grown), true
+	lastNewTable := t.Grown
+	newTableCounts := s.fromCommit || ack.IsZero() // no row or no ack marks the end of the work
+	if newTableCounts && lastNewTable.After(t.BeforeAck) {
+		return base.Offset(lastNewTable), true
 	}
 	return base.Offset(t.BeforeAck), true
 }
 
-// report says where the latencies end, and warns of acks that came before their commits.
+// report says where most latencies end, and warns of acks that came before their commits.
 func (k *timekeeper) report(res *result.Result, f *validate.Findings) {
-	var dated int64
+	var dated int64 // messages whose end time is known
 	for _, end := range []string{result.EndRow, result.EndEvent, result.EndEffect, result.EndAck, result.EndCommit} {
 		dated += k.ends[end]
 		if k.ends[end] > k.ends[res.Service.LatencyEnd] {
@@ -129,5 +144,6 @@ func (k *timekeeper) report(res *result.Result, f *validate.Findings) {
 
 // ackedAsFinished reports whether the service has acked a message without ever retrying or forwarding it.
 func (m *message) ackedAsFinished() bool {
-	return m.acked > 0 && !m.autoAcked && m.attempt == 1 && !m.copied && !m.retried
+	ackedByService := m.acked > 0 && !m.autoAcked
+	return ackedByService && m.attempt == 1 && !m.mayComeBack()
 }

@@ -3,9 +3,17 @@
 // A [Watcher] polls the service's database, events, commits or other effects (see [Done]), and gets the
 // deliveries from the AMQP proxy. It reports both as the same events that the built-in workers emit.
 //
-// A run is unchecked while nothing tells which messages were handled. times.go decides where a
-// message's latency ends. A new source of effects outside PostgreSQL is a [Counter] with a name in
-// effects.go of package profile; package effects judges all sources alike.
+// Terms:
+//   - A message's result is the report that it was handled. The message is unresolved until then, even if parked.
+//   - A run is unchecked while nothing tells which messages were handled.
+//   - The wire is the service's AMQP traffic through the proxy. An input queue makes first deliveries.
+//   - The service hands a message back by rejecting it, or by publishing a copy of it, as for a retry.
+//   - A message is partial if it has only some of the writes that messages usually get, such as just its inbox row.
+//   - A source of effects outside PostgreSQL is leading if an effect there proves that its message was handled.
+//   - The span is a bound above every sequence number sent so far.
+//
+// times.go decides where a message's latency ends. A new source of effects outside PostgreSQL is a [Counter] with a
+// name in effects.go of package profile; package effects judges all sources alike.
 package completion
 
 import (
@@ -34,7 +42,7 @@ type Watcher struct {
 	event.NopLoad
 
 	cfg           WatcherConfig
-	unchecked     *Unchecked    // cfg.Done if the profile has no service.done, otherwise nil; see isUnchecked
+	unchecked     *Unchecked    // cfg.Done if the profile has no service.done, otherwise nil
 	manyGoneAt    time.Duration // when manyGone was first exceeded; the caller of SetDepths owns it
 	polling       lifecycle.Background
 	pollWanted    chan struct{} // see PollSoon; it holds one request
@@ -54,7 +62,7 @@ type Watcher struct {
 	finished     int64   // the number of handled messages that have all of them
 	finishesLate bool
 
-	endedBeforePoll, endedSincePoll time.Duration // see ledger.PollState.Ended
+	endedBeforePoll, endedSincePoll time.Duration // the highest age at which a message ended, around the last poll
 }
 
 // WatcherConfig configures a Watcher.
@@ -96,20 +104,30 @@ func NewWatcher(cfg WatcherConfig) *Watcher {
 	return w
 }
 
-// isUnchecked reports whether nothing tells, so far, which messages were handled.
+// hasConfiguredDone reports whether the profile says how to find the handled messages.
+func (w *Watcher) hasConfiguredDone() bool { return w.unchecked == nil }
+
+// hasProxy reports whether the run has put its proxy between the service and the broker.
+func (c *WatcherConfig) hasProxy() bool { return c.SettledByService != nil }
+
+// isUnchecked reports whether nothing tells, so far, which messages were handled. Without service.done, that changes
+// when the first commit, call or mail names a message.
 func (w *Watcher) isUnchecked() bool {
-	return w.unchecked != nil && !w.cfg.Commits.Names() && !w.cfg.Effects.Names()
+	hasSource := w.hasConfiguredDone() || w.cfg.Commits.Names() || w.cfg.Effects.Names()
+	return !hasSource
 }
 
 // done returns the source of the handled messages.
 func (w *Watcher) done() Done {
 	switch {
-	case w.unchecked != nil && w.cfg.Commits.Names():
+	case w.hasConfiguredDone():
+		return w.cfg.Done
+	case w.cfg.Commits.Names():
 		return fromCommits{w.cfg.Commits}
-	case w.unchecked != nil && w.cfg.Effects.Names():
+	case w.cfg.Effects.Names():
 		return w.cfg.Effects.Done()
 	default:
-		return w.cfg.Done
+		return w.unchecked
 	}
 }
 
@@ -117,7 +135,8 @@ func (w *Watcher) done() Done {
 func (w *Watcher) Arrived(e event.Arrival) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	if w.unchecked == nil || w.seesDeliveries() || w.cfg.Commits.MayName() || w.cfg.Effects != nil { // otherwise nothing would ever remove the entry
+	mayGetResult := w.hasConfiguredDone() || w.cfg.Commits.MayName() || w.cfg.Effects != nil
+	if mayGetResult || w.seesDeliveries() { // otherwise nothing would ever remove the entry
 		w.unresolved[e.Seq] = &message{due: e.Scheduled, warmup: e.Warmup}
 	}
 }
@@ -145,7 +164,7 @@ func (w *Watcher) Settled(e event.Settled) {
 	if w.seesDeliveries() { // this publish put no copy into a queue
 		w.wire.addDuplicates(e.Seq, -1)
 	}
-	if e.Final && !e.Replay && e.Outcome == broker.Returned {
+	if e.Final && !e.Replay && e.Outcome == broker.Returned { // a replay repeats a message that the broker already has
 		w.forget(e.Seq)
 	}
 }
@@ -184,23 +203,33 @@ func (p parkingObserver) Parked(e event.Parked) {
 	p.WorkObserver.Parked(e)
 }
 
-// The run stops waiting for a commit that names a message once manyGone messages have been out of the queues
-// for abandonAfter. Until then it keeps the times of each.
+// Without service.done, the Watcher keeps an entry for each message in case the commits start to name messages. To
+// bound that memory, it gives up on the commits abandonAfter after more than manyGone messages have left the queues.
 const manyGone, abandonAfter = 10_000, 30 * time.Second
+
+// abandonSilentCommits applies that limit. gone is the number of messages that have left the queues.
+func (w *Watcher) abandonSilentCommits(at time.Duration, gone int64) {
+	if gone <= manyGone || w.cfg.Commits == nil {
+		return
+	}
+	w.manyGoneAt = cmp.Or(w.manyGoneAt, at)
+	if at-w.manyGoneAt > abandonAfter {
+		w.cfg.Commits.Abandon() // does nothing if a commit has named a message
+	}
+}
 
 // SetDepths passes the broker's queue depths on to the ledger.
 func (w *Watcher) SetDepths(at time.Duration, depths ledger.QueueDepths) {
 	w.mu.Lock()
 	w.wire.attempts.polled(depths.Ready == 0)
 	w.mu.Unlock()
-	if w.unchecked != nil && w.unchecked.sample(at, &depths) > manyGone && w.cfg.Commits != nil {
-		w.manyGoneAt = cmp.Or(w.manyGoneAt, at)
-		if at-w.manyGoneAt > abandonAfter {
-			w.cfg.Commits.Abandon()
-		}
+	if !w.hasConfiguredDone() {
+		gone := w.unchecked.sample(at, &depths)
+		w.abandonSilentCommits(at, gone)
 	}
-	if w.isUnchecked() && !w.Polled().Wire {
-		w.unchecked.SetDepths(at, depths)
+	seesOnlyDepths := w.isUnchecked() && !w.Polled().Wire
+	if seesOnlyDepths {
+		w.unchecked.SetDepths(at, depths) // also has the ledger infer from them which messages are done
 		return
 	}
 	w.cfg.SetDepths(at, depths)
@@ -280,11 +309,18 @@ func (w *Watcher) History(facts *lifecycle.Facts) *lifecycle.History {
 func (w *Watcher) resolve(m *message, problems account.Problem, facts *lifecycle.Facts) {
 	end := cmp.Or(m.settled, m.parked)
 	isLost := problems&account.Lost != 0 && facts.Account.Lost > 0
-	gone := problems&account.Parked != 0 || isLost
+	isParkedOrLost := problems&account.Parked != 0 || isLost
+	isWaiting := problems&(account.Stuck|account.EventPending) != 0
+	mayBeWaiting := end == 0 && !facts.Drained
+	isOnlySettled := end > 0 && m.parked == 0
 	switch {
-	case problems&(account.Stuck|account.EventPending) != 0, end == 0 && !gone && !facts.Drained:
+	case isWaiting:
 		w.history.Open(m.due)
-	case w.isUnchecked() && end > 0 && m.parked == 0 && !gone:
+	case isParkedOrLost:
+		w.history.Dropped(m.due, end)
+	case mayBeWaiting:
+		w.history.Open(m.due)
+	case isOnlySettled && w.isUnchecked(): // such a run has no better sign that a message was handled
 		w.history.Done(m.due, end)
 	default:
 		w.history.Dropped(m.due, end)

@@ -139,7 +139,7 @@ func (w *Watcher) reportHandled(seq int64, last bool) {
 	}
 	at, end := w.timekeeper.timeOf(s, m)
 	w.addToStored(s, m, at)
-	w.addToIgnored(s, m, at)
+	w.recordEnding(s, m, at)
 	w.forget(seq)
 	w.cfg.Commits.Forget(seq)
 	w.cfg.Effects.expect(seq)
@@ -155,7 +155,7 @@ func (w *Watcher) reportHandled(seq int64, last bool) {
 		Seq: seq, Attempt: max(1, m.attempt), Scheduled: m.due, SentAt: m.sent, Finished: at, Result: event.Applied,
 		Warmup: m.warmup || end == "", // either condition keeps the message out of the latencies
 	})
-	if w.cfg.SettledByService == nil {
+	if !w.cfg.hasProxy() {
 		w.cfg.Observer.Acked(1, now) // without a proxy the real ack is not seen, but a run without a ledger needs one to drain
 		return
 	}

@@ -22,10 +22,12 @@ type wire struct {
 	whyIncomplete       string    // why some traffic was not seen; "" if all was
 	lastEvent           time.Time // when the last message was delivered, settled or published
 
-	unreported   map[int64]*message // messages settled with the broker, but neither done, parked nor in a retry queue with a known delay
-	agedAt       time.Duration      // start of the last poll that updateAges has seen
-	oldestCopied time.Duration      // see ledger.PollState.Copied
-	acked        []int64            // if effects are not checked: messages to resolve, in ack order
+	// unreported has the messages that the service has settled, and whose fate is open: no poll has found a result, and
+	// they are neither parked nor in a retry queue with a known delay.
+	unreported   map[int64]*message
+	agedAt       time.Duration // start of the last poll that updateAges has seen
+	oldestCopied time.Duration // age of the oldest unreported message that was handed back
+	acked        []int64       // if effects are not checked: messages to resolve, in ack order
 
 	duplicates sparse.Table[int32] // by sequence, the producer's extra copies that are yet to be delivered
 }
@@ -50,22 +52,29 @@ func (w *wire) takeDuplicate(e *wiretap.Event) bool {
 	return true
 }
 
-// delivery is the latest delivery of a message, not counting onward ones (see deliveryKind).
+// delivery is the latest delivery that started an attempt at a message. An onward delivery starts none: it comes from a
+// retry queue that the service consumes, or from the next service's queue.
 type delivery struct {
-	attempt    int
+	attempt    int // from 1; 0 if no delivery was seen
 	queue      string
 	delivered  time.Duration
 	settled    time.Duration // when the service last settled any delivery of the message
 	handedBack time.Duration // when it last republished or rejected the message after this delivery; 0 if it has not
 	failures   int           // earlier deliveries that the service handed back
 	held       bool          // the service has not settled this delivery yet
-	copied     bool          // the message was republished or rejected since this delivery
+	copied     bool          // it was handed back, and the ledger does not know when it will return
 	retried    bool          // a retry was reported for this delivery
 }
 
+// mayComeBack reports whether the message was handed back, so that another delivery may follow.
+func (d *delivery) mayComeBack() bool { return d.copied || d.retried }
+
+// mayBeUnseenRetry reports whether the message was handed back, but no retry has been reported for that.
+func (d *delivery) mayBeUnseenRetry() bool { return d.copied && !d.retried }
+
 // seesDeliveries reports whether the proxy has seen every delivery to the service. The caller holds mu.
 func (w *Watcher) seesDeliveries() bool {
-	return w.cfg.SettledByService != nil && w.wire.whyIncomplete == ""
+	return w.cfg.hasProxy() && w.wire.whyIncomplete == ""
 }
 
 // Incomplete returns why the proxy has missed some of the service's traffic, or "" if it has not or
@@ -78,7 +87,7 @@ func (w *Watcher) Incomplete() string {
 
 // Observe implements wiretap.Observer.
 func (w *Watcher) Observe(e *wiretap.Event) {
-	if w.cfg.SettledByService == nil {
+	if !w.cfg.hasProxy() {
 		return
 	}
 	w.mu.Lock()
@@ -89,7 +98,7 @@ func (w *Watcher) Observe(e *wiretap.Event) {
 		w.wire.connected++
 	case wiretap.Disconnected:
 		w.wire.connected--
-	case wiretap.Blind:
+	case wiretap.Blind: // the proxy cannot parse a connection
 		w.wire.whyIncomplete = cmp.Or(w.wire.whyIncomplete, e.Text)
 	case wiretap.Delivered, wiretap.Acked, wiretap.Rejected, wiretap.Released, wiretap.Published:
 		w.wire.lastEvent = time.Now()
@@ -101,6 +110,7 @@ func (w *Watcher) Observe(e *wiretap.Event) {
 	}
 }
 
+// translate reports a wire event about one of the run's messages as the event that a built-in worker would emit.
 func (w *Watcher) translate(e *wiretap.Event) {
 	m := w.unresolved[e.Seq]
 	at := w.cfg.Base.Offset(e.At)
@@ -130,14 +140,14 @@ func (w *Watcher) delivered(e *wiretap.Event, m *message, at time.Duration) {
 		cameBack := kind == repeatDelivery && !w.wire.takeDuplicate(e)
 		attempt := 1
 		if cameBack {
-			attempt = max(1, m.attempt) + 1
-			if m.copied && !m.retried { // only this delivery shows that the copy was a retry
+			attempt = max(1, m.attempt) + 1 // at least 2, since a resolved message has lost its count
+			if m.mayBeUnseenRetry() {       // only this delivery shows that the copy was a retry
 				since := max(m.delivered, m.settled)
 				w.cfg.Observer.Retried(event.Retried{Seq: e.Seq, Attempt: m.attempt, Delay: at - since, At: since})
 			}
 			w.wire.attempts.retry(&m.delivery, at)
 		}
-		if cameBack || m.copied || m.retried { // the ack after a copy did not finish the message
+		if cameBack || m.mayComeBack() { // the ack after a copy did not finish the message
 			m.acked = 0
 		}
 		m.delivery = delivery{attempt: max(attempt, m.attempt), failures: m.failures, queue: e.Queue, delivered: at, held: true}
@@ -163,7 +173,7 @@ func (w *Watcher) settled(e *wiretap.Event, m *message, at, delivered time.Durat
 	isCopyOfResolved := fromInput && w.unresolved[e.Seq] == nil
 	shouldReport := isCurrent || isCopyOfResolved
 	switch {
-	case e.Kind == wiretap.Released:
+	case e.Kind == wiretap.Released: // its channel has closed
 		if shouldReport {
 			w.cfg.Observer.Released(event.Released{Seq: e.Seq, Attempt: m.attempt, Delivered: delivered, At: at})
 		}
@@ -177,7 +187,7 @@ func (w *Watcher) settled(e *wiretap.Event, m *message, at, delivered time.Durat
 		m.copied = m.copied || e.Kind == wiretap.Rejected // the broker may dead-letter it
 		w.markLeftQueues(e.Seq, m)
 	}
-	if fromInput {
+	if fromInput { // Acked counts all settled deliveries, including rejected ones
 		w.cfg.Observer.Acked(1, at)
 	}
 }
@@ -198,16 +208,19 @@ func (m *message) endDelivery(e *wiretap.Event, at time.Duration) {
 // markLeftQueues records that the service has settled a message, and that no queue is known to hold it.
 // It tells the ledger whether a result or another delivery is still expected.
 func (w *Watcher) markLeftQueues(seq int64, m *message) {
+	const expectMore = true
+	const expectNothing = false
+	isAwaitingRetry := m.retried && !m.copied
 	switch {
 	case w.unresolved[seq] == nil:
-		w.cfg.SettledByService(seq, false)
-	case m.retried && !m.copied, m.parked > 0: // the ledger already has it in a retry or parking queue
-	case w.isUnchecked() && !m.copied:
-		w.cfg.SettledByService(seq, false)
+		w.cfg.SettledByService(seq, expectNothing)
+	case isAwaitingRetry, m.parked > 0: // the ledger already has it in a retry or parking queue
+	case w.isUnchecked() && !m.copied: // no poll will find a result, so the ack ends the message
+		w.cfg.SettledByService(seq, expectNothing)
 		w.wire.acked = append(w.wire.acked, seq)
 		w.recordEndAge(m, m.settled)
 	default:
-		w.cfg.SettledByService(seq, true)
+		w.cfg.SettledByService(seq, expectMore)
 		w.wire.unreported[seq] = m
 	}
 }
@@ -220,7 +233,7 @@ func (w *Watcher) published(e *wiretap.Event, m *message, at time.Duration) {
 			w.markLeftQueues(e.Seq, m)
 		}
 	}
-	if !e.Confirming {
+	if !e.Confirming { // with publisher confirms, the retry is reported at the confirm
 		w.reportRetry(e, m, at)
 	}
 }
@@ -228,10 +241,10 @@ func (w *Watcher) published(e *wiretap.Event, m *message, at time.Duration) {
 // reportRetry reports a copy as a retry if its route leads to a retry queue.
 func (w *Watcher) reportRetry(e *wiretap.Event, m *message, at time.Duration) {
 	tier, delay, isRetry := w.wire.routes.retryTier(e.RoutingKey)
-	resolved := w.unresolved[e.Seq] == nil // a service retries even a message that took effect, if it missed the response to its commit
-	hasNewCopy := m.copied && !m.retried
-	isUnreported := resolved || hasNewCopy
-	if !isRetry || !isUnreported {
+	// A service retries even a message that took effect, if it missed the response to its commit.
+	isResolved := w.unresolved[e.Seq] == nil
+	needsReport := isResolved || m.mayBeUnseenRetry()
+	if !isRetry || !needsReport {
 		return
 	}
 	m.retried = true
@@ -257,9 +270,9 @@ func (w *wire) checkDelivered(seq int64, m *message) {
 const lateCopyWindow = 30 * time.Second
 
 // updateAges updates the ages of the unreported messages after a poll that started at the given time.
-// A message that the poll did not find was at least as old as at its ack or reject. From then on it
-// does not age, because it may be lost: if a result follows, that has its age. These ages are for
-// live monitoring; Watcher.history has the exact ones.
+// Such a message may be lost, and must not raise the oldest age for ever. So its age at its ack or reject is recorded
+// once, and it keeps ageing only if it was handed back. These ages are for live monitoring; Watcher.history has the
+// exact ones.
 func (w *Watcher) updateAges(at time.Duration) {
 	s := &w.wire
 	if w.isUnchecked() {
@@ -268,7 +281,8 @@ func (w *Watcher) updateAges(at time.Duration) {
 	}
 	s.oldestCopied = 0
 	for _, m := range s.unreported {
-		if s.agedAt <= m.settled && m.settled < at {
+		settledSinceLastPoll := s.agedAt <= m.settled && m.settled < at
+		if settledSinceLastPoll {
 			w.recordEndAge(m, m.settled)
 		}
 		if m.copied {
@@ -284,8 +298,9 @@ func (w *Watcher) resolveAcked(cutoff time.Duration) {
 	for s := &w.wire; len(s.acked) > 0; s.acked = s.acked[1:] {
 		m := w.unresolved[s.acked[0]]
 		switch {
-		case m == nil || m.held || m.copied || m.retried:
-		case m.settled >= cutoff:
+		case m == nil: // already resolved
+		case m.held || m.mayComeBack(): // that ack did not finish it
+		case m.settled >= cutoff: // it stays in the list, with those after it
 			return
 		default:
 			w.history.Done(m.due, m.settled)

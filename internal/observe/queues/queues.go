@@ -1,7 +1,8 @@
 // Package queues watches the queues of a user's service. A [Vhost] finds them and their roles, such as retry
 // or parking, and [Queues] polls their depths.
 //
-// roles.go decides the role of each of a service's queues.
+// To peek is to receive a queue's messages and requeue them. The plan (topology.Plan) has the queues that are known
+// before the load. roles.go decides the role of each of a service's queues.
 package queues
 
 import (
@@ -62,7 +63,7 @@ type QueueStats interface {
 func New(cfg Config) *Queues {
 	cfg.SetDepths(0, ledger.QueueDepths{}) // so that retry queues are not assumed empty before the first poll
 	if cfg.Vhost != nil && cfg.Peek != nil {
-		cfg.Peek = cfg.Vhost.Peek
+		cfg.Peek = cfg.Vhost.Peek // so that it does not mistake the peek for a consumer of the service
 	}
 	return &Queues{cfg: cfg, parking: parking{run: cfg.Run, queue: cfg.Plan.Parking, peek: cfg.Peek, seen: cfg.ParkedBefore, reported: map[int64]struct{}{}}}
 }
@@ -74,9 +75,14 @@ func (q *Queues) Observe(e *wiretap.Event) {
 	}
 }
 
-// queuesInterval is the pause between two polls. If hundreds of queues make a poll slow, the pause
-// is three times its duration: a third of completion.PauseAfter.
+// queuesInterval is the least pause between two polls.
 const queuesInterval = time.Second
+
+// pauseAfter returns the pause after a poll, which hundreds of queues can make slow. After a poll of 0.5 s,
+// completion.PauseAfter gives 4.5 s, and this a third of that.
+func pauseAfter(took time.Duration) time.Duration {
+	return max(queuesInterval, completion.PauseAfter(took)/3)
+}
 
 // Start implements lifecycle.Part.
 func (q *Queues) Start(hardStopCtx context.Context) error {
@@ -84,7 +90,7 @@ func (q *Queues) Start(hardStopCtx context.Context) error {
 		for {
 			start := time.Now()
 			q.poll(ctx)
-			if !broker.Wait(ctx, max(queuesInterval, completion.PauseAfter(time.Since(start))/3)) {
+			if !broker.Wait(ctx, pauseAfter(time.Since(start))) {
 				return
 			}
 		}
@@ -96,7 +102,7 @@ func (q *Queues) Start(hardStopCtx context.Context) error {
 // parked.
 func (q *Queues) Finish(ctx context.Context) {
 	q.polling.Stop()
-	q.parking.nextPeek = time.Time{}
+	q.parking.nextPeek = time.Time{} // allow a peek at once
 	q.poll(ctx)
 }
 
@@ -134,11 +140,7 @@ func (q *Queues) Report(_ *lifecycle.Facts, res *result.Result, f *validate.Find
 func (q *Queues) poll(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, completion.PollTimeout)
 	defer cancel()
-	count := q.countPlanQueues
-	if q.cfg.Vhost != nil {
-		count = q.countVhostQueues
-	}
-	depths, err := count(ctx)
+	depths, err := q.pollDepths(ctx)
 	if err != nil {
 		return
 	}
@@ -146,21 +148,36 @@ func (q *Queues) poll(ctx context.Context) {
 	if err != nil {
 		return
 	}
-	depths.Parked = q.parking.unidentified
+	// The ledger takes a parked message out of its backlog either by this count or by an event with its sequence. An
+	// event with envelope.NoSeq only adds to the parking totals, so nothing is taken out twice.
+	depths.Parked = q.parking.awaitingPeek + q.parking.unidentified
 	now := q.cfg.Base.Now()
-	q.cfg.SetDepths(now, depths) // first, so that the messages below do not also count as unidentified
+	q.cfg.SetDepths(now, depths) // first, so that the messages below no longer count as awaiting a peek
 	for _, seq := range parked {
 		q.cfg.Observer.Parked(event.Parked{Seq: seq, Attempt: 1, Reason: event.ReasonUnseen, At: now})
 	}
 }
 
-// countVhostQueues counts the messages in all work and retry queues of the virtual host. It also sets
-// q.parking.queue, if that queue can be peeked into.
-func (q *Queues) countVhostQueues(ctx context.Context) (depths ledger.QueueDepths, err error) {
+// pollDepths returns the depths of the work and retry queues. With a Vhost, it also selects the parking queue.
+func (q *Queues) pollDepths(ctx context.Context) (ledger.QueueDepths, error) {
+	if q.cfg.Vhost == nil {
+		return q.countPlanQueues(ctx)
+	}
 	snapshot, err := q.cfg.Vhost.Poll(ctx, listEvery)
 	if err != nil {
-		return depths, err
+		return ledger.QueueDepths{}, err
 	}
+	q.parking.queue = ""
+	for _, c := range snapshot {
+		if c.Name == q.cfg.Plan.Parking && c.isPeekableParking() {
+			q.parking.queue = c.Name
+		}
+	}
+	return q.countVhostQueues(snapshot), nil
+}
+
+// countVhostQueues counts the messages in all work and retry queues of the virtual host.
+func (q *Queues) countVhostQueues(snapshot Snapshot) (depths ledger.QueueDepths) {
 	tierOf := map[string]string{}
 	for _, tier := range q.cfg.Plan.Tiers {
 		for _, queue := range tier.Queues {
@@ -168,20 +185,17 @@ func (q *Queues) countVhostQueues(ctx context.Context) (depths ledger.QueueDepth
 		}
 	}
 	depths.Tiers = map[string]int{}
-	q.parking.queue = ""
 	for _, c := range snapshot {
 		switch {
-		case c.Stream:
+		case c.Stream: // it keeps its messages after they are consumed
 		case c.Role == account.InWork:
 			depths.Ready += c.Ready
 			depths.Held += c.Unacked
 		case c.Role == account.InTier:
 			depths.Tiers[cmp.Or(tierOf[c.Name], c.Name)] += c.Ready + c.Unacked
-		case c.Name == q.cfg.Plan.Parking && c.Unreadable == "" && !c.AutoDelete:
-			q.parking.queue = c.Name
 		}
 	}
-	return depths, nil
+	return depths
 }
 
 // countPlanQueues counts the messages in the plan's work queue and retry queues.
@@ -210,13 +224,14 @@ func (q *Queues) countPlanQueues(ctx context.Context) (depths ledger.QueueDepths
 // parking tracks the parking queue. When the queue's depth has grown, it peeks into the queue to identify the new
 // messages. Until a peek succeeds, or if peeking is impossible, it only counts them. It is not safe for concurrent use.
 type parking struct {
-	run, queue  string
+	run, queue  string                                                          // queue is "" while there is none to poll
 	peek        func(ctx context.Context, queue string) ([]admin.Stored, error) // nil if a peek counts as a delivery
 	failedPeeks int                                                             // failed peeks; each may have counted as a delivery
 
 	reported     map[int64]struct{} // sequences that poll has returned
 	seen         int                // messages in the queue that are accounted for, including those not from this run
-	unidentified int                // new messages whose sequences are unknown
+	awaitingPeek int                // new messages that a later peek may identify
+	unidentified int                // messages that will never be identified
 	nextPeek     time.Time          // earliest time of the next peek
 }
 
@@ -242,25 +257,30 @@ func (p *parking) poll(ctx context.Context, stats QueueStats) (parked []int64, e
 	case p.peek == nil:
 		return p.addUnidentified(added), nil
 	case time.Now().Before(p.nextPeek):
-		p.unidentified = added
+		p.awaitingPeek = added
 		return nil, nil
 	}
+	return p.identify(ctx, depth.Ready, added), nil
+}
+
+// identify peeks into the queue, which has depth messages, of which added are new. It returns what poll does.
+func (p *parking) identify(ctx context.Context, depth, added int) (parked []int64) {
 	start := time.Now()
 	found, err := p.peek(ctx, p.queue)
 	p.nextPeek = time.Now().Add(completion.PauseAfter(time.Since(start)))
 	switch {
 	case err == nil:
 		p.seen = len(found)
-		p.unidentified = max(0, depth.Ready-len(found))
-		return p.newSequences(found), nil
-	case errors.Is(err, errors.ErrUnsupported), p.failedPeeks == maxFailedPeeks:
+		p.awaitingPeek = max(0, depth-len(found))
+		return p.newSequences(found)
+	case errors.Is(err, errors.ErrUnsupported), p.failedPeeks == maxFailedPeeks: // stop peeking for good
 		p.peek = nil
-		p.unidentified = 0
-		return p.addUnidentified(added), nil
+		p.awaitingPeek = 0
+		return p.addUnidentified(added)
 	default:
 		p.failedPeeks++
-		p.unidentified = added
-		return nil, nil
+		p.awaitingPeek = added
+		return nil
 	}
 }
 

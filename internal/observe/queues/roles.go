@@ -14,7 +14,7 @@ type Route struct{ Exchange, Key string }
 type Queue struct {
 	admin.Queue
 
-	Role account.Place
+	Role account.Place // InWork, InTier (a retry queue) or InParking
 	// OnPath means that the queue is on the path of the load's messages, so that a message in it
 	// with the id of a load message is that message. Such a queue is named in the profile, is an
 	// input (the load publishes to it), sends retries back to an input, or receives an input's dead
@@ -26,6 +26,8 @@ type Queue struct {
 	// what the service did with the message.
 	OtherSubscriber bool
 }
+
+func (q *Queue) isParking() bool { return q.Role == account.InParking }
 
 // evidence is the input from which the roles of queues are inferred.
 type evidence struct {
@@ -44,11 +46,11 @@ func (e *evidence) inferRoles() []Queue {
 	for i, listed := range e.layout.Queues {
 		role, named := e.namedRoles[listed.Name]
 		switch {
-		case named:
-		case e.consumed[listed.Name], listed.Exclusive:
+		case named: // it keeps that role
+		case e.consumed[listed.Name], listed.Exclusive: // only the connection that declared it can read an exclusive queue
 			role = account.InWork
 		default:
-			role = account.InParking
+			role = account.InParking // until followDeadLetters shows otherwise
 		}
 		if listed.DeadLettersByKey { // the target depends on each message's routing key; assume the work queue
 			listed.DeadLettersTo = []string{e.workQueue}
@@ -66,16 +68,17 @@ func (e *evidence) inferRoles() []Queue {
 	return queues
 }
 
-// markInputs marks the queues that the load publishes to as on the path, except those that it
-// reaches together with the service's work queue, which belong to other subscribers.
+// markInputs classifies the queues that the load publishes to. Suppose that a route fans out to "orders", which the
+// service consumes, and "audit", which nothing consumes: "audit" then belongs to another subscriber. Any other queue is
+// an input, unless the route also reaches the profile's work queue, which is on the path already.
 func (e *evidence) markInputs(byName map[string]*Queue) {
 	for _, route := range e.loadRoutes {
 		reached := e.layout.Route(route.Exchange, route.Key)
-		consumed := slices.ContainsFunc(reached, func(name string) bool { return byName[name] != nil && byName[name].Role == account.InWork })
+		reachesConsumer := slices.ContainsFunc(reached, func(name string) bool { return byName[name] != nil && byName[name].Role == account.InWork })
 		for _, name := range reached {
 			switch q := byName[name]; {
-			case q == nil:
-			case consumed && q.Role == account.InParking:
+			case q == nil: // not watched, such as one of spillway's own
+			case reachesConsumer && q.isParking():
 				q.OtherSubscriber = true
 			case !slices.Contains(reached, e.workQueue):
 				q.OnPath = true
@@ -95,7 +98,8 @@ func (e *evidence) followDeadLetters(queues []Queue, byName map[string]*Queue) (
 			if to == nil || to == from {
 				continue
 			}
-			if !named && from.Role == account.InParking && to.Role != account.InParking {
+			isPresumedParking := from.isParking() && !named
+			if isPresumedParking && !to.isParking() {
 				from.Role = account.InTier
 				changed = true
 			}
@@ -111,10 +115,12 @@ func (e *evidence) followDeadLetters(queues []Queue, byName map[string]*Queue) (
 // joins if it sends its messages back to a queue on the path, and a parking queue if it is the only
 // target of the dead letters of such a queue.
 func joinPath(from, to *Queue) (changed bool) {
+	retriesIntoPath := from.Role == account.InTier && to.OnPath && !to.isParking()
+	parksFromPath := from.OnPath && to.isParking() && len(from.DeadLettersTo) == 1
 	switch {
-	case !from.OnPath && to.OnPath && from.Role == account.InTier && to.Role != account.InParking:
+	case retriesIntoPath && !from.OnPath:
 		from.OnPath = true
-	case from.OnPath && !to.OnPath && to.Role == account.InParking && len(from.DeadLettersTo) == 1:
+	case parksFromPath && !to.OnPath:
 		to.OnPath = true
 	default:
 		return false

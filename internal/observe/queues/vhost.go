@@ -32,8 +32,9 @@ type Vhost struct {
 	polledAt     time.Time
 	pollDuration time.Duration         // duration of the last poll
 	atRisk       map[string]bool       // exclusive and auto-delete queues that had or expected messages at the last poll
-	deleted      map[string]bool       // queues of atRisk that were gone at the next poll
-	peeked       map[string]peekResult // queues that the run itself has peeked into
+	unauditable  map[string]bool       // queues of atRisk that were deleted; the audit cannot rule out messages in them
+	peeked       map[string]bool       // queues that the run itself has peeked into
+	peekCache    map[string]peekResult // by queue, for Parked
 }
 
 // VhostConfig configures a Vhost.
@@ -41,7 +42,7 @@ type VhostConfig struct {
 	Run        string
 	Admin      VhostAdmin
 	WorkQueue  string                   // the queue that the profile names
-	Transient  bool                     // see topology.Plan.Transient
+	Transient  bool                     // the work queue is deleted with its consumer, which loses its messages
 	NamedRoles map[string]account.Place // queues with a fixed role; they need not exist
 	Ignored    []string                 // spillway's own queues, which are ignored
 	LoadRoutes func() []Route           // returns the load's routes; not called before the first poll
@@ -66,6 +67,12 @@ type Count struct {
 	Unreadable     string // why the queue's messages cannot be read; "" if they can
 }
 
+// isPeekableParking reports whether this is a parking queue that the run can peek into. An auto-delete queue would be
+// deleted when the peek's consumer stops.
+func (c *Count) isPeekableParking() bool {
+	return c.isParking() && c.Unreadable == "" && !c.AutoDelete
+}
+
 // peekResult is the result of the last peek into a queue.
 type peekResult struct {
 	depth     int
@@ -74,7 +81,10 @@ type peekResult struct {
 
 // NewVhost returns a Vhost. It does not contact the broker.
 func NewVhost(cfg VhostConfig) *Vhost {
-	return &Vhost{cfg: cfg, consumed: map[string]bool{}, carried: map[string]bool{}, atRisk: map[string]bool{}, deleted: map[string]bool{}, peeked: map[string]peekResult{}}
+	return &Vhost{
+		cfg: cfg, consumed: map[string]bool{}, carried: map[string]bool{}, atRisk: map[string]bool{},
+		unauditable: map[string]bool{}, peeked: map[string]bool{}, peekCache: map[string]peekResult{},
+	}
 }
 
 // Observe implements wiretap.Observer. Unlike polling, the proxy also sees consumers that exist
@@ -182,15 +192,17 @@ func (v *Vhost) count(ctx context.Context, q admin.Queue, exactUnacked map[strin
 		return c, err
 	}
 	c.Ready = depth.Ready
-	if _, peeked := v.peeked[q.Name]; depth.Consumers > 0 && !peeked { // the broker may still count the consumer of a peek
-		v.Observe(&wiretap.Event{Kind: wiretap.Consuming, Queue: q.Name})
+	if depth.Consumers > 0 && !v.peeked[q.Name] { // the broker may still count the consumer of a peek
+		v.wireMu.Lock()
+		v.consumed[q.Name] = true
+		v.wireMu.Unlock()
 	}
 	switch {
 	case q.Stream:
 		c.Unreadable = "is a stream"
 	case exactUnacked != nil:
 		c.Unacked = exactUnacked[q.Name]
-	case q.AutoDelete:
+	case q.AutoDelete: // noteDeleted needs a recent count, and the total lags less than the statistics below
 		var total int
 		total, err = v.cfg.Admin.Total(ctx, q.Name)
 		c.Unacked = max(0, total-c.Ready)
@@ -210,7 +222,7 @@ func (v *Vhost) noteDeleted(counts map[string]Count) {
 	}
 	for name := range v.atRisk {
 		if _, exists := counts[name]; !exists && !v.deletionCountsAsLoss() {
-			v.deleted[name] = true
+			v.unauditable[name] = true
 		}
 	}
 	clear(v.atRisk)
@@ -231,7 +243,8 @@ func (v *Vhost) noteDeleted(counts map[string]Count) {
 // queue.
 func (v *Vhost) Peek(ctx context.Context, queue string) ([]admin.Stored, error) {
 	v.mu.Lock()
-	v.peeked[queue] = peekResult{}
+	v.peeked[queue] = true
+	delete(v.peekCache, queue)
 	v.mu.Unlock()
 	return v.cfg.Admin.Peek(ctx, queue)
 }
@@ -268,25 +281,26 @@ func (s Snapshot) pending() (onPath, others int) {
 }
 
 // Parked returns the sequences in the parking queues at the last poll. It peeks into a queue only
-// when its depth has changed. Queues where a peek has side effects are skipped: all queues before
-// RabbitMQ 4.3, and auto-delete queues, which would be deleted.
+// when its depth has changed. Before RabbitMQ 4.3 it finds nothing, because Admin.Peek refuses: a peek would count as a
+// failed delivery.
 func (v *Vhost) Parked(ctx context.Context) map[int64]struct{} {
 	v.mu.Lock()
 	defer v.mu.Unlock()
 	parked := map[int64]struct{}{}
 	for _, q := range v.last {
-		if q.Role != account.InParking || q.OtherSubscriber || q.AutoDelete || q.Unreadable != "" || q.Ready == 0 {
+		if !q.isPeekableParking() || q.OtherSubscriber || q.Ready == 0 {
 			continue
 		}
-		if v.peeked[q.Name].depth != q.Ready {
+		if v.peekCache[q.Name].depth != q.Ready {
 			found, _ := v.cfg.Admin.Peek(ctx, q.Name) // the audit finds what this misses
 			p := peekResult{depth: q.Ready}
 			for _, m := range found {
 				p.sequences = append(p.sequences, m.Sequence(v.cfg.Run))
 			}
-			v.peeked[q.Name] = p
+			v.peeked[q.Name] = true
+			v.peekCache[q.Name] = p
 		}
-		for _, seq := range v.peeked[q.Name].sequences {
+		for _, seq := range v.peekCache[q.Name].sequences {
 			parked[seq] = struct{}{}
 		}
 	}
@@ -302,7 +316,7 @@ func (v *Vhost) Stopping() {
 }
 
 // deletionCountsAsLoss reports whether the messages of a queue that is deleted now count as lost. They do if the work
-// queue is known to be transient, unless the run itself is stopping the service. Otherwise Unreadable lists the queue.
+// queue is known to be transient, unless the run itself is stopping the service. Otherwise they are not audited.
 func (v *Vhost) deletionCountsAsLoss() bool {
 	v.wireMu.Lock()
 	defer v.wireMu.Unlock()

@@ -20,7 +20,7 @@ func (v *Vhost) Unreadable() (places []string) {
 			places = append(places, fmt.Sprintf("queue %q, which %s", q.Name, q.Unreadable))
 		}
 	}
-	for _, name := range slices.Sorted(maps.Keys(v.deleted)) {
+	for _, name := range slices.Sorted(maps.Keys(v.unauditable)) {
 		places = append(places, fmt.Sprintf("queue %q, which was deleted with its consumer (declare it without exclusive and auto-delete)", name))
 	}
 	for _, name := range v.layout.DelayedExchanges {

@@ -10,10 +10,12 @@ import (
 // maxCount is the value at which the counters of a history stop.
 const maxCount = 255
 
-// deliver starts a delivery. republished is set if the producer sent the message twice, so a second
-// delivery need not be the service's copy.
+// deliver adds a delivery to a message's history. Some flags describe only the last delivery, and start afresh; the
+// others last for the whole run. republished is set if the producer sent the message twice, so a second delivery need
+// not be the service's copy.
 func deliver(t *diagnosis.History, e *wiretap.Event, queue diagnosis.PlaceID, republished bool) {
-	next := t.Flags&^diagnosis.OfLastDelivery | diagnosis.Delivered
+	lasting := t.Flags &^ diagnosis.OfLastDelivery
+	next := lasting | diagnosis.Delivered
 	if t.Has(diagnosis.Delivered) {
 		next |= diagnosis.DeliveredAgain
 	}
@@ -25,6 +27,8 @@ func deliver(t *diagnosis.History, e *wiretap.Event, queue diagnosis.PlaceID, re
 		}
 	case t.Copy != diagnosis.NoCopy: // the copy that the service published has come back
 		next |= diagnosis.OwnCopy | diagnosis.Retried
+		// An ack is early if the broker did not have the copy safely yet, so that a crash could have lost the message.
+		// A copy that followed the ack counts only if it returns to the same queue, which shows that it is a retry.
 		ackedBeforeRetry := t.Has(diagnosis.CopiedAfterAck) && queue == t.Queue
 		ackedEarly := t.Has(diagnosis.AckedUnconfirmed) || ackedBeforeRetry
 		if ackedEarly && !republished {
@@ -42,7 +46,7 @@ func deliver(t *diagnosis.History, e *wiretap.Event, queue diagnosis.PlaceID, re
 	t.Route = 0
 }
 
-// settle ends a delivery. stopping is set if the run is stopping the service.
+// settle records an ack, a reject or a release. stopping is set if the run is stopping the service.
 func settle(t *diagnosis.History, e *wiretap.Event, stopping bool) {
 	if t.Held > 0 {
 		t.Held--
@@ -61,7 +65,7 @@ func settle(t *diagnosis.History, e *wiretap.Event, stopping bool) {
 		t.Flags |= diagnosis.Released | diagnosis.HeldAtStop
 	default:
 		t.Flags |= diagnosis.Released
-		if t.Releases < maxCount && !t.Has(diagnosis.Revoked) {
+		if t.Releases < maxCount && !t.Has(diagnosis.Revoked) { // a revoked delivery is the broker's doing
 			t.Releases++
 		}
 	}
@@ -72,7 +76,7 @@ func publish(t *diagnosis.History, e *wiretap.Event, route diagnosis.PlaceID) {
 	if e.Kind == wiretap.Published {
 		t.Copy = diagnosis.CopyUnconfirmed
 		t.Route = route
-		if e.Transacted {
+		if e.Transacted { // the proxy reports such a publish only at its commit
 			t.Copy = diagnosis.CopyConfirmed
 		} else if t.Has(diagnosis.Acked) && t.Held == 0 {
 			t.Flags |= diagnosis.CopiedAfterAck
@@ -112,14 +116,16 @@ func (l loops) add(seq int64, at time.Time) {
 	l[seq] = entry
 }
 
-// deliver counts a delivery towards the streak of a message that had a requeue. before is its history until then.
+// deliver updates the streak of a message that had a requeue: how often in a row it came back from a requeue without
+// leaving its queue. before is its history up to this delivery.
 func (l loops) deliver(e *wiretap.Event, queue diagnosis.PlaceID, before *diagnosis.History) {
 	entry, known := l[e.Seq]
 	if !known {
 		return
 	}
-	settled := before.Has(diagnosis.Acked | diagnosis.Rejected)
-	if settled || !e.Redelivered || queue != entry.Current.Queue {
+	leftQueue := before.Has(diagnosis.Acked) || before.Has(diagnosis.Rejected) // Rejected excludes a requeue
+	isFromSameQueue := e.Redelivered && queue == entry.Current.Queue
+	if leftQueue || !isFromSameQueue {
 		entry.Current = diagnosis.Streak{Queue: queue}
 	}
 	if e.Redelivered && before.Has(diagnosis.Requeued) {

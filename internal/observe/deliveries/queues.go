@@ -26,7 +26,7 @@ type queue struct {
 	diagnosis.Queue
 
 	consumers int
-	prefetch  int  // prefetch of the newest consumer
+	prefetch  int  // prefetch of the newest consumer; 0 is unlimited
 	consumed  bool // the queue has had a consumer, and not only basic.get
 
 	held         int           // unsettled deliveries of the run's messages
@@ -35,6 +35,9 @@ type queue struct {
 	cancel       cancellation  // when and why the last consumer stopped
 	lastChannel  channel       // channel of the newest consumer
 }
+
+// isRegistered reports whether the queue has had a message of the run, which gives it an id.
+func (q *queue) isRegistered() bool { return q.ID != 0 }
 
 type cancellation struct {
 	at     time.Time
@@ -51,7 +54,10 @@ func channelOf(e *wiretap.Event) channel { return channel{e.Connection, e.Channe
 
 // closedBy reports whether a Disconnected or ChannelFailed event is about the channel.
 func (c channel) closedBy(e *wiretap.Event) bool {
-	return c.connection == e.Connection && (e.Kind == wiretap.Disconnected || c.number == e.Channel)
+	if e.Kind == wiretap.Disconnected {
+		return c.connection == e.Connection
+	}
+	return c == channelOf(e)
 }
 
 func (qs *queues) consumerChanged(e *wiretap.Event) {
@@ -64,7 +70,7 @@ func (qs *queues) consumerChanged(e *wiretap.Event) {
 	}
 	switch e.Kind {
 	case wiretap.Consuming:
-		if !q.consumed {
+		if !q.consumed { // the result shows the prefetch of the first consumer
 			q.Counts.Prefetch = e.Prefetch
 		}
 		q.consumers++
@@ -77,7 +83,9 @@ func (qs *queues) consumerChanged(e *wiretap.Event) {
 	default: // wiretap.Cancelled
 		q.consumers = max(0, q.consumers-1)
 		q.cancel.at = e.At
-		if q.consumers == 0 && q.ID == 0 && len(qs.byName) > maxQueues/2 { // make room: it had no message of the run
+		isUnused := q.consumers == 0 && !q.isRegistered()
+		isShortOfRoom := len(qs.byName) > maxQueues/2
+		if isUnused && isShortOfRoom {
 			delete(qs.byName, e.Queue)
 		}
 	}
@@ -102,15 +110,15 @@ func (qs *queues) closed(e *wiretap.Event) {
 }
 
 // register returns the queue under which a message of the run is counted, and assigns its id on
-// first use.
+// first use. The last id goes to a catch-all entry, which all further queues share.
 func (qs *queues) register(name string) *queue {
 	q := qs.byName[name]
 	switch {
-	case q != nil && q.ID != 0:
+	case q != nil && q.isRegistered():
 		return q
-	case len(qs.used) == diagnosis.MaxPlaces:
+	case len(qs.used) == diagnosis.MaxPlaces: // the catch-all exists
 		return qs.used[diagnosis.MaxPlaces-1]
-	case len(qs.used) == diagnosis.MaxPlaces-1:
+	case len(qs.used) == diagnosis.MaxPlaces-1: // only its id is left
 		q = &queue{Queue: diagnosis.Queue{Counts: result.ServiceConsumer{Queue: otherPlaces}}}
 	case q == nil:
 		q = qs.add(name)
@@ -129,7 +137,7 @@ func (qs *queues) delivered(e *wiretap.Event) *queue {
 		return q
 	}
 	q.held++
-	if q.consumers > 0 && q.prefetch == 0 {
+	if q.consumers > 0 && q.prefetch == 0 { // without a consumer this is a basic.get, which has no prefetch
 		q.Unlimited = true
 	}
 	return q
@@ -156,7 +164,9 @@ func (qs *queues) settled(e *wiretap.Event) {
 func (qs *queues) revoked(e *wiretap.Event) {
 	q := qs.register(e.Queue)
 	q.RevokedAfter = max(q.RevokedAfter, e.At.Sub(e.DeliveredAt))
-	q.TimeoutNamed = q.TimeoutNamed || e.Text != ""
+	if e.Text != "" { // the event has a text only if the broker gave its consumer timeout as the reason
+		q.TimeoutNamed = true
+	}
 }
 
 // stalled reports whether the consumers have been idle for the longest time that they took to
@@ -165,6 +175,8 @@ func (q *queue) stalled(now time.Time, grace time.Duration) bool {
 	return now.Sub(q.lastActivity) >= q.holdMax+grace
 }
 
+// state returns the signs that the queue's consumers are stuck: they sit on deliveries, their prefetch is full, or all
+// have been gone for at least grace.
 func (q *queue) state(now time.Time, grace time.Duration) (s diagnosis.QueueState) {
 	if q.held > 0 && q.stalled(now, grace) {
 		s.IdleFor = now.Sub(q.lastActivity)

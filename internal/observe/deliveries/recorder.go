@@ -1,6 +1,12 @@
 // Package deliveries records what a user's service does with each message. A Recorder receives the events of
 // package wiretap, a proxy between the service and the broker. What it keeps is the evidence for package
 // diagnosis.
+//
+// Terms:
+//   - A copy is the service's own publish of a message that it has received, as for a retry.
+//   - A delivery is held until it is acked, rejected, or released: put back into its queue because its channel closed.
+//   - A delivery is revoked if the broker stops its consumer, as after the consumer timeout.
+//   - A place is a queue or a route (an exchange and a routing key) that has had a message of the run.
 package deliveries
 
 import (
@@ -28,26 +34,26 @@ type Recorder struct {
 	event.NopLoad
 
 	highestSeq atomic.Int64 // the highest sequence number that was due
-	loading    atomic.Bool  // a message was due
+	loading    atomic.Bool  // the load has begun
 	publishes  atomic.Int64 // the service's publishes since then, with any id
-	anonymous  atomic.Bool  // one of these publishes had no id of the run
+	anonymous  atomic.Bool  // one of these publishes had no id of the run, so it may be a copy of any message
 
 	mu            sync.Mutex // guards all below
 	onWire        bool
 	missedReason  string // why some traffic was not observed; "" if all was
 	connections   int64
-	withoutID     int64 // see result.UserService.DeliveriesWithoutID
+	withoutID     int64 // deliveries without an id of the run, from queues that have had its messages
 	histories     sparse.Table[diagnosis.History]
 	republished   sparse.Table[bool] // whether the producer published the message more than once
 	loops         loops
 	queues        queues
 	routes        routes
-	refused       diagnosis.Refusals
-	channelErrors int64
-	wrongAcks     diagnosis.Refusals
-	lastReceiver  int  // the connection of the last delivery
-	sharedWork    bool // see result.UserService
-	stopping      bool // the run has started to stop the service
+	refused       diagnosis.Refusals // logins, declarations and the like that the broker refused
+	channelErrors int64              // channels that the broker closed for a wrong ack, or with held deliveries
+	wrongAcks     diagnosis.Refusals // acks and rejects for which the broker closed a channel
+	lastReceiver  int                // the connection of the last delivery
+	sharedWork    bool               // several connections took deliveries at the same time
+	stopping      bool               // the run has started to stop the service
 }
 
 // NewRecorder returns a recorder. onWire is set if the service's broker connections pass through
@@ -74,13 +80,15 @@ func (r *Recorder) Sent(e event.Sent) {
 	r.republished.Set(e.Seq, true)
 }
 
+// closed records the end of a connection or a channel.
 func (r *Recorder) closed(e *wiretap.Event) {
 	r.queues.closed(e)
 	r.routes.closed(e)
-	if e.Code != 0 {
+	isWrongAck := e.Code != 0 // the proxy passes on the code of no other error
+	if isWrongAck {
 		r.wrongAcks.Add(e.Code, e.Text, e.At)
 	}
-	if e.Code != 0 || e.Unsettled {
+	if isWrongAck || e.Unsettled {
 		r.channelErrors++
 	}
 }
@@ -92,7 +100,7 @@ func (r *Recorder) Observe(e *wiretap.Event) {
 	switch e.Kind {
 	case wiretap.Connected:
 		r.connections++
-	case wiretap.Blind:
+	case wiretap.Blind: // the proxy cannot parse a connection
 		r.missedReason = cmp.Or(r.missedReason, e.Text)
 	case wiretap.Disconnected, wiretap.ChannelFailed:
 		r.closed(e)
@@ -117,7 +125,7 @@ func (r *Recorder) inRun(e *wiretap.Event) bool {
 
 func (r *Recorder) delivered(e *wiretap.Event) {
 	if !r.inRun(e) {
-		if q := r.queues.byName[e.Queue]; q != nil && q.ID != 0 {
+		if q := r.queues.byName[e.Queue]; q != nil && q.isRegistered() {
 			r.withoutID++
 		}
 		return
@@ -161,7 +169,9 @@ func (r *Recorder) Publishes() int64 { return r.publishes.Load() }
 func (r *Recorder) published(e *wiretap.Event) {
 	if e.Kind == wiretap.Published && r.loading.Load() {
 		r.publishes.Add(1)
-		r.anonymous.CompareAndSwap(false, !r.inRun(e))
+		if !r.inRun(e) {
+			r.anonymous.Store(true)
+		}
 	}
 	if !r.inRun(e) {
 		return
@@ -177,7 +187,11 @@ func (r *Recorder) AckedWithoutCopy(seq int64) bool {
 	defer r.mu.Unlock()
 	h := r.histories.At(seq)
 	isAcked := h.Flags == diagnosis.Delivered|diagnosis.Acked || h.Flags == diagnosis.Delivered|diagnosis.AutoAcked
-	return isAcked && h.Copy == diagnosis.NoCopy && !r.republished.At(seq) && !r.anonymous.Load()
+	if !isAcked {
+		return false
+	}
+	mayHaveCopy := h.Copy != diagnosis.NoCopy || r.republished.At(seq) || r.anonymous.Load()
+	return !mayHaveCopy
 }
 
 // Busy reports whether the service holds deliveries that it may still settle. It is assumed not to

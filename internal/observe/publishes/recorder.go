@@ -1,5 +1,5 @@
-// Package publishes records the events that a consumer publishes in a drill, and traces them to its messages as
-// those of a producer are traced to its requests. Package followups judges them.
+// Package publishes records the events that a consumer publishes in a drill. It traces each to the messages whose ids
+// or business keys it contains; an event that names none is untraced. Package followups judges them.
 //
 // Invariant: only hashes of an event are kept.
 package publishes
@@ -32,7 +32,7 @@ var (
 	tooManyRoutes  = fmt.Sprintf("the service published to more than %d routes; list those that do not matter in service.best_effort", maxRoutes)
 )
 
-// Pairing connects a drill to steady-load.
+// Pairing lets a drill compare its events with those of steady-load, the drill without a fault.
 type Pairing struct {
 	IsSteady bool
 	// Steady is what steady-load has published, or nil if that is unknown. That drill sets it.
@@ -57,13 +57,13 @@ type Recorder struct {
 	mu        sync.Mutex // guards all below
 	messages  map[int64]*message
 	untraced  map[eventKey]*publish
-	replyTo   map[string]bool
+	replyTo   map[string]bool // the messages' reply queues; an RPC reply is no event
 	routes    map[string]bool
-	revisited map[string]bool   // tables with an update or delete in a commit that was no message's first
+	revisited map[string]bool   // tables whose rows a later commit updates or deletes, as a relay does in an outbox
 	closedAt  map[int]time.Time // by connection
 	records   int
-	overflow  string // which limit was exceeded
-	stoppedAt time.Time
+	overflow  string    // which limit was exceeded; "" for none
+	stoppedAt time.Time // when the run began to stop the service; zero until then
 }
 
 // message is what the service did with one message. Recorder.Run builds Message.Events from events.
@@ -81,7 +81,7 @@ type eventKey struct {
 
 // publish is what became of the publishes of one event.
 type publish struct {
-	followups.Events // without Count and Unconfirmed
+	followups.Events // Recorder.Run derives Count and Unconfirmed from the fields below
 
 	sent, nacked int
 	isTaken      bool // the broker has confirmed, returned or committed one
@@ -115,13 +115,15 @@ func (r *Recorder) Expect(seq int64, replyTo string) {
 
 // reserveRecord counts a new record, and reports whether the limits allow it.
 func (r *Recorder) reserveRecord() bool {
-	if r.records++; r.records > maxRecords {
+	r.records++
+	if r.records > maxRecords {
 		r.overflow = tooManyRecords
 	}
 	return r.overflow == ""
 }
 
-// Trace implements wiretap.Config.Trace. Origin.Others has all the messages that a publish names.
+// Trace implements wiretap.Config.Trace. The proxy calls it with a message's content, and passes the result to Observe
+// as part of the event. Origin.Others lists the sequence numbers that the content names, as in "3 17 ", for namedBy.
 func (r *Recorder) Trace(c *envelope.Content) wiretap.Origin {
 	plain := *c
 	plain.Body, _ = attribution.Decompress(c.Body, attribution.MaxExpanded) // a name beyond the limit leaves the event untraced
@@ -159,19 +161,28 @@ func (m *message) delivered(e *wiretap.Event, fromWorkQueue bool) {
 		m.Delivered = e.At
 		m.body = e.Body
 	} else if fromWorkQueue {
-		mayBeRetry := e.Redelivered || len(m.events) > 0 || m.Acked.IsZero()
-		if mayBeRetry && m.Committed.IsZero() {
-			m.Retried = true
-		}
-		for _, p := range m.events {
-			isCopy := p.SameID || p.SameBody
-			if isCopy && !e.Redelivered {
-				p.CameBack = true
-			}
-		}
+		m.deliveredAgain(e)
 	}
 	if e.AutoAck && m.Acked.IsZero() {
 		m.Acked = e.At
+	}
+}
+
+// deliveredAgain records what a further delivery from the work queue shows about retries.
+func (m *message) deliveredAgain(e *wiretap.Event) {
+	// If the service has acked the message and published nothing, a fresh delivery is only a duplicate.
+	mayBeRetry := e.Redelivered || len(m.events) > 0 || m.Acked.IsZero()
+	if mayBeRetry && m.Committed.IsZero() {
+		m.Retried = true
+	}
+	if e.Redelivered {
+		return
+	}
+	// A fresh delivery shows that a publish with the message's id or body was its retry copy, rather than an event.
+	for _, p := range m.events {
+		if p.SameID || p.SameBody {
+			p.CameBack = true
+		}
 	}
 }
 
@@ -181,7 +192,8 @@ func (r *Recorder) published(e *wiretap.Event) {
 		return
 	}
 	key := eventKey{attribution.RouteName(e.Exchange, e.RoutingKey), maphash.String(r.seed, e.EventID) ^ uint64(e.Body)}
-	if r.routes[key.route] = true; len(r.routes) > maxRoutes {
+	r.routes[key.route] = true
+	if len(r.routes) > maxRoutes {
 		r.overflow = tooManyRoutes
 	}
 	named := r.namedBy(e)
@@ -210,7 +222,8 @@ func (r *Recorder) namedBy(e *wiretap.Event) (named []int64) {
 	return named
 }
 
-// update adds a publish or a response to its event.
+// update adds a publish or a response to its event, and returns that. For a response to an unknown publish, or beyond
+// the limits, it returns a record that is not kept.
 func (r *Recorder) update(events map[eventKey]*publish, key eventKey, e *wiretap.Event) *publish {
 	p := events[key]
 	if p == nil {
@@ -239,7 +252,7 @@ func (r *Recorder) update(events map[eventKey]*publish, key eventKey, e *wiretap
 func (r *Recorder) Committed(tx *attribution.Transaction) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	isFirst := false
+	isFirst := false // this is the first commit of some message, so it revisits nothing
 	for _, seq := range tx.Messages() {
 		m := r.messages[seq]
 		if m == nil {

@@ -2,6 +2,10 @@
 // stages, and sums how long handlers and publishes were busy. It only observes events;
 // docs/reference/measurement.md describes the method.
 //
+// A message's transit lasts from its publish to its first delivery. It is split at the confirm, into the Broker stage
+// and the wait in the queue. Its history covers the rest: each event moves a cursor forward in time, and charges the
+// interval to one stage. Time that no event explains goes to Unseen.
+//
 // Invariants: no stage is negative, and the stages of a message add up to its sojourn time,
 // regardless of event order and clock error. Memory is constant, except for one history per message
 // that is being retried or held by a user's service.
@@ -72,7 +76,7 @@ type shard struct {
 	seconds   [numStages]float64 // not a Duration, which ten million waits of 20 minutes would overflow
 	busy      Busy
 	histories map[int64]history
-	confirms  confirms
+	confirms  confirms // pairs each transit with its confirm, whichever is known first
 }
 
 // New returns a tracker. It sums no busy time until Begin is called.
@@ -86,7 +90,7 @@ func New(cfg Config) *Tracker {
 	return t
 }
 
-// lockShard locks and returns the shard of a message. seq may be negative.
+// lockShard locks and returns the shard of a message. seq is negative for a message that is not the run's.
 func (t *Tracker) lockShard(seq int64) *shard {
 	s := &t.shards[uint64(seq)%numShards]
 	s.mu.Lock()
@@ -98,7 +102,9 @@ func (t *Tracker) Settled(e event.Settled) {
 	s := t.lockShard(e.Seq)
 	defer s.mu.Unlock()
 	s.busy.Unconfirmed += t.inWindow(e.Sent, e.At)
-	if e.Outcome == broker.Confirmed && !e.Replay && e.Seq >= 0 { // includes the warm-up: an initial backlog is published as warm-up, but counts when handled
+	// The warm-up is not left out here: an initial backlog is published as warm-up, but counts when it is handled.
+	isFirstConfirm := e.Outcome == broker.Confirmed && !e.Replay
+	if isFirstConfirm && e.Seq >= 0 {
 		s.charge(s.confirms.addConfirm(e.Seq, max(0, e.At-e.Sent)))
 	}
 }
@@ -115,7 +121,7 @@ func (t *Tracker) Delivered(e event.Delivered) {
 	s := t.lockShard(e.Seq)
 	defer s.mu.Unlock()
 	h := s.history(e.Seq, e.Attempt, e.At)
-	h.deliver(e.At, e.At)
+	h.deliver(e.At, e.At) // when a handler took it is unknown, so the delivery stands in for that
 	s.histories[e.Seq] = h
 }
 
@@ -135,17 +141,23 @@ func (t *Tracker) Handled(e event.Handled) {
 	}
 	delete(s.histories, e.Seq)
 	tookEffect := e.Result == event.Applied || e.Result == event.Refused
-	if tookEffect && !e.Warmup && e.Finished >= e.Scheduled { // the messages with a sojourn time in package latency
+	isMeasured := !e.Warmup && e.Finished >= e.Scheduled // the same rule as for the sojourn times of package latency
+	if tookEffect && isMeasured {
 		s.finish(&h, &e)
 	}
 }
 
 // failed reports whether a message is retried or parked after a result.
 func failed(r event.Result) bool {
-	return r != event.Applied && r != event.Refused && r != event.Duplicate && r != event.Ignored
+	switch r {
+	case event.Applied, event.Refused, event.Duplicate, event.Ignored:
+		return false
+	default:
+		return true
+	}
 }
 
-// Retried records when a failed message's retry delay ends.
+// Retried records when a failed message's retry delay ends, and how long the retry kept a built-in handler busy.
 func (t *Tracker) Retried(e event.Retried) {
 	s := t.lockShard(e.Seq)
 	defer s.mu.Unlock()
@@ -156,12 +168,12 @@ func (t *Tracker) Retried(e event.Retried) {
 	h.readyAt = e.At + e.Delay
 	switch {
 	case t.cfg.UserService:
-		h.advance(e.At, Unseen)
+		h.advance(e.At, Unseen)           // the failed attempt, inside the service
 		if e.Tier != "" && e.Delay == 0 { // a retry queue whose delay is unknown
-			h.readyAt = never
+			h.readyAt = never // so all the time until the next delivery counts as RetryDelay
 		}
 	case t.cfg.RetriesSleep:
-		s.busy.addFailed(t.inWindow(h.cursor, h.readyAt))
+		s.busy.addFailed(t.inWindow(h.cursor, h.readyAt)) // the handler sleeps through the delay
 	default:
 		s.busy.addFailed(t.inWindow(h.cursor, e.At)) // the handler waited for the confirm of the copy
 	}
@@ -210,12 +222,12 @@ func (s *shard) finish(h *history, e *event.Handled) {
 	if deliverySeen {
 		delivered = min(max(h.firstDelivery, sent), e.Finished)
 	}
-	h.fit(delivered, e.Finished)
+	h.fit(delivered, e.Finished) // pads or trims the history to exactly that interval
 	h.spent[BeforePublish] = sent - e.Scheduled
 	switch {
 	case e.SentAt == 0: // the time of the publish is unknown
 		h.spent[Unseen] += delivered - sent
-	case !deliverySeen:
+	case !deliverySeen: // the time after the confirm may have passed in the queue or in the consumer
 		s.charge(s.confirms.addTransit(e.Seq, delivered-sent, Unseen))
 	case h.partial, e.Redriven: // the interval includes earlier attempts
 		h.spent[Unseen] += delivered - sent
@@ -228,6 +240,7 @@ func (s *shard) finish(h *history, e *event.Handled) {
 	}
 }
 
+// charge adds both parts of a split transit to the totals. They are zero while the confirm or the transit is missing.
 func (s *shard) charge(t transit) {
 	s.seconds[Broker] += t.broker.Seconds()
 	s.seconds[t.stage] += t.rest.Seconds()

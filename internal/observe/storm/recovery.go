@@ -32,10 +32,11 @@ func (s Series) boundsOf(faultFree interval, baseline float64) bounds {
 	}
 	if len(ages) > 0 {
 		slices.Sort(ages)
-		p99 := ages[(len(ages)*99+99)/100-1] // by nearest rank, as in the result's ages
+		p99 := ages[(len(ages)*99+99)/100-1] // the rank is 0.99 n rounded up, as in the result's ages
 		b.age = max(ageFloor, ageFactor*p99)
 	}
-	b.queued = max(b.queued, int(math.Ceil(baseline*b.age.Seconds()))) // Little's law
+	// By Little's law, 100 arrivals per second that may each take 0.25 s make 25 queued messages normal.
+	b.queued = max(b.queued, int(math.Ceil(baseline*b.age.Seconds())))
 	return b
 }
 
@@ -50,42 +51,47 @@ type recovery struct {
 // holdFor. If they were never exceeded, it keeps checking until the next fault starts, because some
 // effects are delayed.
 func (s Series) findRecovery(w Window, b bounds) recovery {
-	during := s.between(w.Start, w.End)
-	// r is the candidate: a sample out of bounds discards it, and the next sample within bounds starts a new one.
-	r := recovery{at: w.End, found: true, neverExceeded: !slices.ContainsFunc(during, b.exceededBy)}
-	after := s.between(w.End, w.RunEnd+1)
-	for _, sample := range after {
-		if r.neverExceeded && w.belongsToNext(sample.At) {
-			return r
+	exceeded := slices.ContainsFunc(s.between(w.Start, w.End), b.exceededBy) // at any time since the fault's start
+	isWithin := true                                                         // the bounds have held from withinSince to the current sample
+	withinSince := w.End
+	for _, sample := range s.through(w.End, w.RunEnd) {
+		if !exceeded && w.belongsToNext(sample.At) {
+			return recovery{at: w.End, found: true, neverExceeded: true}
 		}
-		switch {
-		case b.exceededBy(sample):
-			r = recovery{}
-		case !r.found:
-			r = recovery{at: sample.At, found: true}
+		if b.exceededBy(sample) {
+			exceeded = true
+			isWithin = false
+			continue
 		}
-		if r.found && !r.neverExceeded && sample.At-r.at >= holdFor {
-			return r
+		if !isWithin {
+			isWithin = true
+			withinSince = sample.At
+		}
+		if exceeded && sample.At-withinSince >= holdFor {
+			return recovery{at: withinSince, found: true}
 		}
 	}
+	// The run has ended. If it drained, no message was left to exceed the bounds again.
+	heldLongEnough := w.Drained || w.RunEnd-withinSince >= holdFor
 	switch {
-	case !r.found && w.Drained: // the last message was settled between two samples
+	case isWithin && heldLongEnough:
+		return recovery{at: withinSince, found: true, neverExceeded: !exceeded}
+	case w.Drained: // the last message was settled after the last sample
 		return recovery{at: w.RunEnd, found: true}
-	case r.found && !w.Drained && w.RunEnd-r.at < holdFor: // the run ended too early to confirm the candidate
-		return recovery{}
 	default:
-		return r
+		return recovery{}
 	}
 }
 
-// belongsToNext reports whether an instant is attributed to the next fault.
+// belongsToNext reports whether an instant is attributed to the next fault, if there is one. The first holdFor after
+// this fault always belongs to this one.
 func (w Window) belongsToNext(at time.Duration) bool {
 	return w.Next > 0 && at >= max(w.Next, w.End+holdFor)
 }
 
 // lastExceeded returns the time of the last sample since the fault's start that is out of bounds.
 func (s Series) lastExceeded(w Window, b bounds) (at time.Duration, seen bool) {
-	for _, sample := range slices.Backward(s.between(w.Start, w.RunEnd+1)) {
+	for _, sample := range slices.Backward(s.through(w.Start, w.RunEnd)) {
 		if b.exceededBy(sample) {
 			return sample.At, true
 		}
@@ -93,8 +99,8 @@ func (s Series) lastExceeded(w Window, b bounds) (at time.Duration, seen bool) {
 	return 0, false
 }
 
-// metUnderLoad reports whether the bounds were met before the load ended. If the fault outlasts the load, r.at cannot
-// show that, because it is never before the fault's end. The bounds must then have held ever since the end of the load.
+// metUnderLoad reports whether the bounds were met before the load ended. A recovery is never dated before the fault's
+// end. So if the load ends at 30 s and the fault at 40 s, one at 40 s counts too, if the bounds held from 30 s on.
 func (s Series) metUnderLoad(w Window, b bounds, r recovery) bool {
 	if r.at <= w.LoadEnd {
 		return true
@@ -112,20 +118,22 @@ const delayTolerance = 0.1
 func (s Series) onlyDelaysRemained(w Window, b bounds, r recovery) bool {
 	sinceLoad := s.sinceLoadEnd(w, r.at)
 	hasBacklog := func(x Sample) bool { return x.Queued > b.queued }
-	if w.lastFaultEnd > w.LoadEnd || len(sinceLoad) == 0 || sinceLoad[0].Debt == 0 || slices.ContainsFunc(sinceLoad, hasBacklog) {
+	faultOutlastedLoad := w.lastFaultEnd > w.LoadEnd
+	hadRetryDebt := len(sinceLoad) > 0 && sinceLoad[0].Debt != 0
+	if faultOutlastedLoad || !hadRetryDebt || slices.ContainsFunc(sinceLoad, hasBacklog) {
 		return false
 	}
-	if w.MaxRate == 0 {
+	if w.MaxRate == 0 { // the consumers have no known limit for which further load would compete
 		return true
 	}
 	tolerance := max(b.age, time.Duration(delayTolerance*float64(r.at-w.End)))
-	spare := w.MaxRate - s.offeredRate(w)
+	spare := w.MaxRate - s.offeredRate(w) // attempts per second that further load would leave for the retries
 	return spare > 0 && finishUnderLoad(sinceLoad, b, spare) <= r.at+tolerance
 }
 
 // sinceLoadEnd returns the last sample under load, and those that follow it before until.
 func (s Series) sinceLoadEnd(w Window, until time.Duration) []Sample {
-	before := s.between(math.MinInt64, w.LoadEnd+1)
+	before := s.through(math.MinInt64, w.LoadEnd)
 	if len(before) == 0 {
 		return nil
 	}

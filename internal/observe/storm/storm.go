@@ -7,6 +7,9 @@
 // measures demand, which is what constitutes a storm. What the workers complete is reported
 // separately, as goodput.
 //
+// The bounds are the highest oldest age and retry debt that count as normal, as learnt from a period without faults.
+// The baseline is the arrival rate before a fault.
+//
 // recovery.go decides whether a recovery counts, and estimate.go estimates it. Its thresholds are
 // judged in internal/result/recovery.go.
 package storm
@@ -75,7 +78,7 @@ type Storm struct {
 	// LoadEndedFirst means that the bounds were exceeded and the outcome is Undecided. Only then are UnderLoad and
 	// Estimate set.
 	LoadEndedFirst bool
-	UnderLoad      time.Duration // from the end of the fault to the end of the load; the recovery takes longer
+	UnderLoad      time.Duration // how long after the fault the bounds were still exceeded under load; recovery takes longer
 	Estimate       time.Duration // the recovery time under further load; 0 without an estimate
 }
 
@@ -139,7 +142,8 @@ func byStart(windows []Window) []int {
 // nextAfter returns the start of the next fault after w, or 0 if there is none.
 func nextAfter(w Window, all []Window) (next time.Duration) {
 	for _, other := range all {
-		if other.Start > w.Start && (next == 0 || other.Start < next) {
+		isEarliest := next == 0 || other.Start < next
+		if other.Start > w.Start && isEarliest {
 			next = other.Start
 		}
 	}
@@ -152,14 +156,15 @@ func (s Storm) HasRecovered() bool { return s.Outcome == Stable || s.Outcome == 
 // analyse measures one window against the bounds from the fault-free period.
 func (s Series) analyse(w Window, faultFree interval) Storm {
 	out := Storm{BaselinePerSecond: s.baseline(w)}
-	out.CapacityPerSecond = max(out.BaselinePerSecond, float64(slices.Max(append([]int{0}, s.Goodput...))))
+	out.CapacityPerSecond = max(out.BaselinePerSecond, float64(highestCount(s.Goodput)))
 	b := s.boundsOf(faultFree, out.BaselinePerSecond)
 	recovered := s.findRecovery(w, b)
 	out.Recovery = max(0, recovered.at-w.End)
 	out.Outcome = s.outcome(w, b, recovered, out.BaselinePerSecond)
 	if exceeded, seen := s.lastExceeded(w, b); seen && out.Outcome == Undecided {
 		out.LoadEndedFirst = true
-		out.UnderLoad = max(0, min(w.LoadEnd, exceeded)-w.End)
+		exceededUnderLoadUntil := min(w.LoadEnd, exceeded)
+		out.UnderLoad = max(0, exceededUnderLoadUntil-w.End)
 		out.Estimate = s.estimateRecovery(w, b, recovered)
 	}
 	until := recovered.at
@@ -210,7 +215,7 @@ func firstBinFrom(at, width time.Duration) int { return int((at + width - 1) / w
 // measureReturns sets the peak, synchronisation and area of out over an interval.
 func (s Series) measureReturns(out *Storm, from, until time.Duration) {
 	returns := s.bins(s.Returns, from, until)
-	peak := slices.Max(append([]int{0}, returns...))
+	peak := highestCount(returns)
 	out.PeakReturnsPerSecond = float64(peak) / s.Width.Seconds()
 	out.SmoothedPerSecond = s.SmoothedPeak(from, until)
 	out.Synchronisation = synchronisation(returns, peak)
@@ -221,6 +226,11 @@ func (s Series) measureReturns(out *Storm, from, until time.Duration) {
 	}
 }
 
+// highestCount returns the count of the fullest bin, or 0 without bins.
+func highestCount(bins []int) int { return slices.Max(append([]int{0}, bins...)) }
+
+// synchronisation returns the peak divided by the mean, without the empty bins at both ends. For 0 6 0 3 0, that is
+// 6 / 3 = 2. Evenly spread returns give 1.
 func synchronisation(bins []int, peak int) float64 {
 	first := slices.IndexFunc(bins, func(n int) bool { return n > 0 })
 	if first < 0 {
@@ -274,7 +284,10 @@ func (s Series) bins(counts []int, from, until time.Duration) []int {
 	return counts[first:end]
 }
 
-// between returns the samples taken in [from, until). Callers add 1 ns to until to include it.
+// through returns the samples taken in [from, last].
+func (s Series) through(from, last time.Duration) []Sample { return s.between(from, last+1) }
+
+// between returns the samples taken in [from, until).
 func (s Series) between(from, until time.Duration) []Sample {
 	compareTime := func(x Sample, t time.Duration) int { return cmp.Compare(x.At, t) }
 	first, _ := slices.BinarySearchFunc(s.Samples, from, compareTime)

@@ -32,7 +32,7 @@ type pageSummary struct {
 	oldestDue     time.Duration // earliest due time of the unsettled messages, or never
 	oldestEntered time.Duration // earliest entry into the work queue, of the messages in it
 	nextReadyAt   time.Duration // when the next message leaves its tier, which makes the summary stale
-	readySince    time.Duration // earliest record.readyAt in the work queue; the summary is stale once Ledger.goneBefore passes it
+	readySince    time.Duration // start of the longest unbroken stay in the work queue; see goneBefore in summary
 	pending       int           // due, and not known to be at the broker
 	backlog       int           // in the work queue
 	held          int
@@ -75,7 +75,8 @@ func (p *page) update(i int, change func(*record)) (reopened bool) {
 	return false
 }
 
-// reopen changes a record of a compacted page. The caller holds the lock.
+// reopen changes a record of a compacted page. It reports whether that gave the page its first open record, so that the
+// ledger has to scan the page again. The caller holds the lock.
 func (p *page) reopen(i int, change func(*record)) (reopened bool) {
 	r, open := p.reopened[i]
 	if !open {
@@ -118,7 +119,7 @@ func (p *page) setCompactState(i int, s state) {
 }
 
 // countClosed updates the number of closed records after one has closed or, if closed is false,
-// reopened, which has never been observed. It compacts the page when the last record closes. The
+// reopened. It compacts the page when the last record closes. The
 // caller holds the lock.
 func (p *page) countClosed(closed bool) {
 	if !closed {
@@ -163,16 +164,19 @@ func (p *page) state(i int) state {
 	}
 }
 
-// summary returns the page's summary at the given time, without the ready messages that count as
-// gone (see Ledger.goneBefore). It is cached until a record changes or a tier's delay expires. done
-// is true for a compacted page without reopened messages.
+// summary returns the page's summary at the given time. done is true for a compacted page without reopened messages.
+//
+// The broker has reported an empty work queue since goneBefore. A message that should have been waiting there from an
+// earlier time is therefore gone, and is left out.
 func (p *page) summary(now, goneBefore time.Duration) (s pageSummary, done bool) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if p.compact != nil && len(p.reopened) == 0 {
 		return emptySummary(), true
 	}
-	if p.dirty || now >= p.cached.nextReadyAt || p.cached.readySince < goneBefore {
+	delayExpired := now >= p.cached.nextReadyAt
+	countsGoneMessage := p.cached.readySince < goneBefore
+	if p.dirty || delayExpired || countsGoneMessage {
 		p.cached = p.summarise(now, goneBefore)
 		p.dirty = false
 	}

@@ -82,12 +82,14 @@ func (r *record) shed() {
 
 // settle records the outcome of a publish. One confirm makes the broker responsible for the
 // message, whatever happens to its other publishes. The time of entry into the work queue is taken
-// to be when the confirmed publish was sent. A worker may receive the message before the confirm
-// arrives; until the confirm, the entry time is the due time.
+// to be when the confirmed publish was sent.
 func (r *record) settle(e *event.Settled) {
 	if r.outcome != broker.Confirmed {
 		r.outcome = e.Outcome
-		if e.Outcome == broker.Confirmed && r.entered == r.scheduled {
+		// A delivery can overtake the confirm. The message is then no longer pending, but still has the due time that
+		// arrive put in place of its entry time.
+		lacksEntryTime := r.entered == r.scheduled
+		if e.Outcome == broker.Confirmed && lacksEntryTime {
 			r.entered = e.Sent
 		}
 	}
@@ -97,7 +99,7 @@ func (r *record) settle(e *event.Settled) {
 		r.place = ready
 		r.entered = e.Sent
 		r.readyAt = e.At
-	case r.place == pending && e.Final:
+	case r.place == pending && e.Final: // the producer has given up
 		r.place = finished
 	}
 }
@@ -138,7 +140,7 @@ func (r *record) ackEarly() { r.set(ackedEarly, r.place == held) }
 // again.
 func (r *record) release(at time.Duration) {
 	switch {
-	case r.place != held:
+	case r.place != held: // another event has already moved it on
 	case r.has(ackedEarly) && r.has(lastPublish):
 		r.place = finished
 	case r.has(ackedEarly):
@@ -163,7 +165,7 @@ func (r *record) settleByService(moreExpected bool) {
 
 // finish records the final result of a message at the given attempt. That attempt need not have had
 // its own delivery, because a handler can retry in place. It returns the number of retries; first
-// is false if they were already counted.
+// is false if they were already counted, as for a message that finishes again after a redrive.
 func (r *record) finish(attempt int, reported reportedResult) (retries int, first bool) {
 	if r.reportedResult != reportedNone {
 		return 0, false
@@ -178,7 +180,7 @@ func (r *record) finish(attempt int, reported reportedResult) (retries int, firs
 }
 
 // redrive returns a parked message to the work queue and restarts its ages. The message need not
-// have been reported as parked: the broker may have parked it at an unknown delivery limit.
+// have been reported as parked: the broker may have parked it at a delivery limit that the workers do not know.
 func (r *record) redrive(at time.Duration) {
 	if r.reportedResult == reportedDone {
 		return
@@ -201,14 +203,15 @@ func (r *record) closed() bool {
 // after compaction.
 type state byte
 
-// Bits of a state.
+// Bits of a state. The top two hold a reportedResult (0 to 2). A message that waits at the broker for another attempt
+// has no result, so the spare value 3 marks it.
 const (
 	stateOutcome   state = 0b0000_0111
 	stateShed      state = 0b0000_1000
 	stateOffered   state = 0b0001_0000
 	stateDelivered state = 0b0010_0000
-	stateReported  state = 0b1100_0000 // a reportedResult, or stateWaiting
-	stateWaiting   state = 0b1100_0000 // the value that no reportedResult uses: in a tier, or released to the broker
+	stateReported  state = 0b1100_0000 // the mask of the top two bits
+	stateWaiting   state = 0b1100_0000 // their value 3: in a tier, or released to the broker
 )
 
 const stateReportedShift = 6
@@ -224,7 +227,8 @@ func (r *record) state() state {
 	if r.has(delivered) {
 		s |= stateDelivered
 	}
-	wasReleased := r.place == ready && r.has(delivered) // a delivery limit may have removed it from the work queue
+	// A released message counts as waiting, since a delivery limit may have moved it out of the work queue unseen.
+	wasReleased := r.place == ready && r.has(delivered)
 	if r.place == inTier || wasReleased {
 		s |= stateWaiting
 	}

@@ -13,7 +13,8 @@ import (
 
 // An open message is kept in one of two places. A slot (slots.go) has room for its first publish and its first
 // attempt. Any other event goes through update, which moves the message to a shard (steps.go). There it is a list of
-// steps, headed by the step called first.
+// steps, headed by the step called first. lockSlot returns nil for a message that is not in a slot; otherwise the
+// caller unlocks the slot, or has update or unlockSlot do so.
 
 // Arrived records that a message is due, if it is sampled. The records of other messages start with
 // their publish.
@@ -31,7 +32,7 @@ func (r *Recorder) Arrived(e event.Arrival) {
 	s := r.shard(e.Seq)
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.begin(e.Seq, first) == nil {
+	if s.begin(e.Seq, first) == nil { // the shard is full
 		r.dropped.Add(1)
 	}
 }
@@ -39,7 +40,7 @@ func (r *Recorder) Arrived(e event.Arrival) {
 // Shed ends a message that was due but never sent.
 func (r *Recorder) Shed(seq int64, at time.Duration) {
 	r.update(r.lockSlot(seq), seq, func(_ *shard, first *step) {
-		first.to = at
+		first.to = at // without a publish, this is when the message was shed
 		first.marks |= final | done | unsent
 	})
 }
@@ -108,8 +109,9 @@ func (r *Recorder) Handled(e event.Handled) {
 		s.add(first, handledStep(&e))
 		first.marks |= m
 	})
-	if !found && e.Seq >= 0 && r.sampled(e.Seq) { // such as a duplicate delivery after the message has ended
-		e.Delivered = e.Started
+	isLate := !found && e.Seq >= 0 // the message has already ended
+	if isLate && r.sampled(e.Seq) {
+		e.Delivered = e.Started // records no wait
 		r.tryEnqueue(&message{seq: e.Seq, due: e.Scheduled, late: true, steps: []step{handledStep(&e)}})
 	}
 }
@@ -157,7 +159,7 @@ func (s *step) reason() string {
 	return string(reasons[s.detail-1])
 }
 
-// tierIndex returns the index of a retry tier in the plan, or 255 for an unknown tier.
+// tierIndex returns the index of a retry tier in the plan, or 255 (-1 as a byte) for an unknown tier.
 func (r *Recorder) tierIndex(name string) uint8 {
 	return uint8(slices.IndexFunc(r.cfg.Plan.Tiers, func(t topology.Tier) bool { return t.Name == name }))
 }
@@ -166,13 +168,14 @@ func clampAttempt(n int) uint8 { return uint8(min(n, 255)) }
 
 func (r *Recorder) shard(seq int64) *shard { return &r.shards[seq&(shards-1)] }
 
-// ended is the combination of marks with which no more events are expected for a message.
-const ended = final | done
+// hasEnded reports whether no more events are expected for a message: the producer will not publish it again (final),
+// and a worker has finished it or none will receive it (done).
+func (m marks) hasEnded() bool { return m&(final|done) == final|done }
 
 // unlockSlot unlocks a message's slot. If the message has ended and may need a trace, it passes the
 // message to handleEnded.
 func (r *Recorder) unlockSlot(sl *slot, seq int64) {
-	if sl.marks&ended != ended {
+	if !sl.marks.hasEnded() {
 		sl.mu.Unlock()
 		return
 	}
@@ -207,7 +210,7 @@ func (r *Recorder) update(sl *slot, seq int64, change func(*shard, *step)) (foun
 	}
 	first := s.at(i)
 	change(s, first)
-	if first.marks&ended != ended {
+	if !first.marks.hasEnded() {
 		s.mu.Unlock()
 		return true
 	}
@@ -230,7 +233,7 @@ func (r *Recorder) mayNeedTrace(seq int64, took time.Duration) bool {
 }
 
 // handleEnded queues an ended message for tracing if it is sampled, and keeps it if it is among the
-// slowest.
+// slowest. Its tracedFor is Sampled in both cases, since the slowest are known only at the end of the run.
 func (r *Recorder) handleEnded(m *message) {
 	if r.sampled(m.seq) {
 		m.queued = r.tryEnqueue(m)

@@ -8,6 +8,17 @@
 // of a sampled message when that message ends, and the others at the end of the run. Recording an
 // event never waits for the receiver: a trace that does not fit in memory or in the queue is
 // dropped and counted.
+//
+// A step has three times, each 0 until it is recorded, and a byte of detail. Their meaning depends on its kind:
+//
+//	kind       since     from             to                detail
+//	published  due       sent             broker's reply    broker.Outcome
+//	delivered  received  handler started  handler returned  event.Result, or 0 if released unhandled
+//	retried    -         entered a tier   delay expires     the tier's index
+//	parked     -         parked           -                 1-based index into reasons
+//
+// A message's first step is its first publish. It also holds the marks, which are flags of the whole message. A step is
+// late if it comes after the message's trace was built, as that of a duplicate delivery can.
 package trace
 
 import (

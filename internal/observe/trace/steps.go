@@ -9,14 +9,14 @@ import (
 type kind uint8
 
 const (
-	published kind = iota + 1 // since: due; from, to: write and response; detail: broker.Outcome
-	delivered                 // since: received; from, to: handler start and end; detail: event.Result, or 0 if released
-	retried                   // from, to: entry into the tier and expiry of its delay; detail: the tier's index
-	parked                    // from: time of parking; detail: 1-based index into reasons
+	published kind = iota + 1
+	delivered
+	retried
+	parked
 )
 
 // step is one step in a message's life. Most messages have two: a publish and a delivery. The
-// constants of kind say what the times and detail mean; a time of 0 means not recorded.
+// package comment says what the times and detail mean.
 //
 // A message's first step, its publish, heads a list of the others, newest first.
 type step struct {

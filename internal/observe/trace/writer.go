@@ -22,6 +22,9 @@ import (
 // "create" span is the root of a trace, and its id travels with the message. All other spans are
 // its children, and those of messaging operations also link to it. A writer is not safe for
 // concurrent use.
+//
+// For speed, it encodes protobuf by hand into buffers of type wire. Their methods take a field number, such as
+// spanName; begin and end enclose a nested message.
 type writer struct {
 	cfg             *Config
 	exporter        *exporter
@@ -162,14 +165,21 @@ type span struct {
 	attrs     []attribute.KeyValue
 }
 
-// add encodes a span: the create span if its kind is PRODUCER, and otherwise a child of it.
+// isRoot reports whether this is the create span, the only one of its kind.
+func (p *span) isRoot() bool { return p.kind == tracepb.Span_SPAN_KIND_PRODUCER }
+
+// isOperation reports whether the span is a messaging operation, rather than a wait.
+func (p *span) isOperation() bool { return p.kind != tracepb.Span_SPAN_KIND_INTERNAL }
+
+// add encodes a span: the root, or a child of it.
 func (s *spanBuilder) add(p span, more ...attribute.KeyValue) {
 	to := max(p.from, min(p.to, s.cfg.Clock.Now())) // a wait in a retry tier may end in the future
 	out := &s.writer.spans
 	s.bufferedSpans++
-	defer out.end(out.begin(scopeSpans))
+	offset := out.begin(scopeSpans)
+	defer out.end(offset)
 	out.bytes(spanTrace, s.trace.ID[:])
-	if p.kind == tracepb.Span_SPAN_KIND_PRODUCER {
+	if p.isRoot() {
 		out.bytes(spanID, s.trace.Span[:])
 	} else {
 		var id [8]byte
@@ -183,7 +193,7 @@ func (s *spanBuilder) add(p span, more ...attribute.KeyValue) {
 	out.fixed64(spanStart, uint64(s.cfg.Clock.Wall(p.from).UnixNano()))
 	out.fixed64(spanEnd, uint64(s.cfg.Clock.Wall(to).UnixNano()))
 	out.attributes(spanAttributes, p.attrs...)
-	if p.kind != tracepb.Span_SPAN_KIND_INTERNAL {
+	if p.isOperation() {
 		*out = append(*out, s.attrs...)
 	}
 	out.attributes(spanAttributes, more...)
@@ -205,7 +215,7 @@ func (s *spanBuilder) add(p span, more ...attribute.KeyValue) {
 // operation adds the span of a messaging operation on a destination.
 func (s *spanBuilder) operation(name, destinationName string, kind attribute.KeyValue, p span) {
 	p.name = name + " " + destinationName
-	p.linked = p.kind != tracepb.Span_SPAN_KIND_PRODUCER
+	p.linked = !p.isRoot()
 	s.add(p, semconv.MessagingOperationName(name), kind, semconv.MessagingDestinationName(destinationName))
 }
 
@@ -317,7 +327,7 @@ func (s *spanBuilder) park(st *step) {
 // publishCopy adds the span of a publish by a worker, which starts when its handler returns.
 func (s *spanBuilder) publishCopy(st *step, to string, attrs attribute.KeyValue) {
 	p := span{kind: tracepb.Span_SPAN_KIND_CLIENT, from: min(s.lastAttemptEnd, st.from), to: st.from, attrs: []attribute.KeyValue{attrs}}
-	if s.lastAttemptEnd == 0 {
+	if s.lastAttemptEnd == 0 { // no attempt was recorded, so the span has no length
 		p.from = st.from
 	}
 	s.operation("publish", to, semconv.MessagingOperationTypeSend, p)

@@ -23,8 +23,10 @@ type Evidence struct {
 	ByCommits    bool   // the commits stand in for service.done
 	KnowsEffects bool   // Truth has marked the messages without an effect
 	Queue        string // to which a producer's events go; "" for a consumer
-	ListsEach    bool   // see result.Outcome.Each
+	ListsEach    bool   // record each message's outcome too, as a gate needs
 }
+
+func (e *Evidence) isProducer() bool { return e.Queue != "" }
 
 // counter counts outcomes among the messages that the service has finished.
 type counter struct {
@@ -34,13 +36,14 @@ type counter struct {
 	finished []bool            // by sequence number
 }
 
-// Count returns the outcomes of a run. Causes come before what follows from them.
+// Count returns the outcomes of a run. Likely causes come first: a parked message explains a missing row or event.
 func (r *Recorder) Count(e *Evidence) []result.Outcome {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	c := newCounter(e)
 	all := []result.Outcome{c.count(result.OutcomeParked, "", c.isParked)}
-	if e.Queue == "" && (e.HasCommits || e.Truth.ChecksEffects()) {
+	seesHandling := e.HasCommits || e.Truth.ChecksEffects()
+	if seesHandling && !e.isProducer() {
 		all = append(all, c.count(result.OutcomeVanished, "", func(seq int64) bool {
 			_, hasCommit := r.firstCommit[seq]
 			return c.hasVanished(seq, hasCommit)
@@ -56,7 +59,7 @@ func (r *Recorder) Count(e *Evidence) []result.Outcome {
 	if e.KnowsEffects {
 		all = append(all, c.count(result.OutcomeEffect, "", e.Truth.TookEffect))
 	}
-	if e.Queue != "" {
+	if e.isProducer() {
 		all = append(all, c.count(result.OutcomeEvent, e.Queue, c.wasQueued))
 	}
 	return append(all, c.countEvents()...)
@@ -73,19 +76,21 @@ func newCounter(e *Evidence) *counter {
 	span := min(e.Offered, result.MaxOutcomeMessages)
 	c := &counter{Evidence: e, problems: make([]account.Problem, span), finished: make([]bool, span)}
 	for x := range e.Exceptions {
-		if x.Seq >= span {
+		if x.Seq >= span { // the exceptions are in sequence order
 			break
 		}
 		c.problems[x.Seq] = x.Problems
 	}
 	const undecided = account.Stuck | account.NotAudited | account.EventPending
 	for seq := range span {
-		wasSent := e.Queue != "" || c.wasQueued(seq) // a request may be refused, or have no event
+		// Each request to a producer counts, even one that was refused or has no event in the queue.
+		wasSent := e.isProducer() || c.wasQueued(seq)
 		c.finished[seq] = wasSent && c.problems[seq]&undecided == 0 && !e.IsBad(seq)
 	}
 	return c
 }
 
+// wasQueued reports whether a message reached a queue. A lost one did, since the broker confirmed it.
 func (c *counter) wasQueued(seq int64) bool {
 	return c.Truth.Found(seq) || c.Truth.Settled(seq) || c.problems[seq]&(account.Lost|account.Parked) != 0
 }
@@ -96,8 +101,10 @@ func (c *counter) isParked(seq int64) bool {
 }
 
 func (c *counter) hasVanished(seq int64, hasCommit bool) bool {
-	if c.ByCommits && c.HasCommits { // expect.without_effect lets such a message count as handled
-		return !hasCommit && !c.Truth.TookEffect(seq) && !c.isParked(seq)
+	if c.ByCommits && c.HasCommits {
+		// The account's losses will not do here: expect.without_effect lets a message without a commit pass as handled.
+		leftTrace := hasCommit || c.Truth.TookEffect(seq) || c.isParked(seq)
+		return !leftTrace
 	}
 	return c.problems[seq]&account.Lost != 0
 }
@@ -115,7 +122,8 @@ func (c *counter) countSightings(kind result.OutcomeKind, name string, s *sighti
 	return c.count(kind, name, s.has.At)
 }
 
-// countUpTo counts the messages after the sequence number last as open.
+// countUpTo counts how many finished messages have an outcome (Messages), out of those up to the sequence number last
+// (Of). Later ones are open.
 func (c *counter) countUpTo(last int64, kind result.OutcomeKind, name string, has func(seq int64) bool) result.Outcome {
 	o := result.Outcome{Kind: kind, Name: name}
 	each := make([]byte, len(c.finished))
@@ -140,6 +148,8 @@ func (c *counter) countUpTo(last int64, kind result.OutcomeKind, name string, ha
 	return o
 }
 
+// countEvents returns an outcome for each route to which a consumer has published. If a route has only untraced events,
+// which name no message, the number of events stands in for that of the messages.
 func (c *counter) countEvents() (all []result.Outcome) {
 	if c.Published == nil {
 		return nil

@@ -1,7 +1,10 @@
 // Package outcomes counts what a user's service did with its messages: how many wrote each table, had an effect,
 // published an event, were parked or vanished. It judges nothing. Package gate compares the counts of two builds.
 //
-// Invariant: a message whose outcome may be still to come neither has it nor lacks it.
+// A message has vanished if it left the queues without a commit or another effect. A sighting is a message's first
+// write to a table, or its first event on a route.
+//
+// Invariant: a message whose outcome may be still to come is open: it neither has the outcome nor lacks it.
 package outcomes
 
 import (

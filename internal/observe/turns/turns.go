@@ -1,10 +1,11 @@
-// Package turns records the order in which a user's service gets its messages and finishes them. A drill needs
+// Package turns records the sequence in which a user's service gets its messages and finishes them. A drill needs
 // that for the messages that no commit names, and a serial reference run waits on it between its messages.
 //
 // Its memory grows with the messages, so it is for drills.
 //
-// A message's turn is its place in that order. It is in hand from its delivery until the service
-// settles it.
+// Deliveries and settlements are numbered together, from 1, and a message's turn is its two numbers. After "deliver A,
+// deliver B, ack A", A has the turn (1, 3) and B, which is unsettled, (2, 0). A hold is the time from a delivery until
+// the service settles it; the message is in hand meanwhile.
 package turns
 
 import (
@@ -26,13 +27,13 @@ type Log struct {
 	budget  time.Duration // what is left of the time that Await may wait
 
 	mu            sync.Mutex // guards all below
-	onWire        bool
-	position      int // the number of deliveries and settlements so far
+	onWire        bool       // a proxy has seen every delivery so far
+	position      int        // the number of deliveries and settlements so far
 	turns         writes.Turns
 	messages      map[int64]progress
-	lastDelivered time.Time             // of the delivery that was settled last
-	orderOf       func(seq int64) int64 // nil unless holds are kept
-	holds         map[int64][]hold      // by order
+	lastDelivered time.Time             // when the most recently settled message had been delivered
+	orderOf       func(seq int64) int64 // the business order that a message is about; nil unless holds are kept
+	holds         map[int64][]hold      // by business order
 }
 
 // progress is how far the service is with a message.
@@ -65,8 +66,10 @@ func NewLog(onWire bool) *Log {
 func (l *Log) Observe(e *wiretap.Event) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	l.onWire = l.onWire && e.Kind != wiretap.Blind
-	if e.Seq < 0 {
+	if e.Kind == wiretap.Blind { // the proxy cannot parse a connection
+		l.onWire = false
+	}
+	if e.Seq < 0 { // not about a message of the run
 		return
 	}
 	l.trackHold(e)
@@ -89,7 +92,7 @@ func (l *Log) delivered(e *wiretap.Event) {
 		l.turns.Of[e.Seq] = writes.Turn{Delivered: l.position}
 	}
 	l.update(e.Seq, func(p *progress) {
-		isRetry := p.copied && !e.Redelivered
+		isRetry := p.copied && !e.Redelivered // the service's copy has arrived, not the original again
 		p.failed = p.failed || isRetry
 		p.copied = false
 		p.autoAcked = p.autoAcked || e.AutoAck
@@ -98,7 +101,9 @@ func (l *Log) delivered(e *wiretap.Event) {
 
 func (l *Log) settled(e *wiretap.Event) {
 	l.position++
-	l.turns.Concurrent = l.turns.Concurrent || e.DeliveredAt.Before(l.lastDelivered)
+	if wasOvertaken := e.DeliveredAt.Before(l.lastDelivered); wasOvertaken {
+		l.turns.Concurrent = true
+	}
 	l.lastDelivered = e.DeliveredAt
 	if l.messages[e.Seq].acked { // this is a duplicate
 		return
@@ -160,7 +165,10 @@ func (l *Log) Await(ctx context.Context, seq int64, expectsCommit bool) bool {
 	l.budget += budgetPerMessage
 	ctx, cancel := context.WithTimeout(ctx, l.budget)
 	defer cancel()
-	l.waitFor(ctx, func() bool { return !l.onWire || l.turns.Of[seq].Settled > 0 || l.messages[seq].autoAcked })
+	l.waitFor(ctx, func() bool {
+		isSettled := l.turns.Of[seq].Settled > 0 || l.messages[seq].autoAcked
+		return isSettled || !l.onWire // without the proxy, no ack would ever be seen
+	})
 	if expectsCommit {
 		grace, cancelGrace := context.WithTimeout(ctx, commitGrace)
 		defer cancelGrace()
@@ -174,9 +182,9 @@ func (l *Log) Await(ctx context.Context, seq int64, expectsCommit bool) bool {
 func (l *Log) waitFor(ctx context.Context, condition func() bool) {
 	for {
 		l.mu.Lock()
-		holds := condition()
+		isMet := condition()
 		l.mu.Unlock()
-		if holds {
+		if isMet {
 			return
 		}
 		select {

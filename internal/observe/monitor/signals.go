@@ -28,7 +28,7 @@ type signals struct {
 
 	mu              sync.Mutex               // guards all below
 	blocked         stopwatch[time.Duration] // runs while any connection is blocked
-	blockedMessages stopwatch[int64]         // the same, on the count of offered messages
+	blockedMessages stopwatch[int64]         // counts the messages that become due during that time
 	blockedLinks    map[string]int           // number of blocked connections, by role
 	breaker         stopwatch[time.Duration] // runs while the breaker is open or half-open
 	breakerState    string
@@ -148,6 +148,9 @@ type linkState struct {
 	dropReason string // error of the first drop
 }
 
+// isDown reports whether the client's last connection, or its last attempt to connect, ended with an error.
+func (l *linkState) isDown() bool { return l.reason != "" }
+
 func newLinkErrors() *linkErrors {
 	return &linkErrors{added: make(chan struct{}, 1), links: map[string]*linkState{}, unconfirmed: map[broker.Outcome]string{}}
 }
@@ -165,14 +168,16 @@ func (e *linkErrors) ConnChanged(link event.ConnState) {
 		default: // already signalled
 		}
 	}
-	if l.reason == "" {
+	failed := link.Why != ""
+	wasConnected := l.everConnected && !l.isDown()
+	if !l.isDown() { // if this event is a failure, it starts an outage
 		l.outageStart = link.At
 	}
-	if l.everConnected && l.reason == "" && link.Why != "" {
+	if wasConnected && failed {
 		l.drops++
 		l.dropReason = cmp.Or(l.dropReason, link.Why)
 	}
-	l.everConnected = l.everConnected || link.Why == ""
+	l.everConnected = l.everConnected || !failed
 	l.reason = link.Why
 	l.lastAttempt = link.At
 }
@@ -195,8 +200,8 @@ func (e *linkErrors) AwaitConnections(ctx context.Context, n int) (attempted int
 	}
 }
 
-// Unconfirmed implements event.LinkObserver. It keeps the first reason for each outcome, except for
-// the workers' retry and parking publishes.
+// Unconfirmed implements event.LinkObserver. It keeps the first reason for each outcome. These explain the
+// producer's counts (see warnFailures), so the workers' retry and parking publishes are left out.
 func (e *linkErrors) Unconfirmed(role string, outcome broker.Outcome, why string) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
@@ -235,7 +240,7 @@ func (e *linkErrors) findDisconnected(loadEnd time.Duration, addFinding func(cod
 // stayedDisconnected reports whether a client lost its connection and failed to reconnect until the
 // end.
 func (l *linkState) stayedDisconnected() bool {
-	return l.everConnected && l.reason != "" && l.lastAttempt-l.outageStart >= minOutage
+	return l.everConnected && l.isDown() && l.lastAttempt-l.outageStart >= minOutage
 }
 
 // warnFailures records clients that lost their connection only near or after the end of the load, and the

@@ -37,8 +37,8 @@ type Config struct {
 	Flow     func(ctx context.Context) (flow, known bool, err error) // whether flow control throttles the publishers; known is false if the broker cannot tell
 	Database *postgres.Sampler
 
-	MainThreads func() map[int]time.Duration // see child.Tree.MainThreads
-	SlotTime    func() time.Duration         // see standin.Remote.SlotTime
+	MainThreads func() map[int]time.Duration // by process of the service: how long its main thread has run or waited for a CPU
+	SlotTime    func() time.Duration         // mean busy time of the stand-in's slots, each of which serves one call at a time
 }
 
 // Meter is the part that samples utilization.
@@ -52,13 +52,13 @@ type Meter struct {
 	start, end  *reading   // at the start and the end of the measured load; nil until then
 	workers     int
 	meanWorkers mean
-	prefetch    mean
-	unacked     mean
-	inProgress  mean
-	pool        mean
+	prefetch    mean // share of the prefetch limit in use
+	unacked     mean // deliveries that a user's service holds
+	inProgress  mean // those of them that it is known to work on
+	pool        mean // share of the shared pool in use
 	relay       mean
-	ready       mean
-	flow        mean
+	ready       mean // depth of the work queue
+	flow        mean // share of the samples with flow control
 	flowErr     error
 }
 
@@ -117,6 +117,7 @@ func (m *Meter) sampleEvery(ctx context.Context, interval time.Duration, sample 
 	}
 }
 
+// sampleLevels samples the gauges that need no request to a server.
 func (m *Meter) sampleLevels(context.Context) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -151,7 +152,7 @@ func (m *Meter) sampleFlow(ctx context.Context) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	switch {
-	case err != nil && ctx.Err() == nil:
+	case err != nil && ctx.Err() == nil: // a request that was cancelled or timed out is only a missed sample
 		m.flowErr = err
 	case known && flow:
 		m.flow.add(1)
@@ -214,7 +215,7 @@ func (m *Meter) Report(_ *lifecycle.Facts, res *result.Result, _ *validate.Findi
 	u.Relay = m.relay.value()
 	u.ReadyMean = m.ready.value()
 	u.BrokerFlow = m.flow.value()
-	if h, ok := m.held(); ok && h.Fastest > 0 {
+	if h, ok := m.held(); ok && h.Fastest > 0 { // Fastest is 0 until the service has acked a delivery
 		u.UnackedMean = m.unacked.value()
 		u.InProgressMean = m.inProgress.value()
 		u.FastestAckSeconds = result.Seconds(h.Fastest)
@@ -249,6 +250,8 @@ func (m *Meter) busiestMainThread(loadSeconds float64) (busiest *float64) {
 	return busiest
 }
 
+// reportBusy turns the tracker's busy times into shares. For example, 2 workers with 4 handlers each have a capacity of
+// 80 s in a load of 10 s, so 60 s in handlers is 0.75. Retries, PoolWait and Database are shares of those 60 s.
 func (m *Meter) reportBusy(u *result.Utilization, loadSeconds float64) {
 	c := &m.cfg
 	busy := m.cfg.Tracker.Busy()
@@ -266,8 +269,9 @@ func (m *Meter) reportBusy(u *result.Utilization, loadSeconds float64) {
 	}
 	u.PoolWait = share(busy.PoolWait, busy.Handlers.Seconds())
 	u.Database = share(busy.Database, busy.Handlers.Seconds())
-	u.Pool = m.pool.value()
-	if c.Acquired == nil {
+	if isPoolShared := c.Acquired != nil; isPoolShared {
+		u.Pool = m.pool.value()
+	} else { // a handler's own connection is in use exactly while the handler is in the database
 		u.Pool = share(busy.Database, loadSeconds*float64(c.PoolSize))
 	}
 }

@@ -18,20 +18,20 @@ type channel struct {
 	session      *session
 	tracker      *tracker
 	number       uint16
-	chargedBytes int
+	chargedBytes int // memory of the channel, as last counted in tracker.memory
 
 	closing  bool       // the service has closed the channel, and the broker has not confirmed that yet
 	ignored  bool       // the broker discards the service's frames: the channel is closing, or about to fail
 	ended    bool       // the channel has been removed from the session
-	incoming [2]content // by direction
+	incoming [2]content // for each direction, the message whose header and body frames are arriving
 
 	declares  []bool         // for each queue.declare that awaits its response, whether it is passive
 	lastQueue string         // the last queue declared, which an empty queue name stands for
-	probe     frame.MethodID // see noteProbe
+	probe     frame.MethodID // the last request that the service expects may fail, such as a passive declare; 0 if none
 
 	consumers consumers
-	gets      []get // basic.get requests that await a response
-	lastTag   uint64
+	gets      []get  // basic.get requests that await a response
+	lastTag   uint64 // the delivery tag of the last delivery
 	unacked   pending[delivery]
 
 	confirming  bool
@@ -41,7 +41,7 @@ type channel struct {
 	tx transaction
 }
 
-// frame handles a frame of this channel. m is zero unless it is a method.
+// frame handles a frame of this channel. m is the decoded method of a method frame, and otherwise zero.
 func (c *channel) frame(from direction, f *frame.Frame, m *frame.Method) error {
 	switch {
 	case from == fromService && m.ID == frame.ChannelClose:
@@ -51,7 +51,7 @@ func (c *channel) frame(from direction, f *frame.Frame, m *frame.Method) error {
 		return nil
 	case f.Type != frame.TypeMethod:
 		return c.contentFrame(&c.incoming[from], f)
-	case c.incoming[from].awaits != 0:
+	case c.incoming[from].awaits != 0: // a method has interrupted the frames of a message
 		return errContentOrder
 	case from == fromService:
 		return c.serviceMethod(m)
@@ -74,7 +74,7 @@ func (c *channel) serviceMethod(m *frame.Method) error {
 	case frame.BasicConsume:
 		return c.consume(m)
 	case frame.BasicCancel:
-		if m.NoWait {
+		if m.NoWait { // otherwise the consumer runs until the broker's cancel-ok
 			c.cancel(m.ConsumerTag)
 		}
 	case frame.BasicGet:
@@ -83,14 +83,14 @@ func (c *channel) serviceMethod(m *frame.Method) error {
 		if queue == c.tracker.work {
 			c.tracker.gets.Add(1)
 		}
-	case frame.BasicRecover:
+	case frame.BasicRecover: // asks the broker to requeue all unacked deliveries
 		c.release()
 	case frame.BasicRecoverAsync:
 		return errRecoverAsync
 	case frame.ConfirmSelect:
 		c.confirming = true
 	default:
-		c.txMethod(m.ID)
+		c.txMethod(m.ID) // ignores all but the methods of transactions
 	}
 	return nil
 }
@@ -109,9 +109,9 @@ func (c *channel) brokerMethod(m *frame.Method) error {
 		return c.declareOk(m)
 	case frame.BasicConsumeOk:
 		return c.consumeOk(m.ConsumerTag)
-	case frame.BasicCancel:
+	case frame.BasicCancel: // the broker has stopped the consumer: it has timed out, or its queue is gone
 		if cons := c.consumers.running[m.ConsumerTag]; cons != nil {
-			c.revoke(cons.queue, "")
+			c.revoke(cons.queue, noReason)
 		}
 		c.cancel(m.ConsumerTag)
 	case frame.BasicCancelOk:
@@ -145,15 +145,17 @@ func (c *channel) declareOk(m *frame.Method) error {
 	return nil
 }
 
+// declared reports a queue as Declared, unless the declare was passive, which only asks whether the queue exists.
 func (c *channel) declared(queue string, passive bool) {
 	c.lastQueue = c.tracker.intern(queue)
-	if !passive && queue != "" { // with no-wait, the broker never reports a generated name
+	isNameKnown := queue != "" // with no-wait, the broker never reports the name that it has generated
+	if !passive && isNameKnown {
 		c.emit(&Event{Kind: Declared, Seq: envelope.NoSeq, Queue: c.lastQueue})
 	}
 }
 
-// startClosing reports the unacked deliveries as Released. It does so before the broker learns of
-// the close, so that these events precede those of the redeliveries.
+// startClosing discards an open transaction, and reports the unacked deliveries as Released (back in their queues). If
+// the service closes the channel, this runs before the broker learns of it, so these events precede the redeliveries.
 func (c *channel) startClosing() {
 	c.closing = true
 	c.ignored = true
@@ -169,7 +171,9 @@ func (c *channel) end() {
 	c.updateMemory()
 }
 
-// updateMemory updates the estimate of the channel's memory.
+// updateMemory updates the estimate of the channel's memory, which counts towards maxMemory. The costs are in bytes:
+// entryCost for each allocated slot, heldCost for each unsettled delivery, and namedCost for each item that keeps the
+// name of a queue or an exchange.
 func (c *channel) updateMemory() {
 	size := 0
 	if !c.ended {

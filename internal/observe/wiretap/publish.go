@@ -65,7 +65,7 @@ func (c *channel) confirm(m *frame.Method) error {
 	}
 	covered, _ := c.unconfirmed.covered(m.Tag, m.Multiple)
 	if kind == Confirmed && c.tracker.dropsConfirm(covered) {
-		return errAckDropped
+		return errAckDropped // on the wire, a confirm is the broker's basic.ack
 	}
 	c.unconfirmed.remove(covered, func(_ uint64, p *publish) {
 		if !p.returned {

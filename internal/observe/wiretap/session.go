@@ -38,10 +38,9 @@ func newSession(t *tracker, id int) *session {
 	return &session{tracker: t, id: id, streams: [2]stream{fromService: {needsHeader: true}}, channels: map[uint16]*channel{}}
 }
 
-// observe reports the events of one read, and returns how many of its bytes to forward: all, unless
-// DropAck drops an ack among them, or they open another virtual host.
-// The caller must then end the connection. If the start of that
-// ack was forwarded with an earlier read, the broker discards it as an incomplete frame.
+// observe reports the events of one read, and returns how many of its bytes to forward. That is all of them, unless
+// a frame is dropped: an ack or confirm that a fault drops, or the opening of another virtual host. If dropped is true,
+// the caller must end the connection. The peer discards any start of that frame that an earlier read has forwarded.
 func (s *session) observe(from direction, chunk []byte) (forward int, dropped bool) {
 	s.tracker.mu.Lock()
 	defer s.tracker.mu.Unlock()

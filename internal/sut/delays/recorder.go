@@ -18,7 +18,8 @@ import (
 const (
 	// maxSamples is the size limit of each sample. Later values are dropped.
 	maxSamples = 1000
-	// minSamples is how many values must show that a scale is too small before the load is stopped for it.
+	// minSamples is how many expirations Evidence needs during the load, which is stopped if they show that
+	// topology.time_scale is too small.
 	minSamples = 20
 	// minHandlerSamples is the same for the handler's time. The first deliveries find the service cold.
 	minHandlerSamples = 100
@@ -35,24 +36,28 @@ type Recorder struct {
 	scale float64
 
 	mu       sync.Mutex               // guards all below
-	queues   map[string]time.Duration // production TTLs
+	queues   map[string]time.Duration // the production TTL of each shortened queue
 	delaying map[string]bool          // work queues whose dead letters go to a shortened delay
 	fates    map[address]fate         // of the last publish to each address
 	missed   string                   // see Miss
 	timers   result.WorkTimers
 
-	expirations      int64
+	expirations      int64           // number of rewritten expirations
 	expirationSample []time.Duration // the first rewritten expirations, at production length
 	growth           []float64       // of messages, the second expiration divided by the first
 
-	attempts      map[int64]*attempt // by sequence, the last one of each message
-	channels      map[channelID]*channel
-	handler       holds           // attempts that succeed without a retry
-	failing       holds           // attempts that end in a shortened delay
-	returned      holds           // attempts that follow a shortened delay
-	shortened     int64           // retries that went to a shortened delay
-	bypassed      []time.Duration // for a sample of the other retries, from the failed delivery to the end of the next attempt
+	attempts map[int64]*attempt // by sequence, the last one of each message
+	channels map[channelID]*channel
+
+	// Samples of how long the service has held a delivery.
+	handler  holds // attempts that succeed without a retry
+	failing  holds // attempts that end in a shortened delay
+	returned holds // attempts that follow a shortened delay
+
+	// A retry goes to a shortened delay, or bypasses them. A slow bypass suggests a delay that kept its length.
+	shortened     int64
 	bypassedCount int64
+	bypassed      []time.Duration // a sample of the times from the failed delivery to the end of the next attempt
 }
 
 // fate is where the service has sent a message.
@@ -70,12 +75,16 @@ type attempt struct {
 
 	channel   *channel
 	delivered time.Time
-	ahead     int       // unsettled deliveries of its channel when it arrived
-	since     time.Time // the previous delivery, if this is a retry that passed no shortened delay
+	ahead     int // unsettled deliveries of its channel when it arrived
 	fate      fate
-	returned  bool // from a shortened delay
-	ended     bool
+	ended     bool // the service has settled the delivery, or published its retry
+
+	// How a retry came back. Both are zero for a first attempt.
+	followsDelay bool      // through a shortened delay
+	bypassStart  time.Time // by a bypass; this is the time of the failed delivery
 }
+
+func (a *attempt) followsBypass() bool { return !a.bypassStart.IsZero() }
 
 // history is what an attempt takes over from the previous one.
 type history struct {
@@ -116,16 +125,18 @@ func (r *Recorder) Miss(reason string) {
 func (r *Recorder) publishing(to address, route *route, expiration time.Duration) (rewrite bool) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	rewrite = expiration > 0 && route.onlyDelays
-	waitsForTTL := route.timed && expiration == 0
+	hasExpiration := expiration > 0
+	entersDelayQueue := len(route.delays) > 0
+	rewrite = hasExpiration && route.onlyDelays   // in any other queue, an expiration is more than a delay
+	waitsForTTL := route.timed && expiration == 0 // the TTL of a delay queue, which is already shortened
 	f := nowhere
 	switch {
 	case rewrite || waitsForTTL:
 		f = toDelay
 		r.shortened++
-	case expiration > 0 && len(route.delays) > 0:
+	case hasExpiration && entersDelayQueue:
 		r.missed = cmp.Or(r.missed, fmt.Sprintf("an expiration kept its length, since exchange %q also routes key %q to a queue that is no delay queue", to.exchange, to.key))
-	case route.toWork || route.unroutable || len(route.delays) > 0:
+	case route.toWork || route.unroutable || entersDelayQueue:
 		f = bypass
 	}
 	if slices.ContainsFunc(route.delays, isCeleryDelay) {
@@ -135,12 +146,13 @@ func (r *Recorder) publishing(to address, route *route, expiration time.Duration
 		r.expirations++
 		r.expirationSample = sample(r.expirationSample, expiration)
 	}
-	remember(r.fates, to, f)
+	remember(r.fates, to, f) // for Observe, which gets the event of this publish and knows its message
 	return rewrite
 }
 
-// isCeleryDelay reports whether a queue is one of Celery's native delayed delivery (kombu 5.5). The tasks that a worker
-// holds fill its prefetch, so that most of their wait is in the work queue, and the holds look short.
+// isCeleryDelay reports whether a queue is one of Celery's native delayed delivery (kombu 5.5). Celery's worker
+// holds a task that returns early until it is due. The samples do not reveal that: the held tasks fill the prefetch, so
+// the others do most of their waiting in the work queue. The queue's name is therefore the evidence.
 func isCeleryDelay(queue string) bool { return strings.Contains(queue, "celery_delayed_") }
 
 // Observe implements wiretap.Observer.
@@ -176,20 +188,22 @@ func (r *Recorder) delivered(e *wiretap.Event) {
 	if !e.AutoAck {
 		c.unsettled++
 	}
-	if e.Seq < 0 {
+	if e.Seq < 0 { // not a message of the run
 		return
 	}
 	last := r.attempts[e.Seq]
 	if last != nil {
 		next.history = last.history
-		next.returned = last.fate == toDelay
+		next.followsDelay = last.fate == toDelay
 	} else if len(r.attempts) == maxFollowed {
 		clear(r.attempts)
 	}
-	if !slices.Contains(next.visited, e.Queue) {
+	// The first delivery from each queue is no retry, since a message may pass through several work queues.
+	isRetry := last != nil && slices.Contains(last.visited, e.Queue)
+	if !isRetry {
 		next.visited = append(next.visited, e.Queue)
 	} else if last.fate == bypass {
-		next.since = last.delivered
+		next.bypassStart = last.delivered
 		r.bypassedCount++
 	}
 	r.attempts[e.Seq] = next
@@ -198,22 +212,26 @@ func (r *Recorder) delivered(e *wiretap.Event) {
 func (r *Recorder) settled(e *wiretap.Event) {
 	r.channel(e).settled(e)
 	r.timers.LongestHold = max(r.timers.LongestHold, e.At.Sub(e.DeliveredAt))
-	f := bypass
+	var f fate
 	switch {
-	case e.Kind == wiretap.Released:
+	case e.Kind == wiretap.Released: // the broker has taken the delivery back, as when its channel closes
 		return
 	case e.Kind == wiretap.Acked:
 		f = nowhere
-	case !e.Requeue && r.delaying[e.Queue]:
+	case !e.Requeue && r.delaying[e.Queue]: // rejected, and dead-lettered to a shortened delay
 		f = toDelay
 		r.shortened++
+	default: // requeued, or dead-lettered elsewhere
+		f = bypass
 	}
-	if a := r.attempts[e.Seq]; a != nil && a.delivered.Equal(e.DeliveredAt) { // otherwise the retry was delivered before this ack
+	// A published retry may be delivered before the original is acked. That ack must not end the newer attempt.
+	if a := r.attempts[e.Seq]; a != nil && a.delivered.Equal(e.DeliveredAt) {
 		r.end(e, f)
 	}
 }
 
-// end records the end of a message's attempt. A publish after the ack still changes its fate.
+// end records the end of a message's attempt. A service that retries by publishing a copy ends an attempt twice: with
+// the publish and with the ack, in either order. The publish decides the fate, and toDelay is final.
 func (r *Recorder) end(e *wiretap.Event, f fate) {
 	a := r.attempts[e.Seq]
 	if a == nil || a.fate == toDelay {
@@ -222,19 +240,21 @@ func (r *Recorder) end(e *wiretap.Event, f fate) {
 	if a.ended && f == nowhere { // an ack after a publish does not undo the retry
 		return
 	}
-	if !a.ended && !a.since.IsZero() {
-		r.bypassed = sample(r.bypassed, e.At.Sub(a.since))
+	isFirstEnd := !a.ended
+	if isFirstEnd && a.followsBypass() {
+		r.bypassed = sample(r.bypassed, e.At.Sub(a.bypassStart))
 	}
-	if !a.ended && a.returned {
+	if isFirstEnd && a.followsDelay {
 		r.returned.add(a, e.At)
 	}
+	isRetry := a.followsBypass() || a.followsDelay
 	switch {
 	case f == toDelay:
 		r.failing.add(a, e.At)
 		if e.Expiration > 0 {
 			r.noteExpiration(a, e.Expiration)
 		}
-	case f == nowhere && a.since.IsZero() && !a.returned:
+	case f == nowhere && !isRetry:
 		r.handler.add(a, e.At)
 	}
 	a.fate = f
@@ -243,9 +263,11 @@ func (r *Recorder) end(e *wiretap.Event, f fate) {
 
 // noteExpiration compares the first two expirations of a message.
 func (r *Recorder) noteExpiration(a *attempt, expiration time.Duration) {
-	if a.expirations++; a.expirations == 1 {
+	a.expirations++
+	switch a.expirations {
+	case 1:
 		a.firstExpiration = expiration
-	} else if a.expirations == 2 {
+	case 2:
 		r.growth = sample(r.growth, float64(expiration)/float64(a.firstExpiration))
 	}
 }
@@ -261,11 +283,12 @@ func (r *Recorder) Evidence(final bool) *validate.Shortening {
 	if final || len(r.handler.own) >= minHandlerSamples {
 		s.Handler = r.handler.typical()
 	}
-	if names := byTTL(r.queues); len(names) > 0 {
+	if names := byTTL(r.queues); len(names) > 0 { // the shortest TTL comes first
 		s.Shortest = r.queues[names[0]]
 		s.ShortestOf = fmt.Sprintf("the TTL of queue %q", names[0])
 	}
-	// The first expirations are mostly those of first retries. Jitter can make single ones arbitrarily short.
+	// The shortest delay may also be the expiration of a first retry, as most early samples are. Take their
+	// median, since jitter can make a single one arbitrarily short.
 	first := r.expirationSample[:min(len(r.expirationSample), minSamples)]
 	usual := median(first)
 	hasEnough := final || len(first) == minSamples

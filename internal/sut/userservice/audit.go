@@ -33,7 +33,7 @@ func (au *audit) readQueues(ctx context.Context, facts *lifecycle.Facts, truth *
 		au.evidence.shared.readInUse(ctx, facts, truth)
 	case au.Profile.EndsAtQueue():
 		au.readEvents(ctx, truth)
-	case au.evidence.vhost != nil:
+	case au.evidence.vhost != nil: // all queues of the virtual host are watched, not only those of the plan
 		au.drain.markQuiescent(facts)
 		au.readVhost(ctx, truth)
 	default:
@@ -45,7 +45,7 @@ func (au *audit) readQueues(ctx context.Context, facts *lifecycle.Facts, truth *
 	}
 	au.doubtLosses(facts, truth)
 	au.markLate(truth)
-	au.service.setup.release() // Reconcile may start a nested run
+	au.service.setup.release() // frees the ports and files for a reference run, which the calls below may start
 	if au.evidence.commits != nil {
 		au.evidence.commits.Reconcile(facts, truth)
 	}
@@ -55,9 +55,9 @@ func (au *audit) readQueues(ctx context.Context, facts *lifecycle.Facts, truth *
 	au.evidence.outcomes.reconcile(facts, truth)
 }
 
-// readEvents is the audit of a run that ends at the queue: an event there has arrived.
+// readEvents is the audit of a run that ends at the queue: each event that is found there counts as applied.
 func (au *audit) readEvents(ctx context.Context, truth *account.Truth) {
-	contents, err := au.Namespace.Read(ctx, au.Plan.QueueNames(), func(map[string][]admin.Stored) bool { return false })
+	contents, err := au.Namespace.Read(ctx, au.Plan.QueueNames(), expectNoMore)
 	if err != nil && !errors.Is(err, admin.ErrNotFound) { // a queue that is not durable goes with a restart
 		truth.Unaudited(fmt.Sprintf("read the queues: %v", err))
 	}
@@ -70,7 +70,10 @@ func (au *audit) readEvents(ctx context.Context, truth *account.Truth) {
 	}
 }
 
-// setOutputs tells the audit which places hold the service's output.
+// expectNoMore is the callback of Namespace.Read that does not wait for messages that cannot be read yet.
+func expectNoMore(map[string][]admin.Stored) bool { return false }
+
+// setOutputs tells a broker that is searched for missing messages which places hold the service's output instead.
 func (au *audit) setOutputs() {
 	if namespace, searches := au.Namespace.(admin.Searching); searches {
 		outputs := au.Outputs
@@ -87,42 +90,55 @@ func (au *audit) doubtLosses(facts *lifecycle.Facts, truth *account.Truth) {
 	if au.Unobserved || p.EndsAtQueue() {
 		return
 	}
-	isSuspect := !facts.Interrupted && !au.evidence.effects.Load().Failing() && validate.SetupIsSuspect(p, au.evidence.wiring.Messages.Counts().Confirmed, truth)
-	if !au.evidence.unchecked() {
-		au.doubtUnreported(facts, isSuspect, truth)
-		return
+	hasOtherCause := facts.Interrupted || au.evidence.effects.Load().Failing() // either explains why no effect was seen
+	isSuspect := !hasOtherCause && validate.SetupIsSuspect(p, au.evidence.wiring.Messages.Counts().Confirmed, truth)
+	if au.evidence.unchecked() {
+		au.doubtUncheckedLosses(isSuspect, truth)
+	} else {
+		au.doubtCheckedLosses(facts, isSuspect, truth)
 	}
+}
+
+// doubtUncheckedLosses is doubtLosses for a run that does not know which messages were handled. A suspect set-up only
+// gets a finding, since loss is unknown anyway, and the effects may be outside the database.
+func (au *audit) doubtUncheckedLosses(isSuspect bool, truth *account.Truth) {
 	// Released deliveries do not count here: a consumer whose channel closed may have had an unseen effect.
 	au.markDropped(diagnosis.Requeued, truth)
-	// A suspect set-up only gets a finding, since loss is unknown anyway, and the effects may be outside the database.
-	switch written, allRead := au.evidence.commits.FirstWrites(); {
-	case !isSuspect || !allRead:
-	case len(written) > 0:
+	written, allCommitsRead := au.evidence.commits.FirstWrites()
+	if !isSuspect || !allCommitsRead {
+		return
+	}
+	switch {
+	case len(written) > 0: // the service writes, but no row names a message
 		au.noEffectCode = result.CodeNoKnownID
-	case validate.InjectsNoFailure(p) && !au.evidence.commits.HasUnlogged():
+	case au.evidence.commits.HasUnlogged(): // it may have written to an unlogged table, which no commit shows
+	case validate.InjectsNoFailure(au.Profile):
 		au.noEffectCode = result.CodeSetupSuspect
 	}
 }
 
-// doubtUnreported is doubtLosses for a run that knows which messages were handled.
-func (au *audit) doubtUnreported(facts *lifecycle.Facts, isSuspect bool, truth *account.Truth) {
+// doubtCheckedLosses is doubtLosses for a run that knows which messages were handled.
+func (au *audit) doubtCheckedLosses(facts *lifecycle.Facts, isSuspect bool, truth *account.Truth) {
 	if !isSuspect {
 		au.markDropped(diagnosis.Requeued|diagnosis.Released, truth)
 	}
 	validate.DoubtUnfinished(facts.Drain, au.Profile.Drain.Timeout, truth)
+	hasServiceDone := !au.Profile.Unchecked() // otherwise only commits or stand-ins have named the handled messages
 	switch {
 	case isSuspect:
 		au.noEffectCode = result.CodeSetupSuspect
 		truth.Inconclusive(validate.NoEffect)
-	case !au.Profile.Unchecked() && au.service.producer == nil:
-		au.overdue = au.evidence.watcher.Load().Stored(au.evidence.stoppedAt).Doubt(truth, au.JobLimit)
+	case hasServiceDone && !au.service.isProducer():
+		// A message that has a commit, but that service.done never reported, may be stored for a background job.
+		stored := au.evidence.watcher.Load().Stored(au.evidence.stoppedAt)
+		au.overdue = stored.Doubt(truth, au.JobLimit)
 	}
 }
 
 // markDropped records the messages that the audit has not found, although their last delivery went back to the broker
-// in one of the given ways.
+// in one of the given ways: Requeued by a nack or reject, or Released by a closed channel. The broker dropped them.
 func (au *audit) markDropped(ways diagnosis.Flag, truth *account.Truth) {
-	if !au.evidence.seesDeliveries() || au.service.producer != nil || !truth.Complete() {
+	if !au.evidence.seesDeliveries() || au.service.isProducer() || !truth.Complete() {
 		return
 	}
 	au.evidence.recorder.Read(func(w *diagnosis.Wire) {
@@ -137,7 +153,8 @@ func (au *audit) markDropped(ways diagnosis.Flag, truth *account.Truth) {
 // markLate records the events of a drill that the service may have skipped as outdated.
 func (au *audit) markLate(truth *account.Truth) {
 	cameLate := au.evidence.cameLate()
-	if cameLate == nil || au.EffectPairing == nil {
+	ordersHaveOneEvent := cameLate == nil
+	if ordersHaveOneEvent || au.EffectPairing == nil {
 		return
 	}
 	for seq := range truth.Span() {

@@ -34,9 +34,14 @@ func (ln *launcher) startDeclaring(ctx context.Context, c process.Config) (*proc
 	c.Ready = d.poll
 	s, err := ln.processStarter()(starting, c)
 	if err != nil {
-		refused := ln.proxies.refusal() != "" && starting.Err() == nil // after an abort, the declarations are the cause
-		failedEarlier := d.declaredNoQueue() && logsOtherCause(c.Dir)
-		if ctx.Err() != nil || refused || crashedByItself(err, c.Dir) || failedEarlier {
+		// What the service has declared explains the failure only if nothing else does.
+		wasAborted := starting.Err() != nil // d aborts the start if a declaration is missing
+		brokerRefused := ln.proxies.refusal() != "" && !wasAborted
+		failedBeforeDeclaring := d.declaredNoQueue() && logsOtherCause(c.Dir)
+		if ctx.Err() != nil || brokerRefused {
+			return nil, err
+		}
+		if crashedByItself(err, c.Dir) || failedBeforeDeclaring {
 			return nil, err
 		}
 		return nil, fmt.Errorf("%w%s", err, d.explain())
@@ -47,15 +52,15 @@ func (ln *launcher) startDeclaring(ctx context.Context, c process.Config) (*proc
 			return nil, err
 		}
 	}
-	d.plan.Omitted = ln.Plan.Omitted
-	*ln.Plan = *d.plan // in place, because the namespace shares the pointer
+	d.plan.Omitted = ln.Plan.Omitted // keeps the list of the definitions that the broker does not support
+	*ln.Plan = *d.plan               // in place, because the namespace shares the pointer
 	if err := namespace.DeclareExtraQueues(ctx); err != nil {
 		s.Close()
 		return nil, fmt.Errorf("broker: %w", err)
 	}
 	ln.DeclaredAt = time.Now()
 	ln.Logf("service: declared %s", d.summary())
-	if d.path.Found {
+	if d.path.Found { // the run has found the work queue by its route, not by its name
 		ln.Logf("service: its work queue is %q (service.queue: %s)", ln.Plan.Work, topology.AutoQueue)
 	}
 	return s, nil
@@ -88,13 +93,13 @@ type declarations struct {
 	now       func() time.Time
 
 	byConsumers bool // service.ready waits for a consumer
-	produces    bool // the service has accepted a request before the first poll
+	produces    bool // the service is a producer, and so has already accepted a request before the first poll
 
 	polledAt          time.Time
 	lastPollErr       error // result of the last poll
 	queues, exchanges []string
 	inputs, exclusive []string       // the queues that the load may reach, and all exclusive queues
-	changedAt         time.Time      // when queues or exchanges last changed
+	changedAt         time.Time      // start of queueTimeout: the last change of those names, or the last probe for consumers
 	readySince        time.Time      // zero until the service is ready
 	plan              *topology.Plan // nil until everything is declared
 }
@@ -113,7 +118,7 @@ func (d *declarations) poll(ctx context.Context) error {
 
 // check sets d.plan if the work queue exists, the service is ready, and the load has a route to that queue.
 func (d *declarations) check(ctx context.Context) error {
-	if _, err := d.export(ctx); err != nil {
+	if _, err := d.export(ctx); err != nil { // only to update the lists of names
 		return err
 	}
 	if !d.hasWorkQueue() && !d.findWorkQueue(ctx) {
@@ -129,7 +134,8 @@ func (d *declarations) check(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	if d.plan, err = topology.Declared(text, d.path, d.keys); err != nil && d.now().Sub(d.readySince) >= routeTimeout {
+	d.plan, err = topology.Declared(text, d.path, d.keys) // fails while the load has no route
+	if err != nil && d.now().Sub(d.readySince) >= routeTimeout {
 		d.abort(err)
 	}
 	return err
@@ -159,7 +165,9 @@ func (d *declarations) export(ctx context.Context) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	if d.changedAt.IsZero() || !slices.Equal(queues, d.queues) || !slices.Equal(exchanges, d.exchanges) || !slices.Equal(inputs, d.inputs) {
+	isFirstExport := d.changedAt.IsZero()
+	isUnchanged := slices.Equal(queues, d.queues) && slices.Equal(exchanges, d.exchanges) && slices.Equal(inputs, d.inputs)
+	if isFirstExport || !isUnchanged {
 		d.changedAt = d.now()
 	}
 	d.queues = queues
@@ -170,22 +178,24 @@ func (d *declarations) export(ctx context.Context) ([]byte, error) {
 }
 
 // missingQueue returns the error for a work queue that is not in the export, and aborts the start
-// if waiting is unlikely to help.
+// if waiting is unlikely to help: the service has declared nothing for queueTimeout, and is evidently up, because it
+// consumes other queues or has accepted a request.
 func (d *declarations) missingQueue(ctx context.Context) error {
 	missing := fmt.Errorf("service.queue: queue %q does not exist", d.path.Work)
-	if d.path.Work == topology.AutoQueue {
+	isAuto := d.path.Work == topology.AutoQueue // the profile leaves it to the run to find the queue
+	if isAuto {
 		missing = fmt.Errorf("service.queue: %w", errNoInput)
 	}
 	if d.now().Sub(d.changedAt) < queueTimeout {
 		return missing
 	}
 	d.changedAt = d.now() // the probes below are repeated only after another timeout
-	suspects := slices.Concat(d.queues, d.inputs)
-	if d.path.Work == topology.AutoQueue {
-		suspects = append(suspects, d.exclusive...)
+	candidates := slices.Concat(d.queues, d.inputs)
+	if isAuto {
+		candidates = append(candidates, d.exclusive...)
 	}
-	slices.Sort(suspects)
-	if consumed := d.consumed(ctx, slices.Compact(suspects)); len(consumed) > 0 {
+	slices.Sort(candidates)
+	if consumed := d.consumed(ctx, slices.Compact(candidates)); len(consumed) > 0 {
 		missing = fmt.Errorf("%w, and the service consumes %s", missing, topology.QuoteNames(consumed, maxListed))
 		d.abort(missing)
 	}

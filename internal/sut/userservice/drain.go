@@ -29,8 +29,8 @@ func (dr *drain) pending(ctx context.Context) (int, error) {
 	}
 	dr.evidence.watcher.Load().PollSoon() // the drain waits for the last results
 	if dr.evidence.vhost != nil {
-		onPath, others, err := dr.evidence.vhost.Pending(ctx)
-		return onPath + min(others, dr.evidence.view().Unresolved()), err
+		ofLoad, mayBeOutput, err := dr.evidence.vhost.Pending(ctx)
+		return ofLoad + min(mayBeOutput, dr.evidence.view().Unresolved()), err
 	}
 	ready, err := dr.ReadyInPlan(ctx)
 	if dr.Plan.InUse {
@@ -39,9 +39,11 @@ func (dr *drain) pending(ctx context.Context) (int, error) {
 	return ready, err
 }
 
-// missing implements sut.Consumers.Missing.
+// missing implements sut.Consumers.Missing. It counts the unfinished messages to wait for although no queue holds them,
+// since the service may have stored them for later. It returns 0 if the run could not see them finish.
 func (dr *drain) missing(ctx context.Context) int {
 	if dr.service.producer != nil {
+		// First wait for the events of the requests, and then for their consumer, if there is one.
 		if n := dr.service.producer.Outstanding(ctx); n > 0 || dr.Profile.EndsAtQueue() {
 			return n
 		}
@@ -49,7 +51,7 @@ func (dr *drain) missing(ctx context.Context) int {
 	if dr.evidence.unchecked() || dr.mayIgnoreRest() || dr.evidence.effects.Load().Failing() {
 		return 0
 	}
-	n := dr.unfinished() - dr.withoutResult()
+	n := dr.unfinished() - dr.ofUnnamedTypes()
 	if n > 0 && dr.evidence.vhost != nil {
 		n -= dr.parkedInVhost(ctx)
 	}
@@ -66,13 +68,18 @@ func (dr *drain) unfinished() int {
 		_, delivered := dr.service.producer.Traffic()
 		return int(delivered - c.Applied - c.Parked)
 	}
-	return int(c.Confirmed - c.Repeated - c.Applied - c.Parked)
+	distinct := c.Confirmed - c.Repeated // a message that was published again may be confirmed twice
+	return int(distinct - c.Applied - c.Parked)
 }
 
-// withoutResult counts the unresolved messages that a drill need not wait for: under steady load, no commit named a
+// ofUnnamedTypes counts the unresolved messages that a drill need not wait for: under steady load, no commit named a
 // message of their type, so none is expected now.
-func (dr *drain) withoutResult() int {
-	if dr.WritePairing == nil || len(dr.WritePairing.UnnamedTypes) == 0 || !dr.Profile.Unchecked() || !dr.evidence.commits.Names() {
+func (dr *drain) ofUnnamedTypes() int {
+	if dr.WritePairing == nil || len(dr.WritePairing.UnnamedTypes) == 0 {
+		return 0
+	}
+	reliesOnCommits := dr.Profile.Unchecked() && dr.evidence.commits.Names() // in place of service.done
+	if !reliesOnCommits {
 		return 0
 	}
 	return dr.evidence.watcher.Load().CountUnresolved(func(seq int64) bool {
@@ -94,28 +101,36 @@ func (dr *drain) parkedInVhost(ctx context.Context) (n int) {
 // may mean to ignore them, so a run without faults waits only until it has stopped finishing any.
 func (dr *drain) mayIgnoreRest() bool {
 	p := dr.Profile
-	if !p.Service.MayIgnore() || p.SendsRequests() || len(p.Faults)+len(p.Load.Bad) > 0 || p.Service.Dependency.Refused() > 0 || p.Expect.WithoutEffect != nil {
+	mustSeeEveryEffect := !p.Service.MayIgnore() || p.SendsRequests() || p.Expect.WithoutEffect != nil
+	injectsFailures := len(p.Faults)+len(p.Load.Bad) > 0 || p.Service.Dependency.Refused() > 0
+	if mustSeeEveryEffect || injectsFailures {
 		return false
 	}
-	if dr.evidence.watcher.Load().CountUnresolved(dr.EffectPairing.Known().HasEffects) > 0 {
+	hadEffectsInReference := dr.EffectPairing.Known().HasEffects // the service does not ignore such a message
+	if dr.evidence.watcher.Load().CountUnresolved(hadEffectsInReference) > 0 {
 		return false
 	}
-	last := dr.evidence.watcher.Load().LastHandled()
+	last := dr.evidence.watcher.Load().LastHandled() // 0 if no message was handled yet
 	return last > 0 && dr.evidence.wiring.Clock.Now()-last >= result.StallTime
 }
 
 // mayHaveDiscarded reports whether a drain need not wait for n missing messages: the service drops invalid messages,
 // the load had at least n of them, and no message was handled for result.StallTime.
 func (dr *drain) mayHaveDiscarded(n int) bool {
-	if !dr.Profile.Service.DiscardsInvalid || len(dr.Profile.Load.Bad) == 0 || dr.evidence.wiring.Clock.Now()-dr.evidence.watcher.Load().LastHandled() < result.StallTime {
+	if !dr.Profile.Service.DiscardsInvalid || len(dr.Profile.Load.Bad) == 0 {
 		return false
 	}
+	idleFor := dr.evidence.wiring.Clock.Now() - dr.evidence.watcher.Load().LastHandled()
+	if idleFor < result.StallTime {
+		return false
+	}
+	invalid := 0
 	for seq := range dr.evidence.wiring.Messages.Counts().Offered {
 		if dr.evidence.wiring.Load().IsBad(seq) {
-			n--
+			invalid++
 		}
 	}
-	return n <= 0
+	return invalid >= n
 }
 
 // finish runs between the drain and the stop of the service. It first waits for late work, acks, events and writes,
@@ -124,7 +139,7 @@ func (dr *drain) finish(ctx context.Context, facts *lifecycle.Facts) {
 	dr.evidence.stoppedAt = dr.evidence.wiring.Clock.Now()
 	dr.drainedAt = time.Now()
 	dr.awaitLateWork(ctx, facts)
-	if dr.Plan.InUse {
+	if dr.Plan.InUse { // the run does not stop such a service
 		return
 	}
 	if dr.evidence.vhost != nil { // count the queues now, because some disappear when the service stops
@@ -139,7 +154,8 @@ func (dr *drain) finish(ctx context.Context, facts *lifecycle.Facts) {
 	dr.evidence.followUps.await(ctx, facts)
 	dr.evidence.outcomes.await(ctx, facts)
 	dr.awaitQuiet(ctx, facts)
-	dr.readHold(ctx)
+
+	dr.readHold(ctx) // the broker's ack wait or visibility timeout
 	if dr.evidence.work != nil {
 		dr.evidence.work.Stopping(ctx, facts, dr.evidence.wiring.Messages.Counts().Offered)
 	}
@@ -157,7 +173,11 @@ func (dr *drain) awaitLateWork(ctx context.Context, facts *lifecycle.Facts) {
 	const jobPoll = 250 * time.Millisecond
 	ctx, cancel := context.WithTimeout(ctx, dr.Profile.Drain.Timeout)
 	defer cancel()
-	for dr.evidence.commits != nil && dr.evidence.commits.AwaitsJob(dr.evidence.wiring.Clock.Now()-facts.OfferedUntil) && facts.Drained && ctx.Err() == nil {
+	awaitsJob := func() bool {
+		return dr.evidence.commits != nil && dr.evidence.commits.AwaitsJob(dr.evidence.wiring.Clock.Now()-facts.OfferedUntil)
+	}
+	// AwaitsJob also records the time since the load, so it is called even if the drain has timed out.
+	for awaitsJob() && facts.Drained && ctx.Err() == nil {
 		broker.Wait(ctx, jobPoll)
 	}
 	dr.evidence.effects.Load().Await(ctx, facts.Drained)
@@ -168,7 +188,7 @@ const ackPoll = 20 * time.Millisecond
 
 // awaitAcks waits until a drained service has settled what it holds.
 func (dr *drain) awaitAcks(ctx context.Context) {
-	if !dr.evidence.seesWire() {
+	if !dr.evidence.seesWire() { // the acks cannot be seen, so allow a fixed time for them
 		broker.Wait(ctx, result.AckGrace)
 		return
 	}
@@ -186,7 +206,8 @@ func (dr *drain) awaitQuiet(ctx context.Context, facts *lifecycle.Facts) {
 	}
 	ctx, cancel := context.WithTimeout(ctx, dr.Profile.Drain.Timeout)
 	defer cancel()
-	for drained := time.Now(); !dr.evidence.commits.Quiet(drained) && facts.Drained; {
+	began := time.Now()
+	for !dr.evidence.commits.Quiet(began) && facts.Drained {
 		if !broker.Wait(ctx, ackPoll) {
 			return
 		}

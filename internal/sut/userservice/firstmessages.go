@@ -17,6 +17,9 @@ import (
 // than the steady load of a drill.
 const firstMessagesWait = 3 * time.Second
 
+// firstMessagesPoll is how often the run looks at what has become of the first messages.
+const firstMessagesPoll = 250 * time.Millisecond
+
 // firstMessages is the part that prints the report during the load. It does not end the run, since the service may be slow.
 type firstMessages struct {
 	lifecycle.None
@@ -41,24 +44,39 @@ func (p *firstMessages) Close() { p.watching.Stop() }
 // expectsPromptEffects reports whether the run expects to see messages take effect at once.
 func (ev *evidence) expectsPromptEffects() bool {
 	p := ev.Profile
-	isReference := false
-	if pairing := ev.WritePairing; pairing != nil && pairing.References == nil { // only a drill has References
-		isReference = p.ComparesWrites() || pairing.Order != nil
-	}
-	if ev.Unobserved || isReference || p.SendsRequests() || p.Load.Backlog != 0 {
+	startsPaused := p.Load.Backlog != 0 // the consumers wait until the backlog is published
+	if p.SendsRequests() || startsPaused || ev.isReferenceRun() {
 		return false
 	}
-	canSeeEffects := !p.Unchecked() || ev.commits != nil
+	if ev.Unobserved {
+		return false
+	}
+	canSeeEffects := !p.Unchecked() || ev.commits != nil // by service.done, or in the commits
 	return canSeeEffects && validate.InjectsNoFailure(p)
+}
+
+// isReferenceRun reports whether the run only records writes for other runs to be compared with.
+func (ev *evidence) isReferenceRun() bool {
+	pairing := ev.WritePairing
+	if pairing == nil || pairing.References != nil { // a plain run, or a drill that is itself compared
+		return false
+	}
+	// If the profile compares no writes, a drill has no References either. A reference run then differs from it in
+	// being told which messages to send.
+	hasGivenMessages := pairing.Order != nil
+	return ev.Profile.ComparesWrites() || hasGivenMessages
 }
 
 func (p *firstMessages) watchFirstMessages(ctx context.Context) {
 	for p.evidence.wiring.Messages.Counts().Confirmed == 0 {
-		if !broker.Wait(ctx, scalePoll) {
+		if !broker.Wait(ctx, firstMessagesPoll) {
 			return
 		}
 	}
-	if !p.awaitFirstPoll(ctx) || !p.awaitFirstEffect(ctx) || p.evidence.watcher.Load().LastHandled() > 0 {
+	if !p.awaitFirstPoll(ctx) || !p.allowTimeForEffect(ctx) {
+		return
+	}
+	if anyHandled := p.evidence.watcher.Load().LastHandled() > 0; anyHandled {
 		return
 	}
 	e := p.evidence.firstEvidence()
@@ -77,18 +95,19 @@ func (p *firstMessages) awaitFirstPoll(ctx context.Context) bool {
 		p.Logf("first messages: the service has not been seen to ask for any; if it starts slowly, set service.ready to an HTTP URL")
 	}
 	for p.service.proxies.hasNotAsked() {
-		if !broker.Wait(ctx, scalePoll) {
+		if !broker.Wait(ctx, firstMessagesPoll) {
 			return false
 		}
 	}
 	return true
 }
 
-// awaitFirstEffect waits for firstMessagesWait. The service's first write starts that time again, so that
-// service.done is not blamed for a slow start. It returns false if ctx is done first.
-func (p *firstMessages) awaitFirstEffect(ctx context.Context) bool {
+// allowTimeForEffect waits for firstMessagesWait. The service's first write starts that time again. Otherwise a service
+// that starts slowly would show writes but no handled message yet, and the report would call service.done wrong. It
+// returns false if ctx is done first.
+func (p *firstMessages) allowTimeForEffect(ctx context.Context) bool {
 	for deadline := time.Now().Add(firstMessagesWait); time.Now().Before(deadline); {
-		if !broker.Wait(ctx, scalePoll) {
+		if !broker.Wait(ctx, firstMessagesPoll) {
 			return false
 		}
 		if written, _ := p.evidence.commits.FirstWrites(); len(written) > 0 {
@@ -102,7 +121,7 @@ func (p *firstMessages) awaitFirstEffect(ctx context.Context) bool {
 func (ev *evidence) firstEvidence() *validate.FirstMessages {
 	e := &validate.FirstMessages{Profile: ev.Profile, Refusal: ev.service.proxies.refusal()}
 	for _, key := range ev.Files.BusinessKeys(ev.Profile) {
-		if key.Value != "" && !key.Distinctive() {
+		if key.Value != "" && !key.Distinctive() { // a plain number, by which a row cannot be told to name a message
 			e.NumberKey = key.String()
 		}
 	}
@@ -114,13 +133,15 @@ func (ev *evidence) firstEvidence() *validate.FirstMessages {
 }
 
 // reportFirstMessages records the report, if the audit has not seen a message take effect either.
-func (d *diagnoser) reportFirstMessages(logged bool, f *validate.Findings) {
+// hasLoggedError means that another finding already quotes an error from the logs.
+func (d *diagnoser) reportFirstMessages(hasLoggedError bool, f *validate.Findings) {
 	if d.audit.noEffectCode == "" {
 		return
 	}
 	e := d.evidence.firstEvidence()
-	finding := e.Finding(d.audit.noEffectCode, logged)
-	if last := d.service.processes.LastOutput(); d.audit.noEffectCode == result.CodeSetupSuspect && !logged && last != "" {
+	finding := e.Finding(d.audit.noEffectCode, hasLoggedError)
+	isUnexplained := d.audit.noEffectCode == result.CodeSetupSuspect && !hasLoggedError
+	if last := d.service.processes.LastOutput(); isUnexplained && last != "" {
 		finding.WithDetail("the service's last output was: %s", last)
 	}
 	f.WarnOf(d.audit.noEffectCode, finding)

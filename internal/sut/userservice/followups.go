@@ -22,6 +22,7 @@ import (
 
 // followUps is the part that records the events that a consumer publishes, in a drill, a reference run or a gate. In a
 // drill, it also passes them to followups.Judge. The methods that a run always calls accept a nil receiver.
+// A gate compares the events of its two runs itself, so its runs neither wait for events nor judge them.
 type followUps struct {
 	lifecycle.None
 	event.NopLoad
@@ -53,12 +54,13 @@ func (ev *evidence) addFollowUps() *followUps {
 		BrokerFails: hasBrokerFault(p),
 	})}
 	f.hasReplyTo = slices.ContainsFunc(p.Message.Types(), func(m profile.Message) bool { return m.Properties["reply_to"] != "" })
-	ev.service.proxies.tracer.Store(f)
+	ev.service.proxies.tracer.Store(f) // from now on, the tap passes the service's publishes to f
+	// The uuidLearner tells names the {{uuid}} values of each message, by which an event may name it.
 	ev.wiring.Add(&uuidLearner{names: names, wiring: &ev.wiring}, f)
 	return f
 }
 
-// Arrived implements event.LoadObserver.
+// Arrived implements event.LoadObserver. It tells the recorder of a message that is due, and where a reply would go.
 func (f *followUps) Arrived(e event.Arrival) {
 	replyTo := ""
 	if f.hasReplyTo {
@@ -90,23 +92,33 @@ func (f *followUps) referenceRuns() []*followups.Run {
 // followUpPoll is how often a drill looks for the events that seem to be missing.
 const followUpPoll = 100 * time.Millisecond
 
-// await waits for the events that seem to be missing, up to drain.timeout.
+// isJudged reports whether the run judges the service's events.
+func (f *followUps) isJudged(facts *lifecycle.Facts) bool {
+	return f != nil && !facts.Interrupted && !isGatePair(f.evidence.Env)
+}
+
+// await waits for the events that seem to be missing. It gives up when no new event has come for as long as the
+// reference runs suggest, or at drain.timeout.
 func (f *followUps) await(ctx context.Context, facts *lifecycle.Facts) {
-	if f == nil || facts.Interrupted || isGatePair(f.evidence.Env) || !f.evidence.seesWire() {
+	if !f.isJudged(facts) || !f.evidence.seesWire() {
 		return
 	}
 	ctx, cancel := context.WithTimeout(ctx, f.evidence.Profile.Drain.Timeout)
 	defer cancel()
 	reference := followups.NewReference(f.referenceRuns())
 	isBad := f.evidence.wiring.Load().IsBad
-	for since, announced := time.Now(), 0; f.Overflow() == ""; {
-		run := f.Run(func(seq int64, m *followups.Message) bool { return !m.Acked.IsZero() && !isBad(seq) })
-		if n := run.Announced(); n > announced {
-			announced = n
-			since = time.Now()
+	isAckedAndValid := func(seq int64, m *followups.Message) bool { return !m.Acked.IsZero() && !isBad(seq) }
+	eventsSeen := 0 // without repeats
+	lastEventAt := time.Now()
+	for f.Overflow() == "" { // a recorder that is full misses events, so waiting would prove nothing
+		run := f.Run(isAckedAndValid) // a snapshot of those messages and their events
+		if n := run.Announced(); n > eventsSeen {
+			eventsSeen = n
+			lastEventAt = time.Now()
 		}
-		f.quiet = time.Since(since)
-		if f.quiet >= reference.Wait(run) || !broker.Wait(ctx, followUpPoll) {
+		f.quiet = time.Since(lastEventAt)
+		quietNeeded := reference.Wait(run) // 0 if no event seems to be missing
+		if f.quiet >= quietNeeded || !broker.Wait(ctx, followUpPoll) {
 			return
 		}
 	}
@@ -121,23 +133,25 @@ func (f *followUps) stopping() {
 // reconcile has the events judged. Call it after the database and the queues were added to truth. The events of the
 // steady-load drill are kept as a reference for later drills.
 func (f *followUps) reconcile(facts *lifecycle.Facts, truth *account.Truth) {
-	if f == nil || facts.Interrupted || isGatePair(f.evidence.Env) {
+	if !f.isJudged(facts) {
 		return
 	}
 	ev := f.evidence
 	load := ev.wiring.Load()
 	run := f.Run(func(seq int64, _ *followups.Message) bool {
-		return (truth.Handled(seq) || truth.Settled(seq)) && !truth.Held(seq) && !load.IsBad(seq)
+		isFinished := truth.Handled(seq) || truth.Settled(seq)
+		hasQueuedCopy := truth.Held(seq)
+		return isFinished && !hasQueuedCopy && !load.IsBad(seq)
 	})
-	missed := cmp.Or(ev.wireIncomplete(), f.Overflow())
-	if missed == "" {
-		ev.commits.ShareRows(run)
-	}
-	if missed == "" && ev.EventPairing != nil && ev.EventPairing.IsSteady {
-		ev.EventPairing.Steady = run
+	whyIncomplete := cmp.Or(ev.wireIncomplete(), f.Overflow())
+	if whyIncomplete == "" { // only a complete record can be a reference for later drills
+		ev.commits.ShareRows(run) // adds the rows that each message wrote
+		if ev.EventPairing != nil && ev.EventPairing.IsSteady {
+			ev.EventPairing.Steady = run
+		}
 	}
 	writes := &ev.Profile.Service.Writes
-	e := followups.Evidence{Drill: run, References: f.referenceRuns(), Rules: &rows.Rules{Effects: writes.Effects, Ignore: writes.Ignore}, Quiet: f.quiet, Missed: missed}
+	e := followups.Evidence{Drill: run, References: f.referenceRuns(), Rules: &rows.Rules{Effects: writes.Effects, Ignore: writes.Ignore}, Quiet: f.quiet, Missed: whyIncomplete}
 	if ev.Profile.ChecksOrder() {
 		e.OrderVersion = load.OrderVersion
 	}
@@ -160,5 +174,6 @@ func (f *followUps) Report(_ *lifecycle.Facts, res *result.Result, findings *val
 // awaitsEvent reports whether a message has a commit, and counts as handled only by its event.
 func (ev *evidence) awaitsEvent(seq int64) bool {
 	done := &ev.Profile.Service.Done
-	return done.Event.Exchange != "" && done.SQL == "" && ev.service.producer == nil && ev.commits.HasCommit(seq)
+	isDoneByEvent := done.Event.Exchange != "" && done.SQL == ""
+	return isDoneByEvent && !ev.service.isProducer() && ev.commits.HasCommit(seq)
 }

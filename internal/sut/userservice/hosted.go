@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"slices"
 	"sync/atomic"
 	"time"
 
@@ -16,7 +15,9 @@ import (
 	"spillway/internal/sut/process"
 )
 
-// This file starts a service on a broker other than RabbitMQ.
+// This file starts a service on a broker other than RabbitMQ. On a shared broker, the run's queues have a prefix, so
+// the service must learn their names from placeholders such as {{queue}}. On a dedicated broker, the service may use
+// its own names as they are. Only then is Plan.Literal set.
 
 // planHosted plans the service's queues from their names.
 func (pl planner) planHosted(path topology.Path) error {
@@ -25,7 +26,12 @@ func (pl planner) planHosted(path topology.Path) error {
 	if p.Broker == profile.BrokerSQS {
 		pl.Plan = topology.HostedOnSQS(path, p.Topology.DeliveryLimit)
 	}
-	used := slices.DeleteFunc([]string{"queue", "parking", "retry", "group", "stream", "consumer"}, func(name string) bool { return !p.Service.Uses(name + `\b`) })
+	used := []string{} // not nil, which would be null in the plan's JSON
+	for _, placeholder := range []string{"queue", "parking", "retry", "group", "stream", "consumer"} {
+		if p.Service.Uses(placeholder + `\b`) { // Uses matches a prefix, unless the pattern ends the word
+			used = append(used, placeholder)
+		}
+	}
 	switch {
 	case pl.BrokerAddress.Dedicated:
 		pl.Plan.Literal = &topology.Literal{Placeholders: used, Keys: pl.Files.RoutingKeys(p)}
@@ -46,21 +52,22 @@ func sharedRemedy(broker string) string {
 		"; to let it choose its own, run without --uri and after `spillway stack down`"
 }
 
-// provisions returns what to create before the service starts, the most promising first. Some services
-// need their queue to exist, others fail if it does, and the profile only hints at which.
+// provisions returns the alternatives for what to create before the service starts, the most promising first. Some
+// services need their queue to exist, others fail if it does, and the profile only hints at which: a service that is
+// told a name through a placeholder probably expects that thing to exist.
 func provisions(p *profile.Profile, l *topology.Literal) []topology.Provided {
 	const all, streams, nothing = topology.ProvideAll, topology.ProvideStreams, topology.ProvideNothing
 	jetStream := p.Broker == profile.BrokerJetStream
 	switch {
 	case jetStream && l.Uses("consumer"):
 		return []topology.Provided{all, streams, nothing}
-	case jetStream && (l.Uses("stream") || l.Uses("queue")):
+	case jetStream && l.Uses("stream"), jetStream && l.Uses("queue"):
 		return []topology.Provided{streams, all, nothing}
 	case jetStream:
 		return []topology.Provided{nothing, streams}
 	case p.Broker == profile.BrokerKafka:
 		return []topology.Provided{all, nothing}
-	case len(l.Placeholders) > 0 || p.SQS.RedrivePolicy:
+	case len(l.Placeholders) > 0 || p.SQS.RedrivePolicy: // only SQS is left
 		return []topology.Provided{all}
 	default:
 		return []topology.Provided{nothing, all}
@@ -82,7 +89,7 @@ func (ln *launcher) startHosted(ctx context.Context, c process.Config) (*process
 	err := firstErr
 	lastProvided := ""
 	for _, what := range provisions(ln.Profile, ln.Plan.Literal)[1:] { // planHosted has chosen the first
-		if !mayNotFit(err) {
+		if !mayNeedOtherProvision(err) { // also after a successful start
 			break
 		}
 		lastProvided = providedText[what]
@@ -92,7 +99,7 @@ func (ln *launcher) startHosted(ctx context.Context, c process.Config) (*process
 		}
 		s, err = startAndDiscover(ctx, c, hosting)
 	}
-	if err != nil && err.Error() != firstErr.Error() {
+	if err != nil && err.Error() != firstErr.Error() { // report both errors if the last start failed in another way
 		err = fmt.Errorf("%w; started again %s: %w", firstErr, lastProvided, err)
 	}
 	return s, err
@@ -110,9 +117,10 @@ func (ln *launcher) startShared(ctx context.Context, c process.Config, hosting a
 		ln.Logf("warning: %s", missingKafkaLogin)
 	}
 	s, err := startAndDiscover(ctx, c, hosting)
-	_, mismatch := errors.AsType[admin.MismatchError](err)
+	// A JetStream service that exits without an error of its own may have tried to declare its own stream.
+	mayDeclareStream := ln.Profile.Broker == profile.BrokerJetStream && errors.Is(err, process.ErrExitedEarly)
 	switch {
-	case mismatch, ln.Profile.Broker == profile.BrokerJetStream && mayNotFit(err) && !crashedByItself(err, c.Dir):
+	case isMismatch(err), mayDeclareStream && !crashedByItself(err, c.Dir):
 		return nil, fmt.Errorf("%w; %s", err, sharedRemedy(ln.Profile.Broker))
 	case err != nil && lacksLogin && ctx.Err() == nil:
 		return nil, fmt.Errorf("%s; %w", missingKafkaLogin, err)
@@ -121,10 +129,15 @@ func (ln *launcher) startShared(ctx context.Context, c process.Config, hosting a
 	}
 }
 
-// mayNotFit reports whether a start may have failed because of what the service found on the broker.
-func mayNotFit(err error) bool {
+// mayNeedOtherProvision reports whether a start may have failed because of what the service found on the broker.
+func mayNeedOtherProvision(err error) bool {
+	return isMismatch(err) || errors.Is(err, process.ErrExitedEarly)
+}
+
+// isMismatch reports whether the service was seen to contradict the plan, for example by consuming another queue.
+func isMismatch(err error) bool {
 	_, mismatch := errors.AsType[admin.MismatchError](err)
-	return mismatch || errors.Is(err, process.ErrExitedEarly)
+	return mismatch
 }
 
 func startAndDiscover(ctx context.Context, c process.Config, hosting admin.Hosting) (*process.Service, error) {
@@ -139,7 +152,8 @@ func startAndDiscover(ctx context.Context, c process.Config, hosting admin.Hosti
 // expected one starts last.
 const mismatchTimeout = 5 * time.Second
 
-// discovery is the readiness check of a hosted service. One goroutine uses it until done is set.
+// discovery is the readiness check of a hosted service: discover must find the service on the broker, and then
+// ready, the check of service.ready, must pass. One goroutine uses it until done is set.
 type discovery struct {
 	discover, ready func(ctx context.Context) error
 	abort           context.CancelCauseFunc // aborts the start before its timeout
@@ -152,14 +166,14 @@ type discovery struct {
 }
 
 func (a *discovery) poll(ctx context.Context) error {
-	if a.done.Load() { // this call checks the recovery from a fault
+	if a.done.Load() { // the service has started before; this call checks its recovery from a fault
 		return a.ready(ctx)
 	}
 	if a.now().Sub(a.polledAt) >= exportInterval {
 		a.lastErr = a.discover(ctx)
 		a.polledAt = a.now()
 	}
-	if _, mismatch := errors.AsType[admin.MismatchError](a.lastErr); !mismatch {
+	if !isMismatch(a.lastErr) {
 		a.mismatchSince = time.Time{}
 	} else {
 		a.mismatchSince = cmp.Or(a.mismatchSince, a.now())

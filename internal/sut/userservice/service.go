@@ -146,3 +146,6 @@ func (svc *service) close() {
 	svc.setup.release()
 	svc.proxies.close()
 }
+
+// isProducer reports whether the service's load is HTTP requests.
+func (svc *service) isProducer() bool { return svc.producer != nil }

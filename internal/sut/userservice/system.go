@@ -15,6 +15,12 @@
 // (see admin.Hosting). A run is unchecked while it does not know which messages were handled. A
 // message is in hand from its delivery until the service settles it.
 //
+// A producer is a service whose load is HTTP requests. Without service.done, its run ends at the queue: it follows
+// each event only that far. The plan (topology.Plan) lists the run's queues. A message is unresolved until it is known
+// to be applied or parked. The truth (account.Truth) is what the audit has read from the servers; to doubt is to record
+// there why a missing message need not be lost. A pairing connects the run of a drill or a reference run to the other
+// runs of its series, and is nil in any other run. Drills learn from the first one, steady-load, which has no fault.
+//
 // A new way to learn that a message is done is a case in done.go, and a new source of effects one in
 // effects.go. A new proxy must be among proxies.fronts, or it accepts connections to a stopped server.
 package userservice

@@ -26,7 +26,7 @@ func (ev *evidence) newVhostWatcher() *queues.Vhost {
 		return nil
 	}
 	c := queues.VhostConfig{Run: ev.RunID, Admin: namespace, WorkQueue: ev.Plan.Work, Transient: ev.Plan.Transient, NamedRoles: ev.namedQueues(), LoadRoutes: sync.OnceValue(ev.loadRoutes), Unacked: ev.exactUnacked}
-	if ev.Plan.Extra != nil {
+	if ev.Plan.Extra != nil { // queues that the run has added for its own use
 		c.Ignored = ev.Plan.Extra.QueueNames()
 	}
 	return queues.NewVhost(c)
@@ -61,7 +61,9 @@ func (ev *evidence) loadRoutes() (routes []queues.Route) {
 	for seq := range int64(routeSample) {
 		sample = append(sample, seq)
 	}
-	for i := range ev.Profile.Message.Versions { // the first message of each version, which may lie beyond routeSample
+	// Each of an order's successive events (message.versions) may have its own route. With 1,000 open orders, the
+	// first event of each version is message 0, 1,000, 2,000 and so on, which may lie beyond routeSample.
+	for i := range ev.Profile.Message.Versions {
 		sample = append(sample, int64(i*ev.Profile.Load.Aggregates.Open))
 	}
 	for _, seq := range sample {
@@ -83,13 +85,14 @@ func (au *audit) readVhost(ctx context.Context, truth *account.Truth) {
 	reading := &vhostAudit{Env: au.Env, evidence: au.evidence, truth: truth, queues: map[string]queues.Queue{}, recorded: map[string]int{}, mayHoldEvents: map[string]bool{}}
 	var names []string
 	for _, q := range snapshot {
-		if q.Unreadable == "" && !q.OtherSubscriber {
+		if q.Unreadable == "" && !q.OtherSubscriber { // another subscriber's copy says nothing about the service
 			names = append(names, q.Name)
 			reading.queues[q.Name] = q.Queue
 		}
 	}
 	contents, err := au.Namespace.Read(ctx, names, func(found map[string][]admin.Stored) bool {
-		return reading.anyMissing(found) && au.drain.brokerMayHideMissing(truth)
+		reading.record(found)
+		return reading.anyMissing() && au.drain.brokerMayHideMissing(truth) // whether Read should wait for more
 	})
 	if err != nil {
 		truth.Unaudited(fmt.Sprintf("read the queues: %v", err))
@@ -110,7 +113,8 @@ func (au *audit) readVhost(ctx context.Context, truth *account.Truth) {
 func (au *audit) doubtUnreadable(ctx context.Context, snapshot queues.Snapshot, truth *account.Truth) {
 	vhost := au.evidence.vhost
 	places := vhost.Unreadable()
-	if slices.ContainsFunc(snapshot, func(q queues.Count) bool { return q.Stream }) && au.evidence.wiring.Messages.Account(truth).Lost > 0 {
+	hasStream := slices.ContainsFunc(snapshot, func(q queues.Count) bool { return q.Stream })
+	if hasStream && au.evidence.wiring.Messages.Account(truth).Lost > 0 {
 		_, _ = vhost.Poll(ctx, 0) // a stream's depth lags; on error, keep the last poll
 		places = vhost.Unreadable()
 	}
@@ -119,8 +123,8 @@ func (au *audit) doubtUnreadable(ctx context.Context, snapshot queues.Snapshot, 
 	}
 }
 
-// doubtWorkQueue records that the load began too early if the service has declared the profile's queue
-// after all (see serverNamedWait).
+// doubtWorkQueue records that the load began too early. If service.queue does not appear within serverNamedWait, the
+// run takes a server-named queue (amq.gen-...) for the work queue. That was wrong if service.queue exists now.
 func (au *audit) doubtWorkQueue(snapshot queues.Snapshot, truth *account.Truth) {
 	named := au.Profile.Service.Queue
 	if named != au.Plan.Work && slices.ContainsFunc(snapshot, func(q queues.Count) bool { return q.Name == named }) {
@@ -156,10 +160,13 @@ type vhostAudit struct {
 	mayHoldEvents map[string]bool // parking queues that may hold output events
 }
 
+// record adds the messages found to the truth. Each call gets all that were found so far, and records the new ones.
 func (a *vhostAudit) record(found map[string][]admin.Stored) {
 	for name, messages := range found {
 		q := a.queues[name]
-		if a.recorded[name] == 0 && len(messages) > 0 && q.Role == account.InParking && !q.OnPath {
+		areFirstMessages := a.recorded[name] == 0 && len(messages) > 0
+		isParkingOffPath := q.Role == account.InParking && !q.OnPath
+		if areFirstMessages && isParkingOffPath {
 			a.classify(name, a.overlap(messages))
 		}
 		for _, m := range messages[a.recorded[name]:] {
@@ -175,14 +182,19 @@ func (a *vhostAudit) record(found map[string][]admin.Stored) {
 // queues count as parking queues.
 func (a *vhostAudit) readOtherVhosts(ctx context.Context) error {
 	owner, ok := a.Namespace.(admin.Owner)
-	if !ok || !a.BrokerAddress.Dedicated || !a.anyMissing(nil) {
+	if !ok || !a.BrokerAddress.Dedicated || !a.anyMissing() {
 		return nil
 	}
 	scopes, err := owner.OtherScopes(ctx)
-	for i := 0; err == nil && i < len(scopes); i++ {
-		err = a.readOtherVhost(ctx, scopes[i])
+	if err != nil {
+		return err
 	}
-	return err
+	for _, scope := range scopes {
+		if err := a.readOtherVhost(ctx, scope); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 func (a *vhostAudit) readOtherVhost(ctx context.Context, scope string) error {
@@ -204,9 +216,9 @@ func (a *vhostAudit) readOtherVhost(ctx context.Context, scope string) error {
 	if err != nil || len(names) == 0 {
 		return err
 	}
-	contents, err := namespace.Read(ctx, names, func(map[string][]admin.Stored) bool { return false })
+	contents, err := namespace.Read(ctx, names, expectNoMore)
 	for name, messages := range contents.Found {
-		name += " in " + scope
+		name += " in " + scope // the run's own virtual host may have a queue of the same name
 		a.queues[name] = queues.Queue{Queue: admin.Queue{Name: name}, Role: account.InParking}
 		a.record(map[string][]admin.Stored{name: messages})
 	}
@@ -240,13 +252,15 @@ func (a *vhostAudit) overlap(messages []admin.Stored) queues.Overlap {
 	o := queues.Overlap{AllHandled: a.truth.HandledCount(), Repeats: c.Republished + c.Redelivered}
 	if unchecked {
 		o.AllHandled = c.Confirmed - c.Repeated
-		o.Repeats = o.AllHandled // so that only a queue with nearly all ids counts as certainly holding output events
+		// Each repeated publish or delivery can explain one parked copy of a handled message. Here a parked message
+		// counts as handled too, so allow for any number. Only a queue with nearly all ids then holds output events.
+		o.Repeats = o.AllHandled
 	}
-	seen := map[int64]bool{envelope.NoSeq: true}
+	seen := map[int64]bool{}
 	for _, m := range messages {
 		seq := m.Sequence(a.RunID)
 		switch {
-		case seen[seq]:
+		case seq == envelope.NoSeq, seen[seq]: // count each of the run's messages once
 		case unchecked || a.truth.Handled(seq):
 			o.Handled++
 		default:
@@ -257,8 +271,7 @@ func (a *vhostAudit) overlap(messages []admin.Stored) queues.Overlap {
 	return o
 }
 
-// anyMissing records the messages found so far, and reports whether any are still unaccounted for.
-func (a *vhostAudit) anyMissing(found map[string][]admin.Stored) bool {
-	a.record(found)
+// anyMissing reports whether any message is still unaccounted for.
+func (a *vhostAudit) anyMissing() bool {
 	return a.evidence.wiring.Messages.Account(a.truth).Absent > 0
 }

@@ -11,6 +11,10 @@ import (
 	"spillway/internal/result"
 )
 
+// A repeated or missing effect of a user's service can show in two ways. Its database writes may be compared with those
+// of a reference run. Or its effects may be counted for each message: by a query or an event of service.done, or in a
+// source outside PostgreSQL, such as a stand-in's mails. Result.Counted lists only those outside sources.
+
 // CheckRun makes the checks of a run of profile p. It reads only what a result saves, so it also
 // judges the results of earlier releases. It expects r.Thresholds to be evaluated.
 func CheckRun(r *result.Result, p *profile.Profile) result.Checks {
@@ -37,22 +41,22 @@ func (j checker) findViolation(codes ...string) (_ result.Finding, found bool) {
 	return result.Finding{}, false
 }
 
-// whyUnknown returns why a count is null. It returns remedy unless there is a more basic reason,
-// such as an incomplete audit.
-func (j checker) whyUnknown(remedy string) string {
+// whyUnknown returns why a check could not be made. That is the caller's reason, unless there is a more basic one: the
+// audit is incomplete, or the run does not know which messages were handled.
+func (j checker) whyUnknown(reason string) string {
 	if why, incomplete := j.result.FindingMessage(result.CodeAccount); incomplete {
 		return why
 	}
-	if !j.profile.Service.Configured() {
+	if !j.profile.Service.Configured() { // an audit of the built-in workers leaves nothing unknown
 		return "the run was not audited"
 	}
-	if !j.result.Observed.Lacks(result.SeeEffects) {
-		return remedy
+	if j.result.Observed.Lacks(result.SeeEffects) {
+		return SetDone(j.result)
 	}
-	return SetDone(j.result)
+	return reason
 }
 
-// SetDone says what a run needs in order to know which messages its service has handled.
+// SetDone returns the advice for a run that does not know which messages were handled, usually to set service.done.
 func SetDone(r *result.Result) string {
 	const set = "set service.done.sql, event or command"
 	if why, unread := r.Finding(result.CodeCommitsUnread); unread {
@@ -69,7 +73,7 @@ func SetDone(r *result.Result) string {
 
 // EffectsKey returns the profile key that says what an effect of the run's service is.
 func EffectsKey(r *result.Result, p *profile.Profile) string {
-	if r.Commits() != nil && p.Unchecked() {
+	if r.Commits() != nil && p.Unchecked() { // without service.done, the commits show the effects
 		return "service.writes.effects"
 	}
 	return "service.done.effects"
@@ -87,7 +91,7 @@ func (j checker) whyNotCounted() string {
 	}
 }
 
-// comparedTables returns the tables whose writes equal those of a reference run, or "" if that is not known.
+// comparedTables returns the tables whose writes were compared with those of a reference run, or "" if none were.
 func (j checker) comparedTables() string {
 	if c := j.result.Commits(); c != nil && c.Compared {
 		return strings.Join(c.Tables, ", ")
@@ -102,8 +106,9 @@ func (j checker) checkLoss() result.Check {
 	}
 	accountIsInvalid := j.result.HasFinding(result.CodeAccount)
 	whyEffectsUnchecked, _ := j.result.FindingMessage(result.CodeEffectsNotChecked)
+	hasUnknownOutcomes := j.messages.NotAudited+j.messages.Settled > 0
 	switch {
-	case accountIsInvalid || !j.result.Known("messages.lost") || j.messages.NotAudited+j.messages.Settled > 0:
+	case accountIsInvalid || !j.result.Known("messages.lost") || hasUnknownOutcomes:
 		return c.With(result.CheckUnknown, "%s", j.whyUnknown(cmp.Or(whyEffectsUnchecked, "the run was not audited")))
 	case j.profile.ServiceAlreadyRunning() && j.messages.QueuedAtEnd > 0:
 		return c.With(result.CheckUnknown, "%s messages count as queued, but the queues of a running service are not read",
@@ -121,12 +126,15 @@ func (j checker) checkDuplicates() result.Check {
 	if f, found := j.findViolation(result.CodeDuplicateEffects, result.CodeRemoteDuplicates); found {
 		return c.FailedBy(f)
 	}
-	switch uneven := j.whyUneven((*result.Effects).Uneven); {
-	case uneven != "":
-		return c.With(result.CheckUnknown, "%s", j.whyUnknown(uneven))
-	case j.result.Observed.Lacks(result.SeeDuplicates) && j.profile.Service.Done.CountsEffects():
+	whyUnjudged := j.whyCountsUnjudged((*result.Effects).Uneven)
+	cannotSeeDuplicates := j.result.Observed.Lacks(result.SeeDuplicates)
+	switch {
+	case whyUnjudged != "":
+		return c.With(result.CheckUnknown, "%s", j.whyUnknown(whyUnjudged))
+	case cannotSeeDuplicates && j.profile.Service.Done.CountsEffects():
+		// Without an id, the event of a second effect looks like the same event published twice.
 		return c.With(result.CheckUnknown, "%s", j.whyUnknown("the service's events have no message_id"))
-	case j.result.Observed.Lacks(result.SeeDuplicates) || j.messages.NotAudited > 0 || j.writesLeftOut():
+	case cannotSeeDuplicates || j.messages.NotAudited > 0 || j.writesLeftOut():
 		return c.With(result.CheckUnknown, "%s", j.whyNotCounted())
 	case j.externalUnread():
 		return c.With(result.CheckUnknown, "the effects outside the database cannot be read")
@@ -141,7 +149,8 @@ func (j checker) checkDuplicates() result.Check {
 // noDifferenceText returns the evidence that no effect is repeated or missing. claim starts the
 // part about counted effects, as in "no second effect in".
 func (j checker) noDifferenceText(claim string) string {
-	if j.comparedTables() == "" || j.result.Commits().Equal == nil {
+	hasEqualRows := j.comparedTables() != "" && j.result.Commits().Equal != nil
+	if !hasEqualRows {
 		return claim + " " + j.effectSource()
 	}
 	text := "equal rows in " + j.comparedTables()
@@ -158,17 +167,22 @@ func (j checker) effectSource() string {
 	switch tables := j.comparedTables(); {
 	case tables != "":
 		sources = slices.Insert(sources, 0, tables)
-	case len(sources) == 0, done.Effects != "", done.SQL == "" && done.Event.Exchange != "":
+	case len(sources) == 0, done.Effects != "", eventIsEffect(done):
 		sources = slices.Insert(sources, 0, EffectSource(j.profile))
 	}
 	return strings.Join(sources, " or ")
 }
 
+// eventIsEffect reports whether the event that a service publishes is all that shows a message as handled.
+func eventIsEffect(done *profile.Done) bool { return done.Event.Exchange != "" && done.SQL == "" }
+
 // writesLeftOut reports whether the run has counted effects outside PostgreSQL, such as mails, but has not compared the
 // service's database writes as the profile asks. A wrong write would then go unnoticed.
 func (j checker) writesLeftOut() bool {
 	c := j.result.Commits()
-	return len(j.result.Counted()) > 0 && j.profile.ComparesWrites() && c != nil && len(c.Tables) > 0 && !c.Compared && !j.profile.Service.Done.CountsEffects()
+	countsOnlyOutside := len(j.result.Counted()) > 0 && !j.profile.Service.Done.CountsEffects()
+	hasUncomparedWrites := c != nil && len(c.Tables) > 0 && !c.Compared
+	return countsOnlyOutside && j.profile.ComparesWrites() && hasUncomparedWrites
 }
 
 // externalUnread reports whether the built-in workers had effects of which the run has no record.
@@ -204,6 +218,9 @@ func EffectSource(p *profile.Profile) string {
 	return "service.done.effects (" + strings.Join(tables, ", ") + ")"
 }
 
+// checkEffects checks that no handled message lacks its effect. It reads two counts. MissingEffects are violations.
+// WithoutEffect are messages that a service may have ignored on purpose, so they fail the check only above
+// expect.without_effect. That count is nil if it was not taken, and its limit is nil if any number is allowed.
 func (j checker) checkEffects() result.Check {
 	c := result.Check{Name: result.CheckEffects}
 	if f, found := j.findViolation(result.CodeMissingEffects, result.CodeRemoteMissing); found {
@@ -211,13 +228,15 @@ func (j checker) checkEffects() result.Check {
 	}
 	without := j.messages.WithoutEffect
 	limit := j.profile.Expect.WithoutEffect
-	allHaveCountedEffects := len(j.result.Counted()) > 0 && without != nil && *without == 0 && j.messages.NotAudited == 0
+	whyUnjudged := j.whyCountsUnjudged(j.mayLackEffects)
+	allHaveEffects := without != nil && *without == 0 && j.messages.NotAudited == 0
+	allHaveCountedEffects := len(j.result.Counted()) > 0 && allHaveEffects
 	wouldShowMissing := j.comparedTables() != "" || allHaveCountedEffects
 	switch {
 	case limit != nil && result.OrZero(without) > *limit:
 		return c.With(result.CheckFail, "%s messages were handled without an effect, allowed %d", result.CountText(*without), *limit)
-	case j.whyUneven(j.mayLackEffects) != "":
-		return c.With(result.CheckUnknown, "%s", j.whyUnknown(j.whyUneven(j.mayLackEffects)))
+	case whyUnjudged != "":
+		return c.With(result.CheckUnknown, "%s", j.whyUnknown(whyUnjudged))
 	case j.writesLeftOut() && limit == nil:
 		return c.With(result.CheckUnknown, "%s", j.whyNotCounted())
 	case j.messages.MissingEffects == 0 && wouldShowMissing:
@@ -232,14 +251,15 @@ func (j checker) checkCountedEffects(c result.Check) result.Check {
 	done := &j.profile.Service.Done
 	without := j.messages.WithoutEffect
 	limit := j.profile.Expect.WithoutEffect
+	lacksEffectsQuery := done.SQL != "" && without == nil // service.done.sql only lists the handled messages
 	switch {
-	case done.Event.Exchange != "" && done.SQL == "" && without == nil:
+	case eventIsEffect(done) && without == nil:
 		return c.With(result.CheckNotApplicable, "the event is the effect")
-	case !j.result.Known("messages.missing_effects"), done.SQL != "" && without == nil:
+	case !j.result.Known("messages.missing_effects"), lacksEffectsQuery:
 		return c.With(result.CheckUnknown, "%s", j.whyNotCounted())
 	case j.externalUnread():
 		return c.With(result.CheckUnknown, "the effects outside the database cannot be read")
-	case without == nil:
+	case without == nil: // as for the built-in workers, whose inbox is compared with their effects
 		return c.With(result.CheckPass, "%s messages were claimed without an effect, allowed %d",
 			result.CountText(j.messages.MissingEffects), j.profile.Expect.MissingEffects)
 	case limit == nil && *without > 0:
@@ -267,15 +287,16 @@ func (j checker) checkOrder() result.Check {
 	}
 }
 
-// whyUneven returns why the effects in some source, such as the mails, cannot be judged, or "" if all can. The usual
-// reason is that messages have different numbers of effects. matters reports whether those numbers could hide the
-// defect that the caller checks for. Its perMessage is service.done.per_message, or 0 if that is not set.
-func (j checker) whyUneven(matters func(e *result.Effects, perMessage int) bool) string {
+// whyCountsUnjudged returns why the effects in some outside source cannot be judged, or "" if all can. The usual reason
+// is uneven counts: if messages have one or two mails, the second may be a duplicate, or a single one may lack its
+// second. mayHideDefect reports whether a source's counts could hide the defect that the caller checks for. Its
+// perMessage is the number that service.done.per_message expects, or 0 if that is not set.
+func (j checker) whyCountsUnjudged(mayHideDefect func(e *result.Effects, perMessage int) bool) string {
 	for _, e := range j.result.Counted() {
 		switch perMessage := j.profile.Service.Done.PerMessage.Of(e.Source); {
 		case e.NotCompared != "":
 			return "the effects in " + result.SourceText(e.Source) + " were not compared, since " + e.NotCompared
-		case e.Compared, !matters(&e, perMessage):
+		case e.Compared, !mayHideDefect(&e, perMessage): // this source can be judged
 		case perMessage > 0:
 			return "some effects in " + result.SourceText(e.Source) + " were not found, but the broker may still hold their messages"
 		default:
@@ -294,5 +315,5 @@ func (j checker) mayLackEffects(e *result.Effects, perMessage int) bool {
 	if perMessage == 0 {
 		return e.Fewest < e.Most
 	}
-	return e.Fewest < perMessage && j.messages.MissingEffects == 0
+	return e.Fewest < perMessage && j.messages.MissingEffects == 0 // too few, yet the audit could call none missing
 }

@@ -16,15 +16,17 @@ const (
 	// maxInProgress is a tolerance for short runs: the messages offered in this much time may be
 	// unfinished when the load ends, because they have had no time to complete.
 	maxInProgress = time.Second
+	// behindNobody is the value of result.Signals.FellBehind for a run that has kept up.
+	behindNobody = ""
 )
 
 // Progress is what became of the messages during the measured load.
 type Progress struct {
-	Span          time.Duration
+	Span          time.Duration // length of the measured load
 	Offered, Done int64
 	InRetry       int64 // growth of the retry tiers
 	Unconfirmed   int64 // of the offered: shed, not sent yet, in flight or returned
-	Returned      int64
+	Returned      int64 // unroutable
 }
 
 // Progress warns if messages were processed more slowly than they were offered, and records in res
@@ -37,8 +39,8 @@ func (f *Findings) Progress(e Progress, res *result.Result, p *profile.Profile) 
 	confirmed := e.rateText(e.Offered - e.Unconfirmed)
 	done := e.rateText(e.Done)
 	switch who := res.Signals.FellBehind; {
-	case who == "":
-	case res.NotTaken() > 0: // requests that were not taken wait nowhere, so the size of the backlog is unknown
+	case who == behindNobody:
+	case res.NotTaken() > 0: // HTTP requests that left no order and no event wait nowhere, so the backlog is unknown
 		f.Warn(result.CodeFellBehind, "%s requests/s were offered, but only %s were processed each second during the load: %s were not taken",
 			offered, done, result.CountText(res.NotTaken()))
 	case who == result.BehindProducer:
@@ -55,7 +57,7 @@ func (f *Findings) Progress(e Progress, res *result.Result, p *profile.Profile) 
 }
 
 // backlogOutlook says what a backlog at the end of the load means. After a fault, it does not show
-// that the consumers are too slow.
+// that the consumers are too slow, unless the run is metastable: its goodput has stayed low long after the fault.
 func backlogOutlook(res *result.Result) string {
 	if len(res.Faults) > 0 && res.RetryStorm.Outcome != result.StormMetastable {
 		return "that includes what the injected faults have left, so the rate may still be sustainable"
@@ -68,28 +70,33 @@ func (e *Progress) rateText(messages int64) string {
 }
 
 // whoFellBehind returns a value of result.Signals.FellBehind. It holds the producer to the offered
-// load, and the consumers to what the broker has confirmed.
+// load, and the consumers to what the broker has confirmed. If 1,000 messages were offered, 700 confirmed and 650 done,
+// the producer has left 300 of 1,000, and the consumers 50 of 700.
 func (e *Progress) whoFellBehind(res *result.Result, p *profile.Profile) string {
 	offered := float64(e.Offered)
 	rate := offered / e.Span.Seconds()
 	dropped := e.droppedMessages(res, p)
+	// Even a run that keeps up ends with some messages in progress, and with some in transit to the broker.
 	unfinished := offered - dropped - float64(e.Done+e.InRetry) - math.Floor(bottleneck.InProgress(res, p, rate))
-	unsent := 0.0
-	if !p.SendsRequests() && !queueWasFull(res, p) { // with requests, the producer is the service under test
-		unsent = max(0, float64(e.Unconfirmed)-dropped-bottleneck.InTransit(res, p, rate))
+	// spillway's producer is not to blame if the service publishes, or if slow consumers have filled the queue.
+	isProducerExcused := p.SendsRequests() || queueWasFull(res, p)
+	leftByProducer := 0.0
+	if !isProducerExcused {
+		leftByProducer = max(0, float64(e.Unconfirmed)-dropped-bottleneck.InTransit(res, p, rate))
 	}
-	producer := e.exceedsTolerance(unsent, offered)
-	consumers := e.exceedsTolerance(unfinished-unsent, offered-unsent)
+	leftByConsumers := unfinished - leftByProducer
+	producerIsBehind := e.exceedsTolerance(leftByProducer, offered)
+	consumersAreBehind := e.exceedsTolerance(leftByConsumers, offered-leftByProducer)
 	switch {
-	case producer && consumers && !finishedPromptly(res):
+	case producerIsBehind && consumersAreBehind && !finishedPromptly(res):
 		return result.BehindBoth
-	case producer:
+	case producerIsBehind:
 		return result.BehindProducer
-	case consumers:
+	case consumersAreBehind:
 		return result.BehindConsumers
 	case !e.exceedsTolerance(unfinished, offered):
-		return ""
-	case unsent > unfinished-unsent: // neither side exceeds the tolerance alone, so blame the one that left more
+		return behindNobody
+	case leftByProducer > leftByConsumers: // only their sum exceeds the tolerance, so blame the side that left more
 		return result.BehindProducer
 	default:
 		return result.BehindConsumers
@@ -104,20 +111,23 @@ func (e *Progress) exceedsTolerance(left, total float64) bool {
 
 // finishedPromptly reports whether the consumers finished every message soon after the broker had it.
 // What they had left at the end of the load had then just arrived, as when the broker unblocks a
-// producer. A backlog that grows to maxInProgress would delay the mean message by half of that.
+// producer.
 func finishedPromptly(res *result.Result) bool {
-	s := res.Stages
+	s := res.Stages                                                 // the mean seconds that a message spent in each stage of its way
 	if s == nil || s.Total == nil || res.Messages.QueuedAtEnd > 0 { // the stages omit unfinished messages
 		return false
 	}
-	return *s.Total-result.OrZero(s.BeforePublish)-result.OrZero(s.Broker) < maxInProgress.Seconds()/2
+	afterBroker := *s.Total - result.OrZero(s.BeforePublish) - result.OrZero(s.Broker)
+	// If the wait grew steadily from 0 to the tolerated maxInProgress, its mean would be half of that.
+	return afterBroker < maxInProgress.Seconds()/2
 }
 
 // droppedMessages returns how many messages reached no queue although nobody was too slow: the broker
 // returned them, or a simulated crash came between an order and its event.
 func (e *Progress) droppedMessages(res *result.Result, p *profile.Profile) float64 {
 	dropped := float64(e.Returned)
-	if p.Publish.KillShare > 0 && res.Messages.Offered > 0 { // the count includes the warm-up
+	if p.Publish.KillShare > 0 && res.Messages.Offered > 0 {
+		// OrdersWithoutEvent includes the warm-up, so scale it to the measured load's share of the messages.
 		dropped += float64(result.OrZero(res.Publish.OrdersWithoutEvent)) * float64(e.Offered) / float64(res.Messages.Offered)
 	}
 	return dropped
@@ -142,7 +152,7 @@ func (f *Findings) Backlog(confirmed int64, l *profile.Load) {
 // MinSamples is the number of latencies that a run needs. With fewer, the p99 is the maximum.
 const MinSamples = 100
 
-// Samples invalidates a run with too few samples of the latency that its load has.
+// Samples invalidates a run with too few samples of its main latency. latency names it, and n is their number.
 func (f *Findings) Samples(latency string, n int64) {
 	if n < MinSamples {
 		f.Invalid(result.CodeTooFewSamples, "only %d %s latencies were recorded, and %d are needed", n, latency, MinSamples).

@@ -16,8 +16,8 @@ const (
 	// loopRetries is the number of immediate retries that make a loop even if the message succeeds in
 	// the end. The diagnosis of a user's service has the same limit.
 	loopRetries = 10
-	// minLoopMessages is the margin over chance: a loop needs this many messages more than twice
-	// the number that random failures explain.
+	// minLoopMessages is the margin over chance. If random failures explain n messages with many retries, a loop needs
+	// 2n + minLoopMessages of them.
 	minLoopMessages = 3
 	// Sleeping handlers hold up other messages if they are busy for saturatedHandlers of the time,
 	// and spend sleepingShare of that in failed attempts.
@@ -58,28 +58,37 @@ func requeueLoop(res *result.Result, p *profile.Profile) *mistake {
 // retriesAtOnce reports whether a failed message returns without a delay, as it may even with the delayed retry of
 // RabbitMQ 4.3.
 func retriesAtOnce(t *profile.Topology) bool {
-	// The type "failed" does not delay a nack, and the type "returned" does not delay a reject.
-	undelayed := map[string]string{"failed": profile.ReturnByNack, "returned": profile.ReturnByReject}[t.DelayedRetryType]
-	bypassesDelay := t.Strategy == profile.StrategyDelayedRetry && t.ReturnBy == undelayed
-	return t.Strategy == profile.StrategyRequeue || bypassesDelay
+	if t.Strategy != profile.StrategyDelayedRetry {
+		return t.Strategy == profile.StrategyRequeue
+	}
+	// Unless its type is "all", the delayed retry skips one of the two ways in which a worker can return a message.
+	undelayedByType := map[string]string{"failed": profile.ReturnByNack, "returned": profile.ReturnByReject}
+	return t.ReturnBy == undelayedByType[t.DelayedRetryType]
 }
 
-// parkedByLoop returns the number of messages that were parked after their last immediate retry.
+// parkedByLoop returns the number of messages that were parked after their last immediate retry. A low limit ends a
+// loop before loopRetries: if retry.attempts is 4 and has parked messages, 3 retries already count as a loop.
 func parkedByLoop(res *result.Result, p *profile.Profile) int64 {
 	var parked int64
-	retries := loopRetries // a loop cannot be longer than the lowest limit that has parked a message
-	for reason, allowed := range map[retry.Reason]int{
-		retry.DeliveryLimit: p.Topology.DeliveryLimit, retry.AttemptsExhausted: p.Retry.Attempts - 1, retry.UnknownExhausted: p.Retry.UnknownAttempts - 1,
-	} {
+	retriesAllowed := map[retry.Reason]int{
+		retry.DeliveryLimit:     p.Topology.DeliveryLimit,
+		retry.AttemptsExhausted: p.Retry.Attempts - 1,
+		retry.UnknownExhausted:  p.Retry.UnknownAttempts - 1, // the limit for errors of an unknown class
+	}
+	loopLength := loopRetries
+	for reason, allowed := range retriesAllowed {
 		if n := res.Messages.ParkedByReason[string(reason)]; n > 0 && allowed > 0 {
 			parked += n
-			retries = min(retries, allowed)
+			loopLength = min(loopLength, allowed)
 		}
 	}
 	parked = min(parked, res.ValidEverParked()) // the reasons count each copy of a message
-	looped := loopedMessages(res, p, retries)
+	looped := loopedMessages(res, p, loopLength)
+	if looped == 0 { // random failures explain the parked messages
+		return 0
+	}
 	crashes := p.Workers.Fail.Dies > 0 || slices.ContainsFunc(p.Faults, func(f profile.Fault) bool { return f.Fail.Dies > 0 })
-	if looped == 0 || crashes { // a message that crashes its handler is parked without a retry
+	if crashes { // a message that crashes its handler is parked without a retry, so count only those that looped
 		return min(parked, looped)
 	}
 	return parked
@@ -88,13 +97,14 @@ func parkedByLoop(res *result.Result, p *profile.Profile) int64 {
 // loopedMessages returns the number of messages with that many retries or more, or 0 if the profile's
 // random failures explain them.
 func loopedMessages(res *result.Result, p *profile.Profile, retries int) (looped int64) {
-	for key, messages := range res.Messages.RetriesPerMessage {
+	for key, messages := range res.Messages.RetriesPerMessage { // a histogram, whose keys are numbers of retries
 		if n, err := strconv.Atoi(key); err == nil && n >= retries {
 			looped += messages
 		}
 	}
 	fail := p.Workers.Fail
 	remote := p.Effect.Service
+	// An attempt succeeds if neither the handler nor its call fails. A message needs that many failures in a row.
 	success := (1 - fail.Transient - fail.Unknown) * (1 - remote.Busy - remote.Down - remote.Unclear)
 	byChance := float64(res.Messages.Offered) * math.Pow(1-success, float64(retries))
 	if float64(looped) < minLoopMessages+2*byChance {
@@ -103,7 +113,8 @@ func loopedMessages(res *result.Result, p *profile.Profile, retries int) (looped
 	return looped
 }
 
-// retryTiers returns the settings that make retries wait in one queue per delay.
+// retryTiers returns the settings that make retries wait in one queue per delay. They also reset the settings that
+// only fit another strategy.
 func retryTiers(p *profile.Profile) []string {
 	sets := []string{"topology.strategy=" + profile.StrategyTTLTiers}
 	if p.Topology.ReturnBy == profile.ReturnByNack {
@@ -130,7 +141,7 @@ func attemptsToOutlast(res *result.Result, p *profile.Profile) (sets []string) {
 	}
 	attempts := 1
 	for ; remaining > 0 && attempts < maxAttempts; attempts++ {
-		remaining -= p.Topology.Delays(attempts - 1)[0].Seconds()
+		remaining -= p.Topology.Delays(attempts - 1)[0].Seconds() // the shortest delay that jitter allows
 	}
 	if attempts > p.Retry.Attempts {
 		sets = append(sets, "retry.attempts="+strconv.Itoa(attempts))
@@ -144,24 +155,30 @@ func attemptsToOutlast(res *result.Result, p *profile.Profile) (sets []string) {
 // sleepingHandlers diagnoses handlers that sleep through retry delays while other messages wait for them. A
 // shard does that on purpose, to keep its order.
 func sleepingHandlers(res *result.Result, p *profile.Profile) *mistake {
-	stages := res.Stages
+	if p.Topology.Strategy != profile.StrategySleep || p.Sharded() {
+		return nil
+	}
+	stages := res.Stages // the mean seconds that a message spent in each stage of its way
 	utilization := res.Utilization
-	if p.Topology.Strategy != profile.StrategySleep || p.Sharded() || stages == nil || utilization == nil {
+	if stages == nil || utilization == nil {
 		return nil
 	}
 	busy := result.OrZero(utilization.Handlers)
 	failing := result.OrZero(utilization.Retries)
 	work := result.OrZero(stages.Handler) + result.OrZero(stages.Pool) + result.OrZero(stages.Database)
 	wait := result.OrZero(stages.Ready) + result.OrZero(stages.Prefetch)
-	if busy < saturatedHandlers || failing < sleepingShare || result.OrZero(stages.RetryDelay) < work || wait < minBlockedSeconds+outageSeconds(p) {
+	hasTimeForOthers := busy < saturatedHandlers || failing < sleepingShare
+	worksMoreThanSleeps := result.OrZero(stages.RetryDelay) < work
+	isWaitExplained := wait < minBlockedSeconds+outageSeconds(p) // by a busy machine and the faults
+	if hasTimeForOthers || worksMoreThanSleeps || isWaitExplained {
 		return nil
 	}
-	return &mistake{result.Finding{
+	return &mistake{Finding: result.Finding{
 		Code: result.CodeHeadOfLineBlocking,
 		What: "messages waited " + result.DurationText(wait) + " on average behind sleeping handlers",
 		Why:  "a handler that sleeps before a retry takes no other message, and the handlers spent " + result.PercentText(busy*failing) + " of their time on retries",
 		Fix:  "let retries wait in the broker",
-	}, retryTiers(p), []string{"latency_seconds.sojourn", "oldest_age_seconds", "expect.queued"}}
+	}, settings: retryTiers(p), explains: []string{"latency_seconds.sojourn", "oldest_age_seconds", "expect.queued"}}
 }
 
 // outageSeconds returns for how long the faults may stop all messages, whatever the retry strategy.
@@ -177,35 +194,42 @@ func outageSeconds(p *profile.Profile) (seconds float64) {
 // sharedRetryQueue diagnoses short delays that wait behind long ones, because messages expire only at the head of a
 // queue (RabbitMQ, "Time-To-Live and Expiration").
 func sharedRetryQueue(res *result.Result, p *profile.Profile) *mistake {
-	late := res.Latency.DelayError
+	late := res.Latency.DelayError // how long after the end of its delay a retry was delivered
 	if p.Topology.Strategy != profile.StrategyMessageTTL || late == nil || !lateBeforeWorkQueue(res, p) {
 		return nil
 	}
 	shortest := p.Topology.Delays(0)[0].Seconds()
 	longest := slices.Max(p.Topology.Delays(max(0, res.Messages.MaxRetries()-1))).Seconds()
 	// A short delay can be held up for at most longest-shortest, so any further lateness has another cause.
-	if min(late.P90, longest-shortest) < max(minBlockedSeconds, shortest/4) {
+	blocked := min(late.P90, longest-shortest)
+	minHarmful := max(minBlockedSeconds, shortest/4) // lateness must also be large beside the delay itself
+	if blocked < minHarmful {
 		return nil
 	}
-	return &mistake{result.Finding{
+	return &mistake{Finding: result.Finding{
 		Code: result.CodeHeadOfLineBlocking,
 		What: "per-message TTL made retries " + result.DurationText(late.P90) + " late (p90)",
 		Why: fmt.Sprintf("only the head of a queue expires, so delays of %s waited behind those of %s in the shared retry queue",
 			result.DurationText(shortest), result.DurationText(longest)),
 		Fix: "give each delay its own queue",
-	}, retryTiers(p), []string{"latency_seconds.delay_error"}}
+	}, settings: retryTiers(p), explains: []string{"latency_seconds.delay_error"}}
 }
 
 // lateBeforeWorkQueue reports whether late retries must have waited in their retry queue. Their delay error also
 // includes a backlog in the work queue, and the time for which the broker or its routes were down.
 func lateBeforeWorkQueue(res *result.Result, p *profile.Profile) bool {
 	hitsBroker := slices.ContainsFunc(p.Faults, func(f profile.Fault) bool {
-		return !f.HitsHandlers() && !strings.HasPrefix(f.Kind, "postgres.") && !f.IsDatabaseOutage()
+		hitsDatabase := strings.HasPrefix(f.Kind, "postgres.") || f.IsDatabaseOutage()
+		return !f.HitsHandlers() && !hitsDatabase
 	})
-	if hitsBroker || res.FellBehind() || res.Utilization == nil || res.Utilization.ReadyMean == nil {
+	knowsQueueDepth := res.Utilization != nil && res.Utilization.ReadyMean != nil
+	if hitsBroker || res.FellBehind() || !knowsQueueDepth {
 		return false
 	}
+	// The mean depth times the duration is the total wait of all messages in the work queue. Even if all of that fell
+	// on retries, it must explain less than half of their lateness.
 	late := res.Latency.DelayError
-	inWorkQueue := *res.Utilization.ReadyMean * p.Load.Duration.Seconds() // the waits of all messages together
-	return late.Mean*float64(late.Count) > 2*inWorkQueue
+	totalLateness := late.Mean * float64(late.Count)
+	totalInWorkQueue := *res.Utilization.ReadyMean * p.Load.Duration.Seconds()
+	return totalLateness > 2*totalInWorkQueue
 }

@@ -10,7 +10,7 @@ import (
 
 // maxIdleWhileWorking returns for how long a service may be idle, and still count as working on the
 // messages that it has stored for later. The limit grows with the drain, since a service that has
-// worked through most of a long drain may just be slow.
+// worked through most of a long drain may just be slow. It is a fifth of the timeout, but from 1 to 5 s.
 func maxIdleWhileWorking(drainTimeout time.Duration) time.Duration {
 	return max(time.Second, min(drainTimeout/5, result.StallTime))
 }
@@ -23,29 +23,35 @@ func DoubtUnfinished(d *result.Drain, timeout time.Duration, truth *account.Trut
 	}
 }
 
-// SetupIsSuspect reports whether no confirmed message took effect, although nothing was broken on purpose.
-// Such a run says nothing about the service.
+// SetupIsSuspect reports whether no confirmed message took effect, although the profile lets some succeed.
+// The profile then probably does not fit the service, and the run says nothing about its guarantees.
 func SetupIsSuspect(p *profile.Profile, confirmed int64, truth *account.Truth) bool {
-	invalid := 0.0
+	invalidShare := 0.0
 	for _, bad := range p.Load.Bad {
-		invalid += bad.Share
+		invalidShare += bad.Share
 	}
-	return confirmed > 0 && truth.HandledCount() == 0 && len(p.Faults) == 0 && invalid < 1 && p.Service.Dependency.Refused() < 1
+	refusedShare := p.Service.Dependency.Refused() // of the service's calls to the stand-in
+	someShouldSucceed := len(p.Faults) == 0 && invalidShare < 1 && refusedShare < 1
+	return confirmed > 0 && truth.HandledCount() == 0 && someShouldSucceed
 }
 
 // Acks is the evidence about the applied messages that the broker requeued when the run stopped a service.
 type Acks struct {
 	Account  *account.Account
 	Drain    *result.Drain
-	HeldIdle *int64 // those that the proxy saw the idle service holding; nil without a proxy
-	TimedOut int64  // those whose consumer the broker had stopped
+	HeldIdle *int64 // how many of them the wire observer saw the idle service holding; nil without that observer
+	TimedOut int64  // how many of them the broker had taken back at its consumer timeout
 }
 
-// Count sets m.Unacked and m.NeverAcked, as far as they are known.
+// Count sets m.Unacked, the applied messages that are back in the work queue, and m.NeverAcked, those of them that the
+// service provably failed to ack. Each stays nil if it is unknown.
 func (e Acks) Count(p *profile.Profile, m *result.Messages) {
 	a := e.Account
-	mayBeHidden := a.Unacked == 0 && a.Hidden > a.Unreadable // some messages that could not be read may be applied ones
-	if len(a.Unaudited) > 0 || mayBeHidden {
+	// Hidden counts all messages that the broker holds but the audit could not read, and Unreadable those of them that
+	// are taken to be unhandled. The rest may be applied ones, so finding no unacked message proves nothing.
+	mayBeHidden := a.Unacked == 0 && a.Hidden > a.Unreadable
+	isAuditIncomplete := len(a.Unaudited) > 0
+	if isAuditIncomplete || mayBeHidden {
 		return
 	}
 	m.Unacked = &a.Unacked
@@ -60,21 +66,27 @@ func (e Acks) Count(p *profile.Profile, m *result.Messages) {
 // queue, the service failed to ack. It returns nil if that is unknown.
 //
 // After a drain timeout, a fault or a replay, they may be duplicates that the service had not
-// reached yet. They then count only with further proof: all applied messages are back, or the proxy
-// saw the idle service holding them (heldIdle, which is nil without a proxy), or the service
-// stopped making progress.
+// reached yet. They then count only with further proof, such as heldIdle (see Acks.HeldIdle).
 func neverAcked(p *profile.Profile, requeued, applied int64, drain *result.Drain, heldIdle *int64) *int64 {
-	faults := len(p.Faults) > 0
-	switch {
-	case requeued == 0:
+	if requeued == 0 {
 		return &requeued
-	case drain == nil, faults && drain.TooShort(): // a process that was killed may still hold them
+	}
+	if drain == nil {
 		return nil
-	case drain.Completed && !faults && p.Publish.Replay.Share == 0, requeued >= applied:
+	}
+	hasFaults := len(p.Faults) > 0
+	mayBeDuplicates := !drain.Completed || hasFaults || p.Publish.Replay.Share != 0
+	hasStalled := !drain.Completed && drain.IdleSeconds >= result.StallTime.Seconds()
+	switch {
+	case hasFaults && drain.TooShort(): // the broker's timer had not yet taken them back from a killed process
+		return nil
+	case !mayBeDuplicates:
+		return &requeued
+	case requeued >= applied: // every applied message is back
 		return &requeued
 	case heldIdle != nil:
 		return heldIdle
-	case !drain.Completed && drain.Waiting == 0 && drain.IdleSeconds >= result.StallTime.Seconds():
+	case hasStalled && drain.Waiting == 0: // no unfinished message kept the service from reaching them
 		return &requeued
 	default:
 		return nil

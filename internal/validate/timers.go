@@ -12,6 +12,8 @@ import (
 
 // This file warns of the timers that topology.time_scale does not shorten. In a shortened run,
 // faults and retries may end before such a timer expires, although it would expire in production.
+// "At full length" means in production time. At a scale of 0.02, a wait of 12 s stands for 10 min, so a timer of 5 min
+// expires only at full length. The advice is then to shorten the timer alike, to 6 s.
 
 const (
 	// budgetWindow is the window of retry.tokens, which a profile cannot change.
@@ -36,11 +38,15 @@ type shortenedRun struct {
 // length. For a user's service, it knows only the timers of the work queue.
 func (f *Findings) UnscaledTimers(res *result.Result, p *profile.Profile) {
 	scale, shortened := res.TimeScale()
+	if !shortened {
+		return
+	}
 	s := shortenedRun{f, res, p, scale}
-	if shortened && res.Service != nil {
+	if res.Service != nil {
 		s.checkWorkQueueTimers(res.Service.Shortened.Work)
 	}
-	if !shortened || p.Service.Configured() || len(p.Topology.Tiers) == 0 {
+	hasBuiltinRetries := !p.Service.Configured() && len(p.Topology.Tiers) > 0
+	if !hasBuiltinRetries {
 		return
 	}
 	s.checkParkingTimers()
@@ -75,7 +81,7 @@ func (s shortenedRun) warnIfWouldExpire(timer profile.Timer, wait time.Duration,
 		return nil
 	}
 	warning := s.warnOfTimer(timer, consequence+" "+result.DurationText(s.atFullLength(wait).Seconds()))
-	if timer.Shortened(s.scale) > wait {
+	if timer.Shortened(s.scale) > wait { // the timer has a minimum, so even its shortened value would not expire
 		warning.WithFix("raise topology.time_scale, since it cannot be that short")
 	}
 	return warning
@@ -105,21 +111,24 @@ func (s shortenedRun) checkWorkQueueTimers(timers result.WorkTimers) {
 	}
 }
 
-// hasProductionLength reports whether a time limit still has its production length. The user must
-// already have shortened a limit that is below the first retry delay.
+// hasProductionLength reports whether a time limit still has its production length. A limit below the first
+// retry delay is too short for production, so it is taken to be off, or already shortened by the user.
 func (s shortenedRun) hasProductionLength(limit time.Duration) bool {
 	return limit >= s.profile.Topology.Tiers[0]
 }
 
-// checkParkingTimers warns of the time limits that would have parked messages.
+// checkParkingTimers warns of the time limits that would have parked messages, unless they did so in this run too.
 func (s shortenedRun) checkParkingTimers() {
 	p := s.profile
 	parked := s.result.Messages.ParkedByReason
 	if s.hasProductionLength(p.Retry.MaxAge) && parked[string(retry.AgeExhausted)] == 0 {
 		s.warnIfWouldExpire(profile.Timer{Key: "retry.max_age", Value: p.Retry.MaxAge}, s.ageAtLastRetry(), "parked messages that failed at an age of")
 	}
-	if order := s.result.Order; order != nil && s.hasProductionLength(p.Order.Wait) &&
-		parked[string(retry.VersionMissing)] == 0 && s.result.Messages.MaxRetries() > 0 {
+	order := s.result.Order
+	if order == nil || s.result.Messages.MaxRetries() <= 0 { // without retries, no event waited for a shortened delay
+		return
+	}
+	if s.hasProductionLength(p.Order.Wait) && parked[string(retry.VersionMissing)] == 0 {
 		s.warnIfWouldExpire(profile.Timer{Key: "order.wait", Value: p.Order.Wait}, fromSeconds(order.WaitedSecondsMax), "parked events that waited for")
 	}
 }
@@ -133,8 +142,8 @@ func (s shortenedRun) ageAtLastRetry() (age time.Duration) {
 	last := len(topology.Tiers) - 1
 	for i := range retries - 1 {
 		switch topology.Strategy {
-		case profile.StrategyRequeue:
-		case profile.StrategyDelayedRetry:
+		case profile.StrategyRequeue: // has no delay
+		case profile.StrategyDelayedRetry: // the broker's delay grows linearly, from the first tier up to the last
 			age += min(time.Duration(i+1)*topology.Tiers[0], topology.Tiers[last])
 		default:
 			age += topology.Tiers[min(i, last)]
@@ -157,7 +166,8 @@ func (s shortenedRun) checkRetentions() {
 	}
 	retention := p.Inbox.Retention
 	inboxExpires := retention.Policy != profile.RetainAll && s.hasProductionLength(retention.Keep)
-	if inboxExpires && s.result.Inbox.DuplicatesAbsorbed > 0 && s.result.Production().OldestAge != nil {
+	ageScales := s.result.Production().OldestAge != nil // the oldest age can be converted to production time
+	if inboxExpires && s.result.Inbox.DuplicatesAbsorbed > 0 && ageScales {
 		keep := profile.Timer{Key: "inbox.retention.keep", Value: retention.Keep}
 		if warning := s.warnIfWouldExpire(keep, fromSeconds(ages.Unsettled.Max), "let duplicates through at an age of up to"); warning != nil {
 			warning.Fix += ", and shorten retry.max_age, topology.parking_retention and inbox.retention.replay_horizon alike"
@@ -168,20 +178,36 @@ func (s shortenedRun) checkRetentions() {
 // checkTimeouts warns of the timeouts that a blocked handler, connection or publisher would have
 // reached.
 func (s shortenedRun) checkTimeouts() {
-	topology := &s.profile.Topology
+	s.checkHandlerTimeout()
+	s.checkHeartbeat()
+	s.checkConsumerTimeout()
+	s.checkShedAfter()
+}
+
+func (s shortenedRun) checkHandlerTimeout() {
 	handler := profile.Timer{Key: "workers.handler_timeout", Value: s.profile.Workers.HandlerTimeout}
 	if latency := s.result.Latency.Service; latency != nil {
-		handler.Min = fromSeconds(latency.P50 / maxTimerShare) // the advice must leave time for a normal attempt
+		handler.Min = fromSeconds(latency.P50 / maxTimerShare) // a normal attempt must take only a small share of the advised timeout
 	}
 	databaseBlocked := s.longestFault(profile.FaultPostgresFreeze, profile.FaultRowLock, profile.FaultPoolSqueeze)
 	s.warnIfWouldExpire(handler, databaseBlocked, "failed the attempts that were blocked for")
-	s.checkHeartbeat()
-	if retries := s.result.Messages.MaxRetries(); s.profile.Broker == profile.BrokerRabbitMQ && topology.Strategy == profile.StrategySleep && retries > 0 {
+}
+
+// checkConsumerTimeout warns if a handler that sleeps through a retry delay would have reached RabbitMQ's timeout.
+func (s shortenedRun) checkConsumerTimeout() {
+	topology := &s.profile.Topology
+	retries := s.result.Messages.MaxRetries()
+	if s.profile.Broker == profile.BrokerRabbitMQ && topology.Strategy == profile.StrategySleep && retries > 0 {
 		timeout := profile.Timer{Key: "topology.consumer_timeout", Value: cmp.Or(topology.ConsumerTimeout, result.DefaultConsumerTimeout)}
 		if warning := s.warnIfWouldExpire(timeout, slices.Max(topology.Delays(retries-1)), "cancelled the consumers that slept for"); warning != nil {
 			warning.WithFix("raise it, or shorten topology.tiers") // a profile with the shortened value is invalid
 		}
 	}
+}
+
+// checkShedAfter warns if a blocked publisher would have shed messages. Only the part of its lag that a fault explains
+// grows at full length. A closed loop has no schedule to fall behind.
+func (s shortenedRun) checkShedAfter() {
 	if latency := s.result.Latency.ScheduleLag; latency != nil && s.result.Messages.Shed == 0 && !s.profile.Load.Closed() {
 		blocked := s.longestFault(profile.FaultMemoryAlarm, profile.FaultDiskAlarm,
 			profile.FaultBrokerFreeze, profile.FaultBrokerRestart, profile.FaultBrokerKill)
@@ -223,7 +249,8 @@ func (s shortenedRun) checkSlowCalls() {
 // shortened fault.
 func (s shortenedRun) checkBreakerTimers() {
 	fault := s.longestFault(profile.FaultPostgresStop, profile.FaultPostgresFreeze, profile.FaultWorkersFail, profile.FaultWorkersSlow)
-	if slices.ContainsFunc(s.profile.Faults, profile.Fault.IsDatabaseOutage) { // the result does not name the target of a reset
+	// A connection reset counts only if it hits the database, which the profile says but the result does not.
+	if slices.ContainsFunc(s.profile.Faults, profile.Fault.IsDatabaseOutage) {
 		fault = max(fault, s.longestFault(profile.FaultReset))
 	}
 	breaker := &s.profile.Workers.Breaker
@@ -232,7 +259,9 @@ func (s shortenedRun) checkBreakerTimers() {
 	}
 	window, openFor := s.profile.BreakerTimers()
 	limit := maxTimerShare * float64(fault)
-	if breaker.FailureRatio*float64(breaker.Window) > limit && window.Shortened(s.scale) < breaker.Window {
+	timeToOpen := breaker.FailureRatio * float64(breaker.Window) // until failures fill that share of the window
+	canShortenWindow := window.Shortened(s.scale) < breaker.Window
+	if timeToOpen > limit && canShortenWindow {
 		s.warnOfTimer(window, "opened the breaker earlier in the fault")
 	}
 	if s.result.Signals.BreakerOpens > 0 && float64(breaker.OpenFor) > limit {
@@ -247,13 +276,18 @@ func (s shortenedRun) checkLimits() {
 	fault := s.longestFault()
 	tokens := &p.Retry.Tokens
 	storm := result.OrZero(s.result.RetryStorm.SmoothedPerSecond)
-	if tokens.Ratio > 0 && fault > 0 && float64(budgetWindow) > maxTimerShare*float64(fault) && storm > tokens.Ratio*p.Load.Rate+tokens.Floor {
+	hasBudget := tokens.Ratio > 0
+	budgetPerSecond := tokens.Ratio*p.Load.Rate + tokens.Floor
+	windowMatters := fault > 0 && float64(budgetWindow) > maxTimerShare*float64(fault)
+	if hasBudget && windowMatters && storm > budgetPerSecond {
 		s.findings.Warn(result.CodeUnscaledTimer,
 			"the %v window of retry.tokens cannot be shortened, and at full length the budget would have run out earlier in the fault", budgetWindow).
 			WithFix("raise topology.time_scale until the fault lasts %v", time.Duration(float64(budgetWindow)/maxTimerShare))
 	}
-	if work := s.result.OldestAge.Work; p.Topology.MaxLength > 0 && work != nil && s.result.Signals.Nacks == 0 {
-		if backlog := min(work.Max, fault.Seconds()) * p.Load.Rate / s.scale; backlog > float64(p.Topology.MaxLength) {
+	hasUnreachedLimit := p.Topology.MaxLength > 0 && s.result.Signals.Nacks == 0 // a full queue nacks publishes
+	if age := s.result.OldestAge.Work; hasUnreachedLimit && age != nil {
+		stalledSeconds := min(age.Max, fault.Seconds()) // for how long the fault made the load pile up
+		if backlog := stalledSeconds * p.Load.Rate / s.scale; backlog > float64(p.Topology.MaxLength) {
 			s.findings.Warn(result.CodeUnscaledTimer, "topology.max_length %d was not scaled, and at full length would have refused a backlog of %.0f messages",
 				p.Topology.MaxLength, backlog).
 				WithFix("set topology.max_length=%.0f", max(1, float64(p.Topology.MaxLength)*s.scale))

@@ -143,7 +143,7 @@ func (f *Findings) All() []result.Finding {
 // findings. With strict, a check that could not be made gives a pass the exit code of an invalid run.
 func (f *Findings) Conclude(res *result.Result, p *profile.Profile, interrupted, strict bool) {
 	f.addScheduleLag(res.Latency.ScheduleLag, &res.Process)
-	res.Findings = f.All()
+	res.Findings = f.All() // bottleneck.Find reads the findings so far; Check and Decide update the list
 	res.Bottleneck = bottleneck.Find(res, p)
 	adviseOnErrors(res)
 	f.Check(res, p)
@@ -184,7 +184,7 @@ func (f *Findings) Decide(res *result.Result, interrupted bool) {
 // those that decide the verdict. Call it after all other findings, and before Decide.
 func (f *Findings) Check(res *result.Result, p *profile.Profile) {
 	res.Thresholds = result.Evaluate(p.ParsedThresholds(), res)
-	res.Findings = f.All()
+	res.Findings = f.All() // CheckRun reads the violations from the result
 	res.Checks = CheckRun(res, p)
 	for _, c := range res.Checks {
 		isThreshold := slices.ContainsFunc(res.Thresholds, func(t result.ThresholdOutcome) bool { return t.Expression == c.Name })

@@ -25,11 +25,13 @@ type Judgement struct {
 	auditComplete    bool          // every queue was read
 	hasPartialOrder  bool          // some order has only a part of its events
 	orphanRows       int           // in the outbox, of requests without an order or a known event
+	strayEvents      int64         // those that no keyless request may own
 	idsUnknown       bool          // a copy of some event cannot be told from a further event
 	lastPublishedDue time.Duration // when the last request that has all its events was due
 }
 
-// Judge gives each request its final state, and flags its problems in truth, which must have the queues.
+// Judge gives each request its final state, and flags its problems in truth. The audit must already have recorded
+// the contents of the queues there.
 func Judge(e *Evidence, truth *account.Truth) *Judgement {
 	j := &Judgement{
 		Model: Learn(e), auditComplete: truth.Complete() && e.SawAll,
@@ -45,16 +47,17 @@ func Judge(e *Evidence, truth *account.Truth) *Judgement {
 			j.counts.LastPublishedDueSeconds = result.Seconds(r.Due)
 		}
 	}
-	strays := e.Strays.Events
+	j.strayEvents = e.Strays.Events
 	for seq, r := range e.Requests {
-		if r.HasEvent() && r.Class != Unsent && e.Profile.EndsAtQueue() && !truth.Handled(seq) {
-			truth.Effects(seq, 1, 0)
+		reachedQueue := r.HasEvent() && r.Class != Unsent
+		if reachedQueue && e.Profile.EndsAtQueue() && !truth.Handled(seq) {
+			truth.Effects(seq, 1, 0) // no consumer is checked, so the request counts as applied once
 		}
 		j.countResponse(r.Class)
 		summary := j.summarizeCommits(r)
-		truth.Flag(seq, j.classifyRequest(r, summary, &strays)|j.compareCopies(r, summary))
+		truth.Flag(seq, j.classifyRequest(r, summary)|j.compareCopies(r, summary))
 	}
-	j.countStrays(strays)
+	j.countStrays()
 	j.counts.UncheckedRoutes = slices.Compact(slices.Sorted(slices.Values(slices.AppendSeq(e.UnnamedRoutes, maps.Keys(j.otherRoutes)))))
 	return j
 }
@@ -75,21 +78,21 @@ func (j *Judgement) countResponse(c Class) {
 	}
 }
 
-// classifyRequest counts a request under its final state, and returns its problem, or 0. strays counts the stray
-// events. A request that is undecided for lack of its key lowers it by one, since that event may be its own.
-func (j *Judgement) classifyRequest(r *Request, summary commitSummary, strays *int64) account.Problem {
+// classifyRequest counts a request under its final state, and returns its problem, or 0.
+func (j *Judgement) classifyRequest(r *Request, summary commitSummary) account.Problem {
 	s := j.finalState(r, summary)
-	if slices.Contains([]state{published, withoutEvent, lacksEvent, mayLackEvent, extraEvent, unfinished, eventAhead, mayBeSwallowed}, s) {
+	statesWithOrder := []state{published, withoutEvent, lacksEvent, mayLackEvent, extraEvent, unfinished, eventAhead, mayBeSwallowed}
+	if slices.Contains(statesWithOrder, s) {
 		j.orders++
 	}
-	mayOwnStrayEvent := s == lacksEvent && *strays > 0
+	mayOwnStrayEvent := s == lacksEvent && j.strayEvents > 0
 	dependsOnKey := s == onlyAccepted || mayOwnStrayEvent
 	switch {
-	case j.Unread:
+	case j.Unread: // the database was not read
 		j.counts.NotAudited++
 		return account.NotAudited
-	case r.Keyless && dependsOnKey:
-		*strays = max(0, *strays-1)
+	case r.Keyless && dependsOnKey: // what it lacks may exist under its unknown key, so one stray event is excused
+		j.strayEvents = max(0, j.strayEvents-1)
 		return j.countUndecided(doubtKey)
 	case s == lacksEvent || s == mayLackEvent:
 		return j.classifyMissingEvent(r, summary, s)
@@ -119,19 +122,22 @@ func (j *Judgement) countSound(r *Request, summary commitSummary, s state) {
 	}
 }
 
-// failedAttempts returns a lower bound of the relay's failed attempts to publish a request's
-// events. It counts the refused publishes, or the surplus commits to the outbox row, in units of
-// the commits that one successful attempt makes.
+// failedAttempts returns a lower bound of the relay's attempts to publish a request's events that a fault made fail.
+// Repeated publishes show them, and so do the relay's commits: if a success takes 2 updates of the outbox row, then 6
+// updates are 3 attempts, of which 2 failed.
 func (j *Judgement) failedAttempts(r *Request, summary commitSummary) (n int) {
 	if len(j.Profile.Faults) == 0 {
 		return 0
 	}
 	for i := range r.Events {
 		if e := &r.Events[i]; j.isOwed(e) && !e.Foreign {
-			n = max(n, min(int(e.Publishes)-1, max(1, int(e.Refusals)))) // a relay may also repeat what has succeeded
+			// A relay may also repeat what has succeeded, so beyond the first repeat only refused publishes count.
+			repeats := int(e.Publishes) - 1
+			n = max(n, min(repeats, max(1, int(e.Refusals))))
 		}
 	}
-	return max(n, summary.updates/max(1, j.referenceMaxima().updates)-1)
+	attempts := summary.updates / max(1, j.referenceMaxima().updates)
+	return max(n, attempts-1)
 }
 
 func (j *Judgement) countUndecided(d doubt) account.Problem {
@@ -141,7 +147,7 @@ func (j *Judgement) countUndecided(d doubt) account.Problem {
 }
 
 func (j *Judgement) classifyOnlyAccepted(r *Request) account.Problem {
-	if j.Cut && j.isAsynchronous() {
+	if j.Cut && j.isAsynchronous() { // the service commits after it responds, and had not finished
 		j.counts.Pending++
 		return account.EventPending
 	}
@@ -171,7 +177,7 @@ func (j *Judgement) classifyMissingEvent(r *Request, summary commitSummary, s st
 		j.counts.Pending++
 		j.stuck[j.causeOfStuck(r, summary)]++
 		return account.EventPending
-	case r.Pending:
+	case r.Pending: // beyond service.pending_timeout, a stuck event counts as lost
 		j.causes[j.causeOfStuck(r, summary)]++
 	case s == mayLackEvent:
 		return j.countUndecided(doubtEvents)
@@ -184,24 +190,33 @@ func (j *Judgement) classifyMissingEvent(r *Request, summary commitSummary, s st
 
 // countStrays counts the orders and the events that no request is known to have. Such an order
 // belongs to a request that got no response, and was therefore counted as not taken.
-func (j *Judgement) countStrays(events int64) {
-	if j.ordersFrom != result.OrdersFromResponses && events > 0 {
-		j.withoutOrder += events
-		j.causes[causeOfPhantom(j.orphanRows)] += events
+func (j *Judgement) countStrays() {
+	knowsAllOrders := j.ordersFrom != result.OrdersFromResponses
+	if knowsAllOrders && j.strayEvents > 0 {
+		j.withoutOrder += j.strayEvents
+		j.causes[causeOfPhantom(j.orphanRows)] += j.strayEvents
 	}
 	j.counts.Pending += j.Strays.PendingOrders
 	j.counts.Published += min(j.counts.NotTaken, j.Strays.Published)
-	j.counts.NotTaken = max(0, j.counts.NotTaken-j.Strays.Published-j.Strays.PendingOrders-j.Strays.Orders)
-	j.orders += j.Strays.Published + j.Strays.PendingOrders + j.Strays.Orders
-	switch fewest, _ := j.estimateOwedEvents(form{listed: true}, Unknown); {
-	case j.Strays.Orders == 0:
-	case fewest == 0 || j.Cut || !j.auditComplete:
-		j.counts.Undecided += j.Strays.Orders
-		j.doubts[doubtEvents] += j.Strays.Orders
-	default:
-		j.withoutEvent += j.Strays.Orders
-		j.causes[j.causeOfLoss(&Request{}, commitSummary{})] += j.Strays.Orders
+	strayOrders := j.Strays.Published + j.Strays.PendingOrders + j.Strays.Orders
+	j.counts.NotTaken = max(0, j.counts.NotTaken-strayOrders)
+	j.orders += strayOrders
+	if j.Strays.Orders != 0 {
+		j.countStraysWithoutEvent(j.Strays.Orders)
 	}
+}
+
+// countStraysWithoutEvent counts n stray orders that have no event and are not pending. Their requests are unknown, so
+// they are judged as a blank request that service.committed lists.
+func (j *Judgement) countStraysWithoutEvent(n int64) {
+	fewest, _ := j.estimateOwedEvents(form{listed: true}, Unknown)
+	if fewest == 0 || j.Cut || !j.auditComplete {
+		j.counts.Undecided += n
+		j.doubts[doubtEvents] += n
+		return
+	}
+	j.withoutEvent += n
+	j.causes[j.causeOfLoss(&Request{}, commitSummary{})] += n
 }
 
 // compareCopies counts a request that has more commits or publishes than usual, and returns its problem, or 0. A
@@ -217,8 +232,13 @@ func (j *Judgement) compareCopies(r *Request, summary commitSummary) account.Pro
 		return 0
 	}
 	j.counts.Repeated++
-	j.idsUnknown = j.idsUnknown || fewest != most
-	if j.NoID || len(j.batched) > 0 || fewest != most || ids <= most || most == 0 {
+	if fewest != most { // a further id may be that of a further event
+		j.idsUnknown = true
+		return 0
+	}
+	idsIdentifyEvents := !j.NoID && len(j.batched) == 0
+	hasExtraID := most != 0 && ids > most
+	if !idsIdentifyEvents || !hasExtraID {
 		return 0
 	}
 	j.changedIDs++

@@ -12,8 +12,9 @@ type counter struct {
 	// events count. They count only if some event there preceded its request's delivery; otherwise
 	// a consumer may have published them.
 	otherRoutes map[string]bool
-	// An event may name several requests. On a route in mentioning, the event counts only for the last request, since
-	// the earlier requests have events of their own. On a route in batched, it counts for every request that it names.
+	// An event may name several requests, and is then a Mention for all but the last. There are two cases, by route:
+	//   - mentioning: the event of order 8 refers to order 7, which has an event of its own. It counts only for 8.
+	//   - batched: one event announces both 7 and 8. It counts for both.
 	mentioning, batched map[string]bool
 	sharesIDs           bool // the events of a request do not each have an id of their own
 }
@@ -25,10 +26,12 @@ func newCounter(reference, run iter.Seq[*Request]) counter {
 			c.learnEvent(r, &r.Events[i])
 		}
 	}
+	// A route with signs of both cases is batched.
 	maps.DeleteFunc(c.mentioning, func(route string, _ bool) bool { return c.batched[route] })
+	// A relay may batch only when it has a backlog, so the run can show batches that the reference lacks.
 	for r := range run {
 		for i := range r.Events {
-			if e := &r.Events[i]; e.Mention && !c.mentioning[e.Name] { // a backlog may have made the first batch
+			if e := &r.Events[i]; e.Mention && !c.mentioning[e.Name] {
 				c.batched[e.Name] = true
 			}
 		}
@@ -73,18 +76,19 @@ func (c *counter) isCopyByID(a, b *Event) bool {
 // countEvents returns the number of a request's events that meet a condition. A copy does not count, even if it has
 // another time in its body. Batches count once, since the relay may divide the events among them in any way.
 func (c *counter) countEvents(r *Request, qualifies func(*Event) bool) (n int) {
+	counts := func(e *Event) bool { return c.isOwed(e) && qualifies(e) }
 	for i := range r.Events {
 		e := &r.Events[i]
 		isCopy := func(earlier Event) bool {
 			countsOnce := c.batched[e.Name] || c.isCopyByID(&earlier, e)
-			return c.isOwed(&earlier) && qualifies(&earlier) && earlier.Name == e.Name && countsOnce
+			return counts(&earlier) && earlier.Name == e.Name && countsOnce
 		}
-		if c.isOwed(e) && qualifies(e) && !slices.ContainsFunc(r.Events[:i], isCopy) {
+		if counts(e) && !slices.ContainsFunc(r.Events[:i], isCopy) {
 			n++
 		}
 	}
 	if len(r.Events) == 0 && r.HasEvent() {
-		return 1 // its publish has bypassed the proxy
+		return 1 // an event has reached the queue, although the wire observer saw no publish
 	}
 	return n
 }

@@ -118,7 +118,8 @@ var (
 	notMandatory = cause{result.CodeNotMandatory, noEvent, "the broker drops an unroutable publish silently", "set mandatory, and handle returns"}
 )
 
-func (j *Judgement) hasOutbox() bool { return j.HasOutbox() || j.Profile.Service.Pending != "" }
+// usesOutbox reports whether the service has an outbox. Unlike for HasOutbox, its table need not be known.
+func (j *Judgement) usesOutbox() bool { return j.HasOutbox() || j.Profile.Service.Pending != "" }
 
 func causeOfPhantom(outboxRows int) cause {
 	if outboxRows > 0 {
@@ -131,17 +132,19 @@ func causeOfPhantom(outboxRows int) cause {
 func (j *Judgement) causeOfLoss(r *Request, summary commitSummary) cause {
 	e := j.missingEvent(r)
 	wasInOutbox := j.lacksOutboxEvent(r, summary)
-	leftBeforeConfirm := wasInOutbox && e != nil && e.State == Unconfirmed
+	wasPublished := e != nil
+	// If the row left the outbox without a confirm, the relay is to blame rather than the publish; see markedFirst.
+	leftBeforeConfirm := wasInOutbox && wasPublished && e.State == Unconfirmed
 	switch uncommitted := j.causeOfMissingRow(r, summary); {
 	case wasInOutbox && j.failedAttempts(r, summary) > 0:
 		return gaveUp
-	case e != nil && !leftBeforeConfirm:
+	case wasPublished && !leftBeforeConfirm:
 		return j.causeAfterPublish(e)
 	case uncommitted.code != "":
 		return uncommitted
-	case !j.mayInterruptPublishing() && r.Overtaken:
+	case !j.mayInterruptPublishing() && r.Overtaken: // it committed well after a later request
 		return skippedByCursor
-	case !j.mayInterruptPublishing():
+	case !j.mayInterruptPublishing(): // the causes below lose an event only when publishing is interrupted
 		return cause{}
 	case wasInOutbox:
 		return markedFirst
@@ -174,11 +177,14 @@ func (j *Judgement) causeOfMissingRow(r *Request, summary commitSummary) cause {
 // service.pending.
 func (j *Judgement) lacksOutboxEvent(r *Request, summary commitSummary) bool {
 	if !j.HasOutbox() {
-		return j.hasOutbox() && len(j.shapes) == 0
+		sawNoCommit := len(j.shapes) == 0
+		return j.usesOutbox() && sawNoCommit
 	}
-	c := j.counter // a copy, so that the change below stays local
+	// A kind with more events than outbox rows also publishes directly. The counter then takes a batch of the relay for
+	// another request's event that only mentions this one. Count with a copy of the counter that includes such events.
+	c := j.counter
 	if kind := j.kinds[summary.form]; kind != nil && kind.mostEvents > summary.rows {
-		c.mentioning = nil // beside a direct event on its route, a batch of the relay looks like a mere mention
+		c.mentioning = nil
 	}
 	return c.countEvents(r, (*Event).existsAtAudit) < summary.rows
 }
@@ -205,18 +211,18 @@ func (j *Judgement) causeAfterPublish(e *Event) cause {
 // causeOfStuck is the cause for an event that is still in the outbox, although the relay is not merely behind.
 func (j *Judgement) causeOfStuck(r *Request, summary commitSummary) cause {
 	wouldShowUpdates := j.HasOutbox() && j.HasCommits
-	switch overtaken := j.lastPublishedDue > r.Due; {
-	case !overtaken && j.Silent >= result.StallTime:
+	switch laterWasPublished := j.lastPublishedDue > r.Due; {
+	case !laterWasPublished && j.Silent >= result.StallTime:
 		return noReconnect
-	case !overtaken:
+	case !laterWasPublished:
 		return cause{}
 	case summary.updates > 1 || j.failedAttempts(r, summary) > 0:
 		return gaveUp
-	case summary.updates == 1:
+	case summary.updates == 1: // the relay's only update of the row was its claim
 		return staleClaim
-	case j.missingEvent(r) != nil:
+	case j.missingEvent(r) != nil: // it was published, but did not arrive
 		return j.causeAfterPublish(j.missingEvent(r))
-	case wouldShowUpdates || r.Overtaken:
+	case wouldShowUpdates || r.Overtaken: // the relay never touched the row, or it was committed out of order
 		return skippedByCursor
 	default:
 		return cause{}
@@ -236,7 +242,7 @@ func (e *Evidence) mayInterruptPublishing() bool {
 
 // fixFor returns a fix that does not tell a service with an outbox to get one.
 func (j *Judgement) fixFor(fix string) string {
-	if fix == useOutbox && j.hasOutbox() {
+	if fix == useOutbox && j.usesOutbox() {
 		return useSameOutbox
 	}
 	return fix

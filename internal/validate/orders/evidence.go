@@ -8,8 +8,21 @@
 // commits come with an event. [Judge] compares every request with the model, and progress.go
 // decides which events a request owes if it has only some of its commits.
 //
-// The shape of a commit is the tables that it changed, with their operations. A stray order or event
-// has a key that no request is known to have. A doubt is the reason why a request is undecided.
+// Terms:
+//   - The reference requests are those of a run without faults, or else the run's own before its first fault. A run
+//     without faults is thus its own reference.
+//   - By its response, a request is accepted (2xx), refused (listed in request.refusal), rejected (4xx) or unknown.
+//   - The shape of a commit is the tables that it changed, with their operations.
+//   - The form of a request is which transactions it committed, with how many outbox rows. A kind is the reference
+//     requests of one form.
+//   - A step is one of the producer's commits for a request, and a sequence is the steps of a reference request.
+//   - A draft is an order that is stored, but needs no event until a later commit finalises it.
+//   - A request is listed if the query service.committed returns it, and pending if service.pending does.
+//   - A route is an exchange and a routing key. A foreign event is one that a consumer may have published.
+//   - A stray order or event has a key that no request is known to have. A request is keyless if its key is unknown.
+//   - A service swallows an error if it commits although a fault made its insert into the outbox fail.
+//   - The drain is cut if it ends while the service is still publishing.
+//   - A doubt is the reason why a request is undecided.
 //
 // Invariant: a confirm is no proof. An event for service.queue exists only if it was delivered, or
 // found in a queue.

@@ -15,7 +15,7 @@ import (
 // consumer or a log may name a request too, but the producer commits before it responds or publishes.
 type Layout struct {
 	shapes       []*shape        // of the producer, in the order of their first commits
-	tables       map[string]bool // the tables that those shapes write; false for an ignored one
+	tables       map[string]bool // the tables that those shapes write; false if service.writes.ignore has it
 	otherInserts map[string]bool // the tables that other shapes insert into
 
 	reference map[string]*shape // every shape, by its name
@@ -58,24 +58,20 @@ func (s *shape) countCommit(r *Request, c *Commit) {
 func LearnLayout(p *profile.Profile, requests iter.Seq[*Request]) *Layout {
 	l := &Layout{tables: map[string]bool{}, otherInserts: map[string]bool{}, reference: map[string]*shape{}}
 	all := shapesOf(requests)
-	inserted := map[string]bool{}
+	inserted := map[string]bool{} // the tables that the producer inserts into
 	for _, s := range all {
 		l.reference[s.Shape] = s
-		into := l.otherInserts
-		if s.precedesResponse() || s.precedesPublish() {
-			into = inserted
-		}
 		for table := range s.Inserts {
-			into[table] = true
+			if s.precedesResponse() || s.precedesPublish() {
+				inserted[table] = true
+			} else {
+				l.otherInserts[table] = true
+			}
 		}
 	}
 	rules := rows.Rules{Effects: p.Service.Writes.Effects, Ignore: p.Service.Writes.Ignore}
 	for _, s := range all {
-		onlyUpdates := len(s.Inserts) == 0 // as a relay does, to the rows that the producer has inserted
-		isOfRelay := onlyUpdates && slices.ContainsFunc(s.Tables, func(table string) bool { return inserted[table] })
-		insertsBeforePublish := !onlyUpdates && s.precedesPublish()
-		isTooLate := !s.precedesResponse() && !insertsBeforePublish
-		if isOfRelay || isTooLate {
+		if !s.isByProducer(inserted) {
 			continue
 		}
 		l.shapes = append(l.shapes, s)
@@ -85,6 +81,16 @@ func LearnLayout(p *profile.Profile, requests iter.Seq[*Request]) *Layout {
 	}
 	l.findRoles(p, &rules, slices.Sorted(maps.Keys(inserted)))
 	return l
+}
+
+// isByProducer reports whether a shape is the producer's, given the tables that the producer inserts into. A shape that
+// only updates rows of such a table is taken for a relay's.
+func (s *shape) isByProducer(inserted map[string]bool) bool {
+	if len(s.Inserts) > 0 {
+		return s.precedesResponse() || s.precedesPublish()
+	}
+	isOfRelay := slices.ContainsFunc(s.Tables, func(table string) bool { return inserted[table] })
+	return s.precedesResponse() && !isOfRelay
 }
 
 func shapesOf(requests iter.Seq[*Request]) (all []*shape) {
@@ -115,26 +121,41 @@ var (
 // findRoles finds the tables of the outbox and of the order. Each call of firstNonEmpty lists the clues from the
 // strongest to the weakest: what the profile says comes before what the name of a table suggests.
 func (l *Layout) findRoles(p *profile.Profile, rules *rows.Rules, inserted []string) {
-	filter := func(tables []string, keep func(string) bool) []string {
-		return slices.DeleteFunc(slices.Clone(tables), func(table string) bool { return !keep(table) })
-	}
 	tables := filter(slices.Sorted(maps.Keys(l.tables)), func(table string) bool { return l.tables[table] })
-	pending := filter(inserted, func(table string) bool { return Mentions(p.Service.Pending, table) })
-	byProfile := firstNonEmpty(filter(tables, rules.HasEffectIn), filter(tables, func(table string) bool { return Mentions(p.Service.Committed, table) }))
-	named := firstNonEmpty(byProfile, filter(tables, func(table string) bool { return isResource(p.Request.URL, table) }))
+	effects := filter(tables, rules.HasEffectIn)
+	l.hasEffects = len(effects) > 0
+	orderByProfile := firstNonEmpty(effects, mentionedIn(p.Service.Committed, tables))
+	orderByURL := filter(tables, func(table string) bool { return isResource(p.Request.URL, table) })
+	namedOrder := firstNonEmpty(orderByProfile, orderByURL)
+
+	pending := mentionedIn(p.Service.Pending, inserted)
 	l.outbox = firstNonEmpty(
 		filter(pending, outboxName.MatchString),
-		filter(pending, func(table string) bool { return !slices.Contains(named, table) }),
-		pending, filter(inserted, outboxName.MatchString))
-	rest := filter(tables, func(table string) bool { return !slices.Contains(l.outbox, table) })
-	unnamed := filter(rest, func(table string) bool { return !bookkeepingName.MatchString(table) })
-	l.order = firstNonEmpty(named, unnamed, l.outbox, rest)
-	l.orderIsCertain = len(named) > 0
-	l.hasEffects = slices.ContainsFunc(tables, rules.HasEffectIn)
-	if len(byProfile) == 0 && hasAny(named, l.outbox) { // the URL may be named after the events
-		l.order = slices.Concat(unnamed, named)
-		l.orderIsCertain = false
+		without(pending, namedOrder), // the query may join the outbox with the orders
+		pending,                      // the table of orders is its own outbox
+		filter(inserted, outboxName.MatchString))
+
+	besidesOutbox := without(tables, l.outbox)
+	guessedOrder := filter(besidesOutbox, func(table string) bool { return !bookkeepingName.MatchString(table) })
+	urlNamesOutbox := len(orderByProfile) == 0 && hasAny(orderByURL, l.outbox)
+	if urlNamesOutbox { // as /events does, so the order may be in another table
+		l.order = slices.Concat(guessedOrder, orderByURL)
+		return
 	}
+	l.order = firstNonEmpty(namedOrder, guessedOrder, l.outbox, besidesOutbox)
+	l.orderIsCertain = len(namedOrder) > 0
+}
+
+func filter(tables []string, keep func(string) bool) []string {
+	return slices.DeleteFunc(slices.Clone(tables), func(table string) bool { return !keep(table) })
+}
+
+func without(tables, unwanted []string) []string {
+	return filter(tables, func(table string) bool { return !slices.Contains(unwanted, table) })
+}
+
+func mentionedIn(query string, tables []string) []string {
+	return filter(tables, func(table string) bool { return Mentions(query, table) })
 }
 
 func firstNonEmpty(lists ...[]string) []string {
@@ -162,7 +183,8 @@ func isResource(url, table string) bool {
 	return singular(lastSegment) == singular(lastWord) && !bookkeepingName.MatchString(table)
 }
 
-// isProducerTransaction reports whether a transaction is the producer's. A fault may have given it a new shape.
+// isProducerTransaction reports whether a transaction is the producer's. Since a fault may have given it a new shape,
+// it also counts if it inserts a row, and writes only to the producer's tables.
 func (l *Layout) isProducerTransaction(t *Transaction) bool {
 	if slices.ContainsFunc(l.shapes, func(s *shape) bool { return s.Shape == t.Shape }) {
 		return true
@@ -190,8 +212,8 @@ func (l *Layout) significantTables(t *Transaction) []string {
 	})
 }
 
-// Targets returns a table that each regular transaction of the producer inserts into, for a fault at its commits. It
-// prefers one that no consumer writes.
+// Targets returns the tables at which a fault can catch the producer's commits: for each regular shape, one that it
+// inserts into. It prefers a table that no consumer inserts into.
 func (l *Layout) Targets() (tables []string) {
 	for _, s := range l.regularShapes() {
 		candidates := slices.DeleteFunc(l.significantTables(s.Transaction), func(table string) bool { return s.Inserts[table] == 0 })

@@ -19,9 +19,11 @@ type Model struct {
 	kinds      map[form]*kindRange
 	redirects  redirects
 
-	roles      map[*Transaction]role
-	signatures []string // each distinct list of significantTables that writes the order or the outbox
-	orderBits  uint64   // the bits of the signatures that write the order
+	roles map[*Transaction]role // the cache of roleOf
+	// A signature lists the significant tables of a producer's transaction, such as "orders outbox". A set of
+	// transactions is a bit mask, in which bit i stands for signatures[i].
+	signatures []string
+	orderBits  uint64 // the set of the transactions that write the order
 
 	sequences []sequence
 	steps     []step // the buffer of stepsOf
@@ -112,8 +114,8 @@ func requestsOf(requests iter.Seq2[int64, *Request]) iter.Seq[*Request] {
 // completionMargin is how much longer than a later request an earlier one may take to be complete.
 const completionMargin = 200 * time.Millisecond
 
-// requestsBeforeFaults yields the requests that no fault can have reached: those that were due at
-// least completionMargin before the last request that was published before the first fault.
+// requestsBeforeFaults yields the requests that no fault can have reached. If the last request to be published before
+// the first fault was due at 5 s, they are those due until 4.8 s, which is completionMargin earlier.
 func (e *Evidence) requestsBeforeFaults() iter.Seq[*Request] {
 	if len(e.Profile.Faults) == 0 {
 		return requestsOf(e.Requests)
@@ -134,7 +136,7 @@ func (e *Evidence) requestsBeforeFaults() iter.Seq[*Request] {
 }
 
 func (m *Model) addToKind(summary commitSummary, events int) {
-	if summary.rows > 0 { // a row in the outbox is a promise, also in the reference
+	if summary.rows > 0 { // an outbox row calls for an event, even if the reference run did not see one
 		events = max(1, events)
 	}
 	kind := m.kinds[summary.form]
@@ -151,15 +153,20 @@ func (m *Model) addToKind(summary commitSummary, events int) {
 
 func (m *Model) summarizeCommits(r *Request) commitSummary {
 	summary := commitSummary{form: form{listed: r.Listed, refused: r.Class == Refused}}
-	for i := 0; i < len(r.Commits) && m.HasCommits; i++ {
+	if !m.HasCommits {
+		return summary
+	}
+	for i := range r.Commits {
 		role := m.roleOf(r.Commits[i].Transaction)
 		times := int(r.Commits[i].Times)
+		isByProducer := role.bit != 0
+		writesOrder := role.bit&m.orderBits != 0
 		switch {
-		case role.bit != 0:
+		case isByProducer:
 			summary.transactions |= role.bit
 			summary.rows += role.rows * times
 			summary.commits += times
-			if role.rows > 0 && role.bit&m.orderBits == 0 {
+			if role.rows > 0 && !writesOrder {
 				summary.separate += times
 			} else if role.rows > 0 {
 				summary.isAtomic = true
@@ -199,6 +206,8 @@ func (m *Model) roleOf(t *Transaction) role {
 	return r
 }
 
+func (m *Model) writesOrder(f form) bool { return f.transactions&m.orderBits != 0 }
+
 func isProperSubset(bits, of uint64) bool { return bits != of && bits&of == bits }
 
 // owedEvents returns the fewest and the most events that a request should have. If its transactions
@@ -206,7 +215,7 @@ func isProperSubset(bits, of uint64) bool { return bits != of && bits&of == bits
 // includes that kind's maximum.
 func (m *Model) owedEvents(f form, class Class) (fewest, most int) {
 	kind := m.kinds[f]
-	if kind == nil || !m.publishesAny() {
+	if kind == nil || !m.publishesAny() { // a reference without any event does not show what is owed
 		return m.estimateOwedEvents(f, class)
 	}
 	most = kind.mostEvents
@@ -232,7 +241,8 @@ func (m *Model) publishesAny() bool {
 // for 1 row and 3 events for 2 rows, a request with 5 rows owes 6.
 func (m *Model) estimateOwedEvents(f form, class Class) (fewest, most int) {
 	fewest = math.MaxInt
-	surplus := map[int]bool{} // each difference between a kind's events and its outbox rows
+	minSurplus := math.MaxInt // of a kind's events over its outbox rows
+	maxSurplus := math.MinInt
 	for other, kind := range m.kinds {
 		differsInResponse := other.refused && class == Accepted
 		differsInOutbox := f.rows > 0 && other.rows == 0
@@ -241,19 +251,19 @@ func (m *Model) estimateOwedEvents(f form, class Class) (fewest, most int) {
 		}
 		fewest = min(fewest, kind.fewestEvents)
 		most = max(most, kind.mostEvents)
-		surplus[kind.fewestEvents-other.rows] = true
-		surplus[kind.mostEvents-other.rows] = true
+		minSurplus = min(minSurplus, kind.fewestEvents-other.rows)
+		maxSurplus = max(maxSurplus, kind.mostEvents-other.rows)
 	}
-	if most == 0 {
+	if most == 0 { // no similar kind has an event, so go by the test request that was sent before the load
 		fewest = max(1, m.ProbeEvents)
 		most = max(1, m.ProbeEvents)
 	}
-	for n := range surplus {
-		if len(surplus) == 1 && f.rows > 0 && len(m.batched) == 0 {
-			return max(1, f.rows+n), max(1, f.rows+n)
-		}
+	eventsFollowRows := minSurplus == maxSurplus && len(m.batched) == 0
+	if eventsFollowRows && f.rows > 0 {
+		owed := max(1, f.rows+minSurplus)
+		return owed, owed
 	}
-	if f.refused && f.rows == 0 {
+	if f.refused && f.rows == 0 { // a refusal need not be announced
 		return 0, most
 	}
 	return fewest, most

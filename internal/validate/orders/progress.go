@@ -1,9 +1,8 @@
 package orders
 
-// This file judges a request that a fault may have stopped between two commits. Each commit for a
-// request is a step, and a sequence is the steps of an accepted request without faults (see
-// steps.go). A request owes the outbox rows that the sequence inserts with the steps that the
-// request has reached. A draft is an order that is stored but not yet confirmed, and so needs no
+// This file judges a request that a fault may have stopped between two commits. It owes the outbox rows that a
+// reference sequence inserts with the steps that the request has reached. If the sequence is "insert orders" with one
+// row and then "change orders" with another, a request with only the first commit owes one row, and is sound with one
 // event.
 
 // progress is the result of comparing a request's steps with a reference sequence. A greater value
@@ -44,8 +43,8 @@ type comparison struct {
 // it follows none.
 func (m *Model) compareWithSequences(r *Request, events int) (c comparison) {
 	isOwnReference := len(m.Profile.Faults) == 0 && r.Class == Accepted
-	if r.Class == Refused || isOwnReference {
-		return c
+	if r.Class == Refused || isOwnReference { // only accepted requests have sequences to compare with
+		return comparison{progress: complete}
 	}
 	steps := m.stepsOf(r)
 	outbox := outboxOf(steps)
@@ -57,10 +56,9 @@ func (m *Model) compareWithSequences(r *Request, events int) (c comparison) {
 			continue
 		}
 		next := m.progressIn(usual, pos, outbox, events)
-		if pos.reached > furthest {
-			// Discard the earlier sequences, and start again from the least favourable value.
+		if pos.reached > furthest { // discard the earlier sequences
 			furthest = pos.reached
-			c = comparison{progress: lacksRow, hasRows: outbox.rows > 0}
+			c = comparison{progress: next, hasRows: outbox.rows > 0}
 		}
 		if next <= c.progress {
 			c.progress = next
@@ -112,10 +110,10 @@ func (usual *sequence) progressOfPart(pos position, outbox outboxCount) progress
 	// The sequence has further outbox rows in steps that the request has not reached.
 	awaitsRow := usual.outboxRows > pos.owed.rows
 	owesNoRowYet := pos.awaitsStep && pos.owed.rows == 0
-	mayBeUnconfirmed := recordsFailure || owesNoRowYet
+	mayStillBeDraft := recordsFailure || owesNoRowYet
 	hasAllRows := !recordsFailure && !awaitsRow
 	switch {
-	case outbox.rows == 0 && mayBeUnconfirmed:
+	case outbox.rows == 0 && mayStillBeDraft:
 		return lastWithoutRow
 	case outbox.rows == 0 && pos.owed.rows > 0:
 		return otherKind
@@ -132,23 +130,25 @@ func (usual *sequence) progressOfPart(pos position, outbox outboxCount) progress
 // others of its kind. If the request has written to its order, its steps may correct that state.
 func (m *Model) stateOf(r *Request, summary commitSummary, events int) state {
 	s := m.stateOfKind(r, summary, events)
-	if summary.transactions&m.orderBits == 0 {
+	if !m.writesOrder(summary.form) {
 		return s
 	}
 	c := m.compareWithSequences(r, events)
 	s = m.stateOfSteps(r, c, s, events)
-	// A request that looks sound is in doubt if the service has swallowed a failed outbox insert,
-	// since that insert may have been this request's.
+	if m.Swallowed <= 0 || m.isUnlisted(r) {
+		return s
+	}
+	// The service has swallowed a failed outbox insert, which may have been this request's even if it looks sound.
 	looksSound := s == published || s == withoutEvent
 	mayHaveUnseenOutbox := s == withoutEvent && !m.HasOutbox()
 	mayLackRow := c.mayLackRow || mayHaveUnseenOutbox
-	if looksSound && mayLackRow && m.Swallowed > 0 && !m.isUnlisted(r) {
+	if looksSound && mayLackRow {
 		return mayBeSwallowed
 	}
 	return s
 }
 
-// isUnlisted reports whether service.committed leaves a request out.
+// isUnlisted reports whether service.committed leaves a request out, which says that it has no final order.
 func (m *Model) isUnlisted(r *Request) bool { return m.HasQuery && !r.Listed }
 
 // stateOfSteps corrects s, the result of stateOfKind, with the comparison of the request's steps.
@@ -194,5 +194,6 @@ func (m *Model) stateOfPart(r *Request, c comparison, events int) state {
 // its response nor a query of the profile says so.
 func (m *Model) mayBeDraft(r *Request, s state) bool {
 	looksIncomplete := s == lacksEvent || s == partOfOrder
-	return looksIncomplete && r.Class != Accepted && !m.HasQuery && !r.Pending
+	hasOtherEvidence := r.Class == Accepted || m.HasQuery || r.Pending
+	return looksIncomplete && !hasOtherEvidence
 }

@@ -14,19 +14,23 @@ func (j *Judgement) Report(res *result.Result, f *validate.Findings) {
 	out := &res.Publish
 	res.Requests = &j.counts
 	j.counts.BrokenOnReuse = j.BrokenOnReuse
-	if j.counts.OrdersFrom != "" {
+	if knowsOrders := j.counts.OrdersFrom != ""; knowsOrders {
 		out.Orders = &j.orders
 		out.OrdersWithoutEvent = provenCount(j.withoutEvent, j.counts.NotAudited+j.counts.Undecided == 0)
 	}
+	// Only the database can show that an order is missing; the responses cannot.
 	if j.counts.OrdersFrom == result.OrdersFromQuery || j.counts.OrdersFrom == result.OrdersFromCommits {
 		j.counts.AcceptedWithoutOrder = provenCount(j.acceptedWithoutOrder, j.doubts[doubtResponse] == 0)
-		out.EventsWithoutOrder = provenCount(j.withoutOrder, j.auditComplete && j.doubts[doubtOrder]+j.doubts[doubtPhantom]+j.doubts[doubtEventAhead] == 0)
+		possiblePhantoms := j.doubts[doubtOrder] + j.doubts[doubtPhantom] + j.doubts[doubtEventAhead]
+		out.EventsWithoutOrder = provenCount(j.withoutOrder, j.auditComplete && possiblePhantoms == 0)
 	}
 	j.counts.ChangedEventIDs = provenCount(j.changedIDs, !j.idsUnknown)
-	if j.Profile.Request.Idempotent && j.HasCommits && len(j.order) > 0 {
+	seesOrderCommits := j.HasCommits && len(j.order) > 0
+	if j.Profile.Request.Idempotent && seesOrderCommits {
 		j.counts.SecondOrders = &j.secondOrders
 	}
 	j.reportViolations(f)
+	j.reportNotAudited(f)
 	j.reportPending(res, f)
 	j.reportDoubts(f)
 	j.reportDiagnoses(f)
@@ -62,29 +66,35 @@ func (j *Judgement) reportViolations(f *validate.Findings) {
 	}
 }
 
-// reportPending judges the events that may yet be published. Those of a service that is merely behind are a
-// backlog, like queued messages. Otherwise the run cannot tell late from lost.
-func (j *Judgement) reportPending(res *result.Result, f *validate.Findings) {
-	p := j.Profile
+// reportNotAudited invalidates the run if requests were not audited, unless the account of the messages already has.
+func (j *Judgement) reportNotAudited(f *validate.Findings) {
 	reported := slices.ContainsFunc(f.All(), func(x result.Finding) bool { return x.Code == result.CodeAccount })
 	if j.counts.NotAudited > 0 && !reported {
 		f.Invalid(result.CodeAccount, "%s could not be audited, since a queue or some of the service's traffic was not read",
 			countText(j.counts.NotAudited, "request"))
 	}
+}
+
+// reportPending judges the events that may yet be published. Those of a service that is merely behind are a
+// backlog, like queued messages. Otherwise the run cannot tell late from lost.
+func (j *Judgement) reportPending(res *result.Result, f *validate.Findings) {
+	p := j.Profile
 	if j.counts.Pending == 0 {
 		return
 	}
 	isAllowed := p.Expect.Queued == nil || j.counts.Pending <= *p.Expect.Queued
+	hadDrain := res.Drain != nil
+	isMerelyBehind := j.Cut && len(p.Faults) == 0
 	record := f.Invalid
-	switch behind := j.Cut && len(p.Faults) == 0; {
-	case res.Drain == nil, behind && isAllowed:
+	switch {
+	case !hadDrain, isMerelyBehind && isAllowed:
 		record = f.Warn
-	case behind:
+	case isMerelyBehind:
 		record = f.Missed
 	}
 	pending := record(result.CodeEventPending, "%s still lacked an event when the drain ended", countText(j.counts.Pending, "order"))
 	pending.WithFix("raise drain.timeout (%v), or find out why the relay is late", p.Drain.Timeout)
-	if causes := byFrequency(j.stuck); len(causes) > 0 && res.Drain != nil {
+	if causes := byFrequency(j.stuck); len(causes) > 0 && hadDrain {
 		pending.WithWhy("%s", causes[0].why).WithFix("%s; %s", j.fixFor(causes[0].fix), j.decidingWait())
 	}
 }

@@ -28,7 +28,8 @@ const (
 	extraEvent      // one of its events may be that of a failed attempt; see mayHavePhantom
 )
 
-// finalState is stateOf for the audit. It adds the doubts that must not end a drain.
+// finalState returns the state of a request in the audit. It adds two doubts to stateOf. The drain must not see them,
+// or it would stop waiting for the request.
 func (m *Model) finalState(r *Request, summary commitSummary) state {
 	s := m.stateOf(r, summary, m.countEvents(r, (*Event).existsAtAudit))
 	looksLost := s == onlyAccepted || s == lacksEvent
@@ -42,13 +43,13 @@ func (m *Model) finalState(r *Request, summary commitSummary) state {
 	}
 }
 
-// stateOfKind is stateOf, by the kind of the request alone.
+// stateOfKind judges a request that has the given number of events, by comparing it with the others of its kind.
 func (m *Model) stateOfKind(r *Request, summary commitSummary, events int) state {
-	acceptedWithoutEvent := r.Class == Accepted && events == 0
+	acceptedWithoutEvent := r.Class == Accepted && events == 0 // a defect, whichever table is the order
 	switch some, all := m.orderCommitted(r, summary.form, events); {
 	case all:
 		return m.stateOfOrder(r, summary.form, events)
-	case some && !m.orderIsCertain && !acceptedWithoutEvent:
+	case some && !m.orderIsCertain && !acceptedWithoutEvent: // the order's tables are only a guess
 		return partOfOrder
 	case events > 0:
 		return lacksOrder
@@ -75,15 +76,20 @@ func (m *Model) orderCommitted(r *Request, f form, events int) (some, all bool) 
 		some = r.Class == Accepted || events > 0
 		return some, some
 	}
-	own := f.transactions & m.orderBits
+	orderCommits := f.transactions & m.orderBits
+	if orderCommits == 0 {
+		return false, false
+	}
+	// The order is whole if some kind has exactly these commits, or if no kind has these and more.
 	isPart := false
 	for other := range m.kinds {
-		if own != 0 && own == other.transactions&m.orderBits {
+		usual := other.transactions & m.orderBits
+		if orderCommits == usual {
 			return true, true
 		}
-		isPart = isPart || isProperSubset(own, other.transactions&m.orderBits)
+		isPart = isPart || isProperSubset(orderCommits, usual)
 	}
-	return own != 0, own != 0 && !isPart
+	return true, !isPart
 }
 
 // hasEventInsteadOfOrder reports whether requests of a form always have an event without faults,
@@ -96,9 +102,12 @@ func (m *Model) hasEventInsteadOfOrder(f form) bool {
 	return f.refused || outboxDecides
 }
 
-// isLeftOut reports whether service.committed leaves out the orders of a kind, which has no event.
+// isLeftOut reports whether service.committed may omit an order on purpose: it was written, but its kind has no event,
+// while other kinds do.
 func (m *Model) isLeftOut(f form) bool {
-	return f.transactions&m.orderBits != 0 && m.kinds[f] != nil && m.kinds[f].mostEvents == 0 && m.publishesAny()
+	kind := m.kinds[f]
+	needsNoEvent := kind != nil && kind.mostEvents == 0
+	return m.writesOrder(f) && needsNoEvent && m.publishesAny()
 }
 
 // stateOfOrder is stateOfKind for a request whose order is committed.
@@ -106,10 +115,11 @@ func (m *Model) stateOfOrder(r *Request, f form, events int) state {
 	fewest, most := m.owedEvents(f, r.Class)
 	hasClearResponse := r.Class == Accepted || r.Class == Refused
 	isReference := len(m.Profile.Faults) == 0 && hasClearResponse
+	isStillInOutbox := r.Pending && m.PendingClears // service.pending is known to drop a published event
 	switch {
-	case isReference && r.Pending && m.PendingClears: // as its own reference, it would otherwise look complete
+	case isReference && isStillInOutbox: // as its own reference, it would otherwise look complete
 		return lacksEvent
-	case len(r.Events) == MaxEvents:
+	case len(r.Events) == MaxEvents: // further events were not recorded
 		return mayLackEvent
 	case events == 0 && most == 0:
 		return withoutEvent
@@ -117,7 +127,7 @@ func (m *Model) stateOfOrder(r *Request, f form, events int) state {
 		return published
 	case events < fewest, m.isPromised(r, f, events, most):
 		return lacksEvent
-	case isReference && events > 0:
+	case isReference && events > 0: // no fault can have cost it an event
 		return published
 	default:
 		return mayLackEvent
@@ -134,10 +144,15 @@ func (m *Model) isPromised(r *Request, f form, events, most int) bool {
 // mayHavePhantom reports whether the service has repeated a commit to the outbox that is separate
 // from the order. The event of a failed attempt then hides behind the order of a later one.
 func (m *Model) mayHavePhantom(r *Request, summary commitSummary) bool {
-	if r.Resent || summary.isAtomic || summary.separate < 2 || summary.transactions&m.orderBits == 0 {
+	if r.Resent { // the client has repeated it, not the service
 		return false
 	}
-	return summary.separate > m.referenceMaxima().separate && len(m.kinds) > 0
+	commitsOrderApart := m.writesOrder(summary.form) && !summary.isAtomic
+	if !commitsOrderApart || summary.separate < 2 {
+		return false
+	}
+	hasReference := len(m.kinds) > 0
+	return hasReference && summary.separate > m.referenceMaxima().separate
 }
 
 // Wait says how long a drain must wait for a request.
@@ -150,21 +165,25 @@ const (
 	UntilDeadline      // until the drain's time is up
 )
 
-// WaitFor returns how long a drain must wait for a request. With service.pending, an event that is not in the
-// outbox can only be on its way.
+// WaitFor returns how long a drain must wait for a request.
 func (m *Model) WaitFor(r *Request) Wait {
 	summary := m.summarizeCommits(r)
 	events := m.countEvents(r, (*Event).NeedsNoRetry)
 	s := m.stateOf(r, summary, events)
 	_, most := m.owedEvents(summary.form, r.Class)
 	awaitsCommit := slices.Contains([]state{partOfOrder, draft, unfinished, eventAhead}, s)
-	mayBeInOutbox := r.Pending || m.Profile.Service.Pending == ""
-	switch lacks := s == lacksEvent || s == mayLackEvent; {
-	case lacks && !r.Keyless && mayBeInOutbox, s == onlyAccepted && m.isAsynchronous():
+	mayBeInOutbox := r.Pending || m.Profile.Service.Pending == "" // without that query, any event may be
+	lacks := s == lacksEvent || s == mayLackEvent
+	switch {
+	case lacks && mayBeInOutbox && !r.Keyless: // the event of a keyless request would never be recognised
 		return UntilDeadline
-	case lacks, r.Pending: // its relay may have missed the confirm, and publish again
+	case s == onlyAccepted && m.isAsynchronous(): // its order may yet be committed
+		return UntilDeadline
+	case lacks, s == published && events < most: // an event may be on its way
 		return WhileBusy
-	case s == published && events < most, awaitsCommit, s == lacksOrder && m.isAsynchronous():
+	case r.Pending: // its relay may have missed the confirm, and publish again
+		return WhileBusy
+	case awaitsCommit, s == lacksOrder && m.isAsynchronous(): // a commit may be on its way
 		return WhileBusy
 	default:
 		return Done

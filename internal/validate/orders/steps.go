@@ -7,13 +7,17 @@ import (
 
 // step is one of the producer's commits for a request.
 type step struct {
-	writes           string // what it does besides the outbox; "" if it only adds the event of the step before
-	outboxRows       int    // the rows that each such commit inserts into an outbox table
-	times            int    // how often the request has made this commit
-	isBookkeeping    bool   // it writes only outbox and bookkeeping tables
-	mayFinaliseDraft bool   // it precedes an event in the reference, and may be what turns a draft into an order
+	// writes identifies the step by what it does besides the outbox, such as "insert orders, change stock".
+	writes string
+
+	outboxRows       int  // the rows that each such commit inserts into an outbox table
+	times            int  // how often the request has made this commit
+	isBookkeeping    bool // it writes only outbox and bookkeeping tables
+	mayFinaliseDraft bool // it precedes an event in the reference, and may be what turns a draft into an order
 }
 
+// onlyAddsEvent reports whether a step does nothing but put an event into the outbox. Such a step has no writes by
+// which to identify it, so it is taken to belong to the step before.
 func (s step) onlyAddsEvent() bool { return s.writes == "" }
 
 // sequence is the steps of some reference requests, in the order of their first commits.
@@ -29,22 +33,32 @@ const maxSequences = 256
 
 // stepOf returns the step that a transaction is, or the zero value for that of a relay, a consumer or a log.
 func (l *Layout) stepOf(t *Transaction) step {
-	known := l.reference[t.Shape] // nil if a fault has given it a new shape
-	followsResponse := known != nil && !known.precedesResponse()
-	isOfRelay := slices.ContainsFunc(t.Tables, l.isOnlyOutbox) || followsResponse
-	mayBeProducersUpdate := len(t.Inserts) == 0 && !isOfRelay
-	if !l.isProducerTransaction(t) && !mayBeProducersUpdate {
+	isByProducer := l.isProducerTransaction(t) || l.mayBeProducerUpdate(t)
+	if !isByProducer {
 		return step{}
 	}
 	s := l.describeWrites(t)
 	if s.isBookkeeping && s.outboxRows == 0 {
 		return step{}
 	}
+	known := l.reference[t.Shape] // nil if a fault has given it a new shape
 	precedesPublish := known != nil && known.precedesPublish()
 	precedesEvent := s.outboxRows > 0 || precedesPublish
-	mayWriteOrder := !l.hasEffects || hasAny(t.Tables, l.order)
+	mayWriteOrder := !l.hasEffects || hasAny(t.Tables, l.order) // without service.writes.effects, any table counts
 	s.mayFinaliseDraft = precedesEvent && !s.isBookkeeping && mayWriteOrder
 	return s
+}
+
+// mayBeProducerUpdate reports whether a transaction only changes existing rows, and may still be the producer's, as
+// when it finalises a draft. A relay changes rows too, but it does so in the outbox, or the response does not wait for
+// it.
+func (l *Layout) mayBeProducerUpdate(t *Transaction) bool {
+	if len(t.Inserts) > 0 || slices.ContainsFunc(t.Tables, l.isOnlyOutbox) {
+		return false
+	}
+	known := l.reference[t.Shape]
+	isNewShape := known == nil
+	return isNewShape || known.precedesResponse()
 }
 
 // isOnlyOutbox reports whether a table is the outbox, and not that of orders which a relay marks as published.
@@ -76,7 +90,10 @@ func (l *Layout) describeWrites(t *Transaction) (s step) {
 // stepsOf returns the steps of a request. They are valid until the next call.
 func (m *Model) stepsOf(r *Request) []step {
 	m.steps = m.steps[:0]
-	for i := 0; i < len(r.Commits) && m.HasCommits; i++ {
+	if !m.HasCommits {
+		return m.steps
+	}
+	for i := range r.Commits {
 		s := m.roleOf(r.Commits[i].Transaction).step
 		if s == (step{}) {
 			continue
@@ -85,8 +102,9 @@ func (m *Model) stepsOf(r *Request) []step {
 		// A bookkeeping step usually only adds the event of the step before. If that step has its
 		// own event, the bookkeeping row, such as one in a history table, may itself be the order's
 		// next state.
-		if s.isBookkeeping && len(m.steps) > 0 && m.steps[len(m.steps)-1].outboxRows == 0 {
-			s.writes = ""
+		previousLacksEvent := len(m.steps) > 0 && m.steps[len(m.steps)-1].outboxRows == 0
+		if s.isBookkeeping && previousLacksEvent {
+			s.writes = "" // see onlyAddsEvent
 		}
 		m.steps = append(m.steps, s)
 	}
@@ -132,37 +150,49 @@ type position struct {
 	reached int         // steps, without those that only add an event
 	owed    outboxCount // what the sequence inserts with the reached steps, or just after them
 
-	awaitsStep     bool // it lacks a step that may confirm a draft
+	awaitsStep     bool // it lacks a step that may finalise a draft
 	endsWithoutRow bool // the last step that it has reached has no outbox row
-	rowIsAhead     bool // it has committed an outbox row on its own, but not the next step, which has no such row
+	rowIsAhead     bool // it lacks a step whose event may be the outbox row that was committed just before
 }
 
 // positionOf matches the steps of a request with the sequence, by what they write. A step that
 // only adds an event counts as reached if the one before it is.
+//
+// Take the sequence "insert orders", an outbox row on its own, "change orders". A request with only the first commit
+// has reached 1 step, and owes the row. If it has the row too, that row is ahead: it may announce the missing change.
 func (usual *sequence) positionOf(own []step) (pos position) {
 	unmatched := map[string]int{}
 	for _, s := range own {
 		unmatched[s.writes] += s.times
 	}
-	isReached := true
-	afterOutboxOnlyStep := false
-	for _, s := range usual.steps {
-		times := s.times
-		if !s.onlyAddsEvent() {
-			times = min(times, unmatched[s.writes])
-			unmatched[s.writes] -= times
-			isReached = times > 0
+	previousIsReached := true
+	for i, s := range usual.steps {
+		if s.onlyAddsEvent() {
+			if previousIsReached {
+				pos.reachStep(s, s.times)
+			}
+			continue
 		}
-		if isReached {
+		times := min(s.times, unmatched[s.writes])
+		unmatched[s.writes] -= times
+		if times > 0 {
 			pos.reachStep(s, times)
-		} else if !s.onlyAddsEvent() {
-			pos.awaitsStep = pos.awaitsStep || s.mayFinaliseDraft
-			followsItsRow := afterOutboxOnlyStep && s.outboxRows == 0
-			pos.rowIsAhead = pos.rowIsAhead || followsItsRow
+		} else {
+			followsOwedRow := previousIsReached && i > 0 && usual.steps[i-1].onlyAddsEvent()
+			pos.missStep(s, followsOwedRow)
 		}
-		afterOutboxOnlyStep = isReached && s.onlyAddsEvent()
+		previousIsReached = times > 0
 	}
 	return pos
+}
+
+func (p *position) missStep(s step, followsOwedRow bool) {
+	if s.mayFinaliseDraft {
+		p.awaitsStep = true
+	}
+	if followsOwedRow && s.outboxRows == 0 {
+		p.rowIsAhead = true
+	}
 }
 
 func (p *position) reachStep(s step, times int) {

@@ -6,6 +6,16 @@
 // with the innermost resource first, because saturation propagates outwards: a row lock fills the
 // pool, the pool the handlers, and the handlers the prefetch.
 //
+// Rules compare shares with three thresholds: significant (20 %), dominant (50 %) and saturated (80 %). Times are in
+// seconds. An unknown value is NaN, for which every comparison is false. Terms:
+//   - The stages divide a message's mean time. Admission is the wait for the rate limit, adaptive limit or breaker.
+//   - r.sessions has mean numbers of database sessions. A busy one is in a statement or a transaction.
+//   - r.split divides a service's time per attempt into locks, statements, an idle transaction, and work outside the
+//     database. It also has the time of the fastest message, and the mean numbers of messages that the service holds
+//     (unacked) and that are in its handlers (working is an estimate, and provenWorking a lower bound).
+//   - A finding with several names lists candidates. To suspect a resource is to add it to them.
+//   - Advice is sized for the target rate, which is the offered rate with headroom.
+//
 // Invariants: a bottleneck is named only if exactly one resource fits and nothing casts doubt on
 // it, otherwise the result is "unclear" with a reason; the advice in Set is valid for the profile;
 // advice for a user's service never names a key of the built-in workers, and never adds prefetch or
@@ -83,8 +93,8 @@ func unclearBottleneck(evidence, advice string) *result.Bottleneck {
 	return &result.Bottleneck{Name: result.BottleneckUnclear, Evidence: evidence, Advice: advice, Set: []string{}, Candidates: []string{}, Faults: []string{}}
 }
 
-// applyRules applies the rules of each path on which messages waited. unexplained names the path with
-// the longest wait, if no rule fits it.
+// applyRules applies the rules of each path on which messages waited. unexplained names a path that no rule fits
+// although it must have a limit: it has the main wait, or the load is a closed loop, which always saturates something.
 func (r *run) applyRules() (found []*finding, unexplained string) {
 	if f := cmp.Or(metastableRetries(r), brokerTimer(r)); f != nil { // work is repeated, so the stages are unreliable
 		return []*finding{f}, ""
@@ -94,11 +104,12 @@ func (r *run) applyRules() (found []*finding, unexplained string) {
 		retryDelay = 0
 	}
 	longest := max(r.wait.publish, r.wait.consume, retryDelay)
+	// A wait matters if no other dwarfs it, and the run fell behind or the wait adds much to the processing time.
 	waitMatters := func(wait float64, behind bool) bool {
 		slowsRun := behind || wait >= significant*r.work
 		return wait >= max(minWait, significant*longest) && slowsRun
 	}
-	consumersMatter := waitMatters(r.wait.consume, r.backlogged)
+	consumersMatter := waitMatters(r.wait.consume, r.backlogged) // unlike behind, backlogged excludes a late producer
 	// A closed-loop load publishes as fast as it can, so if the consumers keep up, its limit is
 	// before the queue.
 	publisherSetsPace := r.profile.Load.Closed() && !consumersMatter
@@ -152,18 +163,18 @@ func firstFinding[R any](r R, rules []rule[R]) *finding {
 	return nil
 }
 
-// mergeFindings combines the findings of several paths, dropping those that add no name.
+// mergeFindings combines the findings of several paths, dropping those that only repeat earlier names.
 func mergeFindings(found []*finding) *finding {
 	merged := *found[0]
 	for _, f := range found[1:] {
 		added := slices.DeleteFunc(slices.Clone(f.names), func(name string) bool { return slices.Contains(merged.names, name) })
-		if len(added) == 0 && len(f.names) > 0 {
+		if onlyRepeatsNames := len(f.names) > 0 && len(added) == 0; onlyRepeatsNames {
 			continue
 		}
 		merged.names = slices.Concat(merged.names, added)
 		merged.unsure = true
 		merged.causedByProfile = merged.causedByProfile && f.causedByProfile
-		merged.fastestWasSlow = false
+		merged.fastestWasSlow = false // it rules out a CPU shortage only for the consumers' path
 		merged.evidence = joinSentences(merged.evidence, f.evidence)
 		merged.advice = advice{joinSentences(merged.advice.text, f.advice.text), slices.Concat(merged.advice.set, f.advice.set)}
 	}

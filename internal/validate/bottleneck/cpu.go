@@ -14,9 +14,13 @@ import (
 //     may only be waiting for a CPU.
 func serviceCPU(r *serviceRun) *finding {
 	cores := r.serviceCores()
-	cpuDominatesFastest := r.split.fastest > 0 && cores/r.attemptRate >= dominant*r.split.fastest
-	computes := r.mayFillCPU() && cpuDominatesFastest && cores*r.cpuStretch() >= dominant*min(r.split.working, r.hostCPUs())
-	fillsMainThread := r.mainThreadFull() && cores >= significant
+	cpuPerAttempt := cores / r.attemptRate
+	cpuDominatesFastest := r.split.fastest > 0 && cpuPerAttempt >= dominant*r.split.fastest
+	usableCores := min(r.split.working, r.hostCPUs()) // one for each message in progress
+	handlersMostlyCompute := cores*r.cpuStretch() >= dominant*usableCores
+	computes := r.mayFillCPU() && cpuDominatesFastest && handlersMostlyCompute
+	const minCores = significant // of one CPU
+	fillsMainThread := r.mainThreadFull() && cores >= minCores
 	if !computes && !fillsMainThread {
 		return nil
 	}
@@ -24,10 +28,10 @@ func serviceCPU(r *serviceRun) *finding {
 		names: []string{result.BottleneckCPU}, evidence: r.cpuEvidence(), coversCPU: true,
 		advice: advice{text: "Profile the service. More prefetch does not help, and more handlers or instances only if each gets a CPU of its own."},
 	}
-	if s := r.costliestStatement(); s.calls >= loopCalls {
+	if s := r.costliestStatement(); s.calls >= loopCalls { // a statement in a loop costs CPU time too
 		f.evidence = joinSentences(f.evidence, s.String())
 	}
-	if cores*r.targetRate()/r.finishedRate <= saturated*r.freeCPUs() { // the machine has the CPUs for the target rate
+	if neededCores := cores * r.targetRate() / r.finishedRate; neededCores <= saturated*r.freeCPUs() {
 		r.adviseInstances(f)
 	}
 	return f
@@ -40,14 +44,16 @@ func (r *serviceRun) suspectCPU(f *finding) {
 	const aboutOne = 1.5
 	cores := r.serviceCores()
 	fillsMainThread := r.mainThreadFull() && cores > 0
-	isNearCap := cores <= aboutOne*r.activeInstances() || cores >= dominant*r.freeCPUs()
+	atMostOneEach := cores <= aboutOne*r.activeInstances() // mayFillCPU sets the lower bound
+	usesHalfOfMachine := cores >= dominant*r.freeCPUs()
+	isNearCap := atMostOneEach || usesHalfOfMachine
 	fillsCores := r.mayFillCPU() && isNearCap
 	mayLimit := fillsMainThread || fillsCores
 	if f.coversCPU || !mayLimit {
 		return
 	}
 	advisesMoreAtOnce := slices.Contains(f.names, result.BottleneckPrefetch) || slices.Contains(f.names, result.BottleneckConcurrency)
-	if !f.shared && advisesMoreAtOnce {
+	if !f.shared && advisesMoreAtOnce { // the advice for a limit that all instances share adds no capacity anyway
 		f.advice = advice{text: "More handlers or prefetch help only if it has CPU to spare."}
 	}
 	f.names = append(f.names, result.BottleneckCPU)
@@ -71,6 +77,7 @@ func (r *serviceRun) cpuStretch() float64 {
 
 func (r *serviceRun) hostCPUs() float64 { return float64(max(1, r.result.Environment.Host.CPUs)) }
 
+// freeCPUs returns the number of CPUs that other programs leave to the run.
 func (r *serviceRun) freeCPUs() float64 {
 	return r.hostCPUs() * max(0, 1-orZero(r.result.Process.OthersShareOfMachine))
 }

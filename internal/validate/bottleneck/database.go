@@ -14,9 +14,8 @@ func rowLock(r *workerRun) *finding {
 	if !r.rowsContended() {
 		return nil
 	}
-	// With inbox.strategy "transaction", the row lock is held across one round trip to the
-	// database. That alone keeps a row locked for a share of the time equal to demand x round trip
-	// (the utilization law).
+	// With inbox.strategy "transaction", the row lock is held across one round trip to the database. At 100 attempts/s
+	// and 6 ms per trip, that alone keeps a row locked 60 % of the time.
 	demand := max(r.offeredRate, r.attemptRate)
 	lockSpansTrip := r.profile.Inbox.Strategy == strategyTransaction
 	f := &finding{
@@ -36,7 +35,8 @@ func rowLock(r *workerRun) *finding {
 		f.advice.text = "More handlers or connections do not help. Batch the updates of the row, or spread the writes over more rows."
 		f.advice.addSetting("inbox.strategy", strategyBatch)
 	}
-	if orZero(r.util.Database)+orZero(r.util.PoolWait) < dominant && r.handlersFull() { // the handlers' own work fills them as well
+	databaseShare := orZero(r.util.Database) + orZero(r.util.PoolWait) // of the handlers' time
+	if databaseShare < dominant && r.handlersFull() {                  // the handlers' own work fills them as well
 		f.names = append(f.names, result.BottleneckConcurrency)
 	}
 	return f
@@ -56,6 +56,7 @@ func (r *workerRun) lockEvidence() string {
 // it at 75 % utilization (M/M/1: 1/(1-ρ)).
 const queueingRatio = 4
 
+// queuesInDatabase reports whether the mean time in the database alone far exceeds the whole of the fastest attempt.
 func (r *workerRun) queuesInDatabase() bool {
 	return r.databaseTime() >= queueingRatio*latencyOrNaN(r.result.Latency.Service).Min
 }
@@ -87,7 +88,9 @@ func (r *run) topWait() string {
 
 // connectionPool applies if all connections are in use, and handlers wait for one.
 func connectionPool(r *workerRun) *finding {
-	if orNaN(r.util.Pool) >= saturated && orNaN(r.util.PoolWait) >= significant && r.serviceTime > 0 && r.poolIsLimit() {
+	handlersWaitForPool := orNaN(r.util.Pool) >= saturated && orNaN(r.util.PoolWait) >= significant
+	attemptsWereTimed := r.serviceTime > 0
+	if handlersWaitForPool && attemptsWereTimed && r.poolIsLimit() {
 		f := &finding{
 			names: []string{result.BottleneckPool}, advice: r.sizeWorkers(r.serviceTime - r.poolTime()),
 			causedByProfile: r.databaseTrips()*r.injectedDelay(profile.TargetDatabase) >= dominant*r.databaseTime(),
@@ -133,7 +136,7 @@ func distantDatabase(r *workerRun) *finding {
 	trip := r.databaseDistance()
 	trips := r.databaseTrips()
 	if trip > 0 && r.handlersFull() && trips*trip >= dominant*(r.serviceTime-r.poolTime()) {
-		a := r.sizeWorkers(r.serviceTime - (trips-1)*trip)
+		a := r.sizeWorkers(r.serviceTime - (trips-1)*trip) // the advised strategy makes a single round trip
 		a.text = "Move the workers closer to the database, or overlap more round trips."
 		if trips > 1 {
 			a.text = "Move the workers closer to the database, or make fewer round trips."
@@ -154,11 +157,11 @@ func (r *workerRun) suspectDatabase(f *finding) {
 	const caveat = "More concurrency helps only if the database has spare capacity."
 	switch {
 	case r.databaseTrips()*r.databaseDistance() > dominant*r.databaseTime(): // the time is network latency
-	case r.util.DatabaseWaits == nil:
+	case r.util.DatabaseWaits == nil: // without PostgreSQL's wait events, neither can be ruled out
 		f.names = append(f.names, result.BottleneckRowLock, result.BottleneckDatabase)
 		f.evidence = joinSentences(f.evidence, r.waitsUnknownText())
 		f.advice.text = caveat
-	case r.sessions.Busy > 1 && r.queuesInDatabase():
+	case r.sessions.Busy > 1 && r.queuesInDatabase(): // a single session has no other to queue behind
 		f.names = append(f.names, result.BottleneckDatabase)
 		f.advice.text = caveat
 		f.evidence += fmt.Sprintf(" An attempt takes %s in the database (%s), and the fastest took %s.",

@@ -10,23 +10,27 @@ import (
 
 // doubtsAbout returns the reasons why a finding may be wrong, as sentences.
 func (r *run) doubtsAbout(f *finding) (doubts []string) {
-	if shortage := r.cpuShortage(); shortage != "" && !f.causedByProfile && !f.fastestWasSlow {
+	holdsDespiteShortage := f.causedByProfile || f.fastestWasSlow // a lack of CPU explains neither
+	if shortage := r.cpuShortage(); shortage != "" && !holdsDespiteShortage {
 		doubts = append(doubts, shortage+", which may be the real cause.")
 	}
-	explained := slices.Contains(f.names, result.BottleneckBrokerAlarm) || r.timedOut() // both close connections
+	// A broker alarm and a consumer timeout both close connections, so these warnings are then only their symptoms.
+	explained := slices.Contains(f.names, result.BottleneckBrokerAlarm) || r.timedOut()
 	for _, code := range []string{result.CodeDisconnected, result.CodeBrokerThrottled} {
 		if _, found := r.result.FindingMessage(code); found && !explained {
 			doubts = append(doubts, "The warning "+code+" may explain the waits.")
 		}
 	}
-	mayBeDeliveryLimit := len(f.names) == 0 || slices.Contains(f.names, result.BottleneckPrefetch) || slices.Contains(f.names, result.BottleneckBroker)
-	if n := r.profile.JetStream.MaxAckPending; n > 0 && mayBeDeliveryLimit {
+	// A cap on unacked messages starves the handlers, just as a low prefetch or a slow broker does.
+	foundNoLimit := len(f.names) == 0
+	mayBeUnackedCap := foundNoLimit || slices.Contains(f.names, result.BottleneckPrefetch) || slices.Contains(f.names, result.BottleneckBroker)
+	if n := r.profile.JetStream.MaxAckPending; n > 0 && mayBeUnackedCap {
 		doubts = append(doubts, fmt.Sprintf("JetStream stops delivering while %d messages are unacked (jetstream.max_ack_pending), which is not measured.", n))
 	}
-	if len(f.names) > 0 {
+	if len(f.names) > 0 { // the remaining doubts say why no limit was found
 		return doubts
 	}
-	if len(r.profile.Load.Shape) > 0 {
+	if loadVaries := len(r.profile.Load.Shape) > 0; loadVaries {
 		doubts = append(doubts, "Utilizations are averaged over a varying load; run a constant load at the peak rate to find the limit.")
 	}
 	if r.profile.Load.Backlog > 0 {
@@ -36,7 +40,7 @@ func (r *run) doubtsAbout(f *finding) (doubts []string) {
 }
 
 // distortingFaults returns the kinds of the faults that may have distorted the measurements. It omits a
-// fault that the finding names as the bottleneck, or that lasts for nearly the whole load.
+// fault that the finding names as the bottleneck, or that lasts for nearly the whole load and so acts like a setting.
 func (r *run) distortingFaults(f *finding) (kinds []string) {
 	// A metastable storm is observed after the fault has ended.
 	if r.result.RetryStorm.Outcome == result.StormMetastable && slices.Equal(f.names, []string{result.BottleneckRetries}) {
@@ -45,7 +49,10 @@ func (r *run) distortingFaults(f *finding) (kinds []string) {
 	for _, fault := range r.profile.Faults {
 		alarm := fault.Kind == profile.FaultMemoryAlarm || fault.Kind == profile.FaultDiskAlarm
 		named := alarm && slices.Contains(f.names, result.BottleneckBrokerAlarm)
-		if !named && !r.spansLoad(fault) && !slices.Contains(kinds, fault.Kind) {
+		if named || r.spansLoad(fault) {
+			continue
+		}
+		if !slices.Contains(kinds, fault.Kind) {
 			kinds = append(kinds, fault.Kind)
 		}
 	}

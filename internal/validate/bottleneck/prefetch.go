@@ -14,14 +14,14 @@ import (
 // serviceTimeout applies if the broker took deliveries back. The other rules would count the repeated
 // work as a lack of capacity, and advise more prefetch, which makes it worse.
 func serviceTimeout(r *serviceRun) *finding {
-	if !r.timedOut() || r.profile.Hosted() { // see brokerTimer
+	if !r.timedOut() || r.profile.Hosted() { // brokerTimer covers a service on a broker other than RabbitMQ
 		return nil
 	}
 	f := &finding{
 		unsure: true, evidence: "The broker's consumer timeout made the service repeat work, so its capacity is unknown.",
 		advice: advice{text: "Lower its prefetch or raise the timeout, and run it again."},
 	}
-	if r.split.working <= dominant*r.split.unacked {
+	if mostWaitInBuffer := r.split.working <= dominant*r.split.unacked; mostWaitInBuffer {
 		f.names = []string{result.BottleneckPrefetch}
 		f.unsure = false
 		f.fastestWasSlow = r.fastestWasSlow()
@@ -51,10 +51,12 @@ func serviceHoarding(r *serviceRun) *finding {
 // is an upper bound of the busy instances.
 func (r *serviceRun) hoardedWait() float64 {
 	s := &r.split
-	load := &r.profile.Load
-	even := len(load.Shape) == 0 && !r.saturatesService() // with a backlog, idle instances are not allowed to consume
-	if even && r.activeInstances() > 1 && s.working <= dominant*min(r.activeInstances(), s.unacked) {
-		return finiteOrZero((s.unacked - s.working) / r.attemptRate)
+	// An instance that is idle despite a backlog is not allowed to consume, which is no fault of the prefetch.
+	loadIsEven := len(r.profile.Load.Shape) == 0 && !r.saturatesService()
+	mostInstancesIdle := r.activeInstances() > 1 && s.working <= dominant*r.activeInstances()
+	mostWaitInBuffer := s.working <= dominant*s.unacked
+	if loadIsEven && mostInstancesIdle && mostWaitInBuffer {
+		return finiteOrZero((s.unacked - s.working) / r.attemptRate) // Little's law
 	}
 	return 0
 }
@@ -62,6 +64,7 @@ func (r *serviceRun) hoardedWait() float64 {
 // servicePrefetchTrip applies if a prefetch slot spends more time on the round trip to the broker than
 // in the service.
 func servicePrefetchTrip(r *serviceRun) *finding {
+	// The stage Unseen is a message's time inside the service, over all its attempts.
 	attemptSeconds := orNaN(r.result.Stages.Unseen) * (1 - r.retriedShare)
 	if r.prefetchMayLimit() && r.roundTrip >= attemptSeconds {
 		return r.windowOrBroker(r.attemptRate*r.roundTrip, &finding{
@@ -77,9 +80,12 @@ func servicePrefetchTrip(r *serviceRun) *finding {
 // prefetchMayLimit reports whether a prefetch limit keeps messages in the queue, while the database
 // could take more.
 func (r *serviceRun) prefetchMayLimit() bool {
-	return r.servicePrefetch() > 0 && r.finishedRate > 0 && r.meanReady >= 1 && !r.result.DatabaseContended()
+	hasLimit := r.servicePrefetch() > 0
+	worksOffQueue := r.finishedRate > 0 && r.meanReady >= 1
+	return hasLimit && worksOffQueue && !r.result.DatabaseContended()
 }
 
+// neededPrefetch scales the prefetch by the factor by which the rate should rise, and at least by the usual headroom.
 func (r *serviceRun) neededPrefetch() float64 {
 	return math.Ceil(float64(r.servicePrefetch()) * max(r.reachableRate()/r.finishedRate, 1/targetUtilization))
 }
@@ -112,9 +118,11 @@ func (r *serviceRun) acksItsWindow() bool {
 func serviceBatch(r *serviceRun) *finding {
 	batch := orNaN(r.util.AckBatchMean)
 	work := r.result.Work
-	commitsBatches := work != nil && orNaN(work.CommitsPerMessage) <= dominant
-	databaseIsIdle := r.sessions.Busy < dominant*r.activeInstances()
-	if !r.prefetchMayLimit() || !r.acksItsWindow() || !commitsBatches || !databaseIsIdle {
+	commitsBatches := work != nil && orNaN(work.CommitsPerMessage) <= dominant // two or more messages per commit
+	batchesWholePrefetch := commitsBatches && r.acksItsWindow()
+	databaseIsIdle := r.sessions.Busy < dominant*r.activeInstances() // less than half a session per instance
+	applies := r.prefetchMayLimit() && batchesWholePrefetch && databaseIsIdle
+	if !applies {
 		return nil
 	}
 	return &finding{
@@ -138,7 +146,7 @@ func servicePrefetchFull(r *serviceRun) *finding {
 		names: []string{result.BottleneckPrefetch}, evidence: joinSentences("The service works on all that its prefetch allows.", s.String()),
 		advice: advice{text: r.prefetchAdvice()},
 	}
-	if r.sessionsCapped() && r.sessions.Busy < saturated*s.working {
+	if r.sessionsCapped() && r.sessions.Busy < saturated*s.working { // the other handlers may wait for a session
 		r.suspectPool(f)
 	}
 	return f

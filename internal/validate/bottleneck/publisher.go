@@ -51,6 +51,7 @@ func confirmWindow(r *run) *finding {
 		key, connections := r.publisherConnections()
 		var a advice
 		need := r.targetRate() * r.roundTripMean // messages in flight (Little's law)
+		// raiseSetting stops at the key's maximum, and more connections make up the rest.
 		window := a.raiseSetting("load.confirm_window", l.ConfirmWindow, need/float64(connections))
 		a.raiseSetting(key, connections, need/float64(window))
 		return r.windowOrBroker(float64(l.ConfirmWindow*connections), &finding{
@@ -85,7 +86,8 @@ const (
 // queueing in the broker makes the median much longer than the fastest.
 func (r *run) windowOrBroker(inFlight float64, window *finding) *finding {
 	fastest := latencyOrNaN(r.result.Latency.Confirm).Min
-	if window.causedByProfile || inFlight <= smallWindow || fastest >= saturated*r.roundTrip {
+	tripIsDistance := window.causedByProfile || fastest >= saturated*r.roundTrip // injected or real
+	if tripIsDistance || inFlight <= smallWindow {
 		return window
 	}
 	queueing := fmt.Sprintf("With %s messages in flight a round trip to the broker takes %s, and the fastest took %s.",
@@ -109,12 +111,15 @@ func outboxRelay(r *run) *finding {
 	}
 	rows := float64(relay.Published) / float64(relay.Batches)
 	rate := *r.result.Rates.Confirmed
-	if orNaN(r.util.Relay) >= saturated && lag >= dominant*r.wait.publish && rows >= dominant*float64(o.Batch) && rate > 0 {
+	rowsWaitForRelay := orNaN(r.util.Relay) >= saturated && lag >= dominant*r.wait.publish
+	batchesAreFull := rows >= dominant*float64(o.Batch)
+	if rowsWaitForRelay && batchesAreFull && rate > 0 {
 		var a advice
 		need := float64(o.Batch) * r.targetRate() / rate // rows per batch, with the present relays
+		// A batch is in flight at once, so beyond largeWindow more relays make up the rest.
 		batch := a.raiseSetting("publish.outbox.batch", o.Batch, min(need, largeWindow))
 		a.raiseSetting("publish.outbox.relays", o.Relays, float64(o.Relays)*need/float64(batch))
-		batchTime := float64(o.Relays*o.Lanes) * rows / rate // Little's law
+		batchTime := float64(o.Relays*o.Lanes) * rows / rate // Little's law; a lane sends one batch at a time
 		return &finding{
 			names: []string{result.BottleneckOutboxRelay}, advice: a,
 			// A batch makes three round trips: claim the rows, publish, mark them sent.
@@ -130,7 +135,8 @@ func outboxRelay(r *run) *finding {
 // outbox. Why those transactions are slow is not measured, so the finding has two candidates.
 func outboxWriters(r *run) *finding {
 	wait := orZero(r.result.Stages.BeforePublish) - finiteOrZero(latencyOrNaN(r.result.Latency.RelayLag).Mean)
-	if r.result.Publish.Orders == nil || wait < dominant*r.wait.publish || !r.behind {
+	commitsOrders := r.result.Publish.Orders != nil
+	if !commitsOrders || wait < dominant*r.wait.publish || !r.behind {
 		return nil
 	}
 	var a advice
@@ -143,7 +149,7 @@ func outboxWriters(r *run) *finding {
 }
 
 // pausedGenerator applies if the generator itself was late by about as long as messages waited to
-// be sent. An outbox is then slow only because it catches up.
+// be sent. It precedes the rules for the outbox, which is then slow only because it catches up.
 func pausedGenerator(r *run) *finding {
 	if orNaN(r.result.Process.GeneratorLagP99Seconds) >= dominant*r.wait.publish {
 		return lateProducer(r)

@@ -23,8 +23,8 @@ func newServiceRun(r *run) *serviceRun {
 
 // serviceRules explain waits for a user's service. The first that applies wins.
 var serviceRules = []rule[*serviceRun]{
-	serviceLimit(serviceLock), serviceTimeout, serviceDependency, serviceSlowFailures,
-	serviceLimit(serviceHoarding), serviceLimit(servicePrefetchTrip), serviceLimit(serviceWork),
+	withOtherCauses(serviceLock), serviceTimeout, serviceDependency, serviceSlowFailures,
+	withOtherCauses(serviceHoarding), withOtherCauses(servicePrefetchTrip), withOtherCauses(serviceWork),
 }
 
 // workRules explain where a saturated service spends its time. The first that applies wins, so causes precede their
@@ -39,9 +39,9 @@ const (
 	loopCalls = 10
 )
 
-// serviceLimit completes the finding of a rule: it adds the causes that the rule cannot exclude, and
+// withOtherCauses completes the finding of a rule: it adds the causes that the rule cannot exclude, and
 // where the messages wait.
-func serviceLimit(limit rule[*serviceRun]) rule[*serviceRun] {
+func withOtherCauses(limit rule[*serviceRun]) rule[*serviceRun] {
 	return func(r *serviceRun) *finding {
 		f := limit(r)
 		if f == nil {
@@ -78,7 +78,7 @@ func serviceLock(r *serviceRun) *finding {
 	}
 	name, waits := r.sessions.Lock()
 	f := &finding{names: []string{name}, evidence: "On average " + waits, shared: true}
-	if s := r.costliestStatement(); s.quoted != "" && s.executing >= dominant*r.split.locks {
+	if s := r.costliestStatement(); s.quoted != "" && s.executing >= dominant*r.split.locks { // includes lock waits
 		f.evidence += ", in " + s.quoted
 	}
 	f.evidence += "."
@@ -91,8 +91,9 @@ func serviceLock(r *serviceRun) *finding {
 
 // suspectLock adds a lock as a candidate if it takes a significant share of the time.
 func (r *serviceRun) suspectLock(f *finding) {
-	locksMatter := r.sessions.AnyLock >= dominant && r.split.locks >= significant*r.split.total
-	if r.sessions.LockContended() || !locksMatter {
+	const minWaitingSessions = dominant // one session, half of the time
+	locksMatter := r.sessions.AnyLock >= minWaitingSessions && r.split.locks >= significant*r.split.total
+	if r.sessions.LockContended() || !locksMatter { // serviceLock has already named a contended lock
 		return
 	}
 	name, waits := r.sessions.Lock()
@@ -118,7 +119,8 @@ func (r *serviceRun) saturatesService() bool {
 // repeatedStatement applies if most of the time goes to a statement in a loop, such as an N+1 query.
 func repeatedStatement(r *serviceRun) *finding {
 	s := r.costliestStatement()
-	if s.calls < loopCalls || !r.split.isDominant(min(s.seconds, r.split.statements)) {
+	loopSeconds := min(s.seconds, r.split.statements) // one statement cannot take longer than all together
+	if s.calls < loopCalls || !r.split.isDominant(loopSeconds) {
 		return nil
 	}
 	return &finding{
@@ -130,7 +132,8 @@ func repeatedStatement(r *serviceRun) *finding {
 // slowStatement applies if most of the time goes to one statement.
 func slowStatement(r *serviceRun) *finding {
 	s := r.costliestStatement()
-	if !r.split.isDominant(r.split.statements) || !r.split.isDominant(s.executing-r.split.locks) {
+	withoutLockWaits := s.executing - r.split.locks
+	if !r.split.isDominant(r.split.statements) || !r.split.isDominant(withoutLockWaits) {
 		return nil
 	}
 	f := &finding{
@@ -198,23 +201,27 @@ func (r *serviceRun) suspectPool(f *finding) {
 	f.advice.text = joinSentences(f.advice.text, "Raise its pool too.")
 }
 
-// serviceCapacity is the last resort, and unsure unless there is evidence for concurrency: messages wait inside the
-// service for a handler, and its handlers spend their time outside the database.
+// serviceCapacity is the last resort, and names concurrency. That is certain only if messages wait inside the service
+// for a handler, and the handlers spend their time outside the database. Otherwise it adds what cannot be ruled out.
 func serviceCapacity(r *serviceRun) *finding {
 	s := &r.split
 	f := &finding{
 		names: []string{result.BottleneckConcurrency}, evidence: r.rateEvidence(),
 		advice: advice{text: "Shorten that work, or add handlers or instances unless they wait for a shared dependency."},
 	}
-	if s.total > 0 && r.util.DatabaseWaits != nil && s.unacked > 0 {
+	stagesKnown := r.result.Stages.Ready != nil
+	databaseWaitsKnown := r.util.DatabaseWaits != nil
+	unackedKnown := s.unacked > 0
+	if s.total > 0 && databaseWaitsKnown && unackedKnown {
 		f.evidence = joinSentences(f.evidence, s.String())
 	}
 	usesItsPrefetch := s.working > dominant*s.unacked || r.acksItsWindow()
+	mostlyHoldsConnections := s.outside < dominant*s.total || r.sessions.Busy > dominant*s.provenWorking
 	switch {
-	case r.result.Stages.Ready == nil:
+	case !stagesKnown:
 		f.names = append(f.names, result.BottleneckPrefetch, result.BottleneckDatabase)
 		f.evidence += " " + r.whyNoStages() + ", so it is unknown where it spends its time."
-	case r.util.DatabaseWaits == nil:
+	case !databaseWaitsKnown:
 		f.names = append(f.names, result.BottleneckRowLock, result.BottleneckDatabase)
 		f.evidence = joinSentences(f.evidence, r.waitsUnknownText())
 	case r.result.DatabaseContended():
@@ -222,14 +229,15 @@ func serviceCapacity(r *serviceRun) *finding {
 		f.shared = true
 		f.evidence += fmt.Sprintf(" On average %s sessions are active (%s).", numberText(r.sessions.Active), r.topWait())
 		f.advice.text = "The database may be saturated. Reduce its work before you add handlers or instances."
-	case r.sessionsCapped() || s.outside < dominant*s.total || r.sessions.Busy > dominant*s.provenWorking:
+	case r.sessionsCapped() || mostlyHoldsConnections:
 		r.suspectPool(f)
 	case r.prefetchMayLimit() && usesItsPrefetch:
 		f.names = append(f.names, result.BottleneckPrefetch)
 		f.advice.text = r.prefetchAdvice() + " Or run more instances."
 	}
 	f.advice.text = joinSentences(r.askForDone(), f.advice.text)
-	f.unsure = s.unacked > 0 && s.unacked-s.working < dominant // no message waits for a handler
+	const minWaitingForHandler = dominant // one message, half of the time
+	f.unsure = unackedKnown && s.unacked-s.working < minWaitingForHandler
 	if !f.shared {
 		r.adviseInstances(f)
 	}

@@ -9,7 +9,7 @@ import (
 )
 
 // workerRules explain waits between the queue and the commit, for the built-in workers. The first
-// that applies wins.
+// that applies wins. orRetries also blames the retries if they are what fills the rule's resource.
 var workerRules = []rule[*workerRun]{
 	orRetries(rateLimit),
 	orRetries(rowLock),
@@ -35,8 +35,8 @@ func rateLimit(r *workerRun) *finding {
 	limit := r.profile.Workers.RateLimit
 	handlersWait := r.handlerAdmissionShare() >= significant || orZero(r.result.Stages.Admission) >= dominant*r.wait.consume
 	atLimit := handlersWait && r.attemptRate >= saturated*limit
-	beyondBreaker := r.handlerAdmissionShare() - orZero(r.result.Signals.BreakerOpenSeconds)/r.loadSeconds
-	onlyCause := !r.profile.Workers.Adaptive.Enabled && beyondBreaker >= significant
+	breakerShare := orZero(r.result.Signals.BreakerOpenSeconds) / r.loadSeconds
+	onlyCause := !r.profile.Workers.Adaptive.Enabled && r.handlerAdmissionShare()-breakerShare >= significant
 	explainsWait := atLimit || onlyCause
 	if limit > 0 && explainsWait {
 		a := r.sizeWorkers(r.serviceTime)
@@ -55,8 +55,8 @@ func rateLimit(r *workerRun) *finding {
 
 // serviceSlots applies if the simulated downstream that the handlers call is at capacity.
 func serviceSlots(r *workerRun) *finding {
-	slots := r.profile.Workers.Service.Slots
-	call := r.profile.SimulatedWork()
+	slots := r.profile.Workers.Service.Slots // the calls that it serves at once; 0 is unlimited
+	call := r.profile.SimulatedWork()        // seconds
 	if slots == 0 || r.attemptRate*call < saturated*float64(slots) {
 		return nil
 	}
@@ -105,12 +105,13 @@ func prefetchTooLow(r *workerRun) *finding {
 	s := r.result.Stages
 	slots := r.activeWorkers() * float64(w.Prefetch)
 	cycle := slots / r.attemptRate // Little's law: from one delivery of a prefetch slot to its next
-	// transit is the part of the cycle outside the worker. The stages are per message, and the cycle is per attempt.
+	// The stages sum a message's waits over its attempts, and 1-retriedShare converts that to one attempt. What remains
+	// of the cycle is the transit, outside the worker: the ack travels to the broker, and the next delivery back.
 	transit := cycle - r.serviceTime - (orZero(s.Prefetch)+orZero(s.Admission))*(1-r.retriedShare)
 	expected := r.roundTripMean + w.AckInterval.Seconds()
 	handlersStarve := r.handlerOccupiedShare() < saturated && r.meanReady >= 1
-	transitExplainsIt := transit >= significant*cycle && transit <= 2*expected
-	if w.Ack != profile.AckAuto && handlersStarve && transitExplainsIt {
+	transitExplainsIt := transit >= significant*cycle && transit <= 2*expected // a much longer gap is no round trip
+	if w.Ack != profile.AckAuto && handlersStarve && transitExplainsIt {       // auto-ack ignores the prefetch
 		f := &finding{
 			names:           []string{result.BottleneckPrefetch},
 			advice:          r.sizeWorkersWith(r.serviceTime, transit),
@@ -123,15 +124,18 @@ func prefetchTooLow(r *workerRun) *finding {
 	return nil
 }
 
-// prefetchHidesBacklog applies if the scaler, which counts ready messages, misses a backlog in the
+// prefetchHidesBacklog applies if the autoscaler (workers.scale), which counts ready messages, misses a backlog in the
 // prefetch buffers.
 func prefetchHidesBacklog(r *workerRun) *finding {
 	w := &r.profile.Workers
 	ready := finiteOrZero(r.meanReady)
 	buffered := r.attemptRate * orZero(r.result.Stages.Prefetch)
 	enough := 2 * w.Concurrency // per handler, one message in progress and one buffered
-	if float64(w.Scale.Max) > r.activeWorkers() && r.handlersFull() && w.Prefetch > enough && buffered >= ready {
+	shouldScaleUp := float64(w.Scale.Max) > r.activeWorkers() && r.handlersFull()
+	backlogIsInBuffers := w.Prefetch > enough && buffered >= ready
+	if shouldScaleUp && backlogIsInBuffers {
 		a := r.lowerPrefetch(enough)
+		// The scaler runs one worker per Scale.Depth ready messages. Even the whole backlog may start too few.
 		if neededWorkers := r.targetAttempts() * r.serviceTime / float64(w.Concurrency); float64(w.Scale.Depth)*neededWorkers > ready+buffered {
 			a.addSetting("workers.scale.depth", max(1, int((ready+buffered)/neededWorkers)))
 		}
@@ -149,12 +153,14 @@ func prefetchHidesBacklog(r *workerRun) *finding {
 func prefetchTooHigh(r *workerRun) *finding {
 	w := &r.profile.Workers
 	buffered := orZero(r.result.Stages.Prefetch)
-	uneven := w.Service.Distribution != "fixed" && len(r.profile.Load.Shape) == 0 && r.profile.Load.Backlog == 0
+	loadIsSteady := len(r.profile.Load.Shape) == 0 && r.profile.Load.Backlog == 0 // a burst would fill the buffers too
+	onlyServiceTimesVary := w.Service.Distribution != "fixed" && loadIsSteady
 	// This prefetch keeps the handlers busy during the round trip from an ack to the next delivery.
 	enough := max(w.Concurrency, int(math.Round(finiteOrZero(float64(w.Concurrency)*(r.serviceTime+r.roundTrip)/r.serviceTime))))
 	othersAreIdle := r.activeWorkers() > 1 && r.handlerOccupiedShare() < saturated
 	waitIsInBuffer := buffered >= saturated*r.wait.consume && buffered >= dominant*r.work
-	if uneven && othersAreIdle && waitIsInBuffer && w.Prefetch > enough {
+	hoardsMessages := othersAreIdle && waitIsInBuffer
+	if onlyServiceTimesVary && hoardsMessages && w.Prefetch > enough {
 		return &finding{
 			names: []string{result.BottleneckPrefetch}, advice: r.lowerPrefetch(enough), causedByProfile: r.profile.SimulatedWork() >= dominant*r.serviceTime,
 			evidence: fmt.Sprintf("The prefetch is too high: messages wait %s in a worker's buffer behind slow ones, while handlers are idle %s of the time.",
@@ -164,8 +170,8 @@ func prefetchTooHigh(r *workerRun) *finding {
 	return nil
 }
 
-// adaptiveLimit applies if the adaptive limit throttles handlers because calls exceed its target
-// even without contention.
+// adaptiveLimit applies if the adaptive concurrency limit throttles handlers because its latency target is too tight:
+// the mean attempt already takes half of it or more.
 func adaptiveLimit(r *workerRun) *finding {
 	w := &r.profile.Workers
 	if w.Adaptive.Enabled && r.handlerAdmissionShare() >= significant && r.serviceTime >= dominant*w.Adaptive.Target.Seconds() {

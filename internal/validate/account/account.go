@@ -69,17 +69,18 @@ func (l Log) Account(truth *Truth) Account {
 		entry := l.Entry(seq)
 		m := truth.marks.At(seq)
 		if !entry.Offered { // the audit found a sequence number that was never offered
-			a.Foreign += int64(bits.OnesCount16(uint16(m &^ markEffectRows))) // one for each place that has it
+			places := m &^ markEffectRows // those marks would count the effect log twice
+			a.Foreign += int64(bits.OnesCount16(uint16(places)))
 			continue
 		}
 		if truth.unchecked && entry.Outcome == broker.Confirmed {
-			truth.addMark(seq, markConfirmed)
+			truth.addMark(seq, markConfirmed) // for Truth.Settled
 		}
 		a.countOutcome(entry, m)
 		a.countFinalState(seq, entry, m, truth, &waiting)
 	}
 	a.Absent = a.Lost + waiting.unconfirmed
-	a.MissingEffects = max(a.MissingEffects, truth.unattributedMissing)
+	a.MissingEffects = max(a.MissingEffects, truth.unattributedMissing) // both may count the same messages
 	if truth.unchecked {
 		a.creditUnread(truth)
 		a.creditSettled(truth)
@@ -117,20 +118,26 @@ func (a *Account) creditUnreadable(waiting *absentWaiting, truth *Truth) {
 	gone := waiting.confirmed + waiting.unconfirmed - a.Unreadable
 	minLost := max(0, waiting.confirmed-a.Unreadable)
 	maxLost := min(waiting.confirmed, gone)
-	surplus := min(truth.unreadable-a.Unreadable, a.Lost-waiting.confirmed)
+	otherLost := a.Lost - waiting.confirmed
+	surplus := min(truth.unreadable-a.Unreadable, otherLost) // other lost ones that may be unreadable instead
 	undecided := maxLost - minLost + surplus
-	if truth.unreadable > a.Unreadable+surplus { // more are unreadable than are missing at all
+	includesDuplicates := truth.unreadable > a.Unreadable+surplus
+	if includesDuplicates { // no confirmed message is certain to be among the unreadable ones
 		a.Unreadable -= waiting.confirmed
 		undecided += waiting.confirmed
 	}
+	// countFinalState has counted all waiting messages as never sent or as lost. Undo that, and add what is certain.
+	a.NeverSent -= waiting.unconfirmed
+	a.Lost -= waiting.confirmed + surplus
+	a.NeverSent += gone - maxLost
+	a.Lost += minLost
 	a.Queued += a.Unreadable
-	// So far, all waiting messages count as never sent or as lost. Replace those counts by what is certain.
-	a.NeverSent += gone - maxLost - waiting.unconfirmed
-	a.Lost += minLost - waiting.confirmed - surplus
 	a.NotAudited += undecided
 	switch {
-	case truth.unreadable == 0:
-		a.LostSamples = append(a.LostSamples, waiting.samples...)[:min(maxSamples, len(a.LostSamples)+len(waiting.samples))]
+	case truth.unreadable == 0: // every confirmed waiting message is lost
+		for _, seq := range waiting.samples {
+			a.LostSamples = appendSample(a.LostSamples, seq)
+		}
 	case surplus > 0: // any sample could be an unreadable message
 		a.LostSamples = nil
 	}
@@ -205,14 +212,15 @@ func (a *Account) countOutcome(entry Entry, m mark) {
 	default:
 		a.NoOutcome++
 	}
-	if entry.Outcome == 0 && m&markUnsent != 0 {
+	hasNoOutcome := entry.Outcome == 0
+	if hasNoOutcome && m&markUnsent != 0 {
 		a.OutboxPending++
 	}
 }
 
 // countFinalState counts a message under its final state, by precedence: applied | refused | ignored >
 // parked > queued > expired > lost. Only a confirmed id can be lost; the broker never took
-// responsibility for the others. A redriven message can no longer expire in the parking queue.
+// responsibility for the others.
 func (a *Account) countFinalState(seq int64, entry Entry, m mark, truth *Truth, waiting *absentWaiting) {
 	switch {
 	case m&markApplied != 0:
@@ -225,7 +233,7 @@ func (a *Account) countFinalState(seq int64, entry Entry, m mark, truth *Truth, 
 		a.Parked++
 	case m&(markWork|markTier) != 0:
 		a.Queued++
-	case m&markExpirable != 0 && entry.Parked:
+	case entry.hasExpired(m):
 		a.Expired++
 	case entry.Outcome == broker.Confirmed:
 		a.countAbsent(seq, entry, truth, waiting)
@@ -239,6 +247,11 @@ func (a *Account) countFinalState(seq int64, entry Entry, m mark, truth *Truth, 
 	a.checkOrderEvent(entry, m, truth)
 }
 
+// hasExpired reports whether a message was parked for longer than the retention, and not redriven since.
+func (entry Entry) hasExpired(m mark) bool { return m&markExpirable != 0 && entry.Parked }
+
+// countLost counts an absent message as lost, for countAbsent. The sample of a waiting one is kept apart, since
+// creditUnreadable may yet count it as queued.
 func (a *Account) countLost(seq int64, entry Entry, waiting *absentWaiting) {
 	a.Lost++
 	if entry.Waiting {

@@ -104,7 +104,7 @@ func (m mark) impliedProblems() (p Problem) {
 	switch {
 	case m&markHandled != 0 && m&markWork != 0:
 		p |= Unacked
-	case m&markHandled != 0:
+	case m&markHandled != 0: // a further copy in a retry or parking queue is no problem
 	case m&markParked != 0:
 		p |= Parked
 	case m&(markWork|markTier) != 0:
@@ -115,26 +115,32 @@ func (m mark) impliedProblems() (p Problem) {
 
 // isAbsent reports whether a confirmed message was not found and has not expired.
 func (entry Entry) isAbsent(m mark) bool {
-	expired := m&markExpirable != 0 && entry.Parked
-	return entry.Outcome == broker.Confirmed && m&(markHandled|markParked|markWork|markTier) == 0 && !expired
+	wasFound := m&(markHandled|markParked|markWork|markTier) != 0
+	return entry.Outcome == broker.Confirmed && !wasFound && !entry.hasExpired(m)
 }
 
-// inferAbsence returns the problem of an absent message without evidence of its own. The account has only counted such
-// messages. If it gave them all the same state, this message has that state too. Otherwise it is NotAudited.
+// inferAbsence returns the problem of an absent message that is neither Truth.Dropped nor Truth.Undecided. The account
+// knows only how many such messages have each state. If all have the same, this message has it too. But if 3 are lost
+// and 2 are queued, it may be either, and is NotAudited.
 func (a *Account) inferAbsence(entry Entry, truth *Truth) Problem {
 	queued := a.Unreadable + a.UnreadQueued
+	parked := a.UnreadParked
 	notAudited := a.NotAudited - a.known.undecided
-	allLost := notAudited+queued+a.UnreadParked == 0
-	// creditUnreadable keeps the samples only if the waiting messages account for all unreadable ones.
-	cannotBeUnreadable := len(a.LostSamples) > 0 && truth.unreadable > 0 && !entry.Waiting
+	allLost := notAudited+queued+parked == 0
+	allQueued := a.Lost+notAudited+parked == 0
+	allParked := a.Lost+notAudited+queued == 0
+	// If all unreadable messages are among those last seen waiting at the broker, any other absent message is lost.
+	// LostSamples shows that case, since the account clears them when a lost message might be an unreadable one.
+	onlyWaitingAreUnreadable := truth.unreadable > 0 && len(a.LostSamples) > 0
+	cannotBeUnreadable := onlyWaitingAreUnreadable && !entry.Waiting
 	switch {
 	case a.Settled > 0: // the run does not check effects, so leaving the queues is no problem
 		return 0
 	case allLost || cannotBeUnreadable:
 		return Lost
-	case a.Lost+notAudited+a.UnreadParked == 0:
+	case allQueued:
 		return Stuck
-	case a.Lost+notAudited+queued == 0:
+	case allParked:
 		return Parked
 	default:
 		return NotAudited

@@ -4,6 +4,11 @@
 // from the servers. A verdict never relies on what the workers reported, and "lost" is said only after
 // every place was read.
 //
+// A message's mark has a bit for each place where the audit found it. A confirmed message that was found nowhere is
+// absent. Two kinds of message can only be counted, so their ids are unknown: unreadable ones, which the broker holds
+// back for a delay or a dead-letter target, and unread ones, which are in the queues of a service that was already
+// running.
+//
 // The account keeps nothing for each message. It reads the log one message at a time, and a Truth takes
 // almost no memory for consecutive messages that ended alike.
 package account

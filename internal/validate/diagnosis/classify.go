@@ -2,7 +2,7 @@ package diagnosis
 
 import "spillway/internal/validate/account"
 
-// This file finds the cause of each message that has a problem.
+// This file finds the cause of each message that has a problem. History.Has(A|B) reports whether either flag is set.
 
 func (d *diagnoser) classifyException(e account.Exception) {
 	history := d.Histories.At(e.Seq)
@@ -12,15 +12,17 @@ func (d *diagnoser) classifyException(e account.Exception) {
 	if e.Problems&account.WithoutEffect != 0 && !d.audit.Bad(e.Seq) {
 		d.addWithoutEffect(e.Seq, &history)
 	}
+	isLost := e.Problems&account.Lost != 0
+	wasSettled := history.Has(Acked | AutoAcked | Rejected)
 	switch {
-	case e.Problems&account.Lost != 0 && d.audit.QueueDeleted && !history.Has(Acked|AutoAcked|Rejected):
+	case isLost && d.audit.QueueDeleted && !wasSettled:
 		d.groups[lostWithQueue].messages++
 		d.groups[lostWithQueue].queue = &Queue{} // the finding names no queue, since the queue's name changes
-	case e.Problems&account.Lost != 0 && d.lacksOnlyEvent(e.Seq, &history):
+	case isLost && d.lacksOnlyEvent(e.Seq, &history):
 		d.addToGroup(lostEvent, e.Seq, &history)
 	case !d.Complete: // the causes below rest on the last delivery, which the proxy may have missed
-	case e.Problems&account.Lost != 0:
-		d.addLooping(d.whyLost(e.Seq, &history), e.Seq, &history)
+	case isLost:
+		d.addWithRepeats(d.whyLost(e.Seq, &history), e.Seq, &history)
 	case e.Problems&(account.Stuck|account.Unacked) != 0:
 		d.addStuck(e, &history)
 	case e.Problems&account.Parked != 0:
@@ -28,9 +30,15 @@ func (d *diagnoser) classifyException(e account.Exception) {
 	}
 }
 
-// lacksOnlyEvent reports whether a lost message is committed, and the service has not asked for another attempt.
+// lacksOnlyEvent reports whether a valid message counts as lost only because the event of service.done.event never
+// came: it is committed, and the service did not treat it as a failure.
 func (d *diagnoser) lacksOnlyEvent(seq int64, history *History) bool {
-	return d.audit.AwaitsEvent != nil && d.audit.AwaitsEvent(seq) && !d.audit.Bad(seq) && !history.Has(Rejected|Requeued) && !d.publishedCopy(history)
+	awaitsEvent := d.audit.AwaitsEvent != nil && d.audit.AwaitsEvent(seq)
+	if !awaitsEvent || d.audit.Bad(seq) {
+		return false
+	}
+	hasFailed := history.Has(Rejected|Requeued) || d.publishedCopy(history)
+	return !hasFailed
 }
 
 func (d *diagnoser) whyDuplicated(seq int64, history *History) cause {
@@ -48,7 +56,8 @@ func (d *diagnoser) whyDuplicated(seq int64, history *History) cause {
 	}
 }
 
-// addWithoutEffect distinguishes a likely refusal from a message whose first attempt failed.
+// addWithoutEffect counts a message that was handled without an effect. If it came a second time, its failed first
+// attempt may have left a claim. Otherwise, or if it is a late event, the service has probably refused it on purpose.
 func (d *diagnoser) addWithoutEffect(seq int64, history *History) {
 	d.addToGroup(withoutEffect, seq, history)
 	if history.Has(Redelivered|Retried) && !d.cameLate(seq) {
@@ -86,11 +95,11 @@ func (d *diagnoser) whyLost(seq int64, history *History) cause {
 
 func (d *diagnoser) whyAckedAndLost(seq int64) cause {
 	switch a := &d.audit; {
-	case a.Bad(seq):
+	case a.Bad(seq): // the causes below apply only to a message that can be handled
 		return lostByAck
-	case a.Overdue[seq]:
+	case a.Overdue[seq]: // it was stored for a background job, which did not finish it
 		return lostByJob
-	case d.cameLate(seq) && !a.LossAllowsForLate:
+	case d.cameLate(seq) && !a.LossAllowsForLate: // otherwise a skipped late event would not have counted as lost
 		return lostAsLate
 	case a.HasCommit != nil && a.HasCommit(seq):
 		return lostAfterCommit
@@ -100,14 +109,17 @@ func (d *diagnoser) whyAckedAndLost(seq int64) cause {
 }
 
 func (d *diagnoser) whyCopyLost(history *History) cause {
-	switch r := d.Routes[history.Route-1]; {
+	route := d.Routes[history.Route-1] // routes are numbered from 1
+	brokerClosedChannel := route.Failure != ""
+	isMandatory := !route.NotMandatory
+	switch {
 	case history.Copy == CopyReturned:
 		return copyWasReturned
 	case history.Copy == CopyNacked:
 		return copyWasNacked
-	case history.Copy == CopyUnconfirmed && r.Failure != "":
+	case history.Copy == CopyUnconfirmed && brokerClosedChannel:
 		return copyClosedChannel
-	case history.Copy == CopyConfirmed && !r.NotMandatory:
+	case history.Copy == CopyConfirmed && isMandatory: // it was not returned, so it has reached a queue
 		return copyWasDropped
 	default:
 		return copyVanished
@@ -119,9 +131,9 @@ func (d *diagnoser) inCrashLoop(history *History) bool {
 	return int(history.Releases) >= d.audit.Disruptions+crashThreshold
 }
 
-// addLooping adds a message to the group of its cause and, if the cause is a loop, records how
+// addWithRepeats adds a message to the group of its cause and, if the cause is a loop, records how
 // often the message came back.
-func (d *diagnoser) addLooping(c cause, seq int64, history *History) {
+func (d *diagnoser) addWithRepeats(c cause, seq int64, history *History) {
 	g := d.addToGroup(c, seq, history)
 	switch c {
 	case lostInCrashLoop, stuckInCrashLoop, parkedAfterCrashLoop:
@@ -136,18 +148,22 @@ func (d *diagnoser) addLooping(c cause, seq int64, history *History) {
 // its queue too.
 func (d *diagnoser) addStuck(e account.Exception, history *History) {
 	handled := e.Problems&account.Unacked != 0
+	loop := d.Loops[e.Seq]
+	loopsAfterFaults := loop.Requeues >= loopThreshold && loop.Last.After(d.audit.HealedAt)
+	timedOut := history.Has(Revoked|TakenBack) && d.provesConsumerTimeout(history)
 	switch {
 	case d.heldIdle(history):
-		if g := d.addToGroup(heldUnsettled, e.Seq, history); handled {
+		g := d.addToGroup(heldUnsettled, e.Seq, history)
+		if handled {
 			g.handled++
 		}
-	case d.Loops[e.Seq].Requeues >= loopThreshold && d.Loops[e.Seq].Last.After(d.audit.HealedAt):
-		d.addLooping(stuckInRequeueLoop, e.Seq, history)
+	case loopsAfterFaults:
+		d.addWithRepeats(stuckInRequeueLoop, e.Seq, history)
 	case d.inCrashLoop(history):
-		d.addLooping(stuckInCrashLoop, e.Seq, history)
-	case history.Has(Revoked|TakenBack) && d.provesConsumerTimeout(history) && !handled:
+		d.addWithRepeats(stuckInCrashLoop, e.Seq, history)
+	case timedOut && !handled:
 		d.addToGroup(stuckAfterTimeout, e.Seq, history)
-	case history.Has(Revoked) && !history.Has(TakenBack) && d.provesConsumerTimeout(history): // addRisks counts those that were redelivered
+	case timedOut && !history.Has(TakenBack): // addRisks counts those that were taken back
 		d.addToGroup(heldUntilTimeout, e.Seq, history)
 	case !handled:
 		d.addWaiting(e)
@@ -173,11 +189,11 @@ func (d *diagnoser) addWaiting(e account.Exception) {
 }
 
 // addParked finds risks that only a parked message proves: the message looped until a delivery
-// limit, or its copy had no confirm.
+// limit, or its copy had no confirm. It leaves out the messages with AckedEarly, which addRisks counts.
 func (d *diagnoser) addParked(seq int64, history *History) {
 	switch {
 	case history.Has(Released) && d.inCrashLoop(history) && d.audit.Exits >= crashThreshold:
-		d.addLooping(parkedAfterCrashLoop, seq, history)
+		d.addWithRepeats(parkedAfterCrashLoop, seq, history)
 	case history.Has(AckedUnconfirmed) && !history.Has(AckedEarly) && d.publishedCopy(history):
 		d.addToGroup(ackedBeforeConfirm, seq, history)
 	}

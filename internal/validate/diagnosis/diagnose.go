@@ -170,8 +170,11 @@ func (d *diagnoser) addToGroup(c cause, seq int64, history *History) *group {
 		g.queue = q
 		g.route = r
 	}
-	isOtherQueue := r == nil && q.ID != g.queue.ID
-	g.several = g.several || r != g.route || isOtherQueue
+	isNamedByQueue := r == nil // the finding for a lost copy names its route instead
+	isOtherQueue := isNamedByQueue && q.ID != g.queue.ID
+	if r != g.route || isOtherQueue {
+		g.several = true
+	}
 	g.addMessage(d.audit.Bad(seq))
 	return g
 }
@@ -193,11 +196,12 @@ func (d *diagnoser) addStalled() {
 	g := &d.groups[withoutConsumer]
 	for name, n := range d.waiting {
 		q := d.QueuesByName[name]
-		if q.AtStop.AbandonedFor == 0 || q == crashing {
+		hasConsumer := q.AtStop.AbandonedFor == 0
+		if hasConsumer || q == crashing { // a crash loop has its own finding
 			continue
 		}
 		g.several = g.queue != nil
-		if g.queue == nil || name < g.queue.Counts.Queue {
+		if g.queue == nil || name < g.queue.Counts.Queue { // the first by name, whatever the order of the map
 			g.queue = q
 		}
 		g.messages += n
@@ -232,6 +236,7 @@ func (d *diagnoser) addRisks() {
 	}
 }
 
+// addQueue counts all deliveries of a queue, for a risk that lies in the settings of its consumers.
 func (g *group) addQueue(q *Queue) {
 	g.several = g.queue != nil
 	if !g.several {
@@ -250,7 +255,7 @@ func (d *diagnoser) sortedFindings() []result.Finding {
 		all = append(all, d.findingFor(c))
 	}
 	all = append(all, d.WrongAcks.asClosedChannels()...)
-	if d.groups[stuckInCrashLoop].messages == 0 {
+	if d.groups[stuckInCrashLoop].messages == 0 { // otherwise that group has reported the crashes
 		all = append(all, d.audit.crashLoop()...)
 	}
 	slices.SortStableFunc(all, func(a, b result.Finding) int { return severityRank(a) - severityRank(b) })
@@ -282,7 +287,8 @@ func (d *diagnoser) isReportable(c cause) bool {
 	}
 }
 
-// Exceeded returns the problems whose counts exceed what the profile allows.
+// Exceeded returns the problems whose counts exceed what the profile allows. Queued messages are not stuck if the drain
+// was too short for them.
 func Exceeded(e *profile.Expect, a *account.Account, d *result.Drain) (problems account.Problem) {
 	for problem, exceeded := range map[account.Problem]bool{
 		account.Lost:          a.Lost > e.Lost,

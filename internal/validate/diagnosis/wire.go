@@ -4,6 +4,13 @@
 // RabbitMQ is called hosted, since the run creates its queues. It has no wire observer, so [Hosted]
 // diagnoses from the audit and the broker's counts.
 //
+// Terms:
+//   - A bad message is one that load.bad made invalid on purpose.
+//   - A copy is the service's own publish of a message, as for a retry. Its route is its exchange and routing key.
+//   - An unsettled delivery is released if its channel closes, and revoked if the broker stops its consumer. A revoked
+//     one is taken back once the broker has delivered it again.
+//   - A risk is an unsafe pattern that did no harm in this run.
+//
 // The package decides no verdict. If the proxy missed traffic, it concludes nothing from the absence of an
 // event.
 package diagnosis

@@ -12,7 +12,7 @@ import (
 func (e *Evidence) Expectations(s *Source, isExempt func(seq int64) bool) func(seq int64) Expectation {
 	return func(seq int64) Expectation {
 		switch {
-		case s.PerMessage == 0:
+		case !s.hasFixedNumber():
 			return e.Reference.expect(s.Name, seq, e.typeOf(seq))
 		case isExempt(seq):
 			return Expectation{0, Certain}
@@ -34,8 +34,8 @@ func (e *Evidence) finishedMessages(truth *account.Truth) iter.Seq[int64] {
 	offered := e.Messages.Account(truth).Offered
 	return func(yield func(int64) bool) {
 		for seq := range offered {
-			mayBeHandled := e.Leading || truth.TookEffect(seq)
-			isFinished := mayBeHandled && !truth.Held(seq)
+			mayBeHandled := e.Leading || truth.TookEffect(seq) // leading evidence misses those without an effect
+			isFinished := mayBeHandled && !truth.Held(seq)     // no queue has a copy
 			if isFinished && !e.IsBad(seq) && !yield(seq) {
 				return
 			}
@@ -52,7 +52,8 @@ func (e *Evidence) Needs(truth *account.Truth) *Request {
 	for seq := range e.finishedMessages(truth) {
 		isOpen := func(s Source) bool {
 			want := e.Reference.expect(s.Name, seq, e.typeOf(seq))
-			return s.PerMessage == 0 && s.Err == nil && want.isOpen(s.Number(s.Count(seq)))
+			usesReference := !s.hasFixedNumber() && s.Err == nil
+			return usesReference && want.isOpen(s.Number(s.Count(seq)))
 		}
 		if next := e.Reference.nextRun(seq, offered); next != nil && slices.ContainsFunc(e.Sources, isOpen) {
 			return next
@@ -68,6 +69,7 @@ func (want Expectation) isOpen(got int) bool {
 }
 
 // AsReference returns the records of a run without faults, or nil if a source failed. Call it before Judge.
+// drillSeqOf returns the sequence number that a message has in the drill, which differs if this run is reversed.
 func (e *Evidence) AsReference(truth *account.Truth, drillSeqOf func(seq int64) int64) *Run {
 	if slices.ContainsFunc(e.Sources, func(s Source) bool { return s.Err != nil }) {
 		return nil
@@ -81,15 +83,17 @@ func (e *Evidence) AsReference(truth *account.Truth, drillSeqOf func(seq int64) 
 		run.Records[drillSeqOf(seq)] = record
 	}
 	offered := e.Messages.Account(truth).Offered
+	// Count the messages at the start of the run that have the same numbers as in the drill.
 	for run.Sent < offered && drillSeqOf(run.Sent) == run.Sent {
 		run.Sent++
 	}
 	return run
 }
 
-// noteCompared records in s.totals whether the reference runs tell how many effects each message should have.
+// noteCompared records in s.totals whether the reference runs tell how many effects each message should have. If they
+// do not, NotCompared has the reason for the last such message.
 func (s *source) noteCompared(e *Evidence, truth *account.Truth) {
-	if e.Reference == nil || s.PerMessage > 0 {
+	if e.Reference == nil || s.hasFixedNumber() {
 		return
 	}
 	for seq := range e.finishedMessages(truth) {
@@ -97,10 +101,10 @@ func (s *source) noteCompared(e *Evidence, truth *account.Truth) {
 		switch want := s.expect(seq); {
 		case want.Certainty == Varying:
 			s.totals.NotCompared = "their number for one message varies without a fault"
-		case want.Certainty == Likely && got != want.Effects:
-			s.unconfirmed = append(s.unconfirmed, seq)
-			fallthrough
-		case want.Certainty == Unknown:
+		case want.isOpen(got):
+			if want.Certainty == Likely {
+				s.unconfirmed = append(s.unconfirmed, seq)
+			}
 			s.totals.NotCompared = "the reference runs did not finish every message"
 		case want.Effects == 0 && got > 0:
 			s.totals.NotCompared = "some messages have none without a fault"

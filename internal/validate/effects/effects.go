@@ -3,7 +3,13 @@
 // any, and a handled one must have its effects in all.
 //
 // [Judge] adds what it proves to the truth, the audit's record of each message (see account.Truth).
-// A doubt is a reason why a missing or further effect proves nothing.
+//
+// Terms:
+//   - A source leads if an effect in it shows that the message was handled. Evidence is leading if nothing else does.
+//   - A message is bad, or invalid, if load.bad made it so on purpose.
+//   - A message is exempt in a source if only other types of message (see message.versions) have effects there.
+//   - A job is the background work of a service that stores a message, and finishes it after the ack.
+//   - A doubt is a reason why a missing or further effect proves nothing.
 package effects
 
 import (
@@ -42,6 +48,9 @@ type Source struct {
 	Quiet      time.Duration // how long it had shown no new effect when the service was stopped
 }
 
+// hasFixedNumber reports whether the profile says how many effects each message must have.
+func (s *Source) hasFixedNumber() bool { return s.PerMessage > 0 }
+
 // Count is what a message has caused in a source.
 type Count struct {
 	Effects int
@@ -78,7 +87,8 @@ type source struct {
 	keyTaken        []int64 // messages that lack an effect because of Count.KeyTaken
 }
 
-// Judge completes truth, which must have the handled messages and the queues.
+// Judge marks repeated and missing effects in truth, where the audit must already have recorded the handled messages
+// and the contents of the queues.
 func Judge(e Evidence, truth *account.Truth) Judgement {
 	j := Judgement{evidence: e, job: truth.Job, late: truth.Late, explained: map[int64]account.Problem{}}
 	var counted []*source
@@ -89,15 +99,18 @@ func Judge(e Evidence, truth *account.Truth) Judgement {
 		s.expect = e.Expectations(&s.Source, s.isExempt)
 		s.countTotals(truth, e.IsBad)
 		s.noteCompared(&e, truth)
-		auditReportsErr := e.Leading && s.Leads
-		isUsed := s.totals.Total > 0 || e.Reference.hasEffectsIn(s.Name)
-		switch {
-		case s.Err != nil && !auditReportsErr:
-			truth.Unaudited(s.Err.Error())
-		case s.Err == nil && isUsed:
+		if s.Err != nil {
+			j.Doubtful = true
+			auditReportsErr := e.Leading && s.Leads // it has read this source to find the handled messages
+			if !auditReportsErr {
+				truth.Unaudited(s.Err.Error())
+			}
+			continue
+		}
+		if isUsed := s.totals.Total > 0 || e.Reference.hasEffectsIn(s.Name); isUsed {
 			counted = append(counted, s)
 		}
-		if s.Err != nil || s.totals.Uneven(s.PerMessage) {
+		if s.totals.Uneven(s.PerMessage) { // messages differ in their number of effects, so one more can hide
 			j.Doubtful = true
 		}
 	}
@@ -121,7 +134,7 @@ func (j *Judgement) Totals(i int) result.Effects { return j.sources[i].totals }
 
 // Number returns how many effects a message has. Identical ones count once, unless the profile has a number.
 func (s *Source) Number(c Count) int {
-	if s.PerMessage > 0 {
+	if s.hasFixedNumber() {
 		return c.Effects
 	}
 	return c.Effects - c.Repeats
@@ -132,7 +145,8 @@ func isFinished(truth *account.Truth, seq int64) bool {
 	return truth.TookEffect(seq) && !truth.Held(seq)
 }
 
-// countTotals counts the effects of all messages, and their range for valid ones.
+// countTotals counts the effects of all messages, and their range for valid ones. It also learns usualRepeats: if the
+// profile asks for 2 calls, and they are identical for every message, then 1 repeat is by design.
 func (s *source) countTotals(truth *account.Truth, isBad func(int64) bool) {
 	fewest := math.MaxInt
 	repeats := math.MaxInt
@@ -151,58 +165,69 @@ func (s *source) countTotals(truth *account.Truth, isBad func(int64) bool) {
 		}
 	}
 	s.totals.Fewest = min(fewest, s.totals.Most)
-	if s.PerMessage > 0 {
+	if s.hasFixedNumber() {
 		s.usualRepeats = min(repeats, s.PerMessage-1)
 	}
 }
 
-// judgeMessage marks a message that has a second effect, or none in some source. An invalid message is without an
-// effect only if it has none anywhere.
+// judgeMessage marks a message that has a second effect, or lacks one.
 func (j *Judgement) judgeMessage(seq int64, counted []*source, truth *account.Truth) {
-	bad := j.evidence.IsBad(seq)
+	if j.evidence.IsBad(seq) {
+		j.judgeInvalid(seq, counted, truth)
+		return
+	}
 	finished := isFinished(truth, seq)
-	sourcesWithout := 0
+	lacksEffect := false
 	for _, s := range counted {
 		c := s.Count(seq)
 		if s.hasSecondEffect(seq, c) {
 			j.markRepeated(s, seq, c, truth)
 		}
-		if !bad && j.mayHaveNone(s, seq, truth) {
-			continue
-		}
-		if c.Effects == 0 {
-			sourcesWithout++
-		}
-		if !bad {
+		switch {
+		case s.isExempt(seq) && s.expect(seq).Effects == 0: // it needs no effect here
+		case j.wasSkippedAsLate(s, seq, c, truth):
+			if s.expect(seq).Effects > 0 {
+				s.skipped = append(s.skipped, seq)
+			}
+		default:
+			lacksEffect = lacksEffect || c.Effects == 0
 			j.findMissing(s, seq, c, finished, truth)
 		}
 	}
-	invalidWasHandled := bad && truth.TookEffect(seq) && !j.evidence.RowsCount
-	validLacksEffect := !bad && finished && sourcesWithout > 0 && !truth.Job.Awaits(seq)
-	switch {
-	case bad && sourcesWithout < len(counted):
-		truth.HadEffect(seq)
-	case invalidWasHandled, validLacksEffect:
+	if finished && lacksEffect && !truth.Job.Awaits(seq) {
 		truth.NoEffect(seq)
 	}
 }
 
-// mayHaveNone reports whether a message needs no effect in a source, or came late and may have been skipped on purpose.
-// If a late message lacks an expected effect, it is added to s.skipped.
-func (j *Judgement) mayHaveNone(s *source, seq int64, truth *account.Truth) bool {
-	if s.isExempt(seq) && s.expect(seq).Effects == 0 {
-		return true
+// judgeInvalid is judgeMessage for an invalid message, which is without an effect only if it has none anywhere.
+func (j *Judgement) judgeInvalid(seq int64, counted []*source, truth *account.Truth) {
+	hasEffect := false
+	for _, s := range counted {
+		c := s.Count(seq)
+		if s.hasSecondEffect(seq, c) {
+			j.markRepeated(s, seq, c, truth)
+		}
+		hasEffect = hasEffect || c.Effects != 0
 	}
-	c := s.Count(seq)
-	if !j.maySkip(seq) || !isFinished(truth, seq) || truth.Job.Unfinished[seq] || s.PerMessage > 0 || c.Effects > 0 || c.KeyTaken {
-		return false
+	switch {
+	case hasEffect:
+		truth.HadEffect(seq)
+	case j.evidence.RowsCount: // the audit has already decided by the message's rows
+	case truth.TookEffect(seq): // so far it counts as applied
+		truth.NoEffect(seq)
 	}
-	if s.expect(seq).Effects > 0 {
-		s.skipped = append(s.skipped, seq)
-	}
-	return true
 }
 
+// wasSkippedAsLate reports whether the service has finished a late event without attempting an effect, and may do so.
+func (j *Judgement) wasSkippedAsLate(s *source, seq int64, c Count, truth *account.Truth) bool {
+	wasAttempted := c.Effects > 0 || c.KeyTaken
+	if wasAttempted || s.hasFixedNumber() {
+		return false
+	}
+	return j.maySkip(seq) && isFinished(truth, seq) && !truth.Job.Unfinished[seq]
+}
+
+// maySkip reports whether a message is a late event of a drill, and the profile does not require those to be applied.
 func (j *Judgement) maySkip(seq int64) bool {
 	return j.late[seq] && j.evidence.Reference != nil && j.evidence.Profile.Service.LateEvents != profile.LateEventsApply
 }
@@ -230,7 +255,7 @@ func (j *Judgement) findMissing(s *source, seq int64, c Count, finished bool, tr
 	switch {
 	case c.KeyTaken && c.Effects < max(s.PerMessage, s.totals.Most):
 		if j.evidence.Leading && !truth.Handled(seq) {
-			truth.Effects(seq, 1, 0)
+			truth.Effects(seq, 1, 0) // count it as applied
 		}
 		truth.Incomplete(seq)
 		j.explained[seq] |= account.WithoutEffect
@@ -261,8 +286,11 @@ func (j *Judgement) markMissing(s *source, truth *account.Truth) {
 
 // whyUnproven returns why the absence of an effect proves nothing, or "".
 func (s *Source) whyUnproven() string {
-	if s.Doubt != "" || s.Quiet > time.Second {
+	if s.Doubt != "" {
 		return s.Doubt
+	}
+	if s.Quiet > time.Second {
+		return ""
 	}
 	return "effects still appeared in " + result.SourceText(s.Name) + " when the service was stopped; raise drain.timeout, or make the service flush its output"
 }
@@ -278,7 +306,7 @@ func (j *Judgement) judgeAbsent(truth *account.Truth) {
 	}
 	p := j.evidence.Profile
 	if allowed := p.Expect.WithoutEffect; allowed != nil && int64(len(absent)) <= *allowed {
-		for _, seq := range absent {
+		for _, seq := range absent { // count it as applied without an effect, instead of lost
 			truth.Effects(seq, 1, 0)
 			truth.NoEffect(seq)
 		}
@@ -289,14 +317,15 @@ func (j *Judgement) judgeAbsent(truth *account.Truth) {
 			truth.Inconclusive(doubt)
 		}
 	}
-	valid := slices.DeleteFunc(absent, j.evidence.IsBad)
-	valid = slices.DeleteFunc(valid, j.mustHaveEffect)
-	if j.excuseSilentType(valid, truth) {
+	// The excuses below cover neither an invalid message, nor one that has an effect in the reference runs.
+	excusable := slices.DeleteFunc(absent, j.evidence.IsBad)
+	excusable = slices.DeleteFunc(excusable, j.mustHaveEffect)
+	if j.excuseSilentType(excusable, truth) {
 		return
 	}
-	if len(valid) > 0 && p.Expect.WithoutEffect == nil && p.Service.MayIgnore() {
+	if len(excusable) > 0 && p.Expect.WithoutEffect == nil && p.Service.MayIgnore() {
 		truth.Inconclusive(fmt.Sprintf("%s left the queues without an effect, which the service may intend; if each must have one, set service.done.per_message.%s, "+
-			"or else allow a number in expect.without_effect", result.MessagesText(len(valid)), j.sources[0].Name))
+			"or else allow a number in expect.without_effect", result.MessagesText(len(excusable)), j.sources[0].Name))
 	}
 }
 
@@ -304,6 +333,7 @@ func (j *Judgement) judgeAbsent(truth *account.Truth) {
 func (j *Judgement) mustHaveEffect(seq int64) bool {
 	return !j.maySkip(seq) && slices.ContainsFunc(j.sources, func(s *source) bool {
 		want := s.expect(seq)
-		return s.Leads && s.PerMessage == 0 && want.Certainty == Certain && want.Effects > 0
+		isProvenByReference := !s.hasFixedNumber() && want.Certainty == Certain
+		return s.Leads && isProvenByReference && want.Effects > 0
 	})
 }

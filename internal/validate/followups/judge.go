@@ -22,7 +22,7 @@ type Evidence struct {
 	OrderVersion func(seq int64) (order, version int64)
 }
 
-// Judge adds the messages whose event is lost to truth, which must be complete otherwise.
+// Judge adds the messages whose event is lost to truth. Call it after the rest of the audit.
 func Judge(e Evidence, truth *account.Truth) Judgement {
 	j := &judge{Evidence: e, Reference: NewReference(e.References), isComplete: truth.Complete(), job: truth.Job, outOfOrder: e.findOutOfOrder()}
 	for _, reference := range e.References {
@@ -48,7 +48,7 @@ type judge struct {
 	*Reference
 	isComplete bool // the audit has read every place
 	job        account.Job
-	pairs      []*runPair
+	pairs      []*runPair // the drill with each reference run, if the rows of both are known
 	outOfOrder map[int64]bool
 }
 
@@ -74,7 +74,7 @@ const (
 	unseen      // the proxy has missed some publishes
 )
 
-func (state eventState) isInconclusive() bool { return state > lost && state < varying }
+func (state eventState) isInconclusive() bool { return state >= pending && state <= fewerUntraced }
 
 // routeJudgement has the messages of each state, on one route.
 type routeJudgement struct {
@@ -130,12 +130,13 @@ func (j *routeJudge) judgeMessage(seq int64, m *Message) eventState {
 	}
 	alike := slices.DeleteFunc(compared, func(p *runPair) bool { return !p.wroteAlike(m, p.reference.Messages[seq], j.Rules) })
 	withEvent := slices.IndexFunc(alike, func(p *runPair) bool { return p.reference.Messages[seq].Events[j.name].Count > 0 })
+	lacksItWithoutFault := func(p *runPair) bool { return j.isAbsent(p.reference.Messages[seq], p.reference) }
 	switch {
-	case slices.ContainsFunc(alike, func(p *runPair) bool { return j.isAbsent(p.reference.Messages[seq], p.reference) }):
+	case slices.ContainsFunc(alike, lacksItWithoutFault):
 		return notMissing
 	case withEvent >= 0:
 		return j.judgeMissing(seq, m, alike[withEvent])
-	case j.eventsPerMessage[m.Shape] > 0 && !j.hasSubstituteEvent(j.route, seq, m):
+	case j.isDue(m) && !j.hasSubstituteEvent(j.route, seq, m): // suspect, but no run with the same rows proves a loss
 		return varying
 	default: // the service has decided otherwise, as when a version is stale or the stock is sold out
 		return notMissing
@@ -144,11 +145,12 @@ func (j *routeJudge) judgeMessage(seq int64, m *Message) eventState {
 
 // judgeWithoutRows judges a message of which it is unknown whether it wrote the same as without a fault.
 func (j *routeJudge) judgeWithoutRows(seq int64, m *Message) eventState {
-	isDue := j.eventsPerMessage[m.Shape] > 0
+	allHadEvent := j.isDue(m) && j.isEqualForAll()
+	mayBeIntended := j.outOfOrder[seq] || j.hasSubstituteEvent(j.route, seq, m)
 	switch {
-	case isDue && j.isEqualForAll() && !j.hasSubstituteEvent(j.route, seq, m) && !j.outOfOrder[seq]:
+	case allHadEvent && !mayBeIntended:
 		return notCompared
-	case m.Committed.IsZero() && !j.shapes[m.Shape]: // the service has ignored it
+	case m.Committed.IsZero() && !j.shapes[m.Shape]: // every reference message has a commit, so this one was ignored
 		return notMissing
 	default:
 		return varying
@@ -164,10 +166,12 @@ func (j *routeJudge) isEqualForAll() bool {
 // wrote the same.
 func (j *routeJudge) judgeMissing(seq int64, m *Message, p *runPair) eventState {
 	inReference := p.reference.Messages[seq]
-	isDue := j.eventsPerMessage[m.Shape] > 0
+	isDue := j.isDue(m)
+	// An event that only some messages have, such as an alert about low stock, may depend on the numbers in their rows.
 	isReproducible := j.isStable && foundSameNumbers(m, inReference)
 	isExpected := isDue || isReproducible
 	awaitsRelay := func(table string) bool { return !p.wasRelayed(table, m, inReference) }
+	mayBeInOtherEvent := inReference.Events[j.name].Shared || j.Drill.Untraced[j.name] > 0 // batched, or without its id
 	switch {
 	case j.outOfOrder[seq], !isExpected:
 		return varying
@@ -175,7 +179,9 @@ func (j *routeJudge) judgeMissing(seq int64, m *Message, p *runPair) eventState 
 		return lost
 	case j.job.Awaits(seq), slices.ContainsFunc(m.outboxTables(j.revisited), awaitsRelay):
 		return pending
-	case m.Retried, inReference.Events[j.name].Shared, j.Drill.Untraced[j.name] > 0, j.hasSubstituteEvent(j.route, seq, m):
+	case m.Retried: // it was delivered again before its first commit, which the service may treat differently
+		return maybeIntended
+	case mayBeInOtherEvent, j.hasSubstituteEvent(j.route, seq, m):
 		return maybeIntended
 	case j.isFinal(m):
 		return lost
@@ -189,11 +195,13 @@ func (j *routeJudge) judgeMissing(seq int64, m *Message, p *runPair) eventState 
 // isFinal reports whether the service has had the time to publish an event. A relay must also have gone on to
 // later ones, since it may only have paused.
 func (j *routeJudge) isFinal(m *Message) bool {
-	relayMayHavePaused := !j.isDirect && !j.newest.After(m.Began())
+	laterWasPublished := j.newest.After(m.Began())
+	relayMayHavePaused := !j.isDirect && !laterWasPublished
 	return j.isComplete && j.Quiet >= j.requiredQuietTime() && !relayMayHavePaused
 }
 
-// referencesAgree reports whether several reference runs had events on a route for the same messages.
+// referencesAgree reports whether the reference runs had events on a route for the same messages: no message had an
+// event in one run and lacked it in another, and at least one had it in two runs.
 func (j *judge) referencesAgree(r *route) bool {
 	with := map[int64]int{}
 	without := map[int64]bool{}

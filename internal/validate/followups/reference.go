@@ -14,7 +14,7 @@ type Reference struct {
 	runs      []*Run
 	routes    map[string]*route // the routes whose events name a message, except those to retry or parking queues
 	shapes    map[string]bool   // of the messages' first commits
-	revisited map[string]bool
+	revisited map[string]bool   // by table
 }
 
 // route is what the reference runs show of one route.
@@ -60,9 +60,9 @@ func (ref *Reference) learnMessage(m *Message) {
 	}
 }
 
-// hasCopies reports whether a route leads to a retry or parking queue: a message came back through
-// it, or only some messages were published there, and unchanged. If all of them were, and none came
-// back, the service forwards them, and the copies count as events.
+// hasCopies reports whether a route leads to a retry or parking queue. The sign of a retry queue is that a message came
+// back. The sign of a parking queue is that some messages were published there unchanged, and others not at all. A
+// service that publishes every message unchanged merely forwards them, which counts as an event.
 func (r *route) hasCopies(runs []*Run) bool {
 	someUnchanged := false
 	someWithout := false
@@ -94,13 +94,16 @@ func (r *route) learnEventCounts(runs []*Run) {
 }
 
 // isAbsent reports whether a message of a reference run has no event, although it had the time to
-// get one.
+// get one. A relay is allowed twice its longest lag.
 func (r *route) isAbsent(m *Message, run *Run) bool {
 	hadTime := r.isDirect || run.End.Sub(m.Began()) > 2*r.maxLag
 	return m.Events[r.name].Count == 0 && hadTime
 }
 
-// lacksEvents reports whether a message of a drill has fewer events than it may need.
+// isDue reports whether every reference message with the shape of m had an event on the route.
+func (r *route) isDue(m *Message) bool { return r.eventsPerMessage[m.Shape] > 0 }
+
+// lacksEvents reports whether a message of a drill has no event, or fewer than any reference message of its shape.
 func (r *route) lacksEvents(m *Message) bool {
 	return m.Events[r.name].Count < max(1, r.eventsPerMessage[m.Shape])
 }
@@ -118,7 +121,7 @@ func (ref *Reference) hasSubstituteEvent(missing *route, drillSeq int64, m *Mess
 			continue
 		}
 		isNewRoute := r == nil && !e.mayBeCopy()
-		isNewForMessage := r != nil && r.eventsPerMessage[m.Shape] == 0 && !ref.hadEvent(name, drillSeq, m.Shape)
+		isNewForMessage := r != nil && !r.isDue(m) && !ref.hadEvent(name, drillSeq, m.Shape)
 		if isNewRoute || isNewForMessage {
 			return true
 		}
@@ -168,14 +171,17 @@ func (ref *Reference) Wait(drill *Run) (wait time.Duration) {
 	return wait
 }
 
+// waitOn is Wait for one route. An event that is due and may be in an outbox is awaited for as long as the drain lasts.
+// For any other event that the reference suggests, it is enough that the service has gone quiet.
 func (ref *Reference) waitOn(r *route, drill *Run) (wait time.Duration) {
 	majority := majorityByShape(drill, r.name)
 	for drillSeq, m := range drill.Messages {
 		if !r.lacksEvents(m) || ref.hasSubstituteEvent(r, drillSeq, m) || ref.wasCopied(m) {
 			continue
 		}
+		// The reference says nothing about a shape that only the drill has, so most messages of that shape decide.
 		isUsualForNewShape := !ref.shapes[m.Shape] && majority[m.Shape] > 0
-		isDue := r.eventsPerMessage[m.Shape] > 0 || isUsualForNewShape
+		isDue := r.isDue(m) || isUsualForNewShape
 		mayHaveRelay := !r.isDirect || len(m.outboxTables(ref.revisited)) > 0
 		switch {
 		case isDue && mayHaveRelay:
@@ -203,7 +209,8 @@ func majorityByShape(run *Run, name string) map[string]int {
 // wasCopied reports whether a message without a commit has gone to a retry or parking queue.
 func (ref *Reference) wasCopied(m *Message) bool {
 	for name, e := range m.Events {
-		if ref.routes[name] == nil && e.mayBeCopy() && m.Committed.IsZero() {
+		isEventRoute := ref.routes[name] != nil
+		if !isEventRoute && e.mayBeCopy() && m.Committed.IsZero() {
 			return true
 		}
 	}

@@ -3,6 +3,11 @@
 //
 // Terms:
 //   - The shape of a commit is the tables that it changed, with their operations.
+//   - A route is an exchange and a routing key. A copy is the message itself, published to a retry or parking queue.
+//   - A drillSeq is a message's sequence number in the drill. It identifies the message in the reference runs too.
+//   - A message begins at its first commit, or at its delivery if it has none.
+//   - An event is due if every reference message with the same shape of first commit had one on that route.
+//   - A job is the background work of a service that stores a message, and finishes it after the ack.
 //   - An event is untraced if it names no message, so that it can only be counted.
 //   - A table is revisited if later commits update or delete its rows, as a relay does in an outbox.
 //
@@ -32,10 +37,10 @@ type Message struct {
 	// Delivered, Committed and Acked are the first of each, or zero.
 	Delivered, Committed, Acked time.Time
 
-	Retried  bool     // it was delivered again before its first commit
-	Shape    string   // of its first commit; see attribution.Transaction.Shape
-	Inserted []string // the tables into which its commits have inserted
-	Events   map[string]Events
+	Retried  bool              // it was delivered again before its first commit
+	Shape    string            // of its first commit; see attribution.Transaction.Shape
+	Inserted []string          // the tables into which its commits have inserted
+	Events   map[string]Events // by route
 
 	written written
 }
@@ -49,7 +54,7 @@ type Events struct {
 	Shared      bool // one names other messages too
 	SameID      bool // one has the id of the message
 	SameBody    bool // one has the body of the message
-	CameBack    bool // the message was delivered again after such a publish, as after a retry
+	CameBack    bool // the message was delivered again after a publish with its id or body, as in a retry
 }
 
 // mayBeCopy reports whether the publish may be the message itself, on its way to a retry or parking queue.

@@ -11,7 +11,7 @@ import (
 
 // This file tells whether a message wrote the same in two runs.
 
-// field is what a message can write. The column "" stands for the row itself.
+// field is what a message can write.
 type field struct {
 	table, column string
 	kind          fieldKind
@@ -26,9 +26,16 @@ const (
 	replaced // the old value of an updated number
 )
 
-// written has the values that a message has written to each field, in the order of its commits, each ended by "\x00".
-// The field of a whole row has a "+" for each row. An empty text means that blankIdentifiers has dropped the values.
+// written has the values that a message has written to each field, joined in the order of its commits. A message that
+// lowers a stock from 10 to 7 has "-3" in the column's updated field and "10" in its replaced field, each with a
+// valueEnd.
 type written map[field]string
+
+const (
+	valueEnd = "\x00"
+	wholeRow = "" // the column of a field that counts inserted or deleted rows, with a "+" for each
+	blanked  = "" // the text of a field whose values blankIdentifiers has dropped
+)
 
 // AddRows records what each message of the run has written.
 func (r *Run) AddRows(changes *rows.Run, rules *rows.Rules) {
@@ -48,20 +55,22 @@ func (r *Run) AddRows(changes *rows.Run, rules *rows.Rules) {
 }
 
 func (w written) addChange(c *rows.Change, columns map[string]rows.Column, rules *rows.Rules) {
-	if c.New == nil {
-		w[field{c.Table, "", deleted}] += "+"
-	} else if c.Old == nil {
-		w[field{c.Table, "", inserted}] += "+"
+	isDelete := c.New == nil
+	isInsert := c.Old == nil
+	if isDelete {
+		w[field{c.Table, wholeRow, deleted}] += "+"
+	} else if isInsert {
+		w[field{c.Table, wholeRow, inserted}] += "+"
 	}
 	for _, v := range c.New {
 		text := v.Text
 		if column := columns[v.Column]; column.Serial || strings.HasPrefix(column.Type, "timestamp") {
-			text = ""
+			text = "" // such values differ between runs, so only the write itself is recorded
 		}
 		switch {
 		case rules.Ignores(c.Table, v.Column):
-		case c.Old == nil:
-			w[field{c.Table, v.Column, inserted}] += text + "\x00"
+		case isInsert:
+			w[field{c.Table, v.Column, inserted}] += text + valueEnd
 		case slices.Contains(c.Updated, v.Column):
 			w.addUpdate(c, v.Column, text)
 		}
@@ -74,10 +83,10 @@ func (w written) addUpdate(c *rows.Change, column, text string) {
 		from, fromErr := strconv.ParseFloat(c.Old[i].Text, 64)
 		if to, toErr := strconv.ParseFloat(text, 64); fromErr == nil && toErr == nil {
 			text = strconv.FormatFloat(to-from, 'g', 6, 64) // more digits would show rounding errors
-			w[field{c.Table, column, replaced}] += c.Old[i].Text + "\x00"
+			w[field{c.Table, column, replaced}] += c.Old[i].Text + valueEnd
 		}
 	}
-	w[field{c.Table, column, updated}] += text + "\x00"
+	w[field{c.Table, column, updated}] += text + valueEnd
 }
 
 // minForIdentifier is the number of distinct values from which a column may be an identifier. A
@@ -85,7 +94,7 @@ func (w written) addUpdate(c *rows.Change, column, text string) {
 const minForIdentifier = 10
 
 // blankIdentifiers drops the values of the fields in which most messages have a value of their own. Such keys
-// and documents differ between runs.
+// and documents differ between runs. Replaced numbers are kept, since foundSameNumbers must see how they differ.
 func (r *Run) blankIdentifiers() {
 	writers := map[field]int{}
 	values := map[field]map[string]bool{}
@@ -100,8 +109,10 @@ func (r *Run) blankIdentifiers() {
 	}
 	for _, m := range r.Messages {
 		for f := range m.written {
-			if n := len(values[f]); f.kind != replaced && n >= minForIdentifier && 2*n > writers[f] {
-				m.written[f] = ""
+			distinct := len(values[f])
+			isIdentifier := distinct >= minForIdentifier && 2*distinct > writers[f]
+			if isIdentifier && f.kind != replaced {
+				m.written[f] = blanked
 			}
 		}
 	}
@@ -142,7 +153,7 @@ func newRunPair(drill, reference *Run) *runPair {
 func (p *runPair) isEqual(f field, m, inReference *Message) bool {
 	ours, inOurs := m.written[f]
 	theirs, inTheirs := inReference.written[f]
-	isComparable := ours != "" && theirs != "" && !p.noise[f]
+	isComparable := ours != blanked && theirs != blanked && !p.noise[f]
 	valuesDiffer := isComparable && ours != theirs
 	return inOurs == inTheirs && !valuesDiffer
 }
@@ -153,7 +164,7 @@ func (p *runPair) isEqual(f field, m, inReference *Message) bool {
 func (p *runPair) wroteAlike(m, inReference *Message, rules *rows.Rules) bool {
 	outboxes := inReference.outboxTables(p.reference.Revisited)
 	for f := range inReference.written {
-		if f.kind == replaced || p.isEqual(f, m, inReference) {
+		if f.kind == replaced || p.isEqual(f, m, inReference) { // a replaced number was only found, not written
 			continue
 		}
 		isEffect := rules.HasEffectIn(f.table)
@@ -161,7 +172,8 @@ func (p *runPair) wroteAlike(m, inReference *Message, rules *rows.Rules) bool {
 		isWriteOfRelay := isOutbox && f.kind != inserted
 		isMissingOutboxRow := isOutbox && !isEffect && !slices.Contains(m.Inserted, f.table)
 		isFurtherWrite := !isEffect && m.written.extendsValues(inReference.written, f)
-		if !isWriteOfRelay && !isMissingOutboxRow && !isFurtherWrite {
+		isIgnored := isWriteOfRelay || isMissingOutboxRow || isFurtherWrite
+		if !isIgnored {
 			return false
 		}
 	}
@@ -173,6 +185,7 @@ func (w written) extendsValues(other written, f field) bool {
 	return w[f] != "" && strings.HasPrefix(w[f], other[f])
 }
 
+// hasFurtherEffect reports whether a message wrote a field of an effect table that it did not write in the reference.
 func hasFurtherEffect(m, inReference *Message, rules *rows.Rules, outboxes []string) bool {
 	for f := range m.written {
 		if _, found := inReference.written[f]; !found && rules.HasEffectIn(f.table) && !slices.Contains(outboxes, f.table) {

@@ -10,13 +10,12 @@ import (
 )
 
 // This file compares the rows of two builds of a service: want is the base, and got the new build. Unlike a drill, a
-// new build may add rows, columns and paths, so the only question is which values of want it lacks. The comment on
-// the type table explains items, cells and groups.
+// new build may add rows, columns and paths, so the only question is which values of want it lacks.
 
 // Loss is a column, a path or a set of rows of the base that the new build has changed or no longer writes.
 type Loss struct {
 	Field
-	Rows         map[string][]int64 // the messages that wrote each such row, by a text that identifies it in every run
+	Rows         map[string][]int64 // the messages that wrote each such row, by the row's id; see add
 	Count        int                // of those rows
 	Of           int                // the rows that want has in the table
 	Column       string
@@ -66,7 +65,7 @@ type buildComparison struct {
 	*table
 	TableChanges
 	inGot, inWant map[string]bool // whether a side has a value, by the name of a column or path
-	groups        map[int][]*item // the same as itemsByGroup
+	groups        map[int][]*item // caches itemsByGroup
 	wantRows      int
 	deletedOf     map[int64]bool // the messages that inserted a row which want has deleted
 }
@@ -79,14 +78,14 @@ func (c *buildComparison) compareFields(ignores func(column, path string) bool) 
 	var others []*field
 	for _, f := range c.fields {
 		_, isSerial := serial[f.fieldID]
-		c.pruneLayout(f)
+		c.pruneLayout(f) // layouts come last, so the added and omitted paths are known by then
 		switch name := c.nameOf(f); {
 		case !c.inWant[name]:
 			c.Added = append(c.Added, name)
 		case ignores(f.column, f.path), isSerial && c.isSurrogateKey(f):
 			c.Omitted = append(c.Omitted, name)
 		case f.part == content && c.refersToSurrogate(f): // the row that it refers to is compared instead
-		case c.buildEquality(f).isExact() && c.findLoss(f, true).Count == 0:
+		case c.buildEquality(f).isExact() && c.findLoss(f, compareNulls).Count == 0:
 			c.divideBy(f)
 		default:
 			others = append(others, f)
@@ -97,10 +96,11 @@ func (c *buildComparison) compareFields(ignores func(column, path string) bool) 
 	}
 }
 
-// divideBy divides the groups, unless the rows that have a field are matched already.
-// A matched group has at most two rows, and a label by which to show them.
+// divideBy divides the groups by a field, unless each row that has the field is already paired and has a label.
 func (c *buildComparison) divideBy(f *field) {
-	if slices.ContainsFunc(f.cells, func(x cell) bool { return len(c.groups[x.group]) > 2 || len(x.label) == 0 }) {
+	const pair = 2 // a row of each side
+	needsDividing := func(x cell) bool { return len(c.groups[x.group]) > pair || len(x.label) == 0 }
+	if slices.ContainsFunc(f.cells, needsDividing) {
 		c.divideGroups(f, c.buildEquality(f))
 		c.groups = c.itemsByGroup()
 	}
@@ -109,17 +109,16 @@ func (c *buildComparison) divideBy(f *field) {
 // addLosses records the rows in which a field has changed. Rows that no longer have the field at all get a Loss of
 // their own, since that counts even for a field whose values vary between runs.
 func (c *buildComparison) addLosses(f *field) {
-	// A path that only some rows of want lack is new in those, but a column that was null has changed.
-	isWholeColumn := f.path == "" && f.part == content
-	changed := c.findLoss(f, isWholeColumn)
+	// A new build may add a JSON path to a row. But if it fills a column that was null, it has changed that column.
+	nulls := skipNulls
+	if isWholeColumn := f.path == "" && f.part == content; isWholeColumn {
+		nulls = compareNulls
+	}
+	changed := c.findLoss(f, nulls)
 	if changed.Count == 0 || c.isExplained(f) {
 		return
 	}
-	presence := &field{fieldID: f.fieldID}
-	for _, x := range f.cells {
-		presence.cells = append(presence.cells, cell{x.item, []atom{{}}}) // all have the same value, so only absence differs
-	}
-	if gone := c.findLoss(presence, false); gone.Count > 0 && f.part != layout {
+	if gone := c.findLoss(f.withBlankValues(), skipNulls); gone.Count > 0 && f.part != layout {
 		gone.IsGone = true
 		gone.Example = changed.Example
 		c.Losses = append(c.Losses, gone)
@@ -127,32 +126,51 @@ func (c *buildComparison) addLosses(f *field) {
 	c.Losses = append(c.Losses, changed)
 }
 
-func (c *buildComparison) isSurrogateKey(f *field) bool {
-	return !f.namesMessage && len(c.schema.Keys) > 0 && slices.Equal(c.schema.Keys[0], []string{f.column})
+// withBlankValues returns a copy of the field whose cells are all equal, so that only a missing cell is a difference.
+func (f *field) withBlankValues() *field {
+	blank := &field{fieldID: f.fieldID}
+	for _, x := range f.cells {
+		blank.cells = append(blank.cells, cell{x.item, []atom{{}}})
+	}
+	return blank
 }
 
+// isSurrogateKey reports whether a field is the whole primary key, and is no message id or business key.
+func (c *buildComparison) isSurrogateKey(f *field) bool {
+	return !f.namesMessage && slices.Equal(c.schema.primaryKey(), []string{f.column})
+}
+
+// refersToSurrogate reports whether a field is an integer foreign key that always refers to a row of its own run.
 func (c *buildComparison) refersToSurrogate(f *field) bool {
 	parents := c.byID[fieldID{column: f.column, part: parent}]
 	return parents != nil && len(parents.cells) == len(f.cells) && f.allAtoms(isInteger)
 }
 
-// isExplained reports whether a field differs only because of another: the layout of a list because of its items,
-// the parent of a row because of its key, and an empty object because it has got members.
+// isExplained reports whether the difference in a field only follows from that in another field.
 func (c *buildComparison) isExplained(f *field) bool {
-	if f.part == parent {
-		key := c.byID[fieldID{column: f.column}]
-		return key != nil && !key.hasUUID() && !c.refersToSurrogate(key)
-	}
 	isWithin := func(name string) bool { return strings.HasPrefix(name+"/", c.nameOf(f)+"/") }
-	if f.part == layout {
+	switch f.part {
+	case parent: // the foreign key itself shows the change, unless its values are generated
+		key := c.byID[fieldID{column: f.column, part: content}]
+		return key != nil && !key.hasUUID() && !c.refersToSurrogate(key)
+	case layout: // a value in the list has changed
 		return slices.ContainsFunc(c.Losses, func(l Loss) bool { return isWithin(l.Name) })
+	default: // the new build has added members to an empty object
+		return f.allAtoms(func(a atom) bool { return a.text == "{}" }) && slices.ContainsFunc(c.Added, isWithin)
 	}
-	return f.allAtoms(func(a atom) bool { return a.text == "{}" }) && slices.ContainsFunc(c.Added, isWithin)
 }
 
-// findLoss finds the rows of want whose value no row of got in their group has, beyond the rows that got lacks
-// altogether. If nullCounts is true, null is compared like any other value; otherwise null cells are skipped.
-func (c *buildComparison) findLoss(f *field, nullCounts bool) Loss {
+// nullRule says how findLoss treats a row that lacks the field.
+type nullRule uint8
+
+const (
+	skipNulls    nullRule = iota
+	compareNulls          // null is a value like any other
+)
+
+// findLoss finds the rows of want whose value of a field no row of got in their group has. If a group has a, b and c
+// in want, but a and x in got, two values are unmatched. One is due to the missing row, so only the other counts.
+func (c *buildComparison) findLoss(f *field, nulls nullRule) Loss {
 	loss := c.newLoss(Field{Name: c.nameOf(f), part: f.part})
 	loss.Column = f.column
 	loss.IsEverywhere = !c.inGot[loss.Name]
@@ -165,7 +183,7 @@ func (c *buildComparison) findLoss(f *field, nullCounts bool) Loss {
 	}
 	cellsOf := func(items []*item) (cells []cell) {
 		for _, it := range items {
-			if nullCounts || atoms[it] != nil {
+			if nulls == compareNulls || atoms[it] != nil {
 				cells = append(cells, cell{it, atoms[it]})
 			}
 		}
@@ -176,7 +194,8 @@ func (c *buildComparison) findLoss(f *field, nullCounts bool) Loss {
 		lost, spare := c.unmatchedCells(cellsOf(want), cellsOf(got), eq)
 		missingRows := max(0, len(want)-len(got)) // findMissingRows reports these
 		for _, cell := range lost[min(len(lost), missingRows):] {
-			if loss.add(cell.item); loss.Count == 1 {
+			loss.add(cell.item)
+			if loss.Count == 1 {
 				now, was := mismatchTexts(&mismatch{got: spare[:min(1, len(spare))], want: lost[:1]})
 				loss.Example = c.labelOf(cell.item) + "." + f.column + f.path + ": " + now + ", base " + was
 			}
@@ -185,7 +204,8 @@ func (c *buildComparison) findLoss(f *field, nullCounts bool) Loss {
 	return loss
 }
 
-// findMissingRows compares the number of rows in each group. It skips new rows of no message, such as a timer's.
+// findMissingRows compares the number of rows in each group. A row that only want has is a loss. One that only got has
+// is an addition, unless want has deleted it: the new build has then lost the deletion.
 func (c *buildComparison) findMissingRows() {
 	loss := c.newLoss(Field{Name: c.name, IsWholeRow: true})
 	groups := c.itemsByGroup()
@@ -194,7 +214,7 @@ func (c *buildComparison) findMissingRows() {
 		common := min(len(got), len(want))
 		for _, it := range slices.Concat(want[common:], got[common:]) {
 			switch {
-			case !it.isSeeded() && len(it.writers()) == 0:
+			case !it.isSeeded() && len(it.writers()) == 0: // skip a row of no message, such as a timer's
 			case it.isGot && !c.wasDeleted(it):
 				c.Added = append(c.Added, "more of "+c.name)
 			default:
@@ -205,22 +225,25 @@ func (c *buildComparison) findMissingRows() {
 	}
 	// If want has emptied the table, as an outbox, a new row that got leaves there is a Loss too.
 	for _, it := range c.items {
-		if c.emptied && it.isGot && !it.isSeeded() && it.after != nil && len(it.writers()) > 0 {
+		isLeftByGot := it.isGot && !it.isSeeded() && !it.isDeleted()
+		if c.emptied && isLeftByGot && len(it.writers()) > 0 {
 			loss.add(it)
 			loss.Example = cmp.Or(loss.Example, c.labelOf(it)+": left, base deleted")
 		}
 	}
-	if loss.Of = max(loss.Of, loss.Count); loss.Count > 0 {
+	loss.Of = max(loss.Of, loss.Count) // Count may include rows that only got has
+	if loss.Count > 0 {
 		c.Losses = append(c.Losses, loss)
 	}
 }
 
-// wasDeleted reports whether a row that only got has left is one that want has deleted.
+// wasDeleted reports whether want has deleted a row that only got has. That holds for a seeded row, since both runs
+// began with it. A new row is recognised by the message that inserted it.
 func (c *buildComparison) wasDeleted(it *item) bool {
 	if c.deletedOf == nil {
 		c.deletedOf = map[int64]bool{}
 		for _, r := range c.want.tables[c.name] {
-			if r.after == nil && !c.emptied {
+			if r.isDeleted() && !c.emptied { // findMissingRows treats an emptied table separately
 				c.deletedOf[r.changes[0].Owner] = true
 			}
 		}
@@ -232,6 +255,7 @@ func (c *buildComparison) newLoss(f Field) Loss {
 	return Loss{Field: f, Rows: map[string][]int64{}, Of: c.wantRows}
 }
 
+// add counts a row under an id that is the same in every run: the lowest message that wrote it, or else its label.
 func (l *Loss) add(it *item) {
 	writers := it.writers()
 	id := fmt.Sprint(it.label)

@@ -26,7 +26,7 @@ type Difference struct {
 	IsLayout      bool   // only the order of the items in a list differs
 	OnlyWriters   bool   // the rows are equal, but other messages wrote them
 	IsCounter     bool   // it is updated, and has only numbers
-	WritersVary   bool   // without a fault, the order of the messages decides which of them change that counter
+	WritersVary   bool   // it is a counter, and even reference runs differ in which messages change it
 	Stability     Stability
 	Cause         Cause
 	Doubt         string // how a sound service could have caused it, or ""
@@ -45,7 +45,7 @@ const (
 	AppliedLate                  // late events had another effect than in the published order
 )
 
-// IsLate reports whether the difference is one from the published order.
+// IsLate reports whether late events caused the difference.
 func (c Cause) IsLate() bool { return c == SkippedLate || c == AppliedLate }
 
 // Overlaps reports whether another difference is about the same column, or about the rows of the
@@ -58,7 +58,8 @@ func (d *Difference) Overlaps(other Difference) bool {
 // Name returns the table or column as the rules list it.
 func (d *Difference) Name() string { return Name(d.Table, d.Column) }
 
-// Compare compares the state of a drill with that of a reference run. variation may be nil.
+// Compare compares the state of a drill with that of a reference run. variation is the result of Learn. If it is nil,
+// every field counts as Stable.
 func Compare(got, want *State, rules *Rules, variation *Variation) (comparison Comparison) {
 	for _, name := range tablesOf(got, want) {
 		t := newTable(name, got, want, rules, variation)
@@ -67,7 +68,7 @@ func Compare(got, want *State, rules *Rules, variation *Variation) (comparison C
 			continue
 		}
 		found := t.findDifferences(variation, &comparison)
-		if len(found) == 0 {
+		if len(found) == 0 { // equal rows can hide a defect that the number of commits shows
 			found = append(t.findCancelledEffects(variation), t.findWriteCountDifferences(variation)...)
 		}
 		if len(found) > 0 {
@@ -84,21 +85,22 @@ func Compare(got, want *State, rules *Rules, variation *Variation) (comparison C
 // fields. It notes in comparison what it leaves out.
 func (t *table) findDifferences(variation *Variation, comparison *Comparison) (found []Difference) {
 	t.noteOmissions(variation, comparison)
-	var exact, inexact []*field
-	keyStability := Stable // that of the least stable field by which rows are matched
+	// Exact and stable fields come first, since they divide the groups in which the others are then compared.
+	var comparedFirst, comparedLast []*field
+	keyStability := Stable // of the least stable field by which rows are matched; a higher value is less stable
 	for _, f := range t.fields {
 		known := variation.behaviourOf(t.name, f.fieldID)
 		eq := t.equalityOf(f, variation)
 		isUnstableValue := known.Stability != Stable && !f.identifiesRow
 		switch {
-		case known.Stability == noise || t.isRedundant(f, variation):
+		case known.Stability == noise || t.isRedundant(f, variation): // not compared
 		case !eq.isExact() || isUnstableValue:
-			inexact = append(inexact, f)
+			comparedLast = append(comparedLast, f)
 		case f.identifiesRow:
 			t.divideGroups(f, eq)
 			keyStability = max(keyStability, known.Stability)
 		default:
-			exact = append(exact, f)
+			comparedFirst = append(comparedFirst, f)
 		}
 	}
 	if d, differs := t.compareRows(); differs {
@@ -108,7 +110,7 @@ func (t *table) findDifferences(variation *Variation, comparison *Comparison) (f
 	if d, differs := t.findLeftoverRows(); differs {
 		found = append(found, d)
 	}
-	for _, f := range slices.Concat(exact, inexact) {
+	for _, f := range slices.Concat(comparedFirst, comparedLast) {
 		d, differs := t.compareField(f, variation)
 		if differs && !slices.ContainsFunc(found, d.addsNothingTo) {
 			found = append(found, d)
@@ -117,7 +119,7 @@ func (t *table) findDifferences(variation *Variation, comparison *Comparison) (f
 	return found
 }
 
-// addsNothingTo reports whether another difference of the table proves as much about the same column.
+// addsNothingTo reports whether another difference is in the same column and at least as stable, so it proves as much.
 func (d *Difference) addsNothingTo(other Difference) bool {
 	return other.Column == d.Column && other.Stability <= d.Stability
 }
@@ -125,8 +127,13 @@ func (d *Difference) addsNothingTo(other Difference) bool {
 // isRedundant reports whether a field describes the row that a foreign key refers to, although the
 // key itself is the same in every run and can be compared directly.
 func (t *table) isRedundant(f *field, variation *Variation) bool {
-	key := fieldID{column: f.column}
-	return f.part == parent && variation != nil && t.byID[key] != nil && variation.behaviourOf(t.name, key) == behaviour{}
+	if f.part != parent || variation == nil {
+		return false
+	}
+	key := fieldID{column: f.column, part: content}
+	known := variation.behaviourOf(t.name, key)
+	isSameInEveryRun := known.Stability == Stable && known.equality == nil
+	return t.byID[key] != nil && isSameInEveryRun
 }
 
 func (t *table) equalityOf(f *field, variation *Variation) equality {
@@ -146,7 +153,7 @@ func (t *table) noteOmissions(variation *Variation, comparison *Comparison) {
 		name := Name(t.name, f.column)
 		isNoise := variation.behaviourOf(t.name, f.fieldID).Stability == noise
 		switch eq := t.equalityOf(f, variation); {
-		case t.isRedundant(f, variation):
+		case t.isRedundant(f, variation): // no omission, since the key is compared instead
 		case isNoise && f.part == layout:
 			comparison.Omitted = append(comparison.Omitted, "the order within "+name)
 		case isNoise && f.path != "":
@@ -155,7 +162,7 @@ func (t *table) noteOmissions(variation *Variation, comparison *Comparison) {
 			comparison.Omitted = append(comparison.Omitted, name)
 		case eq.masksUUIDs:
 			comparison.Omitted = append(comparison.Omitted, "random UUIDs in "+name)
-		case eq.unitsPerSecond != 0:
+		case eq.comparesTimes():
 			comparison.Tolerance = timeTolerance(t.got.run, t.want.run)
 		}
 	}
@@ -229,13 +236,24 @@ func (t *table) compareField(f *field, variation *Variation) (d Difference, diff
 	d.IsLayout = f.part == layout
 	d.IsCounter = d.InPlace && f.part == content && f.allAtoms(isNumeric)
 	d.WritersVary = d.IsCounter && !t.isCountable(f.column, variation)
+	t.blameMismatches(&d, f, mismatches, variation)
+	return d, true
+}
+
+// blameMismatches adds the blame and the example lines to d. It blames the messages that wrote the column in more or
+// fewer commits than in the reference run. Only if there are none does it go by size: a value that has moved further
+// than in the reference run is a repeated effect, and any other a missing one. Size is the weaker evidence, since one
+// wrong value can shift all later ones.
+func (t *table) blameMismatches(d *Difference, f *field, mismatches []mismatch, variation *Variation) {
 	groups := t.itemsByGroup()
-	var bySize Blame // a fallback if the commits blame nobody: one wrong value can shift all later ones
+	var bySize Blame
 	for i := range mismatches {
 		m := &mismatches[i]
 		got, want := sidesOf(groups[m.group])
-		if !d.blameCommits(countCommits(got, f.column), countCommits(want, f.column), t.isCountable(f.column, variation)) {
-			bySize.blameSize(t.distanceMoved(f, m.got) > t.distanceMoved(f, m.want), groups[m.group])
+		blamed := d.blameCommits(countCommits(got, f.column), countCommits(want, f.column), t.isCountable(f.column, variation))
+		if !blamed {
+			movedFurther := t.distanceMoved(f, m.got) > t.distanceMoved(f, m.want)
+			bySize.blameSize(movedFurther, groups[m.group])
 		}
 		gotText, wantText := mismatchTexts(m)
 		d.addLine(t.labelOf(groups[m.group][0])+"."+f.column+f.path, gotText, wantText)
@@ -245,7 +263,6 @@ func (t *table) compareField(f *field, variation *Variation) (d Difference, diff
 		bySize.ReferenceWrites = d.ReferenceWrites
 		d.Blame = bySize
 	}
-	return d, true
 }
 
 // annotateDifferences adds what holds for all differences of the table.
@@ -256,6 +273,7 @@ func (t *table) annotateDifferences(found []Difference, variation *Variation) {
 		d.Table = t.name
 		d.IsEffect = t.isEffect(d.Column)
 		d.Doubt = cmp.Or(d.Doubt, doubt)
+		// If even the number of rows varies between reference runs, nothing in the table is stable.
 		d.Stability = max(d.Stability, variation.behaviourOf(t.name, fieldID{part: rowCount}).Stability)
 	}
 }

@@ -19,17 +19,18 @@ type field struct {
 	rank          int // lower ranks are compared first
 }
 
-// cell holds the values (atoms) of one field in one row (item). Rows that agree in all fields so
-// far form a group.
+// cell holds the values (atoms) of one field in one row (item).
 type cell struct {
 	*item
 	atoms []atom
 }
 
+func (f *field) anyAtom(test func(atom) bool) bool {
+	return slices.ContainsFunc(f.cells, func(c cell) bool { return slices.ContainsFunc(c.atoms, test) })
+}
+
 func (f *field) allAtoms(test func(atom) bool) bool {
-	return !slices.ContainsFunc(f.cells, func(c cell) bool {
-		return slices.ContainsFunc(c.atoms, func(a atom) bool { return !test(a) })
-	})
+	return !f.anyAtom(func(a atom) bool { return !test(a) })
 }
 
 // distinctTexts returns the texts on each side.
@@ -52,35 +53,43 @@ func (f *field) distinctTexts() (got, want map[string]bool) {
 type equality struct {
 	masksUUIDs     bool    // UUIDs that only one run has are random, and all count as equal
 	maxError       float64 // relative, for floating-point numbers
-	unitsPerSecond float64 // set for times that are compared relative to their run; otherwise 0
+	unitsPerSecond float64 // the unit of times, such as 1000 for milliseconds; 0 for other values
 }
 
-func (eq equality) isExact() bool { return eq.maxError == 0 && eq.unitsPerSecond == 0 }
+func (eq equality) isExact() bool { return eq.maxError == 0 && !eq.comparesTimes() }
+
+// comparesTimes reports whether the values are times, which are equal at about the same point of their runs.
+func (eq equality) comparesTimes() bool { return eq.unitsPerSecond != 0 }
 
 // Floating-point sums depend on the order of the additions. These relative errors allow for that.
 const maxErrorOfDouble, maxErrorOfReal = 1e-9, 1e-4
 
 // usualEquality returns how a field is compared until reference runs show that it needs a weaker equality.
 func (t *table) usualEquality(f *field) equality {
-	typ := strings.TrimSuffix(t.schema.Columns[f.column].Type, "[]")
-	isExactNumber := func(a atom) bool { return isInteger(a) || !longFraction.MatchString(a.text) }
-	switch {
-	case f.part == times:
+	var exact equality
+	if f.part == times {
 		got, want := f.distinctTexts()
 		for text := range got {
-			if want[text] { // a time that both runs have is fixed, and is compared exactly
-				return equality{}
+			if want[text] { // both runs have this time, so the field does not follow the clock
+				return exact
 			}
 		}
 		return equality{unitsPerSecond: 1}
-	case f.part != content || typ == "numeric" || f.identifiesRow || !f.allAtoms(isNumeric):
-		return equality{}
+	}
+	typ := strings.TrimSuffix(t.schema.Columns[f.column].Type, "[]")
+	isQuantity := f.part == content && !f.identifiesRow
+	mayBeFloat := isQuantity && typ != "numeric" && f.allAtoms(isNumeric) // PostgreSQL's numeric is an exact decimal
+	// In JSON or text, only its many decimals give a floating-point number away.
+	looksLikeFloat := func(a atom) bool { return !isInteger(a) && longFraction.MatchString(a.text) }
+	switch {
+	case !mayBeFloat:
+		return exact
 	case typ == "real":
 		return equality{maxError: maxErrorOfReal}
-	case typ == "double precision" || !f.allAtoms(isExactNumber):
+	case typ == "double precision" || f.anyAtom(looksLikeFloat):
 		return equality{maxError: maxErrorOfDouble}
 	default:
-		return equality{}
+		return exact
 	}
 }
 
@@ -94,7 +103,7 @@ type mismatch struct {
 func (t *table) findMismatches(f *field, eq equality) (found []mismatch) {
 	groups := map[int]*mismatch{}
 	for _, c := range f.cells {
-		if c.reported {
+		if c.reported { // its whole row is already reported as extra or missing
 			continue
 		}
 		if groups[c.group] == nil {
@@ -153,29 +162,36 @@ func (t *table) maskUnsharedUUID(id string) string {
 }
 
 // divideGroups splits each group by the values of a field, so that later fields are compared only
-// among the rows that agree in this one.
+// among the rows that agree in this one. It also extends the labels of those rows.
 func (t *table) divideGroups(f *field, eq equality) {
 	type subgroup struct {
 		group int
 		text  string
 	}
-	const maxLabelParts = 2 // values in the label that identifies a row for the user
-	isReadable := f.part != layout && !eq.masksUUIDs
+	suitsLabel := f.part != layout && !eq.masksUUIDs // a whole list or a random UUID tells the user nothing
 	ids := map[subgroup]int{}
 	for _, c := range f.cells {
 		s := subgroup{c.group, t.canonicalText(c, eq)}
-		if ids[s] == 0 {
+		if _, seen := ids[s]; !seen {
 			t.lastGroup++
 			ids[s] = t.lastGroup
 		}
 		c.group = ids[s]
-		alreadyInLabel := len(c.label) > 0 && c.label[0].name == f.column+f.path // a key, and then the row that it refers to
-		refinesLabel := f.identifiesRow && len(c.label) < maxLabelParts
-		fitsLabel := len(c.label) == 0 || refinesLabel
-		if isReadable && !alreadyInLabel && fitsLabel {
+		if suitsLabel && f.improvesLabel(c.label) {
 			c.label = append(c.label, labelPart{f.column + f.path, cellsText([]cell{c})})
 		}
 	}
+}
+
+// improvesLabel reports whether a row's label should show the field. Any field can start a label, but only one that
+// identifies the row can extend it.
+func (f *field) improvesLabel(label []labelPart) bool {
+	const maxParts = 2
+	if len(label) == 0 {
+		return true
+	}
+	isShown := label[0].name == f.column+f.path // a foreign key has two fields of one name: content and parent
+	return f.identifiesRow && len(label) < maxParts && !isShown
 }
 
 // point is an atom that is compared with a tolerance.
@@ -185,11 +201,12 @@ type point struct {
 	value float64 // the number, or for a time the seconds from the middle of its run
 }
 
+// pointsOf returns the atoms of the cells in sorted order, so that two sides can be compared pairwise.
 func pointsOf(cells []cell, eq equality) (points []point) {
 	for _, c := range cells {
 		for _, a := range c.atoms {
 			p := point{a, c.run, a.number}
-			if eq.unitsPerSecond != 0 {
+			if eq.comparesTimes() {
 				p.value = c.run.sinceMiddle(a.number / eq.unitsPerSecond)
 			}
 			points = append(points, p)
@@ -218,10 +235,10 @@ func (t *table) withinTolerance(a, b point, eq equality) bool {
 	switch {
 	case a.key != b.key || !a.isNumber || !b.isNumber:
 		return false
-	case eq.unitsPerSecond == 0:
+	case !eq.comparesTimes():
 		return math.Abs(a.value-b.value) <= eq.maxError*max(math.Abs(a.value), math.Abs(b.value), 1)
 	case a.run.isPeriodStart(a.number/eq.unitsPerSecond) && b.run.isPeriodStart(b.number/eq.unitsPerSecond):
-		return true // both may be truncated, as by date_trunc
+		return true // each is the start of its run's minute, hour or day, as date_trunc gives it
 	default:
 		return math.Abs(a.value-b.value) <= timeTolerance(t.got.run, t.want.run).Seconds()
 	}

@@ -8,7 +8,16 @@
 // seeded row is one that existed before the run. The owner of a change is the message that caused
 // it; a change that belongs to no message, or to several, is unowned. A difference blames the
 // messages whose effects are repeated or missing in it. Its doubt, if any, says how a sound service
-// could have caused it.
+// could have caused it. The rules are the effects and the bookkeeping that the user lists in service.writes.
+//
+// A comparison takes each table apart:
+//   - An item is a row on one side, got or want.
+//   - A field is one part of a column, or of a path in its JSON. The main parts are its content, the times in it,
+//     its layout (the order of a list) and its parent (the row that a foreign key refers to).
+//   - A cell is one field of one item. An atom is one value in a cell; the cell of a list has several.
+//   - A group has the items of both sides that agree in all fields so far. Generated keys differ between runs, so
+//     rows are matched by their values: all items start in one group, and each field in turn divides the groups.
+//   - An item's label has the values that identify it for the user, as in accounts[id=1].
 //
 // Invariants: no value is reduced to a sum or a hash, and whatever is left out of a comparison is
 // named in its result. Only Difference.Lines and Loss.Example have the values of rows.
@@ -93,6 +102,14 @@ type Column struct {
 	Serial bool   // a sequence provides its default
 	// Parent and ParentColumn are what a foreign key of this column alone refers to.
 	Parent, ParentColumn string
+}
+
+// primaryKey returns the columns of the primary key, or else those of another unique index, or nil.
+func (t *Table) primaryKey() []string {
+	if len(t.Keys) == 0 {
+		return nil
+	}
+	return t.Keys[0]
 }
 
 func (t *Table) isKey(column string) bool {

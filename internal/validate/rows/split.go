@@ -11,8 +11,14 @@ import (
 )
 
 // This file splits the value of a column into fields, so that one part of it can vary while the others are
-// compared. For example, {"at": "2026-01-02", "tags": ["a", "b"]} has four fields: the content "<time>" and the time
-// itself at /at, the layout ["a","b"] at /tags, and the content a and b at /tags/*.
+// compared. For example, {"at": "2026-01-02", "tags": ["a", "b"], "stock": {"sku-17": 5}} has these fields:
+//
+//	path      part     atoms
+//	/at       content  <time>
+//	/at       times    2026-01-02
+//	/tags     layout   ["a","b"]
+//	/tags/*   content  a and b
+//	/stock/*  content  5, with the key "sku-17: "
 
 // fieldID identifies a part of a column.
 type fieldID struct {
@@ -25,18 +31,22 @@ type fieldID struct {
 type part uint8
 
 const (
-	content   part = iota // the values, with a placeholder for each time
-	times                 // the times within them
-	layout                // the order of items, and which values form one item
-	seededKey             // the content of a key in a seeded row, which no sequence renumbers
-	parent                // what a foreign key refers to
-	rowCount              // stands for the number of rows
-	commits               // stands for the number of commits in which each message wrote the column
+	content part = iota // the values, with a placeholder for each time
+	times               // the times within them
+	layout              // the whole text of a list or of an object in it, which shows how its values are arranged
+
+	// table.addItem makes these two from the table's keys.
+	seededKey // the content of a key in a seeded row, which no sequence renumbers
+	parent    // what a foreign key refers to
+
+	// These two have no values. A Variation records under them whether a count varies.
+	rowCount // the number of rows
+	commits  // the number of commits in which each message wrote the column
 )
 
 // atom is one value of a field. A field of an array or a list has several in one row.
 type atom struct {
-	key      string // the keys of the maps around it, see isMapKey
+	key      string // the map keys that its path replaces with *, or ""; see isMapKey
 	text     string
 	number   float64 // for a time, its seconds since 1970
 	isNumber bool
@@ -68,7 +78,8 @@ func (s *splitter) addAtom(path string, p part, a atom) {
 	s.fields[id] = append(s.fields[id], a)
 }
 
-// addValue adds a value as encoding/json decodes it. A string may be a document again.
+// addValue adds a value as encoding/json decodes it. A string that contains JSON is decoded in turn. key becomes
+// atom.key of each atom that is added.
 func (s *splitter) addValue(path, key string, value any, depth int) {
 	switch v := value.(type) {
 	case string:
@@ -95,7 +106,8 @@ func (s *splitter) addObject(path, key string, members map[string]any, depth int
 	}
 	for _, name := range slices.Sorted(maps.Keys(members)) {
 		if isMapKey(name) {
-			s.addValue(path+"/*", key+s.withoutTimes(path+"/*", key, name)+": ", members[name], depth+1)
+			mapKey := s.extractTimes(path+"/*", key, name) // a map may be keyed by date
+			s.addValue(path+"/*", key+mapKey+": ", members[name], depth+1)
 		} else {
 			s.addValue(path+"/"+name, key, members[name], depth+1)
 		}
@@ -110,6 +122,7 @@ func (s *splitter) addArray(path, key string, items []any, depth int) {
 	s.addAtom(path, layout, atom{key: key, text: layoutText(encodeJSON(items))})
 	for _, item := range items {
 		s.addValue(path+"/*", key, item, depth+1)
+		// The fields of the members do not show which values were in the same object, such as a SKU and its count.
 		if _, isObject := item.(map[string]any); isObject {
 			s.addAtom(path+"/*", layout, atom{key: key, text: layoutText(encodeJSON(item))})
 		}
@@ -119,7 +132,7 @@ func (s *splitter) addArray(path, key string, items []any, depth int) {
 // isMapKey reports whether a name in a JSON object is the key of a map, such as an id, and not the
 // name of a member. All keys share one path, since each would otherwise make a field of its own.
 func isMapKey(name string) bool {
-	isData := strings.LastIndexAny(name, "@ /") > 0 // such as an address
+	isData := strings.LastIndexAny(name, "@ /") > 0 // such as a mail address, but not "@type"
 	looksLikeID := strings.ContainsAny(name, "0123456789") && !memberName.MatchString(name)
 	return isData || looksLikeID
 }
@@ -133,7 +146,7 @@ func (s *splitter) addText(path, key, text string) {
 		s.addAtom(path, content, atom{key: key, text: digits, number: number, isNumber: !math.IsInf(number, 0)})
 		return
 	}
-	text = s.withoutTimes(path, key, text)
+	text = s.extractTimes(path, key, text)
 	if !strings.ContainsAny(text, delimiters) {
 		s.addAtom(path, content, atom{key: key, text: text})
 		return
@@ -144,9 +157,9 @@ func (s *splitter) addText(path, key, text string) {
 	}
 }
 
-// withoutTimes moves the times in a text to a field of their own.
-func (s *splitter) withoutTimes(path, key, text string) string {
-	if strings.Count(text, "-") < 2 { // most values, and much faster than the pattern
+// extractTimes adds the times in a text to a field of their own, and returns the text with <time> in their place.
+func (s *splitter) extractTimes(path, key, text string) string {
+	if strings.Count(text, "-") < 2 { // a date has two hyphens; this spares most values the slow pattern
 		return text
 	}
 	return timePattern.ReplaceAllStringFunc(text, func(found string) string {
@@ -163,7 +176,7 @@ const delimiters = ",;|\n"
 
 var (
 	numberPattern = regexp.MustCompile(`^-?(\$[\d,]+|\d+)(\.\d+)?([eE][+-]?\d+)?$`) // also money
-	longFraction  = regexp.MustCompile(`\d+\.\d{9,}`)
+	longFraction  = regexp.MustCompile(`\d+\.\d{9,}`)                               // taken for a floating-point number
 	arrayItem     = regexp.MustCompile(`"(?:[^"\\]|\\.)*"|[^{},]+`)
 	arrayEscape   = regexp.MustCompile(`(?s)\\(.)`)
 	uuidPattern   = regexp.MustCompile(`[[:xdigit:]]{8}(?:-[[:xdigit:]]{4}){3}-[[:xdigit:]]{12}`)

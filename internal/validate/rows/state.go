@@ -15,6 +15,7 @@ type State struct {
 	// Mixed has the tables in which Only could not separate the changes of some messages from the others.
 	Mixed map[string]bool
 
+	// These caches are nil until their first use.
 	keys    []parentKey                   // see primaryKeys
 	parents map[parentKey]map[string]*row // see parentOf
 	uuids   map[string]bool               // see hasUUID
@@ -29,6 +30,8 @@ type row struct {
 
 func (r *row) isSeeded() bool { return r.before != nil }
 
+func (r *row) isDeleted() bool { return r.after == nil }
+
 // eachWritten calls each with every column that the row's changes have written, possibly more than
 // once.
 func (r *row) eachWritten(each func(column string)) {
@@ -36,7 +39,7 @@ func (r *row) eachWritten(each func(column string)) {
 		for _, column := range c.Updated {
 			each(column)
 		}
-		if c.Old == nil || c.New == nil {
+		if c.Old == nil || c.New == nil { // an insert or a delete writes every column
 			for _, v := range slices.Concat(c.Old, c.New) {
 				each(v.Column)
 			}
@@ -47,7 +50,7 @@ func (r *row) eachWritten(each func(column string)) {
 // State adds up the changes. A change finds its row by the whole old row, so a table needs no key.
 func (r *Run) State() *State {
 	s := &State{run: r, tables: map[string][]*row{}}
-	live := map[string]map[string][]*row{} // by table and valuesKey
+	live := map[string]map[string][]*row{} // the rows that exist at this point, by table and valuesKey
 	for i := range r.Changes {
 		c := &r.Changes[i]
 		if c.isTruncation() {
@@ -58,7 +61,7 @@ func (r *Run) State() *State {
 			live[c.Table] = map[string][]*row{}
 		}
 		changed := takeRow(live[c.Table], c.Old)
-		if changed == nil {
+		if changed == nil { // an insert, or the first change of a seeded row
 			changed = &row{before: c.Old}
 			s.tables[c.Table] = append(s.tables[c.Table], changed)
 		}
@@ -87,7 +90,7 @@ func takeRow(live map[string][]*row, values Row) *row {
 }
 
 // truncate deletes the known rows of a table. The commit does not show the seeded rows, so one
-// empty deleted row stands for all of them.
+// empty deleted row at the front of the table is a placeholder for all of them.
 func (s *State) truncate(c *Change, live map[string][]*row) {
 	for _, rows := range live {
 		for _, r := range rows {
@@ -96,7 +99,9 @@ func (s *State) truncate(c *Change, live map[string][]*row) {
 		}
 	}
 	clear(live)
-	if rows := s.tables[c.Table]; len(rows) == 0 || !rows[0].changes[0].isTruncation() {
+	rows := s.tables[c.Table]
+	hasPlaceholder := len(rows) > 0 && rows[0].changes[0].isTruncation() // from an earlier truncation
+	if !hasPlaceholder {
 		s.tables[c.Table] = slices.Insert(rows, 0, &row{before: Row{}, changes: []*Change{c}})
 	}
 }
@@ -113,7 +118,7 @@ func (r Row) valuesKey() string {
 
 // Only returns the state as if only the messages that keep accepts had made changes. The changes of
 // other messages can be undone only if they were the last of their row. Any other row keeps all its
-// changes, and its table is marked as Mixed.
+// changes, and its table is marked as Mixed. Bookkeeping changes play no part in that decision.
 func (s *State) Only(keep func(owner int64) bool) *State {
 	only := &State{run: s.run, tables: map[string][]*row{}, Mixed: map[string]bool{}}
 	dropped := func(c *Change) bool { return !c.Bookkeeping && !keep(c.Owner) }
@@ -122,7 +127,7 @@ func (s *State) Only(keep func(owner int64) bool) *State {
 		for _, r := range rows {
 			switch cut := slices.IndexFunc(r.changes, dropped); {
 			case cut < 0: // no change is dropped
-			case slices.ContainsFunc(r.changes[cut:], kept):
+			case slices.ContainsFunc(r.changes[cut:], kept): // a kept change builds on a dropped one
 				only.Mixed[table] = true
 			case cut == 0: // every change is dropped
 				continue
@@ -153,15 +158,16 @@ func (s *State) primaryKeys() []parentKey {
 	if s.keys == nil {
 		s.keys = []parentKey{}
 		for _, table := range s.Tables() {
-			if keys := s.run.Tables[table].Keys; len(keys) > 0 && len(keys[0]) == 1 {
-				s.keys = append(s.keys, parentKey{table, keys[0][0]})
+			schema := s.run.Tables[table]
+			if columns := schema.primaryKey(); len(columns) == 1 {
+				s.keys = append(s.keys, parentKey{table, columns[0]})
 			}
 		}
 	}
 	return s.keys
 }
 
-// parentOf returns the row that the run has inserted with a value of a key, or nil.
+// parentOf returns the row that a foreign key with this value refers to, or nil unless the run has inserted that row.
 func (s *State) parentOf(key parentKey, value string) *row {
 	if s.parents[key] == nil {
 		if s.parents == nil {

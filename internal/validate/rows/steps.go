@@ -13,8 +13,8 @@ import (
 // same old value, and wrote a different new one.
 type StaleWrite struct {
 	Message int64
-	// Overwritten is the message whose change was undone: the stale write has added its usual
-	// amount to the value from before that change. It is Unowned if there is no such message.
+	// Overwritten is the message whose change was undone, or Unowned if none was found. Say that A turns 100 into 110,
+	// and B, which adds 5, then writes 105. B has read a stale 100, and has overwritten A.
 	Overwritten int64
 }
 
@@ -47,7 +47,8 @@ func (r *Run) updatedValues(table, column string) map[updateKey]string {
 	return newValues
 }
 
-// StaleWrites compares the updates of a column with those of two runs in the same order.
+// StaleWrites returns the stale writes to a column. reference and repeated are reference runs that had the messages in
+// the same order as this run. Only a value on which both agree counts as the right one.
 func (s *State) StaleWrites(reference, repeated *Run, table, column string) (stale []StaleWrite) {
 	inThisRun := s.run.updatedValues(table, column)
 	inReferenceRun := reference.updatedValues(table, column)
@@ -57,9 +58,10 @@ func (s *State) StaleWrites(reference, repeated *Run, table, column string) (sta
 			key := updateKey{c.Owner, c.Old.textOrEmpty(column)}
 			value, updated := inThisRun[key]
 			want, inReference := inReferenceRun[key]
-			if updated && inReference && slices.Contains(c.Updated, column) && want == inRepeatedRun[key] && want != value {
-				// If the message turns 110 into 115 in the reference run, and into 105 here, it has read a stale 100.
-				staleRead := parseNumber(value) - (parseNumber(want) - parseNumber(key.oldValue))
+			isComparable := updated && inReference && slices.Contains(c.Updated, column)
+			if isComparable && want == inRepeatedRun[key] && value != want {
+				usualAmount := parseNumber(want) - parseNumber(key.oldValue)
+				staleRead := parseNumber(value) - usualAmount
 				stale = append(stale, StaleWrite{c.Owner, lastToOverwrite(r.changes[:i], column, staleRead)})
 			}
 		}
@@ -96,9 +98,12 @@ func isClose(a, b float64) bool {
 func (s *State) HasContention(overlap func(earlier, later int64) bool) bool {
 	for _, rows := range s.tables {
 		for _, r := range rows {
-			for i, c := range r.changes[1:] {
-				earlier := r.changes[i].Owner
-				if len(c.Updated) > 0 && !c.Bookkeeping && c.Owner != Unowned && earlier != Unowned && earlier != c.Owner && overlap(earlier, c.Owner) {
+			for i := 1; i < len(r.changes); i++ {
+				earlier := r.changes[i-1]
+				later := r.changes[i]
+				isUpdate := len(later.Updated) > 0 && !later.Bookkeeping
+				byTwoMessages := earlier.Owner != Unowned && later.Owner != Unowned && earlier.Owner != later.Owner
+				if isUpdate && byTwoMessages && overlap(earlier.Owner, later.Owner) {
 					return true
 				}
 			}
@@ -115,7 +120,8 @@ func (r *Run) additionsByOwner(table, column string) map[int64]addition {
 	byOwner := map[int64]addition{}
 	for i := range r.Changes {
 		c := &r.Changes[i]
-		if c.Table != table || c.Owner == Unowned || c.New == nil || !c.writesColumn(column) {
+		setsColumn := c.Table == table && c.New != nil && c.writesColumn(column)
+		if !setsColumn || c.Owner == Unowned {
 			continue
 		}
 		sum, seen := byOwner[c.Owner]
@@ -128,9 +134,12 @@ func (r *Run) additionsByOwner(table, column string) map[int64]addition {
 	return byOwner
 }
 
-// AddsAmounts reports whether a column is a sum: each message adds the same amount in both runs,
-// even if it finds a different value. It is false if all messages add the same amount, since the
-// column may then be a revision number.
+// AddsAmounts reports whether a column is a sum, such as a balance. It is one if:
+//   - each message adds the same amount in this run as in the other;
+//   - some message does so from different old values, as in 100 to 105 and 120 to 125, so it sets no fixed value;
+//   - the amount differs from message to message, unlike that of a revision number.
+//
+// The column "" stands for whole rows, which are no sum.
 func (r *Run) AddsAmounts(other *Run, table, column string) bool {
 	theirs := other.additionsByOwner(table, column)
 	amounts := map[float32]bool{} // float32 merges amounts that differ only by a rounding error
@@ -152,16 +161,17 @@ func (r *Run) AddsAmounts(other *Run, table, column string) bool {
 // keepsPrevious reports whether each update of a column copies an old value of its row, as previous_balance = balance
 // does. Such a column is no sum, although it can change by equal amounts in two runs by chance.
 func (r *Run) keepsPrevious(table, column string) bool {
-	return !slices.ContainsFunc(r.Changes, func(c Change) bool {
+	writesNewValue := func(c Change) bool {
 		value := c.New.textOrEmpty(column)
 		return c.Table == table && slices.Contains(c.Updated, column) && !slices.ContainsFunc(c.Old, func(old Value) bool { return old.Text == value })
-	})
+	}
+	return !slices.ContainsFunc(r.Changes, writesNewValue)
 }
 
 // RepeatsMessage reports whether one of the messages wrote a table in more commits than any message
 // did in the reference run. No order of the messages can explain that.
 func (r *Run) RepeatsMessage(reference *Run, table string, messages []int64) bool {
-	most := 1
+	most := 1 // a single commit is never a repeat
 	for _, commits := range reference.commitsByOwner(table) {
 		most = max(most, len(commits))
 	}

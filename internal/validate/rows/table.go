@@ -9,12 +9,8 @@ import (
 	"strings"
 )
 
-// table has the rows of one table in two states, split into fields. An item is a row of one side, a cell is one field
-// of an item, and an atom is one value in a cell.
-//
-// Generated keys differ between runs, so rows are matched by their values. All items start in one group, and each
-// field in turn divides the groups by its values. A difference is a group whose two sides have different numbers of
-// items, or different values in the next field.
+// table has the rows of one table in two states, split into fields. A difference is a group whose two sides have
+// different numbers of items, or different values in the next field.
 type table struct {
 	name      string
 	schema    Table
@@ -51,7 +47,7 @@ func newTable(name string, got, want *State, rules *Rules, variation *Variation)
 		name: name, schema: want.run.Tables[name], rules: rules, got: got, want: want,
 		byID: map[fieldID]*field{}, updated: map[string]bool{}, serialColumns: map[string]bool{},
 	}
-	if t.schema.Columns == nil {
+	if t.schema.Columns == nil { // want's catalog lacks the table
 		t.schema = got.run.Tables[name]
 	}
 	inserted, remaining := want.countNew(name)
@@ -79,7 +75,7 @@ func (s *State) countNew(table string) (inserted, remaining int) {
 		if !r.isSeeded() {
 			inserted++
 		}
-		if !r.isSeeded() && r.after != nil {
+		if !r.isSeeded() && !r.isDeleted() {
 			remaining++
 		}
 	}
@@ -89,7 +85,8 @@ func (s *State) countNew(table string) (inserted, remaining int) {
 // addRows adds the rows of one state. A seeded row that only this state has changed is also added to the
 // other side, as it was before.
 func (t *table) addRows(s, other *State, variation *Variation) {
-	changedByOther := map[string]int{}
+	isGot := s == t.got
+	changedByOther := map[string]int{} // a count, since rows without a key can share a seedID
 	for _, r := range other.tables[t.name] {
 		if r.isSeeded() {
 			changedByOther[t.seedID(r)]++
@@ -102,19 +99,21 @@ func (t *table) addRows(s, other *State, variation *Variation) {
 			}
 		}
 		switch {
-		case t.emptied && !r.isSeeded():
-			t.addItem(&item{row: r, isGot: s == t.got}, r.changes[0].New, s, variation)
-		case r.after != nil:
-			t.addItem(&item{row: r, isGot: s == t.got}, r.after, s, variation)
+		case t.emptied && !r.isSeeded(): // want has no final rows to compare, so take each row as it was inserted
+			t.addItem(&item{row: r, isGot: isGot}, r.changes[0].New, s, variation)
+		case !r.isDeleted():
+			t.addItem(&item{row: r, isGot: isGot}, r.after, s, variation)
 		}
 		if !r.isSeeded() {
 			continue
 		}
 		id := t.seedID(r)
-		changedByOther[id]--
-		if changedByOther[id] < 0 {
-			t.addItem(&item{row: &row{before: r.before, after: r.before}, isGot: s != t.got}, r.before, s, variation)
+		if changedByOther[id] > 0 {
+			changedByOther[id]--
+			continue
 		}
+		untouched := &row{before: r.before, after: r.before}
+		t.addItem(&item{row: untouched, isGot: !isGot}, r.before, s, variation)
 	}
 }
 
@@ -123,7 +122,8 @@ func (t *table) seedID(r *row) string {
 	if len(t.schema.Keys) == 0 {
 		return r.before.valuesKey()
 	}
-	return slices.DeleteFunc(slices.Clone(r.before), func(v Value) bool { return !slices.Contains(t.schema.Keys[0], v.Column) }).valuesKey()
+	isOutsideKey := func(v Value) bool { return !slices.Contains(t.schema.primaryKey(), v.Column) }
+	return slices.DeleteFunc(slices.Clone(r.before), isOutsideKey).valuesKey()
 }
 
 // addItem splits the values of an item, which are from the state s.
@@ -139,7 +139,7 @@ func (t *table) addItem(it *item, values Row, s *State, variation *Variation) {
 		if p := s.parentOf(key, value.Text); p != nil {
 			t.addCell(fieldID{column: value.Column, part: parent}, it, false, []atom{{text: parentLabel(p, key, s)}})
 			if s.run.Tables[key.table].Columns[key.column].Serial || variation.isGenerated(key) {
-				continue
+				continue // the key differs between runs, so only the row that it refers to is compared
 			}
 		}
 		if column.Serial && !it.isSeeded() {
@@ -148,7 +148,7 @@ func (t *table) addItem(it *item, values Row, s *State, variation *Variation) {
 		}
 		for id, atoms := range splitValue(value.Column, column.Type, value.Text) {
 			if id.part == content && it.isSeeded() && t.schema.isKey(id.column) {
-				id.part = seededKey
+				id.part = seededKey // kept apart from the keys of new rows, which may vary between runs
 			}
 			t.addCell(id, it, value.Names, atoms)
 		}
@@ -160,11 +160,13 @@ func (t *table) addItem(it *item, values Row, s *State, variation *Variation) {
 func (t *table) referredKey(value Value, s *State) parentKey {
 	column := t.schema.Columns[value.Column]
 	const uuidLength = 36
-	if column.Parent != "" || len(value.Text) != uuidLength || !uuidPattern.MatchString(value.Text) {
+	isUUIDWithoutConstraint := column.Parent == "" && len(value.Text) == uuidLength && uuidPattern.MatchString(value.Text)
+	if !isUUIDWithoutConstraint {
 		return parentKey{column.Parent, column.ParentColumn}
 	}
 	for _, key := range s.primaryKeys() {
-		if key != (parentKey{t.name, value.Column}) && s.parentOf(key, value.Text) != nil {
+		isOwnColumn := key == parentKey{t.name, value.Column}
+		if !isOwnColumn && s.parentOf(key, value.Text) != nil {
 			return key
 		}
 	}
@@ -194,11 +196,13 @@ func parentLabel(r *row, key parentKey, s *State) string {
 	}
 	var parts []string
 	for _, v := range first.New {
-		if identifiesParent(v) && schema.Columns[v.Column].Parent == "" {
+		isForeignKey := schema.Columns[v.Column].Parent != "" // its value may be generated too
+		if identifiesParent(v) && !isForeignKey {
 			parts = append(parts, v.Column+"="+layoutText(v.Text))
 		}
 	}
-	if slices.Sort(parts); parts == nil {
+	slices.Sort(parts)
+	if len(parts) == 0 {
 		parts = []string{"message " + strconv.FormatInt(first.Owner, 10)}
 	}
 	return key.table + "[" + strings.Join(parts, ", ") + "]"
@@ -210,23 +214,29 @@ func (t *table) identifiesRow(f *field) bool {
 	if t.updated[f.column] || f.part == times || f.part == layout {
 		return false
 	}
-	return f.namesMessage || f.part == parent || t.schema.isKey(f.column) || t.schema.Columns[f.column].Parent != ""
+	isForeignKey := f.part == parent || t.schema.Columns[f.column].Parent != ""
+	return f.namesMessage || isForeignKey || t.schema.isKey(f.column)
 }
 
-// isEffect reports whether the user has listed a column as an effect. The column "" stands for the
-// rows.
-//
-// If only the table is listed, a column is an effect if the reference run updates it as a sum. Steps of one do not
-// count, since the column may be a version or a number of attempts. If the reference run neither inserts nor deletes a
-// row, the listing can only mean updates, so any update counts that does not add one.
+// isEffect reports whether the user has listed a column as an effect, by its own name or by that of its table. The
+// column "" stands for the rows.
 func (t *table) isEffect(column string) bool {
 	if column == "" {
 		return t.rules.HasEffectIn(t.name)
 	}
-	if t.rules.Lists(t.name, column) || !t.rules.Lists(t.name, "") {
-		return t.rules.Lists(t.name, column)
+	if t.rules.Lists(t.name, column) {
+		return true
 	}
-	onlyUpdated := !slices.ContainsFunc(t.want.tables[t.name], func(r *row) bool { return !r.isSeeded() || r.after == nil })
+	isTableListed := t.rules.Lists(t.name, "")
+	return isTableListed && t.isImpliedEffect(column)
+}
+
+// isImpliedEffect reports whether listing the table makes a column an effect. It does if the reference run updates the
+// column as a sum, such as a balance. If that run neither inserts nor deletes a row, the user can only mean updates, so
+// other columns count too, such as a status. Adding one never counts: that may be a version or a number of attempts.
+func (t *table) isImpliedEffect(column string) bool {
+	isInsertedOrDeleted := func(r *row) bool { return !r.isSeeded() || r.isDeleted() }
+	onlyUpdated := !slices.ContainsFunc(t.want.tables[t.name], isInsertedOrDeleted)
 	mayBeSum := !IsBookkeeping(column) && t.schema.Columns[column].Parent == ""
 	isCovered := func(c *Change) bool {
 		if !slices.Contains(c.Updated, column) {
@@ -257,17 +267,25 @@ func (c *Change) addsToSum(column string) bool {
 // the right values, but the values are paired wrongly, the later field is blamed. So effects come
 // after the fields that describe their row, and possible serial numbers come after the effects.
 func (t *table) comparisonRank(f *field) int {
+	const (
+		identityRank = iota
+		descriptionRank
+		effectRank
+		serialRank
+		layoutRank
+	)
+	isPlainContent := f.part == content && !f.isEffect && !f.namesMessage
 	switch {
 	case f.part == layout:
-		return 4
-	case f.part == content && !f.isEffect && !f.namesMessage && t.maybeSerial(f):
-		return 3
+		return layoutRank
+	case isPlainContent && t.maybeSerial(f):
+		return serialRank
 	case f.identifiesRow:
-		return 0
+		return identityRank
 	case f.isEffect:
-		return 2
+		return effectRank
 	default:
-		return 1
+		return descriptionRank
 	}
 }
 
@@ -277,7 +295,8 @@ func (t *table) maybeSerial(f *field) bool {
 		return false
 	}
 	got, want := f.distinctTexts()
-	return f.identifiesRow || len(got)+len(want) == len(f.cells)
+	neverRepeats := len(got)+len(want) == len(f.cells)
+	return f.identifiesRow || neverRepeats
 }
 
 func isNumeric(a atom) bool { return a.isNumber }

@@ -11,7 +11,7 @@ type Variation struct {
 	pools  map[string]bool // see drawsFromPool
 }
 
-// behaviour is what reference runs have shown of a field.
+// behaviour is what reference runs have shown of a field. The zero value is Stable under the usual equality.
 type behaviour struct {
 	Stability
 	equality *equality // nil for the usual one
@@ -38,7 +38,8 @@ func (variation *Variation) behaviourOf(table string, id fieldID) behaviour {
 // isGenerated reports whether the values of a key differ in every run.
 func (variation *Variation) isGenerated(key parentKey) bool {
 	b := variation.behaviourOf(key.table, fieldID{column: key.column})
-	return b.Stability == noise || b.equality != nil
+	isRandomUUIDOrTime := b.equality != nil // only those need an equality of their own
+	return b.Stability == noise || isRandomUUIDOrTime
 }
 
 // Learn compares a reference run with a run of the same messages in reverse order. repeated is a
@@ -49,7 +50,7 @@ func Learn(forward, reversed, repeated *State, rules *Rules) *Variation {
 	for _, name := range tablesOf(forward, reversed) {
 		t := newTable(name, reversed, forward, rules, nil)
 		if t == nil {
-			continue // Compare reports it
+			continue // it exceeds MaxFields, which Compare reports
 		}
 		found := t.learnBehaviours(t.findSerialNumbers())
 		v.tables[name] = found
@@ -72,17 +73,17 @@ func tablesOf(a, b *State) []string {
 // behaviours of the other fields.
 func (t *table) learnBehaviours(found map[fieldID]behaviour) map[fieldID]behaviour {
 	got, want := t.itemsBySide()
-	if len(got) != len(want) {
+	if len(got) != len(want) { // the rows cannot be paired, so nothing can be learnt about their fields
 		found[fieldID{part: rowCount}] = behaviour{Stability: Varies}
 		return found
 	}
 	var inexact []*field // these cannot divide the groups, so they are compared last, when the groups are smallest
 	for _, f := range t.fields {
 		switch eq := t.usualEquality(f); {
-		case found[f.fieldID].Stability != Stable:
+		case found[f.fieldID].Stability != Stable: // already known to vary
 		case f.part == times || !eq.isExact():
 			inexact = append(inexact, f)
-		case !f.isRandomSeed() && t.findMismatches(f, eq) == nil:
+		case !f.isRandomSeededKey() && t.findMismatches(f, eq) == nil: // stable, which needs no entry in found
 			t.divideGroups(f, eq)
 		case f.hasUUID() && t.findMismatches(f, equality{masksUUIDs: true}) == nil:
 			found[f.fieldID] = behaviour{equality: &equality{masksUUIDs: true}}
@@ -94,6 +95,7 @@ func (t *table) learnBehaviours(found map[fieldID]behaviour) map[fieldID]behavio
 	for _, f := range inexact {
 		found[f.fieldID] = t.learnInexact(f)
 	}
+	// Compare blames a message by its number of commits to a column, unless that number varies even here.
 	for _, column := range slices.Concat(t.effectColumns(), slices.Sorted(maps.Keys(t.updated))) {
 		if !countCommits(got, column).equals(countCommits(want, column)) {
 			found[fieldID{column: column, part: commits}] = behaviour{Stability: noise}
@@ -107,29 +109,32 @@ func (t *table) learnBehaviours(found map[fieldID]behaviour) map[fieldID]behavio
 func (t *table) learnInexact(f *field) behaviour {
 	asTimes := equality{unitsPerSecond: 1}
 	if f.part != times {
-		asTimes.unitsPerSecond = t.epochScale(f)
+		asTimes.unitsPerSecond = t.epochScale(f) // 0 unless its numbers look like Unix times
 	}
 	switch {
-	case f.isRandomSeed():
+	case f.isRandomSeededKey():
 		return behaviour{Stability: noise}
 	case t.findMismatches(f, t.usualEquality(f)) == nil:
 		return behaviour{}
-	case asTimes.unitsPerSecond != 0 && t.findMismatches(f, asTimes) == nil:
+	case asTimes.comparesTimes() && t.findMismatches(f, asTimes) == nil:
 		return behaviour{equality: &asTimes}
 	default:
 		return t.varyingBehaviour(f)
 	}
 }
 
-// isRandomSeed reports whether a field is a key of seeded rows for which the two runs share no
+// isRandomSeededKey reports whether a field is a key of seeded rows for which the two runs share no
 // value, as when setup.sql generates it at random. A comparison would not show that, since addRows
 // gives each side the seeded rows of the other.
-func (f *field) isRandomSeed() bool {
+func (f *field) isRandomSeededKey() bool {
+	if f.part != seededKey {
+		return false
+	}
 	runOf := map[atom]*Run{}
 	for _, c := range f.cells {
 		first := runOf[c.atoms[0]]
 		isInBothRuns := first != nil && first != c.run
-		if f.part != seededKey || isInBothRuns {
+		if isInBothRuns {
 			return false
 		}
 		runOf[c.atoms[0]] = c.run
@@ -138,7 +143,7 @@ func (f *field) isRandomSeed() bool {
 }
 
 func (f *field) hasUUID() bool {
-	return !f.allAtoms(func(a atom) bool { return !uuidPattern.MatchString(a.key + a.text) })
+	return f.anyAtom(func(a atom) bool { return uuidPattern.MatchString(a.key + a.text) })
 }
 
 // varyingBehaviour returns the behaviour of a field that varies between reference runs. The field
@@ -170,7 +175,7 @@ func (t *table) findSerialNumbers() map[fieldID]behaviour {
 			a := f.cells[i-1]
 			b := f.cells[i]
 			switch {
-			case a.isGot != b.isGot || a.isSeeded() || b.isSeeded():
+			case a.isGot != b.isGot || a.isSeeded() || b.isSeeded(): // only two new rows of the same run count
 			case a.atoms[0].number < b.atoms[0].number:
 				netRises[a.isGot]++
 			case a.atoms[0].number > b.atoms[0].number:
@@ -187,16 +192,17 @@ func (t *table) findSerialNumbers() map[fieldID]behaviour {
 // refineWithRepeat corrects the behaviours that a reversed run has shown. t compares two runs in
 // the same order, so a field that varied in the reversed run and is stable here becomes Ordered.
 func (t *table) refineWithRepeat(reversed map[fieldID]behaviour) map[fieldID]behaviour {
-	known := maps.Clone(reversed)
-	maps.DeleteFunc(known, func(_ fieldID, b behaviour) bool { return b.Stability != noise })
-	found := t.learnBehaviours(known)
-	for id, b := range reversed {
-		switch again := found[id]; {
-		case again.Stability != Stable:
-		case b.Stability == Varies && found[fieldID{part: rowCount}].Stability == Stable:
-			found[id] = behaviour{Ordered, again.equality}
-		case again.equality == nil:
-			found[id] = b
+	knownNoise := maps.Clone(reversed)
+	maps.DeleteFunc(knownNoise, func(_ fieldID, b behaviour) bool { return b.Stability != noise })
+	found := t.learnBehaviours(knownNoise)
+	for id, inReverse := range reversed {
+		rowCountIsStable := found[fieldID{part: rowCount}].Stability == Stable // otherwise no field was compared
+		switch inRepeat := found[id]; {
+		case inRepeat.Stability != Stable: // it varies even in the same order
+		case inReverse.Stability == Varies && rowCountIsStable:
+			found[id] = behaviour{Ordered, inRepeat.equality}
+		case inRepeat.equality == nil: // the repeat has shown nothing new
+			found[id] = inReverse
 		}
 	}
 	return found
@@ -211,11 +217,13 @@ func (t *table) drawsFromPool() bool {
 	for _, s := range []*State{t.got, t.want} {
 		for _, r := range s.tables[t.name] {
 			owner := r.changes[0].Owner
-			if !r.isSeeded() || owner == Unowned || slices.ContainsFunc(r.changes, func(c *Change) bool { return c.Owner != owner }) {
+			isByAnother := func(c *Change) bool { return c.Owner != owner }
+			isTakenByOneMessage := r.isSeeded() && owner != Unowned && !slices.ContainsFunc(r.changes, isByAnother)
+			if !isTakenByOneMessage {
 				continue
 			}
 			switch first, taken := takenBy[t.seedID(r)]; {
-			case s == t.got:
+			case s == t.got: // the first pass records the owners, and the second compares them
 				takenBy[t.seedID(r)] = owner
 			case taken && first == owner:
 				sameOwner++

@@ -24,7 +24,7 @@ const (
 	AllEvents = "all events"
 )
 
-// withNames returns the run as if its tables had other names.
+// withNames returns a copy of the run with its tables renamed. successors has the new name for each old one.
 func (r *Run) withNames(successors map[string]string) *Run {
 	renamed := *r
 	renamed.Rows.Changes = slices.Clone(r.Rows.Changes)
@@ -56,7 +56,7 @@ type comparison struct {
 
 	losses                   []loss
 	compared, added, omitted []string
-	entangled                []string       // see Findings.Entangled
+	entangled                []string       // the tables that compareRest could not compare
 	reordered                map[int64]bool // the messages whose place in the commit order differs; see reorderedFrom
 }
 
@@ -81,6 +81,7 @@ func compare(got, want *Run) *comparison {
 }
 
 // inSchemaOfWant returns the rows of got without its new columns and keys, which must not change how rows are matched.
+// It notes the new columns in c.added.
 func (c *comparison) inSchemaOfWant() *rows.Run {
 	run := c.got.Rows
 	run.Tables = c.want.Rows.Tables
@@ -89,15 +90,18 @@ func (c *comparison) inSchemaOfWant() *rows.Run {
 	for i := range run.Changes {
 		change := &run.Changes[i]
 		columns := run.Tables[change.Table].Columns
-		isNew := func(v rows.Value) bool {
-			if _, known := columns[v.Column]; known || columns == nil {
-				return false
-			}
-			added[rows.Name(change.Table, v.Column)] = true
-			return true
+		if columns == nil { // want's catalog lacks the whole table
+			continue
 		}
-		change.Old = slices.DeleteFunc(slices.Clone(change.Old), isNew)
-		change.New = slices.DeleteFunc(slices.Clone(change.New), isNew)
+		noteIfNew := func(v rows.Value) bool {
+			_, known := columns[v.Column]
+			if !known {
+				added[rows.Name(change.Table, v.Column)] = true
+			}
+			return !known
+		}
+		change.Old = slices.DeleteFunc(slices.Clone(change.Old), noteIfNew)
+		change.New = slices.DeleteFunc(slices.Clone(change.New), noteIfNew)
 	}
 	c.added = slices.AppendSeq(c.added, maps.Keys(added))
 	return &run
@@ -115,22 +119,25 @@ func (c *comparison) omitOrdersOf(messages []int64) (isKept func(message int64) 
 	return func(message int64) bool { return !leftOut[c.want.orderOf(message)] }
 }
 
+// compareTables compares each table that want has written, or each route if inEvents is set. It leaves out the customer
+// order of a message that only one run has finished, or that wrote the table only in want.
 func (c *comparison) compareTables(got, want *rows.Run, inEvents bool) {
-	ours := progressOf(got)
-	theirs := progressOf(want)
-	incomparable := ours.incomparable(theirs)
-	if c.reordered == nil { // the events tell the order only if no commit does
-		c.reordered = ours.reorderedFrom(theirs, c.omitOrdersOf(incomparable))
+	gotProgress := progressOf(got)
+	wantProgress := progressOf(want)
+	incomparable := gotProgress.incomparable(wantProgress)
+	// The rows are compared first, so the events set this only if the commits did not show the order of the messages.
+	if c.reordered == nil {
+		c.reordered = gotProgress.reorderedFrom(wantProgress, c.omitOrdersOf(incomparable))
 	}
 	gotState := got.State()
 	wantState := want.State()
-	for table := range theirs.writers {
-		leftOut := slices.Concat(incomparable, ours.lostWriters(theirs, table))
+	for table := range wantProgress.writers {
+		leftOut := slices.Concat(incomparable, gotProgress.lostWriters(wantProgress, table))
 		switch {
-		case c.isExempt(table), theirs.isOfTimer(table):
+		case c.isExempt(table), wantProgress.isOfTimer(table): // a timer's updates do not follow from the messages
 			c.omitted = append(c.omitted, table)
-		case ours.writers[table] == nil:
-			c.noteUnwritten(table, theirs, inEvents)
+		case gotProgress.writers[table] == nil:
+			c.noteUnwritten(table, wantProgress, inEvents)
 		case len(leftOut) == 0:
 			c.compareTable(table, gotState, wantState, inEvents)
 		default:
@@ -146,20 +153,23 @@ func (c *comparison) isExempt(table string) bool {
 
 // noteUnwritten records the loss of a whole table or route that only want has written, unless got has dropped the
 // table. If the writes name their messages, it records nothing, since a gate then judges them as outcomes.
-func (c *comparison) noteUnwritten(table string, theirs *progress, inEvents bool) {
+func (c *comparison) noteUnwritten(table string, want *progress, inEvents bool) {
 	_, exists := c.got.Rows.Tables[table]
 	isDroppedTable := !exists && !inEvents
-	if theirs.namesNone(table) && !isDroppedTable {
-		all := rows.Loss{Field: rows.Field{Name: table, IsWholeRow: true}, Rows: map[string][]int64{"": nil}, IsEverywhere: true}
-		all.Count = theirs.changes[table]
+	if want.namesNone(table) && !isDroppedTable {
+		anyRow := map[string][]int64{"": nil} // one entry without writers stands for all rows, in every pair
+		all := rows.Loss{Field: rows.Field{Name: table, IsWholeRow: true}, Rows: anyRow, IsEverywhere: true}
+		all.Count = want.changes[table]
 		all.Of = all.Count
 		c.losses = append(c.losses, loss{all, table, inEvents})
 	}
 }
 
-// compareRest compares a table without some orders, if their writes can be told from the others.
+// compareRest compares a table from which some orders were left out. The table is entangled instead if it may still
+// have writes of those orders, or if want has no other row in it.
 func (c *comparison) compareRest(table string, got, want *rows.State, inEvents bool) {
-	if got.Mixed[table] || want.Mixed[table] || got.HasUnowned(table) || want.HasUnowned(table) || !slices.Contains(want.Tables(), table) {
+	mayHaveLeftOutWrites := func(s *rows.State) bool { return s.Mixed[table] || s.HasUnowned(table) }
+	if mayHaveLeftOutWrites(got) || mayHaveLeftOutWrites(want) || !slices.Contains(want.Tables(), table) {
 		c.entangled = append(c.entangled, table)
 		return
 	}
@@ -170,7 +180,7 @@ func (c *comparison) compareTable(table string, got, want *rows.State, inEvents 
 	found := rows.CompareBuilds(table, got, want, func(column, path string) bool {
 		return c.got.Rules.IgnoresPath(table, column, path) || c.want.Rules.IgnoresPath(table, column, path)
 	})
-	if found == nil {
+	if found == nil { // the table exceeds rows.MaxFields
 		c.omitted = append(c.omitted, table)
 		return
 	}
@@ -184,7 +194,8 @@ func (c *comparison) compareTable(table string, got, want *rows.State, inEvents 
 
 // isSum reports whether each message adds the same to a column in both runs, whatever it finds there.
 func (c *comparison) isSum(l *loss) bool {
-	return c.got != nil && c.got.Rows.AddsAmounts(&c.want.Rows, l.table, l.Column)
+	hasRuns := c.got != nil // until the base has run twice with a seed, the comparison of its runs is empty
+	return hasRuns && c.got.Rows.AddsAmounts(&c.want.Rows, l.table, l.Column)
 }
 
 // isReordered reports whether the order of the commits may have decided a row with these writers. If they are

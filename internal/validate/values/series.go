@@ -1,6 +1,11 @@
 // Package values finds what a change of a service stores or publishes differently. A [Series] compares the runs of
 // each pair of a gate, which had the same messages. Package rows says which values are equal.
 //
+// As in package rows, "want" is the run of the base, and "got" the run that is compared with it. A loss is a value of
+// want that got has changed or lacks. The writers of a table or row are the messages that changed it. Published events
+// are compared like rows, with a table for each route. Whether a message wrote a table at all is its outcome, which the
+// gate judges without this package.
+//
 // Invariants: a change is proven only if three pairs with one seed have it in the same rows, the runs of the base
 // agree, and the order of the commits does not explain it. What was left out is named. Only Change.Example has
 // the values of a row, and it is not saved.

@@ -39,9 +39,10 @@ func (t *Trial) isReferenceRun() bool {
 	return t.Name == SteadyLoad && t.Profile.ComparesWrites() && t.Result.Commits() != nil && t.Result.Known("messages.applied")
 }
 
-// waiveInReferenceRun returns an unknown check as not applicable if the run is the reference, which
+// waiveInReferenceRun makes a check not applicable if it is unknown only because this run is the reference, which
 // has nothing to be compared with. It returns any other check unchanged.
 func (t *Trial) waiveInReferenceRun(c result.Check) result.Check {
+	// If some messages cause more calls or mails than others, only a reference run tells how many each should cause.
 	hasUnevenEffects := slices.ContainsFunc(t.Result.Counted(), func(e result.Effects) bool { return e.Fewest < e.Most })
 	isReferenceForEffects := t.Name == SteadyLoad && hasUnevenEffects && t.Profile.ComparesEffects()
 	isReference := t.isReferenceRun() || isReferenceForEffects
@@ -85,7 +86,8 @@ func (t *Trial) deliveriesPerPoisonMessage() int64 {
 		return 0
 	}
 	redeliveries := m.Delivered - m.Offered
-	return 1 + redeliveries/(m.QueuedAtEnd+m.Parked)
+	poisonMessages := m.QueuedAtEnd + m.Parked
+	return 1 + redeliveries/poisonMessages
 }
 
 // checkProgress fails if messages are stuck: they wait for no retry and no timer of the broker, and the
@@ -131,34 +133,36 @@ func (t *Trial) whyUnfinished(stuck int64) string {
 	return "the service was still working on " + countText(stuck, "message") + " at the end: lower load.rate or raise drain.timeout"
 }
 
-// mayLackAcks reports whether applied messages are left that the service is not known to have acked.
+// mayLackAcks reports whether applied messages are left that the service is not known to have acked. It prefers the
+// proven count, NeverAcked, and falls back on the applied messages that returned to the queue when the service stopped.
 func mayLackAcks(m *result.Messages) bool {
 	return result.OrZero(cmp.Or(m.NeverAcked, m.Unacked)) > 0
 }
 
 // stuckCount returns the number of queued messages that are not waiting for a retry. In a drill without
-// faults or poison messages, nothing should need a retry, so all of them count. Otherwise the count at
-// the end of the drain limits it, since a retry can fall due after the service has been stopped.
+// faults or poison messages, nothing should need a retry, so all of them count.
 func (t *Trial) stuckCount() (n int64) {
 	m := &t.Result.Messages
 	provokesRetries := len(t.Profile.Faults) > 0 || t.poisons
-	if m.Queues == nil || !provokesRetries {
+	queuesWereRead := m.Queues != nil
+	if !queuesWereRead || !provokesRetries {
 		return m.QueuedAtEnd
 	}
 	for _, q := range m.Queues {
-		if q.Role == result.RoleWork && q.Messages > t.copiesTo(q.Name) {
+		// If a queue has no more messages than the service sent retries to it, all of them may be such retries.
+		if q.Role == result.RoleWork && q.Messages > t.retriesTo(q.Name) {
 			n += q.Messages
 		}
 	}
-	if t.Result.Drain != nil {
+	if t.Result.Drain != nil { // leave out the retries that fell due after the service was stopped
 		n = min(n, t.Result.Drain.Waiting)
 	}
 	return min(n, m.QueuedAtEnd)
 }
 
-// copiesTo returns how many retries the service published to a queue that it consumes. Celery and
+// retriesTo returns how many retries the service published to a queue that it consumes. Celery and
 // Dramatiq hold them unacked until they are due.
-func (t *Trial) copiesTo(queue string) (n int64) {
+func (t *Trial) retriesTo(queue string) (n int64) {
 	for _, route := range PublishesOf(t.Result) {
 		if route.RoutingKey == queue {
 			n += route.Published
@@ -175,7 +179,8 @@ func (t *Trial) prefetchOfRetries() int {
 		return 0
 	}
 	for _, c := range t.Result.Service.Consumers {
-		if c.Prefetch > 0 && min(c.Released, t.copiesTo(c.Queue)) >= int64(c.Prefetch) {
+		endedFull := c.Prefetch > 0 && c.Released >= int64(c.Prefetch) // Released were unacked when the channel closed
+		if endedFull && t.retriesTo(c.Queue) >= int64(c.Prefetch) {
 			return c.Prefetch
 		}
 	}
@@ -192,7 +197,7 @@ const (
 
 // checkRecovery fails for a service that keeps failing messages after the fault has ended. A service has
 // recovered if it handled as many messages as arrived before the fault, plus recoveredShare of those
-// that arrived after it.
+// that arrived after it. With 100 messages before and 200 after, it must handle 150.
 func (t *Trial) checkRecovery() result.Check {
 	c := result.Check{Name: result.CheckRecovery}
 	res := t.Result
@@ -200,7 +205,7 @@ func (t *Trial) checkRecovery() result.Check {
 	if !t.mustRecover || i < 0 || len(res.Faults) == 0 {
 		return c.With(result.CheckNotApplicable, "the drill has no outage to recover from")
 	}
-	if res.Requests != nil {
+	if t.isProducer() {
 		return t.checkProducerRecovery(c, res.Phases[i].EndSeconds)
 	}
 	load := res.Phases[i]
@@ -209,14 +214,14 @@ func (t *Trial) checkRecovery() result.Check {
 	}
 	secondsBefore := t.Profile.Load.Warmup.Seconds() + (res.Faults[0].StartSeconds - load.StartSeconds)
 	secondsAfter := load.EndSeconds - res.Faults[0].EndSeconds
-	secondsToRecover := secondsAfter * (1 - recoveredShare)
+	secondsToRecover := secondsAfter * (1 - recoveredShare) // after that, too little load is left for its share
 	required := t.Profile.Load.Rate * (secondsBefore + secondsAfter*recoveredShare)
 	handled := float64(res.Messages.Applied + res.Messages.Ignored)
 	switch {
 	case res.Messages.Settled > 0 && res.Known("messages.applied"):
 		return c.With(result.CheckUnknown, "it is unknown whether the service meant to ignore the messages without a commit")
 	case !res.Known("messages.applied"):
-		return c.With(result.CheckUnknown, "%s", validate.SetDone(res))
+		return c.With(result.CheckUnknown, "%s", validate.SetDone(res)) // the advice to set service.done
 	case secondsAfter < minRecoveryLoadSeconds:
 		return c.With(result.CheckUnknown, "only %.1f s of load followed the outage", max(0, secondsAfter))
 	case handled >= required:
@@ -254,27 +259,27 @@ func (t *Trial) checkProducerRecovery(c result.Check, loadEnd float64) result.Ch
 }
 
 // unknownRequiredCheck returns the first unknown check without which the drill of a producer shows
-// nothing, or the zero value if there is none.
-func (t *Trial) unknownRequiredCheck(checks result.Checks) result.Check {
-	if t.Result.Requests == nil {
-		return result.Check{}
+// nothing.
+func (t *Trial) unknownRequiredCheck(checks result.Checks) (unknown result.Check, found bool) {
+	if !t.isProducer() {
+		return result.Check{}, false
 	}
 	names := []string{result.CheckEvents}
 	switch t.Name {
-	case FailedCommit, Deadlock:
+	case FailedCommit, Deadlock: // these roll orders back, whose events must not be published
 		names = append(names, result.CheckPhantoms)
 	case RepeatedRequest:
 		names = append(names, result.CheckAcceptance, result.CheckRepeats)
 	}
-	if !t.Result.EndsAtQueue() {
+	if !t.Result.EndsAtQueue() { // the run follows the events on to a consumer
 		names = append(names, result.CheckLoss)
 	}
 	for _, name := range names {
 		if c := checks.Named(name); c.Status == result.CheckUnknown {
-			return c
+			return c, true
 		}
 	}
-	return result.Check{}
+	return result.Check{}, false
 }
 
 // PublishesOf returns what the service has published, by route. res may be nil.

@@ -12,11 +12,13 @@ import (
 
 // This file has the checks for an outage of the HTTP dependency that the service calls.
 
-// hitDependency is not applicable to a service whose messages cause no call.
+// hitDependency checks that the outage refused a call. It is not applicable to a service whose messages cause no call.
 func hitDependency(res *result.Result) result.Check {
 	refused := res.Evidence().Count(profile.CounterCallsRefused)
-	uncalled := res.Service != nil && slices.Contains(res.Service.Effects, result.Effects{Source: profile.SourceHTTP})
-	if refused == 0 && uncalled && res.Messages.Applied == res.Messages.Offered && !res.HasFinding(result.CodeFaultFailed) {
+	noCalls := result.Effects{Source: profile.SourceHTTP} // the stand-in's entry if all its counts are zero
+	neverCalled := refused == 0 && res.Service != nil && slices.Contains(res.Service.Effects, noCalls)
+	appliedAll := res.Messages.Applied == res.Messages.Offered
+	if neverCalled && appliedAll && !res.HasFinding(result.CodeFaultFailed) {
 		return faultCheck.With(result.CheckNotApplicable, "the service applied every message, and made no call to {{dependency}} during the outage")
 	}
 	return hitIf(res, refused, "calls refused", "the service made no call during the outage")
@@ -36,7 +38,7 @@ func (t *Trial) checkCallLoops(c result.Check) result.Check {
 	case t.Name == DependencyOutage && retriesAtOnce(t.Result):
 		return c.With(result.CheckFail, "messages were retried up to %d times through the broker without a delay", len(t.Result.Service.Attempts.Retries)).
 			WithFix("publish a retry to a queue whose TTL returns it later, and limit the attempts")
-	case c.Status == result.CheckPass && unnamed >= effects.LoopCalls:
+	case c.Status == result.CheckPass && unnamed >= effects.LoopCalls: // enough calls to hide a loop
 		return c.With(result.CheckUnknown, "%s named no message, so a retry looks like a first attempt", countText(unnamed, "refused call"))
 	default:
 		return c
@@ -50,26 +52,34 @@ const (
 	manyRetries  = 6
 )
 
-// retriesAtOnce reports whether the service returns failed messages to its work queue without a delay, in the broker or in its process.
+// retriesAtOnce reports whether the service retries failed messages without waiting, in its process or in a queue.
 func retriesAtOnce(res *result.Result) bool {
 	if res.Service == nil || res.Service.Attempts == nil {
 		return false
 	}
-	a := res.Service.Attempts
+	a := res.Service.Attempts // Retries[0] describes the first retry of all messages, Retries[1] the second, and so on
 	if len(a.Retries) < manyRetries || a.SuccessSeconds == nil {
 		return false
 	}
-	return !slices.ContainsFunc(a.Retries[:quickRetries], func(r result.ServiceRetry) bool {
-		return r.MinHeldSeconds+r.MinWaitSeconds >= *a.SuccessSeconds+effects.LoopInterval.Seconds()
-	})
+	// A retry has a delay if the time between its deliveries exceeds that of a successful attempt by LoopInterval.
+	hasDelay := func(r result.ServiceRetry) bool {
+		betweenDeliveries := r.MinHeldSeconds + r.MinWaitSeconds // in the service, and then in the broker
+		return betweenDeliveries >= *a.SuccessSeconds+effects.LoopInterval.Seconds()
+	}
+	return !slices.ContainsFunc(a.Retries[:quickRetries], hasDelay)
 }
 
-// allowPendingRetries makes c, the check of progress, unknown if the drill awaits retries and messages are left. A
-// handler that sleeps before its retry looks like one that is stuck, and the message may yet be dropped.
+// allowPendingRetries makes c, the check of progress, unknown if messages are left in a drill that must see every retry
+// end. It cannot fail, since a handler that sleeps before its retry looks like one that is stuck. Nor can it pass,
+// since the service may yet drop the message.
 func (t *Trial) allowPendingRetries(c result.Check) result.Check {
 	res := t.Result
+	retriesPending := t.awaitsRetries && res.Messages.QueuedAtEnd != 0
+	if !retriesPending || c.Status == result.CheckUnknown {
+		return c
+	}
 	consumerGone := res.HasFinding(result.CodeNoReconnect, result.CodeConsumerTimeout) && c.Status == result.CheckFail
-	if !t.awaitsRetries || res.Messages.QueuedAtEnd == 0 || c.Status == result.CheckUnknown || consumerGone {
+	if consumerGone { // no retry delay explains that failure
 		return c
 	}
 	var names []string

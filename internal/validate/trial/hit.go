@@ -14,7 +14,8 @@ import (
 
 var faultCheck = result.Check{Name: result.CheckFault}
 
-// checkOtherPaths returns an unknown check if a fault has met only a part of the service.
+// checkOtherPaths returns an unknown check if a fault has missed some of the service's message types or writes. For
+// example, it may have failed the commits of order.created, but none of order.paid.
 func checkOtherPaths(res *result.Result) result.Checks {
 	const maxNamed = 4
 	for _, f := range res.Faults {
@@ -34,7 +35,7 @@ func noFault(*result.Result) result.Check {
 	return faultCheck.With(result.CheckNotApplicable, "the drill has no fault")
 }
 
-// hitIf passes if n, the count of what, is positive. Otherwise the fault missed, for the reason miss.
+// hitIf passes if n is positive, with the evidence "what: n". Otherwise the fault missed, and miss says why.
 func hitIf(res *result.Result, n int64, what, miss string) result.Check {
 	if n > 0 {
 		return faultCheck.With(result.CheckPass, "%s: %s", what, numberText(n))
@@ -62,7 +63,8 @@ func hitDuplicates(res *result.Result) result.Check {
 	return hitIf(res, res.Messages.Republished, "messages published twice", "no message was published twice")
 }
 
-// hitCrash needs the kill, and a dropped ack if the proxy saw the service send any.
+// hitCrash checks that the service was killed with messages in hand. The drill also drops acks before the kill, which
+// must have worked if the wire observer saw the service send any.
 func hitCrash(res *result.Result) result.Check {
 	inHand := res.InHandAtKills()
 	acks := res.Service != nil && slices.ContainsFunc(res.Service.Consumers, func(c result.ServiceConsumer) bool { return c.Acked > 0 })
@@ -80,9 +82,11 @@ func hitCrash(res *result.Result) result.Check {
 	}
 }
 
+// hitHeldCommit checks that the fault withheld PostgreSQL's response to a commit. That needs a synchronous commit.
 func hitHeldCommit(res *result.Result) result.Check {
 	held := res.Evidence().Count(profile.CounterCommitsHeld)
-	if held == 0 && res.Evidence().Count(profile.CounterShapesNotWaiting) > 0 {
+	commitsAsynchronously := res.Evidence().Count(profile.CounterShapesNotWaiting) > 0
+	if held == 0 && commitsAsynchronously {
 		return faultCheck.With(result.CheckNotApplicable, "the service's commits cannot be held: its synchronous_commit is off or local")
 	}
 	return hitIf(res, held, "commits held", "the service made no commit that could be held")
@@ -100,14 +104,16 @@ func hitRestart(res *result.Result) result.Check {
 	return hitIf(res, res.Evidence().Count(profile.CounterProcessesEnded), "processes ended", "no process of the service was stopped")
 }
 
+// hitPoison checks that invalid messages reached the service. The drill has no other fault, so any message without an
+// effect shows that. So does an invalid message that the service recorded as handled.
 func hitPoison(res *result.Result) result.Check {
 	m := &res.Messages
-	seen := m.Parked + m.QueuedAtEnd + m.Lost + m.Ignored + result.OrZero(m.WithoutEffect)
+	withoutEffect := m.Parked + m.QueuedAtEnd + m.Lost + m.Ignored + result.OrZero(m.WithoutEffect)
 	handledInvalid := res.HasFinding(result.CodeBadNotJudged) || result.OrZero(m.InvalidApplied) > 0
-	if seen == 0 && handledInvalid {
+	if withoutEffect == 0 && handledInvalid {
 		return faultCheck.With(result.CheckPass, "the service handled invalid messages")
 	}
-	return hitIf(res, seen, "messages without an effect", "no invalid message was seen")
+	return hitIf(res, withoutEffect, "messages without an effect", "no invalid message was seen")
 }
 
 func hitLostRetryAck(res *result.Result) result.Check {
@@ -126,7 +132,8 @@ func hitRetryQueue(res *result.Result) result.Check {
 	return hitBlocked(res, "no retry queue rejected a message")
 }
 
-// cannotRetry returns why a fault at the service's retries cannot hit it, or "".
+// cannotRetry returns why a fault at the service's retries cannot hit it, or "". The drills with such a fault provoke
+// the retries with a database outage.
 func cannotRetry(res *result.Result) string {
 	switch {
 	case res.Observed.Lacks(result.SeeEachDelivery):
@@ -141,12 +148,15 @@ func cannotRetry(res *result.Result) string {
 }
 
 func hitParkingQueue(res *result.Result) result.Check {
-	if res.Evidence().Count(blockEvidence...) == 0 && res.Messages.Parked == 0 && result.OrZero(res.Messages.WithoutEffect) > 0 {
+	rejected := res.Evidence().Count(blockEvidence...)
+	discardsPoison := res.Messages.Parked == 0 && result.OrZero(res.Messages.WithoutEffect) > 0
+	if rejected == 0 && discardsPoison {
 		return faultCheck.With(result.CheckNotApplicable, "the service parked no poison message")
 	}
 	return hitBlocked(res, "the parking queue rejected no message")
 }
 
+// hitBlocked checks that a queue, which the fault has blocked with a length limit, rejected a message.
 func hitBlocked(res *result.Result, miss string) result.Check {
 	rejected := res.Evidence().Count(blockEvidence...)
 	taken := res.Evidence().Count(profile.CounterEnqueuedAnyway)
@@ -172,6 +182,7 @@ func hitLostResponse(res *result.Result) result.Check {
 	return hitIf(res, res.Evidence().Count(profile.CounterResponsesLost), "responses lost", "the service made no call whose response could be lost")
 }
 
+// hitOvertaken checks that, while the fault delayed a commit of a producer, a later commit finished first.
 func hitOvertaken(res *result.Result) result.Check {
 	if res.Evidence().Count(profile.CounterCommitsDelayed) > 0 && res.Evidence().Count(profile.CounterCommitsOvertaken) == 0 {
 		return faultCheck.With(result.CheckNotApplicable, "no commit overtook a slow one: the service commits one order at a time")
@@ -179,6 +190,8 @@ func hitOvertaken(res *result.Result) result.Check {
 	return hitIf(res, res.Evidence().Count(profile.CounterCommitsOvertaken), "commits overtaken", "no commit was delayed")
 }
 
+// hitRepeated checks both steps of its drill: commits of a producer fail, and spillway then repeats the requests whose
+// outcome is unknown, as after a 5xx or a timeout.
 func hitRepeated(res *result.Result) result.Check {
 	switch repeated := res.Evidence().Count(profile.CounterRequestsRepeated); {
 	case res.Evidence().Count(profile.CounterCommitsFailed) == 0:

@@ -14,8 +14,11 @@ type Trial struct {
 	Result  *result.Result
 	CatchUp bool // the load ended once the faults were healed and the service had caught up
 
-	rules
+	rules // those of the drill; Judge sets them
 }
+
+// isProducer reports whether the service got HTTP requests instead of messages.
+func (t *Trial) isProducer() bool { return t.Result.Requests != nil }
 
 // Judgement is the verdict on a trial.
 type Judgement struct {
@@ -46,12 +49,14 @@ func Judge(t Trial) Judgement {
 	checks := t.makeChecks()
 	suspicion := t.suspectedSetup()
 	for i, c := range checks {
-		if suspicion != nil && c.Status == result.CheckFail {
+		if suspicion != nil && c.Status == result.CheckFail { // the set-up may have failed it, and not the service
 			checks[i] = c.With(result.CheckUnknown, "the set-up is suspect; otherwise: %s", c.Evidence)
 		}
 	}
 	j := t.decideStatus(checks)
-	if suspicion != nil && !t.Result.Interrupted() && t.Result.Messages.Returned == 0 {
+	// An interrupt, or messages without a route, explain the run better than a suspicion; see invalidReason.
+	hasKnownCause := t.Result.Interrupted() || t.Result.Messages.Returned != 0
+	if suspicion != nil && !hasKnownCause {
 		j = judgementFor(Inconclusive, *suspicion)
 	}
 	j.Checks = checks
@@ -63,7 +68,7 @@ func Judge(t Trial) Judgement {
 	return j
 }
 
-// nextStepNotes returns what helps with the next step after a status.
+// nextStepNotes returns the service's logged errors, if they may matter, and after a pass the draft of service.writes.
 func (t *Trial) nextStepNotes(status Status) (notes []string) {
 	logMayExplainFailure := status == Fail && !t.onlyDeadLettersLost()
 	if logMayExplainFailure || status == Inconclusive || t.Result.LogsManyErrors() {
@@ -79,7 +84,8 @@ func (t *Trial) nextStepNotes(status Status) (notes []string) {
 // refused. The service's log then has only the invalid messages, which are not the cause.
 func (t *Trial) onlyDeadLettersLost() bool {
 	diagnoses := t.failureDiagnoses()
-	return t.poisons && t.blocksQueue && len(diagnoses) == 1 && diagnoses[0].Code == result.CodeRejectedWithoutDeadLetter
+	blocksParking := t.poisons && t.blocksQueue
+	return blocksParking && len(diagnoses) == 1 && diagnoses[0].Code == result.CodeRejectedWithoutDeadLetter
 }
 
 // setupWarnings are the warnings about the profile or the service. Other warnings concern
@@ -128,19 +134,19 @@ func (t *Trial) decideWithoutFailure(checks result.Checks) Judgement {
 	loss := checks.Named(result.CheckLoss)
 	hit := checks.Named(result.CheckFault)
 	differing := t.undecidedWrites()
-	required := t.unknownRequiredCheck(checks)
+	required, lacksRequired := t.unknownRequiredCheck(checks)
 	order := checks.Named(result.CheckOrder)
 	loops := checks.Named(result.CheckLoops)
 	switch {
-	case required.Name != "":
+	case lacksRequired:
 		return Judgement{Status: Inconclusive, Summary: required.Name + " not checked: " + required.Evidence}
 	case progress.Status == result.CheckUnknown:
 		return Judgement{Status: Inconclusive, Summary: progress.Evidence}
-	case hit.Status == result.CheckNotApplicable && t.Name != SteadyLoad:
+	case hit.Status == result.CheckNotApplicable && t.Name != SteadyLoad: // steady-load has no fault that could hit
 		return Judgement{Status: Skipped, Summary: hit.Evidence}
 	case len(differing) > 0:
 		return judgementFor(Inconclusive, differing...)
-	case loss.Status == result.CheckUnknown && !t.isReferenceRun() && !t.Result.EndsAtQueue(): // a reference run shows which messages write nothing
+	case loss.Status == result.CheckUnknown && t.mustCheckLoss():
 		return t.unknownLoss(loss)
 	case t.mayRetryForEver(loops):
 		return Judgement{Status: Inconclusive, Summary: loops.Evidence}
@@ -153,10 +159,14 @@ func (t *Trial) decideWithoutFailure(checks result.Checks) Judgement {
 	}
 }
 
+// mustCheckLoss reports whether the drill can pass only if it could detect a lost message. The reference run is exempt,
+// since it defines which messages write nothing. So is a run that follows a producer's events only into the queue.
+func (t *Trial) mustCheckLoss() bool { return !t.isReferenceRun() && !t.Result.EndsAtQueue() }
+
 // unknownLoss is the judgement of a drill that could not detect a loss.
 func (t *Trial) unknownLoss(loss result.Check) Judgement {
-	if first, found := t.Result.FirstMessages(); found {
-		return judgementFor(Inconclusive, first)
+	if whyNoEffect, found := t.Result.FirstMessages(); found { // no message at all was seen to take effect
+		return judgementFor(Inconclusive, whyNoEffect)
 	}
 	return Judgement{Status: Inconclusive, Summary: "a lost message could not be detected: " + loss.Evidence}
 }
@@ -164,7 +174,10 @@ func (t *Trial) unknownLoss(loss result.Check) Judgement {
 // undecidedWrites returns the findings that a write differs, or that a listed effect was not compared.
 func (t *Trial) undecidedWrites() []result.Finding {
 	codes := []string{result.CodeWritesDiffer, result.CodeEffectNotCompared, result.CodeFollowUpUndecided}
-	if t.Profile.ComparesWrites() && len(t.Profile.Service.Writes.Effects) > 0 && t.Name != SteadyLoad && t.Name != Reordering {
+	listsEffects := t.Profile.ComparesWrites() && len(t.Profile.Service.Writes.Effects) > 0
+	// steady-load is itself the reference, and reordered events may rightly write other rows.
+	needsComparison := t.Name != SteadyLoad && t.Name != Reordering
+	if listsEffects && needsComparison {
 		codes = append(codes, result.CodeCommitsUnread)
 	}
 	return t.findingsWhere(func(f result.Finding) bool { return slices.Contains(codes, f.Code) })
@@ -183,7 +196,7 @@ func (t *Trial) findingsWhere(keep func(result.Finding) bool) []result.Finding {
 func (t *Trial) failureDiagnoses() []result.Finding {
 	return t.findingsWhere(func(f result.Finding) bool {
 		isDiagnosedError := f.Severity == result.Error && result.IsDiagnosis(f.Code)
-		isAvoidableLoop := f.Code == result.CodeRequeueLoop && !t.blocksQueue
+		isAvoidableLoop := f.Code == result.CodeRequeueLoop && !t.blocksQueue // a blocked queue leaves no other choice
 		return isDiagnosedError || isAvoidableLoop
 	})
 }
@@ -202,10 +215,14 @@ func (t *Trial) asFindings(failed result.Checks) (all []result.Finding) {
 	return all
 }
 
+// failWith returns a failed judgement. Its summary is the first diagnosis or failure. If a consumer broke a guarantee
+// without a diagnosis, it is the run's account instead, such as "of 500 messages, 3 lost".
 func (t *Trial) failWith(failures []result.Finding) Judgement {
 	j := judgementFor(Fail, append(t.failureDiagnoses(), failures...)...)
 	j.Problems = t.problemsOf(j.Failures)
-	if len(t.failureDiagnoses()) == 0 && t.Result.BrokeGuarantee() && !t.Result.HasFinding(result.CodeOrderViolations) && t.Result.Requests == nil {
+	// The account counts lost messages and wrong effects, but not events that were applied out of order.
+	accountShowsFailure := t.Result.BrokeGuarantee() && !t.isProducer() && !t.Result.HasFinding(result.CodeOrderViolations)
+	if accountShowsFailure && len(t.failureDiagnoses()) == 0 {
 		j.Summary = t.Result.OutcomeSentence()
 		j.SummaryIsFirstFailure = false
 	}
@@ -223,7 +240,8 @@ func (t *Trial) problemsOf(failures []result.Finding) []result.Problem {
 	return res.Problems()
 }
 
-// invalidReason returns why the run proves nothing about the service, or "" if it is valid.
+// invalidReason returns why the run proves nothing about the service, or "" if it is valid. A failed publish is such a
+// reason only for a consumer, whose messages spillway publishes. A producer's publishes are what the drill judges.
 func (t *Trial) invalidReason() string {
 	res := t.Result
 	m := &t.Result.Messages
@@ -231,11 +249,11 @@ func (t *Trial) invalidReason() string {
 	switch {
 	case res.Interrupted():
 		return "interrupted"
-	case m.Returned > 0 && res.Requests == nil:
+	case m.Returned > 0 && !t.isProducer():
 		return countText(m.Returned, "message") + " had no route to a queue: check message.exchange and message.routing_key"
 	case len(invalid) > 0:
 		return invalid[0].Message()
-	case m.Confirmed < m.Offered && res.Requests == nil:
+	case m.Confirmed < m.Offered && !t.isProducer():
 		return "the broker confirmed only " + numberText(m.Confirmed) + " of " + countText(m.Offered, "message")
 	case m.NotAudited > 0:
 		return countText(m.NotAudited, "message") + " could not be audited"
@@ -244,15 +262,19 @@ func (t *Trial) invalidReason() string {
 	}
 }
 
+// invalidatesRun reports whether a finding makes the drill inconclusive. A busy machine (IsHostIssue) does not, since
+// it distorts only timings, which a drill does not judge.
 func (t *Trial) invalidatesRun(f result.Finding) bool {
 	if f.Code == result.CodeFaultFailed {
+		// Stopping a server can fail for reasons unrelated to the service. Other faults are judged by whether they hit.
 		return t.stopsServer
 	}
 	judgedElsewhere := []string{
 		result.CodeThreshold, result.CodeExpectation, result.CodeFaultWithoutEvidence,
 		result.CodeFaultMissing, result.CodeTooFewSamples, result.CodeDrainTooShort,
 	}
-	return f.Severity == result.Error && !f.IsHostIssue() && !result.IsDiagnosis(f.Code) && !slices.Contains(judgedElsewhere, f.Code)
+	isExempt := f.IsHostIssue() || result.IsDiagnosis(f.Code) || slices.Contains(judgedElsewhere, f.Code)
+	return f.Severity == result.Error && !isExempt
 }
 
 // effectsText names where effects were counted, if the drill has provoked a duplicate.

@@ -1,6 +1,10 @@
 // Package trial judges a trial, which is one run of a drill of a user's service. Its rules are
 // stricter than those of a plain run: the fault must have hit, no message may be stuck, and the
 // service must recover. The judgement depends only on what the run saves.
+//
+// The service is a consumer, which gets messages, or a producer, which gets HTTP requests and publishes events. A
+// message or request is in hand if the service has begun it, but not finished it. The first drill, steady-load, has no
+// fault.
 package trial
 
 import (

@@ -29,7 +29,7 @@ type comparison struct {
 // verdict is the result of a comparison.
 type verdict struct {
 	rows.Comparison
-	reference *Tally
+	reference *Tally // the run that the drill was compared with; nil beside a request or an error
 }
 
 func newComparison(e *Evidence) *comparison {
@@ -44,6 +44,7 @@ func newComparison(e *Evidence) *comparison {
 	return c
 }
 
+// stateOfApplied returns the rows of a run without the writes of the messages that the drill has not applied.
 func (c *comparison) stateOfApplied(reference *Tally) *rows.State {
 	return reference.finalState().Only(func(owner int64) bool { return owner == rows.Unowned || c.isApplied[owner] })
 }
@@ -51,10 +52,13 @@ func (c *comparison) stateOfApplied(reference *Tally) *rows.State {
 // compareOrRequest returns the verdict, or a request for the next reference run.
 func (c *comparison) compareOrRequest() (verdict, *Request, error) {
 	v, needs, err := c.compareInOwnOrder()
+	if v.reference == nil {
+		return v, needs, err
+	}
 	v.Differences = slices.DeleteFunc(v.Differences, c.isSteadyNoise)
 	mayBeEffect := func(d rows.Difference) bool { return d.IsEffect || len(c.Rules.Effects) == 0 }
-	if v.reference == nil || slices.ContainsFunc(v.Differences, mayBeEffect) {
-		return v, needs, err
+	if slices.ContainsFunc(v.Differences, mayBeEffect) { // step 5 is only for a drill whose effects agree so far
+		return v, nil, nil
 	}
 	return c.judgeLateEvents(v)
 }
@@ -70,15 +74,20 @@ func (c *comparison) compareInOwnOrder() (verdict, *Request, error) {
 		c.noteRaceRuledOut(&v)
 		return v, nil, nil
 	}
-	sendsAll := len(c.applied) == len(c.Tally.Order) && !slices.ContainsFunc(c.applied, c.Tally.isInvalid)
+	allValidAndApplied := len(c.applied) == len(c.Tally.Order) && !slices.ContainsFunc(c.applied, c.Tally.isInvalid)
 	switch {
-	case len(candidates) == 0 && sendsAll && len(c.References.runsInOrder(c.Tally.Order, c.Tally.isInvalid)) == 0:
+	case len(candidates) == 0 && allValidAndApplied && !c.hasRunInSentOrder():
+		// Step 1 had no run to try. Ask for the order in which the messages were sent, which other drills can share.
 		return verdict{}, &Request{Order: c.Tally.Order, MayBeLonger: c.Tally.AllOwned()}, nil
 	case ordered == nil:
 		return verdict{}, c.Tally.requestRun(c.applied), nil
 	default:
 		return c.explainDifferences(ordered)
 	}
+}
+
+func (c *comparison) hasRunInSentOrder() bool {
+	return len(c.References.runsInOrder(c.Tally.Order, c.Tally.isInvalid)) > 0
 }
 
 // runInOwnOrder returns a reference run that sent the messages in the order of the drill's commits, or nil.
@@ -115,14 +124,19 @@ func (c *comparison) explainDifferences(ordered *Tally) (verdict, *Request, erro
 		return verdict{}, needs, nil
 	}
 	for i := range v.Differences {
-		if d := &v.Differences[i]; d.Doubt == "" && !c.proveLostUpdate(d, ordered, varies.repeated) {
+		d := &v.Differences[i]
+		if d.Doubt != "" {
+			continue
+		}
+		if proven := c.proveLostUpdate(d, ordered, varies.repeated); !proven {
 			d.Doubt = c.doubtOfOrder(d, ordered, varies.repeated)
 		}
 	}
 	return v, nil, nil
 }
 
-// isCoveredBy reports whether a reference run shows what the applied messages write.
+// isCoveredBy reports whether a reference run shows what the applied messages write. It must have sent and finished
+// each of them. If it had further messages, each write must have an owner, so that their writes can be left out.
 func (c *comparison) isCoveredBy(reference *Tally) bool {
 	differs := func(m int64) bool {
 		theirs, sent := reference.sent[m]
@@ -134,6 +148,7 @@ func (c *comparison) isCoveredBy(reference *Tally) bool {
 	return len(reference.Order) == len(c.applied) || reference.AllOwned()
 }
 
+// whyIncomplete returns why a reference run is of no use: it left a message unfinished, or else its tally overflowed.
 func whyIncomplete(reference *Tally, messages Order) error {
 	if i := slices.IndexFunc(messages, func(m int64) bool { return reference.sent[m].unfinished }); i >= 0 {
 		return fmt.Errorf("it did not finish message %d", messages[i])
@@ -147,28 +162,35 @@ func (c *comparison) tryKnownRuns(candidates []*Tally) (best verdict, decided bo
 	if len(candidates) == 0 {
 		return verdict{}, false
 	}
-	varies := c.References.knownVariation(func(*Tally) bool { return true })
-	mayChange := func(d rows.Difference) bool {
+	varies := c.References.knownVariation(everyRun)
+	hasReversedRun := varies.Variation != nil
+	needsFurtherRun := func(d rows.Difference) bool {
 		if d.Stability == rows.Varies {
 			return c.mayLearnMore(varies)
 		}
-		mayBeLostUpdate := d.IsCounter && d.Writes <= d.ReferenceWrites
+		mayBeLostUpdate := d.IsCounter && d.Writes <= d.ReferenceWrites // more writes would point to a repeated effect
 		return d.IsEffect || d.Stability != rows.Stable || mayBeLostUpdate
 	}
-	for _, candidate := range slices.Backward(candidates) {
-		if len(c.stateOfApplied(candidate).Mixed) > 0 || c.needsOwnOrder(candidate) {
+	for _, candidate := range slices.Backward(candidates) { // the newest first
+		if c.hasInseparableWrites(candidate) || c.needsOwnOrder(candidate) {
 			continue
 		}
 		v := c.compareWith(candidate, varies)
 		if len(v.Differences) == 0 {
 			return v, true
 		}
-		if !decided && varies.Variation != nil && !slices.ContainsFunc(v.Differences, mayChange) {
-			best = v
+		if !decided && hasReversedRun && !slices.ContainsFunc(v.Differences, needsFurtherRun) {
+			best = v // unless an older candidate turns out to be equal
 			decided = true
 		}
 	}
 	return best, decided
+}
+
+// hasInseparableWrites reports whether the rows of a reference run include writes of messages that the drill has not
+// applied, and that stateOfApplied cannot leave out.
+func (c *comparison) hasInseparableWrites(reference *Tally) bool {
+	return len(c.stateOfApplied(reference).Mixed) > 0
 }
 
 // needsOwnOrder reports whether a reference run in another order is unfit for a comparison, because
@@ -187,8 +209,10 @@ func (c *comparison) needsOwnOrder(reference *Tally) bool {
 func (c *comparison) compareWith(reference *Tally, varies variation) verdict {
 	v := verdict{rows.Compare(c.state, c.stateOfApplied(reference), c.Rules, varies.Variation), reference}
 	v.Differences = slices.DeleteFunc(v.Differences, func(d rows.Difference) bool {
+		// A difference in a counter stays until it is clear that no update was lost.
 		isNoise := c.isSteadyNoise(d) && !d.IsCounter
-		return isNoise || c.Tally.WithoutOldRows[d.Table] || reference.WithoutOldRows[d.Table]
+		isGap := c.Tally.WithoutOldRows[d.Table] || reference.WithoutOldRows[d.Table] // the commits hide what changed
+		return isNoise || isGap
 	})
 	for i := range v.Differences {
 		d := &v.Differences[i]
@@ -197,9 +221,8 @@ func (c *comparison) compareWith(reference *Tally, varies variation) verdict {
 	return v
 }
 
-// isSteadyNoise reports whether the drill steady-load ignores a difference: one that is not a
-// listed effect, and that is not stable. The drills with a fault ask the user about it. compareWith
-// keeps such a difference in a counter, until it is clear that no update was lost.
+// isSteadyNoise reports whether the steady drill ignores a difference, because it is no listed effect and also varies
+// between reference runs. The drills with a fault report such a difference as a doubt.
 func (c *comparison) isSteadyNoise(d rows.Difference) bool {
 	return c.IsSteady && !d.IsEffect && d.Stability != rows.Stable
 }
@@ -210,7 +233,7 @@ const doubtUnfinished = "some messages were not applied, and their writes cannot
 // doubts about the order of the messages to doubtOfOrder.
 func (c *comparison) doubtOfDifference(d *rows.Difference, reference *Tally) string {
 	busy := slices.Concat(c.Tally.Busy, reference.Busy)
-	hasValidUnfinished := slices.Contains(slices.Collect(maps.Values(c.Tally.sent)), messageStatus{unfinished: true})
+	hasValidUnfinished := slices.Contains(slices.Collect(maps.Values(c.Tally.sent)), messageStatus{invalid: false, unfinished: true})
 	unfinishedMayHaveWritten := hasValidUnfinished && c.mayHaveWrittenUnnamed(d.Table, reference)
 	switch {
 	case c.state.Mixed[d.Table] || unfinishedMayHaveWritten:

@@ -33,6 +33,7 @@ func (t *Tally) draftWrites() string {
 			column := t.Tables[c.Table].Columns[name]
 			isCounter := counterType.MatchString(column.Type) && column.Parent == ""
 			isBookkeeping := strings.HasPrefix(column.Type, "timestamp") || rows.IsBookkeeping(name)
+			// The entry of a table does not cover a counter that changes in steps of one.
 			needsOwnEntry := isCounter || !entries[c.Table]
 			if needsOwnEntry && !isBookkeeping {
 				entries[rows.Name(c.Table, name)] = true

@@ -16,6 +16,8 @@ type gap struct {
 	hidesEffect bool // those writes include a listed effect, so the drill is inconclusive
 }
 
+func (g gap) exists() bool { return g.why != "" }
+
 // gapBeforeComparing returns why no reference run is worth making, or the zero value.
 func (c *comparison) gapBeforeComparing() gap {
 	listsEffects := len(c.Rules.Effects) > 0

@@ -11,6 +11,11 @@
 //     service handled at the same time.
 //   - A difference is a proof if it is in an effect and only a defect explains it, and otherwise a
 //     doubt. Package rows defines blame and unowned changes.
+//   - A listed effect is one in service.writes.effects. A gap is a reason why some writes were not compared.
+//   - An aggregate is the events of one customer order, and its sequence is the order among those events.
+//   - A drill's own order is that of its commits. The published order has each aggregate in its original sequence.
+//   - The steady drill, steady-load, comes first and has no fault.
+//   - An unfinished message was not applied: it is parked or still queued, for example.
 //   - An absent message has left the queues without a commit that names it. It was either ignored or lost.
 //   - A job is background work of the service that finishes stored messages later.
 //   - The truth is what the audit knows of each message; see account.Truth.
@@ -45,7 +50,7 @@ type Evidence struct {
 	Interrupted  bool
 	HasJob       bool         // the service was seen to store messages, and to finish them later
 	JobEndings   rows.Endings // learnt in steady-load, and set only in the drills after it
-	TimeIsUp     bool         // see account.Job
+	TimeIsUp     bool         // the drain has waited for the job as long as the user allows
 	Asynchronous bool         // a commit of a message did not wait for the disk
 
 	Tally        *Tally // nil unless the run is a drill or a reference run
@@ -72,12 +77,12 @@ type Judgement struct {
 	gap              gap // why Compared is false, if not for doubts
 	referenceFailed  bool
 	job              account.Job
-	mayBeOverwritten bool    // see gapOfUnnamedType
+	mayBeOverwritten bool    // later messages may have overwritten the only trace of a loss
 	silent           []int64 // the messages that left the queues without a commit, if loss is unknown
 }
 
-// Judge completes truth, which must have the queues. If the judgement needs a further run, the caller adds
-// that to e.References and calls Judge again.
+// Judge adds what the commits show to truth, which must already know the messages in the queues. If the judgement needs
+// a further run, the caller adds that to e.References and calls Judge again.
 func Judge(e Evidence, truth *account.Truth) Judgement {
 	j := Judgement{evidence: e}
 	j.markUnfinished(truth)
@@ -87,16 +92,20 @@ func Judge(e Evidence, truth *account.Truth) Judgement {
 	a := e.Messages.Account(truth)
 	absent, unfinished := e.notHandled(truth, a)
 	lossKnown := false
-	if e.Tally != nil && a.Confirmed == a.Offered && !e.Interrupted {
+	sentEveryMessage := a.Confirmed == a.Offered && !e.Interrupted
+	if e.Tally != nil && sentEveryMessage {
 		e.endTally(a.Offered, unfinished)
 		handled, _ := e.Tally.handledOrder(e.Tally.Order)
 		maps.Copy(truth.Late, e.AggregateOf.lateEvents(handled))
-		mayBeReference := e.References == nil || e.IsSteady
+		isCompared := e.References != nil
+		mayBeReference := !isCompared || e.IsSteady
 		j.IsReference = truth.Complete() && mayBeReference
-		lossKnown = e.References != nil && j.judgeTally(absent, truth)
+		if isCompared {
+			lossKnown = j.judgeTally(absent, truth)
+		}
 	}
 	if j.Needs == nil && !lossKnown && len(absent) > 0 {
-		j.judgeSilent(absent, truth)
+		j.judgeSilent(absent, truth) // decides without a reference run
 	}
 	return j
 }
@@ -108,7 +117,9 @@ func (e *Evidence) notHandled(truth *account.Truth, a account.Account) (absent [
 	unfinished = map[int64]bool{}
 	for exception := range e.Messages.Exceptions(truth, a) {
 		mayBeDiscarded := e.Profile.Service.DiscardsInvalid && e.IsBad(exception.Seq)
-		if e.Named != nil && exception.Problems&notFound != 0 && !mayBeDiscarded && !truth.WasDropped(exception.Seq) {
+		leftWithoutCommit := e.Named != nil && exception.Problems&notFound != 0
+		// A message is not absent if its end is explained: the service may discard it, or the broker dropped it.
+		if leftWithoutCommit && !mayBeDiscarded && !truth.WasDropped(exception.Seq) {
 			absent = append(absent, exception.Seq)
 		} else if e.Tally != nil && exception.Problems&(notFound|account.Stuck|account.Parked) != 0 {
 			unfinished[exception.Seq] = true
@@ -135,13 +146,16 @@ func (j *Judgement) judgeTally(absent []int64, truth *account.Truth) (lossKnown 
 		j.gap = gap{why: "the rows were not compared, since messages are missing"}
 	} else {
 		reference := j.compareRows(c, truth)
+		// The undecided messages were ignored if a run with equal rows has ignored all of them too.
 		writesInReference := func(seq int64) bool { return !reference.ignoresMessage(seq) }
 		if j.equalsOwnOrder && !slices.ContainsFunc(judged.undecided, writesInReference) {
 			judged.ignored = append(judged.ignored, judged.undecided...)
 			judged.undecided = nil
 		}
-		judged.ignored = slices.DeleteFunc(judged.ignored, c.lostInHand(reference, j.doubts))
+		isLostAfterAll := c.lostInHand(reference, j.doubts)
+		judged.ignored = slices.DeleteFunc(judged.ignored, isLostAfterAll)
 	}
+	// The steady drill is just another run without faults, so its agreement with a reference run proves nothing.
 	isSteadyWithoutLoss := e.IsSteady && len(judged.lost) == 0
 	if j.Needs != nil || isSteadyWithoutLoss || j.mayBeOverwritten {
 		return false
@@ -160,7 +174,8 @@ func (j *Judgement) failReference(err error) {
 // compareRows adds the differences from a reference run to truth, and returns that run. If it returns nil, j.gap or
 // j.Needs says why.
 func (j *Judgement) compareRows(c *comparison, truth *account.Truth) *Tally {
-	if j.gap = c.gapBeforeComparing(); j.gap.why != "" {
+	j.gap = c.gapBeforeComparing()
+	if j.gap.exists() {
 		return nil
 	}
 	v, needs, err := c.compareOrRequest()
@@ -175,21 +190,22 @@ func (j *Judgement) compareRows(c *comparison, truth *account.Truth) *Tally {
 	for i := range v.Differences {
 		j.recordDifference(&v.Differences[i], truth)
 	}
-	if unnamed := c.gapOfUnnamedType(&v); unnamed.why != "" {
+	if unnamed := c.gapOfUnnamedType(&v); unnamed.exists() {
 		j.gap = unnamed
 		j.mayBeOverwritten = true
 	}
-	j.equalsOwnOrder = j.gap.why == "" && !slices.ContainsFunc(v.Differences, func(d rows.Difference) bool { return !d.Cause.IsLate() })
-	complete := j.gap.why == "" && len(j.doubts) == 0
+	differsInOwnOrder := slices.ContainsFunc(v.Differences, func(d rows.Difference) bool { return !d.Cause.IsLate() })
+	j.equalsOwnOrder = !j.gap.exists() && !differsInOwnOrder
+	complete := !j.gap.exists() && len(j.doubts) == 0
 	if complete && len(j.proofs) == 0 {
 		j.equal = &v.Comparison
 	}
-	isSteadyWithoutDefect := c.IsSteady && len(j.proofs) == 0
+	isSteadyWithoutDefect := c.IsSteady && len(j.proofs) == 0 // equal rows prove nothing there; see IsSteady
 	j.Compared = complete && !isSteadyWithoutDefect
 	return v.reference
 }
 
-// recordDifference marks the messages that a difference blames.
+// recordDifference files a difference as a proof, a gap or a doubt, and marks in truth the messages that it blames.
 func (j *Judgement) recordDifference(d *rows.Difference, truth *account.Truth) {
 	j.blameUnfinished(d)
 	if d.Doubt == "" && d.HasMissing() && !truth.Complete() {
@@ -210,8 +226,8 @@ func (j *Judgement) recordDifference(d *rows.Difference, truth *account.Truth) {
 			truth.Incomplete(seq)
 		}
 		truth.Unattributed(d.UnnamedRepeats, d.UnnamedMissing)
-	case !d.IsEffect && mayBeUnfinished: // no entry in service.writes would decide it
-		if j.gap.why == "" {
+	case !d.IsEffect && mayBeUnfinished: // a doubt would ask the user to list it, which would not decide it
+		if !j.gap.exists() {
 			j.gap.why = d.Name() + " was not compared: " + d.Doubt
 		}
 	default:

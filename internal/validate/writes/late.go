@@ -23,10 +23,11 @@ func (c *comparison) judgeLateEvents(own verdict) (verdict, *Request, error) {
 		return own, nil, nil
 	}
 	published, needs, err := c.runInSequence(c.AggregateOf.asPublished(c.applied))
-	if published == nil {
+	if needs != nil || err != nil {
 		return verdict{}, needs, err
 	}
-	if c.References.reverseOf(published) == nil { // it shows what depends on the order among aggregates
+	// A reversed run shows which values depend on the order among aggregates. Late events are not to blame for those.
+	if c.References.reverseOf(published) == nil {
 		return verdict{}, published.requestReversed(), nil
 	}
 	varies := c.References.variationOf(published)
@@ -35,13 +36,13 @@ func (c *comparison) judgeLateEvents(own verdict) (verdict, *Request, error) {
 		return own, nil, nil
 	}
 	withoutLate, needs, err := c.runInSequence(slices.DeleteFunc(slices.Clone(c.applied), func(m int64) bool { return c.late[m] }))
-	if withoutLate == nil {
+	if needs != nil || err != nil {
 		return verdict{}, needs, err
 	}
-	unexplained := c.stableEffects(rows.Compare(c.state, withoutLate.finalState(), c.Rules, varies.Variation).Differences)
+	notFromSkipping := c.stableEffects(rows.Compare(c.state, withoutLate.finalState(), c.Rules, varies.Variation).Differences)
 	for _, d := range differences {
 		d.Cause = rows.SkippedLate
-		if slices.ContainsFunc(unexplained, d.Overlaps) {
+		if slices.ContainsFunc(notFromSkipping, d.Overlaps) {
 			d.Cause = rows.AppliedLate
 		}
 		if d.Cause == rows.SkippedLate && c.Profile.Service.LateEvents == profile.LateEventsSkip {
@@ -51,7 +52,7 @@ func (c *comparison) judgeLateEvents(own verdict) (verdict, *Request, error) {
 		if d.Doubt == "" && d.IsEffect {
 			d.Doubt = c.doubtOfLate(&d, published)
 		}
-		d.Blame = d.AsMissing()
+		d.Blame = d.AsMissing() // no event was repeated, so even a value that is too large is a missing effect
 		own.Differences = append(own.Differences, d)
 	}
 	return own, nil, nil
@@ -60,23 +61,26 @@ func (c *comparison) judgeLateEvents(own verdict) (verdict, *Request, error) {
 // hasPublishedEffects reports whether a reference run has handled the events in published order, and still has the
 // same effects as the drill. The late events have then done no harm.
 func (c *comparison) hasPublishedEffects(reference *Tally) bool {
-	if !reference.isAsPublished() || !c.isCoveredBy(reference) || len(c.stateOfApplied(reference).Mixed) > 0 ||
-		!reference.keepsSequences(c.AggregateOf.asPublished(c.applied)) {
+	isComparable := reference.isAsPublished() && c.isCoveredBy(reference) && !c.hasInseparableWrites(reference)
+	// A run that was sent the events in sequence may still have handled them out of sequence.
+	if !isComparable || !reference.keepsSequences(c.AggregateOf.asPublished(c.applied)) {
 		return false
 	}
-	varies := c.References.knownVariation((*Tally).isAsPublished) // any other run also differs from its reverse by its late events
+	// A reversed run never has late events. If its original had some, their harm would pass for normal variation.
+	varies := c.References.knownVariation((*Tally).isAsPublished)
 	return len(c.stableEffects(c.compareWith(reference, varies).Differences)) == 0
 }
 
-// stableEffects keeps the differences in effects that do not depend on the order among aggregates.
-// It drops differences in the order of a list's items, which may be the order of arrival, and in
-// the event that created a row. If the profile lists no effect, any row or updated column may be one.
+// stableEffects keeps the differences in effects that do not depend on the order among aggregates. If the profile lists
+// no effect, any row or updated column may be one.
 func (c *comparison) stableEffects(differences []rows.Difference) []rows.Difference {
 	return slices.DeleteFunc(differences, func(d rows.Difference) bool {
 		isRowOrUpdate := d.Column == "" || d.InPlace
 		isDefaultEffect := len(c.Rules.Effects) == 0 && isRowOrUpdate
 		mayBeEffect := d.IsEffect || isDefaultEffect
-		return !mayBeEffect || d.IsLayout || d.OnlyWriters || d.Stability != rows.Stable
+		// The order of arrival may rightly decide the order within a list, and which event creates a row.
+		followsArrival := d.IsLayout || d.OnlyWriters
+		return !mayBeEffect || followsArrival || d.Stability != rows.Stable
 	})
 }
 
@@ -86,29 +90,37 @@ var errOutOfSequence = errors.New("it did not handle the events of each order as
 // a request for one.
 func (c *comparison) runInSequence(order Order) (*Tally, *Request, error) {
 	runs := c.References.runsInOrder(order, c.Tally.isInvalid)
-	i := slices.IndexFunc(runs, func(t *Tally) bool { return t.keepsSequences(order) })
-	switch {
-	case len(runs) == 0:
+	if len(runs) == 0 {
 		return nil, c.Tally.requestRun(order), nil
-	case i < 0 && !runs[0].Serial && c.canBeSerial():
-		return nil, c.Tally.requestSerial(order), nil
-	case i < 0:
-		return nil, nil, errOutOfSequence
-	case runs[i].Overflow || slices.ContainsFunc(slices.Collect(maps.Values(runs[i].sent)), func(m messageStatus) bool { return m.unfinished }):
-		return nil, nil, whyIncomplete(runs[i], order)
-	default:
-		return runs[i], nil, nil
 	}
+	isUnfinished := func(m messageStatus) bool { return m.unfinished }
+	for _, run := range runs {
+		if !run.keepsSequences(order) {
+			continue
+		}
+		if run.Overflow || slices.ContainsFunc(slices.Collect(maps.Values(run.sent)), isUnfinished) {
+			return nil, nil, whyIncomplete(run, order)
+		}
+		return run, nil, nil
+	}
+	// Concurrent handlers may have swapped the events, which they cannot do in a serial run.
+	triedSerial := runs[0].Serial // serial runs come first
+	if !triedSerial && c.canBeSerial() {
+		return nil, c.Tally.requestSerial(order), nil
+	}
+	return nil, nil, errOutOfSequence
 }
 
 // doubtOfLate returns why a sound service could differ from the published order, or "".
 func (c *comparison) doubtOfLate(d *rows.Difference, published *Tally) string {
 	switch policy := c.Profile.Service.LateEvents; {
-	case policy == profile.LateEventsApply, policy == profile.LateEventsSkip:
+	case policy == profile.LateEventsApply, policy == profile.LateEventsSkip: // the user has said what is right
 		return ""
-	case d.Cause == rows.SkippedLate && !c.Tally.AddsAmounts(&published.Run, d.Table, d.Column): // a sum needs every event
+	case d.Cause == rows.SkippedLate && !c.Tally.AddsAmounts(&published.Run, d.Table, d.Column):
+		// A sound service may skip an outdated event, unless the column is a sum, which needs every event.
 		return result.DoubtSkipped
-	case d.Cause == rows.AppliedLate && !d.InPlace: // the service may number the events as they come
+	case d.Cause == rows.AppliedLate && !d.InPlace:
+		// It overwrote nothing, but inserted other rows, as a sound service does that numbers events as they come.
 		return doubtReordered
 	default:
 		return ""

@@ -16,6 +16,9 @@ type absences struct {
 
 // judgeAbsent uses reference runs to decide whether the absent messages were ignored or lost. It
 // may ask for another run.
+//
+// An absent message is a suspect unless the reference run ignores it too. Suspects count as lost only once the harmless
+// explanations are ruled out: the sequence of their aggregate, the order of all messages, and a lack of time.
 func (c *comparison) judgeAbsent(absent []int64) (judged absences, needs *Request) {
 	if len(absent) == 0 {
 		return judged, nil
@@ -24,52 +27,62 @@ func (c *comparison) judgeAbsent(absent []int64) (judged absences, needs *Reques
 	if reference == nil {
 		return judged, &Request{Order: c.Tally.Order, MayBeLonger: c.Tally.AllOwned()}
 	}
+	var suspects []int64
 	for _, seq := range absent {
 		switch {
 		case c.Rejected(seq) && c.anyRun(func(t *Tally) bool { return t.Named[seq] != nil }):
+			// The service rejected for good a message that it can handle.
 			judged.lost = append(judged.lost, seq)
-		case reference.ignoresMessage(seq), c.Tally.Named[seq] != nil:
-			// A message that a commit names stands for its whole order, whose rows are compared.
+		case reference.ignoresMessage(seq):
+			judged.ignored = append(judged.ignored, seq)
+		case c.Tally.Named[seq] != nil:
+			// Commits that name only its aggregate were credited to this message. The comparison of rows judges those.
 			judged.ignored = append(judged.ignored, seq)
 		default:
-			judged.undecided = append(judged.undecided, seq)
+			suspects = append(suspects, seq)
 		}
 	}
-	unsure, needs := c.excuseBySequence(&judged)
+	suspects, needs = c.excuseBySequence(suspects, &judged)
 	if needs != nil {
 		return judged, needs
 	}
-	if len(judged.undecided) > 0 && len(judged.lost) == 0 {
+	if len(suspects) > 0 && len(judged.lost) == 0 { // once a loss is proven, the suspects need no further proof
 		reversed := c.References.reverseOf(reference)
 		if reversed == nil {
 			return judged, reference.requestReversed()
 		}
-		if !c.wouldHaveWritten(judged.undecided, reference, reversed) {
-			judged.undecided = append(judged.undecided, unsure...)
+		if !c.wouldHaveWritten(suspects, reference, reversed) {
+			judged.undecided = slices.Concat(suspects, judged.undecided)
 			return judged, nil
 		}
 	}
-	c.decideRest(&judged, unsure)
+	c.decideSuspects(suspects, &judged)
 	return judged, nil
 }
 
-// lostInHand returns a function that reports whether a message that no row names was lost. Only timing shows that: the
-// service committed to the message's aggregate while it held the message in the reference run, but not in the drill,
-// and the rows of that aggregate differ.
+// lostInHand returns a test for lost messages, for a service whose commits name only the aggregate. Such a commit is
+// traced to the messages that the service had in hand (delivered, but not settled) at the time. A message was lost if
+// it has such a commit in the reference run, but none in the drill, and the rows of its aggregate differ.
 func (c *comparison) lostInHand(reference *Tally, differences []rows.Difference) func(seq int64) bool {
-	if reference == nil || c.AggregateOf == nil || c.Tally.Unheld || reference.Unheld {
+	allCommitsTraced := reference != nil && !reference.Unheld && !c.Tally.Unheld
+	hasAggregates := c.AggregateOf != nil
+	if !allCommitsTraced || !hasAggregates {
 		return func(int64) bool { return false }
 	}
 	irregular := c.irregularAggregates()
 	differs := map[int64]bool{}
 	for i := range differences {
-		for _, seq := range slices.Concat(differences[i].Missing, differences[i].Repeated) {
-			differs[c.AggregateOf(seq)] = differs[c.AggregateOf(seq)] || differences[i].Doubt == ""
+		if d := &differences[i]; d.Doubt == "" {
+			for _, seq := range slices.Concat(d.Missing, d.Repeated) {
+				differs[c.AggregateOf(seq)] = true
+			}
 		}
 	}
 	return func(seq int64) bool {
-		_, mayHaveCommitted := c.Tally.InHand[seq]
-		return reference.InHand[seq] && !mayHaveCommitted && differs[c.AggregateOf(seq)] && !irregular[c.AggregateOf(seq)]
+		committedInReference := reference.InHand[seq] // it was the only message in hand at a commit
+		_, mayHaveCommitted := c.Tally.InHand[seq]    // it was in hand at a commit, alone or not
+		lacksCommit := committedInReference && !mayHaveCommitted
+		return lacksCommit && differs[c.AggregateOf(seq)] && !irregular[c.AggregateOf(seq)]
 	}
 }
 
@@ -77,42 +90,41 @@ func (c *comparison) lostInHand(reference *Tally, differences []rows.Difference)
 // sequence, or nil.
 func (c *comparison) runWith(messages []int64) *Tally {
 	for _, t := range c.References.Runs {
-		allValid := !slices.ContainsFunc(t.Order, t.isInvalid) // another drill could not send its invalid ones again
-		if allValid && t.isAsPublished() && !slices.ContainsFunc(messages, func(seq int64) bool { return !t.hasSent(seq) }) {
+		allValid := !slices.ContainsFunc(t.Order, t.isInvalid) // this drill could not resend another's invalid messages
+		isUnsent := func(seq int64) bool { return !t.hasSent(seq) }
+		if allValid && t.isAsPublished() && !slices.ContainsFunc(messages, isUnsent) {
 			return t
 		}
 	}
 	return nil
 }
 
-// excuseBySequence reconsiders the undecided events whose aggregate was incomplete or out of
-// sequence, since a sound service may write nothing for those. An event counts as ignored if a run
-// in the drill's order ignores it too, and stays undecided if that run kept the sequence and wrote
-// it. The rest are removed from judged.undecided, and returned as unsure.
-func (c *comparison) excuseBySequence(judged *absences) (unsure []int64, needs *Request) {
+// excuseBySequence reconsiders the suspects whose aggregate was incomplete or out of sequence, since a sound service
+// may write nothing for those. It looks them up in a run in the drill's own order, moves the excused ones to judged,
+// and returns the remaining suspects.
+func (c *comparison) excuseBySequence(suspects []int64, judged *absences) (remaining []int64, needs *Request) {
 	irregular := c.irregularAggregates()
 	inIrregularAggregate := func(seq int64) bool { return len(irregular) > 0 && irregular[c.AggregateOf(seq)] }
-	if !slices.ContainsFunc(judged.undecided, inIrregularAggregate) {
-		return nil, nil
+	if !slices.ContainsFunc(suspects, inIrregularAggregate) {
+		return suspects, nil
 	}
 	ordered := c.runInOwnOrder()
 	if ordered == nil {
 		return nil, c.Tally.requestRun(c.applied)
 	}
 	keptSequences := ordered.keepsSequences(c.applied)
-	var rest []int64
-	for _, seq := range judged.undecided {
+	for _, seq := range suspects {
+		writesInSameSequence := keptSequences && ordered.Named[seq] != nil
 		switch {
-		case !inIrregularAggregate(seq), keptSequences && ordered.Named[seq] != nil:
-			rest = append(rest, seq)
+		case !inIrregularAggregate(seq), writesInSameSequence:
+			remaining = append(remaining, seq)
 		case ordered.ignoresMessage(seq):
 			judged.ignored = append(judged.ignored, seq)
 		default:
-			unsure = append(unsure, seq)
+			judged.undecided = append(judged.undecided, seq)
 		}
 	}
-	judged.undecided = rest
-	return unsure, nil
+	return remaining, nil
 }
 
 // irregularAggregates returns the aggregates that have a late, invalid or unfinished event.
@@ -127,19 +139,18 @@ func (c *comparison) irregularAggregates() map[int64]bool {
 	return irregular
 }
 
-// decideRest counts the undecided messages as lost, unless a run without faults has ignored them.
-// The unsure messages then become undecided or, if any message is lost, ignored.
-func (c *comparison) decideRest(judged *absences, unsure []int64) {
-	for _, seq := range judged.undecided {
+// decideSuspects counts the suspects as lost, unless a run without faults has ignored them. If any message is lost, the
+// undecided ones count as ignored: a single undecided message would make the whole check of loss unknown.
+func (c *comparison) decideSuspects(suspects []int64, judged *absences) {
+	for _, seq := range suspects {
 		if c.anyRun(func(t *Tally) bool { return t.ignoresMessage(seq) && t.isAsPublished() }) {
 			judged.ignored = append(judged.ignored, seq)
 		} else {
 			judged.lost = append(judged.lost, seq)
 		}
 	}
-	judged.undecided = unsure
 	if len(judged.lost) > 0 {
-		judged.ignored = append(judged.ignored, unsure...)
+		judged.ignored = append(judged.ignored, judged.undecided...)
 		judged.undecided = nil
 	}
 }
@@ -162,8 +173,10 @@ func nameSameMessages(reference, reversed *Tally) bool {
 	return maps.EqualFunc(reference.Named, reversed.Named, func(_, _ *Span) bool { return true })
 }
 
-// waitedLongEnough reports whether the drill gave the service the time that its later commits take in a
-// reference run.
+// waitedLongEnough reports whether the drill gave the service the time that its later commits, such as a job's, take
+// in a reference run. Half of QuietTime is twice the median time from a message's first commit to its last.
 func waitedLongEnough(drill, reference *Tally) bool {
-	return reference.QuietTime() == minQuiet || len(drill.Busy) > 0 || drill.Quiet >= reference.QuietTime()/2
+	commitsPromptly := reference.QuietTime() == minQuiet
+	neverFellQuiet := len(drill.Busy) > 0 // there is then no quiet time to judge by
+	return commitsPromptly || neverFellQuiet || drill.Quiet >= reference.QuietTime()/2
 }

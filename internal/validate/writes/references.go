@@ -117,3 +117,6 @@ func (r *References) knownVariation(eligible func(*Tally) bool) variation {
 	}
 	return variation{}
 }
+
+// everyRun makes all runs eligible for knownVariation.
+func everyRun(*Tally) bool { return true }

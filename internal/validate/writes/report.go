@@ -30,6 +30,7 @@ func (j *Judgement) Report(a *account.Account, res *result.Result, f *validate.F
 	if j.equal != nil {
 		c.Equal = &result.EqualRows{Omitted: append([]string{}, j.equal.Omitted...), TimeToleranceSeconds: math.Ceil(j.equal.Tolerance.Seconds())}
 	}
+	// A gap that hides a listed effect gets a finding, which makes the drill inconclusive. Any other is only noted.
 	if j.gap.fix != "" && j.gap.hidesEffect {
 		f.WarnOf(result.CodeEffectNotCompared, result.Finding{What: j.gap.why, Fix: j.gap.fix})
 	} else if j.gap.fix != "" {
@@ -107,23 +108,27 @@ func (j *Judgement) Diagnoses(a *account.Account) (all []result.Finding) {
 	return all
 }
 
-// blamedText counts the messages of a difference. If rows name only an order, all its writes are credited to its first
-// message, so the count is a lower bound.
+// namesOnlyAggregates reports whether the rows of some message type name only the aggregate, and not the message. Those
+// writes are credited to an earlier message of the aggregate.
+func (t *Tally) namesOnlyAggregates() bool { return len(t.UnnamedTypes) > 0 }
+
+// blamedText counts the messages of a difference. That is a lower bound if one is credited with the writes of others.
 func (j *Judgement) blamedText(messages []int64) string {
-	if len(messages) > 0 && len(j.evidence.Tally.UnnamedTypes) > 0 {
+	if len(messages) > 0 && j.evidence.Tally.namesOnlyAggregates() {
 		return "at least " + messageCountText(messages)
 	}
 	return messageCountText(messages)
 }
 
-// fixOfMissing returns the fix for a missing write. It advises one transaction only to a service that uses several.
+// fixOfMissing returns the fix for a missing write. It advises one transaction only to a service that may use several.
 func (j *Judgement) fixOfMissing(d *rows.Difference) string {
 	t := j.evidence.Tally
 	hasSeveralCommits := func(s *Span) bool { return s.Last.After(s.First) }
+	messagesUnknown := len(d.Missing) == 0
 	switch {
-	case len(t.UnnamedTypes) > 0:
+	case t.namesOnlyAggregates(): // the commits of one message cannot be counted
 		return "in the handler of each type of message, ack only after the commit, and retry after an error"
-	case len(d.Missing) == 0, slices.ContainsFunc(slices.Collect(maps.Values(t.Named)), hasSeveralCommits):
+	case messagesUnknown, slices.ContainsFunc(slices.Collect(maps.Values(t.Named)), hasSeveralCommits):
 		return "commit id and effect in one transaction, and ack only after it"
 	default:
 		return "the transaction was committed without that write: after an error, roll back all of it, including the id"
@@ -182,7 +187,8 @@ func describeDifference(d *rows.Difference, messages []int64) string {
 
 // doubtText describes the first difference that is no proof, preferring one that the user can resolve.
 func doubtText(doubts []rows.Difference) string {
-	d := &doubts[max(0, slices.IndexFunc(doubts, func(d rows.Difference) bool { return d.Doubt == "" }))]
+	isOnlyUnlisted := func(d rows.Difference) bool { return d.Doubt == "" } // as a listed effect, it would be a proof
+	d := &doubts[max(0, slices.IndexFunc(doubts, isOnlyUnlisted))]
 	text := describeDifference(d, slices.Concat(d.Repeated, d.Missing))
 	if d.Doubt != "" {
 		return text + ", but " + d.Doubt
@@ -196,7 +202,7 @@ const (
 )
 
 // fixesForDoubts returns two alternative fixes that would resolve the doubts. Neither advises
-// ignoring a listed effect, and the first never advises ignoring a counter.
+// ignoring a listed effect, and the first never advises ignoring a counter, which may have lost updates.
 func (j *Judgement) fixesForDoubts() (fix, orFix string) {
 	// unlisted names the differences that service.writes.effects does not list. provable names
 	// those among them that would prove a defect if it did.
@@ -221,7 +227,7 @@ func (j *Judgement) fixesForDoubts() (fix, orFix string) {
 		return "if it is a business effect, " + lookForRaces + ", and " + countEffects, ignore
 	case len(unlisted) > 0:
 		return ignore, "if it is a business effect, " + countEffects
-	case j.doubts[0].Stability == rows.Varies:
+	case j.doubts[0].Stability == rows.Varies: // from here on, all doubts are about listed effects
 		return "if its values are not random, " + lookForRaces, "if they are, " + countEffects
 	case j.doubts[0].Doubt == doubtConcurrent:
 		return "to decide it, lock the row before the handler decides, or drill the service with one handler", "otherwise, " + countEffects

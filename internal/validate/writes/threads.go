@@ -12,7 +12,7 @@ import (
 
 // canBeSerial reports whether a serial run can tell when a message is finished, and would end in time.
 func (c *comparison) canBeSerial() bool {
-	seesFinish := c.Turns != nil || len(c.Tally.Named) > 0
+	seesFinish := c.Turns != nil || len(c.Tally.Named) > 0 // by its ack, or by a commit that names it
 	return seesFinish && !c.References.TooSlowForSerial
 }
 
@@ -33,17 +33,20 @@ func (c *comparison) nextRepetition(v *verdict, varies variation) *Request {
 }
 
 // mayShareRace reports whether a reference run may equal the drill only because both have lost the
-// same updates. Slow handlers do that whenever two consecutive messages update the same row. Once a
-// drill of the series has ruled out a race, it reports true only if another candidate differs from
-// the drill in an updated effect or in a counter.
+// same updates. Slow handlers do that whenever two consecutive messages update the same row.
 func (c *comparison) mayShareRace(equal *Tally, candidates []*Tally) bool {
-	if equal.Serial || !c.canBeSerial() || !c.state.HasContention(c.Tally.mayOverlap()) || !c.stateOfApplied(equal).HasContention(equal.mayOverlap()) {
+	if equal.Serial || !c.canBeSerial() { // there was no race, or no run could reveal it
+		return false
+	}
+	bothHadContention := c.state.HasContention(c.Tally.mayOverlap()) && c.stateOfApplied(equal).HasContention(equal.mayOverlap())
+	if !bothHadContention {
 		return false
 	}
 	if !c.References.raceRuledOut {
 		return true
 	}
-	varies := c.References.knownVariation(func(*Tally) bool { return true })
+	// An earlier drill has ruled out a race. Suspect one again only if another run differs as by a lost update.
+	varies := c.References.knownVariation(everyRun)
 	mayBeLostUpdate := func(d rows.Difference) bool {
 		isUpdatedEffect := d.IsEffect && d.InPlace
 		return isUpdatedEffect || d.IsCounter
@@ -68,7 +71,8 @@ func (c *comparison) noteRaceRuledOut(v *verdict) {
 func (t *Tally) mayOverlap() func(earlier, later int64) bool {
 	reordered := !t.committedInOrder(t.Order)
 	return func(earlier, later int64) bool {
-		if settled := t.turns[earlier].Settled; settled > 0 {
+		settled := t.turns[earlier].Settled
+		if ackWasSeen := settled > 0; ackWasSeen {
 			return t.turns[later].Delivered < settled
 		}
 		return reordered
@@ -78,7 +82,7 @@ func (t *Tally) mayOverlap() func(earlier, later int64) bool {
 // mayLearnMore reports whether a further run could show that a varying field depends only on the
 // order of the messages, and not on chance or on a race.
 func (c *comparison) mayLearnMore(varies variation) bool {
-	if varies.repeated == nil {
+	if varies.repeated == nil { // the reference run has not been repeated yet
 		return true
 	}
 	return !varies.repeated.Serial && c.canBeSerial()
@@ -88,14 +92,16 @@ func (c *comparison) mayLearnMore(varies variation) bool {
 // it turns d into the proof of a lost update. It finds only a few messages, since a row's values
 // diverge from those of the reference run after its first lost update.
 func (c *comparison) proveLostUpdate(d *rows.Difference, reference, repeated *Tally) bool {
-	if !d.InPlace || d.Writes > d.ReferenceWrites { // a repeated effect explains more
+	if !d.InPlace || d.Writes > d.ReferenceWrites { // only updates can be lost, and extra writes point to a duplicate
 		return false
 	}
 	if repeated == nil { // no repetition was needed, since the reversed run agreed with the reference
 		repeated = reference
 	}
 	overlap := c.Tally.mayOverlap()
+	// A serial run has the right values, so any stale write of concurrent handlers to a listed effect is a race.
 	isRaceInEffect := d.IsEffect && reference.Serial && c.wasConcurrent()
+	// Without turns, an overlap is only inferred from the order of commits. That is enough only for a listed effect.
 	overlapIsProof := d.IsEffect || c.Turns != nil
 	var messages []int64
 	for _, w := range c.state.StaleWrites(&reference.Run, &repeated.Run, d.Table, d.Column) {
@@ -128,17 +134,21 @@ const doubtConcurrent = "concurrent handlers may have decided in another order t
 
 // doubtOfOrder returns why the order of the commits may explain a difference, or "".
 func (c *comparison) doubtOfOrder(d *rows.Difference, reference, repeated *Tally) string {
+	hasAggregates := c.AggregateOf != nil
 	mayHaveSkipped := d.HasMissing() || len(c.late) > 0
+	// These doubts hold even for a field that looks stable. The reversed run keeps the sequence of each aggregate, so
+	// it does not show what depends on that. And other messages may have brought a counter to the same value by chance.
 	switch {
-	// No reference run changes the sequence within an aggregate, so a field that depends on that
-	// sequence looks stable.
-	case c.AggregateOf != nil && c.stateOfApplied(reference).HasUnowned(d.Table) && mayHaveSkipped:
+	case hasAggregates && c.stateOfApplied(reference).HasUnowned(d.Table) && mayHaveSkipped:
 		return "its commits name no message, and the service may have skipped events that came late"
 	case !reference.keepsSequences(c.applied):
 		return "the reference run handled the events of an order in another sequence"
-	case d.WritersVary && c.mayHaveDecidedEarly(d, reference): // two orders may have left equal values by chance
+	case d.WritersVary && c.mayHaveDecidedEarly(d, reference):
 		return doubtConcurrent
-	case d.Stability != rows.Ordered, c.isUnnamedRepeat(d, reference):
+	}
+	dependsOnOrder := d.Stability == rows.Ordered && !c.isUnnamedRepeat(d, reference)
+	switch {
+	case !dependsOnOrder:
 		return ""
 	case !c.isOrderRepeated(d.Table, reference, repeated):
 		return "that depends on the order of the commits, which could not be repeated"
@@ -156,6 +166,7 @@ func (c *comparison) mayHaveDecidedEarly(d *rows.Difference, reference *Tally) b
 }
 
 // isOrderRepeated reports whether the order of the drill's writes to a table is known, and the reference has it.
+// Unless the reference run is serial, its repetition must have that order too.
 func (c *comparison) isOrderRepeated(table string, reference, repeated *Tally) bool {
 	inBatch := slices.ContainsFunc(c.Tally.Changes, func(change rows.Change) bool { return change.Table == table && change.InBatch })
 	isKnown := c.orderKnown && !c.state.HasUnowned(table) && !inBatch
@@ -169,6 +180,10 @@ func (c *comparison) isOrderRepeated(table string, reference, repeated *Tally) b
 // although the reference run has exactly one commit for each. No order of the messages can explain
 // that.
 func (c *comparison) isUnnamedRepeat(d *rows.Difference, reference *Tally) bool {
-	return d.UnnamedRepeats > 0 && !d.HasMissing() && !c.stateOfApplied(reference).HasUnowned(d.Table) &&
-		c.Tally.CountCommits(d.Table) > len(c.applied) && reference.CountCommits(d.Table) == len(c.applied)
+	onlyRepeats := d.UnnamedRepeats > 0 && !d.HasMissing()
+	if !onlyRepeats || c.stateOfApplied(reference).HasUnowned(d.Table) {
+		return false
+	}
+	messages := len(c.applied)
+	return c.Tally.CountCommits(d.Table) > messages && reference.CountCommits(d.Table) == messages
 }

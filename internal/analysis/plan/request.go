@@ -28,7 +28,8 @@ type Request struct {
 	Size     int     // body size in bytes
 	Outage   time.Duration
 	OutageOf string // OfDatabase, which is the default, or OfDependency
-	// Dependency is the fault that says how the dependency of the built-in workers is down, or nil. Its window is ignored.
+	// Dependency says what the calls of the built-in workers do while their dependency is down: fail, slow down or hang.
+	// If it is nil, they fail at once. The fault's own start and length are ignored.
 	Dependency *profile.Fault
 	SLOs       []profile.Threshold
 	// Arrivals is the arrival process, as in a profile. The default is poisson, because evenly
@@ -42,19 +43,23 @@ type Request struct {
 	Day    []float64 // daily load curve in equal intervals, as fractions of Rate; may be nil
 
 	// Without Day, Peak or Traffic, the rate is constant.
-	Peak           float64 // rate for PeakFor; Rate comes before and after it
-	PeakFor        time.Duration
-	Traffic        *Traffic
-	TrafficFile    *TrafficFile  // where Traffic is from; may be nil
-	StartTime      time.Duration // until a new instance of a user's service consumes; 0 is a minute
-	MaxConnections int           // to the database, of all instances; 0 if unknown
-	Instances      int           // the user's service.count, if it exceeds the maximum of a profile
+	Peak        float64       // messages per second during the peak; the load is Rate before and after it
+	PeakFor     time.Duration // length of the peak
+	Traffic     *Traffic      // recorded traffic
+	TrafficFile *TrafficFile  // where Traffic is from; may be nil
+
+	// These apply only to a user's service.
+	StartTime      time.Duration // how long a new instance takes until it consumes; 0 means a minute
+	MaxConnections int           // limit on the database connections of all instances together; 0 if unknown
+	Instances      int           // a --set service.count that is too high for a profile to hold; otherwise 0
 
 	Backlog int64         // total messages queued at the start; with a backlog, Rate may be 0
 	Within  time.Duration // maximum drain time, of Backlog or of an outage in varying traffic; 0 means no objective
 
 	KeysSetByUser []string // profile keys, such as "workers.count", that the plan must not change
-	StatedRetries []string // --set arguments for topology.tiers and retry.attempts: the current settings of a user's service, which the plan may replace
+	// StatedRetries has the --set arguments for topology.tiers and retry.attempts of a user's service. They only tell
+	// the plan what the service does today, so unlike KeysSetByUser, the plan may recommend other values.
+	StatedRetries []string
 
 	OnStep func(step string) // for progress; may be nil
 }
@@ -78,14 +83,14 @@ func isWithin(path, key string) bool { return path == key || strings.HasPrefix(p
 // maxOutage is the longest outage that a plan simulates.
 const maxOutage = 24 * time.Hour
 
-// Check returns an error that wraps ErrRequest if no profile could be planned for the request.
+// Check returns an error that wraps ErrRequest if the request is invalid, whatever the profile and the runs.
 func (r *Request) Check() error {
-	isBacklogOnly := r.Rate == 0 && r.Backlog != 0
-	hasLoad := r.Rate > 0 || isBacklogOnly // false for NaN
+	isBacklogOnly := r.Rate == 0 && r.Backlog != 0 // checkBacklog rejects a negative one
+	hasLoad := r.Rate > 0 || isBacklogOnly         // false for NaN
 	switch {
 	case !hasLoad || math.IsInf(r.Rate, 0):
 		return fmt.Errorf("%w: invalid rate of %v messages per second", ErrRequest, r.Rate)
-	case r.Outage < 0 || r.Size < 0 || r.Stacks < 1 || r.Queues < 1:
+	case r.Outage < 0, r.Size < 0, r.Stacks < 1, r.Queues < 1:
 		return fmt.Errorf("%w: --outage must not be negative, and --brokers and --queues must be 1 or more", ErrRequest)
 	case r.Outage > maxOutage:
 		return fmt.Errorf("%w: an outage of %v exceeds the maximum of %v", ErrRequest, r.Outage, maxOutage)
@@ -96,13 +101,14 @@ func (r *Request) Check() error {
 
 func (r *Request) checkBacklog() error {
 	hasOutageInTraffic := r.Outage != 0 && r.HasTraffic()
-	hasOtherQuestion := r.Outage > 0 || r.HasTraffic() || len(r.SLOs) > 0
+	hasDrainTime := r.Backlog != 0 || hasOutageInTraffic
+	conflictsWithBacklog := r.Outage > 0 || r.HasTraffic() || len(r.SLOs) > 0
 	switch {
 	case r.Backlog < 0 || r.Within < 0:
 		return fmt.Errorf("%w: --backlog and --within must not be negative", ErrRequest)
-	case r.Within > 0 && r.Backlog == 0 && !hasOutageInTraffic:
+	case r.Within > 0 && !hasDrainTime:
 		return fmt.Errorf("%w: --within needs --backlog, or an --outage in varying traffic", ErrRequest)
-	case r.Backlog > 0 && hasOtherQuestion:
+	case r.Backlog > 0 && conflictsWithBacklog:
 		return fmt.Errorf("%w: --backlog cannot be combined with --outage, --slo or varying traffic; use --within as its objective", ErrRequest)
 	default:
 		return nil
@@ -125,36 +131,48 @@ func (r *Request) checkKeysSetByUser() error {
 // maxPeakFor bounds the length of a peak.
 const maxPeakFor = 32 * Day
 
-// maxPlannedRate is the highest rate of a peak, as of a profile's load.
+// maxPlannedRate is the highest rate of a peak. A profile's load.rate has the same maximum.
 const maxPlannedRate = 10_000_000
 
 func (r *Request) checkTraffic() error {
+	hasPeak := r.Peak != 0
+	hasPeakFor := r.PeakFor != 0
+	isPeakInRange := r.Peak >= r.Rate && r.Peak <= maxPlannedRate
 	isPeakForInRange := r.PeakFor >= time.Second && r.PeakFor <= maxPeakFor
-	hasPeakOrDay := r.Peak > 0 || r.Day != nil
 	switch {
-	case (r.Peak != 0) != (r.PeakFor != 0):
+	case hasPeak != hasPeakFor:
 		return fmt.Errorf("%w: --peak and --peak-for need each other, as in --peak 500 --peak-for 2h", ErrRequest)
-	case r.Peak != 0 && !(r.Peak >= r.Rate && r.Peak <= maxPlannedRate):
+	case hasPeak && !isPeakInRange:
 		return fmt.Errorf("%w: --peak %s must be from --rate %s to %s: both are messages per second, so five times the rate is --peak %s",
 			ErrRequest, format.Exact(r.Peak), format.Exact(r.Rate), format.Count(maxPlannedRate), format.Exact(5*r.Rate))
-	case r.PeakFor != 0 && !isPeakForInRange:
+	case hasPeakFor && !isPeakForInRange:
 		return fmt.Errorf("%w: --peak-for must be from 1 s to %d days", ErrRequest, maxPeakFor/Day)
-	case r.Peak > 0 && r.Day != nil, r.Traffic != nil && hasPeakOrDay:
+	case r.trafficSources() > 1:
 		return fmt.Errorf("%w: give only one of --peak, --day and --traffic", ErrRequest)
 	default:
 		return nil
 	}
 }
 
-// HasTraffic reports whether the rate varies, so that the plan for a user's service is that of a fleet.
-func (r *Request) HasTraffic() bool { return r.Peak > 0 || r.Day != nil || r.Traffic != nil }
+// trafficSources returns how many of Peak, Day and Traffic are given.
+func (r *Request) trafficSources() (n int) {
+	for _, isGiven := range []bool{r.Peak > 0, r.Day != nil, r.Traffic != nil} {
+		if isGiven {
+			n++
+		}
+	}
+	return n
+}
+
+// HasTraffic reports whether the rate varies over time, because of Peak, Day or Traffic.
+func (r *Request) HasTraffic() bool { return r.trafficSources() > 0 }
 
 // LimitsParked reports whether an objective says how many messages may be parked.
 func (r *Request) LimitsParked() bool {
 	return slices.ContainsFunc(r.SLOs, func(t profile.Threshold) bool { return t.Path == ParkedPath })
 }
 
-// AgeObjective returns the lowest limit on the oldest age, in seconds, or 0.
+// AgeObjective returns the lowest limit on the oldest age, in seconds, or 0 if there is none.
 func (r *Request) AgeObjective() (limit float64) {
 	for _, t := range r.SLOs {
 		isUpperLimit := t.Op == "<" || t.Op == "<="
@@ -165,7 +183,8 @@ func (r *Request) AgeObjective() (limit float64) {
 	return limit
 }
 
-// CheckTrafficObjectives rejects the objectives that would depend on how much quiet traffic is simulated.
+// CheckTrafficObjectives rejects the objectives that cannot be judged in varying traffic. Only the hardest part of the
+// traffic is simulated, so a percentile or a mean rate would depend on how much quiet time that part includes.
 func (r *Request) CheckTrafficObjectives() error {
 	for _, t := range r.SLOs {
 		if t.Path != OldestPath && t.Path != ParkedPath {
@@ -182,5 +201,6 @@ func (r *Request) ReportStep(step string) {
 	}
 }
 
-// AllowsParkedInOutage reports whether an objective decides how many messages may run out of retries.
+// AllowsParkedInOutage reports whether messages may run out of retries in the outage. By default none may, but an
+// objective such as messages.parked<=100 replaces that rule with its own limit.
 func (r *Request) AllowsParkedInOutage() bool { return r.Outage > 0 && r.LimitsParked() }

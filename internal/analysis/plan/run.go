@@ -21,7 +21,7 @@ var (
 	// ErrNoRun is returned when no valid result remains.
 	ErrNoRun = errors.New("no result to plan from")
 
-	// ErrOtherBroker completes the error for a simulation of a broker other than RabbitMQ.
+	// ErrOtherBroker is returned for a broker other than RabbitMQ. Its text ends a sentence such as "run 17 was on ...".
 	ErrOtherBroker = errors.New("another broker, and plans model only RabbitMQ's retries; use `spillway search` to find the maximum rate or outage")
 )
 
@@ -61,7 +61,7 @@ func HardwareOf(r *result.Result) string {
 		env.Broker.Product, leadingVersion(env.Broker.Version, 2), leadingVersion(env.Postgres.Version, 1), place)
 }
 
-// leadingVersion returns the leading parts of a version, without the patch level.
+// leadingVersion returns the first parts of a version: two parts of "4.1.3" are "4.1".
 func leadingVersion(version string, parts int) string {
 	numbers := strings.Split(version, ".")
 	return strings.Join(numbers[:min(parts, len(numbers))], ".")
@@ -74,25 +74,31 @@ type Throughput struct {
 	// Rate is the messages applied or refused per second. If the run was Backlogged, it is measured
 	// while the backlog lasted, and otherwise over the entire load.
 	Rate       float64
-	Backlogged bool
+	Backlogged bool // messages were waiting, so the consumers limited Rate, and not the load
 
-	// These are set only for a user's service.
-	Level stats.Level // describes the seconds over which Rate was measured; zero if Rate is not from the series
-	// FollowsSlowest is set if Rate is one at which no partition falls behind, and not the sum of all partitions' rates.
+	// The remaining fields are set only for a user's service.
+
+	// Level describes the part of the run over which Rate was measured, and whether the rate had stopped changing. It is
+	// zero if Rate does not come from the run's time series.
+	Level stats.Level
+	// FollowsSlowest is set if Rate is the highest load at which even the slowest Kafka partition keeps up. That can be
+	// less than the sum of the partitions' rates.
 	FollowsSlowest bool
 }
 
 // ThroughputOf returns the rate that a run of the built-in workers reached.
 func ThroughputOf(r Run) Throughput {
-	t := Throughput{Run: r, Rate: backloggedRate(r)}
-	if b := r.Result.Backlog; b != nil && b.ProcessedPerSecond != nil && t.Rate == 0 {
-		t.Rate = *b.ProcessedPerSecond
+	rate := backloggedRate(r)
+	// If the series gives no rate, a run that started with a backlog has measured one while it drained.
+	if backlog := r.Result.Backlog; rate == 0 && backlog != nil {
+		rate = result.OrZero(backlog.ProcessedPerSecond)
 	}
-	t.Backlogged = t.Rate > 0
-	if applied := r.Result.Handled(); applied != nil {
-		t.Rate = max(t.Rate, *applied)
+	backlogged := rate > 0
+	// With or without a backlog, the workers reached at least their mean rate over the entire load.
+	if mean := r.Result.Handled(); mean != nil {
+		rate = max(rate, *mean)
 	}
-	return t
+	return Throughput{Run: r, Rate: rate, Backlogged: backlogged}
 }
 
 // minBackloggedSeconds is the number of backlogged seconds needed to measure a throughput.
@@ -111,26 +117,30 @@ func backloggedRate(r Run) float64 {
 	if ready == nil || applied == nil {
 		return 0
 	}
-	steps := 0
-	effects := 0.0
+	rows := 0 // the series has one row per second
+	handled := 0.0
 	duration := 0.0
 	for i := 1; i < series.Len(); i++ {
 		backlogged := ready[i-1] > handlers && ready[i] > handlers // false for NaN, which is unknown
-		state := series.TextAt("breaker_state", i)
-		if !backlogged || state == "open" || state == "half-open" || series.TextAt("fault", i) != "" || math.IsNaN(applied[i]) {
+		if !backlogged || hasFaultOrOpenBreaker(series, i) || math.IsNaN(applied[i]) {
 			continue
 		}
-		steps++
-		effects += applied[i]
+		rows++
+		handled += applied[i]
 		duration = duration + elapsed[i] - elapsed[i-1]
-		if i < len(refused) && !math.IsNaN(refused[i]) {
-			effects += refused[i]
+		if i < len(refused) && !math.IsNaN(refused[i]) { // a series may lack this column
+			handled += refused[i]
 		}
 	}
-	if steps < minBackloggedSeconds {
+	if rows < minBackloggedSeconds {
 		return 0
 	}
-	return effects / duration
+	return handled / duration
+}
+
+func hasFaultOrOpenBreaker(series *result.Series, row int) bool {
+	breaker := series.TextAt("breaker_state", row)
+	return breaker == "open" || breaker == "half-open" || series.TextAt("fault", row) != ""
 }
 
 // RateTolerance is the factor by which a rate may exceed the highest measured one and still count
@@ -140,7 +150,7 @@ const RateTolerance = 1.05
 // BottleneckText describes a run's bottleneck, and whether it was a client's or a server's.
 func BottleneckText(b *result.Bottleneck) string {
 	switch {
-	case b == nil:
+	case b == nil: // earlier releases did not time the stages of a message, from which the bottleneck follows
 		return "bottleneck unknown: a result without stages"
 	case b.Name == result.BottleneckNone:
 		return "nothing was saturated at that rate"
@@ -150,11 +160,18 @@ func BottleneckText(b *result.Bottleneck) string {
 		return "the " + b.Name + " was saturated"
 	case b.Name == result.BottleneckSlowStatement: // it may saturate the database or not
 		return "bottleneck " + b.Name
-	case slices.Contains([]string{result.BottleneckRowLock, result.BottleneckLock, result.BottleneckDatabaseDistance, result.BottleneckBrokerAlarm}, b.Name):
+	case waitsForUnsaturatedServer(b):
 		return "bottleneck " + b.Name + ", not a saturated server"
 	default:
 		return "bottleneck " + b.Name + ": a client-side limit, so the servers were not saturated"
 	}
+}
+
+// waitsForUnsaturatedServer reports whether the clients waited for a server for a reason other than its capacity.
+func waitsForUnsaturatedServer(b *result.Bottleneck) bool {
+	return slices.Contains([]string{
+		result.BottleneckRowLock, result.BottleneckLock, result.BottleneckDatabaseDistance, result.BottleneckBrokerAlarm,
+	}, b.Name)
 }
 
 // Bottlenecks lists each distinct bottleneck of the runs, with its highest throughput.
@@ -164,9 +181,10 @@ func Bottlenecks(runsUsed []Throughput) []string {
 	maxRate := map[string]float64{}
 	for _, t := range runsUsed {
 		kind := BottleneckText(t.Result.Bottleneck)
-		if runCounts[kind]++; runCounts[kind] == 1 {
+		if runCounts[kind] == 0 {
 			kinds = append(kinds, kind)
 		}
+		runCounts[kind]++
 		maxRate[kind] = max(maxRate[kind], t.Rate)
 	}
 	out := make([]string, len(kinds))
@@ -176,5 +194,6 @@ func Bottlenecks(runsUsed []Throughput) []string {
 	return out
 }
 
-// ParkedValid returns how many valid messages a run parked. Where it cannot tell, all count.
+// ParkedValid returns how many messages a run parked that were not poison messages. If the result does not tell them
+// apart, it returns all parked messages.
 func ParkedValid(r *result.Result) int64 { return *cmp.Or(r.Messages.ParkedValid, &r.Messages.Parked) }

@@ -26,16 +26,16 @@ import (
 	"spillway/internal/validate/effects"
 )
 
-// Command is a completion.Counter. It runs service.done.command, which prints a line for each effect. Call Check, and
-// set Span, before the first poll.
+// Command is a completion.Counter. It runs service.done.command, which prints a line for each effect so far:
+// the id or the business key of its message. Call Check, and set Span, before the first poll.
 type Command struct {
 	Run     string
 	Args    []string
-	Key     string  // service.done.key
+	Key     string  // service.done.key: the template of a business key, such as order-{{seq}}
 	Service *Config // gives the command its directory, environment and {{log}}
 	Timeout time.Duration
 	Span    func() int64 // returns a bound above every sequence sent so far
-	// Find returns the messages that have a value of {{uuid}}. It may be nil.
+	// Find returns the messages in which the placeholder {{uuid}} was filled with text. It may be nil.
 	Find func(text string) []int64
 
 	last        printed
@@ -62,17 +62,21 @@ const (
 	commandAttempts, commandBackoff = 3, 500 * time.Millisecond
 )
 
-// maxOfLoad is above the sequence numbers of every load.
-const maxOfLoad = 1 << 30
+// loadSeqLimit is above the sequence numbers of every load. Higher ones belong to the trial request that a producer
+// gets before the load.
+const loadSeqLimit = 1 << 30
 
 func commandError(format string, args ...any) error {
 	return fmt.Errorf("service.done.command "+format, args...)
 }
 
-// Check runs the command before the load.
+// Check runs the command before the load. It fails if the command already prints a key that this run will use, since
+// that leftover of an earlier run would count as an effect.
 func (c *Command) Check(ctx context.Context) error {
 	p, err := c.read(ctx, commandAttempts)
-	if key, _ := envelope.ParseKey(c.Key); err == nil && p.firstKey != "" && !key.UniqueToRun() {
+	key, _ := envelope.ParseKey(c.Key) // validated with the profile
+	hasLeftover := p.firstKey != "" && !key.UniqueToRun()
+	if err == nil && hasLeftover {
 		return commandError("prints the key %s before the first message was sent, since its store outlives a run; "+
 			"put {{run}} into the key, in the message and in service.done.key, or empty the store in setup.command", quote(p.firstKey))
 	}
@@ -80,7 +84,7 @@ func (c *Command) Check(ctx context.Context) error {
 	return err
 }
 
-// Poll implements Counter. Row.At is zero.
+// Poll implements Counter. It returns a row for each message with a new effect. The rows have no time.
 func (c *Command) Poll(ctx context.Context, last bool) (rows []completion.Row, err error) {
 	attempts := 1
 	if last {
@@ -103,14 +107,17 @@ func (c *Command) Poll(ctx context.Context, last bool) (rows []completion.Row, e
 // read runs the command, and counts the effects of the messages that were sent.
 func (c *Command) read(ctx context.Context, attempts int) (p printed, err error) {
 	output, err := c.run(ctx)
-	for ; err != nil && !completion.IsPermanent(err) && attempts > 1 && broker.Wait(ctx, commandBackoff); attempts-- {
+	for attempt := 1; err != nil && attempt < attempts; attempt++ {
+		if completion.IsPermanent(err) || !broker.Wait(ctx, commandBackoff) {
+			break
+		}
 		output, err = c.run(ctx)
 	}
 	if err != nil {
 		return p, err
 	}
 	p = c.parse(output)
-	if p.other > 0 && p.keys == 0 {
+	if p.other > 0 && p.keys == 0 { // nothing but other text: the command prints the wrong thing
 		why := c.otherText(&p).Message()
 		return p, completion.Permanent(errors.New(why))
 	}
@@ -118,10 +125,7 @@ func (c *Command) read(ctx context.Context, attempts int) (p printed, err error)
 }
 
 func (c *Command) run(ctx context.Context) ([]byte, error) {
-	program, err := c.Service.Checkout.program(withEngine(child.Program{Args: c.Args, Env: c.Service.Env}))
-	if err == nil {
-		program.Args, err = withLogs(program.Args, c.Service)
-	}
+	program, err := c.program()
 	if err != nil {
 		return nil, completion.Permanent(commandError("cannot be run: %w", err))
 	}
@@ -136,12 +140,14 @@ func (c *Command) run(ctx context.Context) ([]byte, error) {
 	cmd.Stderr = stderr
 	cmd.WaitDelay = time.Second
 	err = child.Run(cmd)
-	switch silent := len(stdout.data) == 0 && stderr.String() == ""; {
+	isSilent := len(stdout.data) == 0 && stderr.String() == ""
+	foundNothing := isSilent && cmd.ProcessState.ExitCode() == 1 // as grep exits without a match
+	switch {
 	case ctx.Err() != nil:
 		return nil, context.Cause(ctx)
 	case stdout.overflowed:
 		return nil, completion.Permanent(commandError("printed more than %d MiB; print only the ids, and leave out those of earlier runs", maxOutput>>20))
-	case err == nil, silent && cmd.ProcessState.ExitCode() == 1: // as grep does without a match
+	case err == nil, foundNothing:
 		return stdout.data, nil
 	case limited.Err() != nil:
 		return nil, completion.Permanent(commandError("did not finish within %v, and was killed; it must print the ids so far and exit", c.Timeout))
@@ -153,8 +159,19 @@ func (c *Command) run(ctx context.Context) ([]byte, error) {
 	}
 }
 
-// withLogs replaces {{log}} with the logs of the service's processes: as an argument each, or as words
-// within an argument for a shell.
+// program prepares the command to run in the service's checkout. withEngine adds the variables that a container client
+// such as docker needs.
+func (c *Command) program() (child.Program, error) {
+	program, err := c.Service.Checkout.program(withEngine(child.Program{Args: c.Args, Env: c.Service.Env}))
+	if err != nil {
+		return program, err
+	}
+	program.Args, err = withLogs(program.Args, c.Service)
+	return program, err
+}
+
+// withLogs replaces {{log}} with the paths of the service's logs. With two logs, ["cat", "{{log}}"] becomes
+// ["cat", "/a.log", "/b.log"], and ["sh", "-c", "cat {{log}}"] becomes ["sh", "-c", "cat /a.log /b.log"].
 func withLogs(args []string, service *Config) (replaced []string, err error) {
 	if !slices.ContainsFunc(args, profile.LogPlaceholder.MatchString) {
 		return args, nil
@@ -204,7 +221,7 @@ func (b *cappedBuffer) Write(p []byte) (int, error) {
 // that names a message that was sent counts as one effect of that message.
 func (c *Command) parse(output []byte) (p printed) {
 	key, _ := envelope.ParseKey(c.Key) // validated with the profile
-	match := key.Matcher(c.Run)
+	seqOfKey := key.Matcher(c.Run)
 	ofAnyRun := keyPattern(c.Key)
 	span := int64(0)
 	if c.Span != nil { // read after the command has run, so that it covers every line
@@ -212,24 +229,15 @@ func (c *Command) parse(output []byte) (p printed) {
 	}
 	for line := range strings.Lines(string(output)) {
 		line = strings.Trim(line, " \t\r\n\"'")
-		seq := match(line)
-		if seq < 0 {
-			seq = completion.Sequence(c.Run, strings.ToLower(line))
-		}
-		isKey := seq < 0 && ofAnyRun.MatchString(line)
-		if isKey && c.Find != nil {
-			if found := c.Find(line); len(found) == 1 {
-				seq = found[0]
-			}
-		}
+		seq, isKey := c.messageOf(line, seqOfKey, ofAnyRun)
 		switch {
-		case seq >= maxOfLoad: // the request before the load
+		case seq >= loadSeqLimit:
 			p.keys++
 		case seq >= 0:
 			p.keys++
 			p.firstKey = cmp.Or(p.firstKey, line)
 		case line == "":
-		case isKey:
+		case isKey: // of another run
 			p.keys++
 		default:
 			p.other++
@@ -240,6 +248,24 @@ func (c *Command) parse(output []byte) (p printed) {
 		}
 	}
 	return p
+}
+
+// messageOf returns the sequence number of the message that a line names by its key, its id or its {{uuid}}. seq is
+// negative if the line names no message of this run. isKey reports whether the line is a key or an id of any run.
+func (c *Command) messageOf(line string, seqOfKey func(string) int64, ofAnyRun *regexp.Regexp) (seq int64, isKey bool) {
+	if seq = seqOfKey(line); seq >= 0 {
+		return seq, true
+	}
+	if seq = completion.Sequence(c.Run, strings.ToLower(line)); seq >= 0 {
+		return seq, true
+	}
+	isKey = ofAnyRun.MatchString(line)
+	if isKey && c.Find != nil {
+		if found := c.Find(line); len(found) == 1 {
+			return found[0], true
+		}
+	}
+	return envelope.NoSeq, isKey
 }
 
 // keyPattern matches the message ids and the keys of any run.
@@ -273,7 +299,8 @@ func (c *Command) Count(seq int64) effects.Count {
 	return effects.Count{Effects: n, Repeats: max(0, n-1)}
 }
 
-// Doubt implements Counter.
+// Doubt implements Counter. It returns why an effect may have been missed, or the zero value. Other text that was
+// already printed before the load, such as a heading, is no such reason.
 func (c *Command) Doubt() result.Finding {
 	if c.last.other > c.otherBefore {
 		return c.otherText(&c.last)

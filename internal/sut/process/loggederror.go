@@ -13,7 +13,7 @@ import (
 
 // Logged is the most frequent error of a log. The zero value means that there is none.
 type Logged struct {
-	Text    string // short and inert; what differs between its repeats is left out
+	Text    string // short, and inert (safe to print on a terminal); what differs between its repeats is left out
 	Count   int
 	AtLeast bool // a part of the log was not counted
 }
@@ -49,13 +49,13 @@ func LoggedError(dir string) Logged { return countErrors(dir).mostFrequent() }
 func LastException(dir string) string {
 	c := countErrors(dir)
 	frequent := c.mostFrequent()
-	if c.incomplete {
+	if c.incomplete { // the count stopped early, so its last exception is not the last of the logs
 		c = countLastErrors(dir)
 	}
-	if c.last == nil || c.incomplete {
+	if c.lastException == nil || c.incomplete {
 		return ""
 	}
-	if text := inert(c.last.Text, maxErrorBytes); text != frequent.Text {
+	if text := inert(c.lastException.Text, maxErrorBytes); text != frequent.Text {
 		return text
 	}
 	return ""
@@ -67,7 +67,8 @@ func countErrors(dir string) *errorCounter {
 	return &c
 }
 
-// countLastErrors counts the errors at the end of each log. A full log lacks its end.
+// countLastErrors counts the errors at the end of each log. The count is incomplete if a log has reached maxLog, since
+// the later output was not kept.
 func countLastErrors(dir string) *errorCounter {
 	var c errorCounter
 	eachLog(dir, func(log *os.File) {
@@ -102,11 +103,15 @@ var consequence = regexp.MustCompile(`^(?:current transaction is aborted|termina
 func DatabaseError(log io.Reader, database string, mask func(string) string) Logged {
 	var c errorCounter
 	c.read(log, func(line string) (string, bool) {
+		// A line ends like this: [pid] [application] user@database ERROR:  text
 		session, rest, _ := strings.Cut(line, "@"+database+" ")
 		level, text, _ := strings.Cut(rest, ":  ")
 		isError := level == "ERROR" || level == "FATAL"
 		isOwn := strings.Contains(session, "] [spillway")
-		if database == "" || !isError || isOwn || consequence.MatchString(text) {
+		if database == "" || !isError {
+			return "", false
+		}
+		if isOwn || consequence.MatchString(text) {
 			return "", false
 		}
 		return mask(text), true
@@ -117,15 +122,15 @@ func DatabaseError(log io.Reader, database string, mask func(string) string) Log
 // variablePart matches what may differ between repeats of one error, such as an id.
 var variablePart = regexp.MustCompile(`[\w-]*\d[\w-]*`)
 
-// errorCounter counts errors by their text without its variable parts.
+// errorCounter counts errors by kind. Errors of one kind have the same text but for its variable parts. An exception is
+// an error with the name of its type, such as KeyError.
 type errorCounter struct {
-	kinds      map[string]*Logged
+	kinds      map[string]*Logged // by cleanedError.key
 	total      int
-	incomplete bool
-	// The most frequent errors with and without a name. Of equally frequent ones the later wins, since a Java trace ends
-	// with its cause.
-	named, other *Logged
-	last         *Logged // the last error with a name
+	incomplete bool // a part of a log was not counted
+	// The most frequent kind of exception, and that of the other errors.
+	topException, topOther *Logged
+	lastException          *Logged
 
 	previous cleanedError // saves cleaning an error that is logged many times in a row
 }
@@ -137,18 +142,22 @@ type cleanedError struct {
 	key      string // the start of text, without its variable parts
 }
 
+// cleanError prepares an error for counting. The text stays longer than a quote, since later steps remove parts of it.
 func cleanError(original string) cleanedError {
-	text := inert(withoutRows(original[:min(len(original), 4*maxErrorBytes)]), 2*maxErrorBytes)
+	start := original[:min(len(original), 4*maxErrorBytes)]
+	text := inert(withoutRows(start), 2*maxErrorBytes)
 	key := variablePart.ReplaceAllString(text, "0")
-	key = key[:min(len(key), maxErrorBytes/2)] // well before the end of text, which depends on the length of its ids
+	// Repeats with ids of different lengths are cut off at different words, so the key must end well before that cut.
+	key = key[:min(len(key), maxErrorBytes/2)]
 	return cleanedError{original: original, text: text, key: key}
 }
 
-// read counts the errors that find returns for the lines of a log.
-func (c *errorCounter) read(log io.Reader, find func(line string) (text string, named bool)) {
+// read counts the errors that find returns for the lines of a log. find returns "" for a line without an error.
+func (c *errorCounter) read(log io.Reader, find func(line string) (text string, isException bool)) {
 	limited := &io.LimitedReader{R: log, N: maxLog}
 	lines := bufio.NewReaderSize(limited, maxLineBytes)
-	for inLongLine := false; c.total < maxErrors; {
+	inLongLine := false // ReadLine returns a long line in pieces, of which only the first is searched
+	for c.total < maxErrors {
 		line, more, err := lines.ReadLine()
 		if err != nil {
 			break
@@ -161,7 +170,7 @@ func (c *errorCounter) read(log io.Reader, find func(line string) (text string, 
 	c.incomplete = c.incomplete || limited.N == 0 || c.total == maxErrors
 }
 
-func (c *errorCounter) add(text string, named bool) {
+func (c *errorCounter) add(text string, isException bool) {
 	if text == "" {
 		return
 	}
@@ -169,34 +178,49 @@ func (c *errorCounter) add(text string, named bool) {
 	if text != c.previous.original {
 		c.previous = cleanError(text)
 	}
-	text = c.previous.text
-	key := c.previous.key
-	kind := c.kinds[key]
-	switch {
-	case text == "":
+	cleaned := c.previous
+	if cleaned.text == "" {
 		return
-	case kind == nil && len(c.kinds) == maxErrorKinds:
-		if named {
-			c.last = &Logged{Text: text}
+	}
+	kind, hasRoom := c.kindOf(cleaned)
+	if !hasRoom {
+		if isException {
+			c.lastException = &Logged{Text: cleaned.text}
 		}
 		return
-	case kind == nil:
-		if c.kinds == nil {
-			c.kinds = map[string]*Logged{}
-		}
-		kind = &Logged{Text: text}
-		c.kinds[key] = kind
 	}
-	kind.Text = commonWords(kind.Text, text)
-	most := &c.other
-	if named {
-		most = &c.named
-		c.last = kind
-	}
+	kind.Text = commonWords(kind.Text, cleaned.text)
 	kind.Count++
-	if *most == nil || kind.Count >= (*most).Count {
-		*most = kind
+	if isException {
+		c.lastException = kind
+		c.topException = moreFrequent(c.topException, kind)
+	} else {
+		c.topOther = moreFrequent(c.topOther, kind)
 	}
+}
+
+// kindOf returns the kind of an error. It adds a new kind if maxErrorKinds leaves room for it.
+func (c *errorCounter) kindOf(e cleanedError) (kind *Logged, hasRoom bool) {
+	if kind = c.kinds[e.key]; kind != nil {
+		return kind, true
+	}
+	if len(c.kinds) == maxErrorKinds {
+		return nil, false
+	}
+	if c.kinds == nil {
+		c.kinds = map[string]*Logged{}
+	}
+	kind = &Logged{Text: e.text}
+	c.kinds[e.key] = kind
+	return kind, true
+}
+
+// moreFrequent returns the more frequent kind. In a tie the later wins, since a Java trace ends with its cause.
+func moreFrequent(earlier, later *Logged) *Logged {
+	if earlier == nil || later.Count >= earlier.Count {
+		return later
+	}
+	return earlier
 }
 
 // commonWords masks the words of text that differ in other: "order 17 failed" and "order 18 failed" give "order ...
@@ -215,13 +239,13 @@ func commonWords(text, other string) string {
 	return strings.Join(words, " ")
 }
 
-// mostFrequent returns the most frequent named error, unless another error is more than twice as frequent. The line
+// mostFrequent returns the most frequent exception, unless another error is more than twice as frequent. The line
 // that announces an exception says less than the exception, but may be logged a little more often.
 func (c *errorCounter) mostFrequent() Logged {
-	most := c.named
-	otherDominates := most != nil && c.other != nil && c.other.Count > 2*most.Count
+	most := c.topException
+	otherDominates := most != nil && c.topOther != nil && c.topOther.Count > 2*most.Count
 	if most == nil || otherDominates {
-		most = c.other
+		most = c.topOther
 	}
 	if most == nil {
 		return Logged{}

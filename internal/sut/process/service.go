@@ -3,7 +3,8 @@
 // built-in workers.
 //
 // A [Service] supervises the program's processes. They start before the run's clock, since the load
-// must wait until the program is ready, and are stopped with the run whatever its outcome.
+// must wait until the program is ready, and are stopped with the run whatever its outcome. A halt stops
+// processes with SIGTERM, as a deployment does, and keeps them down until it is released.
 //
 // [Resources] samples its CPU time and memory, and a [Command] lists its effects.
 //
@@ -48,14 +49,15 @@ type Config struct {
 	Started func()
 	// Exited, unless it is nil, is called when a process has exited, before it is restarted.
 	Exited func()
-	// AwaitOpenPolls, unless it is nil, returns when the long polls that are open now have ended, or when ctx is done.
+	// AwaitOpenPolls, unless it is nil, returns when the service's current long polls for messages have ended at the
+	// broker, or when ctx is done.
 	AwaitOpenPolls func(ctx context.Context)
 	// StartTimeout bounds the wait for readiness; 0 means readyTimeout.
 	StartTimeout time.Duration
 	// HaltGrace is how long a halted process has to exit; 0 means haltGrace.
 	HaltGrace time.Duration
 
-	labelPrefix string // of the processes of Also
+	labelPrefix string // starts the slot.label of each process of Also
 }
 
 // slot is the place of one process, which is refilled when that exits.
@@ -146,11 +148,10 @@ func Start(ctx context.Context, cfg Config) (*Service, error) {
 	}
 	if err := s.awaitReady(ctx); err != nil {
 		s.Close()
-		if ctx.Err() == nil {
-			exit, _ := errors.AsType[earlyExitError](err)
-			err = NotReadyError{err, s.failedLog(err), exit.lastWords}
+		if ctx.Err() != nil { // the run was cancelled, so the service is not to blame
+			return nil, err
 		}
-		return nil, err
+		return nil, s.notReady(err)
 	}
 	s.startup = time.Since(began)
 	close(s.ready)
@@ -165,12 +166,15 @@ func (e earlyExitError) Error() string {
 }
 func (earlyExitError) Unwrap() error { return ErrExitedEarly }
 
-// failedLog returns the path of the log of the process that has exited, or else of the first.
-func (s *Service) failedLog(err error) string {
-	if exit, ok := errors.AsType[earlyExitError](err); ok || len(s.logs) == 0 {
-		return exit.log
+// notReady adds to err the log of the process that has exited, or else that of the first process.
+func (s *Service) notReady(err error) NotReadyError {
+	if exit, ok := errors.AsType[earlyExitError](err); ok {
+		return NotReadyError{error: err, Log: exit.log, LastWords: exit.lastWords}
 	}
-	return s.logs[0].path
+	if len(s.logs) == 0 { // the service was already running
+		return NotReadyError{error: err}
+	}
+	return NotReadyError{error: err, Log: s.logs[0].path}
 }
 
 func (s *Service) awaitReady(ctx context.Context) error {
@@ -181,13 +185,14 @@ func (s *Service) awaitReady(ctx context.Context) error {
 	for {
 		missing := s.Ready(ctx)
 		select {
-		case err := <-s.earlyExits:
+		case err := <-s.earlyExits: // an exit fails the start even if the probe has passed
 			return err
 		default:
 		}
 		if missing == nil {
 			return nil
 		}
+		// Waiting does not help a service that has logged a missing PostgreSQL extension, and is still not ready.
 		if i := slices.IndexFunc(s.logs, (*log).isHopeless); i >= 0 {
 			return fmt.Errorf("the service is not ready (%s)%s", s.logs[i].path, s.logs[i].hint())
 		}
@@ -248,7 +253,7 @@ const (
 func (s *Service) supervise(i int, p *process) {
 	label := s.slots[i].label
 	pause := minBackoff
-	for p != nil {
+	for p != nil { // start returns nil once the service is stopping
 		status, description := p.wait()
 		if s.cfg.Exited != nil {
 			s.cfg.Exited()
@@ -259,14 +264,17 @@ func (s *Service) supervise(i int, p *process) {
 			return
 		case !isClosed(s.ready):
 			exit := earlyExitError{status: description, log: s.logs[i].path}
-			if status == nil || *status != 0 {
+			if status == nil || *status != 0 { // killed by a signal, or failed
 				exit.lastWords = s.logs[i].lastWords()
 			}
 			s.earlyExits <- exit
 			return
-		case !p.faulted.Load():
+		case p.faulted.Load(): // a fault has ended it, so it restarts without a backoff
+		default:
 			s.recordExit(label, status, fmt.Sprintf("process %s of the service exited unexpectedly: %s (%s)", label, description, filepath.Base(s.logs[i].path)))
-			if end := LogEnd(s.logs[i].path); pause == minBackoff && strings.Contains(end, "\n") { // only after the first crash
+			isFirstCrash := pause == minBackoff
+			end := LogEnd(s.logs[i].path)
+			if isFirstCrash && strings.Contains(end, "\n") { // the description already quotes a single line
 				s.cfg.Logf("the end of its output:\n%s", end)
 			}
 			await(time.After(pause), s.stopping)
@@ -302,8 +310,8 @@ func (s *Service) forget(i int, p *process) {
 	close(p.ended)
 }
 
-// LastOutput returns the last line that the first process wrote, or the error of which it is the footer.
-// Call it after the processes have exited.
+// LastOutput returns the last line that the first process wrote, made safe to print. If a library has only appended
+// that line to an error, such as a link to its manual, it returns the error. Call it after the processes have exited.
 func (s *Service) LastOutput() string {
 	if len(s.logs) == 0 {
 		return ""
@@ -318,10 +326,11 @@ func (s *Service) LastOutput() string {
 // Run blocks until all processes have exited after Stop. When ctx (the run's hard stop) is done,
 // the remaining ones are killed.
 func (s *Service) Run(ctx context.Context) error {
-	defer context.AfterFunc(ctx, func() {
+	cancelKill := context.AfterFunc(ctx, func() {
 		s.recordExit("", nil, "the service did not exit in time after SIGTERM, and was killed")
 		s.each((*process).Kill)
-	})()
+	})
+	defer cancelKill()
 	s.supervisors.Wait()
 	return nil
 }
@@ -348,7 +357,7 @@ func (s *Service) MainThreads() map[int]time.Duration {
 func (s *Service) InstancesConnectedTo(port int) (n int) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	for _, p := range s.processes[:s.cfg.Count] {
+	for _, p := range s.processes[:s.cfg.Count] { // the processes of Config.Also follow, and are no instances
 		if p != nil && p.ConnectedTo([]int{port}) {
 			n++
 		}

@@ -30,7 +30,7 @@ type sharedQueues struct {
 // planInUse finds the queues of a service that is already running, and records their initial
 // depths. It rejects queues that cannot be measured.
 func (sq *sharedQueues) planInUse(ctx context.Context, path topology.Path) (*topology.Plan, error) {
-	namespace := sq.Broker.Attach("")
+	namespace := sq.Broker.Attach("") // the virtual host of the broker's address
 	defer namespace.Close()
 	work, err := lookupDepth(ctx, namespace, "service.queue", path.Work)
 	if err != nil {
@@ -115,38 +115,45 @@ func (sq *sharedQueues) readParking(ctx context.Context, truth *account.Truth) (
 	if err != nil {
 		return 0, err
 	}
-	added := depth.Ready - sq.initialReady[queue]
+	growth := int64(max(0, depth.Ready-sq.initialReady[queue]))
 	peek := sq.peekFunc()
 	if peek == nil {
-		return int64(max(0, added)), nil
+		return growth, nil
 	}
-	found, err := peek(ctx, queue)
+	found, err := peek(ctx, queue) // any error but ErrUnsupported is returned below
 	if errors.Is(err, errors.ErrUnsupported) {
-		return int64(max(0, added)), nil
+		return growth, nil
 	}
+	var identified int64
 	for _, m := range found {
 		if seq := m.Sequence(sq.RunID); seq != envelope.NoSeq {
 			truth.StoredIn(queue, seq, account.InParking)
-			added--
+			identified++
 		}
 	}
-	if len(found) >= depth.Ready {
+	if len(found) >= depth.Ready { // the whole queue was read, so any further growth is the messages of others
 		return 0, err
 	}
-	return int64(max(0, added)), err
+	return max(0, growth-identified), err
 }
 
 // inProgress returns how many messages the service, which keeps running, may still be processing.
-// With service.done, that is 0 if the drain saw all of them complete, and otherwise math.MaxInt64,
-// for any number. Without service.done, it is the growth of the queues plus the unacked messages.
-func (sq *sharedQueues) inProgress(ctx context.Context, drained bool) (n int64) {
-	t := &sq.Profile.Topology
-	if sq.Profile.Service.Done.Configured() {
-		if drained && t.Management != topology.ManagementNone { // without the management API, unacked messages are unknown
-			return 0
-		}
-		return math.MaxInt64
+// The audit counts up to that many missing messages as queued, and not as lost.
+func (sq *sharedQueues) inProgress(ctx context.Context, drained bool) int64 {
+	const anyNumber = math.MaxInt64
+	if !sq.Profile.Service.Done.Configured() { // only the queues show what is unfinished
+		return sq.addedBacklog(ctx)
 	}
+	seesUnacked := sq.Profile.Topology.Management != topology.ManagementNone // only the management API counts them
+	if drained && seesUnacked {
+		return 0
+	}
+	return anyNumber
+}
+
+// addedBacklog returns the growth of the work and retry queues during the run, plus the unacked messages. A count
+// that cannot be read adds nothing.
+func (sq *sharedQueues) addedBacklog(ctx context.Context) (n int64) {
 	for _, name := range sq.Plan.QueueNames() {
 		if depth, err := sq.Namespace.Depth(ctx, name); err == nil && name != sq.Plan.Parking {
 			n += int64(max(0, depth.Ready-sq.initialReady[name]))
@@ -180,17 +187,7 @@ func (sq *sharedQueues) removeCommand() string {
 		words = append(words, "--id-at", at)
 	}
 	if namespace, can := sq.Namespace.(admin.Addressable); can {
-		at, tlsSettings := namespace.Address()
-		at.User = url.User(at.User.Username())
-		words = append(words, "--uri", at.String())
-		if tlsSettings.ServerName == at.Hostname() {
-			tlsSettings.ServerName = ""
-		}
-		for _, flag := range [][2]string{{"--tls-ca", tlsSettings.CAFile}, {"--tls-cert", tlsSettings.CertFile}, {"--tls-key", tlsSettings.KeyFile}, {"--tls-server-name", tlsSettings.ServerName}} {
-			if flag[1] != "" {
-				words = append(words, flag[:]...)
-			}
-		}
+		words = append(words, connectionFlags(namespace)...)
 	}
 	for _, host := range sq.AllowHosts {
 		words = append(words, "--allow-host", host)
@@ -199,4 +196,23 @@ func (sq *sharedQueues) removeCommand() string {
 		words[i] = profile.ShellWord(word)
 	}
 	return strings.Join(words, " ")
+}
+
+// connectionFlags returns the flags with which a command reaches the broker. They leave out the password.
+func connectionFlags(namespace admin.Addressable) []string {
+	address, tlsSettings := namespace.Address()
+	address.User = url.User(address.User.Username())
+	flags := []string{"--uri", address.String()}
+	addIfSet := func(flag, value string) {
+		if value != "" {
+			flags = append(flags, flag, value)
+		}
+	}
+	addIfSet("--tls-ca", tlsSettings.CAFile)
+	addIfSet("--tls-cert", tlsSettings.CertFile)
+	addIfSet("--tls-key", tlsSettings.KeyFile)
+	if tlsSettings.ServerName != address.Hostname() { // the default needs no flag
+		addIfSet("--tls-server-name", tlsSettings.ServerName)
+	}
+	return flags
 }

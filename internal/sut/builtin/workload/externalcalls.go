@@ -17,8 +17,9 @@ import (
 	"spillway/workers/effect"
 )
 
-// ExternalCalls is the part that manages effects outside the database: the simulated HTTP service
-// that handlers call and, with effect.via intent, the relay that makes the calls for them.
+// ExternalCalls is the part that manages effects outside the database: the simulated HTTP service that handlers
+// call, and an optional relay. With effect.via set to "intent", a handler makes no call itself. It commits a row that
+// requests the call, and that row is pending until the relay has made it.
 type ExternalCalls struct {
 	lifecycle.None
 
@@ -29,7 +30,7 @@ type ExternalCalls struct {
 	relaying lifecycle.Background
 
 	relayErr error                  // why the relay did not finish
-	marks    sparse.Table[callMark] // flags by sequence number; see Effect
+	marks    sparse.Table[callMark] // by sequence number; Effect and Audit set flags for compare
 }
 
 // callMark is a set of flags about a message's external effect.
@@ -40,6 +41,8 @@ const (
 	isPending                         // still pending in the relay at the end
 	wasPerformed                      // the simulated service performed the effect
 )
+
+func (m callMark) has(flag callMark) bool { return m&flag != 0 }
 
 func (ec *ExternalCalls) mark(seq int64, m callMark) { ec.marks.Set(seq, ec.marks.At(seq)|m) }
 
@@ -92,16 +95,19 @@ func (ec *ExternalCalls) url(e *profile.Effect) string {
 	return e.URL
 }
 
-// HandlerEffect returns the effect that the workers should perform. It is none if a relay makes the
-// calls. The receiver may be nil, as in a redrive after the run; the simulated service has then
-// ended with its run, so calls to it become none too.
+// HandlerEffect returns the effect that the workers should perform. The receiver is nil outside a run, as in a later
+// redrive.
 func (ec *ExternalCalls) HandlerEffect(e profile.Effect) profile.Effect {
-	serviceEnded := ec == nil && e.UsesBuiltinEndpoint()
-	if e.Via == profile.ViaIntent || serviceEnded {
-		return profile.Effect{Kind: profile.EffectNone}
+	none := profile.Effect{Kind: profile.EffectNone}
+	if e.Via == profile.ViaIntent { // the relay makes the calls
+		return none
 	}
 	if ec != nil {
 		e.URL = ec.url(&e)
+		return e
+	}
+	if e.UsesBuiltinEndpoint() { // the simulated service has ended with its run
+		return none
 	}
 	return e
 }
@@ -133,7 +139,7 @@ func (ec *ExternalCalls) Finish(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, ec.cfg.Profile.Drain.Timeout)
 	defer cancel()
 	for !ec.cfg.ServerDied() {
-		if n, err := effect.Pending(ctx, ec.db.Pool()); err == nil && n == 0 {
+		if ec.isRelayDone(ctx) {
 			return
 		}
 		if !broker.Wait(ctx, relayPoll) {
@@ -141,6 +147,12 @@ func (ec *ExternalCalls) Finish(ctx context.Context) {
 			return
 		}
 	}
+}
+
+// isRelayDone reports whether the relay is known to have no pending rows.
+func (ec *ExternalCalls) isRelayDone(ctx context.Context) bool {
+	pending, err := effect.Pending(ctx, ec.db.Pool())
+	return err == nil && pending == 0
 }
 
 // Effect records a message that the audit found applied, for comparison with the simulated
@@ -157,7 +169,7 @@ func (ec *ExternalCalls) Audit(ctx context.Context, truth *account.Truth) error 
 		return nil
 	}
 	return effect.EachPending(ctx, ec.db.Pool(), func(id string) {
-		if _, seq, err := envelope.ParseMessageID(id); err == nil && seq < truth.Span() {
+		if _, seq, err := envelope.ParseMessageID(id); err == nil && seq < truth.Span() { // a message that was offered
 			ec.mark(seq, isPending)
 		}
 	})
@@ -209,7 +221,7 @@ func (ec *ExternalCalls) reportRelay(out *result.Effect, f *validate.Findings) {
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), relayTimeout)
 	defer cancel()
-	if n, err := effect.Pending(ctx, ec.db.Pool()); err != nil || n > 0 {
+	if !ec.isRelayDone(ctx) {
 		f.Warn(result.CodeEffectsFailed, "the relay did not finish the pending effects").
 			WithDetail("last error: %s", lastErr)
 		suggestBareKey(&ec.cfg.Profile.Effect, f)
@@ -217,23 +229,23 @@ func (ec *ExternalCalls) reportRelay(out *result.Effect, f *validate.Findings) {
 }
 
 // compare reconciles the simulated service's record with the messages that were applied in the
-// database. An effect whose message was not applied counts as unapplied.
+// database. It first finds the effects without an applied message, and then the applied messages without an effect.
 func (ec *ExternalCalls) compare() *result.Service {
 	out := &result.Service{}
 	out.Calls = ec.service.EachEffect(func(id string, effects int64) {
 		out.Effects += effects
 		out.Duplicates += effects - 1
-		if _, seq, err := envelope.ParseMessageID(id); err == nil && ec.marks.At(seq)&wasApplied != 0 {
+		if _, seq, err := envelope.ParseMessageID(id); err == nil && ec.marks.At(seq).has(wasApplied) {
 			ec.mark(seq, wasPerformed)
 		} else {
 			out.Unapplied++
 		}
 	})
 	for _, m := range ec.marks.All() {
-		if m&wasApplied == 0 {
+		if !m.has(wasApplied) {
 			continue
 		}
-		switch account.ExternalStatusOf(m&wasPerformed != 0, m&isPending != 0) {
+		switch account.ExternalStatusOf(m.has(wasPerformed), m.has(isPending)) {
 		case account.EffectPending:
 			out.Pending++
 		case account.EffectMissing:
@@ -258,14 +270,16 @@ func (ec *ExternalCalls) Close() {
 // quotes, or that refuses orders with status 409. It guesses from message counts, since handlers in
 // other processes do not report HTTP statuses.
 func suggestHTTPSettings(e *profile.Effect, m *result.Messages, f *validate.Findings) {
-	if !e.Key || e.Via == profile.ViaIntent {
+	handlersSendKey := e.Key && e.Via != profile.ViaIntent
+	unfinished := m.Parked + m.QueuedAtEnd
+	if !handlersSendKey || unfinished <= 0 {
 		return
 	}
-	unfinished := m.Parked + m.QueuedAtEnd
-	if unfinished > 0 && m.Applied+m.Refused == 0 {
+	if noneHandled := m.Applied+m.Refused == 0; noneHandled {
 		suggestBareKey(e, f)
 	}
-	if unfinished > 0 && m.RetriesScheduled > 0 && e.Conflict == profile.ConflictBusy {
+	retries409 := e.Conflict == profile.ConflictBusy
+	if retries409 && m.RetriesScheduled > 0 {
 		f.Warn(result.CodeEffectConflict, "messages were retried, and %d are still queued or parked. A 409 response is retried: "+
 			"if your service refuses orders with 409, set effect.conflict: refused", unfinished)
 	}

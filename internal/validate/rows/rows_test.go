@@ -231,3 +231,18 @@ func TestCompare_listedTableCoversTheSumsOfAnUpsert(t *testing.T) {
 		}
 	}
 }
+
+// Learn ranges over a map, so one call can be right by chance.
+func TestLearn_countAndSerialEffectBothDependOnOrder(t *testing.T) {
+	t.Parallel()
+	commits := []string{"0 t > v=1", "1 t > v=2", "2 t > v=3", "3 t > v=4"}
+	forward := play(0, nil, commits...)
+	reversed := play(10, nil, "4 t > v=1", "3 t > v=2", "2 t > v=3", "1 t > v=4", "0 t > v=5")
+	repeated := play(20, nil, commits...)
+	for range 200 {
+		learnt := Learn(forward, reversed, repeated, &Rules{Effects: []string{"t.v"}})
+		if got := learnt.behaviourOf("t", fieldID{column: "v"}).Stability; got != Ordered {
+			t.Fatalf("stability %v, want %v", got, Ordered)
+		}
+	}
+}

@@ -195,8 +195,8 @@ func (t *table) refineWithRepeat(reversed map[fieldID]behaviour) map[fieldID]beh
 	knownNoise := maps.Clone(reversed)
 	maps.DeleteFunc(knownNoise, func(_ fieldID, b behaviour) bool { return b.Stability != noise })
 	found := t.learnBehaviours(knownNoise)
+	rowCountIsStable := found[fieldID{part: rowCount}].Stability == Stable // otherwise no field was compared
 	for id, inReverse := range reversed {
-		rowCountIsStable := found[fieldID{part: rowCount}].Stability == Stable // otherwise no field was compared
 		switch inRepeat := found[id]; {
 		case inRepeat.Stability != Stable: // it varies even in the same order
 		case inReverse.Stability == Varies && rowCountIsStable:

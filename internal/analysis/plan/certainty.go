@@ -60,16 +60,3 @@ func (c *Certainty) AddCPUCaveat(runs []Throughput) {
 		c.AddCaveat("spillway was short of CPU in %s, so the system may be faster than measured", result.RunsText(starved))
 	}
 }
-
-// Caveats returns the reasons for the level of confidence, the decisive one first. It leaves out
-// Plan.Undecided.
-func (p *Plan) Caveats() []string {
-	reasons := slices.DeleteFunc(slices.Clone(p.Certainty.Reasons), func(reason string) bool { return reason == p.Undecided })
-	// SetLevel appends the caveat about ignored settings last, but that caveat decides the level.
-	if len(p.Certainty.Ignored) > 0 {
-		slices.SortStableFunc(reasons, func(a, b string) int {
-			return strings.Count(b, ignoresPrefix) - strings.Count(a, ignoresPrefix)
-		})
-	}
-	return reasons
-}

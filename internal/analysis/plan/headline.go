@@ -3,8 +3,6 @@ package plan
 import (
 	"cmp"
 	"fmt"
-	"slices"
-	"strings"
 
 	"spillway/internal/analysis/compare"
 	"spillway/internal/analysis/format"
@@ -143,19 +141,6 @@ func (p *Plan) retryAdvice() string {
 	default:
 		return "keep " + advice
 	}
-}
-
-// OtherMisses returns the misses that Plan.Objectives does not already show.
-func (p *Plan) OtherMisses() []string {
-	misses := slices.Clone(p.Misses)
-	if p.Verification != nil {
-		return misses // they have the measured values, whereas the objectives show the predicted ones
-	}
-	// A miss is only a sentence. That of an objective starts with its expression: "messages.parked<1 is missed: ...".
-	return slices.DeleteFunc(misses, func(miss string) bool {
-		showsIt := func(o result.ThresholdOutcome) bool { return strings.HasPrefix(miss, o.Expression) }
-		return slices.ContainsFunc(p.Objectives, showsIt)
-	})
 }
 
 // NoteUnusable adds a note that the run which was to verify the plan is invalid or broke a

@@ -198,8 +198,7 @@ func limitTexts(p *plan.Plan) []string {
 
 // confidenceField is never cut if two estimates disagree.
 func confidenceField(p *plan.Plan) Field {
-	disagrees := slices.ContainsFunc(p.Differences, func(text string) bool { return slices.Contains(p.Certainty.Reasons, text) })
-	return Field{Label: "Confidence", Text: confidenceText(p), Lines: 2, Whole: disagrees}
+	return Field{Label: "Confidence", Text: confidenceText(p), Lines: 2, Whole: p.EstimatesDisagree()}
 }
 
 func outageText(p *plan.Plan) string {

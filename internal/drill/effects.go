@@ -21,28 +21,29 @@ func (s *Series) effectsPairingFor(ctx context.Context, t *task, suite *Suite, d
 	case !p.ComparesEffects(), d.Name == trial.Reordering: // a service may skip an outdated event
 		return nil
 	case d.Name == trial.SteadyLoad:
-		return s.recordingEffects(runs, false)
+		const reversed = false
+		return s.recordingEffects(runs, reversed)
 	case d.unnamed:
 		return nil
 	}
-	extend := func(r *effects.Request) *effects.Reference {
+	extend := func(wanted *effects.Request) *effects.Reference {
 		defer walltime.Suspend(ctx, walltime.Audit)()
 		s.mu.Lock()
 		defer s.mu.Unlock()
-		n := r.Messages
+		n := wanted.Messages
 		if longerFollows && !p.ServiceAlreadyRunning() { // make the run long enough for the later drills too
 			n = max(n, int64(longestLoad.Seconds()*p.Load.Rate))
 		}
-		request := &writes.Request{Order: writes.FirstMessages(n), Reversed: r.Reversed}
-		if r.Reversed {
+		request := &writes.Request{Order: writes.FirstMessages(n), Reversed: wanted.Reversed}
+		if wanted.Reversed {
 			slices.Reverse(request.Order)
 		}
 		name := runs.newDirName(request)
 		s.Logf("drill %s: running %s to compare the effects", t.name, name)
 		// The run records its own effects. If it fails, the judge reports the messages that have no reference. The
 		// empty Run below marks the request as served in either case, so that the judge does not repeat it.
-		_, _ = s.runReference(ctx, t.lane, runs, name, p, request)
-		runs.effects = runs.effects.With(&effects.Run{Sent: n, Reversed: r.Reversed})
+		_, _ = s.runReference(ctx, t.lane, runs, name, p, request) // releases s.mu while the run executes
+		runs.effects = runs.effects.With(&effects.Run{Sent: n, Reversed: wanted.Reversed})
 		return runs.effects
 	}
 	current := func() *effects.Reference {

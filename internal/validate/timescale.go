@@ -119,9 +119,9 @@ func (s *Shortening) countSlowBypasses(limit time.Duration) (n float64) {
 	return n
 }
 
-// Shortening warns if a run with topology.time_scale cannot be read in production time, and returns the
+// WarnOfShortening warns if a run with topology.time_scale cannot be read in production time, and returns the
 // reason, or "".
-func (f *Findings) Shortening(s *Shortening) string {
+func (f *Findings) WarnOfShortening(s *Shortening) string {
 	why := s.Incomplete()
 	if why.What != "" {
 		f.WarnOf(result.CodeNotShortened, result.Finding{What: "not production times", Why: why.What, Fix: why.Fix, Detail: why.Detail})

@@ -45,7 +45,7 @@ func TestFindings_Shortening(t *testing.T) {
 	} {
 		var f validate.Findings
 		s.Scale, s.Shortest = 0.1, 10*time.Second
-		got, all := f.Shortening(&s), f.All()
+		got, all := f.WarnOfShortening(&s), f.All()
 		if warned := len(all) == 1 && all[0].Code == result.CodeNotShortened; !strings.Contains(got, want) || warned != (want != "") {
 			t.Errorf("got %q and %+v, want %q", got, all, want)
 		}

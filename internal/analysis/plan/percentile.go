@@ -26,13 +26,13 @@ var percentiles = []struct {
 // confidenceZ gives an interval of 99 %, since a search tries several counts, and chance may favour any of them.
 const confidenceZ = 2.576
 
-// Sample judges an objective by a run at a constant rate. instances is the number of instances that worked in the run,
+// JudgeSample judges an objective by a run at a constant rate. instances is the number of instances that worked in the run,
 // and noise is the share by which all times may differ in another run.
 //
 // An objective such as p99 < 1 s allows 1 % of the messages to take longer than 1 s. The run decides it if that
 // allowed share is outside Wilson's confidence interval for the observed share. Slow messages come in groups, since
 // each delays the messages that reach its instance meanwhile. So a group counts as one sample.
-func Sample(t profile.Threshold, r Run, instances int, noise float64) Sampled {
+func JudgeSample(t profile.Threshold, r Run, instances int, noise float64) Sampled {
 	holds := AllMet(result.Evaluate([]profile.Threshold{t}, r.Result))
 	prefix, allowed := percentileOf(t)
 	count, known, _ := r.Result.Lookup(prefix + "count")
@@ -41,6 +41,8 @@ func Sample(t profile.Threshold, r Run, instances int, noise float64) Sampled {
 	}
 	valueOf := func(name string) float64 { return result.OrZero(NumberAt(r.Result, prefix+name)) }
 	load := &r.Profile.Load
+	// A group is a slow message, and those that reach its instance during the time that it takes beyond the median.
+	// At 10 messages a second for each instance, 0.3 s beyond the median makes a group of 4.
 	slowSeconds := max(valueOf("p90"), result.OrZero(NumberAt(r.Result, t.Path)))
 	groupSize := 1 + load.Rate/float64(instances)*(slowSeconds-valueOf("p50"))
 	// The outcome must survive the noise, so a missed limit is raised, and a met one is lowered.
@@ -49,7 +51,7 @@ func Sample(t profile.Threshold, r Run, instances int, noise float64) Sampled {
 		limit = t.Value / (1 + noise)
 	}
 	share := shareBeyond(limit, count, valueOf)
-	if isWithinNoise := holds != (share < allowed); isWithinNoise {
+	if holdsWithNoise := share < allowed; holdsWithNoise != holds {
 		return Sampled{}
 	}
 	samples := count / groupSize

@@ -133,8 +133,8 @@ func (t Traffic) Before(at float64) float64 {
 	return t.messagesBefore[i] + t.rateOf(i)*(at-t.stepStarts[i])
 }
 
-// Between returns the mean rate of a period.
-func (t Traffic) Between(from, to float64) float64 {
+// MeanRate returns the messages per second in a period.
+func (t Traffic) MeanRate(from, to float64) float64 {
 	return (t.Before(to) - t.Before(from)) / (to - from)
 }
 
@@ -166,7 +166,7 @@ func (t Traffic) Extremes() (lowest, highest float64) {
 	lowest = math.Inf(1)
 	for _, at := range t.stepStarts {
 		for _, from := range []float64{min(at, t.End()-window), max(0, at-window)} {
-			rate := t.Between(from, from+window)
+			rate := t.MeanRate(from, from+window)
 			lowest = min(lowest, rate)
 			highest = max(highest, rate)
 		}
@@ -202,7 +202,7 @@ func (t Traffic) Levels(from, to, rate float64) (levels []float64) {
 	const steps = 100 // the most that a profile may have
 	width := (to - from) / steps
 	for i := range steps {
-		mean := t.Between(from+float64(i)*width, from+float64(i+1)*width)
+		mean := t.MeanRate(from+float64(i)*width, from+float64(i+1)*width)
 		levels = append(levels, math.Round(1e4*mean/rate)/1e4)
 	}
 	return levels

@@ -130,7 +130,7 @@ func (t Traffic) candidateOutageStarts(outage, last float64) (times []float64) {
 	if len(starts) <= fluidMoments {
 		times = append(times, starts...)
 	}
-	return append(times, slices.MaxFunc(starts, func(a, b float64) int { return cmp.Compare(t.Between(a, a+outage), t.Between(b, b+outage)) }))
+	return append(times, slices.MaxFunc(starts, func(a, b float64) int { return cmp.Compare(t.MeanRate(a, a+outage), t.MeanRate(b, b+outage)) }))
 }
 
 // Backlog describes the queue that builds up if traffic is handled in order at a fixed capacity.

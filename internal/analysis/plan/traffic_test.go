@@ -75,7 +75,7 @@ func TestOutageStarts_findThePeakOfAMonth(t *testing.T) {
 	}
 	month := plan.IntervalTraffic(rates, time.Minute, 0)
 	starts := month.OutageStarts(100, 300, month.End(), false, false)
-	if !slices.ContainsFunc(starts, func(from float64) bool { return month.Between(from, from+300) > 49 }) {
+	if !slices.ContainsFunc(starts, func(from float64) bool { return month.MeanRate(from, from+300) > 49 }) {
 		t.Errorf("no outage of %v is in the peak at %d s", starts, 60*peakMinute)
 	}
 }

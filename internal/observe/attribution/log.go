@@ -232,3 +232,6 @@ func (l *Log) Close(seq int64) {
 	delete(l.open, seq)
 	l.closed.Set(seq, true)
 }
+
+// Names reports whether a commit has named a message.
+func (l *Log) Names(seq int64) bool { return l.footprints.At(seq) != 0 }

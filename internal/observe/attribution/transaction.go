@@ -262,3 +262,13 @@ func (t *Transaction) Tables() (names []string) {
 	slices.Sort(names)
 	return slices.Compact(names)
 }
+
+// TablesWith returns the tables that the transaction has changed by one of some operations.
+func (t *Transaction) TablesWith(ops ...decoding.Op) (tables []string) {
+	for w := range t.writes {
+		if slices.Contains(ops, w.op) {
+			tables = append(tables, intern(w.table))
+		}
+	}
+	return tables
+}

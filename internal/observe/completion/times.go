@@ -58,7 +58,7 @@ func (k *timekeeper) mayCommitAgain(s *observation, m *message, now time.Duratio
 	if !s.Partial {
 		return recent && m.held
 	}
-	awaited := !last && k.cfg.AwaitsRest != nil && k.cfg.AwaitsRest(s.Seq)
+	awaited := !last && k.cfg.AwaitsOtherWrites != nil && k.cfg.AwaitsOtherWrites(s.Seq)
 	isUnfinished := m.held || m.retried || m.parked > 0
 	return recent || awaited || isUnfinished
 }

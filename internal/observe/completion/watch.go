@@ -70,14 +70,14 @@ type WatcherConfig struct {
 	Done    Done
 	Effects *Effects          // nil if none are counted outside PostgreSQL
 	Commits *commits.Observer // nil if they are not read
-	// AwaitsRest reports whether a message that has only a part of the usual writes may get the rest
+	// AwaitsOtherWrites reports whether a message that has only a part of the usual writes may get the rest
 	// until the drain ends, as from an inbox whose worker was killed. It may be nil.
-	AwaitsRest       func(seq int64) bool
-	Base             *event.Clock
-	Observer         event.WorkObserver
-	Plan             *topology.Plan                                    // the service's queues
-	SetDepths        func(at time.Duration, depths ledger.QueueDepths) // see ledger.Ledger.SetDepths
-	SettledByService func(seq int64, expected bool)                    // see ledger.Ledger.SettledByService; nil without a proxy
+	AwaitsOtherWrites func(seq int64) bool
+	Base              *event.Clock
+	Observer          event.WorkObserver
+	Plan              *topology.Plan                                    // the service's queues
+	SetDepths         func(at time.Duration, depths ledger.QueueDepths) // see ledger.Ledger.SetDepths
+	SettledByService  func(seq int64, expected bool)                    // see ledger.Ledger.SettledByService; nil without a proxy
 }
 
 // message is the state of a message that has no result yet. Times are 0 until the event has

@@ -93,7 +93,7 @@ func TestWatcher_pollSoonKeepsThePauseAfterASlowPoll(t *testing.T) {
 func TestWatcher_awaitsRestOfStoredMessage(t *testing.T) {
 	t.Parallel()
 	clock := event.NewClock()
-	w := &timekeeper{cfg: &WatcherConfig{Base: clock, AwaitsRest: func(seq int64) bool { return seq == 1 }}}
+	w := &timekeeper{cfg: &WatcherConfig{Base: clock, AwaitsOtherWrites: func(seq int64) bool { return seq == 1 }}}
 	for _, row := range []struct {
 		Row
 		last, want bool

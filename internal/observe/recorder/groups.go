@@ -12,14 +12,15 @@ import (
 // A block is read again for each group that has entries in it.
 const groupSize = 10_000
 
-// group is up to groupSize consecutive messages of those that the journal lists (selection.listed).
+// group is up to groupSize consecutive messages among the listed ones: those with a problem that get a
+// timeline in the result directory.
 type group struct {
 	listed []account.Exception
-	blocks []int // the blocks with their entries, in ascending order; see Recorder.blocks
+	blocks []int // the blocks with their entries, in ascending order; see Recorder.blockCount
 }
 
-// blocks returns the number of blocks of a stopped recorder: those in the file, then one per shard.
-func (r *Recorder) blocks() int { return len(r.spool.ends) + len(r.shards) }
+// blockCount returns the number of blocks of a stopped recorder: those in the file, then one per shard.
+func (r *Recorder) blockCount() int { return len(r.spool.ends) + len(r.shards) }
 
 // scan visits the entries of a block. A block that cannot be read makes all timelines incomplete.
 func (ex *extraction) scan(block int, visit func(seq int64, e *entry)) {
@@ -34,25 +35,25 @@ func (ex *extraction) scan(block int, visit func(seq int64, e *entry)) {
 	}
 }
 
-// index reads the whole recording. It counts the due times of all messages with a problem, and finds
-// the blocks of each group.
+// index reads the whole recording. It builds a histogram of the due times for each kind of problem, and
+// finds the blocks of each group.
 func (ex *extraction) index() {
 	for listed := range slices.Chunk(ex.listed, groupSize) {
 		ex.groups = append(ex.groups, group{listed: listed})
 	}
-	for block := range ex.recorder.blocks() {
+	for block := range ex.recorder.blockCount() {
 		ex.scan(block, func(seq int64, e *entry) { ex.indexEntry(block, seq, e) })
 	}
 }
 
 func (ex *extraction) indexEntry(block int, seq int64, e *entry) {
 	ex.sequences = max(ex.sequences, seq+1)
-	problems := ex.problems.At(seq)
-	if problems == 0 {
+	problemMask := ex.problems.At(seq)
+	if problemMask == 0 {
 		return
 	}
 	if e.kind == due {
-		for i := range problemIndexes(problems) {
+		for i := range problemIndexes(problemMask) {
 			ex.due[i].add(e.at, ex.faults)
 		}
 	}

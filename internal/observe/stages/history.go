@@ -49,6 +49,8 @@ func (h *history) attempt(e *event.Handled) {
 	if e.Started == 0 { // only completion was observed
 		return
 	}
+	// Delivered, Started and Finished are instants. Admission (the wait for a rate limit or a breaker), PoolWait and
+	// Database are durations, which end at Started or at Finished.
 	takenAt := e.Started - e.Admission
 	h.deliver(e.Delivered, takenAt)
 	h.advance(takenAt, Prefetch)
@@ -67,7 +69,7 @@ func (h *history) release(e *event.Released) {
 		h.deliver(e.Delivered, e.Delivered)
 	}
 	stage := Unseen
-	if h.waiting {
+	if h.waiting { // no delivery has followed its last attempt, so it was waiting for a retry in the handler
 		stage = RetryDelay
 	}
 	h.advance(e.At-e.Admission, stage)

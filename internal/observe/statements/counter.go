@@ -25,11 +25,11 @@ import (
 
 // Config configures a Counter.
 type Config struct {
-	Load    *profile.Load
-	DB      *postgres.DB // untracked, on the service's database; nil if the service has none
-	Commits func() int64 // those that were read so far
-	Redact  func(text string) string
-	Idle    bool // measure the service without messages, too, and count its scans of tables
+	Load        *profile.Load
+	DB          *postgres.DB // untracked, on the service's database; nil if the service has none
+	Commits     func() int64 // those that were read so far
+	Redact      func(text string) string
+	MeasureIdle bool // measure the service without messages, too, and count its scans of tables
 }
 
 // Counter counts the work. Call Open, then set Clock and Publishes.
@@ -131,7 +131,7 @@ func (c *Counter) normalised(text string) string {
 
 // underLoad reports whether the work is counted from the start of the measured load to its end.
 func (c *Counter) underLoad() bool {
-	return c.cfg.Load.Warmup > 0 && c.cfg.Load.Backlog == 0 && !c.cfg.Idle
+	return c.cfg.Load.Warmup > 0 && c.cfg.Load.Backlog == 0 && !c.cfg.MeasureIdle
 }
 
 // Measure implements lifecycle.Part. It reads in the background, so that the other parts are not late.
@@ -161,7 +161,7 @@ func (c *Counter) Stopping(ctx context.Context, facts *lifecycle.Facts, offered 
 	if !c.underLoad() {
 		c.drained = c.read(ctx)
 	}
-	if !c.cfg.Idle || !facts.Drained {
+	if !c.cfg.MeasureIdle || !facts.Drained {
 		return
 	}
 	broker.Wait(ctx, idleDelay)

@@ -13,10 +13,10 @@ import (
 // This file counts the scans of tables. Sessions report them late, so they are counted until the service
 // has exited, and with the warm-up.
 
-// readTables returns the statistics of the tables, by OID. It returns nil if Config.Idle does not ask for
+// readTables returns the statistics of the tables, by OID. It returns nil if Config.MeasureIdle does not ask for
 // them, or if they cannot be read.
 func (c *Counter) readTables(ctx context.Context) map[uint32]postgres.Table {
-	if !c.cfg.Idle || c.statements == nil {
+	if !c.cfg.MeasureIdle || c.statements == nil {
 		return nil
 	}
 	ctx, cancel := context.WithTimeout(ctx, readTimeout)

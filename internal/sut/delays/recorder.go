@@ -103,7 +103,7 @@ func (r *Recorder) setQueues(limited map[string]time.Duration) {
 	r.queues = maps.Clone(limited)
 }
 
-func (r *Recorder) setWork(q *admin.Queue, delaying map[string]bool) {
+func (r *Recorder) recordWorkQueue(q *admin.Queue, delaying map[string]bool) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.delaying = delaying
@@ -121,8 +121,8 @@ func (r *Recorder) Miss(reason string) {
 	r.missed = cmp.Or(r.missed, reason)
 }
 
-// publishing records a publish, and reports whether its expiration is to be rewritten.
-func (r *Recorder) publishing(to address, route *route, expiration time.Duration) (rewrite bool) {
+// recordPublish records a publish, and reports whether its expiration is to be rewritten.
+func (r *Recorder) recordPublish(to address, route *route, expiration time.Duration) (rewrite bool) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	hasExpiration := expiration > 0

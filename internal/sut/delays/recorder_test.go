@@ -38,7 +38,7 @@ func (w *wire) forward(key string, expiration time.Duration) {
 	if key == "retry" {
 		r = route{delays: []string{key}, timed: expiration == 0, onlyDelays: true}
 	}
-	w.publishing(address{key: key}, &r, expiration)
+	w.recordPublish(address{key: key}, &r, expiration)
 	w.emit(wiretap.Event{Kind: wiretap.Published, RoutingKey: key, Expiration: w.shorten(expiration)})
 	w.ack()
 }
@@ -72,15 +72,17 @@ func TestRecorder_findsDelaysThatWereNotShortened(t *testing.T) {
 		"a sleep before a requeue": {func(w *wire) { requeue(w, time.Second); w.retry(0) }, "about 30 of 60 retries waited outside"},
 		"a sleep before a retry":   {func(w *wire) { w.deliver("work", time.Second); w.forward("retry", 0) }, "for at least 1.00 s"},
 		"a timer after the delay":  {func(w *wire) { w.retry(0); w.deliver("work", 9*time.Second); w.ack(); w.seq += 100 }, "for at least 9.00 s"},
-		"Celery's delay queues":    {func(w *wire) { w.publishing(address{}, &route{delays: []string{"celery_delayed_0"}, timed: true}, 0) }, "original ETA"},
-		"a multiplied expiration":  {func(w *wire) { w.retry(100 * time.Second); w.retry(30 * time.Second) }, "shortened twice"},
-		"a short expiration":       {func(w *wire) { w.retry(200 * time.Millisecond) }, "the smallest usable value is 0.3"},
+		"Celery's delay queues": {func(w *wire) {
+			w.recordPublish(address{}, &route{delays: []string{"celery_delayed_0"}, timed: true}, 0)
+		}, "original ETA"},
+		"a multiplied expiration": {func(w *wire) { w.retry(100 * time.Second); w.retry(30 * time.Second) }, "shortened twice"},
+		"a short expiration":      {func(w *wire) { w.retry(200 * time.Millisecond) }, "the smallest usable value is 0.3"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			w := &wire{Recorder: newRecorder(0.1), now: time.Unix(1, 0)}
 			w.setQueues(map[string]time.Duration{"retry": 10 * time.Second})
-			w.setWork(nil, map[string]bool{"work": true})
+			w.recordWorkQueue(nil, map[string]bool{"work": true})
 			for w.seq = range 30 {
 				c.fail(w)
 				w.deliver("work", handler)

@@ -49,11 +49,11 @@ type Shortener struct {
 
 	admin Admin
 
-	mu       sync.Mutex // guards all below, and is held during requests to the broker; see also change
+	mu       sync.Mutex // guards all below, and is held during requests to the broker; see also lockIfNew
 	path     Path
-	graph    *graph // nil before Start
-	work     map[string]bool
-	bindings map[string]bool
+	graph    *graph                   // nil before Start
+	work     map[string]bool          // the queues that the service consumes
+	bindings map[string]bool          // those that the service has made so far
 	routes   map[address]route        // of this graph
 	stale    bool                     // the topology or its consumers have changed since the graph was made
 	limited  map[string]time.Duration // the production TTL of each queue that was shortened
@@ -88,22 +88,24 @@ func (s *Shortener) Delay(queue string, ttl time.Duration) time.Duration {
 
 // Declaring implements wiretap.Shortener.
 func (s *Shortener) Declaring(queue string) (done func()) {
-	return s.change(func() bool { return s.graph == nil || s.graph.queues[queue] == nil })
+	return s.lockIfNew(func() bool { return s.graph == nil || s.graph.queues[queue] == nil })
 }
 
 // Binding implements wiretap.Shortener.
 func (s *Shortener) Binding(arguments string) (done func()) {
-	return s.change(func() bool {
+	return s.lockIfNew(func() bool {
 		known := s.bindings[arguments]
 		remember(s.bindings, arguments, true)
 		return !known
 	})
 }
 
-// change returns nil unless a declare or bind is new. Otherwise it holds the lock until done is called, so that the
-// queues are not listed meanwhile. RabbitMQ lists a quorum queue before it has started it, and then starts it
+// lockIfNew holds the lock during a new declare or bind, until done is called or changeTimeout passes, so that the
+// queues are not listed meanwhile. For a known one it returns nil.
+//
+// RabbitMQ lists a quorum queue before it has started it, and then starts it
 // without a policy that was set in between (start_cluster in rabbit_quorum_queue.erl).
-func (s *Shortener) change(isNew func() bool) (done func()) {
+func (s *Shortener) lockIfNew(isNew func() bool) (done func()) {
 	s.mu.Lock()
 	if !isNew() {
 		s.mu.Unlock()
@@ -137,7 +139,7 @@ func (s *Shortener) Consuming(ctx context.Context, queue string) {
 	}
 }
 
-// Rejecting implements wiretap.Shortener.
+// Rejecting implements wiretap.Shortener. A rejected message may enter a new delay queue, so that is shortened first.
 func (s *Shortener) Rejecting(ctx context.Context) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -156,7 +158,7 @@ func (s *Shortener) Publishing(ctx context.Context, exchange, key string, expira
 	to := address{exchange, key}
 	r, err := s.route(ctx, to)
 	s.fail(ctx, err)
-	if s.publishing(to, &r, expiration) {
+	if rewrite := s.recordPublish(to, &r, expiration); rewrite {
 		return s.shorten(expiration)
 	}
 	return expiration
@@ -194,26 +196,26 @@ func (s *Shortener) refresh(ctx context.Context) error {
 		}
 	}
 	g := newGraph(layout, s.work, neverDelay)
-	delaying := map[string]bool{}
-	var delays []string
+	delaying := map[string]bool{} // by work queue, whether its rejected messages go to a delay queue
+	var delayQueues []string
 	for _, q := range layout.Queues {
-		delays = append(delays, g.route("", q.Name).delays...)
+		delayQueues = append(delayQueues, g.route("", q.Name).delays...)
 		if !s.work[q.Name] {
 			continue
 		}
 		for _, key := range s.path.Keys {
 			r := g.rejected(q.Name, key)
-			delays = append(delays, r.delays...)
+			delayQueues = append(delayQueues, r.delays...)
 			delaying[q.Name] = delaying[q.Name] || r.timed
 		}
 	}
 	s.graph = g
 	s.routes = map[address]route{}
-	if err := s.limit(ctx, delays); err != nil {
+	if err := s.limit(ctx, delayQueues); err != nil {
 		return err
 	}
 	s.stale = false
-	s.setWork(g.queues[s.path.Work], delaying)
+	s.recordWorkQueue(g.queues[s.path.Work], delaying)
 	return nil
 }
 

@@ -18,7 +18,7 @@ import (
 )
 
 // evidence owns the observers of a started service, and knows what they can and cannot see. The atomic
-// fields are set by assemble, during which a metrics scrape may already call observed.
+// fields are set by assemble, during which a metrics scrape may already call the method observed.
 type evidence struct {
 	*sut.Env
 	service *service
@@ -40,21 +40,21 @@ type evidence struct {
 	// What became of the messages.
 	watcher  atomic.Pointer[completion.Watcher]
 	events   atomic.Pointer[completion.Events]  // nil without service.done.event
-	effects  atomic.Pointer[completion.Effects] // nil without sources
+	effects  atomic.Pointer[completion.Effects] // nil if no effect outside PostgreSQL is counted
 	outcomes *outcomeCounter                    // nil in drills
 
 	resources *process.Resources // nil if the processes are not sampled
 
 	// Read at the end of the drain, while the service still runs.
 	stoppedAt time.Duration
-	hold      time.Duration // the ack wait or the visibility timeout, or 0
-	bypasses  []decoding.Bypass
+	hold      time.Duration     // the ack wait or the visibility timeout, or 0
+	bypasses  []decoding.Bypass // the ways in which the service bypassed row-level security
 }
 
 // openEvidence starts to observe the database of a service that is ready.
 func openEvidence(ctx context.Context, svc *service, shared *sharedQueues) *evidence {
 	ev := &evidence{Env: svc.Env, service: svc, shared: shared, recorder: deliveries.NewRecorder(svc.proxies.tap != nil)}
-	ev.openWork(ctx) // first, so that the commit of its extension is not read
+	ev.openWork(ctx) // first: it creates pg_stat_statements, and that commit must not count as the service's
 	ev.openCommits(ctx)
 	return ev
 }
@@ -69,9 +69,9 @@ func (ev *evidence) assemble(w sut.Wiring) {
 	ev.outcomes = outcomes
 	ev.followUps = followUps
 
-	ev.addValues()
+	ev.addValueRecorder()
 	ev.addCommits(followUps, outcomes)
-	if ev.service.producer != nil {
+	if ev.service.isProducer() {
 		ev.addProducer()
 	}
 	effects := ev.newEffects()
@@ -83,10 +83,10 @@ func (ev *evidence) assemble(w sut.Wiring) {
 	if outcomes != nil {
 		w.Add(outcomes) // after the watcher, whose report says whether the effects are known
 	}
-	ev.addCounted()
+	ev.addDeliveryCounter()
 	ev.addResources()
 	ev.addDatabaseStats()
-	ev.addWork() // needs the counts of commits and publishes
+	ev.addWorkCounter() // needs the counts of commits and publishes
 	if ev.expectsPromptEffects() {
 		w.Add(&firstMessages{Env: ev.Env, service: ev.service, evidence: ev})
 	}
@@ -97,21 +97,29 @@ func (ev *evidence) assemble(w sut.Wiring) {
 func (ev *evidence) newWatcher(effects *completion.Effects) *completion.Watcher {
 	w := &ev.wiring
 	c := completion.WatcherConfig{Done: ev.doneSource(effects), Effects: effects, Commits: ev.commits, Base: w.Clock, Observer: w.Observer(), Plan: ev.Plan, SetDepths: w.Messages.SetDepths}
-	if p := ev.WritePairing; p != nil && p.References != nil && !p.Refuses && len(ev.Profile.Faults) > 0 { // a missing write would fail the drill
-		c.AwaitsRest = func(seq int64) bool { return !w.Load().IsBad(seq) }
+	if ev.missingWriteFailsDrill() {
+		c.AwaitsOtherWrites = func(seq int64) bool { return !w.Load().IsBad(seq) }
 	}
-	if ev.service.producer != nil { // the producer's commits name a request too
+	if ev.service.isProducer() { // its own commits name a request too, so a commit does not show that the event was handled
 		c.Commits = nil
 	}
-	fullLedger, observed := w.Messages.(*ledger.Ledger)
-	if observed && ev.service.proxies.tapNamesDeliveries() {
+	fullLedger, hasLedger := w.Messages.(*ledger.Ledger) // an unobserved run only counts its messages
+	if hasLedger && ev.service.proxies.tapNamesDeliveries() {
 		c.SettledByService = fullLedger.SettledByService
 	}
 	watcher := completion.NewWatcher(c)
-	if observed {
+	if hasLedger {
 		fullLedger.SetPoller(watcher.Polled)
 	}
 	return watcher
+}
+
+// missingWriteFailsDrill reports whether the run is a drill with a fault, whose writes are compared, and whose service
+// gave every message an effect under steady load.
+func (ev *evidence) missingWriteFailsDrill() bool {
+	p := ev.WritePairing
+	isCompared := p != nil && p.References != nil
+	return isCompared && !p.Refuses && len(ev.Profile.Faults) > 0
 }
 
 // addQueues adds the part that polls the queues, and passes their depths and the parked messages to watcher.
@@ -125,8 +133,8 @@ func (ev *evidence) addQueues(vhost *queues.Vhost, watcher *completion.Watcher) 
 	}))
 }
 
-// addCounted adds the part that reports the deliveries that proxies.counter counts on a broker other than RabbitMQ.
-func (ev *evidence) addCounted() {
+// addDeliveryCounter adds the part that reports the deliveries that proxies.counter counts on a broker other than RabbitMQ.
+func (ev *evidence) addDeliveryCounter() {
 	if w := &ev.wiring; ev.service.proxies.counter != nil {
 		ev.counted.Store(completion.NewCounted(completion.CountedConfig{Counter: ev.service.proxies.counter, Base: w.Clock, Counts: w.Messages.Counts, Observer: w.Observer()}))
 		w.Add(ev.counted.Load())
@@ -153,15 +161,16 @@ func (ev *evidence) openWork(ctx context.Context) {
 	if ev.Plan.InUse || ev.Unobserved {
 		return
 	}
-	c := statements.Config{Load: &ev.Profile.Load, Commits: func() int64 { return ev.commits.Count() }, Redact: ev.Redact, Idle: ev.Counts}
+	c := statements.Config{Load: &ev.Profile.Load, Commits: func() int64 { return ev.commits.Count() }, Redact: ev.Redact}
+	c.MeasureIdle = ev.Counts // a gate that judges the work per message subtracts that of timers
 	if ev.Profile.Service.UsesDatabase() {
 		c.DB = ev.service.db.DB
 	}
 	ev.work = statements.Open(ctx, c)
 }
 
-// addWork adds the part that counts the work.
-func (ev *evidence) addWork() {
+// addWorkCounter adds the part that counts the work.
+func (ev *evidence) addWorkCounter() {
 	if ev.work != nil {
 		ev.work.Clock = ev.wiring.Clock
 		ev.work.Publishes = ev.recorder.Publishes

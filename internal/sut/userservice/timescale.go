@@ -52,7 +52,8 @@ func (px *proxies) shortenDelays(ctx context.Context) error {
 
 // checkScale returns an error if the scale is known to be too small for the service.
 func (px *proxies) checkScale() error {
-	if why := px.delays.Evidence(false).Refusal(); why.What != "" {
+	const final = false
+	if why := px.delays.Evidence(final).Refusal(); why.What != "" {
 		return sut.Errorf("%s", why.Message())
 	}
 	return nil
@@ -61,7 +62,7 @@ func (px *proxies) checkScale() error {
 // scalePoll is how often the scale is checked during the load.
 const scalePoll = 250 * time.Millisecond
 
-// watchScale implements sut.Consumers.Refusal.
+// watchScale implements sut.Consumers.Refusal. It returns an error as soon as the scale proves too small.
 func (px *proxies) watchScale(ctx context.Context) error {
 	for broker.Wait(ctx, scalePoll) {
 		if err := px.checkScale(); err != nil {
@@ -80,5 +81,6 @@ func (d *diagnoser) reportDelays(s *result.UserService, f *validate.Findings) {
 		d.service.proxies.delays.Miss("not all retries were seen, since " + why)
 	}
 	s.Shortened = d.service.proxies.delays.Summary()
-	s.Shortened.Incomplete = f.Shortening(d.service.proxies.delays.Evidence(true))
+	const final = true
+	s.Shortened.Incomplete = f.WarnOfShortening(d.service.proxies.delays.Evidence(final))
 }

@@ -21,7 +21,7 @@ type valueKeeper struct {
 	isExempt func(exchange, key string) bool
 }
 
-func (ev *evidence) addValues() {
+func (ev *evidence) addValueRecorder() {
 	if ev.KeepValues == nil || ev.Unobserved {
 		return
 	}

@@ -23,7 +23,8 @@ func (b *Blame) HasRepeats() bool { return len(b.Repeated) > 0 || b.UnnamedRepea
 // HasMissing reports whether the drill has less of the effect than the reference run, in some row.
 func (b *Blame) HasMissing() bool { return len(b.Missing) > 0 || b.UnnamedMissing > 0 }
 
-// AsMissing counts each wrong value as a missing effect, for a difference that no repetition has caused.
+// AsMissing returns the blame for a difference that no repetition has caused. If messages are known to lack their
+// effect, it blames only those. Otherwise each wrong value counts as the missing effect of an unknown message.
 func (b *Blame) AsMissing() Blame {
 	missing := Blame{Missing: b.Missing, Writes: b.Writes, ReferenceWrites: b.ReferenceWrites}
 	if len(b.Missing) == 0 {
@@ -98,11 +99,11 @@ func (b *Blame) addSurplus(got, want map[int64]int64) {
 	}
 }
 
-// blameSize counts a value that is too large as a repeated effect, and one that is too small as a
-// missing effect. It names a message only if no other has written the items.
-func (b *Blame) blameSize(larger bool, items []*item) {
+// blameSize counts a value that has moved further than in the reference run as a repeated effect, and any other
+// as a missing effect. It names a message only if no other has written the items.
+func (b *Blame) blameSize(movedFurther bool, items []*item) {
 	surplus := int64(-1)
-	if larger {
+	if movedFurther {
 		surplus = 1
 	}
 	b.addSurplusOf(soleOwner(items), surplus)
@@ -128,7 +129,8 @@ func (b *Blame) blameRows(got, want []*item) {
 	b.ReferenceWrites += int64(len(want))
 	all := slices.Concat(got, want)
 	surplus := int64(len(got) - len(want))
-	if !slices.ContainsFunc(all, func(it *item) bool { return !it.isSeeded() }) {
+	anyInserted := slices.ContainsFunc(all, func(it *item) bool { return !it.isSeeded() })
+	if !anyInserted {
 		b.addSurplusOf(Unowned, -surplus)
 		return
 	}
@@ -138,10 +140,10 @@ func (b *Blame) blameRows(got, want []*item) {
 	byMessage.addSurplus(gotBy, wantBy)
 	// Which message inserts a shared row is a matter of chance. So messages are named only if all that differ have
 	// too many rows, or all have too few.
-	if byMessage.HasRepeats() == byMessage.HasMissing() {
-		b.addSurplusOf(Unowned, surplus)
-	} else {
+	if inOneDirection := byMessage.HasRepeats() != byMessage.HasMissing(); inOneDirection {
 		b.addSurplus(gotBy, wantBy)
+	} else {
+		b.addSurplusOf(Unowned, surplus)
 	}
 }
 
@@ -163,7 +165,7 @@ func (t *table) distanceMoved(f *field, cells []cell) (size float64) {
 			if a.isNumber {
 				n += a.number
 			} else {
-				n += float64(1 + len(a.text))
+				n += float64(1 + len(a.text)) // an empty text counts too
 			}
 		}
 		return n

@@ -21,7 +21,8 @@ func (g gap) exists() bool { return g.why != "" }
 // gapBeforeComparing returns why no reference run is worth making, or the zero value.
 func (c *comparison) gapBeforeComparing() gap {
 	listsEffects := len(c.Rules.Effects) > 0
-	// There is no reference yet. If the only listed effect is unseen, nothing is left to compare.
+	// There is no reference run yet, so the drill's own tally stands in for it. If the commits do not show the
+	// table of the only listed effect, nothing is left to compare.
 	if unseen := c.gapOfUnseenTable(c.Tally, nil); unseen.hidesEffect && len(c.Rules.Effects) == 1 {
 		return unseen
 	}
@@ -40,7 +41,7 @@ func (c *comparison) gapBeforeComparing() gap {
 
 // OverflowFinding says which limit a tally has exceeded, and what to do.
 func (t *Tally) OverflowFinding() result.Finding {
-	if t.Largest == "" {
+	if exceededMaxTables := t.Largest == ""; exceededMaxTables {
 		return result.Finding{
 			What: fmt.Sprintf("the service changed more than %d tables in one transaction", MaxTables),
 			Fix:  "count its effects with service.done.sql and service.done.effects, and remove service.writes",
@@ -57,8 +58,8 @@ func (t *Tally) OverflowFinding() result.Finding {
 	return f
 }
 
-// gapOfUnnamedType returns a gap if equal rows may hide a lost message. If no commit names the messages of some type,
-// and the next message of the same order overwrites their writes, a loss shows only as fewer changes.
+// gapOfUnnamedType returns a gap if equal rows may hide a lost message. Say that no commit names a "paid" message,
+// and the "shipped" of the same customer order overwrites its status. Its loss then shows only as fewer changes.
 func (c *comparison) gapOfUnnamedType(v *verdict) gap {
 	missing := v.reference.changedRows() - c.Tally.changedRows()
 	if len(v.reference.UnnamedTypes) == 0 || len(v.Differences) > 0 || missing <= 0 {
@@ -84,7 +85,7 @@ func (c *comparison) gapAfterComparing(v *verdict) gap {
 		why := fmt.Sprintf("service.writes.effects has %s, which the reference run did not write", unwritten[0])
 		return gap{why: why, fix: "check its spelling and the message: the service wrote " + tableList(state.Tables()), hidesEffect: true}
 	}
-	if unseen.why == "" && len(state.Tables()) == 0 {
+	if !unseen.exists() && len(state.Tables()) == 0 {
 		return gap{why: "the service wrote nothing in the reference run"}
 	}
 	return unseen
@@ -106,7 +107,7 @@ func (c *comparison) gapOfUnseenTable(reference *Tally, tooWide []string) (found
 			if c.Rules.HasEffectIn(table) {
 				return gap{why: why, fix: kind.fix + ", or " + countEffects, hidesEffect: true}
 			}
-			if found.why == "" && !c.Rules.IgnoresTable(table) {
+			if !found.exists() && !c.Rules.IgnoresTable(table) {
 				found = gap{why: why, fix: kind.fix + ", or list " + table + " in service.writes.ignore if no effect is there"}
 			}
 		}

@@ -22,7 +22,7 @@ type simulation struct {
 	now    time.Duration
 
 	arrivals   dueTimes
-	nextDue    time.Duration // due time of the next message; the constant never after the last message
+	nextDue    time.Duration // due time of the next message, or never if none is left
 	enqueueAt  time.Duration // when that message reaches the work queue
 	servers    servers
 	events     eventHeap

@@ -160,7 +160,7 @@ func (s *simulation) simulateWork(handler *slot, start time.Duration) time.Durat
 		d += c.stretched(shares.Time)
 	} else if s.hasWork {
 		work := c.stretched(c.Work.Draw(handler.seq(), handler.attempt()))
-		d += s.workSlots.Call(start, work) // the work, plus any wait for a dependency that limits concurrent calls)
+		d += s.workSlots.Call(start, work) // the work, plus any wait for a dependency that limits concurrent calls
 	}
 	if c.Timeout > 0 && d > c.Timeout {
 		d = c.Timeout

@@ -73,7 +73,7 @@ func usageOf(r *result.Result, messages float64) plan.Usage {
 	if w := r.Work; w != nil {
 		usage.Commits = w.CommitsPerMessage
 		if w.PublishesPerMessage != nil {
-			usage.Messages = result.Number(1 + *w.PublishesPerMessage)
+			usage.Messages = result.Number(1 + *w.PublishesPerMessage) // the message itself, and what it causes
 		}
 	}
 	// The service acks before it commits, so Work also counts messages that were never applied.

@@ -31,7 +31,7 @@ func (d *deployment) fill(w *workload, size sizing, misses []string) (err error)
 		from := float64(i) * width
 		d.fleet.Timeline = append(d.fleet.Timeline, plan.Moment{
 			Seconds:       from,
-			RatePerSecond: scenario.Traffic.Between(from, from+width),
+			RatePerSecond: scenario.Traffic.MeanRate(from, from+width),
 			Fixed:         state,
 		})
 	}

@@ -64,7 +64,7 @@ func loadTestsOf(m *Model, req *plan.Request) (all loadTests) {
 func sampleAll(m *Model, req *plan.Request, r plan.Run) plan.Sampled {
 	all := plan.Sampled{Holds: true}
 	for _, objective := range req.SLOs {
-		one := plan.Sample(objective, r, m.curve.busyInstances(r.Profile.Service.Count), minNoise)
+		one := plan.JudgeSample(objective, r, m.curve.busyInstances(r.Profile.Service.Count), minNoise)
 		all.Holds = all.Holds && one.Holds
 		all.Fails = all.Fails || one.Fails
 		all.Needs = max(all.Needs, one.Needs)

@@ -25,38 +25,8 @@ func simulatedAttempts(s Scenario) float64 {
 // does the work of all instances, and each simulated message stands for a batch of real ones. The
 // effects of chance failures and random arrivals are then added by formula.
 func simulateBatches(m *Model, s Scenario) (p Prediction, err error) {
-	outage := sim.Outage{
-		From:   seconds(s.Outage.From),
-		For:    seconds(s.Outage.For + m.outage.resumeSeconds),
-		Blocks: s.Retries.Attempts == 0, // see keepsOrder
-	}
-	failCost := m.attempts.failCost()
-	// Choose the batch size from an estimate of the real attempts, including the failed ones of the outage.
-	attempts := s.Traffic.Messages()
-	retriesInOutage := s.Outage.For > 0 && !outage.Blocks
-	if retriesInOutage {
-		failures := s.Traffic.Between(s.Outage.From, s.Outage.end()) * s.Outage.For * float64(min(s.Retries.Attempts, s.Retries.FailuresIn(outage.For)))
-		attempts += min(failures, s.Capacity*s.Outage.For/failCost)
-	}
-	p.batchSize = attempts / simulatedAttempts(s)
-	batchSeconds := p.batchSize / s.Capacity
-	config := sim.Config{
-		Seed:          s.Seed + 1,
-		Load:          s.Traffic.Times(1 / p.batchSize),
-		Arrivals:      arrival.Constant,
-		Workers:       1,
-		Concurrency:   1,
-		Prefetch:      1,
-		AckBatch:      1,
-		Database:      sim.Constant(max(1, seconds(batchSeconds))),
-		FailedAttempt: sim.Constant(max(1, seconds(batchSeconds*failCost))),
-		Budget:        s.Retries.AsBudget(),
-		DrainTimeout:  plan.DrainTimeout,
-		Step:          seconds(s.Step),
-	}
-	if s.Outage.For > 0 {
-		config.Outages = []sim.Outage{outage}
-	}
+	p.batchSize = realAttempts(m, s) / simulatedAttempts(s)
+	config := batchConfig(m, s, p.batchSize)
 	scaler := &autoscaler{rule: s.Scaler, outage: s.Outage}
 	if s.Scaler != nil {
 		config.Speed = func(now time.Duration, queued int) float64 {
@@ -70,7 +40,66 @@ func simulateBatches(m *Model, s Scenario) (p Prediction, err error) {
 	p.samples = slices.DeleteFunc(simulated.Steps, isUnsampled)
 	p.replicas = scaler.replicas
 	p.retrying = simulated.MostWaiting
-	p.measureQueue(p.samples)
+	p.measureBatches(m, s, simulated)
+	return p, nil
+}
+
+// outageUntilResumed returns the outage, lengthened by the time that the service takes to resume.
+func outageUntilResumed(m *Model, s Scenario) sim.Outage {
+	return sim.Outage{
+		From:   seconds(s.Outage.From),
+		For:    seconds(s.Outage.For + m.outage.resumeSeconds),
+		Blocks: waitsOutOutage(s),
+	}
+}
+
+// waitsOutOutage reports whether messages keep their place until the outage ends. A service that blocks or
+// requeues does that, and its scenario has no retry settings.
+func waitsOutOutage(s Scenario) bool { return s.Retries.Attempts == 0 }
+
+func retriesInOutage(s Scenario) bool { return s.Outage.For > 0 && !waitsOutOutage(s) }
+
+// realAttempts estimates the attempts of the real service: one for each message, and those that fail in the outage.
+func realAttempts(m *Model, s Scenario) float64 {
+	if !retriesInOutage(s) {
+		return s.Traffic.Messages()
+	}
+	arrivedInOutage := s.Traffic.MeanRate(s.Outage.From, s.Outage.end()) * s.Outage.For
+	failuresEach := min(s.Retries.Attempts, s.Retries.FailuresIn(outageUntilResumed(m, s).For))
+	mostFailuresPossible := s.Capacity * s.Outage.For / m.attempts.failCost()
+	return s.Traffic.Messages() + min(arrivedInOutage*float64(failuresEach), mostFailuresPossible)
+}
+
+// batchConfig returns a system whose one handler takes as long for a message as all instances do for a batch.
+func batchConfig(m *Model, s Scenario, batchSize float64) sim.Config {
+	batchSeconds := batchSize / s.Capacity
+	config := sim.Config{
+		Seed:          s.Seed + 1,
+		Load:          s.Traffic.Times(1 / batchSize),
+		Arrivals:      arrival.Constant,
+		Workers:       1,
+		Concurrency:   1,
+		Prefetch:      1,
+		AckBatch:      1,
+		Database:      sim.Constant(max(time.Nanosecond, seconds(batchSeconds))),
+		FailedAttempt: sim.Constant(max(time.Nanosecond, seconds(batchSeconds*m.attempts.failCost()))),
+		Budget:        s.Retries.AsBudget(),
+		DrainTimeout:  plan.DrainTimeout,
+		Step:          seconds(s.Step),
+	}
+	if s.Outage.For > 0 {
+		config.Outages = []sim.Outage{outageUntilResumed(m, s)}
+	}
+	return config
+}
+
+// measureBatches derives the figures of real messages from simulated batches. The oldest age is the sum of:
+//   - the longest wait behind a backlog, or in retries;
+//   - the time to handle the message, and its wait behind slow ones;
+//   - the wait that random arrivals cause, and the scenario's margin.
+func (p *Prediction) measureBatches(m *Model, s Scenario, simulated *sim.Result) {
+	batchSeconds := p.batchSize / s.Capacity
+	p.measureQueue(p.samples) // sets queueWait and queueLength
 	ageByChance, parkedByChance := outcomeByChance(s, p.samples)
 	age := max(sim.OldestAge(p.samples).Seconds(), ageByChance)
 	// An age up to the time of one batch is an artefact of batching: no real message waited.
@@ -80,7 +109,7 @@ func simulateBatches(m *Model, s Scenario) (p Prediction, err error) {
 	backlog := p.largestBacklog()
 	if s.hasShortBursts() { // the samples may miss a burst, and the batches may blur it
 		calculated := s.Traffic.BacklogAt(s.Capacity)
-		*p.queueWait = max(*p.queueWait, burstWait(s, calculated, outage))
+		*p.queueWait = max(*p.queueWait, burstWait(s, calculated, outageUntilResumed(m, s)))
 		*p.queueLength = max(*p.queueLength, calculated.Largest)
 		age = max(age, simulated.LongestSojourn.Seconds()-batchSeconds, *p.queueWait)
 		backlog = max(backlog, calculated.Largest)
@@ -96,10 +125,9 @@ func simulateBatches(m *Model, s Scenario) (p Prediction, err error) {
 		const idleBatches = 3
 		p.DrainSeconds = drainTime(p.samples, s.Outage.end(), max(idleBatches*batchSeconds, s.DrainedShare*age))
 	}
-	if retriesInOutage {
+	if retriesInOutage(s) {
 		p.Parked = result.Number(math.Round(float64(simulated.TotalParked())*p.batchSize) + parkedByChance)
 	}
-	return p, nil
 }
 
 func isUnsampled(step sim.Step) bool { return step.At == 0 }

@@ -190,9 +190,8 @@ validate-plan: setup ## compare plans with runs: 40 minutes (ONLY=random,stopped
 validate-plan-drawn: setup ## compare plans with runs of ten random profiles: 5 minutes (SEED=1)
 	@tools/lab.sh plan-drawn $(if $(SEED),-seed $(SEED))
 
-validate-plan-service: setup ## compare a service's plans with 1,000 simulations and with runs: 25 minutes, needs Node.js
-	@go run ./tools/lab plan-service
-	@tools/lab.sh plan-verified
+validate-plan-service: setup ## compare a service's plans with 1,000 simulations and with runs: half an hour, needs Node.js
+	@go run ./tools/lab plan-service; simulated=$$?; tools/lab.sh plan-verified && exit $$simulated
 
 study: setup ## compare retry strategies: 100 runs (ONLY=strategies AGAIN=1)
 	@tools/lab.sh retries $(if $(ONLY),-only '$(ONLY)') $(if $(AGAIN),-again)

@@ -174,7 +174,7 @@ growth: ## measure CPU time and memory at ten times the typical input: a few min
 answers: build ## measure how often gate, sweep, search and plan are right in simulations: a minute, no servers
 	@go run ./tools/lab answers
 
-gate-power: setup ## measure the gate's false alarms and power from 154 runs: 20 minutes
+gate-power: setup ## measure the gate's false alarms and power from 154 runs: 20 to 45 minutes
 	@tools/lab.sh gate
 
 check-bottlenecks: setup ## inject ten bottlenecks, count how often they are named, and follow the advice: 46 runs; raises broker alarms (ONLY=pool,calm)

@@ -110,11 +110,11 @@ func nextToRepeat(drills []*drillRounds) (next *drillRounds) {
 	return next
 }
 
-// runRound runs a drill once more on each side. It skips the candidate if the baseline has had
-// fewer runs, and skips the baseline if the candidate's run has decided the check.
+// runRound runs a drill on the candidate and then on the baseline, unless the candidate's run has decided the check.
+// The candidate's run of the first round was made with all other drills, so that round only adds the baseline's.
 func (d Drills) runRound(ctx context.Context, rounds *drillRounds) error {
 	names := []string{rounds.candidate[0].Name}
-	if len(rounds.baseline) == len(rounds.candidate) {
+	if !rounds.awaitsBaseline() {
 		next, err := d.Run(ctx, compare.B, names)
 		rounds.candidate = append(rounds.candidate, next...)
 		if err != nil || rounds.judgeRounds().Conclusive {
@@ -132,8 +132,11 @@ type drillRounds struct {
 	parkedOnPurpose     float64 // the share of the messages that a trailer accepts as parked without a fault
 }
 
+// awaitsBaseline reports whether the baseline has yet to run in the candidate's last round.
+func (d *drillRounds) awaitsBaseline() bool { return len(d.baseline) < len(d.candidate) }
+
 // drillOrder lists the statuses of a drill's differences, by increasing severity.
-var drillOrder = []Status{Pass, Known, Unknown, Undecided, Fail, Broken}
+var drillOrder = []Status{Info, Pass, Known, Unknown, Undecided, Fail, Broken}
 
 // judgeRounds returns the gate's check of a drill, which is not Conclusive if another round should be run. It is the
 // worst of several comparisons, so that a known defect hides no new one: one for each result.Check that a run has
@@ -158,37 +161,62 @@ func (d *drillRounds) judgeRounds() Check {
 // checkStatuses compares the sides in each result.Check that the candidate has failed. If there is none, or the
 // baseline has yet to run, it returns one check for the whole drill. judgeRounds sets the name.
 func (d *drillRounds) checkStatuses() (all []Check) {
-	last := &d.candidate[len(d.candidate)-1]
-	c := Check{Status: Unknown, Reason: last.Summary, Conclusive: true}
 	var failed []string
 	for i := range d.candidate {
 		failed = append(failed, failedChecks(&d.candidate[i])...)
 	}
-	switch {
-	case len(failed) == 0 && last.Status == trial.Pass:
-		c.Status = Pass
-		if d.candidate[0].Status != trial.Pass {
-			c.Reason += "; at first it was inconclusive: " + d.candidate[0].Summary
-		}
-	case len(failed) == 0 && last.Status == trial.Skipped: // the drill does not apply, and stays Unknown
-	case len(d.baseline) < len(d.candidate):
-		c.Reason = fmt.Sprintf("%s, and not compared with the baseline: %s", d.candidate[0].Status, d.candidate[0].Summary)
-		c.Conclusive = false
-	case len(failed) > 0:
-		for _, name := range slices.Compact(slices.Sorted(slices.Values(failed))) {
-			all = append(all, d.compareCheck(name))
-		}
-		return all
-	case !slices.ContainsFunc(d.baseline, isClean):
-		c.Reason = "inconclusive, and the baseline did not pass either: " + last.Summary
-	default: // every run of the candidate was inconclusive
-		c.difference = &difference{harm: behaviour, evidence: suspected}
-		c.Conclusive = len(d.candidate) > maxInconclusiveRounds
-		c.Reason = fmt.Sprintf("inconclusive in %d of %d runs, although the baseline passes: %s", len(d.candidate), len(d.candidate), last.Summary)
-		c.problem = last.Problem
-		c.details = last.Details
+	if len(failed) == 0 {
+		return []Check{d.checkWithoutFailure()}
 	}
-	return []Check{c}
+	if d.awaitsBaseline() {
+		return []Check{d.notCompared()}
+	}
+	for _, name := range slices.Compact(slices.Sorted(slices.Values(failed))) {
+		all = append(all, d.compareCheck(name))
+	}
+	return all
+}
+
+// notCompared returns the check of a drill that the candidate has not passed, and the baseline has yet to run.
+func (d *drillRounds) notCompared() Check {
+	first := &d.candidate[0]
+	return Check{Status: Unknown, Reason: fmt.Sprintf("%s, and not compared with the baseline: %s", first.Status, first.Summary)}
+}
+
+// checkWithoutFailure returns the check of a drill that no run of the candidate has failed.
+func (d *drillRounds) checkWithoutFailure() Check {
+	first := &d.candidate[0]
+	last := &d.candidate[len(d.candidate)-1]
+	switch {
+	case last.Status == trial.Pass && first.Status == trial.Pass:
+		return Check{Status: Pass, Reason: last.Summary, Conclusive: true}
+	case last.Status == trial.Pass:
+		return Check{Status: Pass, Reason: last.Summary + "; at first it was inconclusive: " + first.Summary, Conclusive: true}
+	case last.Status == trial.Skipped: // the drill does not apply
+		return Check{Status: Unknown, Reason: last.Summary, Conclusive: true}
+	default:
+		return d.checkInconclusive(last)
+	}
+}
+
+// checkInconclusive returns the check of a drill in which every run of the candidate was inconclusive. If the baseline
+// passes, the change is the suspect. That is a difference, from which judged derives the final status.
+func (d *drillRounds) checkInconclusive(last *DrillOutcome) Check {
+	if d.awaitsBaseline() {
+		return d.notCompared()
+	}
+	if !slices.ContainsFunc(d.baseline, isClean) {
+		return Check{Status: Unknown, Reason: "inconclusive, and the baseline did not pass either: " + last.Summary, Conclusive: true}
+	}
+	runs := len(d.candidate)
+	return Check{
+		Status:     Unknown,
+		Reason:     fmt.Sprintf("inconclusive in %d of %d runs, although the baseline passes: %s", runs, runs, last.Summary),
+		Conclusive: runs > maxInconclusiveRounds,
+		difference: &difference{harm: behaviour, evidence: suspected},
+		problem:    last.Problem,
+		details:    last.Details,
+	}
 }
 
 // compareCheck compares the sides in a check that the candidate has failed.

@@ -78,6 +78,10 @@ func (w *Workload) DrainSeconds(capacity, outage float64) float64 {
 	return (w.Traffic.BacklogAt(capacity).AtEnd + outage*w.PeakRate) / spare
 }
 
+// SpareSeconds returns how long the normal load goes on after the drain that DrainSeconds predicts, in case the
+// simulation drains more slowly. It is an eighth of the traffic, such as 3 h after a day.
+func (w *Workload) SpareSeconds() float64 { return w.LatestOutageStart / 8 }
+
 // SearchCapacity bisects between low and high for the lowest capacity that is enough. high must be
 // enough.
 func SearchCapacity(low, high float64, isEnough func(capacity float64) (bool, error)) (float64, error) {

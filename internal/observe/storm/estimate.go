@@ -76,16 +76,19 @@ func (s Series) offeredRate(w Window) float64 {
 // that the system would have recovered. r is the recovery without that load, which is a lower bound.
 func (s Series) estimateRecovery(w Window, b bounds, r recovery) time.Duration {
 	offered := s.offeredRate(w)
-	sinceLoad := s.sinceLoadEnd(w, w.RunEnd+1)
+	sinceLoad := s.sinceLoadEnd(w, w.RunEnd+time.Nanosecond) // including a sample at RunEnd
 	spare := s.spareRate(w, b, offered)
 	if spare <= 0 || math.IsNaN(spare) || len(sinceLoad) == 0 {
 		return 0
 	}
-	finish := finishUnderLoad(sinceLoad, b, spare)
-	if outlasted := w.lastFaultEnd - w.LoadEnd; outlasted > 0 { // more would have arrived before the fault's end
-		finish += outlasted + timeToDrain(int(offered*outlasted.Seconds()), spare)
+	finishAt := finishUnderLoad(sinceLoad, b, spare)
+	// If the load ends at 30 s and the last fault at 40 s, the drain begins 10 s later, and has 10 s more of arrivals.
+	if outlastedBy := w.lastFaultEnd - w.LoadEnd; outlastedBy > 0 {
+		arrivals := int(offered * outlastedBy.Seconds())
+		finishAt += outlastedBy + timeToDrain(arrivals, spare)
 	}
-	if estimate := max(finish, r.at) - w.End; estimate < maxEstimate {
+	recoveredAt := max(finishAt, r.at)
+	if estimate := recoveredAt - w.End; estimate < maxEstimate {
 		return estimate
 	}
 	return 0
@@ -93,7 +96,7 @@ func (s Series) estimateRecovery(w Window, b bounds, r recovery) time.Duration {
 
 // spareRate returns by how many messages per second a backlog would shrink under the offered rate.
 func (s Series) spareRate(w Window, b bounds, offered float64) float64 {
-	steady := steadyPart(s.between(w.lastFaultEnd, w.LoadEnd+1))
+	steady := steadyPart(s.through(w.lastFaultEnd, w.LoadEnd))
 	wasIdle := len(steady) < minDrainSamples || slices.ContainsFunc(steady, func(x Sample) bool { return x.Queued <= b.queued })
 	switch {
 	case w.MaxRate > 0 && wasIdle: // the measured rate would show the retry delays, not the consumers' capacity
@@ -109,12 +112,13 @@ func (s Series) spareRate(w Window, b bounds, offered float64) float64 {
 // bounds at the end of the load, in sinceLoad[0]. Messages in retry tiers cannot start before their delays end, so the
 // retry debt of each later sample can postpone that time.
 func finishUnderLoad(sinceLoad []Sample, b bounds, spare float64) time.Duration {
-	last := sinceLoad[0]
-	finish := last.At + timeToDrain(last.unfinished()-b.debt-b.queued, spare)
+	normal := b.debt + b.queued // this many may remain: a retry that returns may still wait in the queue
+	atLoadEnd := sinceLoad[0]
+	finishAt := atLoadEnd.At + timeToDrain(atLoadEnd.unfinished()-normal, spare)
 	for _, x := range sinceLoad {
 		if x.Debt > b.debt {
-			finish = max(finish, x.At+timeToDrain(x.Debt-b.debt-b.queued, spare))
+			finishAt = max(finishAt, x.At+timeToDrain(x.Debt-normal, spare))
 		}
 	}
-	return finish
+	return finishAt
 }

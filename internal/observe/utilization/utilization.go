@@ -18,7 +18,8 @@ import (
 	"spillway/internal/validate"
 )
 
-// Config configures a Meter. A limit of 0 or a nil source leaves its measure null.
+// Config configures a Meter. Tracker, Hidden, Redact and Blocked are required. A limit of 0, or any other source that
+// is nil, leaves its measure null.
 type Config struct {
 	Tracker *stages.Tracker
 	Hidden  func() []stages.Stage // stages currently known to be unobservable

@@ -2,7 +2,7 @@
 // they pass. It forwards every byte unchanged, keeps TCP backpressure, and reports what the service
 // does with each message. If it cannot parse a connection, it reports a Blind event, and forwards
 // the rest unobserved. The exceptions are a connection that Config.Vhost rules out, which it refuses,
-// and an expiration that Config.Shortener changes.
+// an ack or confirm that a fault drops, and an expiration that Config.Shortener changes.
 //
 // A frame is reported before it is forwarded, so its event always precedes that of the response.
 // The events say what passed the proxy: if the broker never processes an ack, because its channel

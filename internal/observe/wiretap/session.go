@@ -39,8 +39,9 @@ func newSession(t *tracker, id int) *session {
 }
 
 // observe reports the events of one read, and returns how many of its bytes to forward. That is all of them, unless
-// a frame is dropped: an ack or confirm that a fault drops, or the opening of another virtual host. If dropped is true,
-// the caller must end the connection. The peer discards any start of that frame that an earlier read has forwarded.
+// a frame is dropped: an ack or confirm that a fault drops, or the opening of another virtual host, also in AMQP 1.0.
+// If dropped is true, the caller must end the connection. The peer discards any start of that frame that an earlier
+// read has forwarded.
 func (s *session) observe(from direction, chunk []byte) (forward int, dropped bool) {
 	s.tracker.mu.Lock()
 	defer s.tracker.mu.Unlock()

@@ -25,7 +25,7 @@ type service struct {
 	sources   *sources
 	setup     *setup
 	logs      *logs
-	processes *process.Service // nil until start has succeeded
+	processes *process.Service // nil until they have started; Close may be called twice
 }
 
 // newService checks what can be checked before anything is started. logDir receives the logs.

@@ -6,6 +6,11 @@ import (
 	"spillway/internal/result"
 )
 
+// A request's state is decided in layers. Each may revise the state that the one before it gives:
+//  1. stateOfKind asks whether the order was committed, and stateOfOrder whether it has enough events.
+//  2. stateOf, in progress.go, compares the request's steps with those of the reference. The drain uses this state.
+//  3. finalState adds the doubts of the audit.
+
 // state is the result of comparing what a request has with what it must have.
 type state uint8
 
@@ -19,11 +24,13 @@ const (
 	partOfOrder               // some of its commits are missing, which may be bookkeeping
 	mayLackEvent              // the reference has requests of its kind with as few events, and with more
 
+	// Only stateOf gives these.
 	draft          // its last commit has no outbox row, so the order may not need an event yet
 	unfinished     // it was accepted, although a later commit is missing, or has no outbox row
 	eventAhead     // it has an outbox row without the commit that usually follows
 	mayBeSwallowed // an error of the outbox was swallowed, and others with its commits have more outbox rows
 
+	// Only finalState gives these.
 	unclearResponse // its response may have reported a failure; see mayHaveFailed
 	extraEvent      // one of its events may be that of a failed attempt; see mayHavePhantom
 )
@@ -45,11 +52,12 @@ func (m *Model) finalState(r *Request, summary commitSummary) state {
 
 // stateOfKind judges a request that has the given number of events, by comparing it with the others of its kind.
 func (m *Model) stateOfKind(r *Request, summary commitSummary, events int) state {
-	acceptedWithoutEvent := r.Class == Accepted && events == 0 // a defect, whichever table is the order
 	switch some, all := m.orderCommitted(r, summary.form, events); {
 	case all:
 		return m.stateOfOrder(r, summary.form, events)
-	case some && !m.orderIsCertain && !acceptedWithoutEvent: // the order's tables are only a guess
+	case some && r.Class == Accepted && events == 0: // a defect, whichever table is the order
+		return lacksEvent
+	case some && !m.orderIsCertain: // the order's tables are only a guess
 		return partOfOrder
 	case events > 0:
 		return lacksOrder
@@ -110,24 +118,28 @@ func (m *Model) isLeftOut(f form) bool {
 	return m.writesOrder(f) && needsNoEvent && m.publishesAny()
 }
 
-// stateOfOrder is stateOfKind for a request whose order is committed.
+// stateOfOrder is stateOfKind for a request whose order is committed. If requests of its kind have 2 to 4 events, it
+// lacks one with 1, and is published with 4. With 2 or 3, it is in doubt, unless it shows more itself.
 func (m *Model) stateOfOrder(r *Request, f form, events int) state {
 	fewest, most := m.owedEvents(f, r.Class)
 	hasClearResponse := r.Class == Accepted || r.Class == Refused
-	isReference := len(m.Profile.Faults) == 0 && hasClearResponse
+	// In a run without faults, the request is among those that set fewest and most, so these cannot show a defect.
+	isOwnReference := len(m.Profile.Faults) == 0 && hasClearResponse
 	isStillInOutbox := r.Pending && m.PendingClears // service.pending is known to drop a published event
-	switch {
-	case isReference && isStillInOutbox: // as its own reference, it would otherwise look complete
+	if isOwnReference && isStillInOutbox {
 		return lacksEvent
-	case len(r.Events) == MaxEvents: // further events were not recorded
+	}
+	if len(r.Events) == MaxEvents { // further events were not recorded
 		return mayLackEvent
+	}
+	switch {
 	case events == 0 && most == 0:
 		return withoutEvent
 	case events >= most:
 		return published
 	case events < fewest, m.isPromised(r, f, events, most):
 		return lacksEvent
-	case isReference && events > 0: // no fault can have cost it an event
+	case isOwnReference && events > 0: // no fault can have cost it an event
 		return published
 	default:
 		return mayLackEvent
@@ -136,9 +148,10 @@ func (m *Model) stateOfOrder(r *Request, f form, events int) state {
 
 // isPromised reports whether a request itself shows that it must have more events.
 func (m *Model) isPromised(r *Request, f form, events, most int) bool {
-	lacksRowsEvent := len(m.batched) == 0 && events < min(f.rows, most) // one batch may have all its rows
+	eachRowOwesEvent := len(m.batched) == 0 // a relay that batches may publish several outbox rows as one event
+	hasRowWithoutEvent := eachRowOwesEvent && events < min(f.rows, most)
 	listedWithoutEvent := r.Listed && events == 0
-	return lacksRowsEvent || listedWithoutEvent || m.missingEvent(r) != nil
+	return hasRowWithoutEvent || listedWithoutEvent || m.missingEvent(r) != nil
 }
 
 // mayHavePhantom reports whether the service has repeated a commit to the outbox that is separate

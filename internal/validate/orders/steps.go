@@ -7,7 +7,8 @@ import (
 
 // step is one of the producer's commits for a request.
 type step struct {
-	// writes identifies the step by what it does besides the outbox, such as "insert orders, change stock".
+	// writes identifies the step by what it does besides the outbox, such as "insert orders, change stock". It is
+	// noWrites for a step that only adds an event.
 	writes string
 
 	outboxRows       int  // the rows that each such commit inserts into an outbox table
@@ -16,9 +17,11 @@ type step struct {
 	mayFinaliseDraft bool // it precedes an event in the reference, and may be what turns a draft into an order
 }
 
+const noWrites = ""
+
 // onlyAddsEvent reports whether a step does nothing but put an event into the outbox. Such a step has no writes by
 // which to identify it, so it is taken to belong to the step before.
-func (s step) onlyAddsEvent() bool { return s.writes == "" }
+func (s step) onlyAddsEvent() bool { return s.writes == noWrites }
 
 // sequence is the steps of some reference requests, in the order of their first commits.
 type sequence struct {
@@ -41,6 +44,8 @@ func (l *Layout) stepOf(t *Transaction) step {
 	if s.isBookkeeping && s.outboxRows == 0 {
 		return step{}
 	}
+	// Say that a service inserts an order as a draft, and then updates it and adds its outbox row in a second commit.
+	// That commit finalises the draft: it writes the order, and only then is an event due.
 	known := l.reference[t.Shape] // nil if a fault has given it a new shape
 	precedesPublish := known != nil && known.precedesPublish()
 	precedesEvent := s.outboxRows > 0 || precedesPublish
@@ -104,7 +109,7 @@ func (m *Model) stepsOf(r *Request) []step {
 		// next state.
 		previousLacksEvent := len(m.steps) > 0 && m.steps[len(m.steps)-1].outboxRows == 0
 		if s.isBookkeeping && previousLacksEvent {
-			s.writes = "" // see onlyAddsEvent
+			s.writes = noWrites
 		}
 		m.steps = append(m.steps, s)
 	}
@@ -179,20 +184,15 @@ func (usual *sequence) positionOf(own []step) (pos position) {
 			pos.reachStep(s, times)
 		} else {
 			followsOwedRow := previousIsReached && i > 0 && usual.steps[i-1].onlyAddsEvent()
-			pos.missStep(s, followsOwedRow)
+			hasOwnRow := s.outboxRows > 0 // the row before it then announces something else
+			if followsOwedRow && !hasOwnRow {
+				pos.rowIsAhead = true
+			}
+			pos.awaitsStep = pos.awaitsStep || s.mayFinaliseDraft
 		}
 		previousIsReached = times > 0
 	}
 	return pos
-}
-
-func (p *position) missStep(s step, followsOwedRow bool) {
-	if s.mayFinaliseDraft {
-		p.awaitsStep = true
-	}
-	if followsOwedRow && s.outboxRows == 0 {
-		p.rowIsAhead = true
-	}
 }
 
 func (p *position) reachStep(s step, times int) {

@@ -85,23 +85,11 @@ func Compare(got, want *State, rules *Rules, variation *Variation) (comparison C
 // fields. It notes in comparison what it leaves out.
 func (t *table) findDifferences(variation *Variation, comparison *Comparison) (found []Difference) {
 	t.noteOmissions(variation, comparison)
-	// Exact and stable fields come first, since they divide the groups in which the others are then compared.
-	var comparedFirst, comparedLast []*field
-	keyStability := Stable // of the least stable field by which rows are matched; a higher value is less stable
-	for _, f := range t.fields {
-		known := variation.behaviourOf(t.name, f.fieldID)
-		eq := t.equalityOf(f, variation)
-		isUnstableValue := known.Stability != Stable && !f.identifiesRow
-		switch {
-		case known.Stability == noise || t.isRedundant(f, variation): // not compared
-		case !eq.isExact() || isUnstableValue:
-			comparedLast = append(comparedLast, f)
-		case f.identifiesRow:
-			t.divideGroups(f, eq)
-			keyStability = max(keyStability, known.Stability)
-		default:
-			comparedFirst = append(comparedFirst, f)
-		}
+	keys, values := t.sortFields(variation)
+	keyStability := Stable // of the least stable key; a higher value is less stable
+	for _, f := range keys {
+		t.divideGroups(f, t.equalityOf(f, variation))
+		keyStability = max(keyStability, variation.behaviourOf(t.name, f.fieldID).Stability)
 	}
 	if d, differs := t.compareRows(); differs {
 		d.Stability = keyStability
@@ -110,13 +98,34 @@ func (t *table) findDifferences(variation *Variation, comparison *Comparison) (f
 	if d, differs := t.findLeftoverRows(); differs {
 		found = append(found, d)
 	}
-	for _, f := range slices.Concat(comparedFirst, comparedLast) {
+	for _, f := range values {
 		d, differs := t.compareField(f, variation)
 		if differs && !slices.ContainsFunc(found, d.addsNothingTo) {
 			found = append(found, d)
 		}
 	}
 	return found
+}
+
+// sortFields returns the fields by which rows are matched, and those that are then compared. Of the latter, exact and
+// stable ones come first, since they divide the groups in which the others are compared.
+func (t *table) sortFields(variation *Variation) (keys, values []*field) {
+	var unreliable []*field
+	for _, f := range t.fields {
+		stability := variation.behaviourOf(t.name, f.fieldID).Stability
+		switch {
+		case stability == noise || t.isRedundant(f, variation): // not compared
+		case !t.equalityOf(f, variation).isExact():
+			unreliable = append(unreliable, f)
+		case f.identifiesRow:
+			keys = append(keys, f)
+		case stability != Stable:
+			unreliable = append(unreliable, f)
+		default:
+			values = append(values, f)
+		}
+	}
+	return keys, append(values, unreliable...)
 }
 
 // addsNothingTo reports whether another difference is in the same column and at least as stable, so it proves as much.
@@ -246,11 +255,11 @@ func (t *table) compareField(f *field, variation *Variation) (d Difference, diff
 // wrong value can shift all later ones.
 func (t *table) blameMismatches(d *Difference, f *field, mismatches []mismatch, variation *Variation) {
 	groups := t.itemsByGroup()
-	var bySize Blame
+	var byCommits, bySize Blame
 	for i := range mismatches {
 		m := &mismatches[i]
 		got, want := sidesOf(groups[m.group])
-		blamed := d.blameCommits(countCommits(got, f.column), countCommits(want, f.column), t.isCountable(f.column, variation))
+		blamed := byCommits.blameCommits(countCommits(got, f.column), countCommits(want, f.column), t.isCountable(f.column, variation))
 		if !blamed {
 			movedFurther := t.distanceMoved(f, m.got) > t.distanceMoved(f, m.want)
 			bySize.blameSize(movedFurther, groups[m.group])
@@ -258,11 +267,12 @@ func (t *table) blameMismatches(d *Difference, f *field, mismatches []mismatch, 
 		gotText, wantText := mismatchTexts(m)
 		d.addLine(t.labelOf(groups[m.group][0])+"."+f.column+f.path, gotText, wantText)
 	}
-	if !d.HasRepeats() && !d.HasMissing() {
-		bySize.Writes = d.Writes
-		bySize.ReferenceWrites = d.ReferenceWrites
-		d.Blame = bySize
+	d.Blame = bySize
+	if byCommits.HasRepeats() || byCommits.HasMissing() {
+		d.Blame = byCommits
 	}
+	d.Writes = byCommits.Writes // bySize counts no writes
+	d.ReferenceWrites = byCommits.ReferenceWrites
 }
 
 // annotateDifferences adds what holds for all differences of the table.
@@ -284,12 +294,15 @@ func (t *table) tableDoubt(variation *Variation) string {
 	inserted, _ := t.got.countNew(t.name)
 	wantInserted, wantRemaining := t.want.countNew(t.name)
 	got, want := t.itemsBySide()
+	isPool := variation != nil && variation.pools[t.name]
+	removesNewRows := wantRemaining < wantInserted // as a relay does in an outbox
+	differsOnlyInRemovals := inserted == wantInserted && len(got) != len(want)
 	switch {
 	case t.crossesTimePeriod():
 		return "the start of a new minute, hour or day may explain that"
-	case variation != nil && variation.pools[t.name] && len(t.got.tables[t.name]) == len(t.want.tables[t.name]):
+	case isPool && len(t.got.tables[t.name]) == len(t.want.tables[t.name]):
 		return "each message takes any free row, and as many were taken"
-	case inserted == wantInserted && wantRemaining < wantInserted && len(got) != len(want):
+	case removesNewRows && differsOnlyInRemovals:
 		return "the service also removes rows there, and it inserted as many"
 	default:
 		return ""

@@ -46,25 +46,31 @@ func Judge(t Trial) Judgement {
 	if t.Profile.SendsRequests() {
 		t.rules = producerRules[t.Name]
 	}
-	checks := t.makeChecks()
-	suspicion := t.suspectedSetup()
-	for i, c := range checks {
-		if suspicion != nil && c.Status == result.CheckFail { // the set-up may have failed it, and not the service
-			checks[i] = c.With(result.CheckUnknown, "the set-up is suspect; otherwise: %s", c.Evidence)
-		}
-	}
-	j := t.decideStatus(checks)
-	// An interrupt, or messages without a route, explain the run better than a suspicion; see invalidReason.
-	hasKnownCause := t.Result.Interrupted() || t.Result.Messages.Returned != 0
-	if suspicion != nil && !hasKnownCause {
-		j = judgementFor(Inconclusive, *suspicion)
-	}
-	j.Checks = checks
+	j := t.decideWithSetup(t.makeChecks())
 	j.Notes = t.nextStepNotes(j.Status)
 	j.Warnings = t.findingsWhere(func(f result.Finding) bool {
 		mattersToDrill := result.IsDiagnosis(f.Code) || slices.Contains(setupWarnings, f.Code)
 		return f.Severity == result.Warning && mattersToDrill && !slices.Contains(j.Failures, f)
 	})
+	return j
+}
+
+// decideWithSetup is decideStatus for a run whose set-up may be wrong. Such a run fails no check, since the set-up may
+// have failed it, and not the service. The suspicion is its summary, unless invalidReason has a better one.
+func (t *Trial) decideWithSetup(checks result.Checks) (j Judgement) {
+	suspicion := t.suspectedSetup()
+	for i, c := range checks {
+		if suspicion != nil && c.Status == result.CheckFail {
+			checks[i] = c.With(result.CheckUnknown, "the set-up is suspect; otherwise: %s", c.Evidence)
+		}
+	}
+	hasBetterReason := t.Result.Interrupted() || t.Result.Messages.Returned != 0
+	if suspicion != nil && !hasBetterReason {
+		j = judgementFor(Inconclusive, *suspicion)
+	} else {
+		j = t.decideStatus(checks)
+	}
+	j.Checks = checks
 	return j
 }
 
@@ -110,8 +116,8 @@ func (t *Trial) suspectedSetup() *result.Finding {
 
 // decideStatus derives the status. A violated guarantee counts even in an invalid run.
 func (t *Trial) decideStatus(checks result.Checks) Judgement {
-	failed := checks.With(result.CheckFail)
-	if len(failed) > 0 && t.Result.BrokeGuarantee() {
+	failedChecks := checks.With(result.CheckFail)
+	if len(failedChecks) > 0 && t.Result.BrokeGuarantee() {
 		return t.failWith(t.findingsWhere(func(f result.Finding) bool {
 			return f.Severity == result.Error && result.KindOf(f.Code) == result.KindViolation
 		}))
@@ -119,16 +125,19 @@ func (t *Trial) decideStatus(checks result.Checks) Judgement {
 	if why := t.invalidReason(); why != "" {
 		return Judgement{Status: Inconclusive, Summary: why}
 	}
-	failures := t.findingsWhere(func(f result.Finding) bool { return f.Severity == result.Error && f.Code == result.CodeThreshold })
-	if len(failed)+len(failures) > 0 {
-		return t.failWith(append(failures, t.asFindings(failed)...))
+	if misses := t.thresholdErrors(); len(failedChecks)+len(misses) > 0 {
+		return t.failWith(append(misses, t.asFindings(failedChecks)...))
 	}
 	return t.decideWithoutFailure(checks)
 }
 
-// decideWithoutFailure decides a valid run in which no check has failed. An unknown check does not
-// keep a drill from passing, unless the drill exists to make that check: loss, progress, the hit of
-// its fault, the listed effects, the end of a poison message's retries, and the order of events.
+func (t *Trial) thresholdErrors() []result.Finding {
+	return t.findingsWhere(func(f result.Finding) bool { return f.Severity == result.Error && f.Code == result.CodeThreshold })
+}
+
+// decideWithoutFailure decides a valid run in which no check has failed. An unknown check keeps a drill from passing
+// only if the drill exists to make that check, and each such check is a case here. The first that applies gives the
+// summary. A missed fault comes last, since only that is worth a repeat.
 func (t *Trial) decideWithoutFailure(checks result.Checks) Judgement {
 	progress := checks.Named(result.CheckProgress)
 	loss := checks.Named(result.CheckLoss)
@@ -215,10 +224,10 @@ func (t *Trial) asFindings(failed result.Checks) (all []result.Finding) {
 	return all
 }
 
-// failWith returns a failed judgement. Its summary is the first diagnosis or failure. If a consumer broke a guarantee
-// without a diagnosis, it is the run's account instead, such as "of 500 messages, 3 lost".
-func (t *Trial) failWith(failures []result.Finding) Judgement {
-	j := judgementFor(Fail, append(t.failureDiagnoses(), failures...)...)
+// failWith returns a failed judgement, which lists the diagnoses before the symptoms. The first of them is its summary.
+// If a consumer broke a guarantee without a diagnosis, that is the run's account, such as "of 500 messages, 3 lost".
+func (t *Trial) failWith(symptoms []result.Finding) Judgement {
+	j := judgementFor(Fail, append(t.failureDiagnoses(), symptoms...)...)
 	j.Problems = t.problemsOf(j.Failures)
 	// The account counts lost messages and wrong effects, but not events that were applied out of order.
 	accountShowsFailure := t.Result.BrokeGuarantee() && !t.isProducer() && !t.Result.HasFinding(result.CodeOrderViolations)

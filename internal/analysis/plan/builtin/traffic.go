@@ -29,6 +29,7 @@ func neededRate(req *plan.Request, w *plan.Workload) float64 {
 	capacity, _ := plan.SearchCapacity(w.RateAfter, highest, func(capacity float64) (bool, error) {
 		return w.Traffic.BacklogAt(capacity).Largest <= age*capacity, nil // so the search returns no error
 	})
+	// A backlog may use the workers fully, so multiply by the MaxUtilisation that workersFor divides by.
 	return max(w.RateAfter, plan.MaxUtilisation*capacity)
 }
 
@@ -58,8 +59,10 @@ type paddedTraffic struct {
 func newPaddedTraffic(req *plan.Request, w *plan.Workload, p *profile.Profile, capacity float64) paddedTraffic {
 	t := paddedTraffic{workload: w, capacity: capacity, outage: req.Outage.Seconds()}
 	t.retries = min(p.Topology.LongestDelay().Seconds(), plan.LoadAfterFactor*t.outage)
-	after := t.outage + t.retries + w.DrainSeconds(capacity, t.outage) + max(w.LatestOutageStart/8, plan.ExtraLoadTime.Seconds())
-	t.Traffic = w.Traffic.Then(w.RateAfter, min(after, maxLoadDuration.Seconds()))
+	// The outage may begin as the traffic ends. The padding must outlast it, its retries and its backlog.
+	untilDrained := t.outage + t.retries + w.DrainSeconds(capacity, t.outage)
+	padding := untilDrained + max(w.SpareSeconds(), plan.ExtraLoadTime.Seconds())
+	t.Traffic = w.Traffic.Then(w.RateAfter, min(padding, maxLoadDuration.Seconds()))
 	return t
 }
 
@@ -84,8 +87,13 @@ func (t *paddedTraffic) periodAround(moment, minLength float64) (from, to float6
 	to += t.retries
 	const minMarginShare = 0.05
 	margin := max(minMarginShare*(to-from), (minLength-(to-from))/2)
-	from = max(0, min(from-margin, t.End()-minLength))
-	return from, min(t.End(), max(to+margin, from+minLength))
+	from -= margin
+	to += margin
+	// What one end of the traffic cuts off the period is added at its other end.
+	latestStart := t.End() - minLength
+	from = max(0, min(from, latestStart))
+	earliestEnd := from + minLength
+	return from, min(t.End(), max(to, earliestEnd))
 }
 
 // simulate returns the forecast for the model's settings, from up to the given number of runs, each with a budget of
@@ -93,8 +101,9 @@ func (t *paddedTraffic) periodAround(moment, minLength float64) (from, to float6
 // of them.
 func (m *model) simulate(events, runs float64) (*Forecast, error) {
 	if m.req.Outage >= plan.LongOutage {
-		events /= 4
+		events /= 4 // its backlog is so large that a coarser simulation is enough
 	}
+	// In a coarse simulation, a message may stand for a batch. That spoils the percentiles, but not the size of a storm.
 	needsPercentiles := slices.ContainsFunc(m.req.SLOs, func(slo profile.Threshold) bool { return needsFullLength(slo) && slo.Path != plan.StormPath })
 	if !trafficVaries(&m.req) {
 		return simulator{coarse: m.req.Outage > 0 && !needsPercentiles}.repeat(m.profile, m.calibration, events, runs)

@@ -30,7 +30,7 @@ func (w *workload) usualScenarios(m *Model, capacity, outage float64) []Scenario
 	if delays := m.outage.retries.Delays; outage > 0 && len(delays) > 0 {
 		drain += 2 * slices.Max(delays).Seconds()
 	}
-	s := m.newScenario(0, w.Traffic.Then(w.RateAfter, outage+drain+w.LatestOutageStart/8), w.Arrivals)
+	s := m.newScenario(0, w.Traffic.Then(w.RateAfter, outage+drain+w.SpareSeconds()), w.Arrivals)
 	s.Capacity = capacity
 	s.Peak = w.PeakRate
 	s.Until = w.LatestOutageStart

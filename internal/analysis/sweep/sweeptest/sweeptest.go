@@ -49,8 +49,8 @@ func Report(axes []profile.Axis, runs ...*result.Result) *sweep.Report {
 	return sweep.NewReport("mine", axes, 1, cells, each, nil)
 }
 
-// Final decides a report from six pairs, in which the runner-up's sojourn is the best's multiplied
-// by the given factors.
+// Final decides a report from one pair for each of the given factors, by which the runner-up's sojourn exceeds the
+// best's.
 func Final(t *testing.T, r *sweep.Report, times ...float64) {
 	t.Helper()
 	var a, b compare.Side

@@ -230,7 +230,7 @@ func (p *Parking) redriveAndWork(ctx context.Context, o redrive.Options, namespa
 	var group errgroup.Group
 	group.Go(func() error { return service.Run(hardStopCtx) })
 	o.BeforeMove = func(d *broker.Delivery) {
-		adopt(messageLog, envelope.Sequence(p.RunID, &d.Headers, d.MessageID), clock.Now())
+		registerRedriven(messageLog, envelope.Sequence(p.RunID, &d.Headers, d.MessageID), clock.Now())
 	}
 	sum, err = redrive.Run(ctx, o)
 	d := &drainer{now: clock.Now, messageLog: messageLog, progressAt: clock.Now(), workersExited: new(atomic.Bool), ready: env.ReadyInPlan}
@@ -244,8 +244,8 @@ func (p *Parking) redriveAndWork(ctx context.Context, o redrive.Options, namespa
 	return sum, processedOf(messageLog.Counts()), err
 }
 
-// adopt registers a redriven message of an earlier run in a new ledger.
-func adopt(messageLog *ledger.Ledger, seq int64, at time.Duration) {
+// registerRedriven registers a redriven message of an earlier run in a new ledger.
+func registerRedriven(messageLog *ledger.Ledger, seq int64, at time.Duration) {
 	messageLog.Arrived(event.Arrival{Seq: seq, Scheduled: at})
 	messageLog.Settled(event.Settled{Seq: seq, Sent: at, At: at, Outcome: broker.Confirmed, Final: true})
 }

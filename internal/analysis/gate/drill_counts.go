@@ -12,7 +12,7 @@ import (
 
 // This file compares how many messages a drill has lost, duplicated or parked on the two sides.
 // That finds regressions which the drill's status does not show, such as a candidate that parks
-// where the baseline retries, or one that makes a known defect worse.
+// where the baseline retries, or one that makes a known defect worse. A round is one run on each side; see drills.go.
 
 // drillCount describes one way in which a drill can do harm, and how to compare its count.
 type drillCount struct {
@@ -62,25 +62,27 @@ const (
 
 // compareCounts returns a difference if the candidate's count is clearly above the baseline's.
 func (dc *drillCount) compareCounts(rounds *drillRounds) []Check {
-	baseline := slices.DeleteFunc(slices.Clone(rounds.baseline), func(o DrillOutcome) bool { return !dc.isKnownIn(&o) })
-	excessive := dc.excessiveRuns(rounds, baseline)
+	knownBaseline := filter(rounds.baseline, func(o DrillOutcome) bool { return dc.isKnownIn(&o) })
+	excessive := dc.excessiveRuns(rounds, knownBaseline)
 	if len(excessive) == 0 {
 		return nil
 	}
 	roundCount := len(rounds.candidate)
 	roundsLeft := maxRounds - roundCount
-	c := Check{difference: &difference{harm: dc.harm, evidence: incomparable}, Conclusive: true, problem: excessive[0].Problem, details: excessive[0].Details}
+	c := Check{difference: &difference{harm: dc.harm}, Conclusive: true, problem: excessive[0].Problem, details: excessive[0].Details}
 	c.problem.Fix = cmp.Or(dc.fix, c.problem.Fix)
 	c.Reason = "the candidate " + dc.verb + " " + dc.countsText(excessive)
 	switch {
-	case len(rounds.baseline) < roundCount:
+	case rounds.awaitsBaseline():
+		c.difference.evidence = incomparable
 		c.Conclusive = false
 		c.Reason += ", which was not compared with the baseline"
-	case len(baseline) == 0 && roundCount >= maxInconclusiveRounds:
+	case len(knownBaseline) == 0 && roundCount >= maxInconclusiveRounds:
+		c.difference.evidence = incomparable
 		c.Reason += ", but the baseline cannot be drilled: " + rounds.baseline[0].Summary
-	case len(excessive) >= roundsToProve && len(baseline) >= roundsToProve:
+	case len(excessive) >= roundsToProve && len(knownBaseline) >= roundsToProve:
 		c.difference.evidence = proven
-		c.Reason += fmt.Sprintf(", and the baseline %s (in %d of %d runs)", dc.rangeIn(baseline), len(excessive), roundCount)
+		c.Reason += fmt.Sprintf(", and the baseline %s (in %d of %d runs)", dc.rangeIn(knownBaseline), len(excessive), roundCount)
 	case roundsLeft > 0 && len(excessive)+roundsLeft >= roundsToProve: // further rounds can still prove it
 		c.difference.evidence = unrepeated
 		c.Conclusive = false

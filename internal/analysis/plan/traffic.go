@@ -42,29 +42,47 @@ func RecordedTraffic(arrivals []time.Duration, mean float64) *Traffic {
 // It gives up once there are more than maxTrafficSteps.
 func countArrivals(arrivals []time.Duration, span time.Duration, tolerance float64) Traffic {
 	t := Traffic{stepStarts: []float64{0}, messagesBefore: []float64{0}, smoothingError: tolerance}
-	lowest := math.Inf(-1) // the range of rates that fit every second of the open step
-	highest := math.Inf(1)
+	open := newOpenStep(0, 0)
 	counted := 0
 	for now := time.Second; now <= span && len(t.stepStarts) <= maxTrafficSteps; now += time.Second {
 		before := counted
 		for counted < len(arrivals) && arrivals[counted] < now {
 			counted++
 		}
-		// The open step starts at t.End(). If its mean rate no longer fits, it is closed before this second.
-		if rate := (float64(counted) - t.Messages()) / (now.Seconds() - t.End()); rate < lowest || rate > highest {
-			t.stepStarts = append(t.stepStarts, now.Seconds()-1)
-			t.messagesBefore = append(t.messagesBefore, float64(before))
-			lowest = math.Inf(-1)
-			highest = math.Inf(1)
+		if !open.fits(now.Seconds(), float64(counted)) { // the second that has just ended starts a new step
+			open = newOpenStep(now.Seconds()-1, float64(before))
+			t.stepStarts = append(t.stepStarts, open.start)
+			t.messagesBefore = append(t.messagesBefore, open.messagesBefore)
 		}
-		messages := float64(counted) - t.Messages()
-		length := now.Seconds() - t.End()
-		lowest = max(lowest, (messages-tolerance)/length)
-		highest = min(highest, (messages+tolerance)/length)
+		open.extend(now.Seconds(), float64(counted), tolerance)
 	}
 	t.stepStarts = append(t.stepStarts, span.Seconds())
 	t.messagesBefore = append(t.messagesBefore, float64(counted))
 	return t
+}
+
+// openStep is the last step of the traffic while it still grows. Each second narrows the range of the constant rates
+// that stay within the tolerance of the recording.
+type openStep struct {
+	start, messagesBefore   float64
+	lowestRate, highestRate float64
+}
+
+func newOpenStep(start, messagesBefore float64) openStep {
+	return openStep{start: start, messagesBefore: messagesBefore, lowestRate: math.Inf(-1), highestRate: math.Inf(1)}
+}
+
+// fits reports whether the step can last until end, by which time the whole traffic has had that many messages.
+func (s *openStep) fits(end, messages float64) bool {
+	rate := (messages - s.messagesBefore) / (end - s.start)
+	return s.lowestRate <= rate && rate <= s.highestRate
+}
+
+func (s *openStep) extend(end, messages, tolerance float64) {
+	inStep := messages - s.messagesBefore
+	length := end - s.start
+	s.lowestRate = max(s.lowestRate, (inStep-tolerance)/length)
+	s.highestRate = min(s.highestRate, (inStep+tolerance)/length)
 }
 
 // ConstantTraffic returns traffic with one step.

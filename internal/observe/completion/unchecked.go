@@ -39,32 +39,34 @@ type departures struct {
 	n  int64
 }
 
-// sample records how many messages have left the queues, and returns that number.
+// sample records how many messages have left the queues, and returns that number. The Watcher calls it at every poll of
+// the depths.
 func (u *Unchecked) sample(at time.Duration, depths *ledger.QueueDepths) int64 {
 	c := u.Ledger.Counts()
-	n := c.Confirmed - c.Repeated - int64(depths.Waiting()) - c.Parked
-	u.samples = append(u.samples, departures{at, n})
-	return n
+	departed := c.Confirmed - c.Repeated - int64(depths.Waiting()) - c.Parked
+	u.samples = append(u.samples, departures{at, departed})
+	return departed
 }
 
-// SetDepths passes queue depths on to the ledger. Unacked messages appear late in the statistics,
-// so at least one message is assumed to be unacked until the queues have been idle for
-// StatisticsLag. Only one goroutine may call it, and not concurrently with Report.
+// SetDepths passes queue depths on to the ledger, and has it count all messages as done but the newest that are still
+// waiting. Only one goroutine may call it, and not concurrently with Report.
 func (u *Unchecked) SetDepths(at time.Duration, depths ledger.QueueDepths) {
-	n := depths.Waiting()
+	waiting := depths.Waiting()
 	c := u.Ledger.Counts()
 	confirmed := c.Confirmed - c.Repeated
-	if n > 0 || confirmed != u.confirmed {
+	if waiting > 0 || confirmed != u.confirmed {
 		u.lastActivity = at
 		u.confirmed = confirmed
 	}
+	// Unacked messages appear late in the statistics. Assume one until then, so that the drain does not end too early.
+	// It is no real message, and so is not among those that the ledger keeps.
 	if at-u.lastActivity < StatisticsLag {
 		depths.Held = max(depths.Held, 1)
 	}
 	depths.CountsOnly = true
-	depths.Parked = 0 // Keep counts parked messages as done
+	depths.Parked = 0 // a parked message is not waiting, so Keep already takes it out of the backlog
 	u.Ledger.SetDepths(at, depths)
-	u.Ledger.Keep(n, at)
+	u.Ledger.Keep(waiting, at)
 }
 
 // Poll implements Done.

@@ -159,8 +159,8 @@ func (p *Proxy) Incomplete() string { return loadText(&p.tracker.incomplete) }
 // not need an observer.
 func (p *Proxy) Refusal() string { return loadText(&p.tracker.refusal) }
 
-// Left describes the first connection that was refused for Config.Vhost, or returns "".
-func (p *Proxy) Left() string { return loadText(&p.tracker.left) }
+// RefusedVhost describes the first connection that was refused for Config.Vhost, or returns "".
+func (p *Proxy) RefusedVhost() string { return loadText(&p.tracker.left) }
 
 func loadText(p *atomic.Pointer[string]) string {
 	if text := p.Load(); text != nil {

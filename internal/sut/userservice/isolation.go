@@ -15,7 +15,7 @@ import (
 	"spillway/internal/sut/process"
 )
 
-// This file ends the start of a service that does not arrive in the run's virtual host.
+// This file aborts the start of a service that cannot log in, or that connects to another virtual host than the run's.
 
 const (
 	// shutOutTimeout is how long the broker may refuse every connection before the start fails. The wait lets a
@@ -35,6 +35,7 @@ func (ln *launcher) startInVhost(ctx context.Context, c process.Config) (*proces
 	if ln.proxies.tap != nil {
 		watching.Go(func() { abort(ln.awaitRefusal(starting)) })
 	}
+	// The tap refuses other virtual hosts only on a broker that others use too.
 	mayGoElsewhere := ln.proxies.tap == nil || ln.BrokerAddress.Dedicated
 	if owner, ok := ln.Namespace.(admin.Owner); ok && !ln.Plan.InUse && mayGoElsewhere {
 		before, _ := owner.ConsumersElsewhere(starting, ln.Profile.Service.Queue) // a user who may not list them gets none later either
@@ -49,16 +50,19 @@ func (ln *launcher) awaitRefusal(ctx context.Context) error {
 		if !ln.proxies.tap.ShutOut() {
 			admitted = time.Now()
 		}
-		openedOtherVhost := ln.proxies.tap.Left() != ""
-		switch {
-		case !openedOtherVhost && time.Since(admitted) < shutOutTimeout: // keep waiting
-		case strings.HasPrefix(ln.proxies.refusal(), wiretap.SmallFramePrefix):
-			return errors.New("it cannot connect")
-		default:
-			return fmt.Errorf("it cannot connect; %s", ln.vhostRemedy())
+		if ln.proxies.tap.RefusedVhost() != "" || time.Since(admitted) >= shutOutTimeout {
+			return ln.cannotConnect()
 		}
 	}
 	return nil
+}
+
+// cannotConnect returns the error for a refused service. explainRefusal later adds the broker's reason.
+func (ln *launcher) cannotConnect() error {
+	if reasonHasFix := strings.HasPrefix(ln.proxies.refusal(), wiretap.SmallFramePrefix); reasonHasFix {
+		return errors.New("it cannot connect")
+	}
+	return fmt.Errorf("it cannot connect; %s", ln.vhostRemedy())
 }
 
 // awaitConsumerElsewhere returns an error once the work queue has a new consumer in another virtual host
@@ -71,7 +75,8 @@ func (ln *launcher) awaitConsumerElsewhere(ctx context.Context, owner admin.Owne
 			if _, old := before[id]; old {
 				continue
 			}
-			if depth, _ := ln.Namespace.Depth(ctx, queue); depth.Consumers == 0 {
+			depth, _ := ln.Namespace.Depth(ctx, queue) // fails if the service has not declared the queue here
+			if depth.Consumers == 0 {
 				return fmt.Errorf("queue %q got a consumer in virtual host %q instead of %q, so the service was stopped; %s", queue, vhost, ln.Namespace.Scope(), ln.vhostRemedy())
 			}
 		}
@@ -87,8 +92,8 @@ func (ln *launcher) explainRefusal(err error) error {
 	switch {
 	case ln.proxies.refusal() == "":
 		return err
-	case ln.proxies.tap.Left() != "":
-		return sut.Errorf("the service opened %s and was refused, since others use this broker; %s", ln.proxies.tap.Left(), ln.vhostRemedy())
+	case ln.proxies.tap.RefusedVhost() != "":
+		return sut.Errorf("the service opened %s and was refused, since others use this broker; %s", ln.proxies.tap.RefusedVhost(), ln.vhostRemedy())
 	default:
 		return fmt.Errorf("the broker refused the service with %q; %w", ln.proxies.refusal(), err)
 	}

@@ -100,39 +100,50 @@ type absentWaiting struct {
 	samples                []int64
 }
 
-// creditUnreadable counts the messages that the broker holds, but that cannot be read, as queued.
-// Only their number is known, so it is compared with the number of absent messages that were last
-// reported as waiting at the broker:
+// absenceSplit divides messages that were not found among the final states.
+type absenceSplit struct {
+	queued, neverSent, lost int64
+	undecided               int64 // may or may not be lost
+}
+
+// split divides the waiting messages, of which the broker holds some unreadable ones. The others are gone. Their ids are
+// unknown, and only confirmed ones are lost, so the loss is a range: with 5 confirmed, 2 unconfirmed and 4 unreadable
+// messages, 3 are gone, of which 1 is lost and 2 are undecided.
+func (w *absentWaiting) split(unreadable int64) absenceSplit {
+	queued := min(unreadable, w.confirmed+w.unconfirmed)
+	gone := w.confirmed + w.unconfirmed - queued
+	minLost := max(0, w.confirmed-queued)
+	maxLost := min(w.confirmed, gone)
+	return absenceSplit{queued: queued, neverSent: gone - maxLost, lost: minLost, undecided: maxLost - minLost}
+}
+
+// creditUnreadable counts the messages that the broker holds, but that cannot be read, as queued. Only their number is
+// known. Say that 5 absent messages were last reported as waiting at the broker, and 2 others are absent too:
 //
-//   - If fewer are unreadable, some of the absent ones are lost.
-//   - If more are unreadable, a worker may have died before it reported a retry, so the surplus may
-//     be other missing messages.
-//   - If more are unreadable than are missing at all, they include duplicates, which could hide any
-//     number of losses. The count then says nothing about which messages survived.
+//   - With 3 unreadable messages, 2 of the 5 are lost, and so are the 2 others.
+//   - With 6, a worker may have died before it reported a retry. So 1 of the others is undecided, and 1 is lost.
+//   - With 8, some are duplicates, which could hide any number of losses. All 7 are undecided.
 //
-// Messages that may or may not be lost are counted as NotAudited.
+// Undecided messages are counted as NotAudited.
 func (a *Account) creditUnreadable(waiting *absentWaiting, truth *Truth) {
-	a.Unreadable = min(truth.unreadable, waiting.confirmed+waiting.unconfirmed)
-	// The other waiting messages are gone. Their ids are unknown, and only confirmed ones are lost, so the loss is a
-	// range: with 5 confirmed, 2 unconfirmed and 4 unreadable messages, 3 are gone, of which 1 to 3 are lost.
-	gone := waiting.confirmed + waiting.unconfirmed - a.Unreadable
-	minLost := max(0, waiting.confirmed-a.Unreadable)
-	maxLost := min(waiting.confirmed, gone)
-	otherLost := a.Lost - waiting.confirmed
-	surplus := min(truth.unreadable-a.Unreadable, otherLost) // other lost ones that may be unreadable instead
-	undecided := maxLost - minLost + surplus
-	includesDuplicates := truth.unreadable > a.Unreadable+surplus
-	if includesDuplicates { // no confirmed message is certain to be among the unreadable ones
-		a.Unreadable -= waiting.confirmed
-		undecided += waiting.confirmed
-	}
-	// countFinalState has counted all waiting messages as never sent or as lost. Undo that, and add what is certain.
+	// countFinalState has counted the waiting messages as never sent or as lost. Take them out, and count them anew.
 	a.NeverSent -= waiting.unconfirmed
-	a.Lost -= waiting.confirmed + surplus
-	a.NeverSent += gone - maxLost
-	a.Lost += minLost
-	a.Queued += a.Unreadable
-	a.NotAudited += undecided
+	a.Lost -= waiting.confirmed
+	split := waiting.split(truth.unreadable)
+
+	surplus := min(truth.unreadable-split.queued, a.Lost) // other absent messages that may be unreadable instead
+	a.Lost -= surplus
+	split.undecided += surplus
+	if includesDuplicates := truth.unreadable > split.queued+surplus; includesDuplicates {
+		split.queued -= waiting.confirmed
+		split.undecided += waiting.confirmed
+	}
+
+	a.Unreadable = split.queued
+	a.Queued += split.queued
+	a.NeverSent += split.neverSent
+	a.Lost += split.lost
+	a.NotAudited += split.undecided
 	switch {
 	case truth.unreadable == 0: // every confirmed waiting message is lost
 		for _, seq := range waiting.samples {
@@ -141,9 +152,9 @@ func (a *Account) creditUnreadable(waiting *absentWaiting, truth *Truth) {
 	case surplus > 0: // any sample could be an unreadable message
 		a.LostSamples = nil
 	}
-	if undecided > 0 {
+	if split.undecided > 0 {
 		a.Unaudited = append(slices.Clip(a.Unaudited), fmt.Sprintf("%d messages that were not found: the broker holds %d that cannot be read, "+
-			"so their ids are unknown", undecided, truth.unreadable))
+			"so their ids are unknown", split.undecided, truth.unreadable))
 	}
 }
 

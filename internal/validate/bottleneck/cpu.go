@@ -8,20 +8,13 @@ import (
 	"spillway/internal/result"
 )
 
-// serviceCPU applies if the service uses all the CPU that it can get. There are two signs of that:
-//   - Its instances fill their CPUs, and CPU time is most of the time of even the fastest message.
-//   - A main thread, such as an event loop, is hardly ever idle. The service must also use CPU time, or the thread
-//     may only be waiting for a CPU.
+// serviceCPU applies if the service uses all the CPU that it can get: for its handlers, or in a main thread such as an
+// event loop. A thread that is never idle but uses little CPU time may only be waiting for a CPU.
 func serviceCPU(r *serviceRun) *finding {
-	cores := r.serviceCores()
-	cpuPerAttempt := cores / r.attemptRate
-	cpuDominatesFastest := r.split.fastest > 0 && cpuPerAttempt >= dominant*r.split.fastest
-	usableCores := min(r.split.working, r.hostCPUs()) // one for each message in progress
-	handlersMostlyCompute := cores*r.cpuStretch() >= dominant*usableCores
-	computes := r.mayFillCPU() && cpuDominatesFastest && handlersMostlyCompute
 	const minCores = significant // of one CPU
+	cores := r.serviceCores()
 	fillsMainThread := r.mainThreadFull() && cores >= minCores
-	if !computes && !fillsMainThread {
+	if !r.handlersCompute() && !fillsMainThread {
 		return nil
 	}
 	f := &finding{
@@ -37,18 +30,33 @@ func serviceCPU(r *serviceRun) *finding {
 	return f
 }
 
-// suspectCPU adds the CPU as a candidate if the service uses half of the machine, or about one CPU for
-// each instance, which is all that threads with a global interpreter lock can use. It then withdraws
-// any advice to do more at once.
-func (r *serviceRun) suspectCPU(f *finding) {
-	const aboutOne = 1.5
+// handlersCompute reports whether the instances fill their CPUs, and CPU time is most of the time of even the fastest
+// message, and of all messages in progress.
+func (r *serviceRun) handlersCompute() bool {
 	cores := r.serviceCores()
-	fillsMainThread := r.mainThreadFull() && cores > 0
-	atMostOneEach := cores <= aboutOne*r.activeInstances() // mayFillCPU sets the lower bound
-	usesHalfOfMachine := cores >= dominant*r.freeCPUs()
-	isNearCap := atMostOneEach || usesHalfOfMachine
-	fillsCores := r.mayFillCPU() && isNearCap
-	mayLimit := fillsMainThread || fillsCores
+	cpuPerAttempt := cores / r.attemptRate
+	dominatesFastest := r.split.fastest > 0 && cpuPerAttempt >= dominant*r.split.fastest
+	usableCores := min(r.split.working, r.hostCPUs()) // one for each message in progress
+	dominatesAll := cores*r.cpuStretch() >= dominant*usableCores
+	return r.mayFillCPU() && dominatesFastest && dominatesAll
+}
+
+// isNearCPUCap reports whether the service fills its CPUs, up to a limit that it may be unable to pass: half of the free
+// CPUs, or about one for each instance, which is all that threads with a global interpreter lock can use.
+func (r *serviceRun) isNearCPUCap() bool {
+	const aboutOne = 1.5
+	if !r.mayFillCPU() {
+		return false
+	}
+	cores := r.serviceCores()
+	return cores >= dominant*r.freeCPUs() || cores <= aboutOne*r.activeInstances()
+}
+
+// suspectCPU adds the CPU as a candidate if the service is near a cap on it, or if its main thread is hardly ever idle.
+// It then withdraws any advice to do more at once.
+func (r *serviceRun) suspectCPU(f *finding) {
+	fillsMainThread := r.mainThreadFull() && r.serviceCores() > 0
+	mayLimit := fillsMainThread || r.isNearCPUCap()
 	if f.coversCPU || !mayLimit {
 		return
 	}

@@ -154,7 +154,7 @@ func (m *model) formulaFigures(f *Forecast) (plan.Figures, error) {
 	if m.profile.Load.Arrivals == "poisson" {
 		station.ArrivalVariation = 1 // variance / mean^2 of the gaps between arrivals; 0 if they are evenly spaced
 	}
-	// The oldest message is unlucky three times: a long wait in the queue, the slowest handler and the most retries.
+	// The oldest message has three worst cases: a long wait in the queue, the slowest handler and the most retries.
 	oldest := station.WaitQuantile(0.999) + slices.Max(times).Seconds() + longestRetryWait(m.profile).Seconds()
 	return plan.Figures{Utilisation: result.Number(m.utilisationAt(rate)), OldestAgeMaxSeconds: result.Number(oldest)}, nil
 }

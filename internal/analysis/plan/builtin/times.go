@@ -17,29 +17,52 @@ import (
 )
 
 // databaseTimes returns the time that a run's handlers spent in the database, excluding their own
-// work and the wait for a connection.
+// work and the wait for a connection. It takes the first of these that is reliable:
+//  1. the distribution of the service times, less that of the work;
+//  2. the mean of the database stage, if the run has measured its stages;
+//  3. the median of the first.
 func databaseTimes(r plan.Run) (sim.Times, error) {
 	total, err := serviceTimes(r.Result)
 	if err != nil {
 		return nil, err
 	}
 	remainder, err := withoutWork(total, r)
-	stages := r.Result.Stages
-	if err != nil || stages == nil || stages.Database == nil || *stages.Database <= 0 {
-		return remainder, err
+	if err != nil {
+		return nil, err
 	}
-	database := *stages.Database
-	pool := result.OrZero(stages.Pool)
-	if r.Profile.Inbox.Strategy == plan.InboxBatch { // the wait for a batch to start is not simulated, so it counts as database time
-		database += pool
-		pool = 0
+	database, pool := meanDatabaseAndPool(r)
+	if database <= 0 {
+		return medianIfWorkVaries(remainder, r.Profile), nil
 	}
-	// With a long pool wait, varying work or calls with times of their own, the remainder is mostly
-	// noise, so use the measured mean.
-	if pool > plan.MinMargin*database || workVaries(r.Profile) || hasOtherCallTimes(r.Profile) {
+	// With a long pool wait, varying work or calls with times of their own, the remainder is mostly noise.
+	if pool > maxPoolShare*database || workVaries(r.Profile) || hasOtherCallTimes(r.Profile) {
 		return sim.Constant(seconds(database)), nil
 	}
 	return remainder, nil
+}
+
+// maxPoolShare is the wait for a connection, as a share of the database time, that may pass for database time.
+const maxPoolShare = 0.1
+
+// meanDatabaseAndPool returns a message's mean seconds in those two stages, or 0 if the run has no database stage.
+func meanDatabaseAndPool(r plan.Run) (database, pool float64) {
+	stages := r.Result.Stages
+	if stages == nil || result.OrZero(stages.Database) <= 0 {
+		return 0, 0
+	}
+	if r.Profile.Inbox.Strategy == plan.InboxBatch { // the wait for a batch to start is not simulated, so it counts as database time
+		return *stages.Database + result.OrZero(stages.Pool), 0
+	}
+	return *stages.Database, result.OrZero(stages.Pool)
+}
+
+// medianIfWorkVaries keeps only the median of the database times if the work varies. The histogram then rounds the long
+// service times by more than the database time.
+func medianIfWorkVaries(remainder sim.Times, p *profile.Profile) sim.Times {
+	if !workVaries(p) {
+		return remainder
+	}
+	return sim.Constant(slices.Sorted(slices.Values(remainder))[len(remainder)/2])
 }
 
 // serviceTimes returns the distribution of service times from the histogram in the run's directory.
@@ -107,12 +130,6 @@ func withoutWork(total sim.Times, r plan.Run) (sim.Times, error) {
 	for i := range remainder {
 		sameQuantile := (2*i + 1) * len(draws) / (2 * len(total)) // total[i] is the quantile (i + 0.5) / len(total)
 		remainder[i] = max(plan.MinCallTime, total[i]-draws[sameQuantile])
-	}
-	// The histogram rounds long times by more than the database time, so only the median is
-	// reliable.
-	if workVaries(r.Profile) {
-		slices.Sort(remainder)
-		return sim.Constant(remainder[len(remainder)/2]), nil
 	}
 	return remainder, nil
 }

@@ -66,6 +66,15 @@ func TestJudge(t *testing.T) {
 			}
 		}
 	}
+	// The load has ended 6 s after the fault, and before the recovery.
+	unrecovered := func(thresholds ...string) change {
+		return func(t *Trial, _ *result.Messages, _ *validate.Findings) {
+			t.Profile.Thresholds = thresholds
+			t.Result.Faults[0].Storm = &result.Storm{Outcome: result.StormUndecided, RecoveryAtLeastSeconds: new(6.0)}
+			t.Result.RetryStorm = *t.Result.Faults[0].Storm
+		}
+	}
+	const recovers = "retry_storm.recovery_seconds<30s"
 	for name, row := range map[string]struct {
 		drill   string
 		change  change
@@ -150,6 +159,15 @@ func TestJudge(t *testing.T) {
 			t.Profile.Load.Warmup = 4 * time.Second
 			leave(m, 250, "error", result.RoleParking)
 		}, Fail, "only 250 of 500 applied"},
+		"an undecided threshold":  {trial.DatabaseOutage, unrecovered(recovers), Inconclusive, recovers + " is undecided"},
+		"a recovery that is late": {trial.DatabaseOutage, unrecovered("retry_storm.recovery_seconds<5s"), Fail, "<5s does not hold"},
+		"a missed threshold beside an undecided one": {
+			trial.DatabaseOutage, unrecovered(recovers, "messages.applied>500"), Fail, "messages.applied>500 does not hold",
+		},
+		"a stall beside an undecided threshold": {"broker-restart", func(t *Trial, m *result.Messages, f *validate.Findings) {
+			unrecovered(recovers)(t, m, f)
+			leave(m, 150, "work", result.RoleWork)
+		}, Fail, "150 messages still queued"},
 		"a slow service": {trial.SteadyLoad, func(t *Trial, m *result.Messages, _ *validate.Findings) {
 			leave(m, 150, "work", result.RoleWork)
 			t.Result.Drain.IdleSeconds = 0.2

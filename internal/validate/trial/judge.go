@@ -125,12 +125,22 @@ func (t *Trial) decideStatus(checks result.Checks) Judgement {
 	if why := t.invalidReason(); why != "" {
 		return Judgement{Status: Inconclusive, Summary: why}
 	}
-	if misses := t.thresholdErrors(); len(failedChecks)+len(misses) > 0 {
-		return t.failWith(append(misses, t.asFindings(failedChecks)...))
+	if t.missesThreshold() {
+		return t.failWith(append(t.thresholdErrors(), t.asFindings(failedChecks)...))
+	}
+	if len(failedChecks) > 0 {
+		return t.failWith(t.asFindings(failedChecks))
 	}
 	return t.decideWithoutFailure(checks)
 }
 
+// missesThreshold reports whether a threshold does not hold. One that the run could not decide is no miss.
+func (t *Trial) missesThreshold() bool {
+	isMissed := func(o result.ThresholdOutcome) bool { return !o.OK && !o.Undecided }
+	return len(t.thresholdErrors()) > 0 && slices.ContainsFunc(t.Result.Thresholds, isMissed)
+}
+
+// thresholdErrors returns the findings of the thresholds that are missed or undecided.
 func (t *Trial) thresholdErrors() []result.Finding {
 	return t.findingsWhere(func(f result.Finding) bool { return f.Severity == result.Error && f.Code == result.CodeThreshold })
 }
@@ -143,6 +153,7 @@ func (t *Trial) decideWithoutFailure(checks result.Checks) Judgement {
 	loss := checks.Named(result.CheckLoss)
 	hit := checks.Named(result.CheckFault)
 	differing := t.undecidedWrites()
+	undecidedThresholds := t.thresholdErrors()
 	required, lacksRequired := t.unknownRequiredCheck(checks)
 	order := checks.Named(result.CheckOrder)
 	loops := checks.Named(result.CheckLoops)
@@ -161,6 +172,8 @@ func (t *Trial) decideWithoutFailure(checks result.Checks) Judgement {
 		return Judgement{Status: Inconclusive, Summary: loops.Evidence}
 	case t.Name == Reordering && order.Status == result.CheckUnknown:
 		return Judgement{Status: Inconclusive, Summary: order.Evidence}
+	case len(undecidedThresholds) > 0:
+		return judgementFor(Inconclusive, undecidedThresholds...)
 	case hit.Status == result.CheckUnknown:
 		return Judgement{Status: Inconclusive, Summary: hit.Evidence, Missed: true}
 	default:

@@ -86,6 +86,10 @@ func (dc *drillCount) compareCounts(rounds *drillRounds) []Check {
 	case roundsLeft > 0 && len(excessive)+roundsLeft >= roundsToProve: // further rounds can still prove it
 		c.difference.evidence = unrepeated
 		c.Conclusive = false
+	case len(excessive) >= roundsToProve: // it has repeated, but the fault has missed most runs of the baseline
+		c.difference.evidence = suspected
+		c.Reason += fmt.Sprintf(", and the baseline %s, but only %d of its %d runs could be compared",
+			dc.rangeIn(knownBaseline), len(knownBaseline), len(rounds.baseline))
 	default:
 		c.difference.harm = harmless
 		c.Reason = fmt.Sprintf("in %d of %d runs the candidate %s more %ss than the baseline, which may be chance", len(excessive), roundCount, dc.verb, dc.noun)

@@ -67,6 +67,36 @@ func TestDrills_compareTheirCounts(t *testing.T) {
 	}
 }
 
+// On a busy machine, the fault may miss most runs of the baseline. That must not excuse the candidate.
+func TestDrills_fewKnownCountsOfTheBaselineExcuseNothing(t *testing.T) {
+	t.Parallel()
+	for name, row := range map[string]struct {
+		baseline string // a letter for each run
+		parked   int64  // by each run of the baseline; the candidate parks 6
+		status   gate.Status
+		headline string
+	}{
+		"one run is known":    {"piiii", 0, gate.Undecided, "parks 6 valid messages, and the baseline none, but only 1 of its 5 runs could be compared"},
+		"two runs are known":  {"ipiip", 0, gate.Undecided, "only 2 of its 5 runs"},
+		"three prove it":      {"ipipp", 0, gate.Fail, "parks 6 valid messages, and the baseline none (in 5 of 5 runs)"},
+		"the baseline as bad": {"ip", 6, gate.Pass, "OK to merge"},
+	} {
+		letters := row.baseline
+		drills := gate.Drills{Names: []string{"one"}, Run: func(_ context.Context, side string, _ []string) ([]gate.DrillOutcome, error) {
+			if side == compare.B {
+				return []gate.DrillOutcome{counted("one", 'p', 6)}, nil
+			}
+			o := counted("one", letters[0], row.parked)
+			letters = letters[1:]
+			return []gate.DrillOutcome{o}, nil
+		}}
+		r := must.Get(gated(t, gate.Gate{Drills: drills}, nil))(t)
+		if r.Status != row.status || !strings.Contains(r.Headline(), row.headline) {
+			t.Errorf("%s: %s, want %s and %q", name, r.Headline(), row.status, row.headline)
+		}
+	}
+}
+
 // Both sides park some messages in most of their runs.
 func TestDrills_sharedParkingIsRarelyBlamed(t *testing.T) {
 	t.Parallel()

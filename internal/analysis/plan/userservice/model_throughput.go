@@ -130,7 +130,7 @@ func saturatedRates(r plan.Run, series *result.Series, fellBehind bool) []float6
 		}
 		// A run that fell behind may end with a backlog, so messages still wait while the service is being stopped.
 		isStopping := fellBehind && phase == "drain" && i >= len(applied)-minSaturatedSeconds
-		everyInstanceHadWork := ready != nil && min(ready[i-1], ready[i]) > float64(r.Profile.Service.Count) // false for NaN
+		everyInstanceHadWork := i < len(ready) && min(ready[i-1], ready[i]) > float64(r.Profile.Service.Count) // false for NaN
 		if everyInstanceHadWork && !isStopping {
 			queued = append(queued, applied[i]/length)
 		}

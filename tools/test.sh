@@ -27,7 +27,6 @@ all)
 	flags=()
 	left_out=
 	RACE=1
-	stack_life=2h # a busy machine with a cold build cache takes more than the default
 	;;
 *)
 	echo "usage: $0 short|all [go test flags]" >&2
@@ -35,6 +34,7 @@ all)
 	;;
 esac
 flags+=("${@:2}")
+stack_life=2h # a busy machine with a cold build cache takes more than the default
 
 computing= # process group of the tests in the background
 work=$(mktemp -d)

@@ -43,10 +43,18 @@ type Run struct {
 // readTimeout bounds reading the tables and queues, including the wait for the broker's statistics.
 const readTimeout = time.Minute
 
+// timeout returns the time limit of the run's audit. SQS gets more, since readSQS may have to outwait its counts.
+func (r Run) timeout() time.Duration {
+	if r.SQS != "" {
+		return readTimeout + countsLag
+	}
+	return readTimeout
+}
+
 // Audit reads what a run left behind, and returns its account. Call it after all consumers have
 // stopped. It leaves the messages in their queues.
 func Audit(ctx context.Context, r Run) (*Account, error) {
-	ctx, cancel := context.WithTimeout(ctx, readTimeout)
+	ctx, cancel := context.WithTimeout(ctx, r.timeout())
 	defer cancel()
 	ev := evidence{}
 	if err := errors.Join(ev.readLog(r.LogFile), ev.readTables(ctx, r)); err != nil {

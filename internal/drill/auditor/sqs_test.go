@@ -28,3 +28,12 @@ func TestReadSQS(t *testing.T) {
 		return held - 1, err
 	})
 }
+
+// A message that SQS holds back keeps readSQS reading for countsLag. That must end in an account, not in a timeout.
+func TestRun_timeout_outlastsTheCountsOfSQS(t *testing.T) {
+	t.Parallel()
+	onSQS := Run{SQS: "sqs+http://127.0.0.1:9324"}
+	if left := onSQS.timeout() - countsLag; left < readTimeout {
+		t.Errorf("%v are left for reading, want %v", left, readTimeout)
+	}
+}

@@ -26,7 +26,7 @@ func (p *Processes) KillAt(ctx context.Context, at workers.Point) (bool, error) 
 	case <-c.reachedPoint:
 		return true, nil
 	case <-c.exited:
-		return false, nil
+		return len(c.reachedPoint) > 0, nil // select picks at random if both have happened
 	case <-ctx.Done():
 		s.send(command{Arm: ""}) // disarms the kill point
 		return false, ctx.Err()

@@ -86,11 +86,12 @@ func (p *process) killOnPurpose() {
 // killAtPoint kills a process that has reached the armed point. The process is blocked for good, so
 // it is killed even if the caller that armed it has stopped waiting.
 func (p *process) killAtPoint() {
-	p.killOnPurpose()
+	// The signal comes first, so that whoever sees the exit can tell why it happened.
 	select {
 	case p.reachedPoint <- struct{}{}:
 	default: // already signalled
 	}
+	p.killOnPurpose()
 }
 
 // processLinks observes the connections of a worker process.

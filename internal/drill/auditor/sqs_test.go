@@ -2,12 +2,16 @@ package auditor
 
 import (
 	"context"
+	"path/filepath"
 	"strings"
 	"testing"
 	"time"
 
+	"spillway/internal/broker"
 	"spillway/internal/broker/brokertest"
 	"spillway/internal/broker/sqs"
+	"spillway/internal/event"
+	"spillway/internal/postgres/postgrestest"
 	"spillway/internal/testutil/must"
 )
 
@@ -29,11 +33,26 @@ func TestReadSQS(t *testing.T) {
 	})
 }
 
-// A message that SQS holds back keeps readSQS reading for countsLag. That must end in an account, not in a timeout.
-func TestRun_timeout_outlastsTheCountsOfSQS(t *testing.T) {
+// A confirmed message that SQS still delays keeps the auditor reading for countsLag, which is longer than readTimeout.
+func TestAudit_delayedOnSQS(t *testing.T) {
 	t.Parallel()
-	onSQS := Run{SQS: "sqs+http://127.0.0.1:9324"}
-	if left := onSQS.timeout() - countsLag; left < readTimeout {
-		t.Errorf("%v are left for reading, want %v", left, readTimeout)
+	uri := brokertest.SharedServerURI(t, "SPILLWAY_TEST_SQS")
+	r := lay(t, must.Get(sqs.Open(sqs.Config{URIs: []string{uri}}, sqs.Options{}))(t))
+	r.SQS = uri
+	r.Postgres = postgrestest.URI(t)
+	r.Schema = postgrestest.SchemaName() // has no tables
+	r.LogFile = filepath.Join(t.TempDir(), "publishes")
+
+	const delayed = 2 // the message that lay has put into the retry tier
+	log := NewLog(r.LogFile)
+	log.Arrived(event.Arrival{Seq: delayed})
+	log.Settled(event.Settled{Seq: delayed, Outcome: broker.Confirmed})
+	must.Do(t, log.Close())
+
+	got := must.Get(Audit(t.Context(), r))(t).String()
+	for _, want := range []string{", 1 confirmed,", ", 2 queued,", ", 0 lost,"} { // message 1 is queued too
+		if !strings.Contains(got, want) {
+			t.Errorf("the account is %q, want it to contain %q", got, want)
+		}
 	}
 }

@@ -41,6 +41,7 @@ func forEachRelease(t *testing.T, test func(t *testing.T, a *app, dir string, du
 		"16933ef2": 48 * time.Second,
 		"6a0c850c": 48 * time.Second,
 		"17cc3199": 48 * time.Second,
+		"80313110": 48 * time.Second,
 	}
 	for release, duration := range durations {
 		t.Run(release, func(t *testing.T) {
@@ -166,6 +167,8 @@ func TestRead_checksOfReleasedResults(t *testing.T) {
 		"6a0c850c/service": {result.CheckEffects, result.CheckDuplicates},
 		"17cc3199/run":     nil,
 		"17cc3199/service": {result.CheckEffects, result.CheckDuplicates},
+		"80313110/run":     nil,
+		"80313110/service": {result.CheckEffects, result.CheckDuplicates},
 	} {
 		dir = filepath.Join("testdata", "releases", dir)
 		r := must.Get(stored.Read(dir))(t)

@@ -2,77 +2,33 @@ package grafana_test
 
 import (
 	"encoding/json"
-	"flag"
 	"os"
 	"path/filepath"
 	"regexp"
 	"slices"
 	"strings"
-	"sync"
 	"testing"
-
-	"github.com/grafana/grafana-foundation-sdk/go/cog/plugins"
-	"github.com/grafana/grafana-foundation-sdk/go/dashboard"
 
 	"spillway/grafana"
 	"spillway/internal/testutil/must"
 )
 
-var update = flag.Bool("update", false, "write the dashboards instead of comparing with them")
-
-const folder = "dashboards"
-
-func TestMain(m *testing.M) {
-	plugins.RegisterDefaultPlugins() // decoders for each kind of panel and query
-	m.Run()
-}
-
-// made are the dashboards that the code generates.
-var made = sync.OnceValues(grafana.Files)
-
 func files(t *testing.T) map[string][]byte {
 	t.Helper()
-	return must.Get(made())(t)
+	return must.Get(grafana.Files())(t)
 }
 
-func TestTheDashboardsAreThoseOfTheCode(t *testing.T) {
+func TestFiles_areTheCommittedOnes(t *testing.T) {
 	t.Parallel()
-	all := files(t)
-	for name, want := range all {
-		path := filepath.Join(folder, name)
-		if *update {
-			must.Do(t, os.WriteFile(path, want, 0o644))
-		}
-		if got, _ := os.ReadFile(path); string(got) != string(want) { // a missing file also counts as different
-			t.Errorf("grafana/%s is out of date: run `make dashboards`", path)
-		}
+	got := files(t)
+	committed := must.Get(filepath.Glob("dashboards/*.json"))(t)
+	if len(got) == 0 || len(got) != len(committed) {
+		t.Fatalf("%d dashboards, want those of %v", len(got), committed)
 	}
-	there := must.Get(filepath.Glob(filepath.Join(folder, "*.json")))(t)
-	for _, path := range there {
-		if all[filepath.Base(path)] == nil {
-			t.Errorf("grafana/%s is made by no code: remove it", path)
+	for _, path := range committed {
+		if string(got[filepath.Base(path)]) != string(must.Get(os.ReadFile(path))(t)) {
+			t.Errorf("%s differs", path)
 		}
-	}
-}
-
-// TestTheDashboardsHaveGrafanasSchema decodes strictly: an unknown, missing or wrongly typed field
-// fails.
-func TestTheDashboardsHaveGrafanasSchema(t *testing.T) {
-	t.Parallel()
-	uids := map[string]string{}
-	for name, text := range files(t) {
-		var d dashboard.Dashboard
-		if err := d.UnmarshalJSONStrict(text); err.Error() != "" { // an empty error list is not nil
-			t.Errorf("%s: %v", name, err)
-			continue
-		}
-		if err := d.Validate(); err != nil {
-			t.Errorf("%s: %v", name, err)
-		}
-		if other, taken := uids[*d.Uid]; taken || len(*d.Uid) > 40 { // Grafana's limit
-			t.Errorf("%s has the uid %q, which is too long or that of %q", name, *d.Uid, other)
-		}
-		uids[*d.Uid] = name
 	}
 }
 

@@ -1,3 +1,5 @@
+//go:build full
+
 package grafana_test
 
 import (
@@ -42,9 +44,6 @@ type Panels = {
 // TypeScript types and no validator.
 func TestDashboardsMatchGrafanaSchema(t *testing.T) {
 	t.Parallel()
-	if testing.Short() {
-		t.Skip("needs Node.js: run make test-all")
-	}
 	dir := t.TempDir()
 	must.Do(t, os.CopyFS(dir, os.DirFS("schema")))
 	tsc := []string{

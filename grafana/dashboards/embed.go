@@ -1,4 +1,4 @@
-// Package dashboards embeds the JSON that package grafana generates, so that the program has it without the Grafana SDK.
+// Package dashboards embeds the JSON that grafana/generator writes.
 package dashboards
 
 import "embed"

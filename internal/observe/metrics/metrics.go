@@ -14,7 +14,7 @@
 // METRICS.md lists every metric. A test of this package generates the list from the registry.
 //
 // A new gauge that is computed from the result, instead of read from one of its keys, goes into derived.go. A new
-// caveat of the verdict goes there and into grafana/verdict.go.
+// caveat of the verdict goes there and into grafana/generator/verdict.go.
 package metrics
 
 import (

@@ -9,7 +9,7 @@
 // [Resources] samples its CPU time and memory, and a [Command] lists its effects.
 //
 // job.go, container.go and files.go decide how a service is started. A new figure of its CPU time
-// or memory goes into interval.go, result.ResourcePaths and grafana/measures.go.
+// or memory goes into interval.go, result.ResourcePaths and grafana/generator/measures.go.
 package process
 
 import (

@@ -1,4 +1,4 @@
-package grafana
+package main
 
 import "github.com/grafana/grafana-foundation-sdk/go/units"
 

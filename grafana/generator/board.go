@@ -1,20 +1,7 @@
-// Package grafana defines spillway's dashboards as code, with the Grafana Foundation SDK, and
-// generates dashboards/*.json from them. A test checks that the JSON is current; `make dashboards`
-// regenerates it.
-//
-// A board is a list of rows, a row is a list of panels, and a panel is a value with its queries.
-// board.go and panel.go convert them to the SDK's types, and most other files define one board. The
-// binary embeds the JSON (package dashboards), and does not import this package.
-//
-// A dashboard exported from Grafana is thousands of lines that cannot be reviewed, and its queries
-// go stale when metrics are renamed. The cost of code is that a change needs Go and `make
-// dashboards`.
-package grafana
+package main
 
 import (
 	"cmp"
-	"encoding/json"
-	"fmt"
 	"strings"
 
 	"github.com/grafana/grafana-foundation-sdk/go/cog"
@@ -44,23 +31,6 @@ type row struct {
 // panel is an element of a row.
 type panel interface {
 	build(source common.DataSourceRef) cog.Builder[dashboard.Panel]
-}
-
-// Files returns the generated dashboards by file name.
-func Files() (map[string][]byte, error) {
-	files := make(map[string][]byte)
-	for _, b := range []board{overview(), retryStorm(), inboxAndDatabase(), broker(), sideBySide()} {
-		built, err := b.build()
-		if err != nil {
-			return nil, fmt.Errorf("dashboard %s: %w", b.file, err)
-		}
-		text, err := json.MarshalIndent(built, "", "  ")
-		if err != nil {
-			return nil, fmt.Errorf("dashboard %s: %w", b.file, err)
-		}
-		files[b.file+".json"] = append(text, '\n')
-	}
-	return files, nil
 }
 
 // tag is on every board. Each board links to all boards with this tag.

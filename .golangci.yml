@@ -5,6 +5,7 @@ version: "2"
 run:
   timeout: 1h # a cold build with the CPU time that the tests of .ci/run leave
   tests: true
+  build-tags: [servers, full, long, nightly] # every tier of tests
   modules-download-mode: readonly # linting never changes go.mod
 
 linters:
@@ -338,23 +339,20 @@ linters:
             - "**/tools/lab/tap/*.go" # the independent observer of make calibrate
             - "!$test"
           allow: [$gostd]
-        single-goroutine: # tools/test.sh runs these without the race detector
+        single-goroutine: # tools/test.sh compiles plans and migrations without the race detector
           list-mode: lax
           files:
             - "**/internal/analysis/**"
-            - "**/internal/{broker/topology,input/textfile,observe/ledger/simulation,sys/sparse,postgres/migration,report/terminal}/*.go"
-            - "**/loadgen/{arrival,captured,random,template}/*.go"
-            - "**/tools/lab/{growth,simulated}/*.go"
-            - "**/workers/breaker/*.go"
+            - "**/internal/postgres/migration/*.go"
           deny:
-            - { pkg: sync, desc: first remove the package from `alone` or `covered_alone` in tools/test.sh }
-            - { pkg: golang.org/x/sync, desc: first remove the package from `alone` or `covered_alone` in tools/test.sh }
+            - { pkg: sync, desc: first remove the package from -race=false in tools/test.sh }
+            - { pkg: golang.org/x/sync, desc: first remove the package from -race=false in tools/test.sh }
 
   exclusions:
     generated: strict
     rules:
       # The places that end the process, and the test mains, which have to.
-      - { linters: [forbidigo], path: ^(cmd|tools)/, text: os\.Exit }
+      - { linters: [forbidigo], path: ^(cmd|tools|grafana/generator)/, text: os\.Exit }
       - { linters: [forbidigo], path: main_test\.go$, text: os\.Exit }
       # Tests wait on conditions in small sleeps, bounded by a deadline; outside tests nothing sleeps.
       - { linters: [forbidigo, noctx], path: '(_test\.go$|(postgres|rabbit)test/)', text: 'time\.|net\.' }
@@ -375,7 +373,7 @@ linters:
       - { linters: [thelper], path: ^internal/broker/brokertest/ } # its functions are tests, and no helpers
       - { linters: [thelper], source: 'func\(\w+ \*testing\.' } # a function literal is a case of its test, not a helper
       # The second schema of dashboards is for Grafana 13 on; files for provisioning are read in the first by all versions.
-      - { linters: [staticcheck], path: ^grafana/, text: "SA1019: .*Prefer using dashboardv2" }
+      - { linters: [staticcheck], path: ^grafana/generator/, text: "SA1019: .*Prefer using dashboardv2" }
       # Names: a list of problems is an error by its method, and Debian is a name.
       - { linters: [errname], path: ^internal/profile/problem\.go$, text: Problems }
       - { linters: [staticcheck], path: ^internal/stack/, source: '"Debian ', text: ST1005 }

@@ -7,10 +7,14 @@ VCS := $(if $(shell git rev-parse HEAD 2>/dev/null),true,false)
 # Tools that bundle and test the web pages. Nothing else needs Node.js.
 WEB := internal/report/web/node_modules/.package-lock.json
 
+# Every target compiles without debug information, which the linker would drop, so that all share the build cache. With a
+# GOGC of 400 for the compiler, that saves a fifth of a cold build. The flags of `go env -w` stay.
+export GOFLAGS := $(shell cd / && go env GOFLAGS 2>/dev/null) -gcflags=all=-dwarf=false
+
 LINT := go run github.com/golangci/golangci-lint/v2/cmd/golangci-lint@v2.15.0 run ./...
 
 .DEFAULT_GOAL := help
-.PHONY: help build needs install uninstall package web setup demo bench calibrate bench-self peers bench-memory growth gate-builds answers gate-power check-bottlenecks check-search validate-plan validate-plan-drawn validate-plan-service study study-brokers test test-needs test-all test-java test-again verify schema reference released metrics dashboards screenshots lint vuln fmt fmt-check tidy-check api api-data smoke drills drills-random drills-nightly drills-jetstream matrix matrix-commits matrix-generated frameworks-nightly compose-nightly workflows-nightly readme-nightly machines-nightly kube clean
+.PHONY: help build needs install uninstall package web setup demo bench calibrate bench-self peers bench-memory growth gate-builds answers gate-power check-bottlenecks check-search validate-plan validate-plan-drawn validate-plan-service study study-brokers test test-needs test-all test-share test-java test-again verify schema reference released metrics dashboards screenshots lint lint-main lint-generator lint-examples vuln fmt fmt-check tidy-check tiers api api-data smoke drills drills-random drills-nightly drills-jetstream matrix matrix-commits matrix-generated frameworks-nightly compose-nightly workflows-nightly readme-nightly disturbed-nightly machines-nightly kube clean
 
 help:
 	@awk -F ':.*## ' '/^##@ / {printf "\n%s\n", substr($$0, 5)} /^[a-z-]+:.*## / {printf "  %-20s %s\n", $$1, $$2}' $(MAKEFILE_LIST)
@@ -20,7 +24,7 @@ help:
 # Without cgo no C compiler is needed, and `make test` reuses what was compiled here.
 build: ## build bin/spillway
 	@tools/needs.sh
-	CGO_ENABLED=0 go build -buildvcs=$(VCS) -ldflags '-s -w' -o $(BIN) ./cmd/spillway
+	CGO_ENABLED=0 GOGC=400 go build -buildvcs=$(VCS) -ldflags '-s -w' -o $(BIN) ./cmd/spillway
 
 needs: # before the build, which takes longer
 	@tools/needs.sh
@@ -69,8 +73,11 @@ test: setup ## run the unit tests and the main paths on real RabbitMQ and Postgr
 test-needs: # before the build and the downloads, which take longer
 	@tools/test-needs.sh
 
-test-all: test-needs setup $(WEB) ## run every test: also race detector, browser, Spring, Python, other brokers, long scenarios (TESTFLAGS=-v)
+test-all: test-needs setup $(WEB) ## run every test: also race detector, browser, Spring, Python, other brokers, long scenarios (TESTFLAGS=-v ONLY=redrive)
 	@tools/test.sh all $(TESTFLAGS)
+
+test-share: test-needs setup $(WEB) ## run what .ci/run adds to make test: the tier full, and an eighth of the tier long (SEED=0)
+	@tools/test.sh share $(TESTFLAGS)
 
 test-java: setup ## run only the Kafka and SQS tests, whose servers need Java: 0.3 GB more
 	@tools/test-java.sh
@@ -90,12 +97,19 @@ kube: setup ## lint tools/kube, and apply deploy/kubernetes to a small local clu
 
 ##@ Check the code
 
-lint: ## golangci-lint, hadolint, actionlint and the linters of the examples, pinned
+lint: lint-main lint-generator lint-examples ## golangci-lint, hadolint, actionlint and the linters of the examples, pinned
+
+lint-main:
 	$(LINT)
 	cd tools/api && $(LINT)
-	@tools/examples.sh lint $(LINT)
 	@tools/hadolint.sh
 	@tools/lint-action.sh
+
+lint-generator:
+	cd grafana/generator && $(LINT)
+
+lint-examples:
+	@tools/examples.sh lint $(LINT)
 
 vuln: ## govulncheck, pinned: known vulnerabilities that the code reaches
 	@tools/vuln.sh
@@ -110,12 +124,17 @@ fmt-check: ## fail when a file is not formatted
 tidy-check: ## fail when go.mod or go.sum is not tidy
 	go mod tidy -diff
 	go mod tidy -C tools/api -diff
+	go mod tidy -C grafana/generator -diff
+
+tiers: ## count the tests in each tier, and fail when one is in none, or a tier does not compile without the higher ones
+	@tools/tiers.sh
 
 api: ## fail when the public Go packages break a release: apidiff, and a program of another module
 	go test -C tools/api -count=1 -timeout 1h .
 
 verify: $(WEB) ## fail when a generated file is out of date, and name the command that updates it
-	go test -count=1 -run 'IsTheCommittedOne$$|^TestThePageOfMetrics|^TestTheDashboardsAre|^TestReleasedNames' ./grafana ./internal/cli ./internal/observe/metrics ./internal/profile ./internal/validate ./internal/report/web ./profiles
+	go test -tags servers,full -count=1 -run 'IsTheCommittedOne$$|^TestThePageOfMetrics|^TestReleasedNames' ./internal/cli ./internal/observe/metrics ./internal/profile ./internal/validate ./internal/report/web ./profiles
+	go test -C grafana/generator -count=1 .
 
 ##@ Regenerate files
 
@@ -138,10 +157,10 @@ metrics: ## regenerate the table in METRICS.md
 	go test ./internal/observe/metrics -count=1 -run TestThePageOfMetrics -update
 
 dashboards: ## regenerate grafana/dashboards
-	go test ./grafana -count=1 -update
+	go run -C grafana/generator .
 
 screenshots: setup ## retake the pictures in docs from real runs; needs Chromium, pika and psycopg: two minutes
-	@tools/test-needs.sh chromium && go run ./tools/screenshots
+	@tools/test-needs.sh chromium && go run -tags servers,full ./tools/screenshots
 
 $(WEB): internal/report/web/package-lock.json
 	@command -v npm >/dev/null || { echo "Node.js and npm are missing, which bundle and test the pages: install Debian's package npm" >&2; exit 1; }
@@ -169,7 +188,7 @@ bench-memory: setup ## measure the memory of a run of ten million messages, and 
 	@tools/lab.sh memory $(if $(AGAIN),-again)
 
 growth: ## measure CPU time and memory at ten times the typical input: a few minutes, no servers (ONLY=messages)
-	@go test -count=1 -v -run '/($(ONLY))' ./tools/lab/growth -full
+	@go test -tags servers,full -count=1 -v -run '/($(ONLY))' ./tools/lab/growth -full
 
 answers: build ## measure how often gate, sweep, search and plan are right in simulations: a minute, no servers
 	@go run ./tools/lab answers
@@ -226,13 +245,16 @@ frameworks-nightly: setup ## run the framework examples in four scenarios and co
 
 compose-nightly: setup ## bring the compose file up ten times, each time with a run, and kill a service in a container, on Docker or Podman: ten minutes
 	@tools/compose.sh 10
-	@tools/podman/run.sh env SPILLWAY_TEST_IMAGE=localhost/tools go test -count=1 -run Container ./internal/sut/process
+	@tools/podman/run.sh env SPILLWAY_TEST_IMAGE=localhost/tools go test -tags servers,full,long,nightly -count=1 -run Container ./internal/sut/process
 
 workflows-nightly: setup ## run the example workflows as GitHub and GitLab do: ten minutes
-	NIGHTLY=1 go test ./docs -count=1 -timeout 1h -run TestAWorkflow -v
+	go test -tags servers,full,long,nightly -count=1 -timeout 1h -v -run TestAWorkflow ./docs
 
 readme-nightly: ## run the commands of the README and the first three guides; needs Python with venv, Node.js, and Docker or root (ONLY=plan.md)
-	NIGHTLY=1 go test ./docs -count=1 -timeout 4h -run 'TestREADME_commands/$(ONLY)' -v
+	go test -tags servers,full,long,nightly -count=1 -timeout 4h -v -run 'TestREADME_commands/$(ONLY)' ./docs
+
+disturbed-nightly: setup ## run a sample of the matrix, and five gates, beside busy loops and with pauses; no verdict may be wrong (SEED=1 DISTURB='-loops 4')
+	@SEED='$(SEED)' tools/test-disturbed.sh
 
 machines-nightly: setup ## test a run on machines whose clocks are days apart, as root: a minute
 	@tools/test-machines.sh

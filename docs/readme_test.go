@@ -1,18 +1,11 @@
 package docs_test
 
 import (
-	"errors"
 	"os"
-	"os/exec"
-	"path"
-	"path/filepath"
 	"regexp"
-	"slices"
-	"strconv"
 	"strings"
 	"testing"
 
-	"spillway/internal/result"
 	"spillway/internal/testutil/must"
 )
 
@@ -75,102 +68,5 @@ func TestREADME_hasOnlyExamplesThatAreRun(t *testing.T) {
 		if n := len(examplesOf(t, page)); n < 3 {
 			t.Errorf("%s: %d examples were found", page, n)
 		}
-	}
-}
-
-// TestREADME_commands runs the commands of each page as a reader would, in the root of a fresh clone.
-func TestREADME_commands(t *testing.T) { //nolint:paralleltest // each command needs the machine to itself
-	if os.Getenv("NIGHTLY") == "" {
-		t.Skip("takes about an hour: run make readme-nightly")
-	}
-	for _, page := range testedPages(t) {
-		t.Run(path.Base(page), func(t *testing.T) {
-			sh := newShell(t)
-			examples := examplesOf(t, page)
-			if !strings.Contains(examples[0].commands, "make demo") { // the reader comes from the first guide
-				sh.checkExample(t, example{commands: "make setup\nexport PATH=$PWD/bin:$PATH\n"})
-			}
-			for i, e := range examples {
-				switch name := strconv.Itoa(i + 1); {
-				case strings.Contains(e.commands, "docker compose"):
-					t.Run("compose", func(t *testing.T) { sh.checkCompose(t, e.commands) })
-				case page == readme:
-					t.Run(name, func(t *testing.T) { sh.checkExample(t, e) })
-				default:
-					t.Run(name, func(t *testing.T) { sh.checkGuideExample(t, e) })
-				}
-			}
-		})
-	}
-}
-
-// shell is a reader's terminal: a clone, and the variables that earlier commands have exported.
-type shell struct{ clone, variables string }
-
-// newShell clones the repository, with the changes that are not committed.
-func newShell(t *testing.T) *shell {
-	t.Helper()
-	dir := t.TempDir()
-	sh := &shell{clone: filepath.Join(dir, "spillway"), variables: filepath.Join(dir, "variables")}
-	// make test must not come back here. With -trimpath, the build cache serves every clone.
-	must.Do(t, os.WriteFile(sh.variables, []byte(`export NIGHTLY= GOFLAGS="$GOFLAGS -trimpath"`), 0o600))
-	const script = `git clone --quiet . "$0" && git ls-files -z --modified --others --exclude-standard | tar --null --ignore-failed-read -T - -c | tar -x -C "$0"`
-	clone := exec.CommandContext(t.Context(), "bash", "-c", script, sh.clone)
-	clone.Dir = ".."
-	if output, err := clone.CombinedOutput(); err != nil {
-		t.Fatalf("clone: %v\n%s", err, output)
-	}
-	return sh
-}
-
-// run runs commands until one fails, and returns their output and exit code. args are $1 and so on.
-func (sh *shell) run(t *testing.T, commands string, args ...string) (output string, code int) {
-	t.Helper()
-	script := `. "$0"; trap 'export -p >"$0"' EXIT` + "\n" + commands
-	cmd := exec.Command("bash", slices.Concat([]string{"-e", "-c", script, sh.variables}, args)...) // no context, since a cleanup runs after the test's has ended
-	cmd.Dir = sh.clone
-	text, err := cmd.CombinedOutput()
-	if _, exited := errors.AsType[*exec.ExitError](err); err != nil && !exited {
-		t.Fatal(err)
-	}
-	t.Logf("%s\n%s", commands, text)
-	return "\n" + string(text), cmd.ProcessState.ExitCode()
-}
-
-// checkExample compares only the first word of an answer, which is the verdict, since figures depend on the machine.
-func (sh *shell) checkExample(t *testing.T, e example) {
-	t.Helper()
-	output, code := sh.run(t, e.commands)
-	verdict, _, _ := strings.Cut(e.answer, " ")
-	if wantFailure := verdict == "FAIL"; (code != 0) != wantFailure {
-		t.Errorf("%s: exit code %d, but the page's answer is %q", e.commands, code, verdict)
-	}
-	if verdict != "" && !strings.Contains(output, "\n"+verdict+" ") {
-		t.Errorf("%s: no line starts with %s", e.commands, verdict)
-	}
-}
-
-// undecidedAnswer matches the first line of an answer with exit code 5. An error has no such line.
-var undecidedAnswer = regexp.MustCompile(`(?i)\n(undecided|invalid|inconclusive)\b`)
-
-// checkGuideExample wants each command to succeed, or to answer that its runs decide nothing, which depends on the machine.
-func (sh *shell) checkGuideExample(t *testing.T, e example) {
-	t.Helper()
-	for _, command := range shellCommand.FindAllString(e.commands, -1) {
-		output, code := sh.run(t, command)
-		if code != result.ExitPass && (code != result.ExitInvalid || !undecidedAnswer.MatchString(output)) {
-			t.Errorf("%s: exit code %d", command, code)
-		}
-		if code == result.ExitPass && strings.Contains(command, "spillway stack up") {
-			t.Cleanup(func() { sh.run(t, "spillway stack down") })
-		}
-	}
-}
-
-// checkCompose has tools/compose.sh provide a container engine, and ask Prometheus for the four measures.
-func (sh *shell) checkCompose(t *testing.T, commands string) {
-	t.Helper()
-	if _, code := sh.run(t, `tools/compose.sh -c "$1"`, commands); code != 0 {
-		t.Errorf("%s: exit code %d", commands, code)
 	}
 }

@@ -1,4 +1,4 @@
-# Sourced by .ci/run and test.sh.
+# Sourced by the scripts of CI and by test.sh.
 
 # cpu_ticks prints the time that all CPUs have spent idle, and in total (proc_stat(5)).
 cpu_ticks() {

@@ -10,5 +10,5 @@ tools/examples.sh build spring celery dramatiq nestjs watermill
 stack_life=1h
 stack_up --services rabbitmq,postgres
 eval "$(bin/spillway stack env --prefix SPILLWAY_TEST_)"
-export SPILLWAY_TEST_EXECUTABLE=$PWD/bin/spillway NIGHTLY=1 CGO_ENABLED=0
-go test -vet=off -count=1 -timeout 50m -parallel 1 -v -run '^(TestFrameworkMatrix|TestFrameworkDefects|TestWholeDrillSuite|TestPythonExample_twoCommitsLoseEffect)$' ./internal/e2e
+export SPILLWAY_TEST_EXECUTABLE=$PWD/bin/spillway CGO_ENABLED=0
+go test -tags servers,full,long,nightly -vet=off -count=1 -timeout 50m -parallel 1 -v -run '^(TestFrameworkMatrix|TestFrameworkDefects|TestWholeDrillSuite|TestPythonExample_twoCommitsLoseEffect)$' ./internal/e2e

@@ -17,6 +17,6 @@ failed=0 # one failure does not hide another
 for package in "${packages[@]}"; do
 	only=(-run '(?i)kafka|sqs')
 	[[ $package != ./internal/broker/@(kafka|sqs) ]] || only=()
-	go test -vet=off -race -shuffle=on -count=1 -timeout 15m "${only[@]}" "$package" || failed=1
+	go test -tags servers,full,long -vet=off -race -shuffle=on -count=1 -timeout 15m "${only[@]}" "$package" || failed=1
 done
 exit "$failed"

@@ -9,4 +9,4 @@ trap stack_down EXIT
 need ip "for wires between machines" iproute2
 stack_up --services rabbitmq,postgres
 eval "$(bin/spillway stack env --prefix SPILLWAY_TEST_)"
-NIGHTLY=1 go test -vet=off -count=1 -timeout 5m -run TestMachines -v ./internal/e2e
+go test -tags servers,full,long,nightly -vet=off -count=1 -timeout 5m -run TestMachines -v ./internal/e2e

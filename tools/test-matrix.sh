@@ -25,8 +25,8 @@ fi
 eval "$(bin/spillway stack env --prefix SPILLWAY_TEST_)"
 export SPILLWAY_TEST_EXECUTABLE=$PWD/bin/spillway CGO_ENABLED=0
 if [ "$part" = Generated ]; then
-	go test -C internal/e2e/generated -vet=off -count=1 -timeout 2h -cases "${N:-2000}" -first "${SEED:-$(date +%s)000}"
+	go test -C internal/e2e/generated -tags servers -vet=off -count=1 -timeout 2h -cases "${N:-2000}" -first "${SEED:-$(date +%s)000}"
 	exit
 fi
 # Without a package argument, go test also prints the counts of a test that passes.
-go test -C internal/e2e/matrix -exec "${disturb[*]}" -vet=off -count=1 -timeout 2h -run "Test$part/${ONLY:-}" -whole -producers "${N:-100}" -first "${SEED:-$(date +%s)}"
+go test -C internal/e2e/matrix -tags servers,full,long -exec "${disturb[*]}" -vet=off -count=1 -timeout 2h -run "Test$part/${ONLY:-}" -whole -producers "${N:-100}" -first "${SEED:-$(date +%s)}"

@@ -1,3 +1,5 @@
+//go:build servers
+
 package workers_test
 
 import (

@@ -202,7 +202,7 @@ func TestCommandLine_usageErrorsExitTwoWithAdvice(t *testing.T) {
 
 func TestHelp_printedByBareParentCommand(t *testing.T) {
 	t.Parallel()
-	for parent, want := range map[string]string{"": "Run benchmarks:\n  drill ", "stack": "Commands:\n  down ", "profile": "Commands:\n  keys "} {
+	for parent, want := range map[string]string{"": "Run benchmarks:\n  drill ", "stack": "Commands:\n  down ", "profile": "Commands:\n  keys ", "help stack": "Commands:\n  down "} {
 		group := strings.Fields(parent)
 		if code, out, _ := runCommand(t, "", group...); code != result.ExitPass || !strings.Contains(out, want) {
 			t.Errorf("%v: exit %d with %q, want the help", group, code, out)

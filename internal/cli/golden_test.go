@@ -137,9 +137,6 @@ var goldenCases = []goldenCase{
 	{"fleet-outage", "plan --from retries scaled" + peakAndOutage, ""},
 	{"fleet-lacks-run", "plan --from retries" + peakAndOutage, ""},
 
-	{"retries-screen", storedRetries, ""},
-	{"retries-verbose", storedRetries + " --verbose", ""},
-	{"retries-json", storedRetries + " --json", ""},
 	{"retries-report", "report retry-plan", "retry-plan/report.html"},
 
 	{"compare-paired", "compare --paired gate/a gate/b -o out", ""},
@@ -157,21 +154,23 @@ const childVariable = "GOLDEN_TEST_CHILD"
 // TestGolden pins every output that the command line renders from stored files. To record the
 // output of another build:
 //
-//	go test ./internal/cli -run 'TestGolden$' -update -binary /path/to/spillway
+//	go test -tags servers,full ./internal/cli -run 'TestGolden(_long.*)?$' -update -binary /path/to/spillway
 func TestGolden(t *testing.T) {
 	if os.Getenv(childVariable) != "" {
 		os.Exit(Run(t.Context(), flag.Args(), os.Stdout, os.Stderr)) //nolint:forbidigo // this process is the command
 	}
 	t.Parallel()
+	checkGolden(t, goldenCases)
+}
+
+func checkGolden(t *testing.T, cases []goldenCase) {
+	t.Helper()
 	// A search or a sweep starts servers unless it is given addresses, even if it has nothing to run.
 	server := httptest.NewServer(http.NotFoundHandler())
 	t.Cleanup(server.Close)
-	for _, c := range goldenCases {
+	for _, c := range cases {
 		t.Run(c.name, func(t *testing.T) {
 			t.Parallel()
-			if strings.HasPrefix(c.args, storedRetries) && testing.Short() {
-				t.Skip("long simulation: run make test-all")
-			}
 			output := c.run(t, server.Listener.Addr().String())
 			equalGolden(t, c.name, withoutBundles(output))
 		})

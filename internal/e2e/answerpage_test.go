@@ -1,3 +1,5 @@
+//go:build long
+
 package e2e
 
 import (
@@ -13,7 +15,6 @@ import (
 
 func TestCompare_writesPageAndOneLinePerRun(t *testing.T) {
 	t.Parallel()
-	long(t)
 	const markup, token = "<img src=x>", "correct-horse-battery-staple"
 	work := t.TempDir()
 	dir := filepath.Join(work, "out "+markup)

@@ -1,3 +1,5 @@
+//go:build long
+
 package e2e
 
 import (
@@ -21,7 +23,6 @@ func injectedRun(t *testing.T, yaml string, set ...string) run {
 
 func TestBottleneck_identifiesPlantedCause(t *testing.T) {
 	t.Parallel()
-	long(t)
 	for name, yaml := range map[string]string{
 		result.BottleneckPrefetch: `load: {rate: 50, duration: 4s}
 workers: {count: 1, prefetch: 4}
@@ -43,7 +44,6 @@ workers: {rate_limit: 25}`,
 
 func TestBottleneck_adviceRemovesIt(t *testing.T) {
 	t.Parallel()
-	long(t)
 	const yaml = "load: {rate: 40, duration: 4s}\nworkers: {concurrency: 4, service: {mean: 800ms}}"
 	before := injectedRun(t, yaml)
 	behind, _ := before.FindingMessage(result.CodeFellBehind)
@@ -58,7 +58,6 @@ func TestBottleneck_adviceRemovesIt(t *testing.T) {
 
 func TestBottleneck_ignoresSlowHandlers(t *testing.T) {
 	t.Parallel()
-	long(t)
 	r := injectedRun(t, "load: {rate: 40, duration: 4s}\nworkers: {concurrency: 100, prefetch: 100, pool_size: 10, service: {mean: 3s}}")
 	if _, behind := r.FindingMessage(result.CodeFellBehind); behind || r.Bottleneck.Identified() {
 		t.Errorf("want no bottleneck and no backlog:\n%s", r.output())
@@ -68,7 +67,6 @@ func TestBottleneck_ignoresSlowHandlers(t *testing.T) {
 // The load is twice what the lock admits.
 func TestBottleneck_namesAServicesLock(t *testing.T) {
 	t.Parallel()
-	long(t)
 	const inbox = "CREATE INDEX ON processed_messages (processed_at);"
 	locking := change{"schema.sql", inbox, inbox + `
 CREATE FUNCTION serialize() RETURNS trigger LANGUAGE plpgsql AS $$ BEGIN PERFORM pg_advisory_xact_lock(1), pg_sleep(0.05); RETURN NEW; END $$;

@@ -1,3 +1,5 @@
+//go:build full
+
 package e2e
 
 import (
@@ -13,7 +15,6 @@ import (
 // the same file as their companion.
 func TestService_companionOutlivesTheFaults(t *testing.T) {
 	t.Parallel()
-	long(t)
 	dir := t.TempDir()
 	script := filepath.Join(dir, "wrap.sh")
 	const text = `name=$1; shift; trap : TERM; echo "+$name" >>"$0.log"; "$@"; echo "-$name" >>"$0.log"`

@@ -1,8 +1,9 @@
+//go:build long
+
 package e2e
 
 import (
 	"net/http"
-	"net/http/httptest"
 	"strings"
 	"sync/atomic"
 	"syscall"
@@ -12,7 +13,6 @@ import (
 // TestKeyFormat calls a service that accepts only an idempotency key without quotes.
 func TestKeyFormat(t *testing.T) {
 	t.Parallel()
-	long(t)
 	for _, via := range []string{"handler", "intent"} {
 		t.Run(via, func(t *testing.T) {
 			t.Parallel()
@@ -46,7 +46,6 @@ func TestKeyFormat(t *testing.T) {
 // TestConflictNamesSetting calls a service that refuses every order with 409.
 func TestConflictNamesSetting(t *testing.T) {
 	t.Parallel()
-	long(t)
 	url := serve(t, func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(http.StatusConflict) })
 	effect := "effect={kind: http, url: '" + url + "'}"
 	runWithEffect(t, 3, effect, "expect.parked=0").finding(t, "effect-conflict")
@@ -58,7 +57,6 @@ func TestConflictNamesSetting(t *testing.T) {
 // TestFaultOrder lists the later fault first, with a threshold that is meant for the earlier one.
 func TestFaultOrder(t *testing.T) {
 	t.Parallel()
-	long(t)
 	const fail = "kind: workers.fail, for: 4s, fail: {transient: 0.3}"
 	sets := []string{"faults=[{from: 5s, " + fail + "}, {from: 0s, " + fail + "}]", "thresholds=[faults.0.start_seconds<5]", "retry.attempts=50"}
 	runWith := func(code int, more ...string) run {
@@ -66,11 +64,4 @@ func TestFaultOrder(t *testing.T) {
 	}
 	runWith(3).finding(t, "fault-order")
 	runWith(0, "fault_order=end")
-}
-
-func serve(t *testing.T, handler http.HandlerFunc) (url string) {
-	t.Helper()
-	server := httptest.NewServer(handler)
-	t.Cleanup(server.Close)
-	return server.URL
 }

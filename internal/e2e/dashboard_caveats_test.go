@@ -1,3 +1,5 @@
+//go:build long
+
 package e2e
 
 import (
@@ -21,7 +23,6 @@ expect: {busy_machine: true}
 // TestDashboardsShowCaveatsAndSettings checks two runs as they were sent live, and as they are pushed later.
 func TestDashboardsShowCaveatsAndSettings(t *testing.T) {
 	t.Parallel()
-	long(t)
 	live := startReceiver(t, "", t.TempDir(), receiverFlag)
 	runWith := func(commit string, flags ...string) run {
 		c := sharedServers(t).call(append([]string{"run", "-", "--remote-write", live.address, "--label", "commit=" + commit}, flags...)...)

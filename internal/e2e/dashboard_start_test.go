@@ -1,3 +1,5 @@
+//go:build long
+
 package e2e
 
 import (
@@ -18,7 +20,6 @@ import (
 // TestShortRunIsChartedFromItsStart runs five seconds of load for each way into Prometheus.
 func TestShortRunIsChartedFromItsStart(t *testing.T) {
 	t.Parallel()
-	long(t)
 	args := slices.Concat([]string{"run", "steady", "-r", "100", "-z", "5s", "--label", "commit=abc"}, set("load.warmup=0s", "thresholds=[]"), fewQueues, busy)
 	t.Run("sent to the stack", func(t *testing.T) {
 		t.Parallel()

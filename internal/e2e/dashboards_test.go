@@ -1,7 +1,8 @@
+//go:build full
+
 package e2e
 
 import (
-	"encoding/json"
 	"fmt"
 	"maps"
 	"net/url"
@@ -100,7 +101,6 @@ func (o *ownStack) startInstances(t *testing.T, p prometheus) *instanceRun {
 // Grafana would.
 func TestDashboardsAndAlerts(t *testing.T) {
 	t.Parallel()
-	long(t)
 	servers := takePrometheusStack(t)
 	s := screen{prometheus: prometheus{stackValues(t, servers.env())("SPILLWAY_PROMETHEUS")}}
 	receiver := startReceiver(t, "", t.TempDir(), receiverFlag)
@@ -189,56 +189,9 @@ func (s screen) show(t *testing.T, query string, r run) []line {
 	return s.during(t, interpolate(query, until.Sub(r.Run.StartedAt), time.Second, r), r.Run.StartedAt, until)
 }
 
-// lastScrape is the maximum delay of a run's final values after its end.
-const lastScrape = 10 * time.Second
-
-// boards are the dashboards as Grafana reads them, by title.
-func boards(t *testing.T) map[string]board {
-	t.Helper()
-	files, err := filepath.Glob(filepath.Join(suite.repository, "grafana", "dashboards", "*.json"))
-	if err != nil || len(files) == 0 {
-		t.Fatalf("no dashboards: %v", err)
-	}
-	all := map[string]board{}
-	for _, file := range files {
-		text := must.Get(os.ReadFile(file))(t)
-		var b board
-		must.Do(t, json.Unmarshal(text, &b))
-		b.open = b.Panels
-		for _, row := range b.open {
-			b.Panels = append(slices.Clip(b.Panels), row.Panels...)
-		}
-		all[b.Title] = b
-	}
-	return all
-}
-
-type board struct {
-	Title       string
-	Panels      []boardPanel // also those of collapsed rows
-	open        []boardPanel
-	Annotations struct{ List []struct{ Expr string } }
-	Templating  struct {
-		List []struct{ Name, Type, Query string }
-	}
-}
-
-type boardPanel struct {
-	Title   string
-	Panels  []boardPanel // of a collapsed row
-	Targets []struct {
-		Expr, LegendFormat string
-		Instant            bool
-	}
-}
-
 // checkedElsewhere matches the gauges and queries that none of screen.runs must have. checkFinalValues
 // compares those of services, and TestDashboardsShowCaveatsAndSettings the others.
 var checkedElsewhere = regexp.MustCompile(`spillway_result_(service|production)_|spillway_changed_setting_info\{|spillway_publishes_total.*cause="nacked"`)
-
-// unsmoothedStorm matches the queries that have a result only for a run of an earlier release; see
-// checkEarlierRelease.
-var unsmoothedStorm = regexp.MustCompile(`_retry_storm_per_second.* (and|unless) on \(\)`)
 
 // everyQuery requires data for at least one run, because only one has an outbox and only one has
 // instances. Every label in a legend must exist.
@@ -297,23 +250,6 @@ func (s screen) checkAccount(t *testing.T) {
 			t.Errorf("the account shows %v, and the result has %+v", shown, r.Messages)
 		}
 	}
-}
-
-// query returns a panel's first query.
-func (b board) query(t *testing.T, panel string) string {
-	t.Helper()
-	return b.panel(t, panel).Targets[0].Expr
-}
-
-func (b board) panel(t *testing.T, title string) boardPanel {
-	t.Helper()
-	for _, p := range b.Panels {
-		if p.Title == title && len(p.Targets) > 0 { // a row may have the same title
-			return p
-		}
-	}
-	t.Fatalf("%s has no panel %q", b.Title, title)
-	return boardPanel{}
 }
 
 // everyMetric checks that each metric in METRICS.md was above 0 in some run.

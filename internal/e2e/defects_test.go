@@ -1,3 +1,5 @@
+//go:build servers
+
 package e2e
 
 import (
@@ -164,50 +166,34 @@ func (s shared) withDefect(t *testing.T, name string) shared {
 	return s
 }
 
-// The test named above each row runs the same scenario without the defect and passes, so the defect
-// is the cause of the finding.
-func TestAudit_detectsBrokenGuarantees(t *testing.T) {
-	t.Parallel()
+// brokenGuarantee is a scenario with a defect. The test named above each one runs the same scenario
+// without the defect and passes, so the defect is the cause of the finding.
+type brokenGuarantee struct {
+	defect   string
+	scenario func(t *testing.T, s shared, want int) run
+	finding  string // its code
+	names    string // substring of its message
+}
+
+func (row brokenGuarantee) check(t *testing.T) {
+	t.Helper()
 	s := sharedServers(t)
-	for name, row := range map[string]struct {
-		defect   string
-		scenario func(t *testing.T, s shared, want int) run
-		finding  string // its code
-		names    string // substring of its message
-	}{
-		// TestInbox_absorbsRedeliveries
-		"the claim removed from the inbox": {"no-claim", runWithRedeliveries, "duplicate-effects", "duplicate effects"},
-		// TestRetry_appliesAfterTransientFailures
-		"an ack before the retry is published, and the worker killed": {"ack-before-retry", runWithFailures, "lost", "lost"},
-		// TestSteady_accountsForEveryMessage
-		"an effect dropped after the claim":   {"no-effect", runSteady, "missing-effects", "missing effects"},
-		"effects that the audit did not read": {"effects-not-read", runSteady, "missing-effects", "missing effects"},
-		// TestRun_countsUnroutableAsReturned
-		"a returned publish counted as confirmed": {"returned-is-confirmed", runUnroutable, "lost", "lost"},
-		// TestPoison_parksOnFirstAttempt
-		"a parking lot that the audit did not read": {"parking-not-read", runPoison, "lost", "lost"},
-		// TestOrderPolicies
-		"an overtaken event that is applied": {"overtaken-applied", outOfOrder("ignore-stale"), "order-violations", "went back"},
-		"an early event that does not wait":  {"early-applied", outOfOrder("wait-for-gap"), "order-violations", "skipped versions"},
-		"a retry that leaves its shard":      {"shard-left", outOfOrder("sharded"), "order-violations", "overtaken in their shard"},
-	} {
-		t.Run(name, func(t *testing.T) {
-			t.Parallel()
-			if row.defect != "no-effect" {
-				long(t)
-			}
-			r := row.scenario(t, s.withDefect(t, row.defect), 4)
-			if message := r.finding(t, row.finding); !strings.Contains(message, row.names) {
-				t.Errorf("finding %q does not name %q", message, row.names)
-			}
-			n := r.Messages.Lost + r.Messages.DuplicateEffects + r.Messages.MissingEffects
-			if violations := r.Messages.OrderViolations; violations != nil {
-				n += *violations
-			}
-			if n == 0 || r.Verdict != result.Fail {
-				t.Errorf("verdict %q with the account %+v", r.Verdict, r.Messages)
-			}
-			s.discard(t, r.Run.ID)
-		})
+	r := row.scenario(t, s.withDefect(t, row.defect), 4)
+	if message := r.finding(t, row.finding); !strings.Contains(message, row.names) {
+		t.Errorf("finding %q does not name %q", message, row.names)
 	}
+	n := r.Messages.Lost + r.Messages.DuplicateEffects + r.Messages.MissingEffects
+	if violations := r.Messages.OrderViolations; violations != nil {
+		n += *violations
+	}
+	if n == 0 || r.Verdict != result.Fail {
+		t.Errorf("verdict %q with the account %+v", r.Verdict, r.Messages)
+	}
+	s.discard(t, r.Run.ID)
+}
+
+func TestAudit_detectsAnEffectDroppedAfterTheClaim(t *testing.T) {
+	t.Parallel()
+	// TestSteady_accountsForEveryMessage
+	brokenGuarantee{"no-effect", runSteady, "missing-effects", "missing effects"}.check(t)
 }

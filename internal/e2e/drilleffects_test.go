@@ -1,3 +1,5 @@
+//go:build long
+
 package e2e
 
 import (
@@ -18,7 +20,6 @@ var notifyingBinary = sync.OnceValues(func() (string, error) {
 
 func TestDrill_judgesAllEffectsAlike(t *testing.T) {
 	t.Parallel()
-	long(t)
 	const (
 		table  = "id text primary key, claimed timestamptz, sent timestamptz, created bool, paid bool, shipped bool"
 		listed = "service.writes.effects=[orders]"

@@ -1,3 +1,5 @@
+//go:build long
+
 package e2e
 
 import (
@@ -12,7 +14,6 @@ import (
 // TestDrill_mendsTemplateFromSample has a service that acks an order of the wrong width, and stores nothing of it.
 func TestDrill_mendsTemplateFromSample(t *testing.T) {
 	t.Parallel()
-	long(t)
 	c := declaringService(t, "id text", `[["EGAD{{seq}}", 1], {}, {}]`, "service.done={}",
 		`service.env.INSERT=insert into orders select $1::text where length($1::text) = 15`)
 	body := filepath.Join(filepath.Dir(c.args[1]), "body")
@@ -38,7 +39,6 @@ func TestDrill_mendsTemplateFromSample(t *testing.T) {
 // TestDrill_sendsTheSampleFirst has a template that leaves a column constant. That is wrong only if the column is unique.
 func TestDrill_sendsTheSampleFirst(t *testing.T) {
 	t.Parallel()
-	long(t)
 	const insert = "service.env.INSERT=insert into orders (id) select $1::text"
 	for name, row := range map[string]struct {
 		columns, body, insert string

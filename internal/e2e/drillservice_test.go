@@ -1,3 +1,5 @@
+//go:build full
+
 package e2e
 
 import (
@@ -33,7 +35,6 @@ func drillExample(t *testing.T, env []string, want int, changes []change, flags 
 
 func TestDrill_passesOnHealthyService(t *testing.T) {
 	t.Parallel()
-	long(t)
 	outcomes, dir := drillExample(t, sharedServers(t).env(), 0, nil, "--only", "crash-before-ack,broker-restart,retry-queue-unavailable")
 	page := string(must.Get(os.ReadFile(filepath.Join(dir, report.FileSuite)))(t))
 	for i, want := range []drill.Status{drill.Pass, drill.Skipped, drill.Pass} { // the broker is given by address
@@ -48,7 +49,6 @@ func TestDrill_passesOnHealthyService(t *testing.T) {
 
 func TestDrill_reportsDefectWithWorkingCommands(t *testing.T) {
 	t.Parallel()
-	long(t)
 	env := sharedServers(t).env()
 	noUniqueKey := change{"schema.sql", "text PRIMARY KEY,\n    processed_at", "text NOT NULL,\n    processed_at"}
 	outcomes, _ := drillExample(t, env, 4, []change{noUniqueKey}, "--only", "duplicate-delivery")
@@ -67,7 +67,6 @@ func TestDrill_reportsDefectWithWorkingCommands(t *testing.T) {
 // The service locks a file, as another would bind a port, so it cannot start beside a second one.
 func TestDrill_parallelBlamesNoClashOnService(t *testing.T) {
 	t.Parallel()
-	long(t)
 	example, dir := inventoryExample(t)[1], t.TempDir()
 	env, source := withoutStack(t)
 	command := "service.command=[flock, --nonblock, " + filepath.Join(dir, "lock") + ", " + filepath.Join(filepath.Dir(example), "service") + "]"
@@ -75,18 +74,5 @@ func TestDrill_parallelBlamesNoClashOnService(t *testing.T) {
 		[]string{"drill", example, "--parallel", "2", "--only", "duplicate-delivery,serialization-failure", "-o", filepath.Join(dir, "out")}, source, set(command))})
 	if end.code != 0 || !strings.Contains(end.stdout, "2 of 2 drills passed") || strings.Count(end.stdout, drill.RepeatedAlone) != 1 {
 		t.Errorf("exit %d, want two passes, one of them alone\n%s", end.code, end.output())
-	}
-}
-
-func TestWholeDrillSuite(t *testing.T) {
-	t.Parallel()
-	if os.Getenv("NIGHTLY") == "" {
-		t.Skip("set NIGHTLY=1 to run it")
-	}
-	outcomes, _ := drillExample(t, takeStack(t).env(), 0, []change{asShipped})
-	for _, o := range outcomes {
-		if o.Status != drill.Pass && !slices.Contains([]string{"reordering", "lost-response", "dependency-outage"}, o.Name) { // these do not apply
-			t.Errorf("%s: %s: %s", o.Name, o.Status, o.Line())
-		}
 	}
 }

@@ -1,3 +1,5 @@
+//go:build long
+
 package e2e
 
 import (
@@ -18,7 +20,6 @@ func runWithEffect(t *testing.T, code int, sets ...string) run {
 
 func TestHTTPEffect_deduplicatesByKey(t *testing.T) {
 	t.Parallel()
-	long(t)
 	for name, sets := range map[string][]string{
 		"called by handlers": {"effect={kind: http}", flakyService},
 		"called by a relay":  {"effect={kind: http, via: intent}", flakyService},
@@ -36,7 +37,6 @@ func TestHTTPEffect_deduplicatesByKey(t *testing.T) {
 
 func TestHTTPEffect_duplicatesWithoutKey(t *testing.T) {
 	t.Parallel()
-	long(t)
 	r := runWithEffect(t, 4, "effect={kind: http, key: false}", flakyService)
 	m, s := r.Messages, r.Effect.Service
 	if s.Duplicates == 0 || s.Effects != m.Offered+s.Duplicates || m.DuplicateEffects != 0 {
@@ -49,7 +49,6 @@ func TestHTTPEffect_duplicatesWithoutKey(t *testing.T) {
 // refused, and ten need a second attempt.
 func TestCommandEffect_runsShellScript(t *testing.T) {
 	t.Parallel()
-	long(t)
 	handler := filepath.Join(suite.repository, "examples", "handler.sh")
 	r := runWithEffect(t, 0, "effect={kind: command, command: ["+handler+"]}", "load.skus=20")
 	m, c := r.Messages, r.Effect.Command

@@ -1,3 +1,5 @@
+//go:build long
+
 package e2e
 
 import (
@@ -44,7 +46,6 @@ func (r run) wantEvents(t *testing.T) *result.Events {
 
 func TestEvents_onePerRefusal(t *testing.T) {
 	t.Parallel()
-	long(t)
 	s := sharedServers(t)
 	for _, strategy := range []string{"statement", "batch"} { // and transaction below
 		t.Run(strategy, func(t *testing.T) {
@@ -62,7 +63,6 @@ func TestEvents_onePerRefusal(t *testing.T) {
 // The run uses prefix isolation, and must clean up.
 func TestEvents_atLeastOnceWhenRelaysDie(t *testing.T) {
 	t.Parallel()
-	long(t)
 	s, vhost := sharedServers(t).vhost(t)
 	r := runWithRefusals(t, s, 0, slices.Concat(dyingRelays, byPrefix("arguments", "read"), set("topology.prefix=mine", "inbox.strategy=transaction"))...)
 	r.noErrors(t)
@@ -85,7 +85,6 @@ func TestEvents_atLeastOnceWhenRelaysDie(t *testing.T) {
 // returned and confirmed.
 func TestEvents_unroutableStayUnsent(t *testing.T) {
 	t.Parallel()
-	long(t)
 	s, vhost := sharedServers(t).vhost(t)
 	prefix := s.predeclare(t, vhost, "--set", "inbox.events.relay=on")
 	s.request(t, http.MethodDelete, "/api/bindings/"+vhost+"/e/"+prefix+".inventory.events/q/"+prefix+".inventory.events/stock.*", nil)
@@ -102,7 +101,6 @@ func TestEvents_unroutableStayUnsent(t *testing.T) {
 
 func TestEvents_warnsWithoutRelay(t *testing.T) {
 	t.Parallel()
-	long(t)
 	s := sharedServers(t)
 	r := runWithRefusals(t, s, 0, "--set", "inbox.events.relay=off")
 	r.noErrors(t)
@@ -114,7 +112,6 @@ func TestEvents_warnsWithoutRelay(t *testing.T) {
 // The tests above run the same scenarios without the defects, and pass.
 func TestEvents_auditDetectsMissingEvent(t *testing.T) {
 	t.Parallel()
-	long(t)
 	s := sharedServers(t)
 	for name, row := range map[string]struct {
 		defect   string

@@ -1,4 +1,4 @@
-//go:build linux
+//go:build linux && long
 
 package e2e
 
@@ -15,7 +15,6 @@ import (
 // derives the ids from due times.
 func TestExplain_listsIDsOfOtherInstances(t *testing.T) {
 	t.Parallel()
-	long(t)
 	s := sharedServers(t)
 	x := startWithInstances(t, s, 1, 1, short("--keep", "--set", "expect.parked=any", "--set", "workers.fail.permanent=0.2")...)
 	r := readRun(t, x.lead.wait(), x.dir, result.ExitPass)

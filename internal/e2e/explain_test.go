@@ -1,3 +1,5 @@
+//go:build long
+
 package e2e
 
 import (
@@ -37,7 +39,6 @@ func wantExplanation(t *testing.T, args []string, wants ...string) {
 
 func TestExplain_messageLostByWorkerProcess(t *testing.T) {
 	t.Parallel()
-	long(t)
 	s := sharedServers(t)
 	args := inProcesses("-r", "80", "-z", "2s", "--set", "workers.ack=auto", "--set", "faults=[{kind: workers.kill, point: before-commit, from: 0s, for: 2s}]")
 	r := runProfile(t, s.call(args...), result.ExitBroken)
@@ -114,7 +115,6 @@ faults: [{kind: network.reset, target: database, from: 1s, for: 2s}]
 
 func TestExplain_messageLostByService(t *testing.T) {
 	t.Parallel()
-	long(t)
 	s, dir := sharedServers(t), t.TempDir()
 	service := must.Get(buildChanged("dropping", ".", "./internal/dropping", map[string]string{"internal/dropping/main.go": droppingService}))(t)
 	for name, text := range map[string]string{

@@ -1,3 +1,5 @@
+//go:build full
+
 package e2e
 
 import (
@@ -85,7 +87,6 @@ func p99(l *result.Latency) float64 { return l.P99 }
 // catch up within the rate limit.
 func TestFaults_frozenBrokerShowsInAcceptanceLatency(t *testing.T) {
 	t.Parallel()
-	long(t)
 	profile := faultProfile("rate: 100, duration: 12s, confirm_window: 3", "{kind: broker.freeze, from: 3s, for: 3s}")
 	r := runProfile(t, call{args: []string{"run", "-"}, env: takeStack(t).env(), stdin: profile}, 0)
 	r.checkNoLoss(t)
@@ -105,7 +106,6 @@ func TestFaults_frozenBrokerShowsInAcceptanceLatency(t *testing.T) {
 // The memory alarm is followed by the disk alarm, and the run must terminate.
 func TestFaults_alarmBlocksAndLosesNothing(t *testing.T) {
 	t.Parallel()
-	long(t)
 	r := runWithServerFaults(t, []string{"{kind: broker.memory-alarm, from: 500ms, for: 3s}", "{kind: broker.disk-alarm, from: 4s, for: 3s}"})
 	for _, kind := range []string{"broker.memory-alarm", "broker.disk-alarm"} {
 		f := r.fault(t, kind)
@@ -124,7 +124,6 @@ func TestFaults_alarmBlocksAndLosesNothing(t *testing.T) {
 // only their names identify the run's connections.
 func TestFaults_closedConnectionsLoseNothing(t *testing.T) {
 	t.Parallel()
-	long(t)
 	r := runWithServerFaults(t, []string{"{kind: broker.close-connections, from: 500ms, for: 6s, times: 5}"}, set("expect.parked=0", "network.broker_delay=20ms", "topology.isolation=prefix")...)
 	rounds, reconnects := r.evidence(t, "broker.close-connections", "rounds"), r.evidence(t, "broker.close-connections", "reconnects")
 	if rounds != 5 || reconnects < 10 { // publisher, 2 workers and republisher per round, less those still reconnecting
@@ -141,7 +140,6 @@ func TestFaults_closedConnectionsLoseNothing(t *testing.T) {
 
 func TestFaults_stoppedOrFrozenServersLoseNothing(t *testing.T) {
 	t.Parallel()
-	long(t)
 	r := runWithServerFaults(t, []string{
 		"{kind: postgres.freeze, from: 1s, for: 2s}", "{kind: postgres.stop, from: 4s, for: 1s}", "{kind: broker.restart, from: 6s, for: 1s}",
 	})
@@ -156,7 +154,6 @@ func TestFaults_stoppedOrFrozenServersLoseNothing(t *testing.T) {
 // continue, and publishes held by the minority are settled later. The test is not parallel, because
 // three brokers saturate a small machine.
 func TestCluster_survivesPartitionAndLeaderLoss(t *testing.T) { //nolint:paralleltest // see above
-	long(t)
 	breakCluster(t, []string{"{kind: broker.partition, from: 1s, for: 4s}", "{kind: broker.leader-loss, from: 5s, for: 4s}"})
 }
 
@@ -164,7 +161,6 @@ func TestCluster_survivesPartitionAndLeaderLoss(t *testing.T) { //nolint:paralle
 // the election. No publish is accepted meanwhile.
 func TestCluster_jetStreamSurvivesLeaderLoss(t *testing.T) {
 	t.Parallel()
-	long(t)
 	r := breakCluster(t, []string{"{kind: broker.leader-loss, from: 1s, for: 2s}"}, set("broker=jetstream", "workers.fail.transient=0.05", "topology.time_scale=0.1")...)
 	if silent := r.evidence(t, "broker.leader-loss", "silent_seconds"); silent < 1 {
 		t.Errorf("publishing stood still for %v s, want seconds", silent)
@@ -174,8 +170,13 @@ func TestCluster_jetStreamSurvivesLeaderLoss(t *testing.T) {
 	}
 }
 
+func TestCluster_jetStreamSurvivesTheLossOfAFollower(t *testing.T) {
+	t.Parallel()
+	breakCluster(t, []string{"{kind: broker.node-kill, from: 1s, for: 2s}"}, set("broker=jetstream")...)
+}
+
 // breakCluster runs faults on a private three-node cluster until all are healed. Nothing may be
-// lost, and each fault must change the leader.
+// lost, and each fault that hits the leader must change it.
 func breakCluster(t *testing.T, faults []string, args ...string) run {
 	t.Helper()
 	dir := filepath.Join(t.TempDir(), "out")
@@ -196,8 +197,11 @@ faults: [%s]
 		t.Errorf("%d faults of %d were carried out", len(r.Faults), len(faults))
 	}
 	for _, f := range r.Faults {
-		if missing, changes := f.Evidence["nodes_missing"], f.Evidence["leader_changes"]; missing != 1 || changes != 1 {
-			t.Errorf("%s: %v nodes were missing and the leader changed %v times, want 1 and 1", f.Kind, missing, changes)
+		if missing := f.Evidence["nodes_missing"]; missing != 1 {
+			t.Errorf("%s: %v nodes were missing, want 1", f.Kind, missing)
+		}
+		if changes := f.Evidence["leader_changes"]; changes != 1 && f.Kind != profile.FaultNodeKill {
+			t.Errorf("%s: the leader changed %v times, want 1", f.Kind, changes)
 		}
 	}
 	if nodes := r.Environment.Broker.Nodes; nodes == nil || *nodes != 3 {

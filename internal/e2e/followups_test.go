@@ -1,3 +1,5 @@
+//go:build long
+
 package e2e
 
 import (
@@ -16,7 +18,6 @@ var announcingBinary = sync.OnceValues(func() (string, error) {
 
 func TestCrashAfterCommit_judgesFollowUpEvents(t *testing.T) {
 	t.Parallel()
-	long(t)
 	for name, test := range map[string]struct {
 		settings []string
 		code     int

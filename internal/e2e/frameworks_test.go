@@ -1,3 +1,5 @@
+//go:build long
+
 package e2e
 
 import (
@@ -54,59 +56,7 @@ const (
 // TestFrameworks is the part of TestFrameworkMatrix that every commit has to pass.
 func TestFrameworks(t *testing.T) {
 	t.Parallel()
-	if testing.Short() {
-		t.Skip("needs Java and Python: run make test-all")
-	}
 	frameworkMatrix(t, []framework{springBoot, celeryClassic, celeryQuorum}, []frameworkScenario{{"outage+poison", frameworkOutage, true}, {"kill", frameworkKill, false}})
-}
-
-func TestFrameworkMatrix(t *testing.T) {
-	t.Parallel()
-	skipUnlessNightly(t)
-	frameworkMatrix(t, []framework{springBoot, celeryClassic, celeryQuorum, dramatiq, nestJS, watermill}, []frameworkScenario{
-		{"calm", "", false}, {"outage", frameworkOutage, false}, {"kill", frameworkKill, false}, {"poison", "", true},
-	})
-}
-
-// TestFrameworkDefects runs the defects of examples/README.md.
-func TestFrameworkDefects(t *testing.T) {
-	t.Parallel()
-	skipUnlessNightly(t)
-	outage := frameworkScenario{fault: "{kind: network.reset, target: database, from: 1s, for: 4s}"} // longer than Spring waits for a connection
-	lostAck, poison := frameworkScenario{fault: frameworkLostAck}, frameworkScenario{poison: true}
-	for _, c := range []struct {
-		framework
-		defect   string
-		scenario frameworkScenario
-		want     string
-	}{
-		{springBoot, "swallow-errors", outage, "acked-without-effect"},
-		{springBoot, "not-idempotent", lostAck, "not-idempotent"},
-		{springBoot, "unroutable", poison, "retry-unroutable"},
-		{springBoot, "requeue", poison, "requeue-loop"},
-		{celeryClassic, "not-idempotent", lostAck, "not-idempotent"},
-		{celeryClassic, "crash", poison, "requeue-loop"}, // only a child process ends, and the worker requeues its task
-		{nestJS, "auto-ack", outage, "auto-ack"},
-		{nestJS, "no-nack", outage, "prefetch-stalled"},
-		{nestJS, "requeue", poison, "requeue-loop"},
-		{watermill, "quorum-headers", lostAck, "requeue-loop"},
-	} {
-		t.Run(c.name+"/"+c.defect, func(t *testing.T) {
-			t.Parallel()
-			r := c.run(t, c.scenario, "service.env.DEFECT="+c.defect, "drain.timeout=10s")
-			t.Logf("exit %d, %s: %s", r.code, c.want, r.finding(t, c.want))
-			if c.name == nestJS.name && c.defect == "requeue" { // the largest storm of all
-				t.Log(compareStorm(t, r, readServiceLog(t, r.dir)))
-			}
-		})
-	}
-}
-
-func skipUnlessNightly(t *testing.T) {
-	t.Helper()
-	if os.Getenv("NIGHTLY") == "" {
-		t.Skip("run make frameworks-nightly")
-	}
 }
 
 // frameworkMatrix runs each healthy set-up in each scenario, and logs the table of outcomes.

@@ -1,3 +1,5 @@
+//go:build long
+
 package e2e
 
 import (
@@ -12,7 +14,6 @@ import (
 // Both services ack every tenth message without a write. The second makes up for that 5 s later.
 func TestGate_waitsLessOnlyForIgnoredMessages(t *testing.T) {
 	t.Parallel()
-	long(t)
 	for _, row := range []struct {
 		defect  string
 		applied int64

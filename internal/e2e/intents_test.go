@@ -1,4 +1,4 @@
-//go:build linux
+//go:build linux && long
 
 package e2e
 
@@ -19,7 +19,6 @@ import (
 // rows when their lease expires, and the service deduplicates the repeated calls.
 func TestIntentRelay_reusesKeyAfterKill(t *testing.T) {
 	t.Parallel()
-	long(t)
 	s := sharedServers(t)
 	dir := filepath.Join(t.TempDir(), "out")
 	p := start(t, call{args: short("-z", endless, "--set", "effect={kind: http, via: intent}", "-o", dir), env: s.env()})

@@ -1,3 +1,5 @@
+//go:build long
+
 package e2e
 
 import (
@@ -45,7 +47,6 @@ func (s shared) unbind(t *testing.T, vhost, prefix string) {
 
 func TestIsolation_prefixRemovesOnlyOwnQueues(t *testing.T) {
 	t.Parallel()
-	long(t)
 	s, vhost := sharedServers(t).vhost(t)
 	s.request(t, http.MethodPut, "/api/queues/"+vhost+"/inventory.orders", map[string]any{"durable": true})
 	policy := map[string]any{"pattern": "^inventory", "definition": map[string]any{"max-length": 7}, "apply-to": "queues"}
@@ -70,7 +71,6 @@ func TestIsolation_prefixRemovesOnlyOwnQueues(t *testing.T) {
 
 func TestRun_invalidWithoutManagementAPI(t *testing.T) {
 	t.Parallel()
-	long(t)
 	s, _ := sharedServers(t).vhost(t)
 	s.management = ""
 	r := runProfile(t, call{args: short(byPrefix("arguments", "none")...), env: s.env()}, 5)
@@ -85,7 +85,6 @@ func TestRun_invalidWithoutManagementAPI(t *testing.T) {
 
 func TestIsolation_predeclaredKeepsTopology(t *testing.T) {
 	t.Parallel()
-	long(t)
 	s, vhost := sharedServers(t).vhost(t)
 	prefix := s.predeclare(t, vhost)
 	before := s.queues(t, vhost)
@@ -102,7 +101,6 @@ func TestIsolation_predeclaredKeepsTopology(t *testing.T) {
 
 func TestRun_countsUnroutableAsReturned(t *testing.T) {
 	t.Parallel()
-	long(t)
 	s := sharedServers(t)
 	r := runUnroutable(t, s, 5) // no confirm latency is recorded for what was returned, so nothing was measured
 	m := r.Messages

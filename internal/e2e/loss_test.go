@@ -1,3 +1,5 @@
+//go:build long
+
 package e2e
 
 import (
@@ -8,7 +10,6 @@ import (
 
 func TestLoss_ofMessageAtTheDeliveryLimit(t *testing.T) {
 	t.Parallel()
-	long(t)
 	for _, block := range []string{claimSQL, reserveSQL} { // commits name the messages, or do not
 		r := runProfile(t, procedureService(t, block, "service.env.REQUEUE=reject", "drain.timeout=3s"), 4)
 		if !r.Known("messages.lost") || r.Messages.Lost != 1 || !r.HasFinding(result.CodeRequeueLoop) || r.HasFinding(result.CodeDeliveryLimit) {
@@ -21,7 +22,6 @@ func TestLoss_ofMessageAtTheDeliveryLimit(t *testing.T) {
 // message, so the audit must wait for them.
 func TestLoss_isNotClaimedIfTheBrokerHidesTheMessage(t *testing.T) {
 	t.Parallel()
-	long(t)
 	r := runProfile(t, procedureService(t, claimSQL, "service.env.REQUEUE=reject", "service.env.DEAD_LETTER=nowhere", "drain.timeout=3s"), 3)
 	if m := r.Messages; m.Lost != 0 || m.QueuedAtEnd != 1 || !r.HasFinding(result.CodeHeldByBroker) {
 		t.Errorf("account %+v, findings %+v; want 1 message held by the broker", m, r.Findings)
@@ -31,7 +31,6 @@ func TestLoss_isNotClaimedIfTheBrokerHidesTheMessage(t *testing.T) {
 // The broker is RabbitMQ 4.3, which does not count a nack.
 func TestDeliveryLimit_warnsOfUncountedNacks(t *testing.T) {
 	t.Parallel()
-	long(t)
 	r := runProfile(t, procedureService(t, claimSQL, "service.env.REQUEUE=nack"), 0)
 	if r.Messages.Applied != 100 || !r.HasFinding(result.CodeDeliveryLimit) {
 		t.Errorf("account %+v, findings %+v; want all applied, and the warning", r.Messages, r.Findings)
@@ -41,7 +40,6 @@ func TestDeliveryLimit_warnsOfUncountedNacks(t *testing.T) {
 // A commit names message 10, and service.done never reports it. A delay in the query stands for a job.
 func TestLoss_isUnknownIfAJobMayFinishTheMessage(t *testing.T) {
 	t.Parallel()
-	long(t)
 	for delay, want := range map[string]struct {
 		code             int
 		lost, notAudited int64
@@ -56,7 +54,6 @@ func TestLoss_isUnknownIfAJobMayFinishTheMessage(t *testing.T) {
 
 func TestRowSecurity_warnsUnlessTheRoleIsOrdinary(t *testing.T) {
 	t.Parallel()
-	long(t)
 	const schema = "id text); alter table orders enable row level security; create policy everyone on orders using (true); " +
 		"create role drill in role pg_read_all_data, pg_write_all_data; select (1"
 	for options, want := range map[string]bool{"-c role=none": true, "-c role=drill": false} {

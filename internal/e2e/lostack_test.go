@@ -1,3 +1,5 @@
+//go:build long
+
 package e2e
 
 import (
@@ -9,7 +11,6 @@ import (
 // closed connection causes exactly one redelivery.
 func TestLostAcks_duplicateOnlyWithoutIdempotence(t *testing.T) {
 	t.Parallel()
-	long(t)
 	const dropped = 3
 	for name, row := range map[string]struct {
 		changes []change

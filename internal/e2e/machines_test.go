@@ -1,4 +1,4 @@
-//go:build linux
+//go:build linux && nightly
 
 package e2e
 
@@ -69,17 +69,8 @@ func (s shared) overVeth(t *testing.T) shared {
 	return s
 }
 
-// requireNetworkChanges skips a test that reconfigures the host's network, unless NIGHTLY is set.
-func requireNetworkChanges(t *testing.T) {
-	t.Helper()
-	if os.Getenv("NIGHTLY") == "" {
-		t.Skip("make machines-nightly runs it")
-	}
-}
-
 func TestMachines_skewedClocksMatchSingleProcess(t *testing.T) {
 	t.Parallel()
-	requireNetworkChanges(t)
 	s := sharedServers(t)
 	one := runProfile(t, call{args: fiveInstanceArgs(), env: s.env()}, 0)
 	var machines []machine
@@ -96,7 +87,6 @@ func TestMachines_skewedClocksMatchSingleProcess(t *testing.T) {
 
 func TestMachines_partitionEndsRunWithoutLoss(t *testing.T) {
 	t.Parallel()
-	requireNetworkChanges(t)
 	s := sharedServers(t)
 	cutOff, other := newMachine(t, 6), newMachine(t, 7)
 	x := startLead(t, s, 1, 1, slices.Concat(short(), []string{"--listen", leadAddress + ":0", "-r", "50", "-z", endless})...)

@@ -1,3 +1,5 @@
+//go:build servers
+
 // Package e2e tests the entire program: the binary is built once and run against real servers, as a
 // user would run it. The package contains only tests.
 //
@@ -5,7 +7,8 @@
 // SPILLWAY_TEST_POSTGRES, each with its own virtual host and schema. Tests that stop or kill
 // servers lease an exclusive stack (see takeStack), or let `spillway run` start one.
 //
-// With -short, only the main paths are tested: see long.
+// The main paths have the build tag servers. With full, each command, fault and broker is run. The
+// other scenarios have the tag long.
 package e2e
 
 import (
@@ -79,14 +82,6 @@ func prepare(scratch string) (err error) {
 	}
 	suite.binary = filepath.Join(scratch, "spillway")
 	return build(suite.repository, "./cmd/spillway", suite.binary)
-}
-
-// long skips a test under -short, which keeps to the main paths.
-func long(t *testing.T) {
-	t.Helper()
-	if testing.Short() {
-		t.Skip("long scenario: run make test-all")
-	}
 }
 
 // build compiles a program in a source tree. Omitting DWARF speeds up linking, and disabling cgo

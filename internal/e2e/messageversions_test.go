@@ -1,3 +1,5 @@
+//go:build long
+
 package e2e
 
 import (
@@ -15,7 +17,6 @@ import (
 // It recognises the duplicates of some types.
 func TestDrill_judgesEachTypeOfMessage(t *testing.T) {
 	t.Parallel()
-	long(t)
 	const insert = `service.env.INSERT=insert into orders select e[1], e[2], e[3] from string_to_array($1::text, '/') e
 		where (select count(distinct status) from orders where id = e[1]) >= array_position(array['created', 'paid', 'shipped'], e[2]) - 1
 		and not exists (select from orders where message = e[3] and status in (%s))`

@@ -1,3 +1,5 @@
+//go:build long
+
 package e2e
 
 import (
@@ -11,7 +13,6 @@ import (
 // that its answer prints.
 func TestMistakes_areNamedAndMended(t *testing.T) {
 	t.Parallel()
-	long(t)
 	s := sharedServers(t)
 	for name, row := range map[string]struct {
 		code   string

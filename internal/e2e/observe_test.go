@@ -1,3 +1,5 @@
+//go:build long
+
 package e2e
 
 import (
@@ -19,16 +21,6 @@ import (
 // databaseOutage works on shared servers.
 const databaseOutage = "faults=[{kind: network.reset, target: database, from: 1s, for: 1500ms}]"
 
-// runObserved runs the example for 3 s at 50 messages a second.
-func runObserved(t *testing.T, variant string, exit int, sets ...string) run {
-	t.Helper()
-	s := sharedServers(t)
-	args := slices.Concat(inventoryExample(t), []string{"-r", "50", "-z", "3s"}, set("faults=[]"), set(sets...))
-	r := runProfile(t, call{args: withVariant(variant, args), env: s.env()}, exit)
-	s.discard(t, r.Run.ID)
-	return r
-}
-
 // loggedTries returns the deliveries in the service's own log, and the most repeated ones in one of
 // its seconds.
 func loggedTries(t *testing.T, r run) (tries, peak int64) {
@@ -45,15 +37,8 @@ func loggedTries(t *testing.T, r run) (tries, peak int64) {
 	return tries, slices.Max(slices.Collect(maps.Values(again)))
 }
 
-// columnValues returns the cells of a column of the series that are not empty.
-func columnValues(t *testing.T, r run, column string) []float64 {
-	t.Helper()
-	return slices.DeleteFunc(must.Get(result.ReadSeries(r.dir))(t).Numbers[column], math.IsNaN)
-}
-
 func TestObserve_requeueLoopMatchesServiceLog(t *testing.T) {
 	t.Parallel()
-	long(t)
 	r := runObserved(t, "requeues", 3, databaseOutage, "service.env.LOG_TRIES=yes", "service.env.PREFETCH=1", "thresholds=[messages.retries_scheduled==0]")
 	tries, peak := loggedTries(t, r)
 	m, size := r.Messages, number(r.RetryStorm.SizePerSecond)
@@ -75,7 +60,6 @@ func TestObserve_slowDoneQueryDoesNotAgeMessages(t *testing.T) {
 	for _, mode := range []string{"wire", "outside"} {
 		t.Run(mode, func(t *testing.T) {
 			t.Parallel()
-			long(t)
 			r := runObserved(t, "none", 0, "service.observe="+mode,
 				"service.done.sql=select message_id, processed_at from processed_messages, (select pg_sleep(0.1)) s where processed_at >= $1")
 			longest, ages := r.Latency.Sojourn.Max, r.OldestAge
@@ -103,7 +87,6 @@ func TestObserve_unobservedValuesAreNull(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			long(t)
 			r := runObserved(t, "none", 3, setting, "thresholds=[messages.retries_scheduled<1, retry_storm.amplification<2, messages.applied==150]")
 			if ok := r.Thresholds; ok[0].OK || ok[1].OK || !ok[2].OK {
 				t.Errorf("thresholds %+v, want only that on applied messages met", ok)
@@ -133,7 +116,6 @@ func TestObserve_unobservedValuesAreNull(t *testing.T) {
 
 func TestObserve_discardedMessagesAreNotBacklog(t *testing.T) {
 	t.Parallel()
-	long(t)
 	r := runObserved(t, "discards", 4, databaseOutage, awaitLoss)
 	drain := r.Phases[1]
 	t.Logf("%d lost, oldest age %v s, drain until %v s, outcome %s", r.Messages.Lost, r.OldestAge.Unsettled.Max, drain.EndSeconds, r.RetryStorm.Outcome)
@@ -146,7 +128,6 @@ func TestObserve_discardedMessagesAreNotBacklog(t *testing.T) {
 // offered after that needs a new connection.
 func TestObserve_closesProxiedConnections(t *testing.T) {
 	t.Parallel()
-	long(t)
 	s, dir := sharedServers(t), filepath.Join(t.TempDir(), "out")
 	fault := set("faults=[{kind: broker.close-connections, side: workers, from: 2s, for: 1s}]")
 	p := start(t, call{args: withVariant("none", slices.Concat(inventoryExample(t), []string{"-r", "50", "-z", endless, "-o", dir}, fault, busy)), env: s.env()})
@@ -162,7 +143,6 @@ func TestObserve_closesProxiedConnections(t *testing.T) {
 // The tables with the ids are unlogged, so no commit names a message.
 func TestObserve_settledRateFromAcks(t *testing.T) {
 	t.Parallel()
-	long(t)
 	args := inventoryExample(t,
 		change{"schema.sql", "TABLE reservations", "UNLOGGED TABLE reservations"}, change{"schema.sql", "TABLE processed_messages", "UNLOGGED TABLE processed_messages"})
 	r := runProfile(t, sharedServers(t).call(slices.Concat(args, []string{"-r", "50", "-z", "3s"}, set("faults=[]", "service.done={}"))...), 0)

@@ -1,3 +1,5 @@
+//go:build long
+
 package e2e
 
 import "testing"
@@ -21,7 +23,6 @@ func outOfOrder(policy string) func(t *testing.T, s shared, want int) run {
 
 func TestOrderPolicies(t *testing.T) {
 	t.Parallel()
-	long(t)
 	s := sharedServers(t)
 	for _, policy := range []string{"none", "ignore-stale", "wait-for-gap", "sharded"} {
 		t.Run(policy, func(t *testing.T) {

@@ -1,9 +1,10 @@
+//go:build long
+
 package e2e
 
 import (
 	"os/exec"
 	"path/filepath"
-	"strings"
 	"testing"
 )
 
@@ -23,9 +24,6 @@ func pythonPackages(t *testing.T) string {
 // sends messages through a retry queue.
 func TestPythonExample_losesNothing(t *testing.T) {
 	t.Parallel()
-	if testing.Short() {
-		t.Skip("needs Python: run make test-all")
-	}
 	env := takeStack(t).env() // take a slot first: installing packages uses CPU time that other tests need
 	env = append(env, "PYTHONPATH="+pythonPackages(t))
 	r := runProfile(t, call{dir: suite.repository, env: env, args: []string{
@@ -37,23 +35,5 @@ func TestPythonExample_losesNothing(t *testing.T) {
 	}
 	if c := r.Commits(); c == nil || c.Count != 200 { // a second effect would be a further commit
 		t.Errorf("commits %+v, want one for each message", c)
-	}
-}
-
-// The counter is the example's only effect, and its rows name no message.
-func TestPythonExample_twoCommitsLoseEffect(t *testing.T) {
-	t.Parallel()
-	skipUnlessNightly(t)
-	env := takeStack(t).env()
-	env = append(env, "PYTHONPATH="+pythonPackages(t))
-	for defect, want := range map[string]struct {
-		code int
-		text string
-	}{"none": {0, "no second effect in"}, "two-commits": {4, "did not take effect"}} {
-		args := []string{"drill", "examples/inventory-python/spillway.yaml", "--only", "crash-after-commit", "--quiet", "-o", t.TempDir()}
-		end := spillway(t, call{dir: suite.repository, env: env, args: append(args, set("service.count=1", "service.env.DEFECT="+defect)...)})
-		if t.Log(end.stdout); end.code != want.code || !strings.Contains(strings.Join(strings.Fields(end.stdout), " "), want.text) {
-			t.Errorf("%s: exit %d, want %d and %q\n%s", defect, end.code, want.code, want.text, end.stderr)
-		}
 	}
 }

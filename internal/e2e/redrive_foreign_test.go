@@ -1,3 +1,5 @@
+//go:build long
+
 package e2e
 
 import (
@@ -28,7 +30,6 @@ type shop struct {
 // orders.
 func newShop(t *testing.T, queueType, deadLetterKey string, byPolicy bool) *shop {
 	t.Helper()
-	long(t)
 	s, vhost := sharedServers(t).vhost(t)
 	ch := s.channel(t, vhost)
 	settings, work, bound := map[string]any{"dead-letter-exchange": "dlx"}, amqp.Table{"x-queue-type": queueType}, "order.*"

@@ -1,3 +1,5 @@
+//go:build long
+
 package e2e
 
 import (
@@ -11,7 +13,6 @@ import (
 // determines which version the service appears to have kept.
 func TestDrill_reorderingDetectsStaleVersion(t *testing.T) {
 	t.Parallel()
-	long(t)
 	for name, row := range map[string]struct {
 		query   string
 		code    int

@@ -1,3 +1,5 @@
+//go:build long
+
 package e2e
 
 import (
@@ -18,7 +20,6 @@ func runWithRetention(t *testing.T, s shared, policy, keep, after string, want i
 
 func TestRetention_absorbsReplayWithinHorizon(t *testing.T) {
 	t.Parallel()
-	long(t)
 	s := sharedServers(t)
 	for _, policy := range []string{"delete", "partitions"} {
 		t.Run(policy, func(t *testing.T) {
@@ -42,7 +43,6 @@ func TestRetention_absorbsReplayWithinHorizon(t *testing.T) {
 // comes later than that, even if a purge takes seconds.
 func TestRetention_replayAfterPurgeDuplicatesEffects(t *testing.T) {
 	t.Parallel()
-	long(t)
 	s := sharedServers(t)
 	for _, policy := range []string{"delete", "partitions"} {
 		t.Run(policy, func(t *testing.T) {

@@ -1,3 +1,5 @@
+//go:build full
+
 package e2e
 
 import (
@@ -82,7 +84,6 @@ func (u *inUse) serve(t *testing.T) {
 
 func TestRunningService_isMeasuredAndLeftIntact(t *testing.T) {
 	t.Parallel()
-	long(t)
 	u := setUpInUse(t)
 	broker := []string{"SPILLWAY_URI=" + u.uri, "SPILLWAY_MANAGEMENT=" + u.management}
 	dir := filepath.Join(t.TempDir(), "load")

@@ -1,4 +1,4 @@
-//go:build linux
+//go:build linux && long
 
 package e2e
 
@@ -17,7 +17,6 @@ import (
 
 func TestPasswords_absentFromAllOutputs(t *testing.T) {
 	t.Parallel()
-	long(t)
 	admin := sharedServers(t)
 	s, brokerPassword := admin.brokerUser(t, "administrator", allPermissions)
 	role, databasePassword := admin.role(t)
@@ -59,7 +58,6 @@ func TestPasswords_absentFromAllOutputs(t *testing.T) {
 
 func TestPasswords_fromFile(t *testing.T) {
 	t.Parallel()
-	long(t)
 	admin := sharedServers(t)
 	s, password := admin.brokerUser(t, "administrator", allPermissions)
 	address := must.Get(url.Parse(s.uri))(t)
@@ -79,7 +77,6 @@ func TestPasswords_fromFile(t *testing.T) {
 
 func TestPasswords_absentFromServerArguments(t *testing.T) {
 	t.Parallel()
-	long(t)
 	own := takePrometheusStack(t)
 	env := own.env()
 	shown := spillway(t, call{args: []string{"stack", "status", "--json", "--show-secrets"}, env: env})
@@ -103,20 +100,4 @@ func TestPasswords_absentFromServerArguments(t *testing.T) {
 			t.Error("stack status shows a password unasked")
 		}
 	}
-}
-
-// allOutputs returns a run's console output and files, by name.
-func allOutputs(t *testing.T, r run) map[string]string {
-	t.Helper()
-	outputs := map[string]string{"the output": r.output()}
-	err := filepath.WalkDir(r.dir, func(path string, entry os.DirEntry, err error) error {
-		if err != nil || entry.IsDir() {
-			return err
-		}
-		data, err := os.ReadFile(path)
-		outputs[path] = string(data)
-		return err
-	})
-	must.Do(t, err)
-	return outputs
 }

@@ -1,4 +1,4 @@
-//go:build linux
+//go:build linux && long
 
 package e2e
 
@@ -37,7 +37,6 @@ func (x *instanceRun) checkMembersExit(runs int) {
 
 func TestSweep_usesInstances(t *testing.T) {
 	t.Parallel()
-	long(t)
 	x := startSeries(t, slices.Concat([]string{"sweep", "steady", "--vary", "workers.prefetch=64,128", "--repeat", "1", "--pairs", "1"},
 		set("thresholds=[]", "load.rate=200", "load.duration=750ms", "load.warmup=0s"), fewQueues, busy)...)
 	if end := x.lead.wait(); end.code != result.ExitInvalid || !strings.Contains(end.stdout, "--pairs 8") {
@@ -57,7 +56,6 @@ func TestSweep_usesInstances(t *testing.T) {
 
 func TestSearch_releasesInstancesOnInterrupt(t *testing.T) {
 	t.Parallel()
-	long(t)
 	x := startSeries(t, slices.Concat([]string{"search", "steady"}, set("load.rate=40", "load.duration=9s", "load.warmup=0s"), fewQueues, busy)...)
 	x.lead.awaitOutput("run 2 of about ")
 	x.lead.signal(syscall.SIGINT)

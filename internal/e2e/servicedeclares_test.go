@@ -1,53 +1,16 @@
+//go:build long
+
 package e2e
 
 import (
-	"os"
-	"path/filepath"
-	"slices"
 	"strings"
-	"sync"
 	"testing"
-
-	"spillway/internal/testutil/must"
-)
-
-var declaringBinary = sync.OnceValues(func() (string, error) {
-	binary := filepath.Join(suite.scratch, "declaring")
-	return binary, build(suite.repository, "./internal/e2e/testdata/declaring", binary)
-})
-
-const declaringProfile = `name: declaring
-load: {rate: 50, duration: 2s}
-message: {exchange: shop, routing_key: created, body: body, properties: {content_type: application/json}}
-service:
-  env: {AMQP_URL: "{{amqp}}", DATABASE_URL: "{{postgres}}", INSERT: "insert into orders (id) values ($1)"}
-  queue: orders
-  done: {sql: "select id, at from orders where at >= $1"}
-setup: {sql: [schema.sql]}
-`
-
-// declaringService returns a run of a service that declares its own queues, with the columns of its
-// table and the template of its messages.
-func declaringService(t *testing.T, columns, body string, settings ...string) call {
-	t.Helper()
-	dir := t.TempDir()
-	for name, text := range map[string]string{"spillway.yaml": declaringProfile, "body": body, "schema.sql": "create table orders (" + columns + ");"} {
-		must.Do(t, os.WriteFile(filepath.Join(dir, name), []byte(text), 0o600))
-	}
-	command := "service.command=[" + must.Get(declaringBinary())(t) + "]"
-	return call{args: slices.Concat([]string{"run", filepath.Join(dir, "spillway.yaml")}, set(command), set(settings...)), env: sharedServers(t).env()}
-}
-
-const (
-	idAndTime = "id text, at timestamptz default clock_timestamp()"
-	arrayBody = `[["{{id}}", {{int 1 5}}], {}, {}]`
 )
 
 // TestService_declaresOwnQueues names a parking queue that is declared with the first bad message,
 // and a retry queue that never is.
 func TestService_declaresOwnQueues(t *testing.T) {
 	t.Parallel()
-	long(t)
 	r := runProfile(t, declaringService(t, idAndTime, arrayBody, "service.parking=orders.error", "service.retry=[orders.retry]",
 		"load.bad=[{kind: missing-field, field: /0/1, share: 0.2}]"), 0)
 	r.noErrors(t)
@@ -58,7 +21,6 @@ func TestService_declaresOwnQueues(t *testing.T) {
 
 func TestService_eventsOfDeclaredExchange(t *testing.T) {
 	t.Parallel()
-	long(t)
 	r := runProfile(t, declaringService(t, idAndTime, arrayBody, "service.done={event: {exchange: shop.events}}", "message.id=body:/0/0"), 0)
 	if r.Messages.Applied != 100 {
 		t.Errorf("account %+v, want 100 applied", r.Messages)
@@ -69,7 +31,6 @@ func TestService_eventsOfDeclaredExchange(t *testing.T) {
 // unknown field that is not UTF-8.
 func TestService_idInProtobufBody(t *testing.T) {
 	t.Parallel()
-	long(t)
 	r := runProfile(t, declaringService(t, idAndTime, "\x0a\x24{{id}}\x12\x05\xff\xfe\x00\r\n", "message.properties={content_type: application/x-protobuf}"), 0)
 	if r.Messages.Applied != 100 {
 		t.Errorf("account %+v, want 100 applied", r.Messages)
@@ -78,7 +39,6 @@ func TestService_idInProtobufBody(t *testing.T) {
 
 func TestService_failedStartReportsDeclarations(t *testing.T) {
 	t.Parallel()
-	long(t)
 	for setting, want := range map[string]string{
 		"message.routing_key=create": `exchange "shop" has no route for the key "create"; set message.exchange to "shop" and message.routing_key to "created"; ` +
 			`it declared the queue "orders", and the exchanges "shop", "shop.events"`,

@@ -1,3 +1,5 @@
+//go:build long
+
 package e2e
 
 import (
@@ -13,7 +15,6 @@ import (
 // service that is not idempotent.
 func TestBusinessKey_detectsDuplicateEffects(t *testing.T) {
 	t.Parallel()
-	long(t)
 	r := runProfile(t, declaringService(t, "id integer", `[[{{seq}}, 1], {}, {}]`,
 		`service.done={sql: select id from orders, key: "{{seq}}"}`, "publish.replay={share: 0.2, after: 200ms}"), 4)
 	r.finding(t, "duplicate-effects")
@@ -26,7 +27,6 @@ func TestBusinessKey_detectsDuplicateEffects(t *testing.T) {
 // TestBusinessKey_reportsTimeZoneOffset also has a text key that is unique to the run.
 func TestBusinessKey_reportsTimeZoneOffset(t *testing.T) {
 	t.Parallel()
-	long(t)
 	r := runProfile(t, declaringService(t, "id text, at timestamp default (clock_timestamp() at time zone 'America/Bogota')", `[["order-{{run}}-{{seq}}", 1], {}, {}]`,
 		`service.done={sql: "select id, at at time zone 'UTC' from orders where at at time zone 'UTC' >= $1", key: "order-{{run}}-{{seq}}"}`), 0)
 	if found := r.finding(t, "row-times-off"); !strings.Contains(found, "5 h behind") || r.Messages.Applied != 100 {
@@ -44,7 +44,6 @@ func TestBusinessKey_reportsTimeZoneOffset(t *testing.T) {
 // no time.
 func TestBusinessKey_ignoresEarlierRun(t *testing.T) {
 	t.Parallel()
-	long(t)
 	u, dir := setUpInUse(t), t.TempDir()
 	for name, text := range map[string]string{
 		"order.json": `{"order_id": "{{run}}{{seq}}", "sku": "sku-1", "count": 1}`,

@@ -1,3 +1,5 @@
+//go:build long
+
 package e2e
 
 import (
@@ -12,7 +14,6 @@ import (
 // The service reads the id from a header, and ignores an order's version.
 func TestService_capturedAndInvalidMessages(t *testing.T) {
 	t.Parallel()
-	long(t)
 	s := sharedServers(t)
 	args := withVariant("goes-by-header", inventoryExample(t))
 	const messages = `{"order_id": "a", "sku": "sku-1", "count": 1, "version": "v1"}

@@ -1,3 +1,5 @@
+//go:build long
+
 package e2e
 
 import (
@@ -12,7 +14,6 @@ import (
 // after the restart.
 func TestStack_runWaitsForAnotherCommandsFault(t *testing.T) {
 	t.Parallel()
-	long(t)
 	env, dir := takeStack(t).env(), t.TempDir()
 	args := append([]string{"drill", "db-outage-long", "-o", dir}, set("load.duration="+endless, "faults=[{kind: postgres.stop, from: 0s, for: 9m}]")...)
 	outage := start(t, call{args: args, env: env})
@@ -43,7 +44,6 @@ func TestStack_runWaitsForAnotherCommandsFault(t *testing.T) {
 // The service daemonizes, ignores SIGTERM and never connects.
 func TestService_diesWithSpillway(t *testing.T) {
 	t.Parallel()
-	long(t)
 	s := sharedServers(t)
 	args := append([]string{"drill", inventoryExample(t)[1]}, set(`service.command=[sh, -c, "trap '' TERM; setsid sleep 600 &"]`)...)
 	p := start(t, s.call(args...))

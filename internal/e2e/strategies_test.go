@@ -1,3 +1,5 @@
+//go:build long
+
 package e2e
 
 import "testing"
@@ -20,7 +22,6 @@ func runWithRetries(t *testing.T, s shared, sets ...string) run {
 // applies to nacks. Workers therefore reject where the count matters.
 func TestRetryStrategies(t *testing.T) {
 	t.Parallel()
-	long(t)
 	s := sharedServers(t)
 	for name, row := range map[string]struct {
 		sets   []string
@@ -64,7 +65,6 @@ func TestRetryStrategies(t *testing.T) {
 // effects are intent rows that the relay has not reached.
 func TestDrain_timeoutLeavesQueuedAndPending(t *testing.T) {
 	t.Parallel()
-	long(t)
 	s := sharedServers(t)
 	r := runProfile(t, call{args: short("--set", "topology.strategy=delayed-retry", "--set", "topology.tiers=["+endless+"]", "--set", "workers.fail.transient=0.5",
 		"--set", "drain.timeout=3s", "--set", "expect.queued=any", "--set", "effect={kind: http, via: intent}", "--set", "effect.service={time: 1500ms}"), env: s.env()}, 0)
@@ -82,7 +82,6 @@ func TestDrain_timeoutLeavesQueuedAndPending(t *testing.T) {
 // TestRetry_viaExchangeLeaksToSubscriber shows the fan-out leak in numbers.
 func TestRetry_viaExchangeLeaksToSubscriber(t *testing.T) {
 	t.Parallel()
-	long(t)
 	s := sharedServers(t)
 	for via, leaks := range map[string]bool{"queue": false, "exchange": true} {
 		t.Run(via, func(t *testing.T) {
@@ -104,7 +103,6 @@ func TestRetry_viaExchangeLeaksToSubscriber(t *testing.T) {
 // goes from queue to tier to queue without a rejection as a dead-letter cycle, and drops it.
 func TestDeliveryLimit_intoRetryTierLosesMessages(t *testing.T) {
 	t.Parallel()
-	long(t)
 	s := sharedServers(t)
 	cycle := []string{"topology.delivery_limit_to=retry", "topology.delivery_limit=2", atMostOnce, "workers.fail={dies: 0.2}"}
 	m := runWithRetries(t, s, append(cycle, "expect.lost=1000")...).Messages
@@ -117,7 +115,6 @@ func TestDeliveryLimit_intoRetryTierLosesMessages(t *testing.T) {
 // to the parking lot, where it expires during the run.
 func TestDeliveryLimit_parkedMessagesAreCounted(t *testing.T) {
 	t.Parallel()
-	long(t)
 	s := sharedServers(t)
 	r := runWithRetries(t, s, "topology.delivery_limit=1", "topology.parking_retention=100ms", "workers.fail={dies: 0.1}", "inbox.strategy=transaction", "expect.parked=any")
 	m := r.Messages

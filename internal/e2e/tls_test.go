@@ -1,3 +1,5 @@
+//go:build long
+
 package e2e
 
 import (
@@ -76,7 +78,6 @@ func (s shared) behindTLS(t *testing.T, a authority) shared {
 
 func TestTLS_privateCAAndClientCertificates(t *testing.T) {
 	t.Parallel()
-	long(t)
 	a := newAuthority(t)
 	plain := sharedServers(t)
 	s := plain.behindTLS(t, a)
@@ -90,7 +91,6 @@ func TestTLS_privateCAAndClientCertificates(t *testing.T) {
 
 func TestTLS_rejectsUntrustedCertificates(t *testing.T) {
 	t.Parallel()
-	long(t)
 	a, other := newAuthority(t), newAuthority(t)
 	s := sharedServers(t).behindTLS(t, a)
 	client := []string{"--tls-cert", a.clientCert, "--tls-key", a.key}

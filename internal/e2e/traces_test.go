@@ -1,3 +1,5 @@
+//go:build long
+
 package e2e
 
 import (
@@ -22,7 +24,6 @@ import (
 // trace.
 func TestTraces_coverMessageLifecycle(t *testing.T) {
 	t.Parallel()
-	long(t)
 	s := sharedServers(t)
 	for name, sets := range map[string][]string{
 		"an outbox, and workers in processes of their own": {"--set", "publish.mode=outbox", "--set", "workers.processes=2"},

@@ -1,3 +1,5 @@
+//go:build long
+
 package e2e
 
 import (
@@ -48,7 +50,6 @@ func fixedService(t *testing.T, settings ...string) call {
 // has the role of the drill before.
 func TestOwnServers_belongToService(t *testing.T) {
 	t.Parallel()
-	long(t)
 	c := fixedService(t, "setup.sql=[role.sql]", "drain.timeout=15s")
 	must.Do(t, os.WriteFile(filepath.Join(c.dir, "role.sql"), []byte("do $$ begin create role app; commit; end $$;"), 0o600))
 	env, flags := withoutStack(t)
@@ -66,7 +67,6 @@ func TestOwnServers_belongToService(t *testing.T) {
 
 func TestSharedBroker_refusesDefaultVirtualHost(t *testing.T) {
 	t.Parallel()
-	long(t)
 	c := fixedService(t, "service.env.LOGIN={{amqp_user}}:{{amqp_password}}")
 	c.env = sharedServers(t).env()
 	if end := spillway(t, c); end.code != 6 || !strings.Contains(end.stderr, `the service opened virtual host "/" and was refused`) {

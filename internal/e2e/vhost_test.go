@@ -1,3 +1,5 @@
+//go:build servers
+
 package e2e
 
 import (
@@ -54,59 +56,43 @@ func shapesRun(t *testing.T, shape string, retryQueues int) []string {
 // finalStates is the part of an account that the shapes differ in.
 type finalStates struct{ applied, parked, queued, lost, notAudited int64 }
 
-func TestAccount_coversVirtualHost(t *testing.T) {
-	t.Parallel()
-	const cutShort = "drain.timeout=4s"
-	for _, tt := range []struct {
-		shape       string
-		retryQueues int
-		sets        []string
-		exit        int
-		want        finalStates
-		queues      string // the prefix of "name role" of every queue that has messages
-		unreadable  string // in the finding
-		drained     bool
-	}{
-		{shape: "error-queue", sets: []string{"thresholds=[messages.parked<=10]"}, want: finalStates{applied: 90, parked: 10}, queues: "errors parking", drained: true},
-		{shape: "delay-chain", sets: []string{cutShort}, exit: 3, want: finalStates{applied: 90, queued: 10}},
-		{shape: "long-delay", retryQueues: 28, sets: []string{cutShort}, exit: 5, want: finalStates{applied: 90, queued: 10}, queues: "retry.27 retry"},
-		{shape: "held", want: finalStates{applied: 100}, drained: true},
-		{shape: "two-inputs", sets: []string{cutShort, "message.routing_key=second"}, exit: 3, want: finalStates{queued: 100}, queues: "second work"},
-		{shape: "in-a-row", sets: []string{cutShort}, exit: 3, want: finalStates{applied: 90, queued: 10}, queues: "second work"},
-		{shape: "downstream", want: finalStates{applied: 100}, drained: true},
-		{shape: "events", sets: []string{awaitLoss}, exit: 4, want: finalStates{applied: 90, lost: 10}, drained: true},
-		{shape: "refusal-events", sets: []string{awaitLoss}, exit: 5, want: finalStates{applied: 90, notAudited: 10}, unreadable: `queue "events" has the ids of 10 handled and 10 unhandled`},
-		{shape: "subscriber", sets: []string{cutShort, "message.exchange=amq.direct"}, exit: 4, want: finalStates{applied: 10, lost: 90}},
-		{shape: "empty-exclusive", sets: []string{cutShort}, exit: 4, want: finalStates{applied: 90, lost: 10}},
-		{shape: "stream", sets: []string{cutShort}, exit: 5, want: finalStates{applied: 90, notAudited: 10}, unreadable: `queue "errors", which is a stream`},
-		{shape: "exclusive", sets: []string{cutShort}, exit: 5, want: finalStates{applied: 90, notAudited: 10}, unreadable: `queue "private", which was deleted`},
-		{shape: "auto-delete", sets: []string{cutShort}, exit: 5, want: finalStates{applied: 90, notAudited: 10}, unreadable: `queue "temporary", which was deleted`},
-	} {
-		t.Run(tt.shape, func(t *testing.T) {
-			t.Parallel()
-			if tt.shape != "error-queue" {
-				long(t)
-			}
-			r := runProfile(t, sharedServers(t).call(append(shapesRun(t, tt.shape, tt.retryQueues), set(tt.sets...)...)...), tt.exit)
-			m := r.Messages
-			if got := (finalStates{m.Applied, m.Parked, m.QueuedAtEnd, m.Lost, m.NotAudited}); got != tt.want || m.Overlaps != 0 {
-				t.Errorf("account %+v with %d overlaps, want %+v and none\n%s", got, m.Overlaps, tt.want, r.output())
-			}
-			checkQueues(t, m.Queues, tt.queues, m.Parked+m.QueuedAtEnd)
-			if tt.unreadable != "" && !strings.Contains(r.finding(t, "account"), tt.unreadable) {
-				t.Errorf("%q is not in the finding: %s", tt.unreadable, r.finding(t, "account"))
-			}
-			if tt.drained && slices.ContainsFunc(r.Findings, func(f result.Finding) bool { return f.Code == "not-drained" }) {
-				t.Errorf("the drain timed out\n%s", r.output())
-			}
-			if tt.shape == "long-delay" && !strings.Contains(r.finding(t, "drain-too-short"), "the TTL of a retry queue; set drain.timeout to") {
-				t.Errorf("the finding does not name the timer and the remedy\n%s", r.output())
-			}
-			if tt.shape == "error-queue" && strings.Contains(r.output(), "the queues are empty, but") {
-				t.Errorf("the drain did not find the parked messages\n%s", r.output())
-			}
-		})
+// shapeCase is a run on one shape of virtual host, and its account.
+type shapeCase struct {
+	shape       string
+	retryQueues int
+	sets        []string
+	exit        int
+	want        finalStates
+	queues      string // the prefix of "name role" of every queue that has messages
+	unreadable  string // in the finding
+	drained     bool
+}
+
+func (tt shapeCase) check(t *testing.T) {
+	t.Helper()
+	r := runProfile(t, sharedServers(t).call(append(shapesRun(t, tt.shape, tt.retryQueues), set(tt.sets...)...)...), tt.exit)
+	m := r.Messages
+	if got := (finalStates{m.Applied, m.Parked, m.QueuedAtEnd, m.Lost, m.NotAudited}); got != tt.want || m.Overlaps != 0 {
+		t.Errorf("account %+v with %d overlaps, want %+v and none\n%s", got, m.Overlaps, tt.want, r.output())
 	}
+	checkQueues(t, m.Queues, tt.queues, m.Parked+m.QueuedAtEnd)
+	if tt.unreadable != "" && !strings.Contains(r.finding(t, "account"), tt.unreadable) {
+		t.Errorf("%q is not in the finding: %s", tt.unreadable, r.finding(t, "account"))
+	}
+	if tt.drained && slices.ContainsFunc(r.Findings, func(f result.Finding) bool { return f.Code == "not-drained" }) {
+		t.Errorf("the drain timed out\n%s", r.output())
+	}
+	if tt.shape == "long-delay" && !strings.Contains(r.finding(t, "drain-too-short"), "the TTL of a retry queue; set drain.timeout to") {
+		t.Errorf("the finding does not name the timer and the remedy\n%s", r.output())
+	}
+	if tt.shape == "error-queue" && strings.Contains(r.output(), "the queues are empty, but") {
+		t.Errorf("the drain did not find the parked messages\n%s", r.output())
+	}
+}
+
+func TestAccount_findsTheErrorQueue(t *testing.T) {
+	t.Parallel()
+	shapeCase{shape: "error-queue", sets: []string{"thresholds=[messages.parked<=10]"}, want: finalStates{applied: 90, parked: 10}, queues: "errors parking", drained: true}.check(t)
 }
 
 func checkQueues(t *testing.T, queues []result.QueueAtEnd, prefix string, want int64) {

@@ -1,14 +1,13 @@
+//go:build long
+
 package e2e
 
-import (
-	"testing"
-)
+import "testing"
 
 // TestWork_countsOnlyTheService has a service with one statement, next to the run's own polls of
 // service.done.sql, of the sessions and of the commits.
 func TestWork_countsOnlyTheService(t *testing.T) {
 	t.Parallel()
-	long(t)
 	r := runProfile(t, declaringService(t, idAndTime, arrayBody, "service.env.INSERT=insert /* hunter2 */ into orders (id) values ($1)"), 0)
 	w := r.Work
 	if w == nil || len(w.Statements) != 1 {

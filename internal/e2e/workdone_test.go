@@ -1,16 +1,12 @@
-//go:build linux
+//go:build linux && servers
 
 package e2e
 
 import (
 	"cmp"
-	"context"
-	"crypto/rand"
 	"slices"
 	"strings"
 	"testing"
-
-	"spillway/internal/testutil/must"
 )
 
 func firstVerdictLine(r run) string {
@@ -22,86 +18,34 @@ func firstVerdictLine(r run) string {
 	return ""
 }
 
-func TestVerdict_passRequiresCompletedWork(t *testing.T) {
-	t.Parallel()
-	const accounted = "every one of 120 messages is accounted for"
-	unreadable := change{"order.json", `"sku"`, `"article"`}
-	const noEffects = "service.done.effects=select message_id, count(*) from reservations where false group by 1"
-	for name, row := range map[string]struct {
-		variant string
-		changes []change
-		sets    []string
-		exit    int
-		line    string
-	}{
-		"valid messages are parked": {
-			changes: []change{unreadable},
-			exit:    3, line: "FAIL  inventory: 120 valid messages were parked without a fault or failure setting; " + accounted + "; 120 parked",
-		},
-		"a threshold allows parking": {
-			changes: []change{unreadable}, sets: []string{"thresholds=[messages.parked<=120]"}, line: "PASS  inventory: " + accounted + "; 120 parked",
-		},
-		"invalid messages are parked": {
-			sets: []string{"load.bad=[{kind: bad-json, share: 1}]"}, line: "PASS  inventory: " + accounted + "; 120 parked",
-		},
-		"it acks late": {
-			variant: "acks-late", sets: []string{"service.env.PREFETCH=1000"}, line: "PASS  inventory: " + accounted + "; 0 parked",
-		},
-		"it never acks": {
-			variant: "never-acks", sets: []string{"service.env.PREFETCH=1000"},
-			exit: 3, line: "FAIL  inventory: 120 applied messages were never acked and returned to the work queue when the service stopped; " + accounted + "; 0 parked",
-		},
-		"it handles messages without an effect": {
-			sets: []string{noEffects, "expect.without_effect=3"},
-			exit: 3, line: "FAIL  inventory: 120 messages were recorded as handled without an effect: the service commits the id before the effect, " +
-				"or refuses more than expect.without_effect allows; " + accounted + "; 0 parked",
-		},
-	} {
-		t.Run(name, func(t *testing.T) {
-			t.Parallel()
-			if name != "valid messages are parked" {
-				long(t)
-			}
-			s := sharedServers(t)
-			args := slices.Concat(inventoryExample(t, row.changes...), []string{"-r", "120", "-z", "1s"}, set("faults=[]"), set(row.sets...))
-			r := runProfile(t, call{args: withVariant(cmp.Or(row.variant, "none"), args), env: s.env()}, row.exit)
-			if got := firstVerdictLine(r); got != row.line {
-				t.Errorf("got  %s\nwant %s", got, row.line)
-			}
-			s.discard(t, r.Run.ID)
-		})
-	}
+// workCase is a run of 120 messages through the inventory example, and its verdict.
+type workCase struct {
+	variant string
+	changes []change
+	sets    []string
+	exit    int
+	line    string
 }
 
-func TestLead_rejectsMemberOnOtherServers(t *testing.T) {
-	t.Parallel()
-	long(t)
-	s := sharedServers(t)
-	refused := func(t *testing.T, role, variable, want string, args ...string) {
-		workers := map[string]int{"work": 1}[role]
-		x := startLead(t, s, 1-workers, workers, short(args...)...)
-		member, lead := x.join(role, "stray", variable).wait(), x.lead.wait()
-		if lead.code != 6 || member.code != 6 || !strings.Contains(lead.stderr, want) {
-			t.Errorf("the lead ended with %d and the member with %d, want 6 and %q:\n%s%s", lead.code, member.code, want, lead.output(), member.output())
-		}
-		s.checkCleanedUp(t, x.lead.capture(`run (\S+):`))
-	}
-	t.Run("another database", func(t *testing.T) {
-		refused(t, "work", "SPILLWAY_POSTGRES="+s.emptyDatabase(t).postgres, "stray: database: the run's schema is missing")
-	})
-	t.Run("another broker", func(t *testing.T) {
-		long(t)
-		other := "SPILLWAY_URI=" + stackServers(t, takeStack(t).env()).uri
-		refused(t, "load", other, "stray: broker: ")                                      // it lacks the virtual host
-		refused(t, "load", other, "stray: broker: ", set("topology.isolation=prefix")...) // it lacks the queue
-	})
-}
+const allAccounted = "every one of 120 messages is accounted for"
 
-// emptyDatabase returns the servers with a new database in the address.
-func (s shared) emptyDatabase(t *testing.T) shared {
+var unreadableOrder = change{"order.json", `"sku"`, `"article"`}
+
+func (row workCase) check(t *testing.T) {
 	t.Helper()
-	name, conn := "e2e_"+strings.ToLower(rand.Text()), s.connect(t)
-	must.Get(conn.Exec(t.Context(), "create database "+name))(t)
-	t.Cleanup(func() { must.Get(conn.Exec(context.Background(), "drop database "+name+" with (force)"))(t) })
-	return s.database(t, name)
+	s := sharedServers(t)
+	args := slices.Concat(inventoryExample(t, row.changes...), []string{"-r", "120", "-z", "1s"}, set("faults=[]"), set(row.sets...))
+	r := runProfile(t, call{args: withVariant(cmp.Or(row.variant, "none"), args), env: s.env()}, row.exit)
+	if got := firstVerdictLine(r); got != row.line {
+		t.Errorf("got  %s\nwant %s", got, row.line)
+	}
+	s.discard(t, r.Run.ID)
+}
+
+func TestVerdict_parkedValidMessagesFail(t *testing.T) {
+	t.Parallel()
+	workCase{
+		changes: []change{unreadableOrder},
+		exit:    3, line: "FAIL  inventory: 120 valid messages were parked without a fault or failure setting; " + allAccounted + "; 120 parked",
+	}.check(t)
 }

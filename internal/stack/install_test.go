@@ -1,19 +1,15 @@
-//go:build linux
+//go:build linux && long
 
 package stack
 
 import (
 	"bytes"
-	"context"
-	"fmt"
 	"io/fs"
 	"os"
 	"os/exec"
-	"os/signal"
 	"path/filepath"
 	"slices"
 	"strings"
-	"syscall"
 	"testing"
 
 	"spillway/internal/stack/debian"
@@ -21,37 +17,6 @@ import (
 	"spillway/internal/sys/child"
 	"spillway/internal/testutil/must"
 )
-
-// machineVariable makes the test binary install Prometheus. Its value replaces sharedDir, because
-// the real one may already contain servers.
-const machineVariable = "SPILLWAY_TEST_SHARED_DIR"
-
-// installMain is the main function in that mode. Its argument is "try", "install", "optional" for
-// JetStream with an optional Prometheus, or a root to install from.
-func installMain() int {
-	sharedDir = os.Getenv(machineVariable)
-	syscall.Umask(0o077)
-	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt)
-	defer stop()
-	o, do := Options{Services: []string{Prometheus}, Source: SourceRoot, Progress: os.Stdout}, Install
-	switch os.Args[1] {
-	case "install":
-	case "try":
-		do = TryInstall
-	case "optional":
-		o.Services = []string{JetStream, Prometheus}
-		o.OptionalPrometheus = true
-	default:
-		o.Root = os.Args[1]
-	}
-	if err := do(ctx, o); err != nil {
-		fmt.Fprintln(o.Progress, err)
-		return 1
-	}
-	picked, err := Pick(ctx, o)
-	fmt.Fprintln(o.Progress, picked, err)
-	return 0
-}
 
 // machine has an empty cache, and a mirror whose Prometheus is a stub.
 type machine struct {
@@ -63,20 +28,9 @@ type machine struct {
 
 func newMachine(t *testing.T) *machine {
 	t.Helper()
-	if testing.Short() {
-		t.Skip("it installs packages: run make test-all")
-	}
 	m := &machine{t: t, mirror: debiantest.NewMirror(t), cache: filepath.Join(openTempDir(t), "a b's"), shared: filepath.Join(openTempDir(t), "spillway")}
 	m.offer("3.5.3")
 	return m
-}
-
-// openTempDir returns a temporary directory that is accessible to servers started by root.
-func openTempDir(t *testing.T) string {
-	t.Helper()
-	dir := shortTempDir(t)
-	must.Do(t, os.Chmod(dir, 0o755))
-	return dir
 }
 
 var stubFiles = map[string]string{"usr/bin/prometheus": "\x7fELF", "usr/lib/x86_64-linux-gnu/ld-linux-x86-64.so.2": ""}

@@ -1,3 +1,5 @@
+//go:build servers
+
 package outbox_test
 
 import (

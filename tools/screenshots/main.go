@@ -1,3 +1,5 @@
+//go:build full
+
 // Command screenshots retakes docs/live.png and docs/report.png from one run of the profile outage, and
 // docs/drill.png from the drills of the README. `make screenshots` runs it in the root of the repository.
 // It needs bin/spillway, Chromium on PATH, and the requirements of examples/inventory-python.

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"os"
-	"os/exec"
 	"strconv"
 	"strings"
 	"sync"
@@ -183,22 +182,5 @@ func TestNothingOfACommandOutlivesItsClose(t *testing.T) {
 			t.Fatalf("process %d lives on", grandchild)
 		}
 		time.Sleep(time.Millisecond)
-	}
-}
-
-func TestAPythonProgramNeedNotFlush(t *testing.T) {
-	t.Parallel()
-	if testing.Short() {
-		t.Skip("needs Python: run make test-all")
-	}
-	if _, err := exec.LookPath("python3"); err != nil {
-		t.Fatal(err)
-	}
-	c := effect.NewCommand([]string{"python3", "-c", "import sys\nfor line in sys.stdin: print('permanent', line.split()[1])"})
-	t.Cleanup(c.Close)
-	ctx, cancel := context.WithTimeout(t.Context(), patience)
-	defer cancel()
-	if got := c.Do(ctx, delivery); got.Outcome != effect.Permanent || !strings.HasSuffix(got.Err.Error(), "m-1") {
-		t.Errorf("verdict %d with %v", got.Outcome, got.Err)
 	}
 }

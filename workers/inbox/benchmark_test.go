@@ -1,3 +1,5 @@
+//go:build servers
+
 package inbox_test
 
 import (

@@ -1,3 +1,5 @@
+//go:build servers
+
 package inbox
 
 // SQLApplyBatch is the batch's statement, for the benchmark's bare loop.

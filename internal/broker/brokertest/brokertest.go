@@ -63,9 +63,20 @@ const (
 // Run runs the conformance suite.
 func Run(t *testing.T, s Subject) {
 	t.Helper()
+	s.runGroups(t, func(g caseGroup) bool { return !g.disrupts || s.Service != "" })
+}
+
+// RunServerFaults runs only the groups that disrupt a server, which Run leaves out for a subject
+// without a Service.
+func RunServerFaults(t *testing.T, s Subject) {
+	t.Helper()
+	s.runGroups(t, func(g caseGroup) bool { return g.disrupts })
+}
+
+func (s *Subject) runGroups(t *testing.T, wanted func(caseGroup) bool) {
 	c := columnOf(t, s.Broker)
 	for _, group := range groups {
-		if group.disrupts && s.Service == "" {
+		if !wanted(group) {
 			continue
 		}
 		t.Run(group.name, func(t *testing.T) {
@@ -171,9 +182,6 @@ func (s *Subject) provision(t *testing.T, group caseGroup, c *column) *run {
 
 // startServer starts a private server, which is killed when the test ends.
 func (s *Subject) startServer(t *testing.T) *stack.Stack {
-	if testing.Short() {
-		t.Skipf("starts and restarts its own %s: run make test-all", s.Broker)
-	}
 	server := must.Get(stack.Start(t.Context(), stack.Options{Services: []string{s.Service}, Root: os.Getenv("SPILLWAY_STACK_ROOT")}))(t)
 	t.Cleanup(func() {
 		ctx := context.WithoutCancel(t.Context())
@@ -220,17 +228,3 @@ func (r *run) drain(queue string, n int) error {
 }
 
 var errMissing = errors.New("fewer messages were delivered than were ready")
-
-// SharedServerURI returns the address of a shared broker other than RabbitMQ, from a variable such as
-// SPILLWAY_TEST_KAFKA. With -short it skips the test. Otherwise a missing server fails it.
-func SharedServerURI(tb testing.TB, variable string) string {
-	tb.Helper()
-	if testing.Short() {
-		tb.Skipf("needs the broker of %s: run make test-all", variable)
-	}
-	address := os.Getenv(variable)
-	if address == "" {
-		tb.Fatalf("%s is not set; run make test-all, which starts the servers that this test needs", variable)
-	}
-	return address
-}

@@ -1,3 +1,5 @@
+//go:build long
+
 package jetstream_test
 
 import (
@@ -103,9 +105,6 @@ func TestCluster_leaderChanges(t *testing.T) {
 // cluster returns the addresses of three servers, which are stopped when the test ends.
 func cluster(t *testing.T) []string {
 	t.Helper()
-	if testing.Short() {
-		t.Skip("needs a JetStream cluster: run make test-all")
-	}
 	s := must.Get(stack.Start(t.Context(), stack.Options{Services: []string{stack.JetStream}, Nodes: 3, Root: os.Getenv("SPILLWAY_STACK_ROOT")}))(t)
 	t.Cleanup(func() { must.Do(t, s.Close(context.WithoutCancel(t.Context()))) })
 	uris, _ := s.Addresses().BrokerURIs(stack.JetStream)

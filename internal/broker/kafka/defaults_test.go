@@ -1,9 +1,10 @@
+//go:build long
+
 package kafka_test
 
 import (
 	"cmp"
 	"errors"
-	"net/url"
 	"strings"
 	"sync"
 	"testing"
@@ -76,35 +77,6 @@ func assignment(t *testing.T, uri string) {
 	if state, assigned := all[f.workTopic()].State, all.AssignedPartitions()[f.workTopic()]; state != "Stable" || len(assigned) != 2 {
 		t.Errorf("the group is %s with the partitions %v", state, assigned)
 	}
-}
-
-// addUser creates a user with ACLs on the prefix of all runs, and returns its address.
-func addUser(t *testing.T, uri, name string, onTopics, onGroups []kadm.ACLOperation) string {
-	t.Helper()
-	const password = "secret"
-	client := adminOf(t, uri)
-	for _, acls := range []*kadm.ACLBuilder{
-		kadm.NewACLs().Topics(admin.ScopePrefix).Operations(onTopics...), kadm.NewACLs().Groups(admin.ScopePrefix).Operations(onGroups...),
-	} {
-		for _, created := range must.Get(client.CreateACLs(t.Context(), acls.Allow("User:"+name).ResourcePatternType(kadm.ACLPatternPrefixed)))(t) {
-			must.Do(t, created.Err)
-		}
-	}
-	user := kadm.UpsertSCRAM{User: name, Mechanism: kadm.ScramSha512, Iterations: 4096, Password: password}
-	must.Do(t, must.Get(client.AlterUserSCRAMs(t.Context(), nil, []kadm.UpsertSCRAM{user}))(t).Error())
-	u := must.Get(url.Parse(uri))(t)
-	u.User, u.RawQuery = url.UserPassword(name, password), "sasl=scram-sha-512"
-	b := openWith(t, kafka.Config{URIs: []string{u.String()}}, kafka.Topics{})
-	eventually(t, "the broker knows the user, and so the earlier ACLs", func() bool {
-		_, _, err := b.ServerInfo(t.Context())
-		return err == nil
-	})
-	return u.String()
-}
-
-// documentedACLs returns the operations listed in docs/reference/kafka.md.
-func documentedACLs() (onTopics, onGroups []kadm.ACLOperation) {
-	return []kadm.ACLOperation{kadm.OpCreate, kadm.OpRead, kadm.OpWrite, kadm.OpDelete}, []kadm.ACLOperation{kadm.OpRead, kadm.OpDelete}
 }
 
 // wantProvisionError provisions a run, and checks the error and that no topic is left.

@@ -1,7 +1,8 @@
+//go:build servers
+
 package rabbit_test
 
 import (
-	"context"
 	"testing"
 
 	"spillway/internal/broker/admin"
@@ -9,7 +10,6 @@ import (
 	"spillway/internal/broker/rabbit"
 	"spillway/internal/broker/rabbit/rabbittest"
 	"spillway/internal/broker/topology"
-	"spillway/internal/stack"
 	"spillway/internal/testutil/must"
 )
 
@@ -17,10 +17,8 @@ func TestRabbitMQConformance(t *testing.T) {
 	t.Parallel()
 	brokertest.Run(t, brokertest.Subject{
 		Broker:     "RabbitMQ",
-		Service:    stack.RabbitMQ,
 		Open:       openBroker,
 		Invalidate: func(p *topology.Plan) { p.Queues[len(p.Queues)-1].Arguments["x-queue-type"] = "nonsense" },
-		Flush:      flushRegistrations,
 	})
 }
 
@@ -36,11 +34,4 @@ func openBroker(tb testing.TB, o brokertest.Options) admin.Broker {
 	})
 	must.Do(tb, err)
 	return b
-}
-
-// flushRegistrations saves the test a wait: RabbitMQ 4.3 persists the registration of a new quorum
-// queue a few seconds late. If killed before then, it restarts with an empty queue, even if
-// messages were confirmed (observed on 4.3.6).
-func flushRegistrations(ctx context.Context, server stack.Control) error {
-	return server.Eval(ctx, stack.RabbitMQ, "[ok = dets:sync(T) || T <- dets:all()].")
 }

@@ -1,3 +1,5 @@
+//go:build long
+
 package rabbit_test
 
 import (

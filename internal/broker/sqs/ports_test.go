@@ -1,3 +1,5 @@
+//go:build full
+
 package sqs_test
 
 import (
@@ -17,7 +19,7 @@ const lease = 2 * time.Second
 
 func TestConformance(t *testing.T) {
 	t.Parallel()
-	server(t) // skip everything without a server, including the fault tests
+	server(t) // fails without a server, before the fault tests start their own
 	brokertest.Run(t, subject(openBroker))
 }
 

@@ -1,3 +1,5 @@
+//go:build servers
+
 package auditor_test
 
 import (

@@ -1,3 +1,5 @@
+//go:build servers
+
 // Package generated tests how drills judge a service's writes. It draws services from seeds, and runs their
 // statements on PostgreSQL itself, so it needs no broker and knows the truth. The package contains only tests.
 package generated

@@ -1,3 +1,5 @@
+//go:build long
+
 package matrix
 
 import (
@@ -101,9 +103,6 @@ type commitBench struct {
 
 func newCommitBench(t *testing.T) *commitBench {
 	t.Helper()
-	if testing.Short() {
-		t.Skip("needs Python: run make test-all")
-	}
 	broker := brokertest.SharedServerURI(t, "SPILLWAY_TEST_URI")
 	b := &commitBench{workshop: newWorkshop(t), spillway: executable(t)}
 	b.results = filepath.Join(b.repository, "results", "matrix")

@@ -1,3 +1,5 @@
+//go:build long
+
 package matrix
 
 import (
@@ -9,14 +11,12 @@ import (
 	"maps"
 	"math/rand/v2"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"slices"
 	"strings"
 	"sync"
 	"testing"
 
-	"spillway/internal/broker/brokertest"
 	"spillway/internal/testutil/must"
 )
 
@@ -180,9 +180,6 @@ func (d design) grade(r report) string {
 // another's diagnosis, and no file may have a secret of the login.
 func TestProducers_noVerdictIsWrong(t *testing.T) {
 	t.Parallel()
-	if testing.Short() {
-		t.Skip("it drills several producers")
-	}
 	spillway, producer, first := executable(t), build(t, "./testdata/producer"), *firstProducer
 	const atOnce = 4
 	turns, marks := make(chan struct{}, atOnce), make([]string, *producerCount)
@@ -224,9 +221,6 @@ func (d design) run(t *testing.T, spillway, producer string) (mark string) {
 
 func TestProducers_directEventBesideBatches(t *testing.T) {
 	t.Parallel()
-	if testing.Short() {
-		t.Skip("it drills a producer")
-	}
 	d := design{transactions: "claim", events: "batch", relay: "leasing", api: "token", defect: "second-direct", drill: "broker-unreachable"}
 	d.run(t, executable(t), build(t, "./testdata/producer"))
 }
@@ -235,9 +229,6 @@ func TestProducers_directEventBesideBatches(t *testing.T) {
 // a response show that the session has ended, since it leads to a page that the profile lacks.
 func TestProducers_logInAfterAnUnnoticedRestart(t *testing.T) {
 	t.Parallel()
-	if testing.Short() {
-		t.Skip("it drills a producer")
-	}
 	d := design{transactions: "one", events: "one", relay: "marking", api: "cookie", drill: "crash-before-publish"}
 	profile := d.profile(build(t, "./testdata/producer"), must.Get(filepath.Abs("testdata/producer"))(t))
 	profile["service"].(object)["env"].(object)["LOGIN_PAGE"] = "/session/new"
@@ -248,13 +239,4 @@ func TestProducers_logInAfterAnUnnoticedRestart(t *testing.T) {
 	if r.Status == "fail" || !recovered {
 		t.Errorf("%s: %s\n%+v", r.Status, r.Summary, r.Checks)
 	}
-}
-
-// producerCommand returns the start of a command spillway drill on the shared servers.
-func producerCommand(t *testing.T, spillway string) *exec.Cmd {
-	t.Helper()
-	cmd := exec.CommandContext(t.Context(), spillway, "drill")
-	cmd.Env = append(os.Environ(), "SPILLWAY_URI="+brokertest.SharedServerURI(t, "SPILLWAY_TEST_URI"),
-		"SPILLWAY_POSTGRES="+brokertest.SharedServerURI(t, "SPILLWAY_TEST_POSTGRES"), "SPILLWAY_MANAGEMENT="+os.Getenv("SPILLWAY_TEST_MANAGEMENT"))
-	return cmd
 }

@@ -1,3 +1,5 @@
+//go:build full
+
 package matrix
 
 import (
@@ -28,17 +30,14 @@ var producerCells = []producerCell{
 	{"always-201", "failed-commit", "2xx response and no order", false},
 	{"ignore-refusals", "queue-full", "nacked", false},
 	{"ignore-refusals", "unroutable", "returned", false},
-	{"", "failed-commit", "", false}, {"", "repeated-request", "", false}, {"", "slow-commit", "", false}, {"", "broker-unreachable", "", false}, {"", "crash-before-publish", "", true},
-	{"", "lost-confirm", "", true}, {"", "queue-full", "", false}, {"", "unroutable", "", false}, {"", "deadlock", "", false},
+	{"", "failed-commit", "", false}, {"", "repeated-request", "", true}, {"", "slow-commit", "", false}, {"", "broker-unreachable", "", false}, {"", "crash-before-publish", "", true},
+	{"", "lost-confirm", "", true}, {"", "queue-full", "", true}, {"", "unroutable", "", false}, {"", "deadlock", "", true},
 }
 
 // TestRequests_verdictsAreTrue drills a producer in each way of following it. A defect must fail with its own
 // diagnosis, and a sound outbox must pass.
 func TestRequests_verdictsAreTrue(t *testing.T) {
 	t.Parallel()
-	if testing.Short() {
-		t.Skip("it drills a producer many times")
-	}
 	spillway, dir := executable(t), must.Get(filepath.Abs("../../../examples/shop"))(t)
 	shop := filepath.Join(t.TempDir(), "shop")
 	if output, err := exec.CommandContext(t.Context(), "go", "build", "-C", dir, "-buildvcs=false", "-o", shop, ".").CombinedOutput(); err != nil {

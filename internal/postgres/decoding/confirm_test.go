@@ -1,3 +1,5 @@
+//go:build full
+
 package decoding_test
 
 import (
@@ -20,9 +22,6 @@ import (
 // reader, and the path of the server's pg_receivewal.
 func privateServer(t *testing.T) (c decoding.Config, receiveWAL string) {
 	t.Helper()
-	if testing.Short() {
-		t.Skip("starts its own PostgreSQL: run make test-all")
-	}
 	options := stack.Options{Services: []string{stack.PostgreSQL}, Root: os.Getenv("SPILLWAY_STACK_ROOT")}
 	server := must.Get(stack.Start(t.Context(), options))(t)
 	t.Cleanup(func() { must.Do(t, server.Close(context.Background())) })

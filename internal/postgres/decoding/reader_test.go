@@ -1,3 +1,5 @@
+//go:build servers
+
 package decoding_test
 
 import (

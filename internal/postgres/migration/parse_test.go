@@ -1,14 +1,11 @@
 package migration
 
 import (
-	"errors"
 	"os"
-	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
 
-	"spillway/internal/input/textfile"
 	"spillway/internal/testutil/must"
 )
 
@@ -140,25 +137,6 @@ func TestRead_directoryProblems(t *testing.T) {
 		if _, err := Read(writeFiles(t, files)); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("got %v, want %s", err, want)
 		}
-	}
-}
-
-func TestRead_sizeLimit(t *testing.T) {
-	t.Parallel()
-	if testing.Short() {
-		t.Skip("it reads the largest migration: run make test-all")
-	}
-	dir := writeFiles(t, map[string]string{"a.sql": "", "b.sql": "a;"})
-	file := filepath.Join(dir, "a.sql")
-	must.Do(t, os.Truncate(file, 3<<30))
-	for _, path := range []string{dir, file} {
-		if _, err := Read(path); !errors.Is(err, textfile.ErrTooLarge) {
-			t.Errorf("%s: got %v", path, err)
-		}
-	}
-	must.Do(t, os.Truncate(file, maxBytes))
-	if _, err := Read(dir); !errors.Is(err, errTooLarge) {
-		t.Errorf("files that are too large together: got %v", err)
 	}
 }
 

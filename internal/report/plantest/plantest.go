@@ -81,11 +81,3 @@ func WantText(t *testing.T, made *plan.Plan, wants ...string) {
 		}
 	}
 }
-
-// Long skips a test whose simulations take seconds, under -short.
-func Long(t *testing.T) {
-	t.Helper()
-	if testing.Short() {
-		t.Skip("long simulation: run make test-all")
-	}
-}

@@ -1,3 +1,5 @@
+//go:build full
+
 package web
 
 import (
@@ -14,9 +16,6 @@ import (
 // Makefile installs.
 func TestTheBundleIsTheCommittedOne(t *testing.T) {
 	t.Parallel()
-	if testing.Short() {
-		t.Skip("needs Node.js: run make test-all")
-	}
 	made := t.TempDir()
 	if out, err := exec.Command("node", "build.mjs", made).CombinedOutput(); err != nil {
 		t.Fatalf("bundle the pages: %v\n%s\n`make verify` gets what this needs", err, out)

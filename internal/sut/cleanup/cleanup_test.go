@@ -1,16 +1,14 @@
+//go:build servers
+
 package cleanup_test
 
 import (
-	"crypto/rand"
-	"errors"
 	"slices"
-	"strings"
 	"testing"
 
 	"github.com/jackc/pgx/v5"
 
 	"spillway/internal/broker/admin"
-	"spillway/internal/broker/brokertest"
 	"spillway/internal/broker/drivers"
 	"spillway/internal/broker/rabbit"
 	"spillway/internal/broker/rabbit/rabbittest"
@@ -101,22 +99,6 @@ func TestWatchdog_removesOnlyTrackedResources(t *testing.T) {
 			t.Error("something is left")
 		}
 	})
-}
-
-func TestWatchdog_removesStreamsWhenParentDies(t *testing.T) {
-	t.Parallel()
-	at := drivers.Address{URIs: []string{brokertest.SharedServerURI(t, "SPILLWAY_TEST_JETSTREAM")}}
-	b, err := drivers.Broker(at)
-	must.Do(t, err)
-	defer b.Close()
-	plan := must.Get(b.Plan("", rabbittest.Settings("4")))(t)
-	site := must.Get(b.Provision(t.Context(), "test-"+strings.ToLower(rand.Text()), plan))(t)
-	if err := start(t, cleanup.Access{Broker: at}, atBroker(admin.Resource{Scope: site.Scope()})).Abandon(); err != nil {
-		t.Errorf("its work ended with %v", err)
-	}
-	if _, err := site.Depth(t.Context(), plan.Work); !errors.Is(err, admin.ErrNotFound) {
-		t.Errorf("the work queue is there: %v", err)
-	}
 }
 
 func atBroker(r admin.Resource) cleanup.Resource { return cleanup.Resource{AtBroker: r} }

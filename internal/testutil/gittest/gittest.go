@@ -4,9 +4,7 @@ package gittest
 import (
 	"errors"
 	"os"
-	"os/exec"
 	"path/filepath"
-	"strings"
 	"testing"
 
 	"spillway/internal/testutil/must"
@@ -15,33 +13,6 @@ import (
 // Repository is the path of a working tree.
 type Repository string
 
-// New creates a repository in dir, whose branch main has one commit with the files. It skips the
-// test under -short, which needs no Git.
-func New(t *testing.T, dir string, files map[string]string) Repository {
-	t.Helper()
-	if testing.Short() {
-		t.Skip("needs Git: run make test-all")
-	}
-	must.Do(t, os.MkdirAll(dir, 0o755))
-	r := Repository(dir)
-	r.Git(t, "init", "--quiet", "--initial-branch=main")
-	r.Commit(t, "first", files)
-	return r
-}
-
-// Git runs a command, and returns its output.
-func (r Repository) Git(t *testing.T, args ...string) string {
-	t.Helper()
-	cmd := exec.CommandContext(t.Context(), "git", append([]string{"-c", "user.name=user", "-c", "user.email=user@localhost", "-c", "protocol.file.allow=always"}, args...)...)
-	cmd.Dir = string(r)
-	cmd.Env = append(os.Environ(), "GIT_CONFIG_GLOBAL="+os.DevNull)
-	output, err := cmd.CombinedOutput()
-	if err != nil {
-		t.Fatalf("git %v: %v\n%s", args, err, output)
-	}
-	return strings.TrimSpace(string(output))
-}
-
 // Write writes executable files, by their paths in the repository.
 func (r Repository) Write(t *testing.T, files map[string]string) {
 	t.Helper()
@@ -49,13 +20,4 @@ func (r Repository) Write(t *testing.T, files map[string]string) {
 		path := filepath.Join(string(r), name)
 		must.Do(t, errors.Join(os.MkdirAll(filepath.Dir(path), 0o755), os.WriteFile(path, []byte(text), 0o755)))
 	}
-}
-
-// Commit writes the files, commits all changes, and returns the id of the commit.
-func (r Repository) Commit(t *testing.T, message string, files map[string]string) string {
-	t.Helper()
-	r.Write(t, files)
-	r.Git(t, "add", "--all")
-	r.Git(t, "commit", "--quiet", "--allow-empty", "--message", message)
-	return r.Git(t, "rev-parse", "HEAD")
 }

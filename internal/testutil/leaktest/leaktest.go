@@ -13,7 +13,7 @@ import (
 const gracePeriod = time.Minute
 
 // Main runs the tests, and ends the process with their exit code, or with 1 when a goroutine is left.
-func Main(m *testing.M, options ...goleak.Option) { goleak.VerifyTestMain(waitingRun{m}, options...) }
+func Main(m *testing.M) { goleak.VerifyTestMain(waitingRun{m}) }
 
 // waitingRun wraps a test run, and waits for its goroutines to exit.
 type waitingRun struct{ *testing.M }

@@ -1,3 +1,5 @@
+//go:build full
+
 // Package growth gives the parts of spillway ten times their typical input, and checks limits on
 // the cost: CPU time, allocated memory and retained memory. It needs no server, and contains only
 // tests.

@@ -36,28 +36,26 @@ func TestPlan_triesShorterTiersAfterItsFirstGuess(t *testing.T) {
 
 func TestPlan_anEasierQuestionIsMetToo(t *testing.T) {
 	t.Parallel()
-	for seed := range uint64(4) {
-		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
-			t.Parallel()
-			if seed > 0 {
-				plantest.Long(t)
-			}
-			source := rand.New(rand.NewPCG(seed, 76))
-			times := func(d time.Duration, low, high float64) time.Duration {
-				return time.Duration(float64(d) * (low + (high-low)*source.Float64())).Round(time.Second)
-			}
-			q := question{rate: float64(5 + source.IntN(10)), outage: times(time.Minute, 0.3, 1)}
-			q.maxAge = q.outage + times(time.Minute, 0.3, 0.8)
-			if made := q.plan(t); !made.Met {
-				t.Fatalf("%+v leaves time for several of the shortest delays:\n%s", q, plantest.Text(t, made))
-			}
-			for _, easier := range []question{
-				{q.rate, q.outage, times(q.maxAge, 1, 3)}, {q.rate, times(q.outage, 0, 1), q.maxAge}, {q.rate * (0.2 + 0.8*source.Float64()), q.outage, q.maxAge},
-			} {
-				if made := easier.plan(t); !made.Met {
-					t.Errorf("%+v is met, but not %+v:\n%s", q, easier, plantest.Text(t, made))
-				}
-			}
-		})
+	checkEasierQuestions(t, 0)
+}
+
+// checkEasierQuestions draws a question that is met, and three easier ones.
+func checkEasierQuestions(t *testing.T, seed uint64) {
+	t.Helper()
+	source := rand.New(rand.NewPCG(seed, 76))
+	times := func(d time.Duration, low, high float64) time.Duration {
+		return time.Duration(float64(d) * (low + (high-low)*source.Float64())).Round(time.Second)
+	}
+	q := question{rate: float64(5 + source.IntN(10)), outage: times(time.Minute, 0.3, 1)}
+	q.maxAge = q.outage + times(time.Minute, 0.3, 0.8)
+	if made := q.plan(t); !made.Met {
+		t.Fatalf("%+v leaves time for several of the shortest delays:\n%s", q, plantest.Text(t, made))
+	}
+	for _, easier := range []question{
+		{q.rate, q.outage, times(q.maxAge, 1, 3)}, {q.rate, times(q.outage, 0, 1), q.maxAge}, {q.rate * (0.2 + 0.8*source.Float64()), q.outage, q.maxAge},
+	} {
+		if made := easier.plan(t); !made.Met {
+			t.Errorf("%+v is met, but not %+v:\n%s", q, easier, plantest.Text(t, made))
+		}
 	}
 }

@@ -1,3 +1,5 @@
+//go:build full
+
 // Package jetstreamtest starts NATS servers with custom settings for tests.
 package jetstreamtest
 
@@ -20,12 +22,9 @@ var readyLog = regexp.MustCompile(`(?s)client connections on (127\.0\.0\.1:\d+).
 
 // Start starts a server that is stopped when the test ends, and returns its host and port.
 // jetstreamConfig goes into the jetstream block of the server's configuration, and config at its
-// top level; other settings keep their defaults. With -short it skips the test.
+// top level; other settings keep their defaults.
 func Start(t *testing.T, jetstreamConfig, config string) string {
 	t.Helper()
-	if testing.Short() {
-		t.Skip("starts its own NATS server: run make test-all")
-	}
 	dir := t.TempDir()
 	file, log := filepath.Join(dir, "nats.conf"), filepath.Join(dir, "log")
 	text := fmt.Sprintf("listen: \"127.0.0.1:-1\"\nlog_file: %q\njetstream { store_dir: %q, %s }\n%s\n", log, dir, jetstreamConfig, config)

@@ -1,3 +1,5 @@
+//go:build full
+
 // Package webtest opens pages in headless Chromium for tests. It checks for problems that any page
 // can have: console errors, failed requests, low contrast and unlabelled controls. It needs
 // Chromium (the Debian package chromium), and fails without it.
@@ -25,13 +27,10 @@ const timeout = 2 * time.Minute
 // tests may use its pages.
 type Browser struct{ ctx context.Context }
 
-// Start starts a browser, or skips the test with -short. Starting takes a second of CPU time, so
+// Start starts a browser. Starting takes a second of CPU time, so
 // the tests of a package share one browser as subtests.
 func Start(tb testing.TB) *Browser {
 	tb.Helper()
-	if testing.Short() {
-		tb.Skip("needs Chromium: run make test-all")
-	}
 	if _, err := exec.LookPath("chromium"); err != nil {
 		tb.Fatalf("pages are tested in Chromium: %v; install the package chromium", err)
 	}

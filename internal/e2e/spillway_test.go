@@ -198,7 +198,24 @@ func runProfile(t *testing.T, c call, want int) run {
 	t.Helper()
 	dir := filepath.Join(t.TempDir(), "out")
 	c.args = slices.Concat(c.args, []string{"-o", dir}, busy)
-	return readRun(t, runUntilIdle(t, c, dir), dir, want)
+	end := runUntilIdle(t, c, dir)
+	if end.code == result.ExitInvalid && want != result.ExitInvalid && stalledThroughAFault(dir) {
+		t.Logf("the machine stood still, and a fault had no effect; the run is repeated:\n%s", end.output())
+		end = runUntilIdle(t, c, dir)
+	}
+	return readRun(t, end, dir, want)
+}
+
+// stalledThroughAFault reports whether a run is rightly invalid because the machine stood still for
+// seconds, so that a fault met no traffic.
+func stalledThroughAFault(dir string) bool {
+	res, err := stored.Read(filepath.Join(dir, "result.json"))
+	if err != nil { // readRun reports that
+		return false
+	}
+	_, stalled := res.FindingMessage(result.CodeProbeGap)
+	_, missed := res.FindingMessage(result.CodeFaultWithoutEvidence)
+	return stalled && missed
 }
 
 // runUntil runs a profile whose load is endless, interrupts it when await returns, and reads its

@@ -7,8 +7,8 @@ VCS := $(if $(shell git rev-parse HEAD 2>/dev/null),true,false)
 # Tools that bundle and test the web pages. Nothing else needs Node.js.
 WEB := internal/report/web/node_modules/.package-lock.json
 
-# Every target compiles without debug information, which the linker would drop, so that all share the build cache. With a
-# GOGC of 400 for the compiler, that saves a fifth of a cold build. The flags of `go env -w` stay.
+# Every target compiles without debug information, which the linker would drop, so that all share the build cache. The
+# build also raises the compiler's GOGC. The flags of `go env -w` stay.
 export GOFLAGS := $(shell cd / && go env GOFLAGS 2>/dev/null) -gcflags=all=-dwarf=false
 
 LINT := go run github.com/golangci/golangci-lint/v2/cmd/golangci-lint@v2.15.0 run ./...

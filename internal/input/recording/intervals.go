@@ -55,18 +55,23 @@ func (f *file) readIntervals() (*Intervals, error) {
 	if err != nil || dependsOnStep {
 		err = cmp.Or(s.checkStepChange(), err)
 	}
-	if err = cmp.Or(err, question); err != nil {
+	scale, scaleQuestion := s.scale()
+	if err = cmp.Or(err, question, scaleQuestion); err != nil {
 		return nil, err
 	}
-	return s.intervalsOf(values, period, f.describeColumn(f.column)+" as "+s.clock.describe()), nil
+	return s.intervalsOf(values, scale, period, f.describeColumn(f.column)+" as "+s.clock.describe()), nil
 }
 
-// intervalsOf turns values, each of which counts messages for a period, into rates.
-func (t *timeline) intervalsOf(values []float64, period time.Duration, readingOfTimes string) *Intervals {
+// intervalsOf turns values, each of which counts units of scale messages for a period, into rates.
+func (t *timeline) intervalsOf(values []float64, scale float64, period time.Duration, readingOfTimes string) *Intervals {
 	for i := range values {
-		values[i] /= period.Seconds()
+		values[i] = values[i] * scale / period.Seconds()
 	}
-	reading := fmt.Sprintf("%s as messages per %s, and %s", t.seriesName, strings.TrimPrefix(stepText(period), "1 "), readingOfTimes)
+	unit := "messages"
+	if scale > 1 {
+		unit = fmt.Sprintf("units of %.0f messages", scale)
+	}
+	reading := fmt.Sprintf("%s as %s per %s, and %s", t.seriesName, unit, strings.TrimPrefix(stepText(period), "1 "), readingOfTimes)
 	return &Intervals{Step: t.step, Rates: values, Reading: reading, Notes: t.notes}
 }
 

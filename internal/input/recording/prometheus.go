@@ -74,6 +74,10 @@ func readPrometheus(r io.Reader) (*Intervals, error) {
 	if err != nil {
 		return nil, cmp.Or(t.checkStepChange(), err)
 	}
+	scale, err := scaleOf(series.Metric["unit"])
+	if err != nil {
+		return nil, err
+	}
 	period := periodOf(series.Metric["unit"])
 	if period == 0 {
 		if err = series.checkRate(known); err != nil {
@@ -85,7 +89,7 @@ func readPrometheus(r io.Reader) (*Intervals, error) {
 	if len(response.Warnings) > 0 {
 		t.notes = append(t.notes, fmt.Sprintf("the server warned: %.200q", response.Warnings[0]))
 	}
-	return t.intervalsOf(values, period, "its times as seconds"), nil
+	return t.intervalsOf(values, scale, period, "its times as seconds"), nil
 }
 
 // decodePrometheus returns a successful response with exactly one series.

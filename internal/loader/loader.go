@@ -126,7 +126,7 @@ func Read(arg string, sets []string) (*profile.Profile, error) {
 // Notices returns what a user should know about a valid profile and its files.
 func Notices(files traffic.Files, source profile.Source, p *profile.Profile) []string {
 	return slices.Concat(files.Describe(p), profile.HeaderWarnings(source, p), process.Warnings(&p.Service),
-		describeAdaptations(p), p.LoweringNotes(), p.VersionWarnings())
+		describeAdaptations(p), p.AdjustmentNotes(), p.VersionWarnings())
 }
 
 // describeAdaptations returns a line for each change that adapted a built-in profile to its broker.

@@ -1,20 +1,11 @@
 package profile
 
 import (
-	"fmt"
 	"reflect"
 	"strings"
 )
 
 // This file handles the keys whose bound is another key: Field.AtMost and Field.AtLeast.
-
-// Lowering is a key that Parse has lowered to its upper bound, because an override changed that bound.
-type Lowering struct {
-	Path  string // such as workers.concurrency
-	Bound string // such as workers.prefetch
-	From  string
-	To    string // also the value of Bound
-}
 
 // fitBounds moves keys within their bounds. A default always follows its bound. A value from the file
 // is lowered only if the bound is overridden, so a file that contradicts itself is still refused. An
@@ -44,7 +35,8 @@ func (d *decoder) lowerToBound(p *Profile, f Field) {
 	from := settingText(v)
 	v.SetInt(bound)
 	if d.overridden(f.AtMost) {
-		p.Lowered = append(p.Lowered, Lowering{Path: f.Path, Bound: f.AtMost, From: from, To: settingText(v)})
+		to := settingText(v)
+		p.Adjusted = append(p.Adjusted, Adjustment{Path: f.Path, From: from, To: to, Cause: f.AtMost, CauseValue: to, IsLowering: true})
 	}
 }
 
@@ -87,17 +79,5 @@ func (v *validator) checkBounds(f Field) {
 	}
 }
 
-// settingText formats an integer or a duration as --set takes it.
+// settingText formats a word, an integer or a duration as --set takes it.
 func settingText(v reflect.Value) string { return setTo("", v.Interface()).Value }
-
-// LoweringNotes returns a sentence for each bound that has lowered other keys.
-func (p *Profile) LoweringNotes() (notes []string) {
-	for i, l := range p.Lowered {
-		if i > 0 && p.Lowered[i-1].Bound == l.Bound {
-			notes[len(notes)-1] += fmt.Sprintf(", and %s from %s to %s", l.Path, l.From, l.To)
-			continue
-		}
-		notes = append(notes, fmt.Sprintf("%s is %s, so %s is lowered from %s to %s", l.Bound, l.To, l.Path, l.From, l.To))
-	}
-	return notes
-}

@@ -204,7 +204,7 @@ var keyTable = []Field{
 	{Path: "workers.service.max", Doc: "For uniform and percentiles: the maximum service time. With percentiles, one call in 10,000 takes that long, and 0 means twice the highest percentile.", Default: "0s", Range: from(0, maxSeconds), AtLeast: "workers.service.min"},
 	{Path: "workers.service.sigma", Doc: "For lognormal: the standard deviation of the logarithm.", Default: "0.5", Range: from(0, 5)},
 	{Path: "workers.service.slots", Doc: "Number of calls that the simulated dependency processes concurrently, across all workers. 0 means no limit. Further calls queue up, and a call is still processed after its handler has timed out (workers.handler_timeout). The capacity, which retries also consume, is slots / mean.", Unit: "calls", Default: "0", Range: from(0, 10_000)},
-	{Path: "workers.service.p50", Doc: "Median of the service time. Give it, or the mean, and any higher percentiles that you know. Between two of them, the times are lognormal.", Default: "0s", Range: from(0, maxSeconds)},
+	{Path: "workers.service.p50", Alias: "median", Doc: "Median of the service time. Give it, or the mean, and any higher percentiles that you know. Between two of them, the times are lognormal.", Default: "0s", Range: from(0, maxSeconds)},
 	{Path: "workers.service.p75", Doc: "Service time that 75% of the calls do not exceed. 0 leaves it open.", Default: "0s", Range: from(0, maxSeconds)},
 	{Path: "workers.service.p90", Doc: "Service time that 90% of the calls do not exceed. 0 leaves it open.", Default: "0s", Range: from(0, maxSeconds)},
 	{Path: "workers.service.p95", Doc: "Service time that 95% of the calls do not exceed. 0 leaves it open.", Default: "0s", Range: from(0, maxSeconds)},

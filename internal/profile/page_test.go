@@ -49,6 +49,8 @@ workers:
 - 'spillway profile show steady' prints a built-in profile as a starting point.
 - '--set workers.prefetch=128' overrides a key. List items are numbered from 0, as in 'faults.0.for'.
   In the tables, '[]' stands for any item of a list.
+- A default follows a choice that needs another value, with a note: 'topology.queue_type=classic' turns off the delivery limit.
+  'broker' and 'expect' never follow.
 - A key that must not exceed another is lowered, with a note, when the command line lowers that one: '--prefetch 4' also lowers
   'workers.concurrency' and 'workers.ack_batch'. If the command line sets both, it is refused, with the flags that would work.
 - A duration is a number of seconds, or has a unit: '250ms', '30s', '1m30s'.

@@ -48,8 +48,8 @@ type Profile struct {
 	Expect      Expect            `yaml:"expect"`
 	Sweep       Sweep             `yaml:"sweep"` // for the sweep subcommand; a run ignores it
 
-	// Lowered lists the keys that Parse has lowered because of an override. It is no key, and is not stored.
-	Lowered []Lowering `yaml:"-"`
+	// Adjusted lists the keys that Parse has changed to fit a choice or an override. It is no key, and is not stored.
+	Adjusted []Adjustment `yaml:"-"`
 }
 
 // NeedsDatabase reports whether a run of the profile has a database.

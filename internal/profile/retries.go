@@ -4,7 +4,46 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"time"
 )
+
+// AttemptsInEffect returns how often a message can be tried. If a strategy rejects the original message, the delivery
+// limit may end its retries before retry.attempts does.
+func (p *Profile) AttemptsInEffect() int {
+	t := &p.Topology
+	if p.Service.Configured() || t.RetriesByCopy() || t.ReturnBy == ReturnByNack || t.DeliveryLimit <= 0 {
+		return p.Retry.Attempts
+	}
+	return min(p.Retry.Attempts, t.DeliveryLimit+1)
+}
+
+// RetryDelay returns the delay after a number of failed attempts, from 1, without jitter and topology.time_scale.
+func (t *Topology) RetryDelay(failures int) time.Duration {
+	switch {
+	case len(t.Tiers) == 0, t.Strategy == StrategyRequeue:
+		return 0
+	case t.Strategy == StrategyDelayedRetry && t.ReturnBy == ReturnByNack:
+		return t.Tiers[0]
+	case t.Strategy == StrategyDelayedRetry:
+		return min(time.Duration(failures)*t.Tiers[0], t.Tiers[len(t.Tiers)-1])
+	default:
+		return t.Tiers[min(failures, len(t.Tiers))-1]
+	}
+}
+
+// SurvivedOutage returns the longest outage of a run that leaves an attempt to a message that failed at its start: the sum of
+// its delays, without jitter, and for the built-in workers at most retry.max_age.
+func (p *Profile) SurvivedOutage() time.Duration {
+	var sum time.Duration
+	for failures := 1; failures < p.AttemptsInEffect(); failures++ {
+		sum += p.Topology.RetryDelay(failures)
+	}
+	sum = time.Duration(float64(sum) * p.Topology.TimeScale)
+	if p.Service.Configured() {
+		return sum
+	}
+	return min(sum, p.Retry.MaxAge)
+}
 
 // The placeholders that pass topology.tiers and retry.attempts to a user's service.
 const (

@@ -139,19 +139,6 @@ func (d *decoder) validate(p *Profile, checks []Check) {
 	}
 }
 
-// adjustDefaults adjusts the defaults that depend on other keys. For example, workers.prefetch 1
-// lowers the default of workers.concurrency, and with topology.isolation predeclared,
-// topology.declare defaults to none.
-func (d *decoder) adjustDefaults(p *Profile) {
-	p.keepUnusedKafkaDefaults()
-	if _, written := d.positions["topology.declare"]; !written && p.Topology.Isolation == "predeclared" {
-		p.Topology.Declare = "none"
-	}
-	d.followVersions(p)
-	p.Workers.Service.followPercentiles()
-	d.fitBounds(p)
-}
-
 // structFieldAt returns the struct field for a path that contains no list index.
 func structFieldAt(p *Profile, path string) reflect.Value {
 	v := reflect.ValueOf(p).Elem()

@@ -55,11 +55,18 @@ func checkRetention(v *validator) {
 // considers all of them whenever a handler claims a message id.
 const maxPartitions = 1000
 
+func (r *Retention) hasTooManyPartitions() bool {
+	return r.Policy == "partitions" && r.Every > 0 && r.Keep/r.Every > maxPartitions
+}
+
+func (r *Retention) shortestPartition() time.Duration {
+	return (r.Keep / maxPartitions).Round(time.Second) + time.Second
+}
+
 func checkPartitionCount(v *validator) {
-	r := v.Inbox.Retention
-	if r.Policy == "partitions" && r.Every > 0 && r.Keep/r.Every > maxPartitions {
+	if r := &v.Inbox.Retention; r.hasTooManyPartitions() {
 		v.report("inbox.retention.every", "%s creates %d partitions for a retention of %s; at most %d are allowed, so set %s or more",
-			durationText(r.Every), r.Keep/r.Every, durationText(r.Keep), maxPartitions, durationText((r.Keep/maxPartitions).Round(time.Second)+time.Second))
+			durationText(r.Every), r.Keep/r.Every, durationText(r.Keep), maxPartitions, durationText(r.shortestPartition()))
 	}
 }
 

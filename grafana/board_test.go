@@ -40,11 +40,14 @@ func TestTheReaderChoosesThePrometheus(t *testing.T) {
 	for name, text := range files(t) {
 		var d struct {
 			Templating struct {
-				List []struct{ Name, Type, Query string }
+				List []struct {
+					Name, Type, Query string
+					Current           struct{ Value string }
+				}
 			}
 		}
 		must.Do(t, json.Unmarshal(text, &d))
-		if first := d.Templating.List[0]; first.Name != "datasource" || first.Type != "datasource" || first.Query != "prometheus" {
+		if first := d.Templating.List[0]; first.Name != "datasource" || first.Type != "datasource" || first.Query != "prometheus" || first.Current.Value != "spillway" {
 			t.Errorf("%s: the first choice is %+v", name, first)
 		}
 		found := source.FindAllStringSubmatch(string(text), -1)
@@ -211,7 +214,10 @@ func TestOnlyAPassWithoutCaveatsIsGreen(t *testing.T) {
 	}
 	must.Do(t, json.Unmarshal(files(t)["run-overview.json"], &d))
 	names := d.Panels[1].FieldConfig.Defaults.Mappings[0].Options
-	for value, want := range map[string]string{"1": "pass", "4": "running", "22": "fail, noisy", "31": "pass, fell behind, noisy", "81": "pass, not all checked"} {
+	for value, want := range map[string]string{
+		"1": "pass", "4": "running", "22": "fail, noisy", "31": "pass, fell behind, noisy", "81": "pass, not all checked",
+		"161": "pass, valid messages parked",
+	} {
 		if names[value].Text != want {
 			t.Errorf("%s is shown as %q, want %q", value, names[value].Text, want)
 		}
@@ -219,6 +225,45 @@ func TestOnlyAPassWithoutCaveatsIsGreen(t *testing.T) {
 	for _, name := range names {
 		if (name.Color == "green") != (name.Text == "pass") {
 			t.Errorf("%q is %s", name.Text, name.Color)
+		}
+	}
+}
+
+// A link must not carry the five minutes of one run to the week of all runs, or the reverse.
+func TestLinksKeepTheRangeOnlyAmongEqualOnes(t *testing.T) {
+	t.Parallel()
+	type board struct {
+		UID   string
+		Tags  []string
+		Time  struct{ From string }
+		Links []struct {
+			URL      string
+			Tags     []string
+			KeepTime bool
+		}
+	}
+	var all []board
+	for _, text := range files(t) {
+		var b board
+		must.Do(t, json.Unmarshal(text, &b))
+		all = append(all, b)
+		if strings.Contains(string(text), "__url_time_range") {
+			t.Errorf("a link in a panel of %s keeps the range", b.UID)
+		}
+	}
+	for _, from := range all {
+		for _, to := range all {
+			isLinked := from.UID == to.UID
+			for _, link := range from.Links {
+				leadsThere := len(link.Tags) > 0 && slices.Contains(to.Tags, link.Tags[0]) || strings.HasPrefix(link.URL, "/d/"+to.UID+"?")
+				isLinked = isLinked || leadsThere
+				if leadsThere && from.UID != to.UID && link.KeepTime != (from.Time == to.Time) {
+					t.Errorf("the link from %s to %s keeps the range: %t", from.UID, to.UID, link.KeepTime)
+				}
+			}
+			if !isLinked {
+				t.Errorf("%s has no link to %s", from.UID, to.UID)
+			}
 		}
 	}
 }

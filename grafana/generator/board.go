@@ -33,18 +33,27 @@ type panel interface {
 	build(source common.DataSourceRef) cog.Builder[dashboard.Panel]
 }
 
-// tag is on every board. Each board links to all boards with this tag.
-const tag = "spillway"
+// Tags of the boards. Every board has the first, and links to those that have the second.
+const (
+	tag       = "spillway"
+	oneRunTag = "spillway run"
+)
+
+// dataSourceUID is that of the data source that `spillway dashboards` provisions. Grafana takes another if it has no such one.
+const dataSourceUID = "spillway"
 
 func (b board) build() (dashboard.Dashboard, error) {
 	source := common.DataSourceRef{Type: new("prometheus"), Uid: new("${datasource}")}
+	// Only the boards of one run share their time range, since that of several runs is far longer.
 	d := dashboard.NewDashboardBuilder(b.title).Uid("spillway-"+b.file).Description(b.description).Tags([]string{tag}).
 		Timezone(common.TimeZoneBrowser).Tooltip(dashboard.DashboardCursorSyncCrosshair).Time("now-"+cmp.Or(b.timeRange, "5m"), "now").Refresh(cmp.Or(b.refresh, "5s")).
 		Readonly().
-		Link(dashboard.NewDashboardLinkBuilder("spillway").Type(dashboard.DashboardLinkTypeDashboards).Tags([]string{tag}).
-			IncludeVars(true).KeepTime(true)).
+		Link(dashboard.NewDashboardLinkBuilder("spillway").Type(dashboard.DashboardLinkTypeDashboards).Tags([]string{oneRunTag}).
+			IncludeVars(true).KeepTime(!b.multiRun)).
 		Annotation(b.faults(source))
 	if !b.multiRun {
+		d.Tags([]string{tag, oneRunTag})
+		d.Link(dashboard.NewDashboardLinkBuilder(sideBySideTitle).Type(dashboard.DashboardLinkTypeLink).Url("/d/spillway-runs?${datasource:queryparam}"))
 		d.Link(dashboard.NewDashboardLinkBuilder("Zoom to the run").Type(dashboard.DashboardLinkTypeLink).
 			Url("/d/spillway-" + b.file + "?from=${run_start}&to=${run_end}").IncludeVars(true))
 	}
@@ -136,7 +145,9 @@ func (b board) variables(source common.DataSourceRef) []cog.Builder[dashboard.Va
 		run = ofRuns("runs", "Runs", "run_id", filtered, dashboard.VariableSortAlphabeticalDesc).Multi(true).IncludeAll(true)
 	}
 	vars := []cog.Builder[dashboard.VariableModel]{
-		dashboard.NewDatasourceVariableBuilder("datasource").Label("Prometheus").Type("prometheus"),
+		dashboard.NewDatasourceVariableBuilder("datasource").Label("Prometheus").Type("prometheus").Current(dashboard.VariableOption{
+			Text: dashboard.StringOrArrayOfString{String: new(dataSourceUID)}, Value: dashboard.StringOrArrayOfString{String: new(dataSourceUID)},
+		}),
 		ofRuns("profile", "Profile", "profile", "", dashboard.VariableSortAlphabeticalAsc).
 			IncludeAll(true).AllValue(".*"),
 		ofRuns("broker", "Broker", "broker", `{profile=~"$profile"}`, dashboard.VariableSortAlphabeticalAsc).

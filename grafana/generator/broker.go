@@ -38,7 +38,7 @@ func byQueue(title, metric string) panel {
 	return graph{
 		title: title, axis: "messages", unit: units.Short, noDataText: "No messages, or RabbitMQ's per-queue metrics are not scraped.",
 		description: "From RabbitMQ's statistics, which lag by up to a few seconds. Empty queues are omitted.",
-		series:      []series{{"{{queue}}", "max by (queue) (max_over_time(" + metric + runVhost + "}[$__rate_interval])) > 0"}},
+		series:      []series{{"{{queue}}", "max by (queue) (" + serverPeak(metric+runVhost+"}") + ") > 0"}},
 	}
 }
 
@@ -48,8 +48,8 @@ func traffic() []panel {
 			title: "Publishes", axis: "messages per second", unit: units.Short,
 			description: "RabbitMQ's counts include the workers' publishes and those of all other clients.",
 			series: []series{
-				{"received, RabbitMQ", "sum(rate(rabbitmq_global_messages_received_total[$__rate_interval]))"},
-				{"confirmed, RabbitMQ", "sum(rate(rabbitmq_global_messages_confirmed_total[$__rate_interval]))"},
+				{"received, RabbitMQ", serverRate("rabbitmq_global_messages_received_total")},
+				{"confirmed, RabbitMQ", serverRate("rabbitmq_global_messages_confirmed_total")},
 				{"sent, run", peakRate("spillway_publishes_total{@}")},
 				{"confirmed, run", peakRate(`spillway_publish_outcomes_total{@,outcome="confirmed"}`)},
 			},
@@ -58,7 +58,7 @@ func traffic() []panel {
 			title: "Deliveries", axis: "messages per second", unit: units.Short,
 			description: "A redelivery is a message that the broker has delivered before.",
 			series: []series{
-				{"delivered, RabbitMQ", "sum(rate(rabbitmq_global_messages_delivered_total[$__rate_interval]))"},
+				{"delivered, RabbitMQ", serverRate("rabbitmq_global_messages_delivered_total")},
 				{"delivered, run", peakRate("spillway_deliveries_total{@}")},
 				{"redelivered, run", peakRate(`spillway_deliveries_total{@,redelivered="true"}`)},
 				{"acked, run", peakRate("spillway_acks_total{@}")},
@@ -78,8 +78,8 @@ func connections() []panel {
 			title: "Alarms and blocked connections", axis: "1 for an alarm; connections", unit: units.Short, criticalLevel: 1,
 			description: "During an alarm, RabbitMQ stops reading from publishing connections.",
 			series: []series{
-				{"memory alarm, RabbitMQ", "max(max_over_time(rabbitmq_alarms_memory_used_watermark[$__rate_interval]))"},
-				{"disk alarm, RabbitMQ", "max(max_over_time(rabbitmq_alarms_free_disk_space_watermark[$__rate_interval]))"},
+				{"memory alarm, RabbitMQ", "max(" + serverPeak("rabbitmq_alarms_memory_used_watermark") + ")"},
+				{"disk alarm, RabbitMQ", "max(" + serverPeak("rabbitmq_alarms_free_disk_space_watermark") + ")"},
 				{"blocked, {{role}}", `max by (role) (max_over_time(spillway_blocked_connections{@,role!="other"}[$__interval]))`},
 			},
 		},
@@ -118,17 +118,17 @@ func rabbitMQ() []panel {
 			title: "RabbitMQ dead letters", axis: "messages per second", unit: units.Short,
 			description: "A message that expires in a retry tier returns to the work queue. If the confirmed rate does not follow, dead letters accumulate in the broker.",
 			series: []series{
-				{"expired", "sum(rate(rabbitmq_global_messages_dead_lettered_expired_total[$__rate_interval]))"},
-				{"rejected", "sum(rate(rabbitmq_global_messages_dead_lettered_rejected_total[$__rate_interval]))"},
-				{"over the delivery limit", "sum(rate(rabbitmq_global_messages_dead_lettered_delivery_limit_total[$__rate_interval]))"},
-				{"confirmed by their target", "sum(rate(rabbitmq_global_messages_dead_lettered_confirmed_total[$__rate_interval]))"},
+				{"expired", serverRate("rabbitmq_global_messages_dead_lettered_expired_total")},
+				{"rejected", serverRate("rabbitmq_global_messages_dead_lettered_rejected_total")},
+				{"over the delivery limit", serverRate("rabbitmq_global_messages_dead_lettered_delivery_limit_total")},
+				{"confirmed by their target", serverRate("rabbitmq_global_messages_dead_lettered_confirmed_total")},
 			},
 		},
 		graph{
 			title: "RabbitMQ memory", axis: "bytes", unit: units.BytesIEC,
 			description: "At its limit RabbitMQ raises the memory alarm.",
 			series: []series{
-				{"used", "sum(max_over_time(rabbitmq_process_resident_memory_bytes[$__rate_interval]))"},
+				{"used", "sum(" + serverPeak("rabbitmq_process_resident_memory_bytes") + ")"},
 				{"limit", "sum(rabbitmq_resident_memory_limit_bytes)"},
 			},
 		},

@@ -40,7 +40,11 @@ type graph struct {
 	series         []series
 	result         series // optional: the run's final value, as a dashed line that is never stacked
 	cumulative     bool   // each point covers the run so far, so the legend shows only the last
+	showsLastHour  bool   // in place of the dashboard's range, unless that is absolute
 }
+
+// pointsPerHour gives a graph of the last hour a step of 5 s at any width, so that a run of 30 s has five points or more.
+const pointsPerHour = 720
 
 // maxGapMillis is the longest gap that a line bridges. Short gaps are normal: a late sample leaves
 // a one-second step empty.
@@ -64,6 +68,9 @@ func (g graph) build(source common.DataSourceRef) cog.Builder[dashboard.Panel] {
 		Tooltip(tooltip())
 	if g.noDataText != "" {
 		p.NoValue(g.noDataText)
+	}
+	if g.showsLastHour {
+		p.TimeFrom("1h").MaxDataPoints(pointsPerHour)
 	}
 	if g.stacked {
 		p.Stacking(common.NewStackingConfigBuilder().Mode(common.StackingModeNormal)).FillOpacity(40)

@@ -49,6 +49,23 @@ func peakRate(selector string, by ...string) string {
 	return fmt.Sprintf("%s > 0 or %s and %s(%s)", highest("rate("+selector+"[4s])"), highest(lastRate(selector)), sumBy(by), sampledInStep(selector))
 }
 
+// slope is a counter's rate over the samples in each step, for a graph of many runs. Unlike meanRate, it does not shrink if
+// a step outlasts a run. Unlike peakRate, its cost follows the samples, and not the seconds of the range.
+func slope(selector string, by ...string) string {
+	return fmt.Sprintf("%s(deriv(%s[$__interval]) or %s and %s)", sumBy(by), selector, lastRate(selector), sampledInStep(selector))
+}
+
+// serverRate is the rate of a counter of RabbitMQ. Its scrape interval may be longer than the data source says, and then
+// $__rate_interval holds too few samples.
+func serverRate(metric string) string {
+	return fmt.Sprintf("sum(rate(%[1]s[$__rate_interval]) or %[2]s and %[1]s)", metric, lastRate(metric))
+}
+
+// serverPeak is like peak for a gauge of RabbitMQ. See serverRate.
+func serverPeak(selector string) string {
+	return fmt.Sprintf("max_over_time(%[1]s[$__rate_interval]) or %[1]s", selector)
+}
+
 // meanRate is the mean rate of a counter in each step. It is for ratios, in which the length of the
 // step cancels out.
 func meanRate(selector string, by ...string) string {
@@ -69,11 +86,12 @@ func ifEverPositive(selector, expr string) string {
 
 // encodeOneHot turns a gauge with one series for each label value, of which at most one ends at 1, into a
 // single number: 1 for the first of values, 2 for the second, and so on, or 0 for none. selector
-// lacks its closing brace, and aggregate is an operator with its grouping, such as "max".
-func encodeOneHot(aggregate, selector, label string, values ...string) string {
+// lacks its closing brace, and aggregate is an operator with its grouping, such as "max". last is
+// lastOfRun or lastInRange.
+func encodeOneHot(aggregate string, last func(selector string) string, selector, label string, values ...string) string {
 	terms := make([]string, len(values))
 	for i, v := range values {
-		terms[i] = fmt.Sprintf("%d * %s(%s)", i+1, aggregate, lastOfRun(fmt.Sprintf("%s,%s=%q}", selector, label, v)))
+		terms[i] = fmt.Sprintf("%d * %s(%s)", i+1, aggregate, last(fmt.Sprintf("%s,%s=%q}", selector, label, v)))
 	}
 	return strings.Join(terms, " + ")
 }

@@ -10,19 +10,22 @@ import (
 // can add matchers.
 const selectedRuns = `{run_id=~"$runs"`
 
+const sideBySideTitle = "Runs side by side"
+
 // sideBySide compares runs: it has a table row and a line in each graph for each run, and a bar for
 // each commit.
 func sideBySide() board {
 	return board{
-		file: "runs", title: "Runs side by side", timeRange: pastRuns, refresh: "30s", multiRun: true,
-		description: "The runs in the time range: a row for each, the trend over commits, and a line for each. In a long range, a point is the peak of its step.",
+		file: "runs", title: sideBySideTitle, timeRange: pastRuns, refresh: "30s", multiRun: true,
+		description: "A row for each run in the time range, the trend over commits, and a line for each run of the last hour. " +
+			"To see the lines of earlier runs, choose an absolute time range.",
 		rows: []row{
 			{"Results", []panel{results(), differingSettings()}},
 			{"Trend over commits", trend()},
 			{"Speed", []panel{
 				perRunGraph("Goodput", "messages per second", units.Short,
-					"First-time effects. If goodput is below the offered rate, messages are queueing or being retried.",
-					peakRate("spillway_handled_total"+selectedRuns+`,result="applied"}`, runLabels)),
+					"First-time effects, as the mean of each step. If goodput is below the offered rate, messages are queueing or being retried.",
+					slope("spillway_handled_total"+selectedRuns+`,result="applied"}`, runLabels)),
 				p99SoFar("Confirm p99", "The time from a publish to its confirm", "spillway_confirm_latency_seconds", finalConfirm),
 				p99SoFar("Acceptance p99", "The time from when a message was due until its confirm", "spillway_acceptance_latency_seconds", finalAcceptance),
 				p99SoFar("Sojourn p99", "The time from when a message was due until its effect", "spillway_sojourn_seconds", finalSojourn),
@@ -62,7 +65,7 @@ func finalPerRun(metric, matchers string) string {
 }
 
 func results() panel {
-	verdict := verdictOf(maxPerRun, selectedRuns)
+	verdict := verdictOf(maxPerRun, selectedRuns, lastInRange)
 	columns := []column{{
 		title: "Verdict", unit: allDigits, valueNames: verdictNames(),
 		expr: verdict + " or 0 * " + finalPerRun("spillway_build_info", ""), // a run without a verdict has a row, too
@@ -79,6 +82,10 @@ func results() panel {
 			expr: finalPerRun("spillway_account_messages", `,entry="`+v.entry+`"`) + " and " + finalPerRun("spillway_verdict", "") + " > 0",
 		})
 	}
+	columns = append(columns, column{ // an earlier release has sent only the total
+		title: "Valid parked", unit: allDigits, thresholds: []threshold{{"green", 0}, {"yellow", 1}},
+		expr: finalPerRun("spillway_account_messages", `,entry="parked_valid"`) + " or " + finalPerRun("spillway_account_messages", `,entry="parked"`) + " == 0",
+	})
 	for _, m := range resources() {
 		columns = append(columns, column{title: m.title, unit: m.unit, expr: finalPerRun(m.metric, "")})
 	}
@@ -91,7 +98,7 @@ func results() panel {
 		title: "Runs", width: gridWidth, sortBy: "Run",
 		description: "A row for each run, as in its result.json. What a run did not check or measure is unknown. The run's id links to its overview.",
 		labels: []labelColumn{
-			{"run_id", "Run", "/d/spillway-run-overview?var-run=${__value.raw}&${datasource:queryparam}&${__url_time_range}"},
+			{"run_id", "Run", "/d/spillway-run-overview?var-run=${__value.raw}&${datasource:queryparam}"},
 			{label: "profile", title: "Profile"}, {label: "broker", title: "Broker"},
 			{label: "label_command", title: "Command"}, {label: "label_settings", title: "Settings"}, {label: "label_commit", title: "Commit"},
 		},
@@ -118,19 +125,24 @@ func differingSettings() panel {
 	}
 }
 
-// trend has a chart for each measure. Runs share a bar only if commit, profile, broker and settings
-// are equal.
+// trend has a chart for each measure, with a group of bars for each commit, and a series for each profile, broker and
+// settings. It leaves out the runs that say nothing about a commit: those that are invalid or interrupted, and those of
+// commands that overload the system, break it or shorten runs on purpose.
 func trend() []panel {
-	byCommit := func(metric string) string {
-		return fmt.Sprintf(`label_join(%s, "commit", " ", "label_commit", "profile", "broker", "label_settings")`, finalPerRun(metric, `,label_commit!=""`))
+	const matchers = `,label_commit!="",label_command!~"search|sweep|plan|drill"`
+	isValid := finalPerRun("spillway_verdict", matchers+`,verdict="invalid"`) + " == 0"
+	wasInterrupted := finalPerRun("spillway_result_caveat", matchers+`,caveat="interrupted"`) + " == 1"
+	comparable := func(metric string) string {
+		return fmt.Sprintf(`label_join(%s and %s unless %s, "series", " ", "profile", "broker", "label_settings")`, finalPerRun(metric, matchers), isValid, wasInterrupted)
 	}
 	var panels []panel
 	for _, m := range measures() {
 		panels = append(panels, barChart{
-			title: m.title + " by commit", unit: m.unit, label: "commit", noDataText: "No run has --label commit=...",
-			description: m.description + " Median of the runs with the same commit, profile, broker and column Settings, in the order of their first runs.",
-			height:      "quantile by (commit) (0.5, " + byCommit(m.metric) + ")",
-			order:       "min by (commit) (" + byCommit(finishedAt) + ")",
+			title: m.title + " by commit", unit: m.unit, group: "label_commit", series: "series", noDataText: "No valid run has --label commit=...",
+			description: m.description + " Median of the valid runs with the same commit, profile, broker and column Settings, in the order of their first runs. " +
+				"Runs of search, sweep, plan and drill are left out.",
+			height: "quantile by (label_commit, series) (0.5, " + comparable(m.metric) + ")",
+			order:  "min by (label_commit, series) (" + comparable(finishedAt) + ")",
 		})
 	}
 	return panels
@@ -141,7 +153,10 @@ const runLabels = "broker, run_id, label_settings"
 
 // perRunGraph is a graph with a line for each run.
 func perRunGraph(title, axis, unit, description, expr string) graph {
-	return graph{title: title, axis: axis, unit: unit, description: description, series: []series{{"{{broker}}, {{run_id}} {{label_settings}}", expr}}}
+	return graph{
+		title: title, axis: axis, unit: unit, description: description, showsLastHour: true,
+		series: []series{{"{{broker}}, {{run_id}} {{label_settings}}", expr}},
+	}
 }
 
 // soFarGraph is a perRunGraph of a value that covers the run so far. Each line ends at the gauge final.

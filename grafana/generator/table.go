@@ -69,25 +69,24 @@ func (c column) properties() []dashboard.DynamicConfigValue {
 	return props
 }
 
-// barChart has a bar for each value of a label.
+// barChart has a group of bars for each value of one label, and a series for each value of another.
 type barChart struct {
 	title, description, unit string
-	label                    string
-	height, order            string // instant queries, grouped by label: the bars' heights, and their sort key from left to right
+	group, series            string // the labels
+	height, order            string // instant queries, grouped by both: the bars' heights, and their sort key from left to right
 	noDataText               string // as in graph
 }
 
 func (b barChart) build(source common.DataSourceRef) cog.Builder[dashboard.Panel] {
 	return barchart.NewPanelBuilder().Title(b.title).Description(b.description).Datasource(source).Height(graphHeight).Span(graphWidth).
-		Unit(b.unit).NoValue(b.noDataText).AxisSoftMin(0).XField(b.label).XTickLabelRotation(-45).XTickLabelMaxLength(12).
+		Unit(b.unit).NoValue(b.noDataText).AxisSoftMin(0).XTickLabelRotation(-45).XTickLabelMaxLength(0).
 		Orientation(common.VizOrientationVertical).Tooltip(tooltip()).
-		Legend(common.NewVizLegendOptionsBuilder().DisplayMode(common.LegendDisplayModeList).Placement(common.LegendPlacementBottom).ShowLegend(false)).
+		Legend(common.NewVizLegendOptionsBuilder().DisplayMode(common.LegendDisplayModeList).Placement(common.LegendPlacementBottom).ShowLegend(true)).
 		WithTarget(tableQuery(source, 0, b.height)).WithTarget(tableQuery(source, 1, b.order)).
 		WithTransformation(transformation("merge", map[string]any{})).
 		WithTransformation(transformation("sortBy", map[string]any{"sort": []map[string]string{{"field": valueField(1)}}})).
-		WithTransformation(transformation(arrangeFields, map[string]any{
-			"excludeByName": map[string]bool{"Time": true, "Value": true, valueField(1): true},
-			"renameByName":  map[string]string{valueField(0): b.title},
+		WithTransformation(transformation("groupingToMatrix", map[string]any{
+			"rowField": b.group, "columnField": b.series, "valueField": valueField(0), "emptyValue": "null",
 		}))
 }
 

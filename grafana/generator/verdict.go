@@ -9,23 +9,30 @@ const (
 	caveatUnit   = 10
 )
 
-// caveat is a value of the label of spillway_result_caveat, and its text.
-type caveat struct{ label, text string }
+// caveat qualifies a verdict if its series is above 0. metric and matcher select that series.
+type caveat struct{ metric, matcher, text string }
 
 // caveats returns them in the order of their bits.
 func caveats() []caveat {
-	return []caveat{{"fell_behind", "fell behind"}, {"noisy", "noisy"}, {"interrupted", "interrupted"}, {"unchecked", "not all checked"}}
+	const metric = "spillway_result_caveat"
+	return []caveat{
+		{metric, `caveat="fell_behind"`, "fell behind"},
+		{metric, `caveat="noisy"`, "noisy"},
+		{metric, `caveat="interrupted"`, "interrupted"},
+		{metric, `caveat="unchecked"`, "not all checked"},
+		{"spillway_account_messages", `entry="parked_valid"`, "valid messages parked"},
+	}
 }
 
-// verdictOf returns a query for the verdict with its caveats. runs is a selector without its closing
-// brace, and aggregate is as for encodeOneHot. A run that an earlier release has sent has no caveats.
-func verdictOf(aggregate, runs string) string {
-	verdict := encodeOneHot(aggregate, "spillway_verdict"+runs, "verdict", "pass", "fail", "invalid")
-	sum := verdict
+// verdictOf returns a query for the verdict with its caveats. runs is a selector without its closing brace, and aggregate
+// and last are as for encodeOneHot. A run that an earlier release has sent lacks the series of some caveats, and keeps the others.
+func verdictOf(aggregate, runs string, last func(selector string) string) string {
+	sum := encodeOneHot(aggregate, last, "spillway_verdict"+runs, "verdict", "pass", "fail", "invalid")
+	zero := "0 * " + aggregate + "(" + last("spillway_verdict"+runs+"}") + ")"
 	for bit, c := range caveats() {
-		sum += fmt.Sprintf(" + %d * %s(%s)", caveatUnit<<bit, aggregate, lastOfRun(fmt.Sprintf("spillway_result_caveat%s,caveat=%q}", runs, c.label)))
+		sum += fmt.Sprintf(" + (%d * (%s(%s) > bool 0) or %s)", caveatUnit<<bit, aggregate, last(c.metric+runs+","+c.matcher+"}"), zero)
 	}
-	return sum + " or " + verdict
+	return sum
 }
 
 // verdictNames names the numbers of verdictOf. Only a pass without a caveat is green.

@@ -40,6 +40,7 @@ func boards(t *testing.T) map[string]board {
 
 type board struct {
 	Title       string
+	Time        struct{ From string }
 	Panels      []boardPanel // also those of collapsed rows
 	open        []boardPanel
 	Annotations struct{ List []struct{ Expr string } }
@@ -49,9 +50,11 @@ type board struct {
 }
 
 type boardPanel struct {
-	Title   string
-	Panels  []boardPanel // of a collapsed row
-	Targets []struct {
+	Title, TimeFrom string
+	MaxDataPoints   int
+	GridPos         struct{ W int }
+	Panels          []boardPanel // of a collapsed row
+	Targets         []struct {
 		Expr, LegendFormat string
 		Instant            bool
 	}

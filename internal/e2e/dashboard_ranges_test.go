@@ -84,7 +84,7 @@ func (p prometheus) checkGraphs(t *testing.T, r run, dashboards ...board) {
 		return peak
 	}
 	fourMeasures := []string{"Oldest-message age over time", "Confirm latency over time", "Retry storm size over time", "Inbox throughput over time"}
-	peaks := []string{fourMeasures[0], fourMeasures[2], fourMeasures[3], "Work queue", "Goodput"}
+	peaks := []string{fourMeasures[0], fourMeasures[2], fourMeasures[3], "Work queue"}
 	for _, b := range dashboards {
 		for _, panel := range b.Panels {
 			for i, target := range panel.Targets {
@@ -93,6 +93,9 @@ func (p prometheus) checkGraphs(t *testing.T, r run, dashboards ...board) {
 					got := highest(p.queryPanel(t, panel, i, in, r))
 					if slices.Contains(fourMeasures, panel.Title) && got <= 0 && !unsmoothedStorm.MatchString(target.Expr) {
 						t.Errorf("%s, %s, range %v: no value above 0: %s", b.Title, panel.Title, in.length, target.Expr)
+					}
+					if panel.Title == "Goodput" && got < *r.Rates.Applied/3 { // the run's length must not dilute it
+						t.Errorf("%s, Goodput, range %v: at most %v, but %v in the result", b.Title, in.length, got, *r.Rates.Applied)
 					}
 					if slices.Contains(peaks, panel.Title) && got != want {
 						t.Errorf("%s, %s, range %v: peak %v, want %v: %s", b.Title, panel.Title, in.length, got, want, target.Expr)

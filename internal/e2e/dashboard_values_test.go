@@ -171,12 +171,13 @@ func (b runOnBoards) checkTilesAndTable() {
 		}
 		bars := b.queryPanel(t, b.sideBySide.panel(t, m.Name+" by commit"), 0, b.in, b.all...)
 		b.check("the trend of "+m.Name, slices.DeleteFunc(bars, func(l line) bool {
-			return !strings.HasPrefix(l.labels["commit"], b.run.Run.Labels["commit"]+" ")
+			return l.labels["label_commit"] != b.run.Run.Labels["commit"]
 		}), line.last, want)
 	}
 	tileAndCell("Lost", knownValue(t, b.run, "messages.lost"))
 	tileAndCell("Duplicate effects", knownValue(t, b.run, "messages.duplicate_effects"))
 	tileAndCell("Missing effects", knownValue(t, b.run, "messages.missing_effects"))
+	nextCell("Valid parked", knownValue(t, b.run, "messages.parked_valid"))
 	for _, path := range result.ResourcePaths() {
 		tileAndCell(result.NameOf(path), knownValue(t, b.run, path))
 	}
@@ -205,7 +206,7 @@ func (b runOnBoards) checkBackpressure() {
 // verdictValue returns the number by which the dashboards choose the text of a verdict.
 func verdictValue(r *result.Result) float64 {
 	value := 1 + slices.Index([]result.Verdict{result.Pass, result.Fail, result.Invalid}, r.Verdict)
-	for bit, applies := range []bool{r.FellBehind(), r.Noise() != "", r.Interrupted(), len(r.Unchecked()) > 0} {
+	for bit, applies := range []bool{r.FellBehind(), r.Noise() != "", r.Interrupted(), len(r.Unchecked()) > 0, result.OrZero(r.Messages.ParkedValid) > 0} {
 		if applies {
 			value += 10 << bit
 		}

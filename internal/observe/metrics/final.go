@@ -20,7 +20,7 @@ func Verdicts() []string {
 // result.json that account for what became of the messages.
 func AccountEntries() []string {
 	return []string{
-		"offered", "shed", "outbox_pending", "confirmed", "returned", "nacked", "unknown", "applied", "refused", "ignored", "parked",
+		"offered", "shed", "outbox_pending", "confirmed", "returned", "nacked", "unknown", "applied", "refused", "ignored", "parked", "parked_valid",
 		"queued_at_end", "expired", "settled", "not_audited", "lost", "duplicate_effects", "missing_effects", "order_violations",
 	}
 }
@@ -103,7 +103,7 @@ func (f *resultCollector) Collect(to chan<- prometheus.Metric) {
 	// After an incomplete audit, the parked count is only a lower bound, so a 0 is not exported.
 	parkedKnown := res.Messages.Parked > 0 || res.Messages.NotAudited == 0
 	for _, entry := range AccountEntries() {
-		if entry != "parked" || parkedKnown {
+		if !strings.HasPrefix(entry, "parked") || parkedKnown {
 			lookup(f.account, "messages."+entry, entry)
 		}
 	}

@@ -55,6 +55,8 @@ func suggestFurtherSearch(finished *search.Search, typed commandLine, f *searchF
 	bottleneck, _ := finished.Bottleneck()
 	var why string
 	switch unbounded := result.Number(high) == nil; {
+	case finished.WhyNoRate() != "": // the answer names the key, whose value only the user can choose
+		return nil
 	case finished.LongerRuns() > 0:
 		why = "Test lower rates with longer runs"
 		typed = typed.withSets("load.duration=" + finished.LongerRuns().String())

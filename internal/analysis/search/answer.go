@@ -149,6 +149,9 @@ func (s *Search) detailLines() []string {
 		lines = append(lines, fmt.Sprintf("Knee: %s. Above it, the sojourn p99 is more than twice that at %s.",
 			s.ValueText(*knee), s.ValueText(s.Values()[0])))
 	}
+	if why := s.WhyNoRate(); why != "" {
+		return append(lines, "Limit: "+why)
+	}
 	if b, at := s.Bottleneck(); b != nil { // "Bottleneck: …" becomes "Bottleneck at 739 msg/s: …"
 		lines = append(lines, strings.Replace(b.String(), ":", " at "+s.ValueText(at)+":", 1))
 	}
@@ -166,6 +169,9 @@ func (s *Search) Caveats() (lines []string) {
 	_, high := s.Answer()
 	// A failure at spillway's own limit needs no caveat: it does not count as the system's limit.
 	failures := s.failuresAt(high)
+	if slices.ContainsFunc(failures, func(p Probe) bool { return !p.noiseMayExplain() }) {
+		return nil
+	}
 	if i := slices.IndexFunc(failures, func(p Probe) bool { return p.CPUShortage != "" && !p.OwnLimit }); i >= 0 {
 		lines = append(lines, fmt.Sprintf("spillway was short of CPU at %s (%s), so the system's limit may be higher.",
 			s.ValueText(high), failures[i].CPUShortage))

@@ -28,13 +28,13 @@ func (s *Search) failedOnlyInNoise(value float64) bool {
 	return len(failures) > 0 && !slices.ContainsFunc(failures, func(p Probe) bool { return !p.Noisy })
 }
 
-// noiseJustBegan reports whether the last run was noisy, and the one before it was not. Such noise
+// noiseJustBegan reports whether noise may explain the last run, and the one before it had none. Such noise
 // may be over by the next run, so the failure is repeated at once. On a machine that stays noisy,
 // repeating every failure would double the runs, and the repeat is needless if a lower value fails
 // too.
 func (s *Search) noiseJustBegan() bool {
 	n := len(s.Probes)
-	isNoisy := n > 0 && s.Probes[n-1].Noisy
+	isNoisy := n > 0 && s.Probes[n-1].Noisy && s.Probes[n-1].noiseMayExplain()
 	wasNoisy := n > 1 && s.Probes[n-2].Noisy
 	return isNoisy && !wasNoisy
 }

@@ -133,6 +133,10 @@ func (rt Rate) Judge(r *result.Result, s *result.Series, slos []profile.Threshol
 	if message, found := r.FindingMessage(result.CodeExpectation); found {
 		probe.markFailed("%s", message)
 	}
+	probe.miss = worstMiss(r, rt.Profile, slos)
+	if probe.ruledOut = whyRuledOut(rt.Profile, slos); probe.ruledOut != "" {
+		probe.markFailed("the profile cannot meet an objective, although this run had too few slow messages to show it")
+	}
 	clearlyFails := r.Run.Shortened != nil || trend.Low > decisiveGrowth
 	clearlyHolds := probe.Holds && len(slos) == 0 && trend.High < maxGrowth
 	probe.Decisive = clearlyFails || clearlyHolds

@@ -34,8 +34,8 @@ type RateReport struct {
 	Sustained float64  `json:"sustained_per_second"` // 0 if no rate was sustained
 	Missed    *float64 `json:"missed_per_second"`    // lowest rate that failed; null when every rate was sustained
 	OwnLimit  bool     `json:"own_limit"`            // the failed rate exceeded spillway's own limit on its machine
-	// Knee is the highest sustained rate up to which the sojourn p99 is at most twice that of the
-	// lowest tested rate. It is null with fewer than two sustained rates.
+	// Knee is the rate above which every tested one has more than twice the sojourn p99 of the lowest, or else
+	// Sustained. It is null with fewer than two sustained rates.
 	Knee *float64 `json:"knee_per_second"`
 	// Bottleneck is that of the lowest failed rate that names one, and BottleneckRate is that rate.
 	// Both are null if no rate failed, or if the runs are from an earlier release.
@@ -225,17 +225,15 @@ const kneeFactor = 2
 // Knee returns RateReport.Knee.
 func (s *Search) Knee() *float64 {
 	low, _ := s.Answer()
-	points := slices.DeleteFunc(s.Points(), func(p RatePoint) bool { return p.Rate > low || p.P99 == nil })
-	if len(points) < 2 {
+	points := slices.DeleteFunc(s.Points(), func(p RatePoint) bool { return p.P99 == nil })
+	if len(points) < 2 || points[1].Rate > low {
 		return nil
 	}
-	knee := points[0].Rate
-	lowestRateP99 := *points[0].P99
-	for _, p := range points[1:] {
-		if *p.P99 > kneeFactor*lowestRateP99 {
-			break
+	var knee float64
+	for _, p := range points { // a slow run between two fast ones is no knee
+		if *p.P99 <= kneeFactor**points[0].P99 {
+			knee = min(p.Rate, low)
 		}
-		knee = p.Rate
 	}
 	return &knee
 }

@@ -68,6 +68,9 @@ type Probe struct {
 	Goodput       *float64 // messages per second; nil without samples, as are the percentiles
 	P50, P95, P99 *float64 // sojourn time in seconds
 	Bottleneck    *result.Bottleneck
+
+	miss     *miss  // rate: the worst missed objective, or nil
+	ruledOut string // rate: why the profile cannot meet an objective, or ""
 }
 
 // Search is a goal with its bounds and the probes (judged runs) so far.
@@ -81,9 +84,12 @@ type Search struct {
 	Probes     []Probe
 }
 
-// Next returns the next value to test, or false when the interval is narrow enough or the runs are
-// used up. It never ends a search whose lowest failed value rests on one noisy run.
+// Next returns the next value to test, or false when the interval is narrow enough, the runs are
+// used up, or no rate will do. Otherwise it never ends a search whose lowest failed value rests on one noisy run.
 func (s *Search) Next() (value float64, more bool) {
+	if s.WhyNoRate() != "" {
+		return 0, false
+	}
 	low, high := s.Answer()
 	value, more = s.narrowInterval(low, high)
 	// Noise that began with the last run may be brief, so that run is repeated at once. Otherwise the repeat waits until
@@ -156,8 +162,8 @@ func (s *Search) nearGoodput(low, high float64) float64 {
 const futileAfter = 3
 
 // isLowerValueFutile reports whether the next lower value would need a long run and still fail,
-// because load is not the cause of the failures. An example is a latency objective below the
-// service time. It is called only while every value has failed.
+// because load is not the cause of the failures. It covers the failures whose cause
+// WhyNoRate cannot prove, such as parked messages. It is called only while every value has failed.
 func (s *Search) isLowerValueFutile(high float64) bool {
 	needsLongRun := high/stepFactor < s.SlowBelow
 	failedWithoutBacklog := slices.DeleteFunc(s.Values(), s.fellBehind)

@@ -55,7 +55,10 @@ func searchFields(s *search.Search, columns int, tooBusy bool) []Field {
 			Lines: 3,
 		})
 	}
-	if b, at := s.Bottleneck(); b.Identified() || b != nil && b.Label() == result.BottleneckUnclear {
+	switch b, at := s.Bottleneck(); {
+	case s.WhyNoRate() != "":
+		rows = append(rows, Field{Label: "Limit", Text: s.WhyNoRate(), Lines: 3, Whole: true})
+	case b.Identified(), b != nil && (b.Label() == result.BottleneckUnclear || low == 0 && b.Name == result.BottleneckNone):
 		rows = append(rows, wholeField("Limit", 3, fmt.Sprintf("%s, at %s. %s", b.Name, s.ValueText(at), limitText(b))))
 	}
 	rows = append(rows, listField("Confidence", 2, append([]string{s.Support(low, high)}, s.Caveats()...)...))

@@ -119,6 +119,7 @@ func timeCharts() []timeChart {
 			{Label: "in the work queue", Colour: "blue", column: "ready"},
 			{Label: "unacked", Colour: "sky", column: "unacked"},
 			{Label: "in retry tiers", Colour: "orange", column: "retry_debt"},
+			{Label: "in the outbox", Colour: "purple", column: "outbox_pending"},
 			{Label: "in flight, unconfirmed", Colour: "grey", Dash: true, column: "in_flight"},
 		}}},
 		{chart: chart{Title: "Retries and parking", Unit: rateUnit, Series: []line{

@@ -94,6 +94,7 @@ func speedNotes(r *result.Result) []Note {
 		notes.add("Fell behind", behind.Headline())
 	}
 	notes.add("Backpressure", r.BackpressureText())
+	notes.add("Outbox", r.OutboxText())
 	if b := bottleneckOf(r.Bottleneck); b.Identified {
 		notes = append(notes, Note{"Bottleneck", asSentence(b.Name) + " " + b.Text, b.Try})
 	}

@@ -121,3 +121,17 @@ func (b *Backpressure) shedText(p *profile.Profile) string {
 func (r *Result) hadFault(kind string) bool {
 	return slices.ContainsFunc(r.Faults, func(f Fault) bool { return f.Kind == kind })
 }
+
+// OutboxText gives the peak depth of the outbox if the relay fell behind: it limited the run, or more than a second of
+// the load waited for it. Otherwise it is "".
+func (r *Result) OutboxText() string {
+	if r.Publish.Relay == nil || r.Publish.Relay.PendingMax == nil {
+		return ""
+	}
+	depth := *r.Publish.Relay.PendingMax
+	isLimit := r.Bottleneck != nil && r.Bottleneck.Name == BottleneckOutboxRelay
+	if !isLimit && float64(depth) <= max(1, OrZero(r.Rates.Offered)) {
+		return ""
+	}
+	return "up to " + Plural(int(depth), "row") + " waited for the relay"
+}

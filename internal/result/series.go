@@ -63,6 +63,7 @@ type Row struct {
 	StatusOther *float64 `csv:"status_other"` // a timeout, a broken or refused connection, a shed request, or a status beyond those above
 
 	StormSmoothed *float64 `csv:"storm_smoothed_per_second"` // the retry storm size in this second; its maximum is Storm.SmoothedPerSecond
+	OutboxPending *float64 `csv:"outbox_pending"`            // the most unconfirmed rows in this second; nil without an outbox
 }
 
 // SeriesColumns returns the header of series.csv.

@@ -72,6 +72,7 @@ func (r *run) assemble() error {
 func (r *run) openMonitor() error {
 	err := r.monitor.Open(r.dir, monitor.Sources{
 		Shape: r.load.Shape(), Pool: r.consumers.Workers.Pool, Depths: r.ReadyDepths, ObserveView: r.faults.ObserveView, ObserveDepth: r.observeReadyDepth,
+		OutboxDepth: r.load.OutboxDepth,
 	})
 	if meter := r.faults.Meter(); err == nil && meter != nil {
 		r.monitor.WatchStorm(meter)

@@ -201,13 +201,26 @@ func (ld *Load) recordWrite(a publish.Arrival, start time.Duration) {
 }
 
 // peak is a gauge that remembers its maximum. It is safe for concurrent use.
-type peak struct{ current, highest atomic.Int64 }
+type peak struct{ current, highest, recentHighest atomic.Int64 }
 
 func (p *peak) add(n int64) {
 	now := p.current.Add(n)
-	for highest := p.highest.Load(); now > highest && !p.highest.CompareAndSwap(highest, now); {
-		highest = p.highest.Load()
+	raise(&p.highest, now)
+	raise(&p.recentHighest, now)
+}
+
+func raise(highest *atomic.Int64, to int64) {
+	for before := highest.Load(); to > before && !highest.CompareAndSwap(before, to); {
+		before = highest.Load()
 	}
+}
+
+// OutboxDepth returns the most unconfirmed rows since its previous call, or nil if this process has no outbox.
+func (ld *Load) OutboxDepth() *float64 {
+	if ld.outbox == nil {
+		return nil
+	}
+	return new(float64(ld.pending.recentHighest.Swap(ld.pending.current.Load())))
 }
 
 // recordRelayed records a confirmed outbox row.

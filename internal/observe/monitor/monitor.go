@@ -77,6 +77,7 @@ type Sources struct {
 	Shape        arrival.Shape                                     // nil for a load without a schedule
 	Pool         func() postgres.PoolStats                         // the handlers' connection pool
 	Depths       func(ctx context.Context) (map[string]int, error) // ready messages by queue
+	OutboxDepth  func() *float64                                   // the most rows since its previous call; nil without an outbox
 	ObserveView  func(ledger.View)                                 // called with each sample of the ages
 	ObserveDepth func(at time.Duration, ready int)                 // called with each poll of the work queue's depth
 }

@@ -201,6 +201,7 @@ func (w *seriesWriter) row(v ledger.View, highest peaks, now snapshot) result.Ro
 		OldestUnsettled: result.Seconds(highest.unsettled), BlockedSecs: result.Number((now.blocked - w.last.blocked).Seconds()),
 		BreakerState: w.breakerNow(), Fault: strings.Join(w.faults, "+"),
 		StormReturns: w.stormOrNil(highest.storm.Unsmoothed), StormSmoothed: w.stormOrNil(highest.storm.Smoothed),
+		OutboxPending: w.sources.OutboxDepth(),
 	}
 	row.ConfirmP50, row.ConfirmP99 = nextQuantiles(w.confirms)
 	row.SojournP50, row.SojournP99 = nextQuantiles(w.sojourns)

@@ -42,6 +42,7 @@ func figureFields(r *result.Result, a *result.Answer, p *profile.Profile) []Fiel
 		timing("Oldest age", withStatistic(oldest, r)+oldest.InProduction(r)),
 		timing("Confirms", withStatistic(confirm, r)),
 		{Label: "Backpressure", Text: r.BackpressureText(), Lines: 3, Whole: true},
+		{Label: "Outbox", Text: r.OutboxText(), Lines: 1, Whole: true},
 		timing("Retry storm", retries),
 		timing("Backlog", backlogText(r.Backlog)),
 		{Label: "Per message", Text: perMessageText(r), Lines: 1},

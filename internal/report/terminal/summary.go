@@ -132,7 +132,9 @@ func (s *summary) writeMeasures() {
 		}
 		s.printf("  %-20s%s\n", m.Name, text)
 	}
-	for _, note := range [][2]string{{"Time scale ", s.r.TimeScaleText()}, {"Parked: ", s.r.ParkedText()}, {"Backpressure: ", s.r.BackpressureText()}} {
+	for _, note := range [][2]string{
+		{"Time scale ", s.r.TimeScaleText()}, {"Parked: ", s.r.ParkedText()}, {"Backpressure: ", s.r.BackpressureText()}, {"Outbox: ", s.r.OutboxText()},
+	} {
 		if note[1] != "" {
 			s.printf("  %s\n", strings.Join(Wrap(note[0]+result.Plain(note[1]), screenColumns-2, 0), "\n  "))
 		}

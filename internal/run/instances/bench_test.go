@@ -94,7 +94,8 @@ func (r *leadRun) run(b *testing.B, usage *host.Usage) time.Duration {
 		},
 	}))(b)
 	must.Do(b, r.watch.Open(b.TempDir(), monitor.Sources{
-		Shape: publishing.Shape(), Pool: work.Pool, ObserveView: func(ledger.View) {}, ObserveDepth: func(time.Duration, int) {},
+		OutboxDepth: func() *float64 { return nil },
+		Shape:       publishing.Shape(), Pool: work.Pool, ObserveView: func(ledger.View) {}, ObserveDepth: func(time.Duration, int) {},
 	}))
 	defer r.watch.CloseFiles()
 

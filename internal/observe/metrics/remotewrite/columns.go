@@ -35,6 +35,7 @@ var columns = []column{
 	{"returned_from_retry", "retry_returns_total", label{}},
 	{"parked", "parked_total", label{}},
 	{"ready", "queue_ready_messages", label{"queue", "work"}},
+	{"outbox_pending", "outbox_pending_messages", label{}},
 	{"in_flight", "in_flight_messages", label{}},
 	{"unacked", "unacked_messages", label{}},
 	{"retry_debt", "retry_debt_messages", label{}},

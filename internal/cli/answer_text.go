@@ -104,13 +104,9 @@ func savedText(answer *report.Answer) (t answerText, err error) {
 // printScreen prints a command's answer. If the user started the program by a relative path, such as
 // bin/spillway, the suggested commands use that path.
 func (a *app) printScreen(s terminal.Screen) error {
-	// Secrets are masked before the layout, since the writer cannot find one that was wrapped or cut.
+	// Secrets are masked before the layout, since the writer cannot find one that was wrapped.
 	if masking, ok := a.stdout.(*secret.Writer); ok {
-		s.Headline = masking.Redact(s.Headline)
-		s.Fields = slices.Clone(s.Fields)
-		for i := range s.Fields {
-			s.Fields[i].Text = masking.Redact(s.Fields[i].Text)
-		}
+		s = s.Redacted(masking.Redact)
 	}
 	s.Links = slices.Clone(s.Links)
 	for i, link := range s.Links {

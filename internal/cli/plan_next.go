@@ -49,7 +49,7 @@ func (f *planFlags) suggestNext(pl *planrun.Planner) []series.Next {
 		return []series.Next{{Why: acceptNoise, Command: planCommand(forPlan.withSets(compare.SetBusyMachine), f.from, true)}}
 	case pl.VerificationRun != nil && verification == nil:
 		return []series.Next{{Why: "Inspect the run", Command: shellCommand("report", pl.VerificationRun.Dir)}}
-	case verification != nil && verification.Met && f.backlog == 0 && len(pl.Plan.Retries) == 0 && pl.Plan.Fleet == nil && f.peak == 0 && f.traffic == "":
+	case verification != nil && verification.Met && f.backlog == 0 && !pl.Plan.HasOutageTable() && pl.Plan.Fleet == nil && f.peak == 0 && f.traffic == "":
 		forRun.profile = filepath.Join(pl.Dir, verification.Directory, result.FileProfile)
 		return []series.Next{{Why: "Find the highest rate that these settings sustain", Command: forRun.formatAs("search")}}
 	case verification != nil:
@@ -74,7 +74,7 @@ func (f *planFlags) suggestWithoutRun(pl *planrun.Planner, forPlan, forRun comma
 		return []series.Next{{Why: "Run the scenario scaled down, and compare", Command: planCommand(forPlan, f.from, true)}}
 	case pl.WhyNotRun() == "" && !isConfirmed:
 		return []series.Next{{Why: "Run these settings and compare", Command: planCommand(forPlan, f.from, true)}}
-	case len(pl.Plan.Retries) > 0, pl.Plan.Fleet != nil, pl.ExceedsRun(), isConfirmed:
+	case pl.Plan.HasOutageTable(), pl.Plan.Fleet != nil, pl.ExceedsRun(), isConfirmed:
 		return []series.Next{{Why: "See every figure and reason", Command: shellCommand("report", pl.Dir)}}
 	default:
 		return []series.Next{{Why: "Measure what these settings sustain", Command: f.searchCommand(forRun, pl)}}

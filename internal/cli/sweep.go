@@ -158,7 +158,7 @@ func (a *app) prepareSweep(cmd *cobra.Command, arg string, f *sweepFlags) (*swee
 	}
 	s := &sweep.Series{
 		Name: base.Name, Axes: base.Sweep.Vary, Repeat: base.Sweep.Repeat, Pairs: f.pairs, Seed: f.seed, Budget: f.budget, StopEarly: f.stopEarly,
-		Dir: outputDir(f.out, "sweep"),
+		Dir: outputDir(f.out, "sweep"), Base: base,
 	}
 	if err := sweeprun.CheckDir(s.Dir); err != nil {
 		return nil, err

@@ -33,7 +33,8 @@ func (rn *Runner) Pairs(dir string, n int, profiles map[string]*profile.Profile,
 	}
 	s.Run = func(ctx context.Context, step compare.Step, dir string) (*result.Result, error) {
 		rn.counts = s.Counts
-		rn.pairSeed = step.Seed
+		rn.PairSeed = step.Seed
+		rn.isGatePair = step.Seed != 0
 		p := profiles[step.Side]
 		run := func() (*result.Result, error) {
 			return rn.ForSide(step.Side).Run(ctx, p, settingsLabels[step.Side], dir, EarlyEnd{})

@@ -52,6 +52,7 @@ type Runner struct {
 	Execute  func(context.Context, run.Options) (*result.Result, error) // run.Run, except in tests
 	// AwaitsProgress gives run.Options.AwaitProgress for a profile. If it is nil, that is false.
 	AwaitsProgress func(p *profile.Profile) bool
+	PairSeed       uint64                              // of the next runs; see run.Options
 	AwaitInstances bool                                // see run.Options
 	KeepValues     func(runID string, run *values.Run) // see run.Options
 
@@ -59,7 +60,7 @@ type Runner struct {
 	release             []func() error       // in order of acquisition
 	instances           instances.Config     // the zero value means this machine only
 	counts              bool                 // see run.Options
-	pairSeed            uint64               // see run.Options
+	isGatePair          bool                 // see run.Options
 	ignoring            *completion.Ignoring // see run.Options
 	firstResult         *result.Result       // of the first run that was executed or loaded
 	notedEarlierRelease bool                 // the user was told that a directory is from an earlier release
@@ -149,7 +150,8 @@ func (rn *Runner) Run(ctx context.Context, p *profile.Profile, settingsLabel, di
 	options := run.Options{
 		Profile: p, Servers: rn.Servers, RunID: NewRunID(time.Now()), Dir: dir, Version: buildinfo.Version(), Revision: buildinfo.Revision(),
 		Keep: run.KeepNone, AllowHosts: rn.allowHosts, Files: rn.Files, Log: rn.Panel, Progress: rn.Panel.Show,
-		Instances: rn.instances, Counts: rn.counts, PairSeed: rn.pairSeed, Ignoring: rn.ignoring, Checkout: rn.Checkout, KeepValues: rn.KeepValues,
+		Instances: rn.instances, Counts: rn.counts, PairSeed: rn.PairSeed, IsGatePair: rn.isGatePair,
+		Ignoring: rn.ignoring, Checkout: rn.Checkout, KeepValues: rn.KeepValues,
 	}
 	options.AwaitProgress = rn.AwaitsProgress != nil && rn.AwaitsProgress(p)
 	options.AwaitInstances = rn.AwaitInstances

@@ -42,7 +42,7 @@ func planPage(a *plan.Plan, links linker) *answerPage {
 		trafficSection(a.Asked.TrafficFile),
 		settingsSection(a),
 		section{Title: "Objectives", Table: objectivesTable(a)},
-		section{Title: "Retries in the outage", Table: gridOf(table.Retries(a))},
+		retriesSection(a),
 		verificationSection(a.Verification, links),
 		instancesSection(a.Instances),
 		drainSection(a),
@@ -53,6 +53,14 @@ func planPage(a *plan.Plan, links linker) *answerPage {
 		section{Title: "Based on", List: planBasis(&a.Certainty)},
 	)
 	return p
+}
+
+func retriesSection(a *plan.Plan) section {
+	s := section{Title: "Retries", Table: gridOf(table.Retries(a))}
+	if a.HasOutageTable() {
+		s.Title += " in the outage"
+	}
+	return s
 }
 
 // trafficSection says how a file of traffic was read, so that a reader notices a wrong column or unit.
@@ -107,6 +115,12 @@ func scenarioSentences(a *plan.Plan) []string {
 	}
 	for _, o := range a.Objectives {
 		lines = append(lines, "Objective: "+o.Expression)
+	}
+	if implied := a.ImpliedObjective(); implied != "" {
+		lines = append(lines, "Implied objective: "+implied+".")
+	}
+	if backlog := table.PeakBacklogText(a); backlog != "" {
+		lines = append(lines, "Backlog: "+backlog+".")
 	}
 	return lines
 }

@@ -46,7 +46,7 @@ func (r *run) startClock(ctx context.Context) {
 // in the service's own log.
 func (r *run) alignClock(ctx context.Context, elapsed time.Duration) time.Time {
 	start := time.Now().Add(-elapsed)
-	if r.startedSystem.Tap == nil || r.opts.Drill || r.opts.PairSeed != 0 { // nobody lays their time series beside a log
+	if r.startedSystem.Tap == nil || r.opts.Drill || r.opts.IsGatePair { // nobody lays their time series beside a log
 		return start
 	}
 	wait := time.Second - time.Duration(start.Nanosecond())

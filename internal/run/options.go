@@ -87,12 +87,14 @@ type Options struct {
 	// Counts is for the runs of a gate that judges what a service does for each message. The drained service
 	// is watched for the work of its timers, and a busy machine does not invalidate its run.
 	Counts bool
-	// PairSeed is the seed that a gate gives both runs of a pair, or 0. A seed in the profile takes precedence. Such a
-	// run records the outcomes of each message, and also those that follow its ack. It starts without waiting for a whole second.
+	// PairSeed is the seed that both runs of a pair get, or 0. A seed in the profile takes precedence.
 	PairSeed uint64
+	// IsGatePair marks a run of a gate's pair. It records the outcomes of each message, and also those that follow its ack.
+	// It starts without waiting for a whole second.
+	IsGatePair bool
 	// KeepValues receives what a service has stored and published in such a run. It may be nil.
 	KeepValues func(runID string, run *values.Run)
-	// Ignoring is shared by the runs with a PairSeed, so that the later ones wait less for ignored messages. It may be nil.
+	// Ignoring is shared by the runs with IsGatePair, so that the later ones wait less for ignored messages. It may be nil.
 	Ignoring *completion.Ignoring
 	// AwaitInstances starts the load only when all instances of a service consume, and not when the first does.
 	AwaitInstances bool

@@ -35,7 +35,7 @@ func envOf(o *Options) sut.Env {
 	return sut.Env{
 		Profile: o.Profile, RunID: o.RunID, Version: o.Version, Files: o.Files, AllowHosts: o.AllowHosts, Unobserved: o.Unobserved, Log: o.Log,
 		BrokerAddress: address, PostgresURI: o.Servers.Postgres, Temporary: !o.Servers.Persistent, WritePairing: o.Pairing, Reference: o.Reference, EventPairing: o.FollowUps,
-		EffectPairing: o.Effects, JobLimit: o.JobLimit, Outputs: o.Outputs, Counts: o.Counts, PairSeed: o.PairSeed, Ignoring: o.Ignoring, Checkout: o.Checkout,
+		EffectPairing: o.Effects, JobLimit: o.JobLimit, Outputs: o.Outputs, Counts: o.Counts, IsGatePair: o.IsGatePair, Ignoring: o.Ignoring, Checkout: o.Checkout,
 		KeepValues: o.KeepValues, AwaitInstances: o.AwaitInstances,
 	}
 }

@@ -55,8 +55,8 @@ type Env struct {
 	JobLimit      time.Duration // how long a service may take for work that it has stored; 0 is no limit
 
 	// These are for the runs of a gate, and are zero otherwise. See run.Options.
-	PairSeed   uint64 // the seed that both runs of a pair share
-	Counts     bool   // the gate judges the work that the service does for each message
+	IsGatePair bool // the run is one of a gate's pair
+	Counts     bool // the gate judges the work that the service does for each message
 	KeepValues func(runID string, run *values.Run)
 	Ignoring   *completion.Ignoring
 

@@ -117,3 +117,12 @@ func AllNames(texts []string) []string {
 	}
 	return out
 }
+
+// SurvivedOutage formats the seconds of profile.Profile.SurvivedOutage. Jitter and slow calls change them a little. A
+// circuit breaker holds messages back, so that they survive longer.
+func SurvivedOutage(seconds float64, hasBreaker bool) string {
+	if hasBreaker {
+		return "at least " + result.DurationText(seconds)
+	}
+	return "about " + result.DurationText(seconds)
+}

@@ -1,8 +1,10 @@
 package gate
 
 import (
+	"cmp"
 	"slices"
 
+	"spillway/internal/analysis/acted"
 	"spillway/internal/analysis/compare"
 	"spillway/internal/result"
 	"spillway/internal/validate/trial"
@@ -28,13 +30,29 @@ func unprovokedChecks(c *compare.Comparison) (checks []Check) {
 	return checks
 }
 
+// idleKeyChecks returns an Unknown check for each changed key that acted in no run of either side.
+func idleKeyChecks(c *compare.Comparison) (checks []Check) {
+	runs := slices.Concat(c.A.Runs, c.B.Runs)
+	for _, d := range c.Settings {
+		if idle := cmp.Or(acted.Never(d.Path, runs), acted.Unseen(d.Path, runs)); idle.Reason != "" {
+			check := notChecked(d.Path, idle.Reason+"; that takes "+idle.Needs)
+			check.isKey = true
+			checks = append(checks, check)
+		}
+	}
+	return checks
+}
+
 // withDrillCoverage updates the list of what was not checked. It drops each Unknown check that a
 // drill of the candidate has made, and adds each check that a passed drill could not make.
 func withDrillCoverage(checks []Check, outcomes []DrillOutcome) []Check {
 	made := func(name string) bool {
 		return slices.ContainsFunc(outcomes, func(o DrillOutcome) bool { return drillMadeCheck(&o, name) })
 	}
-	checks = slices.DeleteFunc(checks, func(c Check) bool { return c.Status == Unknown && c.Row == nil && made(c.Name) })
+	retried := slices.ContainsFunc(withOutcome(outcomes, trial.Pass), func(o DrillOutcome) bool { return o.Messages != nil && o.Messages.RetriesScheduled > 0 })
+	checks = slices.DeleteFunc(checks, func(c Check) bool {
+		return c.Status == Unknown && c.Row == nil && (made(c.Name) || c.isKey && retried)
+	})
 	for _, passed := range withOutcome(outcomes, trial.Pass) {
 		for _, open := range passed.Checks.With(result.CheckUnknown) {
 			if !made(open.Name) && !slices.ContainsFunc(checks, func(c Check) bool { return c.Name == open.Name }) {

@@ -98,6 +98,7 @@ type Check struct {
 	scale       float64 // for a cost or a tail, the factor that converts Worse and Allowed to the metric's unit; else 0
 	standsAlone bool    // Reason needs no name before it
 	isDiagnosis bool    // Name is the code of a diagnosis that only the candidate has
+	isKey       bool    // Name is a changed profile key that never acted
 	newFinding  string  // its name in the headline's "new:" clause, or ""; see NewFindingsClause
 
 	problem    result.Problem // the cause and the fix of a failure, if known
@@ -206,7 +207,7 @@ func (g Gate) report(name string, c *compare.Comparison, at time.Time) *Report {
 
 	r.add(slices.Concat(
 		[]Check{guaranteesCheck(c), p.comparabilityFor(c, measured)}, validityChecks(c), missingMetrics(c), p.latencyEnds(c), measured,
-		unknownChecks(c, ignoresMessages), unprovokedChecks(c), newDiagnoses(c), newScans(c),
+		idleKeyChecks(c), unknownChecks(c, ignoresMessages), unprovokedChecks(c), newDiagnoses(c), newScans(c),
 		outcomes, valueChecks(g.values), checkChannels(c), g.checkServiceWorks(c),
 	)...)
 	return r

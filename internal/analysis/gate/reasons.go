@@ -155,15 +155,18 @@ func (r *Report) NewDiagnoses() (out []string) {
 // It gives a reason only where the name does not imply one.
 func (r *Report) NotJudged() []string {
 	var names, explained []string
+	var keys []Check
 	for _, c := range unmadeChecks(r.Checks) {
 		switch {
+		case c.isKey:
+			keys = append(keys, c)
 		case c.IsDrill(), c.isValue(), c.Name == checkCapacity:
 			explained = append(explained, c.Name+" ("+c.Reason+")")
 		case !r.Status.mayBeMerged(): // otherwise the headline names it
 			names = append(names, c.Name)
 		}
 	}
-	return slices.Concat(names, explained, r.metricsNotJudged())
+	return slices.Concat(byReason(keys), names, explained, r.metricsNotJudged())
 }
 
 // NotJudgedInFull returns all that the verdict does not cover, each with its reason.

@@ -1,13 +1,9 @@
 package gate
 
 import (
-	"math/rand/v2"
-
+	"spillway/internal/analysis/compare"
 	"spillway/internal/result"
 )
-
-// maxSeed keeps a seed exact in programs that read JSON numbers as floats.
-const maxSeed = 1 << 53
 
 // nextSeed returns the seed of the next run, given the runs so far. Both runs of a pair get the same seed, and so
 // the same messages. Each pair gets a new seed, unless an earlier pair differed in an outcome, or the last pair in
@@ -15,14 +11,14 @@ const maxSeed = 1 << 53
 func nextSeed(baseline, candidate []*result.Result, valuesDiffer bool) uint64 {
 	switch {
 	case len(baseline) > len(candidate):
-		return baseline[len(baseline)-1].Run.Seed
+		return compare.PairSeed(baseline[len(baseline)-1])
 	case len(candidate) > len(baseline), valuesDiffer:
-		return candidate[len(candidate)-1].Run.Seed
+		return compare.PairSeed(candidate[len(candidate)-1])
 	}
 	for _, s := range collectOutcomes(baseline, candidate) {
 		if found := s.findRegression(); found.repeatSeed != 0 && !found.proven {
 			return found.repeatSeed
 		}
 	}
-	return 1 + rand.Uint64N(maxSeed)
+	return compare.PairSeed(nil)
 }

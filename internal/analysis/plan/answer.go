@@ -62,7 +62,7 @@ type Plan struct {
 	Verification   *Verification `json:"verification"`         // null if no run has verified the plan
 	Next           []series.Next `json:"next"`
 
-	Retries  []RetryRow `json:"retries,omitempty"`  // in an outage: the current settings, and the recommended ones if they differ
+	Retries  []RetryRow `json:"retries,omitempty"`  // for an outage or changed retries: the current settings, and the recommended ones if they differ
 	Scenario *Scenario  `json:"scenario,omitempty"` // for the built-in workers
 
 	// The remaining fields are set only for a user's service.
@@ -136,6 +136,24 @@ func (p *Plan) Sets() (sets []string) {
 // ChoosesServiceRetries reports whether the plan is one for the retry settings of a user's service.
 func (p *Plan) ChoosesServiceRetries() bool { return len(p.Retries) > 0 && p.Scenario == nil }
 
+// HasOutageTable reports whether Retries has the figures of an outage.
+func (p *Plan) HasOutageTable() bool { return len(p.Retries) > 0 && p.Asked.OutageSeconds > 0 }
+
+// HasVaryingTraffic reports whether the built-in workers were planned for a peak or for recorded traffic.
+func (p *Plan) HasVaryingTraffic() bool { return p.Scenario != nil && p.Scenario.Traffic != "" }
+
+// ImpliedObjective returns what the plan has required in place of an objective that was not given, or "".
+func (p *Plan) ImpliedObjective() string {
+	switch {
+	case p.HasVaryingTraffic() && p.Scenario.ObjectiveSeconds == 0:
+		return "keep up with the busiest minute; an --slo on " + OldestPath + " allows a backlog"
+	case len(p.Objectives) == 0 && p.Asked.Backlog == 0 && p.Fleet == nil:
+		return "keep up with the load"
+	default:
+		return ""
+	}
+}
+
 // MarkUndecided makes the plan undecided, with no objective passing.
 func (p *Plan) MarkUndecided(why string) {
 	p.Met = false
@@ -181,10 +199,10 @@ type Setting struct {
 type Figures struct {
 	Utilisation          *float64 `json:"utilisation"` // utilisation of handlers or servers, whichever is higher, without the outage
 	OldestAgeMaxSeconds  *float64 `json:"oldest_age_max_seconds"`
-	BacklogMessages      *float64 `json:"backlog_messages"` // backlog at the end of the outage, in all queues
+	BacklogMessages      *float64 `json:"backlog_messages"` // in all queues: at the end of the outage, or else the largest
 	DiskBytes            *float64 `json:"disk_bytes"`       // disk space of the backlog on one node of each broker, summed over the brokers
 	PeakReturnsPerSecond *float64 `json:"peak_returns_per_second"`
-	DrainSeconds         *float64 `json:"drain_seconds"` // time to drain the backlog or recover from the outage; null if it never drains
+	DrainSeconds         *float64 `json:"drain_seconds"` // from the start, the end of the outage, or the largest backlog; null if it never drains
 	SojournP99Seconds    *float64 `json:"sojourn_p99_seconds"`
 	Parked               *float64 `json:"parked"`
 	ParkedPerDay         *float64 `json:"parked_per_day"` // messages that fail every attempt by chance, without an outage
@@ -199,7 +217,7 @@ func (f *Figures) Fields() []**float64 {
 }
 
 // RetryRow has the figures of a consumer in an outage, for one choice of retry settings. The
-// figures are null if the instances do not keep up with the load. A service's drain time lasts until every
+// figures are null without an outage, and if the instances do not keep up with the load. A service's drain time lasts until every
 // message from before the end of the outage is handled or parked.
 type RetryRow struct {
 	Name            string    `json:"name"` // current or recommended

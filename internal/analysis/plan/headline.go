@@ -33,7 +33,7 @@ func (p *Plan) questionText() string {
 		question += " of " + format.Count(asked.SizeBytes) + " bytes"
 	}
 	switch {
-	case p.Scenario != nil && p.Scenario.Traffic != "":
+	case p.HasVaryingTraffic():
 		question = p.Scenario.Traffic
 	case asked.Backlog > 0 && asked.RatePerSecond == 0:
 		question = fmt.Sprintf("a backlog of %s messages, and no new ones", format.Count(asked.Backlog))
@@ -64,8 +64,8 @@ func (p *Plan) mainSettingsText() (advice string) {
 	return advice + p.retryChanges()
 }
 
-// hasPlannedRetries reports whether the table of retries has a row for the planned settings. Only the plan of an outage
-// has that table. Its first row has the current settings, and a second has the planned ones if they differ.
+// hasPlannedRetries reports whether the table of retries has a row for the planned settings. Its first row has the
+// current settings, and a second has the planned ones if they differ.
 func (p *Plan) hasPlannedRetries() bool { return len(p.Retries) > 1 }
 
 // retryChanges returns what the plan changes in the retries of the built-in workers, with a leading comma, or "".
@@ -107,13 +107,12 @@ func (p *Plan) settingsAdvice() string {
 
 func (p *Plan) metAdvice() string {
 	otherSettings := len(p.Settings) - 1 // besides the number of workers or instances
-	hasOutage := len(p.Retries) > 0
 	switch advice := p.mainSettingsText(); {
 	case p.Asked.Backlog > 0:
 		return advice // it starts with "drained in"
 	case otherSettings == 0, p.retryChanges() != "":
 		return "use " + advice
-	case hasOutage:
+	case p.HasOutageTable():
 		return "use " + advice + ", with the current delays and attempts"
 	default:
 		return "use " + advice + " and " + result.Plural(otherSettings, "other setting")

@@ -125,6 +125,38 @@ func AlternativeDelays(current []time.Duration) (lists [][]time.Duration) {
 	return lists
 }
 
+// ShorterFirstDelays returns the lists of delays to try for a latency, those closest to the current ones first. They
+// shorten the first delay, then the first two, and so on, and keep the later ones. The last one always stays: [5s 30s 5m]
+// becomes [1s 30s 5m] or [1s 2s 5s 5m]. As a last resort, single delays follow.
+func ShorterFirstDelays(current []time.Duration) (lists [][]time.Duration) {
+	r := Retries{Delays: current}
+	for count := 1; count <= len(roundDelays); count++ {
+		kept := current[min(count, len(current)-1):]
+		for from := len(roundDelays) - count; from >= 0; from-- {
+			first := roundDelays[from : from+count]
+			shortensLast := first[count-1] < r.DelayAfter(count)
+			if shortensLast && noneLonger(first, r) {
+				lists = append(lists, slices.Concat(first, kept))
+			}
+		}
+	}
+	for _, only := range slices.Backward(roundDelays) {
+		if only <= current[0] && only < current[len(current)-1] {
+			lists = append(lists, []time.Duration{only})
+		}
+	}
+	return lists
+}
+
+func noneLonger(delays []time.Duration, than Retries) bool {
+	for i, delay := range delays {
+		if delay > than.DelayAfter(i+1) {
+			return false
+		}
+	}
+	return true
+}
+
 // DistinctDelays returns the delays in increasing order, each once.
 func DistinctDelays(delays []time.Duration) []time.Duration {
 	return slices.Compact(slices.Sorted(slices.Values(delays)))

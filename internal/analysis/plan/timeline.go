@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"spillway/internal/analysis/plan/sim"
+	"spillway/internal/result"
 )
 
 // Scenario is what a plan for the built-in workers has simulated.
@@ -53,4 +54,21 @@ func HighestStates(samples []sim.Step, step, width float64, read func(sim.Step) 
 		}
 	}
 	return states
+}
+
+// DrainOfLongestQueue returns the seconds from the longest work queue among the samples until that queue is empty, or nil
+// if it never is.
+func DrainOfLongestQueue(samples []sim.Step) *float64 {
+	longest := 0
+	for i := range samples {
+		if samples[i].Ready > samples[longest].Ready {
+			longest = i
+		}
+	}
+	for _, sample := range samples[longest:] {
+		if sample.Ready == 0 {
+			return result.Seconds(sample.At - samples[longest].At)
+		}
+	}
+	return nil
 }

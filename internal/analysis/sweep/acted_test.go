@@ -8,7 +8,6 @@ import (
 	"strings"
 	"testing"
 
-	"spillway/internal/analysis/plan"
 	"spillway/internal/analysis/sweep"
 	"spillway/internal/analysis/sweep/sweeptest"
 	"spillway/internal/profile"
@@ -26,15 +25,6 @@ func uneventful(goodput float64) *result.Result {
 }
 
 func twoValues(key string) profile.Axis { return profile.Axis{Key: key, Values: []string{"1", "2"}} }
-
-func TestTables_nameProfileKeys(t *testing.T) {
-	t.Parallel()
-	for _, key := range sweep.TableKeys(plan.DefaultProfile()) {
-		if _, found := profile.FieldAt(key); !found {
-			t.Errorf("%s is no profile key", key)
-		}
-	}
-}
 
 func TestNeverActed(t *testing.T) {
 	t.Parallel()

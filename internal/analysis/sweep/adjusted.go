@@ -20,7 +20,7 @@ type Adjusted struct {
 	Values []string `json:"values"` // by cell
 }
 
-// adjustedKeys returns the numbers in which the cells' profiles differ, apart from the axes.
+// adjustedKeys returns the numbers in which the cells' profiles differ, apart from the axes, and the keys that follow a choice.
 func adjustedKeys(axes []profile.Axis, profiles []*profile.Profile) []Adjusted {
 	values := map[string][]string{}
 	first := asRun(profiles[0])
@@ -34,7 +34,10 @@ func adjustedKeys(axes []profile.Axis, profiles []*profile.Profile) []Adjusted {
 	}
 	adjusted := []Adjusted{}
 	for _, key := range slices.Sorted(maps.Keys(values)) {
-		if !isVaried(key, axes) && !slices.ContainsFunc(values[key], isNoInteger) {
+		followsChoice := slices.ContainsFunc(profiles, func(p *profile.Profile) bool {
+			return slices.ContainsFunc(p.Adjusted, func(a profile.Adjustment) bool { return a.Path == key })
+		})
+		if !isVaried(key, axes) && (followsChoice || !slices.ContainsFunc(values[key], isNoInteger)) {
 			adjusted = append(adjusted, Adjusted{key, values[key]})
 		}
 	}

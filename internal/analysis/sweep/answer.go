@@ -135,7 +135,7 @@ func (a Answer) Reasons() (lines []string) {
 	if text := a.AdjustedText(); text != "" {
 		lines = append(lines, text+".") // it starts with a key, which has no capital
 	}
-	for _, text := range []string{a.NoiseText(), a.GivingUpText()} {
+	for _, text := range []string{a.NoiseText(), a.GivingUpText(), a.OutageText()} {
 		if text != "" {
 			lines = append(lines, result.Capitalised(text)+".")
 		}

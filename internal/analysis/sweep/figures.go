@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"spillway/internal/analysis/compare"
+	"spillway/internal/profile"
 	"spillway/internal/result"
 )
 
@@ -65,6 +66,39 @@ func (r *Report) countFinal() {
 	for _, group := range r.grid().groupRows(IsCondition) {
 		r.grid().computeRegrets(group)
 	}
+}
+
+// LimitedMetric is a metric that has a threshold, with its median in each cell.
+type LimitedMetric struct {
+	Path    string
+	Medians []*float64
+}
+
+// addThresholdMetrics fills Report.Limited from the thresholds of the cells' profiles.
+func (r *Report) addThresholdMetrics(profiles []*profile.Profile) {
+	for _, p := range profiles {
+		for _, text := range p.Thresholds {
+			t, err := profile.ParseThreshold(text)
+			if err != nil || r.HasThreshold(t.Path) {
+				continue
+			}
+			metric := LimitedMetric{Path: t.Path}
+			for _, runs := range r.runs {
+				metric.Medians = append(metric.Medians, medianMeasure(result.Measure{Path: t.Path}, validRuns(runs)))
+			}
+			r.Limited = append(r.Limited, metric)
+		}
+	}
+}
+
+// HasThreshold reports whether a threshold of the profile limits the metric at a path of result.json.
+func (r *Report) HasThreshold(path string) bool {
+	return slices.ContainsFunc(r.Limited, func(m LimitedMetric) bool { return m.Path == path })
+}
+
+// Ranks reports whether the k-th objective has ranked the cells. A cost does so only if it separates the finalists most.
+func (r *Report) Ranks(k int) bool {
+	return !r.Objectives[k].cost || r.Choice.HasRunnerUp() && r.Choice.By == k
 }
 
 // objectiveMedian returns the median of an objective over the runs, or nil if no run has samples.

@@ -52,7 +52,11 @@ func (s *Series) runFinalPairs(ctx context.Context, report *Report) error {
 		if !s.hasTime(s.pace.Estimate(choice.Best) + s.pace.Estimate(*choice.RunnerUp)) {
 			return nil
 		}
-		runs, err := s.runFinalPair(ctx, report, pair+1)
+		var firstPass *result.Result // a valid run of it is reused, so its seed must stay
+		if pair < len(best.Runs) {
+			firstPass = best.Runs[pair]
+		}
+		runs, err := s.runFinalPair(ctx, report, pair+1, compare.PairSeed(firstPass))
 		if err != nil {
 			return err
 		}
@@ -101,7 +105,7 @@ func setRun(runs []*result.Result, i int, r *result.Result) []*result.Result {
 }
 
 // runFinalPair performs pair n of the final, counting from 1, and returns its runs by side.
-func (s *Series) runFinalPair(ctx context.Context, report *Report, n int) (map[string]*result.Result, error) {
+func (s *Series) runFinalPair(ctx context.Context, report *Report, n int, seed uint64) (map[string]*result.Result, error) {
 	choice := report.Choice
 	cells := map[string]int{compare.A: choice.Best, compare.B: *choice.RunnerUp}
 	runs := map[string]*result.Result{}
@@ -112,19 +116,20 @@ func (s *Series) runFinalPair(ctx context.Context, report *Report, n int) (map[s
 		runsLeft := 2*(s.Pairs-n+1) - i
 		text := fmt.Sprintf("final, pair %d of at most %d: %s", n, s.Pairs, s.Cells[cell].Name(s.Axes))
 		s.Announce(text, s.runs, s.runs+runsLeft, time.Duration(runsLeft)*s.pace.Estimate(cell))
-		r, err := s.runFinalist(ctx, report, cell, filepath.Join(dir, step.Side, fmt.Sprintf("%02d", n)))
+		r, err := s.runFinalist(ctx, report, cell, filepath.Join(dir, step.Side, fmt.Sprintf("%02d", n)), seed)
 		if err != nil {
 			return nil, err
 		}
 		runs[step.Side] = r
+		seed = compare.PairSeed(r) // a stored run has its own
 	}
 	return runs, nil
 }
 
 // runFinalist performs a run of the final. If noise may have spoilt the run, it is repeated once, and the repeat takes
 // its place in the pair. The cell's medians include both runs.
-func (s *Series) runFinalist(ctx context.Context, report *Report, cell int, dir string) (*result.Result, error) {
-	r, err := s.runInFinal(ctx, report, cell, dir)
+func (s *Series) runFinalist(ctx context.Context, report *Report, cell int, dir string, seed uint64) (*result.Result, error) {
+	r, err := s.runInFinal(ctx, report, cell, dir, seed)
 	if err != nil {
 		return nil, err
 	}
@@ -132,7 +137,7 @@ func (s *Series) runFinalist(ctx context.Context, report *Report, cell int, dir 
 		return r, nil
 	}
 	s.Logf("repeating a noisy run of the final: %s", s.Cells[cell].Name(s.Axes))
-	again, err := s.runInFinal(ctx, report, cell, dir+repeatSuffix)
+	again, err := s.runInFinal(ctx, report, cell, dir+repeatSuffix, compare.PairSeed(r))
 	if err != nil {
 		return nil, err
 	}
@@ -150,10 +155,10 @@ func (s *Series) runFinalist(ctx context.Context, report *Report, cell int, dir 
 // repeatSuffix ends the directory of a run that repeats a noisy one in the final.
 const repeatSuffix = "-again"
 
-func (s *Series) runInFinal(ctx context.Context, report *Report, cell int, dir string) (*result.Result, error) {
+func (s *Series) runInFinal(ctx context.Context, report *Report, cell int, dir string, seed uint64) (*result.Result, error) {
 	p := *s.Profiles[cell]
-	p.Seed = 0 // each run draws its own seed
-	r, err := s.runJob(ctx, Job{Cell: cell, Profile: &p, Dir: filepath.Join(s.Dir, dir)})
+	p.Seed = 0 // it would take precedence over the pair's
+	r, err := s.runJob(ctx, Job{Cell: cell, Profile: &p, Dir: filepath.Join(s.Dir, dir), PairSeed: seed})
 	if err == nil {
 		report.addFinalRun(cell, dir, r)
 	}

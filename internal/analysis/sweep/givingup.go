@@ -3,9 +3,8 @@ package sweep
 import (
 	"slices"
 
-	"spillway/internal/profile"
+	"spillway/internal/analysis/acted"
 	"spillway/internal/result"
-	"spillway/workers/retry"
 )
 
 // Giving up on a message improves every objective: it has no latency, and costs nothing more. This
@@ -17,28 +16,12 @@ func messagesGivenUp(r *result.Result) (n int64, known bool) {
 	m := &r.Messages
 	// Two counts leave out the messages that nobody could handle: one by the reason for parking, and the run's own by
 	// what its profile made invalid on purpose. Each may miss some of them, so the lower one is used.
-	parked := max(0, m.Parked+m.Expired-countPoisonMessages(r))
+	parked := max(0, m.Parked+m.Expired-acted.PoisonMessages(r))
 	if m.ParkedValid != nil && m.ExpiredValid != nil { // older results have only the reasons
 		parked = min(parked, *m.ParkedValid+*m.ExpiredValid)
 	}
 	n = m.Lost + m.MissingEffects + parked
 	return n, n > 0 || r.Known("messages.lost")
-}
-
-// countPoisonMessages counts the messages that were parked for a reason that no setting can change.
-func countPoisonMessages(r *result.Result) (n int64) {
-	for _, reason := range retry.PermanentReasons() {
-		n += r.Messages.ParkedByReason[string(reason)]
-	}
-	if atLimit := r.Messages.ParkedByReason[string(retry.DeliveryLimit)]; atLimit > 0 && crashesHandlers(profile.Recorded(r.Profile)) {
-		n += atLimit
-	}
-	return n
-}
-
-// crashesHandlers reports whether a profile has messages that crash every handler, until their delivery limit.
-func crashesHandlers(p *profile.Profile) bool {
-	return p.Workers.Fail.Dies > 0 || slices.ContainsFunc(p.Faults, func(f profile.Fault) bool { return f.Fail.Dies > 0 })
 }
 
 // recordGivenUp adds a run to GivenUp, which is the count of the cell's worst run, not a sum. It skips an invalid run,

@@ -7,6 +7,7 @@ import (
 	"strconv"
 	"strings"
 
+	"spillway/internal/analysis/acted"
 	"spillway/internal/analysis/compare"
 	"spillway/internal/analysis/format"
 	"spillway/internal/result"
@@ -188,13 +189,9 @@ func (a Answer) NeedsQuietMachine() bool {
 func (a Answer) Unchecked() []string {
 	r := a.report
 	clauses := compare.Unchecked(r.Results...)
-	// A user's service may retry within its process, where no run sees it. So without a visible retry, it is unknown
-	// whether a key acted that needs a trigger, such as a failure.
-	showsRetries := func(run *result.Result) bool { return run.Service == nil || serviceRetried(run) }
-	retriesAreUnknown := len(r.Results) > 0 && !slices.ContainsFunc(r.Results, showsRetries)
 	for _, axis := range r.Axes {
-		if retriesAreUnknown && triggerOf(axis.Key) != nil {
-			clauses = append(clauses, "whether "+axis.Key+" acted: no retry was seen")
+		if reason := acted.Unseen(axis.Key, r.Results).Reason; reason != "" {
+			clauses = append(clauses, "whether "+axis.Key+" acted: "+reason)
 		}
 	}
 	if r.LeftOut > 0 {

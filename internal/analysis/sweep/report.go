@@ -32,6 +32,10 @@ type Report struct {
 	Choice     *Choice          `json:"choice"`        // null if no cell is eligible
 	RealTime   string           `json:"real_time"`     // the retry delays in production, as a sentence; "" unless the profile scales time
 	Next       []series.Next    `json:"next"`
+	// CurrentOutage is like Row.Outage, for the profile without the varied values.
+	CurrentOutage *SurvivedOutage `json:"current_outage,omitempty"`
+	// Limited has the metrics that the profile's thresholds limit. It is nil in a report that was read.
+	Limited []LimitedMetric `json:"-"`
 
 	Results      []*result.Result   `json:"-"` // of all runs, the final's too; nil in a report that was read
 	runs         [][]*result.Result // the same, by cell
@@ -63,9 +67,10 @@ type Row struct {
 	// ParetoOptimal is set if no other cell of the same condition is better in one objective
 	// without being worse in another.
 	ParetoOptimal bool               `json:"unbeaten"`
-	Dir           string             `json:"directory"`  // directory of its runs, relative to that of the sweep
-	Retries       *Retries           `json:"retries"`    // null unless the sweep varies retries, or has a fault
-	Bottleneck    *result.Bottleneck `json:"bottleneck"` // from the first run that names a bottleneck; null for runs of an earlier release
+	Dir           string             `json:"directory"`        // directory of its runs, relative to that of the sweep
+	Retries       *Retries           `json:"retries"`          // null unless the sweep varies retries, or has a fault
+	Outage        *SurvivedOutage    `json:"outage,omitempty"` // only if the settings change the retries or the breaker
+	Bottleneck    *result.Bottleneck `json:"bottleneck"`       // from the first run that names a bottleneck; null for runs of an earlier release
 
 	servicePrefetch int       // as a user's service set it; 0 if it is unknown or unlimited
 	failed          bool      // a run failed the profile's checks or broke a guarantee

@@ -21,6 +21,7 @@ type Series struct {
 	Axes      []profile.Axis
 	Cells     []Cell
 	Profiles  []*profile.Profile // profile of each cell
+	Base      *profile.Profile   // the profile without the varied values; may be nil
 	Repeat    int                // number of rounds
 	Pairs     int                // maximum number of pairs in the final
 	Seed      uint64             // seed of the run order
@@ -46,6 +47,7 @@ type Job struct {
 	// Objective lets the run end early once it is certain to fall behind the load. It is the text that tells the user
 	// what the run failed to do. With "", the run has its full length.
 	Objective string
+	PairSeed  uint64 // shared by the two runs of a pair of the final; otherwise 0
 }
 
 // Errors returned by Check.
@@ -118,6 +120,8 @@ func (s *Series) runRoundsAndFinal(ctx context.Context) (*Report, error) {
 		}
 	}
 	report.countFinal() // adds the final's runs to the medians
+	report.addSurvivedOutages(s.Base, s.Profiles)
+	report.addThresholdMetrics(s.Profiles)
 	_, cell := report.Decision()
 	report.RealTime = report.realTimeText(s.Profiles[cell])
 	return report, err
@@ -153,7 +157,7 @@ func (s *Series) runRounds(ctx context.Context) (*Report, error) {
 // runStep performs a run before the final, and adds it to the runs of its cell.
 func (s *Series) runStep(ctx context.Context, step Step, runs [][]*result.Result) error {
 	dir := filepath.Join(s.Dir, runDir(step))
-	r, err := s.runJob(ctx, Job{step.Cell, s.Profiles[step.Cell], dir, s.earlyStopObjective(step.Cell)})
+	r, err := s.runJob(ctx, Job{Cell: step.Cell, Profile: s.Profiles[step.Cell], Dir: dir, Objective: s.earlyStopObjective(step.Cell)})
 	if err != nil {
 		return err
 	}

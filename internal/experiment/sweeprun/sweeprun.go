@@ -10,6 +10,7 @@ import (
 	"path/filepath"
 	"slices"
 
+	"spillway/internal/analysis/acted"
 	"spillway/internal/analysis/sweep"
 	"spillway/internal/experiment"
 	"spillway/internal/loader"
@@ -72,7 +73,7 @@ func loadCell(sets []profile.Set, load func([]profile.Set) (*profile.Profile, er
 		})
 	}
 	p, withoutErr := load(slices.DeleteFunc(slices.Clone(sets), isRejected))
-	if withoutErr != nil || slices.ContainsFunc(sets, func(s profile.Set) bool { return isRejected(s) && sweep.SetsToEnable(p, s.Path) == nil }) {
+	if withoutErr != nil || slices.ContainsFunc(sets, func(s profile.Set) bool { return isRejected(s) && acted.SetsToEnable(p, s.Path) == nil }) {
 		return nil, err
 	}
 	return p, nil
@@ -89,6 +90,7 @@ func Run(ctx context.Context, rn *experiment.Runner, s *sweep.Series) (*sweep.Re
 	}
 	s.Reporter = rn.Panel.Reporter()
 	s.Run = func(ctx context.Context, job sweep.Job) (*result.Result, error) {
+		rn.PairSeed = job.PairSeed
 		return rn.RunOnce(ctx, job.Dir, s.Cells[job.Cell].Name(s.Axes), experiment.EarlyEnd{Objective: job.Objective}, job.Profile)
 	}
 	return s.Go(ctx)

@@ -36,8 +36,13 @@ func Fleet(p *plan.Plan) [][]string {
 		}
 		return format.Count(*s.Connections)
 	})
-	for _, f := range []*figure{oldestAgeFigure, drainFigure} {
-		add(f.name, func(s *plan.FleetSize) string { return f.rangeText(&s.Simulated, &s.Least, &s.Greatest) })
+	for _, f := range []*figure{oldestAgeFigure, peakBacklogFigure, drainFigure} {
+		add(f.name, func(s *plan.FleetSize) string {
+			if f == drainFigure && !s.Outage && peakBacklogFigure.rangeText(&s.Simulated, &s.Least, &s.Greatest) == "0" {
+				return "-"
+			}
+			return f.rangeText(&s.Simulated, &s.Least, &s.Greatest)
+		})
 	}
 	return rows
 }

@@ -24,6 +24,7 @@ var (
 	latencyFigure      = &figure{"end-to-end latency p99", "", result.DurationText, func(f *plan.Figures) *float64 { return f.SojournP99Seconds }}
 	oldestAgeFigure    = &figure{"oldest-message age", plan.OldestPath, result.DurationText, func(f *plan.Figures) *float64 { return f.OldestAgeMaxSeconds }}
 	backlogFigure      = &figure{"backlog after the outage", "", format.Count[float64], func(f *plan.Figures) *float64 { return f.BacklogMessages }}
+	peakBacklogFigure  = &figure{"largest backlog", "", format.Count[float64], func(f *plan.Figures) *float64 { return f.BacklogMessages }}
 	diskFigure         = &figure{"backlog on disk", "", format.Bytes, func(f *plan.Figures) *float64 { return f.DiskBytes }}
 	stormFigure        = &figure{"peak retries/s", plan.StormPath, format.Count[float64], func(f *plan.Figures) *float64 { return f.PeakReturnsPerSecond }}
 	drainFigure        = &figure{"drain time", plan.RecoveryPath, result.DurationText, func(f *plan.Figures) *float64 { return f.DrainSeconds }}
@@ -57,6 +58,8 @@ func expectedWithout(p *plan.Plan, omitted []*figure) [][]string {
 	figures = append(figures, latencyFigure, oldestAgeFigure)
 	if p.Asked.OutageSeconds > 0 {
 		figures = append(figures, backlogFigure)
+	} else if p.HasVaryingTraffic() {
+		figures = append(figures, peakBacklogFigure)
 	}
 	figures = append(figures, diskFigure, stormFigure, drainFigure, parkedFigure, parkedPerDayFigure)
 	rows := [][]string{{"Expected", "simulated", "analytical", "if " + format.Percent(p.Certainty.Margin) + " slower"}}
@@ -77,6 +80,27 @@ func expectedWithout(p *plan.Plan, omitted []*figure) [][]string {
 		}
 	}
 	return rows
+}
+
+// PeakBacklogText gives the backlog of the built-in workers in varying traffic, and its drain time. It is "" for other plans.
+func PeakBacklogText(p *plan.Plan) string {
+	figures := &p.Simulated
+	if !p.HasVaryingTraffic() || figures.BacklogMessages == nil {
+		return ""
+	}
+	when := " at its largest"
+	if p.Asked.OutageSeconds > 0 {
+		when = " at the end of the outage"
+	}
+	backlog := result.Plural(int(*figures.BacklogMessages), "message") + when
+	switch drain := figures.DrainSeconds; {
+	case drain == nil:
+		return backlog + ", which never drains under the load that follows"
+	case *drain == 0:
+		return backlog + ", with none left in the work queue"
+	default:
+		return backlog + ", drained " + drainFigure.rangeText(figures, &p.Least, &p.Greatest) + " later"
+	}
 }
 
 // hasValue reports whether a row has more than its name and dashes.
@@ -140,8 +164,8 @@ func DayCells(h plan.DayInterval, percent func(float64) string) []string {
 	return []string{start, result.NumberText(h.RatePerSecond), percent(h.Utilisation), strconv.Itoa(h.Workers), result.DurationText(h.OldestSeconds)}
 }
 
-// Retries returns the figures of an outage, with a header row and a column for
-// each choice of settings. It returns nil for other plans.
+// Retries returns the retry settings and the figures of an outage, with a header row and a column for
+// each choice of settings. It returns nil for a plan that has no outage and changes no retries.
 func Retries(p *plan.Plan) [][]string {
 	if len(p.Retries) == 0 {
 		return nil
@@ -166,14 +190,15 @@ func Retries(p *plan.Plan) [][]string {
 	})
 	add("delays", func(r *plan.RetryRow) string { return cmp.Or(r.DelaysText(), "none") })
 	add("attempts", (*plan.RetryRow).AttemptsText)
-	switch {
-	case p.Scenario == nil:
-		add("outage survived", (*plan.RetryRow).SurvivesText)
-	case p.Retries[len(p.Retries)-1].Breaker:
+	if p.Retries[len(p.Retries)-1].Breaker {
 		add("breaker", func(r *plan.RetryRow) string { return map[bool]string{true: "on", false: "off"}[r.Breaker] })
-	default: // jitter and slow calls change which outage that survives
-		add("sum of the delays", (*plan.RetryRow).SurvivesText)
 	}
+	add("outage survived", func(r *plan.RetryRow) string {
+		if p.Scenario == nil {
+			return r.SurvivesText()
+		}
+		return format.SurvivedOutage(r.SurvivesSeconds, r.Breaker)
+	})
 	measured := map[string]string{rows[0][0]: "in a run"} // by the name of the row
 	for _, f := range retryFigures(p) {
 		name := f.name
@@ -183,7 +208,7 @@ func Retries(p *plan.Plan) [][]string {
 		add(name, func(r *plan.RetryRow) string { return f.rangeText(&r.Simulated, &r.Least, &r.Greatest) })
 		measured[name] = f.measuredText(p.Verification)
 	}
-	if p.Verification != nil {
+	if p.Verification != nil && p.HasOutageTable() {
 		for i, row := range rows {
 			rows[i] = append(row, measured[row[0]])
 		}
@@ -193,7 +218,7 @@ func Retries(p *plan.Plan) [][]string {
 
 // retryFigures returns the figures in the table of Retries.
 func retryFigures(p *plan.Plan) []*figure {
-	if len(p.Retries) == 0 {
+	if !p.HasOutageTable() {
 		return nil
 	}
 	figures := []*figure{oldestAgeFigure, stormFigure, drainFigure, parkedFigure}

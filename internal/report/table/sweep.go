@@ -5,6 +5,7 @@ import (
 	"strconv"
 	"strings"
 
+	"spillway/internal/analysis/plan"
 	"spillway/internal/analysis/sweep"
 	"spillway/internal/result"
 )
@@ -27,8 +28,10 @@ func SweepLegend(r *sweep.Report) []string {
 // SweepColumn is a column of a sweep's table.
 type SweepColumn struct {
 	Title string
-	Short string   // the title for a screen, which breaks it at its first space; "" if a screen omits the column
+	Short string   // the title for a screen, which breaks it at its first space; "" if a screen shows the column only if it decides
 	Texts []string // by cell
+	Path  string   // of its metric in result.json, or ""
+	Ranks bool     // its metric has ranked the cells
 }
 
 // SweepColumnOf returns a column with the text of each cell.
@@ -77,7 +80,7 @@ func SweepSettings(r *sweep.Report) (columns []SweepColumn) {
 		columns = append(columns, SweepColumnOf(r, a.Key, a.Key, func(cell int) string { return a.Values[r.Rows[cell].Cell[i]] }))
 	}
 	for _, a := range r.Adjusted {
-		columns = append(columns, SweepColumn{a.Key, a.Key, a.Values})
+		columns = append(columns, SweepColumn{Title: a.Key, Short: a.Key, Texts: a.Values})
 	}
 	short := slices.Clone(columns)
 	seen := map[string]bool{}
@@ -101,7 +104,10 @@ func SweepMeasures(r *sweep.Report) (columns []SweepColumn) {
 		result.RetryStormName: "retry storm/s", result.InboxThroughputName: "inbox msg/s",
 	}
 	for k, m := range r.Measures {
-		columns = append(columns, SweepColumnOf(r, measureTitle(m), shortTitles[m.Name], func(cell int) string { return measureText(&r.Rows[cell], m, k) }))
+		c := SweepColumnOf(r, measureTitle(m), shortTitles[m.Name], func(cell int) string { return measureText(&r.Rows[cell], m, k) })
+		c.Path = m.Path
+		c.Ranks = len(r.Objectives) > 0 && r.MeasureOf(0) == k
+		columns = append(columns, c)
 	}
 	if r.Rows[0].Retries == nil {
 		return columns
@@ -113,7 +119,12 @@ func SweepMeasures(r *sweep.Report) (columns []SweepColumn) {
 		columns = append(columns, retries(result.OldestAgeName, "", (*sweep.Retries).OldestAgeText),
 			retries(result.RetryStormName, "", (*sweep.Retries).PeakText))
 	}
-	return append(columns, retries("Recovery time", "recovery", (*sweep.Retries).RecoveryText), retries("Parked", "parked", (*sweep.Retries).ParkedText))
+	recovery := retries("Recovery time", "recovery", (*sweep.Retries).RecoveryText)
+	recovery.Path = plan.RecoveryPath
+	parked := retries("Parked", "parked", (*sweep.Retries).ParkedText)
+	parked.Path = plan.ParkedPath
+	parked.Ranks = true // a setting that gives up ranks last
+	return append(columns, recovery, parked)
 }
 
 func measureTitle(m result.Measure) string {
@@ -139,7 +150,25 @@ func measureText(row *sweep.Row, m result.Measure, k int) string {
 func SweepObjectives(r *sweep.Report) (columns []SweepColumn) {
 	for k, o := range r.Scored() {
 		if r.MeasureOf(k) < 0 {
-			columns = append(columns, SweepColumnOf(r, o.Title(), o.Column, func(cell int) string { return OrDash(r.Rows[cell].Medians[k], o.Text) }))
+			c := SweepColumnOf(r, o.Title(), o.Column, func(cell int) string { return OrDash(r.Rows[cell].Medians[k], o.Text) })
+			c.Path = o.Path
+			c.Ranks = r.Ranks(k)
+			columns = append(columns, c)
+		}
+	}
+	return columns
+}
+
+// SweepThresholds returns a column for each metric that has a threshold and differs between the cells, unless one of the
+// other columns has it.
+func SweepThresholds(r *sweep.Report, others []SweepColumn) (columns []SweepColumn) {
+	for _, m := range r.Limited {
+		text := func(x float64) string { return result.ValueText(m.Path, x) }
+		c := SweepColumnOf(r, result.NameOf(m.Path), "", func(cell int) string { return OrDash(m.Medians[cell], text) })
+		c.Path = m.Path
+		differs := len(slices.Compact(slices.Clone(c.Texts))) > 1
+		if differs && !slices.ContainsFunc(others, func(other SweepColumn) bool { return other.Path == m.Path }) {
+			columns = append(columns, c)
 		}
 	}
 	return columns

@@ -13,7 +13,7 @@ import (
 const (
 	tableColumns = 80  // a table is no wider, so that it fits the usual terminal
 	minCell      = 8   // a cell is cut no shorter
-	maxClause    = 200 // of a headline, which a screen never cuts: three lines
+	maxClause    = 240 // of a part of a headline: three lines
 )
 
 // tableFields returns the fields of a screen for a table whose first row is its header, followed by
@@ -57,11 +57,12 @@ func longestLine(lines []string) (n int) {
 
 // listField returns a field that joins the non-empty items. It is left out of a screen without any.
 func listField(label string, lines int, items ...string) Field {
-	return Field{Label: label, Text: format.Clauses(items...), Lines: lines}
+	notes := slices.DeleteFunc(slices.Clone(items), func(item string) bool { return item == "" })
+	return Field{Label: label, Text: format.Clauses(notes...), Lines: lines, notes: notes}
 }
 
-// wholeField is like listField for a text that may contain an instruction, and so must not be cut.
-// A text above maxInstruction is taken to be a list, and may be cut after all.
+// wholeField is like listField for a text that may contain an instruction, and so must not be shortened.
+// A text above maxInstruction is taken to be a list, and may lose items after all.
 func wholeField(label string, lines int, items ...string) Field {
 	const maxInstruction = 320 // runes: five lines
 	f := listField(label, lines, items...)

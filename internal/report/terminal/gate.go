@@ -23,6 +23,8 @@ const minMetricsShown = 4
 // longChecksum matches the checksum that stands for a file in a setting. A screen shows its start.
 var longChecksum = regexp.MustCompile(`(sha256:[0-9a-f]{8})[0-9a-f]{56}`)
 
+func shortenChecksums(text string) string { return longChecksum.ReplaceAllString(text, "$1") }
+
 // GateScreen returns the answer that fits a screen, without its links. columns is the width of the
 // terminal, or 0.
 func GateScreen(r *gate.Report, columns int) Screen {
@@ -31,7 +33,7 @@ func GateScreen(r *gate.Report, columns int) Screen {
 	if reason != "" {
 		outcome += "; " + reason
 	}
-	s := Screen{Verdict: verdict, Headline: clip(r.Name, maxName) + ": " + outcome + r.NewFindingsClause() + clip(r.Limits(), maxClause)}
+	s := Screen{Verdict: verdict, Headline: clip(r.Name, maxName) + ": " + outcome + r.NewFindingsClause() + leadingClauses(r.Limits(), 2*maxClause)}
 	unjudged := r.NotJudged()
 	var metrics []Field
 	switch {
@@ -62,7 +64,7 @@ func GateScreen(r *gate.Report, columns int) Screen {
 	s.Fields = slices.Concat(s.Fields, revisions, busyFields(r.Comparison.Busy(), r.LacksQuiet()), []Field{
 		listField("Confidence", 2, format.Names(r.Certainty())),
 		wholeField("Not checked", 2, unjudged...),
-		listField("Changed", 1, longChecksum.ReplaceAllString(strings.Join(r.Comparison.Summary("").Settings, "; "), "$1")),
+		listField("Changed", 1, r.Comparison.Summary("").Settings...).mapTexts(shortenChecksums),
 		listField("Notes", 1, r.Reservations()...),
 	})
 	return s
@@ -87,7 +89,7 @@ func gateCause(r *gate.Report) (reason string, fields []Field) {
 	if !isCertain && utf8.RuneCountInString(result.Plain(cause.What)) > maxClause {
 		return "", append(fields, listField("Why", 3, append([]string{cause.What}, cause.Others...)...))
 	}
-	reason = clip(cause.What, maxClause)
+	reason = leadingClauses(cause.What, maxClause)
 	if cause.Regressions > 0 && !isCertain {
 		reason += fmt.Sprintf(" (and %d more)", cause.Regressions)
 	}

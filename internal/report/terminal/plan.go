@@ -41,8 +41,9 @@ func PlanScreen(p *plan.Plan, run *result.Result, columns int) Screen {
 	s.Fields = slices.Concat(tableFields(drainTable(p), minDrainRows, columns, 3, 2), wholeTable(retries, columns), s.Fields, []Field{
 		wholeField("Outage", 2, outageText(p)),
 		wholeField("Why", 3, append(p.OtherMisses(), p.Undecided)...),
-		listField("Objectives", 2, objectiveTexts(p)...),
-		{Label: "Settings", Text: settingsText(p), Lines: 5, Whole: len(p.Retries) > 0},
+		listField("Objectives", 3, objectiveTexts(p)...),
+		wholeField("Backlog", 1, table.PeakBacklogText(p)),
+		{Label: "Settings", Text: settingsText(p), Lines: 5, Whole: p.HasOutageTable()},
 		listField("Instances", 0, table.InstanceTexts(p)...),
 		figuresField(p),
 		wholeField("Headroom", 2, table.HeadroomTexts(p)...),
@@ -67,7 +68,7 @@ func wholeTable(rows [][]string, columns int) []Field {
 
 // notesField does not cut the notes on a user's service or on an outage, which qualify the advice.
 func notesField(p *plan.Plan, notes []string) Field {
-	if len(p.Instances) > 0 || len(p.Retries) > 0 {
+	if len(p.Instances) > 0 || p.HasOutageTable() {
 		return wholeField("Notes", 2, notes...)
 	}
 	return listField("Notes", 1, notes...)
@@ -90,7 +91,7 @@ func fleetFields(p *plan.Plan, columns int) []Field {
 		wholeField("Headroom", 2, table.HeadroomTexts(p)...),
 		wholeField("Autoscaler", 2, table.ScalerText(p.Fleet), filesText(p.Fleet)),
 	}, verified, []Field{
-		listField("Confidence", 1, confidenceText(p)),
+		confidenceField(p),
 		listField("Measured", 1, table.InstanceTexts(p)...),
 		listField("Prefetch", 1, table.PrefetchText(p.Fleet)),
 		listField("Connections", 1, connections),
@@ -119,6 +120,10 @@ func objectiveTexts(p *plan.Plan) []string {
 			others = append(others, status+": "+text)
 		}
 	}
+	// The verdict of a plan that only keeps up needs no explanation, and the field "Not checked" names the latency.
+	if implied := p.ImpliedObjective(); implied != "" && (p.HasVaryingTraffic() || len(p.Misses) > 0) {
+		others = append(others, "implied: "+implied)
+	}
 	return append(others, met...)
 }
 
@@ -132,12 +137,12 @@ func settingsText(p *plan.Plan) string {
 		switch isShown := inTable || s.Value == s.Current; {
 		case s.Path == "":
 			words = append(words, s.Value+";")
-		case len(p.Retries) > 0 && isShown:
+		case p.HasOutageTable() && isShown:
 		default:
 			words = append(words, profile.ShellWord(s.Path+"="+s.Value))
 		}
 	}
-	if p.Connections != nil && len(p.Retries) == 0 {
+	if p.Connections != nil && !p.HasOutageTable() {
 		words = append(words, "(database connections: "+p.ConnectionsText()+")")
 	}
 	return strings.Join(words, " ")
@@ -146,7 +151,7 @@ func settingsText(p *plan.Plan) string {
 // figuresField returns what the verification run measured, or else what the plan predicts.
 func figuresField(p *plan.Plan) Field {
 	var figures []string
-	if v := p.Verification; v != nil && len(p.Retries) > 0 { // their table has the figures
+	if v := p.Verification; v != nil && p.HasOutageTable() { // their table has the figures
 		return Field{Label: verificationWord(v), Text: "by a run: " + v.Run, Lines: 2}
 	}
 	if v := p.Verification; v != nil {
@@ -165,7 +170,7 @@ func figuresField(p *plan.Plan) Field {
 		}
 	}
 	for i, row := range table.Expected(p) {
-		if i > 0 && len(p.Retries) == 0 && row[1] != "-" && row[1] != "0" {
+		if i > 0 && !p.HasOutageTable() && row[1] != "-" && row[1] != "0" {
 			figures = append(figures, row[0]+" "+row[1])
 		}
 	}
@@ -182,7 +187,7 @@ func dayText(p *plan.Plan) string {
 
 // limitField keeps the alarms, which the user has asked for, beside the table of retries.
 func limitField(p *plan.Plan) Field {
-	if alarms := table.Alarms(p.Alarms); len(alarms) > 0 && len(p.Retries) > 0 {
+	if alarms := table.Alarms(p.Alarms); len(alarms) > 0 && p.HasOutageTable() {
 		return wholeField("Limit", 2, alarms...)
 	}
 	return listField("Limit", 0, limitTexts(p)...)
@@ -198,7 +203,15 @@ func limitTexts(p *plan.Plan) []string {
 
 // confidenceField is never cut if two estimates disagree.
 func confidenceField(p *plan.Plan) Field {
-	return Field{Label: "Confidence", Text: confidenceText(p), Lines: 2, Whole: p.EstimatesDisagree()}
+	reasons := format.AllNames(p.Caveats())
+	if len(reasons) == 0 {
+		return listField("Confidence", 3, p.Certainty.Level)
+	}
+	reasons[0] = p.Certainty.Level + ": " + reasons[0]
+	field := listField("Confidence", 3, reasons...)
+	field.brief = p.Certainty.Level
+	field.Whole = p.EstimatesDisagree()
+	return field
 }
 
 func outageText(p *plan.Plan) string {
@@ -206,14 +219,6 @@ func outageText(p *plan.Plan) string {
 		return ""
 	}
 	return p.Scenario.Outage
-}
-
-func confidenceText(p *plan.Plan) string {
-	reasons := p.Caveats()
-	if len(reasons) == 0 {
-		return p.Certainty.Level
-	}
-	return p.Certainty.Level + ": " + format.Names(strings.Join(reasons, "; "))
 }
 
 func planUnchecked(p *plan.Plan, runFailed bool) (out []string) {

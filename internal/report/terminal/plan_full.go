@@ -73,8 +73,11 @@ func (w *planWriter) writeVerdict(p *plan.Plan) {
 		status, text := objectiveText(p, o)
 		w.line("  %-7s %s", status, text)
 	}
+	if implied := p.ImpliedObjective(); implied != "" {
+		w.line("  implied %s", implied)
+	}
 	if onlyKeepsUp(p) {
-		w.line("  The objective is to keep up with the load; add a latency objective with --slo.")
+		w.line("  Add a latency objective with --slo.")
 	}
 	if outage := outageText(p); outage != "" {
 		w.line("In the outage, %s.", outage)

@@ -12,7 +12,7 @@ import (
 
 // Limits of the answer. Summary has the rest.
 const (
-	maxHeadlinePart = 120 // runes of a name or a problem in the headline
+	maxHeadlinePart = 120 // runes of the name, and of the list of checks, in the headline
 	maxListed       = 2   // further problems, unknown checks and warnings, each
 )
 
@@ -42,7 +42,7 @@ func runHeadline(r *result.Result, problems []result.Problem) string {
 	text := r.AccountSentence()
 	switch {
 	case len(problems) > 0:
-		text = clip(problems[0].What, maxHeadlinePart)
+		text = leadingClauses(problems[0].What, maxClause)
 		if counts, _ := r.CountSentence(); r.Verdict == result.Invalid && r.CountsValid() {
 			text += "; " + counts
 		}
@@ -80,7 +80,7 @@ func problemFields(a *result.Answer) (fields []Field) {
 			others = append(others, result.Joined(": ", p.What, p.Why))
 		}
 	}
-	if clip(first.What, maxHeadlinePart) != result.Plain(first.What) {
+	if leadingClauses(first.What, maxClause) != first.What {
 		fields = append(fields, Field{
 			Label: "What",
 			Text:  first.What,

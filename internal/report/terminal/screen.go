@@ -9,7 +9,6 @@ import (
 	"cmp"
 	"slices"
 	"strings"
-	"unicode/utf8"
 
 	"spillway/internal/result"
 )
@@ -35,15 +34,36 @@ type Screen struct {
 // Field is a labelled text, a table, or both. A field with neither is left out.
 type Field struct {
 	Label, Text string
-	Table       []string // lines below the text, such as those of alignTable; a cut drops the last ones
-	// Lines is the field's share of a full screen. The fields that exceed their share the most are
-	// cut first. If that is not enough, fields with a share of 0 are left out, starting with the
-	// last.
+	Table       []string // lines below the text, such as those of alignTable; a full screen drops the last ones
+	// Lines is the field's share of a full screen, and so its importance. With 0, the field is optional. See nextCut.
 	Lines int
-	// Whole marks an instruction or its evidence, which is never cut. To make room, the other
-	// fields are cut first, and then the screen grows. A whole field whose Lines is 0 may still be
+	// Whole marks an instruction or its evidence, which is never shortened. To make room, the other
+	// fields are left out first, and then the screen grows. A whole field whose Lines is 0 may still be
 	// left out.
 	Whole bool
+
+	notes []string // the items that Text joins, the most important first; nil if its sentences take their place
+	brief string   // takes the place of the first note before the field is left out; may be empty
+}
+
+// Redacted returns the screen with redact applied to its texts.
+func (s Screen) Redacted(redact func(string) string) Screen {
+	s.Headline = redact(s.Headline)
+	s.Fields = slices.Clone(s.Fields)
+	for i := range s.Fields {
+		s.Fields[i] = s.Fields[i].mapTexts(redact)
+	}
+	return s
+}
+
+func (f Field) mapTexts(change func(string) string) Field {
+	f.Text = change(f.Text)
+	f.brief = change(f.brief)
+	f.notes = slices.Clone(f.notes)
+	for i := range f.notes {
+		f.notes[i] = change(f.notes[i])
+	}
+	return f
 }
 
 // Text formats the screen for a terminal with the given number of columns. It uses at most
@@ -51,15 +71,17 @@ type Field struct {
 // on one line, for scripts that read only the first.
 func (s Screen) Text(columns int) string {
 	width := min(cmp.Or(columns, screenColumns), maxColumns)
-	s.Fields = s.fittedFields(max(width, screenColumns))
+	var omissions string
+	s.Fields, omissions = s.fittedFields(max(width, screenColumns))
 	lines := s.headlineLines(width)
 	if columns == 0 {
 		lines = []string{s.verdictPrefix() + result.Plain(s.Headline)}
 	}
-	for _, part := range [][]string{s.bodyLines(width), s.linkLines()} {
-		if len(part) > 0 {
-			lines = append(append(lines, ""), part...)
-		}
+	if body := s.bodyLines(width); len(body) > 0 {
+		lines = append(append(lines, ""), body...)
+	}
+	if links := s.linkLines(); len(links) > 0 || omissions != "" { // the omissions take the place of a blank line
+		lines = slices.Concat(lines, Wrap(omissions, width, 0), links)
 	}
 	return strings.Join(lines, "\n") + "\n"
 }
@@ -88,93 +110,6 @@ func (s Screen) linkLines() (lines []string) {
 		}
 	}
 	return lines
-}
-
-// fittedFields returns the fields, escaped and cut so that the screen fits at this width.
-func (s Screen) fittedFields(width int) []Field {
-	fields := slices.DeleteFunc(slices.Clone(s.Fields), func(r Field) bool { return r.Text == "" && len(r.Table) == 0 })
-	room := ScreenLines - len(s.headlineLines(width)) - 2 // the blank lines
-	for _, link := range s.linkLines() {
-		room -= (utf8.RuneCountInString(link) + width - 1) / width // the terminal wraps it
-	}
-	textWidth := width - len("  "+paddedLabel("", fields))
-	sizes := make([]int, len(fields))
-	for i := range fields {
-		fields[i].Text = result.Plain(fields[i].Text)
-		sizes[i] = min(ScreenLines, fields[i].textLines(textWidth)+len(fields[i].Table))
-		room -= sizes[i]
-	}
-	for room < 0 {
-		i := nextCut(fields, sizes)
-		if i < 0 {
-			break
-		}
-		lost := 1
-		if fields[i].Whole {
-			lost = sizes[i]
-		}
-		sizes[i] -= lost
-		room += lost
-	}
-	for i := range fields {
-		fields[i] = fields[i].cutToLines(sizes[i], textWidth)
-	}
-	return fields
-}
-
-// nextCut returns the field that loses a line next, or -1 if none may.
-func nextCut(fields []Field, sizes []int) int {
-	cut := -1
-	optional := -1
-	last := -1
-	for i, field := range fields {
-		if field.Whole {
-			if field.Lines == 0 && sizes[i] > 0 {
-				optional = i
-			}
-			continue
-		}
-		if sizes[i] > 1 && (cut < 0 || sizes[i]-field.Lines >= sizes[cut]-fields[cut].Lines) {
-			cut = i
-		}
-		if sizes[i] == 1 {
-			last = i
-			if field.Lines == 0 {
-				optional = i
-			}
-		}
-	}
-	switch {
-	case optional >= 0 && (cut < 0 || sizes[cut] <= fields[cut].Lines):
-		return optional
-	case cut >= 0:
-		return cut
-	default:
-		return last
-	}
-}
-
-func (f Field) textLines(width int) int {
-	if f.Text == "" {
-		return 0
-	}
-	return len(Wrap(f.Text, width, ScreenLines))
-}
-
-// cutToLines shortens the field to a number of lines, and marks where.
-func (f Field) cutToLines(lines, width int) Field {
-	text := f.textLines(width)
-	if shown := lines - text; shown <= 0 || shown == 1 && text == 0 && len(f.Table) > 1 { // a count of rows says nothing alone
-		f.Table = nil
-	} else if shown < len(f.Table) {
-		f.Table = append(slices.Clone(f.Table[:shown-1]), "  … and "+result.CountText(int64(len(f.Table)-shown+1))+" more rows")
-	}
-	if lines == 0 {
-		f.Text = ""
-	} else if lines < text || text == ScreenLines {
-		f.Text = strings.Join(Wrap(f.Text, width, lines), " ")
-	}
-	return f
 }
 
 // paddedLabel returns a label with the spaces that align the texts of the fields.

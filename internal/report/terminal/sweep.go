@@ -16,7 +16,7 @@ func SweepScreen(r *sweep.Report, columns int) Screen {
 	a := r.Answer()
 	return Screen{
 		Verdict:  a.Verdict(),
-		Headline: clip(a.Conclusion(), maxClause) + a.BrokenSuffix(),
+		Headline: leadingClauses(a.Conclusion(), maxClause) + a.BrokenSuffix(),
 		Fields:   append(sweepTables(r, columns), SweepRemarks(r)...),
 	}
 }
@@ -26,6 +26,7 @@ func SweepRemarks(r *sweep.Report) []Field {
 	a := r.Answer()
 	fields := []Field{
 		wholeField("No effect", 3, a.IdleKeysText()),
+		wholeField("Outage", 2, a.OutageText()),
 		listField("Adjusted", 2, a.AdjustedText()),
 		listField("Gave up", 2, a.GivingUpText()),
 	}

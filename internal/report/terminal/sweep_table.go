@@ -15,10 +15,9 @@ const (
 	maxAxisColumn = 3 // with more axes, their values share one column
 )
 
-// sweepTables returns the table of cells, best first, with their settings, measures and outcomes.
-// It adds as many other objectives as fit the terminal's columns (0 for a pipe). If the outcomes do
-// not fit, they go on a line below the table. If the measures do not fit either, they continue in a
-// second table.
+// sweepTables returns the table of cells, best first, with their settings, metrics and outcomes. If it is too wide for the
+// terminal's columns (0 for a pipe), it first loses the costs that decide nothing. Then the outcomes go on a line below it,
+// and then the measures that decide nothing move to a second table, which a full screen drops.
 func sweepTables(r *sweep.Report, columns int) []Field {
 	if len(r.Objectives) == 0 { // no run is valid
 		return nil
@@ -28,24 +27,39 @@ func sweepTables(r *sweep.Report, columns int) []Field {
 	if len(r.Axes) > maxAxisColumn {
 		settings = slices.Replace(settings, 0, len(r.Axes), joinedColumn(settings[:len(r.Axes)]))
 	}
-	lead := slices.Concat(settings, table.SweepMeasures(r))
-	objectives := slices.DeleteFunc(table.SweepObjectives(r), func(c table.SweepColumn) bool { return c.Short == "" })
-	if r.MeasureOf(0) < 0 && len(objectives) > 0 { // the most important objective is not among the measures
-		lead = append(lead, objectives[0])
-		objectives = objectives[1:]
+	decides := func(c table.SweepColumn) bool { return c.Ranks || r.HasThreshold(c.Path) }
+	metrics := table.SweepMeasures(r)
+	var costs []table.SweepColumn
+	objectives := table.SweepObjectives(r)
+	for _, c := range append(objectives, table.SweepThresholds(r, slices.Concat(metrics, objectives))...) {
+		if decides(c) {
+			c.Short = cmp.Or(c.Short, strings.ToLower(c.Title))
+			metrics = append(metrics, c)
+		} else if c.Short != "" {
+			costs = append(costs, c)
+		}
 	}
 	outcomes := table.SweepOutcomes(r)
-	if layout.fits(append(slices.Clone(lead), outcomes)) {
-		return layout.asFields(layout.fillColumns(lead, objectives, outcomes))
+	if lead := slices.Concat(settings, metrics); layout.fits(append(slices.Clone(lead), outcomes)) {
+		return layout.asFields(layout.fillColumns(lead, costs, outcomes))
 	}
+	var others []table.SweepColumn
+	for _, short := range []string{"confirm p99", "retry storm/s", "oldest age", "recovery"} { // the least telling first
+		i := slices.IndexFunc(metrics, func(c table.SweepColumn) bool { return c.Short == short && !decides(c) })
+		if i >= 0 && !layout.fits(slices.Concat(settings, metrics)) {
+			others = append(others, metrics[i])
+			metrics = slices.Delete(metrics, i, i+1)
+		}
+	}
+	lead := slices.Concat(settings, metrics)
 	if layout.fits(lead) {
-		return append(layout.asFields(layout.fillColumns(lead, objectives)), listField("Outcome", 2, r.Answer().StandingTexts()...))
+		return slices.Concat(layout.asFields(lead), layout.asOptionalFields(others), []Field{listField("Outcome", 2, r.Answer().StandingTexts()...)})
 	}
 	n := len(lead)
 	for n > len(settings) && !layout.fits(lead[:n]) {
 		n--
 	}
-	return append(layout.asFields(lead[:n]), layout.asFields(layout.fillColumns(lead[n:], objectives, outcomes))...)
+	return append(layout.asFields(lead[:n]), layout.asFields(layout.fillColumns(lead[n:], others, outcomes))...)
 }
 
 // sweepLayout formats columns of a sweep for a screen.
@@ -71,6 +85,15 @@ func (l sweepLayout) asFields(columns []table.SweepColumn) []Field {
 	rows := l.tableRows(columns)
 	headerLines := len(rows) - len(l.cells)
 	return tableFields(rows, minCellsShown+headerLines-1, l.width)
+}
+
+// asOptionalFields returns a table that a full screen leaves out at once, or nil without columns.
+func (l sweepLayout) asOptionalFields(columns []table.SweepColumn) []Field {
+	if len(columns) == 0 {
+		return nil
+	}
+	fields := l.asFields(columns)
+	return []Field{{Table: append(fields[0].Table, ""), Whole: true}}
 }
 
 // tableRows returns the table under the short titles. They take two lines if one has a space.

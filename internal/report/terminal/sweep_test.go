@@ -77,6 +77,7 @@ func TestRetryTiers(t *testing.T) {
 		return r
 	})
 	s.Profiles[1].Topology = profile.Topology{Tiers: []time.Duration{5 * time.Second, 30 * time.Second}, TimeScale: 0.1}
+	s.Profiles[1].Retry = profile.Retry{Attempts: 10, MaxAge: time.Hour}
 	s.Profiles[1].Faults = []profile.Fault{{For: 3 * time.Second}}
 	golden.Equal(t, "sweep/tiers.txt", golden.Rendered(t, terminal.Sweep, must.Get(s.Go(t.Context()))(t)))
 }

@@ -37,7 +37,7 @@ type followUps struct {
 
 // tracesFollowUps reports whether the wire observer, if there is one, must read the service's events.
 func tracesFollowUps(env *sut.Env) bool {
-	isCompared := env.EventPairing != nil || env.WritePairing != nil || isGatePair(env)
+	isCompared := env.EventPairing != nil || env.WritePairing != nil || env.IsGatePair
 	return isCompared && !env.Profile.SendsRequests()
 }
 
@@ -94,7 +94,7 @@ const followUpPoll = 100 * time.Millisecond
 
 // isJudged reports whether the run judges the service's events.
 func (f *followUps) isJudged(facts *lifecycle.Facts) bool {
-	return f != nil && !facts.Interrupted && !isGatePair(f.evidence.Env)
+	return f != nil && !facts.Interrupted && !f.evidence.Env.IsGatePair
 }
 
 // await waits for the events that seem to be missing. It gives up when no new event has come for as long as the

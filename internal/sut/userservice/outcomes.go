@@ -43,7 +43,7 @@ func (c *outcomeCounter) committed(tx *attribution.Transaction) {
 
 // await gives the jobs and relays of a gate's service time to reach the last messages, up to drain.timeout.
 func (c *outcomeCounter) await(ctx context.Context, facts *lifecycle.Facts) {
-	if c == nil || !isGatePair(c.evidence.Env) || !facts.Drained || facts.Interrupted {
+	if c == nil || !c.evidence.Env.IsGatePair || !facts.Drained || facts.Interrupted {
 		return
 	}
 	ctx, cancel := context.WithTimeout(ctx, c.evidence.Profile.Drain.Timeout)
@@ -74,7 +74,7 @@ func (c *outcomeCounter) reconcile(facts *lifecycle.Facts, truth *account.Truth)
 	ev := c.evidence
 	isBad := ev.wiring.Load().IsBad
 	c.audited = &outcomes.Evidence{
-		Truth: truth, IsBad: isBad, HasCommits: ev.commits.Names(), ByCommits: ev.Profile.Unchecked(), ListsEach: isGatePair(ev.Env),
+		Truth: truth, IsBad: isBad, HasCommits: ev.commits.Names(), ByCommits: ev.Profile.Unchecked(), ListsEach: ev.Env.IsGatePair,
 		Published: c.published(func(seq int64, _ *followups.Message) bool { return !truth.Held(seq) && !isBad(seq) }),
 	}
 	if ev.service.producer != nil {

@@ -58,9 +58,6 @@ type System struct {
 // New returns the system.
 func New(env *sut.Env) *System { return &System{env: env, shared: &sharedQueues{Env: env}} }
 
-// isGatePair reports whether the run is one of a gate's pair of runs.
-func isGatePair(env *sut.Env) bool { return env.PairSeed != 0 }
-
 // OpenDatabase implements sut.System.
 func (s *System) OpenDatabase(ctx context.Context) (_ sut.Database, created cleanup.Resource, err error) {
 	if s.env.Profile.ServiceAlreadyRunning() {

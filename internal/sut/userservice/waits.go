@@ -36,7 +36,7 @@ func (dr *drain) mayShortenWaits() bool {
 // gate take this shortcut. Drills do not, since a reference run that missed a late write would make a sound drill fail.
 func (dr *drain) ignoresRest() bool {
 	hasDecided := dr.idle != nil // if it is asked again, the decision was to wait
-	if !isGatePair(dr.Env) || hasDecided || !dr.mayShortenWaits() {
+	if !dr.Env.IsGatePair || hasDecided || !dr.mayShortenWaits() {
 		return false
 	}
 	watcher := dr.evidence.watcher.Load()
@@ -64,7 +64,7 @@ func (dr *drain) ignoringRun(ignored completion.Ignored) completion.IgnoringRun 
 
 // learnIgnoring tells the later runs of a gate what the waits have shown. Call it just before the service is stopped.
 func (dr *drain) learnIgnoring(facts *lifecycle.Facts) {
-	if !isGatePair(dr.Env) {
+	if !dr.Env.IsGatePair {
 		return
 	}
 	watcher := dr.evidence.watcher.Load()

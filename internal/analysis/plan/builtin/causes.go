@@ -20,7 +20,7 @@ func (m *model) parkedText(f *Forecast) string {
 	case meanWorkTime(p) >= timeout.Seconds()/2:
 		cause = "handlers exceed workers.handler_timeout=" + timeout.String()
 	case m.req.Outage > 0 && f.Result.Messages.ParkedByReason["attempts-exhausted"] > 0:
-		cause = retriesOf(p).String() + " add up to " + result.DurationText(sumOfDelays(p))
+		cause = retriesOf(p).String() + " add up to " + survivedText(p)
 	}
 	if parked := m.parkedByOutage(f); parked > 0 {
 		return fmt.Sprintf("the outage parks %s messages after their last retry: %s", format.Count(parked), cause)
@@ -38,6 +38,10 @@ func (pl *planner) whyMissed() string {
 		return slices.ContainsFunc(pl.plan.Objectives, func(o result.ThresholdOutcome) bool { return !o.OK && strings.HasPrefix(o.Expression, path) })
 	}
 	switch longest := f.FirstRun.LongestAttempt.Seconds(); {
+	case pl.tooShortRetries != nil:
+		return fmt.Sprintf("the objectives need delays of %s, which outlast an outage of at most %s; the current ones outlast %s. "+
+			"If less is enough, state it with --outage, or --set topology.tiers",
+			plan.DelayNames(pl.tooShortRetries.Topology.Tiers), survivedText(pl.tooShortRetries), survivedText(pl.current))
 	case misses(plan.OldestPath) && pl.model.outageFailsEveryCall() && age <= pl.req.Outage.Seconds():
 		return "a message that arrives as the outage begins waits " + plan.RoundText(pl.req.Outage.Seconds()) + " with any settings"
 	case misses(plan.ParkedPath) && plan.Exhausted(f.Result) > 0:

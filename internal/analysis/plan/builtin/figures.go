@@ -115,6 +115,9 @@ func (m *model) simulatedFigures(f *Forecast) plan.Figures {
 		figures.SojournP99Seconds = &r.Latency.Sojourn.P99
 	}
 	if m.req.Outage == 0 {
+		if trafficVaries(&m.req) {
+			m.addPeakFigures(&figures, f)
+		}
 		return figures
 	}
 	figures.Parked = result.Number(m.parkedByOutage(f))
@@ -127,6 +130,19 @@ func (m *model) simulatedFigures(f *Forecast) plan.Figures {
 		figures.PeakReturnsPerSecond = result.Number(*peak * queues)
 	}
 	return figures
+}
+
+// addPeakFigures adds the largest backlog of varying traffic, and its drain time under the load that follows.
+func (m *model) addPeakFigures(figures *plan.Figures, f *Forecast) {
+	steps := f.FirstRun.Steps
+	steps = steps[:min(len(steps), int(f.loadEnd()/f.FirstRun.Step))]
+	backlog := 0.0
+	for _, step := range steps {
+		backlog = max(backlog, m.totalQueues()*float64(step.Ready+step.Unacked+step.Waiting))
+	}
+	figures.BacklogMessages = &backlog
+	figures.DiskBytes = m.diskBytes(backlog)
+	figures.DrainSeconds = plan.DrainOfLongestQueue(steps)
 }
 
 // formulaFigures returns the figures predicted by queueing theory, if it applies to the forecast.

@@ -47,6 +47,8 @@ type planner struct {
 	size          sizing    // the chosen workers
 	forecast      *Forecast // forecast for the chosen settings
 	skippedDelays bool      // findSettings gave up before it had tried all promising retry delays
+	// tooShortRetries may meet the objectives, but were rejected because of givesUpOutage. They are nil if there are none.
+	tooShortRetries *profile.Profile
 }
 
 // Build returns the plan for a request. p holds the initial settings, usually those of a measured
@@ -147,6 +149,10 @@ func findSettings(req plan.Request, p *profile.Profile, c *Calibration) (*planne
 			return nil, err
 		}
 		if !promising {
+			continue
+		}
+		if pl.givesUpOutage() {
+			fallback.tooShortRetries = cmp.Or(fallback.tooShortRetries, pl.model.profile)
 			continue
 		}
 		if searchesByBreaker[choice.addsBreaker] == maxSearches {
@@ -280,10 +286,12 @@ func (m *model) loadDuration() time.Duration {
 // noProfileKey is the path of a recommendation that no --set can apply, such as more brokers.
 const noProfileKey = ""
 
+// addSetting recommends a value, in place of an earlier one for the same key.
 func (pl *planner) addSetting(path, value, reason string) {
 	setting := plan.Setting{Path: path, Value: value, Reason: reason}
 	if path != noProfileKey {
 		setting.Current = pl.original.ValueText(path)
 	}
+	pl.plan.Settings = slices.DeleteFunc(pl.plan.Settings, func(s plan.Setting) bool { return s.Path == path })
 	pl.plan.Settings = append(pl.plan.Settings, setting)
 }

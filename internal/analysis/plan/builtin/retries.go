@@ -50,13 +50,16 @@ func retryChoices(req *plan.Request, p *profile.Profile) (choices []retryChoice)
 // delaysToTry returns the candidates for retryChoice.delays, starting with nil for the current delays.
 func delaysToTry(req *plan.Request, p *profile.Profile) [][]time.Duration {
 	lists := [][]time.Duration{nil}
-	chanceMayMissObjective := p.Workers.Fail.Transient > 0 && len(req.SLOs) > 0
-	delaysMatter := req.Outage > 0 || chanceMayMissObjective
-	usesDelays := p.Topology.Strategy != profile.StrategyRequeue
-	if delaysMatter && usesDelays && !req.SetByUser("topology.tiers") {
-		lists = append(lists, plan.AlternativeDelays(p.Topology.Tiers)[1:]...) // its first list is the current one
+	switch chanceMayMissObjective := p.Workers.Fail.Transient > 0 && len(req.SLOs) > 0; {
+	case p.Topology.Strategy == profile.StrategyRequeue, req.SetByUser("topology.tiers"):
+		return lists
+	case req.Outage > 0:
+		return append(lists, plan.AlternativeDelays(p.Topology.Tiers)[1:]...) // its first list is the current one
+	case chanceMayMissObjective:
+		return append(lists, plan.ShorterFirstDelays(p.Topology.Tiers)...)
+	default:
+		return lists
 	}
-	return lists
 }
 
 // allowsSomeParked reports whether an objective accepts parked messages. A limit of 1 does not count, since
@@ -67,14 +70,6 @@ func allowsSomeParked(req *plan.Request) bool {
 
 func retriesOf(p *profile.Profile) plan.Retries {
 	return plan.Retries{Delays: p.Topology.Tiers, Attempts: p.Retry.Attempts}
-}
-
-// sumOfDelays returns the seconds that a message waits for all its retries, without jitter.
-func sumOfDelays(p *profile.Profile) float64 {
-	if p.Topology.Strategy == profile.StrategyRequeue {
-		return 0
-	}
-	return p.Topology.TimeScale * retriesOf(p).LongestSurvivedOutage().Seconds()
 }
 
 // shortestRetries returns the retries of a message that gets the shortest jittered delay in every tier.
@@ -103,7 +98,32 @@ func (pl *planner) planRetries(choice retryChoice) {
 	}
 	if pl.req.Outage > 0 {
 		pl.planMaxAge()
+	} else {
+		pl.planAttemptsForCurrentOutage()
 	}
+}
+
+// givesUpOutage reports whether the chosen retries survive a shorter outage than the current ones, although the request
+// does not say which is enough.
+func (pl *planner) givesUpOutage() bool {
+	return pl.req.Outage == 0 && pl.model.profile.SurvivedOutage() < pl.current.SurvivedOutage()
+}
+
+// planAttemptsForCurrentOutage raises retry.attempts until shortened delays last as long as the current ones, if it can.
+func (pl *planner) planAttemptsForCurrentOutage() {
+	if !pl.givesUpOutage() || pl.req.SetByUser("retry.attempts") {
+		return
+	}
+	retry := &pl.model.profile.Retry
+	for retry.Attempts < plan.MaxAttempts && pl.givesUpOutage() {
+		retry.Attempts++
+	}
+	pl.addSetting("retry.attempts", strconv.Itoa(retry.Attempts),
+		"the retries then outlast an outage of "+survivedText(pl.current)+", as the current ones do")
+}
+
+func survivedText(p *profile.Profile) string {
+	return result.DurationText(p.SurvivedOutage().Seconds())
 }
 
 // planAttemptsForOutage raises retry.attempts so that a message that fails at the start of the outage has an attempt

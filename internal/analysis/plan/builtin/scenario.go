@@ -12,8 +12,8 @@ import (
 	"spillway/internal/result"
 )
 
-// addScenario describes what was simulated. For an outage, it also compares the current settings with the planned
-// ones.
+// addScenario describes what was simulated. For an outage, or if the plan changes the retries, it also compares the current
+// settings with the planned ones.
 func (pl *planner) addScenario() error {
 	m := pl.model
 	f := pl.forecast
@@ -28,6 +28,10 @@ func (pl *planner) addScenario() error {
 	pl.plan.Scenario = s
 	if trafficVaries(&pl.req) {
 		s.Traffic = m.workload.Description
+	}
+	if pl.req.Outage == 0 && !retriesOf(m.profile).Equal(retriesOf(pl.current)) {
+		pl.addRetryRow("current", m.withProfile(pl.current), nil)
+		pl.addRetryRow(pl.plannedRowName(), m, nil)
 	}
 	switch {
 	case pl.req.Backlog > 0 || pl.req.Day != nil: // these plans have a table instead of a timeline
@@ -65,18 +69,21 @@ func (pl *planner) addRetryRows() (current *Forecast, err error) {
 		current, err = before.simulate(plan.FinalEvents, maxRuns)
 	}
 	pl.addRetryRow("current", before, current)
-	if pl.plan.Met {
-		pl.addRetryRow("recommended", m, pl.forecast)
-	} else {
-		pl.addRetryRow("tried", m, pl.forecast)
-	}
+	pl.addRetryRow(pl.plannedRowName(), m, pl.forecast)
 	return current, err
+}
+
+func (pl *planner) plannedRowName() string {
+	if pl.plan.Met {
+		return "recommended"
+	}
+	return "tried"
 }
 
 // addRetryRow adds a model's settings to the table, without figures if f is nil.
 func (pl *planner) addRetryRow(name string, m *model, f *Forecast) {
 	row := retriesOf(m.profile).Row(name, m.profile.Workers.Count)
-	row.SurvivesSeconds = sumOfDelays(m.profile) // the longest outage that the retries outlast
+	row.SurvivesSeconds = m.profile.SurvivedOutage().Seconds()
 	row.Breaker = m.profile.Workers.Breaker.Enabled
 	if f != nil {
 		row.Simulated, row.Least, row.Greatest = m.figureRange(f)

@@ -74,6 +74,7 @@ func systemOf(p *profile.Profile, c *Calibration) (*system, error) {
 		Step:          plan.SamplingInterval,
 		Bin:           storm.BinWidth(queues.ShortestTierDelay()),
 	}
+	s.Budget.Attempts = p.AttemptsInEffect()
 	if p.Topology.DeadLetterStrategy == "at-least-once" {
 		s.DeadLetterGap = c.brokerLatency() / queueing.DeadLetterPrefetch
 	}

@@ -124,6 +124,8 @@ func (p *Prediction) measureBatches(m *Model, s Scenario, simulated *sim.Result)
 		// Without a backlog, the oldest age stays below the time of this many batches.
 		const idleBatches = 3
 		p.DrainSeconds = drainTime(p.samples, s.Outage.end(), max(idleBatches*batchSeconds, s.DrainedShare*age))
+	} else {
+		p.DrainSeconds = plan.DrainOfLongestQueue(p.samples)
 	}
 	if retriesInOutage(s) {
 		p.Parked = result.Number(math.Round(float64(simulated.TotalParked())*p.batchSize) + parkedByChance)

@@ -1,0 +1,46 @@
+package gate_test
+
+import (
+	"strings"
+	"testing"
+
+	"spillway/internal/analysis/gate"
+	"spillway/internal/analysis/gate/gatetest"
+	"spillway/internal/report/terminal"
+	"spillway/internal/result"
+	"spillway/internal/result/resulttest"
+)
+
+func TestGate_namesChangedKeysThatNeverActed(t *testing.T) {
+	t.Parallel()
+	const tiers = `"topology": {"tiers": [0.01]}`
+	for name, tt := range map[string]struct {
+		change          string
+		baselineRetries int64
+		key, explained  string // "" if all was checked
+	}{
+		"delays":                     {tiers, 0, "topology.tiers", "no message was retried; that takes the built-in profile outage"},
+		"attempts":                   {`"retry": {"attempts": 5}`, 3, "retry.attempts", "no message used up its retries; that takes a fault workers.fail"},
+		"a feature that is off":      {`"inbox": {"batch": {"size": 7}}`, 0, "inbox.batch.size", "the feature is off; that takes inbox.strategy=batch"},
+		"delays that a side has met": {tiers, 3, "", ""},
+		"a key that always acts":     {`"workers": {"prefetch": 99}`, 0, "", ""},
+	} {
+		was := resulttest.Runs(10, 40, 1)
+		now := resulttest.Runs(10, 40, 2)
+		for i := range was {
+			was[i].Profile = []byte(`{"name": "busy"}`)
+			now[i].Profile = []byte(`{"name": "busy", ` + tt.change + `}`)
+			was[i].Errors = &result.Errors{}
+			now[i].Errors = &result.Errors{}
+			was[i].Messages.RetriesScheduled = tt.baselineRetries
+		}
+		r := gatetest.Judged(t, was, now, true)
+		first, rest, _ := strings.Cut(terminal.GateScreen(r, 0).Text(0), "\n")
+		if r.Status != gate.Pass || strings.Join(r.Unchecked(), " ") != tt.key || !strings.Contains(strings.Join(strings.Fields(rest), " "), tt.explained) {
+			t.Errorf("%s: %s\n%s", name, first, rest)
+		}
+		if tt.key != "" && !strings.HasSuffix(first, tt.key+" not checked") {
+			t.Errorf("%s: %s", name, first)
+		}
+	}
+}

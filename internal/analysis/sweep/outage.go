@@ -1,0 +1,75 @@
+package sweep
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"spillway/internal/analysis/format"
+	"spillway/internal/profile"
+)
+
+// Shorter retries win a sweep whose runs have no long outage. This file says what they give up.
+
+// SurvivedOutage is the longest outage that the retries of a setting outlast, as a plan gives it.
+type SurvivedOutage struct {
+	Seconds float64 `json:"survives_seconds"` // in production time
+	Breaker bool    `json:"breaker"`          // it makes Seconds a lower bound
+}
+
+func survivedOutageOf(p *profile.Profile) *SurvivedOutage {
+	return &SurvivedOutage{Seconds: p.SurvivedOutage().Seconds() / p.Topology.TimeScale, Breaker: p.Workers.Breaker.Enabled}
+}
+
+func (o *SurvivedOutage) text() string { return format.SurvivedOutage(o.Seconds, o.Breaker) }
+
+// outageKeys are the keys on which a SurvivedOutage depends.
+var outageKeys = []string{keyTiers, "topology.strategy", "retry.attempts", "retry.max_age", "workers.breaker.enabled"}
+
+// setsOutageKey reports whether a key, or an argument of --set, is one of outageKeys or a section with one.
+func setsOutageKey(set string) bool {
+	key, _, _ := strings.Cut(set, "=")
+	return slices.ContainsFunc(outageKeys, func(other string) bool {
+		return strings.HasPrefix(other+".", key+".") || strings.HasPrefix(key, other+".")
+	})
+}
+
+// addSurvivedOutages sets Row.Outage and Report.CurrentOutage. base may be nil.
+func (r *Report) addSurvivedOutages(base *profile.Profile, cells []*profile.Profile) {
+	if !slices.ContainsFunc(r.settingKeys(), setsOutageKey) {
+		return
+	}
+	for i, p := range cells {
+		r.Rows[i].Outage = survivedOutageOf(p)
+	}
+	if base != nil {
+		r.CurrentOutage = survivedOutageOf(base)
+	}
+}
+
+// OutageText gives the outage that the recommended retries outlast, or those of each finalist, beside the current ones. It
+// is "" if no such setting is proposed.
+func (a Answer) OutageText() string {
+	r := a.report
+	cells := []int{a.cell}
+	switch a.decision {
+	case Recommended:
+	case Undecided:
+		cells = r.Choice.finalists()
+	default:
+		return ""
+	}
+	var parts []string
+	for _, cell := range cells {
+		if outage := r.Rows[cell].Outage; outage != nil && slices.ContainsFunc(r.Settings(cell), setsOutageKey) {
+			parts = append(parts, fmt.Sprintf("%s in cell %d", outage.text(), cell+1))
+		}
+	}
+	if len(parts) == 0 {
+		return ""
+	}
+	if r.CurrentOutage != nil {
+		parts = append(parts, "and "+r.CurrentOutage.text()+" with the profile's own settings")
+	}
+	return "the retries outlast an outage of " + strings.Join(parts, ", ")
+}

@@ -3,10 +3,12 @@
 package e2e
 
 import (
+	"bytes"
 	"fmt"
 	"net/http"
 	"net/http/httptest"
 	"net/url"
+	"os"
 	"path/filepath"
 	"slices"
 	"strconv"
@@ -107,8 +109,9 @@ func TestDashboards_asTheyAreOpened(t *testing.T) {
 	p.openAll(t, oneSecond)
 	invalid := runWith(short, result.ExitInvalid, "--rate", "10")
 	probe := runWith(short, 0, "--rate", "200", "--label", "command=search")
+	baseline := runWith(short, 0, "--label", "command=gate", "--label", "settings=baseline")
 	parks := runWith(parksValid, 0)
-	o := opened{p, boards(t)["Runs side by side"], parks.Run.FinishedAt.Add(time.Second), []run{parks, oneSecond, invalid, probe}}
+	o := opened{p, boards(t)["Runs side by side"], time.Now(), []run{parks, oneSecond, invalid, probe, baseline}}
 	eventually(t, "the last values", func() bool { return len(o.lines(t, o.panel(t, "Inbox throughput by commit"), 0)) >= 2 })
 
 	t.Run("a run of 30 s has five points", func(t *testing.T) {
@@ -168,10 +171,13 @@ func scrapeEvery15s(t *testing.T) string {
 	return fmt.Sprintf("scrape_configs: [{job_name: rabbitmq, scrape_interval: 15s, static_configs: [{targets: [%q]}]}]", server.Listener.Addr())
 }
 
-// A run of an earlier release has no count of valid parked messages.
+// An earlier release has sent no count of valid parked messages.
 func TestDashboards_earlierRunKeepsItsCaveats(t *testing.T) {
 	t.Parallel()
-	dir := filepath.Join(suite.repository, "internal", "cli", "testdata", "releases", "fa378d8", "fault")
+	dir := t.TempDir()
+	must.Do(t, os.CopyFS(dir, os.DirFS(filepath.Join(suite.repository, "internal", "cli", "testdata", "releases", "16933ef2", "limit", "120", "01"))))
+	file := filepath.Join(dir, "result.json")
+	must.Do(t, os.WriteFile(file, bytes.Replace(must.Get(os.ReadFile(file))(t), []byte(`"parked_valid"`), []byte(`"unknown_key"`), 1), 0o644))
 	r := run{Result: must.Get(stored.Read(dir))(t)}
 	p := startReceiver(t, "", t.TempDir(), receiverFlag)
 	wantExit(t, spillway(t, call{args: []string{"push", dir, "--remote-write", p.address}}), 0, "pushed")

@@ -126,7 +126,7 @@ func scenarioSentences(a *plan.Plan) []string {
 }
 
 func planDetails(a *plan.Plan) []string {
-	lines := append(scenarioSentences(a), a.Misses...)
+	lines := append(scenarioSentences(a), asSentences(a.Misses)...)
 	switch v := a.Verification; {
 	case v != nil && v.Met:
 		lines = append(lines, "Verified by a run: "+v.Run+".")

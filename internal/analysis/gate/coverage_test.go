@@ -19,7 +19,7 @@ func TestGate_namesChangedKeysThatNeverActed(t *testing.T) {
 		baselineRetries int64
 		key, explained  string // "" if all was checked
 	}{
-		"delays":                     {tiers, 0, "topology.tiers", "no message was retried; that takes the built-in profile outage"},
+		"delays":                     {tiers, 0, "topology.tiers", "topology.tiers (no message was retried; that takes the built-in profile outage"},
 		"attempts":                   {`"retry": {"attempts": 5}`, 3, "retry.attempts", "no message used up its retries; that takes a fault workers.fail"},
 		"a feature that is off":      {`"inbox": {"batch": {"size": 7}}`, 0, "inbox.batch.size", "the feature is off; that takes inbox.strategy=batch"},
 		"delays that a side has met": {tiers, 3, "", ""},

@@ -223,7 +223,11 @@ func byReason(checks []Check) (out []string) {
 	var reasons []string
 	names := map[string][]string{}
 	for _, c := range checks {
-		names[c.Reason] = append(names[c.Reason], result.NameOf(c.Name))
+		name := c.Name
+		if !c.isKey {
+			name = result.NameOf(name)
+		}
+		names[c.Reason] = append(names[c.Reason], name)
 		if len(names[c.Reason]) == 1 {
 			reasons = append(reasons, c.Reason)
 		}

@@ -170,7 +170,8 @@ func figuresField(p *plan.Plan) Field {
 		}
 	}
 	for i, row := range table.Expected(p) {
-		if i > 0 && !p.HasOutageTable() && row[1] != "-" && row[1] != "0" {
+		isInBacklogField := p.HasVaryingTraffic() && (row[0] == "largest backlog" || row[0] == "drain time")
+		if i > 0 && !p.HasOutageTable() && !isInBacklogField && row[1] != "-" && row[1] != "0" {
 			figures = append(figures, row[0]+" "+row[1])
 		}
 	}

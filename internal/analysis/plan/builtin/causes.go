@@ -40,7 +40,7 @@ func (pl *planner) whyMissed() string {
 	switch longest := f.FirstRun.LongestAttempt.Seconds(); {
 	case pl.tooShortRetries != nil:
 		return fmt.Sprintf("the objectives need delays of %s, which outlast an outage of at most %s; the current ones outlast %s. "+
-			"If less is enough, state it with --outage, or --set topology.tiers",
+			"To accept that, give them with --set topology.tiers",
 			plan.DelayNames(pl.tooShortRetries.Topology.Tiers), survivedText(pl.tooShortRetries), survivedText(pl.current))
 	case misses(plan.OldestPath) && pl.model.outageFailsEveryCall() && age <= pl.req.Outage.Seconds():
 		return "a message that arrives as the outage begins waits " + plan.RoundText(pl.req.Outage.Seconds()) + " with any settings"

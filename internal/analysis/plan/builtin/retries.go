@@ -118,8 +118,7 @@ func (pl *planner) planAttemptsForCurrentOutage() {
 	for retry.Attempts < plan.MaxAttempts && pl.givesUpOutage() {
 		retry.Attempts++
 	}
-	pl.addSetting("retry.attempts", strconv.Itoa(retry.Attempts),
-		"the retries then outlast an outage of "+survivedText(pl.current)+", as the current ones do")
+	pl.addSetting("retry.attempts", strconv.Itoa(retry.Attempts), "the fewest with which the retries last as long as the current ones")
 }
 
 func survivedText(p *profile.Profile) string {

@@ -97,13 +97,16 @@ func (s *Suite) commonSeed() uint64 {
 }
 
 // expectSection returns the expect section of a drill's profile. It keeps only the user's limits that describe the
-// service itself: on messages without an effect and, for a producer, on failed requests (confirmed_shortage).
+// service itself: on messages without an effect, on those that its queue drops by design, and, for a producer, on failed requests (confirmed_shortage).
 func (s *Suite) expectSection(d *ServiceDrill) string {
 	e := &s.Profile.Expect
 	pairs := []string{"busy_machine: true"}
 	// Poison messages have no effect either, so the user's limit does not fit a drill that sends them.
 	if e.WithoutEffect != nil && !trial.Poisons(d.Name) {
 		pairs = append(pairs, fmt.Sprint("without_effect: ", *e.WithoutEffect))
+	}
+	if e.Lost > 0 { // a drill allows no other loss; see validate.DrillExpect
+		pairs = append(pairs, fmt.Sprint("lost: ", e.Lost))
 	}
 	if s.Profile.SendsRequests() {
 		limit := "any"

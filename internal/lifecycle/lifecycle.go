@@ -8,6 +8,8 @@ import (
 	"iter"
 	"time"
 
+	"spillway/internal/broker"
+	"spillway/internal/profile"
 	"spillway/internal/result"
 	"spillway/internal/validate"
 	"spillway/internal/validate/account"
@@ -62,6 +64,8 @@ type Facts struct {
 	MeasuredUntil time.Duration               // end of the measured load; 0 if the run stopped earlier
 	Drained       bool                        // the drain left no backlog
 	Drain         *result.Drain               // the state of the queues at its end; nil if there was none
+	Limits        *broker.Limits              // of the work queue; nil if the broker did not report them
+	Expect        *profile.Expect             // the limits by which the account is judged; set by the audit
 	Interrupted   bool
 	OutOfTime     bool // --max-time expired before the end of the schedule
 	ClosedLoad    bool // the load is closed-loop: it has no schedule, and is meant to saturate the CPUs

@@ -25,6 +25,7 @@ func finalStates(r *result.Result) []finalState {
 		{Name: "refused by the business", Count: m.Refused, Colour: "sky"},
 		{Name: "ignored by the workers", Count: m.Ignored, Colour: "sky"},
 		{Name: "parked", Count: m.Parked, Colour: "purple"},
+		{Name: "given up by the broker", Count: result.OrZero(m.GivenUp), Colour: "orange", Bad: true},
 		{Name: "still queued at the end", Count: m.QueuedAtEnd, Colour: "blue"},
 		{Name: "expired in the parking queue", Count: m.Expired, Colour: "purple"},
 		{Name: "lost", Count: m.Lost, Colour: "bad", Bad: true},

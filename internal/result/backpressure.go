@@ -46,9 +46,44 @@ func (r *Result) ShedUnderLoad(p *profile.Profile) int64 {
 	return max(0, r.Messages.Shed-OrZero(r.Publish.OrdersWithoutEvent))
 }
 
-// BackpressureText says how many publishes were nacked, blocked, held back or shed, why, and how long
+// BackpressureText says what the broker has dropped, and how it has held back the producer. It is "" if it did neither.
+func (r *Result) BackpressureText() string { return Joined("; ", r.DropText(), r.producerText()) }
+
+// DroppedByBroker returns how many messages a limit of the work queue is known to have dropped or dead-lettered.
+func (r *Result) DroppedByBroker() int64 {
+	return OrZero(r.Messages.Dropped) + OrZero(r.Messages.DroppedParked)
+}
+
+// DropText says how many messages a limit of the work queue has dropped, or that it may have. Otherwise it is "".
+func (r *Result) DropText() string {
+	setting := Plain(r.Signals.DropSetting)
+	switch parked := OrZero(r.Messages.DroppedParked); {
+	case setting == "":
+		return ""
+	case r.Messages.Dropped == nil:
+		return setting + " may have dropped messages, so only those with an effect count as handled"
+	case parked > 0:
+		return Plural(int(r.DroppedByBroker()), "message") + " dropped by " + setting + ", " + CountText(parked) + " of them to a dead-letter queue"
+	default:
+		return Plural(int(r.DroppedByBroker()), "message") + " dropped by " + setting
+	}
+}
+
+// ParkedByConsumers returns the share of the parked messages that are known to have been delivered, and so were work.
+func (r *Result) ParkedByConsumers() float64 {
+	switch m := &r.Messages; {
+	case r.Signals.DropSetting == "":
+		return 1
+	case m.DroppedParked == nil:
+		return 0
+	default:
+		return 1 - float64(*m.DroppedParked)/float64(max(1, m.Parked))
+	}
+}
+
+// producerText says how many publishes were nacked, blocked, held back or shed, why, and how long
 // messages waited to be accepted. It is "" if none was.
-func (r *Result) BackpressureText() string {
+func (r *Result) producerText() string {
 	b := r.Backpressure()
 	p := profile.Recorded(r.Profile)
 	causes := Joined("; ", r.nackedText(&b, p), r.blockedText(&b, p), b.heldBackText(p), b.shedText(p))

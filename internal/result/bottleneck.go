@@ -20,7 +20,14 @@ const (
 	BottleneckOutboxRelay      = "outbox-relay"
 	BottleneckRetries          = "retries"
 
+	// These are caps by which the broker holds deliveries back.
+	BottleneckMaxUnacked   = "max-unacked"
+	BottleneckPartitions   = "partitions"
+	BottleneckMessageKeys  = "message-keys"
+	BottleneckSingleActive = "single-active-consumer"
+
 	// These are named only for a user's service.
+	BottleneckPolling         = "polling"
 	BottleneckLock            = "lock" // any lock of PostgreSQL but a row lock
 	BottleneckSlowStatement   = "slow-statement"
 	BottleneckOpenTransaction = "open-transaction"
@@ -40,6 +47,23 @@ type Bottleneck struct {
 	// Faults are the kinds of the injected faults that caused waits, and so hide the limit. Name is
 	// then BottleneckUnclear.
 	Faults []string `json:"faults"`
+}
+
+// Caps is how far the broker lets the consumers of the work queue work in parallel.
+type Caps struct {
+	MaxUnacked  int     // 0 is no limit
+	AtMax       float64 // share of the load in which messages waited for that reason
+	UnackedSpan float64 // the mean of broker.Limits.UnackedSpan in that time
+
+	SingleActive     bool
+	Partitions, Keys Spread // zero unless each goes to one consumer at a time
+}
+
+// Spread is how messages divide among partitions or keys.
+type Spread struct {
+	Count   int
+	Busiest float64 // the share of the messages that the busiest one has
+	Sample  int64   // the messages that were counted
 }
 
 // Label returns the name for a reader, to whom an injected fault is an explanation.

@@ -159,6 +159,8 @@ type Drain struct {
 	// Waiting is the smallest number of unfinished messages in the work queues during that time. It
 	// leaves out those that the broker hides until a timer expires.
 	Waiting int64 `json:"waiting"`
+	// Hidden is the number that the broker hid at the end, and will deliver when a timer expires.
+	Hidden int64 `json:"hidden,omitempty"`
 	// Timer is the broker's timer that drain.timeout did not outlast, or "". NeededSeconds is the
 	// timeout that would have.
 	Timer         string   `json:"timer"`

@@ -22,7 +22,7 @@ var Codes = map[Kind][]string{
 	KindViolation: {
 		CodeAcceptedWithoutOrder, CodeChangedEventID, CodeDuplicateEffects, CodeEventWithoutOrder, CodeEventsMismatch, CodeLost,
 		CodeMissingEffects, CodeOrderViolations, CodeOrderWithoutEvent, CodeRemoteDuplicates, CodeRemoteMissing, CodeRowsSkipped,
-		CodeSecondOrder,
+		CodeSecondOrder, CodeGivenUp,
 	},
 	KindMiss: {
 		CodeExpectation, CodeThreshold,
@@ -48,6 +48,7 @@ var Codes = map[Kind][]string{
 		CodeTransientQueue, CodeUnconfirmedNotRepeated, CodeUnlimitedPrefetch,
 		CodeAttemptsUsedUp, CodeConnectionReused, CodeKeyShared, CodeMarkedBeforeConfirm, CodeSeparateCommits, CodeStaleClaim,
 		CodeHeadOfLineBlocking, CodeDeliveryLimit, CodeChannelClosed, CodeInstancesRace,
+		CodeDroppedByBroker, CodeMissedHeartbeats, CodeConsumerBlocked,
 	},
 	KindObservation: {
 		CodeBadNotJudged, CodeCommitsUnread, CodeDefinitionsOmitted, CodeEffectsNotChecked, CodeEffectsUnread, CodeEventKinds,
@@ -100,6 +101,7 @@ const (
 	CodeCommandFailed             = "command-failed"
 	CodeCommitsUnread             = "commits-unread"
 	CodeConnectionReused          = "connection-reused"
+	CodeConsumerBlocked           = "consumer-blocked"
 	CodeConsumerTimeout           = "consumer-timeout"
 	CodeCrashLoop                 = "crash-loop"
 	CodeChannelClosed             = "channel-closed"
@@ -107,6 +109,7 @@ const (
 	CodeDefinitionsOmitted        = "definitions-omitted"
 	CodeDisconnected              = "disconnected"
 	CodeDrainTooShort             = "drain-too-short"
+	CodeDroppedByBroker           = "dropped-by-broker"
 	CodeDuplicateEffects          = "duplicate-effects"
 	CodeEffectConflict            = "effect-conflict"
 	CodeEffectKeyFormat           = "effect-key-format"
@@ -135,6 +138,7 @@ const (
 	CodeForgotten                 = "forgotten"
 	CodeGCPauses                  = "gc-pauses"
 	CodeGeneratorLagged           = "generator-lagged"
+	CodeGivenUp                   = "given-up"
 	CodeGoroutinesWaited          = "goroutines-waited"
 	CodeHeadOfLineBlocking        = "head-of-line-blocking"
 	CodeHeldByBroker              = "held-by-broker"
@@ -153,6 +157,7 @@ const (
 	CodeMaskedSecret              = "masked-secret"
 	CodeMembersRemoved            = "members-removed"
 	CodeMetastable                = "metastable"
+	CodeMissedHeartbeats          = "missed-heartbeats"
 	CodeMissingEffects            = "missing-effects"
 	CodeNackIgnored               = "nack-ignored"
 	CodeNegativeDurations         = "negative-durations"

@@ -172,7 +172,8 @@ type Signals struct {
 	Nacks              int64    `json:"nacks"`             // nacked publishes of the producer, repeats included
 	Unknowns           int64    `json:"unknowns"`          // publishes of the producer with no confirm or nack, repeats included
 	CatchUp            CatchUp  `json:"catch_up"`
-	FellBehind         string   `json:"fell_behind"` // a Behind* constant; "" without the finding fell-behind, and in older results
+	FellBehind         string   `json:"fell_behind"`  // a Behind* constant; "" without the finding fell-behind, and in older results
+	DropSetting        string   `json:"drop_setting"` // the limit by which the broker dropped messages, or may have; otherwise ""
 
 	// These count messages by what they met when they were due. They are null in older results.
 	BlockedMessages *int64 `json:"blocked_messages"` // the broker was blocking a publisher

@@ -17,7 +17,7 @@ import (
 //
 // The final state of a message is the first that applies:
 //
-//	applied | refused | ignored > parked > queued > expired > lost
+//	applied | refused | ignored > parked > given up | queued > expired > lost
 //
 // If effects are not checked, the order is parked > queued > settled, and applied and lost are
 // unknown.
@@ -41,13 +41,16 @@ type Messages struct {
 	Parked              int64            `json:"parked"`
 	ParkedValid         *int64           `json:"parked_valid"` // parked messages other than those that the profile made invalid on purpose; null in older results
 	ParkedByReason      map[string]int64 `json:"parked_by_reason"`
-	QueuedAtEnd         int64            `json:"queued_at_end"`            // in the work queue or a tier
+	DroppedParked       *int64           `json:"dropped_parked"`           // of the parked, those that a limit of the work queue dead-lettered before their delivery; null if unknown
+	GivenUp             *int64           `json:"given_up"`                 // kept by the broker, which will not deliver them again; null in older results
+	QueuedAtEnd         int64            `json:"queued_at_end"`            // in the work queue or a tier, to be delivered
 	OnlyCounted         *int64           `json:"only_counted"`             // parked or queued, known by queue depth and not by id; null in older results
 	Queues              []QueueAtEnd     `json:"queues" result:"nullable"` // where parked and queued messages are; null if the queues were not read
 	Expired             int64            `json:"expired"`                  // removed by the parking queue's TTL
 	ExpiredValid        *int64           `json:"expired_valid"`            // as ParkedValid, among the expired
 	Settled             int64            `json:"settled"`                  // left the queues of a service whose effects are not checked
 	Lost                int64            `json:"lost"`                     // confirmed, but not found by the audit
+	Dropped             *int64           `json:"dropped"`                  // of the lost, those that a limit of the work queue dropped; null if unknown
 	NotAudited          int64            `json:"not_audited"`              // not found by an incomplete audit; possibly lost
 	DuplicateEffects    int64            `json:"duplicate_effects"`        // effects beyond the first of each message
 	MissingEffects      int64            `json:"missing_effects"`          // recorded as handled in the inbox, but without an effect

@@ -56,7 +56,7 @@ func (r *Result) ParkedProblem() Problem {
 	if moved := r.unparkedByRedrive(); moved > 0 {
 		why += "; the redrive took " + CountText(moved) + " of them out of parking"
 	}
-	return Problem{What: strings.Replace(messagesWere(valid), " ", " valid ", 1) + " parked", Why: why, Fix: Joined("; ", slices.Compact(fixes)...)}
+	return Problem{What: strings.Replace(MessagesWere(valid), " ", " valid ", 1) + " parked", Why: why, Fix: Joined("; ", slices.Compact(fixes)...)}
 }
 
 // ParkedText gives the cause and the fix of ParkedProblem, and the number in production.

@@ -51,7 +51,7 @@ func (r *Result) violations() map[string]violation {
 		CodeLost: {
 			m.Lost, "lost", "the broker confirmed them, but they are neither in the database nor in a queue",
 			"ack only after the commit, and give rejected messages a dead-letter route",
-			[]string{CodeAutoAck, CodeAckedWithoutEffect, CodeRejectedWithoutDeadLetter, CodeRetryUnroutable, CodeEventOnlyInMemory},
+			[]string{CodeAutoAck, CodeAckedWithoutEffect, CodeRejectedWithoutDeadLetter, CodeRetryUnroutable, CodeEventOnlyInMemory, CodeDroppedByBroker, CodeMissedHeartbeats},
 		},
 		CodeDuplicateEffects: {
 			m.DuplicateEffects, "applied twice", whyTwice, applyOnce,
@@ -129,13 +129,15 @@ func (r *Result) problemOf(f Finding) Problem {
 	m := &r.Messages
 	switch v := r.violations()[f.Code]; {
 	case v.count > 0:
-		return Problem{messagesWere(v.count) + " " + v.what, v.why, v.fix}
+		return Problem{MessagesWere(v.count) + " " + v.what, v.why, v.fix}
 	case f.IsHostIssue():
 		return Problem{"timings and rates cannot be trusted", r.Noise(), r.Advice()}
 	case f.Code == CodeAccount: // it lists the places that could not be read
 		return Problem{What: f.Message()}
+	case f.Code == CodeGivenUp:
+		return Problem{f.What, f.Why, f.Remedy()}
 	case f.Check == CheckQueued:
-		return Problem{messagesWere(m.QueuedAtEnd) + " still queued at the end, more than expect.queued allows", m.WhereQueued(), ""}
+		return Problem{MessagesWere(m.QueuedAtEnd) + " still queued at the end, more than expect.queued allows", m.WhereQueued(), ""}
 	default:
 		return Problem{What: f.Headline(), Fix: f.Remedy()}
 	}
@@ -172,7 +174,8 @@ func (t ThresholdOutcome) UndecidedText() string {
 	return "threshold " + t.Expression + " is undecided: the load ended before the recovery"
 }
 
-func messagesWere(n int64) string {
+// MessagesWere starts a sentence, as in "3 messages were".
+func MessagesWere(n int64) string {
 	if n == 1 {
 		return "1 message was"
 	}

@@ -67,7 +67,7 @@ func (r *Result) CountSentence() (text string, complete bool) {
 	for _, v := range []struct {
 		n    int64
 		what string
-	}{{m.Lost, "lost"}, {m.DuplicateEffects, "applied twice"}, {m.MissingEffects, "claimed without effect"}} {
+	}{{m.Lost, "lost"}, {OrZero(m.GivenUp), "given up"}, {m.DuplicateEffects, "applied twice"}, {m.MissingEffects, "claimed without effect"}} {
 		if v.n > 0 {
 			broken = append(broken, CountText(v.n)+" "+v.what)
 		}

@@ -58,6 +58,7 @@ func (r *run) assemble() error {
 		}
 	}
 	r.addMeter()
+	r.addBrokerLimits()
 	r.parts = append(r.parts, r.usage) // last: its findings about a busy machine explain less than those of other parts
 	slices.SortStableFunc(r.parts, func(a, b lifecycle.Part) int { return reportOrder(a) - reportOrder(b) })
 	if err := r.faults.Prepare(r.consumers.Workers); err != nil {

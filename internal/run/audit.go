@@ -7,6 +7,7 @@ import (
 	"spillway/internal/lifecycle"
 	"spillway/internal/result"
 	"spillway/internal/sut/builtin"
+	"spillway/internal/validate"
 	"spillway/internal/validate/account"
 )
 
@@ -38,6 +39,10 @@ func (r *run) audit() {
 	r.env = r.environment() // between the two reads, so that messages moving between queues have more time to arrive
 	r.system.ReadQueues(ctx, &r.Facts, truth)
 	r.Account = r.ledger.Account(truth)
+	r.Expect = &r.Profile.Expect
+	if r.opts.Drill {
+		r.Expect = validate.DrillExpect(r.Profile.Expect, &r.Account)
+	}
 	r.parts = append(r.parts, &brokerReport{broker: r.Broker, profile: r.Profile})
 	r.Exceptions = r.ledger.Exceptions(truth, r.Account)
 	r.phases = append(r.phases, phase(lifecycle.PhaseAudit, start, r.clock.Now()))

@@ -7,6 +7,7 @@ import (
 
 	"spillway/internal/broker/admin"
 	"spillway/internal/lifecycle"
+	"spillway/internal/observe/brokerlimits"
 	"spillway/internal/profile"
 	"spillway/internal/result"
 	"spillway/internal/validate"
@@ -52,6 +53,19 @@ func (b *brokerReport) Report(facts *lifecycle.Facts, res *result.Result, f *val
 		f.Info(result.CodeBrokerRetries, "requests to the broker failed").
 			WithDetail("retries%s: %s", uncounted, strings.Join(failed, ", "))
 	}
+}
+
+// addBrokerLimits adds the part that reads the limits of the work queue.
+func (r *run) addBrokerLimits() {
+	namespace, has := r.Namespace.(admin.Limited)
+	if !has || r.Unobserved {
+		return
+	}
+	c := brokerlimits.Config{Namespace: namespace, Queue: r.Plan.WorkQueues()[0], Facts: &r.Facts}
+	if r.Profile.Service.Configured() && !r.Profile.SendsRequests() {
+		c.KeyOf = func(seq int64) string { return r.load.Message(seq, 0).Key }
+	}
+	r.parts = append(r.parts, brokerlimits.New(c))
 }
 
 // quotaNamespace is a namespace whose broker throttles clients by quotas, and blocks publishers for

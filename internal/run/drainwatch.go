@@ -134,7 +134,7 @@ func (w *drainWatch) deadline() time.Duration {
 func (w *drainWatch) result(now time.Duration, completed bool) *result.Drain {
 	w.excuseSlowPoll(now)
 	idle := now - max(w.finishedAt, w.pausedAt)
-	d := &result.Drain{Completed: completed, IdleSeconds: idle.Seconds(), Waiting: int64(w.waiting)}
+	d := &result.Drain{Completed: completed, IdleSeconds: idle.Seconds(), Waiting: int64(w.waiting), Hidden: int64(w.progress.Hidden)}
 	needed := time.Duration(0)
 	timer := w.pausedBy
 	switch {

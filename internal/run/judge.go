@@ -1,6 +1,8 @@
 package run
 
 import (
+	"cmp"
+
 	"spillway/internal/broker/admin"
 	"spillway/internal/event"
 	"spillway/internal/observe/ledger"
@@ -13,6 +15,7 @@ func (r *run) judge(res *result.Result) {
 	f := &validate.Findings{BusyMachine: r.Profile.Expect.BusyMachine || r.Counts && r.Profile.Service.Configured()}
 	res.Messages.Queues = r.queuesAtEnd()
 	r.findErrors(f)
+	r.judgeBroker(res, f)
 	r.ClosedLoad, r.MeasuredUntil = r.Profile.Load.Closed(), r.measured.endedAt()
 	for _, p := range r.parts {
 		p.Report(&r.Facts, res, f)
@@ -26,7 +29,7 @@ func (r *run) judge(res *result.Result) {
 
 // findErrors has the account judged, and records what went wrong with the run itself.
 func (r *run) findErrors(f *validate.Findings) {
-	f.Account(&r.Account, &r.Profile.Expect)
+	f.Account(&r.Account, r.Expect)
 	if r.OutOfTime {
 		f.Invalid(result.CodeOutOfTime, "--max-time %v expired before the end of the schedule", r.opts.MaxTime).
 			WithFix("raise it, or shorten load.duration")
@@ -34,6 +37,19 @@ func (r *run) findErrors(f *validate.Findings) {
 	for _, d := range r.serverExits.seen() {
 		f.Invalid(result.CodeServerDied, "%s exited unexpectedly: %v", d.Service, d.Err)
 	}
+}
+
+// judgeBroker has judged what the broker dropped or gave up.
+func (r *run) judgeBroker(res *result.Result, f *validate.Findings) {
+	f.Drops(&r.Account, r.Expect, r.Limits != nil, res)
+	if r.Account.GivenUp == 0 {
+		return
+	}
+	setting := "its limit of deliveries"
+	if r.Limits != nil {
+		setting = cmp.Or(r.Limits.GivesUp, setting)
+	}
+	f.GivenUp(r.Exceptions, r.load.IsBad, setting)
 }
 
 // addWarnings records the run-level findings that do not affect the verdict.
@@ -63,8 +79,21 @@ func (r *run) addWarnings(res *result.Result, f *validate.Findings) {
 		f.Warn(result.CodeHeldByBroker, "the broker holds %d messages until a delay expires or a dead-letter target accepts them", r.Account.Unreadable).
 			WithDetail("their ids cannot be read, so they count as queued by number only")
 	}
-	if r.Account.Foreign > 0 && !r.Profile.SendsRequests() { // the request before the load is foreign
-		f.Warn(result.CodeForeign, "the audit found %d messages or rows that this run did not send", r.Account.Foreign)
+	if !r.Profile.SendsRequests() { // the request before the load is foreign
+		r.warnForeign(f)
+	}
+}
+
+// warnForeign warns of messages and rows without an id of the run. A service may have dropped the id of a dead letter.
+func (r *run) warnForeign(f *validate.Findings) {
+	foreign := r.Account.Foreign
+	if parked := r.Account.ForeignParked; parked > 0 && r.Profile.Service.Configured() {
+		foreign -= parked
+		f.Warn(result.CodeForeign, "the parking queue has %s without an id, which may be this run's but do not count as parked", result.Plural(int(parked), "dead letter")).
+			WithFix("keep the id (message.id) when the service parks a message")
+	}
+	if foreign > 0 {
+		f.Warn(result.CodeForeign, "the audit found %d messages or rows that this run did not send", foreign)
 	}
 }
 

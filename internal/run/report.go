@@ -77,7 +77,7 @@ func (r *run) messages() result.Messages {
 		Unknown: a.Unknown + a.NoOutcome - a.OutboxPending, OutboxPending: a.OutboxPending, Publishes: a.Publishes, Republished: a.Republished,
 		Delivered: c.Delivered, Redelivered: c.Redelivered, DuplicateDeliveries: c.Duplicates, RetriesScheduled: c.Retried,
 		Applied: a.Applied, Refused: a.Refused, Ignored: a.Ignored, Parked: a.Parked, ParkedByReason: byEveryReason(c.ParkedFor),
-		QueuedAtEnd: a.Queued, Expired: a.Expired, Settled: a.Settled, Lost: a.Lost, DuplicateEffects: a.DuplicateEffects,
+		GivenUp: &a.GivenUp, QueuedAtEnd: a.Queued, Expired: a.Expired, Settled: a.Settled, Lost: a.Lost, DuplicateEffects: a.DuplicateEffects,
 		MissingEffects: a.MissingEffects, NotAudited: a.NotAudited, Overlaps: a.Overlaps, RetriesPerMessage: byRetryCount(c.RetriesPerMessage),
 	}
 }
@@ -120,7 +120,11 @@ func (r *run) rates() result.Rates {
 	}
 	if r.History != nil && r.Account.Settled > 0 && !r.observed().Lacks(result.SeeEffects) { // the commits name only some messages
 		ended, _ := r.History.Count(start.at, end.at)
-		rates.Settled = per(max(0, ended-e.Parked+s.Parked))
+		parked := e.Parked - s.Parked
+		if drops := &r.Account.Drops; drops.Setting != "" { // the history lacks what the broker may have dead-lettered
+			parked = 0
+		}
+		rates.Settled = per(max(0, ended-parked))
 	}
 	return rates
 }

@@ -58,7 +58,11 @@ func (a *queueAudit) record(found map[string][]admin.Stored) {
 		}
 		where := a.placeOf(queue)
 		for _, m := range messages[a.recorded[queue]:] {
-			a.truth.StoredIn(queue, m.Sequence(a.RunID), where)
+			if m.GivenUp {
+				a.truth.GivenUpIn(queue, m.Sequence(a.RunID), where)
+			} else {
+				a.truth.StoredIn(queue, m.Sequence(a.RunID), where)
+			}
 		}
 		a.recorded[queue] = len(messages)
 	}

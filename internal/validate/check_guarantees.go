@@ -101,7 +101,7 @@ func (j checker) comparedTables() string {
 
 func (j checker) checkLoss() result.Check {
 	c := result.Check{Name: result.CheckLoss}
-	if f, found := j.findViolation(result.CodeLost, result.CodeRowsSkipped, result.CodeEventsMismatch); found {
+	if f, found := j.findViolation(result.CodeLost, result.CodeGivenUp, result.CodeRowsSkipped, result.CodeEventsMismatch); found {
 		return c.FailedBy(f)
 	}
 	accountIsInvalid := j.result.HasFinding(result.CodeAccount)

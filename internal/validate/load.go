@@ -43,6 +43,8 @@ func (f *Findings) Progress(e Progress, res *result.Result, p *profile.Profile) 
 	case res.NotTaken() > 0: // HTTP requests that left no order and no event wait nowhere, so the backlog is unknown
 		f.Warn(result.CodeFellBehind, "%s requests/s were offered, but only %s were processed each second during the load: %s were not taken",
 			offered, done, result.CountText(res.NotTaken()))
+	case who == result.BehindConsumers && res.Signals.DropSetting != "":
+		f.Warn(result.CodeFellBehind, "%s msg/s were offered, but only %s msg/s were processed during the load: %s", offered, done, res.DropText())
 	case who == result.BehindProducer:
 		f.Warn(result.CodeFellBehind, "the producer fell behind: %s msg/s were offered, but only %s msg/s were sent and confirmed during the load, "+
 			"so the run does not show whether the consumers can sustain that rate", offered, confirmed).WithDetail("%s", bottleneck.Waits(res))
@@ -86,7 +88,7 @@ func (e *Progress) whoFellBehind(res *result.Result, p *profile.Profile) string 
 	}
 	leftByConsumers := unfinished - leftByProducer
 	producerIsBehind := e.exceedsTolerance(leftByProducer, offered)
-	consumersAreBehind := e.exceedsTolerance(leftByConsumers, offered-leftByProducer)
+	consumersAreBehind := e.exceedsTolerance(leftByConsumers, offered-leftByProducer) || res.DroppedByBroker() > 0
 	switch {
 	case producerIsBehind && consumersAreBehind && !finishedPromptly(res):
 		return result.BehindBoth

@@ -171,6 +171,7 @@ func BottleneckText(b *result.Bottleneck) string {
 func waitsForUnsaturatedServer(b *result.Bottleneck) bool {
 	return slices.Contains([]string{
 		result.BottleneckRowLock, result.BottleneckLock, result.BottleneckDatabaseDistance, result.BottleneckBrokerAlarm,
+		result.BottleneckMaxUnacked, result.BottleneckPartitions, result.BottleneckMessageKeys, result.BottleneckSingleActive,
 	}, b.Name)
 }
 

@@ -332,6 +332,9 @@ func judgeCommon(r *result.Result, slos []profile.Threshold, value float64) (Pro
 	if r.Messages.Shed > 0 {
 		probe.markFailed("%d messages were never sent", r.Messages.Shed)
 	}
+	if r.DroppedByBroker() > 0 {
+		probe.markFailed("%s", r.DropText())
+	}
 	if parked := parkedByLoad(r); parked > 0 {
 		probe.markFailed("%d messages were parked%s", parked, whyParked(r, parkedPath))
 	}

@@ -160,6 +160,7 @@ type Stored struct {
 	Seq       int64 // sequence number from the headers; envelope.NoSeq if absent
 	Run       string
 	MessageID string
+	GivenUp   bool // the broker keeps it, but will not deliver it again
 }
 
 // Sequence returns the message's sequence number in the run, or envelope.NoSeq if it does not

@@ -12,15 +12,15 @@ import (
 // advisories is the subscription through which a consumer learns of messages that have reached
 // MaxDeliver, in order to park them. The server stops delivering such a message, leaves it in the
 // stream, and publishes one advisory, which is not stored. If no worker is connected then, the
-// message stays in the work queue, where the audit finds it.
+// message stays in the work queue, where the audit finds it given up.
 type advisories struct {
 	sub  *nats.Subscription
 	done chan struct{} // closed when the subscription has ended
 }
 
-func (q *queue) advisorySubject() string {
-	return "$JS.EVENT.ADVISORY.CONSUMER.MAX_DELIVERIES." + q.stream + "." + q.consumer
-}
+const maxDeliveriesSubject = "$JS.EVENT.ADVISORY.CONSUMER.MAX_DELIVERIES."
+
+func (q *queue) advisorySubject() string { return maxDeliveriesSubject + q.stream + "." + q.consumer }
 
 // subscribeToAdvisories joins the queue group in which one worker gets each advisory.
 func (c *consumer) subscribeToAdvisories(ctx context.Context, api jetstream.JetStream) error {
@@ -42,9 +42,7 @@ func (c *consumer) subscribeToAdvisories(ctx context.Context, api jetstream.JetS
 // parkExhausted moves the message of an advisory to the parking queue. After any error the message
 // stays in its stream.
 func (c *consumer) parkExhausted(stream jetstream.Stream, advisory []byte) {
-	var exhausted struct {
-		Seq uint64 `json:"stream_seq"`
-	}
+	var exhausted exhaustedMessage
 	if json.Unmarshal(advisory, &exhausted) != nil {
 		return
 	}

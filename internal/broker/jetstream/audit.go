@@ -33,6 +33,7 @@ func (ns *namespace) Read(ctx context.Context, queues []string, missing func(map
 		return admin.Contents{}, err
 	}
 	a := &audit{conn: c, scope: ns.Scope(), idPlace: ns.driver.config.ID, found: map[string][]admin.Stored{}, queueNames: map[string]string{}, ackFloors: map[string]uint64{}}
+	a.sequences = map[string][]uint64{}
 	var streams []string
 	for _, name := range queues {
 		_, q, err := ns.driver.scope.queue(ctx, c, name)
@@ -56,6 +57,9 @@ func (ns *namespace) Read(ctx context.Context, queues []string, missing func(map
 	if missing == nil {
 		return contents, nil
 	}
+	if err := ns.markAllGivenUp(ctx, a); err != nil {
+		return admin.Contents{}, fmt.Errorf("audit: %w", err)
+	}
 	if err := checkNoDiscard(ctx, c, api, ns.Scope()); err != nil && missing(a.found) {
 		return contents, err
 	}
@@ -63,6 +67,19 @@ func (ns *namespace) Read(ctx context.Context, queues []string, missing func(map
 		return admin.FindStrays(ctx, ns.Scope(), contents, ns.outputs, ns.searchStreams)
 	}
 	return contents, nil
+}
+
+// markAllGivenUp calls markGivenUp for each queue in which the audit has found messages.
+func (ns *namespace) markAllGivenUp(ctx context.Context, a *audit) error {
+	for name, sequences := range a.sequences {
+		_, info, err := ns.consumerInfo(ctx, name)
+		if err != nil {
+			return err
+		}
+		delivered, _ := slices.BinarySearch(sequences, info.Delivered.Stream+1)
+		ns.markGivenUp(info, a.found[name][:delivered], sequences[:delivered])
+	}
+	return nil
 }
 
 // audit is the state of one read of several queues.
@@ -73,7 +90,8 @@ type audit struct {
 	queueNames map[string]string // queue name by its token in subjects, which is also the name of its consumer
 	ackFloors  map[string]uint64 // result of ackFloor, by the same token
 	found      map[string][]admin.Stored
-	run        string // last run id, shared among messages to save memory
+	sequences  map[string][]uint64 // the place in its stream of each message in found
+	run        string              // last run id, shared among messages to save memory
 }
 
 // read reads a stream with batched direct gets.
@@ -137,6 +155,7 @@ func (a *audit) add(m *nats.Msg, seq uint64) {
 		a.run = h.Run
 	}
 	a.found[name] = append(a.found[name], admin.Stored{Seq: h.Seq, Run: a.run, MessageID: storedID(a.idPlace, m.Header, m.Data)})
+	a.sequences[name] = append(a.sequences[name], seq)
 }
 
 // storedID returns a copy of a message's id. The client's header values are substrings of the whole header

@@ -143,20 +143,27 @@ func (ns *namespace) readWork(ctx context.Context, stream jetstream.Stream, cons
 		})
 	}
 	l := ns.literal()
-	var undelivered, unacked []admin.Stored
+	var undelivered []admin.Stored
+	unackedOf := make([][]admin.Stored, len(consumers))
+	sequencesOf := make([][]uint64, len(consumers))
 	err := eachMessage(ctx, stream, ">", func(seq uint64) bool { return owing(seq, "") < 0 }, func(m *jetstream.RawStreamMsg) {
 		switch i := owing(m.Sequence, m.Subject); {
 		case i < 0 || matches(l.queues[l.plan.Parking].filters[0], m.Subject):
 		case m.Sequence > consumers[i].Delivered.Stream:
 			undelivered = append(undelivered, ns.stored(m))
 		default:
-			unacked = append(unacked, ns.stored(m))
+			unackedOf[i] = append(unackedOf[i], ns.stored(m))
+			sequencesOf[i] = append(sequencesOf[i], m.Sequence)
 		}
 	})
 	pending := 0
-	for _, info := range consumers {
+	for i, info := range consumers {
 		pending += info.NumAckPending
+		if keepsNoAcked := retention == jetstream.WorkQueuePolicy; keepsNoAcked || !ns.service.hasMissedAcks() {
+			ns.markGivenUp(info, unackedOf[i], sequencesOf[i])
+		}
 	}
+	unacked := slices.Concat(unackedOf...)
 	if retention == jetstream.LimitsPolicy && len(unacked) > pending && ns.service.hasMissedAcks() {
 		unacked, contents.Unreadable = nil, int64(pending)
 	}

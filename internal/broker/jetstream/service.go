@@ -23,8 +23,16 @@ type service struct {
 	// acked has a bit for each stream sequence, by stream and consumer. The server reports only the
 	// number of acks above a consumer's ack floor, and a stream with limits keeps acked messages.
 	acked      map[[2]string]map[uint64]uint64
+	givenUp    map[exhaustedMessage]bool
 	missedAcks bool                      // the connection was lost, and with it acked
 	consumers  []*jetstream.ConsumerInfo // the last known consumers of the run's messages
+}
+
+// exhaustedMessage is the advisory of a message that has reached MaxDeliver.
+type exhaustedMessage struct {
+	Stream   string `json:"stream"`
+	Consumer string `json:"consumer"`
+	Seq      uint64 `json:"stream_seq"`
 }
 
 // watch subscribes unless it has already. On a shared server, scope is the run's, and only refusals
@@ -40,7 +48,11 @@ func (s *service) watch(ctx context.Context, scope string) error {
 		return nil
 	}
 	s.conn, s.missedAcks, s.acked = c, s.conn != nil, map[[2]string]map[uint64]uint64{}
+	s.givenUp = map[exhaustedMessage]bool{}
 	_, err = c.Subscribe("$JS.EVENT.ADVISORY.API", func(m *nats.Msg) { s.onAPICall(m.Data, scope) })
+	if err == nil {
+		_, err = c.Subscribe(maxDeliveriesSubject+">", func(m *nats.Msg) { s.onGivenUp(m.Data, scope) })
+	}
 	if err == nil && scope == "" {
 		_, err = c.Subscribe("$JS.ACK.>", s.onAck)
 	}
@@ -62,6 +74,25 @@ func (s *service) onAPICall(advisory []byte, scope string) {
 		defer s.mu.Unlock()
 		s.refusal = fmt.Sprintf("the server refused the service's request %q with %q", call.Subject, response.Error.Description)
 	}
+}
+
+func (s *service) onGivenUp(advisory []byte, scope string) {
+	var m exhaustedMessage
+	if json.Unmarshal(advisory, &m) == nil && strings.HasPrefix(m.Stream, scope) {
+		s.mu.Lock()
+		defer s.mu.Unlock()
+		s.givenUp[m] = true
+	}
+}
+
+// hasGivenUp reports whether an advisory has named a message. s may be nil.
+func (s *service) hasGivenUp(info *jetstream.ConsumerInfo, seq uint64) bool {
+	if s == nil {
+		return false
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.givenUp[exhaustedMessage{info.Stream, info.Name, seq}]
 }
 
 func (s *service) onAck(m *nats.Msg) {
@@ -151,7 +182,30 @@ func (s *service) settled(info *jetstream.ConsumerInfo, retention jetstream.Rete
 	defer s.mu.Unlock()
 	mayBeExhausted := info.Config.MaxDeliver > 0 && info.Config.AckPolicy == jetstream.AckExplicitPolicy &&
 		(retention != jetstream.LimitsPolicy || !s.missedAcks && info.Config.DeliverPolicy == jetstream.DeliverAllPolicy)
-	return seq <= info.AckFloor.Stream && !mayBeExhausted || s.acked[[2]string{info.Stream, info.Name}][seq/64]&(1<<(seq%64)) != 0
+	return seq <= info.AckFloor.Stream && !mayBeExhausted || s.sawAck(info, seq)
+}
+
+// sawAck reports whether a consumer was seen to settle a message. The caller holds mu.
+func (s *service) sawAck(info *jetstream.ConsumerInfo, seq uint64) bool {
+	return s.acked[[2]string{info.Stream, info.Name}][seq/64]&(1<<(seq%64)) != 0
+}
+
+// countUnacked counts the messages below a sequence, and the further ones, that a consumer was not seen to settle.
+func (s *service) countUnacked(info *jetstream.ConsumerInfo, below uint64, further []uint64) (n int64) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	count := func(seq uint64) {
+		if !s.sawAck(info, seq) {
+			n++
+		}
+	}
+	for seq := uint64(1); seq < below; seq++ {
+		count(seq)
+	}
+	for _, seq := range further {
+		count(seq)
+	}
+	return n
 }
 
 func (s *service) hasMissedAcks() bool {

@@ -54,7 +54,7 @@ func (d *Driver) OpenPublisher(ctx context.Context, name string, window int, set
 		return nil, fmt.Errorf("open publisher: %w", err)
 	}
 	quota := &throttle{flow: flow}
-	c, err := d.connect(ctx, name, kgo.MaxBufferedRecords(window+1), kgo.WithHooks(quota))
+	c, err := d.connect(ctx, name, kgo.MaxBufferedRecords(window+1), kgo.WithHooks(quota), kgo.RecordPartitioner(evenPartitioner{}))
 	if err != nil {
 		quota.stop()
 		return nil, err

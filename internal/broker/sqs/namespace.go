@@ -49,6 +49,7 @@ func (ns *namespace) Location() string {
 type queueAttributes struct {
 	ready, hidden, delayed int           // message counts; hidden ones are in flight or requeued with a delay, delayed ones were sent with a delay
 	lease                  time.Duration // visibility timeout
+	retention              time.Duration // 0 if the server reports none, as ElasticMQ
 	redrivePolicy          string        // JSON; if set, SQS itself moves messages to another queue at the delivery limit
 	arn                    string
 }
@@ -60,7 +61,7 @@ func (c *client) fetchAttributes(ctx context.Context, q *queue) (current queueAt
 	out, err := call(ctx, c, 0, c.GetQueueAttributes, &api.GetQueueAttributesInput{QueueUrl: &q.url, AttributeNames: []types.QueueAttributeName{
 		types.QueueAttributeNameApproximateNumberOfMessages, types.QueueAttributeNameApproximateNumberOfMessagesNotVisible,
 		types.QueueAttributeNameApproximateNumberOfMessagesDelayed, types.QueueAttributeNameVisibilityTimeout,
-		types.QueueAttributeNameRedrivePolicy, types.QueueAttributeNameQueueArn,
+		types.QueueAttributeNameRedrivePolicy, types.QueueAttributeNameQueueArn, types.QueueAttributeNameMessageRetentionPeriod,
 	}})
 	if err != nil {
 		return queueAttributes{}, fmt.Errorf("get the attributes of queue %q: %w", q.sqsName, err)
@@ -79,6 +80,9 @@ func (c *client) fetchAttributes(ctx context.Context, q *queue) (current queueAt
 		lease:         time.Duration(number(types.QueueAttributeNameVisibilityTimeout)) * time.Second,
 		redrivePolicy: out.Attributes[string(types.QueueAttributeNameRedrivePolicy)],
 		arn:           out.Attributes[string(types.QueueAttributeNameQueueArn)],
+	}
+	if seconds, err := strconv.Atoi(out.Attributes[string(types.QueueAttributeNameMessageRetentionPeriod)]); err == nil {
+		current.retention = time.Duration(seconds) * time.Second
 	}
 	return current, err
 }

@@ -140,7 +140,7 @@ func countsOf(r *result.Result) map[string]int64 {
 	m := &r.Messages
 	counts := map[string]int64{
 		"offered": m.Offered, "confirmed": m.Confirmed, "applied": m.Applied, "refused": m.Refused, "ignored": m.Ignored, "parked": m.Parked,
-		"queued": m.QueuedAtEnd, "expired": m.Expired, "lost": m.Lost + m.NotAudited, "duplicate effects": m.DuplicateEffects,
+		"queued": m.QueuedAtEnd + result.OrZero(m.GivenUp), "expired": m.Expired, "lost": m.Lost + m.NotAudited, "duplicate effects": m.DuplicateEffects,
 		"missing effects": m.MissingEffects,
 	}
 	if n := r.Publish.OrdersWithoutEvent; n != nil {

@@ -82,7 +82,7 @@ func (*Unchecked) Audit(_ context.Context, truth *account.Truth) error {
 // nil), the settled rate comes from the depths of the queues.
 func (u *Unchecked) Report(facts *lifecycle.Facts, res *result.Result, f *validate.Findings) {
 	for _, p := range res.Phases {
-		if p.Name == lifecycle.PhaseLoad && facts.History == nil {
+		if p.Name == lifecycle.PhaseLoad && facts.History == nil && facts.Account.Drops.Setting == "" { // a dropped message leaves the queue too
 			res.Rates.Settled = u.rate(p.StartSeconds, p.EndSeconds)
 		}
 	}

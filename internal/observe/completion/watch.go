@@ -61,6 +61,7 @@ type Watcher struct {
 	partial      []int64 // the handled messages that have only some of the usual writes
 	finished     int64   // the number of handled messages that have all of them
 	finishesLate bool
+	peakQueued   int // the most ready messages at a poll
 
 	endedBeforePoll, endedSincePoll time.Duration // the highest age at which a message ended, around the last poll
 }
@@ -222,6 +223,7 @@ func (w *Watcher) abandonSilentCommits(at time.Duration, gone int64) {
 func (w *Watcher) SetDepths(at time.Duration, depths ledger.QueueDepths) {
 	w.mu.Lock()
 	w.wire.attempts.polled(depths.Ready == 0)
+	w.peakQueued = max(w.peakQueued, depths.Ready)
 	w.mu.Unlock()
 	if !w.hasConfiguredDone() {
 		gone := w.unchecked.sample(at, &depths)
@@ -233,6 +235,13 @@ func (w *Watcher) SetDepths(at time.Duration, depths ledger.QueueDepths) {
 		return
 	}
 	w.cfg.SetDepths(at, depths)
+}
+
+// PeakQueued returns the most ready messages that a poll has found.
+func (w *Watcher) PeakQueued() int64 {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	return int64(w.peakQueued)
 }
 
 // Polled returns what the ledger cannot know from events; see ledger.Ledger.SetPoller.
@@ -313,9 +322,11 @@ func (w *Watcher) resolve(m *message, problems account.Problem, facts *lifecycle
 	isWaiting := problems&(account.Stuck|account.EventPending) != 0
 	mayBeWaiting := end == 0 && !facts.Drained
 	isOnlySettled := end > 0 && m.parked == 0
+	mayBeDropped := facts.Account.Drops.Setting != "" || isLost && w.seesDeliveries()
 	switch {
 	case isWaiting:
 		w.history.Open(m.due)
+	case mayBeDropped && m.attempt == 0: // without a known delivery it was no work, and must not count in a rate
 	case isParkedOrLost:
 		w.history.Dropped(m.due, end)
 	case mayBeWaiting:

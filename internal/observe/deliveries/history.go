@@ -65,9 +65,21 @@ func settle(t *diagnosis.History, e *wiretap.Event, stopping bool) {
 		t.Flags |= diagnosis.Released | diagnosis.HeldAtStop
 	default:
 		t.Flags |= diagnosis.Released
-		if t.Releases < maxCount && !t.Has(diagnosis.Revoked) { // a revoked delivery is the broker's doing
-			t.Releases++
-		}
+		release(t, e)
+	}
+}
+
+// release records why a channel closed while it held a delivery.
+func release(t *diagnosis.History, e *wiretap.Event) {
+	t.Closure &^= diagnosis.Prefetched
+	if e.Prefetched {
+		t.Closure |= diagnosis.Prefetched
+	}
+	switch {
+	case e.MissedHeartbeat > 0:
+		t.Closure |= diagnosis.MissedHeartbeats
+	case t.Releases < maxCount && !t.Has(diagnosis.Revoked): // a revoked delivery is the broker's doing
+		t.Releases++
 	}
 }
 

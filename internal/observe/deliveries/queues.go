@@ -131,6 +131,7 @@ func (qs *queues) register(name string) *queue {
 func (qs *queues) delivered(e *wiretap.Event) *queue {
 	q := qs.register(e.Queue)
 	q.Counts.Deliveries++
+	q.Counts.Polled = e.Polled
 	q.lastActivity = e.At
 	if e.AutoAck {
 		q.Counts.AutoAck = true

@@ -48,6 +48,7 @@ type Recorder struct {
 	loops         loops
 	queues        queues
 	routes        routes
+	consuming     connections
 	refused       diagnosis.Refusals // logins, declarations and the like that the broker refused
 	channelErrors int64              // channels that the broker closed for a wrong ack, or with held deliveries
 	wrongAcks     diagnosis.Refusals // acks and rejects for which the broker closed a channel
@@ -59,7 +60,7 @@ type Recorder struct {
 // NewRecorder returns a recorder. onWire is set if the service's broker connections pass through
 // the wire observer; otherwise only its queues and tables are seen.
 func NewRecorder(onWire bool) *Recorder {
-	return &Recorder{onWire: onWire, loops: loops{}, queues: queues{byName: map[string]*queue{}}, routes: routes{byAddress: map[diagnosis.Address]*route{}}}
+	return &Recorder{onWire: onWire, loops: loops{}, consuming: connections{}, queues: queues{byName: map[string]*queue{}}, routes: routes{byAddress: map[diagnosis.Address]*route{}}}
 }
 
 // Arrived tracks the highest sequence number that was due.
@@ -102,7 +103,12 @@ func (r *Recorder) Observe(e *wiretap.Event) {
 		r.connections++
 	case wiretap.Blind: // the proxy cannot parse a connection
 		r.missedReason = cmp.Or(r.missedReason, e.Text)
-	case wiretap.Disconnected, wiretap.ChannelFailed:
+	case wiretap.Blocked, wiretap.Unblocked:
+		r.consuming.changed(e)
+	case wiretap.Disconnected:
+		r.consuming.changed(e)
+		r.closed(e)
+	case wiretap.ChannelFailed:
 		r.closed(e)
 	case wiretap.Refused:
 		r.refused.Add(e.Code, e.Text, e.At)
@@ -134,6 +140,7 @@ func (r *Recorder) delivered(e *wiretap.Event) {
 	r.sharedWork = r.sharedWork || e.Connection < r.lastReceiver
 	r.lastReceiver = e.Connection
 	q := r.queues.delivered(e)
+	r.consuming.delivered(e, q)
 	t := r.histories.At(e.Seq)
 	r.loops.deliver(e, q.ID, &t)
 	deliver(&t, e, q.ID, r.republished.At(e.Seq))
@@ -212,6 +219,9 @@ func (r *Recorder) Stopping(now time.Time, grace time.Duration) {
 	for _, q := range r.queues.byName {
 		q.AtStop = q.state(now, grace)
 	}
+	for _, c := range r.consuming {
+		c.unblock(now)
+	}
 }
 
 // Missed records why traffic was not observed when no event reports it, such as a connection that
@@ -271,7 +281,7 @@ func (r *Recorder) Read(judge func(*diagnosis.Wire)) {
 	defer r.mu.Unlock()
 	w := &diagnosis.Wire{
 		Complete: r.sawAllTraffic(), Histories: &r.histories, Republished: &r.republished, Loops: r.loops, Refused: r.refused, WrongAcks: r.wrongAcks,
-		QueuesByName: map[string]*diagnosis.Queue{},
+		QueuesByName: map[string]*diagnosis.Queue{}, WithoutID: r.withoutID,
 	}
 	for name, q := range r.queues.byName {
 		w.QueuesByName[name] = &q.Queue

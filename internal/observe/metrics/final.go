@@ -21,7 +21,7 @@ func Verdicts() []string {
 func AccountEntries() []string {
 	return []string{
 		"offered", "shed", "outbox_pending", "confirmed", "returned", "nacked", "unknown", "applied", "refused", "ignored", "parked", "parked_valid",
-		"queued_at_end", "expired", "settled", "not_audited", "lost", "duplicate_effects", "missing_effects", "order_violations",
+		"given_up", "queued_at_end", "expired", "settled", "not_audited", "lost", "duplicate_effects", "missing_effects", "order_violations",
 	}
 }
 

@@ -29,6 +29,17 @@ func (v *Vhost) Unreadable() (places []string) {
 	return places
 }
 
+// HasOtherSubscriber reports whether the load reaches a queue that the audit leaves out, as of the last poll. It is
+// false for a nil Vhost.
+func (v *Vhost) HasOtherSubscriber() bool {
+	if v == nil {
+		return false
+	}
+	v.mu.Lock()
+	defer v.mu.Unlock()
+	return slices.ContainsFunc(v.last, func(q Count) bool { return q.OtherSubscriber })
+}
+
 // DeadLettering reports for each queue whether its dead letters have a route to a queue, as of the
 // last poll. It returns nil for a nil Vhost.
 func (v *Vhost) DeadLettering() map[string]bool {

@@ -56,7 +56,7 @@ func (c *channel) beginDelivery(m *frame.Method, queue string, autoAck bool) err
 		return errTagOrder
 	}
 	c.lastTag = m.Tag
-	c.incoming[fromBroker].begin(Event{Kind: Delivered, Queue: queue, Redelivered: m.Redelivered, AutoAck: autoAck})
+	c.incoming[fromBroker].begin(Event{Kind: Delivered, Queue: queue, Redelivered: m.Redelivered, AutoAck: autoAck, Polled: m.ID == frame.BasicGetOk})
 	return nil
 }
 
@@ -96,7 +96,12 @@ func (c *channel) settle(m *frame.Method) error {
 
 // release reports all unacked deliveries as back in their queues.
 func (c *channel) release() {
-	c.unacked.remove(c.unacked.all(), func(_ uint64, d *delivery) { c.settled(Released, d, false) })
+	prefetched := false
+	c.unacked.remove(c.unacked.all(), func(_ uint64, d *delivery) {
+		c.emit(&Event{Kind: Released, Seq: d.seq, Queue: d.queue, DeliveredAt: d.at, Prefetched: prefetched, MissedHeartbeat: c.session.missedHeartbeat()})
+		c.tracker.unhold(d)
+		prefetched = true
+	})
 }
 
 // settled reports the end of a delivery. It emits the event first, so that the observer knows of

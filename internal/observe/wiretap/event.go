@@ -22,8 +22,13 @@ const (
 	// Connected: the broker has accepted a connection.
 	Connected
 	// Disconnected: a connection that was Connected has ended. The Released events of its unacked
-	// deliveries come first. Text is the broker's reason, if it gave one.
+	// deliveries come first. Text is the broker's reason, if it gave one. MissedHeartbeat.
 	Disconnected
+	// Blocked: for an alarm, the broker has stopped reading a connection that publishes. It says so only
+	// to a client that has asked for it.
+	Blocked
+	// Unblocked: the broker reads the connection again.
+	Unblocked
 	// ChannelFailed: the broker has closed a channel. Text is its reason. Code is set if that was a wrong ack,
 	// nack or reject.
 	ChannelFailed
@@ -40,7 +45,7 @@ const (
 	PrefetchChanged
 	// Cancelled: a consumer has stopped, possibly because its channel closed. Queue.
 	Cancelled
-	// Delivered: by basic.deliver or basic.get-ok. Seq, Queue, Redelivered, AutoAck. With AutoAck,
+	// Delivered: by basic.deliver or basic.get-ok. Seq, Queue, Redelivered, Polled, AutoAck. With AutoAck,
 	// no other event settles the delivery.
 	Delivered
 	// Acked: the service has acked a delivery. An ack with the multiple flag gives one event for
@@ -49,7 +54,7 @@ const (
 	// Rejected: like Acked, for basic.nack or basic.reject. Seq, Queue, DeliveredAt, Requeue.
 	Rejected
 	// Released: an unacked delivery is back in its queue, because its channel closed or by
-	// basic.recover. Seq, Queue, DeliveredAt.
+	// basic.recover. Seq, Queue, DeliveredAt, Prefetched, MissedHeartbeat.
 	Released
 	// Revoked: the broker has stopped the consumer of an unacked delivery. Text is set if it closed the
 	// channel for its consumer timeout. Otherwise it sent basic.cancel, which has no reason: since
@@ -89,7 +94,12 @@ type Event struct {
 	Code        int
 	Text        string
 
+	// MissedHeartbeat is the heartbeat timeout, if the broker has closed the connection after the service was silent for that long.
+	MissedHeartbeat time.Duration
+
 	Redelivered bool
+	Polled      bool // by basic.get
+	Prefetched  bool // an earlier delivery on the channel was unsettled too
 	AutoAck     bool
 	Requeue     bool
 	Mandatory   bool

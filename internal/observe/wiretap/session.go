@@ -29,6 +29,11 @@ type session struct {
 	connected     bool
 	done          bool // ended or Blind: no more events
 
+	heartbeat time.Duration // the timeout that the service has agreed to; 0 is none
+	heardAt   time.Time     // the last read from the service
+	blocked   bool          // by an alarm, during which the broker expects no heartbeat
+	silenced  bool          // the broker has closed the connection for missed heartbeats
+
 	handshake     []byte // see leavesByAMQP10
 	handshakeSeen bool
 	farewell      []byte // what the service is sent before its connection is cut; nil for nothing
@@ -45,7 +50,7 @@ func newSession(t *tracker, id int) *session {
 func (s *session) observe(from direction, chunk []byte) (forward int, dropped bool) {
 	s.tracker.mu.Lock()
 	defer s.tracker.mu.Unlock()
-	s.at = s.tracker.now()
+	s.tick(from)
 	if from == fromService && s.leavesByAMQP10(chunk) {
 		s.end("")
 		return 0, true
@@ -62,6 +67,14 @@ func (s *session) observe(from direction, chunk []byte) (forward int, dropped bo
 		offset += used
 	}
 	return len(chunk), false
+}
+
+// tick notes the time of a read.
+func (s *session) tick(from direction) {
+	s.at = s.tracker.now()
+	if from == fromService {
+		s.heardAt = s.at
+	}
 }
 
 // step consumes at most one frame.
@@ -115,6 +128,9 @@ func (s *session) connectionMethod(from direction, m *frame.Method) {
 		if m.ID == frame.ConnectionClose {
 			s.eachChannel((*channel).startClosing)
 		}
+		if m.ID == frame.ConnectionTuneOk {
+			s.heartbeat = time.Duration(m.Heartbeat) * time.Second
+		}
 		s.checkFrameMax(m.FrameMax)
 		return
 	}
@@ -129,6 +145,12 @@ func (s *session) connectionMethod(from direction, m *frame.Method) {
 			s.tracker.turnedAway.Store(false)
 			s.emit(&Event{Kind: Connected, Seq: envelope.NoSeq})
 		}
+	case frame.ConnectionBlocked:
+		s.blocked = true
+		s.emit(&Event{Kind: Blocked, Seq: envelope.NoSeq})
+	case frame.ConnectionUnblocked:
+		s.blocked = false
+		s.emit(&Event{Kind: Unblocked, Seq: envelope.NoSeq})
 	case frame.ConnectionClose, frame.ConnectionCloseOk:
 		s.noteRefusal(0, m)
 		s.end(strings.Clone(m.Text))
@@ -162,25 +184,36 @@ func (s *session) eachChannel(visit func(*channel)) {
 func (s *session) closed(from direction) {
 	s.tracker.mu.Lock()
 	defer s.tracker.mu.Unlock()
-	s.at = s.tracker.now()
+	s.tick(from)
 	if from == fromService {
+		s.heartbeat = 0 // what follows is the service's doing
 		s.eachChannel((*channel).startClosing)
-	} else {
-		s.end("")
+		return
 	}
+	// For missed heartbeats the broker closes the socket, and gives its reason only in its log (rabbit_reader.erl).
+	s.silenced = s.heartbeat > 0 && !s.blocked && s.at.Sub(s.heardAt) >= s.heartbeat
+	s.end("")
 }
 
 // end ends all channels, reports Disconnected, and frees the session's memory.
 func (s *session) end(reason string) {
 	s.eachChannel((*channel).end)
 	if s.connected {
-		s.emit(&Event{Kind: Disconnected, Seq: envelope.NoSeq, Text: reason})
+		s.emit(&Event{Kind: Disconnected, Seq: envelope.NoSeq, Text: reason, MissedHeartbeat: s.missedHeartbeat()})
 		s.connected = false
 		s.tracker.connections.Add(-1)
 	}
 	s.done = true
 	s.streams = [2]stream{}
 	s.tracker.charge(&s.chargedBytes, 0)
+}
+
+// missedHeartbeat returns Event.MissedHeartbeat.
+func (s *session) missedHeartbeat() time.Duration {
+	if !s.silenced {
+		return 0
+	}
+	return s.heartbeat
 }
 
 func (s *session) goBlind(reason string) {

@@ -167,6 +167,7 @@ func accountText(r *result.Result) string {
 		some(m.Settled, "left the queues"),
 		some(m.Refused, "refused"),
 		some(m.Ignored, "ignored"),
+		some(result.OrZero(m.GivenUp), "given up"),
 		some(m.QueuedAtEnd, "still queued"),
 		some(m.Expired, "expired"),
 	)

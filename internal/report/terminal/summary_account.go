@@ -40,6 +40,7 @@ func (s *summary) writeAccount() {
 		s.writeCount(2, reason, m.ParkedByReason[reason], false)
 	}
 	s.writeNote(m.WhereParked())
+	s.writeCount(1, "given up by the broker", result.OrZero(m.GivenUp), false)
 	s.writeCount(1, "still queued at the end", m.QueuedAtEnd, true)
 	s.writeNote(m.WhereQueued())
 	s.writeCount(1, "expired in parking", m.Expired, false)

@@ -92,6 +92,7 @@ func problemsOf(m *result.Messages) string {
 	add(&m.DuplicateEffects, "duplicate effects")
 	add(&m.MissingEffects, "missing effects")
 	add(m.WithoutEffect, "without effect")
+	add(m.GivenUp, "given up")
 	add(&m.QueuedAtEnd, "still queued")
 	add(&m.Parked, "parked")
 	add(m.Unacked, "unacked")

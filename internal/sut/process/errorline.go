@@ -30,8 +30,9 @@ var (
 	// errorWord matches a word such as "error" or "failed". Its second half rules out a field whose value reports no
 	// error: a number as in failed=0, "", <nil>, nil, null or false.
 	errorWord = regexp.MustCompile(`(?:[a-z](?:Error|Exception|Violation)|\b(?i:error|err|fatal|critical|failed))\b(?:$|[^=:"]|"?[=:] ?(?:[^\s\d"<nf]|"[^"]|n[^iu]|f[^a]|fa[^l]))`)
-	// routineLevel matches the level of a line that reports no error, whatever its words.
-	routineLevel = regexp.MustCompile(`\b(?:INFO|DEBUG|TRACE|INF|DBG)\b|\[(?:info|debug)\]|\b0 (?i:failed|errors?)\b`)
+	// levelWord matches the level of a line that has no fields, and noFailures a summary that reports none.
+	levelWord  = regexp.MustCompile(`\b(?:TRACE|DEBUG|DBG|INFO|INF|WARNING|WARN|WRN|ERROR|ERR|CRITICAL|FATAL)\b|\[(?:debug|info|warning|warn|error)\]`)
+	noFailures = regexp.MustCompile(`\b0 (?i:failed|errors?)\b`)
 	// levelField and textField match fields of a line in JSON or logfmt. Pino's levels are numbers.
 	levelField = regexp.MustCompile(`(?i)\b(?:level|levelname|lvl|severity)"?[=:] ?"?(\w+)`)
 	textField  = regexp.MustCompile(`\b(msg|message|event|err|error|exception)(?:=|": ?)("(?:[^"\\]|\\.)+")`)
@@ -61,13 +62,43 @@ func errorIn(line string) (text string, named bool) {
 	case level != nil:
 		text = line
 	case strings.TrimLeft(line, " \t") != line: // an indented line is code that a stack trace quotes
-	case errorWord.MatchString(withoutFooter(line)) && !routineLevel.MatchString(line):
+	case errorWord.MatchString(withoutFooter(line)) && severityOf(line) > routine && !noFailures.MatchString(line):
 		text = leadingTime.ReplaceAllString(line, "")
 	}
 	if causedByStop(text) {
 		return "", false
 	}
 	return withoutFooter(text), named
+}
+
+// severity orders the lines of a log.
+type severity int
+
+const (
+	routine severity = iota // INFO and below
+	warning
+	failure // ERROR and above, and a line without a level, such as an exception in a trace
+)
+
+// severityOf returns the severity of a line, by its first level before the name of an exception.
+func severityOf(line string) severity {
+	line = escapeSequence.ReplaceAllString(line, "")
+	var level string
+	if field := levelField.FindStringSubmatch(line); field != nil {
+		level = field[1]
+	} else if name := namedError.FindStringIndex(line); name != nil {
+		level = levelWord.FindString(line[:name[0]])
+	} else {
+		level = levelWord.FindString(line)
+	}
+	switch strings.ToLower(strings.Trim(level, "[]")) {
+	case "trace", "debug", "dbg", "info", "inf":
+		return routine
+	case "warning", "warn", "wrn":
+		return warning
+	default:
+		return failure
+	}
 }
 
 // causedByStop reports whether an error is one that the end of the run causes.

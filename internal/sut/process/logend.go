@@ -28,7 +28,7 @@ func startsError(line string) bool {
 }
 
 // lastWords returns what best explains the exit of a process. If its output ends with an error and its stack trace or
-// footer, that is the error. Otherwise it is "LAST ERROR ... LAST LINE", or the last line alone.
+// footer, that is the error. Otherwise it is "WORST ERROR ... LAST LINE", or the last line alone.
 func (l *log) lastWords() string {
 	last := l.String()
 	lines := l.file.lastLines()
@@ -37,10 +37,15 @@ func (l *log) lastWords() string {
 	}
 	var finder errorFinder
 	var logged string
+	worst := warning // a routine line explains no exit
 	for _, line := range lines {
 		text, _ := finder.find(line)
-		logged = cmp.Or(text, logged)
-		if line == last && text != "" {
+		if text == "" || severityOf(line) < worst {
+			continue
+		}
+		worst = severityOf(line)
+		logged = text
+		if line == last {
 			logged = "" // the last line is itself the error, so do not quote it twice
 		}
 	}
@@ -51,7 +56,8 @@ func (l *log) lastWords() string {
 func endingError(lines []string, last string) string {
 	endsWithFooter := hasFooter(last) // any text, such as an SQL statement, may stand between an error and its footer
 	for _, line := range slices.Backward(lines) {
-		if startsError(line) && !strings.ContainsAny(line[:1], " \t") && withoutFooter(line) != "" {
+		isError := startsError(line) && severityOf(line) == failure
+		if isError && !strings.ContainsAny(line[:1], " \t") && withoutFooter(line) != "" {
 			return cmp.Or(namedError.FindString(line), line)
 		}
 		if !endsWithFooter && line != last && !traceLine.MatchString(line) {

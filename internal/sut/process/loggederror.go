@@ -11,9 +11,9 @@ import (
 	"spillway/internal/result"
 )
 
-// Logged is the most frequent error of a log. The zero value means that there is none.
+// Logged is the most frequent of the worst errors of a log. The zero value means that there is none.
 type Logged struct {
-	Text    string // short, and inert (safe to print on a terminal); what differs between its repeats is left out
+	Text    string // of its first line: short, and inert (safe to print on a terminal)
 	Count   int
 	AtLeast bool // a part of the log was not counted
 }
@@ -40,7 +40,7 @@ const (
 	logEndBytes   = 64 << 10 // searched for the last exception if a log has too many errors to count
 )
 
-// LoggedError returns the most frequent error in the logs of the service's processes in a run's directory. The logs have
+// LoggedError returns the most frequent of the worst errors in the logs of the service's processes in a run's directory. The logs have
 // their secrets masked.
 func LoggedError(dir string) Logged { return countErrors(dir).mostFrequent() }
 
@@ -128,7 +128,8 @@ type errorCounter struct {
 	kinds      map[string]*Logged // by cleanedError.key
 	total      int
 	incomplete bool // a part of a log was not counted
-	// The most frequent kind of exception, and that of the other errors.
+	worst      severity
+	// Among the errors of that severity: the most frequent kind of exception, and that of the other errors.
 	topException, topOther *Logged
 	lastException          *Logged
 
@@ -148,7 +149,7 @@ func cleanError(original string) cleanedError {
 	text := inert(withoutRows(start), 2*maxErrorBytes)
 	key := variablePart.ReplaceAllString(text, "0")
 	// Repeats with ids of different lengths are cut off at different words, so the key must end well before that cut.
-	key = key[:min(len(key), maxErrorBytes/2)]
+	key = key[:min(len(key), maxErrorBytes)]
 	return cleanedError{original: original, text: text, key: key}
 }
 
@@ -163,18 +164,30 @@ func (c *errorCounter) read(log io.Reader, find func(line string) (text string, 
 			break
 		}
 		if !inLongLine {
-			c.add(find(string(line)))
+			c.addLine(string(line), find)
 		}
 		inLongLine = more
 	}
 	c.incomplete = c.incomplete || limited.N == 0 || c.total == maxErrors
 }
 
-func (c *errorCounter) add(text string, isException bool) {
+// addLine counts the error of a line, unless there has been a worse one.
+func (c *errorCounter) addLine(line string, find func(line string) (text string, isException bool)) {
+	text, isException := find(line)
 	if text == "" {
 		return
 	}
 	c.total++
+	switch s := severityOf(line); {
+	case s < c.worst:
+		return
+	case s > c.worst:
+		*c = errorCounter{worst: s, total: c.total, incomplete: c.incomplete}
+	}
+	c.add(text, isException)
+}
+
+func (c *errorCounter) add(text string, isException bool) {
 	if text != c.previous.original {
 		c.previous = cleanError(text)
 	}
@@ -189,7 +202,6 @@ func (c *errorCounter) add(text string, isException bool) {
 		}
 		return
 	}
-	kind.Text = commonWords(kind.Text, cleaned.text)
 	kind.Count++
 	if isException {
 		c.lastException = kind
@@ -221,22 +233,6 @@ func moreFrequent(earlier, later *Logged) *Logged {
 		return later
 	}
 	return earlier
-}
-
-// commonWords masks the words of text that differ in other: "order 17 failed" and "order 18 failed" give "order ...
-// failed".
-func commonWords(text, other string) string {
-	if text == other {
-		return text
-	}
-	words := strings.Split(text, " ")
-	others := strings.Split(other, " ")
-	for i := range words {
-		if i >= len(others) || words[i] != others[i] {
-			words[i] = omitted
-		}
-	}
-	return strings.Join(words, " ")
 }
 
 // mostFrequent returns the most frequent exception, unless another error is more than twice as frequent. The line

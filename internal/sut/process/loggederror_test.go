@@ -14,6 +14,8 @@ import (
 func TestLoggedError(t *testing.T) {
 	t.Parallel()
 	const duplicate = `UniqueViolation duplicate key value violates unique constraint "notes_pkey"`
+	const notReady = "12:00:00 - INFO - Coordinator failed: NodeNotReadyError: coordinator-1\n"
+	long := "ERROR " + strings.Repeat("it was given back, ", 6)
 	const refused, background = "(psycopg2.OperationalError) Connection refused", "(Background on this error at: http://sqlalche.me/e/13/e3q8)"
 	for log, want := range map[string]string{
 		strings.Repeat(refused+"\n[SQL: select error from t]\n"+background+"\n", 3):                            "3 times: " + refused,
@@ -23,7 +25,7 @@ func TestLoggedError(t *testing.T) {
 		"Traceback (most recent call last):\n  except KeyError as e:\nKeyError: 'tax'\nidle\n":                 "once: KeyError: 'tax'",
 		"panic: assignment to entry in nil map\n\ngoroutine 7 [running]:\nmain.reserve()\n":                    "once: panic: assignment to entry in nil map",
 		"a.ListenerException: it threw\n\tat a.B\nCaused by: java.lang.NullPointerException: no rate\r\n":      "once: java.lang.NullPointerException: no rate",
-		"12:00 TypeError: order a1f has no sku\n12:01 TypeError: order 77c has no sku\nOSError: it is stopped": "2 times: TypeError: order ... has no sku",
+		"12:00 TypeError: order a1f has no sku\n12:01 TypeError: order 77c has no sku\nOSError: it is stopped": "2 times: TypeError: order a1f has no sku",
 		"ERROR handler failed\nKeyError: 'tax'\nERROR handler failed\n":                                        "once: KeyError: 'tax'",
 		strings.Repeat("OperationalError the connection is closed\n", 3828):                                    "3,828 times: OperationalError the connection is closed",
 		strings.Repeat(duplicate+"\nDETAIL:  Key (id)=(ann) already exists.\n", 2):                             "2 times: " + duplicate,
@@ -34,9 +36,13 @@ func TestLoggedError(t *testing.T) {
 		`ERROR cannot handle {"name": "ann"}`:                                                                  "once: ERROR cannot handle ...",
 		"\x1b[31mERROR\x1b[0m \x1b]0;title\a<b>no</b>\a\x1bc\xff\u202e":                                        `once: ERROR <b>no</b>\a\x1bc\xff\u202e`,
 		strings.Repeat("\x00", 1<<20) + "Error: in the middle\nError: x" + strings.Repeat("é", 900):            "once: Error: x" + strings.Repeat("é", 96) + "...",
-		"Caused by: java.lang.InterruptedException: sleep interrupted\n":                                       "",
-		"handled 5 messages, errors: 0\nok=5 failed=0 err=<nil> error=null\n5 done, 0 failed\n":                "",
-		"INFO declared the queue orders.failed\n" + `{"level":"info","msg":"no error"}`:                        "",
+		notReady + notReady + "12:00:01 - ERROR - Fatal error: no INFO field\n" + notReady:                     "once: - ERROR - Fatal error: no INFO field",
+		notReady + "WARN TimeoutError: slow\nWARN TimeoutError: slow\nKeyError: 'INFO'\n":                      "once: KeyError: 'INFO'",
+		notReady: "once: NodeNotReadyError: coordinator-1",
+		long + "no sku\n" + long + "no price\n" + long + "no price\n":                           "2 times: " + long + "no price",
+		"Caused by: java.lang.InterruptedException: sleep interrupted\n":                        "",
+		"handled 5 messages, errors: 0\nok=5 failed=0 err=<nil> error=null\n5 done, 0 failed\n": "",
+		"INFO declared the queue orders.failed\n" + `{"level":"info","msg":"no error"}`:         "",
 	} {
 		dir := t.TempDir()
 		must.Do(t, os.WriteFile(filepath.Join(dir, "service-1.log"), []byte(log), 0o644))
@@ -119,6 +125,23 @@ func TestStart_errorHasCauseOfCrash(t *testing.T) {
 		failed, _ := errors.AsType[NotReadyError](err)
 		if failed.LastWords != want || !strings.Contains(err.Error(), "exit status 1: "+want+" (") || !strings.Contains(LogEnd(failed.Log), strings.TrimPrefix(want, "SyntaxError: ")) {
 			t.Errorf("%v, want %s; the log ends with %s", err, want, LogEnd(failed.Log))
+		}
+	}
+}
+
+func TestStart_routineLineExplainsNoExit(t *testing.T) {
+	t.Parallel()
+	const notReady = "INFO NodeNotReadyError: coordinator-1"
+	for output, want := range map[string]string{
+		"ERROR Fatal error: no end\n" + notReady + "\nclosed": "ERROR Fatal error: no end ... closed",
+		"ERROR Fatal error: no end\n" + notReady:              "ERROR Fatal error: no end ... " + notReady,
+		notReady + "\nclosed":                                 "closed",
+	} {
+		cfg := program(t, `printf '%s\n' "$OUTPUT"; exit 1`)
+		cfg.Env = append(cfg.Env, "OUTPUT="+output)
+		_, err := Start(t.Context(), cfg)
+		if failed, _ := errors.AsType[NotReadyError](err); failed.LastWords != want {
+			t.Errorf("%q: %q, want %q", output, failed.LastWords, want)
 		}
 	}
 }

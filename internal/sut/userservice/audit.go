@@ -92,6 +92,9 @@ func (au *audit) doubtLosses(facts *lifecycle.Facts, truth *account.Truth) {
 	}
 	hasOtherCause := facts.Interrupted || au.evidence.effects.Load().Failing() // either explains why no effect was seen
 	isSuspect := !hasOtherCause && validate.SetupIsSuspect(p, au.evidence.wiring.Messages.Counts().Confirmed, truth)
+	if !isSuspect || au.evidence.unchecked() { // a run that checks no effects is always suspect
+		au.markDroppedByLimit(facts, truth)
+	}
 	if au.evidence.unchecked() {
 		au.doubtUncheckedLosses(isSuspect, truth)
 	} else {
@@ -147,6 +150,34 @@ func (au *audit) markDropped(ways diagnosis.Flag, truth *account.Truth) {
 				truth.Dropped(seq)
 			}
 		}
+	})
+}
+
+// markDroppedByLimit records the messages that the broker has dropped before their delivery, or that it may have.
+func (au *audit) markDroppedByLimit(facts *lifecycle.Facts, truth *account.Truth) {
+	ev := au.evidence
+	if au.service.isProducer() { // its events are not the run's publishes
+		return
+	}
+	e := validate.DropEvidence{
+		Limits:     facts.Limits,
+		Messages:   ev.wiring.Messages,
+		OnlyRoute:  !ev.vhost.HasOtherSubscriber(),
+		Publishes:  ev.wiring.Messages.Counts().Publishes,
+		Bytes:      int64(au.Files.BodyBytes(au.Profile)),
+		Elapsed:    ev.wiring.Clock.Now(),
+		Rate:       float64(ev.wiring.Messages.Counts().Offered) / max(1, facts.OfferedUntil.Seconds()),
+		PeakQueued: ev.watcher.Load().PeakQueued(),
+	}
+	if au.Profile.Hosted() { // only RabbitMQ counts bodies alone
+		const usualHeaderBytes = 200
+		e.Bytes += usualHeaderBytes
+	}
+	ev.recorder.Read(func(w *diagnosis.Wire) {
+		if ev.seesDeliveries() {
+			e.Undelivered = w.Undelivered(ev.wiring.Load().IsBad)
+		}
+		e.Mark(truth)
 	})
 }
 

@@ -71,7 +71,7 @@ func (d *diagnoser) summarizeAudit(facts *lifecycle.Facts, faults []result.Fault
 	a := diagnosis.Audit{
 		Exceptions:          ev.followUps.judged().Unexplained(unexplained),
 		Bad:                 ev.wiring.Load().IsBad,
-		Failing:             diagnosis.Exceeded(&p.Expect, &facts.Account, facts.Drain),
+		Failing:             diagnosis.Exceeded(facts.Expect, &facts.Account, facts.Drain),
 		MaxWithoutEffect:    p.Expect.WithoutEffect,
 		Disruptions:         diagnosis.Disruptions(p),
 		HealedAt:            d.lastHealedAt(faults),
@@ -84,6 +84,7 @@ func (d *diagnoser) summarizeAudit(facts *lifecycle.Facts, faults []result.Fault
 		CameLate:            ev.cameLate(),
 		LossAllowsForLate:   p.Unchecked(),
 		ValidMessagesErr:    logsErrors && len(p.Load.Bad) == 0,
+		Drops:               facts.Account.Drops,
 		DeadLettering:       ev.vhost.DeadLettering(),
 		BrokenDeadLettering: ev.vhost.BrokenDeadLettering(),
 		DeliveryLimits:      ev.vhost.DeliveryLimits(),

@@ -39,6 +39,9 @@ func (a *Account) countAbsent(seq int64, entry Entry, truth *Truth, waiting *abs
 		a.known.undecided++
 	case truth.provesDropped(seq):
 		a.known.dropped++
+		if truth.undelivered.At(seq) {
+			a.Drops.Lost++
+		}
 		a.known.droppedSamples = appendSample(a.known.droppedSamples, seq)
 	default:
 		a.countLost(seq, entry, waiting)

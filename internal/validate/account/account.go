@@ -21,7 +21,9 @@ type Account struct {
 	Publishes, Republished               int64
 
 	// The final states. Each id has the first one that applies.
-	Applied, Refused, Ignored, Parked, Queued, Expired, Lost, NeverSent int64
+	Applied, Refused, Ignored, Parked, GivenUp, Queued, Expired, Lost, NeverSent int64
+
+	Drops Drops
 
 	// Orders counts the rows that the producer committed to the orders table, in modes that publish
 	// through a database. Each order should have one event: the message that announces it.
@@ -37,6 +39,7 @@ type Account struct {
 	Unacked          int64 // subset of Overlaps: handled, but still in the work queue
 	WithoutEffect    int64 // subset of Applied: known to have had no effect
 	Foreign          int64 // rows and messages without a sequence number of this run
+	ForeignParked    int64 // subset of Foreign: in a parking queue
 	Unreadable       int64 // subset of Queued: held by the broker, countable but unreadable
 	Hidden           int64 // all unreadable messages, including any that were handled
 	UnreadParked     int64 // subset of Parked: growth of a running service's parking queue, ids unread
@@ -60,6 +63,7 @@ func (l Log) Account(truth *Truth) Account {
 		Offered: l.Offered, Publishes: l.Publishes, Republished: l.Republished,
 		DuplicateEffects: max(truth.duplicateEffects, truth.unattributedRepeats),
 		Foreign:          truth.foreign,
+		ForeignParked:    truth.foreignParked,
 		Unaudited:        truth.unaudited,
 		Queues:           truth.queueCounts(),
 		Hidden:           truth.unreadable,
@@ -89,6 +93,7 @@ func (l Log) Account(truth *Truth) Account {
 		a.creditUnread(truth)
 	}
 	a.withdrawAbsences(truth)
+	a.creditDrops(truth)
 	a.addKnownAbsences(truth)
 	return a
 }
@@ -230,7 +235,7 @@ func (a *Account) countOutcome(entry Entry, m mark) {
 }
 
 // countFinalState counts a message under its final state, by precedence: applied | refused | ignored >
-// parked > queued > expired > lost. Only a confirmed id can be lost; the broker never took
+// parked > given up | queued > expired > lost. Only a confirmed id can be lost; the broker never took
 // responsibility for the others.
 func (a *Account) countFinalState(seq int64, entry Entry, m mark, truth *Truth, waiting *absentWaiting) {
 	switch {
@@ -242,6 +247,11 @@ func (a *Account) countFinalState(seq int64, entry Entry, m mark, truth *Truth, 
 		a.Ignored++
 	case m&markParked != 0:
 		a.Parked++
+		if truth.undelivered.At(seq) {
+			a.Drops.Parked++
+		}
+	case truth.givenUp.At(seq):
+		a.GivenUp++
 	case m&(markWork|markTier) != 0:
 		a.Queued++
 	case entry.hasExpired(m):
@@ -337,14 +347,14 @@ func appendSample(samples []int64, seq int64) []int64 {
 // run.
 //
 //	offered = shed + confirmed + returned + nacked + unknown + no outcome
-//	offered = applied + refused + ignored + parked + queued + expired + settled + lost + not audited + never sent
+//	offered = applied + refused + ignored + parked + given up + queued + expired + settled + lost + not audited + never sent
 //	publishes = offered - shed - no outcome + republished, if no id without an outcome was written
 func (a *Account) Balance() error {
 	outcomes := a.Shed + a.Confirmed + a.Returned + a.Nacked + a.Unknown + a.NoOutcome
 	if outcomes != a.Offered {
 		return fmt.Errorf("%w: %d messages offered, but the publish outcomes add up to %d", ErrUnbalanced, a.Offered, outcomes)
 	}
-	finalStates := a.Applied + a.Refused + a.Ignored + a.Parked + a.Queued + a.Expired + a.Settled + a.Lost + a.NotAudited + a.NeverSent
+	finalStates := a.Applied + a.Refused + a.Ignored + a.Parked + a.GivenUp + a.Queued + a.Expired + a.Settled + a.Lost + a.NotAudited + a.NeverSent
 	if finalStates != a.Offered {
 		return fmt.Errorf("%w: %d messages offered, but the final states add up to %d", ErrUnbalanced, a.Offered, finalStates)
 	}

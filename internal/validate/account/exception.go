@@ -39,6 +39,8 @@ const (
 	ChangedEventID
 	// EventPending: the order of a request is committed, and its event may yet be published.
 	EventPending
+	// GivenUp: Stuck, and the broker will not deliver it again.
+	GivenUp
 )
 
 // Exception is a message that did not end normally: it has at least one Problem.
@@ -74,6 +76,9 @@ func (l Log) Exceptions(truth *Truth, a Account) iter.Seq[Exception] {
 func (l Log) problemsOf(seq int64, truth *Truth, a *Account) Problem {
 	m := truth.marks.At(seq)
 	p := m.impliedProblems() | truth.requestProblems.At(seq)
+	if p&Stuck != 0 && truth.givenUp.At(seq) {
+		p |= GivenUp
+	}
 	if truth.databaseUnread { // without the database, it is unknown whether an effect is missing
 		p &^= WithoutEffect
 	}

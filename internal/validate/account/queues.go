@@ -36,8 +36,8 @@ func (t *Truth) StoredIn(queue string, seq int64, where Place) {
 func (t *Truth) QueuesRead() { t.queuesRead = true }
 
 // queueCounts returns the queues with parked or queued messages, sorted by name, or nil if the
-// queues were not read. As in the Account, a handled message is not counted, and a parked one only
-// in the parking queue.
+// queues were not read. As in the Account, a message that was handled or given up is not counted,
+// and a parked one only in the parking queue.
 func (t *Truth) queueCounts() []QueueCount {
 	if !t.queuesRead {
 		return nil
@@ -49,7 +49,7 @@ func (t *Truth) queueCounts() []QueueCount {
 		for seq := range q.has.All() {
 			m := t.marks.At(seq)
 			isParkedElsewhere := q.role != InParking && m&markParked != 0
-			if m&markHandled == 0 && !isParkedElsewhere {
+			if m&markHandled == 0 && !isParkedElsewhere && !t.givenUp.At(seq) {
 				c.Messages++
 			}
 		}

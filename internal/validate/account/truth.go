@@ -21,6 +21,7 @@ type Truth struct {
 	hasOrders       bool                  // the producer commits a row in the orders table with each message
 	requestProblems sparse.Table[Problem] // see Flag
 	foreign         int64                 // rows and messages without a sequence number of this run
+	foreignParked   int64                 // those of them in a parking queue
 
 	queues     map[string]*foundQueue // by name
 	queuesRead bool
@@ -36,6 +37,10 @@ type Truth struct {
 
 	dropped, undecided sparse.Table[bool] // see Dropped and Undecided
 	whyUndecided       []string
+
+	drops                Drops              // see MayDrop
+	removed              int64              // see Removed
+	undelivered, givenUp sparse.Table[bool] // see Undelivered and GivenUpIn
 }
 
 // mark records where a message was found.
@@ -128,6 +133,12 @@ func (t *Truth) Claimed(seq int64) { t.markOrCountForeign(seq, markClaimed) }
 // Stored records a message found in a queue.
 func (t *Truth) Stored(seq int64, where Place) {
 	t.markOrCountForeign(seq, [...]mark{InWork: markWork, InTier: markTier, InParking: markParked}[where])
+	switch {
+	case !t.inRange(seq) && where == InParking:
+		t.foreignParked++
+	case t.inRange(seq) && t.givenUp.At(seq): // this copy will be delivered
+		t.givenUp.Set(seq, false)
+	}
 }
 
 // Ordered records a message for which the producer committed a row in the orders table. Only modes

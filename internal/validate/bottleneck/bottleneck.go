@@ -19,7 +19,7 @@
 // Invariants: a bottleneck is named only if exactly one resource fits and nothing casts doubt on
 // it, otherwise the result is "unclear" with a reason; the advice in Set is valid for the profile;
 // advice for a user's service never names a key of the built-in workers, and never adds prefetch or
-// instances against a limit that they share.
+// instances against a limit that they share, nor instances against a cap of the broker.
 package bottleneck
 
 import (
@@ -227,5 +227,7 @@ func candidatesSentence(names []string) string {
 		return fmt.Sprintf("Candidates: %s.", strings.Join(names, ", "))
 	}
 }
+
+func asSentence(clause string) string { return strings.ToUpper(clause[:1]) + clause[1:] + "." }
 
 func joinSentences(all ...string) string { return result.Joined(" ", all...) }

@@ -24,8 +24,12 @@ func (r *run) doubtsAbout(f *finding) (doubts []string) {
 	// A cap on unacked messages starves the handlers, just as a low prefetch or a slow broker does.
 	foundNoLimit := len(f.names) == 0
 	mayBeUnackedCap := foundNoLimit || slices.Contains(f.names, result.BottleneckPrefetch) || slices.Contains(f.names, result.BottleneckBroker)
-	if n := r.profile.JetStream.MaxAckPending; n > 0 && mayBeUnackedCap {
+	switch c, n := r.caps(), r.profile.JetStream.MaxAckPending; {
+	case !mayBeUnackedCap || slices.Contains(f.names, result.BottleneckMaxUnacked):
+	case r.result.Caps == nil && n > 0:
 		doubts = append(doubts, fmt.Sprintf("JetStream stops delivering while %d messages are unacked (jetstream.max_ack_pending), which is not measured.", n))
+	case c.AtMax >= significant && !r.profile.Sharded():
+		doubts = append(doubts, fmt.Sprintf("The unacked messages were at MaxAckPending %d for %s of the load.", c.MaxUnacked, percentText(c.AtMax)))
 	}
 	if len(f.names) > 0 { // the remaining doubts say why no limit was found
 		return doubts

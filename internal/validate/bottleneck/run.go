@@ -64,10 +64,10 @@ func newRun(res *result.Result, p *profile.Profile) *run {
 	return measured
 }
 
-// finishedRateOf returns the rate of messages that were handled or parked, or NaN if it was not observed.
+// finishedRateOf returns the rate of messages that the consumers handled or parked, or NaN if it was not observed.
 func finishedRateOf(r *result.Result) float64 {
 	handled := orNaN(cmp.Or(r.Handled(), r.Inbox.ClaimsPerSecond))
-	return max(handled, orZero(r.Inbox.ClaimsPerSecond)) + orZero(r.Rates.Parked)
+	return max(handled, orZero(r.Inbox.ClaimsPerSecond)) + orZero(r.Rates.Parked)*r.ParkedByConsumers()
 }
 
 // shedUnderLoad reports whether messages were shed, other than by the simulated crashes of a dual write.

@@ -23,7 +23,7 @@ func newServiceRun(r *run) *serviceRun {
 
 // serviceRules explain waits for a user's service. The first that applies wins.
 var serviceRules = []rule[*serviceRun]{
-	withOtherCauses(serviceLock), serviceTimeout, serviceDependency, serviceSlowFailures,
+	withOtherCauses(serviceLock), brokerInterference, serviceTimeout, serviceDependency, withOtherCauses(serviceCap), serviceSlowFailures,
 	withOtherCauses(serviceHoarding), withOtherCauses(servicePrefetchTrip), withOtherCauses(serviceWork),
 }
 
@@ -217,6 +217,7 @@ func serviceCapacity(r *serviceRun) *finding {
 	}
 	usesItsPrefetch := s.working > dominant*s.unacked || r.acksItsWindow()
 	mostlyHoldsConnections := s.outside < dominant*s.total || r.sessions.Busy > dominant*s.provenWorking
+	mayFillPool := r.sessions.Busy >= dominant // a pool has at least one connection
 	switch {
 	case !stagesKnown:
 		f.names = append(f.names, result.BottleneckPrefetch, result.BottleneckDatabase)
@@ -229,18 +230,18 @@ func serviceCapacity(r *serviceRun) *finding {
 		f.shared = true
 		f.evidence += fmt.Sprintf(" On average %s sessions are active (%s).", numberText(r.sessions.Active), r.topWait())
 		f.advice.text = "The database may be saturated. Reduce its work before you add handlers or instances."
-	case r.sessionsCapped() || mostlyHoldsConnections:
+	case mayFillPool && (r.sessionsCapped() || mostlyHoldsConnections):
 		r.suspectPool(f)
 	case r.prefetchMayLimit() && usesItsPrefetch:
 		f.names = append(f.names, result.BottleneckPrefetch)
 		f.advice.text = r.prefetchAdvice() + " Or run more instances."
 	}
-	f.advice.text = joinSentences(r.askForDone(), f.advice.text)
 	const minWaitingForHandler = dominant // one message, half of the time
 	f.unsure = unackedKnown && s.unacked-s.working < minWaitingForHandler
 	if !f.shared {
 		r.adviseInstances(f)
 	}
+	f.advice.text = joinSentences(r.askForDone(), f.advice.text)
 	return f
 }
 

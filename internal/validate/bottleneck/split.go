@@ -142,7 +142,7 @@ func (s statement) String() string {
 
 // prefetchText returns one sentence on the service's prefetch and on where messages wait, or "".
 func (r *serviceRun) prefetchText() string {
-	if r.workQueueConsumer() == nil {
+	if c := r.workQueueConsumer(); c == nil || c.Polled { // basic.get has no prefetch
 		return ""
 	}
 	parts := []string{"Its prefetch is unlimited"}

@@ -2,7 +2,6 @@ package bottleneck
 
 import (
 	"fmt"
-	"strings"
 
 	"spillway/internal/result"
 )
@@ -20,7 +19,7 @@ func brokerTimer(r *run) *finding {
 	return &finding{
 		unsure:   true,
 		evidence: fmt.Sprintf("The service repeats work, so its capacity is unknown: %s.", timeout.Headline()),
-		advice:   advice{text: strings.ToUpper(timeout.Fix[:1]) + timeout.Fix[1:] + "."},
+		advice:   advice{text: asSentence(timeout.Fix)},
 	}
 }
 

@@ -19,10 +19,12 @@ var workerRules = []rule[*workerRun]{
 	openBreaker,
 	serialShards,
 	sleepingRetries,
+	workersMaxUnacked,
 	orRetries(prefetchTooLow),
 	prefetchHidesBacklog,
 	orRetries(distantDatabase),
 	orRetries(adaptiveLimit),
+	orRetries(workersFewPartitions),
 	orRetries(handlerConcurrency),
 	awaitingAdmission,
 	prefetchTooHigh,
@@ -92,6 +94,12 @@ func serialShards(r *workerRun) *finding {
 	var a advice
 	n := a.raiseSetting("order.shards", r.profile.Order.Shards, r.targetAttempts()*(r.serviceTime+r.roundTrip))
 	a.raiseSetting("workers.count", r.profile.Workers.Count, float64(n))
+	if standby := r.profile.Workers.Count - r.profile.Order.Shards; standby > 0 && r.backlogged {
+		return &finding{
+			names: []string{result.BottleneckSingleActive}, advice: a, causedByProfile: r.profile.SimulatedWork() >= dominant*r.serviceTime,
+			evidence: fmt.Sprintf("Each of %d shards has a single active consumer, which works serially; %s on standby.", r.profile.Order.Shards, result.Plural(standby, "worker")),
+		}
+	}
 	return &finding{
 		names: []string{result.BottleneckConcurrency}, unsure: true, advice: a,
 		evidence: fmt.Sprintf("Each of %d shards is processed serially; the load of a single shard is not measured.", r.profile.Order.Shards),

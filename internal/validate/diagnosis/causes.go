@@ -24,6 +24,7 @@ const (
 	lostAfterRequeue
 	lostInRequeueLoop
 	lostInCrashLoop
+	lostByHeartbeats
 	// The service republished the message, such as for a retry, and acked the original, but the
 	// copy was lost.
 	copyWasReturned
@@ -38,6 +39,7 @@ const (
 	duplicatedInOneDelivery
 	duplicated
 
+	stuckByHeartbeats
 	stuckInCrashLoop
 	stuckInRequeueLoop
 	stuckAfterTimeout
@@ -47,6 +49,8 @@ const (
 
 	withoutEffectAfterRetry
 	parkedAfterCrashLoop
+	releasedByHeartbeats
+	blockedByAlarm
 	heldUntilTimeout
 	hotLoop
 	beyondDeliveryLimit
@@ -75,6 +79,7 @@ var causeKinds = [numCauses]struct {
 	lostAfterRequeue:        {result.CodeRejectedWithoutDeadLetter, account.Lost},
 	lostInRequeueLoop:       {result.CodeRequeueLoop, account.Lost},
 	lostInCrashLoop:         {result.CodeCrashLoop, account.Lost},
+	lostByHeartbeats:        {result.CodeMissedHeartbeats, account.Lost},
 	copyWasReturned:         {result.CodeRetryUnroutable, account.Lost},
 	copyWasNacked:           {result.CodeRetryUnroutable, account.Lost},
 	copyClosedChannel:       {result.CodeRetryUnroutable, account.Lost},
@@ -85,6 +90,7 @@ var causeKinds = [numCauses]struct {
 	duplicatedByRetry:       {result.CodeNotIdempotent, account.Duplicated},
 	duplicatedInOneDelivery: {result.CodeNotIdempotent, account.Duplicated},
 	duplicated:              {result.CodeNotIdempotent, account.Duplicated},
+	stuckByHeartbeats:       {result.CodeMissedHeartbeats, account.Stuck},
 	stuckInCrashLoop:        {result.CodeCrashLoop, account.Stuck},
 	stuckInRequeueLoop:      {result.CodeRequeueLoop, account.Stuck},
 	stuckAfterTimeout:       {result.CodeConsumerTimeout, account.Stuck},
@@ -93,6 +99,8 @@ var causeKinds = [numCauses]struct {
 	withoutEffect:           {result.CodeClaimedWithoutEffect, account.WithoutEffect},
 	withoutEffectAfterRetry: {code: result.CodeClaimedWithoutEffect},
 	parkedAfterCrashLoop:    {code: result.CodeCrashLoop},
+	releasedByHeartbeats:    {code: result.CodeMissedHeartbeats},
+	blockedByAlarm:          {code: result.CodeConsumerBlocked},
 	heldUntilTimeout:        {code: result.CodeConsumerTimeout},
 	hotLoop:                 {code: result.CodeRequeueLoop},
 	beyondDeliveryLimit:     {code: result.CodeDeliveryLimit},
@@ -103,3 +111,9 @@ var causeKinds = [numCauses]struct {
 
 // isLostCopy reports whether the cause is a republished copy that was lost.
 func (c cause) isLostCopy() bool { return causeKinds[c].code == result.CodeRetryUnroutable }
+
+// closesChannel reports whether the cause is one message that takes the prefetched ones with it.
+func (c cause) closesChannel() bool {
+	code := causeKinds[c].code
+	return code == result.CodeCrashLoop || code == result.CodeMissedHeartbeats
+}

@@ -82,6 +82,8 @@ func (d *diagnoser) whyLost(seq int64, history *History) cause {
 		return lostAfterRequeue
 	case history.Has(Released) && d.inCrashLoop(history):
 		return lostInCrashLoop
+	case history.Has(Released) && d.missedHeartbeats(history):
+		return lostByHeartbeats
 	case !history.Has(Acked | AutoAcked):
 		return unknownCause // the broker still had it
 	case d.publishedCopy(history):
@@ -131,6 +133,12 @@ func (d *diagnoser) inCrashLoop(history *History) bool {
 	return int(history.Releases) >= d.audit.Disruptions+crashThreshold
 }
 
+// missedHeartbeats reports whether the broker closed a connection that held the message because the service was silent,
+// and did so more often than the faults explain.
+func (d *diagnoser) missedHeartbeats(history *History) bool {
+	return history.Closure&MissedHeartbeats != 0 && d.queueAt(history.Queue).Silences > d.audit.Disruptions
+}
+
 // addWithRepeats adds a message to the group of its cause and, if the cause is a loop, records how
 // often the message came back.
 func (d *diagnoser) addWithRepeats(c cause, seq int64, history *History) {
@@ -152,6 +160,8 @@ func (d *diagnoser) addStuck(e account.Exception, history *History) {
 	loopsAfterFaults := loop.Requeues >= loopThreshold && loop.Last.After(d.audit.HealedAt)
 	timedOut := history.Has(Revoked|TakenBack) && d.provesConsumerTimeout(history)
 	switch {
+	case d.missedHeartbeats(history) && !d.inCrashLoop(history):
+		d.addToGroup(stuckByHeartbeats, e.Seq, history)
 	case d.heldIdle(history):
 		g := d.addToGroup(heldUnsettled, e.Seq, history)
 		if handled {

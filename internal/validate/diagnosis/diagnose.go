@@ -31,6 +31,8 @@ type Audit struct {
 	DeadLettering map[string]bool
 	// BrokenDeadLettering says for each queue with a dead-letter exchange why that reaches no queue.
 	BrokenDeadLettering map[string]string
+	// Drops is what the broker has dropped, or may have. That is no defect of the service.
+	Drops account.Drops
 	// ParkingRefused means that a fault has kept messages from reaching the parking queue.
 	ParkingRefused bool
 	// DeliveryLimits has the limit of each quorum queue that has one on RabbitMQ 4.0 to 4.2.
@@ -122,6 +124,7 @@ type group struct {
 	messages int64
 	bad      int64 // subset of messages: invalid on purpose
 	handled  int64 // subset of messages: had an effect
+	behind   int64 // subset of messages: valid, and prefetched behind another when their channel last closed
 	repeats  int64 // total requeues, or the maximum releases of one message
 	queue    *Queue
 	route    *Route
@@ -176,6 +179,9 @@ func (d *diagnoser) addToGroup(c cause, seq int64, history *History) *group {
 		g.several = true
 	}
 	g.addMessage(d.audit.Bad(seq))
+	if history.Closure&Prefetched != 0 && !d.audit.Bad(seq) {
+		g.behind++
+	}
 	return g
 }
 
@@ -192,12 +198,12 @@ func (d *diagnoser) addStalled() {
 	if held := &d.groups[heldUnsettled]; held.messages > 0 && held.messages == held.handled && d.countWaiting(held) == 0 {
 		*held = group{} // all work was done; the run reports the missing acks
 	}
-	crashing := d.groups[stuckInCrashLoop].queue
+	explained := []*Queue{d.groups[stuckInCrashLoop].queue, d.groups[stuckByHeartbeats].queue} // these have their own findings
 	g := &d.groups[withoutConsumer]
 	for name, n := range d.waiting {
 		q := d.QueuesByName[name]
 		hasConsumer := q.AtStop.AbandonedFor == 0
-		if hasConsumer || q == crashing { // a crash loop has its own finding
+		if hasConsumer || slices.Contains(explained, q) {
 			continue
 		}
 		g.several = g.queue != nil
@@ -225,8 +231,19 @@ func (d *diagnoser) addRisks() {
 		if history.Has(TakenBack) && d.provesConsumerTimeout(&history) {
 			d.addToGroup(heldUntilTimeout, seq, &history)
 		}
+		if d.missedHeartbeats(&history) {
+			d.addToGroup(releasedByHeartbeats, seq, &history)
+		}
 	}
+	d.addQueueRisks()
+}
+
+// addQueueRisks finds the risks that lie in how a queue is consumed.
+func (d *diagnoser) addQueueRisks() {
 	for _, q := range d.Queues {
+		if q.BlockedFor > 0 {
+			d.groups[blockedByAlarm].addQueue(q)
+		}
 		if q.Counts.AutoAck {
 			d.groups[usesAutoAck].addQueue(q)
 		}
@@ -278,6 +295,8 @@ func (d *diagnoser) isReportable(c cause) bool {
 		return d.audit.MaxWithoutEffect == nil && d.refusals == 0 && d.Complete
 	case usesAutoAck:
 		return d.groups[lostByAutoAck].messages == 0
+	case releasedByHeartbeats:
+		return d.groups[stuckByHeartbeats].messages+d.groups[lostByHeartbeats].messages == 0
 	case heldUntilTimeout:
 		return d.groups[stuckAfterTimeout].messages == 0
 	case hotLoop:

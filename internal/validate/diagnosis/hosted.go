@@ -45,6 +45,8 @@ func (h *Hosted) Diagnose(audit *Audit) (all []result.Finding) {
 	oldestStuckIsBad := false
 	for e := range audit.Exceptions {
 		switch {
+		case e.Problems&account.GivenUp != 0: // it is in no loop, and has a finding of its own
+			continue
 		case e.Problems&account.Lost != 0:
 			lost.addMessage(audit.Bad(e.Seq))
 		case e.Problems&account.Stuck != 0:
@@ -61,7 +63,9 @@ func (h *Hosted) Diagnose(audit *Audit) (all []result.Finding) {
 	add := func(code string, problem account.Problem, what, why, fix string) {
 		all = append(all, result.Finding{Severity: result.ErrorIf(audit.Failing&problem != 0), Code: code, What: what, Why: why, Fix: fix})
 	}
-	if lost.messages > 0 && !h.BrokerFault {
+	lost.messages -= audit.Drops.Lost
+	lost.bad = min(lost.bad, lost.messages)
+	if lost.messages > 0 && !h.BrokerFault && !audit.Drops.Unknown {
 		what := textIf(audit.LossIsLowerBound, "at least ") + lost.subjectText(true) + " lost from " + h.Queue
 		add(result.CodeAckedWithoutEffect, account.Lost, what, texts.removed+" before the effect, or after an error", texts.keep+lost.discardAdvice())
 	}

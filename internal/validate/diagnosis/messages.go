@@ -19,6 +19,7 @@ const (
 	claimWithEffect = "commit id and effect in one transaction"
 	holdLess        = "lower the prefetch until the service settles all that it holds in that time, or raise the timeout (x-consumer-timeout)"
 	findCrash       = "find the crash in the service's log, and let a delivery limit dead-letter such a message"
+	keepHeartbeats  = "move the work off the thread that sends the heartbeats, or raise the heartbeat timeout above the longest handler"
 	discardsInvalid = "put under service: discards_invalid: true"
 	// Without reject-publish, a quorum queue falls back to at-most-once (RabbitMQ 4.3, "Quorum Queues").
 	deadLetterAtLeastOnce = "declare {queue} with x-queue-type: quorum, x-dead-letter-strategy: at-least-once and x-overflow: reject-publish"
@@ -75,10 +76,11 @@ var causeTexts = [numCauses]struct{ what, why, fix string }{
 		"retry after a delay, and " + addDeadLetter,
 	},
 	lostInCrashLoop: {
-		"{messages} lost from {queue} after up to {repeats} deliveries without an ack",
+		"{messages} lost from {queue} after up to {repeats} deliveries without an ack{prefetched}",
 		"the service {crashes} until a delivery limit drops the message",
 		findCrash,
 	},
+	lostByHeartbeats: {"{messages} lost from {queue} after missed heartbeats{prefetched}", "{silence}, until a delivery limit dropped the message", keepHeartbeats},
 
 	copyWasReturned: {
 		"{messages} lost as a copy to {route}",
@@ -112,7 +114,8 @@ var causeTexts = [numCauses]struct{ what, why, fix string }{
 	},
 	duplicated: {"{messages} applied more than once", "the service is not idempotent", recordID},
 
-	stuckInCrashLoop: {"{messages} delivered up to {repeats} times from {queue} and never settled{behind}", "the service {crashes}", findCrash},
+	stuckByHeartbeats: {"{messages} left in {queue} after missed heartbeats{prefetched}{behind}", "{silence}", keepHeartbeats},
+	stuckInCrashLoop:  {"{messages} delivered up to {repeats} times from {queue} and never settled{prefetched}{behind}", "the service {crashes}", findCrash},
 	stuckInRequeueLoop: {
 		"{messages} requeued {repeats} times to {queue} and never acked{behind}",
 		"the service requeues a failing message without a limit",
@@ -141,9 +144,15 @@ var causeTexts = [numCauses]struct{ what, why, fix string }{
 		claimWithEffect + ", and set expect.without_effect to fail on this",
 	},
 	parkedAfterCrashLoop: {
-		"{messages} parked after up to {repeats} deliveries from {queue} without an ack",
+		"{messages} parked after up to {repeats} deliveries from {queue} without an ack{prefetched}",
 		"the service {crashes}",
 		"find the crash in the service's log",
+	},
+	releasedByHeartbeats: {"{messages} taken back to {queue} after missed heartbeats{prefetched}", "{silence}", keepHeartbeats},
+	blockedByAlarm: {
+		"an alarm blocked a consumer of {queue} for {blocked}",
+		"it publishes on the same connection, so the broker read none of its acks",
+		"publish on a separate connection, so that the queue can drain and clear the alarm",
 	},
 	heldUntilTimeout: {"{messages} taken back to {queue} at a consumer timeout", "{timeout}", holdLess},
 	hotLoop: {
@@ -167,11 +176,15 @@ var causeTexts = [numCauses]struct{ what, why, fix string }{
 
 func (d *diagnoser) findingFor(c cause) result.Finding {
 	g := &d.groups[c]
-	fill := d.placeholderReplacer(g, c).Replace
+	culprits, bystanders := g.withoutBystanders(c)
+	fill := d.placeholderReplacer(culprits, c, bystanders).Replace
 	kind := causeKinds[c]
 	f := result.Finding{
 		Severity: result.ErrorIf(d.audit.Failing&kind.problem != 0), Code: kind.code,
 		What: fill(causeTexts[c].what), Why: fill(causeTexts[c].why), Fix: fill(causeTexts[c].fix),
+	}
+	if bystanders > 0 && kind.problem != account.Stuck && kind.code == result.CodeCrashLoop {
+		f.Fix += "; a lower prefetch spares the others"
 	}
 	if whyBroken := d.audit.BrokenDeadLettering[g.queue.Counts.Queue]; whyBroken != "" && c == lostByReject {
 		f.Why = whyBroken
@@ -196,7 +209,22 @@ func (d *diagnoser) findingFor(c cause) result.Finding {
 	return f
 }
 
-func (d *diagnoser) placeholderReplacer(g *group, c cause) *strings.Replacer {
+// withoutBystanders takes out the messages that only shared a channel with those that made it close. These are the
+// invalid ones or, if there is none, those that the service had got first.
+func (g *group) withoutBystanders(c cause) (culprits *group, bystanders int64) {
+	bystanders = g.behind
+	if g.bad > 0 {
+		bystanders = g.messages - g.bad
+	}
+	if !c.closesChannel() || bystanders == g.messages {
+		return g, 0
+	}
+	culprits = new(*g)
+	culprits.messages -= bystanders
+	return culprits, bystanders
+}
+
+func (d *diagnoser) placeholderReplacer(g *group, c cause, bystanders int64) *strings.Replacer {
 	state := g.queue.AtStop
 	var route, failure string
 	if g.route != nil {
@@ -219,6 +247,9 @@ func (d *diagnoser) placeholderReplacer(g *group, c cause) *strings.Replacer {
 		"{failure}", failure,
 		"{repeats}", numberText(g.repeats),
 		"{behind}", textIf(d.countWaiting(g) > 0, ", with "+numberText(d.countWaiting(g))+" more waiting"),
+		"{prefetched}", textIf(bystanders > 0, ", along with "+numberText(bystanders)+" prefetched"),
+		"{blocked}", formatDuration(g.queue.BlockedFor),
+		"{silence}", "the broker closed the connection "+timesText(g.queue.Silences)+", since the service sent nothing within the timeout of "+formatDuration(g.queue.Heartbeat),
 		"{retried}", textIf(retried > 0, ", "+numberText(retried)+" after a second delivery"),
 		"{idle}", formatDuration(state.IdleFor),
 		"{abandoned}", formatDuration(state.AbandonedFor),
@@ -258,6 +289,13 @@ func textIf(condition bool, text string) string {
 		return text
 	}
 	return ""
+}
+
+func timesText(n int) string {
+	if n == 1 {
+		return "once"
+	}
+	return numberText(int64(n)) + " times"
 }
 
 func numberText(n int64) string { return result.NumberText(float64(n)) }

@@ -2,7 +2,7 @@ package diagnosis
 
 import "iter"
 
-// This file has what follows from the messages that a service gave back to the broker.
+// This file has what follows from the messages that a service gave back to the broker, or never got.
 
 // Returned yields the messages whose last delivery ended in one of the given ways, Requeued or Released. The
 // broker had them last, so the service cannot have meant to ignore them. It yields none if the proxy may have
@@ -43,4 +43,17 @@ func (d *diagnoser) deliveryLimitText(g *group) (why, fix string) {
 		return why + "dead-lettered such a message", "on those versions, wait longer before a requeue, or raise x-delivery-limit"
 	}
 	return why + "dropped such a message", "on those versions, " + addDeadLetter + ", or set x-delivery-limit to -1"
+}
+
+// Undelivered returns a test for the messages that the broker has never delivered. It returns nil if the proxy may have
+// missed a delivery, or has seen none. isBad tells the invalid messages, whose id may have been unreadable.
+func (w *Wire) Undelivered(isBad func(seq int64) bool) func(seq int64) bool {
+	if !w.Complete || len(w.Queues) == 0 {
+		return nil
+	}
+	return func(seq int64) bool {
+		history := w.Histories.At(seq)
+		mayLackID := w.WithoutID > 0 && isBad(seq)
+		return !history.Has(Delivered) && !mayLackID
+	}
 }

@@ -32,6 +32,7 @@ type Wire struct {
 	Queues       []*Queue            // those that had messages of the run, indexed by PlaceID - 1
 	QueuesByName map[string]*Queue   // also those that only had a consumer
 	Routes       []*Route            // indexed by PlaceID - 1
+	WithoutID    int64               // deliveries that had no id of the run
 	Refused      Refusals
 	WrongAcks    Refusals // acks, nacks and rejects for which the broker closed a channel
 }
@@ -54,6 +55,9 @@ type Queue struct {
 	Unlimited    bool          // the queue has delivered to a consumer without a prefetch limit
 	RevokedAfter time.Duration // the longest time from a delivery until the broker stopped its consumer
 	TimeoutNamed bool          // the broker gave its consumer timeout as the reason
+	Silences     int           // connections of its consumers that the broker closed for missed heartbeats
+	Heartbeat    time.Duration // their timeout
+	BlockedFor   time.Duration // the longest time for which an alarm blocked the connection of a consumer
 	AtStop       QueueState
 }
 
@@ -94,8 +98,18 @@ type History struct {
 	Queue    PlaceID   // queue of the last delivery
 	Route    PlaceID   // route of the newest copy
 	Held     uint8     // unsettled deliveries
-	Releases uint8     // how often a channel closed while holding it, unless it was revoked or the run stopped the service
+	Releases uint8     // how often a channel closed while holding it, unless the broker or the run caused that
+	Closure  Closure
 }
+
+// Closure has facts about the channels that closed while holding a message.
+type Closure uint8
+
+// The facts.
+const (
+	Prefetched       Closure = 1 << iota // the last time, the channel also held an earlier delivery
+	MissedHeartbeats                     // at least once, the broker closed the connection for that reason
+)
 
 // Flag is a fact about a message.
 type Flag uint16

@@ -96,7 +96,7 @@ func (t *Trial) checkProgress() result.Check {
 	c := result.Check{Name: result.CheckProgress}
 	drain := t.Result.Drain
 	stuck := t.stuckCount()
-	stallCodes := []string{result.CodePrefetchStalled, result.CodeNoReconnect, result.CodeConsumerTimeout}
+	stallCodes := []string{result.CodePrefetchStalled, result.CodeNoReconnect, result.CodeConsumerTimeout, result.CodeMissedHeartbeats, result.CodeGivenUp}
 	for _, f := range t.Result.Findings {
 		if f.Severity == result.Error && slices.Contains(stallCodes, f.Code) {
 			return c.FailedBy(f)
@@ -160,6 +160,21 @@ func (t *Trial) stuckCount() (n int64) {
 	return min(n, m.QueuedAtEnd)
 }
 
+// retriesDue returns the number of queued messages for which a retry is known to be due: they are in a retry queue, are
+// the service's own retries, or wait for a timer of the broker.
+func (t *Trial) retriesDue() (n int64) {
+	m := &t.Result.Messages
+	for _, q := range m.Queues {
+		if q.Role == result.RoleRetry || q.Role == result.RoleWork && q.Messages <= t.retriesTo(q.Name) {
+			n += q.Messages
+		}
+	}
+	if t.Result.Drain != nil {
+		n = max(n, t.Result.Drain.Hidden)
+	}
+	return min(n, m.QueuedAtEnd)
+}
+
 // retriesTo returns how many retries the service published to a queue that it consumes. Celery and
 // Dramatiq hold them unacked until they are due.
 func (t *Trial) retriesTo(queue string) (n int64) {
@@ -216,6 +231,7 @@ func (t *Trial) checkRecovery() result.Check {
 	secondsAfter := load.EndSeconds - res.Faults[0].EndSeconds
 	secondsToRecover := secondsAfter * (1 - recoveredShare) // after that, too little load is left for its share
 	required := t.Profile.Load.Rate * (secondsBefore + secondsAfter*recoveredShare)
+	required -= float64(res.DroppedByBroker()) // the service never got those, and the check of loss judges them
 	handled := float64(res.Messages.Applied + res.Messages.Ignored)
 	switch {
 	case res.Messages.Settled > 0 && res.Known("messages.applied"):

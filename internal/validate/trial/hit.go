@@ -108,7 +108,7 @@ func hitRestart(res *result.Result) result.Check {
 // effect shows that. So does an invalid message that the service recorded as handled.
 func hitPoison(res *result.Result) result.Check {
 	m := &res.Messages
-	withoutEffect := m.Parked + m.QueuedAtEnd + m.Lost + m.Ignored + result.OrZero(m.WithoutEffect)
+	withoutEffect := m.Parked + result.OrZero(m.GivenUp) + m.QueuedAtEnd + m.Lost + m.Ignored + result.OrZero(m.WithoutEffect)
 	handledInvalid := res.HasFinding(result.CodeBadNotJudged) || result.OrZero(m.InvalidApplied) > 0
 	if withoutEffect == 0 && handledInvalid {
 		return faultCheck.With(result.CheckPass, "the service handled invalid messages")

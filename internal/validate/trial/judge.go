@@ -2,6 +2,7 @@ package trial
 
 import (
 	"slices"
+	"strings"
 
 	"spillway/internal/profile"
 	"spillway/internal/result"
@@ -100,7 +101,7 @@ var setupWarnings = []string{
 	result.CodeNoKnownID, result.CodeNoEvents, result.CodeEventsWithoutID, result.CodeEventKinds,
 	result.CodeDefinitionsOmitted, result.CodeMaskedSecret, result.CodeLeftBehind, result.CodeServiceEnded,
 	result.CodeForeign, result.CodeCommitsUnread, result.CodeEffectsUnread,
-	result.CodeAsynchronousCommit, result.CodeRowSecurityBypassed, result.CodeVersionWithoutEffect,
+	result.CodeAsynchronousCommit, result.CodeRowSecurityBypassed, result.CodeVersionWithoutEffect, result.CodeGivenUp,
 }
 
 // suspectedSetup returns a finding that points to a wrong set-up, such as a broker that refuses the service, or nil.
@@ -177,8 +178,16 @@ func (t *Trial) decideWithoutFailure(checks result.Checks) Judgement {
 	case hit.Status == result.CheckUnknown:
 		return Judgement{Status: Inconclusive, Summary: hit.Evidence, Missed: true}
 	default:
-		return Judgement{Status: Pass, Summary: t.summary(t) + t.effectsText(checks) + t.unappliedText() + result.NotChecked(checks.Unchecked())}
+		return Judgement{Status: Pass, Summary: t.passSummary() + t.effectsText(checks) + t.unappliedText() + result.NotChecked(checks.Unchecked())}
 	}
+}
+
+// passSummary returns the drill's own summary, which speaks only of the messages that the queue has not dropped by design.
+func (t *Trial) passSummary() string {
+	if t.Result.Messages.Lost == 0 {
+		return t.summary(t)
+	}
+	return strings.ReplaceAll(t.summary(t), "nothing lost", "nothing lost by the service")
 }
 
 // mustCheckLoss reports whether the drill can pass only if it could detect a lost message. The reference run is exempt,
@@ -243,7 +252,7 @@ func (t *Trial) failWith(symptoms []result.Finding) Judgement {
 	j := judgementFor(Fail, append(t.failureDiagnoses(), symptoms...)...)
 	j.Problems = t.problemsOf(j.Failures)
 	// The account counts lost messages and wrong effects, but not events that were applied out of order.
-	accountShowsFailure := t.Result.BrokeGuarantee() && !t.isProducer() && !t.Result.HasFinding(result.CodeOrderViolations)
+	accountShowsFailure := t.Result.BrokeGuarantee() && !t.isProducer() && !t.Result.HasFinding(result.CodeOrderViolations, result.CodeGivenUp)
 	if accountShowsFailure && len(t.failureDiagnoses()) == 0 {
 		j.Summary = t.Result.OutcomeSentence()
 		j.SummaryIsFirstFailure = false
@@ -313,8 +322,15 @@ func (t *Trial) unappliedText() (text string) {
 	if m.Parked > 0 && !t.poisons {
 		text += "; " + countText(m.Parked, "valid message") + " parked" + parkedIn(t.Result)
 	}
-	if m.QueuedAtEnd > 0 {
-		text += "; " + numberText(m.QueuedAtEnd) + " still waiting for a retry"
+	if dropped := t.Result.DropText(); dropped != "" {
+		text += "; " + dropped
+	}
+	due := t.retriesDue()
+	if due > 0 {
+		text += "; " + numberText(due) + " still waiting for a retry"
+	}
+	if m.QueuedAtEnd > due {
+		text += "; " + numberText(m.QueuedAtEnd-due) + " still queued"
 	}
 	return text
 }

@@ -68,6 +68,9 @@ func summaryPoison(t *Trial) string {
 	if res.Messages.Parked > 0 {
 		parts = append(parts, numberText(res.Messages.Parked)+" parked"+parkedIn(res))
 	}
+	if n := result.OrZero(res.Messages.GivenUp); n > 0 {
+		parts = append(parts, numberText(n)+" given up by the broker")
+	}
 	if n := result.OrZero(res.Messages.WithoutEffect); n > 0 {
 		parts = append(parts, numberText(n)+" handled without effect")
 	}

@@ -13,8 +13,13 @@ import (
 // have reached. Otherwise loss is unknown.
 func (j *Judgement) judgeSilent(absent []int64, truth *account.Truth) {
 	valid := slices.DeleteFunc(slices.Clone(absent), j.evidence.IsBad)
-	switch allowed := j.evidence.Profile.Expect.WithoutEffect; {
-	case allowed != nil && int64(len(absent)) <= *allowed:
+	allowed := j.evidence.Profile.Expect.WithoutEffect
+	isAllowed := allowed != nil && int64(len(absent)) <= *allowed
+	switch {
+	case isAllowed && truth.MayHideDrops(): // that limit is for messages that the service got
+		j.silent = absent
+		truth.Unchecked()
+	case isAllowed:
 		for _, seq := range absent {
 			truth.Effects(seq, 1, 0)
 			truth.NoEffect(seq)

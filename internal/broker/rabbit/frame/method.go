@@ -10,43 +10,45 @@ type MethodID uint32
 
 // The methods that a proxy needs to follow a connection (see package wiretap).
 const (
-	ConnectionStart   MethodID = 10<<16 | 10
-	ConnectionTuneOk  MethodID = 10<<16 | 31
-	ConnectionOpen    MethodID = 10<<16 | 40
-	ConnectionOpenOk  MethodID = 10<<16 | 41
-	ConnectionClose   MethodID = 10<<16 | 50
-	ConnectionCloseOk MethodID = 10<<16 | 51
-	ChannelOpen       MethodID = classChannel<<16 | methodOpen
-	ChannelClose      MethodID = classChannel<<16 | 40
-	ChannelCloseOk    MethodID = classChannel<<16 | 41
-	ExchangeDeclare   MethodID = 40<<16 | 10
-	ExchangeBind      MethodID = 40<<16 | 30
-	ExchangeBindOk    MethodID = 40<<16 | 31
-	QueueDeclare      MethodID = 50<<16 | 10
-	QueueDeclareOk    MethodID = 50<<16 | 11
-	QueueBind         MethodID = 50<<16 | 20
-	QueueBindOk       MethodID = 50<<16 | 21
-	BasicQos          MethodID = classBasic<<16 | 10
-	BasicConsume      MethodID = classBasic<<16 | 20
-	BasicConsumeOk    MethodID = classBasic<<16 | 21
-	BasicCancel       MethodID = classBasic<<16 | 30
-	BasicCancelOk     MethodID = classBasic<<16 | 31
-	BasicPublish      MethodID = classBasic<<16 | methodPublish
-	BasicReturn       MethodID = classBasic<<16 | methodReturn
-	BasicDeliver      MethodID = classBasic<<16 | methodDeliver
-	BasicGet          MethodID = classBasic<<16 | 70
-	BasicGetOk        MethodID = classBasic<<16 | 71
-	BasicGetEmpty     MethodID = classBasic<<16 | 72
-	BasicAck          MethodID = classBasic<<16 | methodAck
-	BasicReject       MethodID = classBasic<<16 | methodReject
-	BasicRecoverAsync MethodID = classBasic<<16 | 100
-	BasicRecover      MethodID = classBasic<<16 | 110
-	BasicRecoverOk    MethodID = classBasic<<16 | 111
-	BasicNack         MethodID = classBasic<<16 | methodNack
-	ConfirmSelect     MethodID = 85<<16 | 10
-	TxSelect          MethodID = 90<<16 | 10
-	TxCommit          MethodID = 90<<16 | 20
-	TxRollback        MethodID = 90<<16 | 30
+	ConnectionStart     MethodID = 10<<16 | 10
+	ConnectionTuneOk    MethodID = 10<<16 | 31
+	ConnectionOpen      MethodID = 10<<16 | 40
+	ConnectionOpenOk    MethodID = 10<<16 | 41
+	ConnectionClose     MethodID = 10<<16 | 50
+	ConnectionCloseOk   MethodID = 10<<16 | 51
+	ConnectionBlocked   MethodID = 10<<16 | 60
+	ConnectionUnblocked MethodID = 10<<16 | 61
+	ChannelOpen         MethodID = classChannel<<16 | methodOpen
+	ChannelClose        MethodID = classChannel<<16 | 40
+	ChannelCloseOk      MethodID = classChannel<<16 | 41
+	ExchangeDeclare     MethodID = 40<<16 | 10
+	ExchangeBind        MethodID = 40<<16 | 30
+	ExchangeBindOk      MethodID = 40<<16 | 31
+	QueueDeclare        MethodID = 50<<16 | 10
+	QueueDeclareOk      MethodID = 50<<16 | 11
+	QueueBind           MethodID = 50<<16 | 20
+	QueueBindOk         MethodID = 50<<16 | 21
+	BasicQos            MethodID = classBasic<<16 | 10
+	BasicConsume        MethodID = classBasic<<16 | 20
+	BasicConsumeOk      MethodID = classBasic<<16 | 21
+	BasicCancel         MethodID = classBasic<<16 | 30
+	BasicCancelOk       MethodID = classBasic<<16 | 31
+	BasicPublish        MethodID = classBasic<<16 | methodPublish
+	BasicReturn         MethodID = classBasic<<16 | methodReturn
+	BasicDeliver        MethodID = classBasic<<16 | methodDeliver
+	BasicGet            MethodID = classBasic<<16 | 70
+	BasicGetOk          MethodID = classBasic<<16 | 71
+	BasicGetEmpty       MethodID = classBasic<<16 | 72
+	BasicAck            MethodID = classBasic<<16 | methodAck
+	BasicReject         MethodID = classBasic<<16 | methodReject
+	BasicRecoverAsync   MethodID = classBasic<<16 | 100
+	BasicRecover        MethodID = classBasic<<16 | 110
+	BasicRecoverOk      MethodID = classBasic<<16 | 111
+	BasicNack           MethodID = classBasic<<16 | methodNack
+	ConfirmSelect       MethodID = 85<<16 | 10
+	TxSelect            MethodID = 90<<16 | 10
+	TxCommit            MethodID = 90<<16 | 20
+	TxRollback          MethodID = 90<<16 | 30
 )
 
 // Reply codes of a close (AMQP 0-9-1).
@@ -73,6 +75,7 @@ type Method struct {
 	Tag         uint64 // delivery tag, or sequence number of a confirm
 	Prefetch    int
 	FrameMax    int      // of connection.tune-ok; 0 is no limit
+	Heartbeat   int      // of connection.tune-ok: the timeout in seconds; 0 is none
 	Code        int      // the reply code of a close
 	Failed      MethodID // the method that caused a close; 0 if none did
 
@@ -133,6 +136,7 @@ func (m *Method) readControl(r *reader) {
 	case ConnectionTuneOk:
 		r.take(2) // channel-max
 		m.FrameMax = int(r.uint(4))
+		m.Heartbeat = int(r.uint(2))
 	case ConnectionOpen:
 		m.Text = r.shortString()
 	case ConnectionClose, ChannelClose:

@@ -271,7 +271,7 @@ func (ec *ExternalCalls) Close() {
 // other processes do not report HTTP statuses.
 func suggestHTTPSettings(e *profile.Effect, m *result.Messages, f *validate.Findings) {
 	handlersSendKey := e.Key && e.Via != profile.ViaIntent
-	unfinished := m.Parked + m.QueuedAtEnd
+	unfinished := m.Parked + m.QueuedAtEnd + result.OrZero(m.GivenUp)
 	if !handlersSendKey || unfinished <= 0 {
 		return
 	}

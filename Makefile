@@ -196,7 +196,7 @@ answers: build ## measure how often gate, sweep, search and plan are right in si
 gate-power: setup ## measure the gate's false alarms and power from 154 runs: 20 to 45 minutes
 	@tools/lab.sh gate
 
-check-bottlenecks: setup ## inject ten bottlenecks, count how often they are named, and follow the advice: 46 runs; raises broker alarms (ONLY=pool,calm)
+check-bottlenecks: setup ## inject ten bottlenecks and overload ten services, count how often the limit is named, and follow the advice: 66 runs; raises broker alarms (ONLY=pool,calm)
 	@tools/lab.sh bottlenecks $(if $(ONLY),-only '$(ONLY)')
 
 check-search: setup ## compare searches with a grid of runs around their results: 200 runs (ONLY=outage)
@@ -229,9 +229,10 @@ drills-jetstream: setup ## run steady, outage and fifty random drills on NATS Je
 	bin/spillway drill --random $(or $(N),50) --seed $(or $(SEED),1) --broker jetstream --quiet --again 1 --junit results/drills-jetstream.xml \
 		--set workers.ack=after-commit --set 'thresholds=[messages.lost==0, messages.duplicate_effects==0]'
 
-matrix: setup ## drill sound and defective consumers on four brokers, and producers, and count right, unknown and wrong verdicts: 45 minutes (ONLY=auto-ack/./kafka)
+matrix: setup ## drill sound and defective consumers on four brokers, and producers, and count right, unknown and wrong verdicts: 50 minutes (ONLY=auto-ack/./kafka)
 	@ONLY='$(ONLY)' tools/test-matrix.sh
 	@$(if $(ONLY),true,tools/test-matrix.sh Requests)
+	@$(if $(ONLY),true,tools/test-matrix.sh Overload)
 
 matrix-commits: setup ## drill 51 services without service.done, and compare the verdicts with their tables: half an hour (ONLY=django/with-writes)
 	@ONLY='$(ONLY)' tools/test-matrix.sh Commits

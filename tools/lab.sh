@@ -16,6 +16,9 @@ else
 	services=rabbitmq,postgres,prometheus
 	if [ "${1:-}" = brokers ]; then
 		services=$(bin/lab installed)
+	elif [ "${1:-}" = bottlenecks ]; then
+		bin/spillway stack setup --with jetstream,kafka,sqs >/dev/null
+		services=rabbitmq,jetstream,kafka,sqs,postgres
 	elif [ "${1:-}" = speed ]; then
 		more=$(bin/lab "$@" -servers)
 		if [ -n "$more" ] && bin/spillway stack setup --with "$more" >/dev/null; then # what needs them is left out else

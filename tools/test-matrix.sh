@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # Runs every cell of internal/e2e/matrix, or those that $ONLY matches: BEHAVIOUR/DRILL/BROKER/START/OBSERVATION, as for go test -run.
 # With the argument Commits, it runs the services that spillway knows only by their commits: SERVICE/with-writes or without-writes.
+# With Overload, it runs a service at each limit of a broker: BROKER/LIMIT.
 # With Requests, it drills a producer: DEFECT/DRILL/queue, path or key.
 # With Generated, it judges $N generated services from the seed $SEED on, by default 2,000 new ones.
 # With Producers, it drills that many generated producers, by default 100.

@@ -67,7 +67,7 @@ func valueOf(t *testing.T, p *profile.Profile, key string) string {
 func TestSuite_keepsEveryAdvisedKey(t *testing.T) {
 	t.Parallel()
 	passedOn := map[string][]string{
-		"expect.without_effect": {"expect.without_effect=7"}, "load.rate": {"load.rate=7"},
+		"expect.without_effect": {"expect.without_effect=7"}, "load.rate": {"load.rate=7"}, "expect.lost": {"expect.lost=7"},
 		"expect.confirmed_shortage": {"expect.confirmed_shortage=7", "request.url=http://localhost/{{id}}", "message={}", "publish={}", "load.rate=7"},
 	}
 	// No drill of a service shows the findings that advise these. TestSuite_poisonUsesProfileKinds has load.bad.

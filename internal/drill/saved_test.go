@@ -22,7 +22,7 @@ func TestJudge_savedRuns(t *testing.T) {
 	}{
 		"kafka-rebalance-cut-short":    {"crash-before-ack", Inconclusive, "did not outlast the group's rebalance; set drain.timeout to 56s"},
 		"kafka-rebalance-waited-out":   {"crash-before-ack", Pass, "in hand: nothing lost; loops not checked"},
-		"sqs-poison-hidden":            {trial.PoisonMessage, Pass, "still waiting for a retry; loops not checked"},
+		"sqs-poison-hidden":            {trial.PoisonMessage, Pass, "2 still queued; loops not checked"},
 		"jetstream-duplicates-unacked": {"duplicate-delivery", Fail, "applied messages were never acked"},
 	} {
 		res := must.Get(stored.Read(filepath.Join("testdata", file+".json")))(t)

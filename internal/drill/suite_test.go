@@ -90,7 +90,7 @@ func TestSuite_replacesLoadFaultsAndThresholds(t *testing.T) {
 				t.Errorf("%s: load %+v", d.Name, l)
 			}
 			frozen := slices.ContainsFunc(p.Faults, func(f profile.Fault) bool { return f.Kind == profile.FaultServiceFreeze })
-			if frozen || len(p.Thresholds) > 0 || p.Expect.Lost != 0 || p.Expect.Parked != nil || !p.Expect.BusyMachine {
+			if frozen || len(p.Thresholds) > 0 || p.Expect.Lost != s.Profile.Expect.Lost || p.Expect.Parked != nil || !p.Expect.BusyMachine {
 				t.Errorf("%s: faults %+v, thresholds %v, expect %+v", d.Name, p.Faults, p.Thresholds, p.Expect)
 			}
 			if len(p.Load.Bad) > 0 != trial.Poisons(d.Name) || p.Publish.Replay.Share > 0 != (d.Name == "duplicate-delivery") {

@@ -104,7 +104,7 @@ var keyTable = []Field{
 	{Path: "message", Doc: "The messages that are sent to your own service. Strings may contain these placeholders, which keep their values when a message is republished: {{id}}, {{seq}}, {{seq 6}}, {{run}}, {{now}}, {{now_ms}}, {{uuid}}, {{uuid 4}}, {{uuid hex}}, {{order}}, {{version}}, {{sku}}, {{int 1 5}}, {{pick \"a\" \"b\"}}. The body and the headers may also contain {{env \"NAME\"}}. Quote a string that starts with a placeholder."},
 	{Path: "message.exchange", Doc: "Exchange to publish to. If empty, it is the default exchange, whose routing keys are queue names."},
 	{Path: "message.routing_key", Doc: "Routing key; may contain placeholders. If empty, each captured message keeps its own routing key. On NATS JetStream, it is the subject, or the last part of {{queue}}."},
-	{Path: "message.key", Doc: "Kafka record key, or message group on a FIFO queue of Amazon SQS; may contain placeholders, such as order-{{order}}. Records with the same key go to the same partition. If empty, records have no key, and a FIFO queue has one group."},
+	{Path: "message.key", Doc: "Kafka record key, or message group on a FIFO queue of Amazon SQS; may contain placeholders, such as order-{{order}}. Records with the same key go to the same partition. If empty, records have no key and go to each partition in turn, and a FIFO queue has one group."},
 	{Path: "message.body", Doc: "File with the body template. Each placeholder is escaped for its position in the body. A file whose name ends in .jsonl instead holds captured messages, which are sent in order: each line is a JSON body, or a message as RabbitMQ exports it. A relative path is resolved from the profile's directory."},
 	{Path: "message.properties", Doc: "Message properties, which may contain placeholders: content_type, content_encoding, correlation_id, reply_to, type, app_id. The run sets the message id."},
 	{Path: "message.headers", Doc: "Message headers, which may contain placeholders. All values are strings; see typed_headers."},
@@ -362,7 +362,7 @@ var keyTable = []Field{
 	{Path: "thresholds[]", Doc: "A path in result.json, an operator (<, <=, >, >= or ==), and a number or duration, such as latency_seconds.confirm.p99<50ms. A threshold without samples fails.", Required: true},
 
 	{Path: "expect", Doc: "Expected outcome of the audit. Exceeding lost, duplicate_effects or missing_effects breaks a guarantee; the other counts are checked as thresholds."},
-	{Path: "expect.lost", Doc: "Maximum number of lost messages. Set it above 0 only for settings that cannot avoid loss.", Unit: "messages", Default: "0", Range: from(0, maxCount)},
+	{Path: "expect.lost", Doc: "Maximum number of lost messages. Set it above 0 only for settings that cannot avoid loss, or for a queue whose limit sheds load by design. A drill keeps it for such drops alone.", Unit: "messages", Default: "0", Range: from(0, maxCount)},
 	{Path: "expect.duplicate_effects", Doc: "Maximum number of duplicate effects.", Unit: "effects", Default: "0", Range: from(0, maxCount)},
 	{Path: "expect.missing_effects", Doc: "Maximum number of missing effects.", Unit: "effects", Default: "0", Range: from(0, maxCount)},
 	{Path: "expect.shed", Doc: "Maximum number of shed messages. The value any disables the check.", Unit: "messages", Default: "0", Range: from(0, maxCount)},

@@ -29,7 +29,10 @@ func serviceOf(s *result.UserService) *serviceView {
 	for _, c := range s.Consumers {
 		prefetch := "unlimited"
 		ack := "manual"
-		if c.Prefetch > 0 {
+		switch {
+		case c.Polled:
+			prefetch = "basic.get"
+		case c.Prefetch > 0:
 			prefetch = format.Count(c.Prefetch)
 		}
 		if c.AutoAck {

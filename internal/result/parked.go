@@ -44,7 +44,7 @@ func (r *Result) ParkedProblem() Problem {
 	p := profile.Recorded(r.Profile)
 	var causes []parkCause
 	if p.Service.Configured() {
-		causes = []parkCause{r.serviceParkCause(p, valid)}
+		causes = r.serviceParkCauses(p, valid)
 	} else {
 		causes = r.workerParkCauses(p, valid)
 	}
@@ -168,6 +168,18 @@ func (r *Result) timerText(d time.Duration) string {
 		return DurationText(d.Seconds()) + InProduction(Number(d.Seconds()/scale))
 	}
 	return DurationText(d.Seconds())
+}
+
+// serviceParkCauses tells what a limit of the queue has dead-lettered from what the service got.
+func (r *Result) serviceParkCauses(p *profile.Profile, valid int64) (causes []parkCause) {
+	dropped := min(valid, OrZero(r.Messages.DroppedParked))
+	if dropped > 0 {
+		causes = append(causes, parkCause{dropped, "were dead-lettered by " + Plain(r.Signals.DropSetting) + " before their delivery", "add capacity, or raise that limit"})
+	}
+	if valid > dropped {
+		causes = append(causes, r.serviceParkCause(p, valid-dropped))
+	}
+	return causes
 }
 
 // serviceParkCause infers the cause from the deliveries, since a service does not report one.

@@ -43,7 +43,7 @@ func (r *Result) DurationToRecover() string {
 	i := slices.IndexFunc(r.Phases, func(p Phase) bool { return p.Name == "load" })
 	needed := 0.0
 	for _, f := range r.Faults {
-		if i < 0 || !f.Storm.LoadEndedFirst() {
+		if i < 0 || !f.Storm.LoadEndedFirst() || OrZero(r.Messages.GivenUp) > 0 { // those stay, however long the load
 			continue
 		}
 		after := estimateMargin * OrZero(f.Storm.RecoveryEstimateSeconds)

@@ -176,7 +176,7 @@ type ServiceConsumer struct {
 	Requeued   int64  `json:"requeued"` // requeued by a nack or a reject
 	Rejected   int64  `json:"rejected"` // nacked or rejected without requeue
 	Released   int64  `json:"released"` // unacked when their channel closed
-	Polled     bool   `json:"-"`        // the last delivery was by basic.get; it is not saved
+	Polled     bool   `json:"polled"`   // the last delivery was by basic.get, which has no prefetch
 }
 
 // ServicePublishes counts what a service published to one route with the id of one of the run's

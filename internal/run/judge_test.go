@@ -40,7 +40,7 @@ func TestFindErrors(t *testing.T) {
 	} {
 		r, f := &run{
 			servers: serversOf(&Options{Profile: &profile.Profile{}}),
-			Facts:   lifecycle.Facts{Account: account.Account{Offered: 200, Confirmed: 200, Applied: 200, Publishes: 200}},
+			Facts:   lifecycle.Facts{Account: account.Account{Offered: 200, Confirmed: 200, Applied: 200, Publishes: 200}, Expect: &profile.Expect{}},
 		}, &validate.Findings{}
 		tt.spoil(r)
 		r.findErrors(f)

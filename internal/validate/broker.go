@@ -107,7 +107,7 @@ func (e *DropEvidence) settings(applies func(broker.Drop) bool) string {
 }
 
 func (e *DropEvidence) wasReachable(d broker.Drop) bool {
-	return e.Publishes > d.Messages && e.Publishes*e.Bytes > d.Bytes && e.Elapsed > d.Age
+	return e.Publishes > d.Messages && e.Publishes*e.Bytes >= d.Bytes && e.Elapsed > d.Age
 }
 
 // wasNear reports whether the queue was at least half as long as a limit allows. One that drops stays at its limit.

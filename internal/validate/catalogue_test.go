@@ -31,6 +31,11 @@ var catalogue = []section{
 				"Run `spillway explain`. Ack only after the commit, and give rejected messages a dead-letter route.",
 			},
 			{
+				"given-up", "error, warning",
+				"Messages reached JetStream's MaxDeliver, and nobody parked them. The stream keeps them, but never delivers them again. For invalid messages it is a warning.",
+				"Nak with a delay, and park a message on its last delivery or from the advisory.",
+			},
+			{
 				"duplicate-effects", "error",
 				"Messages took effect more than once, more often than `expect.duplicate_effects` allows.",
 				"Record the message id under a unique key, in the transaction of the effect.",
@@ -341,6 +346,21 @@ var catalogue = []section{
 				"consumer-timeout", "error, warning",
 				"The broker took deliveries back, because the service held one for longer than the consumer timeout, `max.poll.interval.ms`, AckWait or the visibility timeout.",
 				"Lower the prefetch or the batch size, or raise the timeout.",
+			},
+			{
+				"dropped-by-broker", "error",
+				"A limit of the work queue on its length, size or age dropped more messages than `expect.lost` allows, or may have.",
+				"Give the queue a dead-letter route, let it reject publishes, or add capacity. If it sheds load by design, set `expect.lost`.",
+			},
+			{
+				"missed-heartbeats", "error, warning",
+				"RabbitMQ closed the service's connection, which had sent nothing within the heartbeat timeout.",
+				"Move the work off the thread that sends the heartbeats, or raise the timeout above the longest handler.",
+			},
+			{
+				"consumer-blocked", "warning",
+				"An alarm blocked a connection that both consumes and publishes, so its acks stopped too.",
+				"Publish on a connection of its own.",
 			},
 			{
 				"crash-loop", "error, warning",
@@ -742,8 +762,8 @@ var catalogue = []section{
 			},
 			{
 				"foreign", "warning",
-				"The audit found messages or rows that this run did not send.",
-				"Check for other producers, and for data from earlier runs.",
+				"The audit found messages or rows without an id of this run. Dead letters may be the run's.",
+				"Check for other producers, and for data from earlier runs. Keep the id when the service parks a message.",
 			},
 			{
 				"forgotten", "info",

@@ -33,11 +33,6 @@ type caseRuns struct {
 // checkBottlenecks injects bottlenecks on real servers, and counts how often a
 // run's result names the right one. It then checks that following the result's advice helps.
 func checkBottlenecks(ctx context.Context, o options) (table string, complete bool, err error) {
-	const calmName = "calm"
-	picked, err := pick(o, append(slices.Clone(injectedBottlenecks), injectedBottleneck{name: calmName}), func(p injectedBottleneck) string { return p.name })
-	if err != nil {
-		return "", false, err
-	}
 	dir := o.dir
 	if dir == "" { // the diagnosis is stored in the result, so runs of an earlier build must not be reused
 		if dir, err = os.MkdirTemp("", "spillway-lab-"); err != nil {
@@ -45,25 +40,63 @@ func checkBottlenecks(ctx context.Context, o options) (table string, complete bo
 		}
 		defer os.RemoveAll(dir)
 	}
-	var injected []caseRuns
-	var controls []*result.Result
-	for _, p := range picked {
-		if p.name == calmName {
-			controls, err = runControls(ctx, dir)
-		} else {
-			injected = append(injected, caseRuns{name: p.name})
-			err = injected[len(injected)-1].measure(ctx, dir, p)
-		}
-		if err != nil {
+	var all bottleneckRuns
+	picked, err := pick(o, all.steps(dir), func(s bottleneckStep) string { return s.name })
+	if err != nil {
+		return "", false, err
+	}
+	for _, step := range picked {
+		if err := step.measure(ctx); err != nil {
 			return "", false, err
 		}
 	}
-	return bottleneckTable(injected, controls), o.only == nil, nil
+	var tables []string
+	if len(all.injected)+len(all.controls) > 0 {
+		tables = append(tables, bottleneckTable(all.injected, all.controls))
+	}
+	if len(all.services) > 0 {
+		tables = append(tables, serviceTable(all.services))
+	}
+	return strings.Join(tables, "\n"), o.only == nil, nil
+}
+
+// bottleneckRuns collects what the steps measure.
+type bottleneckRuns struct {
+	injected []caseRuns
+	controls []*result.Result
+	services []serviceRuns
+}
+
+// bottleneckStep is what -only selects.
+type bottleneckStep struct {
+	name    string
+	measure func(context.Context) error
+}
+
+func (b *bottleneckRuns) steps(dir string) (all []bottleneckStep) {
+	for _, p := range injectedBottlenecks {
+		all = append(all, bottleneckStep{p.name, func(ctx context.Context) error {
+			b.injected = append(b.injected, caseRuns{name: p.name})
+			return b.injected[len(b.injected)-1].measure(ctx, dir, p)
+		}})
+	}
+	all = append(all, bottleneckStep{"calm", func(ctx context.Context) (err error) {
+		b.controls, err = runControls(ctx, dir)
+		return err
+	}})
+	for i, s := range overloadedServices {
+		all = append(all, bottleneckStep{s.name(), func(ctx context.Context) error {
+			measured, err := s.measure(ctx, filepath.Join(dir, fmt.Sprintf("service-%d", i+1)))
+			b.services = append(b.services, measured)
+			return err
+		}})
+	}
+	return all
 }
 
 func (pr *caseRuns) measure(ctx context.Context, dir string, p injectedBottleneck) error {
 	for i, size := range p.sizes {
-		r, err := runBottleneck(ctx, filepath.Join(dir, fmt.Sprintf("%s-%d", p.name, i+1)), i+1, strings.Fields(size))
+		r, err := runBottleneck(ctx, filepath.Join(dir, fmt.Sprintf("%s-%d", p.name, i+1)), bottleneckProfile, i+1, strings.Fields(size))
 		if err != nil {
 			return err
 		}
@@ -71,13 +104,13 @@ func (pr *caseRuns) measure(ctx context.Context, dir string, p injectedBottlenec
 	}
 	var err error
 	pr.advice = slices.Concat(pr.runs[0].Bottleneck.Set, strings.Fields(p.remedy))
-	pr.advised, err = runBottleneck(ctx, filepath.Join(dir, p.name+"-advised"), 1, slices.Concat(strings.Fields(p.sizes[0]), pr.advice))
+	pr.advised, err = runBottleneck(ctx, filepath.Join(dir, p.name+"-advised"), bottleneckProfile, 1, slices.Concat(strings.Fields(p.sizes[0]), pr.advice))
 	return err
 }
 
 func runControls(ctx context.Context, dir string) (all []*result.Result, err error) {
 	for i, c := range controlRuns {
-		r, err := runBottleneck(ctx, filepath.Join(dir, fmt.Sprintf("calm-%d", i+1)), i+1, strings.Fields(c.changes))
+		r, err := runBottleneck(ctx, filepath.Join(dir, fmt.Sprintf("calm-%d", i+1)), bottleneckProfile, i+1, strings.Fields(c.changes))
 		if err != nil {
 			return nil, err
 		}
@@ -86,8 +119,8 @@ func runControls(ctx context.Context, dir string) (all []*result.Result, err err
 	return all, nil
 }
 
-func runBottleneck(ctx context.Context, dir string, seed int, changes []string) (*result.Result, error) {
-	p, err := runs.Profile(bottleneckProfile, append(changes, fmt.Sprintf("seed=%d", seed))...)
+func runBottleneck(ctx context.Context, dir, file string, seed int, changes []string) (*result.Result, error) {
+	p, err := runs.Profile(file, append(changes, fmt.Sprintf("seed=%d", seed))...)
 	if err != nil {
 		return nil, err
 	}

@@ -24,6 +24,11 @@ func TestInjectedBottlenecksAreValidProfiles(t *testing.T) {
 			t.Errorf("%s: %v", changes, err)
 		}
 	}
+	for _, s := range overloadedServices {
+		if _, err := runs.Profile("../../"+s.profile(), strings.Fields(s.sets+" "+s.remedy)...); err != nil {
+			t.Errorf("%s: %v", s.name(), err)
+		}
+	}
 }
 
 func TestBottleneckTable(t *testing.T) {

@@ -14,6 +14,7 @@ import (
 func TestAudit_skipsBelowAckFloor(t *testing.T) {
 	t.Parallel()
 	r := &audit{scope: "run", queueNames: map[string]string{"work": "orders"}, ackFloors: map[string]uint64{"work": 7}, found: map[string][]admin.Stored{}}
+	r.sequences = map[string][]uint64{}
 	m := &nats.Msg{Header: nats.Header{jetstream.SubjectHeader: {"run.work.order.created"}}}
 	for seq := range uint64(10) {
 		r.add(m, seq+1)
@@ -32,6 +33,7 @@ func TestAudit_keepsNoHeaderBlock(t *testing.T) {
 		t.Fatal(err)
 	}
 	a := &audit{scope: "run", queueNames: map[string]string{"work": "orders"}, found: map[string][]admin.Stored{}}
+	a.sequences = map[string][]uint64{}
 	a.add(&nats.Msg{Header: header}, 1)
 	literal := &namespace{driver: &Driver{}}
 	for streams, id := range map[string]string{

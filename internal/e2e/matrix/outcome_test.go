@@ -10,7 +10,7 @@
 // The cells share the servers of SPILLWAY_TEST_*, so none of their drills stops a server.
 //
 // TestCommits does the same for many ways of writing to PostgreSQL: see services_test.go. TestRequests drills
-// the example of a producer, and TestProducers generated ones.
+// the example of a producer, and TestProducers generated ones. TestOverload runs services at the limits of each broker.
 package matrix
 
 type object = map[string]any

@@ -261,3 +261,31 @@ func TestRandomSettlements(t *testing.T) {
 		}
 	}
 }
+
+func TestSession_missedHeartbeats(t *testing.T) {
+	t.Parallel()
+	tuned := func(seconds uint16) script {
+		return join(consuming, service(ch0.method(frame.ConnectionTuneOk, uint16(0), uint32(0), seconds)), broker(ch1.deliver(1, 0)))
+	}
+	for name, tt := range map[string]struct {
+		traffic  script
+		silence  time.Duration
+		closedBy direction
+		want     time.Duration
+	}{
+		"silent for the timeout": {tuned(2), 3 * time.Second, fromBroker, 2 * time.Second},
+		"heard from in time":     {tuned(2), time.Second, fromBroker, 0},
+		"without heartbeats":     {tuned(0), time.Hour, fromBroker, 0},
+		"closed by the service":  {tuned(2), 3 * time.Second, fromService, 0},
+		"blocked by an alarm":    {join(tuned(2), broker(ch0.method(frame.ConnectionBlocked, "low on memory"))), time.Hour, fromBroker, 0},
+	} {
+		o := newOffline(envelope.IDPlace{})
+		play(t, o.session, tt.traffic, nil)
+		o.tracker.now = func() time.Time { return time.Unix(1, 0).Add(tt.silence) }
+		o.closed(tt.closedBy)
+		o.closed(fromBroker)
+		if got := o.missedHeartbeat(); got != tt.want {
+			t.Errorf("%s: the missed timeout is %v, want %v", name, got, tt.want)
+		}
+	}
+}

@@ -108,7 +108,11 @@ func loadText(r *result.Result, p *profile.Profile) string {
 	}
 	if r.Service != nil {
 		for _, c := range r.Service.Consumers {
-			if c.Queue == p.Service.Queue && !c.AutoAck {
+			switch {
+			case c.Queue != p.Service.Queue:
+			case c.Polled:
+				prefetch = "basic.get"
+			case !c.AutoAck:
 				prefetch = prefetchText(c.Prefetch)
 			}
 		}

@@ -27,7 +27,8 @@ func throughputText(r *result.Result, p *profile.Profile) string {
 // nor has the warning fell-behind, it gives only the share.
 func keptUpText(r *result.Result) string {
 	rates := &r.Rates
-	done := max(result.OrZero(rates.Applied), result.OrZero(rates.Settled), result.OrZero(r.Inbox.ClaimsPerSecond)) + result.OrZero(rates.Parked)
+	done := max(result.OrZero(rates.Applied), result.OrZero(rates.Settled), result.OrZero(r.Inbox.ClaimsPerSecond))
+	done += result.OrZero(rates.Parked) * r.ParkedByConsumers()
 	offered := *rates.Offered
 	switch {
 	case r.ProducerFellBehind():
@@ -82,7 +83,9 @@ func settledMore(r *result.Result) bool {
 
 // behindText describes the backlog of a run that fell behind by short messages per second.
 func behindText(r *result.Result, short float64) string {
-	if m := &r.Messages; m.Lost+m.NotAudited+m.Offered-m.Confirmed > 0 || short <= 0 { // not all of them are a backlog
+	m := &r.Messages
+	gone := m.Lost + m.NotAudited + result.OrZero(m.GivenUp) + m.Offered - m.Confirmed
+	if gone > 0 || r.Signals.DropSetting != "" || short <= 0 { // not all of them are a backlog
 		return "fell behind"
 	}
 	text := "the backlog grew by " + result.NumberText(short) + " msg/s"

@@ -228,6 +228,11 @@ func candidatesSentence(names []string) string {
 	}
 }
 
-func asSentence(clause string) string { return strings.ToUpper(clause[:1]) + clause[1:] + "." }
+func asSentence(clause string) string {
+	if clause == "" {
+		return ""
+	}
+	return strings.ToUpper(clause[:1]) + clause[1:] + "."
+}
 
 func joinSentences(all ...string) string { return result.Joined(" ", all...) }

@@ -20,6 +20,7 @@ func healthy() *result.Result {
 	return &result.Result{
 		Environment: result.Environment{Colocated: true, Host: result.Host{CPUs: 4}},
 		Messages:    result.Messages{Applied: 1000},
+		Caps:        &result.Caps{},
 		Rates:       result.Rates{Offered: new(100.0), Confirmed: new(100.0), Applied: new(100.0)},
 		Latency: result.Latencies{
 			Confirm: &result.Latency{Min: 0.001, P50: 0.002, Mean: 0.002}, Service: &result.Latency{Min: 0.009, Mean: 0.01, P99: 0.02},
@@ -140,7 +141,7 @@ func TestFind(t *testing.T) {
 		},
 		"lost connections": {farBroker, append(slices.Clone(lowPrefetch), finding(result.CodeDisconnected)), "unclear prefetch", "workers.prefetch=3", result.CodeDisconnected},
 		"JetStream's limit of unacked messages": {
-			farBroker + " broker=jetstream jetstream.max_ack_pending=1", lowPrefetch, "unclear prefetch", "workers.prefetch=3", "max_ack_pending",
+			farBroker + " broker=jetstream jetstream.max_ack_pending=1", append(slices.Clone(lowPrefetch), unreadCaps), "unclear prefetch", "workers.prefetch=3", "max_ack_pending",
 		},
 		"handlers that sleep until the retry": {"topology.strategy=sleep", []change{queued(1, 0.01), halfFail, func(r *result.Result) {
 			r.Utilization.Retries, r.Stages.RetryDelay = new(0.9), new(2.0)
@@ -177,7 +178,7 @@ func TestFind(t *testing.T) {
 			"concurrency", "workers.adaptive.target=40ms", "adaptive limit",
 		},
 		"Kafka with fewer partitions than workers": {
-			"broker=kafka workers.count=4 workers.concurrency=1 kafka.partitions=1", []change{queued(0.25, 0.02)}, "concurrency", "kafka.partitions=4", "busy 100 %",
+			"broker=kafka workers.count=4 workers.concurrency=1 kafka.partitions=1", []change{queued(0.25, 0.02)}, "partitions", "kafka.partitions=4", "busy 100 %",
 		},
 		"rate limit": {
 			"workers.rate_limit=50", []change{queued(0.03, 0.01), func(r *result.Result) { r.Utilization.Admission = new(0.95) }},

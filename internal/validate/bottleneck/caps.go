@@ -107,6 +107,7 @@ func hotKey(r *serviceRun) *finding {
 		noun = "message group"
 	}
 	var spread string
+	unit := noun
 	switch {
 	case c.Keys.Count == 0:
 		return nil
@@ -115,13 +116,14 @@ func hotKey(r *serviceRun) *finding {
 	case r.isUneven(c.Keys):
 		spread = fmt.Sprintf("One %s has %s of the messages", noun, percentText(c.Keys.Busiest))
 	case float64(c.Partitions.Count) >= r.instances() && r.isUneven(c.Partitions):
+		unit = "partition"
 		spread = fmt.Sprintf("Its %s keys put %s of the messages into one partition", countText(float64(c.Keys.Count)), percentText(c.Partitions.Busiest))
 	default:
 		return nil
 	}
 	return &finding{
 		names: []string{result.BottleneckMessageKeys}, causedByProfile: true, advice: advice{text: keyAdvice},
-		evidence: fmt.Sprintf("%s, and each goes to only one of %s instances at a time. %s", spread, numberText(r.instances()), r.rateEvidence()),
+		evidence: fmt.Sprintf("%s, and only one of %s instances can work on a %s at a time. %s", spread, numberText(r.instances()), unit, r.rateEvidence()),
 	}
 }
 
@@ -149,10 +151,10 @@ func workersFewPartitions(r *workerRun) *finding {
 // polling applies if the service fetches with basic.get, and spends more time between messages than on them.
 func polling(r *serviceRun) *finding {
 	c := r.workQueueConsumer()
-	if c == nil || !c.Polled {
+	attemptSeconds := orNaN(r.result.Stages.Unseen) * (1 - r.retriedShare)
+	if c == nil || !c.Polled || math.IsNaN(r.roundTrip+attemptSeconds) {
 		return nil
 	}
-	attemptSeconds := orNaN(r.result.Stages.Unseen) * (1 - r.retriedShare)
 	mostlyHoldsNone := r.attemptRate*attemptSeconds < dominant*r.instances()
 	if tripDominates := r.roundTrip >= attemptSeconds; !tripDominates && !mostlyHoldsNone {
 		return nil
@@ -163,19 +165,4 @@ func polling(r *serviceRun) *finding {
 			formatSeconds(r.roundTrip), formatSeconds(attemptSeconds)),
 		advice: advice{text: "Use basic.consume with a prefetch, so that the broker sends messages ahead."},
 	}
-}
-
-// brokerInterference applies if the broker has blocked or closed the service's connection. The other rules would take
-// the pause for a lack of capacity.
-func brokerInterference(r *serviceRun) *finding {
-	if closed, found := r.result.Finding(result.CodeMissedHeartbeats); found {
-		return &finding{
-			unsure: true, evidence: "The broker closed the service's connection for missed heartbeats, so its capacity is unknown.",
-			advice: advice{text: asSentence(closed.Fix)},
-		}
-	}
-	if blocked, found := r.result.Finding(result.CodeConsumerBlocked); found {
-		return &finding{names: []string{result.BottleneckBrokerAlarm}, evidence: asSentence(blocked.Headline()), advice: advice{text: asSentence(blocked.Fix)}}
-	}
-	return nil
 }

@@ -2,6 +2,7 @@ package bottleneck
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 
 	"spillway/internal/profile"
@@ -42,7 +43,7 @@ func orRetries(resource rule[*workerRun]) rule[*workerRun] {
 // addRetries adds retries as a candidate to the finding about a resource, if the run has many. If the resource would
 // keep up without the retries, they become the only candidate. f may be nil.
 func (r *run) addRetries(f *finding) {
-	if f == nil || r.retriedShare < significant {
+	if f == nil || r.retriedShare < significant || slices.Contains(f.names, result.BottleneckMaxUnacked) { // it says so itself
 		return
 	}
 	f.evidence = joinSentences(fmt.Sprintf("%s, so a message takes %s attempts.",

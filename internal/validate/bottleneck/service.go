@@ -23,7 +23,7 @@ func newServiceRun(r *run) *serviceRun {
 
 // serviceRules explain waits for a user's service. The first that applies wins.
 var serviceRules = []rule[*serviceRun]{
-	withOtherCauses(serviceLock), brokerInterference, serviceTimeout, serviceDependency, withOtherCauses(serviceCap), serviceSlowFailures,
+	withOtherCauses(serviceLock), interruptedService, serviceTimeout, serviceDependency, withOtherCauses(serviceCap), serviceSlowFailures,
 	withOtherCauses(serviceHoarding), withOtherCauses(servicePrefetchTrip), withOtherCauses(serviceWork),
 }
 

@@ -6,7 +6,24 @@ import (
 	"spillway/internal/result"
 )
 
-// This file is about the redeliveries of a user's service on Kafka, JetStream and SQS, whose cause the run cannot see.
+// This file is about a user's service that repeats work or pauses, for a reason other than a lack of capacity.
+
+// interruptedService applies if the service crashes in a loop, or the broker has blocked or closed its connection. The
+// other rules would take the pauses for a lack of capacity.
+func interruptedService(r *serviceRun) *finding {
+	for _, cause := range []struct{ code, evidence string }{
+		{result.CodeMissedHeartbeats, "The broker closed the service's connection for missed heartbeats"},
+		{result.CodeCrashLoop, "The service crashes again and again"},
+	} {
+		if f, found := r.result.Finding(cause.code); found {
+			return &finding{unsure: true, evidence: cause.evidence + ", so its capacity is unknown.", advice: advice{text: asSentence(f.Fix)}}
+		}
+	}
+	if blocked, found := r.result.Finding(result.CodeConsumerBlocked); found {
+		return &finding{names: []string{result.BottleneckBrokerAlarm}, evidence: asSentence(blocked.Headline()), advice: advice{text: asSentence(blocked.Fix)}}
+	}
+	return nil
+}
 
 // brokerTimer applies if a timer of the broker has made the service repeat work. The other rules would take
 // that for failures, or for a lack of capacity.

@@ -32,6 +32,10 @@ var steps = map[string]wiretap.Event{
 	"deny":          {Kind: wiretap.Refused, Code: 403, Text: "no access"},
 	"revoke":        {Kind: wiretap.Revoked},
 	"time-out":      {Kind: wiretap.Revoked, Text: "timed out"},
+	"drop":          {Kind: wiretap.Released, MissedHeartbeat: 2 * time.Second},
+	"silenced":      {Kind: wiretap.Disconnected, MissedHeartbeat: 2 * time.Second},
+	"block":         {Kind: wiretap.Blocked},
+	"unblock":       {Kind: wiretap.Unblocked},
 	"blind":         {Kind: wiretap.Blind, Text: "TLS"},
 	"deliver":       {Kind: wiretap.Delivered},
 	"auto":          {Kind: wiretap.Delivered, AutoAck: true},
@@ -186,6 +190,15 @@ func TestDiagnose(t *testing.T) {
 		"crashed and lost":    {script: crashes, problem: lost, want: "error crash-loop: .*closes its channel"},
 		"killed by the fault": {script: "consume deliver release redeliver release redeliver stop release", problem: stuck, change: func(a *diagnosis.Audit) { a.Disruptions = 1 }},
 
+		"missed heartbeats are no crashes": {
+			script: strings.Repeat("consume redeliver drop cancel silenced ", 3) + "wait stop", problem: stuck, change: func(a *diagnosis.Audit) { a.Exits = 3 },
+			want: "error missed-heartbeats: .*3 times, since the service sent nothing within the timeout of 2",
+		},
+		"missed heartbeats once": {script: "consume deliver drop cancel silenced consume redeliver ack", want: "warning missed-heartbeats"},
+		"silenced by the fault":  {script: "consume deliver drop cancel silenced consume redeliver ack", change: faulted},
+		"a blocked consumer":     {script: "consume deliver block wait unblock ack", want: "warning consumer-blocked: an alarm blocked a consumer of orders for 5"},
+		"a blocked publisher":    {script: "block wait unblock consume deliver ack"},
+
 		"timed out": {
 			script: "consume deliver wait revoke cancel ack consume redeliver ack",
 			want:   "warning consumer-timeout: 1 message was taken back to orders .* for 5.00 s; lower the prefetch",
@@ -328,7 +341,7 @@ func TestSummary(t *testing.T) {
 		`{"observed":"outside",` + others + `,"incomplete":"","connections":null,"consumers":null,"publishes":null}`: play(t, false, ""),
 		`{"observed":"wire",` + others + `,"incomplete":"TLS","connections":null,"consumers":null,"publishes":null}`: play(t, true, "consume deliver blind"),
 		`{"observed":"wire",` + others + `,"incomplete":"","connections":0,"consumers":[{"queue":"orders","prefetch":2,"auto_ack":false,"deliveries":4,"acked":1,` +
-			`"requeued":1,"rejected":1,"released":1}],"publishes":[{"exchange":"","routing_key":"retry","published":1,"confirmed":null,"nacked":null,"returned":null}],"channel_errors":0}`: play(
+			`"requeued":1,"rejected":1,"released":1,"polled":false}],"publishes":[{"exchange":"","routing_key":"retry","published":1,"confirmed":null,"nacked":null,"returned":null}],"channel_errors":0}`: play(
 			t, true, "consume deliver requeue redeliver release redeliver publish ack deliver reject"),
 	} {
 		if got := string(must.Get(json.Marshal(r.Summary()))(t)); got != want {

@@ -306,10 +306,7 @@ func (j *Judgement) judgeAbsent(truth *account.Truth) {
 	}
 	p := j.evidence.Profile
 	if allowed := p.Expect.WithoutEffect; allowed != nil && int64(len(absent)) <= *allowed {
-		for _, seq := range absent { // count it as applied without an effect, instead of lost
-			truth.Effects(seq, 1, 0)
-			truth.NoEffect(seq)
-		}
+		allowWithoutEffect(absent, truth)
 		return
 	}
 	for _, s := range j.sources {
@@ -326,6 +323,18 @@ func (j *Judgement) judgeAbsent(truth *account.Truth) {
 	if len(excusable) > 0 && p.Expect.WithoutEffect == nil && p.Service.MayIgnore() {
 		truth.Inconclusive(fmt.Sprintf("%s left the queues without an effect, which the service may intend; if each must have one, set service.done.per_message.%s, "+
 			"or else allow a number in expect.without_effect", result.MessagesText(len(excusable)), j.sources[0].Name))
+	}
+}
+
+// allowWithoutEffect counts messages as applied without an effect, instead of lost. That holds only if the service got them.
+func allowWithoutEffect(absent []int64, truth *account.Truth) {
+	if truth.MayHideDrops() {
+		truth.Inconclusive("messages left the queues without an effect, and a limit of the queue may have dropped them; run without that limit to tell")
+		return
+	}
+	for _, seq := range absent {
+		truth.Effects(seq, 1, 0)
+		truth.NoEffect(seq)
 	}
 }
 

@@ -49,14 +49,22 @@ func (j *Judgement) Report(a *account.Account, res *result.Result, f *validate.F
 		f.Invalid(result.CodeReferenceFailed, "the writes could not be compared, since %s", j.gap.why)
 	}
 	if len(j.silent) > 0 {
-		fix := "allow a number without an effect in expect.without_effect"
-		if len(j.evidence.Rules.Effects) == 0 {
-			fix = "list its effects in service.writes.effects, and allow a number without any in expect.without_effect"
-		}
-		f.Warn(result.CodeEffectsNotChecked, "%s left the queues without a commit that names them, starting with message %d, and the service may mean to ignore them",
-			result.Plural(len(j.silent), "message"), j.silent[0]).
-			WithFix("%s", fix)
+		j.reportSilent(a, f)
 	}
+}
+
+func (j *Judgement) reportSilent(a *account.Account, f *validate.Findings) {
+	excuse := "the service may mean to ignore them"
+	fix := "allow a number without an effect in expect.without_effect"
+	switch {
+	case a.Drops.Unknown:
+		excuse = a.Drops.Setting + " may have dropped them"
+		fix = "run without that limit to tell"
+	case len(j.evidence.Rules.Effects) == 0:
+		fix = "list its effects in service.writes.effects, and allow a number without any in expect.without_effect"
+	}
+	f.Warn(result.CodeEffectsNotChecked, "%s left the queues without a commit that names them, starting with message %d, and %s",
+		result.Plural(len(j.silent), "message"), j.silent[0], excuse).WithFix("%s", fix)
 }
 
 // Diff shows the first rows that differ from those of the reference run. It has their values, which must not

@@ -32,6 +32,7 @@ type referenceRuns struct {
 	making   []*writes.Request  // the reference runs that are in progress
 	shared   []*writes.Tally    // the entries of Runs that were made while other lanes could be busy
 	slowRate float64            // messages per second of a service that fell far behind in steady-load; otherwise 0
+	maxRate  float64            // the rate of all further runs, once the queue has dropped messages of one; otherwise 0
 }
 
 // longestLoad is the load duration of the longest drill, apart from those whose load stops once the faults are healed.
@@ -193,6 +194,15 @@ func loadDurationFor(n int, rate float64) time.Duration {
 	return time.Duration((float64(n) + 0.25) / rate * float64(time.Second)).Round(time.Microsecond)
 }
 
+// rateWithoutDrops returns a rate at which a run whose queue has dropped messages would have kept up. Otherwise it is 0.
+func rateWithoutDrops(m *result.Messages, t *writes.Tally) float64 {
+	const utilization = 0.8
+	if m == nil || t == nil || t.Duration() <= 0 || result.OrZero(m.Dropped)+result.OrZero(m.DroppedParked) == 0 {
+		return 0
+	}
+	return utilization * float64(len(t.Named)) / t.Duration().Seconds()
+}
+
 // runReference offers some messages of a drill to one instance, without the drill's faults and duplicates.
 func (s *Series) runReference(ctx context.Context, lane Runner, runs *referenceRuns, name string, drill *profile.Profile, r *writes.Request) (tally *writes.Tally, err error) {
 	p := *drill
@@ -202,6 +212,7 @@ func (s *Series) runReference(ctx context.Context, lane Runner, runs *referenceR
 	p.Thresholds = nil
 	p.Publish.Replay.Share = 0
 	p.Load.Warmup = 0
+	p.Load.Rate = min(p.Load.Rate, cmp.Or(runs.maxRate, p.Load.Rate))
 	p.Load.Duration = loadDurationFor(n, p.Load.Rate)
 	p.Service.Count = 1
 	// One instance does the work of all, so the drain grows by the length of a run for each missing instance.
@@ -219,7 +230,10 @@ func (s *Series) runReference(ctx context.Context, lane Runner, runs *referenceR
 	}
 	job := Job{Name: name, Profile: &p, Nested: true, Pairing: pairing, Effects: s.recordingEffects(runs, r.Reversed)}
 	o := s.runOn(ctx, lane, job, filepath.Join(s.Dir, DirReferences, name))
-	switch {
+	switch rate := rateWithoutDrops(o.Messages, tally); {
+	case rate > 0 && p.Load.Rate > runs.maxRate:
+		runs.maxRate = cmp.Or(runs.maxRate, rate)
+		return s.runReference(ctx, lane, runs, runs.newDirName(r), drill, r)
 	case r.Serial && pairing.Serial.GaveUp:
 		return nil, errTooSlow
 	case tally == nil: // the run calls Record only with a complete tally

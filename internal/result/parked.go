@@ -190,6 +190,10 @@ func (r *Result) serviceParkCause(p *profile.Profile, valid int64) parkCause {
 	}
 	retries := r.Messages.MaxRetries()
 	switch {
+	case p.SQS.RedrivePolicy:
+		timeout, _ := r.Finding(CodeConsumerTimeout)
+		c.why = fmt.Sprintf("were moved by the redrive policy after %d receives, or given up by the service", p.Topology.DeliveryLimit+1)
+		c.fix = cmp.Or(timeout.Fix, "check the service's log for the error, or raise topology.delivery_limit")
 	case r.Observed.Lacks(SeeDeliveries):
 		c.why = "were given up by the service or its broker"
 	case r.Service.onlyRequeued():

@@ -22,6 +22,9 @@ func (r *Result) UnknownRecoveryText(s *Storm) string {
 	if *s.RecoveryAtLeastSeconds < ageSampleSeconds {
 		text = "recovery is unknown, since the load ended with the fault"
 	}
+	if OrZero(r.Messages.GivenUp) > 0 {
+		return text + "; the messages that were given up stay for ever"
+	}
 	if estimate := s.RecoveryEstimateSeconds; estimate != nil {
 		return text + "; estimated under load: " + DurationText(*estimate) + InProduction(r.scaledRecovery(*estimate))
 	}

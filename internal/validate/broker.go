@@ -17,8 +17,8 @@ import (
 type DropEvidence struct {
 	Limits   *broker.Limits // nil if they could not be read
 	Messages account.Messages
-	// Undelivered is nil unless the run has seen every delivery.
-	Undelivered func(seq int64) bool
+	// These are nil unless the run has seen every delivery. GivenBack tells the messages that waited for a further one.
+	Undelivered, GivenBack func(seq int64) bool
 	// OnlyRoute means that the audit has read every queue to which the load may be routed.
 	OnlyRoute bool
 
@@ -55,8 +55,11 @@ func (e *DropEvidence) Mark(truth *account.Truth) {
 func (e *DropEvidence) markUndelivered(truth *account.Truth) {
 	setting := e.likeliestSettings()
 	truth.MayDrop(setting, true)
+	wasFull := e.settings(e.wasNear) != ""
 	for seq := range truth.Span() {
 		switch {
+		case wasFull && e.GivenBack(seq):
+			truth.Undelivered(seq)
 		case !e.Undelivered(seq):
 		case setting != "":
 			truth.Undelivered(seq)

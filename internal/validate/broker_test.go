@@ -75,8 +75,9 @@ func (fates overloadedRun) account(s sight, checksEffects bool) account.Account 
 		e.Limits.Removed = &broker.Removed{Unacked: fates.count(fateDropped), Of: n}
 	}
 	if s == seesDeliveries {
+		e.GivenBack = func(seq int64) bool { return fates[seq] == fateDropped && seq%3 == 0 }
 		e.Undelivered = func(seq int64) bool {
-			return slices.Contains([]fate{fateDropped, fateDeadLettered, fateQueued}, fates[seq])
+			return slices.Contains([]fate{fateDropped, fateDeadLettered, fateQueued}, fates[seq]) && !e.GivenBack(seq)
 		}
 	}
 	e.Mark(truth)

@@ -176,6 +176,7 @@ func (au *audit) markDroppedByLimit(facts *lifecycle.Facts, truth *account.Truth
 	ev.recorder.Read(func(w *diagnosis.Wire) {
 		if ev.seesDeliveries() {
 			e.Undelivered = w.Undelivered(ev.wiring.Load().IsBad)
+			e.GivenBack = w.GivenBack
 		}
 		e.Mark(truth)
 	})

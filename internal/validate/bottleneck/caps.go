@@ -80,7 +80,7 @@ func singleActiveConsumer(r *serviceRun) *finding {
 		return nil
 	}
 	return &finding{
-		names: []string{result.BottleneckSingleActive}, causedByProfile: true,
+		names: []string{result.BottleneckSingleActive}, causedByProfile: true, shared: true,
 		evidence: fmt.Sprintf("The queue has x-single-active-consumer, so only one of %s instances gets messages. %s", numberText(r.instances()), r.rateEvidence()),
 		advice:   advice{text: singleActiveAdvice},
 	}
@@ -122,7 +122,7 @@ func hotKey(r *serviceRun) *finding {
 		return nil
 	}
 	return &finding{
-		names: []string{result.BottleneckMessageKeys}, causedByProfile: true, advice: advice{text: keyAdvice},
+		names: []string{result.BottleneckMessageKeys}, causedByProfile: true, shared: true, advice: advice{text: keyAdvice},
 		evidence: fmt.Sprintf("%s, and only one of %s instances can work on a %s at a time. %s", spread, numberText(r.instances()), unit, r.rateEvidence()),
 	}
 }

@@ -45,6 +45,14 @@ func (d *diagnoser) deliveryLimitText(g *group) (why, fix string) {
 	return why + "dropped such a message", "on those versions, " + addDeadLetter + ", or set x-delivery-limit to -1"
 }
 
+// GivenBack reports whether a message waited in its queue again, other than in a loop. It is then at the head, where a
+// full queue drops.
+func (w *Wire) GivenBack(seq int64) bool {
+	history := w.Histories.At(seq)
+	times := int64(history.Releases) + w.Loops[seq].Requeues
+	return history.Has(Requeued|Released) && !history.Has(Acked|AutoAcked|Rejected) && times < loopThreshold
+}
+
 // Undelivered returns a test for the messages that the broker has never delivered. It returns nil if the proxy may have
 // missed a delivery, or has seen none. isBad tells the invalid messages, whose id may have been unreadable.
 func (w *Wire) Undelivered(isBad func(seq int64) bool) func(seq int64) bool {

@@ -324,6 +324,7 @@ linters:
             - "!**/internal/broker/{jetstream,kafka,rabbit,sqs}/**"
             - "!**/internal/{stack,drill/auditor}/**"
             - "!**/examples/**"
+            - "!**/tools/overloaded/**" # a user's service
             - "!$test"
           deny:
             - { pkg: github.com/aws/, desc: use the interfaces of internal/broker }
@@ -356,6 +357,7 @@ linters:
       - { linters: [forbidigo], path: main_test\.go$, text: os\.Exit }
       # Tests wait on conditions in small sleeps, bounded by a deadline; outside tests nothing sleeps.
       - { linters: [forbidigo, noctx], path: '(_test\.go$|(postgres|rabbit)test/)', text: 'time\.|net\.' }
+      - { linters: [forbidigo], path: ^tools/overloaded/, text: time\.Sleep } # its handlers block, as a user's do
       # The boundary between observe and validate.
       - { linters: [forbidigo], path-except: ^internal/validate/, text: validate has no clock }
       - { linters: [forbidigo], path: '(^internal/validate/|_test\.go$)', text: only validate judges }

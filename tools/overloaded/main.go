@@ -47,7 +47,8 @@ var brokers = map[string]func(context.Context, handler) error{
 
 func main() {
 	if err := run(); err != nil {
-		log.Fatal(err)
+		log.Print(err)
+		os.Exit(1)
 	}
 }
 
@@ -65,8 +66,9 @@ func run() error {
 			return err
 		}
 	}
-	if err = brokers[os.Getenv("BROKER")](ctx, s.handle); ctx.Err() != nil {
-		return nil //nolint:nilerr // it was asked to stop
+	err = brokers[os.Getenv("BROKER")](ctx, s.handle)
+	if wasStopped := ctx.Err() != nil; wasStopped {
+		return nil
 	}
 	return err
 }

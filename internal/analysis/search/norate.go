@@ -120,7 +120,7 @@ func fixedTimeAbove(p *profile.Profile, limit, allowedShare float64) string {
 	fails := p.Workers.Fail.Transient
 	parked := math.Pow(fails, float64(p.AttemptsInEffect()))
 	var waited time.Duration
-	for failures := 0; failures < p.AttemptsInEffect(); failures++ {
+	for failures := range p.AttemptsInEffect() {
 		reached := (math.Pow(fails, float64(failures)) - parked) / (1 - parked)
 		if !(reached > allowedShare*(1+roundingError)) {
 			break

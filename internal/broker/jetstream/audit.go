@@ -53,14 +53,19 @@ func (ns *namespace) Read(ctx context.Context, queues []string, missing func(map
 			return admin.Contents{}, fmt.Errorf("audit: %w", err)
 		}
 	}
-	contents := admin.Contents{Found: a.found}
 	if missing == nil {
-		return contents, nil
+		return admin.Contents{Found: a.found}, nil
 	}
+	return ns.finishAudit(ctx, a, api, missing)
+}
+
+// finishAudit marks the messages that the broker has given up, and looks further if some are missing.
+func (ns *namespace) finishAudit(ctx context.Context, a *audit, api jetstream.JetStream, missing func(map[string][]admin.Stored) bool) (admin.Contents, error) {
+	contents := admin.Contents{Found: a.found}
 	if err := ns.markAllGivenUp(ctx, a); err != nil {
 		return admin.Contents{}, fmt.Errorf("audit: %w", err)
 	}
-	if err := checkNoDiscard(ctx, c, api, ns.Scope()); err != nil && missing(a.found) {
+	if err := checkNoDiscard(ctx, a.conn, api, ns.Scope()); err != nil && missing(a.found) {
 		return contents, err
 	}
 	if l := ns.driver.scope.layout; l != nil && l.plan.Hosted && missing(a.found) {

@@ -138,7 +138,7 @@ func useOwnServers(t *testing.T, cmd *exec.Cmd) {
 	if servers.Root != "" {
 		cmd.Args = append(cmd.Args, "--root", servers.Root)
 	}
-	cache := must.Get(os.MkdirTemp("", "spw-"))(t) //nolint:usetesting // t.TempDir is too long for the path of a socket
+	cache := must.Get(os.MkdirTemp("", "spw-"))(t) // t.TempDir is too long for the path of a socket
 	t.Cleanup(func() { os.RemoveAll(cache) })
 	must.Do(t, os.Chmod(cache, 0o755)) // the servers of root run as nobody
 	cmd.Env = append(os.Environ(), "XDG_CACHE_HOME="+cache)

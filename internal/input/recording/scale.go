@@ -121,7 +121,7 @@ func (f *intervalsFile) scale() (float64, error) {
 	}
 	hasMultiplier := func(s sample) bool {
 		parts := valuePattern.FindStringSubmatch(s.valueText)
-		return parts != nil && parts[2] != ""
+		return len(parts) > 2 && parts[2] != ""
 	}
 	if ofName > 1 && (ofCells > 1 || slices.ContainsFunc(f.samples, hasMultiplier)) {
 		return 0, fmt.Errorf("do both the name and the cells of %s scale its values? remove one of the scales", f.seriesName)

@@ -57,7 +57,7 @@ func (w *Watcher) Start(hardStopCtx context.Context) error {
 		case <-ctx.Done():
 			return
 		}
-		for w.sample(ctx) && broker.Wait(ctx, sampleInterval) { //nolint:revive // the condition does the work
+		for w.sample(ctx) && broker.Wait(ctx, sampleInterval) { // the condition does the work
 		}
 	})
 	return nil

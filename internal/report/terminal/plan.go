@@ -148,27 +148,34 @@ func settingsText(p *plan.Plan) string {
 	return strings.Join(words, " ")
 }
 
-// figuresField returns what the verification run measured, or else what the plan predicts.
-func figuresField(p *plan.Plan) Field {
-	var figures []string
-	if v := p.Verification; v != nil && p.HasOutageTable() { // their table has the figures
+// verifiedField returns what the verification run measured.
+func verifiedField(p *plan.Plan) Field {
+	v := p.Verification
+	if p.HasOutageTable() { // their table has the figures
 		return Field{Label: verificationWord(v), Text: "by a run: " + v.Run, Lines: 2}
 	}
-	if v := p.Verification; v != nil {
-		for _, row := range v.Rows {
-			switch cells := row.Cells(); {
-			case row.Measured != nil && row.Predicted != nil:
-				figures = append(figures, cells[0]+" "+cells[2]+" (predicted "+cells[1]+")")
-			case row.Measured != nil:
-				figures = append(figures, cells[0]+" "+cells[2])
-			}
-		}
-		return Field{
-			Label: verificationWord(v),
-			Text:  "by a run: " + v.Run + ". " + strings.Join(figures, "; "),
-			Lines: 3,
+	var figures []string
+	for _, row := range v.Rows {
+		switch cells := row.Cells(); {
+		case row.Measured != nil && row.Predicted != nil:
+			figures = append(figures, cells[0]+" "+cells[2]+" (predicted "+cells[1]+")")
+		case row.Measured != nil:
+			figures = append(figures, cells[0]+" "+cells[2])
 		}
 	}
+	return Field{
+		Label: verificationWord(v),
+		Text:  "by a run: " + v.Run + ". " + strings.Join(figures, "; "),
+		Lines: 3,
+	}
+}
+
+// figuresField returns what the verification run measured, or else what the plan predicts.
+func figuresField(p *plan.Plan) Field {
+	if p.Verification != nil {
+		return verifiedField(p)
+	}
+	var figures []string
 	for i, row := range table.Expected(p) {
 		isInBacklogField := p.HasVaryingTraffic() && (row[0] == "largest backlog" || row[0] == "drain time")
 		if i > 0 && !p.HasOutageTable() && !isInBacklogField && row[1] != "-" && row[1] != "0" {

@@ -21,15 +21,8 @@ func (r *run) doubtsAbout(f *finding) (doubts []string) {
 			doubts = append(doubts, "The warning "+code+" may explain the waits.")
 		}
 	}
-	// A cap on unacked messages starves the handlers, just as a low prefetch or a slow broker does.
-	foundNoLimit := len(f.names) == 0
-	mayBeUnackedCap := foundNoLimit || slices.Contains(f.names, result.BottleneckPrefetch) || slices.Contains(f.names, result.BottleneckBroker)
-	switch c, n := r.caps(), r.profile.JetStream.MaxAckPending; {
-	case !mayBeUnackedCap || slices.Contains(f.names, result.BottleneckMaxUnacked):
-	case r.result.Caps == nil && n > 0:
-		doubts = append(doubts, fmt.Sprintf("JetStream stops delivering while %d messages are unacked (jetstream.max_ack_pending), which is not measured.", n))
-	case c.AtMax >= significant && !r.profile.Sharded():
-		doubts = append(doubts, fmt.Sprintf("The unacked messages were at MaxAckPending %d for %s of the load.", c.MaxUnacked, percentText(c.AtMax)))
+	if doubt := r.unackedCapDoubt(f); doubt != "" {
+		doubts = append(doubts, doubt)
 	}
 	if len(f.names) > 0 { // the remaining doubts say why no limit was found
 		return doubts
@@ -41,6 +34,21 @@ func (r *run) doubtsAbout(f *finding) (doubts []string) {
 		doubts = append(doubts, "The initial backlog may have drained before the load ended; use a backlog that outlasts the load to find the limit.")
 	}
 	return doubts
+}
+
+// unackedCapDoubt names a cap on unacked messages, which starves the handlers just as a low prefetch or a slow
+// broker does. It returns "" if the cap cannot explain the finding.
+func (r *run) unackedCapDoubt(f *finding) string {
+	foundNoLimit := len(f.names) == 0
+	mayBeUnackedCap := foundNoLimit || slices.Contains(f.names, result.BottleneckPrefetch) || slices.Contains(f.names, result.BottleneckBroker)
+	switch c, n := r.caps(), r.profile.JetStream.MaxAckPending; {
+	case !mayBeUnackedCap || slices.Contains(f.names, result.BottleneckMaxUnacked):
+	case r.result.Caps == nil && n > 0:
+		return fmt.Sprintf("JetStream stops delivering while %d messages are unacked (jetstream.max_ack_pending), which is not measured.", n)
+	case c.AtMax >= significant && !r.profile.Sharded():
+		return fmt.Sprintf("The unacked messages were at MaxAckPending %d for %s of the load.", c.MaxUnacked, percentText(c.AtMax))
+	}
+	return ""
 }
 
 // distortingFaults returns the kinds of the faults that may have distorted the measurements. It omits a

@@ -215,7 +215,6 @@ func serviceCapacity(r *serviceRun) *finding {
 	if s.total > 0 && databaseWaitsKnown && unackedKnown {
 		f.evidence = joinSentences(f.evidence, s.String())
 	}
-	usesItsPrefetch := s.working > dominant*s.unacked || r.acksItsWindow()
 	mostlyHoldsConnections := s.outside < dominant*s.total || r.sessions.Busy > dominant*s.provenWorking
 	mayFillPool := r.sessions.Busy >= dominant // a pool has at least one connection
 	switch {
@@ -232,7 +231,7 @@ func serviceCapacity(r *serviceRun) *finding {
 		f.advice.text = "The database may be saturated. Reduce its work before you add handlers or instances."
 	case mayFillPool && (r.sessionsCapped() || mostlyHoldsConnections):
 		r.suspectPool(f)
-	case r.prefetchMayLimit() && usesItsPrefetch:
+	case r.prefetchMayLimit() && r.usesItsPrefetch():
 		f.names = append(f.names, result.BottleneckPrefetch)
 		f.advice.text = r.prefetchAdvice() + " Or run more instances."
 	}
@@ -243,6 +242,10 @@ func serviceCapacity(r *serviceRun) *finding {
 	}
 	f.advice.text = joinSentences(r.askForDone(), f.advice.text)
 	return f
+}
+
+func (r *serviceRun) usesItsPrefetch() bool {
+	return r.split.working > dominant*r.split.unacked || r.acksItsWindow()
 }
 
 // rateEvidence states the rate of finished messages as far as the run has seen it.

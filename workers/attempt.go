@@ -106,7 +106,7 @@ func (h *handled) databaseTime(finished time.Duration) time.Duration {
 // database effect or a classified failure. It does not settle the delivery.
 func (s *Service) handle(ctx context.Context, d *broker.Delivery) handled {
 	order, err := envelope.Decode(d.Body)
-	shares := s.cfg.Failing.current()
+	c := s.callFor(d.Headers.Seq)
 	var out handled
 	switch {
 	case d.MessageID == "":
@@ -115,12 +115,12 @@ func (s *Service) handle(ctx context.Context, d *broker.Delivery) handled {
 		out = s.apply(ctx, d, &order, inbox.Claim{Ignore: true})
 	case err != nil:
 		out = permanent(decodeReason(err), err)
-	case !s.canTimeOut(shares):
-		out = s.work(ctx, d, &order, shares)
+	case !s.canTimeOut(&c.shares.Shares):
+		out = s.work(ctx, d, &order, c)
 	default:
 		handlerCtx, cancel := context.WithTimeoutCause(ctx, s.cfg.HandlerTimeout, errHandlerTimeout)
 		defer cancel()
-		out = s.work(handlerCtx, d, &order, shares)
+		out = s.work(handlerCtx, d, &order, c)
 	}
 	if out.class != 0 {
 		out.order = new(order) // copied so that order stays on the stack on the success path
@@ -135,9 +135,9 @@ func (s *Service) canTimeOut(shares *service.Shares) bool {
 }
 
 // work calls the simulated dependency (see Failing), and then applies the message.
-func (s *Service) work(ctx context.Context, d *broker.Delivery, o *envelope.Order, shares *service.Shares) handled {
+func (s *Service) work(ctx context.Context, d *broker.Delivery, o *envelope.Order, c call) handled {
 	attempt := d.Headers.Attempt()
-	result, err := s.callDependency(ctx, shares, d.Headers.Seq, attempt)
+	result, err := s.callDependency(ctx, c, d.Headers.Seq, attempt)
 	if err != nil {
 		return failed(retry.Transient, err)
 	}

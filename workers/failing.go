@@ -3,6 +3,7 @@ package workers
 import (
 	"context"
 	"errors"
+	"slices"
 	"sync/atomic"
 
 	"spillway/internal/broker"
@@ -20,19 +21,55 @@ var (
 // fault can override the default shares for a time, from Open until Close. It is safe for
 // concurrent use.
 type Failing struct {
-	defaults  service.Shares
+	defaults  []classShares // one for each class, or one for all messages
+	classes   []Class
 	seed      uint64
-	override  atomic.Pointer[service.Shares]
+	override  atomic.Pointer[[]classShares]
 	simulated atomic.Int64
+}
+
+// Class is how the workers handle one kind of message.
+type Class struct {
+	Name        string
+	ServiceTime service.Time
+	Fail        service.Shares
+}
+
+type classShares struct {
+	service.Shares
+	isSpared bool // a fault hits another class, so these failures are no evidence of it
 }
 
 // NewFailing returns a failure model with the given default shares.
 func NewFailing(defaults service.Shares, seed uint64) *Failing {
-	return &Failing{defaults: defaults, seed: seed}
+	return &Failing{defaults: []classShares{{Shares: defaults}}, seed: seed}
 }
 
-// Open overrides the default shares until Close is called.
-func (f *Failing) Open(s service.Shares) { f.override.Store(&s) }
+// setClasses replaces the default shares by those of each class.
+func (f *Failing) setClasses(classes []Class) {
+	f.classes = classes
+	f.defaults = nil
+	for _, c := range classes {
+		f.defaults = append(f.defaults, classShares{Shares: c.Fail})
+	}
+}
+
+// Open overrides the default shares until Close is called. With classes, shares that have a Delay only add that
+// to those of each class.
+func (f *Failing) Open(s service.Shares) {
+	all := slices.Clone(f.defaults)
+	for i := range all {
+		switch {
+		case len(f.classes) > 0 && s.Class != "" && s.Class != f.classes[i].Name:
+			all[i].isSpared = true
+		case len(f.classes) > 0 && s.Delay > 0:
+			all[i].Delay = s.Delay
+		default:
+			all[i].Shares = s
+		}
+	}
+	f.override.Store(&all)
+}
 
 // Close restores the default shares.
 func (f *Failing) Close() { f.override.Store(nil) }
@@ -41,19 +78,19 @@ func (f *Failing) Close() { f.override.Store(nil) }
 // run uses it to check that a fault had an effect.
 func (f *Failing) Simulated() int64 { return f.simulated.Load() }
 
-// current returns the shares that apply now.
-func (f *Failing) current() *service.Shares {
+// current returns the shares that apply to a class now.
+func (f *Failing) current(class int) *classShares {
 	if override := f.override.Load(); override != nil {
-		return override
+		return &(*override)[class]
 	}
-	return &f.defaults
+	return &f.defaults[class]
 }
 
 // draw returns the simulated result of one attempt.
-func (f *Failing) draw(seq int64, attempt int) service.SimulatedResult {
-	shares := f.current()
-	result := service.Draw(*shares, f.seed, seq, attempt)
-	if result != service.None && shares.Delay == 0 { // begin has counted a delayed one
+func (f *Failing) draw(class int, seq int64, attempt int) service.SimulatedResult {
+	shares := f.current(class)
+	result := service.Draw(shares.Shares, f.seed, seq, attempt)
+	if result != service.None && shares.Delay == 0 && !shares.isSpared { // begin has counted a delayed one
 		f.simulated.Add(1)
 	}
 	return result
@@ -61,35 +98,51 @@ func (f *Failing) draw(seq int64, attempt int) service.SimulatedResult {
 
 // begin starts an attempt. It returns the failure that takes shares.Time, or None if the attempt
 // takes its service time.
-func (f *Failing) begin(shares *service.Shares, seq int64, attempt int) service.SimulatedResult {
+func (f *Failing) begin(shares *classShares, seq int64, attempt int) service.SimulatedResult {
 	if shares.Time == 0 && shares.Delay == 0 {
 		return service.None
 	}
-	result := service.Draw(*shares, f.seed, seq, attempt)
+	result := service.Draw(shares.Shares, f.seed, seq, attempt)
 	if !shares.HasOwnTime(result) {
 		result = service.None
 	}
-	if result != service.None || shares.Delay > 0 {
+	if (result != service.None || shares.Delay > 0) && !shares.isSpared {
 		f.simulated.Add(1)
 	}
 	return result
 }
 
-// callDependency waits as long as the simulated dependency takes, and returns its result. shares are
-// those at the start of the attempt. The error is the cause of ctx.
-func (s *Service) callDependency(ctx context.Context, shares *service.Shares, seq int64, attempt int) (service.SimulatedResult, error) {
+// call is what the simulated dependency needs to know of an attempt.
+type call struct {
+	class  int
+	shares *classShares // as they were at the start of the attempt
+}
+
+// callFor returns the call of an attempt that starts now.
+func (s *Service) callFor(seq int64) (c call) {
+	if s.cfg.ClassOf != nil {
+		c.class = s.cfg.ClassOf(seq)
+	}
+	c.shares = s.cfg.Failing.current(c.class)
+	return c
+}
+
+// callDependency waits as long as the simulated dependency takes, and returns its result. The error is
+// the cause of ctx.
+func (s *Service) callDependency(ctx context.Context, c call, seq int64, attempt int) (service.SimulatedResult, error) {
+	shares := c.shares
 	wait := shares.Delay
 	result := s.cfg.Failing.begin(shares, seq, attempt)
 	if result != service.None {
 		wait += shares.Time
-	} else if work := s.cfg.ServiceTime.Draw(seq, attempt); work > 0 {
+	} else if work := s.serviceTimes[c.class].Draw(seq, attempt); work > 0 {
 		wait += s.capacity.Call(s.cfg.Base.Now(), work)
 	}
 	if wait > 0 && !broker.Wait(ctx, wait) {
 		return service.None, context.Cause(ctx)
 	}
 	if result == service.None { // a fault may have begun meanwhile
-		result = s.cfg.Failing.draw(seq, attempt)
+		result = s.cfg.Failing.draw(c.class, seq, attempt)
 	}
 	return result, nil
 }

@@ -97,7 +97,7 @@ func (r *republisher) removeWaiter(token uint64) chan broker.Settlement {
 func (s *Service) copyOf(d *broker.Delivery, h handled) broker.Message {
 	m := broker.Message{
 		MessageID: d.MessageID, CorrelationID: d.CorrelationID, Type: d.Type, ContentType: d.ContentType,
-		Timestamp: d.Timestamp, Headers: d.Headers, Body: d.Body,
+		Timestamp: d.Timestamp, Priority: d.Priority, Headers: d.Headers, Body: d.Body,
 	}
 	m.Headers.Deadline = deadlineOf(d)
 	f := &m.Headers.Failure

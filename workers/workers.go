@@ -20,6 +20,7 @@ import (
 	"context"
 	"fmt"
 	"math/rand/v2"
+	"slices"
 	"time"
 
 	"golang.org/x/sync/errgroup"
@@ -64,6 +65,8 @@ type Config struct {
 	ServiceTime         service.Time
 	Slots               int                 // concurrent calls of the simulated service, across all workers; 0 for no limit
 	Failing             *Failing            // simulated handler failures
+	Classes             []Class             // kinds of message, which replace ServiceTime and the defaults of Failing; may be nil
+	ClassOf             func(seq int64) int // the index of a message's class; nil without Classes
 	Budget              *retry.Budget       // limits the retries of each message, and holds the retry tiers (delay queues)
 	Tokens              retry.TokenSettings // limits the retries of all messages together
 	Routes              Routes
@@ -94,15 +97,16 @@ type Pool = Service
 
 // Service is the worker pool of one process. Prefer its alias, [Pool].
 type Service struct {
-	cfg         Config
-	hasWork     bool // a handler can block even without a fault
-	admission   *admission
-	capacity    *service.SharedCapacity // capacity of the simulated service; nil for no limit
-	republisher *republisher
-	tokens      *retry.Tokens
-	stopping    context.Context // cancelled by Stop
-	stop        context.CancelFunc
-	targetSize  chan int // the latest target from Scale, until resize receives it
+	cfg          Config
+	hasWork      bool           // a handler can block even without a fault
+	serviceTimes []service.Time // one for each class, or one for all messages
+	admission    *admission
+	capacity     *service.SharedCapacity // capacity of the simulated service; nil for no limit
+	republisher  *republisher
+	tokens       *retry.Tokens
+	stopping     context.Context // cancelled by Stop
+	stop         context.CancelFunc
+	targetSize   chan int // the latest target from Scale, until resize receives it
 }
 
 // New returns a worker pool. It does not connect until Run is called.
@@ -111,8 +115,16 @@ func New(cfg Config) *Service {
 	s := &Service{
 		cfg: cfg, admission: newAdmission(&cfg), capacity: service.NewSharedCapacity(cfg.Slots), republisher: newRepublisher(&cfg),
 		tokens: retry.NewTokens(cfg.Tokens), targetSize: make(chan int, 1),
-		hasWork: !withoutInbox || !cfg.ServiceTime.IsZero() || cfg.Effect != nil,
+		serviceTimes: []service.Time{cfg.ServiceTime},
 	}
+	if len(cfg.Classes) > 0 {
+		cfg.Failing.setClasses(cfg.Classes)
+		s.serviceTimes = nil
+		for _, c := range cfg.Classes {
+			s.serviceTimes = append(s.serviceTimes, c.ServiceTime)
+		}
+	}
+	s.hasWork = !withoutInbox || cfg.Effect != nil || slices.ContainsFunc(s.serviceTimes, func(t service.Time) bool { return !t.IsZero() })
 	s.stopping, s.stop = context.WithCancel(context.Background())
 	return s
 }

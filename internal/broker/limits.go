@@ -17,6 +17,8 @@ type Limits struct {
 	OrdersByKey  bool    // the messages of one key go to one consumer at a time
 	DefaultKey   string  // the key of a message that has none; "" if such messages are spread
 	Partitions   []int64 // the messages in each partition, of which one consumer reads each
+
+	ClassicMaxPriority *int // x-max-priority of a classic queue, or 0 without; nil for any other queue
 }
 
 // Drop is a setting by which a broker removes messages without an ack. One without a threshold has already acted.

@@ -56,6 +56,7 @@ type Message struct {
 	ContentType   string
 	Timestamp     time.Time     // whole seconds on the wire
 	Expiration    time.Duration // per-message TTL; 0 is none
+	Priority      Priority      // replaces that of Baggage or Extras, if it is set
 	Headers       envelope.Headers
 	Baggage       string // Delivery.Baggage, if this message is a copy; "" for none
 	Extras        *Own   // extra properties and headers of a user-defined message; nil for none
@@ -67,11 +68,18 @@ type Message struct {
 	Native   any // Delivery.Native
 }
 
+// Priority is RabbitMQ's message priority. The zero value is none, which is not level 0: a quorum queue ranks it as 4.
+type Priority struct {
+	Level uint8
+	IsSet bool
+}
+
 // Own holds a user-defined message's own properties and headers, which spillway passes on without
 // interpreting them.
 type Own struct {
 	ContentEncoding, ReplyTo, AppID string
 	Priority                        uint8
+	HasPriority                     bool // Priority is sent even if it is 0
 	Headers                         []Header
 }
 
@@ -148,6 +156,7 @@ type Delivery struct {
 	ContentType   string
 	Timestamp     time.Time
 	Expiration    time.Duration
+	Priority      Priority
 	Headers       envelope.Headers
 	Baggage       string // headers and properties that have no field here, in a driver-specific encoding
 	Native        any    // the client library's own message, for what Baggage cannot hold; see Message.Verbatim

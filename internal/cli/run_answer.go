@@ -52,6 +52,9 @@ func suggestAfterRun(cmd *cobra.Command, arg string, p *profile.Profile, res *re
 		again.profile = filepath.Join(res.Dir, result.FileProfile)
 	}
 	bottleneck := res.Bottleneck
+	if delayed := res.DelayedClasses(); len(delayed) > 0 && result.ClassMissed(delayed[0], res.Thresholds) {
+		bottleneck = res.Classes[delayed[0]].Bottleneck
+	}
 	switch {
 	case res.Verdict == result.Fail && slices.Contains(res.Files, journal.FileTimelines):
 		return journal.Command(res.Dir)
@@ -73,7 +76,7 @@ func suggestAfterRun(cmd *cobra.Command, arg string, p *profile.Profile, res *re
 func suggestDrillOrSearch(root *cobra.Command, again commandLine, p *profile.Profile, res *result.Result) string {
 	missed := slices.IndexFunc(res.Thresholds, func(t result.ThresholdOutcome) bool { return !t.OK && t.Observed != nil })
 	switch {
-	case p.Load.Closed() || p.Load.Backlog > 0: // such a run has measured the limit
+	case p.Load.Closed() || p.Load.TotalBacklog() > 0: // such a run has measured the limit
 		return ""
 	case missed >= 0 && len(p.Faults) == 0:
 		return again.withoutSets("thresholds").withFlag("slo", res.Thresholds[missed].Expression).formatSupportedBy(root, "search")

@@ -12,7 +12,10 @@ type History struct {
 	// Undated is set if some messages were recorded with the poll time instead of their finish
 	// time. Ages are then only upper bounds, and are not reported.
 	Undated bool
+	// ByClass has the history of each message class, for its owner to fill. It is nil without classes.
+	ByClass []*History
 
+	maxSlots       time.Duration // a count, typed like the indexes that it bounds
 	width          time.Duration // width of a slot
 	slots          []slot        // indexed by finish time
 	oldestOpenDue  time.Duration // earliest due time of the unfinished messages
@@ -38,7 +41,19 @@ const (
 const never = time.Duration(math.MaxInt64)
 
 // NewHistory returns an empty history.
-func NewHistory() *History { return &History{width: slotWidth, oldestOpenDue: never} }
+func NewHistory() *History {
+	return &History{maxSlots: maxSlots, width: slotWidth, oldestOpenDue: never}
+}
+
+// WithClasses adds empty histories for n classes, which together take as much memory as h, and returns h.
+func (h *History) WithClasses(n int) *History {
+	for range n {
+		class := NewHistory()
+		class.maxSlots /= time.Duration(n)
+		h.ByClass = append(h.ByClass, class)
+	}
+	return h
+}
 
 // Done records a message that was applied or, if effects are not checked, settled.
 func (h *History) Done(due, at time.Duration) { h.end(due, at).done++ }
@@ -51,7 +66,7 @@ func (h *History) Open(due time.Duration) { h.oldestOpenDue = min(h.oldestOpenDu
 
 func (h *History) end(due, at time.Duration) *slot {
 	at = max(0, due, at)
-	for at/h.width >= maxSlots {
+	for at/h.width >= h.maxSlots {
 		h.widen()
 	}
 	for len(h.slots) <= int(at/h.width) {

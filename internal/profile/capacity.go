@@ -5,7 +5,7 @@ import "math"
 // SimulatedWork returns the mean time, in seconds, that a built-in handler works before its
 // transaction.
 func (p *Profile) SimulatedWork() float64 {
-	t := p.Workers.Service.MeanTime()
+	t := p.MeanServiceTime()
 	if p.Effect.UsesBuiltinEndpoint() && p.Effect.Via == ViaHandler {
 		t += p.Effect.Service.Time
 	}

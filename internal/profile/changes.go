@@ -30,6 +30,8 @@ func (p *Profile) ValueText(path string) string { return changeText(path, struct
 func changesBelow(path string, v, base reflect.Value) (changes []Change) {
 	switch {
 	case slices.Contains(notSettings, path):
+	case v.Kind() == reflect.Pointer && v.Elem().Kind() == reflect.Struct:
+		return changesBelow(path, v.Elem(), defaultsAt(path, v.Type().Elem()))
 	case v.Kind() == reflect.Struct:
 		for i := range keyCount(v.Type()) {
 			key := strings.TrimPrefix(path+"."+yamlKey(v.Type().Field(i)), ".")
@@ -38,9 +40,7 @@ func changesBelow(path string, v, base reflect.Value) (changes []Change) {
 	case v.Kind() == reflect.Slice && v.Type().Elem().Kind() == reflect.Struct:
 		for i := range v.Len() {
 			item := path + "." + strconv.Itoa(i)
-			defaults := reflect.New(v.Type().Elem()).Elem()
-			newDecoder(&node{}).value(&node{kind: mapping}, defaults, item)
-			changes = append(changes, changesBelow(item, v.Index(i), defaults)...)
+			changes = append(changes, changesBelow(item, v.Index(i), defaultsAt(item, v.Type().Elem()))...)
 		}
 	default:
 		value := changeText(path, v)
@@ -49,6 +49,13 @@ func changesBelow(path string, v, base reflect.Value) (changes []Change) {
 		}
 	}
 	return changes
+}
+
+// defaultsAt returns the section at path, which has the type t, with its defaults.
+func defaultsAt(path string, t reflect.Type) reflect.Value {
+	defaults := reflect.New(t)
+	setDefaults(defaults.Interface(), path)
+	return defaults.Elem()
 }
 
 // changeText formats a scalar or a list of scalars. It returns "" for free text.

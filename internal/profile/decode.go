@@ -38,6 +38,10 @@ func (d *decoder) offerFix(sets ...Set) {
 // value decodes one node into v.
 func (d *decoder) value(n *node, v reflect.Value, path string) {
 	switch {
+	case isOptional(v.Type()) && n.kind == null:
+	case isOptional(v.Type()):
+		v.Set(reflect.New(v.Type().Elem()))
+		d.value(n, v.Elem(), path)
 	case v.Kind() == reflect.Struct:
 		d.section(n, v, path)
 	case v.Kind() == reflect.Slice:

@@ -14,6 +14,7 @@ func (d *decoder) adjustDefaults(p *Profile) {
 	d.followPartitions(p)
 	d.followVersions(p)
 	p.Workers.Service.followPercentiles()
+	d.followClassTimes(p)
 	d.fitBounds(p)
 }
 

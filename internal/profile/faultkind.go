@@ -158,9 +158,9 @@ func FaultKinds() []FaultKind {
 
 func workersFaultKinds() []FaultKind {
 	return []FaultKind{
-		{Name: FaultWorkersFail, Doc: "Handler calls fail with the probabilities in `fail`, after `fail.time` if that is set.", Keys: []string{"fail"}, NeedsFail: true,
+		{Name: FaultWorkersFail, Doc: "Handler calls, or those of one `class`, fail with the probabilities in `fail`, after `fail.time` if that is set.", Keys: []string{"fail", "class"}, NeedsFail: true,
 			Evidence: []Evidence{{Name: CounterSimulatedFailures, Doc: "handler calls that the fault made fail"}}},
-		{Name: FaultWorkersSlow, Keys: []string{"delay"}, Doc: "Handler calls take `delay` longer. Beyond `workers.handler_timeout`, they hang until they time out.",
+		{Name: FaultWorkersSlow, Keys: []string{"delay", "class"}, Doc: "Handler calls, or those of one `class`, take `delay` longer. Beyond `workers.handler_timeout`, they hang until they time out.",
 			Evidence: []Evidence{{Name: CounterCallsSlowed, Doc: "handler calls that began during `workers.slow`"}}},
 		{Name: FaultWorkersKill, Keys: []string{"times", "point"}, Doc: "A worker process is killed when a delivery reaches `point`, and is replaced. `times` is the number of kills.",
 			Evidence: []Evidence{evidenceRedelivered, evidenceReconnect, evidenceRounds}},

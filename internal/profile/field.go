@@ -45,10 +45,14 @@ const (
 // maxItemsAt returns the maximum length of the list at path. service.retry may be longer than other
 // lists because `spillway init` generates it.
 func maxItemsAt(path string) int {
-	if path == "service.retry" {
+	switch path {
+	case "service.retry":
 		return 1000
+	case classesKey:
+		return maxClasses
+	default:
+		return maxItems
 	}
-	return maxItems
 }
 
 // from returns the range from low to high, both inclusive.
@@ -141,6 +145,11 @@ func join(path, part string) string {
 }
 
 var durationType = reflect.TypeFor[time.Duration]()
+
+// isOptional reports whether a key may be null. The other pointers are counts that may be "any".
+func isOptional(t reflect.Type) bool {
+	return t.Kind() == reflect.Pointer && t.Elem().Kind() != reflect.Int64
+}
 
 func yamlKey(f reflect.StructField) string { return f.Tag.Get("yaml") }
 

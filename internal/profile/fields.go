@@ -4,7 +4,7 @@ import "spillway/internal/envelope"
 
 // keyTable has one row per key, in the field order of Profile; a test checks that the two match. It is
 // read-only.
-var keyTable = []Field{
+var keyTable = withClassKeys([]Field{
 	{Path: "name", Doc: "Name of the profile: letters, digits and dashes.", Required: true, Pattern: `[A-Za-z0-9][A-Za-z0-9-]{0,63}`},
 	{Path: "description", Doc: "One paragraph on what the profile demonstrates."},
 	{Path: "labels", Doc: "Free-form name/value pairs that are copied to the result."},
@@ -67,6 +67,13 @@ var keyTable = []Field{
 	{Path: "load.bad[].kind", Doc: "What makes the message invalid. out-of-range orders more units than the database allows, so only the constraint detects it. For your own service, bad-json truncates the body in the middle, out-of-range sets a field to 2,000,000,000, empty-id removes the id from the location in message.id, and nul-character appends \\u0000 to a text, which PostgreSQL refuses. Only a message of that last kind may take effect.", Required: true, Choices: []string{"bad-json", "missing-field", "unknown-schema", "empty-id", "out-of-range", BadNULCharacter}},
 	{Path: "load.bad[].share", Doc: "Fraction of all messages that are invalid in this way.", Required: true, Range: above(0, 1)},
 	{Path: "load.bad[].field", Doc: "For your own service: the path of the body field that is removed, or set to an unknown version or the out-of-range number, such as /order/count. A number selects an array element, counting from 0: /0/1. For nul-character it is optional: by default, the texts of the body take turns."},
+	{Path: "load.classes", Doc: "Message classes: up to 32 kinds of message, each with its own measures under classes.NAME in the result. The events of one order have one class."},
+	{Path: "load.classes[].name", Doc: "Name of the class: letters, digits and dashes.", Required: true, Pattern: `[A-Za-z0-9][A-Za-z0-9-]{0,63}`},
+	{Path: "load.classes[].share", Doc: "The class's part of the rate and of load.backlog, relative to the shares of the other classes. With 0, it has only its own backlog.", Default: "1", Range: from(0, 1_000_000)},
+	{Path: "load.classes[].backlog", Doc: "Number of messages of this class that are published after load.backlog, in the order of the list, and obey its rules.", Unit: "messages", Default: "0", Range: from(0, maxBacklog)},
+	{Path: "load.classes[].priority", Doc: "RabbitMQ's message priority; a higher one is delivered first. If any class has one, the others are published with 0.", Range: from(0, maxPriority)},
+	{Path: "load.classes[].service", Doc: "Service time of this class. It replaces all of workers.service except slots."},
+	{Path: "load.classes[].fail", Doc: "Simulated handler failures of this class. It replaces all of workers.fail."},
 
 	{Path: "publish", Doc: "How messages reach the broker."},
 	{Path: "publish.mode", Doc: "direct: messages are published from memory, without a database. outbox: the order and its event are written in one transaction, and a relay publishes the event. db-first and publish-first: the two dual writes, which lose data if the process crashes between the two steps.", Default: "direct", Choices: []string{"direct", "outbox", "db-first", "publish-first"}},
@@ -101,7 +108,7 @@ var keyTable = []Field{
 	{Path: "request.login.body", Doc: "The body itself, such as user=ann&password={{env \"PASSWORD\"}}. The value of a variable is escaped for JSON or a form."},
 	{Path: "request.login.token", Doc: "Location of a token in the response: body:/path/to/field, header:NAME or cookie:NAME. It is the value of {{token}} in request.headers and request.login.headers."},
 
-	{Path: "message", Doc: "The messages that are sent to your own service. Strings may contain these placeholders, which keep their values when a message is republished: {{id}}, {{seq}}, {{seq 6}}, {{run}}, {{now}}, {{now_ms}}, {{uuid}}, {{uuid 4}}, {{uuid hex}}, {{order}}, {{version}}, {{sku}}, {{int 1 5}}, {{pick \"a\" \"b\"}}. The body and the headers may also contain {{env \"NAME\"}}. Quote a string that starts with a placeholder."},
+	{Path: "message", Doc: "The messages that are sent to your own service. Strings may contain these placeholders, which keep their values when a message is republished: {{id}}, {{seq}}, {{seq 6}}, {{run}}, {{now}}, {{now_ms}}, {{uuid}}, {{uuid 4}}, {{uuid hex}}, {{order}}, {{version}}, {{class}}, {{sku}}, {{int 1 5}}, {{pick \"a\" \"b\"}}. The body and the headers may also contain {{env \"NAME\"}}. Quote a string that starts with a placeholder."},
 	{Path: "message.exchange", Doc: "Exchange to publish to. If empty, it is the default exchange, whose routing keys are queue names."},
 	{Path: "message.routing_key", Doc: "Routing key; may contain placeholders. If empty, each captured message keeps its own routing key. On NATS JetStream, it is the subject, or the last part of {{queue}}."},
 	{Path: "message.key", Doc: "Kafka record key, or message group on a FIFO queue of Amazon SQS; may contain placeholders, such as order-{{order}}. Records with the same key go to the same partition. If empty, records have no key and go to each partition in turn, and a FIFO queue has one group."},
@@ -345,6 +352,7 @@ var keyTable = []Field{
 	{Path: "faults[].fail.dies", Alias: "crashes", Doc: "Fraction of messages that always crash their handler.", Default: "0", Range: from(0, 1)},
 	{Path: "faults[].fail.unknown", Doc: "Fraction of attempts that fail with an unclassified error.", Default: "0", Range: from(0, 1)},
 	{Path: "faults[].fail.time", Doc: "Time that a failed call takes, such as 1ms for a refused connection. 0 means the service time.", Default: "0s", Range: from(0, maxSeconds)},
+	{Path: "faults[].class", Doc: "For workers.fail and workers.slow: the name of the only message class that the fault hits. If empty, it hits all."},
 	{Path: "faults[].times", Doc: "For broker.close-connections, broker.offset-rewind, workers.kill, service.kill, service.lost-ack and service.lost-confirm: the number of repetitions, spread evenly over the fault window.", Default: "1", Range: from(1, 1000)},
 	{Path: "faults[].side", Doc: "For broker.close-connections: whose connections are closed. With your own service, workers means the service's connections.", Default: SideBoth, Choices: []string{SideProducer, SideWorkers, SideBoth}},
 	{Path: "faults[].point", Doc: "For workers.kill and service.lost-ack: the point in a delivery's handling at which the fault strikes. before-commit (not for your own service): the inbox claim and the stock update are in an open transaction. after-commit: they are committed, but the delivery is not acked. after-retry: the retry copy is confirmed, but the original is not acked.", Default: PointAfterCommit, Choices: []string{PointBeforeCommit, PointAfterCommit, PointAfterRetry}},
@@ -379,4 +387,4 @@ var keyTable = []Field{
 	{Path: "sweep.vary[].values", Doc: "Values of the key, as for --set. Quote a value that is itself a list."},
 	{Path: "sweep.vary[].values[]", Doc: "One value.", Required: true},
 	{Path: "sweep.repeat", Doc: "Number of runs per cell.", Unit: "runs", Default: "2", Range: from(1, 100)},
-}
+})

@@ -25,6 +25,7 @@ type Load struct {
 	Aggregates    Aggregates    `yaml:"aggregates"` // several events per order
 	Schemas       Schemas       `yaml:"schemas"`    // versions of the body's schema
 	Bad           []Bad         `yaml:"bad"`        // deliberately invalid messages
+	Classes       []Class       `yaml:"classes"`    // kinds of message; empty for one
 }
 
 // Closed reports whether the load is a closed loop: it has no schedule, and publishers send as fast
@@ -33,7 +34,7 @@ func (l *Load) Closed() bool { return l.Mode == LoadClosed }
 
 // BacklogOnly reports whether nothing is offered after the backlog.
 func (l *Load) BacklogOnly() bool {
-	return l.Backlog > 0 && l.Rate == 0 && !l.Closed() && !l.ReplaysOnly()
+	return l.TotalBacklog() > 0 && l.Rate == 0 && !l.Closed() && !l.ReplaysOnly()
 }
 
 // LoadClosed is the mode of loads without a schedule.

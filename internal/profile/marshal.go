@@ -41,6 +41,8 @@ func (w *yamlWriter) section(v reflect.Value, indent int) {
 // value writes everything after a key's colon, including the final newline.
 func (w *yamlWriter) value(v reflect.Value, indent int) {
 	switch {
+	case isOptional(v.Type()) && !v.IsNil():
+		w.value(v.Elem(), indent)
 	case v.Kind() == reflect.Struct:
 		w.WriteString("\n" + strings.Repeat(" ", indent))
 		w.section(v, indent)
@@ -92,6 +94,8 @@ func scalarText(v reflect.Value) string {
 	switch {
 	case v.Type() == durationType:
 		return durationText(time.Duration(v.Int()))
+	case isOptional(v.Type()) && v.IsNil():
+		return "null"
 	case v.Kind() == reflect.Pointer && v.IsNil():
 		return anyCount
 	case v.Kind() == reflect.Pointer:
@@ -169,6 +173,10 @@ func (p *Profile) MarshalJSON() ([]byte, error) {
 // jsonValue converts a field to the value that encoding/json should encode.
 func jsonValue(v reflect.Value) any {
 	switch {
+	case isOptional(v.Type()) && v.IsNil():
+		return nil
+	case isOptional(v.Type()):
+		return jsonValue(v.Elem())
 	case v.Kind() == reflect.Struct:
 		out := make(orderedObject, 0, keyCount(v.Type()))
 		for i := range keyCount(v.Type()) {

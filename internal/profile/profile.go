@@ -284,6 +284,7 @@ type Fault struct {
 	From    time.Duration `yaml:"from"`
 	For     time.Duration `yaml:"for"`
 	Fail    Fail          `yaml:"fail"`    // for workers.fail: the fractions during the fault
+	Class   string        `yaml:"class"`   // for workers.fail and workers.slow: the message class that it hits; "" for all
 	Times   int           `yaml:"times"`   // repetitions, spread evenly over the window
 	Side    string        `yaml:"side"`    // for broker.close-connections: whose are closed, "producer", "workers" or "both"
 	Point   string        `yaml:"point"`   // for workers.kill and service.lost-ack: when in a delivery it strikes

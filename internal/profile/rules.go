@@ -22,7 +22,7 @@ type rule struct {
 // the key table.
 func rules() []rule {
 	return []rule{
-		{[]string{"load.mode", "load.rate", "load.shape", "load.backlog"}, checkRateRequired},
+		{[]string{"load.mode", "load.rate", "load.shape", "load.backlog", classesKey}, checkRateRequired},
 		{[]string{"load", "publish.mode", "topology.max_length", "service", "topology.isolation"}, checkBacklog},
 		{[]string{"workers.pool_size", "inbox.strategy", "faults"}, checkPool},
 		{[]string{"load.mode", "load.rate", "load.duration", "load.warmup"}, checkMessageCount},
@@ -33,7 +33,8 @@ func rules() []rule {
 		{[]string{"load.bad", "service", "message.id"}, checkBadFields},
 		{[]string{"load.schemas", "load.aggregates"}, checkSchemas},
 		{[]string{"workers.fail"}, checkFailShares},
-		{[]string{"workers.service"}, checkServiceTime},
+		{[]string{"workers.service"}, checkWorkersServiceTime},
+		{[]string{"load", "broker"}, checkClasses},
 		{[]string{"effect.kind", "effect.key", "effect.key_format"}, checkKeyFormat},
 		{[]string{"workers.processes", "workers.count", "workers.concurrency", "workers.adaptive", "workers.scale"}, checkBackpressure},
 		{[]string{"topology.tiers"}, checkTiers},
@@ -150,7 +151,7 @@ func structFieldAt(p *Profile, path string) reflect.Value {
 }
 
 func checkRateRequired(v *validator) {
-	if !v.Load.Closed() && !v.Load.ReplaysOnly() && v.Load.Rate == 0 && v.Load.Backlog == 0 {
+	if !v.Load.Closed() && !v.Load.ReplaysOnly() && v.Load.Rate == 0 && v.Load.TotalBacklog() == 0 {
 		v.report("load.rate", "is required, above 0, unless load.mode is closed, load.backlog is set or every part of load.shape is a replay")
 	}
 }
@@ -163,7 +164,7 @@ func checkMessageCount(v *validator) {
 	if total < 1 {
 		v.report("load.rate", "%v messages/s for %s is less than one message; raise the rate or the duration", v.Load.Rate, durationText(v.Load.Warmup+v.Load.Duration))
 	}
-	if total+float64(v.Load.Backlog) > maxOffered {
+	if total+float64(v.Load.TotalBacklog()) > maxOffered {
 		v.report("load.rate", "%v messages/s for %s exceeds the limit of 2^30 messages per run; lower the rate or the duration", v.Load.Rate, durationText(v.Load.Warmup+v.Load.Duration))
 	}
 }

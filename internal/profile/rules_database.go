@@ -92,7 +92,7 @@ func (p *Profile) RelaysEvents() bool {
 // set, an external command or endpoint decides, or the load may exhaust the stock of a SKU. In
 // doubt it returns true.
 func (p *Profile) CanRefuse() bool {
-	if p.Workers.Fail.Refused > 0 || p.Effect.Kind == EffectCommand || p.Effect.URL != "" {
+	if p.WorstFail().Refused > 0 || p.Effect.Kind == EffectCommand || p.Effect.URL != "" {
 		return true
 	}
 	for _, f := range p.Faults {
@@ -117,7 +117,7 @@ func (l *Load) offeredUpperBound() float64 {
 	for i := range l.Shape {
 		peak = max(peak, l.Shape[i].peak())
 	}
-	return math.Ceil(l.Rate*peak*span) + float64(l.Backlog)
+	return math.Ceil(l.Rate*peak*span) + float64(l.TotalBacklog())
 }
 
 // peak returns the highest level of the part.

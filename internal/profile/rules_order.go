@@ -52,7 +52,7 @@ func checkSharded(v *validator) {
 		{"topology.strategy", v.Topology.Strategy != StrategySleep, fmt.Sprintf("with %s, later messages overtake one that is retried; want %s, which retries in place", v.Topology.Strategy, StrategySleep)},
 		{"workers.concurrency", v.Workers.Concurrency != 1, fmt.Sprintf("%d concurrent handlers would reorder a shard's messages; want 1", v.Workers.Concurrency)},
 		{"workers.count", v.Workers.Count < v.Order.Shards, fmt.Sprintf("%d is fewer than the %d shards of order.shards, each of which needs a worker", v.Workers.Count, v.Order.Shards)},
-		{"workers.fail.dies", v.Workers.Fail.Dies > 0, crashInShardMessage},
+		{"workers.fail.dies", v.WorstFail().Dies > 0, crashInShardMessage},
 		{"load.publishers", v.Load.Publishers != 1, fmt.Sprintf("%d connections do not preserve the publish order; want 1", v.Load.Publishers)},
 		{"publish.mode", v.Publish.Mode != "direct", fmt.Sprintf("%s publishes from concurrent transactions, which do not preserve the order; want direct", v.Publish.Mode)},
 		{"topology.isolation", v.Topology.Isolation == "predeclared", "predeclared queues have no shards, which the run must declare with a single active consumer; want vhost or prefix"},

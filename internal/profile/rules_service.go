@@ -115,7 +115,7 @@ func checkBuiltinOnlyKeys(v *validator) {
 		{"redrive", nil, "is not possible in a run of your own service; run with --keep, and use `spillway redrive` after it"},
 		{"topology", allowedTopologyKeys, "applies only to spillway's built-in queues; your service declares its own, or they come from setup.definitions"},
 		{"publish", []string{"replay"}, "applies only to orders in spillway's own tables; messages for your service are published directly"},
-		{"load", []string{"mode", "rate", "duration", "warmup", "backlog", "arrivals", "shape", "catch_up", "publishers", "confirm_window", "shed_after", "skus", "sku_draw", "aggregates", "bad"}, messagesOnly},
+		{"load", []string{"mode", "rate", "duration", "warmup", "backlog", "arrivals", "shape", "catch_up", "publishers", "confirm_window", "shed_after", "skus", "sku_draw", "aggregates", "bad", "classes"}, messagesOnly},
 	} {
 		if !v.valid(s.path) {
 			continue

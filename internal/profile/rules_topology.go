@@ -111,6 +111,9 @@ func (v *validator) checkFault(f *Fault, path string) {
 		v.report(path+".delay", "%s is out of range; want at most 1m for %s", durationText(f.Delay), f.Kind)
 	}
 	v.checkShareSum(path+".fail", f.Fail.sum())
+	if err := v.Load.CheckClassName(f.Class); err != nil && f.Class != "" && f.HitsHandlers() && v.valid(classesKey) {
+		v.report(path+".class", "%v", err)
+	}
 }
 
 // rejectOtherKeys reports a problem with the given message for each key of item that is not in

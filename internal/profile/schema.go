@@ -38,6 +38,10 @@ func schemaOf(t reflect.Type, path string) orderedObject {
 		out = append(out, property{"description", description(f, t)})
 	}
 	switch {
+	case isOptional(t) && t.Elem().Kind() == reflect.Struct:
+		return schemaOf(t.Elem(), path)
+	case isOptional(t):
+		out = append(out, property{"anyOf", []any{plainSchema(t.Elem(), f), orderedObject{{"type", "null"}}}})
 	case t.Kind() == reflect.Struct:
 		return append(out, sectionSchema(t, path)...)
 	case t.Kind() == reflect.Slice:

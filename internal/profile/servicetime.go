@@ -1,6 +1,7 @@
 package profile
 
 import (
+	"slices"
 	"time"
 )
 
@@ -62,34 +63,38 @@ func (s *ServiceTime) followPercentiles() {
 	}
 }
 
-func checkServiceTime(v *validator) {
-	if s := &v.Workers.Service; s.highestPercentile() > 0 || s.Distribution == ByPercentiles {
-		v.checkPercentiles()
-	} else {
-		v.checkDistribution()
-	}
-}
-
-func (v *validator) checkDistribution() {
-	s := v.Workers.Service
-	uniform := s.Distribution == "uniform"
-	switch {
-	case uniform && s.Max == 0:
-		v.report("workers.service.max", "is required for the distribution uniform")
-	case uniform && s.Mean != 0:
-		v.report("workers.service.mean", "does not apply to the distribution uniform; set min and max")
-	case !uniform && (s.Min != 0 || s.Max != 0):
-		v.report("workers.service", "min and max do not apply to the distribution %s; set mean alone, or percentiles such as p50 and p99", s.Distribution)
-	case s.Distribution != "fixed" && !uniform && s.Mean == 0:
-		v.report("workers.service.mean", "is required for the distribution %s", s.Distribution)
-	case s.Slots > 0 && !uniform && s.Mean == 0:
+func checkWorkersServiceTime(v *validator) {
+	s := &v.Workers.Service
+	v.checkServiceTime(s, "workers.service")
+	hasWork := func(w Workers) bool { return w.Service.Mean > 0 || w.Service.Distribution != "fixed" }
+	if s.Slots > 0 && !slices.ContainsFunc(v.WorkersByClass(), hasWork) {
 		v.report("workers.service.slots", "has no effect with a service time of 0; set workers.service.mean")
 	}
 }
 
-func (v *validator) checkPercentiles() {
-	const path = "workers.service"
-	s := &v.Workers.Service
+func (v *validator) checkServiceTime(s *ServiceTime, path string) {
+	if s.highestPercentile() > 0 || s.Distribution == ByPercentiles {
+		v.checkPercentiles(s, path)
+	} else {
+		v.checkDistribution(s, path)
+	}
+}
+
+func (v *validator) checkDistribution(s *ServiceTime, path string) {
+	uniform := s.Distribution == "uniform"
+	switch {
+	case uniform && s.Max == 0:
+		v.report(path+".max", "is required for the distribution uniform")
+	case uniform && s.Mean != 0:
+		v.report(path+".mean", "does not apply to the distribution uniform; set min and max")
+	case !uniform && (s.Min != 0 || s.Max != 0):
+		v.report(path, "min and max do not apply to the distribution %s; set mean alone, or percentiles such as p50 and p99", s.Distribution)
+	case s.Distribution != "fixed" && !uniform && s.Mean == 0:
+		v.report(path+".mean", "is required for the distribution %s", s.Distribution)
+	}
+}
+
+func (v *validator) checkPercentiles(s *ServiceTime, path string) {
 	var defaults ServiceTime
 	setDefaults(&defaults, path)
 	switch {
@@ -100,16 +105,15 @@ func (v *validator) checkPercentiles() {
 	case s.highestPercentile() == 0, s.P50 == 0 && s.Mean == 0:
 		v.report(path, "needs p50 or the mean beside a higher percentile, such as {p50: 40ms, p99: 900ms}")
 	default:
-		v.checkPercentileValues()
+		v.checkPercentileValues(s, path)
 	}
 }
 
-func (v *validator) checkPercentileValues() {
-	s := &v.Workers.Service
+func (v *validator) checkPercentileValues(s *ServiceTime, path string) {
 	stated := s.withMedian(s.P50)
 	for i, p := range stated[1:] {
 		if lower := stated[i]; p.time < lower.time {
-			v.report("workers.service."+p.key, "%s is below %s, which is %s; percentiles must not decrease",
+			v.report(path+"."+p.key, "%s is below %s, which is %s; percentiles must not decrease",
 				durationText(p.time), lower.key, durationText(lower.time))
 			return
 		}
@@ -119,7 +123,7 @@ func (v *validator) checkPercentileValues() {
 	}
 	const onePercent = 100
 	if closest := s.Percentiles().mean(); (closest - s.Mean).Abs() > s.Mean/onePercent {
-		v.report("workers.service.mean", "%s does not fit the percentiles, whose closest mean is %s; state p50, and set the mean to 0s",
+		v.report(path+".mean", "%s does not fit the percentiles, whose closest mean is %s; state p50, and set the mean to 0s",
 			durationText(s.Mean), durationText(closest.Round(time.Microsecond)))
 	}
 }

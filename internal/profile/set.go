@@ -59,6 +59,9 @@ func (s *setter) applyBelow(n *node, t reflect.Type, rest []string, path string)
 		s.replace(n, t, path)
 		return
 	}
+	if isOptional(t) {
+		t = t.Elem()
+	}
 	switch t.Kind() {
 	case reflect.Struct:
 		s.applyToSection(n, t, rest, path)

@@ -111,7 +111,7 @@ func (l *Load) plannedMessages() float64 {
 	if l.Closed() || len(l.Shape) > 0 {
 		return 0
 	}
-	return l.Rate*l.Duration.Seconds() + float64(l.Backlog)
+	return l.Rate*l.Duration.Seconds() + float64(l.TotalBacklog())
 }
 
 // checkVersions checks message.versions against load.aggregates.

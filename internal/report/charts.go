@@ -151,7 +151,7 @@ func timeCharts() []timeChart {
 func chartsOverTime(s *result.Series) []chart {
 	var out []chart
 	drawn := []string{result.ElapsedColumn, stormColumn, unsmoothedStormColumn} // one of the two is the storm's chart
-	for _, c := range slices.Concat(requestCharts(), measureCharts(s), timeCharts()) {
+	for _, c := range slices.Concat(requestCharts(), withClassLines(measureCharts(s), s), timeCharts()) {
 		for _, l := range c.Series {
 			drawn = append(drawn, l.column)
 		}

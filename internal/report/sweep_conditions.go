@@ -51,7 +51,7 @@ func plannedLoadText(p *profile.Profile) string {
 	}
 	switch {
 	case load.BacklogOnly():
-		return "a backlog of " + result.Plural(int(load.Backlog), "message")
+		return "a backlog of " + result.Plural(int(load.TotalBacklog()), "message")
 	case load.Closed():
 		rate = "as fast as the broker confirms"
 	case load.ReplaysOnly():
@@ -60,8 +60,8 @@ func plannedLoadText(p *profile.Profile) string {
 		rate = "a load.shape based on " + rate
 	}
 	text := rate + " for " + result.DurationText(load.Duration.Seconds())
-	if load.Backlog > 0 {
-		text += ", after a backlog of " + result.Plural(int(load.Backlog), "message")
+	if load.TotalBacklog() > 0 {
+		text += ", after a backlog of " + result.Plural(int(load.TotalBacklog()), "message")
 	}
 	return text
 }

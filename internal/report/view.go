@@ -28,6 +28,7 @@ type view struct {
 	Facts        []row            // the run's identity and environment
 	Remarks      []result.Finding // warnings and notes
 	Failures     []result.Finding // errors, which Lead states in short
+	Classes      *classesView
 	Thresholds   *grid
 	Errors       []row
 	FollowUp     *followUp
@@ -82,6 +83,7 @@ func newView(r *Run) view {
 	}
 	v.MainSettings = res.Settings().Text
 	v.HTTP = requestTiles(res)
+	v.Classes = classesOf(res)
 	v.Failures, v.Remarks = findingsOf(res)
 	v.Resources, v.NoResources = resourceRows(res)
 	v.Account, v.Uncounted = accountRows(res)

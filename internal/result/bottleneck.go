@@ -26,6 +26,11 @@ const (
 	BottleneckMessageKeys  = "message-keys"
 	BottleneckSingleActive = "single-active-consumer"
 
+	// These, and BottleneckPrefetch, say why the messages of a class waited.
+	BottleneckOtherClasses = "other-classes"
+	BottleneckOwnClass     = "own-class"
+	BottleneckStarved      = "starved"
+
 	// These are named only for a user's service.
 	BottleneckPolling         = "polling"
 	BottleneckLock            = "lock" // any lock of PostgreSQL but a row lock

@@ -62,7 +62,7 @@ var Codes = map[Kind][]string{
 		CodeEffectKeyFormat, CodeEffectsFailed, CodeEventsNotRelayed, CodeFaultOrder, CodeFellBehind, CodeForeign, CodeForgotten,
 		CodeHeldByBroker, CodeLiteralValues, CodeMaskedSecret, CodeMembersRemoved, CodeMetastable, CodeNegativeDurations,
 		CodeNotDrained, CodeOrder, CodeOrdersRefused, CodePublishesFailed, CodeQuota, CodeRemoteNotAudited,
-		CodeSerializationFailures, CodeStandIn, CodeStaticMembers, CodeTimelinesUnsaved, CodeTracesUnsent, CodeUnscaledTimer,
+		CodePriorityIgnored, CodeSerializationFailures, CodeStandIn, CodeStaticMembers, CodeTimelinesUnsaved, CodeTracesUnsent, CodeUnscaledTimer,
 	},
 }
 
@@ -182,6 +182,7 @@ const (
 	CodeOutOfTime                 = "out-of-time"
 	CodeOwnCPU                    = "own-cpu"
 	CodePrefetchStalled           = "prefetch-stalled"
+	CodePriorityIgnored           = "priority-ignored"
 	CodeProbeGap                  = "probe-gap"
 	CodePublishedBeforeCommit     = "published-before-commit"
 	CodePublisherSlow             = "publisher-slow"

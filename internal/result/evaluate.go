@@ -1,6 +1,7 @@
 package result
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -56,7 +57,7 @@ func CheckThresholds(p *profile.Profile, report func(path, message string)) {
 		if err != nil {
 			continue // reported by the profile's own rules
 		}
-		if err := CheckThreshold(t); err != nil {
+		if err := cmp.Or(CheckThreshold(t), CheckClassOf(t.Path, &p.Load)); err != nil {
 			report(fmt.Sprintf("thresholds.%d", i), err.Error())
 		}
 	}

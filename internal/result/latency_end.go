@@ -23,7 +23,10 @@ var followsLatencyEnd = regexp.MustCompile(`^(latency_seconds\.sojourn|oldest_ag
 
 // DependsOnLatencyEnd reports whether the value at a path is comparable only between runs with the
 // same LatencyEnd.
-func DependsOnLatencyEnd(path string) bool { return followsLatencyEnd.MatchString(path) }
+func DependsOnLatencyEnd(path string) bool {
+	_, path = SplitClass(path)
+	return followsLatencyEnd.MatchString(path)
+}
 
 // EndText names a value of LatencyEnd, such as "the ack".
 func EndText(end string) string {

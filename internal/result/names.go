@@ -137,6 +137,9 @@ var keyWords = map[string]string{
 // words of the remaining keys, so every path has one. The caller escapes it: a key may be a user's
 // text.
 func NameOf(path string) string {
+	if class, measure := SplitClass(path); class != "" {
+		return NameOf(measure) + " of " + class
+	}
 	if fault, measure, found := strings.Cut(path, ".storm."); found {
 		return NameOf("retry_storm."+measure) + ", " + strings.ToLower(NameOf(fault))
 	}

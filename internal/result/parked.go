@@ -137,7 +137,7 @@ func deliveryLimitCause(p *profile.Profile) parkCause {
 	t := &p.Topology
 	c := parkCause{why: fmt.Sprintf("reached the broker's delivery limit of %d (topology.delivery_limit)", t.DeliveryLimit)}
 	switch {
-	case p.Workers.Fail.Dies > 0 || slices.ContainsFunc(p.Faults, func(f profile.Fault) bool { return f.Fail.Dies > 0 }):
+	case p.WorstFail().Dies > 0 || slices.ContainsFunc(p.Faults, func(f profile.Fault) bool { return f.Fail.Dies > 0 }):
 		c.why += ", which stops messages that crash their handler (fail.dies)"
 	case !t.RetriesByCopy() && t.DeliveryLimit < p.Retry.Attempts:
 		c.why += fmt.Sprintf(", which ends %s before retry.attempts %d", t.Strategy, p.Retry.Attempts)
@@ -156,7 +156,7 @@ func attemptsFix(p *profile.Profile) string {
 }
 
 func permanentSetting(p *profile.Profile) string {
-	if p.Workers.Fail.Permanent > 0 || slices.ContainsFunc(p.Faults, func(f profile.Fault) bool { return f.Fail.Permanent > 0 }) {
+	if p.WorstFail().Permanent > 0 || slices.ContainsFunc(p.Faults, func(f profile.Fault) bool { return f.Fail.Permanent > 0 }) {
 		return " (fail.permanent)"
 	}
 	return ""

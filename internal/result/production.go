@@ -107,7 +107,7 @@ func (r *Result) parkedByFault() bool {
 		return false
 	}
 	p := profile.Recorded(r.Profile)
-	fail := p.Workers.Fail
+	fail := p.WorstFail()
 	return fail.Permanent+fail.Dies == 0 && !r.HasFinding(CodeNotDrained) && p.Redrive.Rate == 0
 }
 

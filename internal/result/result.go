@@ -42,9 +42,10 @@ type Result struct {
 	OldestAge   OldestAges         `json:"oldest_age_seconds"`
 	Backlog     *Backlog           `json:"backlog"` // null without load.backlog
 	RetryStorm  Storm              `json:"retry_storm"`
-	Errors      *Errors            `json:"errors"`  // null if the handlers cannot be observed
-	Service     *UserService       `json:"service"` // null without a user's service
-	Work        *Work              `json:"work"`    // null unless the run started a service, and saw it finish messages
+	Classes     map[string]*Class  `json:"classes" result:"nullable"` // by name; null without load.classes, as is a class that got no message
+	Errors      *Errors            `json:"errors"`                    // null if the handlers cannot be observed
+	Service     *UserService       `json:"service"`                   // null without a user's service
+	Work        *Work              `json:"work"`                      // null unless the run started a service, and saw it finish messages
 	Inbox       Inbox              `json:"inbox"`
 	Order       *Order             `json:"order"`      // null if the profile's events cannot overtake one another
 	Redrive     *Redrive           `json:"redrive"`    // null unless the run moved parked messages back to the work queue

@@ -64,13 +64,31 @@ type Row struct {
 
 	StormSmoothed *float64 `csv:"storm_smoothed_per_second"` // the retry storm size in this second; its maximum is Storm.SmoothedPerSecond
 	OutboxPending *float64 `csv:"outbox_pending"`            // the most unconfirmed rows in this second; nil without an outbox
+
+	Classes []ClassRow // their columns follow, named by ClassPath
+}
+
+// ClassRow is the part of a Row that one message class has.
+type ClassRow struct {
+	OldestUnsettled *float64 `csv:"oldest_unsettled_seconds"`
+	ConfirmP99      *float64 `csv:"confirm_p99_seconds"`
+	StormSmoothed   *float64 `csv:"storm_smoothed_per_second"`
+	Applied         *float64 `csv:"applied"`
+	SojournP99      *float64 `csv:"sojourn_p99_seconds"`
 }
 
 // SeriesColumns returns the header of series.csv.
-func SeriesColumns() []string {
+func SeriesColumns(classes ...string) []string {
 	var names []string
 	for f := range reflect.TypeFor[Row]().Fields() {
-		names = append(names, f.Tag.Get("csv"))
+		if name := f.Tag.Get("csv"); name != "" {
+			names = append(names, name)
+		}
+	}
+	for _, class := range classes {
+		for f := range reflect.TypeFor[ClassRow]().Fields() {
+			names = append(names, ClassPath(class, f.Tag.Get("csv")))
+		}
 	}
 	return names
 }
@@ -80,9 +98,9 @@ func SeriesColumns() []string {
 type SeriesWriter struct{ csv textfile.TableWriter }
 
 // NewSeriesWriter writes the header.
-func NewSeriesWriter(w io.Writer) (*SeriesWriter, error) {
+func NewSeriesWriter(w io.Writer, classes ...string) (*SeriesWriter, error) {
 	s := &SeriesWriter{textfile.NewTableWriter(w)}
-	if err := s.line(SeriesColumns()); err != nil {
+	if err := s.line(SeriesColumns(classes...)); err != nil {
 		return nil, err
 	}
 	return s, nil
@@ -90,15 +108,24 @@ func NewSeriesWriter(w io.Writer) (*SeriesWriter, error) {
 
 // Write writes one row. The cells of the columns that were not measured stay empty.
 func (s *SeriesWriter) Write(r Row, notMeasured ...string) error {
-	var cells []string
-	for f, v := range reflect.ValueOf(r).Fields() {
-		if slices.Contains(notMeasured, f.Tag.Get("csv")) {
-			cells = append(cells, "")
-			continue
-		}
-		cells = append(cells, cell(v.Interface()))
+	cells := appendCells(nil, r, notMeasured)
+	for _, class := range r.Classes {
+		cells = appendCells(cells, class, notMeasured)
 	}
 	return s.line(cells)
+}
+
+func appendCells(cells []string, row any, notMeasured []string) []string {
+	for f, v := range reflect.ValueOf(row).Fields() {
+		switch name := f.Tag.Get("csv"); {
+		case name == "":
+		case slices.Contains(notMeasured, name):
+			cells = append(cells, "")
+		default:
+			cells = append(cells, cell(v.Interface()))
+		}
+	}
+	return cells
 }
 
 func (s *SeriesWriter) line(cells []string) error {

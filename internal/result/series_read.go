@@ -122,7 +122,8 @@ func seriesColumns(table *textfile.Table, head []string, maxCells int) ([]column
 			continue
 		}
 		for i, cell := range row.Cells {
-			if columns[i].add(cell); columns[i].texts != nil && numeric[head[i]] {
+			_, name := SplitClass(head[i])
+			if columns[i].add(cell); columns[i].texts != nil && numeric[name] {
 				return nil, fmt.Errorf("line %d: %s is %.40q, which is not a number", row.Line, head[i], cell)
 			}
 		}
@@ -134,7 +135,7 @@ func seriesColumns(table *textfile.Table, head []string, maxCells int) ([]column
 func numericColumns() map[string]bool {
 	numeric := map[string]bool{}
 	for f := range reflect.TypeFor[Row]().Fields() {
-		numeric[f.Tag.Get("csv")] = f.Type.Kind() != reflect.String
+		numeric[f.Tag.Get("csv")] = f.Type.Kind() != reflect.String && f.Type.Kind() != reflect.Slice
 	}
 	return numeric
 }

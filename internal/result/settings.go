@@ -56,7 +56,7 @@ func loadSetting(p *profile.Profile) string {
 	case p.Load.Closed():
 		return "closed loop"
 	case p.Load.BacklogOnly():
-		return "backlog of " + CountText(p.Load.Backlog)
+		return "backlog of " + CountText(p.Load.TotalBacklog())
 	case p.Load.ReplaysOnly():
 		return "recorded arrivals"
 	case len(p.Load.Shape) > 0:

@@ -13,6 +13,7 @@ import (
 	"spillway/internal/event"
 	"spillway/internal/fault/injector"
 	"spillway/internal/lifecycle"
+	"spillway/internal/observe/classes"
 	"spillway/internal/observe/host"
 	"spillway/internal/observe/ledger"
 	"spillway/internal/observe/monitor"
@@ -40,6 +41,7 @@ type assembly struct {
 	tracker   *stages.Tracker // nil with Options.Unobserved, as are meter and recorder
 	meter     *utilization.Meter
 	recorder  *recorder.Recorder
+	classes   *classes.Set // nil without load.classes
 
 	workersExited atomic.Bool                      // all workers have exited, so the queues cannot drain
 	refused       atomic.Bool                      // see sut.Consumers.Refusal
@@ -52,7 +54,7 @@ func (r *run) assemble() error {
 	start := time.Now().Add(-lifecycle.LeadTime)
 	r.clock.Restart(start, start)
 	r.ledger, r.tracker = r.newMessageLog(), r.newTracker()
-	for _, add := range []func() error{r.addMonitor, r.addFaults, r.addTraces, r.addJournal, r.addSystem, r.addLoad} { // observers before what they observe
+	for _, add := range []func() error{r.addClasses, r.addMonitor, r.addFaults, r.addTraces, r.addJournal, r.addSystem, r.addLoad} { // observers before what they observe
 		if err := add(); err != nil {
 			return err
 		}
@@ -92,10 +94,10 @@ func (r *run) observeReadyDepth(at time.Duration, ready int) {
 
 // reportOrder returns 1 for parts that must report after all others, and 0 otherwise. Traces and
 // timelines are built after the run and must not count towards its CPU cost per message. The leader
-// needs the latencies to judge the clock skew between instances.
+// needs the latencies to judge the clock skew between instances, and the classes need the totals.
 func reportOrder(p lifecycle.Part) int {
 	switch p.(type) {
-	case *traceexport.Traces, *journalPart, *instances.Lead:
+	case *traceexport.Traces, *journalPart, *instances.Lead, *classes.Set:
 		return 1
 	default:
 		return 0
@@ -104,7 +106,7 @@ func reportOrder(p lifecycle.Part) int {
 
 func (r *run) addMonitor() (err error) {
 	c := monitor.Config{
-		Run: r.id, Profile: r.Profile, Plan: r.Plan, Base: r.clock, Messages: r.ledger, Observed: r.observed, ReviseSeries: r.startedSystem.Polled,
+		Run: r.id, Profile: r.Profile, Plan: r.Plan, Base: r.clock, Messages: r.ledger, Classes: r.classes, Observed: r.observed, ReviseSeries: r.startedSystem.Polled,
 		Endpoint: r.opts.Metrics, Prometheus: r.opts.Servers.Prometheus, Persistent: r.opts.Servers.Persistent, Progress: r.opts.Progress,
 		Logf: (&sut.Env{Log: r.Log}).Logf, // the endpoint keeps it, and r.Logf would keep the whole run
 	}
@@ -139,6 +141,9 @@ func (r *run) addFaults() error {
 		Database: r.DB, BrokerLink: r.BrokerLink, DatabaseLink: r.DatabaseLink,
 	})
 	r.parts = append(r.parts, r.faults)
+	if r.classes != nil && r.faults.Meter() != nil {
+		r.classes.WatchStorms(r.faults.NewMeter)
+	}
 	r.addQuotas()
 	return nil
 }

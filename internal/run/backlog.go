@@ -50,7 +50,7 @@ type backlog struct {
 
 // prepareBacklog adds the backlog part. It stops consumers that are already running.
 func (r *run) prepareBacklog(ctx context.Context) (err error) {
-	if r.Profile.Load.Backlog == 0 || r.opts.Saturate {
+	if r.Profile.Load.TotalBacklog() == 0 || r.opts.Saturate {
 		return nil
 	}
 	r.backlog = &backlog{run: r, released: make(chan struct{})}
@@ -69,7 +69,7 @@ func (r *run) fillBacklog(offerCtx, sendCtx context.Context) {
 	if b == nil {
 		return
 	}
-	r.Logf("backlog: publishing %d messages", r.Profile.Load.Backlog)
+	r.Logf("backlog: publishing %d messages", r.Profile.Load.TotalBacklog())
 	r.monitor.EnterPhase(lifecycle.PhaseWarmup)
 	b.offered, b.confirmed = r.load.Fill(offerCtx, sendCtx)
 	b.filledAt = r.clock.Now()

@@ -19,7 +19,7 @@ import (
 
 // preflight checks everything that could prevent the run, before anything is created on a server.
 func (r *run) preflight(ctx context.Context) error {
-	if r.Profile.Load.Backlog > 0 && r.opts.Instances.Load+r.opts.Instances.Work > 0 {
+	if r.Profile.Load.TotalBacklog() > 0 && r.opts.Instances.Load+r.opts.Instances.Work > 0 {
 		return sut.Errorf("load.backlog is not supported with load or work instances; run it in one instance")
 	}
 	if r.Profile.SendsRequests() && r.opts.Instances.Load+r.opts.Instances.Work > 0 {

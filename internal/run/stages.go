@@ -7,6 +7,7 @@ import (
 	"spillway/internal/observe/utilization"
 	"spillway/internal/profile"
 	"spillway/internal/result"
+	"spillway/internal/settings"
 )
 
 // newTracker returns the observer that splits the time of messages into stages, or nil with
@@ -15,7 +16,10 @@ func (r *run) newTracker() *stages.Tracker {
 	if r.Unobserved {
 		return nil
 	}
-	return stages.New(r.startedSystem.Stages)
+	c := r.startedSystem.Stages
+	c.Classes = len(r.Profile.Load.Classes)
+	c.ClassOf = settings.ClassOf(&r.Profile.Load, r.id.Seed)
+	return stages.New(c)
 }
 
 // hiddenStages returns the stages that the run is currently known to be unable to observe.

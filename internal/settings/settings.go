@@ -105,6 +105,7 @@ func Topology(p *profile.Profile) topology.Settings {
 		ReturnVia: t.ReturnVia, ParkVia: t.ParkVia, ParkingRetention: t.ParkingRetention, Tiers: t.Tiers, Jitter: t.Jitter,
 		TimeScale: t.TimeScale, Declare: t.Declare, Events: p.RelaysEvents(),
 		QueueType: t.QueueType, Subscriber: t.Subscriber, LosingCycle: p.Expect.Lost > 0, WorkShards: shards,
+		MaxPriority: p.Load.HighestPriority(),
 	}
 }
 
@@ -143,11 +144,12 @@ func Shares(f profile.Fail) service.Shares {
 
 // SharesDuring returns the failure model during a fault that hits the handlers.
 func SharesDuring(f *profile.Fault, w *profile.Workers) service.Shares {
-	if f.Kind == profile.FaultWorkersFail {
-		return Shares(f.Fail)
+	shares := Shares(f.Fail)
+	if f.Kind == profile.FaultWorkersSlow {
+		shares = Shares(w.Fail)
+		shares.Delay = f.Delay
 	}
-	shares := Shares(w.Fail)
-	shares.Delay = f.Delay
+	shares.Class = f.Class
 	return shares
 }
 

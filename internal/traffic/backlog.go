@@ -20,7 +20,8 @@ import (
 // nothing is confirmed for load.shed_after. In-flight publishes then continue until sendCtx is
 // done, and Run waits for them. Call it once, before Begin.
 func (ld *Load) Fill(offerCtx, sendCtx context.Context) (offered, confirmed int64) {
-	return ld.publishBacklog(offerCtx, sendCtx, func(_ context.Context, seq int64) bool { return seq < ld.cfg.Profile.Load.Backlog })
+	backlog := ld.cfg.Profile.Load.TotalBacklog()
+	return ld.publishBacklog(offerCtx, sendCtx, func(_ context.Context, seq int64) bool { return seq < backlog })
 }
 
 // publishBacklog is Fill, for as many messages as isNeeded asks for.

@@ -21,6 +21,7 @@ import (
 	"spillway/internal/postgres"
 	"spillway/internal/profile"
 	"spillway/internal/result"
+	"spillway/internal/settings"
 	"spillway/internal/sys/rawio"
 	"spillway/internal/validate/account"
 	"spillway/loadgen"
@@ -203,7 +204,7 @@ func (ld *Load) newGenerator() (*loadgen.Generator, error) {
 		return nil, fmt.Errorf("load.shape: %w", err)
 	}
 	ld.shape = shape
-	if l.Backlog > 0 {
+	if l.TotalBacklog() > 0 {
 		ld.shape = newPostponed(shape)
 	}
 	cfg := loadgen.Config{
@@ -260,6 +261,10 @@ func (ld *Load) newFactory() (*publish.Factory, error) {
 	}
 	f.Bad = badKinds(ld.cfg.Profile)
 	f.SpoilsOrders = len(ld.cfg.Profile.Message.Versions) > 0
+	f.ClassOf = settings.ClassOf(l, ld.cfg.Seed)
+	for i, c := range l.Classes {
+		f.Classes = append(f.Classes, publish.Class{Name: c.Name, Priority: uint8(l.PriorityOf(i)), HasPriority: l.HasPriorities()})
+	}
 	return f, nil
 }
 

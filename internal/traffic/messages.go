@@ -69,6 +69,9 @@ func (fs Files) messageTemplates(p *profile.Profile, env func(name string) strin
 		parser["message.body"] = fmt.Errorf("%s: %w", profile.Printable(m.Body), err)
 		return t, parser
 	}
+	if len(p.Load.Classes) == 0 && len(parser) == 0 && len(t.Bodies) > 0 && strings.Contains(render(&t, testMessage()), testClass) {
+		parser["load.classes"] = errors.New("is required for a message with {{class}}, such as [{name: reset}, {name: newsletter}]")
+	}
 	if err := checkBusinessKey(&t, p.Service.Done.Key); err != nil && len(parser) == 0 {
 		parser["service.done.key"] = err
 	}
@@ -107,13 +110,13 @@ func (fs Files) RoutingKeys(p *profile.Profile) (keys []string) {
 	}
 	all, _ := fs.templates(p, noEnv) // validated when the profile was read
 	for i, t := range typesOf(&all) {
-		keys = appendRoutingKeys(keys, &t, int64(i+1))
+		keys = appendRoutingKeys(keys, &t, int64(i+1), p.Load.ClassNames())
 	}
 	return keys
 }
 
 // appendRoutingKeys appends the keys of one type of message that keys lacks.
-func appendRoutingKeys(keys []string, t *publish.Templates, version int64) []string {
+func appendRoutingKeys(keys []string, t *publish.Templates, version int64, classes []string) []string {
 	const samples = 1000
 	m := testMessage()
 	m.Version = version
@@ -121,6 +124,9 @@ func appendRoutingKeys(keys []string, t *publish.Templates, version int64) []str
 		key := ""
 		m.Order = m.Seq
 		m.SKU = envelope.SKU(int(m.Seq))
+		if len(classes) > 0 {
+			m.Class = classes[int(m.Seq)%len(classes)]
+		}
 		if t.RoutingKey != nil {
 			key = t.RoutingKey.Text(m)
 		} else if head := t.Bodies[m.Seq%int64(len(t.Bodies))].Of; head != nil {
@@ -277,10 +283,13 @@ func render(t *publish.Templates, m *template.Message) string {
 	return string(rendered)
 }
 
+// testClass is the class of testMessage. No profile can have it.
+const testClass = "test_class"
+
 // testMessage returns a message for test-rendering a template.
 func testMessage() *template.Message {
 	due := time.Unix(0, 0)
-	return &template.Message{ID: envelope.Identity{}.MessageID(due), Due: due, Seq: 1, Order: 1, Version: 1, SKU: "sku-1"}
+	return &template.Message{ID: envelope.Identity{}.MessageID(due), Due: due, Seq: 1, Order: 1, Version: 1, SKU: "sku-1", Class: testClass}
 }
 
 var errNoField = errors.New("that field holds no string that the message id could replace")

@@ -142,7 +142,8 @@ func (ld *Load) outboxConfig(shape arrival.Shape, f *publish.Factory) outbox.Con
 	}
 	var step atomic.Uint64 // counts the points at which a relay could crash; shared by all relays
 	return outbox.Config{Schema: ld.db.Schema(), Writer: writer, Relays: o.Relays, Relay: outbox.RelayConfig{
-		Name: "spillway-relay", Driver: ld.cfg.Driver, Pool: ld.db.Pool(), Source: outbox.Orders(ld.cfg.Plan.Orders, ld.cfg.Run), Base: ld.cfg.Base,
+		Name: "spillway-relay", Driver: ld.cfg.Driver, Pool: ld.db.Pool(), Base: ld.cfg.Base,
+		Source:      outbox.Orders(ld.cfg.Plan.Orders, ld.cfg.Run).WithPriorities(f.Priority),
 		MeasureFrom: lifecycle.LeadTime + l.Warmup, Window: l.ConfirmWindow, Batch: o.Batch, Lanes: o.Lanes, Poll: o.Poll, Hold: outbox.DefaultHold,
 		Load: ld.observer, Relayed: ld.recordRelayed, Links: ld.cfg.Links,
 		Kill: func(outbox.Point) bool { return ld.shouldCrash(step.Add(1)) },

@@ -118,7 +118,7 @@ func (j checker) checkParking() result.Check {
 // expectsParking reports whether the profile makes valid messages fail, or states how many may be
 // parked.
 func expectsParking(p *profile.Profile) bool {
-	fail := p.Workers.Fail
+	fail := p.WorstFail()
 	remote := p.Effect.Service
 	handlerShare := fail.Transient + fail.Permanent + fail.Dies + fail.Unknown
 	failingShare := handlerShare + remote.Busy + remote.Down + remote.Unclear + p.Service.Dependency.Refused()

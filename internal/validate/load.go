@@ -145,8 +145,8 @@ func queueWasFull(res *result.Result, p *profile.Profile) bool {
 
 // Backlog invalidates a run whose load.backlog was not published in full.
 func (f *Findings) Backlog(confirmed int64, l *profile.Load) {
-	if confirmed < l.Backlog {
-		f.Invalid(result.CodeBacklogIncomplete, "only %d of the %d messages of load.backlog were confirmed when the consumers started", confirmed, l.Backlog).
+	if confirmed < l.TotalBacklog() {
+		f.Invalid(result.CodeBacklogIncomplete, "only %d of the %d messages of load.backlog were confirmed when the consumers started", confirmed, l.TotalBacklog()).
 			WithFix("check the broker's alarms and the queue's length limit and bindings, or raise load.shed_after (%v)", l.ShedAfter)
 	}
 }

@@ -87,7 +87,7 @@ func parkedByLoop(res *result.Result, p *profile.Profile) int64 {
 	if looped == 0 { // random failures explain the parked messages
 		return 0
 	}
-	crashes := p.Workers.Fail.Dies > 0 || slices.ContainsFunc(p.Faults, func(f profile.Fault) bool { return f.Fail.Dies > 0 })
+	crashes := p.WorstFail().Dies > 0 || slices.ContainsFunc(p.Faults, func(f profile.Fault) bool { return f.Fail.Dies > 0 })
 	if crashes { // a message that crashes its handler is parked without a retry, so count only those that looped
 		return min(parked, looped)
 	}
@@ -102,7 +102,7 @@ func loopedMessages(res *result.Result, p *profile.Profile, retries int) (looped
 			looped += messages
 		}
 	}
-	fail := p.Workers.Fail
+	fail := p.WorstFail()
 	remote := p.Effect.Service
 	// An attempt succeeds if neither the handler nor its call fails. A message needs that many failures in a row.
 	success := (1 - fail.Transient - fail.Unknown) * (1 - remote.Busy - remote.Down - remote.Unclear)

@@ -145,6 +145,7 @@ func (f *Findings) Conclude(res *result.Result, p *profile.Profile, interrupted,
 	f.addScheduleLag(res.Latency.ScheduleLag, &res.Process)
 	res.Findings = f.All() // bottleneck.Find reads the findings so far; Check and Decide update the list
 	res.Bottleneck = bottleneck.Find(res, p)
+	bottleneck.FindForClasses(res, p)
 	adviseOnErrors(res)
 	f.Check(res, p)
 	f.diagnoseMistakes(res, p)

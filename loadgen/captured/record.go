@@ -2,6 +2,7 @@ package captured
 
 import (
 	"bytes"
+	"cmp"
 	"encoding/base64"
 	"encoding/json"
 	"fmt"
@@ -86,7 +87,7 @@ type properties struct {
 	ReplyTo         string          `json:"reply_to"`
 	Type            string          `json:"type"`
 	AppID           string          `json:"app_id"`
-	Priority        float64         `json:"priority"`
+	Priority        *float64        `json:"priority"`
 	Headers         json.RawMessage `json:"headers"`
 }
 
@@ -107,12 +108,13 @@ func (r *record) message() (m Message, err error) {
 	if err := readTable(r.Properties, &p); err != nil {
 		return m, fmt.Errorf("properties: %w", err)
 	}
-	if p.Priority < 0 || p.Priority > math.MaxUint8 || p.Priority != math.Trunc(p.Priority) {
-		return m, fmt.Errorf("properties: priority %v: want an integer from 0 to 255", p.Priority)
+	priority := *cmp.Or(p.Priority, new(0.0))
+	if priority < 0 || priority > math.MaxUint8 || priority != math.Trunc(priority) {
+		return m, fmt.Errorf("properties: priority %v: want an integer from 0 to 255", priority)
 	}
 	m.Head = &Head{
 		ContentType: p.ContentType, CorrelationID: p.CorrelationID, Type: p.Type,
-		Own: broker.Own{ContentEncoding: p.ContentEncoding, ReplyTo: p.ReplyTo, AppID: p.AppID, Priority: uint8(p.Priority)},
+		Own: broker.Own{ContentEncoding: p.ContentEncoding, ReplyTo: p.ReplyTo, AppID: p.AppID, Priority: uint8(priority), HasPriority: p.Priority != nil},
 	}
 	if m.Head.Own.Headers, err = headersOf(p.Headers); err != nil {
 		return m, fmt.Errorf("headers: %w", err)

@@ -25,7 +25,14 @@ type Source struct {
 	routingKey string // routing key of a source whose rows carry none
 	claimSQL   string // SQL; $1 is the minimum due time, $2 the maximum number of rows
 	scan       func(*Source, pgx.CollectableRow, *row) error
-	isOrders   bool // the rows are the run's own messages, with sequence numbers
+	isOrders   bool                                      // the rows are the run's own messages, with sequence numbers
+	priorityOf func(seq int64) (level uint8, isSet bool) // may be nil
+}
+
+// WithPriorities returns a source of orders that gives each message the priority for its sequence number.
+func (s Source) WithPriorities(priorityOf func(seq int64) (level uint8, isSet bool)) Source {
+	s.priorityOf = priorityOf
+	return s
 }
 
 // Orders is the outbox of the orders service, which is the producer in a run. Its events go to the
@@ -103,6 +110,9 @@ func scanOrder(s *Source, from pgx.CollectableRow, r *row) error {
 	}
 	m.MessageID = messageID.String() // "" for null
 	m.Timestamp, m.Headers.ScheduledAt = scheduled, scheduled.UnixMicro()
+	if s.priorityOf != nil {
+		m.Priority.Level, m.Priority.IsSet = s.priorityOf(m.Headers.Seq)
+	}
 	r.age = time.Duration(age) * time.Microsecond
 	r.seq = m.Headers.Seq
 	r.scheduledMicros = m.Headers.ScheduledAt

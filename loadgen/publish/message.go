@@ -69,6 +69,31 @@ type Factory struct {
 	// SpoilsOrders applies Bad to whole orders, so that no valid event follows an invalid one that it may need. The
 	// first orders are not drawn: for each kind and version, one of them is invalid from that version on.
 	SpoilsOrders bool
+
+	// Classes are the kinds of message, and ClassOf returns the index of a message's. Both may be nil.
+	Classes []Class
+	ClassOf func(seq int64) int
+}
+
+// Class is a kind of message.
+type Class struct {
+	Name        string // the value of {{class}} in Templates
+	Priority    uint8
+	HasPriority bool // Priority is published, also if it is 0
+}
+
+// class returns the class of a message, or the zero value.
+func (f *Factory) class(seq int64) Class {
+	if f.ClassOf == nil {
+		return Class{}
+	}
+	return f.Classes[f.ClassOf(seq)]
+}
+
+// Priority returns the priority of a message, and whether it has one.
+func (f *Factory) Priority(seq int64) (level uint8, isSet bool) {
+	class := f.class(seq)
+	return class.Priority, class.HasPriority
 }
 
 // outOfRangeCount violates a constraint of the table in which the built-in workers log their
@@ -190,6 +215,7 @@ func (f *Factory) head(m *broker.Message, order *envelope.Order, seq int64, sche
 	m.Type = order.Type
 	m.ContentType = "application/json"
 	m.Timestamp = due
+	m.Priority.Level, m.Priority.IsSet = f.Priority(seq)
 	h := &m.Headers
 	h.Run = f.Run
 	h.Instance = f.Instance

@@ -84,9 +84,12 @@ func (t *Templates) head(m *broker.Message, seq int64, scheduled time.Duration) 
 	idAndSKU := string(envelope.AppendSKU(id, d.sku)) // one string for both, to need only one allocation
 	inputs = &template.Message{Seed: t.Seed, Seq: seq, ID: idAndSKU[:len(id)], Due: due, SKU: idAndSKU[len(id):]}
 	inputs.Order, inputs.Version = t.aggregate(seq)
+	class := t.class(seq)
+	inputs.Class = class.Name
 	extras := &broker.Own{}
 	*m = broker.Message{
 		Exchange: t.Exchange, MessageID: inputs.ID, Timestamp: due, Headers: envelope.Headers{Seq: envelope.NoSeq}, Extras: extras,
+		Priority: broker.Priority{Level: class.Priority, IsSet: class.HasPriority},
 	}
 	texts := t.textsOf(inputs.Version)
 	texts.fillHead(m, inputs)

@@ -28,6 +28,7 @@ type Message struct {
 	Order   int64 // number of the order that the message belongs to
 	Version int64 // the order's version after this message
 	SKU     string
+	Class   string // name of the message class: letters, digits and dashes
 }
 
 // Template is a parsed template.

@@ -34,6 +34,7 @@ var kinds = map[string]kind{
 	"now_ms":  {number: true, build: noArguments(func(dst []byte, m *Message, _ uint64) []byte { return strconv.AppendInt(dst, m.Due.UnixMilli(), 10) })},
 	"run":     {number: true, build: noArguments(appendRun)},
 	"sku":     {build: noArguments(func(dst []byte, m *Message, _ uint64) []byte { return append(dst, m.SKU...) })},
+	"class":   {build: noArguments(func(dst []byte, m *Message, _ uint64) []byte { return append(dst, m.Class...) })},
 	"uuid":    {build: buildUUID},
 	"int":     {number: true, build: buildInt},
 	"pick":    {build: buildPick},

@@ -16,6 +16,8 @@ type Shares struct {
 
 	Time  time.Duration // that a failure takes, in place of the service time; 0 keeps the service time
 	Delay time.Duration // added to every attempt
+
+	Class string // in a fault: the only message class that these shares apply to; "" for all
 }
 
 // HasOwnTime reports whether an attempt with this result takes Time. A refusal is no failure.

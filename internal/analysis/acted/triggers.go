@@ -163,5 +163,5 @@ func PoisonMessages(r *result.Result) (n int64) {
 
 // crashesHandlers reports whether a profile has messages that crash every handler, until their delivery limit.
 func crashesHandlers(p *profile.Profile) bool {
-	return p.Workers.Fail.Dies > 0 || slices.ContainsFunc(p.Faults, func(f profile.Fault) bool { return f.Fail.Dies > 0 })
+	return p.WorstFail().Dies > 0 || slices.ContainsFunc(p.Faults, func(f profile.Fault) bool { return f.Fail.Dies > 0 })
 }

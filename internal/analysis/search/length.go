@@ -36,7 +36,7 @@ type Fixed struct{ Duration, Warmup bool }
 
 // handlerTime returns the mean service time, from the profile or the first run. It is 0 if unknown.
 func (rt Rate) handlerTime() time.Duration {
-	return max(rt.firstRunHandlerTime, rt.Profile.Workers.Service.MeanTime())
+	return max(rt.firstRunHandlerTime, rt.Profile.MeanServiceTime())
 }
 
 // neededDuration returns the load duration that a rate needs, without any upper limit.

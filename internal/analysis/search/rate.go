@@ -91,7 +91,7 @@ const (
 func retryWarmup(p *profile.Profile) (wait time.Duration) {
 	reach := 1.0 // the share of the messages that reach a tier
 	for _, tier := range p.Topology.Tiers {
-		reach *= p.Workers.Fail.Transient
+		reach *= p.WorstFail().Transient
 		if reach < minTierShare {
 			break
 		}

@@ -120,7 +120,7 @@ func (s *Series) announceRun(remaining []*Search, value float64) {
 // estimateDuration returns how long a run will take.
 func (s *Series) estimateDuration(p *profile.Profile) time.Duration {
 	assumed := series.DefaultOverhead
-	if p.Workers.Fail.Transient > 0 { // messages in retry tiers keep the drain going
+	if p.WorstFail().Transient > 0 { // messages in retry tiers keep the drain going
 		assumed += p.Drain.Timeout
 	}
 	return series.LoadTime(p) + s.overheads.Mean(assumed)

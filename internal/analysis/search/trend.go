@@ -35,7 +35,7 @@ const minOverloadSeconds = 5
 // whole load and in the last seconds, so that a service that is recovering from a slow start is not cut off.
 func Overload(p *profile.Profile, s *result.Series) string {
 	times, _ := loadSamples(s, result.ElapsedColumn, 0)
-	backlogMayShrink := p.Load.Closed() || p.Load.Backlog > 0 || len(p.Load.Shape) > 0 || len(p.Faults) > 0
+	backlogMayShrink := p.Load.Closed() || p.Load.TotalBacklog() > 0 || len(p.Load.Shape) > 0 || len(p.Faults) > 0
 	isTooEarly := len(times) < minOverloadSeconds || 3*float64(len(times)) < p.Load.Duration.Seconds()
 	if backlogMayShrink || isTooEarly || appliedDuringLoad(s) < minMessages {
 		return ""

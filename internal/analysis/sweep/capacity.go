@@ -158,7 +158,7 @@ func overloadProfile(cell *profile.Profile, rate float64, warmup time.Duration) 
 	p := *cell
 	p.Load.Rate = min(overloadFactor*rate, float64(plan.MaximumOf("load.rate")))
 	p.Load.Shape = nil
-	p.Load.Backlog = 0
+	p.Load.DropBacklogs()
 	p.Load.Warmup = warmup
 	// Keep only the faults that last for most of the load, such as a network delay: they are part of the conditions.
 	p.Faults = slices.DeleteFunc(slices.Clone(p.Faults), func(f profile.Fault) bool { return f.For < p.Load.Duration*9/10 })

@@ -59,6 +59,7 @@ func (in *incoming) readHeader(f *frame.Frame) error {
 	d.DeliveryCount, d.AcquiredCount = headers.DeliveryCount, headers.AcquiredCount
 	d.MessageID, d.CorrelationID, d.Type, d.ContentType = h.MessageID, h.CorrelationID, h.Type, h.ContentType
 	d.Timestamp, d.Expiration, d.Baggage = h.Timestamp, h.Expiration, h.Raw
+	d.Priority.Level, d.Priority.IsSet = h.Priority()
 	d.Body = in.arena.allocate(h.BodySize)
 	in.remaining, in.headerRead = h.BodySize, true
 	in.finishIfComplete()

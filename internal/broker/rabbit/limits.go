@@ -42,6 +42,10 @@ func (q *listedQueue) limits() broker.Limits {
 	if ms, setting := q.lowest("message-ttl"); setting != "" {
 		l.Drops = append(l.Drops, broker.Drop{Setting: setting, Age: time.Duration(ms) * time.Millisecond})
 	}
+	if q.Type == "classic" {
+		highest, _ := q.lowest("max-priority")
+		l.ClassicMaxPriority = new(int(highest))
+	}
 	return l
 }
 

@@ -142,6 +142,10 @@ func fillPublish(out *frame.Publish, m *broker.Message) {
 	case m.Baggage != "":
 		out.Baggage, _ = frame.BaggageOf(m.Baggage, envelope.IsReserved) // cannot fail: it was parsed when the original was delivered
 	}
+	if m.Priority.IsSet {
+		out.Baggage.Priority = m.Priority.Level
+		out.Baggage.HasPriority = true
+	}
 }
 
 // baggageOf encodes the extra properties and headers of a user-defined message.
@@ -154,7 +158,10 @@ func baggageOf(extras *broker.Own) frame.Baggage {
 			fields.Value(h.Key, h.Data)
 		}
 	}
-	return frame.Baggage{ContentEncoding: extras.ContentEncoding, ReplyTo: extras.ReplyTo, AppID: extras.AppID, Priority: extras.Priority, Fields: fields.String()}
+	return frame.Baggage{
+		ContentEncoding: extras.ContentEncoding, ReplyTo: extras.ReplyTo, AppID: extras.AppID,
+		Priority: extras.Priority, HasPriority: extras.HasPriority || extras.Priority > 0, Fields: fields.String(),
+	}
 }
 
 // add records a publish, waiting for space in the window. It returns false if the session has

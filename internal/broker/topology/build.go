@@ -44,6 +44,8 @@ const (
 	// keySingleActive delivers a queue to one consumer at a time, with failover to the next. It is
 	// an argument only: no policy can set it.
 	keySingleActive = "single-active-consumer"
+	// keyMaxPriority makes a classic queue heed priorities. It too is an argument only.
+	keyMaxPriority = "max-priority"
 )
 
 // argumentQueueType is the queue argument that selects Quorum or Classic. No policy can set it.
@@ -100,18 +102,29 @@ func (b *builder) plan() *Plan {
 func (b *builder) addWork(p *Plan) {
 	settings := b.workSettings(p)
 	if b.settings.WorkShards == 0 {
-		b.add(p, p.Work, Binding{p.Orders, p.Work, workBindingKey}, settings)
+		b.addWorkQueue(p, p.Work, workBindingKey, settings)
 		return
 	}
 	for i := range b.settings.WorkShards {
 		name := b.name(workQueue) + "." + shardName(i)
-		b.add(p, name, Binding{p.Orders, name, workBindingKey + "." + shardName(i)}, settings)
-		q := &p.Queues[len(p.Queues)-1]
+		q := b.addWorkQueue(p, name, workBindingKey+"."+shardName(i), settings)
 		q.Intended = maps.Clone(q.Intended)
 		q.Intended[keySingleActive], q.Arguments["x-"+keySingleActive] = true, true
 		p.Shards = append(p.Shards, name)
 	}
 	p.Work = p.Shards[0]
+}
+
+// addWorkQueue appends and returns a queue that is bound to the orders exchange.
+func (b *builder) addWorkQueue(p *Plan, name, key string, settings map[string]any) *Queue {
+	b.add(p, name, Binding{p.Orders, name, key}, settings)
+	q := &p.Queues[len(p.Queues)-1]
+	if highest := int64(b.settings.MaxPriority); highest > 0 && b.settings.queueType() == Classic {
+		q.Intended = maps.Clone(q.Intended)
+		q.Intended[keyMaxPriority] = highest
+		q.Arguments["x-"+keyMaxPriority] = highest
+	}
+	return q
 }
 
 func shardName(i int) string { return "s" + strconv.Itoa(i+1) }

@@ -93,6 +93,8 @@ type Settings struct {
 	ConsumerTimeout time.Duration
 	// MaxLength limits the work queue, in messages; 0 is unlimited. Further publishes are nacked.
 	MaxLength int
+	// MaxPriority is the highest priority of a message. Only a classic work queue has to be told.
+	MaxPriority int
 	// ReturnVia is how an expired retry returns: ViaQueue (default exchange, to the work queue
 	// alone) or ViaExchange (through the orders exchange, to every queue that is bound to its key).
 	ReturnVia string

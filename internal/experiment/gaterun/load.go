@@ -29,7 +29,7 @@ const ampleMessages = validate.MinSamples * 6 / 5
 // could not pass. remedy is one of the constants above.
 func checkLoadSize(load *profile.Load, files traffic.Files, remedy string) error {
 	setting := fmt.Sprintf("load.backlog=%d", ampleMessages)
-	maxMessages := load.Backlog
+	maxMessages := load.TotalBacklog()
 	switch {
 	case load.Closed(): // the broker's speed decides
 		return nil

@@ -96,7 +96,7 @@ func (r *Runner) redelivered() fault.Evidence {
 // case they do not prove that a fault had an effect. That holds for a strategy that requeues failed
 // messages, and for handlers that crash.
 func redeliversAnyway(p *profile.Profile) bool {
-	return !p.Topology.RetriesByCopy() || p.Workers.Fail.Dies > 0
+	return !p.Topology.RetriesByCopy() || p.WorstFail().Dies > 0
 }
 
 // minSilence is the shortest gap between responses that counts as silence. It is several times the

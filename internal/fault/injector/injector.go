@@ -131,10 +131,7 @@ func New(c Config) *Runner {
 	if c.Observed == nil {
 		c.Observed = func() result.Observed { return result.SeeAll }
 	}
-	width := storm.BinWidth(c.Plan.ShortestTierDelay())
-	if c.Tap != nil { // bins of whole seconds can be compared with the service's own log
-		width = time.Second
-	}
+	width := c.stormBinWidth()
 	r := &Runner{Config: c, storm: storm.NewRecorder(width)}
 	if c.Processes != nil {
 		r.service = c.Processes("")
@@ -146,6 +143,19 @@ func New(c Config) *Runner {
 		r.slow = &slowResponses{}
 	}
 	return r
+}
+
+func (c *Config) stormBinWidth() time.Duration {
+	if c.Tap != nil { // bins of whole seconds can be compared with the service's own log
+		return time.Second
+	}
+	return storm.BinWidth(c.Plan.ShortestTierDelay())
+}
+
+// NewMeter returns a further meter like Meter, for a part of the messages, and the observer that feeds it.
+func (r *Runner) NewMeter() (*storm.Meter, event.WorkObserver) {
+	meter := storm.NewMeter(r.stormBinWidth())
+	return meter, r.retryReturnObserver(meter)
 }
 
 // Prepare schedules the profile's faults on the run's clock. It returns an error if one of them

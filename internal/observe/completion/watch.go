@@ -79,6 +79,9 @@ type WatcherConfig struct {
 	Plan              *topology.Plan                                    // the service's queues
 	SetDepths         func(at time.Duration, depths ledger.QueueDepths) // see ledger.Ledger.SetDepths
 	SettledByService  func(seq int64, expected bool)                    // see ledger.Ledger.SettledByService; nil without a proxy
+
+	Classes int                 // the number of message classes
+	ClassOf func(seq int64) int // nil without classes
 }
 
 // message is the state of a message that has no result yet. Times are 0 until the event has
@@ -99,7 +102,7 @@ func NewWatcher(cfg WatcherConfig) *Watcher {
 	unchecked, _ := cfg.Done.(*Unchecked)
 	w := &Watcher{
 		cfg: cfg, unchecked: unchecked, unresolved: map[int64]*message{}, observations: map[int64]*observation{},
-		history: lifecycle.NewHistory(), wire: newWire(cfg.Plan), pollWanted: make(chan struct{}, 1),
+		history: lifecycle.NewHistory().WithClasses(cfg.Classes), wire: newWire(cfg.Plan), pollWanted: make(chan struct{}, 1),
 	}
 	w.timekeeper = timekeeper{cfg: &w.cfg, seesDeliveries: w.seesDeliveries, ends: map[string]int64{}}
 	return w
@@ -303,19 +306,30 @@ func (w *Watcher) History(facts *lifecycle.Facts) *lifecycle.History {
 	}
 	for e := range facts.Exceptions {
 		if m := w.unresolved[e.Seq]; m != nil {
-			w.resolve(m, e.Problems, facts)
+			w.resolve(e.Seq, m, e.Problems, facts)
 			w.forget(e.Seq)
 		}
 	}
-	for _, m := range w.unresolved {
-		w.resolve(m, 0, facts)
+	for seq, m := range w.unresolved {
+		w.resolve(seq, m, 0, facts)
+	}
+	for _, class := range w.history.ByClass {
+		class.Undated = w.history.Undated
 	}
 	return w.history
 }
 
+// addToHistory calls add with the history of all messages, and with that of the message's class.
+func (w *Watcher) addToHistory(seq int64, add func(*lifecycle.History)) {
+	add(w.history)
+	if w.cfg.ClassOf != nil {
+		add(w.history.ByClass[w.cfg.ClassOf(seq)])
+	}
+}
+
 // resolve adds a message without a result to the history, as of when it was last seen. One that
 // vanished without being seen gets the end time 0, so it has no age.
-func (w *Watcher) resolve(m *message, problems account.Problem, facts *lifecycle.Facts) {
+func (w *Watcher) resolve(seq int64, m *message, problems account.Problem, facts *lifecycle.Facts) {
 	end := cmp.Or(m.settled, m.parked)
 	isLost := problems&account.Lost != 0 && facts.Account.Lost > 0
 	isParkedOrLost := problems&account.Parked != 0 || isLost
@@ -325,16 +339,16 @@ func (w *Watcher) resolve(m *message, problems account.Problem, facts *lifecycle
 	mayBeDropped := facts.Account.Drops.Setting != "" || isLost && w.seesDeliveries()
 	switch {
 	case isWaiting:
-		w.history.Open(m.due)
+		w.addToHistory(seq, func(h *lifecycle.History) { h.Open(m.due) })
 	case mayBeDropped && m.attempt == 0: // without a known delivery it was no work, and must not count in a rate
 	case isParkedOrLost:
-		w.history.Dropped(m.due, end)
+		w.addToHistory(seq, func(h *lifecycle.History) { h.Dropped(m.due, end) })
 	case mayBeWaiting:
-		w.history.Open(m.due)
+		w.addToHistory(seq, func(h *lifecycle.History) { h.Open(m.due) })
 	case isOnlySettled && w.isUnchecked(): // such a run has no better sign that a message was handled
-		w.history.Done(m.due, end)
+		w.addToHistory(seq, func(h *lifecycle.History) { h.Done(m.due, end) })
 	default:
-		w.history.Dropped(m.due, end)
+		w.addToHistory(seq, func(h *lifecycle.History) { h.Dropped(m.due, end) })
 	}
 }
 

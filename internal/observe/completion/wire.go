@@ -9,6 +9,7 @@ import (
 	"spillway/internal/broker"
 	"spillway/internal/broker/topology"
 	"spillway/internal/event"
+	"spillway/internal/lifecycle"
 	"spillway/internal/observe/wiretap"
 	"spillway/internal/sys/sparse"
 )
@@ -303,7 +304,7 @@ func (w *Watcher) resolveAcked(cutoff time.Duration) {
 		case m.settled >= cutoff: // it stays in the list, with those after it
 			return
 		default:
-			w.history.Done(m.due, m.settled)
+			w.addToHistory(s.acked[0], func(h *lifecycle.History) { h.Done(m.due, m.settled) })
 			w.forget(s.acked[0])
 		}
 	}

@@ -218,23 +218,30 @@ func (w *Window) Next(quantiles ...float64) []time.Duration {
 	if w.before == nil {
 		w.before = make([]int64, len(w.fresh))
 	}
-	var total int64
 	for i, n := range w.fresh {
 		w.fresh[i] = n - w.before[i]
 		w.before[i] = n
-		total += w.fresh[i]
+	}
+	return quantilesOf(w.fresh, quantiles)
+}
+
+// quantilesOf returns quantiles of the samples in counts, or nil if there are none.
+func quantilesOf(counts []int64, quantiles []float64) []time.Duration {
+	var total int64
+	for _, n := range counts {
+		total += n
 	}
 	if total == 0 {
 		return nil
 	}
 	out := make([]time.Duration, len(quantiles))
 	bucket := 0
-	seen := w.fresh[0] // samples up to and including bucket
+	seen := counts[0] // samples up to and including bucket
 	for i, q := range quantiles {
 		rank := min(total, max(1, int64(q*float64(total)+0.5)))
 		for seen < rank {
 			bucket++
-			seen += w.fresh[bucket]
+			seen += counts[bucket]
 		}
 		lower, width := rangeOf(bucket)
 		out[i] = lower + width - 1 // the longest duration in the bucket

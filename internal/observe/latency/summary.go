@@ -5,6 +5,8 @@ import (
 	"time"
 
 	"github.com/HdrHistogram/hdrhistogram-go"
+
+	"spillway/internal/result"
 )
 
 // Summary is a recorder's entry in a result. All fields but Count are in seconds, and at most 0.1 %
@@ -22,9 +24,18 @@ type Summary struct {
 	Max   float64 `json:"max"`
 }
 
+// Result converts the values of a Summary method to their form in a result.
+func Result(s Summary, ok bool) *result.Latency {
+	if !ok {
+		return nil
+	}
+	return &result.Latency{Count: s.Count, Min: s.Min, Mean: s.Mean, P1: &s.P1, P50: s.P50, P90: s.P90, P95: s.P95, P99: s.P99, P999: s.P999, Max: s.Max}
+}
+
 // Summary returns count, mean and quantiles of all samples so far, and false when there are none.
-func (r *Recorder) Summary() (Summary, bool) {
-	h := r.snapshot()
+func (r *Recorder) Summary() (Summary, bool) { return summaryOf(r.snapshot()) }
+
+func summaryOf(h *hdrhistogram.Histogram) (Summary, bool) {
 	if h.TotalCount() == 0 {
 		return Summary{}, false
 	}
@@ -66,7 +77,10 @@ func (r *Recorder) Recent(qs ...float64) []time.Duration {
 func (r *Recorder) Buckets(bounds []time.Duration) (cumulative []uint64, count uint64, sum time.Duration) {
 	r.lockAndFlush()
 	defer r.mu.Unlock()
-	counts := r.total.Counts
+	return bucketsOf(r.total.Counts, bounds)
+}
+
+func bucketsOf(counts []int64, bounds []time.Duration) (cumulative []uint64, count uint64, sum time.Duration) {
 	from := 0
 	totalNanos := 0.0
 	addUpTo := func(to int) {

@@ -2,6 +2,7 @@ package ledger
 
 import (
 	"slices"
+	"sync/atomic"
 	"time"
 )
 
@@ -27,6 +28,8 @@ type View struct {
 	Pending   int                      // due, not known to be at the broker
 	RetryDebt int                      // waiting in the retry tiers
 
+	Classes []ClassAge // nil without WithClasses
+
 	Unreported int // acked or rejected by a user's service, but not known to be done or parked
 
 	GracePeriod time.Duration // how long a message may have no events and be in no queue before it is given up
@@ -50,6 +53,7 @@ func (l *Ledger) View(now time.Duration) View {
 		v.Retry = max(v.Retry, v.Tiers[name])
 		v.RetryDebt += t.count
 	}
+	v.Classes = l.classes.agesOf(&total, now)
 	v.Parking = age(now, l.parking.oldest(now))
 	if d := l.depths.Load(); d != nil {
 		l.addServiceState(&v, d)
@@ -62,12 +66,20 @@ func (l *Ledger) View(now time.Duration) View {
 // is 0; see PollState.Ended.
 func (l *Ledger) TakeEnded() time.Duration { return time.Duration(l.ended.Swap(0)) }
 
-func (l *Ledger) recordEnded(age time.Duration) {
+func (l *Ledger) recordEnded(seq int64, age time.Duration) {
 	if l.pollState != nil { // see TakeEnded
 		return
 	}
+	raise(&l.ended, age)
+	if c := &l.classes; c.classOf != nil {
+		raise(&c.ends[c.classOf(seq)].age, age)
+	}
+}
+
+// raise sets a maximum to d, unless it is higher.
+func raise(maximum *atomic.Int64, d time.Duration) {
 	for {
-		if highest := l.ended.Load(); int64(age) <= highest || l.ended.CompareAndSwap(highest, int64(age)) {
+		if highest := maximum.Load(); int64(d) <= highest || maximum.CompareAndSwap(highest, int64(d)) {
 			return
 		}
 	}

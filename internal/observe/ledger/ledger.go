@@ -47,6 +47,7 @@ type Ledger struct {
 
 	counts  counters
 	parking parkingQueue
+	classes classes
 
 	scanMu  sync.Mutex // guards active and scanned; acquired before mu
 	active  []*page    // scanned pages that may hold unsettled messages
@@ -202,7 +203,10 @@ func (l *Ledger) finish(seq int64, attempt int, reported reportedResult, at time
 	first := false
 	l.update(seq, func(r *record) {
 		if r.place != unseen && r.place != finished {
-			l.recordEnded(at - r.scheduled)
+			l.recordEnded(seq, at-r.scheduled)
+		}
+		if r.reportedResult == reportedNone {
+			l.classes.finishedAt(seq, at)
 		}
 		retries, first = r.finish(attempt, reported)
 	})
@@ -233,7 +237,7 @@ func (l *Ledger) page(i int) *page {
 	defer l.mu.Unlock()
 	pages := l.table()
 	for len(pages) <= i { // safe without a copy: readers never look beyond the length that they loaded
-		pages = append(pages, newPage())
+		pages = append(pages, newPage(int64(len(pages))*pageSize, l.classes.classOf))
 	}
 	l.pages.Store(&pages)
 	return pages[i]
@@ -271,7 +275,13 @@ func (l *Ledger) log() account.Log {
 }
 
 // Account implements account.Messages. Call it after the last event.
-func (l *Ledger) Account(t *account.Truth) account.Account { return l.log().Account(t) }
+func (l *Ledger) Account(t *account.Truth) account.Account {
+	a := l.log().Account(t)
+	if c := &l.classes; c.classOf != nil {
+		a.Classes = l.log().ByClass(t, len(c.ends), c.classOf)
+	}
+	return a
+}
 
 // Exceptions implements account.Messages.
 func (l *Ledger) Exceptions(t *account.Truth, a account.Account) iter.Seq[account.Exception] {

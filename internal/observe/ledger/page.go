@@ -17,6 +17,9 @@ const never = time.Duration(math.MaxInt64)
 type page struct {
 	active bool // listed in Ledger.active; guarded by Ledger.scanMu
 
+	first   int64               // sequence number of the first record
+	classOf func(seq int64) int // nil without classes
+
 	mu       sync.Mutex      // guards all below
 	records  []record        // nil before the first event and after compaction
 	compact  []state         // after compaction: pageSize states, or one shared by all
@@ -37,6 +40,8 @@ type pageSummary struct {
 	backlog       int           // in the work queue
 	held          int
 	tiers         []tierSummary // up to the last tier that has a message
+
+	oldestDueByClass []time.Duration // up to the last class that has a message
 }
 
 type tierSummary struct {
@@ -52,7 +57,9 @@ func (s *pageSummary) tier(i int) *tierSummary {
 	return &s.tiers[i]
 }
 
-func newPage() *page { return &page{dirty: true} }
+func newPage(first int64, classOf func(seq int64) int) *page {
+	return &page{first: first, classOf: classOf, dirty: true}
+}
 
 // update changes one record, and reports whether that reopened a compacted page.
 func (p *page) update(i int, change func(*record)) (reopened bool) {
@@ -189,23 +196,29 @@ func emptySummary() pageSummary {
 
 func (p *page) summarise(now, goneBefore time.Duration) pageSummary {
 	s := emptySummary()
-	if p.records != nil {
-		for i := range p.records[:p.used] {
-			s.add(&p.records[i], now, goneBefore)
+	add := func(i int, r *record) {
+		isGone := r.place == ready && r.readyAt < goneBefore
+		if r.place == unseen || r.place == finished || isGone {
+			return
+		}
+		s.add(r, now)
+		if p.classOf != nil {
+			s.addDue(p.classOf(p.first+int64(i)), r.scheduled)
 		}
 	}
-	for _, r := range p.reopened {
-		s.add(r, now, goneBefore)
+	if p.records != nil {
+		for i := range p.records[:p.used] {
+			add(i, &p.records[i])
+		}
+	}
+	for i, r := range p.reopened {
+		add(i, r)
 	}
 	return s
 }
 
-// add adds one record to the summary.
-func (s *pageSummary) add(r *record, now, goneBefore time.Duration) {
-	isGone := r.place == ready && r.readyAt < goneBefore
-	if r.place == unseen || r.place == finished || isGone {
-		return
-	}
+// add adds the record of an unsettled message to the summary.
+func (s *pageSummary) add(r *record, now time.Duration) {
 	s.oldestDue = min(s.oldestDue, r.scheduled)
 	switch r.place {
 	case pending:
@@ -242,6 +255,9 @@ func (s *pageSummary) merge(o pageSummary) {
 	s.pending += o.pending
 	s.backlog += o.backlog
 	s.held += o.held
+	for class, due := range o.oldestDueByClass {
+		s.addDue(class, due)
+	}
 	for i, other := range o.tiers {
 		t := s.tier(i)
 		t.count += other.count

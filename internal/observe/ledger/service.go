@@ -45,6 +45,9 @@ func (l *Ledger) addServiceState(v *View, d *QueueDepths) {
 	v.WorkBound = v.Work
 	v.Work = max(0, v.Work-p.Lag) // the messages may have finished since the poll
 	v.Unsettled = max(p.Ended, v.Unsettled-p.Lag)
+	for i := range v.Classes {
+		v.Classes[i].Unsettled = max(0, v.Classes[i].Unsettled-p.Lag)
+	}
 }
 
 // addUnreported assigns the unreported messages (see PollState) to the places where the broker

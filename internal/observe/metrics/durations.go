@@ -16,8 +16,13 @@ import (
 // sample costs nothing here. Recording six durations a second time, in Prometheus's own histograms,
 // would take half of the CPU time of all metrics.
 type latencyHistogram struct {
-	recorder *latency.Recorder
+	recorder bucketSource
 	desc     *prometheus.Desc
+}
+
+// bucketSource is a latency.Recorder or a latency.Compact.
+type bucketSource interface {
+	Buckets(bounds []time.Duration) (cumulative []uint64, count uint64, sum time.Duration)
 }
 
 func (b *builder) registerLatencies(l *latency.Set) {

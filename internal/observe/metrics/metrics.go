@@ -25,6 +25,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"spillway/internal/event"
+	"spillway/internal/observe/classes"
 	"spillway/internal/observe/latency"
 	"spillway/internal/observe/ledger"
 	"spillway/internal/profile"
@@ -45,6 +46,7 @@ type Options struct {
 	Changes  []profile.Change // the settings that are not at their defaults
 
 	Latencies *latency.Set              // exported as histograms
+	Classes   *classes.Set              // nil without message classes
 	Counts    func() ledger.Counts      // the ledger's totals; its counts by tier are in the order of Tiers
 	Instances func() []Instance         // the run's other instances; nil if there are none
 	Stages    func() map[string]float64 // total seconds that messages spent in each stage; nil if stages are not measured
@@ -56,6 +58,7 @@ type Options struct {
 type Metrics struct {
 	connMetrics
 	breakerMetrics
+	classMetrics
 	state
 	*resultCollector
 	responses family[prometheus.Counter] // zero unless the load is HTTP requests
@@ -76,6 +79,7 @@ func New(reg prometheus.Registerer, o Options) (*Metrics, error) {
 	b.registerStages(o.Stages)
 	b.registerInstances(o.Instances)
 	m := &Metrics{connMetrics: newConnMetrics(b), breakerMetrics: newBreakerMetrics(b), state: newState(b, o), resultCollector: b.registerResult()}
+	m.classMetrics = newClassMetrics(b, o.Classes)
 	if o.Latencies.Response != nil {
 		m.responses = b.counters("responses_total", "HTTP requests by what their response says: 2xx, 4xx, unknown, or that they were not sent. Only with request.",
 			"class", []string{"accepted", "rejected", "unknown", "unsent"})

@@ -57,6 +57,10 @@ var needs = map[string]result.Observed{
 	"confirm_latency_seconds":    result.SeeMessages,
 	"acceptance_latency_seconds": result.SeeMessages,
 	"sojourn_seconds":            result.SeeMessages | result.SeeEffects,
+
+	classStormGauge:         result.SeeEachDelivery,
+	"class_sojourn_seconds": result.SeeEffects,
+	"class_applied_total":   result.SeeEffects,
 }
 
 // OmitUnmeasured filters out the series that the run cannot measure. It calls observed on each scrape.

@@ -17,6 +17,7 @@ import (
 	"spillway/internal/broker/topology"
 	"spillway/internal/event"
 	"spillway/internal/lifecycle"
+	"spillway/internal/observe/classes"
 	"spillway/internal/observe/latency"
 	"spillway/internal/observe/ledger"
 	"spillway/internal/observe/livefeed"
@@ -50,6 +51,7 @@ type Config struct {
 	Plan         *topology.Plan
 	Base         *event.Clock
 	Messages     Messages
+	Classes      *classes.Set           // nil without message classes
 	Observed     func() result.Observed // returns what the run can see so far; nil for everything
 	ReviseSeries bool                   // rewrite series.csv after the audit, for a service whose completions are learnt late
 	Endpoint     *Endpoint              // exports the metrics; nil for none
@@ -99,6 +101,7 @@ func New(c Config) (*Monitor, error) {
 		RunID: c.Run.ID, Profile: c.Run.Name, Broker: c.Profile.Broker, Version: c.Run.Version, Revision: c.Run.Revision,
 		Tiers: c.Plan.TierNames(), Faults: kinds, Labels: c.Run.Labels, Latencies: m.Latencies, Counts: c.Messages.Counts,
 		Instances: c.Instances, Stages: c.Stages, Settings: result.SettingsOf(c.Profile), Changes: c.Profile.Changes(),
+		Classes: c.Classes,
 	})
 	if err != nil {
 		return nil, fmt.Errorf("metrics: %w", err)
@@ -129,7 +132,7 @@ func (m *Monitor) Open(dir string, s Sources) (err error) {
 // view returns the probe's next sample.
 func (m *Monitor) view(now time.Duration) ledger.View {
 	v := m.cfg.Messages.View(now)
-	v.Ended = m.cfg.Messages.TakeEnded()
+	m.takeEnded(&v)
 	return v
 }
 
@@ -165,7 +168,7 @@ func (m *Monitor) Flush() { m.series.flushLatencies(m.cfg.Base.Now()) }
 // CloseFiles closes the series and the latency logs. Run must have returned.
 func (m *Monitor) CloseFiles() {
 	if last := &m.series.lastView; last.At > 0 { // add the messages that ended after the last sample
-		last.Ended = m.cfg.Messages.TakeEnded()
+		m.takeEnded(last)
 		m.probe.ages.addEnded(last.Ended)
 		m.series.updateGauges(*last)
 	}

@@ -62,6 +62,7 @@ func (w *seriesWriter) addPeaks(v ledger.View, readStorm func(StormMeter, time.D
 	}
 	w.rowPeaks.current = w.rowPeaks.current.merge(p)
 	w.stepPeaks.current = w.stepPeaks.current.merge(p)
+	w.addClassPeaks(v, readStorm)
 }
 
 // stormOrNil returns a rate of returns, or nil if there is no meter.
@@ -79,7 +80,7 @@ func (w *seriesWriter) writeFinalPeaks(v ledger.View) {
 	if w.stepPeaks.hasMaximum() && w.cfg.Page != nil {
 		w.cfg.Page.Add(w.stepAt(v))
 	}
-	if w.rowPeaks.hasMaximum() {
+	if w.rowPeaks.hasMaximum() || w.anyClassHasMaximum() {
 		w.writeRow(v)
 	}
 }

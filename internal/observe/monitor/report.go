@@ -17,6 +17,7 @@ func (m *Monitor) Report(facts *lifecycle.Facts, res *result.Result, f *validate
 	if !observed.Lacks(result.SeeMessages) {
 		res.OldestAge = m.probe.ages.revised(facts.History)
 	}
+	m.reportClassAges(facts.History)
 	if m.cfg.ReviseSeries {
 		m.series.revise(facts.History, observed)
 		m.reviseGauge(res.OldestAge.Unsettled)
@@ -75,9 +76,5 @@ func summary(r *latency.Recorder) *result.Latency {
 	if r == nil {
 		return nil
 	}
-	s, ok := r.Summary()
-	if !ok {
-		return nil
-	}
-	return &result.Latency{Count: s.Count, Min: s.Min, Mean: s.Mean, P1: &s.P1, P50: s.P50, P90: s.P90, P95: s.P95, P99: s.P99, P999: s.P999, Max: s.Max}
+	return latency.Result(r.Summary())
 }

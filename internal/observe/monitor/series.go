@@ -36,6 +36,7 @@ type seriesWriter struct {
 	sojourns  *latency.Window
 	responses *latency.Window // nil for a load of messages
 	storm     StormMeter      // nil if returns are not measured
+	classes   []*classSeries
 	lastView  ledger.View
 
 	rowPeaks, stepPeaks intervalPeaks // of series.csv, and of the live page
@@ -69,11 +70,12 @@ func openSeries(m *Monitor, dir string, from Sources) (*seriesWriter, error) {
 	if err != nil {
 		return nil, fmt.Errorf("series: %w", err)
 	}
-	rows, err := result.NewSeriesWriter(file)
+	rows, err := result.NewSeriesWriter(file, m.classNames()...)
 	if err != nil {
 		return nil, errors.Join(fmt.Errorf("series: %w", err), file.Close())
 	}
 	w := &seriesWriter{Monitor: m, sources: from, file: file, rows: rows, logs: logs, phase: lifecycle.PhaseWarmup}
+	w.classes = newClassSeries(m.cfg.Classes)
 	w.confirms = latency.NewWindow(m.Latencies.Confirm)
 	w.sojourns = latency.NewWindow(m.Latencies.Sojourn)
 	if m.Latencies.Response != nil {
@@ -86,6 +88,7 @@ func openSeries(m *Monitor, dir string, from Sources) (*seriesWriter, error) {
 func (w *seriesWriter) ObserveView(v ledger.View) {
 	w.sources.ObserveView(v)
 	w.lastView = v
+	w.sampleClasses(v)
 	w.addPeaks(v, StormMeter.Poll)
 	w.updateGauges(v)
 	w.sendStep(v)
@@ -201,7 +204,7 @@ func (w *seriesWriter) row(v ledger.View, highest peaks, now snapshot) result.Ro
 		OldestUnsettled: result.Seconds(highest.unsettled), BlockedSecs: result.Number((now.blocked - w.last.blocked).Seconds()),
 		BreakerState: w.breakerNow(), Fault: strings.Join(w.faults, "+"),
 		StormReturns: w.stormOrNil(highest.storm.Unsmoothed), StormSmoothed: w.stormOrNil(highest.storm.Smoothed),
-		OutboxPending: w.sources.OutboxDepth(),
+		OutboxPending: w.sources.OutboxDepth(), Classes: w.classRows(),
 	}
 	row.ConfirmP50, row.ConfirmP99 = nextQuantiles(w.confirms)
 	row.SojournP50, row.SojournP99 = nextQuantiles(w.sojourns)

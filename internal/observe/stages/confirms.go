@@ -22,7 +22,13 @@ type slot struct {
 	length time.Duration
 	lap    uint32 // which pass over the ring wrote the slot, from 1; 0 is an unused slot
 	holds  content
-	stage  Stage // for a transit: the stage that is charged with the time after the confirm
+	target // for a transit
+}
+
+// target is the stage that is charged with the time after a confirm, and the class of the message.
+type target struct {
+	stage Stage
+	class uint8
 }
 
 type content uint8
@@ -36,11 +42,11 @@ const (
 // transit is a transit time after the split: the Broker stage's part, and the rest with its stage.
 type transit struct {
 	broker, rest time.Duration
-	stage        Stage
+	target
 }
 
-func split(length, confirm time.Duration, stage Stage) transit {
-	return transit{broker: min(length, confirm), rest: max(0, length-confirm), stage: stage}
+func split(length, confirm time.Duration, to target) transit {
+	return transit{broker: min(length, confirm), rest: max(0, length-confirm), target: to}
 }
 
 func (c *confirms) slot(seq int64) (s *slot, lap uint32) {
@@ -58,7 +64,7 @@ func (c *confirms) addConfirm(seq int64, latency time.Duration) transit {
 	case s.lap > lap: // a later message has taken the slot
 		return transit{}
 	case s.lap == lap && s.holds == transitTime:
-		own := split(s.length, latency, s.stage)
+		own := split(s.length, latency, s.target)
 		c.replace(s, slot{lap: lap})
 		return own
 	default:
@@ -68,16 +74,16 @@ func (c *confirms) addConfirm(seq int64, latency time.Duration) transit {
 
 // addTransit records a message's transit time. It returns a transit to charge: the message's own if
 // that can already be split, one that it displaced from its slot, or the zero transit.
-func (c *confirms) addTransit(seq int64, length time.Duration, stage Stage) transit {
+func (c *confirms) addTransit(seq int64, length time.Duration, to target) transit {
 	s, lap := c.slot(seq)
 	switch {
 	case s.lap == lap && s.holds == confirmLatency:
-		return split(length, s.length, stage)
+		return split(length, s.length, to)
 	case s.lap > lap:
-		return split(length, c.sum/time.Duration(max(1, c.n)), stage)
+		return split(length, c.sum/time.Duration(max(1, c.n)), to)
 	default:
 		c.pending += length
-		return c.replace(s, slot{length: length, lap: lap, holds: transitTime, stage: stage})
+		return c.replace(s, slot{length: length, lap: lap, holds: transitTime, target: to})
 	}
 }
 
@@ -86,7 +92,7 @@ func (c *confirms) addTransit(seq int64, length time.Duration, stage Stage) tran
 func (c *confirms) replace(s *slot, next slot) (old transit) {
 	if s.holds == transitTime {
 		c.pending -= s.length
-		old = transit{broker: s.length, stage: s.stage}
+		old = transit{broker: s.length, target: s.target}
 	}
 	*s = next
 	return old

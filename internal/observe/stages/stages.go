@@ -53,6 +53,9 @@ type Config struct {
 	Unreported func() bool
 	// RetriesSleep is set if a handler holds a failed message during its retry delay.
 	RetriesSleep bool
+	// Classes is the number of message classes, and ClassOf returns that of a message. It may be nil.
+	Classes int
+	ClassOf func(seq int64) int
 }
 
 // Tracker sums the stages of a run's messages (see Totals) and the busy times (see Busy). It
@@ -72,8 +75,7 @@ const numShards = 64
 // shard has the state of every numShards-th message.
 type shard struct {
 	mu        sync.Mutex // guards all below
-	messages  int64
-	seconds   [numStages]float64 // not a Duration, which ten million waits of 20 minutes would overflow
+	totals    []Totals   // one for each class, or one for all messages; without Unconfirmed
 	busy      Busy
 	histories map[int64]history
 	confirms  confirms // pairs each transit with its confirm, whichever is known first
@@ -86,8 +88,16 @@ func New(cfg Config) *Tracker {
 	t.until.Store(math.MaxInt64)
 	for i := range t.shards {
 		t.shards[i].histories = map[int64]history{}
+		t.shards[i].totals = make([]Totals, max(1, cfg.Classes))
 	}
 	return t
+}
+
+func (t *Tracker) classOf(seq int64) uint8 {
+	if t.cfg.ClassOf == nil {
+		return 0
+	}
+	return uint8(t.cfg.ClassOf(seq))
 }
 
 // lockShard locks and returns the shard of a message. seq is negative for a message that is not the run's.
@@ -143,7 +153,7 @@ func (t *Tracker) Handled(e event.Handled) {
 	tookEffect := e.Result == event.Applied || e.Result == event.Refused
 	isMeasured := !e.Warmup && e.Finished >= e.Scheduled // the same rule as for the sojourn times of package latency
 	if tookEffect && isMeasured {
-		s.finish(&h, &e)
+		s.finish(&h, &e, t.classOf(e.Seq))
 	}
 }
 
@@ -215,7 +225,7 @@ func (s *shard) history(seq int64, attempt int, delivered time.Duration) history
 // finish adds the stages of a message that took effect to the shard's totals. Its times are clamped so that
 // due <= sent <= delivered <= finished. The three intervals between them are BeforePublish, the transit (see confirms)
 // and the history.
-func (s *shard) finish(h *history, e *event.Handled) {
+func (s *shard) finish(h *history, e *event.Handled, class uint8) {
 	sent := min(max(e.SentAt, e.Scheduled), e.Finished)
 	delivered := e.Finished
 	deliverySeen := h.firstDelivery != 0
@@ -228,28 +238,30 @@ func (s *shard) finish(h *history, e *event.Handled) {
 	case e.SentAt == 0: // the time of the publish is unknown
 		h.spent[Unseen] += delivered - sent
 	case !deliverySeen: // the time after the confirm may have passed in the queue or in the consumer
-		s.charge(s.confirms.addTransit(e.Seq, delivered-sent, Unseen))
+		s.charge(s.confirms.addTransit(e.Seq, delivered-sent, target{Unseen, class}))
 	case h.partial, e.Redriven: // the interval includes earlier attempts
 		h.spent[Unseen] += delivered - sent
 	default:
-		s.charge(s.confirms.addTransit(e.Seq, delivered-sent, Ready))
+		s.charge(s.confirms.addTransit(e.Seq, delivered-sent, target{Ready, class}))
 	}
-	s.messages++
+	totals := &s.totals[class]
+	totals.Messages++
 	for stage, d := range h.spent {
-		s.seconds[stage] += float64(d) / float64(time.Second)
+		totals.Seconds[stage] += float64(d) / float64(time.Second)
 	}
 }
 
 // charge adds both parts of a split transit to the totals. They are zero while the confirm or the transit is missing.
 func (s *shard) charge(t transit) {
-	s.seconds[Broker] += t.broker.Seconds()
-	s.seconds[t.stage] += t.rest.Seconds()
+	totals := &s.totals[t.class]
+	totals.Seconds[Broker] += t.broker.Seconds()
+	totals.Seconds[t.stage] += t.rest.Seconds()
 }
 
 // Totals are the seconds spent in each stage by the measured messages that took effect.
 type Totals struct {
 	Messages int64
-	Seconds  [numStages]float64 // by Stage; none ever decreases
+	Seconds  [numStages]float64 // by Stage; none ever decreases. Ten million waits of 20 minutes would overflow a Duration
 	// Unconfirmed is the transit time of messages that have no confirm yet. It is not in Seconds,
 	// and belongs to Broker if no confirm arrives.
 	Unconfirmed float64
@@ -259,14 +271,38 @@ type Totals struct {
 func (t *Tracker) Totals() (sum Totals) {
 	for i := range t.shards {
 		s := t.lockShard(int64(i))
-		sum.Messages += s.messages
 		sum.Unconfirmed += s.confirms.pending.Seconds()
-		for stage, seconds := range s.seconds {
-			sum.Seconds[stage] += seconds
+		for class := range s.totals {
+			sum.add(&s.totals[class])
 		}
 		s.mu.Unlock()
 	}
 	return sum
+}
+
+// ByClass returns the Totals of each class. It is much slower, since it reads every ring.
+func (t *Tracker) ByClass() []Totals {
+	sums := make([]Totals, max(1, t.cfg.Classes))
+	for i := range t.shards {
+		s := t.lockShard(int64(i))
+		for class := range sums {
+			sums[class].add(&s.totals[class])
+		}
+		for k := range s.confirms.ring {
+			if waiting := &s.confirms.ring[k]; waiting.holds == transitTime {
+				sums[waiting.class].Unconfirmed += waiting.length.Seconds()
+			}
+		}
+		s.mu.Unlock()
+	}
+	return sums
+}
+
+func (t *Totals) add(other *Totals) {
+	t.Messages += other.Messages
+	for stage, seconds := range other.Seconds {
+		t.Seconds[stage] += seconds
+	}
 }
 
 // Means returns the mean time per message in each stage. The hidden stages are those that the run

@@ -131,7 +131,7 @@ func (c *Counter) normalised(text string) string {
 
 // underLoad reports whether the work is counted from the start of the measured load to its end.
 func (c *Counter) underLoad() bool {
-	return c.cfg.Load.Warmup > 0 && c.cfg.Load.Backlog == 0 && !c.cfg.MeasureIdle
+	return c.cfg.Load.Warmup > 0 && c.cfg.Load.TotalBacklog() == 0 && !c.cfg.MeasureIdle
 }
 
 // Measure implements lifecycle.Part. It reads in the background, so that the other parts are not late.
@@ -142,7 +142,7 @@ func (c *Counter) Measure(ctx context.Context, _ time.Duration) {
 	if isStart {
 		into = &c.load.start
 	}
-	startsBacklog := isStart && c.cfg.Load.Backlog > 0
+	startsBacklog := isStart && c.cfg.Load.TotalBacklog() > 0
 	if c.underLoad() || startsBacklog {
 		c.measuring.Go(func() { *into = c.read(context.WithoutCancel(ctx)) })
 	}

@@ -56,7 +56,7 @@ func (c *Counter) span() (from, to, last *reading) {
 	switch {
 	case c.underLoad():
 		return &c.load.start, &c.load.end, &c.load.end
-	case c.cfg.Load.Backlog > 0: // the service has been restarted since it was ready
+	case c.cfg.Load.TotalBacklog() > 0: // the service has been restarted since it was ready
 		return &c.load.start, &c.drained, &c.stopped
 	default:
 		return &c.ready, &c.drained, &c.stopped

@@ -17,7 +17,7 @@ const (
 // keptUpText.
 func throughputText(r *result.Result, p *profile.Profile) string {
 	text := finishedText(r)
-	if text == result.NotMeasured || result.OrZero(r.Rates.Offered) == 0 || p.Load.Closed() || p.Load.Backlog > 0 && !r.FellBehind() {
+	if text == result.NotMeasured || result.OrZero(r.Rates.Offered) == 0 || p.Load.Closed() || p.Load.TotalBacklog() > 0 && !r.FellBehind() {
 		return text
 	}
 	return text + "; " + keptUpText(r)

@@ -22,6 +22,7 @@ func Summary(w io.Writer, r *result.Result) error {
 	s.writeThresholds()
 	s.writeMeasures()
 	s.writeBottleneck()
+	s.writeClasses()
 	s.writeAccount()
 	s.writeBacklog()
 	s.writeRates()

@@ -13,6 +13,7 @@ import (
 	"spillway/internal/observe/statements"
 	"spillway/internal/observe/turns"
 	"spillway/internal/postgres/decoding"
+	"spillway/internal/settings"
 	"spillway/internal/sut"
 	"spillway/internal/sut/process"
 )
@@ -97,6 +98,8 @@ func (ev *evidence) assemble(w sut.Wiring) {
 func (ev *evidence) newWatcher(effects *completion.Effects) *completion.Watcher {
 	w := &ev.wiring
 	c := completion.WatcherConfig{Done: ev.doneSource(effects), Effects: effects, Commits: ev.commits, Base: w.Clock, Observer: w.Observer(), Plan: ev.Plan, SetDepths: w.Messages.SetDepths}
+	c.Classes = len(ev.Profile.Load.Classes)
+	c.ClassOf = settings.ClassOf(&ev.Profile.Load, w.Seed)
 	if ev.missingWriteFailsDrill() {
 		c.AwaitsOtherWrites = func(seq int64) bool { return !w.Load().IsBad(seq) }
 	}

@@ -44,7 +44,7 @@ func (p *firstMessages) Close() { p.watching.Stop() }
 // expectsPromptEffects reports whether the run expects to see messages take effect at once.
 func (ev *evidence) expectsPromptEffects() bool {
 	p := ev.Profile
-	startsPaused := p.Load.Backlog != 0 // the consumers wait until the backlog is published
+	startsPaused := p.Load.TotalBacklog() != 0 // the consumers wait until the backlog is published
 	if p.SendsRequests() || startsPaused || ev.isReferenceRun() {
 		return false
 	}

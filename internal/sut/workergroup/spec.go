@@ -42,6 +42,7 @@ type WorkerConfig struct {
 	Tokens      retry.TokenSettings
 	Park        workers.Park
 	Topology    profile.Topology
+	Load        profile.Load // for its classes
 	Workers     profile.Workers
 	Inbox       profile.Inbox
 	Order       profile.Order  // the zero value ignores versions
@@ -57,7 +58,7 @@ func ConfigOf(p *profile.Profile, plan *topology.Plan) WorkerConfig {
 		MeasureFrom: lifecycle.LeadTime + p.Load.Warmup, Queue: plan.Work, Shards: plan.Shards,
 		Routes: workers.Routes{RetryExchange: plan.Retry, ParkingExchange: plan.DeadLetter, ParkingKey: plan.ParkingKey},
 		Budget: settings.Budget(&p.Retry, plan.Tiers), Tokens: settings.Tokens(p.Retry.Tokens),
-		Topology: p.Topology, Workers: p.Workers, Inbox: p.Inbox,
+		Topology: p.Topology, Load: p.Load, Workers: p.Workers, Inbox: p.Inbox,
 	}
 	if p.Topology.ParkVia == "reject" {
 		c.Park = workers.ParkByReject
@@ -112,6 +113,10 @@ func NewService(cfg *WorkerConfig, deps Deps) (*Service, error) {
 	if err != nil {
 		return nil, fmt.Errorf("service time: %w", err)
 	}
+	classes, err := classesOf(cfg)
+	if err != nil {
+		return nil, err
+	}
 	box, err := inbox.New(cfg.Inbox.Strategy, deps.Pool, inbox.BatchOptions{
 		Size: cfg.Inbox.Batch.Size, Linger: cfg.Inbox.Batch.Linger, Lanes: cfg.Inbox.Batch.Lanes, Order: inboxOrder(cfg.Order.Policy),
 	})
@@ -124,12 +129,24 @@ func NewService(cfg *WorkerConfig, deps Deps) (*Service, error) {
 		Workers: w.Count, MaxWorkers: w.Scale.Max, First: cfg.First, Prefetch: w.Prefetch, Concurrency: w.Concurrency, AckBatch: w.AckBatch, AckInterval: w.AckInterval,
 		Ack: ackOf(w.Ack), HandlerTimeout: w.HandlerTimeout, RetryPublishTimeout: w.RetryPublishTimeout, RateLimit: w.RateLimit,
 		Breaker: settings.Breaker(w.Breaker), Limit: concurrencyLimitOf(w), Inbox: box, Effect: out.effect, ServiceTime: times, Slots: w.Service.Slots, Failing: out.Failing, Budget: &cfg.Budget, Tokens: cfg.Tokens,
-		Park: cfg.Park, DeliveryLimit: deliveryLimit(&cfg.Topology),
+		Classes: classes, ClassOf: settings.ClassOf(&cfg.Load, cfg.Seed), Park: cfg.Park, DeliveryLimit: deliveryLimit(&cfg.Topology),
 		RetryBy: retryByOf(&cfg.Topology), Sleep: cfg.Topology.Strategy == profile.StrategySleep, Expire: cfg.Topology.Strategy == profile.StrategyMessageTTL,
 		InPlace: cfg.Order.Policy == profile.OrderSharded, WaitLimits: workers.WaitLimits{Wait: cfg.Order.Wait, Ahead: int64(cfg.Order.Waiters)},
 		Routes: cfg.Routes, AtPoint: deps.AtKillPoint, Observer: deps.Observer, Links: deps.Links, Breakers: deps.Breakers,
 	})
 	return out, nil
+}
+
+func classesOf(cfg *WorkerConfig) (classes []workers.Class, err error) {
+	for _, c := range cfg.Load.Classes {
+		w := cfg.Workers.ForClass(c)
+		times, err := settings.ServiceTime(w.Service, cfg.Seed)
+		if err != nil {
+			return nil, fmt.Errorf("service time of class %s: %w", c.Name, err)
+		}
+		classes = append(classes, workers.Class{Name: c.Name, ServiceTime: times, Fail: settings.Shares(w.Fail)})
+	}
+	return classes, nil
 }
 
 // deliveryLimit returns the work queue's delivery limit if exceeding it parks a message, and 0

@@ -53,6 +53,8 @@ type Account struct {
 	// Up to ten sequence numbers for each violated guarantee.
 	LostSamples, DuplicateSamples, MissingSamples []int64
 
+	Classes []Account // see Log.ByClass; nil without message classes
+
 	known knownAbsences
 }
 

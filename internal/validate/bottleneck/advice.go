@@ -48,7 +48,7 @@ func (r *run) targetRate() float64 {
 	switch {
 	case r.profile.Load.Closed():
 		return 2 * r.finishedRate
-	case r.profile.Load.Backlog > 0:
+	case r.profile.Load.TotalBacklog() > 0:
 		return max(2*r.finishedRate, r.offeredRate/targetUtilization)
 	}
 	return r.offeredRate / targetUtilization

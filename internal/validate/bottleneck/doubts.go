@@ -30,7 +30,7 @@ func (r *run) doubtsAbout(f *finding) (doubts []string) {
 	if loadVaries := len(r.profile.Load.Shape) > 0; loadVaries {
 		doubts = append(doubts, "Utilizations are averaged over a varying load; run a constant load at the peak rate to find the limit.")
 	}
-	if r.profile.Load.Backlog > 0 {
+	if r.profile.Load.TotalBacklog() > 0 {
 		doubts = append(doubts, "The initial backlog may have drained before the load ended; use a backlog that outlasts the load to find the limit.")
 	}
 	return doubts
@@ -92,7 +92,7 @@ func (r *run) caveatsFor(b *result.Bottleneck) (notes []string) {
 	if r.profile.Load.Closed() {
 		notes = append(notes, "A closed-loop load always saturates something.")
 	}
-	if n := r.profile.Load.Backlog; n > 0 {
+	if n := r.profile.Load.TotalBacklog(); n > 0 {
 		notes = append(notes, fmt.Sprintf("The run started with a backlog of %s messages.", numberText(float64(n))))
 	}
 	return notes

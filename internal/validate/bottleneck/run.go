@@ -91,7 +91,7 @@ func (r *run) splitTime() {
 	if p.Service.Configured() {
 		service := newServiceRun(r)
 		handler = orZero(s.Unseen)
-		if r.backlogged || p.Load.Backlog > 0 { // time in the service's prefetch buffer is indistinguishable from work
+		if r.backlogged || p.Load.TotalBacklog() > 0 { // time in the service's prefetch buffer is indistinguishable from work
 			hiddenWait = max(0, handler-service.split.fastest)
 		}
 		hiddenWait = max(hiddenWait, min(handler, max(service.split.locks, service.hoardedWait())))

@@ -113,7 +113,7 @@ func serviceWork(r *serviceRun) *finding {
 
 // saturatesService reports whether the service is at its capacity: there is a backlog, or its prefetch is full.
 func (r *serviceRun) saturatesService() bool {
-	return r.backlogged || r.profile.Load.Backlog > 0 || orNaN(r.util.Prefetch) >= saturated
+	return r.backlogged || r.profile.Load.TotalBacklog() > 0 || orNaN(r.util.Prefetch) >= saturated
 }
 
 // repeatedStatement applies if most of the time goes to a statement in a loop, such as an N+1 query.

@@ -161,10 +161,9 @@ func prefetchHidesBacklog(r *workerRun) *finding {
 func prefetchTooHigh(r *workerRun) *finding {
 	w := &r.profile.Workers
 	buffered := orZero(r.result.Stages.Prefetch)
-	loadIsSteady := len(r.profile.Load.Shape) == 0 && r.profile.Load.Backlog == 0 // a burst would fill the buffers too
-	onlyServiceTimesVary := w.Service.Distribution != "fixed" && loadIsSteady
-	// This prefetch keeps the handlers busy during the round trip from an ack to the next delivery.
-	enough := max(w.Concurrency, int(math.Round(finiteOrZero(float64(w.Concurrency)*(r.serviceTime+r.roundTrip)/r.serviceTime))))
+	loadIsSteady := len(r.profile.Load.Shape) == 0 && r.profile.Load.TotalBacklog() == 0 // a burst would fill the buffers too
+	onlyServiceTimesVary := (w.Service.Distribution != "fixed" || len(r.profile.Load.Classes) > 1) && loadIsSteady
+	enough := r.enoughPrefetch()
 	othersAreIdle := r.activeWorkers() > 1 && r.handlerOccupiedShare() < saturated
 	waitIsInBuffer := buffered >= saturated*r.wait.consume && buffered >= dominant*r.work
 	hoardsMessages := othersAreIdle && waitIsInBuffer
@@ -176,6 +175,12 @@ func prefetchTooHigh(r *workerRun) *finding {
 		}
 	}
 	return nil
+}
+
+// enoughPrefetch returns the prefetch that keeps the handlers busy during the round trip from an ack to the next delivery.
+func (r *workerRun) enoughPrefetch() int {
+	handlers := r.profile.Workers.Concurrency
+	return max(handlers, int(math.Round(finiteOrZero(float64(handlers)*(r.serviceTime+r.roundTrip)/r.serviceTime))))
 }
 
 // adaptiveLimit applies if the adaptive concurrency limit throttles handlers because its latency target is too tight:

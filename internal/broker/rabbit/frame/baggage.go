@@ -10,6 +10,7 @@ type Baggage struct {
 	ReplyTo         string
 	AppID           string
 	Priority        byte
+	HasPriority     bool
 	Fields          string // headers in wire format
 }
 

@@ -57,6 +57,11 @@ type Header struct {
 	passthrough Baggage // AMQP properties and headers kept for republishing; not OpenTelemetry baggage
 }
 
+// Priority returns the message's priority, and whether it has one.
+func (h *Header) Priority() (level byte, isSet bool) {
+	return h.passthrough.Priority, h.passthrough.HasPriority
+}
+
 // Read parses the payload of a content header into a zero Header, and passes the message headers to
 // sink.
 func (h *Header) Read(raw string, sink Sink) error {
@@ -89,6 +94,7 @@ func (h *Header) Read(raw string, sink Sink) error {
 	}
 	if has(hasPriority) {
 		h.passthrough.Priority = r.octet()
+		h.passthrough.HasPriority = true
 	}
 	h.CorrelationID = text(hasCorrelationID)
 	h.passthrough.ReplyTo = text(hasReplyTo)

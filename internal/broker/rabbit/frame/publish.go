@@ -93,7 +93,7 @@ func (p *Publish) appendProperties(dst []byte) []byte {
 		dst = p.fields.appendTable(dst, p.writeHeaders)
 	}
 	dst = append(dst, persistent)
-	if p.Baggage.Priority > 0 {
+	if p.Baggage.HasPriority {
 		dst = append(dst, p.Baggage.Priority)
 	}
 	dst = appendProperty(dst, p.CorrelationID)
@@ -128,7 +128,7 @@ func (p *Publish) flags() uint16 {
 	mark(p.ContentType != "", hasContentType)
 	mark(p.Baggage.ContentEncoding != "", hasContentEncoding)
 	mark(p.hasHeaders(), hasHeaders)
-	mark(p.Baggage.Priority > 0, hasPriority)
+	mark(p.Baggage.HasPriority, hasPriority)
 	mark(p.CorrelationID != "", hasCorrelationID)
 	mark(p.Baggage.ReplyTo != "", hasReplyTo)
 	mark(p.Expiration > 0, hasExpiration)

@@ -1,0 +1,172 @@
+package profile
+
+import (
+	"slices"
+	"strings"
+	"time"
+)
+
+// Class is a message class: one kind of message in the load.
+type Class struct {
+	Name     string       `yaml:"name"`
+	Share    float64      `yaml:"share"`    // of the rate and of load.backlog, relative to the other classes
+	Backlog  int64        `yaml:"backlog"`  // messages of this class that follow load.backlog
+	Priority *int         `yaml:"priority"` // nil if not stated; see Load.PriorityOf
+	Service  *ServiceTime `yaml:"service"`  // replaces workers.service, except for slots; may be nil
+	Fail     *Fail        `yaml:"fail"`     // replaces workers.fail; may be nil
+}
+
+// Limits of load.classes. A quorum queue has no priority above maxPriority.
+const (
+	maxClasses  = 32
+	maxPriority = 31
+)
+
+const classesKey = "load.classes"
+
+// withClassKeys adds the keys of a class's service and fail, which are those of the workers, to the key table.
+func withClassKeys(table []Field) (all []Field) {
+	for _, f := range table {
+		all = append(all, f)
+		section, isInClass := strings.CutPrefix(f.Path, classesKey+"[].")
+		for _, original := range table {
+			if key, isBelow := strings.CutPrefix(original.Path, "workers."+section+"."); isInClass && isBelow {
+				all = append(all, classKey(original, f.Path+"."+key))
+			}
+		}
+	}
+	return all
+}
+
+func classKey(f Field, path string) Field {
+	f.Doc = "As " + f.Path + ", for this class."
+	if f.Path == "workers.service.slots" {
+		f.Doc = "Must be 0, because all classes share workers.service.slots."
+	}
+	f.Path = path
+	f.AtLeast = ""
+	return f
+}
+
+// IsClassSetting reports whether a key, such as load.classes.0.priority, says how a class is handled. The other keys of
+// a class describe the workload.
+func IsClassSetting(path string) bool {
+	key, isInClass := strings.CutPrefix(tablePath(path), classesKey+"[].")
+	section, _, _ := strings.Cut(key, ".")
+	return isInClass && slices.Contains([]string{"service", "fail", "priority"}, section)
+}
+
+// ClassNames returns the names of the classes, in their order.
+func (l *Load) ClassNames() (names []string) {
+	for _, c := range l.Classes {
+		names = append(names, c.Name)
+	}
+	return names
+}
+
+// TotalBacklog returns the number of messages that are published before any consumer starts.
+func (l *Load) TotalBacklog() int64 {
+	total := l.Backlog
+	for _, c := range l.Classes {
+		total += c.Backlog
+	}
+	return total
+}
+
+// DropBacklogs removes every backlog. A copy of the load keeps its own.
+func (l *Load) DropBacklogs() {
+	l.Backlog = 0
+	l.Classes = slices.Clone(l.Classes)
+	for i := range l.Classes {
+		l.Classes[i].Backlog = 0
+	}
+}
+
+// HasPriorities reports whether the messages are published with a priority.
+func (l *Load) HasPriorities() bool {
+	return slices.ContainsFunc(l.Classes, func(c Class) bool { return c.Priority != nil })
+}
+
+// PriorityOf returns the priority of the i-th class, which is 0 unless it is stated.
+func (l *Load) PriorityOf(i int) int {
+	if p := l.Classes[i].Priority; p != nil {
+		return *p
+	}
+	return 0
+}
+
+// HighestPriority returns the highest priority of any class.
+func (l *Load) HighestPriority() (highest int) {
+	for i := range l.Classes {
+		highest = max(highest, l.PriorityOf(i))
+	}
+	return highest
+}
+
+// ClassFractions returns each class's fraction of the scheduled load. If no class has a share, the backlogs count instead.
+func (l *Load) ClassFractions() []float64 {
+	hasShares := slices.ContainsFunc(l.Classes, func(c Class) bool { return c.Share > 0 })
+	fractions := make([]float64, len(l.Classes))
+	sum := 0.0
+	for i, c := range l.Classes {
+		fractions[i] = c.Share
+		if !hasShares {
+			fractions[i] = float64(c.Backlog)
+		}
+		sum += fractions[i]
+	}
+	for i := range fractions {
+		fractions[i] /= sum
+	}
+	return fractions
+}
+
+// ForClass returns the workers' settings as they apply to the messages of a class.
+func (w Workers) ForClass(c Class) Workers {
+	if c.Service != nil {
+		slots := w.Service.Slots
+		w.Service = *c.Service
+		w.Service.Slots = slots
+	}
+	if c.Fail != nil {
+		w.Fail = *c.Fail
+	}
+	return w
+}
+
+// WorkersByClass returns the workers' settings for each class, or once if there are no classes.
+func (p *Profile) WorkersByClass() (all []Workers) {
+	if len(p.Load.Classes) == 0 {
+		return []Workers{p.Workers}
+	}
+	for _, c := range p.Load.Classes {
+		all = append(all, p.Workers.ForClass(c))
+	}
+	return all
+}
+
+// WorstFail returns the highest fraction of each simulated failure that any class has outside faults.
+func (p *Profile) WorstFail() (worst Fail) {
+	for _, w := range p.WorkersByClass() {
+		worst.Transient = max(worst.Transient, w.Fail.Transient)
+		worst.Permanent = max(worst.Permanent, w.Fail.Permanent)
+		worst.Refused = max(worst.Refused, w.Fail.Refused)
+		worst.Dies = max(worst.Dies, w.Fail.Dies)
+		worst.Unknown = max(worst.Unknown, w.Fail.Unknown)
+		worst.Time = max(worst.Time, w.Fail.Time)
+	}
+	return worst
+}
+
+// MeanServiceTime returns the mean service time of the scheduled load, over all classes.
+func (p *Profile) MeanServiceTime() time.Duration {
+	if len(p.Load.Classes) == 0 {
+		return p.Workers.Service.MeanTime()
+	}
+	var mean time.Duration
+	workers := p.WorkersByClass()
+	for i, fraction := range p.Load.ClassFractions() {
+		mean += time.Duration(fraction * float64(workers[i].Service.MeanTime()))
+	}
+	return mean
+}

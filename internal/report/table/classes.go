@@ -1,0 +1,70 @@
+package table
+
+import (
+	"slices"
+
+	"spillway/internal/result"
+)
+
+// classColumn is a figure in the table of the classes.
+type classColumn struct {
+	title, path string
+	isBrief     bool // it is shown on a screen
+}
+
+var classColumns = []classColumn{
+	{"offered", "messages.offered", true},
+	{"applied", "messages.applied", false},
+	{"parked", "messages.parked", false},
+	{"queued", "messages.queued_at_end", false},
+	{"lost", "messages.lost", false},
+	{"msg/s", "inbox.applied_per_second", true},
+	{"latency p50", "latency_seconds.sojourn.p50", false},
+	{"latency p99", "latency_seconds.sojourn.p99", true},
+	{"handler p50", "latency_seconds.service.p50", false},
+	{"oldest", "oldest_age_seconds.unsettled.max", true},
+	{"confirm p99", "latency_seconds.confirm.p99", true},
+	{"retries/s", result.StormPath, true},
+	{"drained in", "backlog.drain_seconds", true},
+}
+
+// Classes returns a header and a row for each message class, or nil without any. It leaves out the columns that no
+// class has a value for. A brief table fits a screen, and also leaves out those that are all 0.
+func Classes(r *result.Result, brief bool) [][]string {
+	names := r.ClassNames()
+	if len(names) == 0 {
+		return nil
+	}
+	rows := [][]string{{"Class"}}
+	for _, name := range names {
+		rows = append(rows, []string{name})
+	}
+	for _, column := range classColumns {
+		isWorthShowing := func(name string) bool {
+			x, isKnown, _ := r.Lookup(result.ClassPath(name, column.path))
+			return isKnown && (!brief || column.isBrief && x != 0)
+		}
+		if !slices.ContainsFunc(names, isWorthShowing) {
+			continue
+		}
+		rows[0] = append(rows[0], column.title)
+		for i, name := range names {
+			cell := "-"
+			if x, isKnown, _ := r.Lookup(result.ClassPath(name, column.path)); isKnown {
+				cell = result.ValueText(column.path, x)
+			}
+			rows[i+1] = append(rows[i+1], cell)
+		}
+	}
+	return rows
+}
+
+// ClassWaits says for each class that waited why it did, and what to try.
+func ClassWaits(r *result.Result) (texts []string) {
+	for _, name := range r.ClassNames() {
+		if c := r.Classes[name]; c != nil && c.Bottleneck != nil && c.Bottleneck.Evidence != "" {
+			texts = append(texts, result.Joined(" ", c.Bottleneck.Evidence, c.Bottleneck.Advice))
+		}
+	}
+	return texts
+}

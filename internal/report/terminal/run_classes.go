@@ -1,0 +1,39 @@
+package terminal
+
+import (
+	"spillway/internal/report/table"
+	"spillway/internal/result"
+)
+
+// classFields returns a row for each message class, and says why the first ones that were delayed have waited.
+func classFields(r *result.Result) []Field {
+	rows := table.Classes(r, true)
+	if rows == nil {
+		return nil
+	}
+	fields := []Field{{Table: alignTable(rows), Lines: minTableRows + 2}}
+	delayed := r.DelayedClasses()
+	for i, name := range delayed[:min(len(delayed), maxListed)] {
+		b := r.Classes[name].Bottleneck
+		field := Field{Text: result.Joined(" ", b.Evidence, b.Advice)}
+		if i == 0 {
+			field.Label = "Waits"
+			field.Lines = 4
+			field.Whole = true
+		}
+		fields = append(fields, field)
+	}
+	return fields
+}
+
+// writeClasses prints every figure of each class, and why it waited.
+func (s *summary) writeClasses() {
+	rows := table.Classes(s.r, false)
+	if rows == nil {
+		return
+	}
+	s.table(rows)
+	for _, text := range table.ClassWaits(s.r) {
+		s.printf("  %s\n", result.Plain(text))
+	}
+}

@@ -7,7 +7,7 @@ description: >-
 
 load:
   rate: 5
-  duration: 20s
+  duration: 25s
   classes:
     - {name: reset, priority: 9, service: {mean: 20ms}}
     - {name: newsletter, share: 0, backlog: 2000, priority: 1, service: {mean: 50ms}}

@@ -90,6 +90,12 @@ var panelIDs = map[string]map[string]uint32{
 		"Held back":                   55,
 		"Shed":                        56,
 		"Longest wait to be accepted": 57,
+		"Message classes":             58,
+		"End-to-end latency by class": 59,
+		"Oldest-message age by class": 60,
+		"Confirm latency by class":    61,
+		"Retry storm size by class":   62,
+		"Inbox throughput by class":   63,
 	},
 	"retry-storm": {
 		"Size":                                       1,

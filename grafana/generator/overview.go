@@ -25,6 +25,7 @@ func overview() board {
 			{"Account", []panel{account(), parkingAge()}},
 		},
 		collapsedRows: []row{
+			{"Message classes", byMessageClass()},
 			{"Built-in workers: errors and circuit breaker", []panel{errorShare(), breakerState()}},
 			{"Your service: CPU time and memory", resourceStats()},
 			{"Instances of a run on several machines", byInstance()},

@@ -98,8 +98,9 @@ func encodeOneHot(aggregate string, last func(selector string) string, selector,
 
 // quantile is a quantile of the samples in each step. It uses the native histogram (accurate to 9%)
 // if Prometheus has one, and the classic buckets otherwise.
-func quantile(q float64, metric string) string {
-	return fmt.Sprintf("histogram_quantile(%[1]v, %[2]s) or histogram_quantile(%[1]v, %[3]s)", q, meanRate(metric+"{@}"), meanRate(metric+"_bucket{@}", "le"))
+func quantile(q float64, metric string, by ...string) string {
+	return fmt.Sprintf("histogram_quantile(%[1]v, %[2]s) or histogram_quantile(%[1]v, %[3]s)",
+		q, meanRate(metric+"{@}", by...), meanRate(metric+"_bucket{@}", append([]string{"le"}, by...)...))
 }
 
 // mean is the mean of the samples in each step.

@@ -82,7 +82,7 @@ func (s *Suite) Settings(d *ServiceDrill) (sets []profile.Set, skip string) {
 		messages := rate * (warmup + p.duration).Seconds()
 		sets = append(sets, drillSetting("drain.timeout", sizer.drainTimeout(messages).String()))
 	}
-	return slices.Concat(sets, sizer.openOrdersSetting(), p.sets), ""
+	return slices.Concat(sets, s.Profile.Load.MixingSets(), sizer.openOrdersSetting(), p.sets), ""
 }
 
 // commonSeed returns the same seed on every call: that of the profile, or else one with which poison-message sends
@@ -122,7 +122,7 @@ func (s *Suite) expectSection(d *ServiceDrill) string {
 // and how the service runs. All others get their defaults, so that none can change what a drill does.
 var inherited = []string{
 	"name", "labels", "seed", "broker", "adapted", "request", "message", "service", "setup", "topology", "jetstream", "kafka", "sqs", "network", "drain",
-	"load.publishers", "load.confirm_window", "load.skus", "load.sku_draw", "load.aggregates",
+	"load.publishers", "load.confirm_window", "load.skus", "load.sku_draw", "load.aggregates", "load.classes",
 }
 
 // resetSettings returns the settings that unset each top-level key and each key of load, unless it is inherited.

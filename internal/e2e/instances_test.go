@@ -147,3 +147,9 @@ func (x *instanceRun) checkMatches(s shared, one run, clockError time.Duration) 
 	}
 	s.checkCleanedUp(t, r.Run.ID)
 }
+
+func TestInstances_agreeOnClasses(t *testing.T) {
+	t.Parallel()
+	x := startWithInstances(t, sharedServers(t), 2, 1, failingMix("load.publishers=2")...)
+	readRun(t, x.lead.wait(), x.dir, 0).checkMixedClasses(t)
+}

@@ -22,10 +22,11 @@ func TestJetStream_accountsForEveryMessage(t *testing.T) {
 func runOn(t *testing.T, name, variable, uri string, more ...string) {
 	t.Helper()
 	s := sharedServers(t)
-	args := append(short("--broker", name, "--set", "expect.parked=any", "--set", "workers.fail={transient: 0.2, permanent: 0.05}"), more...)
+	args := append(short("--broker", name, "--set", "expect.parked=any", "--set", "workers.fail={transient: 0.2, permanent: 0.1}", "--set", mixedClasses), more...)
 	r := runProfile(t, call{args: args, env: append(s.env(), variable+"="+uri)}, 0)
 	r.noErrors(t)
 	r.checkStagesAddUp(t)
+	r.checkMixedClasses(t)
 	m := r.Messages
 	if m.Offered != shortOffers || m.Applied+m.Parked != m.Offered || m.Parked == 0 || m.RetriesScheduled == 0 {
 		t.Errorf("of %d messages %d are applied and %d parked after %d retries", m.Offered, m.Applied, m.Parked, m.RetriesScheduled)

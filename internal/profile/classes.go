@@ -1,6 +1,7 @@
 package profile
 
 import (
+	"cmp"
 	"slices"
 	"strings"
 	"time"
@@ -75,11 +76,41 @@ func (l *Load) TotalBacklog() int64 {
 
 // DropBacklogs removes every backlog. A copy of the load keeps its own.
 func (l *Load) DropBacklogs() {
+	fractions := l.ClassFractions()
 	l.Backlog = 0
 	l.Classes = slices.Clone(l.Classes)
 	for i := range l.Classes {
 		l.Classes[i].Backlog = 0
+		l.Classes[i].Share = fractions[i]
 	}
+}
+
+// MixingSets returns the settings that mix every class into another load, in place of its own backlog. A class without a
+// share gets the smallest of the others.
+func (l *Load) MixingSets() (sets []Set) {
+	smallest := 0.0
+	for _, c := range l.Classes {
+		if c.Share > 0 && (smallest == 0 || c.Share < smallest) {
+			smallest = c.Share
+		}
+	}
+	for i, c := range l.Classes {
+		sets = append(sets, setTo(classPath(i)+".backlog", 0), setTo(classPath(i)+".share", cmp.Or(c.Share, smallest, 1)))
+	}
+	return sets
+}
+
+// WithClassSettingsOf returns the load, in which each class has the settings of its namesake in other. See IsClassSetting.
+func (l Load) WithClassSettingsOf(other *Load) Load {
+	l.Classes = slices.Clone(l.Classes)
+	for i, c := range l.Classes {
+		if k := slices.Index(other.ClassNames(), c.Name); k >= 0 {
+			l.Classes[i] = other.Classes[k]
+			l.Classes[i].Share = c.Share
+			l.Classes[i].Backlog = c.Backlog
+		}
+	}
+	return l
 }
 
 // HasPriorities reports whether the messages are published with a priority.

@@ -37,7 +37,10 @@ func checkClasses(v *validator) {
 	}
 	for i := range l.Classes {
 		v.checkClass(i)
-		v.checkPriority(i)
+	}
+	if b, isOtherBroker := otherBrokers[v.Broker]; isOtherBroker && l.HasPriorities() {
+		first := slices.IndexFunc(l.Classes, func(c Class) bool { return c.Priority != nil })
+		v.report(classPath(first)+".priority", "%s has no message priorities; remove the key from each class, or run on RabbitMQ", b.title)
 	}
 }
 
@@ -62,16 +65,6 @@ func (v *validator) checkClass(i int) {
 	}
 	if c.Fail != nil {
 		v.checkShareSum(path+".fail", c.Fail.sum())
-	}
-}
-
-func (v *validator) checkPriority(i int) {
-	if v.Load.Classes[i].Priority == nil {
-		return
-	}
-	b, isOtherBroker := otherBrokers[v.Broker]
-	if isOtherBroker {
-		v.report(classPath(i)+".priority", "%s has no message priorities; remove the key, or run on RabbitMQ", b.title)
 	}
 }
 

@@ -151,6 +151,6 @@ func checkBacklog(v *validator) {
 		{"load.warmup", l.Warmup > 0, "must be 0s with " + key + ": the measured load starts with the consumers"},
 		{"load.shape", l.BacklogOnly() && len(l.Shape) > 0, "has no effect with load.rate 0; set a rate for the load on top of the backlog"},
 		{"publish.mode", v.Publish.Mode != "direct", v.Publish.Mode + " is not supported with " + key + "; use direct"},
-		{"topology.max_length", limit > 0 && limit < backlog, fmt.Sprintf("a queue of %d messages cannot hold the backlog of %d", limit, backlog)},
+		{"topology.max_length", limit > 0 && limit < backlog, fmt.Sprintf("a queue of %d messages cannot hold %s, which makes a backlog of %d", limit, key, backlog)},
 	})
 }

@@ -19,6 +19,8 @@ var update = flag.Bool("update", false, "rewrite the golden files")
 func structPaths(t reflect.Type, path string) []string {
 	var out []string
 	switch {
+	case isOptional(t):
+		return structPaths(t.Elem(), path)
 	case t.Kind() == reflect.Struct:
 		for i := range keyCount(t) {
 			child := join(path, yamlKey(t.Field(i)))
@@ -52,7 +54,9 @@ func typeAt(path string) reflect.Type {
 			continue
 		}
 		i, _ := fieldIndex(t, part)
-		t = t.Field(i).Type
+		if t = t.Field(i).Type; isOptional(t) && t.Elem().Kind() == reflect.Struct {
+			t = t.Elem()
+		}
 	}
 	return t
 }
@@ -68,7 +72,7 @@ func TestEveryRowIsDocumentedAndEveryNumberHasARange(t *testing.T) {
 		if number && f.Range.High <= f.Range.Low {
 			t.Errorf("%s: has no range", f.Path)
 		}
-		if number && f.Default == "" && !f.Required {
+		if number && f.Default == "" && !f.Required && !isOptional(typeAt(f.Path)) {
 			t.Errorf("%s: has neither a default nor is required", f.Path)
 		}
 	}

@@ -23,8 +23,8 @@ func rowBottleneck(r *sweep.Row) string {
 
 // SweepCSV writes one line per cell: its settings, its medians in the units of result.json, the
 // number of runs, whether it is eligible and Pareto-optimal, its retry metrics, its bottleneck, the
-// messages that it gave up on, the four measures and the adjusted keys. Values without samples are
-// empty.
+// messages that it gave up on, the four measures, the adjusted keys, and the metrics of classes that
+// have a threshold. Values without samples are empty.
 func SweepCSV(w io.Writer, r *sweep.Report) error {
 	var head []string
 	for _, a := range r.Axes {
@@ -41,6 +41,13 @@ func SweepCSV(w io.Writer, r *sweep.Report) error {
 	for _, a := range r.Adjusted {
 		head = append(head, a.Key)
 	}
+	ofClasses := slices.DeleteFunc(slices.Clone(r.Limited), func(m sweep.LimitedMetric) bool {
+		class, _ := result.SplitClass(m.Path)
+		return class == ""
+	})
+	for _, m := range ofClasses {
+		head = append(head, m.Path)
+	}
 	lines := [][]string{head}
 	for cell, row := range r.Rows {
 		line := slices.Concat(r.Values(row.Cell), exactTexts(row.Medians))
@@ -54,6 +61,9 @@ func SweepCSV(w io.Writer, r *sweep.Report) error {
 			[]string{rowBottleneck(&row), givenUp}, exactTexts(row.Measures))
 		for _, a := range r.Adjusted {
 			line = append(line, a.Values[cell])
+		}
+		for _, m := range ofClasses {
+			line = append(line, exactTexts(m.Medians[cell:cell+1])...)
 		}
 		lines = append(lines, line)
 	}

@@ -100,13 +100,15 @@ func ratePlots(r *search.RateReport) []plotView {
 }
 
 func rateTable(rates []search.RatePoint, links linker) *grid {
-	g := &grid{Head: []string{"offered msg/s", "outcome", "goodput msg/s", "latency p50", "p95", "p99", "bottleneck", "runs", "reason"}}
+	head := append([]string{"offered msg/s", "outcome", "goodput msg/s", "latency p50", "p95", "p99"}, table.ClassHeads(rates)...)
+	g := &grid{Head: append(head, "bottleneck", "runs", "reason")}
 	for _, p := range rates {
 		row := []cell{{Text: result.NumberText(p.Rate)}, outcomeCell(p.Holds, "sustained")}
 		if p.OwnLimit {
 			row[1] = cell{Text: "not offered", Class: "warn"}
 		}
 		row = append(row, textCells(table.RateCells(p, result.NotMeasured)...)...)
+		row = append(row, textCells(table.ClassCells(rates, p, result.NotMeasured)...)...)
 		g.Rows = append(g.Rows, append(row, cell{Text: bottleneckName(p.Bottleneck)}, links.runLinksCell(p.Dirs...), cell{Text: p.Because, Class: "prose"}))
 	}
 	return g

@@ -144,11 +144,18 @@ func Shares(f profile.Fail) service.Shares {
 
 // SharesDuring returns the failure model during a fault that hits the handlers.
 func SharesDuring(f *profile.Fault, w *profile.Workers) service.Shares {
-	shares := Shares(f.Fail)
-	if f.Kind == profile.FaultWorkersSlow {
-		shares = Shares(w.Fail)
-		shares.Delay = f.Delay
+	if f.Kind == profile.FaultWorkersFail {
+		return FailuresOf(f)
 	}
+	shares := Shares(w.Fail)
+	shares.Delay = f.Delay
+	shares.Class = f.Class
+	return shares
+}
+
+// FailuresOf is SharesDuring for the fault workers.fail.
+func FailuresOf(f *profile.Fault) service.Shares {
+	shares := Shares(f.Fail)
 	shares.Class = f.Class
 	return shares
 }

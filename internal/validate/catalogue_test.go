@@ -844,6 +844,11 @@ var catalogue = []section{
 				"Set `default_transaction_isolation` to read committed, or raise `load.skus`.",
 			},
 			{
+				"priority-ignored", "warning",
+				"The work queue has fewer priority levels than the classes, or the retry strategy publishes no copy, so that retries ignore priorities.",
+				"Use a quorum queue of RabbitMQ 4.3 or a classic queue with `x-max-priority`, and the strategy `ttl-tiers`.",
+			},
+			{
 				"stand-in", "warning",
 				"An emulator stood in for a hosted broker. Rates and latencies are those of the emulator.",
 				"Measure performance against the real service.",

@@ -17,7 +17,7 @@ func (f *Findings) Priorities(res *result.Result, p *profile.Profile, limits *br
 	}
 	levels := priorityLevelsOf(res, p, limits)
 	if groups := levels.sharing(&p.Load); len(groups) > 0 {
-		f.Warn(result.CodePriorityIgnored, "%s, so these classes share a priority: %s", levels.why, strings.Join(groups, "; ")).
+		f.Warn(result.CodePriorityIgnored, "%s, so these classes share a priority: %s", levels.why, strings.Join(groups, ", ")).
 			WithFix("%s", levels.fix)
 	}
 	if !p.Service.Configured() && !p.Topology.RetriesByCopy() {
@@ -71,7 +71,7 @@ func (levels priorityLevels) sharing(l *profile.Load) (groups []string) {
 			}
 		}
 		if len(slices.Compact(priorities)) > 1 {
-			groups = append(groups, strings.Join(names, ", "))
+			groups = append(groups, strings.Join(names, " and "))
 		}
 	}
 	return groups

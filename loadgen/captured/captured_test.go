@@ -28,7 +28,7 @@ const (
 var wholeMessages = []captured.Message{
 	{Body: []byte(`{"a": "ä"}`), Head: &captured.Head{
 		RoutingKey: "order.created", ContentType: "application/json", CorrelationID: "c-1", Type: "order.created",
-		Own: broker.Own{AppID: "shop", Priority: 4, Headers: []broker.Header{
+		Own: broker.Own{AppID: "shop", Priority: 4, HasPriority: true, Headers: []broker.Header{
 			{Key: "beta", Value: "true", Data: true}, {Key: "limits", Value: "[null,7]", Data: []any{nil, int64(7)}}, {Key: "none", Value: "null", Data: broker.Void{}},
 			{Key: "share", Value: "0.5", Data: 0.5}, {Key: "tenant", Value: "a"}, {Key: "tries", Value: "3", Data: int64(3)},
 		}},

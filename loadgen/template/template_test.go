@@ -113,7 +113,7 @@ func TestWhatIsWrongIsSaidWithItsLine(t *testing.T) {
 	t.Parallel()
 	for text, want := range map[string]string{
 		`{{fill "a"}} {{fill "b"}}`: "body:1:2: replace {{fill ...}} with a; body:1:15: replace {{fill ...}} with b",
-		"\n{{nothing}}":             "body:2:2: {{nothing}} is unknown. Known values: id, int, now, now_ms, order, pick, run, seq, sku, uuid, version",
+		"\n{{nothing}}":             "body:2:2: {{nothing}} is unknown. Known values: class, id, int, now, now_ms, order, pick, run, seq, sku, uuid, version",
 		"{{seq 13}}":                "a width from 1 to 12",
 		"{{run 1}}":                 "it takes no arguments",
 		"{{int 1}}":                 "want a minimum and a maximum",

@@ -19,8 +19,8 @@ type tappedLoad struct {
 	changes []string // overrides for profiles/calibrate.yaml
 	backlog bool     // retries may wait behind other messages in the work queue, so deliveries do not show when they came back
 	narrow  bool     // the bins hold a few returns each, so a millisecond decides the unsmoothed size
-	// recovery marks a load whose recovery time is compared with arithmetic, in place of the observer.
-	recovery bool
+	// compute compares a result with arithmetic, in place of the observer. It may be nil.
+	compute func(*result.Result, *profile.Profile) ([]reading, error)
 }
 
 func tappedLoads() []tappedLoad {
@@ -39,6 +39,7 @@ func tappedLoads() []tappedLoad {
 		}},
 		recoveryLoad("recovery-50", 100, "8s", "25s"),
 		recoveryLoad("recovery-90", 180, "4s", "55s"),
+		priorityLoad(),
 	}
 }
 
@@ -76,12 +77,13 @@ func calibrateMeasures(ctx context.Context, o options) (table string, complete b
 
 // calibrateLoad makes the run of a load, and returns its result and readings.
 func calibrateLoad(ctx context.Context, p *profile.Profile, load tappedLoad) (*result.Result, []reading, error) {
-	if load.recovery {
+	if load.compute != nil {
 		r, _, err := runOnce(ctx, p, nil)
 		if err != nil {
 			return nil, nil, err
 		}
-		return r, []reading{recoveryReading(r, p)}, nil
+		computed, err := load.compute(r, p)
+		return r, computed, err
 	}
 	r, seen, err := observeRun(ctx, p)
 	if err != nil {

@@ -17,7 +17,7 @@ const (
 // recoveryLoad returns a load with an outage of the handlers. Its retry delay is short, so that the
 // backlog decides the recovery time.
 func recoveryLoad(name string, rate int, outage, duration string) tappedLoad {
-	return tappedLoad{name: name, recovery: true, changes: []string{
+	return tappedLoad{name: name, compute: recoveryReadings, changes: []string{
 		fmt.Sprintf("load.rate=%d", rate),
 		"load.duration=" + duration,
 		fmt.Sprintf("workers.rate_limit=%d", recoveryCapacity),
@@ -28,9 +28,9 @@ func recoveryLoad(name string, rate int, outage, duration string) tappedLoad {
 	}}
 }
 
-// recoveryReading compares the recovery time with the outage's backlog divided by the spare rate.
-func recoveryReading(r *result.Result, p *profile.Profile) reading {
+// recoveryReadings compares the recovery time with the outage's backlog divided by the spare rate.
+func recoveryReadings(r *result.Result, p *profile.Profile) ([]reading, error) {
 	backlog := p.Load.Rate * p.Faults[0].For.Seconds()
 	expected := backlog / (p.Workers.RateLimit - p.Load.Rate)
-	return reading{"Recovery time, against backlog / spare rate", "s", 2, orNaN(r.RetryStorm.RecoverySeconds), expected, toleranceRecovery * expected}
+	return []reading{{"Recovery time, against backlog / spare rate", "s", 2, orNaN(r.RetryStorm.RecoverySeconds), expected, toleranceRecovery * expected}}, nil
 }

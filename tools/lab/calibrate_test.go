@@ -5,6 +5,7 @@ package main
 import (
 	"errors"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -18,9 +19,10 @@ func TestCalibrationProfilesSuitTheObserver(t *testing.T) {
 	t.Parallel()
 	for _, c := range tappedLoads() {
 		p := must.Get(runs.Profile("profiles/calibrate.yaml", c.changes...))(t)
-		if c.recovery {
+		if strings.HasPrefix(c.name, "recovery") {
 			after := p.Load.Duration - p.Faults[0].From - p.Faults[0].For
-			if got := recoveryReading(&result.Result{}, p); got.theirs+got.bound > after.Seconds() {
+			readings, _ := recoveryReadings(&result.Result{}, p)
+			if got := readings[0]; got.theirs+got.bound > after.Seconds() {
 				t.Errorf("%s: the load ends %v after the fault, before a recovery of %v s", c.name, after, got.theirs)
 			}
 			continue
@@ -85,5 +87,14 @@ func TestCalibrationBounds(t *testing.T) {
 		if w := row.want; !slices.Equal(got, []string{w, w, "-", w, w, w, w}) {
 			t.Errorf("%s: %q, want %q", name, got, w)
 		}
+	}
+}
+
+func TestIdealWaits(t *testing.T) {
+	t.Parallel()
+	// The low class starts at 0. The high one arrives at 4, and goes at 10, ahead of the low one from 2.
+	got := idealWaits([][]time.Duration{{4}, {0, 2, 100}}, 10)
+	if want := []time.Duration{6, (0 + 18 + 0) / 3}; !slices.Equal(got, want) {
+		t.Errorf("waits %v, want %v", got, want)
 	}
 }

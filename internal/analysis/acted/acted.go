@@ -4,6 +4,7 @@
 package acted
 
 import (
+	"regexp"
 	"slices"
 	"strings"
 
@@ -37,7 +38,7 @@ func Never(key string, runs []*result.Result) Idle {
 // within its process, where no run sees it.
 func Unseen(key string, runs []*result.Result) Idle {
 	showsRetries := func(r *result.Result) bool { return r.Service == nil || r.Messages.RetriesScheduled > 0 }
-	if triggerOf(key) == nil || len(runs) == 0 || slices.ContainsFunc(runs, showsRetries) {
+	if triggerOf(key) == nil || profile.IsClassSetting(key) || len(runs) == 0 || slices.ContainsFunc(runs, showsRetries) {
 		return Idle{}
 	}
 	return Idle{"no retry was seen", "a fault postgres.stop, or failures of service.dependency"}
@@ -49,10 +50,12 @@ func IsFeatureOff(key string, r *result.Result) bool {
 	return len(r.Profile) > 0 && len(SetsToEnable(profile.Recorded(r.Profile), key)) > 0
 }
 
+var classIndex = regexp.MustCompile(`^(load\.classes)\.\d+`)
+
 // triggerOf returns nil for a key that acts on every message.
 func triggerOf(key string) *trigger {
 	for _, t := range triggers() {
-		if coversKey(t.keys, profile.CanonicalPath(key)) {
+		if coversKey(t.keys, classIndex.ReplaceAllString(profile.CanonicalPath(key), "$1[]")) {
 			return &t
 		}
 	}

@@ -26,6 +26,30 @@ const (
 func triggers() []trigger {
 	return []trigger{
 		{
+			"load.classes[].priority",
+			Idle{"no message waited in the work queue", "a backlog and a small prefetch, as in the built-in profile priority"},
+			func(r *result.Result) bool {
+				const minWait = 0.001 // seconds
+				wait, measured, _ := r.Lookup("stages_seconds.ready")
+				return measured && wait < minWait
+			},
+		},
+		{
+			"workers.service",
+			Idle{"every class has a service time of its own", "an item of load.classes without service"},
+			func(r *result.Result) bool {
+				p := profile.Recorded(r.Profile)
+				return p.Workers.Service.Slots == 0 && everyClass(p, func(c profile.Class) bool { return c.Service != nil })
+			},
+		},
+		{
+			"workers.fail",
+			Idle{"every class has failures of its own", "an item of load.classes without fail"},
+			func(r *result.Result) bool {
+				return everyClass(profile.Recorded(r.Profile), func(c profile.Class) bool { return c.Fail != nil })
+			},
+		},
+		{
 			"workers.breaker",
 			Idle{"the circuit breaker never opened", "the built-in profile outage-breaker, or a fault workers.fail"},
 			func(r *result.Result) bool { return isZero(r, "signals.breaker_opens") },
@@ -99,6 +123,11 @@ func triggers() []trigger {
 			func(r *result.Result) bool { return isZero(r, "inbox.retention.claims") },
 		},
 	}
+}
+
+// everyClass reports whether there are classes, and all of them match.
+func everyClass(p *profile.Profile, matches func(profile.Class) bool) bool {
+	return len(p.Load.Classes) > 0 && !slices.ContainsFunc(p.Load.Classes, func(c profile.Class) bool { return !matches(c) })
 }
 
 // isZero reports whether the counts at all paths were measured, and are 0.

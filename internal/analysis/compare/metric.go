@@ -103,7 +103,7 @@ func (m Metric) Direction() Direction {
 	if strings.HasSuffix(m.Path, ".count") { // a sample count
 		return Neither
 	}
-	path := faultStormPrefix.ReplaceAllString(m.Path, "retry_storm.")
+	_, path := result.SplitClass(faultStormPrefix.ReplaceAllString(m.Path, "retry_storm."))
 	longest := ""
 	for prefix := range directions {
 		if len(prefix) > len(longest) && strings.HasPrefix(path, prefix) {
@@ -148,10 +148,10 @@ func serviceMetrics() []Metric {
 }
 
 // DefaultFor returns Default, unless all runs are of a user's service. Then the service's own costs
-// replace spillway's, as far as every run has them.
+// replace spillway's, as far as every run has them. The metrics of message classes follow.
 func DefaultFor(runs []*result.Result) []Metric {
 	if slices.ContainsFunc(runs, func(r *result.Result) bool { return r.Service == nil }) {
-		return Default()
+		return append(Default(), classMetrics(runs, "latency_seconds.service.p50")...)
 	}
 	metrics := slices.DeleteFunc(Default(), func(m Metric) bool {
 		return strings.HasPrefix(m.Path, OwnCostPrefix) || m.Path == "inbox.commits_per_message" || m.Path == "latency_seconds.service.p50"
@@ -160,6 +160,17 @@ func DefaultFor(runs []*result.Result) []Metric {
 		if _, missing := m.Values(runs); missing == 0 {
 			metrics = append(metrics, m)
 		}
+	}
+	return append(metrics, classMetrics(runs, "latency_seconds.sojourn.p50")...)
+}
+
+// classMetrics returns a median and the end-to-end p99 of each message class that the first run has.
+func classMetrics(runs []*result.Result, median string) (metrics []Metric) {
+	if len(runs) == 0 {
+		return nil
+	}
+	for _, class := range runs[0].ClassNames() {
+		metrics = append(metrics, Metric{Path: result.ClassPath(class, median)}, Metric{Path: result.ClassPath(class, "latency_seconds.sojourn.p99")})
 	}
 	return metrics
 }
@@ -170,11 +181,14 @@ const (
 	familyTimes = iota
 	familyCounts
 	familyServiceResources
+	familyClasses
 	testFamilyCount
 )
 
 func (m Metric) testFamily() int {
-	switch {
+	switch class, _ := result.SplitClass(m.Path); {
+	case class != "":
+		return familyClasses
 	case m.Counted:
 		return familyCounts
 	case strings.HasPrefix(m.Path, "service."):

@@ -1,9 +1,11 @@
 package compare
 
 import (
+	"cmp"
 	"math"
 	"reflect"
 	"regexp"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -15,6 +17,12 @@ import (
 // lists of sections are keyed by index so that a difference names a single field. Empty lists are
 // dropped.
 func readableSetting(node any, t reflect.Type) any {
+	if t.Kind() == reflect.Pointer && t.Elem().Kind() == reflect.Struct {
+		if node == nil {
+			return map[string]any{}
+		}
+		t = t.Elem()
+	}
 	switch node := node.(type) {
 	case float64:
 		if t == reflect.TypeFor[time.Duration]() {
@@ -23,8 +31,9 @@ func readableSetting(node any, t reflect.Type) any {
 	case map[string]any:
 		if t.Kind() == reflect.Struct {
 			for i := range t.NumField() {
-				if key := t.Field(i).Tag.Get("yaml"); node[key] != nil {
-					node[key] = readableSetting(node[key], t.Field(i).Type)
+				key := t.Field(i).Tag.Get("yaml")
+				if value, found := node[key]; found {
+					node[key] = readableSetting(value, t.Field(i).Type)
 				}
 			}
 		}
@@ -66,7 +75,8 @@ func withUnits(all []Difference) (out []Difference) {
 		if field, found := profile.FieldAt(path); found {
 			isInList := path != d.Path
 			isOneSided := d.A == absent || d.B == absent
-			if isInList && isOneSided && !field.Required {
+			isStatedForClass := profile.IsClassSetting(d.Path) && !slices.Contains([]string{d.A, d.B}, cmp.Or(field.Default, "null"))
+			if isInList && isOneSided && !field.Required && !isStatedForClass {
 				continue
 			}
 			d.Unit = field.Unit

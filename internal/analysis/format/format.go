@@ -92,7 +92,7 @@ func TruncatedList(ids []string) string {
 // pathInText matches a dotted word that may be a path. The match includes a flag before the word and a comparison
 // operator after it, so that Names can recognise those uses and leave them alone. For the same reason it matches a
 // whole quotation between backticks, such as a user's SQL.
-var pathInText = regexp.MustCompile("`[^`]*`|" + `(--[a-z]+[ =])?\b[a-z_]+(\.\w+)+( ?[<>=!])?`)
+var pathInText = regexp.MustCompile("`[^`]*`|" + `(--[a-z]+[ =])?\b(classes\.[\w-]+|[a-z_]+)(\.\w+)+( ?[<>=!])?`)
 
 // Names replaces the paths of result.json in a text by their names; see result.NameOf. A path stays
 // where the user types it: as the value of a flag, and in a threshold. The JSON of an answer keeps

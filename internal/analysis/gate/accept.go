@@ -8,6 +8,7 @@ import (
 
 	"spillway/internal/analysis/format"
 	"spillway/internal/profile"
+	"spillway/internal/result"
 )
 
 // This file says which differences are slowdowns, and puts into words what the trailers have accepted.
@@ -16,7 +17,8 @@ import (
 // messages.
 func (c *Check) isSlowdown() bool {
 	if c.isMetric() {
-		return isSpeed(c.Name) || metricOnlyPaths.MatchString(c.Name)
+		_, path := result.SplitClass(c.Name)
+		return isSpeed(path) || metricOnlyPaths.MatchString(path)
 	}
 	t, err := profile.ParseThreshold(c.Name) // the check of a threshold is named by its expression
 	isSpeedThreshold := err == nil && isSpeed(t.Path)
@@ -26,6 +28,7 @@ func (c *Check) isSlowdown() bool {
 // isSpeed reports whether a metric is a latency, an age, a rate or a cost of a user's service. The rate of parked
 // messages is not, since it measures an outcome.
 func isSpeed(path string) bool {
+	_, path = result.SplitClass(path)
 	return speedPaths.MatchString(path) && path != "rates.parked_per_second"
 }
 

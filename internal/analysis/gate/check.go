@@ -105,7 +105,7 @@ const sojournPrefix = "latency_seconds.sojourn"
 // waitAllowance returns MinWaitEffect as a fraction of the baseline's sojourn time, or 0 for other
 // metrics.
 func (p Policy) waitAllowance(row *compare.Row) float64 {
-	if !strings.HasPrefix(row.Metric.Path, sojournPrefix) || row.A == 0 {
+	if _, path := result.SplitClass(row.Metric.Path); !strings.HasPrefix(path, sojournPrefix) || row.A == 0 {
 		return 0
 	}
 	return p.MinWaitEffect.Seconds() / row.A

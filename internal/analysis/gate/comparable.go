@@ -10,6 +10,7 @@ import (
 
 	"spillway/internal/analysis/compare"
 	"spillway/internal/analysis/stats"
+	"spillway/internal/profile"
 	"spillway/internal/result"
 )
 
@@ -94,7 +95,8 @@ func WorkloadDifference(settings []compare.Difference) *compare.Difference {
 	for i := range settings {
 		path := settings[i].Path
 		isFault := path == "faults" || strings.HasPrefix(path, "faults.")
-		if strings.HasPrefix(path, "load.") || strings.HasPrefix(path, "message.") || isFault {
+		isLoad := strings.HasPrefix(path, "load.") && !profile.IsClassSetting(path)
+		if isLoad || strings.HasPrefix(path, "message.") || isFault {
 			return &settings[i]
 		}
 	}

@@ -15,6 +15,7 @@ import (
 type tailMetric struct {
 	path  string
 	floor float64 // absolute increase that is always allowed, in the metric's unit
+	peers int     // further metrics with which it shares the risk of a false alarm
 }
 
 const pathRecovery = "retry_storm.recovery_seconds"
@@ -26,12 +27,50 @@ const stormFloor = 10
 
 // tailMetrics returns the tails by which these runs can be compared.
 func tailMetrics(runs []*result.Result) []tailMetric {
-	return []tailMetric{
-		{"latency_seconds.sojourn.p99", 0.05},      // allows for a few pauses of a shared machine
-		{"oldest_age_seconds.unsettled.max", 0.25}, // ages are sampled only ten times a second
-		{result.StormSizePath(runs...), stormFloor},
-		{pathRecovery, 1}, // recovery is measured in bins of up to a second
+	return append([]tailMetric{
+		{path: pathSojournP99, floor: sojournFloor},
+		{path: pathOldestAge, floor: ageFloor},
+		{path: result.StormSizePath(runs...), floor: stormFloor},
+		{path: pathRecovery, floor: 1}, // recovery is measured in bins of up to a second
+	}, classMetrics(runs)...)
+}
+
+const (
+	pathSojournP99 = "latency_seconds.sojourn.p99"
+	sojournFloor   = 0.05 // allows for a few pauses of a shared machine
+	pathOldestAge  = "oldest_age_seconds.unsettled.max"
+	ageFloor       = 0.25 // ages are sampled only ten times a second
+)
+
+// classMetrics returns the metrics of each message class. A class may have few messages, so even its median is judged like
+// a tail. All of them share the risk of one tail, however many classes there are.
+func classMetrics(runs []*result.Result) (all []tailMetric) {
+	if len(runs) == 0 {
+		return nil
 	}
+	median := tailMetric{path: "latency_seconds.service.p50", floor: 0.0005}
+	if IsUserService(runs) { // its handler time is not observed
+		median = tailMetric{path: "latency_seconds.sojourn.p50", floor: 0.002}
+	}
+	for _, class := range runs[0].ClassNames() {
+		for _, t := range []tailMetric{
+			median,
+			{path: pathSojournP99, floor: sojournFloor},
+			{path: pathOldestAge, floor: ageFloor},
+			{path: result.StormPath, floor: stormFloor},
+			{path: "backlog.drain_seconds", floor: ageFloor},
+		} {
+			isAlwaysShown := t == median // so that a class without messages is named
+			t.path = result.ClassPath(class, t.path)
+			if values, _ := (compare.Metric{Path: t.path}).Values(runs); isAlwaysShown || slices.Max(append(values, 0)) > 0 {
+				all = append(all, t)
+			}
+		}
+	}
+	for i := range all {
+		all[i].peers = len(all) - 1
+	}
+	return all
 }
 
 // A tail is significantly worse if either of two tests shows it. These are their probabilities of
@@ -75,7 +114,7 @@ func (p Policy) checkUnsmoothedStorm(c *compare.Comparison, tails []Check) []Che
 	if hasRow(c, path) || slices.ContainsFunc(tails, func(tail Check) bool { return tail.Name == path }) {
 		return nil
 	}
-	check := p.checkTail(c, tailMetric{path, stormFloor})
+	check := p.checkTail(c, tailMetric{path: path, floor: stormFloor})
 	if check.Row.NoData != "" {
 		return nil
 	}
@@ -116,8 +155,9 @@ func (p Policy) checkTail(c *compare.Comparison, t tailMetric) Check {
 		check.Reason = "one run of each side shows no noise, so there is no limit"
 		return check
 	}
-	low, high := shifted.MeanBounds(tailMeanRisk, passRisk)
-	eitherTestShowsIt := low > 1 || shifted.P/2 < signTestRisk
+	tests := float64(1 + t.peers)
+	low, high := shifted.MeanBounds(tailMeanRisk/tests, passRisk)
+	eitherTestShowsIt := low > 1 || shifted.P/2 < signTestRisk/tests
 	check.Significant = check.Worse > 0 && eitherTestShowsIt
 	if check.Worse <= check.Allowed {
 		check.Conclusive = high-1 < check.Allowed

@@ -51,7 +51,7 @@ var treatments = map[treatment][]string{
 		"topology.return_via", "topology.park_via",
 	},
 	unmodelled: {
-		"load.mode", "load.bad", "load.schemas.v3", "load.schemas.v3_type", "publish", "effect", "order", "inbox.initial_stock",
+		"load.mode", "load.classes", "load.bad", "load.schemas.v3", "load.schemas.v3_type", "publish", "effect", "order", "inbox.initial_stock",
 		"workers.ack", "workers.fail.dies", "workers.adaptive", "workers.scale",
 		"topology.max_length", "topology.return_by", "topology.delayed_retry_type",
 	},

@@ -47,13 +47,21 @@ func isUpperLimit(slo profile.Threshold) bool { return slo.Op == "<" || slo.Op =
 // measuredCause names the stage in which messages spent most of their time, and the key that governs it.
 func measuredCause(r *result.Result, p *profile.Profile, slo profile.Threshold) string {
 	const relax = "relax the objective"
-	_, isEndToEnd := endToEndShares[slo.Path]
-	if r.Stages == nil || result.OrZero(r.Stages.Total) <= 0 || !isEndToEnd && slo.Path != "latency_seconds.sojourn.mean" {
-		return "Change " + cmp.Or(keyOfMetric(slo.Path), "the system") + ", or " + relax
+	class, path := result.SplitClass(slo.Path)
+	_, isEndToEnd := endToEndShares[path]
+	serviceKey := "workers.service"
+	stages := r.Stages
+	if c := r.Classes[class]; c != nil {
+		stages = c.Stages
+		serviceKey = handlerOf(p, class).serviceKey
 	}
-	longest := slices.MaxFunc(r.Stages.List(), func(a, b result.Stage) int { return cmp.Compare(result.OrZero(a.Seconds), result.OrZero(b.Seconds)) })
+	withServiceKey := strings.NewReplacer("workers.service", serviceKey).Replace
+	if stages == nil || result.OrZero(stages.Total) <= 0 || !isEndToEnd && path != "latency_seconds.sojourn.mean" {
+		return "Change " + withServiceKey(cmp.Or(keyOfMetric(path), "the system")) + ", or " + relax
+	}
+	longest := slices.MaxFunc(stages.List(), func(a, b result.Stage) int { return cmp.Compare(result.OrZero(a.Seconds), result.OrZero(b.Seconds)) })
 	return fmt.Sprintf("Messages spent %s of their time %s; change %s, or %s",
-		result.PercentText(result.OrZero(longest.Seconds) / *r.Stages.Total), longest.Place, keyOfStage(longest.Key, p), relax)
+		result.PercentText(result.OrZero(longest.Seconds) / *stages.Total), longest.Place, withServiceKey(keyOfStage(longest.Key, p)), relax)
 }
 
 func keyOfMetric(path string) string {
@@ -100,24 +108,51 @@ var endToEndShares = map[string]float64{
 // and at any rate. It returns "" if they may meet all.
 func whyRuledOut(p *profile.Profile, slos []profile.Threshold) string {
 	for _, slo := range slos {
-		share, isEndToEnd := endToEndShares[slo.Path]
+		class, path := result.SplitClass(slo.Path)
+		share, isEndToEnd := endToEndShares[path]
 		if !isEndToEnd || !isUpperLimit(slo) || p.Service.Configured() {
 			continue
 		}
-		if cause := fixedTimeAbove(p, slo.Value, 1-share); cause != "" {
+		if isOfMixture := class == "" && len(p.Load.Classes) > 0; isOfMixture {
+			continue
+		}
+		if cause := fixedTimeAbove(p, handlerOf(p, class), slo.Value, 1-share); cause != "" {
 			return "no rate will do for " + slo.Text + ": " + cause + ", or relax the objective."
 		}
 	}
 	return ""
 }
 
+// handler is what the built-in workers do with the messages of one class, or with all.
+type handler struct {
+	profile.Workers
+	serviceKey, failKey string // the sections that say so
+}
+
+func handlerOf(p *profile.Profile, class string) handler {
+	h := handler{p.Workers, "workers.service", "workers.fail"}
+	i := slices.Index(p.Load.ClassNames(), class)
+	if i < 0 {
+		return h
+	}
+	c := p.Load.Classes[i]
+	h.Workers = p.Workers.ForClass(c)
+	if c.Service != nil {
+		h.serviceKey = fmt.Sprintf("load.classes.%d.service", i)
+	}
+	if c.Fail != nil {
+		h.failKey = fmt.Sprintf("load.classes.%d.fail", i)
+	}
+	return h
+}
+
 // fixedTimeAbove says why more than a share of the handled messages take longer than limit seconds, or returns "".
 //
 // With the failure share f and A attempts, (f^k - f^A) / (1 - f^A) of the handled messages have failed k times or more.
 // Each has waited for k delays, and then taken the time of a call.
-func fixedTimeAbove(p *profile.Profile, limit, allowedShare float64) string {
-	calls := sortedCallTimes(p)
-	fails := p.Workers.Fail.Transient
+func fixedTimeAbove(p *profile.Profile, h handler, limit, allowedShare float64) string {
+	calls := sortedCallTimes(h.Service)
+	fails := h.Fail.Transient
 	parked := math.Pow(fails, float64(p.AttemptsInEffect()))
 	var waited time.Duration
 	for failures := range p.AttemptsInEffect() {
@@ -130,10 +165,10 @@ func fixedTimeAbove(p *profile.Profile, limit, allowedShare float64) string {
 		case (waited + call).Seconds() <= limit:
 			waited += shortestDelay(&p.Topology, failures+1)
 		case failures == 0:
-			return fmt.Sprintf("the handler's own work takes %s. Shorten workers.service", result.DurationText(call.Seconds()))
+			return fmt.Sprintf("the handler's own work takes %s. Shorten %s", result.DurationText(call.Seconds()), h.serviceKey)
 		default:
-			return fmt.Sprintf("%s of the calls fail, and their retries wait at least %s. Shorten topology.tiers, lower workers.fail.transient",
-				format.Share(fails), result.DurationText(waited.Seconds()))
+			return fmt.Sprintf("%s of the calls fail, and their retries wait at least %s. Shorten topology.tiers, lower %s.transient",
+				format.Share(fails), result.DurationText(waited.Seconds()), h.failKey)
 		}
 	}
 	return ""
@@ -152,9 +187,9 @@ func shortestDelay(t *profile.Topology, failures int) time.Duration {
 }
 
 // sortedCallTimes draws the handlers' work as a run does.
-func sortedCallTimes(p *profile.Profile) []time.Duration {
+func sortedCallTimes(service profile.ServiceTime) []time.Duration {
 	const draws = 20_000
-	work, _ := settings.ServiceTime(p.Workers.Service, 1) // the zero value, after an error, rules nothing out
+	work, _ := settings.ServiceTime(service, 1) // the zero value, after an error, rules nothing out
 	times := make([]time.Duration, draws)
 	for i := range times {
 		times[i] = work.Draw(int64(i), 1)

@@ -58,6 +58,8 @@ type RatePoint struct {
 	P99        *float64           `json:"sojourn_p99_seconds"`
 	Bottleneck *result.Bottleneck `json:"bottleneck"`
 	Dirs       []string           `json:"directories"` // directories of its runs, relative to that of the search
+
+	OfClasses map[string]*float64 `json:"class_objectives,omitempty"` // see Probe
 }
 
 // RateProbe is one run.
@@ -180,6 +182,7 @@ func (s *Search) Points() []RatePoint {
 			P95:     medianOfProbes(probes, func(p Probe) *float64 { return p.P95 }),
 			P99:     medianOfProbes(probes, func(p Probe) *float64 { return p.P99 }),
 		}
+		point.OfClasses = medianOfClasses(probes)
 		if !point.Holds {
 			point.OwnLimit = s.HitOwnLimit(value)
 			point.Because = s.FailureReason(value)

@@ -68,6 +68,7 @@ type Probe struct {
 	Goodput       *float64 // messages per second; nil without samples, as are the percentiles
 	P50, P95, P99 *float64 // sojourn time in seconds
 	Bottleneck    *result.Bottleneck
+	OfClasses     map[string]*float64 // the metrics of classes that have an objective, by path
 
 	miss     *miss  // rate: the worst missed objective, or nil
 	ruledOut string // rate: why the profile cannot meet an objective, or ""
@@ -319,6 +320,7 @@ func judgeCommon(r *result.Result, slos []profile.Threshold, value float64) (Pro
 		probe.P95 = result.Number(l.P95)
 		probe.P99 = result.Number(l.P99)
 	}
+	probe.OfClasses = classObjectives(r, slos)
 	for _, o := range result.Evaluate(slos, r) {
 		switch {
 		case o.Undecided:

@@ -176,7 +176,7 @@ func (o Objective) bestValue(values []float64) float64 {
 func IsCondition(a profile.Axis) bool {
 	environment := []string{"load", "network", "faults", "workers.service", "workers.fail", "effect.service"}
 	producerSettings := []string{"load.publishers", "load.confirm_window", "load.catch_up"}
-	return !slices.Contains(producerSettings, a.Key) &&
+	return !slices.Contains(producerSettings, a.Key) && !profile.IsClassSetting(a.Key) &&
 		slices.ContainsFunc(environment, func(section string) bool { return strings.HasPrefix(a.Key+".", section+".") })
 }
 

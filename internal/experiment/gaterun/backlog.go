@@ -37,7 +37,8 @@ func (b *backlogs) drain(ctx context.Context, step compare.Step, messages int64)
 	dir := filepath.Join(b.options.Dir, "backlog-"+step.Side, fmt.Sprintf("%02d", step.Pair))
 	r, err := compare.ReadOrRun(ctx, dir, "", func(ctx context.Context, dir string) (*result.Result, error) {
 		source := profile.Source{Name: "the profile of the " + name, Data: profile.MarshalWithSecrets(b.options.Profiles[step.Side])}
-		p, err := loader.Parse(source, loader.Overrides{Flags: backlogSettings(messages)}, process.Check(rn.Checkout))
+		sets := append(backlogSettings(messages), b.options.Profiles[step.Side].Load.MixingSets()...)
+		p, err := loader.Parse(source, loader.Overrides{Flags: sets}, process.Check(rn.Checkout))
 		if err != nil {
 			return nil, err
 		}

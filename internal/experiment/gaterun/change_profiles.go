@@ -104,11 +104,12 @@ func (c *Change) withWorkloadOf(base, candidate *profile.Profile) (*profile.Prof
 	p.Seed = base.Seed
 	p.FaultOrder = base.FaultOrder
 	var edited []string
+	load := base.Load.WithClassSettingsOf(&candidate.Load)
 	for _, key := range []struct {
 		name     string
 		to, from any
 	}{
-		{"load", &p.Load, &base.Load}, {"message", &p.Message, &base.Message}, {"faults", &p.Faults, &base.Faults}, {"network", &p.Network, &base.Network},
+		{"load", &p.Load, &load}, {"message", &p.Message, &base.Message}, {"faults", &p.Faults, &base.Faults}, {"network", &p.Network, &base.Network},
 		{"drain", &p.Drain, &base.Drain}, {"thresholds", &p.Thresholds, &base.Thresholds}, {"expect", &p.Expect, &base.Expect},
 	} {
 		if !reflect.DeepEqual(key.to, key.from) {

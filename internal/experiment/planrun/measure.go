@@ -112,7 +112,11 @@ func (pr *prober) readProfile(ctx context.Context, sets []string) (*profile.Prof
 
 // profileOf returns the user's profile with the settings of a probe.
 func (pr *prober) profileOf(sets []string) (*profile.Profile, error) {
-	return pr.options.loadProfile(*pr.planner.source, pr.planner.userSets, sets)
+	p, err := pr.options.loadProfile(*pr.planner.source, pr.planner.userSets, sets)
+	if err != nil {
+		return nil, err
+	}
+	return p, refuseClasses(p)
 }
 
 // planSets returns the user's settings that the plan must apply again, because a probe has replaced

@@ -6,6 +6,7 @@ package planrun
 import (
 	"context"
 	"errors"
+	"fmt"
 	"io"
 	"slices"
 	"strings"
@@ -93,6 +94,9 @@ func Predict(from []string, name string, sets []string, progress io.Writer) (*pl
 		return nil, planError(err)
 	}
 	p, err := loader.Read(name, sets)
+	if err == nil {
+		err = refuseClasses(p)
+	}
 	if err != nil {
 		return nil, err
 	}
@@ -102,6 +106,15 @@ func Predict(from []string, name string, sets []string, progress io.Writer) (*pl
 		return nil, planError(err)
 	}
 	return forecast.Prediction(p), nil
+}
+
+// refuseClasses returns an error for a profile with message classes.
+func refuseClasses(p *profile.Profile) error {
+	if len(p.Load.Classes) == 0 {
+		return nil
+	}
+	return exit.Usage(fmt.Errorf("%w: a plan has one kind of message, and this profile has load.classes; `spillway sweep` and `spillway search` take them",
+		plan.ErrRequest))
 }
 
 // planError attaches an exit code to an error. Missing measurements make the plan undecided;

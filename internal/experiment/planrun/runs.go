@@ -131,6 +131,9 @@ func readRuns(paths []string) (runs []plan.Run, shortened int, err error) {
 				continue
 			}
 			measured, err := loader.Read(filepath.Join(dir, result.FileProfile), nil)
+			if err == nil {
+				err = refuseClasses(measured)
+			}
 			if err != nil {
 				return nil, 0, err
 			}
@@ -165,6 +168,9 @@ func newBase(first plan.Run, userSets []string) (*Base, error) {
 	}
 	b.Sets = append(b.Sets, userSets...)
 	if b.Profile, err = loader.Read(b.File, b.Sets); err != nil {
+		return nil, err
+	}
+	if err := refuseClasses(b.Profile); err != nil {
 		return nil, err
 	}
 	// This reads the templates of service.files, which may pass the retry settings to the service. A plan

@@ -9,6 +9,7 @@ import (
 	"spillway/internal/analysis/search"
 	"spillway/internal/broker/topology"
 	"spillway/internal/profile"
+	"spillway/internal/result"
 	"spillway/internal/result/exit"
 	"spillway/internal/settings"
 	"spillway/internal/traffic"
@@ -84,6 +85,11 @@ func (r *Request) searchProfile(sets ...profile.Set) (*profile.Profile, error) {
 	}
 	if p.Load.Closed() || p.Load.ReplaysOnly() {
 		return nil, exit.InvalidUsagef("profile %s has no rate to vary", p.Name)
+	}
+	for _, slo := range r.SLOs {
+		if err := result.CheckClassOf(slo.Path, &p.Load); err != nil {
+			return nil, exit.InvalidUsagef("--slo %s: %v", slo.Text, err)
+		}
 	}
 	p.Thresholds = nil
 	return p, nil

@@ -13,7 +13,7 @@ import (
 
 // workersFail makes handlers simulate failures during the fault.
 func (r *Runner) workersFail(f profile.Fault) fault.Fault {
-	return r.overrideShares(f.Kind, settings.SharesDuring(&f, &r.Profile.Workers), profile.CounterSimulatedFailures)
+	return r.overrideShares(f.Kind, settings.FailuresOf(&f), profile.CounterSimulatedFailures)
 }
 
 // workersSlow makes handlers take longer during the fault.

@@ -27,7 +27,7 @@ const (
 // unlisted labels have values that are not a closed set, or are listed elsewhere. constant labels
 // are on every series.
 var (
-	unlisted = []string{"version", "revision", "goversion", "instance", "entry"}
+	unlisted = []string{"version", "revision", "goversion", "instance", "entry", "message_class"}
 	constant = []string{"run_id", "profile", "broker", "label_team"}
 )
 
@@ -55,6 +55,8 @@ func table(t *testing.T) string {
 	m, reg := setup(t)
 	m.SetResult(failedRun())
 	m.SetRetryStorm(storm.Rates{})
+	m.SetClassAge("reset", 0)
+	m.SetClassStorm("reset", 0)
 	var b strings.Builder
 	b.WriteString("| metric | type | labels | description |\n|---|---|---|---|\n")
 	used := 0

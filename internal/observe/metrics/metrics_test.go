@@ -13,6 +13,7 @@ import (
 
 	"spillway/internal/broker"
 	"spillway/internal/event"
+	"spillway/internal/observe/classes"
 	"spillway/internal/observe/latency"
 	"spillway/internal/observe/ledger"
 	"spillway/internal/observe/metrics"
@@ -33,7 +34,7 @@ func options(counts func() ledger.Counts) metrics.Options {
 	return metrics.Options{
 		RunID: "run-1", Profile: "steady", Broker: "jetstream", Version: "1.2.3", Revision: "abc",
 		Tiers: []string{"5s", "30s", "5m"}, Faults: []string{"postgres.stop", "workers.fail"}, Latencies: latency.NewSet().WithResponses(),
-		Labels: map[string]string{"team": "blue"}, Counts: counts,
+		Labels: map[string]string{"team": "blue"}, Counts: counts, Classes: classes.New(classes.Config{Names: []string{"reset"}, ClassOf: func(int64) int { return 0 }}),
 		Settings: result.Settings{Values: (&result.Result{Profile: []byte(`{"load": {"rate": 100}, "workers": {"prefetch": 20}}`)}).Settings().Values},
 		Changes:  []profile.Change{{Path: "workers.prefetch", Value: "20", Default: "32"}},
 		Stages: func() map[string]float64 {
@@ -65,7 +66,7 @@ func setup(t *testing.T) (observers, *prometheus.Registry) {
 	book := ledger.New([]string{"5s", "30s", "5m"}, 0, 0)
 	reg, o := prometheus.NewPedanticRegistry(), options(book.Counts)
 	m := must.Get(metrics.New(reg, o))(t)
-	return observers{m, event.Load{book, o.Latencies}, event.Work{book, o.Latencies}, o.Latencies}, reg
+	return observers{m, event.Load{book, o.Latencies, o.Classes}, event.Work{book, o.Latencies, o.Classes}, o.Latencies}, reg
 }
 
 func gather(t *testing.T, reg prometheus.Gatherer) []*dto.MetricFamily {

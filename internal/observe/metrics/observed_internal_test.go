@@ -6,6 +6,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
+	"spillway/internal/observe/classes"
 	"spillway/internal/observe/latency"
 	"spillway/internal/observe/ledger"
 	"spillway/internal/observe/storm"
@@ -16,8 +17,9 @@ import (
 func TestUnmeasuredSeriesAreAbsent(t *testing.T) {
 	t.Parallel()
 	registry := prometheus.NewRegistry()
-	m := must.Get(New(registry, Options{Latencies: latency.NewSet(), Counts: ledger.New(nil, 0, 0).Counts}))(t)
+	m := must.Get(New(registry, Options{Latencies: latency.NewSet(), Counts: ledger.New(nil, 0, 0).Counts, Classes: classes.New(classes.Config{Names: []string{"a"}})}))(t)
 	m.SetRetryStorm(storm.Rates{})
+	m.SetClassStorm("a", 0)
 	without := func(unseen result.Observed) map[string]int {
 		out := map[string]int{}
 		for _, f := range must.Get(m.OmitUnmeasured(registry, func() result.Observed { return result.SeeAll &^ unseen }).Gather())(t) {

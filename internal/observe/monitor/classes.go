@@ -95,6 +95,9 @@ func nextP99(h *latency.Compact) *float64 {
 // reportClassAges sets the oldest age of each class. With a history, it corrects that age and the kept rows as revised
 // and reviseRows do for all messages. Call it before those rows are revised.
 func (m *Monitor) reportClassAges(h *lifecycle.History) {
+	if m.cfg.Classes == nil {
+		return
+	}
 	for i, c := range m.series.classes {
 		c.OldestAge = c.ages.summary()
 		if h == nil {

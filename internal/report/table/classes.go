@@ -3,6 +3,7 @@ package table
 import (
 	"slices"
 
+	"spillway/internal/analysis/search"
 	"spillway/internal/result"
 )
 
@@ -67,4 +68,29 @@ func ClassWaits(r *result.Result) (texts []string) {
 		}
 	}
 	return texts
+}
+
+// ClassHeads returns the headers of the columns for the objectives of classes in a search.
+func ClassHeads(points []search.RatePoint) (heads []string) {
+	for _, path := range search.ClassPaths(points) {
+		heads = append(heads, ClassColumnName(path))
+	}
+	return heads
+}
+
+// ClassCells returns the cells below ClassHeads for one of the points.
+func ClassCells(points []search.RatePoint, p search.RatePoint, missing string) (cells []string) {
+	for _, path := range search.ClassPaths(points) {
+		cells = append(cells, Or(missing, p.OfClasses[path], func(x float64) string { return result.ValueText(path, x) }))
+	}
+	return cells
+}
+
+// ClassColumnName is result.NameOf, but shorter for a figure that the table of the classes has.
+func ClassColumnName(classPath string) string {
+	class, path := result.SplitClass(classPath)
+	if i := slices.IndexFunc(classColumns, func(c classColumn) bool { return c.path == path }); i >= 0 && class != "" {
+		return class + " " + classColumns[i].title
+	}
+	return result.NameOf(classPath)
 }

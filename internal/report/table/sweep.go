@@ -164,10 +164,11 @@ func SweepObjectives(r *sweep.Report) (columns []SweepColumn) {
 func SweepThresholds(r *sweep.Report, others []SweepColumn) (columns []SweepColumn) {
 	for _, m := range r.Limited {
 		text := func(x float64) string { return result.ValueText(m.Path, x) }
-		c := SweepColumnOf(r, result.NameOf(m.Path), "", func(cell int) string { return OrDash(m.Medians[cell], text) })
+		c := SweepColumnOf(r, ClassColumnName(m.Path), "", func(cell int) string { return OrDash(m.Medians[cell], text) })
 		c.Path = m.Path
 		differs := len(slices.Compact(slices.Clone(c.Texts))) > 1
-		if differs && !slices.ContainsFunc(others, func(other SweepColumn) bool { return other.Path == m.Path }) {
+		class, _ := result.SplitClass(m.Path) // no other column tells about a class
+		if (differs || class != "") && !slices.ContainsFunc(others, func(other SweepColumn) bool { return other.Path == m.Path }) {
 			columns = append(columns, c)
 		}
 	}

@@ -81,12 +81,13 @@ func limitText(b *result.Bottleneck) string {
 
 // searchTable returns the tested values that are nearest to the limit.
 func searchTable(s *search.Search) [][]string {
-	rows := [][]string{{"outage", "goodput/s", "recovery", "end-to-end p99", "outcome"}}
+	head := []string{"outage", "goodput/s", "recovery", "end-to-end p99"}
 	if s.IsRate() {
-		rows[0] = []string{"offered/s", "goodput/s", "end-to-end p50", "end-to-end p99", "outcome"}
+		head = []string{"offered/s", "goodput/s", "end-to-end p50", "end-to-end p99"}
 	}
 	_, high := s.Answer()
 	points := s.Points()
+	rows := [][]string{slices.Concat(head, table.ClassHeads(points), []string{"outcome"})}
 	limit, _ := slices.BinarySearch(s.Values(), high)
 	for _, p := range points[max(0, limit-valuesBeside):min(len(points), limit+valuesBeside)] {
 		value := result.NumberText(p.Rate)
@@ -95,10 +96,11 @@ func searchTable(s *search.Search) [][]string {
 			value = s.ValueText(p.Rate)
 			p50OrRecovery = s.RecoveryAt(p.Rate)
 		}
-		rows = append(rows, []string{
+		figures := []string{
 			value, table.OrDash(p.Goodput, result.NumberText), table.OrDash(p50OrRecovery, result.DurationText),
-			table.OrDash(p.P99, result.DurationText), valueOutcome(s, p.Rate),
-		})
+			table.OrDash(p.P99, result.DurationText),
+		}
+		rows = append(rows, slices.Concat(figures, table.ClassCells(points, p, "-"), []string{valueOutcome(s, p.Rate)}))
 	}
 	return rows
 }

@@ -26,10 +26,12 @@ func Search(w io.Writer, r search.Report) error {
 
 // rateSearch writes the result with a table of the tested rates.
 func rateSearch(w io.Writer, r search.RateReport) error {
-	rows := [][]string{{"offered/s", "goodput/s", "end-to-end p50", "p95", "p99", "runs", "bottleneck"}}
+	head := append([]string{"offered/s", "goodput/s", "end-to-end p50", "p95", "p99"}, table.ClassHeads(r.Rates)...)
+	rows := [][]string{append(head, "runs", "bottleneck")}
 	outcomes := []string{"outcome"}
 	for _, p := range r.Rates {
 		row := append([]string{result.NumberText(p.Rate)}, table.RateCells(p, "-")...)
+		row = append(row, table.ClassCells(r.Rates, p, "-")...)
 		rows = append(rows, append(row, strconv.Itoa(len(p.Dirs)), table.Bottleneck(p.Bottleneck)))
 		outcomes = append(outcomes, search.Rate{}.VerdictText(search.Probe{Holds: p.Holds, Because: p.Because}))
 	}

@@ -87,7 +87,7 @@ func TestAppendPublish_copiesBaggage(t *testing.T) {
 			f.Integer("x-seq", 7)
 			f.Integer("shelf", 3)
 		},
-		Baggage: frame.Baggage{ContentEncoding: "gzip", ReplyTo: "answers", AppID: "shop", Priority: 4, Fields: "\x03old" + "t\x01"},
+		Baggage: frame.Baggage{ContentEncoding: "gzip", ReplyTo: "answers", AppID: "shop", Priority: 4, HasPriority: true, Fields: "\x03old" + "t\x01"},
 	}
 	h := must.Get(content(split(t, frame.AppendPublish(nil, 1, 4096, &original))[1].Payload, bag{}))(t)
 	baggage := must.Get(frame.BaggageOf(h.Raw, func(key string) bool { return key == "x-seq" }))(t)

@@ -78,8 +78,10 @@ func (c *classRun) splitTime() {
 	}
 }
 
+func (c *classRun) wait() float64 { return c.queued + c.buffered + c.admission }
+
 func (c *classRun) explain() *result.Bottleneck {
-	wait := c.queued + c.buffered + c.admission
+	wait := c.wait()
 	b := &result.Bottleneck{Name: result.BottleneckNone, Set: []string{}, Candidates: []string{}, Faults: []string{}}
 	isWorthNaming := wait >= minWait || c.hasMissed && wait >= significant*orZero(cmp.Or(c.class.Stages, &result.Stages{}).Total)
 	if !isWorthNaming || wait <= significant*c.working {
@@ -88,9 +90,6 @@ func (c *classRun) explain() *result.Bottleneck {
 	f := c.cause()
 	b.Name = f.names[0]
 	b.Evidence = fmt.Sprintf("%s waited a mean %s%s.", c.name, formatSeconds(wait), f.evidence)
-	if open := orZero(c.result.Signals.BreakerOpenSeconds); open > 0 {
-		b.Evidence += fmt.Sprintf(" The circuit breaker, which all classes share, was open for %s.", formatSeconds(open))
-	}
 	if faults := c.distortingFaults(&finding{}); len(faults) > 0 { // settings would rest on distorted data
 		b.Faults = faults
 		b.Candidates = f.names
@@ -110,11 +109,14 @@ func (c *classRun) cause() *finding {
 	higher := c.othersWhere(func(o *classRun) bool { return o.priority > c.priority })
 	rivals := c.othersWhere(func(o *classRun) bool { return o.priority >= c.priority })
 	servedToHigher := sumOf(higher, func(o *classRun) float64 { return o.served }) / c.servedToAll()
+	breakerOpen := orZero(c.result.Signals.BreakerOpenSeconds)
 	switch {
 	case c.result.Stages.Ready == nil:
 		return named(result.BottleneckUnclear, " in the queue or in the service, whose deliveries were not observed", advice{})
-	case c.admission > max(c.queued, c.buffered), orZero(c.result.Signals.BreakerOpenSeconds) >= significant*c.loadSeconds:
-		return named(result.BottleneckUnclear, ", while a limit or the breaker held the handlers back", advice{})
+	case breakerOpen >= dominant*c.wait():
+		return named(result.BottleneckUnclear, "; the circuit breaker, which all classes share, was open for "+formatSeconds(breakerOpen), advice{})
+	case c.admission > max(c.queued, c.buffered):
+		return named(result.BottleneckUnclear, ", mostly at a limit that all classes share", advice{})
 	case servedToHigher >= dominant && c.queued >= c.buffered:
 		return named(result.BottleneckStarved,
 			fmt.Sprintf(", starved by the higher priority of %s, which took %s of the work", namesOf(higher), percentText(servedToHigher)), c.adviseAgainstStarvation(higher))

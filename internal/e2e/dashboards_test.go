@@ -23,7 +23,7 @@ import (
 // early, because the alerts take 15 s to clear. Messages fail for longer than parking is
 // unavailable, because a busy broker is slow to apply that fault.
 const disturbed = `name: disturbed
-load: {rate: 100, warmup: 3s, duration: 23500ms, confirm_window: 20, shed_after: 300ms, sku_draw: {hot_share: 0.1}}
+load: {rate: 100, warmup: 3s, duration: 23500ms, confirm_window: 20, shed_after: 300ms, sku_draw: {hot_share: 0.1}, classes: [{name: a}, {name: b}]}
 workers: {fail: {transient: 0.05}, breaker: {enabled: true, window: 500ms, min_samples: 5, open_for: 300ms}}
 retry: {attempts: 100, unknown_attempts: 100}
 topology: {time_scale: 0.02, jitter: false, delivery_limit: -1, consumer_timeout: 4s}

@@ -35,6 +35,12 @@ func suggestPath(unknown string) string {
 	if dotted := profile.DottedIndexes(unknown); typeAt(dotted) != nil {
 		return dotted
 	}
+	if class, path := SplitClass(unknown); class != "" {
+		if near := ClassPath(class, suggestPath(path)); typeAt(near) != nil {
+			return near
+		}
+		return ""
+	}
 	return cmp.Or(profile.Suggest(unknown, Paths()), firstWithWords(pathWords(unknown)))
 }
 

@@ -22,7 +22,7 @@ func priorityLoad() tappedLoad {
 	return tappedLoad{name: "priority", compute: priorityReadings, changes: []string{
 		"load={rate: 16, duration: 60s, arrivals: poisson, classes: [{name: urgent, share: 3, priority: 9}, {name: other, share: 7}]}",
 		"workers={count: 1, prefetch: 1, service: {mean: 50ms}}",
-		"inbox={strategy: none}",
+		"inbox={strategy: statement}",
 		"faults=[]",
 	}}
 }

@@ -50,6 +50,22 @@ var columns = []column{
 	{"status_3xx+status_5xx+status_other", "responses_total", label{"class", "unknown"}},
 }
 
+// classMetrics maps the columns of a message class to metrics. Its latencies have no log, and so no histogram.
+var classMetrics = map[string]string{
+	"applied":                   "class_applied_total",
+	"oldest_unsettled_seconds":  "class_oldest_age_seconds",
+	"storm_smoothed_per_second": "class_retry_storm_smoothed_per_second",
+}
+
+func classColumns(table *result.Series) (all []column) {
+	for _, name := range table.Names {
+		if class, base := result.SplitClass(name); class != "" && classMetrics[base] != "" {
+			all = append(all, column{name, classMetrics[base], label{"message_class", strings.ToValidUTF8(class, "\uFFFD")}})
+		}
+	}
+	return all
+}
+
 // checkTable rejects a series.csv whose elapsed times are not finite and increasing, since they
 // become the samples' timestamps.
 func checkTable(dir string, table *result.Series) error {
@@ -66,7 +82,7 @@ func checkTable(dir string, table *result.Series) error {
 }
 
 func (r *Run) addColumns(table *result.Series) {
-	for _, c := range columns {
+	for _, c := range slices.Concat(columns, classColumns(table)) {
 		cells := c.cells(table)
 		if !slices.ContainsFunc(cells, func(x float64) bool { return !math.IsNaN(x) }) {
 			continue

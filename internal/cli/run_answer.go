@@ -51,10 +51,7 @@ func suggestAfterRun(cmd *cobra.Command, arg string, p *profile.Profile, res *re
 	if again.profile == loader.Stdin { // standard input cannot be read again, but the run has a copy of the profile
 		again.profile = filepath.Join(res.Dir, result.FileProfile)
 	}
-	bottleneck := res.Bottleneck
-	if delayed := res.DelayedClasses(); len(delayed) > 0 && result.ClassMissed(delayed[0], res.Thresholds) {
-		bottleneck = res.Classes[delayed[0]].Bottleneck
-	}
+	bottleneck := res.BottleneckToMend()
 	switch {
 	case res.Verdict == result.Fail && slices.Contains(res.Files, journal.FileTimelines):
 		return journal.Command(res.Dir)

@@ -69,9 +69,7 @@ func (fs Files) messageTemplates(p *profile.Profile, env func(name string) strin
 		parser["message.body"] = fmt.Errorf("%s: %w", profile.Printable(m.Body), err)
 		return t, parser
 	}
-	if len(p.Load.Classes) == 0 && len(parser) == 0 && len(t.Bodies) > 0 && strings.Contains(render(&t, testMessage()), testClass) {
-		parser["load.classes"] = errors.New("is required for a message with {{class}}, such as [{name: reset}, {name: newsletter}]")
-	}
+	parser.checkClass(&t, &p.Load)
 	if err := checkBusinessKey(&t, p.Service.Done.Key); err != nil && len(parser) == 0 {
 		parser["service.done.key"] = err
 	}
@@ -281,6 +279,13 @@ func render(t *publish.Templates, m *template.Message) string {
 		}
 	}
 	return string(rendered)
+}
+
+// checkClass rejects {{class}} in a load without classes.
+func (p templateParser) checkClass(t *publish.Templates, l *profile.Load) {
+	if len(l.Classes) == 0 && len(p) == 0 && len(t.Bodies) > 0 && strings.Contains(render(t, testMessage()), testClass) {
+		p["load.classes"] = errors.New("is required for a message with {{class}}, such as [{name: reset}, {name: newsletter}]")
+	}
 }
 
 // testClass is the class of testMessage. No profile can have it.

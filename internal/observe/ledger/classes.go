@@ -3,6 +3,8 @@ package ledger
 import (
 	"sync/atomic"
 	"time"
+
+	"spillway/internal/broker"
 )
 
 // classes divides the messages into message classes. The zero value has none.
@@ -36,8 +38,8 @@ func (l *Ledger) TakeEndedByClass(ages []ClassAge) {
 
 // ClassBacklog is the part of the backlog that a class has.
 type ClassBacklog struct {
-	Messages   int64
-	Unresolved int64         // see Ledger.Unresolved
+	Messages   int64         // confirmed
+	Unresolved int64         // not confirmed, or see Ledger.Unresolved
 	EndedAt    time.Duration // when the last of the others was handled or parked
 }
 
@@ -49,8 +51,11 @@ func (l *Ledger) BacklogByClass() []ClassBacklog {
 	}
 	for seq := range l.classes.backlog {
 		b := &all[l.classes.classOf(seq)]
-		b.Messages++
-		if l.stateOf(seq) == 0 || l.Unresolved(seq) {
+		isConfirmed := l.stateOf(seq).outcome() == broker.Confirmed
+		if isConfirmed {
+			b.Messages++
+		}
+		if !isConfirmed || l.Unresolved(seq) {
 			b.Unresolved++
 		}
 	}

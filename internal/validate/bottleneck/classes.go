@@ -72,7 +72,8 @@ func (c *classRun) splitTime() {
 	if age := c.class.OldestAge.Unsettled; age != nil && m.Delivered != nil && m.Confirmed != nil && *m.Delivered < *m.Confirmed {
 		c.queued = max(c.queued, age.P50)
 	}
-	if c.profile.Service.Configured() { // what exceeds the time of the fastest message is taken for a wait, as in run.splitTime
+	// Under a backlog, what exceeds the time of a service's fastest message is taken for a wait, as in run.splitTime.
+	if c.profile.Service.Configured() && (c.backlogged || c.profile.Load.TotalBacklog() > 0) {
 		c.working = min(orZero(s.Unseen), finiteOrZero(latencyOrNaN(c.class.Latency.Sojourn).Min))
 		c.buffered = orZero(s.Unseen) - c.working
 	}

@@ -169,6 +169,9 @@ func (b runOnBoards) checkTilesAndTable() {
 			b.check("the tile's production time", b.query(b.overview, m.Name, 1), line.last, valueIfKnown(b.run.Production().OldestAge))
 			nextCell("production time", valueIfKnown(b.run.Production().OldestAge))
 		}
+		if b.run.Interrupted() || b.run.Verdict == result.Invalid { // the trend leaves it out
+			want = nil
+		}
 		bars := b.queryPanel(t, b.sideBySide.panel(t, m.Name+" by commit"), 0, b.in, b.all...)
 		b.check("the trend of "+m.Name, slices.DeleteFunc(bars, func(l line) bool {
 			return l.labels["label_commit"] != b.run.Run.Labels["commit"]

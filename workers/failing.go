@@ -21,8 +21,8 @@ var (
 // fault can override the default shares for a time, from Open until Close. It is safe for
 // concurrent use.
 type Failing struct {
-	defaults  []classShares // one for each class, or one for all messages
-	classes   []Class
+	defaults  classShares
+	byClass   *[]classShares // replaces defaults; nil without classes. A slice would make Failing incomparable
 	seed      uint64
 	override  atomic.Pointer[[]classShares]
 	simulated atomic.Int64
@@ -37,32 +37,36 @@ type Class struct {
 
 type classShares struct {
 	service.Shares
+	name     string
 	isSpared bool // a fault hits another class, so these failures are no evidence of it
 }
 
 // NewFailing returns a failure model with the given default shares.
 func NewFailing(defaults service.Shares, seed uint64) *Failing {
-	return &Failing{defaults: []classShares{{Shares: defaults}}, seed: seed}
+	return &Failing{defaults: classShares{Shares: defaults}, seed: seed}
 }
 
 // setClasses replaces the default shares by those of each class.
 func (f *Failing) setClasses(classes []Class) {
-	f.classes = classes
-	f.defaults = nil
+	f.byClass = new([]classShares)
 	for _, c := range classes {
-		f.defaults = append(f.defaults, classShares{Shares: c.Fail})
+		*f.byClass = append(*f.byClass, classShares{Shares: c.Fail, name: c.Name})
 	}
 }
 
 // Open overrides the default shares until Close is called. With classes, shares that have a Delay only add that
 // to those of each class.
 func (f *Failing) Open(s service.Shares) {
-	all := slices.Clone(f.defaults)
+	if f.byClass == nil {
+		f.override.Store(&[]classShares{{Shares: s}})
+		return
+	}
+	all := slices.Clone(*f.byClass)
 	for i := range all {
 		switch {
-		case len(f.classes) > 0 && s.Class != "" && s.Class != f.classes[i].Name:
+		case s.Class != "" && s.Class != all[i].name:
 			all[i].isSpared = true
-		case len(f.classes) > 0 && s.Delay > 0:
+		case s.Delay > 0:
 			all[i].Delay = s.Delay
 		default:
 			all[i].Shares = s
@@ -83,7 +87,10 @@ func (f *Failing) current(class int) *classShares {
 	if override := f.override.Load(); override != nil {
 		return &(*override)[class]
 	}
-	return &f.defaults[class]
+	if f.byClass != nil {
+		return &(*f.byClass)[class]
+	}
+	return &f.defaults
 }
 
 // draw returns the simulated result of one attempt.

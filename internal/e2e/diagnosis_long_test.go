@@ -35,7 +35,7 @@ func TestDiagnoses(t *testing.T) {
 		},
 		"crash loop": {
 			defects: "crashes=2", sets: []string{"drain.timeout=4s"}, exit: 3,
-			want: []string{`error crash-loop \d messages? \w+ delivered up to \d times from orders and never settled, with 11\d more waiting: the service crashes`},
+			want: []string{`error crash-loop \d messages? \w+ delivered up to \d times from orders and never settled(, along with \d prefetched)?, with 11\d more waiting: the service crashes`},
 		},
 		"not idempotent, from outside": {
 			defects: "doubles", sets: []string{replay, "service.observe=outside"}, exit: 4,

@@ -133,7 +133,7 @@ func trend() []panel {
 	isValid := finalPerRun("spillway_verdict", matchers+`,verdict="invalid"`) + " == 0"
 	wasInterrupted := finalPerRun("spillway_result_caveat", matchers+`,caveat="interrupted"`) + " == 1"
 	isOtherRunOfGate := finalPerRun("spillway_verdict", `,label_command="gate",label_settings!="candidate"`) // its baseline, drills and backlogs
-	comparable := func(metric string) string {
+	ofComparableRuns := func(metric string) string {
 		return fmt.Sprintf(`label_join(%s and %s unless %s unless %s, "series", " ", "profile", "broker", "label_settings")`,
 			finalPerRun(metric, matchers), isValid, wasInterrupted, isOtherRunOfGate)
 	}
@@ -143,8 +143,8 @@ func trend() []panel {
 			title: m.title + " by commit", unit: m.unit, group: "label_commit", series: "series", noDataText: "No valid run has --label commit=...",
 			description: m.description + " Median of the valid runs with the same commit, profile, broker and column Settings, in the order of their first runs. " +
 				"Runs of search, sweep, plan and drill are left out, and of a gate all but the candidate's.",
-			height: "quantile by (label_commit, series) (0.5, " + comparable(m.metric) + ")",
-			order:  "min by (label_commit, series) (" + comparable(finishedAt) + ")",
+			height: "quantile by (label_commit, series) (0.5, " + ofComparableRuns(m.metric) + ")",
+			order:  "min by (label_commit, series) (" + ofComparableRuns(finishedAt) + ")",
 		})
 	}
 	return panels

@@ -4,6 +4,7 @@ import (
 	"context"
 	"slices"
 	"sort"
+	"time"
 
 	"spillway/internal/broker"
 )
@@ -85,6 +86,28 @@ func (s *session) serveEarlyAck(req earlyAck) {
 func (s *session) awaitAcksSent() {
 	if consumer, ok := s.consumer.(broker.AckFlusher); ok {
 		_ = consumer.FlushAcks() // the driver retries a failed ack, or ends the channel
+	}
+}
+
+// ackTicker ticks at multiples of an interval, but only once for each call of arm. Hundreds of idle workers thus cost no
+// CPU time.
+type ackTicker struct {
+	*time.Timer
+	start    time.Time
+	interval time.Duration
+	isArmed  bool // the receiver of a tick clears it
+}
+
+func newAckTicker(interval time.Duration) *ackTicker {
+	t := &ackTicker{Timer: time.NewTimer(interval), start: time.Now(), interval: interval}
+	t.Stop()
+	return t
+}
+
+func (t *ackTicker) arm() {
+	if !t.isArmed && t.interval > 0 {
+		t.Reset(t.interval - time.Since(t.start)%t.interval)
+		t.isArmed = true
 	}
 }
 

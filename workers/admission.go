@@ -19,7 +19,7 @@ import (
 type admission struct {
 	base     *event.Clock
 	observer event.BreakerObserver
-	rate     *rate.Limiter // nil without a rate limit
+	rates    []*rate.Limiter // that of a bulkhead comes before the shared one
 
 	mu      sync.Mutex       // guards the fields below
 	breaker *breaker.Breaker // nil without a circuit breaker
@@ -31,7 +31,7 @@ type admission struct {
 func newAdmission(cfg *Config) *admission {
 	a := &admission{base: cfg.Base, observer: cfg.Breakers, changed: make(chan struct{})}
 	if cfg.RateLimit > 0 { // the burst is limited to 10 ms of the rate, since bursts would defeat the limit's purpose
-		a.rate = rate.NewLimiter(rate.Limit(cfg.RateLimit), max(1, int(cfg.RateLimit/100)))
+		a.rates = append(a.rates, rate.NewLimiter(rate.Limit(cfg.RateLimit), max(1, int(cfg.RateLimit/100))))
 	}
 	if cfg.Breaker != nil {
 		a.breaker = breaker.New(*cfg.Breaker)
@@ -99,13 +99,13 @@ func healthOf(r event.Result) health {
 }
 
 // canBlock reports whether acquire may ever wait.
-func (a *admission) canBlock() bool { return a.rate != nil || a.breaker != nil || a.permits != nil }
+func (a *admission) canBlock() bool { return len(a.rates) > 0 || a.breaker != nil || a.permits != nil }
 
 // acquire waits for a permit, or until ctx is done. The rate limit comes first, so that no handler
 // starts with a permit that was issued before the breaker opened.
 func (a *admission) acquire(ctx context.Context) (permit, error) {
-	if a.rate != nil {
-		if err := a.rate.Wait(ctx); err != nil {
+	for _, limiter := range a.rates {
+		if err := limiter.Wait(ctx); err != nil {
 			return permit{}, err
 		}
 	}

@@ -89,7 +89,8 @@ func (s *session) beforeCommit(channelCtx context.Context, d *broker.Delivery) f
 // loop receives deliveries, dispatches them to handlers and batches acks. It returns when the
 // channel has ended or, after a stop, when every delivery is settled.
 func (s *session) loop() {
-	ticker := time.Tick(s.service.cfg.AckInterval)
+	ticker := newAckTicker(s.service.cfg.AckInterval)
+	defer ticker.Stop()
 	deliveries := s.consumer.Deliveries()
 	stopping := s.stopping
 	for {
@@ -107,7 +108,8 @@ func (s *session) loop() {
 			s.settleAll()
 		case req := <-s.earlyAcks:
 			s.serveEarlyAck(req)
-		case <-ticker:
+		case <-ticker.C:
+			ticker.isArmed = false
 			s.settleAll()
 			s.ackAllFinished()
 		case <-stopping:
@@ -122,6 +124,9 @@ func (s *session) loop() {
 		if stopping == nil && deliveries == nil && s.dispatched+len(s.undispatched) == 0 {
 			s.ackAllFinished()
 			return
+		}
+		if s.dispatched+s.acks.finished > 0 {
+			ticker.arm()
 		}
 	}
 }

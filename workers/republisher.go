@@ -33,7 +33,7 @@ func newRepublisher(cfg *Config) *republisher {
 	base := cfg.Base
 	links := cfg.Links
 	name := fmt.Sprintf("republisher of worker %d", cfg.First)
-	window := min(max(cfg.Workers, cfg.MaxWorkers)*cfg.Concurrency, broker.MaxWindow)
+	window := min(cfg.maxHandlers(), broker.MaxWindow)
 	r := &republisher{base: base, observer: cfg.Observer, links: links, waiting: map[uint64]chan broker.Settlement{}}
 	r.producer = broker.NewProducer(broker.ProducerConfig{
 		Driver: cfg.Driver, Name: "spillway-republisher", Window: window, Backoff: broker.ReconnectBackoff, Settled: r.settled,

@@ -166,6 +166,10 @@ func (s *Service) retry(ctx context.Context, d *broker.Delivery, h handled, deci
 	m := s.copyOf(d, h)
 	m.Exchange = s.cfg.Routes.RetryExchange
 	m.RoutingKey = decision.Key
+	if s.returnKey != "" {
+		m.Exchange += "." + decision.Key
+		m.RoutingKey = s.returnKey
+	}
 	s.countRetry(&m.Headers, h.class)
 	m.Headers.RetryDelay = decision.Delay.Microseconds()
 	if s.cfg.Expire {

@@ -4,8 +4,8 @@
 // after the COMMIT, or after the broker has confirmed the copy that replaces it.
 //
 // A worker has one connection, one channel, one goroutine that owns both (see session), and a fixed
-// set of handler goroutines. All workers share one admission control (rate limit, concurrency
-// limit, circuit breaker) and one republisher (retry and parking copies).
+// set of handler goroutines. All workers, or those of one [Bulkhead], share one admission control (rate limit, concurrency
+// limit, circuit breaker). All share one republisher (retry and parking copies).
 //
 // The breaker holds messages back before their handler starts. A breaker around the database call
 // would only make them fail faster and exhaust their attempts. Cancelling the consumer would
@@ -54,6 +54,13 @@ type Config struct {
 	AckBatch    int           // number of finished deliveries that are acked together, at most Prefetch
 	AckInterval time.Duration // interval at which an incomplete batch is acked
 	Ack         Ack
+
+	// Bulkheads divide the workers. They replace Queue, Shards, Workers and the fields that a Bulkhead has, and exclude
+	// MaxWorkers and Limit.
+	Bulkheads []Bulkhead
+	// ReturnKeys is set if several queues share the retry tiers. It has the routing key by which a copy returns to each
+	// queue. The copy goes to the tier's own exchange, whose name is Routes.RetryExchange, a dot and the tier's key.
+	ReturnKeys map[string]string
 
 	HandlerTimeout      time.Duration // 0 for none
 	RetryPublishTimeout time.Duration
@@ -104,6 +111,8 @@ type Service struct {
 	capacity     *service.SharedCapacity // capacity of the simulated service; nil for no limit
 	republisher  *republisher
 	tokens       *retry.Tokens
+	returnKey    string          // set in a worker's own copy of the pool; see Config.ReturnKeys
+	firstShard   int             // index of the worker that consumes from the first of Config.Shards
 	stopping     context.Context // cancelled by Stop
 	stop         context.CancelFunc
 	targetSize   chan int // the latest target from Scale, until resize receives it
@@ -138,8 +147,10 @@ func (s *Service) Run(ctx context.Context) error {
 	republishing.Go(func() error { return s.republisher.run(republisherCtx) })
 
 	group, ctx := errgroup.WithContext(ctx)
-	for i := range s.cfg.Workers {
-		group.Go(func() error { return s.worker(s.stopping, i).run(ctx) })
+	for _, pool := range s.newBulkheads() {
+		for i := range pool.cfg.Workers {
+			group.Go(func() error { return pool.worker(s.stopping, i).run(ctx) })
+		}
 	}
 	if s.cfg.MaxWorkers > s.cfg.Workers {
 		group.Go(func() error { s.resize(ctx, group); return nil })
@@ -164,7 +175,12 @@ func (s *Service) Stop() { s.stop() }
 // worker returns the i-th worker, which runs until stopping is done.
 func (s *Service) worker(stopping context.Context, i int) *worker {
 	i += s.cfg.First
-	return &worker{service: s, name: Name(i), queue: s.cfg.queueOf(i), stopping: stopping}
+	w := &worker{service: s, name: Name(i), queue: s.cfg.queueOf(i - s.firstShard), stopping: stopping}
+	if key := s.cfg.ReturnKeys[w.queue]; key != "" {
+		w.service = new(*s)
+		w.service.returnKey = key
+	}
+	return w
 }
 
 // Name returns the name of a run's i-th worker, which is also the name of its connections.

@@ -96,6 +96,9 @@ var panelIDs = map[string]map[string]uint32{
 		"Confirm latency by class":    61,
 		"Retry storm size by class":   62,
 		"Inbox throughput by class":   63,
+		"Work queues":                 64,
+		"Oldest-message age by queue": 65,
+		"Depth by queue":              66,
 	},
 	"retry-storm": {
 		"Size":                                       1,

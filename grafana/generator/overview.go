@@ -26,6 +26,7 @@ func overview() board {
 		},
 		collapsedRows: []row{
 			{"Message classes", byMessageClass()},
+			{"Work queues", byWorkQueue()},
 			{"Built-in workers: errors and circuit breaker", []panel{errorShare(), breakerState()}},
 			{"Your service: CPU time and memory", resourceStats()},
 			{"Instances of a run on several machines", byInstance()},

@@ -282,6 +282,7 @@ func (a *app) findParking(ctx context.Context, args []string, f *redriveFlags) (
 	p.Version = buildinfo.Version()
 	p.From = cmp.Or(f.from, p.From)
 	p.To = cmp.Or(f.to, p.To)
+	p.ToOwnQueue = p.ToOwnQueue && f.to == ""
 	p.Vhost = cmp.Or(f.vhost, p.Vhost)
 	return p, stop, nil
 }

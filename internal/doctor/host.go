@@ -12,16 +12,15 @@ import (
 
 	"spillway/internal/observe/host"
 	"spillway/internal/observe/metrics"
+	"spillway/internal/run"
 	"spillway/internal/stack"
-	"spillway/internal/sut/builtin"
 )
 
 // Recommended resources for a run with local servers. Too little CPU or memory is only a note.
 const (
-	wantedCPUs    = 2
-	wantedMemory  = 2 << 30 // RabbitMQ, PostgreSQL, Prometheus and the load take about 1 GB
-	wantedDisk    = 1 << 30 // for the servers' data and the run's files
-	baseOpenFiles = 128     // open files besides the profile's connections: the runtime's, management API, metrics
+	wantedCPUs   = 2
+	wantedMemory = 2 << 30 // RabbitMQ, PostgreSQL, Prometheus and the load take about 1 GB
+	wantedDisk   = 1 << 30 // for the servers' data and the run's files
 )
 
 func (d *diagnosis) checkHost(ctx context.Context) {
@@ -75,7 +74,7 @@ func (d *diagnosis) openFiles() Check {
 	if err := syscall.Getrlimit(syscall.RLIMIT_NOFILE, &limit); err != nil {
 		return Check{"machine", "open files", Note, err.Error(), ""}
 	}
-	need := uint64(baseOpenFiles + d.profile.Load.Publishers + d.profile.Workers.Count + builtin.DatabaseConnections(d.profile))
+	need := run.OpenFiles(d.profile)
 	return requiredCheck("machine", "open files", limit.Cur >= need, fmt.Sprintf("limit %d, needed about %d", limit.Cur, need), "raise it with ulimit -n")
 }
 

@@ -24,6 +24,7 @@ func coverageOptions() []coverageOption {
 		{"replay", func(p *profile.Profile) bool { return p.Publish.Replay.Share > 0 }},
 		{"calls", func(p *profile.Profile) bool { return p.Effect.Kind != profile.EffectNone }},
 		{"redrive", func(p *profile.Profile) bool { return p.Redrive.Rate > 0 }},
+		{"queues", func(p *profile.Profile) bool { return len(p.Topology.Queues) > 0 }},
 		{"short drain", func(p *profile.Profile) bool { return p.Drain.Timeout <= shortDrain }},
 	}
 }

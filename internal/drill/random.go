@@ -34,13 +34,14 @@ func Random(seed uint64, broker string) profile.Source {
 	if broker == profile.BrokerSQS {
 		s.adaptToSQS()
 	}
+	variantDraws(seed).drawQueues(&s, broker)
 	profileSeed := seed | 1 // never 0, with which the run would take a seed from the clock
 	text := &strings.Builder{}
 	fmt.Fprintf(text, `name: random
 description: Drawn by %s.
 seed: %d
 broker: %s
-load: {rate: %d, duration: %ds, warmup: 1s, arrivals: %s, shed_after: 120s, skus: 200, sku_draw: {hot_share: 0.02}, aggregates: {versions: %d}, bad: [%s]}
+load: {rate: %d, duration: %ds, warmup: 1s, arrivals: %s, shed_after: 120s, skus: 200, sku_draw: {hot_share: 0.02}, aggregates: {versions: %d}, bad: [%s], classes: [%s]}
 publish: {mode: %s, kill_share: %v, replay: {share: %v, after: %s}}
 inbox: {strategy: %s, events: {kill_share: %v}}
 effect: {%s}
@@ -56,19 +57,19 @@ workers:
   breaker: {enabled: %v}
 order: {policy: %s, shards: %d}
 retry: {attempts: %d, unknown_attempts: %d, tokens: {ratio: %v, over: %s}}
-topology: {strategy: %s, shards: %d, return_by: %s, tiers: %s, time_scale: %v, jitter: %v, delivery_limit: %d, delivery_limit_to: %s, dead_letter_strategy: %s}
+topology: {strategy: %s, shards: %d, return_by: %s, tiers: %s, time_scale: %v, jitter: %v, delivery_limit: %d, delivery_limit_to: %s, dead_letter_strategy: %s, queues: [%s]}
 drain: {timeout: %s}
 redrive: {rate: %d, stop_share: 0}
 faults:
 `, command, profileSeed, broker,
-		s.rate, randomLoadSeconds, s.arrivals, s.versions, s.bad,
+		s.rate, randomLoadSeconds, s.arrivals, s.versions, s.bad, s.classes,
 		s.publishMode, s.killShare, s.replay, s.replayAfter,
 		s.inboxStrategy, s.eventsKillShare,
 		s.effect,
 		s.workers, s.processes, s.ack, s.prefetch, s.concurrency, s.ackBatch, s.heartbeat, s.transient, s.permanent, s.refused, s.dies, s.breaker,
 		s.order, s.workShards,
 		s.attempts, s.attempts, s.budgetRatio, s.overBudget,
-		s.retryStrategy, s.tierShards, s.returnBy, s.tiers, s.timeScale, s.jitter, s.deliveryLimit, s.deliveryLimitTo, s.deadLetters,
+		s.retryStrategy, s.tierShards, s.returnBy, s.tiers, s.timeScale, s.jitter, s.deliveryLimit, s.deliveryLimitTo, s.deadLetters, s.queues,
 		s.drain,
 		s.redrive)
 	for _, f := range d.drawFaults(s, broker) {
@@ -111,6 +112,7 @@ type randomSettings struct {
 	deliveryLimitTo, deadLetters                           string // delivery_limit_to, dead_letter_strategy
 	versions, workShards                                   int
 	order                                                  string // order.policy
+	classes, queues                                        string
 	budgetRatio, timeScale                                 float64
 }
 

@@ -246,6 +246,19 @@ func majorVersion(version string) int {
 const sqlFreeConnections = `
 select current_setting('max_connections')::int - current_setting('superuser_reserved_connections')::int - count(*) from pg_stat_activity`
 
+// MaxConnections returns the server's max_connections.
+func MaxConnections(ctx context.Context, c Config) (n int, err error) {
+	db, err := Open(ctx, c)
+	if err != nil {
+		return 0, err
+	}
+	defer db.Close()
+	if err := db.pool.QueryRow(ctx, "select current_setting('max_connections')::int").Scan(&n); err != nil {
+		return 0, openError(db.uri, err)
+	}
+	return n, nil
+}
+
 // freeConnsDivisor limits OpenAll to a fraction of the server's free connections: the run's other
 // pools need some, and so may other runs.
 const freeConnsDivisor = 8

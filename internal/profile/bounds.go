@@ -41,9 +41,10 @@ func (d *decoder) lowerToBound(p *Profile, f Field) {
 }
 
 // ignoresBounds reports whether f is a key of the built-in workers in the profile of a user's service.
-// checkBuiltinOnlyKeys refuses such a key, and its bounds would only add problems to that one.
+// checkBuiltinOnlyKeys refuses such a key, and its bounds would only add problems to that one. With topology.queues,
+// workers.count is not the total, so checkQueues checks that bound.
 func (p *Profile) ignoresBounds(f Field) bool {
-	return p.Service.Configured() && strings.HasPrefix(f.Path, "workers.")
+	return p.Service.Configured() && strings.HasPrefix(f.Path, "workers.") || len(p.Topology.Queues) > 0 && f.AtMost == "workers.count"
 }
 
 // overridden reports whether the value of a key is from a Set, and not from the file or a default.

@@ -19,7 +19,7 @@ func (p *Profile) MaxAttemptRate() float64 {
 		return 0
 	}
 	w := &p.Workers
-	handlers := max(w.Count, w.Scale.Max) * w.Concurrency
+	handlers := max(p.TotalHandlers(), w.Scale.Max*w.Concurrency)
 	if w.Service.Slots > 0 {
 		handlers = min(handlers, w.Service.Slots)
 	}

@@ -16,6 +16,7 @@ func (d *decoder) adjustDefaults(p *Profile) {
 	p.Workers.Service.followPercentiles()
 	d.followClassTimes(p)
 	d.fitBounds(p)
+	d.followQueues(p)
 }
 
 // followers lists the choices that work with only one value of other keys. Neither broker nor a key of expect ever
@@ -66,11 +67,16 @@ type Adjustment struct {
 	Path, From, To    string // such as workers.concurrency, 8 and 4
 	Cause, CauseValue string // such as workers.prefetch and 4
 	IsLowering        bool   // Cause is an upper bound
+	Except            string // the items of topology.queues that have their own value of Cause; nothing has changed then
 }
 
 // AdjustmentNotes returns a sentence for each key that has changed others.
 func (p *Profile) AdjustmentNotes() (notes []string) {
 	for i, a := range p.Adjusted {
+		if a.Except != "" {
+			notes = append(notes, fmt.Sprintf("%s is %s, except where %s has its own value: %s", a.Cause, a.CauseValue, queuesKey, a.Except))
+			continue
+		}
 		if i > 0 && p.Adjusted[i-1].Cause == a.Cause {
 			notes[len(notes)-1] += fmt.Sprintf(", and %s from %s to %s", a.Path, a.From, a.To)
 			continue

@@ -48,7 +48,7 @@ func maxItemsAt(path string) int {
 	switch path {
 	case "service.retry":
 		return 1000
-	case classesKey:
+	case classesKey, queuesKey:
 		return maxClasses
 	default:
 		return maxItems
@@ -148,7 +148,7 @@ var durationType = reflect.TypeFor[time.Duration]()
 
 // isOptional reports whether a key may be null. The other pointers are counts that may be "any".
 func isOptional(t reflect.Type) bool {
-	return t.Kind() == reflect.Pointer && t.Elem().Kind() != reflect.Int64
+	return t.Kind() == reflect.Pointer && t.Elem() != reflect.TypeFor[int64]()
 }
 
 func yamlKey(f reflect.StructField) string { return f.Tag.Get("yaml") }

@@ -4,7 +4,7 @@ import "spillway/internal/envelope"
 
 // keyTable has one row per key, in the field order of Profile; a test checks that the two match. It is
 // read-only.
-var keyTable = withClassKeys([]Field{
+var keyTable = withQueueBreakerKeys(withClassKeys([]Field{
 	{Path: "name", Doc: "Name of the profile: letters, digits and dashes.", Required: true, Pattern: `[A-Za-z0-9][A-Za-z0-9-]{0,63}`},
 	{Path: "description", Doc: "One paragraph on what the profile demonstrates."},
 	{Path: "labels", Doc: "Free-form name/value pairs that are copied to the result."},
@@ -35,7 +35,7 @@ var keyTable = withClassKeys([]Field{
 	{Path: "load.shape[].cycles", Doc: "For sine: the number of periods in this part.", Default: "1", Range: above(0, 100_000)},
 	{Path: "load.shape[].file", Doc: "For replay: a CSV file with one row per arrival; a rate or count per interval is refused. Arrival times come from the column named time (seconds or timestamps) or time_ms (milliseconds), or else from the first column. A relative path is resolved from the profile's directory. Arrivals after the end of this part are ignored. The limit is 10 million arrivals per file and 20 million in total."},
 	{Path: "load.catch_up", Doc: "What the generator does with overdue arrivals. bounded: it sends them late, at no more than 1.25 times the scheduled rate. shed: it drops and counts them. burst: it sends them immediately, so the results include the effect of the pause.", Default: "bounded", Choices: []string{"bounded", "shed", "burst"}},
-	{Path: "load.publishers", Doc: "Number of publisher connections. They share the rate evenly.", Default: "1", Range: from(1, 64)},
+	{Path: "load.publishers", Doc: "Number of publisher connections. They share the rate evenly.", Default: "1", Range: from(1, 1000)},
 	{Path: "load.confirm_window", Doc: "Maximum number of unconfirmed messages per publisher. Above about 256, latency grows and throughput does not.", Unit: "messages", Default: "256", Range: from(1, 1000)},
 	{Path: "load.shed_after", Doc: "How long a message may wait for a full confirm window before it is dropped and counted as shed.", Default: "30s", Range: above(0, maxSeconds)},
 	{Path: "load.size", Doc: "Size of a message body. Bodies are padded to this size.", Unit: "bytes", Default: "512", Range: from(envelope.MinSize, 1<<20)},
@@ -197,7 +197,7 @@ var keyTable = withClassKeys([]Field{
 	{Path: "workers.ack", Doc: "When a delivery is acked. after-commit is safe. before-commit, on-delivery and auto (the broker's automatic acknowledgement) lose messages when a worker crashes; set expect.lost to allow that loss.", Default: AckAfterCommit, Choices: []string{AckAfterCommit, AckBeforeCommit, AckOnDelivery, AckAuto}},
 	{Path: "workers.prefetch", Doc: "Maximum number of unacked deliveries per worker. 0 is rejected, because the broker treats it as 2,000 on a quorum queue.", Unit: "messages", Default: "50", Range: from(1, 65535)},
 	{Path: "workers.concurrency", Doc: "Number of concurrent handlers per worker.", Default: "8", Range: from(1, 65535), AtMost: "workers.prefetch"},
-	{Path: "workers.pool_size", Doc: "Size of the handlers' database connection pool in each worker process. A handler waits when all connections are in use. 0 means one connection per handler. Statistics and the audit use separate connections.", Unit: "connections", Default: "0", Range: from(0, 10_000)},
+	{Path: "workers.pool_size", Doc: "Size of the handlers' database connection pool in each worker process. A handler waits when all connections are in use. 0 means one connection per handler; with topology.queues, at most half of the server's max_connections in all. Statistics and the audit use separate connections.", Unit: "connections", Default: "0", Range: from(0, 10_000)},
 	{Path: "workers.ack_batch", Doc: "Number of acks that are buffered before a flush. A batch larger than the prefetch would never fill.", Unit: "messages", Default: "16", Range: from(1, 65535), AtMost: "workers.prefetch"},
 	{Path: "workers.ack_interval", Doc: "Maximum time that a partial batch of acks is buffered.", Default: "5ms", Range: above(0, 60)},
 	{Path: "workers.handler_timeout", Doc: "Timeout of one handler call.", Default: "10s", Range: above(0, maxSeconds)},
@@ -296,6 +296,17 @@ var keyTable = withClassKeys([]Field{
 	{Path: "topology.management", Doc: "Access to the management API: full, read or none. Checks that need missing access are reported as not audited.", Default: "full", Choices: []string{"full", "read", "none"}},
 	{Path: "topology.prefix", Doc: "Prefix of exchange and queue names: up to 64 letters, digits, dots, underscores, colons and dashes. If empty with isolation prefix, the run id is used.", Pattern: `[A-Za-z0-9._:-]{0,64}`},
 	{Path: "topology.queue_type", Doc: "Type of all queues. A classic queue is stored on one node, has no delivery limit or delivery count, and dead-letters at most once.", Default: QueueQuorum, Choices: []string{QueueQuorum, QueueClassic}},
+	{Path: "topology.queues", Doc: "Several work queues on RabbitMQ: up to 32 items, with 1,000 queues and 2,000 workers in all. Each item has its own workers, circuit breaker and retry budget, and its measures under queues.NAME in the result. All share the retry tiers, the parking queue, the database pool and the simulated dependency."},
+	{Path: "topology.queues[].name", Doc: "Name of the item: letters, digits and dashes.", Required: true, Pattern: `[A-Za-z0-9][A-Za-z0-9-]{0,63}`},
+	{Path: "topology.queues[].classes", Doc: "The classes of load.classes that go to this item. If empty, it takes those that no other item names, or all messages if there are no classes."},
+	{Path: "topology.queues[].classes[]", Doc: "Name of a class.", Required: true},
+	{Path: "topology.queues[].workers", Doc: "The item's workers. What it leaves out comes from the top-level workers, and is lowered to the item's prefetch if need be."},
+	{Path: "topology.queues[].workers.count", Doc: "Number of workers for each of the item's queues.", Range: from(1, 256)},
+	{Path: "topology.queues[].workers.prefetch", Doc: "Replaces workers.prefetch for this item.", Unit: "messages", Range: from(1, 65535)},
+	{Path: "topology.queues[].workers.concurrency", Doc: "Replaces workers.concurrency for this item.", Range: from(1, 65535)},
+	{Path: "topology.queues[].workers.rate_limit", Doc: "Maximum rate of handler calls across the item's workers, in addition to workers.rate_limit. 0 means no limit.", Unit: "calls/s", Default: "0", Range: from(0, 10_000_000)},
+	{Path: "topology.queues[].workers.breaker", Doc: "The circuit breaker that the item's workers share."},
+	{Path: "topology.queues[].count", Doc: "Number of queues, each with the item's workers. The item's messages are spread evenly over them, and the events of one order stay in one.", Default: "1", Range: from(1, maxQueues)},
 	{Path: "topology.subscriber", Doc: "Whether to add a second queue at the orders exchange, bound like the work queue, to simulate another subscriber. Its messages are counted as subscriber in the result. With return_via exchange, it also receives the retries, which are not meant for it.", Default: "false"},
 	{Path: "topology.strategy", Doc: "How a failed message is retried. ttl-tiers: a copy waits in a queue whose TTL is the delay. delayed-retry: the message is returned and the broker delays it (RabbitMQ 4.3.1 and later), by between the first and the last tier's delay. requeue: it is returned and redelivered immediately, in a hot loop that ends at retry.attempts or the delivery limit. sleep: the handler holds it for the delay and then returns it. message-ttl: a copy waits in one queue for all delays, with head-of-line blocking. backoff (NATS JetStream): it stays unacked, and the server redelivers it when its ack wait expires; the tiers become the consumer's BackOff. delayed-exchange (the plugin) is unsupported, because the messages that it holds cannot be audited.", Default: StrategyTTLTiers, Choices: []string{StrategyTTLTiers, StrategyDelayedRetry, StrategyRequeue, StrategySleep, StrategyMessageTTL, StrategyBackoff, StrategyDelayedExchange}},
 	{Path: "topology.return_by", Doc: "For delayed-retry, requeue and sleep: the method that returns a message to its queue. RabbitMQ 4.3 does not count a nack as a failed delivery, so with nack the delivery limit never applies and a delayed retry always waits the minimum delay.", Default: ReturnByReject, Choices: []string{ReturnByReject, ReturnByNack}},
@@ -387,4 +398,4 @@ var keyTable = withClassKeys([]Field{
 	{Path: "sweep.vary[].values", Doc: "Values of the key, as for --set. Quote a value that is itself a list."},
 	{Path: "sweep.vary[].values[]", Doc: "One value.", Required: true},
 	{Path: "sweep.repeat", Doc: "Number of runs per cell.", Unit: "runs", Default: "2", Range: from(1, 100)},
-})
+}))

@@ -13,7 +13,7 @@ type Load struct {
 	Arrivals      string        `yaml:"arrivals"`       // "constant" or "poisson"
 	Shape         []ShapePart   `yaml:"shape"`          // consecutive parts of the rate curve; empty is flat
 	CatchUp       string        `yaml:"catch_up"`       // policy for overdue arrivals: "bounded", "shed" or "burst"
-	Publishers    int           `yaml:"publishers"`     // connections, 1 to 64; the rate is shared evenly
+	Publishers    int           `yaml:"publishers"`     // connections, 1 to 1000; the rate is shared evenly
 	ConfirmWindow int           `yaml:"confirm_window"` // unconfirmed messages per publisher, 1 to 1000
 	ShedAfter     time.Duration `yaml:"shed_after"`     // an arrival is shed when the window has been full for this long
 	Size          int           `yaml:"size"`           // body bytes, envelope.MinSize (480) to 1 MiB

@@ -224,6 +224,7 @@ type Topology struct {
 	Management         string          `yaml:"management"`           // access to RabbitMQ's management API: "full", "read" or "none"
 	Prefix             string          `yaml:"prefix"`               // name prefix
 	QueueType          string          `yaml:"queue_type"`           // "quorum" or "classic"
+	Queues             []Queue         `yaml:"queues"`               // the work queues; empty for one
 	Subscriber         bool            `yaml:"subscriber"`           // bind a second queue to the orders exchange, as another subscriber would
 	Strategy           string          `yaml:"strategy"`             // how a failed message is retried; see StrategyTTLTiers and the constants beside it
 	ReturnBy           string          `yaml:"return_by"`            // for delayed-retry, requeue and sleep: "reject" or "nack"

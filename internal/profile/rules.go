@@ -35,6 +35,7 @@ func rules() []rule {
 		{[]string{"workers.fail"}, checkFailShares},
 		{[]string{"workers.service"}, checkWorkersServiceTime},
 		{[]string{"load", "broker"}, checkClasses},
+		{[]string{"topology", "workers", "load", "broker", "order"}, checkQueues},
 		{[]string{"effect.kind", "effect.key", "effect.key_format"}, checkKeyFormat},
 		{[]string{"workers.processes", "workers.count", "workers.concurrency", "workers.adaptive", "workers.scale"}, checkBackpressure},
 		{[]string{"topology.tiers"}, checkTiers},
@@ -141,8 +142,11 @@ func (d *decoder) validate(p *Profile, checks []Check) {
 }
 
 // structFieldAt returns the struct field for a path that contains no list index.
-func structFieldAt(p *Profile, path string) reflect.Value {
-	v := reflect.ValueOf(p).Elem()
+func structFieldAt(p *Profile, path string) reflect.Value { return fieldBelow(p, path) }
+
+// fieldBelow is structFieldAt for a pointer to any section.
+func fieldBelow(section any, path string) reflect.Value {
+	v := reflect.ValueOf(section).Elem()
 	for _, part := range strings.Split(path, ".") {
 		i, _ := fieldIndex(v.Type(), part)
 		v = v.Field(i)

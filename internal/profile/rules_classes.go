@@ -70,12 +70,17 @@ func (v *validator) checkClass(i int) {
 
 // CheckClassName returns an error unless the load has a class of that name.
 func (l *Load) CheckClassName(name string) error {
-	switch names := l.ClassNames(); {
+	return checkName(name, "class", classesKey, l.ClassNames())
+}
+
+// checkName returns an error unless name is among the names of the list at key.
+func checkName(name, noun, key string, names []string) error {
+	switch {
 	case slices.Contains(names, name):
 		return nil
 	case len(names) == 0:
-		return fmt.Errorf("%s is no class, since %s is empty", quoteShort(name), classesKey)
+		return fmt.Errorf("%s is no %s, since %s is empty", quoteShort(name), noun, key)
 	default:
-		return fmt.Errorf("%s is no class; %s has %s", quoteShort(name), classesKey, strings.Join(names, ", "))
+		return fmt.Errorf("%s is no %s; %s has %s", quoteShort(name), noun, key, strings.Join(names, ", "))
 	}
 }

@@ -27,10 +27,10 @@ func (t Timer) String() string { return t.Key + " " + durationText(t.Value) }
 // window must hold min_samples calls with room to spare, or the breaker never opens.
 func (p *Profile) BreakerTimers() (window, openFor Timer) {
 	const spare = 2
-	b := &p.Workers.Breaker
-	window = Timer{Key: "workers.breaker.window", Value: b.Window}
+	b, key := p.FirstBreaker()
+	window = Timer{Key: key + ".window", Value: b.Window}
 	if p.Load.Rate > 0 {
 		window.Min = min(b.Window, time.Duration(spare*float64(b.MinSamples*max(1, p.Workers.Processes))/p.Load.Rate*float64(time.Second)))
 	}
-	return window, Timer{Key: "workers.breaker.open_for", Value: b.OpenFor}
+	return window, Timer{Key: key + ".open_for", Value: b.OpenFor}
 }

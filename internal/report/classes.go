@@ -3,24 +3,22 @@ package report
 import (
 	"slices"
 
-	"spillway/internal/report/table"
 	"spillway/internal/result"
 )
 
-// classesView is the section of a page on the message classes.
-type classesView struct {
+// partsView is the section of a page on the message classes, or on the work queues.
+type partsView struct {
 	Head  []string
 	Rows  []row
 	Waits []string
 }
 
-// classesOf returns nil for a run without classes.
-func classesOf(r *result.Result) *classesView {
-	rows := table.Classes(r, false)
+// partsOf returns nil without rows.
+func partsOf(rows [][]string, waits []string) *partsView {
 	if rows == nil {
 		return nil
 	}
-	v := &classesView{Head: rows[0], Waits: table.ClassWaits(r)}
+	v := &partsView{Head: rows[0], Waits: waits}
 	for _, cells := range rows[1:] {
 		v.Rows = append(v.Rows, row{Name: cells[0], Cells: cells[1:]})
 	}

@@ -39,9 +39,37 @@ func sweepCurvesOf(r *sweep.Report) *sweepCurves {
 	if !ok {
 		return nil
 	}
-	var plots []plot
+	plots := layout.objectivePlots(r)
+	subject := "Throughput and latency"
+	if profile.IsQueueCount(r.Axes[layout.across].Key) {
+		plots = layout.scalePlots(r)
+		subject = "Oldest-message age, confirm latency and the broker's memory"
+	}
+	views := plotViews(plots...)
+	if len(views) == 0 {
+		return nil
+	}
+	return &sweepCurves{Text: subject + layout.captionText(r), Plots: views}
+}
+
+// scalePlots show what a number of queues costs.
+func (l *curveLayout) scalePlots(r *sweep.Report) (plots []plot) {
+	for k, m := range r.Measures {
+		p := plot{title: result.NameOf(m.Path), x: l.x, y: axis{title: "time", format: result.DurationText}}
+		if m == result.BrokerMemory {
+			p.y = axis{title: "memory", format: result.BytesText}
+		} else if m.Unit != "" {
+			continue
+		}
+		p.lines = l.plotLines(r, p.title, func(cell int) *float64 { return r.Rows[cell].Measures[k] })
+		plots = append(plots, p)
+	}
+	return plots
+}
+
+func (l *curveLayout) objectivePlots(r *sweep.Report) (plots []plot) {
 	for k, o := range r.Scored() {
-		p := plot{title: o.Title(), x: layout.x}
+		p := plot{title: o.Title(), x: l.x}
 		switch {
 		case o.Metric().HigherIsBetter():
 			p.y = axis{title: "messages/s", format: result.NumberText}
@@ -50,14 +78,10 @@ func sweepCurvesOf(r *sweep.Report) *sweepCurves {
 		default:
 			continue
 		}
-		p.lines = layout.plotLines(r, k)
+		p.lines = l.plotLines(r, p.title, func(cell int) *float64 { return r.Shown(cell, k) })
 		plots = append(plots, p)
 	}
-	views := plotViews(plots...)
-	if len(views) == 0 {
-		return nil
-	}
-	return &sweepCurves{Text: layout.captionText(r), Plots: views}
+	return plots
 }
 
 // curveLayoutOf puts the numeric axis with the most values on the x axis, or the first of several.
@@ -114,10 +138,10 @@ func scaledFor(a axis, values []float64) axis {
 	return a
 }
 
-// plotLines returns the curves of the k-th objective.
-func (l *curveLayout) plotLines(r *sweep.Report, k int) (lines []plotLine) {
+// plotLines returns the curves of one figure.
+func (l *curveLayout) plotLines(r *sweep.Report, title string, valueOf func(cell int) *float64) (lines []plotLine) {
 	for i, v := range l.values {
-		line := plotLine{name: r.Objectives[k].Title(), colour: curveColours[i]}
+		line := plotLine{name: title, colour: curveColours[i]}
 		want := slices.Clone(baseCell(r))
 		if l.other >= 0 {
 			want[l.other] = v
@@ -126,7 +150,7 @@ func (l *curveLayout) plotLines(r *sweep.Report, k int) (lines []plotLine) {
 		for cell, row := range r.Rows {
 			want[l.across] = row.Cell[l.across]
 			if slices.Equal(row.Cell, want) {
-				line.points = append(line.points, point{l.xs[row.Cell[l.across]], r.Shown(cell, k), !row.Eligible})
+				line.points = append(line.points, point{l.xs[row.Cell[l.across]], valueOf(cell), !row.Eligible})
 			}
 		}
 		slices.SortFunc(line.points, func(a, b point) int { return cmp.Compare(a.x, b.x) })
@@ -135,9 +159,9 @@ func (l *curveLayout) plotLines(r *sweep.Report, k int) (lines []plotLine) {
 	return lines
 }
 
-// captionText says what the curves leave out, and what else changes along them.
+// captionText continues the subject of the caption. It says what the curves leave out, and what else changes along them.
 func (l *curveLayout) captionText(r *sweep.Report) string {
-	text := "Throughput and latency over " + r.Axes[l.across].Key + ". Each dot is a cell; a hollow one is not eligible."
+	text := " over " + r.Axes[l.across].Key + ". Each dot is a cell; a hollow one is not eligible."
 	if l.other >= 0 && len(l.values) < len(r.Axes[l.other].Values) {
 		text += " Only the best " + strconv.Itoa(len(l.values)) + " values of " + r.Axes[l.other].Key + " have a curve."
 	}

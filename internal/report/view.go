@@ -16,37 +16,37 @@ import (
 // view is one run in page.html. Its strings are raw: html/template escapes them, and a table cell
 // or bdi element isolates their text direction.
 type view struct {
-	ID, Name     string
-	Verdict      string // PASS, FAIL, INVALID or NO VERDICT
-	Class        string // good, bad or warn
-	Lead         Lead
-	Summary      []string
-	Bottleneck   *bottleneckView
-	Stages       *stagesView
-	When         string           // start time of the run
-	MainSettings string           // load, prefetch, concurrency and breaker
-	Facts        []row            // the run's identity and environment
-	Remarks      []result.Finding // warnings and notes
-	Failures     []result.Finding // errors, which Lead states in short
-	Classes      *classesView
-	Thresholds   *grid
-	Errors       []row
-	FollowUp     *followUp
-	Service      *serviceView
-	Requests     []row  // nil unless the load was HTTP requests
-	Resources    []row  // of the service
-	NoResources  string // why there are none
-	Queues       []row
-	Flow         flow
-	Account      []row  // counts of publishes and deliveries
-	Uncounted    string // names the counts that were not measured
-	Latencies    []row
-	Storms       *stormTable
-	Traces       []row
-	Settings     []row
-	Notes        []string
-	Main         []tile // the four measures, and end-to-end latency
-	HTTP         []tile // nil unless the load was HTTP requests
+	ID, Name            string
+	Verdict             string // PASS, FAIL, INVALID or NO VERDICT
+	Class               string // good, bad or warn
+	Lead                Lead
+	Summary             []string
+	Bottleneck          *bottleneckView
+	Stages              *stagesView
+	When                string           // start time of the run
+	MainSettings        string           // load, prefetch, concurrency and breaker
+	Facts               []row            // the run's identity and environment
+	Remarks             []result.Finding // warnings and notes
+	Failures            []result.Finding // errors, which Lead states in short
+	Classes, WorkQueues *partsView
+	Thresholds          *grid
+	Errors              []row
+	FollowUp            *followUp
+	Service             *serviceView
+	Requests            []row  // nil unless the load was HTTP requests
+	Resources           []row  // of the service
+	NoResources         string // why there are none
+	Queues              []row
+	Flow                flow
+	Account             []row  // counts of publishes and deliveries
+	Uncounted           string // names the counts that were not measured
+	Latencies           []row
+	Storms              *stormTable
+	Traces              []row
+	Settings            []row
+	Notes               []string
+	Main                []tile // the four measures, and end-to-end latency
+	HTTP                []tile // nil unless the load was HTTP requests
 }
 
 // tile is a box that shows one headline number. Anchor links to its definition, and Statistic is
@@ -83,7 +83,8 @@ func newView(r *Run) view {
 	}
 	v.MainSettings = res.Settings().Text
 	v.HTTP = requestTiles(res)
-	v.Classes = classesOf(res)
+	v.Classes = partsOf(table.Classes(res, false), table.ClassWaits(res))
+	v.WorkQueues = partsOf(table.Queues(res), table.QueueWaits(res))
 	v.Failures, v.Remarks = findingsOf(res)
 	v.Resources, v.NoResources = resourceRows(res)
 	v.Account, v.Uncounted = accountRows(res)

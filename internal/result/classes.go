@@ -1,8 +1,6 @@
 package result
 
 import (
-	"cmp"
-	"maps"
 	"slices"
 	"strings"
 
@@ -80,23 +78,14 @@ type ClassInbox struct {
 func ClassPath(class, path string) string { return "classes." + class + "." + path }
 
 // SplitClass is the inverse of ClassPath. For a path of the totals, class is "".
-func SplitClass(classPath string) (class, path string) {
-	below, isInClass := strings.CutPrefix(classPath, "classes.")
-	if class, path, found := strings.Cut(below, "."); isInClass && found {
-		return class, path
-	}
-	return "", classPath
-}
+func SplitClass(classPath string) (class, path string) { return splitNamed("classes.", classPath) }
 
 // ClassNames returns the names of the classes in the order of the profile.
 func (r *Result) ClassNames() []string {
 	if len(r.Classes) == 0 {
 		return nil
 	}
-	order := profile.Recorded(r.Profile).Load.ClassNames()
-	return slices.SortedFunc(maps.Keys(r.Classes), func(a, b string) int {
-		return cmp.Or(slices.Index(order, a)-slices.Index(order, b), strings.Compare(a, b))
-	})
+	return inOrder(r.Classes, profile.Recorded(r.Profile).Load.ClassNames())
 }
 
 // ClassMissed reports whether a class has a measured value that misses a threshold.
@@ -129,13 +118,4 @@ func (r *Result) BottleneckToMend() *Bottleneck {
 		return r.Classes[delayed[0]].Bottleneck
 	}
 	return r.Bottleneck
-}
-
-// CheckClassOf returns an error if a path names a class that the load does not have.
-func CheckClassOf(path string, l *profile.Load) error {
-	class, _ := SplitClass(path)
-	if class == "" {
-		return nil
-	}
-	return l.CheckClassName(class)
 }

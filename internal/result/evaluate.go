@@ -57,7 +57,7 @@ func CheckThresholds(p *profile.Profile, report func(path, message string)) {
 		if err != nil {
 			continue // reported by the profile's own rules
 		}
-		if err := cmp.Or(CheckThreshold(t), CheckClassOf(t.Path, &p.Load)); err != nil {
+		if err := cmp.Or(CheckThreshold(t), CheckNamesIn(t.Path, p)); err != nil {
 			report(fmt.Sprintf("thresholds.%d", i), err.Error())
 		}
 	}

@@ -135,7 +135,7 @@ func ValueText(expression string, x float64) string {
 	if strings.Contains(path, "_seconds") && !strings.HasSuffix(path, ".count") && !strings.HasSuffix(path, ".messages") {
 		return DurationText(x)
 	}
-	if strings.HasPrefix(path, "service.memory_") {
+	if strings.HasPrefix(path, "service.memory_") || path == BrokerMemory.Path {
 		return BytesText(x)
 	}
 	return NumberText(x)

@@ -36,12 +36,18 @@ func Measures() []Measure { return MeasuresOf() }
 // MeasuresOf returns the four measures, with the paths by which these runs can be compared.
 func MeasuresOf(runs ...*Result) []Measure {
 	return []Measure{
-		{Name: OldestAgeName, Path: "oldest_age_seconds.unsettled.max", Statistic: "maximum"},
+		{Name: OldestAgeName, Path: OldestAgePath, Statistic: "maximum"},
 		{Name: ConfirmLatencyName, Path: "latency_seconds.confirm.p99", Statistic: "p99"},
 		{Name: RetryStormName, Path: StormSizePath(runs...), Unit: "returns/s", Statistic: "peak"}, // from the retry tiers, not basic.return
 		{Name: InboxThroughputName, Path: "inbox.applied_per_second", Unit: "messages/s", Statistic: "mean"},
 	}
 }
+
+// OldestAgePath is the path of the oldest-message age.
+const OldestAgePath = "oldest_age_seconds.unsettled.max"
+
+// BrokerMemory is the measure that joins the four where the number of queues varies.
+var BrokerMemory = Measure{Name: "Broker's peak memory", Path: "utilization.broker_memory_peak_bytes", Unit: "bytes", Statistic: "maximum"}
 
 // StormSizePath returns StormPath, or UnsmoothedStormPath if one of the runs has only that. The two
 // differ severalfold, so all runs of a comparison must be read by the same one.

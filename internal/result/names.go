@@ -94,6 +94,7 @@ var pathNames = map[string]string{
 	"stages_seconds.messages": "Messages with stage times",
 
 	"utilization":                             "Utilization of",
+	BrokerMemory.Path:                         BrokerMemory.Name,
 	"utilization.ready_mean":                  "Mean messages ready in the queue",
 	"utilization.unacked_mean":                "Mean unacked deliveries",
 	"utilization.in_progress_mean":            "Mean deliveries seen in progress",
@@ -139,6 +140,9 @@ var keyWords = map[string]string{
 func NameOf(path string) string {
 	if class, measure := SplitClass(path); class != "" {
 		return NameOf(measure) + " of " + class
+	}
+	if queue, measure := SplitQueue(path); queue != "" {
+		return NameOf(measure) + " of queue " + queue
 	}
 	if fault, measure, found := strings.Cut(path, ".storm."); found {
 		return NameOf("retry_storm."+measure) + ", " + strings.ToLower(NameOf(fault))

@@ -91,7 +91,8 @@ func (r *Result) scaledRecovery(seconds float64) *float64 {
 	}
 	unscaled := max(r.fastest(), ageSampleSeconds)
 	if r.Signals.BreakerOpens > 0 {
-		unscaled = max(unscaled, profile.Recorded(r.Profile).Workers.Breaker.OpenFor.Seconds())
+		breaker, _ := profile.Recorded(r.Profile).FirstBreaker()
+		unscaled = max(unscaled, breaker.OpenFor.Seconds())
 	}
 	if seconds < minScaledRatio*unscaled {
 		return nil

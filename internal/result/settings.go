@@ -24,6 +24,9 @@ func SettingsOf(p *profile.Profile) Settings {
 	case p.ServiceAlreadyRunning():
 	case p.Service.Configured():
 		parts = append(parts, Plural(max(1, p.Service.Count), "instance"))
+	case len(p.Topology.Queues) > 0:
+		values["workers.count"] = float64(p.TotalWorkers())
+		parts = append(parts, QueuesText(p))
 	default:
 		values["workers.count"] = float64(w.Count)
 		values["workers.prefetch"] = float64(w.Prefetch)
@@ -37,6 +40,11 @@ func SettingsOf(p *profile.Profile) Settings {
 		parts = append(parts, Plural(w.Count, "worker"), "prefetch "+CountText(int64(w.Prefetch)), "concurrency "+CountText(int64(w.Concurrency)), breaker)
 	}
 	return Settings{Text: strings.Join(parts, " · "), Values: values}
+}
+
+// QueuesText counts the workers and the queues of a profile with topology.queues.
+func QueuesText(p *profile.Profile) string {
+	return Plural(p.TotalWorkers(), "worker") + " on " + Plural(p.Topology.TotalQueues(), "queue")
 }
 
 // Settings returns the settings of a run. They are empty if the result has no profile.

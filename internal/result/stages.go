@@ -54,6 +54,30 @@ func (s *Stages) List() []Stage {
 	}
 }
 
+// MeanStages returns the stages of several sets of messages together. An entry may be nil.
+func MeanStages(all []*Stages) *Stages {
+	mean := &Stages{}
+	for _, s := range all {
+		if s == nil || s.Messages == 0 {
+			continue
+		}
+		mean.Messages += s.Messages
+		weight := float64(s.Messages) / float64(mean.Messages)
+		sums := mean.fields()
+		for i, field := range s.fields() {
+			if *field != nil {
+				before := OrZero(*sums[i])
+				*sums[i] = new(before + weight*(**field-before))
+			}
+		}
+	}
+	return mean
+}
+
+func (s *Stages) fields() []**float64 {
+	return []**float64{&s.Total, &s.BeforePublish, &s.Broker, &s.Ready, &s.Prefetch, &s.Admission, &s.Pool, &s.Handler, &s.Database, &s.RetryDelay, &s.Unseen}
+}
+
 // Utilization describes how busy each resource was during the measured load. Ratios are means over
 // that time, from 0 to 1, and null where not measured. Unlike Stages, it includes the work on
 // messages that never finished.
@@ -73,6 +97,9 @@ type Utilization struct {
 
 	BrokerBlocked *float64 `json:"broker_blocked"` // share of time in which an alarm or a quota blocked a publisher
 	BrokerFlow    *float64 `json:"broker_flow"`    // share of samples in which the broker reported flow control
+
+	// BrokerMemoryPeakBytes is the most that one node used during the load; null without RabbitMQ's management API.
+	BrokerMemoryPeakBytes *float64 `json:"broker_memory_peak_bytes"`
 
 	ReadyMean *float64 `json:"ready_mean"` // messages in the work queue that no consumer held
 

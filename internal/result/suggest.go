@@ -41,6 +41,12 @@ func suggestPath(unknown string) string {
 		}
 		return ""
 	}
+	if queue, path := SplitQueue(unknown); queue != "" {
+		if near := QueuePath(queue, suggestPath(path)); typeAt(near) != nil {
+			return near
+		}
+		return ""
+	}
 	return cmp.Or(profile.Suggest(unknown, Paths()), firstWithWords(pathWords(unknown)))
 }
 

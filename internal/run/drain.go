@@ -207,6 +207,7 @@ func (r *run) redriveParked(ctx, hardStopCtx context.Context) {
 	sum, err := redrive.Run(ctx, redrive.Options{
 		Driver: r.Namespace.Driver(0), From: r.Plan.Parking, To: r.Plan.Work, Rate: cfg.Rate, StopShare: cfg.StopShare,
 		Ready: sut.ReadyIn(r.Namespace, r.Plan.Parking), CountByReceiving: countIn(r.Namespace, r.Plan.Parking),
+		Prepare: toOwnQueue(r.Profile, r.Plan, r.RunID, r.id.Seed),
 		BeforeMove: func(d *broker.Delivery) {
 			seq := envelope.Sequence(r.RunID, &d.Headers, d.MessageID)
 			r.ledger.Redriven(seq, r.clock.Now())

@@ -56,6 +56,12 @@ func (r *run) execute(ctx context.Context) error {
 	workersGroup.Go(func() error { r.backlog.awaitRelease(); return r.serve(hardStopCtx) })
 	loadGroup.Go(func() error { r.load.Run(sendCtx); return nil })
 	r.startClock(offerCtx)
+	if err := r.checkConnectionLimit(); err != nil {
+		r.refused.Store(true)
+		r.load.Stop()
+		cancelAlive()
+		background.Go(func() error { return err })
+	}
 	r.steps.Next(ctx, walltime.Load)
 	background.Go(func() error { r.monitor.Run(watchCtx); return nil })
 	finishPartialSave := r.saveWhenInterrupted(ctx)

@@ -20,6 +20,7 @@ func (r *run) judge(res *result.Result) {
 	for _, p := range r.parts {
 		p.Report(&r.Facts, res, f)
 	}
+	res.CountByQueue(r.Profile)
 	validate.CountValidParked(r.Profile, &res.Messages, r.load.InvalidParked(res.Messages.Offered))
 	f.UnscaledTimers(res, r.Profile)
 	f.Priorities(res, r.Profile, r.Limits)

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"sync/atomic"
 	"time"
@@ -35,6 +36,8 @@ type Parking struct {
 	Vhost   string // "" selects the run's virtual host, or the one in the broker address
 	From    string // the parking queue
 	To      string // the work queue
+
+	ToOwnQueue bool // each message returns to its own queue of topology.queues, of which To is the first
 
 	RoutingKey string            // replaces the original key of every message; "" keeps the original
 	DropUserID bool              // removes the property user_id
@@ -67,10 +70,10 @@ func ParkingOf(p *profile.Profile, runID, brokerVersion string, seed uint64, s S
 	if err != nil {
 		return Parking{}, fmt.Errorf("topology: %w", err)
 	}
-	if len(plan.Shards) > 0 {
+	if p.Sharded() {
 		return Parking{}, fmt.Errorf("%w: the work queue of run %s is sharded by order, and a redrive would put every message into the first shard", ErrNotRedrivable, runID)
 	}
-	return Parking{Servers: s, From: plan.Parking, To: plan.Work, Profile: p, RunID: runID, Seed: seed, plan: plan}, nil
+	return Parking{Servers: s, From: plan.Parking, To: plan.Work, Profile: p, RunID: runID, Seed: seed, plan: plan, ToOwnQueue: len(plan.Shards) > 0}, nil
 }
 
 // attach connects to the broker and returns the namespace of the queues. Close the namespace before
@@ -190,8 +193,15 @@ func (p *Parking) route(ctx context.Context, o *redrive.Options, namespace admin
 	if !ok || o.Remove {
 		return func() error { return nil }, nil
 	}
+	if p.ToOwnQueue {
+		if p.RoutingKey != "" || p.DropUserID {
+			return nil, sut.Errorf("the run has several work queues, so --routing-key and --drop-user-id need --to")
+		}
+		o.Prepare = toOwnQueue(p.Profile, p.plan, p.RunID, p.Seed)
+		return func() error { return nil }, nil
+	}
 	key := p.RoutingKey
-	if p.plan != nil && p.To == p.plan.Work { // the plan's dead-letter-routing-key has replaced the original key
+	if p.plan != nil && slices.Contains(p.plan.WorkQueues(), p.To) { // the plan's dead-letter-routing-key has replaced the original key
 		key = cmp.Or(key, p.To)
 	}
 	parked, _ := o.Ready(ctx) // the redrive polls again and reports any error

@@ -38,7 +38,10 @@ func (r *run) preflight(ctx context.Context) error {
 	if err := r.openDatabase(ctx, r.system); err != nil {
 		return err
 	}
-	return r.system.MakePlan(ctx)
+	if err := r.system.MakePlan(ctx); err != nil {
+		return err
+	}
+	return r.checkOpenFiles(ctx)
 }
 
 // newSystem returns the system under test of a profile.

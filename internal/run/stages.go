@@ -3,6 +3,7 @@ package run
 import (
 	"context"
 
+	"spillway/internal/broker/admin"
 	"spillway/internal/observe/stages"
 	"spillway/internal/observe/utilization"
 	"spillway/internal/profile"
@@ -52,6 +53,12 @@ func (r *run) addMeter() {
 	if namespace, ok := r.Namespace.(flowReporter); ok {
 		c.Flow = func(ctx context.Context) (bool, bool, error) {
 			return namespace.InFlow(ctx, "spillway-producer", "spillway-relay")
+		}
+	}
+	if b, ok := r.Broker.(admin.Metered); ok {
+		c.Memory = func(ctx context.Context) int64 {
+			used, _ := b.Resources(ctx) // zero after an error
+			return used.MemoryBytes
 		}
 	}
 	r.consumers.Meter(&c)

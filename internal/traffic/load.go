@@ -256,9 +256,10 @@ func (ld *Load) newFactory() (*publish.Factory, error) {
 	f.Open = l.Aggregates.Open
 	f.Reorder = l.Aggregates.Reorder
 	f.Schemas = publish.Schemas{V2: l.Schemas.V2, V3: l.Schemas.V3, Own: l.Schemas.V3Type == profile.SchemaTypeOwn}
-	if len(ld.cfg.Plan.Shards) > 0 {
+	if ld.cfg.Profile.Sharded() {
 		f.Key = ld.cfg.Plan.Key
 	}
+	f.KeySuffix = keySuffixOf(ld.cfg.Profile, ld.cfg.Seed)
 	f.Bad = badKinds(ld.cfg.Profile)
 	f.SpoilsOrders = len(ld.cfg.Profile.Message.Versions) > 0
 	f.ClassOf = settings.ClassOf(l, ld.cfg.Seed)
@@ -266,6 +267,19 @@ func (ld *Load) newFactory() (*publish.Factory, error) {
 		f.Classes = append(f.Classes, publish.Class{Name: c.Name, Priority: uint8(l.PriorityOf(i)), HasPriority: l.HasPriorities()})
 	}
 	return f, nil
+}
+
+// keySuffixOf returns publish.Factory.KeySuffix, which routes each message to its queue of topology.queues.
+func keySuffixOf(p *profile.Profile, seed uint64) func(seq int64) string {
+	queueOf := settings.QueueOf(p, seed)
+	if queueOf == nil {
+		return nil
+	}
+	var suffixes []string
+	for _, name := range settings.WorkQueues(&p.Topology) {
+		suffixes = append(suffixes, topology.WorkSuffix(name))
+	}
+	return func(seq int64) string { return suffixes[queueOf(seq)] }
 }
 
 func sizeOf(l *profile.Load) (random.Size, error) {

@@ -253,7 +253,7 @@ func (s shortenedRun) checkBreakerTimers() {
 	if slices.ContainsFunc(s.profile.Faults, profile.Fault.IsDatabaseOutage) {
 		fault = max(fault, s.longestFault(profile.FaultReset))
 	}
-	breaker := &s.profile.Workers.Breaker
+	breaker, _ := s.profile.FirstBreaker()
 	if !breaker.Enabled || fault == 0 || s.result.Messages.RetriesScheduled == 0 {
 		return
 	}

@@ -73,6 +73,9 @@ type Factory struct {
 	// Classes are the kinds of message, and ClassOf returns the index of a message's. Both may be nil.
 	Classes []Class
 	ClassOf func(seq int64) int
+	// KeySuffix returns the words that follow the event type and a dot in a message's routing key. It replaces Key, and
+	// may be nil.
+	KeySuffix func(seq int64) string
 }
 
 // Class is a kind of message.
@@ -209,7 +212,7 @@ func (f *Factory) head(m *broker.Message, order *envelope.Order, seq int64, sche
 	order.Data.Count = d.count
 	f.Schemas.setFields(order, schema)
 	*m = broker.Message{}
-	m.Exchange, m.RoutingKey, m.Key = f.Exchange, f.key(order), ids.order
+	m.Exchange, m.RoutingKey, m.Key = f.Exchange, f.key(order, seq), ids.order
 	m.MessageID = ids.message
 	m.CorrelationID = ids.request
 	m.Type = order.Type
@@ -261,11 +264,15 @@ func (f *Factory) eventType(version int64) string {
 	}
 }
 
-func (f *Factory) key(o *envelope.Order) string {
-	if f.Key == nil {
+func (f *Factory) key(o *envelope.Order, seq int64) string {
+	switch {
+	case f.KeySuffix != nil:
+		return o.Type + "." + f.KeySuffix(seq)
+	case f.Key != nil:
+		return f.Key(o.Type, o.Aggregate.ID)
+	default:
 		return o.Type
 	}
-	return f.Key(o.Type, o.Aggregate.ID)
 }
 
 // ids holds the identifiers of one message. They are slices of one string, to need only one

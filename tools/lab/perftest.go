@@ -9,6 +9,7 @@ import (
 	"net/url"
 	"os/exec"
 	"regexp"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -42,7 +43,7 @@ func perfTestBenchmarks() (all []benchmark) {
 	fastest.rows = append(fastest.rows, row{
 		label: "peak memory of spillway's process, at 10,000/s", key: "spillway MB", summary: largest, wanted: atMost, bound: 105, noInterval: true,
 	})
-	all = append(all, punctuality(3000, 0.16), punctuality(10_000, 0.45))
+	all = append(all, manyQueues(ours, theirs, length), punctuality(3000, 0.16), punctuality(10_000, 0.45))
 	return append(all, benchmark{
 		name: "perftest", peer: &perfTest,
 		sides: []side{spillwaySide("spillway", "closed", append(length, "expect.busy_machine=true")...), perfTestSide(warmupSeconds)},
@@ -51,6 +52,19 @@ func perfTestBenchmarks() (all []benchmark) {
 			{label: "messages/s against PerfTest, closed loop", key: "spillway msg/s", baseKey: "PerfTest msg/s", digits: 3},
 		},
 	})
+}
+
+// manyQueues gives each of 100 queues a publisher of 10 msg/s, and a consumer.
+func manyQueues(ours, theirs string, length []string) benchmark {
+	const rate = 1000
+	changes := append([]string{"load.rate=1000", "load.publishers=100", "topology.queues=[{name: peer, count: 100, workers: {count: 1}}]"}, length...)
+	peerSide := perfTestSide(2*warmupSeconds, "--rate", "10", "--producers", "100", "--consumers", "100", "--producer-random-start-delay", "1",
+		"--queue-pattern", "peer-%d", "--queue-pattern-from", "1", "--queue-pattern-to", "100")
+	return benchmark{
+		name: "perftest-queues", peer: &perfTest,
+		sides: []side{atRate(spillwaySide("spillway", "paced", changes...), rate), atRate(peerSide, rate)},
+		rows:  []row{{label: "CPU per message against PerfTest, with 100 queues at " + perSecond(rate), key: ours, baseKey: theirs, wanted: atMost, bound: 0.7, digits: 3}},
+	}
 }
 
 // perSecond formats a rate for a label.
@@ -107,9 +121,12 @@ func perfTestSide(warmup int, flags ...string) side {
 // the same properties and headers.
 func measurePerfTest(ctx context.Context, address *url.URL, warmup int, flags ...string) (round, error) {
 	return withQueues(ctx, perfTest.broker, func(namespace admin.Namespace, _ *topology.Plan) (round, error) {
-		cmd := perfTest.command(ctx, "--message-properties", perfTestProperties(namespace.Scope()), "--quorum-queue", "--queue", "peer", "--flag", "persistent", "--flag", "mandatory", "--size", peerSize,
+		cmd := perfTest.command(ctx, "--message-properties", perfTestProperties(namespace.Scope()), "--quorum-queue", "--flag", "persistent", "--flag", "mandatory", "--size", peerSize,
 			"--confirm", peerWindow, "--qos", peerWindow, "--multi-ack-every", "100", "--metrics-format", "default", "--time", strconv.Itoa(warmup+10))
 		cmd.Args = append(cmd.Args, flags...)
+		if !slices.Contains(flags, "--queue-pattern") {
+			cmd.Args = append(cmd.Args, "--queue", "peer")
+		}
 		cmd.Env = append(cmd.Env, "URI="+address.JoinPath(namespace.Scope()).String()) // the path is the virtual host; an argument would show the password to other users
 		return measurePerSecond(cmd, warmup)
 	})

@@ -11,6 +11,9 @@ import (
 // computeFigures sets the medians of every row from the valid runs of its cell.
 func (r *Report) computeFigures() {
 	r.Measures = result.MeasuresOf(validRuns(r.Results)...)
+	if r.VariesScale() {
+		r.Measures = append(r.Measures, result.BrokerMemory)
+	}
 	retries := aboutRetries(r.Axes, r.Results)
 	for cell := range r.Rows {
 		row := &r.Rows[cell]
@@ -30,6 +33,11 @@ func (r *Report) computeFigures() {
 			row.Retries = retriesOf(runs)
 		}
 	}
+}
+
+// VariesScale reports whether the number of queues varies.
+func (r *Report) VariesScale() bool {
+	return slices.ContainsFunc(r.Axes, func(a profile.Axis) bool { return profile.IsQueueCount(a.Key) })
 }
 
 // addFinalRun records a run of the final, whose directory is relative to that of the sweep. The

@@ -171,11 +171,14 @@ func (o Objective) bestValue(values []float64) float64 {
 	return slices.Min(values)
 }
 
-// IsCondition reports whether an axis is a condition, such as a load, a network delay or a fault. A
+// IsCondition reports whether an axis is a condition, such as a load, a number of queues or a fault. A
 // recommendation must hold under each of its values.
 func IsCondition(a profile.Axis) bool {
 	environment := []string{"load", "network", "faults", "workers.service", "workers.fail", "effect.service"}
 	producerSettings := []string{"load.publishers", "load.confirm_window", "load.catch_up"}
+	if profile.IsQueueCount(a.Key) {
+		return true
+	}
 	return !slices.Contains(producerSettings, a.Key) && !profile.IsClassSetting(a.Key) &&
 		slices.ContainsFunc(environment, func(section string) bool { return strings.HasPrefix(a.Key+".", section+".") })
 }

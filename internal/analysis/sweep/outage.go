@@ -18,7 +18,7 @@ type SurvivedOutage struct {
 }
 
 func survivedOutageOf(p *profile.Profile) *SurvivedOutage {
-	return &SurvivedOutage{Seconds: p.SurvivedOutage().Seconds() / p.Topology.TimeScale, Breaker: p.Workers.Breaker.Enabled}
+	return &SurvivedOutage{Seconds: p.SurvivedOutage().Seconds() / p.Topology.TimeScale, Breaker: p.HasBreaker()}
 }
 
 func (o *SurvivedOutage) text() string { return format.SurvivedOutage(o.Seconds, o.Breaker) }

@@ -126,6 +126,9 @@ func (a *Admin) Declare(ctx context.Context, p *topology.Plan) error {
 	}
 	for _, q := range p.Queues {
 		objects = append(objects, operation{fmt.Sprintf("declare queue %q", q.Name), func(ch *amqp.Channel) error {
+			if ctx.Err() != nil { // declareWhole waits only for the declarations that have begun
+				return nil
+			}
 			_, err := ch.QueueDeclare(q.Name, true, false, false, false, q.Arguments)
 			return err
 		}})
@@ -135,6 +138,9 @@ func (a *Admin) Declare(ctx context.Context, p *topology.Plan) error {
 	}
 	if err := declareWhole(ctx, func(ctx context.Context) error { return a.doAll(ctx, objects) }); err != nil {
 		return err
+	}
+	if ctx.Err() != nil {
+		return fmt.Errorf("declare the queues: %w", context.Cause(ctx))
 	}
 	return a.doAll(ctx, bindings)
 }

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -68,9 +69,9 @@ func (ns *namespace) RemoveDelays() admin.Disruption {
 // policiesOf returns the policies of the target's queues.
 func policiesOf(p *topology.Plan, target admin.Target) (all []topology.Policy) {
 	queues := target.Queues(p)
-	for i, q := range p.Queues { // p.Policies is empty or parallel to p.Queues
-		if i < len(p.Policies) && slices.Contains(queues, q.Name) {
-			all = append(all, p.Policies[i])
+	for _, policy := range p.Policies {
+		if slices.ContainsFunc(queues, regexp.MustCompile(policy.Pattern).MatchString) { // the plan has quoted the pattern
+			all = append(all, policy)
 		}
 	}
 	return all
@@ -98,22 +99,32 @@ func forEachItem[T any](items []T, do func(context.Context, T) error) func(conte
 	}
 }
 
-// Stuck returns how many dead letters the work queue holds because their target has not confirmed
+// Stuck returns how many dead letters the work queues hold because their target has not confirmed
 // them, or 0 if that is unknown. It implements admin.Breakable.
 func (ns *namespace) Stuck(ctx context.Context) int64 {
 	if ns.Management == nil {
 		return 0
 	}
-	q, err := ns.Queue(ctx, ns.Scope(), ns.plan.Work)
-	if err != nil {
-		return 0
+	var stuck int64
+	for _, q := range ns.detailsOf(ctx, ns.plan.WorkQueues()) {
+		stuck += int64(q.DeadLetterPending)
 	}
-	return int64(q.DeadLetterPending)
+	return stuck
+}
+
+// detailsOf returns the statistics of each queue. They are zero for one that could not be read.
+func (ns *namespace) detailsOf(ctx context.Context, queues []string) []QueueDetails {
+	all := make([]QueueDetails, len(queues))
+	_ = concurrently(ctx, queues, func(i int, name string) error { // fails only with ctx
+		all[i], _ = ns.Queue(ctx, ns.Scope(), name)
+		return nil
+	})
+	return all
 }
 
 var errDegraded = errors.New("the cluster is degraded")
 
-// CheckHealth returns an error unless every node sees all others, and the work queue has a leader
+// CheckHealth returns an error unless every node sees all others, and each work queue has a leader
 // and all its replicas online. It implements admin.Breakable.
 func (ns *namespace) CheckHealth(ctx context.Context) error {
 	if _, _, err := ns.broker.driver.Server(ctx); err != nil {
@@ -122,17 +133,16 @@ func (ns *namespace) CheckHealth(ctx context.Context) error {
 	if _, down := ns.Management.NodesDownRange(ctx); down > 0 {
 		return fmt.Errorf("%w: a node sees %d nodes as down", errDegraded, down)
 	}
-	q, err := ns.Queue(ctx, ns.Scope(), ns.plan.Work)
-	if err != nil {
+	return concurrently(ctx, ns.plan.WorkQueues(), func(_ int, name string) error {
+		q, err := ns.Queue(ctx, ns.Scope(), name)
+		if err == nil && (len(q.Online) < len(q.Members) || q.Leader == "") {
+			err = fmt.Errorf("%w: queue %q has %d of %d members online, and leader %q", errDegraded, name, len(q.Online), len(q.Members), q.Leader)
+		}
 		return err
-	}
-	if len(q.Online) < len(q.Members) || q.Leader == "" {
-		return fmt.Errorf("%w: queue %q has %d of %d members online, and leader %q", errDegraded, ns.plan.Work, len(q.Online), len(q.Members), q.Leader)
-	}
-	return nil
+	})
 }
 
-// Leader returns the node that leads the work queue. It implements admin.Breakable.
+// Leader returns the node that leads the first work queue. It implements admin.Breakable.
 func (ns *namespace) Leader(ctx context.Context) (string, error) {
 	q, err := ns.Queue(ctx, ns.Scope(), ns.plan.Work)
 	return q.Leader, err

@@ -71,7 +71,6 @@ func newFastConn(socket, conn net.Conn) *fastConn {
 	fc := &fastConn{
 		Conn:        conn,
 		socket:      socket,
-		pending:     make([]byte, 0, writeBufferLimit),
 		flusherDone: make(chan struct{}),
 	}
 	fc.dataReady.L, fc.space.L = &fc.mu, &fc.mu
@@ -163,7 +162,7 @@ func (fc *fastConn) awaitSpace(ctx context.Context) {
 // empty, or fails.
 func (fc *fastConn) flushLoop() {
 	defer close(fc.flusherDone)
-	spare := make([]byte, 0, writeBufferLimit)
+	var spare []byte // both buffers grow with the traffic, since a run may have thousands of quiet connections
 	for {
 		batch := fc.nextBatch(spare)
 		if len(batch) == 0 {
@@ -174,7 +173,7 @@ func (fc *fastConn) flushLoop() {
 			return
 		}
 		if spare = batch[:0]; cap(spare) > 4*writeBufferLimit { // do not retain a buffer grown by one huge body
-			spare = make([]byte, 0, writeBufferLimit)
+			spare = nil
 		}
 	}
 }

@@ -10,7 +10,7 @@ const (
 	// initialReadSize is the initial size of the read buffer. It fits about eighty messages of 512
 	// bytes, so that a busy connection needs few system calls. A read that fills the buffer doubles
 	// it, up to maxReadSize.
-	initialReadSize = 64 << 10
+	initialReadSize = 4 << 10
 	maxReadSize     = 256 << 10
 	// idleSteps is how many times per idle timeout the read deadline is extended at most. That is
 	// cheaper than extending it on every Read.

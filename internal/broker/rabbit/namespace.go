@@ -3,6 +3,7 @@ package rabbit
 import (
 	"context"
 	"fmt"
+	"net/http"
 	"net/url"
 	"strings"
 	"time"
@@ -133,11 +134,9 @@ func (s *statistics) keepReading(ctx context.Context, found map[string][]admin.S
 	}
 	s.polls++
 	s.total, s.unacked = 0, 0
-	for _, name := range s.queues {
-		if q, err := s.Queue(ctx, s.Scope(), name); err == nil {
-			s.total += q.Total
-			s.unacked += q.Unacked
-		}
+	for _, q := range s.detailsOf(ctx, s.queues) {
+		s.total += q.Total
+		s.unacked += q.Unacked
 	}
 	return true
 }
@@ -168,7 +167,10 @@ func (ns *namespace) InFlow(ctx context.Context, prefixes ...string) (throttled,
 		Name  string `json:"user_provided_name"`
 		State string `json:"state"`
 	}
-	connections, err := getResource[[]connection](ctx, ns.Management, fmt.Sprintf("list the connections of virtual host %q", ns.Scope()), "vhosts", ns.Scope(), "connections")
+	var connections []connection
+	if err := ns.do(ctx, http.MethodGet, apiPath("vhosts", ns.Scope(), "connections")+"?columns=user_provided_name,state", nil, &connections); err != nil {
+		return false, false, fmt.Errorf("list the connections of virtual host %q: %w", ns.Scope(), err)
+	}
 	for _, c := range connections {
 		for _, prefix := range prefixes {
 			if c.State != "" && strings.HasPrefix(c.Name, prefix) {
@@ -176,5 +178,5 @@ func (ns *namespace) InFlow(ctx context.Context, prefixes ...string) (throttled,
 			}
 		}
 	}
-	return throttled, known, err
+	return throttled, known, nil
 }

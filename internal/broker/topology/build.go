@@ -4,7 +4,6 @@ import (
 	"errors"
 	"maps"
 	"regexp"
-	"strconv"
 	"strings"
 	"time"
 )
@@ -84,8 +83,9 @@ func (b *builder) plan() *Plan {
 	p.Exchanges = []Exchange{{p.Orders, "topic"}, {p.Retry, "direct"}, {p.DeadLetter, "direct"}}
 	p.Tiers = b.tiers()
 	b.addWork(p)
+	p.ReturnKeys = b.returnKeys(p)
 	for _, q := range p.TierQueues() {
-		b.add(p, q.Queue, Binding{p.Retry, q.Queue, q.RoutingKey}, b.tierSettings(p, q))
+		b.addTier(p, q)
 	}
 	b.add(p, p.Parking, Binding{p.DeadLetter, p.Parking, parkingKey}, b.parkingSettings())
 	if b.settings.Events {
@@ -93,41 +93,10 @@ func (b *builder) plan() *Plan {
 	}
 	if b.settings.Subscriber {
 		p.Subscriber = b.name(subscriberQueue)
-		b.add(p, p.Subscriber, Binding{p.Orders, p.Subscriber, workBindingKey}, b.keepAllSettings())
+		b.add(p, p.Subscriber, Binding{p.Orders, p.Subscriber, b.subscriberKey(p)}, b.keepAllSettings())
 	}
 	return p
 }
-
-// addWork appends the work queue, or its shards.
-func (b *builder) addWork(p *Plan) {
-	settings := b.workSettings(p)
-	if b.settings.WorkShards == 0 {
-		b.addWorkQueue(p, p.Work, workBindingKey, settings)
-		return
-	}
-	for i := range b.settings.WorkShards {
-		name := b.name(workQueue) + "." + shardName(i)
-		q := b.addWorkQueue(p, name, workBindingKey+"."+shardName(i), settings)
-		q.Intended = maps.Clone(q.Intended)
-		q.Intended[keySingleActive], q.Arguments["x-"+keySingleActive] = true, true
-		p.Shards = append(p.Shards, name)
-	}
-	p.Work = p.Shards[0]
-}
-
-// addWorkQueue appends and returns a queue that is bound to the orders exchange.
-func (b *builder) addWorkQueue(p *Plan, name, key string, settings map[string]any) *Queue {
-	b.add(p, name, Binding{p.Orders, name, key}, settings)
-	q := &p.Queues[len(p.Queues)-1]
-	if highest := int64(b.settings.MaxPriority); highest > 0 && b.settings.queueType() == Classic {
-		q.Intended = maps.Clone(q.Intended)
-		q.Intended[keyMaxPriority] = highest
-		q.Arguments["x-"+keyMaxPriority] = highest
-	}
-	return q
-}
-
-func shardName(i int) string { return "s" + strconv.Itoa(i+1) }
 
 // addEvents appends the exchange and queue for the workers' outgoing events.
 func (b *builder) addEvents(p *Plan) {

@@ -5,8 +5,7 @@
 // Invariants of a plan from Build:
 //
 //   - Every queue is durable, and all have the same type.
-//   - Every policy matches exactly one queue and is self-contained, since only one policy applies
-//     to a queue.
+//   - Each queue matches one policy, which is self-contained, since only one applies to a queue.
 //   - No plan contains a dead-letter cycle that loses messages unless that was requested (see
 //     ErrLosingCycle).
 //
@@ -15,7 +14,6 @@
 package topology
 
 import (
-	"hash/fnv"
 	"slices"
 	"time"
 )
@@ -35,9 +33,11 @@ type Plan struct {
 	Parking    string     `json:"parking"`     // holds the messages that were given up on; has no consumers
 	ParkingKey string     `json:"parking_key"`
 	Tiers      []Tier     `json:"tiers"`
-	// Shards are the work queues if messages are partitioned by order id. Work is then the first
-	// shard.
+	// Shards are the work queues, if there is a list of them; see work.go. Work is then the first.
 	Shards []string `json:"shards,omitempty"`
+	// ReturnKeys has the routing key by which a retry returns to each of Shards, if they share the tiers. A copy is then
+	// published with it, to the exchange that has the tier queue's name: Retry, a dot and TierQueue.RoutingKey.
+	ReturnKeys []string `json:"return_keys,omitempty"`
 
 	// Events and EventsQueue are "" in a plan without events.
 	Events      string `json:"events,omitempty"`       // exchange for the workers' events, keyed by type
@@ -77,7 +77,7 @@ type Plan struct {
 // Exchange is one durable exchange.
 type Exchange struct {
 	Name string `json:"name"`
-	Kind string `json:"kind"` // "topic" or "direct"
+	Kind string `json:"kind"` // "topic", "direct" or "fanout"
 }
 
 // Queue is one durable queue.
@@ -100,10 +100,10 @@ type Binding struct {
 	Key      string `json:"key"`
 }
 
-// Policy is one policy for one queue.
+// Policy is the policy of one queue, or of all of Settings.WorkQueues.
 type Policy struct {
 	Name       string         `json:"name"`
-	Pattern    string         `json:"pattern"` // anchored and quoted, so it matches exactly one queue
+	Pattern    string         `json:"pattern"` // anchored and quoted
 	ApplyTo    string         `json:"apply_to"`
 	Priority   int            `json:"priority"`
 	Definition map[string]any `json:"definition"` // values are string or int64
@@ -124,14 +124,6 @@ type TierQueue struct {
 	RoutingKey string        `json:"routing_key"`
 	Delay      time.Duration `json:"delay"`
 	MaxDelay   time.Duration `json:"most,omitempty"` // set only with DelayedRetry: attempt n waits min(n*Delay, MaxDelay); stored plans have the key "most"
-}
-
-// WorkQueues returns the queues that workers consume.
-func (p *Plan) WorkQueues() []string {
-	if len(p.Shards) > 0 {
-		return p.Shards
-	}
-	return []string{p.Work}
 }
 
 // TierQueues returns the queues of all tiers, each once.
@@ -193,15 +185,4 @@ func (p *Plan) ShortestTierDelay() time.Duration {
 		}
 	}
 	return shortest
-}
-
-// Key returns the routing key of an order event: its type, followed by the order's shard if the
-// work queue is sharded.
-func (p *Plan) Key(event, order string) string {
-	if len(p.Shards) == 0 {
-		return event
-	}
-	hash := fnv.New32a()
-	_, _ = hash.Write([]byte(order)) // never fails
-	return event + "." + shardName(int(hash.Sum32()%uint32(len(p.Shards))))
 }

@@ -78,6 +78,8 @@ type Settings struct {
 	// WorkShards partitions the work queue by order id, so that the events of an order stay in one
 	// queue with a single active consumer; 0 disables sharding.
 	WorkShards int
+	// WorkQueues names several work queues, each with a few words that are joined by dots. It excludes WorkShards.
+	WorkQueues []string
 	// DeadLetterStrategy is how the broker moves dead letters: AtLeastOnce or AtMostOnce.
 	DeadLetterStrategy string
 	// DeliveryLimit is how many times a message may be requeued to the work queue before it is
@@ -153,6 +155,9 @@ func (s *Settings) problems() (found problems) {
 	}
 	if s.WorkShards < 0 || s.WorkShards > 0 && s.strategy() != Sleep {
 		found.add("work_shards is %d: want 0 or more, and strategy %s, in which no message leaves its queue", s.WorkShards, Sleep)
+	}
+	if len(s.WorkQueues) > 0 && (s.WorkShards > 0 || s.DeliveryLimitTo == ToRetry) {
+		found.add("work_queues is set: want no work_shards, and delivery_limit_to %s", ToParking)
 	}
 	if s.MaxLength < 0 {
 		found.add("max_length is %d: want 0 (unlimited) or more", s.MaxLength)

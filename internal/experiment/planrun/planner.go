@@ -110,6 +110,10 @@ func Predict(from []string, name string, sets []string, progress io.Writer) (*pl
 
 // refuseClasses returns an error for a profile with message classes.
 func refuseClasses(p *profile.Profile) error {
+	if len(p.Topology.Queues) > 0 {
+		return exit.Usage(fmt.Errorf("%w: a plan has one work queue, and this profile has topology.queues; `spillway sweep` and `spillway search` take them",
+			plan.ErrRequest))
+	}
 	if len(p.Load.Classes) == 0 {
 		return nil
 	}

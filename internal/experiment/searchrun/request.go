@@ -87,7 +87,7 @@ func (r *Request) searchProfile(sets ...profile.Set) (*profile.Profile, error) {
 		return nil, exit.InvalidUsagef("profile %s has no rate to vary", p.Name)
 	}
 	for _, slo := range r.SLOs {
-		if err := result.CheckClassOf(slo.Path, &p.Load); err != nil {
+		if err := result.CheckNamesIn(slo.Path, p); err != nil {
 			return nil, exit.InvalidUsagef("--slo %s: %v", slo.Text, err)
 		}
 	}

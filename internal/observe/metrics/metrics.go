@@ -46,6 +46,7 @@ type Options struct {
 	Changes  []profile.Change // the settings that are not at their defaults
 
 	Latencies *latency.Set              // exported as histograms
+	HasQueues bool                      // the profile has topology.queues
 	Classes   *classes.Set              // nil without message classes
 	Counts    func() ledger.Counts      // the ledger's totals; its counts by tier are in the order of Tiers
 	Instances func() []Instance         // the run's other instances; nil if there are none
@@ -59,6 +60,7 @@ type Metrics struct {
 	connMetrics
 	breakerMetrics
 	classMetrics
+	queueMetrics
 	state
 	*resultCollector
 	responses family[prometheus.Counter] // zero unless the load is HTTP requests
@@ -80,6 +82,9 @@ func New(reg prometheus.Registerer, o Options) (*Metrics, error) {
 	b.registerInstances(o.Instances)
 	m := &Metrics{connMetrics: newConnMetrics(b), breakerMetrics: newBreakerMetrics(b), state: newState(b, o), resultCollector: b.registerResult()}
 	m.classMetrics = newClassMetrics(b, o.Classes)
+	if o.HasQueues {
+		m.queueMetrics = newQueueMetrics(b)
+	}
 	if o.Latencies.Response != nil {
 		m.responses = b.counters("responses_total", "HTTP requests by what their response says: 2xx, 4xx, unknown, or that they were not sent. Only with request.",
 			"class", []string{"accepted", "rejected", "unknown", "unsent"})

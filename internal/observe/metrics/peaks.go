@@ -33,7 +33,7 @@ type peakLog struct {
 	samples map[peakSeries][]peakSample // oldest first
 }
 
-// peakSeries names a series: the metric without its namespace, and its place or class if it has one.
+// peakSeries names a series: the metric without its namespace, and its place, class or item if it has one.
 type peakSeries struct{ metric, place string }
 
 type peakSample struct {
@@ -98,7 +98,7 @@ func (s *state) WithPeaks(g prometheus.Gatherer) prometheus.Gatherer {
 func peakSeriesOf(f *dto.MetricFamily, m *dto.Metric) peakSeries {
 	series := peakSeries{metric: strings.TrimPrefix(f.GetName(), namespace+"_")}
 	for _, l := range m.GetLabel() {
-		if l.GetName() == "place" || l.GetName() == classLabel {
+		if slices.Contains([]string{"place", classLabel, queueLabel}, l.GetName()) {
 			series.place = l.GetValue()
 		}
 	}

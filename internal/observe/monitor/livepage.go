@@ -23,7 +23,7 @@ func (m *Monitor) startPage() {
 	m.cfg.Page.Begin(livefeed.Run{
 		ID: m.cfg.Run.ID, Name: m.cfg.Run.Name, Labels: m.cfg.Run.Labels, StartSeconds: lifecycle.LeadTime.Seconds(),
 		PlannedSeconds: (l.Warmup + l.Duration).Seconds(), DrainSeconds: m.cfg.Profile.Drain.Timeout.Seconds(), Tiers: m.cfg.Plan.TierNames(),
-		Settings: result.SettingsOf(m.cfg.Profile).Text, HasBreaker: m.cfg.Profile.Workers.Breaker.Enabled,
+		Settings: result.SettingsOf(m.cfg.Profile).Text, HasBreaker: m.cfg.Profile.HasBreaker(),
 	})
 }
 

@@ -101,7 +101,7 @@ func New(c Config) (*Monitor, error) {
 		RunID: c.Run.ID, Profile: c.Run.Name, Broker: c.Profile.Broker, Version: c.Run.Version, Revision: c.Run.Revision,
 		Tiers: c.Plan.TierNames(), Faults: kinds, Labels: c.Run.Labels, Latencies: m.Latencies, Counts: c.Messages.Counts,
 		Instances: c.Instances, Stages: c.Stages, Settings: result.SettingsOf(c.Profile), Changes: c.Profile.Changes(),
-		Classes: c.Classes,
+		Classes: c.Classes, HasQueues: len(c.Profile.Topology.Queues) > 0,
 	})
 	if err != nil {
 		return nil, fmt.Errorf("metrics: %w", err)

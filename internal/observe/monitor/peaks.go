@@ -63,6 +63,7 @@ func (w *seriesWriter) addPeaks(v ledger.View, readStorm func(StormMeter, time.D
 	w.rowPeaks.current = w.rowPeaks.current.merge(p)
 	w.stepPeaks.current = w.stepPeaks.current.merge(p)
 	w.addClassPeaks(v, readStorm)
+	w.addQueuePeaks(v)
 }
 
 // stormOrNil returns a rate of returns, or nil if there is no meter.

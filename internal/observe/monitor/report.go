@@ -18,6 +18,9 @@ func (m *Monitor) Report(facts *lifecycle.Facts, res *result.Result, f *validate
 		res.OldestAge = m.probe.ages.revised(facts.History)
 	}
 	m.reportClassAges(facts.History)
+	if !observed.Lacks(result.SeeMessages) {
+		res.Queues = m.series.queueResults()
+	}
 	if m.cfg.ReviseSeries {
 		m.series.revise(facts.History, observed)
 		m.reviseGauge(res.OldestAge.Unsettled)

@@ -37,6 +37,7 @@ type seriesWriter struct {
 	responses *latency.Window // nil for a load of messages
 	storm     StormMeter      // nil if returns are not measured
 	classes   []*classSeries
+	queues    []*queueSeries
 	lastView  ledger.View
 
 	rowPeaks, stepPeaks intervalPeaks // of series.csv, and of the live page
@@ -76,6 +77,7 @@ func openSeries(m *Monitor, dir string, from Sources) (*seriesWriter, error) {
 	}
 	w := &seriesWriter{Monitor: m, sources: from, file: file, rows: rows, logs: logs, phase: lifecycle.PhaseWarmup}
 	w.classes = newClassSeries(m.cfg.Classes)
+	w.queues = newQueueSeries(&m.cfg)
 	w.confirms = latency.NewWindow(m.Latencies.Confirm)
 	w.sojourns = latency.NewWindow(m.Latencies.Sojourn)
 	if m.Latencies.Response != nil {
@@ -89,6 +91,7 @@ func (w *seriesWriter) ObserveView(v ledger.View) {
 	w.sources.ObserveView(v)
 	w.lastView = v
 	w.sampleClasses(v)
+	w.sampleQueues(v)
 	w.addPeaks(v, StormMeter.Poll)
 	w.updateGauges(v)
 	w.sendStep(v)
@@ -125,6 +128,7 @@ func (w *seriesWriter) ObserveDepths(d depths) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	w.ready = d.Ready
+	w.addQueueDepths(d.Ready)
 }
 
 // readyIn sums the ready messages of the given queues.

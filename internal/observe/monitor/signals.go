@@ -200,6 +200,18 @@ func (e *linkErrors) AwaitConnections(ctx context.Context, n int) (attempted int
 	}
 }
 
+// ConnectErrors returns the errors of the clients that have never connected.
+func (e *linkErrors) ConnectErrors() (reasons []string) {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	for _, l := range e.links {
+		if !l.everConnected {
+			reasons = append(reasons, l.reason)
+		}
+	}
+	return reasons
+}
+
 // Unconfirmed implements event.LinkObserver. It keeps the first reason for each outcome. These explain the
 // producer's counts (see warnFailures), so the workers' retry and parking publishes are left out.
 func (e *linkErrors) Unconfirmed(role string, outcome broker.Outcome, why string) {

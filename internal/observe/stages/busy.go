@@ -55,17 +55,33 @@ func (b *Busy) addFailed(d time.Duration) {
 	b.Failed += d
 }
 
+// Add adds other to b.
+func (b *Busy) Add(other Busy) {
+	b.Handlers += other.Handlers
+	b.PoolWait += other.PoolWait
+	b.Database += other.Database
+	b.Failed += other.Failed
+	b.Admission += other.Admission
+	b.Unconfirmed += other.Unconfirmed
+}
+
 // Busy returns the sums so far.
 func (t *Tracker) Busy() (sum Busy) {
-	for i := range t.shards {
-		s := t.lockShard(int64(i))
-		sum.Handlers += s.busy.Handlers
-		sum.PoolWait += s.busy.PoolWait
-		sum.Database += s.busy.Database
-		sum.Failed += s.busy.Failed
-		sum.Admission += s.busy.Admission
-		sum.Unconfirmed += s.busy.Unconfirmed
-		s.mu.Unlock()
+	for _, b := range t.BusyByClass() {
+		sum.Add(b)
 	}
 	return sum
+}
+
+// BusyByClass returns the sums of each class, or of all messages if there are no classes.
+func (t *Tracker) BusyByClass() []Busy {
+	sums := make([]Busy, max(1, t.cfg.Classes))
+	for i := range t.shards {
+		s := t.lockShard(int64(i))
+		for class, b := range s.busy {
+			sums[class].Add(b)
+		}
+		s.mu.Unlock()
+	}
+	return sums
 }

@@ -76,7 +76,7 @@ const numShards = 64
 type shard struct {
 	mu        sync.Mutex // guards all below
 	totals    []Totals   // one for each class, or one for all messages; without Unconfirmed
-	busy      Busy
+	busy      []Busy     // as totals; the first has all of Unconfirmed
 	histories map[int64]history
 	confirms  confirms // pairs each transit with its confirm, whichever is known first
 }
@@ -89,6 +89,7 @@ func New(cfg Config) *Tracker {
 	for i := range t.shards {
 		t.shards[i].histories = map[int64]history{}
 		t.shards[i].totals = make([]Totals, max(1, cfg.Classes))
+		t.shards[i].busy = make([]Busy, max(1, cfg.Classes))
 	}
 	return t
 }
@@ -111,7 +112,7 @@ func (t *Tracker) lockShard(seq int64) *shard {
 func (t *Tracker) Settled(e event.Settled) {
 	s := t.lockShard(e.Seq)
 	defer s.mu.Unlock()
-	s.busy.Unconfirmed += t.inWindow(e.Sent, e.At)
+	s.busy[0].Unconfirmed += t.inWindow(e.Sent, e.At)
 	// The warm-up is not left out here: an initial backlog is published as warm-up, but counts when it is handled.
 	isFirstConfirm := e.Outcome == broker.Confirmed && !e.Replay
 	if isFirstConfirm && e.Seq >= 0 {
@@ -139,7 +140,8 @@ func (t *Tracker) Delivered(e event.Delivered) {
 func (t *Tracker) Handled(e event.Handled) {
 	s := t.lockShard(e.Seq)
 	defer s.mu.Unlock()
-	t.addAttempt(&s.busy, &e)
+	class := t.classOf(e.Seq)
+	t.addAttempt(&s.busy[class], &e)
 	if e.Seq < 0 {
 		return
 	}
@@ -153,7 +155,7 @@ func (t *Tracker) Handled(e event.Handled) {
 	tookEffect := e.Result == event.Applied || e.Result == event.Refused
 	isMeasured := !e.Warmup && e.Finished >= e.Scheduled // the same rule as for the sojourn times of package latency
 	if tookEffect && isMeasured {
-		s.finish(&h, &e, t.classOf(e.Seq))
+		s.finish(&h, &e, class)
 	}
 }
 
@@ -183,9 +185,9 @@ func (t *Tracker) Retried(e event.Retried) {
 			h.readyAt = never // so all the time until the next delivery counts as RetryDelay
 		}
 	case t.cfg.RetriesSleep:
-		s.busy.addFailed(t.inWindow(h.cursor, h.readyAt)) // the handler sleeps through the delay
+		s.busy[t.classOf(e.Seq)].addFailed(t.inWindow(h.cursor, h.readyAt)) // the handler sleeps through the delay
 	default:
-		s.busy.addFailed(t.inWindow(h.cursor, e.At)) // the handler waited for the confirm of the copy
+		s.busy[t.classOf(e.Seq)].addFailed(t.inWindow(h.cursor, e.At)) // the handler waited for the confirm of the copy
 	}
 	h.waiting = true
 	s.histories[e.Seq] = h
@@ -198,7 +200,7 @@ func (t *Tracker) Released(e event.Released) {
 	}
 	s := t.lockShard(e.Seq)
 	defer s.mu.Unlock()
-	s.busy.Admission += t.inWindow(e.At-e.Admission, e.At)
+	s.busy[t.classOf(e.Seq)].Admission += t.inWindow(e.At-e.Admission, e.At)
 	if _, ok := s.histories[e.Seq]; !ok && t.cfg.UserService { // the message has already taken effect
 		return
 	}
@@ -273,7 +275,7 @@ func (t *Tracker) Totals() (sum Totals) {
 		s := t.lockShard(int64(i))
 		sum.Unconfirmed += s.confirms.pending.Seconds()
 		for class := range s.totals {
-			sum.add(&s.totals[class])
+			sum.Add(&s.totals[class])
 		}
 		s.mu.Unlock()
 	}
@@ -286,7 +288,7 @@ func (t *Tracker) ByClass() []Totals {
 	for i := range t.shards {
 		s := t.lockShard(int64(i))
 		for class := range sums {
-			sums[class].add(&s.totals[class])
+			sums[class].Add(&s.totals[class])
 		}
 		for k := range s.confirms.ring {
 			if waiting := &s.confirms.ring[k]; waiting.holds == transitTime {
@@ -298,7 +300,9 @@ func (t *Tracker) ByClass() []Totals {
 	return sums
 }
 
-func (t *Totals) add(other *Totals) {
+// Add adds other to t.
+func (t *Totals) Add(other *Totals) {
+	t.Unconfirmed += other.Unconfirmed
 	t.Messages += other.Messages
 	for stage, seconds := range other.Seconds {
 		t.Seconds[stage] += seconds

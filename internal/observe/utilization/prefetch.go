@@ -15,6 +15,7 @@ func WorkerPrefetch(p *profile.Profile, counts func() ledger.Counts, held func()
 	if p.Workers.Ack == profile.AckOnDelivery || p.Workers.Ack == profile.AckAuto {
 		return nil
 	}
+	meanPrefetch := float64(p.TotalPrefetch()) / float64(p.TotalWorkers())
 	var lostAcks int64    // deliveries that will never be acked, because their channel closed
 	var closeEvents int64 // reconnects plus released deliveries at the last call; it grows when a channel closes
 	return func(workers int) (float64, bool) {
@@ -24,7 +25,7 @@ func WorkerPrefetch(p *profile.Profile, counts func() ledger.Counts, held func()
 			lostAcks = unacked - int64(held())
 			closeEvents = current
 		}
-		return float64(max(0, unacked-lostAcks)) / float64(workers*p.Workers.Prefetch), true
+		return float64(max(0, unacked-lostAcks)) / (float64(workers) * meanPrefetch), true
 	}
 }
 

@@ -25,10 +25,11 @@ type Config struct {
 	Hidden  func() []stages.Stage // stages currently known to be unobservable
 	Redact  func(string) string   // masks secrets in the text of an error
 
-	Workers       int // number of workers at the start
-	Concurrency   int // handlers per worker
-	PoolSize      int // connections of all handlers
-	ConfirmWindow int // maximum unconfirmed publishes of all publishers
+	Workers       int     // number of workers at the start
+	Concurrency   float64 // mean handlers per worker
+	PoolSize      int     // connections of all handlers
+	Queues        []Queue // the items of topology.queues
+	ConfirmWindow int     // maximum unconfirmed publishes of all publishers
 
 	Blocked  func(now time.Duration) time.Duration                   // total time the publishers were blocked
 	Prefetch func(workers int) (float64, bool)                       // unacked deliveries / their limit; false without a limit
@@ -36,6 +37,7 @@ type Config struct {
 	Acquired func() int                                              // connections in use in a pool that the handlers share; nil if each handler has its own
 	Relay    func() float64                                          // share of the outbox relays' concurrent batches (lanes) that are in use
 	Flow     func(ctx context.Context) (flow, known bool, err error) // whether flow control throttles the publishers; known is false if the broker cannot tell
+	Memory   func(ctx context.Context) int64                         // bytes that the broker uses; 0 if that is unknown
 	Database *postgres.Sampler
 
 	MainThreads func() map[int]time.Duration // by process of the service: how long its main thread has run or waited for a CPU
@@ -61,6 +63,7 @@ type Meter struct {
 	ready       mean // depth of the work queue
 	flow        mean // share of the samples with flow control
 	flowErr     error
+	peakMemory  int64
 }
 
 // reading holds the cumulative times that Config's functions of the same names return at one instant.
@@ -90,6 +93,9 @@ func (m *Meter) Start(hardStopCtx context.Context) error {
 		group.Go(func() { m.sampleEvery(ctx, levelInterval, m.sampleLevels) })
 		if m.cfg.Flow != nil {
 			group.Go(func() { m.sampleEvery(ctx, flowInterval, m.sampleFlow) })
+		}
+		if m.cfg.Memory != nil {
+			group.Go(func() { m.sampleEvery(ctx, flowInterval, m.sampleMemory) })
 		}
 		if m.cfg.Database != nil {
 			group.Go(func() { m.watchDatabase(ctx) })
@@ -162,6 +168,13 @@ func (m *Meter) sampleFlow(ctx context.Context) {
 	}
 }
 
+func (m *Meter) sampleMemory(ctx context.Context) {
+	used := m.cfg.Memory(ctx)
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	m.peakMemory = max(m.peakMemory, used)
+}
+
 // Polled records a poll of the work queue's depth, and the current number of workers.
 func (m *Meter) Polled(ready, workers int) {
 	m.mu.Lock()
@@ -212,10 +225,14 @@ func (m *Meter) Report(_ *lifecycle.Facts, res *result.Result, _ *validate.Findi
 	}
 	loadSeconds := (m.end.at - m.start.at).Seconds()
 	m.reportBusy(u, loadSeconds)
+	m.reportQueues(res, loadSeconds)
 	u.Prefetch = m.prefetch.value()
 	u.Relay = m.relay.value()
 	u.ReadyMean = m.ready.value()
 	u.BrokerFlow = m.flow.value()
+	if m.peakMemory > 0 {
+		u.BrokerMemoryPeakBytes = result.Number(float64(m.peakMemory))
+	}
 	if h, ok := m.held(); ok && h.Fastest > 0 { // Fastest is 0 until the service has acked a delivery
 		u.UnackedMean = m.unacked.value()
 		u.InProgressMean = m.inProgress.value()
@@ -260,7 +277,7 @@ func (m *Meter) reportBusy(u *result.Utilization, loadSeconds float64) {
 	if sampled := m.meanWorkers.value(); sampled != nil {
 		workers = *sampled
 	}
-	capacity := loadSeconds * workers * float64(c.Concurrency)
+	capacity := loadSeconds * workers * c.Concurrency
 	u.Handlers = share(busy.Handlers, capacity)
 	u.Admission = share(busy.Admission, capacity)
 	u.Retries = share(busy.Failed, busy.Handlers.Seconds())

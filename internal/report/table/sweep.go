@@ -101,7 +101,7 @@ func SweepSettings(r *sweep.Report) (columns []SweepColumn) {
 func SweepMeasures(r *sweep.Report) (columns []SweepColumn) {
 	shortTitles := map[string]string{
 		result.OldestAgeName: "oldest age", result.ConfirmLatencyName: "confirm p99",
-		result.RetryStormName: "retry storm/s", result.InboxThroughputName: "inbox msg/s",
+		result.RetryStormName: "retry storm/s", result.InboxThroughputName: "inbox msg/s", result.BrokerMemory.Name: "broker memory",
 	}
 	for k, m := range r.Measures {
 		c := SweepColumnOf(r, measureTitle(m), shortTitles[m.Name], func(cell int) string { return measureText(&r.Rows[cell], m, k) })
@@ -128,7 +128,7 @@ func SweepMeasures(r *sweep.Report) (columns []SweepColumn) {
 }
 
 func measureTitle(m result.Measure) string {
-	if m.Unit == "" {
+	if m.Unit == "" || m == result.BrokerMemory {
 		return result.NameOf(m.Path)
 	}
 	return result.NameOf(m.Path) + " (/s)"
@@ -137,6 +137,8 @@ func measureTitle(m result.Measure) string {
 // measureText formats a row's value of m, which is the k-th measure.
 func measureText(row *sweep.Row, m result.Measure, k int) string {
 	switch {
+	case m == result.BrokerMemory:
+		return OrDash(row.Measures[k], result.BytesText)
 	case m.Unit != "":
 		return OrDash(row.Measures[k], result.NumberText)
 	case m.Name == result.OldestAgeName && row.Retries != nil && row.Retries.OldestAge != nil:

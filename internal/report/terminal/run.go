@@ -22,7 +22,7 @@ func RunScreen(r *result.Result) Screen {
 	a := r.Answer()
 	s := Screen{Verdict: r.Verdict.Word(), Headline: runHeadline(r, a.Problems)}
 	s.Fields = slices.Concat(problemFields(a), caveatFields(r, a),
-		figureFields(r, a, p), classFields(r), limitFields(r), warningFields(r, a), []Field{machineField(r)})
+		figureFields(r, a, p), classFields(r), queueFields(r), limitFields(r), warningFields(r, a), []Field{machineField(r)})
 	if r.Dir != "" {
 		s.Links = []Field{{Label: "Details", Text: "spillway report " + profile.ShellPath(r.Dir)}, {Label: "Report", Text: reportPath(r)}}
 	}

@@ -26,6 +26,25 @@ func classFields(r *result.Result) []Field {
 	return fields
 }
 
+// queueFields returns a row for each item of topology.queues.
+func queueFields(r *result.Result) []Field {
+	rows := table.Queues(r)
+	if rows == nil {
+		return nil
+	}
+	return []Field{{Table: alignTable(rows), Lines: minTableRows + 2}}
+}
+
+// writeQueues prints the figures of each item of topology.queues, and why it waited.
+func (s *summary) writeQueues() {
+	if rows := table.Queues(s.r); rows != nil {
+		s.table(rows)
+	}
+	for _, text := range table.QueueWaits(s.r) {
+		s.printf("  %s\n", result.Plain(text))
+	}
+}
+
 // writeClasses prints every figure of each class, and why it waited.
 func (s *summary) writeClasses() {
 	rows := table.Classes(s.r, false)

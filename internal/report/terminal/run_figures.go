@@ -98,6 +98,9 @@ func loadText(r *result.Result, p *profile.Profile) string {
 	if len(r.Profile) == 0 {
 		return load
 	}
+	if len(p.Topology.Queues) > 0 {
+		return result.Joined("; ", load, result.QueuesText(p))
+	}
 	if !p.Service.Configured() {
 		return result.Joined("; ", load, result.Plural(p.Workers.Count, "worker")+", "+prefetchText(p.Workers.Prefetch))
 	}

@@ -23,6 +23,7 @@ func Summary(w io.Writer, r *result.Result) error {
 	s.writeMeasures()
 	s.writeBottleneck()
 	s.writeClasses()
+	s.writeQueues()
 	s.writeAccount()
 	s.writeBacklog()
 	s.writeRates()

@@ -2,6 +2,7 @@ package builtin
 
 import (
 	"context"
+	"fmt"
 
 	"github.com/jackc/pgx/v5/pgxpool"
 
@@ -84,8 +85,28 @@ func HandlerConnections(p *profile.Profile) int {
 		return p.Inbox.Batch.Lanes
 	}
 	processes := max(1, p.Workers.Processes)
-	workersPerProcess := (max(p.Workers.Count, p.Workers.Scale.Max) + processes - 1) / processes // rounded up
-	return workersPerProcess * p.Workers.Concurrency
+	handlers := 0
+	for _, w := range p.WorkersByQueue() {
+		workersPerProcess := (max(w.Count, w.Scale.Max) + processes - 1) / processes // rounded up
+		handlers += workersPerProcess * w.Concurrency
+	}
+	return handlers
+}
+
+// capPool limits the default pool of a profile with topology.queues to half of the server's connections.
+func (s *System) capPool(ctx context.Context) error {
+	p := s.Profile
+	if len(p.Topology.Queues) == 0 || p.Workers.PoolSize > 0 || !p.NeedsDatabase() {
+		return nil
+	}
+	limit, err := postgres.MaxConnections(ctx, s.DatabaseConfig(sut.SchemaPrefix+s.RunID, 1, "spillway"))
+	if err != nil {
+		return sut.Errorf("database: %w", err)
+	}
+	if size := max(1, limit/2/max(1, p.Workers.Processes)); HandlerConnections(p) > size {
+		s.Profile = p.WithPoolSize(size, fmt.Sprintf("%d handlers share half of the server's %d connections", p.TotalHandlers(), limit))
+	}
+	return nil
 }
 
 // conflicts is the part that reports serialisation failures, along with the isolation level that

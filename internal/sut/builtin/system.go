@@ -44,6 +44,9 @@ func New(env *sut.Env) (*System, error) {
 // OpenDatabase implements sut.System.
 func (s *System) OpenDatabase(ctx context.Context) (sut.Database, cleanup.Resource, error) {
 	created := cleanup.Resource{Schema: sut.SchemaPrefix + s.RunID}
+	if err := s.capPool(ctx); err != nil {
+		return nil, created, err
+	}
 	if w := &s.Profile.Workers; w.PoolSize > 0 && w.Processes == 0 {
 		db, err := s.openTwoPools(ctx, created.Schema)
 		return db, created, err
@@ -144,7 +147,9 @@ func WorkerConfig(e *sut.Env, seed uint64, calls *workload.ExternalCalls) worker
 // sample their use.
 func (s *System) configureMeter(c *utilization.Config) {
 	p := s.Profile
-	c.Workers, c.Concurrency = p.Workers.Count, p.Workers.Concurrency
+	c.Workers = p.TotalWorkers()
+	c.Queues = utilization.QueuesOf(p)
+	c.Concurrency = float64(p.TotalHandlers()) / float64(c.Workers)
 	c.Prefetch = utilization.WorkerPrefetch(p, s.wiring.Messages.Counts, func() int { return s.wiring.Messages.View(s.wiring.Clock.Now()).Held }, s.wiring.Monitor.Reconnects)
 	if s.DB.Schema() == "" {
 		return

@@ -36,7 +36,9 @@ type WorkerConfig struct {
 	Seed        uint64
 	MeasureFrom time.Duration // messages due before this time are warm-up
 	Queue       string
-	Shards      []string // shard queues, consumed instead of Queue; see workers.Config
+	Shards      []string           // shard queues, consumed instead of Queue; see workers.Config
+	Bulkheads   []workers.Bulkhead // Workers.Count is then their total
+	ReturnKeys  map[string]string
 	Routes      workers.Routes
 	Budget      retry.Budget
 	Tokens      retry.TokenSettings
@@ -66,6 +68,7 @@ func ConfigOf(p *profile.Profile, plan *topology.Plan) WorkerConfig {
 	if p.ChecksOrder() {
 		c.Order = p.Order
 	}
+	c.addBulkheads(p, plan)
 	return c
 }
 
@@ -132,6 +135,7 @@ func NewService(cfg *WorkerConfig, deps Deps) (*Service, error) {
 		Classes: classes, ClassOf: settings.ClassOf(&cfg.Load, cfg.Seed), Park: cfg.Park, DeliveryLimit: deliveryLimit(&cfg.Topology),
 		RetryBy: retryByOf(&cfg.Topology), Sleep: cfg.Topology.Strategy == profile.StrategySleep, Expire: cfg.Topology.Strategy == profile.StrategyMessageTTL,
 		InPlace: cfg.Order.Policy == profile.OrderSharded, WaitLimits: workers.WaitLimits{Wait: cfg.Order.Wait, Ahead: int64(cfg.Order.Waiters)},
+		Bulkheads: cfg.Bulkheads, ReturnKeys: cfg.ReturnKeys,
 		Routes: cfg.Routes, AtPoint: deps.AtKillPoint, Observer: deps.Observer, Links: deps.Links, Breakers: deps.Breakers,
 	})
 	return out, nil
@@ -244,6 +248,7 @@ func (c *WorkerConfig) split(n int) []WorkerConfig {
 		}
 		out[i].Workers.RateLimit = c.Workers.RateLimit * float64(out[i].Workers.Count) / float64(c.Workers.Count)
 		out[i].Tokens.Floor = c.Tokens.Floor * float64(out[i].Workers.Count) / float64(c.Workers.Count)
+		out[i].Bulkheads = bulkheadsOf(c.Bulkheads, i, n)
 		out[i].First = first
 		first += out[i].Workers.Count
 	}

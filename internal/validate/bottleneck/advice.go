@@ -117,6 +117,9 @@ func (r *workerRun) lowerPrefetch(n int) (a advice) {
 
 // validOrNone returns the settings, or none if they fail the profile's validation.
 func (r *run) validOrNone(set []string) []string {
+	if r.whole != nil {
+		return r.whole.validOrNone(set)
+	}
 	var sets []profile.Set
 	for _, text := range set {
 		key, value, _ := strings.Cut(text, "=")

@@ -56,6 +56,7 @@ type finding struct {
 	unsure   bool     // report "unclear" even if names has a single entry
 	evidence string
 	advice   advice
+	queue    string // the item of topology.queues whose messages waited; "" if all did
 	// causedByProfile is set if the limit follows from the profile's own delays and limits, so a CPU
 	// shortage cannot have caused it.
 	causedByProfile bool
@@ -83,10 +84,18 @@ func Find(res *result.Result, p *profile.Profile) *result.Bottleneck {
 	case len(found) > 0:
 		return measured.toBottleneck(mergeFindings(found), unexplained)
 	case unexplained != "" || measured.behind:
-		return measured.toBottleneck(&finding{unsure: true, evidence: measured.nothingSaturatedEvidence()}, "")
+		return measured.toBottleneck(measured.unexplained(), "")
 	default:
 		return &result.Bottleneck{Name: result.BottleneckNone, Evidence: measured.keptUpEvidence(), Set: []string{}, Candidates: []string{}, Faults: []string{}}
 	}
+}
+
+// unexplained returns the finding for waits that no rule fits.
+func (r *run) unexplained() *finding {
+	if q := r.sufferingQueue(); q != nil && q.consumersMatter(max(r.wait.publish, r.wait.retry)) {
+		return q.unexplained()
+	}
+	return &finding{unsure: true, evidence: r.nothingSaturatedEvidence()}
 }
 
 func unclearBottleneck(evidence, advice string) *result.Bottleneck {
@@ -103,13 +112,14 @@ func (r *run) applyRules() (found []*finding, unexplained string) {
 	if r.retriedShare < significant { // a few retries are normal, however long their delay
 		retryDelay = 0
 	}
-	longest := max(r.wait.publish, r.wait.consume, retryDelay)
-	// A wait matters if no other dwarfs it, and the run fell behind or the wait adds much to the processing time.
-	waitMatters := func(wait float64, behind bool) bool {
-		slowsRun := behind || wait >= significant*r.work
-		return wait >= max(minWait, significant*longest) && slowsRun
+	consumers := r
+	explainConsumers := explainConsumeWait
+	if q := r.sufferingQueue(); q != nil {
+		consumers = q.run
+		explainConsumers = func(*run) *finding { return q.explain() }
 	}
-	consumersMatter := waitMatters(r.wait.consume, r.backlogged) // unlike behind, backlogged excludes a late producer
+	longest := max(r.wait.publish, consumers.wait.consume, retryDelay)
+	consumersMatter := consumers.consumersMatter(longest)
 	// A closed-loop load publishes as fast as it can, so if the consumers keep up, its limit is
 	// before the queue.
 	publisherSetsPace := r.profile.Load.Closed() && !consumersMatter
@@ -119,9 +129,9 @@ func (r *run) applyRules() (found []*finding, unexplained string) {
 		applies bool
 		explain rule[*run]
 	}{
-		{"before the queue", r.wait.publish, waitMatters(r.wait.publish, r.behind) || publisherSetsPace, explainPublishWait},
-		{"for the consumers", r.wait.consume, consumersMatter, explainConsumeWait},
-		{"in retry delays", retryDelay, waitMatters(retryDelay, r.behind), retryDelays},
+		{"before the queue", r.wait.publish, r.waitMatters(r.wait.publish, longest, r.behind) || publisherSetsPace, explainPublishWait},
+		{"for the consumers", consumers.wait.consume, consumersMatter, explainConsumers},
+		{"in retry delays", retryDelay, r.waitMatters(retryDelay, longest, r.behind), retryDelays},
 	} {
 		if !path.applies {
 			continue
@@ -134,6 +144,17 @@ func (r *run) applyRules() (found []*finding, unexplained string) {
 		}
 	}
 	return found, unexplained
+}
+
+// waitMatters reports whether the longest wait does not dwarf this one, and the run fell behind or the wait adds much to
+// the processing time.
+func (r *run) waitMatters(wait, longest float64, behind bool) bool {
+	slowsRun := behind || wait >= significant*r.work
+	return wait >= max(minWait, significant*longest) && slowsRun
+}
+
+func (r *run) consumersMatter(longestWait float64) bool {
+	return r.waitMatters(r.wait.consume, longestWait, r.backlogged) // unlike behind, backlogged excludes a late producer
 }
 
 func explainPublishWait(r *run) *finding {
@@ -173,6 +194,7 @@ func mergeFindings(found []*finding) *finding {
 		}
 		merged.names = slices.Concat(merged.names, added)
 		merged.unsure = true
+		merged.queue = cmp.Or(merged.queue, f.queue)
 		merged.causedByProfile = merged.causedByProfile && f.causedByProfile
 		merged.fastestWasSlow = false // it rules out a CPU shortage only for the consumers' path
 		merged.evidence = joinSentences(merged.evidence, f.evidence)
@@ -183,6 +205,14 @@ func mergeFindings(found []*finding) *finding {
 
 // toBottleneck checks a finding against the reasons to doubt it, and builds the result.
 func (r *run) toBottleneck(f *finding, unexplained string) *result.Bottleneck {
+	b := r.weigh(f, unexplained)
+	if f.queue != "" {
+		b.Evidence = "Queue " + f.queue + ": " + b.Evidence
+	}
+	return b
+}
+
+func (r *run) weigh(f *finding, unexplained string) *result.Bottleneck {
 	doubts := r.doubtsAbout(f)
 	if kinds := r.distortingFaults(f); len(kinds) > 0 {
 		return r.unclearByFaults(kinds, f, doubts)

@@ -10,13 +10,25 @@ import (
 	"spillway/internal/result"
 )
 
-// FindForClasses sets the bottleneck of each message class: why its messages waited for the consumers. Call it after Find.
+// FindForClasses sets the bottleneck of each item of topology.queues and of each message class: why its messages waited
+// for the consumers. Call it after Find.
 func FindForClasses(res *result.Result, p *profile.Profile) {
-	if len(res.Classes) == 0 || res.Stages == nil || res.Utilization == nil || res.Rates.Offered == nil {
+	if len(res.Classes)+len(res.Queues) == 0 || res.Stages == nil || res.Utilization == nil || res.Rates.Offered == nil {
 		return
 	}
 	measured := newRun(res, p)
 	thresholds := result.Evaluate(p.ParsedThresholds(), res)
+	if len(res.Queues) == 0 {
+		explainClasses(measured, thresholds)
+	}
+	findForQueues(measured)
+	for _, q := range queuesOf(measured) {
+		explainClasses(q.run, thresholds)
+	}
+}
+
+// explainClasses sets the bottlenecks of the classes that share a queue.
+func explainClasses(measured *run, thresholds []result.ThresholdOutcome) {
 	all := classesOf(measured)
 	for _, c := range all {
 		c.others = slices.DeleteFunc(slices.Clone(all), func(other *classRun) bool { return other == c })
@@ -91,7 +103,8 @@ func (c *classRun) explain() *result.Bottleneck {
 	f := c.cause()
 	b.Name = f.names[0]
 	b.Evidence = fmt.Sprintf("%s waited a mean %s%s.", c.name, formatSeconds(wait), f.evidence)
-	if faults := c.distortingFaults(&finding{}); len(faults) > 0 { // settings would rest on distorted data
+	if faults := c.distortingFaults(&finding{}); len(faults) > 0 { // the cause and the settings would rest on distorted data
+		b.Evidence = fmt.Sprintf("%s waited a mean %s%s.", c.name, formatSeconds(wait), c.faultText(faults))
 		b.Faults = faults
 		b.Candidates = f.names
 		b.Name = result.BottleneckUnclear
@@ -116,7 +129,7 @@ func (c *classRun) cause() *finding {
 		return named(result.BottleneckUnclear, " in the queue or in the service, whose deliveries were not observed", advice{})
 	case breakerOpen >= dominant*c.wait():
 		return named(result.BottleneckUnclear, "; the circuit breaker, which all classes share, was open for "+formatSeconds(breakerOpen), advice{})
-	case c.admission > max(c.queued, c.buffered):
+	case c.admission > max(c.queued, c.buffered), c.whole != nil && c.whole.sharedLimit() != nil:
 		return named(result.BottleneckUnclear, ", mostly at a limit that all classes share", advice{})
 	case servedToHigher >= dominant && c.queued >= c.buffered:
 		return named(result.BottleneckStarved,
@@ -130,6 +143,18 @@ func (c *classRun) cause() *finding {
 	default:
 		return named(result.BottleneckOtherClasses, " in the queue in spite of its priority, while "+namesOf(c.others)+" held the consumers", c.adviseCapacity())
 	}
+}
+
+// faultText continues the sentence about a wait in a run with faults of these kinds.
+func (c *classRun) faultText(kinds []string) string {
+	hitOthers := c.othersWhere(func(o *classRun) bool {
+		return slices.ContainsFunc(c.profile.Faults, func(f profile.Fault) bool { return f.Class == o.name })
+	})
+	isSpared := !slices.ContainsFunc(c.profile.Faults, func(f profile.Fault) bool { return f.Class == "" || f.Class == c.name })
+	if isSpared && len(hitOthers) > 0 {
+		return ", in one queue with " + namesOf(hitOthers) + ", which " + strings.Join(kinds, " and ") + " hit"
+	}
+	return ", in a run with " + strings.Join(kinds, " and ")
 }
 
 func (c *classRun) bufferText() string {
@@ -174,7 +199,7 @@ func (c *classRun) adviseOvertaking(rivals []*classRun) (a advice) {
 	if c.profile.Service.Configured() {
 		steps = append(steps, "a prefetch near the service's number of handlers")
 	} else if enough := newWorkerRun(c.run).enoughPrefetch(); c.profile.Workers.Prefetch > enough && c.profile.Workers.Ack != profile.AckAuto {
-		a = newWorkerRun(c.run).lowerPrefetch(enough)
+		a.set = c.itemSets(newWorkerRun(c.run).lowerPrefetch(enough).set)
 		steps = append(steps, "a smaller prefetch")
 	}
 	if len(rivals) > 0 {

@@ -18,6 +18,9 @@ type run struct {
 	util    *result.Utilization
 	profile *profile.Profile
 
+	whole *run // nil unless this is the part of a run that one item of topology.queues has
+	item  int
+
 	loadSeconds  float64 // length of the measured load
 	offeredRate  float64 // rate of offered messages
 	finishedRate float64 // rate of finished messages

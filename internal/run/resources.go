@@ -1,0 +1,73 @@
+package run
+
+import (
+	"context"
+	"strings"
+	"syscall"
+
+	"spillway/internal/broker/admin"
+	"spillway/internal/profile"
+	"spillway/internal/sut"
+	"spillway/internal/sut/builtin"
+)
+
+// This file checks that this process and the broker can hold the connections of a run.
+
+const (
+	// baseOpenFiles are the files that are open besides the connections, such as those of the results.
+	baseOpenFiles = 128
+	// ownConnections are those to the broker besides the publishers and workers, such as the audit's.
+	ownConnections = 4
+	// fewConnections is the number up to which no limit of open files is a concern: the usual limit is 1,024.
+	fewConnections = 64
+)
+
+// OpenFiles returns about how many files a run of the profile opens.
+func OpenFiles(p *profile.Profile) uint64 {
+	return uint64(baseOpenFiles + brokerConnections(p) + builtin.DatabaseConnections(p))
+}
+
+func brokerConnections(p *profile.Profile) int {
+	return p.Load.Publishers + p.TotalWorkers() + max(1, p.Workers.Processes) + ownConnections
+}
+
+// checkOpenFiles refuses a run that would run out of file descriptors.
+func (r *run) checkOpenFiles(ctx context.Context) error {
+	p := r.Profile
+	connections := brokerConnections(p)
+	if connections <= fewConnections {
+		return nil
+	}
+	need := OpenFiles(p)
+	if r.BrokerLink != nil { // its proxy has two further sockets for each connection
+		need += 2 * uint64(connections)
+	}
+	var limit syscall.Rlimit
+	hasAllClients := p.Workers.Processes+r.opts.Instances.Load == 0
+	if hasAllClients && syscall.Getrlimit(syscall.RLIMIT_NOFILE, &limit) == nil && limit.Cur < need {
+		return sut.Errorf("the run needs about %d file descriptors, and this process may open %d; raise the limit with ulimit -n, or use fewer publishers or workers",
+			need, limit.Cur)
+	}
+	b, ok := r.Broker.(admin.Metered)
+	if !ok {
+		return nil
+	}
+	atBroker := connections + len(r.Plan.Queues) // a queue opens a file when it writes a segment
+	if has, err := b.Resources(ctx); err == nil && has.FileLimit > 0 && has.FreeFiles < atBroker {
+		return sut.Errorf("the run needs about %d file descriptors at the broker, which has %d of its %d free; raise its limit, or use fewer queues, publishers or workers",
+			atBroker, has.FreeFiles, has.FileLimit)
+	}
+	return nil
+}
+
+// checkConnectionLimit refuses a run if a limit of the broker has kept a client out. RabbitMQ has such limits for a node, a
+// virtual host and a user, and its API does not report the first.
+func (r *run) checkConnectionLimit() error {
+	for _, reason := range r.monitor.ConnectErrors() {
+		if strings.Contains(reason, "connection limit") {
+			return sut.Errorf("the run needs %d connections, and the broker refuses some: %s; raise that limit, or use fewer publishers or workers",
+				r.load.Connections()+r.consumers.Connections+ownConnections, r.secrets.Redact(reason))
+		}
+	}
+	return nil
+}

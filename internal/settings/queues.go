@@ -1,0 +1,60 @@
+package settings
+
+import (
+	"strconv"
+
+	"spillway/internal/profile"
+)
+
+// WorkQueues returns a name for each queue of topology.queues. The plan has its work queues in this order.
+func WorkQueues(t *profile.Topology) (names []string) {
+	for _, q := range t.Queues {
+		if q.Count == 1 {
+			names = append(names, q.Name)
+			continue
+		}
+		for i := range q.Count {
+			names = append(names, q.Name+"."+strconv.Itoa(i+1))
+		}
+	}
+	return names
+}
+
+// ByItem divides a list that has an entry for each of WorkQueues among the items of topology.queues.
+func ByItem[T any](t *profile.Topology, byQueue []T) (items [][]T) {
+	for _, q := range t.Queues {
+		items = append(items, byQueue[:q.Count])
+		byQueue = byQueue[q.Count:]
+	}
+	return items
+}
+
+// QueueOf returns the function that gives a message's index in WorkQueues, or nil without topology.queues. Like ClassOf,
+// it depends only on the seed and the sequence number. The orders of an item take turns among its queues.
+func QueueOf(p *profile.Profile, seed uint64) func(seq int64) int {
+	if len(p.Topology.Queues) == 0 {
+		return nil
+	}
+	indexes := make([]int, p.Topology.TotalQueues())
+	for i := range indexes {
+		indexes[i] = i
+	}
+	byItem := ByItem(&p.Topology, indexes)
+	var byClass [][]int
+	for _, item := range p.QueueByClass() {
+		byClass = append(byClass, byItem[item])
+	}
+	classOf := ClassOf(&p.Load, seed)
+	orderOf := orderOf(&p.Load)
+	return func(seq int64) int {
+		queues := byClass[0]
+		if classOf != nil {
+			queues = byClass[classOf(seq)]
+		}
+		order := max(0, seq)
+		if orderOf != nil {
+			order = orderOf(order)
+		}
+		return queues[order%int64(len(queues))]
+	}
+}

@@ -58,7 +58,7 @@ func (r *Result) CountByQueue(p *profile.Profile) {
 
 func (r *Result) appliedIn(p *profile.Profile, item int) *int64 {
 	total, isKnown, _ := r.Lookup("messages.applied")
-	if !isKnown {
+	if !isKnown || r.Messages.NotAudited > 0 {
 		return nil
 	}
 	if len(p.Load.Classes) == 0 {

@@ -98,7 +98,7 @@ type Utilization struct {
 	BrokerBlocked *float64 `json:"broker_blocked"` // share of time in which an alarm or a quota blocked a publisher
 	BrokerFlow    *float64 `json:"broker_flow"`    // share of samples in which the broker reported flow control
 
-	// BrokerMemoryPeakBytes is the most that one node used during the load; null without RabbitMQ's management API.
+	// BrokerMemoryPeakBytes is the most that one node had in use; null without topology.queues, or the management API.
 	BrokerMemoryPeakBytes *float64 `json:"broker_memory_peak_bytes"`
 
 	ReadyMean *float64 `json:"ready_mean"` // messages in the work queue that no consumer held

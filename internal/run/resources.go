@@ -53,9 +53,9 @@ func (r *run) checkOpenFiles(ctx context.Context) error {
 		return nil
 	}
 	atBroker := connections + len(r.Plan.Queues) // a queue opens a file when it writes a segment
-	if has, err := b.Resources(ctx); err == nil && has.FileLimit > 0 && has.FreeFiles < atBroker {
+	if free, limit := b.Files(ctx); limit > 0 && free < atBroker {
 		return sut.Errorf("the run needs about %d file descriptors at the broker, which has %d of its %d free; raise its limit, or use fewer queues, publishers or workers",
-			atBroker, has.FreeFiles, has.FileLimit)
+			atBroker, free, limit)
 	}
 	return nil
 }
@@ -65,7 +65,8 @@ func (r *run) checkOpenFiles(ctx context.Context) error {
 func (r *run) checkConnectionLimit() error {
 	for _, reason := range r.monitor.ConnectErrors() {
 		if strings.Contains(reason, "connection limit") {
-			return sut.Errorf("the run needs %d connections, and the broker refuses some: %s; raise that limit, or use fewer publishers or workers",
+			reason, _, _ = strings.Cut(reason, ": check ") // the driver's advice is for any refused login
+			return sut.Errorf("the run needs %d connections, but %s; raise that limit, or use fewer publishers or workers",
 				r.load.Connections()+r.consumers.Connections+ownConnections, r.secrets.Redact(reason))
 		}
 	}

@@ -55,15 +55,12 @@ func (r *run) addMeter() {
 			return namespace.InFlow(ctx, "spillway-producer", "spillway-relay")
 		}
 	}
-	if b, ok := r.Broker.(admin.Metered); ok {
-		c.Memory = func(ctx context.Context) int64 {
-			used, _ := b.Resources(ctx) // zero after an error
-			return used.MemoryBytes
-		}
-	}
 	r.consumers.Meter(&c)
 	r.meter = utilization.New(c)
 	r.parts = append(r.parts, r.meter)
+	if b, ok := r.Broker.(admin.Metered); ok && len(r.Profile.Topology.Queues) > 0 {
+		r.parts = append(r.parts, utilization.NewBrokerMemory(b.Memory, r.Profile.Load.Duration))
+	}
 }
 
 // totalConfirmWindow returns the maximum number of unconfirmed publishes across all publishers.

@@ -12,13 +12,9 @@ type Limited interface {
 	Limits(ctx context.Context, queue string) (broker.Limits, error)
 }
 
-// Metered is a Broker that reports what its nodes use.
+// Metered is a Broker that reports what its nodes use. Each figure is that of the node that is worst off, or 0 if no node
+// reports it.
 type Metered interface {
-	Resources(ctx context.Context) (Resources, error)
-}
-
-// Resources has each figure of the node that is worst off. A figure is 0 if no node reports it.
-type Resources struct {
-	MemoryBytes          int64
-	FileLimit, FreeFiles int // file descriptors
+	Files(ctx context.Context) (free, limit int) // file descriptors
+	Memory(ctx context.Context) (bytes int64)
 }

@@ -54,6 +54,7 @@ func TestBuild_matchesGolden(t *testing.T) {
 		"sleep":                  func(s *Settings) { s.Strategy = Sleep },
 		"requeue":                func(s *Settings) { s.Strategy = Requeue },
 		"work-shards":            func(s *Settings) { s.Strategy, s.WorkShards = Sleep, 2 },
+		"work-queues":            func(s *Settings) { s.WorkQueues, s.Jitter, s.Subscriber = []string{"a", "b.1", "b.2"}, false, true },
 		"classic-subscriber": func(s *Settings) {
 			s.QueueType, s.Subscriber, s.ReturnVia = Classic, true, ViaExchange
 			s.DeadLetterStrategy, s.DeliveryLimit, s.Jitter = AtMostOnce, Unlimited, false

@@ -37,7 +37,6 @@ type Config struct {
 	Acquired func() int                                              // connections in use in a pool that the handlers share; nil if each handler has its own
 	Relay    func() float64                                          // share of the outbox relays' concurrent batches (lanes) that are in use
 	Flow     func(ctx context.Context) (flow, known bool, err error) // whether flow control throttles the publishers; known is false if the broker cannot tell
-	Memory   func(ctx context.Context) int64                         // bytes that the broker uses; 0 if that is unknown
 	Database *postgres.Sampler
 
 	MainThreads func() map[int]time.Duration // by process of the service: how long its main thread has run or waited for a CPU
@@ -63,7 +62,6 @@ type Meter struct {
 	ready       mean // depth of the work queue
 	flow        mean // share of the samples with flow control
 	flowErr     error
-	peakMemory  int64
 }
 
 // reading holds the cumulative times that Config's functions of the same names return at one instant.
@@ -93,9 +91,6 @@ func (m *Meter) Start(hardStopCtx context.Context) error {
 		group.Go(func() { m.sampleEvery(ctx, levelInterval, m.sampleLevels) })
 		if m.cfg.Flow != nil {
 			group.Go(func() { m.sampleEvery(ctx, flowInterval, m.sampleFlow) })
-		}
-		if m.cfg.Memory != nil {
-			group.Go(func() { m.sampleEvery(ctx, flowInterval, m.sampleMemory) })
 		}
 		if m.cfg.Database != nil {
 			group.Go(func() { m.watchDatabase(ctx) })
@@ -168,13 +163,6 @@ func (m *Meter) sampleFlow(ctx context.Context) {
 	}
 }
 
-func (m *Meter) sampleMemory(ctx context.Context) {
-	used := m.cfg.Memory(ctx)
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	m.peakMemory = max(m.peakMemory, used)
-}
-
 // Polled records a poll of the work queue's depth, and the current number of workers.
 func (m *Meter) Polled(ready, workers int) {
 	m.mu.Lock()
@@ -230,9 +218,6 @@ func (m *Meter) Report(_ *lifecycle.Facts, res *result.Result, _ *validate.Findi
 	u.Relay = m.relay.value()
 	u.ReadyMean = m.ready.value()
 	u.BrokerFlow = m.flow.value()
-	if m.peakMemory > 0 {
-		u.BrokerMemoryPeakBytes = result.Number(float64(m.peakMemory))
-	}
 	if h, ok := m.held(); ok && h.Fastest > 0 { // Fastest is 0 until the service has acked a delivery
 		u.UnackedMean = m.unacked.value()
 		u.InProgressMean = m.inProgress.value()

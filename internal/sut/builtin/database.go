@@ -105,6 +105,7 @@ func (s *System) capPool(ctx context.Context) error {
 	}
 	if size := max(1, limit/2/max(1, p.Workers.Processes)); HandlerConnections(p) > size {
 		s.Profile = p.WithPoolSize(size, fmt.Sprintf("%d handlers share half of the server's %d connections", p.TotalHandlers(), limit))
+		s.Logf("note: %s", s.Profile.Adapted[len(p.Adapted)])
 	}
 	return nil
 }

@@ -37,14 +37,27 @@ func (s *Service) attemptOnce(hardStopCtx, channelCtx context.Context, d *broker
 	if s.admission.canBlock() {
 		started = s.cfg.Base.Now()
 	}
-	if d.Headers.Retries == 0 && d.Headers.WaitingSince == 0 {
-		s.tokens.First(started)
-	}
+	s.earnTokens(d, started)
 	// The handler continues when the channel ends. If it still commits, the inbox recognises the
 	// redelivery as a duplicate.
 	h := s.handle(inbox.BeforeCommit(hardStopCtx, beforeCommit), d)
-	finished := s.cfg.Base.Now()
+	times := callTimes{dequeued: dequeuedAt, started: started, finished: s.cfg.Base.Now()}
 	permit.release(healthOf(h.result))
+	return s.conclude(hardStopCtx, channelCtx, d, &h, times)
+}
+
+// earnTokens adds a first attempt to the retry budget that all messages share.
+func (s *Service) earnTokens(d *broker.Delivery, at time.Duration) {
+	if d.Headers.Retries == 0 && d.Headers.WaitingSince == 0 {
+		s.tokens.First(at)
+	}
+}
+
+// callTimes are when a handler took a message, was admitted, and returned.
+type callTimes struct{ dequeued, started, finished time.Duration }
+
+// conclude reports a finished attempt, and returns its settlement.
+func (s *Service) conclude(hardStopCtx, channelCtx context.Context, d *broker.Delivery, h *handled, t callTimes) settlement {
 	if h.crashed {
 		return requeue
 	}
@@ -53,16 +66,18 @@ func (s *Service) attemptOnce(hardStopCtx, channelCtx context.Context, d *broker
 	}
 	s.cfg.Observer.Handled(event.Handled{
 		Seq: d.Headers.Seq, Attempt: d.Headers.Attempt(), Scheduled: s.cfg.Base.FromMicros(d.Headers.ScheduledAt),
-		SentAt: s.cfg.Base.FromMicros(d.Headers.SentAt), Delivered: s.cfg.Base.Offset(d.ReceivedAt), Started: started, Finished: finished, Result: h.result, Simulated: h.simulated,
+		SentAt: s.cfg.Base.FromMicros(d.Headers.SentAt), Delivered: s.cfg.Base.Offset(d.ReceivedAt), Started: t.started, Finished: t.finished, Result: h.result, Simulated: h.simulated,
 		Conflict: h.class == retry.Transient && postgres.NotSerializable(h.err),
 		Error:    errorText(h.err, d.MessageID),
 		Warmup:   s.cfg.Base.FromMicros(d.Headers.ScheduledAt) < s.cfg.MeasureFrom,
-		Redriven: d.Headers.RedrivenAt != 0, Admission: started - dequeuedAt, PoolWait: h.poolWait, Database: h.databaseTime(finished),
+		Redriven: d.Headers.RedrivenAt != 0, Admission: t.started - t.dequeued, PoolWait: h.poolWait, Database: h.databaseTime(t.finished),
+		Batch: h.batch, Innocent: h.innocent, OverQuota: h.class != 0 && errors.Is(h.err, errOverQuota),
 	})
 	if h.class == 0 {
 		s.callKillHook(AfterCommit, d.Headers.Seq)
+		return ack
 	}
-	return s.settle(channelCtx, d, h)
+	return s.settle(channelCtx, d, *h)
 }
 
 // notAdmitted releases a delivery whose channel ended before admission let it start, and reports
@@ -89,6 +104,9 @@ type handled struct {
 	simulated bool
 	crashed   bool            // the failure model simulated a crash of the handler
 	order     *envelope.Order // for a failure: the message, as far as it could be decoded
+
+	batch    int // see event.Handled
+	innocent bool
 
 	inboxCalledAt time.Duration // when the inbox was called; 0 if it was not, or if it has no database
 	poolWait      time.Duration
@@ -137,19 +155,15 @@ func (s *Service) canTimeOut(shares *service.Shares) bool {
 // work calls the simulated dependency (see Failing), and then applies the message.
 func (s *Service) work(ctx context.Context, d *broker.Delivery, o *envelope.Order, c call) handled {
 	attempt := d.Headers.Attempt()
-	result, err := s.callDependency(ctx, c, d.Headers.Seq, attempt)
-	if err != nil {
-		return failed(retry.Transient, err)
-	}
-	switch result {
-	case service.Transient:
-		return simulated(failed(retry.Transient, errSimulatedTransient))
-	case service.Permanent:
-		return simulated(permanent(retry.ForbiddenTransition, errSimulatedPermanent))
-	case service.Unknown:
-		return simulated(failed(retry.Unknown, errSimulatedUnknown))
-	case service.Dies:
-		return handled{crashed: true}
+	var result service.SimulatedResult
+	if s.cfg.InTransaction { // the call comes later, but the stock update needs to know of a refusal
+		result = service.Draw(c.shares.OfMessage(), s.cfg.Failing.seed, d.Headers.Seq, attempt)
+	} else {
+		var err error
+		result, err = s.callDependency(ctx, c, d.Headers.Seq, attempt)
+		if failure, isFailure := dependencyFailure(result, err); isFailure {
+			return failure
+		}
 	}
 	refuse := result == service.Refused
 	if s.cfg.Effect != nil && !refuse {
@@ -159,24 +173,56 @@ func (s *Service) work(ctx context.Context, d *broker.Delivery, o *envelope.Orde
 		}
 		refuse = response.Outcome == effect.Refused
 	}
+	if s.cfg.InTransaction {
+		return s.applyAroundCall(ctx, d, o, c, inbox.Claim{Refuse: refuse})
+	}
 	return s.apply(ctx, d, o, inbox.Claim{Refuse: refuse})
 }
 
-// apply copies the message's fields into c and passes it to the inbox, which applies it to the
-// database.
-func (s *Service) apply(ctx context.Context, d *broker.Delivery, o *envelope.Order, c inbox.Claim) handled {
-	c.MessageID = d.MessageID
-	c.Seq = d.Headers.Seq
-	c.Instance = d.Headers.Instance
-	c.SKU = o.Data.SKU
-	c.Count = o.Data.Count
-	c.OrderID = o.Aggregate.ID
-	c.Version = o.Aggregate.Version
-	c.CorrelationID = o.CorrelationID
-	var calledAt time.Duration
-	if _, none := s.cfg.Inbox.(inbox.None); !none {
-		calledAt = s.cfg.Base.Now()
+// dependencyFailure classifies what callDependency has returned. A refusal is no failure.
+func dependencyFailure(result service.SimulatedResult, err error) (handled, bool) {
+	if err != nil {
+		h := failed(retry.Transient, err)
+		h.simulated = errors.Is(err, errOverQuota)
+		return h, true
 	}
+	switch result {
+	case service.Transient:
+		return simulated(failed(retry.Transient, errSimulatedTransient)), true
+	case service.Permanent:
+		return simulated(permanent(retry.ForbiddenTransition, errSimulatedPermanent)), true
+	case service.Unknown:
+		return simulated(failed(retry.Unknown, errSimulatedUnknown)), true
+	case service.Dies:
+		return handled{crashed: true}, true
+	default:
+		return handled{}, false
+	}
+}
+
+// applyAroundCall is apply with a call of the dependency inside the transaction.
+func (s *Service) applyAroundCall(ctx context.Context, d *broker.Delivery, o *envelope.Order, c call, claim inbox.Claim) handled {
+	var failure handled
+	var hasFailed bool
+	h := s.apply(inbox.AfterUpdate(ctx, func() error {
+		failure, hasFailed = dependencyFailure(s.callDependency(ctx, c, d.Headers.Seq, d.Headers.Attempt()))
+		if hasFailed {
+			return errCallFailed
+		}
+		return nil
+	}), d, o, claim)
+	if !hasFailed {
+		return h
+	}
+	failure.inboxCalledAt = h.inboxCalledAt
+	failure.poolWait = h.poolWait
+	return failure
+}
+
+// apply passes a message to the inbox, which applies it to the database. c has what the message does not say.
+func (s *Service) apply(ctx context.Context, d *broker.Delivery, o *envelope.Order, c inbox.Claim) handled {
+	fillClaim(&c, d, o)
+	calledAt := s.inboxCallTime()
 	result, poolWait, err := inbox.ApplyTimed(ctx, s.cfg.Inbox, c)
 	h := handled{result: result}
 	if err != nil {
@@ -185,6 +231,25 @@ func (s *Service) apply(ctx context.Context, d *broker.Delivery, o *envelope.Ord
 	h.inboxCalledAt = calledAt
 	h.poolWait = poolWait
 	return h
+}
+
+func fillClaim(c *inbox.Claim, d *broker.Delivery, o *envelope.Order) {
+	c.MessageID = d.MessageID
+	c.Seq = d.Headers.Seq
+	c.Instance = d.Headers.Instance
+	c.SKU = o.Data.SKU
+	c.Count = o.Data.Count
+	c.OrderID = o.Aggregate.ID
+	c.Version = o.Aggregate.Version
+	c.CorrelationID = o.CorrelationID
+}
+
+// inboxCallTime returns handled.inboxCalledAt for a call that starts now.
+func (s *Service) inboxCallTime() time.Duration {
+	if _, none := s.cfg.Inbox.(inbox.None); none {
+		return 0
+	}
+	return s.cfg.Base.Now()
 }
 
 // effectFailure classifies the result of an external effect. Done and Refused are not failures.
@@ -204,6 +269,7 @@ func effectFailure(a effect.Answer) (handled, bool) {
 var (
 	errEmptyID        = errors.New("the message id is empty")
 	errHandlerTimeout = errors.New("the handler timed out")
+	errCallFailed     = errors.New("the call inside the transaction failed")
 )
 
 func decodeReason(err error) retry.Reason {

@@ -22,6 +22,7 @@ type session struct {
 	stopping     <-chan struct{} // closed when the worker is to stop
 	acks         acks
 	jobs         chan *broker.Delivery
+	collector    *collector // replaces jobs; nil unless handlers take batches
 	results      *results
 	earlyAcks    chan earlyAck
 	dispatched   int                // deliveries that are queued in jobs or being handled
@@ -45,8 +46,13 @@ func (s *session) run(ctx context.Context) {
 	channelCtx, cancelChannel := context.WithCancel(ctx)
 	defer cancelChannel()
 	var handlers sync.WaitGroup
+	runHandler := s.runHandler
+	if s.service.cfg.Batch.Size > 0 {
+		s.collector = newCollector(s.service)
+		runHandler = s.runBatchHandler
+	}
 	for range s.service.cfg.Concurrency {
-		handlers.Go(func() { s.runHandler(ctx, channelCtx) })
+		handlers.Go(func() { runHandler(ctx, channelCtx) })
 	}
 	unwatch := context.AfterFunc(ctx, s.consumer.Abort) // a blocked socket must not outlive the hard stop
 	defer unwatch()
@@ -55,6 +61,9 @@ func (s *session) run(ctx context.Context) {
 
 	cancelChannel()
 	close(s.jobs)
+	if s.collector != nil {
+		s.undispatched = append(s.undispatched, s.collector.close()...)
+	}
 	handlers.Wait()
 	s.reportAllReleased()
 	closeCtx, cancel := context.WithTimeout(context.WithoutCancel(ctx), closeTimeout)
@@ -93,6 +102,7 @@ func (s *session) loop() {
 	defer ticker.Stop()
 	deliveries := s.consumer.Deliveries()
 	stopping := s.stopping
+	lingered, callEnded := s.collector.events()
 	for {
 		incoming := deliveries
 		if len(s.undispatched) > 0 { // backpressure: leave further deliveries with the broker
@@ -106,6 +116,12 @@ func (s *session) loop() {
 			s.receive(batch)
 		case <-s.results.wakeup:
 			s.settleAll()
+		case <-lingered:
+			s.dispatch()
+		case <-callEnded:
+			s.collector.free++
+			s.settleAll()
+			s.ackAllFinished()
 		case req := <-s.earlyAcks:
 			s.serveEarlyAck(req)
 		case <-ticker.C:
@@ -147,8 +163,13 @@ func (s *session) receive(batch []*broker.Delivery) {
 // dispatch moves as many waiting deliveries to jobs as the prefetch allows.
 func (s *session) dispatch() {
 	n := min(len(s.undispatched), cap(s.jobs)-s.dispatched)
-	for _, d := range s.undispatched[:n] {
-		s.jobs <- d
+	if s.collector != nil {
+		s.collector.add(s.undispatched[:n])
+		s.collector.dispatch(s.ending)
+	} else {
+		for _, d := range s.undispatched[:n] {
+			s.jobs <- d
+		}
 	}
 	s.dispatched += n
 	s.undispatched = append(s.undispatched[:0], s.undispatched[n:]...)

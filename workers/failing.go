@@ -5,6 +5,7 @@ import (
 	"errors"
 	"slices"
 	"sync/atomic"
+	"time"
 
 	"spillway/internal/broker"
 	"spillway/workers/service"
@@ -15,6 +16,7 @@ var (
 	errSimulatedTransient = errors.New("simulated: a downstream service timed out")
 	errSimulatedPermanent = errors.New("simulated: the order is in a state that forbids this transition")
 	errSimulatedUnknown   = errors.New("simulated: an error of no known class")
+	errOverQuota          = errors.New("simulated: 429, the quota of a downstream service is used up")
 )
 
 // Failing is the failure model, which makes handlers fail with given probabilities (shares). A
@@ -94,8 +96,7 @@ func (f *Failing) current(class int) *classShares {
 }
 
 // draw returns the simulated result of one attempt.
-func (f *Failing) draw(class int, seq int64, attempt int) service.SimulatedResult {
-	shares := f.current(class)
+func (f *Failing) draw(shares *classShares, seq int64, attempt int) service.SimulatedResult {
 	result := service.Draw(shares.Shares, f.seed, seq, attempt)
 	if result != service.None && shares.Delay == 0 && !shares.isSpared { // begin has counted a delayed one
 		f.simulated.Add(1)
@@ -123,6 +124,17 @@ func (f *Failing) begin(shares *classShares, seq int64, attempt int) service.Sim
 type call struct {
 	class  int
 	shares *classShares // as they were at the start of the attempt
+	batch  int          // messages in the call; 0 unless handlers take batches
+}
+
+// sharesOfCall returns the shares that decide the result of the whole call.
+func (c call) sharesOfCall(shares *classShares) *classShares {
+	if c.batch == 0 {
+		return shares
+	}
+	ofCall := *shares
+	ofCall.Shares = shares.OfCall()
+	return &ofCall
 }
 
 // callFor returns the call of an attempt that starts now.
@@ -135,21 +147,24 @@ func (s *Service) callFor(seq int64) (c call) {
 }
 
 // callDependency waits as long as the simulated dependency takes, and returns its result. The error is
-// the cause of ctx.
+// errOverQuota, or the cause of ctx.
 func (s *Service) callDependency(ctx context.Context, c call, seq int64, attempt int) (service.SimulatedResult, error) {
-	shares := c.shares
+	if s.quota != nil && !s.quota.Accept(s.cfg.Base.Now()) {
+		return service.None, errOverQuota
+	}
+	shares := c.sharesOfCall(c.shares)
 	wait := shares.Delay
 	result := s.cfg.Failing.begin(shares, seq, attempt)
 	if result != service.None {
 		wait += shares.Time
-	} else if work := s.serviceTimes[c.class].Draw(seq, attempt); work > 0 {
+	} else if work := s.serviceTimes[c.class].Draw(seq, attempt) + time.Duration(c.batch)*s.cfg.Batch.PerMessage; work > 0 {
 		wait += s.capacity.Call(s.cfg.Base.Now(), work)
 	}
 	if wait > 0 && !broker.Wait(ctx, wait) {
 		return service.None, context.Cause(ctx)
 	}
 	if result == service.None { // a fault may have begun meanwhile
-		result = s.cfg.Failing.draw(c.class, seq, attempt)
+		result = s.cfg.Failing.draw(c.sharesOfCall(s.cfg.Failing.current(c.class)), seq, attempt)
 	}
 	return result, nil
 }

@@ -26,14 +26,14 @@ type republisher struct {
 	lastToken atomic.Uint64
 
 	mu      sync.Mutex
-	waiting map[uint64]chan broker.Settlement // one channel per in-flight publish, so at most one per handler
+	waiting map[uint64]chan broker.Settlement // one channel per in-flight publish, so at most one per message in a handler
 }
 
 func newRepublisher(cfg *Config) *republisher {
 	base := cfg.Base
 	links := cfg.Links
 	name := fmt.Sprintf("republisher of worker %d", cfg.First)
-	window := min(cfg.maxHandlers(), broker.MaxWindow)
+	window := min(cfg.maxHandlers()*max(1, cfg.Batch.Size), broker.MaxWindow)
 	r := &republisher{base: base, observer: cfg.Observer, links: links, waiting: map[uint64]chan broker.Settlement{}}
 	r.producer = broker.NewProducer(broker.ProducerConfig{
 		Driver: cfg.Driver, Name: "spillway-republisher", Window: window, Backoff: broker.ReconnectBackoff, Settled: r.settled,

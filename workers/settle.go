@@ -60,13 +60,10 @@ const (
 	releaseReported // like release, but the observer already has the Released event
 )
 
-// settle decides how to settle a delivery after its attempt. For a failure, it first publishes the
+// settle decides how to settle a delivery after a failed attempt. It first publishes the
 // copy and waits for the confirm. The original is acked only afterwards, so a crash in between
 // leaves two copies, never none. ctx ends with the delivery's channel.
 func (s *Service) settle(ctx context.Context, d *broker.Delivery, h handled) settlement {
-	if h.class == 0 {
-		return ack
-	}
 	decision := s.cfg.Budget.Decide(s.failure(d, h))
 	if !decision.Park && h.class != retry.NotYet && !s.tokens.Spend(s.cfg.Base.Now()) {
 		// The shared retry budget is exhausted: park the message, or defer it to the longest tier.

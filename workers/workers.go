@@ -71,6 +71,9 @@ type Config struct {
 	Effect              effect.Effect // external side effect that precedes the inbox; nil for none
 	ServiceTime         service.Time
 	Slots               int                 // concurrent calls of the simulated service, across all workers; 0 for no limit
+	Quota               float64             // calls per second that the simulated service accepts; 0 for no limit
+	InTransaction       bool                // the simulated service is called inside the transaction; see inbox.AfterUpdate
+	Batch               Batch               // excludes Effect, InPlace, InTransaction and AckBeforeCommit
 	Failing             *Failing            // simulated handler failures
 	Classes             []Class             // kinds of message, which replace ServiceTime and the defaults of Failing; may be nil
 	ClassOf             func(seq int64) int // the index of a message's class; nil without Classes
@@ -109,6 +112,7 @@ type Service struct {
 	serviceTimes []service.Time // one for each class, or one for all messages
 	admission    *admission
 	capacity     *service.SharedCapacity // capacity of the simulated service; nil for no limit
+	quota        *service.Quota
 	republisher  *republisher
 	tokens       *retry.Tokens
 	returnKey    string          // set in a worker's own copy of the pool; see Config.ReturnKeys
@@ -124,7 +128,7 @@ func New(cfg Config) *Service {
 	s := &Service{
 		cfg: cfg, admission: newAdmission(&cfg), capacity: service.NewSharedCapacity(cfg.Slots), republisher: newRepublisher(&cfg),
 		tokens: retry.NewTokens(cfg.Tokens), targetSize: make(chan int, 1),
-		serviceTimes: []service.Time{cfg.ServiceTime},
+		serviceTimes: []service.Time{cfg.ServiceTime}, quota: service.NewQuota(cfg.Quota),
 	}
 	if len(cfg.Classes) > 0 {
 		cfg.Failing.setClasses(cfg.Classes)
@@ -133,7 +137,7 @@ func New(cfg Config) *Service {
 			s.serviceTimes = append(s.serviceTimes, c.ServiceTime)
 		}
 	}
-	s.hasWork = !withoutInbox || cfg.Effect != nil || slices.ContainsFunc(s.serviceTimes, func(t service.Time) bool { return !t.IsZero() })
+	s.hasWork = !withoutInbox || cfg.Effect != nil || cfg.Batch.PerMessage > 0 || slices.ContainsFunc(s.serviceTimes, func(t service.Time) bool { return !t.IsZero() })
 	s.stopping, s.stop = context.WithCancel(context.Background())
 	return s
 }

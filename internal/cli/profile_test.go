@@ -58,8 +58,8 @@ func TestProfileList_describesEachProfile(t *testing.T) {
 	t.Parallel()
 	code, out, _ := runCommand(t, "", "profile", "list")
 	lines := strings.Split(strings.TrimSpace(out), "\n")
-	if code != result.ExitPass || len(lines) != 19 {
-		t.Fatalf("exit %d with\n%s\nwant 19 profiles", code, out)
+	if code != result.ExitPass || len(lines) != 22 {
+		t.Fatalf("exit %d with\n%s\nwant 22 profiles", code, out)
 	}
 	const want = "steady            A constant load without faults, well below the end-to-end capacity of two cores."
 	if lines[15] != want {

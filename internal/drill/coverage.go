@@ -25,6 +25,9 @@ func coverageOptions() []coverageOption {
 		{"calls", func(p *profile.Profile) bool { return p.Effect.Kind != profile.EffectNone }},
 		{"redrive", func(p *profile.Profile) bool { return p.Redrive.Rate > 0 }},
 		{"queues", func(p *profile.Profile) bool { return len(p.Topology.Queues) > 0 }},
+		{"batches", func(p *profile.Profile) bool { return p.Workers.Batch.Size > 0 }},
+		{"quota", func(p *profile.Profile) bool { return p.Workers.Service.Quota > 0 }},
+		{"long transaction", func(p *profile.Profile) bool { return p.Workers.Service.InTransaction }},
 		{"short drain", func(p *profile.Profile) bool { return p.Drain.Timeout <= shortDrain }},
 	}
 }

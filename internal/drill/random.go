@@ -34,7 +34,10 @@ func Random(seed uint64, broker string) profile.Source {
 	if broker == profile.BrokerSQS {
 		s.adaptToSQS()
 	}
-	variantDraws(seed).drawQueues(&s, broker)
+	variants := variantDraws(seed)
+	variants.drawQueues(&s, broker)
+	faults := d.drawFaults(s, broker)
+	variants.drawCalls(&s, faults)
 	profileSeed := seed | 1 // never 0, with which the run would take a seed from the clock
 	text := &strings.Builder{}
 	fmt.Fprintf(text, `name: random
@@ -53,6 +56,8 @@ workers:
   concurrency: %d
   ack_batch: %d
   heartbeat: %s
+  batch: {%s}
+  service: {%s}
   fail: {transient: %v, permanent: %v, refused: %v, dies: %v}
   breaker: {enabled: %v}
 order: {policy: %s, shards: %d}
@@ -66,13 +71,13 @@ faults:
 		s.publishMode, s.killShare, s.replay, s.replayAfter,
 		s.inboxStrategy, s.eventsKillShare,
 		s.effect,
-		s.workers, s.processes, s.ack, s.prefetch, s.concurrency, s.ackBatch, s.heartbeat, s.transient, s.permanent, s.refused, s.dies, s.breaker,
+		s.workers, s.processes, s.ack, s.prefetch, s.concurrency, s.ackBatch, s.heartbeat, s.batch, s.service, s.transient, s.permanent, s.refused, s.dies, s.breaker,
 		s.order, s.workShards,
 		s.attempts, s.attempts, s.budgetRatio, s.overBudget,
 		s.retryStrategy, s.tierShards, s.returnBy, s.tiers, s.timeScale, s.jitter, s.deliveryLimit, s.deliveryLimitTo, s.deadLetters, s.queues,
 		s.drain,
 		s.redrive)
-	for _, f := range d.drawFaults(s, broker) {
+	for _, f := range faults {
 		fmt.Fprintf(text, "  - {%s}\n", f)
 	}
 	fmt.Fprintf(text, "expect: {%s}\n", s.expectSection())
@@ -112,7 +117,7 @@ type randomSettings struct {
 	deliveryLimitTo, deadLetters                           string // delivery_limit_to, dead_letter_strategy
 	versions, workShards                                   int
 	order                                                  string // order.policy
-	classes, queues                                        string
+	classes, queues, batch, service                        string
 	budgetRatio, timeScale                                 float64
 }
 

@@ -3,6 +3,7 @@ package drill
 import (
 	"fmt"
 	"math/rand/v2"
+	"strings"
 
 	"spillway/internal/profile"
 )
@@ -20,4 +21,27 @@ func (d *draws) drawQueues(s *randomSettings, broker string) {
 	}
 	s.classes = "{name: urgent}, {name: bulk, share: 3}"
 	s.queues = fmt.Sprintf("{name: urgent, classes: [urgent], workers: {count: 1}}, {name: rest, count: %d}", count)
+}
+
+// drawCalls draws batches or a call inside the transaction, and a quota, where the settings and the faults allow them.
+func (d *draws) drawCalls(s *randomSettings, faults []string) {
+	kind := d.IntN(4)
+	onFailure := pickOne(d, profile.FailAll, profile.FailEach)
+	var service []string
+	if d.IntN(3) == 0 && s.processes == 0 && s.order != profile.OrderSharded {
+		service = append(service, fmt.Sprintf("quota: %d", 2*s.rate)) // refuses calls only while a backlog drains
+	}
+	needsOwnCommit := s.ack == profile.AckBeforeCommit || strings.Contains(strings.Join(faults, " "), profile.PointBeforeCommit)
+	handlerHasEffect := s.effect != "kind: none" && !strings.Contains(s.effect, profile.ViaIntent)
+	switch {
+	case s.order == profile.OrderSharded:
+	case kind == 0 && s.inboxStrategy == "transaction":
+		service = append(service, "mean: 1ms, in_transaction: true")
+	case kind > 1 && s.inboxStrategy != "batch" && !needsOwnCommit && !handlerHasEffect:
+		if s.dies > 0 || s.attempts == manyAttempts { // with all, a permanent failure would be retried until the drain ends
+			onFailure = profile.FailEach
+		}
+		s.batch = "size: 10, linger: 20ms, on_failure: " + onFailure
+	}
+	s.service = strings.Join(service, ", ")
 }

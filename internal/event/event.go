@@ -136,6 +136,10 @@ type Handled struct {
 	Admission time.Duration // wait before Started for the rate limit, concurrency limit and breaker
 	PoolWait  time.Duration // wait for a database connection, or for the batch to start
 	Database  time.Duration // from the end of PoolWait until Finished
+
+	Batch     int  // messages in the call, which all report its times; 0 unless handlers take batches
+	Innocent  bool // it failed only because another message of its batch did
+	OverQuota bool // the dependency refused the call
 }
 
 // Retried is a message whose copy was confirmed in a retry tier (a queue with a fixed delay), or

@@ -23,13 +23,23 @@ func (p *Profile) MaxAttemptRate() float64 {
 	if w.Service.Slots > 0 {
 		handlers = min(handlers, w.Service.Slots)
 	}
-	rate := math.Inf(1)
-	if work := p.SimulatedWork(); work > 0 {
-		rate = float64(handlers) / work
+	if w.Service.InTransaction && w.PoolSize > 0 {
+		handlers = min(handlers, w.PoolSize*max(1, w.Processes))
 	}
-	if w.RateLimit > 0 {
-		rate = min(rate, w.RateLimit)
+	perCall := 1.0
+	for _, item := range p.WorkersByQueue() {
+		perCall = max(perCall, float64(item.MostPerCall()))
 	}
+	calls := math.Inf(1)
+	if work := p.SimulatedWork() + perCall*w.Batch.PerMessage.Seconds(); work > 0 {
+		calls = float64(handlers) / work
+	}
+	for _, limit := range []float64{w.RateLimit, w.Service.Quota} {
+		if limit > 0 {
+			calls = min(calls, limit)
+		}
+	}
+	rate := calls * perCall
 	if math.IsInf(rate, 1) {
 		return 0
 	}

@@ -13,7 +13,7 @@ type Class struct {
 	Share    float64      `yaml:"share"`    // of the rate and of load.backlog, relative to the other classes
 	Backlog  int64        `yaml:"backlog"`  // messages of this class that follow load.backlog
 	Priority *int         `yaml:"priority"` // nil if not stated; see Load.PriorityOf
-	Service  *ServiceTime `yaml:"service"`  // replaces workers.service, except for slots; may be nil
+	Service  *ServiceTime `yaml:"service"`  // replaces workers.service, except for what all share; may be nil
 	Fail     *Fail        `yaml:"fail"`     // replaces workers.fail; may be nil
 }
 
@@ -41,8 +41,8 @@ func withClassKeys(table []Field) (all []Field) {
 
 func classKey(f Field, path string) Field {
 	f.Doc = "As " + f.Path + ", for this class."
-	if f.Path == "workers.service.slots" {
-		f.Doc = "Must be 0, because all classes share workers.service.slots."
+	if slices.Contains([]string{"workers.service.slots", "workers.service.quota", "workers.service.in_transaction"}, f.Path) {
+		f.Doc = "Must be " + f.Default + ", because all classes share " + f.Path + "."
 	}
 	f.Path = path
 	f.AtLeast = ""
@@ -155,9 +155,11 @@ func (l *Load) ClassFractions() []float64 {
 // ForClass returns the workers' settings as they apply to the messages of a class.
 func (w Workers) ForClass(c Class) Workers {
 	if c.Service != nil {
-		slots := w.Service.Slots
+		shared := w.Service
 		w.Service = *c.Service
-		w.Service.Slots = slots
+		w.Service.Slots = shared.Slots
+		w.Service.Quota = shared.Quota
+		w.Service.InTransaction = shared.InTransaction
 	}
 	if c.Fail != nil {
 		w.Fail = *c.Fail

@@ -89,6 +89,7 @@ type Workers struct {
 	RetryPublishTimeout time.Duration `yaml:"retry_publish_timeout"` // for one publish to a retry tier or the parking queue
 	Heartbeat           time.Duration `yaml:"heartbeat"`             // heartbeat interval, in whole seconds
 	RateLimit           float64       `yaml:"rate_limit"`            // handler calls per second, all workers; 0 is no limit
+	Batch               CallBatch     `yaml:"batch"`
 	Service             ServiceTime   `yaml:"service"`
 	Fail                Fail          `yaml:"fail"`
 	Breaker             Breaker       `yaml:"breaker"`

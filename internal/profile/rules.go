@@ -36,6 +36,8 @@ func rules() []rule {
 		{[]string{"workers.service"}, checkWorkersServiceTime},
 		{[]string{"load", "broker"}, checkClasses},
 		{[]string{"topology", "workers", "load", "broker", "order"}, checkQueues},
+		{[]string{"workers", "inbox.strategy", "effect", "order", "topology", "faults", "load"}, checkBatch},
+		{[]string{"workers.service", "workers.processes", "inbox.strategy"}, checkDependencyLimits},
 		{[]string{"effect.kind", "effect.key", "effect.key_format"}, checkKeyFormat},
 		{[]string{"workers.processes", "workers.count", "workers.concurrency", "workers.adaptive", "workers.scale"}, checkBackpressure},
 		{[]string{"topology.tiers"}, checkTiers},

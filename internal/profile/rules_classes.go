@@ -57,6 +57,8 @@ func (v *validator) checkClass(i int) {
 		{path + ".service", c.Service != nil && v.Service.Configured(), workersOnly},
 		{path + ".fail", c.Fail != nil && v.Service.Configured(), workersOnly},
 		{path + ".service.slots", c.Service != nil && c.Service.Slots > 0, "is shared by all classes; set workers.service.slots"},
+		{path + ".service.quota", c.Service != nil && c.Service.Quota > 0, "is shared by all classes; set workers.service.quota"},
+		{path + ".service.in_transaction", c.Service != nil && c.Service.InTransaction, "applies to all classes; set workers.service.in_transaction"},
 	})
 	if s := c.Service; s != nil && s.Max < s.Min {
 		v.report(path+".service.max", "%s is below min, which is %s; raise it", durationText(s.Max), durationText(s.Min))

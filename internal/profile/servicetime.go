@@ -7,12 +7,14 @@ import (
 
 // ServiceTime configures the simulated work that a handler does before its transaction.
 type ServiceTime struct {
-	Distribution string        `yaml:"distribution"` // "fixed", "uniform", "exponential", "lognormal" or ByPercentiles
-	Mean         time.Duration `yaml:"mean"`         // not for uniform
-	Min          time.Duration `yaml:"min"`          // for uniform and percentiles
-	Max          time.Duration `yaml:"max"`          // for uniform and percentiles
-	Sigma        float64       `yaml:"sigma"`        // for lognormal: standard deviation of the logarithm
-	Slots        int           `yaml:"slots"`        // calls that the simulated dependency serves at once, across all workers; 0 is no limit
+	Distribution  string        `yaml:"distribution"` // "fixed", "uniform", "exponential", "lognormal" or ByPercentiles
+	Mean          time.Duration `yaml:"mean"`         // not for uniform
+	Min           time.Duration `yaml:"min"`          // for uniform and percentiles
+	Max           time.Duration `yaml:"max"`          // for uniform and percentiles
+	Sigma         float64       `yaml:"sigma"`        // for lognormal: standard deviation of the logarithm
+	Slots         int           `yaml:"slots"`        // calls that the simulated dependency serves at once, across all workers; 0 is no limit
+	Quota         float64       `yaml:"quota"`        // calls per second that the dependency accepts; 0 is no limit
+	InTransaction bool          `yaml:"in_transaction"`
 
 	// A percentile of 0 is not stated.
 	P50  time.Duration `yaml:"p50"`
@@ -66,7 +68,9 @@ func (s *ServiceTime) followPercentiles() {
 func checkWorkersServiceTime(v *validator) {
 	s := &v.Workers.Service
 	v.checkServiceTime(s, "workers.service")
-	hasWork := func(w Workers) bool { return w.Service.Mean > 0 || w.Service.Distribution != "fixed" }
+	hasWork := func(w Workers) bool {
+		return w.Service.Mean > 0 || w.Service.Distribution != "fixed" || w.Batch.PerMessage > 0
+	}
 	if s.Slots > 0 && !slices.ContainsFunc(v.WorkersByClass(), hasWork) {
 		v.report("workers.service.slots", "has no effect with a service time of 0; set workers.service.mean")
 	}

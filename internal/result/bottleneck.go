@@ -19,6 +19,8 @@ const (
 	BottleneckBroker           = "broker" // the server is saturated
 	BottleneckOutboxRelay      = "outbox-relay"
 	BottleneckRetries          = "retries"
+	BottleneckSmallBatches     = "small-batches"
+	BottleneckQuota            = "quota" // of the simulated dependency
 
 	// These are caps by which the broker holds deliveries back.
 	BottleneckMaxUnacked   = "max-unacked"

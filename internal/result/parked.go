@@ -105,7 +105,7 @@ func (r *Result) workerParkCauses(p *profile.Profile, valid int64) []parkCause {
 	}
 	causes := slices.DeleteFunc([]parkCause{
 		limit,
-		{count("attempts-exhausted"), fmt.Sprintf("used up their %s (retry.attempts)", Plural(p.Retry.Attempts, "attempt")), cmp.Or(loop.Fix, attemptsFix(p))},
+		{count("attempts-exhausted"), fmt.Sprintf("used up their %s (retry.attempts)", Plural(p.Retry.Attempts, "attempt")), cmp.Or(loop.Fix, r.attemptsFix(p))},
 		{count("unknown-exhausted"), fmt.Sprintf("used up their %s at an unclassified error (retry.unknown_attempts)", Plural(p.Retry.UnknownAttempts, "attempt")), cmp.Or(loop.Fix, "raise retry.unknown_attempts")},
 		{count("age-exhausted"), "failed at an age above retry.max_age of " + r.timerText(p.Retry.MaxAge), "raise retry.max_age"},
 		{count("budget-exhausted"), fmt.Sprintf("exceeded the shared retry budget (retry.tokens.ratio %g)", p.Retry.Tokens.Ratio), "raise retry.tokens.ratio, or set retry.tokens.over=defer"},
@@ -148,11 +148,17 @@ func deliveryLimitCause(p *profile.Profile) parkCause {
 	return c
 }
 
-func attemptsFix(p *profile.Profile) string {
-	if p.Topology.Strategy == profile.StrategyRequeue { // it ignores topology.tiers
+func (r *Result) attemptsFix(p *profile.Profile) string {
+	switch {
+	case r.Quota != nil && 2*r.Quota.Refused > r.Messages.RetriesScheduled:
+		return fmt.Sprintf("set workers.rate_limit=%v, so that no call exceeds the quota", p.Workers.Service.Quota)
+	case r.Batches != nil && 2*r.Batches.InnocentParked > r.Messages.Parked:
+		return "set workers.batch.on_failure=" + profile.FailEach
+	case p.Topology.Strategy == profile.StrategyRequeue: // it ignores topology.tiers
 		return "raise retry.attempts"
+	default:
+		return "raise retry.attempts, or lengthen topology.tiers"
 	}
-	return "raise retry.attempts, or lengthen topology.tiers"
 }
 
 func permanentSetting(p *profile.Profile) string {

@@ -44,6 +44,8 @@ type Result struct {
 	RetryStorm  Storm              `json:"retry_storm"`
 	Classes     map[string]*Class  `json:"classes" result:"nullable"` // by name; null without load.classes, as is a class that got no message
 	Queues      map[string]*Queue  `json:"queues" result:"nullable"`  // by name; null without topology.queues
+	Batches     *Batches           `json:"batches"`                   // null without workers.batch
+	Quota       *Quota             `json:"quota"`                     // null without workers.service.quota
 	Errors      *Errors            `json:"errors"`                    // null if the handlers cannot be observed
 	Service     *UserService       `json:"service"`                   // null without a user's service
 	Work        *Work              `json:"work"`                      // null unless the run started a service, and saw it finish messages

@@ -7,10 +7,13 @@ const bottleneckProfile = "tools/lab/profiles/bottleneck.yaml"
 // injectedBottleneck is a bottleneck that is caused deliberately, in three variants (sizes). Each is a
 // space-separated list of overrides for bottleneckProfile.
 type injectedBottleneck struct {
-	name   string
-	sizes  [3]string
-	remedy string // overrides that remove the bottleneck, for when the run's advice names no profile key
+	name    string
+	variant string // tells two cases of one name apart
+	sizes   [3]string
+	remedy  string // overrides that remove the bottleneck, for when the run's advice names no profile key
 }
+
+func (b injectedBottleneck) label() string { return result.Joined("-", b.name, b.variant) }
 
 // injectedBottlenecks are sized so that the limit is half to three quarters of the offered 100 msg/s, which
 // keeps the drain short.
@@ -65,6 +68,31 @@ var injectedBottlenecks = []injectedBottleneck{
 		"workers.fail.transient=0.3 topology.tiers=[600ms]",
 		"workers.fail.transient=0.5 workers.rate_limit=130",
 	}},
+	{name: result.BottleneckSmallBatches, sizes: [3]string{
+		"workers.batch.size=100 workers.prefetch=8 workers.concurrency=1 workers.service.mean=200ms",
+		"workers.batch.size=20 workers.batch.linger=500ms workers.prefetch=16 workers.concurrency=2",
+		"inbox.strategy=batch inbox.batch.size=32 inbox.batch.linger=250ms",
+	}},
+	{name: result.BottleneckQuota, variant: "at-rate-limit", remedy: "workers.service.quota=200 workers.rate_limit=200", sizes: [3]string{
+		"workers.service.quota=50 workers.rate_limit=50",
+		"workers.service.quota=60 workers.rate_limit=60 workers.service.mean=100ms",
+		"workers.service.quota=6 workers.rate_limit=6 workers.batch.size=10",
+	}},
+	{name: result.BottleneckQuota, sizes: [3]string{
+		"workers.service.quota=60 retry.attempts=2",
+		"workers.service.quota=50 workers.service.mean=20ms",
+		"load.rate=0 load.backlog=250 workers.service.quota=60 workers.service.mean=20ms",
+	}},
+	{name: result.BottleneckPool, variant: "in-transaction", sizes: [3]string{
+		"workers.service.in_transaction=true workers.service.mean=100ms workers.pool_size=6",
+		"workers.service.in_transaction=true workers.service.mean=30ms workers.service.distribution=exponential workers.pool_size=2",
+		"workers.service.in_transaction=true workers.service.mean=200ms workers.pool_size=12 workers.concurrency=32",
+	}},
+	{name: result.BottleneckRowLock, variant: "in-transaction", sizes: [3]string{
+		"workers.service.in_transaction=true workers.service.mean=15ms load.skus=1",
+		"workers.service.in_transaction=true workers.service.mean=30ms load.sku_draw.hot_share=0.5",
+		"workers.service.in_transaction=true workers.service.mean=50ms load.skus=3 workers.pool_size=12",
+	}},
 }
 
 // controlRun has no bottleneck, but something that could be mistaken for one.
@@ -76,5 +104,7 @@ var controlRuns = []controlRun{
 	{"handlers of 2 s", "workers.service.mean=2s workers.concurrency=150 workers.prefetch=150 inbox.strategy=batch"},
 	{"distant servers", "network.broker_delay=20ms network.database_delay=20ms"},
 	{"outbox, distant database", "publish.mode=outbox network.database_delay=20ms"},
+	{"batches that the rate keeps small", "workers.batch.size=100 workers.service.mean=50ms"},
+	{"a quota of twice the load, calls in the transaction", "workers.service.quota=200 workers.service.in_transaction=true workers.service.mean=30ms"},
 	{"a hot row, 3 % retries", "load.sku_draw.hot_share=0.5 workers.fail.transient=0.03 topology.tiers=[1s]"},
 }

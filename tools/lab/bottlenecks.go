@@ -25,6 +25,7 @@ var errNoBottleneck = errors.New("the result has no bottleneck or no sojourn tim
 // advice.
 type caseRuns struct {
 	name    string
+	variant string
 	runs    []*result.Result
 	advice  []string // overrides that the first run advised
 	advised *result.Result
@@ -75,8 +76,8 @@ type bottleneckStep struct {
 
 func (b *bottleneckRuns) steps(dir string) (all []bottleneckStep) {
 	for _, p := range injectedBottlenecks {
-		all = append(all, bottleneckStep{p.name, func(ctx context.Context) error {
-			b.injected = append(b.injected, caseRuns{name: p.name})
+		all = append(all, bottleneckStep{p.label(), func(ctx context.Context) error {
+			b.injected = append(b.injected, caseRuns{name: p.name, variant: p.variant})
 			return b.injected[len(b.injected)-1].measure(ctx, dir, p)
 		}})
 	}
@@ -96,7 +97,7 @@ func (b *bottleneckRuns) steps(dir string) (all []bottleneckStep) {
 
 func (pr *caseRuns) measure(ctx context.Context, dir string, p injectedBottleneck) error {
 	for i, size := range p.sizes {
-		r, err := runBottleneck(ctx, filepath.Join(dir, fmt.Sprintf("%s-%d", p.name, i+1)), bottleneckProfile, i+1, strings.Fields(size))
+		r, err := runBottleneck(ctx, filepath.Join(dir, fmt.Sprintf("%s-%d", p.label(), i+1)), bottleneckProfile, i+1, strings.Fields(size))
 		if err != nil {
 			return err
 		}
@@ -104,7 +105,7 @@ func (pr *caseRuns) measure(ctx context.Context, dir string, p injectedBottlenec
 	}
 	var err error
 	pr.advice = slices.Concat(pr.runs[0].Bottleneck.Set, strings.Fields(p.remedy))
-	pr.advised, err = runBottleneck(ctx, filepath.Join(dir, p.name+"-advised"), bottleneckProfile, 1, slices.Concat(strings.Fields(p.sizes[0]), pr.advice))
+	pr.advised, err = runBottleneck(ctx, filepath.Join(dir, p.label()+"-advised"), bottleneckProfile, 1, slices.Concat(strings.Fields(p.sizes[0]), pr.advice))
 	return err
 }
 
@@ -156,9 +157,10 @@ func bottleneckTable(injected []caseRuns, controls []*result.Result) string {
 		all = append(all, p.runs...)
 		before := p.runs[0].Latency.Sojourn.P95
 		after := p.advised.Latency.Sojourn.P95
-		helped := after <= maxSojournShare*before && p.advised.Verdict == result.Pass
+		endsParking := p.runs[0].Messages.Parked > 0 && p.advised.Messages.Parked == 0 && p.name == result.BottleneckQuota // at the price of a wait
+		helped := (after <= maxSojournShare*before || endsParking) && p.advised.Verdict == result.Pass
 		rows = append(rows, []string{
-			p.name, strings.Join(answers, ", "), "`" + strings.Join(p.advice, " ") + "`", result.DurationText(before), result.DurationText(after), grade(helped),
+			result.Joined(", ", p.name, p.variant), strings.Join(answers, ", "), "`" + strings.Join(p.advice, " ") + "`", result.DurationText(before), result.DurationText(after), grade(helped),
 		})
 	}
 	alarms := 0

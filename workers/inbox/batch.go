@@ -131,7 +131,7 @@ func (b *Batch) Apply(ctx context.Context, c Claim) (event.Result, error) {
 
 func (b *Batch) applyTimed(ctx context.Context, c Claim) (event.Result, time.Duration, error) {
 	if c.Ignore {
-		return (&perMessageInbox{b.pool, ignore}).applyTimed(ctx, c)
+		return (&perMessageInbox{pool: b.pool, apply: ignore}).applyTimed(ctx, c)
 	}
 	k, err := c.key()
 	if err != nil {

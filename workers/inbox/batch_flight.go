@@ -16,6 +16,7 @@ import (
 type flight struct {
 	calls   []*call
 	order   Order
+	isWhole bool // an error of one message fails them all
 	started time.Time
 	ctx     context.Context
 	cancel  context.CancelCauseFunc
@@ -90,7 +91,7 @@ func (f *flight) settleCopies(copies []*call, settled map[[16]byte]outcome) (aga
 		switch o := settled[c.key.message.Bytes]; {
 		case o.err == nil:
 			f.complete(c, outcome{result: event.Duplicate})
-		case isMessageError(o.err):
+		case isMessageError(o.err) && !f.isWhole:
 			again = append(again, c)
 		default:
 			f.complete(c, o)
@@ -104,6 +105,10 @@ func (f *flight) settleCopies(copies []*call, settled map[[16]byte]outcome) (aga
 // the rest. The earlier half goes first, so stock is still allocated in order of arrival.
 func (f *flight) settle(conn *pgx.Conn, calls []*call, complete func(*call, outcome)) {
 	outcomes, err := f.apply(conn, calls)
+	if err != nil && f.isWhole {
+		f.blame(conn, calls, err, complete)
+		return
+	}
 	if err != nil && len(calls) > 1 && isMessageError(err) {
 		half := len(calls) / 2
 		f.settle(conn, calls[:half], complete)

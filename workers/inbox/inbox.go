@@ -135,6 +135,7 @@ func Close(ctx context.Context, i Inbox) error {
 type perMessageInbox struct {
 	pool  *pgxpool.Pool
 	apply func(ctx context.Context, conn *pgx.Conn, c Claim, k key) (event.Result, error)
+	order Order
 }
 
 // Apply claims and applies one message on its own connection. It implements Inbox.

@@ -44,7 +44,9 @@ select case when exists (select from effect where kind = 'reserved') then 'reser
 // NewStatement returns an inbox that uses one statement and one round trip per message. The
 // statement autocommits, so any lost response leaves the outcome unknown:
 // postgres.ErrCommitUnknown.
-func NewStatement(pool *pgxpool.Pool) Inbox { return &perMessageInbox{pool, applyStatement} }
+func NewStatement(pool *pgxpool.Pool) Inbox {
+	return &perMessageInbox{pool: pool, apply: applyStatement}
+}
 
 func applyStatement(ctx context.Context, conn *pgx.Conn, c Claim, k key) (event.Result, error) {
 	var kind string

@@ -56,7 +56,7 @@ type transaction struct{ order Order }
 // After an error the server skips the rest of them, so the COMMIT never runs. Version tracking
 // needs no extra round trip.
 func NewTransaction(pool *pgxpool.Pool, order Order) Inbox {
-	return &perMessageInbox{pool, transaction{order}.apply}
+	return &perMessageInbox{pool: pool, apply: transaction{order}.apply, order: order}
 }
 
 func (t transaction) apply(ctx context.Context, conn *pgx.Conn, c Claim, k key) (result event.Result, err error) {
@@ -81,6 +81,11 @@ func (t transaction) apply(ctx context.Context, conn *pgx.Conn, c Claim, k key) 
 	}
 	if result, err = reserve(ctx, conn, &c); err != nil {
 		return 0, fmt.Errorf("reserve: %w", err)
+	}
+	if work, ok := ctx.Value(workKey{}).(func() error); ok {
+		if err := work(); err != nil {
+			return 0, err
+		}
 	}
 	return t.logAndCommit(ctx, conn, &c, k, result)
 }
@@ -179,4 +184,13 @@ func aboutToCommit(ctx context.Context) {
 	if do, ok := ctx.Value(commitKey{}).(func()); ok {
 		do()
 	}
+}
+
+type workKey struct{}
+
+// AfterUpdate returns a context that makes the transaction strategy call work after the stock update, while it holds the
+// connection and the row lock. An error rolls the transaction back, and Apply wraps it. A duplicate or a stale event
+// updates nothing, and has no such call.
+func AfterUpdate(ctx context.Context, work func() error) context.Context {
+	return context.WithValue(ctx, workKey{}, work)
 }

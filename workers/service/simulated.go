@@ -54,6 +54,19 @@ func Draw(s Shares, seed uint64, seq int64, attempt int) SimulatedResult {
 	return pick(uniform(seed, saltAttempt, seq, attempt), weightedResult{Transient, s.Transient}, weightedResult{Unknown, s.Unknown})
 }
 
+// OfMessage returns only the shares that are properties of a message.
+func (s Shares) OfMessage() Shares {
+	return Shares{Permanent: s.Permanent, Refused: s.Refused, Dies: s.Dies}
+}
+
+// OfCall returns the shares without those. In a batch, they apply to the whole call.
+func (s Shares) OfCall() Shares {
+	s.Permanent = 0
+	s.Refused = 0
+	s.Dies = 0
+	return s
+}
+
 // weightedResult is a result and its probability.
 type weightedResult struct {
 	result SimulatedResult

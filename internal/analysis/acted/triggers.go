@@ -39,8 +39,14 @@ func triggers() []trigger {
 			Idle{"every class has a service time of its own", "an item of load.classes without service"},
 			func(r *result.Result) bool {
 				p := profile.Recorded(r.Profile)
-				return p.Workers.Service.Slots == 0 && everyClass(p, func(c profile.Class) bool { return c.Service != nil })
+				s := &p.Workers.Service
+				return s.Slots == 0 && s.Quota == 0 && !s.InTransaction && everyClass(p, func(c profile.Class) bool { return c.Service != nil })
 			},
+		},
+		{
+			"workers.batch.on_failure",
+			Idle{"no message failed", "workers.fail.permanent"},
+			func(r *result.Result) bool { return noRetry(r) && noneParked(r) },
 		},
 		{
 			"workers.fail",

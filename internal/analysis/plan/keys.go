@@ -52,7 +52,7 @@ var treatments = map[treatment][]string{
 	},
 	unmodelled: {
 		"load.mode", "load.classes", "load.bad", "load.schemas.v3", "load.schemas.v3_type", "publish", "effect", "order", "inbox.initial_stock",
-		"workers.ack", "workers.fail.dies", "workers.adaptive", "workers.scale",
+		"workers.ack", "workers.batch", "workers.service.quota", "workers.service.in_transaction", "workers.fail.dies", "workers.adaptive", "workers.scale",
 		"topology.queues", "topology.max_length", "topology.return_by", "topology.delayed_retry_type",
 	},
 }

@@ -114,6 +114,9 @@ func refuseClasses(p *profile.Profile) error {
 		return exit.Usage(fmt.Errorf("%w: a plan has one work queue, and this profile has topology.queues; `spillway sweep` and `spillway search` take them",
 			plan.ErrRequest))
 	}
+	if w := &p.Workers; w.Batch.Size > 0 || w.Service.Quota > 0 || w.Service.InTransaction {
+		return exit.Usage(fmt.Errorf("%w: a plan has no workers.batch, quota or in_transaction; `spillway sweep` and `spillway search` take them", plan.ErrRequest))
+	}
 	if len(p.Load.Classes) == 0 {
 		return nil
 	}

@@ -27,7 +27,7 @@ const (
 // unlisted labels have values that are not a closed set, or are listed elsewhere. constant labels
 // are on every series.
 var (
-	unlisted = []string{"version", "revision", "goversion", "instance", "entry", "message_class"}
+	unlisted = []string{"version", "revision", "goversion", "instance", "entry", "message_class", "work_queue"}
 	constant = []string{"run_id", "profile", "broker", "label_team"}
 )
 
@@ -57,6 +57,8 @@ func table(t *testing.T) string {
 	m.SetRetryStorm(storm.Rates{})
 	m.SetClassAge("reset", 0)
 	m.SetClassStorm("reset", 0)
+	m.SetWorkQueueAge("bulk", 0, 0)
+	m.SetWorkQueueDepth("bulk", 0)
 	var b strings.Builder
 	b.WriteString("| metric | type | labels | description |\n|---|---|---|---|\n")
 	used := 0

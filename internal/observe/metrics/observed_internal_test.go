@@ -17,9 +17,11 @@ import (
 func TestUnmeasuredSeriesAreAbsent(t *testing.T) {
 	t.Parallel()
 	registry := prometheus.NewRegistry()
-	m := must.Get(New(registry, Options{Latencies: latency.NewSet(), Counts: ledger.New(nil, 0, 0).Counts, Classes: classes.New(classes.Config{Names: []string{"a"}})}))(t)
+	m := must.Get(New(registry, Options{Latencies: latency.NewSet(), Counts: ledger.New(nil, 0, 0).Counts, HasQueues: true, Classes: classes.New(classes.Config{Names: []string{"a"}})}))(t)
 	m.SetRetryStorm(storm.Rates{})
 	m.SetClassStorm("a", 0)
+	m.SetWorkQueueAge("a", 0, 0)
+	m.SetWorkQueueDepth("a", 0)
 	without := func(unseen result.Observed) map[string]int {
 		out := map[string]int{}
 		for _, f := range must.Get(m.OmitUnmeasured(registry, func() result.Observed { return result.SeeAll &^ unseen }).Gather())(t) {

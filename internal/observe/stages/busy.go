@@ -40,10 +40,11 @@ func (t *Tracker) addAttempt(b *Busy, e *event.Handled) {
 		return
 	}
 	connected := e.Finished - e.Database
-	b.Admission += t.inWindow(e.Started-e.Admission, e.Started)
-	b.PoolWait += t.inWindow(connected-e.PoolWait, connected)
-	b.Database += t.inWindow(connected, e.Finished)
-	if d := t.inWindow(e.Started, e.Finished); failed(e.Result) {
+	n := time.Duration(max(1, e.Batch)) // the messages of a call share its time
+	b.Admission += t.inWindow(e.Started-e.Admission, e.Started) / n
+	b.PoolWait += t.inWindow(connected-e.PoolWait, connected) / n
+	b.Database += t.inWindow(connected, e.Finished) / n
+	if d := t.inWindow(e.Started, e.Finished) / n; failed(e.Result) {
 		b.addFailed(d)
 	} else {
 		b.Handlers += d

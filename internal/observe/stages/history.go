@@ -19,6 +19,7 @@ type history struct {
 	readyAt       time.Duration // while waiting: when it is back in the work queue
 	waiting       bool          // the message has failed or was released, and has not been delivered since
 	partial       bool          // there were attempts before the first known delivery
+	batch         int32         // see event.Handled; of the last attempt
 	spent         [numStages]time.Duration
 }
 
@@ -58,6 +59,7 @@ func (h *history) attempt(e *event.Handled) {
 	h.advance(e.Finished-e.Database-e.PoolWait, Handler)
 	h.advance(e.Finished-e.Database, Pool)
 	h.advance(e.Finished, Database)
+	h.batch = int32(e.Batch)
 	h.waiting = true  // matters only if the attempt failed
 	h.readyAt = never // until Retried gives the delay
 }

@@ -178,6 +178,7 @@ func (t *Tracker) Retried(e event.Retried) {
 		return
 	}
 	h.readyAt = e.At + e.Delay
+	sharers := time.Duration(max(1, h.batch))
 	switch {
 	case t.cfg.UserService:
 		h.advance(e.At, Unseen)           // the failed attempt, inside the service
@@ -185,9 +186,9 @@ func (t *Tracker) Retried(e event.Retried) {
 			h.readyAt = never // so all the time until the next delivery counts as RetryDelay
 		}
 	case t.cfg.RetriesSleep:
-		s.busy[t.classOf(e.Seq)].addFailed(t.inWindow(h.cursor, h.readyAt)) // the handler sleeps through the delay
+		s.busy[t.classOf(e.Seq)].addFailed(t.inWindow(h.cursor, h.readyAt) / sharers) // the handler sleeps through the delay
 	default:
-		s.busy[t.classOf(e.Seq)].addFailed(t.inWindow(h.cursor, e.At)) // the handler waited for the confirm of the copy
+		s.busy[t.classOf(e.Seq)].addFailed(t.inWindow(h.cursor, e.At) / sharers) // the handler waited for the confirm of the copy
 	}
 	h.waiting = true
 	s.histories[e.Seq] = h

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"path/filepath"
 	"slices"
+	"strings"
 
 	"spillway/internal/profile"
 	"spillway/internal/result"
@@ -113,9 +114,22 @@ func caveatFields(r *result.Result, a *result.Answer) []Field {
 // limitFields names the bottleneck and its remedy. If there was no bottleneck, it says so only for
 // a run that passed.
 func limitFields(r *result.Result) []Field {
-	b := r.Bottleneck
+	if r.Bottleneck == nil {
+		return nil
+	}
+	b := *r.Bottleneck
+	others, batches, _ := strings.Cut(b.Evidence, " "+result.BatchesPrefix)
+	b.Evidence = others
+	fields := bottleneckFields(r, &b)
+	if batches == "" || fields == nil {
+		return fields
+	}
+	return slices.Insert(fields, 1, Field{Text: result.BatchesPrefix + batches, Lines: 3, Whole: true})
+}
+
+func bottleneckFields(r *result.Result, b *result.Bottleneck) []Field {
 	switch {
-	case b == nil, b.Name == result.BottleneckNone && r.Verdict != result.Pass, r.HasFinding(result.CodeSetupSuspect):
+	case b.Name == result.BottleneckNone && r.Verdict != result.Pass, r.HasFinding(result.CodeSetupSuspect):
 		return nil
 	case b.Name == result.BottleneckNone:
 		text := "none was reached"

@@ -44,6 +44,8 @@ func figureFields(r *result.Result, a *result.Answer, p *profile.Profile) []Fiel
 		{Label: "Backpressure", Text: r.BackpressureText(), Lines: 3, Whole: true},
 		{Label: "Outbox", Text: r.OutboxText(), Lines: 1, Whole: true},
 		timing("Retry storm", retries),
+		{Label: "Quota", Text: r.Quota.Text(), Lines: 1, Whole: true},
+		{Label: "Innocent", Text: r.Batches.Text(), Lines: 3, Whole: true},
 		timing("Backlog", backlogText(r.Backlog)),
 		{Label: "Per message", Text: perMessageText(r), Lines: 1},
 	}, faultFields(r, a), []Field{{Label: "Thresholds", Text: thresholdsText(r)}})

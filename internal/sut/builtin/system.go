@@ -16,6 +16,7 @@ import (
 	"spillway/internal/postgres"
 	"spillway/internal/profile"
 	"spillway/internal/result"
+	"spillway/internal/settings"
 	"spillway/internal/sut"
 	"spillway/internal/sut/builtin/workload"
 	"spillway/internal/sut/cleanup"
@@ -89,6 +90,9 @@ func (s *System) Assemble(w sut.Wiring) (sut.Consumers, error) {
 	}
 	if !s.Unobserved {
 		w.Add(monitor.NewErrors(s.Redact))
+	}
+	if p := s.Profile; !s.Unobserved && (p.Workers.Batch.Size > 0 || p.Workers.Service.Quota > 0) {
+		w.Add(monitor.NewCalls(p, settings.ClassOf(&p.Load, w.Seed)))
 	}
 	if err := s.addWorkers(); err != nil {
 		return sut.Consumers{}, err

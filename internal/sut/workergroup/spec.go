@@ -135,6 +135,8 @@ func NewService(cfg *WorkerConfig, deps Deps) (*Service, error) {
 		Classes: classes, ClassOf: settings.ClassOf(&cfg.Load, cfg.Seed), Park: cfg.Park, DeliveryLimit: deliveryLimit(&cfg.Topology),
 		RetryBy: retryByOf(&cfg.Topology), Sleep: cfg.Topology.Strategy == profile.StrategySleep, Expire: cfg.Topology.Strategy == profile.StrategyMessageTTL,
 		InPlace: cfg.Order.Policy == profile.OrderSharded, WaitLimits: workers.WaitLimits{Wait: cfg.Order.Wait, Ahead: int64(cfg.Order.Waiters)},
+		Quota: w.Service.Quota, InTransaction: w.Service.InTransaction,
+		Batch:     workers.Batch{Size: w.Batch.Size, Linger: w.Batch.Linger, PerMessage: w.Batch.PerMessage, Isolate: w.Batch.OnFailure == profile.FailEach},
 		Bulkheads: cfg.Bulkheads, ReturnKeys: cfg.ReturnKeys,
 		Routes: cfg.Routes, AtPoint: deps.AtKillPoint, Observer: deps.Observer, Links: deps.Links, Breakers: deps.Breakers,
 	})

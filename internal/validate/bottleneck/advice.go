@@ -69,19 +69,22 @@ func (r *workerRun) sizeWorkers(service float64) advice {
 // next delivery. Both are in seconds.
 func (r *workerRun) sizeWorkersWith(service, transit float64) (a advice) {
 	w := &r.profile.Workers
-	rate := r.targetAttempts()
 	workers := r.activeWorkers()
 	if math.IsNaN(service) { // no attempt has finished
-		service = r.profile.SimulatedWork()
+		service = r.callWork()
 	}
-	if w.RateLimit > 0 {
+	rate, service := r.fullCalls(service)
+	if quota := w.Service.Quota; quota > 0 && rate > quota {
+		rate = quota
+		a.addSetting("workers.rate_limit", quota)
+	} else if w.RateLimit > 0 {
 		a.raiseSetting("workers.rate_limit", int(w.RateLimit), rate)
 	}
 	if workers < float64(w.Count) {
 		workers = float64(a.raiseSetting("kafka.partitions", r.profile.Kafka.Partitions, float64(w.Count)))
 	}
 	concurrency := a.raiseSetting("workers.concurrency", w.Concurrency, rate*service/workers)
-	a.raiseSetting("workers.prefetch", w.Prefetch, max(float64(concurrency), rate*(service+transit)/workers))
+	a.raiseSetting("workers.prefetch", w.Prefetch, max(float64(concurrency), rate*(service+transit)/workers)*float64(max(1, w.Batch.Size)))
 	if !r.profile.NeedsDatabase() || r.profile.Inbox.Strategy == strategyBatch {
 		return a
 	}

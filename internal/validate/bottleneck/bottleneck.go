@@ -79,14 +79,20 @@ func Find(res *result.Result, p *profile.Profile) *result.Bottleneck {
 		return unclearBottleneck("The run ended before its load was measured.", "")
 	}
 	measured := newRun(res, p)
-	found, unexplained := measured.applyRules()
+	b := measured.find()
+	b.Evidence = joinSentences(b.Evidence, measured.batchesSentence())
+	return b
+}
+
+func (r *run) find() *result.Bottleneck {
+	found, unexplained := r.applyRules()
 	switch {
 	case len(found) > 0:
-		return measured.toBottleneck(mergeFindings(found), unexplained)
-	case unexplained != "" || measured.behind:
-		return measured.toBottleneck(measured.unexplained(), "")
+		return r.toBottleneck(mergeFindings(found), unexplained)
+	case unexplained != "" || r.behind:
+		return r.toBottleneck(r.unexplained(), "")
 	default:
-		return &result.Bottleneck{Name: result.BottleneckNone, Evidence: measured.keptUpEvidence(), Set: []string{}, Candidates: []string{}, Faults: []string{}}
+		return &result.Bottleneck{Name: result.BottleneckNone, Evidence: r.keptUpEvidence(), Set: []string{}, Candidates: []string{}, Faults: []string{}}
 	}
 }
 
@@ -105,7 +111,7 @@ func unclearBottleneck(evidence, advice string) *result.Bottleneck {
 // applyRules applies the rules of each path on which messages waited. unexplained names a path that no rule fits
 // although it must have a limit: it has the main wait, or the load is a closed loop, which always saturates something.
 func (r *run) applyRules() (found []*finding, unexplained string) {
-	if f := cmp.Or(metastableRetries(r), brokerTimer(r)); f != nil { // work is repeated, so the stages are unreliable
+	if f := cmp.Or(quota(r), metastableRetries(r), brokerTimer(r)); f != nil { // work is repeated, so the stages are unreliable
 		return []*finding{f}, ""
 	}
 	retryDelay := r.wait.retry

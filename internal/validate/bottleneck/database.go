@@ -26,6 +26,13 @@ func rowLock(r *workerRun) *finding {
 	}
 	trip := r.databaseDistance()
 	switch {
+	case r.profile.Workers.Service.InTransaction:
+		f.causedByProfile = true
+		f.evidence += " Each lock is held for a call of " + formatSeconds(r.workInTransaction()) + " inside the transaction."
+		f.advice = r.sizeWorkers(r.workInTransaction() + r.databaseTrips()*trip)
+		f.advice.text = "More handlers or connections do not help. Make the call outside the transaction, where a rollback cannot undo it, or spread the writes over more rows."
+		f.advice.addSetting("workers.service.in_transaction", false)
+	case r.profile.Workers.Batch.Size > 0:
 	case lockSpansTrip && demand*trip >= dominant:
 		// With the advised strategy, one round trip replaces an attempt's time in the database and in the pool.
 		f.advice = r.sizeWorkers(r.serviceTime - r.databaseTime() - r.poolTime() + trip)
@@ -58,7 +65,7 @@ const queueingRatio = 4
 
 // queuesInDatabase reports whether the mean time in the database alone far exceeds the whole of the fastest attempt.
 func (r *workerRun) queuesInDatabase() bool {
-	return r.databaseTime() >= queueingRatio*latencyOrNaN(r.result.Latency.Service).Min
+	return r.statementTime() >= queueingRatio*latencyOrNaN(r.result.Latency.Service).Min && r.statementTime() >= r.workInTransaction()
 }
 
 // databaseServer applies if handlers spend their time in the database, and more sessions are active
@@ -72,7 +79,7 @@ func databaseServer(r *workerRun) *finding {
 				formatSeconds(r.databaseTime()), formatSeconds(r.result.Latency.Service.Min)),
 			advice: advice{text: "More handlers do not help. Commit less often, or give the database more CPU and faster disks."},
 		}
-		if r.profile.Inbox.Strategy != strategyBatch {
+		if r.profile.Inbox.Strategy != strategyBatch && r.profile.Workers.Batch.Size == 0 {
 			f.advice.addSetting("inbox.strategy", strategyBatch)
 		}
 		return f
@@ -93,9 +100,12 @@ func connectionPool(r *workerRun) *finding {
 	if handlersWaitForPool && attemptsWereTimed && r.poolIsLimit() {
 		f := &finding{
 			names: []string{result.BottleneckPool}, advice: r.sizeWorkers(r.serviceTime - r.poolTime()),
-			causedByProfile: r.databaseTrips()*r.injectedDelay(profile.TargetDatabase) >= dominant*r.databaseTime(),
+			causedByProfile: r.workInTransaction()+r.databaseTrips()*r.injectedDelay(profile.TargetDatabase) >= dominant*r.databaseTime(),
 			evidence: fmt.Sprintf("The database connections are in use %s of the time, for %s per attempt, and handlers spend %s of their time waiting for one.",
 				percentText(*r.util.Pool), formatSeconds(r.databaseTime()), percentText(*r.util.PoolWait)),
+		}
+		if r.profile.Workers.Service.InTransaction {
+			f.evidence += " Each is held for a call inside the transaction."
 		}
 		if b := &r.profile.Inbox.Batch; r.profile.Inbox.Strategy == strategyBatch {
 			f.advice.raiseSetting("inbox.batch.lanes", b.Lanes, r.targetAttempts()*r.databaseTime()/float64(b.Size))

@@ -49,9 +49,19 @@ func (r *workerRun) ofActiveHandlers(share float64) float64 {
 // databaseTime returns the time that an attempt spends in the database.
 func (r *workerRun) databaseTime() float64 { return r.serviceTime * orZero(r.util.Database) }
 
+// statementTime is databaseTime without a call that the handler makes inside its transaction.
+func (r *workerRun) statementTime() float64 { return max(0, r.databaseTime()-r.workInTransaction()) }
+
+func (r *run) workInTransaction() float64 {
+	if !r.profile.Workers.Service.InTransaction {
+		return 0
+	}
+	return r.profile.MeanServiceTime().Seconds()
+}
+
 // databaseTrips returns the number of database round trips per attempt.
 func (r *workerRun) databaseTrips() float64 {
-	if r.profile.Inbox.Strategy == strategyTransaction {
+	if r.profile.Inbox.Strategy == strategyTransaction && r.profile.Workers.Batch.Size == 0 {
 		return 3 // BEGIN and claim; reserve; log and COMMIT
 	}
 	return 1

@@ -19,11 +19,11 @@ type queueRun struct {
 }
 
 // sharedRules are the workerRules for the resources that all items share.
-var sharedRules = []rule[*workerRun]{sharedRateLimit, rowLock, databaseServer, connectionPool, serviceSlots}
+var sharedRules = []rule[*workerRun]{func(r *workerRun) *finding { return quota(r.run) }, sharedRateLimit, rowLock, databaseServer, connectionPool, serviceSlots}
 
 // ownRules are those for an item's own workers.
 var ownRules = []rule[*workerRun]{
-	orRetries(rateLimit), openBreaker, sleepingRetries, orRetries(prefetchTooLow), orRetries(distantDatabase), orRetries(handlerConcurrency),
+	orRetries(rateLimit), openBreaker, sleepingRetries, orRetries(smallBatches), orRetries(prefetchTooLow), orRetries(distantDatabase), orRetries(handlerConcurrency),
 	awaitingAdmission, prefetchTooHigh,
 }
 
@@ -162,7 +162,7 @@ func (r *run) sharedLimit() *finding {
 
 // sharedRateLimit is rateLimit for a run whose handlers may also wait for the limits of their items.
 func sharedRateLimit(r *workerRun) *finding {
-	if r.attemptRate < saturated*r.profile.Workers.RateLimit {
+	if r.callRate() < saturated*r.profile.Workers.RateLimit {
 		return nil
 	}
 	return rateLimit(r)

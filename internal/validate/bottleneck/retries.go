@@ -81,7 +81,10 @@ func retryDelays(r *run) *finding {
 		evidence: fmt.Sprintf("%s, and a message spends %s in retry delays on average.", r.retriedAttemptsText(), formatSeconds(r.wait.retry)),
 		advice:   advice{text: r.retryRemedy() + ". Shorter delays lower the latency, but make the retry storm after an outage larger."},
 	}
-	if !r.profile.Service.Configured() {
+	if b := r.result.Batches; b != nil && float64(b.InnocentRetried) >= significant*float64(r.result.Messages.RetriesScheduled) {
+		f.advice.text = "Fail only the message that is at fault, if the bulk call can tell which."
+		f.advice.addSetting("workers.batch.on_failure", profile.FailEach)
+	} else if !r.profile.Service.Configured() {
 		const divisor = 4
 		var tiers []string
 		for _, t := range r.profile.Topology.Tiers {

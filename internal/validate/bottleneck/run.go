@@ -89,7 +89,11 @@ func (r *run) splitTime() {
 		hiddenWait = database * r.sessions.RowLock / r.sessions.Busy
 	}
 	if p.Workers.Service.Slots > 0 {
-		hiddenWait += max(0, handler-p.SimulatedWork()/(1-r.retriedShare))
+		inCalls := handler
+		if p.Workers.Service.InTransaction {
+			inCalls += database - hiddenWait
+		}
+		hiddenWait += max(0, inCalls-r.callWork()/(1-r.retriedShare))
 	}
 	if p.Service.Configured() {
 		service := newServiceRun(r)

@@ -45,7 +45,11 @@ func InProgress(r *result.Result, p *profile.Profile, rate float64) float64 {
 		if r.Stages != nil && w.Service.Slots == 0 {
 			work = max(work, orZero(r.Stages.Handler))
 		}
-		inHandlers = min(rate*work, float64(cmp.Or(w.Service.Slots, max(w.Count, w.Scale.Max)*w.Concurrency)))
+		calls := cmp.Or(w.Service.Slots, max(p.TotalHandlers(), w.Scale.Max*w.Concurrency))
+		inHandlers = min(rate*work, float64(calls*w.MostPerCall()))
+		if w.Batch.Size > 0 { // the next batches are filling
+			inHandlers += min(rate*max(work, w.Batch.Linger.Seconds()), float64(p.TotalWorkers()*w.MostPerCall()))
+		}
 	}
 	return max(0, rate*transit+inHandlers-rate*p.Load.Warmup.Seconds()) // the warm-up has already filled a part
 }

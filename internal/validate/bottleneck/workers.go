@@ -20,6 +20,7 @@ var workerRules = []rule[*workerRun]{
 	serialShards,
 	sleepingRetries,
 	workersMaxUnacked,
+	orRetries(smallBatches),
 	orRetries(prefetchTooLow),
 	prefetchHidesBacklog,
 	orRetries(distantDatabase),
@@ -36,7 +37,7 @@ var workerRules = []rule[*workerRun]{
 func rateLimit(r *workerRun) *finding {
 	limit := r.profile.Workers.RateLimit
 	handlersWait := r.handlerAdmissionShare() >= significant || orZero(r.result.Stages.Admission) >= dominant*r.wait.consume
-	atLimit := handlersWait && r.attemptRate >= saturated*limit
+	atLimit := handlersWait && r.callRate() >= saturated*limit
 	breakerShare := orZero(r.result.Signals.BreakerOpenSeconds) / r.loadSeconds
 	onlyCause := !r.profile.Workers.Adaptive.Enabled && r.handlerAdmissionShare()-breakerShare >= significant
 	explainsWait := atLimit || onlyCause
@@ -58,13 +59,13 @@ func rateLimit(r *workerRun) *finding {
 // serviceSlots applies if the simulated downstream that the handlers call is at capacity.
 func serviceSlots(r *workerRun) *finding {
 	slots := r.profile.Workers.Service.Slots // the calls that it serves at once; 0 is unlimited
-	call := r.profile.SimulatedWork()        // seconds
-	if slots == 0 || r.attemptRate*call < saturated*float64(slots) {
+	call := r.callWork()                     // seconds
+	if slots == 0 || r.callRate()*call < saturated*float64(slots) {
 		return nil
 	}
 	a := r.sizeWorkers(call + r.databaseTime())
 	a.text = "More handlers alone do not help: the downstream needs more capacity."
-	a.raiseSetting("workers.service.slots", slots, r.targetAttempts()*call)
+	a.raiseSetting("workers.service.slots", slots, r.targetAttempts()/r.perCall()*call)
 	return &finding{
 		names: []string{result.BottleneckConcurrency}, advice: a, causedByProfile: true,
 		evidence: fmt.Sprintf("The downstream that the handlers call serves %d calls concurrently, which is %s calls/s.",
@@ -119,7 +120,10 @@ func prefetchTooLow(r *workerRun) *finding {
 	expected := r.roundTripMean + w.AckInterval.Seconds()
 	handlersStarve := r.handlerOccupiedShare() < saturated && r.meanReady >= 1
 	transitExplainsIt := transit >= significant*cycle && transit <= 2*expected // a much longer gap is no round trip
-	if w.Ack != profile.AckAuto && handlersStarve && transitExplainsIt {       // auto-ack ignores the prefetch
+	if w.Batch.Size > 0 && w.Prefetch < w.Batch.Size*w.Concurrency {           // too few batches are delivered to keep the handlers busy
+		transitExplainsIt = true
+	}
+	if w.Ack != profile.AckAuto && handlersStarve && transitExplainsIt { // auto-ack ignores the prefetch
 		f := &finding{
 			names:           []string{result.BottleneckPrefetch},
 			advice:          r.sizeWorkersWith(r.serviceTime, transit),
@@ -179,7 +183,7 @@ func prefetchTooHigh(r *workerRun) *finding {
 
 // enoughPrefetch returns the prefetch that keeps the handlers busy during the round trip from an ack to the next delivery.
 func (r *workerRun) enoughPrefetch() int {
-	handlers := r.profile.Workers.Concurrency
+	handlers := r.profile.Workers.Concurrency * max(1, r.profile.Workers.Batch.Size)
 	return max(handlers, int(math.Round(finiteOrZero(float64(handlers)*(r.serviceTime+r.roundTrip)/r.serviceTime))))
 }
 
@@ -201,19 +205,19 @@ func adaptiveLimit(r *workerRun) *finding {
 
 // handlerConcurrency applies if all handlers are busy, and none of their dependencies is saturated.
 func handlerConcurrency(r *workerRun) *finding {
-	if !r.handlersFull() {
+	if !r.handlersFull() || r.batchesCanGrow() {
 		return nil
 	}
 	f := &finding{
 		names: []string{result.BottleneckConcurrency}, advice: r.sizeWorkers(r.serviceTime),
-		causedByProfile: r.profile.SimulatedWork()+r.databaseTrips()*r.injectedDelay(profile.TargetDatabase) >= dominant*r.serviceTime,
+		causedByProfile: r.callWork()+r.databaseTrips()*r.injectedDelay(profile.TargetDatabase) >= dominant*r.serviceTime,
 		evidence:        fmt.Sprintf("Handlers are busy %s of the time%s.", percentText(r.handlerBusyShare()), r.whileWaitingText()),
 	}
 	if r.serviceTime > 0 {
 		f.evidence += fmt.Sprintf(" With %d handlers per worker, %s in total, and %s per attempt, they complete at most %s attempts/s.",
-			r.profile.Workers.Concurrency, numberText(r.totalHandlers()), formatSeconds(r.serviceTime), numberText(r.totalHandlers()/r.serviceTime))
+			r.profile.Workers.Concurrency, numberText(r.totalHandlers()), formatSeconds(r.serviceTime), numberText(r.totalHandlers()*r.perCall()/r.serviceTime))
 	}
-	if orZero(r.util.Database)+orZero(r.util.PoolWait) >= dominant {
+	if r.statementTime()+r.poolTime() >= dominant*r.serviceTime {
 		r.suspectDatabase(f)
 	}
 	return f
@@ -222,7 +226,7 @@ func handlerConcurrency(r *workerRun) *finding {
 // awaitingAdmission applies if the handlers are occupied, but partly by a wait that no other rule
 // explains. More handlers might only wait longer, so the finding names no bottleneck.
 func awaitingAdmission(r *workerRun) *finding {
-	if r.handlerOccupiedShare() >= saturated {
+	if r.handlerOccupiedShare() >= saturated && !r.batchesCanGrow() {
 		return &finding{unsure: true, evidence: fmt.Sprintf("Handlers are busy %s of the time, and wait %s of it for a limit or the breaker%s.",
 			percentText(r.handlerBusyShare()), percentText(r.handlerAdmissionShare()), r.whileWaitingText())}
 	}
@@ -237,7 +241,7 @@ func (r *workerRun) handlersFull() bool {
 		return true
 	}
 	areVerySlow := r.serviceTime >= significant*r.loadSeconds
-	demand := r.offeredRate * r.serviceTime / (1 - r.retriedShare)
+	demand := r.offeredRate / r.perCall() * r.serviceTime / (1 - r.retriedShare)
 	return r.handlerBusyShare() >= dominant && areVerySlow && demand >= r.totalHandlers()
 }
 

@@ -62,8 +62,8 @@ func TestProfileList_describesEachProfile(t *testing.T) {
 		t.Fatalf("exit %d with\n%s\nwant 22 profiles", code, out)
 	}
 	const want = "steady            A constant load without faults, well below the end-to-end capacity of two cores."
-	if lines[15] != want {
-		t.Errorf("got %q, want %q", lines[15], want)
+	if lines[17] != want {
+		t.Errorf("got %q, want %q", lines[17], want)
 	}
 }
 

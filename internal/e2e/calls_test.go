@@ -12,7 +12,7 @@ import (
 // poisonedBatches has a backlog in batches of 20, in which a twentieth of the messages fail in one of the given ways.
 func poisonedBatches(onFailure string, more ...string) []string {
 	return short(set(append([]string{
-		"load.rate=0", "load.warmup=0s", "load.backlog=400", "load.duration=30s", "workers.concurrency=2", "retry.attempts=2", "expect.parked=any",
+		"load.rate=0", "load.warmup=0s", "load.backlog=400", "inbox.strategy=transaction", "load.duration=30s", "workers.concurrency=2", "retry.attempts=2", "expect.parked=any",
 		"workers.batch={size: 20, on_failure: " + onFailure + "}",
 	}, more...)...)...)
 }
@@ -57,7 +57,7 @@ func TestBatches_haveOneClass(t *testing.T) {
 func TestQuota_refusesUnlessTheRateIsLimited(t *testing.T) {
 	t.Parallel()
 	s := sharedServers(t)
-	args := append([]string{"run", "quota"}, set("load.backlog=500", "workers.service.quota=200", "retry.attempts=1", "retry.unknown_attempts=1", "thresholds=[]", "expect.busy_machine=true")...)
+	args := append([]string{"run", "quota"}, set("load.backlog=500", "workers.service.quota=200", "retry.attempts=1", "retry.unknown_attempts=1", "thresholds=[messages.parked<=500]", "expect.busy_machine=true")...)
 	storm := runProfile(t, s.call(append(args, set("workers.service.mean=0s")...)...), 0)
 	if q := storm.Quota; q.Calls != 500 || q.Refused != storm.Messages.Parked || q.Refused > 300 {
 		t.Errorf("got %+v:\n%s", q, storm.stdout)
@@ -70,7 +70,7 @@ func TestQuota_refusesUnlessTheRateIsLimited(t *testing.T) {
 
 func TestInTransaction_holdsTheConnectionAndRollsBack(t *testing.T) {
 	t.Parallel()
-	args := short(set("load.rate=0", "load.warmup=0s", "load.backlog=60", "load.duration=30s", "expect.parked=any", "workers.pool_size=2",
+	args := short(set("load.rate=0", "load.warmup=0s", "load.backlog=60", "inbox.strategy=transaction", "load.duration=30s", "expect.parked=any", "workers.pool_size=2",
 		"workers.service={mean: 30ms, in_transaction: true}", "workers.fail={transient: 0.2, permanent: 0.1, refused: 0.1}")...)
 	r := runProfile(t, sharedServers(t).call(args...), 0) // the audit finds any effect of a failed attempt
 	if m := r.Messages; m.Parked == 0 || m.Refused == 0 || number(r.Backlog.DrainSeconds) < 0.015*float64(m.Delivered) {
@@ -83,7 +83,7 @@ func TestInTransaction_holdsTheConnectionAndRollsBack(t *testing.T) {
 
 func TestInTransaction_aTimeoutRollsBack(t *testing.T) {
 	t.Parallel()
-	args := short(set("load.rate=10", "expect.parked=any", "retry.attempts=2", "workers.handler_timeout=100ms", "workers.service={mean: 1m, in_transaction: true}")...)
+	args := short(set("load.rate=10", "inbox.strategy=transaction", "thresholds=[messages.parked>0]", "expect.parked=any", "retry.attempts=2", "workers.handler_timeout=100ms", "workers.service={mean: 1m, in_transaction: true}")...)
 	if m := runProfile(t, sharedServers(t).call(args...), 0).Messages; m.Applied != 0 || m.Parked != m.Offered {
 		t.Errorf("got %+v", m)
 	}

@@ -28,6 +28,7 @@ var intendedRefusals = map[string]string{
 	"effect.via":                  "has no effect",
 	"topology.return_by":          "has no effect",
 	"topology.delayed_retry_type": "has no effect",
+	"workers.batch.on_failure":    "has no effect",
 	// The run would use queues that exist already.
 	"topology.declare=none": "set isolation to predeclared",
 	// Neither the broker nor an expectation follows.

@@ -72,6 +72,7 @@ func TestTheDefaultsAreThoseOfTheDocumentation(t *testing.T) {
 		Service: UserService{Dependency: Dependency{Key: "Idempotency-Key"}, Observe: ObserveAuto, LateEvents: LateEventsUnknown, Count: 1, Ready: ReadyConsumers, Done: Done{Event: DoneEvent{RoutingKey: "#", ID: "correlation_id"}}},
 		Workers: Workers{Count: 2, Ack: AckAfterCommit, Heartbeat: 10 * time.Second, Prefetch: 50, Concurrency: 8, AckBatch: 16, AckInterval: 5 * time.Millisecond,
 			HandlerTimeout: 10 * time.Second, RetryPublishTimeout: 5 * time.Second,
+			Batch:    CallBatch{Linger: 50 * time.Millisecond, OnFailure: FailAll},
 			Service:  ServiceTime{Distribution: "fixed", Sigma: 0.5},
 			Breaker:  Breaker{FailureRatio: 0.5, Window: 5 * time.Second, MinSamples: 20, OpenFor: time.Second, HalfOpenProbes: 3},
 			Adaptive: Adaptive{Target: 100 * time.Millisecond, Min: 1}, Scale: Scale{Depth: 100, Hold: 30 * time.Second}},

@@ -69,7 +69,7 @@ func TestEveryRowIsDocumentedAndEveryNumberHasARange(t *testing.T) {
 		}
 		kind := typeAt(f.Path).Kind()
 		number := slices.Contains([]reflect.Kind{reflect.Int, reflect.Int64, reflect.Uint64, reflect.Float64, reflect.Pointer}, kind)
-		if number && f.Range.High <= f.Range.Low {
+		if number && f.Range.High <= f.Range.Low && typeAt(f.Path) != reflect.TypeFor[*bool]() {
 			t.Errorf("%s: has no range", f.Path)
 		}
 		if number && f.Default == "" && !f.Required && !isOptional(typeAt(f.Path)) {

@@ -149,6 +149,9 @@ func parkingReasons(m *result.Messages) string {
 }
 
 func parkedRemedy(p *profile.Profile) string {
+	if quota := p.Workers.Service.Quota; quota > 0 && p.Workers.RateLimit == 0 {
+		return fmt.Sprintf("set workers.rate_limit=%v", quota)
+	}
 	switch {
 	case p.Service.Configured():
 		return "check message.body against the service's log"

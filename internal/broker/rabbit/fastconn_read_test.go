@@ -127,7 +127,7 @@ func TestFastConn_growsReadBuffer(t *testing.T) {
 	t.Parallel()
 	for most, want := range map[int]int{initialReadSize - 1: initialReadSize, 10 * maxReadSize: maxReadSize} {
 		w := &fastConn{Conn: source{limit: most}}
-		for range 5 {
+		for range 9 {
 			must.Do(t, w.fill())
 			w.in.unread = w.in.unread[:0]
 		}

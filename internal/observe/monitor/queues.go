@@ -67,11 +67,8 @@ func (w *seriesWriter) addQueueDepths(ready map[string]int) {
 	}
 }
 
-// queueResults returns the ages and depths of the items, or nil without any.
+// queueResults returns the ages and depths of the items.
 func (w *seriesWriter) queueResults() map[string]*result.Queue {
-	if len(w.queues) == 0 {
-		return nil
-	}
 	all := map[string]*result.Queue{}
 	for _, q := range w.queues {
 		out := &result.Queue{OldestAge: result.ClassAges{Unsettled: q.ages.summary()}}

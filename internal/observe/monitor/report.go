@@ -18,7 +18,7 @@ func (m *Monitor) Report(facts *lifecycle.Facts, res *result.Result, f *validate
 		res.OldestAge = m.probe.ages.revised(facts.History)
 	}
 	m.reportClassAges(facts.History)
-	if !observed.Lacks(result.SeeMessages) {
+	if len(m.cfg.Profile.Topology.Queues) > 0 && !observed.Lacks(result.SeeMessages) {
 		res.Queues = m.series.queueResults()
 	}
 	if m.cfg.ReviseSeries {

@@ -107,7 +107,7 @@ func TestDatabaseSamples(t *testing.T) {
 
 func TestWorkerPrefetch_forgetsLostAcks(t *testing.T) {
 	t.Parallel()
-	p := &profile.Profile{Workers: profile.Workers{Prefetch: 10}, Topology: profile.Topology{Strategy: profile.StrategyDelayedRetry}}
+	p := &profile.Profile{Workers: profile.Workers{Count: 1, Prefetch: 10}, Topology: profile.Topology{Strategy: profile.StrategyDelayedRetry}}
 	counts, reconnects := ledger.Counts{Delivered: 100, Acked: 80, Retried: 10}, int64(0)
 	share := WorkerPrefetch(p, func() ledger.Counts { return counts }, func() int { return 2 }, func() int64 { return reconnects })
 	for _, want := range []float64{0.5, 0.1} {

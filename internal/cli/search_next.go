@@ -33,7 +33,7 @@ func suggestAfterSearch(s *search.Series, typed commandLine, f *searchFlags, com
 	}
 	next := suggestFurtherSearch(last, typed, f)
 	p := last.ProfileFor(last.First)
-	canPlan := p.Broker == profile.BrokerRabbitMQ && !p.Service.Configured() && len(p.Load.Classes)+len(p.Topology.Queues) == 0
+	canPlan := p.Broker == profile.BrokerRabbitMQ && !p.Service.Configured()
 	if low, _ := last.Answer(); low > 0 && f.goal == forRate && canPlan {
 		args := []string{"plan", "--from", s.Dir, "--rate", plainNumber(last.Clamp(2 * low))}
 		for _, slo := range f.slos {

@@ -37,7 +37,7 @@ type QueueBreaker struct {
 // Limits of topology.queues.
 const (
 	maxQueues       = 1000
-	maxTotalWorkers = 2000
+	MaxTotalWorkers = 2000
 )
 
 const queuesKey = "topology.queues"

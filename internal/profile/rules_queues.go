@@ -60,7 +60,7 @@ func checkQueues(v *validator) {
 	workers := v.TotalWorkers()
 	v.reject("", []rejection{
 		{queuesKey, t.TotalQueues() > maxQueues, fmt.Sprintf("has %d queues in all; at most %d are allowed", t.TotalQueues(), maxQueues)},
-		{queuesKey, workers > maxTotalWorkers, fmt.Sprintf("has %d workers in all; at most %d are allowed, so lower a count", workers, maxTotalWorkers)},
+		{queuesKey, workers > MaxTotalWorkers, fmt.Sprintf("has %d workers in all; at most %d are allowed, so lower a count", workers, MaxTotalWorkers)},
 		{"workers.processes", v.Workers.Processes > workers, fmt.Sprintf("%d is above the %d workers of %s; lower it", v.Workers.Processes, workers, queuesKey)},
 	})
 	v.reject("conflicts with "+queuesKey+": ", []rejection{

@@ -56,7 +56,7 @@ func planPage(a *plan.Plan, links linker) *answerPage {
 }
 
 func retriesSection(a *plan.Plan) section {
-	s := section{Title: "Retries", Table: gridOf(table.Retries(a))}
+	s := section{Title: table.RetriesTitle(a), Table: gridOf(table.Retries(a))}
 	if a.HasOutageTable() {
 		s.Title += " in the outage"
 	}

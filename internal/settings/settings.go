@@ -9,6 +9,7 @@ import (
 	"spillway/internal/broker/topology"
 	"spillway/internal/profile"
 	"spillway/loadgen/arrival"
+	"spillway/loadgen/random"
 	"spillway/workers/breaker"
 	"spillway/workers/retry"
 	"spillway/workers/service"
@@ -158,6 +159,19 @@ func FailuresOf(f *profile.Fault) service.Shares {
 	shares := Shares(f.Fail)
 	shares.Class = f.Class
 	return shares
+}
+
+// SKUKeys returns the distribution of orders over SKUs.
+func SKUKeys(l *profile.Load) (keys random.Keys, err error) {
+	if l.SKUDraw.Distribution == "zipf" {
+		keys, err = random.ZipfKeys(l.SKUDraw.Exponent, l.SKUs)
+	} else {
+		keys, err = random.UniformKeys(l.SKUs)
+	}
+	if err != nil || l.SKUDraw.HotShare == 0 {
+		return keys, err
+	}
+	return keys.WithHot(l.SKUDraw.HotShare)
 }
 
 // ServiceTime returns the distribution of a handler's simulated service time.

@@ -241,7 +241,7 @@ func (ld *Load) newFactory() (*publish.Factory, error) {
 	if err != nil {
 		return nil, fmt.Errorf("load.sizes: %w", err)
 	}
-	keys, err := skuKeysOf(l)
+	keys, err := settings.SKUKeys(l)
 	if err != nil {
 		return nil, fmt.Errorf("load.sku_draw: %w", err)
 	}
@@ -298,18 +298,6 @@ func sizeOf(l *profile.Load) (random.Size, error) {
 	default:
 		return random.Fixed(l.Size), nil
 	}
-}
-
-func skuKeysOf(l *profile.Load) (keys random.Keys, err error) {
-	if l.SKUDraw.Distribution == "zipf" {
-		keys, err = random.ZipfKeys(l.SKUDraw.Exponent, l.SKUs)
-	} else {
-		keys, err = random.UniformKeys(l.SKUs)
-	}
-	if err != nil || l.SKUDraw.HotShare == 0 {
-		return keys, err
-	}
-	return keys.WithHot(l.SKUDraw.HotShare)
 }
 
 // Remote controls the publishers of a run in other processes. Its methods mirror those of Load.

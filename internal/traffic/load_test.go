@@ -97,7 +97,7 @@ func TestSizeOf(t *testing.T) {
 func TestKeysOf_hotShare(t *testing.T) {
 	t.Parallel()
 	for _, distribution := range []string{"uniform", "zipf"} {
-		keys := must.Get(skuKeysOf(&profile.Load{SKUs: 100, SKUDraw: profile.SKUDraw{Distribution: distribution, Exponent: 1, HotShare: 0.5}}))(t)
+		keys := must.Get(settings.SKUKeys(&profile.Load{SKUs: 100, SKUDraw: profile.SKUDraw{Distribution: distribution, Exponent: 1, HotShare: 0.5}}))(t)
 		hot := 0
 		for seq := range int64(10_000) {
 			if keys.Index(1, seq) == 0 {

@@ -23,6 +23,7 @@ import (
 	"cmp"
 	"slices"
 	"strconv"
+	"strings"
 	"time"
 
 	"spillway/internal/analysis/series"
@@ -62,7 +63,7 @@ type Plan struct {
 	Verification   *Verification `json:"verification"`         // null if no run has verified the plan
 	Next           []series.Next `json:"next"`
 
-	Retries  []RetryRow `json:"retries,omitempty"`  // for an outage or changed retries: the current settings, and the recommended ones if they differ
+	Retries  []RetryRow `json:"retries,omitempty"`  // for an outage, changed retries or objectives of a class: the current settings, and the recommended ones if they differ
 	Scenario *Scenario  `json:"scenario,omitempty"` // for the built-in workers
 
 	// The remaining fields are set only for a user's service.
@@ -145,7 +146,7 @@ func (p *Plan) HasVaryingTraffic() bool { return p.Scenario != nil && p.Scenario
 // ImpliedObjective returns what the plan has required in place of an objective that was not given, or "".
 func (p *Plan) ImpliedObjective() string {
 	switch {
-	case p.HasVaryingTraffic() && p.Scenario.ObjectiveSeconds == 0:
+	case p.HasVaryingTraffic() && !slices.ContainsFunc(p.Objectives, limitsAge):
 		return "keep up with the busiest minute; an --slo on " + OldestPath + " allows a backlog"
 	case len(p.Objectives) == 0 && p.Asked.Backlog == 0 && p.Fleet == nil:
 		return "keep up with the load"
@@ -153,6 +154,8 @@ func (p *Plan) ImpliedObjective() string {
 		return ""
 	}
 }
+
+func limitsAge(o result.ThresholdOutcome) bool { return strings.Contains(o.Expression, OldestPath) }
 
 // MarkUndecided makes the plan undecided, with no objective passing.
 func (p *Plan) MarkUndecided(why string) {
@@ -177,6 +180,7 @@ type Asked struct {
 	Backlog       int64   `json:"backlog_messages"`
 	WithinSeconds float64 `json:"within_seconds"` // maximum drain time; 0 means no objective
 
+	Campaigns   []Campaign   `json:"campaigns,omitempty"`
 	TrafficFile *TrafficFile `json:"traffic_file,omitempty"` // null without --traffic, and in plans of earlier releases
 }
 
@@ -193,6 +197,7 @@ type Setting struct {
 	Value   string `json:"value"`
 	Reason  string `json:"reason"`
 	Current string `json:"current,omitempty"` // the value before the plan, for the built-in workers
+	Queue   string `json:"queue,omitempty"`   // the item of topology.queues whose workers it is for
 }
 
 // Figures are the numbers that a plan predicts. A null is unknown or does not apply.
@@ -206,6 +211,10 @@ type Figures struct {
 	SojournP99Seconds    *float64 `json:"sojourn_p99_seconds"`
 	Parked               *float64 `json:"parked"`
 	ParkedPerDay         *float64 `json:"parked_per_day"` // messages that fail every attempt by chance, without an outage
+
+	// Classes has the oldest age, the p99 and the parked messages of each class that got a message, and the drain time of
+	// its backlog.
+	Classes map[string]Figures `json:"classes,omitempty"`
 }
 
 // Fields returns the address of each figure.

@@ -34,6 +34,8 @@ type Check struct {
 
 	Sets    []string         // --set arguments that turn the plan's initial profile into this run
 	Profile *profile.Profile // of the run
+
+	factors map[string]float64 // by path: a figure's value in the run, as a fraction of that in production; see ScaleByModel
 }
 
 // Durations and sizes of a verification run. By default the load lasts CheckDuration. At a low rate
@@ -52,8 +54,8 @@ const (
 
 // Prepare sets Sets and Profile. base is the plan's initial profile.
 func (check *Check) Prepare(base *profile.Profile, sets []string) (err error) {
-	check.Sets = sets
-	if check.Profile, err = WithSets(base, sets); err != nil {
+	check.Sets = append(MixingSets(base), sets...)
+	if check.Profile, err = WithSets(base, check.Sets); err != nil {
 		return fmt.Errorf("the verification run %w: %w", ErrRequest, err)
 	}
 	return nil
@@ -102,8 +104,8 @@ func (check *Check) DescribeLoad() string {
 	if len(load.Shape) > 0 {
 		text = "the hardest part of the traffic, with up to " + text
 	}
-	if load.Backlog > 0 {
-		text = fmt.Sprintf("a backlog of %s messages, and %s", format.Count(load.Backlog), text)
+	if backlog := load.TotalBacklog(); backlog > 0 {
+		text = fmt.Sprintf("a backlog of %s, and %s", result.Plural(int(backlog), "message"), text)
 	}
 	if n := check.Plan.Asked.Stacks * check.Plan.Asked.Queues; n > 1 {
 		text += fmt.Sprintf(", on one of the %d work queues", n)
@@ -114,15 +116,18 @@ func (check *Check) DescribeLoad() string {
 // MeasuredRows returns the figures to compare for a run with a SteadyLoad, without predictions. The
 // first is the drain time of a backlog, or else the goodput.
 func (check *Check) MeasuredRows(r *result.Result) []Comparison {
-	if check.Request.Backlog > 0 {
-		return []Comparison{{Name: "drain time", Path: DrainPath, Measured: NumberAt(r, DrainPath)}}
-	}
 	rows := []Comparison{{Name: "goodput/s", Path: goodputPath}}
-	// The percentiles of a shortened run would mix shortened waits with handler times that are not.
-	if check.TimeScale == 1 {
+	switch {
+	case check.Request.Backlog > 0:
+		rows = []Comparison{{Name: "drain time", Path: DrainPath}}
+	case check.TimeScale == 1 && check.BacklogShare == 0:
+		// The percentiles of a shortened run would mix shortened waits with handler times that are not.
 		rows = append(rows,
 			Comparison{Name: "sojourn p50", Path: "latency_seconds.sojourn.p50"},
-			Comparison{Name: "sojourn p99", Path: "latency_seconds.sojourn.p99"})
+			Comparison{Name: "sojourn p99", Path: P99Path})
+	}
+	if !check.Profile.Service.Configured() {
+		rows = append(rows, classRows(r)...)
 	}
 	if check.Request.Outage > 0 {
 		rows = append(rows,

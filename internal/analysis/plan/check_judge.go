@@ -112,13 +112,17 @@ func (check *Check) judgeObjectives(verification *Verification, r *result.Result
 	if !verification.Met {
 		return
 	}
-	// An objective on the recovery is neither met nor missed if the load ended first.
+	// An objective on the recovery is neither met nor missed if the load ended first, nor is that of a class without a message.
 	firstUndecided := slices.IndexFunc(outcomes, func(o result.ThresholdOutcome) bool { return o.Undecided })
 	switch {
 	case firstUndecided >= 0:
 		verification.Met = false
-		verification.Misses = []string{outcomes[firstUndecided].UndecidedText()}
-		check.Plan.MarkUndecided("in the verification run, " + outcomes[firstUndecided].UndecidedText())
+		text := outcomes[firstUndecided].UndecidedText()
+		if class, _ := result.SplitClass(outcomes[firstUndecided].Expression); class != "" {
+			text = class + " got no message; lengthen it with --verify-for"
+		}
+		verification.Misses = []string{text}
+		check.Plan.MarkUndecided("in the verification run, " + text)
 	case check.Request.Queues == 1: // a verification run has one queue, so it put the whole planned load on the servers
 		check.markTested()
 	case undecidedBefore != "": // the servers are still untested at the total rate of several queues
@@ -167,7 +171,7 @@ func (check *Check) wronglyParked(r *result.Result) int64 {
 	case check.Plan.ChoosesServiceRetries():
 		return ParkedValid(r) // a user's service gives no reasons for parking, so every valid message counts
 	default:
-		return Exhausted(r)
+		return check.Request.WronglyParked(r)
 	}
 }
 
@@ -246,12 +250,12 @@ func GrowsWithOutage(path string) bool {
 }
 
 // scaledObjectives returns the request's objectives as thresholds of the run. In a shortened run,
-// the limits that grow with the outage are multiplied by TimeScale.
+// the limits that grow with the outage or the backlog are multiplied by their factor.
 func (check *Check) scaledObjectives() []profile.Threshold {
 	all := slices.Clone(check.Request.SLOs)
 	for i := range all {
-		if t := &all[i]; check.TimeScale < 1 && GrowsWithOutage(t.Path) {
-			t.Value = math.Round(t.Value*check.TimeScale*1e6) / 1e6 // keeps floating-point noise out of the text
+		if t := &all[i]; check.factorOf(t.Path) < 1 {
+			t.Value = math.Round(t.Value*check.factorOf(t.Path)*1e6) / 1e6 // keeps floating-point noise out of the text
 			t.Text = t.Path + t.Op + format.Exact(t.Value)
 			if strings.Contains(t.Path, "_seconds") {
 				t.Text += "s"
@@ -265,6 +269,7 @@ func (check *Check) scaledObjectives() []profile.Threshold {
 // expressions, and the observed values converted to production.
 func (check *Check) evaluateObjectives(r *result.Result) []result.ThresholdOutcome {
 	outcomes := result.Evaluate(check.scaledObjectives(), r)
+	SpareAbsentClasses(outcomes, r)
 	for i, t := range check.Request.SLOs {
 		outcomes[i].Expression = t.Text
 		outcomes[i].Observed = check.productionValue(t.Path, outcomes[i].Observed)
@@ -275,8 +280,21 @@ func (check *Check) evaluateObjectives(r *result.Result) []result.ThresholdOutco
 
 // productionValue converts the value of a metric in the run to its value at full length.
 func (check *Check) productionValue(path string, x *float64) *float64 {
-	if x == nil || !GrowsWithOutage(path) {
-		return x
+	if x == nil {
+		return nil
 	}
-	return result.Number(*x / check.TimeScale)
+	return result.Number(*x / check.factorOf(path))
+}
+
+// factorOf returns the value of a metric in the run, as a fraction of its value at full length.
+func (check *Check) factorOf(path string) float64 {
+	_, measure := result.SplitClass(path)
+	switch factor, isKnown := check.factors[path]; {
+	case isKnown:
+		return factor
+	case GrowsWithOutage(path), measure == ParkedPath:
+		return check.TimeScale
+	default:
+		return 1
+	}
 }

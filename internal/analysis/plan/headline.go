@@ -3,6 +3,8 @@ package plan
 import (
 	"cmp"
 	"fmt"
+	"strconv"
+	"strings"
 
 	"spillway/internal/analysis/compare"
 	"spillway/internal/analysis/format"
@@ -44,6 +46,9 @@ func (p *Plan) questionText() string {
 	default:
 		question += ", arriving at random"
 	}
+	for _, c := range asked.Campaigns {
+		question += ", " + format.Count(c.Messages) + " of " + c.Class + " waiting"
+	}
 	if asked.OutageSeconds > 0 {
 		question += ", with a " + cmp.Or(asked.OutageOf, OfDatabase) + " outage of " + result.DurationText(asked.OutageSeconds)
 	}
@@ -58,11 +63,27 @@ func (p *Plan) mainSettingsText() (advice string) {
 			advice = s.Path + "=" + s.Value
 		}
 	}
+	if queues := p.workersByQueue(); len(queues) > 0 {
+		advice = strings.Join(queues, ", ")
+	}
 	if drain := p.Simulated.DrainSeconds; p.Asked.Backlog > 0 && drain != nil {
 		advice = "drained in " + result.DurationText(*drain) + " with " + advice
 	}
 	return advice + p.retryChanges()
 }
+
+// workersByQueue returns a text such as "3 workers for bulk" for each item of topology.queues.
+func (p *Plan) workersByQueue() (texts []string) {
+	for _, s := range p.Settings {
+		if count, err := strconv.Atoi(s.Value); err == nil && s.Queue != "" && strings.HasSuffix(s.Path, ".count") {
+			texts = append(texts, result.Plural(count, "worker")+" for "+s.Queue)
+		}
+	}
+	return texts
+}
+
+// ChangesRetries reports whether the plan recommends other delays or attempts, or a breaker.
+func (p *Plan) ChangesRetries() bool { return p.retryChanges() != "" }
 
 // hasPlannedRetries reports whether the table of retries has a row for the planned settings. Its first row has the
 // current settings, and a second has the planned ones if they differ.
@@ -106,7 +127,7 @@ func (p *Plan) settingsAdvice() string {
 }
 
 func (p *Plan) metAdvice() string {
-	otherSettings := len(p.Settings) - 1 // besides the number of workers or instances
+	otherSettings := len(p.Settings) - max(1, len(p.workersByQueue())) // besides the number of workers or instances
 	switch advice := p.mainSettingsText(); {
 	case p.Asked.Backlog > 0:
 		return advice // it starts with "drained in"

@@ -30,11 +30,11 @@ const (
 var treatments = map[treatment][]string{
 	modelled: {
 		"seed", "broker", "faults", "drain", "retry", "network.broker_delay", "network.database_delay",
-		"load.rate", "load.duration", "load.warmup", "load.arrivals", "load.shape", "load.backlog",
+		"load.rate", "load.duration", "load.warmup", "load.arrivals", "load.shape", "load.backlog", "load.classes",
 		"workers.count", "workers.prefetch", "workers.concurrency", "workers.ack_batch", "workers.ack_interval", "workers.handler_timeout",
-		"workers.rate_limit", "workers.pool_size", "workers.service", "workers.fail", "workers.breaker",
+		"workers.rate_limit", "workers.pool_size", "workers.service", "workers.fail", "workers.breaker", "workers.batch",
 		"topology.strategy", "topology.shards", "topology.dead_letter_strategy", "topology.consumer_timeout", "topology.tiers",
-		"topology.jitter", "topology.time_scale", "service.count",
+		"topology.jitter", "topology.time_scale", "topology.queues", "service.count",
 	},
 	irrelevant: {
 		"name", "description", "labels", "adapted", "fault_order", "thresholds", "expect", "sweep",
@@ -51,9 +51,9 @@ var treatments = map[treatment][]string{
 		"topology.return_via", "topology.park_via",
 	},
 	unmodelled: {
-		"load.mode", "load.classes", "load.bad", "load.schemas.v3", "load.schemas.v3_type", "publish", "effect", "order", "inbox.initial_stock",
-		"workers.ack", "workers.batch", "workers.service.quota", "workers.service.in_transaction", "workers.fail.dies", "workers.adaptive", "workers.scale",
-		"topology.queues", "topology.max_length", "topology.return_by", "topology.delayed_retry_type",
+		"load.mode", "load.bad", "load.schemas.v3", "load.schemas.v3_type", "publish", "effect", "order", "inbox.initial_stock",
+		"workers.ack", "workers.fail.dies", "workers.adaptive", "workers.scale",
+		"topology.max_length", "topology.return_by", "topology.delayed_retry_type",
 	},
 }
 
@@ -90,6 +90,11 @@ func IgnoredKeys(p, measured *profile.Profile) (out []string) {
 		lacksNeededDefault := t != calibrated && value != defaults[path]
 		if value != measuredValues[path] || lacksNeededDefault {
 			out = append(out, path+"="+value)
+		}
+	}
+	for i, c := range p.Load.Classes { // valuesByPath does not look into a list
+		if c.Fail != nil && c.Fail.Dies > 0 {
+			out = append(out, fmt.Sprintf("load.classes.%d.fail.dies=%g", i, c.Fail.Dies))
 		}
 	}
 	if p.Inbox.Strategy == InboxBatch { // the lanes, which commit batches concurrently, are not simulated

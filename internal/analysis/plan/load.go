@@ -48,3 +48,14 @@ func (l *Load) Sets() []string {
 	}
 	return sets
 }
+
+// MixingSets returns the --set arguments with which a user's service gets its classes as one mix, without their backlogs.
+func MixingSets(p *profile.Profile) (sets []string) {
+	if !p.Service.Configured() {
+		return nil
+	}
+	for _, set := range p.Load.MixingSets() {
+		sets = append(sets, set.Path+"="+set.Value)
+	}
+	return sets
+}

@@ -22,6 +22,7 @@ const (
 	DrainPath    = "backlog.drain_seconds"
 	RecoveryPath = "retry_storm.recovery_seconds"
 	goodputPath  = "rates.applied_per_second"
+	P99Path      = "latency_seconds.sojourn.p99"
 )
 
 // AllMet reports whether every objective holds.

@@ -11,6 +11,7 @@ import (
 
 	"spillway/internal/analysis/format"
 	"spillway/internal/profile"
+	"spillway/internal/result"
 )
 
 // ErrRequest is wrapped by errors for an invalid or unsupported request.
@@ -102,14 +103,14 @@ func (r *Request) Check() error {
 func (r *Request) checkBacklog() error {
 	hasOutageInTraffic := r.Outage != 0 && r.HasTraffic()
 	hasDrainTime := r.Backlog != 0 || hasOutageInTraffic
-	conflictsWithBacklog := r.Outage > 0 || r.HasTraffic() || len(r.SLOs) > 0
+	conflictsWithBacklog := r.Outage > 0 || r.HasTraffic()
 	switch {
 	case r.Backlog < 0 || r.Within < 0:
 		return fmt.Errorf("%w: --backlog and --within must not be negative", ErrRequest)
 	case r.Within > 0 && !hasDrainTime:
 		return fmt.Errorf("%w: --within needs --backlog, or an --outage in varying traffic", ErrRequest)
 	case r.Backlog > 0 && conflictsWithBacklog:
-		return fmt.Errorf("%w: --backlog cannot be combined with --outage, --slo or varying traffic; use --within as its objective", ErrRequest)
+		return fmt.Errorf("%w: --backlog cannot be combined with --outage or varying traffic", ErrRequest)
 	default:
 		return nil
 	}
@@ -172,22 +173,33 @@ func (r *Request) LimitsParked() bool {
 	return slices.ContainsFunc(r.SLOs, func(t profile.Threshold) bool { return t.Path == ParkedPath })
 }
 
-// AgeObjective returns the lowest limit on the oldest age, in seconds, or 0 if there is none.
-func (r *Request) AgeObjective() (limit float64) {
+// LimitOn returns the lowest upper limit that an objective sets on a path, or 0 if there is none.
+func (r *Request) LimitOn(path string) (limit float64) {
 	for _, t := range r.SLOs {
 		isUpperLimit := t.Op == "<" || t.Op == "<="
-		if t.Path == OldestPath && isUpperLimit {
+		if t.Path == path && isUpperLimit {
 			limit = min(cmp.Or(limit, t.Value), t.Value)
 		}
 	}
 	return limit
 }
 
+// AgeObjective returns the lowest limit on the oldest age of all messages, in seconds, or 0 if there is none.
+func (r *Request) AgeObjective() float64 { return r.LimitOn(OldestPath) }
+
+// LongestAllowedAge returns AgeObjective, or else the highest limit on the oldest age of a class.
+func (r *Request) LongestAllowedAge() (limit float64) {
+	for _, name := range r.ClassesWithObjective() {
+		limit = max(limit, r.LimitOn(result.ClassPath(name, OldestPath)))
+	}
+	return cmp.Or(r.AgeObjective(), limit)
+}
+
 // CheckTrafficObjectives rejects the objectives that cannot be judged in varying traffic. Only the hardest part of the
 // traffic is simulated, so a percentile or a mean rate would depend on how much quiet time that part includes.
 func (r *Request) CheckTrafficObjectives() error {
 	for _, t := range r.SLOs {
-		if t.Path != OldestPath && t.Path != ParkedPath {
+		if _, path := result.SplitClass(t.Path); path != OldestPath && path != ParkedPath {
 			return fmt.Errorf("%w: for varying traffic, --slo takes %s and %s, not %s", ErrRequest, OldestPath, ParkedPath, t.Path)
 		}
 	}

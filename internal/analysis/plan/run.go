@@ -109,7 +109,7 @@ const minBackloggedSeconds = 3
 // that lasted less than minBackloggedSeconds.
 func backloggedRate(r Run) float64 {
 	series := r.ReadSeries()
-	handlers := float64(r.Profile.Workers.Count * r.Profile.Workers.Concurrency)
+	handlers := float64(r.Profile.TotalHandlers())
 	elapsed := series.Numbers[result.ElapsedColumn]
 	ready := series.Numbers["ready"]
 	applied := series.Numbers["applied"]

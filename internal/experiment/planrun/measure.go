@@ -30,6 +30,8 @@ type prober struct {
 	runner  *experiment.Runner
 	runs    []plan.Run
 	made    []string // the key of each probe so far
+
+	mixingSets []string // for the classes of a user's service
 }
 
 // Measure runs a profile, with --set arguments, until its runs give a plan.
@@ -84,6 +86,7 @@ func (pr *prober) readProfile(ctx context.Context, sets []string) (*profile.Prof
 	if p, err = pr.profileOf(nil); err != nil {
 		return nil, err
 	}
+	pr.mixingSets = plan.MixingSets(p)
 	if pl.Request.Rate == 0 && pl.Request.Backlog == 0 {
 		pl.Request.Rate = p.Load.Rate
 	}
@@ -98,7 +101,7 @@ func (pr *prober) readProfile(ctx context.Context, sets []string) (*profile.Prof
 	if p.Service.Configured() {
 		err = userservice.CheckRequest(&pl.Request, p)
 	} else {
-		err = builtin.CheckRequest(&pl.Request)
+		err = builtin.CheckRequest(&pl.Request, p)
 	}
 	if err != nil {
 		return nil, planError(err)
@@ -112,11 +115,7 @@ func (pr *prober) readProfile(ctx context.Context, sets []string) (*profile.Prof
 
 // profileOf returns the user's profile with the settings of a probe.
 func (pr *prober) profileOf(sets []string) (*profile.Profile, error) {
-	p, err := pr.options.loadProfile(*pr.planner.source, pr.planner.userSets, sets)
-	if err != nil {
-		return nil, err
-	}
-	return p, refuseClasses(p)
+	return pr.options.loadProfile(*pr.planner.source, pr.planner.userSets, pr.mixingSets, sets)
 }
 
 // planSets returns the user's settings that the plan must apply again, because a probe has replaced

@@ -6,7 +6,6 @@ package planrun
 import (
 	"context"
 	"errors"
-	"fmt"
 	"io"
 	"slices"
 	"strings"
@@ -94,9 +93,6 @@ func Predict(from []string, name string, sets []string, progress io.Writer) (*pl
 		return nil, planError(err)
 	}
 	p, err := loader.Read(name, sets)
-	if err == nil {
-		err = refuseClasses(p)
-	}
 	if err != nil {
 		return nil, err
 	}
@@ -106,22 +102,6 @@ func Predict(from []string, name string, sets []string, progress io.Writer) (*pl
 		return nil, planError(err)
 	}
 	return forecast.Prediction(p), nil
-}
-
-// refuseClasses returns an error for a profile with message classes.
-func refuseClasses(p *profile.Profile) error {
-	if len(p.Topology.Queues) > 0 {
-		return exit.Usage(fmt.Errorf("%w: a plan has one work queue, and this profile has topology.queues; `spillway sweep` and `spillway search` take them",
-			plan.ErrRequest))
-	}
-	if w := &p.Workers; w.Batch.Size > 0 || w.Service.Quota > 0 || w.Service.InTransaction {
-		return exit.Usage(fmt.Errorf("%w: a plan has no workers.batch, quota or in_transaction; `spillway sweep` and `spillway search` take them", plan.ErrRequest))
-	}
-	if len(p.Load.Classes) == 0 {
-		return nil
-	}
-	return exit.Usage(fmt.Errorf("%w: a plan has one kind of message, and this profile has load.classes; `spillway sweep` and `spillway search` take them",
-		plan.ErrRequest))
 }
 
 // planError attaches an exit code to an error. Missing measurements make the plan undecided;

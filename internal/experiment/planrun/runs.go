@@ -77,6 +77,7 @@ func (pl *Planner) computePlan(runs []plan.Run, sets []string) (err error) {
 	if p := pl.Base.Profile; p.Service.Configured() {
 		if pl.service, err = userservice.Build(pl.Request, p, runs); err == nil {
 			pl.Plan = pl.service.Plan
+			noteMix(pl.Plan, p)
 		}
 	} else if pl.calibration, err = builtin.Calibrate(runs); err == nil {
 		pl.Plan, err = builtin.Build(pl.Request, p, pl.calibration)
@@ -88,6 +89,13 @@ func (pl *Planner) computePlan(runs []plan.Run, sets []string) (err error) {
 		return planError(err)
 	}
 	return nil
+}
+
+// noteMix says that a plan for a user's service does not tell its classes apart.
+func noteMix(answer *plan.Plan, p *profile.Profile) {
+	if names := p.Load.ClassNames(); len(names) > 0 {
+		answer.Notes = append(answer.Notes, "the classes "+strings.Join(names, ", ")+" are treated as one mix, so one of them may wait longer")
+	}
 }
 
 // takeDependency takes from a profile how the dependency of the built-in workers is down, unless that is known. So
@@ -131,9 +139,6 @@ func readRuns(paths []string) (runs []plan.Run, shortened int, err error) {
 				continue
 			}
 			measured, err := loader.Read(filepath.Join(dir, result.FileProfile), nil)
-			if err == nil {
-				err = refuseClasses(measured)
-			}
 			if err != nil {
 				return nil, 0, err
 			}
@@ -168,9 +173,6 @@ func newBase(first plan.Run, userSets []string) (*Base, error) {
 	}
 	b.Sets = append(b.Sets, userSets...)
 	if b.Profile, err = loader.Read(b.File, b.Sets); err != nil {
-		return nil, err
-	}
-	if err := refuseClasses(b.Profile); err != nil {
 		return nil, err
 	}
 	// This reads the templates of service.files, which may pass the retry settings to the service. A plan

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 	"strconv"
+	"strings"
 
 	"spillway/internal/analysis/format"
 	"spillway/internal/analysis/plan"
@@ -165,7 +166,8 @@ func DayCells(h plan.DayInterval, percent func(float64) string) []string {
 }
 
 // Retries returns the retry settings and the figures of an outage, with a header row and a column for
-// each choice of settings. It returns nil for a plan that has no outage and changes no retries.
+// each choice of settings, and the figures of the classes that an objective names. It returns nil for a plan that has no
+// outage, changes no retries and names no class.
 func Retries(p *plan.Plan) [][]string {
 	if len(p.Retries) == 0 {
 		return nil
@@ -178,7 +180,7 @@ func Retries(p *plan.Plan) [][]string {
 		}
 		rows = append(rows, cells)
 	}
-	add("Retries", func(r *plan.RetryRow) string {
+	add(RetriesTitle(p), func(r *plan.RetryRow) string {
 		switch {
 		case p.Scenario != nil:
 			return r.Name + ", " + result.Plural(r.Instances, "worker")
@@ -188,6 +190,41 @@ func Retries(p *plan.Plan) [][]string {
 			return r.Name
 		}
 	})
+	if RetriesTitle(p) == retriesTitle {
+		addRetrySettings(p, add)
+	}
+	measured := map[string]string{rows[0][0]: "in a run"} // by the name of the row
+	for _, f := range retryFigures(p) {
+		name := f.name
+		if f == parkedFigure {
+			name += " by outage"
+		}
+		add(name, func(r *plan.RetryRow) string { return f.rangeText(&r.Simulated, &r.Least, &r.Greatest) })
+		measured[name] = f.measuredText(p.Verification)
+	}
+	for _, f := range classFigures(p) {
+		add(f.name, func(r *plan.RetryRow) string { return f.rangeText(&r.Simulated, &r.Least, &r.Greatest) })
+		measured[f.name] = f.measuredText(p.Verification)
+	}
+	if p.Verification != nil && len(measured) > 1 {
+		for i, row := range rows {
+			rows[i] = append(row, measured[row[0]])
+		}
+	}
+	return rows
+}
+
+const retriesTitle = "Retries"
+
+// RetriesTitle names the table of Retries by what it compares.
+func RetriesTitle(p *plan.Plan) string {
+	if len(p.ClassesWithObjective()) > 0 && !p.HasOutageTable() && !p.ChangesRetries() {
+		return "Classes"
+	}
+	return retriesTitle
+}
+
+func addRetrySettings(p *plan.Plan, add func(name string, cell func(*plan.RetryRow) string)) {
 	add("delays", func(r *plan.RetryRow) string { return cmp.Or(r.DelaysText(), "none") })
 	add("attempts", (*plan.RetryRow).AttemptsText)
 	if p.Retries[len(p.Retries)-1].Breaker {
@@ -199,21 +236,38 @@ func Retries(p *plan.Plan) [][]string {
 		}
 		return format.SurvivedOutage(r.SurvivesSeconds, r.Breaker)
 	})
-	measured := map[string]string{rows[0][0]: "in a run"} // by the name of the row
-	for _, f := range retryFigures(p) {
-		name := f.name
-		if f == parkedFigure {
-			name += " by outage"
+}
+
+// classFigures returns the figures of each class that an objective names. A class with a backlog has its drain time, in
+// place of latencies that only repeat it.
+func classFigures(p *plan.Plan) (figures []*figure) {
+	for _, class := range p.ClassesWithObjective() {
+		add := func(name, path string, total *figure) {
+			own := &figure{class + ": " + name, result.ClassPath(class, path), total.show, func(f *plan.Figures) *float64 {
+				return total.value(new(f.Classes[class]))
+			}}
+			if own.value(&p.Simulated) != nil {
+				figures = append(figures, own)
+			}
 		}
-		add(name, func(r *plan.RetryRow) string { return f.rangeText(&r.Simulated, &r.Least, &r.Greatest) })
-		measured[name] = f.measuredText(p.Verification)
-	}
-	if p.Verification != nil && p.HasOutageTable() {
-		for i, row := range rows {
-			rows[i] = append(row, measured[row[0]])
+		isNamed := func(path string) bool {
+			return slices.ContainsFunc(p.Objectives, func(o result.ThresholdOutcome) bool {
+				return strings.HasPrefix(o.Expression, result.ClassPath(class, path))
+			})
+		}
+		hasBacklog := p.Simulated.Classes[class].DrainSeconds != nil
+		if !hasBacklog || isNamed("latency_seconds.") {
+			add("latency p99", plan.P99Path, latencyFigure)
+		}
+		if !hasBacklog || isNamed("oldest_age_seconds.") {
+			add("oldest age", plan.OldestPath, oldestAgeFigure)
+		}
+		add("drained in", plan.DrainPath, drainFigure)
+		if isNamed(plan.ParkedPath) {
+			add("parked", plan.ParkedPath, parkedFigure)
 		}
 	}
-	return rows
+	return figures
 }
 
 // retryFigures returns the figures in the table of Retries.
@@ -222,6 +276,9 @@ func retryFigures(p *plan.Plan) []*figure {
 		return nil
 	}
 	figures := []*figure{oldestAgeFigure, stormFigure, drainFigure, parkedFigure}
+	if len(p.Asked.Campaigns) > 0 { // its class has the times
+		figures = []*figure{stormFigure, parkedFigure}
+	}
 	if p.Scenario == nil || p.Simulated.ParkedPerDay != nil {
 		figures = append(figures, parkedPerDayFigure)
 	}

@@ -43,7 +43,7 @@ func PlanScreen(p *plan.Plan, run *result.Result, columns int) Screen {
 		wholeField("Why", 3, append(p.OtherMisses(), p.Undecided)...),
 		listField("Objectives", 3, objectiveTexts(p)...),
 		wholeField("Backlog", 1, table.PeakBacklogText(p)),
-		{Label: "Settings", Text: settingsText(p), Lines: 5, Whole: p.HasOutageTable()},
+		{Label: "Settings", Text: settingsText(p), Lines: 5, Whole: p.HasOutageTable() || len(p.ClassesWithObjective()) > 0},
 		listField("Instances", 0, table.InstanceTexts(p)...),
 		figuresField(p),
 		wholeField("Headroom", 2, table.HeadroomTexts(p)...),
@@ -135,6 +135,7 @@ func settingsText(p *plan.Plan) string {
 	for _, s := range p.Settings {
 		inTable := slices.Contains([]string{"workers.count", "topology.tiers", "retry.attempts", "workers.breaker.enabled"}, s.Path)
 		switch isShown := inTable || s.Value == s.Current; {
+		case s.Queue != "" && s.Value == s.Current: // the headline has every count
 		case s.Path == "":
 			words = append(words, s.Value+";")
 		case p.HasOutageTable() && isShown:
@@ -151,7 +152,7 @@ func settingsText(p *plan.Plan) string {
 // verifiedField returns what the verification run measured.
 func verifiedField(p *plan.Plan) Field {
 	v := p.Verification
-	if p.HasOutageTable() { // their table has the figures
+	if p.HasOutageTable() || len(p.ClassesWithObjective()) > 0 { // their table has the figures
 		return Field{Label: verificationWord(v), Text: "by a run: " + v.Run, Lines: 2}
 	}
 	var figures []string

@@ -17,19 +17,35 @@ const (
 	simulatedBacklogBuffers  = 100
 )
 
-// fitBacklog sets the part of the backlog that is simulated, and a load that outlasts it.
+// simulatesWholeBacklog reports whether there is a backlog of which a part would not do, since more is asked than its
+// drain time, or since that is not proportional to its size.
+func (m *model) simulatesWholeBacklog() bool {
+	p := m.profile
+	isPlain := len(m.req.SLOs) == 0 && len(p.Load.Classes) == 0 && !hasQueues(p)
+	return m.hasCampaign() || m.req.Backlog > 0 && !isPlain
+}
+
+// fitBacklog sets the part of any backlog that is simulated, and a load that outlasts it.
 func (m *model) fitBacklog() {
+	if m.req.Backlog == 0 && !m.hasCampaign() {
+		return
+	}
 	load := &m.profile.Load
-	totalPrefetch := m.profile.Workers.Count * m.profile.Workers.Prefetch
-	limit := max(simulatedBacklogMessages, float64(simulatedBacklogBuffers*totalPrefetch))
-	simulated := math.Ceil(min(float64(m.req.Backlog)/m.totalQueues(), limit))
+	simulated := math.Ceil(float64(m.req.Backlog) / m.totalQueues())
+	if !m.simulatesWholeBacklog() {
+		simulated = min(simulated, max(simulatedBacklogMessages, float64(simulatedBacklogBuffers*m.profile.TotalPrefetch())))
+	}
 	load.Backlog = int64(simulated)
 	load.Warmup = 0
 	load.Duration = plan.ExtraLoadTime
-	// Add twice the drain time of the pessimistic case or, if that never drains, of the measured speed.
+	if m.req.Outage > 0 {
+		load.Duration = m.loadDuration()
+	}
+	// Add the drain times of the pessimistic case or, if that never drains, of the measured speed. Only that of a
+	// campaign is an upper bound.
 	for _, scenario := range []*model{m.pessimisticCase(), m} {
-		if drain := scenario.fluidDrain(simulated); !math.IsInf(drain, 1) {
-			load.Duration += seconds(min(maxLoadDuration.Seconds(), 2*drain))
+		if drain := 2*scenario.fluidDrain(simulated) + scenario.campaignSeconds(); !math.IsInf(drain, 1) {
+			load.Duration += seconds(min(maxLoadDuration.Seconds(), drain))
 			break
 		}
 	}
@@ -78,14 +94,14 @@ func (m *model) backlogFigures(drain *float64) plan.Figures {
 // workers are no longer the bottleneck.
 func (pl *planner) addDrainTable() error {
 	m := pl.model
-	if pl.req.Backlog == 0 {
+	if pl.req.Backlog == 0 || hasQueues(m.profile) { // each queue has a count of its own
 		return nil
 	}
 	for _, workers := range plan.DrainTableCounts(pl.original.Workers.Count, m.profile.Workers.Count, plan.MaximumOf("workers.count")) {
 		resized := *m.profile
 		other := m.withProfile(&resized)
-		pl.sizerOf(other).applySizing(sizing{workers: workers, concurrency: pl.size.concurrency, prefetchHeadroom: pl.size.prefetchHeadroom})
-		f, err := Simulate(&resized, m.calibration, 0, plan.SearchEvents)
+		pl.sizerOf(other).applySizing(sizing{workers: []int{workers}, concurrency: pl.size.concurrency, prefetchHeadroom: pl.size.prefetchHeadroom})
+		f, err := other.simulate(plan.SearchEvents, 1)
 		if err != nil {
 			return err
 		}

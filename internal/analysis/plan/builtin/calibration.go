@@ -193,3 +193,28 @@ func (c *Calibration) sharedBy(queues int) *Calibration {
 	out.queues = max(1, c.queues) * queues
 	return &out
 }
+
+// untriedDesignReason says which classes, queues or priorities of a profile the runs do not vouch for, or returns "".
+func (c *Calibration) untriedDesignReason(p *profile.Profile) string {
+	hasSameClasses := false
+	mostQueues := 0
+	version := ""
+	for _, t := range c.throughputs {
+		hasSameClasses = hasSameClasses || slices.Equal(slices.Sorted(slices.Values(t.Profile.Load.ClassNames())), slices.Sorted(slices.Values(p.Load.ClassNames())))
+		mostQueues = max(mostQueues, t.Profile.Topology.TotalQueues(), 1)
+		version = t.Result.Environment.Broker.Version
+	}
+	var major, minor int
+	_, err := fmt.Sscanf(version, "%d.%d", &major, &minor)
+	hasFewPriorities := err == nil && p.Topology.QueueType == profile.QueueQuorum && slices.Compare([]int{major, minor}, []int{4, 3}) < 0
+	switch queues := p.Topology.TotalQueues(); {
+	case !hasSameClasses && len(p.Load.Classes) > 0:
+		return "no run had the classes " + strings.Join(p.Load.ClassNames(), ", ")
+	case queues > len(p.Topology.Queues) && queues > mostQueues:
+		return fmt.Sprintf("the plan has %d queues, and no run had more than %d", queues, mostQueues)
+	case p.Load.HasPriorities() && hasFewPriorities:
+		return "the plan assumes strict priorities, which a quorum queue of RabbitMQ " + version + " does not have"
+	default:
+		return ""
+	}
+}

@@ -3,10 +3,13 @@ package builtin
 import (
 	"cmp"
 	"fmt"
+	"math"
 	"slices"
 
+	"spillway/internal/analysis/format"
 	"spillway/internal/analysis/plan"
 	"spillway/internal/analysis/plan/queueing"
+	"spillway/internal/profile"
 )
 
 // bound is one limit on the attempts per second of a queue.
@@ -18,18 +21,33 @@ type bound struct {
 
 // throughputBounds returns the throughput limits imposed by the settings and the servers.
 func (m *model) throughputBounds() []bound {
-	workers := &m.profile.Workers
-	bounds := []bound{m.workerBound()}
-	if pool := poolSizeOf(m.profile); pool > 0 {
-		rate := float64(pool) / m.calibration.Database.Mean().Seconds()
-		bounds = append(bounds, bound{fmt.Sprintf("workers.pool_size=%d", workers.PoolSize), "all database connections are in use", rate})
+	return append([]bound{m.workerBound()}, m.sharedBounds()...)
+}
+
+// sharedBounds returns the limits that more workers do not raise.
+func (m *model) sharedBounds() (bounds []bound) {
+	p := m.profile
+	workers := &p.Workers
+	addCalls := func(key string, value float64, whenReached string, callsPerSecond float64) {
+		if value > 0 {
+			bounds = append(bounds, bound{key + "=" + format.Exact(value), whenReached, callsPerSecond * messagesPerCall(p)})
+		}
 	}
-	if workers.RateLimit > 0 {
-		bounds = append(bounds, bound{fmt.Sprintf("workers.rate_limit=%g", workers.RateLimit), "workers.rate_limit is reached", workers.RateLimit})
+	addCalls("workers.service.quota", workers.Service.Quota, "the dependency's quota is used up", workers.Service.Quota)
+	if pool := poolSizeOf(p); pool > 0 {
+		addCalls("workers.pool_size", float64(workers.PoolSize), "all database connections are in use", float64(pool)/m.transactionSeconds())
 	}
-	if slots := workers.Service.Slots; slots > 0 && meanWorkTime(m.profile) > 0 {
-		rate := float64(slots) / meanWorkTime(m.profile)
-		bounds = append(bounds, bound{fmt.Sprintf("workers.service.slots=%d", slots), "the dependency that handlers call is saturated", rate})
+	addCalls("workers.rate_limit", workers.RateLimit, "workers.rate_limit is reached", workers.RateLimit)
+	for i, q := range p.Topology.Queues {
+		key := workersKey(p, i, "rate_limit")
+		addCalls(key, q.Workers.RateLimit, key+" is reached", q.Workers.RateLimit/m.attemptShareOfQueue(i))
+	}
+	if meanWorkTime(p) > 0 {
+		slots := float64(workers.Service.Slots)
+		addCalls("workers.service.slots", slots, "the dependency that handlers call is saturated", slots/meanWorkTime(p))
+	}
+	if workers.Service.InTransaction {
+		bounds = append(bounds, bound{"the busiest stock row", "the busiest stock row is always locked", 1 / (busiestRowShare(&p.Load) * m.transactionSeconds())})
 	}
 	switch servers := m.calibration.ceilingFor(m.handlerCount(), meanWorkTime(m.profile)); {
 	case m.calibration.hasMeasuredCeiling():
@@ -40,19 +58,56 @@ func (m *model) throughputBounds() []bound {
 	return bounds
 }
 
-// workerBound returns the limit that scales with the number of workers: their handlers, or their
-// prefetch if that leaves handlers idle.
+// busiestRowShare returns the fraction of the messages that go to the most popular SKU.
+func busiestRowShare(load *profile.Load) float64 {
+	weights := float64(load.SKUs) // the sum over the SKUs, of which the first has 1
+	if load.SKUDraw.Distribution == "zipf" {
+		// This integral is above the sum of k^-exponent, so the share is not overestimated.
+		power := 1 - load.SKUDraw.Exponent
+		weights = 1 + math.Log(float64(load.SKUs))
+		if power != 0 {
+			weights = 1 + (math.Pow(float64(load.SKUs), power)-1)/power
+		}
+	}
+	return max(load.SKUDraw.HotShare, (1-load.SKUDraw.HotShare)/weights)
+}
+
+// attemptShareOfQueue returns the fraction of the attempts that the i-th item of topology.queues gets.
+func (m *model) attemptShareOfQueue(i int) float64 {
+	return m.ofQueue(i).attemptRate(shareOfQueue(m.profile, i)) / m.attemptRate(1)
+}
+
+// workerBound returns the limit that scales with the number of workers. With topology.queues, it is the rate of the whole
+// load at which the workers of one item reach theirs.
 func (m *model) workerBound() bound {
+	if !hasQueues(m.profile) {
+		return m.boundOfOneQueue("the handlers", "all handlers", "workers.prefetch")
+	}
+	var bounds []bound
+	for i, q := range m.profile.Topology.Queues {
+		b := m.ofQueue(i).boundOfOneQueue("the handlers of "+q.Name, "all handlers of "+q.Name, workersKey(m.profile, i, "prefetch"))
+		b.rate /= m.attemptShareOfQueue(i)
+		bounds = append(bounds, b)
+	}
+	return tightestOf(bounds)
+}
+
+// boundOfOneQueue returns the limit of the handlers, or of their prefetch if that leaves them idle. The arguments name them.
+func (m *model) boundOfOneQueue(handlers, allHandlers, prefetchKey string) bound {
 	workers := &m.profile.Workers
-	handlerRate := float64(m.handlerCount()) / m.handlerSeconds()
-	if prefetchRate := float64(workers.Count*workers.Prefetch) / (m.handlerSeconds() + m.refillSeconds()); prefetchRate < handlerRate {
+	handlerRate := float64(m.handlerCount()) * messagesPerCall(m.profile) / m.handlerSeconds()
+	idle := m.refillSeconds()
+	if workers.Prefetch < workers.Batch.Size { // no batch can fill
+		idle += workers.Batch.Linger.Seconds()
+	}
+	if prefetchRate := float64(workers.Count*workers.Prefetch) / (m.handlerSeconds() + idle); prefetchRate < handlerRate {
 		// A negligible idle time lowers the rate too, but is not blamed on the prefetch.
-		if m.refillSeconds() > idleShare*m.handlerSeconds() {
-			return bound{fmt.Sprintf("workers.prefetch=%d", workers.Prefetch), "the prefetch limit leaves handlers idle", prefetchRate}
+		if idle > idleShare*m.handlerSeconds() || workers.Prefetch < workers.Concurrency*workers.Batch.Size {
+			return bound{fmt.Sprintf("%s=%d", prefetchKey, workers.Prefetch), "the prefetch limit leaves handlers idle", prefetchRate}
 		}
 		handlerRate = prefetchRate
 	}
-	return bound{"the handlers", "all handlers are busy", handlerRate}
+	return bound{handlers, allHandlers + " are busy", handlerRate}
 }
 
 // idleShare is the fraction of a handler's time that it may spend waiting for the next delivery
@@ -69,8 +124,11 @@ func (m *model) refillSeconds() float64 {
 }
 
 // tightestBound returns the lowest of the bounds.
-func (m *model) tightestBound() bound {
-	return slices.MinFunc(m.throughputBounds(), func(a, b bound) int { return cmp.Compare(a.rate, b.rate) })
+func (m *model) tightestBound() bound { return tightestOf(m.throughputBounds()) }
+
+// tightestOf returns the lowest of some bounds, or an infinite one if there are none.
+func tightestOf(bounds []bound) bound {
+	return slices.MinFunc(append(bounds, bound{rate: math.Inf(1)}), func(a, b bound) int { return cmp.Compare(a.rate, b.rate) })
 }
 
 // attemptCapacity returns the maximum attempts per second of one queue.
@@ -79,26 +137,54 @@ func (m *model) attemptCapacity() float64 { return m.tightestBound().rate }
 // attemptRate returns the attempts per second, including retries, that a rate of new messages
 // causes.
 func (m *model) attemptRate(rate float64) float64 {
-	return rate * queueing.Amplification(m.profile.Workers.Fail.Transient, m.profile.Retry.Attempts)
+	return rate * meanOverClasses(m.profile, m.attemptsPerMessage)
+}
+
+func (m *model) attemptsPerMessage(class *profile.Workers) float64 {
+	return queueing.Amplification(class.Fail.Transient, m.profile.Retry.Attempts)
 }
 
 func (m *model) utilisationAt(rate float64) float64 {
 	return m.attemptRate(rate) / m.attemptCapacity()
 }
 
-func (m *model) handlerCount() int {
-	return m.profile.Workers.Count * m.profile.Workers.Concurrency
+func (m *model) handlerCount() int { return m.profile.TotalHandlers() }
+
+// messagesPerCall returns the most messages that one call of a handler can have.
+func messagesPerCall(p *profile.Profile) float64 {
+	most := 1
+	for _, w := range p.WorkersByQueue() {
+		most = max(most, w.MostPerCall())
+	}
+	return float64(most)
 }
 
-// handlerSeconds returns the mean service time: handler work plus database time, or the time of a failure.
+// handlerSeconds returns the mean service time of a call: handler work plus database time, or the time of a failure.
 func (m *model) handlerSeconds() float64 {
-	usual := meanWorkTime(m.profile) + m.calibration.Database.Mean().Seconds()
-	fail := &m.profile.Workers.Fail
+	if len(m.profile.Load.Classes) == 0 {
+		return m.callSeconds(&m.profile.Workers)
+	}
+	ofAllAttempts := func(class *profile.Workers) float64 { return m.attemptsPerMessage(class) * m.callSeconds(class) }
+	return meanOverClasses(m.profile, ofAllAttempts) / m.attemptRate(1)
+}
+
+// callSeconds is handlerSeconds for one class.
+func (m *model) callSeconds(class *profile.Workers) float64 {
+	usual := class.Service.MeanTime().Seconds() + batchWorkTime(m.profile) + m.calibration.Database.Mean().Seconds()
+	fail := &class.Fail
 	if fail.Time == 0 {
 		return usual
 	}
 	share := fail.Transient + fail.Unknown + fail.Permanent
-	return (1-share)*usual + share*min(fail.Time, m.profile.Workers.HandlerTimeout).Seconds()
+	return (1-share)*usual + share*min(fail.Time, class.HandlerTimeout).Seconds()
+}
+
+// transactionSeconds returns the mean time for which a call holds a database connection.
+func (m *model) transactionSeconds() float64 {
+	if m.profile.Workers.Service.InTransaction {
+		return m.handlerSeconds()
+	}
+	return m.calibration.Database.Mean().Seconds()
 }
 
 // databaseConnections returns how many connections the handlers of all queues open to one database.

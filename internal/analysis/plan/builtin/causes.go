@@ -7,6 +7,7 @@ import (
 
 	"spillway/internal/analysis/format"
 	"spillway/internal/analysis/plan"
+	"spillway/internal/profile"
 	"spillway/internal/result"
 )
 
@@ -17,8 +18,12 @@ func (m *model) parkedText(f *Forecast) string {
 	p := m.profile
 	cause := "raise retry.attempts, retry.max_age or retry.tokens"
 	switch timeout := p.Workers.HandlerTimeout; {
-	case meanWorkTime(p) >= timeout.Seconds()/2:
+	case slices.ContainsFunc(p.WorkersByClass(), func(class profile.Workers) bool { return class.Service.MeanTime() >= timeout/2 }):
 		cause = "handlers exceed workers.handler_timeout=" + timeout.String()
+	case f.FirstRun.OverQuota > 0:
+		cause = "calls exceed workers.service.quota; set workers.rate_limit to it"
+	case p.Workers.Batch.Size > 0 && p.Workers.Batch.OnFailure == profile.FailAll && p.WorstFail().Permanent > 0:
+		cause = "a permanent failure fails its whole batch; set workers.batch.on_failure=each"
 	case m.req.Outage > 0 && f.Result.Messages.ParkedByReason["attempts-exhausted"] > 0:
 		cause = retriesOf(p).String() + " add up to " + survivedText(p)
 	}
@@ -33,27 +38,49 @@ func (m *model) parkedText(f *Forecast) string {
 func (pl *planner) whyMissed() string {
 	f := pl.forecast
 	p := pl.model.profile
-	age := pl.req.AgeObjective()
+	missed := slices.IndexFunc(pl.plan.Objectives, func(o result.ThresholdOutcome) bool { return !o.OK })
+	class, _ := result.SplitClass(pl.req.SLOs[missed].Path) // the cause is that of the first miss; "" for the total
+	pathOf := func(path string) string {
+		if class == "" {
+			return path
+		}
+		return result.ClassPath(class, path)
+	}
+	age := pl.req.LimitOn(pathOf(plan.OldestPath))
 	misses := func(path string) bool {
-		return slices.ContainsFunc(pl.plan.Objectives, func(o result.ThresholdOutcome) bool { return !o.OK && strings.HasPrefix(o.Expression, path) })
+		return slices.ContainsFunc(pl.plan.Objectives, func(o result.ThresholdOutcome) bool { return !o.OK && strings.HasPrefix(o.Expression, pathOf(path)) })
 	}
 	switch longest := f.FirstRun.LongestAttempt.Seconds(); {
 	case pl.tooShortRetries != nil:
 		return fmt.Sprintf("the objectives need delays of %s, which outlast an outage of at most %s; the current ones outlast %s. "+
 			"To accept that, give them with --set topology.tiers",
 			plan.DelayNames(pl.tooShortRetries.Topology.Tiers), survivedText(pl.tooShortRetries), survivedText(pl.current))
-	case misses(plan.OldestPath) && pl.model.outageFailsEveryCall() && age <= pl.req.Outage.Seconds():
+	case misses(plan.OldestPath) && pl.model.outageStops(class) && age <= pl.req.Outage.Seconds():
 		return "a message that arrives as the outage begins waits " + plan.RoundText(pl.req.Outage.Seconds()) + " with any settings"
 	case misses(plan.ParkedPath) && plan.Exhausted(f.Result) > 0:
 		return pl.model.parkedText(f)
 	case f.FirstRun.Timeouts > 0 && pl.req.Outage == 0:
 		return fmt.Sprintf("1 call in %s exceeds workers.handler_timeout=%s, and is retried; if yours never take so long, describe them by percentiles and a max",
 			format.Count(f.FirstRun.Deliveries/f.FirstRun.Timeouts), p.Workers.HandlerTimeout)
-	case misses(plan.OldestPath) && age <= longest:
+	case class != "" && pl.model.waitsBehindBacklog(class):
+		return class + " waits behind the backlog of another class; it needs a higher priority or a queue of its own, which a plan does not add"
+	case misses(plan.OldestPath) && age <= longest && class == "":
 		return "a single call takes up to " + result.DurationText(longest) + ", which more workers do not shorten"
 	default:
 		return pl.triedText()
 	}
+}
+
+// waitsBehindBacklog reports whether a class shares its queue with the campaign of another class, which it cannot overtake.
+func (m *model) waitsBehindBacklog(class string) bool {
+	load := &m.ofQueue(queueOfClass(m.profile, class)).profile.Load
+	own := slices.Index(load.ClassNames(), class)
+	for i, c := range load.Classes {
+		if i != own && c.Backlog > 0 && load.PriorityOf(i) >= load.PriorityOf(own) {
+			return true
+		}
+	}
+	return false
 }
 
 // triedText says what did not help, and what the plan was not free to change.

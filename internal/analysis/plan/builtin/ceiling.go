@@ -48,7 +48,7 @@ func (c *Calibration) fitCurve() {
 		if !similarWorkTime(meanWorkTime(t.Profile), c.curveWorkTime) {
 			return
 		}
-		points = append(points, queueing.Point{Concurrency: float64(workers.Count * workers.Concurrency), Throughput: t.Rate})
+		points = append(points, queueing.Point{Concurrency: float64(t.Profile.TotalHandlers()), Throughput: t.Rate})
 	}
 	if curve, err := queueing.FitUSL(points); err == nil {
 		c.Curve = &curve

@@ -9,6 +9,7 @@ import (
 	"spillway/internal/analysis/format"
 	"spillway/internal/analysis/plan"
 	"spillway/internal/analysis/plan/queueing"
+	"spillway/internal/profile"
 	"spillway/internal/result"
 )
 
@@ -18,6 +19,9 @@ func (pl *planner) fillPlan() error {
 	pl.req.ReportStep("the limits of the chosen settings")
 	answer := pl.plan
 	answer.Objectives = m.judgeObjectives(pl.forecast)
+	if earliest := pl.earliestDrainText(); earliest != "" && !answer.Met {
+		answer.Misses = append(answer.Misses, earliest)
+	}
 	// A missed objective does not say what caused it, so add the cause unless another miss gives one.
 	if !answer.Met && len(answer.OtherMisses()) == 0 {
 		answer.Misses = append(answer.Misses, pl.whyMissed())
@@ -66,13 +70,15 @@ func (m *model) parkedByOutage(f *Forecast) float64 {
 	if m.req.Outage == 0 {
 		return 0
 	}
-	fail := &m.profile.Workers.Fail
+	fail := m.profile.WorstFail()
 	messages := &f.Result.Messages
 	parked := messages.Parked
 	if fail.Permanent+fail.Unknown > 0 { // such errors park messages anyway, so count only those that ran out of retries
 		parked = plan.Exhausted(f.Result)
 	}
-	chanceToFailEveryAttempt := math.Pow(fail.Transient, float64(m.profile.Retry.Attempts))
+	chanceToFailEveryAttempt := meanOverClasses(m.profile, func(class *profile.Workers) float64 {
+		return math.Pow(class.Fail.Transient, float64(m.profile.Retry.Attempts))
+	})
 	byChance := float64(messages.Offered-parked) * chanceToFailEveryAttempt
 	return max(0, math.Round(m.totalQueues()*(float64(parked)-byChance)))
 }
@@ -97,6 +103,12 @@ func (m *model) outageDrain(f *Forecast) *float64 {
 // simulatedFigures extracts the plan's predictions from the forecast of one queue, and scales
 // counts and rates to all queues.
 func (m *model) simulatedFigures(f *Forecast) plan.Figures {
+	figures := m.totalFigures(f)
+	figures.Classes = m.classFigures(f.Result)
+	return figures
+}
+
+func (m *model) totalFigures(f *Forecast) plan.Figures {
 	r := f.Result
 	queues := m.totalQueues()
 	if m.req.Backlog > 0 {
@@ -107,7 +119,7 @@ func (m *model) simulatedFigures(f *Forecast) plan.Figures {
 		OldestAgeMaxSeconds: &r.OldestAge.Unsettled.Max,
 		Parked:              result.Number(float64(r.Messages.Parked) * queues),
 	}
-	if m.profile.Workers.Fail.Transient > 0 {
+	if m.profile.WorstFail().Transient > 0 {
 		figures.ParkedPerDay = result.Number(queues * m.parkedPerDay())
 	}
 	// Only the hardest part of varying traffic is simulated, so its percentiles would mislead.
@@ -121,7 +133,9 @@ func (m *model) simulatedFigures(f *Forecast) plan.Figures {
 		return figures
 	}
 	figures.Parked = result.Number(m.parkedByOutage(f))
-	figures.DrainSeconds = m.outageDrain(f)
+	if !m.hasCampaign() { // the workers do not recover before its end, which its class has
+		figures.DrainSeconds = m.outageDrain(f)
+	}
 	end := levelsAt(f.FirstRun, f.outageEnd())
 	backlog := float64(end.Ready+end.Unacked+end.Waiting) * queues
 	figures.BacklogMessages = &backlog
@@ -202,10 +216,12 @@ func outageFormulaFigures(m *model) plan.Figures {
 	return figures
 }
 
-// formulasApply reports whether the formulas describe the request. They assume a constant rate. They also assume that
-// an outage only delays messages: every call fails, none hangs, and no message is parked.
+// formulasApply reports whether the formulas describe the request. They assume a constant rate of one kind of message,
+// and handlers that take one at a time from one queue, without a quota or a lock. They also assume that an outage only delays messages: every call fails, none hangs, and no message is parked.
 func (m *model) formulasApply(f *Forecast) bool {
-	if trafficVaries(&m.req) {
+	workers := &m.profile.Workers
+	hasPlainCalls := workers.Batch.Size == 0 && workers.Service.Quota == 0 && !workers.Service.InTransaction
+	if trafficVaries(&m.req) || len(m.profile.Load.Classes) > 0 || hasQueues(m.profile) || !hasPlainCalls {
 		return false
 	}
 	outageOnlyDelays := m.outageFailsEveryCall() && !holdsCalls(&m.req) && m.parkedByOutage(f) == 0
@@ -215,7 +231,7 @@ func (m *model) formulasApply(f *Forecast) bool {
 // maxFailureRate returns the maximum failed attempts per second of one queue in the outage. A failure occupies a
 // handler for the call, and then until the broker has confirmed the message's copy in the retry tier.
 func (m *model) maxFailureRate() float64 {
-	return float64(m.handlerCount()) / (m.callSecondsInOutage() + max(plan.MinCallTime, m.calibration.Confirm).Seconds())
+	return float64(m.handlerCount()) * messagesPerCall(m.profile) / (m.callSecondsInOutage() + max(plan.MinCallTime, m.calibration.Confirm).Seconds())
 }
 
 // maxDeadLetterRate returns the maximum messages per second that one retry tier can dead-letter. Only at-least-once

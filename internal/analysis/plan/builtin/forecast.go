@@ -40,8 +40,10 @@ var predictedPrefixes = []string{
 }
 
 // Predicts reports whether forecasts include the metric at a path in result.json. A prefix must match whole words:
-// "messages.parked" covers "messages.parked_by_reason", but would not cover "messages.parkedx".
+// "messages.parked" covers "messages.parked_by_reason", but would not cover "messages.parkedx". A class has
+// those of the metrics that a run measures for it.
 func Predicts(path string) bool {
+	_, path = result.SplitClass(path)
 	return slices.ContainsFunc(predictedPrefixes, func(prefix string) bool {
 		rest, hasPrefix := strings.CutPrefix(path, prefix)
 		if !hasPrefix {
@@ -77,9 +79,10 @@ func Predict(p *profile.Profile, c *Calibration, events float64) (*Forecast, err
 
 // simulator holds the options of a simulation. The zero value simulates the profile's own load.
 type simulator struct {
-	coarse  bool          // one message may stand for a batch, which is faster but spoils the percentiles
-	traffic arrival.Shape // if not nil, it replaces the profile's load
-	start   float64       // where traffic begins within the request's whole traffic, in seconds
+	coarse        bool          // one message may stand for a batch, which is faster but spoils the percentiles
+	traffic       arrival.Shape // if not nil, it replaces the profile's load
+	duringBacklog bool          // latencies are those of the messages that arrive until the backlog has drained
+	start         float64       // where traffic begins within the request's whole traffic, in seconds
 }
 
 // repeat simulates up to the given number of runs, and aggregates them. It returns the first run alone if the system
@@ -131,6 +134,7 @@ func (how simulator) once(p *profile.Profile, c *Calibration, replicate int, eve
 		return nil, err
 	}
 	s.Replicate = uint64(replicate)
+	s.MeasuresBacklogOnly = how.duringBacklog
 	if how.traffic != nil {
 		s.Load = how.traffic
 	}
@@ -143,7 +147,9 @@ func (how simulator) once(p *profile.Profile, c *Calibration, replicate int, eve
 	if err != nil {
 		return nil, err
 	}
-	return &Forecast{Result: s.resultOf(p, o), FirstRun: o, Missing: s.ignoredFaults, system: s, start: how.start}, nil
+	r := s.resultOf(p, o)
+	s.addClassResults(r, p, o)
+	return &Forecast{Result: r, FirstRun: o, Missing: s.ignoredFaults, system: s, start: how.start}, nil
 }
 
 // resultOf converts a simulation outcome to a result, using the same definitions as a real run.
@@ -169,9 +175,9 @@ func (s *system) resultOf(p *profile.Profile, o *sim.Result) *result.Result {
 	}
 	r.Signals.BreakerOpens = o.BreakerOpens
 	r.Signals.BreakerOpenSeconds = result.Seconds(o.BreakerOpen)
-	if s.Backlog > 0 {
-		r.Backlog = &result.Backlog{Messages: s.Backlog}
-		if o.Drained > 0 { // 0 if the backlog never drained
+	if o.Backlog > 0 {
+		r.Backlog = &result.Backlog{Messages: min(o.Backlog, s.Backlog)} // a slice rounds it up
+		if o.Drained > 0 {                                               // 0 if the backlog never drained
 			r.Backlog.DrainSeconds = result.Seconds(o.Drained)
 		}
 	}
@@ -240,7 +246,7 @@ func ageOf(o *sim.Result, age func(*sim.Step) time.Duration) *result.Age {
 
 // maxAttemptRate returns the attempts per second that the simulated system cannot exceed.
 func (s *system) maxAttemptRate(p *profile.Profile) float64 {
-	rate := float64(s.Workers*s.Concurrency) / (meanWorkTime(p) + s.Database.Mean().Seconds())
+	rate := float64(p.TotalHandlers()) * messagesPerCall(p) / (meanWorkTime(p) + s.Database.Mean().Seconds())
 	for _, limit := range []float64{p.MaxAttemptRate(), s.Capacity} {
 		if limit > 0 { // 0 means no limit
 			rate = min(rate, limit)
@@ -322,7 +328,7 @@ func seriesOf(o *sim.Result) storm.Series {
 // Measures returns the predicted metrics that have a value, in the order of result.json.
 func (f *Forecast) Measures() []plan.Measure {
 	out := []plan.Measure{}
-	for _, path := range result.Paths() {
+	for _, path := range withClassPaths(result.Paths(), f.system.Classes) {
 		if !Predicts(path) {
 			continue
 		}

@@ -107,12 +107,8 @@ func (pl *planner) addVariants() error {
 	if !pl.plan.Met || pl.req.Backlog > 0 { // the plan of a backlog has a table of drain times by workers instead
 		return nil
 	}
-	if m.profile.Workers.Count > m.minWorkers() {
-		fewer := *m.profile
-		fewer.Workers.Count--
-		if err := pl.addVariant("with one worker fewer", &fewer); err != nil {
-			return err
-		}
+	if err := pl.addFewerWorkers(); err != nil {
+		return err
 	}
 	if m.outageUsesTiers() && !pl.req.SetByUser("workers.breaker.enabled") {
 		withBreaker := *m.profile
@@ -126,6 +122,27 @@ func (pl *planner) addVariants() error {
 		higherRate := *m.profile
 		higherRate.Load.Rate *= float64(n) / float64(n-1)
 		return pl.addVariant("with one broker fewer", &higherRate)
+	}
+	return nil
+}
+
+// addFewerWorkers adds a variant with one worker fewer, for each item of topology.queues.
+func (pl *planner) addFewerWorkers() error {
+	for i, count := range pl.size.workers {
+		if count <= pl.model.minWorkers() {
+			continue
+		}
+		fewer := pl.model.clone()
+		workers := workersOf(fewer.profile, i)
+		setWorkers(fewer.profile, i, count-1, workers.Concurrency, workers.Prefetch)
+		fewer.fitBacklog()
+		name := "with one worker fewer"
+		if hasQueues(fewer.profile) {
+			name += " for " + fewer.profile.Topology.Queues[i].Name
+		}
+		if err := pl.addVariant(name, fewer.profile); err != nil {
+			return err
+		}
 	}
 	return nil
 }
@@ -192,7 +209,7 @@ func (pl *planner) addDay() error {
 			RatePerSecond: rate * m.totalQueues(),
 			Utilisation:   m.utilisationAt(rate),
 			OldestSeconds: oldest.Seconds(),
-			Workers:       m.pessimisticCase().workersFor(rate),
+			Workers:       m.pessimisticCase().totalWorkersFor(rate),
 		})
 	}
 	return nil

@@ -25,7 +25,7 @@ func (m *model) findMisses(f *Forecast) []string {
 	if m.req.Within > 0 && m.req.Outage > 0 {
 		misses = append(misses, plan.MissedDrain(m.outageDrain(f), m.req.Within)...)
 	}
-	if plan.Exhausted(f.Result) > 0 && !m.req.AllowsParkedInOutage() {
+	if m.req.WronglyParked(f.Result) > 0 {
 		misses = append(misses, m.parkedText(f))
 	}
 	end := levelsAt(f.FirstRun, f.loadEnd())
@@ -43,12 +43,16 @@ func (m *model) findMisses(f *Forecast) []string {
 
 // judgeObjectives evaluates the objectives against a forecast, with the parked messages of a day.
 func (m *model) judgeObjectives(f *Forecast) []result.ThresholdOutcome {
-	return evaluatePredicted(m.req.SLOs, plan.WithParkedOfADay(f.Result, m.totalQueues()*m.parkedPerDay()))
+	outcomes := evaluatePredicted(m.req.SLOs, m.withParkedOfADay(f.Result))
+	plan.SpareAbsentClasses(outcomes, f.Result)
+	return outcomes
 }
 
 // parkedPerDay returns how many messages of one queue fail every attempt by chance in a day.
 func (m *model) parkedPerDay() float64 {
-	return plan.ParkedIn(plan.Day, m.req.Rate/m.totalQueues(), m.profile.Workers.Fail.Transient, m.profile.Retry.Attempts)
+	return meanOverClasses(m.profile, func(class *profile.Workers) float64 {
+		return plan.ParkedIn(plan.Day, m.req.Rate/m.totalQueues(), class.Fail.Transient, m.profile.Retry.Attempts)
+	})
 }
 
 // missesByFormula returns the misses that need no simulation.
@@ -63,9 +67,11 @@ func (m *model) missesByFormula() []string {
 			how, b.name, format.Rate(m.totalQueues()*b.rate/m.attemptRate(1))))
 	}
 	timeout := cmp.Or(m.profile.Topology.ConsumerTimeout, defaultConsumerTimeout)
-	if held := m.longestUnacked(); held >= timeout.Seconds() {
-		misses = append(misses, fmt.Sprintf("a delivery can stay unacked for %s with workers.prefetch=%d, and the consumer timeout is %s",
-			result.DurationText(held), m.profile.Workers.Prefetch, result.DurationText(timeout.Seconds())))
+	for i, q := range m.byQueue() {
+		if held := q.longestUnacked(); held >= timeout.Seconds() {
+			misses = append(misses, fmt.Sprintf("a delivery can stay unacked for %s with %s=%d, and the consumer timeout is %s",
+				result.DurationText(held), workersKey(m.profile, i, "prefetch"), q.profile.Workers.Prefetch, result.DurationText(timeout.Seconds())))
+		}
 	}
 	if free := m.calibration.freeConnections(); m.profile.NeedsDatabase() && free > 0 && m.databaseConnections() > free {
 		misses = append(misses, fmt.Sprintf("handlers open %d database connections, too many for max_connections=%d: lower workers.pool_size",

@@ -46,6 +46,9 @@ func (m *model) peakRate() float64 {
 	if m.req.Backlog > 0 {
 		return m.attemptCapacity() / m.attemptRate(1)
 	}
+	if m.hasCampaign() {
+		return max(m.profile.Load.Rate, m.campaignRate())
+	}
 	if trafficVaries(&m.req) {
 		return min(m.highestRate(), m.capacity()) / m.totalQueues()
 	}

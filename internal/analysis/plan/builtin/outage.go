@@ -38,6 +38,9 @@ func FaultItem(req *plan.Request, from, length time.Duration) string {
 	case profile.FaultWorkersFail:
 		keys = fmt.Sprintf(", fail: {transient: %g, time: %s}", fail.Transient, fail.Time)
 	}
+	if fault.Class != "" {
+		keys += ", class: " + fault.Class
+	}
 	return fmt.Sprintf("{kind: %s, from: %s, for: %s%s}", fault.Kind, from, length, keys)
 }
 
@@ -51,6 +54,12 @@ func (m *model) outageFailsEveryCall() bool {
 	default:
 		return m.req.Outage > 0
 	}
+}
+
+// outageStops reports whether no attempt at a message of a class succeeds in the outage. The class "" is any.
+func (m *model) outageStops(class string) bool {
+	hit := outageFault(&m.req).Class
+	return m.outageFailsEveryCall() && (hit == "" || class == "" || hit == class)
 }
 
 // holdsCalls reports whether the outage makes calls hang or slow down, by more than 10 ms, instead of failing them at
@@ -77,6 +86,9 @@ func (m *model) outageText() string {
 		calls = "with a chance of " + format.Percent(fault.Fail.Transient) + ", a call fails"
 	}
 	source := " (" + fault.Kind + ")"
+	if fault.Class != "" {
+		source = " (" + fault.Kind + ", only for " + fault.Class + ")"
+	}
 	switch {
 	case m.req.Outage == 0:
 		return ""

@@ -18,6 +18,7 @@
 //   - The pessimistic case has handlers and servers slower than measured, by the safety margin.
 //   - A forecast is the median result of several simulated runs. A parameter named events limits the simulator's events
 //     in one run, and so its cost; a larger system is scaled down to fit.
+//   - A campaign is the backlog of one class, which waits at the start.
 //   - The breaker is the workers' circuit breaker. While it is open, messages wait without using up attempts.
 //
 // Invariant: only a run that saturated a server shows that server's limit.
@@ -55,23 +56,43 @@ type planner struct {
 // run. Errors wrap ErrRequest, ErrNoMetric or a simulation error. Objectives that cannot be met are
 // not an error.
 func Build(req plan.Request, p *profile.Profile, c *Calibration) (*plan.Plan, error) {
-	if err := CheckRequest(&req); err != nil {
+	if err := CheckRequest(&req, p); err != nil {
 		return nil, err
 	}
 	if c.MaxRate == 0 {
 		return nil, fmt.Errorf("every result %w: rates.applied_per_second", plan.ErrNoMetric)
 	}
-	pl, throughputProven, err := chooseSettings(req, p, c.forNetwork(p))
+	pl, throughputProven, err := chooseWithOrWithoutRateLimit(req, p, c.forNetwork(p))
 	if err != nil {
 		return nil, err
 	}
 	if err := pl.fillPlan(); err != nil {
 		return nil, err
 	}
-	if pl.plan.Met && !throughputProven {
-		pl.plan.MarkUndecided(c.untestedReason())
+	reason := cmp.Or(pl.rareClassReason(), c.untriedDesignReason(p))
+	if reason == "" && !throughputProven {
+		reason = c.untestedReason()
+	}
+	if pl.plan.Met && reason != "" {
+		pl.plan.MarkUndecided(reason)
 	}
 	return pl.plan, nil
+}
+
+// chooseWithOrWithoutRateLimit is chooseSettings, but does without the rate limit of a quota if only that meets the
+// objectives. A quota lets a short burst pass that a rate limit would delay.
+func chooseWithOrWithoutRateLimit(req plan.Request, p *profile.Profile, c *Calibration) (pl *planner, throughputProven bool, err error) {
+	pl, throughputProven, err = chooseSettings(req, p, c)
+	if err != nil || pl.plan.Met || !needsRateLimit(&req, &p.Workers) || pl.model.simulatesWholeBacklog() || req.Backlog > 0 {
+		return pl, throughputProven, err
+	}
+	req.KeysSetByUser = append(slices.Clone(req.KeysSetByUser), rateLimitKey)
+	unlimited, isProven, err := chooseSettings(req, p, c)
+	if err != nil || !unlimited.plan.Met {
+		return pl, throughputProven, err
+	}
+	unlimited.plan.Notes = append(unlimited.plan.Notes, rateLimitKey+" would delay bursts beyond an objective; without it, a backlog exceeds the quota")
+	return unlimited, isProven, nil
 }
 
 // chooseSettings finds the settings, and reports whether the runs show that the servers can deliver the
@@ -200,6 +221,7 @@ func (pl *planner) withRetries(choice retryChoice) *planner {
 	other.model = pl.model.clone()
 	other.plan = new(*pl.plan)
 	other.plan.Settings = slices.Clone(pl.plan.Settings)
+	other.plan.Notes = slices.Clone(pl.plan.Notes)
 	other.planRetries(choice)
 	return other
 }
@@ -209,7 +231,11 @@ func (pl *planner) search() error {
 	if err := pl.planWorkers(); err != nil {
 		return err
 	}
-	pl.plan.Misses = append(pl.model.findMisses(pl.forecast), validationErrors(pl.original, pl.plan)...)
+	judged := pl.model.clone()
+	judged.req.SLOs = slices.DeleteFunc(slices.Clone(pl.req.SLOs), func(t profile.Threshold) bool { // Build leaves these undecided
+		return plan.HasTooFewSamples(t, pl.forecast.Result)
+	})
+	pl.plan.Misses = append(judged.findMisses(pl.forecast), validationErrors(pl.original, pl.plan)...)
 	pl.plan.Met = len(pl.plan.Misses) == 0
 	return nil
 }
@@ -237,9 +263,10 @@ func (pl *planner) planLoad(rate float64) {
 		pl.addSetting("topology.time_scale", "1", "the measured run had shortened retry delays")
 	}
 	load := &m.profile.Load
+	*load = plannedLoad(&pl.req, load, 1/m.totalQueues())
+	pl.noteDesign()
 	load.Mode = "open"
 	load.Shape = nil
-	load.Backlog = 0
 	pl.plan.Asked.Arrivals = cmp.Or(m.workload.Arrivals, pl.plan.Asked.Arrivals)
 	load.Arrivals = pl.plan.Asked.Arrivals
 	load.Rate = rate / m.totalQueues()
@@ -262,6 +289,22 @@ func (pl *planner) planLoad(rate float64) {
 	}
 }
 
+// noteDesign adds the campaigns to the question, and notes the classes and queues that the plan does not cover.
+func (pl *planner) noteDesign() {
+	load := &pl.model.profile.Load
+	for i, c := range load.Classes {
+		switch {
+		case c.Backlog > 0:
+			pl.plan.Asked.Campaigns = append(pl.plan.Asked.Campaigns, plan.Campaign{Class: c.Name, Messages: pl.original.Load.Classes[i].Backlog})
+		case c.Share == 0:
+			pl.plan.Notes = append(pl.plan.Notes, idleClassText(load, i))
+		}
+	}
+	if topology := &pl.original.Topology; topology.TotalQueues() > len(topology.Queues) {
+		pl.plan.Notes = append(pl.plan.Notes, "the broker's cost of "+format.Count(topology.TotalQueues())+" queues is not modelled")
+	}
+}
+
 // A simulated load needs minLoadMessages messages, and must last minLoadHandlerTimes times the mean
 // service time, to give a stable 99th percentile. maxLoadDuration limits both.
 const (
@@ -280,6 +323,8 @@ func (m *model) loadDuration() time.Duration {
 		return minDuration
 	}
 	needed := max(minLoadMessages/m.profile.Load.Rate, minLoadHandlerTimes*m.handlerSeconds())
+	affordable := plan.SearchEvents / 2 / plan.EventsPerMessage / m.profile.Load.Rate // a longer load would be scaled down
+	needed = max(needed, min(affordable, timeToSample(&m.req, &m.profile.Load, m.profile.Load.Rate, minLoadMessages).Seconds()))
 	return max(minDuration, seconds(min(maxLoadDuration.Seconds(), needed)))
 }
 

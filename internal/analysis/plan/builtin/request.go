@@ -1,23 +1,30 @@
 package builtin
 
 import (
+	"cmp"
 	"fmt"
 	"strings"
 	"time"
 
 	"spillway/internal/analysis/plan"
 	"spillway/internal/profile"
+	"spillway/internal/result"
 )
 
 // CheckRequest returns an error if a request cannot be planned for the built-in workers, whatever
 // their runs show. It wraps plan.ErrRequest or ErrNoMetric.
-func CheckRequest(r *plan.Request) error {
-	switch err := r.Check(); {
+func CheckRequest(r *plan.Request, p *profile.Profile) error {
+	load := plannedLoad(r, &p.Load, 1)
+	switch err := cmp.Or(r.Check(), checkClassObjectives(r, p)); {
 	case err != nil:
 		return err
 	case r.StartTime > 0 || r.MaxConnections > 0:
 		return fmt.Errorf("%w: --start-time and --max-connections are for your own service; the built-in workers have workers.pool_size",
 			plan.ErrRequest)
+	case r.Queues > 1 && hasQueues(p):
+		return fmt.Errorf("%w: --queues cannot be combined with topology.queues; give an item of that list a count", plan.ErrRequest)
+	case campaignSize(&load) > 0 && r.HasTraffic():
+		return fmt.Errorf("%w: the backlog of a class cannot be combined with varying traffic; give the rate of that time as --rate", plan.ErrRequest)
 	case r.Dependency != nil && !isTransient(r.Dependency.Fail):
 		return fmt.Errorf("%w: in an outage of the dependency, workers.fail takes only fail.transient and fail.time; "+
 			"give such a fault with --set faults, or run the profile", plan.ErrRequest)
@@ -35,13 +42,14 @@ func isTransient(f profile.Fail) bool { return f == profile.Fail{Transient: f.Tr
 
 func checkObjectives(r *plan.Request) error {
 	for _, t := range r.SLOs {
-		if !Predicts(t.Path) {
+		class, path := result.SplitClass(t.Path)
+		if !Predicts(t.Path) || class != "" && path == "retry_storm.size_per_second" {
 			return fmt.Errorf("%q %w: a plan does not predict it", t.Path, plan.ErrNoMetric)
 		}
 		if t.Path == plan.DrainPath {
 			return fmt.Errorf("%w: --slo cannot limit %s; use --backlog and --within", plan.ErrRequest, t.Path)
 		}
-		if r.Outage == 0 && strings.HasPrefix(t.Path, "retry_storm.") {
+		if r.Outage == 0 && strings.HasPrefix(path, "retry_storm.") {
 			return fmt.Errorf("%q %w: there is no retry storm without --outage", t.Path, plan.ErrNoMetric)
 		}
 	}
@@ -58,6 +66,16 @@ func NextProbe(req *plan.Request, p *profile.Profile, runs []plan.Run) *plan.Pro
 	if len(p.Faults) > 0 && p.Load.Rate > 0 && !req.SetByUser("load.duration") {
 		enough := max(plan.CheckDuration, seconds(max(plan.MinCheckMessages/p.Load.Rate, checkHandlerTimes*meanWorkTime(p))))
 		sets = append(sets, "load.duration="+min(p.Load.Duration, enough.Round(time.Second)).String())
+	}
+	for i, c := range p.Load.Classes { // a campaign is cut down to what the workers do in a few seconds
+		const probeSeconds = 10
+		const mostMessages = 20_000
+		workers := p.WorkersByQueue()[queueOfClass(p, c.Name)].ForClass(c)
+		perSecond := float64(workers.Count*workers.Concurrency*workers.MostPerCall()) / workers.Service.MeanTime().Seconds()
+		perSecond = min(perSecond, cmp.Or(p.Workers.RateLimit, perSecond), cmp.Or(workers.Service.Quota, perSecond))
+		if enough := int64(min(mostMessages, probeSeconds*perSecond)) + 1; c.Backlog > enough {
+			sets = append(sets, fmt.Sprintf("%s=%d", classBacklogKey(i), enough))
+		}
 	}
 	return &plan.Probe{Purpose: "the built-in workers", Sets: sets}
 }

@@ -32,7 +32,7 @@ func retryChoices(req *plan.Request, p *profile.Profile) (choices []retryChoice)
 	lists := delaysToTry(req, p)
 	// The current attempts may be enough if a message uses up few of them, because the breaker holds it back or its calls
 	// hang, or if the user accepts that some messages are parked.
-	attemptsMaySuffice := p.Workers.Breaker.Enabled || holdsCalls(req) || allowsSomeParked(req)
+	attemptsMaySuffice := p.HasBreaker() || holdsCalls(req) || allowsSomeParked(req)
 	if req.Outage > 0 && attemptsMaySuffice {
 		choices = append(choices, retryChoice{outlastsOutage: false})
 	}
@@ -50,7 +50,7 @@ func retryChoices(req *plan.Request, p *profile.Profile) (choices []retryChoice)
 // delaysToTry returns the candidates for retryChoice.delays, starting with nil for the current delays.
 func delaysToTry(req *plan.Request, p *profile.Profile) [][]time.Duration {
 	lists := [][]time.Duration{nil}
-	switch chanceMayMissObjective := p.Workers.Fail.Transient > 0 && len(req.SLOs) > 0; {
+	switch chanceMayMissObjective := p.WorstFail().Transient > 0 && len(req.SLOs) > 0; {
 	case p.Topology.Strategy == profile.StrategyRequeue, req.SetByUser("topology.tiers"):
 		return lists
 	case req.Outage > 0:
@@ -65,7 +65,10 @@ func delaysToTry(req *plan.Request, p *profile.Profile) [][]time.Duration {
 // allowsSomeParked reports whether an objective accepts parked messages. A limit of 1 does not count, since
 // messages.parked<1 accepts none.
 func allowsSomeParked(req *plan.Request) bool {
-	return slices.ContainsFunc(req.SLOs, func(t profile.Threshold) bool { return t.Path == plan.ParkedPath && t.Value > 1 })
+	return slices.ContainsFunc(req.SLOs, func(t profile.Threshold) bool {
+		_, path := result.SplitClass(t.Path)
+		return path == plan.ParkedPath && t.Value > 1
+	})
 }
 
 func retriesOf(p *profile.Profile) plan.Retries {
@@ -101,6 +104,7 @@ func (pl *planner) planRetries(choice retryChoice) {
 	} else {
 		pl.planAttemptsForCurrentOutage()
 	}
+	pl.planRateLimit()
 }
 
 // givesUpOutage reports whether the chosen retries survive a shorter outage than the current ones, although the request
@@ -131,7 +135,7 @@ func (pl *planner) planAttemptsForOutage() {
 	p := pl.model.profile
 	// A server takes time to return, so allow for one more retry delay, but at most for twice the outage.
 	outage := pl.req.Outage + min(pl.req.Outage, p.Topology.LongestDelay())
-	attempts := plan.EnoughAttempts(shortestRetries(p).Delays, outage, pl.model.highestRate(), p.Workers.Fail.Transient)
+	attempts := plan.EnoughAttempts(shortestRetries(p).Delays, outage, pl.model.highestRate(), p.WorstFail().Transient)
 	if attempts > p.Retry.Attempts && !pl.req.SetByUser("retry.attempts") {
 		p.Retry.Attempts = attempts
 		pl.addSetting("retry.attempts", strconv.Itoa(attempts), fmt.Sprintf("enough to outlast an outage of %s, with a margin",
@@ -144,9 +148,10 @@ func (pl *planner) planAttemptsForOutage() {
 func (pl *planner) planMaxAge() {
 	p := pl.model.profile
 	age := pl.req.Outage + 2*p.Topology.LongestDelay()
-	if p.Workers.Fail.Transient > 0 { // a message may wait behind the outage's backlog, and then fail by chance
+	if p.WorstFail().Transient > 0 { // a message may wait behind the outage's backlog, and then fail by chance
 		age += pl.req.Outage
 	}
+	age += pl.model.longestCampaign()
 	if p.Retry.MaxAge < age && !pl.req.SetByUser("retry.max_age") {
 		p.Retry.MaxAge = age.Round(time.Minute) + time.Minute
 		pl.addSetting("retry.max_age", p.Retry.MaxAge.String(), "a message from the start of the outage must still be retried at its end")
@@ -160,7 +165,7 @@ func (pl *planner) planAttemptsForChance() {
 	if math.Round(perDay) == 0 || pl.req.SetByUser("retry.attempts") {
 		return
 	}
-	m.profile.Retry.Attempts = plan.AttemptsFor(pl.req.Rate, m.profile.Workers.Fail.Transient)
+	m.profile.Retry.Attempts = plan.AttemptsFor(pl.req.Rate, m.profile.WorstFail().Transient)
 	pl.addSetting("retry.attempts", strconv.Itoa(m.profile.Retry.Attempts), format.Count(perDay)+" messages a day would fail all of their attempts by chance")
 }
 
@@ -169,9 +174,15 @@ func (pl *planner) planAttemptsForChance() {
 // a MinSamples of 20 gives a window of 100 s.
 func (m *model) breakerWindow(original *profile.Profile) time.Duration {
 	breaker := &original.Workers.Breaker
-	failuresPerSecond := min(m.profile.Load.Rate, m.maxFailureRate())
-	needed := 2 * float64(breaker.MinSamples) / failuresPerSecond
-	return max(breaker.Window, seconds(math.Ceil(needed)))
+	window := breaker.Window
+	for _, q := range m.byQueue() { // each has a breaker of its own
+		failuresPerSecond := q.maxFailureRate()
+		if rate := q.profile.Load.Rate; rate > 0 && !q.hasCampaign() {
+			failuresPerSecond = min(rate, failuresPerSecond)
+		}
+		window = max(window, seconds(math.Ceil(2*float64(breaker.MinSamples)/failuresPerSecond)))
+	}
+	return window
 }
 
 // isPromising reports whether a choice is worth a search for its workers.

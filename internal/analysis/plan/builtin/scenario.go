@@ -29,9 +29,17 @@ func (pl *planner) addScenario() error {
 	if trafficVaries(&pl.req) {
 		s.Traffic = m.workload.Description
 	}
-	if pl.req.Outage == 0 && !retriesOf(m.profile).Equal(retriesOf(pl.current)) {
+	var err error
+	switch {
+	case pl.req.Outage > 0: // see below
+	case len(pl.req.ClassesWithObjective()) > 0:
+		_, err = pl.addRetryRows()
+	case !retriesOf(m.profile).Equal(retriesOf(pl.current)):
 		pl.addRetryRow("current", m.withProfile(pl.current), nil)
 		pl.addRetryRow(pl.plannedRowName(), m, nil)
+	}
+	if err != nil {
+		return err
 	}
 	switch {
 	case pl.req.Backlog > 0 || pl.req.Day != nil: // these plans have a table instead of a timeline
@@ -42,6 +50,9 @@ func (pl *planner) addScenario() error {
 	}
 	// Simulated times count from f.start, the second of the request's traffic at which the simulated part begins.
 	s.OutageFromSeconds = new(f.start + f.system.Outages[0].From.Seconds())
+	if m.hasCampaign() {
+		s.Outage += ", from " + result.DurationText(*s.OutageFromSeconds) + " into the campaign, the worse of its start and its end"
+	}
 	current, err := pl.addRetryRows()
 	// In varying traffic, each forecast has the outage at the worst moment for its own settings. The chart can compare
 	// the two only if they simulated the same period.
@@ -54,16 +65,17 @@ func (pl *planner) addScenario() error {
 	return err
 }
 
-// addRetryRows adds the table that compares the user's current settings with the planned ones in the outage. It returns
+// addRetryRows adds the table that compares the user's current settings with the planned ones. It returns
 // the forecast of the current settings. That is nil if the plan changes nothing, or if the current workers are too slow
 // even for the normal load.
 func (pl *planner) addRetryRows() (current *Forecast, err error) {
 	m := pl.model
-	if len(plan.DifferingKeys(m.profile, pl.current)) == 0 {
+	if len(plan.DifferingKeys(m.profile, pl.current, "load")) == 0 {
 		pl.addRetryRow("current", m, pl.forecast)
 		return nil, nil
 	}
-	before := m.withProfile(pl.current)
+	before := m.withProfile(new(*pl.current))
+	before.fitBacklog()
 	normalRate := m.workload.RateAfter // the rate after any peak
 	if before.capacity() > normalRate {
 		current, err = before.simulate(plan.FinalEvents, maxRuns)
@@ -82,9 +94,9 @@ func (pl *planner) plannedRowName() string {
 
 // addRetryRow adds a model's settings to the table, without figures if f is nil.
 func (pl *planner) addRetryRow(name string, m *model, f *Forecast) {
-	row := retriesOf(m.profile).Row(name, m.profile.Workers.Count)
+	row := retriesOf(m.profile).Row(name, m.profile.TotalWorkers())
 	row.SurvivesSeconds = m.profile.SurvivedOutage().Seconds()
-	row.Breaker = m.profile.Workers.Breaker.Enabled
+	row.Breaker = m.profile.HasBreaker()
 	if f != nil {
 		row.Simulated, row.Least, row.Greatest = m.figureRange(f)
 	}
@@ -112,7 +124,7 @@ func (pl *planner) chartSeconds() float64 {
 func (pl *planner) noteIdleBreaker() {
 	b := &pl.model.profile.Workers.Breaker
 	neededWindow := pl.model.breakerWindow(pl.original)
-	shouldOpen := b.Enabled && pl.model.outageFailsEveryCall()
+	shouldOpen := b.Enabled && pl.model.outageFailsEveryCall() && outageFault(&pl.req).Class == ""
 	neverOpened := pl.forecast.Result.Signals.BreakerOpens == 0
 	if shouldOpen && neverOpened && b.Window < neededWindow {
 		note := fmt.Sprintf("the breaker never opens: fewer than %d calls end within %s; set workers.breaker.window=%s", b.MinSamples, b.Window, neededWindow)
@@ -129,6 +141,14 @@ func handlerText(p *profile.Profile) string {
 		if describesWork && !isRedundant {
 			parts = append(parts, key+" "+change.Value)
 		}
+	}
+	for _, c := range p.Load.Classes {
+		if c.Service != nil {
+			parts = append(parts, "mean "+result.DurationText(c.Service.MeanTime().Seconds())+" for "+c.Name)
+		}
+	}
+	if size := p.Workers.Batch.Size; size > 0 {
+		parts = append(parts, "batches of up to "+format.Count(size))
 	}
 	parts = append(parts, "timeout "+p.ValueText("workers.handler_timeout"))
 	if share := p.Workers.Fail.Transient; share > 0 {
@@ -176,15 +196,15 @@ func (f *Forecast) timeline(length, queues float64, current *Forecast) []plan.Mo
 // states returns the workers, the highest backlog and the highest age in each interval of width seconds.
 func (f *Forecast) states(width, queues float64) []plan.State {
 	return plan.HighestStates(f.FirstRun.Steps, f.FirstRun.Step.Seconds(), width, func(s sim.Step) (workers int, backlog float64) {
-		return f.system.Workers, queues * float64(s.Ready+s.Unacked+s.Waiting)
+		return f.system.workers, queues * float64(s.Ready+s.Unacked+s.Waiting)
 	})
 }
 
 // Prediction returns the forecast of a profile as an answer.
 func (f *Forecast) Prediction(p *profile.Profile) *plan.Prediction {
 	headline := fmt.Sprintf("%s: %s for %s", p.Name, format.Rate(result.OrZero(f.Result.Rates.Offered)), plan.RoundText(p.Load.Duration.Seconds()))
-	if p.Load.Backlog > 0 {
-		headline += ", after a backlog of " + format.Count(p.Load.Backlog)
+	if backlog := p.Load.TotalBacklog(); backlog > 0 {
+		headline += ", after a backlog of " + format.Count(backlog)
 	}
 	for _, fault := range p.Faults {
 		headline += ", " + fault.Kind + " for " + plan.RoundText(fault.For.Seconds())

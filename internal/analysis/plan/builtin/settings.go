@@ -16,7 +16,7 @@ import (
 // outageUsesTiers reports whether an outage sends messages through the retry tiers. With a breaker they
 // stay in the work queue.
 func (m *model) outageUsesTiers() bool {
-	return m.outageFailsEveryCall() && !m.profile.Workers.Breaker.Enabled
+	return m.outageFailsEveryCall() && !m.profile.HasBreaker()
 }
 
 // retryPattern describes how the messages of an outage return from the tiers if there is no
@@ -68,12 +68,27 @@ func longestRetryWait(p *profile.Profile) time.Duration {
 	if t.Strategy == topology.Requeue {
 		return 0
 	}
-	failures := queueing.MaxFailures(p.Load.Rate*p.Load.Duration.Seconds(), p.Workers.Fail.Transient)
+	failures := queueing.MaxFailures(p.Load.Rate*p.Load.Duration.Seconds(), p.WorstFail().Transient)
 	wait := time.Duration(0)
 	for i := range int(min(failures, float64(p.Retry.Attempts-1))) {
 		wait += slices.Max(t.Delays(i))
 	}
 	return wait
+}
+
+// planRateLimit keeps the calls within the dependency's quota, so that messages wait in the queue and use up no attempts.
+func (pl *planner) planRateLimit() {
+	if workers := &pl.model.profile.Workers; needsRateLimit(&pl.req, workers) {
+		workers.RateLimit = workers.Service.Quota
+		pl.addSetting(rateLimitKey, format.Exact(workers.RateLimit), "the dependency's quota, above which calls fail and use up attempts")
+	}
+}
+
+const rateLimitKey = "workers.rate_limit"
+
+func needsRateLimit(req *plan.Request, workers *profile.Workers) bool {
+	quota := workers.Service.Quota
+	return quota > 0 && (workers.RateLimit == 0 || workers.RateLimit > quota) && !req.SetByUser(rateLimitKey)
 }
 
 // planBatchSize raises the batch size to the number of messages that arrive during one commit.
@@ -114,5 +129,5 @@ func (pl *planner) planTierShards() {
 // busy, plus an allowance for bursts.
 func (m *model) poolNeeded() int {
 	const bursts = 8
-	return bursts + int(math.Ceil(2*float64(m.handlerCount())*m.calibration.Database.Mean().Seconds()/m.handlerSeconds()))
+	return bursts + int(math.Ceil(2*float64(m.handlerCount())*m.transactionSeconds()/m.handlerSeconds()))
 }

@@ -2,6 +2,7 @@ package builtin
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
 	"slices"
 	"time"
@@ -20,6 +21,7 @@ import (
 type system struct {
 	sim.Config
 
+	workers       int      // of all queues
 	ignoredFaults []string // faults of the profile that are not modelled
 }
 
@@ -40,19 +42,19 @@ func systemOf(p *profile.Profile, c *Calibration) (*system, error) {
 		}
 	}
 	workers := &p.Workers
-	s := &system{}
+	s := &system{workers: p.TotalWorkers()}
 	s.Config = sim.Config{
 		Seed:        p.Seed,
 		Load:        load,
 		Arrivals:    p.Load.Arrivals,
 		Warmup:      p.Load.Warmup,
-		Backlog:     p.Load.Backlog,
+		Backlog:     p.Load.TotalBacklog(),
 		RateLimit:   workers.RateLimit,
 		Pool:        poolSizeOf(p),
-		Workers:     workers.Count,
-		Prefetch:    workers.Prefetch,
-		Concurrency: workers.Concurrency,
-		AckBatch:    workers.AckBatch,
+		Queues:      queuesOf(p),
+		ClassOf:     settings.ClassOf(&p.Load, p.Seed),
+		Batch:       batchOf(&workers.Batch),
+		Quota:       workers.Service.Quota,
 		AckInterval: workers.AckInterval,
 		// The broker returns credit once the queue's nodes have replicated the ack, which takes as
 		// long as a confirm.
@@ -68,11 +70,13 @@ func systemOf(p *profile.Profile, c *Calibration) (*system, error) {
 		Fail:          settings.Shares(workers.Fail),
 		Budget:        settings.Budget(&p.Retry, queues.Tiers),
 		Tokens:        settings.Tokens(p.Retry.Tokens),
-		Breaker:       settings.Breaker(workers.Breaker),
 		Return:        returnModeOf(p.Topology.Strategy),
 		DrainTimeout:  p.Drain.Timeout,
 		Step:          plan.SamplingInterval,
 		Bin:           storm.BinWidth(queues.ShortestTierDelay()),
+	}
+	if err := errors.Join(s.addClasses(p), s.addRowLocks(p)); err != nil {
+		return nil, err
 	}
 	s.Budget.Attempts = p.AttemptsInEffect()
 	if p.Topology.DeadLetterStrategy == "at-least-once" {
@@ -86,18 +90,58 @@ func systemOf(p *profile.Profile, c *Calibration) (*system, error) {
 		s.Bin = step
 	}
 	s.addFaults(p)
-	if len(s.Outages) > 0 || workers.Fail.Transient > 0 {
+	if len(s.Outages) > 0 || p.WorstFail().Transient > 0 {
 		const maxSteps = 50_000 // 83 minutes at the usual interval
 		s.Step = max(s.Step, (p.Load.Duration+min(p.Drain.Timeout, p.Topology.LongestDelay()))/maxSteps)
 	}
 	return s, nil
 }
 
+func queuesOf(p *profile.Profile) (queues []sim.Queue) {
+	for i, w := range p.WorkersByQueue() {
+		q := sim.Queue{Count: queueCount(p, i), Prefetch: w.Prefetch, Concurrency: w.Concurrency, AckBatch: w.AckBatch, Breaker: settings.Breaker(w.Breaker)}
+		q.Workers = w.Count / q.Count
+		if hasQueues(p) { // otherwise it is the limit of all workers
+			q.RateLimit = w.RateLimit
+		}
+		queues = append(queues, q)
+	}
+	return queues
+}
+
+func batchOf(b *profile.CallBatch) sim.Batch {
+	return sim.Batch{Size: b.Size, Linger: b.Linger, PerMessage: b.PerMessage, Isolate: b.OnFailure == profile.FailEach}
+}
+
+func (s *system) addClasses(p *profile.Profile) error {
+	for i, c := range p.Load.Classes {
+		workers := p.Workers.ForClass(c)
+		work, err := settings.ServiceTime(workers.Service, p.Seed)
+		if err != nil {
+			return err
+		}
+		s.Classes = append(s.Classes, sim.Class{
+			Name: c.Name, Queue: queueOfClass(p, c.Name), Priority: p.Load.PriorityOf(i), Work: work, Fail: settings.Shares(workers.Fail),
+		})
+	}
+	return nil
+}
+
+// addRowLocks gives each message the stock row that it has in a run, if handlers work inside their transaction.
+func (s *system) addRowLocks(p *profile.Profile) error {
+	if !p.Workers.Service.InTransaction {
+		return nil
+	}
+	keys, err := settings.SKUKeys(&p.Load)
+	s.RowOf = func(seq int64) int { return keys.Index(p.Seed, seq) }
+	return err
+}
+
 // rateBetweenStalls returns the servers' limit in commits per second while they are not stalled, or
 // 0 for no limit. It exceeds the measured ceiling, which includes stalls, because the simulation
 // adds the stalls itself.
 func (c *Calibration) rateBetweenStalls(p *profile.Profile) float64 {
-	return c.ceilingFor(p.Workers.Count*p.Workers.Concurrency, meanWorkTime(p)) / (1 - c.Stalls.Share())
+	return c.ceilingFor(p.TotalHandlers(), meanWorkTime(p)) / (1 - c.Stalls.Share())
 }
 
 // poolSizeOf returns the size of the handlers' shared connection pool, or 0 if they never wait for a
@@ -154,14 +198,15 @@ func (s *system) estimateEvents(p *profile.Profile) float64 {
 		return n
 	}
 	n += plan.EventsPerMessage * s.Load.Integral(s.Load.Span())
-	if s.Breaker != nil {
+	if p.HasBreaker() {
 		return n
 	}
 	for _, o := range s.Outages {
-		messages := s.Load.Integral(o.From+o.For) - s.Load.Integral(o.From)
+		backlogLeft := max(0, float64(s.Backlog)-o.From.Seconds()*s.maxAttemptRate(p))
+		messages := backlogLeft + s.Load.Integral(o.From+o.For) - s.Load.Integral(o.From)
 		perMessage := min(s.Budget.Attempts, max(minRetriesPerOutage, shortestRetries(p).FailuresIn(o.For/2)))
-		attempt := min(s.Timeout, o.Fail.Delay+cmp.Or(o.Fail.Time, p.Workers.Service.MeanTime())) + s.FailedAttempt.Mean()
-		possible := float64(s.Workers*s.Concurrency) * o.For.Seconds() / attempt.Seconds()
+		attempt := min(s.Timeout, o.Fail.Delay+cmp.Or(o.Fail.Time, p.MeanServiceTime())) + s.FailedAttempt.Mean()
+		possible := float64(p.TotalHandlers()) * messagesPerCall(p) * o.For.Seconds() / attempt.Seconds()
 		n += plan.EventsPerMessage * min(possible, messages*float64(perMessage))
 	}
 	return n

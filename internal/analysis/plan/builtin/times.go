@@ -3,6 +3,7 @@ package builtin
 import (
 	"errors"
 	"fmt"
+	"math"
 	"os"
 	"slices"
 	"time"
@@ -31,6 +32,9 @@ func databaseTimes(r plan.Run) (sim.Times, error) {
 		return nil, err
 	}
 	database, pool := meanDatabaseAndPool(r)
+	if r.Profile.Workers.Service.InTransaction && database > 0 {
+		return sim.Constant(statementTime(r, database)), nil
+	}
 	if database <= 0 {
 		return medianIfWorkVaries(remainder, r.Profile), nil
 	}
@@ -39,6 +43,24 @@ func databaseTimes(r plan.Run) (sim.Times, error) {
 		return sim.Constant(seconds(database)), nil
 	}
 	return remainder, nil
+}
+
+// statementTime returns the database time of a run whose handlers work inside their transaction. Its database stage, in
+// seconds, also has that work and the waits for locked rows, so each may be far longer than the statements. The fastest
+// attempt had no such wait.
+func statementTime(r plan.Run, stage float64) time.Duration {
+	shortestWork := time.Duration(math.MaxInt64)
+	for _, class := range r.Profile.WorkersByClass() {
+		shortest := class.Service.Min
+		if class.Service.Distribution == service.Fixed {
+			shortest = class.Service.Mean
+		}
+		shortestWork = min(shortestWork, shortest)
+	}
+	const typicalToFastest = 2
+	typical := typicalToFastest * (seconds(r.Result.Latency.Service.Min) - shortestWork)
+	const leastStatements = time.Millisecond // the estimates may be below 0 by chance
+	return max(leastStatements, min(typical, seconds(stage-meanWorkTime(r.Profile))))
 }
 
 // maxPoolShare is the wait for a connection, as a share of the database time, that may pass for database time.
@@ -134,22 +156,35 @@ func withoutWork(total sim.Times, r plan.Run) (sim.Times, error) {
 	return remainder, nil
 }
 
-// handlerTimes returns the distribution of service times: handler work plus database time.
-func (m *model) handlerTimes() (sim.Times, error) {
+// handlerTimes returns the distribution of service times: handler work plus database time. Classes count alike, whatever
+// their shares.
+func (m *model) handlerTimes() (times sim.Times, err error) {
 	database := m.calibration.Database
-	work, err := settings.ServiceTime(m.profile.Workers.Service, 1)
-	if err != nil || work.IsZero() {
-		return database, err
-	}
-	times := make(sim.Times, sim.TimesLevels)
-	for i := range times {
-		times[i] = work.Draw(int64(i), 1) + database[i*len(database)/len(times)]
+	for _, class := range m.profile.WorkersByClass() {
+		work, err := settings.ServiceTime(class.Service, 1)
+		switch {
+		case err != nil:
+			return nil, err
+		case work.IsZero():
+			times = append(times, database...)
+			continue
+		}
+		for i := range sim.TimesLevels {
+			times = append(times, work.Draw(int64(i), 1)+database[i*len(database)/sim.TimesLevels])
+		}
 	}
 	return times, nil
 }
 
-// meanWorkTime returns the mean work time of a handler, excluding the database, in seconds.
-func meanWorkTime(p *profile.Profile) float64 { return p.Workers.Service.MeanTime().Seconds() }
+// meanWorkTime returns the mean work time of a call with a full batch, excluding the database, in seconds.
+func meanWorkTime(p *profile.Profile) float64 {
+	return p.MeanServiceTime().Seconds() + batchWorkTime(p)
+}
+
+// batchWorkTime returns the seconds that the messages of a full batch add to a call.
+func batchWorkTime(p *profile.Profile) float64 {
+	return messagesPerCall(p) * p.Workers.Batch.PerMessage.Seconds()
+}
 
 func workVaries(p *profile.Profile) bool {
 	return p.Workers.Service.Distribution != service.Fixed && meanWorkTime(p) > 0
@@ -157,13 +192,25 @@ func workVaries(p *profile.Profile) bool {
 
 // hasOtherCallTimes reports whether some calls do not take the time of workers.service.
 func hasOtherCallTimes(p *profile.Profile) bool {
-	return p.Workers.Fail.Time > 0 || slices.ContainsFunc(p.Faults, func(f profile.Fault) bool { return f.CallTime() > 0 })
+	hasOwnTime := slices.ContainsFunc(p.Load.Classes, func(c profile.Class) bool { return c.Service != nil })
+	if hasOwnTime || p.Workers.Batch.Size > 0 || p.Workers.Service.Quota > 0 || p.Workers.Service.InTransaction {
+		return true
+	}
+	return p.WorstFail().Time > 0 || slices.ContainsFunc(p.Faults, func(f profile.Fault) bool { return f.CallTime() > 0 })
 }
 
 // slowerWork returns the profile with the handlers' work slowed by a factor.
 func slowerWork(p *profile.Profile, by float64) *profile.Profile {
 	out := *p
 	out.Workers.Service.Scale(by)
+	out.Workers.Batch.PerMessage = scaleDuration(p.Workers.Batch.PerMessage, by)
+	out.Load.Classes = slices.Clone(p.Load.Classes)
+	for i := range out.Load.Classes {
+		if c := &out.Load.Classes[i]; c.Service != nil {
+			c.Service = new(*c.Service)
+			c.Service.Scale(by)
+		}
+	}
 	return &out
 }
 
@@ -181,10 +228,10 @@ func effectiveDelay(d time.Duration) time.Duration {
 
 // roundTrips returns the number of database round trips per message.
 func roundTrips(p *profile.Profile) int {
-	switch p.Inbox.Strategy {
-	case profile.InboxNone:
+	switch {
+	case p.Inbox.Strategy == profile.InboxNone:
 		return 0
-	case "transaction":
+	case p.Inbox.Strategy == "transaction" && p.Workers.Batch.Size == 0:
 		return 3
 	default:
 		return 1

@@ -18,7 +18,7 @@ func trafficVaries(req *plan.Request) bool { return req.Peak > 0 || req.Traffic 
 // neededRate returns the rate that all queues together must sustain. In varying traffic, an age objective allows a
 // backlog, so the rate follows from the lowest capacity that clears the largest backlog within that age.
 func neededRate(req *plan.Request, w *plan.Workload) float64 {
-	age := req.AgeObjective()
+	age := req.LongestAllowedAge()
 	switch {
 	case !trafficVaries(req):
 		return req.Rate
@@ -105,9 +105,19 @@ func (m *model) simulate(events, runs float64) (*Forecast, error) {
 	}
 	// In a coarse simulation, a message may stand for a batch. That spoils the percentiles, but not the size of a storm.
 	needsPercentiles := slices.ContainsFunc(m.req.SLOs, func(slo profile.Threshold) bool { return needsFullLength(slo) && slo.Path != plan.StormPath })
-	if !trafficVaries(&m.req) {
+	switch {
+	case m.hasCampaign() && m.req.Outage > 0:
+		return m.simulateOutageInCampaign(simulator{coarse: true}, events, runs)
+	case m.simulatesWholeBacklog():
+		return simulator{coarse: true, duringBacklog: true}.repeat(m.profile, m.calibration, events, runs)
+	case !trafficVaries(&m.req):
 		return simulator{coarse: m.req.Outage > 0 && !needsPercentiles}.repeat(m.profile, m.calibration, events, runs)
+	default:
+		return m.simulateTraffic(events, runs)
 	}
+}
+
+func (m *model) simulateTraffic(events, runs float64) (*Forecast, error) {
 	traffic := newPaddedTraffic(&m.req, m.workload, m.profile, m.capacity())
 	moments := traffic.hardestMoments()
 	worst := moments[0]

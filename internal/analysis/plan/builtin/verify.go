@@ -15,10 +15,11 @@ import (
 )
 
 // The load lasts at least checkHandlerTimes times the handlers' mean work time. An outage begins
-// after checkBeforeOutage.
+// after checkBeforeOutage. For the messages of a rare class, the load is lengthened up to maxClassCheck.
 const (
 	checkHandlerTimes = 10
 	checkBeforeOutage = 10 * time.Second
+	maxClassCheck     = 3 * time.Minute
 )
 
 // NewCheck prepares and predicts the real run that verifies a plan, on one of its work queues. req, p and c are as for
@@ -33,17 +34,26 @@ func NewCheck(answer *plan.Plan, req plan.Request, p *profile.Profile, c *Calibr
 	if limitsOutageDrain && answer.Undecided != "" {
 		check.StaysUndecided = "the verification run does not judge --within, and " + answer.Undecided
 	}
+	if strings.HasPrefix(answer.Undecided, rareClassPrefix) {
+		check.StaysUndecided = answer.Undecided
+	}
 	// Prepare sets check.Profile. Apply the plan's settings alone first, since the time scale and the load depend on them.
 	if err := check.Prepare(p, answer.Sets()); err != nil {
 		return nil, err
 	}
 	planned := check.Profile
 	check.TimeScale = chooseTimeScale(check, planned)
-	sets := slices.Concat(answer.Sets(), shorteningSets(check, planned), loadSets(check, planned, length))
-	if err := check.Prepare(p, sets); err != nil {
+	prepare := func() error {
+		return check.Prepare(p, slices.Concat(answer.Sets(), shorteningSets(check, planned), loadSets(check, planned, length)))
+	}
+	if err := prepare(); err != nil {
 		return nil, err
 	}
 	forecast, err := Predict(check.Profile, c, plan.FinalEvents)
+	if err != nil {
+		return nil, err
+	}
+	check.ScaleByModel(forecast.Result) // changes the thresholds, so the run is prepared again
 	check.Compare = func(r *result.Result) (string, []plan.Comparison, error) {
 		rows := check.MeasuredRows(r)
 		for i, row := range rows {
@@ -52,13 +62,20 @@ func NewCheck(answer *plan.Plan, req plan.Request, p *profile.Profile, c *Calibr
 		}
 		return check.DescribeLoad() + scaleText(check, r), rows, nil
 	}
-	return check, err
+	return check, prepare()
 }
 
 // loadSets returns the --set arguments for the load, omitting keys that the user has set.
 func loadSets(check *plan.Check, planned *profile.Profile, length time.Duration) []string {
 	defaultLength := max(plan.CheckDuration, seconds(checkHandlerTimes*meanWorkTime(planned)))
+	classes := plannedLoad(&check.Request, &planned.Load, 1)
+	perQueue := 1 / float64(check.Plan.Asked.Stacks*check.Plan.Asked.Queues)
+	defaultLength = max(defaultLength, min(maxClassCheck, timeToSample(&check.Request, &classes, perQueue*check.Request.Rate, plan.MinCheckMessages)))
 	load := check.SteadyLoad(planned, length, defaultLength)
+	if campaignSize(&classes) > 0 {
+		check.FitCampaign(&load, cmp.Or(length, defaultLength))
+		classes = plannedLoad(&check.Request, &planned.Load, perQueue*check.BacklogShare)
+	}
 	switch outage := outageInRun(check); {
 	case trafficVaries(&check.Request):
 		replayHardestPart(check, planned, &load, length)
@@ -71,7 +88,19 @@ func loadSets(check *plan.Check, planned *profile.Profile, length time.Duration)
 	if size := check.Request.Size; size > 0 && size != planned.Load.Size {
 		sets = append(sets, "load.size="+strconv.Itoa(size))
 	}
-	return check.Request.WithoutUserKeys(sets)
+	return append(check.Request.WithoutUserKeys(sets), classSets(&classes)...)
+}
+
+// classSets returns the --set arguments for the shares and backlogs of a load. A class that the plan gives no message gets
+// one, since a run refuses a queue without any.
+func classSets(load *profile.Load) (sets []string) {
+	for i, c := range load.Classes {
+		if c.Share == 0 {
+			c.Backlog = max(1, c.Backlog)
+		}
+		sets = append(sets, fmt.Sprintf("load.classes.%d.share=%s", i, format.Exact(c.Share)), fmt.Sprintf("%s=%d", classBacklogKey(i), c.Backlog))
+	}
+	return sets
 }
 
 // loadAfterOutage returns how long the load continues after the outage. A run that is not shortened ends soon after
@@ -145,7 +174,7 @@ func chooseTimeScale(check *plan.Check, planned *profile.Profile) float64 {
 		wait = *check.Plan.Simulated.OldestAgeMaxSeconds
 	}
 	scale := minWorkerOutage.Seconds() / wait
-	if hasRetries := req.Outage > 0 || planned.Workers.Fail.Transient > 0; hasRetries {
+	if hasRetries := req.Outage > 0 || planned.WorstFail().Transient > 0; hasRetries {
 		// The handlers' work is not shortened, and a delay must stay much longer than an attempt.
 		minDelay := max(minWorkerDelay.Seconds(), plan.MinDelayAttempts*meanWorkTime(planned))
 		scale = max(scale, minDelay/planned.Topology.Tiers[0].Seconds())
@@ -164,8 +193,8 @@ func requestAllowsShortening(req *plan.Request) bool {
 		return false
 	case req.SetByUser("topology.time_scale"), req.SetByUser("faults"), req.SetByUser("load.duration"):
 		return false // shortening would change these keys
-	case slices.ContainsFunc(req.SLOs, needsFullLength):
-		return false
+	case slices.ContainsFunc(req.SLOs, func(t profile.Threshold) bool { return needsFullLength(t) && !plan.IsOfClass(t.Path) }):
+		return false // the model says how the figure of a class scales
 	default:
 		return req.Outage > 0 || trafficVaries(req) // a steady load has nothing to shorten
 	}
@@ -241,7 +270,7 @@ func outageTimers(check *plan.Check, planned *profile.Profile, scale float64) (t
 	if planned.Order.Policy == profile.OrderWaitForGap {
 		timers = append(timers, profile.Timer{Key: "order.wait", Value: planned.Order.Wait})
 	}
-	if planned.Workers.Breaker.Enabled {
+	if planned.HasBreaker() {
 		// The window must still hold enough calls for the breaker to open, so its minimum depends on the run's rate.
 		loaded := *planned
 		loaded.Load.Rate = check.Request.Rate / float64(check.Plan.Asked.Stacks*check.Plan.Asked.Queues)

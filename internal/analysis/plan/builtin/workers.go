@@ -4,17 +4,17 @@ import (
 	"fmt"
 	"math"
 	"slices"
-	"strconv"
 
 	"spillway/internal/analysis/format"
 	"spillway/internal/analysis/plan"
 	"spillway/internal/profile"
+	"spillway/internal/result"
 )
 
 // sizing holds the variables of the worker search.
 type sizing struct {
-	workers     int
-	concurrency int
+	workers     []int // by item of topology.queues: of each of its queues
+	concurrency []int // by item
 	// prefetchHeadroom is the prefetch beyond one message per handler. Its unit is the number of
 	// messages that a worker finishes during the round trip of an ack. If 8 handlers finish 3 messages in that time, a
 	// headroom of 2 gives a prefetch of 8 + 2*3.
@@ -25,7 +25,7 @@ type sizing struct {
 // calls applySizing before it asks the model for a rate or a simulation.
 //
 // The search has three nested levels: searchSizing tries concurrencies, searchPrefetch tries prefetches for each, and
-// searchCount finds the fewest workers for each of those.
+// searchCounts finds the fewest workers for each of those.
 type sizer struct {
 	model       *model
 	original    *profile.Profile // has the values of the keys that the user has set
@@ -94,7 +94,7 @@ func (m *model) workersFactor() int {
 	if trafficVaries(&m.req) {
 		factor = m.highestRate() / m.totalQueues() / m.profile.Load.Rate
 	}
-	secondsToDrain := m.req.AgeObjective() - m.req.Outage.Seconds()
+	secondsToDrain := m.req.LongestAllowedAge() - m.req.Outage.Seconds()
 	switch {
 	case !m.outageFailsEveryCall(): // calls that take ten times as long need ten times the handlers
 		factor *= max(1, m.callSecondsInOutage()/m.handlerSeconds())
@@ -104,15 +104,24 @@ func (m *model) workersFactor() int {
 	return max(usualFactor, int(spare*factor))
 }
 
+// oneWorkerEach returns a sizing with one worker for each queue.
+func oneWorkerEach(concurrency []int, prefetchHeadroom int) sizing {
+	return sizing{workers: slices.Repeat([]int{1}, len(concurrency)), concurrency: concurrency, prefetchHeadroom: prefetchHeadroom}
+}
+
 // initialSizing returns one worker with the concurrency at which the search starts. That is the profile's, unless even
 // the maximum of workers.count would then have too few handlers.
 func (s *sizer) initialSizing() sizing {
-	size := sizing{workers: 1, concurrency: s.original.Workers.Concurrency, prefetchHeadroom: 1}
+	var concurrency []int
+	for _, workers := range s.original.WorkersByQueue() {
+		concurrency = append(concurrency, workers.Concurrency)
+	}
+	size := oneWorkerEach(concurrency, 1)
 	s.applySizing(size)
-	maxWorkers := plan.MaximumOf("workers.count")
-	neededHandlers := s.initialWorkers(s.judgedModel()) * size.concurrency
-	neededConcurrency := (neededHandlers + maxWorkers - 1) / maxWorkers // rounded up
-	size.concurrency = max(size.concurrency, min(s.maxConcurrency(), neededConcurrency))
+	for i, workers := range s.initialWorkers(s.judgedModel()) {
+		neededConcurrency := (workers*concurrency[i] + s.maxWorkers() - 1) / s.maxWorkers() // rounded up
+		concurrency[i] = max(concurrency[i], min(s.maxConcurrency(i), neededConcurrency))
+	}
 	return size
 }
 
@@ -125,8 +134,8 @@ func (s *sizer) anyCountMaySuffice() (bool, error) {
 	size.prefetchHeadroom = s.headroomCandidates(size.concurrency)[0]
 	s.applySizing(size)
 	fewest := s.initialWorkers(s.model)
-	counts := []int{s.clampWorkers(s.model.workersFactor() * fewest), s.clampWorkers(growth * fewest), s.clampWorkers(fewest)}
-	for _, count := range slices.Compact(counts) {
+	counts := [][]int{s.clampWorkers(fewest, s.model.workersFactor()), s.clampWorkers(fewest, growth), s.clampWorkers(fewest, 1)}
+	for _, count := range slices.CompactFunc(counts, slices.Equal) {
 		size.workers = count
 		s.applySizing(size)
 		misses, err := s.model.simulateMisses(events)
@@ -145,54 +154,79 @@ func (s *sizer) anyCountMaySuffice() (bool, error) {
 // the maximum of workers.count is not enough.
 func (s *sizer) searchSizing() (best sizing, found bool, err error) {
 	best = s.initialSizing()
-	maxWorkers := plan.MaximumOf("workers.count")
-	mostHandlers := s.model.workersFactor() * s.initialWorkers(s.judgedModel()) * s.original.Workers.Concurrency
-	for concurrency := best.concurrency; concurrency <= s.maxConcurrency(); concurrency *= 2 {
+	fewest := s.initialWorkers(s.judgedModel())
+	for concurrency := best.concurrency; concurrency != nil; concurrency = s.raiseConcurrency(concurrency, fewest) {
 		size, ok, err := s.searchPrefetch(concurrency)
-		if err != nil {
-			return sizing{}, false, err
-		}
-		if ok {
-			return size, true, nil
-		}
-		if concurrency*maxWorkers >= mostHandlers {
-			break // the maximum of workers.count did not cut this search short, so more handlers would not help
+		if err != nil || ok {
+			return size, ok, err
 		}
 	}
 	best.prefetchHeadroom = s.headroomCandidates(best.concurrency)[0]
 	s.applySizing(best)
-	best.workers = s.clampWorkers(max(s.initialWorkers(s.model.pessimisticCase()), s.original.Workers.Count))
+	best.workers = s.initialWorkers(s.model.pessimisticCase())
+	for i := range best.workers {
+		best.workers[i] = max(best.workers[i], workersOf(s.original, i).Count)
+	}
+	best.workers = s.clampWorkers(best.workers, 1)
 	return best, false, nil
 }
 
-// maxConcurrency returns the maximum number of handlers that the plan may give a worker.
-func (s *sizer) maxConcurrency() int {
-	original := &s.original.Workers
+// raiseConcurrency doubles the concurrency of the items whose search the maximum of workers.count has cut short. fewest
+// has the workers that they need at their original concurrency. It returns nil if more handlers would not help.
+func (s *sizer) raiseConcurrency(concurrency, fewest []int) []int {
+	raised := slices.Clone(concurrency)
+	for i, n := range concurrency {
+		mostHandlers := s.model.workersFactor() * fewest[i] * workersOf(s.original, i).Concurrency
+		if n*s.maxWorkers() < mostHandlers && 2*n <= s.maxConcurrency(i) {
+			raised[i] = 2 * n
+		}
+	}
+	if slices.Equal(raised, concurrency) {
+		return nil
+	}
+	return raised
+}
+
+// isFixed reports whether the user has set a key, such as count, for the workers of the i-th item.
+func (s *sizer) isFixed(i int, key string) bool {
+	if hasQueues(s.original) {
+		own := &s.original.Topology.Queues[i].Workers
+		if map[string]*int{"count": own.Count, "concurrency": own.Concurrency, "prefetch": own.Prefetch}[key] != nil {
+			return s.model.req.SetByUser(workersKey(s.original, i, key))
+		}
+	}
+	return s.model.req.SetByUser("workers." + key)
+}
+
+// maxConcurrency returns the maximum number of handlers that the plan may give a worker of the i-th item.
+func (s *sizer) maxConcurrency(i int) int {
+	original := workersOf(s.original, i)
 	switch {
-	case s.model.req.SetByUser("workers.concurrency"), s.model.req.SetByUser("workers.count"):
+	case s.isFixed(i, "concurrency"), s.isFixed(i, "count"):
 		return original.Concurrency
 	case s.original.Sharded(): // more handlers would reorder a shard's messages
 		return original.Concurrency
-	case s.model.req.SetByUser("workers.prefetch"):
+	case s.isFixed(i, "prefetch"):
 		return original.Prefetch // further handlers would never get a message
 	default:
 		return plan.MaximumOf("workers.concurrency")
 	}
 }
 
+// maxWorkers returns the maximum number of workers that the plan may give a queue.
+func (s *sizer) maxWorkers() int {
+	return min(plan.MaximumOf("workers.count"), profile.MaxTotalWorkers/max(1, s.original.Topology.TotalQueues()))
+}
+
 // searchPrefetch tries each candidate prefetch in order. A later one wins only if it needs fewer
 // workers.
-func (s *sizer) searchPrefetch(concurrency int) (best sizing, found bool, err error) {
+func (s *sizer) searchPrefetch(concurrency []int) (best sizing, found bool, err error) {
 	for _, headroom := range s.headroomCandidates(concurrency) {
-		candidate := sizing{workers: 1, concurrency: concurrency, prefetchHeadroom: headroom}
-		limit := plan.MaximumOf("workers.count")
-		if found {
-			limit = best.workers - 1
-		}
-		if candidate.workers, err = s.searchCount(candidate, limit); err != nil {
+		candidate := oneWorkerEach(concurrency, headroom)
+		if candidate.workers, err = s.searchCounts(candidate, best.workers); err != nil {
 			return best, false, err
 		}
-		if candidate.workers > 0 {
+		if candidate.workers != nil {
 			best = candidate
 			found = true
 		}
@@ -204,79 +238,134 @@ func (s *sizer) searchPrefetch(concurrency int) (best sizing, found bool, err er
 // first. A larger prefetch keeps fast handlers busy. With slow handlers it only makes messages wait
 // behind a slow job while other workers are idle.
 // It resets the model to one worker, so the caller must apply its sizing afterwards.
-func (s *sizer) headroomCandidates(concurrency int) []int {
-	s.applySizing(sizing{workers: 1, concurrency: concurrency, prefetchHeadroom: 0})
-	waitForDeliveryIsNegligible := s.model.refillSeconds() <= idleShare*s.model.handlerSeconds()
-	if s.model.req.SetByUser("workers.prefetch") || waitForDeliveryIsNegligible {
-		return []int{0}
+func (s *sizer) headroomCandidates(concurrency []int) []int {
+	s.applySizing(oneWorkerEach(concurrency, 0))
+	for i, q := range s.model.byQueue() {
+		waitForDeliveryIsNegligible := q.refillSeconds() <= idleShare*q.handlerSeconds()
+		if !s.isFixed(i, "prefetch") && !waitForDeliveryIsNegligible {
+			return []int{2, 0}
+		}
 	}
-	return []int{2, 0}
+	return []int{0}
 }
 
-// searchCount returns the minimum sufficient number of workers up to limit, or 0 if there is none.
-// It doubles the count and then bisects.
-func (s *sizer) searchCount(candidate sizing, limit int) (int, error) {
+// searchCounts returns the minimum sufficient number of workers for each item, or nil if there is none. If toBeat is not
+// nil, no item may need more than it says, and one must need fewer. The search doubles the workers of the items that miss
+// an objective, and then bisects one item after the other.
+func (s *sizer) searchCounts(candidate sizing, toBeat []int) ([]int, error) {
 	s.applySizing(candidate)
-	count := s.clampWorkers(s.initialWorkers(s.judgedModel()))
-	limit = min(limit, s.clampWorkers(s.model.workersFactor()*count))
-	tooFew := count - 1
-	for tooFew < limit {
-		candidate.workers = count
-		ok, err := s.suffices(candidate)
-		if err != nil {
-			return 0, err
+	counts := s.clampWorkers(s.initialWorkers(s.judgedModel()), 1)
+	limits := s.clampWorkers(counts, s.model.workersFactor())
+	for i, count := range toBeat {
+		if len(toBeat) == 1 {
+			count--
 		}
-		if ok {
-			return s.bisectCount(candidate, tooFew, count)
+		if limits[i] = min(limits[i], count); limits[i] < counts[i] {
+			return nil, nil
 		}
-		tooFew = count
-		count = min(2*count, limit)
 	}
-	return 0, nil
+	if slices.Equal(counts, toBeat) {
+		return nil, nil
+	}
+	candidate.workers = counts
+	lowest, err := s.doubleCounts(candidate, limits)
+	if lowest == nil || err != nil {
+		return nil, err
+	}
+	for i := range counts {
+		if err := s.bisectCount(candidate, i, lowest[i]-1); err != nil {
+			return nil, err
+		}
+	}
+	if slices.Equal(counts, toBeat) {
+		return nil, nil
+	}
+	return counts, nil
 }
 
-// bisectCount returns the minimum sufficient number of workers, which is above tooFew and at most enough.
-func (s *sizer) bisectCount(candidate sizing, tooFew, enough int) (int, error) {
+// doubleCounts raises candidate.workers until they suffice. It returns the lowest counts that may still do so, or nil if
+// even the limits do not.
+func (s *sizer) doubleCounts(candidate sizing, limits []int) (lowest []int, err error) {
+	counts := candidate.workers
+	lowest = slices.Clone(counts)
+	for {
+		short, err := s.shortQueues(candidate)
+		if err != nil || len(short) == 0 {
+			return lowest, err
+		}
+		before := slices.Clone(counts)
+		for _, i := range short {
+			if len(short) == 1 { // otherwise the miss may be that of another item
+				lowest[i] = counts[i] + 1
+			}
+			counts[i] = min(2*counts[i], limits[i])
+		}
+		if slices.Equal(counts, before) {
+			return nil, nil
+		}
+	}
+}
+
+// bisectCount lowers candidate.workers[i], which suffice, to the minimum above tooFew that does.
+func (s *sizer) bisectCount(candidate sizing, i, tooFew int) error {
+	enough := candidate.workers[i]
 	for enough-tooFew > 1 {
-		candidate.workers = (tooFew + enough) / 2
-		ok, err := s.suffices(candidate)
+		candidate.workers[i] = (tooFew + enough) / 2
+		short, err := s.shortQueues(candidate)
 		if err != nil {
-			return 0, err
+			return err
 		}
-		if ok {
-			enough = candidate.workers
+		if len(short) == 0 {
+			enough = candidate.workers[i]
 		} else {
-			tooFew = candidate.workers
+			tooFew = candidate.workers[i]
 		}
 	}
-	return enough, nil
+	candidate.workers[i] = enough
+	return nil
 }
 
-// suffices applies a sizing, and reports whether it meets every objective in a simulation.
-func (s *sizer) suffices(size sizing) (bool, error) {
+// shortQueues applies a sizing, and returns the items that may lack workers, or none if it meets every objective in a
+// simulation. The miss of a class is that of its item, and any other is that of all.
+func (s *sizer) shortQueues(size sizing) (items []int, err error) {
 	s.applySizing(size)
 	misses, err := s.judgedModel().simulateMisses(plan.SearchEvents)
-	return len(misses) == 0, err
+	for i := range size.workers {
+		if slices.ContainsFunc(misses, func(miss string) bool {
+			class, _ := result.SplitClass(miss) // it begins with its objective
+			return class == "" || queueOfClass(s.original, class) == i
+		}) {
+			items = append(items, i)
+		}
+	}
+	return items, err
 }
 
-// initialWorkers returns the number of workers at which the search starts, at the speed of m.
-func (s *sizer) initialWorkers(m *model) int {
-	if m.req.Within > 0 && m.req.Backlog > 0 {
-		draining := float64(m.req.Backlog) / m.totalQueues() / m.req.Within.Seconds()
-		// A drain may use the workers fully, so multiply by the MaxUtilisation that workersFor divides by.
-		return max(m.workersFor(m.profile.Load.Rate), m.workersFor(plan.MaxUtilisation*(m.profile.Load.Rate+draining)))
+// initialWorkers returns the number of workers for each queue of each item at which the search starts, at the speed of m.
+func (s *sizer) initialWorkers(m *model) (counts []int) {
+	for i, q := range m.byQueue() {
+		rate := q.profile.Load.Rate
+		workers := max(q.workersFor(rate), q.workersForCampaign())
+		if m.req.Within > 0 && m.req.Backlog > 0 {
+			draining := shareOfQueue(m.profile, i) * float64(m.req.Backlog) / m.totalQueues() / m.req.Within.Seconds()
+			// A drain may use the workers fully, so multiply by the MaxUtilisation that workersFor divides by.
+			workers = max(workers, q.workersFor(plan.MaxUtilisation*(rate+draining)))
+		}
+		if m.keepsWorkers() {
+			workers = max(workers, s.original.WorkersByQueue()[i].Count)
+		}
+		queues := queueCount(m.profile, i)
+		counts = append(counts, (workers+queues-1)/queues)
 	}
-	if m.keepsWorkers() {
-		return max(m.workersFor(m.profile.Load.Rate), s.original.Workers.Count)
-	}
-	return m.workersFor(m.profile.Load.Rate)
+	return counts
 }
 
 // keepsWorkers reports whether the plan must not recommend fewer workers than the profile has. That applies if the
 // user asks how long these workers take for a backlog, or which retries they need when their dependency is down.
 func (m *model) keepsWorkers() bool {
-	if m.req.Backlog > 0 {
-		return m.req.Within == 0
+	if m.req.Backlog > 0 || m.hasCampaign() {
+		limitsDrain := slices.ContainsFunc(m.profile.Load.Classes, func(c profile.Class) bool { return m.drainObjective(c.Name) > 0 })
+		return m.req.Within == 0 && !limitsDrain
 	}
 	return m.req.OutageOf == plan.OfDependency && !trafficVaries(&m.req)
 }
@@ -287,108 +376,31 @@ func (m *model) workersFor(rate float64) int {
 	return max(1, int(math.Ceil(min(m.attemptRate(rate)/(plan.MaxUtilisation*perWorker), math.MaxInt32))))
 }
 
-// minWorkers returns the minimum number of workers that the profile's other keys allow.
+// totalWorkersFor is workersFor, summed over the items of topology.queues.
+func (m *model) totalWorkersFor(rate float64) (sum int) {
+	for i, q := range m.byQueue() {
+		sum += max(queueCount(m.profile, i), q.workersFor(shareOfQueue(m.profile, i)*rate))
+	}
+	return sum
+}
+
+// minWorkers returns the minimum number of workers for each queue that the profile's other keys allow.
 func (m *model) minWorkers() int {
 	if m.profile.Sharded() {
 		return max(m.profile.Order.Shards, m.profile.Workers.Processes)
 	}
-	return max(1, m.profile.Workers.Processes)
+	queues := max(1, m.profile.Topology.TotalQueues())
+	return max(1, (m.profile.Workers.Processes+queues-1)/queues)
 }
 
-// clampWorkers returns the nearest number of workers that the plan may recommend.
-func (s *sizer) clampWorkers(workers int) int {
-	if s.model.req.SetByUser("workers.count") {
-		return s.original.Workers.Count
-	}
-	return min(max(workers, s.model.minWorkers()), plan.MaximumOf("workers.count"))
-}
-
-// applySizing writes a sizing to the model's profile, and derives prefetch, ack batch, pool size, simulated backlog
-// and breaker window from it.
-func (s *sizer) applySizing(size sizing) {
-	m := s.model
-	workers := &m.profile.Workers
-	original := &s.original.Workers
-	workers.Count = size.workers
-	workers.Concurrency = size.concurrency
-	if !m.req.SetByUser("workers.prefetch") {
-		// The buffer must cover the messages that a worker finishes while an ack is batched and in
-		// transit.
-		inFlight := float64(workers.Concurrency) / m.handlerSeconds() * (m.calibration.Confirm + workers.AckInterval).Seconds()
-		workers.Prefetch = min(plan.MaximumOf("workers.prefetch"), workers.Concurrency+int(math.Ceil(float64(size.prefetchHeadroom)*inFlight)))
-		if m.req.SetByUser("workers.ack_batch") {
-			workers.Prefetch = max(workers.Prefetch, original.AckBatch)
+// clampWorkers returns the nearest numbers of workers that the plan may recommend, for counts times a factor.
+func (s *sizer) clampWorkers(counts []int, factor int) (clamped []int) {
+	for i, count := range counts {
+		count = min(max(factor*count, s.model.minWorkers()), s.maxWorkers())
+		if s.isFixed(i, "count") {
+			count = workersOf(s.original, i).Count
 		}
+		clamped = append(clamped, count)
 	}
-	workers.AckBatch = min(original.AckBatch, workers.Prefetch)
-	s.fitPool()
-	if m.req.Backlog > 0 {
-		m.fitBacklog()
-	}
-	planAddsBreaker := workers.Breaker.Enabled && !original.Breaker.Enabled
-	if planAddsBreaker && !m.req.SetByUser("workers.breaker.window") {
-		workers.Breaker.Window = m.breakerWindow(s.original)
-	}
-}
-
-// fitPool gives the handlers a connection pool if one connection for each would be more than the database allows.
-func (s *sizer) fitPool() {
-	m := s.model
-	workers := &m.profile.Workers
-	workers.PoolSize = s.original.Workers.PoolSize // undoes the pool of the previous sizing
-	if hasPool := workers.PoolSize != 0; hasPool || m.req.SetByUser("workers.pool_size") {
-		return
-	}
-	free := m.calibration.freeConnections() // 0 if unknown
-	if free > 0 && m.databaseConnections() > free {
-		perQueue := min(free/m.req.Queues, m.poolNeeded())
-		workers.PoolSize = max(1, perQueue/max(1, workers.Processes)) // each process has a pool of its own
-	}
-}
-
-// addWorkerSettings lists the chosen workers in the plan. reason says why the search chose their number.
-func (pl *planner) addWorkerSettings(reason string) {
-	m := pl.model
-	workers := &m.profile.Workers
-	original := &pl.original.Workers
-	add := func(path string, value int, reason string) {
-		if pl.req.SetByUser(path) {
-			reason = "as given with --set"
-		}
-		pl.addSetting(path, strconv.Itoa(value), reason)
-	}
-	if m.keepsWorkers() && workers.Count == original.Count {
-		reason = "as measured"
-		if pl.req.Backlog > 0 {
-			reason += "; use --within to size the workers for a drain time"
-		}
-	}
-	if m.totalQueues() > 1 {
-		reason = "for each work queue: " + reason
-	}
-	add("workers.count", workers.Count, reason)
-	if workers.Concurrency == original.Concurrency {
-		add("workers.concurrency", workers.Concurrency, "handlers per worker, as in the input runs")
-	} else {
-		add("workers.concurrency", workers.Concurrency, fmt.Sprintf("raised from %d, since a profile has at most %d workers",
-			original.Concurrency, plan.MaximumOf("workers.count")))
-	}
-	if pl.size.prefetchHeadroom == 0 {
-		add("workers.prefetch", workers.Prefetch, "one message per handler, so that none waits behind a slow one")
-	} else {
-		add("workers.prefetch", workers.Prefetch, "one message per handler, plus enough to cover an ack's round trip")
-	}
-	// A --set of a small prefetch has already lowered the original's ack batch, so also compare with the measured run.
-	measured := m.calibration.measuredProfile
-	isBelowMeasured := measured != nil && workers.AckBatch < measured.Workers.AckBatch
-	if workers.AckBatch != original.AckBatch || isBelowMeasured {
-		add("workers.ack_batch", workers.AckBatch, "must not exceed the prefetch")
-	}
-	if workers.PoolSize != original.PoolSize {
-		add("workers.pool_size", workers.PoolSize, fmt.Sprintf("one connection per handler would exceed max_connections=%d",
-			m.calibration.maxConnections))
-	}
-	if limit := original.Scale.Max; limit > 0 && limit < workers.Count && !pl.req.SetByUser("workers.scale.most") {
-		add("workers.scale.most", workers.Count, "must not be below workers.count")
-	}
+	return clamped
 }

@@ -2,6 +2,7 @@ package sim
 
 import (
 	"cmp"
+	"math"
 	"time"
 )
 
@@ -18,7 +19,10 @@ const (
 // times as long. That keeps the utilisation, the backlog and its age. Short latencies are
 // overestimated, so percentiles mean nothing.
 func RunCoarse(c Config, n float64) (*Result, error) {
-	batch := n / float64(c.Workers*c.Concurrency)
+	if err := c.prepare(); err != nil {
+		return nil, err
+	}
+	batch := n / c.divisibleUnits(math.Inf(1))
 	if batch <= 1 {
 		return RunSlice(c, n)
 	}
@@ -29,12 +33,12 @@ func RunCoarse(c Config, n float64) (*Result, error) {
 	return runBatches(c, max(1, batch/refinement))
 }
 
-// runBatches simulates one handler, for which each message stands for a batch of real ones.
+// runBatches simulates the smallest slice, in which each message stands for a batch of real ones.
 func runBatches(c Config, batch float64) (*Result, error) {
-	if err := c.validate(); err != nil {
+	if err := c.prepare(); err != nil {
 		return nil, err
 	}
-	parts := c.scaleDown(float64(c.Workers * c.Concurrency))
+	parts := c.scaleDown(c.divisibleUnits(math.Inf(1)))
 	c.divideRates(batch)
 	c.stretch = batch
 	c.Timeout = c.stretched(c.Timeout)
@@ -44,10 +48,12 @@ func runBatches(c Config, batch float64) (*Result, error) {
 	c.Database = c.Database.Scaled(batch)
 	c.FailedAttempt = c.FailedAttempt.Scaled(batch)
 	c.Stalls = Stalls{c.Stalls.Lengths.Scaled(batch), c.stretched(c.Stalls.Between)}
-	if c.Breaker != nil {
-		c.Breaker = new(*c.Breaker)
-		c.Breaker.Window = c.stretched(c.Breaker.Window)
-		c.Breaker.OpenFor = c.stretched(c.Breaker.OpenFor)
+	for i := range c.Queues {
+		if q := &c.Queues[i]; q.Breaker != nil {
+			q.Breaker = new(*q.Breaker)
+			q.Breaker.Window = c.stretched(q.Breaker.Window)
+			q.Breaker.OpenFor = c.stretched(q.Breaker.OpenFor)
+		}
 	}
 	o, err := Run(c)
 	if err != nil {

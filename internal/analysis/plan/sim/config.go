@@ -1,5 +1,5 @@
-// Package sim is a discrete-event simulation of the system under test: arrivals, a work queue,
-// workers that handle, fail and retry messages, retry tiers, and database outages.
+// Package sim is a discrete-event simulation of the system under test: arrivals of several classes, work
+// queues with priorities, workers that handle, fail and retry messages, retry tiers, and outages.
 //
 // All decisions are made by production code, called with virtual time: when messages are due
 // (loadgen/arrival), what happens after a failure (workers/retry), when handlers may start
@@ -19,6 +19,7 @@ import (
 	"errors"
 	"fmt"
 	"math/rand/v2"
+	"slices"
 	"time"
 
 	"spillway/loadgen/arrival"
@@ -55,6 +56,12 @@ type Config struct {
 	Warmup    time.Duration // messages due before it are excluded from Result.Sojourn
 	Backlog   int64         // messages in the work queue at the start, due at 0
 
+	// Queues replaces Workers, Prefetch, Concurrency, AckBatch and Breaker, which describe a single work queue.
+	Queues []Queue
+	// Classes replaces Work and Fail, which describe a single kind of message. ClassOf gives a message's index in it.
+	Classes []Class
+	ClassOf func(seq int64) int
+
 	Workers      int
 	Prefetch     int           // deliveries that a worker may hold unacked
 	Concurrency  int           // handlers per worker
@@ -65,6 +72,11 @@ type Config struct {
 
 	RateLimit float64 // total handler starts per second; 0 means no limit
 	Pool      int     // total database connections; 0 means one per handler
+
+	Batch Batch
+	Quota float64 // calls per second that the dependency accepts; 0 means no limit
+	// RowOf, if set, puts Work inside the transaction, which holds a connection and the lock of that row meanwhile.
+	RowOf func(seq int64) int
 
 	Work          service.Time  // handler work before the transaction
 	WorkSlots     int           // handlers that may do Work at the same time, as when it calls a shared dependency; 0 means no limit
@@ -93,11 +105,49 @@ type Config struct {
 	// divided by its result.
 	Speed func(now time.Duration, queued int) float64
 
+	// MeasuresBacklogOnly excludes from Result.Sojourn the messages that are due after Result.Drained.
+	MeasuresBacklogOnly bool
+
 	DrainTimeout time.Duration // how long the simulation may continue after the load
 	Step         time.Duration // sampling interval of the result's series, above 0
 	Bin          time.Duration // bin width for arrivals and returns; 0 means Step
 
 	stretch float64 // factor on the time of a handler's work, set by RunCoarse; 0 means none
+}
+
+// Queue describes work queues that are alike. Their workers share a breaker, a retry budget and a rate limit.
+type Queue struct {
+	Count       int // of queues
+	Workers     int // of each queue
+	Prefetch    int
+	Concurrency int
+	AckBatch    int
+	RateLimit   float64 // in addition to Config.RateLimit
+	Breaker     *breaker.Settings
+
+	// rest is the time for which a handler stays idle after an attempt, as a fraction of that attempt. It takes back the
+	// capacity that RunSlice adds by rounding up the handlers.
+	rest float64
+}
+
+// Handlers returns the number of handlers of all the queues.
+func (q *Queue) Handlers() int { return q.Count * q.Workers * q.Concurrency }
+
+// Class is one kind of message.
+type Class struct {
+	Name     string
+	Queue    int // index in Config.Queues
+	Priority int // the higher is delivered first
+	Work     service.Time
+	Fail     service.Shares
+}
+
+// Batch makes a handler take several messages of one class in one call, as workers.Batch does. The zero value disables it.
+type Batch struct {
+	Size       int
+	Linger     time.Duration
+	PerMessage time.Duration
+	Isolate    bool // a permanent failure fails only its message
 }
 
 // Outage is a period in which the database refuses all connections. If Fail is set, handlers fail
@@ -122,18 +172,21 @@ func configError(format string, args ...any) error {
 	return fmt.Errorf("%w: "+format, append([]any{ErrConfig}, args...)...)
 }
 
-func (c *Config) validate() error {
+// prepare gives c its own Queues and Classes, which a simulation reads instead of the fields that they replace.
+func (c *Config) prepare() error {
+	c.Queues = slices.Clone(c.Queues)
+	if len(c.Queues) == 0 {
+		c.Queues = []Queue{{Count: 1, Workers: c.Workers, Prefetch: c.Prefetch, Concurrency: c.Concurrency, AckBatch: c.AckBatch, Breaker: c.Breaker}}
+	}
+	if len(c.Classes) == 0 {
+		c.Classes = []Class{{Work: c.Work, Fail: c.Fail}}
+	}
+	for i := range c.Queues {
+		if err := c.checkQueue(&c.Queues[i]); err != nil {
+			return err
+		}
+	}
 	switch {
-	case c.Workers < 1 || c.Workers > maxWorkers:
-		return configError("%d workers", c.Workers)
-	case c.Prefetch < 1 || c.Prefetch > maxPrefetch:
-		return configError("a prefetch of %d", c.Prefetch)
-	case c.Concurrency < 1 || c.Workers*c.Concurrency > maxHandlers:
-		return configError("%d handlers for each of %d workers", c.Concurrency, c.Workers)
-	case c.AckBatch > c.Prefetch:
-		return configError("an ack batch of %d exceeds the prefetch of %d", c.AckBatch, c.Prefetch)
-	case c.AckInterval <= 0 && c.AckBatch > 1:
-		return configError("batched acks need an ack interval")
 	case !(c.Capacity >= 0):
 		return configError("a capacity of %v", c.Capacity)
 	case !(c.RateLimit >= 0) || c.Pool < 0 || c.Backlog < 0:
@@ -141,6 +194,31 @@ func (c *Config) validate() error {
 	default:
 		return c.checkTimes()
 	}
+}
+
+func (c *Config) checkQueue(q *Queue) error {
+	switch {
+	case q.Count < 1 || q.Workers < 1 || q.Workers > maxWorkers:
+		return configError("%d workers", q.Count*q.Workers)
+	case q.Prefetch < 1 || q.Prefetch > maxPrefetch:
+		return configError("a prefetch of %d", q.Prefetch)
+	case q.Concurrency < 1 || c.handlers() > maxHandlers:
+		return configError("%d handlers for each of %d workers", q.Concurrency, q.Workers)
+	case q.AckBatch > q.Prefetch:
+		return configError("an ack batch of %d exceeds the prefetch of %d", q.AckBatch, q.Prefetch)
+	case c.AckInterval <= 0 && q.AckBatch > 1:
+		return configError("batched acks need an ack interval")
+	default:
+		return nil
+	}
+}
+
+// handlers returns the number of handlers of a prepared configuration.
+func (c *Config) handlers() (sum int) {
+	for i := range c.Queues {
+		sum += c.Queues[i].Handlers()
+	}
+	return sum
 }
 
 func (c *Config) checkTimes() error {

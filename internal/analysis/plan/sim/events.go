@@ -16,13 +16,16 @@ type event struct {
 type eventKind uint64
 
 const (
-	handlerEnds  eventKind = iota // target is a slot, which is a running handler
-	creditBack                    // an ack reaches the broker; target is a worker, and amount is the deliveries that it may receive again
-	acksDue                       // target is a worker
-	tierExpires                   // target is a tier
-	gateOpens                     // the breaker may admit handlers again
-	sleeperWakes                  // target is a slot
-	workEnds                      // target is a slot, which then needs a connection
+	handlerEnds   eventKind = iota // target is a slot, which is a running handler
+	creditBack                     // an ack reaches the broker; target is a worker, and amount is the deliveries that it may receive again
+	acksDue                        // target is a worker
+	tierExpires                    // target is a tier
+	gateOpens                      // the breaker may admit handlers again; target is a bulkhead
+	sleeperWakes                   // target is a slot
+	workEnds                       // target is a slot, which then needs a connection
+	handlerStarts                  // target is a slot, which has waited for a rate limit
+	restEnds                       // target is a slot; see Queue.rest
+	lingerEnds                     // target is a worker
 )
 
 // Layout of a tag, from the high bits: kind, target, amount.

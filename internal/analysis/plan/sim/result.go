@@ -1,6 +1,7 @@
 package sim
 
 import (
+	"cmp"
 	"math"
 	"time"
 
@@ -21,6 +22,12 @@ type Result struct {
 	Deliveries int64
 	Retries    int64
 	Timeouts   int64 // attempts that reached Config.Timeout
+	OverQuota  int64 // calls that Config.Quota refused
+	Backlog    int64 // messages of Config.Backlog
+
+	// Classes has a result for each of Config.Classes, with its counts of messages, its Sojourn, and the counts and the
+	// Age of its Steps. A class has Drained when the last message of its backlog is finished.
+	Classes []*Result
 
 	// MostWaiting has the most messages that waited in a tier at once, by its delay. The delay of the
 	// queue of BySharedQueue is 0.
@@ -101,13 +108,24 @@ const maxSojourn = 7 * 24 * time.Hour
 // sojournDigits gives 1 % resolution. A finer histogram would not fit in the CPU cache.
 const sojournDigits = 2
 
-// stepAt returns the step that contains at, extending the series if needed.
-func (s *simulation) stepAt(at time.Duration) *Step {
-	i := int(at / s.config.Step)
-	if i >= len(s.out.Steps) {
-		s.out.Steps = extend(s.out.Steps, i+1)
+func newResult(c *Config) *Result {
+	return &Result{
+		Slices:  1,
+		Step:    c.Step,
+		Steps:   reserveSteps(c),
+		Bin:     cmp.Or(c.Bin, c.Step),
+		Parked:  make(map[retry.Reason]int64),
+		Sojourn: hdrhistogram.New(1, int64(maxSojourn), sojournDigits),
 	}
-	return &s.out.Steps[i]
+}
+
+// stepAt returns the step that contains at, extending the series if needed.
+func (o *Result) stepAt(at time.Duration) *Step {
+	i := int(at / o.Step)
+	if i >= len(o.Steps) {
+		o.Steps = extend(o.Steps, i+1)
+	}
+	return &o.Steps[i]
 }
 
 // maxReservedSteps limits the memory that is reserved before a simulation begins, to 64 MiB.
@@ -134,13 +152,13 @@ func extend[S ~[]E, E any](series S, length int) S {
 // sampleUntil records the levels at every sampling instant up to until.
 func (s *simulation) sampleUntil(until time.Duration) {
 	for s.sampleAt <= until {
-		step := s.stepAt(s.sampleAt - 1) // a sample on a boundary belongs to the step that ends there
+		step := s.out.stepAt(s.sampleAt - 1) // a sample on a boundary belongs to the step that ends there
 		step.At = s.sampleAt
-		step.Ready = int64(s.ready.len())
+		step.Ready = int64(s.ready)
 		step.Unacked = int64(s.unacked)
 		step.Waiting = int64(s.inTiers)
-		if s.ready.len() > 0 {
-			step.WorkAge = s.sampleAt - s.ready.first().at
+		if s.ready > 0 {
+			step.WorkAge = s.longestWait(s.sampleAt)
 		}
 		due, ok := s.unfinished.oldestDueTime()
 		if !ok {
@@ -148,8 +166,9 @@ func (s *simulation) sampleUntil(until time.Duration) {
 		}
 		step.Age = max(0, s.sampleAt-due)
 		if s.config.Speed != nil {
-			s.speed = s.config.Speed(s.sampleAt, s.ready.len()+s.unacked)
+			s.speed = s.config.Speed(s.sampleAt, s.ready+s.unacked)
 		}
+		s.sampleClasses()
 		s.sampleAt += s.config.Step
 	}
 }

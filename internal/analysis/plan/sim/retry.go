@@ -14,22 +14,22 @@ type gate struct {
 	breaker    *breaker.Breaker // nil means no breaker
 	blocked    bool             // the breaker has denied a handler, which waits for startAll
 	armed      bool             // a gateOpens event is pending
-	lastWorker int32            // index of the worker that was admitted last
+	lastWorker int32            // the worker that was admitted last, counted within its bulkhead
 }
 
 // askBreaker asks the breaker for permission to start one handler.
-func (s *simulation) askBreaker() (breaker.Ticket, bool) {
-	if s.gate.breaker == nil {
+func (s *simulation) askBreaker(b *bulkhead) (breaker.Ticket, bool) {
+	if b.gate.breaker == nil {
 		return breaker.Ticket{}, true
 	}
-	ticket, ok, wait := s.gate.breaker.Allow(s.now)
+	ticket, ok, wait := b.gate.breaker.Allow(s.now)
 	if ok {
 		return ticket, true
 	}
-	s.gate.blocked = true
-	if wait > 0 && !s.gate.armed {
-		s.gate.armed = true
-		s.events.add(event{s.now + wait, tagOf(gateOpens, 0, 0)})
+	b.gate.blocked = true
+	if wait > 0 && !b.gate.armed {
+		b.gate.armed = true
+		s.events.add(event{s.now + wait, tagOf(gateOpens, b.index, 0)})
 	}
 	return ticket, false
 }
@@ -37,30 +37,29 @@ func (s *simulation) askBreaker() (breaker.Ticket, bool) {
 // reportToBreaker passes a handler's result to the breaker, and then tries again to start any
 // handlers that the breaker denied. As in the real workers, a failure that the database did not
 // cause cancels the ticket, so the breaker does not count it.
-func (s *simulation) reportToBreaker(t breaker.Ticket, class retry.Class) {
-	if s.gate.breaker == nil {
+func (s *simulation) reportToBreaker(b *bulkhead, t breaker.Ticket, failure retry.Class) {
+	if b.gate.breaker == nil {
 		return
 	}
-	switch class {
+	switch failure {
 	case noFailure, retry.Transient:
-		s.gate.breaker.Done(t, class == noFailure, s.now)
+		b.gate.breaker.Done(t, failure == noFailure, s.now)
 	default:
-		s.gate.breaker.Cancel(t, s.now)
+		b.gate.breaker.Cancel(t, s.now)
 	}
-	if s.gate.blocked {
-		s.startAll()
+	if b.gate.blocked {
+		s.startAll(b)
 	}
 }
 
-// noFailure is the class of a successful attempt.
+// noFailure is the failure class of a successful attempt.
 const noFailure retry.Class = 0
 
-// failureClass returns the failure class of the attempt. down specifies whether the database is
-// down now.
-func (s *slot) failureClass(down bool) retry.Class {
-	switch s.result {
+// failureOf returns the failure class of an attempt.
+func failureOf(result service.SimulatedResult, databaseDown bool) retry.Class {
+	switch result {
 	case service.None, service.Refused:
-		if s.databaseDown || down {
+		if databaseDown {
 			return retry.Transient
 		}
 		return noFailure
@@ -73,49 +72,51 @@ func (s *slot) failureClass(down bool) retry.Class {
 	}
 }
 
-// retryOrPark applies the retry budget to a failed attempt. It reports whether the handler stays busy,
-// sleeping for the retry delay.
-func (s *simulation) retryOrPark(slotIndex int32, handler *slot, class retry.Class) (sleeps bool) {
-	seq := handler.seq()
-	attempt := handler.attempt()
+// retryOrPark applies the retry budget to a failed attempt. It reports whether the handler must sleep for the retry delay.
+func (s *simulation) retryOrPark(c *class, m message, failure retry.Class) (delay time.Duration, sleeps bool) {
 	decision := s.config.Budget.Decide(retry.Failure{
-		Class:   class,
-		Attempt: attempt,
-		Born:    s.unfinished.dueTime(handler.message),
+		Class:   failure,
+		Attempt: m.attempt(),
+		Born:    s.unfinished.dueTime(m),
 		Now:     s.now,
-		Spread:  retry.Spread("", seq, attempt, s.jitterSeed),
+		Spread:  retry.Spread("", m.seq(), m.attempt(), s.jitterSeed),
 	})
-	if !decision.Park && !s.tokens.Spend(s.now) {
+	if !decision.Park && !c.bulkhead.tokens.Spend(s.now) {
 		decision = s.config.Budget.Over(decision, s.config.Tokens)
 	}
 	if decision.Park {
-		s.out.Parked[decision.Reason]++
-		s.unfinished.finish(handler.message)
-		return false
+		for _, r := range c.results {
+			r.Parked[decision.Reason]++
+		}
+		s.finish(c, m)
+		return 0, false
 	}
-	s.out.Retries++
-	handler.message++ // increments the attempt number
-	if !s.config.ReturnsAtDelivery {
-		s.out.Returned.increment((s.now + decision.Delay) / s.out.Bin)
+	for _, r := range c.results {
+		r.Retries++
+		if !s.config.ReturnsAtDelivery {
+			r.Returned.increment((s.now + decision.Delay) / r.Bin)
+		}
 	}
 	switch s.config.Return {
 	case AfterSleep:
-		s.busyTime += decision.Delay
-		s.events.add(event{s.now + decision.Delay, tagOf(sleeperWakes, int(slotIndex), 0)})
-		return true
+		return decision.Delay, true
 	case Immediately:
-		s.ready.pushFirst(queued{s.now, handler.message})
+		s.requeue(c, m.retried())
 	default:
-		s.enqueueRetry(handler.message, decision)
+		s.enqueueRetry(m.retried(), decision)
 	}
-	return false
+	return 0, false
 }
 
-// endRetrySleep ends a handler's sleep and requeues its message at the head of the work queue.
+// endRetrySleep ends a handler's sleep and requeues its messages at the head of the work queue.
 func (s *simulation) endRetrySleep(slotIndex int32) {
-	s.ready.pushFirst(queued{s.now, s.slots[slotIndex].message})
-	s.freeSlot(slotIndex)
-	s.deliverReady()
+	handler := &s.slots[slotIndex]
+	queue := s.workers[handler.worker].queue
+	for _, m := range handler.messages {
+		s.requeue(handler.class, m)
+	}
+	s.restOrFree(slotIndex)
+	s.deliverReady(queue)
 }
 
 // route identifies a tier queue.
@@ -164,12 +165,14 @@ func (s *simulation) expireTierHead(tierIndex int32) {
 	t := &s.tiers[tierIndex]
 	m := t.messages.pop().message
 	s.inTiers--
+	c := s.classOf(m)
+	level := 0 // a message that the broker has held back has no priority
 	if s.config.Return != ByBroker {
 		t.freeAt = s.now + s.config.DeadLetterGap
+		level = c.level
 	}
 	if t.messages.len() > 0 {
 		s.scheduleExpiry(tierIndex)
 	}
-	s.ready.push(queued{s.now, m})
-	s.deliverReady()
+	s.deliverReady(s.enqueue(c, m, level))
 }

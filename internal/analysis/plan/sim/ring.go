@@ -60,6 +60,9 @@ const attemptBits = 24
 func (m message) seq() int64   { return int64(m >> attemptBits) }
 func (m message) attempt() int { return int(m & (1<<attemptBits - 1)) }
 
+// retried returns the message at its next attempt.
+func (m message) retried() message { return m + 1 }
+
 // queued is a message in a queue. at is its enqueue time in the work queue, or its expiry time in a
 // tier.
 type queued struct {
@@ -67,33 +70,42 @@ type queued struct {
 	message
 }
 
-// unfinishedMessages tracks the due time of each unfinished message, and the oldest one. Messages
+// unfinishedMessages tracks the due time and the class of each unfinished message, and the oldest one. Messages
 // arrive in order and finish nearly in order, so a sliding window over sequence numbers holds them
-// at eight bytes each.
+// at nine bytes each.
 type unfinishedMessages struct {
-	dues  []time.Duration // ring indexed by sequence number; finishedMark marks finished entries
-	first int64           // lowest sequence number that may be unfinished
-	next  int64
+	dues    []time.Duration // ring indexed by sequence number; finishedMark marks finished entries
+	classes []uint8         // indexed like dues
+	first   int64           // lowest sequence number that may be unfinished
+	next    int64
 }
 
 const finishedMark = time.Duration(-1)
 
 // add registers the next message, and returns it at its first attempt.
-func (u *unfinishedMessages) add(due time.Duration) message {
+func (u *unfinishedMessages) add(due time.Duration, class int) message {
 	if u.next-u.first == int64(len(u.dues)) {
 		u.grow()
 	}
 	u.dues[u.next&int64(len(u.dues)-1)] = due
+	u.classes[u.next&int64(len(u.dues)-1)] = uint8(class)
 	u.next++
 	return message((u.next-1)<<attemptBits | 1)
 }
 
 func (u *unfinishedMessages) grow() {
 	dues := make([]time.Duration, max(minRing, 2*len(u.dues)))
+	classes := make([]uint8, len(dues))
 	for seq := u.first; seq < u.next; seq++ {
 		dues[seq&int64(len(dues)-1)] = u.dues[seq&int64(len(u.dues)-1)]
+		classes[seq&int64(len(dues)-1)] = u.classes[seq&int64(len(u.dues)-1)]
 	}
 	u.dues = dues
+	u.classes = classes
+}
+
+func (u *unfinishedMessages) classOf(m message) uint8 {
+	return u.classes[m.seq()&int64(len(u.dues)-1)]
 }
 
 func (u *unfinishedMessages) dueTime(m message) time.Duration {
@@ -113,4 +125,14 @@ func (u *unfinishedMessages) oldestDueTime() (time.Duration, bool) {
 		return 0, false
 	}
 	return u.dues[u.first&int64(len(u.dues)-1)], true
+}
+
+// oldestDueTimeOf is oldestDueTime for one class. It advances the sequence number from, at which the next call begins.
+func (u *unfinishedMessages) oldestDueTimeOf(class int, from *int64) (time.Duration, bool) {
+	for *from = max(*from, u.first); *from < u.next; *from++ {
+		if i := *from & int64(len(u.dues)-1); u.dues[i] != finishedMark && int(u.classes[i]) == class {
+			return u.dues[i], true
+		}
+	}
+	return 0, false
 }

@@ -6,11 +6,7 @@ import (
 	"math/rand/v2"
 	"time"
 
-	"github.com/HdrHistogram/hdrhistogram-go"
-
 	"spillway/loadgen/arrival"
-	"spillway/workers/breaker"
-	"spillway/workers/retry"
 	"spillway/workers/service"
 )
 
@@ -30,22 +26,22 @@ type simulation struct {
 	jitterSeed uint64 // seed of retry jitter; a real run derives it from its unique message ids
 
 	unfinished unfinishedMessages
-	ready      ring[queued]
-	roundRobin ring[int32] // indexes of the workers with credit (unused prefetch), in round-robin order
+	classes    []class
+	bulkheads  []*bulkhead
+	ready      int // messages in all work queues
 	workers    []worker
 	slots      []slot
 	freeSlots  []int32 // indexes of the unused slots
 	tiers      []tier
 	routes     map[route]int32
-	tokens     *retry.Tokens
 	workSlots  *service.SharedCapacity
-	gate       gate
+	quota      *service.Quota
+	limiter    limiter
 
-	hasWork           bool          // Config.Work is not zero
+	lingered          time.Duration // time of the last lingerEnds event, or -1
 	outageIndex       int           // index of the current or next outage
 	commitGap         time.Duration // minimum gap between commits, from Config.Capacity
 	nextCommitAt      time.Duration // earliest time of the next commit
-	bucketFullAt      time.Duration // when the rate limiter's bucket is full again
 	pool              pool
 	unacked           int
 	deliveriesToEmpty int64   // number of deliveries made when the work queue was first empty; see Result.Emptied
@@ -66,7 +62,7 @@ const rngStream = 0x7669_7274_7561_6c
 // Run simulates a configuration until the last message is finished or Config.DrainTimeout expires.
 // Errors wrap ErrConfig or an error of arrival.FromShape.
 func Run(c Config) (*Result, error) {
-	if err := c.validate(); err != nil {
+	if err := c.prepare(); err != nil {
 		return nil, err
 	}
 	var arrivals arrival.Process
@@ -90,40 +86,36 @@ func newSimulation(c *Config, arrivals arrival.Process) *simulation {
 		config: c, arrivals: dueTimes{process: arrivals}, rng: rng,
 		servers: newServers(&c.Stalls, rng), jitterSeed: rng.Uint64(),
 		sampleAt: 1 + time.Duration(rng.Uint64()%uint64(c.Step)), // real sampling is not in phase with the load
-		out: &Result{
-			Slices:  1,
-			Step:    c.Step,
-			Bin:     cmp.Or(c.Bin, c.Step),
-			Parked:  make(map[retry.Reason]int64),
-			Sojourn: hdrhistogram.New(1, int64(maxSojourn), sojournDigits),
-		},
-		workers: make([]worker, c.Workers), slots: make([]slot, c.Workers*c.Concurrency),
-		tokens: retry.NewTokens(c.Tokens), routes: make(map[route]int32),
-		workSlots: service.NewSharedCapacity(c.WorkSlots),
-	}
-	s.out.Steps = reserveSteps(c)
-	s.hasWork = !c.Work.IsZero()
-	if c.Breaker != nil {
-		s.gate.breaker = breaker.New(*c.Breaker)
+		out:      newResult(c), slots: make([]slot, c.handlers()), routes: make(map[route]int32), lingered: -1,
+		workSlots: service.NewSharedCapacity(c.WorkSlots), quota: service.NewQuota(c.Quota), limiter: limiter{rate: c.RateLimit},
+		pool: pool{free: cmp.Or(c.Pool, c.handlers()), lockedUntil: map[int]time.Duration{}},
 	}
 	if c.Capacity > 0 {
 		s.commitGap = time.Duration(float64(time.Second) / c.Capacity)
 	}
-	for i := range s.workers {
-		s.workers[i] = worker{credit: int32(c.Prefetch), inRoundRobin: true}
-		s.roundRobin.push(int32(i))
-	}
 	for i := len(s.slots) - 1; i >= 0; i-- {
 		s.freeSlots = append(s.freeSlots, int32(i))
 	}
-	s.pool.free = c.Pool
-	for range c.Backlog {
-		s.ready.push(queued{0, s.unfinished.add(0)})
-	}
-	s.out.Offered = c.Backlog
-	s.deliverReady()
+	s.addClasses()
+	s.addBacklog()
 	s.scheduleNextArrival()
 	return s
+}
+
+func (s *simulation) addBacklog() {
+	for range s.config.Backlog {
+		m, c := s.admit(0)
+		s.enqueue(c, m, c.level)
+		c.backlogLeft++
+		for _, r := range c.results {
+			r.Backlog++
+		}
+	}
+	for _, b := range s.bulkheads {
+		for i := range b.queues {
+			s.deliverReady(&b.queues[i])
+		}
+	}
 }
 
 // run processes events in order until none is left before end.
@@ -153,7 +145,6 @@ func (s *simulation) handleEvent(e event) {
 	switch e.kind() {
 	case handlerEnds:
 		s.endHandler(int32(e.target()))
-		s.watchBacklog()
 	case creditBack:
 		s.giveCredit(int32(e.target()), int32(e.amount()))
 	case acksDue:
@@ -161,12 +152,19 @@ func (s *simulation) handleEvent(e event) {
 	case tierExpires:
 		s.expireTierHead(int32(e.target()))
 	case gateOpens:
-		s.gate.armed = false
-		s.startAll()
+		s.bulkheads[e.target()].gate.armed = false
+		s.startAll(s.bulkheads[e.target()])
 	case sleeperWakes:
 		s.endRetrySleep(int32(e.target()))
 	case workEnds:
 		s.acquireConnection(int32(e.target()))
+	case handlerStarts:
+		s.beginAttempt(int32(e.target()))
+	case restEnds:
+		s.freeSlot(int32(e.target()))
+	case lingerEnds:
+		s.lingered = s.now
+		s.startBuffered(int32(e.target()))
 	}
 }
 
@@ -180,12 +178,14 @@ func (s *simulation) scheduleNextArrival() {
 }
 
 func (s *simulation) enqueueArrival() {
-	s.out.Offered++
-	s.stepAt(s.nextDue).Arrived++
-	s.out.Arrived.increment(s.nextDue / s.out.Bin)
-	s.ready.push(queued{s.now, s.unfinished.add(s.nextDue)})
+	m, c := s.admit(s.nextDue)
+	for _, r := range c.results {
+		r.stepAt(s.nextDue).Arrived++
+		r.Arrived.increment(s.nextDue / r.Bin)
+	}
+	queue := s.enqueue(c, m, c.level)
 	s.scheduleNextArrival()
-	s.deliverReady()
+	s.deliverReady(queue)
 }
 
 // activeOutage returns the current outage, or nil.
@@ -212,15 +212,19 @@ func (s *simulation) databaseDown() bool {
 func (s *simulation) computeTotals() {
 	s.sampleUntil(s.now + s.config.Step)
 	o := s.out
-	o.End = s.now
-	o.Left = o.Offered - o.Applied - o.Refused - o.TotalParked()
+	for _, r := range append([]*Result{o}, o.Classes...) {
+		r.End = s.now
+		r.Left = r.Offered - r.Applied - r.Refused - r.TotalParked()
+	}
 	o.Busy = float64(s.busyTime) / (float64(len(s.slots)) * float64(max(s.now, 1)))
 	o.MostWaiting = map[time.Duration]int64{}
 	for to, i := range s.routes {
 		o.MostWaiting[to.delay] += int64(s.tiers[i].mostWaiting)
 	}
-	if b := s.gate.breaker; b != nil {
-		o.BreakerOpens = int64(b.Opens())
-		o.BreakerOpen = b.OpenFor(s.now)
+	for _, bulkhead := range s.bulkheads {
+		if b := bulkhead.gate.breaker; b != nil {
+			o.BreakerOpens += int64(b.Opens())
+			o.BreakerOpen = max(o.BreakerOpen, b.OpenFor(s.now))
+		}
 	}
 }

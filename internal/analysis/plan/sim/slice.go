@@ -2,6 +2,7 @@ package sim
 
 import (
 	"math"
+	"slices"
 	"time"
 
 	"spillway/loadgen/arrival"
@@ -16,7 +17,7 @@ import (
 // the size: a few handlers queue at a load at which many do not, so short waits are overestimated.
 // At least one handler is kept, and Result.Slices reports the actual divisor.
 func RunSlice(c Config, n float64) (*Result, error) {
-	if err := c.validate(); err != nil {
+	if err := c.prepare(); err != nil {
 		return nil, err
 	}
 	parts := c.scaleDown(n)
@@ -34,32 +35,74 @@ func (c *Config) scaleDown(n float64) (parts float64) {
 	if n <= 1 {
 		return 1
 	}
-	if float64(c.Workers) >= n {
-		workers := math.Round(float64(c.Workers) / n)
-		parts = float64(c.Workers) / workers
-		c.Workers = int(workers)
-	} else {
-		handlers := max(1, math.Round(float64(c.Workers*c.Concurrency)/n))
-		parts = float64(c.Workers*c.Concurrency) / handlers
-		share := float64(c.Workers) / parts // the slice as a fraction of one worker
-		c.Workers = 1
-		c.Concurrency = int(handlers)
-		c.Prefetch = max(c.Concurrency, int(math.Round(float64(c.Prefetch)*share)))
-		c.AckBatch = max(1, int(float64(c.AckBatch)*share))
+	units := c.divisibleUnits(n)
+	parts = units / max(1, math.Round(units/n))
+	for i := range c.Queues {
+		c.Queues[i].divide(parts)
 	}
 	c.divideRates(parts)
 	if c.Pool > 0 {
-		c.Pool = int(math.Ceil(float64(c.Pool) / parts))
+		c.Pool = partOf(c.Pool, parts)
 	}
 	if c.WorkSlots > 0 {
 		c.WorkSlots = max(1, int(math.Round(float64(c.WorkSlots)/parts)))
 	}
-	if c.Breaker != nil {
-		scaled := *c.Breaker
-		scaled.MinSamples = int(math.Ceil(float64(scaled.MinSamples) / parts))
-		c.Breaker = &scaled
+	if rowOf := c.RowOf; rowOf != nil {
+		c.RowOf = func(seq int64) int { return int(float64(rowOf(seq)) / parts) }
 	}
 	return parts
+}
+
+// divisibleUnits returns the number of what a slice of about 1/n must divide exactly. That is the slots or connections
+// which limit the handlers' work, or else the workers or handlers of the largest Queue.
+func (c *Config) divisibleUnits(n float64) float64 {
+	shared := c.handlers()
+	if c.WorkSlots > 0 {
+		shared = min(shared, c.WorkSlots)
+	}
+	if c.Pool > 0 && c.RowOf != nil {
+		shared = min(shared, c.Pool)
+	}
+	largest := slices.MaxFunc(c.Queues, func(a, b Queue) int { return a.Handlers() - b.Handlers() })
+	switch workers := float64(largest.Count * largest.Workers); {
+	case shared < c.handlers():
+		return float64(shared)
+	case workers >= n:
+		return workers
+	default:
+		return float64(largest.Handlers())
+	}
+}
+
+// roundingError is the relative error up to which a quotient counts as a whole number.
+const roundingError = 1e-9
+
+// partOf returns n / parts, rounded up.
+func partOf(n int, parts float64) int {
+	return int(math.Ceil(float64(n) / parts * (1 - roundingError)))
+}
+
+// divide keeps 1/parts of the capacity. It removes queues first, then workers, and then handlers.
+func (q *Queue) divide(parts float64) {
+	handlers := q.Handlers()
+	count := partOf(q.Count, parts)
+	left := parts * float64(count) / float64(q.Count) // the divisor for each remaining queue
+	q.Count = count
+	if share := float64(q.Workers) / left; share >= 1-roundingError { // the slice as a number of workers
+		q.Workers = partOf(q.Workers, left)
+	} else {
+		q.Concurrency = partOf(q.Workers*q.Concurrency, left)
+		q.Workers = 1
+		q.Prefetch = max(q.Concurrency, int(math.Round(float64(q.Prefetch)*share)))
+		q.AckBatch = max(1, int(float64(q.AckBatch)*share))
+	}
+	if rest := parts*float64(q.Handlers())/float64(handlers) - 1; rest > roundingError {
+		q.rest = rest
+	}
+	if q.Breaker != nil {
+		q.Breaker = new(*q.Breaker)
+		q.Breaker.MinSamples = partOf(q.Breaker.MinSamples, parts)
+	}
 }
 
 // divideRates divides the load, and every limit on a rate.
@@ -68,8 +111,15 @@ func (c *Config) divideRates(parts float64) {
 		c.Load = scaledShape{c.Load, parts}
 	}
 	c.Backlog = int64(math.Ceil(float64(c.Backlog) / parts))
+	if classOf := c.ClassOf; classOf != nil {
+		c.ClassOf = func(seq int64) int { return classOf(int64(float64(seq) * parts)) }
+	}
 	c.Capacity /= parts
 	c.RateLimit /= parts
+	c.Quota /= parts
+	for i := range c.Queues {
+		c.Queues[i].RateLimit /= parts
+	}
 	c.DeadLetterGap = time.Duration(float64(c.DeadLetterGap) * parts)
 	c.Tokens.Floor /= parts
 }
@@ -94,7 +144,7 @@ func (o *Result) scaleUp(parts float64) {
 			*n = int64(math.Round(float64(*n) * parts))
 		}
 	}
-	scale(&o.Offered, &o.Applied, &o.Refused, &o.Left, &o.Deliveries, &o.Retries, &o.Timeouts)
+	scale(&o.Offered, &o.Applied, &o.Refused, &o.Left, &o.Deliveries, &o.Retries, &o.Timeouts, &o.OverQuota, &o.Backlog)
 	for reason, n := range o.Parked {
 		scale(&n)
 		o.Parked[reason] = n
@@ -109,4 +159,7 @@ func (o *Result) scaleUp(parts float64) {
 	}
 	o.Arrived.multiply(parts)
 	o.Returned.multiply(parts)
+	for _, class := range o.Classes {
+		class.scaleUp(parts)
+	}
 }

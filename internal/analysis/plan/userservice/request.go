@@ -27,7 +27,20 @@ func MaxRunInstances() int { return plan.MaximumOf(countKey) }
 // CheckRequest returns an error if a request cannot be planned for a service, whatever its runs
 // show. It wraps plan.ErrRequest, ErrNoMetric or ErrNoRun.
 func CheckRequest(r *plan.Request, p *profile.Profile) error {
-	return cmp.Or(r.Check(), checkFlags(r, p), checkFleetRequest(r), checkOutageRequest(r, p))
+	return cmp.Or(r.Check(), checkObjectiveKinds(r), checkFlags(r, p), checkFleetRequest(r), checkOutageRequest(r, p))
+}
+
+// checkObjectiveKinds rejects the objectives that only a plan for the built-in workers takes.
+func checkObjectiveKinds(r *plan.Request) error {
+	switch classes := r.ClassesWithObjective(); {
+	case len(classes) > 0:
+		return fmt.Errorf("%w: a plan treats the classes of your own service as one mix, so --slo cannot name %s; `spillway search` takes such an objective",
+			plan.ErrRequest, classes[0])
+	case r.Backlog > 0 && len(r.SLOs) > 0:
+		return fmt.Errorf("%w: for your own service, --backlog cannot be combined with --slo; use --within as its objective", plan.ErrRequest)
+	default:
+		return nil
+	}
 }
 
 func checkFlags(r *plan.Request, p *profile.Profile) error {

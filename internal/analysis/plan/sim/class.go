@@ -1,0 +1,101 @@
+package sim
+
+import (
+	"slices"
+	"time"
+
+	"spillway/workers/service"
+)
+
+// class is the state of a Class.
+type class struct {
+	*Class
+
+	index       int
+	bulkhead    *bulkhead
+	level       int       // index of its priority in workQueue.levels
+	hasWork     bool      // Work is not zero
+	results     []*Result // those that count its messages: the total, and its own if there are classes
+	backlogLeft int64     // its unfinished messages of Config.Backlog
+	oldest      int64     // lowest sequence number that may be an unfinished message of it
+	delayed     service.Shares
+}
+
+// addClasses adds the classes, with the bulkheads that take them.
+func (s *simulation) addClasses() {
+	levels := priorityLevels(s.config.Classes)
+	for i := range s.config.Queues {
+		s.addBulkhead(i, len(levels))
+	}
+	for i := range s.config.Classes {
+		c := &s.config.Classes[i]
+		results := []*Result{s.out}
+		if s.config.ClassOf != nil {
+			s.out.Classes = append(s.out.Classes, newResult(s.config))
+			results = append(results, s.out.Classes[i])
+		}
+		s.classes = append(s.classes, class{
+			Class: c, index: i, bulkhead: s.bulkheads[c.Queue], level: slices.Index(levels, c.Priority), hasWork: !c.Work.IsZero(), results: results,
+		})
+	}
+}
+
+// admit registers the next message, and returns it with its class.
+func (s *simulation) admit(due time.Duration) (message, *class) {
+	index := 0
+	if s.config.ClassOf != nil {
+		index = s.config.ClassOf(s.unfinished.next)
+	}
+	c := &s.classes[index]
+	for _, r := range c.results {
+		r.Offered++
+	}
+	return s.unfinished.add(due, index), c
+}
+
+// classOf returns the class of an unfinished message.
+func (s *simulation) classOf(m message) *class { return &s.classes[s.unfinished.classOf(m)] }
+
+// finish records that a message was applied, refused or parked.
+func (s *simulation) finish(c *class, m message) {
+	s.unfinished.finish(m)
+	if m.seq() >= s.config.Backlog {
+		return
+	}
+	c.backlogLeft--
+	if c.backlogLeft == 0 && s.config.ClassOf != nil {
+		s.out.Classes[c.index].Drained = s.now
+	}
+}
+
+// sampleClasses records the oldest age of each class.
+func (s *simulation) sampleClasses() {
+	for i, r := range s.out.Classes {
+		step := r.stepAt(s.sampleAt - 1)
+		step.At = s.sampleAt
+		if due, ok := s.unfinished.oldestDueTimeOf(i, &s.classes[i].oldest); ok {
+			step.Age = s.sampleAt - due
+		}
+	}
+}
+
+// currentShares returns the shares of a class's attempts that fail in each way. An outage that hits the class replaces
+// them, or adds its delay, as in workers.Failing.
+func (s *simulation) currentShares(c *class) *service.Shares {
+	o := s.activeOutage()
+	switch {
+	case o == nil || !isSet(&o.Fail) || o.Fail.Class != "" && o.Fail.Class != c.Name:
+		return &c.Fail
+	case o.Fail.Delay > 0 && s.config.ClassOf != nil:
+		c.delayed = c.Fail
+		c.delayed.Delay = o.Fail.Delay
+		return &c.delayed
+	default:
+		return &o.Fail
+	}
+}
+
+// isSet reports whether the shares change any attempt. It is much faster than a comparison with the zero value.
+func isSet(s *service.Shares) bool {
+	return s.Transient != 0 || s.Permanent != 0 || s.Refused != 0 || s.Dies != 0 || s.Unknown != 0 || s.Delay != 0
+}

@@ -1,0 +1,209 @@
+package sim
+
+import (
+	"time"
+
+	"spillway/workers/breaker"
+	"spillway/workers/retry"
+	"spillway/workers/service"
+)
+
+// This file follows one call of a handler. startHandler waits for the rate limits, and beginAttempt draws the result and
+// schedules the end. endHandler applies, retries or parks the messages.
+
+// slot holds the state of one running handler.
+type slot struct {
+	messages []message // one, or a batch; after the call, those whose retry it sleeps for
+	size     int32     // number of messages in the call
+	class    *class
+
+	worker       int32
+	startedAt    time.Duration
+	result       service.SimulatedResult
+	databaseDown bool // the database was down when the handler started
+	pooled       bool // the handler holds a connection of the pool
+	ticket       breaker.Ticket
+}
+
+// schedule adds the next event of a handler, which is busy until then.
+func (s *simulation) schedule(kind eventKind, slotIndex int32, at time.Duration) {
+	s.busyTime += at - s.now
+	s.events.add(event{at, tagOf(kind, int(slotIndex), 0)})
+}
+
+// limiter is a rate limit. Like the workers' token bucket, it allows a burst of 10 ms: at 1,000 starts per second, 10
+// handlers start at once, and then one every millisecond.
+type limiter struct {
+	rate   float64 // 0 means no limit
+	fullAt time.Duration
+}
+
+// take returns when the next handler may start. Each start takes a token, so the bucket is full again one interval later.
+func (l *limiter) take(now time.Duration) time.Duration {
+	if l.rate == 0 {
+		return now
+	}
+	interval := time.Duration(float64(time.Second) / l.rate)
+	burst := max(1, int(l.rate/100))
+	l.fullAt = max(l.fullAt, now) + interval
+	return max(now, l.fullAt-time.Duration(burst)*interval)
+}
+
+// startHandler starts a handler that has its messages.
+func (s *simulation) startHandler(slotIndex int32) {
+	handler := &s.slots[slotIndex]
+	handler.size = int32(len(handler.messages))
+	handler.class = s.classOf(handler.messages[0])
+	b := handler.class.bulkhead
+	for _, m := range handler.messages {
+		if m.attempt() == 1 {
+			b.tokens.First(s.now) // first attempts earn the tokens that retries spend
+		}
+	}
+	if start := max(b.limiter.take(s.now), s.limiter.take(s.now)); start > s.now {
+		s.schedule(handlerStarts, slotIndex, start)
+		return
+	}
+	s.beginAttempt(slotIndex)
+}
+
+// beginAttempt begins the handler's own work, which a commit follows, and schedules its next event.
+func (s *simulation) beginAttempt(slotIndex int32) {
+	handler := &s.slots[slotIndex]
+	handler.startedAt = s.now
+	handler.databaseDown = s.databaseDown()
+	handler.pooled = false
+	if s.config.RowOf != nil {
+		s.acquireConnection(slotIndex)
+		return
+	}
+	end := s.simulateWork(handler, s.now)
+	next := handlerEnds
+	switch {
+	case failureOf(handler.result, handler.databaseDown) != noFailure:
+		end += s.config.FailedAttempt.draw(s.rng)
+	case s.config.Pool > 0:
+		next = workEnds // the commit must wait for a connection, so the pool schedules handlerEnds
+	default:
+		end += s.simulateCommit(handler, end)
+	}
+	if s.speed > 0 { // an autoscaler is modelled by faster or slower handlers, instead of more or fewer
+		end = s.now + time.Duration(float64(end-s.now)/s.speed)
+	}
+	if o := s.activeOutage(); o != nil && o.Blocks { // the attempt hangs for the rest of the outage
+		end += o.From + o.For - s.now
+	}
+	s.out.LongestAttempt = max(s.out.LongestAttempt, end-s.now)
+	s.schedule(next, slotIndex, end)
+}
+
+// simulateWork draws the result of a call that begins at start, and returns when it ends. A handler that times out has failed.
+func (s *simulation) simulateWork(handler *slot, start time.Duration) time.Duration {
+	c := s.config
+	if s.quota != nil && !s.quota.Accept(s.now) {
+		handler.result = service.Transient
+		s.out.OverQuota++
+		return start
+	}
+	first := handler.messages[0]
+	shares := s.currentShares(handler.class)
+	switch {
+	case !isSet(shares):
+		handler.result = service.None
+	case c.Batch.Size > 0:
+		handler.result = service.Draw(shares.OfCall(), c.Seed, first.seq(), first.attempt())
+	default:
+		handler.result = service.Draw(*shares, c.Seed, first.seq(), first.attempt())
+	}
+	// stretched changes a time only under RunCoarse, where one simulated message stands for many.
+	end := start + c.stretched(shares.Delay)
+	if shares.HasOwnTime(handler.result) { // a failure that takes shares.Time instead of the usual work
+		end += c.stretched(shares.Time)
+	} else if handler.class.hasWork || c.Batch.PerMessage > 0 {
+		work := handler.class.Work.Draw(first.seq(), first.attempt()) + time.Duration(handler.size)*c.Batch.PerMessage
+		end += s.workSlots.Call(s.now, c.stretched(work)) // the work, plus any wait for a dependency that limits concurrent calls
+	}
+	if deadline := handler.startedAt + c.Timeout; c.Timeout > 0 && end > deadline {
+		handler.result = service.Transient
+		s.out.Timeouts++
+		return max(s.now, deadline)
+	}
+	return end
+}
+
+// simulateCommit draws the database time of a request made at the given time, including any stall. If
+// Config.Capacity is set, commits also wait their turn, commitGap apart for each of their messages.
+func (s *simulation) simulateCommit(handler *slot, at time.Duration) time.Duration {
+	d := s.config.Database.draw(s.rng)
+	d += s.servers.readyAt(s.now, at) - at // the wait for the end of a stall, a random pause of the servers
+	if s.commitGap == 0 {
+		return d
+	}
+	turn := max(s.now, s.nextCommitAt)
+	s.nextCommitAt = turn + time.Duration(handler.size)*s.commitGap
+	return turn - s.now + d
+}
+
+func (s *simulation) endHandler(slotIndex int32) {
+	handler := &s.slots[slotIndex]
+	if handler.pooled {
+		s.releaseConnection()
+	}
+	failure := failureOf(handler.result, handler.databaseDown || s.databaseDown())
+	forBreaker := failure
+	if s.config.Batch.Size > 0 && failure == noFailure && s.isPoisoned(handler) {
+		failure = retry.Transient
+		forBreaker = retry.Permanent
+	}
+	s.reportToBreaker(handler.class.bulkhead, handler.ticket, forBreaker)
+	size := handler.size
+	queue := s.workers[handler.worker].queue
+	if sleep := s.settle(handler, failure); len(handler.messages) > 0 {
+		s.schedule(sleeperWakes, slotIndex, s.now+sleep)
+	} else {
+		s.restOrFree(slotIndex)
+		s.deliverReady(queue) // a message may have been requeued immediately
+	}
+	s.watchBacklog(size)
+}
+
+// settle applies, retries or parks the messages of a call. It leaves those in the handler that it must sleep for, and
+// returns for how long.
+func (s *simulation) settle(handler *slot, ofCall retry.Class) (sleep time.Duration) {
+	sleepers := handler.messages[:0]
+	for _, m := range handler.messages {
+		result := handler.result
+		failure := ofCall
+		if s.config.Batch.Size > 0 && failure == noFailure {
+			result = s.resultInBatch(handler.class, m)
+			failure = failureOf(result, false)
+		}
+		if failure == noFailure {
+			s.finishApplied(handler.class, m, result)
+		} else if delay, sleeps := s.retryOrPark(handler.class, m, failure); sleeps {
+			sleepers = append(sleepers, m.retried())
+			sleep = max(sleep, delay)
+		}
+	}
+	handler.messages = sleepers
+	return sleep
+}
+
+// finishApplied finishes a message whose effect, or refusal, is in the database.
+func (s *simulation) finishApplied(c *class, m message, result service.SimulatedResult) {
+	due := s.unfinished.dueTime(m)
+	isAfterBacklog := s.config.MeasuresBacklogOnly && s.out.Drained > 0 && due > s.out.Drained
+	for _, r := range c.results {
+		if result == service.Refused {
+			r.Refused++
+		} else {
+			r.Applied++
+		}
+		r.stepAt(s.now).Applied++
+		if due >= s.config.Warmup && !isAfterBacklog {
+			_ = r.Sojourn.RecordValue(int64(s.now - due)) // out-of-range values are dropped
+			r.LongestSojourn = max(r.LongestSojourn, s.now-due)
+		}
+	}
+	s.finish(c, m)
+}

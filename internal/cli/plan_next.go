@@ -74,7 +74,7 @@ func (f *planFlags) suggestWithoutRun(pl *planrun.Planner, forPlan, forRun comma
 		return []series.Next{{Why: "Run the scenario scaled down, and compare", Command: planCommand(forPlan, f.from, true)}}
 	case pl.WhyNotRun() == "" && !isConfirmed:
 		return []series.Next{{Why: "Run these settings and compare", Command: planCommand(forPlan, f.from, true)}}
-	case pl.Plan.HasOutageTable(), pl.Plan.Fleet != nil, pl.ExceedsRun(), isConfirmed:
+	case pl.Plan.HasOutageTable(), pl.Plan.Fleet != nil, pl.ExceedsRun(), isConfirmed, len(pl.Plan.Asked.Campaigns) > 0:
 		return []series.Next{{Why: "See every figure and reason", Command: shellCommand("report", pl.Dir)}}
 	default:
 		return []series.Next{{Why: "Measure what these settings sustain", Command: f.searchCommand(forRun, pl)}}

@@ -105,6 +105,9 @@ func (m *model) outageDrain(f *Forecast) *float64 {
 func (m *model) simulatedFigures(f *Forecast) plan.Figures {
 	figures := m.totalFigures(f)
 	figures.Classes = m.classFigures(f.Result)
+	if m.hasCampaign() { // it uses all that new messages leave
+		figures.Utilisation = nil
+	}
 	return figures
 }
 

@@ -76,6 +76,8 @@ ones from the runs, or from --set topology.tiers and --set retry.attempts.
 
 For the built-in workers, it also chooses retry delays, attempts and the breaker. With --outage-of
 dependency, calls behave as in the fault workers.fail or workers.slow of the profile or of a run.
+It sizes each of topology.queues, and an objective may name a class. --set load.classes.N.backlog
+plans a campaign; limit its time with classes.NAME.backlog.drain_seconds.
 
 RESULT is the directory of a run, several runs, a search or a sweep. The plan starts from the
 settings of the first run, or from those that a sweep recommends. --set overrides them, and the plan

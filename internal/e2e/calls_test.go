@@ -12,7 +12,7 @@ import (
 // poisonedBatches has a backlog in batches of 20, in which a twentieth of the messages fail in one of the given ways.
 func poisonedBatches(onFailure string, more ...string) []string {
 	return short(set(append([]string{
-		"load.rate=0", "load.warmup=0s", "load.backlog=400", "inbox.strategy=transaction", "load.duration=30s", "workers.concurrency=2", "retry.attempts=2", "expect.parked=any",
+		"load.warmup=0s", "load.backlog=400", "inbox.strategy=transaction", "thresholds=[messages.parked<=1000]", "workers.concurrency=2", "retry.attempts=2", "expect.parked=any",
 		"workers.batch={size: 20, on_failure: " + onFailure + "}",
 	}, more...)...)...)
 }
@@ -49,7 +49,7 @@ func TestBatches_haveOneClass(t *testing.T) {
 	t.Parallel()
 	classes := "load.classes=[{name: sound}, {name: broken, fail: {permanent: 1}}]"
 	r := runProfile(t, sharedServers(t).call(poisonedBatches("all", classes)...), 0)
-	if m := r.Classes["sound"].Messages; *m.Applied != 200 || *m.RetriesScheduled != 0 || r.Batches.InnocentRetried != 0 {
+	if m := r.Classes["sound"].Messages; *m.Applied != *m.Offered || *m.Offered < 200 || *m.RetriesScheduled != 0 || r.Batches.InnocentRetried != 0 {
 		t.Errorf("got %+v:\n%s", r.Batches, r.stdout)
 	}
 }
@@ -70,7 +70,7 @@ func TestQuota_refusesUnlessTheRateIsLimited(t *testing.T) {
 
 func TestInTransaction_holdsTheConnectionAndRollsBack(t *testing.T) {
 	t.Parallel()
-	args := short(set("load.rate=0", "load.warmup=0s", "load.backlog=60", "inbox.strategy=transaction", "load.duration=30s", "expect.parked=any", "workers.pool_size=2",
+	args := short(set("load.warmup=0s", "load.backlog=60", "inbox.strategy=transaction", "expect.parked=any", "workers.pool_size=2",
 		"workers.service={mean: 30ms, in_transaction: true}", "workers.fail={transient: 0.2, permanent: 0.1, refused: 0.1}")...)
 	r := runProfile(t, sharedServers(t).call(args...), 0) // the audit finds any effect of a failed attempt
 	if m := r.Messages; m.Parked == 0 || m.Refused == 0 || number(r.Backlog.DrainSeconds) < 0.015*float64(m.Delivered) {
@@ -83,7 +83,7 @@ func TestInTransaction_holdsTheConnectionAndRollsBack(t *testing.T) {
 
 func TestInTransaction_aTimeoutRollsBack(t *testing.T) {
 	t.Parallel()
-	args := short(set("load.rate=10", "inbox.strategy=transaction", "thresholds=[messages.parked>0]", "expect.parked=any", "retry.attempts=2", "workers.handler_timeout=100ms", "workers.service={mean: 1m, in_transaction: true}")...)
+	args := short(set("inbox.strategy=transaction", "thresholds=[messages.parked>0]", "expect.parked=any", "retry.attempts=2", "workers.handler_timeout=100ms", "workers.service={mean: 1m, in_transaction: true}")...)
 	if m := runProfile(t, sharedServers(t).call(args...), 0).Messages; m.Applied != 0 || m.Parked != m.Offered {
 		t.Errorf("got %+v", m)
 	}

@@ -26,7 +26,7 @@ const disturbed = `name: disturbed
 load: {rate: 100, warmup: 3s, duration: 23500ms, confirm_window: 20, shed_after: 300ms, sku_draw: {hot_share: 0.1}, classes: [{name: a}, {name: b}]}
 workers: {fail: {transient: 0.05}, breaker: {enabled: true, window: 500ms, min_samples: 5, open_for: 300ms}}
 retry: {attempts: 100, unknown_attempts: 100}
-topology: {time_scale: 0.02, jitter: false, delivery_limit: -1, consumer_timeout: 4s}
+topology: {time_scale: 0.02, jitter: false, delivery_limit: -1, consumer_timeout: 4s, queues: [{name: all}]}
 faults:
   - {kind: workers.fail, from: 0s, for: 9s, fail: {permanent: 0.2}}
   - {kind: topology.parking-unavailable, from: 3s, for: 2500ms}

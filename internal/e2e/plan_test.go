@@ -44,3 +44,30 @@ func TestPlan_verify(t *testing.T) {
 		})
 	}
 }
+
+func TestPlan_verifiesEachClass(t *testing.T) {
+	t.Parallel()
+	s := sharedServers(t)
+	out := t.TempDir()
+	file := filepath.Join(t.TempDir(), "mail.yaml")
+	must.Do(t, os.WriteFile(file, []byte(`name: mail
+load: {rate: 60, duration: 3s, classes: [{name: reset}, {name: newsletter, share: 0, backlog: 100, service: {mean: 50ms}}]}
+workers: {count: 1, concurrency: 4}
+topology: {queues: [{name: urgent, classes: [reset]}, {name: bulk, count: 2}]}
+expect: {busy_machine: true}
+`), 0o600))
+	c := s.call(slices.Concat([]string{"plan", file, "--rate", "40", "--verify", "--verify-for", "3s", "-o", out,
+		"--slo", "classes.newsletter.backlog.drain_seconds<1h", "--slo", "classes.reset.messages.parked==0"},
+		set("load.classes.1.backlog=1600"))...)
+	c.env = append(c.env, "TMPDIR="+t.TempDir()) // for a machine lock of its own
+	if end := spillway(t, c); end.code != 0 || !strings.Contains(end.stdout, "newsletter: drained in") {
+		t.Fatalf("exit %d:\n%s", end.code, end.output())
+	}
+	var answer plan.Plan
+	must.Do(t, json.Unmarshal(must.Get(os.ReadFile(filepath.Join(out, "answer.json")))(t), &answer))
+	for _, path := range []string{"classes.reset.latency_seconds.sojourn.p99", "classes.newsletter.backlog.drain_seconds"} {
+		if !slices.ContainsFunc(answer.Verification.Rows, func(c plan.Comparison) bool { return c.Path == path && c.Predicted != nil && c.Measured != nil }) {
+			t.Errorf("%s was not compared: %+v", path, answer.Verification.Rows)
+		}
+	}
+}

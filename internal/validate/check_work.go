@@ -155,6 +155,8 @@ func parkedRemedy(p *profile.Profile) string {
 	switch {
 	case p.Service.Configured():
 		return "check message.body against the service's log"
+	case p.Workers.Batch.Size > 0 && p.Workers.Batch.OnFailure == profile.FailAll && len(p.Load.Bad) > 0:
+		return "set workers.batch.on_failure=each, so that an invalid message fails alone"
 	case p.Effect.Kind != profile.EffectNone:
 		return "check the responses of the effect's service or command"
 	default:

@@ -49,7 +49,7 @@ func (s *system) addClassResults(total *result.Result, p *profile.Profile, o *si
 		r := s.resultOf(p, simulated)
 		age := r.OldestAge.Unsettled
 		age.Max = max(age.Max, simulated.LongestSojourn.Seconds()) // samples miss most messages of a small class
-		if l := r.Latency.Sojourn; l != nil { // the histogram rounds up
+		if l := r.Latency.Sojourn; l != nil {                      // the histogram rounds up
 			for _, percentile := range []*float64{&l.P50, &l.P90, &l.P95, &l.P99, &l.P999, &l.Max} {
 				*percentile = min(*percentile, age.Max)
 			}

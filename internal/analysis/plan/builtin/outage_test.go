@@ -137,7 +137,7 @@ func TestCheckRequest_outageMustBeTransient(t *testing.T) {
 		req.Stacks = 1
 		req.Queues = 1
 		req.Dependency = &profile.Fault{Kind: profile.FaultWorkersFail, Fail: fail}
-		if err := builtin.CheckRequest(req); !errors.Is(err, want) {
+		if err := builtin.CheckRequest(req, settings(t)); !errors.Is(err, want) {
 			t.Errorf("%+v: got %v, want %v", fail, err, want)
 		}
 	}

@@ -71,7 +71,8 @@ func TestSuite_keepsEveryAdvisedKey(t *testing.T) {
 		"expect.confirmed_shortage": {"expect.confirmed_shortage=7", "request.url=http://localhost/{{id}}", "message={}", "publish={}", "load.rate=7"},
 	}
 	// No drill of a service shows the findings that advise these. TestSuite_poisonUsesProfileKinds has load.bad.
-	notShown := []string{"faults[].for", "faults[].times", "load.duration", "load.shed_after", "load.bad", "workers.handler_timeout"}
+	notShown := []string{"faults[].for", "faults[].times", "load.duration", "load.shed_after", "load.bad", "workers.handler_timeout",
+		"workers.rate_limit", "workers.batch.on_failure"}
 	keys := advisedKeys(t)
 	for _, key := range []string{"service.pending_timeout", "request.refusal", "expect.confirmed_shortage"} {
 		if keys[key] == "" {

@@ -212,9 +212,7 @@ type Figures struct {
 	Parked               *float64 `json:"parked"`
 	ParkedPerDay         *float64 `json:"parked_per_day"` // messages that fail every attempt by chance, without an outage
 
-	// Classes has the oldest age, the p99 and the parked messages of each class that got a message, and the drain time of
-	// its backlog.
-	Classes map[string]Figures `json:"classes,omitempty"`
+	Classes map[string]ClassFigures `json:"classes,omitempty"` // of each class that got a message
 }
 
 // Fields returns the address of each figure.

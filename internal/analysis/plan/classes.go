@@ -17,6 +17,20 @@ type Campaign struct {
 	Messages int64  `json:"messages"`
 }
 
+// ClassFigures are the Figures of one class.
+type ClassFigures struct {
+	OldestAgeMaxSeconds *float64 `json:"oldest_age_max_seconds"`
+	SojournP99Seconds   *float64 `json:"sojourn_p99_seconds"`
+	DrainSeconds        *float64 `json:"drain_seconds"` // of its backlog
+	Parked              *float64 `json:"parked"`
+}
+
+// OfClass returns the figures of a class in the place of the totals. All are null for a class that got no message.
+func (f *Figures) OfClass(name string) *Figures {
+	c := f.Classes[name]
+	return &Figures{OldestAgeMaxSeconds: c.OldestAgeMaxSeconds, SojournP99Seconds: c.SojournP99Seconds, DrainSeconds: c.DrainSeconds, Parked: c.Parked}
+}
+
 // IsOfClass reports whether a path in result.json is that of one class.
 func IsOfClass(path string) bool {
 	class, _ := result.SplitClass(path)

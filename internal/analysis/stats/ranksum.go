@@ -142,6 +142,11 @@ func thinToQuantiles(values []float64) []float64 {
 // ratiosOutside returns how many of the n * m ratios lie outside each bound of RatioInterval, and
 // the confidence level. It returns -1 and 0 if the samples are too small.
 func ratiosOutside(n, m int) (k int, level float64) {
+	if n*m > exactRankSums && min(n, m) == 1 { // the U statistic is uniform from 0 to nm
+		ranks := float64(n*m + 1)
+		k = int(Alpha/2*ranks) - 1
+		return k, 1 - 2*float64(k+1)/ranks
+	}
 	if n*m > exactRankSums { // the U statistic is about normal, with mean nm/2 and variance nm(n+m+1)/12
 		size := float64(n) * float64(m)
 		return int(size/2 - zOfAlpha*math.Sqrt(size*float64(n+m+1)/12)), 1 - Alpha

@@ -99,6 +99,11 @@ func TestTransaction_keyOfAnOrderComesLast(t *testing.T) {
 	if got := tx.Messages(); !slices.Equal(got, []int64{3}) {
 		t.Errorf("beside an id, the commit names %v", got)
 	}
+	tx = NewTransaction(names)
+	tx.Add(&decoding.Change{Table: "slots", Op: decoding.Update, WholeOld: true, New: ofOrder.New})
+	if got := tx.Messages(); !slices.Equal(got, []int64{2}) {
+		t.Errorf("in an update with the whole old row, the key names %v", got)
+	}
 }
 
 func TestTally_keepsWhatMatters(t *testing.T) {

@@ -168,6 +168,7 @@ func (t *Transaction) findAdded(from, to *decoding.Column, fresh, existing *ment
 	if from != nil && len(now.best()) > 0 {
 		t.names.find(from, &before)
 	}
+	fresh.byOrder = append(fresh.byOrder, now.byOrder...)
 	old := before.best()
 	for _, seq := range now.best() {
 		into := fresh

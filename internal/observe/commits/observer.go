@@ -26,6 +26,7 @@ import (
 	"spillway/internal/event"
 	"spillway/internal/lifecycle"
 	"spillway/internal/observe/attribution"
+	"spillway/internal/observe/ledger"
 	"spillway/internal/postgres/decoding"
 	"spillway/internal/profile"
 	"spillway/internal/result"
@@ -73,6 +74,7 @@ type Wiring struct {
 // Messages is the part of the ledger that an Observer reads.
 type Messages interface {
 	Span() int64
+	Counts() ledger.Counts
 	account.Messages
 }
 
@@ -304,7 +306,7 @@ func (o *Observer) hasComparableRows() bool { return o.tally != nil && o.gap.Loa
 func (o *Observer) Quiet(drained time.Time) bool {
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	return !o.hasComparableRows() || o.tally.IsQuiet(drained, o.wiring.Messages.Span())
+	return !o.hasComparableRows() || o.tally.IsQuiet(drained, o.wiring.Messages.Counts().Offered)
 }
 
 // AwaitsJob reports whether rows of a drill still await the service's job. waited is the time since the load ended.

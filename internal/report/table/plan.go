@@ -244,7 +244,7 @@ func classFigures(p *plan.Plan) (figures []*figure) {
 	for _, class := range p.ClassesWithObjective() {
 		add := func(name, path string, total *figure) {
 			own := &figure{class + ": " + name, result.ClassPath(class, path), total.show, func(f *plan.Figures) *float64 {
-				return total.value(new(f.Classes[class]))
+				return total.value(f.OfClass(class))
 			}}
 			if own.value(&p.Simulated) != nil {
 				figures = append(figures, own)

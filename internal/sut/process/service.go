@@ -247,14 +247,25 @@ func isClosed(c <-chan struct{}) bool {
 const (
 	minBackoff = time.Second
 	maxBackoff = 30 * time.Second
+	stableTime = time.Minute // a process that ran for so long was not in a crash loop
 )
+
+// backoffAfter returns the backoff for a process that has crashed after some time. pause is that of a crash loop.
+func backoffAfter(uptime, pause time.Duration) time.Duration {
+	if uptime >= stableTime {
+		return minBackoff
+	}
+	return pause
+}
 
 // supervise restarts process i whenever it exits, until the service is stopped.
 func (s *Service) supervise(i int, p *process) {
 	label := s.slots[i].label
 	pause := minBackoff
 	for p != nil { // start returns nil once the service is stopping
+		started := time.Now()
 		status, description := p.wait()
+		pause = backoffAfter(time.Since(started), pause)
 		if s.cfg.Exited != nil {
 			s.cfg.Exited()
 		}

@@ -38,8 +38,10 @@ func (ln *launcher) startInVhost(ctx context.Context, c process.Config) (*proces
 	// The tap refuses other virtual hosts only on a broker that others use too.
 	mayGoElsewhere := ln.proxies.tap == nil || ln.BrokerAddress.Dedicated
 	if owner, ok := ln.Namespace.(admin.Owner); ok && !ln.Plan.InUse && mayGoElsewhere {
-		before, _ := owner.ConsumersElsewhere(starting, ln.Profile.Service.Queue) // a user who may not list them gets none later either
-		watching.Go(func() { abort(ln.awaitConsumerElsewhere(starting, owner, before)) })
+		// Without this list, an old consumer could not be told from a new one.
+		if before, err := owner.ConsumersElsewhere(starting, ln.Profile.Service.Queue); err == nil {
+			watching.Go(func() { abort(ln.awaitConsumerElsewhere(starting, owner, before)) })
+		}
 	}
 	return ln.startAndCheck(starting, c)
 }
@@ -75,8 +77,8 @@ func (ln *launcher) awaitConsumerElsewhere(ctx context.Context, owner admin.Owne
 			if _, old := before[id]; old {
 				continue
 			}
-			depth, _ := ln.Namespace.Depth(ctx, queue) // fails if the service has not declared the queue here
-			if depth.Consumers == 0 {
+			depth, err := ln.Namespace.Depth(ctx, queue)
+			if isUndeclared := errors.Is(err, admin.ErrNotFound); isUndeclared || err == nil && depth.Consumers == 0 {
 				return fmt.Errorf("queue %q got a consumer in virtual host %q instead of %q, so the service was stopped; %s", queue, vhost, ln.Namespace.Scope(), ln.vhostRemedy())
 			}
 		}

@@ -96,11 +96,18 @@ func (p *Processes) isStopping() bool {
 // maxDeaths is the number of consecutive unexpected exits after which a slot is abandoned.
 const maxDeaths = 5
 
+// stableTime is how long a process must run until its exit is no longer consecutive to an earlier one.
+const stableTime = time.Minute
+
 // supervise restarts the slot's process whenever it exits.
 func (p *Processes) supervise(ctx context.Context, s *slot) error {
 	deaths := 0
 	for first := true; ctx.Err() == nil && !p.isStopping(); first = false {
+		started := time.Now()
 		killed, err := p.runOnce(ctx, s, first)
+		if time.Since(started) >= stableTime {
+			deaths = 0
+		}
 		switch {
 		case killed:
 			deaths = 0

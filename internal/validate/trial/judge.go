@@ -41,13 +41,15 @@ func judgementFor(status Status, failures ...result.Finding) Judgement {
 	return Judgement{Status: status, Summary: failures[0].Headline(), Failures: failures, SummaryIsFirstFailure: true}
 }
 
-// Judge decides a trial by its checks.
+// Judge decides a trial in two steps: which evidence is valid, and then what the worst of that shows.
 func Judge(t Trial) Judgement {
 	t.rules = consumerRules[t.Name]
 	if t.Profile.SendsRequests() {
 		t.rules = producerRules[t.Name]
 	}
-	j := t.decideWithSetup(t.makeChecks())
+	checks, doubt := t.validEvidence(t.makeChecks())
+	j := t.decideStatus(checks, doubt)
+	j.Checks = checks
 	j.Notes = t.nextStepNotes(j.Status)
 	j.Warnings = t.findingsWhere(func(f result.Finding) bool {
 		mattersToDrill := result.IsDiagnosis(f.Code) || slices.Contains(setupWarnings, f.Code)
@@ -56,23 +58,25 @@ func Judge(t Trial) Judgement {
 	return j
 }
 
-// decideWithSetup is decideStatus for a run whose set-up may be wrong. Such a run fails no check, since the set-up may
-// have failed it, and not the service. The suspicion is its summary, unless invalidReason has a better one.
-func (t *Trial) decideWithSetup(checks result.Checks) (j Judgement) {
+// validEvidence returns the checks that say something about the service, and why the run cannot pass whatever they say.
+// doubt is nil for a valid run. A run whose set-up may be wrong fails no check, since the set-up may have failed it.
+func (t *Trial) validEvidence(checks result.Checks) (valid result.Checks, doubt *Judgement) {
+	if why := t.invalidReason(); why != "" {
+		doubt = &Judgement{Status: Inconclusive, Summary: why}
+	}
 	suspicion := t.suspectedSetup()
+	if suspicion == nil {
+		return checks, doubt
+	}
 	for i, c := range checks {
-		if suspicion != nil && c.Status == result.CheckFail {
+		if c.Status == result.CheckFail {
 			checks[i] = c.With(result.CheckUnknown, "the set-up is suspect; otherwise: %s", c.Evidence)
 		}
 	}
-	hasBetterReason := t.Result.Interrupted() || t.Result.Messages.Returned != 0
-	if suspicion != nil && !hasBetterReason {
-		j = judgementFor(Inconclusive, *suspicion)
-	} else {
-		j = t.decideStatus(checks)
+	if hasBetterReason := doubt != nil && (t.Result.Interrupted() || t.Result.Messages.Returned != 0); !hasBetterReason {
+		doubt = new(judgementFor(Inconclusive, *suspicion))
 	}
-	j.Checks = checks
-	return j
+	return checks, doubt
 }
 
 // nextStepNotes returns the service's logged errors, if they may matter, and after a pass the draft of service.writes.
@@ -116,15 +120,15 @@ func (t *Trial) suspectedSetup() *result.Finding {
 }
 
 // decideStatus derives the status. A violated guarantee counts even in an invalid run.
-func (t *Trial) decideStatus(checks result.Checks) Judgement {
+func (t *Trial) decideStatus(checks result.Checks, doubt *Judgement) Judgement {
 	failedChecks := checks.With(result.CheckFail)
 	if len(failedChecks) > 0 && t.Result.BrokeGuarantee() {
 		return t.failWith(t.findingsWhere(func(f result.Finding) bool {
 			return f.Severity == result.Error && result.KindOf(f.Code) == result.KindViolation
 		}))
 	}
-	if why := t.invalidReason(); why != "" {
-		return Judgement{Status: Inconclusive, Summary: why}
+	if doubt != nil {
+		return *doubt
 	}
 	if t.missesThreshold() {
 		return t.failWith(append(t.thresholdErrors(), t.asFindings(failedChecks)...))

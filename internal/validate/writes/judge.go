@@ -105,7 +105,7 @@ func Judge(e Evidence, truth *account.Truth) Judgement {
 		}
 	}
 	if j.Needs == nil && !lossKnown && len(absent) > 0 {
-		j.judgeSilent(absent, truth) // decides without a reference run
+		j.judgeSilent(absent, a.Offered, truth) // decides without a reference run
 	}
 	return j
 }

@@ -11,7 +11,7 @@ import (
 // can. A service may mean to ignore some messages, so they stay lost only with further evidence:
 // expect.without_effect is exceeded, all of them are invalid, or they form a burst that a fault may
 // have reached. Otherwise loss is unknown.
-func (j *Judgement) judgeSilent(absent []int64, truth *account.Truth) {
+func (j *Judgement) judgeSilent(absent []int64, offered int64, truth *account.Truth) {
 	valid := slices.DeleteFunc(slices.Clone(absent), j.evidence.IsBad)
 	allowed := j.evidence.Profile.Expect.WithoutEffect
 	isAllowed := allowed != nil && int64(len(absent)) <= *allowed
@@ -25,7 +25,7 @@ func (j *Judgement) judgeSilent(absent []int64, truth *account.Truth) {
 			truth.NoEffect(seq)
 		}
 	case allowed != nil, len(valid) == 0: // they stay lost
-	case j.evidence.Tally == nil && valid[len(valid)-1] <= j.evidence.LastExposed && isBurst(valid, truth.Span()): // likewise
+	case j.evidence.Tally == nil && valid[len(valid)-1] <= j.evidence.LastExposed && isBurst(valid, offered): // likewise
 	default:
 		j.silent = absent
 		truth.Unchecked()

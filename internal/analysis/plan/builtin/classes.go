@@ -89,13 +89,13 @@ func withClassPaths(paths []string, classes []sim.Class) []string {
 }
 
 // classFigures returns the figures of each class that got a message.
-func (m *model) classFigures(r *result.Result) (figures map[string]plan.Figures) {
+func (m *model) classFigures(r *result.Result) (figures map[string]plan.ClassFigures) {
 	for name, c := range r.Classes {
 		if c == nil {
 			continue
 		}
 		at := func(path string) *float64 { return plan.NumberAt(r, result.ClassPath(name, path)) }
-		own := plan.Figures{
+		own := plan.ClassFigures{
 			OldestAgeMaxSeconds: at(plan.OldestPath),
 			DrainSeconds:        at(plan.DrainPath),
 			Parked:              result.Number(m.totalQueues() * result.OrZero(at(plan.ParkedPath))),
@@ -104,7 +104,7 @@ func (m *model) classFigures(r *result.Result) (figures map[string]plan.Figures)
 			own.SojournP99Seconds = at(plan.P99Path)
 		}
 		if figures == nil {
-			figures = map[string]plan.Figures{}
+			figures = map[string]plan.ClassFigures{}
 		}
 		figures[name] = own
 	}

@@ -101,7 +101,8 @@ func (m *model) workersFactor() int {
 	case secondsToDrain > 0: // an age limit of 11 minutes leaves 1 minute for the messages of a 10-minute outage
 		factor *= max(1, m.req.Outage.Seconds()/max(1, secondsToDrain))
 	}
-	return max(usualFactor, int(spare*factor))
+	// The rate alone needs few workers if their batches are full, but a short latency leaves no time to fill them.
+	return max(usualFactor, int(spare*factor)) * int(messagesPerCall(m.profile))
 }
 
 // oneWorkerEach returns a sizing with one worker for each queue.

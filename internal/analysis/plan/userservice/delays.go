@@ -73,7 +73,7 @@ func (c *candidate) mayMeetObjectives() bool { return c.verdict > missedThrougho
 
 // searchCountsAndRetries finds the fewest instances, and their retry settings, that meet the
 // objectives as well as possible. It judges the smallest and the largest instance count first, and
-// then returns the first count that does at least as well as the largest. If both have the verdict
+// then returns the lowest count that does at least as well as the largest. If both have the verdict
 // missedThroughout, it returns the closest miss of the largest count. It returns the zero candidate
 // if no count keeps up with the rate.
 func searchCountsAndRetries(m *Model, req *plan.Request) (candidate, error) {
@@ -96,12 +96,31 @@ func searchCountsAndRetries(m *Model, req *plan.Request) (candidate, error) {
 	if best.verdict == missedThroughout && withMostInstances.verdict == missedThroughout {
 		return withMostInstances, nil
 	}
+	tooFew := counts[0]
 	for _, n := range counts[1:] {
 		if best.verdict >= withMostInstances.verdict {
 			break
 		}
+		tooFew = best.Median.Scenario.Instances
 		if best, err = search(n); err != nil {
 			return candidate{}, err
+		}
+	}
+	return bisectInstances(best, tooFew, search)
+}
+
+// bisectInstances returns the candidate with the fewest instances above tooFew that does as well as best.
+func bisectInstances(best candidate, tooFew int, search func(instances int) (candidate, error)) (candidate, error) {
+	for best.Median.Scenario.Instances-tooFew > 1 {
+		n := (tooFew + best.Median.Scenario.Instances) / 2
+		tried, err := search(n)
+		if err != nil {
+			return candidate{}, err
+		}
+		if tried.verdict >= best.verdict {
+			best = tried
+		} else {
+			tooFew = n
 		}
 	}
 	return best, nil
@@ -276,7 +295,7 @@ func (a *Answer) recommendRetries(best *Range) error {
 	a.addSetting(attemptsKey, strconv.Itoa(scenario.Retries.Attempts),
 		reason(scenario.Retries.Attempts != current.Attempts, "with fewer, the outage or a chance failure after it parks messages"))
 	if moreInstances {
-		a.recommendCount(scenario.Instances, "the minimum that keeps up, doubled until some delays meet every objective")
+		a.recommendCount(scenario.Instances, "the minimum with which some delays meet every objective")
 	}
 	a.addDemand(scenario.Instances, a.req.Rate)
 	a.noteStorm(&best.Median)

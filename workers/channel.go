@@ -141,9 +141,14 @@ func (s *session) loop() {
 			s.ackAllFinished()
 			return
 		}
-		if s.dispatched+s.acks.finished > 0 {
-			ticker.arm()
-		}
+		s.armIfUnsettled(ticker)
+	}
+}
+
+// armIfUnsettled keeps the ticker running while a delivery is with a handler or awaits its ack.
+func (s *session) armIfUnsettled(ticker *ackTicker) {
+	if s.dispatched+s.acks.finished > 0 {
+		ticker.arm()
 	}
 }
 

@@ -60,7 +60,7 @@ expect: {busy_machine: true}
 		"--slo", "classes.newsletter.backlog.drain_seconds<1h", "--slo", "classes.reset.messages.parked==0"},
 		set("load.classes.1.backlog=1600"))...)
 	c.env = append(c.env, "TMPDIR="+t.TempDir()) // for a machine lock of its own
-	if end := spillway(t, c); end.code != 0 || !strings.Contains(end.stdout, "newsletter: drained in") {
+	if end := spillway(t, c); end.code != 0 || !strings.Contains(end.stdout, "newsletter drained") {
 		t.Fatalf("exit %d:\n%s", end.code, end.output())
 	}
 	var answer plan.Plan

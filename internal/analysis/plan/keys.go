@@ -92,17 +92,23 @@ func IgnoredKeys(p, measured *profile.Profile) (out []string) {
 			out = append(out, path+"="+value)
 		}
 	}
-	for i, c := range p.Load.Classes { // valuesByPath does not look into a list
-		if c.Fail != nil && c.Fail.Dies > 0 {
-			out = append(out, fmt.Sprintf("load.classes.%d.fail.dies=%g", i, c.Fail.Dies))
-		}
-	}
+	out = append(out, ignoredClassKeys(&p.Load)...)
 	if p.Inbox.Strategy == InboxBatch { // the lanes, which commit batches concurrently, are not simulated
 		if n := p.Workers.PoolSize; n > 0 && n < p.Inbox.Batch.Lanes {
 			out = append(out, fmt.Sprintf("workers.pool_size=%d with batches", n))
 		}
 		if measured != nil && p.Network.DatabaseDelay != measured.Network.DatabaseDelay {
 			out = append(out, fmt.Sprintf("the wait for a free batch lane at network.database_delay=%s", p.Network.DatabaseDelay))
+		}
+	}
+	return out
+}
+
+// ignoredClassKeys is IgnoredKeys for the classes, since valuesByPath does not look into a list.
+func ignoredClassKeys(load *profile.Load) (out []string) {
+	for i, c := range load.Classes {
+		if c.Fail != nil && c.Fail.Dies > 0 {
+			out = append(out, fmt.Sprintf("load.classes.%d.fail.dies=%g", i, c.Fail.Dies))
 		}
 	}
 	return out

@@ -127,7 +127,7 @@ func (a *Admin) Declare(ctx context.Context, p *topology.Plan) error {
 	for _, q := range p.Queues {
 		objects = append(objects, operation{fmt.Sprintf("declare queue %q", q.Name), func(ch *amqp.Channel) error {
 			if ctx.Err() != nil { // declareWhole waits only for the declarations that have begun
-				return nil
+				return nil //nolint:nilerr // an error would end that wait early, and the next step fails anyway
 			}
 			_, err := ch.QueueDeclare(q.Name, true, false, false, false, q.Arguments)
 			return err

@@ -243,7 +243,7 @@ func addRetrySettings(p *plan.Plan, add func(name string, cell func(*plan.RetryR
 func classFigures(p *plan.Plan) (figures []*figure) {
 	for _, class := range p.ClassesWithObjective() {
 		add := func(name, path string, total *figure) {
-			own := &figure{class + ": " + name, result.ClassPath(class, path), total.show, func(f *plan.Figures) *float64 {
+			own := &figure{class + " " + name, result.ClassPath(class, path), total.show, func(f *plan.Figures) *float64 {
 				return total.value(f.OfClass(class))
 			}}
 			if own.value(&p.Simulated) != nil {
@@ -262,7 +262,7 @@ func classFigures(p *plan.Plan) (figures []*figure) {
 		if !hasBacklog || isNamed("oldest_age_seconds.") {
 			add("oldest age", plan.OldestPath, oldestAgeFigure)
 		}
-		add("drained in", plan.DrainPath, drainFigure)
+		add("drained", plan.DrainPath, drainFigure)
 		if isNamed(plan.ParkedPath) {
 			add("parked", plan.ParkedPath, parkedFigure)
 		}

@@ -115,16 +115,26 @@ func (m *model) simulateOutageInCampaign(how simulator, events, runs float64) (*
 	if err != nil {
 		return nil, err
 	}
-	p.Faults = []profile.Fault{outageFault(&m.req)}
-	p.Faults[0].From = 0
-	for _, class := range undisturbed.FirstRun.Classes {
-		p.Faults[0].From = max(p.Faults[0].From, scaleDuration(class.Drained, nearEnd).Truncate(time.Second))
-	}
-	late, err := how.repeat(&p, m.calibration, events, runs)
-	if err != nil {
-		return nil, err
+	late := undisturbed
+	for range 2 { // the rough end may be too late, and then the outage has missed the campaign
+		p.Faults = []profile.Fault{outageFault(&m.req)}
+		p.Faults[0].From = scaleDuration(late.campaignEnd(), nearEnd).Truncate(time.Second)
+		if late, err = how.repeat(&p, m.calibration, events, runs); err != nil {
+			return nil, err
+		}
+		if late.campaignEnd() > p.Faults[0].From {
+			break
+		}
 	}
 	return slices.MaxFunc([]*Forecast{early, late}, m.compareSeverity), nil
+}
+
+// campaignEnd returns when the backlog of the last class had drained.
+func (f *Forecast) campaignEnd() (end time.Duration) {
+	for _, class := range f.FirstRun.Classes {
+		end = max(end, class.Drained)
+	}
+	return end
 }
 
 // earliestDrainText names the limit that keeps a backlog from draining in time although the workers could, and the

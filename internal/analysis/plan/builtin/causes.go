@@ -1,6 +1,7 @@
 package builtin
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -40,15 +41,11 @@ func (pl *planner) whyMissed() string {
 	p := pl.model.profile
 	missed := slices.IndexFunc(pl.plan.Objectives, func(o result.ThresholdOutcome) bool { return !o.OK })
 	class, _ := result.SplitClass(pl.req.SLOs[missed].Path) // the cause is that of the first miss; "" for the total
-	pathOf := func(path string) string {
-		if class == "" {
-			return path
-		}
-		return result.ClassPath(class, path)
-	}
-	age := pl.req.LimitOn(pathOf(plan.OldestPath))
+	age := pl.req.LimitOn(pathFor(class, plan.OldestPath))
 	misses := func(path string) bool {
-		return slices.ContainsFunc(pl.plan.Objectives, func(o result.ThresholdOutcome) bool { return !o.OK && strings.HasPrefix(o.Expression, pathOf(path)) })
+		return slices.ContainsFunc(pl.plan.Objectives, func(o result.ThresholdOutcome) bool {
+			return !o.OK && strings.HasPrefix(o.Expression, pathFor(class, path))
+		})
 	}
 	switch longest := f.FirstRun.LongestAttempt.Seconds(); {
 	case pl.tooShortRetries != nil:
@@ -62,25 +59,40 @@ func (pl *planner) whyMissed() string {
 	case f.FirstRun.Timeouts > 0 && pl.req.Outage == 0:
 		return fmt.Sprintf("1 call in %s exceeds workers.handler_timeout=%s, and is retried; if yours never take so long, describe them by percentiles and a max",
 			format.Count(f.FirstRun.Deliveries/f.FirstRun.Timeouts), p.Workers.HandlerTimeout)
-	case class != "" && pl.model.waitsBehindBacklog(class):
-		return class + " waits behind the backlog of another class; it needs a higher priority or a queue of its own, which a plan does not add"
-	case misses(plan.OldestPath) && age <= longest && class == "":
+	case class != "":
+		return cmp.Or(pl.model.neighbourText(class), pl.triedText())
+	case misses(plan.OldestPath) && age <= longest:
 		return "a single call takes up to " + result.DurationText(longest) + ", which more workers do not shorten"
 	default:
 		return pl.triedText()
 	}
 }
 
-// waitsBehindBacklog reports whether a class shares its queue with the campaign of another class, which it cannot overtake.
-func (m *model) waitsBehindBacklog(class string) bool {
-	load := &m.ofQueue(queueOfClass(m.profile, class)).profile.Load
-	own := slices.Index(load.ClassNames(), class)
-	for i, c := range load.Classes {
-		if i != own && c.Backlog > 0 && load.PriorityOf(i) >= load.PriorityOf(own) {
-			return true
+// pathFor returns the path of a measure for a class, or for the total if that is "".
+func pathFor(class, path string) string {
+	if class == "" {
+		return path
+	}
+	return result.ClassPath(class, path)
+}
+
+// neighbourText says how another class of the same queue delays a class, or returns "".
+func (m *model) neighbourText(class string) string {
+	const unchanged = ", which a plan does not add"
+	p := m.ofQueue(queueOfClass(m.profile, class)).profile
+	own := slices.Index(p.Load.ClassNames(), class)
+	for i, c := range p.Load.Classes {
+		switch {
+		case i == own || c.Share == 0 && c.Backlog == 0:
+		case m.req.Outage > 0 && outageFault(&m.req).Class == c.Name:
+			return fmt.Sprintf("%s shares its workers with %s, which the outage hits; it needs a queue of its own"+unchanged, class, c.Name)
+		case c.Backlog > 0 && p.Load.PriorityOf(i) >= p.Load.PriorityOf(own):
+			return fmt.Sprintf("%s waits behind the backlog of %s; it needs a higher priority or a queue of its own"+unchanged, class, c.Name)
+		case c.Backlog > 0 && p.Workers.Prefetch > 2*p.Workers.Concurrency*p.Workers.MostPerCall():
+			return fmt.Sprintf("%s waits behind %s in the prefetch of %d, where no priority acts", class, c.Name, p.Workers.Prefetch)
 		}
 	}
-	return false
+	return ""
 }
 
 // triedText says what did not help, and what the plan was not free to change.

@@ -81,10 +81,12 @@ func says(t *testing.T, made *plan.Plan, verdict string, texts ...string) {
 func TestCampaign_fromOneQueueToPrioritiesToAQueueEach(t *testing.T) {
 	t.Parallel()
 	slos := []string{resetAge + "<2s", mailDrain + "<2m"}
-	says(t, planMail(t, []string{campaign}, slos...), "MISSED", "reset waits behind the backlog of another class")
+	says(t, planMail(t, []string{campaign}, slos...), "MISSED", "reset waits behind the backlog of mail")
+
+	says(t, planMail(t, []string{campaign, priorities, "workers.prefetch=200"}, slos...), "MISSED", "in the prefetch of 200")
 
 	made := planMail(t, []string{campaign, priorities}, slos...)
-	says(t, made, "MET", "20,000 of mail waiting", "reset: oldest age", "mail: drained in")
+	says(t, made, "MET", "20,000 of mail waiting", "reset oldest age", "mail drained")
 	if number(t, made, "workers.count") != 3 || number(t, made, "workers.prefetch") > 8 {
 		t.Errorf("with priorities: %v", made.Sets())
 	}
@@ -171,7 +173,7 @@ func TestClasses_haveObjectivesInEveryQuestion(t *testing.T) {
 			req.Rate = 100
 			change(&req)
 			made := planned(t, req, mail(t, sets...), fastServers(t))
-			says(t, made, "MET", "reset: oldest age", "mail: parked")
+			says(t, made, "MET", "reset oldest age", "mail parked")
 			if c := made.Simulated.Classes; req.Outage == 0 && !(*c["reset"].OldestAgeMaxSeconds < *c["mail"].OldestAgeMaxSeconds) {
 				t.Errorf("the priority does not act:\n%s", plantest.Text(t, made))
 			}
@@ -204,7 +206,9 @@ func TestClasses_badQuestionsGetOneSentence(t *testing.T) {
 
 func TestClasses_whatNoRunOrSampleShowsIsUndecided(t *testing.T) {
 	t.Parallel()
-	says(t, planMail(t, nil, resetAge+"<1s"), "MET", "mail gets no message")
+	withoutMail := planMail(t, nil, resetAge+"<1s")
+	says(t, withoutMail, "MET", "mail gets no message")
+	must.Get(builtin.NewCheck(withoutMail, mailRequest(t, nil, resetAge+"<1s"), mail(t), fastServers(t), 0))(t)
 	says(t, planMail(t, []string{"load.classes=[{name: x}]"}), "UNDECIDED", "no run had the classes x")
 	says(t, planMail(t, []string{"topology.queues=[{name: all, count: 20}]"}), "UNDECIDED", "no run had more than 1", "cost of 20 queues is not modelled")
 	for _, share := range []string{"0.0001", "0.0000001"} {

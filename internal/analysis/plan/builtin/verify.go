@@ -76,6 +76,9 @@ func loadSets(check *plan.Check, planned *profile.Profile, length time.Duration)
 		check.FitCampaign(&load, cmp.Or(length, defaultLength))
 		classes = plannedLoad(&check.Request, &planned.Load, perQueue*check.BacklogShare)
 	}
+	if activeClasses(&classes) < len(classes.Classes) { // classSets adds a backlog, which allows no warm-up
+		load.Warmup = 0
+	}
 	switch outage := outageInRun(check); {
 	case trafficVaries(&check.Request):
 		replayHardestPart(check, planned, &load, length)

@@ -25,21 +25,30 @@ func SettingsOf(p *profile.Profile) Settings {
 	case p.Service.Configured():
 		parts = append(parts, Plural(max(1, p.Service.Count), "instance"))
 	case len(p.Topology.Queues) > 0:
+		if items := p.WorkersByQueue(); len(items) == 1 { // several have no single value
+			addWorkerValues(values, &items[0])
+		}
 		values["workers.count"] = float64(p.TotalWorkers())
 		parts = append(parts, QueuesText(p))
 	default:
-		values["workers.count"] = float64(w.Count)
-		values["workers.prefetch"] = float64(w.Prefetch)
-		values["workers.concurrency"] = float64(w.Concurrency)
-		values["workers.breaker.enabled"] = 0
+		addWorkerValues(values, w)
 		breaker := "breaker off"
 		if w.Breaker.Enabled {
-			values["workers.breaker.enabled"] = 1
 			breaker = "breaker on"
 		}
 		parts = append(parts, Plural(w.Count, "worker"), "prefetch "+CountText(int64(w.Prefetch)), "concurrency "+CountText(int64(w.Concurrency)), breaker)
 	}
 	return Settings{Text: strings.Join(parts, " · "), Values: values}
+}
+
+func addWorkerValues(values map[string]float64, w *profile.Workers) {
+	values["workers.count"] = float64(w.Count)
+	values["workers.prefetch"] = float64(w.Prefetch)
+	values["workers.concurrency"] = float64(w.Concurrency)
+	values["workers.breaker.enabled"] = 0
+	if w.Breaker.Enabled {
+		values["workers.breaker.enabled"] = 1
+	}
 }
 
 // QueuesText counts the workers and the queues of a profile with topology.queues.

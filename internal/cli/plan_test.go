@@ -104,6 +104,9 @@ func TestPlan_exitCodes(t *testing.T) {
 		"a service without a dependency":     {[]string{service, "--rate", "100", "--outage", "1m", "--outage-of", "dependency"}, result.ExitUsage, "needs runs with {{dependency}}"},
 		"a backlog":                          {[]string{good, "--backlog", "1000", "--set", "workers.service.mean=1s"}, result.ExitPass, ""},
 		"--within without a backlog":         {[]string{good, "--rate", "100", "--within", "1m"}, result.ExitUsage, "--within needs --backlog"},
+		"an unknown class":                   {[]string{good, "--rate", "100", "--slo", "classes.a.messages.parked==0"}, result.ExitUsage, `"a" is no class`},
+		"a class of a service":               {[]string{service, "--rate", "100", "--slo", "classes.a.messages.parked==0"}, result.ExitUsage, "as one mix"},
+		"a backlog with an objective":        {[]string{good, "--backlog", "1000", "--slo", "latency_seconds.sojourn.p99<1ms"}, result.ExitMissed, ""},
 		"a negative backlog":                 {[]string{good, "--backlog", "-1"}, result.ExitUsage, "cannot be planned"},
 		"--set of the rate":                  {[]string{good, "--rate", "100", "--set", "load.rate=5"}, result.ExitUsage, "use --rate"},
 		"two sizes":                          {[]string{good, "--rate", "100", "--size", "2KB", "--set", "load.size=900"}, result.ExitUsage, "give one of them"},
@@ -154,6 +157,16 @@ func TestPlan_keepsSetPrefetchAndSavesAnswer(t *testing.T) {
 	}
 	if answer := string(must.Get(os.ReadFile(filepath.Join(out, "answer.json")))(t)); !strings.Contains(answer, `"command": "plan"`) {
 		t.Errorf("answer.json is %s", answer)
+	}
+}
+
+func TestPlan_treatsTheClassesOfAServiceAsOneMix(t *testing.T) {
+	t.Parallel()
+	from := t.TempDir()
+	writeRun(t, from, exampleService, func(*result.Result) {})
+	_, stdout, _ := runCommand(t, "", "plan", "--from", from, "--rate", "20", "--json", "-o", t.TempDir(), "--set", "load.classes=[{name: a}, {name: b}]")
+	if !strings.Contains(stdout, "the classes a, b are treated as one mix") {
+		t.Errorf("got\n%s", stdout)
 	}
 }
 

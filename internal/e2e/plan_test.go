@@ -17,7 +17,7 @@ import (
 func TestPlan_verify(t *testing.T) {
 	t.Parallel()
 	s := sharedServers(t)
-	from := runProfile(t, s.call(fourHandlers("load.rate=50", "load.warmup=0s", "load.duration=3s", "topology.tiers=[1s]", "topology.jitter=false")...), 0).dir
+	from := runProfile(t, s.call(fourHandlers("load.rate=50", "load.warmup=0s", "load.duration=3s", "topology.tiers=[1s]", "topology.jitter=false", "expect.busy_machine=true")...), 0).dir
 	// The model ignores the call to another service, so that only the run shows how long it takes.
 	slowCall := set("effect.kind=http", "effect.service.time=2s", "workers.count=2", "workers.concurrency=50")
 	for name, row := range map[string]struct {

@@ -38,9 +38,20 @@ func (check *Check) Judge(r *result.Result, directory string) {
 		check.judgeObjectives(verification, r)
 	}
 	if len(check.Plan.Misses) > 0 {
+		check.doubtDisturbedRun(r)
 		return // a missed plan stays missed, however good or bad its prediction was
 	}
 	check.judgePrediction(verification)
+}
+
+// doubtDisturbedRun makes a plan for the built-in workers undecided if the run that missed it was on a busy machine,
+// unless the user has accepted that.
+func (check *Check) doubtDisturbedRun(r *result.Result) {
+	if noise := r.Noise(); noise != "" && check.Plan.Scenario != nil && !check.Profile.Expect.BusyMachine {
+		why := "in the verification run, " + format.Clauses(check.Plan.Misses...) + ", but " + noise + "; repeat it on a quiet machine"
+		check.Plan.Misses = []string{}
+		check.Plan.MarkUndecided(why)
+	}
 }
 
 // judgePrediction makes the plan undecided if the run was worse than predicted, or could not confirm it.

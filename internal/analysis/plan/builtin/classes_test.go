@@ -233,6 +233,7 @@ func TestCampaign_isVerifiedInPart(t *testing.T) {
 		"as predicted": {1, 1.5, true, "MET"},
 		"slow mails":   {1.5, 0.1, true, "MISSED"},
 		"slow resets":  {1, 2.5, true, "MISSED"},
+		"disturbed":    {1.5, 2.5, true, "UNDECIDED"},
 		"no reset":     {1, 0, false, "UNDECIDED"},
 	} {
 		p := mail(t, sets...)
@@ -242,6 +243,9 @@ func TestCampaign_isVerifiedInPart(t *testing.T) {
 		r := must.Get(builtin.Simulate(check.Profile, fastServers(t), 0, plan.SearchEvents))(t).Result
 		*r.Classes["mail"].Backlog.DrainSeconds *= row.slowdown
 		r.Classes["reset"].OldestAge.Unsettled.Max = row.resetAge
+		if name == "disturbed" {
+			r.Process.OthersShareOfMachine = new(0.9)
+		}
 		if !row.hasResets {
 			r.Classes["reset"] = nil
 		}

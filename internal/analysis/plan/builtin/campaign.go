@@ -84,7 +84,7 @@ func (m *model) longestCampaign() (longest time.Duration) {
 
 // workersForCampaign returns the fewest workers with which each campaign can meet its objective.
 func (m *model) workersForCampaign() (workers int) {
-	for i, c := range m.profile.Load.Classes {
+	for _, c := range m.profile.Load.Classes {
 		limit := m.drainObjective(c.Name)
 		if limit == 0 || c.Backlog == 0 {
 			continue
@@ -93,7 +93,7 @@ func (m *model) workersForCampaign() (workers int) {
 			limit -= m.req.Outage.Seconds()
 		}
 		alone := m.clone()
-		alone.profile.Load.Classes = []profile.Class{m.profile.Load.Classes[i]}
+		alone.profile.Load.Classes = []profile.Class{c}
 		// A drain may use the workers fully, so multiply by the MaxUtilisation that workersFor divides by.
 		workers = max(workers, alone.workersFor(plan.MaxUtilisation*float64(c.Backlog)/limit))
 	}

@@ -154,6 +154,7 @@ func (r *suiteRun) readProfile(arg string, stdin io.Reader) (err error) {
 	}
 	r.suite.TemplatePaths = r.app.files.BodyPaths(r.suite.Profile)
 	r.suite.HasJSONText = r.app.files.HasJSONText(r.suite.Profile)
+	r.suite.UnspoiledTexts = r.app.files.UnspoiledTexts
 	if !r.suite.Profile.Service.Configured() {
 		return exit.InvalidUsagef("%s defines no service (service.queue); use spillway run, or a built-in drill (see --list)",
 			profile.Printable(r.source.Name))

@@ -153,6 +153,7 @@ func (a *app) judgePairs(ctx context.Context, f *gateFlags, g gate.Gate, sides g
 	if g.Drills.Names, err = f.drillNames(sides.Profiles[compare.B]); err != nil {
 		return nil, err
 	}
+	g.Drills.AddsPoison = len(f.drills) == 0
 	var notComparable error // kept from runPairs, which would report it as an interrupt after Ctrl-C
 	err = a.runPairs(ctx, &f.pairs, "gate", sides.Profiles, gaterun.SideNames, func(rn *experiment.Runner, s *compare.Series) (err error) {
 		drills := gaterun.DrillOptions{Sides: sides, Dir: f.pairs.out, MaxLanes: f.parallel, Servers: a.serverAccess(f.pairs.servers), Warnf: a.warn}

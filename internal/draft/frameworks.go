@@ -50,6 +50,8 @@ var brokerVariables = map[string][]string{
 	profile.BrokerJetStream: {
 		`NATS_URL: "nats://{{broker_host}}:{{broker_port}}" # {{broker}} adds a login, which nats.js ignores in a URL`,
 		`STREAM: "{{stream}}"`, `CONSUMER: "{{consumer}}"`, `SUBJECTS: "{{queue}}"`, `PARKING_SUBJECT: "{{parking}}"`,
+		"# Uncomment these for a server that needs a login, such as that of `spillway stack up`:",
+		`# NATS_USER: "{{broker_user}}"`, `# NATS_PASSWORD: "{{broker_password}}"`,
 	},
 	profile.BrokerKafka: {
 		`KAFKA_BOOTSTRAP_SERVERS: "{{bootstrap_servers}}"`, `KAFKA_GROUP_ID: "{{group}}"`, `TOPIC: "{{queue}}"`, `PARKING_TOPIC: "{{parking}}"`,

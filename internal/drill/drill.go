@@ -79,11 +79,13 @@ type Result struct {
 	NotMeasured   []string         `json:"-"` // the values of the run's result that were not measured
 	Stimuli       result.Stimuli   `json:"-"`
 	ChannelErrors *int64           `json:"-"` // see result.UserService
+	EventIDs      *result.EventIDs `json:"-"` // the same
 	// RepeatedAlone means that the first attempt ran beside other drills and did not pass, so the
 	// drill was run again alone.
 	RepeatedAlone bool `json:"-"`
 
 	counted              []string // the effects outside PostgreSQL and the events that the run counted, as text
+	asksAboutWrites      bool     // the drill is inconclusive until service.writes lists what differs
 	faultMissed          bool     // the fault did not hit
 	messageProblem       string   // what is wrong with the messages of steady-load, or ""
 	stopReason           string   // of a drill that was not run: why the series stopped before it, or ""
@@ -194,6 +196,9 @@ func (o *Result) fillFromResult(res *result.Result) {
 	o.Evidence = res.Evidence()
 	o.Stimuli = res.Stimuli()
 	o.ChannelErrors = res.ChannelErrors()
+	if res.Service != nil {
+		o.EventIDs = res.Service.EventIDs
+	}
 	switch res.Verdict {
 	case result.Pass:
 		o.Status = Pass

@@ -9,6 +9,7 @@ import (
 
 	"spillway/internal/profile"
 	"spillway/internal/testutil/must"
+	"spillway/internal/validate/trial"
 )
 
 // timedRunner passes every drill in its load plus 4 s. A load that ends with its faults lasts 8 s.
@@ -21,6 +22,12 @@ func (r timedRunner) Run(_ context.Context, job Job, _ string) Result {
 	took := job.Profile.Load.Duration
 	if job.Trial.Drill.UntilHealed {
 		took = 8 * time.Second
+	}
+	if job.Name == trial.SteadyLoad {
+		took += 14 * time.Second // a reference run of 10 s
+	}
+	if trial.Poisons(job.Name) {
+		took += 5*time.Second + job.Profile.Load.Duration // the drain, and a reference run of its own
 	}
 	if job.Name == r.slow {
 		took += time.Minute

@@ -25,6 +25,8 @@ type task struct {
 	alone   bool    // no other drill may run beside it
 	unnamed bool    // its result is not reported
 	run     func()  // runs the drill through attemptJob; may leave result nil if the series has stopped
+	// announceReference revises the time that is left, when the drill starts a reference run with that much load.
+	announceReference func(load time.Duration)
 
 	lane         Runner // nil unless it is running
 	done         bool
@@ -82,9 +84,13 @@ func (s *Series) runTasks(ctx context.Context, tasks []*task) {
 //
 // To keep all lanes busy, it prefers a task that others wait for, and then the last task, since the
 // later drills of a suite take longer. The tasks that must run alone come after those, in their
-// order, and only when idle.
+// order, and only when idle. But a question about the writes is confirmed first, since each further drill would
+// have the same, and be repeated for it.
 func nextTask(tasks []*task, idle bool) *task {
 	ready := slices.DeleteFunc(slices.Clone(tasks), func(t *task) bool { return !t.isReady() })
+	if i := slices.IndexFunc(ready, func(t *task) bool { return t.awaitsRepeat && t.result.asksAboutWrites }); i >= 0 {
+		ready = ready[i : i+1]
+	}
 	isAwaited := func(t *task) bool {
 		return slices.ContainsFunc(tasks, func(later *task) bool { return slices.Contains(later.after, t) })
 	}

@@ -3,6 +3,7 @@ package drill
 import (
 	"fmt"
 	"math"
+	"slices"
 	"strings"
 
 	"spillway/internal/profile"
@@ -35,14 +36,59 @@ func shareOfKind(messages float64, kinds int) float64 {
 }
 
 // poisonSetting returns the setting for invalid messages.
-func (l loadSizer) poisonSetting() profile.Set {
-	kinds := l.poisonKinds()
-	share := shareOfKind(l.shortestDrillMessages(), len(kinds))
-	items := make([]string, len(kinds))
-	for i, bad := range kinds {
-		items[i] = fmt.Sprintf("{kind: %s, field: %q, share: %.4f}", bad.Kind, bad.Field, share)
+func (s *Suite) poisonSetting() profile.Set {
+	messages := int64(s.sizer().shortestDrillMessages())
+	if s.poisonSettings[messages] == "" {
+		var items []string
+		for _, bad := range s.poisonFor(messages) {
+			items = append(items, fmt.Sprintf("{kind: %s, field: %q, share: %.4f}", bad.Kind, bad.Field, bad.Share))
+		}
+		s.poisonSettings = map[int64]string{messages: "[" + strings.Join(items, ", ") + "]"}
 	}
-	return drillSetting("load.bad", "["+strings.Join(items, ", ")+"]")
+	return drillSetting("load.bad", s.poisonSettings[messages])
+}
+
+// maxPoisonShare leaves a drill enough valid messages to show that the service goes on. It bounds the texts that a drill
+// can spoil, to about 90 in 200 messages.
+const maxPoisonShare = 0.5
+
+// poisonFor returns the kinds of invalid message with their shares. If the texts of the body take turns, it raises the
+// share of that kind until each has had one.
+func (s *Suite) poisonFor(messages int64) []profile.Bad {
+	sizer := s.sizer()
+	kinds := slices.Clone(sizer.poisonKinds())
+	share := shareOfKind(sizer.shortestDrillMessages(), len(kinds))
+	for i := range kinds {
+		kinds[i].Share = share
+	}
+	i := slices.IndexFunc(kinds, spoilsTextsInTurn)
+	if i < 0 {
+		return kinds
+	}
+	last := len(kinds) - 1
+	kinds[i], kinds[last] = kinds[last], kinds[i] // a higher share of the last kind takes no message from the others
+	p := *s.Profile
+	p.Seed = s.commonSeed()
+	p.Load.Bad = kinds
+	if len(p.Message.Versions) > 0 {
+		p.Load.Aggregates.Open = sizer.openOrderCount()
+	}
+	most := maxPoisonShare - share*float64(last)
+	for kinds[last].Share < most && len(s.unspoiledTexts(&p, messages)) > 0 {
+		const growth = 1.2
+		kinds[last].Share = math.Ceil(1e4*min(most, growth*kinds[last].Share)) / 1e4
+	}
+	return kinds
+}
+
+func spoilsTextsInTurn(b profile.Bad) bool { return b.Kind == profile.BadNULCharacter && b.Field == "" }
+
+// unspoiledTexts returns the text fields that should take turns, and have none in the first messages of a profile.
+func (s *Suite) unspoiledTexts(p *profile.Profile, messages int64) []string {
+	if s.UnspoiledTexts == nil || !slices.ContainsFunc(p.Load.Bad, spoilsTextsInTurn) {
+		return nil
+	}
+	return s.UnspoiledTexts(p, messages)
 }
 
 // seedWithEveryKind returns the first seed from start on with which poison-message sends each kind, at

@@ -110,6 +110,7 @@ func (s *Series) referenceMaker(ctx context.Context, t *task, runs *referenceRun
 func (s *Series) makeReference(ctx context.Context, t *task, runs *referenceRuns, p *profile.Profile, r *writes.Request) (*writes.Tally, error) {
 	name := runs.newDirName(r)
 	s.Logf("drill %s: running %s to compare the writes", t.name, name)
+	t.announceReference(loadDurationFor(len(r.Order), p.Load.Rate))
 	runs.making = append(runs.making, r)
 	tally, err := s.runReference(ctx, t.lane, runs, name, p, r)
 	runs.making = slices.DeleteFunc(runs.making, func(other *writes.Request) bool { return other == r })

@@ -65,7 +65,8 @@ func (s *Series) newSampleSearch(t *task, suite *Suite, steady *Trial) (*sampleS
 }
 
 // checkTemplate runs before steady-load. If it proves the template wrong, it returns the result to report in place of
-// steady-load, and otherwise nil. A late or missing effect is no proof. All of these must hold:
+// steady-load, as it does if the service does not start. Otherwise it returns nil. A late or missing effect is no proof.
+// All of these must hold:
 //   - The rows that the unchanged sample writes cast doubt on the template.
 //   - A short run with the template fails.
 //   - A candidate template works, or the messages violate a constraint because each needs an existing row.
@@ -77,6 +78,10 @@ func (s *sampleSearch) checkTemplate(ctx context.Context) *Result {
 	}
 	p.Drain.Timeout = min(p.Drain.Timeout, candidateDrain)
 	unchanged := s.sendSample(ctx, p)
+	if hasNotStarted := unchanged.result == nil && unchanged.ExitCode == result.ExitEnvironment; hasNotStarted { // steady-load would wait for the same start
+		unchanged.Name = s.steady.Drill.Name
+		return &unchanged.Result
+	}
 	if !unchanged.hasRows() {
 		return nil
 	}

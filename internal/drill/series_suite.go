@@ -38,6 +38,14 @@ func (s *Series) RunSuite(ctx context.Context, suite *Suite, drills []ServiceDri
 					setDuration = p.Load.Duration
 				}
 				s.announceTask(tasks, t, d.Title(), timeOf)
+				t.announceReference = func(load time.Duration) {
+					s.announceTask(tasks, t, d.Title()+", reference run", func(other int) time.Duration {
+						if other == i {
+							return load + s.overheads.Damped(series.DefaultOverhead)
+						}
+						return timeOf(other)
+					})
+				}
 				s.runTrial(ctx, t, suite, d, p, suite.mayBeLonger(later))
 			}
 			if ctx.Err() != nil && !d.unnamed {
@@ -101,6 +109,9 @@ func (s *Series) runTrial(ctx context.Context, t *task, suite *Suite, d *Service
 		suite.references.dropShared()
 	}
 	job := Job{Name: d.Name, Profile: p, IsReference: d.unnamed, Trial: &Trial{Drill: d, Profile: p, CatchUp: suite.endsWhenCaughtUp(d, p)}}
+	if d.Name == trial.PoisonMessage {
+		job.Trial.Unspoiled = suite.unspoiledTexts(p, int64(p.Load.Rate*series.LoadTime(p).Seconds()))
+	}
 	job.Pairing = s.pairingFor(ctx, t, suite, d, p, longerFollows)
 	job.FollowUps = suite.followUpsOf(d, p)
 	job.Effects = s.effectsPairingFor(ctx, t, suite, d, p, longerFollows)
@@ -127,6 +138,7 @@ func (s *Series) runTrial(ctx context.Context, t *task, suite *Suite, d *Service
 		suite.learnFromRun(t.result, job.Trial.Result)
 	default:
 		suite.Record(t.result, job.Trial.Result)
+		suite.recordQuestion(t.result, job.Pairing)
 	}
 }
 
@@ -177,5 +189,27 @@ func (s *Series) timeOfTrial(suite *Suite, d *ServiceDrill, setDuration time.Dur
 	if hasFaults {
 		load += suite.sizer().warmupDuration()
 	}
-	return load + s.overheads.Damped(series.DefaultOverhead)
+	overhead := s.overheads.Damped(series.DefaultOverhead)
+	total := load + overhead
+	if trial.Poisons(d.Name) { // the drain waits that long for invalid messages that no queue has kept
+		total += result.StallTime
+	}
+	if referenceLoad := suite.expectedReferenceLoad(d, load); referenceLoad > 0 {
+		total += referenceLoad + overhead
+	}
+	return total
+}
+
+// expectedReferenceLoad returns the load duration of the reference run that a drill will probably ask for, or 0.
+func (s *Suite) expectedReferenceLoad(d *ServiceDrill, load time.Duration) time.Duration {
+	switch {
+	case !s.Profile.ComparesWrites() || d.unnamed || d.Name == trial.Reordering:
+		return 0
+	case d.Name == trial.SteadyLoad: // its reference run is long enough for the later drills
+		return longestLoad
+	case trial.Poisons(d.Name), !s.referencesFitAnyLength(): // it needs one with just its own messages
+		return load
+	default:
+		return 0
+	}
 }

@@ -171,7 +171,7 @@ func (s *Suite) slowDatabase(from string) []string {
 }
 
 func (s *Suite) planPoison() plan {
-	p := plan{duration: 4 * time.Second, sets: []profile.Set{s.sizer().poisonSetting()}}
+	p := plan{duration: 4 * time.Second, sets: []profile.Set{s.poisonSetting()}}
 	if len(s.Profile.Load.Bad) == 0 && s.Profile.ServiceAlreadyRunning() {
 		p.skip = "a service that is already running gets only the invalid messages that you choose: set load.bad"
 	}
@@ -223,7 +223,7 @@ func (s *Suite) planRetryUnavailable() plan {
 
 func (s *Suite) planParkingUnavailable() plan {
 	p := plan{
-		skip: cmp.Or(s.needsStarted(), s.needsWire()), duration: 5 * time.Second, sets: []profile.Set{s.sizer().poisonSetting()},
+		skip: cmp.Or(s.needsStarted(), s.needsWire()), duration: 5 * time.Second, sets: []profile.Set{s.poisonSetting()},
 		faults: []string{"{kind: topology.parking-unavailable, from: 0s, for: 4500ms}"},
 	}
 	poisoned := s.results[trial.PoisonMessage]

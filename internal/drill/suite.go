@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"spillway/internal/broker/admin"
+	"spillway/internal/observe/commits"
 	"spillway/internal/observe/publishes"
 	"spillway/internal/profile"
 	"spillway/internal/result"
@@ -30,6 +31,8 @@ type Suite struct {
 	// HasJSONText means that every body is JSON with a string value, so that a NUL character in that string can make a
 	// poison message.
 	HasJSONText bool
+	// UnspoiledTexts is traffic.Files.UnspoiledTexts. It may be nil.
+	UnspoiledTexts func(p *profile.Profile, messages int64) []string
 	// SeeksFailures means that a drill runs even if it cannot pass, since the caller acts only on failures.
 	SeeksFailures bool
 	// SharedSeed, unless it is 0, gives all drills the same messages as those of other suites with that value.
@@ -45,6 +48,8 @@ type Suite struct {
 	fills        admin.Fills        // the topics that steady-load has filled
 	requests     orders.Reference   // what the requests of a producer must commit and publish
 	seed         uint64             // see commonSeed; 0 until it is chosen
+
+	poisonSettings map[int64]string // the last value of poisonSetting, by the number of messages
 
 	reportsSteady bool // steady-load is a named drill, so the user sees its result
 }
@@ -158,6 +163,14 @@ func (s *Suite) Record(o *Result, res *result.Result) {
 	laterDrillsAreUseful := s.onlyLossUnknown(o) || onlyWritesUnknown(o, res)
 	if o.violatedConstraints() || !laterDrillsAreUseful {
 		s.failedSteady = new(*o)
+	}
+}
+
+// recordQuestion lets the later drills go on without the writes that a drill has asked about. That drill keeps the
+// series from passing. A caller that acts only on failures reports no question, so each of its drills stays inconclusive.
+func (s *Suite) recordQuestion(o *Result, pairing *commits.Pairing) {
+	if o.asksAboutWrites && !s.SeeksFailures {
+		s.references.Asked = append(s.references.Asked, pairing.Unlisted...)
 	}
 }
 

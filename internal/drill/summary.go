@@ -106,11 +106,16 @@ func (r *Report) Omitted() string {
 		return ""
 	}
 	var parts []string
-	varying := slices.DeleteFunc(slices.Clone(e.Omitted), func(name string) bool { return name == result.OmittedLateEvents })
+	varying := slices.DeleteFunc(slices.Clone(e.Omitted), func(name string) bool {
+		return name == result.OmittedLateEvents || strings.HasSuffix(name, result.OmittedUnlisted)
+	})
 	if len(varying) > 0 {
 		parts = append(parts, "not compared, since it differs in every run: "+strings.Join(varying, ", "))
 	}
-	if len(varying) < len(e.Omitted) {
+	if unlisted := e.Unlisted(); len(unlisted) > 0 {
+		parts = append(parts, "not compared until service.writes lists it: "+strings.Join(unlisted, ", "))
+	}
+	if slices.Contains(e.Omitted, result.OmittedLateEvents) {
 		parts = append(parts, "late events were skipped, as service.late_events allows")
 	}
 	return strings.Join(parts, "; ")
@@ -157,6 +162,21 @@ func (r *Report) Warnings() (messages []string) {
 
 // Line returns what the drill showed, or why it did not pass.
 func (o *Result) Line() string { return cmp.Or(o.Summary, strings.Join(o.Reasons, "; ")) }
+
+// SplitNotes separates the lines of a quoted log, which are indented and need lines of their own, from the other notes.
+// It drops the note that announces them.
+func (o *Result) SplitNotes() (notes, log []string) {
+	const indent = "  "
+	for i, note := range o.Notes {
+		announcesLog := i+1 < len(o.Notes) && strings.HasPrefix(o.Notes[i+1], indent) && strings.HasSuffix(note, ":")
+		if line, isQuoted := strings.CutPrefix(note, indent); isQuoted {
+			log = append(log, line)
+		} else if !announcesLog {
+			notes = append(notes, note)
+		}
+	}
+	return notes, log
+}
 
 // FurtherDefects returns the problems that Line leaves out, and for which Remedies has a fix.
 func (o *Result) FurtherDefects() (lines []string) {

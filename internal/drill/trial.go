@@ -13,6 +13,8 @@ type Trial struct {
 	Result  *result.Result
 	// CatchUp means that the load ends once the faults are healed and the service has caught up.
 	CatchUp bool
+	// Unspoiled has the text fields that no invalid message of the run spoils.
+	Unspoiled []string
 }
 
 // Judgement is the verdict on a trial.
@@ -23,7 +25,7 @@ type Judgement struct {
 
 // Judge returns the verdict on the run, by the rules of package trial.
 func (t *Trial) Judge() Judgement {
-	j := Judgement{Judgement: trial.Judge(trial.Trial{Name: t.Drill.Name, Profile: t.Profile, Result: t.Result, CatchUp: t.CatchUp})}
+	j := Judgement{Judgement: trial.Judge(trial.Trial{Name: t.Drill.Name, Profile: t.Profile, Result: t.Result, CatchUp: t.CatchUp, Unspoiled: t.Unspoiled})}
 	if done := &t.Profile.Service.Done; done.Event.Exchange != "" && done.SQL == "" {
 		j.counted = []string{"the events of service.done.event"}
 	}
@@ -41,7 +43,8 @@ func (o *Result) Advice() (advice result.Problem) {
 		advice.Why = ""
 	}
 	if o.Status == Fail {
-		advice.Why = result.Joined("; ", append([]string{advice.Why}, o.Notes...)...)
+		notes, _ := o.SplitNotes()
+		advice.Why = result.Joined("; ", append([]string{advice.Why}, notes...)...)
 	}
 	return advice
 }
@@ -57,6 +60,7 @@ func (j *Judgement) Apply(o *Result) {
 		o.Reasons = append(o.Reasons, f.Message())
 		if f.Code == result.CodeWritesDiffer { // its two fixes are alternative lines to paste into the profile
 			o.Remedies = append(o.Remedies, f.Fix, f.OrFix)
+			o.asksAboutWrites = j.Status == Inconclusive
 			if !isSummary { // an inconclusive drill has no Problems that would list this finding
 				o.Notes = append(o.Notes, f.Headline())
 			}

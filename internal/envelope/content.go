@@ -11,6 +11,10 @@ type Content struct {
 	MessageID, CorrelationID string
 	Headers                  [][2]string // the name and the value of each string or integer
 	Body                     []byte
+
+	Persistent        bool
+	Type, ContentType string
+	HeaderNames       []string // of all headers, whatever their values
 }
 
 // At returns the string or the number at a location, or "" if there is none.

@@ -17,6 +17,9 @@ func (d *decoder) adjustDefaults(p *Profile) {
 	d.followClassTimes(p)
 	d.fitBounds(p)
 	d.followQueues(p)
+	if !p.Service.Configured() { // profiles of earlier releases state false, also without a service
+		p.Service.DiscardsInvalid = nil
+	}
 }
 
 // followers lists the choices that work with only one value of other keys. Neither broker nor a key of expect ever

@@ -179,7 +179,7 @@ var keyTable = withQueueBreakerKeys(withClassKeys([]Field{
 	{Path: "service.writes.ignore[]", Doc: "A table, or a column as table.column. For a gate, also a JSON path as table.column/path, or the field of an event as exchange/key.body/path.", Required: true},
 	{Path: "service.best_effort", Doc: "Events that the service may lose, such as metrics. A drill fails if a message lacks any other event that it has without a fault."},
 	{Path: "service.best_effort[]", Doc: "An exchange, or EXCHANGE/ROUTING_KEY, in which * stands for any text. For the default exchange, it is /QUEUE.", Required: true},
-	{Path: "service.discards_invalid", Doc: "If true, the service may drop the messages that load.bad or a drill has made invalid. They then count as ignored, not lost. It never allows the loss of a valid message.", Default: "false"},
+	{Path: "service.discards_invalid", Doc: "If true, the service may drop the messages that load.bad or a drill has made invalid. They then count as ignored, not lost. If it is not set, that holds, with a warning, only for those that the service rejected to a dead-letter route with a queue, or terminated on JetStream. If false, it holds for none. It never allows the loss of a valid message."},
 	{Path: "service.late_events", Doc: "What the service must do with an event that comes after a newer one of its order, as after a retry; see load.aggregates. apply: leave the same effects as in the published order. skip: that, or leave the event out. unknown: a drill asks if the rows cannot tell.", Default: LateEventsUnknown, Choices: []string{LateEventsUnknown, LateEventsApply, LateEventsSkip}},
 
 	{Path: "setup", Doc: "What the run sets up in its own virtual host and database before the service starts."},

@@ -37,7 +37,7 @@ type UserService struct {
 	Writes     Writes     `yaml:"writes"`
 	BestEffort []string   `yaml:"best_effort"` // where it publishes events that may be lost
 
-	DiscardsInvalid bool   `yaml:"discards_invalid"` // it may drop the messages of load.bad
+	DiscardsInvalid *bool  `yaml:"discards_invalid"` // it may drop the messages of load.bad; nil: only those that it gives up on purpose
 	LateEvents      string `yaml:"late_events"`      // what it must do with an event that a newer one of its order has overtaken
 
 	// Templates has the text of each template of Files, under the same key, once a Check has read

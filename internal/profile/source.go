@@ -100,11 +100,15 @@ func RecordedSettings(document []byte) (settings, unknown map[string]any) {
 		return nil, nil
 	}
 	var complete map[string]any
-	if text, err := json.Marshal(Recorded(document)); err != nil || json.Unmarshal(text, &complete) != nil {
+	p := Recorded(document)
+	if text, err := json.Marshal(p); err != nil || json.Unmarshal(text, &complete) != nil {
 		return nil, nil
 	}
 	unknown = map[string]any{}
 	settings, _ = overlay(complete, written, "", unknown).(map[string]any)
+	if service, ok := settings["service"].(map[string]any); ok && !p.Service.Configured() {
+		service["discards_invalid"] = nil // see adjustDefaults
+	}
 	return settings, unknown
 }
 

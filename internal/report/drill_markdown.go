@@ -28,8 +28,14 @@ func DrillsMarkdown(w io.Writer, a *drill.Answer) error {
 		if o.Status == drill.Fail || o.Status == drill.Inconclusive {
 			status = "**" + status + "**"
 		}
-		line := strings.Join(slices.Concat([]string{o.Line()}, table.DrillNotes(o)), "; ")
+		notes, _ := o.SplitNotes()
+		line := strings.Join(slices.Concat([]string{o.Line()}, table.EarlierAttempts(o), notes), "; ")
 		fmt.Fprintf(&b, "| %s | %s | %s |\n", markdownLine(o.Title), status, markdownLine(line))
+	}
+	for i := range rows {
+		if _, log := rows[i].SplitNotes(); len(log) > 0 {
+			markdownBlock(&b, "The end of the output in "+rows[i].Title, log)
+		}
 	}
 	for _, d := range p.Failed {
 		markdownFailedDrill(&b, d)
@@ -49,10 +55,15 @@ func markdownFailedDrill(b *strings.Builder, d failedDrill) {
 	}
 	markdownNotes(b, d.Title, notes)
 	if commands := drillCommands(d.Result); len(commands) > 0 {
-		fmt.Fprintf(b, "\nTo examine %s:\n\n", markdownLine(d.Title))
-		for _, command := range commands {
-			fmt.Fprintf(b, "    %s\n", table.OneLine(command)) // unlike a fence, no text can end an indented block
-		}
+		markdownBlock(b, "To examine "+d.Title, commands)
+	}
+}
+
+// markdownBlock writes a code block with its caption.
+func markdownBlock(b *strings.Builder, caption string, lines []string) {
+	fmt.Fprintf(b, "\n%s:\n\n", markdownLine(caption))
+	for _, line := range lines {
+		fmt.Fprintf(b, "    %s\n", table.OneLine(line)) // unlike a fence, no text can end an indented block
 	}
 }
 

@@ -81,10 +81,10 @@ func (all Checks) Unchecked() (names []string) {
 func (all Checks) Reasons() (texts []string) {
 	names := map[string][]string{}
 	for _, c := range all {
-		names[c.Evidence] = append(names[c.Evidence], c.Name)
+		names[c.Evidence] = append(names[c.Evidence], CheckWords(c.Name))
 	}
 	for _, c := range all {
-		if names[c.Evidence][0] == c.Name {
+		if names[c.Evidence][0] == CheckWords(c.Name) {
 			texts = append(texts, strings.Join(names[c.Evidence], ", ")+": "+c.Evidence)
 		}
 	}
@@ -103,8 +103,20 @@ func NotChecked(names []string) string {
 	return "; " + NotCheckedClause(names)
 }
 
+// CheckWords returns what an answer calls a check. That is its name, unless the name would mean nothing to a reader.
+func CheckWords(name string) string {
+	if name == CheckOtherPaths {
+		return "some code paths"
+	}
+	return name
+}
+
 // NotCheckedClause is NotChecked without the semicolon.
 func NotCheckedClause(names []string) string {
+	names = slices.Clone(names)
+	for i := range names {
+		names[i] = CheckWords(names[i])
+	}
 	switch last := len(names) - 1; last {
 	case -1:
 		return ""

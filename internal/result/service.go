@@ -1,6 +1,9 @@
 package result
 
-import "cmp"
+import (
+	"cmp"
+	"strings"
+)
 
 // Values of UserService.Observed: through a proxy that reads the service's broker traffic, or only
 // through queue depths and service.done.
@@ -45,6 +48,8 @@ type UserService struct {
 	Attempts    *ServiceAttempts   `json:"attempts,omitempty"`
 	// ChannelErrors counts the channels that the broker closed while they had unsettled deliveries, or for a wrong ack.
 	ChannelErrors *int64 `json:"channel_errors,omitempty"`
+	// EventIDs is nil unless a drill or a gate saw an event with an id published again.
+	EventIDs *EventIDs `json:"event_ids,omitempty"`
 	// DeliveriesWithoutID counts the deliveries from the queues of Consumers that had no id of the run, such as
 	// retries that the service published without it. No other count has them.
 	DeliveriesWithoutID int64 `json:"deliveries_without_id,omitempty"`
@@ -57,12 +62,21 @@ type MessagePath struct {
 	BodyBytes int      `json:"body_bytes"` // mean of the templates in message.body
 	Retry     []string `json:"retry"`      // as the profile names them, or as they were declared when the load began
 	Parking   string   `json:"parking"`    // the same; "" if there is none
+	// DeadLetters means that the broker routes what the work queue gives up to another queue.
+	DeadLetters bool `json:"dead_letters,omitempty"`
 
 	Limits *QueueLimits `json:"limits,omitempty"` // of the work queue; nil except on RabbitMQ, and in results of earlier releases
 	// RetryQueues has the retry queues at the end of the run, also those that the service declared during it.
 	// Like ParkingLimits, it is nil except on RabbitMQ, and in results of earlier releases.
 	RetryQueues   []RetryQueue `json:"retry_queues,omitempty" result:"nullable"`
 	ParkingLimits *QueueLimits `json:"parking_limits,omitempty"`
+}
+
+// EventIDs counts the events that a service published again, after a further delivery of their message. A subscriber can
+// drop such a repeat only if it has kept its id.
+type EventIDs struct {
+	Kept    int64 `json:"kept"`
+	Changed int64 `json:"changed"`
 }
 
 // RetryQueue is a queue in which messages wait for their next attempt.
@@ -138,10 +152,25 @@ func (r *Result) ChannelErrors() *int64 {
 // OmittedLateEvents is the entry of EqualRows.Omitted for the events that service.late_events allows to be skipped.
 const OmittedLateEvents = "the effects of late events"
 
+// OmittedUnlisted ends an entry of EqualRows.Omitted that differs, and that an earlier drill has asked about.
+const OmittedUnlisted = " (not in service.writes)"
+
 // EqualRows has the limits of a comparison that found no difference.
 type EqualRows struct {
+	// Counters are the listed effects that count messages, if no commit names a message. Only they can show a loss.
+	Counters             []string `json:"counters,omitempty"`
 	Omitted              []string `json:"omitted"`                // what was not compared, such as a serial key
 	TimeToleranceSeconds float64  `json:"time_tolerance_seconds"` // for times that move with the run; 0 without any
+}
+
+// Unlisted returns the names of the entries of Omitted that end in OmittedUnlisted.
+func (e *EqualRows) Unlisted() (names []string) {
+	for _, entry := range e.Omitted {
+		if name, isUnlisted := strings.CutSuffix(entry, OmittedUnlisted); isUnlisted {
+			names = append(names, name)
+		}
+	}
+	return names
 }
 
 // Commits returns what the run has read of its service's commits, or nil.

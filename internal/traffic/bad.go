@@ -1,9 +1,13 @@
 package traffic
 
 import (
+	"bytes"
 	"fmt"
 
+	"spillway/internal/broker"
+	"spillway/internal/broker/topology"
 	"spillway/internal/envelope"
+	"spillway/internal/event"
 	"spillway/internal/profile"
 	"spillway/loadgen/publish"
 )
@@ -44,6 +48,52 @@ func checkBadKind(b *publish.Bad, bodies []publish.Body) error {
 func (fs Files) HasJSONText(p *profile.Profile) bool {
 	t, _ := fs.templates(p, noEnv) // validated when the profile was read
 	return len(t.Bodies) > 0 && checkBadKindOfTypes(&publish.Bad{Kind: publish.NULCharacter}, typesOf(&t)) == nil
+}
+
+// UnspoiledTexts returns the paths of the text fields in which none of a run's first messages has a NUL character.
+func (fs Files) UnspoiledTexts(p *profile.Profile, messages int64) (paths []string) {
+	ld := &Load{cfg: Config{Profile: p, Files: fs, Seed: p.Seed, Plan: &topology.Plan{}, Base: event.NewClock()}}
+	built, _ := ld.buildMessages() // validated when the profile was read
+	templates, isService := built.(*publish.Templates)
+	if !isService {
+		return nil
+	}
+	isSettled := ld.spoiledTexts(messages) // spoiled, or in paths
+	for i, t := range typesOf(templates) {
+		for _, body := range t.Bodies[:min(int64(len(t.Bodies)), messages)] {
+			for _, text := range envelope.PlainTexts(body.Text.Append(nil, testMessage())) {
+				if name := textName(p, i, text); !isSettled[name] {
+					isSettled[name] = true
+					paths = append(paths, name)
+				}
+			}
+		}
+	}
+	return paths
+}
+
+// spoiledTexts returns the names of the texts that end in a NUL character in one of the first messages.
+func (ld *Load) spoiledTexts(messages int64) map[string]bool {
+	spoiled := map[string]bool{}
+	for seq := range messages {
+		if ld.badKind(seq) != publish.NULCharacter {
+			continue
+		}
+		body := ld.messages.Make(new(broker.Message), nil, seq, 0, 0)
+		for _, text := range envelope.PlainTexts(body) {
+			if bytes.HasSuffix(body[:text.End], []byte(`\u0000`)) {
+				spoiled[textName(ld.cfg.Profile, ld.TypeOf(seq), text)] = true
+			}
+		}
+	}
+	return spoiled
+}
+
+func textName(p *profile.Profile, messageType int, text envelope.PlainText) string {
+	if len(p.Message.Versions) == 0 {
+		return text.Path
+	}
+	return fmt.Sprintf("%s of message.versions.%d", text.Path, messageType)
 }
 
 // InvalidParked returns how many of the offered messages were deliberately invalid and are, or may

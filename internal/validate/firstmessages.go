@@ -126,9 +126,17 @@ func (e *FirstMessages) Fix(logged bool) string {
 	case len(p.Message.Versions) > 0:
 		return "in each of " + body + ", keep {{order}}, which names no single message, and put {{id}} or a key with {{seq}} into another field that the service stores, " +
 			"or set service.done.sql"
-	case e.NumberKey != "":
-		return fmt.Sprintf("in %s, replace the key %s by 207{{seq 7}}, which fits an integer: a plain number cannot be told from others", body, e.NumberKey)
+	case !slices.ContainsFunc(e.Writes, func(w TableWrite) bool { return w.Op != "update" || len(w.Columns) > 1 }):
+		return "if the service only counts messages, list the counter in service.writes.effects, and a drill compares its total; otherwise, " + e.namingFix(body)
 	default:
-		return "in " + body + ", put {{id}}, order-{{seq}} or, for an integer, 207{{seq 7}} into a field that the service stores, or set service.done.sql"
+		return e.namingFix(body)
 	}
+}
+
+// namingFix returns how to make the rows name their messages.
+func (e *FirstMessages) namingFix(body string) string {
+	if e.NumberKey != "" {
+		return fmt.Sprintf("in %s, replace the key %s by 207{{seq 7}}, which fits an integer: a plain number cannot be told from others", body, e.NumberKey)
+	}
+	return "in " + body + ", put {{id}}, order-{{seq}} or, for an integer, 207{{seq 7}} into a field that the service stores, or set service.done.sql"
 }

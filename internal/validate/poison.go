@@ -30,17 +30,41 @@ func countUnprocessable(p *profile.Profile, m *result.Messages, invalid int64) i
 	return invalid
 }
 
-// AllowDiscarded marks the invalid messages that were found nowhere as ignored, if the profile says that
-// the service discards them. It must be the last step of the audit.
-func AllowDiscarded(p *profile.Profile, offered int64, isBad func(seq int64) bool, truth *account.Truth) {
-	if !p.Service.DiscardsInvalid || len(p.Load.Bad) == 0 || !truth.Complete() || !truth.ChecksEffects() {
-		return
+// Discards decides which messages may be found nowhere, and still not be lost.
+type Discards struct {
+	Profile *profile.Profile
+	IsBad   func(seq int64) bool // whether load.bad made a message invalid
+	GaveUp  func(seq int64) bool // whether the service rejected it to a dead-letter route with a queue, or terminated it
+}
+
+// Allows reports whether the service may discard a message.
+func (d Discards) Allows(seq int64) bool {
+	switch stated := d.Profile.Service.DiscardsInvalid; {
+	case !d.IsBad(seq):
+		return false
+	case stated != nil:
+		return *stated
+	default:
+		return d.GaveUp(seq)
+	}
+}
+
+// Mark marks the messages that the service has discarded as ignored. It must be the last step of the audit. It returns
+// those that deserve a warning, since the profile does not say that they may be discarded.
+func (d Discards) Mark(offered int64, truth *account.Truth) (unstated []int64) {
+	if len(d.Profile.Load.Bad) == 0 || !truth.Complete() || !truth.ChecksEffects() {
+		return nil
 	}
 	for seq := range offered {
-		if isBad(seq) && !truth.Found(seq) {
-			truth.Ignored(seq, 1)
+		if truth.Found(seq) || !d.Allows(seq) {
+			continue
+		}
+		truth.Ignored(seq, 1)
+		if d.Profile.Service.DiscardsInvalid == nil {
+			unstated = append(unstated, seq)
 		}
 	}
+	return unstated
 }
 
 // Poison judges the outcome of the deliberately invalid messages: they may be rejected or parked,

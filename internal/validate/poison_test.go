@@ -2,6 +2,7 @@ package validate
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
 
@@ -74,15 +75,25 @@ func TestPoison(t *testing.T) {
 	}
 }
 
-func TestAllowDiscarded_neverExcusesValidMessage(t *testing.T) {
+func TestDiscards_neverExcuseValidMessage(t *testing.T) {
 	t.Parallel()
-	for _, discards := range []bool{false, true} {
-		p := &profile.Profile{Service: profile.UserService{DiscardsInvalid: discards}, Load: profile.Load{Bad: []profile.Bad{{Kind: "bad-json"}}}}
+	const valid, acked, givenUp, parked = 0, 1, 2, 3
+	for name, row := range map[string]struct {
+		stated            *bool
+		ignored, warnedOf []int64
+	}{
+		"unset": {nil, []int64{givenUp}, []int64{givenUp}},
+		"true":  {new(true), []int64{acked, givenUp}, nil},
+		"false": {new(false), nil, nil},
+	} {
+		p := &profile.Profile{Service: profile.UserService{DiscardsInvalid: row.stated}, Load: profile.Load{Bad: []profile.Bad{{Kind: "bad-json"}}}}
 		truth := account.NewTruth(9)
-		truth.Stored(2, account.InParking)
-		AllowDiscarded(p, 3, func(seq int64) bool { return seq > 0 }, truth)
-		if truth.Found(0) || truth.Handled(1) != discards || truth.Handled(2) || truth.Found(3) {
-			t.Errorf("discards_invalid: %t: valid %t, dropped %t, parked %t", discards, truth.Found(0), truth.Handled(1), truth.Handled(2))
+		truth.Stored(parked, account.InParking)
+		d := Discards{Profile: p, IsBad: func(seq int64) bool { return seq != valid }, GaveUp: func(seq int64) bool { return seq != acked }}
+		warnedOf := d.Mark(4, truth)
+		ignored := slices.DeleteFunc([]int64{valid, acked, givenUp, parked, 4}, func(seq int64) bool { return !truth.Handled(seq) })
+		if !slices.Equal(ignored, row.ignored) || !slices.Equal(warnedOf, row.warnedOf) {
+			t.Errorf("%s: ignored %v, and warned of %v", name, ignored, warnedOf)
 		}
 	}
 }

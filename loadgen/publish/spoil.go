@@ -5,7 +5,6 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"regexp"
 	"slices"
 	"strings"
 
@@ -24,11 +23,11 @@ var (
 // the body cannot be made invalid in that way.
 func (b *Bad) Spoil(body []byte) ([]byte, error) { return b.spoil(body, 0) }
 
-// spoil is Spoil for the message with a sequence number.
-func (b *Bad) spoil(body []byte, seq int64) ([]byte, error) {
+// spoil is Spoil for a message with a turn; see Templates.turnOf.
+func (b *Bad) spoil(body []byte, turn int64) ([]byte, error) {
 	switch {
-	case b.Kind == NULCharacter && b.Field == nil:
-		return appendNUL(body, plainTexts(body), seq)
+	case b.spoilsTextsInTurn():
+		return spoilText(body, turn)
 	case b.Kind == BadJSON:
 		return truncate(body)
 	case b.Kind == EmptyID && b.Field == nil: // the id is not in the body
@@ -43,7 +42,7 @@ func (b *Bad) spoil(body []byte, seq int64) ([]byte, error) {
 	case b.Kind == NULCharacter && body[field.Value] != '"':
 		return body, errNoText
 	case b.Kind == NULCharacter:
-		return appendNUL(body, []int{field.End - 1}, 0)
+		return appendNUL(body, field.End-1), nil
 	case b.Kind == OutOfRange:
 		return outOfRange(body, field)
 	default:
@@ -107,41 +106,44 @@ func outOfRange(body []byte, f envelope.Field) ([]byte, error) {
 	return slices.Replace(body, begin, end, []byte(outOfRangeNumber)...), nil
 }
 
-// appendNUL inserts an escaped NUL character at one of the ends of some strings. They take turns.
-func appendNUL(body []byte, ends []int, seq int64) ([]byte, error) {
-	if len(ends) == 0 {
+// spoilsTextsInTurn reports whether each message of this kind has the NUL character in another text.
+func (b *Bad) spoilsTextsInTurn() bool { return b.Kind == NULCharacter && b.Field == nil }
+
+// appendNUL inserts an escaped NUL character before the closing quote of a string.
+func appendNUL(body []byte, end int) []byte { return slices.Insert(body, end, []byte(`\u0000`)...) }
+
+// spoilText appends a NUL character to the text whose turn it is.
+func spoilText(body []byte, turn int64) ([]byte, error) {
+	texts := envelope.PlainTexts(body)
+	if len(texts) == 0 {
 		return body, errNoText
 	}
-	return slices.Insert(body, ends[seq%int64(len(ends))], []byte(`\u0000`)...), nil
+	return appendNUL(body, texts[turn%int64(len(texts))].End), nil
 }
 
-var (
-	jsonString = regexp.MustCompile(`("(?:[^"\\]|\\.)*")\s*:?`)
-	// parsedText matches the start of a UUID or a time, and a number. A service would fail to parse those,
-	// and never send them to its database.
-	parsedText = regexp.MustCompile(`^"([[:xdigit:]]{8}-[[:xdigit:]]{4}-|\d{4}-\d\d-\d\d|[\d.-]+")`)
-)
+// turnBlock is the number of messages within which turnOf counts, which bounds its cost.
+const turnBlock = 1024
 
-// plainTexts returns the offsets of the closing quotes of the free texts in a JSON document.
-func plainTexts(body []byte) (ends []int) {
-	if !json.Valid(body) {
-		return nil
-	}
-	for _, match := range jsonString.FindAllSubmatchIndex(body, -1) {
-		if isName := body[match[1]-1] == ':'; !isName && !parsedText.Match(body[match[2]:match[3]]) {
-			ends = append(ends, match[3]-1)
+// turnOf numbers the messages of one type that are invalid in one way, so that the first n of them spoil n different
+// texts. In a long run, each block of messages starts one text later.
+func (t *Templates) turnOf(seq int64, bad *Bad) int64 {
+	_, version := t.aggregate(seq)
+	turn := seq / turnBlock
+	for earlier := seq - seq%turnBlock; earlier < seq; earlier++ {
+		if _, other := t.aggregate(earlier); t.textsOf(other) == t.textsOf(version) && t.draw(earlier).bad == bad {
+			turn++
 		}
 	}
-	return ends
+	return turn
 }
 
 // spoilOrTruncate returns body, corrupted as b specifies. A body that cannot be made invalid in that way is
 // truncated instead.
-func (b *Bad) spoilOrTruncate(body []byte, seq int64) []byte {
+func (b *Bad) spoilOrTruncate(body []byte, turn int64) []byte {
 	if b.Kind == "" {
 		return body
 	}
-	broken, err := b.spoil(body, seq)
+	broken, err := b.spoil(body, turn)
 	if err != nil {
 		broken, _ = truncate(body)
 	}

@@ -49,7 +49,11 @@ type Named struct {
 // Make implements Messages.
 func (t *Templates) Make(m *broker.Message, body []byte, seq int64, scheduled, _ time.Duration) []byte {
 	inputs, bad := t.head(m, seq, scheduled)
-	m.Body = bad.spoilOrTruncate(t.textsOf(inputs.Version).bodyOf(inputs.Seq).Text.Append(body[:0], inputs), inputs.Seq)
+	var turn int64
+	if bad.spoilsTextsInTurn() {
+		turn = t.turnOf(inputs.Seq, bad)
+	}
+	m.Body = bad.spoilOrTruncate(t.textsOf(inputs.Version).bodyOf(inputs.Seq).Text.Append(body[:0], inputs), turn)
 	return m.Body
 }
 

@@ -4,9 +4,12 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"math"
 	"slices"
+	"time"
 
 	"spillway/internal/analysis/compare"
+	"spillway/internal/analysis/stats"
 	"spillway/internal/result"
 )
 
@@ -17,7 +20,7 @@ const (
 	checkCapacity   = "capacity"
 	capacityPairs   = 3       // the number of pairs that a failure needs
 	maxCapacityLoss = 1.0 / 3 // losing this share of the capacity fails the gate
-	// maxNoisyLoss applies instead if other programs have slowed every run of the candidate, since they can take
+	// maxNoisyLoss applies instead if other programs have slowed the run of the candidate, since they can take
 	// half of a machine.
 	maxNoisyLoss = 2.0 / 3
 )
@@ -25,19 +28,23 @@ const (
 // ErrNoBacklog is wrapped by Gate.Drain if the profile allows no backlog.
 var ErrNoBacklog = errors.New("no backlog is possible")
 
-// compareCapacity drains one pair, and two more while the candidate is worse.
+// compareCapacity drains pairs until their checks are conclusive. It may always make capacityPairs, and beyond those
+// as many as the gate's own limits leave.
 func (g Gate) compareCapacity(ctx context.Context, c *compare.Comparison) ([]Check, error) {
 	if len(g.Metrics) > 0 {
 		return []Check{notChecked(checkCapacity, "--metric chooses what is judged")}, nil
 	}
-	loop := compare.Loop{Pairs: capacityPairs}
+	loop := compare.Loop{Pairs: max(capacityPairs, g.maxPairs)}
+	began := time.Now()
 	var lastSide string
 	loop.Run = func(ctx context.Context, step compare.Step) (*result.Result, error) {
 		lastSide = step.Side
 		return g.Drain(ctx, step, backlogFor(c.A.Runs))
 	}
 	loop.CanStop = func(a, b compare.Side) bool {
-		return !slices.ContainsFunc(pairedRuns{a.Runs, b.Runs}.backlogChecks(), func(c Check) bool { return !c.Conclusive })
+		nextEnd := time.Now().Add(time.Since(began) / time.Duration(len(a.Runs)))
+		isOutOfTime := len(a.Runs) >= capacityPairs && !g.deadline.IsZero() && nextEnd.After(g.deadline)
+		return isOutOfTime || allConclusive(pairedRuns{a.Runs, b.Runs}.backlogChecks())
 	}
 	a, b, err := loop.Go(ctx)
 	switch {
@@ -49,9 +56,10 @@ func (g Gate) compareCapacity(ctx context.Context, c *compare.Comparison) ([]Che
 		return []Check{notChecked(checkCapacity, errors.Unwrap(err).Error())}, nil
 	case err != nil:
 		return nil, fmt.Errorf("drain a backlog: %w", err)
-	default:
-		return pairedRuns{a.Runs, b.Runs}.backlogChecks(), nil
 	}
+	checks := pairedRuns{a.Runs, b.Runs}.backlogChecks()
+	checks[0].Conclusive = checks[0].Conclusive || checks[0].difference == nil // the limits have ended the search for a quiet pair
+	return checks, nil
 }
 
 // backlogFor returns the number of messages to drain. It starts from the usual number, kept between 4 and 20 s of
@@ -81,36 +89,81 @@ func (p pairedRuns) backlogChecks() []Check {
 	if len(broken) == 0 || slices.ContainsFunc(p.baseline, (*result.Result).BrokeGuarantee) {
 		return checks
 	}
-	breach := Check{Name: "under a backlog", difference: &difference{harm: brokenGuarantee, evidence: suspected}, Conclusive: len(p.candidate) == capacityPairs}
+	breach := Check{Name: "under a backlog", difference: &difference{harm: brokenGuarantee, evidence: suspected}, Conclusive: len(p.candidate) >= capacityPairs}
 	breach.Reason = broken[0].FirstError() + onlyInCandidate(len(broken), p.candidate)
-	if len(broken) == capacityPairs {
+	if len(broken) >= capacityPairs {
 		breach.difference.evidence = proven
 	}
 	return append(checks, breach)
 }
 
-// capacityCheck compares the candidate's fastest drain with the baseline's slowest, since other programs can only
-// slow a run down. The check is Unknown if the loss shows only against the baseline's fastest drain, or if noise
-// may explain or hide it.
+// drainedPair is a pair whose drains were both timed.
+type drainedPair struct {
+	was, now                   float64 // messages per second
+	isBaseNoisy, isChangeNoisy bool
+}
+
+func (p drainedPair) loss() float64   { return 1 - p.now/p.was }
+func (p drainedPair) isNoisy() bool   { return p.isBaseNoisy || p.isChangeNoisy }
+func (p drainedPair) showsLoss() bool { return p.loss() >= maxCapacityLoss }
+
+// provesLoss reports whether noise cannot explain the loss. It can only slow a run down.
+func (p drainedPair) provesLoss() bool {
+	return p.loss() >= maxNoisyLoss || p.showsLoss() && !p.isChangeNoisy
+}
+
+const pathDrainRate = "backlog.level_per_second"
+
+func (p pairedRuns) drainedPairs() (pairs []drainedPair) {
+	for i, base := range p.baseline {
+		change := p.candidate[i]
+		rates, missing := compare.Metric{Path: pathDrainRate}.Values([]*result.Result{base, change})
+		if missing == 0 && rates[0] > 0 {
+			pairs = append(pairs, drainedPair{rates[0], rates[1], compare.BusyOf(base).Noisy > 0, compare.BusyOf(change).Noisy > 0})
+		}
+	}
+	return pairs
+}
+
+// capacityCheck compares the rates pair by pair, and the fastest drains, which noise has slowed least. A loss that either
+// shows is never a pass. Nor is half of it in every one of some noisy pairs, since the noise may hide the rest.
 func (p pairedRuns) capacityCheck() Check {
-	const path = "backlog.level_per_second"
-	was, missingA := compare.Metric{Path: path}.Values(p.baseline)
-	now, missingB := compare.Metric{Path: path}.Values(p.candidate)
-	if missingA+missingB > 0 || slices.Min(was) == 0 {
+	pairs := p.drainedPairs()
+	if len(pairs) == 0 {
 		return notChecked(checkCapacity, "a drain could not be timed, as when it ends before all instances work")
 	}
-	allNoisy := func(runs []*result.Result) bool { return compare.BusyOf(runs...).Noisy == len(runs) }
-	loss := 1 - slices.Max(now)/slices.Min(was)
-	check := Check{Name: checkCapacity, Status: Pass, Conclusive: loss < maxCapacityLoss || len(now) == capacityPairs}
-	check.Reason = fmt.Sprintf("a backlog drains at %s msg/s, and in the base at %s", rangeText(path, now), rangeText(path, was))
+	var was, now, losses []float64
+	for _, pair := range pairs {
+		was = append(was, pair.was)
+		now = append(now, pair.now)
+		losses = append(losses, pair.loss())
+	}
+	fastestLoss := 1 - slices.Max(now)/slices.Max(was)
+	allNoisy := len(filter(pairs, drainedPair.isNoisy)) == len(pairs)
+	mostShowLoss := 2*len(filter(pairs, drainedPair.showsLoss)) > len(pairs)
+	mayHideLoss := allNoisy && slices.Min(losses) >= maxCapacityLoss/2
+	d := &difference{harm: slowdown, label: checkCapacity, share: stats.Median(losses)}
+	check := Check{Name: checkCapacity, Status: Pass, Conclusive: !pairs[len(pairs)-1].isNoisy()}
+	check.Reason = fmt.Sprintf("a backlog drains at %s msg/s, and in the base at %s", rangeText(pathDrainRate, now), rangeText(pathDrainRate, was))
 	switch {
-	case loss >= maxNoisyLoss, loss >= maxCapacityLoss && !allNoisy(p.candidate):
-		check.difference = &difference{harm: slowdown, evidence: proven, label: checkCapacity, share: loss}
-		check.Reason = percentText(loss) + " lower, as " + check.Reason
-		check.problem.Fix = "look for fewer handlers, a lower prefetch, a smaller pool or a new lock"
-	case 1-slices.Max(now)/slices.Max(was) >= maxCapacityLoss, allNoisy(p.baseline):
+	case mostShowLoss && fastestLoss >= maxCapacityLoss && len(filter(pairs, drainedPair.provesLoss)) >= capacityPairs:
+		d.evidence = proven
+		check.Reason = percentText(d.share) + " lower, as " + check.Reason
+	case mostShowLoss, fastestLoss >= maxCapacityLoss, mayHideLoss:
+		d.evidence = suspected
+		d.isMeasured = true    // a quieter machine would decide it
+		d.amount = math.Inf(1) // it has no unit, so only a trailer with a percentage covers it
+		d.share = max(d.share, fastestLoss)
+		check.Reason = "may be " + percentText(d.share) + " lower, as " + check.Reason
+	case !slices.ContainsFunc(pairs, func(p drainedPair) bool { return !p.isBaseNoisy }):
 		check.Status = Unknown
 		check.Reason += ", but the runs were noisy"
+		return check
+	default:
+		return check
 	}
+	check.difference = d
+	check.Conclusive = d.evidence == proven
+	check.problem.Fix = "look for fewer handlers, a lower prefetch, a smaller pool or a new lock"
 	return check
 }

@@ -4,6 +4,8 @@ import (
 	"context"
 	"fmt"
 	"math"
+	"math/rand/v2"
+	"slices"
 	"strings"
 	"testing"
 
@@ -14,10 +16,31 @@ import (
 	"spillway/internal/testutil/must"
 )
 
+const lossy = 301 // the rate of a run that loses a message
+
+// drains returns a Gate.Drain whose runs have these rates, and counts them. A negative rate is that of a disturbed run.
+func drains(was, now []float64, runs *int) func(context.Context, compare.Step, int64) (*result.Result, error) {
+	rates := map[string][]float64{compare.A: was, compare.B: now}
+	return func(_ context.Context, step compare.Step, _ int64) (*result.Result, error) {
+		if rates[step.Side] == nil {
+			return nil, fmt.Errorf("%w for a producer", gate.ErrNoBacklog)
+		}
+		*runs++
+		rate := rates[step.Side][step.Pair-1]
+		r := &result.Result{Backlog: &result.Backlog{LevelPerSecond: new(math.Abs(rate))}}
+		if rate < 0 {
+			r.Process.OthersShareOfMachine = new(0.9)
+		} else if rate == lossy {
+			gatetest.Loses(r)
+		}
+		return r, nil
+	}
+}
+
 func TestCapacity(t *testing.T) {
 	t.Parallel()
-	const lossy = 301 // the rate of a run that loses a message; a negative one is that of a disturbed run
 	thrice := func(rate float64) []float64 { return []float64{rate, rate, rate} }
+	always := func(rate float64) []float64 { return slices.Repeat([]float64{rate}, 15) } // the limit of the pairs
 	allows := func(value string) gate.Gate { return gate.Gate{Allowances: []gate.Trailer{{Value: value}}} }
 	for name, row := range map[string]struct {
 		was, now []float64
@@ -28,10 +51,15 @@ func TestCapacity(t *testing.T) {
 		"a little lower":        {[]float64{300}, []float64{210}, gate.Gate{}, gate.Pass, "duplicates and crashes not checked"},
 		"a third lower":         {thrice(300), thrice(195), gate.Gate{}, gate.Fail, "capacity: 35 % lower"},
 		"one slow run":          {[]float64{300, 300}, []float64{100, 290}, gate.Gate{}, gate.Pass, "duplicates and crashes not checked"},
-		"a base that varies":    {[]float64{300, 120}, []float64{100, 100}, gate.Gate{}, gate.Pass, "capacity not checked"},
-		"a disturbed candidate": {thrice(300), thrice(-150), gate.Gate{}, gate.Pass, "capacity not checked"},
+		"a base that varies":    {[]float64{300, 120, 300, 300}, []float64{100, 100, 100, 100}, gate.Gate{}, gate.Fail, "capacity: 67 % lower"},
+		"a disturbed candidate": {always(300), always(-150), gate.Gate{}, gate.Undecided, "quieter machine; capacity: may be 50 % lower"},
+		"until it is quiet":     {[]float64{300, 300, 300, 300}, []float64{-150, 150, 150, 150}, gate.Gate{}, gate.Fail, "capacity: 50 % lower"},
+		"noise hides a part":    {always(-100), always(-74), gate.Gate{}, gate.Undecided, "capacity: may be 26 % lower"},
+		"most pairs":            {always(-135), append(always(-69)[1:], -130), gate.Gate{}, gate.Undecided, "capacity: may be 49 % lower"},
+		"a bound without unit":  {always(300), always(-150), allows("capacity by 60"), gate.Undecided, "capacity: may be 50 % lower"},
+		"a noisy pair":          {[]float64{-150, 300}, []float64{150, 290}, gate.Gate{}, gate.Pass, "duplicates and crashes not checked"},
 		"far beyond that":       {thrice(-300), thrice(-50), gate.Gate{}, gate.Fail, "capacity by 88%"},
-		"a disturbed base":      {[]float64{-150}, []float64{150}, gate.Gate{}, gate.Pass, "capacity not checked"},
+		"a disturbed base":      {always(-150), always(150), gate.Gate{}, gate.Pass, "capacity not checked"},
 		"no backlog":            {nil, nil, gate.Gate{}, gate.Pass, "capacity not checked"},
 		"none for the change":   {[]float64{300}, nil, gate.Gate{}, gate.Undecided, "capacity by 100%"},
 		"a trailer":             {thrice(300), thrice(150), allows("capacity by 60%"), gate.Pass, "accepted slowdown"},
@@ -39,26 +67,50 @@ func TestCapacity(t *testing.T) {
 		"the other trailer":     {thrice(300), thrice(100), gate.Gate{AcceptFor: []string{"why"}}, gate.Pass, "accepted slowdown"},
 		"a loss":                {thrice(300), thrice(lossy), gate.Gate{AcceptFor: []string{"why"}}, gate.Broken, "under a backlog: 2 messages lost"},
 	} {
-		rates := map[string][]float64{compare.A: row.was, compare.B: row.now}
 		runs := 0
-		row.g.Drain = func(_ context.Context, step compare.Step, _ int64) (*result.Result, error) {
-			if rates[step.Side] == nil {
-				return nil, fmt.Errorf("%w for a producer", gate.ErrNoBacklog)
-			}
-			runs++
-			rate := rates[step.Side][step.Pair-1]
-			r := &result.Result{Backlog: &result.Backlog{LevelPerSecond: new(math.Abs(rate))}}
-			if rate < 0 {
-				r.Process.OthersShareOfMachine = new(0.9)
-			} else if rate == lossy {
-				gatetest.Loses(r)
-			}
-			return r, nil
-		}
+		row.g.Drain = drains(row.was, row.now, &runs)
 		r := must.Get(gated(t, row.g, nil))(t)
 		r.Base = "main"
 		if text := fmt.Sprint(r.Headline(), printedTrailers(r)); r.Status != row.status || runs != len(row.was)+len(row.now) || !strings.Contains(text, row.says) {
 			t.Errorf("%s, after %d runs: %s", name, runs, text)
+		}
+	}
+}
+
+func TestCapacity_undecidedPassLetsASuspectedLossThroughAndNamesIt(t *testing.T) {
+	t.Parallel()
+	r := must.Get(gated(t, gate.Gate{Drain: drains(slices.Repeat([]float64{300}, 15), slices.Repeat([]float64{-150}, 15), new(0))}, nil))(t)
+	if r.AllowsMerge() {
+		t.Errorf("by default: %s", r.Headline())
+	}
+	r.UndecidedPasses = true
+	if !r.AllowsMerge() || !strings.HasPrefix(r.Cause().What, "capacity: may be 50 % lower") {
+		t.Errorf("with --undecided pass: %s", r.Headline())
+	}
+}
+
+// Noise slows a run by up to half, and the run then shows that it was disturbed.
+func TestLaws_noiseNeitherFailsEqualCapacityNorPassesHalfOfIt(t *testing.T) {
+	t.Parallel()
+	for seed := range uint64(100) {
+		random := rand.New(rand.NewPCG(seed, 5))
+		disturbedShare := 0.7 * random.Float64()
+		draw := func(capacity float64) (rates []float64) {
+			for range 15 {
+				rate := capacity * (0.95 + 0.1*random.Float64())
+				if random.Float64() < disturbedShare {
+					rate *= -(0.5 + 0.5*random.Float64())
+				}
+				rates = append(rates, rate)
+			}
+			return rates
+		}
+		base := draw(200)
+		if r := must.Get(gated(t, gate.Gate{Drain: drains(base, draw(200), new(0))}, nil))(t); r.Status == gate.Fail {
+			t.Errorf("seed %d, the same capacity: %s", seed, r.Headline())
+		}
+		if r := must.Get(gated(t, gate.Gate{Drain: drains(base, draw(100), new(0))}, nil))(t); r.Status == gate.Pass {
+			t.Errorf("seed %d, half of it: %s", seed, r.Headline())
 		}
 	}
 }

@@ -6,6 +6,7 @@ import (
 
 	"spillway/internal/analysis/acted"
 	"spillway/internal/analysis/compare"
+	"spillway/internal/profile"
 	"spillway/internal/result"
 	"spillway/internal/validate/trial"
 )
@@ -13,11 +14,15 @@ import (
 // This file reports the checks that prove nothing, because no run provoked the failure that they
 // look for.
 
-// checkCrashes stands for what a crash of a user's service does to its messages.
-const checkCrashes = "crashes"
+// These checks of a user's service have no result.Check.
+const (
+	checkCrashes  = "crashes"          // what a crash does to its messages
+	checkInvalid  = "invalid messages" // what it does with them
+	checkEventIDs = "event ids"        // whether an event keeps its id when its message is delivered again
+)
 
 // unprovokedChecks returns an Unknown check for duplicates if no run of the candidate had a
-// redelivery, and one for crashes if none had a crash.
+// redelivery, one for crashes if none had a crash, and those of a consumer that only a drill makes.
 func unprovokedChecks(c *compare.Comparison) (checks []Check) {
 	runs := c.B.Runs
 	passed := withStatus(runs, result.CheckDuplicates, result.CheckPass)
@@ -26,6 +31,15 @@ func unprovokedChecks(c *compare.Comparison) (checks []Check) {
 	}
 	if IsUserService(runs) && len(runs[0].Checks) > 0 && !slices.ContainsFunc(runs, func(r *result.Result) bool { return r.Stimuli().Crash }) {
 		checks = append(checks, notChecked(checkCrashes, "the service was never killed at work"))
+	}
+	if len(runs) == 0 || runs[0].Service == nil || runs[0].Service.Path == nil { // it is no consumer
+		return checks
+	}
+	if len(profile.Recorded(runs[0].Profile).Load.Bad) == 0 {
+		checks = append(checks, notChecked(checkInvalid, "none was sent; the drill poison-message sends some"))
+	}
+	if len(trial.PublishesOf(runs[0])) > 0 {
+		checks = append(checks, notChecked(checkEventIDs, "no event with an id was published again in duplicate-delivery"))
 	}
 	return checks
 }
@@ -72,6 +86,10 @@ func drillMadeCheck(o *DrillOutcome, name string) bool {
 		return false
 	case name == checkCrashes:
 		return o.Stimuli.Crash
+	case name == checkInvalid:
+		return o.Name == trial.PoisonMessage
+	case name == checkEventIDs:
+		return o.changedEventIDs() != nil
 	case name == result.CheckDuplicates && status == result.CheckPass:
 		return o.Stimuli.Duplicate
 	default:

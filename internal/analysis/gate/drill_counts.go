@@ -51,6 +51,11 @@ var drillCounts = []drillCount{
 		fix:     fixChannelErrors,
 		countIn: func(o *DrillOutcome) *int64 { return o.ChannelErrors },
 	},
+	{
+		verb: "gives a new id to", noun: "repeated event", check: result.CheckFault, factor: math.Inf(1), harm: behaviour,
+		fix:     "derive an event's id from its message, as the baseline does, so that subscribers can drop a repeat",
+		countIn: (*DrillOutcome).changedEventIDs,
+	},
 }
 
 // If the baseline's count is above 0, the candidate must exceed its worst run by minExcess, and by

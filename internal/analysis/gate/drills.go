@@ -17,6 +17,8 @@ import (
 // Drills are the drills that a gate adds to its pairs.
 type Drills struct {
 	Names []string
+	// AddsPoison adds poison-message to Names if the queue of the baseline has a dead-letter route.
+	AddsPoison bool
 	// Run runs some of them on one side, compare.A or compare.B. It returns an outcome for each, in
 	// any order.
 	Run func(ctx context.Context, side string, names []string) ([]DrillOutcome, error)
@@ -36,7 +38,17 @@ type DrillOutcome struct {
 	Stimuli  result.Stimuli   // what the service was exposed to, such as a duplicate or a crash
 	Messages *result.Messages // nil without a result
 
-	ChannelErrors *int64 // see result.UserService
+	ChannelErrors *int64           // see result.UserService
+	EventIDs      *result.EventIDs // the same
+}
+
+// changedEventIDs returns the number of repeated events with a new id, or nil. Only duplicate-delivery repeats enough
+// messages for a comparison.
+func (o *DrillOutcome) changedEventIDs() *int64 {
+	if o.Name != trial.DuplicateDelivery || o.EventIDs == nil {
+		return nil
+	}
+	return &o.EventIDs.Changed
 }
 
 const (
@@ -57,6 +69,9 @@ const drillPrefix = "drill "
 func (d Drills) addTo(ctx context.Context, r *Report) error {
 	if r.Status == Fail && d.Logf != nil {
 		d.Logf("the pairs have failed the gate: %s; the drills can only add to that, and --drills none skips them", result.Plain(r.Reason()))
+	}
+	if d.AddsPoison && slices.ContainsFunc(r.Comparison.A.Runs, hasDeadLetterRoute) {
+		d.Names = append(slices.Clone(d.Names), trial.PoisonMessage)
 	}
 	first, err := d.Run(ctx, compare.B, d.Names)
 	if err != nil {
@@ -80,6 +95,10 @@ func (d Drills) addTo(ctx context.Context, r *Report) error {
 	}
 	r.Checks = withDrillCoverage(r.Checks, all)
 	return nil
+}
+
+func hasDeadLetterRoute(r *result.Result) bool {
+	return r.Service != nil && r.Service.Path != nil && r.Service.Path.DeadLetters
 }
 
 // failureSeverity ranks a broken guarantee above another failure.

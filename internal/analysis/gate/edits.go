@@ -9,7 +9,7 @@ import (
 )
 
 // This file matches the old and the new text of SQL statements that a change has edited. The match
-// is a guess, so it only affects which statement a failure names, and never the verdict.
+// is a guess, so it only affects which statement a failure names, and never the verdict or a figure.
 
 // withEdits returns the runs as if the baseline had run each edited statement under its new text.
 func (p pairedRuns) withEdits() pairedRuns {

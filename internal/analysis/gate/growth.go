@@ -19,6 +19,7 @@ type growth struct {
 	text     string
 	was, now float64
 	weight   float64 // ranks the statements
+	isGuess  bool    // was rests on a guess of which statement, if any, this one has replaced
 }
 
 // grownStatements returns the statements among texts whose counter grew, the largest growth first.
@@ -31,7 +32,7 @@ func (counter *statementCounter) grownStatements(runs pairedRuns, texts []string
 			weight /= 2
 		}
 		if weight > 0 {
-			grown = append(grown, growth{text, was, now, weight})
+			grown = append(grown, growth{text: text, was: was, now: now, weight: weight})
 		}
 	}
 	slices.SortStableFunc(grown, func(a, b growth) int { return cmp.Compare(b.weight, a.weight) })
@@ -39,15 +40,18 @@ func (counter *statementCounter) grownStatements(runs pairedRuns, texts []string
 }
 
 // causeText describes the statement whose counter grew most, and lists the others that grew. It
-// returns "" if none did. An edited statement is compared with its earlier form.
+// returns "" if none did. An edited statement is ranked against its likely earlier form, whose figures are not shown.
 func (counter *statementCounter) causeText(runs pairedRuns, texts []string) string {
-	runs = runs.withEdits()
-	grown := counter.grownStatements(runs, texts)
+	vanished, added := runs.unmatchedStatements()
+	grown := counter.grownStatements(runs.withEdits(), texts)
 	if len(grown) == 0 {
 		return ""
 	}
+	for i, g := range grown {
+		grown[i].isGuess = len(vanished) > 0 && slices.ContainsFunc(added, func(o statementOutline) bool { return o.text == g.text })
+	}
 	first := counter.describeGrowth(runs, grown[0])
-	others := slices.DeleteFunc(grown[1:], growth.isSlight)
+	others := slices.DeleteFunc(grown[1:], func(g growth) bool { return g.isGuess || g.isSlight() })
 	// Name as many of the other statements as fit in maxCause.
 	for shown := len(others); ; shown-- {
 		if text := first + listGrowths(others, shown); shown == 0 || utf8.RuneCountInString(text) <= maxCause {
@@ -69,16 +73,25 @@ func (counter *statementCounter) describeGrowth(runs pairedRuns, g growth) strin
 	was := g.was
 	now := g.now
 	switch callsWas, callsNow := callCounter.mediansPerMessage(runs, g.text); {
-	case counter.unit == "" && roundedCountText(now) == "1":
-		return fmt.Sprintf("%s now runs once per message, was %s", quoted, roundedCountText(was))
+	case g.isGuess && counter.unit == "":
+		return fmt.Sprintf("%s is new or edited, and runs %s per message", quoted, timesText(now))
+	case g.isGuess:
+		return fmt.Sprintf("%s is new or edited, and touches %s %s per message", quoted, roundedCountText(now), counter.unit)
 	case counter.unit == "":
-		return fmt.Sprintf("%s now runs %s times per message, was %s", quoted, roundedCountText(now), roundedCountText(was))
+		return fmt.Sprintf("%s now runs %s per message, was %s", quoted, timesText(now), roundedCountText(was))
 	case callsWas > 0 && now/callsNow-was/callsWas > (now-was)/callsNow/2: // most of the growth is within each call
 		return fmt.Sprintf("%s now touches %s %s per call, was %s",
 			quoted, roundedCountText(now/callsNow), counter.unit, roundedCountText(was/callsWas))
 	default:
 		return fmt.Sprintf("%s now touches %s %s per message, was %s", quoted, roundedCountText(now), counter.unit, roundedCountText(was))
 	}
+}
+
+func timesText(calls float64) string {
+	if text := roundedCountText(calls); text != "1" {
+		return text + " times"
+	}
+	return "once"
 }
 
 // listGrowths returns a clause that names the first statements and counts the rest, or "" for none.

@@ -28,7 +28,7 @@ func TestCause_namesTheStatementsThatGrew(t *testing.T) {
 		insert, widerInsert = "insert into orders (id) values ($1)", "insert into orders (id, at) values ($1)"
 		price, widerPrice   = "select cents from prices where id = $1", "select cents, tax from prices where id = $1"
 		stock               = "select n from stock where sku = $1"
-		stockIsNew          = "`select … from stock where sku = $1` now runs once per message, was 0"
+		stockIsNew          = "`select … from stock where sku = $1` is new or edited, and runs once per message"
 	)
 	for name, c := range map[string]struct {
 		was, now callsBy
@@ -43,27 +43,32 @@ func TestCause_namesTheStatementsThatGrew(t *testing.T) {
 		},
 		"an added lock": {callsBy{price: 1}, callsBy{price + " for update of prices skip locked": 1, stock: 1}, stockIsNew},
 		"an edited and an added query of one table": {
-			callsBy{price: 1}, callsBy{widerPrice: 1, "select avg(cents) from prices": 1}, "`select avg(cents) from prices` now runs once per message, was 0",
+			callsBy{price: 1}, callsBy{widerPrice: 1, "select avg(cents) from prices": 1}, "`select avg(cents) from prices` is new or edited, and runs once per message",
 		},
 		"an edited query in a loop, and an added one": {
 			callsBy{price: 1}, callsBy{widerPrice: 5, "select avg(cents) from prices": 1},
-			"`select … from prices where id = $1` now runs 5 times per message, was 1; also grew: `select avg(cents) from prices` (1 per message, was 0)",
+			"`select … from prices where id = $1` is new or edited, and runs 5 times per message",
 		},
 		"two equally similar queries": {
-			callsBy{price: 1}, callsBy{widerPrice: 1, price + " limit $2": 3}, "`select … from prices where id = $1 limit $2` now runs 3 times per message, was 0",
+			callsBy{price: 1}, callsBy{widerPrice: 1, price + " limit $2": 3}, "`select … from prices where id = $1 limit $2` is new or edited, and runs 3 times per message",
+		},
+		"a lookup that is split in two": {
+			callsBy{"select dimension, cents from parts where tariff = $1": 1},
+			callsBy{"select id from parts where tariff = $1": 1, "select dimension, cents from parts where id = $1": 4},
+			"`select … from parts where id = $1` is new or edited, and runs 4 times per message",
 		},
 		"a batch that becomes a loop": {
-			callsBy{"select cents from prices where id = any($1)": 1}, callsBy{price: 11}, "`select … from prices where id = $1` now runs 11 times per message, was 1",
+			callsBy{"select cents from prices where id = any($1)": 1}, callsBy{price: 11}, "`select … from prices where id = $1` is new or edited, and runs 11 times per message",
 		},
 		"a removed query of another table": {
-			callsBy{"select n from quotas where sku = $1": 1}, callsBy{stock: 3}, "`select … from stock where sku = $1` now runs 3 times per message, was 0",
+			callsBy{"select n from quotas where sku = $1": 1}, callsBy{stock: 3}, "`select … from stock where sku = $1` is new or edited, and runs 3 times per message",
 		},
 		"a removed write of the same table": {
-			callsBy{"delete from stock where sku = $1": 1}, callsBy{stock: 3}, "`select … from stock where sku = $1` now runs 3 times per message, was 0",
+			callsBy{"delete from stock where sku = $1": 1}, callsBy{stock: 3}, "`select … from stock where sku = $1` is new or edited, and runs 3 times per message",
 		},
 		"others that grew, but not by chance": {
-			callsBy{insert: 1, price: 1, "commit": 1}, callsBy{widerInsert: 2, price: 11, "commit": 1.02},
-			"`select … from prices where id = $1` now runs 11 times per message, was 1; also grew: `" + widerInsert + "` (2 per message, was 1)",
+			callsBy{insert: 1, price: 1, "commit": 1}, callsBy{insert: 2, price: 11, "commit": 1.02},
+			"`select … from prices where id = $1` now runs 11 times per message, was 1; also grew: `" + insert + "` (2 per message, was 1)",
 		},
 		"more than the first line holds": {
 			callsBy{insert: 1}, callsBy{insert: 2, price: 4, stock: 3, "delete from carts where id = $1": 1},
@@ -77,12 +82,12 @@ func TestCause_namesTheStatementsThatGrew(t *testing.T) {
 	}
 }
 
-func TestCause_comparesTheBlocksOfAnEditedStatement(t *testing.T) {
+func TestCause_givesNoEarlierFigureForAnEditedStatement(t *testing.T) {
 	t.Parallel()
 	r := gatetest.Gated(t, 1, nil, func(s *gatetest.Service) {
 		s.Statements[0].Text, s.Statements[0].Blocks = "select id, cents from prices where lower(name) = $1", 45*gatetest.Messages
 	})
-	if want := "`select … from prices where lower(name) = $1` now touches 45 blocks per call, was 3"; r.Reason() != want {
+	if want := "`select … from prices where lower(name) = $1` is new or edited, and touches 45 blocks per message"; r.Reason() != want {
 		t.Errorf("%s, want %s", r.Reason(), want)
 	}
 	if got := r.Comparison.AllA[0].Work.Statements[0].Text; got != gatetest.SQLPrice {

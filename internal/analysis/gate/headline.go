@@ -198,7 +198,7 @@ func (c *Check) Text() string {
 	case c.Name == checkValidity:
 		return "the candidate is " + c.Reason
 	default:
-		return c.Name + ": " + c.Reason
+		return result.CheckWords(c.Name) + ": " + c.Reason
 	}
 }
 

@@ -82,15 +82,19 @@ func (c *Cause) Includes(check *Check) bool {
 }
 
 // WorstFirst returns the checks by decreasing severity. A defect ranks above Invalid, since it fails the gate even if
-// the runs are invalid. Checks that were not judged come last.
+// the runs are invalid. Evidence of harm ranks above a metric that noise leaves open. Checks that were not judged come last.
 func WorstFirst(checks []Check) []Check {
-	const failedByDefect Status = "defect" // only a rank; no check has it
-	order := []Status{Pass, Accepted, Undecided, Fail, Invalid, failedByDefect, Broken}
+	const failedByDefect, suspectedHarm Status = "defect", "suspected" // only ranks; no check has them
+	order := []Status{Pass, Accepted, Undecided, suspectedHarm, Fail, Invalid, failedByDefect, Broken}
 	rank := func(c *Check) int {
-		if isDefect(*c) && c.Status == Fail {
+		switch {
+		case isDefect(*c) && c.Status == Fail:
 			return slices.Index(order, failedByDefect)
+		case c.Status == Undecided && (c.isBehaviour() || c.Name == checkCapacity):
+			return slices.Index(order, suspectedHarm)
+		default:
+			return slices.Index(order, c.Status)
 		}
-		return slices.Index(order, c.Status)
 	}
 	return slices.SortedStableFunc(slices.Values(checks), func(a, b Check) int {
 		return cmp.Compare(rank(&b), rank(&a))
@@ -160,8 +164,8 @@ func (r *Report) NotJudged() []string {
 		switch {
 		case c.isKey:
 			keys = append(keys, c)
-		case c.IsDrill(), c.isValue(), c.Name == checkCapacity:
-			explained = append(explained, c.Name+" ("+c.Reason+")")
+		case c.IsDrill(), c.isValue(), c.Name == checkCapacity, c.Name == result.CheckOtherPaths:
+			explained = append(explained, result.CheckWords(c.Name)+" ("+c.Reason+")")
 		case !r.Status.mayBeMerged(): // otherwise the headline names it
 			names = append(names, c.Name)
 		}

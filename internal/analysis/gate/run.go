@@ -32,6 +32,9 @@ type Gate struct {
 	Drain func(ctx context.Context, step compare.Step, messages int64) (*result.Result, error)
 
 	values *values.Findings // the last result of CompareValues, shared by the copies of a Gate; nil without that func
+	// Run sets these from the limits of its loop. deadline is zero without a budget.
+	maxPairs int
+	deadline time.Time
 }
 
 // What a report calls the sides.
@@ -48,6 +51,10 @@ var ErrNotComparable = errors.New("the runs cannot be compared")
 func (g Gate) Run(ctx context.Context, loop compare.Loop) (*Report, error) {
 	if g.CompareValues != nil {
 		g.values = &values.Findings{}
+	}
+	g.maxPairs = loop.Pairs
+	if loop.Budget > 0 {
+		g.deadline = time.Now().Add(loop.Budget)
 	}
 	if g.StopEarly {
 		loop.CanStop = g.canStop

@@ -43,7 +43,7 @@ func valueChecks(found *values.Findings) (checks []Check) {
 		check := Check{Name: name, Reason: valueText(&v) + proof.caveat, Conclusive: v.Proof != values.Suspected, standsAlone: true}
 		check.difference = &difference{harm: behaviour, evidence: proof.evidence, label: name}
 		check.exampleRow = v.Example
-		check.problem.Fix = "if it may differ between any two builds, add " + v.Name + " to service.writes.ignore"
+		check.problem.Fix = valueFix(&v)
 		checks = append(checks, check)
 	}
 	if len(found.Added) > 0 {
@@ -51,7 +51,7 @@ func valueChecks(found *values.Findings) (checks []Check) {
 	}
 	coverage := Check{Name: checkValues, Status: Pass, Reason: "compared " + namesText(found.Compared), Conclusive: true}
 	if len(found.Compared) == 0 {
-		coverage = notChecked(checkValues, "no pair had rows or JSON events to compare")
+		coverage = notChecked(checkValues, "no pair had rows or events to compare")
 	}
 	if found.IsIncomplete() {
 		coverage.Status = Unknown
@@ -60,6 +60,15 @@ func valueChecks(found *values.Findings) (checks []Check) {
 		coverage.Reason = "left out " + namesText(found.Omitted) + "; " + coverage.Reason // a screen may cut the end
 	}
 	return append(checks, coverage)
+}
+
+// valueFix offers to ignore a value only if it may be bookkeeping: it is no declared effect, and is still set.
+func valueFix(v *values.Change) string {
+	const restore = "restore it, unless the change is intended"
+	if v.IsEffect || v.IsGone {
+		return restore
+	}
+	return restore + "; if it may differ between any two builds, add " + v.Name + " to service.writes.ignore"
 }
 
 func valueText(v *values.Change) string {

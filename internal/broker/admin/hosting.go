@@ -86,6 +86,21 @@ type Pulled interface {
 	SeesPull(ctx context.Context, queue string) bool
 }
 
+// Terminating is a Hosting namespace whose broker reports the messages that a service gives up for good, instead of
+// acking them.
+type Terminating interface {
+	// WatchTerminations follows some of the messages that the namespace's driver publishes from now on. watch selects
+	// them by id, and numbers them. Both functions are safe for concurrent use.
+	WatchTerminations(watch func(messageID string) (seq int64, isWatched bool)) (wasTerminated func(seq int64) bool)
+}
+
+// Admitting is a Hosting namespace whose broker lists its clients.
+type Admitting interface {
+	// HasAdmitted reports whether a client that logged in during the last period is still connected. It leaves out
+	// spillway's own.
+	HasAdmitted(ctx context.Context, period time.Duration) (bool, error)
+}
+
 // Progress is what a broker reports about the delivery of a queue's messages.
 type Progress struct {
 	Timer string // what Hold or Paused waits for, for users, such as "the ack wait"

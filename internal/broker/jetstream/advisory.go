@@ -42,7 +42,7 @@ func (c *consumer) subscribeToAdvisories(ctx context.Context, api jetstream.JetS
 // parkExhausted moves the message of an advisory to the parking queue. After any error the message
 // stays in its stream.
 func (c *consumer) parkExhausted(stream jetstream.Stream, advisory []byte) {
-	var exhausted exhaustedMessage
+	var exhausted streamMessage
 	if json.Unmarshal(advisory, &exhausted) != nil {
 		return
 	}

@@ -118,6 +118,8 @@ func (b *Broker) Close() {
 	b.watcher.close()
 }
 
+const adminName = "spillway-admin"
+
 // adminClient holds the connection for JetStream API requests, and reconnects on demand. It is safe
 // for concurrent use.
 type adminClient struct {
@@ -131,7 +133,7 @@ func (a *adminClient) open(ctx context.Context) (*connection, jetstream.JetStrea
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	if a.conn == nil || a.conn.IsClosed() {
-		conn, err := a.driver.connect(ctx, "spillway-admin")
+		conn, err := a.driver.connect(ctx, adminName)
 		if err != nil {
 			return nil, nil, err
 		}

@@ -2,6 +2,7 @@ package jetstream
 
 import (
 	"context"
+	"encoding/json"
 	"net"
 	"net/url"
 	"slices"
@@ -11,10 +12,11 @@ import (
 )
 
 var (
-	_ admin.Hosting = (*namespace)(nil)
-	_ admin.Peeker  = (*namespace)(nil)
-	_ admin.Pulled  = (*namespace)(nil)
-	_ admin.Timed   = (*namespace)(nil)
+	_ admin.Admitting = (*namespace)(nil)
+	_ admin.Hosting   = (*namespace)(nil)
+	_ admin.Peeker    = (*namespace)(nil)
+	_ admin.Pulled    = (*namespace)(nil)
+	_ admin.Timed     = (*namespace)(nil)
 )
 
 // Address implements admin.Addressable. It returns the first server, from which a client discovers
@@ -78,6 +80,34 @@ func (ns *namespace) SeesPull(ctx context.Context, name string) bool {
 	defer cancel()
 	_, err = pulls.NextMsgWithContext(ctx)
 	return err == nil
+}
+
+// HasAdmitted implements admin.Admitting. Every account may list its own connections, unless a permission denies it.
+// That would end the connection, so the request has one to itself.
+func (ns *namespace) HasAdmitted(ctx context.Context, period time.Duration) (bool, error) {
+	c, err := ns.driver.connect(ctx, adminName)
+	if err != nil {
+		return false, err
+	}
+	defer c.abort()
+	ctx, cancel := context.WithTimeout(ctx, time.Second)
+	defer cancel()
+	reply, err := c.RequestWithContext(ctx, "$SYS.REQ.ACCOUNT.PING.CONNZ", []byte(`{"sort":"uptime"}`)) // the newest first
+	if err != nil {
+		return false, err
+	}
+	type client struct {
+		Name  string
+		Start time.Time
+	}
+	var list struct {
+		Data struct {
+			Now         time.Time
+			Connections []client
+		}
+	}
+	err = json.Unmarshal(reply.Data, &list)
+	return slices.ContainsFunc(list.Data.Connections, func(c client) bool { return c.Name != adminName && list.Data.Now.Sub(c.Start) <= period }), err
 }
 
 // Peek implements admin.Peeker. It uses Read, whose direct gets do not count as deliveries.

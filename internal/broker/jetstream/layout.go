@@ -131,7 +131,8 @@ func (q *queue) origin(subject string) (exchange, key string) {
 
 // scope caches the layout of one run. Its name is the prefix of the run's streams and subjects.
 type scope struct {
-	name string
+	name         string
+	terminations atomic.Pointer[terminations] // nil unless they are watched
 
 	mu     sync.Mutex
 	layout *layout // nil until loaded; guarded by mu

@@ -38,7 +38,7 @@ func (b *Broker) Provision(ctx context.Context, runID string, plan *topology.Pla
 	ns := b.namespace(admin.ScopeOf(runID))
 	ns.driver.scope.layout = newLayout(ns.Scope(), plan)
 	if plan.Hosted {
-		ns.service = &service{client: b.watcher}
+		ns.service = &service{client: b.watcher, run: ns.driver.scope}
 	}
 	if plan.Literal != nil {
 		if err := errors.Join(ns.service.watch(ctx, ""), ns.provisionLiteral(ctx)); err != nil {

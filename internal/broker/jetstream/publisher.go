@@ -20,6 +20,7 @@ import (
 // numbered reply subject, and run matches the replies to their publishes.
 type publisher struct {
 	session
+	scope   *scope
 	layout  *layout
 	window  int
 	settled func([]broker.Settlement)
@@ -56,7 +57,7 @@ func (d *Driver) OpenPublisher(ctx context.Context, name string, window int, set
 	}
 	stop := context.AfterFunc(ctx, c.abort)
 	p := &publisher{
-		session: session{conn: c, done: make(chan struct{})}, window: window, settled: settled, inbox: nats.NewInbox(),
+		session: session{conn: c, done: make(chan struct{})}, scope: d.scope, window: window, settled: settled, inbox: nats.NewInbox(),
 		replies: make(chan *nats.Msg, 2*window), pending: map[uint64]uint64{},
 	}
 	p.slotFreed.L = &p.mu
@@ -85,6 +86,7 @@ func (p *publisher) Publish(ctx context.Context, token uint64, m *broker.Message
 		p.replies <- localStatus(reply, statusNoResponders, fmt.Sprintf("no queue is bound to key %q of exchange %q", m.RoutingKey, m.Exchange))
 		return nil
 	}
+	p.scope.terminations.Load().publishing(m.MessageID, reply)
 	err := p.conn.PublishMsg(&nats.Msg{Subject: subject, Reply: reply, Header: header, Data: m.Body})
 	switch {
 	case err == nil:
@@ -213,6 +215,7 @@ func (p *publisher) settle(first *nats.Msg) {
 		n, err := strconv.ParseUint(strings.TrimPrefix(m.Subject, p.inbox+"."), 10, 64)
 		if token, open := p.pending[n]; err == nil && open {
 			delete(p.pending, n)
+			p.scope.terminations.Load().replied(m.Subject, m.Data)
 			outcome, reason := outcomeOf(m)
 			if reason == reasonNoStream {
 				noResponders.add(m.Header.Get(jetstream.SubjectHeader), len(batch))

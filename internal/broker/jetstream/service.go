@@ -16,6 +16,7 @@ import (
 // service is what a run has seen of a user's service. It is safe for concurrent use.
 type service struct {
 	client *adminClient // for the subscriptions only, since a denied one ends its connection
+	run    *scope
 
 	mu      sync.Mutex  // guards all below
 	conn    *connection // has the subscriptions; nil before the first watch
@@ -23,13 +24,13 @@ type service struct {
 	// acked has a bit for each stream sequence, by stream and consumer. The server reports only the
 	// number of acks above a consumer's ack floor, and a stream with limits keeps acked messages.
 	acked      map[[2]string]map[uint64]uint64
-	givenUp    map[exhaustedMessage]bool
+	givenUp    map[streamMessage]bool
 	missedAcks bool                      // the connection was lost, and with it acked
 	consumers  []*jetstream.ConsumerInfo // the last known consumers of the run's messages
 }
 
-// exhaustedMessage is the advisory of a message that has reached MaxDeliver.
-type exhaustedMessage struct {
+// streamMessage is how an advisory names a message, such as one that has reached MaxDeliver.
+type streamMessage struct {
 	Stream   string `json:"stream"`
 	Consumer string `json:"consumer"`
 	Seq      uint64 `json:"stream_seq"`
@@ -48,10 +49,13 @@ func (s *service) watch(ctx context.Context, scope string) error {
 		return nil
 	}
 	s.conn, s.missedAcks, s.acked = c, s.conn != nil, map[[2]string]map[uint64]uint64{}
-	s.givenUp = map[exhaustedMessage]bool{}
+	s.givenUp = map[streamMessage]bool{}
 	_, err = c.Subscribe("$JS.EVENT.ADVISORY.API", func(m *nats.Msg) { s.onAPICall(m.Data, scope) })
 	if err == nil {
 		_, err = c.Subscribe(maxDeliveriesSubject+">", func(m *nats.Msg) { s.onGivenUp(m.Data, scope) })
+	}
+	if err == nil {
+		_, err = c.Subscribe(terminatedSubject, func(m *nats.Msg) { s.run.terminations.Load().advised(m.Data) })
 	}
 	if err == nil && scope == "" {
 		_, err = c.Subscribe("$JS.ACK.>", s.onAck)
@@ -77,7 +81,7 @@ func (s *service) onAPICall(advisory []byte, scope string) {
 }
 
 func (s *service) onGivenUp(advisory []byte, scope string) {
-	var m exhaustedMessage
+	var m streamMessage
 	if json.Unmarshal(advisory, &m) == nil && strings.HasPrefix(m.Stream, scope) {
 		s.mu.Lock()
 		defer s.mu.Unlock()
@@ -92,7 +96,7 @@ func (s *service) hasGivenUp(info *jetstream.ConsumerInfo, seq uint64) bool {
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return s.givenUp[exhaustedMessage{info.Stream, info.Name, seq}]
+	return s.givenUp[streamMessage{info.Stream, info.Name, seq}]
 }
 
 func (s *service) onAck(m *nats.Msg) {

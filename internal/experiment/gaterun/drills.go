@@ -103,7 +103,7 @@ func (g *gateDrills) runOnSide(ctx context.Context, side string, names []string)
 func gateOutcome(o *drill.Result) gate.DrillOutcome {
 	out := gate.DrillOutcome{
 		Name: o.Name, Status: o.Status, ExitCode: o.ExitCode, Summary: o.Line(), Problem: o.Advice(), Details: o.Details,
-		Checks: o.Checks, Stimuli: o.Stimuli, Messages: o.Messages, ChannelErrors: o.ChannelErrors,
+		Checks: o.Checks, Stimuli: o.Stimuli, Messages: o.Messages, ChannelErrors: o.ChannelErrors, EventIDs: o.EventIDs,
 	}
 	if o.Status == drill.Pass && o.RepeatedAlone {
 		out.Summary += "; attempt 1 " + o.Earlier[0]
@@ -119,6 +119,7 @@ var SideNames = map[string]string{compare.A: "baseline", compare.B: "candidate"}
 func (g *gateDrills) newSuite(p *profile.Profile) *drill.Suite {
 	rn := g.runner
 	s := &drill.Suite{Profile: p, DefaultDrain: g.options.hasDefaultDrain(p), HasJSONText: rn.Files.HasJSONText(p), SeeksFailures: true}
+	s.UnspoiledTexts = rn.Files.UnspoiledTexts
 	s.OwnBroker, s.OwnDatabase = drillrun.OwnServers(rn.Servers, p)
 	return s
 }

@@ -18,7 +18,7 @@ import (
 // Commits is what faults do at the commits of the user's service; see commits.Observer.
 type Commits interface {
 	Shapes() (shapes []string, commits int64)
-	Hold(ctx context.Context, shapes []attribution.Path, act func(terminate func() bool)) (seen attribution.Path, err error)
+	Hold(ctx context.Context, tried []attribution.Path, act func(terminate func() bool)) (seen attribution.Path, err error)
 	FailWrites(ctx context.Context, at decoding.Moment) (*decoding.Failures, error)
 	UnmetShapes(met []attribution.Path) []attribution.Path
 	UnmetTables(failed []decoding.Failure) (regular, rare []attribution.Path)
@@ -117,23 +117,25 @@ func (c *heldCommits) untried() []attribution.Path {
 func (c *heldCommits) strikeNext(ctx context.Context) (seen bool, err error) {
 	ctx, cancel := context.WithTimeout(ctx, shapeTimeout)
 	defer cancel()
-	shapes := c.untried()
-	hit := false
-	for try := 0; try < holdTries && !hit; try++ {
-		shape, err := c.Commits.Hold(ctx, shapes, func(terminate func() bool) { hit = c.strike(ctx, terminate) })
-		if !hit && (shape.Writes == "" || err != nil) {
+	misses := map[attribution.Path]int{}
+	for {
+		hit := false
+		shape, err := c.Commits.Hold(ctx, c.tried, func(terminate func() bool) { hit = c.strike(ctx, terminate) })
+		misses[shape]++
+		switch {
+		case hit:
+			c.met = append(c.met, shape)
+			c.held.Add(1)
+		case shape.Writes == "" || err != nil:
 			return false, err
+		case misses[shape] < holdTries:
+			continue
+		default:
+			c.passed.Add(1)
 		}
-		shapes = []attribution.Path{shape}
+		c.tried = append(c.tried, shape)
+		return true, nil
 	}
-	c.tried = append(c.tried, shapes...)
-	if hit {
-		c.met = append(c.met, shapes...)
-		c.held.Add(1)
-	} else {
-		c.passed.Add(1)
-	}
-	return true, nil
 }
 
 func pathNames(paths []attribution.Path) (names []string) {

@@ -6,6 +6,7 @@ import (
 	"maps"
 	"slices"
 	"strconv"
+	"strings"
 	"sync"
 
 	"spillway/internal/envelope"
@@ -13,7 +14,7 @@ import (
 	"spillway/internal/validate/writes"
 )
 
-// Bodies keeps the JSON bodies of a service's events as rows, for a gate. It is safe for concurrent use.
+// Bodies keeps the JSON bodies and the properties of a service's events as rows, for a gate. It is safe for concurrent use.
 type Bodies struct {
 	names *Names
 
@@ -38,6 +39,7 @@ func (b *Bodies) Add(c *envelope.Content) {
 	} else {
 		b.Omit(rows.Name(event.Table, "body"))
 	}
+	event.New = append(event.New, propertiesOf(c)...)
 	if named, _ := b.names.FindEncoded(plain.Text()); len(named) == 1 {
 		event.Owner = named[0]
 		event.New = append(event.New, rows.Value{Column: "message", Text: strconv.FormatInt(named[0], 10), Names: true})
@@ -45,6 +47,27 @@ func (b *Bodies) Add(c *envelope.Content) {
 	if !b.keep(event) {
 		b.Omit(event.Table)
 	}
+}
+
+// propertiesOf returns what a subscriber relies on besides the body. A property that is not set has no column, so setting
+// it is an addition. Of the id and the headers, only the presence is kept: their values may differ in every run.
+func propertiesOf(c *envelope.Content) rows.Row {
+	const isSet = "set"
+	row := rows.Row{{Column: "type", Text: strings.Clone(c.Type)}, {Column: "content_type", Text: strings.Clone(c.ContentType)}}
+	if c.Persistent {
+		row = append(row, rows.Value{Column: "persistent", Text: isSet})
+	}
+	if c.MessageID != "" {
+		row = append(row, rows.Value{Column: "message_id", Text: isSet})
+	}
+	headers := map[string]string{}
+	for _, name := range c.HeaderNames {
+		headers[name] = isSet
+	}
+	if text, err := json.Marshal(headers); err == nil && len(headers) > 0 {
+		row = append(row, rows.Value{Column: "headers", Text: string(text)})
+	}
+	return slices.DeleteFunc(row, func(v rows.Value) bool { return v.Text == "" })
 }
 
 func (b *Bodies) keep(event rows.Change) (hasRoom bool) {

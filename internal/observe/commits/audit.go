@@ -46,6 +46,7 @@ func (o *Observer) Reconcile(outcome *lifecycle.Facts, truth *account.Truth) {
 	}
 	o.judge(e, truth)
 	pairing.Diff = o.judgement.Diff()
+	pairing.Unlisted = o.judgement.Unlisted()
 	if o.judgement.IsReference && pairing.Record != nil {
 		pairing.Record(e.Tally)
 	}
@@ -98,7 +99,7 @@ func (o *Observer) HasUnnamedType() bool {
 func (o *Observer) evidence(outcome *lifecycle.Facts) writes.Evidence {
 	e := writes.Evidence{
 		Profile: o.cfg.Profile, Rules: &o.rules, Messages: o.wiring.Messages, IsBad: o.wiring.IsBad, Rejected: o.wiring.Rejected,
-		LastExposed: o.lastExposed.Load(), Unlogged: o.unlogged, Interrupted: outcome.Interrupted, Asynchronous: o.asynchronous.Load(),
+		MayDiscard: o.wiring.MayDiscard, LastExposed: o.lastExposed.Load(), Unlogged: o.unlogged, Interrupted: outcome.Interrupted, Asynchronous: o.asynchronous.Load(),
 	}
 	if o.reliesOnCommits() {
 		e.Named = o.log.Named()
@@ -201,6 +202,7 @@ type Pairing struct {
 	IsSteady   bool                                         // the drill is steady-load, which has no fault
 	Refuses    bool                                         // under steady load, the service left some messages without an effect
 	Diff       []string                                     // the rows that differ from a reference run; set by Reconcile
+	Unlisted   []string                                     // the tables and columns among them that service.writes does not list; set by Reconcile
 
 	JobEndings   rows.Endings // how the service's job marked rows as finished in steady-load
 	UnnamedTypes []int        // the types of message that no row named in steady-load

@@ -157,7 +157,7 @@ func TestReconcile(t *testing.T) {
 	busy := func(o *Observer, _ *account.Truth) { o.tally.Busy = []string{"effects"} }
 	discarded := func(o *Observer, truth *account.Truth) {
 		invalid(o, truth)
-		o.cfg.Profile.Service.DiscardsInvalid = true
+		o.wiring.MayDiscard = o.wiring.IsBad
 	}
 	asynchronous := func(o *Observer, _ *account.Truth) { o.asynchronous.Store(true) }
 	gap := func(o *Observer, _ *account.Truth) { o.gap.Store(new(errors.New("the slot is gone"))) }
@@ -189,7 +189,7 @@ func TestReconcile(t *testing.T) {
 
 		"a sound drill":                {scenario{words: sound, reference: sound}, "forward, compared", ""},
 		"lost":                         {scenario{words: "ie - ie", reference: sound}, "forward, reversed, 1 lost", "since messages are missing"},
-		"it may be discarded":          {scenario{words: "ie - ie", reference: sound, change: discarded}, "forward, compared, 1 lost", ""}, // until AllowDiscarded
+		"it may be discarded":          {scenario{words: "ie - ie", reference: sound, change: discarded}, "forward, compared, 1 lost", ""}, // until Discards.Mark
 		"always filtered out":          {scenario{words: "ie - ie", reference: "ie - ie"}, "forward, compared, 1 ignored", ""},
 		"rejected, and applied before": {scenario{words: "ie r ie", reference: "ie ie r"}, "forward, 1 lost", ""},
 		"rejected, next to a filter":   {scenario{words: "- r - ie", reference: "- ie ie ie"}, "forward, 2 lost, 1 ignored", ""},

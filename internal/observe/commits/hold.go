@@ -9,18 +9,22 @@ import (
 	"spillway/internal/postgres/decoding"
 )
 
-// holdRequest waits for a commit on one of some paths.
+// holdRequest waits for a commit of a regular shape that is not yet tried.
 type holdRequest struct {
-	shapes    []attribution.Path
-	path      attribution.Path     // that of the matched commit
-	skipsLeft int                  // commits of other shapes that may still pass; belongs to the reader's goroutine
-	matched   chan decoding.Commit // closed if too many were skipped
-	released  chan struct{}
+	tried    []attribution.Path
+	path     attribution.Path     // that of the matched commit
+	matched  chan decoding.Commit // closed if too many were skipped
+	released chan struct{}
+
+	skippedCommits, skippedMessages int // belong to the reader's goroutine
 }
 
-// maxSkipped is the number of other commits after which Hold gives up. A regular shape should have come by then,
+// Hold gives up after this many other messages, in at least this many commits. A regular shape should have come by then,
 // since it is at least a tenth as frequent as the most frequent one.
-const maxSkipped = 200
+const (
+	maxSkippedMessages = 200
+	maxSkippedCommits  = 50
+)
 
 // holdIfRequested passes a commit to the request that waits for it, and returns when that has released it.
 func (h handler) holdIfRequested(messageType int, c decoding.Commit) {
@@ -29,9 +33,11 @@ func (h handler) holdIfRequested(messageType int, c decoding.Commit) {
 		return
 	}
 	path := h.tx.Path(messageType)
-	request.skipsLeft--
-	matches := slices.Contains(request.shapes, path)
-	keepsWaiting := !matches && request.skipsLeft > 0
+	request.skippedCommits++
+	request.skippedMessages += max(1, len(h.tx.Messages()))
+	matches := slices.Contains(h.UnmetShapes(request.tried), path) // the shapes change as the tables fill
+	mayStillCome := request.skippedMessages < maxSkippedMessages || request.skippedCommits < maxSkippedCommits
+	keepsWaiting := !matches && mayStillCome
 	if keepsWaiting || !h.hold.CompareAndSwap(request, nil) {
 		return
 	}
@@ -64,10 +70,10 @@ const gapPoll = 100 * time.Millisecond
 // Hold lets a fault strike after a commit, but before the service learns of it. The reader must be the synchronous
 // standby: while Hold blocks the reader, PostgreSQL withholds its response to the commit.
 //
-// Hold waits for the next commit of one of the shapes. If the commit's session waits for the response, Hold calls act
-// with a function that ends that session. It returns the shape, or the zero value if no such commit came.
-func (o *Observer) Hold(ctx context.Context, shapes []attribution.Path, act func(terminate func() bool)) (seen attribution.Path, err error) {
-	request := &holdRequest{shapes: shapes, skipsLeft: maxSkipped, matched: make(chan decoding.Commit, 1), released: make(chan struct{})}
+// Hold waits for the next commit of a regular shape besides the tried ones. If the commit's session waits for the response,
+// Hold calls act with a function that ends that session. It returns the shape, or the zero value if no such commit came.
+func (o *Observer) Hold(ctx context.Context, tried []attribution.Path, act func(terminate func() bool)) (seen attribution.Path, err error) {
+	request := &holdRequest{tried: tried, matched: make(chan decoding.Commit, 1), released: make(chan struct{})}
 	o.hold.Store(request)
 	defer close(request.released)
 	defer o.hold.CompareAndSwap(request, nil)

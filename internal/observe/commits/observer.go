@@ -58,6 +58,7 @@ type Wiring struct {
 	Messages    Messages
 	IsBad       func(seq int64) bool                      // whether load.bad made a message invalid
 	Rejected    func(seq int64) bool                      // whether the service was seen to reject it for good
+	MayDiscard  func(seq int64) bool                      // see writes.Evidence
 	HasJob      func() bool                               // whether the service was seen to have a job; may be nil
 	Text        func(seq int64, due time.Duration) string // renders a message
 	Turns       func() *writes.Turns                      // when each message was delivered and settled; may be nil

@@ -297,8 +297,12 @@ func (r *Recorder) Read(judge func(*diagnosis.Wire)) {
 
 // Rejected reports whether the service rejected the last delivery of a message, without a requeue.
 func (r *Recorder) Rejected(seq int64) bool {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	history := r.histories.At(seq)
-	return history.Has(diagnosis.Rejected)
+	_, wasRejected := r.RejectedFrom(seq)
+	return wasRejected
+}
+
+// RejectedFrom is Rejected, and also returns the queue of that delivery.
+func (r *Recorder) RejectedFrom(seq int64) (queue string, wasRejected bool) {
+	r.Read(func(w *diagnosis.Wire) { queue, wasRejected = w.RejectedFrom(seq) })
+	return queue, wasRejected
 }

@@ -5,6 +5,7 @@
 package publishes
 
 import (
+	"cmp"
 	"fmt"
 	"hash/maphash"
 	"slices"
@@ -69,8 +70,9 @@ type Recorder struct {
 // message is what the service did with one message. Recorder.Run builds Message.Events from events.
 type message struct {
 	followups.Message
-	body   uint32 // hash of the body of its first delivery
-	events map[eventKey]*publish
+	body       uint32 // hash of the body of its first delivery
+	events     map[eventKey]*publish
+	deliveries int // from the work queue
 }
 
 // eventKey is equal for the repeats of an event.
@@ -86,6 +88,9 @@ type publish struct {
 	sent, nacked int
 	isTaken      bool // the broker has confirmed, returned or committed one
 	hasID        bool
+	id           uint64 // hash
+	// firstDelivery and lastDelivery count the deliveries of its message before its first and its last publish.
+	firstDelivery, lastDelivery int
 	// at, connection and confirming describe the last publish.
 	at         time.Time
 	connection int
@@ -157,6 +162,9 @@ func (r *Recorder) Observe(e *wiretap.Event) {
 }
 
 func (m *message) delivered(e *wiretap.Event, fromWorkQueue bool) {
+	if fromWorkQueue {
+		m.deliveries++
+	}
 	if m.Delivered.IsZero() {
 		m.Delivered = e.At
 		m.body = e.Body
@@ -209,6 +217,10 @@ func (r *Recorder) published(e *wiretap.Event) {
 		p.Shared = len(named) > 1
 		p.SameID = e.Seq == seq
 		p.SameBody = e.Body == m.body
+		if e.Kind == wiretap.Published {
+			p.firstDelivery = cmp.Or(p.firstDelivery, m.deliveries)
+			p.lastDelivery = m.deliveries
+		}
 	}
 }
 
@@ -227,7 +239,7 @@ func (r *Recorder) namedBy(e *wiretap.Event) (named []int64) {
 func (r *Recorder) update(events map[eventKey]*publish, key eventKey, e *wiretap.Event) *publish {
 	p := events[key]
 	if p == nil {
-		p = &publish{hasID: e.EventID != ""}
+		p = &publish{hasID: e.EventID != "", id: maphash.String(r.seed, e.EventID)}
 		p.First = e.At
 		if e.Kind == wiretap.Published && r.reserveRecord() {
 			events[key] = p

@@ -138,6 +138,7 @@ func (d *Dependency) count(r *http.Request, body []byte, tooLarge bool) []int64 
 	e := effect{content: d.hash(target + string(body)), keyed: key != ""}
 	switch {
 	case r.Method == http.MethodGet, r.Method == http.MethodHead, r.Method == http.MethodOptions, r.Method == http.MethodTrace:
+		d.addRead()
 		return nil
 	case tokenRequest.Match(body):
 		return nil

@@ -50,7 +50,11 @@ type Totals struct {
 	Unnamed  int64
 	Absorbed int64 // those of Named that were no further effect
 	TooLarge int64 // those, named or not, that exceed MaxBytes
+	Reads    int64 // requests with a safe method, such as GET; no other count has them
 }
+
+// HasOnlyReads reports whether the service uses the stand-in, but not for effects.
+func (t Totals) HasOnlyReads() bool { return t.Reads > 0 && t.Named+t.Unnamed == 0 }
 
 type record struct {
 	effects.Count
@@ -117,6 +121,15 @@ func (t *Tally) add(text string, e effect, tooLarge bool) []int64 {
 		return []int64{first}
 	}
 	return seqs
+}
+
+// addRead counts a request that has no effect, unless it is part of the service's start-up.
+func (t *Tally) addRead() {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if t.find.Load() != nil {
+		t.totals.Reads++
+	}
 }
 
 // add reports whether e is a further effect.

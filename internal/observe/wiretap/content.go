@@ -145,6 +145,10 @@ func (c *content) whole() *envelope.Content {
 	_ = h.Read(c.header, allHeaders{m}) // it was read before
 	m.MessageID = h.MessageID
 	m.CorrelationID = h.CorrelationID
+	m.Persistent = h.Persistent
+	m.Type = h.Type
+	m.ContentType = h.ContentType
+	m.HeaderNames = h.HeaderNames()
 	c.header = ""
 	return m
 }

@@ -88,6 +88,17 @@ func readEnd(path string, offset int64) []string {
 	return strings.Split(text, "\n")
 }
 
+// LoggedLine quotes a matching line near the end of a service's logs in a run's directory, or returns "".
+func LoggedLine(dir string, pattern *regexp.Regexp) (quote string) {
+	eachLog(dir, func(log *os.File) {
+		lines := readEnd(log.Name(), 0)
+		if i := slices.IndexFunc(lines, pattern.MatchString); i >= 0 {
+			quote = quoteLine(lines[i])
+		}
+	})
+	return quote
+}
+
 // LogEnd returns the end of the log of a service's process, indented and without the values of rows.
 func LogEnd(path string) string { return lastLines(path, quotable) }
 

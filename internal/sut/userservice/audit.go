@@ -24,6 +24,7 @@ type audit struct {
 
 	noEffectCode string         // the code of the finding that no message was seen to take effect, or ""
 	overdue      map[int64]bool // messages that have awaited the service's job for longer than Env.JobLimit
+	discarded    []int64        // see diagnosis.Audit.Discarded
 }
 
 // readQueues adds what the queues hold to truth, and then what each observer concludes from that.
@@ -50,7 +51,7 @@ func (au *audit) readQueues(ctx context.Context, facts *lifecycle.Facts, truth *
 		au.evidence.commits.Reconcile(facts, truth)
 	}
 	au.evidence.watcher.Load().Reconcile(truth)
-	validate.AllowDiscarded(au.Profile, au.evidence.wiring.Messages.Counts().Offered, au.evidence.wiring.Load().IsBad, truth)
+	au.discarded = au.evidence.discards.Mark(au.evidence.wiring.Messages.Counts().Offered, truth)
 	au.evidence.followUps.reconcile(facts, truth)
 	au.evidence.outcomes.reconcile(facts, truth)
 }

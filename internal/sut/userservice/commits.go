@@ -72,7 +72,7 @@ func (ev *evidence) addCommits(followUps *followUps, outcomes *outcomeCounter) {
 	}
 	w := &ev.wiring
 	ev.commits.Wire(commits.Wiring{
-		Clock: w.Clock, Messages: w.Messages, Committed: ev.committed, Rejected: ev.recorder.Rejected,
+		Clock: w.Clock, Messages: w.Messages, Committed: ev.committed, Rejected: ev.recorder.Rejected, MayDiscard: ev.discards.Allows,
 		Transaction: func(tx *attribution.Transaction) {
 			followUps.committed(tx)
 			outcomes.committed(tx)

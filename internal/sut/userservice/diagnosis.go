@@ -81,6 +81,7 @@ func (d *diagnoser) summarizeAudit(facts *lifecycle.Facts, faults []result.Fault
 		HasCommit:           ev.commits.HasCommit,
 		LossIsLowerBound:    ev.commits.HasUnnamedType(),
 		Overdue:             d.audit.overdue,
+		Discarded:           d.audit.discarded,
 		CameLate:            ev.cameLate(),
 		LossAllowsForLate:   p.Unchecked(),
 		ValidMessagesErr:    logsErrors && len(p.Load.Bad) == 0,

@@ -52,13 +52,14 @@ func (dr *drain) missing(ctx context.Context) int {
 		return 0
 	}
 	n := dr.unfinished() - dr.ofUnnamedTypes()
-	if n > 0 && dr.evidence.vhost != nil {
-		n -= dr.parkedInVhost(ctx)
+	if n <= 0 {
+		return n
 	}
-	if dr.mayHaveDiscarded(n) {
-		return 0
+	var parked map[int64]bool
+	if dr.evidence.vhost != nil {
+		parked = dr.parkedInVhost(ctx)
 	}
-	return n
+	return n - len(parked) - dr.discarded(parked)
 }
 
 // unfinished returns the number of confirmed messages that no event has reported as applied or parked.
@@ -87,14 +88,15 @@ func (dr *drain) ofUnnamedTypes() int {
 	})
 }
 
-// parkedInVhost returns how many unresolved messages are in the parking queues.
-func (dr *drain) parkedInVhost(ctx context.Context) (n int) {
+// parkedInVhost returns the unresolved messages that are in the parking queues.
+func (dr *drain) parkedInVhost(ctx context.Context) map[int64]bool {
+	parked := map[int64]bool{}
 	for seq := range dr.evidence.vhost.Parked(ctx) {
 		if dr.evidence.wiring.Messages.Unresolved(seq) {
-			n++
+			parked[seq] = true
 		}
 	}
-	return n
+	return parked
 }
 
 // mayIgnoreRest reports whether a drain need not wait for the messages that no commit has named. The service
@@ -114,23 +116,20 @@ func (dr *drain) mayIgnoreRest() bool {
 	return last > 0 && dr.evidence.wiring.Clock.Now()-last >= result.StallTime
 }
 
-// mayHaveDiscarded reports whether a drain need not wait for n missing messages: the service drops invalid messages,
-// the load had at least n of them, and no message was handled for result.StallTime.
-func (dr *drain) mayHaveDiscarded(n int) bool {
-	if !dr.Profile.Service.DiscardsInvalid || len(dr.Profile.Load.Bad) == 0 {
-		return false
+// discarded counts the unresolved messages, besides the parked ones, that a drain need not wait for: the service may
+// discard them, and has handled no message for result.StallTime.
+func (dr *drain) discarded(parked map[int64]bool) (n int) {
+	ev := dr.evidence
+	idleFor := ev.wiring.Clock.Now() - ev.watcher.Load().LastHandled()
+	if len(dr.Profile.Load.Bad) == 0 || idleFor < result.StallTime {
+		return 0
 	}
-	idleFor := dr.evidence.wiring.Clock.Now() - dr.evidence.watcher.Load().LastHandled()
-	if idleFor < result.StallTime {
-		return false
-	}
-	invalid := 0
-	for seq := range dr.evidence.wiring.Messages.Counts().Offered {
-		if dr.evidence.wiring.Load().IsBad(seq) {
-			invalid++
+	for seq := range ev.wiring.Messages.Counts().Offered {
+		if !parked[seq] && ev.wiring.Messages.Unresolved(seq) && ev.discards.Allows(seq) {
+			n++
 		}
 	}
-	return invalid >= n
+	return n
 }
 
 // finish runs between the drain and the stop of the service. It first waits for late work, acks, events and writes,

@@ -16,6 +16,7 @@ import (
 	"spillway/internal/settings"
 	"spillway/internal/sut"
 	"spillway/internal/sut/process"
+	"spillway/internal/validate"
 )
 
 // evidence owns the observers of a started service, and knows what they can and cannot see. The atomic
@@ -43,6 +44,7 @@ type evidence struct {
 	events   atomic.Pointer[completion.Events]  // nil without service.done.event
 	effects  atomic.Pointer[completion.Effects] // nil if no effect outside PostgreSQL is counted
 	outcomes *outcomeCounter                    // nil in drills
+	discards validate.Discards
 
 	resources *process.Resources // nil if the processes are not sampled
 
@@ -69,6 +71,7 @@ func (ev *evidence) assemble(w sut.Wiring) {
 	ev.vhost = vhost
 	ev.outcomes = outcomes
 	ev.followUps = followUps
+	ev.discards = ev.newDiscards()
 
 	ev.addValueRecorder()
 	ev.addCommits(followUps, outcomes)

@@ -169,6 +169,9 @@ func (f *followUps) judged() *followups.Judgement {
 // Report implements lifecycle.Part.
 func (f *followUps) Report(_ *lifecycle.Facts, res *result.Result, findings *validate.Findings) {
 	f.judgement.Report(res, findings)
+	if res.Service != nil && f.Overflow() == "" {
+		res.Service.EventIDs = f.EventIDs()
+	}
 }
 
 // awaitsEvent reports whether a message has a commit, and counts as handled only by its event.

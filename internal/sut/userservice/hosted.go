@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -105,25 +106,30 @@ func (ln *launcher) startHosted(ctx context.Context, c process.Config) (*process
 	return s, err
 }
 
-const missingKafkaLogin = "this Kafka needs a login, but the profile gives the service none; " +
-	"add {{security_protocol}}, {{sasl_mechanism}}, {{broker_user}} and {{broker_password}} to service.env, or run without --uri and after `spillway stack down`"
-
 // startShared starts the service on a broker that others use. A service without the run's login is still started,
 // since it may have a login of its own.
 func (ln *launcher) startShared(ctx context.Context, c process.Config, hosting admin.Hosting) (*process.Service, error) {
-	address, _ := hosting.Address()
-	lacksLogin := ln.Profile.Broker == profile.BrokerKafka && address.User != nil && !ln.Profile.Service.UsesBrokerLogin()
+	lacksLogin := ln.lacksLogin(hosting)
 	if lacksLogin {
-		ln.Logf("warning: %s", missingKafkaLogin)
+		ln.Logf("warning: %s", ln.loginAdvice(hosting))
 	}
-	s, err := startAndDiscover(ctx, c, hosting)
+	starting, abort := context.WithCancelCause(ctx)
+	var watching sync.WaitGroup
+	watching.Go(func() { abort(ln.awaitRefusedLogin(starting, hosting, c.Dir)) })
+	defer watching.Wait()
+	defer abort(nil)
+	s, err := startAndDiscover(starting, c, hosting)
+	exitedAfterRefusal := errors.Is(err, process.ErrExitedEarly) && ln.loggedRefusal(c.Dir) != ""
+	if errors.Is(err, errLoginRefused) || exitedAfterRefusal && !lacksLogin {
+		return nil, fmt.Errorf("%w; %s", err, ln.loginAdvice(hosting))
+	}
 	// A JetStream service that exits without an error of its own may have tried to declare its own stream.
-	mayDeclareStream := ln.Profile.Broker == profile.BrokerJetStream && errors.Is(err, process.ErrExitedEarly)
+	mayDeclareStream := ln.Profile.Broker == profile.BrokerJetStream && errors.Is(err, process.ErrExitedEarly) && !exitedAfterRefusal
 	switch {
 	case isMismatch(err), mayDeclareStream && !crashedByItself(err, c.Dir):
 		return nil, fmt.Errorf("%w; %s", err, sharedRemedy(ln.Profile.Broker))
 	case err != nil && lacksLogin && ctx.Err() == nil:
-		return nil, fmt.Errorf("%s; %w", missingKafkaLogin, err)
+		return nil, fmt.Errorf("%s; %w", ln.loginAdvice(hosting), err)
 	default:
 		return s, err
 	}

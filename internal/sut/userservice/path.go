@@ -5,6 +5,7 @@ import (
 
 	"spillway/internal/broker/admin"
 	"spillway/internal/observe/queues"
+	"spillway/internal/profile"
 	"spillway/internal/result"
 	"spillway/internal/validate/account"
 )
@@ -15,6 +16,7 @@ func (ev *evidence) messagePath() *result.MessagePath {
 		return nil
 	}
 	path := &result.MessagePath{BodyBytes: ev.Files.BodyBytes(ev.Profile), Retry: []string{}, Parking: ev.Plan.Parking}
+	path.DeadLetters = ev.vhost.DeadLettering()[ev.Plan.Work] || ev.Profile.Broker == profile.BrokerSQS && ev.Profile.SQS.RedrivePolicy
 	for _, q := range ev.Plan.TierQueues() {
 		path.Retry = append(path.Retry, q.Queue)
 	}

@@ -143,7 +143,7 @@ func (s *System) Assemble(w sut.Wiring) (sut.Consumers, error) {
 	}
 	ev.addVersions()
 	if ev.vhost != nil && !s.env.Profile.EndsAtQueue() {
-		c.Parked = s.drain.parkedInVhost
+		c.Parked = func(ctx context.Context) int { return len(s.drain.parkedInVhost(ctx)) }
 	}
 	if svc.producer != nil {
 		c.Recovered = svc.producer.AwaitRecovery

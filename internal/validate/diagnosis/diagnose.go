@@ -44,6 +44,8 @@ type Audit struct {
 	HasCommit func(seq int64) bool
 	// Overdue has the messages that the service has stored for a job, and not finished in time.
 	Overdue map[int64]bool
+	// Discarded has the invalid messages that the service gave up on purpose, and that no queue has kept. They are not lost.
+	Discarded []int64
 	// CameLate, if not nil, reports whether a message came after a newer event of the same order.
 	CameLate func(seq int64) bool
 	// LossAllowsForLate means that loss was judged from the service's commits, which already excuses a late event that
@@ -71,7 +73,23 @@ func (w *Wire) Diagnose(audit Audit) []result.Finding {
 	d.addStalled()
 	d.addRisks()
 	d.addBeyondLimit()
-	return d.sortedFindings()
+	return append(d.sortedFindings(), w.warnOfDiscarded(audit)...)
+}
+
+// warnOfDiscarded returns, as a warning, the finding that the discarded messages would have if they counted as lost.
+func (w *Wire) warnOfDiscarded(audit Audit) []result.Finding {
+	audit.Failing = 0
+	audit.LossIsLowerBound = false
+	d := &diagnoser{Wire: w, audit: audit}
+	for _, seq := range audit.Discarded {
+		if history := w.Histories.At(seq); history.Has(Rejected) {
+			d.addToGroup(lostAsDeadLetter, seq, &history)
+		}
+	}
+	if d.groups[lostAsDeadLetter].messages == 0 {
+		return nil
+	}
+	return []result.Finding{d.findingFor(lostAsDeadLetter)}
 }
 
 // NeverAcked counts the handled messages that the service held without an ack until it was stopped,

@@ -2,6 +2,7 @@ package diagnosis
 
 import (
 	"fmt"
+	"slices"
 
 	"spillway/internal/profile"
 	"spillway/internal/result"
@@ -77,5 +78,19 @@ func (h *Hosted) Diagnose(audit *Audit) (all []result.Finding) {
 		what := stuck.subjectText(true) + " left in " + h.Queue
 		add(result.CodeRequeueLoop, account.Stuck, what, "the service does not get past an invalid record, which blocks its partition", texts.limit)
 	}
-	return append(all, h.diagnoseTimers()...)
+	return slices.Concat(all, h.diagnoseTimers(), h.warnOfTerminated(audit))
+}
+
+// warnOfTerminated returns a warning if the service has terminated invalid messages that no queue has kept.
+func (h *Hosted) warnOfTerminated(audit *Audit) []result.Finding {
+	n := int64(len(audit.Discarded))
+	if n == 0 {
+		return nil
+	}
+	terminated := group{messages: n, bad: n}
+	return []result.Finding{{
+		Severity: result.Warning, Code: result.CodeAckedWithoutEffect,
+		What: terminated.subjectText(true) + " terminated in " + h.Queue + ", and kept nowhere",
+		Fix:  "publish a message to a dead-letter subject before you terminate it" + terminated.discardAdvice(),
+	}}
 }

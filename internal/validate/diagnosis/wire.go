@@ -45,6 +45,12 @@ func (w *Wire) queueAt(id PlaceID) *Queue {
 	return w.Queues[id-1]
 }
 
+// RejectedFrom returns the queue of a message's last delivery, and whether the service rejected that without a requeue.
+func (w *Wire) RejectedFrom(seq int64) (queue string, wasRejected bool) {
+	history := w.Histories.At(seq)
+	return w.queueAt(history.Queue).Counts.Queue, history.Has(Rejected)
+}
+
 // MaxPlaces bounds the queues, and the routes, that are counted individually. The last entry counts all others.
 const MaxPlaces = 255
 

@@ -14,6 +14,8 @@ import (
 func (t *Trial) makeChecks() (all result.Checks) {
 	for _, c := range validate.CheckRun(t.Result, t.Profile) {
 		switch c.Name {
+		case result.CheckLoss:
+			all = append(all, t.checkLoss(c))
 		case result.CheckLoops:
 			all = append(all, t.checkCallLoops(t.checkLoops(c)))
 		case result.CheckDuplicates:
@@ -31,12 +33,13 @@ func (t *Trial) makeChecks() (all result.Checks) {
 		}
 	}
 	all = append(all, t.allowPendingRetries(t.checkProgress()), t.checkRecovery(), t.hit(t.Result))
-	return append(all, checkOtherPaths(t.Result)...)
+	return append(all, t.checkOtherPaths()...)
 }
 
 // isReferenceRun reports whether the trial is the one whose writes the others are compared with.
 func (t *Trial) isReferenceRun() bool {
-	return t.Name == SteadyLoad && t.Profile.ComparesWrites() && t.Result.Commits() != nil && t.Result.Known("messages.applied")
+	seesMessages := t.Result.Known("messages.applied") || t.equalCounters() != ""
+	return t.Name == SteadyLoad && t.Profile.ComparesWrites() && t.Result.Commits() != nil && seesMessages
 }
 
 // waiveInReferenceRun makes a check not applicable if it is unknown only because this run is the reference, which

@@ -15,20 +15,29 @@ import (
 var faultCheck = result.Check{Name: result.CheckFault}
 
 // checkOtherPaths returns an unknown check if a fault has missed some of the service's message types or writes. For
-// example, it may have failed the commits of order.created, but none of order.paid.
-func checkOtherPaths(res *result.Result) result.Checks {
-	const maxNamed = 4
-	for _, f := range res.Faults {
-		if len(f.NotMet) == 0 {
-			continue
+// example, it may have failed the commits of order.created, but none of order.paid. Invalid messages may miss fields.
+func (t *Trial) checkOtherPaths() result.Checks {
+	c := result.Check{Name: result.CheckOtherPaths}
+	if len(t.Unspoiled) > 0 {
+		return result.Checks{c.With(result.CheckUnknown, "no message had a NUL character in %s", missedText(t.Unspoiled)).
+			WithFix("to try such a field, name it in load.bad")}
+	}
+	for _, f := range t.Result.Faults {
+		if len(f.NotMet) > 0 {
+			return result.Checks{c.With(result.CheckUnknown, "%s was not seen to hit %s", f.Kind, missedText(f.NotMet))}
 		}
-		names := strings.Join(f.NotMet[:min(len(f.NotMet), maxNamed)], ", nor ")
-		if len(f.NotMet) > maxNamed {
-			names += ", nor " + numberText(int64(len(f.NotMet)-maxNamed)) + " more"
-		}
-		return result.Checks{result.Check{Name: result.CheckOtherPaths}.With(result.CheckUnknown, "%s was not seen to meet %s", f.Kind, names)}
 	}
 	return nil
+}
+
+// missedText names the first few, and the last.
+func missedText(names []string) string {
+	const maxNamed = 4
+	if len(names) <= maxNamed {
+		return result.Plain(strings.Join(names, ", nor "))
+	}
+	more := numberText(int64(len(names)-maxNamed)) + " more, up to " + names[len(names)-1]
+	return result.Plain(strings.Join(names[:maxNamed], ", nor ") + ", nor " + more)
 }
 
 func noFault(*result.Result) result.Check {

@@ -2,7 +2,6 @@ package trial
 
 import (
 	"slices"
-	"strings"
 
 	"spillway/internal/profile"
 	"spillway/internal/result"
@@ -14,6 +13,8 @@ type Trial struct {
 	Profile *profile.Profile
 	Result  *result.Result
 	CatchUp bool // the load ended once the faults were healed and the service had caught up
+	// Unspoiled has the text fields that no invalid message has spoiled. They follow from the profile and its files.
+	Unspoiled []string
 
 	rules // those of the drill; Judge sets them
 }
@@ -53,7 +54,8 @@ func Judge(t Trial) Judgement {
 	j.Notes = t.nextStepNotes(j.Status)
 	j.Warnings = t.findingsWhere(func(f result.Finding) bool {
 		mattersToDrill := result.IsDiagnosis(f.Code) || slices.Contains(setupWarnings, f.Code)
-		return f.Severity == result.Warning && mattersToDrill && !slices.Contains(j.Failures, f)
+		isMoot := f.Code == result.CodeNoKnownID && t.equalCounters() != "" // the check of loss names the limit
+		return f.Severity == result.Warning && mattersToDrill && !isMoot && !slices.Contains(j.Failures, f)
 	})
 	return j
 }
@@ -182,21 +184,16 @@ func (t *Trial) decideWithoutFailure(checks result.Checks) Judgement {
 	case hit.Status == result.CheckUnknown:
 		return Judgement{Status: Inconclusive, Summary: hit.Evidence, Missed: true}
 	default:
-		return Judgement{Status: Pass, Summary: t.passSummary() + t.effectsText(checks) + t.unappliedText() + result.NotChecked(checks.Unchecked())}
+		return Judgement{Status: Pass, Summary: t.passSummary(checks)}
 	}
-}
-
-// passSummary returns the drill's own summary, which speaks only of the messages that the queue has not dropped by design.
-func (t *Trial) passSummary() string {
-	if t.Result.Messages.Lost == 0 {
-		return t.summary(t)
-	}
-	return strings.ReplaceAll(t.summary(t), "nothing lost", "nothing lost by the service")
 }
 
 // mustCheckLoss reports whether the drill can pass only if it could detect a lost message. The reference run is exempt,
-// since it defines which messages write nothing. So is a run that follows a producer's events only into the queue.
-func (t *Trial) mustCheckLoss() bool { return !t.isReferenceRun() && !t.Result.EndsAtQueue() }
+// since it defines which messages write nothing. So is a run that follows a producer's events only into the queue, and
+// one with equal counters.
+func (t *Trial) mustCheckLoss() bool {
+	return !t.isReferenceRun() && !t.Result.EndsAtQueue() && t.equalCounters() == ""
+}
 
 // unknownLoss is the judgement of a drill that could not detect a loss.
 func (t *Trial) unknownLoss(loss result.Check) Judgement {
@@ -310,33 +307,6 @@ func (t *Trial) invalidatesRun(f result.Finding) bool {
 	}
 	isExempt := f.IsHostIssue() || result.IsDiagnosis(f.Code) || slices.Contains(judgedElsewhere, f.Code)
 	return f.Severity == result.Error && !isExempt
-}
-
-// effectsText names where effects were counted, if the drill has provoked a duplicate.
-func (t *Trial) effectsText(checks result.Checks) string {
-	if c := checks.Named(result.CheckDuplicates); t.Result.Stimuli().Duplicate && c.Status == result.CheckPass {
-		return ", " + c.Evidence
-	}
-	return ""
-}
-
-// unappliedText describes the messages of a passed drill that were not applied.
-func (t *Trial) unappliedText() (text string) {
-	m := &t.Result.Messages
-	if m.Parked > 0 && !t.poisons {
-		text += "; " + countText(m.Parked, "valid message") + " parked" + parkedIn(t.Result)
-	}
-	if dropped := t.Result.DropText(); dropped != "" {
-		text += "; " + dropped
-	}
-	due := t.retriesDue()
-	if due > 0 {
-		text += "; " + numberText(due) + " still waiting for a retry"
-	}
-	if m.QueuedAtEnd > due {
-		text += "; " + numberText(m.QueuedAtEnd-due) + " still queued"
-	}
-	return text
 }
 
 // AlignResult gives the run the verdict of the drill, so that its report does not contradict the suite.

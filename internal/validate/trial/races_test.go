@@ -36,12 +36,12 @@ func TestJudgeRaces(t *testing.T) {
 func TestCheckOtherPaths(t *testing.T) {
 	t.Parallel()
 	res := &result.Result{Faults: []result.Fault{{Kind: "service.deadlock"}}}
-	if checks := checkOtherPaths(res); checks != nil {
+	if checks := (&Trial{Result: res}).checkOtherPaths(); checks != nil {
 		t.Errorf("after a full hit: %+v", checks)
 	}
 	res.Faults[0].NotMet = strings.Fields("a b c d e f")
-	const want = "service.deadlock was not seen to meet a, nor b, nor c, nor d, nor 2 more"
-	if c := checkOtherPaths(res)[0]; c.Status != result.CheckUnknown || c.Evidence != want {
+	const want = "service.deadlock was not seen to hit a, nor b, nor c, nor d, nor 2 more, up to f"
+	if c := (&Trial{Result: res}).checkOtherPaths()[0]; c.Status != result.CheckUnknown || c.Evidence != want {
 		t.Errorf("after a partial hit: %+v", c)
 	}
 }

@@ -14,12 +14,59 @@ func numberText(n int64) string { return result.NumberText(float64(n)) }
 
 func countText(n int64, noun string) string { return result.Plural(int(n), noun) }
 
+// passSummary returns the drill's own summary with its limits. That speaks only of the messages that the queue has not
+// dropped by design, and of no more than the run could see.
+func (t *Trial) passSummary(checks result.Checks) string {
+	text := t.summary(t)
+	if t.equalCounters() != "" {
+		text = strings.NewReplacer("nothing lost", "equal counters", "nothing else lost", "equal counters").Replace(text)
+	} else if t.Result.Messages.Lost > 0 {
+		text = strings.ReplaceAll(text, "nothing lost", "nothing lost by the service")
+	}
+	text += t.effectsText(checks) + t.unappliedText()
+	unchecked := checks.Unchecked()
+	if c := t.Result.Commits(); c != nil && c.Equal != nil {
+		unchecked = append(unchecked, c.Equal.Unlisted()...)
+	}
+	return text + result.NotChecked(unchecked)
+}
+
+// effectsText names where effects were counted, if the drill has provoked a duplicate.
+func (t *Trial) effectsText(checks result.Checks) string {
+	if c := checks.Named(result.CheckDuplicates); t.Result.Stimuli().Duplicate && c.Status == result.CheckPass {
+		return ", " + c.Evidence
+	}
+	return ""
+}
+
+// unappliedText describes the messages of a passed drill that were not applied.
+func (t *Trial) unappliedText() (text string) {
+	m := &t.Result.Messages
+	if m.Parked > 0 && !t.poisons {
+		text += "; " + countText(m.Parked, "valid message") + " parked" + parkedIn(t.Result)
+	}
+	if dropped := t.Result.DropText(); dropped != "" {
+		text += "; " + dropped
+	}
+	due := t.retriesDue()
+	if due > 0 {
+		text += "; " + numberText(due) + " still waiting for a retry"
+	}
+	if m.QueuedAtEnd > due {
+		text += "; " + numberText(m.QueuedAtEnd-due) + " still queued"
+	}
+	return text
+}
+
 func fixedSummary(text string) func(*Trial) string {
 	return func(*Trial) string { return text }
 }
 
 func summaryApplied(t *Trial) string {
 	res := t.Result
+	if counters := t.equalCounters(); counters != "" {
+		return countText(res.Messages.Offered, "message") + " counted in " + counters
+	}
 	text := numberText(res.Messages.Applied) + " of " + numberText(res.Messages.Offered) + " applied"
 	if silent := res.Messages.Settled + res.Messages.Ignored; silent > 0 {
 		text += ", " + numberText(silent) + " " + unnamedMessagesText(res)
@@ -74,10 +121,18 @@ func summaryPoison(t *Trial) string {
 	if n := result.OrZero(res.Messages.WithoutEffect); n > 0 {
 		parts = append(parts, numberText(n)+" handled without effect")
 	}
-	if n := res.Messages.Ignored; n > 0 && t.Profile.Service.DiscardsInvalid {
+	if n := res.Messages.Ignored; n > 0 && t.discardsInvalid() {
 		parts = append(parts, numberText(n)+" discarded")
 	}
 	return strings.Join(append(parts, "nothing lost"), ", ")
+}
+
+// discardsInvalid reports whether the profile says that the service discards invalid messages, or the run warns that it did.
+func (t *Trial) discardsInvalid() bool {
+	if stated := t.Profile.Service.DiscardsInvalid; stated != nil {
+		return *stated
+	}
+	return t.Result.HasFinding(result.CodeRejectedWithoutDeadLetter, result.CodeAckedWithoutEffect)
 }
 
 func parkedIn(res *result.Result) string {
@@ -105,7 +160,7 @@ func summaryOutage(t *Trial) string {
 func summaryBlocked(t *Trial) string {
 	res := t.Result
 	text := "the unavailable queue rejected " + countText(res.Evidence().Count(blockEvidence...), "message")
-	if res.Messages.Ignored > 0 && t.poisons && t.Profile.Service.DiscardsInvalid {
+	if res.Messages.Ignored > 0 && t.poisons && t.discardsInvalid() {
 		return text + ", " + numberText(res.Messages.Ignored) + " discarded, nothing else lost"
 	}
 	return text + ", nothing lost"

@@ -11,7 +11,7 @@ import (
 // Run is what the messages of one run have stored and published.
 type Run struct {
 	Rows   rows.Run
-	Events rows.Run // each route is a table, and each event a row with the column "body"
+	Events rows.Run // each route is a table, and each event a row with its body and its properties
 	Rules  rows.Rules
 	// OrderOf has the customer order of each message. It is nil if each message has an order of its own.
 	OrderOf []int64
@@ -190,6 +190,14 @@ func (c *comparison) compareTable(table string, got, want *rows.State, inEvents 
 	for _, l := range found.Losses {
 		c.losses = append(c.losses, loss{l, table, inEvents})
 	}
+}
+
+// isEffect reports whether either side lists a loss, or its table, as an effect.
+func (c *comparison) isEffect(l *loss) bool {
+	lists := func(r *rows.Rules) bool {
+		return r.Lists(l.table, "") || r.Lists(l.table, l.Column) || l.IsWholeRow && r.HasEffectIn(l.table)
+	}
+	return lists(&c.got.Rules) || lists(&c.want.Rules)
 }
 
 // isSum reports whether each message adds the same to a column in both runs, whatever it finds there.

@@ -38,6 +38,7 @@ type Change struct {
 	IsWholeRow bool   `json:"whole_row"` // see rows.Field
 	IsGone     bool   `json:"gone"`
 	InEvents   bool   `json:"in_events"`
+	IsEffect   bool   `json:"effect,omitempty"` // service.writes.effects lists it
 	Example    string `json:"-"`
 }
 
@@ -151,7 +152,7 @@ func (s *Series) judgeLosses(pair, betweenBases *comparison) {
 		if !slices.Contains(pair.entangled, x.table) { // otherwise the pair says nothing
 			proof = x.addPair(lostRows[field], pair, betweenBases)
 		}
-		s.Changed = append(s.Changed, Change{plainName(x.Name), proof, x.Count, x.Of, x.IsWholeRow, x.IsGone, x.inEvents, x.Example})
+		s.Changed = append(s.Changed, Change{plainName(x.Name), proof, x.Count, x.Of, x.IsWholeRow, x.IsGone, x.inEvents, pair.isEffect(&x.loss), x.Example})
 		if proof != Suspected {
 			delete(s.suspects, field)
 		}

@@ -30,6 +30,7 @@ import (
 	"time"
 
 	"spillway/internal/profile"
+	"spillway/internal/result"
 	"spillway/internal/validate/account"
 	"spillway/internal/validate/rows"
 )
@@ -41,6 +42,8 @@ type Evidence struct {
 	Messages account.Messages
 	IsBad    func(seq int64) bool // whether load.bad made a message invalid
 	Rejected func(seq int64) bool // whether the service was seen to reject a message for good
+	// MayDiscard is validate.Discards.Allows. If it is nil, no message may be discarded.
+	MayDiscard func(seq int64) bool
 
 	// Named yields the messages that a commit names. It is nil unless the commits stand in for service.done.
 	Named        iter.Seq[Progress]
@@ -116,7 +119,7 @@ func (e *Evidence) notHandled(truth *account.Truth, a account.Account) (absent [
 	const notFound = account.Lost | account.NotAudited
 	unfinished = map[int64]bool{}
 	for exception := range e.Messages.Exceptions(truth, a) {
-		mayBeDiscarded := e.Profile.Service.DiscardsInvalid && e.IsBad(exception.Seq)
+		mayBeDiscarded := e.MayDiscard != nil && e.MayDiscard(exception.Seq)
 		leftWithoutCommit := e.Named != nil && exception.Problems&notFound != 0
 		// A message is not absent if its end is explained: the service may discard it, or the broker dropped it.
 		if leftWithoutCommit && !mayBeDiscarded && !truth.WasDropped(exception.Seq) {
@@ -187,6 +190,7 @@ func (j *Judgement) compareRows(c *comparison, truth *account.Truth) *Tally {
 		return nil
 	}
 	j.gap = c.gapAfterComparing(&v)
+	v.leaveOut(c.References.Asked)
 	for i := range v.Differences {
 		j.recordDifference(&v.Differences[i], truth)
 	}
@@ -203,6 +207,27 @@ func (j *Judgement) compareRows(c *comparison, truth *account.Truth) *Tally {
 	isSteadyWithoutDefect := c.IsSteady && len(j.proofs) == 0 // equal rows prove nothing there; see IsSteady
 	j.Compared = complete && !isSteadyWithoutDefect
 	return v.reference
+}
+
+// leaveOut omits the tables and columns that an earlier drill has asked about.
+func (v *verdict) leaveOut(asked []string) {
+	v.Differences = slices.DeleteFunc(v.Differences, func(d rows.Difference) bool {
+		isAsked := !d.IsEffect && slices.Contains(asked, d.Name())
+		if omitted := d.Name() + result.OmittedUnlisted; isAsked && !slices.Contains(v.Omitted, omitted) {
+			v.Omitted = append(v.Omitted, omitted)
+		}
+		return isAsked
+	})
+}
+
+// Unlisted returns the tables and columns that differ, and that service.writes does not list.
+func (j *Judgement) Unlisted() (names []string) {
+	for i := range j.doubts {
+		if !j.doubts[i].IsEffect {
+			names = append(names, j.doubts[i].Name())
+		}
+	}
+	return names
 }
 
 // recordDifference files a difference as a proof, a gap or a doubt, and marks in truth the messages that it blames.

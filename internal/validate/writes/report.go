@@ -29,6 +29,7 @@ func (j *Judgement) Report(a *account.Account, res *result.Result, f *validate.F
 	}
 	if j.equal != nil {
 		c.Equal = &result.EqualRows{Omitted: append([]string{}, j.equal.Omitted...), TimeToleranceSeconds: math.Ceil(j.equal.Tolerance.Seconds())}
+		c.Equal.Counters = j.evidence.Tally.anonymousCounters()
 	}
 	// A gap that hides a listed effect gets a finding, which makes the drill inconclusive. Any other is only noted.
 	if j.gap.fix != "" && j.gap.hidesEffect {
@@ -214,20 +215,18 @@ const (
 func (j *Judgement) fixesForDoubts() (fix, orFix string) {
 	// unlisted names the differences that service.writes.effects does not list. provable names
 	// those among them that would prove a defect if it did.
-	var provable, unlisted []string
+	var provable []string
+	unlisted := j.Unlisted()
 	hasUnlistedCounter := false
 	for i := range j.doubts {
 		d := &j.doubts[i]
-		if !d.IsEffect {
-			unlisted = append(unlisted, d.Name())
-			hasUnlistedCounter = hasUnlistedCounter || d.IsCounter
-		}
+		hasUnlistedCounter = hasUnlistedCounter || !d.IsEffect && d.IsCounter
 		if !d.IsEffect && d.Doubt == "" {
 			provable = append(provable, d.Name())
 		}
 	}
 	rules := j.evidence.Rules
-	ignore := "if it is bookkeeping, put under service: " + writesLine(rules.Effects, slices.Concat(rules.Ignore, unlisted))
+	ignore := "if it is bookkeeping, put under service: " + writesLine(rules.Effects, slices.Concat(rules.Ignore, j.evidence.References.Asked, unlisted))
 	switch {
 	case len(provable) > 0:
 		return "if it is a business effect, put under service: " + writesLine(slices.Concat(rules.Effects, provable), rules.Ignore), ignore

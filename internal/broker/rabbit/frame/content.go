@@ -111,6 +111,22 @@ func (h *Header) Read(raw string, sink Sink) error {
 	return r.err
 }
 
+// HeaderNames returns the names of the message's headers. Read must have succeeded.
+func (h *Header) HeaderNames() (names []string) {
+	for r := (reader{rest: h.passthrough.Fields}); len(r.rest) > 0 && r.err == nil; {
+		name := r.shortString()
+		r.field(name, skipValues{})
+		names = append(names, name)
+	}
+	return names
+}
+
+// skipValues implements Sink.
+type skipValues struct{}
+
+func (skipValues) Text(string, string)   {}
+func (skipValues) Integer(string, int64) {}
+
 // ExpirationIn returns the digits of the expiration as a part of payload, from which h was read.
 func (h *Header) ExpirationIn(payload []byte) []byte { return payload[h.expirationAt:h.expirationEnd] }
 

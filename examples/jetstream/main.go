@@ -81,6 +81,8 @@ func handle(ctx context.Context, db *pgxpool.Pool, js jetstream.JetStream, m jet
 	switch err := reserve(ctx, db, id, m.Data()); {
 	case err == nil:
 		return m.Ack()
+	case errors.Is(err, errInvalid) && os.Getenv("PARKING_SUBJECT") == "":
+		return m.Term()
 	case errors.Is(err, errInvalid):
 		if _, err := js.PublishMsg(ctx, &nats.Msg{Subject: os.Getenv("PARKING_SUBJECT"), Header: m.Headers(), Data: m.Data()}); err != nil {
 			return err

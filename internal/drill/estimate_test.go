@@ -23,11 +23,12 @@ func (r timedRunner) Run(_ context.Context, job Job, _ string) Result {
 	if job.Trial.Drill.UntilHealed {
 		took = 8 * time.Second
 	}
-	if job.Name == trial.SteadyLoad {
-		took += 14 * time.Second // a reference run of 10 s
+	references := map[string]time.Duration{trial.SteadyLoad: 10 * time.Second, trial.PoisonMessage: took, "parking-unavailable": took}
+	if load := references[job.Name]; load > 0 && job.Profile.ComparesWrites() {
+		took += load + 5*time.Second
 	}
 	if trial.Poisons(job.Name) {
-		took += 5*time.Second + job.Profile.Load.Duration // the drain, and a reference run of its own
+		took += 5 * time.Second // its drain
 	}
 	if job.Name == r.slow {
 		took += time.Minute
@@ -38,14 +39,15 @@ func (r timedRunner) Run(_ context.Context, job Job, _ string) Result {
 func TestRunSuite_estimateIsSteady(t *testing.T) {
 	t.Parallel()
 	for name, c := range map[string]struct {
-		sets []string
-		slow string
+		changes, sets []string
+		slow          string
 	}{
 		"the planned loads":     {},
+		"reference runs":        {changes: []string{"service.done={}"}},
 		"one slow drill":        {slow: "duplicate-delivery"},
 		"a duration from --set": {sets: []string{"load.duration=30s"}},
 	} {
-		suite := newSuite(t)
+		suite := newSuite(t, c.changes...)
 		var estimates []time.Duration
 		s := &Series{Runner: timedRunner{slow: c.slow}}
 		s.Progress = func(_ string, _, _ int, left time.Duration) { estimates = append(estimates, left) }
@@ -54,7 +56,7 @@ func TestRunSuite_estimateIsSteady(t *testing.T) {
 			if skip != "" {
 				return nil, skip, nil
 			}
-			return must.Get(profile.Parse(usersProfile, slices.Concat(sets, parseSets(t, c.sets))))(t), "", nil
+			return must.Get(profile.Parse(usersProfile, slices.Concat(suite.changes, sets, parseSets(t, c.sets))))(t), "", nil
 		})
 		if len(estimates) < 10 || !slices.IsSortedFunc(estimates, func(a, b time.Duration) int { return cmp.Compare(b, a) }) {
 			t.Fatalf("%s: estimates = %v, want one for each drill, and none that rises", name, estimates)

@@ -46,6 +46,8 @@ type Job struct {
 	IsReference bool
 	// Templates are the paths of bodies that were not read with the user's profile. Profile has their base names.
 	Templates []string
+
+	timeAfterLoad time.Duration // see Series.timeAfterLoad
 }
 
 func (j *Job) isBuiltIn() bool { return j.Trial == nil }
@@ -228,7 +230,7 @@ func (s *Series) runOnce(ctx context.Context, lane Runner, job Job) Result {
 	// The time spent outside the load goes into the estimate of the time left.
 	loadTimeIsKnown := job.isBuiltIn() || !job.Trial.Drill.UntilHealed
 	if loadTimeIsKnown {
-		s.overheads.Add(series.LoadTime(job.Profile), time.Duration(o.Seconds*float64(time.Second)))
+		s.overheads.Add(series.LoadTime(job.Profile)+job.timeAfterLoad, time.Duration(o.Seconds*float64(time.Second)))
 	}
 	if errors.Is(context.Cause(ctx), errTimeout) {
 		o.failOnTimeout()

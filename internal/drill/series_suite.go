@@ -109,6 +109,7 @@ func (s *Series) runTrial(ctx context.Context, t *task, suite *Suite, d *Service
 		suite.references.dropShared()
 	}
 	job := Job{Name: d.Name, Profile: p, IsReference: d.unnamed, Trial: &Trial{Drill: d, Profile: p, CatchUp: suite.endsWhenCaughtUp(d, p)}}
+	job.timeAfterLoad = s.timeAfterLoad(suite, d, p.Load.Duration)
 	if d.Name == trial.PoisonMessage {
 		job.Trial.Unspoiled = suite.unspoiledTexts(p, int64(p.Load.Rate*series.LoadTime(p).Seconds()))
 	}
@@ -189,13 +190,16 @@ func (s *Series) timeOfTrial(suite *Suite, d *ServiceDrill, setDuration time.Dur
 	if hasFaults {
 		load += suite.sizer().warmupDuration()
 	}
-	overhead := s.overheads.Damped(series.DefaultOverhead)
-	total := load + overhead
+	return load + s.overheads.Damped(series.DefaultOverhead) + s.timeAfterLoad(suite, d, load)
+}
+
+// timeAfterLoad estimates what a drill's drain and reference run add to the overhead that all runs have.
+func (s *Series) timeAfterLoad(suite *Suite, d *ServiceDrill, load time.Duration) (total time.Duration) {
 	if trial.Poisons(d.Name) { // the drain waits that long for invalid messages that no queue has kept
 		total += result.StallTime
 	}
 	if referenceLoad := suite.expectedReferenceLoad(d, load); referenceLoad > 0 {
-		total += referenceLoad + overhead
+		total += referenceLoad + s.overheads.Damped(series.DefaultOverhead)
 	}
 	return total
 }
@@ -206,7 +210,7 @@ func (s *Suite) expectedReferenceLoad(d *ServiceDrill, load time.Duration) time.
 	case !s.Profile.ComparesWrites() || d.unnamed || d.Name == trial.Reordering:
 		return 0
 	case d.Name == trial.SteadyLoad: // its reference run is long enough for the later drills
-		return longestLoad
+		return max(load, longestLoad)
 	case trial.Poisons(d.Name), !s.referencesFitAnyLength(): // it needs one with just its own messages
 		return load
 	default:

@@ -69,6 +69,31 @@ func TestDuplicateDelivery_findsListedCounterWithoutIDs(t *testing.T) {
 	}
 }
 
+func TestDrill_passesOnEqualCounters(t *testing.T) {
+	t.Parallel()
+	o, end := drillProcedure(t, "serialization-failure", reserveSQL, "{effects: [stock.reserved]}", 0)
+	if !strings.Contains(o.Summary, "equal counters") || !strings.Contains(o.Checks.Named(result.CheckLoss).Evidence, "a loss and a duplicate could cancel out") {
+		t.Errorf("%+v\n%s", o, end.output())
+	}
+}
+
+func TestDrill_failsACounterThatMissesAMessage(t *testing.T) {
+	t.Parallel()
+	o, end := drillProcedure(t, "deadlock", reserveSQL+"; exception when deadlock_detected then null", "{effects: [stock.reserved]}", 4)
+	if o.Checks.Named(result.CheckEffects).Status != result.CheckFail {
+		t.Errorf("%+v\n%s", o, end.output())
+	}
+}
+
+func TestDrill_asksOnceAndGoesOn(t *testing.T) {
+	t.Parallel()
+	const countsDeliveries = "insert into audit values ('got ' || m); commit; " + claimSQL
+	_, end := drillProcedure(t, "duplicate-delivery,deadlock", countsDeliveries, "{effects: [orders]}", 5)
+	if strings.Count(end.stdout, "does not say whether that is an effect") != 1 || !strings.Contains(end.stdout, "1 of 2 drills inconclusive, 1 passed") {
+		t.Errorf("want one question, and a pass of the other drill\n%s", end.output())
+	}
+}
+
 func TestDrill_stopsAtUnlistedCounterWithoutIDs(t *testing.T) {
 	t.Parallel()
 	if _, end := drillProcedure(t, "duplicate-delivery", reserveSQL, "{}", 5); !strings.Contains(end.stdout, "duplicate delivery  not run") {

@@ -3,6 +3,7 @@ package report_test
 import (
 	"encoding/csv"
 	"encoding/json"
+	"errors"
 	"io"
 	"os"
 	"path/filepath"
@@ -184,5 +185,15 @@ func TestDrillsMarkdown_doesNotPassDrillsThatEndedEarly(t *testing.T) {
 		if got := golden.Rendered(t, report.DrillsMarkdown, drill.BuiltInAnswer(outcomes, jobs)); !strings.HasPrefix(got, want) {
 			t.Errorf("got:\n%s\nwant it to start with:\n%s", got, want)
 		}
+	}
+}
+
+func TestDrillsMarkdown_quotesALogBelowTheTable(t *testing.T) {
+	t.Parallel()
+	o := drill.NewResult("steady-load", nil, errors.New("it exited\nit logged twice: boom\nthe end of its output:\n  Traceback:\n    boom"), 0)
+	o.Title = "steady load"
+	got := golden.Rendered(t, report.DrillsMarkdown, &drill.Answer{Report: drill.Report{Drills: []drill.Result{o}}})
+	if want := "it exited; it logged twice&#58; boom |\n\nThe end of the output in steady load:\n\n    Traceback:\n      boom\n"; !strings.Contains(got, want) {
+		t.Errorf("got:\n%s\nwant:\n%s", got, want)
 	}
 }

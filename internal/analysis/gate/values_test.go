@@ -101,3 +101,18 @@ func TestValues_anEarlyFailureWaitsForThem(t *testing.T) {
 		t.Errorf("the trailers are %q, want those of the cost and the value", printedTrailers(r))
 	}
 }
+
+func TestValues_neverOfferToIgnoreAnEffect(t *testing.T) {
+	t.Parallel()
+	for change, offersIgnore := range map[values.Change]bool{{}: true, {IsEffect: true}: false, {IsGone: true}: false} {
+		change.Name = "accounts.owed"
+		change.Proof = values.Proven
+		g := gate.Gate{CompareValues: func(_, _ *result.Result, _ map[string]string) (values.Findings, error) {
+			return values.Findings{Changed: []values.Change{change}}, nil
+		}}
+		fix := must.Get(gated(t, g, nil))(t).Cause().Fix
+		if !strings.HasPrefix(fix, "restore it") || strings.Contains(fix, "service.writes.ignore") != offersIgnore {
+			t.Errorf("%+v: %s", change, fix)
+		}
+	}
+}

@@ -21,3 +21,14 @@ func TestBodies_keepsAnEventWithoutABodyThatIsNoJSON(t *testing.T) {
 		t.Errorf("got %s, want %s", got, want)
 	}
 }
+
+func TestBodies_keepsWhatASubscriberReliesOn(t *testing.T) {
+	t.Parallel()
+	b := NewBodies(NewNames("run", nil, func() int64 { return 2 }, nil))
+	b.Add(&envelope.Content{Body: []byte("1"), MessageID: "random", Persistent: true, Type: "paid", ContentType: "text/plain", HeaderNames: []string{"tenant"}})
+	events, _ := b.Events()
+	const want = `[{body 1 false} {type paid false} {content_type text/plain false} {persistent set false} {message_id set false} {headers {"tenant":"set"} false}]`
+	if got := fmt.Sprint(events[0].New); got != want {
+		t.Errorf("got %s, want %s", got, want)
+	}
+}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"net/http"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -12,8 +13,11 @@ import (
 	"spillway/internal/broker"
 	"spillway/internal/event"
 	"spillway/internal/observe/ledger"
+	"spillway/internal/observe/standin"
 	"spillway/internal/profile"
 	"spillway/internal/result"
+	"spillway/internal/testutil/must"
+	"spillway/internal/validate"
 	"spillway/internal/validate/account"
 	"spillway/internal/validate/effects"
 )
@@ -141,5 +145,29 @@ func TestEffects_awaitsWhatFollowsTheAck(t *testing.T) {
 				t.Errorf("with %d per message, it waited %v, want %v", perMessage, time.Since(start), want)
 			}
 		})
+	}
+}
+
+func TestEffects_neitherAwaitsNorDoubtsAStandInThatOnlyServesReads(t *testing.T) {
+	t.Parallel()
+	api := must.Get(standin.StartDependency(standin.DependencyConfig{}))(t)
+	t.Cleanup(func() { _ = api.Close() })
+	api.Watch(func(string) ([]int64, bool) { return nil, false })
+	counter := StandIn{Tally: api.Tally, Source: profile.SourceHTTP}
+	e := NewEffects(EffectsConfig{
+		Profile: &profile.Profile{Service: profile.UserService{Done: profile.Done{SQL: "select"}}}, Counters: map[string]Counter{profile.SourceHTTP: counter},
+		IsBad: func(int64) bool { return false },
+	})
+	e.expect(0)
+	for _, wantsDoubt := range []bool{true, false} { // before and after the first read
+		var f validate.Findings
+		counter.Report(nil, nil, &f)
+		e.sources[0].changedAt = time.Now()
+		if awaits := e.awaits(time.Now()); awaits != wantsDoubt || (len(f.All()) > 0) != wantsDoubt {
+			t.Errorf("it waits: %t, and finds %+v", awaits, f.All())
+		}
+		request := must.Get(http.NewRequestWithContext(t.Context(), http.MethodGet, api.URL, http.NoBody))(t)
+		request.Close = true
+		must.Do(t, must.Get(http.DefaultClient.Do(request))(t).Body.Close()) //nolint:bodyclose // it is closed here
 	}
 }

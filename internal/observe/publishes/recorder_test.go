@@ -20,8 +20,12 @@ const (
 
 var id = envelope.Identity{Run: run}.MessageID(time.Unix(1000, 0))
 
-// play delivers message 0, and then has an event on the wire for each word of a script.
 func play(script string) *followups.Run {
+	return record(script).Run(func(int64, *followups.Message) bool { return true })
+}
+
+// record delivers message 0, and then has an event on the wire for each word of a script.
+func record(script string) *Recorder {
 	r := NewRecorder(Config{
 		Names: attribution.NewNames(run, nil, func() int64 { return 1 }, nil), Queue: "work", BrokerFails: true,
 		IsExempt: func(exchange, _ string) bool { return exchange == "metrics" },
@@ -74,7 +78,24 @@ func play(script string) *followups.Run {
 		e.Origin = r.Trace(&c)
 		r.Observe(&e)
 	}
-	return r.Run(func(int64, *followups.Message) bool { return true })
+	return r
+}
+
+func TestRecorder_eventIDs(t *testing.T) {
+	t.Parallel()
+	for script, want := range map[string]string{
+		"event another":                       "<nil>", // two events of one delivery
+		"redeliver event":                     "<nil>",
+		"copy deliver event":                  "<nil>",
+		"event deliver event":                 "&{1 0}",
+		"event redeliver event another":       "&{1 0}", // the first delivery was cut off
+		"event confirm deliver another":       "&{0 1}",
+		"event deliver confirm another event": "&{1 0}",
+	} {
+		if got := fmt.Sprint(record(script).EventIDs()); got != want {
+			t.Errorf("%s: %s, want %s", script, got, want)
+		}
+	}
 }
 
 func TestRecorder_countsEvents(t *testing.T) {

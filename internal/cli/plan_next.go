@@ -96,7 +96,7 @@ func (f *planFlags) searchCommand(r commandLine, pl *planrun.Planner) string {
 	pl.Base.Profile.AddSecrets(&secrets)
 	r = r.withSets(maskFlags(&secrets, "set", slices.Concat(pl.Base.Sets, pl.Plan.Sets()))...).withSets("faults=[]", "load.backlog=0")
 	if f.rate > 0 {
-		r = r.withSets("load.rate=" + strconv.FormatFloat(f.rate/float64(pl.Plan.Asked.Stacks*pl.Plan.Asked.Queues), 'f', -1, 64))
+		r = r.withSets("load.rate=" + strconv.FormatFloat(pl.Request.Rate/float64(pl.Plan.Asked.Stacks*pl.Plan.Asked.Queues), 'f', -1, 64))
 	}
 	if f.outage > 0 {
 		r = r.withFlag("for", "outage").withFlag("longest", f.outage.String())

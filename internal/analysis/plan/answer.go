@@ -82,6 +82,10 @@ func New(req Request) *Plan {
 	if req.OutageOf == OfDatabase {
 		req.OutageOf = ""
 	}
+	notes := []string{}
+	if req.constantPeakFor > 0 {
+		notes = append(notes, "a percentile needs a constant rate, so the plan is for a peak that never ends, without scaling down")
+	}
 	return &Plan{
 		Schema:  Schema,
 		Command: "plan",
@@ -96,10 +100,12 @@ func New(req Request) *Plan {
 			Backlog:       req.Backlog,
 			WithinSeconds: req.Within.Seconds(),
 			TrafficFile:   req.TrafficFile,
+
+			ConstantPeakSeconds: req.constantPeakFor.Seconds(),
 		},
 		Objectives:     []result.ThresholdOutcome{},
 		Settings:       []Setting{},
-		Notes:          []string{},
+		Notes:          notes,
 		Differences:    []string{},
 		Limits:         []Limit{},
 		Variants:       []Variant{},
@@ -182,6 +188,8 @@ type Asked struct {
 
 	Campaigns   []Campaign   `json:"campaigns,omitempty"`
 	TrafficFile *TrafficFile `json:"traffic_file,omitempty"` // null without --traffic, and in plans of earlier releases
+	// ConstantPeakSeconds is the length of a peak that was planned as the constant RatePerSecond; otherwise 0.
+	ConstantPeakSeconds float64 `json:"constant_peak_seconds,omitempty"`
 }
 
 // TrafficFile says which file of traffic was read, and how.

@@ -34,6 +34,9 @@ func (p *Plan) questionText() string {
 	if asked.SizeBytes > 0 {
 		question += " of " + format.Count(asked.SizeBytes) + " bytes"
 	}
+	if asked.ConstantPeakSeconds > 0 {
+		question = "a peak of " + question + ", planned as a constant rate"
+	}
 	switch {
 	case p.HasVaryingTraffic():
 		question = p.Scenario.Traffic

@@ -17,11 +17,13 @@ type Sampled struct {
 	Needs time.Duration
 }
 
-// percentiles are those of a result.Latency, each with the share of the messages that take longer.
-var percentiles = []struct {
+type percentile struct {
 	name   string
-	beyond float64
-}{{"min", 1}, {"p50", 0.5}, {"p90", 0.1}, {"p95", 0.05}, {"p99", 0.01}, {"p999", 0.001}, {"max", 0}}
+	beyond float64 // the share of the messages that take longer
+}
+
+// percentiles are those of a result.Latency.
+var percentiles = []percentile{{"min", 1}, {"p50", 0.5}, {"p90", 0.1}, {"p95", 0.05}, {"p99", 0.01}, {"p999", 0.001}, {"max", 0}}
 
 // confidenceZ gives an interval of 99 %, since a search tries several counts, and chance may favour any of them.
 const confidenceZ = 2.576

@@ -49,6 +49,8 @@ type Request struct {
 	Traffic     *Traffic      // recorded traffic
 	TrafficFile *TrafficFile  // where Traffic is from; may be nil
 
+	constantPeakFor time.Duration // the length of the peak that MakePeakConstant has turned into Rate; otherwise 0
+
 	// These apply only to a user's service.
 	StartTime      time.Duration // how long a new instance takes until it consumes; 0 means a minute
 	MaxConnections int           // limit on the database connections of all instances together; 0 if unknown
@@ -200,10 +202,35 @@ func (r *Request) LongestAllowedAge() (limit float64) {
 func (r *Request) CheckTrafficObjectives() error {
 	for _, t := range r.SLOs {
 		if _, path := result.SplitClass(t.Path); path != OldestPath && path != ParkedPath {
-			return fmt.Errorf("%w: for varying traffic, --slo takes %s and %s, not %s", ErrRequest, OldestPath, ParkedPath, t.Path)
+			return fmt.Errorf("%w: for varying traffic, --slo takes %s and %s, not %s; plan that separately, for the constant --rate %s",
+				ErrRequest, OldestPath, ParkedPath, t.Path, format.Exact(math.Ceil(r.busiestRate())))
 		}
 	}
 	return nil
+}
+
+func (r *Request) busiestRate() float64 {
+	if r.Peak != 0 {
+		return r.Peak
+	}
+	return WorkloadOf(r).PeakRate
+}
+
+// MakePeakConstant turns a peak with an objective on a percentile into a constant rate, the only load at which a
+// percentile is judged. It changes no invalid request, and none with Within, which a constant rate cannot have.
+func (r *Request) MakePeakConstant() {
+	if r.Peak == 0 || r.Within > 0 || r.Check() != nil || !slices.ContainsFunc(r.SLOs, limitsPercentile) {
+		return
+	}
+	r.Rate = r.Peak
+	r.constantPeakFor = r.PeakFor
+	r.Peak = 0
+	r.PeakFor = 0
+}
+
+func limitsPercentile(t profile.Threshold) bool {
+	_, path := result.SplitClass(t.Path)
+	return path != OldestPath && slices.ContainsFunc(percentiles, func(p percentile) bool { return strings.HasSuffix(path, "."+p.name) })
 }
 
 // ReportStep passes what is simulated next to OnStep, if that is set.

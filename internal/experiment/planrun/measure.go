@@ -98,6 +98,7 @@ func (pr *prober) readProfile(ctx context.Context, sets []string) (*profile.Prof
 		pl.Request.KeysSetByUser = append(pl.Request.KeysSetByUser, key)
 	}
 	pl.takeDependency(p)
+	pl.makePeakConstant(p)
 	if p.Service.Configured() {
 		err = userservice.CheckRequest(&pl.Request, p)
 	} else {

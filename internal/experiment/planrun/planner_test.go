@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"spillway/internal/analysis/plan"
 	"spillway/internal/console"
@@ -50,6 +51,18 @@ func fakeRuns(t *testing.T, verdict result.Verdict, made *[]string) RunOptions {
 func newPlanner(t *testing.T) *Planner {
 	t.Helper()
 	return &Planner{Request: plan.Request{Rate: 50, OutageOf: plan.OfDatabase, Stacks: 1, Queues: 1}, Dir: t.TempDir()}
+}
+
+func TestMeasure_plansAPeakWithAPercentileAsAConstantRate(t *testing.T) {
+	t.Parallel()
+	pl := newPlanner(t)
+	pl.Request.Peak = 80
+	pl.Request.PeakFor = time.Hour
+	pl.Request.SLOs = []profile.Threshold{must.Get(profile.ParseThreshold(plan.P99Path + "<1s"))(t)}
+	must.Do(t, pl.Measure(t.Context(), must.Get(profiles.Resolve("steady"))(t), nil, fakeRuns(t, result.Pass, new([]string))))
+	if asked := pl.Plan.Asked; asked.RatePerSecond != 80 || asked.ConstantPeakSeconds != 3600 {
+		t.Errorf("asked %+v", asked)
+	}
 }
 
 func TestMeasure_leavesRunsForTheNextPlan(t *testing.T) {

@@ -71,6 +71,7 @@ func (pl *Planner) computePlan(runs []plan.Run, sets []string) (err error) {
 	for _, r := range runs {
 		pl.takeDependency(r.Profile)
 	}
+	pl.makePeakConstant(pl.Base.Profile)
 	progress := startProgress(pl.Progress)
 	defer progress.stop()
 	pl.Request.OnStep = progress.setStep
@@ -89,6 +90,14 @@ func (pl *Planner) computePlan(runs []plan.Run, sets []string) (err error) {
 		return planError(err)
 	}
 	return nil
+}
+
+// makePeakConstant applies Request.MakePeakConstant, except to an outage of a user's service, in which no
+// percentile is predicted at any rate.
+func (pl *Planner) makePeakConstant(p *profile.Profile) {
+	if !p.Service.Configured() || pl.Request.Outage == 0 {
+		pl.Request.MakePeakConstant()
+	}
 }
 
 // noteMix says that a plan for a user's service does not tell its classes apart.

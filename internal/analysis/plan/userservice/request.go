@@ -94,7 +94,8 @@ func checkOutageRequest(r *plan.Request, p *profile.Profile) error {
 	predicted := []string{plan.OldestPath, plan.StormPath, plan.ParkedPath}
 	for _, t := range r.SLOs {
 		if !slices.Contains(predicted, t.Path) {
-			return fmt.Errorf("%q %w: in an outage of your own service, a plan predicts %s", t.Path, plan.ErrNoMetric, strings.Join(predicted, ", "))
+			return fmt.Errorf("%q %w: in an outage of your own service, a plan predicts %s; plan that objective without --outage",
+				t.Path, plan.ErrNoMetric, strings.Join(predicted, ", "))
 		}
 	}
 	switch {

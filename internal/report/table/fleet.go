@@ -75,7 +75,7 @@ func HeadroomTexts(p *plan.Plan) (out []string) {
 	case *longest == 0:
 		out = append(out, "any outage may be too long")
 	default:
-		out = append(out, "holds for an outage of up to "+result.DurationText(*longest))
+		out = append(out, "holds for an outage of up to "+result.DurationText(*longest)+" at the bad end")
 	}
 	return out
 }

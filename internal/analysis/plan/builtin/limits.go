@@ -104,7 +104,7 @@ func (pl *planner) addAlarms() {
 // brokers, with one fewer.
 func (pl *planner) addVariants() error {
 	m := pl.model
-	if !pl.plan.Met || pl.req.Backlog > 0 { // the plan of a backlog has a table of drain times by workers instead
+	if onlyAsksDrainTime := pl.req.Backlog > 0 && pl.req.Within == 0; !pl.plan.Met || onlyAsksDrainTime {
 		return nil
 	}
 	if err := pl.addFewerWorkers(); err != nil {

@@ -30,7 +30,7 @@ func (a *Answer) planRetries() error {
 		return err
 	}
 	if best.mayMeetObjectives() {
-		err = a.recommendRetries(&best.Range)
+		err = a.recommendRetries(&best)
 	} else {
 		err = a.explainMissedRetries(&best.Median)
 	}
@@ -66,82 +66,12 @@ type candidate struct {
 	Range
 
 	verdict rangeVerdict // ordered: missedThroughout < metAtGoodEnd < metUsually < metThroughout
+
+	hasMargin bool // the instances were sized to be enough even if they are slower by the margin
 }
 
 // mayMeetObjectives reports whether the objectives hold in some part of the range.
 func (c *candidate) mayMeetObjectives() bool { return c.verdict > missedThroughout }
-
-// searchCountsAndRetries finds the fewest instances, and their retry settings, that meet the
-// objectives as well as possible. It judges the smallest and the largest instance count first, and
-// then returns the lowest count that does at least as well as the largest. If both have the verdict
-// missedThroughout, it returns the closest miss of the largest count. It returns the zero candidate
-// if no count keeps up with the rate.
-func searchCountsAndRetries(m *Model, req *plan.Request) (candidate, error) {
-	counts := slices.DeleteFunc(countsToTry(m, req), func(n int) bool { return req.Rate > plan.MaxUtilisation*m.curve.capacityOf(n) })
-	if len(counts) == 0 {
-		return candidate{}, nil
-	}
-	search := func(n int) (candidate, error) { return searchRetries(m, req, outageScenario(m, req, n, req.Outage)) }
-	best, err := search(counts[0])
-	if err != nil {
-		return candidate{}, err
-	}
-	if best.verdict == metThroughout || len(counts) == 1 {
-		return best, nil
-	}
-	withMostInstances, err := search(slices.Max(counts))
-	if err != nil {
-		return candidate{}, err
-	}
-	if best.verdict == missedThroughout && withMostInstances.verdict == missedThroughout {
-		return withMostInstances, nil
-	}
-	tooFew := counts[0]
-	for _, n := range counts[1:] {
-		if best.verdict >= withMostInstances.verdict {
-			break
-		}
-		tooFew = best.Median.Scenario.Instances
-		if best, err = search(n); err != nil {
-			return candidate{}, err
-		}
-	}
-	return bisectInstances(best, tooFew, search)
-}
-
-// bisectInstances returns the candidate with the fewest instances above tooFew that does as well as best.
-func bisectInstances(best candidate, tooFew int, search func(instances int) (candidate, error)) (candidate, error) {
-	for best.Median.Scenario.Instances-tooFew > 1 {
-		n := (tooFew + best.Median.Scenario.Instances) / 2
-		tried, err := search(n)
-		if err != nil {
-			return candidate{}, err
-		}
-		if tried.verdict >= best.verdict {
-			best = tried
-		} else {
-			tooFew = n
-		}
-	}
-	return best, nil
-}
-
-// countsToTry returns instance counts in ascending order. The first is the profile's service.count, raised if it does
-// not keep up. Each further count is twice the previous one, as long as that adds capacity. Instances are added only
-// if a run saturated the service, and the user has not set the count.
-func countsToTry(m *Model, req *plan.Request) []int {
-	n := m.profile.Service.Count
-	mayAdd := m.curve.anySaturated() && !req.SetByUser(countKey)
-	if needed := req.Rate / plan.MaxUtilisation; mayAdd && m.curve.capacityOf(n) < needed {
-		n = max(n, m.curve.sizeFor(needed).count)
-	}
-	counts := []int{n}
-	for mayAdd && m.curve.capacityOf(min(maxInstances, 2*n)) > m.curve.capacityOf(n) {
-		n = min(maxInstances, 2*n)
-		counts = append(counts, n)
-	}
-	return counts
-}
 
 // retriesToTry returns the current settings, and then every alternative that the service can have. If
 // the current delays block each other, it returns only the alternatives, those with the longest first delay first.
@@ -270,17 +200,17 @@ func (a *Answer) addRetryRow(name string, s Scenario, r *Range) {
 }
 
 // recommendRetries recommends the instances and the retry settings of the best candidate.
-func (a *Answer) recommendRetries(best *Range) error {
+func (a *Answer) recommendRetries(best *candidate) error {
 	m := a.model
 	scenario := best.Median.Scenario
 	current := m.retries.currentWithKnownAttempts()
 	moreInstances := scenario.Instances != m.profile.Service.Count
-	a.setPrediction(best)
+	a.setPrediction(&best.Range)
 	if scenario.Retries.Equal(current) {
 		a.doubtUnseenDelays()
 	}
 	if moreInstances || !scenario.Retries.Equal(current) {
-		a.addRetryRow("recommended", scenario, best)
+		a.addRetryRow("recommended", scenario, &best.Range)
 	}
 	reason := func(changed bool, why string) string {
 		if changed {
@@ -295,18 +225,19 @@ func (a *Answer) recommendRetries(best *Range) error {
 	a.addSetting(attemptsKey, strconv.Itoa(scenario.Retries.Attempts),
 		reason(scenario.Retries.Attempts != current.Attempts, "with fewer, the outage or a chance failure after it parks messages"))
 	if moreInstances {
-		a.recommendCount(scenario.Instances, "the minimum with which some delays meet every objective")
+		a.recommendCount(scenario.Instances, best.countReason(m))
 	}
 	a.addDemand(scenario.Instances, a.req.Rate)
 	a.noteStorm(&best.Median)
 	if a.doubt == "" && m.curve.isUntested(scenario.Instances) {
 		a.noteExtrapolation(scenario.Instances)
 	}
-	return a.addHeadroom(scenario.Instances, func(n int, outage float64) (Prediction, error) {
+	predict := func(n int, speed, outage float64) (Prediction, error) {
 		other := outageScenario(m, &a.req, n, seconds(outage))
 		other.Retries = scenario.Retries
-		return Predict(m, m.atBadEnd(other))
-	})
+		return Predict(m, m.worstCaseOf(other.withSpeed(speed)))
+	}
+	return a.addHeadroom(scenario.Instances, predict, constantDay(&a.req).predictor(m.withRetries(scenario.Retries)))
 }
 
 // noteStorm adds a note if the retries clearly outnumber the new messages.

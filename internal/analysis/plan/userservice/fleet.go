@@ -91,9 +91,7 @@ func (a *Answer) sizeFleet(w *workload) error {
 		})
 	}
 	a.recommendFleet(size, &predicted)
-	err := a.addHeadroom(size.count, func(n int, outage float64) (Prediction, error) {
-		return predictWorst(m, w.req, w.worstCaseScenarios(m, (1-m.curve.noise)*m.curve.capacityOf(n), outage))
-	})
+	err := a.addHeadroom(size.count, w.predictor(m), w.predictor(m))
 	d := deployment{model: m, req: &a.req, chosen: &a.chosenPrediction, fleet: a.Fleet}
 	return cmp.Or(err, d.fill(w, size, a.Misses))
 }
@@ -139,8 +137,7 @@ func searchFleet(m *Model, w *workload, outage float64) (sizing, error) {
 		hasMargin, err := allMeet(m, w.req, w.worstCaseScenarios(m, curve.capacityOf(n)/(1+curve.margin), outage))
 		return sizing{count: n, hasMargin: hasMargin}, err
 	}
-	const plenty = 100 // times the peak
-	highest := plenty * max(w.PeakRate, 1)
+	highest := w.plentyCapacity()
 	// Bad luck, such as a message that fails several times, may miss an objective at any capacity. So size the fleet
 	// for the worst case if plenty of capacity is enough there, or else for the usual case, or else for the best.
 	var closest Prediction // of the last case that was tried
@@ -155,11 +152,10 @@ func searchFleet(m *Model, w *workload, outage float64) (sizing, error) {
 		needed, err := plan.SearchCapacity(w.RateAfter/plan.MaxUtilisation, highest, func(capacity float64) (bool, error) {
 			return allMeet(m, w.req, scenarios(m, capacity, outage))
 		})
-		size := curve.sizeFor(needed)
-		if size.fallsShort() {
-			size.shortfall = fmt.Sprintf("it takes %s, and %s", format.Rate(needed), size.shortfall)
+		if err != nil {
+			return sizing{}, err
 		}
-		return size, err
+		return sizeForWorkload(m, w, needed)
 	}
 	shortfall := "more instances do not help: even with plenty, " + format.Clauses(findMisses(w.req, &closest)...)
 	if r := m.outage.retries; len(r.Delays) > 0 && m.outage.behaviour == returnsAfterDelays {
@@ -167,6 +163,22 @@ func searchFleet(m *Model, w *workload, outage float64) (sizing, error) {
 			plan.DelayNames(r.Delays), format.Exact(math.Ceil(w.PeakRate)))
 	}
 	return sizing{shortfall: shortfall}, nil
+}
+
+// sizeForWorkload turns a capacity that is enough into the fewest instances. The search for that capacity stops
+// a little above the lowest, which in a large fleet is worth whole instances.
+func sizeForWorkload(m *Model, w *workload, enough float64) (size sizing, err error) {
+	size = m.curve.sizeFor(enough)
+	if size.fallsShort() {
+		size.shortfall = fmt.Sprintf("it takes %s, and %s", format.Rate(enough), size.shortfall)
+	}
+	if size.hasMargin {
+		size.count, err = narrowCount(0, size.count, func(n int) (bool, error) {
+			miss, err := findMarginMiss(m, w.req, n, w.predictor(m))
+			return miss == "", err
+		})
+	}
+	return size, err
 }
 
 // predictFleet returns the predicted range for n instances. The worst moment for the outage depends

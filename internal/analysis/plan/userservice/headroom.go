@@ -1,8 +1,11 @@
 package userservice
 
 import (
+	"cmp"
+	"fmt"
 	"math"
 	"slices"
+	"strings"
 
 	"spillway/internal/analysis/format"
 	"spillway/internal/analysis/plan"
@@ -11,17 +14,18 @@ import (
 
 // This file says how far a recommendation is from missing an objective.
 
-// badEndPredictor predicts the plan's scenario at the bad end of its range, for a given number of
-// instances and an outage of a given length in seconds.
-type badEndPredictor func(instances int, outage float64) (Prediction, error)
+// worstCasePredictor predicts the worst case of a plan's scenario for a number of instances. speed is a factor on
+// their measured capacity, and outage is in seconds.
+type worstCasePredictor func(instances int, speed, outage float64) (Prediction, error)
 
 // addHeadroom adds the effect of losing one of n instances. If the plan is for an outage, and a run
-// had one of that kind, it also adds the longest in which the objectives still hold.
-func (a *Answer) addHeadroom(n int, predict badEndPredictor) error {
+// had one of that kind, it also adds the longest in which the objectives still hold. predictMargin is the model by
+// which the instances got their margin.
+func (a *Answer) addHeadroom(n int, predict, predictMargin worstCasePredictor) error {
 	if len(a.Misses) > 0 {
 		return nil
 	}
-	if err := a.addLostInstance(n, predict); err != nil {
+	if err := a.addLostInstance(n, predict, predictMargin); err != nil {
 		return err
 	}
 	// The search goes up to the age objective or, without one, as far as the retries last.
@@ -35,42 +39,92 @@ func (a *Answer) addHeadroom(n int, predict badEndPredictor) error {
 	if a.req.Outage == 0 || !wasRun || limit <= a.req.Outage.Seconds() {
 		return nil
 	}
-	longest, err := longestOutage(&a.req, min(limit, plan.Day.Seconds()), func(outage float64) (Prediction, error) { return predict(n, outage) })
+	longest, err := longestOutage(&a.req, min(limit, plan.Day.Seconds()), func(outage float64) (Prediction, error) {
+		return predict(n, 1-a.model.curve.noise, outage)
+	})
 	a.LongestOutageSeconds = &longest
 	return err
 }
 
-func (a *Answer) addLostInstance(n int, predict badEndPredictor) error {
+// addLostInstance says what n-1 instances do at the bad end. If they meet the objectives there, it also says whether
+// they miss the margin, which is then the reason for the last instance.
+func (a *Answer) addLostInstance(n int, predict, predictMargin worstCasePredictor) error {
 	variant := plan.Variant{Name: "one instance fewer", Outcome: "nothing is handled"}
 	if n > 1 {
-		p, err := predict(n-1, a.req.Outage.Seconds())
+		noise := a.model.curve.noise
+		p, err := predict(n-1, 1-noise, a.req.Outage.Seconds())
 		if err != nil {
 			return err
 		}
 		variant.Met = meetsObjectives(&a.req, &p)
 		variant.Figures = p.Figures
-		variant.Outcome = lostInstanceText(&p, variant.Met)
+		variant.Outcome = fmt.Sprintf("at the bad end (%s slower), %s", format.Percent(noise), cmp.Or(missText(&a.req, &p), mainFigureText(&p)))
+	}
+	if variant.Met {
+		miss, err := findMarginMiss(a.model, &a.req, n-1, predictMargin)
+		if err != nil {
+			return err
+		}
+		if miss != "" {
+			variant.Outcome += fmt.Sprintf(", but at the margin (%s slower), %s", format.Percent(a.model.curve.margin), miss)
+		}
 	}
 	a.Variants = append(a.Variants, variant)
 	return nil
 }
 
-func lostInstanceText(p *Prediction, met bool) string {
-	var text string
-	switch {
+// findMarginMiss says what n instances miss if they are slower by the margin, or returns "".
+func findMarginMiss(m *Model, req *plan.Request, n int, predict worstCasePredictor) (string, error) {
+	p, err := predict(n, 1/(1+m.curve.margin), req.Outage.Seconds())
+	if err != nil {
+		return "", err
+	}
+	miss := missText(withoutStormObjective(req), &p)
+	if u := result.OrZero(p.finalUtilisation); miss == "" && u > plan.MaxUtilisation {
+		miss = "utilization exceeds " + format.Percent(plan.MaxUtilisation)
+	}
+	return miss, nil
+}
+
+// missText says briefly what a prediction misses, or returns "".
+func missText(req *plan.Request, p *Prediction) string {
+	switch misses := findMisses(req, p); {
+	case len(misses) == 0:
+		return ""
 	case p.fallsBehind():
 		return "the others do not keep up"
-	case p.OldestAgeMaxSeconds != nil:
-		text = "oldest age " + result.DurationText(*p.OldestAgeMaxSeconds)
-	case p.DrainSeconds != nil:
-		text = "drain time " + result.DurationText(*p.DrainSeconds)
+	case strings.HasPrefix(misses[0], plan.OldestPath):
+		return mainFigureText(p) + ", which misses"
 	default:
-		text = "utilization " + format.Percent(*p.Utilisation)
+		return misses[0]
 	}
-	if met {
-		return text
+}
+
+func mainFigureText(p *Prediction) string {
+	switch {
+	case p.OldestAgeMaxSeconds != nil:
+		return "oldest age " + result.DurationText(*p.OldestAgeMaxSeconds)
+	case p.DrainSeconds != nil:
+		return "drain time " + result.DurationText(*p.DrainSeconds)
+	default:
+		return "utilization " + format.Percent(*p.Utilisation)
 	}
-	return text + ", which misses"
+}
+
+// qualifyLostInstance adds what the load tests show of one instance fewer, since no prediction covers their objectives.
+func (a *Answer) qualifyLostInstance(n int) {
+	passing := a.loadTests.passing()
+	needsLoadTest := len(a.req.SLOs) > 0 || n > a.fewestToTry
+	if len(a.Variants) == 0 || !a.Variants[0].Met || !needsLoadTest || passing != nil && passing.count < n {
+		return
+	}
+	variant := &a.Variants[0]
+	variant.Met = false
+	if tried := a.loadTests.withCount(n - 1); len(tried) > 0 {
+		variant.Outcome = tried[0].describe(&a.req)
+	} else {
+		variant.Outcome += "; no run has met the objectives with so few"
+	}
 }
 
 // longestOutage returns the longest outage, up to high, that meets the objectives, in seconds. It tries the requested

@@ -49,9 +49,10 @@ func (a *Answer) planInstances() error {
 		a.addDemand(n, a.req.Rate)
 	}
 	a.addCapacityCaveats()
-	return a.addHeadroom(n, func(n int, _ float64) (Prediction, error) {
-		return predictSteady(m, &a.req, n, 1-m.curve.noise), nil
-	})
+	predict := func(n int, speed, _ float64) (Prediction, error) { return predictSteady(m, &a.req, n, speed), nil }
+	err = a.addHeadroom(n, predict, predict)
+	a.qualifyLostInstance(n)
+	return err
 }
 
 // qualifySteadyVerdict explains a miss, or makes the plan undecided if the runs cannot support its

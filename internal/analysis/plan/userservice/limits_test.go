@@ -205,7 +205,7 @@ func TestFleet_rangeDecides(t *testing.T) {
 		return []plan.Run{fleetRun(t, 1, each), fleetRun(t, 5, 5*each), blocked(t, 20)}
 	}
 	checkCases(t, map[string]planCase{
-		"throughout":      {five, runs(102), []string{"MET", "5, measured", "utilization at the peak", "98 %", "one instance fewer: oldest age 4"}},
+		"throughout":      {five, runs(102), []string{"MET", "5, measured", "utilization at the peak", "98 %", "one instance fewer: at the bad end (4 % slower), oldest age 4"}},
 		"in the middle":   {five, runs(97), []string{"UNDECIDED", "5 instances may be enough", "at the bad end of the range"}},
 		"at the good end": {five, runs(94), []string{"UNDECIDED", "at the bad end of the range"}},
 		"nowhere":         {five, runs(90), []string{"MISSED", "5 instances would miss"}},

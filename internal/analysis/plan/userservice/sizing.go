@@ -59,6 +59,23 @@ func fewestInstances(enough func(n int) bool) int {
 	return 0
 }
 
+// narrowCount lowers a count that is enough until one fewer is not, or is tooFew. It tries one fewer first, and then
+// bisects. The last count for which isEnough was true is the result, and the last for which it was false is one fewer.
+func narrowCount(tooFew, enough int, isEnough func(n int) (bool, error)) (int, error) {
+	for n := enough - 1; n > tooFew; n = (tooFew + enough) / 2 {
+		ok, err := isEnough(n)
+		if err != nil {
+			return 0, err
+		}
+		if ok {
+			enough = n
+		} else {
+			tooFew = n
+		}
+	}
+	return enough, nil
+}
+
 // countToConfirmPlateau returns the number of instances whose run would show whether a flattened
 // curve still rises. A plateau is confirmed once twice the instances have added less than 10 %. It returns 0 if no run
 // is needed or possible.

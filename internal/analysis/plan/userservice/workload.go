@@ -61,6 +61,19 @@ func (w *workload) worstCaseScenarios(m *Model, capacity, outage float64) []Scen
 	return all
 }
 
+// plentyCapacity returns a capacity beyond which more is of no use.
+func (w *workload) plentyCapacity() float64 {
+	const timesThePeak = 100
+	return timesThePeak * max(w.PeakRate, 1)
+}
+
+// predictor returns the predictor for the workload's worst case, with the outage at the worst moment.
+func (w *workload) predictor(m *Model) worstCasePredictor {
+	return func(n int, speed, outage float64) (Prediction, error) {
+		return predictWorst(m, w.req, w.worstCaseScenarios(m, speed*m.curve.capacityOf(n), outage))
+	}
+}
+
 // atWorstMoments returns a copy of the scenario for each start time at which its outage may do the
 // most harm, given the capacity.
 func atWorstMoments(s Scenario, capacity float64) (all []Scenario) {

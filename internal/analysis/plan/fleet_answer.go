@@ -63,6 +63,8 @@ type Scaler struct {
 	// releases.
 	EverydaySeconds *float64 `json:"everyday_wait_seconds,omitempty"`
 	MeanInstances   float64  `json:"mean_instances"` // over the timeline
+
+	MinReason string `json:"min_reason,omitempty"` // why Min is no lower; "" in plans of earlier releases
 }
 
 // Queues are the queues of a service on RabbitMQ.

@@ -50,15 +50,10 @@ func (d *deployment) fill(w *workload, size sizing, misses []string) (err error)
 }
 
 // addScaler adds the autoscaling rule, and its states to the timeline, whose moments are width
-// seconds apart. The rule is chosen with the same safety margin as the fixed fleet. Its oldest age
-// and its timeline are predicted at the measured speed.
+// seconds apart. Its oldest age and its timeline are predicted at the measured speed.
 func (d *deployment) addScaler(w *workload, size sizing, width float64) error {
 	m := d.model
-	speed := 1 - m.curve.noise
-	if size.hasMargin {
-		speed = 1 / (1 + m.curve.margin)
-	}
-	rule, err := searchScaler(m, w, size.count, speed)
+	rule, err := searchScaler(m, w, size)
 	if err != nil {
 		return err
 	}

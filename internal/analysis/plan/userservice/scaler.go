@@ -2,11 +2,14 @@ package userservice
 
 import (
 	"cmp"
+	"fmt"
 	"math"
 	"slices"
 	"time"
 
+	"spillway/internal/analysis/format"
 	"spillway/internal/analysis/plan"
+	"spillway/internal/result"
 )
 
 // defaultStartTime is how long a new instance needs until it consumes, with its scheduling and its
@@ -61,41 +64,79 @@ func (a *autoscaler) scale(queued float64) {
 // everydayShare is the share of the age objective that the everyday wait must stay below.
 const everydayShare = 0.1
 
-// searchScaler returns the cheapest autoscaling rule with up to n instances that meets the
-// objectives and keeps the everyday wait short. speed is a factor on the measured capacity. It
-// prefers the lowest minimum, and then the largest target. The last minimum that it tries is n,
-// which is a fixed fleet.
-func searchScaler(m *Model, w *workload, n int, speed float64) (plan.Scaler, error) {
+// searchScaler returns the cheapest autoscaling rule for a fleet that meets the
+// objectives and keeps the everyday wait short. It has the same margin as the fixed fleet, and
+// prefers the lowest minimum, and then the largest target. A minimum of all instances is a fixed fleet.
+func searchScaler(m *Model, w *workload, size sizing) (best plan.Scaler, err error) {
+	n := size.count
+	slowdown := m.curve.noise
+	speed := 1 - slowdown
+	if size.hasMargin {
+		slowdown = m.curve.margin
+		speed = 1 / (1 + slowdown)
+	}
 	fewest := fewestInstances(func(k int) bool {
 		return k == n || plan.MaxUtilisation*m.curve.capacityOf(k) >= (1+m.curve.margin)*w.LowestRate
 	})
 	rule := plan.Scaler{Max: n, StartSeconds: cmp.Or(w.req.StartTime, defaultStartTime).Seconds()}
-	scenarios := scalerScenarios(m, w, &rule, fewest, speed) // they point to rule, which the loop below changes
+	scenarios := scalerScenarios(m, w, &rule, fewest, speed) // they point to rule, which chooseTarget changes
 	everyday, err := newEverydayWaitPredictor(m, w, scenarios[0], speed)
 	if err != nil {
 		return rule, err
 	}
-	instanceRate := m.curve.busiestInstanceRate(n)
-	// The minimum rises from fewest to n in four equal steps.
-	for _, minimum := range slices.Compact([]int{fewest, (3*fewest + n) / 4, (fewest + n) / 2, (fewest + 3*n) / 4, n}) {
-		for _, target := range targetsToTry(m, w.req, instanceRate) {
-			rule.Min = minimum
-			rule.Target = target
-			rule.TargetSeconds = float64(target) / instanceRate
-			wait, err := everyday.predictFor(&rule)
-			rule.EverydaySeconds = &wait
-			if err != nil || rule.Min == n {
-				return rule, err
-			}
-			if wait >= everydayShare*w.req.AgeObjective() {
-				continue
-			}
-			if met, err := allMeet(m, w.req, scenarios); met || err != nil {
-				return rule, err
-			}
-		}
+	reason := "the plan never scales to zero"
+	if fewest > 1 {
+		reason = oneFewerText(m.curve.margin, "the quietest traffic exceeds "+format.Percent(plan.MaxUtilisation)+" utilization")
 	}
-	return rule, nil
+	isEnough := func(minimum int) (bool, error) {
+		rule.Min = minimum
+		miss, err := chooseTarget(w.req, &rule, everyday, scenarios)
+		if miss == "" {
+			best = rule
+		} else {
+			reason = oneFewerText(slowdown, miss)
+		}
+		return miss == "", err
+	}
+	ok, err := isEnough(fewest)
+	if !ok && err == nil {
+		_, err = isEnough(n)
+	}
+	if !ok && err == nil {
+		_, err = narrowCount(fewest, n, isEnough)
+	}
+	best.MinReason = reason
+	return best, err
+}
+
+func oneFewerText(slowdown float64, miss string) string {
+	return fmt.Sprintf("with one fewer, and instances that are %s slower, %s", format.Percent(slowdown), miss)
+}
+
+// chooseTarget gives a rule the largest target that is good enough with its minimum. If there is none, it says what
+// the smallest misses. A fixed fleet takes the first.
+func chooseTarget(req *plan.Request, rule *plan.Scaler, everyday *everydayWaitPredictor, scenarios []Scenario) (miss string, err error) {
+	m := everyday.model
+	instanceRate := m.curve.busiestInstanceRate(rule.Max)
+	limit := everydayShare * req.AgeObjective()
+	for _, target := range targetsToTry(m, req, instanceRate) {
+		rule.Target = target
+		rule.TargetSeconds = float64(target) / instanceRate
+		wait, err := everyday.predictFor(rule)
+		rule.EverydaySeconds = &wait
+		if err != nil || rule.Min == rule.Max {
+			return "", err
+		}
+		if wait >= limit {
+			miss = fmt.Sprintf("the everyday wait exceeds %s, a tenth of the objective", result.DurationText(limit))
+			continue
+		}
+		if met, err := allMeet(m, req, scenarios); met || err != nil {
+			return "", err
+		}
+		miss = "an objective is missed while more instances start"
+	}
+	return miss, nil
 }
 
 // targetsToTry returns values for Scaler.Target, the largest first. A target is what one instance

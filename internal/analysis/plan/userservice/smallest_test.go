@@ -125,6 +125,19 @@ func checkConstantDay(t *testing.T, req plan.Request, constant *userservice.Answ
 	}
 }
 
+// The golden files have the other reasons.
+func TestScaler_namesTheEverydayWaitIfThatDecidesItsMinimum(t *testing.T) {
+	t.Parallel()
+	traffic := &plan.Traffic{Averaged: true}
+	traffic.Add(30, 600)
+	traffic.Add(60, 3000)
+	rule := planDrawn(t, plan.Request{Rate: traffic.Mean(), Traffic: traffic, SLOs: plantest.SLO(t, plan.OldestPath+"<2m")}).Fleet.Scaler
+	const reason = "with one fewer, and instances that are 10 % slower, the everyday wait exceeds 12.0 s, a tenth of the objective"
+	if rule.Min != 10 || rule.MinReason != reason {
+		t.Errorf("the rule is %+v", rule)
+	}
+}
+
 func TestHeadroom_followsTheLoadTests(t *testing.T) {
 	t.Parallel()
 	req := plan.Request{Rate: 40, Stacks: 1, Queues: 1, SLOs: plantest.SLO(t, plan.P99Path+"<2s")}

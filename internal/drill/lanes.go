@@ -181,7 +181,7 @@ const RepeatedAlone = "it ran beside other drills, so it was repeated alone"
 // mayBeCausedByOtherLane reports whether another lane could be the reason why a drill did not pass.
 func mayBeCausedByOtherLane(job Job, o *Result) bool {
 	wasRun := o.Attempts > 0
-	if o.Status == Pass || !wasRun {
+	if o.Status == Pass || !wasRun || o.Summary == awaitsAnswer {
 		return false
 	}
 	if job.isBuiltIn() && o.Status == Fail {

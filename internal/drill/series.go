@@ -85,6 +85,7 @@ type Series struct {
 	started    int        // the number of tasks that have started, not counting repeats
 	persistent bool       // the servers outlive the command
 	overheads  series.Overheads
+	asked      []string // the tables and columns that a drill has asked about
 }
 
 // Run runs built-in drills. It stops at a drill whose servers cannot be started, since later drills
@@ -199,7 +200,7 @@ func (s *Series) untilConclusive(ctx context.Context, lane Runner, job Job, befo
 
 // needsRepeat reports whether a drill is run again, given its last result and the number of its repeats so far.
 func (s *Series) needsRepeat(job Job, last *Result, repeats int) bool {
-	if last.Status != Inconclusive || job.IsReference {
+	if last.Status != Inconclusive || job.IsReference || last.Summary == awaitsAnswer {
 		return false
 	}
 	repeatsFirstMiss := repeats == 0 && s.RepeatMissed && last.faultMissed
@@ -227,6 +228,7 @@ func (s *Series) runOnce(ctx context.Context, lane Runner, job Job) Result {
 		defer cancel()
 	}
 	o := s.runOn(ctx, lane, job, filepath.Join(s.Dir, job.Name))
+	s.referToQuestion(&o, job)
 	// The time spent outside the load goes into the estimate of the time left.
 	loadTimeIsKnown := job.isBuiltIn() || !job.Trial.Drill.UntilHealed
 	if loadTimeIsKnown {

@@ -29,7 +29,7 @@ func (r *Report) StopReason() (reason string) {
 func (r *Report) Rows() (rows []Result) {
 	reason := r.StopReason()
 	if reason == "" {
-		return r.Drills
+		return joinAwaiting(r.Drills)
 	}
 	var left []Result
 	for _, o := range r.Drills {
@@ -45,20 +45,19 @@ func (r *Report) Rows() (rows []Result) {
 	if len(left) == 0 {
 		return rows
 	}
-	return append(rows, joinLeftOut(left))
+	return append(rows, joinRows(left, "not run"))
 }
 
 // wasLeftOut reports whether a drill was not run and has nothing to report. A steady-load whose template was proven
 // wrong has no attempt either, but it has a summary.
 func (o *Result) wasLeftOut() bool { return o.Attempts == 0 && o.Summary == "" }
 
-// joinLeftOut returns one row for all drills that did not run. They share their advice, so the worst result stands for
-// all.
-func joinLeftOut(left []Result) Result {
-	row := worstResult(left)
-	row.Summary = "not run"
-	if len(left) > 1 {
-		row.Title = result.Plural(len(left), "drill")
+// joinRows returns one row for drills that share their advice, so the worst result stands for all.
+func joinRows(drills []Result, summary string) Result {
+	row := worstResult(drills)
+	row.Summary = summary
+	if len(drills) > 1 {
+		row.Title = result.Plural(len(drills), "drill")
 		row.Description = ""
 	}
 	return row

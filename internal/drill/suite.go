@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"spillway/internal/broker/admin"
-	"spillway/internal/observe/commits"
 	"spillway/internal/observe/publishes"
 	"spillway/internal/profile"
 	"spillway/internal/result"
@@ -163,14 +162,6 @@ func (s *Suite) Record(o *Result, res *result.Result) {
 	laterDrillsAreUseful := s.onlyLossUnknown(o) || onlyWritesUnknown(o, res)
 	if o.violatedConstraints() || !laterDrillsAreUseful {
 		s.failedSteady = new(*o)
-	}
-}
-
-// recordQuestion lets the later drills go on without the writes that a drill has asked about. That drill keeps the
-// series from passing. A caller that acts only on failures reports no question, so each of its drills stays inconclusive.
-func (s *Suite) recordQuestion(o *Result, pairing *commits.Pairing) {
-	if o.asksAboutWrites && !s.SeeksFailures {
-		s.references.Asked = append(s.references.Asked, pairing.Unlisted...)
 	}
 }
 

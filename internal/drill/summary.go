@@ -106,16 +106,11 @@ func (r *Report) Omitted() string {
 		return ""
 	}
 	var parts []string
-	varying := slices.DeleteFunc(slices.Clone(e.Omitted), func(name string) bool {
-		return name == result.OmittedLateEvents || strings.HasSuffix(name, result.OmittedUnlisted)
-	})
+	varying := slices.DeleteFunc(slices.Clone(e.Omitted), func(name string) bool { return name == result.OmittedLateEvents })
 	if len(varying) > 0 {
 		parts = append(parts, "not compared, since it differs in every run: "+strings.Join(varying, ", "))
 	}
-	if unlisted := e.Unlisted(); len(unlisted) > 0 {
-		parts = append(parts, "not compared until service.writes lists it: "+strings.Join(unlisted, ", "))
-	}
-	if slices.Contains(e.Omitted, result.OmittedLateEvents) {
+	if len(varying) < len(e.Omitted) {
 		parts = append(parts, "late events were skipped, as service.late_events allows")
 	}
 	return strings.Join(parts, "; ")

@@ -60,7 +60,7 @@ func (j *Judgement) Apply(o *Result) {
 		o.Reasons = append(o.Reasons, f.Message())
 		if f.Code == result.CodeWritesDiffer { // its two fixes are alternative lines to paste into the profile
 			o.Remedies = append(o.Remedies, f.Fix, f.OrFix)
-			o.asksAboutWrites = j.Status == Inconclusive
+			o.asksAboutWrites = j.Status == Inconclusive && len(j.Failures) == 1
 			if !isSummary { // an inconclusive drill has no Problems that would list this finding
 				o.Notes = append(o.Notes, f.Headline())
 			}

@@ -88,9 +88,9 @@ func TestDrill_failsACounterThatMissesAMessage(t *testing.T) {
 func TestDrill_asksOnceAndGoesOn(t *testing.T) {
 	t.Parallel()
 	const countsDeliveries = "insert into audit values ('got ' || m); commit; " + claimSQL
-	_, end := drillProcedure(t, "duplicate-delivery,deadlock", countsDeliveries, "{effects: [orders]}", 5)
-	if strings.Count(end.stdout, "does not say whether that is an effect") != 1 || !strings.Contains(end.stdout, "1 of 2 drills inconclusive, 1 passed") {
-		t.Errorf("want one question, and a pass of the other drill\n%s", end.output())
+	_, end := drillProcedure(t, "duplicate-delivery,serialization-failure,deadlock", countsDeliveries, "{effects: [orders]}", 5)
+	if strings.Count(end.stdout, "does not say whether that is an effect") != 1 || !strings.Contains(strings.Join(strings.Fields(end.stdout), " "), "2 drills nothing else was found") {
+		t.Errorf("want one question, and one row for the other drills\n%s", end.output())
 	}
 }
 

@@ -35,7 +35,7 @@ func TestInvalidMessages_thatWereDeadLetteredAreNoLoss(t *testing.T) {
 			t.Parallel()
 			definitions := filepath.Join(t.TempDir(), "definitions.json")
 			must.Do(t, os.WriteFile(definitions, []byte(fullParking), 0o600))
-			settings := []string{"setup.definitions=" + definitions, "load.bad=[{kind: bad-json, share: 0.05}]", "drain.timeout=10s"}
+			settings := []string{"setup.definitions=" + definitions, "load.bad=[{kind: bad-json, share: 0.05}]", "drain.timeout=20s"}
 			r := runDefective(t, row.defect, row.code, slices.Concat(settings, row.settings)...)
 			if f, _ := r.Finding(result.CodeRejectedWithoutDeadLetter); !strings.Contains(f.What, row.want) {
 				t.Errorf("got %+v, want %q\n%s", f, row.want, r.stdout)

@@ -42,19 +42,19 @@ func TestHostedService_jetStreamParksPoison(t *testing.T) {
 
 func TestHostedService_jetStreamTerminatesPoisonOnPurpose(t *testing.T) {
 	t.Parallel()
-	const withoutParking = `service.env.PARKING_SUBJECT=""`
+	const withoutParking = "service.env.PARKING_SUBJECT="
 	o := drillHosted(t, "jetstream", "SPILLWAY_TEST_JETSTREAM", "poison-message", 0, withoutParking)
 	if !strings.Contains(o.Summary, "discarded, nothing lost") || len(o.Warnings) != 1 || !strings.Contains(o.Warnings[0].What, "were terminated") {
 		t.Errorf("summary %q with the warnings %+v, want the terminated messages in both", o.Summary, o.Warnings)
 	}
-	drillHosted(t, "jetstream", "SPILLWAY_TEST_JETSTREAM", "poison-message", 4, withoutParking, "service.discards_invalid=false", "drain.timeout=8s")
+	drillHosted(t, "jetstream", "SPILLWAY_TEST_JETSTREAM", "poison-message", 4, withoutParking, "service.discards_invalid=false")
 }
 
 // The service tries again for ever, so only the refusal can end its start before the timeout.
 func TestHostedService_jetStreamRefusesTheLogin(t *testing.T) {
 	t.Parallel()
 	o := drillHosted(t, "jetstream", "SPILLWAY_TEST_JETSTREAM", "steady-load", 6,
-		`service.env.NATS_URL="nats://{{broker_host}}:{{broker_port}}"`, `service.command=[sh, -c, "while :; do ./inventory; sleep 0.5; done"]`)
+		"service.env.NATS_URL=nats://{{broker_host}}:{{broker_port}}", `service.command=[sh, -c, "while :; do ./inventory; sleep 0.5; done"]`)
 	if line := o.Line(); !strings.HasPrefix(line, "the broker refused the service's login") || !strings.Contains(line, "add {{broker_user}} and {{broker_password}}") {
 		t.Errorf("got %q, want the refusal and the placeholders", line)
 	}

@@ -1,9 +1,6 @@
 package result
 
-import (
-	"cmp"
-	"strings"
-)
+import "cmp"
 
 // Values of UserService.Observed: through a proxy that reads the service's broker traffic, or only
 // through queue depths and service.done.
@@ -152,25 +149,12 @@ func (r *Result) ChannelErrors() *int64 {
 // OmittedLateEvents is the entry of EqualRows.Omitted for the events that service.late_events allows to be skipped.
 const OmittedLateEvents = "the effects of late events"
 
-// OmittedUnlisted ends an entry of EqualRows.Omitted that differs, and that an earlier drill has asked about.
-const OmittedUnlisted = " (not in service.writes)"
-
 // EqualRows has the limits of a comparison that found no difference.
 type EqualRows struct {
 	// Counters are the listed effects that count messages, if no commit names a message. Only they can show a loss.
 	Counters             []string `json:"counters,omitempty"`
 	Omitted              []string `json:"omitted"`                // what was not compared, such as a serial key
 	TimeToleranceSeconds float64  `json:"time_tolerance_seconds"` // for times that move with the run; 0 without any
-}
-
-// Unlisted returns the names of the entries of Omitted that end in OmittedUnlisted.
-func (e *EqualRows) Unlisted() (names []string) {
-	for _, entry := range e.Omitted {
-		if name, isUnlisted := strings.CutSuffix(entry, OmittedUnlisted); isUnlisted {
-			names = append(names, name)
-		}
-	}
-	return names
 }
 
 // Commits returns what the run has read of its service's commits, or nil.

@@ -202,7 +202,7 @@ type Pairing struct {
 	IsSteady   bool                                         // the drill is steady-load, which has no fault
 	Refuses    bool                                         // under steady load, the service left some messages without an effect
 	Diff       []string                                     // the rows that differ from a reference run; set by Reconcile
-	Unlisted   []string                                     // the tables and columns among them that service.writes does not list; set by Reconcile
+	Unlisted   []string                                     // see writes.Judgement.Unlisted; set by Reconcile
 
 	JobEndings   rows.Endings // how the service's job marked rows as finished in steady-load
 	UnnamedTypes []int        // the types of message that no row named in steady-load

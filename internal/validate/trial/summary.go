@@ -23,12 +23,7 @@ func (t *Trial) passSummary(checks result.Checks) string {
 	} else if t.Result.Messages.Lost > 0 {
 		text = strings.ReplaceAll(text, "nothing lost", "nothing lost by the service")
 	}
-	text += t.effectsText(checks) + t.unappliedText()
-	unchecked := checks.Unchecked()
-	if c := t.Result.Commits(); c != nil && c.Equal != nil {
-		unchecked = append(unchecked, c.Equal.Unlisted()...)
-	}
-	return text + result.NotChecked(unchecked)
+	return text + t.effectsText(checks) + t.unappliedText() + result.NotChecked(checks.Unchecked())
 }
 
 // effectsText names where effects were counted, if the drill has provoked a duplicate.

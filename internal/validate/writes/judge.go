@@ -30,7 +30,6 @@ import (
 	"time"
 
 	"spillway/internal/profile"
-	"spillway/internal/result"
 	"spillway/internal/validate/account"
 	"spillway/internal/validate/rows"
 )
@@ -190,7 +189,6 @@ func (j *Judgement) compareRows(c *comparison, truth *account.Truth) *Tally {
 		return nil
 	}
 	j.gap = c.gapAfterComparing(&v)
-	v.leaveOut(c.References.Asked)
 	for i := range v.Differences {
 		j.recordDifference(&v.Differences[i], truth)
 	}
@@ -209,23 +207,13 @@ func (j *Judgement) compareRows(c *comparison, truth *account.Truth) *Tally {
 	return v.reference
 }
 
-// leaveOut omits the tables and columns that an earlier drill has asked about.
-func (v *verdict) leaveOut(asked []string) {
-	v.Differences = slices.DeleteFunc(v.Differences, func(d rows.Difference) bool {
-		isAsked := !d.IsEffect && slices.Contains(asked, d.Name())
-		if omitted := d.Name() + result.OmittedUnlisted; isAsked && !slices.Contains(v.Omitted, omitted) {
-			v.Omitted = append(v.Omitted, omitted)
-		}
-		return isAsked
-	})
-}
-
-// Unlisted returns the tables and columns that differ, and that service.writes does not list.
+// Unlisted returns the tables and columns that differ, if service.writes lists none of them. Otherwise it returns nil.
 func (j *Judgement) Unlisted() (names []string) {
 	for i := range j.doubts {
-		if !j.doubts[i].IsEffect {
-			names = append(names, j.doubts[i].Name())
+		if j.doubts[i].IsEffect {
+			return nil
 		}
+		names = append(names, j.doubts[i].Name())
 	}
 	return names
 }

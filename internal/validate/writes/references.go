@@ -12,8 +12,6 @@ type References struct {
 	Steady *Tally // the drill steady-load, once it is judged; it may have had several instances
 	// TooSlowForSerial means that a serial run has given up, so that no other is requested.
 	TooSlowForSerial bool
-	// Asked has the tables and columns that a drill has asked the user to list. Later drills leave them out.
-	Asked []string
 
 	raceRuledOut bool // a drill with overlapping updates has equalled a serial run
 }

@@ -215,18 +215,20 @@ const (
 func (j *Judgement) fixesForDoubts() (fix, orFix string) {
 	// unlisted names the differences that service.writes.effects does not list. provable names
 	// those among them that would prove a defect if it did.
-	var provable []string
-	unlisted := j.Unlisted()
+	var provable, unlisted []string
 	hasUnlistedCounter := false
 	for i := range j.doubts {
 		d := &j.doubts[i]
-		hasUnlistedCounter = hasUnlistedCounter || !d.IsEffect && d.IsCounter
+		if !d.IsEffect {
+			unlisted = append(unlisted, d.Name())
+			hasUnlistedCounter = hasUnlistedCounter || d.IsCounter
+		}
 		if !d.IsEffect && d.Doubt == "" {
 			provable = append(provable, d.Name())
 		}
 	}
 	rules := j.evidence.Rules
-	ignore := "if it is bookkeeping, put under service: " + writesLine(rules.Effects, slices.Concat(rules.Ignore, j.evidence.References.Asked, unlisted))
+	ignore := "if it is bookkeeping, put under service: " + writesLine(rules.Effects, slices.Concat(rules.Ignore, unlisted))
 	switch {
 	case len(provable) > 0:
 		return "if it is a business effect, put under service: " + writesLine(slices.Concat(rules.Effects, provable), rules.Ignore), ignore

@@ -9,6 +9,7 @@ import (
 
 	"spillway/internal/drill"
 	"spillway/internal/report/table"
+	"spillway/internal/result"
 )
 
 // statusWord returns the status as it is displayed.
@@ -65,7 +66,7 @@ func suiteFooter(r *drill.Report) (lines []string) {
 	add("Covered", r.Covered())
 	add("Omitted", r.Omitted())
 	for _, c := range drill.Unchecked(r.Drills) {
-		add("Unchecked", c.Name+": "+c.Evidence)
+		add("Unchecked", result.CheckWords(c.Name)+": "+c.Evidence)
 	}
 	add("Warning", r.Warnings()...)
 	for _, status := range []drill.Status{drill.Fail, drill.Inconclusive} {

@@ -105,7 +105,7 @@ func (s *summary) writeUnchecked() {
 	title := "\nNot checked\n"
 	for _, c := range s.r.Checks.With(result.CheckUnknown) {
 		if c.Evidence != result.NotMeasured {
-			s.printf("%s  %-11s %s\n", title, result.Plain(c.Name), result.Plain(c.Evidence))
+			s.printf("%s  %-11s %s\n", title, result.Plain(result.CheckWords(c.Name)), result.Plain(c.Evidence))
 			title = ""
 		}
 	}

@@ -28,7 +28,12 @@ func (a *app) newProfileList() *cobra.Command {
 		Use:   "list",
 		Short: "List the built-in profiles",
 		Args:  cobra.NoArgs,
-		RunE:  func(*cobra.Command, []string) error { return a.listProfiles(profiles.List(), profiles.Get, asJSON) },
+		RunE: func(*cobra.Command, []string) error {
+			if asJSON { // scripts rely on its descriptions
+				return a.listProfiles(profiles.List(), profiles.Get, asJSON)
+			}
+			return a.printProfileQuestions()
+		},
 	}
 	addJSONFlag(cmd, "profile", &asJSON, "print the list as JSON")
 	return cmd

@@ -3,8 +3,11 @@ package cli
 import (
 	"bytes"
 	"encoding/json"
+	"fmt"
 	"os"
 	"path/filepath"
+	"regexp"
+	"slices"
 	"strings"
 	"testing"
 
@@ -54,16 +57,17 @@ func TestExamples_runInTheirOwnDirectories(t *testing.T) {
 	}
 }
 
-func TestProfileList_describesEachProfile(t *testing.T) {
+func TestProfileList_printsTheQuestionsOfTheREADME(t *testing.T) {
 	t.Parallel()
-	code, out, _ := runCommand(t, "", "profile", "list")
-	lines := strings.Split(strings.TrimSpace(out), "\n")
-	if code != result.ExitPass || len(lines) != 22 {
-		t.Fatalf("exit %d with\n%s\nwant 22 profiles", code, out)
+	page := string(must.Get(os.ReadFile("../../profiles/README.md"))(t))
+	var want []string
+	for _, row := range regexp.MustCompile("(?m)^\\| (.+\\?) \\| `spillway \\w+ ([a-z-]+)").FindAllStringSubmatch(page, -1) {
+		want = append(want, fmt.Sprintf("%-16s  %s", row[2], row[1]))
 	}
-	const want = "steady            A constant load without faults, well below the end-to-end capacity of two cores."
-	if lines[17] != want {
-		t.Errorf("got %q, want %q", lines[17], want)
+	slices.Sort(want)
+	code, out, _ := runCommand(t, "", "profile", "list")
+	if code != result.ExitPass || out != strings.Join(want, "\n")+"\n" {
+		t.Errorf("exit %d with\n%s\nprofiles/README.md has\n%s", code, out, strings.Join(want, "\n"))
 	}
 }
 

@@ -11,7 +11,7 @@ zsh=$to/share/zsh/site-functions/_spillway
 fish=$to/share/fish/vendor_completions.d/spillway.fish
 docs=$to/share/doc/spillway
 manual=(README.md ARCHITECTURE.md CHANGELOG.md CONTRIBUTING.md METRICS.md LICENSE environment.yml docs examples deploy profiles
-	docker-compose.yml internal/stack/compose internal/stack/debian/keys/README.md grafana/dashboards grafana/provisioning results/README.md results/baselines)
+	docker-compose.yml internal/stack/compose internal/stack/debian/keys/README.md loadgen/README.md workers/README.md grafana/dashboards grafana/provisioning results/README.md results/baselines)
 
 rm -f "$to/bin/spillway" "$man"/spillway.1 "$man"/spillway-*.1 "$bash" "$zsh" "$fish" "$docs/copyright" # an older version may have had more pages
 for name in "${manual[@]}"; do

@@ -28,13 +28,10 @@ func TestREADME_commands(t *testing.T) { //nolint:paralleltest // each command n
 				sh.checkExample(t, example{commands: "make setup\nexport PATH=$PWD/bin:$PATH\n"})
 			}
 			for i, e := range examples {
-				switch name := strconv.Itoa(i + 1); {
-				case strings.Contains(e.commands, "docker compose"):
+				if strings.Contains(e.commands, "docker compose") {
 					t.Run("compose", func(t *testing.T) { sh.checkCompose(t, e.commands) })
-				case page == readme:
-					t.Run(name, func(t *testing.T) { sh.checkExample(t, e) })
-				default:
-					t.Run(name, func(t *testing.T) { sh.checkGuideExample(t, e) })
+				} else {
+					t.Run(strconv.Itoa(i+1), func(t *testing.T) { sh.checkExample(t, e) })
 				}
 			}
 		})
@@ -74,33 +71,61 @@ func (sh *shell) run(t *testing.T, commands string, args ...string) (output stri
 	return "\n" + string(text), cmd.ProcessState.ExitCode()
 }
 
-// checkExample compares only the first word of an answer, which is the verdict, since figures depend on the machine.
+var (
+	// undecidedAnswer matches the first line of an answer with exit code 5. An error has no such line.
+	undecidedAnswer = regexp.MustCompile(`(?i)\n(undecided|invalid|inconclusive)\b`)
+	// blamesMachine matches the words with which an answer puts its doubt down to the machine.
+	blamesMachine = regexp.MustCompile(`(?i)busy[\s_]+machine|machine\s+was\s+busy|\bnois[ey]\b|\bdisturbed\b`)
+	// exitCodesOfVerdict has the verdicts whose exit code is not 0.
+	exitCodesOfVerdict = map[string][]int{
+		"FAIL":      {result.ExitMissed, result.ExitBroken},
+		"MISSED":    {result.ExitMissed},
+		"UNDECIDED": {result.ExitInvalid},
+	}
+)
+
+// checkExample runs the commands of an example. The last one must exit as the page's verdict says,
+// and the output must have each line of the page's answer. Any other command must succeed, or
+// answer that its runs decide nothing, which depends on the machine.
 func (sh *shell) checkExample(t *testing.T, e example) {
 	t.Helper()
-	output, code := sh.run(t, e.commands)
-	verdict, _, _ := strings.Cut(e.answer, " ")
-	if wantFailure := verdict == "FAIL"; (code != 0) != wantFailure {
-		t.Errorf("%s: exit code %d, but the page's answer is %q", e.commands, code, verdict)
-	}
-	if verdict != "" && !strings.Contains(output, "\n"+verdict+" ") {
-		t.Errorf("%s: no line starts with %s", e.commands, verdict)
-	}
-}
-
-// undecidedAnswer matches the first line of an answer with exit code 5. An error has no such line.
-var undecidedAnswer = regexp.MustCompile(`(?i)\n(undecided|invalid|inconclusive)\b`)
-
-// checkGuideExample wants each command to succeed, or to answer that its runs decide nothing, which depends on the machine.
-func (sh *shell) checkGuideExample(t *testing.T, e example) {
-	t.Helper()
-	for _, command := range shellCommand.FindAllString(e.commands, -1) {
+	var outputs strings.Builder
+	commands := shellCommand.FindAllString(e.commands, -1)
+	for i, command := range commands {
 		output, code := sh.run(t, command)
-		if code != result.ExitPass && (code != result.ExitInvalid || !undecidedAnswer.MatchString(output)) {
+		outputs.WriteString(output)
+		if e.answer != "" && i == len(commands)-1 {
+			checkVerdict(t, strings.Fields(e.answer)[0], output, code)
+		} else if code != result.ExitPass && !isUndecided(output, code) {
 			t.Errorf("%s: exit code %d", command, code)
 		}
 		if code == result.ExitPass && strings.Contains(command, "spillway stack up") {
 			t.Cleanup(func() { sh.run(t, "spillway stack down") })
 		}
+	}
+	for _, line := range findUnprintedLines(e.answer, outputs.String()) {
+		t.Errorf("the page has a line that was not printed, even within %.0f %%: %s", 100*tolerance, line)
+	}
+}
+
+func isUndecided(output string, code int) bool {
+	return code == result.ExitInvalid && undecidedAnswer.MatchString(output)
+}
+
+// checkVerdict compares an exit code with a page's verdict. It skips the test if the machine was
+// too busy for a verdict.
+func checkVerdict(t *testing.T, verdict, output string, code int) {
+	t.Helper()
+	want, found := exitCodesOfVerdict[verdict]
+	if !found {
+		want = []int{result.ExitPass}
+	}
+	switch {
+	case slices.Contains(want, code):
+	case isUndecided(output, code) && blamesMachine.MatchString(output):
+		t.Skipf("the machine was too busy to confirm the page's %s", verdict)
+	default:
+		t.Errorf("exit code %d, but the page's answer is %s", code, verdict)
 	}
 }
 

@@ -3,6 +3,7 @@ package docs_test
 import (
 	"os"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 
@@ -19,8 +20,9 @@ var (
 	// indentedBlock matches a code block of a guide, which may have empty lines.
 	indentedBlock = regexp.MustCompile(`\n\n((?: {4}.*\n+)+)`)
 	commandStart  = regexp.MustCompile(`^ {4}(spillway|make|export|cp|docker) `)
-	// otherBlock matches the start of an answer, or of YAML.
-	otherBlock = regexp.MustCompile(`^ {4}([A-Z]+  |Maximum |\w+:\n)`)
+	// answerStart matches the verdict with which an answer starts.
+	answerStart = regexp.MustCompile(`^ {4}([A-Z]+  |Maximum )`)
+	yamlStart   = regexp.MustCompile(`^ {4}\w+:\n`)
 	// shellCommand matches one command, with its continuation lines.
 	shellCommand = regexp.MustCompile(`(?:.*\\\n)*.*\S.*\n`)
 )
@@ -39,7 +41,6 @@ func testedPages(t *testing.T) []string {
 }
 
 // examplesOf returns the examples of a page, and fails for a code block that would escape TestREADME_commands.
-// The answers in a guide are those of another machine or service, so they are omitted.
 func examplesOf(t *testing.T, page string) (examples []example) {
 	t.Helper()
 	text := string(must.Get(os.ReadFile(page))(t))
@@ -51,12 +52,18 @@ func examplesOf(t *testing.T, page string) (examples []example) {
 		t.Errorf("%s has a code block that is neither commands (```sh) nor the answer right below them (```text)", page)
 	}
 	for _, found := range indentedBlock.FindAllStringSubmatch(rest, -1) {
-		switch block := found[1]; {
-		case page != readme && commandStart.MatchString(block):
-			commands, _, _ := strings.Cut(block, "\n\n") // an answer may follow
+		block := found[1]
+		if page != readme && commandStart.MatchString(block) {
+			var commands string
+			commands, block, _ = strings.Cut(block, "\n\n") // an answer may follow
 			examples = append(examples, example{commands: strings.TrimRight(commands, "\n") + "\n"})
-		case page == readme || !otherBlock.MatchString(block):
-			t.Errorf("%s has a code block that no test runs:\n%s", page, block)
+		}
+		switch last := len(examples) - 1; {
+		case block == "" || page != readme && yamlStart.MatchString(block):
+		case page != readme && answerStart.MatchString(block) && last >= 0 && examples[last].answer == "":
+			examples[last].answer = block
+		default:
+			t.Errorf("%s has a code block that is neither commands nor the answer of those above it:\n%s", page, block)
 		}
 	}
 	return examples
@@ -65,8 +72,9 @@ func examplesOf(t *testing.T, page string) (examples []example) {
 func TestREADME_hasOnlyExamplesThatAreRun(t *testing.T) {
 	t.Parallel()
 	for _, page := range testedPages(t) {
-		if n := len(examplesOf(t, page)); n < 3 {
-			t.Errorf("%s: %d examples were found", page, n)
+		examples := examplesOf(t, page)
+		if len(examples) < 2 || !slices.ContainsFunc(examples, func(e example) bool { return e.answer != "" }) {
+			t.Errorf("%s: want two examples and an answer, got %q", page, examples)
 		}
 	}
 }

@@ -15,6 +15,9 @@ const (
 	tolerance = 0.2
 	// minComparedSeconds is the shortest time that is compared. Shorter ones depend on the machine.
 	minComparedSeconds = 1.0
+	// stallSeconds is what a stall of the machine may add to a time, beside the tolerance.
+	stallSeconds = 1.0
+	timeKind     = "<time>"
 
 	number = `\d+(?:,\d{3})*(?:\.\d+)?`
 	// space is a space in a sentence, at which a line may break. Cells of a table have more between them.
@@ -25,9 +28,7 @@ var (
 	// tokenPattern matches a time, a storm size, another number or a word, each in its own group.
 	tokenPattern = regexp.MustCompile(`((?:\d+` + space + `(?:h|min)` + space + `)?` + number + space + `(?:h|min|s|ms|µs)\b)` +
 		`|(` + number + `)\*?` + space + `returns/s|(` + number + `)|(\pL[\pL\d_]*)`)
-	// furtherFailures matches a gate's count of its other failed metrics, which noise can change.
-	furtherFailures = regexp.MustCompile(`\(and \d+ more\)`)
-	secondsOfUnit   = map[string]float64{"h": 3600, "min": 60, "s": 1, "ms": 1e-3, "µs": 1e-6}
+	secondsOfUnit = map[string]float64{"h": 3600, "min": 60, "s": 1, "ms": 1e-3, "µs": 1e-6}
 )
 
 // token is a word or a figure of an answer. Punctuation is none, nor is the mark of a noisy figure.
@@ -38,11 +39,11 @@ type token struct {
 }
 
 func tokenize(text string) (tokens []token) {
-	for _, found := range tokenPattern.FindAllStringSubmatch(furtherFailures.ReplaceAllString(text, ""), -1) {
+	for _, found := range tokenPattern.FindAllStringSubmatch(text, -1) {
 		switch {
 		case found[1] != "":
 			seconds := parseSeconds(found[1])
-			tokens = append(tokens, token{text: "<time>", value: seconds, dependsOnMachine: seconds < minComparedSeconds})
+			tokens = append(tokens, token{text: timeKind, value: seconds, dependsOnMachine: seconds < minComparedSeconds})
 		case found[2] != "": // a stall bunches the returns, which raises their peak
 			tokens = append(tokens, token{text: "<storm size>", dependsOnMachine: true})
 		case found[3] != "":
@@ -68,6 +69,9 @@ func parseNumber(text string) float64 {
 
 func tokensAgree(shown, printed token) bool {
 	difference := math.Abs(printed.value - shown.value)
+	if shown.text == timeKind && printed.value > shown.value {
+		difference -= stallSeconds
+	}
 	return shown.text == printed.text && (shown.dependsOnMachine || difference == 0 || difference < tolerance*shown.value)
 }
 
@@ -99,7 +103,7 @@ func TestFindUnprintedLines(t *testing.T) {
 
   oldest age   58.0 s*   14 min 2 s
   Confirms     p99 1.20 s; peak 900 returns/s; 0 lost; drained in 10 min
-               30 s
+               30 s; took 3.20 s
 `
 	for _, c := range []struct {
 		name, line string
@@ -115,7 +119,9 @@ func TestFindUnprintedLines(t *testing.T) {
 		{"a time is beyond the tolerance", "oldest age   58.0 s   11 min 2 s", false},
 		{"a time is broken over two lines", "drained in 10 min 20 s", true},
 		{"figures depend on the machine", "Confirms  p99 5.12 ms; peak 446 returns/s; 0 lost", true},
-		{"a gate failed in more metrics", "use service.count=4 (and 2 more)", true},
+		{"a stall has lengthened a time", "took 2.00 s", true},
+		{"a time is longer than a stall explains", "took 1.50 s", false},
+		{"a time is shorter", "took 4.20 s", false},
 		{"another percentile", "Confirms  p95 1.20 s", false},
 	} {
 		t.Run(c.name, func(t *testing.T) {

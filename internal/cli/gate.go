@@ -73,10 +73,11 @@ Both runs of a pair get the same messages. The gate fails if more of them are pa
 if some no longer write a table, have an effect or publish an event. With --base, it also fails if a
 value in a row or an event changes, or if a backlog drains a third slower.
 
-A service is then drilled: with duplicates, a crash and failed commits, and a producer also with an
-unreachable broker. A drill that the candidate does not pass is repeated on both sides. It fails the
-gate if only the candidate fails it, or if the candidate parks, loses or doubles clearly more
-messages. If the baseline fails it alike, it is shown as known.
+A service is then drilled with duplicates, a crash and failed commits. A consumer whose queue has a
+dead-letter route also gets invalid messages, and a producer meets an unreachable broker. A drill
+that the candidate does not pass is repeated on both sides. It fails the gate if only the candidate
+fails it, or if the candidate parks, loses or doubles clearly more messages. If the baseline fails
+it alike, it is shown as known.
 
 With --baseline, the baseline is a stored profile. The candidate is PROFILE, or the baseline's
 profile with --set. With neither, the baseline runs against itself, which shows whether the machine

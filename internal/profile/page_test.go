@@ -98,6 +98,9 @@ func pageRow(f Field) string {
 	if f.Alias != "" {
 		name += " (alias " + code(f.Alias) + ")"
 	}
+	if isOptional(t) {
+		t = t.Elem()
+	}
 	value, valueType := &f, t
 	if i := slices.IndexFunc(keyTable, func(item Field) bool { return item.Path == f.Path+"[]" }); i >= 0 {
 		value, valueType = &keyTable[i], t.Elem()

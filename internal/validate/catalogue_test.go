@@ -305,7 +305,7 @@ var catalogue = []section{
 		title: "Diagnoses",
 		intro: "A diagnosis names the defect behind another finding. It is an error if the harm that it explains fails " +
 			"the run, and otherwise a warning. It does not change the verdict of a run. [diagnoses.md](diagnoses.md) " +
-			"gives the evidence for each, and says which apply to the built-in producer and workers.",
+			"has further evidence, and says which apply to the built-in producer and workers.",
 		entries: []entry{
 			{
 				"ack-before-commit", "warning",

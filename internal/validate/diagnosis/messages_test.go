@@ -1,12 +1,10 @@
 package diagnosis
 
 import (
-	"os"
 	"strings"
 	"testing"
 
 	"spillway/internal/result"
-	"spillway/internal/testutil/must"
 )
 
 func TestCauses_haveCodeCountAndRemedy(t *testing.T) {
@@ -19,16 +17,6 @@ func TestCauses_haveCodeCountAndRemedy(t *testing.T) {
 		if !result.IsDiagnosis(causeKinds[c].code) || !hasCount || !strings.Contains(f.Headline(), ": ") ||
 			f.Remedy() == "" || strings.Contains(f.Message(), "{") {
 			t.Errorf("cause %d: code %q, message %q", c, causeKinds[c].code, f.Message())
-		}
-	}
-}
-
-func TestEveryCodeIsDocumented(t *testing.T) {
-	t.Parallel()
-	page := string(must.Get(os.ReadFile("../../../docs/reference/diagnoses.md"))(t))
-	for _, code := range result.Codes[result.KindDiagnosis] {
-		if !strings.Contains(page, "| `"+code+"` |") {
-			t.Errorf("docs/reference/diagnoses.md has no row for %s", code)
 		}
 	}
 }

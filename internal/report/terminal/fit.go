@@ -168,13 +168,26 @@ func omissionsLine(fields []fitting, width int) string {
 }
 
 // leadingClauses returns a text of a headline with as many of its clauses, which semicolons separate, as fit into limit runes.
+// If not even the first fits, it ends before an explanation that follows a colon.
 func leadingClauses(text string, limit int) string {
 	if utf8.RuneCountInString(result.Plain(text)) <= limit {
 		return text
 	}
-	end := strings.LastIndex(string([]rune(result.Plain(text))[:limit]), "; ")
+	start := string([]rune(result.Plain(text))[:limit])
+	end := strings.LastIndex(start, "; ")
+	if end < 0 {
+		end = strings.LastIndex(start, ": ")
+	}
 	if end < 0 {
 		return "see Details"
 	}
 	return result.Plain(text)[:end] + "; see Details"
+}
+
+// whatFields returns a field with the whole of a problem, if the headline has only its leading clauses.
+func whatFields(p result.Problem) []Field {
+	if leadingClauses(p.What, maxClause) == p.What {
+		return nil
+	}
+	return []Field{{Label: "What", Text: p.What, Lines: 4, Whole: p.Fix == ""}} // it may end with the fix
 }

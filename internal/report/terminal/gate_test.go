@@ -116,6 +116,17 @@ func TestScreen_brokenGuaranteeInFirstPair(t *testing.T) {
 	golden.Equal(t, "gate/broken.screen.txt", terminal.GateScreen(gatetest.Judged(t, was, now, true), 0).Text(0))
 }
 
+func TestScreen_aLongCauseIsNamedAndShownWhole(t *testing.T) {
+	t.Parallel()
+	r := gatetest.Judged(t, resulttest.Runs(10, 40, 1), resulttest.Runs(10, 40, 2), true)
+	r.Status = gate.Broken
+	r.Checks = append(r.Checks, gate.Check{Name: "effects", Status: gate.Broken, Reason: "4 events are missing: " + strings.Repeat("long ", 50) + "end"})
+	screen := terminal.GateScreen(r, 0)
+	if !strings.Contains(screen.Headline, "effects: 4 events are missing; see Details") || !strings.Contains(screen.Text(0), "end\n") {
+		t.Errorf("the screen hides the cause:\n%s", screen.Text(0))
+	}
+}
+
 func TestCounts_screens(t *testing.T) {
 	t.Parallel()
 	golden.Equal(t, "gate/n-plus-1.screen.txt", terminal.GateScreen(gatetest.Gated(t, 1, nil, gatetest.NPlusOne), 80).Text(80))

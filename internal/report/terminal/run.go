@@ -81,15 +81,7 @@ func problemFields(a *result.Answer) (fields []Field) {
 			others = append(others, result.Joined(": ", p.What, p.Why))
 		}
 	}
-	if leadingClauses(first.What, maxClause) != first.What {
-		fields = append(fields, Field{
-			Label: "What",
-			Text:  first.What,
-			Lines: 4,
-			Whole: first.Fix == "",
-		}) // it may end with the fix
-	}
-	fields = append(fields, Field{Label: "Why", Text: first.Why, Lines: 3})
+	fields = append(whatFields(first), Field{Label: "Why", Text: first.Why, Lines: 3})
 	for _, quote := range a.Errors {
 		fields = append(fields, Field{Label: "Error", Text: quote, Lines: 3, Whole: true})
 	}

@@ -184,10 +184,10 @@ func leadingClauses(text string, limit int) string {
 	return result.Plain(text)[:end] + "; see Details"
 }
 
-// whatFields returns a field with the whole of a problem, if the headline has only its leading clauses.
-func whatFields(p result.Problem) []Field {
-	if leadingClauses(p.What, maxClause) == p.What {
+// whatFields returns a field with what went wrong, if the headline has only its leading clauses.
+func whatFields(what string, isWhole bool) []Field {
+	if leadingClauses(what, maxClause) == what {
 		return nil
 	}
-	return []Field{{Label: "What", Text: p.What, Lines: 4, Whole: p.Fix == ""}} // it may end with the fix
+	return []Field{{Label: "What", Text: what, Lines: 4, Whole: isWhole}}
 }

@@ -93,7 +93,7 @@ func gateCause(r *gate.Report) (reason string, fields []Field) {
 	if cause.Regressions > 0 && !isCertain {
 		reason += fmt.Sprintf(" (and %d more)", cause.Regressions)
 	}
-	return reason, slices.Concat(whatFields(cause.Problem), fields, []Field{listField("Also", 3, cause.Others...)})
+	return reason, slices.Concat(whatFields(cause.What, false), fields, []Field{listField("Also", 3, cause.Others...)})
 }
 
 // gateTable returns the judged metrics and the tails, worst first. It leaves out those that are 0

@@ -81,7 +81,8 @@ func problemFields(a *result.Answer) (fields []Field) {
 			others = append(others, result.Joined(": ", p.What, p.Why))
 		}
 	}
-	fields = append(whatFields(first), Field{Label: "Why", Text: first.Why, Lines: 3})
+	mayEndWithFix := first.Fix == ""
+	fields = append(whatFields(first.What, mayEndWithFix), Field{Label: "Why", Text: first.Why, Lines: 3})
 	for _, quote := range a.Errors {
 		fields = append(fields, Field{Label: "Error", Text: quote, Lines: 3, Whole: true})
 	}

@@ -285,6 +285,24 @@ func TestDiagnose_namesBrokenDeadLettering(t *testing.T) {
 	}
 }
 
+func TestDiagnose_onlyWarnsOfARejectedMessageThatWasDiscarded(t *testing.T) {
+	t.Parallel()
+	a := audit()
+	a.Bad = func(int64) bool { return true }
+	a.Discarded = []int64{0}
+	rejected := wireOf(play(t, true, "consume deliver reject"))
+	if queue, wasRejected := rejected.RejectedFrom(0); queue != "orders" || !wasRejected {
+		t.Errorf("rejected: %v, from %q", wasRejected, queue)
+	}
+	const want = "warning rejected-without-dead-letter: 1 deliberately invalid message was rejected"
+	if got := lines(rejected.Diagnose(a)); len(got) != 1 || !strings.HasPrefix(got[0], want) {
+		t.Errorf("got %q, want %q", got, want)
+	}
+	if _, wasRejected := wireOf(play(t, true, "consume deliver requeue")).RejectedFrom(0); wasRejected {
+		t.Error("a requeue counts as a rejection")
+	}
+}
+
 func TestSummary_countsDeliveriesWithoutID(t *testing.T) {
 	t.Parallel()
 	r := play(t, true, "consume deliver ack")

@@ -33,3 +33,14 @@ func TestHosted_diagnosesFromCounts(t *testing.T) {
 		}
 	}
 }
+
+func TestHosted_warnsOfTerminatedMessages(t *testing.T) {
+	t.Parallel()
+	a := audit()
+	a.Discarded = []int64{3, 4}
+	hosted := diagnosis.Hosted{Broker: profile.BrokerJetStream, Queue: "notes"}
+	const want = "warning acked-without-effect: 2 deliberately invalid messages were terminated in notes, and kept nowhere"
+	if got := lines(hosted.Diagnose(&a)); len(got) != 1 || !strings.HasPrefix(got[0], want) {
+		t.Errorf("got %q, want %q", got, want)
+	}
+}

@@ -13,12 +13,15 @@ import (
 // the cases retry.
 const maxLateness = 2 * time.Second
 
+// maxEarliness allows for a broker that keeps times in whole milliseconds, as RabbitMQ does.
+const maxEarliness = 2 * time.Millisecond
+
 // checkOnTime fails the test if a message arrived early, and reports whether it was within
 // maxLateness.
 func checkOnTime(t testing.TB, d *broker.Delivery, since time.Time, delay time.Duration) bool {
 	t.Helper()
 	took := timeToArrive(d, since)
-	if took < delay {
+	if took < delay-maxEarliness {
 		t.Errorf("message %d arrived after %v, want %v", d.Headers.Seq, took, delay)
 	}
 	return took <= delay+maxLateness

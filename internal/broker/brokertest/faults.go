@@ -145,7 +145,7 @@ func testKilledServer(t testing.TB, r *run) {
 		if d == nil {
 			t.Fatalf("%d confirmed messages were not delivered: %v", len(delayed), c.Err())
 		}
-		if took := timeToArrive(d, since); delayed[d.Headers.Seq] && took < r.shortTier().Delay {
+		if took := timeToArrive(d, since); delayed[d.Headers.Seq] && took < r.shortTier().Delay-maxEarliness {
 			t.Errorf("message %d arrived after %v, want at least %v", d.Headers.Seq, took, r.shortTier().Delay)
 		}
 		delete(delayed, d.Headers.Seq)

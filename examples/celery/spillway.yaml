@@ -10,7 +10,7 @@ message:
   id: header:id
 service:
   dir: "{{profile_dir}}"
-  command: [celery, --app, tasks, worker, --concurrency, "2"]
+  command: [celery, --app, tasks, worker, --concurrency, "2", --hostname, "worker{{instance}}@%h"]
   env: {CELERY_BROKER_URL: "{{amqp}}", DATABASE_URL: "{{postgres}}", QUEUE_TYPE: classic}
   queue: celery
   writes: {effects: [reservations]}

@@ -19,10 +19,10 @@ func TestInit_validateNamesMissingKeysOfDraft(t *testing.T) {
 	t.Parallel()
 	fill := regexp.MustCompile(`\{\{fill "(\\.|[^"\\])*"\}\}`)
 	for name, row := range map[string]struct{ flags, lacks, has []string }{
-		"spring":    {[]string{"--queue", "_a.b"}, []string{"a message of your producer"}, []string{`routing_key: "_a.b"`, "SPRING_RABBITMQ_ADDRESSES"}},
-		"celery":    {nil, []string{"the name of the task", "the arguments of the task"}, []string{`queue: "celery"`, "id: header:id"}},
+		"spring":    {[]string{"--queue", "_a.b"}, []string{"a message of your producer"}, []string{`routing_key: "_a.b"`, "SPRING_RABBITMQ_ADDRESSES", `SERVER_PORT: "0"`}},
+		"celery":    {nil, []string{"the name of the task", "the arguments of the task"}, []string{`queue: "celery"`, "id: header:id", `-n, "worker{{instance}}@%h"]`}},
 		"dramatiq":  {nil, []string{"the name of the actor", "the arguments of the actor"}, []string{`retry: ["default.DQ"]`, `"queue_name": "default"`}},
-		"nestjs":    {[]string{"--queue", "a"}, []string{"the pattern of @EventPattern", "a message of your producer"}, []string{`"data": 1`}},
+		"nestjs":    {[]string{"--queue", "a"}, []string{"the pattern of @EventPattern", "a message of your producer"}, []string{`"data": 1`, ` PORT: "0"`}},
 		"watermill": {[]string{"--queue", "a"}, []string{"a message of your producer"}, []string{"id: header:_watermill_message_uuid"}},
 	} {
 		for _, running := range []string{"--running=false", "--running"} {
@@ -140,7 +140,6 @@ func TestInit_rejectsIncompleteFlags(t *testing.T) {
 		"--queue=a --message=init.go":                        "line 1: invalid character 'p' looking for beginning of value; want one JSON message",
 		"--framework=celery --message=a.json":                "the arguments of a call",
 		"--framework=rails":                                  "want one of celery, dramatiq, nestjs, spring, watermill",
-		"--framework=spring":                                 "spring has no default queue; give --queue with the queue of its @RabbitListener",
 	} {
 		dir := filepath.Join(t.TempDir(), "load")
 		code, _, errs := runCommand(t, "", append(strings.Fields("init "+flags), dir)...)

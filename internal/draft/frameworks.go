@@ -36,6 +36,7 @@ const (
 	goBuild        = "[go, build, -o, inventory]"
 	genericEnv     = `{AMQP_URL: "{{amqp}}", DATABASE_URL: "{{postgres}}"}` + renameHint
 	renameHint     = " # rename them as your service needs; for parts such as {{postgres_host}}: `spillway profile keys service.env`"
+	anyPortHint    = " # port 0 is any free one, so that several instances can serve HTTP"
 	fillPayload    = `{{fill "a message of your producer, such as {\"order_id\": \"order-{{seq}}\"}"}}`
 )
 
@@ -74,14 +75,15 @@ var frameworks = map[string]Framework{
 		QueueHint: "the queue of its @RabbitListener", Properties: jsonProperties,
 		Headers: "{} # with @RabbitHandler, name the class: {__TypeId__: com.example.OrderCreated}",
 		Build:   "[mvn, --quiet, package]", Command: "[java, -jar, target/inventory.jar]",
-		Env:      `{SPRING_RABBITMQ_ADDRESSES: "{{amqp}}", SPRING_DATASOURCE_URL: "{{jdbc}}"}`,
+		Env:      `{SPRING_RABBITMQ_ADDRESSES: "{{amqp}}", SPRING_DATASOURCE_URL: "{{jdbc}}", SERVER_PORT: "0"}` + anyPortHint,
 		DoneHint: "@Header(AmqpHeaders.MESSAGE_ID)", body: fillPayload,
 	},
-	// Version 2 of Celery's task protocol (celery.app.amqp.AMQP.as_task_v2).
+	// Version 2 of Celery's task protocol (celery.app.amqp.AMQP.as_task_v2). Two workers with one node name
+	// would want the same exclusive control queue.
 	"celery": {
 		DefaultQueue: "celery", Properties: `{content_type: application/json, content_encoding: utf-8, correlation_id: "{{id}}"}`,
 		Headers: `{lang: py, task: '{{fill "the name of the task, such as tasks.reserve"}}'}`, ID: "header:id",
-		Command: "[celery, -A, tasks, worker]", Env: `{CELERY_BROKER_URL: "{{amqp}}", DATABASE_URL: "{{postgres}}"}`,
+		Command: `[celery, -A, tasks, worker, -n, "worker{{instance}}@%h"]`, Env: `{CELERY_BROKER_URL: "{{amqp}}", DATABASE_URL: "{{postgres}}"}`,
 		DoneHint: "self.request.id",
 		body: `[[{{fill "the arguments of the task, such as \"order-{{seq}}\", 3"}}], {}, ` +
 			`{"callbacks": null, "errbacks": null, "chain": null, "chord": null}]`,
@@ -104,7 +106,8 @@ var frameworks = map[string]Framework{
 	// request that expects a reply. NestJS 11 has no default queue.
 	"nestjs": {
 		QueueHint: "options.queue of its microservice", Properties: jsonProperties,
-		Build: `[sh, -c, "npm ci && npm run build"]`, Command: "[node, dist/main.js]", Env: genericEnv, DoneHint: "context.getMessage().properties.messageId",
+		Build: `[sh, -c, "npm ci && npm run build"]`, Command: "[node, dist/main.js]", DoneHint: "context.getMessage().properties.messageId",
+		Env: `{AMQP_URL: "{{amqp}}", DATABASE_URL: "{{postgres}}", PORT: "0"}` + anyPortHint + "\n " + renameHint,
 		body: `{
   "pattern": "{{fill "the pattern of @EventPattern, such as order_created"}}",
   "data": ` + fillPayload + `

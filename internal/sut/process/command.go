@@ -162,7 +162,8 @@ func (c *Command) run(ctx context.Context) ([]byte, error) {
 // program prepares the command to run in the service's checkout. withEngine adds the variables that a container client
 // such as docker needs.
 func (c *Command) program() (child.Program, error) {
-	program, err := c.Service.Checkout.program(withEngine(child.Program{Args: c.Args, Env: c.Service.Env}))
+	program := asInstance(child.Program{Args: c.Args, Env: c.Service.Env}, noInstance)
+	program, err := c.Service.Checkout.program(withEngine(program))
 	if err != nil {
 		return program, err
 	}

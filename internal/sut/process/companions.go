@@ -26,7 +26,7 @@ func StartCompanions(ctx context.Context, service *Config, commands map[string][
 	}
 	s, err := Start(ctx, Config{
 		Also: commands, Env: service.Env, Dir: service.Dir, Variables: service.Variables, Checkout: service.Checkout, Logf: service.Logf,
-		Ready: func(context.Context) error { return nil }, labelPrefix: companionPrefix,
+		Ready: func(context.Context) error { return nil }, labelPrefix: companionPrefix, instanceOffset: len(service.slots()),
 	})
 	if err != nil {
 		return nil, err

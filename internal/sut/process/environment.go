@@ -15,7 +15,7 @@ import (
 
 // Environment returns the service's environment: a few inherited variables such as PATH, followed
 // by those of the profile. Nothing else is inherited, since it could point the service at a
-// production server.
+// production server. The result is complete only after asInstance.
 func Environment(p *profile.UserService, s *Servers) ([]string, error) {
 	var env []string
 	for _, line := range os.Environ() {
@@ -146,9 +146,13 @@ func CheckTemplates(p *profile.Profile, report func(path, message string)) {
 	valid := true
 	texts := p.Service.Texts()
 	for _, key := range slices.Sorted(maps.Keys(texts)) {
-		if _, err := t.fill(texts[key]); err != nil {
+		filled, err := t.fill(texts[key])
+		if err != nil {
 			report(key, err.Error())
 			valid = false
+		}
+		if strings.HasPrefix(key, "service.files.") && strings.Contains(filled, instanceMark) {
+			report(key, "all processes read the same file, so it cannot have {{instance}}; put that into service.env or service.command")
 		}
 	}
 	if !valid || !p.Service.Configured() || p.ServiceAlreadyRunning() || p.Service.StandardPorts {

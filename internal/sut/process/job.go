@@ -94,7 +94,8 @@ type process struct {
 
 func start(cfg *Config, in slot, l *log) (*process, error) {
 	l.file.beginProcess()
-	started, err := cfg.Checkout.start(child.Program{Args: in.command, Env: cfg.Env, MayDaemonize: true}, cfg.Variables, l)
+	program := asInstance(child.Program{Args: in.command, Env: cfg.Env, MayDaemonize: true}, in.instance)
+	started, err := cfg.Checkout.start(program, cfg.Variables, l)
 	if err != nil && in.name != profile.ProcessMain {
 		return nil, fmt.Errorf("start the service: %w; check service.also.%s", err, in.name)
 	}

@@ -42,6 +42,7 @@ func (s *Servers) values() map[string]string {
 		"postgres": s.Postgres.String(), "postgres_host": cmp.Or(s.Postgres.Hostname(), socket.Get("host")), "postgres_port": cmp.Or(s.Postgres.Port(), socket.Get("port")),
 		"postgres_user": s.Postgres.User.Username(), "postgres_password": password, "postgres_database": strings.TrimPrefix(s.Postgres.Path, "/"),
 		"jdbc": s.jdbc(), "dependency": s.Dependency, "smtp_host": s.SMTPHost, "smtp_port": s.SMTPPort, "port": s.Port,
+		"instance": instanceMark,
 	}
 	brokerPassword, _ := s.Broker.User.Password()
 	for suffix, value := range map[string]string{

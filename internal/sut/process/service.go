@@ -57,22 +57,24 @@ type Config struct {
 	// HaltGrace is how long a halted process has to exit; 0 means haltGrace.
 	HaltGrace time.Duration
 
-	labelPrefix string // starts the slot.label of each process of Also
+	labelPrefix    string // starts the slot.label of each process of Also
+	instanceOffset int    // is added to the slot.instance of each process of Also
 }
 
 // slot is the place of one process, which is refilled when that exits.
 type slot struct {
-	name    string // as in faults[].process
-	label   string // in messages, and in the name of its log
-	command []string
+	name     string // as in faults[].process
+	label    string // in messages, and in the name of its log
+	command  []string
+	instance int // the value of {{instance}}
 }
 
 func (c *Config) slots() (all []slot) {
 	for i := range c.Count {
-		all = append(all, slot{profile.ProcessMain, strconv.Itoa(i + 1), c.Command})
+		all = append(all, slot{profile.ProcessMain, strconv.Itoa(i + 1), c.Command, i + 1})
 	}
 	for _, name := range slices.Sorted(maps.Keys(c.Also)) {
-		all = append(all, slot{name, c.labelPrefix + name, c.Also[name]})
+		all = append(all, slot{name, c.labelPrefix + name, c.Also[name], c.instanceOffset + len(all) + 1})
 	}
 	return all
 }

@@ -83,7 +83,7 @@ func (s Setup) runAs(ctx context.Context, key, logSuffix string) error {
 func (s Setup) run(ctx context.Context, output io.Writer) error {
 	timeoutCtx, cancel := context.WithTimeout(ctx, s.Timeout)
 	defer cancel()
-	tree, err := s.Checkout.start(child.Program{Args: s.Command, Env: s.Env}, s.Variables, output)
+	tree, err := s.Checkout.start(asInstance(child.Program{Args: s.Command, Env: s.Env}, noInstance), s.Variables, output)
 	if err != nil {
 		return fmt.Errorf("cannot be started: %w; install the program, or give its path", err)
 	}

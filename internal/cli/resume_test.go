@@ -42,6 +42,7 @@ func forEachRelease(t *testing.T, test func(t *testing.T, a *app, dir string, du
 		"6a0c850c": 48 * time.Second,
 		"17cc3199": 48 * time.Second,
 		"80313110": 48 * time.Second,
+		"5b187662": 48 * time.Second,
 	}
 	for release, duration := range durations {
 		t.Run(release, func(t *testing.T) {
@@ -169,6 +170,8 @@ func TestRead_checksOfReleasedResults(t *testing.T) {
 		"17cc3199/service": {result.CheckEffects, result.CheckDuplicates},
 		"80313110/run":     nil,
 		"80313110/service": {result.CheckEffects, result.CheckDuplicates},
+		"5b187662/run":     nil,
+		"5b187662/service": {result.CheckEffects, result.CheckDuplicates},
 	} {
 		dir = filepath.Join("testdata", "releases", dir)
 		r := must.Get(stored.Read(dir))(t)
@@ -193,5 +196,45 @@ func TestRead_releasedRecoveryAfterTheLoadIsUnknown(t *testing.T) {
 	}
 	if r.Verdict != result.Pass || r.Production().Recovery != nil {
 		t.Errorf("verdict %s, production %+v; want the stored verdict, and no recovery time", r.Verdict, r.Production())
+	}
+}
+
+// Release 5b187662 was the first to store these:
+//
+//	classes/        a run of priority, with a backlog of one class
+//	queues/         a run of bulkhead
+//	batches/        a run of tune-batch
+//	quota/          a run of quota with workers.rate_limit
+//	campaign/       the run that a plan made of examples/mail.yaml
+//	campaign-plan/  the answer of a plan from that run
+func TestRead_releasedClassesQueuesAndCalls(t *testing.T) {
+	t.Parallel()
+	for name, wanted := range map[string][]string{
+		"classes":       {"reset 120 120", "newsletter 300 300"},
+		"queues":        {"webhook 124 124", "orders 1 21 % 476", "webhooks 1 39 % 124"},
+		"batches":       {"41.7 of 50 messages"},
+		"quota":         {"Bottleneck: quota", "50 calls/s"},
+		"campaign-plan": {"workers.count=2", "workers.prefetch=7", "newsletter drained 2 min 42 s 5 min 27 s"},
+	} {
+		dir := t.TempDir() // the report of a plan writes a page
+		must.Do(t, os.CopyFS(dir, os.DirFS(filepath.Join("testdata", "releases", "5b187662", name))))
+		code, out, errs := runCommand(t, "", "report", dir, "--format", "text")
+
+		words := strings.Join(strings.Fields(out), " ")
+		for _, want := range wanted {
+			if code != result.ExitPass || !strings.Contains(words, want) {
+				t.Errorf("%s: exit %d, want %q in\n%s%s", name, code, want, out, errs)
+			}
+		}
+	}
+}
+
+func TestPlan_fromReleasedRunWithClasses(t *testing.T) {
+	t.Parallel()
+	code, out, errs := runCommand(t, "", "plan", "--from", "testdata/releases/5b187662/campaign", "--rate", "5", "-o", t.TempDir(),
+		"--set", "load.classes.0.priority=9", "--set", "load.classes.1.backlog=50000",
+		"--slo", "classes.reset.oldest_age_seconds.unsettled.max<2s", "--slo", "classes.newsletter.backlog.drain_seconds<10m")
+	if code != result.ExitPass || !strings.Contains(out, "use workers.count=2 ") {
+		t.Errorf("exit %d, want the two workers of campaign-plan/\n%s%s", code, out, errs)
 	}
 }

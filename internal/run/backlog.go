@@ -48,9 +48,18 @@ type backlog struct {
 	drainedAt       time.Duration        // changedAt, once the backlog has drained; 0 until then
 }
 
+// initialBacklog returns the number of messages that are published before the consumers start. A saturating run has
+// none: it tops its backlog up while they work.
+func (r *run) initialBacklog() int64 {
+	if r.opts.Saturate {
+		return 0
+	}
+	return r.Profile.Load.TotalBacklog()
+}
+
 // prepareBacklog adds the backlog part. It stops consumers that are already running.
 func (r *run) prepareBacklog(ctx context.Context) (err error) {
-	if r.Profile.Load.TotalBacklog() == 0 || r.opts.Saturate {
+	if r.initialBacklog() == 0 {
 		return nil
 	}
 	r.backlog = &backlog{run: r, released: make(chan struct{})}

@@ -17,7 +17,7 @@ func (r *run) addClasses() error {
 	}
 	classOf := settings.ClassOf(l, r.id.Seed)
 	r.classes = classes.New(classes.Config{
-		Names: l.ClassNames(), ClassOf: classOf, Ledger: fullLedger.WithClasses(len(l.Classes), classOf, l.TotalBacklog()),
+		Names: l.ClassNames(), ClassOf: classOf, Ledger: fullLedger.WithClasses(len(l.Classes), classOf, r.initialBacklog()),
 		Tracker: r.tracker, Hidden: r.hiddenStages, BacklogStart: func() time.Duration { return time.Duration(r.backlog.start.Load()) },
 	})
 	r.parts = append(r.parts, r.classes)

@@ -1,6 +1,7 @@
 package broker
 
 import (
+	"cmp"
 	"iter"
 	"slices"
 	"strconv"
@@ -61,12 +62,14 @@ func (m *Message) WriteHeaders(w envelope.HeaderWriter) {
 }
 
 // FindID returns the id of a stored message on a broker that has headers but no properties. place
-// is where a user's messages carry their id; nil means spillway's own message format.
+// is where a user's messages carry their id; nil means spillway's own message format. The fallback is
+// HeaderMessageID, which a copy still has if its body was made invalid.
 func FindID(place *envelope.IDPlace, header func(name string) string, body []byte) string {
 	if place == nil {
 		return header(HeaderMessageID)
 	}
-	return place.Find(header(HeaderMessageID), header(headerCorrelationID), header, body)
+	id := header(HeaderMessageID)
+	return cmp.Or(place.Find(id, header(headerCorrelationID), header, body), id)
 }
 
 // HeaderReader parses the headers of a delivery one at a time, in any order. The zero value is

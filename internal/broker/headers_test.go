@@ -38,3 +38,22 @@ func FuzzForeignHeaderRoundTrip(f *testing.F) {
 		}
 	})
 }
+
+func TestFindID(t *testing.T) {
+	t.Parallel()
+	place := &envelope.IDPlace{Body: []string{"id"}}
+	copied := table{broker.HeaderMessageID: "header"}
+	for name, row := range map[string]struct {
+		headers    table
+		body, want string
+	}{
+		"an intact body":                   {copied, `{"id": "body"}`, "body"},
+		"a truncated body":                 {copied, `{"id": "bo`, "header"},
+		"a body without the field":         {copied, `{}`, "header"},
+		"a truncated body, and no headers": {nil, `{"id": "bo`, ""},
+	} {
+		if got := broker.FindID(place, func(name string) string { return row.headers[name] }, []byte(row.body)); got != row.want {
+			t.Errorf("%s: %q, want %q", name, got, row.want)
+		}
+	}
+}

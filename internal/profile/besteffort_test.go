@@ -21,3 +21,21 @@ func TestExemptEvents(t *testing.T) {
 		t.Error("an event is exempt without an entry")
 	}
 }
+
+func TestMessage_IsCeleryTask(t *testing.T) {
+	t.Parallel()
+	task := map[string]string{"task": "tasks.reserve"}
+	for name, row := range map[string]struct {
+		message Message
+		want    bool
+	}{
+		"a task":                {Message{ID: "header:id", Headers: task}, true},
+		"several tasks":         {Message{ID: "header:id", Versions: []MessageVersion{{Headers: task}}}, true},
+		"only an id header":     {Message{ID: "header:id"}, false},
+		"only a header of task": {Message{Headers: task}, false},
+	} {
+		if got := row.message.IsCeleryTask(); got != row.want {
+			t.Errorf("%s: %t", name, got)
+		}
+	}
+}

@@ -18,6 +18,12 @@ type MessageVersion struct {
 	Headers    map[string]string `yaml:"headers"`    // the same
 }
 
+// IsCeleryTask reports whether the messages have the headers of version 2 of Celery's task protocol
+// (celery.app.amqp.AMQP.as_task_v2).
+func (m *Message) IsCeleryTask() bool {
+	return m.ID == "header:id" && m.Types()[0].Headers["task"] != ""
+}
+
 // Types returns a complete message for each item of Versions, or else the message itself.
 func (m *Message) Types() []Message {
 	if len(m.Versions) == 0 {

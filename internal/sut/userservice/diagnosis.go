@@ -85,6 +85,7 @@ func (d *diagnoser) summarizeAudit(facts *lifecycle.Facts, faults []result.Fault
 		CameLate:            ev.cameLate(),
 		LossAllowsForLate:   p.Unchecked(),
 		ValidMessagesErr:    logsErrors && len(p.Load.Bad) == 0,
+		Celery:              p.Message.IsCeleryTask(),
 		Drops:               facts.Account.Drops,
 		DeadLettering:       ev.vhost.DeadLettering(),
 		BrokenDeadLettering: ev.vhost.BrokenDeadLettering(),

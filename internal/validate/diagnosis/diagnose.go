@@ -57,6 +57,8 @@ type Audit struct {
 	// ValidMessagesErr means that the service has logged an error, although the run sent only valid
 	// messages.
 	ValidMessagesErr bool
+	// Celery means that the service is a Celery worker, whose acks are not sent by the user's code.
+	Celery bool
 }
 
 // crashThreshold is how often a message must be released, beyond the releases that faults explain,

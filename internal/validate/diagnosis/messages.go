@@ -190,6 +190,9 @@ func (d *diagnoser) findingFor(c cause) result.Finding {
 		f.Why = whyBroken
 		f.Fix = "declare that exchange, and bind a queue to it"
 	}
+	if c == lostByAck && d.audit.Celery {
+		f.Why, f.Fix = g.celeryAckText()
+	}
 	if c == lostAsDeadLetter && d.audit.ParkingRefused {
 		f.Why = "at-most-once dead-lettering dropped them while the parking queue was unavailable"
 		f.Fix = fill(deadLetterAtLeastOnce)
@@ -207,6 +210,18 @@ func (d *diagnoser) findingFor(c cause) result.Finding {
 		f.Fix += g.discardAdvice()
 	}
 	return f
+}
+
+// celeryAckText returns the cause and the fix for tasks that Celery has acked and lost. In Celery 5.7, those acks are
+// sent by Request.on_accepted, Request.on_failure and Consumer.on_decode_error.
+func (g *group) celeryAckText() (why, fix string) {
+	const settings = "set task_acks_late=True and task_acks_on_failure_or_timeout=False, "
+	if g.bad > 0 {
+		return "by default, Celery acks a task that fails, and one that it cannot decode",
+			settings + "reject in Consumer.on_decode_error, and give the queue a dead-letter exchange, as in examples/celery/tasks.py"
+	}
+	return "by default, Celery acks a task before it runs, and also if it fails or its process dies",
+		settings + "set task_reject_on_worker_lost=True, and retry a task that fails (autoretry_for) or give the queue a dead-letter exchange"
 }
 
 // withoutBystanders takes out the messages that only shared a channel with those that made it close. These are the

@@ -20,3 +20,25 @@ func TestCauses_haveCodeCountAndRemedy(t *testing.T) {
 		}
 	}
 }
+
+func TestFindingFor_namesSettingsOfCelery(t *testing.T) {
+	t.Parallel()
+	for name, row := range map[string]struct {
+		celery bool
+		bad    int64
+		want   []string
+	}{
+		"invalid tasks":   {true, 9, []string{"task_acks_on_failure_or_timeout=False", "on_decode_error", "dead-letter exchange", "discards_invalid"}},
+		"valid tasks":     {true, 0, []string{"task_acks_late=True", "task_reject_on_worker_lost=True", "task_acks_on_failure_or_timeout=False"}},
+		"another service": {false, 9, []string{"ack after the commit"}},
+	} {
+		d := &diagnoser{audit: Audit{Celery: row.celery}}
+		d.groups[lostByAck] = group{messages: 9, bad: row.bad, queue: &Queue{}}
+		fix := d.findingFor(lostByAck).Fix
+		for _, want := range row.want {
+			if !strings.Contains(fix, want) {
+				t.Errorf("%s: %q lacks %q", name, fix, want)
+			}
+		}
+	}
+}

@@ -138,5 +138,6 @@ func (e *FirstMessages) namingFix(body string) string {
 	if e.NumberKey != "" {
 		return fmt.Sprintf("in %s, replace the key %s by 207{{seq 7}}, which fits an integer: a plain number cannot be told from others", body, e.NumberKey)
 	}
-	return "in " + body + ", put {{id}}, order-{{seq}} or, for an integer, 207{{seq 7}} into a field that the service stores, or set service.done.sql"
+	return "in " + body + ", put {{id}}, order-{{seq}} or, for a number, 207{{seq 7}} (20{{seq 6}} if only eight digits fit) into a field that the service stores, " +
+		"or set service.done.sql"
 }

@@ -171,3 +171,16 @@ func TestProbe_advisesSeedForARowThatEveryMessageUpdates(t *testing.T) {
 		t.Error(fix)
 	}
 }
+
+func TestProbe_findsNumberWithOtherScale(t *testing.T) {
+	t.Parallel()
+	const text = `{"value": 42.7}`
+	for column, want := range map[string]bool{
+		"value numeric 42.70": true, "value numeric 42.71": false, "value text 42.70": false, "price numeric 42.70": false,
+	} {
+		stored := NewProbe(keep(text, text), inserted(column), nil).Stored()
+		if found := strings.Contains(stored, "stored /value in t.value (numeric)"); found != want {
+			t.Errorf("%s: %s", column, stored)
+		}
+	}
+}

@@ -78,7 +78,8 @@ func (f field) isIn(v rows.Value, column rows.Column) (found, whole bool) {
 	switch {
 	case value == "":
 		return false, false
-	case strings.EqualFold(v.Text, value), column.Type == "uuid" && strings.EqualFold(strings.ReplaceAll(v.Text, "-", ""), value):
+	case strings.EqualFold(v.Text, value), column.Type == "numeric" && withoutScale(v.Text) == withoutScale(value),
+		column.Type == "uuid" && strings.EqualFold(strings.ReplaceAll(v.Text, "-", ""), value):
 		return isLong || f.isNamedLike(v.Column, column.Serial), true
 	case strings.HasPrefix(column.Type, "timestamp"):
 		return f.isTime() && strings.HasPrefix(v.Text, value[:len("2006-01-02")]) && f.isNamedLike(v.Column, false), true
@@ -87,6 +88,14 @@ func (f field) isIn(v rows.Value, column rows.Column) (found, whole bool) {
 	default:
 		return strings.Contains(strings.NewReplacer(`"`, "", " ", "").Replace(v.Text), f.name()+":"+f.value), false
 	}
+}
+
+// withoutScale removes the zeros with which a numeric column pads a fraction, as in 42.70.
+func withoutScale(number string) string {
+	if !strings.Contains(number, ".") {
+		return number
+	}
+	return strings.TrimSuffix(strings.TrimRight(number, "0"), ".")
 }
 
 // names reports whether the field is the id of a table's rows, as seatId is for seats.

@@ -15,9 +15,11 @@ import (
 // This file searches service.count by runs at the requested constant rate, since latencies are not predicted.
 
 const (
-	// maxLoadTestLength is the longest load test that a plan starts. If a count needs a longer one, the plan tries
-	// more instances instead.
+	// maxLoadTestLength is the longest that a load test gets for its number of messages, at a low rate.
 	maxLoadTestLength = 3 * time.Minute
+	// maxRepeatLength is the longest repeat of a load test that was only too short to prove a percentile. If a count
+	// needs a longer one, the plan tries more instances instead, and so may recommend more than are needed.
+	maxRepeatLength = 10 * time.Minute
 	// Load tests stop at maxOversize times the instances that keep up, since hardly any message waits by then.
 	maxOversize = 4
 )
@@ -132,7 +134,7 @@ func (all loadTests) next(fewest, most int) (count int, length time.Duration) {
 	failed := all.between(fewest, most) // none of these has passed, since most is below the first that did
 	for _, t := range slices.Backward(failed) {
 		hadLongEnoughRun := slices.ContainsFunc(all.withCount(t.count), func(other loadTest) bool { return other.Profile.Load.Duration >= t.Needs })
-		if t.wasTooShort() && t.Needs <= maxLoadTestLength && !hadLongEnoughRun {
+		if t.wasTooShort() && t.Needs <= maxRepeatLength && !hadLongEnoughRun {
 			return t.count, t.Needs
 		}
 	}

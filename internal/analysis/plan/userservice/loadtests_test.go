@@ -275,3 +275,32 @@ func TestLoadTest_evenArrivalsProveNothingForRandomOnes(t *testing.T) {
 		"a random run for random arrivals": {request("poisson"), runs("poisson"), []string{"MET"}},
 	})
 }
+
+// One message in twenty takes a second whatever the count, so a p99 of 1.19 s needs a long run, and no more instances.
+func TestLoadTests_lengthenRunForSlowHandler(t *testing.T) {
+	t.Parallel()
+	req := plan.Request{Rate: 100, SLOs: plantest.SLO(t, "latency_seconds.sojourn.p99<3s"), Stacks: 1, Queues: 1}
+	runs := []plan.Run{fleetRun(t, 1, 41.5), fleetRun(t, 2, 84.8), fleetRun(t, 3, 120)}
+	base := runs[0].Profile
+	made := planFleet(t, req, runs...)
+
+	var tried []string
+	for probe := userservice.NextProbe(base, runs, made); probe != nil && len(runs) < userservice.MaxProbes; probe = userservice.NextProbe(base, runs, made) {
+		p := must.Get(plan.WithSets(base, probe.Sets))(t)
+		run := fleetRun(t, p.Service.Count, 40*float64(p.Service.Count))
+		if !probe.Saturates {
+			run.Profile = p
+			run.Result.Rates = result.Rates{Confirmed: &req.Rate, Applied: &req.Rate}
+			run.Result.Latency.Sojourn = &result.Latency{Count: int64(req.Rate * p.Load.Duration.Seconds()), Min: 0.02, P50: 0.03, P90: 0.3, P95: 1, P99: 1.19, P999: 1.5, Max: 1.6}
+		}
+		run.Result.Run.ID = fmt.Sprint("run-", len(runs))
+		runs = append(runs, run)
+		tried = append(tried, probe.Purpose)
+		made = planFleet(t, req, runs...)
+	}
+
+	const want = "MET service.count=3: 3 instances at 100 msg/s; 3 instances at 100 msg/s for 5m39s, to confirm a percentile"
+	if got := made.Verdict() + " " + made.Sets()[0] + ": " + strings.Join(tried, "; "); got != want {
+		t.Errorf("got  %s\nwant %s", got, want)
+	}
+}

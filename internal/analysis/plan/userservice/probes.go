@@ -114,6 +114,9 @@ func (a *Answer) nextLoadTest() *plan.Probe {
 	enough := min(maxLoadTestLength, seconds(plan.MinCheckMessages/a.req.Rate)).Round(time.Second)
 	load := plan.Load{Rate: a.req.Rate, Arrivals: a.req.Arrivals, Warmup: a.model.warmupOf(n, a.req.Rate), Duration: max(length, enough, plan.CheckDuration)}
 	load.DrainTimeout = probeLength
+	if length > max(enough, plan.CheckDuration) {
+		purpose += " for " + length.String() + ", to confirm a percentile"
+	}
 	return &plan.Probe{Purpose: plan.InstancesText(n) + purpose, Sets: runSets(n, load, "expect.queued=any")}
 }
 

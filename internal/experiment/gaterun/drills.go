@@ -49,7 +49,12 @@ func RunSeries(ctx context.Context, g gate.Gate, rn *experiment.Runner, s *compa
 		rn.KeepValues = kept.keep
 		g.CompareValues = kept.comparePair
 	}
-	return g.RunSeries(ctx, s)
+
+	report, err := g.RunSeries(ctx, s)
+	if ctx.Err() != nil && len(drills.seriesCount) > 0 { // the drills learn from each other, and that is not saved
+		rn.Panel.Logf("note: a continued gate reuses its pairs, but starts its drills again")
+	}
+	return report, err
 }
 
 // gateDrills runs the drills of a gate on the servers of its pairs. The keys of its maps are the sides.

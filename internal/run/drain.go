@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -79,6 +80,7 @@ type drainer struct {
 
 	missing       func(ctx context.Context) int // see sut.Consumers.Missing; may be nil
 	ignoresRest   func() bool                   // the same
+	announceWait  func()                        // is called while only missing messages keep the drain going; required with missing
 	watch         *drainWatch                   // nil for a drain that only ctx limits
 	workersExited *atomic.Bool                  // whether all workers have exited
 
@@ -95,9 +97,14 @@ func (r *run) newDrainer() *drainer {
 	if c.LastFinished != nil {
 		watch.finishedAt = cmp.Or(c.LastFinished(), now)
 	}
+
+	// No estimate of a command's time includes this wait.
+	announceWait := sync.OnceFunc(func() {
+		r.Logf("drain: the queues are empty; waiting up to %v for messages without a result", (watch.deadline() - r.clock.Now()).Round(time.Second))
+	})
 	return &drainer{
 		now: r.clock.Now, messageLog: r.ledger, progressAt: now, workersExited: &r.workersExited,
-		ready: r.system.Pending, parked: c.Parked, missing: c.Missing, ignoresRest: c.IgnoresRest, watch: watch,
+		ready: r.system.Pending, parked: c.Parked, missing: c.Missing, ignoresRest: c.IgnoresRest, watch: watch, announceWait: announceWait,
 	}
 }
 
@@ -133,6 +140,9 @@ func (d *drainer) step(ctx context.Context) (ledger.DrainStatus, ledger.DrainSta
 	case status == ledger.Draining && d.restIsParked(ctx, &state) && !d.awaitsMissing(ctx):
 		return ledger.Drained, state
 	case status != ledger.Draining && d.awaitsMissing(ctx):
+		if state.IdleFor >= result.StallTime {
+			d.announceWait()
+		}
 		return ledger.Draining, state
 	default:
 		return status, state

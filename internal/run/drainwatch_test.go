@@ -27,7 +27,7 @@ func drainOf(t *testing.T, w *drainWatch, queued int, appliedAt time.Duration) (
 			defer time.AfterFunc(appliedAt, func() { messages.Handled(event.Handled{Attempt: 1, Finished: clock.Now(), Result: event.Applied}) }).Stop()
 		}
 		missing := func(context.Context) int { return int(1 - messages.Counts().Applied) }
-		drainer := drainer{now: clock.Now, messageLog: messages, workersExited: new(atomic.Bool), watch: w, missing: missing,
+		drainer := drainer{now: clock.Now, messageLog: messages, workersExited: new(atomic.Bool), watch: w, missing: missing, announceWait: func() {},
 			ready: func(ctx context.Context) (int, error) { return queued * missing(ctx), nil }}
 		status, _ := drainer.await(t.Context())
 		took, d = clock.Now().Truncate(time.Second), w.result(clock.Now(), status != ledger.Draining)
@@ -41,6 +41,24 @@ func TestDrain_waitsOutTimeoutBeforeLoss(t *testing.T) {
 		if took, d := drainOf(t, &drainWatch{timeout: time.Minute}, 0, appliedAt); took != want || !d.Completed {
 			t.Errorf("applied after %v: the drain took %v, want %v: %+v", appliedAt, took, want, d)
 		}
+	}
+}
+
+func TestDrain_announcesWaitForMissingMessages(t *testing.T) {
+	t.Parallel()
+	for timeout, want := range map[time.Duration]bool{result.StallTime - time.Second: false, time.Minute: true} {
+		synctest.Test(t, func(t *testing.T) {
+			announced := false
+			d := drainer{
+				now: event.NewClock().Now, messageLog: ledger.New(nil, 0, 0), workersExited: new(atomic.Bool), watch: &drainWatch{timeout: timeout},
+				missing: func(context.Context) int { return 1 }, ready: func(context.Context) (int, error) { return 0, nil },
+				announceWait: func() { announced = true },
+			}
+			d.await(t.Context())
+			if announced != want {
+				t.Errorf("with a timeout of %v: announced %t", timeout, announced)
+			}
+		})
 	}
 }
 

@@ -22,7 +22,11 @@ func (d *diagnoser) classifyException(e account.Exception) {
 		d.addToGroup(lostEvent, e.Seq, &history)
 	case !d.Complete: // the causes below rest on the last delivery, which the proxy may have missed
 	case isLost:
-		d.addWithRepeats(d.whyLost(e.Seq, &history), e.Seq, &history)
+		why := d.whyLost(e.Seq, &history)
+		d.addWithRepeats(why, e.Seq, &history)
+		if why == unknownCause {
+			d.lostWithoutCause++
+		}
 	case e.Problems&(account.Stuck|account.Unacked) != 0:
 		d.addStuck(e, &history)
 	case e.Problems&account.Parked != 0:

@@ -131,12 +131,13 @@ func (w *Wire) heldIdle(history *History) bool {
 type diagnoser struct {
 	*Wire
 
-	audit          Audit
-	groups         [numCauses]group
-	waiting        map[string]int64     // stuck messages without a cause of their own, by queue
-	explained      map[int64]bool       // looping messages that already have a cause
-	healthyByRoute [MaxPlaces + 1]int64 // by route: messages that were published to it, and took effect at their only delivery
-	refusals       int64                // likely business refusals: valid messages without an effect that were delivered only once
+	audit            Audit
+	groups           [numCauses]group
+	waiting          map[string]int64     // stuck messages without a cause of their own, by queue
+	explained        map[int64]bool       // looping messages that already have a cause
+	healthyByRoute   [MaxPlaces + 1]int64 // by route: messages that were published to it, and took effect at their only delivery
+	refusals         int64                // likely business refusals: valid messages without an effect that were delivered only once
+	lostWithoutCause int64                // lost messages that are in no group with a finding
 }
 
 // group is the messages with one cause.
@@ -285,11 +286,18 @@ func (g *group) addQueue(q *Queue) {
 // sortedFindings describes each group that is worth a finding.
 func (d *diagnoser) sortedFindings() []result.Finding {
 	all := d.Refused.asFindings(&d.audit)
+	otherLost := d.lostWithoutCause - d.audit.Drops.Lost
 	for c := unknownCause + 1; c < numCauses; c++ {
 		if d.groups[c].messages == 0 || !d.isReportable(c) {
 			continue
 		}
-		all = append(all, d.findingFor(c))
+
+		f := d.findingFor(c)
+		if causeKinds[c].problem == account.Lost && otherLost > 0 { // so that the counts add up to the run's loss
+			f.What += ", and " + numberText(otherLost) + " more for an unknown reason"
+			otherLost = 0
+		}
+		all = append(all, f)
 	}
 	all = append(all, d.WrongAcks.asClosedChannels()...)
 	if d.groups[stuckInCrashLoop].messages == 0 { // otherwise that group has reported the crashes

@@ -409,3 +409,20 @@ func TestDiagnose_ackedAndLostFollowsTheCommitsAndTheOrder(t *testing.T) {
 		})
 	}
 }
+
+// A kill can take a message that the broker has sent under auto-ack, and the proxy has yet to see.
+func TestDiagnose_countsLossWithoutCause(t *testing.T) {
+	t.Parallel()
+	for dropped, want := range map[int64]string{
+		0: "1 message was lost from orders under auto-ack, and 2 more for an unknown reason",
+		2: "1 message was lost from orders under auto-ack",
+	} {
+		a := audit(account.Lost, account.Lost, account.Lost)
+		a.Drops.Lost = dropped
+		play(t, true, "consume auto").Read(func(w *diagnosis.Wire) {
+			if got := w.Diagnose(a)[0].What; got != want {
+				t.Errorf("with %d dropped by the broker: %q, want %q", dropped, got, want)
+			}
+		})
+	}
+}

@@ -175,6 +175,9 @@ func Errorf(format string, args ...any) error {
 	return environmentError{fmt.Errorf(format, args...)}
 }
 
+// ErrInstanceExits is wrapped by System.Start if Env.AwaitInstances is set, and an instance keeps exiting.
+var ErrInstanceExits = errors.New("an instance exited twice before it consumed")
+
 // CheckHosts returns an error for the first host that is neither loopback nor in allowed. The error
 // wraps ErrEnvironment.
 func CheckHosts(hosts, allowed []string) error {

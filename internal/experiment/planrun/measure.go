@@ -8,7 +8,6 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
-	"time"
 
 	"spillway/internal/analysis/compare"
 	"spillway/internal/analysis/plan"
@@ -20,6 +19,7 @@ import (
 	"spillway/internal/result"
 	"spillway/internal/result/exit"
 	"spillway/internal/run"
+	"spillway/internal/sut"
 	"spillway/internal/sys/interrupt"
 )
 
@@ -140,17 +140,7 @@ func (pr *prober) runProbe(ctx context.Context, probe *plan.Probe) error {
 	}
 	dir := filepath.Join(pr.planner.Dir, freeRunName(pr.planner.Dir, "run"))
 	res, err := compare.ReadOrRun(ctx, dir, "", func(ctx context.Context, dir string) (*result.Result, error) {
-		usualRuns := 1 // only for the progress bar
-		if p.Service.Configured() {
-			usualRuns = 4
-		}
-		n := len(pr.runs)
-		length := p.Load.Warmup + p.Load.Duration
-		if probe.Saturates { // it ends when the rate is level
-			length = plan.CheckDuration
-		}
-		left := time.Duration(max(1, usualRuns-n)) * (length + runOverhead)
-		pr.runner.Panel.BeginStep(fmt.Sprintf("run %d: measuring %s", n+1, probe.Purpose), n, max(usualRuns, n+1), left)
+		pr.runner.Panel.BeginStep(probeStep(p, probe, len(pr.runs)))
 		return pr.runner.Run(ctx, p, probe.Purpose, dir, experiment.EarlyEnd{Saturate: probe.Saturates, ExpectedRate: probe.ExpectedRate})
 	})
 	if full := probe.Unshortened(); full != nil && ctx.Err() == nil && errors.Is(err, run.ErrEnvironment) {
@@ -158,15 +148,15 @@ func (pr *prober) runProbe(ctx context.Context, probe *plan.Probe) error {
 		return pr.runProbe(ctx, full)
 	}
 	switch {
+	case errors.Is(err, sut.ErrInstanceExits):
+		return exit.Invalid(fmt.Errorf("no plan: in the run of %s, %w; see %s", probe.Purpose, err, dir))
 	case err != nil:
 		return experiment.RunError(ctx, err)
 	case res.BrokeGuarantee():
 		return exit.New(result.ExitBroken, fmt.Errorf("no plan: the run of %s broke a guarantee: %s; see %s",
 			probe.Purpose, result.Plain(res.FirstError()), dir))
 	case res.Crashed():
-		crash := res.FirstCrash().Message()
-		return exit.Invalid(fmt.Errorf("no plan: in the run of %s, %s. If its instances clash, give each a name, port and files of its own in service.command; see %s",
-			probe.Purpose, result.Plain(crash), dir))
+		return exit.Invalid(fmt.Errorf("no plan: in the run of %s, %s; see %s", probe.Purpose, result.Plain(res.FirstCrash().Message()), dir))
 	case !res.Measured():
 		err := fmt.Errorf("no plan: the run of %s is invalid: %s; see %s", probe.Purpose, result.Plain(res.FirstError()), dir)
 		return exit.Invalid(compare.BusyOf(res).Explain(err))

@@ -6,6 +6,9 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"spillway/internal/analysis/plan"
+	"spillway/internal/profile"
 )
 
 // A simulation is silent for progressAfter, and then prints a line every progressEvery.
@@ -48,4 +51,26 @@ func (p *progress) print(w io.Writer) {
 func (p *progress) stop() {
 	close(p.done)
 	p.printing.Wait()
+}
+
+// probeStep returns the arguments of Panel.BeginStep for a probe with the profile p, after runsDone others. Each run
+// decides whether another follows, so beyond the usual number only the time of this one is known.
+func probeStep(p *profile.Profile, probe *plan.Probe, runsDone int) (text string, done, total int, timeLeft time.Duration) {
+	const unknown = -1
+	usualRuns := 1
+	if p.Service.Configured() {
+		usualRuns = 4
+	}
+
+	length := p.Load.Warmup + p.Load.Duration + runOverhead
+	if probe.Saturates { // it ends when the rate is level
+		length = plan.CheckDuration + runOverhead
+	}
+
+	text = fmt.Sprintf("run %d: measuring %s", runsDone+1, probe.Purpose)
+	if runsDone >= usualRuns {
+		return fmt.Sprintf("%s (about %v; more runs may follow)", text, length.Round(time.Second)), runsDone, runsDone + 1, unknown
+	}
+	laterRuns := time.Duration(usualRuns - runsDone - 1)
+	return text, runsDone, usualRuns, length + laterRuns*(plan.CheckDuration+runOverhead)
 }

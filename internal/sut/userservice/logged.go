@@ -15,6 +15,7 @@ import (
 	"spillway/internal/sut"
 	"spillway/internal/sut/process"
 	"spillway/internal/validate"
+	"spillway/internal/validate/diagnosis"
 )
 
 // logs quotes what the service and PostgreSQL have logged.
@@ -81,6 +82,11 @@ func (lg *logs) readDatabaseLog(read func(log io.Reader)) {
 
 // explainStart adds what was logged to the error of a service that did not become ready.
 func (lg *logs) explainStart(err error) error {
+	mayClash := errors.Is(err, process.ErrExitedEarly) && lg.Profile.Service.Count > 1 && !logsOtherCause(lg.dir)
+	if mayClash {
+		err = fmt.Errorf("%w; %s", err, diagnosis.InstanceClashFix)
+	}
+
 	if failed, ok := errors.AsType[process.NotReadyError](err); ok {
 		if text := lg.quoteFailedStart(failed.Log); text != "" {
 			return fmt.Errorf("%w\n%s", err, text)

@@ -131,7 +131,11 @@ func (svc *service) crashesWithoutFault() (n int) {
 func (svc *service) reportExits(service *result.UserService, f *validate.Findings) {
 	for _, exit := range svc.processes.Exits() {
 		service.Exits = append(service.Exits, exit.ServiceExit)
-		f.Warn(result.CodeServiceEnded, "%s", exit.Description)
+		finding := result.Finding{What: exit.Description}
+		if !exit.IsClean() {
+			finding.Fix = clashFix(svc.Profile)
+		}
+		f.WarnOf(result.CodeServiceEnded, finding)
 	}
 }
 

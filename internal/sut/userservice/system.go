@@ -91,7 +91,9 @@ func (s *System) Start(ctx context.Context, dir string) (_ sut.Started, err erro
 		return sut.Started{}, s.service.logs.explainStart(err)
 	}
 	if s.env.AwaitInstances {
-		s.service.awaitInstances(ctx)
+		if err := s.service.awaitInstances(ctx); err != nil {
+			return sut.Started{}, err
+		}
 	}
 	s.evidence = openEvidence(ctx, s.service, s.shared)
 	s.drain = &drain{Env: s.env, service: s.service, evidence: s.evidence}

@@ -5,6 +5,9 @@ import (
 	"spillway/internal/validate/account"
 )
 
+// InstanceClashFix is the fix for a service that runs alone, but not beside a further instance.
+const InstanceClashFix = "if the instances clash, give each a name, port and files of its own with {{instance}} in service.command or service.env"
+
 // crashLoop diagnoses a crash loop from the audit alone: the service has crashed repeatedly, and the oldest stuck
 // message is invalid. The finding also counts the valid messages that wait behind that one.
 func (a *Audit) crashLoop() []result.Finding {

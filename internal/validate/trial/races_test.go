@@ -33,6 +33,18 @@ func TestJudgeRaces(t *testing.T) {
 	}
 }
 
+func TestJudgeRaces_namesErrorAndFixOfClash(t *testing.T) {
+	t.Parallel()
+	clashed := &result.Result{
+		Service:  &result.UserService{Exits: []result.ServiceExit{{Process: "2", Status: new(1)}}},
+		Findings: []result.Finding{{Code: result.CodeServiceEnded, What: "RESOURCE_LOCKED"}},
+	}
+	c, _ := JudgeRaces(Pass, "", clashed)
+	if c.Finding.Why != "RESOURCE_LOCKED" || !strings.Contains(c.Finding.Fix, "{{instance}}") || strings.Contains(c.Finding.Fix, "service.count: 2") {
+		t.Errorf("%+v", c)
+	}
+}
+
 func TestCheckOtherPaths(t *testing.T) {
 	t.Parallel()
 	res := &result.Result{Faults: []result.Fault{{Kind: "service.deadlock"}}}

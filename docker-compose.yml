@@ -56,7 +56,7 @@ services:
     build: .
     image: spillway
     profiles: [run]
-    init: true # as PID 1, spillway would ignore a second Ctrl-C
+    init: true # so that a second Ctrl-C gives exit code 130
     stop_grace_period: 3m # after a stop it drains and audits, for a minute each by default
     network_mode: host
     user: ${SPILLWAY_USER:-1000:1000}

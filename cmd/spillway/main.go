@@ -30,9 +30,20 @@ func main() {
 	if workload.IsChild() { // makes the external calls that the parent's workers have recorded
 		os.Exit(workload.RunChild())
 	}
-	child.CloseInheritedOnExec()
+	if child.IsMonitored() { // executes the command line for the parent, which reports a crash
+		os.Exit(child.RunMonitored(runCommand))
+	}
+	if code, monitored := cli.Monitor(os.Args[1:], os.Stderr); monitored {
+		os.Exit(code)
+	}
+
 	ctx, stop := interrupt.Signals(context.Background())
-	code := cli.Run(ctx, os.Args[1:], os.Stdout, os.Stderr)
+	code := runCommand(ctx)
 	stop()
 	os.Exit(code)
+}
+
+func runCommand(ctx context.Context) int {
+	child.CloseInheritedOnExec()
+	return cli.Run(ctx, os.Args[1:], os.Stdout, os.Stderr)
 }

@@ -93,7 +93,7 @@ due at its scheduled send time. Its effect is the change that it makes in the da
 
 Exit codes:
   0    success
-  1    internal error
+  1    internal error: a bug of spillway, such as a crash
   2    invalid flags or profile
   3    a threshold, objective or gate was missed
   4    a guarantee was broken: a message was lost, or an effect is duplicated or missing

@@ -105,10 +105,10 @@ func TestStarvedGenerator_invalidatesRun(t *testing.T) {
 	p := start(t, call{env: s.env(), args: short("-r", "100", "-z", endless, "--set", "load.warmup=0s", "--set", "expect.busy_machine=false", "-o", dir)})
 	const second = "s load "
 	p.awaitOutput(second)
-	p.signal(syscall.SIGSTOP)
+	must.Do(t, syscall.Kill(p.commandPID(), syscall.SIGSTOP))
 	time.Sleep(time.Second)
 	before := strings.Count(p.out.String(), second)
-	p.signal(syscall.SIGCONT)
+	must.Do(t, syscall.Kill(p.commandPID(), syscall.SIGCONT))
 	eventually(t, "the load to go on", func() bool { return strings.Count(p.out.String(), second) > before+1 })
 	p.signal(syscall.SIGINT)
 	r := readRun(t, p.wait(), dir, 5)

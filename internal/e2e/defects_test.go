@@ -74,6 +74,14 @@ var defects = []defect{
 		"events-not-read", "internal/sut/builtin/audit.go", "	for _, m := range stored[s.Plan.EventsQueue] {\n",
 		"	for _, m := range stored[s.Plan.EventsQueue] {\n		if defect.Is(\"events-not-read\") {\n			break\n		}\n",
 	},
+	{ // panics in the goroutine of the run
+		"panic-in-audit", "internal/sut/builtin/audit.go", "	s.readInbox(ctx, facts, truth)\n",
+		"	if defect.Is(\"panic-in-audit\") {\n		panic(\"defect\")\n	}\n	s.readInbox(ctx, facts, truth)\n",
+	},
+	{ // panics in the goroutine of a handler
+		"panic-in-handler", "workers/inbox/transaction.go", "	pipeline.Queue(sqlLogEffect,",
+		"	if defect.Is(\"panic-in-handler\") {\n		panic(\"defect\")\n	}\n	pipeline.Queue(sqlLogEffect,",
+	},
 }
 
 // defectPackage exists in the build with the defects alone.

@@ -86,7 +86,7 @@ func (o *ownStack) frozen(t *testing.T) int {
 	t.Helper()
 	supervisors, n := map[int]bool{}, 0
 	for _, p := range descendants(t, o.cmd.Process.Pid) {
-		supervisors[p.pid] = p.parent == o.cmd.Process.Pid
+		supervisors[p.pid] = p.name == "keeper"
 		if supervisors[p.parent] && p.state == "T" {
 			n++
 		}

@@ -29,7 +29,7 @@ func TestStack_runWaitsForAnotherCommandsFault(t *testing.T) {
 	patient, impatient := start(t, steady), start(t, steady)
 	for _, p := range []*process{patient, impatient} {
 		p.awaitOutput("waiting: a server of the running stack is reserved for the faults of db-outage-long")
-		p.awaitOutput(fmt.Sprintf("pid %d)", outage.cmd.Process.Pid))
+		p.awaitOutput(fmt.Sprintf("pid %d)", outage.commandPID()))
 	}
 	impatient.signal(syscall.SIGINT)
 	if end := impatient.wait(); end.code != 130 {

@@ -21,6 +21,7 @@ import (
 	"spillway/internal/analysis/stored"
 	"spillway/internal/report/terminal"
 	"spillway/internal/result"
+	"spillway/internal/sys/child"
 	"spillway/internal/testutil/must"
 )
 
@@ -164,6 +165,10 @@ func (p *process) signal(s os.Signal) {
 	p.t.Helper()
 	must.Do(p.t, p.cmd.Process.Signal(s))
 }
+
+// commandPID returns the id of the process that executes the command, the child of its monitor. The
+// command must have printed something.
+func (p *process) commandPID() int { return child.Descendants(p.cmd.Process.Pid)[0] }
 
 // spillway runs a call to completion.
 func spillway(t *testing.T, c call) exitResult {

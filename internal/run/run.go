@@ -60,12 +60,20 @@ func Run(ctx context.Context, o Options) (*result.Result, error) {
 	r.Redact, r.DatabaseLog = secrets.Redact, r.databaseLog
 	r.steps.Next(ctx, walltime.SetUp)
 	defer r.steps.End()
-	defer r.close()
+
+	// This is not deferred. After a panic, a part's Close may block, and the watchdog has to stay.
+	res, err := r.takeSteps(ctx)
+	r.close()
+	return res, err
+}
+
+// takeSteps runs the steps from the preflight to the cleanup of the servers.
+func (r *run) takeSteps(ctx context.Context) (*result.Result, error) {
 	if text := r.maskedSecretsWarning().Message(); text != "" { // the service may fail before there is a result
 		r.Logf("warning: %s", text)
 	}
-	if o.Servers.Control != nil {
-		r.logEnds = o.Servers.Control.LogEnds(ctx)
+	if control := r.opts.Servers.Control; control != nil {
+		r.logEnds = control.LogEnds(ctx)
 	}
 	if err := r.prepare(ctx); err != nil {
 		r.discardDir()

@@ -88,7 +88,8 @@ func findTargets() (commands, services []int) {
 		args := strings.Split(strings.TrimSuffix(string(cmdline), "\x00"), "\x00")
 		switch {
 		case len(args) > 1 && filepath.Base(args[0]) == "spillway" && slices.Contains(commandsWithRuns, args[1]):
-			commands = append(commands, pid)
+			isMonitor := func(earlier int) bool { return slices.Contains(child.Descendants(earlier), pid) } // pausing it has no effect
+			commands = append(slices.DeleteFunc(commands, isMonitor), pid)
 		case slices.Equal(args, []string{"keeper"}): // see child.StartTree; that of a server has other arguments
 			services = append(services, child.Descendants(pid)...)
 		}

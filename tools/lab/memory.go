@@ -10,6 +10,7 @@ import (
 
 	"spillway/internal/analysis/stats"
 	"spillway/internal/result"
+	"spillway/internal/sys/child"
 	"spillway/tools/lab/runs"
 )
 
@@ -83,8 +84,12 @@ func sampleMemory(process *os.Process, dir string) [][]float64 {
 	rssByMillion := make([][]float64, memoryMillions)
 	ticker := time.Tick(time.Second)
 	for range ticker {
-		rss := residentBytes(process.Pid)
-		if rss == 0 { // the process has exited
+		below := child.Descendants(process.Pid) // the process is the monitor, and its child does the work
+		if len(below) == 0 {
+			break
+		}
+		rss := residentBytes(below[0])
+		if rss == 0 { // the child has exited
 			break
 		}
 		offered := offeredSoFar(dir)

@@ -73,6 +73,7 @@ func (p *process) wait() error {
 	if err == nil || p.killed.Load() {
 		return nil
 	}
+	child.PanicIfCrashed(p.cmd, &p.stderr)
 	return fmt.Errorf("%w: %w: %s", ErrDied, err, p.stderr.String())
 }
 

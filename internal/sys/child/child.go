@@ -1,11 +1,12 @@
 // Package child starts processes that exit when this one does. On Linux the kernel kills them. On
 // every system, those that read their standard input see it close. A [Tree] also covers all
-// descendants of a program.
+// descendants of a program. [Monitor] runs the command line itself in a child, to report its crash.
 package child
 
 import (
 	"bytes"
 	"context"
+	"fmt"
 	"os"
 	"os/exec"
 	"runtime"
@@ -65,13 +66,14 @@ func KillGroup(cmd *exec.Cmd) {
 	_ = syscall.Kill(-cmd.Process.Pid, syscall.SIGKILL) // the processes may have exited already
 }
 
-// tailBytes is how much output a Tail keeps.
+// tailBytes is how much output a Tail keeps of the end, and of the start.
 const tailBytes = 4096
 
 // Tail keeps the end of what is written to it. It is safe for concurrent use; the zero value is empty.
 type Tail struct {
-	mu   sync.Mutex
-	text []byte
+	mu    sync.Mutex
+	text  []byte
+	start []byte // the first bytes that were cut from text, where a long stack trace has its cause
 }
 
 // Write implements io.Writer.
@@ -80,6 +82,7 @@ func (t *Tail) Write(p []byte) (int, error) {
 	defer t.mu.Unlock()
 	t.text = append(t.text, p...)
 	if excess := len(t.text) - tailBytes; excess > 0 {
+		t.start = append(t.start, t.text[:min(excess, tailBytes-len(t.start))]...)
 		t.text = append(t.text[:0], t.text[excess:]...)
 	}
 	return len(p), nil
@@ -96,6 +99,25 @@ func (t *Tail) Lines() []string {
 func (t *Tail) String() string {
 	lines := t.Lines()
 	return lines[len(lines)-1]
+}
+
+// exitCrashed is the exit code of a Go program after a panic or a fatal error. No role returns it.
+const exitCrashed = 2
+
+// PanicIfCrashed panics with the output of a role's process if that has crashed, so that a bug ends
+// the command in whichever process it is. The process must have exited.
+func PanicIfCrashed(cmd *exec.Cmd, stderr *Tail) {
+	if cmd.ProcessState.ExitCode() != exitCrashed {
+		return
+	}
+
+	stderr.mu.Lock()
+	defer stderr.mu.Unlock()
+	gap := ""
+	if len(stderr.start) == tailBytes {
+		gap = "\n...\n"
+	}
+	panic(fmt.Sprintf("the process %q crashed:\n%s%s%s", strings.Join(cmd.Args, " "), stderr.start, gap, stderr.text))
 }
 
 // Role is a task for which this binary starts a copy of itself. It is passed in the environment, so

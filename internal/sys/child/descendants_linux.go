@@ -13,11 +13,9 @@ import (
 )
 
 // adoptOrphans makes this process the parent of orphaned descendants, and returns the attributes
-// that make a child die with this process. It also renames this process to "keeper", so that
-// `killall -9 spillway` spares the process that cleans up.
+// that make a child die with this process.
 func adoptOrphans() *syscall.SysProcAttr {
-	_ = unix.Prctl(unix.PR_SET_CHILD_SUBREAPER, 1, 0, 0, 0)        // every kernel since 3.4 has it
-	_ = os.WriteFile("/proc/self/comm", []byte(supervisorRole), 0) // the supervisor also works if the rename fails
+	_ = unix.Prctl(unix.PR_SET_CHILD_SUBREAPER, 1, 0, 0, 0) // every kernel since 3.4 has it
 	return &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
 }
 

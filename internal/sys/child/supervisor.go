@@ -45,6 +45,7 @@ func RunSupervisor(afterServer func()) int {
 	if err != nil {
 		return 1
 	}
+	_ = os.WriteFile("/proc/self/comm", []byte(supervisorRole), 0) // so that `killall -9 spillway` spares it; only Linux has the file
 	attributes := adoptOrphans()
 	var pid int
 	var terminating atomic.Bool

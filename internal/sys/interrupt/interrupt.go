@@ -29,7 +29,7 @@ func Signals(parent context.Context) (ctx context.Context, stop func()) {
 	}
 	writeSignals := make(chan os.Signal, 1) // never read; catching these signals, unlike ignoring them, is not inherited by children
 	signal.Notify(writeSignals, syscall.SIGPIPE, syscall.SIGXFSZ)
-	ctx = context.WithValue(ctx, interruptKey{}, func() {
+	ctx = WithTrigger(ctx, func() {
 		select {
 		case signals <- os.Interrupt:
 		default: // an interrupt is already pending
@@ -85,6 +85,11 @@ func Do(interrupted <-chan struct{}, f func() error) error {
 
 // interruptKey is the context key of the function that Trigger calls.
 type interruptKey struct{}
+
+// WithTrigger returns a context on which Trigger calls trigger.
+func WithTrigger(ctx context.Context, trigger func()) context.Context {
+	return context.WithValue(ctx, interruptKey{}, trigger)
+}
 
 // Trigger acts like the first Ctrl-C on a context from Signals. A second call does nothing: only
 // a real signal aborts.

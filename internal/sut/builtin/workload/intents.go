@@ -87,6 +87,7 @@ func (r *intentRelay) runProcess(ctx context.Context) error {
 	sendErr := gob.NewEncoder(stdin).Encode(r.task)
 	select {
 	case err := <-ended:
+		child.PanicIfCrashed(cmd, stderr)
 		return fmt.Errorf("intents: the relay exited unexpectedly: %w: %s", errors.Join(err, sendErr), stderr.String())
 	case <-ctx.Done():
 	}

@@ -127,7 +127,7 @@ func (how simulator) once(p *profile.Profile, c *Calibration, replicate int, eve
 		return nil, fmt.Errorf("profile %s %w: it is for %w", p.Name, plan.ErrRequest, errOwnService)
 	}
 	if p.Broker != profile.BrokerRabbitMQ {
-		return nil, fmt.Errorf("profile %s %w: it is for %w", p.Name, plan.ErrRequest, plan.ErrOtherBroker)
+		return nil, otherBrokerError(p)
 	}
 	s, err := systemOf(p, c.forNetwork(p))
 	if err != nil {

@@ -18,6 +18,8 @@ func CheckRequest(r *plan.Request, p *profile.Profile) error {
 	switch err := cmp.Or(r.Check(), checkClassObjectives(r, p)); {
 	case err != nil:
 		return err
+	case p.Broker != profile.BrokerRabbitMQ:
+		return otherBrokerError(p)
 	case r.StartTime > 0 || r.MaxConnections > 0:
 		return fmt.Errorf("%w: --start-time and --max-connections are for your own service; the built-in workers have workers.pool_size",
 			plan.ErrRequest)
@@ -35,6 +37,10 @@ func CheckRequest(r *plan.Request, p *profile.Profile) error {
 	default:
 		return checkObjectives(r)
 	}
+}
+
+func otherBrokerError(p *profile.Profile) error {
+	return fmt.Errorf("profile %s %w: it is for %w", p.Name, plan.ErrRequest, plan.ErrOtherBroker)
 }
 
 // isTransient reports whether all failures are of the kind that retry.attempts and the breaker act on.

@@ -115,7 +115,7 @@ func (p Policy) waitAllowance(row *compare.Row) float64 {
 // otherwise as a percentage of the baseline's value.
 func (c *Check) FormatShare(share float64) string {
 	switch {
-	case c.isCostOrTail():
+	case c.isCostOrTail() && !math.IsInf(share, 1): // the limit is infinite if the noise is unknown
 		return result.ValueText(c.Name, share*c.scale)
 	case c.LimitIsMinWait:
 		return result.DurationText(share * c.Row.A)

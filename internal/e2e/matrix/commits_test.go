@@ -18,6 +18,7 @@ import (
 	"spillway/internal/broker/brokertest"
 	"spillway/internal/stack"
 	"spillway/internal/testutil/must"
+	"spillway/internal/testutil/programtest"
 )
 
 const (
@@ -35,7 +36,7 @@ func TestCommits_verdictsAreTrue(t *testing.T) {
 	b := newCommitBench(t)
 	suites := allSuites()
 	if !*whole {
-		suites = sampleSuites(seed(t))
+		suites = sampleSuites(programtest.Seed(t))
 	}
 	next := make(chan int, len(suites))
 	for i := range suites {
@@ -104,7 +105,7 @@ type commitBench struct {
 func newCommitBench(t *testing.T) *commitBench {
 	t.Helper()
 	broker := brokertest.SharedServerURI(t, "SPILLWAY_TEST_URI")
-	b := &commitBench{workshop: newWorkshop(t), spillway: executable(t)}
+	b := &commitBench{workshop: newWorkshop(t), spillway: programtest.Spillway(t)}
 	b.results = filepath.Join(b.repository, "results", "matrix")
 	// An empty cache hides a running stack, but also the installed servers. Those of root run as
 	// nobody, who cannot enter t.TempDir.

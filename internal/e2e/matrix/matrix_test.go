@@ -7,14 +7,12 @@ import (
 	"encoding/json"
 	"flag"
 	"fmt"
-	"hash/fnv"
 	"io"
 	"maps"
 	"os"
 	"os/exec"
 	"path/filepath"
 	"slices"
-	"strconv"
 	"strings"
 	"sync"
 	"syscall"
@@ -24,6 +22,7 @@ import (
 
 	"spillway/internal/broker/brokertest"
 	"spillway/internal/testutil/must"
+	"spillway/internal/testutil/programtest"
 )
 
 var whole = flag.Bool("whole", false, "run every cell of the matrix instead of a sample")
@@ -47,7 +46,7 @@ func TestMatrix_verdictsAreTrue(t *testing.T) {
 	b := newBench(t)
 	cells := allCells()
 	if !*whole {
-		cells = sample(seed(t))
+		cells = sample(programtest.Seed(t))
 	}
 	outcomes := make([]outcome, len(cells))
 	var running sync.WaitGroup
@@ -97,21 +96,6 @@ func TestMatrix_verdictsAreTrue(t *testing.T) {
 	}
 }
 
-// seed returns SPILLWAY_TEST_SEED, or else a number that depends on the commit.
-func seed(t *testing.T) (n uint64) {
-	t.Helper()
-	if text := os.Getenv("SPILLWAY_TEST_SEED"); text != "" {
-		n = must.Get(strconv.ParseUint(text, 10, 64))(t)
-	} else {
-		commit, _ := exec.Command("git", "rev-parse", "HEAD").Output() // outside a clone, any seed will do
-		hash := fnv.New32()
-		hash.Write(commit)
-		n = uint64(hash.Sum32())
-	}
-	t.Logf("this sample is SPILLWAY_TEST_SEED=%d", n)
-	return n
-}
-
 func printCounts(w io.Writer, outcomes []outcome) {
 	table := tabwriter.NewWriter(w, 0, 0, 2, ' ', 0)
 	defer table.Flush()
@@ -146,27 +130,8 @@ func newBench(t *testing.T) *bench {
 		b.servers[server] = brokertest.SharedServerURI(t, "SPILLWAY_TEST_"+variable)
 	}
 	b.testdata, b.results = must.Get(filepath.Abs("testdata"))(t), must.Get(filepath.Abs("../../../results/matrix"))(t)
-	b.spillway, b.consumer = executable(t), build(t, "./testdata/consumer")
+	b.spillway, b.consumer = programtest.Spillway(t), programtest.Build(t, "./testdata/consumer")
 	return b
-}
-
-func executable(t *testing.T) string {
-	t.Helper()
-	if built := os.Getenv("SPILLWAY_TEST_EXECUTABLE"); built != "" {
-		return built
-	}
-	return build(t, "spillway/cmd/spillway")
-}
-
-func build(t *testing.T, program string) string {
-	t.Helper()
-	binary := filepath.Join(t.TempDir(), filepath.Base(program))
-	cmd := exec.Command("go", "build", "-buildvcs=false", "-ldflags=-w", "-o", binary, program)
-	cmd.Env = append(os.Environ(), "CGO_ENABLED=0")
-	if output, err := cmd.CombinedOutput(); err != nil {
-		t.Fatalf("build %s: %v\n%s", program, err, output)
-	}
-	return binary
 }
 
 // decide runs a cell. A busy machine can rightly leave a result unknown, or keep a server from

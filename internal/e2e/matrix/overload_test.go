@@ -18,6 +18,7 @@ import (
 	"spillway/internal/result"
 	"spillway/internal/stack"
 	"spillway/internal/testutil/must"
+	"spillway/internal/testutil/programtest"
 )
 
 // An overload is tools/overloaded at one row of the tables "Under overload" in docs/reference.
@@ -84,12 +85,12 @@ var overloads = []overload{
 func TestOverload_theBrokersDoingIsNamed(t *testing.T) {
 	t.Parallel()
 	b := newBench(t)
-	service := build(t, "spillway/tools/overloaded")
+	service := programtest.Build(t, "spillway/tools/overloaded")
 	var running errgroup.Group
 	running.SetLimit(3)
 	for i, o := range overloads {
 		const sampleEvery = 7
-		if *whole || (uint64(i)+seed(t))%sampleEvery == 0 {
+		if *whole || (uint64(i)+programtest.Seed(t))%sampleEvery == 0 {
 			running.Go(func() error {
 				t.Run(o.broker+"/"+o.name, func(t *testing.T) { b.overload(t, &o, service) })
 				return nil

@@ -18,6 +18,7 @@ import (
 	"testing"
 
 	"spillway/internal/testutil/must"
+	"spillway/internal/testutil/programtest"
 )
 
 var (
@@ -180,7 +181,7 @@ func (d design) grade(r report) string {
 // another's diagnosis, and no file may have a secret of the login.
 func TestProducers_noVerdictIsWrong(t *testing.T) {
 	t.Parallel()
-	spillway, producer, first := executable(t), build(t, "./testdata/producer"), *firstProducer
+	spillway, producer, first := programtest.Spillway(t), programtest.Build(t, "./testdata/producer"), *firstProducer
 	const atOnce = 4
 	turns, marks := make(chan struct{}, atOnce), make([]string, *producerCount)
 	var running sync.WaitGroup
@@ -222,7 +223,7 @@ func (d design) run(t *testing.T, spillway, producer string) (mark string) {
 func TestProducers_directEventBesideBatches(t *testing.T) {
 	t.Parallel()
 	d := design{transactions: "claim", events: "batch", relay: "leasing", api: "token", defect: "second-direct", drill: "broker-unreachable"}
-	d.run(t, executable(t), build(t, "./testdata/producer"))
+	d.run(t, programtest.Spillway(t), programtest.Build(t, "./testdata/producer"))
 }
 
 // At a low rate, a killed API is back before the next request, so no connection breaks. Nor does
@@ -230,9 +231,9 @@ func TestProducers_directEventBesideBatches(t *testing.T) {
 func TestProducers_logInAfterAnUnnoticedRestart(t *testing.T) {
 	t.Parallel()
 	d := design{transactions: "one", events: "one", relay: "marking", api: "cookie", drill: "crash-before-publish"}
-	profile := d.profile(build(t, "./testdata/producer"), must.Get(filepath.Abs("testdata/producer"))(t))
+	profile := d.profile(programtest.Build(t, "./testdata/producer"), must.Get(filepath.Abs("testdata/producer"))(t))
 	profile["service"].(object)["env"].(object)["LOGIN_PAGE"] = "/session/new"
-	cmd := producerCommand(t, executable(t))
+	cmd := producerCommand(t, programtest.Spillway(t))
 	cmd.Args, cmd.Env = append(cmd.Args, "--rate", "3"), append(cmd.Env, "LOGIN=password-4711")
 	r := must.Get(runDrills(t, cmd, t.TempDir(), profile, d.drill))(t)[0]
 	recovered := slices.ContainsFunc(r.Checks, func(c check) bool { return c.Name == "recovery" && c.Status == "pass" })

@@ -14,6 +14,7 @@ import (
 	"github.com/goccy/go-yaml"
 
 	"spillway/internal/testutil/must"
+	"spillway/internal/testutil/programtest"
 )
 
 // A program is in a directory of testdata. Without a schema, it creates its tables.
@@ -43,7 +44,7 @@ type workshop struct {
 
 func newWorkshop(t *testing.T) *workshop {
 	t.Helper()
-	w := &workshop{witness: build(t, "./testdata/witness"), built: map[string]bool{}}
+	w := &workshop{witness: programtest.Build(t, "./testdata/witness"), built: map[string]bool{}}
 	w.repository, w.testdata = must.Get(filepath.Abs("../../.."))(t), must.Get(filepath.Abs("testdata"))(t)
 	w.dir = cmp.Or(os.Getenv("SPILLWAY_TEST_EXAMPLES"), filepath.Join(w.repository, "bin", "frameworks"))
 	must.Do(t, os.MkdirAll(w.dir, 0o755))

@@ -11,6 +11,7 @@ import (
 	"testing"
 
 	"spillway/internal/testutil/must"
+	"spillway/internal/testutil/programtest"
 )
 
 // producerCell is a drill of examples/shop.
@@ -38,7 +39,7 @@ var producerCells = []producerCell{
 // diagnosis, and a sound outbox must pass.
 func TestRequests_verdictsAreTrue(t *testing.T) {
 	t.Parallel()
-	spillway, dir := executable(t), must.Get(filepath.Abs("../../../examples/shop"))(t)
+	spillway, dir := programtest.Spillway(t), must.Get(filepath.Abs("../../../examples/shop"))(t)
 	shop := filepath.Join(t.TempDir(), "shop")
 	if output, err := exec.CommandContext(t.Context(), "go", "build", "-C", dir, "-buildvcs=false", "-o", shop, ".").CombinedOutput(); err != nil {
 		t.Fatalf("%v: %s", err, output)
@@ -49,7 +50,7 @@ func TestRequests_verdictsAreTrue(t *testing.T) {
 	running.Go(func() {
 		t.Run("late-binding/unroutable/queue", func(t *testing.T) {
 			profile := shopProfile(dir, shop, "", "queue")
-			profile["service"].(object)["also"] = object{"relay": []string{build(t, "./testdata/latebinding"), "shipping", shop, "relay"}}
+			profile["service"].(object)["also"] = object{"relay": []string{programtest.Build(t, "./testdata/latebinding"), "shipping", shop, "relay"}}
 			producerCell{drill: "unroutable"}.run(t, spillway, profile)
 		})
 	})

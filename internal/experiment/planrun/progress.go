@@ -71,6 +71,6 @@ func probeStep(p *profile.Profile, probe *plan.Probe, runsDone int) (text string
 	if runsDone >= usualRuns {
 		return fmt.Sprintf("%s (about %v; more runs may follow)", text, length.Round(time.Second)), runsDone, runsDone + 1, unknown
 	}
-	laterRuns := time.Duration(usualRuns - runsDone - 1)
-	return text, runsDone, usualRuns, length + laterRuns*(plan.CheckDuration+runOverhead)
+	laterRuns := usualRuns - runsDone - 1
+	return text, runsDone, usualRuns, length + time.Duration(laterRuns)*(plan.CheckDuration+runOverhead)
 }

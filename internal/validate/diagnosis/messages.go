@@ -203,13 +203,20 @@ func (d *diagnoser) findingFor(c cause) result.Finding {
 	if c == stuckInRequeueLoop && d.audit.ValidMessagesErr {
 		f.Fix = "fix the logged error first: a limit on the attempts would only park these valid messages"
 	}
-	if c == lostAsDeadLetter {
-		f.Fix += textIf(g.bad == g.messages, ", or, if invalid messages may be lost, "+discardsInvalid)
-	}
-	if c == lostByReject || c == lostByAck || c == lostByAutoAck {
-		f.Fix += g.discardAdvice()
-	}
+	f.Fix += g.discardAdviceFor(c)
 	return f
+}
+
+// discardAdviceFor returns the end of the fix of a cause, or "" unless service.discards_invalid would excuse the group.
+func (g *group) discardAdviceFor(c cause) string {
+	switch c {
+	case lostAsDeadLetter:
+		return textIf(g.bad == g.messages, ", or, if invalid messages may be lost, "+discardsInvalid)
+	case lostByReject, lostByAck, lostByAutoAck:
+		return g.discardAdvice()
+	default:
+		return ""
+	}
 }
 
 // celeryAckText returns the cause and the fix for tasks that Celery has acked and lost. In Celery 5.7, those acks are

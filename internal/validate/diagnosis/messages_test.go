@@ -42,3 +42,10 @@ func TestFindingFor_namesSettingsOfCelery(t *testing.T) {
 		}
 	}
 }
+
+func TestRefusals_lockedQueueSuggestsClash(t *testing.T) {
+	t.Parallel()
+	if fix := (&Refusals{Code: 405}).fixText(); fix != InstanceClashFix {
+		t.Errorf("RESOURCE_LOCKED has the fix %q", fix)
+	}
+}

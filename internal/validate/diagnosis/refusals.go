@@ -80,6 +80,8 @@ func (r *Refusals) fixText() string {
 	switch r.Code {
 	case frame.NotFound:
 		return NotFoundFix
+	case frame.ResourceLocked: // another connection has the exclusive queue
+		return InstanceClashFix
 	case frame.AccessRefused, frame.NotAllowed:
 		return "check the request, and that the service takes its login and virtual host from {{amqp}}"
 	default:

@@ -55,6 +55,7 @@ const (
 const (
 	AccessRefused      = 403
 	NotFound           = 404
+	ResourceLocked     = 405
 	PreconditionFailed = 406
 	FrameError         = 501
 	CommandInvalid     = 503

@@ -14,7 +14,7 @@ export GOFLAGS := $(shell cd / && go env GOFLAGS 2>/dev/null) -gcflags=all=-dwar
 LINT := go run github.com/golangci/golangci-lint/v2/cmd/golangci-lint@v2.15.0 run ./...
 
 .DEFAULT_GOAL := help
-.PHONY: help build needs install uninstall package web setup demo bench calibrate bench-self peers bench-memory growth gate-builds answers gate-power check-bottlenecks check-search validate-plan validate-plan-drawn validate-plan-service study study-brokers test test-needs test-all test-share test-java test-again verify schema reference released metrics dashboards screenshots lint lint-main lint-generator lint-examples vuln fmt fmt-check tidy-check tiers api api-data smoke drills drills-random drills-nightly drills-jetstream matrix matrix-commits matrix-generated frameworks-nightly compose-nightly workflows-nightly readme-nightly disturbed-nightly machines-nightly kube clean
+.PHONY: help build needs install uninstall package web setup demo bench calibrate bench-self peers bench-memory growth gate-builds answers gate-power check-bottlenecks check-search validate-plan validate-plan-drawn validate-plan-service study study-brokers test test-needs test-all test-share test-java test-again verify schema reference released metrics dashboards screenshots lint lint-main lint-generator lint-examples vuln fmt fmt-check tidy-check tiers api api-data smoke drills drills-random drills-nightly drills-jetstream matrix matrix-commits matrix-generated matrix-pairs frameworks-nightly compose-nightly workflows-nightly readme-nightly disturbed-nightly machines-nightly kube clean
 
 help:
 	@awk -F ':.*## ' '/^##@ / {printf "\n%s\n", substr($$0, 5)} /^[a-z-]+:.*## / {printf "  %-20s %s\n", $$1, $$2}' $(MAKEFILE_LIST)
@@ -240,6 +240,9 @@ matrix-commits: setup ## drill 51 services without service.done, and compare the
 matrix-generated: setup ## judge 2,000 generated consumers and 100 producers, and count right, unknown and wrong verdicts (SEED=1 N=10 ONLY=consumers)
 	@$(if $(filter producers,$(ONLY)),true,SEED='$(SEED)' N='$(N)' tools/test-matrix.sh Generated)
 	@$(if $(filter consumers,$(ONLY)),true,SEED='$(SEED)' N='$(N)' ONLY= tools/test-matrix.sh Producers)
+
+matrix-pairs: setup ## try every pair of features in run, search, sweep, plan, gate and drill: 15 minutes (ONLY=plan/kafka)
+	@ONLY='$(ONLY)' tools/test-matrix.sh Pairs
 
 frameworks-nightly: setup ## run the framework examples in four scenarios and compare with their own logs; drill each
 	@tools/test-frameworks.sh

@@ -5,6 +5,7 @@
 # With Requests, it drills a producer: DEFECT/DRILL/queue, path or key.
 # With Generated, it judges $N generated services from the seed $SEED on, by default 2,000 new ones.
 # With Producers, it drills that many generated producers, by default 100.
+# With Pairs, it tries every pair of features in every command (internal/e2e/pairs): COMMAND/FEATURES.
 # DISTURB has flags of tools/disturb, under which the drills then run.
 set -euo pipefail
 cd "$(dirname "$0")/.."
@@ -27,6 +28,10 @@ eval "$(bin/spillway stack env --prefix SPILLWAY_TEST_)"
 export SPILLWAY_TEST_EXECUTABLE=$PWD/bin/spillway CGO_ENABLED=0
 if [ "$part" = Generated ]; then
 	go test -C internal/e2e/generated -tags servers -vet=off -count=1 -timeout 2h -cases "${N:-2000}" -first "${SEED:-$(date +%s)000}"
+	exit
+fi
+if [ "$part" = Pairs ]; then
+	go test -C internal/e2e/pairs -tags servers,full -exec "${disturb[*]}" -vet=off -count=1 -timeout 45m -run "TestPairs/${ONLY:-}" -whole
 	exit
 fi
 # Without a package argument, go test also prints the counts of a test that passes.

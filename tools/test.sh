@@ -171,7 +171,7 @@ sequential=() concurrent=() covered=() matrix=() whole=()
 while read -r package; do
 	if [ "$package" = ./internal/e2e ]; then
 		whole+=("$package")
-	elif [ "$package" = ./internal/e2e/matrix ]; then
+	elif [[ $package = ./internal/e2e/@(matrix|pairs) ]]; then # side by side, since the pairs mostly wait
 		matrix+=("$package")
 	elif [ "$is_complete" = yes ] && counts_for_floor "$package"; then
 		covered+=("$package")
@@ -212,7 +212,7 @@ computing=
 cat "$computed"
 # The whole program is tested when no other test runs: a run whose generator is starved is invalid, and rightly so.
 # It has no race detector, so its tests need none, and it keeps the default GOGC.
-step "matrix of drills" tests -exec='env -u GOGC' "${matrix[@]}" || failed=1
+step "matrix of drills, pairs of features" tests -p=2 -exec='env -u GOGC' "${matrix[@]}" || failed=1
 step "tests of the whole program" tests -exec='env -u GOGC' "${whole[@]}" || failed=1
 "$work/testlog" slowest "$log"
 if [ "$is_complete" = yes ]; then

@@ -1,0 +1,2 @@
+# gate --base refuses a service that reads no file of its checkout.
+exec consumer

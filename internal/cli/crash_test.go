@@ -68,7 +68,7 @@ func monitorCommand(t *testing.T, behaviour string, env ...string) (*exec.Cmd, *
 
 	stderr := new(strings.Builder)
 	cmd := exec.CommandContext(ctx, must.Get(os.Executable())(t), behaviour)
-	cmd.Env = append([]string{monitorVariable+"=1", "SPILLWAY_PASSWORD=correct-horse-42", "GORACE=atexit_sleep_ms=0"}, env...)
+	cmd.Env = append([]string{monitorVariable + "=1", "SPILLWAY_PASSWORD=correct-horse-42", "GORACE=atexit_sleep_ms=0"}, env...)
 	cmd.Dir = t.TempDir() // for a core file
 	cmd.Stderr = stderr
 	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}

@@ -41,7 +41,7 @@ var commandFlagGroups = map[string][]flagGroup{
 	"spillway init": {{"Service", "queue broker framework message request running uri management allow-host"}},
 	"spillway join": {{"Instance", "role name join-timeout"}},
 	"spillway search": {
-		{"Search", "for slo fault longest rate rates set stop-early"},
+		{"Search", "for slo fault longest rate max-rate rates set stop-early"},
 		{"Output", "out json quiet verbose"},
 	},
 	"spillway sweep": {

@@ -15,6 +15,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"spillway/internal/analysis/plan"
+	"spillway/internal/analysis/plan/userservice"
 	"spillway/internal/experiment"
 	"spillway/internal/experiment/planrun"
 	"spillway/internal/input/secret"
@@ -190,6 +191,9 @@ func (a *app) runPlan(ctx context.Context, f *planFlags) error {
 		err = a.measureAndPlan(ctx, f, pl)
 	} else {
 		err = interrupt.Do(a.interrupted, func() error { return pl.FromRuns(f.from, f.sets) })
+	}
+	if errors.Is(err, userservice.ErrClassObjective) {
+		return exit.Usage(fmt.Errorf("%w; this sweep shows which number of instances meets it: %s", err, f.sweepCommand(pl)))
 	}
 	if err != nil {
 		return err

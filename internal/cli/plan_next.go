@@ -4,6 +4,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strconv"
+	"strings"
 	"time"
 
 	"spillway/internal/analysis/compare"
@@ -16,12 +17,17 @@ import (
 	"spillway/internal/result"
 )
 
+// questionFlags are the flags of a plan that no command with runs of its own takes with the same meaning.
+var questionFlags = []string{
+	"rate", "size", "backlog", "within", "outage", "outage-of", "brokers", "queues", "disk", "memory", "day", "verify-for",
+	"peak", "peak-for", "traffic", "start-time", "max-connections",
+}
+
 // commandLines returns the flags that the user has typed in two forms: for another plan from the same
 // runs, and for a run or a search.
 func (f *planFlags) commandLines(pl *planrun.Planner) (forPlan, forRun commandLine) {
 	forPlan = captureWithExports(pl.Base.File, f.servers.flags, pl.Base.Profile).withoutFlags("from", "verify")
-	forRun = forPlan.withoutFlags("rate", "size", "backlog", "within", "outage", "outage-of", "brokers", "queues", "disk", "memory", "day", "verify-for",
-		"peak", "peak-for", "traffic", "start-time", "max-connections")
+	forRun = forPlan.withoutFlags(questionFlags...)
 	if f.profile == "" {
 		return forPlan, forRun
 	}
@@ -102,4 +108,26 @@ func (f *planFlags) searchCommand(r commandLine, pl *planrun.Planner) string {
 		r = r.withFlag("for", "outage").withFlag("longest", f.outage.String())
 	}
 	return r.formatAs("search")
+}
+
+// sweepCommand formats a sweep over the instances of a service, at the highest rate of the request and with its
+// objectives as thresholds.
+func (f *planFlags) sweepCommand(pl *planrun.Planner) string {
+	arg := f.profile
+	if arg == "" {
+		arg = pl.Base.File
+	}
+
+	var thresholds []string
+	for _, slo := range pl.Request.SLOs {
+		thresholds = append(thresholds, slo.Text)
+	}
+
+	sweep := captureCommandLine(arg, f.servers.flags).withoutFlags(questionFlags...).withoutFlags("from", "slo", "verify")
+	sweep = sweep.withoutSets("service.count").withFlag("vary", "service.count=1,2,4,8")
+	sweep = sweep.withSets("load.rate="+plainNumber(max(pl.Request.Rate, f.peak)), "thresholds=["+strings.Join(thresholds, ", ")+"]")
+	if f.backlog > 0 {
+		sweep = sweep.withSets("load.backlog=" + strconv.FormatInt(f.backlog, 10))
+	}
+	return sweep.formatAs("sweep")
 }

@@ -105,7 +105,7 @@ func TestPlan_exitCodes(t *testing.T) {
 		"a backlog":                          {[]string{good, "--backlog", "1000", "--set", "workers.service.mean=1s"}, result.ExitPass, ""},
 		"--within without a backlog":         {[]string{good, "--rate", "100", "--within", "1m"}, result.ExitUsage, "--within needs --backlog"},
 		"an unknown class":                   {[]string{good, "--rate", "100", "--slo", "classes.a.messages.parked==0"}, result.ExitUsage, `"a" is no class`},
-		"a class of a service":               {[]string{service, "--rate", "100", "--slo", "classes.a.messages.parked==0"}, result.ExitUsage, "as one mix"},
+		"a class of a service":               {[]string{service, "--rate", "100", "--slo", "classes.a.messages.parked==0"}, result.ExitUsage, "--vary service.count=1,2,4,8 --set load.rate=100 --set 'thresholds=[classes.a.messages.parked==0]'"},
 		"a backlog with an objective":        {[]string{good, "--backlog", "1000", "--slo", "latency_seconds.sojourn.p99<1ms"}, result.ExitMissed, ""},
 		"a negative backlog":                 {[]string{good, "--backlog", "-1"}, result.ExitUsage, "cannot be planned"},
 		"--set of the rate":                  {[]string{good, "--rate", "100", "--set", "load.rate=5"}, result.ExitUsage, "use --rate"},

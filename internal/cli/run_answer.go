@@ -81,7 +81,7 @@ func suggestDrillOrSearch(root *cobra.Command, again commandLine, p *profile.Pro
 		return ""
 	case len(p.Faults) > 0:
 		return again.withSets("faults=[]").formatSupportedBy(root, "search")
-	case p.Service.Configured() && !res.FellBehind():
+	case p.Service.Configured() && !res.FellBehind() && !res.UnfinishedGrew():
 		return again.formatSupportedBy(root, "drill")
 	default:
 		return again.formatSupportedBy(root, "search")

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"math"
 	"strconv"
 	"time"
 
@@ -27,6 +28,7 @@ type searchFlags struct {
 	fault   string
 	longest time.Duration
 	rates   []float64
+	maxRate float64
 	slos    []string
 	sets    []string
 	verbose bool
@@ -53,9 +55,11 @@ noisy machine rules out no value: it is repeated, and the search may then take t
 The profile's thresholds are ignored; state objectives with --slo, in the same syntax.
 
 --for rate (the default) finds the highest sustained rate, starting at the profile's own. A rate is
-sustained if no backlog grows, every objective is met, every message is sent, none is parked after
-exhausting its retries, and the message counts match the profile's expectations. Runs at low rates
-or with slow handlers are extended to at most 5 minutes, unless you give --set load.duration.
+sustained if no backlog grows, in any class or inside the service, every objective is met, every
+message is sent, none is parked after exhausting its retries, and the message counts match the
+profile's expectations. Runs at low rates, with slow handlers or with a rare class are extended to
+at most 5 minutes, unless you give --set load.duration. The rate doubles until one fails, so give
+--max-rate on a shared broker.
 
 --for outage finds the longest survivable outage at the profile's rate, or at each of --rates. An
 outage is survived if its retries subside under load (or at least the backlog shrinks), no message
@@ -88,6 +92,7 @@ Exit codes:
 	flags.StringVar(&f.fault, "fault", "", "fault `kind` of the outage (default: the profile's first fault, or "+profile.FaultPostgresStop+")")
 	durationVar(flags, &f.longest, "longest", 30*time.Second, "longest outage to test")
 	flags.Float64SliceVar(&f.rates, "rates", nil, "comma-separated `rates` at which to search for the outage, in messages per second")
+	flags.Float64Var(&f.maxRate, "max-rate", 0, "highest `rate` to test, as load.rate in messages per second (default: no limit)")
 	flags.StringArrayVar(&f.slos, "slo", nil, "`objective` to meet, such as 'oldest_age_seconds.work.p99<1s'; repeatable")
 	flags.BoolVar(&f.stopEarly, "stop-early", true, "end a run once its rate is clearly too high; plan does not use such a run")
 	addVerboseFlag(cmd, &f.verbose)
@@ -100,6 +105,10 @@ Exit codes:
 
 // check rejects invalid flag combinations.
 func (f *searchFlags) check(flags *pflag.FlagSet) error {
+	if isRate := f.maxRate > 0 && !math.IsInf(f.maxRate, 1); flags.Changed("max-rate") && !isRate {
+		return exit.InvalidUsagef("--max-rate %v: want a number above 0", f.maxRate)
+	}
+
 	switch f.goal {
 	case forRate:
 		for _, name := range []string{"fault", "longest", "rates"} {
@@ -135,7 +144,7 @@ func (a *app) runSearch(cmd *cobra.Command, arg string, f *searchFlags) error {
 	if f.servers.overriddenBySet("fault", f.sets, "faults") {
 		f.fault = ""
 	}
-	request := searchrun.Request{Goal: f.goal, Fault: f.fault, Longest: f.longest, Rates: f.rates, Sets: f.sets, SLOs: slos, Files: a.files}
+	request := searchrun.Request{Goal: f.goal, Fault: f.fault, Longest: f.longest, Rates: f.rates, MaxRate: f.maxRate, Sets: f.sets, SLOs: slos, Files: a.files}
 	request.Load = func(sets ...profile.Set) (*profile.Profile, error) {
 		return a.profileForSeries(source, f.servers.overridesWith(f.sets).WithFlags(sets...), &f.servers, &f.instances)
 	}

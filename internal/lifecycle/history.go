@@ -21,6 +21,8 @@ type History struct {
 	oldestOpenDue  time.Duration // earliest due time of the unfinished messages
 	longestSojourn time.Duration // maximum time from due to finish
 	sealed         bool          // Age has been called
+
+	fastestAttempt time.Duration // minimum time from due to the end of a first attempt, or never
 }
 
 // slot summarises the messages that finished in one interval.
@@ -28,9 +30,11 @@ type slot struct {
 	earliestDue time.Duration // earliest due time; once sealed, includes all later slots
 	longest     time.Duration // maximum time from due to finish
 	ended, done int32         // ended: finished in any way; done: those recorded with Done
+
+	waits waitSlot
 }
 
-// Slots are 10 ms wide for the first 2.9 hours, which take 24 MiB. Then their width doubles as
+// Slots are 10 ms wide for the first 2.9 hours, which take 40 MiB. Then their width doubles as
 // often as needed.
 const (
 	slotWidth = 10 * time.Millisecond
@@ -42,7 +46,7 @@ const never = time.Duration(math.MaxInt64)
 
 // NewHistory returns an empty history.
 func NewHistory() *History {
-	return &History{maxSlots: maxSlots, width: slotWidth, oldestOpenDue: never}
+	return &History{maxSlots: maxSlots, width: slotWidth, oldestOpenDue: never, fastestAttempt: never}
 }
 
 // WithClasses adds empty histories for n classes, which together take as much memory as h, and returns h.
@@ -66,18 +70,24 @@ func (h *History) Open(due time.Duration) { h.oldestOpenDue = min(h.oldestOpenDu
 
 func (h *History) end(due, at time.Duration) *slot {
 	at = max(0, due, at)
+	h.longestSojourn = max(h.longestSojourn, at-due)
+	s := h.slotAt(at)
+	s.earliestDue = min(s.earliestDue, due)
+	s.longest = max(s.longest, at-due)
+	s.ended++
+	return s
+}
+
+// slotAt returns the slot of a time, adding it if needed. It is valid until the next call.
+func (h *History) slotAt(at time.Duration) *slot {
+	at = max(0, at)
 	for at/h.width >= h.maxSlots {
 		h.widen()
 	}
 	for len(h.slots) <= int(at/h.width) {
 		h.slots = append(h.slots, slot{earliestDue: never})
 	}
-	h.longestSojourn = max(h.longestSojourn, at-due)
-	s := &h.slots[at/h.width]
-	s.earliestDue = min(s.earliestDue, due)
-	s.longest = max(s.longest, at-due)
-	s.ended++
-	return s
+	return &h.slots[at/h.width]
 }
 
 // widen merges each pair of slots.
@@ -85,7 +95,7 @@ func (h *History) widen() {
 	for i, s := range h.slots {
 		if i%2 == 1 {
 			first := h.slots[i/2]
-			s = slot{min(first.earliestDue, s.earliestDue), max(first.longest, s.longest), first.ended + s.ended, first.done + s.done}
+			s = slot{min(first.earliestDue, s.earliestDue), max(first.longest, s.longest), first.ended + s.ended, first.done + s.done, first.waits.plus(s.waits)}
 		}
 		h.slots[i/2] = s
 	}

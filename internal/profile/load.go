@@ -1,6 +1,10 @@
 package profile
 
-import "time"
+import (
+	"regexp"
+	"slices"
+	"time"
+)
 
 // Load is the offered load. In open mode, exactly rate x (warmup + duration) messages are offered,
 // rounded down, plus the backlog.
@@ -31,6 +35,23 @@ type Load struct {
 // Closed reports whether the load is a closed loop: it has no schedule, and publishers send as fast
 // as the broker confirms.
 func (l *Load) Closed() bool { return l.Mode == LoadClosed }
+
+// HasConstantLoad reports whether a backlog can have no other cause than the rate: the load has neither a shape nor an
+// initial backlog, follows a schedule, and meets no fault.
+func (p *Profile) HasConstantLoad() bool {
+	l := &p.Load
+	return !l.Closed() && l.TotalBacklog() == 0 && len(l.Shape) == 0 && len(p.Faults) == 0
+}
+
+// classPlaceholder matches {{class}}.
+var classPlaceholder = regexp.MustCompile(`\{\{\s*class\s*\}\}`)
+
+// RoutesByClass reports whether the classes of a user's service may reach different queues.
+func (p *Profile) RoutesByClass() bool {
+	byVersion := func(v MessageVersion) bool { return classPlaceholder.MatchString(v.RoutingKey) }
+	hasClassInKey := classPlaceholder.MatchString(p.Message.RoutingKey) || slices.ContainsFunc(p.Message.Versions, byVersion)
+	return hasClassInKey && p.Broker == BrokerRabbitMQ
+}
 
 // BacklogOnly reports whether nothing is offered after the backlog.
 func (l *Load) BacklogOnly() bool {

@@ -92,6 +92,8 @@ func speedNotes(r *result.Result) []Note {
 	var notes noteList
 	if behind, found := r.Finding(result.CodeFellBehind); found {
 		notes.add("Fell behind", behind.Headline())
+	} else if r.UnfinishedGrew() {
+		notes.add("Fell behind", asSentence(r.UnfinishedGrowthText()))
 	}
 	notes.add("Backpressure", r.BackpressureText())
 	notes.add("Outbox", r.OutboxText())

@@ -54,6 +54,8 @@ type Bottleneck struct {
 	// Faults are the kinds of the injected faults that caused waits, and so hide the limit. Name is
 	// then BottleneckUnclear.
 	Faults []string `json:"faults"`
+	// Queue is the one whose messages waited, if the run has several. Evidence then starts with its QueuePrefix.
+	Queue string `json:"queue,omitempty"`
 }
 
 // Caps is how far the broker lets the consumers of the work queue work in parallel.
@@ -79,6 +81,17 @@ func (b *Bottleneck) Label() string {
 		return "fault"
 	}
 	return b.Name
+}
+
+// QueuePrefix returns the start of the evidence about one of several queues.
+func QueuePrefix(queue string) string { return "Queue " + queue + ": " }
+
+// NameAndQueue returns the name, and the queue if the run has several.
+func (b *Bottleneck) NameAndQueue() string {
+	if b.Queue == "" {
+		return b.Name
+	}
+	return b.Name + " in the queue " + b.Queue
 }
 
 // Identified reports whether there is a bottleneck and it is known. It is false for nil, as in a result

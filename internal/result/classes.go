@@ -19,6 +19,8 @@ type Class struct {
 	Backlog    *ClassBacklog  `json:"backlog"` // null if it had no message in the backlog
 	RetryStorm ClassStorm     `json:"retry_storm"`
 	Inbox      ClassInbox     `json:"inbox"`
+
+	UnfinishedGrowth *float64 `json:"unfinished_growth"` // see Signals; a share of this class's rate
 }
 
 // ClassMessages are the counts of a class. Each adds up to the total over the classes. It is null if the total has
@@ -86,6 +88,16 @@ func (r *Result) ClassNames() []string {
 		return nil
 	}
 	return inOrder(r.Classes, profile.Recorded(r.Profile).Load.ClassNames())
+}
+
+// RateOfClassLimit returns the total rate at which a class is offered as many messages as it has applied in this run of
+// p, or nil. If the class has fallen behind, that is the highest rate at which it keeps up.
+func (r *Result) RateOfClassLimit(p *profile.Profile, class string) *float64 {
+	i := slices.Index(p.Load.ClassNames(), class)
+	if c := r.Classes[class]; i >= 0 && c != nil && OrZero(c.Rates.Applied) > 0 {
+		return Number(*c.Rates.Applied / p.Load.ClassFractions()[i])
+	}
+	return nil
 }
 
 // ClassMissed reports whether a class has a measured value that misses a threshold.

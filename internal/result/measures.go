@@ -175,6 +175,10 @@ type Signals struct {
 	FellBehind         string   `json:"fell_behind"`  // a Behind* constant; "" without the finding fell-behind, and in older results
 	DropSetting        string   `json:"drop_setting"` // the limit by which the broker dropped messages, or may have; otherwise ""
 
+	// UnfinishedGrowth is the share of the offered rate by which unfinished work grew, or 0 if it did not clearly grow. It
+	// is null unless the load was constant and without faults, and in older results.
+	UnfinishedGrowth *float64 `json:"unfinished_growth"`
+
 	// These count messages by what they met when they were due. They are null in older results.
 	BlockedMessages *int64 `json:"blocked_messages"` // the broker was blocking a publisher
 	HeldBack        *int64 `json:"held_back"`        // their confirm window was full; null unless a schedule feeds the publishers directly

@@ -48,6 +48,8 @@ func (r *Result) AccountSentence() string {
 		return accounted
 	case r.Verdict == Pass && r.FellBehind():
 		return accounted + ", but " + r.behindClause()
+	case r.Verdict == Pass && len(r.ClassesBehind()) > 0:
+		return accounted + ", but " + r.ClassesBehindText() + " fell behind"
 	case r.Verdict == Pass || r.Unmet():
 		return accounted
 	case r.InvalidOnlyByHost():

@@ -11,6 +11,9 @@ import (
 	"spillway/internal/input/textfile"
 )
 
+// UnfinishedColumn is the name of the column of Row.Unfinished.
+const UnfinishedColumn = "unfinished"
+
 // ElapsedColumn is the name of the column of seconds since the run's start, at the end of each step.
 const ElapsedColumn = "elapsed_seconds"
 
@@ -65,6 +68,10 @@ type Row struct {
 	StormSmoothed *float64 `csv:"storm_smoothed_per_second"` // the retry storm size in this second; its maximum is Storm.SmoothedPerSecond
 	OutboxPending *float64 `csv:"outbox_pending"`            // the most unconfirmed rows in this second; nil without an outbox
 
+	// Unfinished counts the messages that are due, and neither finished, nor in a retry tier, nor in a running handler.
+	// For a user's service, it is nil until the audit.
+	Unfinished *float64 `csv:"unfinished"`
+
 	Classes []ClassRow // their columns follow, named by ClassPath
 }
 
@@ -75,6 +82,7 @@ type ClassRow struct {
 	StormSmoothed   *float64 `csv:"storm_smoothed_per_second"`
 	Applied         *float64 `csv:"applied"`
 	SojournP99      *float64 `csv:"sojourn_p99_seconds"`
+	Unfinished      *float64 `csv:"unfinished"`
 }
 
 // SeriesColumns returns the header of series.csv.

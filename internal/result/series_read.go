@@ -44,6 +44,24 @@ func (s *Series) TextAt(column string, row int) string {
 	return ""
 }
 
+// DuringLoad returns the known values of a column during the measured load, from the given time on, with their times.
+func (s *Series) DuringLoad(column string, from float64) (times, values []float64) {
+	phases := s.Texts["phase"]
+	cells := s.Numbers[column]
+	elapsed := s.Numbers[ElapsedColumn]
+	if len(phases) != len(cells) {
+		return nil, nil // the series has no phase column
+	}
+
+	for i := range cells {
+		if phases[i] == "load" && elapsed[i] >= from && !math.IsNaN(cells[i]) {
+			times = append(times, elapsed[i])
+			values = append(values, cells[i])
+		}
+	}
+	return times, values
+}
+
 // ReadSeries reads the series.csv in a directory. It drops a truncated last line, as left by a
 // crash. Errors wrap ErrSeries or come from the file system.
 func ReadSeries(dir string) (*Series, error) {

@@ -190,6 +190,10 @@ type ServiceConsumer struct {
 	Rejected   int64  `json:"rejected"` // nacked or rejected without requeue
 	Released   int64  `json:"released"` // unacked when their channel closed
 	Polled     bool   `json:"polled"`   // the last delivery was by basic.get, which has no prefetch
+
+	// These are nil unless the service has service.also, or {{class}} in its routing key.
+	Classes   []string `json:"classes,omitempty" result:"nullable"`   // those whose messages were first delivered from this queue
+	Processes []string `json:"processes,omitempty" result:"nullable"` // those seen to consume it, named as in faults[].process
 }
 
 // ServicePublishes counts what a service published to one route with the id of one of the run's

@@ -144,15 +144,20 @@ func (b *backlog) poll(ctx context.Context, patience time.Duration) {
 
 // caughtUp reports whether the work queues are known to be empty, within caughtUpWithin.
 func (b *backlog) caughtUp(ctx context.Context) bool {
-	ready := 0
-	for _, queue := range b.run.Plan.WorkQueues() {
-		depth, err := b.run.Namespace.Depth(ctx, queue)
+	ready, err := b.run.readyLoad(ctx)
+	return err == nil && float64(ready) <= b.run.Profile.Load.Rate*caughtUpWithin.Seconds()
+}
+
+// readyLoad returns the number of ready messages in the queues of the load.
+func (r *run) readyLoad(ctx context.Context) (ready int64, err error) {
+	for _, queue := range r.Plan.LoadQueues() {
+		depth, err := r.Namespace.Depth(ctx, queue)
 		if err != nil {
-			return false
+			return 0, err
 		}
-		ready += depth.Ready
+		ready += int64(depth.Ready)
 	}
-	return float64(ready) <= b.run.Profile.Load.Rate*caughtUpWithin.Seconds()
+	return ready, nil
 }
 
 // stopWatching stops polling, with a final poll if the run has drained.

@@ -3,6 +3,7 @@ package run
 import (
 	"cmp"
 
+	"spillway/internal/analysis/unfinished"
 	"spillway/internal/broker/admin"
 	"spillway/internal/event"
 	"spillway/internal/observe/ledger"
@@ -21,12 +22,20 @@ func (r *run) judge(res *result.Result) {
 		p.Report(&r.Facts, res, f)
 	}
 	res.CountByQueue(r.Profile)
+	r.addUnfinishedGrowth(res)
 	validate.CountValidParked(r.Profile, &res.Messages, r.load.InvalidParked(res.Messages.Offered))
 	f.UnscaledTimers(res, r.Profile)
 	f.Priorities(res, r.Profile, r.Limits)
 	r.addWarnings(res, f)
 	f.Conclude(res, r.Profile, r.Interrupted, r.opts.Strict)
 	res.Run.Kept = r.keeps(res.Verdict == result.Pass)
+}
+
+// addUnfinishedGrowth judges the series, which the parts have completed. Without it, the growth stays unknown.
+func (r *run) addUnfinishedGrowth(res *result.Result) {
+	if series, err := result.ReadSeries(r.dir); err == nil {
+		unfinished.Report(res, r.Profile, series)
+	}
 }
 
 // findErrors has the account judged, and records what went wrong with the run itself.

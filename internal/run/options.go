@@ -97,6 +97,7 @@ type Options struct {
 	// Ignoring is shared by the runs with IsGatePair, so that the later ones wait less for ignored messages. It may be nil.
 	Ignoring *completion.Ignoring
 	// AwaitInstances starts the load only when all instances of a service consume, and not when the first does.
+	// The run is refused if they leave a queue of the load to the processes of service.also.
 	AwaitInstances bool
 	// Saturate publishes load.backlog while the consumers run, and keeps at least that many messages waiting. The load
 	// ends once the consumers' rate is level, which takes longer below ExpectedRate. It needs a load.rate of 0.

@@ -23,7 +23,7 @@ const (
 // topUp is the part for Options.Saturate. It keeps messages waiting for consumers that are running, and ends the
 // load once their rate is level.
 //
-// The backlog is bounded, so it gathers at the partition that falls behind first, and that sets the rate.
+// The backlog is bounded, so it gathers at the partition or the queue that falls behind first, and that sets the rate.
 type topUp struct {
 	lifecycle.None
 
@@ -65,12 +65,12 @@ func (t *topUp) mostWaiting(ctx context.Context) int64 {
 
 // missing returns how many messages the backlog lacks. It doubles the target if half of it has gone since the last poll.
 func (t *topUp) missing(ctx context.Context, offered int64) int64 {
-	depth, err := t.run.Namespace.Depth(ctx, t.run.Plan.Work)
+	ready, err := t.run.readyLoad(ctx)
 	if err != nil {
 		return 0 // the next poll tries again
 	}
 	finished := t.finished()
-	waiting := min(int64(depth.Ready), offered-finished) // Kafka counts a record until its offset is committed
+	waiting := min(ready, offered-finished) // Kafka counts a record until its offset is committed
 	if waiting < t.target/2 {
 		t.target = min(2*t.target, t.maxTarget)
 	}
@@ -100,7 +100,7 @@ func (t *topUp) stopWhenLevel(ctx context.Context) {
 		finished := t.finished()
 		rates = append(rates, float64(max(0, finished-before))/time.Since(from).Seconds())
 		before = finished
-		if t.run.Profile.IsConsumerGroup() { // until the backlog has gathered, the other partitions add to the rate
+		if t.run.Profile.IsConsumerGroup() || len(t.run.Plan.ClassQueues) > 0 { // until the backlog has gathered, the others add to the rate
 			waits = append(waits, t.run.ledger.View(t.run.clock.Now()).Work.Seconds())
 		}
 	}

@@ -60,7 +60,7 @@ type Env struct {
 	KeepValues func(runID string, run *values.Run)
 	Ignoring   *completion.Ignoring
 
-	AwaitInstances bool // the load waits until all instances of a service consume
+	AwaitInstances bool // see run.Options
 
 	BrokerLink, DatabaseLink *fault.Link // proxies that inject network faults; nil unless a fault or network delay needs them
 
@@ -115,7 +115,7 @@ func (e *Env) DatabaseConfig(schema string, conns int, name string) postgres.Con
 // declares, which are exact, whereas the management API's statistics are seconds old.
 func (e *Env) ReadyDepths(ctx context.Context) (map[string]int, error) {
 	ready := make(map[string]int, len(e.Plan.Queues))
-	for _, name := range e.Plan.QueueNames() {
+	for _, name := range slices.Concat(e.Plan.QueueNames(), e.Plan.ClassQueues) {
 		depth, err := e.Namespace.Depth(ctx, name)
 		if err != nil {
 			return nil, err

@@ -157,6 +157,8 @@ func (check *Check) implicitMisses(r *result.Result, rows []Comparison) []string
 		minGoodput := *first.Predicted * minGoodputRatio
 		if first.Measured == nil || *first.Measured < minGoodput {
 			misses = append(misses, fmt.Sprintf("the run did not keep up: goodput was %s/s, not %s/s", first.valueText(first.Measured), first.valueText(first.Predicted)))
+		} else if r.UnfinishedGrew() {
+			misses = append(misses, "the run did not keep up: "+r.UnfinishedGrowthText())
 		}
 	}
 	for _, leftover := range []struct {

@@ -142,6 +142,9 @@ func (s *Search) detailLines() []string {
 		lines = append(lines, fmt.Sprintf("At %s: %s.", s.ValueText(high), s.FailureReason(high)))
 	}
 	lines = append(lines, s.Caveats()...)
+	if text := s.NotJudgedText(); text != "" {
+		lines = append(lines, "Not judged: "+text+".")
+	}
 	if !s.IsRate() {
 		return lines
 	}

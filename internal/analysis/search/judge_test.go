@@ -192,21 +192,21 @@ func TestARateHoldsWhileNoMessageGrowsOlder(t *testing.T) {
 		"an invalid run":                 {unsure, 0, "", search.ErrUndecided},
 		"no samples":                     {silent, 0, "", search.ErrUndecided},
 	} {
-		p, err := search.Rate{}.Judge(row.r, backlogSeries(row.growth), slos, 100)
+		p, err := plainRate().Judge(row.r, backlogSeries(row.growth), slos, 100)
 		if !errors.Is(err, row.err) || err == nil && (p.Holds != (row.because == "") || !strings.Contains(p.Because, row.because)) {
 			t.Errorf("%s: %+v, %v", name, p, err)
 		}
 	}
 	lagged := result.Finding{Severity: result.Error, Code: "generator-lagged", What: "the generator lagged"}
 	unsure.Findings = []result.Finding{lagged}
-	if p, err := (search.Rate{}).Judge(unsure, backlogSeries(0), slos, 100); err != nil || p.Holds || !p.OwnLimit || !strings.Contains(p.Because, "the generator lagged") {
+	if p, err := plainRate().Judge(unsure, backlogSeries(0), slos, 100); err != nil || p.Holds || !p.OwnLimit || !strings.Contains(p.Because, "the generator lagged") {
 		t.Errorf("spillway's own limit: %+v, %v", p, err)
 	}
 	unsure.Findings = append(unsure.Findings, result.Finding{Severity: result.Error, Code: "stolen-cpu"})
-	if _, err := (search.Rate{}).Judge(unsure, backlogSeries(0), slos, 100); !errors.Is(err, search.ErrUndecided) {
+	if _, err := plainRate().Judge(unsure, backlogSeries(0), slos, 100); !errors.Is(err, search.ErrUndecided) {
 		t.Errorf("its limit where a neighbour took the processors: %v, want ErrUndecided", err)
 	}
-	if _, err := (search.Rate{}).Judge(good(), &result.Series{}, nil, 100); !errors.Is(err, search.ErrUndecided) {
+	if _, err := plainRate().Judge(good(), &result.Series{}, nil, 100); !errors.Is(err, search.ErrUndecided) {
 		t.Errorf("without a series: %v, want ErrUndecided", err)
 	}
 }
@@ -214,11 +214,11 @@ func TestARateHoldsWhileNoMessageGrowsOlder(t *testing.T) {
 func TestOnlyAQueueThatGrowsFastIsFailsEarly(t *testing.T) {
 	t.Parallel()
 	for growth, want := range map[float64]bool{0: false, 0.05: false, 0.3: true} {
-		if got := (search.Rate{}).FailsEarly(backlogSeries(growth), 100); got != want {
+		if got := plainRate().FailsEarly(backlogSeries(growth), 100); got != want {
 			t.Errorf("work that waits longer by %v s each second fails early: %v, want %v", growth, got, want)
 		}
 	}
-	if (search.Rate{}).FailsEarly(&result.Series{}, 100) {
+	if plainRate().FailsEarly(&result.Series{}, 100) {
 		t.Error("a load of which nothing is known fails early")
 	}
 }
@@ -232,11 +232,11 @@ func TestMessagesThatPileUpBeforeTheBrokerAreNotSustained(t *testing.T) {
 		for i := range s.Numbers[result.ElapsedColumn] {
 			s.Numbers["in_flight"] = append(s.Numbers["in_flight"], 5+more*float64(i))
 		}
-		p, err := search.Rate{}.Judge(&result.Result{Verdict: result.Pass}, s, nil, 100)
+		p, err := plainRate().Judge(&result.Result{Verdict: result.Pass}, s, nil, 100)
 		if err != nil || p.Holds != (want == "") || p.Because != want || !p.Decisive {
 			t.Errorf("%v more messages each second without a confirm: %+v, %v; want %q", more, p, err, want)
 		}
-		if (search.Rate{}).FailsEarly(s, 100) != (want != "") {
+		if plainRate().FailsEarly(s, 100) != (want != "") {
 			t.Errorf("%v more messages each second without a confirm: a drain says nothing new, or is left out without reason", more)
 		}
 	}
@@ -247,7 +247,7 @@ func TestARunThatSaysNothingTellsWhy(t *testing.T) {
 	r := &result.Result{Verdict: result.Invalid, Run: result.Run{ID: "a"}, Findings: []result.Finding{
 		{Severity: result.Warning, What: "a storm"}, {Severity: result.Error, What: "the clock stepped"},
 	}}
-	_, err := search.Rate{}.Judge(r, backlogSeries(0), nil, 100)
+	_, err := plainRate().Judge(r, backlogSeries(0), nil, 100)
 	if want := "run a is inconclusive: the clock stepped"; err == nil || err.Error() != want {
 		t.Errorf("%v, want %s", err, want)
 	}
@@ -279,11 +279,11 @@ func TestATierOfMinutesIsNotWaitedFor(t *testing.T) {
 func TestOneMessageWithoutAConfirmDecidesNothingAlone(t *testing.T) {
 	t.Parallel()
 	r := &result.Result{Verdict: result.Pass}
-	if p, err := (search.Rate{}).Judge(r, backlogSeries(0), nil, 100); err != nil || !p.Holds || !p.Decisive {
+	if p, err := plainRate().Judge(r, backlogSeries(0), nil, 100); err != nil || !p.Holds || !p.Decisive {
 		t.Errorf("a calm run: %+v, %v", p, err)
 	}
 	r.Findings = []result.Finding{{Severity: result.Error, Code: result.CodeExpectation, What: "offered - confirmed is 1, expected at most 0"}}
-	if p, err := (search.Rate{}).Judge(r, backlogSeries(0), nil, 100); err != nil || p.Holds || p.Decisive {
+	if p, err := plainRate().Judge(r, backlogSeries(0), nil, 100); err != nil || p.Holds || p.Decisive {
 		t.Errorf("one message without a confirm: %+v, %v; want it tried again", p, err)
 	}
 }
@@ -300,11 +300,11 @@ func TestNoiseIsNotGrowth(t *testing.T) {
 	if slope := stats.Slope(s.Numbers[result.ElapsedColumn], ages); slope.Low > 0 || slope.High < 0.1 {
 		t.Fatalf("slope = %+v, want an interval from below 0 to above 0.1", slope)
 	}
-	p, err := search.Rate{}.Judge(&result.Result{Verdict: result.Pass}, s, nil, 100)
+	p, err := plainRate().Judge(&result.Result{Verdict: result.Pass}, s, nil, 100)
 	if err != nil || !p.Holds || p.FellBehind || p.Decisive {
 		t.Errorf("Judge = %+v, %v, want a rate that holds and is not clear", p, err)
 	}
-	if (search.Rate{}).FailsEarly(s, 100) {
+	if plainRate().FailsEarly(s, 100) {
 		t.Error("FailsEarly = true, want false")
 	}
 }
@@ -312,11 +312,11 @@ func TestNoiseIsNotGrowth(t *testing.T) {
 func TestJudge_needsTheRateToHaveBeenSent(t *testing.T) {
 	t.Parallel()
 	r := &result.Result{Verdict: result.Pass, Signals: result.Signals{FellBehind: result.BehindProducer}}
-	if p, err := (search.Rate{}).Judge(r, backlogSeries(0), nil, 100); err != nil || p.Holds || p.OwnLimit || p.Decisive {
+	if p, err := plainRate().Judge(r, backlogSeries(0), nil, 100); err != nil || p.Holds || p.OwnLimit || p.Decisive {
 		t.Errorf("Judge = %+v, %v, want a rate that failed, to be tried again", p, err)
 	}
 	r.Findings = []result.Finding{{Severity: result.Warning, Code: result.CodeGeneratorLagged}}
-	if p, err := (search.Rate{}).Judge(r, backlogSeries(0), nil, 100); err != nil || p.Holds || !p.OwnLimit {
+	if p, err := plainRate().Judge(r, backlogSeries(0), nil, 100); err != nil || p.Holds || !p.OwnLimit {
 		t.Errorf("Judge = %+v, %v, want spillway's own limit", p, err)
 	}
 }
@@ -371,7 +371,7 @@ func TestShortenedRunFailsItsRate(t *testing.T) {
 	t.Parallel()
 	r := &result.Result{Verdict: result.Pass}
 	r.Run.Shortened = &result.Shortened{Reason: "why"}
-	if p, err := (search.Rate{}).Judge(r, &result.Series{}, nil, 100); err != nil || p.Holds || !p.Decisive || p.Because != "why" {
+	if p, err := plainRate().Judge(r, &result.Series{}, nil, 100); err != nil || p.Holds || !p.Decisive || p.Because != "why" {
 		t.Errorf("%+v, %v; want a decisive failure", p, err)
 	}
 }
@@ -384,3 +384,6 @@ func TestOutage_loadOutlastsRecoveryObjective(t *testing.T) {
 		t.Errorf("%v of load follow the outage, which cannot decide the objective", after)
 	}
 }
+
+// plainRate is the goal for a profile without workers or classes.
+func plainRate() search.Rate { return search.Rate{Profile: &profile.Profile{}} }

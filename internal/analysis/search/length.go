@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"spillway/internal/analysis/unfinished"
 	"spillway/internal/profile"
 	"spillway/internal/result"
 )
@@ -41,8 +42,15 @@ func (rt Rate) handlerTime() time.Duration {
 
 // neededDuration returns the load duration that a rate needs, without any upper limit.
 func (rt Rate) neededDuration(rate float64) time.Duration {
-	seconds := max(minMessages/rate, (loadHandlerTimes * rt.handlerTime()).Seconds(), defaultLoadDuration.Seconds())
-	return time.Duration(math.Ceil(seconds)) * time.Second
+	forMessages := timeFor(max(minMessages, rt.messagesForClasses), rate)
+	forHandlers := time.Duration(math.Ceil((loadHandlerTimes * rt.handlerTime()).Seconds())) * time.Second
+	return max(forMessages, forHandlers, defaultLoadDuration)
+}
+
+// timeFor returns the whole seconds in which a rate offers a number of messages.
+func timeFor(messages, rate float64) time.Duration {
+	const longest = 365 * 24 * 60 * 60 // seconds; it keeps the duration from overflowing
+	return time.Duration(min(longest, math.Ceil(messages/rate))) * time.Second
 }
 
 // longestDuration returns the longest load duration that the search may use.
@@ -70,13 +78,18 @@ func (rt Rate) warmupDuration() time.Duration {
 // lengthenForSlowHandlers measures the handler time in the first run of a rate search, because the profile does
 // not give it for a user's service, an external call or a distant database. It reports whether such handlers need
 // more than 1.5 times the duration of that run. If so, later runs are longer and the caller must repeat the first.
-func (s *Search) lengthenForSlowHandlers(r *result.Result, rate float64) (handler time.Duration, longer bool) {
+func (s *Search) lengthenForSlowHandlers(r *result.Result, samples *result.Series, rate float64) (handler time.Duration, longer bool) {
 	goal, ok := s.Goal.(Rate)
 	if !ok || len(s.Probes) > 0 || goal.firstRunHandlerTime > 0 || !r.Measured() {
 		return 0, false
 	}
 	firstDuration := goal.loadDuration(rate)
-	goal.firstRunHandlerTime = measuredHandlerTime(r, goal.Profile).Round(100 * time.Millisecond)
+	handler = measuredHandlerTime(r, goal.Profile)
+	if unfinished.IsCounted(samples) { // the stored runs of earlier releases keep their length
+		handler = max(handler, slowestClassTime(r, goal.Profile))
+	}
+
+	goal.firstRunHandlerTime = handler.Round(100 * time.Millisecond)
 	if 2*goal.loadDuration(rate) <= 3*firstDuration {
 		return 0, false
 	}
@@ -100,6 +113,54 @@ func measuredHandlerTime(r *result.Result, p *profile.Profile) time.Duration {
 	return time.Duration(seconds * float64(time.Second))
 }
 
+// slowestClassTime returns the handler time of the slowest class, or 0 if it is unknown.
+func slowestClassTime(r *result.Result, p *profile.Profile) (slowest time.Duration) {
+	for i, share := range p.Load.ClassFractions() {
+		class := r.Classes[p.Load.Classes[i].Name]
+		switch {
+		case share == 0:
+		case !p.Service.Configured():
+			slowest = max(slowest, p.WorkersByClass()[i].Service.MeanTime())
+		case class != nil && class.Latency.Sojourn != nil && !r.FellBehind(): // under overload, all its few messages may have waited
+			slowest = max(slowest, time.Duration(class.Latency.Sojourn.Min*float64(time.Second)))
+		}
+	}
+	return slowest
+}
+
+// maxIdleClassDuration limits the runs for a class that shows no sign of a backlog.
+const maxIdleClassDuration = time.Minute
+
+// lengthenForRareClasses makes later runs long enough for the classes that were too rare in a probe, unless
+// it failed for another reason. It returns their names if that lengthens the probe's run, which the caller must then
+// repeat.
+func (s *Search) lengthenForRareClasses(p Probe) (names []string) {
+	goal, ok := s.Goal.(Rate)
+	if !ok || (!p.Holds && !p.fewFellBehind) {
+		return nil
+	}
+
+	lengthened := goal
+	for _, class := range p.rareClasses {
+		if class.Waits || timeFor(messagesFor(class), p.Value) <= maxIdleClassDuration {
+			lengthened.messagesForClasses = max(lengthened.messagesForClasses, messagesFor(class))
+			names = append(names, class.Name)
+		}
+	}
+	if lengthened.loadDuration(p.Value) <= goal.loadDuration(p.Value) {
+		return nil
+	}
+
+	s.Goal = lengthened
+	return names
+}
+
+// messagesFor returns how many messages a run needs in all, to have enough of a class.
+func messagesFor(class unfinished.RareClass) float64 {
+	const reserve = 4.0 / 3
+	return reserve * class.Messages / class.Share
+}
+
 // lengthNotes describes how the runs at the given rates differ from the profile, and whether they
 // were too short.
 func (rt Rate) lengthNotes(rates []float64) (notes []string) {
@@ -110,6 +171,9 @@ func (rt Rate) lengthNotes(rates []float64) (notes []string) {
 		why := fmt.Sprintf("%v and %d messages", defaultLoadDuration, minMessages)
 		if loadHandlerTimes*handler > defaultLoadDuration {
 			why = fmt.Sprintf("%d messages and %d times the handler time of %v", minMessages, loadHandlerTimes, handler)
+		}
+		if timeFor(rt.messagesForClasses, slices.Min(rates)) >= longest {
+			why = result.CountText(int64(math.Round(rt.messagesForClasses))) + " messages to judge each class"
 		}
 		to := longest.String()
 		if rt.loadDuration(slices.Max(rates)) < longest {

@@ -150,9 +150,9 @@ func remainingDrain(s *result.Series, outageEnd float64) *float64 {
 // netDrained returns, for each second of the load after the given time, the messages completed
 // minus those offered.
 func netDrained(s *result.Series, after float64) []float64 {
-	_, offered := loadSamples(s, "offered", after)
-	_, applied := loadSamples(s, "applied", after)
-	_, refused := loadSamples(s, "refused", after)
+	_, offered := s.DuringLoad("offered", after)
+	_, applied := s.DuringLoad("applied", after)
+	_, refused := s.DuringLoad("refused", after)
 	out := make([]float64, min(len(offered), len(applied), len(refused)))
 	for i := range out {
 		out[i] = applied[i] + refused[i] - offered[i]

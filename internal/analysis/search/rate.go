@@ -6,19 +6,20 @@ import (
 	"time"
 
 	"spillway/internal/analysis/format"
+	"spillway/internal/analysis/unfinished"
 	"spillway/internal/profile"
 	"spillway/internal/result"
 )
 
-// Rate is the Goal of finding the maximum sustained rate. A rate is sustained if the waits for the
-// broker and for a handler do not grow, every objective is met, and nothing is shed or parked. Time
-// spent in a retry tier or a running handler does not count, because the messages there also get
-// older while tiers and slow handlers fill up.
+// Rate is the Goal of finding the maximum sustained rate. A rate is sustained if the unfinished work does not grow (see
+// package unfinished), every objective is met, and nothing is shed or parked.
 type Rate struct {
 	Profile *profile.Profile
 	Fixed   Fixed
+	MaxRate float64 // the highest rate to test; 0 means none
 
 	firstRunHandlerTime time.Duration // measured in the first run; 0 unless it made the search lengthen its runs
+	messagesForClasses  float64       // the messages that a run needs for its rare classes; 0 until one was too rare
 }
 
 // ForRate returns a search for the maximum rate in messages per second, starting at the profile's
@@ -32,6 +33,16 @@ func ForRate(p *profile.Profile, fixed Fixed) *Search {
 		Min:        minRate,
 		SlowBelow:  minMessages / defaultLoadDuration.Seconds(),
 		Resolution: rateResolution,
+	}
+}
+
+// LimitRate makes a search for a rate test none above maxRate, which must be at least s.Min.
+func (s *Search) LimitRate(maxRate float64) {
+	if goal, ok := s.Goal.(Rate); ok {
+		goal.MaxRate = maxRate
+		s.Goal = goal
+		s.Max = maxRate
+		s.First = min(s.First, maxRate)
 	}
 }
 
@@ -124,12 +135,18 @@ func (rt Rate) Judge(r *result.Result, s *result.Series, slos []profile.Threshol
 	if err != nil {
 		return probe, err
 	}
-	trend, seconds := rt.steepestTrend(s, rate, 0)
-	if seconds < minTrendSeconds && r.Run.Shortened == nil {
+
+	growth := unfinished.GrowthOf(rt.Profile, s, rate, 0)
+	if growth.Seconds < minTrendSeconds && r.Run.Shortened == nil {
 		return probe, fmt.Errorf("run %s %w: it has %d s of samples, and a trend needs %d s; use a longer --set load.duration",
-			r.Run.ID, ErrUndecided, seconds, minTrendSeconds)
+			r.Run.ID, ErrUndecided, growth.Seconds, minTrendSeconds)
 	}
-	probe.judgeGrowth(r, trend)
+	probe.judgeGrowth(r, rt.Profile, growth)
+	probe.rareClasses = unfinished.RareClasses(rt.Profile, s, rate)
+	if err := probe.judgeCoverage(r, rt.Profile, s); err != nil {
+		return probe, err
+	}
+
 	if message, found := r.FindingMessage(result.CodeExpectation); found {
 		probe.markFailed("%s", message)
 	}
@@ -137,21 +154,28 @@ func (rt Rate) Judge(r *result.Result, s *result.Series, slos []profile.Threshol
 	if probe.ruledOut = whyRuledOut(rt.Profile, slos); probe.ruledOut != "" {
 		probe.markFailed("the profile cannot meet an objective, although this run had too few slow messages to show it")
 	}
-	clearlyFails := r.Run.Shortened != nil || trend.Low > decisiveGrowth
-	clearlyHolds := probe.Holds && len(slos) == 0 && trend.High < maxGrowth
+
+	clearlyFails := r.Run.Shortened != nil || growth.Steepest().Low > decisiveGrowth
+	clearlyHolds := probe.Holds && len(slos) == 0 && growth.IsClearlyBelow(maxGrowth)
 	probe.Decisive = clearlyFails || clearlyHolds
 	return probe, nil
 }
 
 // judgeGrowth fails a probe whose run fell behind, and says whether spillway itself was the limit.
-func (p *Probe) judgeGrowth(r *result.Result, trend trend) {
+func (p *Probe) judgeGrowth(r *result.Result, of *profile.Profile, growth unfinished.Growth) {
+	trend, grows := growth.Beyond(maxGrowth)
 	p.Growth = trend.Mid
 	p.FellBehind = true
-	publishingIsSlow := trend.what == confirmWait
+	p.fewFellBehind = grows && growth.IsOfFew(trend)
+	if grows && trend.Class != "" {
+		p.classCapacity = r.RateOfClassLimit(of, trend.Class)
+	}
+
+	publishingIsSlow := trend.Place == unfinished.Unconfirmed
 	switch {
 	case r.Run.Shortened != nil:
 		p.markFailed("%s", r.Run.Shortened.Reason)
-	case trend.Low > maxGrowth:
+	case grows:
 		p.markFailed("%s", trend)
 	case r.ProducerFellBehind(): // after a stall, no wait grows, but the rate was not sent
 		publishingIsSlow = true
@@ -168,8 +192,8 @@ func (p *Probe) judgeGrowth(r *result.Result, trend trend) {
 
 // FailsEarly reports whether a wait grew during the load by more than noise can explain.
 func (rt Rate) FailsEarly(s *result.Series, rate float64) bool {
-	trend, seconds := rt.steepestTrend(s, rate, 0)
-	return seconds >= minTrendSeconds && trend.Low > decisiveGrowth
+	growth := unfinished.GrowthOf(rt.Profile, s, rate, 0)
+	return growth.Seconds >= minTrendSeconds && growth.Steepest().Low > decisiveGrowth
 }
 
 // ValueText formats a rate with its unit.
@@ -190,6 +214,8 @@ func (rt Rate) AnswerText(low, high float64, ownLimit bool) string {
 		return fmt.Sprintf("Maximum sustained rate: unknown (spillway cannot offer %s on this machine; give it more CPUs, or a machine of its own)", rt.ValueText(high))
 	case low == 0:
 		return fmt.Sprintf("No tested rate was sustained (the lowest was %s)", rt.ValueText(high))
+	case math.IsInf(high, 1) && low == rt.MaxRate:
+		return fmt.Sprintf("Maximum sustained rate: at least %s (--max-rate allows no more)", rt.ValueText(low))
 	case math.IsInf(high, 1):
 		return fmt.Sprintf("Maximum sustained rate: at least %s (no tested rate failed)", rt.ValueText(low))
 	case ownLimit:

@@ -34,6 +34,8 @@ type RateReport struct {
 	Sustained float64  `json:"sustained_per_second"` // 0 if no rate was sustained
 	Missed    *float64 `json:"missed_per_second"`    // lowest rate that failed; null when every rate was sustained
 	OwnLimit  bool     `json:"own_limit"`            // the failed rate exceeded spillway's own limit on its machine
+	// NotJudged names the messages that Sustained does not cover. It is nil if there are none.
+	NotJudged []string `json:"not_judged,omitempty"`
 	// Knee is the rate above which every tested one has more than twice the sojourn p99 of the lowest, or else
 	// Sustained. It is null with fewer than two sustained rates.
 	Knee *float64 `json:"knee_per_second"`
@@ -134,6 +136,7 @@ func (s *Series) Report(next []series.Next) Report {
 		Sustained: low,
 		Missed:    result.Number(high),
 		OwnLimit:  first.HitOwnLimit(high),
+		NotJudged: first.NotJudged(),
 		Knee:      first.Knee(),
 		Summary:   s.buildSummary(next),
 		Rates:     first.Points(),

@@ -17,6 +17,7 @@ import (
 	"strconv"
 	"strings"
 
+	"spillway/internal/analysis/unfinished"
 	"spillway/internal/profile"
 	"spillway/internal/result"
 	"spillway/workers/retry"
@@ -72,6 +73,12 @@ type Probe struct {
 
 	miss     *miss  // rate: the worst missed objective, or nil
 	ruledOut string // rate: why the profile cannot meet an objective, or ""
+
+	fewFellBehind bool                   // rate: a wait grew, but not that of most messages
+	classCapacity *float64               // rate: the highest rate for the class that alone fell behind, or nil
+	rareClasses   []unfinished.RareClass // rate: those of which the run had too few messages
+	ignoredShare  float64                // rate: the share of the messages that a service took without a visible result
+	sawOnlyAcks   bool                   // rate: the run took a service's acks for the end of its work
 }
 
 // Search is a goal with its bounds and the probes (judged runs) so far.
@@ -118,6 +125,8 @@ func (s *Search) narrowInterval(low, high float64) (value float64, more bool) {
 		return s.First, true
 	case s.Tied(high):
 		return high, true
+	case s.Max > 0 && low >= s.Max && s.IsRate():
+		return s.endToRetest(low, high)
 	case s.Max > 0 && low >= s.Max:
 		return 0, false
 	case noneFailed:
@@ -150,8 +159,13 @@ func (s *Search) nearGoodput(low, high float64) float64 {
 	if i < 0 || isNarrowEnough {
 		return 0
 	}
+
+	capacity := s.Probes[i].Goodput
+	if k := slices.IndexFunc(s.Probes, func(p Probe) bool { return p.classCapacity != nil }); k >= 0 { // the other classes add to the goodput
+		capacity = s.Probes[k].classCapacity
+	}
 	for _, factor := range goodputFactors {
-		if rate := s.Clamp(*s.Probes[i].Goodput * factor); low < rate && rate < high {
+		if rate := s.Clamp(*capacity * factor); low < rate && rate < high {
 			return rate
 		}
 	}

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"path/filepath"
 	"slices"
+	"strings"
 	"time"
 
 	"spillway/internal/analysis/compare"
@@ -144,7 +145,7 @@ func (s *Series) runProbe(ctx context.Context, search *Search, value float64) er
 		return fmt.Errorf("at %s %w: see %s", search.ValueText(value), ErrBroken, s.BrokenDir)
 	}
 	s.overheads.Add(series.LoadTime(search.ProfileFor(value)), r.Run.FinishedAt.Sub(r.Run.StartedAt))
-	if handler, longer := search.lengthenForSlowHandlers(r, value); longer {
+	if handler, longer := search.lengthenForSlowHandlers(r, samples, value); longer {
 		s.Logf("%s: handlers take %v, so the search starts again with longer runs", search.ValueText(value), handler)
 		return nil
 	}
@@ -152,6 +153,11 @@ func (s *Series) runProbe(ctx context.Context, search *Search, value float64) er
 	if err != nil {
 		return fmt.Errorf("at %s: %w", search.ValueText(value), err)
 	}
+	if rare := search.lengthenForRareClasses(p); len(rare) > 0 {
+		s.Logf("%s: too few messages of %s to judge, so the runs get longer", search.ValueText(value), strings.Join(rare, ", "))
+		return nil
+	}
+
 	p.Dir = filepath.ToSlash(dir)
 	p.Noisy = compare.BusyOf(r).Noisy > 0
 	search.Probes = append(search.Probes, p)
@@ -177,8 +183,11 @@ func (s *Series) earlyStopObjective(search *Search) string {
 // runDir returns the directory of the next run of a value, relative to s.Dir.
 func (s *Series) runDir(search *Search, value float64) string {
 	dir := format.Exact(value)
-	if goal, ok := search.Goal.(Rate); ok && goal.firstRunHandlerTime > 0 {
-		dir += "-longer" // the first run, which was too short, keeps its directory
+	switch goal, _ := search.Goal.(Rate); { // a run that was too short keeps its directory
+	case goal.messagesForClasses > 0:
+		dir += fmt.Sprintf("-%.0fs", goal.loadDuration(value).Seconds())
+	case goal.firstRunHandlerTime > 0:
+		dir += "-longer"
 	}
 	if len(s.Searches) > 1 {
 		dir = filepath.Join(format.Exact(search.ProfileFor(search.First).Load.Rate), dir)

@@ -35,6 +35,9 @@ type Plan struct {
 	Tiers      []Tier     `json:"tiers"`
 	// Shards are the work queues, if there is a list of them; see work.go. Work is then the first.
 	Shards []string `json:"shards,omitempty"`
+	// ClassQueues are the queues besides Work from which a user's service consumes the load, by the class in its routing
+	// key. They are not in Queues.
+	ClassQueues []string `json:"-"`
 	// ReturnKeys has the routing key by which a retry returns to each of Shards, if they share the tiers. A copy is then
 	// published with it, to the exchange that has the tier queue's name: Retry, a dot and TierQueue.RoutingKey.
 	ReturnKeys []string `json:"return_keys,omitempty"`

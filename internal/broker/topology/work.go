@@ -4,6 +4,7 @@ import (
 	"hash/fnv"
 	"maps"
 	"regexp"
+	"slices"
 	"strconv"
 	"strings"
 )
@@ -88,6 +89,9 @@ func (p *Plan) WorkQueues() []string {
 	}
 	return []string{p.Work}
 }
+
+// LoadQueues returns the queues in which the load waits for its consumers.
+func (p *Plan) LoadQueues() []string { return slices.Concat(p.WorkQueues(), p.ClassQueues) }
 
 // addTier appends a tier queue. One that several work queues share dead-letters a copy with the routing key that it was
 // published with, so it has a fanout exchange of its own, with the same name.

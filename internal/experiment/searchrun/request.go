@@ -21,6 +21,7 @@ type Request struct {
 	Fault   string        // the kind of the outage; "" chooses one
 	Longest time.Duration // the longest outage to test
 	Rates   []float64     // at which to search for the outage; nil is the profile's own
+	MaxRate float64       // the highest rate to test; 0 means none
 	Sets    []string      // the --set arguments, which may fix the length of the runs
 	SLOs    []profile.Threshold
 
@@ -32,16 +33,8 @@ type Request struct {
 // Searches returns the requested searches: one, or one per value of --rates.
 func (r *Request) Searches() ([]*search.Search, error) {
 	if r.Goal == search.ForRates {
-		p, err := r.searchProfile()
-		if err != nil {
-			return nil, err
-		}
-		fixed := fixedLengths(r.Sets)
-		if fixed.Duration && p.Load.Duration < search.MinDuration {
-			return nil, exit.InvalidUsagef("--set load.duration=%v: a search needs %v or more to detect a growing backlog; omit it to let the search choose",
-				p.Load.Duration, search.MinDuration)
-		}
-		return []*search.Search{search.ForRate(p, fixed)}, nil
+		s, err := r.rateSearch()
+		return []*search.Search{s}, err
 	}
 	loads := [][]profile.Set{nil} // one search, at the profile's own rate
 	if len(r.Rates) > 0 {
@@ -57,6 +50,9 @@ func (r *Request) Searches() ([]*search.Search, error) {
 		if err != nil {
 			return nil, err
 		}
+		if r.MaxRate > 0 && p.Load.Rate > r.MaxRate {
+			return nil, exit.InvalidUsagef("the outage would be tested at %v msg/s, above --max-rate %v; give a lower --rate or --rates", p.Load.Rate, r.MaxRate)
+		}
 		fault, err := r.outageFault(p)
 		if err != nil {
 			return nil, err
@@ -64,6 +60,30 @@ func (r *Request) Searches() ([]*search.Search, error) {
 		searches = append(searches, search.ForOutage(search.Outage{Profile: p, Fault: fault, Delays: r.retryDelays(p), SLOs: r.SLOs}, r.Longest))
 	}
 	return searches, nil
+}
+
+func (r *Request) rateSearch() (*search.Search, error) {
+	p, err := r.searchProfile()
+	if err != nil {
+		return nil, err
+	}
+
+	fixed := fixedLengths(r.Sets)
+	if fixed.Duration && p.Load.Duration < search.MinDuration {
+		return nil, exit.InvalidUsagef("--set load.duration=%v: a search needs %v or more to detect a growing backlog; omit it to let the search choose",
+			p.Load.Duration, search.MinDuration)
+	}
+
+	s := search.ForRate(p, fixed)
+	if r.MaxRate == 0 {
+		return s, nil
+	}
+	if r.MaxRate < s.Min {
+		return nil, exit.InvalidUsagef("--max-rate %v: a run needs at least %s to have enough messages; raise it, or set a longer load.duration",
+			r.MaxRate, s.ValueText(s.Min))
+	}
+	s.LimitRate(r.MaxRate)
+	return s, nil
 }
 
 // fixedLengths reports whether --set fixes the duration or the warm-up.

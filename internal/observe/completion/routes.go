@@ -15,6 +15,7 @@ type routes struct {
 	bits        map[string]uint64    // bit of each queue; with more than 64 queues, bits are shared
 	inputs      uint64               // bit set of the input queues: those from which some message had its first delivery
 	deliveredBy sparse.Table[uint64] // by sequence, the bit set of the queues that delivered the message
+	forwards    bool                 // some message was passed on to another queue than a retry queue
 }
 
 func newRoutes(plan *topology.Plan) *routes { return &routes{plan: plan, bits: map[string]uint64{}} }
@@ -56,6 +57,7 @@ func (r *routes) recordDelivery(seq int64, queue string, redelivered bool) deliv
 		return firstDelivery
 	case deliveredBy&bit == 0 && !redelivered:
 		r.deliveredBy.Set(seq, deliveredBy|bit)
+		r.forwards = true
 		return onwardDelivery
 	case r.inputs&bit != 0: // a new attempt from the start: deliveries from downstream queues count as onward again
 		deliveredBy &= r.inputs

@@ -61,7 +61,8 @@ type Watcher struct {
 	partial      []int64 // the handled messages that have only some of the usual writes
 	finished     int64   // the number of handled messages that have all of them
 	finishesLate bool
-	peakQueued   int // the most ready messages at a poll
+	cutOffInside bool // see isCutOffInside; set by History
+	peakQueued   int  // the most ready messages at a poll
 
 	endedBeforePoll, endedSincePoll time.Duration // the highest age at which a message ended, around the last poll
 }
@@ -95,6 +96,7 @@ type message struct {
 	delivery  // the latest delivery that the proxy saw
 
 	firstCommit time.Duration // the first commit that names the message
+	retriedAt   time.Duration // the first hand-back after which it came back as a retry
 }
 
 // NewWatcher returns a watcher, which must receive the events of the load.
@@ -293,63 +295,6 @@ func (w *Watcher) Audit(ctx context.Context, truth *account.Truth) error {
 func (w *Watcher) Reconcile(truth *account.Truth) {
 	_, leading := w.done().(fromEffects)
 	w.cfg.Effects.reconcile(truth, leading)
-}
-
-// History resolves the open messages from the audit's outcome, and returns when each message ended,
-// or nil if that is unknown. Call it once.
-func (w *Watcher) History(facts *lifecycle.Facts) *lifecycle.History {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	seesNoEnds := w.isUnchecked() && !w.seesDeliveries()
-	if seesNoEnds || !w.pollSucceeded {
-		return nil
-	}
-	for e := range facts.Exceptions {
-		if m := w.unresolved[e.Seq]; m != nil {
-			w.resolve(e.Seq, m, e.Problems, facts)
-			w.forget(e.Seq)
-		}
-	}
-	for seq, m := range w.unresolved {
-		w.resolve(seq, m, 0, facts)
-	}
-	for _, class := range w.history.ByClass {
-		class.Undated = w.history.Undated
-	}
-	return w.history
-}
-
-// addToHistory calls add with the history of all messages, and with that of the message's class.
-func (w *Watcher) addToHistory(seq int64, add func(*lifecycle.History)) {
-	add(w.history)
-	if w.cfg.ClassOf != nil {
-		add(w.history.ByClass[w.cfg.ClassOf(seq)])
-	}
-}
-
-// resolve adds a message without a result to the history, as of when it was last seen. One that
-// vanished without being seen gets the end time 0, so it has no age.
-func (w *Watcher) resolve(seq int64, m *message, problems account.Problem, facts *lifecycle.Facts) {
-	end := cmp.Or(m.settled, m.parked)
-	isLost := problems&account.Lost != 0 && facts.Account.Lost > 0
-	isParkedOrLost := problems&account.Parked != 0 || isLost
-	isWaiting := problems&(account.Stuck|account.EventPending) != 0
-	mayBeWaiting := end == 0 && !facts.Drained
-	isOnlySettled := end > 0 && m.parked == 0
-	mayBeDropped := facts.Account.Drops.Setting != "" || isLost && w.seesDeliveries()
-	switch {
-	case isWaiting:
-		w.addToHistory(seq, func(h *lifecycle.History) { h.Open(m.due) })
-	case mayBeDropped && m.attempt == 0: // without a known delivery it was no work, and must not count in a rate
-	case isParkedOrLost:
-		w.addToHistory(seq, func(h *lifecycle.History) { h.Dropped(m.due, end) })
-	case mayBeWaiting:
-		w.addToHistory(seq, func(h *lifecycle.History) { h.Open(m.due) })
-	case isOnlySettled && w.isUnchecked(): // such a run has no better sign that a message was handled
-		w.addToHistory(seq, func(h *lifecycle.History) { h.Done(m.due, end) })
-	default:
-		w.addToHistory(seq, func(h *lifecycle.History) { h.Dropped(m.due, end) })
-	}
 }
 
 // Report implements lifecycle.Part.

@@ -9,7 +9,6 @@ import (
 
 	"spillway/internal/broker"
 	"spillway/internal/event"
-	"spillway/internal/lifecycle"
 )
 
 // This file polls for the messages that the service has handled.
@@ -145,7 +144,7 @@ func (w *Watcher) reportHandled(seq int64, last bool) {
 	w.cfg.Commits.Forget(seq)
 	w.cfg.Effects.expect(seq)
 	w.handledAt = now
-	w.addToHistory(seq, func(h *lifecycle.History) { h.Done(m.due, min(at, now)) })
+	w.addDone(seq, m, min(at, now))
 	w.history.Undated = w.history.Undated || end == ""
 	if end != "" {
 		w.timekeeper.ends[end]++

@@ -9,7 +9,6 @@ import (
 	"spillway/internal/broker"
 	"spillway/internal/broker/topology"
 	"spillway/internal/event"
-	"spillway/internal/lifecycle"
 	"spillway/internal/observe/wiretap"
 	"spillway/internal/sys/sparse"
 )
@@ -147,6 +146,7 @@ func (w *Watcher) delivered(e *wiretap.Event, m *message, at time.Duration) {
 				w.cfg.Observer.Retried(event.Retried{Seq: e.Seq, Attempt: m.attempt, Delay: at - since, At: since})
 			}
 			w.wire.attempts.retry(&m.delivery, at)
+			m.cameBack(at)
 		}
 		if cameBack || m.mayComeBack() { // the ack after a copy did not finish the message
 			m.acked = 0
@@ -304,7 +304,7 @@ func (w *Watcher) resolveAcked(cutoff time.Duration) {
 		case m.settled >= cutoff: // it stays in the list, with those after it
 			return
 		default:
-			w.addToHistory(s.acked[0], func(h *lifecycle.History) { h.Done(m.due, m.settled) })
+			w.addDone(s.acked[0], m, m.settled)
 			w.forget(s.acked[0])
 		}
 	}

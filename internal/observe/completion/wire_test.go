@@ -211,3 +211,37 @@ func TestWatcher_Incomplete(t *testing.T) {
 		})
 	}
 }
+
+func TestWatcher_unfinishedUntilTheFirstAttemptEnds(t *testing.T) {
+	t.Parallel()
+	const never = 59
+	for name, row := range map[string]struct {
+		steps    string
+		problems account.Problem
+		seconds  int
+	}{
+		"in the prefetch":             {"get wait wait row ack", 0, 5},
+		"in the service's memory":     {"auto poll wait wait row", 0, 5},
+		"retried by a queue":          {"get copy:retry ack wait get row ack", 0, 2},
+		"retry held by the service":   {"get copy ack get wait wait row ack", 0, 2},
+		"still in a retry queue":      {"get copy:later ack wait", account.Stuck, 2},
+		"parked":                      {"get wait reject", account.Parked, 3},
+		"in the next service's queue": {"get copy:next ack get:next release:next", account.Stuck, never},
+		"never delivered":             {"wait", account.Stuck, never},
+		"ignored":                     {"get wait ack", 0, 3},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			h := play(t, "wire", row.steps).history(row.problems)
+			h.Attempted(10*time.Millisecond, 10*time.Millisecond) // a later message, which takes no time
+
+			var times []time.Duration
+			for second := range never {
+				times = append(times, time.Duration(second)*time.Second+500*time.Millisecond)
+			}
+			counts, _ := h.Unfinished(times, false)
+			if seconds := len(slices.DeleteFunc(counts, func(n float64) bool { return n == 0 })); seconds != row.seconds {
+				t.Errorf("%s: unfinished for %d s, want %d s", name, seconds, row.seconds)
+			}
+		})
+	}
+}

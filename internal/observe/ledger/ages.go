@@ -28,7 +28,8 @@ type View struct {
 	Pending   int                      // due, not known to be at the broker
 	RetryDebt int                      // waiting in the retry tiers
 
-	Classes []ClassAge // nil without WithClasses
+	Classes           []ClassAge   // nil without WithClasses
+	UnfinishedByClass []Unfinished // the same; for a user's service, it lacks what only the broker counts
 
 	Unreported int // acked or rejected by a user's service, but not known to be done or parked
 
@@ -53,7 +54,7 @@ func (l *Ledger) View(now time.Duration) View {
 		v.Retry = max(v.Retry, v.Tiers[name])
 		v.RetryDebt += t.count
 	}
-	v.Classes = l.classes.agesOf(&total, now)
+	l.classes.addTo(&v, &total)
 	v.Parking = age(now, l.parking.oldest(now))
 	if d := l.depths.Load(); d != nil {
 		l.addServiceState(&v, d)

@@ -23,6 +23,12 @@ type classEnds struct {
 // ClassAge is View.Unsettled and View.Ended for one class.
 type ClassAge struct{ Unsettled, Ended time.Duration }
 
+// Unfinished counts the messages that are due, and neither finished nor in a retry tier.
+type Unfinished struct {
+	Undelivered int // not at the broker yet, or in the work queue
+	Held        int
+}
+
 // WithClasses makes the ledger keep ages for each of n classes, and returns l. Call it before the first event.
 func (l *Ledger) WithClasses(n int, classOf func(seq int64) int, backlog int64) *Ledger {
 	l.classes = classes{classOf: classOf, backlog: backlog, ends: make([]classEnds, n)}
@@ -69,23 +75,44 @@ func (c *classes) finishedAt(seq int64, at time.Duration) {
 	}
 }
 
-// agesOf returns the age of each class's oldest message in a summary.
-func (c *classes) agesOf(s *pageSummary, now time.Duration) (ages []ClassAge) {
+// addTo adds the age of each class's oldest message in a summary to a view, and its unfinished messages.
+func (c *classes) addTo(v *View, s *pageSummary) {
 	for i := range c.ends {
-		ages = append(ages, ClassAge{Unsettled: age(now, *s.oldestDueOf(i))})
+		class := s.class(i)
+		v.Classes = append(v.Classes, ClassAge{Unsettled: age(v.At, class.oldestDue)})
+		v.UnfinishedByClass = append(v.UnfinishedByClass, class.Unfinished)
 	}
-	return ages
 }
 
-// oldestDueOf returns pageSummary.oldestDue for a class, adding it if needed.
-func (s *pageSummary) oldestDueOf(class int) *time.Duration {
-	for len(s.oldestDueByClass) <= class {
-		s.oldestDueByClass = append(s.oldestDueByClass, never)
-	}
-	return &s.oldestDueByClass[class]
+// classSummary is the part of a pageSummary that one class has.
+type classSummary struct {
+	Unfinished
+
+	oldestDue time.Duration
 }
 
-func (s *pageSummary) addDue(class int, due time.Duration) {
-	oldest := s.oldestDueOf(class)
-	*oldest = min(*oldest, due)
+// class returns the summary of the i-th class, adding it if needed.
+func (s *pageSummary) class(i int) *classSummary {
+	for len(s.classes) <= i {
+		s.classes = append(s.classes, classSummary{oldestDue: never})
+	}
+	return &s.classes[i]
+}
+
+// add adds the record of an unsettled message.
+func (c *classSummary) add(r *record, now time.Duration) {
+	c.oldestDue = min(c.oldestDue, r.scheduled)
+
+	awaitsRetry := r.place == inTier && now < r.readyAt
+	if r.place == held {
+		c.Held++
+	} else if !awaitsRetry {
+		c.Undelivered++
+	}
+}
+
+func (c *classSummary) merge(other classSummary) {
+	c.oldestDue = min(c.oldestDue, other.oldestDue)
+	c.Undelivered += other.Undelivered
+	c.Held += other.Held
 }

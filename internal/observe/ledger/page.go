@@ -41,7 +41,7 @@ type pageSummary struct {
 	held          int
 	tiers         []tierSummary // up to the last tier that has a message
 
-	oldestDueByClass []time.Duration // up to the last class that has a message
+	classes []classSummary // up to the last class that has a message
 }
 
 type tierSummary struct {
@@ -203,7 +203,7 @@ func (p *page) summarise(now, goneBefore time.Duration) pageSummary {
 		}
 		s.add(r, now)
 		if p.classOf != nil {
-			s.addDue(p.classOf(p.first+int64(i)), r.scheduled)
+			s.class(p.classOf(p.first+int64(i))).add(r, now)
 		}
 	}
 	if p.records != nil {
@@ -255,8 +255,8 @@ func (s *pageSummary) merge(o pageSummary) {
 	s.pending += o.pending
 	s.backlog += o.backlog
 	s.held += o.held
-	for class, due := range o.oldestDueByClass {
-		s.addDue(class, due)
+	for i, other := range o.classes {
+		s.class(i).merge(other)
 	}
 	for i, other := range o.tiers {
 		t := s.tier(i)

@@ -22,7 +22,7 @@ func derivedGauges() []derivedGauge {
 		{
 			describe("result_caveat", "1 for each caveat of the verdict, 0 for the others. unchecked means that a check could not be made."+absent, "caveat"),
 			func(r *result.Result, series seriesFunc) {
-				series(boolValue(r.FellBehind()), "fell_behind")
+				series(boolValue(r.FellBehind() || len(r.ClassesBehind()) > 0), "fell_behind")
 				series(boolValue(r.Noise() != ""), "noisy")
 				series(boolValue(r.Interrupted()), "interrupted")
 				series(boolValue(len(r.Unchecked()) > 0), "unchecked")

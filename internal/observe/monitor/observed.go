@@ -15,6 +15,7 @@ var columnNeeds = []struct {
 	{result.SeeInternals, []string{"breaker_state"}},
 	{result.SeeMessages, []string{
 		"parked", "retry_debt", "in_flight", "oldest_work_seconds", "oldest_retry_seconds", "oldest_parking_seconds", "oldest_unsettled_seconds",
+		result.UnfinishedColumn,
 	}},
 }
 

@@ -22,6 +22,7 @@ func (m *Monitor) Report(facts *lifecycle.Facts, res *result.Result, f *validate
 		res.Queues = m.series.queueResults()
 	}
 	if m.cfg.ReviseSeries {
+		m.addUnfinished(facts)
 		m.series.revise(facts.History, observed)
 		m.reviseGauge(res.OldestAge.Unsettled)
 	}

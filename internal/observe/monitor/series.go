@@ -111,7 +111,7 @@ func (w *seriesWriter) ObserveView(v ledger.View) {
 func (w *seriesWriter) ObserveDepths(d depths) {
 	m := w.Metrics
 	p := w.cfg.Plan
-	ready := readyIn(d.Ready, p.WorkQueues())
+	ready := readyIn(d.Ready, p.LoadQueues())
 	w.sources.ObserveDepth(d.At, ready)
 	if ready == 0 {
 		w.cfg.Messages.Emptied(d.At)
@@ -210,6 +210,9 @@ func (w *seriesWriter) row(v ledger.View, highest peaks, now snapshot) result.Ro
 		StormReturns: w.stormOrNil(highest.storm.Unsmoothed), StormSmoothed: w.stormOrNil(highest.storm.Smoothed),
 		OutboxPending: w.sources.OutboxDepth(), Classes: w.classRows(),
 	}
+	if !w.cfg.Profile.Service.Configured() {
+		countUnfinished(&row, v, w.cfg.Profile)
+	}
 	row.ConfirmP50, row.ConfirmP99 = nextQuantiles(w.confirms)
 	row.SojournP50, row.SojournP99 = nextQuantiles(w.sojourns)
 	if w.responses != nil {
@@ -217,7 +220,7 @@ func (w *seriesWriter) row(v ledger.View, highest peaks, now snapshot) result.Ro
 		w.statuses.moveTo(&row)
 	}
 	if len(w.ready) > 0 {
-		row.Ready = result.Number(float64(readyIn(w.ready, w.cfg.Plan.WorkQueues())))
+		row.Ready = result.Number(float64(readyIn(w.ready, w.cfg.Plan.LoadQueues())))
 	}
 	return row
 }

@@ -19,7 +19,7 @@ type Kind uint8
 // Channel.
 const (
 	_ Kind = iota
-	// Connected: the broker has accepted a connection.
+	// Connected: the broker has accepted a connection. ClientPort.
 	Connected
 	// Disconnected: a connection that was Connected has ended. The Released events of its unacked
 	// deliveries come first. Text is the broker's reason, if it gave one. MissedHeartbeat.
@@ -91,6 +91,7 @@ type Event struct {
 	PublishedAt time.Time     // of Confirmed and Nacked
 	Expiration  time.Duration // of Published, as forwarded; 0 without one
 	Prefetch    int           // 0 is unlimited
+	ClientPort  int           // the TCP port from which the service has connected
 	Code        int
 	Text        string
 

@@ -91,6 +91,7 @@ func (p *Proxy) accept(ctx context.Context, listener *net.TCPListener) {
 		default:
 			s := newSession(p.tracker, int(p.accepted.Add(1)))
 			s.done = p.opaque
+			s.clientPort = client.RemoteAddr().(*net.TCPAddr).Port
 			p.running.Go(func() { p.serve(ctx, client, s) })
 		}
 	}

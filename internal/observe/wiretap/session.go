@@ -19,6 +19,7 @@ var errFrameType = errors.New("a frame has an unknown type")
 type session struct {
 	tracker      *tracker
 	id           int
+	clientPort   int
 	at           time.Time // time of the read that is being parsed
 	streams      [2]stream // by direction
 	channels     map[uint16]*channel
@@ -143,7 +144,7 @@ func (s *session) connectionMethod(from direction, m *frame.Method) {
 			s.connected = true
 			s.tracker.connections.Add(1)
 			s.tracker.turnedAway.Store(false)
-			s.emit(&Event{Kind: Connected, Seq: envelope.NoSeq})
+			s.emit(&Event{Kind: Connected, Seq: envelope.NoSeq, ClientPort: s.clientPort})
 		}
 	case frame.ConnectionBlocked:
 		s.blocked = true

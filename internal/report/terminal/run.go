@@ -137,7 +137,7 @@ func bottleneckFields(r *result.Result, b *result.Bottleneck) []Field {
 	default:
 		return []Field{{
 			Label: "Limit",
-			Text:  b.Name + ". " + b.Evidence,
+			Text:  b.NameAndQueue() + ". " + strings.TrimPrefix(b.Evidence, result.QueuePrefix(b.Queue)),
 			Lines: 4,
 		}, {Label: "Advice", Text: b.Advice, Lines: 2, Whole: true}}
 	}

@@ -37,6 +37,8 @@ func keptUpText(r *result.Result) string {
 		return behindText(r, offered-done)
 	case r.Messages.Shed+r.Messages.Lost > 0 || r.FellBehind() || !keptUp(r, done, offered):
 		return "finished " + result.PercentText(done/offered) + " of the offered rate"
+	case r.UnfinishedGrew():
+		return r.UnfinishedGrowthText()
 	case r.HasFinding(result.CodeRequeueLoop) && result.OrZero(rates.Parked) > 0:
 		return result.NumberText(*rates.Parked) + " msg/s were parked"
 	case r.Bottleneck != nil && r.Bottleneck.Name == result.BottleneckNone:

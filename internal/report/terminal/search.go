@@ -55,11 +55,12 @@ func searchFields(s *search.Search, columns int, tooBusy bool) []Field {
 			Lines: 3,
 		})
 	}
+	rows = append(rows, Field{Label: "Not judged", Text: s.NotJudgedText(), Lines: 3, Whole: true})
 	switch b, at := s.Bottleneck(); {
 	case s.WhyNoRate() != "":
 		rows = append(rows, Field{Label: "Limit", Text: s.WhyNoRate(), Lines: 3, Whole: true})
 	case b.Identified(), b != nil && (b.Label() == result.BottleneckUnclear || low == 0 && b.Name == result.BottleneckNone):
-		rows = append(rows, wholeField("Limit", 3, fmt.Sprintf("%s, at %s. %s", b.Name, s.ValueText(at), limitText(b))))
+		rows = append(rows, wholeField("Limit", 3, fmt.Sprintf("%s, at %s. %s", b.NameAndQueue(), s.ValueText(at), limitText(b))))
 	}
 	rows = append(rows, listField("Confidence", 2, append([]string{s.Support(low, high)}, s.Caveats()...)...))
 	if knee := search.KneeBelow(s.Knee(), low); knee != nil && s.IsRate() {

@@ -366,18 +366,6 @@ func (s *Service) MainThreads() map[int]time.Duration {
 	return threads
 }
 
-// InstancesConnectedTo returns how many instances have a TCP connection to a port. Only Linux reports that.
-func (s *Service) InstancesConnectedTo(port int) (n int) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	for _, p := range s.processes[:s.cfg.Count] { // the processes of Config.Also follow, and are no instances
-		if p != nil && p.ConnectedTo([]int{port}) {
-			n++
-		}
-	}
-	return n
-}
-
 // Close kills the remaining processes and closes the logs.
 func (s *Service) Close() {
 	s.Stop()

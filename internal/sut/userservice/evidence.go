@@ -88,6 +88,7 @@ func (ev *evidence) assemble(w sut.Wiring) {
 		w.Add(outcomes) // after the watcher, whose report says whether the effects are known
 	}
 	ev.addDeliveryCounter()
+	ev.addQueueConsumers()
 	ev.addResources()
 	ev.addDatabaseStats()
 	ev.addWorkCounter() // needs the counts of commits and publishes

@@ -90,6 +90,7 @@ func (s *System) Start(ctx context.Context, dir string) (_ sut.Started, err erro
 	if err := s.service.start(ctx); err != nil {
 		return sut.Started{}, s.service.logs.explainStart(err)
 	}
+	s.service.awaitClassQueues(ctx)
 	if s.env.AwaitInstances {
 		if err := s.service.awaitInstances(ctx); err != nil {
 			return sut.Started{}, err

@@ -50,7 +50,15 @@ func (t *Tree) Usage() Usage {
 
 // ConnectedTo reports whether one of the processes has a TCP connection to one of the ports.
 func (t *Tree) ConnectedTo(ports []int) bool {
-	return slices.ContainsFunc(Descendants(t.supervisor.Pid), func(pid int) bool { return connectedTo(pid, ports) })
+	return slices.ContainsFunc(Descendants(t.supervisor.Pid), func(pid int) bool { return len(localPortsTo(pid, ports)) > 0 })
+}
+
+// LocalPortsTo returns the local ports of the processes' TCP connections to a port. Only Linux reports them.
+func (t *Tree) LocalPortsTo(port int) (local []int) {
+	for _, pid := range Descendants(t.supervisor.Pid) {
+		local = append(local, localPortsTo(pid, []int{port})...)
+	}
+	return local
 }
 
 // Listens reports whether one of the processes accepts connections on a TCP port or a Unix socket. Only Linux reports that.

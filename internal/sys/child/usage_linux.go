@@ -48,24 +48,34 @@ func bytesIn(text, name string) (kib int64) {
 	return kib << 10
 }
 
-// connectedTo reports whether a process has a TCP connection to one of the ports. The kernel lists
+// localPortsTo returns the local ports of a process's TCP connections to any of the remote ports. The kernel lists
 // the connections of the whole network namespace, each with the inode of its socket
 // (Documentation/networking/proc_net_tcp.rst).
-func connectedTo(pid int, ports []int) bool {
-	const remoteField, inodeField = 2, 9
+func localPortsTo(pid int, remote []int) (local []int) {
+	const localField, remoteField, inodeField = 1, 2, 9
 	sockets := socketsOf(pid)
 	if len(sockets) == 0 {
-		return false
+		return nil
 	}
+
 	for line := range strings.Lines(procFile(pid, "net/tcp") + procFile(pid, "net/tcp6")) {
 		if fields := strings.Fields(line); len(fields) > inodeField && sockets["socket:["+fields[inodeField]+"]"] {
-			_, hex, _ := strings.Cut(fields[remoteField], ":")
-			if port, err := strconv.ParseUint(hex, 16, 16); err == nil && port > 0 && slices.Contains(ports, int(port)) {
-				return true
+			if port := portOf(fields[remoteField]); port > 0 && slices.Contains(remote, port) {
+				local = append(local, portOf(fields[localField]))
 			}
 		}
 	}
-	return false
+	return local
+}
+
+// portOf returns the port of an address such as 0100007F:1F90, or 0.
+func portOf(address string) int {
+	_, hex, _ := strings.Cut(address, ":")
+	port, err := strconv.ParseUint(hex, 16, 16)
+	if err != nil {
+		return 0
+	}
+	return int(port)
 }
 
 // listens reports whether a process has a socket in the state TCP_LISTEN, or a Unix socket with the flag __SO_ACCEPTCON

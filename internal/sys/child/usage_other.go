@@ -13,6 +13,6 @@ func isFork(int) bool { return false }
 
 func memoryOf(int, bool) Usage { return Usage{} }
 
-func connectedTo(int, []int) bool { return false }
+func localPortsTo(int, []int) []int { return nil }
 
 func listens(int) bool { return false }

@@ -56,7 +56,7 @@ type finding struct {
 	unsure   bool     // report "unclear" even if names has a single entry
 	evidence string
 	advice   advice
-	queue    string // the item of topology.queues whose messages waited; "" if all did
+	queue    string // the one of several queues whose messages waited; "" if all did
 	// causedByProfile is set if the limit follows from the profile's own delays and limits, so a CPU
 	// shortage cannot have caused it.
 	causedByProfile bool
@@ -213,7 +213,8 @@ func mergeFindings(found []*finding) *finding {
 func (r *run) toBottleneck(f *finding, unexplained string) *result.Bottleneck {
 	b := r.weigh(f, unexplained)
 	if f.queue != "" {
-		b.Evidence = "Queue " + f.queue + ": " + b.Evidence
+		b.Queue = f.queue
+		b.Evidence = result.QueuePrefix(f.queue) + b.Evidence
 	}
 	return b
 }

@@ -18,11 +18,12 @@ func FindForClasses(res *result.Result, p *profile.Profile) {
 	}
 	measured := newRun(res, p)
 	thresholds := result.Evaluate(p.ParsedThresholds(), res)
-	if len(res.Queues) == 0 {
+	queues := queuesOf(measured)
+	if len(queues) == 0 {
 		explainClasses(measured, thresholds)
 	}
-	findForQueues(measured)
-	for _, q := range queuesOf(measured) {
+	findForQueues(measured, queues)
+	for _, q := range queues {
 		explainClasses(q.run, thresholds)
 	}
 }

@@ -85,7 +85,10 @@ func (r *serviceRun) sizeInstances(f *finding, needed int) {
 	count := max(1, r.profile.Service.Count)
 	partitions := r.partitionLimit()
 	fix := &f.advice
-	switch {
+	switch c := r.workQueueConsumer(); {
+	case c != nil && !c.FollowsCount(r.consumer != nil):
+		fix.text = joinSentences(fix.text, "service.count does not multiply "+c.ProcessesText()+".")
+		return
 	case r.profile.ServiceAlreadyRunning():
 		if r.profile.IsConsumerGroup() {
 			fix.text = joinSentences(fix.text, "Instances beyond the topic's partitions are idle.")

@@ -101,6 +101,9 @@ func (r *serviceRun) servicePrefetch() int {
 
 // workQueueConsumer returns the service's consumers of the work queue, or nil if they were not observed.
 func (r *serviceRun) workQueueConsumer() *result.ServiceConsumer {
+	if r.consumer != nil {
+		return r.consumer
+	}
 	if s := r.result.Service; s != nil {
 		if i := slices.IndexFunc(s.Consumers, func(c result.ServiceConsumer) bool { return c.Queue == r.profile.Service.Queue }); i >= 0 {
 			return &s.Consumers[i]

@@ -12,7 +12,7 @@ import (
 // With topology.queues, the rules for the workers see each item as a run of its own. Those for what all items share see
 // the whole run, and come first.
 
-// queueRun is a run, as one item of topology.queues has met it.
+// queueRun is a run, as one item of topology.queues, or one of a service's queues, has met it.
 type queueRun struct {
 	*run
 	name string
@@ -31,6 +31,13 @@ var ownRules = []rule[*workerRun]{
 var itemKeys = []string{"workers.count", "workers.prefetch", "workers.concurrency", "workers.rate_limit"}
 
 func queuesOf(whole *run) (all []*queueRun) {
+	if isPart := whole.whole != nil; isPart {
+		return nil
+	}
+	if whole.profile.Service.Configured() {
+		return serviceQueuesOf(whole)
+	}
+
 	for i, q := range whole.profile.Topology.Queues {
 		if measured := whole.result.Queues[q.Name]; measured != nil {
 			all = append(all, &queueRun{run: whole.ofQueue(i, measured), name: q.Name})
@@ -52,7 +59,6 @@ func (r *run) ofQueue(i int, q *result.Queue) *run {
 	}
 	part.result = new(*r.result)
 	part.result.Utilization = part.util
-	part.result.Bottleneck = q.Bottleneck
 	open := 0.0 // the run knows only how long any breaker was open
 	if part.profile.Workers.Breaker.Enabled {
 		open = min(orZero(r.result.Signals.BreakerOpenSeconds), orZero(q.Utilization.Admission)*r.loadSeconds)
@@ -92,10 +98,15 @@ func (r *run) keepClasses(indexes []int) {
 	}
 	r.retriedShare = retries / (retries + max(1, finished))
 	r.attemptRate = r.finishedRate / (1 - r.retriedShare)
-	r.behind = r.behind && r.finishedRate < r.offeredRate
+	r.behind = r.behind && r.finishedRate < r.offeredRate && !r.onlyOthersGrew()
 	r.backlogged = r.backlogged && r.behind
 	r.result.Stages = result.MeanStages(stages)
 	r.result.Latency.Service = meanLatency(times)
+}
+
+// onlyOthersGrew reports whether the unfinished work has grown in some classes of the whole run, but in none of this part.
+func (r *run) onlyOthersGrew() bool {
+	return len(r.whole.result.ClassesBehind()) > 0 && len(r.result.ClassesBehind()) == 0
 }
 
 func countOf(n *int64) float64 { return float64(result.OrZero(n)) }
@@ -115,7 +126,7 @@ func meanLatency(all []*result.Latency) (sum *result.Latency) {
 }
 
 // sufferingQueue returns the item whose messages waited longest for its workers, among those whose wait matters. It
-// returns nil without topology.queues.
+// returns nil if the run has one queue.
 func (r *run) sufferingQueue() *queueRun {
 	all := queuesOf(r)
 	if len(all) == 0 {
@@ -132,15 +143,25 @@ func (r *run) sufferingQueue() *queueRun {
 
 // explain returns the finding for the wait of the item's messages, or nil.
 func (q *queueRun) explain() *finding {
+	explain := q.explainItem
+	if q.consumer != nil {
+		explain = q.explainServiceQueue
+	}
+
+	f := explain()
+	if f != nil {
+		f.queue = q.name
+	}
+	return f
+}
+
+func (q *queueRun) explainItem() *finding {
 	f := q.whole.sharedLimit()
 	if f != nil {
 		f.evidence = joinSentences(f.evidence, "All queues share this limit.")
 		f.advice.set = slices.DeleteFunc(f.advice.set, func(set string) bool { return isSetOf(set, "workers.prefetch", "workers.concurrency") })
 	} else if f = firstFinding(newWorkerRun(q.run), ownRules); f != nil {
 		f.advice.set = q.itemSets(f.advice.set)
-	}
-	if f != nil {
-		f.queue = q.name
 	}
 	return f
 }
@@ -153,6 +174,10 @@ func (q *queueRun) unexplained() *finding {
 
 // sharedLimit returns the finding about a resource that all items share, or nil.
 func (r *run) sharedLimit() *finding {
+	if r.profile.Service.Configured() {
+		return firstFinding(newServiceRun(r), sharedServiceRules)
+	}
+
 	all := *r // with one worker for each handler of any item
 	all.profile = new(*r.profile)
 	all.profile.Workers.Count = r.profile.TotalHandlers()
@@ -189,13 +214,16 @@ func isSetOf(set string, keys ...string) bool {
 	return slices.Contains(keys, key)
 }
 
-// findForQueues sets the bottleneck of each item.
-func findForQueues(whole *run) {
-	for _, q := range queuesOf(whole) {
+// findForQueues sets the bottleneck of each queue's part of the run, and of each item.
+func findForQueues(whole *run, queues []*queueRun) {
+	for _, q := range queues {
 		b := &result.Bottleneck{Name: result.BottleneckNone, Set: []string{}, Candidates: []string{}, Faults: []string{}}
 		if q.consumersMatter(0) {
 			b = whole.toBottleneck(cmp.Or(q.explain(), q.unexplained()), "")
 		}
-		whole.result.Queues[q.name].Bottleneck = b
+		q.result.Bottleneck = b
+		if item := whole.result.Queues[q.name]; item != nil {
+			item.Bottleneck = b
+		}
 	}
 }

@@ -18,8 +18,9 @@ type run struct {
 	util    *result.Utilization
 	profile *profile.Profile
 
-	whole *run // nil unless this is the part of a run that one item of topology.queues has
-	item  int
+	whole    *run                    // nil unless this is the part of a run that one of several queues has
+	item     int                     // that queue, as an item of topology.queues
+	consumer *result.ServiceConsumer // or as a service's; otherwise nil
 
 	loadSeconds  float64 // length of the measured load
 	offeredRate  float64 // rate of offered messages
@@ -53,7 +54,7 @@ func newRun(res *result.Result, p *profile.Profile) *run {
 	if measured.util.ReadyMean == nil { // the queue depth is unknown: polls of a very distant broker time out
 		measured.meanReady = measured.finishedRate * orNaN(res.Stages.Ready) // Little's law
 	}
-	measured.behind = res.FellBehind() || measured.shedUnderLoad()
+	measured.behind = res.FellBehind() || res.UnfinishedGrew() || measured.shedUnderLoad()
 	measured.backlogged = measured.behind && res.Signals.FellBehind != result.BehindProducer
 	measured.roundTrip = latencyOrNaN(res.Latency.Confirm).P50
 	measured.roundTripMean = latencyOrNaN(res.Latency.Confirm).Mean

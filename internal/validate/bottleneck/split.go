@@ -157,7 +157,7 @@ func (r *serviceRun) prefetchText() string {
 	switch {
 	case r.acksItsWindow(): // the unacked messages are its current batch, and do not wait
 	case buffered >= 1:
-		parts = append(parts, "up to "+countText(max(2, buffered))+" messages wait in its buffer")
+		parts = append(parts, "up to "+countText(max(2, buffered))+" messages wait in its buffer on average")
 	case buffered < 1: // neither comparison holds for NaN
 		parts = append(parts, "no message waits in its buffer")
 	}

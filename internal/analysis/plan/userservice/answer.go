@@ -39,7 +39,7 @@ const maxInstances = 100_000
 // run. The same holds for a miss that rests on a weak point: a part of the curve that a further run may raise.
 // Errors wrap plan.ErrRequest, ErrNoMetric or ErrNoRun.
 func Build(req plan.Request, p *profile.Profile, runs []plan.Run) (*Answer, error) {
-	if err := CheckRequest(&req, p); err != nil {
+	if err := cmp.Or(CheckRequest(&req, p), checkQueues(runs)); err != nil {
 		return nil, err
 	}
 	m, err := Calibrate(&req, p, runs)

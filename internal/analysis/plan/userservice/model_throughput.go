@@ -6,6 +6,7 @@ import (
 
 	"spillway/internal/analysis/plan"
 	"spillway/internal/analysis/stats"
+	"spillway/internal/analysis/unfinished"
 	"spillway/internal/profile"
 	"spillway/internal/result"
 )
@@ -15,6 +16,8 @@ import (
 const (
 	// keptUpRatio is the share of the confirmed rate that consumers must reach to count as keeping up.
 	keptUpRatio = 0.9
+	// maxGrowth is the growth of unfinished work, in seconds per second, up to which they do.
+	maxGrowth = 0.03
 	// minSaturatedSeconds is the shortest saturation from which a rate is calculated.
 	minSaturatedSeconds = 3
 )
@@ -26,7 +29,7 @@ func throughputOf(r plan.Run) plan.Throughput {
 	series := r.ReadSeries()
 	t := plan.Throughput{Run: r, Rate: result.OrZero(r.Result.Handled())}
 	waits := waitsUnderLoad(r, series)
-	hasGrowingWait := isConstantLoad(r) && stats.Growth(waits, len(waits)) > 0
+	growing, hasGrowingWait := growingWait(r, series, waits)
 	fellBehind := isBehind(t) || hasGrowingWait
 	if !fellBehind && isConstantLoad(r) {
 		t.FollowsSlowest = true
@@ -50,7 +53,28 @@ func throughputOf(r plan.Run) plan.Throughput {
 			followSlowest(&t, stats.Growth(waits, t.Level.Seconds))
 		}
 	}
+
+	if limit := r.Result.RateOfClassLimit(r.Profile, growing.Class); limit != nil { // the other classes have added to the rate
+		t.Rate = min(t.Rate, *limit)
+	}
 	return t
+}
+
+// growingWait reports whether the unfinished work grew under a constant load, and where. Of a run that has not counted
+// that work, it judges waits, the ages in the work queue.
+func growingWait(r plan.Run, series *result.Series, waits []float64) (unfinished.Trend, bool) {
+	if !isConstantLoad(r) {
+		return unfinished.Trend{}, false
+	}
+	if !unfinished.IsCounted(series) {
+		return unfinished.Trend{}, stats.Growth(waits, len(waits)) > 0
+	}
+
+	trend, grows := unfinished.GrowthOf(r.Profile, series, r.Profile.Load.Rate, 0).Beyond(maxGrowth)
+	if !grows || trend.Place == unfinished.Unconfirmed { // slow publishers say nothing of the consumers
+		return unfinished.Trend{}, false
+	}
+	return trend, true
 }
 
 // isStillRising reports whether a rate has risen until the end of its run, which makes it a lower bound.

@@ -2,6 +2,7 @@ package userservice
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -30,12 +31,24 @@ func CheckRequest(r *plan.Request, p *profile.Profile) error {
 	return cmp.Or(r.Check(), checkObjectiveKinds(r), checkFlags(r, p), checkFleetRequest(r), checkOutageRequest(r, p))
 }
 
+// ErrClassObjective is wrapped, beside plan.ErrRequest, if an objective names a class. A sweep can answer that.
+var ErrClassObjective = errors.New("a plan treats the classes of your own service as one mix")
+
+// checkQueues rejects runs in which more instances would not have helped some queue of the load.
+func checkQueues(runs []plan.Run) error {
+	for _, r := range runs {
+		if c := r.Result.QueueBeyondCount(r.Profile.Service.Queue); c != nil {
+			return fmt.Errorf("%w: %s", plan.ErrRequest, c.PlanRefusal())
+		}
+	}
+	return nil
+}
+
 // checkObjectiveKinds rejects the objectives that only a plan for the built-in workers takes.
 func checkObjectiveKinds(r *plan.Request) error {
 	switch classes := r.ClassesWithObjective(); {
 	case len(classes) > 0:
-		return fmt.Errorf("%w: a plan treats the classes of your own service as one mix, so --slo cannot name %s; `spillway search` takes such an objective",
-			plan.ErrRequest, classes[0])
+		return fmt.Errorf("%w: %w, so --slo cannot name %s", plan.ErrRequest, ErrClassObjective, classes[0])
 	case r.Backlog > 0 && len(r.SLOs) > 0:
 		return fmt.Errorf("%w: for your own service, --backlog cannot be combined with --slo; use --within as its objective", plan.ErrRequest)
 	default:

@@ -184,6 +184,8 @@ func (a *Answer) recommendSize(size sizing, reason string) {
 // partitionsText says how the instances of a Kafka consumer group share the topic.
 func (c *capacityCurve) partitionsText(size sizing) string {
 	switch {
+	case c.partitions == 0 && size.count == 1:
+		return "one instance takes all partitions of the topic"
 	case c.partitions == 0: // the profile does not set kafka.partitions
 		return fmt.Sprintf("the topic needs a multiple of %s partitions; if it has another number, set kafka.partitions", format.Count(size.count))
 	case size.count > c.partitions:

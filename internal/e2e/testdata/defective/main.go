@@ -3,6 +3,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"log"
@@ -17,7 +18,7 @@ import (
 	amqp "github.com/rabbitmq/amqp091-go"
 )
 
-const queue = "orders"
+var queue = cmp.Or(os.Getenv("QUEUE"), "orders")
 
 type consumer struct {
 	ch       *amqp.Channel
@@ -31,6 +32,9 @@ func main() {
 	c.ch = must(must(amqp.Dial(os.Getenv("AMQP_URL"))).Channel())
 	if !has("unlimited-prefetch") {
 		check(c.ch.Qos(2, 0, false))
+	}
+	if has("declares") {
+		must(c.ch.QueueDeclare(queue, true, false, false, false, nil))
 	}
 	for d := range must(c.ch.Consume(queue, "", has("auto-ack"), false, false, false, nil)) {
 		c.handle(&d)
@@ -46,6 +50,9 @@ func (c *consumer) handle(d *amqp.Delivery) {
 	}
 	c.attempts[order.N]++
 	attempt := c.attempts[order.N]
+	if has("slow") {
+		time.Sleep(100 * time.Millisecond)
+	}
 	switch defect := defectOf(order.N); {
 	case defect == "swallows", has("ignores-a-tenth") && order.N%10 == 3:
 	case has("delays-a-tenth") && order.N%10 == 3:

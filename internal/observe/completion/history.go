@@ -1,0 +1,126 @@
+package completion
+
+import (
+	"cmp"
+	"time"
+
+	"spillway/internal/lifecycle"
+	"spillway/internal/validate/account"
+)
+
+// This file records in the history when each message ended, and when its first attempt did.
+
+// History resolves the open messages from the audit's outcome, and returns when each message ended,
+// or nil if that is unknown. Call it once.
+func (w *Watcher) History(facts *lifecycle.Facts) *lifecycle.History {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	seesNoEnds := w.isUnchecked() && !w.seesDeliveries()
+	if seesNoEnds || !w.pollSucceeded {
+		return nil
+	}
+	w.cutOffInside = w.isCutOffInside(facts)
+	for e := range facts.Exceptions {
+		if m := w.unresolved[e.Seq]; m != nil {
+			w.resolve(e.Seq, m, e.Problems, facts)
+			w.forget(e.Seq)
+		}
+	}
+	for seq, m := range w.unresolved {
+		w.resolve(seq, m, 0, facts)
+	}
+	for _, class := range w.history.ByClass {
+		class.Undated = w.history.Undated
+	}
+	return w.history
+}
+
+// addToHistory calls add with the history of all messages, and with that of the message's class.
+func (w *Watcher) addToHistory(seq int64, add func(*lifecycle.History)) {
+	add(w.history)
+	if w.cfg.ClassOf != nil {
+		add(w.history.ByClass[w.cfg.ClassOf(seq)])
+	}
+}
+
+// resolve adds a message without a result to the history, as of when it was last seen. One that
+// vanished without being seen gets the end time 0, so it has no age.
+func (w *Watcher) resolve(seq int64, m *message, problems account.Problem, facts *lifecycle.Facts) {
+	end := cmp.Or(m.settled, m.parked)
+	isLost := problems&account.Lost != 0 && facts.Account.Lost > 0
+	isParkedOrLost := problems&account.Parked != 0 || isLost
+	isWaiting := problems&(account.Stuck|account.EventPending) != 0
+	mayBeWaiting := end == 0 && !facts.Drained
+	isOnlySettled := end > 0 && m.parked == 0
+	mayBeDropped := facts.Account.Drops.Setting != "" || isLost && w.seesDeliveries()
+
+	switch {
+	case !isWaiting && mayBeDropped && m.attempt == 0: // without a known delivery it was no work, and must not count in a rate
+	case isWaiting, mayBeWaiting && !isParkedOrLost:
+		w.addToHistory(seq, func(h *lifecycle.History) { h.Open(m.due) })
+		w.addUnhandled(seq, m, true, false)
+	case isOnlySettled && !isParkedOrLost && w.isUnchecked(): // such a run has no better sign that a message was handled
+		w.addDone(seq, m, end)
+	default:
+		w.addToHistory(seq, func(h *lifecycle.History) { h.Dropped(m.due, end) })
+		w.addUnhandled(seq, m, false, problems&account.Parked != 0 || m.parked > 0)
+	}
+}
+
+// addDone adds a message that was handled to the history.
+func (w *Watcher) addDone(seq int64, m *message, at time.Duration) {
+	w.addToHistory(seq, func(h *lifecycle.History) {
+		h.Done(m.due, at)
+		h.Attempted(m.due, cmp.Or(m.retriedAt, at))
+	})
+}
+
+// addUnhandled adds the first attempt of a message without a result to the history.
+func (w *Watcher) addUnhandled(seq int64, m *message, isOpen, isParked bool) {
+	attemptEnd := m.retriedAt
+	mayBeForwarded := w.wire.routes.forwards && !m.retried // to a further queue, in which it still waits
+	if awaitsRetry := isOpen && m.mayComeBack() && !mayBeForwarded; attemptEnd == 0 && awaitsRetry {
+		attemptEnd = m.handedBack
+	}
+	if attemptEnd == 0 && isParked {
+		attemptEnd = cmp.Or(m.settled, m.parked)
+	}
+
+	w.addToHistory(seq, func(h *lifecycle.History) {
+		switch {
+		case attemptEnd > 0:
+			h.Attempted(m.due, attemptEnd)
+		case isOpen, w.cutOffInside && !isParked:
+			h.Unattempted(m.due)
+		default:
+			h.Traceless(m.due, m.settled)
+		}
+	})
+}
+
+// isCutOffInside reports whether the drain ended while the service was working off messages that it had acked. Those
+// without a result are then not known to be ignored.
+func (w *Watcher) isCutOffInside(facts *lifecycle.Facts) bool {
+	brokerIsEmpty := facts.Drain != nil && facts.Drain.Waiting == 0
+	if facts.Drained || !brokerIsEmpty || !w.finishesLate {
+		return false
+	}
+
+	for _, m := range w.unresolved {
+		if m.parked == 0 && m.mayComeBack() { // the drain may have waited only for a retry
+			return false
+		}
+	}
+	return true
+}
+
+// minRetryDelay is how long a requeued message must be away to count as retried. Otherwise it has only waited again.
+const minRetryDelay = 100 * time.Millisecond
+
+// cameBack records that the message was delivered again.
+func (m *message) cameBack(at time.Duration) {
+	isRetry := m.copied || at-m.handedBack >= minRetryDelay
+	if m.retriedAt == 0 && isRetry {
+		m.retriedAt = m.handedBack
+	}
+}

@@ -125,10 +125,8 @@ func (s *Search) narrowInterval(low, high float64) (value float64, more bool) {
 		return s.First, true
 	case s.Tied(high):
 		return high, true
-	case s.Max > 0 && low >= s.Max && s.IsRate():
-		return s.endToRetest(low, high)
 	case s.Max > 0 && low >= s.Max:
-		return 0, false
+		return s.retestAtMax(low, high)
 	case noneFailed:
 		return s.Clamp(low * stepFactor), true
 	case guess > 0:
@@ -209,6 +207,14 @@ func (s *Search) endToRetest(low, high float64) (value float64, more bool) {
 		}
 	}
 	return 0, false
+}
+
+// retestAtMax is endToRetest for a search whose maximum has held. The longest outage takes too long to repeat.
+func (s *Search) retestAtMax(low, high float64) (value float64, more bool) {
+	if !s.IsRate() {
+		return 0, false
+	}
+	return s.endToRetest(low, high)
 }
 
 // Answer returns the highest value that held, or 0, and the lowest that failed, or infinity. A

@@ -52,18 +52,20 @@ func (w *Watcher) resolve(seq int64, m *message, problems account.Problem, facts
 	isWaiting := problems&(account.Stuck|account.EventPending) != 0
 	mayBeWaiting := end == 0 && !facts.Drained
 	isOnlySettled := end > 0 && m.parked == 0
-	mayBeDropped := facts.Account.Drops.Setting != "" || isLost && w.seesDeliveries()
+	mayBeDropped := facts.Account.Drops.Setting != "" || (isLost && w.seesDeliveries())
 
 	switch {
-	case !isWaiting && mayBeDropped && m.attempt == 0: // without a known delivery it was no work, and must not count in a rate
-	case isWaiting, mayBeWaiting && !isParkedOrLost:
-		w.addToHistory(seq, func(h *lifecycle.History) { h.Open(m.due) })
-		w.addUnhandled(seq, m, true, false)
-	case isOnlySettled && !isParkedOrLost && w.isUnchecked(): // such a run has no better sign that a message was handled
+	case isWaiting:
+		w.addOpen(seq, m)
+	case mayBeDropped && m.attempt == 0: // without a known delivery it was no work, and must not count in a rate
+	case isParkedOrLost:
+		w.addDropped(seq, m, problems)
+	case mayBeWaiting:
+		w.addOpen(seq, m)
+	case isOnlySettled && w.isUnchecked(): // such a run has no better sign that a message was handled
 		w.addDone(seq, m, end)
 	default:
-		w.addToHistory(seq, func(h *lifecycle.History) { h.Dropped(m.due, end) })
-		w.addUnhandled(seq, m, false, problems&account.Parked != 0 || m.parked > 0)
+		w.addDropped(seq, m, problems)
 	}
 }
 
@@ -75,22 +77,39 @@ func (w *Watcher) addDone(seq int64, m *message, at time.Duration) {
 	})
 }
 
-// addUnhandled adds the first attempt of a message without a result to the history.
-func (w *Watcher) addUnhandled(seq int64, m *message, isOpen, isParked bool) {
+// addOpen adds a message that was still waiting at the end of the run.
+func (w *Watcher) addOpen(seq int64, m *message) {
 	attemptEnd := m.retriedAt
 	mayBeForwarded := w.wire.routes.forwards && !m.retried // to a further queue, in which it still waits
-	if awaitsRetry := isOpen && m.mayComeBack() && !mayBeForwarded; attemptEnd == 0 && awaitsRetry {
+	if attemptEnd == 0 && m.mayComeBack() && !mayBeForwarded {
 		attemptEnd = m.handedBack
-	}
-	if attemptEnd == 0 && isParked {
-		attemptEnd = cmp.Or(m.settled, m.parked)
 	}
 
 	w.addToHistory(seq, func(h *lifecycle.History) {
+		h.Open(m.due)
+		if attemptEnd > 0 {
+			h.Attempted(m.due, attemptEnd)
+		} else {
+			h.Unattempted(m.due)
+		}
+	})
+}
+
+// addDropped adds a message that was parked, or that left the queues without a result.
+func (w *Watcher) addDropped(seq int64, m *message, problems account.Problem) {
+	end := cmp.Or(m.settled, m.parked)
+	isParked := problems&account.Parked != 0 || m.parked > 0
+	attemptEnd := m.retriedAt
+	if attemptEnd == 0 && isParked {
+		attemptEnd = end
+	}
+
+	w.addToHistory(seq, func(h *lifecycle.History) {
+		h.Dropped(m.due, end)
 		switch {
 		case attemptEnd > 0:
 			h.Attempted(m.due, attemptEnd)
-		case isOpen, w.cutOffInside && !isParked:
+		case w.cutOffInside && !isParked:
 			h.Unattempted(m.due)
 		default:
 			h.Traceless(m.due, m.settled)

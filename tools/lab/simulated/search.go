@@ -129,6 +129,7 @@ func seriesOf(p *profile.Profile, o *sim.Result) *result.Series {
 		for column, value := range map[string]float64{
 			"oldest_work_seconds": o.Steps[i].WorkAge.Seconds(), "ready": float64(o.Steps[i].Ready), "unacked": float64(o.Steps[i].Unacked),
 			"offered": float64(second.Arrived), "applied": float64(second.Applied), "refused": 0,
+			result.UnfinishedColumn: float64(int(o.Steps[i].Ready) + max(0, int(o.Steps[i].Unacked)-p.TotalHandlers())),
 		} {
 			s.Numbers[column] = append(s.Numbers[column], value)
 		}

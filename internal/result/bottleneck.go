@@ -94,6 +94,11 @@ func (b *Bottleneck) NameAndQueue() string {
 	return b.Name + " in the queue " + b.Queue
 }
 
+// EvidenceInQueue returns the evidence for a text that has named the queue already.
+func (b *Bottleneck) EvidenceInQueue() string {
+	return strings.TrimPrefix(b.Evidence, QueuePrefix(b.Queue))
+}
+
 // Identified reports whether there is a bottleneck and it is known. It is false for nil, as in a result
 // of an earlier release.
 func (b *Bottleneck) Identified() bool {

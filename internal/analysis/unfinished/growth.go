@@ -138,7 +138,12 @@ func (g Growth) where(matches func(Trend) bool) Growth {
 
 // IsClearlyBelow reports whether another run is unlikely to grow faster than limit.
 func (g Growth) IsClearlyBelow(limit float64) bool {
-	mayGrow := func(t Trend) bool { return t.Place == Anywhere && t.Mid >= limit }
+	mayGrow := func(t Trend) bool {
+		if t.Class != "" { // its few messages vary more
+			return t.High >= limit
+		}
+		return t.Place == Anywhere && t.Mid >= limit
+	}
 	return g.Steepest().High < limit && !slices.ContainsFunc(g.Trends, mayGrow)
 }
 

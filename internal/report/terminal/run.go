@@ -137,7 +137,7 @@ func bottleneckFields(r *result.Result, b *result.Bottleneck) []Field {
 	default:
 		return []Field{{
 			Label: "Limit",
-			Text:  b.NameAndQueue() + ". " + strings.TrimPrefix(b.Evidence, result.QueuePrefix(b.Queue)),
+			Text:  b.NameAndQueue() + ". " + b.EvidenceInQueue(),
 			Lines: 4,
 		}, {Label: "Advice", Text: b.Advice, Lines: 2, Whole: true}}
 	}

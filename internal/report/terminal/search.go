@@ -75,7 +75,7 @@ func searchFields(s *search.Search, columns int, tooBusy bool) []Field {
 // names.
 func limitText(b *result.Bottleneck) string {
 	if b.Advice == "" || b.Identified() && len(b.Set) == 0 {
-		return strings.TrimSpace(b.Advice + " " + b.Evidence)
+		return strings.TrimSpace(b.Advice + " " + b.EvidenceInQueue())
 	}
 	return b.Advice
 }

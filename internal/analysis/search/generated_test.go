@@ -1,6 +1,7 @@
 package search_test
 
 import (
+	"context"
 	"errors"
 	"math/rand/v2"
 	"slices"
@@ -169,6 +170,45 @@ func TestJudge_needsAMessageToHaveFinished(t *testing.T) {
 		delete(s.Numbers, result.UnfinishedColumn)
 		if p, err := (search.Rate{Profile: y.profile(100)}).Judge(r, s, nil, 100); err != nil || !p.Holds {
 			t.Errorf("%s in a stored run: %+v, %v; want it to hold", code, p, err)
+		}
+	}
+}
+
+func TestSearch_goesOnAfterItHasCutOffABacklog(t *testing.T) {
+	t.Parallel()
+	lost := result.Finding{Severity: result.Error, Code: result.CodeLost}
+	autoAck := result.Finding{Severity: result.Warning, Code: result.CodeAutoAck}
+	for name, row := range map[string]struct {
+		rate     float64
+		exitCode int
+		findings []result.Finding
+		drained  bool
+		want     error
+	}{
+		"lost from memory":   {400, result.ExitBroken, []result.Finding{lost, autoAck}, false, nil},
+		"not audited":        {400, result.ExitInvalid, []result.Finding{{Severity: result.Error, Code: result.CodeAccount}}, false, nil},
+		"lost by late acks":  {400, result.ExitBroken, []result.Finding{lost}, false, search.ErrBroken},
+		"lost after a drain": {400, result.ExitBroken, []result.Finding{lost, autoAck}, true, search.ErrBroken},
+		"without overload":   {50, result.ExitBroken, []result.Finding{lost, autoAck}, false, search.ErrBroken},
+		"and applied twice": {
+			400, result.ExitBroken, []result.Finding{lost, autoAck, {Severity: result.Error, Code: result.CodeDuplicateEffects}}, false, search.ErrBroken,
+		},
+	} {
+		y := queueingSystem{Place: inMemory, IsService: true, Share: 1, Handlers: 1, Capacity: 100}
+		s := search.ForRate(y.profile(row.rate), search.Fixed{})
+		s.LimitRate(row.rate)
+		s.Min = row.rate
+		all := search.Series{Searches: []*search.Search{s}, Run: func(context.Context, search.Job) (*result.Result, *result.Series, error) {
+			r, series := y.run(rand.New(rand.NewPCG(1, 1)), s.ProfileFor(row.rate))
+			r.Verdict = map[int]result.Verdict{result.ExitBroken: result.Fail, result.ExitInvalid: result.Invalid}[row.exitCode]
+			r.Run.ExitCode = row.exitCode
+			r.Findings = row.findings
+			r.Drain = &result.Drain{Completed: row.drained}
+			return r, series, nil
+		}}
+
+		if err := all.Go(t.Context()); !errors.Is(err, row.want) || all.Found() {
+			t.Errorf("%s: %v, %s; want %v, and no rate", name, err, s.Headline(), row.want)
 		}
 	}
 }

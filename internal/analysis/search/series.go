@@ -140,6 +140,7 @@ func (s *Series) runProbe(ctx context.Context, search *Search, value float64) er
 		return err
 	}
 	s.Results = append(s.Results, r)
+	r = search.withoutCutOffBacklog(r, samples, value)
 	if r.BrokeGuarantee() {
 		s.BrokenDir = filepath.Join(s.Dir, dir)
 		return fmt.Errorf("at %s %w: see %s", search.ValueText(value), ErrBroken, s.BrokenDir)

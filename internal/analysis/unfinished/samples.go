@@ -25,15 +25,17 @@ func (l *load) samples(column string) (known samples) {
 }
 
 // queueAgeMisleads reports whether the age in the work queue may grow although the consumers keep up. That happens if
-// a service's deliveries are not seen. Until the audit, a message that it has ignored seems to be still queued. And
-// JetStream and SQS keep a delayed retry in the queue.
+// a service's deliveries are not seen. A message that waits for a retry then seems to be still queued, and until the
+// audit, so does one that the service has ignored. JetStream and SQS keep a delayed retry in the queue itself.
 func (l *load) queueAgeMisleads(isAudited bool) bool {
 	p := l.profile
 	_, hasColumn := l.series.Numbers[result.UnfinishedColumn]
 	if !hasColumn || !p.Service.Configured() || len(l.samples("acked").values) > 0 {
 		return false
 	}
-	return !isAudited || p.Broker == profile.BrokerJetStream || p.Broker == profile.BrokerSQS
+
+	hasRetries := slices.ContainsFunc(l.samples("retry_debt").values, func(n float64) bool { return n > 0 })
+	return !isAudited || hasRetries || p.Broker == profile.BrokerJetStream || p.Broker == profile.BrokerSQS
 }
 
 // atBroker returns the messages that wait for a handler, as far as the broker counts them: in the work queue or in a

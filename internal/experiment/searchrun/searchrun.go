@@ -55,10 +55,14 @@ func runProbe(ctx context.Context, rn *experiment.Runner, job search.Job) (*resu
 	variants := job.Search.ProfileVariants(job.Value)
 	early := experiment.EarlyEnd{SkipDrain: failsEarly, Objective: job.Objective}
 	res, err := rn.RunOnce(ctx, job.Dir, probeSettings(job.Search, variants[0], job.Value), early, variants...)
-	if err != nil || res.BrokeGuarantee() {
+	if err != nil {
 		return res, nil, err
 	}
+
 	series, err := result.ReadSeries(job.Dir)
+	if err != nil && res.BrokeGuarantee() { // that matters more
+		return res, nil, nil
+	}
 	return res, series, err
 }
 

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"spillway/internal/lifecycle"
+	"spillway/internal/result"
 	"spillway/internal/validate/account"
 )
 
@@ -50,7 +51,7 @@ func (w *Watcher) resolve(seq int64, m *message, problems account.Problem, facts
 	isLost := problems&account.Lost != 0 && facts.Account.Lost > 0
 	isParkedOrLost := problems&account.Parked != 0 || isLost
 	isWaiting := problems&(account.Stuck|account.EventPending) != 0
-	mayBeWaiting := end == 0 && !facts.Drained
+	mayBeWaiting := end == 0 && !facts.Drained && !isIdleAndEmpty(facts)
 	isOnlySettled := end > 0 && m.parked == 0
 	mayBeDropped := facts.Account.Drops.Setting != "" || (isLost && w.seesDeliveries())
 
@@ -67,6 +68,13 @@ func (w *Watcher) resolve(seq int64, m *message, problems account.Problem, facts
 	default:
 		w.addDropped(seq, m, problems)
 	}
+}
+
+// isIdleAndEmpty reports whether a drain timed out although the service had long been idle, and the audit has found
+// every queue empty. A broker's stale counts can cause that.
+func isIdleAndEmpty(facts *lifecycle.Facts) bool {
+	a := &facts.Account
+	return facts.Drain != nil && facts.Drain.IdleSeconds >= result.StallTime.Seconds() && a.Queued+a.NotAudited == 0
 }
 
 // addDone adds a message that was handled to the history.

@@ -27,6 +27,11 @@ func (r *Result) Crashed() bool {
 	return slices.ContainsFunc(r.Service.Exits, func(e ServiceExit) bool { return !e.IsClean() })
 }
 
+// CrashedUnderLoad is like Crashed, but false for a service that was only too slow to stop, and killed after the drain.
+func (r *Result) CrashedUnderLoad() bool {
+	return r.Crashed() && slices.ContainsFunc(r.Service.Exits, func(e ServiceExit) bool { return !e.IsClean() && e.Process != "" })
+}
+
 // FirstCrash returns the finding of the first exit that was not clean, or the zero value. Each exit
 // has one finding, in the same order.
 func (r *Result) FirstCrash() Finding {

@@ -73,3 +73,16 @@ func TestRead_derivesTheCheckOfAFinding(t *testing.T) {
 		t.Errorf("%+v", r.Findings)
 	}
 }
+
+func TestCrashedUnderLoad_ignoresTheKillAtTheEnd(t *testing.T) {
+	t.Parallel()
+	r := &Result{Service: &UserService{Exits: []ServiceExit{{}}}}
+	if !r.Crashed() || r.CrashedUnderLoad() {
+		t.Errorf("slow to stop: crashed %t, under load %t", r.Crashed(), r.CrashedUnderLoad())
+	}
+
+	r.Service.Exits = []ServiceExit{{Process: "2"}, {}}
+	if !r.CrashedUnderLoad() {
+		t.Error("a process that a signal ended has not crashed")
+	}
+}

@@ -155,7 +155,7 @@ func (pr *prober) runProbe(ctx context.Context, probe *plan.Probe) error {
 	case res.BrokeGuarantee():
 		return exit.New(result.ExitBroken, fmt.Errorf("no plan: the run of %s broke a guarantee: %s; see %s",
 			probe.Purpose, result.Plain(res.FirstError()), dir))
-	case res.Crashed():
+	case res.CrashedUnderLoad():
 		return exit.Invalid(fmt.Errorf("no plan: in the run of %s, %s; see %s", probe.Purpose, result.Plain(res.FirstCrash().Message()), dir))
 	case !res.Measured():
 		err := fmt.Errorf("no plan: the run of %s is invalid: %s; see %s", probe.Purpose, result.Plain(res.FirstError()), dir)

@@ -10,7 +10,7 @@ import (
 func JudgeRaces(status Status, summary string, res *result.Result) (c result.Check, warnings []result.Finding) {
 	const setCount = "if it runs more than once, set service.count: 2, or else service.count: 1"
 	c.Name = result.CheckRaces
-	if res == nil || res.Crashed() {
+	if res == nil || res.CrashedUnderLoad() {
 		return c.WithFinding(result.CheckUnknown, secondInstanceFailure(res)), nil
 	}
 

@@ -24,7 +24,7 @@ func TestJudgeRaces(t *testing.T) {
 		"a write differs":             {Inconclusive, shared, result.CheckUnknown, 0},
 		"one stands by":               {Pass, run(result.UserService{}), result.CheckUnknown, 0},
 		"its port is taken":           {Inconclusive, nil, result.CheckUnknown, 0},
-		"both migrate, and one exits": {Fail, run(result.UserService{Exits: []result.ServiceExit{{Status: new(1)}}}), result.CheckUnknown, 0},
+		"both migrate, and one exits": {Fail, run(result.UserService{Exits: []result.ServiceExit{{Process: "2", Status: new(1)}}}), result.CheckUnknown, 0},
 	} {
 		c, warnings := JudgeRaces(row.status, "", row.res)
 		if c.Status != row.want || len(warnings) != row.warnings || c.Status != result.CheckPass && !strings.Contains(c.Evidence, "service.count") {

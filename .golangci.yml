@@ -259,6 +259,7 @@ linters:
             - github.com/HdrHistogram/hdrhistogram-go$
             - github.com/aclements/go-moremath/stats$
             - spillway/internal/analysis
+            - spillway/internal/broker/ackbatch$
             - spillway/internal/broker/topology$
             - spillway/internal/sys/wholefile$
             - spillway/internal/input

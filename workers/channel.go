@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"spillway/internal/broker"
+	"spillway/internal/broker/ackbatch"
 	"spillway/internal/envelope"
 	"spillway/internal/event"
 	"spillway/workers/retry"
@@ -121,7 +122,9 @@ func (s *session) loop() {
 		case <-callEnded:
 			s.collector.free++
 			s.settleAll()
-			s.ackAllFinished()
+			if ackbatch.IsDue(s.acks.finished, s.service.cfg.AckBatch, true) {
+				s.ackAllFinished()
+			}
 		case req := <-s.earlyAcks:
 			s.serveEarlyAck(req)
 		case <-ticker.C:
@@ -229,7 +232,7 @@ func (s *session) settle(result handlerResult) {
 	switch result.settlement {
 	case ack:
 		s.acks.finish(result.delivery.Tag)
-		if s.acks.finished >= s.service.cfg.AckBatch {
+		if ackbatch.IsDue(s.acks.finished, s.service.cfg.AckBatch, false) {
 			s.ackFinishedPrefix()
 		}
 	case reject:

@@ -219,7 +219,7 @@ func (p *Parking) route(ctx context.Context, o *redrive.Options, namespace admin
 
 func (p *Parking) redriveAndWork(ctx context.Context, o redrive.Options, namespace admin.Namespace) (sum redrive.Summary, done Processed, err error) {
 	db, err := postgres.Open(ctx, postgres.Config{
-		URI: p.Servers.Postgres, Schema: sut.SchemaPrefix + p.RunID, MaxConns: builtin.HandlerConnections(p.Profile) + 1, ApplicationName: "spillway-redrive",
+		URI: p.Servers.Postgres, Schema: sut.SchemaPrefix + p.RunID, MaxConns: p.Profile.HandlerConnections() + 1, ApplicationName: "spillway-redrive",
 	})
 	if err != nil {
 		return sum, done, sut.Errorf("database: %w", err)

@@ -30,7 +30,7 @@ func ByItem[T any](t *profile.Topology, byQueue []T) (items [][]T) {
 }
 
 // QueueOf returns the function that gives a message's index in WorkQueues, or nil without topology.queues. Like ClassOf,
-// it depends only on the seed and the sequence number. The orders of an item take turns among its queues.
+// it depends only on the seed and the sequence number.
 func QueueOf(p *profile.Profile, seed uint64) func(seq int64) int {
 	if len(p.Topology.Queues) == 0 {
 		return nil
@@ -45,16 +45,25 @@ func QueueOf(p *profile.Profile, seed uint64) func(seq int64) int {
 		byClass = append(byClass, byItem[item])
 	}
 	classOf := ClassOf(&p.Load, seed)
-	orderOf := orderOf(&p.Load)
+	queueInItem := QueueInItem(&p.Load)
 	return func(seq int64) int {
 		queues := byClass[0]
 		if classOf != nil {
 			queues = byClass[classOf(seq)]
 		}
+		return queues[queueInItem(seq, len(queues))]
+	}
+}
+
+// QueueInItem returns the function that chooses one of an item's queues for a message. That is the number of its order,
+// modulo the number of queues.
+func QueueInItem(l *profile.Load) func(seq int64, queues int) int {
+	orderOf := orderOf(l)
+	return func(seq int64, queues int) int {
 		order := max(0, seq)
 		if orderOf != nil {
 			order = orderOf(order)
 		}
-		return queues[order%int64(len(queues))]
+		return int(order % int64(queues))
 	}
 }

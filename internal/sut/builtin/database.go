@@ -12,7 +12,6 @@ import (
 	"spillway/internal/result"
 	"spillway/internal/sut"
 	"spillway/internal/validate"
-	"spillway/workers/inbox"
 )
 
 // twoPools is the database of a run with workers.pool_size. The handlers have a pool of exactly
@@ -28,7 +27,7 @@ func (s *System) openTwoPools(ctx context.Context, schema string) (sut.Database,
 	if err != nil {
 		return nil, sut.Errorf("database: %w", err)
 	}
-	handlers, err := postgres.Open(ctx, s.DatabaseConfig(schema, HandlerConnections(s.Profile), "spillway"))
+	handlers, err := postgres.Open(ctx, s.DatabaseConfig(schema, s.Profile.HandlerConnections(), "spillway"))
 	if err != nil {
 		overhead.Close()
 		return nil, sut.Errorf("database: %w", err)
@@ -72,38 +71,20 @@ func DatabaseConnections(p *profile.Profile) int {
 
 // pooledConnections returns the total size of the run's connection pools.
 func pooledConnections(p *profile.Profile) int {
-	return max(1, p.Workers.Processes)*HandlerConnections(p) + overheadConnections
+	return max(1, p.Workers.Processes)*p.HandlerConnections() + overheadConnections
 }
 
-// HandlerConnections returns the maximum number of connections that the handlers of one process
-// use.
-func HandlerConnections(p *profile.Profile) int {
-	if p.Workers.PoolSize > 0 {
-		return p.Workers.PoolSize
-	}
-	if p.Inbox.Strategy == inbox.StrategyBatch { // only the batch writers (lanes) use the database
-		return p.Inbox.Batch.Lanes
-	}
-	processes := max(1, p.Workers.Processes)
-	handlers := 0
-	for _, w := range p.WorkersByQueue() {
-		workersPerProcess := (max(w.Count, w.Scale.Max) + processes - 1) / processes // rounded up
-		handlers += workersPerProcess * w.Concurrency
-	}
-	return handlers
-}
-
-// capPool limits the default pool of a profile with topology.queues to half of the server's connections.
+// capPool applies profile.Profile.PoolCap.
 func (s *System) capPool(ctx context.Context) error {
 	p := s.Profile
-	if len(p.Topology.Queues) == 0 || p.Workers.PoolSize > 0 || !p.NeedsDatabase() {
+	if !p.HasCappedPool() {
 		return nil
 	}
 	limit, err := postgres.MaxConnections(ctx, s.DatabaseConfig(sut.SchemaPrefix+s.RunID, 1, "spillway"))
 	if err != nil {
 		return sut.Errorf("database: %w", err)
 	}
-	if size := max(1, limit/2/max(1, p.Workers.Processes)); HandlerConnections(p) > size {
+	if size := p.PoolCap(limit); size > 0 {
 		s.Profile = p.WithPoolSize(size, fmt.Sprintf("%d handlers share half of the server's %d connections", p.TotalHandlers(), limit))
 		s.Logf("note: %s", s.Profile.Adapted[len(p.Adapted)])
 	}

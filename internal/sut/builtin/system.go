@@ -126,7 +126,7 @@ func (s *System) addWorkers() (err error) {
 		},
 	}
 	if s.DB.Schema() != "" {
-		c.Postgres = s.DatabaseConfig(s.DB.Schema(), HandlerConnections(s.Profile), "spillway-worker")
+		c.Postgres = s.DatabaseConfig(s.DB.Schema(), s.Profile.HandlerConnections(), "spillway-worker")
 		c.PoolStats = s.DB.PoolStats
 	}
 	if w.Remote != nil {
@@ -159,7 +159,7 @@ func (s *System) configureMeter(c *utilization.Config) {
 		return
 	}
 	c.Database = postgres.NewHandlerSampler(s.DatabaseConfig(s.DB.Schema(), 1, "spillway-sampler"))
-	perProcess := HandlerConnections(p)
+	perProcess := p.HandlerConnections()
 	switch p.Inbox.Strategy {
 	case inbox.StrategyNone:
 		perProcess = 0

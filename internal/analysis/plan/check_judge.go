@@ -184,7 +184,7 @@ func (check *Check) wronglyParked(r *result.Result) int64 {
 	case check.Plan.ChoosesServiceRetries():
 		return ParkedValid(r) // a user's service gives no reasons for parking, so every valid message counts
 	default:
-		return check.Request.WronglyParked(r)
+		return max(0, check.Request.WronglyParked(r)-exhaustedPoison(check.Profile, r))
 	}
 }
 

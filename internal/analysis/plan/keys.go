@@ -30,7 +30,7 @@ const (
 var treatments = map[treatment][]string{
 	modelled: {
 		"seed", "broker", "faults", "drain", "retry", "network.broker_delay", "network.database_delay",
-		"load.rate", "load.duration", "load.warmup", "load.arrivals", "load.shape", "load.backlog", "load.classes",
+		"load.rate", "load.duration", "load.warmup", "load.arrivals", "load.shape", "load.backlog", "load.classes", "load.confirm_window",
 		"workers.count", "workers.prefetch", "workers.concurrency", "workers.ack_batch", "workers.ack_interval", "workers.handler_timeout",
 		"workers.rate_limit", "workers.pool_size", "workers.service", "workers.fail", "workers.breaker", "workers.batch",
 		"topology.strategy", "topology.shards", "topology.dead_letter_strategy", "topology.consumer_timeout", "topology.tiers",
@@ -44,7 +44,7 @@ var treatments = map[treatment][]string{
 		"workers.heartbeat", "workers.retry_publish_timeout",
 	},
 	calibrated: {
-		"load.catch_up", "load.publishers", "load.confirm_window", "load.shed_after", "load.size", "load.sizes", "load.skus", "load.sku_draw",
+		"load.catch_up", "load.publishers", "load.shed_after", "load.size", "load.sizes", "load.skus", "load.sku_draw",
 		"load.count_min", "load.count_max", "load.aggregates", "load.schemas.v2",
 		"request", "message", "service", "setup", "workers.processes", "inbox.strategy", "inbox.batch", "inbox.events", "inbox.retention",
 		"topology.nodes", "topology.queue_type", "topology.subscriber", "topology.delivery_limit", "topology.delivery_limit_to",
@@ -72,6 +72,12 @@ func treatmentOf(path string) (found treatment) {
 	return found
 }
 
+// IsModelled reports whether the simulation of p uses a key. It has the stock rows only for calls in a transaction.
+func IsModelled(p *profile.Profile, path string) bool {
+	choosesRow := isWithin(path, "load.skus") || isWithin(path, "load.sku_draw")
+	return treatmentOf(path) == modelled || (choosesRow && p.Workers.Service.InTransaction)
+}
+
 // IgnoredKeys returns the settings of p that are not modelled, as path=value. measured is the profile
 // of the measured run, or nil if that is unknown.
 func IgnoredKeys(p, measured *profile.Profile) (out []string) {
@@ -83,7 +89,7 @@ func IgnoredKeys(p, measured *profile.Profile) (out []string) {
 	}
 	for _, path := range slices.Sorted(maps.Keys(values)) {
 		t := treatmentOf(path)
-		if t == modelled || t == irrelevant {
+		if t == irrelevant || IsModelled(p, path) {
 			continue
 		}
 		value := values[path]

@@ -36,6 +36,7 @@ func TestKeys_ignored(t *testing.T) {
 		"modelled and irrelevant keys": {with("network.database_delay=50ms", "workers.pool_size=2", "name=other"), with(), nil},
 		"as measured":                  {with("load.skus=10"), with("load.skus=10"), nil},
 		"not as measured":              {with("load.sku_draw.hot_share=0.5"), with(), []string{"load.sku_draw.hot_share=0.5"}},
+		"rows in a transaction":        {with("load.skus=10", "workers.service.in_transaction=true"), with(), nil},
 		"unmodelled, also as measured": {with("publish.mode=outbox"), with("publish.mode=outbox"), []string{"publish.mode=outbox"}},
 		"unmodelled, only as measured": {with(), with("effect.kind=http"), []string{"effect.kind=none"}},
 	} {

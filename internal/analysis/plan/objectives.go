@@ -7,7 +7,11 @@ import (
 	"slices"
 	"time"
 
+	"spillway/internal/profile"
 	"spillway/internal/result"
+	"spillway/internal/settings"
+	"spillway/workers/retry"
+	"spillway/workers/service"
 )
 
 // The paths in result.json of the figures that are predicted for a user's service.
@@ -57,6 +61,27 @@ func MissedDrain(drain *float64, within time.Duration) []string {
 func Exhausted(r *result.Result) int64 {
 	byReason := r.Messages.ParkedByReason
 	return byReason["attempts-exhausted"] + byReason["age-exhausted"] + byReason["budget-exhausted"]
+}
+
+// exhaustedPoison returns how many messages of a run fail permanently, and yet count in Exhausted, since their batches
+// were retried. It repeats the run's draws.
+func exhaustedPoison(p *profile.Profile, r *result.Result) (poison int64) {
+	if r.Batches == nil {
+		return 0
+	}
+
+	classes := p.WorkersByClass()
+	classOf := settings.ClassOf(&p.Load, r.Run.Seed)
+	for seq := range r.Messages.Offered {
+		fail := classes[0].Fail
+		if classOf != nil {
+			fail = classes[classOf(seq)].Fail
+		}
+		if service.Draw(settings.Shares(fail), r.Run.Seed, seq, 1) == service.Permanent {
+			poison++
+		}
+	}
+	return max(0, poison-r.Messages.ParkedByReason[string(retry.ForbiddenTransition)])
 }
 
 // The periods over which rare failures are counted.

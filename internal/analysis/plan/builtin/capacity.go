@@ -7,8 +7,6 @@ import (
 	"slices"
 
 	"spillway/internal/analysis/format"
-	"spillway/internal/analysis/plan"
-	"spillway/internal/analysis/plan/queueing"
 	"spillway/internal/profile"
 )
 
@@ -34,8 +32,8 @@ func (m *model) sharedBounds() (bounds []bound) {
 		}
 	}
 	addCalls("workers.service.quota", workers.Service.Quota, "the dependency's quota is used up", workers.Service.Quota)
-	if pool := poolSizeOf(p); pool > 0 {
-		addCalls("workers.pool_size", float64(workers.PoolSize), "all database connections are in use", float64(pool)/m.transactionSeconds())
+	if pool := m.calibration.totalPoolSize(p); pool > 0 {
+		addCalls("workers.pool_size", float64(m.calibration.poolSize(p)), "all database connections are in use", float64(pool)/m.transactionSeconds())
 	}
 	addCalls("workers.rate_limit", workers.RateLimit, "workers.rate_limit is reached", workers.RateLimit)
 	for i, q := range p.Topology.Queues {
@@ -95,12 +93,13 @@ func (m *model) workerBound() bound {
 // boundOfOneQueue returns the limit of the handlers, or of their prefetch if that leaves them idle. The arguments name them.
 func (m *model) boundOfOneQueue(handlers, allHandlers, prefetchKey string) bound {
 	workers := &m.profile.Workers
-	handlerRate := float64(m.handlerCount()) * messagesPerCall(m.profile) / m.handlerSeconds()
+	busy := m.handlerSeconds() + m.sleepSeconds()
+	handlerRate := float64(m.handlerCount()) * messagesPerCall(m.profile) / busy
 	idle := m.refillSeconds()
 	if workers.Prefetch < workers.Batch.Size { // no batch can fill
 		idle += workers.Batch.Linger.Seconds()
 	}
-	if prefetchRate := float64(workers.Count*workers.Prefetch) / (m.handlerSeconds() + idle); prefetchRate < handlerRate {
+	if prefetchRate := float64(workers.Count*workers.Prefetch) / (busy + idle); prefetchRate < handlerRate {
 		// A negligible idle time lowers the rate too, but is not blamed on the prefetch.
 		if idle > idleShare*m.handlerSeconds() || workers.Prefetch < workers.Concurrency*workers.Batch.Size {
 			return bound{fmt.Sprintf("%s=%d", prefetchKey, workers.Prefetch), "the prefetch limit leaves handlers idle", prefetchRate}
@@ -140,10 +139,6 @@ func (m *model) attemptRate(rate float64) float64 {
 	return rate * meanOverClasses(m.profile, m.attemptsPerMessage)
 }
 
-func (m *model) attemptsPerMessage(class *profile.Workers) float64 {
-	return queueing.Amplification(class.Fail.Transient, m.profile.Retry.Attempts)
-}
-
 func (m *model) utilisationAt(rate float64) float64 {
 	return m.attemptRate(rate) / m.attemptCapacity()
 }
@@ -168,17 +163,6 @@ func (m *model) handlerSeconds() float64 {
 	return meanOverClasses(m.profile, ofAllAttempts) / m.attemptRate(1)
 }
 
-// callSeconds is handlerSeconds for one class.
-func (m *model) callSeconds(class *profile.Workers) float64 {
-	usual := class.Service.MeanTime().Seconds() + batchWorkTime(m.profile) + m.calibration.Database.Mean().Seconds()
-	fail := &class.Fail
-	if fail.Time == 0 {
-		return usual
-	}
-	share := fail.Transient + fail.Unknown + fail.Permanent
-	return (1-share)*usual + share*min(fail.Time, class.HandlerTimeout).Seconds()
-}
-
 // transactionSeconds returns the mean time for which a call holds a database connection.
 func (m *model) transactionSeconds() float64 {
 	if m.profile.Workers.Service.InTransaction {
@@ -189,14 +173,9 @@ func (m *model) transactionSeconds() float64 {
 
 // databaseConnections returns how many connections the handlers of all queues open to one database.
 func (m *model) databaseConnections() int {
-	n := m.handlerCount()
-	if m.profile.Inbox.Strategy == plan.InboxBatch {
-		n = m.profile.Inbox.Batch.Lanes * max(1, m.profile.Workers.Processes)
-	}
-	if pool := m.profile.Workers.PoolSize * max(1, m.profile.Workers.Processes); pool > 0 {
-		n = min(n, pool)
-	}
-	return n * m.req.Queues
+	p := m.profile
+	perProcess := cmp.Or(m.calibration.poolSize(p), p.HandlerConnections())
+	return perProcess * max(1, p.Workers.Processes) * m.req.Queues
 }
 
 // reservedConnections are left for the superuser, monitoring and migrations.

@@ -14,6 +14,8 @@ import (
 
 // This file says why a plan is missed.
 
+const poisonCause = "a permanent failure fails its whole batch; set workers.batch.on_failure=each"
+
 // parkedText says how many messages run out of retries, and why.
 func (m *model) parkedText(f *Forecast) string {
 	p := m.profile
@@ -23,8 +25,8 @@ func (m *model) parkedText(f *Forecast) string {
 		cause = "handlers exceed workers.handler_timeout=" + timeout.String()
 	case f.FirstRun.OverQuota > 0:
 		cause = "calls exceed workers.service.quota; set workers.rate_limit to it"
-	case p.Workers.Batch.Size > 0 && p.Workers.Batch.OnFailure == profile.FailAll && p.WorstFail().Permanent > 0:
-		cause = "a permanent failure fails its whole batch; set workers.batch.on_failure=each"
+	case hasPoisonedBatches(p):
+		cause = poisonCause
 	case m.req.Outage > 0 && f.Result.Messages.ParkedByReason["attempts-exhausted"] > 0:
 		cause = retriesOf(p).String() + " add up to " + survivedText(p)
 	}

@@ -144,7 +144,7 @@ func TestCalls_havePlans(t *testing.T) {
 		// A worker does 50 / 0.255 s, and 163 msg/s if 20 % slower.
 		"a batch":       {300, []string{"workers.concurrency=1", "workers.service.mean=200ms", "workers.batch={size: 50, per_message: 1ms}"}, "MET", "workers.count=2"},
 		"its prefetch":  {300, []string{"workers.concurrency=2", "workers.service.mean=200ms", "workers.batch.size=50"}, "MET", "workers.prefetch=100"},
-		"a poisoned":    {100, []string{"workers.batch.size=50", "workers.fail.permanent=0.01"}, "MISSED", "on_failure=each"},
+		"a poisoned":    {100, []string{"workers.batch.size=50", "workers.fail.permanent=0.01"}, "MET", "on_failure=each"},
 		"above a quota": {60, []string{"workers.service.quota=50"}, "MISSED", "the limit of workers.service.quota=50 is 50"},
 		"above a pool":  {110, []string{inTransaction, "workers.pool_size=10"}, "MISSED", "the limit of workers.pool_size=10 is 100"},
 		"below a pool":  {60, []string{inTransaction, "workers.pool_size=10"}, "MET", "all database connections are in use"},

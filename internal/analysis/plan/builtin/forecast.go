@@ -83,6 +83,8 @@ type simulator struct {
 	traffic       arrival.Shape // if not nil, it replaces the profile's load
 	duringBacklog bool          // latencies are those of the messages that arrive until the backlog has drained
 	start         float64       // where traffic begins within the request's whole traffic, in seconds
+	maxDelay      time.Duration // see sim.Config.MaxDelay
+	warmup        time.Duration // latencies are those of later messages, even if the profile's warm-up is shorter
 }
 
 // repeat simulates up to the given number of runs, and aggregates them. It returns the first run alone if the system
@@ -134,9 +136,12 @@ func (how simulator) once(p *profile.Profile, c *Calibration, replicate int, eve
 		return nil, err
 	}
 	s.Replicate = uint64(replicate)
+	s.MaxDelay = how.maxDelay
+	s.Warmup = max(s.Warmup, how.warmup)
 	s.MeasuresBacklogOnly = how.duringBacklog
 	if how.traffic != nil {
 		s.Load = how.traffic
+		s.HasConstantRate = false
 	}
 	run := sim.RunSlice
 	if how.coarse {

@@ -66,9 +66,6 @@ func (pl *planner) addCertainty(f *Forecast, disagreements []string) {
 		certainty.AddCaveat("the runs used bodies of %d bytes: the requested %d bytes affect only the disk estimate, not the speed of handlers and servers",
 			c.Size, pl.req.Size)
 	}
-	if windowFills(pl.model.profile, c) {
-		certainty.AddCaveat("%s", windowCaveat)
-	}
 	for _, objective := range f.borderlineObjectives(pl.req.SLOs) {
 		certainty.AddCaveat("%s holds in some simulated runs and not in others", objective)
 	}
@@ -91,18 +88,12 @@ func addRunCaveats(c *plan.Certainty, runs []plan.Throughput) {
 		c.AddCaveat("the bottleneck of a run is unclear, so the model may miss it")
 	}
 	c.AddCPUCaveat(runs)
-	if anyRun(func(b *result.Bottleneck) bool { return b.Identified() && b.Name == result.BottleneckRowLock }) {
+	if slices.ContainsFunc(runs, func(t plan.Throughput) bool {
+		b := t.Result.Bottleneck
+		return b.Identified() && b.Name == result.BottleneckRowLock && !t.Profile.Workers.Service.InTransaction
+	}) {
 		c.AddCaveat("a run waited for row locks, which are not modelled: more handlers may not help")
 	}
-}
-
-const windowCaveat = "the publishers' confirm window fills at this rate, which is not modelled: raise load.confirm_window or load.publishers"
-
-// windowFills reports whether the network delay to the broker would fill the publishers' confirm
-// window, their limit of unconfirmed messages. It allows for bursts of twice the mean rate.
-func windowFills(p *profile.Profile, c *Calibration) bool {
-	const bursts = 2
-	return bursts*p.Load.Rate*c.brokerDelay.Seconds() > float64(p.Load.Publishers*p.Load.ConfirmWindow)
 }
 
 // Factors by which the servers and the handlers' work may be slower in a run than in the
@@ -142,8 +133,8 @@ func (f *Forecast) findUncertain(p *profile.Profile, c *Calibration, events floa
 		commonReason = "the model ignores " + strings.Join(f.Missing, ", ")
 	case applied != nil && c.MaxRate > 0 && c.isUntestedRate(*applied):
 		commonReason = "no run reached more than " + format.Rate(c.MaxRate)
-	case windowFills(p, c):
-		commonReason = windowCaveat
+	case p.Load.Rate > c.maxPublishRate(p) && f.Result.OldestAge.Unsettled.Max > p.Load.ShedAfter.Seconds():
+		commonReason = "a run sheds the messages that wait for the confirm window beyond load.shed_after"
 	}
 	f.uncertain = map[string]string{}
 	for _, m := range f.Measures() {

@@ -27,6 +27,8 @@ func (m *model) findMisses(f *Forecast) []string {
 	}
 	if m.req.WronglyParked(f.Result) > 0 {
 		misses = append(misses, m.parkedText(f))
+	} else if perDay := m.innocentParkedPerDay(f); perDay >= 1 {
+		misses = append(misses, fmt.Sprintf("about %s valid messages a day are parked after their last retry: %s", format.Count(perDay), poisonCause))
 	}
 	end := levelsAt(f.FirstRun, f.loadEnd())
 	switch {
@@ -65,6 +67,10 @@ func (m *model) missesByFormula() []string {
 		}
 		misses = append(misses, fmt.Sprintf("the queue grows %s: the limit of %s is %s",
 			how, b.name, format.Rate(m.totalQueues()*b.rate/m.attemptRate(1))))
+	}
+	if limit := m.calibration.maxPublishRate(m.profile); m.profile.Load.Rate >= limit {
+		misses = append(misses, fmt.Sprintf("the publishers fall behind: the limit of load.confirm_window=%d is %s; raise it, or load.publishers",
+			m.profile.Load.ConfirmWindow, format.Rate(m.totalQueues()*limit)))
 	}
 	timeout := cmp.Or(m.profile.Topology.ConsumerTimeout, defaultConsumerTimeout)
 	for i, q := range m.byQueue() {

@@ -314,7 +314,8 @@ const (
 )
 
 // loadDuration returns how long the simulated load lasts. It covers the time before an outage, the outage, and the
-// recovery. A load without an outage or a backlog is lengthened until its percentiles are stable.
+// recovery. A load without an outage or a backlog is lengthened until its percentiles are stable, and its
+// retries have built up.
 func (m *model) loadDuration() time.Duration {
 	beforeOutage := outageFault(&m.req).From
 	afterOutage := plan.LoadAfterFactor*m.req.Outage + plan.ExtraLoadTime
@@ -325,6 +326,9 @@ func (m *model) loadDuration() time.Duration {
 	needed := max(minLoadMessages/m.profile.Load.Rate, minLoadHandlerTimes*m.handlerSeconds())
 	affordable := plan.SearchEvents / 2 / plan.EventsPerMessage / m.profile.Load.Rate // a longer load would be scaled down
 	needed = max(needed, min(affordable, timeToSample(&m.req, &m.profile.Load, m.profile.Load.Rate, minLoadMessages).Seconds()))
+	if _, buildUp := m.steadyState(); !trafficVaries(&m.req) {
+		needed = max(needed, steadyStateFactor*buildUp.Seconds())
+	}
 	return max(minDuration, seconds(min(maxLoadDuration.Seconds(), needed)))
 }
 

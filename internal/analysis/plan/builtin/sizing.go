@@ -60,11 +60,8 @@ func (s *sizer) fitPool() {
 		return
 	}
 	free := m.calibration.freeConnections() // 0 if unknown
-	withoutPool := free
-	if m.profile.Topology.TotalQueues() > 1 { // a run would cap the default pool there
-		withoutPool = m.calibration.maxConnections / 2
-	}
-	if free > 0 && m.databaseConnections() > withoutPool {
+	runWouldCapPool := m.profile.PoolCap(m.calibration.maxConnections) > 0
+	if runWouldCapPool || (free > 0 && m.databaseConnections() > free) {
 		perQueue := min(free/m.req.Queues, m.poolNeeded())
 		workers.PoolSize = max(1, perQueue/max(1, workers.Processes)) // each process has a pool of its own
 	}

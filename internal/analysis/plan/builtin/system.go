@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"math"
 	"slices"
 	"time"
 
@@ -25,6 +26,9 @@ type system struct {
 	ignoredFaults []string // faults of the profile that are not modelled
 }
 
+// roundTripsToSubscribe is about what a worker needs to connect, open a channel, set its prefetch and subscribe.
+const roundTripsToSubscribe = 8
+
 // systemOf combines a profile with the server calibration.
 func systemOf(p *profile.Profile, c *Calibration) (*system, error) {
 	queues, err := topology.Build(settings.Topology(p))
@@ -44,22 +48,26 @@ func systemOf(p *profile.Profile, c *Calibration) (*system, error) {
 	workers := &p.Workers
 	s := &system{workers: p.TotalWorkers()}
 	s.Config = sim.Config{
-		Seed:        p.Seed,
-		Load:        load,
-		Arrivals:    p.Load.Arrivals,
-		Warmup:      p.Load.Warmup,
-		Backlog:     p.Load.TotalBacklog(),
-		RateLimit:   workers.RateLimit,
-		Pool:        poolSizeOf(p),
-		Queues:      queuesOf(p),
-		ClassOf:     settings.ClassOf(&p.Load, p.Seed),
-		Batch:       batchOf(&workers.Batch),
-		Quota:       workers.Service.Quota,
-		AckInterval: workers.AckInterval,
+		Seed:            p.Seed,
+		Load:            load,
+		HasConstantRate: len(p.Load.Shape) == 0,
+		Arrivals:        p.Load.Arrivals,
+		Warmup:          p.Load.Warmup,
+		Backlog:         p.Load.TotalBacklog(),
+		RateLimit:       workers.RateLimit,
+		Pool:            c.totalPoolSize(p),
+		QueueOf:         settings.QueueInItem(&p.Load),
+		Queues:          queuesOf(p),
+		ClassOf:         settings.ClassOf(&p.Load, p.Seed),
+		Batch:           batchOf(&workers.Batch),
+		Quota:           workers.Service.Quota,
+		AckInterval:     workers.AckInterval,
 		// The broker returns credit once the queue's nodes have replicated the ack, which takes as
 		// long as a confirm.
 		AckRoundTrip:  c.Confirm,
 		PublishDelay:  c.Confirm,
+		ConfirmWindow: limitingWindow(p),
+		ConnectTime:   roundTripsToSubscribe * c.Confirm,
 		Stalls:        c.Stalls,
 		Work:          work,
 		WorkSlots:     workers.Service.Slots,
@@ -109,6 +117,21 @@ func queuesOf(p *profile.Profile) (queues []sim.Queue) {
 	return queues
 }
 
+// limitingWindow returns how many unconfirmed messages all publishers may have, or 0 if that is no limit. The default
+// window is none beside a broker that is near: confirms then slow down only when the broker is saturated.
+func limitingWindow(p *profile.Profile) float64 {
+	const defaultWindow = 256
+	if p.Network.BrokerDelay == 0 && p.Load.ConfirmWindow >= defaultWindow {
+		return 0
+	}
+	return float64(p.Load.Publishers * p.Load.ConfirmWindow)
+}
+
+// maxPublishRate returns the messages per second that the confirm window allows.
+func (c *Calibration) maxPublishRate(p *profile.Profile) float64 {
+	return cmp.Or(limitingWindow(p), math.Inf(1)) / c.Confirm.Seconds()
+}
+
 func batchOf(b *profile.CallBatch) sim.Batch {
 	return sim.Batch{Size: b.Size, Linger: b.Linger, PerMessage: b.PerMessage, Isolate: b.OnFailure == profile.FailEach}
 }
@@ -144,13 +167,17 @@ func (c *Calibration) rateBetweenStalls(p *profile.Profile) float64 {
 	return c.ceilingFor(p.TotalHandlers(), meanWorkTime(p)) / (1 - c.Stalls.Share())
 }
 
-// poolSizeOf returns the size of the handlers' shared connection pool, or 0 if they never wait for a
-// connection.
-func poolSizeOf(p *profile.Profile) int {
+// poolSize returns the workers.pool_size that a run of p has on the measured database.
+func (c *Calibration) poolSize(p *profile.Profile) int {
+	return cmp.Or(p.Workers.PoolSize, p.PoolCap(c.maxConnections))
+}
+
+// totalPoolSize returns the connections that the handlers of all processes share, or 0 if they never wait for one.
+func (c *Calibration) totalPoolSize(p *profile.Profile) int {
 	if !p.NeedsDatabase() || p.Inbox.Strategy == plan.InboxBatch {
 		return 0
 	}
-	return p.Workers.PoolSize * max(1, p.Workers.Processes)
+	return c.poolSize(p) * max(1, p.Workers.Processes)
 }
 
 func returnModeOf(strategy string) sim.ReturnMode {

@@ -110,10 +110,14 @@ func (m *model) simulate(events, runs float64) (*Forecast, error) {
 		return m.simulateOutageInCampaign(simulator{coarse: true}, events, runs)
 	case m.simulatesWholeBacklog():
 		return simulator{coarse: true, duringBacklog: true}.repeat(m.profile, m.calibration, events, runs)
-	case !trafficVaries(&m.req):
+	case trafficVaries(&m.req):
+		return m.simulateTraffic(events, runs)
+	case m.req.Outage > 0 || m.req.Backlog > 0:
 		return simulator{coarse: m.req.Outage > 0 && !needsPercentiles}.repeat(m.profile, m.calibration, events, runs)
 	default:
-		return m.simulateTraffic(events, runs)
+		maxDelay, buildUp := m.steadyState()
+		warmup := min(buildUp, m.profile.Load.Duration/steadyStateFactor)
+		return simulator{maxDelay: maxDelay, warmup: warmup}.repeat(m.profile, m.calibration, events, runs)
 	}
 }
 

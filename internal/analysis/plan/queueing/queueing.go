@@ -117,6 +117,26 @@ func Amplification(p float64, attempts int) float64 {
 	return (1 - math.Pow(p, float64(attempts))) / (1 - p)
 }
 
+// BatchAmplification is Amplification for full batches, in which a poison message fails all others at each of its n
+// attempts. An attempt of a valid message fails with probability f. Since f and A depend on each other, it bisects.
+//
+//	f = 1 - (1 - p) (1 - q n / A)^(b-1)      q  fraction of poison messages      b  messages in a batch
+//	A = q n + (1 - q) Amplification(f, n)
+func BatchAmplification(p, poison float64, batch, attempts int) float64 {
+	ofPoison := poison * float64(attempts)
+	low, high := max(1, ofPoison), float64(attempts)
+	for range 30 {
+		guess := (low + high) / 2
+		fails := 1 - (1-p)*math.Pow(1-ofPoison/guess, float64(batch-1))
+		if ofPoison+(1-poison)*Amplification(fails, attempts) > guess {
+			low = guess
+		} else {
+			high = guess
+		}
+	}
+	return high
+}
+
 // MaxFailures returns the expected maximum number of failures of any one of n messages when each
 // attempt fails with probability p. It is infinite if every attempt fails.
 //

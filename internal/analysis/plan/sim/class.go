@@ -15,6 +15,7 @@ type class struct {
 	bulkhead    *bulkhead
 	level       int       // index of its priority in workQueue.levels
 	hasWork     bool      // Work is not zero
+	isSteady    bool      // see stretch.go
 	results     []*Result // those that count its messages: the total, and its own if there are classes
 	backlogLeft int64     // its unfinished messages of Config.Backlog
 	oldest      int64     // lowest sequence number that may be an unfinished message of it
@@ -36,21 +37,29 @@ func (s *simulation) addClasses() {
 		}
 		s.classes = append(s.classes, class{
 			Class: c, index: i, bulkhead: s.bulkheads[c.Queue], level: slices.Index(levels, c.Priority), hasWork: !c.Work.IsZero(), results: results,
+			isSteady: len(s.config.steady) > 0 && s.config.steady[i],
 		})
 	}
 }
 
+// nextClass returns the class of the next message.
+func (s *simulation) nextClass() *class {
+	if s.config.ClassOf == nil {
+		return &s.classes[0]
+	}
+	return &s.classes[s.config.ClassOf(s.unfinished.next)]
+}
+
 // admit registers the next message, and returns it with its class.
 func (s *simulation) admit(due time.Duration) (message, *class) {
-	index := 0
-	if s.config.ClassOf != nil {
-		index = s.config.ClassOf(s.unfinished.next)
-	}
-	c := &s.classes[index]
+	c := s.nextClass()
 	for _, r := range c.results {
 		r.Offered++
 	}
-	return s.unfinished.add(due, index), c
+	if due < s.config.Warmup {
+		s.measuredFrom++
+	}
+	return s.unfinished.add(due, c.index), c
 }
 
 // classOf returns the class of an unfinished message.
@@ -58,6 +67,12 @@ func (s *simulation) classOf(m message) *class { return &s.classes[s.unfinished.
 
 // finish records that a message was applied, refused or parked.
 func (s *simulation) finish(c *class, m message) {
+	if skipsDelays := c.isSteady || s.config.MaxDelay > 0; skipsDelays && m.attempt() > 1 { // samples miss its age
+		for _, r := range c.results {
+			r.stepAt(s.now).observeAge(s.ageOf(c, s.now-s.unfinished.dueTime(m)))
+		}
+	}
+
 	s.unfinished.finish(m)
 	if m.seq() >= s.config.Backlog {
 		return
@@ -68,14 +83,23 @@ func (s *simulation) finish(c *class, m message) {
 	}
 }
 
-// sampleClasses records the oldest age of each class.
-func (s *simulation) sampleClasses() {
-	for i, r := range s.out.Classes {
-		step := r.stepAt(s.sampleAt - 1)
-		step.At = s.sampleAt
-		if due, ok := s.unfinished.oldestDueTimeOf(i, &s.classes[i].oldest); ok {
-			step.Age = s.sampleAt - due
+// sampleAges records the oldest age of each class, and of the total.
+func (s *simulation) sampleAges() {
+	for i := range s.classes {
+		c := &s.classes[i]
+		due, ok := s.unfinished.oldestDueTimeOf(i, &c.oldest)
+		if !ok {
+			due = s.sampleAt
 		}
+		for _, r := range c.results {
+			step := r.stepAt(s.sampleAt - 1)
+			step.At = s.sampleAt
+			step.observeAge(s.ageOf(c, s.sampleAt-due))
+		}
+	}
+
+	if s.nextDue < s.sampleAt { // the next message is due, but not yet queued
+		s.out.stepAt(s.sampleAt - 1).observeAge(s.ageOf(s.nextClass(), s.sampleAt-s.nextDue))
 	}
 }
 

@@ -140,6 +140,7 @@ func campaign(t *testing.T) sim.Config {
 		sim.Class{Name: "reset", Work: work(t, service.Fixed, 20*time.Millisecond)},
 		sim.Class{Name: "mail", Queue: 1, Work: work(t, service.Fixed, 70*time.Millisecond)})
 	c.Backlog = 40_000
+	c.QueueOf = inTurn
 	c.ClassOf = func(seq int64) int { return map[bool]int{true: 1}[seq < 40_000] }
 	c.Queues = []sim.Queue{
 		{Count: 1, Workers: 3, Prefetch: 1, Concurrency: 1, AckBatch: 1},
@@ -175,3 +176,5 @@ func TestOutage_ofOneClassSparesAnotherQueue(t *testing.T) {
 		t.Errorf("with a pool that the hanging calls hold, resets took only %s", reset.LongestSojourn)
 	}
 }
+
+func inTurn(seq int64, queues int) int { return int(seq % int64(queues)) }

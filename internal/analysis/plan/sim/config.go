@@ -16,6 +16,7 @@
 package sim
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"math/rand/v2"
@@ -56,8 +57,16 @@ type Config struct {
 	Warmup    time.Duration // messages due before it are excluded from Result.Sojourn
 	Backlog   int64         // messages in the work queue at the start, due at 0
 
+	// ConnectTime is the mean time that the workers need to subscribe, if they start with a backlog. It varies, so that
+	// evenly spaced arrivals are not in step with the tokens of a quota that the backlog has emptied.
+	ConnectTime time.Duration
+	// HasConstantRate promises that Load is flat, which makes the short waits of RunSlice more exact.
+	HasConstantRate bool
+
 	// Queues replaces Workers, Prefetch, Concurrency, AckBatch and Breaker, which describe a single work queue.
 	Queues []Queue
+	// QueueOf chooses one of the queues of a Queue for a message. It may be nil if each has only one.
+	QueueOf func(seq int64, queues int) int
 	// Classes replaces Work and Fail, which describe a single kind of message. ClassOf gives a message's index in it.
 	Classes []Class
 	ClassOf func(seq int64) int
@@ -69,6 +78,8 @@ type Config struct {
 	AckInterval  time.Duration // maximum delay of an incomplete batch; 0 means none
 	AckRoundTrip time.Duration // from an ack to the next delivery
 	PublishDelay time.Duration // from when a message is due until it is in the work queue
+	// ConfirmWindow is the number of messages that may be within their PublishDelay at once; 0 means no limit.
+	ConfirmWindow float64
 
 	RateLimit float64 // total handler starts per second; 0 means no limit
 	Pool      int     // total database connections; 0 means one per handler
@@ -95,6 +106,9 @@ type Config struct {
 	Breaker       *breaker.Settings // nil means no breaker
 	Return        ReturnMode
 	DeadLetterGap time.Duration // minimum gap between dead letters of one tier queue; see queueing.DeadLetterCeiling
+	// MaxDelay, if not 0, shortens longer retry delays to about this, so that a short simulation reaches the steady
+	// state. A message still ages by its whole delay.
+	MaxDelay time.Duration
 
 	// ReturnsAtDelivery counts a retry in Result.Returned when it is delivered, as a run does for
 	// a user's service.
@@ -112,7 +126,8 @@ type Config struct {
 	Step         time.Duration // sampling interval of the result's series, above 0
 	Bin          time.Duration // bin width for arrivals and returns; 0 means Step
 
-	stretch float64 // factor on the time of a handler's work, set by RunCoarse; 0 means none
+	stretch float64 // factor on the time of a handler's work; see stretch.go
+	steady  []bool  // by class; nil means that none is
 }
 
 // Queue describes work queues that are alike. Their workers share a breaker, a retry budget and a rate limit.
@@ -174,6 +189,7 @@ func configError(format string, args ...any) error {
 
 // prepare gives c its own Queues and Classes, which a simulation reads instead of the fields that they replace.
 func (c *Config) prepare() error {
+	c.stretch = cmp.Or(c.stretch, 1)
 	c.Queues = slices.Clone(c.Queues)
 	if len(c.Queues) == 0 {
 		c.Queues = []Queue{{Count: 1, Workers: c.Workers, Prefetch: c.Prefetch, Concurrency: c.Concurrency, AckBatch: c.AckBatch, Breaker: c.Breaker}}
@@ -200,6 +216,8 @@ func (c *Config) checkQueue(q *Queue) error {
 	switch {
 	case q.Count < 1 || q.Workers < 1 || q.Workers > maxWorkers:
 		return configError("%d workers", q.Count*q.Workers)
+	case q.Count > 1 && c.QueueOf == nil:
+		return configError("%d queues without QueueOf", q.Count)
 	case q.Prefetch < 1 || q.Prefetch > maxPrefetch:
 		return configError("a prefetch of %d", q.Prefetch)
 	case q.Concurrency < 1 || c.handlers() > maxHandlers:

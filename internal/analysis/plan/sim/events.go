@@ -26,6 +26,8 @@ const (
 	handlerStarts                  // target is a slot, which has waited for a rate limit
 	restEnds                       // target is a slot; see Queue.rest
 	lingerEnds                     // target is a worker
+	rowUnlocks                     // amount is a row
+	workersStart                   // see Config.ConnectTime
 )
 
 // Layout of a tag, from the high bits: kind, target, amount.

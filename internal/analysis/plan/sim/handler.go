@@ -31,22 +31,25 @@ func (s *simulation) schedule(kind eventKind, slotIndex int32, at time.Duration)
 	s.events.add(event{at, tagOf(kind, int(slotIndex), 0)})
 }
 
-// limiter is a rate limit. Like the workers' token bucket, it allows a burst of 10 ms: at 1,000 starts per second, 10
-// handlers start at once, and then one every millisecond.
+// limiter is a token bucket.
 type limiter struct {
 	rate   float64 // 0 means no limit
+	burst  int
 	fullAt time.Duration
 }
 
-// take returns when the next handler may start. Each start takes a token, so the bucket is full again one interval later.
+// newRateLimit returns a limit on the starts of handlers. Like that of the workers, it allows a burst of 10 ms: at 1,000
+// starts per second, 10 handlers start at once, and then one every millisecond.
+func newRateLimit(rate float64) limiter { return limiter{rate: rate, burst: max(1, int(rate/100))} }
+
+// take returns when the next token is available. The bucket is then full again one interval later.
 func (l *limiter) take(now time.Duration) time.Duration {
 	if l.rate == 0 {
 		return now
 	}
 	interval := time.Duration(float64(time.Second) / l.rate)
-	burst := max(1, int(l.rate/100))
 	l.fullAt = max(l.fullAt, now) + interval
-	return max(now, l.fullAt-time.Duration(burst)*interval)
+	return max(now, l.fullAt-time.Duration(l.burst)*interval)
 }
 
 // startHandler starts a handler that has its messages.
@@ -77,7 +80,7 @@ func (s *simulation) beginAttempt(slotIndex int32) {
 		s.acquireConnection(slotIndex)
 		return
 	}
-	end := s.simulateWork(handler, s.now)
+	end := s.simulateWork(handler)
 	next := handlerEnds
 	switch {
 	case failureOf(handler.result, handler.databaseDown) != noFailure:
@@ -97,13 +100,13 @@ func (s *simulation) beginAttempt(slotIndex int32) {
 	s.schedule(next, slotIndex, end)
 }
 
-// simulateWork draws the result of a call that begins at start, and returns when it ends. A handler that times out has failed.
-func (s *simulation) simulateWork(handler *slot, start time.Duration) time.Duration {
+// simulateWork draws the result of a call that begins now, and returns when it ends. A handler that times out has failed.
+func (s *simulation) simulateWork(handler *slot) time.Duration {
 	c := s.config
-	if s.quota != nil && !s.quota.Accept(s.now) {
+	if s.quota != nil && !s.quotaAccepts() {
 		handler.result = service.Transient
 		s.out.OverQuota++
-		return start
+		return s.now
 	}
 	first := handler.messages[0]
 	shares := s.currentShares(handler.class)
@@ -115,8 +118,7 @@ func (s *simulation) simulateWork(handler *slot, start time.Duration) time.Durat
 	default:
 		handler.result = service.Draw(*shares, c.Seed, first.seq(), first.attempt())
 	}
-	// stretched changes a time only under RunCoarse, where one simulated message stands for many.
-	end := start + c.stretched(shares.Delay)
+	end := s.now + c.stretched(shares.Delay)
 	if shares.HasOwnTime(handler.result) { // a failure that takes shares.Time instead of the usual work
 		end += c.stretched(shares.Time)
 	} else if handler.class.hasWork || c.Batch.PerMessage > 0 {
@@ -191,8 +193,8 @@ func (s *simulation) settle(handler *slot, ofCall retry.Class) (sleep time.Durat
 
 // finishApplied finishes a message whose effect, or refusal, is in the database.
 func (s *simulation) finishApplied(c *class, m message, result service.SimulatedResult) {
-	due := s.unfinished.dueTime(m)
-	isAfterBacklog := s.config.MeasuresBacklogOnly && s.out.Drained > 0 && due > s.out.Drained
+	sojourn := s.ageOf(c, s.now-s.unfinished.dueTime(m))
+	isMeasured := s.measuredFrom <= m.seq() && m.seq() < s.measuredUntil
 	for _, r := range c.results {
 		if result == service.Refused {
 			r.Refused++
@@ -200,9 +202,9 @@ func (s *simulation) finishApplied(c *class, m message, result service.Simulated
 			r.Applied++
 		}
 		r.stepAt(s.now).Applied++
-		if due >= s.config.Warmup && !isAfterBacklog {
-			_ = r.Sojourn.RecordValue(int64(s.now - due)) // out-of-range values are dropped
-			r.LongestSojourn = max(r.LongestSojourn, s.now-due)
+		if isMeasured {
+			_ = r.Sojourn.RecordValue(int64(sojourn)) // out-of-range values are dropped
+			r.LongestSojourn = max(r.LongestSojourn, sojourn)
 		}
 	}
 	s.finish(c, m)

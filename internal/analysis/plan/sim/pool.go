@@ -1,6 +1,8 @@
 package sim
 
 import (
+	"cmp"
+	"slices"
 	"time"
 
 	"spillway/workers/service"
@@ -8,9 +10,9 @@ import (
 
 // pool is the handlers' database connection pool. Waiters are served in FIFO order.
 type pool struct {
-	free        int
-	waiting     ring[connectionRequest]
-	lockedUntil map[int]time.Duration // by row; see Config.RowOf
+	free    int
+	waiting ring[connectionRequest]
+	locks   map[int][]connectionRequest // the transactions that wait for each locked row, the oldest first; see Config.RowOf
 }
 
 // connectionRequest is a handler that waits for a connection.
@@ -41,30 +43,58 @@ func (s *simulation) releaseConnection() {
 func (s *simulation) startTransaction(r connectionRequest) {
 	handler := &s.slots[r.slot]
 	handler.pooled = true
-	s.busyTime += s.now - r.since
-	if s.config.RowOf == nil {
-		s.schedule(handlerEnds, r.slot, s.now+s.simulateCommit(handler, s.now))
-		return
+	switch {
+	case s.config.RowOf == nil:
+		s.scheduleEnd(r, s.now+s.simulateCommit(handler, s.now))
+	case handler.databaseDown:
+		handler.result = service.None
+		s.scheduleEnd(r, s.now+s.config.FailedAttempt.draw(s.rng))
+	default:
+		row := s.config.RowOf(handler.messages[0].seq())
+		waiting, isLocked := s.pool.locks[row]
+		if s.pool.locks[row] = append(waiting, r); !isLocked {
+			s.passLock(row)
+		}
 	}
-	end := s.workInTransaction(handler)
-	s.out.LongestAttempt = max(s.out.LongestAttempt, end-handler.startedAt)
+}
+
+func (s *simulation) scheduleEnd(r connectionRequest, end time.Duration) {
+	s.busyTime += s.now - r.since
 	s.schedule(handlerEnds, r.slot, end)
 }
 
-// workInTransaction locks a message's row, does the work, and returns when the transaction ends. Those that began earlier
-// time out earlier, so no handler waits for a connection or a lock beyond its own timeout.
-func (s *simulation) workInTransaction(handler *slot) time.Duration {
-	if handler.databaseDown {
-		handler.result = service.None
-		return s.now + s.config.FailedAttempt.draw(s.rng)
+// passLock gives a row to a transaction that waits for it, which then does its work. That is a random one: an update
+// makes a new version of the row, for which PostgreSQL lets all waiters race.
+func (s *simulation) passLock(row int) {
+	waiting := s.pool.locks[row]
+	if len(waiting) == 0 {
+		delete(s.pool.locks, row)
+		return
 	}
-	row := s.config.RowOf(handler.messages[0].seq())
-	end := s.simulateWork(handler, max(s.now, s.pool.lockedUntil[row]))
-	if failureOf(handler.result, false) != noFailure {
-		s.pool.lockedUntil[row] = end
-		return end + s.config.FailedAttempt.draw(s.rng)
+
+	next := 0
+	if s.waitersRace(&s.slots[waiting[0].slot]) {
+		next = int(s.rng.Uint64() % uint64(len(waiting)))
 	}
-	end += s.simulateCommit(handler, end)
-	s.pool.lockedUntil[row] = end
-	return end
+	r := waiting[next]
+	s.pool.locks[row] = slices.Delete(waiting, next, next+1)
+
+	handler := &s.slots[r.slot]
+	unlockAt := s.simulateWork(handler)
+	end := unlockAt + s.config.FailedAttempt.draw(s.rng)
+	if failureOf(handler.result, false) == noFailure {
+		unlockAt += s.simulateCommit(handler, unlockAt)
+		end = unlockAt
+	}
+	s.out.LongestAttempt = max(s.out.LongestAttempt, end-handler.startedAt)
+	s.events.add(event{unlockAt, tagOf(rowUnlocks, 0, row)})
+	s.scheduleEnd(r, end)
+}
+
+// waitersRace is false if the oldest waiter goes first. It does if it has timed out. It also does if a stretch would
+// multiply the waits of the race, unless they come close to the timeout.
+func (s *simulation) waitersRace(oldest *slot) bool {
+	waited, timeout := s.now-oldest.startedAt, cmp.Or(s.config.Timeout, never)
+	isStretched := s.config.stretch > 1 && !oldest.class.isSteady
+	return waited < timeout && (!isStretched || waited > timeout/5)
 }

@@ -32,7 +32,7 @@ func (s *simulation) addBulkhead(index int, levels int) {
 	q := &s.config.Queues[index]
 	b := &bulkhead{
 		Queue: q, index: index, queues: make([]workQueue, q.Count), firstWorker: int32(len(s.workers)),
-		tokens: retry.NewTokens(s.config.Tokens), limiter: limiter{rate: q.RateLimit},
+		tokens: retry.NewTokens(s.config.Tokens), limiter: newRateLimit(q.RateLimit),
 	}
 	if q.Breaker != nil {
 		b.gate.breaker = breaker.New(*q.Breaker)
@@ -41,8 +41,7 @@ func (s *simulation) addBulkhead(index int, levels int) {
 		queue := &b.queues[i]
 		queue.levels = make([]ring[queued], levels)
 		for range q.Workers {
-			queue.roundRobin.push(int32(len(s.workers)))
-			s.workers = append(s.workers, worker{bulkhead: b, queue: queue, credit: int32(q.Prefetch), inRoundRobin: true})
+			s.workers = append(s.workers, worker{bulkhead: b, queue: queue})
 		}
 	}
 	s.bulkheads = append(s.bulkheads, b)
@@ -58,18 +57,18 @@ func priorityLevels(classes []Class) (levels []int) {
 	return slices.Compact(levels)
 }
 
-// queueOf returns the work queue of a message. Messages take turns among the queues of a bulkhead.
-func (c *class) queueOf(m message) *workQueue {
+// queueOf returns the work queue of a message.
+func (s *simulation) queueOf(c *class, m message) *workQueue {
 	queues := c.bulkhead.queues
-	if len(queues) == 1 { // saves a division
+	if len(queues) == 1 {
 		return &queues[0]
 	}
-	return &queues[m.seq()%int64(len(queues))]
+	return &queues[s.config.QueueOf(m.seq(), len(queues))]
 }
 
 // enqueue puts a message at the end of a priority level, and returns its work queue.
 func (s *simulation) enqueue(c *class, m message, level int) *workQueue {
-	q := c.queueOf(m)
+	q := s.queueOf(c, m)
 	q.levels[level].push(queued{s.now, m})
 	q.ready++
 	s.ready++
@@ -78,7 +77,7 @@ func (s *simulation) enqueue(c *class, m message, level int) *workQueue {
 
 // requeue puts a message at the head of its work queue, whatever its priority.
 func (s *simulation) requeue(c *class, m message) {
-	q := c.queueOf(m)
+	q := s.queueOf(c, m)
 	q.levels[0].pushFirst(queued{s.now, m})
 	q.ready++
 	s.ready++
@@ -101,7 +100,7 @@ func (s *simulation) longestWait(now time.Duration) (longest time.Duration) {
 		for i := range b.queues {
 			for k := range b.queues[i].levels {
 				if level := &b.queues[i].levels[k]; level.len() > 0 {
-					longest = max(longest, now-level.first().at)
+					longest = max(longest, s.ageOf(s.classOf(level.first().message), now-level.first().at))
 				}
 			}
 		}

@@ -17,8 +17,8 @@ type Result struct {
 	Offered    int64
 	Applied    int64
 	Refused    int64
-	Parked     map[retry.Reason]int64
-	Left       int64 // still unfinished at the end
+	Parked     map[retry.Reason]int64 // a message that fails permanently has that reason, even if its batch was retried
+	Left       int64                  // still unfinished at the end
 	Deliveries int64
 	Retries    int64
 	Timeouts   int64 // attempts that reached Config.Timeout
@@ -83,6 +83,8 @@ type Step struct {
 	WorkAge time.Duration // time in the work queue of the message at its head
 	Age     time.Duration // age of the oldest unfinished message, since it was due
 }
+
+func (s *Step) observeAge(age time.Duration) { s.Age = max(s.Age, age) }
 
 // TotalParked returns the number of messages parked for any reason.
 func (o *Result) TotalParked() int64 {
@@ -153,22 +155,16 @@ func extend[S ~[]E, E any](series S, length int) S {
 func (s *simulation) sampleUntil(until time.Duration) {
 	for s.sampleAt <= until {
 		step := s.out.stepAt(s.sampleAt - 1) // a sample on a boundary belongs to the step that ends there
-		step.At = s.sampleAt
 		step.Ready = int64(s.ready)
 		step.Unacked = int64(s.unacked)
 		step.Waiting = int64(s.inTiers)
 		if s.ready > 0 {
 			step.WorkAge = s.longestWait(s.sampleAt)
 		}
-		due, ok := s.unfinished.oldestDueTime()
-		if !ok {
-			due = s.nextDue // the next message may be due but not yet queued
-		}
-		step.Age = max(0, s.sampleAt-due)
 		if s.config.Speed != nil {
 			s.speed = s.config.Speed(s.sampleAt, s.ready+s.unacked)
 		}
-		s.sampleClasses()
+		s.sampleAges()
 		s.sampleAt += s.config.Step
 	}
 }

@@ -1,6 +1,7 @@
 package sim
 
 import (
+	"slices"
 	"time"
 
 	"spillway/workers/breaker"
@@ -77,7 +78,7 @@ func (s *simulation) retryOrPark(c *class, m message, failure retry.Class) (dela
 	decision := s.config.Budget.Decide(retry.Failure{
 		Class:   failure,
 		Attempt: m.attempt(),
-		Born:    s.unfinished.dueTime(m),
+		Born:    s.now - s.ageOf(c, s.now-s.unfinished.dueTime(m)),
 		Now:     s.now,
 		Spread:  retry.Spread("", m.seq(), m.attempt(), s.jitterSeed),
 	})
@@ -85,6 +86,9 @@ func (s *simulation) retryOrPark(c *class, m message, failure retry.Class) (dela
 		decision = s.config.Budget.Over(decision, s.config.Tokens)
 	}
 	if decision.Park {
+		if s.config.Batch.Size > 0 && s.resultInBatch(c, m) == service.Permanent {
+			decision.Reason = retry.PermanentFailure
+		}
 		for _, r := range c.results {
 			r.Parked[decision.Reason]++
 		}
@@ -99,11 +103,11 @@ func (s *simulation) retryOrPark(c *class, m message, failure retry.Class) (dela
 	}
 	switch s.config.Return {
 	case AfterSleep:
-		return decision.Delay, true
+		return s.config.stretched(decision.Delay), true
 	case Immediately:
 		s.requeue(c, m.retried())
 	default:
-		s.enqueueRetry(m.retried(), decision)
+		s.enqueueRetry(c, m.retried(), decision)
 	}
 	return 0, false
 }
@@ -134,7 +138,27 @@ type tier struct {
 	mostWaiting int
 }
 
-func (s *simulation) enqueueRetry(m message, decision retry.Decision) {
+// simulatedDelay returns how long a retry stays in its tier. A shortened delay keeps its jitter, which separates the
+// messages of a failed batch.
+func (c *Config) simulatedDelay(decision retry.Decision) time.Duration {
+	if c.MaxDelay == 0 || decision.Delay <= c.MaxDelay {
+		return decision.Delay
+	}
+
+	const mostJitter = 1.5 // the longest route of a tier, relative to its shortest
+	i := slices.IndexFunc(c.Budget.Tiers, func(t retry.Tier) bool { return t.Name == decision.Tier })
+	jitter := min(mostJitter, float64(decision.Delay)/float64(c.Budget.Tiers[i].Routes[0].Delay))
+	return min(decision.Delay, time.Duration(jitter*float64(c.MaxDelay)))
+}
+
+func (s *simulation) enqueueRetry(c *class, m message, decision retry.Decision) {
+	delay := s.config.simulatedDelay(decision)
+	if c.isSteady { // ageOf divides its age by the stretch
+		s.unfinished.backdate(m, s.config.stretched(decision.Delay)-delay)
+	} else {
+		s.unfinished.backdate(m, decision.Delay-delay)
+	}
+
 	to := route{decision.Key, decision.Delay}
 	if s.config.Return == BySharedQueue {
 		to = route{}
@@ -146,7 +170,7 @@ func (s *simulation) enqueueRetry(m message, decision retry.Decision) {
 		s.tiers = append(s.tiers, tier{})
 	}
 	t := &s.tiers[tierIndex]
-	t.messages.push(queued{s.now + decision.Delay, m})
+	t.messages.push(queued{s.now + delay, m})
 	t.mostWaiting = max(t.mostWaiting, t.messages.len())
 	s.inTiers++
 	if t.messages.len() == 1 {

@@ -80,7 +80,7 @@ type unfinishedMessages struct {
 	next    int64
 }
 
-const finishedMark = time.Duration(-1)
+const finishedMark = -never
 
 // add registers the next message, and returns it at its first attempt.
 func (u *unfinishedMessages) add(due time.Duration, class int) message {
@@ -119,15 +119,13 @@ func (u *unfinishedMessages) finish(m message) {
 	}
 }
 
-// oldestDueTime returns when the oldest unfinished message was due, and false when all are finished.
-func (u *unfinishedMessages) oldestDueTime() (time.Duration, bool) {
-	if u.first == u.next {
-		return 0, false
-	}
-	return u.dues[u.first&int64(len(u.dues)-1)], true
+// backdate makes a message older.
+func (u *unfinishedMessages) backdate(m message, by time.Duration) {
+	u.dues[m.seq()&int64(len(u.dues)-1)] -= by
 }
 
-// oldestDueTimeOf is oldestDueTime for one class. It advances the sequence number from, at which the next call begins.
+// oldestDueTimeOf returns when the first unfinished message of a class was due, and false when all are finished. It
+// advances the sequence number from, at which the next call begins.
 func (u *unfinishedMessages) oldestDueTimeOf(class int, from *int64) (time.Duration, bool) {
 	for *from = max(*from, u.first); *from < u.next; *from++ {
 		if i := *from & int64(len(u.dues)-1); u.dues[i] != finishedMark && int(u.classes[i]) == class {

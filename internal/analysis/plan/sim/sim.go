@@ -3,7 +3,9 @@ package sim
 import (
 	"cmp"
 	"fmt"
+	"math"
 	"math/rand/v2"
+	"slices"
 	"time"
 
 	"spillway/loadgen/arrival"
@@ -36,7 +38,11 @@ type simulation struct {
 	routes     map[route]int32
 	workSlots  *service.SharedCapacity
 	quota      *service.Quota
+	waveQuota  *service.Quota // see quotaAccepts; nil without a stretch
 	limiter    limiter
+	window     limiter // Config.ConfirmWindow
+
+	measuredFrom, measuredUntil int64 // the sequence numbers that count in Result.Sojourn
 
 	lingered          time.Duration // time of the last lingerEnds event, or -1
 	outageIndex       int           // index of the current or next outage
@@ -87,17 +93,30 @@ func newSimulation(c *Config, arrivals arrival.Process) *simulation {
 		servers: newServers(&c.Stalls, rng), jitterSeed: rng.Uint64(),
 		sampleAt: 1 + time.Duration(rng.Uint64()%uint64(c.Step)), // real sampling is not in phase with the load
 		out:      newResult(c), slots: make([]slot, c.handlers()), routes: make(map[route]int32), lingered: -1,
-		workSlots: service.NewSharedCapacity(c.WorkSlots), quota: service.NewQuota(c.Quota), limiter: limiter{rate: c.RateLimit},
-		pool: pool{free: cmp.Or(c.Pool, c.handlers()), lockedUntil: map[int]time.Duration{}},
+		workSlots: service.NewSharedCapacity(c.WorkSlots), quota: service.NewQuota(c.Quota), limiter: newRateLimit(c.RateLimit),
+		measuredUntil: math.MaxInt64,
+		pool:          pool{free: cmp.Or(c.Pool, c.handlers()), locks: map[int][]connectionRequest{}},
 	}
 	if c.Capacity > 0 {
 		s.commitGap = time.Duration(float64(time.Second) / c.Capacity)
+	}
+	hasBreaker := slices.ContainsFunc(c.Queues, func(q Queue) bool { return q.Breaker != nil })
+	if c.stretch > 1 && !hasBreaker { // a breaker makes the waves, and is stretched too
+		s.waveQuota = service.NewQuota(c.Quota / c.stretch)
+	}
+	if c.ConfirmWindow > 0 && c.PublishDelay > 0 {
+		s.window = limiter{rate: c.ConfirmWindow / c.PublishDelay.Seconds(), burst: max(1, int(c.ConfirmWindow))}
 	}
 	for i := len(s.slots) - 1; i >= 0; i-- {
 		s.freeSlots = append(s.freeSlots, int32(i))
 	}
 	s.addClasses()
 	s.addBacklog()
+	if c.Backlog > 0 && c.ConnectTime > 0 {
+		s.events.add(event{c.ConnectTime/2 + time.Duration(rng.Uint64()%uint64(c.ConnectTime)), tagOf(workersStart, 0, 0)})
+	} else {
+		s.subscribeWorkers()
+	}
 	s.scheduleNextArrival()
 	return s
 }
@@ -111,10 +130,13 @@ func (s *simulation) addBacklog() {
 			r.Backlog++
 		}
 	}
-	for _, b := range s.bulkheads {
-		for i := range b.queues {
-			s.deliverReady(&b.queues[i])
-		}
+}
+
+// subscribeWorkers starts the workers one after another, so each fills its prefetch from a backlog before the next gets
+// a message.
+func (s *simulation) subscribeWorkers() {
+	for i := range s.workers {
+		s.giveCredit(int32(i), int32(s.workers[i].bulkhead.Prefetch))
 	}
 }
 
@@ -162,6 +184,10 @@ func (s *simulation) handleEvent(e event) {
 		s.beginAttempt(int32(e.target()))
 	case restEnds:
 		s.freeSlot(int32(e.target()))
+	case rowUnlocks:
+		s.passLock(e.amount())
+	case workersStart:
+		s.subscribeWorkers()
 	case lingerEnds:
 		s.lingered = s.now
 		s.startBuffered(int32(e.target()))
@@ -173,7 +199,7 @@ func (s *simulation) scheduleNextArrival() {
 	s.enqueueAt = never
 	if due, ok := s.arrivals.next(); ok {
 		s.nextDue = due
-		s.enqueueAt = s.servers.readyAt(s.now, max(s.now, due+s.config.PublishDelay)) // a message cannot overtake the previous one
+		s.enqueueAt = s.servers.readyAt(s.now, max(s.now, s.window.take(due)+s.config.PublishDelay)) // a message cannot overtake the previous one
 	}
 }
 

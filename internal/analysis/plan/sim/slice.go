@@ -1,6 +1,7 @@
 package sim
 
 import (
+	"cmp"
 	"math"
 	"slices"
 	"time"
@@ -8,69 +9,145 @@ import (
 	"spillway/loadgen/arrival"
 )
 
-// RunSlice is like Run for systems with too many events. It simulates about 1/n of the system, with
-// all shared resources scaled down to match, and scales the result back up.
+// RunSlice is like Run for systems with too many events. It simulates about 1/n of the messages, and scales the result
+// back up. Result.Slices reports the actual divisor, which is at most the number of handlers.
 //
 // This is a fluid approximation. With many messages, the backlog, its age and the flow through the
 // tiers do not depend on the granularity of the flow, so one message can stand for n. Unlike a pure
 // fluid model, a slice still runs production code for each message. Random queueing does depend on
 // the size: a few handlers queue at a load at which many do not, so short waits are overestimated.
-// At least one handler is kept, and Result.Slices reports the actual divisor.
+//
+// A slice has fewer workers and handlers, and its share of every limit. What cannot be divided stays whole: a row's
+// lock, a batch, a slot, a connection. If that leaves too many events, runStretched removes the rest.
 func RunSlice(c Config, n float64) (*Result, error) {
 	if err := c.prepare(); err != nil {
 		return nil, err
 	}
-	parts := c.scaleDown(n)
-	o, err := Run(c)
+	return runScaledDown(c, min(n, c.largestQueueUnits(math.Inf(1))))
+}
+
+// minStretch is the factor below which the events that it would save are not worth its error.
+const minStretch = 1.5
+
+// runScaledDown simulates about 1/n of the messages of a prepared configuration.
+func runScaledDown(c Config, n float64) (o *Result, err error) {
+	parts := c.divisor(n)
+	c.scaleDown(parts)
+
+	if stretch := n / parts; stretch > minStretch {
+		o, err = runStretched(c, stretch)
+	} else {
+		o, err = Run(c)
+	}
 	if err != nil {
 		return nil, err
 	}
+
 	o.scaleUp(parts)
 	return o, nil
 }
 
-// scaleDown reduces c to one of about n equal slices and returns the actual divisor, which differs
-// from n because workers and handlers are integers.
-func (c *Config) scaleDown(n float64) (parts float64) {
-	if n <= 1 {
+// minSlicedQuota is the fewest calls per second that a slice keeps of a quota. A smaller bucket refuses random bursts
+// that the whole one accepts.
+const minSlicedQuota = 200
+
+// divisor returns into how many equal slices, up to about n, the system can be cut.
+func (c *Config) divisor(n float64) float64 {
+	if c.Quota > 0 {
+		n = min(n, c.Quota/minSlicedQuota)
+	}
+	if n <= 1 || c.hasBusyRow() {
 		return 1
 	}
-	units := c.divisibleUnits(n)
-	parts = units / max(1, math.Round(units/n))
+
+	whole := c.wholeUnits()
+	units := slices.Min(append(whole, c.largestQueueUnits(n)))
+	for kept := max(1, math.Round(units/n)); kept < units; kept++ {
+		parts := units / kept
+		if !slices.ContainsFunc(whole, func(count float64) bool { return isFractional(count / parts) }) {
+			return parts
+		}
+	}
+	return 1
+}
+
+// isFractional reports whether rounding would change a capacity by more than 2 %.
+func isFractional(x float64) bool { return math.Abs(math.Round(x)-x) > 0.02*x }
+
+// wholeUnits returns the numbers of all things of which a slice cannot have a fraction.
+func (c *Config) wholeUnits() (counts []float64) {
+	for _, shared := range []int{c.WorkSlots, c.Pool} {
+		if shared > 0 && shared < c.handlers() {
+			counts = append(counts, float64(shared))
+		}
+	}
+	if c.Batch.Size == 0 {
+		return counts
+	}
+
+	for _, q := range c.Queues { // a part of a worker would collect smaller batches
+		if q.Count > 1 {
+			counts = append(counts, float64(q.Count))
+		} else {
+			counts = append(counts, float64(q.Workers))
+		}
+	}
+	return counts
+}
+
+// largestQueueUnits returns the workers of the largest Queue, or its handlers if it has fewer than n workers.
+func (c *Config) largestQueueUnits(n float64) float64 {
+	largest := slices.MaxFunc(c.Queues, func(a, b Queue) int { return a.Handlers() - b.Handlers() })
+	if workers := float64(largest.Count * largest.Workers); workers >= n {
+		return workers
+	}
+	return float64(largest.Handlers())
+}
+
+// hasBusyRow reports whether the handlers can keep one row locked for a tenth of the time. Every slice would have that
+// lock with its whole capacity.
+func (c *Config) hasBusyRow() bool {
+	if c.RowOf == nil {
+		return false
+	}
+
+	const samples = 1 << 15
+	messagesByRow := map[int]int{}
+	most := 0
+	for seq := range int64(samples) {
+		row := c.RowOf(seq)
+		messagesByRow[row]++
+		most = max(most, messagesByRow[row])
+	}
+
+	transactions := min(c.handlers(), cmp.Or(c.Pool, c.handlers()))
+	return most*transactions > samples/10
+}
+
+// scaleDown reduces c to one of that many equal slices.
+func (c *Config) scaleDown(parts float64) {
+	if parts == 1 {
+		return
+	}
+
+	handlers := c.handlers()
+	c.Queues = slices.Clone(c.Queues)
 	for i := range c.Queues {
 		c.Queues[i].divide(parts)
 	}
+	for _, shared := range []*int{&c.WorkSlots, &c.Pool} {
+		if *shared >= handlers { // no handler waits for one
+			*shared = max(c.handlers(), partOf(*shared, parts))
+		} else {
+			*shared = int(math.Round(float64(*shared) / parts))
+		}
+	}
+
 	c.divideRates(parts)
-	if c.Pool > 0 {
-		c.Pool = partOf(c.Pool, parts)
-	}
-	if c.WorkSlots > 0 {
-		c.WorkSlots = max(1, int(math.Round(float64(c.WorkSlots)/parts)))
-	}
+	c.Quota /= parts
+	c.ConfirmWindow /= parts
 	if rowOf := c.RowOf; rowOf != nil {
 		c.RowOf = func(seq int64) int { return int(float64(rowOf(seq)) / parts) }
-	}
-	return parts
-}
-
-// divisibleUnits returns the number of what a slice of about 1/n must divide exactly. That is the slots or connections
-// which limit the handlers' work, or else the workers or handlers of the largest Queue.
-func (c *Config) divisibleUnits(n float64) float64 {
-	shared := c.handlers()
-	if c.WorkSlots > 0 {
-		shared = min(shared, c.WorkSlots)
-	}
-	if c.Pool > 0 && c.RowOf != nil {
-		shared = min(shared, c.Pool)
-	}
-	largest := slices.MaxFunc(c.Queues, func(a, b Queue) int { return a.Handlers() - b.Handlers() })
-	switch workers := float64(largest.Count * largest.Workers); {
-	case shared < c.handlers():
-		return float64(shared)
-	case workers >= n:
-		return workers
-	default:
-		return float64(largest.Handlers())
 	}
 }
 
@@ -105,7 +182,23 @@ func (q *Queue) divide(parts float64) {
 	}
 }
 
-// divideRates divides the load, and every limit on a rate.
+// divideProbes makes the breakers probe less often, since each probe that fails stands for several retries. It delays
+// no recovery by more than a thirtieth of an outage.
+func (c *Config) divideProbes(parts float64) {
+	longestPause := never
+	for _, o := range c.Outages {
+		longestPause = min(longestPause, o.For/30)
+	}
+
+	for i := range c.Queues {
+		if q := &c.Queues[i]; q.Breaker != nil {
+			q.Breaker = new(*q.Breaker)
+			q.Breaker.OpenFor = max(q.Breaker.OpenFor, min(longestPause, time.Duration(parts*float64(q.Breaker.OpenFor))))
+		}
+	}
+}
+
+// divideRates divides the load, and the limits on a rate other than the quota.
 func (c *Config) divideRates(parts float64) {
 	if c.Load != nil {
 		c.Load = scaledShape{c.Load, parts}
@@ -116,10 +209,11 @@ func (c *Config) divideRates(parts float64) {
 	}
 	c.Capacity /= parts
 	c.RateLimit /= parts
-	c.Quota /= parts
+	c.Queues = slices.Clone(c.Queues)
 	for i := range c.Queues {
 		c.Queues[i].RateLimit /= parts
 	}
+	c.divideProbes(parts)
 	c.DeadLetterGap = time.Duration(float64(c.DeadLetterGap) * parts)
 	c.Tokens.Floor /= parts
 }
@@ -138,7 +232,7 @@ func (s scaledShape) Invert(n float64) time.Duration    { return s.Shape.Invert(
 // scaleUp scales the result of a slice to the full system. Events and the histogram are not
 // scaled.
 func (o *Result) scaleUp(parts float64) {
-	o.Slices = parts
+	o.Slices *= parts
 	scale := func(counts ...*int64) {
 		for _, n := range counts {
 			*n = int64(math.Round(float64(*n) * parts))

@@ -1,6 +1,10 @@
 package sim
 
-import "time"
+import (
+	"time"
+
+	"spillway/internal/broker/ackbatch"
+)
 
 // This file follows a message through a worker. deliverReady puts it into the worker's buffer, and startBuffered passes it
 // to a handler. When the handler has ended, flushAcks returns the worker's credit, its unused prefetch, so that the broker
@@ -122,6 +126,9 @@ func (s *simulation) watchBacklog(attempts int32) {
 	hasOnlyNewArrivals := ready > 0 && s.config.Load != nil && ready <= caughtUpWithin*s.config.Load.Rate(s.now)
 	if ready == 0 || hasOnlyNewArrivals {
 		s.out.Drained = s.now
+		if s.config.MeasuresBacklogOnly {
+			s.measuredUntil = s.unfinished.next
+		}
 	}
 }
 
@@ -143,7 +150,7 @@ func (s *simulation) freeSlot(slotIndex int32) {
 	w.busy--
 	w.finished += s.slots[slotIndex].size
 	switch {
-	case w.finished >= int32(w.bulkhead.AckBatch):
+	case ackbatch.IsDue(int(w.finished), w.bulkhead.AckBatch, s.config.Batch.Size > 0):
 		s.flushAcks(workerIndex)
 	case !w.ackTimerArmed:
 		w.ackTimerArmed = true

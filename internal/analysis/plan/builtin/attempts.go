@@ -1,0 +1,154 @@
+package builtin
+
+import (
+	"math"
+	"slices"
+	"time"
+
+	"spillway/internal/analysis/plan"
+	"spillway/internal/analysis/plan/queueing"
+	"spillway/internal/profile"
+	"spillway/internal/settings"
+	"spillway/workers/retry"
+)
+
+// This file has the formulas for the attempts of one class: how many a message needs, and how long each takes.
+
+// attemptsPerMessage returns the mean number of attempts of a message, with full batches.
+func (m *model) attemptsPerMessage(class *profile.Workers) float64 {
+	attempts := m.profile.Retry.Attempts
+	_, timeoutShare := workWithinTimeout(class, batchWorkTime(m.profile))
+	callFails := class.Fail.Transient + (1-class.Fail.Transient)*timeoutShare
+	if !poisonsBatches(class) {
+		return queueing.Amplification(callFails, attempts)
+	}
+	return queueing.BatchAmplification(callFails, class.Fail.Permanent, int(messagesPerCall(m.profile)), attempts)
+}
+
+// poisonsBatches reports whether a message that fails permanently makes its whole batch repeat.
+func poisonsBatches(class *profile.Workers) bool {
+	return class.Batch.Size > 0 && class.Batch.OnFailure == profile.FailAll && class.Fail.Permanent > 0
+}
+
+func hasPoisonedBatches(p *profile.Profile) bool {
+	return slices.ContainsFunc(p.WorkersByClass(), func(class profile.Workers) bool { return poisonsBatches(&class) })
+}
+
+// innocentParkedPerDay estimates how many valid messages meet a poison message in every one of their batches. That is
+// too rare to show in a short simulation, which does show how often their attempts fail.
+func (m *model) innocentParkedPerDay(f *Forecast) float64 {
+	if !hasPoisonedBatches(m.profile) || m.req.Outage > 0 {
+		return 0
+	}
+
+	attempts := m.profile.AttemptsInEffect()
+	o := f.FirstRun
+	poison := o.Parked[retry.PermanentFailure]
+	failures := max(0, o.Retries-poison*int64(attempts-1))
+	failShare := float64(failures) / float64(max(1, o.Offered-poison+failures))
+	return max(0, plan.ParkedIn(plan.Day, m.req.Rate, failShare, attempts)-m.totalQueues()*m.parkedPerDay())
+}
+
+// callSeconds is handlerSeconds for one class.
+func (m *model) callSeconds(class *profile.Workers) float64 {
+	work, _ := workWithinTimeout(class, batchWorkTime(m.profile))
+	usual := work + m.calibration.Database.Mean().Seconds()
+	fail := &class.Fail
+	if fail.Time == 0 {
+		return usual
+	}
+
+	share := fail.Transient + fail.Unknown + fail.Permanent
+	return (1-share)*usual + share*min(fail.Time, class.HandlerTimeout).Seconds()
+}
+
+// workWithinTimeout returns the mean seconds of a call's work, which ends at the handler's timeout, and the fraction of the
+// calls that reach it. extra is added to each call.
+func workWithinTimeout(class *profile.Workers, extra float64) (mean, timeoutShare float64) {
+	const farBelow = 20 // an exponential time exceeds 20 times its mean in 2 of a billion calls
+	mean = class.Service.MeanTime().Seconds() + extra
+	timeout := class.HandlerTimeout.Seconds()
+	if farBelow*mean < timeout {
+		return mean, 0
+	}
+	work, err := settings.ServiceTime(class.Service, 1)
+	if err != nil { // the simulation reports it
+		return mean, 0
+	}
+
+	const draws = 512
+	var whole, cut float64
+	for i := range int64(draws) {
+		call := work.Draw(i, 1).Seconds() + extra
+		whole += call
+		cut += min(call, timeout)
+		if call > timeout {
+			timeoutShare += 1.0 / draws
+		}
+	}
+	return min(timeout, mean*(cut/whole)), timeoutShare
+}
+
+// retryRounds returns how many retry delays pass until the retries add all but 1 % of their final load.
+func (m *model) retryRounds() (rounds int) {
+	const negligible = 0.01
+	most := m.profile.Retry.Attempts - 1
+	for _, class := range m.profile.WorkersByClass() {
+		failShare := 1 - 1/m.attemptsPerMessage(&class)
+		switch {
+		case poisonsBatches(&class):
+			return most
+		case failShare > negligible:
+			rounds = max(rounds, int(math.Log(negligible)/math.Log(failShare)))
+		}
+	}
+	return min(rounds, most)
+}
+
+// A simulation of the steady state lasts steadyStateFactor times as long as its retries take to build up.
+const steadyStateFactor = 3
+
+// steadyState returns the longest retry delay that a simulation of a constant rate should have, and how long the retries
+// then take to build up. Both are 0 if there are hardly any retries. maxDelay is 0 if the delays cannot be shortened,
+// since they block a handler or each other.
+func (m *model) steadyState() (maxDelay, buildUp time.Duration) {
+	const delayInCalls = 10          // the jitter of a delay then spans several calls
+	const minDelay = 2 * time.Second // a quota refills in half of that
+	topology := &m.profile.Topology
+	rounds := m.retryRounds()
+	if rounds == 0 {
+		return 0, 0
+	}
+
+	limit := maxLoadDuration
+	if topology.Strategy != profile.StrategySleep && topology.Strategy != profile.StrategyMessageTTL {
+		maxDelay = max(minDelay, seconds(delayInCalls*m.handlerSeconds()))
+		limit = maxDelay
+	}
+	age := time.Duration(0)
+	for failures := 1; failures <= rounds && age < m.profile.Retry.MaxAge; failures++ {
+		delay := m.retryDelay(failures)
+		age += delay
+		buildUp += min(limit, delay)
+	}
+	return maxDelay, buildUp
+}
+
+func (m *model) retryDelay(failures int) time.Duration {
+	return scaleDuration(m.profile.Topology.RetryDelay(failures), m.profile.Topology.TimeScale)
+}
+
+// sleepSeconds returns the mean time for which a call holds its handler for a retry delay.
+func (m *model) sleepSeconds() float64 {
+	if m.profile.Topology.Strategy != profile.StrategySleep {
+		return 0
+	}
+
+	perMessage := meanOverClasses(m.profile, func(class *profile.Workers) (sum float64) {
+		for failures := 1; failures < m.profile.AttemptsInEffect(); failures++ {
+			sum += math.Pow(class.Fail.Transient, float64(failures)) * m.retryDelay(failures).Seconds()
+		}
+		return sum
+	})
+	return perMessage / m.attemptRate(1)
+}

@@ -202,11 +202,11 @@ check-bottlenecks: setup ## inject fifteen bottlenecks and overload ten services
 check-search: setup ## compare searches with a grid of runs around their results: 200 runs (ONLY=outage)
 	@tools/lab.sh search $(if $(ONLY),-only '$(ONLY)')
 
-validate-plan: setup ## compare plans with runs: 40 minutes (ONLY=random,stopped SEED=1)
+validate-plan: setup ## compare plans with runs: 50 minutes (ONLY=random,stopped SEED=1)
 	@tools/lab.sh plan $(if $(ONLY),-only '$(ONLY)')
 	@$(if $(ONLY),true,tools/lab.sh plan-drawn $(if $(SEED),-seed $(SEED)))
 
-validate-plan-drawn: setup ## compare plans with runs of ten random profiles: 5 minutes (SEED=1)
+validate-plan-drawn: setup ## compare plans with runs of 40 random profiles from a new seed: 15 minutes (SEED=1)
 	@tools/lab.sh plan-drawn $(if $(SEED),-seed $(SEED))
 
 validate-plan-service: setup ## compare a service's plans with 1,000 simulations and with runs: half an hour, needs Node.js

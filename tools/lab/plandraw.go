@@ -10,7 +10,9 @@ import (
 )
 
 // drawnChanges are the overrides of all random profiles and their calibration.
-var drawnChanges = []string{"load.warmup=3s", "load.duration=15s", "topology.tiers=[500ms, 1s]", "topology.time_scale=1", "topology.jitter=false"}
+var drawnChanges = []string{
+	"load.warmup=2s", "load.duration=12s", "topology.tiers=[500ms, 1s]", "topology.time_scale=1", "topology.jitter=false", "drain.timeout=60s",
+}
 
 // In messages per second. The capacity of a random profile is low enough to keep its load below the
 // calibration's rate, above which a plan is undecided.
@@ -27,15 +29,26 @@ func drawnCalibrations() []setting {
 	return []setting{{name: "calm", changes: at(drawnCalibrationRate / 3)}, {name: "busy", changes: at(drawnCalibrationRate)}}
 }
 
-// Features of a randomly drawn profile. Profile i always has feature i, so that every feature
+// Features of a randomly drawn profile. Profile i always has feature i modulo their number, so that every feature
 // occurs, and has the others by chance.
 const (
 	withBrokerDelay = iota
 	withDatabaseDelay
+	withWindow
+	withClasses
+	withSeveralQueues
+	withBatches
+	withTransaction
 	withPool
 	withRateLimit
+	withSlots
+	withQuota
+	withTimeout
+	withFailures
+	withBreaker
 	withBacklog
-	withRetries
+	withPeak
+	withOutage
 	withOverload
 	drawnFeatures
 )
@@ -46,10 +59,19 @@ func drawSettings(seed uint64) []setting {
 	for i := range all {
 		d := drawing{source: source}
 		for feature := range drawnFeatures {
-			d.has[feature] = source.IntN(5) == 0 || feature == i
+			d.has[feature] = source.IntN(6) == 0 || feature == i%drawnFeatures
 		}
 		d.changes = append(slices.Clone(drawnChanges), fmt.Sprint("seed=", 1+source.IntN(1_000_000)))
-		d.drawLoad(d.drawLimits(d.drawWorkers()))
+
+		d.drawWorkers()
+		d.drawNetwork()
+		d.drawCalls()
+		d.drawLimits()
+		d.drawFailures()
+		d.drawRetries()
+		d.drawClasses()
+		d.drawQueues()
+		d.drawLoad()
 		all[i] = setting{name: fmt.Sprintf("%02d", i+1), description: strings.Join(d.words, ", "), changes: d.changes}
 	}
 	return all
@@ -63,85 +85,151 @@ type drawing struct {
 	changes []string
 	words   []string
 
-	databaseSeconds float64 // database time per message
+	workers, concurrency, prefetch int
+	perCall                        int           // messages
+	work                           time.Duration // mean of a call
+	databaseSeconds                float64       // per call
+	confirmSeconds                 float64
+	capacity                       float64 // in messages per second
 }
 
-// set adds overrides to the profile, and the words that describe them in the table.
-func (d *drawing) set(words string, changes ...string) {
-	d.words = append(d.words, words)
-	d.changes = append(d.changes, changes...)
+// set adds overrides to the profile, and any words that describe them in the table. The format has the overrides,
+// separated by semicolons.
+func (d *drawing) set(words, format string, args ...any) {
+	if words != "" {
+		d.words = append(d.words, words)
+	}
+	d.changes = append(d.changes, strings.Split(fmt.Sprintf(format, args...), "; ")...)
 }
 
 func (d *drawing) between(low, high float64) float64 { return low + (high-low)*d.source.Float64() }
 
 func oneOf[T any](d *drawing, values ...T) T { return values[d.source.IntN(len(values))] }
 
-// drawWorkers draws the workers and the network delays, and returns the workers' capacity in messages
-// per second.
-func (d *drawing) drawWorkers() float64 {
-	count := 2 + d.source.IntN(4)
-	concurrency := oneOf(d, 1, 2, 4, 8)
-	prefetch := concurrency * oneOf(d, 1, 2, 5)
-	handlers := float64(count * concurrency)
-	d.set(fmt.Sprintf("%d × %d handlers, prefetch %d", count, concurrency, prefetch), fmt.Sprint("workers.count=", count),
-		fmt.Sprint("workers.concurrency=", concurrency), fmt.Sprint("workers.prefetch=", prefetch), fmt.Sprint("workers.ack_batch=", min(prefetch, 16)))
-	mean := time.Duration(max(40, math.Round(1000*handlers/d.between(60, drawnMaxCapacity)))) * time.Millisecond
-	distribution := oneOf(d, "fixed", "uniform", "exponential", "lognormal")
-	d.set(fmt.Sprint(distribution, " ", mean), "workers.service.distribution="+distribution)
-	if distribution == "uniform" {
-		d.changes = append(d.changes, "workers.service.mean=0s", fmt.Sprint("workers.service.min=", mean/2), fmt.Sprint("workers.service.max=", 3*mean/2))
-	} else {
-		d.changes = append(d.changes, fmt.Sprint("workers.service.mean=", mean))
+// lowerCapacity draws a limit below the present capacity, and returns it as a whole number of some unit, such as
+// connections. One unit handles that many messages per second.
+func (d *drawing) lowerCapacity(perUnit float64) float64 {
+	units := math.Ceil(d.between(0.6, 0.9) * d.capacity / perUnit)
+	d.capacity = min(d.capacity, units*perUnit)
+	return units
+}
+
+func (d *drawing) drawWorkers() {
+	d.workers = 2 + d.source.IntN(3)
+	d.concurrency = oneOf(d, 1, 2, 4, 8)
+	d.perCall = 1
+	if d.has[withBatches] {
+		d.concurrency = oneOf(d, 1, 2)
+		d.perCall = oneOf(d, 3, 5, 10)
 	}
+	d.prefetch = d.concurrency * d.perCall * oneOf(d, 1, 2, 5, 20)
+	d.set(fmt.Sprintf("%d × %d handlers, prefetch %d", d.workers, d.concurrency, d.prefetch),
+		"workers.count=%d; workers.concurrency=%d; workers.prefetch=%d; workers.ack_batch=%d; workers.ack_interval=%s",
+		d.workers, d.concurrency, d.prefetch, min(d.prefetch, 16), oneOf(d, "5ms", "10ms"))
+
+	atOnce := float64(d.workers * d.concurrency * d.perCall)
+	d.work = time.Duration(max(40, math.Round(1000*atOnce/d.between(60, drawnMaxCapacity)))) * time.Millisecond
+	distribution, service := d.drawService(d.work)
+	d.set(fmt.Sprint(distribution, " ", d.work), "workers.service=%s", service)
+}
+
+// drawService returns a distribution with about that mean, and its section of a profile.
+func (d *drawing) drawService(mean time.Duration) (distribution, section string) {
+	distribution = oneOf(d, "fixed", "uniform", "exponential", "lognormal", "percentiles")
+	keys := fmt.Sprint("mean: ", mean)
+	switch distribution {
+	case "uniform":
+		keys = fmt.Sprintf("mean: 0s, min: %s, max: %s", mean/2, 3*mean/2)
+	case "lognormal":
+		keys += fmt.Sprint(", sigma: ", oneOf(d, 0.3, 0.7))
+	case "percentiles":
+		keys = fmt.Sprintf("mean: 0s, p50: %s, p75: %s, p90: %s, p95: %s, p99: %s, p999: %s", mean*8/10, mean*12/10, mean*16/10, 2*mean, 3*mean, 4*mean)
+	}
+	return distribution, fmt.Sprintf("{distribution: %s, %s}", distribution, keys)
+}
+
+// drawNetwork draws the delays, and sets the capacity of the workers.
+func (d *drawing) drawNetwork() {
 	const serverSeconds, roundTrips = 0.003, 3
-	refill := serverSeconds
+	d.confirmSeconds = serverSeconds
 	d.databaseSeconds = serverSeconds
-	if d.has[withBrokerDelay] {
-		delay := time.Duration(5+d.source.IntN(36)) * time.Millisecond
-		d.set(fmt.Sprint("broker ", delay, " away"), fmt.Sprint("network.broker_delay=", delay))
-		refill += delay.Seconds()
+	if d.has[withBrokerDelay] || d.has[withWindow] {
+		delay := time.Duration(15+d.source.IntN(26)) * time.Millisecond
+		d.set(fmt.Sprint("broker ", delay, " away"), "network.broker_delay=%s", delay)
+		d.confirmSeconds += delay.Seconds()
 	}
 	if d.has[withDatabaseDelay] || d.has[withPool] { // without a delay, no pool would be too small for these rates
 		delay := time.Duration(5+d.source.IntN(16)) * time.Millisecond
-		d.set(fmt.Sprint("database ", delay, " away"), fmt.Sprint("network.database_delay=", delay))
+		d.set(fmt.Sprint("database ", delay, " away"), "network.database_delay=%s", delay)
 		d.databaseSeconds += roundTrips * delay.Seconds()
 	}
-	secondsPerMessage := mean.Seconds() + d.databaseSeconds
-	return min(handlers/secondsPerMessage, float64(count*prefetch)/(secondsPerMessage+refill))
+
+	callSeconds := d.work.Seconds() + d.databaseSeconds
+	d.capacity = float64(d.workers) * min(float64(d.concurrency*d.perCall)/callSeconds, float64(d.prefetch)/(callSeconds+d.confirmSeconds))
 }
 
-// drawLimits draws what lowers the capacity (a pool, a rate limit, retries), and returns the capacity
-// that is left for new messages.
-func (d *drawing) drawLimits(capacity float64) float64 {
-	if d.has[withPool] {
-		size := math.Ceil(d.between(0.5, 0.9) * capacity * d.databaseSeconds)
-		d.set(fmt.Sprint("pool ", size), fmt.Sprint("workers.pool_size=", size))
-		capacity = min(capacity, size/d.databaseSeconds)
-	}
-	if d.has[withRateLimit] {
-		capacity = math.Round(d.between(0.5, 0.9) * capacity)
-		d.set(fmt.Sprintf("limit %v/s", capacity), fmt.Sprint("workers.rate_limit=", capacity))
-	}
-	if d.has[withRetries] {
-		failing := 8 + d.source.IntN(13)
-		d.set(fmt.Sprintf("%d %% fail", failing), fmt.Sprint("workers.fail.transient=", float64(failing)/100))
-		capacity *= 1 - float64(failing)/100
-	}
-	return capacity
-}
-
-func (d *drawing) drawLoad(capacity float64) {
-	share := d.between(0.4, 0.8)
+// drawCalls draws batches or else calls in a transaction, since a profile cannot have both.
+func (d *drawing) drawCalls() {
 	switch {
-	case d.has[withBacklog]:
-		const drainSeconds = 10
-		share /= 2
-		backlog := math.Round(drainSeconds * (1 - share) * capacity)
-		d.set(fmt.Sprint("backlog ", backlog), fmt.Sprint("load.backlog=", backlog), "load.warmup=0s")
-	case d.has[withOverload]:
-		share = d.between(1.3, 1.6)
+	case d.has[withBatches]:
+		onFailure := oneOf(d, "all", "each")
+		d.set(fmt.Sprintf("batches of %d (%s)", d.perCall, onFailure), "workers.batch={size: %d, linger: %s, per_message: 1ms, on_failure: %s}",
+			d.perCall, oneOf(d, "10ms", "50ms", "200ms"), onFailure)
+	case d.has[withTransaction]:
+		d.databaseSeconds += d.work.Seconds()
+		hot := float64(5+d.source.IntN(21)) / 100
+		d.set(fmt.Sprintf("in a transaction, hot row %.0f %%", 100*hot),
+			"workers.service.in_transaction=true; load.skus=%d; load.sku_draw={distribution: %s, hot_share: %v}",
+			oneOf(d, 200, 1000), oneOf(d, "uniform", "zipf, exponent: 0.5"), hot)
+		d.capacity = min(d.capacity, 1/(hot*d.databaseSeconds))
 	}
-	rate := math.Ceil(share * capacity)
+}
+
+// drawLimits draws the limits that more workers do not raise.
+func (d *drawing) drawLimits() {
+	perCall := float64(d.perCall)
+	for _, limit := range []struct {
+		feature    int
+		words, key string
+		perUnit    float64
+	}{
+		{withPool, "pool ", "workers.pool_size", perCall / d.databaseSeconds},
+		{withRateLimit, "rate limit ", "workers.rate_limit", perCall},
+		{withSlots, "slots ", "workers.service.slots", perCall / d.work.Seconds()},
+		{withQuota, "quota ", "workers.service.quota", perCall},
+		{withWindow, "confirm window ", "load.confirm_window", 1 / d.confirmSeconds},
+	} {
+		if d.has[limit.feature] {
+			units := d.lowerCapacity(limit.perUnit)
+			d.set(fmt.Sprint(limit.words, units), "%s=%v", limit.key, units)
+		}
+	}
+}
+
+func (d *drawing) drawLoad() {
+	share := d.between(0.4, 0.8)
+	if d.has[withOverload] {
+		share = d.between(1.2, 1.5)
+	}
+	if d.has[withBacklog] {
+		const drainSeconds = 6
+		share /= 2
+		backlog := max(100, math.Round(drainSeconds*(1-share)*d.capacity)) // a run with fewer is invalid
+		key := "load.backlog"
+		if d.has[withClasses] {
+			key = oneOf(d, key, "load.classes.1.backlog")
+		}
+		d.set(fmt.Sprint(strings.Replace(key[len("load."):], "classes.1.backlog", "campaign", 1), " ", backlog), "%s=%v; load.warmup=0s", key, backlog)
+	}
+
+	rate := max(10, math.Ceil(share*d.capacity)) // as above
 	arrivals := oneOf(d, "poisson", "poisson", "constant")
-	d.set(fmt.Sprintf("%v/s %s", rate, arrivals), fmt.Sprint("load.rate=", rate), "load.arrivals="+arrivals)
+	d.set(fmt.Sprintf("%v/s %s", rate, arrivals), "load.rate=%v; load.arrivals=%s", rate, arrivals)
+
+	if d.has[withPeak] {
+		shape := oneOf(d, "spike, level: 1, peak: 3, at: 0.3, width: 0.2", "ramp, from: 0.5, to: 2", "steps, levels: [1, 2.5, 0.5]",
+			"sine, amplitude: 0.9, cycles: 2", "flat, share: 3}, {kind: flat, level: 2.5")
+		kind, _, _ := strings.Cut(shape, ",")
+		d.set("peak ("+kind+")", "load.shape=[{kind: %s}]", shape)
+	}
 }

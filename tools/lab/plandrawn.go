@@ -4,19 +4,23 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"io"
+	"maps"
 	"math"
+	"os"
 	"path/filepath"
 	"slices"
 	"strings"
 	"time"
 
 	"spillway/internal/analysis/plan"
+	"spillway/internal/profile"
 	"spillway/internal/result"
 	"spillway/tools/lab/evidence"
 	"spillway/tools/lab/runs"
 )
 
-const drawnProfiles = 10
+const drawnProfiles = 40
 
 // checkRandomPlans generates random profiles from a seed, predicts their results, and runs each once.
 func checkRandomPlans(ctx context.Context, o options) (table string, complete bool, err error) {
@@ -25,6 +29,7 @@ func checkRandomPlans(ctx context.Context, o options) (table string, complete bo
 	if err != nil {
 		return "", false, err
 	}
+	fmt.Fprintln(os.Stderr, "seed", seed)
 	dir := cmp.Or(o.dir, filepath.Join(planDir, fmt.Sprint("drawn-", seed)))
 	c, err := calibratePlans(ctx, dir, drawnCalibrations())
 	if err != nil {
@@ -45,67 +50,100 @@ func checkRandomPlans(ctx context.Context, o options) (table string, complete bo
 	}
 	e := &results[0].Environment
 	caption := fmt.Sprintf("%s, with seed %d.", measuredOn(results[0].Run.StartedAt, e.Host.CPUs, e.Broker.Version, e.Postgres.Version), seed)
-	return drawnTable(caption, all, results), o.only == nil, nil
+	return drawnTable(os.Stderr, caption, all, results), o.only == nil, nil
 }
 
-// drawnFigures returns the figures of a run that are compared. With a backlog, the drain time
-// replaces the median sojourn, which depends on how fast the backlog was published.
-func drawnFigures(r *result.Result) []plan.Comparison {
-	figures := []plan.Comparison{
-		{Name: "goodput/s", Path: "rates.applied_per_second"},
-		{Name: "sojourn p50", Path: "latency_seconds.sojourn.p50"},
-		{Name: "sojourn p95", Path: "latency_seconds.sojourn.p95"},
-	}
-	if r.Backlog != nil {
-		figures[1] = plan.Comparison{Name: "drain time", Path: "backlog.drain_seconds"}
-	}
-	return figures
-}
-
-// How well a random profile was predicted, the worst last: within allowedError, flagged as
-// uncertain by plan itself, or neither.
+// A figure agrees with the run within drawnTolerance, or within an absolute difference.
 const (
-	drawnWithin = iota
-	drawnUnsure
-	drawnMissed
+	drawnTolerance = 0.25
+	drawnSeconds   = 0.1
+	drawnMessages  = 5
 )
 
-// compareDrawn returns a cell for each figure, and the worst outcome.
-func compareDrawn(s *setting, r *result.Result) (cells []string, outcome int) {
-	for _, figure := range drawnFigures(r) {
-		m, predicted := s.predicted[figure.Path]
-		if predicted {
-			figure.Predicted = &m.Value
-		}
-		if x, ok, err := r.Lookup(figure.Path); err == nil && ok {
-			figure.Measured = &x
-		}
-		text := figure.Cells()
-		cell := fmt.Sprintf("%s / %s (%s)", text[1], text[2], text[3])
-		if r.Backlog != nil && strings.HasPrefix(figure.Path, "backlog.") {
-			cell = "drain " + cell
-		}
-		switch share, ok := figure.Deviation(); {
-		case m.Unsure != "":
-			cell = cell + ", unsure: " + m.Unsure
-			outcome = max(outcome, drawnUnsure)
-		case !ok || math.Abs(share) > allowedError:
-			outcome = drawnMissed
-		}
-		cells = append(cells, cell)
-	}
-	return cells, outcome
+// drawnFigures are compared for the total and for each class.
+var drawnFigures = []planFigure{
+	{name: "p99", path: plan.P99Path},
+	{name: "oldest age", path: plan.OldestPath},
+	{name: "drain time", path: plan.DrainPath},
+	{name: "parked", path: plan.ParkedPath},
 }
 
-func drawnTable(caption string, all []setting, results []*result.Result) string {
-	words := [...]string{drawnWithin: "within 15 %", drawnUnsure: "flagged as uncertain", drawnMissed: missed}
-	var counts [len(words)]int
-	lines := [][]string{{"profile", "goodput/s", "sojourn p50", "sojourn p95", evidence.TargetColumn}}
-	for i := range all {
-		cells, outcome := compareDrawn(&all[i], results[i])
-		counts[outcome]++
-		lines = append(lines, slices.Concat([]string{all[i].description}, cells, []string{words[outcome]}))
+// drawnOutcome is how well a random profile was predicted.
+type drawnOutcome struct {
+	cells         []string // the figures of the total
+	disagreements []string
+	isOptimistic  bool // some time is too short by both a factor of 2 and a second, and is not marked as uncertain
+}
+
+func compareDrawn(s *setting, r *result.Result) (outcome drawnOutcome) {
+	for _, class := range append([]string{""}, slices.Sorted(maps.Keys(r.Classes))...) {
+		for _, figure := range drawnFigures {
+			if class != "" {
+				figure = planFigure{name: figure.name + " of " + class, path: result.ClassPath(class, figure.path)}
+			}
+			cell := outcome.compare(s, r, &figure)
+			if class == "" {
+				outcome.cells = append(outcome.cells, cell)
+			}
+		}
 	}
-	return evidence.Table(fmt.Sprintf("%s Cells are predicted / measured.\nWithin 15 %%: %d. Flagged as uncertain: %d. Neither: %d.",
-		caption, counts[drawnWithin], counts[drawnUnsure], counts[drawnMissed]), lines)
+	return outcome
+}
+
+// compare records whether a figure disagrees, and returns its cell.
+func (o *drawnOutcome) compare(s *setting, r *result.Result, figure *planFigure) string {
+	m, isPredicted := s.predicted[figure.path]
+	row := plan.Comparison{Path: figure.path, Measured: plan.NumberAt(r, figure.path)}
+	if isPredicted {
+		row.Predicted = &m.Value
+	} else if row.Measured == nil {
+		return "-"
+	}
+	cell := strings.Join(row.Cells()[1:3], " / ")
+
+	// What did not happen, such as a drain, would have taken infinitely long.
+	never := new(math.Inf(1))
+	predicted, measured := *cmp.Or(row.Predicted, never), *cmp.Or(row.Measured, never)
+	isTime := !strings.HasSuffix(figure.path, plan.ParkedPath)
+	allowed := max(drawnTolerance*measured, drawnMessages)
+	if isTime {
+		allowed = max(drawnTolerance*measured, drawnSeconds)
+	}
+	if row.Measured != nil && math.Abs(predicted-measured) <= allowed {
+		return cell
+	}
+
+	text := figure.name + " " + cell
+	if m.Unsure != "" {
+		text += " (uncertain)"
+	}
+	o.disagreements = append(o.disagreements, text)
+	o.isOptimistic = o.isOptimistic || (isTime && m.Unsure == "" && measured > max(2*predicted, predicted+1))
+	return cell
+}
+
+// drawnTable returns the table, followed by the targets. It prints the profile of each disagreement to log.
+func drawnTable(log io.Writer, caption string, all []setting, results []*result.Result) string {
+	var agreeing, optimistic int
+	lines := [][]string{{"profile", "p99", "oldest age", "drain time", "parked", "disagrees in"}}
+	for i := range all {
+		s := &all[i]
+		outcome := compareDrawn(s, results[i])
+		disagreements := strings.Join(outcome.disagreements, "; ")
+		lines = append(lines, slices.Concat([]string{s.name + ": " + s.description}, outcome.cells, []string{cmp.Or(disagreements, "-")}))
+
+		if outcome.isOptimistic {
+			optimistic++
+		}
+		if disagreements == "" {
+			agreeing++
+		} else if p, err := s.profile(); err == nil { // it has been run, so it is valid
+			fmt.Fprintf(log, "# Profile %s disagrees in %s.\n%s\n", s.name, disagreements, profile.Marshal(p))
+		}
+	}
+
+	caption += fmt.Sprintf(" Cells are predicted / measured, for all messages.\nAgree: %d of %d. Far too optimistic, and not marked as uncertain: %d.",
+		agreeing, len(all), optimistic)
+	return evidence.Table(caption, lines) + fmt.Sprintf("%snine in ten agree: %s. None is far too optimistic: %s.\n",
+		evidence.TargetLine, grade(10*agreeing >= 9*len(all)), grade(optimistic == 0))
 }

@@ -3,44 +3,109 @@
 package main
 
 import (
+	"regexp"
 	"strings"
 	"testing"
 
+	"github.com/goccy/go-yaml"
+
 	"spillway/internal/analysis/plan"
+	"spillway/internal/profile"
 	"spillway/internal/result"
+	"spillway/internal/testutil/must"
 )
 
-func TestDrawSettings_validAndVaried(t *testing.T) {
-	t.Parallel()
-	for seed := range uint64(10) {
-		all := ""
-		for _, s := range append(drawSettings(seed), drawnCalibrations()...) {
-			if _, err := s.profile(); err != nil {
-				t.Errorf("seed %d, %s: %v", seed, s.description, err)
-			}
-			all += s.description
+// notDrawn matches the modelled keys that a random profile of the built-in workers cannot use.
+var notDrawn = regexp.MustCompile(strings.Join([]string{
+	`^broker$`, `^service\.count$`, // plans of the built-in workers are for RabbitMQ
+	`^topology\.consumer_timeout$`, // a plan that would reach it is missed by a formula; it is not simulated
+	`^load\.shape\[\]\.file$`,      // predictions refuse a replay
+	`\.dies$`,                      // predictions name it as ignored
+	`^load\.classes\[\]\.service\.(slots|quota|in_transaction)$`,                          // they must be 0
+	`^faults\[\]\.(times|side|point|process|leave|binding|by|minority|target|bandwidth)$`, // of faults that are not modelled
+}, "|"))
+
+// addKeys adds the path of a value, and those within it.
+func addKeys(keys map[string]bool, path string, value any) {
+	keys[path] = true
+	switch value := value.(type) {
+	case map[string]any:
+		for key, inner := range value {
+			addKeys(keys, path+"."+key, inner)
 		}
-		for _, feature := range []string{"broker ", "database ", "pool ", "limit ", "backlog ", "% fail"} {
-			if !strings.Contains(all, feature) {
-				t.Errorf("seed %d has no profile with %q", seed, feature)
-			}
+	case []any:
+		for _, item := range value {
+			addKeys(keys, path+"[]", item)
 		}
 	}
 }
 
-func TestDrawnTable_countsEachOutcome(t *testing.T) {
+func TestDrawSettings_drawsEveryModelledKey(t *testing.T) {
+	t.Parallel()
+	drawn := map[string]bool{}
+	listIndex := regexp.MustCompile(`\.\d+`)
+	for seed := range uint64(20) {
+		for _, s := range append(drawSettings(seed), drawnCalibrations()...) {
+			p, err := s.profile()
+			if err != nil {
+				t.Fatalf("seed %d, %s: %v", seed, s.description, err)
+			}
+			if ignored := plan.IgnoredKeys(p, must.Get(drawnCalibrations()[0].profile())(t)); len(ignored) > 0 {
+				t.Fatalf("seed %d, %s: a prediction ignores %s", seed, s.description, ignored)
+			}
+			for _, change := range s.changes {
+				path, text, _ := strings.Cut(change, "=")
+				var value any
+				must.Do(t, yaml.Unmarshal([]byte(text), &value))
+				addKeys(drawn, listIndex.ReplaceAllString(path, "[]"), value)
+				for i := range path { // its sections
+					if path[i] == '.' {
+						drawn[path[:i]] = true
+					}
+				}
+			}
+		}
+	}
+
+	inTransaction := must.Get(plan.WithSets(plan.DefaultProfile(), []string{"workers.service.in_transaction=true"}))(t)
+	for _, f := range profile.Fields() {
+		if plan.IsModelled(inTransaction, f.Path) && !drawn[f.Path] && !notDrawn.MatchString(f.Path) {
+			t.Errorf("%s is modelled, but no random profile has it: draw it in plandraw.go", f.Path)
+		}
+	}
+}
+
+func TestDrawnTable_judgesEachFigureOfEachClass(t *testing.T) {
 	t.Parallel()
 	r := &result.Result{}
-	r.Rates.Applied, r.Latency.Sojourn = result.Number(100), &result.Latency{Count: 1000, P50: 1, P95: 2}
-	predicting := func(p50 float64, p95 plan.Measure) setting {
-		return setting{predicted: map[string]plan.Measure{
-			"rates.applied_per_second": {Value: 100}, "latency_seconds.sojourn.p50": {Value: p50}, "latency_seconds.sojourn.p95": p95,
-		}}
-	}
-	unsure := plan.Measure{Value: 9, Unsure: "chance"}
-	all := []setting{predicting(1.14, plan.Measure{Value: 2}), predicting(1, unsure), predicting(1.16, unsure), {}}
-	const want = "Within 15 %: 1. Flagged as uncertain: 1. Neither: 2."
-	if table := drawnTable("", all, []*result.Result{r, r, r, r}); !strings.Contains(table, want) || !strings.Contains(table, missed) {
-		t.Errorf("no %q in\n%s", want, table)
+	r.Latency.Sojourn = &result.Latency{Count: 1000, P99: 4}
+	r.Classes = map[string]*result.Class{"a": {Latency: result.ClassLatencies{Sojourn: &result.Latency{Count: 500, P99: 0.1}}}}
+	classP99 := result.ClassPath("a", plan.P99Path)
+
+	for name, row := range map[string]struct {
+		path    string
+		measure plan.Measure
+		want    string
+	}{
+		"within a quarter":       {plan.P99Path, plan.Measure{Value: 3.1}, "Agree: 1 of 1. Far too optimistic, and not marked as uncertain: 0."},
+		"beyond a quarter":       {plan.P99Path, plan.Measure{Value: 2.9}, "Agree: 0 of 1. Far too optimistic, and not marked as uncertain: 0."},
+		"far too optimistic":     {plan.P99Path, plan.Measure{Value: 1.9}, "Agree: 0 of 1. Far too optimistic, and not marked as uncertain: 1."},
+		"marked as uncertain":    {plan.P99Path, plan.Measure{Value: 1.9, Unsure: "chance"}, "Agree: 0 of 1. Far too optimistic, and not marked as uncertain: 0."},
+		"a class within 0.1 s":   {classP99, plan.Measure{Value: 0.19}, "Agree: 1 of 1."},
+		"a class beyond 0.1 s":   {classP99, plan.Measure{Value: 0.21}, "Agree: 0 of 1."},
+		"five parked messages":   {plan.ParkedPath, plan.Measure{Value: 5}, "Agree: 1 of 1."},
+		"six parked messages":    {plan.ParkedPath, plan.Measure{Value: 6}, "Agree: 0 of 1."},
+		"a drain that never was": {plan.DrainPath, plan.Measure{Value: 1}, "Agree: 0 of 1. Far too optimistic, and not marked as uncertain: 1."},
+	} {
+		s := drawnCalibrations()[0]
+		s.predicted = map[string]plan.Measure{plan.P99Path: {Value: 4}, classP99: {Value: 0.1}, plan.ParkedPath: {}}
+		s.predicted[row.path] = row.measure
+		var log strings.Builder
+		table := drawnTable(&log, "", []setting{s}, []*result.Result{r})
+
+		disagrees := strings.HasPrefix(row.want, "Agree: 0")
+		if !strings.Contains(table, row.want) || strings.Contains(table, missed) != disagrees || strings.Contains(log.String(), "rate: 83") != disagrees {
+			t.Errorf("%s: no %q in\n%s\nand the log is\n%s", name, row.want, table, &log)
+		}
 	}
 }

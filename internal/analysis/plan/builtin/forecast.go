@@ -148,6 +148,9 @@ func (how simulator) once(p *profile.Profile, c *Calibration, replicate int, eve
 		run = sim.RunCoarse
 	}
 	scaleDownBy := s.estimateEvents(p) / events // 4 simulates a quarter of the workers and the load; 1 or less, all
+	if s.RowOf != nil { // each attempt has a further event, for its lock
+		scaleDownBy *= 1.5
+	}
 	o, err := run(s.Config, scaleDownBy)
 	if err != nil {
 		return nil, err

@@ -19,6 +19,7 @@ type slot struct {
 
 	worker       int32
 	startedAt    time.Duration
+	delay        time.Duration // of a slow dependency, as at startedAt; a wait for a lock does not change it
 	result       service.SimulatedResult
 	databaseDown bool // the database was down when the handler started
 	pooled       bool // the handler holds a connection of the pool
@@ -75,6 +76,7 @@ func (s *simulation) beginAttempt(slotIndex int32) {
 	handler := &s.slots[slotIndex]
 	handler.startedAt = s.now
 	handler.databaseDown = s.databaseDown()
+	handler.delay = s.currentShares(handler.class).Delay
 	handler.pooled = false
 	if s.config.RowOf != nil {
 		s.acquireConnection(slotIndex)
@@ -118,7 +120,7 @@ func (s *simulation) simulateWork(handler *slot) time.Duration {
 	default:
 		handler.result = service.Draw(*shares, c.Seed, first.seq(), first.attempt())
 	}
-	end := s.now + c.stretched(shares.Delay)
+	end := s.now + c.stretched(handler.delay)
 	if shares.HasOwnTime(handler.result) { // a failure that takes shares.Time instead of the usual work
 		end += c.stretched(shares.Time)
 	} else if handler.class.hasWork || c.Batch.PerMessage > 0 {

@@ -280,3 +280,14 @@ func TestRowLock_goesToARandomWaiter(t *testing.T) {
 		t.Errorf("an attempt took %s", o.LongestAttempt)
 	}
 }
+
+// Eight attempts begin in the fault, and each is slow when it gets the row.
+func TestRowLock_aWaiterKeepsTheDelayOfItsStart(t *testing.T) {
+	t.Parallel()
+	c := backlogOf(t, 100*time.Millisecond)
+	c.Backlog = 8
+	c.Prefetch, c.AckBatch = 4, 1
+	c.RowOf = func(int64) int { return 0 }
+	c.Outages = []sim.Outage{{For: 500 * time.Millisecond, Fail: service.Shares{Delay: time.Second}}}
+	within(t, "the drain time", run(t, c).Drained.Seconds(), 8*1.1, 0.01)
+}

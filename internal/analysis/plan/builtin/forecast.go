@@ -148,7 +148,7 @@ func (how simulator) once(p *profile.Profile, c *Calibration, replicate int, eve
 		run = sim.RunCoarse
 	}
 	scaleDownBy := s.estimateEvents(p) / events // 4 simulates a quarter of the workers and the load; 1 or less, all
-	if s.RowOf != nil { // each attempt has a further event, for its lock
+	if s.RowOf != nil {                         // each attempt has a further event, for its lock
 		scaleDownBy *= 1.5
 	}
 	o, err := run(s.Config, scaleDownBy)

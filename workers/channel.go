@@ -120,11 +120,7 @@ func (s *session) loop() {
 		case <-lingered:
 			s.dispatch()
 		case <-callEnded:
-			s.collector.free++
-			s.settleAll()
-			if ackbatch.IsDue(s.acks.finished, s.service.cfg.AckBatch, true) {
-				s.ackAllFinished()
-			}
+			s.endBatchCall()
 		case req := <-s.earlyAcks:
 			s.serveEarlyAck(req)
 		case <-ticker.C:
@@ -145,6 +141,15 @@ func (s *session) loop() {
 			return
 		}
 		s.armIfUnsettled(ticker)
+	}
+}
+
+// endBatchCall frees the handler of a batch whose call has ended, and settles its messages.
+func (s *session) endBatchCall() {
+	s.collector.free++
+	s.settleAll()
+	if ackbatch.IsDue(s.acks.finished, s.service.cfg.AckBatch, true) {
+		s.ackAllFinished()
 	}
 }
 

@@ -29,7 +29,10 @@ func (r *Result) Crashed() bool {
 
 // CrashedUnderLoad is like Crashed, but false for a service that was only too slow to stop, and killed after the drain.
 func (r *Result) CrashedUnderLoad() bool {
-	return r.Crashed() && slices.ContainsFunc(r.Service.Exits, func(e ServiceExit) bool { return !e.IsClean() && e.Process != "" })
+	return r.Crashed() && slices.ContainsFunc(r.Service.Exits, func(e ServiceExit) bool {
+		wasKilledAtStop := e.Process == "" && e.Status == nil
+		return !e.IsClean() && !wasKilledAtStop
+	})
 }
 
 // FirstCrash returns the finding of the first exit that was not clean, or the zero value. Each exit

@@ -51,7 +51,7 @@ func (w *Watcher) resolve(seq int64, m *message, problems account.Problem, facts
 	isLost := problems&account.Lost != 0 && facts.Account.Lost > 0
 	isParkedOrLost := problems&account.Parked != 0 || isLost
 	isWaiting := problems&(account.Stuck|account.EventPending) != 0
-	mayBeWaiting := end == 0 && !facts.Drained && !isIdleAndEmpty(facts)
+	mayBeWaiting := end == 0 && mayHaveWorkLeft(facts)
 	isOnlySettled := end > 0 && m.parked == 0
 	mayBeDropped := facts.Account.Drops.Setting != "" || (isLost && w.seesDeliveries())
 
@@ -70,11 +70,12 @@ func (w *Watcher) resolve(seq int64, m *message, problems account.Problem, facts
 	}
 }
 
-// isIdleAndEmpty reports whether a drain timed out although the service had long been idle, and the audit has found
-// every queue empty. A broker's stale counts can cause that.
-func isIdleAndEmpty(facts *lifecycle.Facts) bool {
-	a := &facts.Account
-	return facts.Drain != nil && facts.Drain.IdleSeconds >= result.StallTime.Seconds() && a.Queued+a.NotAudited == 0
+// mayHaveWorkLeft reports whether a run ended before the service had finished. A drain can also time out on a broker's
+// stale counts. The service has then long been idle, and the audit finds every queue empty.
+func mayHaveWorkLeft(facts *lifecycle.Facts) bool {
+	isIdle := facts.Drain != nil && facts.Drain.IdleSeconds >= result.StallTime.Seconds()
+	isEmpty := facts.Account.Queued+facts.Account.NotAudited == 0
+	return !facts.Drained && (!isIdle || !isEmpty)
 }
 
 // addDone adds a message that was handled to the history.

@@ -14,6 +14,7 @@ import (
 
 	"spillway/internal/analysis/search"
 	"spillway/internal/observe/latency"
+	"spillway/internal/profile"
 	"spillway/internal/report"
 	"spillway/internal/result"
 	"spillway/internal/testutil/must"
@@ -111,12 +112,13 @@ func judge(t *testing.T, n int) func() any {
 	for i := range n {
 		s.Texts["phase"] = append(s.Texts["phase"], "load")
 		s.Numbers[result.ElapsedColumn] = append(s.Numbers[result.ElapsedColumn], float64(i+1))
-		for k, column := range []string{"oldest_work_seconds", "ready", "unacked", "in_flight"} {
+		for k, column := range []string{"oldest_work_seconds", "ready", "unacked", "in_flight", result.UnfinishedColumn} {
 			s.Numbers[column] = append(s.Numbers[column], float64(i*(k+3)%7))
 		}
 	}
 	run := runsOf(1, 1)[0]
+	goal := search.Rate{Profile: new(profile.Profile)}
 	return func() any {
-		return must.Get(search.Rate{}.Judge(run, s, nil, 900))(t)
+		return must.Get(goal.Judge(run, s, nil, 900))(t)
 	}
 }

@@ -100,7 +100,7 @@ func (s *summary) writeCountIfKnown(depth int, name, path string, n int64) {
 		s.writeCount(depth, name, n, true)
 		return
 	}
-	s.printf("  %-25s%12s\n", strings.Repeat("  ", depth)+name, result.NotMeasured)
+	s.printf("  %-24s %12s\n", strings.Repeat("  ", depth)+name, result.NotMeasured)
 }
 
 // writeNote writes a line under a row of the account, unless it is empty.

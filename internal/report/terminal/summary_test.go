@@ -113,7 +113,7 @@ func TestSummary_uncheckedMessagesAreNotAccountedFor(t *testing.T) {
 	}
 	for line := range strings.Lines(got) {
 		for _, unknown := range []string{"accounted", "lost", "applied to", "duplicate effects", "missing effects"} {
-			if strings.Contains(line, unknown) && !strings.HasSuffix(line, result.NotMeasured+"\n") {
+			if strings.Contains(line, unknown) && !strings.HasSuffix(line, " "+result.NotMeasured+"\n") {
 				t.Errorf("it speaks of %q, of which nobody knows: %s", unknown, line)
 			}
 		}

@@ -50,13 +50,13 @@ clean: ## remove build output; results and downloaded servers stay
 ##@ Try it
 
 demo: setup ## stop PostgreSQL for 15 s under load, and account for every message; passes on a busy machine, too
-	bin/spillway run outage --rate 100 --set expect.busy_machine=true
+	bin/spillway run outage --rate 100 --busy-machine
 
 bench: setup ## run the profiles steady and outage on real servers and print both summaries
 	@tools/bench.sh
 
 smoke: setup ## send 1,800 messages through real servers and account for each
-	bin/spillway run steady -r 300 -z 5s --quiet --set load.warmup=1s --set expect.busy_machine=true \
+	bin/spillway run steady -r 300 -z 5s --quiet --set load.warmup=1s --busy-machine \
 		--set 'thresholds=[messages.applied==1800, messages.publishes==1800, messages.retries_scheduled==0]'
 
 drills: setup ## run every drill on real servers

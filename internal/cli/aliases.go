@@ -32,20 +32,33 @@ func withJSONSwitch(root *cobra.Command, args []string) []string {
 // settingAnnotation marks a flag that stands for a --set, and names the profile key.
 const settingAnnotation = "spillway_setting"
 
-// addRateFlag adds --rate, which is short for --set load.rate, to a command with several runs. As with
-// run, the flag overrides --set, which overrides the variable. cmd must have its RunE.
+// addRateFlag adds --rate, which is short for --set load.rate, to a command with several runs. cmd must have its RunE.
 func addRateFlag(cmd *cobra.Command, sets *[]string, usage string) {
 	const key = "load.rate"
-	flags := cmd.Flags()
+	cmd.Flags().StringP("rate", "r", "", usage+", in messages per second ("+key+")")
+	useCommandVariable(cmd.Flags(), cmd.Name(), "rate")
+	bindFlagToKey(cmd, "rate", key, sets)
+}
+
+const busyMachineFlag = "busy-machine"
+
+// addBusyMachineFlag adds --busy-machine to a command that makes runs. cmd must have its RunE.
+func addBusyMachineFlag(cmd *cobra.Command, sets *[]string) {
+	const key = "expect.busy_machine"
+	cmd.Flags().Bool(busyMachineFlag, false, "accept noisy timings, so that other work on the machine makes no run invalid ("+key+")")
+	bindFlagToKey(cmd, busyMachineFlag, key, sets)
+}
+
+// bindFlagToKey makes a flag stand for a --set. The flag overrides --set, which overrides the flag's variable.
+func bindFlagToKey(cmd *cobra.Command, name, key string, sets *[]string) {
+	_ = cmd.Flags().SetAnnotation(name, settingAnnotation, []string{key}) // fails only for an unknown flag
+	flag := cmd.Flags().Lookup(name)
 	run := cmd.RunE
-	rate := flags.StringP("rate", "r", "", usage+", in messages per second ("+key+")")
-	_ = flags.SetAnnotation("rate", settingAnnotation, []string{key}) // fails only for an unknown flag
-	useCommandVariable(flags, cmd.Name(), "rate")
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
-		if sourceVariable(flags.Lookup("rate")) != "" {
-			*sets = slices.Insert(*sets, 0, key+"="+*rate)
-		} else if flags.Changed("rate") {
-			*sets = append(*sets, key+"="+*rate)
+		if set := key + "=" + flag.Value.String(); sourceVariable(flag) != "" {
+			*sets = slices.Insert(*sets, 0, set)
+		} else if flag.Changed {
+			*sets = append(*sets, set)
 		}
 		return run(cmd, args)
 	}

@@ -33,6 +33,8 @@ type answerText struct {
 	full   func(w io.Writer) error           // without links
 	next   []series.Next
 	page   string // path of report.html, beside answer.json; "" if the answer was not saved
+
+	profile *profile.Profile // has the names of the classes and queues for the screen; may be nil
 }
 
 // bindRenderer returns a function that calls render with value.
@@ -56,7 +58,12 @@ func (a *app) printAnswer(t answerText, verbose bool) error {
 	if verbose || t.screen == nil {
 		return errors.Join(t.full(a.stdout), terminal.Links(a.stdout, t.next, t.page))
 	}
-	return a.printScreen(t.screen(a.terminalColumns()).WithLinks(t.next, t.page))
+
+	screen := t.screen(a.terminalColumns())
+	if t.profile != nil {
+		screen = screen.Reworded(t.profile.WithItemNames)
+	}
+	return a.printScreen(screen.WithLinks(t.next, t.page))
 }
 
 // savedText returns the full form of a saved answer. Errors wrap report.ErrNotAnswer.
@@ -106,8 +113,9 @@ func savedText(answer *report.Answer) (t answerText, err error) {
 func (a *app) printScreen(s terminal.Screen) error {
 	// Secrets are masked before the layout, since the writer cannot find one that was wrapped.
 	if masking, ok := a.stdout.(*secret.Writer); ok {
-		s = s.Redacted(masking.Redact)
+		s = s.Reworded(masking.Redact)
 	}
+	s = s.Reworded(profile.WithShortNames)
 	s.Links = slices.Clone(s.Links)
 	for i, link := range s.Links {
 		if args, isCommand := strings.CutPrefix(link.Text, "spillway "); isCommand {

@@ -200,7 +200,7 @@ func TestBusyMachine_answerHasCauseAndRemedy(t *testing.T) {
 	answers["search"], answers["plan --verify"] = worstSearch(t, 1).screen(0).Text(0), worstPlan().screen(0).Text(0)
 	for name, answer := range answers {
 		words := strings.Join(strings.Fields(answer), " ")
-		if !strings.Contains(words, stolen) || !strings.Contains(words, "--set "+compare.SetBusyMachine) {
+		if !strings.Contains(words, stolen) || !strings.Contains(words, "--busy-machine") {
 			t.Errorf("%s lacks cause or remedy:\n%s", name, answer)
 		}
 		if name != "search" && strings.Contains(words, "outcome") {
@@ -239,7 +239,7 @@ func TestReport_printsWhatVerbosePrints(t *testing.T) {
 	}
 	var want strings.Builder
 	a, dir := &app{stdout: &want}, t.TempDir()
-	must.Do(t, a.printSweep(sweepOf(t, 2, "2", func(int, *result.Result) {}), dir, &sweepFlags{verbose: true}))
+	must.Do(t, a.printSweep(&sweep.Series{Dir: dir}, sweepOf(t, 2, "2", func(int, *result.Result) {}), &sweepFlags{verbose: true}))
 	if _, got, errs := runCommand(t, "", "report", dir); got != want.String() || !strings.Contains(got, "97 % interval") {
 		t.Errorf("%s%s\nwant\n%s", got, errs, &want)
 	}

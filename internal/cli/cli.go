@@ -10,7 +10,6 @@ import (
 	"os"
 
 	"github.com/spf13/cobra"
-	"github.com/spf13/pflag"
 
 	"spillway/internal/console"
 	"spillway/internal/experiment"
@@ -29,6 +28,7 @@ type app struct {
 	stdout io.Writer
 	stderr io.Writer
 	getenv func(string) string
+	args   []string
 	status *console.StatusLine // nil unless stdout is a terminal
 
 	interrupted    <-chan struct{} // closed when the command's context is done; may be nil
@@ -46,7 +46,7 @@ func Run(ctx context.Context, args []string, stdout, stderr io.Writer) int {
 	status := console.NewStatusLine(stdout, os.Getenv, secrets.Redact)
 	ctx = secret.NewContext(ctx, secrets)
 	stderr = secrets.Messages(status.Above(stderr))
-	a := &app{stdout: secrets.Documents(out), stderr: stderr, getenv: os.Getenv, status: status, interrupted: ctx.Done(), files: traffic.Files{}}
+	a := &app{stdout: secrets.Documents(out), stderr: stderr, getenv: os.Getenv, args: args, status: status, interrupted: ctx.Done(), files: traffic.Files{}}
 	root := a.newRoot()
 	root.SetArgs(withJSONSwitch(root, args))
 	err := out.Finish(root.ExecuteContext(ctx))
@@ -130,7 +130,7 @@ var errUnknownCommand = errors.New("unknown command")
 func (a *app) configureRoot(root *cobra.Command) {
 	root.InitDefaultHelpCmd()
 	root.InitDefaultCompletionCmd()
-	root.SetFlagErrorFunc(flagError)
+	root.SetFlagErrorFunc(a.flagError)
 	root.SetUsageFunc(printUsage)
 	a.configureCommand(root)
 }
@@ -193,29 +193,4 @@ func rejectUnknownCommand(cmd *cobra.Command, args []string) error {
 		advice = fmt.Sprintf("did you mean %q?", near)
 	}
 	return exit.Usage(fmt.Errorf("%w %q for %q; %s", errUnknownCommand, args[0], cmd.CommandPath(), advice))
-}
-
-// flagError marks a flag error as a usage error, with a suggestion for an unknown flag.
-func flagError(cmd *cobra.Command, err error) error {
-	if invalid, ok := errors.AsType[*pflag.InvalidValueError](err); ok && invalid.GetFlag().Value.Type() == "bool" {
-		name := invalid.GetFlag().Name
-		return exit.Usage(fmt.Errorf("invalid argument %q for --%s; use --%s or --%s=false", invalid.GetValue(), name, name, name))
-	}
-	var unknown *pflag.NotExistError
-	if !errors.As(err, &unknown) {
-		return exit.Usage(err)
-	}
-	var names []string
-	cmd.Flags().VisitAll(func(f *pflag.Flag) {
-		if !f.Hidden {
-			names = append(names, f.Name)
-		}
-	})
-	if setting := settingFor(cmd, unknown.GetSpecifiedName()); setting != "" {
-		return exit.Usage(fmt.Errorf("%w; use %s", err, setting))
-	}
-	if near := profile.Suggest(unknown.GetSpecifiedName(), names); near != "" {
-		return exit.Usage(fmt.Errorf("%w; did you mean --%s?", err, near))
-	}
-	return exit.Usage(fmt.Errorf("%w; see %q", err, cmd.CommandPath()+" --help"))
 }

@@ -8,6 +8,7 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
+	"spillway/internal/analysis/compare"
 	"spillway/internal/input/secret"
 	"spillway/internal/profile"
 )
@@ -17,12 +18,15 @@ import (
 type commandLine struct {
 	profile string
 	flags   []flagValue
+	names   *profile.Profile // has the names of the classes and queues, once all flags apply; may be nil
 }
 
 // flagValue is one flag of a commandLine.
 type flagValue struct {
 	name  string
 	value string // with secrets masked
+
+	implied string // the value of the flag if it is given without one; "" if it needs one
 }
 
 // captureCommandLine captures the explicit flags, except the output flags. The profiles identify which values
@@ -39,7 +43,7 @@ func captureWithExports(arg string, flags *pflag.FlagSet, profiles ...*profile.P
 	for _, p := range profiles {
 		p.AddSecrets(&secrets)
 	}
-	c := commandLine{profile: arg}
+	c := commandLine{profile: arg, names: withCommonNames(profiles)}
 	var settings []string // of flags that stand for a --set, which a suggestion may then replace
 	flags.Visit(func(f *pflag.Flag) {
 		if sourceVariable(f) != "" || slices.Contains([]string{"out", "json", "quiet", "verbose"}, f.Name) {
@@ -60,10 +64,21 @@ func captureWithExports(arg string, flags *pflag.FlagSet, profiles ...*profile.P
 			}
 		}
 		for _, value := range maskFlags(&secrets, f.Name, values) {
-			c.flags = append(c.flags, flagValue{f.Name, value})
+			c.flags = append(c.flags, flagValue{name: f.Name, value: value, implied: f.NoOptDefVal})
 		}
 	})
 	return c.withSets(settings...)
+}
+
+// withCommonNames returns the first profile if all have the same classes and queues, and otherwise nil.
+func withCommonNames(profiles []*profile.Profile) *profile.Profile {
+	hasOtherNames := func(p *profile.Profile) bool {
+		return !slices.Equal(p.Load.ClassNames(), profiles[0].Load.ClassNames()) || !slices.Equal(p.Topology.QueueNames(), profiles[0].Topology.QueueNames())
+	}
+	if len(profiles) == 0 || slices.ContainsFunc(profiles, hasOtherNames) {
+		return nil
+	}
+	return profiles[0]
 }
 
 // maskFlags returns the values of a flag with their secrets masked. It must precede the quoting for a
@@ -107,15 +122,19 @@ func (c commandLine) filterFlags(keep func(name string) bool) commandLine {
 func (c commandLine) withoutSets(keys ...string) commandLine {
 	c.flags = slices.DeleteFunc(slices.Clone(c.flags), func(f flagValue) bool {
 		key, _, _ := strings.Cut(f.value, "=")
-		return f.name == "set" && slices.Contains(keys, key)
+		return f.name == "set" && slices.ContainsFunc(keys, func(other string) bool { return c.isSameKey(key, other) })
 	})
 	return c
+}
+
+func (c commandLine) isSameKey(a, b string) bool {
+	return a == b || (c.names != nil && c.names.IndexedPath(a) == c.names.IndexedPath(b))
 }
 
 // withFlag returns the command line with a flag set, replacing any earlier value.
 func (c commandLine) withFlag(name, value string) commandLine {
 	c = c.withoutFlags(name)
-	c.flags = append(c.flags, flagValue{name, value})
+	c.flags = append(c.flags, flagValue{name: name, value: value})
 	return c
 }
 
@@ -124,7 +143,10 @@ func (c commandLine) withSets(settings ...string) commandLine {
 	for _, setting := range settings {
 		key, _, _ := strings.Cut(setting, "=")
 		c = c.withoutSets(key)
-		c.flags = append(c.flags, flagValue{"set", setting})
+		c.flags = append(c.flags, flagValue{name: "set", value: setting})
+		if profile.MayRenameItems(key) {
+			c.names = nil
+		}
 	}
 	return c
 }
@@ -152,16 +174,39 @@ func (c commandLine) formatSupportedBy(root *cobra.Command, name string) string 
 	return c.formatAs(name)
 }
 
-// flagWords returns the flags as arguments.
+// flagWords returns the flags as arguments, in their shortest forms.
 func (c commandLine) flagWords() (words []string) {
-	for _, f := range c.flags {
-		if f.value == "true" || f.value == "false" { // a boolean takes no separate value
-			words = append(words, "--"+f.name+"="+f.value)
-		} else {
+	for i, f := range c.flags {
+		switch {
+		case f.name == "set" && f.value == compare.SetBusyMachine:
+			words = append(words, "--"+busyMachineFlag)
+		case f.name == "set" || f.name == "vary":
+			words = append(words, "--"+f.name, c.namedSetting(i))
+		case f.name == "slo":
+			words = append(words, "--slo", profile.WithShortNames(f.value))
+		case f.implied == "":
 			words = append(words, "--"+f.name, f.value)
+		case f.value == f.implied:
+			words = append(words, "--"+f.name)
+		default: // an optional value cannot be a separate argument
+			words = append(words, "--"+f.name+"="+f.value)
 		}
 	}
 	return words
+}
+
+// namedSetting returns the i-th flag's key=value with the name of its class or queue, if the item already has that name
+// when the flag applies.
+func (c commandLine) namedSetting(i int) string {
+	mayRename := func(f flagValue) bool {
+		key, _, _ := strings.Cut(f.value, "=")
+		return (f.name == "set" || f.name == "vary") && profile.MayRenameItems(key)
+	}
+	key, value, _ := strings.Cut(c.flags[i].value, "=")
+	if c.names == nil || slices.ContainsFunc(c.flags[i:], mayRename) {
+		return c.flags[i].value
+	}
+	return c.names.WithItemNames(key) + "=" + value
 }
 
 func shellCommand(args ...string) string {

@@ -58,15 +58,16 @@ Exit codes:
   130  interrupted`,
 		Example: `  spillway compare results/before results/after
   spillway compare --run steady mine.yaml --pairs 10 -o results/mine
-  spillway compare --paired results/mine/a results/mine/b --metric latency_seconds.sojourn.p99`,
+  spillway compare --paired results/mine/a results/mine/b --metric p99`,
 		Args: cobra.MinimumNArgs(2),
 		RunE: func(cmd *cobra.Command, args []string) error { return a.runCompare(cmd, args, &f) },
 	}
 	flags := cmd.Flags()
 	flags.BoolVar(&f.run, "run", false, "treat the arguments as two profiles and run them in pairs")
 	flags.BoolVar(&f.paired, "paired", false, "treat the nth runs of both sides as a pair that ran back to back")
-	flags.StringArrayVar(&f.metrics, "metric", nil, "compare this `path` in result.json; repeatable (default: the main measures, latencies and costs)")
+	flags.StringArrayVar(&f.metrics, "metric", nil, "compare this `measure`, a short name such as p99 or a path in result.json; repeatable (default: the main measures, latencies and costs)")
 	addSetFlag(cmd, &f.sets)
+	addBusyMachineFlag(cmd, &f.sets)
 	addRateFlag(cmd, &f.sets, "with --run, the total offered `rate`")
 	f.pairs.addFlags(flags, a.getenv, 10, "number of pairs to run")
 	return cmd

@@ -57,16 +57,19 @@ func completeSetting(_ *cobra.Command, _ []string, typed string) (words []string
 	return words, cobra.ShellCompDirectiveNoFileComp | cobra.ShellCompDirectiveNoSpace
 }
 
-// completeObjective completes the path of an objective. Without a prefix, it offers only the usual ones
-// of the hundreds of paths.
+// completeObjective completes the measure of an objective. Without a prefix, it offers only the short names.
 func completeObjective(_ *cobra.Command, _ []string, typed string) (words []string, _ cobra.ShellCompDirective) {
-	paths := result.UsualPaths()
-	if typed != "" {
-		paths = result.NumberPaths()
+	var names []string
+	for _, short := range profile.ShortNames() {
+		names = append(names, short.Name)
 	}
-	for _, path := range paths {
-		if strings.HasPrefix(path, typed) {
-			words = append(words, cobra.CompletionWithDesc(path, result.NameOf(path)))
+	if typed != "" {
+		names = append(names, result.NumberPaths()...)
+	}
+
+	for _, name := range names {
+		if strings.HasPrefix(name, typed) {
+			words = append(words, cobra.CompletionWithDesc(name, result.NameOf(profile.ExpandPath(name))))
 		}
 	}
 	return words, cobra.ShellCompDirectiveNoFileComp | cobra.ShellCompDirectiveNoSpace

@@ -106,6 +106,7 @@ Exit codes:
 	flags.BoolVar(&f.strict, "strict", false, strictUsage)
 	flags.BoolVar(&f.list, "list", false, "list the drills and exit")
 	addSetFlag(cmd, &f.sets)
+	addBusyMachineFlag(cmd, &f.sets)
 	addRateFlag(cmd, &f.sets, "`rate` of every drill")
 	flags.StringVar(&f.broker, "broker", "", "broker `name`: rabbitmq, jetstream, kafka or sqs; drills that it does not support are skipped")
 	flags.StringVarP(&f.out, "out", "o", "", "output `directory`, with answer.json and a subdirectory per drill (default results/drill-<id>)")

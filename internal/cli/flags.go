@@ -104,14 +104,17 @@ func setFromVariable(flags *pflag.FlagSet, f *pflag.Flag, variable, text string)
 	}
 	for _, value := range values {
 		if err := flags.Set(f.Name, value); err != nil {
-			return fmt.Errorf("%w %q; want %s", errBadVariable, value, describeType(f.Value.Type()))
+			return fmt.Errorf("%w %q; want %s", errBadVariable, value, describeType(f.Value))
 		}
 	}
 	return flags.SetAnnotation(f.Name, variableAnnotation, []string{variable})
 }
 
-func describeType(kind string) string {
-	switch kind {
+func describeType(value pflag.Value) string {
+	if f, isQuantity := value.(*quantityFlag); isQuantity {
+		return f.quantity.Examples()
+	}
+	switch kind := value.Type(); kind {
 	case "bool":
 		return "true or false"
 	case "duration":
@@ -197,7 +200,7 @@ func durationVar(flags *pflag.FlagSet, to *time.Duration, name string, value tim
 func (d *durationFlag) Set(text string) error {
 	value, ok := profile.ParseDuration(text)
 	if !ok {
-		return errors.New("want a duration such as 90s, 1m30s, or 90 for seconds")
+		return errors.New("want " + profile.DurationExamples)
 	}
 	*d = durationFlag(value)
 	return nil

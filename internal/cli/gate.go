@@ -103,7 +103,7 @@ invalidates no run, and a pass names what noise left open. See docs/reference/ga
 
 spillway's own CPU time and allocations are shown with --verbose, and judged only with --own-cost.
 
-A busy machine invalidates other runs. --set expect.busy_machine=true accepts their timings. With
+A busy machine invalidates other runs. --busy-machine accepts their timings. With
 --baseline, it is the only --set that applies to both sides.
 
 This build of spillway runs both sides. To compare two builds of it, or of a running service,
@@ -154,9 +154,10 @@ func (a *app) addGateFlags(cmd *cobra.Command, f *gateFlags) {
 	flags.StringVar(&f.against, "against", "",
 		"use the runs in this `directory` as the baseline; they must have alternated with those of --results, pair by pair")
 	addSetFlag(cmd, &f.sets)
+	addBusyMachineFlag(cmd, &f.sets)
 	addRateFlag(cmd, &f.sets, "total offered `rate`")
 	flags.StringArrayVar(&f.metrics, "metric", nil,
-		"judge this `path` in result.json; repeatable (default: goodput, service time, cost per message and the four tail metrics)")
+		"judge this `measure`, a short name such as p99 or a path in result.json; repeatable (default: goodput, service time, cost per message and the four tail metrics)")
 	flags.Var((*ratioFlag)(&f.policy.MinEffect), "min-effect", "tolerated regression of a time or a rate")
 	flags.Var((*ratioFlag)(&f.policy.MinCountedEffect), "min-counted-effect",
 		"tolerated regression of a per-message count: WAL bytes, commits, deliveries and, with --own-cost, CPU time and allocations")

@@ -44,7 +44,8 @@ func gateRecorded(args []string, f *gateFlags, g gate.Gate) (*gate.Report, error
 
 // loadRecorded reads the runs of the baseline and of the candidate, in that order.
 func loadRecorded(args []string, f *gateFlags) (sides [2]compare.Side, err error) {
-	if len(args)+len(f.sets) > 0 {
+	changesRuns := func(set string) bool { return set != compare.SetBusyMachine } // a CI job may have its variable for every step
+	if len(args) > 0 || slices.ContainsFunc(f.sets, changesRuns) {
 		return sides, exit.InvalidUsagef("--results names finished runs, so it cannot be combined with a profile or --set")
 	}
 	if f.against != "" {

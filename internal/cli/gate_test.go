@@ -129,7 +129,7 @@ func TestGate_neverPassesWithoutData(t *testing.T) {
 		"a metric without samples": {nil, "gate --baseline BASELINE --results SAME --metric latency_seconds.relay_lag.p99",
 			result.ExitInvalid, "Relay lag p99: no samples in 10 of 10 runs of the baseline"},
 		"a metric that no result has": {nil, "gate --baseline BASELINE --results SAME --metric latency_seconds.sojurn.p99",
-			result.ExitUsage, `did you mean "latency_seconds.sojourn.p99"?`},
+			result.ExitUsage, `did you mean "p99"?`},
 		"results of another schema version": {func(t *testing.T, g gateFixture) {
 			must.Do(t, os.WriteFile(filepath.Join(g.same, "04", result.FileResult), []byte(`{"schema":"spillway.result/9"}`), 0o600))
 		}, "", result.ExitInvalid, `schema is "spillway.result/9", want "spillway.result/1"`},

@@ -30,26 +30,26 @@ type flagGroup struct{ title, names string }
 // come after these.
 var commandFlagGroups = map[string][]flagGroup{
 	"spillway run": {
-		{"Load", "broker rate duration size confirm-window workers prefetch concurrency breaker set max-time"},
+		{"Load", "broker rate duration size confirm-window workers prefetch concurrency breaker set slo busy-machine max-time"},
 		{"Output", "out json strict keep quiet verbose ui upload"},
 		{"Tracing and profiling", "otlp otlp-every observers cpuprofile"},
 	},
 	"spillway drill": {
-		{"Drills", "list all only random seed again parallel broker rate set"},
+		{"Drills", "list all only random seed again parallel broker rate set busy-machine"},
 		{"Output", "out json markdown junit strict keep quiet verbose"},
 	},
 	"spillway init": {{"Service", "queue broker framework message request running uri management allow-host"}},
 	"spillway join": {{"Instance", "role name join-timeout"}},
 	"spillway search": {
-		{"Search", "for slo fault longest rate max-rate rates set stop-early"},
+		{"Search", "for slo fault longest rate max-rate rates set busy-machine stop-early"},
 		{"Output", "out json quiet verbose"},
 	},
 	"spillway sweep": {
-		{"Sweep", "vary rate set repeat sample seed pairs stop-early budget"},
+		{"Sweep", "vary rate set slo busy-machine repeat sample seed pairs stop-early budget"},
 		{"Output", "out json quiet verbose"},
 	},
 	"spillway plan": {
-		{"Input", "from set predict"},
+		{"Input", "from set busy-machine predict"},
 		{"Load and objectives", "rate size peak peak-for day traffic outage outage-of backlog within slo"},
 		{"Capacity", "max-connections start-time brokers queues disk memory"},
 		{"Verification", "verify verify-for"},
@@ -57,12 +57,12 @@ var commandFlagGroups = map[string][]flagGroup{
 	},
 	"spillway compare": {
 		{"Comparison", "metric paired"},
-		{"Run", "run rate set pairs max-time"},
+		{"Run", "run rate set busy-machine pairs max-time"},
 		{"Output", "out json quiet"},
 	},
 	"spillway gate": {
 		{"Baseline", "base baseline accept valid-days"},
-		{"Run", "rate set drills parallel pairs max-time stop-early results against more-to-come"},
+		{"Run", "rate set busy-machine drills parallel pairs max-time stop-early results against more-to-come"},
 		{"Criteria", "metric min-effect min-counted-effect min-tail-effect min-wait-effect max-noise own-cost undecided"},
 		{"Output", "out json markdown junit bench csv quiet verbose"},
 	},

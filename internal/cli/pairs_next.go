@@ -24,7 +24,7 @@ func suggestMorePairs(cmd *cobra.Command, args []string, dir string, pairs int) 
 // suggestBusyMachine returns the same command line with noisy timings accepted. It has no -o, since
 // a directory holds the runs of one profile.
 func suggestBusyMachine(cmd *cobra.Command, args []string) series.Next {
-	return newFollowUp("to accept noisy timings", append(typedWords(cmd, args, "out"), "--set", compare.SetBusyMachine)...)
+	return newFollowUp("to accept noisy timings", append(typedWords(cmd, args, "out"), "--"+busyMachineFlag)...)
 }
 
 // typedWords returns the command line without some flags, with its secrets masked.

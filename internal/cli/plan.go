@@ -19,6 +19,7 @@ import (
 	"spillway/internal/experiment"
 	"spillway/internal/experiment/planrun"
 	"spillway/internal/input/secret"
+	"spillway/internal/loader"
 	"spillway/internal/profile"
 	"spillway/internal/report"
 	"spillway/internal/report/deploy"
@@ -77,8 +78,8 @@ ones from the runs, or from --set topology.tiers and --set retry.attempts.
 
 For the built-in workers, it also chooses retry delays, attempts and the breaker. With --outage-of
 dependency, calls behave as in the fault workers.fail or workers.slow of the profile or of a run.
-It sizes each of topology.queues, and an objective may name a class. --set load.classes.N.backlog
-plans a campaign; limit its time with classes.NAME.backlog.drain_seconds.
+It sizes each of topology.queues, and an objective may name a class. --set load.classes.NAME.backlog
+plans a campaign; limit its time with NAME.drain.
 
 RESULT is the directory of a run, several runs, a search or a sweep. The plan starts from the
 settings of the first run, or from those that a sweep recommends. --set overrides them, and the plan
@@ -101,11 +102,11 @@ Exit codes:
   6    environment error
   130  interrupted`,
 		Example: `  spillway plan spillway.yaml --rate 100 --peak 500 --peak-for 2h --outage 10m \
-    --slo 'oldest_age_seconds.unsettled.max<15m'
-  spillway plan --from results/steady --rate 300 --slo 'latency_seconds.sojourn.p99<1s' --verify
+    --slo 'age<15m'
+  spillway plan --from results/steady --rate 300 --slo 'p99<1s' --verify
   spillway plan --from results/steady --backlog 180000 --rate 50 --within 15m
   spillway plan --from results/steady --rate 8000 --size 2KB --outage 10m --disk 50GB \
-    --slo 'oldest_age_seconds.unsettled.max<15m'
+    --slo 'age<15m'
   spillway plan --from results/mine --rate 50 --outage 10m --outage-of dependency --verify
   spillway plan --from results/steady --rate 11600 --day 0.3,0.2,0.5,1,0.9,0.6
   spillway plan --from results/steady --predict outage --json`,
@@ -140,7 +141,7 @@ func (f *planFlags) addFlags(cmd *cobra.Command, getenv func(string) string) {
 	durationVar(flags, &f.outage, "outage", 0, "length of an outage to plan for, such as 10m")
 	flags.StringVar(&f.outageOf, "outage-of", plan.OfDatabase,
 		"`what` is down in the --outage: database, or dependency for the API that the handlers call")
-	flags.StringArrayVar(&f.slos, "slo", nil, "`objective` to meet, such as 'oldest_age_seconds.unsettled.max<15m'; repeatable")
+	flags.StringArrayVar(&f.slos, "slo", nil, "`objective` to meet, such as 'age<15m'; repeatable")
 	flags.IntVar(&f.brokers, "brokers", 1, "number of brokers that share the load, each with its own database")
 	flags.IntVar(&f.queues, "queues", 1, "number of work queues per broker")
 	flags.StringVar(&f.disk, "disk", "", "disk space that a broker may use before its alarm, as a `size` such as 50GB")
@@ -150,8 +151,12 @@ func (f *planFlags) addFlags(cmd *cobra.Command, getenv func(string) string) {
 	durationVar(flags, &f.within, "within", 0, "target drain time for --backlog, or for an --outage in varying traffic, such as 15m")
 	flags.BoolVar(&f.verify, "verify", false, "run the recommended settings and compare predicted with measured values")
 	durationVar(flags, &f.verifyFor, "verify-for", 0, "length of the --verify run, after any outage (default 30s, longer at low rates)")
+	acceptSuffixes(flags, profile.Rate, "rate", "peak")
+	acceptSuffixes(flags, profile.Count, "backlog", "max-connections")
+	acceptSuffixes(flags, profile.Fraction, "day")
 	addVerboseFlag(cmd, &f.verbose)
 	addSetFlag(cmd, &f.sets)
+	addBusyMachineFlag(cmd, &f.sets)
 	f.addSharedFlags(flags, getenv, "`directory` for answer.json, report.html, the files to deploy and the runs (default results/plan-<id>)")
 	useCommandVariable(flags, "plan", "out")
 }
@@ -180,6 +185,7 @@ func (a *app) runPlan(ctx context.Context, f *planFlags) error {
 	if err != nil {
 		return err
 	}
+	a.warnOfLimits(f.slos)
 	if f.trafficDescription != "" {
 		fmt.Fprintln(a.stderr, f.trafficDescription)
 	}
@@ -197,6 +203,9 @@ func (a *app) runPlan(ctx context.Context, f *planFlags) error {
 	}
 	if err != nil {
 		return err
+	}
+	for _, warning := range loader.Warnings(pl.Base.Profile) {
+		a.printOnce(warning)
 	}
 	var verdict error
 	switch why := pl.WhyNotRun(); {
@@ -265,6 +274,7 @@ func (a *app) printPlan(ctx context.Context, f *planFlags, pl *planrun.Planner) 
 	}
 	text := planText(pl.Plan, pl.VerificationRun)
 	text.page = page
+	text.profile = pl.Base.Profile
 	return errors.Join(saveErr, a.printAnswer(text, f.verbose))
 }
 

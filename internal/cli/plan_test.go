@@ -198,7 +198,7 @@ func TestPlan_nextKeepsFlags(t *testing.T) {
 		t.Fatalf("want two commands without the password (%v):\n%s%s", err, stdout, stderr)
 	}
 	for flag, want := range map[string][2]bool{ // in the run, and in the next plan
-		"--uri ": {true, true}, "--label team=shop": {true, true}, "expect.busy_machine=true": {true, true},
+		"--uri ": {true, true}, "--label team=shop": {true, true}, "--busy-machine": {true, true},
 		"--slo ": {false, true}, "--verify-for 3s": {false, true}, "--rate 20": {false, true},
 		"PREFETCH=77": {false, true}, // the plan would exclude such a run
 	} {

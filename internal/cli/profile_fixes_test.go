@@ -26,8 +26,9 @@ func profilesOf(t *testing.T, environment map[string]string, line string) (ps []
 	must.Do(t, a.applyEnvironment(cmd))
 	arg := cmd.Flags().Arg(0)
 	sets := must.Get(cmd.Flags().GetStringArray("set"))(t)
+	slos := must.Get(cmd.Flags().GetStringArray("slo"))(t)
 	if cmd.Name() == "sweep" {
-		f := &sweepFlags{sets: sets, vary: must.Get(cmd.Flags().GetStringArray("vary"))(t), pairs: defaultFinalPairs()}
+		f := &sweepFlags{sets: sets, slos: slos, vary: must.Get(cmd.Flags().GetStringArray("vary"))(t), pairs: defaultFinalPairs()}
 		f.out = t.TempDir()
 		s, err := a.prepareSweep(cmd, arg, f)
 		if err != nil {
@@ -35,7 +36,7 @@ func profilesOf(t *testing.T, environment map[string]string, line string) (ps []
 		}
 		return s.Profiles, stderr.String(), nil
 	}
-	o := overridesOf(cmd, sets)
+	o := overridesOf(cmd, sets).WithFlags(thresholdSets(slos)...)
 	p, err := a.profileLoader().ToRun(must.Get(loader.Resolve(arg, nil))(t), o)
 	if err == nil {
 		a.warnIgnoredShortcuts(o, p)
@@ -161,15 +162,32 @@ func TestRefusal_suggestsTheKey(t *testing.T) {
 		"brokr=kafka":                              "broker",
 		"faults[0].for=4s":                         "faults.0.for",
 		"topology.tiers[1]=4s":                     "topology.tiers.1",
-		"thresholds=[oldest_age<5s]":               "oldest_age_seconds.unsettled.max",
-		"thresholds=[age<15m]":                     "oldest_age_seconds.unsettled.max",
-		"thresholds=[oldest_age_seconds<15m]":      "oldest_age_seconds.unsettled.max",
-		"thresholds=[confirm_latency<5ms]":         "latency_seconds.confirm.p99",
+		"thresholds=[oldest_age<5s]":               "age",
+		"thresholds=[oldest_age_seconds<15m]":      "age",
+		"thresholds=[confirm_latency<5ms]":         "confirm.p99",
 		"thresholds=[latency_seconds.service<5ms]": "latency_seconds.service.p99",
-		"thresholds=[throughput>5]":                "inbox.applied_per_second",
 	} {
 		if _, _, err := profilesOf(t, nil, "run outage --set "+set); err == nil || !strings.HasSuffix(err.Error(), `did you mean "`+want+`"?`) {
 			t.Errorf("%s: %v; want the suggestion %s", set, err, want)
+		}
+	}
+}
+
+func TestSLO_addsAThreshold(t *testing.T) {
+	t.Parallel()
+	environment := map[string]string{"SPILLWAY_SLO": "age<1s", "SPILLWAY_SWEEP_SLO": "parked=0"}
+	for line, want := range map[string]string{
+		"run steady --set thresholds=[lost=0]":                                   "messages.lost==0",
+		"run steady --slo p99<1s --set thresholds=[lost=0]":                      "messages.lost==0 latency_seconds.sojourn.p99<1s",
+		"sweep steady --vary workers.count=1,2 --set thresholds=[lost=0]":        "messages.lost==0 messages.parked==0",
+		"sweep steady --vary workers.count=1,2 --set thresholds=[] --slo lost=0": "messages.lost==0",
+
+		"run outage --breaker --slo lost=0": "retry_storm.debt_max>0 retry_storm.recovery_seconds>0 oldest_age_seconds.unsettled.max>=15s messages.lost==0",
+	} {
+		ps, _, err := profilesOf(t, environment, line)
+		must.Do(t, err)
+		if got := strings.Join(ps[0].Thresholds, " "); got != want {
+			t.Errorf("%s has %s, want %s", line, got, want)
 		}
 	}
 }

@@ -24,7 +24,7 @@ import (
 func runCommand(t *testing.T, stdin string, args ...string) (code int, stdout, stderr string) {
 	t.Helper()
 	var out, errs strings.Builder
-	a := &app{stdout: &out, stderr: &errs, getenv: func(string) string { return "" }, files: traffic.Files{}}
+	a := &app{args: args, stdout: &out, stderr: &errs, getenv: func(string) string { return "" }, files: traffic.Files{}}
 	root := a.newRoot()
 	root.SetArgs(withJSONSwitch(root, args))
 	root.SetIn(strings.NewReader(stdin))
@@ -98,7 +98,7 @@ func TestProfileValidate_reportsAllProblemsOfAllFiles(t *testing.T) {
 	for _, want := range []string{
 		bad + ":2:14: load.rate: is required, above 0",
 		bad + `:2:31: load.sise: unknown key; did you mean "size"?`,
-		bad + `:3:14: thresholds.0: "mesages.lost" is not a path into result.json; did you mean "messages.lost"?`,
+		bad + `:3:14: thresholds.0: "mesages" is no class, since load.classes is empty; did you mean "lost"?`,
 		"stdin:1:1: load.rate: is required",
 		`"stedy" is neither a file nor a built-in profile; did you mean "steady"?`,
 	} {

@@ -26,6 +26,7 @@ import (
 type runFlags struct {
 	servers    serverFlags
 	sets       []string
+	slos       []string
 	export     exportFlags
 	out        string
 	keep       bool
@@ -76,6 +77,7 @@ Exit codes:
 		Example: `  spillway run steady
   spillway run profiles/outage.yaml -o results/outage
   spillway run steady -r 500 -z 10s --prefetch 20 --concurrency 8 --breaker
+  spillway run steady --slo 'p99<1s' --slo lost=0
   spillway run steady --broker jetstream
   spillway run steady --uri amqp://user@broker.test:5672/ --allow-host broker.test
   spillway run steady --uri nats://user@localhost:4222   # the scheme selects the broker`,
@@ -86,6 +88,8 @@ Exit codes:
 	flags := cmd.Flags()
 	addShortcutFlags(cmd)
 	addSetFlag(cmd, &f.sets)
+	addBusyMachineFlag(cmd, &f.sets)
+	addThresholdFlag(cmd, &f.slos)
 	flags.StringVarP(&f.out, "out", "o", "", "`directory` for the run's files; a finished run in it is replaced, with a warning (default results/<run-id>)")
 	flags.BoolVar(&f.keep, "keep", false, "leave the run's queues and schema on the servers")
 	flags.BoolVar(&f.strict, "strict", false, strictUsage)
@@ -101,6 +105,7 @@ Exit codes:
 	flags.StringVar(&f.otlp, "otlp", "",
 		"export message traces to this OTLP/HTTP `URL`, such as http://127.0.0.1:4318; put credentials in $OTEL_EXPORTER_OTLP_HEADERS")
 	flags.Int64Var(&f.otlpEvery, "otlp-every", 100, "trace one in `N` messages, in addition to the slowest, parked and lost ones")
+	acceptSuffixes(flags, profile.Count, "otlp-every")
 	f.instances.addFlags(flags)
 	f.upload.addFlags(flags)
 	f.export.addFlags(flags)
@@ -191,7 +196,7 @@ func (a *app) runProfile(cmd *cobra.Command, arg string, f *runFlags) error {
 	if err != nil {
 		return err
 	}
-	settings := overridesOf(cmd, f.sets)
+	settings := overridesOf(cmd, f.sets).WithFlags(thresholdSets(f.slos)...)
 	settings.URI = f.servers.brokerURI()
 	p, err := a.profileOfRun(source, settings, f)
 	if err != nil {

@@ -8,6 +8,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"spillway/internal/analysis/compare"
 	"spillway/internal/loader"
 	"spillway/internal/profile"
 	"spillway/internal/report/terminal"
@@ -34,7 +35,7 @@ func (a *app) printRun(res *result.Result, f *runFlags, next, dashboard string) 
 	s := terminal.RunScreen(res)
 	s.Links = slices.Insert(s.Links, min(1, len(s.Links)), terminal.Field{Label: "Next", Text: next})
 	s.Links = append(s.Links, terminal.Field{Label: "Grafana", Text: dashboard})
-	return a.printScreen(s)
+	return a.printScreen(s.Reworded(profile.Recorded(res.Profile).WithItemNames))
 }
 
 // remarkWriter returns the stream for remarks after the answer. With --json, standard output must hold only JSON.
@@ -56,7 +57,7 @@ func suggestAfterRun(cmd *cobra.Command, arg string, p *profile.Profile, res *re
 	case res.Verdict == result.Fail && slices.Contains(res.Files, journal.FileTimelines):
 		return journal.Command(res.Dir)
 	case res.InvalidOnlyByHost():
-		return again.withSets("expect.busy_machine=true").formatAs("run")
+		return again.withSets(compare.SetBusyMachine).formatAs("run")
 	case res.Measured() && !res.BrokeGuarantee() && res.DurationToRecover() != "":
 		return again.asSettings().withSets("load.duration=" + res.DurationToRecover()).formatAs("run")
 	case res.Verdict == result.Invalid || res.BrokeGuarantee() || res.Interrupted():

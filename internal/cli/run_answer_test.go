@@ -25,16 +25,16 @@ func TestSuggestAfterRun(t *testing.T) {
 		res result.Result
 	}{
 		"spillway search my.yaml --set load.rate=50":                   {res: result.Result{Verdict: result.Pass}},
-		"spillway drill my.yaml --keep=true --set load.rate=50":        {p: service, res: result.Result{Verdict: result.Pass}},
+		"spillway drill my.yaml --keep --set load.rate=50":             {p: service, res: result.Result{Verdict: result.Pass}},
 		"spillway search my.yaml --set load.rate=50 --set 'faults=[]'": {p: profile.Profile{Faults: []profile.Fault{{}}}, res: result.Result{Verdict: result.Pass}},
 		"spillway explain ./-out":                                      {res: result.Result{Verdict: result.Fail, Dir: "-out", Files: []string{journal.FileTimelines}}},
-		"spillway run my.yaml --keep=true --set load.rate=50 --set workers.prefetch=8": {
+		"spillway run my.yaml --keep --set load.rate=50 --set workers.prefetch=8": {
 			res: result.Result{Verdict: result.Pass, Bottleneck: &result.Bottleneck{Set: []string{"workers.prefetch=8"}}},
 		},
-		"spillway run my.yaml --keep=true --rate 50 --set expect.busy_machine=true": {
+		"spillway run my.yaml --keep --rate 50 --busy-machine": {
 			res: result.Result{Verdict: result.Invalid, Findings: []result.Finding{{Severity: result.Error, Code: "stolen-cpu"}}},
 		},
-		"spillway search my.yaml --set load.rate=50 --slo 'messages.parked<1'": {
+		"spillway search my.yaml --set load.rate=50 --slo 'parked<1'": {
 			res: result.Result{Verdict: result.Fail, Thresholds: []result.ThresholdOutcome{{Expression: "messages.parked<1", Observed: new(2.0)}}},
 		},
 		"": {res: result.Result{Verdict: result.Invalid}},

@@ -77,8 +77,8 @@ Exit codes:
   5    a run was inconclusive
   6    environment error
   130  interrupted`, search.MaxProbes),
-		Example: `  spillway search steady --slo 'oldest_age_seconds.work.p99<1s'
-  spillway search steady --slo 'latency_seconds.confirm.p99<50ms' --set load.duration=20s
+		Example: `  spillway search steady --slo 'age<1s'
+  spillway search steady --slo 'confirm.p99<50ms' --set load.duration=20s
   spillway search outage --for outage --longest 1m --slo 'retry_storm.recovery_seconds<20s'
   spillway search metastable --for outage --rates 20,30,40
   spillway search steady --for outage --fault broker.restart --longest 10s \
@@ -93,10 +93,12 @@ Exit codes:
 	durationVar(flags, &f.longest, "longest", 30*time.Second, "longest outage to test")
 	flags.Float64SliceVar(&f.rates, "rates", nil, "comma-separated `rates` at which to search for the outage, in messages per second")
 	flags.Float64Var(&f.maxRate, "max-rate", 0, "highest `rate` to test, as load.rate in messages per second (default: no limit)")
-	flags.StringArrayVar(&f.slos, "slo", nil, "`objective` to meet, such as 'oldest_age_seconds.work.p99<1s'; repeatable")
+	flags.StringArrayVar(&f.slos, "slo", nil, "`objective` to meet, such as 'p99<1s'; repeatable")
 	flags.BoolVar(&f.stopEarly, "stop-early", true, "end a run once its rate is clearly too high; plan does not use such a run")
 	addVerboseFlag(cmd, &f.verbose)
+	acceptSuffixes(flags, profile.Rate, "rates", "max-rate")
 	addSetFlag(cmd, &f.sets)
+	addBusyMachineFlag(cmd, &f.sets)
 	addRateFlag(cmd, &f.sets, "`rate` to start at, or that of an outage")
 	f.instances.addFlags(flags)
 	f.addSharedFlags(flags, a.getenv, "`directory` for the runs; finished runs in it are reused (default results/search-<id>)")
@@ -134,6 +136,7 @@ func (a *app) runSearch(cmd *cobra.Command, arg string, f *searchFlags) error {
 	if err != nil {
 		return exit.Usage(err)
 	}
+	a.warnOfLimits(f.slos)
 	source, err := a.profileLoader().Source(arg, cmd.InOrStdin())
 	if err != nil {
 		return err
@@ -170,22 +173,6 @@ func (a *app) runSearch(cmd *cobra.Command, arg string, f *searchFlags) error {
 	return exit.WithWriteError(verdict, errors.Join(rn.Close(), a.printSearch(cmd.Context(), s, next, f)))
 }
 
-// parseSLOs reads objectives, which have the syntax of thresholds.
-func parseSLOs(texts []string) ([]profile.Threshold, error) {
-	slos := make([]profile.Threshold, 0, len(texts))
-	for _, text := range texts {
-		t, err := profile.ParseThreshold(text)
-		if err == nil {
-			err = result.CheckThreshold(t)
-		}
-		if err != nil {
-			return nil, fmt.Errorf("--slo: %w", err)
-		}
-		slos = append(slos, t)
-	}
-	return slos, nil
-}
-
 func plainNumber(x float64) string { return strconv.FormatFloat(x, 'f', -1, 64) }
 
 // printSearch prints the findings so far, also after an error, and saves them if there are any
@@ -196,6 +183,7 @@ func (a *app) printSearch(ctx context.Context, s *search.Series, next []series.N
 	text := answerText{screen: func(columns int) terminal.Screen { return terminal.SearchScreen(s, columns) }, full: bindRenderer(terminal.Search, answer)}
 	if len(s.Searches[0].Probes) > 0 {
 		dir = s.Dir
+		text.profile = s.Searches[0].ProfileFor(s.Searches[0].First)
 	}
 	if dir != "" || s.TooBusy() || s.BrokenDir != "" {
 		text.next = next

@@ -37,7 +37,7 @@ func suggestAfterSearch(s *search.Series, typed commandLine, f *searchFlags, com
 	if low, _ := last.Answer(); low > 0 && f.goal == forRate && canPlan {
 		args := []string{"plan", "--from", s.Dir, "--rate", plainNumber(last.Clamp(2 * low))}
 		for _, slo := range f.slos {
-			args = append(args, "--slo", slo)
+			args = append(args, "--slo", profile.WithShortNames(slo))
 		}
 		next = append(next, series.Next{Why: "Size the system for twice this rate, or for your own", Command: shellCommand(args...)})
 	}

@@ -25,8 +25,8 @@ func TestCommandLine_quotesAndMasks(t *testing.T) {
 	p.Service.Env = map[string]string{"DB_PASSWORD": "battery-staple"}
 	got := captureCommandLine("my profile.yaml", cmd.Flags(), p).withSets("workers.count=4").formatAs("search")
 	for _, want := range []string{
-		"spillway search 'my profile.yaml' ", " --slo 'messages.parked<1'", ` --set 'description=it'\''s $HOME'`, " --rates 20 --rates 30.5",
-		" --prefer-env-login=true", " --uri amqp://app:xxxxx@broker.test/", " --set workers.count=4",
+		"spillway search 'my profile.yaml' ", " --slo 'parked<1'", ` --set 'description=it'\''s $HOME'`, " --rates 20 --rates 30.5",
+		" --prefer-env-login ", " --uri amqp://app:xxxxx@broker.test/", " --set workers.count=4",
 	} {
 		if !strings.Contains(got, want) {
 			t.Errorf("%s\nlacks %q", got, want)

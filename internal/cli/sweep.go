@@ -30,6 +30,7 @@ type sweepFlags struct {
 
 	vary      []string
 	sets      []string
+	slos      []string
 	repeat    int
 	sample    int
 	pairs     int
@@ -104,6 +105,8 @@ Exit codes:
 	durationVar(flags, &f.budget, "budget", 0, "time limit for all runs; those that would exceed it are skipped and reported")
 	addVerboseFlag(cmd, &f.verbose)
 	addSetFlag(cmd, &f.sets)
+	addBusyMachineFlag(cmd, &f.sets)
+	addThresholdFlag(cmd, &f.slos)
 	addRateFlag(cmd, &f.sets, "total offered `rate`")
 	f.instances.addFlags(flags)
 	f.addSharedFlags(flags, a.getenv, "`directory` for the runs; finished runs in it are reused (default results/sweep-<id>)")
@@ -128,7 +131,7 @@ func (a *app) runSweep(cmd *cobra.Command, arg string, f *sweepFlags) error {
 		return err
 	}
 	r.Next = suggestAfterSweep(s, r, captureCommandLine(arg, cmd.Flags(), s.Profiles...))
-	return exit.WithWriteError(sweepExit(r), a.printSweep(r, s.Dir, f))
+	return exit.WithWriteError(sweepExit(r), a.printSweep(s, r, f))
 }
 
 // prepareSweep builds the series and validates everything before the first run.
@@ -151,7 +154,7 @@ func (a *app) prepareSweep(cmd *cobra.Command, arg string, f *sweepFlags) (*swee
 	if err != nil {
 		return nil, exit.Usage(err)
 	}
-	shared := f.servers.overridesWith(f.sets).WithFlags(axes...)
+	shared := f.servers.overridesWith(f.sets).WithFlags(append(axes, thresholdSets(f.slos)...)...)
 	base, err := a.profileLoader().SweepBase(source, shared)
 	if err != nil {
 		return nil, err
@@ -206,8 +209,9 @@ func (f *sweepFlags) axisSettings() (sets []profile.Set, err error) {
 	return sets, nil
 }
 
-// printSweep prints the report and writes it to dir as JSON, CSV and HTML.
-func (a *app) printSweep(r *sweep.Report, dir string, f *sweepFlags) error {
+// printSweep prints the report and writes it to the sweep's directory as JSON, CSV and HTML.
+func (a *app) printSweep(s *sweep.Series, r *sweep.Report, f *sweepFlags) error {
+	dir := s.Dir
 	writeErr := errors.Join(
 		writeFile(filepath.Join(dir, report.FileAnswer), r.JSON),
 		writeFile(filepath.Join(dir, sweeprun.FileJSON), r.JSON),
@@ -217,6 +221,7 @@ func (a *app) printSweep(r *sweep.Report, dir string, f *sweepFlags) error {
 		return errors.Join(r.JSON(a.stdout), writeErr)
 	}
 	text := sweepText(r)
+	text.profile = withCommonNames(s.Profiles)
 	text.page = filepath.Join(dir, result.FileReport)
 	return errors.Join(a.printAnswer(text, f.verbose), writeErr)
 }

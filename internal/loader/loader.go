@@ -125,8 +125,16 @@ func Read(arg string, sets []string) (*profile.Profile, error) {
 
 // Notices returns what a user should know about a valid profile and its files.
 func Notices(files traffic.Files, source profile.Source, p *profile.Profile) []string {
-	return slices.Concat(files.Describe(p), profile.HeaderWarnings(source, p), process.Warnings(&p.Service),
+	return slices.Concat(files.Describe(p), Warnings(p), profile.HeaderWarnings(source, p), process.Warnings(&p.Service),
 		describeAdaptations(p), p.AdjustmentNotes(), p.VersionWarnings())
+}
+
+// Warnings returns a line for each value of a profile that probably means something else.
+func Warnings(p *profile.Profile) (lines []string) {
+	for _, warning := range p.Warnings {
+		lines = append(lines, "warning: "+warning)
+	}
+	return lines
 }
 
 // describeAdaptations returns a line for each change that adapted a built-in profile to its broker.

@@ -52,6 +52,7 @@ func (a *adapter) decode() bool {
 	a.Profile = new(Profile)
 	d.value(root, reflect.ValueOf(a.Profile).Elem(), "")
 	d.adjustDefaults(a.Profile)
+	d.expandThresholds(a.Thresholds, "thresholds")
 	return len(d.problems) == 0
 }
 
@@ -59,7 +60,9 @@ func (a *adapter) decode() bool {
 // children. An override of a section, such as workers={count: 4}, covers all of its keys.
 func (a *adapter) setByUser(path string) bool {
 	return slices.ContainsFunc(a.userSets, func(s Set) bool {
-		return s.Path == path || strings.HasPrefix(path, s.Path+".") || strings.HasPrefix(s.Path, path+".")
+		set := a.IndexedPath(s.Path)
+		overlaps := set == path || strings.HasPrefix(path, set+".") || strings.HasPrefix(set, path+".")
+		return overlaps && !s.Append // an adapted list keeps the added item
 	})
 }
 

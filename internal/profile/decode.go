@@ -13,6 +13,7 @@ type decoder struct {
 	root      position // start of the document, for problems that have no closer position
 	tree      *node    // includes the command-line overrides
 	problems  Problems
+	warnings  []string
 	positions map[string]position // position of each explicitly set value, by path such as "faults.0.for"
 	invalid   map[string]bool     // paths that already have a problem; rules skip them
 }
@@ -24,8 +25,7 @@ func newDecoder(tree *node) *decoder {
 // fail reports a problem with a value and marks its path as invalid.
 func (d *decoder) fail(at position, path, format string, args ...any) {
 	d.invalid[path] = true
-	d.problems = append(d.problems, Problem{File: at.file, Line: at.line, Column: at.column, Path: path,
-		Message: fmt.Sprintf(format, args...)})
+	d.problems = append(d.problems, at.problem(path, fmt.Sprintf(format, args...)))
 }
 
 // offerFix adds a fix to the problem that was reported last. An empty fix is ignored.
@@ -79,7 +79,7 @@ func (d *decoder) members(n *node, t reflect.Type, path string) map[string]*node
 	for _, e := range n.entries {
 		keyPath := join(path, e.key)
 		if _, known := fieldIndex(t, e.key); !known {
-			d.fail(e.at, keyPath, "%s", suggestKey(path, e.key, yamlKeys(t)))
+			d.fail(e.at, keyPath, "%s", unknownKeyMessage(path, e.key, yamlKeys(t)))
 			continue
 		}
 		if _, duplicate := values[e.key]; duplicate {

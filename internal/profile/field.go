@@ -24,6 +24,25 @@ type Field struct {
 	AtLeast  string   // path of a key that is the lower bound; the default is raised to it
 }
 
+// quantity returns what the number of this key measures. t is its type.
+func (f *Field) quantity(t reflect.Type) Quantity {
+	isRelative := strings.HasSuffix(f.Path, ".share") || strings.HasSuffix(f.Path, ".weight")
+	switch {
+	case f.Unit == "bytes":
+		return Bytes
+	case strings.HasSuffix(f.Unit, "/s"):
+		return Rate
+	case t.Kind() != reflect.Float64:
+		return Count
+	case f.Range.High <= 1 || strings.HasSuffix(f.Path, ".ratio"):
+		return Fraction
+	case isRelative:
+		return Share
+	default:
+		return Unitless
+	}
+}
+
 // Range is the allowed range of a number. Both ends are inclusive unless Above is set.
 type Range struct {
 	Low, High float64
@@ -109,16 +128,17 @@ func (f *Field) defaultList(at position) *node {
 	return list
 }
 
-// tablePath converts a path with list indexes to the path of its row in the key table: "tiers.0"
+// tablePath converts a path with list indexes or names of items to the path of its row in the key table: "tiers.0"
 // becomes "tiers[]".
 func tablePath(path string) string {
-	if !strings.ContainsAny(path, "0123456789") {
+	mayNameItem := strings.HasPrefix(path, classesKey+".") || strings.HasPrefix(path, queuesKey+".")
+	if !mayNameItem && !strings.ContainsAny(path, "0123456789") {
 		return path
 	}
 	parts := strings.Split(path, ".")
 	out := parts[0]
 	for _, part := range parts[1:] {
-		if isIndex(part) {
+		if isIndex(part) || itemNouns[out] != "" {
 			out += "[]"
 		} else {
 			out += "." + part
@@ -153,12 +173,13 @@ func isOptional(t reflect.Type) bool {
 
 func yamlKey(f reflect.StructField) string { return f.Tag.Get("yaml") }
 
-// keyCount returns the number of keys of a struct type. A last field with the tag "-" is no key.
+// keyCount returns the number of keys of a struct type. The last fields are no keys if they have the tag "-".
 func keyCount(t reflect.Type) int {
-	if last := t.NumField() - 1; yamlKey(t.Field(last)) == "-" {
-		return last
+	n := t.NumField()
+	for yamlKey(t.Field(n-1)) == "-" {
+		n--
 	}
-	return t.NumField()
+	return n
 }
 
 // yamlKeys returns the YAML keys of a struct type, in order.

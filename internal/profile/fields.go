@@ -5,7 +5,7 @@ import "spillway/internal/envelope"
 // keyTable has one row per key, in the field order of Profile; a test checks that the two match. It is
 // read-only.
 var keyTable = withQueueBreakerKeys(withClassKeys([]Field{
-	{Path: "name", Doc: "Name of the profile: letters, digits and dashes.", Required: true, Pattern: `[A-Za-z0-9][A-Za-z0-9-]{0,63}`},
+	{Path: "name", Doc: "Name of the profile: letters, digits, dashes and underscores. The default is the name of its file, with dashes for other characters.", Pattern: namePattern},
 	{Path: "description", Doc: "One paragraph on what the profile demonstrates."},
 	{Path: "labels", Doc: "Free-form name/value pairs that are copied to the result."},
 	{Path: "seed", Doc: "Seed of all random choices. With 0, the run derives a seed from the clock and records it.", Default: "0", Range: from(0, 1<<64)},
@@ -68,7 +68,7 @@ var keyTable = withQueueBreakerKeys(withClassKeys([]Field{
 	{Path: "load.bad[].share", Doc: "Fraction of all messages that are invalid in this way.", Required: true, Range: above(0, 1)},
 	{Path: "load.bad[].field", Doc: "For your own service: the path of the body field that is removed, or set to an unknown version or the out-of-range number, such as /order/count. A number selects an array element, counting from 0: /0/1. For nul-character it is optional: by default, the texts of the body take turns."},
 	{Path: "load.classes", Doc: "Message classes: up to 32 kinds of message, each with its own measures under classes.NAME in the result. The events of one order have one class."},
-	{Path: "load.classes[].name", Doc: "Name of the class: letters, digits and dashes.", Required: true, Pattern: `[A-Za-z0-9][A-Za-z0-9-]{0,63}`},
+	{Path: "load.classes[].name", Doc: "Name of the class: letters, digits, dashes and underscores.", Required: true, Pattern: namePattern},
 	{Path: "load.classes[].share", Doc: "The class's part of the rate and of load.backlog, relative to the shares of the other classes. With 0, it has only its own backlog.", Default: "1", Range: from(0, 1_000_000)},
 	{Path: "load.classes[].backlog", Doc: "Number of messages of this class that are published after load.backlog, in the order of the list, and obey its rules.", Unit: "messages", Default: "0", Range: from(0, maxBacklog)},
 	{Path: "load.classes[].priority", Doc: "RabbitMQ's message priority; a higher one is delivered first. If any class has one, the others are published with 0.", Range: from(0, maxPriority)},
@@ -304,7 +304,7 @@ var keyTable = withQueueBreakerKeys(withClassKeys([]Field{
 	{Path: "topology.prefix", Doc: "Prefix of exchange and queue names: up to 64 letters, digits, dots, underscores, colons and dashes. If empty with isolation prefix, the run id is used.", Pattern: `[A-Za-z0-9._:-]{0,64}`},
 	{Path: "topology.queue_type", Doc: "Type of all queues. A classic queue is stored on one node, has no delivery limit or delivery count, and dead-letters at most once.", Default: QueueQuorum, Choices: []string{QueueQuorum, QueueClassic}},
 	{Path: "topology.queues", Doc: "Several work queues on RabbitMQ: up to 32 items, with 1,000 queues and 2,000 workers in all. Each item has its own workers, circuit breaker and retry budget, and its measures under queues.NAME in the result. All share the retry tiers, the parking queue, the database pool and the simulated dependency."},
-	{Path: "topology.queues[].name", Doc: "Name of the item: letters, digits and dashes.", Required: true, Pattern: `[A-Za-z0-9][A-Za-z0-9-]{0,63}`},
+	{Path: "topology.queues[].name", Doc: "Name of the item: letters, digits, dashes and underscores.", Required: true, Pattern: namePattern},
 	{Path: "topology.queues[].classes", Doc: "The classes of load.classes that go to this item. If empty, it takes those that no other item names, or all messages if there are no classes."},
 	{Path: "topology.queues[].classes[]", Doc: "Name of a class.", Required: true},
 	{Path: "topology.queues[].workers", Doc: "The item's workers. What it leaves out comes from the top-level workers, and is lowered to the item's prefetch if need be."},
@@ -385,7 +385,7 @@ var keyTable = withQueueBreakerKeys(withClassKeys([]Field{
 	{Path: "fault_order", Doc: "How faults are numbered in the result and in threshold paths such as faults.0. profile: in the order listed. end: in the order in which they ended.", Default: FaultOrderProfile, Choices: []string{FaultOrderProfile, FaultOrderEnd}},
 
 	{Path: "thresholds", Doc: "Conditions that the result must meet."},
-	{Path: "thresholds[]", Doc: "A path in result.json, an operator (<, <=, >, >= or ==), and a number or duration, such as latency_seconds.confirm.p99<50ms. A threshold without samples fails.", Required: true},
+	{Path: "thresholds[]", Doc: "A short name or a path in result.json, an operator (<, <=, >, >=, = or ==), and a number or duration, such as p99<1s, reset.age<2s or lost=0. A threshold without samples fails.", Required: true},
 
 	{Path: "expect", Doc: "Expected outcome of the audit. Exceeding lost, duplicate_effects or missing_effects breaks a guarantee; the other counts are checked as thresholds."},
 	{Path: "expect.lost", Doc: "Maximum number of lost messages. Set it above 0 only for settings that cannot avoid loss, or for a queue whose limit sheds load by design. A drill keeps it for such drops alone.", Unit: "messages", Default: "0", Range: from(0, maxCount)},

@@ -34,6 +34,7 @@ expect: {shed: any, parked: 12}
 		if err != nil {
 			t.Fatalf("%s: %v\n%s", name, err, data)
 		}
+		got.Warnings = nil // JSON has no units
 		if !reflect.DeepEqual(got, p) {
 			t.Errorf("%s does not read back:\n%s", name, data)
 		}

@@ -47,18 +47,37 @@ workers:
 '''
 
 - 'spillway profile show steady' prints a built-in profile as a starting point.
-- '--set workers.prefetch=128' overrides a key. List items are numbered from 0, as in 'faults.0.for'.
-  In the tables, '[]' stands for any item of a list.
+- '--set workers.prefetch=128' overrides a key. List items are numbered from 0, as in 'faults.0.for'. A class or a queue
+  also goes by its name, as in 'load.classes.reset.priority', unless that has only digits. In the tables, '[]' stands for any item of a list.
 - A default follows a choice that needs another value, with a note: 'topology.queue_type=classic' turns off the delivery limit.
   'broker' and 'expect' never follow.
 - A key that must not exceed another is lowered, with a note, when the command line lowers that one: '--prefetch 4' also lowers
   'workers.concurrency' and 'workers.ack_batch'. If the command line sets both, it is refused, with the flags that would work.
-- A duration is a number of seconds, or has a unit: '250ms', '30s', '1m30s'.
+- A duration is a number of seconds, or has a unit: '250ms', '30s', '1m30s', '15min', '2d'. A handler time or a latency limit of 20 or more
+  without a unit gets a warning, since it may mean milliseconds.
+- A count or a rate may have 'k' or 'M', as in '500k'. A rate is per second, or has a period: '100/s', '600/min', '5k/h', '1M/day'.
+- A fraction may be a percentage: '10%'. A 'share' that is relative to other shares may not. Flags and thresholds take the same numbers.
 - A size in bytes may have a unit: '4kB' is 4,000 bytes, and '4KiB' is 4,096.
 - Ranges include both ends unless they say "above". For a list, the unit and range apply to each item.
 - Unknown keys are errors. Some combinations of valid keys are rejected, too; the error names the key to change.
 - [profile.schema.json](../profile.schema.json) gives an editor the same information; [init](init.md#the-schema) attaches it.
 - [faults.md](faults.md) describes each kind of fault.
+
+## Short names
+
+'thresholds', '--slo' and '--metric' take any path of ['result.json'](measurement.md), or one of these names. Results and stored profiles have the path.
+
+| name | path |
+|---|---|
+| 'p50', 'p90', 'p95', 'p99', 'p999', or 'latency.p99' and so on | 'latency_seconds.sojourn.*': from when a message is due until it is handled |
+| 'confirm.p99' and so on | 'latency_seconds.confirm.*' |
+| 'age' | 'oldest_age_seconds.unsettled.max' |
+| 'storm', 'recovery' | 'retry_storm.size_per_second', 'retry_storm.recovery_seconds' |
+| 'throughput' | 'rates.applied_per_second' |
+| 'drain' | 'backlog.drain_seconds' |
+| 'lost', 'parked', 'duplicates' | 'messages.lost', 'messages.parked', 'messages.duplicate_effects' |
+
+'reset.p99' is that of the class 'reset', unless the whole is a path or a short name, as 'confirm.p99' is. 'classes.NAME.p99' and 'queues.NAME.age' always work.
 `
 
 const tableHead = "| key | type | default | unit | range | meaning |\n|---|---|---|---|---|---|\n"

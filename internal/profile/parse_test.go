@@ -153,7 +153,7 @@ faults:
 		`p.yaml:6:9: load.size: 100 is out of range; want 480 to 1048576 bytes`,
 		`p.yaml:7:36: workers.ack_batch: 64 is above workers.prefetch, which is 20; lower it or raise workers.prefetch`,
 		`p.yaml:9:42: faults.0.for: the fault ends 13s into the load, after the load's end at 10s`,
-		`--set load.skus=many: load.skus: "many" is not an integer`,
+		`--set load.skus=many: load.skus: "many" is not a count such as 1500, 500k or 2M`,
 	}, "\n")
 	if got != want {
 		t.Errorf("got\n%s\nwant\n%s", got, want)
@@ -182,7 +182,7 @@ var mistakes = []struct{ name, yaml, want string }{
 	{"a message that nobody could find again", spoilt + "{kind: empty-id, share: 0.1}]}\n", "load.bad.0.kind: empty-id is not possible with message.id: message_id, because the run could not track a message without it"},
 	{"the same field twice", spoilt + "{kind: missing-field, share: 0.1, field: /a}, {kind: missing-field, share: 0.1, field: /b}, {kind: missing-field, share: 0.1, field: /a}]}\n", `load.bad.2.kind: "missing-field" duplicates item 0`},
 	{"an id of messages that nobody sends", sound + "message: {id: correlation_id}\n", "service.queue: is required for a service of your own"},
-	{"an empty file lacks what is required", "", "p.yaml:1:1: name: is required"},
+	{"an empty file lacks what is required", "", "p.yaml:1:1: load.duration: is required"},
 	{"a list is no profile", "- a\n", "p.yaml:1:1: is a list; want a mapping"},
 	{"a replay has a file", "name: a\nload: {duration: 1s, shape: [{kind: replay}]}\n", "load.shape.0.file: is required for replay"},
 	{"a replay is not drawn", "name: a\nload: {duration: 1s, arrivals: poisson, shape: [{kind: replay, file: a.csv}]}\n", "load.arrivals: poisson does not apply to a replay"},
@@ -191,8 +191,8 @@ var mistakes = []struct{ name, yaml, want string }{
 	{"rate is required", "name: a\nload: {duration: 1s}\n", "load.rate: is required"},
 	{"duration is required", "name: a\nload: {rate: 1}\n", "load.duration: is required"},
 	{"rate 0 offers nothing", "name: a\nload: {rate: 0, duration: 1s}\n", "load.rate: is required, above 0, unless load.mode is closed, load.backlog is set or every part of load.shape is a replay"},
-	{"infinity is no rate", "name: a\nload: {rate: .inf, duration: 1s}\n", `load.rate: ".inf" is not a finite number`},
-	{"not a number is no rate", "name: a\nload: {rate: NaN, duration: 1s}\n", `load.rate: "NaN" is not a finite number`},
+	{"infinity is no rate", "name: a\nload: {rate: .inf, duration: 1s}\n", `load.rate: ".inf" is not a rate`},
+	{"not a number is no rate", "name: a\nload: {rate: NaN, duration: 1s}\n", `load.rate: "NaN" is not a rate`},
 	{"too many labels", sound + "labels: {" + strings.Repeat("a: b, ", 101) + "}\n", "labels: has 101 entries; at most 100 are allowed"},
 	{"numbers that no unit joins", "name: a\nload: {rate: 5, duration: 1 30s}\n", `load.duration: "1 30s" is not a duration`},
 	{"a rate that never comes to a message", "name: a\nload: {rate: 0.1, duration: 1s}\n", "is less than one message"},

@@ -43,7 +43,7 @@ func TestThresholdsParse(t *testing.T) {
 
 func TestWhatIsNoThresholdIsRefused(t *testing.T) {
 	t.Parallel()
-	for _, text := range []string{"", "a", "a<", "<5", "a<b", "a=5", "a=<5", "a!=5", "a<5<6", "a b<5", "a..b<5", ".a<5", "a.<5", "a<NaN", "a<inf", "a<0x10", "a<1s1", "a==5min", "a==NaN", "a==inf", "a<stable", "a==a b"} {
+	for _, text := range []string{"", "a", "a<", "<5", "a<b", "a=<5", "a!=5", "a<5<6", "a b<5", "a..b<5", ".a<5", "a.<5", "a<NaN", "a<inf", "a<0x10", "a<1s1", "a==5mins", "a==NaN", "a==inf", "a<stable", "a==a b"} {
 		if _, err := ParseThreshold(text); !errors.Is(err, ErrThreshold) {
 			t.Errorf("%q gave %v, want ErrThreshold", text, err)
 		}

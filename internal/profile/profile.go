@@ -18,7 +18,7 @@ import (
 
 // Profile describes one experiment. The defaults are in fields.go, and docs/reference/profile.md lists them.
 type Profile struct {
-	Name        string            `yaml:"name"`        // letters, digits, dashes; required
+	Name        string            `yaml:"name"`        // letters, digits, dashes and underscores; by default that of the file
 	Description string            `yaml:"description"` // what the profile shows, in a paragraph
 	Labels      map[string]string `yaml:"labels"`      // free text, copied to the result
 	Seed        uint64            `yaml:"seed"`        // seed of all random choices; 0 derives one from the clock
@@ -44,12 +44,14 @@ type Profile struct {
 	Redrive     Redrive           `yaml:"redrive"`
 	Faults      []Fault           `yaml:"faults"`
 	FaultOrder  string            `yaml:"fault_order"` // numbering in the result: FaultOrderProfile or FaultOrderEnd
-	Thresholds  []string          `yaml:"thresholds"`  // such as "latency_seconds.confirm.p99<50ms"; see ParseThreshold
+	Thresholds  []string          `yaml:"thresholds"`  // with full paths, such as "messages.lost==0"; see ParseThreshold
 	Expect      Expect            `yaml:"expect"`
 	Sweep       Sweep             `yaml:"sweep"` // for the sweep subcommand; a run ignores it
 
 	// Adjusted lists the keys that Parse has changed to fit a choice or an override. It is no key, and is not stored.
 	Adjusted []Adjustment `yaml:"-"`
+	// Warnings name the valid values that probably mean something else, with their positions. They are not stored either.
+	Warnings []string `yaml:"-"`
 }
 
 // NeedsDatabase reports whether a run of the profile has a database.

@@ -115,8 +115,7 @@ func (v *validator) report(path, format string, args ...any) {
 			break
 		}
 	}
-	v.d.problems = append(v.d.problems, Problem{File: at.file, Line: at.line, Column: at.column, Path: path,
-		Message: fmt.Sprintf(format, args...)})
+	v.d.problems = append(v.d.problems, at.problem(path, fmt.Sprintf(format, args...)))
 }
 
 // validate runs the rules over a decoded profile.

@@ -25,7 +25,7 @@ sweep:
 	want := []string{
 		`p.yaml:6:19: sweep.vary.0.values.1: workers.prefetch: 0 is out of range; want 1 to 65535 messages`,
 		`p.yaml:6:22: sweep.vary.0.values.2: "8" is listed twice`,
-		`p.yaml:6:25: sweep.vary.0.values.3: workers.prefetch: "x" is not an integer`,
+		`p.yaml:6:25: sweep.vary.0.values.3: workers.prefetch: "x" is not a count such as 1500, 500k or 2M`,
 		`p.yaml:7:12: sweep.vary.1.key: workers.prefetsch: unknown key; did you mean "prefetch"?`,
 		`p.yaml:9:51: sweep.vary.2.values.1: topology.tiers: is a single value; want a list`,
 		`p.yaml:10:32: sweep.vary.3.values: has 1 for load.rate; want two or more values to compare`,

@@ -2,13 +2,11 @@ package profile
 
 import (
 	"errors"
-	"math"
 	"reflect"
 	"regexp"
 	"slices"
 	"strconv"
 	"strings"
-	"time"
 )
 
 // anyCount is the value that disables the check of a count under the key expect.
@@ -42,7 +40,7 @@ func (d *decoder) scalar(n *node, v reflect.Value, path string) {
 func describeType(t reflect.Type) string {
 	switch {
 	case t == durationType:
-		return "a duration such as 30s, 1m30s, or 30 for seconds"
+		return DurationExamples
 	case t.Kind() == reflect.String:
 		return "a string"
 	case t.Kind() == reflect.Bool:
@@ -59,7 +57,7 @@ func describeType(t reflect.Type) string {
 func (d *decoder) duration(n *node, v reflect.Value, f *Field, path string) {
 	value, ok := ParseDuration(n.text)
 	if !ok {
-		d.fail(n.at, path, "%s is not a duration; want %s", quoteShort(n.text), "30s, 1m30s, or 30 for seconds")
+		d.fail(n.at, path, "%s is not %s", quoteShort(n.text), DurationExamples)
 		return
 	}
 	if !f.Range.contains(value.Seconds()) {
@@ -67,80 +65,30 @@ func (d *decoder) duration(n *node, v reflect.Value, f *Field, path string) {
 		return
 	}
 	v.SetInt(int64(value))
+
+	isHandlerTime := strings.Contains(path, ".service.") || path == "service.dependency.time"
+	if warning := millisecondsWarning(n.text); warning != "" && isHandlerTime {
+		d.warnings = append(d.warnings, n.at.problem(path, warning).String())
+	}
 }
 
-// unitSpaces matches spaces between a number and its unit, or between a unit and the next number.
-var unitSpaces = regexp.MustCompile(`([0-9]) +([a-zµ])|([a-z]) +([0-9])`)
-
-// ParseDuration parses a plain number as seconds, and anything else in Go's notation, with optional
-// spaces as in "1m 30 s". It returns false if the text is invalid or overflows.
-func ParseDuration(text string) (time.Duration, bool) {
-	text = strings.TrimSpace(text)
-	if d, err := time.ParseDuration(text); err == nil {
-		return d, true
+// plainText returns a number without its suffix, or reports that it is invalid. A plain number keeps its digits, which
+// a float64 might not hold.
+func (d *decoder) plainText(n *node, q Quantity, path string) (text string, ok bool) {
+	if _, isPlain := parseNumber(n.text); isPlain {
+		return n.text, true
 	}
-	if compact := unitSpaces.ReplaceAllString(text, "$1$3$2$4"); compact != text {
-		return ParseDuration(compact)
+	x, err := q.Parse(n.text)
+	if err != nil {
+		d.fail(n.at, path, "%v", err)
 	}
-	seconds, ok := parseNumber(text)
-	if !ok || math.Abs(seconds) > math.MaxInt64/1e9 {
-		return 0, false
-	}
-	return time.Duration(math.Round(seconds * 1e9)), true
-}
-
-// parseNumber parses a finite decimal number. It rejects hexadecimal and underscores, which other
-// YAML tools interpret differently.
-func parseNumber(text string) (float64, bool) {
-	if strings.ContainsAny(text, "xXpP_") {
-		return 0, false
-	}
-	x, err := strconv.ParseFloat(text, 64)
-	return x, err == nil && !math.IsInf(x, 0) && !math.IsNaN(x)
-}
-
-// byteUnits lists the size suffixes, in lower case.
-var byteUnits = []struct {
-	unit  string
-	bytes float64
-}{{"kib", 1 << 10}, {"mib", 1 << 20}, {"gib", 1 << 30}, {"tib", 1 << 40}, {"kb", 1e3}, {"mb", 1e6}, {"gb", 1e9}, {"tb", 1e12}, {"b", 1}}
-
-// ParseBytes parses a number of bytes with an optional unit, such as kB (1,000) or KiB (1,024).
-func ParseBytes(text string) (float64, bool) {
-	number := strings.ToLower(strings.TrimSpace(text))
-	factor := 1.0
-	for _, u := range byteUnits {
-		if rest, has := strings.CutSuffix(number, u.unit); has {
-			number = strings.TrimSpace(rest)
-			factor = u.bytes
-			break
-		}
-	}
-	x, ok := parseNumber(number)
-	return x * factor, ok
-}
-
-// expandByteUnit converts a size with a unit to a plain number if f is measured in bytes. It
-// returns any other text unchanged.
-func expandByteUnit(text string, f *Field) string {
-	if f.Unit != "bytes" {
-		return text
-	}
-	if _, plain := parseNumber(text); plain {
-		return text
-	}
-	x, ok := ParseBytes(text)
-	if !ok {
-		return text
-	}
-	return strconv.FormatFloat(x, 'f', -1, 64)
+	return plainNumber(x), err == nil
 }
 
 func (d *decoder) float(n *node, v reflect.Value, f *Field, path string) {
-	x, ok := parseNumber(expandByteUnit(n.text, f))
-	switch {
+	text, ok := d.plainText(n, f.quantity(v.Type()), path)
+	switch x, _ := parseNumber(text); {
 	case !ok:
-		d.fail(n.at, path, "%s is not a finite number", quoteShort(n.text))
 	case !f.Range.contains(x):
 		d.fail(n.at, path, "%s is out of range; want %s", n.text, numberRange(f))
 	default:
@@ -153,8 +101,10 @@ func (d *decoder) integer(n *node, v reflect.Value, f *Field, path string) {
 		d.unsigned(n, v, path)
 		return
 	}
-	x, err := strconv.ParseInt(expandByteUnit(n.text, f), 10, 64)
+	text, ok := d.plainText(n, f.quantity(v.Type()), path)
+	x, err := strconv.ParseInt(text, 10, 64)
 	switch {
+	case !ok:
 	case errors.Is(err, strconv.ErrSyntax):
 		d.fail(n.at, path, "%s is not an integer", quoteShort(n.text))
 	case err != nil || !f.Range.contains(float64(x)):
@@ -182,7 +132,7 @@ func (d *decoder) optionalCount(n *node, v reflect.Value, f *Field, path string)
 		v.SetZero()
 		return
 	}
-	if _, err := strconv.ParseInt(n.text, 10, 64); errors.Is(err, strconv.ErrSyntax) {
+	if !suffixedNumber.MatchString(n.text) {
 		d.fail(n.at, path, "%s is neither an integer nor %q", quoteShort(n.text), anyCount)
 		return
 	}

@@ -12,10 +12,12 @@ import (
 const SchemaURI = "https://json-schema.org/draft/2020-12/schema"
 
 // durationPattern matches a non-negative duration in Go's notation, or a number of seconds.
-const durationPattern = `^([0-9]+(\.[0-9]+)?|([0-9]+(\.[0-9]+)? *(ns|us|µs|ms|s|m|h) *)+)$`
+const durationPattern = `^([0-9]+(\.[0-9]+)?|([0-9]+(\.[0-9]+)? *(ns|us|µs|ms|s|m|min|h|d) *)+)$`
 
-// bytesPattern matches a size with a unit.
-const bytesPattern = `^[0-9]+(\.[0-9]+)? *[kKmMgGtT]?[iI]?[bB]$`
+// suffixPatterns match what may follow the digits of each quantity.
+var suffixPatterns = map[Quantity]string{
+	Count: `[kM]`, Rate: `([kM]|[kM]? */ *(s|sec|second|min|minute|h|hour|d|day))`, Fraction: `%`, Bytes: `[kKmMgGtT]?[iI]?[bB]`,
+}
 
 // Schema returns the JSON Schema (draft 2020-12) of a profile, for editors. It is generated from
 // the key table, so it omits the rules that involve several keys.
@@ -56,7 +58,7 @@ func schemaOf(t reflect.Type, path string) orderedObject {
 	case t == durationType:
 		out = append(out, durationSchema(f)...)
 	case t.Kind() == reflect.Pointer:
-		out = append(out, property{"anyOf", []any{numberSchema("integer", f), orderedObject{{"const", anyCount}}}})
+		out = append(out, property{"anyOf", []any{quantitySchema(t.Elem(), f), orderedObject{{"const", anyCount}}}})
 	default:
 		out = append(out, plainSchema(t, f)...)
 	}
@@ -131,17 +133,28 @@ func numberSchema(kind string, f *Field) orderedObject {
 	return orderedObject{{"type", kind}, {low, f.Range.Low}, {"maximum", f.Range.High}}
 }
 
+// quantitySchema returns the schema of a number. Only a count that can reach 1k takes a suffix.
+func quantitySchema(t reflect.Type, f *Field) orderedObject {
+	q := f.quantity(t)
+	number := numberSchema("number", f)
+	if q == Count {
+		number = numberSchema("integer", f)
+	}
+
+	takesSuffix := suffixPatterns[q] != "" && t.Kind() != reflect.Uint64 && (q != Count || f.Range.High >= 1000)
+	if !takesSuffix {
+		return number
+	}
+	return orderedObject{{"anyOf", []any{number, orderedObject{{"type", "string"}, {"pattern", `^[0-9]+(\.[0-9]+)? *` + suffixPatterns[q] + "$"}}}}}
+}
+
 // plainSchema returns the schema of a string, bool or number.
 func plainSchema(t reflect.Type, f *Field) orderedObject {
 	switch {
 	case t.Kind() == reflect.Bool:
 		return orderedObject{{"type", "boolean"}}
-	case f.Unit == "bytes":
-		return orderedObject{{"anyOf", []any{numberSchema("number", f), orderedObject{{"type", "string"}, {"pattern", bytesPattern}}}}}
-	case t.Kind() == reflect.Float64:
-		return numberSchema("number", f)
 	case t.Kind() != reflect.String:
-		return numberSchema("integer", f)
+		return quantitySchema(t, f)
 	case len(f.Choices) > 0:
 		return orderedObject{{"enum", f.Choices}}
 	case f.Pattern != "":

@@ -12,9 +12,10 @@ import (
 // Set is one command-line override of a key, as given with --set. It takes precedence over the file
 // and over earlier overrides.
 type Set struct {
-	Path   string // dotted, such as "faults.0.for"; the index after the last item appends
+	Path   string // dotted, such as "faults.0.for" or "load.classes.reset.share"; the index after the last item appends
 	Value  string // YAML, with lists in brackets; strings are taken literally
 	Unset  bool   // removes the key instead, so that it has its default; Value is ignored
+	Append bool   // adds Value to the list at Path instead
 	Origin string // how error messages name the override, such as "--rate abc"; default `--set path=value`
 }
 
@@ -55,6 +56,9 @@ type setter struct {
 // applyBelow applies the override below n, which is located at path and decodes to type t. rest
 // holds the elements of the override's path that follow path.
 func (s *setter) applyBelow(n *node, t reflect.Type, rest []string, path string) {
+	if len(rest) == 0 && s.set.Append && t.Kind() == reflect.Slice {
+		rest = []string{strconv.Itoa(len(n.items))}
+	}
 	if len(rest) == 0 {
 		s.replace(n, t, path)
 		return
@@ -101,7 +105,7 @@ func (s *setter) rejectKey(path, name string, sectionKeys []string) {
 		s.d.fail(s.at, s.set.Path, "unknown key; did you mean %q?", near)
 		return
 	}
-	s.d.fail(s.at, join(path, name), "%s", suggestKey(path, name, sectionKeys))
+	s.d.fail(s.at, join(path, name), "%s", unknownKeyMessage(path, name, sectionKeys))
 }
 
 func (s *setter) applyToList(n *node, t reflect.Type, rest []string, path string) {
@@ -110,18 +114,20 @@ func (s *setter) applyToList(n *node, t reflect.Type, rest []string, path string
 		n.kind = sequence
 		n.at = s.at
 	}
-	i, err := strconv.Atoi(rest[0])
-	switch {
-	case n.kind != sequence:
+	if n.kind != sequence {
 		s.d.fail(s.at, path, "is %s; want a list", n.kind)
 		return
-	case err != nil || i < 0 || i > len(n.items):
-		s.d.fail(s.at, join(path, rest[0]), "is not a valid index: %s has %d items, numbered from 0; index %d appends one", path, len(n.items), len(n.items))
+	}
+
+	i, err := n.indexOfItem(path, rest[0])
+	if err != nil {
+		s.d.fail(s.at, join(path, rest[0]), "%v", err)
 		return
-	case i == len(n.items):
+	}
+	if i == len(n.items) {
 		n.items = append(n.items, &node{at: s.at})
 	}
-	s.applyBelow(n.items[i], t.Elem(), rest[1:], join(path, rest[0]))
+	s.applyBelow(n.items[i], t.Elem(), rest[1:], join(path, strconv.Itoa(i)))
 }
 
 // child returns the value under key, creating it if necessary. It returns nil if n is not a

@@ -65,7 +65,7 @@ func TestProblemsOfSettingsNameTheSetting(t *testing.T) {
 		set  Set
 		want string
 	}{
-		{"a value of the wrong type", Set{Path: "load.rate", Value: "abc"}, `--set load.rate=abc: load.rate: "abc" is not a finite number`},
+		{"a value of the wrong type", Set{Path: "load.rate", Value: "abc"}, `--set load.rate=abc: load.rate: "abc" is not a rate such as 100/s, 600/min, 5k/h or 1M/day`},
 		{"a flag is named by its own words", Set{Path: "load.rate", Value: "0", Origin: "--rate 0"}, `--rate 0: load.rate: is required, above 0, unless load.mode is closed, load.backlog is set or every part of load.shape is a replay`},
 		{"an unknown path", Set{Path: "load.rat", Value: "1"}, `--set load.rat=1: load.rat: unknown key; did you mean "rate"?`},
 		{"a key below a value", Set{Path: "load.rate.x", Value: "1"}, `--set load.rate.x=1: load.rate: is a single value and has no subkeys`},

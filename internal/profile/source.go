@@ -2,6 +2,7 @@ package profile
 
 import (
 	"bytes"
+	"cmp"
 	"encoding/json"
 	"fmt"
 	"path/filepath"
@@ -38,6 +39,10 @@ func Parse(source Source, sets []Set, checks ...Check) (*Profile, error) {
 	d.value(root, reflect.ValueOf(p).Elem(), "")
 	d.adjustDefaults(p)
 	p.Service.Dir = resolveDir(p.Service.Dir, source)
+	p.Name = cmp.Or(p.Name, nameOfFile(source.Name))
+	p.indexAxes()
+	d.expandThresholds(p.Thresholds, "thresholds")
+	p.Warnings = d.warnings
 	d.validate(p, checks)
 	if len(d.problems) > 0 {
 		d.problems.sort()

@@ -4,11 +4,15 @@ import (
 	"errors"
 	"fmt"
 	"regexp"
+	"strconv"
 	"strings"
 )
 
 // ErrThreshold is wrapped by every error of ParseThreshold.
-var ErrThreshold = errors.New("is not a threshold; want a path in result.json, an operator (< <= > >= ==) and a number or duration, such as latency_seconds.confirm.p99<50ms, or == and a word, such as retry_storm.outcome==recovered")
+var ErrThreshold = errors.New("is not a threshold")
+
+// thresholdExamples says what a threshold looks like, for error messages.
+const thresholdExamples = "want a measure, an operator (< <= > >= =) and a limit, such as p99<1s, lost=0 or retry_storm.outcome=recovered"
 
 // Threshold is a condition on one number or string in a result.
 type Threshold struct {
@@ -16,45 +20,113 @@ type Threshold struct {
 	Op    string  // "<", "<=", ">", ">=" or "=="
 	Value float64 // durations are in seconds
 	Word  string  // expected string, with "=="; "" for a numeric threshold
-	Text  string  // as written
+	Text  string  // as written, but with the full path, and == for =
 }
 
 var (
-	thresholdShape = regexp.MustCompile(`^([^<>=]*)(<=|>=|==|<|>)([^<>=]*)$`)
+	thresholdShape = regexp.MustCompile(`^([^<>=]*)(<=|>=|==|<|>|=)([^<>=]*)$`)
 	pathShape      = regexp.MustCompile(`^[A-Za-z0-9_-]+(\.[A-Za-z0-9_-]+)*$`)
 	// wordShape requires four letters or more, to exclude inf and nan, which could be numbers.
 	wordShape = regexp.MustCompile(`^[a-z]{4,32}$`)
 )
 
-// ParseThreshold parses a threshold such as "rates.applied_per_second>=1000". Spaces around the
+// ParseThreshold parses a threshold such as "p99<1s" or "rates.applied_per_second>=1000". Spaces around the
 // operator are ignored. Its errors wrap ErrThreshold.
 func ParseThreshold(text string) (Threshold, error) {
 	parts := thresholdShape.FindStringSubmatch(text)
-	if parts == nil {
-		return Threshold{}, fmt.Errorf("%s %w", quoteShort(text), ErrThreshold)
+	if parts == nil || !pathShape.MatchString(strings.TrimSpace(parts[1])) {
+		return Threshold{}, fmt.Errorf("%s %w; %s", quoteShort(text), ErrThreshold, thresholdExamples)
 	}
-	t := Threshold{Path: strings.TrimSpace(parts[1]), Op: parts[2], Text: text}
-	if !pathShape.MatchString(t.Path) {
-		return Threshold{}, fmt.Errorf("%s %w", quoteShort(text), ErrThreshold)
+
+	name := strings.TrimSpace(parts[1])
+	t := Threshold{Path: ExpandPath(name), Op: parts[2]}
+	if t.Op == "=" {
+		t.Op = "=="
 	}
-	value := strings.TrimSpace(parts[3])
-	if t.Op == "==" && wordShape.MatchString(value) {
-		t.Word = value
+	t.Text = strings.Replace(parts[1], name, t.Path, 1) + t.Op + parts[3]
+
+	limit := t.limitText()
+	if t.Op == "==" && wordShape.MatchString(limit) {
+		t.Word = limit
 		return t, nil
 	}
-	number, ok := parseNumber(value)
-	if !ok && strings.Contains(t.Path, "_bytes") {
-		number, ok = ParseBytes(value)
+	var err error
+	if t.Value, err = parseLimit(t.Path, limit); err != nil {
+		return Threshold{}, fmt.Errorf("%s %w: %w", quoteShort(text), ErrThreshold, err)
 	}
-	if !ok {
-		d, isDuration := ParseDuration(value)
-		if !isDuration {
-			return Threshold{}, fmt.Errorf("%s %w", quoteShort(text), ErrThreshold)
-		}
-		number = d.Seconds()
-	}
-	t.Value = number
 	return t, nil
+}
+
+// limitText returns the limit as it is written.
+func (t Threshold) limitText() string {
+	return strings.TrimSpace(t.Text[strings.LastIndexAny(t.Text, "<>=")+1:])
+}
+
+// parseLimit parses the limit of the measure at path. Released profiles may limit any measure by a duration.
+func parseLimit(path, text string) (float64, error) {
+	if x, isPlain := parseNumber(text); isPlain {
+		return x, nil
+	}
+	if d, isDuration := ParseDuration(text); isDuration {
+		return d.Seconds(), nil
+	}
+	if IsTime(path) {
+		return 0, fmt.Errorf("%s is not %s", quoteShort(text), DurationExamples)
+	}
+	return quantityAt(path).Parse(text)
+}
+
+// IsTime reports whether the number at a path of result.json is in seconds.
+func IsTime(path string) bool {
+	_, path = splitOwner(path)
+	return strings.Contains(path, "_seconds") && !strings.HasSuffix(path, ".count") && !strings.HasSuffix(path, ".messages")
+}
+
+// fractionPath matches the paths of result.json whose numbers are fractions.
+var fractionPath = regexp.MustCompile(`_ratio$|share|unfinished_growth$|^utilization\.(admission|broker_blocked|broker_flow|` +
+	`confirm_window|database|dependency_slots|handlers|main_thread|pool|pool_wait|prefetch|relay|retries)$`)
+
+// quantityAt returns what a number of result.json measures, unless it is a time.
+func quantityAt(path string) Quantity {
+	switch _, path = splitOwner(path); {
+	case strings.Contains(path, "_bytes"):
+		return Bytes
+	case strings.HasSuffix(path, "_per_second"):
+		return Rate
+	case fractionPath.MatchString(path):
+		return Fraction
+	default:
+		return Count
+	}
+}
+
+// Warning says why a limit probably means something else than it was meant to, or returns "".
+func (t Threshold) Warning() string {
+	limit := t.limitText()
+	_, isPlain := parseNumber(limit)
+	_, isDuration := ParseDuration(limit)
+	switch _, path := splitOwner(t.Path); {
+	case IsTime(path) && strings.HasPrefix(path, "latency_seconds."):
+		return millisecondsWarning(limit)
+	case !IsTime(path) && isDuration && !isPlain:
+		return fmt.Sprintf("%s is a duration, so the limit is %s; %s takes %s", limit, plainNumber(t.Value), ShortPath(t.Path), quantityAt(path).Examples())
+	default:
+		return ""
+	}
+}
+
+// expandThresholds gives the valid thresholds in the list at path their full paths, and notes their warnings.
+func (d *decoder) expandThresholds(texts []string, path string) {
+	for i, text := range texts {
+		t, err := ParseThreshold(text)
+		if err != nil {
+			continue
+		}
+		texts[i] = t.Text
+		if itemPath := join(path, strconv.Itoa(i)); t.Warning() != "" {
+			d.warnings = append(d.warnings, d.positions[itemPath].problem(itemPath, t.Warning()).String())
+		}
+	}
 }
 
 // Holds reports whether an observed number meets the threshold. NaN meets none.

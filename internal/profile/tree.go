@@ -43,6 +43,10 @@ type position struct {
 	line, column int // 0 for values from the command line
 }
 
+func (at position) problem(path, message string) Problem {
+	return Problem{File: at.file, Line: at.line, Column: at.column, Path: path, Message: message}
+}
+
 // entry is one key of a mapping. Keys may repeat; decoding reports that.
 type entry struct {
 	key   string

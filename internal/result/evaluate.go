@@ -57,10 +57,18 @@ func CheckThresholds(p *profile.Profile, report func(path, message string)) {
 		if err != nil {
 			continue // reported by the profile's own rules
 		}
-		if err := cmp.Or(CheckThreshold(t), CheckNamesIn(t.Path, p)); err != nil {
+		if err := CheckThresholdIn(t, p); err != nil {
 			report(fmt.Sprintf("thresholds.%d", i), err.Error())
 		}
 	}
+}
+
+// CheckThresholdIn is CheckThreshold, but also knows the classes and queues of a profile.
+func CheckThresholdIn(t profile.Threshold, p *profile.Profile) error {
+	if near := suggestInClass(t.Path, p); near != "" {
+		return withSuggestion(t.Path, ErrNoPath, near)
+	}
+	return cmp.Or(CheckNamesIn(t.Path, p), CheckThreshold(t))
 }
 
 // CheckThreshold returns an error if a threshold names an unknown path or an unknown storm outcome.

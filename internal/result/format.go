@@ -132,7 +132,7 @@ func ValueText(expression string, x float64) string {
 		path = expression[:end]
 	}
 	path = strings.TrimSpace(path)
-	if strings.Contains(path, "_seconds") && !strings.HasSuffix(path, ".count") && !strings.HasSuffix(path, ".messages") {
+	if profile.IsTime(path) {
 		return DurationText(x)
 	}
 	if strings.HasPrefix(path, "service.memory_") || path == BrokerMemory.Path {

@@ -9,6 +9,8 @@ import (
 	"strings"
 	"sync"
 	"time"
+
+	"spillway/internal/profile"
 )
 
 var (
@@ -101,6 +103,8 @@ func number(v reflect.Value) (value float64, ok bool, err error) {
 // ErrNoPath, and suggests a path if it can.
 func CheckPath(path string) error {
 	switch t := typeAt(path); {
+	case t == nil && typeAt(totalOf(path)) != nil:
+		return fmt.Errorf("%q %w: it is measured only for the whole run, as %q", profile.ShortPath(path), ErrNoPath, profile.ShortPath(totalOf(path)))
 	case t == nil:
 		return withSuggestion(path, ErrNoPath, suggestPath(path))
 	case !isNumber(t):
@@ -108,6 +112,13 @@ func CheckPath(path string) error {
 	default:
 		return nil
 	}
+}
+
+// totalOf returns a path without its class or queue.
+func totalOf(path string) string {
+	_, path = SplitClass(path)
+	_, path = SplitQueue(path)
+	return path
 }
 
 // typeAt returns the dereferenced type at a path, or nil if the path is unknown.

@@ -47,5 +47,5 @@ func (r *Result) Advice() string {
 	} else if r.InvalidOnlyByCPUSteal() {
 		advice = "rerun, or use a machine with dedicated CPUs"
 	}
-	return advice + "; to accept noisy timings, add --set expect.busy_machine=true"
+	return advice + "; to accept noisy timings, add --busy-machine"
 }

@@ -2,6 +2,7 @@ package result
 
 import (
 	"cmp"
+	"fmt"
 	"maps"
 	"slices"
 	"strings"
@@ -95,7 +96,11 @@ func inOrder[T any](byName map[string]T, order []string) []string {
 // CheckNamesIn returns an error if a path names a class or a queue that the profile does not have.
 func CheckNamesIn(path string, p *profile.Profile) error {
 	if class, _ := SplitClass(path); class != "" {
-		return p.Load.CheckClassName(class)
+		err := p.Load.CheckClassName(class)
+		if near := suggestWithoutClass(path, p); err != nil && near != "" {
+			return fmt.Errorf("%w; did you mean %q?", err, profile.ShortPath(near))
+		}
+		return err
 	}
 	if queue, _ := SplitQueue(path); queue != "" {
 		return p.Topology.CheckQueueName(queue)

@@ -173,7 +173,7 @@ func TestLookup_distinguishesNoSamplesFromInvalidPath(t *testing.T) {
 			t.Errorf("%q gave %v, %v; want %v", path, ok, err, want)
 		}
 	}
-	if err := CheckPath("latency_second.confirm.p99"); err == nil || !strings.Contains(err.Error(), `did you mean "latency_seconds.confirm.p99"?`) {
+	if err := CheckPath("latency_second.confirm.p99"); err == nil || !strings.Contains(err.Error(), `did you mean "confirm.p99"?`) {
 		t.Errorf("got %v, want the near path", err)
 	}
 }
@@ -205,8 +205,8 @@ func TestCheckThresholds_reportsInvalidPath(t *testing.T) {
 	t.Parallel()
 	text := "name: a\nload: {rate: 1, duration: 1s}\nthresholds:\n  - messages.lost==0\n  - mesages.lost==0\n  - verdict==1\n  - verdict==pass\n  - retry_storm.outcome==cured\n  - retry_storm.outcome==stable\n"
 	_, err := profile.Parse(profile.Source{Name: "p.yaml", Data: []byte(text)}, nil, CheckThresholds)
-	want := `p.yaml:5:5: thresholds.1: "mesages.lost" is not a path into result.json; did you mean "messages.lost"?
-p.yaml:6:5: thresholds.2: "verdict" is not a number in result.json
+	want := `p.yaml:5:5: thresholds.1: "mesages" is no class, since load.classes is empty; did you mean "lost"?
+p.yaml:6:5: thresholds.2: "verdict" is not a number in result.json; the usual measures are p99, age, throughput, storm, drain, lost and parked
 p.yaml:7:5: thresholds.3: "verdict" is not the outcome of a storm in result.json; want retry_storm.outcome or faults.0.storm.outcome
 p.yaml:8:5: thresholds.4: "cured" is not a retry storm outcome; want one of stable, recovered, metastable, undecided`
 	if err == nil || err.Error() != want {

@@ -65,7 +65,7 @@ func (b Busy) Text() string {
 func (b Busy) Remedy() string {
 	switch {
 	case b.Invalid > 0:
-		return "rerun when the machine is less busy; to accept noisy timings, make new runs with --set " + SetBusyMachine
+		return "rerun when the machine is less busy; to accept noisy timings, make new runs with --busy-machine"
 	case b.Noisy > 0:
 		return "rerun when the machine is less busy, or add pairs"
 	default:

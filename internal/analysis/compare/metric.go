@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"spillway/internal/profile"
 	"spillway/internal/result"
 )
 
@@ -206,10 +207,11 @@ func largestFamily(metrics []Metric) int {
 	return slices.Max(sizes[:])
 }
 
-// Parse returns the metrics for the given paths. Errors come from result.CheckPath.
+// Parse returns the metrics for the given paths or short names. Errors come from result.CheckPath.
 func Parse(paths []string) ([]Metric, error) {
 	out := make([]Metric, len(paths))
 	for i, path := range paths {
+		path = profile.ExpandPath(path)
 		if err := result.CheckPath(path); err != nil {
 			return nil, err
 		}

@@ -95,7 +95,7 @@ func (pr *prober) readProfile(ctx context.Context, sets []string) (*profile.Prof
 	}
 	for _, set := range pl.userSets {
 		key, _, _ := strings.Cut(set, "=")
-		pl.Request.KeysSetByUser = append(pl.Request.KeysSetByUser, key)
+		pl.Request.KeysSetByUser = append(pl.Request.KeysSetByUser, p.IndexedPath(key))
 	}
 	pl.takeDependency(p)
 	pl.makePeakConstant(p)

@@ -63,7 +63,7 @@ func (pl *Planner) ExceedsRun() bool { return pl.service != nil && pl.service.Ex
 // MeasuredKeys returns the keys of --set with which the command has made its runs, and which the plan does not need again.
 func (pl *Planner) MeasuredKeys() (keys []string) {
 	for _, set := range pl.userSets {
-		if key, _, _ := strings.Cut(set, "="); !slices.Contains(pl.Base.fixedKeys, key) {
+		if key, _, _ := strings.Cut(set, "="); !slices.Contains(pl.Base.fixedKeys, pl.Base.Profile.IndexedPath(key)) {
 			keys = append(keys, key)
 		}
 	}

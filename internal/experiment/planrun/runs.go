@@ -9,7 +9,6 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
-	"strconv"
 	"strings"
 
 	"spillway/internal/analysis/compare"
@@ -46,12 +45,12 @@ func (pl *Planner) moveSetsToRequest(p *profile.Profile, sets []string) (others 
 	service := p.Service.Configured()
 	for _, set := range sets {
 		key, value, _ := strings.Cut(set, "=")
-		n, _ := strconv.Atoi(value) // the profile's rules report what is no number
+		n, _ := profile.Count.Parse(value) // the profile's rules report what is no number
 		switch {
 		case service && slices.Contains(userservice.RetryKeys, key) && (req.Outage > 0 || req.HasTraffic()):
 			req.StatedRetries = append(req.StatedRetries, set)
-		case service && key == "service.count" && n > userservice.MaxRunInstances():
-			req.Instances = n
+		case service && key == "service.count" && n > float64(userservice.MaxRunInstances()) && n == float64(int32(n)):
+			req.Instances = int(n)
 		default:
 			others = append(others, set)
 		}
@@ -177,12 +176,14 @@ func newBase(first plan.Run, userSets []string) (*Base, error) {
 	}
 	b := &Base{File: filepath.Join(first.Result.Dir, result.FileProfile)}
 	for _, set := range sets {
-		b.fixedKeys = append(b.fixedKeys, set.Path)
 		b.Sets = append(b.Sets, impliedSets(&first.Profile.Workers, set)...)
 	}
 	b.Sets = append(b.Sets, userSets...)
 	if b.Profile, err = loader.Read(b.File, b.Sets); err != nil {
 		return nil, err
+	}
+	for _, set := range sets {
+		b.fixedKeys = append(b.fixedKeys, b.Profile.IndexedPath(set.Path))
 	}
 	// This reads the templates of service.files, which may pass the retry settings to the service. A plan
 	// works without them, so problems are ignored.
@@ -193,9 +194,9 @@ func newBase(first plan.Run, userSets []string) (*Base, error) {
 // impliedSets returns the further settings that keep a saved profile valid once the user's setting
 // is applied: a plan raises the prefetch to a given concurrency or ack batch.
 func impliedSets(saved *profile.Workers, set profile.Set) []string {
-	n, err := strconv.Atoi(set.Value) // an error is reported by the profile's rules
-	if err == nil && (set.Path == "workers.concurrency" || set.Path == "workers.ack_batch") && n > saved.Prefetch {
-		return []string{fmt.Sprintf("workers.prefetch=%d", n)}
+	n, err := profile.Count.Parse(set.Value) // an error is reported by the profile's rules
+	if err == nil && (set.Path == "workers.concurrency" || set.Path == "workers.ack_batch") && n > float64(saved.Prefetch) {
+		return []string{"workers.prefetch=" + set.Value}
 	}
 	return nil
 }

@@ -46,12 +46,12 @@ type Field struct {
 	brief string   // takes the place of the first note before the field is left out; may be empty
 }
 
-// Redacted returns the screen with redact applied to its texts.
-func (s Screen) Redacted(redact func(string) string) Screen {
-	s.Headline = redact(s.Headline)
+// Reworded returns the screen with change applied to its texts, except tables and links.
+func (s Screen) Reworded(change func(string) string) Screen {
+	s.Headline = change(s.Headline)
 	s.Fields = slices.Clone(s.Fields)
 	for i := range s.Fields {
-		s.Fields[i] = s.Fields[i].mapTexts(redact)
+		s.Fields[i] = s.Fields[i].mapTexts(change)
 	}
 	return s
 }

@@ -31,6 +31,7 @@ const acceptNoise = "Accept noisy timings"
 type answerText struct {
 	screen func(columns int) terminal.Screen // without links; nil if there is only the full form
 	full   func(w io.Writer) error           // without links
+	save   string                            // the command that writes the recommendation into the profile; may be ""
 	next   []series.Next
 	page   string // path of report.html, beside answer.json; "" if the answer was not saved
 
@@ -56,10 +57,11 @@ func (a *app) finishAnswer(ctx context.Context, dir string, answer any, text ans
 // printAnswer prints an answer on one screen, or in full.
 func (a *app) printAnswer(t answerText, verbose bool) error {
 	if verbose || t.screen == nil {
-		return errors.Join(t.full(a.stdout), terminal.Links(a.stdout, t.next, t.page))
+		return errors.Join(t.full(a.stdout), terminal.SaveLink(a.stdout, t.save), terminal.Links(a.stdout, t.next, t.page))
 	}
 
 	screen := t.screen(a.terminalColumns())
+	screen.Links = []terminal.Field{{Label: "Save", Text: t.save}}
 	if t.profile != nil {
 		screen = screen.Reworded(t.profile.WithItemNames)
 	}

@@ -239,7 +239,7 @@ func TestReport_printsWhatVerbosePrints(t *testing.T) {
 	}
 	var want strings.Builder
 	a, dir := &app{stdout: &want}, t.TempDir()
-	must.Do(t, a.printSweep(&sweep.Series{Dir: dir}, sweepOf(t, 2, "2", func(int, *result.Result) {}), &sweepFlags{verbose: true}))
+	must.Do(t, a.printSweep(sweepOf(t, 2, "2", func(int, *result.Result) {}), dir, commandLine{}, &sweepFlags{verbose: true}))
 	if _, got, errs := runCommand(t, "", "report", dir); got != want.String() || !strings.Contains(got, "97 % interval") {
 		t.Errorf("%s%s\nwant\n%s", got, errs, &want)
 	}

@@ -16,13 +16,14 @@ const profileArgument = `a profile: a file, or a name from "spillway profile lis
 var requiredArguments = map[string]string{
 	"spillway run": profileArgument, "spillway search": profileArgument, "spillway sweep": profileArgument,
 	"spillway profile show": profileArgument, "spillway profile validate": profileArgument,
-	"spillway compare":    "two directories of results, or --run and two profiles",
-	"spillway report":     "a directory of results",
-	"spillway explain":    "the directory of a run",
-	"spillway push":       "a directory of results",
-	"spillway join":       "the address of the lead",
-	"spillway dashboards": "a directory to write to",
-	"spillway man":        "a directory to write to",
+	"spillway profile set": "the file of a profile, and KEY=VALUE",
+	"spillway compare":     "two directories of results, or --run and two profiles",
+	"spillway report":      "a directory of results",
+	"spillway explain":     "the directory of a run",
+	"spillway push":        "a directory of results",
+	"spillway join":        "the address of the lead",
+	"spillway dashboards":  "a directory to write to",
+	"spillway man":         "a directory to write to",
 }
 
 // usageArgs turns a wrong number of arguments into a usage error that says what the command wants.

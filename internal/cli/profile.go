@@ -16,9 +16,9 @@ import (
 func (a *app) newProfile() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "profile",
-		Short: "List, show and validate profiles, and describe their keys",
+		Short: "List, show, change and validate profiles, and describe their keys",
 	}
-	cmd.AddCommand(a.newProfileList(), a.newProfileShow(), a.newProfileValidate(), a.newProfileKeys(), a.newProfileSchema())
+	cmd.AddCommand(a.newProfileList(), a.newProfileShow(), a.newProfileSet(), a.newProfileValidate(), a.newProfileKeys(), a.newProfileSchema())
 	return cmd
 }
 

@@ -245,7 +245,7 @@ func (a *app) runProfile(cmd *cobra.Command, arg string, f *runFlags) error {
 	if res == nil {
 		return err
 	}
-	err = errors.Join(err, a.printRun(res, f, suggestAfterRun(cmd, arg, p, res), export.Link([]string{id}, time.Now())))
+	err = errors.Join(err, a.printRun(res, f, suggestSaving(cmd, arg, p, res), suggestAfterRun(cmd, arg, p, res), export.Link([]string{id}, time.Now())))
 	return runExit(res, errors.Join(err, f.upload.sendRun(cmd.Context(), res, a.remarkWriter(f.json))))
 }
 

@@ -17,8 +17,8 @@ import (
 )
 
 // printRun prints the answer of a run, with --verbose its summary, or with --json its result.
-// dashboard may be "".
-func (a *app) printRun(res *result.Result, f *runFlags, next, dashboard string) error {
+// save, next and dashboard may be "".
+func (a *app) printRun(res *result.Result, f *runFlags, save, next, dashboard string) error {
 	if f.json {
 		return printJSON(a.stdout, res)
 	}
@@ -33,7 +33,7 @@ func (a *app) printRun(res *result.Result, f *runFlags, next, dashboard string) 
 		return err
 	}
 	s := terminal.RunScreen(res)
-	s.Links = slices.Insert(s.Links, min(1, len(s.Links)), terminal.Field{Label: "Next", Text: next})
+	s.Links = slices.Insert(s.Links, min(1, len(s.Links)), terminal.Field{Label: "Save", Text: save}, terminal.Field{Label: "Next", Text: next})
 	s.Links = append(s.Links, terminal.Field{Label: "Grafana", Text: dashboard})
 	return a.printScreen(s.Reworded(profile.Recorded(res.Profile).WithItemNames))
 }
@@ -44,6 +44,15 @@ func (a *app) remarkWriter(asJSON bool) io.Writer {
 		return a.stderr
 	}
 	return a.stdout
+}
+
+// suggestSaving returns the command that saves the advice of a sound run, or "".
+func suggestSaving(cmd *cobra.Command, arg string, p *profile.Profile, res *result.Result) string {
+	bottleneck := res.BottleneckToMend()
+	if bottleneck == nil || res.Verdict == result.Invalid || res.BrokeGuarantee() || res.Interrupted() {
+		return ""
+	}
+	return captureCommandLine(arg, cmd.Flags(), p).formatAsSave(bottleneck.Set)
 }
 
 // suggestAfterRun returns the command to suggest after the run that cmd made, or "" if there is none.

@@ -130,8 +130,9 @@ func (a *app) runSweep(cmd *cobra.Command, arg string, f *sweepFlags) error {
 	if err = errors.Join(experiment.SeriesError(cmd.Context(), err, s.Dir), rn.Close()); err != nil {
 		return err
 	}
-	r.Next = suggestAfterSweep(s, r, captureCommandLine(arg, cmd.Flags(), s.Profiles...))
-	return exit.WithWriteError(sweepExit(r), a.printSweep(s, r, f))
+	typed := captureCommandLine(arg, cmd.Flags(), s.Profiles...)
+	r.Next = suggestAfterSweep(s, r, typed)
+	return exit.WithWriteError(sweepExit(r), a.printSweep(r, s.Dir, typed, f))
 }
 
 // prepareSweep builds the series and validates everything before the first run.
@@ -209,9 +210,8 @@ func (f *sweepFlags) axisSettings() (sets []profile.Set, err error) {
 	return sets, nil
 }
 
-// printSweep prints the report and writes it to the sweep's directory as JSON, CSV and HTML.
-func (a *app) printSweep(s *sweep.Series, r *sweep.Report, f *sweepFlags) error {
-	dir := s.Dir
+// printSweep prints the report and writes it to dir as JSON, CSV and HTML.
+func (a *app) printSweep(r *sweep.Report, dir string, typed commandLine, f *sweepFlags) error {
 	writeErr := errors.Join(
 		writeFile(filepath.Join(dir, report.FileAnswer), r.JSON),
 		writeFile(filepath.Join(dir, sweeprun.FileJSON), r.JSON),
@@ -221,7 +221,10 @@ func (a *app) printSweep(s *sweep.Series, r *sweep.Report, f *sweepFlags) error 
 		return errors.Join(r.JSON(a.stdout), writeErr)
 	}
 	text := sweepText(r)
-	text.profile = withCommonNames(s.Profiles)
+	text.profile = typed.names
+	if decision, cell := r.Decision(); decision == sweep.Recommended {
+		text.save = typed.formatAsSave(r.Settings(cell))
+	}
 	text.page = filepath.Join(dir, result.FileReport)
 	return errors.Join(a.printAnswer(text, f.verbose), writeErr)
 }

@@ -71,6 +71,20 @@ func Bytes(data []byte) ([]byte, error) {
 	return text.Bytes(), err
 }
 
+// EncoderLike returns the inverse of Bytes for a file in UTF-8: a function that gives a text the byte order mark and the
+// line endings of original.
+func EncoderLike(original []byte) func(text []byte) []byte {
+	return func(text []byte) []byte {
+		if bytes.Contains(original, []byte("\r\n")) {
+			text = bytes.ReplaceAll(text, []byte("\n"), []byte("\r\n"))
+		}
+		if bytes.HasPrefix(original, []byte(bomUTF8)) {
+			text = append([]byte(bomUTF8), text...)
+		}
+		return text
+	}
+}
+
 const (
 	bomUTF8    = "\xef\xbb\xbf"
 	magicBytes = 4

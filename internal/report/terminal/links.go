@@ -21,14 +21,14 @@ const (
 )
 
 // WithLinks adds the end of a screen: the next commands, and the path of report.html unless that is
-// "". A command is never cut: if it does not fit, only the full form has it.
+// "". A command is never cut: if it does not fit, only the full form has it. Links that s has precede them.
 func (s Screen) WithLinks(next []series.Next, page string) Screen {
 	room := max(minCommandLines, ScreenLines-otherLinkLines-strings.Count(s.Text(commandColumns), "\n"))
 	details := "add --verbose"
 	if page != "" {
 		details = "spillway report " + profile.ShellPath(filepath.Dir(page))
 	}
-	links := []Field{{Label: "Details", Text: details}}
+	links := append([]Field{{Label: "Details", Text: details}}, s.Links...)
 	label := "Next"
 	for _, n := range next {
 		if n.Command == "" {
@@ -46,6 +46,14 @@ func (s Screen) WithLinks(next []series.Next, page string) Screen {
 	}
 	s.Links = slices.Concat(links, []Field{{Label: "Report", Text: page}})
 	return s
+}
+
+// SaveLink writes the command that saves a recommendation, if there is one, below an answer's full form.
+func SaveLink(w io.Writer, command string) (err error) {
+	if command != "" {
+		_, err = fmt.Fprintf(w, "\nSave\n  %s\n", result.Plain(command))
+	}
+	return err
 }
 
 // Links writes the end of an answer's full form.

@@ -82,7 +82,7 @@ func TestRun_rejectsInvalidFlags(t *testing.T) {
 		"a live page at a port alone":         {[]string{"--ui=8080"}, "want host:port"},
 		"a live page at a port with a name":   {[]string{"--ui=127.0.0.1:http"}, "want host:port"},
 		"a profile that does not exist":       {[]string{"--", "stedy"}, `unexpected argument "stedy"`},
-		"a shortcut with a value of no sense": {[]string{"--rate", "many"}, `--rate many: load.rate: "many" is not a finite number`},
+		"a shortcut with a value of no sense": {[]string{"--rate", "many"}, `--rate many: load.rate: "many" is not a rate such as 100/s, 600/min, 5k/h or 1M/day`},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()

@@ -33,7 +33,7 @@ func (p *Profile) itemNames(list string) []string {
 // IndexedPath returns a key with the name of a class or a queue replaced by its index, as results have it.
 func (p *Profile) IndexedPath(path string) string {
 	parts := itemInPath.FindStringSubmatch(path)
-	if parts == nil || isIndex(parts[2]) {
+	if len(parts) == 0 || isIndex(parts[2]) {
 		return path
 	}
 	if i := slices.Index(p.itemNames(parts[1]), parts[2]); i >= 0 {

@@ -34,7 +34,7 @@ var (
 // operator are ignored. Its errors wrap ErrThreshold.
 func ParseThreshold(text string) (Threshold, error) {
 	parts := thresholdShape.FindStringSubmatch(text)
-	if parts == nil || !pathShape.MatchString(strings.TrimSpace(parts[1])) {
+	if len(parts) == 0 || !pathShape.MatchString(strings.TrimSpace(parts[1])) {
 		return Threshold{}, fmt.Errorf("%s %w; %s", quoteShort(text), ErrThreshold, thresholdExamples)
 	}
 

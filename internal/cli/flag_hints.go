@@ -94,6 +94,9 @@ func usualFlagHint(cmd *cobra.Command, name string) string {
 	if setting := settingFor(cmd, name); setting != "" {
 		return "use " + setting
 	}
+	if name == "save" && slices.Contains([]string{"run", "sweep", "plan"}, cmd.Name()) {
+		return `leave it out, and run the command "spillway profile set" that the answer has in its line Save`
+	}
 	for _, usual := range usualFlags {
 		switch {
 		case !slices.Contains(strings.Fields(usual.words), name):

@@ -170,6 +170,7 @@ func TestCommandLine_usageErrorsExitTwoWithAdvice(t *testing.T) {
 		"an unknown short flag":        {[]string{"run", "steady", "-w"}, `see "spillway run --help"`},
 		"PerfTest's flags":             {[]string{"run", "steady", "-x", "2", "--consumers", "4", "--time=5"}, "load.publishers=VALUE; for --consumers, use --workers; for --time, use --duration"},
 		"a flag that is no typo":       {[]string{"search", "steady", "--save", "x"}, `see "spillway search --help"`},
+		"a flag for saving":            {[]string{"plan", "steady", "--save", "x"}, "its line Save"},
 		"an ambiguous rate":            {[]string{"plan", "steady", "--rate", "100/m"}, `--rate: "100/m" is ambiguous; write 100/min`},
 		"a fraction as a count":        {[]string{"plan", "steady", "--backlog", "1.5"}, `--backlog: "1.5" is not a count`},
 		"an unknown class":             {[]string{"run", "priority", "--slo", "rest.p99<1s"}, `--slo rest.p99<1s: thresholds.`},

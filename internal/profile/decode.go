@@ -106,13 +106,15 @@ func (d *decoder) applyDefault(parent position, v reflect.Value, path string) {
 	}
 }
 
+var listExamples = map[string]string{"thresholds": " such as [p99<1s]", "plan.slo": " such as [p99<1s]", "plan.set": " such as [workers.count=3]"}
+
 // list decodes a sequence into a slice.
 func (d *decoder) list(n *node, v reflect.Value, path string) {
 	if n.kind == null {
 		n.kind = sequence
 	}
 	if n.kind != sequence {
-		d.fail(n.at, path, "is %s; want a list", n.kind)
+		d.fail(n.at, path, "is %s; want a list%s", n.kind, listExamples[path])
 		return
 	}
 	if limit := maxItemsAt(path); len(n.items) > limit {

@@ -101,6 +101,11 @@ func (d *decoder) integer(n *node, v reflect.Value, f *Field, path string) {
 		d.unsigned(n, v, path)
 		return
 	}
+	if !suffixedNumber.MatchString(n.text) && f.Range.High < 1000 { // the examples of a count would be out of range
+		d.fail(n.at, path, "%s is not an integer; want %s", quoteShort(n.text), numberRange(f))
+		return
+	}
+
 	text, ok := d.plainText(n, f.quantity(v.Type()), path)
 	x, err := strconv.ParseInt(text, 10, 64)
 	switch {

@@ -70,6 +70,9 @@ func parseLimit(path, text string) (float64, error) {
 	if d, isDuration := ParseDuration(text); isDuration {
 		return d.Seconds(), nil
 	}
+	if x, err := Fraction.Parse(text); err == nil && !strings.Contains(path, ".") {
+		return x, nil // no such path is a number, and that is the error to report
+	}
 	if IsTime(path) {
 		return 0, fmt.Errorf("%s is not %s", quoteShort(text), DurationExamples)
 	}

@@ -47,6 +47,9 @@ func TestCheckThresholds_hintsAreRightOrAbsent(t *testing.T) {
 			t.Errorf("%s gave %v, want %s", measure, err, want)
 		}
 	}
+	if unknown, err := profile.ParseThreshold("errors<1%"); err != nil || CheckThreshold(unknown) == nil {
+		t.Errorf("an unknown measure is refused for its limit: %v", err)
+	}
 	for _, usual := range usualWords {
 		if err := CheckPath(usual.path); err != nil {
 			t.Error(err)

@@ -70,6 +70,16 @@ type savedContext struct {
 	NotMeasured []string       `json:"not_measured,omitempty"`
 	Counted     []string       `json:"counted,omitempty"`
 	StopReason  string         `json:"stop_reason,omitempty"`
+
+	AwaitsAnswer *bool `json:"awaits_answer"` // nil up to release 5b187662
+}
+
+// awaitsAnswer reads the field or, if the release had none, the summary in the wording of that release.
+func (c *savedContext) awaitsAnswer(summary string) bool {
+	if c.AwaitsAnswer != nil {
+		return *c.AwaitsAnswer
+	}
+	return summary == "nothing else was found; the verdict needs the same answer"
 }
 
 type savedProblem struct {
@@ -84,6 +94,7 @@ func (a *Answer) MarshalJSON() ([]byte, error) {
 	for i := range a.Drills {
 		o := &a.Drills[i]
 		c := savedContext{StartedAt: o.StartedAt, NotMeasured: o.NotMeasured, Counted: o.counted, StopReason: cmp.Or(o.messageProblem, o.stopReason)}
+		c.AwaitsAnswer = &o.awaitsAnswer
 		for _, p := range o.Problems {
 			c.Problems = append(c.Problems, savedProblem(p))
 		}
@@ -117,6 +128,7 @@ func ReadAnswer(data []byte) (*Answer, error) {
 		o.NotMeasured = c.NotMeasured
 		o.counted = c.Counted
 		o.stopReason = c.StopReason
+		o.awaitsAnswer = c.awaitsAnswer(o.Summary)
 		for _, p := range c.Problems {
 			o.Problems = append(o.Problems, result.Problem(p))
 		}

@@ -86,6 +86,7 @@ type Result struct {
 
 	counted              []string // the effects outside PostgreSQL and the events that the run counted, as text
 	asksAboutWrites      bool     // the drill is inconclusive until service.writes lists what differs
+	awaitsAnswer         bool     // the same, but an earlier drill has asked for that
 	faultMissed          bool     // the fault did not hit
 	messageProblem       string   // what is wrong with the messages of steady-load, or ""
 	stopReason           string   // of a drill that was not run: why the series stopped before it, or ""

@@ -133,6 +133,7 @@ func (o *Result) withdrawVerdict() {
 	}
 	o.Status = Inconclusive
 	o.ExitCode = result.ExitInterrupted
+	o.awaitsAnswer = false
 	o.Summary = ""
 	o.Reasons = []string{reason}
 	o.Problems = nil
@@ -181,7 +182,7 @@ const RepeatedAlone = "it ran beside other drills, so it was repeated alone"
 // mayBeCausedByOtherLane reports whether another lane could be the reason why a drill did not pass.
 func mayBeCausedByOtherLane(job Job, o *Result) bool {
 	wasRun := o.Attempts > 0
-	if o.Status == Pass || !wasRun || o.Summary == awaitsAnswer {
+	if o.Status == Pass || !wasRun || o.awaitsAnswer {
 		return false
 	}
 	if job.isBuiltIn() && o.Status == Fail {

@@ -2,11 +2,12 @@ package drill
 
 import "slices"
 
-// This file asks only once whether a write is an effect. The later drills still run, since they may find a defect. One in
+// If a write differs from the reference run, only the user knows whether it is an effect, so the drill asks for
+// service.writes. This file asks that only once. The later drills still run, since they may find a defect. One in
 // which only that write differs cannot pass, since it may be an effect, so such drills share a row.
 
-// awaitsAnswer is the summary of such a drill.
-const awaitsAnswer = "nothing else was found; the verdict needs the same answer"
+// awaitingSummary is the summary of such a drill.
+const awaitingSummary = "nothing else was found; the verdict needs the same answer"
 
 // recordQuestion notes the writes that a drill's final result asks about. A caller that acts only on failures shows no
 // question that a later drill could refer to.
@@ -23,7 +24,8 @@ func (s *Series) referToQuestion(o *Result, job Job) {
 		return
 	}
 	o.asksAboutWrites = false
-	o.Summary = awaitsAnswer
+	o.awaitsAnswer = true
+	o.Summary = awaitingSummary
 	o.Notes = []string{}
 	o.Remedies = nil
 	o.Diff = nil
@@ -31,10 +33,10 @@ func (s *Series) referToQuestion(o *Result, job Job) {
 
 // joinAwaiting replaces the rows of the drills that await an answer by a last one.
 func joinAwaiting(rows []Result) []Result {
-	isAwaiting := func(o Result) bool { return o.Summary == awaitsAnswer }
+	isAwaiting := func(o Result) bool { return o.awaitsAnswer }
 	awaiting := slices.DeleteFunc(slices.Clone(rows), func(o Result) bool { return !isAwaiting(o) })
 	if len(awaiting) == 0 {
 		return rows
 	}
-	return append(slices.DeleteFunc(slices.Clone(rows), isAwaiting), joinRows(awaiting, awaitsAnswer))
+	return append(slices.DeleteFunc(slices.Clone(rows), isAwaiting), joinRows(awaiting, awaitingSummary))
 }

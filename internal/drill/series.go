@@ -200,7 +200,7 @@ func (s *Series) untilConclusive(ctx context.Context, lane Runner, job Job, befo
 
 // needsRepeat reports whether a drill is run again, given its last result and the number of its repeats so far.
 func (s *Series) needsRepeat(job Job, last *Result, repeats int) bool {
-	if last.Status != Inconclusive || job.IsReference || last.Summary == awaitsAnswer {
+	if last.Status != Inconclusive || job.IsReference || last.awaitsAnswer {
 		return false
 	}
 	repeatsFirstMiss := repeats == 0 && s.RepeatMissed && last.faultMissed

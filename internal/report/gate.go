@@ -14,7 +14,7 @@ import (
 // its limit.
 func gatePage(a *gate.Answer, links linker) *answerPage {
 	p := &answerPage{Class: cmp.Or(outcomeClasses[string(a.Status)], "warn"), Next: nextOf(a.NextWhy, a.Next)}
-	parts := a.Parts()
+	parts := a.Parts
 	p.Verdict = parts.Verdict
 	p.Headline = parts.Outcome
 	p.NextFirst = a.Status != gate.Pass
@@ -32,7 +32,7 @@ func gatePage(a *gate.Answer, links linker) *answerPage {
 		rows = append(rows, m.RowSummary)
 	}
 	p.addSections(
-		section{Title: "Behaviour and other checks", Table: checksTable(parts.Checks)},
+		section{Title: "Behaviour and other checks", Table: checksTable(a.ChecksBesideHeadline())},
 		limitsSection(a, &s),
 		section{Title: "Notes", List: parts.Notes},
 		s.runsSection("", rows, links),

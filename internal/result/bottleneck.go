@@ -56,6 +56,19 @@ type Bottleneck struct {
 	Faults []string `json:"faults"`
 	// Queue is the one whose messages waited, if the run has several. Evidence then starts with its QueuePrefix.
 	Queue string `json:"queue,omitempty"`
+	// Batches says how full the batches were, if the run has any. It is also the end of Evidence.
+	Batches string `json:"batches,omitempty"`
+}
+
+// deriveBatches completes a bottleneck of release 5b187662, which has that sentence only in its evidence. It need not
+// follow the wording of later ones. b may be nil.
+func (b *Bottleneck) deriveBatches() {
+	if b == nil || b.Batches != "" {
+		return
+	}
+	if i := strings.Index(b.Evidence, " Batches have "); i >= 0 {
+		b.Batches = b.Evidence[i+1:]
+	}
 }
 
 // Caps is how far the broker lets the consumers of the work queue work in parallel.
@@ -116,14 +129,11 @@ func (b *Bottleneck) String() string {
 	if b == nil {
 		return "Bottleneck: unknown. This result has no stages; run the profile again."
 	}
-	text := "Bottleneck: " + b.Label() + "."
-	for _, sentence := range []string{b.Evidence, b.Advice} {
-		if sentence != "" {
-			text += " " + sentence
-		}
-	}
-	return text
+	return "Bottleneck: " + b.Description()
 }
+
+// Description returns the label, the evidence and the advice, as sentences.
+func (b *Bottleneck) Description() string { return Joined(" ", b.Label()+".", b.Evidence, b.Advice) }
 
 // MainEvidence returns the first sentence of the evidence, which result.json stores as one text.
 func (b *Bottleneck) MainEvidence() string {

@@ -31,9 +31,6 @@ type Quota struct {
 	Refused int64 `json:"refused"`
 }
 
-// BatchesPrefix starts the last sentence of a bottleneck's evidence if batches are on.
-const BatchesPrefix = "Batches have "
-
 // Text says how many messages suffered from another's failure, or is "". It is "" for nil too.
 func (b *Batches) Text() string {
 	if b == nil || b.InnocentRetried+b.InnocentParked == 0 {

@@ -238,6 +238,7 @@ func decode(from io.Reader, check Checker) (*Result, error) {
 	if service, _ := head.Service.(map[string]any); service["latency_end"] == nil {
 		r.deriveLatencyEnd()
 	}
+	r.Bottleneck.deriveBatches()
 	r.deriveExits()
 	r.deriveFindingChecks()
 	return r, nil

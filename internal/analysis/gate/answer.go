@@ -23,6 +23,7 @@ type Answer struct {
 	Metrics   []MetricAnswer      `json:"metrics"`
 	Checks    []CheckAnswer       `json:"checks"` // checks other than metrics: guarantees, comparability, thresholds
 	Notes     []string            `json:"notes"`
+	Parts     Parts               `json:"parts"`
 	Next      string              `json:"next"`     // suggested command; may be empty
 	NextWhy   string              `json:"next_why"` // when or why to run Next
 	Examples  []string            `json:"-"`        // see Report.ChangedRows
@@ -60,7 +61,8 @@ func (r *Report) Answer(dir string) *Answer {
 		Interval:  c.Interval,
 		Examples:  r.ChangedRows(),
 		Metrics:   []MetricAnswer{},
-		Notes:     append([]string{}, r.allNotes()...),
+		Notes:     append([]string{}, r.notesOn(func(*Check) bool { return true })...),
+		Parts:     r.parts(),
 	}
 	if certainty := r.Certainty(); certainty != "" {
 		a.Certainty = "Confidence: " + certainty

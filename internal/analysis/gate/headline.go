@@ -60,15 +60,18 @@ func (r *Report) acceptedClause() string {
 }
 
 // Limits returns the end of the headline, which says what the verdict does not cover. It may be "".
-func (r *Report) Limits() (text string) {
+func (r *Report) Limits() string { return strings.Join(r.limitClauses(), "") }
+
+// limitClauses returns clauses that start with "; ", or are "".
+func (r *Report) limitClauses() (clauses []string) {
 	if r.Status.mayBeMerged() {
 		unchecked := result.NotChecked(slices.Concat(r.passedUndecided(), r.Unchecked(), r.unjudgedMetrics()))
-		text = r.removedTablesClause() + r.knownDefectsClause() + unchecked + r.editedRulesClause()
+		clauses = []string{r.removedTablesClause(), r.knownDefectsClause(), unchecked, r.editedRulesClause()}
 	}
 	if r.Caveat != "" {
-		text += "; " + r.Caveat
+		clauses = append(clauses, "; "+r.Caveat)
 	}
-	return text
+	return clauses
 }
 
 // mayBeMerged reports whether the status lets a change through, at least with --undecided pass.
@@ -140,17 +143,23 @@ func (r *Report) unjudgedMetrics() (names []string) {
 
 // Reason describes the checks that determined the status.
 func (r *Report) Reason() string {
+	reasons, _ := r.headlineReasons()
+	return strings.Join(reasons, "; ")
+}
+
+// headlineReasons returns the reasons of the status, and the texts of the checks that they quote.
+func (r *Report) headlineReasons() (reasons, stated []string) {
 	if r.Status == Pass {
-		reason, _ := r.passReason()
-		return reason
+		reason, stated := r.passReason()
+		return []string{reason}, stated
 	}
-	var why []string
+
 	for _, c := range WorstFirst(r.Checks) {
 		if r.isDecidedBy(&c) {
-			why = append(why, c.Text())
+			reasons = append(reasons, c.Text())
 		}
 	}
-	return strings.Join(why, "; ")
+	return reasons, reasons
 }
 
 // passReason returns the main reservation about a pass, or else the number of metrics that passed.
@@ -307,12 +316,12 @@ func (c *Check) Change() string {
 	}
 }
 
-// allNotes returns the reasons that are not in the headline, the differing settings, and the warnings.
-func (r *Report) allNotes() (out []string) {
+// notesOn returns those reasons of the selected checks that are not in the headline, the differing settings, and the warnings.
+func (r *Report) notesOn(isSelected func(*Check) bool) (out []string) {
 	out = append(r.adviceNotes(), r.changeNotes()...)
 	for _, c := range r.Checks {
 		isInHeadline := c.Status != Pass && r.isDecidedBy(&c)
-		if c.Reason != "" && !isInHeadline {
+		if c.Reason != "" && !isInHeadline && isSelected(&c) {
 			out = append(out, fmt.Sprintf("%s (%s): %s", c.Name, c.Status, c.Reason))
 		}
 	}

@@ -1,26 +1,32 @@
 package gate
 
 import (
+	"encoding/json"
 	"regexp"
 	"slices"
 	"strings"
 )
 
-// Parts is the text of a stored Answer, with each fact once. The released format of answer.json has
-// only joined sentences, which repeat the reasons of the checks. This file alone takes them apart.
-type Parts struct {
-	Verdict string        // the first word of the headline
-	Outcome string        // the profile's name, and what the verdict means
-	Reasons []string      // the other clauses of the headline, without lists of message ids
-	Checks  []CheckAnswer // Reason is cleared where the headline gives it
-	Notes   []string      // except the notes about Checks, and about metrics that cannot be compared
+// This file opens the answers of the releases up to 5b187662, which have no Parts. It knows their wording, and need not
+// follow that of later ones.
+
+// UnmarshalJSON reads the answer of any release.
+func (a *Answer) UnmarshalJSON(data []byte) error {
+	type plain Answer // the same fields without this method, to avoid recursion
+	if err := json.Unmarshal(data, (*plain)(a)); err != nil {
+		return err
+	}
+
+	if a.Parts.Verdict == "" {
+		a.Parts = a.splitStoredSentences()
+	}
+	return nil
 }
 
-// idClause matches the clauses in which the finding of a violation lists its messages.
-var idClause = regexp.MustCompile("^(x-seq |first ids |run `spillway explain)")
+// storedIDClause matches the clauses in which the finding of a violation lists its messages.
+var storedIDClause = regexp.MustCompile("^(x-seq |first ids |run `spillway explain)")
 
-// Parts splits the sentences that Report.Headline and Report.allNotes have joined.
-func (a *Answer) Parts() Parts {
+func (a *Answer) splitStoredSentences() Parts {
 	verdict, rest, found := strings.Cut(a.Headline, "  ")
 	if !found {
 		verdict = noVerdict
@@ -30,24 +36,24 @@ func (a *Answer) Parts() Parts {
 	parts := Parts{
 		Verdict: verdict,
 		Outcome: clauses[0],
-		Reasons: slices.DeleteFunc(clauses[1:], idClause.MatchString),
+		Reasons: slices.DeleteFunc(clauses[1:], storedIDClause.MatchString),
 		Notes:   slices.Clone(a.Notes),
 	}
+
 	for _, c := range a.Checks {
 		if strings.Contains(a.Headline, c.Reason) {
-			c.Reason = ""
+			parts.Stated = append(parts.Stated, c.Name)
 		}
-		parts.Checks = append(parts.Checks, c)
-		parts.dropNotesOn(c.Name)
+		parts.dropStoredNotesOn(c.Name)
 	}
 	if !a.isComparable() {
 		for _, m := range a.Metrics {
-			parts.dropNotesOn(m.Metric)
+			parts.dropStoredNotesOn(m.Metric)
 		}
 	}
 	return parts
 }
 
-func (p *Parts) dropNotesOn(check string) {
+func (p *Parts) dropStoredNotesOn(check string) {
 	p.Notes = slices.DeleteFunc(p.Notes, func(note string) bool { return strings.HasPrefix(note, check+" (") })
 }

@@ -1,6 +1,7 @@
 package search
 
 import (
+	"encoding/json"
 	"fmt"
 	"math"
 	"slices"
@@ -34,6 +35,7 @@ func (s *Series) buildSummary(next []series.Next) Summary {
 	for i, search := range s.Started() {
 		if i == 0 {
 			out.Headline = search.Headline()
+			out.BottleneckDetail = search.bottleneckLine()
 		} else {
 			out.Details = append(out.Details, search.Headline())
 		}
@@ -155,16 +157,39 @@ func (s *Search) detailLines() []string {
 	if why := s.WhyNoRate(); why != "" {
 		return append(lines, "Limit: "+why)
 	}
-	if b, at := s.Bottleneck(); b != nil { // "Bottleneck: …" becomes "Bottleneck at 739 msg/s: …"
-		lines = append(lines, strings.Replace(b.String(), ":", " at "+s.ValueText(at)+":", 1))
+	if line := s.bottleneckLine(); line != "" {
+		lines = append(lines, line)
 	}
 	return lines
+}
+
+func (s *Search) bottleneckLine() string {
+	b, at := s.Bottleneck()
+	if b == nil || !s.IsRate() {
+		return ""
+	}
+	return "Bottleneck at " + s.ValueText(at) + ": " + b.Description()
 }
 
 // DetailsWithoutBottleneck returns the details of a stored answer, except the line that repeats
 // RateReport.Bottleneck.
 func (s *Summary) DetailsWithoutBottleneck() []string {
-	return slices.DeleteFunc(slices.Clone(s.Details), func(line string) bool { return strings.HasPrefix(line, "Bottleneck at ") })
+	return slices.DeleteFunc(slices.Clone(s.Details), func(line string) bool { return line == s.BottleneckDetail })
+}
+
+// UnmarshalJSON reads the summary of any release. Those up to 5b187662 have no BottleneckDetail, so it is found by their wording.
+func (s *Summary) UnmarshalJSON(data []byte) error {
+	type plain Summary // the same fields without this method, to avoid recursion
+	if err := json.Unmarshal(data, (*plain)(s)); err != nil {
+		return err
+	}
+
+	for _, line := range s.Details {
+		if s.BottleneckDetail == "" && strings.HasPrefix(line, "Bottleneck at ") {
+			s.BottleneckDetail = line
+		}
+	}
+	return nil
 }
 
 // Caveats returns sentences on why the system's limit may differ from the result.

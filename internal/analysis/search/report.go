@@ -25,6 +25,8 @@ type Summary struct {
 	Details  []string      `json:"details"` // lines below the headline: confidence, knee, bottleneck
 	Notes    []string      `json:"notes"`   // what the search changed in the profile
 	Next     []series.Next `json:"next"`
+
+	BottleneckDetail string `json:"bottleneck_detail,omitempty"` // the line of Details that repeats RateReport.Bottleneck
 }
 
 // RateReport is the result of a rate search.

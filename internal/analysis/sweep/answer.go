@@ -114,11 +114,10 @@ func (a Answer) commonFailure() string {
 	if r.Broken() {
 		return ""
 	}
-	for _, note := range r.Rows[0].Notes { // a failed run leaves the note "<verdict>: <message>"
-		missed, failed := strings.CutPrefix(note, string(result.Fail)+": ")
-		hasNote := func(row Row) bool { return slices.Contains(row.Notes, note) }
-		if failed && r.countRows(hasNote) == len(r.Rows) {
-			return missed
+	for _, failure := range r.Rows[0].Failures {
+		hasFailure := func(row Row) bool { return slices.Contains(row.Failures, failure) }
+		if r.countRows(hasFailure) == len(r.Rows) {
+			return failure
 		}
 	}
 	return ""

@@ -26,6 +26,7 @@ func Read(data []byte) (*Report, error) {
 	if slices.ContainsFunc(r.Adjusted, func(a Adjusted) bool { return len(a.Values) != len(r.Rows) }) {
 		return nil, ErrNotReport
 	}
+	r.deriveFailures()
 	// How far each cell is behind the best is not stored, since it follows from the medians.
 	for _, group := range r.grid().groupRows(IsCondition) {
 		r.grid().computeRegrets(group)
@@ -34,6 +35,22 @@ func Read(data []byte) (*Report, error) {
 		return nil, ErrNotReport
 	}
 	return r, nil
+}
+
+// deriveFailures completes a report of the releases up to 5b187662, which have the failures only among the notes. It need
+// not follow the wording of later ones.
+func (r *Report) deriveFailures() {
+	if slices.ContainsFunc(r.Rows, func(row Row) bool { return row.Failures != nil }) {
+		return
+	}
+	for i := range r.Rows {
+		row := &r.Rows[i]
+		for _, note := range row.Notes {
+			if failure, found := strings.CutPrefix(note, "fail: "); found {
+				row.Failures = append(row.Failures, failure)
+			}
+		}
+	}
 }
 
 // recordsGivenUp reports whether the cells have the key given_up, which earlier releases did not

@@ -61,6 +61,8 @@ type Row struct {
 	// WhyParked has the cause and the fix for the parked messages of the run that GivenUp counts, or is "".
 	WhyParked string   `json:"why_parked,omitempty"`
 	Notes     []string `json:"notes"` // problems in its runs
+	// Failures has the first error of each failed run, as Notes do.
+	Failures []string `json:"failures,omitempty"`
 	// Unused are the varied and adjusted keys that are no part of the cell's setting: they never
 	// acted, or the setting turns their feature off.
 	Unused []string `json:"unused_keys,omitempty"`
@@ -200,7 +202,11 @@ func (r *Row) addRun(run *result.Result) {
 		r.Bottleneck = cmp.Or(run.Bottleneck, r.Bottleneck)
 	}
 	if run.Verdict != result.Pass {
-		r.addNote("%s: %s", run.Verdict, cmp.Or(run.FirstError(), run.Sentence()))
+		reason := cmp.Or(run.FirstError(), run.Sentence())
+		r.addNote("%s: %s", run.Verdict, reason)
+		if run.Verdict == result.Fail && !slices.Contains(r.Failures, reason) {
+			r.Failures = append(r.Failures, reason)
+		}
 	}
 	if why := run.Run.Shortened; why != nil {
 		r.addNote("ended early, since another setting kept up: %s", why.Reason)

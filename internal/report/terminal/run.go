@@ -111,13 +111,12 @@ func limitFields(r *result.Result) []Field {
 		return nil
 	}
 	b := *r.Bottleneck
-	others, batches, _ := strings.Cut(b.Evidence, " "+result.BatchesPrefix)
-	b.Evidence = others
+	b.Evidence = strings.TrimSuffix(b.Evidence, " "+b.Batches)
 	fields := bottleneckFields(r, &b)
-	if batches == "" || fields == nil {
+	if b.Batches == "" || fields == nil {
 		return fields
 	}
-	return slices.Insert(fields, 1, Field{Text: result.BatchesPrefix + batches, Lines: 3, Whole: true})
+	return slices.Insert(fields, 1, Field{Text: b.Batches, Lines: 3, Whole: true})
 }
 
 func bottleneckFields(r *result.Result, b *result.Bottleneck) []Field {

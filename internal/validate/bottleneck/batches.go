@@ -79,7 +79,7 @@ func (r *run) batchesSentence() string {
 	if b == nil {
 		return ""
 	}
-	text := fmt.Sprintf("%sa mean of %s of %s messages", result.BatchesPrefix, numberText(b.mean), numberText(b.size))
+	text := fmt.Sprintf("Batches have a mean of %s of %s messages", numberText(b.mean), numberText(b.size))
 	if r.whole != nil {
 		text += " in queue " + r.whole.profile.Topology.Queues[r.item].Name
 	}

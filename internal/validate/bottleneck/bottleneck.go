@@ -80,7 +80,8 @@ func Find(res *result.Result, p *profile.Profile) *result.Bottleneck {
 	}
 	measured := newRun(res, p)
 	b := measured.find()
-	b.Evidence = joinSentences(b.Evidence, measured.batchesSentence())
+	b.Batches = measured.batchesSentence()
+	b.Evidence = joinSentences(b.Evidence, b.Batches)
 	return b
 }
 

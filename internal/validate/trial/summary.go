@@ -17,13 +17,24 @@ func countText(n int64, noun string) string { return result.Plural(int(n), noun)
 // passSummary returns the drill's own summary with its limits. That speaks only of the messages that the queue has not
 // dropped by design, and of no more than the run could see.
 func (t *Trial) passSummary(checks result.Checks) string {
-	text := t.summary(t)
-	if t.equalCounters() != "" {
-		text = strings.NewReplacer("nothing lost", "equal counters", "nothing else lost", "equal counters").Replace(text)
-	} else if t.Result.Messages.Lost > 0 {
-		text = strings.ReplaceAll(text, "nothing lost", "nothing lost by the service")
+	return t.summary(t) + t.effectsText(checks) + t.unappliedText() + result.NotChecked(checks.Unchecked())
+}
+
+// noLossText says as much about the absence of losses as a passed drill has shown.
+func (t *Trial) noLossText() string {
+	switch {
+	case t.equalCounters() != "":
+		return "equal counters"
+	case t.Result.Messages.Lost > 0:
+		return "nothing lost by the service"
+	default:
+		return "nothing lost"
 	}
-	return text + t.effectsText(checks) + t.unappliedText() + result.NotChecked(checks.Unchecked())
+}
+
+// withNoLoss ends a summary with noLossText.
+func withNoLoss(summary func(*Trial) string) func(*Trial) string {
+	return func(t *Trial) string { return summary(t) + t.noLossText() }
 }
 
 // effectsText names where effects were counted, if the drill has provoked a duplicate.
@@ -81,15 +92,17 @@ func unnamedMessagesText(res *result.Result) string {
 }
 
 func summaryDuplicates(t *Trial) string {
-	return countText(t.Result.Messages.Republished, "duplicate") + ": nothing lost"
+	return countText(t.Result.Messages.Republished, "duplicate") + ": " + t.noLossText()
 }
+
+func summaryRestart(t *Trial) string { return t.noLossText() + " after SIGTERM" }
 
 func summaryCrash(t *Trial) string {
 	text := "SIGKILL with " + countText(t.Result.InHandAtKills(), "message") + " in hand"
 	if dropped := t.Result.Evidence().Count(profile.CounterAcksDropped); dropped > 0 {
 		text = countText(dropped, "ack") + " dropped, then " + text
 	}
-	return text + ": nothing lost"
+	return text + ": " + t.noLossText()
 }
 
 // summaryHeld says at how many shapes of transaction a fault has struck.
@@ -98,9 +111,9 @@ func summaryHeld(what string) func(*Trial) string {
 		held := t.Result.Evidence().Count(profile.CounterCommitsHeld)
 		shapes := t.Result.Evidence().Count(profile.CounterShapes)
 		if held < shapes {
-			return fmt.Sprintf("%s a commit of %d of %d shapes: nothing lost", what, held, shapes)
+			return fmt.Sprintf("%s a commit of %d of %d shapes: %s", what, held, shapes, t.noLossText())
 		}
-		return what + " " + countText(held, "commit") + ": nothing lost"
+		return what + " " + countText(held, "commit") + ": " + t.noLossText()
 	}
 }
 
@@ -119,7 +132,7 @@ func summaryPoison(t *Trial) string {
 	if n := res.Messages.Ignored; n > 0 && t.discardsInvalid() {
 		parts = append(parts, numberText(n)+" discarded")
 	}
-	return strings.Join(append(parts, "nothing lost"), ", ")
+	return strings.Join(append(parts, t.noLossText()), ", ")
 }
 
 // discardsInvalid reports whether the profile says that the service discards invalid messages, or the run warns that it did.
@@ -139,7 +152,7 @@ func parkedIn(res *result.Result) string {
 
 func summaryOutage(t *Trial) string {
 	res := t.Result
-	text := "nothing lost"
+	text := t.noLossText()
 	if s := res.RetryStorm.RecoverySeconds; s != nil && *s > 0 && res.Messages.QueuedAtEnd == 0 {
 		text += fmt.Sprintf(", recovered in %.1f s", *s)
 	}
@@ -156,9 +169,12 @@ func summaryBlocked(t *Trial) string {
 	res := t.Result
 	text := "the unavailable queue rejected " + countText(res.Evidence().Count(blockEvidence...), "message")
 	if res.Messages.Ignored > 0 && t.poisons && t.discardsInvalid() {
-		return text + ", " + numberText(res.Messages.Ignored) + " discarded, nothing else lost"
+		text += ", " + numberText(res.Messages.Ignored) + " discarded"
+		if t.equalCounters() == "" {
+			return text + ", nothing else lost"
+		}
 	}
-	return text + ", nothing lost"
+	return text + ", " + t.noLossText()
 }
 
 func summaryRefused(t *Trial) string {

@@ -196,8 +196,8 @@ answers: build ## measure how often gate, sweep, search and plan are right in si
 gate-power: setup ## measure the gate's false alarms and power from 154 runs: 20 to 45 minutes
 	@tools/lab.sh gate
 
-check-bottlenecks: setup ## inject fifteen bottlenecks and overload ten services, count how often the limit is named, and follow the advice: 86 runs; raises broker alarms (ONLY=pool,calm)
-	@tools/lab.sh bottlenecks $(if $(ONLY),-only '$(ONLY)')
+check-bottlenecks: setup ## inject fifteen bottlenecks and overload ten services, count how often the limit is named, and follow the advice, also for 30 random profiles: 150 runs; raises broker alarms (ONLY=pool,calm,drawn SEED=1)
+	@tools/lab.sh bottlenecks $(if $(ONLY),-only '$(ONLY)') $(if $(SEED),-seed $(SEED))
 
 check-search: setup ## compare searches with a grid of runs around their results: 200 runs (ONLY=outage)
 	@tools/lab.sh search $(if $(ONLY),-only '$(ONLY)')

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -8,6 +9,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"time"
 
 	"spillway/internal/result"
 	"spillway/tools/lab/evidence"
@@ -41,7 +43,7 @@ func checkBottlenecks(ctx context.Context, o options) (table string, complete bo
 		}
 		defer os.RemoveAll(dir)
 	}
-	var all bottleneckRuns
+	all := bottleneckRuns{drawn: drawnAdvice{seed: cmp.Or(o.seed, uint64(time.Now().Unix()))}}
 	picked, err := pick(o, all.steps(dir), func(s bottleneckStep) string { return s.name })
 	if err != nil {
 		return "", false, err
@@ -58,6 +60,9 @@ func checkBottlenecks(ctx context.Context, o options) (table string, complete bo
 	if len(all.services) > 0 {
 		tables = append(tables, serviceTable(all.services))
 	}
+	if len(all.drawn.trials) > 0 {
+		tables = append(tables, all.drawn.table())
+	}
 	return strings.Join(tables, "\n"), o.only == nil, nil
 }
 
@@ -66,6 +71,7 @@ type bottleneckRuns struct {
 	injected []caseRuns
 	controls []*result.Result
 	services []serviceRuns
+	drawn    drawnAdvice
 }
 
 // bottleneckStep is what -only selects.
@@ -91,6 +97,9 @@ func (b *bottleneckRuns) steps(dir string) (all []bottleneckStep) {
 			b.services = append(b.services, measured)
 			return err
 		}})
+	}
+	for i := range drawnAdviceProfiles {
+		all = append(all, bottleneckStep{drawnAdviceName(i), func(ctx context.Context) error { return b.drawn.measure(ctx, dir, i) }})
 	}
 	return all
 }

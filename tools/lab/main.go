@@ -32,7 +32,7 @@ type options struct {
 	remeasure bool           // discard saved measurements of speed, memory and retries
 	pairs     int            // rounds per comparison of speed or brokers; 0 means the default
 
-	seed         uint64 // random seed for the profiles that plan-drawn generates
+	seed         uint64 // random seed for the profiles that bottlenecks and plan-drawn generate
 	printServers bool   // only print the extra servers that speed needs
 	dir          string // where bottlenecks, brokers and plan-drawn keep their runs; "" means the command's default
 }
@@ -93,7 +93,7 @@ func parse(args []string) (o options, err error) {
 	flags.BoolVar(&o.remeasure, "again", false, "speed, memory, retries: discard saved measurements")
 	flags.IntVar(&o.pairs, "pairs", 0, "speed, brokers: number of measurements of each side")
 	flags.StringVar(&o.dir, "o", "", "bottlenecks, brokers: directory of the runs; existing runs are reused")
-	flags.Uint64Var(&o.seed, "seed", 0, "plan-drawn: seed of the random profiles; 0 takes one from the clock")
+	flags.Uint64Var(&o.seed, "seed", 0, "bottlenecks, plan-drawn: seed of the random profiles; 0 takes one from the clock")
 	flags.BoolVar(&o.printServers, "servers", false, "speed: only print the servers needed besides RabbitMQ, PostgreSQL and Prometheus")
 	if err := flags.Parse(args); err != nil || *only == "" {
 		return o, err

@@ -53,9 +53,9 @@ const (
 	drawnFeatures
 )
 
-func drawSettings(seed uint64) []setting {
+func drawSettings(seed uint64, n int) []setting {
 	source := rand.New(rand.NewPCG(seed, 0))
-	all := make([]setting, drawnProfiles)
+	all := make([]setting, n)
 	for i := range all {
 		d := drawing{source: source}
 		for feature := range drawnFeatures {

@@ -25,7 +25,7 @@ const drawnProfiles = 40
 // checkRandomPlans generates random profiles from a seed, predicts their results, and runs each once.
 func checkRandomPlans(ctx context.Context, o options) (table string, complete bool, err error) {
 	seed := cmp.Or(o.seed, uint64(time.Now().Unix()))
-	all, err := pick(o, drawSettings(seed), func(s setting) string { return s.name })
+	all, err := pick(o, drawSettings(seed, drawnProfiles), func(s setting) string { return s.name })
 	if err != nil {
 		return "", false, err
 	}

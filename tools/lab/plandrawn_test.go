@@ -45,7 +45,7 @@ func TestDrawSettings_drawsEveryModelledKey(t *testing.T) {
 	drawn := map[string]bool{}
 	listIndex := regexp.MustCompile(`\.\d+`)
 	for seed := range uint64(20) {
-		for _, s := range append(drawSettings(seed), drawnCalibrations()...) {
+		for _, s := range append(drawSettings(seed, drawnProfiles), drawnCalibrations()...) {
 			p, err := s.profile()
 			if err != nil {
 				t.Fatalf("seed %d, %s: %v", seed, s.description, err)

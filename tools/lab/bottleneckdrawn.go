@@ -1,0 +1,230 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"math"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"spillway/internal/analysis/plan"
+	"spillway/internal/analysis/plan/builtin"
+	"spillway/internal/result"
+	"spillway/tools/lab/evidence"
+	"spillway/tools/lab/runs"
+)
+
+// This file follows the advice of runs that no rule was written for: random profiles, each with a threshold that it is
+// predicted to miss, and to meet with ample settings.
+
+const (
+	drawnAdviceProfiles = 30
+	drawnAdviceDraws    = 1500 // only about one in twelve has such a threshold
+	minAdvicePassShare  = 26.0 / drawnAdviceProfiles
+
+	// A threshold is at least this factor, and drawnSeconds, away from both predictions, which exceeds their error.
+	thresholdMargin = 2
+)
+
+var errTooFewDrawn = errors.New("too few random profiles have a threshold that other settings meet; try another seed")
+
+// drawnAdvice draws the profiles of a seed as they are needed, and collects their runs.
+type drawnAdvice struct {
+	seed uint64
+
+	calibration *builtin.Calibration
+	untried     []setting
+	missing     []setting // each with its thresholds
+
+	trials []adviceTrial
+}
+
+// adviceTrial is the run of a profile, and the run that its answer proposes next.
+type adviceTrial struct {
+	setting       setting
+	advice        []string
+	before, after *result.Result // after is nil without advice
+}
+
+func drawnAdviceName(i int) string { return fmt.Sprintf("drawn-%02d", i+1) }
+
+// measure runs profile i, and follows its advice once.
+func (d *drawnAdvice) measure(ctx context.Context, dir string, i int) (err error) {
+	dir = filepath.Join(dir, fmt.Sprint("drawn-", d.seed))
+	if d.calibration == nil {
+		fmt.Fprintln(os.Stderr, "seed", d.seed)
+		if d.calibration, err = calibratePlans(ctx, dir, drawnCalibrations()); err != nil {
+			return err
+		}
+		d.untried = drawSettings(d.seed, drawnAdviceDraws)
+	}
+	if err := d.drawUpTo(i); err != nil {
+		return err
+	}
+
+	trial := adviceTrial{setting: d.missing[i]}
+	dir = filepath.Join(dir, trial.setting.name)
+	if trial.before, err = runSetting(ctx, dir, trial.setting); err != nil {
+		return err
+	}
+
+	trial.advice = trial.before.BottleneckToMend().Set
+	if len(trial.advice) > 0 {
+		if trial.after, err = runSetting(ctx, dir+"-advised", trial.setting.with(trial.advice...)); err != nil {
+			return err
+		}
+	}
+	d.trials = append(d.trials, trial)
+	return nil
+}
+
+func runSetting(ctx context.Context, dir string, s setting) (*result.Result, error) {
+	p, err := s.profile()
+	if err != nil {
+		return nil, err
+	}
+	return runs.Make(ctx, dir, p)
+}
+
+func (s setting) with(changes ...string) setting {
+	s.changes = slices.Concat(s.changes, changes)
+	return s
+}
+
+// drawUpTo draws until d.missing has profile i.
+func (d *drawnAdvice) drawUpTo(i int) error {
+	for len(d.missing) <= i {
+		if len(d.untried) == 0 {
+			return errTooFewDrawn
+		}
+		s := d.untried[0]
+		d.untried = d.untried[1:]
+
+		ample, err := withAmpleSettings(s)
+		if err != nil {
+			return err
+		}
+		pair := []setting{s, ample}
+		if err := predict(pair, d.calibration); err != nil {
+			return err
+		}
+
+		if thresholds := thresholdsBetween(pair[0].predicted, pair[1].predicted); thresholds != nil {
+			s.name = drawnAdviceName(len(d.missing))
+			d.missing = append(d.missing, s.with("thresholds=["+strings.Join(thresholds, ", ")+"]"))
+		}
+	}
+	return nil
+}
+
+// withAmpleSettings raises every limit that is the user's to choose. It keeps the load, the handlers' times, the
+// failures, and the dependency's quota and slots.
+func withAmpleSettings(s setting) (setting, error) {
+	const factor = 4
+	p, err := s.profile()
+	if err != nil {
+		return s, err
+	}
+
+	w := &p.Workers
+	return s.with(
+		"topology.queues=[]",
+		fmt.Sprint("workers.concurrency=", factor*w.Concurrency),
+		fmt.Sprint("workers.prefetch=", factor*w.Prefetch),
+		fmt.Sprint("workers.pool_size=", factor*w.PoolSize), // 0 stays the default
+		fmt.Sprint("workers.rate_limit=", w.Service.Quota),
+	), nil
+}
+
+// thresholdsBetween returns a limit on a p99 that only the ample settings meet, or nil. It prefers that of a class. If both
+// park nothing, it adds that as a threshold for the advice to keep.
+func thresholdsBetween(present, ample map[string]plan.Measure) []string {
+	parked, ampleParked := present[plan.ParkedPath].Value, ample[plan.ParkedPath].Value
+	if ampleParked > parked {
+		return nil
+	}
+
+	for _, path := range []string{result.ClassPath("a", plan.P99Path), plan.P99Path} {
+		slow, isSlowKnown := present[path]
+		fast, isFastKnown := ample[path]
+		if !isSlowKnown || !isFastKnown {
+			continue
+		}
+
+		leastSlow, _ := slow.Range()
+		_, leastFast := fast.Range()
+		limitMilliseconds := math.Ceil(1000 * (thresholdMargin*leastFast + drawnSeconds))
+		if 1000*leastSlow < thresholdMargin*limitMilliseconds {
+			continue
+		}
+
+		thresholds := []string{fmt.Sprintf("%s<%.0fms", path, limitMilliseconds)}
+		if parked == 0 {
+			thresholds = append(thresholds, plan.ParkedPath+"==0")
+		}
+		return thresholds
+	}
+	return nil
+}
+
+// breaksThreshold reports whether the advised run misses a threshold that the first one met.
+func (t *adviceTrial) breaksThreshold() bool {
+	if t.after == nil {
+		return false
+	}
+	for i, before := range t.before.Thresholds {
+		if before.OK && !t.after.Thresholds[i].OK {
+			return true
+		}
+	}
+	return false
+}
+
+// passes reports whether a first run that failed is followed by one that passes.
+func (t *adviceTrial) passes() bool {
+	return t.before.Verdict == result.Fail && t.after != nil && t.after.Verdict == result.Pass
+}
+
+func (t *adviceTrial) cells() []string {
+	outcome := func(r *result.Result) string {
+		if r == nil || r.Thresholds[0].Observed == nil {
+			return "-"
+		}
+		return result.DurationText(*r.Thresholds[0].Observed) + ", " + string(r.Verdict)
+	}
+
+	advice := "none"
+	if len(t.advice) > 0 {
+		advice = "`" + strings.Join(t.advice, " ") + "`"
+	}
+	return []string{
+		t.setting.name + ": " + t.setting.description, "`" + t.before.Thresholds[0].Expression + "`",
+		t.before.Bottleneck.Label(), advice, outcome(t.before), outcome(t.after),
+	}
+}
+
+// table tabulates and grades the trials. A profile that passed at once tests no advice, and so is not counted.
+func (d *drawnAdvice) table() string {
+	rows := [][]string{{"profile", "threshold", "named", "advice", "before", "after"}}
+	var failed, passed, broken int
+	for _, t := range d.trials {
+		rows = append(rows, t.cells())
+		if t.before.Verdict == result.Fail {
+			failed++
+		}
+		if t.passes() {
+			passed++
+		}
+		if t.breaksThreshold() {
+			broken++
+		}
+	}
+
+	enoughPass := failed > 0 && float64(passed)/float64(failed) >= minAdvicePassShare
+	return evidence.Table(fmt.Sprintf("Random profiles that miss a threshold, with seed %d:", d.seed), rows) + fmt.Sprintf(
+		"\nPass after one `Next`: %d of %d. Miss a threshold that they had met: %d.\n"+evidence.TargetLine+"26 in 30 pass: %s; none misses another: %s.\n",
+		passed, failed, broken, grade(enoughPass), grade(broken == 0))
+}

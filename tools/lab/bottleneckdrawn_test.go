@@ -1,0 +1,71 @@
+//go:build full
+
+package main
+
+import (
+	"slices"
+	"strings"
+	"testing"
+
+	"spillway/internal/analysis/plan"
+	"spillway/internal/result"
+	"spillway/internal/testutil/must"
+)
+
+func TestWithAmpleSettings_isValidForEveryDrawnProfile(t *testing.T) {
+	t.Parallel()
+	for _, s := range drawSettings(1, 200) {
+		ample := must.Get(withAmpleSettings(s))(t)
+		if _, err := ample.profile(); err != nil {
+			t.Errorf("%s: %v", s.description, err)
+		}
+	}
+}
+
+func TestThresholdsBetween(t *testing.T) {
+	t.Parallel()
+	predicted := func(p99, parked float64) map[string]plan.Measure {
+		return map[string]plan.Measure{plan.P99Path: {Value: p99}, plan.ParkedPath: {Value: parked}}
+	}
+	for name, tt := range map[string]struct {
+		present, ample map[string]plan.Measure
+		want           []string
+	}{
+		"far apart":               {predicted(3, 0), predicted(0.25, 0), []string{plan.P99Path + "<600ms", "messages.parked==0"}},
+		"both park":               {predicted(3, 4), predicted(0.25, 4), []string{plan.P99Path + "<600ms"}},
+		"too close":               {predicted(1.1, 0), predicted(0.25, 0), nil},
+		"fast because they park":  {predicted(3, 0), predicted(0.25, 9), nil},
+		"no prediction for ample": {predicted(3, 0), nil, nil},
+	} {
+		if got := thresholdsBetween(tt.present, tt.ample); !slices.Equal(got, tt.want) {
+			t.Errorf("%s: %v, want %v", name, got, tt.want)
+		}
+	}
+}
+
+func TestDrawnAdviceTable(t *testing.T) {
+	t.Parallel()
+	run := func(isFast, parksNone bool) *result.Result {
+		r := &result.Result{Verdict: result.Fail, Bottleneck: &result.Bottleneck{Name: "pool"}}
+		r.Thresholds = []result.ThresholdOutcome{{OK: isFast, Observed: new(1.0)}, {OK: parksNone}}
+		if isFast && parksNone {
+			r.Verdict = result.Pass
+		}
+		return r
+	}
+	for name, tt := range map[string]struct {
+		trial  adviceTrial
+		want   string
+		misses int
+	}{
+		"the advice helps": {adviceTrial{before: run(false, true), after: run(true, true)}, "1 of 1. Miss a threshold that they had met: 0.", 0},
+		"no advice":        {adviceTrial{before: run(false, true)}, "0 of 1. Miss a threshold that they had met: 0.", 1},
+		"the advice harms": {adviceTrial{before: run(false, true), after: run(true, false)}, "0 of 1. Miss a threshold that they had met: 1.", 2},
+		"nothing to mend":  {adviceTrial{before: run(true, true), after: run(true, true)}, "0 of 0.", 1},
+	} {
+		table := (&drawnAdvice{trials: []adviceTrial{tt.trial}}).table()
+		if !strings.Contains(table, tt.want) || strings.Count(table, missed) != tt.misses {
+			t.Errorf("%s: want %q and %d misses in\n%s", name, tt.want, tt.misses, table)
+		}
+	}
+}

@@ -10,15 +10,16 @@ import (
 // Class holds the measures of one message class. Each has the path and the meaning that it has in the Result, and is
 // null if it is null there.
 type Class struct {
-	Messages   ClassMessages  `json:"messages"`
-	Rates      ClassRates     `json:"rates"`
-	Latency    ClassLatencies `json:"latency_seconds"`
-	Stages     *Stages        `json:"stages_seconds"`
-	Bottleneck *Bottleneck    `json:"bottleneck"` // why its messages waited
-	OldestAge  ClassAges      `json:"oldest_age_seconds"`
-	Backlog    *ClassBacklog  `json:"backlog"` // null if it had no message in the backlog
-	RetryStorm ClassStorm     `json:"retry_storm"`
-	Inbox      ClassInbox     `json:"inbox"`
+	Messages    ClassMessages    `json:"messages"`
+	Rates       ClassRates       `json:"rates"`
+	Latency     ClassLatencies   `json:"latency_seconds"`
+	Stages      *Stages          `json:"stages_seconds"`
+	Utilization ClassUtilization `json:"utilization"`
+	Bottleneck  *Bottleneck      `json:"bottleneck"` // why its messages waited
+	OldestAge   ClassAges        `json:"oldest_age_seconds"`
+	Backlog     *ClassBacklog    `json:"backlog"` // null if it had no message in the backlog
+	RetryStorm  ClassStorm       `json:"retry_storm"`
+	Inbox       ClassInbox       `json:"inbox"`
 
 	UnfinishedGrowth *float64 `json:"unfinished_growth"` // see Signals; a share of this class's rate
 }
@@ -52,6 +53,12 @@ type ClassLatencies struct {
 	Confirm *Latency `json:"confirm"`
 	Sojourn *Latency `json:"sojourn"`
 	Service *Latency `json:"service"`
+}
+
+// ClassUtilization is the part of the Utilization that a class has.
+type ClassUtilization struct {
+	Handlers       *float64 `json:"handlers"` // adds up to the total over the classes
+	AttemptSeconds *float64 `json:"attempt_seconds"`
 }
 
 // ClassAges are the OldestAges of a class.

@@ -268,6 +268,7 @@ type Command struct {
 // Errors groups the errors of a run by text, most frequent first.
 type Errors struct {
 	Handlers []ErrorCount `json:"handlers"`
+	TimedOut *int64       `json:"timed_out"` // those of the failed attempts that lasted for workers.handler_timeout
 }
 
 // ErrorCount is the number of handler failures with one error.

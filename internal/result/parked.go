@@ -149,15 +149,36 @@ func deliveryLimitCause(p *profile.Profile) parkCause {
 }
 
 func (r *Result) attemptsFix(p *profile.Profile) string {
+	w := &p.Workers
+	isLimitedToQuota := w.RateLimit > 0 && w.RateLimit <= w.Service.Quota
 	switch {
-	case r.Quota != nil && 2*r.Quota.Refused > r.Messages.RetriesScheduled:
-		return fmt.Sprintf("set workers.rate_limit=%v, so that no call exceeds the quota", p.Workers.Service.Quota)
+	case r.Quota != nil && 2*r.Quota.Refused > r.Messages.RetriesScheduled && !isLimitedToQuota:
+		return fmt.Sprintf("set workers.rate_limit=%v, so that no call exceeds the quota", w.Service.Quota)
 	case r.Batches != nil && 2*r.Batches.InnocentParked > r.Messages.Parked:
 		return "set workers.batch.on_failure=" + profile.FailEach
 	case p.Topology.Strategy == profile.StrategyRequeue: // it ignores topology.tiers
-		return "raise retry.attempts"
+		return cmp.Or(r.lastingFailureFix(p), "raise retry.attempts")
 	default:
-		return "raise retry.attempts, or lengthen topology.tiers"
+		return cmp.Or(r.lastingFailureFix(p), "raise retry.attempts, or lengthen topology.tiers")
+	}
+}
+
+// lastingFailureFix returns the fix for failures that more attempts would only repeat, or "".
+func (r *Result) lastingFailureFix(p *profile.Profile) string {
+	w := &p.Workers
+	fail := p.WorstFail()
+	mostTimedOut := r.Errors != nil && 2*OrZero(r.Errors.TimedOut) > r.Messages.RetriesScheduled+r.Messages.Parked
+	retriesPoison := fail.Permanent > 0 && w.Batch.Size > 0 && w.Batch.OnFailure != profile.FailEach // the whole call fails, which is transient
+
+	switch {
+	case len(p.Faults) > 0: // more attempts can outlast a fault
+		return ""
+	case mostTimedOut:
+		return "most failures were timeouts, so make an attempt faster than workers.handler_timeout of " + DurationText(w.HandlerTimeout.Seconds())
+	case retriesPoison && fail.Transient == 0:
+		return "no retry helps a poison message (fail.permanent), and workers.batch.on_failure=" + profile.FailEach + " parks it at once"
+	default:
+		return ""
 	}
 }
 

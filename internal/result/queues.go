@@ -32,8 +32,10 @@ type QueueDepth struct {
 
 // QueueUtilization is the Utilization of an item's handlers.
 type QueueUtilization struct {
-	Handlers  *float64 `json:"handlers"`
-	Admission *float64 `json:"admission"`
+	Handlers       *float64      `json:"handlers"`
+	Admission      *float64      `json:"admission"`
+	AttemptSeconds *float64      `json:"attempt_seconds"`
+	WhileWaiting   *WhileWaiting `json:"while_waiting"`
 }
 
 // QueuePath returns the path of a measure for one item of topology.queues.

@@ -90,6 +90,11 @@ type Utilization struct {
 	Database *float64 `json:"database"`
 	Retries  *float64 `json:"retries"` // in attempts that failed, and in scheduling their retries
 
+	// AttemptSeconds is the mean time of an attempt. Unlike Latencies.Service, it includes those that failed or timed out.
+	AttemptSeconds *float64 `json:"attempt_seconds"`
+	// WhileWaiting is null unless built-in handlers took messages that had waited.
+	WhileWaiting *WhileWaiting `json:"while_waiting"`
+
 	Prefetch      *float64 `json:"prefetch"`       // unacked deliveries at the consumers / the sum of their prefetch limits
 	Pool          *float64 `json:"pool"`           // connections in use / pool size
 	ConfirmWindow *float64 `json:"confirm_window"` // unconfirmed publishes / their limit
@@ -127,6 +132,14 @@ type Utilization struct {
 	DatabaseWaits []DatabaseWait `json:"database_waits" result:"nullable"`
 	// Unknown gives the reasons for unexpected nulls, such as a missing privilege.
 	Unknown []string `json:"unknown"`
+}
+
+// WhileWaiting is what the handlers did while messages waited for them: a mean over the measured load, in which each
+// moment counts by how long the messages that it handled had waited. The shares are those of Utilization.
+type WhileWaiting struct {
+	Handlers          float64 `json:"handlers"`
+	Admission         float64 `json:"admission"`
+	AttemptsPerSecond float64 `json:"attempts_per_second"`
 }
 
 // DatabaseWait is one wait event of PostgreSQL.

@@ -1,6 +1,7 @@
 package validate
 
 import (
+	"fmt"
 	"math"
 	"time"
 
@@ -155,9 +156,14 @@ func (f *Findings) Backlog(confirmed int64, l *profile.Load) {
 const MinSamples = 100
 
 // Samples invalidates a run with too few samples of its main latency. latency names it, and n is their number.
-func (f *Findings) Samples(latency string, n int64) {
-	if n < MinSamples {
-		f.Invalid(result.CodeTooFewSamples, "only %d %s latencies were recorded, and %d are needed", n, latency, MinSamples).
-			WithFix("raise load.rate or load.duration")
+func (f *Findings) Samples(latency string, n int64, l *profile.Load) {
+	if n >= MinSamples {
+		return
 	}
+
+	fix := "raise load.rate or load.duration"
+	if l.BacklogOnly() {
+		fix = fmt.Sprintf("use a backlog of at least %d messages", MinSamples)
+	}
+	f.Invalid(result.CodeTooFewSamples, "only %d %s latencies were recorded, and %d are needed", n, latency, MinSamples).WithFix("%s", fix)
 }

@@ -84,3 +84,12 @@ func TestConclude_givesTheScheduleLagBeforeTheGenerators(t *testing.T) {
 		}
 	}
 }
+
+func TestSamples_ofABacklogNeedALargerOne(t *testing.T) {
+	t.Parallel()
+	var f Findings
+	f.Samples("confirm", 40, &profile.Load{Backlog: 40})
+	if fix := f.All()[0].Fix; fix != "use a backlog of at least 100 messages" {
+		t.Error(fix)
+	}
+}

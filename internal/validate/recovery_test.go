@@ -66,7 +66,7 @@ func TestCheck_undecidedThresholdKeepsAnInvalidRunUnusable(t *testing.T) {
 	t.Parallel()
 	res := unrecovered()
 	var f validate.Findings
-	f.Samples("confirm", 1)
+	f.Samples("confirm", 1, &profile.Load{Rate: 1})
 	f.Check(res, &profile.Profile{Thresholds: []string{"retry_storm.recovery_seconds<15s"}})
 	f.Decide(res, false)
 	if res.Measured() {

@@ -4,6 +4,7 @@ import (
 	"spillway/internal/lifecycle"
 	"spillway/internal/observe/latency"
 	"spillway/internal/observe/ledger"
+	"spillway/internal/observe/stages"
 	"spillway/internal/result"
 	"spillway/internal/validate"
 	"spillway/internal/validate/account"
@@ -14,7 +15,8 @@ func (s *Set) Report(facts *lifecycle.Facts, res *result.Result, _ *validate.Fin
 	all := make([]result.Class, len(s.All))
 	s.addCounts(all, facts.Account.Classes, res)
 	s.addRates(all, facts.History, res)
-	stages := s.Tracker.ByClass()
+	s.addUtilization(all, res.Utilization)
+	totals := s.Tracker.ByClass()
 	backlogs := s.Ledger.BacklogByClass()
 	res.Classes = map[string]*result.Class{}
 	for i, c := range s.All {
@@ -22,7 +24,7 @@ func (s *Set) Report(facts *lifecycle.Facts, res *result.Result, _ *validate.Fin
 		out.Latency.Confirm = ifMeasured(res.Latency.Confirm, latency.Result(c.Confirm.Summary()))
 		out.Latency.Sojourn = ifMeasured(res.Latency.Sojourn, latency.Result(c.Sojourn.Summary()))
 		out.Latency.Service = ifMeasured(res.Latency.Service, latency.Result(c.Service.Summary()))
-		out.Stages = ifMeasured(res.Stages, stages[i].Means(s.Hidden()...))
+		out.Stages = ifMeasured(res.Stages, totals[i].Means(s.Hidden()...))
 		out.OldestAge.Unsettled = ifMeasured(res.OldestAge.Unsettled, c.OldestAge)
 		out.Backlog = s.backlogOf(backlogs[i])
 		if retriesAreNamed := out.Messages.RetriesScheduled != nil && out.Messages.Delivered != nil; retriesAreNamed && c.Storm != nil {
@@ -109,6 +111,19 @@ func (s *Set) addRates(all []result.Class, history *lifecycle.History, res *resu
 		all[i].Rates.Offered = ifMeasured(res.Rates.Offered, per(end.offered[i]-start.offered[i]))
 		all[i].Rates.Applied = ifMeasured(res.Rates.Applied, per(applied))
 		all[i].Inbox.AppliedPerSecond = ifMeasured(res.Inbox.AppliedPerSecond, per(applied))
+	}
+}
+
+// addUtilization divides the time of the handlers among the classes. total may be nil.
+func (s *Set) addUtilization(all []result.Class, total *result.Utilization) {
+	if total == nil || total.Handlers == nil {
+		return
+	}
+	byClass := s.Tracker.BusyByClass()
+	sum := stages.SumOf(byClass)
+	for i, busy := range byClass {
+		all[i].Utilization.Handlers = new(*total.Handlers * float64(busy.Handlers) / float64(max(1, sum.Handlers)))
+		all[i].Utilization.AttemptSeconds = busy.AttemptMean()
 	}
 }
 

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"time"
 
 	"spillway/internal/event"
 	"spillway/internal/lifecycle"
@@ -28,10 +29,12 @@ var localPort = regexp.MustCompile(`:\d+->`)
 type Errors struct {
 	lifecycle.None
 	event.NopWork
-	redact func(string) string
+	redact  func(string) string
+	timeout time.Duration
 
-	mu     sync.Mutex // guards counts
-	counts map[errorKey]int64
+	mu       sync.Mutex // guards all below
+	counts   map[errorKey]int64
+	timedOut int64
 }
 
 type errorKey struct {
@@ -39,9 +42,9 @@ type errorKey struct {
 	class event.Result
 }
 
-// NewErrors returns an empty table. redact masks the secrets in a text.
-func NewErrors(redact func(string) string) *Errors {
-	return &Errors{redact: redact, counts: map[errorKey]int64{}}
+// NewErrors returns an empty table. redact masks the secrets in a text. timeout is that of a handler, or 0.
+func NewErrors(redact func(string) string, timeout time.Duration) *Errors {
+	return &Errors{redact: redact, timeout: timeout, counts: map[errorKey]int64{}}
 }
 
 // Handled implements event.WorkObserver.
@@ -56,6 +59,10 @@ func (e *Errors) Handled(h event.Handled) {
 		key.text = ""
 	}
 	e.counts[key]++
+
+	if e.timeout > 0 && h.Started != 0 && h.Finished-h.Started >= e.timeout {
+		e.timedOut++
+	}
 }
 
 // Report implements lifecycle.Part. The most frequent error comes first, and the unlisted ones last.
@@ -67,7 +74,9 @@ func (e *Errors) Report(_ *lifecycle.Facts, res *result.Result, _ *validate.Find
 			delete(counts, key)
 		}
 	}
-	res.Errors = &result.Errors{}
+	e.mu.Lock()
+	res.Errors = &result.Errors{TimedOut: new(e.timedOut)}
+	e.mu.Unlock()
 	for _, key := range byFrequency(counts) {
 		res.Errors.Handlers = append(res.Errors.Handlers, result.ErrorCount{Text: key.text, Class: key.class.String(), Count: counts[key]})
 	}

@@ -18,7 +18,7 @@ func reported(table *Errors) []result.ErrorCount {
 
 func TestErrors_maskedBeforeTruncation(t *testing.T) {
 	t.Parallel()
-	table := NewErrors(strings.NewReplacer("hunter2", "xxxxx").Replace)
+	table := NewErrors(strings.NewReplacer("hunter2", "xxxxx").Replace, 0)
 	padding := strings.Repeat(".", maxErrorLength-3)
 	table.Handled(event.Handled{Result: event.Applied})
 	table.Handled(event.Handled{Result: event.Early, Error: "not an error"})
@@ -32,9 +32,23 @@ func TestErrors_maskedBeforeTruncation(t *testing.T) {
 	}
 }
 
+func TestErrors_countsTimeouts(t *testing.T) {
+	t.Parallel()
+	table := NewErrors(strings.Clone, 10)
+	table.Handled(event.Handled{Result: event.Transient, Started: 5, Finished: 15})
+	table.Handled(event.Handled{Result: event.Transient, Started: 5, Finished: 14})
+	table.Handled(event.Handled{Result: event.Applied, Started: 5, Finished: 15})
+
+	var res result.Result
+	table.Report(nil, &res, nil)
+	if n := *res.Errors.TimedOut; n != 1 {
+		t.Errorf("%d timed out, want 1", n)
+	}
+}
+
 func TestErrors_bounded(t *testing.T) {
 	t.Parallel()
-	table := NewErrors(strings.Clone)
+	table := NewErrors(strings.Clone, 0)
 	const n = 3 * maxTrackedErrors
 	for i := range n {
 		table.Handled(event.Handled{Result: event.Transient, Error: "port " + strconv.Itoa(i)})

@@ -63,7 +63,7 @@ func (m *Monitor) checkLatencies(f *validate.Findings) {
 	// A load of HTTP requests must have samples of responses instead: a user's producer need not ask for confirms.
 	needed := cmp.Or(m.Latencies.Response, m.Latencies.Confirm)
 	s, _ := needed.Summary()
-	f.Samples(needed.Name(), s.Count)
+	f.Samples(needed.Name(), s.Count, &m.cfg.Profile.Load)
 }
 
 // LatencySummaries returns the latencies so far. It is safe to call while the run is in progress.

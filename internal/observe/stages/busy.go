@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"spillway/internal/event"
+	"spillway/internal/result"
 )
 
 // Busy is the total time that attempts and publishes took between Tracker.Begin and Tracker.End,
@@ -15,7 +16,15 @@ type Busy struct {
 	Failed      time.Duration // failed attempts, and scheduling their retries
 	Admission   time.Duration // waits for the rate limit, the concurrency limit or the breaker
 	Unconfirmed time.Duration // from each publish to its outcome
+
+	// These count the attempts that ended after Tracker.Begin, also after Tracker.End.
+	Attempts       int64
+	AttemptSeconds float64 // each has the whole time of its call
+	WaitedSeconds  float64 // from when a message was due until its first attempt
 }
+
+// AttemptMean returns the mean time of an attempt in seconds, or nil without one.
+func (b *Busy) AttemptMean() *float64 { return result.Number(b.AttemptSeconds / float64(b.Attempts)) }
 
 // Begin starts the window over which Busy is summed.
 func (t *Tracker) Begin(at time.Duration) { t.from.Store(int64(at)) }
@@ -49,6 +58,15 @@ func (t *Tracker) addAttempt(b *Busy, e *event.Handled) {
 	} else {
 		b.Handlers += d
 	}
+
+	if e.Finished < time.Duration(t.from.Load()) {
+		return
+	}
+	b.Attempts++
+	b.AttemptSeconds += (e.Finished - e.Started).Seconds()
+	if e.Attempt == 1 && e.Seq >= 0 && !e.Redriven {
+		b.WaitedSeconds += max(0, e.Started-e.Scheduled).Seconds()
+	}
 }
 
 func (b *Busy) addFailed(d time.Duration) {
@@ -64,11 +82,17 @@ func (b *Busy) Add(other Busy) {
 	b.Failed += other.Failed
 	b.Admission += other.Admission
 	b.Unconfirmed += other.Unconfirmed
+	b.Attempts += other.Attempts
+	b.AttemptSeconds += other.AttemptSeconds
+	b.WaitedSeconds += other.WaitedSeconds
 }
 
 // Busy returns the sums so far.
-func (t *Tracker) Busy() (sum Busy) {
-	for _, b := range t.BusyByClass() {
+func (t *Tracker) Busy() Busy { return SumOf(t.BusyByClass()) }
+
+// SumOf adds up the sums of several classes.
+func SumOf(all []Busy) (sum Busy) {
+	for _, b := range all {
 		sum.Add(b)
 	}
 	return sum

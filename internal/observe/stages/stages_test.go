@@ -217,8 +217,11 @@ func TestBusyCountsOnlyTheWindow(t *testing.T) {
 		send(tracker, attempt(2, 300*ms, event.Applied), attempt(1, 400*ms, event.Applied), event.Released{Seq: 1, At: 400 * ms, Admission: 83 * ms})
 		want := Busy{
 			Handlers: 29*ms + retrying + 22*ms, Failed: 29*ms + retrying, PoolWait: 6 * ms, Database: 5 * ms, Admission: 16 * ms, Unconfirmed: 3 * ms,
+			Attempts: 3, AttemptSeconds: 0.087, WaitedSeconds: 0.32, // also the attempt after the window
 		}
-		if got := tracker.Busy(); got != want {
+		got := tracker.Busy()
+		got.AttemptSeconds = math.Round(1000*got.AttemptSeconds) / 1000
+		if got != want {
 			t.Errorf("sleep %v: %+v, want %+v", sleep, got, want)
 		}
 	}

@@ -22,15 +22,22 @@ func QueuesOf(p *profile.Profile) (all []Queue) {
 	return all
 }
 
+func (q *Queue) busy(byClass []stages.Busy) (sum stages.Busy) {
+	for _, class := range q.classes {
+		sum.Add(byClass[class])
+	}
+	return sum
+}
+
 // reportQueues is reportBusy for the items that the monitor has put into the result.
 func (m *Meter) reportQueues(res *result.Result, loadSeconds float64) {
 	byClass := m.cfg.Tracker.BusyByClass()
-	for _, q := range m.cfg.Queues {
-		var busy stages.Busy
-		for _, class := range q.classes {
-			busy.Add(byClass[class])
-		}
+	for i, q := range m.cfg.Queues {
+		busy := q.busy(byClass)
 		capacity := loadSeconds * float64(q.handlers)
-		res.Queues[q.name].Utilization = result.QueueUtilization{Handlers: share(busy.Handlers, capacity), Admission: share(busy.Admission, capacity)}
+		res.Queues[q.name].Utilization = result.QueueUtilization{
+			Handlers: share(busy.Handlers, capacity), Admission: share(busy.Admission, capacity),
+			AttemptSeconds: busy.AttemptMean(), WhileWaiting: m.waitingByQueue[i].mean(),
+		}
 	}
 }

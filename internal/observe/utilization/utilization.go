@@ -62,6 +62,10 @@ type Meter struct {
 	ready       mean // depth of the work queue
 	flow        mean // share of the samples with flow control
 	flowErr     error
+
+	startedAt      time.Time // of the measured load
+	waiting        waitWeighted
+	waitingByQueue []waitWeighted // as Config.Queues
 }
 
 // reading holds the cumulative times that Config's functions of the same names return at one instant.
@@ -71,7 +75,9 @@ type reading struct {
 }
 
 // New returns a Meter. Start starts its sampling.
-func New(c Config) *Meter { return &Meter{cfg: c, workers: c.Workers} }
+func New(c Config) *Meter {
+	return &Meter{cfg: c, workers: c.Workers, waitingByQueue: make([]waitWeighted, len(c.Queues))}
+}
 
 // Mean sampling intervals. flowInterval is long because a request to the management API costs the
 // broker milliseconds, and its response changes only every 5 s.
@@ -125,6 +131,7 @@ func (m *Meter) sampleLevels(context.Context) {
 	defer m.mu.Unlock()
 	c := &m.cfg
 	m.meanWorkers.add(float64(m.workers))
+	m.sampleWaiting()
 	if c.Prefetch != nil {
 		if share, ok := c.Prefetch(m.workers); ok {
 			m.prefetch.add(min(1, share))
@@ -180,6 +187,7 @@ func (m *Meter) Measure(_ context.Context, at time.Duration) {
 	now := &reading{at: at}
 	if m.start == nil {
 		m.start = now
+		m.startedAt = time.Now()
 		m.cfg.Tracker.Begin(at)
 	} else {
 		m.end = now
@@ -266,6 +274,8 @@ func (m *Meter) reportBusy(u *result.Utilization, loadSeconds float64) {
 	u.Handlers = share(busy.Handlers, capacity)
 	u.Admission = share(busy.Admission, capacity)
 	u.Retries = share(busy.Failed, busy.Handlers.Seconds())
+	u.AttemptSeconds = busy.AttemptMean()
+	u.WhileWaiting = m.waiting.mean()
 	u.ConfirmWindow = share(busy.Unconfirmed, loadSeconds*float64(c.ConfirmWindow))
 	if c.PoolSize == 0 {
 		return

@@ -67,10 +67,33 @@ func TestMeter_coversMeasuredLoad(t *testing.T) {
 	res := &result.Result{Utilization: u}
 	for key, want := range map[string]float64{
 		"handlers": 0.2, "admission": 0.05, "pool_wait": 0.125, "database": 0.5, "retries": 0.25, "pool": 0.4, "confirm_window": 0.1,
-		"prefetch": 0.3, "relay": 0.5, "broker_blocked": 0.25, "broker_flow": 1, "ready_mean": 30,
+		"prefetch": 0.3, "relay": 0.5, "broker_blocked": 0.25, "broker_flow": 1, "ready_mean": 30, "attempt_seconds": 4,
 	} {
 		if got, ok, err := res.Lookup("utilization." + key); !ok || math.Abs(got-want) > 1e-9 {
 			t.Errorf("%s = %v (%v), want %v", key, got, err, want)
+		}
+	}
+}
+
+func TestMeter_whileWaitingOmitsTheTimeAfterABacklog(t *testing.T) {
+	t.Parallel()
+	for _, attempt := range []time.Duration{10 * time.Millisecond, 500 * time.Millisecond} {
+		c := config()
+		c.Workers = 1
+		c.Concurrency = 2
+		u := measure(t, c, func(*Meter) {
+			go func() { // one of the two handlers works off a backlog in 6 s
+				const start = 10 * time.Second
+				for at := start; at < start+6*time.Second; at += attempt {
+					time.Sleep(attempt)
+					c.Tracker.Handled(event.Handled{Attempt: 1, Scheduled: start, Started: at, Finished: at + attempt, Result: event.Applied})
+				}
+			}()
+		})
+
+		w := u.WhileWaiting
+		if *u.Handlers != 0.3 || w.Handlers < 0.35 || w.Handlers > 0.52 || math.Abs(w.AttemptsPerSecond*attempt.Seconds()-2*w.Handlers) > 1e-9 {
+			t.Errorf("attempts of %v: handlers %v, and %+v while messages waited; want 0.3 and about 0.5", attempt, *u.Handlers, w)
 		}
 	}
 }

@@ -89,7 +89,7 @@ func (s *System) Assemble(w sut.Wiring) (sut.Consumers, error) {
 		return sut.Consumers{}, err
 	}
 	if !s.Unobserved {
-		w.Add(monitor.NewErrors(s.Redact))
+		w.Add(monitor.NewErrors(s.Redact, s.Profile.Workers.HandlerTimeout))
 	}
 	if p := s.Profile; !s.Unobserved && (p.Workers.Batch.Size > 0 || p.Workers.Service.Quota > 0) {
 		w.Add(monitor.NewCalls(p, settings.ClassOf(&p.Load, w.Seed)))

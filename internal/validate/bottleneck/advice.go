@@ -1,8 +1,10 @@
 package bottleneck
 
 import (
+	"cmp"
 	"fmt"
 	"math"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -42,13 +44,13 @@ func (a *advice) textWithSettings(set []string) string {
 }
 
 // targetRate returns the message rate that advice is sized for: the offered rate with headroom. A
-// closed-loop load or a backlog uses all available capacity, so there the advice at least doubles the
+// closed-loop load, a backlog or a peak uses all available capacity, so there the advice at least doubles the
 // achieved rate.
 func (r *run) targetRate() float64 {
 	switch {
 	case r.profile.Load.Closed():
 		return 2 * r.finishedRate
-	case r.profile.Load.TotalBacklog() > 0:
+	case r.profile.Load.TotalBacklog() > 0, r.isWhileWaiting:
 		return max(2*r.finishedRate, r.offeredRate/targetUtilization)
 	}
 	return r.offeredRate / targetUtilization
@@ -74,9 +76,9 @@ func (r *workerRun) sizeWorkersWith(service, transit float64) (a advice) {
 		service = r.callWork()
 	}
 	rate, service := r.fullCalls(service)
-	if quota := w.Service.Quota; quota > 0 && rate > quota {
-		rate = quota
-		a.addSetting("workers.rate_limit", quota)
+	if room := r.quotaRoom(); rate > room {
+		rate = room
+		a.addSetting("workers.rate_limit", room)
 	} else if w.RateLimit > 0 {
 		a.raiseSetting("workers.rate_limit", int(w.RateLimit), rate)
 	}
@@ -120,20 +122,34 @@ func (r *workerRun) lowerPrefetch(n int) (a advice) {
 
 // validOrNone returns the settings, or none if they fail the profile's validation.
 func (r *run) validOrNone(set []string) []string {
-	if r.whole != nil {
-		return r.whole.validOrNone(set)
+	if len(set) == 0 || r.profileWith(set...) == nil {
+		return []string{}
 	}
+	return set
+}
+
+// withoutPresentValues drops the settings that would change nothing.
+func (r *run) withoutPresentValues(set []string) []string {
+	if len(set) == 0 {
+		return set
+	}
+	present := r.profileWith()
+	return slices.DeleteFunc(slices.Clone(set), func(one string) bool { return slices.Equal(r.profileWith(one), present) })
+}
+
+// profileWith returns the text of the whole run's profile with these settings, or nil if it is invalid.
+func (r *run) profileWith(set ...string) []byte {
 	var sets []profile.Set
 	for _, text := range set {
 		key, value, _ := strings.Cut(text, "=")
 		sets = append(sets, profile.Set{Path: key, Value: value})
 	}
-	if len(sets) > 0 {
-		if _, err := profile.Parse(profile.Source{Data: profile.MarshalWithSecrets(r.profile)}, sets); err == nil {
-			return set
-		}
+
+	p, err := profile.Parse(profile.Source{Data: profile.MarshalWithSecrets(cmp.Or(r.whole, r).profile)}, sets)
+	if err != nil {
+		return nil
 	}
-	return []string{}
+	return profile.MarshalWithSecrets(p)
 }
 
 // profileDuration formats seconds as in a profile, rounded up to a millisecond.

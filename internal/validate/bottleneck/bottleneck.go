@@ -17,7 +17,7 @@
 //   - Advice is sized for the target rate, which is the offered rate with headroom.
 //
 // Invariants: a bottleneck is named only if exactly one resource fits and nothing casts doubt on
-// it, otherwise the result is "unclear" with a reason; the advice in Set is valid for the profile;
+// it, otherwise the result is "unclear" with a reason; the advice in Set is valid for the profile, and changes it;
 // advice for a user's service never names a key of the built-in workers, and never adds prefetch or
 // instances against a limit that they share, nor instances against a cap of the broker.
 package bottleneck
@@ -62,6 +62,7 @@ type finding struct {
 	causedByProfile bool
 	fastestWasSlow  bool // even the fastest message of a service was slow, which a CPU shortage does not explain either
 	shared          bool // all instances of a service may share the limit, so the advice must not add capacity
+	isChosen        bool // the limit is a rate limit, which the user has set on purpose
 	coversCPU       bool // the finding also explains the CPU time of a service
 }
 
@@ -178,7 +179,7 @@ func explainConsumeWait(r *run) *finding {
 	case r.profile.Service.Configured():
 		return firstFinding(newServiceRun(r), serviceRules)
 	default:
-		return firstFinding(newWorkerRun(r), workerRules)
+		return r.orWhileWaiting(func(r *run) *finding { return firstFinding(newWorkerRun(r), workerRules) })
 	}
 }
 
@@ -201,6 +202,7 @@ func mergeFindings(found []*finding) *finding {
 		}
 		merged.names = slices.Concat(merged.names, added)
 		merged.unsure = true
+		merged.isChosen = false
 		merged.queue = cmp.Or(merged.queue, f.queue)
 		merged.causedByProfile = merged.causedByProfile && f.causedByProfile
 		merged.fastestWasSlow = false // it rules out a CPU shortage only for the consumers' path
@@ -228,8 +230,12 @@ func (r *run) weigh(f *finding, unexplained string) *result.Bottleneck {
 	if unexplained != "" {
 		doubts = append(doubts, "Messages waited even longer "+unexplained+", where nothing is saturated on average.")
 	}
-	set := r.validOrNone(f.advice.set)
-	b := &result.Bottleneck{Advice: f.advice.textWithSettings(set), Set: set, Candidates: []string{}, Faults: []string{}}
+	advised := f.advice
+	if f.isChosen && r.meetsItsAim() {
+		advised = advice{}
+	}
+	set := r.withoutPresentValues(r.validOrNone(advised.set))
+	b := &result.Bottleneck{Advice: advised.textWithSettings(set), Set: set, Candidates: []string{}, Faults: []string{}}
 	if len(f.names) == 1 && !f.unsure && len(doubts) == 0 {
 		b.Name = f.names[0]
 		b.Evidence = joinSentences(append([]string{f.evidence}, r.caveatsFor(b)...)...)
@@ -239,6 +245,15 @@ func (r *run) weigh(f *finding, unexplained string) *result.Bottleneck {
 	b.Candidates = append(b.Candidates, f.names...)
 	b.Evidence = joinSentences(append([]string{candidatesSentence(f.names), f.evidence}, doubts...)...)
 	return b
+}
+
+// meetsItsAim reports whether the run kept up and passed, and the profile gives a reason for a rate limit: a quota, a
+// backlog to pace, or thresholds. Without one, the run may belong to a search, whose objectives are not in the profile.
+func (r *run) meetsItsAim() bool {
+	thresholds := result.Evaluate(r.profile.ParsedThresholds(), r.result)
+	hasAim := r.profile.Workers.Service.Quota > 0 || r.profile.Load.TotalBacklog() > 0 || len(thresholds) > 0
+	hasMissed := slices.ContainsFunc(thresholds, func(t result.ThresholdOutcome) bool { return !t.OK && t.Observed != nil })
+	return hasAim && !hasMissed && !r.behind && r.result.ValidEverParked() == 0
 }
 
 // unclearByFaults builds the result of a run whose measurements include faults. It gives no settings,

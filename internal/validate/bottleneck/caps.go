@@ -139,10 +139,10 @@ func fewPartitions(r *serviceRun) *finding {
 
 // workersFewPartitions applies if the workers that have a partition are busy, and others have none.
 func workersFewPartitions(r *workerRun) *finding {
-	if !r.handlersFull() || r.activeWorkers() >= float64(r.profile.Workers.Count) {
+	f := handlerConcurrency(r)
+	if f == nil || r.activeWorkers() >= float64(r.profile.Workers.Count) {
 		return nil
 	}
-	f := handlerConcurrency(r)
 	f.names[0] = result.BottleneckPartitions
 	f.evidence = joinSentences(fmt.Sprintf("Only %d of %d workers can have a partition.", r.partitionLimit(), r.profile.Workers.Count), f.evidence)
 	return f

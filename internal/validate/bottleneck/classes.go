@@ -3,6 +3,7 @@ package bottleneck
 import (
 	"cmp"
 	"fmt"
+	"math"
 	"slices"
 	"strings"
 
@@ -47,8 +48,9 @@ type classRun struct {
 	others          []*classRun
 	hasMissed       bool // a threshold
 
-	cost                       float64 // handler time of a message; 1 for a user's service, where it is unknown
-	demand, served, backlogSum float64 // cost per second that was offered and applied, and that of its backlog
+	attemptTime                float64 // NaN for a user's service
+	cost                       float64 // handler time of a message, over all its attempts; 1 for a user's service, where it is unknown
+	demand, served, backlogSum float64 // cost per second that was offered and spent, and that of its backlog
 
 	queued, buffered, admission, working float64 // mean times: ready, in a prefetch buffer, at a limit, and at work
 }
@@ -59,19 +61,36 @@ func classesOf(r *run) (all []*classRun) {
 		if class == nil {
 			continue
 		}
-		c := &classRun{run: r, class: class, name: name, index: i, priority: r.profile.Load.PriorityOf(i), cost: 1}
-		if !r.profile.Service.Configured() {
-			c.cost = cmp.Or(finiteOrZero(latencyOrNaN(class.Latency.Service).Mean), r.profile.WorkersByClass()[i].Service.MeanTime().Seconds())
-		}
-		c.demand = c.cost * orZero(class.Rates.Offered)
-		c.served = c.cost * orZero(class.Rates.Applied)
-		if class.Backlog != nil {
-			c.backlogSum = c.cost * float64(class.Backlog.Messages)
-		}
+		c := &classRun{run: r, class: class, name: name, index: i, priority: r.profile.Load.PriorityOf(i)}
+		c.weighWork()
 		c.splitTime()
 		all = append(all, c)
 	}
 	return all
+}
+
+// weighWork sets the handler time that the class needs and took. Attempts that failed or timed out count too.
+func (c *classRun) weighWork() {
+	class := c.class
+	c.attemptTime = math.NaN()
+	c.cost = 1
+	if !c.profile.Service.Configured() {
+		measured := finiteOrZero(attemptTimeOf(class.Utilization.AttemptSeconds, class.Latency.Service))
+		c.attemptTime = cmp.Or(measured, c.profile.WorkersByClass()[c.index].Service.MeanTime().Seconds())
+
+		m := &class.Messages
+		finished := countOf(m.Applied) + countOf(m.Refused) + countOf(m.Ignored) + countOf(m.Parked)
+		c.cost = c.attemptTime * (1 + countOf(m.RetriesScheduled)/max(1, finished)) / c.perCall()
+	}
+
+	c.demand = c.cost * orZero(class.Rates.Offered)
+	c.served = c.cost * orZero(class.Rates.Applied)
+	if share := class.Utilization.Handlers; share != nil {
+		c.served = *share * float64(cmp.Or(c.whole, c.run).profile.TotalHandlers())
+	}
+	if class.Backlog != nil {
+		c.backlogSum = c.cost * float64(class.Backlog.Messages)
+	}
 }
 
 // splitTime divides the class's mean time. Messages that never left the queue are in no stage, so their age counts too.
@@ -122,8 +141,8 @@ func (c *classRun) cause() *finding {
 		return &finding{names: []string{name}, evidence: evidence, advice: a}
 	}
 	higher := c.othersWhere(func(o *classRun) bool { return o.priority > c.priority })
-	rivals := c.othersWhere(func(o *classRun) bool { return o.priority >= c.priority })
-	servedToHigher := sumOf(higher, func(o *classRun) float64 { return o.served }) / c.servedToAll()
+	rivals := heaviest(c.othersWhere(func(o *classRun) bool { return o.priority >= c.priority }))
+	servedToHigher := servedTo(higher) / c.servedToAll()
 	breakerOpen := orZero(c.result.Signals.BreakerOpenSeconds)
 	switch {
 	case c.result.Stages.Ready == nil:
@@ -138,12 +157,34 @@ func (c *classRun) cause() *finding {
 	case c.waitsForItself():
 		return named(result.BottleneckOwnClass, ", mostly behind its own messages", c.adviseCapacity())
 	case c.buffered > c.queued:
-		return named(result.BottleneckPrefetch, ", mostly "+c.bufferText()+", where no priority acts", c.adviseOvertaking(rivals))
+		return named(result.BottleneckPrefetch, ", mostly "+c.bufferText()+", where no priority acts", c.adviseAgainstOthers(rivals))
 	case len(rivals) > 0:
-		return named(result.BottleneckOtherClasses, ", mostly behind "+namesOf(rivals)+" in the queue", c.adviseOvertaking(rivals))
+		return named(result.BottleneckOtherClasses, ", mostly behind "+namesOf(rivals)+c.handlerTimeText(rivals), c.adviseAgainstOthers(rivals))
 	default:
-		return named(result.BottleneckOtherClasses, " in the queue in spite of its priority, while "+namesOf(c.others)+" held the consumers", c.adviseCapacity())
+		return named(result.BottleneckOtherClasses, " in the queue in spite of its priority, while "+namesOf(heaviest(c.others))+" held the consumers", c.adviseAgainstOthers(nil))
 	}
+}
+
+// heaviest returns the fewest classes that did nearly all of the work of these, in the same order.
+func heaviest(all []*classRun) []*classRun {
+	byWork := slices.SortedStableFunc(slices.Values(all), func(a, b *classRun) int { return cmp.Compare(b.served, a.served) })
+	total := servedTo(all)
+	for n := 1; n < len(all); n++ {
+		// Classes that did about as much as one that is named are named too.
+		isNextLighter := byWork[n].served < dominant*byWork[n-1].served
+		if servedTo(byWork[:n]) >= saturated*total && isNextLighter {
+			return slices.DeleteFunc(slices.Clone(all), func(c *classRun) bool { return slices.Contains(byWork[n:], c) })
+		}
+	}
+	return all
+}
+
+// handlerTimeText returns the end of a sentence about some classes: their share of the built-in handlers' time, if that is known.
+func (c *classRun) handlerTimeText(some []*classRun) string {
+	if c.class.Utilization.Handlers == nil || c.servedToAll() == 0 {
+		return " in the queue"
+	}
+	return ", which took " + percentText(servedTo(some)/c.servedToAll()) + " of the handlers' time"
 }
 
 // faultText continues the sentence about a wait in a run with faults of these kinds.
@@ -165,8 +206,10 @@ func (c *classRun) bufferText() string {
 	return "in the prefetch of busy workers"
 }
 
-func (c *classRun) servedToAll() float64 {
-	return c.served + sumOf(c.others, func(o *classRun) float64 { return o.served })
+func (c *classRun) servedToAll() float64 { return c.served + servedTo(c.others) }
+
+func servedTo(all []*classRun) float64 {
+	return sumOf(all, func(c *classRun) float64 { return c.served })
 }
 
 // waitsForItself reports whether the class has most of the backlog, or alone offers nearly all that the consumers did.
@@ -175,46 +218,6 @@ func (c *classRun) waitsForItself() bool {
 	fillsConsumers := c.demand >= saturated*c.servedToAll() && (c.behind || othersBacklog == 0)
 	return len(c.others) == 0 || c.backlogSum > othersBacklog || fillsConsumers
 }
-
-// adviseCapacity repeats the advice for the whole run, which holds for every class.
-func (c *classRun) adviseCapacity() advice {
-	return advice{text: "Only more capacity helps it.", set: c.result.Bottleneck.Set}
-}
-
-func (c *classRun) adviseAgainstStarvation(higher []*classRun) advice {
-	if len(c.result.Bottleneck.Set) > 0 {
-		return advice{text: "More capacity helps it, and keeps the priorities.", set: c.result.Bottleneck.Set}
-	}
-	a := advice{text: fmt.Sprintf("With the same priority it gets its turn, and %s will wait longer.", namesOf(higher))}
-	a.addSetting(c.priorityKey(), c.profile.Load.HighestPriority())
-	return a
-}
-
-// adviseOvertaking advises a priority above the rivals, and a prefetch at which priorities act.
-func (c *classRun) adviseOvertaking(rivals []*classRun) (a advice) {
-	const lowestHigh = 5 // on RabbitMQ 4.0 to 4.2, lower ones share a level with 0
-	if c.profile.Broker != profile.BrokerRabbitMQ {
-		return advice{text: "This broker has no priorities, so it needs more capacity or a queue of its own.", set: c.result.Bottleneck.Set}
-	}
-	var steps []string
-	if c.profile.Service.Configured() {
-		steps = append(steps, "a prefetch near the service's number of handlers")
-	} else if enough := newWorkerRun(c.run).enoughPrefetch(); c.profile.Workers.Prefetch > enough && c.profile.Workers.Ack != profile.AckAuto {
-		a.set = c.itemSets(newWorkerRun(c.run).lowerPrefetch(enough).set)
-		steps = append(steps, "a smaller prefetch")
-	}
-	if len(rivals) > 0 {
-		a.addSetting(c.priorityKey(), max(lowestHigh, c.profile.Load.HighestPriority()+1))
-		steps = append([]string{"a higher priority"}, steps...)
-	}
-	if len(steps) == 0 {
-		return c.adviseCapacity()
-	}
-	a.text = fmt.Sprintf("With %s it overtakes %s, which will wait longer.", strings.Join(steps, " and "), namesOf(c.others))
-	return a
-}
-
-func (c *classRun) priorityKey() string { return fmt.Sprintf("load.classes.%d.priority", c.index) }
 
 func (c *classRun) othersWhere(matches func(*classRun) bool) []*classRun {
 	return slices.DeleteFunc(slices.Clone(c.others), func(o *classRun) bool { return !matches(o) })

@@ -29,8 +29,8 @@ func rowLock(r *workerRun) *finding {
 	case r.profile.Workers.Service.InTransaction:
 		f.causedByProfile = true
 		f.evidence += " Each lock is held for a call of " + formatSeconds(r.workInTransaction()) + " inside the transaction."
-		f.advice = r.sizeWorkers(r.workInTransaction() + r.databaseTrips()*trip)
-		f.advice.text = "More handlers or connections do not help. Make the call outside the transaction, where a rollback cannot undo it, or spread the writes over more rows."
+		f.advice = r.withDatabaseTime(r.databaseTrips() * trip).sizeWorkers(r.workInTransaction() + r.databaseTrips()*trip)
+		f.advice.text = "More handlers alone do not help. Make the call outside the transaction, where a rollback cannot undo it, or spread the writes over more rows."
 		f.advice.addSetting("workers.service.in_transaction", false)
 	case r.profile.Workers.Batch.Size > 0:
 	case lockSpansTrip && demand*trip >= dominant:
@@ -47,6 +47,14 @@ func rowLock(r *workerRun) *finding {
 		f.names = append(f.names, result.BottleneckConcurrency)
 	}
 	return f
+}
+
+// withDatabaseTime returns the run as it would be if an attempt held its connection for that many seconds.
+func (r *workerRun) withDatabaseTime(seconds float64) *workerRun {
+	changed := *r.run
+	changed.util = new(*r.util)
+	changed.util.Database = result.Number(seconds / r.serviceTime)
+	return newWorkerRun(&changed)
 }
 
 // rowsContended reports whether, on average, at least one session and most busy sessions wait for a

@@ -1,13 +1,23 @@
 package bottleneck
 
+import "spillway/internal/result"
+
 // workerRun is a run of the built-in workers, whose handlers and pools are measured directly.
 type workerRun struct {
 	*run
-	serviceTime float64 // how long an attempt holds its handler
+	serviceTime float64 // how long an attempt holds its handler, whether it succeeds or not
 }
 
 func newWorkerRun(r *run) *workerRun {
-	return &workerRun{run: r, serviceTime: latencyOrNaN(r.result.Latency.Service).Mean}
+	return &workerRun{run: r, serviceTime: attemptTimeOf(r.util.AttemptSeconds, r.result.Latency.Service)}
+}
+
+// attemptTimeOf returns the mean time of all attempts, or else of those that succeeded.
+func attemptTimeOf(all *float64, succeeded *result.Latency) float64 {
+	if all != nil {
+		return *all
+	}
+	return latencyOrNaN(succeeded).Mean
 }
 
 // activeWorkers returns the peak number of built-in workers that could receive messages. In a Kafka

@@ -54,6 +54,8 @@ func (r *run) ofQueue(i int, q *result.Queue) *run {
 	part.util = new(*r.util)
 	part.util.Handlers = q.Utilization.Handlers
 	part.util.Admission = q.Utilization.Admission
+	part.util.AttemptSeconds = q.Utilization.AttemptSeconds
+	part.util.WhileWaiting = q.Utilization.WhileWaiting
 	if q.Depth != nil {
 		part.meanReady = q.Depth.Mean
 	}
@@ -143,24 +145,30 @@ func (r *run) sufferingQueue() *queueRun {
 
 // explain returns the finding for the wait of the item's messages, or nil.
 func (q *queueRun) explain() *finding {
-	explain := q.explainItem
+	var f *finding
 	if q.consumer != nil {
-		explain = q.explainServiceQueue
+		f = q.explainServiceQueue()
+	} else {
+		f = q.orWhileWaiting(explainItem)
 	}
 
-	f := explain()
 	if f != nil {
 		f.queue = q.name
 	}
 	return f
 }
 
-func (q *queueRun) explainItem() *finding {
-	f := q.whole.sharedLimit()
+func explainItem(q *run) *finding {
+	whole := q.whole
+	if q.isWhileWaiting {
+		whole = cmp.Or(whole.whileWaiting(), whole)
+	}
+
+	f := whole.sharedLimit()
 	if f != nil {
 		f.evidence = joinSentences(f.evidence, "All queues share this limit.")
 		f.advice.set = slices.DeleteFunc(f.advice.set, func(set string) bool { return isSetOf(set, "workers.prefetch", "workers.concurrency") })
-	} else if f = firstFinding(newWorkerRun(q.run), ownRules); f != nil {
+	} else if f = firstFinding(newWorkerRun(q), ownRules); f != nil {
 		f.advice.set = q.itemSets(f.advice.set)
 	}
 	return f

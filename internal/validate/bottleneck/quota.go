@@ -1,7 +1,9 @@
 package bottleneck
 
 import (
+	"cmp"
 	"fmt"
+	"math"
 
 	"spillway/internal/result"
 )
@@ -33,10 +35,50 @@ func quota(r *run) *finding {
 		f.evidence += fmt.Sprintf(" It refused %s of the calls, whose retries cause further refusals.", percentText(float64(calls.Refused)/float64(calls.Calls)))
 	}
 	if w.RateLimit > 0 && w.RateLimit <= limit {
-		f.advice.text = "More handlers do not help. It takes a higher quota, or more messages in a call."
+		f.isChosen = true
+		f.advice = r.adviseAtQuota()
 		return f
 	}
 	f.advice.text = "With a rate limit, messages wait in the queue and keep their attempts; the throughput stays that of the quota."
 	f.advice.addSetting("workers.rate_limit", limit)
 	return f
+}
+
+// adviseAtQuota is the advice if the rate limit has all the room that the quota leaves.
+func (r *run) adviseAtQuota() advice {
+	a := advice{text: "No setting helps: it takes a higher quota, or more messages in a call."}
+	if len(r.profile.Topology.Queues) > 1 || r.whole != nil {
+		a.text = "All queues share the quota, so one gains only what another's rate limit gives up. It takes a higher quota to help all."
+	}
+	return a
+}
+
+// quotaRoom returns the calls per second that advice may use: the quota, less what the other items of topology.queues
+// need, with headroom. An item keeps what it has. Without a quota, it returns infinity.
+func (r *run) quotaRoom() float64 {
+	w := &r.profile.Workers
+	if w.Service.Quota == 0 {
+		return math.Inf(1)
+	}
+	if r.whole == nil {
+		return w.Service.Quota
+	}
+
+	room := w.Service.Quota
+	for _, other := range queuesOf(r.whole) {
+		if other.item != r.item {
+			room -= other.neededCalls()
+		}
+	}
+	present := cmp.Or(w.RateLimit, max(1, math.Floor(r.callRate())))
+	return min(w.Service.Quota, max(math.Floor(room), present))
+}
+
+// neededCalls returns the calls per second that an item needs with headroom, up to its rate limit.
+func (r *run) neededCalls() float64 {
+	needed := max(r.offeredRate/(1-r.retriedShare)/r.perCall(), r.callRate()) / targetUtilization
+	if limit := r.profile.Workers.RateLimit; limit > 0 {
+		return min(needed, limit)
+	}
+	return needed
 }

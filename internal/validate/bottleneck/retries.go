@@ -53,7 +53,7 @@ func (r *run) addRetries(f *finding) {
 		fix = r.retryRemedy() + "."
 	}
 	f.advice.text = joinSentences(fix, f.advice.text)
-	if r.attemptRate >= r.offeredRate && r.profile.Load.TotalBacklog() == 0 {
+	if r.attemptRate >= r.offeredRate && r.profile.Load.TotalBacklog() == 0 && !r.isWhileWaiting {
 		f.names = nil
 	}
 	f.names = append(f.names, result.BottleneckRetries)

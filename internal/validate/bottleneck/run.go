@@ -22,6 +22,8 @@ type run struct {
 	item     int                     // that queue, as an item of topology.queues
 	consumer *result.ServiceConsumer // or as a service's; otherwise nil
 
+	isWhileWaiting bool // the rates and utilizations are those of the time in which messages waited
+
 	loadSeconds  float64 // length of the measured load
 	offeredRate  float64 // rate of offered messages
 	finishedRate float64 // rate of finished messages

@@ -44,12 +44,15 @@ func rateLimit(r *workerRun) *finding {
 	if limit > 0 && explainsWait {
 		a := r.sizeWorkers(r.serviceTime)
 		a.text = "Raise the limit, unless a downstream needs it."
+		if r.quotaRoom() <= limit {
+			a = r.adviseAtQuota()
+		}
 		share := ""
 		if r.util.Admission != nil {
 			share = " " + percentText(r.handlerAdmissionShare()) + " of the time"
 		}
 		return &finding{
-			names: []string{result.BottleneckRateLimit}, advice: a, causedByProfile: true,
+			names: []string{result.BottleneckRateLimit}, advice: a, causedByProfile: true, isChosen: true,
 			evidence: fmt.Sprintf("The limit is %s attempts/s, and handlers wait for it%s%s.", numberText(limit), share, r.whileWaitingText()),
 		}
 	}
@@ -160,25 +163,37 @@ func prefetchHidesBacklog(r *workerRun) *finding {
 	return nil
 }
 
-// prefetchTooHigh applies if service times vary, and messages wait in one worker's buffer while
-// another worker is idle.
+// prefetchTooHigh applies if messages wait in one worker's buffer while another worker is idle: behind slow messages, or
+// because the first workers to subscribe took the backlog.
 func prefetchTooHigh(r *workerRun) *finding {
 	w := &r.profile.Workers
 	buffered := orZero(r.result.Stages.Prefetch)
-	loadIsSteady := len(r.profile.Load.Shape) == 0 && r.profile.Load.TotalBacklog() == 0 // a burst would fill the buffers too
-	onlyServiceTimesVary := (w.Service.Distribution != "fixed" || len(r.profile.Load.Classes) > 1) && loadIsSteady
 	enough := r.enoughPrefetch()
 	othersAreIdle := r.activeWorkers() > 1 && r.handlerOccupiedShare() < saturated
 	waitIsInBuffer := buffered >= saturated*r.wait.consume && buffered >= dominant*r.work
-	hoardsMessages := othersAreIdle && waitIsInBuffer
-	if onlyServiceTimesVary && hoardsMessages && w.Prefetch > enough {
-		return &finding{
-			names: []string{result.BottleneckPrefetch}, advice: r.lowerPrefetch(enough), causedByProfile: r.profile.SimulatedWork() >= dominant*r.serviceTime,
-			evidence: fmt.Sprintf("The prefetch is too high: messages wait %s in a worker's buffer behind slow ones, while handlers are idle %s of the time.",
-				formatSeconds(buffered), percentText(1-r.handlerOccupiedShare())),
-		}
+	if !othersAreIdle || !waitIsInBuffer || w.Prefetch <= enough {
+		return nil
 	}
-	return nil
+
+	// A burst fills all buffers, and leaves the handlers idle afterwards. Only a long wait shows that they were idle during it.
+	const longWait, longWaitInAttempts = 0.5, 10
+	wereIdleMeanwhile := r.isWhileWaiting && buffered >= max(longWait, longWaitInAttempts*r.serviceTime)
+	anyWorkerMayTakeThem := r.partitionLimit() == 0 && w.Ack != profile.AckAuto
+	loadIsSteady := len(r.profile.Load.Shape) == 0 && r.profile.Load.TotalBacklog() == 0
+	serviceTimesVary := w.Service.Distribution != "fixed" || len(r.profile.Load.Classes) > 1
+
+	f := &finding{names: []string{result.BottleneckPrefetch}, advice: r.lowerPrefetch(enough), causedByProfile: r.profile.SimulatedWork() >= dominant*r.serviceTime}
+	switch {
+	case loadIsSteady && serviceTimesVary:
+		f.evidence = fmt.Sprintf("The prefetch is too high: messages wait %s in a worker's buffer behind slow ones, while handlers are idle %s of the time.",
+			formatSeconds(buffered), percentText(1-r.handlerOccupiedShare()))
+	case wereIdleMeanwhile && anyWorkerMayTakeThem:
+		f.evidence = fmt.Sprintf("The prefetch is too high: messages wait %s in the buffers of about %.0f of %s workers, while the others are idle.",
+			formatSeconds(buffered), max(1, r.handlerOccupiedShare()*r.activeWorkers()), numberText(r.activeWorkers()))
+	default:
+		return nil
+	}
+	return f
 }
 
 // enoughPrefetch returns the prefetch that keeps the handlers busy during the round trip from an ack to the next delivery.
@@ -214,13 +229,28 @@ func handlerConcurrency(r *workerRun) *finding {
 		evidence:        fmt.Sprintf("Handlers are busy %s of the time%s.", percentText(r.handlerBusyShare()), r.whileWaitingText()),
 	}
 	if r.serviceTime > 0 {
-		f.evidence += fmt.Sprintf(" With %d handlers per worker, %s in total, and %s per attempt, they complete at most %s attempts/s.",
-			r.profile.Workers.Concurrency, numberText(r.totalHandlers()), formatSeconds(r.serviceTime), numberText(r.totalHandlers()*r.perCall()/r.serviceTime))
+		f.evidence = joinSentences(f.evidence, r.capacitySentence())
+	}
+	if failing := orNaN(r.util.Retries); failing >= significant && r.whole == nil { // it is not measured for an item
+		f.evidence += " Attempts that fail or time out take " + percentText(failing) + " of their time."
+	}
+	if b := &r.profile.Workers.Batch; b.Size > 0 && !r.batching().isSmall() && r.perCall()*b.PerMessage.Seconds() < dominant*r.serviceTime {
+		f.advice.text = "A larger workers.batch.size helps too, if the dependency accepts it."
 	}
 	if r.statementTime()+r.poolTime() >= dominant*r.serviceTime {
 		r.suspectDatabase(f)
 	}
 	return f
+}
+
+func (r *workerRun) capacitySentence() string {
+	unit := "attempt"
+	if r.profile.Workers.Batch.Size > 0 {
+		unit = "call of " + numberText(r.perCall()) + " messages"
+	}
+	return fmt.Sprintf("With %s per worker, %s in total, and %s per %s, they complete at most %s attempts/s.",
+		result.Plural(r.profile.Workers.Concurrency, "handler"), numberText(r.totalHandlers()), formatSeconds(r.serviceTime), unit,
+		numberText(r.totalHandlers()*r.perCall()/r.serviceTime))
 }
 
 // awaitingAdmission applies if the handlers are occupied, but partly by a wait that no other rule

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"spillway/internal/analysis/compare"
+	"spillway/internal/analysis/plan"
 	"spillway/internal/analysis/plan/builtin"
 	"spillway/internal/analysis/plan/userservice"
 	"spillway/internal/analysis/series"
@@ -68,6 +69,8 @@ func (f *planFlags) suggestNext(pl *planrun.Planner) []series.Next {
 // suggestWithoutRun is suggestNext for a plan that no run has verified.
 func (f *planFlags) suggestWithoutRun(pl *planrun.Planner, forPlan, forRun commandLine) []series.Next {
 	switch isConfirmed := pl.Plan.Met && pl.Plan.RunOfSettings != ""; {
+	case pl.Plan.Offer != nil:
+		return []series.Next{{Why: "Plan with the offer", Command: planCommand(forPlan.withSets(pl.Plan.Offer.Sets...), f.from, f.verify)}}
 	case len(pl.Plan.MissingRunSets) > 0:
 		out := filepath.Join(pl.Dir, "run")
 		run := forRun.withoutFlags("slo").withoutSets(pl.UnmeasuredKeys()...).withoutSets(userservice.RetryKeys...)
@@ -77,14 +80,24 @@ func (f *planFlags) suggestWithoutRun(pl *planrun.Planner, forPlan, forRun comma
 			{Why: "Plan again", Command: planCommand(forPlan, append(slices.Clone(f.from), out), f.verify)},
 		}
 	case pl.WhyNotRun() == "" && pl.Plan.Fleet != nil:
-		return []series.Next{{Why: "Run the scenario scaled down, and compare", Command: planCommand(forPlan, f.from, true)}}
+		return []series.Next{{Why: "Run the scenario scaled down, and compare" + f.lengthText(pl), Command: planCommand(forPlan, f.from, true)}}
 	case pl.WhyNotRun() == "" && !isConfirmed:
-		return []series.Next{{Why: "Run these settings and compare", Command: planCommand(forPlan, f.from, true)}}
+		return []series.Next{{Why: "Run these settings and compare" + f.lengthText(pl), Command: planCommand(forPlan, f.from, true)}}
 	case pl.Plan.HasOutageTable(), pl.Plan.Fleet != nil, pl.ExceedsRun(), isConfirmed, len(pl.Plan.Asked.Campaigns) > 0:
 		return []series.Next{{Why: "See every figure and reason", Command: shellCommand("report", pl.Dir)}}
 	default:
 		return []series.Next{{Why: "Measure what these settings sustain", Command: f.searchCommand(forRun, pl)}}
 	}
+}
+
+// lengthText says how long the verification takes, unless it is short.
+func (f *planFlags) lengthText(pl *planrun.Planner) string {
+	const short = 3 * time.Minute
+	length := pl.VerificationLength(f.verifyFor)
+	if length <= short {
+		return ""
+	}
+	return " (about " + plan.RoundText(length.Round(time.Minute).Seconds()) + ")"
 }
 
 // planCommand formats a plan with the given flags.
@@ -102,7 +115,7 @@ func (f *planFlags) searchCommand(r commandLine, pl *planrun.Planner) string {
 	pl.Base.Profile.AddSecrets(&secrets)
 	r = r.withSets(maskFlags(&secrets, "set", slices.Concat(pl.Base.Sets, pl.Plan.Sets()))...).withSets("faults=[]", "load.backlog=0")
 	if f.rate > 0 {
-		r = r.withSets("load.rate=" + strconv.FormatFloat(pl.Request.Rate/float64(pl.Plan.Asked.Stacks*pl.Plan.Asked.Queues), 'f', -1, 64))
+		r = r.withSets("load.rate=" + strconv.FormatFloat(pl.Plan.Asked.RatePerSecond/float64(pl.Plan.Asked.Stacks*pl.Plan.Asked.Queues), 'f', -1, 64))
 	}
 	if f.outage > 0 {
 		r = r.withFlag("for", "outage").withFlag("longest", f.outage.String())

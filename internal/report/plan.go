@@ -116,8 +116,12 @@ func scenarioSentences(a *plan.Plan) []string {
 	for _, o := range a.Objectives {
 		lines = append(lines, "Objective: "+o.Expression)
 	}
-	if implied := a.ImpliedObjective(); implied != "" {
-		lines = append(lines, "Implied objective: "+implied+".")
+	for _, implied := range a.ImpliedObjectives() {
+		if implied.OK {
+			lines = append(lines, "Implied objective: "+implied.Text+".")
+		} else {
+			lines = append(lines, "Implied objective, missed: "+implied.Text+".")
+		}
 	}
 	if backlog := table.PeakBacklogText(a); backlog != "" {
 		lines = append(lines, "Backlog: "+backlog+".")
@@ -127,6 +131,13 @@ func scenarioSentences(a *plan.Plan) []string {
 
 func planDetails(a *plan.Plan) []string {
 	lines := append(scenarioSentences(a), asSentences(a.Misses)...)
+	if a.Offer != nil {
+		lines = append(lines, "Offer: "+table.OptionText(a.Offer)+".")
+	}
+	if a.Alternative != nil {
+		lines = append(lines, "Instead of the recommended settings: "+table.OptionText(a.Alternative)+".")
+	}
+
 	switch v := a.Verification; {
 	case v != nil && v.Met:
 		lines = append(lines, "Verified by a run: "+v.Run+".")

@@ -23,7 +23,6 @@ import (
 	"cmp"
 	"slices"
 	"strconv"
-	"strings"
 	"time"
 
 	"spillway/internal/analysis/series"
@@ -66,6 +65,12 @@ type Plan struct {
 	Retries  []RetryRow `json:"retries,omitempty"`  // for an outage, changed retries or objectives of a class: the current settings, and the recommended ones if they differ
 	Scenario *Scenario  `json:"scenario,omitempty"` // for the built-in workers
 
+	// These are set only for the built-in workers.
+	Implied      []Implied `json:"implied,omitempty"`
+	Offer        *Option   `json:"offer,omitempty"`       // for a missed plan: a change that it does not make, and that meets the objectives
+	Alternative  *Option   `json:"alternative,omitempty"` // the best solution with another remedy
+	NoRunDecides bool      `json:"-"`                     // the plan stays undecided even after a verification
+
 	// The remaining fields are set only for a user's service.
 	Assumption string `json:"assumption,omitempty"` // what an extrapolated number of instances assumes
 	// RunOfSettings is the id of a run that had the recommended instances at the requested constant rate.
@@ -85,6 +90,9 @@ func New(req Request) *Plan {
 	notes := []string{}
 	if req.constantPeakFor > 0 {
 		notes = append(notes, "a percentile needs a constant rate, so the plan is for a peak that never ends, without scaling down")
+	}
+	if req.limitsAgeForPercentile {
+		notes = append(notes, "in varying traffic, a percentile is judged by the oldest age, which must be 100 ms below its limit")
 	}
 	return &Plan{
 		Schema:  Schema,
@@ -149,19 +157,40 @@ func (p *Plan) HasOutageTable() bool { return len(p.Retries) > 0 && p.Asked.Outa
 // HasVaryingTraffic reports whether the built-in workers were planned for a peak or for recorded traffic.
 func (p *Plan) HasVaryingTraffic() bool { return p.Scenario != nil && p.Scenario.Traffic != "" }
 
-// ImpliedObjective returns what the plan has required in place of an objective that was not given, or "".
-func (p *Plan) ImpliedObjective() string {
+// Implied is a requirement of a plan that no --slo has stated.
+type Implied struct {
+	Text string `json:"text"`
+	OK   bool   `json:"ok"`
+}
+
+// What a plan requires in place of an objective that was not given.
+const (
+	KeepUpWithLoad = "keep up with the load"
+	KeepUpWithPeak = "keep up with the busiest minute; an --slo on " + OldestPath + " allows a backlog"
+)
+
+// ImpliedObjectives returns Implied. A plan for a user's service, or of an earlier release, has at most one that follows
+// from its other fields.
+func (p *Plan) ImpliedObjectives() []Implied {
 	switch {
-	case p.HasVaryingTraffic() && !slices.ContainsFunc(p.Objectives, limitsAge):
-		return "keep up with the busiest minute; an --slo on " + OldestPath + " allows a backlog"
+	case len(p.Implied) > 0:
+		return p.Implied
+	case p.HasVaryingTraffic() && len(p.Objectives) == 0:
+		return []Implied{{KeepUpWithPeak, true}}
 	case len(p.Objectives) == 0 && p.Asked.Backlog == 0 && p.Fleet == nil:
-		return "keep up with the load"
+		return []Implied{{KeepUpWithLoad, true}}
 	default:
-		return ""
+		return nil
 	}
 }
 
-func limitsAge(o result.ThresholdOutcome) bool { return strings.Contains(o.Expression, OldestPath) }
+// Option is settings other than the plan's.
+type Option struct {
+	Name      string   `json:"name,omitempty"` // the remedies of an alternative, in words
+	Sets      []string `json:"sets"`           // as arguments of --set
+	Outcome   string   `json:"outcome"`        // their main figures in words, and what they give up
+	Simulated Figures  `json:"simulated"`
+}
 
 // MarkUndecided makes the plan undecided, with no objective passing.
 func (p *Plan) MarkUndecided(why string) {

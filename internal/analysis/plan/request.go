@@ -49,7 +49,8 @@ type Request struct {
 	Traffic     *Traffic      // recorded traffic
 	TrafficFile *TrafficFile  // where Traffic is from; may be nil
 
-	constantPeakFor time.Duration // the length of the peak that MakePeakConstant has turned into Rate; otherwise 0
+	constantPeakFor        time.Duration // the length of the peak that MakePeakConstant has turned into Rate; otherwise 0
+	limitsAgeForPercentile bool          // LimitAgeForPercentiles has changed an objective
 
 	// These apply only to a user's service.
 	StartTime      time.Duration // how long a new instance takes until it consumes; 0 means a minute
@@ -226,6 +227,31 @@ func (r *Request) MakePeakConstant() {
 	r.constantPeakFor = r.PeakFor
 	r.Peak = 0
 	r.PeakFor = 0
+}
+
+// LimitAgeForPercentiles replaces each upper limit on a percentile of the latency in varying traffic by one on the
+// oldest age, which proves it. That limit is lower by the interval at which ages are sampled.
+func (r *Request) LimitAgeForPercentiles() {
+	if r.Peak == 0 && r.Traffic == nil {
+		return
+	}
+
+	r.SLOs = slices.Clone(r.SLOs)
+	for i := range r.SLOs {
+		t := &r.SLOs[i]
+		class, path := result.SplitClass(t.Path)
+		isUpperLimit := t.Op == "<" || t.Op == "<="
+		if !limitsPercentile(*t) || !strings.HasPrefix(path, "latency_seconds.sojourn.") || !isUpperLimit || t.Value <= SamplingInterval.Seconds() {
+			continue
+		}
+
+		t.Path = OldestPath
+		if class != "" {
+			t.Path = result.ClassPath(class, OldestPath)
+		}
+		t.Value = (seconds(t.Value).Round(time.Microsecond) - SamplingInterval).Seconds()
+		r.limitsAgeForPercentile = true
+	}
 }
 
 func limitsPercentile(t profile.Threshold) bool {

@@ -91,10 +91,10 @@ func (pl *Planner) computePlan(runs []plan.Run, sets []string) (err error) {
 	return nil
 }
 
-// makePeakConstant applies Request.MakePeakConstant, except to an outage of a user's service, in which no
-// percentile is predicted at any rate.
+// makePeakConstant applies Request.MakePeakConstant for a user's service, except to an outage, in which no
+// percentile is predicted at any rate. A plan for the built-in workers compares that with another way.
 func (pl *Planner) makePeakConstant(p *profile.Profile) {
-	if !p.Service.Configured() || pl.Request.Outage == 0 {
+	if p.Service.Configured() && pl.Request.Outage == 0 {
 		pl.Request.MakePeakConstant()
 	}
 }

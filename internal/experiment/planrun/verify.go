@@ -83,6 +83,22 @@ func (pl *Planner) Verify(ctx context.Context, o VerifyOptions) error {
 	return exit.WithWriteError(err, closeErr)
 }
 
+// VerificationLength returns about how long Verify takes with a VerifyOptions.Length, or 0 if it would fail.
+func (pl *Planner) VerificationLength(length time.Duration) time.Duration {
+	var check *plan.Check
+	var err error
+	if pl.service != nil {
+		check, err = pl.service.NewCheck(length)
+	} else {
+		check, err = builtin.PrepareCheck(pl.Plan, pl.Request, pl.Base.Profile, length)
+	}
+
+	if err != nil {
+		return 0
+	}
+	return check.Length() + runOverhead
+}
+
 // choosesDrain reports whether the user has left the drain.timeout of the plan's runs to the planner.
 func (pl *Planner) choosesDrain(*profile.Profile) bool {
 	inProfile := pl.source != nil && loader.SetsDrainTimeout(*pl.source, nil)

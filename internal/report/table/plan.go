@@ -9,6 +9,7 @@ import (
 
 	"spillway/internal/analysis/format"
 	"spillway/internal/analysis/plan"
+	"spillway/internal/profile"
 	"spillway/internal/result"
 )
 
@@ -102,6 +103,19 @@ func PeakBacklogText(p *plan.Plan) string {
 	default:
 		return backlog + ", drained " + drainFigure.rangeText(figures, &p.Least, &p.Greatest) + " later"
 	}
+}
+
+// OptionText gives other settings than the plan's as flags, with what they bring. It is "" for nil.
+func OptionText(o *plan.Option) string {
+	if o == nil {
+		return ""
+	}
+
+	var words []string
+	for _, set := range o.Sets {
+		words = append(words, "--set "+profile.ShellWord(set))
+	}
+	return cmp.Or(strings.Join(words, " "), "the current settings") + ": " + o.Outcome
 }
 
 // hasValue reports whether a row has more than its name and dashes.

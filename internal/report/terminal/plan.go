@@ -41,9 +41,11 @@ func PlanScreen(p *plan.Plan, run *result.Result, columns int) Screen {
 	s.Fields = slices.Concat(tableFields(drainTable(p), minDrainRows, columns, 3, 2), wholeTable(retries, columns), s.Fields, []Field{
 		wholeField("Outage", 2, outageText(p)),
 		wholeField("Why", 3, append(p.OtherMisses(), p.Undecided)...),
-		listField("Objectives", 3, objectiveTexts(p)...),
+		objectivesField(p),
+		wholeField("Offer", 2, table.OptionText(p.Offer)),
 		wholeField("Backlog", 1, table.PeakBacklogText(p)),
 		{Label: "Settings", Text: settingsText(p), Lines: 5, Whole: p.HasOutageTable() || len(p.ClassesWithObjective()) > 0},
+		wholeField("Or", 2, alternativeText(p)),
 		listField("Instances", 0, table.InstanceTexts(p)...),
 		figuresField(p),
 		wholeField("Headroom", 2, table.HeadroomTexts(p)...),
@@ -106,6 +108,22 @@ func filesText(f *plan.Fleet) string {
 	return "see " + strings.Join(f.Files, ", ")
 }
 
+// alternativeText has no flags, which would take several lines. The full text has them.
+func alternativeText(p *plan.Plan) string {
+	if p.Alternative == nil {
+		return ""
+	}
+	return p.Alternative.Name + ": " + p.Alternative.Outcome
+}
+
+// objectivesField is never left out if the objectives have made the plan missed.
+func objectivesField(p *plan.Plan) Field {
+	if len(p.Misses) > 0 {
+		return wholeField("Objectives", 3, objectiveTexts(p)...)
+	}
+	return listField("Objectives", 3, objectiveTexts(p)...)
+}
+
 // objectiveTexts returns the objectives, those that are not met first.
 func objectiveTexts(p *plan.Plan) []string {
 	var met, others []string
@@ -121,8 +139,13 @@ func objectiveTexts(p *plan.Plan) []string {
 		}
 	}
 	// The verdict of a plan that only keeps up needs no explanation, and the field "Not checked" names the latency.
-	if implied := p.ImpliedObjective(); implied != "" && (p.HasVaryingTraffic() || len(p.Misses) > 0) {
-		others = append(others, "implied: "+implied)
+	for _, implied := range p.ImpliedObjectives() {
+		switch {
+		case !implied.OK:
+			others = append(others, "missed, implied: "+implied.Text)
+		case p.HasVaryingTraffic() || (len(p.Misses) > 0 && len(p.Implied) == 0):
+			met = append(met, "implied: "+implied.Text)
+		}
 	}
 	return append(others, met...)
 }

@@ -73,8 +73,15 @@ func (w *planWriter) writeVerdict(p *plan.Plan) {
 		status, text := objectiveText(p, o)
 		w.line("  %-7s %s", status, text)
 	}
-	if implied := p.ImpliedObjective(); implied != "" {
-		w.line("  implied %s", implied)
+	for _, implied := range p.ImpliedObjectives() {
+		if implied.OK {
+			w.line("  implied %s", implied.Text)
+		} else {
+			w.line("  missed  %s (implied)", implied.Text)
+		}
+	}
+	if p.Offer != nil {
+		w.line("Offer: %s.", table.OptionText(p.Offer))
 	}
 	if onlyKeepsUp(p) {
 		w.line("  Add a latency objective with --slo.")
@@ -131,6 +138,9 @@ func (w *planWriter) writeSettings(p *plan.Plan) {
 	}
 	if text := table.ScalerText(p.Fleet); text != "" {
 		w.line("  autoscaler: %s", text)
+	}
+	if p.Alternative != nil {
+		w.line("  or %s", table.OptionText(p.Alternative))
 	}
 	for _, note := range p.Notes {
 		w.line("  %s", note)

@@ -17,7 +17,7 @@ import (
 // attemptsPerMessage returns the mean number of attempts of a message, with full batches.
 func (m *model) attemptsPerMessage(class *profile.Workers) float64 {
 	attempts := m.profile.Retry.Attempts
-	_, timeoutShare := workWithinTimeout(class, batchWorkTime(m.profile))
+	_, timeoutShare := m.calls.of(class, batchWorkTime(m.profile))
 	callFails := class.Fail.Transient + (1-class.Fail.Transient)*timeoutShare
 	if !poisonsBatches(class) {
 		return queueing.Amplification(callFails, attempts)
@@ -34,9 +34,38 @@ func hasPoisonedBatches(p *profile.Profile) bool {
 	return slices.ContainsFunc(p.WorkersByClass(), func(class profile.Workers) bool { return poisonsBatches(&class) })
 }
 
+// hopelessClasses returns for each class whether all of its calls fail or time out.
+func hopelessClasses(p *profile.Profile) (hopeless []bool) {
+	for _, class := range p.WorkersByClass() {
+		_, timeoutShare := workWithinTimeout(&class, 0)
+		hopeless = append(hopeless, class.Fail.Transient >= 1 || timeoutShare >= 1)
+	}
+	return hopeless
+}
+
+// chanceOfFailure returns the highest share of chance failures in a class that can succeed.
+func chanceOfFailure(m *model) (share float64) {
+	for i, class := range m.profile.WorkersByClass() {
+		if !m.hopeless[i] {
+			share = max(share, class.Fail.Transient)
+		}
+	}
+	return share
+}
+
+// parkedPerDay returns how many messages of one queue fail every attempt by chance in a day.
+func parkedPerDay(m *model) float64 {
+	return meanOverClasses(m.profile, func(class *profile.Workers) float64 {
+		if class.Fail.Transient >= 1 { // that is no chance
+			return 0
+		}
+		return plan.ParkedIn(plan.Day, m.req.Rate/m.totalQueues(), class.Fail.Transient, m.profile.Retry.Attempts)
+	})
+}
+
 // innocentParkedPerDay estimates how many valid messages meet a poison message in every one of their batches. That is
 // too rare to show in a short simulation, which does show how often their attempts fail.
-func (m *model) innocentParkedPerDay(f *Forecast) float64 {
+func innocentParkedPerDay(m *model, f *Forecast) float64 {
 	if !hasPoisonedBatches(m.profile) || m.req.Outage > 0 {
 		return 0
 	}
@@ -46,12 +75,12 @@ func (m *model) innocentParkedPerDay(f *Forecast) float64 {
 	poison := o.Parked[retry.PermanentFailure]
 	failures := max(0, o.Retries-poison*int64(attempts-1))
 	failShare := float64(failures) / float64(max(1, o.Offered-poison+failures))
-	return max(0, plan.ParkedIn(plan.Day, m.req.Rate, failShare, attempts)-m.totalQueues()*m.parkedPerDay())
+	return max(0, plan.ParkedIn(plan.Day, m.req.Rate, failShare, attempts)-m.totalQueues()*parkedPerDay(m))
 }
 
 // callSeconds is handlerSeconds for one class.
 func (m *model) callSeconds(class *profile.Workers) float64 {
-	work, _ := workWithinTimeout(class, batchWorkTime(m.profile))
+	work, _ := m.calls.of(class, batchWorkTime(m.profile))
 	usual := work + m.calibration.Database.Mean().Seconds()
 	fail := &class.Fail
 	if fail.Time == 0 {
@@ -60,6 +89,25 @@ func (m *model) callSeconds(class *profile.Workers) float64 {
 
 	share := fail.Transient + fail.Unknown + fail.Permanent
 	return (1-share)*usual + share*min(fail.Time, class.HandlerTimeout).Seconds()
+}
+
+// callTimes remembers the results of workWithinTimeout, which integrates a distribution, and which every formula needs.
+type callTimes map[callKind]struct{ mean, timeoutShare float64 }
+
+type callKind struct {
+	service profile.ServiceTime
+	timeout time.Duration
+	extra   float64
+}
+
+func (known callTimes) of(class *profile.Workers, extra float64) (mean, timeoutShare float64) {
+	kind := callKind{class.Service, class.HandlerTimeout, extra}
+	call, isKnown := known[kind]
+	if !isKnown {
+		call.mean, call.timeoutShare = workWithinTimeout(class, extra)
+		known[kind] = call
+	}
+	return call.mean, call.timeoutShare
 }
 
 // workWithinTimeout returns the mean seconds of a call's work, which ends at the handler's timeout, and the fraction of the
@@ -90,7 +138,7 @@ func workWithinTimeout(class *profile.Workers, extra float64) (mean, timeoutShar
 }
 
 // retryRounds returns how many retry delays pass until the retries add all but 1 % of their final load.
-func (m *model) retryRounds() (rounds int) {
+func retryRounds(m *model) (rounds int) {
 	const negligible = 0.01
 	most := m.profile.Retry.Attempts - 1
 	for _, class := range m.profile.WorkersByClass() {
@@ -115,7 +163,7 @@ func (m *model) steadyState() (maxDelay, buildUp time.Duration) {
 	const delayInCalls = 10          // the jitter of a delay then spans several calls
 	const minDelay = 2 * time.Second // a quota refills in half of that
 	topology := &m.profile.Topology
-	rounds := m.retryRounds()
+	rounds := retryRounds(m)
 	if rounds == 0 {
 		return 0, 0
 	}

@@ -26,7 +26,7 @@ func (m *model) simulatesWholeBacklog() bool {
 }
 
 // fitBacklog sets the part of any backlog that is simulated, and a load that outlasts it.
-func (m *model) fitBacklog() {
+func fitBacklog(m *model) {
 	if m.req.Backlog == 0 && !m.hasCampaign() {
 		return
 	}
@@ -39,7 +39,7 @@ func (m *model) fitBacklog() {
 	load.Warmup = 0
 	load.Duration = plan.ExtraLoadTime
 	if m.req.Outage > 0 {
-		load.Duration = m.loadDuration()
+		load.Duration = loadDuration(m)
 	}
 	// Add the drain times of the pessimistic case or, if that never drains, of the measured speed. Only that of a
 	// campaign is an upper bound.
@@ -97,10 +97,12 @@ func (pl *planner) addDrainTable() error {
 	if pl.req.Backlog == 0 || hasQueues(m.profile) { // each queue has a count of its own
 		return nil
 	}
+
+	d := pl.chosen.candidate.design
+	d.sizesConcurrency = nil
+	d.concurrency = []int{m.profile.Workers.Concurrency}
 	for _, workers := range plan.DrainTableCounts(pl.original.Workers.Count, m.profile.Workers.Count, plan.MaximumOf("workers.count")) {
-		resized := *m.profile
-		other := m.withProfile(&resized)
-		pl.sizerOf(other).applySizing(sizing{workers: []int{workers}, concurrency: pl.size.concurrency, prefetchHeadroom: pl.size.prefetchHeadroom})
+		other := pl.configure(d, []int{workers}).model
 		f, err := other.simulate(plan.SearchEvents, 1)
 		if err != nil {
 			return err

@@ -66,16 +66,16 @@ func (m *model) campaignSeconds() float64 {
 }
 
 // drainObjective returns the shortest time that an objective gives the backlog of a class, in seconds, or 0 if none does.
-func (m *model) drainObjective(class string) float64 {
-	return m.req.LimitOn(result.ClassPath(class, plan.DrainPath))
+func drainObjective(req *plan.Request, class string) float64 {
+	return req.LimitOn(result.ClassPath(class, plan.DrainPath))
 }
 
 // longestCampaign returns how old a message of a campaign may be at its first attempt: as old as its objective allows, or
-// else as with the current workers.
-func (m *model) longestCampaign() (longest time.Duration) {
+// else as with these workers.
+func longestCampaign(m *model) (longest time.Duration) {
 	for _, c := range m.profile.Load.Classes {
 		if c.Backlog > 0 {
-			limit := cmp.Or(m.drainObjective(c.Name), m.pessimisticCase().campaignSeconds())
+			limit := cmp.Or(drainObjective(&m.req, c.Name), m.pessimisticCase().campaignSeconds())
 			longest = max(longest, seconds(min(plan.Day.Seconds(), limit)))
 		}
 	}
@@ -83,9 +83,9 @@ func (m *model) longestCampaign() (longest time.Duration) {
 }
 
 // workersForCampaign returns the fewest workers with which each campaign can meet its objective.
-func (m *model) workersForCampaign() (workers int) {
+func workersForCampaign(m *model) (workers int) {
 	for _, c := range m.profile.Load.Classes {
-		limit := m.drainObjective(c.Name)
+		limit := drainObjective(&m.req, c.Name)
 		if limit == 0 || c.Backlog == 0 {
 			continue
 		}
@@ -95,18 +95,18 @@ func (m *model) workersForCampaign() (workers int) {
 		alone := m.clone()
 		alone.profile.Load.Classes = []profile.Class{c}
 		// A drain may use the workers fully, so multiply by the MaxUtilisation that workersFor divides by.
-		workers = max(workers, alone.workersFor(plan.MaxUtilisation*float64(c.Backlog)/limit))
+		workers = max(workers, workersFor(alone, plan.MaxUtilisation*float64(c.Backlog)/limit))
 	}
 	return workers
 }
 
 // simulateOutageInCampaign returns the worse of two forecasts. An outage at the start of the campaign meets the most
 // messages, and one at its end delays the last of them the longest.
-func (m *model) simulateOutageInCampaign(how simulator, events, runs float64) (*Forecast, error) {
+func simulateOutageInCampaign(m *model, how simulator, events, runs float64) (*Forecast, error) {
 	const roughEvents = plan.SearchEvents / 16
 	const nearEnd = 0.98
 	early, err := how.repeat(m.profile, m.calibration, events, runs)
-	if err != nil || len(m.findMisses(early)) > 0 && runs == 1 { // a search needs no second miss
+	if err != nil || len(findMisses(m, early)) > 0 && runs == 1 { // a search needs no second miss
 		return early, err
 	}
 	p := *m.profile
@@ -139,26 +139,17 @@ func (f *Forecast) campaignEnd() (end time.Duration) {
 
 // earliestDrainText names the limit that keeps a backlog from draining in time although the workers could, and the
 // earliest time that it allows. It returns "" if there is no such limit.
-func (pl *planner) earliestDrainText() string {
-	m := pl.model
-	what := "the backlog"
-	drain := m.drainTime(pl.forecast)
-	isLate := m.req.Backlog > 0 && m.req.Within > 0 && result.OrZero(drain) > m.req.Within.Seconds()
-	for _, c := range m.profile.Load.Classes {
-		own := plan.NumberAt(pl.forecast.Result, result.ClassPath(c.Name, plan.DrainPath))
-		if limit := m.drainObjective(c.Name); limit > 0 && result.OrZero(own) >= limit {
-			what = c.Name
-			drain = own
-			isLate = true
-		}
-	}
+func earliestDrainText(m *model, e evidence) string {
+	_, path := result.SplitClass(e.objective.Path)
+	isOfBacklog := path == plan.DrainPath || (e.kind == slowDrain && m.req.Backlog > 0)
 	if m.hasCampaign() {
 		m = m.ofCampaign()
 	}
+
 	limit := m.tightestBound()
-	if !isLate || limit == m.workerBound() {
+	if !isOfBacklog || math.IsInf(e.figure, 1) || limit == m.workerBound() {
 		return ""
 	}
 	return fmt.Sprintf("the limit of %s is %s with any number of workers, so %s drains in %s at the earliest",
-		limit.name, format.Rate(m.capacity()), what, result.DurationText(*drain))
+		limit.name, format.Rate(m.capacity()), cmp.Or(e.miss.class, "the backlog"), result.DurationText(e.figure))
 }

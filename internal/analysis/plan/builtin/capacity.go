@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"spillway/internal/analysis/format"
+	"spillway/internal/analysis/plan/sim"
 	"spillway/internal/profile"
 )
 
@@ -15,6 +16,9 @@ type bound struct {
 	name        string
 	whenReached string // what happens at the limit, for Plan.Limits; "" if the bound is not listed there
 	rate        float64
+	stage       sim.Stage // where messages wait at the limit
+	item        int       // of topology.queues, for a limit of one
+	isQuota     bool
 }
 
 // throughputBounds returns the throughput limits imposed by the settings and the servers.
@@ -26,32 +30,39 @@ func (m *model) throughputBounds() []bound {
 func (m *model) sharedBounds() (bounds []bound) {
 	p := m.profile
 	workers := &p.Workers
-	addCalls := func(key string, value float64, whenReached string, callsPerSecond float64) {
+	addCalls := func(key string, value, callsPerSecond float64, b bound) {
 		if value > 0 {
-			bounds = append(bounds, bound{key + "=" + format.Exact(value), whenReached, callsPerSecond * messagesPerCall(p)})
+			b.name = key + "=" + format.Exact(value)
+			b.rate = callsPerSecond * messagesPerCall(p)
+			bounds = append(bounds, b)
 		}
 	}
-	addCalls("workers.service.quota", workers.Service.Quota, "the dependency's quota is used up", workers.Service.Quota)
+
+	quota := workers.Service.Quota
+	addCalls("workers.service.quota", quota, quota, bound{whenReached: "the dependency's quota is used up", stage: sim.AtRateLimit, isQuota: true})
 	if pool := m.calibration.totalPoolSize(p); pool > 0 {
-		addCalls("workers.pool_size", float64(m.calibration.poolSize(p)), "all database connections are in use", float64(pool)/m.transactionSeconds())
+		addCalls(poolKey, float64(m.calibration.poolSize(p)), float64(pool)/m.transactionSeconds(),
+			bound{whenReached: "all database connections are in use", stage: sim.AtPool})
 	}
-	addCalls("workers.rate_limit", workers.RateLimit, "workers.rate_limit is reached", workers.RateLimit)
+	addCalls(rateLimitKey, workers.RateLimit, workers.RateLimit, bound{whenReached: rateLimitKey + " is reached", stage: sim.AtRateLimit})
 	for i, q := range p.Topology.Queues {
-		key := workersKey(p, i, "rate_limit")
-		addCalls(key, q.Workers.RateLimit, key+" is reached", q.Workers.RateLimit/m.attemptShareOfQueue(i))
+		if key, limit := keyOfItem(p, i, rateLimitKey), q.Workers.RateLimit; limit > 0 {
+			addCalls(key, limit, limit/attemptShareOfQueue(m, i), bound{whenReached: key + " is reached", stage: sim.AtRateLimit, item: i})
+		}
 	}
-	if meanWorkTime(p) > 0 {
-		slots := float64(workers.Service.Slots)
-		addCalls("workers.service.slots", slots, "the dependency that handlers call is saturated", slots/meanWorkTime(p))
+	if slots := float64(workers.Service.Slots); slots > 0 && meanWorkTime(p) > 0 {
+		addCalls("workers.service.slots", slots, slots/meanWorkTime(p), bound{whenReached: "the dependency that handlers call is saturated", stage: sim.AtSlots})
 	}
+
 	if workers.Service.InTransaction {
-		bounds = append(bounds, bound{"the busiest stock row", "the busiest stock row is always locked", 1 / (busiestRowShare(&p.Load) * m.transactionSeconds())})
+		rate := 1 / (busiestRowShare(&p.Load) * m.transactionSeconds())
+		bounds = append(bounds, bound{name: "the busiest stock row", whenReached: "the busiest stock row is always locked", rate: rate, stage: sim.AtRowLock})
 	}
-	switch servers := m.calibration.ceilingFor(m.handlerCount(), meanWorkTime(m.profile)); {
+	switch servers := m.calibration.ceilingFor(p); {
 	case m.calibration.hasMeasuredCeiling():
-		bounds = append(bounds, bound{"broker and database", "broker or database is saturated", servers})
+		bounds = append(bounds, bound{name: "broker and database", whenReached: "broker or database is saturated", rate: servers, stage: sim.AtServers})
 	case servers > 0:
-		bounds = append(bounds, bound{"the highest measured rate", "", servers})
+		bounds = append(bounds, bound{name: "the highest measured rate", rate: servers, stage: sim.AtServers})
 	}
 	return bounds
 }
@@ -71,7 +82,7 @@ func busiestRowShare(load *profile.Load) float64 {
 }
 
 // attemptShareOfQueue returns the fraction of the attempts that the i-th item of topology.queues gets.
-func (m *model) attemptShareOfQueue(i int) float64 {
+func attemptShareOfQueue(m *model, i int) float64 {
 	return m.ofQueue(i).attemptRate(shareOfQueue(m.profile, i)) / m.attemptRate(1)
 }
 
@@ -79,22 +90,23 @@ func (m *model) attemptShareOfQueue(i int) float64 {
 // load at which the workers of one item reach theirs.
 func (m *model) workerBound() bound {
 	if !hasQueues(m.profile) {
-		return m.boundOfOneQueue("the handlers", "all handlers", "workers.prefetch")
+		return m.boundOfOneQueue("the handlers", "all handlers", prefetchKey)
 	}
 	var bounds []bound
 	for i, q := range m.profile.Topology.Queues {
-		b := m.ofQueue(i).boundOfOneQueue("the handlers of "+q.Name, "all handlers of "+q.Name, workersKey(m.profile, i, "prefetch"))
-		b.rate /= m.attemptShareOfQueue(i)
+		b := m.ofQueue(i).boundOfOneQueue("the handlers of "+q.Name, "all handlers of "+q.Name, keyOfItem(m.profile, i, prefetchKey))
+		b.item = i
+		b.rate /= attemptShareOfQueue(m, i)
 		bounds = append(bounds, b)
 	}
 	return tightestOf(bounds)
 }
 
 // boundOfOneQueue returns the limit of the handlers, or of their prefetch if that leaves them idle. The arguments name them.
-func (m *model) boundOfOneQueue(handlers, allHandlers, prefetchKey string) bound {
+func (m *model) boundOfOneQueue(handlers, allHandlers, prefetchPath string) bound {
 	workers := &m.profile.Workers
 	busy := m.handlerSeconds() + m.sleepSeconds()
-	handlerRate := float64(m.handlerCount()) * messagesPerCall(m.profile) / busy
+	handlerRate := float64(m.profile.TotalHandlers()) * messagesPerCall(m.profile) / busy
 	idle := m.refillSeconds()
 	if workers.Prefetch < workers.Batch.Size { // no batch can fill
 		idle += workers.Batch.Linger.Seconds()
@@ -102,11 +114,12 @@ func (m *model) boundOfOneQueue(handlers, allHandlers, prefetchKey string) bound
 	if prefetchRate := float64(workers.Count*workers.Prefetch) / (busy + idle); prefetchRate < handlerRate {
 		// A negligible idle time lowers the rate too, but is not blamed on the prefetch.
 		if idle > idleShare*m.handlerSeconds() || workers.Prefetch < workers.Concurrency*workers.Batch.Size {
-			return bound{fmt.Sprintf("%s=%d", prefetchKey, workers.Prefetch), "the prefetch limit leaves handlers idle", prefetchRate}
+			name := fmt.Sprintf("%s=%d", prefetchPath, workers.Prefetch)
+			return bound{name: name, whenReached: "the prefetch limit leaves handlers idle", rate: prefetchRate, stage: sim.InQueue}
 		}
 		handlerRate = prefetchRate
 	}
-	return bound{handlers, allHandlers + " are busy", handlerRate}
+	return bound{name: handlers, whenReached: allHandlers + " are busy", rate: handlerRate, stage: sim.InQueue}
 }
 
 // idleShare is the fraction of a handler's time that it may spend waiting for the next delivery
@@ -143,10 +156,12 @@ func (m *model) utilisationAt(rate float64) float64 {
 	return m.attemptRate(rate) / m.attemptCapacity()
 }
 
-func (m *model) handlerCount() int { return m.profile.TotalHandlers() }
-
 // messagesPerCall returns the most messages that one call of a handler can have.
 func messagesPerCall(p *profile.Profile) float64 {
+	if p.Workers.Batch.Size == 0 {
+		return 1
+	}
+
 	most := 1
 	for _, w := range p.WorkersByQueue() {
 		most = max(most, w.MostPerCall())

@@ -4,10 +4,10 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
-	"strings"
 
 	"spillway/internal/analysis/format"
 	"spillway/internal/analysis/plan"
+	"spillway/internal/analysis/plan/sim"
 	"spillway/internal/profile"
 	"spillway/internal/result"
 )
@@ -17,19 +17,22 @@ import (
 const poisonCause = "a permanent failure fails its whole batch; set workers.batch.on_failure=each"
 
 // parkedText says how many messages run out of retries, and why.
-func (m *model) parkedText(f *Forecast) string {
+func parkedText(m *model, f *Forecast) string {
 	p := m.profile
-	cause := "raise retry.attempts, retry.max_age or retry.tokens"
-	switch timeout := p.Workers.HandlerTimeout; {
-	case slices.ContainsFunc(p.WorkersByClass(), func(class profile.Workers) bool { return class.Service.MeanTime() >= timeout/2 }):
-		cause = "handlers exceed workers.handler_timeout=" + timeout.String()
+	cause := retriesOf(p).String() + " add up to " + survivedText(p)
+	switch byReason := f.Result.Messages.ParkedByReason; {
 	case f.FirstRun.OverQuota > 0:
 		cause = "calls exceed workers.service.quota; set workers.rate_limit to it"
+	case f.FirstRun.Timeouts > 0 && m.req.Outage == 0:
+		cause = "handlers exceed workers.handler_timeout=" + p.Workers.HandlerTimeout.String()
 	case hasPoisonedBatches(p):
 		cause = poisonCause
-	case m.req.Outage > 0 && f.Result.Messages.ParkedByReason["attempts-exhausted"] > 0:
-		cause = retriesOf(p).String() + " add up to " + survivedText(p)
+	case byReason["budget-exhausted"] > byReason["attempts-exhausted"]:
+		cause = "retry.tokens allows too few retries"
+	case byReason["age-exhausted"] > byReason["attempts-exhausted"]:
+		cause = "they are older than retry.max_age=" + p.Retry.MaxAge.String()
 	}
+
 	if parked := m.parkedByOutage(f); parked > 0 {
 		return fmt.Sprintf("the outage parks %s messages after their last retry: %s", format.Count(parked), cause)
 	}
@@ -37,93 +40,160 @@ func (m *model) parkedText(f *Forecast) string {
 	return fmt.Sprintf("%s of the messages are parked after their last retry: %s", format.Share(share), cause)
 }
 
-// whyMissed returns the likely cause of the missed objectives, for a plan whose other misses do not explain them.
-func (pl *planner) whyMissed() string {
-	f := pl.forecast
-	p := pl.model.profile
-	missed := slices.IndexFunc(pl.plan.Objectives, func(o result.ThresholdOutcome) bool { return !o.OK })
-	class, _ := result.SplitClass(pl.req.SLOs[missed].Path) // the cause is that of the first miss; "" for the total
-	age := pl.req.LimitOn(pathFor(class, plan.OldestPath))
-	misses := func(path string) bool {
-		return slices.ContainsFunc(pl.plan.Objectives, func(o result.ThresholdOutcome) bool {
-			return !o.OK && strings.HasPrefix(o.Expression, pathFor(class, path))
-		})
+// hopelessText says why no message of a class can succeed.
+func hopelessText(p *profile.Profile, class int) string {
+	cause := "handlers exceed workers.handler_timeout=" + p.Workers.HandlerTimeout.String()
+	if p.WorkersByClass()[class].Fail.Transient >= 1 {
+		cause = "every call fails"
 	}
-	switch longest := f.FirstRun.LongestAttempt.Seconds(); {
-	case pl.tooShortRetries != nil:
-		return fmt.Sprintf("the objectives need delays of %s, which outlast an outage of at most %s; the current ones outlast %s. "+
-			"To accept that, give them with --set topology.tiers",
-			plan.DelayNames(pl.tooShortRetries.Topology.Tiers), survivedText(pl.tooShortRetries), survivedText(pl.current))
-	case misses(plan.OldestPath) && pl.model.outageStops(class) && age <= pl.req.Outage.Seconds():
-		return "a message that arrives as the outage begins waits " + plan.RoundText(pl.req.Outage.Seconds()) + " with any settings"
-	case misses(plan.ParkedPath) && plan.Exhausted(f.Result) > 0:
-		return pl.model.parkedText(f)
-	case f.FirstRun.Timeouts > 0 && pl.req.Outage == 0:
-		return fmt.Sprintf("1 call in %s exceeds workers.handler_timeout=%s, and is retried; if yours never take so long, describe them by percentiles and a max",
-			format.Count(f.FirstRun.Deliveries/f.FirstRun.Timeouts), p.Workers.HandlerTimeout)
-	case class != "":
-		return cmp.Or(pl.model.neighbourText(class), pl.triedText())
-	case misses(plan.OldestPath) && age <= longest:
-		return "a single call takes up to " + result.DurationText(longest) + ", which more workers do not shorten"
+	if len(p.Load.Classes) == 0 {
+		return "every message is parked, with any number of attempts: " + cause
+	}
+	return "every message of " + p.Load.Classes[class].Name + " is parked, with any number of attempts: " + cause
+}
+
+// maxExplanations keeps the reasons for a plan's misses within its screen.
+const maxExplanations = 2
+
+// explain says what the simulation shows about the misses whose own text has no cause.
+func explain(m *model, f *Forecast, misses []miss) (texts []string) {
+	for i := range misses {
+		miss := misses[i]
+		if miss.kind == overloaded {
+			if !trafficVaries(&m.req) { // the waits grow with the length of the simulation
+				return nil
+			}
+			miss.causes = nil
+			miss.missKey = missKey{missedObjective, profile.Threshold{Path: plan.OldestPath, Op: "<", Value: f.Result.OldestAge.Unsettled.Max}}
+			miss.limit = miss.objective.Value
+			addCauses(m, f, &miss)
+		}
+		if len(miss.causes) == 0 || miss.causes[0].isByFormula {
+			continue
+		}
+
+		latest := slices.MaxFunc(miss.causes, func(a, b cause) int { return cmp.Compare(a.age, b.age) })
+		if text := explanationOf(m, f, evidence{&miss, &latest}); text != "" && !slices.Contains(texts, text) {
+			texts = append(texts, text)
+		}
+	}
+	return texts[:min(len(texts), maxExplanations)]
+}
+
+func explanationOf(m *model, f *Forecast, e evidence) string {
+	messages := &f.Result.Messages
+	switch e.concern() {
+	case aboutAge:
+		if e.isBelowOutage() {
+			return "a message that arrives as the outage begins waits " + plan.RoundText(e.outage) + " with any settings"
+		}
+		return timeText(m, f, e)
+	case aboutProgress:
+		if offered := result.OrZero(f.Result.Rates.Offered); e.objective.Path == "rates.applied_per_second" && offered <= e.limit {
+			return "the load is only " + format.Rate(offered)
+		}
+		return cmp.Or(earliestDrainText(m, e), timeText(m, f, e))
+	case aboutRetries:
+		return fmt.Sprintf("%s messages are retried %s times in all, after %s",
+			format.Count(messages.Offered), format.Count(messages.RetriesScheduled), retriesOf(m.profile))
+	case aboutParking:
+		if e.kind == missedObjective && plan.Exhausted(f.Result) > 0 && !slices.Contains(m.hopeless, true) {
+			return parkedText(m, f)
+		}
+		return ""
 	default:
-		return pl.triedText()
+		return ""
 	}
 }
 
-// pathFor returns the path of a measure for a class, or for the total if that is "".
-func pathFor(class, path string) string {
-	if class == "" {
-		return path
+// timeText says where the late messages of a class spend their time. If their call and the outage alone exceed the limit,
+// it names those, since nothing else matters then.
+func timeText(m *model, f *Forecast, e evidence) string {
+	stages := slices.Concat(forAHandler, forAShared, []sim.Stage{sim.InLinger, sim.InRetryDelay})
+	hasHardlyAnyWait := sumOf(&e.at, stages) <= minShare
+	if hasHardlyAnyWait || (e.concern() == aboutAge && e.age*sumOf(&e.at, unavoidable) >= e.limit) {
+		stages = unavoidable
 	}
-	return result.ClassPath(class, path)
+	stage := largestOf(&e.at, stages)
+
+	subject := "a late message"
+	if names := m.profile.Load.ClassNames(); len(names) > 0 {
+		subject = names[e.cause.class]
+	}
+	seconds := e.age * e.at[stage]
+	if stage == sim.InLinger { // the shares are those of messages of about that age
+		seconds = min(seconds, m.profile.Workers.Batch.Linger.Seconds())
+	}
+	spent := result.DurationText(seconds)
+	if whole := result.DurationText(e.age); e.at[stage] < 0.95 {
+		spent += " of its " + whole
+	}
+	return subject + " spends " + spent + " " + placeText(m, f, e, stage)
 }
 
-// neighbourText says how another class of the same queue delays a class, or returns "".
-func (m *model) neighbourText(class string) string {
-	const unchanged = ", which a plan does not add"
-	p := m.ofQueue(queueOfClass(m.profile, class)).profile
-	own := slices.Index(p.Load.ClassNames(), class)
-	for i, c := range p.Load.Classes {
-		switch {
-		case i == own || c.Share == 0 && c.Backlog == 0:
-		case m.req.Outage > 0 && outageFault(&m.req).Class == c.Name:
-			return fmt.Sprintf("%s shares its workers with %s, which the outage hits; it needs a queue of its own"+unchanged, class, c.Name)
-		case c.Backlog > 0 && p.Load.PriorityOf(i) >= p.Load.PriorityOf(own):
-			return fmt.Sprintf("%s waits behind the backlog of %s; it needs a higher priority or a queue of its own"+unchanged, class, c.Name)
-		case c.Backlog > 0 && p.Workers.Prefetch > 2*p.Workers.Concurrency*p.Workers.MostPerCall():
-			return fmt.Sprintf("%s waits behind %s in the prefetch of %d, where no priority acts", class, c.Name, p.Workers.Prefetch)
+// placeText names a stage, with its setting and with the class that holds it.
+func placeText(m *model, f *Forecast, e evidence, stage sim.Stage) string {
+	p := m.profile
+	switch stage {
+	case sim.InPublisher:
+		return fmt.Sprintf("in the publisher, with load.confirm_window=%d", p.Load.ConfirmWindow)
+	case sim.InQueue, sim.InEarlierAttempts:
+		if open := f.FirstRun.BreakerOpen.Seconds(); open > e.age/2 && e.at[sim.InOutage] == 0 {
+			return "in the work queue, while the breaker is open"
 		}
+		return "in the work queue, " + cmp.Or(holderText(m, e, e.rival, "holds the handlers"), "while all handlers are busy")
+	case sim.InWorker:
+		return result.Joined(", ", fmt.Sprintf("in the prefetch of %d", workersOf(p, e.item).Prefetch), holderText(m, e, e.rival, "holds the handlers"))
+	case sim.InLinger:
+		return "until its batch is due, with " + lingerKey + "=" + p.Workers.Batch.Linger.String()
+	case sim.InCall:
+		return "in a single call, which more workers do not shorten"
+	case sim.InOutage:
+		return "in the outage, with any settings"
+	case sim.InRetryDelay:
+		return result.Joined("; ", "in retry delays of "+plan.DelayNames(p.Topology.Tiers), timeoutsText(m, f))
+	default:
+		return sharedLimitText(m, f, e, stage)
 	}
-	return ""
 }
 
-// triedText says what did not help, and what the plan was not free to change.
-func (pl *planner) triedText() string {
-	var tried, fixed []string
-	choices := retryChoices(&pl.req, pl.original)
-	if !pl.req.SetByUser("workers.count") {
-		tried = append(tried, "more workers")
-	}
-	if pl.skippedDelays {
-		tried = append(tried, "the delays closest to the current ones (name others with --set topology.tiers)")
-	} else if slices.ContainsFunc(choices, func(c retryChoice) bool { return c.delays != nil }) {
-		tried = append(tried, plan.TriedDelaysText())
-	}
-	if choices[len(choices)-1].addsBreaker {
-		tried = append(tried, "the breaker")
-	}
-	for _, key := range []string{"workers.count", "workers.prefetch", "topology.tiers", "retry.attempts", "workers.breaker.enabled"} {
-		if pl.req.SetByUser(key) {
-			fixed = append(fixed, key)
+func sharedLimitText(m *model, f *Forecast, e evidence, stage sim.Stage) string {
+	limits := slices.DeleteFunc(m.sharedBounds(), func(b bound) bool { return b.stage != stage || b.isQuota })
+	name := cmp.Or(tightestOf(limits).name, "a shared limit")
+
+	use := func(t *sim.Timing) float64 {
+		if stage == sim.AtRateLimit {
+			return t.Handlers[stage]
 		}
+		return t.Handlers[sim.InCall]
 	}
-	text := fmt.Sprintf("a call takes %s on average, and the limit of %s is %s",
-		result.DurationText(pl.model.handlerSeconds()), pl.model.tightestBound().name, format.Rate(pl.model.capacity()))
-	if len(fixed) > 0 {
-		text += "; --set fixes " + strings.Join(fixed, ", ")
+	holder := slices.Index(f.timings, slices.MaxFunc(f.timings, func(a, b *sim.Timing) int { return cmp.Compare(use(a), use(b)) }))
+	return result.Joined(", ", "waiting for "+name, holderText(m, e, holder, "holds most of it"))
+}
+
+// holderText says that another class holds a resource, or returns "".
+func holderText(m *model, e evidence, holder int, holds string) string {
+	if holder == e.cause.class {
+		return ""
 	}
-	if len(tried) > 0 {
-		text += "; tried in vain: " + strings.Join(tried, ", ")
+
+	class := m.profile.Load.Classes[holder]
+	hit := outageFault(&m.req).Class
+	switch {
+	case m.hopeless[holder]:
+		holds += " with calls that time out"
+	case holdsCalls(&m.req) && (hit == "" || hit == class.Name):
+		holds += " with calls that hang"
+	case class.Backlog > 0:
+		holds += " with its backlog"
 	}
-	return text
+	return "while " + class.Name + " " + holds
+}
+
+func timeoutsText(m *model, f *Forecast) string {
+	if f.FirstRun.Timeouts == 0 || m.req.Outage > 0 {
+		return ""
+	}
+	return fmt.Sprintf("1 call in %s exceeds workers.handler_timeout=%s; if yours never take so long, describe them by percentiles and a max",
+		format.Count(f.FirstRun.Deliveries/f.FirstRun.Timeouts), m.profile.Workers.HandlerTimeout)
 }

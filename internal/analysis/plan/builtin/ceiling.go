@@ -10,6 +10,7 @@ import (
 	"spillway/internal/analysis/format"
 	"spillway/internal/analysis/plan"
 	"spillway/internal/analysis/plan/queueing"
+	"spillway/internal/profile"
 	"spillway/internal/result"
 )
 
@@ -67,18 +68,17 @@ func (c *Calibration) cappedAtMaxRate() *Calibration {
 // lower bound.
 func (c *Calibration) hasMeasuredCeiling() bool { return c.Ceiling > 0 && !c.ceilingIsLowerBound }
 
-// ceilingFor returns the servers' maximum messages per second for a number of handlers with the given
-// mean work time in seconds, or 0 if unknown.
+// ceilingFor returns the servers' maximum messages per second for the handlers of a profile, or 0 if unknown.
 //
 // The curve is capped at the highest measured rate, because a curve fitted to uncontended handlers
 // is unbounded. It applies only to handlers with about the same work time as those it was fitted
 // to.
-func (c *Calibration) ceilingFor(handlers int, work float64) float64 {
-	if c.Curve == nil || !similarWorkTime(work, c.curveWorkTime) {
+func (c *Calibration) ceilingFor(p *profile.Profile) float64 {
+	if c.Curve == nil || !similarWorkTime(meanWorkTime(p), c.curveWorkTime) {
 		return c.Ceiling
 	}
 	queues := max(1, c.queues)
-	limit := c.Curve.Throughput(float64(handlers*queues)) / float64(queues)
+	limit := c.Curve.Throughput(float64(p.TotalHandlers()*queues)) / float64(queues)
 	if c.Ceiling > 0 {
 		return min(limit, c.Ceiling)
 	}

@@ -21,7 +21,9 @@ func meanOverClasses(p *profile.Profile, figure func(*profile.Workers) float64) 
 	}
 	workers := p.WorkersByClass()
 	for i, fraction := range p.Load.ClassFractions() {
-		mean += fraction * figure(&workers[i])
+		if fraction > 0 {
+			mean += fraction * figure(&workers[i])
+		}
 	}
 	return mean
 }
@@ -49,11 +51,6 @@ func (s *system) addClassResults(total *result.Result, p *profile.Profile, o *si
 		r := s.resultOf(p, simulated)
 		age := r.OldestAge.Unsettled
 		age.Max = max(age.Max, simulated.LongestSojourn.Seconds()) // samples miss most messages of a small class
-		if l := r.Latency.Sojourn; l != nil {                      // the histogram rounds up
-			for _, percentile := range []*float64{&l.P50, &l.P90, &l.P95, &l.P99, &l.P999, &l.Max} {
-				*percentile = min(*percentile, age.Max)
-			}
-		}
 		total.OldestAge.Unsettled.Max = max(total.OldestAge.Unsettled.Max, age.Max)
 		total.Classes[s.Classes[i].Name] = classOf(r)
 	}
@@ -89,7 +86,7 @@ func withClassPaths(paths []string, classes []sim.Class) []string {
 }
 
 // classFigures returns the figures of each class that got a message.
-func (m *model) classFigures(r *result.Result) (figures map[string]plan.ClassFigures) {
+func classFigures(m *model, r *result.Result) (figures map[string]plan.ClassFigures) {
 	for name, c := range r.Classes {
 		if c == nil {
 			continue
@@ -112,8 +109,8 @@ func (m *model) classFigures(r *result.Result) (figures map[string]plan.ClassFig
 }
 
 // withParkedOfADay is plan.WithParkedOfADay for the total and for each class.
-func (m *model) withParkedOfADay(r *result.Result) *result.Result {
-	r = plan.WithParkedOfADay(r, m.totalQueues()*m.parkedPerDay())
+func withParkedOfADay(m *model, r *result.Result) *result.Result {
+	r = plan.WithParkedOfADay(r, m.totalQueues()*parkedPerDay(m))
 	classes := map[string]*result.Class{}
 	load := &m.profile.Load
 	for i, fraction := range load.ClassFractions() {
@@ -140,15 +137,13 @@ func timeToSample(req *plan.Request, load *profile.Load, rate, n float64) (longe
 	return longest
 }
 
-const rareClassPrefix = "even the simulation has only "
-
 // rareClassReason says which objective the forecast cannot judge, since its class has too few messages, or returns "".
 func (pl *planner) rareClassReason() string {
 	r := pl.forecast.Result
 	for _, t := range pl.req.SLOs {
 		if name, _ := result.SplitClass(t.Path); plan.HasTooFewSamples(t, r) {
 			count := result.OrZero(plan.NumberAt(r, result.ClassPath(name, "latency_seconds.sojourn.count")))
-			return fmt.Sprintf(rareClassPrefix+"%s of %s, too few to judge %s", result.Plural(int(count), "message"), name, t.Text)
+			return fmt.Sprintf("even the simulation has only %s of %s, too few to judge %s", result.Plural(int(count), "message"), name, t.Text)
 		}
 	}
 	return ""

@@ -81,9 +81,9 @@ func says(t *testing.T, made *plan.Plan, verdict string, texts ...string) {
 func TestCampaign_fromOneQueueToPrioritiesToAQueueEach(t *testing.T) {
 	t.Parallel()
 	slos := []string{resetAge + "<2s", mailDrain + "<2m"}
-	says(t, planMail(t, []string{campaign}, slos...), "MISSED", "reset waits behind the backlog of mail")
+	says(t, planMail(t, []string{campaign}, slos...), "MISSED", "while mail holds the handlers with its backlog", "Offer: --set load.classes.0.priority=9")
 
-	says(t, planMail(t, []string{campaign, priorities, "workers.prefetch=200"}, slos...), "MISSED", "in the prefetch of 200")
+	says(t, planMail(t, []string{campaign, priorities, "workers.prefetch=200", "workers.concurrency=4"}, slos...), "MISSED", "in the prefetch of 200", "Offer: --set workers.prefetch=")
 
 	made := planMail(t, []string{campaign, priorities}, slos...)
 	says(t, made, "MET", "20,000 of mail waiting", "reset oldest age", "mail drained")
@@ -146,7 +146,7 @@ func TestCalls_havePlans(t *testing.T) {
 		"its prefetch":  {300, []string{"workers.concurrency=2", "workers.service.mean=200ms", "workers.batch.size=50"}, "MET", "workers.prefetch=100"},
 		"a poisoned":    {100, []string{"workers.batch.size=50", "workers.fail.permanent=0.01"}, "MET", "on_failure=each"},
 		"above a quota": {60, []string{"workers.service.quota=50"}, "MISSED", "the limit of workers.service.quota=50 is 50"},
-		"above a pool":  {110, []string{inTransaction, "workers.pool_size=10"}, "MISSED", "the limit of workers.pool_size=10 is 100"},
+		"above a pool":  {110, []string{inTransaction, "workers.pool_size=10"}, "MET", "workers.pool_size=14"},
 		"below a pool":  {60, []string{inTransaction, "workers.pool_size=10"}, "MET", "all database connections are in use"},
 		"a hot row":     {30, []string{inTransaction, "load.sku_draw.hot_share=0.5"}, "MISSED", "the limit of the busiest stock row is 20"},
 	} {

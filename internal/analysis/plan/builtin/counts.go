@@ -2,167 +2,280 @@ package builtin
 
 import (
 	"math"
+	"math/bits"
 	"slices"
 
 	"spillway/internal/analysis/plan"
-	"spillway/internal/profile"
-	"spillway/internal/result"
 )
 
-// This file finds the fewest workers for one concurrency and prefetch.
+// This file finds the smallest sizes at which one design has no miss.
+//
+// It tries sizes from a fixed tree: the powers of two, and then the halves between two of them. So a looser objective
+// takes the same path as a tighter one until it turns to a smaller size, however the simulations vary by chance.
 
-// searchCounts returns the minimum sufficient number of workers for each item, or nil if there is none. If toBeat is not
-// nil, no item may need more than it says, and one must need fewer. The search doubles the workers of the items that miss
-// an objective, and then bisects one item after the other.
-func (s *sizer) searchCounts(candidate sizing, toBeat []int) ([]int, error) {
-	s.applySizing(candidate)
-	counts := s.clampWorkers(s.initialWorkers(s.judgedModel()), 1)
-	limits := s.clampWorkers(counts, s.model.workersFactor())
-	for i, count := range toBeat {
-		if len(toBeat) == 1 {
-			count--
-		}
-		if limits[i] = min(limits[i], count); limits[i] < counts[i] {
-			return nil, nil
-		}
-	}
-	if slices.Equal(counts, toBeat) {
-		return nil, nil
-	}
-	candidate.workers = counts
-	lowest, err := s.doubleCounts(candidate, limits)
-	if lowest == nil || err != nil {
-		return nil, err
-	}
-	for i := range counts {
-		if err := s.bisectCount(candidate, i, lowest[i]-1); err != nil {
-			return nil, err
-		}
-	}
-	if slices.Equal(counts, toBeat) {
-		return nil, nil
-	}
-	return counts, nil
+// sizer searches the sizes between two limits.
+type sizer struct {
+	least, most []int
+	judge       func(sizes []int) *verdict
 }
 
-// doubleCounts raises candidate.workers until they suffice. It returns the lowest counts that may still do so, or nil if
-// even the limits do not.
-func (s *sizer) doubleCounts(candidate sizing, limits []int) (lowest []int, err error) {
-	counts := candidate.workers
-	lowest = slices.Clone(counts)
-	for {
-		short, err := s.shortQueues(candidate)
-		if err != nil || len(short) == 0 {
-			return lowest, err
+// sizing is what a sizer has found.
+type sizing struct {
+	sizes []int // the smallest without a miss, or else the last that were tried
+	isMet bool
+	// obstacle has the misses that remain, or else those of smaller sizes. It is nil if even the least have none.
+	obstacle *verdict
+}
+
+// smallest raises the items that lack handlers until none does, and then bisects all of them at once.
+func (z *sizer) smallest() sizing {
+	enough := slices.Clone(z.least)
+	tooSmall := make([]int, len(enough))
+	for i := range tooSmall {
+		tooSmall[i] = z.least[i] - 1
+	}
+
+	var obstacle *verdict
+	v := z.judge(enough)
+	for short := shortItems(v); len(short) > 0; short = shortItems(v) {
+		if needsAnotherRemedy(v) || !z.canRaise(enough, short) {
+			return sizing{sizes: enough, obstacle: v}
 		}
-		before := slices.Clone(counts)
 		for _, i := range short {
-			if len(short) == 1 { // otherwise the miss may be that of another item
-				lowest[i] = counts[i] + 1
+			tooSmall[i] = enough[i]
+			enough[i] = z.nextRung(i, enough[i])
+		}
+		obstacle = v
+		v = z.judge(enough)
+	}
+
+	// A miss that remains may come from too many handlers, as a retry storm does. Then only a lack of them counts.
+	isShort := shortItems
+	if v.isMet() {
+		isShort = missingItems
+	} else if slices.ContainsFunc(v.misses, func(m miss) bool { return len(m.itemsWhere(evidence.mayHaveTooManyHandlers)) == 0 }) {
+		return sizing{sizes: enough, obstacle: v}
+	}
+	sizes, below := z.bisect(tooSmall, enough, isShort)
+	if below != nil {
+		obstacle = below
+	}
+	return z.confirm(sizing{sizes: sizes, obstacle: obstacle}, enough)
+}
+
+func (z *sizer) canRaise(sizes, items []int) bool {
+	return slices.ContainsFunc(items, func(i int) bool { return sizes[i] < z.most[i] })
+}
+
+// nextRung returns the next power of two above a size.
+func (z *sizer) nextRung(item, size int) int { return min(z.most[item], 1<<bits.Len(uint(size))) }
+
+// bisect returns the smallest sizes that are not short, and the last verdict in which one was.
+func (z *sizer) bisect(tooSmall, enough []int, isShort func(*verdict) []int) (sizes []int, below *verdict) {
+	enough = slices.Clone(enough)
+	for {
+		tried := make([]int, len(enough))
+		for i := range tried {
+			tried[i] = middle(tooSmall[i], enough[i])
+		}
+		if slices.Equal(tried, enough) {
+			return enough, below
+		}
+
+		v := z.judge(tried)
+		short := isShort(v)
+		for i, size := range tried {
+			if !slices.Contains(short, i) {
+				enough[i] = size
+			} else if size < enough[i] {
+				tooSmall[i] = size
+				below = v
 			}
-			counts[i] = min(2*counts[i], limits[i])
-		}
-		if slices.Equal(counts, before) {
-			return nil, nil
 		}
 	}
 }
 
-// bisectCount lowers candidate.workers[i], which suffice, to the minimum above tooFew that does.
-func (s *sizer) bisectCount(candidate sizing, i, tooFew int) error {
-	enough := candidate.workers[i]
-	for enough-tooFew > 1 {
-		candidate.workers[i] = (tooFew + enough) / 2
-		short, err := s.shortQueues(candidate)
-		if err != nil {
-			return err
-		}
-		if len(short) == 0 {
-			enough = candidate.workers[i]
-		} else {
-			tooFew = candidate.workers[i]
-		}
+// middle returns the number between two others that has the most trailing zeros in binary, or high if there is none.
+func middle(low, high int) int {
+	if high-low <= 1 {
+		return high
 	}
-	candidate.workers[i] = enough
-	return nil
+	lowerBits := bits.Len(uint(low^(high-1))) - 1
+	return (high - 1) >> lowerBits << lowerBits
 }
 
-// shortQueues applies a sizing, and returns the items that may lack workers, or none if it meets every objective in a
-// simulation. The miss of a class is that of its item, and any other is that of all.
-func (s *sizer) shortQueues(size sizing) (items []int, err error) {
-	s.applySizing(size)
-	misses, err := s.judgedModel().simulateMisses(plan.SearchEvents)
-	for i := range size.workers {
-		if slices.ContainsFunc(misses, func(miss string) bool {
-			class, _ := result.SplitClass(miss) // it begins with its objective
-			return class == "" || queueOfClass(s.original, class) == i
-		}) {
-			items = append(items, i)
+// confirm judges the bisected sizes together, since the items affect each other. It raises those that miss, up to sizes
+// that were enough.
+func (z *sizer) confirm(found sizing, enough []int) sizing {
+	for {
+		v := z.judge(found.sizes)
+		if found.isMet = v.isMet(); found.isMet {
+			return found
+		}
+
+		found.obstacle = v
+		if slices.Equal(found.sizes, enough) || !z.judge(enough).isMet() {
+			return found
+		}
+
+		before := slices.Clone(found.sizes)
+		for _, i := range missingItems(v) {
+			found.sizes[i] = min(enough[i], found.sizes[i]+1+found.sizes[i]/20)
+		}
+		if slices.Equal(found.sizes, before) {
+			found.sizes = enough
 		}
 	}
-	return items, err
 }
 
-// initialWorkers returns the number of workers for each queue of each item at which the search starts, at the speed of m.
-func (s *sizer) initialWorkers(m *model) (counts []int) {
-	for i, q := range m.byQueue() {
-		rate := q.profile.Load.Rate
-		workers := max(q.workersFor(rate), q.workersForCampaign())
-		if m.req.Within > 0 && m.req.Backlog > 0 {
-			draining := shareOfQueue(m.profile, i) * float64(m.req.Backlog) / m.totalQueues() / m.req.Within.Seconds()
-			// A drain may use the workers fully, so multiply by the MaxUtilisation that workersFor divides by.
-			workers = max(workers, q.workersFor(plan.MaxUtilisation*(rate+draining)))
+// lowestFigures returns the misses that remain with any number of handlers, each with its lowest figure. sizes are those
+// from which more handlers improve none.
+func (z *sizer) lowestFigures() (lowest tolerance, sizes []int) {
+	sizes = slices.Clone(z.least)
+	seen := tolerance{}
+	for {
+		v := z.judge(sizes)
+		lowest = tolerance{}
+		for i := range v.misses {
+			m := &v.misses[i]
+			if before, isSeen := seen[m.missKey]; !isSeen || m.figure < before {
+				seen[m.missKey] = m.figure
+			}
+			lowest[m.missKey] = seen[m.missKey]
 		}
-		if m.keepsWorkers() {
-			workers = max(workers, s.original.WorkersByQueue()[i].Count)
+
+		// Where handlers mostly wait for a shared limit, the evidence is against more of them, but they may still help.
+		raised := z.raised(sizes, itemsWhere(v, evidence.waitsForAHandler))
+		if slices.Equal(raised, sizes) {
+			raised = z.raised(sizes, missingItems(v))
+			if !improves(z.judge(raised), lowest) {
+				return lowest, sizes
+			}
 		}
-		queues := queueCount(m.profile, i)
-		counts = append(counts, (workers+queues-1)/queues)
+		sizes = raised
 	}
-	return counts
 }
 
-// keepsWorkers reports whether the plan must not recommend fewer workers than the profile has. That applies if the
-// user asks how long these workers take for a backlog, or which retries they need when their dependency is down.
-func (m *model) keepsWorkers() bool {
-	if m.req.Backlog > 0 || m.hasCampaign() {
-		limitsDrain := slices.ContainsFunc(m.profile.Load.Classes, func(c profile.Class) bool { return m.drainObjective(c.Name) > 0 })
-		return m.req.Within == 0 && !limitsDrain
+// raised returns the sizes with some items at their next rung.
+func (z *sizer) raised(sizes, items []int) []int {
+	sizes = slices.Clone(sizes)
+	for _, i := range items {
+		sizes[i] = z.nextRung(i, sizes[i])
 	}
-	return m.req.OutageOf == plan.OfDependency && !trafficVaries(&m.req)
+	return sizes
+}
+
+// improves reports whether a verdict lacks one of some misses, or has a figure that is lower by more than chance.
+func improves(v *verdict, than tolerance) bool {
+	const chance = 1.02
+	for key, figure := range than {
+		if !slices.ContainsFunc(v.misses, func(m miss) bool { return m.missKey == key && chance*m.figure >= figure }) {
+			return true
+		}
+	}
+	return false
+}
+
+func itemsWhere(v *verdict, holds func(evidence) bool) (items []int) {
+	for i := range v.misses {
+		items = append(items, v.misses[i].itemsWhere(holds)...)
+	}
+	slices.Sort(items)
+	return slices.Compact(items)
+}
+
+func shortItems(v *verdict) []int   { return itemsWhere(v, evidence.lacksHandlers) }
+func missingItems(v *verdict) []int { return itemsWhere(v, func(evidence) bool { return true }) }
+
+func onlyLacksHandlers(v *verdict) bool { return len(missesBeyondHandlers(v)) == 0 }
+
+// needsAnotherRemedy reports whether a miss stays with any number of handlers. Parked messages may not, since more
+// handlers change which messages fail.
+func needsAnotherRemedy(v *verdict) bool {
+	return slices.ContainsFunc(missesBeyondHandlers(v), func(m miss) bool { return m.concern() != aboutParking })
+}
+
+// missesBeyondHandlers returns the misses that more handlers alone do not end.
+func missesBeyondHandlers(v *verdict) []miss {
+	return slices.DeleteFunc(slices.Clone(v.misses), func(m miss) bool { return len(m.itemsWhere(evidence.lacksHandlers)) > 0 })
+}
+
+// sizeRange returns the sizes that the formulas need at least, and those from which more handlers are not the fix.
+// isCutShort has the items for which the maximum of workers.count is below that.
+func (q *question) sizeRange(d design, how speed) (least, most, isCutShort []int) {
+	m := q.configure(d, q.sizesOfOne()).model
+	if how == withMargin {
+		m = m.pessimisticCase()
+	}
+
+	for i, item := range m.byQueue() {
+		sizeFor := func(workers int) int { return (workers + item.profile.Workers.Count - 1) / item.profile.Workers.Count }
+		lowest, highest := q.sizeLimits(&d, i)
+		needed := max(lowest, sizeFor(workersForLoad(m, i)))
+		// Any plan that the runs can prove is within the second limit, which no objective changes.
+		useful := max(workersFactor(m)*needed, 2*sizeFor(workersFor(item, m.calibration.MaxRate)))
+
+		least = append(least, min(needed, highest))
+		most = append(most, min(useful, highest))
+		if useful > highest && highest == q.maxWorkers() {
+			isCutShort = append(isCutShort, i)
+		}
+	}
+	return least, most, isCutShort
+}
+
+// sizeLimits returns the sizes that a plan may recommend for an item.
+func (q *question) sizeLimits(d *design, item int) (lowest, highest int) {
+	original := workersOf(q.original, item)
+	switch {
+	case slices.Contains(d.sizesConcurrency, item):
+		return original.Concurrency, q.maxConcurrency(item)
+	case q.fixes(item, countKey):
+		return original.Count, original.Count
+	case q.keepsWorkers():
+		return max(original.Count, q.minWorkers()), q.maxWorkers()
+	default:
+		return q.minWorkers(), q.maxWorkers()
+	}
+}
+
+// workersForLoad returns the workers that an item needs for its rate and its backlogs.
+func workersForLoad(m *model, i int) int {
+	item := m.ofQueue(i)
+	rate := item.profile.Load.Rate
+	workers := max(workersFor(item, rate), workersForCampaign(item))
+	if m.req.Within > 0 && m.req.Backlog > 0 {
+		draining := shareOfQueue(m.profile, i) * float64(m.req.Backlog) / m.totalQueues() / m.req.Within.Seconds()
+		// A drain may use the workers fully, so multiply by the MaxUtilisation that workersFor divides by.
+		workers = max(workers, workersFor(item, plan.MaxUtilisation*(rate+draining)))
+	}
+	return workers
 }
 
 // workersFor returns the number of workers that a rate needs at MaxUtilisation.
-func (m *model) workersFor(rate float64) int {
+func workersFor(m *model, rate float64) int {
 	perWorker := m.workerBound().rate / float64(m.profile.Workers.Count)
 	return max(1, int(math.Ceil(min(m.attemptRate(rate)/(plan.MaxUtilisation*perWorker), math.MaxInt32))))
 }
 
-// totalWorkersFor is workersFor, summed over the items of topology.queues.
-func (m *model) totalWorkersFor(rate float64) (sum int) {
-	for i, q := range m.byQueue() {
-		sum += max(queueCount(m.profile, i), q.workersFor(shareOfQueue(m.profile, i)*rate))
+// workersFactor returns how far the search goes, as a multiple of the workers that the load alone needs. A peak, slow
+// calls or a short drain can raise the usual factor.
+func workersFactor(m *model) int {
+	const usualFactor = 16
+	const spare = 2
+	factor := 1.0
+	if trafficVaries(&m.req) {
+		factor = m.highestRate() / m.totalQueues() / m.profile.Load.Rate
 	}
-	return sum
-}
 
-// minWorkers returns the minimum number of workers for each queue that the profile's other keys allow.
-func (m *model) minWorkers() int {
-	if m.profile.Sharded() {
-		return max(m.profile.Order.Shards, m.profile.Workers.Processes)
+	secondsToDrain := m.req.LongestAllowedAge() - m.req.Outage.Seconds()
+	switch {
+	case !m.outageFailsEveryCall(): // calls that take ten times as long need ten times the handlers
+		factor *= max(1, m.callSecondsInOutage()/m.handlerSeconds())
+	case secondsToDrain > 0: // an age limit of 11 minutes leaves 1 minute for the messages of a 10-minute outage
+		factor *= max(1, m.req.Outage.Seconds()/max(1, secondsToDrain))
 	}
-	queues := max(1, m.profile.Topology.TotalQueues())
-	return max(1, (m.profile.Workers.Processes+queues-1)/queues)
-}
 
-// clampWorkers returns the nearest numbers of workers that the plan may recommend, for counts times a factor.
-func (s *sizer) clampWorkers(counts []int, factor int) (clamped []int) {
-	for i, count := range counts {
-		count = min(max(factor*count, s.model.minWorkers()), s.maxWorkers())
-		if s.isFixed(i, "count") {
-			count = workersOf(s.original, i).Count
-		}
-		clamped = append(clamped, count)
-	}
-	return clamped
+	// The rate alone needs few workers if their batches are full, but a short latency leaves no time to fill them.
+	return max(usualFactor, int(spare*factor)) * int(messagesPerCall(m.profile))
 }

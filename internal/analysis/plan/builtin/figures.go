@@ -18,15 +18,13 @@ func (pl *planner) fillPlan() error {
 	m := pl.model
 	pl.req.ReportStep("the limits of the chosen settings")
 	answer := pl.plan
-	answer.Objectives = m.judgeObjectives(pl.forecast)
-	if earliest := pl.earliestDrainText(); earliest != "" && !answer.Met {
-		answer.Misses = append(answer.Misses, earliest)
+	pl.writeQuestion()
+	pl.writeSettings()
+	if err := pl.writeVerdict(); err != nil {
+		return err
 	}
-	// A missed objective does not say what caused it, so add the cause unless another miss gives one.
-	if !answer.Met && len(answer.OtherMisses()) == 0 {
-		answer.Misses = append(answer.Misses, pl.whyMissed())
-	}
-	formulas, err := m.formulaFigures(pl.forecast)
+
+	formulas, err := formulaFigures(m, pl.forecast)
 	if err != nil {
 		return err
 	}
@@ -36,15 +34,29 @@ func (pl *planner) fillPlan() error {
 	if m.profile.NeedsDatabase() {
 		answer.Connections = new(m.databaseConnections())
 	}
-	slow := m.pessimisticCase()
-	worse, err := slow.simulate(plan.SearchEvents, minRuns) // a few runs suffice for the median
-	if err != nil {
+	if answer.Pessimistic, err = pl.pessimisticFigures(); err != nil {
 		return err
 	}
-	answer.Pessimistic = slow.simulatedFigures(worse)
+
 	pl.addCertainty(pl.forecast, disagreements)
 	pl.addAlarms()
-	return errors.Join(pl.addScenario(), pl.addLimits(), pl.addVariants(), pl.addDay(), pl.addDrainTable())
+	pl.addAlternative()
+	pl.addVariants()
+	return errors.Join(pl.addScenario(), pl.addLimits(), pl.addDay(), pl.addDrainTable(), pl.addOffer(), pl.search.judge.err)
+}
+
+// pessimisticFigures returns the figures with which the search has judged the chosen settings.
+func (pl *planner) pessimisticFigures() (plan.Figures, error) {
+	if v := pl.search.judge.judge(pl.chosen.candidate, withMargin); v.isSimulated {
+		return v.figures, nil
+	}
+
+	slow := pl.model.pessimisticCase()
+	f, err := simulateFor(slow, withMargin)
+	if err != nil {
+		return plan.Figures{}, err
+	}
+	return slow.simulatedFigures(f), nil
 }
 
 // diskBytes returns the disk space for one replica of a backlog: its messages, and each broker's write-ahead log.
@@ -103,15 +115,15 @@ func (m *model) outageDrain(f *Forecast) *float64 {
 // simulatedFigures extracts the plan's predictions from the forecast of one queue, and scales
 // counts and rates to all queues.
 func (m *model) simulatedFigures(f *Forecast) plan.Figures {
-	figures := m.totalFigures(f)
-	figures.Classes = m.classFigures(f.Result)
+	figures := totalFigures(m, f)
+	figures.Classes = classFigures(m, f.Result)
 	if m.hasCampaign() { // it uses all that new messages leave
 		figures.Utilisation = nil
 	}
 	return figures
 }
 
-func (m *model) totalFigures(f *Forecast) plan.Figures {
+func totalFigures(m *model, f *Forecast) plan.Figures {
 	r := f.Result
 	queues := m.totalQueues()
 	if m.req.Backlog > 0 {
@@ -123,7 +135,7 @@ func (m *model) totalFigures(f *Forecast) plan.Figures {
 		Parked:              result.Number(float64(r.Messages.Parked) * queues),
 	}
 	if m.profile.WorstFail().Transient > 0 {
-		figures.ParkedPerDay = result.Number(queues * m.parkedPerDay())
+		figures.ParkedPerDay = result.Number(queues * parkedPerDay(m))
 	}
 	// Only the hardest part of varying traffic is simulated, so its percentiles would mislead.
 	if r.Latency.Sojourn != nil && !trafficVaries(&m.req) {
@@ -131,7 +143,7 @@ func (m *model) totalFigures(f *Forecast) plan.Figures {
 	}
 	if m.req.Outage == 0 {
 		if trafficVaries(&m.req) {
-			m.addPeakFigures(&figures, f)
+			addPeakFigures(m, &figures, f)
 		}
 		return figures
 	}
@@ -150,7 +162,7 @@ func (m *model) totalFigures(f *Forecast) plan.Figures {
 }
 
 // addPeakFigures adds the largest backlog of varying traffic, and its drain time under the load that follows.
-func (m *model) addPeakFigures(figures *plan.Figures, f *Forecast) {
+func addPeakFigures(m *model, figures *plan.Figures, f *Forecast) {
 	steps := f.FirstRun.Steps
 	steps = steps[:min(len(steps), int(f.loadEnd()/f.FirstRun.Step))]
 	backlog := 0.0
@@ -163,14 +175,14 @@ func (m *model) addPeakFigures(figures *plan.Figures, f *Forecast) {
 }
 
 // formulaFigures returns the figures predicted by queueing theory, if it applies to the forecast.
-func (m *model) formulaFigures(f *Forecast) (plan.Figures, error) {
+func formulaFigures(m *model, f *Forecast) (plan.Figures, error) {
 	if m.req.Backlog > 0 {
 		return m.backlogFigures(result.Number(m.fluidDrain(float64(m.req.Backlog) / m.totalQueues()))), nil
 	}
-	if !m.formulasApply(f) {
+	if !formulasApply(m, f) {
 		return plan.Figures{}, nil
 	}
-	times, err := m.handlerTimes()
+	times, err := handlerTimes(m)
 	if err != nil {
 		return plan.Figures{}, err
 	}
@@ -181,7 +193,7 @@ func (m *model) formulaFigures(f *Forecast) (plan.Figures, error) {
 	station := queueing.Station{
 		Arrivals:         m.attemptRate(rate),
 		Service:          m.handlerSeconds(),
-		Handlers:         m.handlerCount(),
+		Handlers:         m.profile.TotalHandlers(),
 		ServiceVariation: times.Variation(),
 	}
 	if m.profile.Load.Arrivals == "poisson" {
@@ -221,7 +233,7 @@ func outageFormulaFigures(m *model) plan.Figures {
 
 // formulasApply reports whether the formulas describe the request. They assume a constant rate of one kind of message,
 // and handlers that take one at a time from one queue, without a quota or a lock. They also assume that an outage only delays messages: every call fails, none hangs, and no message is parked.
-func (m *model) formulasApply(f *Forecast) bool {
+func formulasApply(m *model, f *Forecast) bool {
 	workers := &m.profile.Workers
 	hasPlainCalls := workers.Batch.Size == 0 && workers.Service.Quota == 0 && !workers.Service.InTransaction
 	if trafficVaries(&m.req) || len(m.profile.Load.Classes) > 0 || hasQueues(m.profile) || !hasPlainCalls {
@@ -234,7 +246,7 @@ func (m *model) formulasApply(f *Forecast) bool {
 // maxFailureRate returns the maximum failed attempts per second of one queue in the outage. A failure occupies a
 // handler for the call, and then until the broker has confirmed the message's copy in the retry tier.
 func (m *model) maxFailureRate() float64 {
-	return float64(m.handlerCount()) * messagesPerCall(m.profile) / (m.callSecondsInOutage() + max(plan.MinCallTime, m.calibration.Confirm).Seconds())
+	return float64(m.profile.TotalHandlers()) * messagesPerCall(m.profile) / (m.callSecondsInOutage() + max(plan.MinCallTime, m.calibration.Confirm).Seconds())
 }
 
 // maxDeadLetterRate returns the maximum messages per second that one retry tier can dead-letter. Only at-least-once

@@ -23,6 +23,7 @@ type Forecast struct {
 	Missing   []string          // settings and faults of the profile that the model ignores
 	uncertain map[string]string // why a prediction is uncertain, by metric path
 	system    *system           // as simulated in the first run
+	timings   []*sim.Timing     // by class, each from the run in which its oldest age was the median
 	start     float64           // seconds into the request's varying traffic at which the simulated part begins
 
 	// Min and Max hold the range of each metric over the simulated runs. They are nil if only one
@@ -101,13 +102,16 @@ func (how simulator) repeat(p *profile.Profile, c *Calibration, events, runs flo
 		return first, nil
 	}
 	results := []*result.Result{first.Result}
+	timings := [][]*sim.Timing{first.timings}
 	for replicate := 1; replicate < n; replicate++ {
 		f, err := how.once(p, c, replicate, events)
 		if err != nil {
 			return nil, err
 		}
 		results = append(results, f.Result)
+		timings = append(timings, f.timings)
 	}
+	first.timings = medianTimings(timings)
 	err = first.aggregateRuns(results)
 	return first, err
 }
@@ -157,7 +161,7 @@ func (how simulator) once(p *profile.Profile, c *Calibration, replicate int, eve
 	}
 	r := s.resultOf(p, o)
 	s.addClassResults(r, p, o)
-	return &Forecast{Result: r, FirstRun: o, Missing: s.ignoredFaults, system: s, start: how.start}, nil
+	return &Forecast{Result: r, FirstRun: o, Missing: s.ignoredFaults, system: s, timings: o.Timings, start: how.start}, nil
 }
 
 // resultOf converts a simulation outcome to a result, using the same definitions as a real run.
@@ -165,10 +169,7 @@ func (s *system) resultOf(p *profile.Profile, o *sim.Result) *result.Result {
 	r := &result.Result{}
 	r.Messages = result.Messages{
 		Offered: o.Offered, Applied: o.Applied, Refused: o.Refused, Parked: o.TotalParked(), Delivered: o.Deliveries,
-		RetriesScheduled: o.Retries, QueuedAtEnd: o.Left, ParkedByReason: make(map[string]int64),
-	}
-	for reason, n := range o.Parked {
-		r.Messages.ParkedByReason[string(reason)] = n
+		RetriesScheduled: o.Retries, QueuedAtEnd: o.Left, ParkedByReason: parkedByReason(o),
 	}
 	loadEnd := p.Load.Warmup + p.Load.Duration
 	r.Rates.Offered = perSecond(o, p.Load.Warmup, loadEnd, func(x *sim.Step) int64 { return x.Arrived })
@@ -190,9 +191,17 @@ func (s *system) resultOf(p *profile.Profile, o *sim.Result) *result.Result {
 		}
 	}
 	if len(s.Outages) > 0 {
-		r.RetryStorm = s.worstStorm(o, loadEnd, s.maxAttemptRate(p))
+		r.RetryStorm = s.worstStorm(o, loadEnd)
 	}
 	return r
+}
+
+func parkedByReason(o *sim.Result) map[string]int64 {
+	byReason := map[string]int64{}
+	for reason, n := range o.Parked {
+		byReason[string(reason)] = n
+	}
+	return byReason
 }
 
 // levelsAt returns the step (sampling interval) that ends at the given time, for its queue depths and ages. After the
@@ -221,7 +230,7 @@ func sojournOf(o *sim.Result) *result.Latency {
 	if h.TotalCount() == 0 {
 		return nil
 	}
-	seconds := func(ns int64) float64 { return time.Duration(ns).Seconds() }
+	seconds := func(ns int64) float64 { return min(time.Duration(ns), o.LongestSojourn).Seconds() } // the histogram rounds up
 	percentile := func(q float64) float64 { return seconds(h.ValueAtPercentile(q)) }
 	return &result.Latency{
 		Count: h.TotalCount(),
@@ -265,7 +274,7 @@ func (s *system) maxAttemptRate(p *profile.Profile) float64 {
 
 // worstStorm analyses each outage as a real run does, and returns the one with the longest
 // recovery. See package storm.
-func (s *system) worstStorm(o *sim.Result, loadEnd time.Duration, maxRate float64) result.Storm {
+func (s *system) worstStorm(o *sim.Result, loadEnd time.Duration) result.Storm {
 	series := seriesOf(o)
 	var worst result.Storm
 	windows := make([]storm.Window, len(s.Outages))
@@ -276,7 +285,7 @@ func (s *system) worstStorm(o *sim.Result, loadEnd time.Duration, maxRate float6
 			LoadEnd: loadEnd,
 			RunEnd:  o.End,
 			Drained: o.Left == 0,
-			MaxRate: maxRate,
+			MaxRate: s.maxRate,
 		}
 	}
 	for i, m := range storm.AnalyseAll(series, windows) {

@@ -41,45 +41,61 @@ func (pl *planner) addLimits() error {
 	}
 	meetsObjectives := pl.plan.Met && len(pl.req.SLOs) > 0
 	if meetsObjectives && !trafficVaries(&pl.req) { // varying traffic has no single rate to raise
-		rate, err := m.lowestMissedRate()
+		rate, err := pl.highestMetRate()
 		if err != nil {
 			return err
 		}
-		what := "an objective is missed with these settings"
+		what := "an objective may be missed with these settings"
 		if m.calibration.ceilingIsLowerBound { // the simulated servers were capped at the highest measured rate
-			what = "an objective is missed, unless the servers are faster than in any run"
+			what = "an objective may be missed, unless the servers are faster than in any run"
 		}
-		add(what, rate*queues)
+		add(what, rate)
 	}
 	slices.SortStableFunc(pl.plan.Limits, func(a, b plan.Limit) int { return cmp.Compare(a.RatePerSecond, b.RatePerSecond) })
 	return nil
 }
 
-// bisections is the number of times that lowestMissedRate halves the gap between the planned rate
-// and the capacity. Four leave a sixteenth of it.
-const bisections = 4
+// bisections is the number of times that highestMetRate halves the gap between the planned rate
+// and the capacity. Five leave a 32nd of it.
+const bisections = 5
 
-// lowestMissedRate returns the lowest tested per-queue rate, between the planned rate and the capacity,
-// at which an objective is missed. If no tested rate misses one, it returns the capacity.
-func (m *model) lowestMissedRate() (float64, error) {
-	good := m.profile.Load.Rate
-	attemptsPerMessage := m.attemptRate(1)
-	bad := m.attemptCapacity() / attemptsPerMessage
+// highestMetRate returns the highest tested rate of all queues, between the planned rate and the capacity, at which the
+// chosen settings meet the objectives.
+func (pl *planner) highestMetRate() (float64, error) {
+	j := newJudge()
+	isMetAt := func(rate float64, how speed) bool {
+		faster := *pl.chosen.candidate
+		faster.model = pl.model.clone()
+		faster.req.Rate = rate
+		faster.profile.Load.Rate = rate / faster.totalQueues()
+		faster.fitLoad()
+		return j.hear(&faster, how).isMet()
+	}
+
+	met := []float64{pl.req.Rate}
+	missed := pl.model.capacity()
 	for range bisections {
-		rate := (good + bad) / 2
-		other := m.clone()
-		other.profile.Load.Rate = rate
-		f, err := other.simulate(plan.SearchEvents, 1)
-		if err != nil {
-			return 0, err
-		}
-		if len(other.findMisses(f)) == 0 {
-			good = rate
-		} else {
-			bad = rate
+		last := met[len(met)-1]
+		switch rate := roundedDown((last + missed) / 2); {
+		case rate <= last:
+		case isMetAt(rate, asMeasured):
+			met = append(met, rate)
+		default:
+			missed = rate
 		}
 	}
-	return bad, nil
+
+	// A plan for that rate would have the verdict of the long simulation.
+	for len(met) > 1 && !isMetAt(met[len(met)-1], atFullLength) {
+		met = met[:len(met)-1]
+	}
+	return met[len(met)-1], j.err
+}
+
+// roundedDown rounds a rate down to three significant digits, as it is printed.
+func roundedDown(rate float64) float64 {
+	perUnit := math.Pow(10, 2-math.Floor(math.Log10(rate)))
+	return math.Floor(rate*perUnit) / perUnit
 }
 
 // metadataBytes is the minimum memory that a quorum queue uses per message (RabbitMQ 4
@@ -102,84 +118,72 @@ func (pl *planner) addAlarms() {
 
 // addVariants simulates the plan with one worker fewer, with a breaker, and, if there are several
 // brokers, with one fewer.
-func (pl *planner) addVariants() error {
-	m := pl.model
+func (pl *planner) addVariants() {
 	if onlyAsksDrainTime := pl.req.Backlog > 0 && pl.req.Within == 0; !pl.plan.Met || onlyAsksDrainTime {
-		return nil
+		return
 	}
-	if err := pl.addFewerWorkers(); err != nil {
-		return err
+
+	m := pl.model
+	chosen := pl.chosen.candidate
+	for i, size := range chosen.sizes {
+		pl.addSmallerSize(i, size-1)
 	}
-	if m.outageUsesTiers() && !pl.req.SetByUser("workers.breaker.enabled") {
-		withBreaker := *m.profile
-		withBreaker.Workers.Breaker.Enabled = true
-		if err := pl.addVariant("with workers.breaker.enabled=true", &withBreaker); err != nil {
-			return err
-		}
+
+	if m.outageUsesTiers() && !pl.fixes(anyItem, breakerKey) {
+		d := chosen.design
+		d.addsBreaker = true
+		pl.addVariant("with "+breakerKey+"=true", pl.configure(d, chosen.sizes), pl.search.judge)
 	}
+
 	// The other brokers take over the load. That needs a constant rate to raise, and a known limit to judge it by.
-	if n := pl.plan.Asked.Stacks; n > 1 && !trafficVaries(&pl.req) && m.calibration.hasMeasuredCeiling() {
-		higherRate := *m.profile
-		higherRate.Load.Rate *= float64(n) / float64(n-1)
-		return pl.addVariant("with one broker fewer", &higherRate)
+	if n := m.stacks; n > 1 && !trafficVaries(&pl.req) && m.calibration.hasMeasuredCeiling() {
+		higherRate := *chosen
+		higherRate.model = m.clone()
+		higherRate.profile.Load.Rate *= float64(n) / float64(n-1)
+		pl.addVariant("with one broker fewer", &higherRate, newJudge())
 	}
-	return nil
 }
 
-// addFewerWorkers adds a variant with one worker fewer, for each item of topology.queues.
-func (pl *planner) addFewerWorkers() error {
-	for i, count := range pl.size.workers {
-		if count <= pl.model.minWorkers() {
-			continue
-		}
-		fewer := pl.model.clone()
-		workers := workersOf(fewer.profile, i)
-		setWorkers(fewer.profile, i, count-1, workers.Concurrency, workers.Prefetch)
-		fewer.fitBacklog()
-		name := "with one worker fewer"
-		if hasQueues(fewer.profile) {
-			name += " for " + fewer.profile.Topology.Queues[i].Name
-		}
-		if err := pl.addVariant(name, fewer.profile); err != nil {
-			return err
-		}
+// maxItemVariants is the most items of topology.queues that get a variant each, since each costs a simulation of all.
+const maxItemVariants = 4
+
+// addSmallerSize adds a variant with one worker, or one handler, fewer in an item.
+func (pl *planner) addSmallerSize(item, size int) {
+	chosen := pl.chosen.candidate
+	name := "with one worker fewer"
+	lowest := pl.minWorkers()
+	if slices.Contains(chosen.design.sizesConcurrency, item) {
+		name = "with one handler fewer"
+		lowest = 1
 	}
-	return nil
+	if size < lowest || len(chosen.sizes) > maxItemVariants {
+		return
+	}
+
+	if hasQueues(pl.original) {
+		name += " for " + pl.original.Topology.Queues[item].Name
+	}
+	sizes := slices.Clone(chosen.sizes)
+	sizes[item] = size
+	pl.addVariant(name, pl.configure(chosen.design, sizes), pl.search.judge)
 }
 
-// addVariant simulates the plan with other settings, using the same criteria as the worker search.
-func (pl *planner) addVariant(name string, p *profile.Profile) error {
-	other := pl.model.withProfile(p)
-	f, err := other.simulate(plan.SearchEvents, minRuns)
+// addVariant says what other settings meet, at the measured speed and with the margin.
+func (pl *planner) addVariant(name string, c *candidate, j *judge) {
+	f, err := simulateFor(c.model, asMeasured)
 	if err != nil {
-		return err
+		pl.search.judge.err = err
+		return
 	}
-	misses := other.findMisses(f)
-	variant := plan.Variant{
-		Name:    name,
-		Met:     len(misses) == 0,
-		Figures: other.simulatedFigures(f),
-	}
-	if variant.Met {
-		variant.Outcome, err = metOutcome(other)
-	} else {
-		variant.Outcome = misses[0]
+
+	misses := findMisses(c.model, f)
+	variant := plan.Variant{Name: name, Met: len(misses) == 0, Figures: c.simulatedFigures(f), Outcome: "every objective is met"}
+	if !variant.Met {
+		variant.Outcome = misses[0].text
+	} else if slow := j.judge(c, withMargin); !slow.isMet() {
+		variant.Outcome += fmt.Sprintf(" at the measured speed, but if %s slower, %s", format.Percent(c.calibration.safetyMargin()), slow.misses[0].text)
 	}
 	pl.plan.Variants = append(pl.plan.Variants, variant)
-	return err
-}
-
-// metOutcome describes settings that meet every objective, and says if they would miss one in the pessimistic case.
-func metOutcome(m *model) (string, error) {
-	misses, err := m.pessimisticCase().simulateMisses(plan.SearchEvents)
-	if err != nil {
-		return "", err
-	}
-	if len(misses) == 0 {
-		return "every objective is met", nil
-	}
-	return fmt.Sprintf("every objective is met at the measured speed, but if %s slower, %s",
-		format.Percent(m.calibration.safetyMargin()), misses[0]), nil
 }
 
 // addDay simulates the daily load curve, without an outage.
@@ -209,8 +213,16 @@ func (pl *planner) addDay() error {
 			RatePerSecond: rate * m.totalQueues(),
 			Utilisation:   m.utilisationAt(rate),
 			OldestSeconds: oldest.Seconds(),
-			Workers:       m.pessimisticCase().totalWorkersFor(rate),
+			Workers:       totalWorkersFor(m.pessimisticCase(), rate),
 		})
 	}
 	return nil
+}
+
+// totalWorkersFor is workersFor, summed over the items of topology.queues.
+func totalWorkersFor(m *model, rate float64) (sum int) {
+	for i, q := range m.byQueue() {
+		sum += max(queueCount(m.profile, i), workersFor(q, shareOfQueue(m.profile, i)*rate))
+	}
+	return sum
 }

@@ -2,86 +2,243 @@ package builtin
 
 import (
 	"cmp"
-	"errors"
 	"fmt"
+	"math"
 	"slices"
+	"strings"
 	"time"
 
 	"spillway/internal/analysis/format"
 	"spillway/internal/analysis/plan"
+	"spillway/internal/analysis/plan/sim"
 	"spillway/internal/profile"
 	"spillway/internal/result"
 )
 
-// findMisses returns the reasons why the settings are insufficient. Besides the explicit objectives,
-// they must keep up with the load, recover from the outage, and park no message for lack of
-// retries.
-func (m *model) findMisses(f *Forecast) []string {
-	misses := append(m.missesByFormula(), plan.MissedObjectives(m.judgeObjectives(f), "expected")...)
-	overloaded := m.utilisationAt(m.profile.Load.Rate) >= 1
-	if m.req.Backlog > 0 && !overloaded {
-		misses = append(misses, plan.MissedDrain(m.drainTime(f), m.req.Within)...)
+// missKind says which requirement a miss breaks. All but missedObjective and slowDrain are implied in every plan.
+type missKind uint8
+
+const (
+	missedObjective missKind = iota + 1
+	slowDrain
+	overloaded
+	highUtilisation // only a search minds it
+	publishersBehind
+	consumerTimeout
+	tooManyConnections
+	parksValid
+	parksHopeless // messages of a class that can never succeed
+	leavesQueued
+	neverRecovers
+)
+
+// missKey is the same for the misses of one requirement.
+type missKey struct {
+	kind      missKind
+	objective profile.Threshold // for missedObjective
+}
+
+// miss is a requirement that settings do not meet.
+type miss struct {
+	missKey
+
+	class       string  // of the objective; "" for the total
+	figure      float64 // infinite if there is none, such as the time of a drain that never ends
+	limit       float64
+	isUncertain bool    // the simulation has too few messages of the class
+	causes      []cause // one for each class or item that has a part in it
+	text        string  // for the reader only
+}
+
+func impliedMiss(kind missKind, figure, limit float64, text string, causes ...cause) miss {
+	return miss{missKey: missKey{kind: kind}, figure: figure, limit: limit, text: text, causes: causes}
+}
+
+// concern is the sort of figure that a miss is about.
+type concern uint8
+
+const (
+	aboutNothingToChange concern = iota
+	aboutAge                     // how long a message takes
+	aboutProgress                // how fast many messages are finished
+	aboutRetries
+	aboutParking
+)
+
+func (m *miss) concern() concern {
+	switch m.kind {
+	case missedObjective:
+		return concernOf(m.objective)
+	case parksValid:
+		return aboutParking
+	case parksHopeless, publishersBehind, 0:
+		return aboutNothingToChange
+	default:
+		return aboutProgress
+	}
+}
+
+func concernOf(t profile.Threshold) concern {
+	_, path := result.SplitClass(t.Path)
+	startsWith := func(prefixes ...string) bool {
+		return slices.ContainsFunc(prefixes, func(prefix string) bool { return strings.HasPrefix(path, prefix) })
+	}
+
+	switch isLowerLimit := t.Op == ">" || t.Op == ">="; {
+	case isLowerLimit && startsWith("rates.applied", "messages.applied"):
+		return aboutProgress
+	case isLowerLimit:
+		return aboutNothingToChange
+	case startsWith("latency_seconds.", plan.OldestPath):
+		return aboutAge
+	case startsWith("oldest_age_seconds.", plan.DrainPath, plan.RecoveryPath, "retry_storm.outcome", "retry_storm.area", "retry_storm.debt", "messages.queued_at_end"):
+		return aboutProgress
+	case startsWith("retry_storm.", "messages.retries_scheduled", "messages.delivered"):
+		return aboutRetries
+	case startsWith(plan.ParkedPath):
+		return aboutParking
+	default:
+		return aboutNothingToChange
+	}
+}
+
+// findMisses returns the requirements that a forecast misses. Besides the explicit objectives, the settings
+// must keep up with the load, recover from the outage, and park no message for lack of retries.
+func findMisses(m *model, f *Forecast) []miss {
+	return append(missesByFormula(m), missesBySimulation(m, f)...)
+}
+
+func missesBySimulation(m *model, f *Forecast) []miss {
+	misses := missedObjectives(m, f)
+	isOverloaded := m.utilisationAt(m.profile.Load.Rate) >= 1
+	if m.req.Backlog > 0 && !isOverloaded {
+		misses = append(misses, missedDrain(m.drainTime(f), m.req.Within)...)
 	}
 	if m.req.Within > 0 && m.req.Outage > 0 {
-		misses = append(misses, plan.MissedDrain(m.outageDrain(f), m.req.Within)...)
+		misses = append(misses, missedDrain(m.outageDrain(f), m.req.Within)...)
 	}
-	if m.req.WronglyParked(f.Result) > 0 {
-		misses = append(misses, m.parkedText(f))
-	} else if perDay := m.innocentParkedPerDay(f); perDay >= 1 {
-		misses = append(misses, fmt.Sprintf("about %s valid messages a day are parked after their last retry: %s", format.Count(perDay), poisonCause))
-	}
+	misses = append(misses, missesByParking(m, f)...)
+
 	end := levelsAt(f.FirstRun, f.loadEnd())
-	switch {
-	case overloaded: // missesByFormula has reported that, and the cases below would only be its symptoms
-	case f.Result.Messages.QueuedAtEnd > 0:
-		misses = append(misses, fmt.Sprintf("messages are still queued %s after the load has ended",
-			result.DurationText(m.profile.Drain.Timeout.Seconds())))
+	switch queued := f.Result.Messages.QueuedAtEnd; {
+	case isOverloaded: // missesByFormula has reported that, and the cases below would only be its symptoms
+	case queued > 0:
+		text := fmt.Sprintf("messages are still queued %s after the load has ended", result.DurationText(m.profile.Drain.Timeout.Seconds()))
+		misses = append(misses, impliedMiss(leavesQueued, float64(queued), 0, text))
 	// With few messages, a low goodput may be noise, so there must be a backlog too.
-	case f.Result.RetryStorm.Outcome == result.StormMetastable && end.Ready+end.Unacked > int64(m.handlerCount()):
-		misses = append(misses, "goodput does not recover after the outage while the load lasts")
+	case f.Result.RetryStorm.Outcome == result.StormMetastable && end.Ready+end.Unacked > int64(m.profile.TotalHandlers()):
+		misses = append(misses, impliedMiss(neverRecovers, math.Inf(1), 0, "goodput does not recover after the outage while the load lasts"))
 	}
 	return misses
 }
 
 // judgeObjectives evaluates the objectives against a forecast, with the parked messages of a day.
-func (m *model) judgeObjectives(f *Forecast) []result.ThresholdOutcome {
-	outcomes := evaluatePredicted(m.req.SLOs, m.withParkedOfADay(f.Result))
+func judgeObjectives(m *model, f *Forecast) []result.ThresholdOutcome {
+	outcomes := evaluatePredicted(m.req.SLOs, withParkedOfADay(m, f.Result))
 	plan.SpareAbsentClasses(outcomes, f.Result)
 	return outcomes
 }
 
-// parkedPerDay returns how many messages of one queue fail every attempt by chance in a day.
-func (m *model) parkedPerDay() float64 {
-	return meanOverClasses(m.profile, func(class *profile.Workers) float64 {
-		return plan.ParkedIn(plan.Day, m.req.Rate/m.totalQueues(), class.Fail.Transient, m.profile.Retry.Attempts)
-	})
+func missedObjectives(m *model, f *Forecast) (misses []miss) {
+	for i, outcome := range judgeObjectives(m, f) {
+		t := m.req.SLOs[i]
+		for _, text := range plan.MissedObjectives([]result.ThresholdOutcome{outcome}, "expected") {
+			class, _ := result.SplitClass(t.Path)
+			misses = append(misses, miss{
+				missKey: missKey{missedObjective, t}, class: class, figure: orInfinite(outcome.Observed), limit: t.Value,
+				isUncertain: plan.HasTooFewSamples(t, f.Result), text: text,
+			})
+		}
+	}
+	return misses
+}
+
+func missedDrain(drain *float64, within time.Duration) (misses []miss) {
+	for _, text := range plan.MissedDrain(drain, within) {
+		misses = append(misses, impliedMiss(slowDrain, orInfinite(drain), within.Seconds(), text))
+	}
+	return misses
+}
+
+func orInfinite(x *float64) float64 {
+	if x == nil {
+		return math.Inf(1)
+	}
+	return *x
+}
+
+// missesByParking returns the misses for messages that run out of retries.
+func missesByParking(m *model, f *Forecast) (misses []miss) {
+	parked := m.req.WronglyParked(f.Result)
+	parksOthers := !slices.Contains(m.hopeless, true)
+	for i, class := range f.FirstRun.ByClass() {
+		switch exhausted := exhaustedIn(class); {
+		case exhausted == 0 || parked == 0:
+		case m.hopeless[i]:
+			misses = append(misses, impliedMiss(parksHopeless, float64(exhausted), 0, hopelessText(m.profile, i)))
+		default:
+			parksOthers = true
+		}
+	}
+
+	if parked > 0 && parksOthers {
+		return append(misses, impliedMiss(parksValid, float64(parked), 0, parkedText(m, f)))
+	}
+	if perDay := innocentParkedPerDay(m, f); perDay >= 1 {
+		text := fmt.Sprintf("about %s valid messages a day are parked after their last retry: %s", format.Count(perDay), poisonCause)
+		return append(misses, impliedMiss(parksValid, perDay, 0, text))
+	}
+	return misses
+}
+
+// exhaustedIn is plan.Exhausted for one simulated run.
+func exhaustedIn(o *sim.Result) int64 {
+	r := &result.Result{}
+	r.Messages.ParkedByReason = parkedByReason(o)
+	return plan.Exhausted(r)
+}
+
+// screen returns the misses for which a search need not simulate.
+func screen(m *model) []miss {
+	b := m.workerBound()
+	if u := m.attemptRate(m.profile.Load.Rate) / b.rate; u > plan.MaxUtilisation {
+		text := fmt.Sprintf("utilization is %s, above %s", format.Percent(u), format.Percent(plan.MaxUtilisation))
+		return []miss{impliedMiss(highUtilisation, u, plan.MaxUtilisation, text, causeAt(b.stage, b.item))}
+	}
+	return missesByFormula(m)
 }
 
 // missesByFormula returns the misses that need no simulation.
-func (m *model) missesByFormula() []string {
-	misses := []string{}
-	if b := m.tightestBound(); m.attemptRate(m.profile.Load.Rate) >= b.rate {
+func missesByFormula(m *model) (misses []miss) {
+	load := &m.profile.Load
+	if b := m.tightestBound(); m.attemptRate(load.Rate) >= b.rate {
 		how := "without bound"
 		if trafficVaries(&m.req) {
 			how = "too fast in the peak"
 		}
-		misses = append(misses, fmt.Sprintf("the queue grows %s: the limit of %s is %s",
-			how, b.name, format.Rate(m.totalQueues()*b.rate/m.attemptRate(1))))
+		text := fmt.Sprintf("the queue grows %s: the limit of %s is %s", how, b.name, format.Rate(m.totalQueues()*b.rate/m.attemptRate(1)))
+		misses = append(misses, impliedMiss(overloaded, m.attemptRate(load.Rate)/b.rate, 1, text, causeAt(b.stage, b.item)))
 	}
-	if limit := m.calibration.maxPublishRate(m.profile); m.profile.Load.Rate >= limit {
-		misses = append(misses, fmt.Sprintf("the publishers fall behind: the limit of load.confirm_window=%d is %s; raise it, or load.publishers",
-			m.profile.Load.ConfirmWindow, format.Rate(m.totalQueues()*limit)))
+
+	if limit := m.calibration.maxPublishRate(m.profile); load.Rate >= limit {
+		text := fmt.Sprintf("the publishers fall behind: the limit of load.confirm_window=%d is %s; raise it, or load.publishers",
+			load.ConfirmWindow, format.Rate(m.totalQueues()*limit))
+		misses = append(misses, impliedMiss(publishersBehind, load.Rate, limit, text, causeAt(sim.InPublisher, 0)))
 	}
-	timeout := cmp.Or(m.profile.Topology.ConsumerTimeout, defaultConsumerTimeout)
+
+	timeout := cmp.Or(m.profile.Topology.ConsumerTimeout, defaultConsumerTimeout).Seconds()
 	for i, q := range m.byQueue() {
-		if held := q.longestUnacked(); held >= timeout.Seconds() {
-			misses = append(misses, fmt.Sprintf("a delivery can stay unacked for %s with %s=%d, and the consumer timeout is %s",
-				result.DurationText(held), workersKey(m.profile, i, "prefetch"), q.profile.Workers.Prefetch, result.DurationText(timeout.Seconds())))
+		if held := longestUnacked(q, timeout); held >= timeout {
+			text := fmt.Sprintf("a delivery can stay unacked for %s with %s=%d, and the consumer timeout is %s",
+				result.DurationText(held), keyOfItem(m.profile, i, prefetchKey), q.profile.Workers.Prefetch, result.DurationText(timeout))
+			misses = append(misses, impliedMiss(consumerTimeout, held, timeout, text, causeAt(sim.InWorker, i)))
 		}
 	}
+
 	if free := m.calibration.freeConnections(); m.profile.NeedsDatabase() && free > 0 && m.databaseConnections() > free {
-		misses = append(misses, fmt.Sprintf("handlers open %d database connections, too many for max_connections=%d: lower workers.pool_size",
-			m.databaseConnections(), m.calibration.maxConnections))
+		text := fmt.Sprintf("handlers open %d database connections, too many for max_connections=%d: lower workers.pool_size",
+			m.databaseConnections(), m.calibration.maxConnections)
+		misses = append(misses, impliedMiss(tooManyConnections, float64(m.databaseConnections()), float64(free), text, causeAt(sim.AtPool, 0)))
 	}
 	return misses
 }
@@ -90,48 +247,17 @@ func (m *model) missesByFormula() []string {
 const defaultConsumerTimeout = 30 * time.Minute
 
 // longestUnacked estimates how many seconds a delivery stays unacked when the prefetch buffer is
-// full: the wait in the buffer plus a slow handler.
-func (m *model) longestUnacked() float64 {
+// full: the wait in the buffer plus a slow handler. It returns 0 if that cannot reach a limit.
+func longestUnacked(m *model, limit float64) float64 {
 	workers := &m.profile.Workers
-	times, err := m.handlerTimes()
+	waiting := max(0, float64(workers.Count*workers.Prefetch)/m.attemptCapacity()-m.handlerSeconds())
+	if waiting+workers.HandlerTimeout.Seconds() < limit {
+		return 0
+	}
+
+	times, err := handlerTimes(m)
 	if err != nil {
 		return 0 // the simulation reports the error
 	}
-	waiting := max(0, float64(workers.Count*workers.Prefetch)/m.attemptCapacity()-m.handlerSeconds())
 	return waiting + min(slices.Max(times), workers.HandlerTimeout).Seconds()
-}
-
-// validationErrors returns the reasons why `spillway run` would reject the plan's settings.
-func validationErrors(p *profile.Profile, answer *plan.Plan) (out []string) {
-	_, err := plan.WithSets(p, answer.Sets())
-	if problems, ok := errors.AsType[profile.Problems](err); ok {
-		for _, problem := range problems {
-			out = append(out, fmt.Sprintf("a run would reject these settings: %s: %s", problem.Path, problem.Message))
-		}
-	}
-	return out
-}
-
-// fewEvents is the number of simulation events below which random variation matters, so that the
-// median of several runs is used.
-const fewEvents = 30_000
-
-// simulateMisses simulates the settings and returns the reasons why they are insufficient.
-func (m *model) simulateMisses(events float64) ([]string, error) {
-	if u := m.attemptRate(m.profile.Load.Rate) / m.workerBound().rate; u > plan.MaxUtilisation {
-		return []string{fmt.Sprintf("utilization is %s, above %s", format.Percent(u), format.Percent(plan.MaxUtilisation))}, nil
-	}
-	if misses := m.missesByFormula(); len(misses) > 0 {
-		return misses, nil
-	}
-	f, err := m.simulate(events, 1)
-	if err != nil {
-		return nil, err
-	}
-	if f.FirstRun.Events < fewEvents && len(m.req.SLOs) > 0 {
-		if f, err = m.simulate(events, minRuns); err != nil {
-			return nil, err
-		}
-	}
-	return m.findMisses(f), nil
 }

@@ -16,6 +16,8 @@ type model struct {
 	calibration     *Calibration
 	slowCalibration *Calibration     // calibration, slowed by its safetyMargin
 	profile         *profile.Profile // the settings and the load of one queue
+	calls           callTimes        // shared by all copies, which one goroutine uses
+	hopeless        []bool           // by class: none of its calls can succeed, at the measured speed
 }
 
 // withProfile returns the model with other settings.
@@ -42,7 +44,7 @@ func (m *model) totalQueues() float64 { return float64(m.stacks * m.req.Queues) 
 
 // peakRate returns the highest rate, in messages per second, that the plan needs from one queue. A
 // backlog drains at the queue's full capacity.
-func (m *model) peakRate() float64 {
+func peakRate(m *model) float64 {
 	if m.req.Backlog > 0 {
 		return m.attemptCapacity() / m.attemptRate(1)
 	}

@@ -79,7 +79,7 @@ func (m *model) callSecondsInOutage() float64 {
 }
 
 // outageText describes the outage, or returns "".
-func (m *model) outageText() string {
+func outageText(m *model) string {
 	fault := outageFault(&m.req)
 	calls := "every call fails"
 	if !m.outageFailsEveryCall() {

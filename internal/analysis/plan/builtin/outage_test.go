@@ -78,7 +78,7 @@ func TestPlan_missedSaysWhy(t *testing.T) {
 	allowed.SLOs = plantest.SLO(t, "messages.parked<900")
 	plantest.WantText(t, planFour(t, allowed, fixed...), "MET")
 	slow := &plan.Request{Rate: 10, SLOs: plantest.SLO(t, plan.OldestPath+"<50ms")}
-	plantest.WantText(t, planFour(t, slow), "MISSED", "because a single call takes up to")
+	plantest.WantText(t, planFour(t, slow), "MISSED", "ms in a single call, which more workers do not shorten")
 }
 
 func TestPlan_peak(t *testing.T) {

@@ -179,7 +179,7 @@ func TestQueuesShareTheirServers(t *testing.T) {
 func TestNothingIsMadeWorseForWhatNothingMeets(t *testing.T) {
 	t.Parallel()
 	p := settings(t)
-	why := map[string]string{"30.0 s": "waits 30 s with any settings", "45.0 s": "tried in vain: more workers, delays from 1s to 1h, the breaker"}
+	why := map[string]string{"30.0 s": "waits 30 s with any settings", "45.0 s": "waiting for broker and database"}
 	for bound, ceiling := range map[string]float64{"30.0 s": 0, "45.0 s": 60} {
 		c := from(t, p, "one")
 		c.Ceiling = ceiling

@@ -21,12 +21,12 @@ func queueCount(p *profile.Profile, i int) int {
 // queueOfClass returns the index of the item that takes a class.
 func queueOfClass(p *profile.Profile, name string) int { return max(0, p.Topology.QueueOfClass(name)) }
 
-// workersKey returns the key of a setting of the i-th item's workers, such as topology.queues.0.workers.count.
-func workersKey(p *profile.Profile, i int, key string) string {
+// keyOfItem returns the path of a key, such as workers.count, for the i-th item: topology.queues.0.workers.count.
+func keyOfItem(p *profile.Profile, i int, key string) string {
 	if !hasQueues(p) {
-		return "workers." + key
+		return key
 	}
-	return profile.QueuePath(i) + ".workers." + key
+	return profile.QueuePath(i) + "." + key
 }
 
 // shareOfQueue returns the fraction of the rate that the i-th item gets.

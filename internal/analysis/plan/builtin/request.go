@@ -14,6 +14,7 @@ import (
 // CheckRequest returns an error if a request cannot be planned for the built-in workers, whatever
 // their runs show. It wraps plan.ErrRequest or ErrNoMetric.
 func CheckRequest(r *plan.Request, p *profile.Profile) error {
+	r = &readingsOf(*r)[0]
 	load := plannedLoad(r, &p.Load, 1)
 	switch err := cmp.Or(r.Check(), checkClassObjectives(r, p)); {
 	case err != nil:
@@ -37,6 +38,23 @@ func CheckRequest(r *plan.Request, p *profile.Profile) error {
 	default:
 		return checkObjectives(r)
 	}
+}
+
+// readingsOf returns the ways to plan a request. A percentile is not simulated in varying traffic. It holds if it does at
+// the constant rate of a peak, and also if even the oldest age is below its limit.
+func readingsOf(req plan.Request) (readings []plan.Request) {
+	constant := req
+	constant.MakePeakConstant()
+	if constant.Peak != req.Peak {
+		readings = append(readings, constant)
+	}
+
+	byAge := req
+	byAge.LimitAgeForPercentiles()
+	if len(readings) == 0 || byAge.CheckTrafficObjectives() == nil {
+		readings = append(readings, byAge)
+	}
+	return readings
 }
 
 func otherBrokerError(p *profile.Profile) error {

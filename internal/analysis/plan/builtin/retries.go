@@ -13,54 +13,7 @@ import (
 	"spillway/internal/result"
 )
 
-// retryChoice is a candidate change to the retry settings.
-type retryChoice struct {
-	delays []time.Duration // nil keeps the current ones
-	// outlastsOutage raises retry.attempts until the retries outlast the outage. Without it, or without an outage, the
-	// attempts are raised only as far as chance failures require.
-	outlastsOutage bool
-	addsBreaker    bool
-}
-
-// isFallback reports whether this is the choice that a plan shows if none meets the objectives: the current delays and
-// breaker, with enough attempts.
-func (c retryChoice) isFallback() bool { return c.delays == nil && c.outlastsOutage && !c.addsBreaker }
-
-// retryChoices returns the choices to try, the smallest change first: the current retries, more attempts, other delays,
-// the breaker.
-func retryChoices(req *plan.Request, p *profile.Profile) (choices []retryChoice) {
-	lists := delaysToTry(req, p)
-	// The current attempts may be enough if a message uses up few of them, because the breaker holds it back or its calls
-	// hang, or if the user accepts that some messages are parked.
-	attemptsMaySuffice := p.HasBreaker() || holdsCalls(req) || allowsSomeParked(req)
-	if req.Outage > 0 && attemptsMaySuffice {
-		choices = append(choices, retryChoice{outlastsOutage: false})
-	}
-	for _, delays := range lists {
-		choices = append(choices, retryChoice{delays: delays, outlastsOutage: true})
-	}
-	if req.Outage > 0 && !p.Workers.Breaker.Enabled && !req.SetByUser("workers.breaker.enabled") {
-		for _, delays := range lists {
-			choices = append(choices, retryChoice{delays: delays, addsBreaker: true})
-		}
-	}
-	return choices
-}
-
-// delaysToTry returns the candidates for retryChoice.delays, starting with nil for the current delays.
-func delaysToTry(req *plan.Request, p *profile.Profile) [][]time.Duration {
-	lists := [][]time.Duration{nil}
-	switch chanceMayMissObjective := p.WorstFail().Transient > 0 && len(req.SLOs) > 0; {
-	case p.Topology.Strategy == profile.StrategyRequeue, req.SetByUser("topology.tiers"):
-		return lists
-	case req.Outage > 0:
-		return append(lists, plan.AlternativeDelays(p.Topology.Tiers)[1:]...) // its first list is the current one
-	case chanceMayMissObjective:
-		return append(lists, plan.ShorterFirstDelays(p.Topology.Tiers)...)
-	default:
-		return lists
-	}
-}
+// This file turns a design into retry settings.
 
 // allowsSomeParked reports whether an objective accepts parked messages. A limit of 1 does not count, since
 // messages.parked<1 accepts none.
@@ -84,96 +37,98 @@ func shortestRetries(p *profile.Profile) plan.Retries {
 	return r
 }
 
-// planRetries applies a choice, apart from the breaker's window, which depends on the workers.
-func (pl *planner) planRetries(choice retryChoice) {
-	if choice.delays != nil {
-		pl.model.profile.Topology.Tiers = choice.delays
-		pl.addSetting("topology.tiers", retriesOf(pl.model.profile).TiersValue(), "the closest to the current delays that meet every objective")
-	}
-	if choice.addsBreaker {
-		pl.model.profile.Workers.Breaker.Enabled = true
-		pl.addSetting("workers.breaker.enabled", "true", "it holds messages back in the outage; without it, no retry settings meet every objective")
-	}
-	if pl.req.Outage > 0 && choice.outlastsOutage {
-		pl.planAttemptsForOutage()
-	} else {
-		pl.planAttemptsForChance()
-	}
-	if pl.req.Outage > 0 {
-		pl.planMaxAge()
-	} else {
-		pl.planAttemptsForCurrentOutage()
-	}
-	pl.planRateLimit()
-}
-
-// givesUpOutage reports whether the chosen retries survive a shorter outage than the current ones, although the request
-// does not say which is enough.
-func (pl *planner) givesUpOutage() bool {
-	return pl.req.Outage == 0 && pl.model.profile.SurvivedOutage() < pl.current.SurvivedOutage()
-}
-
-// planAttemptsForCurrentOutage raises retry.attempts until shortened delays last as long as the current ones, if it can.
-func (pl *planner) planAttemptsForCurrentOutage() {
-	if !pl.givesUpOutage() || pl.req.SetByUser("retry.attempts") {
-		return
-	}
-	retry := &pl.model.profile.Retry
-	for retry.Attempts < plan.MaxAttempts && pl.givesUpOutage() {
-		retry.Attempts++
-	}
-	pl.addSetting("retry.attempts", strconv.Itoa(retry.Attempts), "the fewest with which the retries last as long as the current ones")
-}
-
 func survivedText(p *profile.Profile) string {
 	return result.DurationText(p.SurvivedOutage().Seconds())
 }
 
-// planAttemptsForOutage raises retry.attempts so that a message that fails at the start of the outage has an attempt
-// left at its end.
-func (pl *planner) planAttemptsForOutage() {
-	p := pl.model.profile
-	// A server takes time to return, so allow for one more retry delay, but at most for twice the outage.
-	outage := pl.req.Outage + min(pl.req.Outage, p.Topology.LongestDelay())
-	attempts := plan.EnoughAttempts(shortestRetries(p).Delays, outage, pl.model.highestRate(), p.WorstFail().Transient)
-	if attempts > p.Retry.Attempts && !pl.req.SetByUser("retry.attempts") {
-		p.Retry.Attempts = attempts
-		pl.addSetting("retry.attempts", strconv.Itoa(attempts), fmt.Sprintf("enough to outlast an outage of %s, with a margin",
-			result.DurationText(pl.req.Outage.Seconds())))
+// applyRetries applies the delays, the breaker and the attempts.
+func (c *candidate) applyRetries() {
+	p := c.profile
+	if c.design.delays != nil {
+		p.Topology.Tiers = c.design.delays
+		c.set(tiersKey, retriesOf(p).TiersValue(), "the closest to the current delays that meet every objective with these workers")
 	}
-}
-
-// planMaxAge raises retry.max_age, the age from which a failed message is parked, to outlast the outage with a margin
-// of two retry delays.
-func (pl *planner) planMaxAge() {
-	p := pl.model.profile
-	age := pl.req.Outage + 2*p.Topology.LongestDelay()
-	if p.WorstFail().Transient > 0 { // a message may wait behind the outage's backlog, and then fail by chance
-		age += pl.req.Outage
+	if c.design.addsBreaker {
+		p.Workers.Breaker.Enabled = true
+		c.set(breakerKey, "true", "it holds messages back in the outage, so that they use up no attempts and wait for no delay")
 	}
-	age += pl.model.longestCampaign()
-	if p.Retry.MaxAge < age && !pl.req.SetByUser("retry.max_age") {
-		p.Retry.MaxAge = age.Round(time.Minute) + time.Minute
-		pl.addSetting("retry.max_age", p.Retry.MaxAge.String(), "a message from the start of the outage must still be retried at its end")
-	}
-}
-
-// planAttemptsForChance raises retry.attempts if chance failures would park messages every day.
-func (pl *planner) planAttemptsForChance() {
-	m := pl.model
-	perDay := m.totalQueues() * m.parkedPerDay()
-	if math.Round(perDay) == 0 || pl.req.SetByUser("retry.attempts") {
+	if c.question.fixes(anyItem, attemptsKey) {
 		return
 	}
-	m.profile.Retry.Attempts = plan.AttemptsFor(pl.req.Rate, m.profile.WorstFail().Transient)
-	pl.addSetting("retry.attempts", strconv.Itoa(m.profile.Retry.Attempts), format.Count(perDay)+" messages a day would fail all of their attempts by chance")
+
+	failShare := chanceOfFailure(c.model)
+	if c.design.outlastsOutage {
+		// A server takes time to return, so allow for one more retry delay, but at most for twice the outage.
+		outage := c.req.Outage + min(c.req.Outage, p.Topology.LongestDelay())
+		c.raiseAttempts(plan.EnoughAttempts(shortestRetries(p).Delays, outage, c.highestRate(), failShare),
+			fmt.Sprintf("enough to outlast an outage of %s, with a margin", result.DurationText(c.req.Outage.Seconds())))
+	} else if perDay := c.totalQueues() * parkedPerDay(c.model); math.Round(perDay) > 0 {
+		c.raiseAttempts(plan.AttemptsFor(c.req.Rate, failShare), format.Count(perDay)+" messages a day would fail all of their attempts by chance")
+	}
+
+	c.raiseAttempts(min(plan.MaxAttempts, p.Retry.Attempts<<c.design.doublings), "with fewer, valid messages ran out of them in the simulation")
+	for p.Retry.Attempts < plan.MaxAttempts && c.givesUpOutage() {
+		c.raiseAttempts(p.Retry.Attempts+1, "the fewest with which the retries last as long as the current ones")
+	}
+}
+
+func (c *candidate) raiseAttempts(attempts int, reason string) {
+	if attempts > c.profile.Retry.Attempts {
+		c.profile.Retry.Attempts = attempts
+		c.set(attemptsKey, strconv.Itoa(attempts), reason)
+	}
+}
+
+// givesUpOutage reports whether the retries survive a shorter outage than the current ones, although the request
+// does not say which is enough.
+func (c *candidate) givesUpOutage() bool {
+	return c.req.Outage == 0 && c.design.delays != nil && c.profile.SurvivedOutage() < c.question.current.profile.SurvivedOutage()
+}
+
+// retriesLastLongEnough reports whether some number of attempts lets the delays outlast the outage. Without one, they
+// must last as long as the current ones, unless an offer has freed them.
+func (c *candidate) retriesLastLongEnough() bool {
+	if c.req.Outage == 0 {
+		return !c.givesUpOutage() || slices.Contains(c.question.freed, tiersKey)
+	}
+	return !c.outageUsesTiers() || shortestRetries(c.profile).FailuresIn(c.req.Outage) < plan.MaxAttempts
+}
+
+// fitMaxAge raises retry.max_age, the age from which a failed message is parked, to outlast the outage with a margin
+// of two retry delays.
+func (c *candidate) fitMaxAge() {
+	if c.req.Outage == 0 || c.req.SetByUser("retry.max_age") {
+		return
+	}
+
+	p := c.profile
+	age := c.req.Outage + 2*p.Topology.LongestDelay() + longestCampaign(c.model)
+	if chanceOfFailure(c.model) > 0 { // a message may wait behind the outage's backlog, and then fail by chance
+		age += c.req.Outage
+	}
+	if p.Retry.MaxAge < age {
+		p.Retry.MaxAge = age.Round(time.Minute) + time.Minute
+		c.set("retry.max_age", p.Retry.MaxAge.String(), "a message from the start of the outage must still be retried at its end")
+	}
+}
+
+func (c *candidate) fitBreakerWindow() {
+	const key = "workers.breaker.window"
+	if !c.design.addsBreaker || c.req.SetByUser(key) {
+		return
+	}
+
+	if window := breakerWindow(c.model); window != c.profile.Workers.Breaker.Window {
+		c.profile.Workers.Breaker.Window = window
+		c.set(key, window.String(), "a shorter one may see fewer failures than workers.breaker.min_samples")
+	}
 }
 
 // breakerWindow returns a window in which the breaker sees twice the failures that it needs to open (MinSamples). The
-// original window may be too short if calls hang: 4 handlers with a timeout of 10 s fail only 0.4 calls per second, so
+// profile's window may be too short if calls hang: 4 handlers with a timeout of 10 s fail only 0.4 calls per second, so
 // a MinSamples of 20 gives a window of 100 s.
-func (m *model) breakerWindow(original *profile.Profile) time.Duration {
-	breaker := &original.Workers.Breaker
+func breakerWindow(m *model) time.Duration {
+	breaker := &m.profile.Workers.Breaker
 	window := breaker.Window
 	for _, q := range m.byQueue() { // each has a breaker of its own
 		failuresPerSecond := q.maxFailureRate()
@@ -183,14 +138,4 @@ func (m *model) breakerWindow(original *profile.Profile) time.Duration {
 		window = max(window, seconds(math.Ceil(2*float64(breaker.MinSamples)/failuresPerSecond)))
 	}
 	return window
-}
-
-// isPromising reports whether a choice is worth a search for its workers.
-func (pl *planner) isPromising(choice retryChoice) (bool, error) {
-	m := pl.model
-	changesDelays := choice.delays != nil
-	if changesDelays && m.outageUsesTiers() && shortestRetries(m.profile).FailuresIn(pl.req.Outage) >= plan.MaxAttempts {
-		return false, nil // the new delays are so short that even the maximum of retry.attempts does not outlast the outage
-	}
-	return pl.sizerOf(m.clone()).anyCountMaySuffice() // a sizer overwrites the workers of its model
 }

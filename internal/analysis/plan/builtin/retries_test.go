@@ -54,9 +54,9 @@ func TestPlan_showsWhatItChangesInTheRetries(t *testing.T) {
 func TestPlan_missesRatherThanGiveUpTheOutage(t *testing.T) {
 	t.Parallel()
 	plantest.WantText(t, planLatency(t, "latency_seconds.sojourn.p99<2s", []string{"retry.attempts"}),
-		"MISSED", "an outage of at most 35 min 31 s; the current ones outlast 35 min 35 s")
+		"MISSED", "Offer: --set 'topology.tiers=[1s, 30s, 5m]'", "survives an outage of 35 min 31 s instead of 35 min 35 s")
 	plantest.WantText(t, planLatency(t, "latency_seconds.sojourn.p99<6s", nil, "workers.fail.transient=0.35"),
-		"MISSED", "delays of 1s, which outlast an outage of at most 16 min 39 s; the current ones outlast")
+		"MISSED", "Offer: --set 'topology.tiers=[1s]' --set retry.attempts=1000", "survives an outage of 16 min 39 s instead of")
 }
 
 func TestPlan_forAPeakGivesTheBacklog(t *testing.T) {

@@ -20,7 +20,7 @@ func (pl *planner) addScenario() error {
 	s := &plan.Scenario{
 		Name:              pl.original.Name,
 		Handler:           handlerText(pl.original),
-		Outage:            m.outageText(),
+		Outage:            outageText(m),
 		ObjectiveSeconds:  pl.req.AgeObjective(),
 		CapacityPerSecond: m.capacity(),
 		Timeline:          []plan.Moment{},
@@ -34,8 +34,8 @@ func (pl *planner) addScenario() error {
 	case pl.req.Outage > 0: // see below
 	case len(pl.req.ClassesWithObjective()) > 0:
 		_, err = pl.addRetryRows()
-	case !retriesOf(m.profile).Equal(retriesOf(pl.current)):
-		pl.addRetryRow("current", m.withProfile(pl.current), nil)
+	case !retriesOf(m.profile).Equal(retriesOf(pl.current.profile)):
+		pl.addRetryRow("current", pl.current, nil)
 		pl.addRetryRow(pl.plannedRowName(), m, nil)
 	}
 	if err != nil {
@@ -70,12 +70,11 @@ func (pl *planner) addScenario() error {
 // even for the normal load.
 func (pl *planner) addRetryRows() (current *Forecast, err error) {
 	m := pl.model
-	if len(plan.DifferingKeys(m.profile, pl.current, "load")) == 0 {
+	if len(plan.DifferingKeys(m.profile, pl.current.profile, "load")) == 0 {
 		pl.addRetryRow("current", m, pl.forecast)
 		return nil, nil
 	}
-	before := m.withProfile(new(*pl.current))
-	before.fitBacklog()
+	before := pl.current
 	normalRate := m.workload.RateAfter // the rate after any peak
 	if before.capacity() > normalRate {
 		current, err = before.simulate(plan.FinalEvents, maxRuns)
@@ -123,7 +122,7 @@ func (pl *planner) chartSeconds() float64 {
 // noteIdleBreaker adds a note if the breaker's window is too short for it to open, although every call fails.
 func (pl *planner) noteIdleBreaker() {
 	b := &pl.model.profile.Workers.Breaker
-	neededWindow := pl.model.breakerWindow(pl.original)
+	neededWindow := breakerWindow(pl.model)
 	shouldOpen := b.Enabled && pl.model.outageFailsEveryCall() && outageFault(&pl.req).Class == ""
 	neverOpened := pl.forecast.Result.Signals.BreakerOpens == 0
 	if shouldOpen && neverOpened && b.Window < neededWindow {

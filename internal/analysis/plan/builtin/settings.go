@@ -76,58 +76,36 @@ func longestRetryWait(p *profile.Profile) time.Duration {
 	return wait
 }
 
-// planRateLimit keeps the calls within the dependency's quota, so that messages wait in the queue and use up no attempts.
-func (pl *planner) planRateLimit() {
-	if workers := &pl.model.profile.Workers; needsRateLimit(&pl.req, workers) {
-		workers.RateLimit = workers.Service.Quota
-		pl.addSetting(rateLimitKey, format.Exact(workers.RateLimit), "the dependency's quota, above which calls fail and use up attempts")
-	}
-}
-
-const rateLimitKey = "workers.rate_limit"
-
-func needsRateLimit(req *plan.Request, workers *profile.Workers) bool {
-	quota := workers.Service.Quota
-	return quota > 0 && (workers.RateLimit == 0 || workers.RateLimit > quota) && !req.SetByUser(rateLimitKey)
-}
-
-// planBatchSize raises the batch size to the number of messages that arrive during one commit.
-func (pl *planner) planBatchSize() {
-	m := pl.model
-	if m.profile.Inbox.Strategy != plan.InboxBatch || pl.req.SetByUser("inbox.batch.size") {
+// fitInboxBatch raises the batch size to the number of messages that arrive during one commit.
+func (c *candidate) fitInboxBatch() {
+	m := c.model
+	if m.profile.Inbox.Strategy != plan.InboxBatch || c.req.SetByUser("inbox.batch.size") {
 		return
 	}
 	// Up to inbox.batch.lanes batches commit concurrently, so each takes only its share of the
 	// messages.
 	perLane := m.attemptCapacity() * m.calibration.Database.Mean().Seconds() / float64(m.profile.Inbox.Batch.Lanes)
-	size := min(m.handlerCount(), plan.MaximumOf("inbox.batch.size"), int(math.Ceil(perLane)))
+	size := min(m.profile.TotalHandlers(), plan.MaximumOf("inbox.batch.size"), int(math.Ceil(perLane)))
 	if size > m.profile.Inbox.Batch.Size { // a higher limit is harmless: a batch takes only what is waiting
-		pl.addSetting("inbox.batch.size", strconv.Itoa(size), "as many messages as arrive during one commit")
+		c.set("inbox.batch.size", strconv.Itoa(size), "as many messages as arrive during one commit")
 	}
 }
 
 // tierLoad is the fraction of a tier's maximum dead-lettering rate that a plan may use.
 const tierLoad = 0.8
 
-// planTierShards raises topology.shards, which splits each retry tier into several queues, if a
+// fitTierShards raises topology.shards, which splits each retry tier into several queues, if a
 // tier cannot dead-letter messages as fast as handlers fail them.
-func (pl *planner) planTierShards() {
-	m := pl.model
+func (c *candidate) fitTierShards() {
+	m := c.model
 	topo := &m.profile.Topology
-	if !m.outageUsesTiers() || topo.Strategy != topology.TTLTiers || pl.req.SetByUser("topology.shards") {
+	if !m.outageUsesTiers() || topo.Strategy != topology.TTLTiers || c.req.SetByUser("topology.shards") {
 		return
 	}
-	returns := min(m.maxFailureRate(), m.highestRate()/m.totalQueues()*float64(retryPatternOf(m.profile, pl.req.Outage).lastTierRetries))
+	returns := min(m.maxFailureRate(), m.highestRate()/m.totalQueues()*float64(retryPatternOf(m.profile, c.req.Outage).lastTierRetries))
 	perShard := tierLoad * m.maxDeadLetterRate() / float64(topo.Shards)
 	if need := min(plan.MaximumOf("topology.shards"), int(math.Ceil(returns/perShard))); need > topo.Shards {
 		topo.Shards = need
-		pl.addSetting("topology.shards", strconv.Itoa(need), format.Rate(returns)+" return from the longest retry tier")
+		c.set("topology.shards", strconv.Itoa(need), format.Rate(returns)+" return from the longest retry tier")
 	}
-}
-
-// poolNeeded returns a pool size at which handlers rarely wait: twice the mean use when all are
-// busy, plus an allowance for bursts.
-func (m *model) poolNeeded() int {
-	const bursts = 8
-	return bursts + int(math.Ceil(2*float64(m.handlerCount())*m.transactionSeconds()/m.handlerSeconds()))
 }

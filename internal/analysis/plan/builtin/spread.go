@@ -7,6 +7,7 @@ import (
 	"math"
 	"slices"
 
+	"spillway/internal/analysis/plan/sim"
 	"spillway/internal/result"
 )
 
@@ -88,4 +89,13 @@ func sortKey(value any) float64 {
 	default:
 		return 0
 	}
+}
+
+// medianTimings returns for each class the timing of the run in which its oldest age was the median.
+func medianTimings(runs [][]*sim.Timing) (median []*sim.Timing) {
+	for class := range runs[0] {
+		slices.SortStableFunc(runs, func(a, b []*sim.Timing) int { return compareOldest(a[class], b[class]) })
+		median = append(median, runs[len(runs)/2][class])
+	}
+	return median
 }

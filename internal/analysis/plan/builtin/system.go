@@ -23,6 +23,7 @@ type system struct {
 	sim.Config
 
 	workers       int      // of all queues
+	maxRate       float64  // see maxAttemptRate
 	ignoredFaults []string // faults of the profile that are not modelled
 }
 
@@ -97,6 +98,7 @@ func systemOf(p *profile.Profile, c *Calibration) (*system, error) {
 		s.Step = step
 		s.Bin = step
 	}
+	s.maxRate = s.maxAttemptRate(p)
 	s.addFaults(p)
 	if len(s.Outages) > 0 || p.WorstFail().Transient > 0 {
 		const maxSteps = 50_000 // 83 minutes at the usual interval
@@ -164,7 +166,7 @@ func (s *system) addRowLocks(p *profile.Profile) error {
 // 0 for no limit. It exceeds the measured ceiling, which includes stalls, because the simulation
 // adds the stalls itself.
 func (c *Calibration) rateBetweenStalls(p *profile.Profile) float64 {
-	return c.ceilingFor(p.TotalHandlers(), meanWorkTime(p)) / (1 - c.Stalls.Share())
+	return c.ceilingFor(p) / (1 - c.Stalls.Share())
 }
 
 // poolSize returns the workers.pool_size that a run of p has on the measured database.
@@ -229,7 +231,7 @@ func (s *system) estimateEvents(p *profile.Profile) float64 {
 		return n
 	}
 	for _, o := range s.Outages {
-		backlogLeft := max(0, float64(s.Backlog)-o.From.Seconds()*s.maxAttemptRate(p))
+		backlogLeft := max(0, float64(s.Backlog)-o.From.Seconds()*s.maxRate)
 		messages := backlogLeft + s.Load.Integral(o.From+o.For) - s.Load.Integral(o.From)
 		perMessage := min(s.Budget.Attempts, max(minRetriesPerOutage, shortestRetries(p).FailuresIn(o.For/2)))
 		attempt := min(s.Timeout, o.Fail.Delay+cmp.Or(o.Fail.Time, p.MeanServiceTime())) + s.FailedAttempt.Mean()

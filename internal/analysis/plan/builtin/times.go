@@ -158,7 +158,7 @@ func withoutWork(total sim.Times, r plan.Run) (sim.Times, error) {
 
 // handlerTimes returns the distribution of service times: handler work plus database time. Classes count alike, whatever
 // their shares.
-func (m *model) handlerTimes() (times sim.Times, err error) {
+func handlerTimes(m *model) (times sim.Times, err error) {
 	database := m.calibration.Database
 	for _, class := range m.profile.WorkersByClass() {
 		work, err := settings.ServiceTime(class.Service, 1)

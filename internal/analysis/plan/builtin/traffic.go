@@ -107,11 +107,11 @@ func (m *model) simulate(events, runs float64) (*Forecast, error) {
 	needsPercentiles := slices.ContainsFunc(m.req.SLOs, func(slo profile.Threshold) bool { return needsFullLength(slo) && slo.Path != plan.StormPath })
 	switch {
 	case m.hasCampaign() && m.req.Outage > 0:
-		return m.simulateOutageInCampaign(simulator{coarse: true}, events, runs)
+		return simulateOutageInCampaign(m, simulator{coarse: true}, events, runs)
 	case m.simulatesWholeBacklog():
 		return simulator{coarse: true, duringBacklog: true}.repeat(m.profile, m.calibration, events, runs)
 	case trafficVaries(&m.req):
-		return m.simulateTraffic(events, runs)
+		return simulateTraffic(m, events, runs)
 	case m.req.Outage > 0 || m.req.Backlog > 0:
 		return simulator{coarse: m.req.Outage > 0 && !needsPercentiles}.repeat(m.profile, m.calibration, events, runs)
 	default:
@@ -121,7 +121,7 @@ func (m *model) simulate(events, runs float64) (*Forecast, error) {
 	}
 }
 
-func (m *model) simulateTraffic(events, runs float64) (*Forecast, error) {
+func simulateTraffic(m *model, events, runs float64) (*Forecast, error) {
 	traffic := newPaddedTraffic(&m.req, m.workload, m.profile, m.capacity())
 	moments := traffic.hardestMoments()
 	worst := moments[0]
@@ -141,7 +141,7 @@ func (m *model) simulateTraffic(events, runs float64) (*Forecast, error) {
 
 func (m *model) compareSeverity(a, b *Forecast) int {
 	return cmp.Or(
-		cmp.Compare(len(m.findMisses(a)), len(m.findMisses(b))),
+		cmp.Compare(len(missesBySimulation(m, a)), len(missesBySimulation(m, b))),
 		cmp.Compare(plan.Exhausted(a.Result), plan.Exhausted(b.Result)),
 		cmp.Compare(a.Result.OldestAge.Unsettled.Max, b.Result.OldestAge.Unsettled.Max))
 }

@@ -26,34 +26,15 @@ const (
 // Build. length is the value of --verify-for, or 0 for a default. It is how long the load lasts, counted from the end
 // of the outage if there is one. A backlog is cut down to the part that drains in that time.
 func NewCheck(answer *plan.Plan, req plan.Request, p *profile.Profile, c *Calibration, length time.Duration) (*plan.Check, error) {
-	if !answer.Verifiable() {
-		return nil, fmt.Errorf("%w: there are no settings to verify", plan.ErrRequest)
-	}
-	check := &plan.Check{Plan: answer, Request: req}
-	limitsOutageDrain := req.Within > 0 && req.Outage > 0
-	if limitsOutageDrain && answer.Undecided != "" {
-		check.StaysUndecided = "the verification run does not judge --within, and " + answer.Undecided
-	}
-	if strings.HasPrefix(answer.Undecided, rareClassPrefix) {
-		check.StaysUndecided = answer.Undecided
-	}
-	// Prepare sets check.Profile. Apply the plan's settings alone first, since the time scale and the load depend on them.
-	if err := check.Prepare(p, answer.Sets()); err != nil {
-		return nil, err
-	}
-	planned := check.Profile
-	check.TimeScale = chooseTimeScale(check, planned)
-	prepare := func() error {
-		return check.Prepare(p, slices.Concat(answer.Sets(), shorteningSets(check, planned), loadSets(check, planned, length)))
-	}
-	if err := prepare(); err != nil {
+	check, err := PrepareCheck(answer, req, p, length)
+	if err != nil {
 		return nil, err
 	}
 	forecast, err := Predict(check.Profile, c, plan.FinalEvents)
 	if err != nil {
 		return nil, err
 	}
-	check.ScaleByModel(forecast.Result) // changes the thresholds, so the run is prepared again
+
 	check.Compare = func(r *result.Result) (string, []plan.Comparison, error) {
 		rows := check.MeasuredRows(r)
 		for i, row := range rows {
@@ -62,7 +43,41 @@ func NewCheck(answer *plan.Plan, req plan.Request, p *profile.Profile, c *Calibr
 		}
 		return check.DescribeLoad() + scaleText(check, r), rows, nil
 	}
-	return check, prepare()
+	check.ScaleByModel(forecast.Result) // changes the thresholds, so the run is prepared again
+	return check, prepareRun(check, p, length)
+}
+
+// PrepareCheck is NewCheck without the prediction, which takes time. The check then knows its run, but cannot judge it.
+func PrepareCheck(answer *plan.Plan, req plan.Request, p *profile.Profile, length time.Duration) (*plan.Check, error) {
+	if !answer.Verifiable() {
+		return nil, fmt.Errorf("%w: there are no settings to verify", plan.ErrRequest)
+	}
+	if answer.Asked.ConstantPeakSeconds > 0 { // as in readingsOf
+		req.MakePeakConstant()
+	}
+	req.LimitAgeForPercentiles()
+
+	check := &plan.Check{Plan: answer, Request: req}
+	limitsOutageDrain := req.Within > 0 && req.Outage > 0
+	if limitsOutageDrain && answer.Undecided != "" {
+		check.StaysUndecided = "the verification run does not judge --within, and " + answer.Undecided
+	}
+	if answer.NoRunDecides {
+		check.StaysUndecided = answer.Undecided
+	}
+	return check, prepareRun(check, p, length)
+}
+
+func prepareRun(check *plan.Check, p *profile.Profile, length time.Duration) error {
+	// Prepare sets check.Profile. Apply the plan's settings alone first, since the time scale and the load depend on them.
+	sets := check.Plan.Sets()
+	if err := check.Prepare(p, sets); err != nil {
+		return err
+	}
+
+	planned := check.Profile
+	check.TimeScale = chooseTimeScale(check, planned)
+	return check.Prepare(p, slices.Concat(sets, shorteningSets(check, planned), loadSets(check, planned, length)))
 }
 
 // loadSets returns the --set arguments for the load, omitting keys that the user has set.
@@ -178,8 +193,12 @@ func chooseTimeScale(check *plan.Check, planned *profile.Profile) float64 {
 	}
 	scale := minWorkerOutage.Seconds() / wait
 	if hasRetries := req.Outage > 0 || planned.WorstFail().Transient > 0; hasRetries {
-		// The handlers' work is not shortened, and a delay must stay much longer than an attempt.
-		minDelay := max(minWorkerDelay.Seconds(), plan.MinDelayAttempts*meanWorkTime(planned))
+		// A call is not shortened, and a delay must stay much longer than one that fails.
+		failedCall := meanWorkTime(planned)
+		if atOnce := outageFault(req).Fail.Time; atOnce > 0 {
+			failedCall = atOnce.Seconds()
+		}
+		minDelay := max(minWorkerDelay.Seconds(), plan.MinDelayAttempts*failedCall)
 		scale = max(scale, minDelay/planned.Topology.Tiers[0].Seconds())
 	}
 	if scale > maxCheckScale {
@@ -194,7 +213,7 @@ func requestAllowsShortening(req *plan.Request) bool {
 		return false
 	case holdsCalls(req): // a time scale does not shorten calls that are slow or hang
 		return false
-	case req.SetByUser("topology.time_scale"), req.SetByUser("faults"), req.SetByUser("load.duration"):
+	case req.SetByUser("topology.time_scale"), req.SetByUser("load.duration"):
 		return false // shortening would change these keys
 	case slices.ContainsFunc(req.SLOs, func(t profile.Threshold) bool { return needsFullLength(t) && !plan.IsOfClass(t.Path) }):
 		return false // the model says how the figure of a class scales

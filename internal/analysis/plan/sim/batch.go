@@ -10,16 +10,17 @@ import (
 // collecting holds the deliveries of one class that a worker gathers into a batch. As in the real workers, a batch starts
 // to linger when it has a delivery and a handler is free, and it grows until a handler takes it.
 type collecting struct {
-	deliveries  ring[queued]
+	deliveries  ring[delivery]
+	lingersFrom time.Duration
 	dueAt       time.Duration
 	isLingering bool
 }
 
-func (s *simulation) collect(w *worker, c *class, m message) {
+func (w *worker) collect(c *class, d delivery, classes int) {
 	if w.batches == nil {
-		w.batches = make([]collecting, len(s.classes))
+		w.batches = make([]collecting, classes)
 	}
-	w.batches[c.index].deliveries.push(queued{s.now, m})
+	w.batches[c.index].deliveries.push(d)
 }
 
 // nextBatch returns the oldest batch of a worker that is full or due, or nil. The worker has a free handler.
@@ -33,12 +34,13 @@ func (s *simulation) nextBatch(workerIndex int32) (next *collecting) {
 		isFull := b.deliveries.len() >= s.config.Batch.Size
 		if !isFull && !b.isLingering {
 			b.isLingering = true
+			b.lingersFrom = s.now
 			b.dueAt = s.now + s.config.stretched(s.config.Batch.Linger)
 			s.events.add(event{b.dueAt, tagOf(lingerEnds, int(workerIndex), 0)})
 		}
 		// A batch without a linger waits for its event too, so that it gets all deliveries of this instant.
 		isReady := isFull || s.lingered >= b.dueAt
-		if isReady && (next == nil || b.deliveries.first().at < next.deliveries.first().at) {
+		if isReady && (next == nil || b.deliveries.first().deliveredAt < next.deliveries.first().deliveredAt) {
 			next = b
 		}
 	}
@@ -46,21 +48,26 @@ func (s *simulation) nextBatch(workerIndex int32) (next *collecting) {
 }
 
 // take moves up to size deliveries to a handler.
-func (b *collecting) take(handler *slot, size int) {
+func (b *collecting) take(handler *slot, size int, now time.Duration) {
 	for range min(size, b.deliveries.len()) {
-		handler.messages = append(handler.messages, b.deliveries.pop().message)
+		handler.messages = append(handler.messages, b.deliveries.pop())
+	}
+
+	handler.lingered = 0
+	if b.isLingering {
+		handler.lingered = min(now, b.dueAt) - b.lingersFrom
 	}
 	b.isLingering = false
 }
 
 // resultInBatch returns what becomes of one message of a call that has succeeded.
 func (s *simulation) resultInBatch(c *class, m message) service.SimulatedResult {
-	return service.Draw(s.currentShares(c).OfMessage(), s.config.Seed, m.seq(), m.attempt())
+	return service.Draw(s.outages.sharesOf(c, s.now).OfMessage(), s.config.Seed, m.seq(), m.attempt())
 }
 
 // isPoisoned reports whether the permanent failure of one message fails a whole batch.
 func (s *simulation) isPoisoned(handler *slot) bool {
-	return !s.config.Batch.Isolate && slices.ContainsFunc(handler.messages, func(m message) bool {
-		return s.resultInBatch(handler.class, m) == service.Permanent
+	return !s.config.Batch.Isolate && slices.ContainsFunc(handler.messages, func(d delivery) bool {
+		return s.resultInBatch(handler.class, d.message) == service.Permanent
 	})
 }

@@ -17,8 +17,9 @@ type class struct {
 	hasWork     bool      // Work is not zero
 	isSteady    bool      // see stretch.go
 	results     []*Result // those that count its messages: the total, and its own if there are classes
-	backlogLeft int64     // its unfinished messages of Config.Backlog
-	oldest      int64     // lowest sequence number that may be an unfinished message of it
+	timing      *Timing
+	backlogLeft int64 // its unfinished messages of Config.Backlog
+	oldest      int64 // lowest sequence number that may be an unfinished message of it
 	delayed     service.Shares
 }
 
@@ -32,12 +33,13 @@ func (s *simulation) addClasses() {
 		c := &s.config.Classes[i]
 		results := []*Result{s.out}
 		if s.config.ClassOf != nil {
-			s.out.Classes = append(s.out.Classes, newResult(s.config))
+			s.out.Classes = append(s.out.Classes, newResult(s.config, s.config.classStep()))
 			results = append(results, s.out.Classes[i])
 		}
+		s.out.Timings = append(s.out.Timings, &Timing{})
 		s.classes = append(s.classes, class{
 			Class: c, index: i, bulkhead: s.bulkheads[c.Queue], level: slices.Index(levels, c.Priority), hasWork: !c.Work.IsZero(), results: results,
-			isSteady: len(s.config.steady) > 0 && s.config.steady[i],
+			isSteady: len(s.config.steady) > 0 && s.config.steady[i], timing: s.out.Timings[i],
 		})
 	}
 }
@@ -69,7 +71,7 @@ func (s *simulation) classOf(m message) *class { return &s.classes[s.unfinished.
 func (s *simulation) finish(c *class, m message) {
 	if skipsDelays := c.isSteady || s.config.MaxDelay > 0; skipsDelays && m.attempt() > 1 { // samples miss its age
 		for _, r := range c.results {
-			r.stepAt(s.now).observeAge(s.ageOf(c, s.now-s.unfinished.dueTime(m)))
+			r.stepAt(s.now).observeAge(s.config.ageOf(c, s.now-s.unfinished.dueTime(m)))
 		}
 	}
 
@@ -94,32 +96,11 @@ func (s *simulation) sampleAges() {
 		for _, r := range c.results {
 			step := r.stepAt(s.sampleAt - 1)
 			step.At = s.sampleAt
-			step.observeAge(s.ageOf(c, s.sampleAt-due))
+			step.observeAge(s.config.ageOf(c, s.sampleAt-due))
 		}
 	}
 
 	if s.nextDue < s.sampleAt { // the next message is due, but not yet queued
-		s.out.stepAt(s.sampleAt - 1).observeAge(s.ageOf(s.nextClass(), s.sampleAt-s.nextDue))
+		s.out.stepAt(s.sampleAt - 1).observeAge(s.config.ageOf(s.nextClass(), s.sampleAt-s.nextDue))
 	}
-}
-
-// currentShares returns the shares of a class's attempts that fail in each way. An outage that hits the class replaces
-// them, or adds its delay, as in workers.Failing.
-func (s *simulation) currentShares(c *class) *service.Shares {
-	o := s.activeOutage()
-	switch {
-	case o == nil || !isSet(&o.Fail) || o.Fail.Class != "" && o.Fail.Class != c.Name:
-		return &c.Fail
-	case o.Fail.Delay > 0 && s.config.ClassOf != nil:
-		c.delayed = c.Fail
-		c.delayed.Delay = o.Fail.Delay
-		return &c.delayed
-	default:
-		return &o.Fail
-	}
-}
-
-// isSet reports whether the shares change any attempt. It is much faster than a comparison with the zero value.
-func isSet(s *service.Shares) bool {
-	return s.Transient != 0 || s.Permanent != 0 || s.Refused != 0 || s.Dies != 0 || s.Unknown != 0 || s.Delay != 0
 }

@@ -1,6 +1,7 @@
 package sim
 
 import (
+	"cmp"
 	"time"
 
 	"spillway/workers/breaker"
@@ -13,12 +14,15 @@ import (
 
 // slot holds the state of one running handler.
 type slot struct {
-	messages []message // one, or a batch; after the call, those whose retry it sleeps for
-	size     int32     // number of messages in the call
+	messages []delivery // one, or a batch; after the call, those whose retry it sleeps for
+	size     int32      // number of messages in the call
 	class    *class
 
 	worker       int32
+	takenAt      time.Duration // when it got its messages
+	lingered     time.Duration // for how long it had waited for its batch by then
 	startedAt    time.Duration
+	waits        callWaits
 	delay        time.Duration // of a slow dependency, as at startedAt; a wait for a lock does not change it
 	result       service.SimulatedResult
 	databaseDown bool // the database was down when the handler started
@@ -57,7 +61,9 @@ func (l *limiter) take(now time.Duration) time.Duration {
 func (s *simulation) startHandler(slotIndex int32) {
 	handler := &s.slots[slotIndex]
 	handler.size = int32(len(handler.messages))
-	handler.class = s.classOf(handler.messages[0])
+	handler.class = s.classOf(handler.messages[0].message)
+	handler.takenAt = s.now
+	handler.waits = callWaits{}
 	b := handler.class.bulkhead
 	for _, m := range handler.messages {
 		if m.attempt() == 1 {
@@ -75,8 +81,8 @@ func (s *simulation) startHandler(slotIndex int32) {
 func (s *simulation) beginAttempt(slotIndex int32) {
 	handler := &s.slots[slotIndex]
 	handler.startedAt = s.now
-	handler.databaseDown = s.databaseDown()
-	handler.delay = s.currentShares(handler.class).Delay
+	handler.databaseDown = s.outages.isDatabaseDown(s.now)
+	handler.delay = s.outages.sharesOf(handler.class, s.now).Delay
 	handler.pooled = false
 	if s.config.RowOf != nil {
 		s.acquireConnection(slotIndex)
@@ -95,7 +101,7 @@ func (s *simulation) beginAttempt(slotIndex int32) {
 	if s.speed > 0 { // an autoscaler is modelled by faster or slower handlers, instead of more or fewer
 		end = s.now + time.Duration(float64(end-s.now)/s.speed)
 	}
-	if o := s.activeOutage(); o != nil && o.Blocks { // the attempt hangs for the rest of the outage
+	if o := s.outages.activeAt(s.now); o != nil && o.Blocks { // the attempt hangs for the rest of the outage
 		end += o.From + o.For - s.now
 	}
 	s.out.LongestAttempt = max(s.out.LongestAttempt, end-s.now)
@@ -111,7 +117,7 @@ func (s *simulation) simulateWork(handler *slot) time.Duration {
 		return s.now
 	}
 	first := handler.messages[0]
-	shares := s.currentShares(handler.class)
+	shares := s.outages.sharesOf(handler.class, s.now)
 	switch {
 	case !isSet(shares):
 		handler.result = service.None
@@ -125,7 +131,9 @@ func (s *simulation) simulateWork(handler *slot) time.Duration {
 		end += c.stretched(shares.Time)
 	} else if handler.class.hasWork || c.Batch.PerMessage > 0 {
 		work := handler.class.Work.Draw(first.seq(), first.attempt()) + time.Duration(handler.size)*c.Batch.PerMessage
-		end += s.workSlots.Call(s.now, c.stretched(work)) // the work, plus any wait for a dependency that limits concurrent calls
+		withWait := s.workSlots.Call(s.now, c.stretched(work)) // for a dependency that limits concurrent calls
+		handler.waits.slots = min(withWait-c.stretched(work), cmp.Or(c.Timeout, never))
+		end += withWait
 	}
 	if deadline := handler.startedAt + c.Timeout; c.Timeout > 0 && end > deadline {
 		handler.result = service.Transient
@@ -145,6 +153,7 @@ func (s *simulation) simulateCommit(handler *slot, at time.Duration) time.Durati
 	}
 	turn := max(s.now, s.nextCommitAt)
 	s.nextCommitAt = turn + time.Duration(handler.size)*s.commitGap
+	handler.waits.servers = turn - s.now
 	return turn - s.now + d
 }
 
@@ -153,7 +162,7 @@ func (s *simulation) endHandler(slotIndex int32) {
 	if handler.pooled {
 		s.releaseConnection()
 	}
-	failure := failureOf(handler.result, handler.databaseDown || s.databaseDown())
+	failure := failureOf(handler.result, handler.databaseDown || s.outages.isDatabaseDown(s.now))
 	forBreaker := failure
 	if s.config.Batch.Size > 0 && failure == noFailure && s.isPoisoned(handler) {
 		failure = retry.Transient
@@ -162,7 +171,9 @@ func (s *simulation) endHandler(slotIndex int32) {
 	s.reportToBreaker(handler.class.bulkhead, handler.ticket, forBreaker)
 	size := handler.size
 	queue := s.workers[handler.worker].queue
+	handler.class.timing.Handlers.addCall(handler, s.now)
 	if sleep := s.settle(handler, failure); len(handler.messages) > 0 {
+		handler.class.timing.Handlers[InRetryDelay] += float64(sleep)
 		s.schedule(sleeperWakes, slotIndex, s.now+sleep)
 	} else {
 		s.restOrFree(slotIndex)
@@ -175,17 +186,17 @@ func (s *simulation) endHandler(slotIndex int32) {
 // returns for how long.
 func (s *simulation) settle(handler *slot, ofCall retry.Class) (sleep time.Duration) {
 	sleepers := handler.messages[:0]
-	for _, m := range handler.messages {
+	for _, d := range handler.messages {
 		result := handler.result
 		failure := ofCall
 		if s.config.Batch.Size > 0 && failure == noFailure {
-			result = s.resultInBatch(handler.class, m)
+			result = s.resultInBatch(handler.class, d.message)
 			failure = failureOf(result, false)
 		}
 		if failure == noFailure {
-			s.finishApplied(handler.class, m, result)
-		} else if delay, sleeps := s.retryOrPark(handler.class, m, failure); sleeps {
-			sleepers = append(sleepers, m.retried())
+			s.finishApplied(handler, d, result)
+		} else if delay, sleeps := s.retryOrPark(handler, d, failure); sleeps {
+			sleepers = append(sleepers, d)
 			sleep = max(sleep, delay)
 		}
 	}
@@ -194,8 +205,10 @@ func (s *simulation) settle(handler *slot, ofCall retry.Class) (sleep time.Durat
 }
 
 // finishApplied finishes a message whose effect, or refusal, is in the database.
-func (s *simulation) finishApplied(c *class, m message, result service.SimulatedResult) {
-	sojourn := s.ageOf(c, s.now-s.unfinished.dueTime(m))
+func (s *simulation) finishApplied(handler *slot, d delivery, result service.SimulatedResult) {
+	c := handler.class
+	m := d.message
+	sojourn := s.config.ageOf(c, s.now-s.unfinished.dueTime(m))
 	isMeasured := s.measuredFrom <= m.seq() && m.seq() < s.measuredUntil
 	for _, r := range c.results {
 		if result == service.Refused {
@@ -209,5 +222,6 @@ func (s *simulation) finishApplied(c *class, m message, result service.Simulated
 			r.LongestSojourn = max(r.LongestSojourn, sojourn)
 		}
 	}
+	c.timing.record(s, handler, d, sojourn, isMeasured)
 	s.finish(c, m)
 }

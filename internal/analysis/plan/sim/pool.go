@@ -43,6 +43,7 @@ func (s *simulation) releaseConnection() {
 func (s *simulation) startTransaction(r connectionRequest) {
 	handler := &s.slots[r.slot]
 	handler.pooled = true
+	handler.waits.pool = s.now - r.since
 	switch {
 	case s.config.RowOf == nil:
 		s.scheduleEnd(r, s.now+s.simulateCommit(handler, s.now))
@@ -73,13 +74,14 @@ func (s *simulation) passLock(row int) {
 	}
 
 	next := 0
-	if s.waitersRace(&s.slots[waiting[0].slot]) {
+	if s.config.waitersRace(&s.slots[waiting[0].slot], s.now) {
 		next = int(s.rng.Uint64() % uint64(len(waiting)))
 	}
 	r := waiting[next]
 	s.pool.locks[row] = slices.Delete(waiting, next, next+1)
 
 	handler := &s.slots[r.slot]
+	handler.waits.rowLock = s.now - r.since - handler.waits.pool
 	unlockAt := s.simulateWork(handler)
 	end := unlockAt + s.config.FailedAttempt.draw(s.rng)
 	if failureOf(handler.result, false) == noFailure {
@@ -93,8 +95,9 @@ func (s *simulation) passLock(row int) {
 
 // waitersRace is false if the oldest waiter goes first. It does if it has timed out. It also does if a stretch would
 // multiply the waits of the race, unless they come close to the timeout.
-func (s *simulation) waitersRace(oldest *slot) bool {
-	waited, timeout := s.now-oldest.startedAt, cmp.Or(s.config.Timeout, never)
-	isStretched := s.config.stretch > 1 && !oldest.class.isSteady
+func (c *Config) waitersRace(oldest *slot, now time.Duration) bool {
+	waited := now - oldest.startedAt
+	timeout := cmp.Or(c.Timeout, never)
+	isStretched := c.stretch > 1 && !oldest.class.isSteady
 	return waited < timeout && (!isStretched || waited > timeout/5)
 }

@@ -57,41 +57,47 @@ func priorityLevels(classes []Class) (levels []int) {
 	return slices.Compact(levels)
 }
 
-// queueOf returns the work queue of a message.
-func (s *simulation) queueOf(c *class, m message) *workQueue {
+// broker moves messages into and out of the work queues.
+type broker struct {
+	queueOf func(seq int64, queues int) int // Config.QueueOf
+	ready   int                             // messages in all work queues
+}
+
+// find returns the work queue of a message.
+func (b *broker) find(c *class, m message) *workQueue {
 	queues := c.bulkhead.queues
 	if len(queues) == 1 {
 		return &queues[0]
 	}
-	return &queues[s.config.QueueOf(m.seq(), len(queues))]
+	return &queues[b.queueOf(m.seq(), len(queues))]
 }
 
 // enqueue puts a message at the end of a priority level, and returns its work queue.
-func (s *simulation) enqueue(c *class, m message, level int) *workQueue {
-	q := s.queueOf(c, m)
-	q.levels[level].push(queued{s.now, m})
+func (b *broker) enqueue(c *class, m message, level int, now time.Duration) *workQueue {
+	q := b.find(c, m)
+	q.levels[level].push(queued{now, m})
 	q.ready++
-	s.ready++
+	b.ready++
 	return q
 }
 
 // requeue puts a message at the head of its work queue, whatever its priority.
-func (s *simulation) requeue(c *class, m message) {
-	q := s.queueOf(c, m)
-	q.levels[0].pushFirst(queued{s.now, m})
+func (b *broker) requeue(c *class, m message, now time.Duration) {
+	q := b.find(c, m)
+	q.levels[0].pushFirst(queued{now, m})
 	q.ready++
-	s.ready++
+	b.ready++
 }
 
 // dequeue removes the next message from a work queue that is not empty.
-func (s *simulation) dequeue(q *workQueue) message {
+func (b *broker) dequeue(q *workQueue) queued {
 	level := 0
 	for q.levels[level].len() == 0 {
 		level++
 	}
 	q.ready--
-	s.ready--
-	return q.levels[level].pop().message
+	b.ready--
+	return q.levels[level].pop()
 }
 
 // longestWait returns the longest time that a message at the head of a priority level has been in its work queue.
@@ -100,7 +106,7 @@ func (s *simulation) longestWait(now time.Duration) (longest time.Duration) {
 		for i := range b.queues {
 			for k := range b.queues[i].levels {
 				if level := &b.queues[i].levels[k]; level.len() > 0 {
-					longest = max(longest, s.ageOf(s.classOf(level.first().message), now-level.first().at))
+					longest = max(longest, s.config.ageOf(s.classOf(level.first().message), now-level.first().at))
 				}
 			}
 		}

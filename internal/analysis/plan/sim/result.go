@@ -28,6 +28,8 @@ type Result struct {
 	// Classes has a result for each of Config.Classes, with its counts of messages, its Sojourn, and the counts and the
 	// Age of its Steps. A class has Drained when the last message of its backlog is finished.
 	Classes []*Result
+	// Timings has one Timing for each class, or for the single kind of message. The results in Classes have none.
+	Timings []*Timing
 
 	// MostWaiting has the most messages that waited in a tier at once, by its delay. The delay of the
 	// queue of BySharedQueue is 0.
@@ -110,11 +112,24 @@ const maxSojourn = 7 * 24 * time.Hour
 // sojournDigits gives 1 % resolution. A finer histogram would not fit in the CPU cache.
 const sojournDigits = 2
 
-func newResult(c *Config) *Result {
+// maxClassSteps limits the steps of all classes together, during the load. More would cost more than the messages do.
+const maxClassSteps = 100_000
+
+// classStep returns the step of a class's series, which is a multiple of Config.Step.
+func (c *Config) classStep() time.Duration {
+	if c.Load == nil {
+		return c.Step
+	}
+
+	steps := int(c.Load.Span()/c.Step) * len(c.Classes)
+	return c.Step * time.Duration(1+steps/(maxClassSteps+1))
+}
+
+func newResult(c *Config, step time.Duration) *Result {
 	return &Result{
 		Slices:  1,
-		Step:    c.Step,
-		Steps:   reserveSteps(c),
+		Step:    step,
+		Steps:   reserveSteps(c, step),
 		Bin:     cmp.Or(c.Bin, c.Step),
 		Parked:  make(map[retry.Reason]int64),
 		Sojourn: hdrhistogram.New(1, int64(maxSojourn), sojournDigits),
@@ -134,11 +149,11 @@ func (o *Result) stepAt(at time.Duration) *Step {
 const maxReservedSteps = 1 << 20
 
 // reserveSteps returns an empty series with room for the load and for a short drain.
-func reserveSteps(c *Config) []Step {
+func reserveSteps(c *Config, step time.Duration) []Step {
 	if c.Load == nil {
 		return nil
 	}
-	steps := int(min(c.Load.Span()/c.Step, maxReservedSteps))
+	steps := int(min(c.Load.Span()/step, maxReservedSteps))
 	return make([]Step, 0, steps+steps/16+2)
 }
 
@@ -155,14 +170,14 @@ func extend[S ~[]E, E any](series S, length int) S {
 func (s *simulation) sampleUntil(until time.Duration) {
 	for s.sampleAt <= until {
 		step := s.out.stepAt(s.sampleAt - 1) // a sample on a boundary belongs to the step that ends there
-		step.Ready = int64(s.ready)
+		step.Ready = int64(s.broker.ready)
 		step.Unacked = int64(s.unacked)
 		step.Waiting = int64(s.inTiers)
-		if s.ready > 0 {
+		if s.broker.ready > 0 {
 			step.WorkAge = s.longestWait(s.sampleAt)
 		}
 		if s.config.Speed != nil {
-			s.speed = s.config.Speed(s.sampleAt, s.ready+s.unacked)
+			s.speed = s.config.Speed(s.sampleAt, s.broker.ready+s.unacked)
 		}
 		s.sampleAges()
 		s.sampleAt += s.config.Step

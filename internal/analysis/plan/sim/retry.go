@@ -74,11 +74,14 @@ func failureOf(result service.SimulatedResult, databaseDown bool) retry.Class {
 }
 
 // retryOrPark applies the retry budget to a failed attempt. It reports whether the handler must sleep for the retry delay.
-func (s *simulation) retryOrPark(c *class, m message, failure retry.Class) (delay time.Duration, sleeps bool) {
+func (s *simulation) retryOrPark(handler *slot, d delivery, failure retry.Class) (delay time.Duration, sleeps bool) {
+	c := handler.class
+	m := d.message
+	age := s.config.ageOf(c, s.now-s.unfinished.dueTime(m))
 	decision := s.config.Budget.Decide(retry.Failure{
 		Class:   failure,
 		Attempt: m.attempt(),
-		Born:    s.now - s.ageOf(c, s.now-s.unfinished.dueTime(m)),
+		Born:    s.now - age,
 		Now:     s.now,
 		Spread:  retry.Spread("", m.seq(), m.attempt(), s.jitterSeed),
 	})
@@ -92,6 +95,7 @@ func (s *simulation) retryOrPark(c *class, m message, failure retry.Class) (dela
 		for _, r := range c.results {
 			r.Parked[decision.Reason]++
 		}
+		c.timing.record(s, handler, d, age, false)
 		s.finish(c, m)
 		return 0, false
 	}
@@ -103,9 +107,11 @@ func (s *simulation) retryOrPark(c *class, m message, failure retry.Class) (dela
 	}
 	switch s.config.Return {
 	case AfterSleep:
-		return s.config.stretched(decision.Delay), true
+		delay = s.config.stretched(decision.Delay)
+		s.unfinished.addDelay(m, delay, delay)
+		return delay, true
 	case Immediately:
-		s.requeue(c, m.retried())
+		s.broker.requeue(c, m.retried(), s.now)
 	default:
 		s.enqueueRetry(c, m.retried(), decision)
 	}
@@ -116,8 +122,8 @@ func (s *simulation) retryOrPark(c *class, m message, failure retry.Class) (dela
 func (s *simulation) endRetrySleep(slotIndex int32) {
 	handler := &s.slots[slotIndex]
 	queue := s.workers[handler.worker].queue
-	for _, m := range handler.messages {
-		s.requeue(handler.class, m)
+	for _, d := range handler.messages {
+		s.broker.requeue(handler.class, d.retried(), s.now)
 	}
 	s.restOrFree(slotIndex)
 	s.deliverReady(queue)
@@ -154,9 +160,9 @@ func (c *Config) simulatedDelay(decision retry.Decision) time.Duration {
 func (s *simulation) enqueueRetry(c *class, m message, decision retry.Decision) {
 	delay := s.config.simulatedDelay(decision)
 	if c.isSteady { // ageOf divides its age by the stretch
-		s.unfinished.backdate(m, s.config.stretched(decision.Delay)-delay)
+		s.unfinished.addDelay(m, s.config.stretched(decision.Delay), delay)
 	} else {
-		s.unfinished.backdate(m, decision.Delay-delay)
+		s.unfinished.addDelay(m, decision.Delay, delay)
 	}
 
 	to := route{decision.Key, decision.Delay}
@@ -198,5 +204,5 @@ func (s *simulation) expireTierHead(tierIndex int32) {
 	if t.messages.len() > 0 {
 		s.scheduleExpiry(tierIndex)
 	}
-	s.deliverReady(s.enqueue(c, m, level))
+	s.deliverReady(s.broker.enqueue(c, m, level, s.now))
 }

@@ -70,12 +70,20 @@ type queued struct {
 	message
 }
 
+// delivery is a message that a worker holds.
+type delivery struct {
+	queued
+
+	deliveredAt time.Duration
+}
+
 // unfinishedMessages tracks the due time and the class of each unfinished message, and the oldest one. Messages
 // arrive in order and finish nearly in order, so a sliding window over sequence numbers holds them
-// at nine bytes each.
+// at 13 bytes each.
 type unfinishedMessages struct {
 	dues    []time.Duration // ring indexed by sequence number; finishedMark marks finished entries
 	classes []uint8         // indexed like dues
+	delays  []float32       // indexed like dues: the sum of the retry delays so far
 	first   int64           // lowest sequence number that may be unfinished
 	next    int64
 }
@@ -89,6 +97,7 @@ func (u *unfinishedMessages) add(due time.Duration, class int) message {
 	}
 	u.dues[u.next&int64(len(u.dues)-1)] = due
 	u.classes[u.next&int64(len(u.dues)-1)] = uint8(class)
+	u.delays[u.next&int64(len(u.dues)-1)] = 0
 	u.next++
 	return message((u.next-1)<<attemptBits | 1)
 }
@@ -96,12 +105,15 @@ func (u *unfinishedMessages) add(due time.Duration, class int) message {
 func (u *unfinishedMessages) grow() {
 	dues := make([]time.Duration, max(minRing, 2*len(u.dues)))
 	classes := make([]uint8, len(dues))
+	delays := make([]float32, len(dues))
 	for seq := u.first; seq < u.next; seq++ {
 		dues[seq&int64(len(dues)-1)] = u.dues[seq&int64(len(u.dues)-1)]
 		classes[seq&int64(len(dues)-1)] = u.classes[seq&int64(len(u.dues)-1)]
+		delays[seq&int64(len(dues)-1)] = u.delays[seq&int64(len(u.dues)-1)]
 	}
 	u.dues = dues
 	u.classes = classes
+	u.delays = delays
 }
 
 func (u *unfinishedMessages) classOf(m message) uint8 {
@@ -119,9 +131,14 @@ func (u *unfinishedMessages) finish(m message) {
 	}
 }
 
-// backdate makes a message older.
-func (u *unfinishedMessages) backdate(m message, by time.Duration) {
-	u.dues[m.seq()&int64(len(u.dues)-1)] -= by
+// addDelay ages a message by a retry delay, of which only a part may be simulated.
+func (u *unfinishedMessages) addDelay(m message, whole, simulated time.Duration) {
+	u.dues[m.seq()&int64(len(u.dues)-1)] -= whole - simulated
+	u.delays[m.seq()&int64(len(u.dues)-1)] += float32(whole)
+}
+
+func (u *unfinishedMessages) delaysOf(m message) time.Duration {
+	return time.Duration(u.delays[m.seq()&int64(len(u.dues)-1)])
 }
 
 // oldestDueTimeOf returns when the first unfinished message of a class was due, and false when all are finished. It

@@ -30,7 +30,7 @@ type simulation struct {
 	unfinished unfinishedMessages
 	classes    []class
 	bulkheads  []*bulkhead
-	ready      int // messages in all work queues
+	broker     broker
 	workers    []worker
 	slots      []slot
 	freeSlots  []int32 // indexes of the unused slots
@@ -45,7 +45,7 @@ type simulation struct {
 	measuredFrom, measuredUntil int64 // the sequence numbers that count in Result.Sojourn
 
 	lingered          time.Duration // time of the last lingerEnds event, or -1
-	outageIndex       int           // index of the current or next outage
+	outages           outages
 	commitGap         time.Duration // minimum gap between commits, from Config.Capacity
 	nextCommitAt      time.Duration // earliest time of the next commit
 	pool              pool
@@ -92,10 +92,10 @@ func newSimulation(c *Config, arrivals arrival.Process) *simulation {
 		config: c, arrivals: dueTimes{process: arrivals}, rng: rng,
 		servers: newServers(&c.Stalls, rng), jitterSeed: rng.Uint64(),
 		sampleAt: 1 + time.Duration(rng.Uint64()%uint64(c.Step)), // real sampling is not in phase with the load
-		out:      newResult(c), slots: make([]slot, c.handlers()), routes: make(map[route]int32), lingered: -1,
+		out:      newResult(c, c.Step), slots: make([]slot, c.handlers()), routes: make(map[route]int32), lingered: -1,
 		workSlots: service.NewSharedCapacity(c.WorkSlots), quota: service.NewQuota(c.Quota), limiter: newRateLimit(c.RateLimit),
-		measuredUntil: math.MaxInt64,
-		pool:          pool{free: cmp.Or(c.Pool, c.handlers()), locks: map[int][]connectionRequest{}},
+		measuredUntil: math.MaxInt64, outages: c.Outages, broker: broker{queueOf: c.QueueOf},
+		pool: pool{free: cmp.Or(c.Pool, c.handlers()), locks: map[int][]connectionRequest{}},
 	}
 	if c.Capacity > 0 {
 		s.commitGap = time.Duration(float64(time.Second) / c.Capacity)
@@ -124,7 +124,7 @@ func newSimulation(c *Config, arrivals arrival.Process) *simulation {
 func (s *simulation) addBacklog() {
 	for range s.config.Backlog {
 		m, c := s.admit(0)
-		s.enqueue(c, m, c.level)
+		s.broker.enqueue(c, m, c.level, s.now)
 		c.backlogLeft++
 		for _, r := range c.results {
 			r.Backlog++
@@ -209,30 +209,9 @@ func (s *simulation) enqueueArrival() {
 		r.stepAt(s.nextDue).Arrived++
 		r.Arrived.increment(s.nextDue / r.Bin)
 	}
-	queue := s.enqueue(c, m, c.level)
+	queue := s.broker.enqueue(c, m, c.level, s.now)
 	s.scheduleNextArrival()
 	s.deliverReady(queue)
-}
-
-// activeOutage returns the current outage, or nil.
-func (s *simulation) activeOutage() *Outage {
-	for s.outageIndex < len(s.config.Outages) {
-		o := &s.config.Outages[s.outageIndex]
-		if s.now < o.From+o.For {
-			if s.now < o.From {
-				return nil
-			}
-			return o
-		}
-		s.outageIndex++
-	}
-	return nil
-}
-
-// databaseDown reports whether the database is down now.
-func (s *simulation) databaseDown() bool {
-	o := s.activeOutage()
-	return o != nil && !isSet(&o.Fail) && !o.Blocks
 }
 
 func (s *simulation) computeTotals() {

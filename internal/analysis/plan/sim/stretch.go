@@ -40,8 +40,8 @@ func runStretched(c Config, k float64) (*Result, error) {
 		return nil, err
 	}
 
-	for i, class := range long.byClass() {
-		steady[i] = class.Offered == 0 || class.waitsAsLongAs(short.byClass()[i])
+	for i, class := range long.ByClass() {
+		steady[i] = class.Offered == 0 || class.waitsAsLongAs(short.ByClass()[i])
 	}
 	if !slices.Contains(steady, false) {
 		return long, nil
@@ -55,8 +55,8 @@ func (c *Config) hasUniformLoad() bool {
 	return c.HasConstantRate && len(c.Outages) == 0 && (c.Backlog == 0 || c.MeasuresBacklogOnly)
 }
 
-// byClass returns the result of each class. A single kind of message has the total.
-func (o *Result) byClass() []*Result {
+// ByClass returns the result of each class. A single kind of message has the total.
+func (o *Result) ByClass() []*Result {
 	if len(o.Classes) == 0 {
 		return []*Result{o}
 	}
@@ -67,7 +67,7 @@ func (o *Result) byClass() []*Result {
 // the whole simulation.
 func (o *Result) hasOnlyLongWaits() bool {
 	long := max(minAgeInAttempts*o.LongestAttempt, o.End/20)
-	return !slices.ContainsFunc(o.byClass(), func(class *Result) bool { return class.medianSojourn() < long })
+	return !slices.ContainsFunc(o.ByClass(), func(class *Result) bool { return class.medianSojourn() < long })
 }
 
 func (o *Result) medianSojourn() time.Duration { return time.Duration(o.Sojourn.ValueAtPercentile(50)) }
@@ -106,7 +106,7 @@ func runWithStretch(c Config, k float64, steady []bool) (*Result, error) {
 		return nil, err
 	}
 	for i, isSteady := range steady {
-		if class := o.byClass()[i]; isSteady {
+		if class := o.ByClass()[i]; isSteady {
 			class.extrapolateLongest(k)
 			o.LongestSojourn = max(o.LongestSojourn, class.LongestSojourn)
 		}
@@ -138,9 +138,9 @@ func (c *Config) unstretched(d time.Duration) time.Duration {
 }
 
 // ageOf converts the time that a message of a class has waited on the simulation's clock to its age.
-func (s *simulation) ageOf(c *class, waited time.Duration) time.Duration {
-	if c.isSteady {
-		return s.config.unstretched(waited)
+func (c *Config) ageOf(of *class, waited time.Duration) time.Duration {
+	if of.isSteady {
+		return c.unstretched(waited)
 	}
 	return waited
 }

@@ -14,13 +14,13 @@ import (
 type worker struct {
 	bulkhead      *bulkhead
 	queue         *workQueue
-	buffered      ring[message] // delivered, but not yet started
-	batches       []collecting  // by class; they replace buffered if handlers take batches
-	busy          int32         // running handlers
-	credit        int32         // deliveries that the broker may still send
-	finished      int32         // messages that are handled but not yet acked
-	inRoundRobin  bool          // the worker is in workQueue.roundRobin
-	ackTimerArmed bool          // an acksDue event is pending
+	buffered      ring[delivery] // delivered, but not yet started
+	batches       []collecting   // by class; they replace buffered if handlers take batches
+	busy          int32          // running handlers
+	credit        int32          // deliveries that the broker may still send
+	finished      int32          // messages that are handled but not yet acked
+	inRoundRobin  bool           // the worker is in workQueue.roundRobin
+	ackTimerArmed bool           // an acksDue event is pending
 }
 
 // deliverReady distributes messages round-robin among the workers with credit, as RabbitMQ does.
@@ -28,7 +28,7 @@ func (s *simulation) deliverReady(q *workQueue) {
 	for q.ready > 0 && q.roundRobin.len() > 0 {
 		i := q.roundRobin.pop()
 		w := &s.workers[i]
-		s.deliver(w, s.dequeue(q))
+		s.deliver(w, s.broker.dequeue(q))
 		if w.credit > 0 {
 			q.roundRobin.push(i)
 		} else {
@@ -37,13 +37,13 @@ func (s *simulation) deliverReady(q *workQueue) {
 		s.startBuffered(i)
 	}
 	isDeliveringBacklog := s.deliveriesToEmpty == 0 && s.config.Backlog > 0
-	if isDeliveringBacklog && s.ready == 0 {
+	if isDeliveringBacklog && s.broker.ready == 0 {
 		s.deliveriesToEmpty = s.out.Deliveries // the queue is empty for the first time; see watchBacklog
 	}
 }
 
-func (s *simulation) deliver(w *worker, m message) {
-	c := s.classOf(m)
+func (s *simulation) deliver(w *worker, m queued) {
+	c := s.classOf(m.message)
 	for _, r := range c.results {
 		r.Deliveries++
 		if s.config.ReturnsAtDelivery && m.attempt() > 1 { // otherwise retryOrPark has counted the retry's return
@@ -53,9 +53,9 @@ func (s *simulation) deliver(w *worker, m message) {
 	w.credit--
 	s.unacked++
 	if s.config.Batch.Size > 0 {
-		s.collect(w, c, m)
+		w.collect(c, delivery{m, s.now}, len(s.classes))
 	} else {
-		w.buffered.push(m)
+		w.buffered.push(delivery{m, s.now})
 	}
 }
 
@@ -81,7 +81,7 @@ func (s *simulation) startBuffered(workerIndex int32) {
 		handler.ticket = ticket
 		handler.messages = handler.messages[:0]
 		if batch != nil {
-			batch.take(handler, s.config.Batch.Size)
+			batch.take(handler, s.config.Batch.Size, s.now)
 		} else {
 			handler.messages = append(handler.messages, w.buffered.pop())
 		}
@@ -122,7 +122,7 @@ func (s *simulation) watchBacklog(attempts int32) {
 	if alreadyRecorded || backlogRemains {
 		return
 	}
-	ready := float64(s.ready)
+	ready := float64(s.broker.ready)
 	hasOnlyNewArrivals := ready > 0 && s.config.Load != nil && ready <= caughtUpWithin*s.config.Load.Rate(s.now)
 	if ready == 0 || hasOnlyNewArrivals {
 		s.out.Drained = s.now

@@ -186,17 +186,17 @@ func (a *Answer) addCurrentRow() (err error) {
 			a.Notes = append(a.Notes, "with the current settings, "+limit)
 		}
 	}
-	a.addRetryRow("current", shown, &predicted)
+	a.Retries = append(a.Retries, a.model.retryRow("current", shown, &predicted))
 	return err
 }
 
-func (a *Answer) addRetryRow(name string, s Scenario, r *Range) {
+func (m *Model) retryRow(name string, s Scenario, r *Range) plan.RetryRow {
 	row := s.Retries.Row(name, s.Instances)
-	row.OrMoreAttempts = a.model.retries.attemptsAreUnknown()
+	row.OrMoreAttempts = m.retries.attemptsAreUnknown()
 	row.Simulated = r.Median.Figures
 	row.Least = r.Least.Figures
 	row.Greatest = r.Greatest.Figures
-	a.Retries = append(a.Retries, row)
+	return row
 }
 
 // recommendRetries recommends the instances and the retry settings of the best candidate.
@@ -210,7 +210,7 @@ func (a *Answer) recommendRetries(best *candidate) error {
 		a.doubtUnseenDelays()
 	}
 	if moreInstances || !scenario.Retries.Equal(current) {
-		a.addRetryRow("recommended", scenario, &best.Range)
+		a.Retries = append(a.Retries, a.model.retryRow("recommended", scenario, &best.Range))
 	}
 	reason := func(changed bool, why string) string {
 		if changed {

@@ -59,12 +59,12 @@ func (a *Answer) addDemand(n int, rate float64) {
 }
 
 // addDiskDemand adds the disk space that varying traffic takes on the servers.
-func (a *Answer) addDiskDemand(p *Prediction) {
-	r := a.model.fastestRun().Result
-	if s := r.Service; s != nil && s.Path != nil && a.model.profile.Broker == profile.BrokerRabbitMQ {
-		a.Demand.BrokerDiskBytes = result.Number(*p.BacklogMessages*float64(s.Path.BodyBytes+plan.MessageOverheadBytes) + plan.BrokerLogBytes)
+func (m *Model) addDiskDemand(demand *plan.Demand, p *Prediction) {
+	r := m.fastestRun().Result
+	if s := r.Service; s != nil && s.Path != nil && m.profile.Broker == profile.BrokerRabbitMQ {
+		demand.BrokerDiskBytes = result.Number(*p.BacklogMessages*float64(s.Path.BodyBytes+plan.MessageOverheadBytes) + plan.BrokerLogBytes)
 	}
-	a.Demand.WALBytes = usageOf(r, p.Scenario.Traffic.Before(p.Scenario.Until)).WALBytes
+	demand.WALBytes = usageOf(r, p.Scenario.Traffic.Before(p.Scenario.Until)).WALBytes
 }
 
 // usageOf returns a run's broker and database usage per message, multiplied by a number or a rate of messages.

@@ -118,7 +118,7 @@ func (a *Answer) recommendFleet(size sizing, r *Range) {
 	}
 	a.recommendSize(size, reason)
 	a.addDemand(size.count, r.Median.Scenario.Peak)
-	a.addDiskDemand(&r.Median)
+	a.model.addDiskDemand(a.Demand, &r.Median)
 	if len(a.Misses) == 0 && a.Fleet.Size().Extrapolated {
 		a.noteExtrapolation(size.count)
 	}

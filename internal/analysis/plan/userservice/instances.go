@@ -40,7 +40,7 @@ func (a *Answer) planInstances() error {
 	a.Pessimistic = predictSteady(m, &a.req, n, 1/(1+m.curve.margin)).Figures
 	a.Objectives = a.loadTests.measuredOutcomes(&a.req, n)
 	if a.req.Backlog > 0 {
-		a.addDrainTable(n)
+		a.Drain = a.model.drainTable(&a.req, n)
 	} else if tried := a.loadTests.withCount(n); len(tried) > 0 {
 		a.RunOfSettings = cmp.Or(tried.passing(), &tried[0]).Result.Run.ID
 	}
@@ -73,7 +73,7 @@ func (a *Answer) qualifySteadyVerdict(size sizing, r *Range) {
 		a.Misses = []string{cmp.Or(size.shortfall, m.curve.whyTooFew(n, steadyCapacity(m, &a.req)))}
 	case !passedLoadTest && hasImpossibleObjective: // a miss at any count, so it goes before the doubt below
 		a.judgeLoadTests()
-	case m.curve.isUntested(n) && a.needsUnmeasuredRate(passedLoadTest):
+	case m.curve.isUntested(n) && m.needsUnmeasuredRate(&a.req, passedLoadTest):
 		a.noteExtrapolation(n)
 	case !passedLoadTest && a.needsLoadTest():
 		a.judgeLoadTests()
@@ -82,10 +82,10 @@ func (a *Answer) qualifySteadyVerdict(size sizing, r *Range) {
 
 // needsUnmeasuredRate reports whether the plan relies on the instances that no run had: to drain a backlog, or for a
 // rate that no run has reached. Otherwise they are only a margin, like a third one for 93 msg/s if two reached 103.
-func (a *Answer) needsUnmeasuredRate(passedLoadTest bool) bool {
-	curve := &a.model.curve
-	isAboveRuns := !passedLoadTest && a.req.Rate > (1-curve.noise)*curve.capacityOf(curve.fastestRow().Count)
-	return a.req.Backlog > 0 || isAboveRuns
+func (m *Model) needsUnmeasuredRate(req *plan.Request, passedLoadTest bool) bool {
+	curve := &m.curve
+	isAboveRuns := !passedLoadTest && req.Rate > (1-curve.noise)*curve.capacityOf(curve.fastestRow().Count)
+	return req.Backlog > 0 || isAboveRuns
 }
 
 // needsLoadTest reports whether the verdict needs a load test, and not only enough capacity. It does if there are
@@ -136,15 +136,16 @@ func chooseCount(m *Model, req *plan.Request) (size sizing, reason string) {
 	return size, curve.sizingReason(size, "keeps up at no more than "+format.Percent(plan.MaxUtilisation)+" utilization")
 }
 
-func (a *Answer) addDrainTable(planned int) {
-	curve := &a.model.curve
+func (m *Model) drainTable(req *plan.Request, planned int) (rows []plan.DrainRow) {
+	curve := &m.curve
 	for _, n := range plan.DrainTableCounts(curve.rows[0].Count, planned, max(2*planned, MaxRunInstances())) {
-		drain := predictSteady(a.model, &a.req, n, 1).DrainSeconds
-		a.Drain = append(a.Drain, plan.DrainRow{
+		drain := predictSteady(m, req, n, 1).DrainSeconds
+		rows = append(rows, plan.DrainRow{
 			Workers:       n,
 			Seconds:       drain,
 			RatePerSecond: curve.capacityOf(n),
 			Measured:      !curve.isUntested(n),
 		})
 	}
+	return rows
 }

@@ -80,7 +80,7 @@ func (a *Answer) NewCheck(length time.Duration) (*plan.Check, error) {
 			if isProven := sampled.Holds || plan.AllMet(a.Objectives); !isProven {
 				check.StaysUndecided = cmp.Or(check.StaysUndecided, "in the verification run, "+tooCloseText(sampled.Needs))
 			}
-			return check.DescribeLoad(), a.steadyRows(check, r), nil
+			return check.DescribeLoad(), steadyRows(check, r), nil
 		}
 	}
 	if err := check.Prepare(a.model.profile, sets); err != nil {
@@ -91,10 +91,10 @@ func (a *Answer) NewCheck(length time.Duration) (*plan.Check, error) {
 
 // steadyRows returns the figures to compare for a constant rate. Only the first has a prediction:
 // the drain time of a backlog, or else a goodput equal to the offered rate.
-func (a *Answer) steadyRows(check *plan.Check, r *result.Result) []plan.Comparison {
+func steadyRows(check *plan.Check, r *result.Result) []plan.Comparison {
 	rows := check.MeasuredRows(r)
-	if a.req.Backlog > 0 {
-		rows[0].Predicted = result.Number(check.BacklogShare * *a.Simulated.DrainSeconds)
+	if check.Request.Backlog > 0 {
+		rows[0].Predicted = result.Number(check.BacklogShare * *check.Plan.Simulated.DrainSeconds)
 		return rows
 	}
 	rows[0].Predicted = r.Rates.Offered

@@ -1,0 +1,116 @@
+package builtin
+
+import (
+	"cmp"
+	"slices"
+
+	"spillway/internal/analysis/plan"
+	"spillway/internal/result"
+)
+
+// judge says whether settings answer a question. The search and the verdict both ask it, so they have the same
+// criteria and the same seeds. It simulates each candidate once in each way.
+type judge struct {
+	verdicts map[hearing]*verdict
+	err      error // the first error of a simulation; every later verdict is then a miss that no remedy is for
+
+	// The last forecast of a long simulation, for the figures of the plan. The others would take too much memory.
+	forecast   *Forecast
+	forecastOf string
+}
+
+// speed is how a candidate is simulated.
+type speed uint8
+
+const (
+	withMargin   speed = iota // briefly, with handlers and servers slowed by the safety margin
+	asMeasured                // briefly
+	atFullLength              // as measured, with more events and runs; this decides the verdict
+)
+
+type hearing struct {
+	candidate string
+	speed     speed
+}
+
+// verdict is what the judge has found.
+type verdict struct {
+	misses []miss
+
+	isSimulated bool // false if a formula has made that needless; it then has no outcomes and no figures
+	outcomes    []result.ThresholdOutcome
+	figures     plan.Figures
+}
+
+func (v *verdict) isMet() bool { return len(v.misses) == 0 }
+
+// tolerance has the misses that a search accepts, each up to a figure.
+type tolerance map[missKey]float64
+
+// without returns the verdict without the tolerated misses.
+func (v *verdict) without(tolerated tolerance) *verdict {
+	other := *v
+	other.misses = slices.DeleteFunc(slices.Clone(v.misses), func(m miss) bool {
+		most, isTolerated := tolerated[m.missKey]
+		return isTolerated && m.figure <= most
+	})
+	return &other
+}
+
+func newJudge() *judge { return &judge{verdicts: map[hearing]*verdict{}} }
+
+// judge returns the verdict on a candidate.
+func (j *judge) judge(c *candidate, how speed) *verdict {
+	key := hearing{c.key(), how}
+	if j.verdicts[key] == nil {
+		j.verdicts[key] = j.hear(c, how)
+	}
+	return j.verdicts[key]
+}
+
+// forecastFor returns the simulation behind the verdict atFullLength.
+func (j *judge) forecastFor(c *candidate) (*Forecast, error) {
+	if j.forecastOf != c.key() {
+		j.verdicts[hearing{c.key(), atFullLength}] = j.hear(c, atFullLength)
+	}
+	return j.forecast, j.err
+}
+
+func (j *judge) hear(c *candidate, how speed) *verdict {
+	m := c.model
+	if how == withMargin {
+		m = m.pessimisticCase()
+	}
+	if how != atFullLength {
+		if misses := screen(m); len(misses) > 0 {
+			return &verdict{misses: misses}
+		}
+	}
+
+	f, err := simulateFor(m, how)
+	if j.err = cmp.Or(j.err, err); j.err != nil {
+		return &verdict{misses: make([]miss, 1)}
+	}
+	if how == atFullLength {
+		j.forecast = f
+		j.forecastOf = c.key()
+	}
+
+	return &verdict{misses: missesWithCauses(m, f), isSimulated: true, outcomes: judgeObjectives(m, f), figures: m.simulatedFigures(f)}
+}
+
+// fewEvents is the number of simulation events below which random variation matters, so that the
+// median of several runs is used.
+const fewEvents = 30_000
+
+func simulateFor(m *model, how speed) (*Forecast, error) {
+	if how == atFullLength {
+		return m.simulate(plan.FinalEvents, maxRuns)
+	}
+
+	f, err := m.simulate(plan.SearchEvents, 1)
+	if err == nil && f.FirstRun.Events < fewEvents && len(m.req.SLOs) > 0 {
+		return m.simulate(plan.SearchEvents, minRuns)
+	}
+	return f, err
+}

@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"spillway/internal/analysis/plan"
+	"spillway/internal/analysis/plan/builtin"
 	"spillway/internal/profile"
 	"spillway/internal/report/terminal"
 	"spillway/internal/result"
@@ -39,6 +40,34 @@ func Measured(id string) *result.Result {
 	r.Rates.Applied = result.Number(1200)
 	r.Bottleneck = &result.Bottleneck{Name: result.BottleneckNone}
 	return r
+}
+
+// SimulatedRun returns a run of the built-in workers whose figures come from a simulation. Its handlers spend 5 ms in the database.
+func SimulatedRun(t *testing.T, p *profile.Profile) plan.Run {
+	t.Helper()
+	measured := Measured("simulated")
+	measured.Stages = &result.Stages{Database: result.Number(0.005)}
+	measured.Latency.Service = &result.Latency{Count: 1000, Min: 0.005, Mean: 0.005, P50: 0.005, P90: 0.005, P95: 0.005, P99: 0.005, P999: 0.005, Max: 0.005}
+	c := must.Get(builtin.Calibrate([]plan.Run{{Result: measured, Profile: p}}))(t)
+
+	r := must.Get(builtin.Simulate(p, c, 0, plan.SearchEvents))(t).Result
+	r.Run = measured.Run
+	r.Run.Seed = p.Seed
+	r.Environment = measured.Environment
+	r.Stages = measured.Stages
+	r.Bottleneck = measured.Bottleneck
+	r.Latency.Service = measured.Latency.Service
+	r.Latency.Confirm = measured.Latency.Confirm
+
+	r.Verdict = result.Pass
+	for _, text := range p.Thresholds {
+		r.Thresholds = append(r.Thresholds, r.Threshold(text))
+	}
+	if !plan.AllMet(r.Thresholds) {
+		r.Verdict = result.Fail
+		r.Run.ExitCode = result.ExitMissed
+	}
+	return plan.Run{Result: r, Profile: p}
 }
 
 // Text returns the full text of a plan.

@@ -232,7 +232,7 @@ func (q *question) sizeLimits(d *design, item int) (lowest, highest int) {
 		return original.Concurrency, q.maxConcurrency(item)
 	case q.fixes(item, countKey):
 		return original.Count, original.Count
-	case q.keepsWorkers():
+	case q.keepsWorkers() && !q.isNewQueue(item):
 		return max(original.Count, q.minWorkers()), q.maxWorkers()
 	default:
 		return q.minWorkers(), q.maxWorkers()

@@ -43,6 +43,7 @@ type design struct {
 	// messages that a worker finishes during the round trip of an ack. If 8 handlers finish 3 messages in that time, a
 	// headroom of 2 gives a prefetch of 8 + 2*3.
 	prefetchHeadroom int
+	keepsPrefetch    bool // instead, as far as the concurrency allows
 
 	remedies []*remedy // those that have led to it from the first design
 }
@@ -58,17 +59,25 @@ func (d *design) key() string {
 // firstDesign returns the profile's settings, with what every plan needs: attempts that outlast the outage, a rate
 // limit under a quota, and a prefetch that keeps the handlers busy.
 func (q *question) firstDesign() design {
+	if q.isOfRun() {
+		return design{keepsPrefetch: true}
+	}
+
 	p := q.original
 	// The current attempts may be enough if a message uses up few of them, because the breaker holds it back or its calls
 	// hang, or if the user accepts that some messages are parked.
 	attemptsMaySuffice := p.HasBreaker() || holdsCalls(&q.req) || allowsSomeParked(&q.req)
 	limitsAQueue := slices.ContainsFunc(p.Topology.Queues, func(item profile.Queue) bool { return item.Workers.RateLimit > 0 })
-	d := design{
+	return q.withFittedPrefetch(design{
 		outlastsOutage: q.req.Outage > 0 && !attemptsMaySuffice,
 		sharedLimit:    mayExceedQuota(&p.Workers) && !limitsAQueue && !q.fixes(anyItem, rateLimitKey),
-	}
+	})
+}
 
-	// A larger prefetch keeps fast handlers busy. With slow ones it only makes messages wait behind a slow job.
+// withFittedPrefetch returns a design whose prefetch suits its handlers. A larger one keeps fast handlers busy. With slow
+// ones it only makes messages wait behind a slow job.
+func (q *question) withFittedPrefetch(d design) design {
+	d.keepsPrefetch = false
 	for i, item := range q.configure(d, q.sizesOfOne()).byQueue() {
 		if !q.fixes(i, prefetchKey) && item.refillSeconds() > idleShare*item.handlerSeconds() {
 			d.prefetchHeadroom = 2
@@ -110,8 +119,12 @@ func (q *question) configure(d design, sizes []int) *candidate {
 	c.applyWorkers()
 
 	c.fitPool()
-	c.fitMaxAge()
 	c.fitBreakerWindow()
+	if q.isOfRun() { // it has shown that the rest will do
+		return c
+	}
+
+	c.fitMaxAge()
 	c.fitInboxBatch()
 	c.fitTierShards()
 	c.fitLoad()

@@ -104,6 +104,9 @@ func (j *judge) hear(c *candidate, how speed) *verdict {
 const fewEvents = 30_000
 
 func simulateFor(m *model, how speed) (*Forecast, error) {
+	if m.run != nil {
+		return simulateAsRun(m, how)
+	}
 	if how == atFullLength {
 		return m.simulate(plan.FinalEvents, maxRuns)
 	}

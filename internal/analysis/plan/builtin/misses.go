@@ -132,9 +132,14 @@ func missesBySimulation(m *model, f *Forecast) []miss {
 	return misses
 }
 
-// judgeObjectives evaluates the objectives against a forecast, with the parked messages of a day.
+// judgeObjectives evaluates the objectives against a forecast, which a plan gives the parked messages of a day.
 func judgeObjectives(m *model, f *Forecast) []result.ThresholdOutcome {
-	outcomes := evaluatePredicted(m.req.SLOs, withParkedOfADay(m, f.Result))
+	judged := f.Result
+	if m.run == nil {
+		judged = withParkedOfADay(m, judged)
+	}
+
+	outcomes := evaluatePredicted(m.req.SLOs, judged)
 	plan.SpareAbsentClasses(outcomes, f.Result)
 	return outcomes
 }
@@ -169,6 +174,10 @@ func orInfinite(x *float64) float64 {
 
 // missesByParking returns the misses for messages that run out of retries.
 func missesByParking(m *model, f *Forecast) (misses []miss) {
+	if m.run != nil && m.run.allowsParked {
+		return nil
+	}
+
 	parked := m.req.WronglyParked(f.Result)
 	parksOthers := !slices.Contains(m.hopeless, true)
 	for i, class := range f.FirstRun.ByClass() {
@@ -184,7 +193,7 @@ func missesByParking(m *model, f *Forecast) (misses []miss) {
 	if parked > 0 && parksOthers {
 		return append(misses, impliedMiss(parksValid, float64(parked), 0, parkedText(m, f)))
 	}
-	if perDay := innocentParkedPerDay(m, f); perDay >= 1 {
+	if perDay := innocentParkedPerDay(m, f); perDay >= 1 && m.run == nil {
 		text := fmt.Sprintf("about %s valid messages a day are parked after their last retry: %s", format.Count(perDay), poisonCause)
 		return append(misses, impliedMiss(parksValid, perDay, 0, text))
 	}

@@ -14,10 +14,26 @@ type model struct {
 	workload        *plan.Workload
 	stacks          int // broker and database pairs that share the load
 	calibration     *Calibration
-	slowCalibration *Calibration     // calibration, slowed by its safetyMargin
+	slowCalibration *Calibration     // calibration, slowed by the margin
 	profile         *profile.Profile // the settings and the load of one queue
 	calls           callTimes        // shared by all copies, which one goroutine uses
+	margin          float64          // by which the pessimistic case is slower
+	run             *asRun           // nil unless it has the load of a run
 	hopeless        []bool           // by class: none of its calls can succeed, at the measured speed
+}
+
+func newModel(req plan.Request, p *profile.Profile, c *Calibration, margin float64) *model {
+	return &model{
+		req:             req,
+		workload:        plan.WorkloadOf(&req),
+		stacks:          req.Stacks,
+		calibration:     c,
+		slowCalibration: c.slowedBy(1 + margin),
+		margin:          margin,
+		profile:         new(*p),
+		calls:           callTimes{},
+		hopeless:        hopelessClasses(p),
+	}
 }
 
 // withProfile returns the model with other settings.
@@ -36,7 +52,7 @@ func (m *model) copyWith(c *Calibration, p *profile.Profile) *model {
 
 // pessimisticCase returns the model with handlers and servers slowed by the margin.
 func (m *model) pessimisticCase() *model {
-	return m.copyWith(m.slowCalibration, slowerWork(m.profile, 1+m.calibration.safetyMargin()))
+	return m.copyWith(m.slowCalibration, slowerWork(m.profile, 1+m.margin))
 }
 
 // totalQueues returns the number of work queues that share the load.

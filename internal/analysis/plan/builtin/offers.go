@@ -17,6 +17,7 @@ import (
 // offer changes the question. A search of the changed question shows whether it helps.
 type offer struct {
 	sets             []string // arguments of --set
+	words            []string // what each of them does, as an imperative
 	freed            []string // keys whose values that search chooses
 	alsoStates       string   // a key that the search chooses anyway, but a further plan would choose differently
 	sizesConcurrency []int    // as in a design
@@ -29,9 +30,17 @@ func (o *offer) key() string {
 
 // and returns two offers as one. A later value of a key replaces an earlier one.
 func (o *offer) and(next *offer) offer {
-	sets := slices.DeleteFunc(slices.Clone(o.sets), func(set string) bool { return slices.Contains(keysOf(next.sets), keysOf([]string{set})[0]) })
+	var sets, words []string
+	for i, key := range keysOf(o.sets) {
+		if !slices.Contains(keysOf(next.sets), key) {
+			sets = append(sets, o.sets[i])
+			words = append(words, o.words[i])
+		}
+	}
+
 	return offer{
 		sets:             append(sets, next.sets...),
+		words:            append(words, next.words...),
 		alsoStates:       cmp.Or(o.alsoStates, next.alsoStates),
 		freed:            slices.Compact(slices.Sorted(slices.Values(slices.Concat(o.freed, next.freed)))),
 		sizesConcurrency: slices.Compact(slices.Sorted(slices.Values(slices.Concat(o.sizesConcurrency, next.sizesConcurrency)))),
@@ -64,11 +73,22 @@ type wayOut struct {
 	best   *outcome
 }
 
-// findWayOut returns the first offer of a failed search with which the objectives are met, or nil. If an offer fails,
-// those that its own search calls for are added to it. c is the calibration of that search.
-func findWayOut(failed *search, c *Calibration) (*wayOut, error) {
-	asked := failed.question
-	pending := slices.Clone(failed.offers)
+// findWayOut returns the first offer of a failed search with which the objectives are met, or nil.
+func findWayOut(failed *search) (way *wayOut, err error) {
+	err = searchOffers(failed, func(o offer, s *search) (isDone bool) {
+		if best := s.best(); best != nil && s.judge.judge(best.candidate, atFullLength).isMet() {
+			way = &wayOut{sets: setsOf(&o, best.candidate), search: s, best: best}
+		}
+		return way != nil
+	})
+	return way, err
+}
+
+// searchOffers visits the search of each offer of another search, until a visit is done. It then adds to each offer those
+// that its own search has called for.
+func searchOffers(first *search, visit func(offer, *search) (isDone bool)) error {
+	asked := first.question
+	pending := slices.Clone(first.offers)
 	seen := map[string]bool{(&offer{}).key(): true}
 	for len(pending) > 0 && len(seen) <= maxOffers {
 		o := pending[0]
@@ -77,28 +97,25 @@ func findWayOut(failed *search, c *Calibration) (*wayOut, error) {
 			continue
 		}
 		seen[o.key()] = true
-		p, err := plan.WithSets(asked.original, o.sets)
-		if err != nil { // the profile's other keys do not allow it
+		p, invalid := plan.WithSets(asked.original, o.sets)
+		if invalid != nil { // the profile's other keys do not allow it
 			continue
 		}
 
-		q := newQuestion(asked.req, p, c)
+		q := asked.withProfile(p)
 		q.freed = o.freed
-		first := q.firstDesign()
-		first.sizesConcurrency = o.sizesConcurrency
-		s := solve(q, first)
-		if s.judge.err != nil {
-			return nil, s.judge.err
+		d := q.firstDesign()
+		d.sizesConcurrency = o.sizesConcurrency
+		s := solve(q, d)
+		if s.judge.err != nil || visit(o, s) {
+			return s.judge.err
 		}
 
-		if best := s.best(); best != nil && s.judge.judge(best.candidate, atFullLength).isMet() {
-			return &wayOut{sets: setsOf(&o, best.candidate), search: s, best: best}, nil
-		}
 		for i := range s.offers {
 			pending = append(pending, o.and(&s.offers[i]))
 		}
 	}
-	return nil, nil //nolint:nilnil // no offer helps
+	return nil
 }
 
 // setsOf returns an offer's arguments of --set, with the values of the keys that a further plan would not choose.
@@ -111,8 +128,8 @@ func setsOf(o *offer, solution *candidate) []string {
 	})...)
 }
 
-func offerSet(format string, args ...any) []offer {
-	return []offer{{sets: []string{fmt.Sprintf(format, args...)}}}
+func offerSet(words, format string, args ...any) []offer {
+	return []offer{{sets: []string{fmt.Sprintf(format, args...)}, words: []string{words}}}
 }
 
 func offerPriority(a *attempt) []offer {
@@ -121,7 +138,7 @@ func offerPriority(a *attempt) []offer {
 	if load.PriorityOf(a.cause.class) > load.PriorityOf(a.rival) {
 		return nil
 	}
-	return offerSet("load.classes.%d.priority=%d", a.cause.class, max(usual, load.PriorityOf(a.rival)+1))
+	return offerSet("give "+a.miss.class+" a priority", "load.classes.%d.priority=%d", a.cause.class, max(usual, load.PriorityOf(a.rival)+1))
 }
 
 // offerOwnQueue moves the class to a new item of topology.queues, which has its name.
@@ -140,7 +157,11 @@ func offerOwnQueue(a *attempt) []offer {
 		}
 		texts = append(texts, queueText(&item, classes))
 	}
-	return offerSet("topology.queues=[%s]", strings.Join(texts, ", "))
+	words := "give " + name + " a queue of its own"
+	if last := len(items) - 1; a.question.isNewQueue(last) { // this offer replaces the one that has added that queue
+		words = "give " + items[last].Name + " and " + name + " a queue each"
+	}
+	return offerSet(words, "topology.queues=[%s]", strings.Join(texts, ", "))
 }
 
 // queueText returns an item of topology.queues for --set, with other classes.
@@ -184,7 +205,8 @@ func offerHigherRateLimit(a *attempt) (offers []offer) {
 			limit = 2 * current
 		}
 		if current > 0 && current < quota {
-			offers = append(offers, offerSet("%s=%s", key, format.Exact(min(quota, limit)))...)
+			value := format.Exact(min(quota, limit))
+			offers = append(offers, offerSet("raise the rate limit to "+value, "%s=%s", key, value)...)
 		}
 	}
 
@@ -200,7 +222,7 @@ func offerLargerBatch(a *attempt) []offer {
 	if size == 0 {
 		return nil
 	}
-	return offerSet("%s=%d", batchSizeKey, 2*size)
+	return offerSet(fmt.Sprint("use batches of ", 2*size), "%s=%d", batchSizeKey, 2*size)
 }
 
 func offerConcurrency(a *attempt) []offer {

@@ -16,20 +16,14 @@ type question struct {
 	original *profile.Profile // before the plan's changes
 	current  *model           // the original settings under the requested load
 	freed    []string         // keys that an offer may change, although the user has set them
+
+	withProfile func(*profile.Profile) *question // returns the same question about other settings
 }
 
 func newQuestion(req plan.Request, p *profile.Profile, c *Calibration) *question {
-	m := &model{
-		req:             req,
-		workload:        plan.WorkloadOf(&req),
-		stacks:          req.Stacks,
-		calibration:     c,
-		slowCalibration: c.slowedBy(1 + c.safetyMargin()),
-		profile:         new(*p),
-		calls:           callTimes{},
-		hopeless:        hopelessClasses(p),
-	}
+	m := newModel(req, p, c, c.safetyMargin())
 	q := &question{req: req, original: p, current: m}
+	q.withProfile = func(other *profile.Profile) *question { return newQuestion(req, other, c) }
 	rate := neededRate(&req, m.workload)
 
 	q.planStacks(rate) // needs the ceiling of a whole stack, before that is divided among its queues
@@ -138,6 +132,9 @@ func (q *question) fixes(item int, key string) bool {
 // user asks how long these workers take for a backlog, or which retries they need when their dependency is down.
 func (q *question) keepsWorkers() bool {
 	m := q.current
+	if q.isOfRun() {
+		return true
+	}
 	if q.req.Backlog > 0 || m.hasCampaign() {
 		limitsDrain := slices.ContainsFunc(m.profile.Load.Classes, func(c profile.Class) bool { return drainObjective(&q.req, c.Name) > 0 })
 		return q.req.Within == 0 && !limitsDrain

@@ -207,7 +207,7 @@ func (pl *planner) addOffer() error {
 	}
 
 	pl.req.ReportStep("what else would meet the objectives")
-	way, err := findWayOut(pl.search, pl.calibration)
+	way, err := findWayOut(pl.search)
 	if way == nil || len(way.sets) == 0 {
 		return err
 	}

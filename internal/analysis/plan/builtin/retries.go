@@ -62,7 +62,7 @@ func (c *candidate) applyRetries() {
 		outage := c.req.Outage + min(c.req.Outage, p.Topology.LongestDelay())
 		c.raiseAttempts(plan.EnoughAttempts(shortestRetries(p).Delays, outage, c.highestRate(), failShare),
 			fmt.Sprintf("enough to outlast an outage of %s, with a margin", result.DurationText(c.req.Outage.Seconds())))
-	} else if perDay := c.totalQueues() * parkedPerDay(c.model); math.Round(perDay) > 0 {
+	} else if perDay := c.totalQueues() * parkedPerDay(c.model); math.Round(perDay) > 0 && !c.question.isOfRun() {
 		c.raiseAttempts(plan.AttemptsFor(c.req.Rate, failShare), format.Count(perDay)+" messages a day would fail all of their attempts by chance")
 	}
 

@@ -69,6 +69,9 @@ func (s *search) run(first design) {
 	s.seen = map[string]bool{}
 	s.add(trial{design: first})
 	s.compareBreaker(first)
+	if s.question.isOfRun() {
+		s.addRunDesigns(first)
+	}
 
 	for tried := 0; len(s.pending) > 0 && tried < maxDesigns && s.judge.err == nil; tried++ {
 		next := s.pending[0]

@@ -80,6 +80,10 @@ func (c *candidate) prefetchOf(item, concurrency int) int {
 		return workersOf(c.question.original, item).Prefetch
 	}
 
+	if c.design.keepsPrefetch {
+		return max(concurrency, workersOf(c.question.original, item).Prefetch)
+	}
+
 	q := c.ofQueue(item).clone()
 	workers := &q.profile.Workers
 	workers.Prefetch = concurrency
@@ -171,7 +175,7 @@ func (c *candidate) fitPool() {
 	}
 
 	free := c.calibration.freeConnections() // 0 if unknown
-	runWouldCapPool := c.profile.PoolCap(c.calibration.maxConnections) > 0
+	runWouldCapPool := !c.question.isOfRun() && c.profile.PoolCap(c.calibration.maxConnections) > 0
 	if runWouldCapPool || (free > 0 && c.databaseConnections() > free) {
 		// Handlers rarely wait in a pool of twice the mean use when all are busy, plus an allowance for bursts.
 		const bursts = 8

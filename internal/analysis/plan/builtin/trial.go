@@ -16,7 +16,7 @@ func (s *search) size(t *trial) (o outcome, isWorthIt bool) {
 	}
 
 	leader := slices.MinFunc(s.solutions, func(a, b outcome) int { return a.handlers() - b.handlers() })
-	factor := handlersToBeat(t, &leader)
+	factor := s.handlersToBeat(t, &leader)
 	mostHandlers := factor * float64(leader.handlers())
 	z, isCutShort := s.sizerFor(t.design, withMargin, alwaysTolerated())
 	s.limitTo(z, &t.design, &leader, factor)
@@ -37,10 +37,10 @@ func (s *search) size(t *trial) (o outcome, isWorthIt bool) {
 const equalHandlers = 1.05
 
 // handlersToBeat returns the most handlers that a trial may need, as a fraction of those of the leading solution.
-func handlersToBeat(t *trial, leader *outcome) float64 {
+func (s *search) handlersToBeat(t *trial, leader *outcome) float64 {
 	isNew := func(r *remedy) bool { return !slices.Contains(leader.candidate.design.remedies, r) }
 	switch {
-	case slices.ContainsFunc(t.keptRemedies(), isNew):
+	case slices.ContainsFunc(t.keptRemedies(), isNew) && !s.question.isOfRun():
 		return 0.5
 	case t.mustSave:
 		return 1 / equalHandlers
@@ -79,7 +79,10 @@ func tryMostFirst(z *sizer) sizing {
 func (s *search) sizeFreely(d design, tolerated tolerance) outcome {
 	slow, isCutShort := s.sizerFor(d, withMargin, tolerated)
 	withSlack := slow.smallest()
-	if withSlack.isMet || slices.ContainsFunc(withSlack.obstacle.misses, func(m miss) bool { return m.concern() == aboutRetries }) {
+	if withSlack.isMet || s.question.isOfRun() {
+		return s.outcomeOf(d, withSlack, isCutShort)
+	}
+	if slices.ContainsFunc(withSlack.obstacle.misses, func(m miss) bool { return m.concern() == aboutRetries }) {
 		return s.outcomeOf(d, withSlack, isCutShort) // faster handlers make no fewer retries
 	}
 

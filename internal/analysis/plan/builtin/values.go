@@ -20,6 +20,9 @@ func (a *attempt) with(change func(*design)) []design {
 }
 
 func smallerPrefetch(a *attempt) []design {
+	if a.design.keepsPrefetch {
+		return []design{a.question.withFittedPrefetch(a.design)}
+	}
 	return a.with(func(d *design) { d.prefetchHeadroom = 0 })
 }
 

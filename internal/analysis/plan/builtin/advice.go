@@ -1,0 +1,189 @@
+package builtin
+
+import (
+	"errors"
+	"fmt"
+	"math"
+	"slices"
+	"strings"
+
+	"spillway/internal/analysis/format"
+	"spillway/internal/analysis/plan"
+	"spillway/internal/profile"
+	"spillway/internal/result"
+)
+
+// This file decides whether a run gets simulated advice, and whether its simulation can be trusted.
+
+// Advise simulates a run as it was, and searches for the smallest change that meets its thresholds. It returns nil if the
+// run calls for no advice. It takes a few seconds at most.
+func Advise(run plan.Run) *result.Advice {
+	r := run.Result
+	objectives, missed, unpredicted := objectivesOf(run)
+	hasProblem := len(missed)+len(unpredicted) > 0 || plan.Exhausted(r) > 0 || r.BottleneckToMend().Identified()
+	if !r.Measured() || r.BrokeGuarantee() || !hasProblem {
+		return nil
+	}
+
+	advice := &result.Advice{Unpredicted: unpredicted}
+	if err := addChanges(advice, run, objectives, figuresInQuestion(r, missed)); err != nil {
+		advice.NotSimulated = err.Error()
+	}
+	return advice
+}
+
+// objectivesOf returns the thresholds of a run that a simulation predicts. missed has the paths of those that the run has
+// missed, and unpredicted the other missed thresholds. Without thresholds, a backlog is to drain in half the time.
+func objectivesOf(run plan.Run) (objectives []profile.Threshold, missed, unpredicted []string) {
+	r := run.Result
+	unpredicted = []string{}
+	for _, outcome := range r.Thresholds {
+		t, err := profile.ParseThreshold(outcome.Expression)
+		isPredicted := err == nil && Predicts(t.Path) && t.Path != "retry_storm.size_per_second"
+		if isPredicted {
+			objectives = append(objectives, t)
+		}
+
+		switch {
+		case outcome.OK || outcome.Undecided:
+		case isPredicted:
+			missed = append(missed, t.Path)
+		default:
+			unpredicted = append(unpredicted, outcome.Expression)
+		}
+	}
+
+	if drain := plan.NumberAt(r, plan.DrainPath); drain != nil && len(r.Thresholds) == 0 {
+		objectives = []profile.Threshold{{Path: plan.DrainPath, Op: "<=", Value: *drain / 2, Text: "half the drain time"}}
+	}
+	return objectives, missed, unpredicted
+}
+
+// figuresInQuestion returns the paths of the figures that the advice is to improve.
+func figuresInQuestion(r *result.Result, missed []string) []string {
+	paths := slices.Clone(missed)
+	if plan.Exhausted(r) > 0 && !slices.Contains(paths, plan.ParkedPath) {
+		paths = append(paths, plan.ParkedPath)
+	}
+
+	switch {
+	case len(paths) > 0:
+		return paths
+	case r.Backlog != nil:
+		return []string{plan.DrainPath}
+	default:
+		return []string{plan.P99Path}
+	}
+}
+
+var (
+	errNotBuiltin   = errors.New("only the built-in workers on RabbitMQ can be simulated")
+	errNothingFound = errors.New("the simulation found no setting that is enough")
+	errOnlyRunMiss  = errors.New("the simulation does not miss what the run has")
+)
+
+// addChanges adds the best change and its alternative. Its errors are clauses for the user.
+func addChanges(advice *result.Advice, run plan.Run, objectives []profile.Threshold, paths []string) error {
+	q, before, err := reproduce(run, objectives, paths)
+	if err != nil {
+		return err
+	}
+
+	changes, err := findChanges(q)
+	if len(changes) == 0 && err == nil && len(run.Result.Thresholds) > 0 && plan.Exhausted(run.Result) > 0 {
+		q.current.run.allowsParked = true // the thresholds come first
+		changes, err = findChanges(q)
+	}
+
+	switch {
+	case len(changes) == 0 && err != nil:
+		return err
+	case len(changes) == 0:
+		return errNothingFound
+	case len(changes[0].sets) == 0 && (run.Result.Verdict != result.Pass || run.Result.FellBehind()):
+		return errOnlyRunMiss
+	case len(changes[0].sets) == 0:
+		return nil
+	}
+
+	advice.Change = describeChange(&changes[0], run.Result, before, paths)
+	if i := slices.IndexFunc(changes, changes[0].hasRival); i >= 0 {
+		advice.Alternative = describeChange(&changes[i], run.Result, before, paths)
+	}
+	return nil
+}
+
+// reproduce returns the question of a run, and the simulation of that run if it can be trusted.
+func reproduce(run plan.Run, objectives []profile.Threshold, paths []string) (*question, *result.Result, error) {
+	p := run.Profile
+	if p.Service.Configured() || p.Broker != profile.BrokerRabbitMQ {
+		return nil, nil, errNotBuiltin
+	}
+	if limit := run.Result.Bottleneck; isOutsideModel(limit, p) {
+		return nil, nil, fmt.Errorf("the simulation does not have the limit %s", limit.Name)
+	}
+
+	c, err := Calibrate([]plan.Run{run})
+	if err != nil {
+		return nil, nil, errors.New("the run lacks the times that a simulation needs")
+	}
+	q, err := newRunQuestion(run, objectives, c)
+	if err != nil {
+		return nil, nil, errors.New("a replayed load cannot be simulated")
+	}
+
+	f, err := simulateFor(q.current, asMeasured)
+	if err != nil {
+		return nil, nil, err
+	}
+	if ignored := slices.Concat(f.Missing, plan.IgnoredKeys(p, p)); len(ignored) > 0 {
+		return nil, nil, errors.New("the simulation ignores " + format.TruncatedList(ignored))
+	}
+
+	for _, path := range paths {
+		measured := plan.NumberAt(run.Result, path)
+		if simulated := plan.NumberAt(f.Result, path); !agrees(path, measured, simulated) {
+			return nil, nil, fmt.Errorf("the simulation has %s for %s, and the run %s", valueText(path, simulated), path, valueText(path, measured))
+		}
+	}
+	return q, f.Result, nil
+}
+
+func isOutsideModel(limit *result.Bottleneck, p *profile.Profile) bool {
+	if !limit.Identified() {
+		return false
+	}
+
+	outside := []string{
+		result.BottleneckDatabase, result.BottleneckBroker, result.BottleneckBrokerAlarm, result.BottleneckOutboxRelay, result.BottleneckConfirmWindow,
+	}
+	return slices.Contains(outside, limit.Name) || (limit.Name == result.BottleneckRowLock && !p.Workers.Service.InTransaction)
+}
+
+// A simulated figure agrees with a run within adviceTolerance, or within an absolute difference.
+const (
+	adviceTolerance = 0.25
+	adviceSeconds   = 0.1
+	adviceMessages  = 5
+)
+
+func negligibleDifference(path string) float64 {
+	if strings.Contains(path, "_seconds") {
+		return adviceSeconds
+	}
+	return adviceMessages
+}
+
+func agrees(path string, measured, simulated *float64) bool {
+	if measured == nil || simulated == nil {
+		return measured == simulated
+	}
+	return math.Abs(*simulated-*measured) <= max(adviceTolerance**measured, negligibleDifference(path))
+}
+
+func valueText(path string, x *float64) string {
+	if x == nil {
+		return "no value"
+	}
+	return result.ValueText(path, *x)
+}

@@ -1,0 +1,106 @@
+package builtin
+
+import (
+	"slices"
+	"strconv"
+	"strings"
+
+	"spillway/internal/analysis/plan"
+	"spillway/internal/result"
+)
+
+// This file describes a change for a run.
+
+// describeChange returns a change with its predicted figures. before is the simulation of the run.
+func describeChange(c *change, run, before *result.Result, paths []string) *result.Change {
+	described := &result.Change{Set: c.sets, Text: changeText(c), Handlers: c.handlers(), Figures: []result.AdvisedFigure{}}
+	m := c.solution.model
+	f, err := simulator{traffic: m.run.shape}.once(m.profile, m.calibration, 0, plan.SearchEvents)
+	if err != nil { // the search has made the same simulation
+		return described
+	}
+
+	figureAt := func(path string) result.AdvisedFigure {
+		figure := result.AdvisedFigure{Path: path, Measured: plan.NumberAt(run, path), Predicted: plan.NumberAt(f.Result, path)}
+		if was := plan.NumberAt(before, path); was != nil && figure.Predicted != nil && !strings.Contains(path, "rates.") {
+			figure.IsWorse = *figure.Predicted > *was && !agrees(path, was, figure.Predicted)
+		}
+		return figure
+	}
+	for _, path := range paths {
+		described.Figures = append(described.Figures, figureAt(path))
+	}
+
+	// The p99 of the total only repeats that of a class, and the oldest age mostly repeats the p99.
+	others := []string{plan.DrainPath, plan.ParkedPath, plan.StormPath}
+	for _, class := range m.profile.Load.ClassNames() {
+		others = append(others, result.ClassPath(class, plan.P99Path))
+	}
+	if len(m.profile.Load.Classes) == 0 {
+		others = append(others, plan.P99Path)
+	}
+	for _, path := range others {
+		if figure := figureAt(path); figure.IsWorse && !slices.Contains(paths, path) {
+			described.Figures = append(described.Figures, figure)
+		}
+	}
+
+	if rate := highestThroughput(f); m.calibration.isUntestedRate(rate) {
+		described.NeedsRate = &rate
+	}
+	return described
+}
+
+// highestThroughput returns the messages per second during the load, or while a backlog drains.
+func highestThroughput(f *Forecast) float64 {
+	rate := result.OrZero(f.Result.Rates.Applied)
+	if o := f.FirstRun; o.Drained > 0 {
+		return max(rate, float64(o.Backlog)/o.Drained.Seconds())
+	}
+	return rate
+}
+
+// changeText returns a change as an imperative.
+func changeText(c *change) string {
+	var uses []string
+	for i := range c.solution.settings {
+		s := &c.solution.settings[i]
+		if text := settingText(s); text != "" && s.Value != s.Current {
+			uses = append(uses, result.Joined(" for ", text, s.Queue))
+		}
+	}
+
+	parts := slices.Clone(c.offer.words)
+	if last := len(uses) - 1; last >= 0 {
+		parts = append(parts, "use "+result.Joined(" and ", strings.Join(uses[:last], ", "), uses[last]))
+	}
+	text := strings.Join(parts, ", and ")
+	return strings.ToUpper(text[:min(1, len(text))]) + text[min(1, len(text)):]
+}
+
+// settingText returns a setting in words, or "" if it only follows from another.
+func settingText(s *setting) string {
+	n, _ := strconv.Atoi(s.Value) // 0 for the settings that are no count
+	switch s.key {
+	case countKey:
+		return result.Plural(n, "worker")
+	case concurrencyKey:
+		return "a concurrency of " + s.Value
+	case prefetchKey:
+		return "a prefetch of " + s.Value
+	case poolKey:
+		return "a pool of " + s.Value
+	case lingerKey:
+		return "a linger of " + s.Value
+	case rateLimitKey:
+		return "a rate limit of " + s.Value
+	case attemptsKey:
+		return result.Plural(n, "attempt")
+	case tiersKey:
+		return "delays of " + strings.Trim(s.Value, "[]")
+	case breakerKey:
+		return "the breaker"
+	default:
+		return ""
+	}
+}

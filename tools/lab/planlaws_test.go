@@ -41,7 +41,7 @@ func TestPlanLaws(t *testing.T) {
 			looser.limit *= 1 + 0.3*math.Pow(source.Float64(), 3)
 			checkNeedsNoMore(t, "a looser objective", answer, looser.ask(t))
 
-			if q.profile.Workers.Batch.Size == 0 && !q.profile.HasBreaker() && !answer.profile.HasBreaker() {
+			if q.profile.Workers.Batch.Size == 0 && !answer.profile.HasBreaker() && !answer.holdsOnlyByChance() {
 				slower := q
 				factor := 1 - 0.5*math.Pow(source.Float64(), 2)
 				slower.req.Rate *= factor
@@ -80,6 +80,17 @@ type planAnswer struct {
 }
 
 func (a *planAnswer) isMissed() bool { return len(a.Misses) > 0 }
+
+// holdsOnlyByChance reports whether a simulated run has missed the limit by half. A percentile is then at a cliff, as the
+// p99 is if 1 % of the messages are retried. Another rate has other messages, and may fall on its other side.
+func (a *planAnswer) holdsOnlyByChance() bool {
+	class, path := result.SplitClass(a.question.path)
+	worst := &a.Greatest
+	if class != "" {
+		worst = worst.OfClass(class)
+	}
+	return path == plan.P99Path && result.OrZero(worst.SojournP99Seconds) > 1.5*a.question.limit
+}
 
 func pathOf(class, path string) string {
 	if class == "" {

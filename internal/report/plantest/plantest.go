@@ -42,13 +42,19 @@ func Measured(id string) *result.Result {
 	return r
 }
 
-// SimulatedRun returns a run of the built-in workers whose figures come from a simulation. Its handlers spend 5 ms in the database.
-func SimulatedRun(t *testing.T, p *profile.Profile) plan.Run {
-	t.Helper()
-	measured := Measured("simulated")
+// FastRun returns a run of any profile whose handlers spent 5 ms in the database.
+func FastRun(p *profile.Profile) plan.Run {
+	measured := Measured("fast")
 	measured.Stages = &result.Stages{Database: result.Number(0.005)}
 	measured.Latency.Service = &result.Latency{Count: 1000, Min: 0.005, Mean: 0.005, P50: 0.005, P90: 0.005, P95: 0.005, P99: 0.005, P999: 0.005, Max: 0.005}
-	c := must.Get(builtin.Calibrate([]plan.Run{{Result: measured, Profile: p}}))(t)
+	return plan.Run{Result: measured, Profile: p}
+}
+
+// SimulatedRun is FastRun with the figures of a simulation.
+func SimulatedRun(t *testing.T, p *profile.Profile) plan.Run {
+	t.Helper()
+	measured := FastRun(p).Result
+	c := must.Get(builtin.Calibrate([]plan.Run{FastRun(p)}))(t)
 
 	r := must.Get(builtin.Simulate(p, c, 0, plan.SearchEvents))(t).Result
 	r.Run = measured.Run

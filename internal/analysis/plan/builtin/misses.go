@@ -220,7 +220,7 @@ func screen(m *model) []miss {
 // missesByFormula returns the misses that need no simulation.
 func missesByFormula(m *model) (misses []miss) {
 	load := &m.profile.Load
-	if b := m.tightestBound(); m.attemptRate(load.Rate) >= b.rate {
+	if b := m.tightestBound(); m.attemptRate(m.backlogFactor*load.Rate) >= b.rate {
 		how := "without bound"
 		if trafficVaries(&m.req) {
 			how = "too fast in the peak"

@@ -17,6 +17,7 @@ type model struct {
 	slowCalibration *Calibration     // calibration, slowed by the margin
 	profile         *profile.Profile // the settings and the load of one queue
 	calls           callTimes        // shared by all copies, which one goroutine uses
+	backlogFactor   float64          // by which the capacity must exceed the load's rate, for the backlog of a peak
 	margin          float64          // by which the pessimistic case is slower
 	run             *asRun           // nil unless it has the load of a run
 	hopeless        []bool           // by class: none of its calls can succeed, at the measured speed
@@ -29,6 +30,7 @@ func newModel(req plan.Request, p *profile.Profile, c *Calibration, margin float
 		stacks:          req.Stacks,
 		calibration:     c,
 		slowCalibration: c.slowedBy(1 + margin),
+		backlogFactor:   1,
 		margin:          margin,
 		profile:         new(*p),
 		calls:           callTimes{},

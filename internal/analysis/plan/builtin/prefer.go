@@ -13,15 +13,25 @@ import (
 // best returns the preferred solution, or nil.
 func (s *search) best() *outcome { return s.preferred(s.solutions) }
 
-// runnerUp returns the best solution that does without some remedy of another one, or that has other remedies where
-// that has none. It returns nil if there is none.
+// runnerUp returns the best solution that does without a remedy of the chosen one, or that has a remedy where that has
+// none. It returns nil if the long simulation confirms none of the first few.
 func (s *search) runnerUp(best *outcome) *outcome {
+	const mostTries = 3
 	chosen := best.candidate.design.remedies
-	return s.preferred(slices.DeleteFunc(slices.Clone(s.solutions), func(o outcome) bool {
+	others := slices.DeleteFunc(slices.Clone(s.solutions), func(o outcome) bool {
 		own := o.candidate.design.remedies
 		lacksOne := slices.ContainsFunc(chosen, func(r *remedy) bool { return !slices.Contains(own, r) })
 		return !lacksOne && (len(chosen) > 0 || len(own) == 0)
-	}))
+	})
+
+	for range mostTries {
+		next := s.preferred(others)
+		if next == nil || s.isConfirmed(next) {
+			return next
+		}
+		others = slices.DeleteFunc(others, func(o outcome) bool { return o.candidate == next.candidate })
+	}
+	return nil
 }
 
 // A figure counts as worse than another if it exceeds that by worseFactor, and by worseSeconds.

@@ -24,7 +24,10 @@ func newQuestion(req plan.Request, p *profile.Profile, c *Calibration) *question
 	m := newModel(req, p, c, c.safetyMargin())
 	q := &question{req: req, original: p, current: m}
 	q.withProfile = func(other *profile.Profile) *question { return newQuestion(req, other, c) }
-	rate := neededRate(&req, m.workload)
+	rate, capacity := neededRate(&req, m.workload)
+	if capacity > rate {
+		m.backlogFactor = capacity / rate
+	}
 
 	q.planStacks(rate) // needs the ceiling of a whole stack, before that is divided among its queues
 	m.calibration = m.calibration.sharedBy(req.Queues)

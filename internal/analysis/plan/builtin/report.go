@@ -194,9 +194,9 @@ func (pl *planner) keepUpText() (text string, standsIn bool) {
 		return plan.KeepUpWithPeak, true
 	case req.AgeObjective() == 0 && unlimited >= 0:
 		path := result.ClassPath(pl.model.profile.Load.Classes[unlimited].Name, plan.OldestPath)
-		return "clear the peak's backlog within " + plan.RoundText(age) + ", the highest limit of a class; an --slo on " + path + " allows more", true
+		return "keep the backlog below " + plan.RoundText(age) + " of work, the highest limit of a class; an --slo on " + path + " allows more", true
 	default:
-		return "clear the peak's backlog within " + plan.RoundText(age), false
+		return "keep the backlog below " + plan.RoundText(age) + " of work", false
 	}
 }
 
@@ -230,8 +230,11 @@ func (pl *planner) addOffer() error {
 
 // addAlternative adds the best solution with another remedy.
 func (pl *planner) addAlternative() {
+	if !pl.plan.Met {
+		return
+	}
 	other := pl.search.runnerUp(pl.chosen)
-	if !pl.plan.Met || other == nil || !pl.search.isConfirmed(other) {
+	if other == nil {
 		return
 	}
 

@@ -15,22 +15,23 @@ import (
 // trafficVaries reports whether the request has a peak or recorded traffic. A Request.Day is planned for its Rate.
 func trafficVaries(req *plan.Request) bool { return req.Peak > 0 || req.Traffic != nil }
 
-// neededRate returns the rate that all queues together must sustain. In varying traffic, an age objective allows a
-// backlog, so the rate follows from the lowest capacity that clears the largest backlog within that age.
-func neededRate(req *plan.Request, w *plan.Workload) float64 {
+// neededRate returns the rate that all queues together must sustain at MaxUtilisation, and the capacity below which they
+// do not keep up. In varying traffic, an age objective allows a backlog, so both follow from the lowest capacity that
+// clears the largest backlog within that age.
+func neededRate(req *plan.Request, w *plan.Workload) (rate, capacity float64) {
 	age := req.LongestAllowedAge()
 	switch {
 	case !trafficVaries(req):
-		return req.Rate
+		return req.Rate, req.Rate
 	case age == 0:
-		return w.PeakRate
+		return w.PeakRate, w.PeakRate
 	}
 	highest := w.PeakRate * time.Minute.Seconds() // handles the busiest minute in one second
-	capacity, _ := plan.SearchCapacity(w.RateAfter, highest, func(capacity float64) (bool, error) {
+	capacity, _ = plan.SearchCapacity(w.RateAfter, highest, func(capacity float64) (bool, error) {
 		return w.Traffic.BacklogAt(capacity).Largest <= age*capacity, nil // so the search returns no error
 	})
 	// A backlog may use the workers fully, so multiply by the MaxUtilisation that workersFor divides by.
-	return max(w.RateAfter, plan.MaxUtilisation*capacity)
+	return max(w.RateAfter, plan.MaxUtilisation*capacity), capacity
 }
 
 // highestRate returns the rate of all queues in the busiest minute.

@@ -1,0 +1,142 @@
+package builtin_test
+
+import (
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"spillway/internal/analysis/plan"
+	"spillway/internal/analysis/plan/builtin"
+	"spillway/internal/report/plantest"
+	"spillway/internal/testutil/must"
+)
+
+// ask plans for a profile of one handler with some settings. Of those, only the fixed ones count as the user's.
+func ask(t *testing.T, req plan.Request, sets, fixed []string, slos ...string) *plan.Plan {
+	t.Helper()
+	given := mailRequest(t, fixed, slos...)
+	req.KeysSetByUser = given.KeysSetByUser
+	req.SLOs = given.SLOs
+
+	p := single(t, slices.Concat([]string{"workers.count=1", "workers.ack_batch=1", "load.warmup=0s"}, sets, fixed)...)
+	return planned(t, req, p, calibrated(t, plantest.FastRun(p)))
+}
+
+var batches = []string{"workers.prefetch=100", "workers.batch={size: 50, per_message: 1ms}", "workers.service.mean=200ms"}
+
+func TestSearch_keepsAKeyUnlessAnotherValueHalvesTheHandlers(t *testing.T) {
+	t.Parallel()
+	keepsUp := ask(t, plan.Request{Rate: 250}, batches, nil)
+	if number(t, keepsUp, "workers.concurrency") != 1 || number(t, keepsUp, "workers.count") != 2 || keepsUp.Alternative != nil {
+		t.Errorf("to keep up: %v", keepsUp.Sets())
+	}
+
+	quick := ask(t, plan.Request{Rate: 100}, batches, nil, plan.P99Path+"<500ms")
+	says(t, quick, "MET", "workers.count=1 ", "workers.concurrency=3 ", "or --set workers.count=3")
+}
+
+func TestSearch_offersWhatItMayNotChoose(t *testing.T) {
+	t.Parallel()
+	slowCalls := []string{"workers.concurrency=4", "workers.service.mean=95ms"}
+	for want, row := range map[string]struct {
+		rate        float64
+		sets, fixed []string
+		slos        []string
+		why         string
+	}{
+		"workers.batch.size=100": {rate: 250, sets: batches, fixed: []string{"workers.count=1"}},
+		"workers.concurrency=9":  {rate: 200, sets: slowCalls, fixed: []string{"workers.count=3"}},
+		"workers.count=7":        {rate: 200, sets: slowCalls, fixed: []string{"workers.count=3", "workers.concurrency=4"}},
+		"workers.rate_limit=25":  {rate: 20, sets: append(slowCalls, "workers.rate_limit=10")},
+		"workers.pool_size=19":   {rate: 150, sets: append(slowCalls, "workers.service.in_transaction=true"), fixed: []string{"workers.pool_size=10"}},
+		"workers.batch.linger=": {
+			rate: 20, sets: batches, fixed: []string{"workers.batch.linger=1s"}, slos: []string{plan.P99Path + "<500ms"},
+			why: "until its batch is due, with workers.batch.linger=1s",
+		},
+	} {
+		t.Run(want, func(t *testing.T) {
+			t.Parallel()
+			made := ask(t, plan.Request{Rate: row.rate}, row.sets, row.fixed, row.slos...)
+			says(t, made, "MISSED", "Offer: --set "+want, row.why)
+
+			says(t, ask(t, plan.Request{Rate: row.rate}, row.sets, append(row.fixed, made.Offer.Sets...), row.slos...), "MET")
+		})
+	}
+}
+
+func TestSearch_offersAQueueAgainstLongCalls(t *testing.T) {
+	t.Parallel()
+	sets := []string{"load.classes=[{name: short, share: 49, service: {mean: 40ms}}, {name: long, share: 1, service: {mean: 3s}}]"}
+	made := ask(t, plan.Request{Rate: 5}, sets, []string{"workers.count=1", "workers.concurrency=1"}, "classes.short."+plan.P99Path+"<500ms")
+	says(t, made, "MISSED", "while long holds the handlers", "Offer: --set 'topology.queues=[{name: others}, {name: short, classes: [short]}]'")
+}
+
+// 19 messages of 25 ms, and one that takes 3 attempts of 1 s, keep 3.5 handlers busy.
+func TestSearch_sizesAClassThatNeverSucceeds(t *testing.T) {
+	t.Parallel()
+	for _, dead := range []string{"service: {mean: 30s}", "service: {mean: 995ms}, fail: {transient: 1}"} {
+		made := ask(t, plan.Request{Rate: 20}, []string{
+			"load.classes=[{name: healthy, share: 19, service: {mean: 20ms}}, {name: dead, " + dead + "}]",
+			"workers.handler_timeout=1s", "retry.attempts=3", "topology.tiers=[1s, 2s]",
+		}, nil, "classes.healthy."+plan.P99Path+"<1s")
+
+		says(t, made, "MISSED", "every message of dead is parked", "missed park no message for lack of retries (implied)", "met classes.healthy")
+		if workers := number(t, made, "workers.count"); workers < 5 || workers > 10 || strings.Contains(strings.Join(made.Sets(), " "), "retry.attempts") {
+			t.Errorf("%s: got %v", dead, made.Sets())
+		}
+	}
+}
+
+func TestSearch_prefersTheRemedyThatMakesLeastWorse(t *testing.T) {
+	t.Parallel()
+	req := plan.Request{Rate: 10, Outage: time.Minute, OutageOf: plan.OfDependency}
+	sets := []string{"workers.concurrency=8", "workers.service.mean=20ms", "retry.attempts=1000", "topology.tiers=[1s, 3s]", "workers.breaker.open_for=2s"}
+	made := ask(t, req, sets, nil, plan.StormPath+"<70")
+	says(t, made, "MET", "workers.count=1, and the breaker")
+	if other := made.Alternative; other == nil || *other.Simulated.DrainSeconds < 2**made.Simulated.DrainSeconds {
+		t.Errorf("want a longer delay that drains later as the alternative, got %+v", other)
+	}
+}
+
+func TestSearch_limitsTheQueueThatTakesTheQuota(t *testing.T) {
+	t.Parallel()
+	sets := []string{
+		"load.classes=[{name: single}, {name: bulk, share: 0}]", "workers.concurrency=8", "workers.service={mean: 50ms, quota: 30}",
+		"topology.queues=[{name: single, classes: [single]}, {name: bulk}]",
+	}
+	made := ask(t, plan.Request{Rate: 6}, sets, []string{"load.classes.1.backlog=2000"}, "classes.single."+plan.P99Path+"<200ms")
+	says(t, made, "MET", "topology.queues.1.workers.rate_limit=22")
+}
+
+func TestSearch_letsOtherClassesQueueInAPeak(t *testing.T) {
+	t.Parallel()
+	req := plan.Request{Rate: 20, Peak: 80, PeakFor: 3 * time.Minute}
+	sets := []string{"load.classes=[{name: order, priority: 9}, {name: stats, share: 4}]", "workers.service.mean=95ms"}
+	stats := "classes.stats." + plan.OldestPath + "<3m"
+
+	byAge := ask(t, req, sets, nil, stats, "classes.order."+plan.OldestPath+"<1900ms")
+	byPercentile := ask(t, req, sets, nil, stats, "classes.order."+plan.P99Path+"<2s")
+	says(t, byPercentile, "MET", "judged by the oldest age")
+	if !slices.Equal(byPercentile.Sets(), byAge.Sets()) || number(t, byAge, "workers.count") >= 8 {
+		t.Errorf("the percentile needs %v, and the age %v; the peak alone needs 8 workers", byPercentile.Sets(), byAge.Sets())
+	}
+}
+
+func TestSearch_namesTheClassThatStarves(t *testing.T) {
+	t.Parallel()
+	req := plan.Request{Rate: 20, Peak: 44, PeakFor: 10 * time.Minute}
+	sets := []string{"load.classes=[{name: high, share: 4, priority: 9}, {name: low}]", "workers.service.mean=95ms"}
+	made := ask(t, req, sets, []string{"workers.count=4"}, "classes.high."+plan.OldestPath+"<10s")
+	says(t, made, "MISSED", "because low spends", "while high holds the handlers", "missed keep the backlog below 10 s of work", "met classes.high")
+}
+
+func TestCheck_shortensAnOutageOfSlowHandlersWhoseCallsFailAtOnce(t *testing.T) {
+	t.Parallel()
+	p := single(t, "workers.service.mean=200ms", "topology.tiers=[5s, 30s, 5m]")
+	req := plan.Request{Rate: 2, Outage: 10 * time.Minute, OutageOf: plan.OfDependency, Stacks: 1, Queues: 1}
+	check := must.Get(builtin.PrepareCheck(planned(t, req, p, from(t, single(t), "one")), req, p, 0))(t)
+	if check.TimeScale != 0.05 || check.Length() > 3*time.Minute {
+		t.Errorf("the run has a time scale of %v, and lasts %s", check.TimeScale, check.Length())
+	}
+}

@@ -50,7 +50,7 @@ var commandFlagGroups = map[string][]flagGroup{
 	},
 	"spillway plan": {
 		{"Input", "from set busy-machine predict"},
-		{"Load and objectives", "rate size peak peak-for day traffic outage outage-of backlog within slo"},
+		{"Load and objectives", "rate size peak peak-for day traffic outage outage-of outage-class outage-calls backlog within slo"},
 		{"Capacity", "max-connections start-time brokers queues disk memory"},
 		{"Verification", "verify verify-for"},
 		{"Output", "out json quiet verbose"},

@@ -36,12 +36,17 @@ type planFlags struct {
 
 	profile            string // to measure, instead of from
 	stdin              io.Reader
+	source             profile.Source // of profile, or of the first run of from
+	section            *profile.Plan  // nil if source has none
+	takenKeys          []string       // the flags that have their values from section
 	from               []string
 	predict            string
 	rate               float64
 	size               string
 	outage             time.Duration
 	outageOf           string
+	outageClass        string
+	outageCalls        string
 	slos               []string
 	sets               []string
 	brokers            int
@@ -65,7 +70,7 @@ type planFlags struct {
 func (a *app) newPlan() *cobra.Command {
 	var f planFlags
 	cmd := &cobra.Command{
-		Use:   "plan {PROFILE | --from RESULT...} --rate MSG/S",
+		Use:   "plan {PROFILE | --from RESULT...}",
 		Short: "Size a service or workers for a load, a peak, a backlog or an outage",
 		Long: `Find the fewest instances or workers that meet every objective, with their prefetch and database
 connections. With a PROFILE, the plan makes the runs that it needs. With --from, it uses yours: for
@@ -76,10 +81,13 @@ moment, and writes a rule for KEDA and alert rules for Prometheus. With --outage
 it finds the service's retry delays and attempts instead, if it has delays. It takes the current
 ones from the runs, or from --set topology.tiers and --set retry.attempts.
 
-For the built-in workers, it also chooses retry delays, attempts and the breaker. With --outage-of
-dependency, calls behave as in the fault workers.fail or workers.slow of the profile or of a run.
+For the built-in workers, it also chooses retry delays, attempts and the breaker. In an outage of
+the dependency, calls behave as --outage-calls says, or as in a fault workers.fail or workers.slow.
 It sizes each of topology.queues, and an objective may name a class. --set load.classes.NAME.backlog
 plans a campaign; limit its time with NAME.drain.
+
+The profile's section plan can hold the question: its keys are the flags for load, objectives and
+capacity, with underscores, and set. A flag overrides its key.
 
 RESULT is the directory of a run, several runs, a search or a sweep. The plan starts from the
 settings of the first run, or from those that a sweep recommends. --set overrides them, and the plan
@@ -101,13 +109,11 @@ Exit codes:
   5    undecided, no usable runs, or a run is invalid
   6    environment error
   130  interrupted`,
-		Example: `  spillway plan spillway.yaml --rate 100 --peak 500 --peak-for 2h --outage 10m \
-    --slo 'age<15m'
+		Example: `  spillway plan spillway.yaml --rate 100 --peak 500 --peak-for 2h --outage 10m --slo 'age<15m'
   spillway plan --from results/steady --rate 300 --slo 'p99<1s' --verify
   spillway plan --from results/steady --backlog 180000 --rate 50 --within 15m
-  spillway plan --from results/steady --rate 8000 --size 2KB --outage 10m --disk 50GB \
-    --slo 'age<15m'
-  spillway plan --from results/mine --rate 50 --outage 10m --outage-of dependency --verify
+  spillway plan --from results/steady --rate 8000 --size 2KB --outage 10m --disk 50GB --slo 'age<15m'
+  spillway plan --from results/mine --rate 50 --outage 10m --outage-calls hang --verify
   spillway plan --from results/steady --rate 11600 --day 0.3,0.2,0.5,1,0.9,0.6
   spillway plan --from results/steady --predict outage --json`,
 		RunE: func(cmd *cobra.Command, args []string) error {
@@ -119,7 +125,10 @@ Exit codes:
 			if f.predict != "" {
 				return a.runPrediction(cmd.Context(), &f)
 			}
-			return a.runPlan(cmd.Context(), &f)
+			if err := a.readSection(&f); err != nil {
+				return err
+			}
+			return f.mentionSection(a.runPlan(cmd.Context(), &f))
 		},
 	}
 	f.addFlags(cmd, a.getenv)
@@ -141,6 +150,8 @@ func (f *planFlags) addFlags(cmd *cobra.Command, getenv func(string) string) {
 	durationVar(flags, &f.outage, "outage", 0, "length of an outage to plan for, such as 10m")
 	flags.StringVar(&f.outageOf, "outage-of", plan.OfDatabase,
 		"`what` is down in the --outage: database, or dependency for the API that the handlers call")
+	flags.StringVar(&f.outageClass, "outage-class", "", "the only message `class` whose dependency is down in the --outage")
+	flags.StringVar(&f.outageCalls, "outage-calls", "", "`fail|hang`: whether calls to the dependency fail at once in the --outage, or hang until their timeout")
 	flags.StringArrayVar(&f.slos, "slo", nil, "`objective` to meet, such as 'age<15m'; repeatable")
 	flags.IntVar(&f.brokers, "brokers", 1, "number of brokers that share the load, each with its own database")
 	flags.IntVar(&f.queues, "queues", 1, "number of work queues per broker")
@@ -190,11 +201,12 @@ func (a *app) runPlan(ctx context.Context, f *planFlags) error {
 		fmt.Fprintln(a.stderr, f.trafficDescription)
 	}
 	pl := &planrun.Planner{Request: *req, Dir: outputDir(f.out, "plan"), Progress: a.simulationProgress(f)}
+	pl.Question = planrun.Question{Section: f.section, OutageClass: f.outageClass, OutageCalls: f.outageCalls}
 	if err := checkAnswerDir(pl.Dir, "plan"); err != nil {
 		return err
 	}
 	if f.profile != "" {
-		err = a.measureAndPlan(ctx, f, pl)
+		err = pl.Measure(ctx, f.source, f.sets, a.planRunOptions(f))
 	} else {
 		err = interrupt.Do(a.interrupted, func() error { return pl.FromRuns(f.from, f.sets) })
 	}
@@ -223,14 +235,6 @@ func (a *app) runPlan(ctx context.Context, f *planFlags) error {
 	}
 	pl.Plan.Next = f.suggestNext(pl)
 	return exit.WithWriteError(verdict, a.printPlan(ctx, f, pl))
-}
-
-func (a *app) measureAndPlan(ctx context.Context, f *planFlags, pl *planrun.Planner) error {
-	source, err := a.profileLoader().Source(f.profile, f.stdin)
-	if err != nil {
-		return err
-	}
-	return pl.Measure(ctx, source, f.sets, a.planRunOptions(f))
 }
 
 func (a *app) planRunOptions(f *planFlags) planrun.RunOptions {
@@ -275,7 +279,20 @@ func (a *app) printPlan(ctx context.Context, f *planFlags, pl *planrun.Planner) 
 	text := planText(pl.Plan, pl.VerificationRun)
 	text.page = page
 	text.profile = pl.Base.Profile
+	text.save = f.suggestSaving(pl)
 	return errors.Join(saveErr, a.printAnswer(text, f.verbose))
+}
+
+// suggestSaving returns the command that writes the plan's settings into its profile, or "".
+func (f *planFlags) suggestSaving(pl *planrun.Planner) string {
+	recommends := pl.Plan.Met || (pl.Plan.Undecided != "" && len(pl.Plan.MissingRunSets) == 0)
+	if !recommends {
+		return ""
+	}
+	var secrets secret.Set
+	pl.Base.Profile.AddSecrets(&secrets)
+	given := commandLine{profile: f.profile, names: pl.Base.Profile}.withSets(maskFlags(&secrets, "set", f.sets)...)
+	return given.formatAsSave(pl.Plan.Sets())
 }
 
 // saveDeployment writes the files that deploy a plan, and lists them in the plan. It removes such files

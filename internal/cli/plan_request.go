@@ -1,10 +1,12 @@
 package cli
 
 import (
+	"cmp"
 	"fmt"
 	"math"
 	"os"
 	"path/filepath"
+	"slices"
 
 	"spillway/internal/analysis/plan"
 	"spillway/internal/experiment/planrun"
@@ -26,11 +28,15 @@ func (f *planFlags) readRequest() (*plan.Request, error) {
 }
 
 func (f *planFlags) parseRequest() (*plan.Request, error) {
+	describesCalls := f.outageClass != "" || f.outageCalls != ""
+	if describesCalls && !f.isTyped("outage-of") && !slices.Contains(f.takenKeys, "outage-of") {
+		f.outageOf = plan.OfDependency
+	}
 	req := &plan.Request{
 		Rate: f.rate, Outage: f.outage, OutageOf: f.outageOf, Stacks: f.brokers, Queues: f.queues, Day: f.day, Backlog: f.backlog, Within: f.within,
 		Peak: f.peak, PeakFor: f.peakFor, StartTime: f.startTime, MaxConnections: f.maxConnections,
 	}
-	if err := f.checkValues(); err != nil {
+	if err := cmp.Or(f.checkOutage(), f.checkValues()); err != nil {
 		return nil, err
 	}
 	slos, err := parseSLOs(f.slos)
@@ -49,13 +55,27 @@ func (f *planFlags) parseRequest() (*plan.Request, error) {
 	return req, err
 }
 
+func (f *planFlags) checkOutage() error {
+	switch describesCalls := f.outageClass != "" || f.outageCalls != ""; {
+	case f.outageOf != plan.OfDatabase && f.outageOf != plan.OfDependency:
+		return fmt.Errorf("%w: --outage-of %q: want %s or %s; for an API that fails or hangs, give --outage-calls fail or --outage-calls hang instead",
+			exit.ErrUsage, f.outageOf, plan.OfDatabase, plan.OfDependency)
+	case !slices.Contains([]string{"", profile.CallsFail, profile.CallsHang}, f.outageCalls):
+		return fmt.Errorf("%w: --outage-calls %q: want %s or %s", exit.ErrUsage, f.outageCalls, profile.CallsFail, profile.CallsHang)
+	case describesCalls && f.outageOf == plan.OfDatabase:
+		return fmt.Errorf("%w: --outage-class and --outage-calls describe an outage of the dependency; remove --outage-of database", exit.ErrUsage)
+	case f.outageOf == plan.OfDependency && f.outage == 0:
+		return fmt.Errorf("%w: --outage-of, --outage-class and --outage-calls need the length of the outage, such as --outage 10m", exit.ErrUsage)
+	default:
+		return nil
+	}
+}
+
 func (f *planFlags) checkValues() error {
-	needsRate := f.backlog == 0 && f.traffic == "" && f.profile == ""
+	needsRate := f.backlog == 0 && f.traffic == "" && f.profile == "" && f.section == nil
 	switch {
 	case !(f.rate > 0) && (needsRate || f.rate != 0):
 		return fmt.Errorf("%w: --rate %g: want messages per second above 0, or --backlog", exit.ErrUsage, f.rate)
-	case f.outageOf != plan.OfDatabase && (f.outageOf != plan.OfDependency || f.outage == 0):
-		return fmt.Errorf("%w: --outage-of %q: want %s or %s, with --outage", exit.ErrUsage, f.outageOf, plan.OfDatabase, plan.OfDependency)
 	case f.verifyFor < 0:
 		return fmt.Errorf("%w: --verify-for %v: want a duration above 0", exit.ErrUsage, f.verifyFor)
 	}
@@ -90,10 +110,12 @@ func (f *planFlags) takeArguments(args []string) {
 	f.from = append(f.from, args...)
 }
 
-// readTraffic reads the file of --traffic. A rate from the environment is meant for runs, and does not scale it.
+// readTraffic reads the file of --traffic. A rate from the environment is meant for runs, and one from the section plan
+// for that section's traffic, so neither scales another file.
 func (f *planFlags) readTraffic(req *plan.Request) (err error) {
 	mean := f.rate
-	if sourceVariable(f.servers.flags.Lookup("rate")) != "" {
+	isOfSection := slices.Contains(f.takenKeys, "rate") && slices.Contains(f.takenKeys, "traffic")
+	if !f.isTyped("rate") && !isOfSection {
 		mean = 0
 	}
 	f.trafficDescription, err = planrun.ReadTraffic(req, f.traffic, mean)

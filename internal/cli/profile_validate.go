@@ -89,6 +89,13 @@ func validateOne(arg string, sets []string, stdin io.Reader) (validation, error)
 	if err != nil {
 		return validation{}, err
 	}
+	question, err := profile.ParsePlan(source, settings, result.CheckThresholdIn)
+	if err != nil {
+		return validation{}, err
+	}
+	if question != nil {
+		p.Warnings = question.Warnings // those of the profile, and of its section plan
+	}
 	return validation{Name: source.Name, Valid: true, Problems: []string{}, Notices: append([]string{}, loader.Notices(files, source, p)...)}, nil
 }
 

@@ -144,3 +144,17 @@ func describeAdaptations(p *profile.Profile) (lines []string) {
 	}
 	return lines
 }
+
+// Question returns the profile with the settings of its section plan and of --set, or nil without that section. See
+// profile.ParsePlan.
+func Question(source profile.Source, texts []string) (*profile.Profile, error) {
+	sets, err := ParseSets(texts)
+	if err != nil {
+		return nil, exit.Usage(err)
+	}
+	p, err := profile.ParsePlan(source, sets, result.CheckThresholdIn)
+	if problems, isInvalid := errors.AsType[profile.Problems](err); isInvalid {
+		return nil, exit.Usage(&RefusedError{problems: problems})
+	}
+	return p, err
+}

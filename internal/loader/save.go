@@ -37,6 +37,9 @@ func (l *Loader) Save(file string, sets []profile.Set) (isChanged bool, err erro
 
 	checks := []profile.Check{result.CheckThresholds, l.Files.Reader(Dir(source)), process.Check(nil)}
 	p, err := profile.Parse(source, sets, checks...)
+	if err == nil {
+		_, err = profile.ParsePlan(source, sets, result.CheckThresholdIn)
+	}
 	var text []byte
 	if err == nil {
 		text, err = profile.Edit(source, sets, checks...)

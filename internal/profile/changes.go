@@ -15,7 +15,7 @@ type Change struct {
 }
 
 // notSettings are the top-level keys that only vary or judge a run.
-var notSettings = []string{"seed", "fault_order", "thresholds", "expect", "sweep"}
+var notSettings = []string{"seed", "fault_order", "thresholds", "expect", "sweep", "plan"}
 
 // Changes returns the settings that are not at their defaults, in the order of the keys. It covers
 // numbers, durations, booleans and enumerations. Free text is left out, since it can hold a secret that

@@ -34,7 +34,7 @@ func (f *Field) quantity(t reflect.Type) Quantity {
 		return Rate
 	case t.Kind() != reflect.Float64:
 		return Count
-	case f.Range.High <= 1 || strings.HasSuffix(f.Path, ".ratio"):
+	case f.Range.High <= 1 || f.Path == "retry.tokens.ratio" || f.Path == "plan.day[]":
 		return Fraction
 	case isRelative:
 		return Share

@@ -47,6 +47,7 @@ type Profile struct {
 	Thresholds  []string          `yaml:"thresholds"`  // with full paths, such as "messages.lost==0"; see ParseThreshold
 	Expect      Expect            `yaml:"expect"`
 	Sweep       Sweep             `yaml:"sweep"` // for the sweep subcommand; a run ignores it
+	Plan        *Plan             `yaml:"plan"`  // for the plan subcommand; nil without the section
 
 	// Adjusted lists the keys that Parse has changed to fit a choice or an override. It is no key, and is not stored.
 	Adjusted []Adjustment `yaml:"-"`

@@ -31,6 +31,10 @@ func checkSweep(v *validator) {
 			v.report(path+".key", "%q cannot be varied: it configures the sweep itself", axis.Key)
 			continue
 		}
+		if isInPlan(axis.Key) {
+			v.report(path+".key", "%q cannot be varied: runs ignore the section plan", axis.Key)
+			continue
+		}
 		v.checkAxisValues(axis, path)
 	}
 }

@@ -6,6 +6,7 @@ import (
 	"regexp"
 	"slices"
 	"strconv"
+	"strings"
 
 	"spillway/internal/input/secret"
 )
@@ -29,11 +30,12 @@ func (p *Profile) AddSecrets(to *secret.Set) {
 }
 
 // MaskedKeys returns the keys whose secrets were masked when the profile was saved. It skips
-// description and labels, which do not affect a run.
+// description, labels and plan, which do not affect a run.
 func (p *Profile) MaskedKeys() (paths []string) {
 	effective := *p
 	effective.Description = ""
 	effective.Labels = nil
+	effective.Plan = nil
 	effective.mapTexts(func(path, name, text string) string {
 		if isMasked(name, text) {
 			paths = append(paths, path)
@@ -131,11 +133,26 @@ func (m textMapper) apply(v reflect.Value, path, name string) {
 		for i := range keyCount(v.Type()) {
 			m.apply(v.Field(i), join(path, yamlKey(v.Type().Field(i))), "")
 		}
+	case reflect.Pointer:
+		if plan, isPlan := v.Interface().(*Plan); isPlan && plan != nil {
+			v.Set(reflect.ValueOf(m.mappedPlan(*plan)))
+		}
 	case reflect.Slice:
 		m.applyToList(v, path, name)
 	case reflect.Map:
 		m.applyToMap(v, path)
 	}
+}
+
+// mappedPlan maps the values in plan.set, each under the name of its key.
+func (m textMapper) mappedPlan(plan Plan) *Plan {
+	plan.Set = slices.Clone(plan.Set)
+	for i, set := range plan.Set {
+		if key, value, hasValue := strings.Cut(set, "="); hasValue {
+			plan.Set[i] = key + "=" + m("plan.set."+strconv.Itoa(i), key, value)
+		}
+	}
+	return &plan
 }
 
 func (m textMapper) applyToMap(v reflect.Value, path string) {

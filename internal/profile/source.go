@@ -43,6 +43,7 @@ func Parse(source Source, sets []Set, checks ...Check) (*Profile, error) {
 	p.indexAxes()
 	d.expandThresholds(p.Thresholds, "thresholds")
 	p.Warnings = d.warnings
+	d.completePlan(p.Plan, source)
 	d.validate(p, checks)
 	if len(d.problems) > 0 {
 		d.problems.sort()
@@ -190,7 +191,7 @@ func overlay(complete, written any, path string, unknown map[string]any) any {
 }
 
 // Equivalent reports whether two documents describe the same profile, ignoring formatting, explicit
-// defaults, the values of secrets, and the free-text fields Description and Adapted, which can
+// defaults, the values of secrets, the section plan, and the free-text fields Description and Adapted, which can
 // differ between builds.
 func Equivalent(a, b []byte) bool {
 	if bytes.Equal(a, b) {
@@ -203,5 +204,6 @@ func Equivalent(a, b []byte) bool {
 	}
 	second.Description = first.Description
 	second.Adapted = first.Adapted
+	second.Plan = first.Plan
 	return bytes.Equal(Marshal(first), Marshal(second))
 }

@@ -68,7 +68,7 @@ func TestEveryRowIsDocumentedAndEveryNumberHasARange(t *testing.T) {
 			t.Errorf("%s: its documentation is no sentence: %q", f.Path, f.Doc)
 		}
 		kind := typeAt(f.Path).Kind()
-		number := slices.Contains([]reflect.Kind{reflect.Int, reflect.Int64, reflect.Uint64, reflect.Float64, reflect.Pointer}, kind)
+		number := slices.Contains([]reflect.Kind{reflect.Int, reflect.Int64, reflect.Uint64, reflect.Float64, reflect.Pointer}, kind) && len(f.Choices) == 0
 		if number && f.Range.High <= f.Range.Low && typeAt(f.Path) != reflect.TypeFor[*bool]() {
 			t.Errorf("%s: has no range", f.Path)
 		}

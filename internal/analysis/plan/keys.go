@@ -37,7 +37,7 @@ var treatments = map[treatment][]string{
 		"topology.jitter", "topology.time_scale", "topology.queues", "service.count",
 	},
 	irrelevant: {
-		"name", "description", "labels", "adapted", "fault_order", "thresholds", "expect", "sweep",
+		"name", "description", "labels", "adapted", "fault_order", "thresholds", "expect", "sweep", "plan",
 		"kafka", "sqs", "jetstream", // plans are for RabbitMQ
 		"redrive", // happens after everything that is predicted
 		"topology.isolation", "topology.declare", "topology.management", "topology.prefix", "topology.parking_retention",

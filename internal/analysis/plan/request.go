@@ -33,6 +33,7 @@ type Request struct {
 	// If it is nil, they fail at once. The fault's own start and length are ignored.
 	Dependency *profile.Fault
 	SLOs       []profile.Threshold
+	Thresholds []profile.Threshold // those of the profile that are no objectives; the plan only says which it expects to miss
 	// Arrivals is the arrival process, as in a profile. The default is poisson, because evenly
 	// spaced arrivals hide queueing delay.
 	Arrivals string

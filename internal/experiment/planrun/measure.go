@@ -87,24 +87,14 @@ func (pr *prober) readProfile(ctx context.Context, sets []string) (*profile.Prof
 		return nil, err
 	}
 	pr.mixingSets = plan.MixingSets(p)
-	if pl.Request.Rate == 0 && pl.Request.Backlog == 0 {
-		pl.Request.Rate = p.Load.Rate
-	}
-	if pl.Request.Rate == 0 && pl.Request.Backlog == 0 {
-		return nil, exit.InvalidUsagef("the profile has no load.rate; give --rate, or the file of a replay as --traffic")
-	}
 	for _, set := range pl.userSets {
 		key, _, _ := strings.Cut(set, "=")
 		pl.Request.KeysSetByUser = append(pl.Request.KeysSetByUser, p.IndexedPath(key))
 	}
-	pl.takeDependency(p)
-	pl.makePeakConstant(p)
-	if p.Service.Configured() {
-		err = userservice.CheckRequest(&pl.Request, p)
-	} else {
-		err = builtin.CheckRequest(&pl.Request, p)
+	if err := pl.takeQuestion(p); err != nil {
+		return nil, err
 	}
-	if err != nil {
+	if err := checkRequest(&pl.Request, p); err != nil {
 		return nil, planError(err)
 	}
 	if p.SendsRequests() {
@@ -116,7 +106,7 @@ func (pr *prober) readProfile(ctx context.Context, sets []string) (*profile.Prof
 
 // profileOf returns the user's profile with the settings of a probe.
 func (pr *prober) profileOf(sets []string) (*profile.Profile, error) {
-	return pr.options.loadProfile(*pr.planner.source, pr.planner.userSets, pr.mixingSets, sets)
+	return pr.options.loadProfile(*pr.planner.source, pr.planner.userSets, pr.planner.sectionSets, pr.mixingSets, sets)
 }
 
 // planSets returns the user's settings that the plan must apply again, because a probe has replaced

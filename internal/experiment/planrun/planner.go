@@ -20,18 +20,22 @@ import (
 	"spillway/internal/result/exit"
 )
 
-// Planner makes one plan. Set Request and Dir, and call FromRuns or Measure, which set Plan and Base.
+// Planner makes one plan. Set Request, Question and Dir, and call FromRuns or Measure, which set Plan and Base.
 type Planner struct {
 	Request  plan.Request
+	Question Question
 	Dir      string    // output directory
 	Progress io.Writer // gets a line now and then while a simulation takes long
 
 	Plan            *plan.Plan
 	Base            *Base
 	VerificationRun *result.Result // set by Verify, if its run has finished
+	HasOutageFault  bool           // a fault of a profile describes the outage of the dependency
 
 	source      *profile.Source      // the profile that Measure has run; nil after FromRuns
 	userSets    []string             // for source
+	sectionSets []string             // give the stored profiles the keys of the section plan that default to what a probe replaces
+	unpredicted []string             // the thresholds that would be objectives if the plan could predict them
 	calibration *builtin.Calibration // nil for a user's service
 	service     *userservice.Answer  // nil for the built-in workers
 }

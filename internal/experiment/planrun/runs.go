@@ -66,11 +66,9 @@ func (pl *Planner) computePlan(runs []plan.Run, sets []string) (err error) {
 	if err := pl.Base.completeRequest(&pl.Request); err != nil {
 		return exit.Usage(err)
 	}
-	pl.takeDependency(pl.Base.Profile)
-	for _, r := range runs {
-		pl.takeDependency(r.Profile)
+	if err := pl.takeQuestion(pl.Base.Profile, runs...); err != nil {
+		return err
 	}
-	pl.makePeakConstant(pl.Base.Profile)
 	progress := startProgress(pl.Progress)
 	defer progress.stop()
 	pl.Request.OnStep = progress.setStep
@@ -88,34 +86,14 @@ func (pl *Planner) computePlan(runs []plan.Run, sets []string) (err error) {
 	if err != nil {
 		return planError(err)
 	}
+	pl.noteUnpredicted()
 	return nil
-}
-
-// makePeakConstant applies Request.MakePeakConstant for a user's service, except to an outage, in which no
-// percentile is predicted at any rate. A plan for the built-in workers compares that with another way.
-func (pl *Planner) makePeakConstant(p *profile.Profile) {
-	if p.Service.Configured() && pl.Request.Outage == 0 {
-		pl.Request.MakePeakConstant()
-	}
 }
 
 // noteMix says that a plan for a user's service does not tell its classes apart.
 func noteMix(answer *plan.Plan, p *profile.Profile) {
 	if names := p.Load.ClassNames(); len(names) > 0 {
 		answer.Notes = append(answer.Notes, "the classes "+strings.Join(names, ", ")+" are treated as one mix, so one of them may wait longer")
-	}
-}
-
-// takeDependency takes from a profile how the dependency of the built-in workers is down, unless that is known. So
-// for such an outage, --set may describe a fault.
-func (pl *Planner) takeDependency(p *profile.Profile) {
-	req := &pl.Request
-	if req.OutageOf != plan.OfDependency || p.Service.Configured() {
-		return
-	}
-	req.KeysSetByUser = slices.DeleteFunc(slices.Clone(req.KeysSetByUser), isAboutFaults)
-	if i := slices.IndexFunc(p.Faults, profile.Fault.HitsHandlers); i >= 0 && req.Dependency == nil {
-		req.Dependency = &p.Faults[i]
 	}
 }
 

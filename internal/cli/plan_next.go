@@ -15,12 +15,13 @@ import (
 	"spillway/internal/experiment/planrun"
 	"spillway/internal/input/secret"
 	"spillway/internal/loader"
+	"spillway/internal/profile"
 	"spillway/internal/result"
 )
 
 // questionFlags are the flags of a plan that no command with runs of its own takes with the same meaning.
 var questionFlags = []string{
-	"rate", "size", "backlog", "within", "outage", "outage-of", "brokers", "queues", "disk", "memory", "day", "verify-for",
+	"rate", "size", "backlog", "within", "outage", "outage-of", "outage-class", "outage-calls", "brokers", "queues", "disk", "memory", "day", "verify-for",
 	"peak", "peak-for", "traffic", "start-time", "max-connections",
 }
 
@@ -28,18 +29,18 @@ var questionFlags = []string{
 // runs, and for a run or a search.
 func (f *planFlags) commandLines(pl *planrun.Planner) (forPlan, forRun commandLine) {
 	forPlan = captureWithExports(pl.Base.File, f.servers.flags, pl.Base.Profile).withoutFlags("from", "verify")
-	forRun = forPlan.withoutFlags(questionFlags...)
+	forRun = f.withSection(forPlan.withoutFlags(questionFlags...), pl)
 	if f.profile == "" {
 		return forPlan, forRun
 	}
 	if f.profile != loader.Stdin {
 		forRun.profile = f.profile
 	}
-	if f.rate == 0 && f.backlog == 0 && f.traffic == "" {
+	if f.rate == 0 && f.backlog == 0 && f.traffic == "" && f.section == nil {
 		forPlan = forPlan.withFlag("rate", plainNumber(pl.Request.Rate))
 	}
 	forPlan = forPlan.withoutSets(pl.MeasuredKeys()...)
-	if pl.Request.Dependency != nil { // the plan's own run had no fault
+	if pl.HasOutageFault { // the plan's own run had no fault
 		forPlan = forPlan.withSets("faults=[" + builtin.FaultItem(&pl.Request, 0, min(time.Second, pl.Base.Profile.Load.Duration)) + "]")
 	}
 	return forPlan, forRun
@@ -69,6 +70,8 @@ func (f *planFlags) suggestNext(pl *planrun.Planner) []series.Next {
 // suggestWithoutRun is suggestNext for a plan that no run has verified.
 func (f *planFlags) suggestWithoutRun(pl *planrun.Planner, forPlan, forRun commandLine) []series.Next {
 	switch isConfirmed := pl.Plan.Met && pl.Plan.RunOfSettings != ""; {
+	case pl.Plan.Offer != nil && loader.IsEditable(f.profile): // only a plan of the file can say how to save its settings
+		return []series.Next{{Why: "Plan with the offer", Command: captureWithExports(f.profile, f.servers.flags, pl.Base.Profile).withSets(pl.Plan.Offer.Sets...).formatAs("plan")}}
 	case pl.Plan.Offer != nil:
 		return []series.Next{{Why: "Plan with the offer", Command: planCommand(forPlan.withSets(pl.Plan.Offer.Sets...), f.from, f.verify)}}
 	case len(pl.Plan.MissingRunSets) > 0:
@@ -133,10 +136,10 @@ func (f *planFlags) sweepCommand(pl *planrun.Planner) string {
 
 	var thresholds []string
 	for _, slo := range pl.Request.SLOs {
-		thresholds = append(thresholds, slo.Text)
+		thresholds = append(thresholds, profile.WithShortNames(slo.Text))
 	}
 
-	sweep := captureCommandLine(arg, f.servers.flags).withoutFlags(questionFlags...).withoutFlags("from", "slo", "verify")
+	sweep := f.withSection(captureCommandLine(arg, f.servers.flags), pl).withoutFlags(questionFlags...).withoutFlags("from", "slo", "verify")
 	sweep = sweep.withoutSets("service.count").withFlag("vary", "service.count=1,2,4,8")
 	sweep = sweep.withSets("load.rate="+plainNumber(max(pl.Request.Rate, f.peak)), "thresholds=["+strings.Join(thresholds, ", ")+"]")
 	if f.backlog > 0 {

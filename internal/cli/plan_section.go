@@ -10,6 +10,7 @@ import (
 
 	"spillway/internal/analysis/plan"
 	"spillway/internal/experiment/planrun"
+	"spillway/internal/input/secret"
 	"spillway/internal/loader"
 	"spillway/internal/profile"
 	"spillway/internal/result"
@@ -127,6 +128,22 @@ func (f *planFlags) takeCapacity() {
 	if s.Memory != nil {
 		takeText(f, "memory", &f.memory, plainNumber(*s.Memory))
 	}
+}
+
+// withSection returns a command line with the settings and the objectives of the section plan, for a command that ignores it.
+func (f *planFlags) withSection(c commandLine, pl *planrun.Planner) commandLine {
+	if f.section == nil {
+		return c
+	}
+
+	var secrets secret.Set
+	pl.Base.Profile.AddSecrets(&secrets)
+	section := commandLine{}.withSets(maskFlags(&secrets, "set", f.section.Set)...)
+	c.flags = slices.Concat(section.flags, c.withoutFlags("slo").flags)
+	for _, slo := range pl.Request.SLOs {
+		c.flags = append(c.flags, flagValue{name: "slo", value: slo.Text})
+	}
+	return c
 }
 
 // mentionSection appends to a usage error the keys that set flags, since the error names those flags.

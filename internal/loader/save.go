@@ -63,9 +63,15 @@ func (l *Loader) Save(file string, sets []profile.Set) (isChanged bool, err erro
 	return true, nil
 }
 
-// editableSource is Resolve for a regular file alone.
+// IsEditable reports whether the argument that names a profile is a regular file.
+func IsEditable(arg string) bool {
+	info, err := os.Stat(arg)
+	return err == nil && info.Mode().IsRegular() && arg != Stdin
+}
+
+// editableSource is Resolve for such a file alone.
 func editableSource(file string) (profile.Source, error) {
-	if info, err := os.Stat(file); err == nil && info.Mode().IsRegular() && file != Stdin {
+	if IsEditable(file) {
 		return Resolve(file, nil)
 	}
 	if _, err := profiles.Get(file); err == nil {

@@ -62,6 +62,9 @@ type Plan struct {
 	Verification   *Verification `json:"verification"`         // null if no run has verified the plan
 	Next           []series.Next `json:"next"`
 
+	// MissedThresholds are those of the profile that are no objectives, and that the settings are expected to miss.
+	MissedThresholds []result.ThresholdOutcome `json:"missed_thresholds,omitempty"`
+
 	Retries  []RetryRow `json:"retries,omitempty"`  // for an outage, changed retries or objectives of a class: the current settings, and the recommended ones if they differ
 	Scenario *Scenario  `json:"scenario,omitempty"` // for the built-in workers
 
@@ -166,7 +169,7 @@ type Implied struct {
 // What a plan requires in place of an objective that was not given.
 const (
 	KeepUpWithLoad = "keep up with the load"
-	KeepUpWithPeak = "keep up with the busiest minute; an --slo on " + OldestPath + " allows a backlog"
+	KeepUpWithPeak = "keep up with the busiest minute; an --slo on age allows a backlog"
 )
 
 // ImpliedObjectives returns Implied. A plan for a user's service, or of an earlier release, has at most one that follows

@@ -16,7 +16,21 @@ import (
 //   - A fleet, for a user's service in varying traffic, or in an outage if the service has no retry delays.
 //   - The retry settings of a user's service, for an outage at a constant rate.
 //   - A number of built-in workers or of instances. This headline also serves a plan that found no retry settings.
+//
+// It ends with the first threshold that is expected to be missed.
 func (p *Plan) Headline() string {
+	if len(p.MissedThresholds) == 0 {
+		return p.recommendation()
+	}
+	first := p.MissedThresholds[0]
+	text := p.recommendation() + "; the threshold " + first.Expression + " would be missed: expected " + first.Text()
+	if others := len(p.MissedThresholds) - 1; others > 0 {
+		text += ", and so would " + result.Plural(others, "other")
+	}
+	return text
+}
+
+func (p *Plan) recommendation() string {
 	if p.Fleet != nil {
 		return p.fleetHeadline()
 	}

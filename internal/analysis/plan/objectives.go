@@ -44,6 +44,11 @@ func MissedObjectives(outcomes []result.ThresholdOutcome, source string) (out []
 	return out
 }
 
+// NoteMissedThresholds records the thresholds among some outcomes whose values are known and miss them.
+func (p *Plan) NoteMissedThresholds(outcomes []result.ThresholdOutcome) {
+	p.MissedThresholds = slices.DeleteFunc(outcomes, func(o result.ThresholdOutcome) bool { return o.OK || o.Observed == nil })
+}
+
 // MissedDrain describes a drain time that exceeds within. A nil drain means that the backlog never
 // drains.
 func MissedDrain(drain *float64, within time.Duration) []string {

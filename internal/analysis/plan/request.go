@@ -204,8 +204,8 @@ func (r *Request) LongestAllowedAge() (limit float64) {
 func (r *Request) CheckTrafficObjectives() error {
 	for _, t := range r.SLOs {
 		if _, path := result.SplitClass(t.Path); path != OldestPath && path != ParkedPath {
-			return fmt.Errorf("%w: for varying traffic, --slo takes %s and %s, not %s; plan that separately, for the constant --rate %s",
-				ErrRequest, OldestPath, ParkedPath, t.Path, format.Exact(math.Ceil(r.busiestRate())))
+			return fmt.Errorf("%w: for varying traffic, --slo takes age and parked, not %s; plan that separately, for the constant --rate %s",
+				ErrRequest, profile.ShortPath(t.Path), format.Exact(math.Ceil(r.busiestRate())))
 		}
 	}
 	return nil

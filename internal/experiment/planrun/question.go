@@ -172,17 +172,35 @@ func checkRequest(req *plan.Request, p *profile.Profile) error {
 	return builtin.CheckRequest(req, p)
 }
 
-// makePeakConstant applies Request.MakePeakConstant, except to an outage of a user's service, in which no
-// percentile is predicted at any rate.
+// makePeakConstant applies Request.MakePeakConstant for a user's service, except to an outage, in which no
+// percentile is predicted at any rate. A plan for the built-in workers compares that with another way.
 func makePeakConstant(req *plan.Request, p *profile.Profile) {
-	if !p.Service.Configured() || req.Outage == 0 {
+	if p.Service.Configured() && req.Outage == 0 {
 		req.MakePeakConstant()
 	}
+}
+
+// noteMissedThresholds judges the thresholds of a user's service by a run of the planned settings, or else by the plan's figures.
+func (pl *Planner) noteMissedThresholds(runs []plan.Run) {
+	if i := slices.IndexFunc(runs, func(r plan.Run) bool { return r.Result.Run.ID == pl.Plan.RunOfSettings }); i >= 0 && pl.Plan.RunOfSettings != "" {
+		pl.Plan.NoteMissedThresholds(result.Evaluate(pl.Request.Thresholds, runs[i].Result))
+		return
+	}
+
+	f := &pl.Plan.Simulated
+	figures := map[string]*float64{
+		plan.OldestPath: f.OldestAgeMaxSeconds, plan.P99Path: f.SojournP99Seconds, plan.StormPath: f.PeakReturnsPerSecond, plan.ParkedPath: f.Parked,
+	}
+	var outcomes []result.ThresholdOutcome
+	for _, t := range pl.Request.Thresholds {
+		outcomes = append(outcomes, result.ThresholdOutcome{Expression: t.Text, Observed: figures[t.Path], OK: t.Holds(result.OrZero(figures[t.Path]))})
+	}
+	pl.Plan.NoteMissedThresholds(outcomes)
 }
 
 // noteUnpredicted names the thresholds that are no objectives, although the others are.
 func (pl *Planner) noteUnpredicted() {
 	if len(pl.unpredicted) > 0 {
-		pl.Plan.Notes = append(pl.Plan.Notes, "this plan cannot predict the thresholds "+strings.Join(pl.unpredicted, ", ")+"; a run checks them")
+		pl.Plan.Notes = append(pl.Plan.Notes, "only a run can check "+strings.Join(pl.unpredicted, ", "))
 	}
 }

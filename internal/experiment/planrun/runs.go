@@ -76,6 +76,7 @@ func (pl *Planner) computePlan(runs []plan.Run, sets []string) (err error) {
 		if pl.service, err = userservice.Build(pl.Request, p, runs); err == nil {
 			pl.Plan = pl.service.Plan
 			noteMix(pl.Plan, p)
+			pl.noteMissedThresholds(runs)
 		}
 	} else if pl.calibration, err = builtin.Calibrate(runs); err == nil {
 		pl.Plan, err = builtin.Build(pl.Request, p, pl.calibration)

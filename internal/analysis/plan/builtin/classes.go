@@ -154,7 +154,7 @@ func checkClassObjectives(r *plan.Request, p *profile.Profile) error {
 	load := plannedLoad(r, &p.Load, 1)
 	for _, t := range r.SLOs {
 		if err := result.CheckNamesIn(t.Path, p); err != nil {
-			return fmt.Errorf("%w: --slo %s: %w", plan.ErrRequest, t.Text, err)
+			return fmt.Errorf("%w: --slo %s: %w", plan.ErrRequest, profile.WithShortNames(t.Text), err)
 		}
 		name, path := result.SplitClass(t.Path)
 		i := slices.Index(load.ClassNames(), name)
@@ -163,9 +163,9 @@ func checkClassObjectives(r *plan.Request, p *profile.Profile) error {
 		}
 		switch {
 		case load.Classes[i].Share == 0:
-			return fmt.Errorf("%w: --slo %s: %s", plan.ErrRequest, t.Text, idleClassText(&load, i))
+			return fmt.Errorf("%w: --slo %s: %s", plan.ErrRequest, profile.WithShortNames(t.Text), p.WithItemNames(idleClassText(&load, i)))
 		case strings.HasPrefix(path, "backlog.") && r.Backlog == 0:
-			return fmt.Errorf("%w: --slo %s needs a backlog: give --backlog, or --set %s=N", plan.ErrRequest, t.Text, classBacklogKey(i))
+			return fmt.Errorf("%w: --slo %s needs a backlog: give --backlog, or --set %s=N", plan.ErrRequest, profile.WithShortNames(t.Text), p.WithItemNames(classBacklogKey(i)))
 		}
 	}
 	return nil

@@ -93,7 +93,7 @@ func outageText(m *model) string {
 	case m.req.Outage == 0:
 		return ""
 	case fault.HitsHandlers() && m.req.Dependency == nil:
-		return "every call fails at once (assumed; the fault workers.slow describes a hang or a slowdown)"
+		return "every call fails at once (assumed; for a hang, add --outage-calls hang)"
 	case fault.Kind == profile.FaultWorkersSlow && m.outageFailsEveryCall():
 		return "every call hangs until its timeout of " + plan.RoundText(m.profile.Workers.HandlerTimeout.Seconds()) + source
 	case fault.Kind == profile.FaultWorkersSlow:

@@ -68,13 +68,13 @@ func checkObjectives(r *plan.Request) error {
 	for _, t := range r.SLOs {
 		class, path := result.SplitClass(t.Path)
 		if !Predicts(t.Path) || class != "" && path == "retry_storm.size_per_second" {
-			return fmt.Errorf("%q %w: a plan does not predict it", t.Path, plan.ErrNoMetric)
+			return fmt.Errorf("%q %w: a plan does not predict it", profile.ShortPath(t.Path), plan.ErrNoMetric)
 		}
 		if t.Path == plan.DrainPath {
-			return fmt.Errorf("%w: --slo cannot limit %s; use --backlog and --within", plan.ErrRequest, t.Path)
+			return fmt.Errorf("%w: --slo cannot limit drain; use --backlog and --within, or name a class", plan.ErrRequest)
 		}
 		if r.Outage == 0 && strings.HasPrefix(path, "retry_storm.") {
-			return fmt.Errorf("%q %w: there is no retry storm without --outage", t.Path, plan.ErrNoMetric)
+			return fmt.Errorf("%q %w: there is no retry storm without --outage", profile.ShortPath(t.Path), plan.ErrNoMetric)
 		}
 	}
 	return nil

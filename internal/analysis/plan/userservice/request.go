@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"strings"
 
 	"spillway/internal/analysis/format"
 	"spillway/internal/analysis/plan"
@@ -89,7 +88,7 @@ func checkFleetRequest(r *plan.Request) error {
 	}
 	switch objective := r.AgeObjective(); {
 	case objective <= 0:
-		return fmt.Errorf("%w: say how long a message may wait, as in --slo '%s<15m'", plan.ErrRequest, plan.OldestPath)
+		return fmt.Errorf("%w: say how long a message may wait, as in --slo 'age<15m'", plan.ErrRequest)
 	case objective <= r.Outage.Seconds():
 		return fmt.Errorf("%w: a message that arrives as the outage begins waits %s with any number of instances, so the objective of %s must be longer",
 			plan.ErrRequest, plan.RoundText(r.Outage.Seconds()), plan.RoundText(objective))
@@ -107,8 +106,8 @@ func checkOutageRequest(r *plan.Request, p *profile.Profile) error {
 	predicted := []string{plan.OldestPath, plan.StormPath, plan.ParkedPath}
 	for _, t := range r.SLOs {
 		if !slices.Contains(predicted, t.Path) {
-			return fmt.Errorf("%q %w: in an outage of your own service, a plan predicts %s; plan that objective without --outage",
-				t.Path, plan.ErrNoMetric, strings.Join(predicted, ", "))
+			return fmt.Errorf("%q %w: in an outage of your own service, a plan predicts age, parked and %s; plan that objective without --outage",
+				profile.ShortPath(t.Path), plan.ErrNoMetric, plan.StormPath)
 		}
 	}
 	switch {

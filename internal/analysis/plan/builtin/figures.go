@@ -23,6 +23,7 @@ func (pl *planner) fillPlan() error {
 	if err := pl.writeVerdict(); err != nil {
 		return err
 	}
+	pl.writeMissedThresholds()
 
 	formulas, err := formulaFigures(m, pl.forecast)
 	if err != nil {
@@ -43,6 +44,19 @@ func (pl *planner) fillPlan() error {
 	pl.addAlternative()
 	pl.addVariants()
 	return errors.Join(pl.addScenario(), pl.addLimits(), pl.addDay(), pl.addDrainTable(), pl.addOffer(), pl.search.judge.err)
+}
+
+// writeMissedThresholds leaves out what varying traffic does not predict, since only its hardest part is simulated.
+func (pl *planner) writeMissedThresholds() {
+	var thresholds []profile.Threshold
+	for _, t := range pl.req.Thresholds {
+		trial := pl.req
+		trial.SLOs = []profile.Threshold{t}
+		if !trafficVaries(&trial) || trial.CheckTrafficObjectives() == nil {
+			thresholds = append(thresholds, t)
+		}
+	}
+	pl.plan.NoteMissedThresholds(evaluatePredicted(thresholds, withParkedOfADay(pl.model, pl.forecast.Result)))
 }
 
 // pessimisticFigures returns the figures with which the search has judged the chosen settings.

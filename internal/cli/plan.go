@@ -206,9 +206,9 @@ func (a *app) runPlan(ctx context.Context, f *planFlags) error {
 		return err
 	}
 	if f.profile != "" {
-		err = pl.Measure(ctx, f.source, f.sets, a.planRunOptions(f))
+		err = pl.Measure(ctx, f.source, f.allSets(), a.planRunOptions(f))
 	} else {
-		err = interrupt.Do(a.interrupted, func() error { return pl.FromRuns(f.from, f.sets) })
+		err = interrupt.Do(a.interrupted, func() error { return pl.FromRuns(f.from, f.allSets()) })
 	}
 	if errors.Is(err, userservice.ErrClassObjective) {
 		return exit.Usage(fmt.Errorf("%w; this sweep shows which number of instances meets it: %s", err, f.sweepCommand(pl)))
@@ -291,7 +291,7 @@ func (f *planFlags) suggestSaving(pl *planrun.Planner) string {
 	}
 	var secrets secret.Set
 	pl.Base.Profile.AddSecrets(&secrets)
-	given := commandLine{profile: f.profile, names: pl.Base.Profile}.withSets(maskFlags(&secrets, "set", f.sets)...)
+	given := commandLine{profile: f.profile, names: pl.Base.Profile}.withSets(maskFlags(&secrets, "set", f.allSets())...)
 	return given.formatAsSave(pl.Plan.Sets())
 }
 

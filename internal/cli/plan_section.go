@@ -37,7 +37,6 @@ func (a *app) readSection(f *planFlags) (err error) {
 	}
 
 	f.section = p.Plan
-	f.takeSets()
 	f.takeLoad()
 	f.takeOutage()
 	f.takeCapacity()
@@ -67,11 +66,15 @@ func takeText(f *planFlags, name string, flag *string, key string) {
 	}
 }
 
-func (f *planFlags) takeSets() {
-	if sourceVariable(f.servers.flags.Lookup("set")) != "" {
-		f.sets = slices.Concat(f.sets, f.section.Set)
-	} else {
-		f.sets = slices.Concat(f.section.Set, f.sets)
+// allSets returns the settings of the section and of --set, in ascending precedence.
+func (f *planFlags) allSets() []string {
+	switch {
+	case f.section == nil:
+		return f.sets
+	case sourceVariable(f.servers.flags.Lookup("set")) != "":
+		return slices.Concat(f.sets, f.section.Set)
+	default:
+		return slices.Concat(f.section.Set, f.sets)
 	}
 }
 

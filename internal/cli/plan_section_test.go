@@ -58,6 +58,14 @@ func TestPlanSection_holdsTheQuestion(t *testing.T) {
 	}
 }
 
+func TestPlan_limitsTheStormByItsShortName(t *testing.T) {
+	t.Parallel()
+	answer, _, _ := planFrom(t, "", "--rate", "5", "--outage", "1min", "--outage-calls", "fail", "--slo", "storm<1k/s")
+	if o := answer.Objectives[0]; objectivesOf(answer) != "storm<1k/s" || o.Observed == nil || *o.Observed != *answer.Simulated.PeakReturnsPerSecond {
+		t.Errorf("the objective is %+v", o)
+	}
+}
+
 func TestPlanSection_takesThresholdsAsObjectives(t *testing.T) {
 	t.Parallel()
 	const thresholds = "thresholds: [p99<1ms, duplicates=0, age<1h]\n"
@@ -112,13 +120,13 @@ func TestPlanSection_precedence(t *testing.T) {
 	}
 
 	f := mergedFlags(t, file, environment, "--brokers", "4")
-	got := []any{f.rate, f.brokers, f.queues, f.sets, len(f.slos), f.traffic, f.outageCalls}
+	got := []any{f.rate, f.brokers, f.queues, f.allSets(), len(f.slos), f.traffic, f.outageCalls}
 	if want := []any{1.0, 4, 5, []string{"seed=2", "seed=1"}, 0, filepath.Join(filepath.Dir(file), "day.csv"), "hang"}; !reflect.DeepEqual(got, want) {
 		t.Errorf("got %v, want %v", got, want)
 	}
 
 	f = mergedFlags(t, file, environment, "--set", "seed=3", "--day", "1", "--outage-of", "database")
-	if got, want := []any{f.sets, f.traffic, f.outageCalls}, []any{[]string{"seed=1", "seed=3"}, "", ""}; !reflect.DeepEqual(got, want) {
+	if got, want := []any{f.allSets(), f.traffic, f.outageCalls}, []any{[]string{"seed=1", "seed=3"}, "", ""}; !reflect.DeepEqual(got, want) {
 		t.Errorf("got %v, want %v", got, want)
 	}
 }

@@ -121,13 +121,14 @@ func (q *Question) describeCalls(given *profile.Fault, handlerTimeout time.Durat
 // section has none, they are the thresholds that the plan can predict. Any other such threshold is only watched.
 func (pl *Planner) takeObjectives(p *profile.Profile) {
 	req, section := &pl.Request, pl.Question.Section
+	req.SLOs = withPlannedStorm(req.SLOs)
 	predicted, unpredicted := splitByPrediction(*req, p)
 
 	var objectives []profile.Threshold
 	switch {
 	case section == nil:
 	case len(section.SLO) > 0:
-		objectives = (&profile.Profile{Thresholds: section.SLO}).ParsedThresholds()
+		objectives = withPlannedStorm((&profile.Profile{Thresholds: section.SLO}).ParsedThresholds())
 	default:
 		objectives = predicted
 		predicted = nil
@@ -144,9 +145,21 @@ func (pl *Planner) takeObjectives(p *profile.Profile) {
 	req.Thresholds = slices.DeleteFunc(predicted, func(t profile.Threshold) bool { return slices.Contains(req.SLOs, t) })
 }
 
+// withPlannedStorm turns each limit on the size of the retry storm into one on the peak of the outage, which a plan predicts. With
+// one fault, they are the same.
+func withPlannedStorm(limits []profile.Threshold) []profile.Threshold {
+	limits = slices.Clone(limits)
+	for i, t := range limits {
+		if t.Path == result.UnsmoothedStormPath {
+			limits[i].Path = plan.StormPath
+		}
+	}
+	return limits
+}
+
 // splitByPrediction returns the thresholds that a request could have as objectives, and the texts of the others.
 func splitByPrediction(req plan.Request, p *profile.Profile) (predicted []profile.Threshold, others []string) {
-	thresholds := p.ParsedThresholds()
+	thresholds := withPlannedStorm(p.ParsedThresholds())
 	ageLimits := slices.DeleteFunc(slices.Clone(thresholds), func(t profile.Threshold) bool { return t.Path != plan.OldestPath })
 	isTaken := func(objectives ...profile.Threshold) bool {
 		trial := req

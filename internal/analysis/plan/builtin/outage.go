@@ -98,6 +98,8 @@ func outageText(m *model) string {
 		return "every call hangs until its timeout of " + plan.RoundText(m.profile.Workers.HandlerTimeout.Seconds()) + source
 	case fault.Kind == profile.FaultWorkersSlow:
 		return "every call takes " + plan.RoundText(fault.Delay.Seconds()) + " longer" + source
+	case fault.Fail.Time > 0 && fault.Fail.Time <= time.Millisecond:
+		return calls + " at once" + source
 	case fault.Fail.Time > 0:
 		return calls + " after " + result.DurationText(m.callSecondsInOutage()) + source
 	default:

@@ -74,7 +74,7 @@ func checkObjectives(r *plan.Request) error {
 			return fmt.Errorf("%w: --slo cannot limit drain; use --backlog and --within, or name a class", plan.ErrRequest)
 		}
 		if r.Outage == 0 && strings.HasPrefix(path, "retry_storm.") {
-			return fmt.Errorf("%q %w: there is no retry storm without --outage", profile.ShortPath(t.Path), plan.ErrNoMetric)
+			return fmt.Errorf("%q %w: there is no retry storm without --outage", profile.WithShortNames(t.Text), plan.ErrNoMetric)
 		}
 	}
 	return nil

@@ -106,8 +106,8 @@ func checkOutageRequest(r *plan.Request, p *profile.Profile) error {
 	predicted := []string{plan.OldestPath, plan.StormPath, plan.ParkedPath}
 	for _, t := range r.SLOs {
 		if !slices.Contains(predicted, t.Path) {
-			return fmt.Errorf("%q %w: in an outage of your own service, a plan predicts age, parked and %s; plan that objective without --outage",
-				profile.ShortPath(t.Path), plan.ErrNoMetric, plan.StormPath)
+			return fmt.Errorf("%q %w: in an outage of your own service, a plan predicts age, storm and parked; plan that objective without --outage",
+				profile.ShortPath(t.Path), plan.ErrNoMetric)
 		}
 	}
 	switch {

@@ -47,7 +47,7 @@ func examplesOf(t *testing.T, page string) (examples []example) {
 	for _, found := range examplePattern.FindAllStringSubmatch(text, -1) {
 		examples = append(examples, example{commands: found[1], answer: found[2]})
 	}
-	rest := examplePattern.ReplaceAllString(text, "")
+	rest := examplePattern.ReplaceAllString(strings.Replace(text, shownProfile(t), "", 1), "")
 	if strings.Contains(rest, "```") {
 		t.Errorf("%s has a code block that is neither commands (```sh) nor the answer right below them (```text)", page)
 	}
@@ -75,6 +75,33 @@ func TestREADME_hasOnlyExamplesThatAreRun(t *testing.T) {
 		examples := examplesOf(t, page)
 		if len(examples) < 2 || !slices.ContainsFunc(examples, func(e example) bool { return e.answer != "" }) {
 			t.Errorf("%s: want two examples and an answer, got %q", page, examples)
+		}
+	}
+}
+
+// shownProfile returns the code block of the profile that the README shows.
+func shownProfile(t *testing.T) string {
+	t.Helper()
+	return "```yaml\n" + string(must.Get(os.ReadFile("../examples/mail.yaml"))(t)) + "```\n"
+}
+
+func TestREADME_showsAWholeProfile(t *testing.T) {
+	t.Parallel()
+	const maxLines, fences = 15, 2
+	block := shownProfile(t)
+	if !strings.Contains(string(must.Get(os.ReadFile(readme))(t)), block) || strings.Count(block, "\n") > maxLines+fences {
+		t.Errorf("want this in the README, with at most %d lines:\n%s", maxLines, block)
+	}
+}
+
+func TestTuningGuide_hasShortCommands(t *testing.T) {
+	t.Parallel()
+	const maxLength = 120
+	for _, e := range examplesOf(t, "guides/tune.md") {
+		for _, command := range shellCommand.FindAllString(e.commands, -1) {
+			if command = strings.Join(strings.Fields(command), " "); len(command) > maxLength {
+				t.Errorf("%d characters: %s", len(command), command)
+			}
 		}
 	}
 }

@@ -112,7 +112,7 @@ Exit codes:
 		Example: `  spillway plan spillway.yaml --rate 100 --peak 500 --peak-for 2h --outage 10m --slo 'age<15m'
   spillway plan --from results/steady --rate 300 --slo 'p99<1s' --verify
   spillway plan --from results/steady --backlog 180000 --rate 50 --within 15m
-  spillway plan --from results/steady --rate 8000 --size 2KB --outage 10m --disk 50GB --slo 'age<15m'
+  spillway plan --from results/steady --rate 8k --size 2KB --outage 10m --disk 50GB --slo 'age<15m'
   spillway plan --from results/mine --rate 50 --outage 10m --outage-calls hang --verify
   spillway plan --from results/steady --rate 11600 --day 0.3,0.2,0.5,1,0.9,0.6
   spillway plan --from results/steady --predict outage --json`,

@@ -103,7 +103,7 @@ func TestFleet_refusesWhatNoRunCanAnswer(t *testing.T) {
 		"from 1 s to 32 days":                func(r *plan.Request) { r.PeakFor = 1000 * time.Hour },
 		"the objective of 5 min must be":     func(r *plan.Request) { r.SLOs = plantest.SLO(t, plan.OldestPath+"<5m") },
 		"say how long a message may wait":    func(r *plan.Request) { r.SLOs = nil },
-		"not latency_seconds.sojourn.p99":    func(r *plan.Request) { r.SLOs = plantest.SLO(t, "latency_seconds.sojourn.p99<1s") },
+		"not p99":                            func(r *plan.Request) { r.SLOs = plantest.SLO(t, "latency_seconds.sojourn.p99<1s") },
 		"only one of":                        func(r *plan.Request) { r.Day = []float64{1} },
 		"no interval above 0":                func(r *plan.Request) { r.Peak, r.PeakFor, r.Day = 0, 0, []float64{0} },
 		"--within needs --backlog, or an":    func(r *plan.Request) { r.Outage, r.Within = 0, time.Minute },

@@ -12,6 +12,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"spillway/internal/analysis/plan/builtin"
 	"spillway/internal/experiment"
 	"spillway/internal/loader"
 	"spillway/internal/observe/trace"
@@ -236,7 +237,7 @@ func (a *app) runProfile(cmd *cobra.Command, arg string, f *runFlags) error {
 		Keep: f.keepPolicy(), AllowHosts: f.servers.allowHosts, Unobserved: f.observers == observersOff, MaxTime: f.maxTime,
 		Metrics: export.Endpoint(), Traces: traces, Instances: f.instances.runConfig(a.getenv),
 		Strict: f.strict, DefaultDrain: !loader.SetsDrainTimeout(source, sets),
-		Files: a.files, Log: panel, Progress: panel.Show, Page: ui.livePage(),
+		Files: a.files, Log: panel, Progress: panel.Show, Page: ui.livePage(), Simulate: builtin.Advise,
 	})
 	export.StopServing()
 	panel.Close()

@@ -62,17 +62,18 @@ func suggestAfterRun(cmd *cobra.Command, arg string, p *profile.Profile, res *re
 		again.profile = filepath.Join(res.Dir, result.FileProfile)
 	}
 	bottleneck := res.BottleneckToMend()
+	isSound := res.Verdict != result.Invalid && !res.BrokeGuarantee() && !res.Interrupted()
 	switch {
+	case isSound && bottleneck != nil && len(bottleneck.Set) > 0:
+		return again.asSettings().withSets(bottleneck.Set...).formatAs("run")
 	case res.Verdict == result.Fail && slices.Contains(res.Files, journal.FileTimelines):
 		return journal.Command(res.Dir)
 	case res.InvalidOnlyByHost():
 		return again.withSets(compare.SetBusyMachine).formatAs("run")
 	case res.Measured() && !res.BrokeGuarantee() && res.DurationToRecover() != "":
 		return again.asSettings().withSets("load.duration=" + res.DurationToRecover()).formatAs("run")
-	case res.Verdict == result.Invalid || res.BrokeGuarantee() || res.Interrupted():
+	case !isSound:
 		return "" // the answer has the fix, or the details do
-	case bottleneck != nil && len(bottleneck.Set) > 0:
-		return again.asSettings().withSets(bottleneck.Set...).formatAs("run")
 	default:
 		return suggestDrillOrSearch(cmd.Root(), again.asSettings(), p, res)
 	}

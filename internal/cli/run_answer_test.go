@@ -31,6 +31,9 @@ func TestSuggestAfterRun(t *testing.T) {
 		"spillway run my.yaml --keep --set load.rate=50 --set workers.prefetch=8": {
 			res: result.Result{Verdict: result.Pass, Bottleneck: &result.Bottleneck{Set: []string{"workers.prefetch=8"}}},
 		},
+		"spillway run my.yaml --keep --set load.rate=50 --set workers.concurrency=6": {res: result.Result{
+			Verdict: result.Fail, Files: []string{journal.FileTimelines}, Bottleneck: &result.Bottleneck{Set: []string{"workers.concurrency=6"}},
+		}},
 		"spillway run my.yaml --keep --rate 50 --busy-machine": {
 			res: result.Result{Verdict: result.Invalid, Findings: []result.Finding{{Severity: result.Error, Code: "stolen-cpu"}}},
 		},

@@ -50,6 +50,10 @@ func TestBottleneck_adviceRemovesIt(t *testing.T) {
 	if before.Bottleneck.Name != result.BottleneckConcurrency || !strings.Contains(behind, "in a prefetch buffer") {
 		t.Fatalf("want concurrency and a warning that says where messages waited:\n%s", before.output())
 	}
+	if a := before.Advice; a == nil || (a.Change == nil) == (a.NotSimulated == "") { // a busy machine may leave the simulation untrusted
+		t.Errorf("want a simulated change, or the reason for none, got %+v", a)
+	}
+
 	after := injectedRun(t, yaml, before.Bottleneck.Set...)
 	if was, is := before.Latency.Sojourn.P95, after.Latency.Sojourn.P95; is > was/2 {
 		t.Errorf("with %v the sojourn p95 went from %.2f s to %.2f s, want half at most", before.Bottleneck.Set, was, is)

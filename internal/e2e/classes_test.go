@@ -103,7 +103,8 @@ func TestClasses_adviceLetsAClassOvertake(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			s := sharedServers(t)
-			before := runProfile(t, s.call(behindNewsletter(c.settings...)...), 0)
+			// With this threshold, the advice is for the resets, whether it is simulated or not.
+			before := runProfile(t, s.call(behindNewsletter(append(c.settings, "thresholds=[reset.p50<400ms]")...)...), result.ExitMissed)
 			before.checkClassesAddUp(t)
 			reset, newsletter := before.Classes["reset"], before.Classes["newsletter"]
 			if reset.Bottleneck.Name != c.cause || !strings.Contains(before.stdout, "reset waited a mean") || len(reset.Bottleneck.Set) == 0 {

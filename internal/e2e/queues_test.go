@@ -81,7 +81,7 @@ func TestQueues_adviceNamesTheItem(t *testing.T) {
 	r := runProfile(t, sharedServers(t).call(args...), 0)
 	b := r.Queues["slow"].Bottleneck
 	isNamed := b.Name == result.BottleneckConcurrency || slices.Contains(b.Candidates, result.BottleneckConcurrency)
-	if !isNamed || !strings.HasPrefix(fmt.Sprint(b.Set), "[topology.queues.1.workers.concurrency=") || !strings.Contains(r.stdout, "Queue slow: ") {
+	if !isNamed || !strings.HasPrefix(fmt.Sprint(b.Set), "[topology.queues.1.workers.") || !strings.Contains(r.stdout, "Queue slow: ") {
 		t.Errorf("got %+v:\n%s", b, r.stdout)
 	}
 }

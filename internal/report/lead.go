@@ -97,9 +97,7 @@ func speedNotes(r *result.Result) []Note {
 	}
 	notes.add("Backpressure", r.BackpressureText())
 	notes.add("Outbox", r.OutboxText())
-	if b := bottleneckOf(r.Bottleneck); b.Identified {
-		notes = append(notes, Note{"Bottleneck", asSentence(b.Name) + " " + b.Text, b.Try})
-	}
+	notes = append(notes, limitNotes(r)...)
 	if !r.NoiseIsProblem() {
 		notes.add("Noisy timings", r.Noise())
 	}

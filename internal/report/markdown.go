@@ -20,7 +20,7 @@ func Markdown(w io.Writer, runs ...*Run) error {
 		lead := LeadOf(r.Result)
 		b.WriteString("**" + r.Result.Verdict.Word() + "** " + escapeMarkdown(r.Result.Run.Name+": "+lead.Headline) + "  \n")
 		for _, n := range slices.Concat(lead.Problems, lead.Notes) {
-			b.WriteString("- **" + n.Label + ":** " + escapeMarkdown(n.Text) + "\n")
+			b.WriteString("- **" + n.Label + ":** " + escapeMarkdown(result.Joined(" ", n.Text, n.Code)) + "\n")
 		}
 		b.WriteString("\n")
 	}

@@ -195,7 +195,7 @@ func settingsSection(a *plan.Plan) section {
 			s.Table.Rows[i] = slices.Insert(row, 1, current)
 		}
 	}
-	s.Code = setFlags(a.Sets())
+	s.Code = table.SetFlags(a.Sets())
 	return s
 }
 

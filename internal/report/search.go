@@ -28,6 +28,7 @@ func ratePage(r *search.RateReport, links linker) *answerPage {
 			"End-to-end latency (sojourn) is the time from when a message was due until it was processed. " +
 				"A hollow dot is a rate that failed, and the shading begins at the lowest of them.",
 		}},
+		section{Title: "Predicted effect of the advice", Table: predictionTable(r.Advice)},
 		section{
 			Title: "Tested rates",
 			Table: rateTable(r.Rates, links),

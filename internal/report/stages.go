@@ -8,7 +8,7 @@ import (
 	"strings"
 
 	"spillway/internal/analysis/format"
-	"spillway/internal/profile"
+	"spillway/internal/report/table"
 	"spillway/internal/result"
 )
 
@@ -28,18 +28,9 @@ func bottleneckOf(b *result.Bottleneck) *bottleneckView {
 	return &bottleneckView{
 		Name:       b.Label(),
 		Text:       strings.TrimSpace(b.Evidence + " " + b.Advice),
-		Try:        setFlags(b.Set),
+		Try:        table.SetFlags(b.Set),
 		Identified: b.Identified(),
 	}
-}
-
-// setFlags returns settings as flags for a shell.
-func setFlags(sets []string) string {
-	flags := make([]string, len(sets))
-	for i, set := range sets {
-		flags[i] = "--set " + profile.ShellWord(set)
-	}
-	return strings.Join(flags, " ")
 }
 
 const noStagesText = "This result has no stages: it is from an earlier release, or its run was aborted. Run the profile again to get them."

@@ -30,6 +30,7 @@ type view struct {
 	Failures            []result.Finding // errors, which Lead states in short
 	Classes, WorkQueues *partsView
 	Thresholds          *grid
+	Prediction          *grid // of the advice
 	Errors              []row
 	FollowUp            *followUp
 	Service             *serviceView
@@ -67,12 +68,13 @@ func newView(r *Run) view {
 		Class:      verdictClass(res.Verdict.Word()),
 		Facts:      factRows(res),
 		Thresholds: thresholdsTable(res),
+		Prediction: predictionTable(res.Advice),
 		Flow:       flowOf(res),
 		Latencies:  latencyRows(&res.Latency),
 		Storms:     stormsOf(res),
 		Traces:     traceRows(res.Traces),
 		Notes:      r.Notes,
-		Bottleneck: bottleneckOf(res.Bottleneck),
+		Bottleneck: bottleneckOf(res.BottleneckToMend()),
 		Stages:     stagesOf(res),
 		Main:       measureTiles(res),
 		Errors:     errorRows(res.Errors),

@@ -45,7 +45,7 @@ const (
 type Bottleneck struct {
 	Name     string `json:"name"`
 	Evidence string `json:"evidence"` // full sentences with the measured numbers
-	Advice   string `json:"advice"`   // a sentence; "" if there is no advice
+	Advice   string `json:"advice"`   // sentences; "" if there is no advice
 	// Set is the advice as arguments of --set, such as workers.prefetch=20; empty if no profile key
 	// helps.
 	Set []string `json:"set"`

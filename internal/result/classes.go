@@ -130,11 +130,3 @@ func (r *Result) DelayedClasses() []string {
 	}
 	return append(missed, others...)
 }
-
-// BottleneckToMend returns that of the first class that waited and missed a threshold, or else that of the run.
-func (r *Result) BottleneckToMend() *Bottleneck {
-	if delayed := r.DelayedClasses(); len(delayed) > 0 && ClassMissed(delayed[0], r.Thresholds) {
-		return r.Classes[delayed[0]].Bottleneck
-	}
-	return r.Bottleneck
-}

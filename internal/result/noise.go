@@ -36,8 +36,8 @@ func (r *Result) OthersText(minShare float64) string {
 	return ""
 }
 
-// Advice returns what to do about a run that host issues invalidated, or "" for any other run.
-func (r *Result) Advice() string {
+// NoiseFix returns what to do about a run that host issues invalidated, or "" for any other run.
+func (r *Result) NoiseFix() string {
 	if !r.InvalidOnlyByHost() {
 		return ""
 	}

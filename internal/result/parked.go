@@ -52,6 +52,9 @@ func (r *Result) ParkedProblem() Problem {
 	for _, c := range causes {
 		whys, fixes = append(whys, CountText(min(valid, c.messages))+" "+c.why), append(fixes, c.fix) // some may have been applied later
 	}
+	if r.SimulatedChange().improvesParking() { // the advice has the fix
+		fixes = nil
+	}
 	why := strings.Join(whys, ", ")
 	if moved := r.unparkedByRedrive(); moved > 0 {
 		why += "; the redrive took " + CountText(moved) + " of them out of parking"

@@ -131,11 +131,13 @@ func (r *Result) problemOf(f Finding) Problem {
 	case v.count > 0:
 		return Problem{MessagesWere(v.count) + " " + v.what, v.why, v.fix}
 	case f.IsHostIssue():
-		return Problem{"timings and rates cannot be trusted", r.Noise(), r.Advice()}
+		return Problem{"timings and rates cannot be trusted", r.Noise(), r.NoiseFix()}
 	case f.Code == CodeAccount: // it lists the places that could not be read
 		return Problem{What: f.Message()}
 	case f.Code == CodeGivenUp:
 		return Problem{f.What, f.Why, f.Remedy()}
+	case f.Check == CheckParking && r.SimulatedChange().improvesParking(): // the advice has the fix
+		return Problem{What: f.Headline()}
 	case f.Check == CheckQueued:
 		return Problem{MessagesWere(m.QueuedAtEnd) + " still queued at the end, more than expect.queued allows", m.WhereQueued(), ""}
 	default:

@@ -38,7 +38,8 @@ type Result struct {
 	Stages      *Stages            `json:"stages_seconds"` // null in results of earlier releases, as are Utilization and Bottleneck
 	Utilization *Utilization       `json:"utilization"`
 	Bottleneck  *Bottleneck        `json:"bottleneck"`
-	Caps        *Caps              `json:"-"` // evidence for Bottleneck, which is not saved; nil if the broker did not report them
+	Advice      *Advice            `json:"advice"` // null unless the command run had a reason to simulate a change
+	Caps        *Caps              `json:"-"`      // evidence for Bottleneck, which is not saved; nil if the broker did not report them
 	OldestAge   OldestAges         `json:"oldest_age_seconds"`
 	Backlog     *Backlog           `json:"backlog"` // null without load.backlog
 	RetryStorm  Storm              `json:"retry_storm"`

@@ -11,7 +11,7 @@ func TestAdvice_namesOtherProcessesOnBusyHost(t *testing.T) {
 	r.Verdict, r.Findings = Invalid, []Finding{{Severity: Error, Code: "publisher-slow", What: "messages were late"}}
 	for share, want := range map[float64]string{0.74: "stop the other programs, and rerun; to accept noisy timings, add --busy-machine", 0.1: "rerun when the machine is less busy"} {
 		r.Process.OthersShareOfMachine = &share
-		if got := r.Advice(); !strings.HasPrefix(got, want) {
+		if got := r.NoiseFix(); !strings.HasPrefix(got, want) {
 			t.Errorf("with %v: %q, want %q", share, got, want)
 		}
 	}

@@ -13,6 +13,7 @@ import (
 	"io"
 	"time"
 
+	"spillway/internal/analysis/advice"
 	"spillway/internal/broker/admin"
 	"spillway/internal/broker/drivers"
 	"spillway/internal/event"
@@ -130,6 +131,9 @@ type Options struct {
 	JobLimit time.Duration
 	// Outputs is what a drill learns or knows about the output topics of a user's service.
 	Outputs admin.Outputs
+
+	// Simulate, if not nil, finds the advice for the finished run.
+	Simulate advice.Simulator
 
 	// Hooks for an independent audit; both may be nil. Publishes is an additional observer of the
 	// load. Judged is called after the verdict, before the result is saved or anything is removed.

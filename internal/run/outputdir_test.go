@@ -193,7 +193,7 @@ func TestSave_reportsUnwritableResult(t *testing.T) {
 	t.Parallel()
 	missing := filepath.Join(t.TempDir(), "gone")
 	r := &run{servers: serversOf(&Options{Profile: steady(t, "100"), Dir: missing}), outputDir: outputDir{dir: missing}}
-	if err := r.save(&result.Result{}); !errors.Is(err, ErrUnsaved) || !errors.Is(err, fs.ErrNotExist) || !strings.Contains(err.Error(), missing) {
+	if err := r.save(t.Context(), &result.Result{}); !errors.Is(err, ErrUnsaved) || !errors.Is(err, fs.ErrNotExist) || !strings.Contains(err.Error(), missing) {
 		t.Errorf("got %v, want %v with its cause and the directory", err, ErrUnsaved)
 	}
 }

@@ -2,6 +2,7 @@ package run
 
 import (
 	"cmp"
+	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -11,6 +12,8 @@ import (
 	"strconv"
 	"time"
 
+	"spillway/internal/analysis/advice"
+	"spillway/internal/analysis/plan"
 	"spillway/internal/event"
 	"spillway/internal/input/secret"
 	"spillway/internal/profile"
@@ -176,13 +179,15 @@ func (r *run) inbox() result.Inbox {
 
 // save writes the run's remaining files; the latency logs and the series already exist. It writes
 // the result first, because that matters most if the disk fills up. The error wraps ErrUnsaved.
-func (r *run) save(res *result.Result) error {
+func (r *run) save(ctx context.Context, res *result.Result) error {
 	if err := r.saveResult(res); err != nil {
 		return fmt.Errorf("the result was %w in %s: %w", ErrUnsaved, r.opts.Dir, err)
 	}
 	if res.Verdict != result.Pass && r.opts.Servers.Control != nil {
 		r.copyServerLogs()
 	}
+	r.advise(ctx, res)
+
 	var err error
 	if pageErr := report.Save(r.dir); pageErr != nil {
 		err = fmt.Errorf("%s was %w in %s (`spillway report` regenerates it): %w", result.FileReport, ErrUnsaved, r.opts.Dir, pageErr)
@@ -192,6 +197,21 @@ func (r *run) save(res *result.Result) error {
 	}
 	res.Files = r.files()
 	return err
+}
+
+// advise adds simulated advice to a result that is already saved, so that no failure and no Ctrl-C can lose that.
+func (r *run) advise(ctx context.Context, res *result.Result) {
+	if r.opts.Simulate == nil {
+		return
+	}
+
+	advice.Give(ctx, plan.Run{Result: res, Profile: r.Profile}, r.opts.Simulate)
+	if res.Advice == nil {
+		return
+	}
+	if err := result.Write(r.dir, res); err != nil {
+		r.Logf("the result is saved without its advice: %v", err)
+	}
 }
 
 // saveResult writes the profile and the result, which other subcommands read, and then replaces any

@@ -86,7 +86,7 @@ func (r *run) takeSteps(ctx context.Context) (*result.Result, error) {
 		_ = r.clean(r.nothingOffered()) // the original error matters more
 		return nil, err
 	}
-	return res, r.finish(res)
+	return res, r.finish(ctx, res)
 }
 
 // prepare runs the steps before the workers connect. On error, it leaves nothing on the servers.
@@ -136,7 +136,7 @@ func (r *run) measure(ctx context.Context) (*result.Result, error) {
 }
 
 // finish saves the result while it cleans up the servers.
-func (r *run) finish(res *result.Result) error {
+func (r *run) finish(ctx context.Context, res *result.Result) error {
 	r.monitor.ShowVerdict(res)
 	passed := res.Verdict == result.Pass
 	var background sync.WaitGroup
@@ -145,7 +145,7 @@ func (r *run) finish(res *result.Result) error {
 			r.Logf("clean up: %v", err)
 		}
 	})
-	err := r.save(res)
+	err := r.save(ctx, res)
 	background.Wait()
 	return err
 }

@@ -8,12 +8,15 @@ import (
 	"os"
 	"path/filepath"
 	"runtime"
+	"slices"
 	"strconv"
 	"strings"
 	"testing"
 	"time"
 	"weak"
 
+	"spillway/internal/analysis/plan"
+	"spillway/internal/analysis/stored"
 	"spillway/internal/broker/drivers"
 	"spillway/internal/broker/rabbit/rabbittest"
 	"spillway/internal/event"
@@ -68,5 +71,27 @@ func TestRun_isFreedWhileItsResultIsHeld(t *testing.T) {
 	}
 	if res.Publish.Orders == nil {
 		t.Errorf("the result has no orders: %+v", res.Publish)
+	}
+}
+
+func TestRun_savesItsResultBeforeTheSimulation(t *testing.T) {
+	t.Parallel()
+	p := steady(t, "100", profile.Set{Path: "load.warmup", Value: "0s"}, profile.Set{Path: "load.duration", Value: "2s"},
+		profile.Set{Path: "expect.busy_machine", Value: "true"}, profile.Set{Path: "thresholds", Value: "[messages.offered<1]"},
+		profile.Set{Path: "topology.tiers", Value: "[5s]"}, profile.Set{Path: "topology.jitter", Value: "false"})
+	var before *result.Result
+	crash := func(run plan.Run) *result.Advice {
+		before, _ = stored.Read(run.Result.Dir) // nil fails below
+		panic("no queue")
+	}
+
+	res := runOnTestServers(t, Options{Profile: p, Simulate: crash})
+
+	after := must.Get(stored.Read(res.Dir))(t)
+	if before == nil || before.Run.ExitCode != result.ExitMissed || after.Run.ExitCode != result.ExitMissed {
+		t.Fatalf("want a missed threshold before and after the simulation, got %+v and %+v", before, after)
+	}
+	if after.Advice == nil || !strings.Contains(after.Advice.NotSimulated, "no queue") || !slices.Contains(res.Files, result.FileReport) {
+		t.Errorf("the advice is %+v, and the files %v", after.Advice, res.Files)
 	}
 }

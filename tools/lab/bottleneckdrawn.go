@@ -12,6 +12,7 @@ import (
 
 	"spillway/internal/analysis/plan"
 	"spillway/internal/analysis/plan/builtin"
+	"spillway/internal/profile"
 	"spillway/internal/result"
 	"spillway/tools/lab/evidence"
 	"spillway/tools/lab/runs"
@@ -47,6 +48,7 @@ type adviceTrial struct {
 	setting       setting
 	advice        []string
 	before, after *result.Result // after is nil without advice
+	halved        *result.Result // the advised run with fewer than half of its handlers; nil unless the advice added some, and passed
 }
 
 func drawnAdviceName(i int) string { return fmt.Sprintf("drawn-%02d", i+1) }
@@ -77,8 +79,62 @@ func (d *drawnAdvice) measure(ctx context.Context, dir string, i int) (err error
 			return err
 		}
 	}
+	if trial.passes() {
+		if err := trial.runHalved(ctx, dir+"-halved"); err != nil {
+			return err
+		}
+	}
+
 	d.trials = append(d.trials, trial)
 	return nil
+}
+
+// runHalved tests whether the advised handlers are more than twice the fewest that pass.
+func (t *adviceTrial) runHalved(ctx context.Context, dir string) (err error) {
+	present := profile.Recorded(t.before.Profile)
+	advised := profile.Recorded(t.after.Profile)
+	changes := belowHalfOfHandlers(advised)
+	if advised.TotalHandlers() <= present.TotalHandlers() || changes == nil {
+		return nil
+	}
+
+	t.halved, err = runSetting(ctx, dir, t.setting.with(t.advice...).with(changes...))
+	return err
+}
+
+// belowHalfOfHandlers returns settings with just under half of a profile's handlers. It takes them from the workers that
+// have the most, one at a time. It returns nil if a queue would be left without any.
+func belowHalfOfHandlers(p *profile.Profile) (changes []string) {
+	pools := p.WorkersByQueue()
+	handlers := func(w profile.Workers) int { return w.Count * w.Concurrency }
+	for left := p.TotalHandlers(); 2*left >= p.TotalHandlers(); {
+		largest := &pools[0]
+		for i := range pools {
+			if handlers(pools[i]) > handlers(*largest) {
+				largest = &pools[i]
+			}
+		}
+
+		left -= handlers(*largest)
+		switch {
+		case largest.Concurrency > 1:
+			largest.Concurrency--
+		case largest.Count > 1:
+			largest.Count--
+		default:
+			return nil
+		}
+		left += handlers(*largest)
+	}
+
+	for i, w := range pools {
+		path := "workers"
+		if len(p.Topology.Queues) > 0 {
+			path = profile.QueuePath(i) + ".workers"
+		}
+		changes = append(changes, fmt.Sprint(path, ".count=", w.Count), fmt.Sprint(path, ".concurrency=", w.Concurrency))
+	}
+	return changes
 }
 
 func runSetting(ctx context.Context, dir string, s setting) (*result.Result, error) {
@@ -200,16 +256,19 @@ func (t *adviceTrial) cells() []string {
 	if len(t.advice) > 0 {
 		advice = "`" + strings.Join(t.advice, " ") + "`"
 	}
+	if t.before.SimulatedChange() == nil {
+		advice += ", not simulated"
+	}
 	return []string{
 		t.setting.name + ": " + t.setting.description, "`" + t.before.Thresholds[0].Expression + "`",
-		t.before.Bottleneck.Label(), advice, outcome(t.before), outcome(t.after),
+		t.before.Bottleneck.Label(), advice, outcome(t.before), outcome(t.after), outcome(t.halved),
 	}
 }
 
 // table tabulates and grades the trials. A profile that passed at once tests no advice, and so is not counted.
 func (d *drawnAdvice) table() string {
-	rows := [][]string{{"profile", "threshold", "named", "advice", "before", "after"}}
-	var failed, passed, broken int
+	rows := [][]string{{"profile", "threshold", "named", "advice", "before", "after", "below half the handlers"}}
+	var failed, passed, broken, oversized int
 	for _, t := range d.trials {
 		rows = append(rows, t.cells())
 		if t.before.Verdict == result.Fail {
@@ -221,10 +280,14 @@ func (d *drawnAdvice) table() string {
 		if t.breaksThreshold() {
 			broken++
 		}
+		if t.halved != nil && t.halved.Verdict == result.Pass {
+			oversized++
+		}
 	}
 
 	enoughPass := failed > 0 && float64(passed)/float64(failed) >= minAdvicePassShare
 	return evidence.Table(fmt.Sprintf("Random profiles that miss a threshold, with seed %d:", d.seed), rows) + fmt.Sprintf(
-		"\nPass after one `Next`: %d of %d. Miss a threshold that they had met: %d.\n"+evidence.TargetLine+"26 in 30 pass: %s; none misses another: %s.\n",
-		passed, failed, broken, grade(enoughPass), grade(broken == 0))
+		"\nPass after one `Next`: %d of %d. Miss a threshold that they had met: %d. Pass with fewer than half of the advised handlers: %d.\n"+
+			evidence.TargetLine+"26 in 30 pass: %s; none misses another: %s; at most twice the fewest handlers: %s.\n",
+		passed, failed, broken, oversized, grade(enoughPass), grade(broken == 0), grade(oversized == 0))
 }

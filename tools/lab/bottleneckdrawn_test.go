@@ -10,6 +10,7 @@ import (
 	"spillway/internal/analysis/plan"
 	"spillway/internal/result"
 	"spillway/internal/testutil/must"
+	"spillway/tools/lab/runs"
 )
 
 func TestWithAmpleSettings_isValidForEveryDrawnProfile(t *testing.T) {
@@ -43,6 +44,27 @@ func TestThresholdsBetween(t *testing.T) {
 	}
 }
 
+func TestBelowHalfOfHandlers(t *testing.T) {
+	t.Parallel()
+	for changes, want := range map[string]int{
+		"workers.count=2 workers.concurrency=10": 8,
+		"workers.count=5 workers.concurrency=1":  2,
+		"workers.count=2 workers.concurrency=1":  0,
+		"workers.count=1 workers.concurrency=1 load.classes=[{name:\ta},{name:\tb}] topology.queues=[{name:\ta,classes:\t[a]},{name:\tb}] topology.queues.1.workers.concurrency=9": 4,
+	} {
+		sets := strings.Split(changes, " ")
+		fewer := belowHalfOfHandlers(must.Get(runs.Profile("steady", sets...))(t))
+
+		got := 0
+		if fewer != nil {
+			got = must.Get(runs.Profile("steady", append(sets, fewer...)...))(t).TotalHandlers()
+		}
+		if got != want {
+			t.Errorf("%s: %d handlers with %v, want %d", changes, got, fewer, want)
+		}
+	}
+}
+
 func TestDrawnAdviceTable(t *testing.T) {
 	t.Parallel()
 	run := func(isFast, parksNone bool) *result.Result {
@@ -58,10 +80,11 @@ func TestDrawnAdviceTable(t *testing.T) {
 		want   string
 		misses int
 	}{
-		"the advice helps": {adviceTrial{before: run(false, true), after: run(true, true)}, "1 of 1. Miss a threshold that they had met: 0.", 0},
-		"no advice":        {adviceTrial{before: run(false, true)}, "0 of 1. Miss a threshold that they had met: 0.", 1},
-		"the advice harms": {adviceTrial{before: run(false, true), after: run(true, false)}, "0 of 1. Miss a threshold that they had met: 1.", 2},
-		"nothing to mend":  {adviceTrial{before: run(true, true), after: run(true, true)}, "0 of 0.", 1},
+		"the advice helps":  {adviceTrial{before: run(false, true), after: run(true, true)}, "1 of 1. Miss a threshold that they had met: 0.", 0},
+		"no advice":         {adviceTrial{before: run(false, true)}, "0 of 1. Miss a threshold that they had met: 0.", 1},
+		"the advice harms":  {adviceTrial{before: run(false, true), after: run(true, false)}, "0 of 1. Miss a threshold that they had met: 1.", 2},
+		"too many handlers": {adviceTrial{before: run(false, true), after: run(true, true), halved: run(true, true)}, "advised handlers: 1.", 1},
+		"nothing to mend":   {adviceTrial{before: run(true, true), after: run(true, true)}, "0 of 0.", 1},
 	} {
 		table := (&drawnAdvice{trials: []adviceTrial{tt.trial}}).table()
 		if !strings.Contains(table, tt.want) || strings.Count(table, missed) != tt.misses {

@@ -113,7 +113,7 @@ func (pr *caseRuns) measure(ctx context.Context, dir string, p injectedBottlenec
 		pr.runs = append(pr.runs, r)
 	}
 	var err error
-	pr.advice = slices.Concat(pr.runs[0].Bottleneck.Set, strings.Fields(p.remedy))
+	pr.advice = slices.Concat(pr.runs[0].BottleneckToMend().Set, strings.Fields(p.remedy))
 	pr.advised, err = runBottleneck(ctx, filepath.Join(dir, p.label()+"-advised"), bottleneckProfile, 1, slices.Concat(strings.Fields(p.sizes[0]), pr.advice))
 	return err
 }

@@ -45,6 +45,7 @@ type RateReport struct {
 	// Both are null if no rate failed, or if the runs are from an earlier release.
 	Bottleneck     *result.Bottleneck `json:"bottleneck"`
 	BottleneckRate *float64           `json:"bottleneck_rate_per_second"`
+	Advice         *result.Advice     `json:"advice"` // the simulation of the run at that rate, or null
 	Summary        Summary            `json:"summary"`
 	Rates          []RatePoint        `json:"rates"`  // ascending
 	Probes         []RateProbe        `json:"probes"` // in the order of the runs
@@ -147,6 +148,7 @@ func (s *Series) Report(next []series.Next) Report {
 	if b, at := first.Bottleneck(); b != nil {
 		out.Bottleneck = b
 		out.BottleneckRate = &at
+		out.Advice = first.advice
 	}
 	for i, p := range first.Probes {
 		out.Probes[i] = RateProbe{p.Value, p.Holds, p.Growth, p.Because, p.Run}

@@ -71,8 +71,9 @@ type Probe struct {
 	Bottleneck    *result.Bottleneck
 	OfClasses     map[string]*float64 // the metrics of classes that have an objective, by path
 
-	miss     *miss  // rate: the worst missed objective, or nil
-	ruledOut string // rate: why the profile cannot meet an objective, or ""
+	result   *result.Result // as it was judged
+	miss     *miss          // rate: the worst missed objective, or nil
+	ruledOut string         // rate: why the profile cannot meet an objective, or ""
 
 	fewFellBehind bool                   // rate: a wait grew, but not that of most messages
 	classCapacity *float64               // rate: the highest rate for the class that alone fell behind, or nil
@@ -90,6 +91,8 @@ type Search struct {
 	SlowBelow  float64 // values below this need longer runs than the default; see isLowerValueFutile
 	Resolution float64 // ratio of the interval's two ends at which the search stops; above 1
 	Probes     []Probe
+
+	advice *result.Advice // set by Series.Advise
 }
 
 // Next returns the next value to test, or false when the interval is narrow enough, the runs are

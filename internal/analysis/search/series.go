@@ -159,6 +159,7 @@ func (s *Series) runProbe(ctx context.Context, search *Search, value float64) er
 		return nil
 	}
 
+	p.result = r
 	p.Dir = filepath.ToSlash(dir)
 	p.Noisy = compare.BusyOf(r).Noisy > 0
 	search.Probes = append(search.Probes, p)

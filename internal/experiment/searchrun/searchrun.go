@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 
+	"spillway/internal/analysis/plan/builtin"
 	"spillway/internal/analysis/search"
 	"spillway/internal/experiment"
 	"spillway/internal/profile"
@@ -23,7 +24,12 @@ func Run(ctx context.Context, rn *experiment.Runner, s *search.Series) error {
 		return runProbe(ctx, rn, job)
 	}
 	s.Reporter = rn.Panel.Reporter()
-	return experiment.SeriesError(ctx, searchError(s.Go(ctx)), s.Dir)
+	if err := experiment.SeriesError(ctx, searchError(s.Go(ctx)), s.Dir); err != nil {
+		return err
+	}
+
+	s.Advise(ctx, builtin.Advise)
+	return nil
 }
 
 // adaptOutage gives a search for an outage the fault that its runs inject, so that its answer names that.

@@ -60,11 +60,11 @@ func Classes(r *result.Result, brief bool) [][]string {
 	return rows
 }
 
-// ClassWaits says for each class that waited why it did, and what to try.
+// ClassWaits says for each class that waited why it did.
 func ClassWaits(r *result.Result) (texts []string) {
 	for _, name := range r.ClassNames() {
 		if c := r.Classes[name]; c != nil && c.Bottleneck != nil && c.Bottleneck.Evidence != "" {
-			texts = append(texts, result.Joined(" ", c.Bottleneck.Evidence, c.Bottleneck.Advice))
+			texts = append(texts, c.Bottleneck.Evidence)
 		}
 	}
 	return texts

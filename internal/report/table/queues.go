@@ -35,11 +35,11 @@ func Queues(r *result.Result) [][]string {
 	return rows
 }
 
-// QueueWaits says for each item that waited why it did, and what to try.
+// QueueWaits says for each item that waited why it did.
 func QueueWaits(r *result.Result) (texts []string) {
 	for _, name := range r.QueueNames() {
 		if q := r.Queues[name]; q != nil && q.Bottleneck != nil && q.Bottleneck.Evidence != "" {
-			texts = append(texts, result.Joined(" ", q.Bottleneck.Evidence, q.Bottleneck.Advice))
+			texts = append(texts, q.Bottleneck.Evidence)
 		}
 	}
 	return texts

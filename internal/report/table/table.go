@@ -3,7 +3,10 @@
 package table
 
 import (
+	"strings"
+
 	"spillway/internal/analysis/search"
+	"spillway/internal/profile"
 	"spillway/internal/result"
 )
 
@@ -33,4 +36,13 @@ func Bottleneck(b *result.Bottleneck) string {
 		return "-"
 	}
 	return b.Label()
+}
+
+// SetFlags returns settings as flags for a shell.
+func SetFlags(sets []string) string {
+	flags := make([]string, len(sets))
+	for i, set := range sets {
+		flags[i] = "--set " + profile.ShellWord(set)
+	}
+	return strings.Join(flags, " ")
 }

@@ -23,7 +23,7 @@ func RunScreen(r *result.Result) Screen {
 	a := r.Answer()
 	s := Screen{Verdict: r.Verdict.Word(), Headline: runHeadline(r, a.Problems)}
 	s.Fields = slices.Concat(problemFields(a), caveatFields(r, a),
-		figureFields(r, a, p), classFields(r), queueFields(r), limitFields(r), warningFields(r, a), []Field{machineField(r)})
+		figureFields(r, a, p), classFields(r), queueFields(r), limitFields(r), adviceFields(r), warningFields(r, a), []Field{machineField(r)})
 	if r.Dir != "" {
 		s.Links = []Field{{Label: "Details", Text: "spillway report " + profile.ShellPath(r.Dir)}, {Label: "Report", Text: reportPath(r)}}
 	}
@@ -104,7 +104,7 @@ func caveatFields(r *result.Result, a *result.Answer) []Field {
 	return slices.Concat(fields, numberedFields("Time scale", a.Timers, 3, true), numberedFields("Not checked", a.Unchecked, 2, true))
 }
 
-// limitFields names the bottleneck and its remedy. If there was no bottleneck, it says so only for
+// limitFields names the bottleneck. If there was no bottleneck, it says so only for
 // a run that passed.
 func limitFields(r *result.Result) []Field {
 	if r.Bottleneck == nil {
@@ -132,14 +132,24 @@ func bottleneckFields(r *result.Result, b *result.Bottleneck) []Field {
 		}
 		return []Field{{Label: "Limit", Text: text, Lines: 1}}
 	case len(b.Faults) > 0: // the figures of the fault matter more than this
-		return []Field{{Label: "Limit", Text: b.Evidence, Lines: 2}, {Label: "Advice", Text: b.Advice, Whole: true}}
+		return []Field{{Label: "Limit", Text: b.Evidence, Lines: 2}}
 	default:
-		return []Field{{
-			Label: "Limit",
-			Text:  b.NameAndQueue() + ". " + b.EvidenceInQueue(),
-			Lines: 4,
-		}, {Label: "Advice", Text: b.Advice, Lines: 2, Whole: true}}
+		return []Field{{Label: "Limit", Text: b.NameAndQueue() + ". " + b.EvidenceInQueue(), Lines: 4}}
 	}
+}
+
+// adviceFields has the run's one piece of advice.
+func adviceFields(r *result.Result) []Field {
+	b := r.BottleneckToMend()
+	if b == nil || r.HasFinding(result.CodeSetupSuspect) {
+		return nil
+	}
+
+	field := Field{Label: "Advice", Text: b.Advice, Lines: 2, Whole: true}
+	if len(b.Faults) > 0 && len(b.Set) == 0 { // the figures of the fault matter more than this
+		field.Lines = 0
+	}
+	return []Field{field}
 }
 
 // warningFields lists the warnings that no other field covers.

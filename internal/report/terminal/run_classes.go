@@ -14,8 +14,7 @@ func classFields(r *result.Result) []Field {
 	fields := []Field{{Table: alignTable(rows), Lines: minTableRows + 2}}
 	delayed := r.DelayedClasses()
 	for i, name := range delayed[:min(len(delayed), maxListed)] {
-		b := r.Classes[name].Bottleneck
-		field := Field{Text: result.Joined(" ", b.Evidence, b.Advice)}
+		field := Field{Text: r.Classes[name].Bottleneck.Evidence}
 		if i == 0 {
 			field.Label = "Waits"
 			field.Lines = 4

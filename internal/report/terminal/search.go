@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"math"
 	"slices"
-	"strings"
 
 	"spillway/internal/analysis/compare"
 	"spillway/internal/analysis/format"
@@ -60,7 +59,8 @@ func searchFields(s *search.Search, columns int, tooBusy bool) []Field {
 	case s.WhyNoRate() != "":
 		rows = append(rows, Field{Label: "Limit", Text: s.WhyNoRate(), Lines: 3, Whole: true})
 	case b.Identified(), b != nil && (b.Label() == result.BottleneckUnclear || low == 0 && b.Name == result.BottleneckNone):
-		rows = append(rows, wholeField("Limit", 3, fmt.Sprintf("%s, at %s. %s", b.NameAndQueue(), s.ValueText(at), limitText(b))))
+		limit := result.Joined(" ", fmt.Sprintf("%s, at %s.", b.NameAndQueue(), s.ValueText(at)), limitText(b))
+		rows = append(rows, wholeField("Limit", 3, limit), Field{Label: "Advice", Text: b.Advice, Lines: 3, Whole: true})
 	}
 	rows = append(rows, listField("Confidence", 2, append([]string{s.Support(low, high)}, s.Caveats()...)...))
 	if knee := search.KneeBelow(s.Knee(), low); knee != nil && s.IsRate() {
@@ -70,14 +70,14 @@ func searchFields(s *search.Search, columns int, tooBusy bool) []Field {
 	return rows
 }
 
-// limitText returns the advice for a bottleneck. It adds the evidence if there is no advice, or if
+// limitText returns the evidence for a bottleneck, but only if there is no advice, or if
 // the advice changes no setting. Such advice refers to a lock or a statement that only the evidence
 // names.
 func limitText(b *result.Bottleneck) string {
 	if b.Advice == "" || b.Identified() && len(b.Set) == 0 {
-		return strings.TrimSpace(b.Advice + " " + b.EvidenceInQueue())
+		return b.EvidenceInQueue()
 	}
-	return b.Advice
+	return ""
 }
 
 // searchTable returns the tested values that are nearest to the limit.

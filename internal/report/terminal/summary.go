@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"spillway/internal/report/table"
 	"spillway/internal/result"
 )
 
@@ -55,7 +56,7 @@ func (s *summary) section(title string) { s.printf("\n%s\n", title) }
 func (s *summary) writeVerdict() {
 	r := s.r
 	s.printf("%s  %s: %s\n", r.Verdict.Word(), result.Plain(cmp.Or(r.Run.Name, "unknown")), r.Sentence())
-	if advice := r.Advice(); advice != "" {
+	if advice := r.NoiseFix(); advice != "" {
 		s.printf("      why: %s\n      what to do: %s\n", result.Plain(r.Noise()), advice)
 	}
 	s.printf("      run %s, %s, seed %d, spillway %s\n", result.Plain(cmp.Or(r.Run.ID, "unknown")),
@@ -145,7 +146,10 @@ func (s *summary) writeMeasures() {
 
 func (s *summary) writeBottleneck() {
 	if s.r.Bottleneck != nil {
-		s.section(strings.Join(Wrap(result.Plain(s.r.Bottleneck.String()), screenColumns, 0), "\n  "))
+		s.section(strings.Join(Wrap(result.Plain(s.r.BottleneckToMend().String()), screenColumns, 0), "\n  "))
+	}
+	if change := s.r.SimulatedChange(); change != nil {
+		s.printf("  %s\n", result.Plain(table.SetFlags(change.Set)))
 	}
 }
 

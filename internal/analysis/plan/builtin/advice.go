@@ -79,7 +79,7 @@ func figuresInQuestion(r *result.Result, missed []string) []string {
 var (
 	errNotBuiltin   = errors.New("only the built-in workers on RabbitMQ can be simulated")
 	errNothingFound = errors.New("the simulation found no setting that is enough")
-	errOnlyRunMiss  = errors.New("the simulation does not miss what the run has")
+	errOnlyRunMiss  = errors.New("the simulation sees no problem that a setting would mend")
 )
 
 // addChanges adds the best change and its alternative. Its errors are clauses for the user.
@@ -143,7 +143,7 @@ func reproduce(run plan.Run, objectives []profile.Threshold, paths []string) (*q
 	for _, path := range paths {
 		measured := plan.NumberAt(run.Result, path)
 		if simulated := plan.NumberAt(f.Result, path); !agrees(path, measured, simulated) {
-			return nil, nil, fmt.Errorf("the simulation has %s for %s, and the run %s", valueText(path, simulated), path, valueText(path, measured))
+			return nil, nil, fmt.Errorf("the simulation has %s for %s, and the run %s", valueText(path, simulated), result.FigureName(path), valueText(path, measured))
 		}
 	}
 	return q, f.Result, nil

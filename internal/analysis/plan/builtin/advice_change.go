@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"spillway/internal/analysis/plan"
+	"spillway/internal/profile"
 	"spillway/internal/result"
 )
 
@@ -13,7 +14,7 @@ import (
 
 // describeChange returns a change with its predicted figures. before is the simulation of the run.
 func describeChange(c *change, run, before *result.Result, paths []string) *result.Change {
-	described := &result.Change{Set: c.sets, Text: changeText(c), Handlers: c.handlers(), Figures: []result.AdvisedFigure{}}
+	described := &result.Change{Set: c.sets, Text: changeText(c, profile.Recorded(run.Profile)), Handlers: c.handlers(), Figures: []result.AdvisedFigure{}}
 	m := c.solution.model
 	f, err := simulator{traffic: m.run.shape}.once(m.profile, m.calibration, 0, plan.SearchEvents)
 	if err != nil { // the search has made the same simulation
@@ -61,12 +62,14 @@ func highestThroughput(f *Forecast) float64 {
 }
 
 // changeText returns a change as an imperative.
-func changeText(c *change) string {
+func changeText(c *change, present *profile.Profile) string {
 	var uses []string
+	namesWorkers := false
 	for i := range c.solution.settings {
 		s := &c.solution.settings[i]
 		if text := settingText(s); text != "" && s.Value != s.Current {
 			uses = append(uses, result.Joined(" for ", text, s.Queue))
+			namesWorkers = namesWorkers || s.key == countKey
 		}
 	}
 
@@ -74,7 +77,14 @@ func changeText(c *change) string {
 	if last := len(uses) - 1; last >= 0 {
 		parts = append(parts, "use "+result.Joined(" and ", strings.Join(uses[:last], ", "), uses[last]))
 	}
-	text := strings.Join(parts, ", and ")
+
+	text := strings.Join(parts, ", ")
+	if last := len(parts) - 1; last > 0 {
+		text = strings.Join(parts[:last], ", ") + ", and " + parts[last]
+	}
+	if added := c.solution.profile.TotalWorkers() - present.TotalWorkers(); added > 0 && !namesWorkers { // those of a new queue
+		text += ", with " + result.Plural(added, "more worker")
+	}
 	return strings.ToUpper(text[:min(1, len(text))]) + text[min(1, len(text)):]
 }
 

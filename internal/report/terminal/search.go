@@ -60,7 +60,9 @@ func searchFields(s *search.Search, columns int, tooBusy bool) []Field {
 		rows = append(rows, Field{Label: "Limit", Text: s.WhyNoRate(), Lines: 3, Whole: true})
 	case b.Identified(), b != nil && (b.Label() == result.BottleneckUnclear || low == 0 && b.Name == result.BottleneckNone):
 		limit := result.Joined(" ", fmt.Sprintf("%s, at %s.", b.NameAndQueue(), s.ValueText(at)), limitText(b))
-		rows = append(rows, wholeField("Limit", 3, limit), Field{Label: "Advice", Text: b.Advice, Lines: 3, Whole: true})
+		advice := wholeField("Advice", 3, b.Advice)
+		advice.notes = nil // an overlong one loses its last sentences, and keeps the change
+		rows = append(rows, wholeField("Limit", 3, limit), advice)
 	}
 	rows = append(rows, listField("Confidence", 2, append([]string{s.Support(low, high)}, s.Caveats()...)...))
 	if knee := search.KneeBelow(s.Knee(), low); knee != nil && s.IsRate() {

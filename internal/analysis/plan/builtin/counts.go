@@ -144,36 +144,14 @@ func (z *sizer) lowestFigures() (lowest tolerance, sizes []int) {
 			lowest[m.missKey] = seen[m.missKey]
 		}
 
-		// Where handlers mostly wait for a shared limit, the evidence is against more of them, but they may still help.
-		raised := z.raised(sizes, itemsWhere(v, evidence.waitsForAHandler))
-		if slices.Equal(raised, sizes) {
-			raised = z.raised(sizes, missingItems(v))
-			if !improves(z.judge(raised), lowest) {
-				return lowest, sizes
-			}
+		waiting := itemsWhere(v, evidence.waitsForAHandler)
+		if !z.canRaise(sizes, waiting) {
+			return lowest, sizes
 		}
-		sizes = raised
-	}
-}
-
-// raised returns the sizes with some items at their next rung.
-func (z *sizer) raised(sizes, items []int) []int {
-	sizes = slices.Clone(sizes)
-	for _, i := range items {
-		sizes[i] = z.nextRung(i, sizes[i])
-	}
-	return sizes
-}
-
-// improves reports whether a verdict lacks one of some misses, or has a figure that is lower by more than chance.
-func improves(v *verdict, than tolerance) bool {
-	const chance = 1.02
-	for key, figure := range than {
-		if !slices.ContainsFunc(v.misses, func(m miss) bool { return m.missKey == key && chance*m.figure >= figure }) {
-			return true
+		for _, i := range waiting {
+			sizes[i] = z.nextRung(i, sizes[i])
 		}
 	}
-	return false
 }
 
 func itemsWhere(v *verdict, holds func(evidence) bool) (items []int) {

@@ -116,7 +116,7 @@ func chooseSettings(req plan.Request, p *profile.Profile, c *Calibration) (*plan
 
 	// The workers are often far faster than any run was, so the search has had no limit unless one was measured.
 	pl.isProven = c.hasMeasuredCeiling()
-	if !pl.isProven && !isDatabaseOutage && pl.isMet() {
+	if !pl.isProven && pl.isMet() {
 		pl.isProven, err = pl.holdsAtMeasuredRate()
 	}
 	return pl, err
@@ -152,5 +152,5 @@ func (pl *planner) holdsAtMeasuredRate() (bool, error) {
 	capped := *pl.chosen.candidate
 	capped.model = pl.model.copyWith(pl.calibration.cappedAtMaxRate().sharedBy(pl.req.Queues), pl.model.profile)
 	j := newJudge()
-	return j.judge(&capped, asMeasured).isMet(), j.err
+	return j.judge(&capped, atFullLength).isMet(), j.err
 }

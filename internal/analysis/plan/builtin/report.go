@@ -77,6 +77,8 @@ func (pl *planner) countReason(s *setting) string {
 		reason = "as measured; use --within to size the workers for a drain time"
 	case pl.keepsWorkers() && s.Value == s.Current:
 		reason = "as measured"
+	case !pl.chosen.isMet && pl.isMet():
+		reason = "they meet every objective at the measured speed, but hardly keep up"
 	case !pl.chosen.isMet:
 		reason = "more workers do not help"
 	case len(pl.chosen.marginMisses) > 0:

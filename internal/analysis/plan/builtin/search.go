@@ -40,7 +40,7 @@ type outcome struct {
 
 func (o *outcome) handlers() int { return o.candidate.profile.TotalHandlers() }
 
-// solve returns the finished search of a question. If the long simulation finds a miss in its best solution, the search
+// solve returns the finished search of a question. If the long simulation contradicts its result, the search
 // goes on. That repeats no simulation, since the judge remembers them.
 func solve(q *question, first design) *search {
 	j := newJudge()
@@ -48,11 +48,22 @@ func solve(q *question, first design) *search {
 	s := &search{question: q, judge: j, remedies: remedies}
 	s.run(first)
 
-	if best := s.best(); best != nil && !s.isConfirmed(best) {
+	if j.err == nil && s.isContradicted() {
 		s = &search{question: q, judge: j, remedies: remedies, confirmsEach: true}
 		s.run(first)
 	}
 	return s
+}
+
+// isContradicted reports whether the long simulation misses with the best solution, or meets with the closest miss.
+func (s *search) isContradicted() bool {
+	if best := s.best(); best != nil {
+		return !s.isConfirmed(best)
+	}
+
+	// A formula needs no second opinion, and a run has no longer simulation.
+	wasSimulated := slices.ContainsFunc(s.failures, func(o outcome) bool { return o.obstacle.isSimulated })
+	return wasSimulated && !s.question.isOfRun() && s.isConfirmed(s.closest())
 }
 
 // alwaysTolerated does not stop the sizing, although it makes the plan missed.

@@ -86,7 +86,11 @@ func (s *search) sizeFreely(d design, tolerated tolerance) outcome {
 		return s.outcomeOf(d, withSlack, isCutShort) // faster handlers make no fewer retries
 	}
 
-	measured, _ := s.sizerFor(d, asMeasured, tolerated)
+	how := asMeasured
+	if s.confirmsEach {
+		how = atFullLength
+	}
+	measured, _ := s.sizerFor(d, how, tolerated)
 	measured.most = slow.most
 	if v := measured.judge(withSlack.sizes); v.isSimulated && hasSameObstacle(v, withSlack.obstacle) {
 		return s.outcomeOf(d, sizing{sizes: withSlack.sizes, obstacle: v}, isCutShort)

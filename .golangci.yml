@@ -262,6 +262,7 @@ linters:
             - spillway/internal/broker/ackbatch$
             - spillway/internal/broker/topology$
             - spillway/internal/sys/wholefile$
+            - spillway/internal/sys/interrupt$
             - spillway/internal/input
             - spillway/internal/observe/latency$
             - spillway/internal/observe/storm$

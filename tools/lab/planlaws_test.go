@@ -37,9 +37,12 @@ func TestPlanLaws(t *testing.T) {
 			q := drawPlanQuestion(t, seed, source)
 			answer := q.ask(t)
 
-			looser := q
-			looser.limit *= 1 + 0.3*math.Pow(source.Float64(), 3)
-			checkNeedsNoMore(t, "a looser objective", answer, looser.ask(t))
+			const beyondMargin = 1.25
+			for _, factor := range []float64{1 + 0.3*math.Pow(source.Float64(), 3), beyondMargin} {
+				looser := q
+				looser.limit *= factor
+				checkNeedsNoMore(t, "a looser objective", answer, looser.ask(t))
+			}
 
 			if q.profile.Workers.Batch.Size == 0 && !answer.profile.HasBreaker() && !answer.holdsOnlyByChance() {
 				slower := q

@@ -128,25 +128,30 @@ func (z *sizer) confirm(found sizing, enough []int) sizing {
 	}
 }
 
-// lowestFigures returns the misses that remain with any number of handlers, each with its lowest figure. sizes are those
-// from which more handlers improve none.
-func (z *sizer) lowestFigures() (lowest tolerance, sizes []int) {
-	sizes = slices.Clone(z.least)
+// lowestFigures returns the misses that remain with any number of handlers, each with its lowest figure. best are the sizes
+// that have last lowered one.
+func (z *sizer) lowestFigures() (lowest tolerance, best []int) {
+	sizes := slices.Clone(z.least)
 	seen := tolerance{}
 	for {
 		v := z.judge(sizes)
+		if len(v.misses) < len(lowest) || best == nil {
+			best = slices.Clone(sizes)
+		}
+
 		lowest = tolerance{}
 		for i := range v.misses {
 			m := &v.misses[i]
 			if before, isSeen := seen[m.missKey]; !isSeen || m.figure < before {
 				seen[m.missKey] = m.figure
+				best = slices.Clone(sizes)
 			}
 			lowest[m.missKey] = seen[m.missKey]
 		}
 
 		waiting := itemsWhere(v, evidence.waitsForAHandler)
 		if !z.canRaise(sizes, waiting) {
-			return lowest, sizes
+			return lowest, best
 		}
 		for _, i := range waiting {
 			sizes[i] = z.nextRung(i, sizes[i])

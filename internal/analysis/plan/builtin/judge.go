@@ -54,6 +54,11 @@ func (v *verdict) without(tolerated tolerance) *verdict {
 		most, isTolerated := tolerated[m.missKey]
 		return isTolerated && m.figure <= most
 	})
+
+	for i := range other.misses { // its evidence must be that for the tolerated figure
+		m := &other.misses[i]
+		m.limit = max(m.limit, tolerated[m.missKey])
+	}
 	return &other
 }
 

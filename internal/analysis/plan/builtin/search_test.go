@@ -1,6 +1,7 @@
 package builtin_test
 
 import (
+	"math"
 	"slices"
 	"strings"
 	"testing"
@@ -34,6 +35,22 @@ func TestSearch_keepsAKeyUnlessAnotherValueHalvesTheHandlers(t *testing.T) {
 
 	quick := ask(t, plan.Request{Rate: 100}, batches, nil, plan.P99Path+"<500ms")
 	says(t, quick, "MET", "workers.count=1 ", "workers.concurrency=3 ", "or --set workers.count=3")
+}
+
+// Below about 125 ms, no number of workers has the margin.
+func TestSearch_aLooserLimitNeedsNoMoreWorkersAcrossTheMargin(t *testing.T) {
+	t.Parallel()
+	before := math.Inf(1)
+	for _, limit := range []string{"110ms", "120ms", "130ms", "150ms"} {
+		made := ask(t, plan.Request{Rate: 60}, []string{"workers.concurrency=2", "workers.service.mean=100ms"}, []string{"workers.concurrency=2"}, plan.P99Path+"<"+limit)
+		says(t, made, "MET")
+
+		workers := number(t, made, "workers.count")
+		if workers > before {
+			t.Errorf("%s needs %v workers, and a tighter limit %v", limit, workers, before)
+		}
+		before = workers
+	}
 }
 
 func TestSearch_offersWhatItMayNotChoose(t *testing.T) {

@@ -49,6 +49,7 @@ type Entry struct {
 	Fault Fault
 	From  time.Duration
 	For   time.Duration
+	Class string // the only message class that it hits; "" for all
 	// Server names the target. The fault waits until earlier faults of the same server are healed;
 	// with "" it waits for none.
 	Server string
@@ -72,6 +73,7 @@ func (e Entry) endsBefore(other Entry) bool {
 // Window is the outcome of an entry.
 type Window struct {
 	Kind      string
+	Class     string        // see Entry
 	Start     time.Duration // when the injection started
 	End       time.Duration // when the target was verified to be healthy
 	Evidence  []Evidence

@@ -32,7 +32,7 @@ type Timeline struct {
 	clock    *event.Clock
 	loadEnd  time.Duration
 	entries  []Entry
-	onChange func(kind string, active bool, at time.Duration)
+	onChange func(kind, class string, active bool, at time.Duration)
 
 	started atomic.Int64 // number of faults started
 
@@ -45,7 +45,7 @@ type Timeline struct {
 // that, since it would test nothing. onChange is called, possibly concurrently, when a fault starts
 // and when it is healed.
 func NewTimeline(
-	clock *event.Clock, loadEnd time.Duration, entries []Entry, onChange func(kind string, active bool, at time.Duration),
+	clock *event.Clock, loadEnd time.Duration, entries []Entry, onChange func(kind, class string, active bool, at time.Duration),
 ) *Timeline {
 	return &Timeline{clock: clock, loadEnd: loadEnd, entries: entries, onChange: onChange, windows: make([]*Window, len(entries))}
 }
@@ -142,9 +142,9 @@ func (t *Timeline) TooLate() []string {
 
 // execute injects a fault, waits, and heals it. The caller adds the evidence.
 func (t *Timeline) execute(ctx context.Context, e Entry) Window {
-	w := Window{Kind: e.Fault.Kind(), Start: t.clock.Now(), Fault: e.Fault}
+	w := Window{Kind: e.Fault.Kind(), Class: e.Class, Start: t.clock.Now(), Fault: e.Fault}
 	t.started.Add(1)
-	t.onChange(w.Kind, true, w.Start)
+	t.onChange(w.Kind, w.Class, true, w.Start)
 	w.Err = e.Fault.Inject(ctx)
 	if w.Err == nil {
 		broker.Wait(ctx, e.For) // counted from the end of Inject, which can be slow
@@ -163,7 +163,7 @@ func (t *Timeline) execute(ctx context.Context, e Entry) Window {
 		w.Err = joinErrors(w.Err, fmt.Errorf("%w: %s: %w", ErrNotHealed, w.Kind, err))
 	}
 	w.End = t.clock.Now()
-	t.onChange(w.Kind, false, w.End)
+	t.onChange(w.Kind, w.Class, false, w.End)
 	return w
 }
 

@@ -92,7 +92,7 @@ func newStage(entries ...fault.Entry) *stage {
 	for _, e := range entries {
 		e.Fault.(*scripted).base = s.base
 	}
-	s.timeline = fault.NewTimeline(s.base, loadEnd, entries, func(kind string, active bool, at time.Duration) {
+	s.timeline = fault.NewTimeline(s.base, loadEnd, entries, func(kind, _ string, active bool, at time.Duration) {
 		s.mu.Lock()
 		defer s.mu.Unlock()
 		s.changes = append(s.changes, fmt.Sprintf("%s %v@%v", kind, active, at))

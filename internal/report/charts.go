@@ -288,7 +288,7 @@ func otherCharts(s *result.Series, drawn []string) []chart {
 func faultWindows(r *result.Result) []window {
 	out := []window{}
 	for _, f := range r.Faults {
-		out = append(out, window{Label: f.Kind, Start: f.StartSeconds, End: f.EndSeconds})
+		out = append(out, window{Label: f.Name(), Start: f.StartSeconds, End: f.EndSeconds})
 	}
 	return out
 }

@@ -38,7 +38,7 @@ func stormsOf(r *result.Result) *stormTable {
 	}
 	t := &stormTable{Head: []row{{Name: "when"}}}
 	for _, f := range r.Faults {
-		t.Rows = append(t.Rows, row{Name: f.Kind, Cells: []string{result.DurationText(f.StartSeconds) + " to " + result.DurationText(f.EndSeconds)}})
+		t.Rows = append(t.Rows, row{Name: f.Name(), Cells: []string{result.DurationText(f.StartSeconds) + " to " + result.DurationText(f.EndSeconds)}})
 	}
 	var missing []string
 	for _, c := range stormColumns {

@@ -43,7 +43,7 @@ func sojournSentence(r *result.Result) string {
 }
 
 func faultSentence(r *result.Result, f result.Fault) string {
-	what := fmt.Sprintf("%s lasted %s", f.Kind, r.FaultLengthText(&f))
+	what := fmt.Sprintf("%s lasted %s", f.Name(), r.FaultLengthText(&f))
 	if f.Storm == nil {
 		return what + "."
 	}

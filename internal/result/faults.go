@@ -8,6 +8,12 @@ import (
 	"spillway/internal/profile"
 )
 
+// FaultName returns the kind of a fault, and its class unless that is "". The caller escapes it.
+func FaultName(kind, class string) string { return Joined(" of class ", kind, class) }
+
+// Name returns the fault's FaultName.
+func (f *Fault) Name() string { return FaultName(f.Kind, f.Class) }
+
 // FaultsWorstFirst returns the faults, starting with the one that caused the highest message age.
 // Where that was not measured, as in older results, the longest disruption is first.
 func (r *Result) FaultsWorstFirst() []Fault {

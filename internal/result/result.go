@@ -166,6 +166,9 @@ type Fault struct {
 	Evidence     Evidence `json:"evidence"` // observations in the window, such as errors or blocked_seconds
 	Storm        *Storm   `json:"storm"`    // null if the fault caused no retries
 
+	// Class is the only message class that the fault hit. It is "" if it hit all, and in older results.
+	Class string `json:"class,omitempty"`
+
 	// NotMet names the types of message, and their writes, that a fault of the database was not seen to meet.
 	NotMet []string `json:"not_met,omitempty" result:"nullable"`
 

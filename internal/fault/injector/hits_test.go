@@ -64,7 +64,7 @@ func TestProlong_outageOutlastsRestart(t *testing.T) {
 				Hold: func(context.Context) (func(context.Context) error, error) { return nil, nil }, //nolint:nilnil // nothing to release
 			}}}
 			(&Runner{service: restartingService{}}).prolong(entries)
-			timeline := fault.NewTimeline(event.NewClock(), time.Minute, entries, func(string, bool, time.Duration) {})
+			timeline := fault.NewTimeline(event.NewClock(), time.Minute, entries, func(string, string, bool, time.Duration) {})
 			timeline.Run(t.Context())
 			if w := timeline.Windows()[0]; w.End-w.Start != want || w.Missed {
 				t.Errorf("%s: %+v, want it to last %v", kind, w, want)
@@ -95,7 +95,7 @@ func TestAwaitEffects_faultOutlastsAStall(t *testing.T) {
 				Hold: func(context.Context) (func(context.Context) error, error) { return nil, nil }, //nolint:nilnil // nothing to release
 			}}}
 			awaitEffects(entries)
-			timeline := fault.NewTimeline(event.NewClock(), time.Minute, entries, func(string, bool, time.Duration) {})
+			timeline := fault.NewTimeline(event.NewClock(), time.Minute, entries, func(string, string, bool, time.Duration) {})
 			timeline.Run(t.Context())
 			if w := timeline.Windows()[0]; w.End-w.Start != row.want || !w.HadEffect() {
 				t.Errorf("%s after a stall of %v: %+v, want an effect after %v", row.kind, row.stall, w, row.want)

@@ -55,7 +55,7 @@ type Config struct {
 	Links        Links
 	Observed     func() result.Observed                           // returns what the run can see so far; nil for everything
 	UntilHit     bool                                             // a fault outlasts its window until it has hit
-	FaultChanged func(kind string, active bool, at time.Duration) // called when a fault starts or is healed
+	FaultChanged func(kind, class string, active bool, at time.Duration) // called when a fault starts or is healed
 
 	// What faults act on, and how they check it.
 	Control                  func(service string) stack.Control                             // by name, such as stack.PostgreSQL; returns nil for an external server

@@ -70,7 +70,7 @@ func TestReport_explainsIneffectiveFault(t *testing.T) {
 		r.timeline = fault.NewTimeline(event.NewClock(), time.Minute, []fault.Entry{{For: time.Second, Fault: &fault.HeldFault{
 			Name: profile.FaultRowLock, Ping: release, Counters: func() []fault.Evidence { return []fault.Evidence{{Name: "errors"}} },
 			Hold: func(context.Context) (func(context.Context) error, error) { return release, nil },
-		}}}, func(string, bool, time.Duration) {})
+		}}}, func(string, string, bool, time.Duration) {})
 		r.Run(t.Context())
 		f := &validate.Findings{}
 		r.Report(&lifecycle.Facts{}, &result.Result{}, f)
@@ -302,7 +302,7 @@ func TestHeal_leavesNextFaultActive(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		b := &unbound{}
 		r := New(Config{
-			Base: event.NewClock(), Plan: &topology.Plan{}, Messages: ledger.New(nil, 0, 0), Broker: b, FaultChanged: func(string, bool, time.Duration) {},
+			Base: event.NewClock(), Plan: &topology.Plan{}, Messages: ledger.New(nil, 0, 0), Broker: b, FaultChanged: func(string, string, bool, time.Duration) {},
 			Profile: &profile.Profile{Load: profile.Load{Duration: time.Minute}, Faults: []profile.Fault{
 				{Kind: profile.FaultBindingRemoved, For: time.Second}, {Kind: profile.FaultBindingRemoved, From: time.Second, For: time.Second},
 			}},

@@ -69,7 +69,10 @@ var builders = map[string]func(*Runner, profile.Fault) fault.Fault{
 func (r *Runner) timelineEntries() []fault.Entry {
 	var entries []fault.Entry
 	for _, f := range r.Profile.Faults {
-		e := fault.Entry{Fault: builders[f.Kind](r, f), From: lifecycle.LeadTime + r.Profile.Load.Warmup + f.From, For: f.For, Server: f.Kind + " " + f.Target + f.Process}
+		e := fault.Entry{
+			Fault: builders[f.Kind](r, f), From: lifecycle.LeadTime + r.Profile.Load.Warmup + f.From, For: f.For,
+			Class: f.Class, Server: f.Kind + " " + f.Target + f.Process,
+		}
 		if held, isHeld := e.Fault.(*fault.HeldFault); isHeld && held.Server != "" {
 			e.Server = held.Server
 		}

@@ -188,7 +188,7 @@ func (r *Runner) amplification() *float64 {
 
 func faultResult(w fault.Window, s *result.Storm) result.Fault {
 	out := result.Fault{
-		Kind: w.Kind, StartSeconds: w.Start.Seconds(), EndSeconds: w.End.Seconds(), Evidence: result.Evidence{}, Storm: s,
+		Kind: w.Kind, Class: w.Class, StartSeconds: w.Start.Seconds(), EndSeconds: w.End.Seconds(), Evidence: result.Evidence{}, Storm: s,
 	}
 	if h, isHeld := w.Fault.(*fault.HeldFault); isHeld && h.Unmet != nil {
 		out.NotMet = h.Unmet()

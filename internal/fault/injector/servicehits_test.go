@@ -49,7 +49,7 @@ func TestWatchService_onlyTheConsumerProvesAnEffect(t *testing.T) {
 					},
 				}
 				r.watchService(h, profile.Fault{Kind: row.kind}, row.disruption)
-				timeline := fault.NewTimeline(r.Base, time.Minute, []fault.Entry{{Fault: h, From: lifecycle.LeadTime + from - step/2, For: length}}, func(string, bool, time.Duration) {})
+				timeline := fault.NewTimeline(r.Base, time.Minute, []fault.Entry{{Fault: h, From: lifecycle.LeadTime + from - step/2, For: length}}, func(string, string, bool, time.Duration) {})
 				go timeline.Run(t.Context())
 				time.Sleep(lifecycle.LeadTime)
 				for at := time.Duration(0); len(timeline.Windows()) == 0; at += step {

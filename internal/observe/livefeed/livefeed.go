@@ -13,8 +13,8 @@ type Page interface {
 	Begin(r Run)
 	// SetPhase records the start of a phase.
 	SetPhase(phase string)
-	// Fault records the start (if active) or the end of a fault.
-	Fault(kind string, active bool, atSeconds float64)
+	// Fault records the start (if active) or the end of a fault. class is "" if it hits all.
+	Fault(kind, class string, active bool, atSeconds float64)
 	// Add appends the next step of the run.
 	Add(s Step)
 }

@@ -149,17 +149,17 @@ func (m *Monitor) EnterPhase(phase string) {
 }
 
 // FaultChanged records that a fault has started or was healed.
-func (m *Monitor) FaultChanged(kind string, active bool, at time.Duration) {
+func (m *Monitor) FaultChanged(kind, class string, active bool, at time.Duration) {
 	anyActive := m.series.setFaultActive(kind, active)
 	m.Metrics.SetFault(kind, anyActive)
 	if m.cfg.Page != nil {
-		m.cfg.Page.Fault(kind, active, at.Seconds())
+		m.cfg.Page.Fault(kind, class, active, at.Seconds())
 	}
 	if active {
-		m.cfg.Logf("fault: %s started at %.1fs", kind, at.Seconds())
+		m.cfg.Logf("fault: %s started at %.1fs", result.FaultName(kind, class), at.Seconds())
 		return
 	}
-	m.cfg.Logf("fault: %s healed at %.1fs", kind, at.Seconds())
+	m.cfg.Logf("fault: %s healed at %.1fs", result.FaultName(kind, class), at.Seconds())
 }
 
 // Flush writes buffered latencies to disk, for a run that may be killed soon.

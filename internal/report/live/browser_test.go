@@ -32,7 +32,7 @@ func played(t *testing.T) *site {
 		step.Expected = new(float64(i))
 		s.Add(step)
 	}
-	s.Fault("postgres.stop", true, 12)
+	s.Fault("postgres.stop", "", true, 12)
 	_, _ = io.WriteString(s.Page, hostile+"\n")
 	return s
 }

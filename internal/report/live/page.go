@@ -34,6 +34,7 @@ const (
 // Fault is the period in which a fault was active, in seconds since the start of the run.
 type Fault struct {
 	Kind         string   `json:"kind"`
+	Name         string   `json:"name"` // see result.FaultName
 	StartSeconds float64  `json:"start_seconds"`
 	EndSeconds   *float64 `json:"end_seconds"` // null while the fault is active
 }
@@ -108,15 +109,16 @@ func (p *Page) Finish(e End) {
 
 // Fault records the start (if active) or the end of a fault. atSeconds counts from the start of the
 // run.
-func (p *Page) Fault(kind string, active bool, atSeconds float64) {
+func (p *Page) Fault(kind, class string, active bool, atSeconds float64) {
+	name := result.FaultName(kind, class)
 	p.updateState(func(s *state) {
 		if active {
-			s.Faults = append(slices.Clone(s.Faults), Fault{Kind: kind, StartSeconds: atSeconds})
+			s.Faults = append(slices.Clone(s.Faults), Fault{Kind: kind, Name: name, StartSeconds: atSeconds})
 			return
 		}
 		s.Faults = slices.Clone(s.Faults) // a stream may still be encoding the old slice
 		for i := range s.Faults {
-			if f := &s.Faults[i]; f.Kind == kind && f.EndSeconds == nil {
+			if f := &s.Faults[i]; f.Name == name && f.EndSeconds == nil {
 				f.EndSeconds = &atSeconds
 				return
 			}

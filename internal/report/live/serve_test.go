@@ -137,7 +137,7 @@ func TestABrowserIsToldWhatARunTells(t *testing.T) {
 	s.Begin(livefeed.Run{ID: "run-1", Labels: map[string]string{"note": `say "hi" <b>`}, Tiers: []string{"5s"}})
 	s.SetPhase("load")
 	_, _ = io.WriteString(s.Page, "one\ntwo\n")
-	s.Fault("postgres.stop", true, 3)
+	s.Fault("postgres.stop", "", true, 3)
 	s.Add(raw(0))
 	s.Add(raw(1))
 	b.until("two steps and a fault", func() bool { return len(b.steps) == 2 && len(b.state.Faults) == 1 })
@@ -147,7 +147,7 @@ func TestABrowserIsToldWhatARunTells(t *testing.T) {
 	if f := b.state.Faults[0]; f.Kind != "postgres.stop" || f.StartSeconds != 3 || f.EndSeconds != nil || b.steps[1].Offered != 2 {
 		t.Errorf("fault %+v, steps %+v", f, b.steps)
 	}
-	s.Fault("postgres.stop", false, 8)
+	s.Fault("postgres.stop", "", false, 8)
 	s.SetStopping()
 	b.until("the healing and the stop", func() bool { return b.state.Faults[0].EndSeconds != nil && b.state.Stopping })
 	if end := *b.state.Faults[0].EndSeconds; end != 8 {
@@ -341,7 +341,7 @@ func TestANilPageTakesEverything(t *testing.T) {
 	var p *Page
 	p.Begin(livefeed.Run{})
 	p.SetPhase("load")
-	p.Fault("postgres.stop", true, 1)
+	p.Fault("postgres.stop", "", true, 1)
 	p.Add(livefeed.Step{})
 	if n, err := p.Write([]byte("four")); n != 4 || err != nil {
 		t.Errorf("%d, %v", n, err)

@@ -281,7 +281,7 @@ func faultFields(r *result.Result, a *result.Answer) []Field {
 }
 
 func faultText(r *result.Result, f *result.Fault) string {
-	text := f.Kind + " for " + r.FaultLengthText(f)
+	text := f.Name() + " for " + r.FaultLengthText(f)
 	switch storm := f.Storm; {
 	case storm == nil:
 		return text

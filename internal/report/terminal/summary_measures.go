@@ -173,7 +173,7 @@ func (s *summary) writeFaults() {
 	s.section("Faults")
 	for _, f := range s.r.Faults {
 		s.printf("  %s from %s to %s: %s\n",
-			result.Plain(f.Kind), result.DurationText(f.StartSeconds), result.DurationText(f.EndSeconds), evidenceText(f.Evidence))
+			result.Plain(f.Name()), result.DurationText(f.StartSeconds), result.DurationText(f.EndSeconds), evidenceText(f.Evidence))
 		if f.Storm != nil && len(s.r.Faults) > 1 { // the storm of a single fault is already shown above
 			s.printf("    %s\n", result.Joined(", ", stormOutcome(s.r, f.Storm), stormSizeText(f.Storm)))
 		}

@@ -27,7 +27,7 @@ export class Progress {
     }
     const loading = state.phase === 'warm-up' || state.phase === 'load';
     const phase = state.stopping && loading ? 'Stopping' : (phases[state.phase] ?? state.phase);
-    const faults = state.faults.filter((f) => f.end_seconds === null).map((f) => f.kind);
+    const faults = state.faults.filter((f) => f.end_seconds === null).map((f) => f.name);
     const elapsed = state.run && now ? Math.max(0, now.at - state.run.start_seconds) : 0;
     text(this.at.phase, phase);
     text(this.at.fault, faults.length ? `fault: ${faults.join(', ')}` : '');

@@ -39,6 +39,6 @@ export class Record {
   /** windows returns the faults as charts shade them; one that lasts ends now. */
   windows() {
     const now = this.now?.at ?? 0;
-    return this.state.faults.map((f) => ({ label: f.kind, start: f.start_seconds, end: f.end_seconds ?? now }));
+    return this.state.faults.map((f) => ({ label: f.name, start: f.start_seconds, end: f.end_seconds ?? now }));
   }
 }

@@ -144,7 +144,7 @@ func resultLines() (lines []string) {
 	for _, path := range result.Paths() {
 		lines = append(lines, "result "+path)
 	}
-	for _, column := range result.SeriesColumns() {
+	for _, column := range append(result.SeriesColumns(), result.PartColumns([]string{"*"}, []string{"*"})...) {
 		lines = append(lines, "series "+column)
 	}
 	for _, reason := range retry.Reasons() {

@@ -133,6 +133,9 @@ func TestClasses_aFaultHitsOne(t *testing.T) {
 	if got := r.Thresholds; !got[0].OK || !got[1].OK || got[2].OK {
 		t.Errorf("want all met but the one without messages: %+v", got)
 	}
+	if class := r.Faults[0].Class; class != "hit" {
+		t.Errorf("the fault has the class %q, want hit", class)
+	}
 }
 
 func TestClasses_copiesKeepTheirPriority(t *testing.T) {

@@ -76,6 +76,30 @@ func TestLivePage_showsAndStopsRun(t *testing.T) {
 	}
 }
 
+func TestLivePage_showsAMissedThresholdOfAClass(t *testing.T) {
+	t.Parallel()
+	browser := webtest.Start(t)
+	args := append([]string{"run", "steady", "-r", "50", "-z", endless, "--ui", "-o", filepath.Join(t.TempDir(), "out")}, set(
+		"load.warmup=0s", "load.classes=[{name: fast}, {name: slow, service: {mean: 40ms}}]", "topology.queues=[{name: own, classes: [slow]}, {name: rest}]",
+		"thresholds=[lost=0, p99<1h, queues.own.depth.max<1000000, slow.p99<1ms]")...)
+	run := start(t, call{args: append(args, busy...), env: append(sharedServers(t).env(), "CI=")})
+	run.await(livePage)
+	p := browser.Open(t, livePage.FindStringSubmatch(run.out.String())[1], webtest.Display{})
+
+	const outcomes = `[...document.querySelectorAll('#thresholds th + td')].map((e) => e.textContent).join()`
+	const names = `[...document.querySelectorAll('#classes tbody th, #queues tbody th')].map((e) => e.textContent).join()`
+	p.Await(outcomes + ` === 'missed so far,not known yet,met so far,met so far'`)
+	p.Await(names + ` === 'fast,slow,own,rest'`)
+	p.Await(painted + ` === 8`)
+
+	p.Press("#stop", kb.Enter)
+	p.Await(outcomes + ` === 'missed,met,met,met'`)
+	run.wait()
+	if problems := p.Problems(); len(problems) > 0 {
+		t.Errorf("problems: %q", problems)
+	}
+}
+
 // checkPageMatchesResult compares every number of the page's account with result.json.
 func checkPageMatchesResult(t *testing.T, p *webtest.Page, r run) {
 	t.Helper()

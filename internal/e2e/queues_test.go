@@ -4,12 +4,14 @@ package e2e
 
 import (
 	"fmt"
+	"math"
 	"slices"
 	"strings"
 	"testing"
 
 	"spillway/internal/broker/rabbit"
 	"spillway/internal/result"
+	"spillway/internal/testutil/must"
 )
 
 // failingQueues has a class that always fails, in three queues. The first queue's breaker opens at one failure, so it shows
@@ -83,5 +85,21 @@ func TestQueues_adviceNamesTheItem(t *testing.T) {
 	isNamed := b.Name == result.BottleneckConcurrency || slices.Contains(b.Candidates, result.BottleneckConcurrency)
 	if !isNamed || !strings.HasPrefix(fmt.Sprint(b.Set), "[topology.queues.1.workers.") || !strings.Contains(r.stdout, "Queue slow: ") {
 		t.Errorf("got %+v:\n%s", b, r.stdout)
+	}
+
+	series := must.Get(result.ReadSeries(r.dir))(t)
+	for name, q := range r.Queues {
+		highest := slices.Max(series.Numbers[result.QueuePath(name, "oldest_unsettled_seconds")])
+		if want := q.OldestAge.Unsettled.Max; math.Abs(highest-want) > 1e-6 {
+			t.Errorf("the highest age of %s in the series is %v, want %v", name, highest, want)
+		}
+	}
+	_, fast := series.DuringLoad("queues.fast.ready", 0)
+	_, slow := series.DuringLoad("queues.slow.ready", 0)
+	_, total := series.DuringLoad("ready", 0)
+	for i := range total {
+		if fast[i]+slow[i] != total[i] {
+			t.Fatalf("the depths %v and %v do not add up to %v", fast, slow, total)
+		}
 	}
 }

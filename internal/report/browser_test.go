@@ -12,6 +12,7 @@ import (
 	"spillway/internal/report"
 	"spillway/internal/report/web/webtest"
 	"spillway/internal/result"
+	"spillway/internal/result/resulttest"
 	"spillway/internal/testutil/must"
 )
 
@@ -54,6 +55,13 @@ func TestPagesInABrowser(t *testing.T) {
 		legendHides(t, p)
 		zoomsTogether(t, p)
 		p.Print("report")
+	})
+	t.Run("a report of 32 classes and 20 queues", func(t *testing.T) {
+		t.Parallel()
+		res := resulttest.ManyParts()
+		dir := partsFolder(t, res, res.QueueNames())
+		must.Do(t, report.Save(dir))
+		isForEverybody(t, browser.Open(t, "file://"+filepath.Join(dir, result.FileReport), webtest.Display{Width: 400}), "report-parts")
 	})
 	t.Run("a report whose log has one interval, which makes no line", func(t *testing.T) {
 		t.Parallel()
@@ -169,6 +177,11 @@ func legendHides(t *testing.T, p *webtest.Page) {
 	after := webtest.Eval[int](p, pixels)
 	if pressed := webtest.Eval[string](p, `document.querySelector('#charts .legend button').getAttribute('aria-pressed')`); pressed != "false" || after >= before || after == 0 {
 		t.Errorf("hiding a line left %d of %d pixels, pressed %s", after, before, pressed)
+	}
+
+	const styles = `[...document.querySelectorAll('#charts .legend .name')].slice(0, 2).map((e) => getComputedStyle(e))`
+	if !webtest.Eval[bool](p, `(([hidden, shown]) => hidden.textDecorationLine === 'none' && hidden.color !== shown.color)(`+styles+`)`) {
+		t.Error("the name of a hidden line is struck through, or not dimmed")
 	}
 }
 

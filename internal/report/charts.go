@@ -49,6 +49,7 @@ type line struct {
 	Step   bool   `json:"step,omitempty"`
 
 	column string // column of series.csv
+	part   string // the start of column that names a class or a queue; "" for a total
 }
 
 // window is a shaded part of the time axis.
@@ -146,12 +147,22 @@ func timeCharts() []timeChart {
 	}
 }
 
-// chartsOverTime returns the charts of a run's series.csv: requestCharts, measureCharts,
-// timeCharts, the circuit breaker, and any columns that a later release added.
+// unfinishedChart draws the figure by which a run is found to fall behind.
+func unfinishedChart() timeChart {
+	return timeChart{chart: chart{Title: "Unfinished messages", Unit: "messages", Series: []line{
+		{Label: "outside handlers and retry tiers", Colour: "blue", column: result.UnfinishedColumn},
+	}}}
+}
+
+// chartsOverTime returns the charts of a run's series.csv: those of this package's lists, the
+// circuit breaker, and any columns that a later release added.
 func chartsOverTime(s *result.Series) []chart {
+	charts := slices.Concat(requestCharts(), withClassLines(measureCharts(s), s), queueCharts(s),
+		timeCharts(), withClassLines([]timeChart{unfinishedChart()}, s))
+
 	var out []chart
 	drawn := []string{result.ElapsedColumn, stormColumn, unsmoothedStormColumn} // one of the two is the storm's chart
-	for _, c := range slices.Concat(requestCharts(), withClassLines(measureCharts(s), s), timeCharts()) {
+	for _, c := range charts {
 		for _, l := range c.Series {
 			drawn = append(drawn, l.column)
 		}

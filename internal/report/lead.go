@@ -143,7 +143,7 @@ func checkNotes(r *result.Result, a *result.Answer) []Note {
 	case n == 0:
 		notes.add("Thresholds", "none were set, so the verdict says nothing about latency or throughput")
 	case n == 1:
-		notes.add("Thresholds", thresholdCell(r.Thresholds[0].Expression).Text+" was met")
+		notes.add("Thresholds", ThresholdName(r.Thresholds[0].Expression)+" was met")
 	default:
 		notes.add("Thresholds", fmt.Sprintf("all %d were met", n))
 	}
@@ -155,6 +155,9 @@ func checkNotes(r *result.Result, a *result.Answer) []Note {
 	}
 	return notes
 }
+
+// ThresholdName returns a threshold in words. The caller escapes it.
+func ThresholdName(expression string) string { return thresholdCell(expression).Text }
 
 // findingsOf splits the findings into the errors, which the lead summarises, and the remarks that
 // the lead does not mention.

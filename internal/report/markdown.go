@@ -13,7 +13,7 @@ import (
 )
 
 // Markdown writes runs as a pull request comment: each verdict and lead, then a table of environment
-// differences and key metrics compared with the first run, then the stages, collapsed.
+// differences and key metrics compared with the first run, then classes and queues, then the stages, collapsed.
 func Markdown(w io.Writer, runs ...*Run) error {
 	var b strings.Builder
 	for _, r := range runs {
@@ -38,6 +38,9 @@ func Markdown(w io.Writer, runs ...*Run) error {
 	}
 	if unmeasured != "" {
 		b.WriteString("\n" + unmeasured + "\n")
+	}
+	for _, r := range runs {
+		markdownParts(&b, r.Result)
 	}
 	markdownStages(&b, runs)
 	_, err := io.WriteString(w, b.String())

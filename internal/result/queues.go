@@ -52,6 +52,9 @@ func (r *Result) QueueNames() []string {
 	return inOrder(r.Queues, profile.Recorded(r.Profile).Topology.QueueNames())
 }
 
+// QueuesWorstFirst returns the names of the items; see worstFirst.
+func (r *Result) QueuesWorstFirst() []string { return r.worstFirst(r.QueueNames(), QueuePath) }
+
 // CountByQueue sets the counts of each item, from those of its classes or of all messages.
 func (r *Result) CountByQueue(p *profile.Profile) {
 	for name, q := range r.Queues {

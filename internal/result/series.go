@@ -73,6 +73,7 @@ type Row struct {
 	Unfinished *float64 `csv:"unfinished"`
 
 	Classes []ClassRow // their columns follow, named by ClassPath
+	Queues  []QueueRow // their columns come last, named by QueuePath
 }
 
 // ClassRow is the part of a Row that one message class has.
@@ -85,17 +86,30 @@ type ClassRow struct {
 	Unfinished      *float64 `csv:"unfinished"`
 }
 
-// SeriesColumns returns the header of series.csv.
-func SeriesColumns(classes ...string) []string {
-	var names []string
-	for f := range reflect.TypeFor[Row]().Fields() {
-		if name := f.Tag.Get("csv"); name != "" {
-			names = append(names, name)
-		}
-	}
+// QueueRow is the part of a Row that one item of topology.queues has.
+type QueueRow struct {
+	OldestUnsettled *float64 `csv:"oldest_unsettled_seconds"`
+	Ready           *float64 `csv:"ready"` // in all of its queues
+}
+
+// SeriesColumns returns the columns that every series.csv has.
+func SeriesColumns() []string { return columnNames[Row]("") }
+
+// PartColumns returns the columns of Row.Classes and Row.Queues.
+func PartColumns(classes, queues []string) (names []string) {
 	for _, class := range classes {
-		for f := range reflect.TypeFor[ClassRow]().Fields() {
-			names = append(names, ClassPath(class, f.Tag.Get("csv")))
+		names = append(names, columnNames[ClassRow](ClassPath(class, ""))...)
+	}
+	for _, queue := range queues {
+		names = append(names, columnNames[QueueRow](QueuePath(queue, ""))...)
+	}
+	return names
+}
+
+func columnNames[T any](prefix string) (names []string) {
+	for f := range reflect.TypeFor[T]().Fields() {
+		if name := f.Tag.Get("csv"); name != "" {
+			names = append(names, prefix+name)
 		}
 	}
 	return names
@@ -105,10 +119,10 @@ func SeriesColumns(classes ...string) []string {
 // survives a crash. It is not safe for concurrent use. The caller closes the underlying file.
 type SeriesWriter struct{ csv textfile.TableWriter }
 
-// NewSeriesWriter writes the header.
-func NewSeriesWriter(w io.Writer, classes ...string) (*SeriesWriter, error) {
+// NewSeriesWriter writes the header. See PartColumns.
+func NewSeriesWriter(w io.Writer, partColumns ...string) (*SeriesWriter, error) {
 	s := &SeriesWriter{textfile.NewTableWriter(w)}
-	if err := s.line(SeriesColumns(classes...)); err != nil {
+	if err := s.line(append(SeriesColumns(), partColumns...)); err != nil {
 		return nil, err
 	}
 	return s, nil
@@ -119,6 +133,9 @@ func (s *SeriesWriter) Write(r Row, notMeasured ...string) error {
 	cells := appendCells(nil, r, notMeasured)
 	for _, class := range r.Classes {
 		cells = appendCells(cells, class, notMeasured)
+	}
+	for _, queue := range r.Queues {
+		cells = appendCells(cells, queue, notMeasured)
 	}
 	return s.line(cells)
 }

@@ -141,6 +141,7 @@ func seriesColumns(table *textfile.Table, head []string, maxCells int) ([]column
 		}
 		for i, cell := range row.Cells {
 			_, name := SplitClass(head[i])
+			_, name = SplitQueue(name)
 			if columns[i].add(cell); columns[i].texts != nil && numeric[name] {
 				return nil, fmt.Errorf("line %d: %s is %.40q, which is not a number", row.Line, head[i], cell)
 			}

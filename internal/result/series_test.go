@@ -142,3 +142,10 @@ func TestReadSeries_limits(t *testing.T) {
 		t.Errorf("too many bytes: %v", err)
 	}
 }
+
+func TestReadSeries_refusesTextInAColumnOfAQueue(t *testing.T) {
+	t.Parallel()
+	if _, err := decodeSeries(strings.NewReader("elapsed_seconds,queues.bulk.ready\n1,many\n")); !errors.Is(err, ErrSeries) {
+		t.Errorf("got %v, want ErrSeries", err)
+	}
+}

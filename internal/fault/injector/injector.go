@@ -53,8 +53,8 @@ type Config struct {
 	Base         *event.Clock
 	Messages     Messages
 	Links        Links
-	Observed     func() result.Observed                           // returns what the run can see so far; nil for everything
-	UntilHit     bool                                             // a fault outlasts its window until it has hit
+	Observed     func() result.Observed                                  // returns what the run can see so far; nil for everything
+	UntilHit     bool                                                    // a fault outlasts its window until it has hit
 	FaultChanged func(kind, class string, active bool, at time.Duration) // called when a fault starts or is healed
 
 	// What faults act on, and how they check it.

@@ -5,6 +5,8 @@ import (
 	"time"
 
 	"github.com/HdrHistogram/hdrhistogram-go"
+
+	"spillway/internal/result"
 )
 
 // Compact has the buckets of a Recorder, but takes memory only for the powers of two that it meets: about 80 KiB instead
@@ -75,6 +77,12 @@ func (c *Compact) Summary() (s Summary, ok bool) {
 		}))
 	})
 	return s, ok
+}
+
+// Percentiles is Recorder.Percentiles.
+func (c *Compact) Percentiles() (l *result.Latency) {
+	c.read(&c.total, func(counts []int64) { l = percentilesOf(counts) })
+	return l
 }
 
 // Buckets is Recorder.Buckets.

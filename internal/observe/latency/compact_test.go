@@ -34,3 +34,20 @@ func TestCompact_agreesWithRecorder(t *testing.T) {
 		t.Errorf("summary %+v, want %+v", got, want)
 	}
 }
+
+func TestCompact_percentilesAreThoseOfTheSummary(t *testing.T) {
+	t.Parallel()
+	var c latency.Compact
+	if got := c.Percentiles(); got != nil {
+		t.Errorf("without samples: %+v", got)
+	}
+
+	for i := range 3000 {
+		c.Record(time.Duration(i*i) * time.Microsecond)
+	}
+	got := c.Percentiles()
+	want, _ := c.Summary()
+	if got.P50 != want.P50 || got.P90 != want.P90 || got.P95 != want.P95 || got.P99 != want.P99 || got.P999 != want.P999 || got.Max != want.Max {
+		t.Errorf("got %+v, want %+v", got, want)
+	}
+}

@@ -55,6 +55,24 @@ func summaryOf(h *hdrhistogram.Histogram) (Summary, bool) {
 	}, true
 }
 
+// Percentiles returns the percentiles from p50 and the maximum so far, or nil without samples. Unlike Summary, it
+// copies no histogram, so a run can afford it every second.
+func (r *Recorder) Percentiles() *result.Latency {
+	r.lockAndFlush()
+	defer r.mu.Unlock()
+	return percentilesOf(r.total.Counts)
+}
+
+func percentilesOf(counts []int64) *result.Latency {
+	q := quantilesOf(counts, []float64{0.5, 0.9, 0.95, 0.99, 0.999, 1})
+	if q == nil {
+		return nil
+	}
+	return &result.Latency{
+		P50: q[0].Seconds(), P90: q[1].Seconds(), P95: q[2].Seconds(), P99: q[3].Seconds(), P999: q[4].Seconds(), Max: q[5].Seconds(),
+	}
+}
+
 func mean(h *hdrhistogram.Histogram) float64 {
 	_, sum := countAndSum(h.Export().Counts, 0)
 	return sum / float64(h.TotalCount()) / float64(time.Second)

@@ -5,6 +5,8 @@ package livefeed
 import (
 	"runtime/pprof"
 	"time"
+
+	"spillway/internal/result"
 )
 
 // Page receives the updates of a run. Its methods must be safe for concurrent use, and must not block.
@@ -17,6 +19,9 @@ type Page interface {
 	Fault(kind, class string, active bool, atSeconds float64)
 	// Add appends the next step of the run.
 	Add(s Step)
+	// SetInterim records the classes, queues and thresholds so far. A threshold without a value is undecided. The
+	// other keys of r mean nothing, and the caller no longer changes it.
+	SetInterim(r *result.Result)
 }
 
 // StepsPerSecond is the rate at which a run adds steps. It is enough for the page to look live, and
@@ -38,6 +43,8 @@ type Run struct {
 	PlannedSeconds float64           `json:"planned_seconds"` // planned duration of warm-up and load
 	DrainSeconds   float64           `json:"drain_seconds"`   // how long the run waits for the queues to empty after the load
 	Tiers          []string          `json:"tiers"`           // names of the retry tiers
+	Classes        []string          `json:"classes"`         // names of the message classes that are measured; may be null
+	Queues         []string          `json:"queues"`          // names of the items of topology.queues; may be null
 }
 
 // Step is the state of a run at the end of an interval, which is half a second in a short run.
@@ -71,6 +78,24 @@ type Step struct {
 	Breaker string  `json:"breaker"` // state of the circuit breaker
 
 	StormReturns *float64 `json:"storm_returns_per_second"` // peak rate at which messages came back from the retry tiers in the interval; null if not measured
+
+	Classes []ClassStep `json:"classes,omitempty"` // in the order of Run.Classes; read-only
+	Queues  []QueueStep `json:"queues,omitempty"`  // in the order of Run.Queues; read-only
+}
+
+// ClassStep is the part of a Step that one message class has. Times are in seconds, and null is not measured.
+type ClassStep struct {
+	Oldest       float64  `json:"oldest"`
+	ConfirmP99   *float64 `json:"confirm_p99"` // of the last full second, as is SojournP99
+	SojournP99   *float64 `json:"sojourn_p99"`
+	StormReturns *float64 `json:"storm"`
+	Applied      *float64 `json:"applied"`
+}
+
+// QueueStep is the part of a Step that one item of topology.queues has.
+type QueueStep struct {
+	Oldest *float64 `json:"oldest"` // seconds; null if not measured
+	Ready  *float64 `json:"ready"`  // null before the first poll
 }
 
 // Ages holds the age of the oldest message in each place, in seconds, or 0 if the place is empty.

@@ -58,6 +58,7 @@ var needs = map[string]result.Observed{
 	"acceptance_latency_seconds": result.SeeMessages,
 	"sojourn_seconds":            result.SeeMessages | result.SeeEffects,
 
+	queueAgeGauge:           result.SeeMessages,
 	classStormGauge:         result.SeeEachDelivery,
 	"class_sojourn_seconds": result.SeeEffects,
 	"class_applied_total":   result.SeeEffects,

@@ -16,9 +16,10 @@ import (
 type classSeries struct {
 	*classes.Class
 
-	ages         samples
-	rowPeaks     intervalPeaks
-	appliedAtRow int64 // at the end of the previous row
+	ages                samples
+	rowPeaks, stepPeaks intervalPeaks
+	lastRow             result.ClassRow
+	appliedAtRow        int64 // at the end of the previous row
 }
 
 func newClassSeries(set *classes.Set) (all []*classSeries) {
@@ -55,6 +56,7 @@ func (w *seriesWriter) addClassPeaks(v ledger.View, readStorm func(StormMeter, t
 			p.storm = readStorm(c.Storm, v.At)
 		}
 		c.rowPeaks.current = c.rowPeaks.current.merge(p)
+		c.stepPeaks.current = c.stepPeaks.current.merge(p)
 		c.ages.longest = max(c.ages.longest, age.Ended)
 		w.Metrics.SetClassAge(c.Name, p.unsettled) // the next value replaces it, so it counts only as a peak
 		w.Metrics.SetClassAge(c.Name, age.Unsettled)
@@ -79,6 +81,7 @@ func (w *seriesWriter) classRows() (rows []result.ClassRow) {
 			row.StormSmoothed = w.nilIfUnmeasured(result.SeeEachDelivery, &highest.storm.Smoothed)
 			w.Metrics.SetClassStorm(c.Name, highest.storm.Smoothed)
 		}
+		c.lastRow = row
 		rows = append(rows, row)
 	}
 	return rows

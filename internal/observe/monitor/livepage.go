@@ -24,6 +24,7 @@ func (m *Monitor) startPage() {
 		ID: m.cfg.Run.ID, Name: m.cfg.Run.Name, Labels: m.cfg.Run.Labels, StartSeconds: lifecycle.LeadTime.Seconds(),
 		PlannedSeconds: (l.Warmup + l.Duration).Seconds(), DrainSeconds: m.cfg.Profile.Drain.Timeout.Seconds(), Tiers: m.cfg.Plan.TierNames(),
 		Settings: result.SettingsOf(m.cfg.Profile).Text, HasBreaker: m.cfg.Profile.HasBreaker(),
+		Classes: m.classNames(), Queues: m.cfg.Profile.Topology.QueueNames(),
 	})
 }
 
@@ -65,7 +66,35 @@ func (w *seriesWriter) stepAt(v ledger.View) livefeed.Step {
 			Sojourn: recentQuantiles(s.Sojourn), SojournUncorrected: recentQuantiles(s.SojournUncorrected),
 		},
 		Breaker: w.breakerStateOr(result.NotMeasured), StormReturns: w.nilIfUnmeasured(result.SeeDeliveries, w.stormOrNil(highest.storm.Smoothed)),
+		Classes: w.classSteps(), Queues: w.queueSteps(),
 	}
+}
+
+// classSteps ends the current step of each class.
+func (w *seriesWriter) classSteps() (steps []livefeed.ClassStep) {
+	for _, c := range w.classes {
+		highest := c.stepPeaks.endInterval()
+		step := livefeed.ClassStep{
+			Oldest: highest.unsettled.Seconds(), ConfirmP99: c.lastRow.ConfirmP99, SojournP99: c.lastRow.SojournP99,
+			Applied: w.effectsOrNil(c.Applied.Load()),
+		}
+		if c.Storm != nil {
+			step.StormReturns = w.nilIfUnmeasured(result.SeeEachDelivery, new(highest.storm.Smoothed))
+		}
+		steps = append(steps, step)
+	}
+	return steps
+}
+
+// queueSteps ends the current step of each item of topology.queues.
+func (w *seriesWriter) queueSteps() (steps []livefeed.QueueStep) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	for _, q := range w.queues {
+		steps = append(steps, livefeed.QueueStep{Oldest: w.nilIfUnmeasured(result.SeeMessages, result.Seconds(q.stepAge)), Ready: q.ready})
+		q.stepAge = 0
+	}
+	return steps
 }
 
 // expectedBy returns the number of arrivals that shape schedules within elapsed, or nil without a

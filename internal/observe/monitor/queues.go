@@ -1,6 +1,8 @@
 package monitor
 
 import (
+	"time"
+
 	"spillway/internal/lifecycle"
 	"spillway/internal/observe/ledger"
 	"spillway/internal/result"
@@ -13,8 +15,12 @@ type queueSeries struct {
 	queues  []string
 	classes []int
 
-	ages samples // owned by the probe's goroutine that samples ages, as the rest is by the one that polls
+	// The probe's goroutine that samples ages owns these.
+	ages            samples
+	rowAge, stepAge time.Duration // the peaks in the current row of series.csv, and step of the live page
 
+	// seriesWriter.mu guards these.
+	ready      *float64          // at the last poll; nil before the first
 	depth      result.QueueDepth // with the sum in place of the mean
 	depthPolls int               // during the measured load
 }
@@ -49,8 +55,11 @@ func (w *seriesWriter) sampleQueues(v ledger.View) {
 func (w *seriesWriter) addQueuePeaks(v ledger.View) {
 	for _, q := range w.queues {
 		age := q.ageIn(v)
+		peak := max(age.Unsettled, age.Ended)
 		q.ages.longest = max(q.ages.longest, age.Ended)
-		w.Metrics.SetWorkQueueAge(q.name, max(age.Unsettled, age.Ended), age.Unsettled)
+		q.rowAge = max(q.rowAge, peak)
+		q.stepAge = max(q.stepAge, peak)
+		w.Metrics.SetWorkQueueAge(q.name, peak, age.Unsettled)
 	}
 }
 
@@ -59,12 +68,22 @@ func (w *seriesWriter) addQueueDepths(ready map[string]int) {
 	for _, q := range w.queues {
 		n := readyIn(ready, q.queues)
 		w.Metrics.SetWorkQueueDepth(q.name, n)
+		q.ready = new(float64(n))
 		q.depth.Max = max(q.depth.Max, float64(n))
 		if w.phase == lifecycle.PhaseLoad {
 			q.depth.Mean += float64(n)
 			q.depthPolls++
 		}
 	}
+}
+
+// queueRows ends the current row of each item. The caller holds w.mu.
+func (w *seriesWriter) queueRows() (rows []result.QueueRow) {
+	for _, q := range w.queues {
+		rows = append(rows, result.QueueRow{OldestUnsettled: result.Seconds(q.rowAge), Ready: q.ready})
+		q.rowAge = 0
+	}
+	return rows
 }
 
 // queueResults returns the ages and depths of the items.

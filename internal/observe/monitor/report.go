@@ -68,17 +68,22 @@ func (m *Monitor) checkLatencies(f *validate.Findings) {
 
 // LatencySummaries returns the latencies so far. It is safe to call while the run is in progress.
 func (m *Monitor) LatencySummaries() result.Latencies {
+	return m.readLatencies(func(r *latency.Recorder) *result.Latency { return latency.Result(r.Summary()) })
+}
+
+// readLatencies applies read to each recorder that the run has.
+func (m *Monitor) readLatencies(read func(*latency.Recorder) *result.Latency) result.Latencies {
+	summary := func(r *latency.Recorder) *result.Latency {
+		if r == nil {
+			return nil
+		}
+		return read(r)
+	}
+
 	s := m.Latencies
 	return result.Latencies{
 		Confirm: summary(s.Confirm), Acceptance: summary(s.Acceptance), AcceptanceUncorrected: summary(s.AcceptanceUncorrected),
 		Sojourn: summary(s.Sojourn), SojournUncorrected: summary(s.SojournUncorrected), Service: summary(s.Service),
 		ScheduleLag: summary(s.ScheduleLag), RelayLag: summary(s.RelayLag), DelayError: summary(s.DelayError), Response: summary(s.Response),
 	}
-}
-
-func summary(r *latency.Recorder) *result.Latency {
-	if r == nil {
-		return nil
-	}
-	return latency.Result(r.Summary())
 }

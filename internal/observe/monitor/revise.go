@@ -54,7 +54,7 @@ func (w *seriesWriter) revise(h *lifecycle.History, observed result.Observed) {
 	if h != nil {
 		w.probe.ages.reviseRows(w.kept, h)
 	}
-	w.recordErr(replaceSeries(w.file.Name(), w.kept, emptyColumns(observed), w.classNames()...))
+	w.recordErr(replaceSeries(w.file.Name(), w.kept, emptyColumns(observed), w.partColumns()...))
 }
 
 // reviseRows applies the correction of revised to the rows of the series. A row's unsettled age is its peak: the age at
@@ -117,12 +117,12 @@ func durationOf(seconds float64) time.Duration {
 
 // replaceSeries writes a series to a temporary file and renames it, so that a failure leaves the
 // old file intact.
-func replaceSeries(path string, rows []result.Row, empty []string, classes ...string) error {
+func replaceSeries(path string, rows []result.Row, empty []string, partColumns ...string) error {
 	file, err := os.Create(path + ".new")
 	if err != nil {
 		return err
 	}
-	series, err := result.NewSeriesWriter(file, classes...)
+	series, err := result.NewSeriesWriter(file, partColumns...)
 	for i := 0; err == nil && i < len(rows); i++ {
 		err = series.Write(rows[i], empty...)
 	}

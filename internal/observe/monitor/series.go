@@ -40,6 +40,8 @@ type seriesWriter struct {
 	queues    []*queueSeries
 	lastView  ledger.View
 
+	recordedProfile []byte // as in a result; nil until the first interim result
+
 	rowPeaks, stepPeaks intervalPeaks // of series.csv, and of the live page
 
 	lastSecond time.Duration // time of the last row, truncated to a second
@@ -71,7 +73,7 @@ func openSeries(m *Monitor, dir string, from Sources) (*seriesWriter, error) {
 	if err != nil {
 		return nil, fmt.Errorf("series: %w", err)
 	}
-	rows, err := result.NewSeriesWriter(file, m.classNames()...)
+	rows, err := result.NewSeriesWriter(file, m.partColumns()...)
 	if err != nil {
 		return nil, errors.Join(fmt.Errorf("series: %w", err), file.Close())
 	}
@@ -86,6 +88,11 @@ func openSeries(m *Monitor, dir string, from Sources) (*seriesWriter, error) {
 	return w, nil
 }
 
+// partColumns returns the series' columns for the classes and the items of topology.queues.
+func (m *Monitor) partColumns() []string {
+	return result.PartColumns(m.classNames(), m.cfg.Profile.Topology.QueueNames())
+}
+
 // ObserveView implements listener. It receives a sample of the ages ten times a second.
 func (w *seriesWriter) ObserveView(v ledger.View) {
 	w.sources.ObserveView(v)
@@ -98,6 +105,7 @@ func (w *seriesWriter) ObserveView(v ledger.View) {
 	if second := v.At.Truncate(time.Second); second > w.lastSecond {
 		w.lastSecond = second
 		progress := w.writeRow(v)
+		w.sendInterim()
 		// The panel is updated without holding mu, which the start of a fault also needs, so that a blocked terminal
 		// cannot delay a fault.
 		if w.cfg.Progress != nil {
@@ -208,7 +216,7 @@ func (w *seriesWriter) row(v ledger.View, highest peaks, now snapshot) result.Ro
 		OldestUnsettled: result.Seconds(highest.unsettled), BlockedSecs: result.Number((now.blocked - w.last.blocked).Seconds()),
 		BreakerState: w.breakerNow(), Fault: strings.Join(w.faults, "+"),
 		StormReturns: w.stormOrNil(highest.storm.Unsmoothed), StormSmoothed: w.stormOrNil(highest.storm.Smoothed),
-		OutboxPending: w.sources.OutboxDepth(), Classes: w.classRows(),
+		OutboxPending: w.sources.OutboxDepth(), Classes: w.classRows(), Queues: w.queueRows(),
 	}
 	if !w.cfg.Profile.Service.Configured() {
 		countUnfinished(&row, v, w.cfg.Profile)

@@ -14,6 +14,7 @@ import (
 	"spillway/internal/observe/livefeed"
 	"spillway/internal/report/web/webtest"
 	"spillway/internal/result"
+	"spillway/internal/result/resulttest"
 	"spillway/internal/testutil/must"
 )
 
@@ -137,6 +138,9 @@ var shown = map[string]func(t *testing.T, b *webtest.Browser){
 			t.Errorf("the verdict is %q, want %q", got, want)
 		}
 	},
+	"many classes and queues, on a laptop": showsParts(webtest.Display{}),
+	"many classes and queues, on a phone":  showsParts(webtest.Display{Width: 360, Dark: true}),
+
 	"light, on a laptop": isForEverybody(webtest.Display{}),
 	"dark, on a phone":   isForEverybody(webtest.Display{Width: 360, Dark: true}),
 	// Simulates the end of a run whose service does not report its completions.
@@ -199,6 +203,58 @@ func isForEverybody(look webtest.Display) func(*testing.T, *webtest.Browser) {
 		if wide := webtest.Eval[int](p, `document.documentElement.scrollWidth - innerWidth`); wide > 0 {
 			t.Errorf("the page is %d pixels wider than the window", wide)
 		}
+	}
+}
+
+// showsParts checks the tables, and that the charts follow the worst classes.
+func showsParts(look webtest.Display) func(*testing.T, *webtest.Browser) {
+	return func(t *testing.T, b *webtest.Browser) {
+		interim := resulttest.ManyParts()
+		interim.Verdict = ""
+		interim.Thresholds = append(interim.Thresholds, result.ThresholdOutcome{Expression: hostile, Undecided: true})
+
+		s := serve(t, DefaultAddr)
+		s.Begin(livefeed.Run{
+			Name: "busy", Labels: map[string]string{}, PlannedSeconds: 60, Tiers: []string{},
+			Classes: interim.ClassNames(), Queues: interim.QueueNames(),
+		})
+		s.Fault("workers.slow", "c07", true, 1)
+		for i := range 10 {
+			step := raw(i)
+			step.Queues = make([]livefeed.QueueStep, 20)
+			for class := range 32 {
+				step.Classes = append(step.Classes, livefeed.ClassStep{Oldest: float64(class)})
+			}
+			s.Add(step)
+		}
+		p := b.Open(t, s.URL(), look)
+		p.Await(`document.querySelectorAll('canvas').length === 8 && document.getElementById('classes').hidden`)
+
+		s.SetInterim(interim)
+		p.Await(`!document.getElementById('classes').hidden`)
+		const texts = `[...document.querySelectorAll(%q)].map((e) => [...e.children].map((c) => c.textContent).join(' ').trim())`
+		for selector, want := range map[string][]string{
+			"#thresholds tr.missed":        {"End-to-end latency p99 of c07 < 1s missed so far 7.00 s"},
+			"#thresholds tbody tr + tr":    {"Retries = 0 met so far 0", hostile + " not known yet -"},
+			"#classes tr:nth-child(-n+2)":  {"Class offered latency p50 latency p99 oldest", "c07 100 1.00 ms 7.00 s 7.00 s", "c31 100 1.00 ms 31.0 s 31.0 s"},
+			"#queues tbody tr:first-child": {"q19 2 - - 19.0 s - -"},
+			".chart:first-child [aria-pressed=true]": {
+				"all unsettled 0 s", "c31 31 s", "c30 30 s", "c29 29 s", "c28 28 s", "c27 27 s", "c26 26 s", "c25 25 s", "c07 7 s", "c24 24 s", "c23 23 s",
+			},
+		} {
+			if got := webtest.Eval[[]string](p, fmt.Sprintf(texts, selector)); !slices.Equal(got, want) {
+				t.Errorf("%s has %q, want %q", selector, got, want)
+			}
+		}
+		if got := webtest.Eval[string](p, fmt.Sprintf(textOf, "#fault")); got != "fault: workers.slow of class c07" {
+			t.Errorf("the fault is %q", got)
+		}
+		if wide := webtest.Eval[int](p, `document.documentElement.scrollWidth - innerWidth`); wide > 0 || len(p.Violations())+len(p.Problems()) > 0 {
+			t.Errorf("%d pixels too wide; violations %q; problems %q", wide, p.Violations(), p.Problems())
+		}
+
+		s.Finish(End{Result: resulttest.ManyParts()})
+		p.Await(`document.querySelector('#thresholds .missed td').textContent === 'missed'`)
 	}
 }
 

@@ -75,7 +75,9 @@ func mergeSteps(a, b livefeed.Step) livefeed.Step {
 	b.Ready = max(a.Ready, b.Ready)
 	b.Unacked = max(a.Unacked, b.Unacked)
 	b.StormReturns = maxKnown(a.StormReturns, b.StormReturns)
-	b.Tiers = maxEach(a.Tiers, b.Tiers)
+	b.Tiers = mergeEach(a.Tiers, b.Tiers, func(a, b int) int { return max(a, b) })
+	b.Classes = mergeEach(a.Classes, b.Classes, mergeClasses)
+	b.Queues = mergeEach(a.Queues, b.Queues, mergeQueues)
 	b.Oldest = livefeed.Ages{
 		Work: max(a.Oldest.Work, b.Oldest.Work), Retry: maxKnown(a.Oldest.Retry, b.Oldest.Retry),
 		Parking: max(a.Oldest.Parking, b.Oldest.Parking), Unsettled: max(a.Oldest.Unsettled, b.Oldest.Unsettled),
@@ -95,15 +97,26 @@ func mergeSteps(a, b livefeed.Step) livefeed.Step {
 // breakerClosed is the normal breaker state. In a merged step, any other state takes precedence.
 const breakerClosed = "closed"
 
-func maxEach(a, b []int) []int {
+func mergeEach[T any](a, b []T, merge func(a, b T) T) []T {
 	if len(a) != len(b) {
 		return b
 	}
-	out := make([]int, len(b))
+	out := slices.Clone(b)
 	for i := range b {
-		out[i] = max(a[i], b[i])
+		out[i] = merge(a[i], b[i])
 	}
 	return out
+}
+
+func mergeClasses(a, b livefeed.ClassStep) livefeed.ClassStep {
+	return livefeed.ClassStep{
+		Oldest: max(a.Oldest, b.Oldest), ConfirmP99: maxKnown(a.ConfirmP99, b.ConfirmP99), SojournP99: maxKnown(a.SojournP99, b.SojournP99),
+		StormReturns: maxKnown(a.StormReturns, b.StormReturns), Applied: b.Applied,
+	}
+}
+
+func mergeQueues(a, b livefeed.QueueStep) livefeed.QueueStep {
+	return livefeed.QueueStep{Oldest: maxKnown(a.Oldest, b.Oldest), Ready: maxKnown(a.Ready, b.Ready)}
 }
 
 func maxKnown(a, b *float64) *float64 {

@@ -104,3 +104,22 @@ func TestAReaderWithoutNewsGetsNone(t *testing.T) {
 		t.Errorf("%d steps, then %d; want 1 and none", len(update), len(again))
 	}
 }
+
+func TestMergeSteps_keepsThePeaksOfClassesAndQueues(t *testing.T) {
+	t.Parallel()
+	a := livefeed.Step{
+		Classes: []livefeed.ClassStep{{Oldest: 9, SojournP99: new(3.0), StormReturns: new(1.0), Applied: new(10.0)}},
+		Queues:  []livefeed.QueueStep{{Oldest: new(9.0)}},
+	}
+	b := livefeed.Step{
+		Classes: []livefeed.ClassStep{{Oldest: 1, StormReturns: new(4.0), Applied: new(12.0)}},
+		Queues:  []livefeed.QueueStep{{Oldest: new(1.0), Ready: new(5.0)}},
+	}
+	want := livefeed.Step{
+		Classes: []livefeed.ClassStep{{Oldest: 9, SojournP99: new(3.0), StormReturns: new(4.0), Applied: new(12.0)}},
+		Queues:  []livefeed.QueueStep{{Oldest: new(9.0), Ready: new(5.0)}},
+	}
+	if got := mergeSteps(a, b); !reflect.DeepEqual(got, want) {
+		t.Errorf("got %+v, want %+v", got, want)
+	}
+}

@@ -13,6 +13,7 @@
 package live
 
 import (
+	"cmp"
 	"slices"
 	"strings"
 	"sync"
@@ -69,7 +70,8 @@ type Page struct {
 	state        state
 	stateVersion int // counts the changes to state, from 1, so that a new reader is behind
 	history      history
-	changed      chan struct{} // closed, and replaced, at each change
+	tabled       *result.Result // what the tables show: the latest interim result, or the final one; may be nil
+	changed      chan struct{}  // closed, and replaced, at each change
 }
 
 // NewPage returns the page of a run that has not started.
@@ -104,7 +106,19 @@ func (p *Page) Finish(e End) {
 	p.updateState(func(s *state) {
 		s.End = &e
 		s.Measures = measures
+		p.tabled = cmp.Or(e.Result, p.tabled)
 	})
+}
+
+// SetInterim records the classes, queues and thresholds so far.
+func (p *Page) SetInterim(r *result.Result) {
+	if p == nil {
+		return
+	}
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.tabled = r
+	p.wakeStreams()
 }
 
 // Fault records the start (if active) or the end of a fault. atSeconds counts from the start of the

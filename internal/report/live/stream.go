@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"spillway/internal/observe/livefeed"
+	"spillway/internal/result"
 )
 
 const (
@@ -23,6 +24,7 @@ const (
 type reader struct {
 	stateVersion int // the Page.stateVersion that it has
 	steps        cursor
+	tabled       *result.Result // the Page.tabled that it has
 }
 
 // update is the JSON of one event: the changes that a browser has not received.
@@ -31,6 +33,9 @@ type update struct {
 	From  int             `json:"from"`            // Steps replaces the browser's steps from this index
 	Steps []livefeed.Step `json:"steps,omitempty"`
 
+	Tables *tables `json:"tables,omitempty"` // omitted if unchanged; send makes them from tabled
+
+	tabled  *result.Result  // nil if unchanged
 	changed <-chan struct{} // closed at the next change
 }
 
@@ -43,6 +48,10 @@ func (p *Page) updateFor(r *reader) update {
 		latest := p.state // a shallow copy is enough: its slices are copy-on-write
 		next.State = &latest
 		r.stateVersion = p.stateVersion
+	}
+	if r.tabled != p.tabled {
+		next.tabled = p.tabled
+		r.tabled = p.tabled
 	}
 	next.From, next.Steps, r.steps = p.history.stepsSince(r.steps)
 	return next
@@ -73,6 +82,9 @@ func (p *Page) streamEvents(w http.ResponseWriter, r *http.Request) {
 // send writes the update as one server-sent event (WHATWG HTML, 9.2). The JSON has no line breaks,
 // so it fits on one data line.
 func (u update) send(w http.ResponseWriter, control *http.ResponseController, timeout time.Duration) error {
+	if u.tabled != nil {
+		u.Tables = tablesOf(u.tabled) // here, where it delays neither the run nor another browser
+	}
 	data, err := json.Marshal(u)
 	if err != nil {
 		return fmt.Errorf("event: %w", err)

@@ -29,6 +29,10 @@ var classColumns = []classColumn{
 	{"drained in", "backlog.drain_seconds", true},
 }
 
+// maxUnranked is the number of classes or queues up to which a table keeps the order of the profile. A longer one
+// may be cut or scrolled, so it has the worst first.
+const maxUnranked = 3
+
 // Classes returns a header and a row for each message class, or nil without any. It leaves out the columns that no
 // class has a value for. A brief table fits a screen, and also leaves out those that are all 0.
 func Classes(r *result.Result, brief bool) [][]string {
@@ -36,6 +40,10 @@ func Classes(r *result.Result, brief bool) [][]string {
 	if len(names) == 0 {
 		return nil
 	}
+	if len(names) > maxUnranked {
+		names = r.ClassesWorstFirst()
+	}
+
 	rows := [][]string{{"Class"}}
 	for _, name := range names {
 		rows = append(rows, []string{name})

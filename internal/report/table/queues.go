@@ -1,6 +1,8 @@
 package table
 
 import (
+	"slices"
+
 	"spillway/internal/profile"
 	"spillway/internal/result"
 )
@@ -11,8 +13,14 @@ func Queues(r *result.Result) [][]string {
 		return nil
 	}
 	p := profile.Recorded(r.Profile)
+	items := p.Topology.Queues
+	if len(items) > maxUnranked {
+		ranked := r.QueuesWorstFirst()
+		slices.SortStableFunc(items, func(a, b profile.Queue) int { return slices.Index(ranked, a.Name) - slices.Index(ranked, b.Name) })
+	}
+
 	rows := [][]string{{"Queue", "workers", "busy", "applied", "oldest", "max depth", "limit"}}
-	for _, item := range p.Topology.Queues {
+	for _, item := range items {
 		q := r.Queues[item.Name]
 		if q == nil {
 			continue

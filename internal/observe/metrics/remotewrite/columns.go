@@ -57,10 +57,19 @@ var classMetrics = map[string]string{
 	"storm_smoothed_per_second": "class_retry_storm_smoothed_per_second",
 }
 
-func classColumns(table *result.Series) (all []column) {
+// queueMetrics maps the columns of an item of topology.queues to metrics.
+var queueMetrics = map[string]string{
+	"oldest_unsettled_seconds": "work_queue_oldest_age_seconds",
+	"ready":                    "work_queue_depth_messages",
+}
+
+func partColumns(table *result.Series) (all []column) {
 	for _, name := range table.Names {
 		if class, base := result.SplitClass(name); class != "" && classMetrics[base] != "" {
 			all = append(all, column{name, classMetrics[base], label{"message_class", strings.ToValidUTF8(class, "\uFFFD")}})
+		}
+		if queue, base := result.SplitQueue(name); queue != "" && queueMetrics[base] != "" {
+			all = append(all, column{name, queueMetrics[base], label{"work_queue", strings.ToValidUTF8(queue, "\uFFFD")}})
 		}
 	}
 	return all
@@ -82,7 +91,7 @@ func checkTable(dir string, table *result.Series) error {
 }
 
 func (r *Run) addColumns(table *result.Series) {
-	for _, c := range slices.Concat(columns, classColumns(table)) {
+	for _, c := range slices.Concat(columns, partColumns(table)) {
 		cells := c.cells(table)
 		if !slices.ContainsFunc(cells, func(x float64) bool { return !math.IsNaN(x) }) {
 			continue

@@ -106,6 +106,7 @@ func batches(samples iter.Seq[Sample], size int) iter.Seq[[]Sample] {
 // peakGauges are the gauges whose samples are the peak since the previous one, as in a live run.
 var peakGauges = []string{
 	"spillway_oldest_age_seconds", "spillway_retry_debt_messages", "spillway_retry_storm_per_second", "spillway_retry_storm_smoothed_per_second",
+	"spillway_class_oldest_age_seconds", "spillway_class_retry_storm_smoothed_per_second", "spillway_work_queue_oldest_age_seconds",
 }
 
 // thinned returns the run with one row of series.csv per interval. It keeps the start, the last row

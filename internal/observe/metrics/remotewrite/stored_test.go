@@ -205,3 +205,22 @@ func TestLiveAndStoredConfirmBucketsAreEqual(t *testing.T) {
 		t.Errorf("live %v\nstored %v", live, stored)
 	}
 }
+
+func TestStoredQueuesHaveAgeAndDepth(t *testing.T) {
+	t.Parallel()
+	const series = "elapsed_seconds,queues.bulk.oldest_unsettled_seconds,queues.bulk.ready\n1,2,\n2,7,40\n3,1,30\n"
+	for interval, want := range map[time.Duration]map[string]string{
+		time.Second:     {"spillway_work_queue_oldest_age_seconds": "2 7 1 ", "spillway_work_queue_depth_messages": "40 30 "},
+		3 * time.Second: {"spillway_work_queue_oldest_age_seconds": "7 ", "spillway_work_queue_depth_messages": "30 "},
+	} {
+		got := map[string]string{}
+		for s := range load(t, storedRun(t, series)).thinned(interval).samples() {
+			if !math.IsNaN(s.value) && slices.Contains(s.series.labels, label{"work_queue", "bulk"}) {
+				got[s.series.name] += fmt.Sprint(s.value, " ")
+			}
+		}
+		if !maps.Equal(got, want) {
+			t.Errorf("every %v: got %q, want %q", interval, got, want)
+		}
+	}
+}

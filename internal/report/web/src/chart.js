@@ -56,6 +56,13 @@ export class Chart {
     this.#values();
   }
 
+  /** relabel replaces the names of the series. */
+  relabel(labels) {
+    this.#legend.root.querySelectorAll('.name').forEach((e, i) => {
+      if (e.textContent !== labels[i]) e.textContent = labels[i];
+    });
+  }
+
   #draw(data) {
     const { range } = this.#spec.timeline;
     this.#plot.setData(this.#drawable(data), range === null);

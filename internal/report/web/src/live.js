@@ -4,6 +4,7 @@ import { drawAccount } from './live/account.js';
 import { Charts } from './live/charts.js';
 import { Progress } from './live/progress.js';
 import { Record } from './live/record.js';
+import { drawTables } from './live/tables.js';
 import { drawTiles } from './live/tiles.js';
 import { text } from './live/write.js';
 
@@ -17,6 +18,7 @@ function draw() {
   due = false;
   progress.draw(record);
   drawTiles(at.tiles, record);
+  drawTables(at, record);
   drawAccount(at.account, at.flow, record);
   charts.draw(record);
   drawWords(record.state.words.join('\n'));

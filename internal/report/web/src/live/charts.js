@@ -1,6 +1,7 @@
 // The charts of the live page.
 import { Chart } from '../chart.js';
 import { Timeline } from '../timeline.js';
+import { Parts } from './parts.js';
 
 const breakerStates = ['closed', 'half-open', 'open'];
 const tierColours = ['orange', 'tier-2', 'tier-3', 'tier-4']; // a fifth tier begins again
@@ -19,11 +20,19 @@ const latencies = (measure) => [
   latency('p50 from send time', 'blue', `${measure}_uncorrected`, 'p50', { dash: true }),
 ];
 
-const definitions = ({ run, measures: [age, confirm, storm, inbox] }) => [
+// withClassLines puts the lines of the classes after the total. The chart's other lines then start hidden, and lend their colours.
+function withClassLines({ classLines, ...definition }) {
+  if (!classLines?.length) return definition;
+  const [total, ...others] = definition.series.map((s, i) => ({ ...s, colour: 'grey', dash: i > 0, hidden: i > 0 }));
+  return { ...definition, series: [total, ...classLines, ...others] };
+}
+
+const definitions = ({ run, measures: [age, confirm, storm, inbox] }, classes, queues) => [
   {
     title: age.name,
     unit: 's',
     yTitle: 'age (s)',
+    classLines: classes.lines(value, 'oldest'),
     series: [
       value('all unsettled', 'grey', (s) => s.oldest_seconds.unsettled),
       value('in the work queue', 'blue', (s) => s.oldest_seconds.work),
@@ -36,6 +45,7 @@ const definitions = ({ run, measures: [age, confirm, storm, inbox] }) => [
     unit: 's',
     yTitle: 'latency',
     log: true,
+    classLines: classes.lines(value, 'confirm_p99'),
     series: [
       latency('p99', 'orange', 'acceptance_uncorrected', 'p99'),
       latency('p50', 'blue', 'acceptance_uncorrected', 'p50'),
@@ -45,6 +55,7 @@ const definitions = ({ run, measures: [age, confirm, storm, inbox] }) => [
   {
     title: storm.name,
     unit: storm.unit,
+    classLines: classes.lines(value, 'storm'),
     series: [
       value('peak in each step', 'orange', (s) => s.storm_returns_per_second),
       rate('retries scheduled', 'orange', (s) => s.retried, { dash: true }),
@@ -53,6 +64,7 @@ const definitions = ({ run, measures: [age, confirm, storm, inbox] }) => [
   {
     title: inbox.name,
     unit: inbox.unit,
+    classLines: classes.lines(rate, 'applied'),
     series: [
       rate('applied', 'teal', (s) => s.applied),
       rate('target', 'grey', (s) => s.expected, { dash: true }),
@@ -60,7 +72,7 @@ const definitions = ({ run, measures: [age, confirm, storm, inbox] }) => [
       rate('confirmed', 'blue', (s) => s.confirmed),
     ],
   },
-  { title: 'Latency until applied', unit: 's', yTitle: 'latency', log: true, series: latencies('sojourn') },
+  { title: 'Latency until applied', unit: 's', yTitle: 'latency', log: true, series: latencies('sojourn'), classLines: classes.lines(value, 'sojourn_p99') },
   {
     title: 'Messages waiting',
     unit: 'messages',
@@ -70,6 +82,8 @@ const definitions = ({ run, measures: [age, confirm, storm, inbox] }) => [
       ...run.tiers.map((name, i) => value(`in tier ${name}`, tierColours[i % tierColours.length], (s) => s.tiers[i])),
     ],
   },
+  { title: `${age.name} by queue`, unit: 's', yTitle: 'age (s)', series: queues.lines(value, 'oldest') },
+  { title: 'Depth by queue', unit: 'ready messages', series: queues.lines(value, 'ready') },
   {
     title: 'Circuit breaker',
     yTitle: '',
@@ -82,6 +96,8 @@ const definitions = ({ run, measures: [age, confirm, storm, inbox] }) => [
 /** Charts draws a record. They are made when the run is known. */
 export class Charts {
   #all = [];
+  #classes;
+  #queues;
 
   constructor(parent) {
     this.parent = parent;
@@ -89,14 +105,25 @@ export class Charts {
 
   draw(record) {
     if (!record.state.run || record.steps.length === 0) return;
+    if (this.#all.length === 0) this.#create(record);
+
+    this.#classes.rank(record.tables.worst_classes);
+    this.#queues.rank(record.tables.worst_queues);
     const windows = record.windows();
-    if (this.#all.length === 0) {
-      const timeline = new Timeline();
-      const shown = definitions(record.state).filter((d) => d.shown?.(record.now) ?? true);
-      this.#all = shown.map((d) => [d, new Chart(this.parent, { ...d, data: data(d, record), windows, timeline, idle: 'last' })]);
-      return;
+    for (const [definition, chart] of this.#all) {
+      chart.relabel(definition.series.map((s) => s.currentLabel?.() ?? s.label));
+      chart.update(data(definition, record), windows);
     }
-    this.#all.forEach(([definition, chart]) => chart.update(data(definition, record), windows));
+  }
+
+  #create(record) {
+    this.#classes = new Parts('classes', record.state.run);
+    this.#queues = new Parts('queues', record.state.run);
+    const timeline = new Timeline();
+    this.#all = definitions(record.state, this.#classes, this.#queues)
+      .filter((d) => d.series.length > 0 && (d.shown?.(record.now) ?? true))
+      .map(withClassLines)
+      .map((d) => [d, new Chart(this.parent, { ...d, data: data(d, record), timeline, idle: 'last' })]);
   }
 }
 

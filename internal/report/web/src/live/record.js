@@ -6,10 +6,12 @@ const rateSpan = 1; // seconds over which a rate is taken at least: two steps of
 export class Record {
   state = { run: null, measures: [], phase: '', stopping: false, faults: [], words: [], end: null };
   steps = [];
+  tables = {};
 
-  /** take adds news: a state replaces the state, steps replace those from a number on. */
+  /** take adds news: a state or tables replace the previous ones, steps replace those from a number on. */
   take(news) {
     if (news.state) this.state = news.state;
+    if (news.tables) this.tables = news.tables;
     if (news.steps) this.steps = this.steps.slice(0, news.from).concat(news.steps);
   }
 

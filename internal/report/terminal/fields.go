@@ -25,11 +25,11 @@ func tableFields(rows [][]string, minRows, columns int, optional ...int) []Field
 		return nil
 	}
 	width := min(cmp.Or(columns, tableColumns), tableColumns)
-	lines := alignColumns(rows, nil, tableColumns/2)
+	lines := alignColumns(rows, nil, tableColumns)
 	for n := 1; n <= len(optional) && longestLine(lines) > width; n++ {
-		lines = alignColumns(rows, optional[:n], tableColumns/2)
+		lines = alignColumns(rows, optional[:n], tableColumns)
 	}
-	for cell := tableColumns / 2; cell >= minCell && longestLine(lines) > width; cell-- {
+	for cell := tableColumns; cell >= minCell && longestLine(lines) > width; cell-- {
 		lines = alignColumns(rows, optional, cell)
 	}
 	return []Field{{Table: lines, Lines: 1 + minRows}, {Table: []string{""}, Lines: 1}}

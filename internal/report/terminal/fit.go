@@ -72,12 +72,28 @@ func countLines(text string, width int) int {
 
 func (f *fitting) lines() int { return f.textLines + f.rows }
 
+// fewestRows returns the rows to which a table is shortened, before it is left out or kept for good.
+func (f *fitting) fewestRows() int {
+	if f.keptRows > 0 {
+		return f.keptRows + 1 // and the count of the others
+	}
+	return minTableRows
+}
+
+// mayShorten reports whether the field has anything left that may be left out.
+func (f *fitting) mayShorten() bool {
+	if f.keptRows > 0 {
+		return f.rows > f.fewestRows()
+	}
+	return f.lines() > 0
+}
+
 // excess returns the lines by which a field exceeds its share.
 func (f *fitting) excess() int { return f.lines() - f.Lines }
 
 // nextCut returns the field that loses a note or a row next, or nil if none may. In this order, a screen loses overlong
-// texts, the rows beyond a table's share, optional fields, the further notes of each field, and then the fields with the
-// lowest share. Among equals, the last one goes first.
+// texts, the rows beyond a table's share, optional fields, the further notes of each field, the rows below a table's kept
+// ones, and then the fields with the lowest share. Among equals, the last one goes first.
 func nextCut(fields []fitting) *fitting {
 	byExcess := func(a, b *fitting) int { return cmp.Compare(a.excess(), b.excess()) }
 	byLowestShare := func(a, b *fitting) int { return cmp.Or(cmp.Compare(b.Lines, a.Lines), byExcess(a, b)) }
@@ -86,14 +102,15 @@ func nextCut(fields []fitting) *fitting {
 		compare func(a, b *fitting) int
 	}{
 		{func(f *fitting) bool { return f.textLines > ScreenLines || !f.Whole && f.textLines > maxNoteLines }, byExcess},
-		{func(f *fitting) bool { return !f.Whole && f.excess() > 0 && f.rows > minTableRows }, byExcess},
+		{func(f *fitting) bool { return !f.Whole && f.excess() > 0 && f.rows > f.fewestRows() }, byExcess},
 		{func(f *fitting) bool { return f.Lines == 0 }, func(*fitting, *fitting) int { return 0 }},
 		{func(f *fitting) bool { return !f.Whole && f.textLines > 1 && f.hasSeveralNotes() }, byExcess},
+		{func(f *fitting) bool { return f.keptRows > 0 }, byExcess},
 		{func(f *fitting) bool { return !f.Whole }, byLowestShare},
 	} {
 		var cut *fitting
 		for i := range fields {
-			if f := &fields[i]; f.lines() > 0 && rule.applies(f) && (cut == nil || rule.compare(f, cut) >= 0) {
+			if f := &fields[i]; f.mayShorten() && rule.applies(f) && (cut == nil || rule.compare(f, cut) >= 0) {
 				cut = f
 			}
 		}
@@ -104,17 +121,34 @@ func nextCut(fields []fitting) *fitting {
 	return nil
 }
 
-// sentenceEnd matches the gap between two sentences.
-var sentenceEnd = regexp.MustCompile(`\. \p{Lu}`)
+// The gaps at which a text may be cut.
+var (
+	sentenceEnd      = regexp.MustCompile(`\. \p{Lu}`)
+	clauseEnd        = regexp.MustCompile(`; `)
+	explanationStart = regexp.MustCompile(`: `)
+)
+
+// lastGap returns the index of the last gap that is neither in parentheses nor in a quotation, or -1.
+func lastGap(text string, gap *regexp.Regexp) int {
+	for _, match := range slices.Backward(gap.FindAllStringIndex(text, -1)) {
+		before := text[:match[0]]
+		isInParentheses := strings.Count(before, "(") > strings.Count(before, ")")
+		isQuoted := strings.Count(before, "`")%2 == 1 || strings.Count(before, `"`)%2 == 1
+		if !isInParentheses && !isQuoted {
+			return match[0]
+		}
+	}
+	return -1
+}
 
 func (f *fitting) hasSeveralNotes() bool {
-	return len(f.notes) > 1 || f.notes == nil && sentenceEnd.MatchString(f.Text) || f.brief != "" && f.Text != f.brief
+	return len(f.notes) > 1 || f.notes == nil && lastGap(f.Text, sentenceEnd) >= 0 || f.brief != "" && f.Text != f.brief
 }
 
 // shorten leaves out the last row or the last note. A whole field goes at once.
 func (f *fitting) shorten(width int) {
 	switch {
-	case f.rows > minTableRows && !f.Whole:
+	case f.rows > f.fewestRows() && !f.Whole:
 		f.rows--
 		return
 	case f.Whole || !f.hasSeveralNotes():
@@ -126,8 +160,7 @@ func (f *fitting) shorten(width int) {
 		f.notes = f.notes[:len(f.notes)-1]
 		f.Text = format.Clauses(f.notes...)
 	default:
-		ends := sentenceEnd.FindAllStringIndex(f.Text, -1)
-		f.Text = f.Text[:ends[len(ends)-1][0]+len(".")]
+		f.Text = f.Text[:lastGap(f.Text, sentenceEnd)+len(".")]
 	}
 	if isBlankLine := slices.Equal(f.Table, []string{""}); !isBlankLine {
 		f.omitted++
@@ -174,9 +207,9 @@ func leadingClauses(text string, limit int) string {
 		return text
 	}
 	start := string([]rune(result.Plain(text))[:limit])
-	end := strings.LastIndex(start, "; ")
+	end := lastGap(start, clauseEnd)
 	if end < 0 {
-		end = strings.LastIndex(start, ": ")
+		end = lastGap(start, explanationStart)
 	}
 	if end < 0 {
 		return "see Details"

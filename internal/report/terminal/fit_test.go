@@ -60,3 +60,22 @@ func TestLeadingClauses(t *testing.T) {
 		}
 	}
 }
+
+func TestLeadingClauses_endsOutsideParenthesesAndQuotations(t *testing.T) {
+	t.Parallel()
+	for _, inner := range []string{"(one; two)", "`begin; commit`", `"one; two"`} {
+		text := "it failed; see " + inner + " and the many words that follow"
+		if got, want := leadingClauses(text, 40), "it failed; see Details"; got != want {
+			t.Errorf("%q became %q, want %q", text, got, want)
+		}
+	}
+}
+
+func TestScreen_endsNoSentenceWithinAQuotation(t *testing.T) {
+	t.Parallel()
+	text := `It failed. The log says "No route. Giving up after ` + strings.Repeat("very ", 100) + `many attempts".`
+	s := Screen{Headline: "fine", Fields: []Field{{Label: "Why", Text: text, Lines: 3}, fixField(strings.Repeat("word ", 280))}}
+	if got := s.Text(80); !strings.Contains(got, "  Why  It failed.\n") {
+		t.Errorf("want only the first sentence in\n%s", got)
+	}
+}

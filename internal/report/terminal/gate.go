@@ -20,6 +20,9 @@ const maxName = 40
 // minMetricsShown is the number of metrics that a full screen keeps: as many as a gate has tails.
 const minMetricsShown = 4
 
+// maxFailuresKept is the number of failed metrics that a full screen keeps. All 32 classes of a run may fail at once.
+const maxFailuresKept = 8
+
 // longChecksum matches the checksum that stands for a file in a setting. A screen shows its start.
 var longChecksum = regexp.MustCompile(`(sha256:[0-9a-f]{8})[0-9a-f]{56}`)
 
@@ -38,7 +41,7 @@ func GateScreen(r *gate.Report, columns int) Screen {
 	var metrics []Field
 	switch {
 	case r.Comparable():
-		metrics = tableFields(gateTable(r), minMetricsShown, columns, 4, 1, 2, 3)
+		metrics = metricFields(r, columns)
 	case r.Status == gate.Broken, r.Status == gate.Fail:
 		unjudged = append(r.Unchecked(), "performance")
 	default:
@@ -94,6 +97,18 @@ func gateCause(r *gate.Report) (reason string, fields []Field) {
 		reason += fmt.Sprintf(" (and %d more)", cause.Regressions)
 	}
 	return reason, slices.Concat(whatFields(cause.What, false), fields, []Field{listField("Also", 3, cause.Others...)})
+}
+
+// metricFields returns the table of a gate. A full screen keeps the rows that have failed.
+func metricFields(r *gate.Report, columns int) []Field {
+	rows := gateTable(r)
+	fields := tableFields(rows, minMetricsShown, columns, 4, 1, 2, 3)
+	for i, row := range rows[:min(len(rows), 1+maxFailuresKept)] {
+		if outcome := row[len(row)-1]; outcome == string(gate.Fail) {
+			fields[0].keptRows = max(1+i, minMetricsShown)
+		}
+	}
+	return fields
 }
 
 // gateTable returns the judged metrics and the tails, worst first. It leaves out those that are 0

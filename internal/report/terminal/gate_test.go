@@ -1,6 +1,7 @@
 package terminal_test
 
 import (
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -179,5 +180,32 @@ func TestAccept_showsWhatAndWhy(t *testing.T) {
 	}
 	if xml := golden.Rendered(t, report.GateJUnit, accepted); strings.Contains(xml, "<failure") {
 		t.Errorf("JUnit has a failure:\n%s", xml)
+	}
+}
+
+func TestScreen_keepsTheRowsThatFail(t *testing.T) {
+	t.Parallel()
+	r := gatetest.Judged(t, resulttest.Runs(10, 40, 1), resulttest.Runs(10, 44, 2), true)
+	failed := r.Checks[slices.IndexFunc(r.Checks, func(c gate.Check) bool { return c.Status == gate.Fail && c.Row != nil })]
+	want := []string{"Goodput", "Service time p50"}
+	for _, class := range []string{"a", "b", "c", "password-resets-of-all-regions"} {
+		row := *failed.Row
+		row.Metric.Path = result.ClassPath(class, "latency_seconds.sojourn.p99")
+		check := failed
+		check.Row = &row
+		r.Checks = append(r.Checks, check)
+		want = append(want, "End-to-end latency p99 of "+class)
+	}
+
+	screen := terminal.GateScreen(r, 80)
+	screen.Fields = append(screen.Fields, terminal.Field{Label: "Fix", Text: strings.Repeat("word ", 280), Lines: 3, Whole: true})
+	text := screen.Text(80)
+	for _, name := range want {
+		if !regexp.MustCompile(`\n  ` + name + `  .* fail\n`).MatchString(text) {
+			t.Errorf("no row %q in\n%s", name, text)
+		}
+	}
+	if strings.Contains(text, " pass\n") {
+		t.Errorf("a row that passes has stayed on a full screen:\n%s", text)
 	}
 }

@@ -1,6 +1,8 @@
 package terminal
 
 import (
+	"slices"
+
 	"spillway/internal/report/table"
 	"spillway/internal/result"
 )
@@ -11,7 +13,11 @@ func classFields(r *result.Result) []Field {
 	if rows == nil {
 		return nil
 	}
-	fields := []Field{{Table: alignTable(rows), Lines: minTableRows + 2}}
+
+	worst := r.ClassesWorstFirst()[0]
+	worstRow := 1 + slices.IndexFunc(rows[1:], func(row []string) bool { return row[0] == worst })
+	fields := []Field{{Table: alignTable(rows), Lines: minTableRows + 2, keptRows: 1 + worstRow}}
+
 	delayed := r.DelayedClasses()
 	for i, name := range delayed[:min(len(delayed), maxListed)] {
 		field := Field{Text: r.Classes[name].Bottleneck.Evidence}
@@ -31,7 +37,7 @@ func queueFields(r *result.Result) []Field {
 	if rows == nil {
 		return nil
 	}
-	return []Field{{Table: alignTable(rows), Lines: minTableRows + 2}}
+	return []Field{{Table: alignTable(rows), Lines: minTableRows}}
 }
 
 // writeQueues prints the figures of each item of topology.queues, and why it waited.

@@ -42,6 +42,10 @@ type Field struct {
 	// left out.
 	Whole bool
 
+	// keptRows is the number of lines at the start of Table that decide the answer, with the header. They are never
+	// left out, but the others may be.
+	keptRows int
+
 	notes []string // the items that Text joins, the most important first; nil if its sentences take their place
 	brief string   // takes the place of the first note before the field is left out; may be empty
 }

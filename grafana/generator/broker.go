@@ -36,7 +36,7 @@ func queues() []panel {
 // byQueue draws a line for each non-empty queue of the run.
 func byQueue(title, metric string) panel {
 	return graph{
-		title: title, axis: "messages", unit: units.Short, noDataText: "No messages, or RabbitMQ's per-queue metrics are not scraped.",
+		title: title, axis: "messages", unit: units.Short, emptyIf: "the queues hold no such message; the broker is not RabbitMQ; its per-queue metrics are not scraped",
 		description: "From RabbitMQ's statistics, which lag by up to a few seconds. Empty queues are omitted.",
 		series:      []series{{"{{queue}}", "max by (queue) (" + serverPeak(metric+runVhost+"}") + ") > 0"}},
 	}

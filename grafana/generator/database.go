@@ -4,8 +4,8 @@ import "github.com/grafana/grafana-foundation-sdk/go/units"
 
 const (
 	databaseStatsSeries = "spillway_postgres_wal_bytes_total{@}" // selects a series that stays 0 when the run does not read the database's statistics
-	ownWorkersOnly      = "Measured only with spillway's own workers and database, and not sent by spillway push."
-	ownDatabaseOnly     = "Measured only in a database that the run has set up, and not sent by spillway push."
+	ownWorkersOnly      = "the run tests your own service, or has no database; " + notPushed
+	ownDatabaseOnly     = "the run has not set up a database, or nothing was written to it; " + notPushed
 )
 
 // inboxAndDatabase shows the handlers and PostgreSQL.
@@ -28,7 +28,7 @@ func inboxAndDatabase() board {
 func rowsPerCommit() panel {
 	return graph{
 		title: "Rows per commit", axis: "claims per commit", unit: units.Short,
-		requiredSeries: databaseStatsSeries, noDataText: ownDatabaseOnly,
+		requiredSeries: databaseStatsSeries, emptyIf: ownDatabaseOnly,
 		description: "The effective batch size. Commits are counted for the entire database, so other workloads lower this figure.",
 		series:      []series{{"claims per commit", meanRate(`spillway_handled_total{@,result=~"applied|refused"}`) + " / (" + meanRate("spillway_postgres_commits_total{@}") + " > 0)"}},
 	}
@@ -38,7 +38,7 @@ func handlers() []panel {
 	return []panel{
 		graph{
 			title: "Service time", axis: "handler start to COMMIT, seconds", unit: units.Seconds,
-			noDataText:  ownWorkersOnly,
+			emptyIf:     "no message has finished since the warm-up; the run tests your own service; " + observersOff + "; " + notPushed,
 			description: "Handler time of applied and refused messages. The rest of the sojourn time is waiting.",
 			series: []series{
 				{"p50", quantile(0.5, "spillway_service_seconds")},
@@ -47,7 +47,7 @@ func handlers() []panel {
 		},
 		graph{
 			title: "Connection pool", axis: "connections", unit: units.Short,
-			requiredSeries: "spillway_pool_limit_connections{@}", noDataText: ownWorkersOnly,
+			requiredSeries: "spillway_pool_limit_connections{@}", emptyIf: ownWorkersOnly,
 			description: "If all connections are in use and handlers are waiting, the pool is too small or the database is slow.",
 			series: []series{
 				{"{{state}}", `max by (state) (max_over_time(spillway_pool_connections{@,state!="other"}[$__interval]))`},
@@ -62,25 +62,25 @@ func postgresPanels() []panel {
 	return []panel{
 		graph{
 			title: "Write-ahead log", axis: "bytes per second", unit: units.BytesPerSecondIEC,
-			requiredSeries: databaseStatsSeries, noDataText: ownDatabaseOnly,
+			requiredSeries: databaseStatsSeries, emptyIf: ownDatabaseOnly,
 			description: "WAL written by the entire server. Spikes after a checkpoint are full-page images.",
 			series:      []series{{"WAL", peakRate("spillway_postgres_wal_bytes_total{@}")}},
 		},
 		graph{
 			title: "Commits", axis: "commits per second", unit: units.Short,
-			requiredSeries: databaseStatsSeries, noDataText: ownDatabaseOnly,
+			requiredSeries: databaseStatsSeries, emptyIf: ownDatabaseOnly,
 			description: "Commits in the entire database.",
 			series:      []series{{"commits", peakRate("spillway_postgres_commits_total{@}")}},
 		},
 		graph{
 			title: "Sessions waiting for a lock", axis: "sessions", unit: units.Short, criticalLevel: 5,
-			requiredSeries: databaseStatsSeries, noDataText: ownDatabaseOnly,
+			requiredSeries: databaseStatsSeries, emptyIf: ownDatabaseOnly,
 			description: "Only the sessions of the workers or the service are counted. If more than a few keep waiting, there is a hot row, or an open transaction holds a lock.",
 			series:      []series{{"waiting", "max(max_over_time(spillway_postgres_lock_waits{@}[$__interval]))"}},
 		},
 		graph{
 			title: "Dead tuples", axis: "tuples", unit: units.Short,
-			requiredSeries: databaseStatsSeries, noDataText: ownDatabaseOnly,
+			requiredSeries: databaseStatsSeries, emptyIf: ownDatabaseOnly,
 			description: "Dead tuples in the run's tables. Autovacuum causes a sawtooth; a steady rise means that a long transaction is blocking it.",
 			series:      []series{{"dead", "max(max_over_time(spillway_postgres_dead_tuples{@}[$__interval]))"}},
 		},

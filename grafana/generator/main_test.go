@@ -1,9 +1,11 @@
 package main
 
 import (
+	"cmp"
 	"encoding/json"
 	"os"
 	"path/filepath"
+	"strings"
 	"testing"
 
 	"github.com/grafana/grafana-foundation-sdk/go/barchart"
@@ -91,5 +93,32 @@ func TestTheDashboardsHaveGrafanasSchema(t *testing.T) {
 			t.Errorf("%s has the uid %q, which is too long or that of %q", name, *d.Uid, other)
 		}
 		uids[*d.Uid] = name
+	}
+}
+
+func TestEveryPanelSaysWhyItMayBeEmpty(t *testing.T) {
+	t.Parallel()
+	ofQueues := 0
+	for name, text := range generated(t) {
+		var d dashboard.Dashboard
+		if err := json.Unmarshal(text, &d); err != nil {
+			t.Fatal(err)
+		}
+
+		for _, p := range panelsOf(&d) {
+			if p.Type == "stat" { // it shows "unknown"
+				continue
+			}
+			why := cmp.Or(p.FieldConfig.Defaults.NoValue, p.Description)
+			if !strings.HasSuffix(*why, "; or the run is outside the time range.") {
+				t.Errorf("%s, %s: %q lacks the time range", name, *p.Title, *why)
+			}
+			if strings.HasPrefix(*why, "Empty if: the run has no topology.queues; ") {
+				ofQueues++
+			}
+		}
+	}
+	if ofQueues != 2 {
+		t.Errorf("%d graphs name topology.queues first, want 2", ofQueues)
 	}
 }

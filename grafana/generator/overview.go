@@ -57,7 +57,7 @@ func latencies() panel {
 // and the text that a graph shows when it is empty for that reason.
 const (
 	handlerErrors   = `spillway_handled_total{@,result=~"transient|permanent|unknown"}`
-	noHandlerErrors = "No handler errors seen. Your own service and spillway push report none."
+	noHandlerErrors = "no handler has failed; the run tests your own service; " + observersOff + "; " + notPushed
 	retryReturns    = "spillway_retry_returns_total{@}"
 )
 
@@ -77,12 +77,12 @@ func throughput() panel {
 
 const (
 	stageSeconds = "spillway_stage_seconds_total{@}"
-	noStages     = "No stages seen. spillway push reports none."
+	noStages     = "no message has finished; the run does not see the stages of its messages; " + notPushed
 )
 
 func stageMeans() panel {
 	return graph{
-		title: "Time from due to done by stage", axis: "mean time, seconds", unit: units.Seconds, stacked: true, noDataText: noStages,
+		title: "Time from due to done by stage", axis: "mean time, seconds", unit: units.Seconds, stacked: true, emptyIf: noStages,
 		description: "Mean time per stage of the messages applied in each step. The stages add up to the mean sojourn time. Time inside your own service is shown as unseen.",
 		series:      []series{{"{{stage}}", meanRate(stageSeconds, "stage") + " / on () group_left () (" + countRate("spillway_sojourn_seconds") + " > 0)"}},
 	}
@@ -90,7 +90,7 @@ func stageMeans() panel {
 
 func stageShares() panel {
 	return graph{
-		title: "Share of each stage", axis: "share of the time from due to done", unit: units.PercentUnit, stacked: true, noDataText: noStages,
+		title: "Share of each stage", axis: "share of the time from due to done", unit: units.PercentUnit, stacked: true, emptyIf: noStages,
 		description: "Messages queue in front of the bottleneck: a growing share of ready or prefetch means that the consumers are falling behind.",
 		series:      []series{{"{{stage}}", meanRate(stageSeconds, "stage") + " / on () group_left () (" + meanRate(stageSeconds) + " > 0)"}},
 	}
@@ -120,7 +120,7 @@ func parkingAge() panel {
 
 func errorShare() panel {
 	return graph{
-		title: "Error ratio", axis: "share of handler calls", unit: units.PercentUnit, requiredSeries: handlerErrors, noDataText: noHandlerErrors,
+		title: "Error ratio", axis: "share of handler calls", unit: units.PercentUnit, requiredSeries: handlerErrors, emptyIf: noHandlerErrors,
 		description: "The share of completed handler calls that failed. Transient and unknown errors are retried; permanent ones are parked.",
 		series: []series{{"{{result}}", meanRate(handlerErrors, "result") +
 			" / on () group_left () (" + meanRate("spillway_handled_total{@}") + " > 0)"}},
@@ -130,7 +130,7 @@ func errorShare() panel {
 func messageRetries() panel {
 	return graph{
 		title: "Retries per message", axis: "retries", unit: units.Short,
-		requiredSeries: retryReturns, noDataText: "No retries seen. Those of a service observed from outside are not measured.",
+		requiredSeries: retryReturns, emptyIf: "no retry has returned; the deliveries of your service are not observed; " + observersOff,
 		description: "Retries of the messages completed in each step. A message is parked when it reaches the attempt limit.",
 		series: []series{
 			{"mean", mean("spillway_message_retries")},
@@ -174,7 +174,7 @@ func inboxThroughput() panel {
 func breakerState() panel {
 	return graph{
 		title: "Circuit breaker", axis: "1 while in the state", unit: units.Short, stacked: true,
-		requiredSeries: "spillway_breaker_opens_total{@}", noDataText: "The breaker never opened, or the run has none.",
+		requiredSeries: "spillway_breaker_opens_total{@}", emptyIf: "the breaker has not opened, or is off; the run tests your own service; " + notPushed,
 		description: "While the breaker is open, no handler starts, and the work queue grows instead of the retry tiers.",
 		series: []series{
 			{"{{state}}", `max by (state) (max_over_time(spillway_breaker_state{@,state!="other"}[$__interval]))`},
@@ -185,7 +185,7 @@ func breakerState() panel {
 func account() panel {
 	return table{
 		title: "Message account", width: graphWidth, sortBy: "Messages",
-		description: "As in result.json; empty until the audit is done. docs/reference/measurement.md explains how the entries add up.",
+		description: "As in result.json. docs/reference/measurement.md explains how the entries add up. " + whyEmpty("the audit has not ended; "+observersOff),
 		labels:      []labelColumn{{label: "entry", title: "Entry"}},
 		columns: []column{{
 			title: "Messages", unit: allDigits,

@@ -35,7 +35,7 @@ type graph struct {
 	unit           string // a constant of package units
 	stacked        bool
 	criticalLevel  float64 // critical threshold, drawn as a line; 0 for none
-	noDataText     string  // text that replaces "No data" and gives the reason
+	emptyIf        string  // the reasons of its own for which it may be empty, separated by semicolons; see whyEmpty
 	requiredSeries string  // optional selector; the graph is empty unless this series was ever above 0
 	series         []series
 	result         series // optional: the run's final value, as a dashed line that is never stacked
@@ -49,6 +49,22 @@ const pointsPerHour = 720
 // maxGapMillis is the longest gap that a line bridges. Short gaps are normal: a late sample leaves
 // a one-second step empty.
 const maxGapMillis = 3000.0
+
+// Reasons for which several graphs may be empty.
+const (
+	notPushed        = "the run was sent by spillway push, which lacks this"
+	observersOff     = "the run had --observers off"
+	effectsUnchecked = "the effects of your service are not checked"
+
+	// usualReasons apply to a graph without reasons of its own. They go into its description, since Grafana shows the
+	// text of an empty panel in place of any missing value, too.
+	usualReasons = "the run has none of this, or does not measure it; " + notPushed + "; Prometheus does not scrape its source"
+)
+
+// whyEmpty returns the text of an empty panel. Grafana shows it whatever the cause, so it must name every one.
+func whyEmpty(reasons string) string {
+	return "Empty if: " + reasons + "; or the run is outside the time range."
+}
 
 func tooltip() *common.VizTooltipOptionsBuilder {
 	return common.NewVizTooltipOptionsBuilder().Mode(common.TooltipDisplayModeMulti).Sort(common.SortOrderDescending)
@@ -66,8 +82,10 @@ func (g graph) build(source common.DataSourceRef) cog.Builder[dashboard.Panel] {
 		Legend(common.NewVizLegendOptionsBuilder().DisplayMode(common.LegendDisplayModeTable).Placement(common.LegendPlacementBottom).
 			ShowLegend(true).Calcs(legendValues)).
 		Tooltip(tooltip())
-	if g.noDataText != "" {
-		p.NoValue(g.noDataText)
+	if g.emptyIf != "" {
+		p.NoValue(whyEmpty(g.emptyIf))
+	} else {
+		p.Description(g.description + " " + whyEmpty(usualReasons))
 	}
 	if g.showsLastHour {
 		p.TimeFrom("1h").MaxDataPoints(pointsPerHour)
@@ -178,7 +196,7 @@ type latencyHeatmap struct {
 
 func (h latencyHeatmap) build(source common.DataSourceRef) cog.Builder[dashboard.Panel] {
 	expr := meanRate(h.metric+"_bucket{@}", "le")
-	return heatmap.NewPanelBuilder().Title(h.title).Description(h.description).Datasource(source).
+	return heatmap.NewPanelBuilder().Title(h.title).Description(h.description + " " + whyEmpty(usualReasons)).Datasource(source).
 		Height(graphHeight).Span(graphWidth).Interval(minStep).
 		Tooltip(heatmap.NewHeatmapTooltipBuilder().Mode(common.TooltipDisplayModeSingle)).
 		YAxis(heatmap.NewYAxisConfigBuilder().Unit(units.Seconds).AxisLabel("latency, seconds")).

@@ -96,7 +96,8 @@ func results() panel {
 	})
 	return table{
 		title: "Runs", width: gridWidth, sortBy: "Run",
-		description: "A row for each run, as in its result.json. What a run did not check or measure is unknown. The run's id links to its overview.",
+		description: "A row for each run, as in its result.json. What a run did not check or measure is unknown. The run's id links to its overview. " +
+			whyEmpty("no run matches the selection"),
 		labels: []labelColumn{
 			{"run_id", "Run", "/d/spillway-run-overview?var-run=${__value.raw}&${datasource:queryparam}"},
 			{label: "profile", title: "Profile"}, {label: "broker", title: "Broker"},
@@ -113,7 +114,8 @@ func differingSettings() panel {
 	return table{
 		title: "Settings that differ", width: gridWidth, sortBy: "Setting",
 		description: "The keys of the profile in which the selected runs differ. A run without a row for a key has its default. " +
-			"Keys with free text, such as commands and URLs, are left out; spillway compare shows them.",
+			"Keys with free text, such as commands and URLs, are left out; spillway compare shows them. " +
+			whyEmpty("fewer than two runs are selected; they differ in no such key"),
 		labels: []labelColumn{
 			{label: "key", title: "Setting"}, {label: "value", title: "Value in the run"}, {label: "default", title: "Default"},
 			{label: "run_id", title: "Run"}, {label: "profile", title: "Profile"}, {label: "broker", title: "Broker"},
@@ -140,7 +142,8 @@ func trend() []panel {
 	var panels []panel
 	for _, m := range measures() {
 		panels = append(panels, barChart{
-			title: m.title + " by commit", unit: m.unit, group: "label_commit", series: "series", noDataText: "No valid run has --label commit=...",
+			title: m.title + " by commit", unit: m.unit, group: "label_commit", series: "series",
+			emptyIf: "no selected run is finished, valid and has --label commit=...; no such run has this measure",
 			description: m.description + " Median of the valid runs with the same commit, profile, broker and column Settings, in the order of their first runs. " +
 				"Runs of search, sweep, plan and drill are left out, and of a gate all but the candidate's.",
 			height: "quantile by (label_commit, series) (0.5, " + ofComparableRuns(m.metric) + ")",

@@ -83,7 +83,7 @@ func workerRetries() []panel {
 		},
 		graph{
 			title: "Failures by class", axis: "handler calls per second", unit: units.Short, stacked: true,
-			requiredSeries: handlerErrors, noDataText: noHandlerErrors,
+			requiredSeries: handlerErrors, emptyIf: noHandlerErrors,
 			description: "Transient and unknown errors are retried; permanent ones are parked immediately.",
 			series:      []series{{"{{result}}", peakRate(handlerErrors, "result")}},
 		},

@@ -74,12 +74,12 @@ type barChart struct {
 	title, description, unit string
 	group, series            string // the labels
 	height, order            string // instant queries, grouped by both: the bars' heights, and their sort key from left to right
-	noDataText               string // as in graph
+	emptyIf                  string // as in graph
 }
 
 func (b barChart) build(source common.DataSourceRef) cog.Builder[dashboard.Panel] {
 	return barchart.NewPanelBuilder().Title(b.title).Description(b.description).Datasource(source).Height(graphHeight).Span(graphWidth).
-		Unit(b.unit).NoValue(b.noDataText).AxisSoftMin(0).XTickLabelRotation(-45).XTickLabelMaxLength(0).
+		Unit(b.unit).NoValue(whyEmpty(b.emptyIf)).AxisSoftMin(0).XTickLabelRotation(-45).XTickLabelMaxLength(0).
 		Orientation(common.VizOrientationVertical).Tooltip(tooltip()).
 		Legend(common.NewVizLegendOptionsBuilder().DisplayMode(common.LegendDisplayModeList).Placement(common.LegendPlacementBottom).ShowLegend(true)).
 		WithTarget(tableQuery(source, 0, b.height)).WithTarget(tableQuery(source, 1, b.order)).

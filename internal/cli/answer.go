@@ -143,10 +143,20 @@ func (a *app) writeAnswer(answer *report.Answer, dir string, f *reportFlags) err
 	case f.format == "html" && f.out == "":
 		_, err := answer.HTML(a.stdout, ".")
 		return err
+	case f.format == "markdown":
+		var text bytes.Buffer
+		err := answer.Markdown(&text)
+		if errors.Is(err, report.ErrNoMarkdown) {
+			return formatOfRunsError(f.format, dir, answer)
+		}
+		if err != nil {
+			return err
+		}
+		return a.writeReport(text.Bytes(), f.out)
 	case f.format != "html" && f.format != "text":
-		return exit.InvalidUsagef("--format %s is for single runs, and %s holds the result of a %s; use html or json, or name one of its runs",
-			f.format, profile.Printable(dir), profile.Printable(answer.Command))
+		return formatOfRunsError(f.format, dir, answer)
 	}
+
 	page := cmp.Or(f.out, filepath.Join(dir, result.FileReport))
 	err := savePage(answer, page, f.out != "")
 	if errors.Is(err, report.ErrNoPage) && f.out == "" && f.format == "text" { // a sweep has a text, and keeps the page that it wrote
@@ -163,6 +173,11 @@ func (a *app) writeAnswer(answer *report.Answer, dir string, f *reportFlags) err
 		text.page = page
 	}
 	return a.printAnswer(text, true)
+}
+
+func formatOfRunsError(format, dir string, answer *report.Answer) error {
+	return exit.InvalidUsagef("--format %s is not for a %s, whose result %s holds; use html or json, or name one of its runs",
+		format, profile.Printable(answer.Command), profile.Printable(dir))
 }
 
 func repeatAdvice(dir string) string {

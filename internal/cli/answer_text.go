@@ -61,7 +61,7 @@ func (a *app) printAnswer(t answerText, verbose bool) error {
 	}
 
 	screen := t.screen(a.terminalColumns())
-	screen.Links = []terminal.Field{{Label: "Save", Text: t.save}}
+	screen.Links = []terminal.Field{terminal.SaveField(t.save)}
 	if t.profile != nil {
 		screen = screen.Reworded(t.profile.WithItemNames)
 	}

@@ -75,7 +75,7 @@ func TestPlanSection_takesThresholdsAsObjectives(t *testing.T) {
 	}
 
 	answer, code, _ = planFrom(t, thresholds, "--rate", "5")
-	_, said, _ := strings.Cut(answer.Headline(), "; the threshold latency_seconds.sojourn.p99<1ms would be missed: expected ")
+	_, said, _ := strings.Cut(answer.Headline(), "; the threshold p99<1ms would be missed: expected ")
 	if code != result.ExitPass || len(answer.Objectives) > 0 || said == "" || len(answer.MissedThresholds) != 1 {
 		t.Errorf("without the section, exit %d with %s", code, answer.Headline())
 	}

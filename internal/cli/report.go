@@ -70,7 +70,8 @@ Several runs are compared with the first. The formats are:
 
 For the directory of a search, sweep, plan, compare or gate, report prints the answer in full.
 Except for a sweep, it also renders answer.json to report.html in that directory, or to --out.
---format html prints that page, and --format json prints answer.json.
+--format html prints that page, and --format json prints answer.json. For a search, sweep or plan,
+--format markdown prints the page's first screen, which fits a pull request comment.
 
 The directory of a drill command works in every format, with the outcomes that the command gave.
 There, csv has one line per drill, and hdr has the latencies of all drills together.

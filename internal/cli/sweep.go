@@ -164,6 +164,9 @@ func (a *app) prepareSweep(cmd *cobra.Command, arg string, f *sweepFlags) (*swee
 		Name: base.Name, Axes: base.Sweep.Vary, Repeat: base.Sweep.Repeat, Pairs: f.pairs, Seed: f.seed, Budget: f.budget, StopEarly: f.stopEarly,
 		Dir: outputDir(f.out, "sweep"), Base: base,
 	}
+	s.Given, _ = loader.GivenSettings(base, f.sets, func(sets []string) (*profile.Profile, error) {
+		return loader.Parse(source, f.servers.overridesWith(sets))
+	})
 	if err := sweeprun.CheckDir(s.Dir); err != nil {
 		return nil, err
 	}

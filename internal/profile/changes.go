@@ -27,6 +27,56 @@ func (p *Profile) Changes() []Change {
 // ValueText returns the value of a key outside lists, like Change.Value. The key must exist.
 func (p *Profile) ValueText(path string) string { return changeText(path, structFieldAt(p, path)) }
 
+// TextAt returns the value of any key as the text of a profile has it, with secrets masked. It is "" for a key that the profile
+// lacks or leaves null, and for a section or a list of sections that is not empty.
+func (p *Profile) TextAt(path string) string {
+	v := reflect.ValueOf(p.Redacted())
+	for part := range strings.SplitSeq(p.IndexedPath(CanonicalPath(path)), ".") {
+		v = childOf(reflect.Indirect(v), part)
+		if !v.IsValid() || (v.Kind() == reflect.Pointer && v.IsNil()) {
+			return ""
+		}
+	}
+	return flowTextOf(reflect.Indirect(v))
+}
+
+// childOf returns the value of a key or an index, or the zero Value.
+func childOf(v reflect.Value, key string) reflect.Value {
+	switch v.Kind() {
+	case reflect.Struct:
+		if i, ok := fieldIndex(v.Type(), key); ok {
+			return v.Field(i)
+		}
+	case reflect.Slice:
+		if i, err := strconv.Atoi(key); err == nil && i >= 0 && i < v.Len() {
+			return v.Index(i)
+		}
+	case reflect.Map:
+		return v.MapIndex(reflect.ValueOf(key))
+	default:
+	}
+	return reflect.Value{}
+}
+
+func flowTextOf(v reflect.Value) string {
+	switch v.Kind() {
+	case reflect.Struct, reflect.Map:
+		return ""
+	case reflect.String:
+		return v.String()
+	case reflect.Slice:
+		items := make([]string, v.Len())
+		for i := range items {
+			if items[i] = flowTextOf(v.Index(i)); items[i] == "" {
+				return ""
+			}
+		}
+		return "[" + strings.Join(items, ", ") + "]"
+	default:
+		return scalarText(v)
+	}
+}
+
 func changesBelow(path string, v, base reflect.Value) (changes []Change) {
 	switch {
 	case slices.Contains(notSettings, path):

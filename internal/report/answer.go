@@ -111,19 +111,14 @@ func decodePage[T any](data []byte, links linker, page func(*T, linker) *answerP
 
 // answerPage is the data of answer.html. Its strings are raw; html/template escapes them.
 type answerPage struct {
-	Command    string
-	Verdict    string
-	Class      string // good, bad or warn; by default, that of the verdict
-	Headline   string
-	Name       string // name of the profile, unless the headline has it
-	Details    []string
-	Problems   []Note // cause and fix of a broken guarantee
-	Bottleneck *bottleneckView
-	Tiles      []tile
-	Timeline   *timeline
-	Sections   []section
-	Next       []series.Next
-	NextFirst  bool // Next is a remedy, so it precedes the sections
+	opening
+
+	Details   []string
+	Problems  []Note // cause and fix of a broken guarantee
+	Timeline  *timeline
+	Sections  []section
+	Next      []series.Next
+	NextFirst bool // Next is a remedy, so it precedes the sections
 }
 
 // section is a heading followed by its non-empty parts, in field order.
@@ -136,6 +131,7 @@ type section struct {
 	Hint    string // what the table leaves out
 	Code    string
 	List    []string
+	IsMain  bool // Markdown has its table and its list
 }
 
 // addSections appends the sections, leaving out those that have nothing but Title and Text.
@@ -153,6 +149,9 @@ func (p *answerPage) addSections(sections ...section) {
 // useNames replaces the paths of result.json, which the texts of answer.json have, by their names.
 func (p *answerPage) useNames() {
 	p.Headline = inWords(p.Headline)
+	for i := range p.Lead {
+		p.Lead[i].Text = inWords(p.Lead[i].Text)
+	}
 	for i, text := range p.Details {
 		p.Details[i] = inWords(text)
 	}

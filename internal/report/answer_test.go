@@ -279,12 +279,12 @@ func TestGatePageDrawsATailWhereItWasJudged(t *testing.T) {
 func TestPlanPage(t *testing.T) {
 	t.Parallel()
 	a := planAnswer()
-	contains(t, pageOf(t, a), `<p class="verdict good">MET</p>`, "<pre>--set service.count=2</pre>", "Verified by a run", "<h2>Ignored by the model</h2>", "workers.limit",
+	contains(t, pageOf(t, a), `<p class="verdict good">MET</p>`, "<pre>--set service.count=2</pre>", "verified by a run of 200 msg/s", "<bdi>Ignored by the model</bdi>", "workers.limit",
 		"<bdi>220 ms</bdi></td><td><bdi>200 ms</bdi></td><td><bdi>&#43;10 %</bdi>", "not measured", `href="./a/01/report.html"`,
 		"<h2>Draining 180,000 messages</h2>", ">drain time (s)<", "<bdi>never</bdi>", "<h2>Your service</h2>", ">instances</text>")
 	a.Verification, a.Certainty.Ignored, a.Drain = nil, nil, nil
 	page := pageOf(t, a)
-	contains(t, page, "Not verified")
+	contains(t, page, "not verified")
 	if found := regexp.MustCompile("Ignored|Predicted and measured|Draining").FindString(page); found != "" {
 		t.Errorf("an empty section is shown: %s", found)
 	}
@@ -315,5 +315,26 @@ func TestReadAnswerRefusesOtherFiles(t *testing.T) {
 		if _, err := report.ReadAnswer(dir); !errors.Is(err, report.ErrNotAnswer) {
 			t.Errorf("%.20q: %v", text, err)
 		}
+	}
+}
+
+func TestAnswerMarkdown_keepsTextAsText(t *testing.T) {
+	t.Parallel()
+	const markup = "1. **x** [a](b) <b> @team #1 | `\n```\n# h"
+	marked := planAnswer()
+	marked.Scenario = &plan.Scenario{Name: markup, Handler: markup}
+	marked.Given = []plan.Setting{{Path: "service.env.A", Value: markup, Reason: markup}}
+
+	for name, answer := range map[string]any{"search": rateAnswer(), "outage": outageAnswer(), "plan": planAnswer(), "markup": marked} {
+		text := golden.Written(t, must.Get(report.ReadAnswer(answerDir(t, answer)))(t).Markdown)
+		prose := regexp.MustCompile("(?s)```+text\n[^\n]*\n```+\n|</?(details|summary)>").ReplaceAllString(text, "")
+		if found := regexp.MustCompile(`<|@|\*\*x|[^\\]\[a|\n#|\n\d|` + "[^\\\\]`").FindString(prose); found != "" || !strings.Contains(text, "&#60;script&#62;") {
+			t.Errorf("%s: %q in\n%s", name, found, text)
+		}
+	}
+
+	err := must.Get(report.ReadAnswer(answerDir(t, gateAnswer())))(t).Markdown(io.Discard)
+	if !errors.Is(err, report.ErrNoMarkdown) {
+		t.Errorf("for a gate: %v", err)
 	}
 }

@@ -24,9 +24,8 @@ var outcomeClasses = map[string]string{
 // comparePage shows the first side, which is a set of runs, against each of the others.
 func comparePage(a *compare.Answer, links linker) *answerPage {
 	p := &answerPage{
-		Verdict:  "COMPARED",
-		Headline: fmt.Sprintf("%d comparisons with the first side", len(a.Comparisons)),
-		Next:     nextOf(a.NextWhy, a.Next),
+		opening: opening{Verdict: "COMPARED", Headline: fmt.Sprintf("%d comparisons with the first side", len(a.Comparisons))},
+		Next:    nextOf(a.NextWhy, a.Next),
 	}
 	for i := range a.Comparisons {
 		c := &a.Comparisons[i]

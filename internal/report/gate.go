@@ -13,8 +13,9 @@ import (
 // gatePage shows why the gate decided as it did and what to do, then each metric's change against
 // its limit.
 func gatePage(a *gate.Answer, links linker) *answerPage {
-	p := &answerPage{Class: cmp.Or(outcomeClasses[string(a.Status)], "warn"), Next: nextOf(a.NextWhy, a.Next)}
+	p := &answerPage{Next: nextOf(a.NextWhy, a.Next)}
 	parts := a.Parts
+	p.Class = cmp.Or(outcomeClasses[string(a.Status)], "warn")
 	p.Verdict = parts.Verdict
 	p.Headline = parts.Outcome
 	p.NextFirst = a.Status != gate.Pass

@@ -180,7 +180,7 @@ func (e *Entry) summariseAnswer(answer *Answer) error {
 			return err
 		}
 		e.Verdict = r.Answer().Verdict()
-		e.Summary = inWords(r.Answer().Conclusion()) + r.Answer().BrokenSuffix()
+		e.Summary = r.Name + ": " + inWords(r.Answer().Conclusion())
 		e.class = verdictClass(e.Verdict)
 		return nil
 	}

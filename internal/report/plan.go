@@ -2,7 +2,6 @@ package report
 
 import (
 	"cmp"
-	"slices"
 	"strconv"
 	"strings"
 
@@ -14,34 +13,18 @@ import (
 
 // planPage shows the recommendation and its confidence.
 func planPage(a *plan.Plan, links linker) *answerPage {
+	p := &answerPage{opening: planOpening(a), Timeline: planTimeline(a), Next: a.Next}
+	assumptions := assumptionsSection(a)
+	assumptions.IsMain = true
+	p.addSections(assumptions)
 	if a.Fleet != nil {
-		return fleetPage(a)
+		p.addFleetSections(a)
+		return p
 	}
-	p := &answerPage{
-		Verdict:  a.Verdict(),
-		Headline: a.Headline(),
-		Details:  planDetails(a),
-		Next:     a.Next,
-	}
-	if s := a.Scenario; s != nil {
-		p.Name = s.Name
-		p.Timeline = newTimeline(chartInput{
-			moments:    s.Timeline,
-			name:       "planned settings",
-			objective:  s.ObjectiveSeconds,
-			outageFrom: s.OutageFromSeconds,
-			outage:     a.Asked.OutageSeconds,
-		})
-	}
+
 	p.addSections(
-		section{
-			Title: "Ignored by the model",
-			Text:  []string{"The plan does not account for these settings, so any of its figures may be wrong."},
-			List:  a.Certainty.Ignored,
-		},
-		trafficSection(a.Asked.TrafficFile),
 		settingsSection(a),
-		section{Title: "Objectives", Table: objectivesTable(a)},
+		section{Title: "All objectives", Table: objectivesTable(a), List: furtherMisses(a)},
 		retriesSection(a),
 		verificationSection(a.Verification, links),
 		instancesSection(a.Instances),
@@ -50,9 +33,14 @@ func planPage(a *plan.Plan, links linker) *answerPage {
 		section{Title: "Demand on the shared servers", Table: gridOf(table.Demand(a))},
 		section{Title: "What breaks first", List: planLimits(a)},
 		daySection(a.Day),
-		section{Title: "Based on", List: planBasis(&a.Certainty)},
 	)
 	return p
+}
+
+// furtherMisses returns the reasons that the opening only counts.
+func furtherMisses(a *plan.Plan) []string {
+	misses := a.OtherMisses()
+	return asSentences(misses[min(len(misses), table.WorstShown):])
 }
 
 func retriesSection(a *plan.Plan) section {
@@ -63,26 +51,17 @@ func retriesSection(a *plan.Plan) section {
 	return s
 }
 
-// trafficSection says how a file of traffic was read, so that a reader notices a wrong column or unit.
-func trafficSection(file *plan.TrafficFile) section {
-	if file == nil {
-		return section{}
-	}
-	return section{Title: "Recorded traffic", List: append([]string{file.Name + ": " + file.Reading + "."}, asSentences(file.Notes)...)}
-}
-
 // predictionPage shows what a run of a profile would measure.
 func predictionPage(a *plan.Prediction, _ linker) *answerPage {
 	p := &answerPage{
-		Verdict:  "PREDICTED",
-		Headline: a.Headline,
-		Timeline: newTimeline(chartInput{moments: a.Timeline, name: "one simulated run"}),
+		opening:  opening{Verdict: "PREDICTED", Headline: a.Headline},
+		Timeline: newTimeline(chartInput{moments: a.Timeline, name: "one simulated run", ages: []agePanel{{}}}),
 	}
 	g := &grid{Head: []string{"figure", "predicted"}}
 	for _, row := range table.Prediction(a) {
 		g.Rows = append(g.Rows, []cell{{Text: row[0]}, {Text: row[1], Class: "prose"}})
 	}
-	p.addSections(section{Title: "What to expect", Table: g})
+	p.addSections(section{Title: "What to expect", Table: g, IsMain: true})
 	return p
 }
 
@@ -97,57 +76,11 @@ func expectedSection(a *plan.Plan) section {
 	for i := range rows {
 		rows[i] = rows[i][:2]
 	}
-	return section{Title: title, Table: gridOf(rows)}
-}
-
-// scenarioSentences completes the question of a plan for the built-in workers.
-func scenarioSentences(a *plan.Plan) []string {
-	s := a.Scenario
-	if s == nil {
-		return nil
-	}
-	lines := []string{"The handler: " + s.Handler + "."}
-	if s.Outage != "" {
-		lines = append(lines, "In the outage, "+s.Outage+".")
-	}
-	if len(a.Retries) > 0 && result.OrZero(a.Retries[0].Simulated.Parked) > 0 { // or they would look better in the chart
-		lines = append(lines, "The current settings park "+format.Count(*a.Retries[0].Simulated.Parked)+" messages, which then leave the backlog.")
-	}
-	for _, o := range a.Objectives {
-		lines = append(lines, "Objective: "+o.Expression)
-	}
-	for _, implied := range a.ImpliedObjectives() {
-		if implied.OK {
-			lines = append(lines, "Implied objective: "+implied.Text+".")
-		} else {
-			lines = append(lines, "Implied objective, missed: "+implied.Text+".")
-		}
-	}
+	s := section{Title: title, Table: gridOf(rows)}
 	if backlog := table.PeakBacklogText(a); backlog != "" {
-		lines = append(lines, "Backlog: "+backlog+".")
+		s.List = []string{"Backlog: " + backlog + "."}
 	}
-	return lines
-}
-
-func planDetails(a *plan.Plan) []string {
-	lines := append(scenarioSentences(a), asSentences(a.Misses)...)
-	if a.Offer != nil {
-		lines = append(lines, "Offer: "+table.OptionText(a.Offer)+".")
-	}
-	if a.Alternative != nil {
-		lines = append(lines, "Instead of the recommended settings: "+table.OptionText(a.Alternative)+".")
-	}
-
-	switch v := a.Verification; {
-	case v != nil && v.Met:
-		lines = append(lines, "Verified by a run: "+v.Run+".")
-	case v != nil:
-		lines = append(lines, "A run did not confirm it: "+v.Run+".")
-	case a.IsUntried():
-		lines = append(lines, "Not verified: these settings have not been run.")
-	}
-	lines = append(lines, "Confidence: "+a.Certainty.Level+".")
-	return append(lines, prefixedSentences("– ", a.Certainty.Reasons)...)
+	return s
 }
 
 func prefixedSentences(prefix string, texts []string) []string {
@@ -170,44 +103,37 @@ func gridOf(rows [][]string) *grid {
 	return g
 }
 
+// settingsSection has all settings, also those that stay. For a missed plan, they are those that came closest.
 func settingsSection(a *plan.Plan) section {
-	s := section{
-		Title: "Recommended settings",
-		Table: &grid{Head: []string{"setting", "value", "reason"}},
-		List:  a.Notes,
-	}
-	if !a.Met {
-		s.Title = "Settings"
-	}
-	for _, setting := range a.Settings {
-		s.Table.Rows = append(s.Table.Rows, []cell{{Text: cmp.Or(setting.Path, "deployment")}, {Text: setting.Value}, {Text: setting.Reason, Class: "prose"}})
-	}
+	rows := settingRows(a, a.AllSettings())
 	if a.Connections != nil {
-		s.Table.Rows = append(s.Table.Rows, textCells("database connections", a.ConnectionsText(), "opened by the handlers, per database"))
+		rows = append(rows, []string{"database connections", "", a.ConnectionsText(), "opened by the handlers, per database"})
 	}
-	if a.Scenario != nil {
-		s.Table.Head = []string{"setting", "current", "planned", "reason"}
-		for i, row := range s.Table.Rows {
-			current := cell{}
-			if i < len(a.Settings) {
-				current.Text = a.Settings[i].Current
-			}
-			s.Table.Rows[i] = slices.Insert(row, 1, current)
-		}
+
+	s := section{Title: "All settings", Table: settingsGrid(rows)}
+	if a.Verdict() == "MISSED" {
+		s.Title = "The closest settings, which still miss"
 	}
-	s.Code = table.SetFlags(a.Sets())
+	if a.Alternative != nil {
+		s.List = []string{"Instead of these: " + table.OptionText(a.Alternative) + "."}
+	}
 	return s
 }
 
+// objectivesTable returns nil if each objective has a tile.
 func objectivesTable(a *plan.Plan) *grid {
-	g := &grid{Head: []string{"objective", "outcome", "predicted"}}
-	for _, o := range a.Objectives {
-		status := table.ObjectiveStatus(a, o)
-		outcome := cell{Text: status, Class: map[string]string{"met": "good", "open": "warn", "missed": "bad"}[status]}
+	if len(a.Objectives) < maxTiles {
+		return nil
+	}
+
+	g := &grid{Head: []string{"objective", "outcome", "current", "predicted"}}
+	for _, o := range a.ObjectiveOutcomes() {
+		status := table.ObjectiveStatus(a, o.After)
+		outcome := cell{Text: status, Class: statusClass(status)}
 		if a.Verification != nil {
 			outcome.Text += " in the run"
 		}
-		g.Rows = append(g.Rows, []cell{thresholdCell(o.Expression), outcome, {Text: cmp.Or(o.Text(), "no value")}})
+		g.Rows = append(g.Rows, []cell{thresholdCell(o.Text), outcome, {Text: cmp.Or(o.Before.Text(), noValue)}, {Text: cmp.Or(o.After.Text(), "no value")}})
 	}
 	return g
 }
@@ -318,12 +244,4 @@ func daySection(day []plan.DayInterval) section {
 		g.Rows = append(g.Rows, textCells(table.DayCells(h, format.Share)...))
 	}
 	return section{Title: "Over a day", Table: g}
-}
-
-func planBasis(c *plan.Certainty) []string {
-	lines := []string{c.Hardware}
-	if len(c.Calibration) > 0 {
-		lines = append(lines, "Runs: "+strings.Join(c.Calibration, ", "))
-	}
-	return slices.DeleteFunc(slices.Concat(lines, c.Bottlenecks, prefixedSentences("Excluded: ", c.Excluded)), func(line string) bool { return line == "" })
 }

@@ -11,46 +11,24 @@ import (
 	"spillway/internal/result"
 )
 
-// fleetPage shows a fleet plan. It begins with what a budget decision needs: the number of
-// instances, one chart, and the assumptions. The settings for an engineer follow.
-func fleetPage(a *plan.Plan) *answerPage {
-	f := a.Fleet
-	p := &answerPage{
-		Verdict:  a.Verdict(),
-		Headline: asSentence(a.Headline()),
-		Name:     f.Name,
-		Details:  fleetDetails(a),
-		Timeline: newTimeline(chartInput{
-			moments:      f.Timeline,
-			name:         "fixed fleet",
-			hasInstances: true,
-			objective:    f.ObjectiveSeconds,
-			outageFrom:   f.OutageFromSeconds,
-			outage:       a.Asked.OutageSeconds,
-		}),
+// addFleetSections adds the details of a fleet plan, for an engineer.
+func (p *answerPage) addFleetSections(a *plan.Plan) {
+	p.NextFirst = len(a.MissingRunSets) > 0
+	if !p.NextFirst {
+		p.Next = nil
 	}
-	if len(a.MissingRunSets) > 0 {
-		p.Next = a.Next
-		p.NextFirst = true
-	}
+
 	measured := "Instances: " + strings.Join(table.InstanceTexts(a), "; ") + ". All else is simulated from that."
 	p.addSections(
-		section{Title: "Assumptions", List: slices.Concat(f.Assumptions, asSentences(a.Caveats()))},
-		trafficSection(a.Asked.TrafficFile),
-		section{Title: "What to set", Table: gridOf(table.Fleet(a)), List: fleetSettings(a)},
+		section{Title: "The fleet", Table: gridOf(table.Fleet(a)), List: slices.Concat(furtherMisses(a), fleetDetails(a.Fleet), fleetSettings(a))},
 		section{Title: "What breaks first", List: asSentences(table.HeadroomTexts(a))},
 		section{
 			Title: "Demand on the shared servers",
 			Table: gridOf(table.Demand(a)),
 			List:  asSentences(table.DiskTexts(a)),
 		},
-		section{Title: "Measured", List: slices.Concat(
-			[]string{measured + " The test machine: " + a.Certainty.Hardware + "."},
-			verificationSentences(a.Verification),
-			prefixedSentences("Excluded: ", a.Certainty.Excluded),
-		)},
+		section{Title: "Measured", List: append([]string{measured}, verificationSentences(a.Verification)...)},
 	)
-	return p
 }
 
 func asSentences(texts []string) (out []string) {
@@ -60,12 +38,7 @@ func asSentences(texts []string) (out []string) {
 	return out
 }
 
-func fleetDetails(a *plan.Plan) []string {
-	lines := asSentences(slices.Concat(a.Misses, a.Notes))
-	f := a.Fleet
-	if a.Undecided != "" {
-		lines = append(lines, "Not confirmed: "+a.Undecided+".")
-	}
+func fleetDetails(f *plan.Fleet) (lines []string) {
 	if len(f.Sizes) == 2 {
 		lines = append(lines, fmt.Sprintf("Without the outage, %s would be enough.", format.Count(f.Sizes[0].Instances)))
 	}

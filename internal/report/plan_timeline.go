@@ -6,20 +6,24 @@ import (
 	"maps"
 	"slices"
 	"strings"
+	"time"
 
+	"spillway/internal/analysis/format"
 	"spillway/internal/analysis/plan"
+	"spillway/internal/profile"
 	"spillway/internal/result"
 )
 
 // timeline is one chart of panels that share their time axis. Positions are percentages.
 type timeline struct {
-	Panels       []timelinePanel
-	Ticks        []tick
-	Outage       *extent
-	Name, Other  string // of the two lines; Other is "" if there is one
-	HasObjective bool
-	Start        string // how far into the traffic the chart begins, or ""
+	Panels []timelinePanel
+	Ticks  []tick
+	Outage *extent
+	Legend []timelineKey
+	Start  string // where in the traffic the chart begins, or ""
 }
+
+type timelineKey struct{ Class, Name string }
 
 type timelinePanel struct {
 	Title string
@@ -32,14 +36,86 @@ type timelineLine struct {
 	Points string // of an SVG polyline
 }
 
+// The classes of the lines. A panel draws them in the order of these names, so the plan is on top.
+const (
+	loadLine     = "c-blue"
+	baselineLine = "c-grey"
+	limitLine    = "c-orange dashed"
+	scaledLine   = "c-purple"
+	plannedLine  = "c-teal"
+)
+
 // chartInput is what a timeline shows. Its times are in seconds.
 type chartInput struct {
 	moments      []plan.Moment
-	name         string // of Moment.Fixed
+	name         string       // of Moment.Fixed
+	baseline     []plan.State // by moment; may be empty
 	hasInstances bool
-	objective    float64 // 0 for none
+	ages         []agePanel
 	outageFrom   *float64
 	outage       float64
+	traffic      *plan.TrafficFile // may be nil
+}
+
+// agePanel charts the oldest age of a class, or of all messages if that is "".
+type agePanel struct {
+	class string
+	limit profile.Threshold // the zero value for none
+}
+
+// planTimeline returns the chart of a plan, or nil if it has none.
+func planTimeline(a *plan.Plan) *timeline {
+	in := chartInput{
+		moments: a.Moments(), name: "planned settings", baseline: a.Baseline().Timeline, ages: agePanelsOf(a),
+		outage: a.Asked.OutageSeconds, traffic: a.Asked.TrafficFile,
+	}
+	if a.Verdict() == "MISSED" {
+		in.name = "closest settings"
+	}
+
+	switch {
+	case a.Fleet != nil:
+		in.name = "fixed fleet"
+		in.hasInstances = true
+		in.outageFrom = a.Fleet.OutageFromSeconds
+	case a.Scenario != nil:
+		in.outageFrom = a.Scenario.OutageFromSeconds
+	}
+	return newTimeline(in)
+}
+
+// agePanelsOf returns a panel for each class that an objective names. That of all messages would only repeat the oldest
+// class, so it then needs a limit of its own.
+func agePanelsOf(a *plan.Plan) (panels []agePanel) {
+	for _, class := range a.WorstClasses(plan.ChartedClasses) {
+		if moments := a.Moments(); len(moments) > 0 && hasKey(moments[0].Fixed.ClassAges, class) {
+			panels = append(panels, agePanel{class, limitOnAge(a, class)})
+		}
+	}
+	if total := limitOnAge(a, ""); total.Op != "" || len(panels) == 0 {
+		panels = slices.Insert(panels, 0, agePanel{limit: total})
+	}
+	return panels
+}
+
+func hasKey(ages map[string]float64, class string) bool {
+	_, ok := ages[class]
+	return ok
+}
+
+// limitOnAge returns the objective that the oldest age of a class, or of all messages, can be held against. A backlog is as old
+// as its drain has lasted.
+func limitOnAge(a *plan.Plan, class string) profile.Threshold {
+	objectives := a.ObjectiveOutcomes()
+	for _, prefix := range []string{plan.OldestPath, "latency_seconds.sojourn.", plan.DrainPath} {
+		for _, o := range objectives {
+			owner, path := result.SplitClass(o.Path)
+			if owner == class && strings.HasPrefix(path, prefix) && strings.HasPrefix(o.Op, "<") && o.Value > 0 {
+				return o.Threshold
+			}
+		}
+	}
+	return profile.Threshold{}
 }
 
 // newTimeline returns the chart of a scenario, or nil if it has none.
@@ -48,61 +124,172 @@ func newTimeline(in chartInput) *timeline {
 	if len(moments) < 2 || !(moments[1].Seconds > moments[0].Seconds) {
 		return nil
 	}
+	if len(in.baseline) != len(moments) {
+		in.baseline = nil
+	}
+
 	start := moments[0].Seconds
 	span := (moments[1].Seconds - start) * float64(len(moments))
-	unit, name := timeUnit(span)
-	t := &timeline{Name: in.name, HasObjective: in.objective > 0}
-	if moments[0].Scaled != nil {
-		t.Other = "with the autoscaler"
-	} else if moments[0].Current != nil {
-		t.Other = "current settings"
-	}
-	if start > 0 {
-		t.Start = result.DurationText(start)
-	}
-	for _, at := range newScale([]float64{span / unit}, false).ticks {
-		if at*unit <= span {
-			t.Ticks = append(t.Ticks, tick{At: percentOf(at * unit / span), Text: result.NumberText(at) + " " + name})
+	t := &timeline{Legend: in.legend(), Panels: in.panels()}
+	if date := in.traffic.DateText(start); date != "" {
+		t.Start = date
+		t.Ticks = dateTicks(in.traffic, start, span)
+	} else {
+		t.Ticks = durationTicks(span)
+		if start > 0 {
+			t.Start = result.DurationText(start) + " into the traffic"
 		}
 	}
+
 	if in.outageFrom != nil {
 		from := *in.outageFrom - start
 		t.Outage = extentBetween(percentOf(from/span), percentOf(min(1, (from+in.outage)/span)))
 	}
-	t.addPanels(in)
 	return t
 }
 
-func (t *timeline) addPanels(in chartInput) {
-	moments := in.moments
-	values := func(of func(*plan.Moment) float64) (all []float64) {
-		for i := range moments {
-			all = append(all, of(&moments[i]))
+func durationTicks(span float64) (ticks []tick) {
+	unit, name := timeUnit(span)
+	for _, at := range newScale([]float64{span / unit}, false).ticks {
+		if at*unit <= span {
+			ticks = append(ticks, tick{At: percentOf(at * unit / span), Text: result.NumberText(at) + " " + name})
 		}
-		return all
 	}
-	states := func(of func(*plan.State) float64) map[string][]float64 {
-		lines := map[string][]float64{"c-teal": values(func(m *plan.Moment) float64 { return of(&m.Fixed) })}
-		if t.Other != "" {
-			lines["c-purple"] = values(func(m *plan.Moment) float64 { return of(cmp.Or(m.Scaled, m.Current, &m.Fixed)) })
+	return ticks
+}
+
+// dateTicks returns ticks at round times of day. start and span are seconds of the traffic, which has dates.
+func dateTicks(traffic *plan.TrafficFile, start, span float64) (ticks []tick) {
+	const maxTicks = 4 // more would not fit on a phone
+	steps := []time.Duration{
+		10 * time.Second, time.Minute, 5 * time.Minute, 15 * time.Minute, time.Hour, 3 * time.Hour, 6 * time.Hour,
+		plan.Day, 2 * plan.Day, 7 * plan.Day, 28 * plan.Day,
+	}
+	i := slices.IndexFunc(steps, func(step time.Duration) bool { return span <= maxTicks*step.Seconds() })
+	if i < 0 {
+		return nil
+	}
+
+	step := steps[i]
+	layout := "15:04"
+	switch {
+	case step >= plan.Day:
+		layout = "2 Jan"
+	case step < time.Minute:
+		layout = time.TimeOnly
+	}
+
+	first, _ := traffic.DateAt(start)
+	round := min(step, plan.Day)
+	for at := first.Add(round - 1).Truncate(round).Sub(first).Seconds(); at <= span; at += step.Seconds() {
+		date, _ := traffic.DateAt(start + at)
+		ticks = append(ticks, tick{At: percentOf(at / span), Text: date.Round(time.Second).Format(layout)})
+	}
+	return ticks
+}
+
+func (in *chartInput) legend() []timelineKey {
+	keys := []timelineKey{{plannedLine, in.name}}
+	if in.moments[0].Scaled != nil {
+		keys = append(keys, timelineKey{scaledLine, "with the autoscaler"})
+	}
+	if in.baseline != nil {
+		keys = append(keys, timelineKey{baselineLine, "current settings"})
+	}
+	if slices.ContainsFunc(in.ages, func(p agePanel) bool { return p.limit.Op != "" }) {
+		keys = append(keys, timelineKey{limitLine, "limit"})
+	}
+	return keys
+}
+
+// panels returns the ages first, since the objectives are about them.
+func (in *chartInput) panels() (panels []timelinePanel) {
+	for _, age := range in.ages {
+		panels = append(panels, in.agePanel(age))
+	}
+	panels = append(panels, countPanel("Backlog (messages)", in.lines(func(s *plan.State) float64 { return s.Backlog })))
+	if in.hasInstances {
+		panels = append(panels, countPanel("Instances", in.lines(func(s *plan.State) float64 { return float64(s.Instances) })))
+	}
+
+	load := make([]float64, len(in.moments))
+	for i := range in.moments {
+		load[i] = in.moments[i].RatePerSecond
+	}
+	return append(panels, countPanel("Load (msg/s)", map[string][]float64{loadLine: load}))
+}
+
+// lines returns a value of each kind of state that the chart has, by the class of its line.
+func (in *chartInput) lines(value func(*plan.State) float64) map[string][]float64 {
+	lines := map[string][]float64{}
+	for i := range in.moments {
+		m := &in.moments[i]
+		lines[plannedLine] = append(lines[plannedLine], value(&m.Fixed))
+		if in.moments[0].Scaled != nil {
+			lines[scaledLine] = append(lines[scaledLine], value(cmp.Or(m.Scaled, &m.Fixed)))
 		}
-		return lines
+		if in.baseline != nil {
+			lines[baselineLine] = append(lines[baselineLine], value(&in.baseline[i]))
+		}
 	}
-	oldest := slices.Max(values(func(m *plan.Moment) float64 { return m.Fixed.OldestSeconds }))
-	unit, name := timeUnit(cmp.Or(in.objective, oldest))
-	ages := states(func(s *plan.State) float64 { return s.OldestSeconds / unit })
-	if objective := in.objective; objective > 0 {
-		ages["c-orange dashed"] = values(func(*plan.Moment) float64 { return objective / unit })
+	return lines
+}
+
+// agePanel has a logarithmic axis if a linear one would hide the plan and its limit below another line.
+func (in *chartInput) agePanel(panel agePanel) timelinePanel {
+	const maxLinearRatio = 20
+	title := result.Joined(" of ", "Oldest message", panel.class)
+	lines := in.lines(func(s *plan.State) float64 {
+		if panel.class == "" {
+			return s.OldestSeconds
+		}
+		return s.ClassAges[panel.class]
+	})
+
+	ofInterest := cmp.Or(panel.limit.Value, slices.Max(lines[plannedLine]))
+	if _, path := result.SplitClass(panel.limit.Path); path != "" {
+		lines[limitLine] = slices.Repeat([]float64{panel.limit.Value}, len(in.moments))
+		title += "; " + format.ShortName(path) + " " + limitText(panel.limit)
 	}
-	t.Panels = []timelinePanel{
-		newPanel("Load (msg/s)", map[string][]float64{"c-blue": values(func(m *plan.Moment) float64 { return m.RatePerSecond })}),
-		newPanel("Instances", states(func(s *plan.State) float64 { return float64(s.Instances) })),
-		newPanel("Backlog (messages)", states(func(s *plan.State) float64 { return s.Backlog })),
-		newPanel("Oldest message ("+name+")", ages),
+
+	highest := highestOf(lines)
+	if ofInterest > 0 && highest > maxLinearRatio*ofInterest {
+		y := newScale([]float64{max(ofInterest/maxLinearRatio, 1/maxPlotted), highest}, true)
+		return newPanel(title+" (log scale)", lines, y, []float64{y.ticks[0], y.ticks[len(y.ticks)/2], y.ticks[len(y.ticks)-1]}, briefDurationText)
 	}
-	if !in.hasInstances {
-		t.Panels = slices.Delete(t.Panels, 1, 2)
+
+	unit, _ := timeUnit(highest)
+	y := newScale([]float64{highest / unit}, false)
+	for i := range y.ticks {
+		y.ticks[i] *= unit
 	}
+	return newPanel(title, lines, y, endsAndMiddle(y), briefDurationText)
+}
+
+func briefDurationText(seconds float64) string {
+	if seconds > 0 && seconds < 1 {
+		return result.NumberText(seconds*1e3) + " ms"
+	}
+	unit, name := timeUnit(1.5 * seconds)
+	return result.NumberText(seconds/unit) + " " + name
+}
+
+func countPanel(title string, lines map[string][]float64) timelinePanel {
+	y := newScale([]float64{max(1, highestOf(lines))}, false)
+	return newPanel(title, lines, y, endsAndMiddle(y), result.NumberText)
+}
+
+func highestOf(lines map[string][]float64) (highest float64) {
+	for _, values := range lines {
+		highest = max(highest, slices.Max(values))
+	}
+	return highest
+}
+
+// endsAndMiddle returns the ticks of a linear axis that fit a panel.
+func endsAndMiddle(y scale) []float64 {
+	top := y.ticks[len(y.ticks)-1]
+	return []float64{0, top / 2, top}
 }
 
 // timeUnit returns the largest unit of which a time has at least three.
@@ -118,22 +305,19 @@ func timeUnit(seconds float64) (unit float64, name string) {
 }
 
 // newPanel draws lines, given by their classes.
-func newPanel(title string, lines map[string][]float64) timelinePanel {
-	highest := []float64{1}
-	for _, values := range lines {
-		highest = append(highest, slices.Max(values))
-	}
-	y := newScale(highest, false)
+func newPanel(title string, lines map[string][]float64, y scale, ticks []float64, text func(float64) string) timelinePanel {
 	p := timelinePanel{Title: title}
-	top := y.ticks[len(y.ticks)-1]
-	for _, at := range []float64{0, top / 2, top} {
-		p.Ticks = append(p.Ticks, tick{At: percentOf(1 - y.position(at)), Text: result.NumberText(at)})
+	for _, at := range ticks {
+		p.Ticks = append(p.Ticks, tick{At: percentOf(1 - y.position(at)), Text: text(at)})
 	}
+
+	bottom := y.ticks[0]
+	top := y.ticks[len(y.ticks)-1]
 	for _, class := range slices.Sorted(maps.Keys(lines)) {
 		var points strings.Builder
 		values := lines[class]
 		for i, value := range values {
-			fmt.Fprintf(&points, "%g,%g ", percentOf(float64(i)/float64(len(values)-1)), percentOf(1-y.position(max(0, min(value, top)))))
+			fmt.Fprintf(&points, "%g,%g ", percentOf(float64(i)/float64(len(values)-1)), percentOf(1-y.position(max(bottom, min(value, top)))))
 		}
 		p.Lines = append(p.Lines, timelineLine{class, points.String()})
 	}

@@ -11,7 +11,7 @@ import (
 )
 
 func searchPage(verdict string, s *search.Summary) *answerPage {
-	return &answerPage{Verdict: verdict, Name: s.Name, Headline: s.Headline, Details: s.Details, Next: s.Next}
+	return &answerPage{opening: opening{Verdict: verdict, Name: s.Name, Headline: s.Headline}, Details: s.Details, Next: s.Next}
 }
 
 // ratePage shows latency and goodput (messages processed per second) against the offered rate.
@@ -28,13 +28,14 @@ func ratePage(r *search.RateReport, links linker) *answerPage {
 			"End-to-end latency (sojourn) is the time from when a message was due until it was processed. " +
 				"A hollow dot is a rate that failed, and the shading begins at the lowest of them.",
 		}},
-		section{Title: "Predicted effect of the advice", Table: predictionTable(r.Advice)},
+		section{Title: "Predicted effect of the advice", Table: predictionTable(r.Advice), IsMain: true},
 		section{
-			Title: "Tested rates",
-			Table: rateTable(r.Rates, links),
-			Text:  []string{"Each value is the median of the runs at that rate."},
+			Title:  "Tested rates",
+			Table:  rateTable(r.Rates, links),
+			Text:   []string{"Each value is the median of the runs at that rate."},
+			IsMain: true,
 		},
-		section{Title: "Notes", List: r.Summary.Notes},
+		section{Title: "Notes", List: r.Summary.Notes, IsMain: true},
 	)
 	return p
 }
@@ -148,9 +149,10 @@ func outagePage(r *search.OutageReport, links linker) *answerPage {
 		}
 		p.Tiles = append(p.Tiles, t)
 		p.addSections(section{
-			Title: r.Fault + " at " + format.Rate(l.Rate),
-			Plots: plotViews(recoveryPlot(&l)),
-			Table: outageTable(l.Probes, links),
+			Title:  r.Fault + " at " + format.Rate(l.Rate),
+			Plots:  plotViews(recoveryPlot(&l)),
+			Table:  outageTable(l.Probes, links),
+			IsMain: true,
 			Text: []string{
 				"Recovery is the time from the end of the outage until the system was back to normal. " +
 					"A hollow dot is a run that failed, and a run without a recovery has no dot. " +
@@ -158,7 +160,7 @@ func outagePage(r *search.OutageReport, links linker) *answerPage {
 			},
 		})
 	}
-	p.addSections(section{Title: "Notes", List: r.Summary.Notes})
+	p.addSections(section{Title: "Notes", List: r.Summary.Notes, IsMain: true})
 	return p
 }
 

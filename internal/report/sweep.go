@@ -16,21 +16,20 @@ import (
 // sweepView is the data of sweep.html. Its strings are raw; html/template escapes them.
 type sweepView struct {
 	heatLayout
-	Verdict, Class string
-	Title          string
-	Measures       *grid        // the best cells with the four measures; nil if no run is valid
-	Others         int          // cells that Measures and Charts leave out
-	Curves         *sweepCurves // nil unless a number is varied
-	Charts         []*ranking   // the objective that distinguishes the cells, and the retry storm if there was one
-	Conditions     []Note       // the load and the faults
-	Lead           noteList     // what qualifies the recommendation
-	Reasons        []string     // the same in full
-	Maps           []heatMap
-	Alike          string       // the objectives without a heat map, since their cells do not differ
-	Tables         []sweepTable // all cells; one table with all columns would be wider than the page
-	Legend         []string
-	Notes          []string
-	Next           []series.Next
+	opening
+
+	Measures *grid        // the best cells with the four measures; nil if no run is valid
+	Others   int          // cells that Measures and Charts leave out
+	Curves   *sweepCurves // nil unless a number is varied
+	Charts   []*ranking   // the objective that distinguishes the cells, and the retry storm if there was one
+	Remarks  noteList     // what qualifies the recommendation
+	Reasons  []string     // the same in full
+	Maps     []heatMap
+	Alike    string       // the objectives without a heat map, since their cells do not differ
+	Tables   []sweepTable // all cells; one table with all columns would be wider than the page
+	Legend   []string
+	Notes    []string
+	Next     []series.Next
 }
 
 // heatMap shows one objective, a metric that the sweep optimises, for each combination of two
@@ -69,25 +68,27 @@ func newSweepView(r *sweep.Report) *sweepView {
 	heat := heatLayoutOf(r)
 	v := &sweepView{
 		heatLayout: heat,
-		Verdict:    answer.Verdict(),
-		Class:      verdictClass(answer.Verdict()),
-		Title:      inWords(answer.Conclusion()),
+		opening:    sweepOpening(r),
 		Measures:   measuresGrid(r),
 		Others:     max(0, len(r.Rows)-maxBars),
 		Curves:     sweepCurvesOf(r),
 		Charts:     slices.DeleteFunc([]*ranking{rankingOf(r), stormRankingOf(r)}, func(chart *ranking) bool { return chart == nil }),
-		Conditions: sweepConditions(r),
+		Remarks:    sweepRemarks(r),
 		Reasons:    answer.Explanation(),
 		Tables:     allCellsTables(r),
 		Legend:     table.SweepLegend(r),
 		Notes:      answer.Notes(),
 		Next:       r.Next,
 	}
-	for _, f := range terminal.SweepRemarks(r) {
-		v.Lead.add(f.Label, f.Text)
-	}
 	v.addHeatMaps(r, heat)
 	return v
+}
+
+func sweepRemarks(r *sweep.Report) (notes noteList) {
+	for _, f := range terminal.SweepRemarks(r) {
+		notes.add(f.Label, f.Text)
+	}
+	return notes
 }
 
 // allCellsTables returns a table with the settings and measures of every cell, and one with its
@@ -114,7 +115,15 @@ func measuresGrid(r *sweep.Report) *grid {
 	for i := range settings { // whole keys would push the outcomes off the page
 		settings[i].Title = settings[i].Short
 	}
-	columns := slices.Concat(settings, table.SweepMeasures(r), []table.SweepColumn{table.SweepOutcomes(r)})
+	measures := table.SweepMeasures(r)
+	objectives := slices.DeleteFunc(table.SweepObjectives(r), func(c table.SweepColumn) bool { return !c.Ranks && !r.HasThreshold(c.Path) })
+	metrics := slices.Concat(measures, objectives, table.SweepThresholds(r, slices.Concat(measures, objectives)))
+
+	// On a narrow screen, the first columns must tell why a cell has won.
+	decides := func(c table.SweepColumn) bool { return c.Ranks || r.HasThreshold(c.Path) }
+	deciding := slices.DeleteFunc(slices.Clone(metrics), func(c table.SweepColumn) bool { return !decides(c) })
+	columns := slices.Concat(settings, deciding, slices.DeleteFunc(metrics, decides), []table.SweepColumn{table.SweepOutcomes(r)})
+
 	best := bestCells(r)
 	rows := table.SweepRows(columns, best)
 	g := &grid{Head: rows[0]}

@@ -28,8 +28,9 @@ func pageOfAxes(t *testing.T, axes ...profile.Axis) string {
 func TestSweepPage_leadsWithMeasures(t *testing.T) {
 	t.Parallel()
 	page := pageOfAxes(t, profile.Axis{Key: "inbox.strategy", Values: []string{"statement", "batch"}})
-	_, body, _ := strings.Cut(page, "<main>")
+	_, body, _ := strings.Cut(page, `<div class="measures">`)
 	first, _, _ := strings.Cut(body, "</table>")
+	contains(t, first, `"col">Inbox throughput (/s)</th><th scope="col">End-to-end latency p99<`) // they rank the cells
 	for _, m := range result.Measures() {
 		contains(t, first, m.Name)
 	}
@@ -64,7 +65,7 @@ func TestSweepPage_showsLoadFaultAndStorm(t *testing.T) {
 	}
 	chart := "<strong>" + result.RetryStormName + "</strong>"
 	contains(t, golden.Rendered(t, report.Sweep, sweeptest.Report(axes, runs...)),
-		"20 msg/s for 6.00 s.", "workers.fail for 3.00 s, 500 ms into the load.", chart, `width: 25%"></span></span><span class="value">175/s`)
+		"; 20 msg/s for 6.00 s<", "workers.fail for 3.00 s, 500 ms into the load.", chart, `width: 25%"></span></span><span class="value">175/s`)
 	if strings.Contains(pageOfAxes(t, axes...), chart) {
 		t.Error("a sweep without retries has a chart of the storm")
 	}

@@ -54,6 +54,18 @@ type view struct {
 // the line that qualifies the value, such as "p99".
 type tile struct {
 	Name, Anchor, Value, Unit, Statistic string
+
+	// These are set for the figure of a plan or a sweep.
+	Before string // with the settings of the user's profile
+	Limit  string // with its operator; may be ""
+	Status string // of the limit: met, missed or open
+}
+
+// Class returns the class of the tile's Status.
+func (t tile) Class() string { return statusClass(t.Status) }
+
+func statusClass(status string) string {
+	return map[string]string{"met": "good", "open": "warn", "missed": "bad"}[status]
 }
 
 func newView(r *Run) view {

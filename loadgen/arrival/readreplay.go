@@ -69,6 +69,6 @@ type Recording struct {
 // ErrOrder, ErrLongSpan, ErrLongReplay, or an error of package textfile. A file without times gives
 // ErrNoTimes.
 func ReadReplay(r io.Reader) (Recording, error) {
-	arrivals, err := recording.ReadArrivals(r)
-	return Recording(arrivals), err
+	a, err := recording.ReadArrivals(r)
+	return Recording{Times: a.Times, Column: a.Column, Unit: a.Unit, Guessed: a.Guessed, Whole: a.Whole, Moments: a.Moments}, err
 }

@@ -62,6 +62,11 @@ type Plan struct {
 	Verification   *Verification `json:"verification"`         // null if no run has verified the plan
 	Next           []series.Next `json:"next"`
 
+	// Given has each --set that is a setting of the system, and no condition of the test. Before is the profile without them.
+	// Both are missing in plans of earlier releases.
+	Given  []Setting `json:"given,omitempty"`
+	Before *Baseline `json:"before,omitempty"`
+
 	// MissedThresholds are those of the profile that are no objectives, and that the settings are expected to miss.
 	MissedThresholds []result.ThresholdOutcome `json:"missed_thresholds,omitempty"`
 
@@ -116,6 +121,7 @@ func New(req Request) *Plan {
 		},
 		Objectives:     []result.ThresholdOutcome{},
 		Settings:       []Setting{},
+		Given:          req.Given,
 		Notes:          notes,
 		Differences:    []string{},
 		Limits:         []Limit{},
@@ -189,7 +195,7 @@ func (p *Plan) ImpliedObjectives() []Implied {
 
 // Option is settings other than the plan's.
 type Option struct {
-	Name      string   `json:"name,omitempty"` // the remedies of an alternative, in words
+	Name      string   `json:"name,omitempty"` // its remedies in words; "" for an offer of an earlier release
 	Sets      []string `json:"sets"`           // as arguments of --set
 	Outcome   string   `json:"outcome"`        // their main figures in words, and what they give up
 	Simulated Figures  `json:"simulated"`
@@ -229,6 +235,37 @@ type TrafficFile struct {
 	Name    string   `json:"name"`    // without its directory
 	Reading string   `json:"reading"` // its rows, columns and units
 	Notes   []string `json:"notes"`   // its length, mean and peak, and then what was filled in, corrected or left out
+
+	Start *time.Time `json:"start,omitempty"` // of its first row; null if its times are no dates
+	IsUTC bool       `json:"utc,omitempty"`   // otherwise the file has no zone, and Start is as written
+	Days  []int      `json:"days,omitempty"`  // those of a long file that the plan has joined, from 1
+}
+
+// DateAt returns the date of a second of the planned traffic. It returns false if f is nil, or has no dates.
+func (f *TrafficFile) DateAt(second float64) (time.Time, bool) {
+	if f == nil || f.Start == nil {
+		return time.Time{}, false
+	}
+
+	at := seconds(second)
+	if len(f.Days) > 0 {
+		joined := max(0, min(int(at/Day), len(f.Days)-1))
+		at += time.Duration(f.Days[joined]-1-joined) * Day
+	}
+	return f.Start.Add(at), true
+}
+
+// DateText formats DateAt, or returns "".
+func (f *TrafficFile) DateText(second float64) string {
+	date, ok := f.DateAt(second)
+	switch {
+	case !ok:
+		return ""
+	case f.IsUTC:
+		return date.Format("Mon 2 Jan 2006 15:04") + " UTC"
+	default:
+		return date.Format("Mon 2 Jan 2006 15:04")
+	}
 }
 
 // Setting is a profile key with its recommended value and the reason for it.
@@ -236,8 +273,10 @@ type Setting struct {
 	Path    string `json:"path"`
 	Value   string `json:"value"`
 	Reason  string `json:"reason"`
-	Current string `json:"current,omitempty"` // the value before the plan, for the built-in workers
+	Current string `json:"current,omitempty"` // the value before the plan, but after --set, for the built-in workers
 	Queue   string `json:"queue,omitempty"`   // the item of topology.queues whose workers it is for
+	// Before is the value in Plan.Before, if that is not Current. It is "" if there is none, or if it is unknown.
+	Before *string `json:"before,omitempty"`
 }
 
 // Figures are the numbers that a plan predicts. A null is unknown or does not apply.

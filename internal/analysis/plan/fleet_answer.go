@@ -1,7 +1,6 @@
 package plan
 
 import (
-	"cmp"
 	"fmt"
 
 	"spillway/internal/analysis/format"
@@ -95,33 +94,6 @@ type Usage struct {
 	Messages *float64 `json:"messages"` // deliveries, and the service's publishes
 	Commits  *float64 `json:"commits"`
 	WALBytes *float64 `json:"wal_bytes"`
-}
-
-// fleetHeadline states the decision in one sentence.
-func (p *Plan) fleetHeadline() string {
-	question := p.Fleet.Traffic
-	if asked := &p.Asked; asked.OutageSeconds > 0 {
-		question += " and a " + cmp.Or(asked.OutageOf, OfDatabase) + " outage of " + RoundText(asked.OutageSeconds)
-	}
-	size := p.Fleet.Size()
-	objective := "every message is handled"
-	if limit := p.Fleet.ObjectiveSeconds; limit > 0 {
-		objective = "no message waits longer than " + RoundText(limit)
-	}
-	switch {
-	case len(p.MissingRunSets) > 0:
-		return "another run is needed to plan for " + question
-	case size == nil:
-		return fmt.Sprintf("no number of instances was found with which %s, in %s", objective, question)
-	case len(p.Misses) > 0:
-		return fmt.Sprintf("%s would miss an objective in %s", InstancesText(size.Instances), question)
-	case p.Met:
-		return fmt.Sprintf("run %s, and %s in %s", InstancesText(size.Instances), objective, question)
-	case p.Assumption != "":
-		return fmt.Sprintf("%s may be enough for %s, if %s", InstancesText(size.Instances), question, p.Assumption)
-	default:
-		return fmt.Sprintf("%s may be enough for %s, but it is not confirmed that %s", InstancesText(size.Instances), question, objective)
-	}
 }
 
 // ConnectionsText returns the database connections beside their limit, or "" if they are unknown.

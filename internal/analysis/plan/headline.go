@@ -3,180 +3,242 @@ package plan
 import (
 	"cmp"
 	"fmt"
-	"strconv"
+	"math"
+	"slices"
 	"strings"
 
 	"spillway/internal/analysis/compare"
 	"spillway/internal/analysis/format"
+	"spillway/internal/profile"
 	"spillway/internal/result"
 )
 
-// Headline summarises the request and the recommendation in one line. A stored plan does not name
-// its kind, so that follows from its fields. There are three kinds:
-//   - A fleet, for a user's service in varying traffic, or in an outage if the service has no retry delays.
-//   - The retry settings of a user's service, for an outage at a constant rate.
-//   - A number of built-in workers or of instances. This headline also serves a plan that found no retry settings.
-//
-// It ends with the first threshold that is expected to be missed.
-func (p *Plan) Headline() string {
-	if len(p.MissedThresholds) == 0 {
-		return p.recommendation()
+// Headline says in at most format.MaxHeadline runes what to change and what that brings, or else what is missed. It reads
+// only the fields of the plan, so it also serves a stored one.
+func (p *Plan) Headline() string { return p.HeadlineWith("") }
+
+// HeadlineWith is Headline with a further short reservation, which may be "".
+func (p *Plan) HeadlineWith(reservation string) string {
+	suffix := result.Joined("; ", p.missedThresholdsText(), reservation)
+	if suffix != "" {
+		suffix = "; " + suffix
 	}
+
+	switch {
+	case len(p.MissingRunSets) > 0:
+		return "Another run is needed" + suffix
+	case p.Verdict() == "MISSED":
+		return p.missedHeadline()
+	case len(p.Settings) == 0:
+		return "The runs do not show which settings are enough" + suffix
+	}
+
+	h := format.Headline{Outcomes: p.outcomeWords(), Suffix: suffix}
+	h.Changes, h.Qualifier = p.changeWords()
+	if p.Undecided != "" {
+		h.Qualifier += " may be enough"
+	}
+	if p.Undecided != "" && p.Assumption != "" {
+		h.Suffix = ", if " + p.Assumption + suffix
+	}
+	return h.String()
+}
+
+// missedThresholdsText names the first threshold that is expected to be missed, or returns "".
+func (p *Plan) missedThresholdsText() string {
+	if len(p.MissedThresholds) == 0 {
+		return ""
+	}
+
 	first := p.MissedThresholds[0]
-	text := p.recommendation() + "; the threshold " + first.Expression + " would be missed: expected " + first.Text()
+	text := "the threshold " + profile.WithShortNames(first.Expression) + " would be missed: expected " + first.Text()
 	if others := len(p.MissedThresholds) - 1; others > 0 {
 		text += ", and so would " + result.Plural(others, "other")
 	}
 	return text
 }
 
-func (p *Plan) recommendation() string {
-	if p.Fleet != nil {
-		return p.fleetHeadline()
-	}
-	foundSettings := len(p.Settings) > 0
-	if p.ChoosesServiceRetries() && foundSettings {
-		return p.questionText() + ": " + p.retryAdvice()
-	}
-	return p.questionText() + ": " + p.settingsAdvice()
-}
+// changeWords names the changes. If the number of workers is none of them, the qualifier has it.
+func (p *Plan) changeWords() (words []string, qualifier string) {
+	workers, noun := p.TotalWorkers()
+	total := result.Plural(workers, noun)
+	givesTotal := len(p.QueueNames()) > format.MaxQueuesNamed || (noun == "worker" && workers != p.sumOfCounts(workersCountKey))
 
-// questionText describes the requested load and outage.
-func (p *Plan) questionText() string {
-	asked := &p.Asked
-	question := format.Rate(asked.RatePerSecond)
-	if asked.SizeBytes > 0 {
-		question += " of " + format.Count(asked.SizeBytes) + " bytes"
+	var changes []format.SettingChange
+	changesCount := false
+	changesQueues := false
+	for _, s := range p.ChangedSettings() {
+		changesCount = changesCount || s.Path == serviceCountKey || strings.HasSuffix(s.Path, workersCountKey)
+		switch change := p.changeOf(s); {
+		case s.Path == "": // more brokers
+			words = append(words, s.Value)
+		case s.Queue != "" && givesTotal:
+			changesQueues = true
+		case s.Path == attemptsKey && p.ChoosesServiceRetries():
+			change.To = p.Retries[len(p.Retries)-1].AttemptsText()
+			fallthrough
+		default:
+			changes = append(changes, change)
+		}
 	}
-	if asked.ConstantPeakSeconds > 0 {
-		question = "a peak of " + question + ", planned as a constant rate"
-	}
+	words = append(words, format.ChangesInWords(changes)...)
+
+	same := strings.TrimPrefix(total, "1 ")
 	switch {
-	case p.HasVaryingTraffic():
-		question = p.Scenario.Traffic
-	case asked.Backlog > 0 && asked.RatePerSecond == 0:
-		question = fmt.Sprintf("a backlog of %s messages, and no new ones", format.Count(asked.Backlog))
-	case asked.Backlog > 0:
-		question = fmt.Sprintf("a backlog of %s messages, while %s arrive", format.Count(asked.Backlog), format.Rate(asked.RatePerSecond))
-	case asked.Arrivals == "constant":
-		question += ", evenly spaced"
+	case changesQueues && changesCount:
+		return append(words, total+" in all"), ""
+	case changesQueues:
+		return append(words, "other settings for the queues"), " with the same " + same
+	case len(words) == 0:
+		return []string{"the current " + same}, ""
+	case changesCount || workers == 0:
+		return words, ""
 	default:
-		question += ", arriving at random"
+		return words, " with the same " + same
 	}
-	for _, c := range asked.Campaigns {
-		question += ", " + format.Count(c.Messages) + " of " + c.Class + " waiting"
-	}
-	if asked.OutageSeconds > 0 {
-		question += ", with a " + cmp.Or(asked.OutageOf, OfDatabase) + " outage of " + result.DurationText(asked.OutageSeconds)
-	}
-	return question
 }
 
-// mainSettingsText returns the number of workers or instances, with the drain time of a backlog or with any change to
-// the retries, such as "workers.count=8, and the breaker".
-func (p *Plan) mainSettingsText() (advice string) {
-	for _, s := range p.Settings {
-		if s.Path == "workers.count" || s.Path == "service.count" {
-			advice = s.Path + "=" + s.Value
+// outcomeWords gives the figures that have a limit, or else those that answer the question.
+func (p *Plan) outcomeWords() (words []string) {
+	for _, o := range p.Outcomes() {
+		if isAsked := o.HasLimit() || len(p.Objectives) == 0; isAsked && o.After.Text() != "" {
+			words = append(words, format.ShortName(o.Path)+" "+o.briefText())
 		}
 	}
-	if queues := p.workersByQueue(); len(queues) > 0 {
-		advice = strings.Join(queues, ", ")
+
+	hasOnlyLatency := len(words) == 1 && len(p.Objectives) == 0 && p.Asked.Backlog == 0
+	if u := p.Simulated.Utilisation; u != nil && (len(words) == 0 || hasOnlyLatency) {
+		words = append(words, "utilization "+format.Percent(*u))
 	}
-	if drain := p.Simulated.DrainSeconds; p.Asked.Backlog > 0 && drain != nil {
-		advice = "drained in " + result.DurationText(*drain) + " with " + advice
-	}
-	return advice + p.retryChanges()
+	return words
 }
 
-// workersByQueue returns a text such as "3 workers for bulk" for each item of topology.queues.
-func (p *Plan) workersByQueue() (texts []string) {
-	for _, s := range p.Settings {
-		if count, err := strconv.Atoi(s.Value); err == nil && s.Queue != "" && strings.HasSuffix(s.Path, ".count") {
-			texts = append(texts, result.Plural(count, "worker")+" for "+s.Queue)
-		}
+// briefText formats the planned figure. It rounds a long time, unless that would make it equal to its limit.
+func (o *Outcome) briefText() string {
+	const minute, hour = 60, 3600
+	seconds := result.OrZero(o.After.Observed)
+	text := o.After.Text()
+
+	var rounded string
+	switch {
+	case strings.HasSuffix(o.Path, "_per_second"):
+		return text + "/s"
+	case !profile.IsTime(o.Path) || seconds < 10*minute:
+		return text
+	case seconds < 3*hour:
+		rounded = format.Count(seconds/minute) + " min"
+		seconds = minute * math.Round(seconds/minute)
+	default:
+		rounded = fmt.Sprintf("%.1f h", seconds/hour)
+		seconds = hour * math.Round(10*seconds/hour) / 10
 	}
-	return texts
+
+	if o.HasLimit() && (seconds == o.Value || o.Holds(seconds) != o.Holds(*o.After.Observed)) {
+		return text
+	}
+	return rounded
 }
 
-// ChangesRetries reports whether the plan recommends other delays or attempts, or a breaker.
-func (p *Plan) ChangesRetries() bool { return p.retryChanges() != "" }
+// missedHeadline leads with the worst miss, and ends with the way out if that fits.
+func (p *Plan) missedHeadline() string {
+	miss := cmp.Or(p.worstObjectiveText(), p.firstMissText(), "no settings were found that meet every objective")
+	if p.Offer == nil || p.Offer.Name == "" {
+		return miss
+	}
+	if withOffer := miss + "; " + p.Offer.Name + " would meet every objective"; format.FitsHeadline(withOffer) {
+		return withOffer
+	}
+	return miss
+}
 
-// hasPlannedRetries reports whether the table of retries has a row for the planned settings. Its first row has the
-// current settings, and a second has the planned ones if they differ.
-func (p *Plan) hasPlannedRetries() bool { return len(p.Retries) > 1 }
-
-// retryChanges returns what the plan changes in the retries of the built-in workers, with a leading comma, or "".
-func (p *Plan) retryChanges() (text string) {
-	if !p.hasPlannedRetries() {
+// worstObjectiveText returns "" if no predicted figure explains the verdict. That of an overload only shows how long it was simulated.
+func (p *Plan) worstObjectiveText() string {
+	missed := slices.DeleteFunc(p.ObjectiveOutcomes(), func(o Outcome) bool { return o.IsMet || o.After.Text() == "" })
+	isOverloaded := result.OrZero(p.Simulated.Utilisation) >= 1 && !p.HasVaryingTraffic() && p.Fleet == nil
+	if len(missed) == 0 || isOverloaded || p.Verification != nil {
 		return ""
 	}
-	current := &p.Retries[0]
-	planned := &p.Retries[1]
-	if planned.Attempts != current.Attempts || planned.DelaysText() != current.DelaysText() {
-		text = ", " + RetriesText(planned.delayDurations(), planned.Attempts)
+
+	worst := &missed[0]
+	text := format.ShortName(worst.Path) + " " + worst.briefText() + " misses its limit of " + LimitText(worst.Threshold)
+	if n, noun := p.TotalWorkers(); n > 0 {
+		text += " with " + result.Plural(n, noun)
 	}
-	if planned.Breaker && !current.Breaker {
-		text += ", and the breaker"
+	if len(missed) > 1 {
+		text += ", among " + format.Count(len(missed)) + " misses"
+	}
+	if !format.FitsHeadline(text) {
+		return ""
 	}
 	return text
 }
 
-// settingsAdvice recommends a number of workers or instances, as firmly as the verdict allows.
-func (p *Plan) settingsAdvice() string {
-	isUserService := len(p.Instances) > 0 // only a service has a table of measured instances
-	switch advice := p.mainSettingsText(); {
-	case p.Met:
-		return p.metAdvice()
-	case len(p.MissingRunSets) > 0:
-		return "another run is needed"
-	case p.Undecided != "" && p.Assumption != "":
-		return advice + " may be enough, if " + p.Assumption
-	case p.Undecided != "" && isUserService:
-		return advice + " may be enough"
-	case p.Undecided != "":
-		return advice + " (predicted; only a run can confirm it)"
-	case p.Verification != nil:
-		return "the verification run failed"
-	default:
-		return "no settings were found that meet every objective"
+// firstMissText returns as many clauses of the first miss as fit a headline, which may be none.
+func (p *Plan) firstMissText() string {
+	if len(p.Misses) == 0 {
+		return ""
 	}
+
+	text, _, _ := strings.Cut(profile.WithShortNames(p.Misses[0]), ". ")
+	if p.Verification != nil {
+		text = "in the verification run, " + text
+	}
+	for !format.FitsHeadline(text) {
+		end := max(strings.LastIndex(text, "; "), strings.LastIndex(text, ": "))
+		text = text[:max(0, end)]
+	}
+	return text
 }
 
-func (p *Plan) metAdvice() string {
-	otherSettings := len(p.Settings) - max(1, len(p.workersByQueue())) // besides the number of workers or instances
-	switch advice := p.mainSettingsText(); {
-	case p.Asked.Backlog > 0:
-		return advice // it starts with "drained in"
-	case otherSettings == 0, p.retryChanges() != "":
-		return "use " + advice
-	case p.HasOutageTable():
-		return "use " + advice + ", with the current delays and attempts"
-	default:
-		return "use " + advice + " and " + result.Plural(otherSettings, "other setting")
+// Question describes the requested load and outage.
+func (p *Plan) Question() string {
+	asked := &p.Asked
+	question := p.loadText()
+
+	campaigns := asked.Campaigns
+	if len(campaigns) > format.MaxQueuesNamed {
+		total := Campaign{Class: format.Count(len(campaigns)) + " classes"}
+		for _, c := range campaigns {
+			total.Messages += c.Messages
+		}
+		campaigns = []Campaign{total}
 	}
+	for _, c := range campaigns {
+		question += ", " + format.Count(c.Messages) + " of " + c.Class + " waiting"
+	}
+
+	if asked.OutageSeconds > 0 {
+		question += ", with a " + cmp.Or(asked.OutageOf, OfDatabase) + " outage of " + RoundText(asked.OutageSeconds)
+	}
+	if queues := len(p.QueueNames()); queues > format.MaxQueuesNamed {
+		question += ", in " + result.Plural(queues, "queue")
+	}
+	return "for " + question
 }
 
-// retryAdvice is the advice for a user's service in an outage.
-func (p *Plan) retryAdvice() string {
-	current := &p.Retries[0]
-	planned := &p.Retries[len(p.Retries)-1] // the same row if nothing changes
-	advice := RetriesText(planned.delayDurations(), planned.Attempts)
-	if planned.OrMoreAttempts { // no run saw the service give up, so the text says "at least"
-		advice = "delays of " + planned.DelaysText() + " with " + planned.AttemptsText() + " attempts"
+func (p *Plan) loadText() string {
+	asked := &p.Asked
+	rate := format.Rate(asked.RatePerSecond)
+	if asked.SizeBytes > 0 {
+		rate += " of " + format.Count(asked.SizeBytes) + " bytes"
 	}
-	if planned.Instances != current.Instances {
-		advice += fmt.Sprintf(", and service.count=%d", planned.Instances)
+	if asked.ConstantPeakSeconds > 0 {
+		rate = "a peak of " + rate + ", planned as a constant rate"
 	}
+
 	switch {
-	case p.Undecided != "":
-		return advice + " may be enough"
-	case !p.Met: // the settings were chosen to meet the objectives, so only a run can have missed them
-		return "the verification run failed"
-	case p.hasPlannedRetries():
-		return "use " + advice
+	case p.Fleet != nil:
+		return p.Fleet.Traffic
+	case p.HasVaryingTraffic():
+		return p.Scenario.Traffic
+	case asked.Backlog > 0 && asked.RatePerSecond == 0:
+		return fmt.Sprintf("a backlog of %s messages, and no new ones", format.Count(asked.Backlog))
+	case asked.Backlog > 0:
+		return fmt.Sprintf("a backlog of %s messages, while %s arrive", format.Count(asked.Backlog), format.Rate(asked.RatePerSecond))
+	case asked.Arrivals == "constant":
+		return rate + ", evenly spaced"
 	default:
-		return "keep " + advice
+		return rate + ", arriving at random"
 	}
 }
 

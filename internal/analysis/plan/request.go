@@ -66,6 +66,9 @@ type Request struct {
 	// the plan what the service does today, so unlike KeysSetByUser, the plan may recommend other values.
 	StatedRetries []string
 
+	Given  []Setting        // see Plan.Given
+	Before *profile.Profile // the user's profile without Given; nil if the plan is not to be compared with it
+
 	OnStep func(step string) // for progress; may be nil
 }
 

@@ -16,6 +16,7 @@ type Scenario struct {
 	Outage            string   `json:"outage"`              // what happens to a call in the outage; "" without one
 	ObjectiveSeconds  float64  `json:"objective_seconds"`   // limit on the oldest age; 0 if there is none
 	CapacityPerSecond float64  `json:"capacity_per_second"` // of the planned workers of all queues
+	Workers           int      `json:"workers,omitempty"`   // of all items of topology.queues; 0 in plans of earlier releases
 	OutageFromSeconds *float64 `json:"outage_from_seconds"`
 	Timeline          []Moment `json:"timeline"` // of long traffic, only the hardest part
 }
@@ -34,7 +35,12 @@ type State struct {
 	Instances     int     `json:"instances"`
 	Backlog       float64 `json:"backlog_messages"`
 	OldestSeconds float64 `json:"oldest_age_seconds"`
+	// ClassAges has the oldest age of up to ChartedClasses classes that an objective names.
+	ClassAges map[string]float64 `json:"class_ages_seconds,omitempty"`
 }
+
+// ChartedClasses is the most classes that a timeline has.
+const ChartedClasses = 10
 
 // TimelineMoments is the resolution of a timeline.
 const TimelineMoments = 240

@@ -94,3 +94,17 @@ func TestHardestDays_ofRandomArrivals(t *testing.T) {
 		t.Errorf("days %v, error %v", days, err)
 	}
 }
+
+func TestTrafficFile_datesOfJoinedDays(t *testing.T) {
+	t.Parallel()
+	file := &plan.TrafficFile{Start: new(time.Date(2026, 1, 1, 6, 0, 0, 0, time.UTC)), IsUTC: true, Days: []int{3, 40}}
+	for at, want := range map[time.Duration]string{
+		0:              "Sat 3 Jan 2026 06:00 UTC",
+		25 * time.Hour: "Mon 9 Feb 2026 07:00 UTC",
+		49 * time.Hour: "Tue 10 Feb 2026 07:00 UTC", // the drain after the last day
+	} {
+		if got := file.DateText(at.Seconds()); got != want {
+			t.Errorf("after %v: %q, want %q", at, got, want)
+		}
+	}
+}

@@ -91,7 +91,7 @@ func TestNeverActed_otherKeyIsStillChosen(t *testing.T) {
 		t.Fatalf("cells %d and %d meet in the final, but are the same setting", r.Choice.Best+1, *r.Choice.RunnerUp+1)
 	}
 	r.Choice.Final = &sweep.Final{Pairs: 6, Verdict: "worse"}
-	if got, want := r.Answer().Headline(), "RECOMMENDED  mine: workers.count=2"; got != want {
+	if got, want := r.Answer().Headline(), "RECOMMENDED  2 workers: 500 msg/s, p99 20.0 ms"; got != want {
 		t.Errorf("Headline = %q, want %q", got, want)
 	}
 	if got := recommendedInJSON(t, r); !maps.Equal(got, map[string]string{"workers.count": "2"}) {

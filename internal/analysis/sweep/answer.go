@@ -8,6 +8,7 @@ import (
 
 	"spillway/internal/analysis/compare"
 	"spillway/internal/analysis/format"
+	"spillway/internal/profile"
 	"spillway/internal/result"
 )
 
@@ -34,41 +35,39 @@ func (a Answer) Verdict() string {
 	return cmp.Or(word, "NONE")
 }
 
-// Conclusion returns the rest of the headline: the profile's name, and the setting or why there is
-// none.
-func (a Answer) Conclusion() string { return a.report.Name + ": " + a.conclusionText() }
-
-// BrokenSuffix returns the clause that a short answer adds to the conclusion, or "".
-func (a Answer) BrokenSuffix() string {
-	if a.report.Broken() {
-		return "; a run BROKE A GUARANTEE"
-	}
-	return ""
-}
-
-func (a Answer) conclusionText() string {
+// Conclusion returns the rest of the headline, in at most format.MaxHeadline runes: what to change and what that brings, or
+// why no setting is recommended.
+func (a Answer) Conclusion() string {
 	r := a.report
+	broken := ""
+	if r.Broken() {
+		broken = brokenSuffix
+	}
+
 	switch {
 	case a.decision == ConditionsOnly:
-		return "only conditions were varied, so there is no setting to recommend"
+		return "only conditions were varied, so there is no setting to recommend" + broken
 	case a.decision == None:
-		return a.whyNone()
+		return a.whyNone() + broken
+	case a.hasIdleKeysInHeadline():
+		return a.neverActedText() + broken
 	case r.NothingActed():
-		return a.neverActedText()
+		return "no varied key acted" + broken
 	case a.decision == Undecided && r.Choice.RunnerUp == nil:
-		return r.settingsText(a.cell) + " is the only setting that was measured and passed"
+		return a.bestHeadline("; no other setting was measured and passed" + broken)
 	case a.decision == Undecided:
-		return a.undecidedText(r.settingsText(a.cell) + " or " + r.settingsText(*r.Choice.RunnerUp))
+		return a.finalistsHeadline(a.undecidedSuffix() + broken)
 	case r.Choice.tie() != nil:
-		return a.recommendationText() + " (a tie with " + r.settingsText(r.Choice.otherFinalist(a.cell)) + ")"
+		return a.bestHeadline("; a tie with " + r.contrastText(r.Choice.otherFinalist(a.cell), a.cell) + broken)
 	default:
-		return a.recommendationText()
+		return a.bestHeadline(broken)
 	}
 }
 
-// recommendationText formats the recommended settings, and those that were adjusted to them.
-func (a Answer) recommendationText() string {
-	return result.Joined(" with ", a.report.settingsText(a.cell), strings.Join(a.report.adjustedSettings(a.cell), " "))
+const brokenSuffix = "; a run BROKE A GUARANTEE"
+
+func (a Answer) hasIdleKeysInHeadline() bool {
+	return a.report.Choice != nil && a.report.NothingActed() && format.FitsHeadline(a.neverActedText()+brokenSuffix)
 }
 
 // whyNone says why no setting is eligible.
@@ -81,7 +80,7 @@ func (a Answer) whyNone() string {
 	case r.Unmeasured() == len(r.Rows):
 		return "no run is valid; see the notes"
 	case a.commonFailure() != "":
-		return "with every setting " + a.commonFailure() + "; relax the requirement, or vary another key"
+		return commonFailureText(a.commonFailure())
 	case everySettingGaveUp:
 		return "every setting lost or parked valid messages; try other values, or vary another key"
 	default:
@@ -89,26 +88,24 @@ func (a Answer) whyNone() string {
 	}
 }
 
-// undecidedText appends the reason why neither finalist is recommended.
-func (a Answer) undecidedText(both string) string {
+// undecidedSuffix says why neither finalist is recommended, or returns "" if there was no final.
+func (a Answer) undecidedSuffix() string {
 	switch f := a.report.Choice.Final; {
-	case f == nil: // the final was not run
-		return both
-	case f.Pairs == 0 && !f.Broken: // it had no valid pair of runs
-		return both
-	case f.Broken || a.report.brokeUnderOverload():
-		return both + ", of which one broke a guarantee"
+	case f == nil:
+		return ""
+	case f.Pairs == 0 || a.report.Broken(): // it had no valid pair of runs, or brokenSuffix has the reason
+		return ""
 	case len(f.Missed) > 0:
-		return both + ", of which one failed the profile's checks"
+		return "; one failed the profile's checks"
 	case a.report.BothLackHeadroom():
-		return both + ", which both lack headroom; add workers"
+		return "; both lack headroom, so add workers"
 	default:
-		return both + "; more --pairs may decide"
+		return "; more --pairs may decide"
 	}
 }
 
-// commonFailure returns the message of a check that failed in every cell, or "". It also returns "" after a broken
-// guarantee, which is no requirement that the user could relax.
+// commonFailure returns the message of a check that failed in every cell and fits the headline, or "". It also returns ""
+// after a broken guarantee, which is no requirement that the user could relax.
 func (a Answer) commonFailure() string {
 	r := a.report
 	if r.Broken() {
@@ -116,11 +113,15 @@ func (a Answer) commonFailure() string {
 	}
 	for _, failure := range r.Rows[0].Failures {
 		hasFailure := func(row Row) bool { return slices.Contains(row.Failures, failure) }
-		if r.countRows(hasFailure) == len(r.Rows) {
+		if r.countRows(hasFailure) == len(r.Rows) && format.FitsHeadline(commonFailureText(failure)) {
 			return failure
 		}
 	}
 	return ""
+}
+
+func commonFailureText(failure string) string {
+	return "with every setting " + profile.WithShortNames(failure) + "; relax the requirement, or vary another key"
 }
 
 // Explanation returns the sentences below the headline of the full answer.
@@ -209,8 +210,8 @@ func (a Answer) FinalText(first, second, conditions string) string {
 	if final.Pairs == 1 {
 		pairs = "1 pair"
 	}
-	text := fmt.Sprintf("%s of runs: %s of %s was %s compared with %s",
-		pairs, a.report.Objectives[a.report.Choice.By].Title(), second, format.Change(final.Ratio.Mid-1), first)
+	text := fmt.Sprintf("%s of runs: %s of %s was %s times that of %s",
+		pairs, a.report.Objectives[a.report.Choice.By].Title(), second, ratioText(final.Ratio.Mid), first)
 	if conditions != "" {
 		text += " at " + conditions
 	}

@@ -58,7 +58,7 @@ func TestTie_needsHeadroom(t *testing.T) {
 		"ample":              {"workers.prefetch", 900, 900, "1", "workers.prefetch=1: at least 60 msg/s, 3.00 times the rate"},
 		"unknown":            {"workers.prefetch", 0, 40, "2", "workers.prefetch=1: not measured"},
 		"neither":            {"workers.prefetch", 27, 28, "2", "neither has shown"},
-		"the other has less": {"workers.prefetch", 28, 22, "", "which both lack headroom"},
+		"the other has less": {"workers.prefetch", 28, 22, "", "both lack headroom"},
 		"another key":        {"workers.ack_batch", 21, 40, "1", "the cheaper one wins"},
 	} {
 		r := must.Get(tiedSeries(t, []profile.Axis{twoValues(tt.key)}, tt.cheaper, tt.other).Go(t.Context()))(t)

@@ -108,10 +108,19 @@ func (f *Final) boundsText() string {
 	if level == 0 || bounds.Low == bounds.High {
 		return ""
 	}
-	if bounds.High == maxRegret { // Decide has stored infinity as this
-		bounds.High = math.Inf(1)
+	return format.Percent(level) + " interval " + ratioText(bounds.Low) + " to " + ratioText(bounds.High)
+}
+
+// ratioText formats a ratio of the final, such as "1.02".
+func ratioText(ratio float64) string {
+	switch {
+	case ratio >= maxRegret: // Decide has stored infinity as this
+		return "∞"
+	case ratio >= 10 || ratio < 0.1:
+		return result.NumberText(ratio)
+	default:
+		return fmt.Sprintf("%.2f", ratio)
 	}
-	return format.Percent(level) + " interval " + compare.BoundsText(bounds)
 }
 
 // earlyRisk is the false-positive probability of an early decision, over all contested objectives.

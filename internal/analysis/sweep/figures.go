@@ -78,8 +78,9 @@ func (r *Report) countFinal() {
 
 // LimitedMetric is a metric that has a threshold, with its median in each cell.
 type LimitedMetric struct {
-	Path    string
-	Medians []*float64
+	Path      string     `json:"path"`
+	Threshold string     `json:"threshold"` // the first on this path
+	Medians   []*float64 `json:"medians"`
 }
 
 // addThresholdMetrics fills Report.Limited from the thresholds of the cells' profiles.
@@ -90,7 +91,7 @@ func (r *Report) addThresholdMetrics(profiles []*profile.Profile) {
 			if err != nil || r.HasThreshold(t.Path) {
 				continue
 			}
-			metric := LimitedMetric{Path: t.Path}
+			metric := LimitedMetric{Path: t.Path, Threshold: t.Text}
 			for _, runs := range r.runs {
 				metric.Medians = append(metric.Medians, medianMeasure(result.Measure{Path: t.Path}, validRuns(runs)))
 			}

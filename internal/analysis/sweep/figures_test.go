@@ -81,7 +81,7 @@ func TestAdjusted_isShownEverywhere(t *testing.T) {
 	var saved bytes.Buffer
 	must.Do(t, r.JSON(&saved))
 	for want, text := range map[string]string{
-		"mine: workers.prefetch=16 with workers.ack_batch=16": r.Answer().Headline(),
+		"--set workers.prefetch=16 --set workers.ack_batch=16": golden.Rendered(t, report.Sweep, r),
 		"3 256 64 30.0 ms":                terminal.SweepScreen(r, 0).Text(0),
 		"2 16 16 30.0 ms":                 golden.Rendered(t, terminal.Sweep, must.Get(sweep.Read(saved.Bytes()))(t)),
 		"prefetch=256 ack_batch=64</bdi>": golden.Rendered(t, report.Sweep, r),

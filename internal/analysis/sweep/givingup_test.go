@@ -61,7 +61,7 @@ func TestGivingUp_ranksLast(t *testing.T) {
 func TestGivingUp_everySetting(t *testing.T) {
 	t.Parallel()
 	r := sweeptest.Report([]profile.Axis{sweeptest.Delay}, sweeptest.Parks(9), sweeptest.Parks(1), sweeptest.Parks(4))
-	if got := r.Answer().Headline(); !strings.HasPrefix(got, "NONE  mine: every setting lost or parked valid messages") || !slices.Equal(r.Ranked(), []int{1, 2, 0}) {
+	if got := r.Answer().Headline(); !strings.HasPrefix(got, "NONE  every setting lost or parked valid messages") || !slices.Equal(r.Ranked(), []int{1, 2, 0}) {
 		t.Errorf("%s; order %v", got, r.Ranked())
 	}
 	if r := sweeptest.Report([]profile.Axis{sweeptest.Delay}, sweeptest.With(lossUnchecked), sweeptest.With(lossUnchecked), sweeptest.With(lossUnchecked)); r.Ineligible() > 0 || r.Rows[0].GivenUp != nil {
@@ -81,7 +81,7 @@ func TestGivingUp_inTheFinal(t *testing.T) {
 		return sweeptest.Measured(500, float64(20+10*job.Cell), 1)
 	})
 	r := must.Get(s.Go(t.Context()))(t)
-	if got := r.Answer().Headline(); got != "RECOMMENDED  mine: service.env.RETRY_MS=3000" || r.Standing(0) != "gave up" || !slices.Contains(*dirs, "final/02-03/b/04") {
+	if got := r.Answer().Headline(); got != "RECOMMENDED  RETRY_MS=3000: 500 msg/s, p99 30.0 ms" || r.Standing(0) != "gave up" || !slices.Contains(*dirs, "final/02-03/b/04") {
 		t.Errorf("%s, with cell 1 %q, after %v; want a second final without cell 1", got, r.Standing(0), *dirs)
 	}
 }

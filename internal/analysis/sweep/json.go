@@ -26,7 +26,12 @@ func Read(data []byte) (*Report, error) {
 	if slices.ContainsFunc(r.Adjusted, func(a Adjusted) bool { return len(a.Values) != len(r.Rows) }) {
 		return nil, ErrNotReport
 	}
+	if slices.ContainsFunc(r.Limited, func(m LimitedMetric) bool { return len(m.Medians) != len(r.Rows) }) {
+		return nil, ErrNotReport
+	}
+
 	r.deriveFailures()
+	r.markCosts()
 	// How far each cell is behind the best is not stored, since it follows from the medians.
 	for _, group := range r.grid().groupRows(IsCondition) {
 		r.grid().computeRegrets(group)
@@ -35,6 +40,14 @@ func Read(data []byte) (*Report, error) {
 		return nil, ErrNotReport
 	}
 	return r, nil
+}
+
+// markCosts restores which objectives are costs, which is not stored.
+func (r *Report) markCosts() {
+	for k := range r.Objectives {
+		o := &r.Objectives[k]
+		o.cost = slices.ContainsFunc(Objectives(), func(known Objective) bool { return known.Path == o.Path && known.cost })
+	}
 }
 
 // deriveFailures completes a report of the releases up to 5b187662, which have the failures only among the notes. It need

@@ -55,7 +55,7 @@ func TestNoise_oneRunRulesOutNoSetting(t *testing.T) {
 					s, dirs := disturbedSeries(t, alwaysNoisy, run, dir)
 					s.Repeat = repeat
 					r := must.Get(s.Go(t.Context()))(t)
-					if r.Answer().Headline() != "RECOMMENDED  mine: workers.concurrency=12" || *r.Shown(3, 0) != 200 || r.Answer().TradeOffs() != nil {
+					if r.Answer().Headline() != "RECOMMENDED  Concurrency 12: 200 msg/s, p99 20.0 ms" || *r.Shown(3, 0) != 200 || r.Answer().TradeOffs() != nil {
 						t.Errorf("%s in %s, %d rounds, always noisy %t: %s, with %v msg/s and %q, after %v", name, dir, repeat, alwaysNoisy, r.Answer().Headline(), *r.Shown(3, 0), r.Answer().TradeOffs(), *dirs)
 					}
 				}

@@ -17,7 +17,7 @@ import (
 
 // IdleKeysText names the keys that never acted, unless the headline does. It may return "".
 func (a Answer) IdleKeysText() string {
-	if isInHeadline := a.report.Choice != nil && a.report.NothingActed(); isInHeadline {
+	if a.hasIdleKeysInHeadline() {
 		return ""
 	}
 	return a.neverActedText()
@@ -87,6 +87,27 @@ func (a Answer) WhyParked() (texts []string) {
 		}
 	}
 	return texts
+}
+
+// ConfidenceText says on how many runs the Best cell rests, and what the final has shown.
+func (a Answer) ConfidenceText() string {
+	r := a.report
+	row := &r.Rows[a.cell]
+	text := "measured in " + result.RunsText(row.Runs)
+	if row.NoisyRuns > 0 {
+		text += ", " + format.Count(row.NoisyRuns) + " of them on a busy machine"
+	}
+
+	switch c := r.Choice; {
+	case a.decision != Recommended:
+		return text + "; the runs do not show that it is the best"
+	case !c.HasRunnerUp():
+		return text + "; no other setting passed"
+	case c.tie() != nil:
+		return text + "; " + r.contrastText(c.otherFinalist(a.cell), a.cell) + " did as well, and " + a.TieText()
+	default:
+		return text + "; it was significantly better than " + r.contrastText(c.otherFinalist(a.cell), a.cell) + " in " + result.Plural(c.Final.Pairs, "pair")
+	}
 }
 
 // TieText says why a tie went to the recommended setting, or returns "" if there is no tie.

@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"spillway/internal/analysis/compare"
+	"spillway/internal/analysis/format"
 	"spillway/internal/analysis/series"
 	"spillway/internal/profile"
 	"spillway/internal/result"
@@ -34,8 +35,13 @@ type Report struct {
 	Next       []series.Next    `json:"next"`
 	// CurrentOutage is like Row.Outage, for the profile without the varied values.
 	CurrentOutage *SurvivedOutage `json:"current_outage,omitempty"`
-	// Limited has the metrics that the profile's thresholds limit. It is nil in a report that was read.
-	Limited []LimitedMetric `json:"-"`
+
+	// These are missing in reports of earlier releases.
+	Limited []LimitedMetric        `json:"limited,omitempty"` // the metrics that the profile's thresholds limit
+	Given   []format.SettingChange `json:"given,omitempty"`   // each --set that is a setting of the system
+	Current []Current              `json:"current,omitempty"`
+	Loads   []string               `json:"loads,omitempty"`  // the distinct loads of the runs, in words
+	Faults  []string               `json:"faults,omitempty"` // the same for their faults
 
 	Results      []*result.Result   `json:"-"` // of all runs, the final's too; nil in a report that was read
 	runs         [][]*result.Result // the same, by cell
@@ -101,6 +107,7 @@ func NewReport(name string, axes []profile.Axis, repeat int, cells []Cell, runs 
 		r.Rows = append(r.Rows, Row{Cell: cell, Dir: CellDir(i), Notes: []string{}})
 		r.runs = append(r.runs, slices.Clone(runs[i]))
 	}
+	r.addConditions()
 	r.computeFigures()
 	r.findUnusedKeys()
 	for i := range r.Rows {
@@ -234,8 +241,8 @@ func (r *Row) addOutvoted(run *result.Result) {
 }
 
 // addNote adds a note unless it is a duplicate. Runs of one cell usually fail in the same way.
-func (r *Row) addNote(format string, args ...any) {
-	if note := fmt.Sprintf(format, args...); !slices.Contains(r.Notes, note) {
+func (r *Row) addNote(pattern string, args ...any) {
+	if note := fmt.Sprintf(pattern, args...); !slices.Contains(r.Notes, note) {
 		r.Notes = append(r.Notes, note)
 	}
 }

@@ -81,7 +81,7 @@ func TestWhatIsRecommendedIsGoodUnderEveryCircumstance(t *testing.T) {
 			t.Errorf("cell %d: unbeaten %v", i+1, r.Rows[i].ParetoOptimal)
 		}
 	}
-	if r := sweeptest.Report([]profile.Axis{delay}, sweeptest.Measured(500, 10, 1), sweeptest.Measured(500, 20, 1)); r.Answer().Headline() != "MEASURED  mine: only conditions were varied, so there is no setting to recommend" {
+	if r := sweeptest.Report([]profile.Axis{delay}, sweeptest.Measured(500, 10, 1), sweeptest.Measured(500, 20, 1)); r.Answer().Headline() != "MEASURED  only conditions were varied, so there is no setting to recommend" {
 		t.Error(r.Answer().Headline())
 	}
 }
@@ -220,17 +220,17 @@ func TestWhatIsLeftToDoIsSaid(t *testing.T) {
 		return sweeptest.Fails(result.Fail, 3, "latency_seconds.sojourn.p99<1ms does not hold")
 	}
 	for want, runs := range map[string][]*result.Result{
-		"NONE  mine: with every setting latency_seconds.sojourn.p99<1ms does not hold; relax the requirement, or vary another key": {late(), late(), late()},
-		"NONE  mine: no setting passed under every tested condition; see the notes":                                                {late(), late(), sweeptest.Fails(result.Fail, 4, "2 messages were lost")},
-		"NONE  mine: no run is valid; see the notes":                                                                               {sweeptest.Fails(result.Invalid, 5, ""), nil, nil},
+		"NONE  with every setting p99<1ms does not hold; relax the requirement, or vary another key":   {late(), late(), late()},
+		"NONE  no setting passed under every tested condition; see the notes; a run BROKE A GUARANTEE": {late(), late(), sweeptest.Fails(result.Fail, 4, "2 messages were lost")},
+		"NONE  no run is valid; see the notes":                                                         {sweeptest.Fails(result.Invalid, 5, ""), nil, nil},
 	} {
 		if got := sweeptest.Report([]profile.Axis{prefetch}, runs...).Answer().Headline(); got != want {
 			t.Errorf("%s\nwant %s", got, want)
 		}
 	}
 	for want, change := range map[string]func(best, second *result.Result){
-		", of which one failed the profile's checks": func(best, _ *result.Result) { best.Verdict, best.Run.ExitCode = result.Fail, 3 },
-		", of which one broke a guarantee":           func(best, _ *result.Result) { best.Verdict, best.Run.ExitCode = result.Fail, 4 },
+		"; one failed the profile's checks": func(best, _ *result.Result) { best.Verdict, best.Run.ExitCode = result.Fail, 3 },
+		"; a run BROKE A GUARANTEE":         func(best, _ *result.Result) { best.Verdict, best.Run.ExitCode = result.Fail, 4 },
 	} {
 		r := closeRace()
 		var a, b compare.Side
@@ -239,7 +239,7 @@ func TestWhatIsLeftToDoIsSaid(t *testing.T) {
 		}
 		change(a.Runs[0], b.Runs[0])
 		sweeptest.Decide(t, r, a, b, r.Objectives[r.Choice.By])
-		if got := r.Answer().Headline(); got != "UNDECIDED  mine: workers.prefetch=16 or workers.prefetch=256"+want {
+		if got := r.Answer().Headline(); got != "UNDECIDED  Prefetch 16 or prefetch 256: 500 msg/s, p99 20.0 ms or 30.0 ms"+want {
 			t.Errorf("%s\nwant ...%s", got, want)
 		}
 	}

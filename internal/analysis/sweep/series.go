@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"spillway/internal/analysis/compare"
+	"spillway/internal/analysis/format"
 	"spillway/internal/analysis/series"
 	"spillway/internal/profile"
 	"spillway/internal/result"
@@ -20,13 +21,14 @@ type Series struct {
 	Name      string // name of the profile
 	Axes      []profile.Axis
 	Cells     []Cell
-	Profiles  []*profile.Profile // profile of each cell
-	Base      *profile.Profile   // the profile without the varied values; may be nil
-	Repeat    int                // number of rounds
-	Pairs     int                // maximum number of pairs in the final
-	Seed      uint64             // seed of the run order
-	Budget    time.Duration      // time limit for all runs; 0 means no limit
-	StopEarly bool               // skip or shorten runs that are unlikely to change the result
+	Profiles  []*profile.Profile     // profile of each cell
+	Base      *profile.Profile       // the profile without the varied values; may be nil
+	Given     []format.SettingChange // see Report.Given
+	Repeat    int                    // number of rounds
+	Pairs     int                    // maximum number of pairs in the final
+	Seed      uint64                 // seed of the run order
+	Budget    time.Duration          // time limit for all runs; 0 means no limit
+	StopEarly bool                   // skip or shorten runs that are unlikely to change the result
 	Dir       string
 	// Run performs a run, or reads its stored result.
 	Run func(ctx context.Context, job Job) (*result.Result, error)
@@ -122,6 +124,8 @@ func (s *Series) runRoundsAndFinal(ctx context.Context) (*Report, error) {
 	report.countFinal() // adds the final's runs to the medians
 	report.addSurvivedOutages(s.Base, s.Profiles)
 	report.addThresholdMetrics(s.Profiles)
+	report.addCurrent(s.Base, s.Profiles)
+	report.Given = s.Given
 	_, cell := report.Decision()
 	report.RealTime = report.realTimeText(s.Profiles[cell])
 	return report, err

@@ -35,7 +35,7 @@ func TestTieTakesTheCheapestLevelSetting(t *testing.T) {
 		p.Load.Rate = 500
 	}
 	r := must.Get(s.Go(t.Context()))(t)
-	if got, want := r.Answer().Headline(), "RECOMMENDED  mine: workers.prefetch=8 (a tie with workers.prefetch=256)"; got != want {
+	if got, want := r.Answer().Headline(), "RECOMMENDED  Prefetch 8: 500 msg/s, p99 20.0 ms; a tie with prefetch 256"; got != want {
 		t.Errorf("Headline = %q, want %q", got, want)
 	}
 	if got := r.Answer().FinalLines()[0]; !strings.Contains(got, "a lower workers.prefetch means fewer unacked messages") {

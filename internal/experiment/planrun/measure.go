@@ -37,6 +37,7 @@ type prober struct {
 // Measure runs a profile, with --set arguments, until its runs give a plan.
 func (pl *Planner) Measure(ctx context.Context, source profile.Source, sets []string, o RunOptions) (err error) {
 	pl.source = &source
+	pl.uri = o.URI
 	pr := &prober{options: o, planner: pl}
 	p, err := pr.readProfile(ctx, sets)
 	if err != nil {

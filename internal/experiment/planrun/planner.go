@@ -34,6 +34,7 @@ type Planner struct {
 
 	source      *profile.Source      // the profile that Measure has run; nil after FromRuns
 	userSets    []string             // for source
+	uri         loader.BrokerURI     // for source
 	sectionSets []string             // give the stored profiles the keys of the section plan that default to what a probe replaces
 	unpredicted []string             // the thresholds that would be objectives if the plan could predict them
 	calibration *builtin.Calibration // nil for a user's service

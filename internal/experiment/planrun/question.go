@@ -200,13 +200,10 @@ func (pl *Planner) noteMissedThresholds(runs []plan.Run) {
 		return
 	}
 
-	f := &pl.Plan.Simulated
-	figures := map[string]*float64{
-		plan.OldestPath: f.OldestAgeMaxSeconds, plan.P99Path: f.SojournP99Seconds, plan.StormPath: f.PeakReturnsPerSecond, plan.ParkedPath: f.Parked,
-	}
 	var outcomes []result.ThresholdOutcome
 	for _, t := range pl.Request.Thresholds {
-		outcomes = append(outcomes, result.ThresholdOutcome{Expression: t.Text, Observed: figures[t.Path], OK: t.Holds(result.OrZero(figures[t.Path]))})
+		figure := pl.Plan.Simulated.At(t.Path)
+		outcomes = append(outcomes, result.ThresholdOutcome{Expression: t.Text, Observed: figure, OK: t.Holds(result.OrZero(figure))})
 	}
 	pl.Plan.NoteMissedThresholds(outcomes)
 }

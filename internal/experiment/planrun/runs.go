@@ -69,6 +69,8 @@ func (pl *Planner) computePlan(runs []plan.Run, sets []string) (err error) {
 	if err := pl.takeQuestion(pl.Base.Profile, runs...); err != nil {
 		return err
 	}
+	pl.takeGivenSettings()
+
 	progress := startProgress(pl.Progress)
 	defer progress.stop()
 	pl.Request.OnStep = progress.setStep
@@ -87,8 +89,29 @@ func (pl *Planner) computePlan(runs []plan.Run, sets []string) (err error) {
 	if err != nil {
 		return planError(err)
 	}
+	pl.Plan.Before = cmp.Or(pl.Plan.Before, &plan.Baseline{}) // only a plan of an earlier release has none
 	pl.noteUnpredicted()
 	return nil
+}
+
+// takeGivenSettings tells the request which arguments of --set are settings of the system, and what the user's profile is without
+// them. That profile is the one that was measured, or else that of the first run.
+func (pl *Planner) takeGivenSettings() {
+	sets := pl.Base.Sets
+	read := func(sets []string) (*profile.Profile, error) { return loader.Read(pl.Base.File, sets) }
+	if pl.source != nil { // the profiles of its runs have every --set, and the instances of a probe
+		sets = pl.userSets
+		read = func(sets []string) (*profile.Profile, error) {
+			return loader.Parse(*pl.source, loader.Overrides{URI: pl.uri, Sets: sets})
+		}
+	}
+
+	given, before := loader.GivenSettings(pl.Base.Profile, sets, read)
+	pl.Request.Before = before
+	pl.Request.Given = nil
+	for _, change := range given {
+		pl.Request.Given = append(pl.Request.Given, plan.Setting{Path: change.Key, Value: change.To, Reason: plan.GivenReason, Before: &change.From})
+	}
 }
 
 // noteMix says that a plan for a user's service does not tell its classes apart.

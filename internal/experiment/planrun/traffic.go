@@ -33,12 +33,18 @@ func ReadTraffic(req *plan.Request, path string, mean float64) (description stri
 	reading := profile.Printable(file.reading)
 	notes := file.describe(mean)
 	req.TrafficFile = &plan.TrafficFile{Name: profile.Printable(filepath.Base(path)), Reading: reading, Notes: notes}
+	if start := file.start; start != nil {
+		req.TrafficFile.Start = &start.Time
+		req.TrafficFile.IsUTC = start.IsUTC
+		req.TrafficFile.Days = file.hardDays
+	}
 	return profile.Printable(path) + ": " + reading + "\n  " + strings.Join(notes, "\n  "), nil
 }
 
 // trafficFile is the traffic of a file, and how it was read. Its figures are from before any scaling.
 type trafficFile struct {
 	traffic    *plan.Traffic
+	start      *recording.Start // may be nil
 	reading    string
 	notes      []string
 	hardDays   []int // the days that are planned for, from 1; nil for all
@@ -74,6 +80,7 @@ func trafficOfIntervals(intervals *recording.Intervals, mean float64) trafficFil
 	file := trafficFile{
 		traffic:    traffic,
 		reading:    fmt.Sprintf("%s intervals of %s, read from %s", format.Count(len(intervals.Rates)), spanText(intervals.Step), intervals.Reading),
+		start:      intervals.Start,
 		notes:      intervals.Notes,
 		mean:       sum / float64(len(intervals.Rates)),
 		peak:       slices.Max(intervals.Rates),
@@ -101,6 +108,7 @@ func trafficOfArrivals(arrivals *recording.Arrivals, mean float64) (trafficFile,
 	return trafficFile{
 		traffic:    traffic,
 		reading:    fmt.Sprintf("%s arrivals, one in each row, read from %s as %s", format.Count(len(times)), arrivals.Column, arrivals.Unit),
+		start:      arrivals.Start,
 		mean:       float64(len(times)) / traffic.Span().Seconds(),
 		peak:       float64(mostWithin(times, window)) / window.Seconds(),
 		peakWindow: window,

@@ -30,6 +30,7 @@ type Arrivals struct {
 	Unit    string          // the unit in which the times were read, such as: milliseconds
 	Guessed bool            // the file does not indicate the unit of its numbers, so seconds were assumed
 	Whole   bool            // no time has a fractional part
+	Start   *Start          // of the first arrival; nil if the times are no dates
 	Moments int             // number of distinct times
 }
 
@@ -53,7 +54,9 @@ func (f *file) readArrivals(maxTimes int, maxSpan time.Duration) (Arrivals, erro
 	if cap(a.times) > 2*len(a.times) {
 		a.times = slices.Clone(a.times)
 	}
+	oldest := a.first
 	if a.newestFirst {
+		oldest.seconds -= int64(a.last / time.Second)
 		slices.Reverse(a.times)
 		for i, beforeNewest := range a.times {
 			a.times[i] = a.last - beforeNewest
@@ -61,7 +64,7 @@ func (f *file) readArrivals(maxTimes int, maxSpan time.Duration) (Arrivals, erro
 	}
 	return Arrivals{
 		Times: a.times, Column: f.describeColumn(f.column), Unit: f.unit.name, Guessed: f.unitGuessed,
-		Whole: !a.hasFractions && !f.hasDecimalPoint, Moments: a.distinctTimes,
+		Whole: !a.hasFractions && !f.hasDecimalPoint, Moments: a.distinctTimes, Start: oldest.asStart(f.zoned || !f.dates),
 	}, nil
 }
 

@@ -22,6 +22,7 @@ type Intervals struct {
 	// column 1, "time" as dates.
 	Reading string
 	Notes   []string // what was filled in or corrected
+	Start   *Start   // of the first interval; nil if the times are no dates
 }
 
 // intervalsFile holds the state of reading a series from a table.
@@ -59,7 +60,12 @@ func (f *file) readIntervals() (*Intervals, error) {
 	if err = cmp.Or(err, question, scaleQuestion); err != nil {
 		return nil, err
 	}
-	return s.intervalsOf(values, scale, period, f.describeColumn(f.column)+" as "+s.clock.describe()), nil
+
+	intervals := s.intervalsOf(values, scale, period, f.describeColumn(f.column)+" as "+s.clock.describe())
+	if s.clock.undated {
+		intervals.Start = nil
+	}
+	return intervals, nil
 }
 
 // intervalsOf turns values, each of which counts units of scale messages for a period, into rates.
@@ -72,7 +78,8 @@ func (t *timeline) intervalsOf(values []float64, scale float64, period time.Dura
 		unit = fmt.Sprintf("units of %.0f messages", scale)
 	}
 	reading := fmt.Sprintf("%s as %s per %s, and %s", t.seriesName, unit, strings.TrimPrefix(stepText(period), "1 "), readingOfTimes)
-	return &Intervals{Step: t.step, Rates: values, Reading: reading, Notes: t.notes}
+	first := t.samples[slices.IndexFunc(t.samples, func(s sample) bool { return !math.IsNaN(s.value) })]
+	return &Intervals{Step: t.step, Rates: values, Reading: reading, Notes: t.notes, Start: first.local.asStart(!t.localTimes)}
 }
 
 // chooseSeries takes the only series, or the one that the user has named. A sum would be a guess: the

@@ -250,3 +250,29 @@ func FuzzRead(f *testing.F) {
 		}
 	})
 }
+
+func TestRead_start(t *testing.T) {
+	t.Parallel()
+	for want, text := range map[string]string{
+		"2026-11-03 00:01:00 false": minutes("msg/s", "", "5", "6", "7"),
+		"2026-03-01 11:00:00 true":  "time\n2026-03-01T12:00:09+01:00\n2026-03-01T12:00:05+01:00\n2026-03-01T12:00:02+01:00\n2026-03-01T12:00:00+01:00\n",
+		"2026-03-01 12:00:00 true":  "time\n1772366400000\n1772366400250\n",
+		"offsets":                   "time_s\n0\n0.5\n",
+		"times of day":              "time,msg/s\n10:00,5\n10:01,6\n10:02,7\n",
+	} {
+		recorded := must.Get(recording.Read(strings.NewReader(text)))(t)
+		var start *recording.Start
+		if recorded.Intervals != nil {
+			start = recorded.Intervals.Start
+		} else {
+			start = recorded.Arrivals.Start
+		}
+
+		switch isDate := strings.HasPrefix(want, "2026"); {
+		case isDate != (start != nil):
+			t.Errorf("%s: the start is %v", want, start)
+		case isDate && fmt.Sprint(start.Time.Format(time.DateTime), " ", start.IsUTC) != want:
+			t.Errorf("the start is %v, want %s", start, want)
+		}
+	}
+}

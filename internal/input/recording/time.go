@@ -28,6 +28,22 @@ type instant struct {
 	seconds, nanos int64
 }
 
+// Start is the date at which a recording begins.
+type Start struct {
+	Time  time.Time // in UTC
+	IsUTC bool      // otherwise the file has no zone, and Time is as written
+}
+
+// asStart returns nil for a time before 2000, which is more likely an offset than a date, or after 9999.
+func (i instant) asStart(isUTC bool) *Start {
+	const firstYear, lastYear = 2000, 9999
+	date := time.Unix(i.seconds, 0).UTC()
+	if date.Year() < firstYear || date.Year() > lastYear {
+		return nil
+	}
+	return &Start{Time: date, IsUTC: isUTC}
+}
+
 // maxDistance is far above the span of any file that is read, and the sum of two cannot overflow.
 const maxDistance = 100 * 365 * day
 

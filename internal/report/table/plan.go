@@ -9,7 +9,6 @@ import (
 
 	"spillway/internal/analysis/format"
 	"spillway/internal/analysis/plan"
-	"spillway/internal/profile"
 	"spillway/internal/result"
 )
 
@@ -111,12 +110,22 @@ func OptionText(o *plan.Option) string {
 		return ""
 	}
 
-	var words []string
-	for _, set := range o.Sets {
-		words = append(words, "--set "+profile.ShellWord(set))
-	}
-	return cmp.Or(strings.Join(words, " "), "the current settings") + ": " + o.Outcome
+	return cmp.Or(SetFlags(o.Sets), "the current settings") + ": " + o.Outcome
 }
+
+// WorstShown is the number of objectives, causes or classes that a short answer names.
+const WorstShown = 3
+
+// WorstAndCount returns the first texts, and a count of any others.
+func WorstAndCount(texts []string) []string {
+	if len(texts) <= WorstShown {
+		return texts
+	}
+	return append(texts[:WorstShown:WorstShown], "and "+format.Count(len(texts)-WorstShown)+" more")
+}
+
+// WhyTexts returns the first reasons why a plan is missed or undecided, besides its objectives.
+func WhyTexts(p *plan.Plan) []string { return append(WorstAndCount(p.OtherMisses()), p.Undecided) }
 
 // hasValue reports whether a row has more than its name and dashes.
 func hasValue(row []string) bool {
@@ -182,15 +191,20 @@ func DayCells(h plan.DayInterval, percent func(float64) string) []string {
 // Retries returns the retry settings and the figures of an outage, with a header row and a column for
 // each choice of settings, and the figures of the classes that an objective names. It returns nil for a plan that has no
 // outage, changes no retries and names no class.
-func Retries(p *plan.Plan) [][]string {
-	if len(p.Retries) == 0 {
+func Retries(p *plan.Plan) [][]string { return RetriesOfWorstClasses(p, len(p.Objectives)) }
+
+// RetriesOfWorstClasses is Retries with at most that many classes.
+func RetriesOfWorstClasses(p *plan.Plan, classes int) [][]string {
+	compared := p.ComparedRetries()
+	if len(compared) == 0 {
 		return nil
 	}
+
 	var rows [][]string
 	add := func(name string, cell func(*plan.RetryRow) string) {
 		cells := []string{name}
-		for i := range p.Retries {
-			cells = append(cells, cell(&p.Retries[i]))
+		for i := range compared {
+			cells = append(cells, cell(&compared[i]))
 		}
 		rows = append(rows, cells)
 	}
@@ -198,7 +212,7 @@ func Retries(p *plan.Plan) [][]string {
 		switch {
 		case p.Scenario != nil:
 			return r.Name + ", " + result.Plural(r.Instances, "worker")
-		case r.Instances != p.Retries[0].Instances:
+		case r.Instances != compared[0].Instances:
 			return r.Name + ", " + result.Plural(r.Instances, "instance")
 		default:
 			return r.Name
@@ -216,7 +230,7 @@ func Retries(p *plan.Plan) [][]string {
 		add(name, func(r *plan.RetryRow) string { return f.rangeText(&r.Simulated, &r.Least, &r.Greatest) })
 		measured[name] = f.measuredText(p.Verification)
 	}
-	for _, f := range classFigures(p) {
+	for _, f := range classFigures(p, p.WorstClasses(classes)) {
 		add(f.name, func(r *plan.RetryRow) string { return f.rangeText(&r.Simulated, &r.Least, &r.Greatest) })
 		measured[f.name] = f.measuredText(p.Verification)
 	}
@@ -241,7 +255,7 @@ func RetriesTitle(p *plan.Plan) string {
 func addRetrySettings(p *plan.Plan, add func(name string, cell func(*plan.RetryRow) string)) {
 	add("delays", func(r *plan.RetryRow) string { return cmp.Or(r.DelaysText(), "none") })
 	add("attempts", (*plan.RetryRow).AttemptsText)
-	if p.Retries[len(p.Retries)-1].Breaker {
+	if slices.ContainsFunc(p.ComparedRetries(), func(r plan.RetryRow) bool { return r.Breaker }) {
 		add("breaker", func(r *plan.RetryRow) string { return map[bool]string{true: "on", false: "off"}[r.Breaker] })
 	}
 	add("outage survived", func(r *plan.RetryRow) string {
@@ -252,10 +266,10 @@ func addRetrySettings(p *plan.Plan, add func(name string, cell func(*plan.RetryR
 	})
 }
 
-// classFigures returns the figures of each class that an objective names. A class with a backlog has its drain time, in
+// classFigures returns the figures of classes that an objective names. A class with a backlog has its drain time, in
 // place of latencies that only repeat it.
-func classFigures(p *plan.Plan) (figures []*figure) {
-	for _, class := range p.ClassesWithObjective() {
+func classFigures(p *plan.Plan, classes []string) (figures []*figure) {
+	for _, class := range classes {
 		add := func(name, path string, total *figure) {
 			own := &figure{class + " " + name, result.ClassPath(class, path), total.show, func(f *plan.Figures) *float64 {
 				return total.value(f.OfClass(class))

@@ -48,6 +48,16 @@ func (s Screen) WithLinks(next []series.Next, page string) Screen {
 	return s
 }
 
+// SaveField returns the link with the command that saves a recommendation, which may be "". One that would fill the screen is left
+// to the full form.
+func SaveField(command string) Field {
+	const maxLines = 5
+	if utf8.RuneCountInString(command) > maxLines*commandColumns {
+		command = "# The command is long: add --verbose, or copy the settings from the report"
+	}
+	return Field{Label: "Save", Text: command}
+}
+
 // SaveLink writes the command that saves a recommendation, if there is one, below an answer's full form.
 func SaveLink(w io.Writer, command string) (err error) {
 	if command != "" {

@@ -20,14 +20,14 @@ const minDrainRows = 4
 // verify the plan, or nil; it was passed to Check.Judge or to NoteUnusable. columns is the width of
 // the terminal, or 0.
 func PlanScreen(p *plan.Plan, run *result.Result, columns int) Screen {
-	s := Screen{Verdict: p.Verdict(), Headline: p.Headline()}
+	s := Screen{Verdict: p.Verdict(), Headline: p.Headline(), Question: p.Question()}
 	notes := p.Notes
 	unusable := run != nil && p.Verification == nil
 	if run != nil {
 		s.Fields = busyFields(compare.BusyOf(run), run.InvalidOnlyByHost())
 	}
 	if unusable {
-		s.Headline += "; " + plan.NotVerified(run)
+		s.Headline = p.HeadlineWith(plan.NotVerified(run))
 		notes = notes[:len(notes)-1]
 	}
 	if unusable && !run.InvalidOnlyByHost() {
@@ -37,11 +37,12 @@ func PlanScreen(p *plan.Plan, run *result.Result, columns int) Screen {
 		s.Fields = slices.Concat(fleetFields(p, columns), s.Fields, []Field{notesField(p, notes)})
 		return s
 	}
-	retries := table.Retries(p)
+	retries := table.RetriesOfWorstClasses(p, table.WorstShown)
 	s.Fields = slices.Concat(tableFields(drainTable(p), minDrainRows, columns, 3, 2), wholeTable(retries, columns), s.Fields, []Field{
 		wholeField("Outage", 2, outageText(p)),
-		wholeField("Why", 3, append(p.OtherMisses(), p.Undecided)...),
-		objectivesField(p),
+		missedField(p),
+		wholeField("Why", 3, table.WhyTexts(p)...),
+		listField("Objectives", 3, objectiveTexts(p)...),
 		wholeField("Offer", 2, table.OptionText(p.Offer)),
 		wholeField("Backlog", 1, table.PeakBacklogText(p)),
 		{Label: "Settings", Text: settingsText(p), Lines: 5, Whole: p.HasOutageTable() || len(p.ClassesWithObjective()) > 0},
@@ -89,7 +90,9 @@ func fleetFields(p *plan.Plan, columns int) []Field {
 		verified[0].Whole = true
 	}
 	return slices.Concat(wholeTable(sizes, columns), []Field{
-		wholeField("Why", 3, append(slices.Clone(p.Misses), p.Undecided)...),
+		missedField(p),
+		wholeField("Why", 3, table.WhyTexts(p)...),
+		listField("Given", 1, table.SetFlags(givenSets(p))),
 		wholeField("Headroom", 2, table.HeadroomTexts(p)...),
 		wholeField("Autoscaler", 2, table.ScalerText(p.Fleet), filesText(p.Fleet)),
 	}, verified, []Field{
@@ -116,55 +119,84 @@ func alternativeText(p *plan.Plan) string {
 	return p.Alternative.Name + ": " + p.Alternative.Outcome
 }
 
-// objectivesField is never left out if the objectives have made the plan missed.
-func objectivesField(p *plan.Plan) Field {
-	if len(p.Misses) > 0 {
-		return wholeField("Objectives", 3, objectiveTexts(p)...)
+// missedField has the worst objectives that have made the plan missed, and is never cut.
+func missedField(p *plan.Plan) Field {
+	if len(p.Misses) == 0 {
+		return Field{}
 	}
-	return listField("Objectives", 3, objectiveTexts(p)...)
+
+	var texts []string
+	for _, o := range p.ObjectiveOutcomes() {
+		if !o.IsMet {
+			texts = append(texts, outcomeText(p, &o))
+		}
+	}
+	for _, implied := range p.ImpliedObjectives() {
+		if !implied.OK {
+			texts = append(texts, "implied: "+implied.Text)
+		}
+	}
+
+	field := listField("Missed", 3, table.WorstAndCount(texts)...)
+	field.Whole = true
+	return field
 }
 
-// objectiveTexts returns the objectives, those that are not met first.
-func objectiveTexts(p *plan.Plan) []string {
-	var met, others []string
-	for _, o := range p.Objectives {
-		status, text := objectiveText(p, o)
-		if p.Verification != nil { // the prediction would contradict a status that the run decided
-			text = o.Expression
-		}
-		if o.OK {
-			met = append(met, status+": "+text)
-		} else {
-			others = append(others, status+": "+text)
+// objectiveTexts returns the objectives that missedField lacks, the worst first.
+func objectiveTexts(p *plan.Plan) (texts []string) {
+	for _, o := range p.ObjectiveOutcomes() {
+		if o.IsMet || len(p.Misses) == 0 {
+			texts = append(texts, table.ObjectiveStatus(p, o.After)+": "+outcomeText(p, &o))
 		}
 	}
+	texts = table.WorstAndCount(texts)
+
 	// The verdict of a plan that only keeps up needs no explanation, and the field "Not checked" names the latency.
 	for _, implied := range p.ImpliedObjectives() {
-		switch {
-		case !implied.OK:
-			others = append(others, "missed, implied: "+implied.Text)
-		case p.HasVaryingTraffic() || (len(p.Misses) > 0 && len(p.Implied) == 0):
-			met = append(met, "implied: "+implied.Text)
+		isTelling := p.HasVaryingTraffic() || (len(p.Misses) > 0 && len(p.Implied) == 0)
+		if implied.OK && isTelling {
+			texts = append(texts, "implied: "+implied.Text)
 		}
 	}
-	return append(others, met...)
+	return texts
 }
 
-func settingsText(p *plan.Plan) string {
-	if p.ChoosesServiceRetries() {
-		return "" // their table has them
+func outcomeText(p *plan.Plan, o *plan.Outcome) string {
+	if p.Verification != nil { // the prediction would contradict a status that the run decided
+		return o.Text
 	}
+	_, text := objectiveText(p, o.After)
+	return text
+}
+
+func givenSets(p *plan.Plan) (sets []string) {
+	for _, s := range p.Given {
+		sets = append(sets, s.Path+"="+s.Value)
+	}
+	return sets
+}
+
+// settingsText leaves out what a table has, and only counts the settings of many queues.
+func settingsText(p *plan.Plan) string {
 	var words []string
-	for _, s := range p.Settings {
-		inTable := slices.Contains([]string{"workers.count", "topology.tiers", "retry.attempts", "workers.breaker.enabled"}, s.Path)
-		switch isShown := inTable || s.Value == s.Current; {
-		case s.Queue != "" && s.Value == s.Current: // the headline has every count
+	ofQueues := 0
+	for _, s := range p.AllSettings() {
+		isGiven := s.Reason == plan.GivenReason
+		inTable := slices.Contains([]string{"workers.count", "service.count", "topology.tiers", "retry.attempts", "workers.breaker.enabled"}, s.Path)
+		switch {
 		case s.Path == "":
 			words = append(words, s.Value+";")
-		case p.HasOutageTable() && isShown:
+		case p.HasOutageTable() && inTable:
+		case !isGiven && !p.Changes(s) && (s.Queue != "" || p.HasOutageTable()):
+		case s.Queue != "" && len(p.QueueNames()) > format.MaxQueuesNamed:
+			ofQueues++
 		default:
-			words = append(words, profile.ShellWord(s.Path+"="+s.Value))
+			words = append(words, profile.ShellWord(s.Key()+"="+s.Value))
 		}
+	}
+
+	if ofQueues > 0 {
+		words = append(words, "("+result.Plural(ofQueues, "change")+" for the queues: see Details)")
 	}
 	if p.Connections != nil && !p.HasOutageTable() {
 		words = append(words, "(database connections: "+p.ConnectionsText()+")")

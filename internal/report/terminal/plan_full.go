@@ -66,6 +66,7 @@ func (w *planWriter) writeTable(rows [][]string) {
 
 func (w *planWriter) writeVerdict(p *plan.Plan) {
 	w.line("%s  %s", p.Verdict(), p.Headline())
+	w.line("  %s", p.Question())
 	for _, miss := range p.OtherMisses() {
 		w.line("  because %s", miss)
 	}
@@ -123,10 +124,10 @@ func (w *planWriter) writeSettings(p *plan.Plan) {
 		return
 	}
 	w.line("\nSettings")
-	for _, s := range p.Settings {
+	for _, s := range p.AllSettings() {
 		name := s.Value
 		if s.Path != "" {
-			name = "--set " + profile.ShellWord(s.Path+"="+s.Value)
+			name = "--set " + profile.ShellWord(s.Key()+"="+s.Value)
 		}
 		w.line("  %-33s  %s", name, s.Reason)
 	}

@@ -27,6 +27,7 @@ const (
 type Screen struct {
 	Verdict  string // the first word; "" if the headline starts with it
 	Headline string // never cut
+	Question string // what the headline answers, on a line of its own; may be empty
 	Fields   []Field
 	Links    []Field // commands and paths, which are neither wrapped nor cut
 }
@@ -53,6 +54,7 @@ type Field struct {
 // Reworded returns the screen with change applied to its texts, except tables and links.
 func (s Screen) Reworded(change func(string) string) Screen {
 	s.Headline = change(s.Headline)
+	s.Question = change(s.Question)
 	s.Fields = slices.Clone(s.Fields)
 	for i := range s.Fields {
 		s.Fields[i] = s.Fields[i].mapTexts(change)
@@ -79,7 +81,7 @@ func (s Screen) Text(columns int) string {
 	s.Fields, omissions = s.fittedFields(max(width, screenColumns))
 	lines := s.headlineLines(width)
 	if columns == 0 {
-		lines = []string{s.verdictPrefix() + result.Plain(s.Headline)}
+		lines = append([]string{s.verdictPrefix() + result.Plain(s.Headline)}, s.questionLines(width)...)
 	}
 	if body := s.bodyLines(width); len(body) > 0 {
 		lines = append(append(lines, ""), body...)
@@ -91,7 +93,14 @@ func (s Screen) Text(columns int) string {
 }
 
 func (s Screen) headlineLines(width int) []string {
-	return wrapWithHangingIndent(s.verdictPrefix(), result.Plain(s.Headline), width)
+	return append(wrapWithHangingIndent(s.verdictPrefix(), result.Plain(s.Headline), width), s.questionLines(width)...)
+}
+
+func (s Screen) questionLines(width int) []string {
+	if s.Question == "" {
+		return nil
+	}
+	return wrapWithHangingIndent("  ", result.Plain(s.Question), width)
 }
 
 func (s Screen) verdictPrefix() string { return strings.TrimLeft(s.Verdict+"  ", " ") }

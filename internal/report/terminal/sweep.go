@@ -16,7 +16,8 @@ func SweepScreen(r *sweep.Report, columns int) Screen {
 	a := r.Answer()
 	return Screen{
 		Verdict:  a.Verdict(),
-		Headline: leadingClauses(a.Conclusion(), maxClause) + a.BrokenSuffix(),
+		Headline: a.Conclusion(),
+		Question: a.Question(),
 		Fields:   append(sweepTables(r, columns), SweepRemarks(r)...),
 	}
 }
@@ -64,7 +65,7 @@ func finalFields(a sweep.Answer, c *sweep.Choice) []Field {
 func Sweep(w io.Writer, r *sweep.Report) error {
 	a := r.Answer()
 	var b strings.Builder
-	fmt.Fprintf(&b, "%s\n", result.Plain(a.Headline()))
+	fmt.Fprintf(&b, "%s\n  %s\n", result.Plain(a.Headline()), result.Plain(a.Question()))
 	for _, line := range a.Explanation() {
 		fmt.Fprintf(&b, "  %s\n", result.Plain(line))
 	}

@@ -25,6 +25,8 @@ type Forecast struct {
 	system    *system           // as simulated in the first run
 	timings   []*sim.Timing     // by class, each from the run in which its oldest age was the median
 	start     float64           // seconds into the request's varying traffic at which the simulated part begins
+	how       simulator         // with which the first run was made
+	profile   *profile.Profile  // of the first run, with the load and the faults as simulated
 
 	// Min and Max hold the range of each metric over the simulated runs. They are nil if only one
 	// run was simulated.
@@ -161,7 +163,7 @@ func (how simulator) once(p *profile.Profile, c *Calibration, replicate int, eve
 	}
 	r := s.resultOf(p, o)
 	s.addClassResults(r, p, o)
-	return &Forecast{Result: r, FirstRun: o, Missing: s.ignoredFaults, system: s, timings: o.Timings, start: how.start}, nil
+	return &Forecast{Result: r, FirstRun: o, Missing: s.ignoredFaults, system: s, timings: o.Timings, start: how.start, how: how, profile: p}, nil
 }
 
 // resultOf converts a simulation outcome to a result, using the same definitions as a real run.

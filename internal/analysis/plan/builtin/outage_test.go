@@ -42,7 +42,7 @@ func TestPlan_refusingDependencyNeedsMoreAttempts(t *testing.T) {
 	made := planFour(t, dependencyDown(0))
 	plantest.Near(t, "parked today", *made.Retries[0].Simulated.Parked, 10*(120-35), 0.01)
 	plantest.Near(t, "parked as planned", *made.Retries[1].Simulated.Parked, 0, 0)
-	plantest.WantText(t, made, "MET", "use workers.count=4, delays of 5s, 30s with 8 attempts", "every call fails at once")
+	plantest.WantText(t, made, "MET", "MET  8 attempts and prefetch 1 with the same 4 workers: ", "every call fails at once")
 }
 
 func TestPlan_hangingDependencyParksNothing(t *testing.T) {
@@ -67,7 +67,7 @@ func TestPlan_slowDependencyNeedsMoreHandlers(t *testing.T) {
 func TestPlan_recommendsBreakerIfNoRetriesHelp(t *testing.T) {
 	t.Parallel()
 	made := planFour(t, dependencyDown(0), "retry.attempts=3", "topology.tiers=[5s, 30s]", "workers.breaker.open_for=5s")
-	plantest.WantText(t, made, "MET", "and the breaker", "--set workers.breaker.enabled=true")
+	plantest.WantText(t, made, "MET", "MET  The breaker", "--set workers.breaker.enabled=true")
 }
 
 func TestPlan_missedSaysWhy(t *testing.T) {

@@ -44,8 +44,9 @@ type planner struct {
 	model       *model   // has the chosen settings
 	forecast    *Forecast
 	verdict     *verdict
-	misses      []miss // those of the verdict that are certain
-	isProven    bool   // the runs show that the servers can deliver the throughput that the settings need
+	ofCurrent   *Forecast // of the current settings, once it is needed
+	misses      []miss    // those of the verdict that are certain
+	isProven    bool      // the runs show that the servers can deliver the throughput that the settings need
 
 	plan *plan.Plan
 }

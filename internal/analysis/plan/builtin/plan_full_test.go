@@ -122,7 +122,7 @@ func TestWhatWasNotMeasuredDecidesNothing(t *testing.T) {
 		t.Errorf("met %v, objectives %+v, %s", made.Met, made.Objectives, made.Certainty.Level)
 	}
 	said := plantest.Text(t, made)
-	for _, want := range []string{"UNDECIDED  90 msg/s", "needs more than 120 msg/s from one broker", "open    retry_storm.recovery_seconds<45s"} {
+	for _, want := range []string{"UNDECIDED  ", "for 90 msg/s", "needs more than 120 msg/s from one broker", "open    retry_storm.recovery_seconds<45s"} {
 		if !strings.Contains(said, want) {
 			t.Errorf("no %q in\n%s", want, said)
 		}

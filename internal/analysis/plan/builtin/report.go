@@ -227,7 +227,17 @@ func (pl *planner) addOffer() error {
 		effects = mainFigures(&v.figures)
 	}
 	pl.plan.Offer = pl.optionOf(way.sets, c, v, effects)
+	pl.plan.Offer.Name = pl.setsInWords(way.sets)
 	return nil
+}
+
+func (pl *planner) setsInWords(sets []string) string {
+	changes := make([]format.SettingChange, len(sets))
+	for i, set := range sets {
+		key, value, _ := strings.Cut(set, "=")
+		changes[i] = format.SettingChange{Key: pl.original.WithItemNames(key), From: pl.original.TextAt(key), To: value}
+	}
+	return format.List(format.ChangesInWords(changes))
 }
 
 // addAlternative adds the best solution with another remedy.

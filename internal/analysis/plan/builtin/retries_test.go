@@ -41,7 +41,7 @@ func TestPlan_showsWhatItChangesInTheRetries(t *testing.T) {
 	t.Parallel()
 	made := planLatency(t, "latency_seconds.sojourn.p99<2s", nil)
 	screen := strings.Join(strings.Fields(terminal.PlanScreen(made, nil, 80).Text(80)), " ")
-	for _, want := range []string{"delays of 1s, 30s, 5m with 11 attempts", "outage survived about 35 min 35 s about 40 min 31 s", "'topology.tiers=[1s, 30s, 5m]'"} {
+	for _, want := range []string{"Delays of 1s, 30s, 5m, 11 attempts", "outage survived about 35 min 35 s about 40 min 31 s", "'topology.tiers=[1s, 30s, 5m]'"} {
 		if !strings.Contains(screen, want) {
 			t.Errorf("no %q in %s", want, screen)
 		}

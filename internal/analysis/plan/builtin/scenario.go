@@ -7,13 +7,11 @@ import (
 
 	"spillway/internal/analysis/format"
 	"spillway/internal/analysis/plan"
-	"spillway/internal/analysis/plan/sim"
 	"spillway/internal/profile"
 	"spillway/internal/result"
 )
 
-// addScenario describes what was simulated. For an outage, or if the plan changes the retries, it also compares the current
-// settings with the planned ones.
+// addScenario describes what was simulated, and compares the planned settings with the user's.
 func (pl *planner) addScenario() error {
 	m := pl.model
 	f := pl.forecast
@@ -23,65 +21,69 @@ func (pl *planner) addScenario() error {
 		Outage:            outageText(m),
 		ObjectiveSeconds:  pl.req.AgeObjective(),
 		CapacityPerSecond: m.capacity(),
+		Workers:           m.profile.TotalWorkers(),
 		Timeline:          []plan.Moment{},
 	}
 	pl.plan.Scenario = s
 	if trafficVaries(&pl.req) {
 		s.Traffic = m.workload.Description
 	}
-	var err error
-	switch {
-	case pl.req.Outage > 0: // see below
-	case len(pl.req.ClassesWithObjective()) > 0:
-		_, err = pl.addRetryRows()
-	case !retriesOf(m.profile).Equal(retriesOf(pl.current.profile)):
-		pl.addRetryRow("current", pl.current, nil)
-		pl.addRetryRow(pl.plannedRowName(), m, nil)
+
+	if pl.req.Outage > 0 {
+		// Simulated times count from f.start, the second of the request's traffic at which the simulated part begins.
+		s.OutageFromSeconds = new(f.start + f.system.Outages[0].From.Seconds())
+		if m.hasCampaign() {
+			s.Outage += ", from " + result.DurationText(*s.OutageFromSeconds) + " into the campaign, the worse of its start and its end"
+		}
+		pl.noteIdleBreaker()
 	}
+
+	if err := pl.addRetryRows(); err != nil {
+		return err
+	}
+	before, err := pl.addBaseline()
 	if err != nil {
 		return err
 	}
-	switch {
-	case pl.req.Backlog > 0 || pl.req.Day != nil: // these plans have a table instead of a timeline
-		return nil
-	case pl.req.Outage == 0:
-		s.Timeline = f.timeline(f.loadEnd().Seconds(), m.totalQueues(), nil)
-		return nil
-	}
-	// Simulated times count from f.start, the second of the request's traffic at which the simulated part begins.
-	s.OutageFromSeconds = new(f.start + f.system.Outages[0].From.Seconds())
-	if m.hasCampaign() {
-		s.Outage += ", from " + result.DurationText(*s.OutageFromSeconds) + " into the campaign, the worse of its start and its end"
-	}
-	current, err := pl.addRetryRows()
-	// In varying traffic, each forecast has the outage at the worst moment for its own settings. The chart can compare
-	// the two only if they simulated the same period.
-	sharesTimeAxis := current != nil && current.start == f.start && current.outageEnd() == f.outageEnd()
-	if !sharesTimeAxis {
-		current = nil
-	}
-	s.Timeline = f.timeline(pl.chartSeconds(), m.totalQueues(), current)
-	pl.noteIdleBreaker()
-	return err
+	return pl.addTimeline(before)
 }
 
-// addRetryRows adds the table that compares the user's current settings with the planned ones. It returns
-// the forecast of the current settings. That is nil if the plan changes nothing, or if the current workers are too slow
-// even for the normal load.
-func (pl *planner) addRetryRows() (current *Forecast, err error) {
+// addRetryRows adds the table that compares the current settings with the planned ones, if the plan has an outage, objectives
+// of a class, or other retries.
+func (pl *planner) addRetryRows() error {
 	m := pl.model
-	if len(plan.DifferingKeys(m.profile, pl.current.profile, "load")) == 0 {
-		pl.addRetryRow("current", m, pl.forecast)
-		return nil, nil
+	hasFigures := pl.req.Outage > 0 || len(pl.req.ClassesWithObjective()) > 0
+	switch {
+	case hasFigures && !pl.changesCurrent():
+		pl.plan.Retries = []plan.RetryRow{retryRow("current", m, pl.forecast)}
+	case hasFigures:
+		current, err := pl.forecastOfCurrent()
+		pl.plan.Retries = []plan.RetryRow{retryRow("current", pl.current, current), retryRow(pl.plannedRowName(), m, pl.forecast)}
+		return err
+	case !retriesOf(m.profile).Equal(retriesOf(pl.current.profile)):
+		pl.plan.Retries = []plan.RetryRow{retryRow("current", pl.current, nil), retryRow(pl.plannedRowName(), m, nil)}
 	}
-	before := pl.current
-	normalRate := m.workload.RateAfter // the rate after any peak
-	if before.capacity() > normalRate {
-		current, err = before.simulate(plan.FinalEvents, maxRuns)
+	return nil
+}
+
+func (pl *planner) changesCurrent() bool {
+	return len(plan.DifferingKeys(pl.model.profile, pl.current.profile, "load")) > 0
+}
+
+// forecastOfCurrent returns the result of pl.current.simulateIfKeepsUp, which it computes once.
+func (pl *planner) forecastOfCurrent() (_ *Forecast, err error) {
+	if pl.ofCurrent == nil {
+		pl.ofCurrent, err = pl.current.simulateIfKeepsUp()
 	}
-	pl.addRetryRow("current", before, current)
-	pl.addRetryRow(pl.plannedRowName(), m, pl.forecast)
-	return current, err
+	return pl.ofCurrent, err
+}
+
+// simulateIfKeepsUp returns nil if the workers are too slow even for the load after any peak.
+func (m *model) simulateIfKeepsUp() (*Forecast, error) {
+	if m.capacity() <= m.workload.RateAfter {
+		return nil, nil //nolint:nilnil // there is nothing to forecast
+	}
+	return m.simulate(plan.FinalEvents, maxRuns)
 }
 
 func (pl *planner) plannedRowName() string {
@@ -91,32 +93,15 @@ func (pl *planner) plannedRowName() string {
 	return "tried"
 }
 
-// addRetryRow adds a model's settings to the table, without figures if f is nil.
-func (pl *planner) addRetryRow(name string, m *model, f *Forecast) {
+// retryRow describes a model's settings, without figures if f is nil.
+func retryRow(name string, m *model, f *Forecast) plan.RetryRow {
 	row := retriesOf(m.profile).Row(name, m.profile.TotalWorkers())
 	row.SurvivesSeconds = m.profile.SurvivedOutage().Seconds()
 	row.Breaker = m.profile.HasBreaker()
 	if f != nil {
 		row.Simulated, row.Least, row.Greatest = m.figureRange(f)
 	}
-	pl.plan.Retries = append(pl.plan.Retries, row)
-}
-
-// chartSeconds returns the length of the chart of an outage, which ends a little after the last recovery.
-// If the traffic varies, or the planned workers never recover, the chart shows the whole simulated load.
-func (pl *planner) chartSeconds() float64 {
-	const margin = 1.15
-	f := pl.forecast
-	neverRecovers := pl.plan.Simulated.DrainSeconds == nil
-	if trafficVaries(&pl.req) || neverRecovers {
-		return f.loadEnd().Seconds()
-	}
-	end := 0.0
-	for _, row := range pl.plan.Retries {
-		recoveredAt := f.outageEnd().Seconds() + result.OrZero(row.Simulated.DrainSeconds)
-		end = max(end, margin*recoveredAt)
-	}
-	return min(end, f.simulationEnd().Seconds())
+	return row
 }
 
 // noteIdleBreaker adds a note if the breaker's window is too short for it to open, although every call fails.
@@ -171,34 +156,6 @@ func (f *Forecast) outageEnd() time.Duration {
 	return f.system.Outages[0].From + f.system.Outages[0].For
 }
 
-// timeline returns the chart of the forecast's first length seconds, with rates and backlogs multiplied by queues.
-// current is the forecast of the current settings, for comparison, and may be nil.
-func (f *Forecast) timeline(length, queues float64, current *Forecast) []plan.Moment {
-	width := length / plan.TimelineMoments // the seconds that one point of the chart covers
-	moments := make([]plan.Moment, plan.TimelineMoments)
-	for i, state := range f.states(width, queues) {
-		from := float64(i) * width
-		moments[i] = plan.Moment{Seconds: f.start + from, Fixed: state} // Fixed is the curve without an autoscaler
-		if load := f.system.Load; load != nil {
-			arrivals := load.Integral(seconds(from+width)) - load.Integral(seconds(from))
-			moments[i].RatePerSecond = queues * arrivals / width
-		}
-	}
-	if current != nil {
-		for i, state := range current.states(width, queues) {
-			moments[i].Current = &state
-		}
-	}
-	return moments
-}
-
-// states returns the workers, the highest backlog and the highest age in each interval of width seconds.
-func (f *Forecast) states(width, queues float64) []plan.State {
-	return plan.HighestStates(f.FirstRun.Steps, f.FirstRun.Step.Seconds(), width, func(s sim.Step) (workers int, backlog float64) {
-		return f.system.workers, queues * float64(s.Ready+s.Unacked+s.Waiting)
-	})
-}
-
 // Prediction returns the forecast of a profile as an answer.
 func (f *Forecast) Prediction(p *profile.Profile) *plan.Prediction {
 	headline := fmt.Sprintf("%s: %s for %s", p.Name, format.Rate(result.OrZero(f.Result.Rates.Offered)), plan.RoundText(p.Load.Duration.Seconds()))
@@ -217,6 +174,6 @@ func (f *Forecast) Prediction(p *profile.Profile) *plan.Prediction {
 		Measures:       f.Measures(),
 		ConfirmSeconds: f.system.PublishDelay.Seconds(),
 		Ignored:        append([]string{}, f.Missing...),
-		Timeline:       f.timeline(f.simulationEnd().Seconds(), 1, nil),
+		Timeline:       chartLayout{length: f.simulationEnd().Seconds(), queues: 1}.moments(f),
 	}
 }

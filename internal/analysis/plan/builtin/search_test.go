@@ -110,7 +110,7 @@ func TestSearch_prefersTheRemedyThatMakesLeastWorse(t *testing.T) {
 	req := plan.Request{Rate: 10, Outage: time.Minute, OutageOf: plan.OfDependency}
 	sets := []string{"workers.concurrency=8", "workers.service.mean=20ms", "retry.attempts=1000", "topology.tiers=[1s, 3s]", "workers.breaker.open_for=2s"}
 	made := ask(t, req, sets, nil, plan.StormPath+"<70")
-	says(t, made, "MET", "workers.count=1, and the breaker")
+	says(t, made, "MET", "The breaker and prefetch 14 with the same worker: ", "workers.count=1 ")
 	if other := made.Alternative; other == nil || *other.Simulated.DrainSeconds < 2**made.Simulated.DrainSeconds {
 		t.Errorf("want a longer delay that drains later as the alternative, got %+v", other)
 	}
@@ -123,7 +123,7 @@ func TestSearch_limitsTheQueueThatTakesTheQuota(t *testing.T) {
 		"topology.queues=[{name: single, classes: [single]}, {name: bulk}]",
 	}
 	made := ask(t, plan.Request{Rate: 6}, sets, []string{"load.classes.1.backlog=2000"}, "classes.single."+plan.P99Path+"<200ms")
-	says(t, made, "MET", "topology.queues.1.workers.rate_limit=22")
+	says(t, made, "MET", "A rate limit of 22/s for bulk", "topology.queues.bulk.workers.rate_limit=22")
 }
 
 func TestSearch_letsOtherClassesQueueInAPeak(t *testing.T) {

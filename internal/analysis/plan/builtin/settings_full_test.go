@@ -65,8 +65,8 @@ func TestMake_missedHasAReason(t *testing.T) {
 	} {
 		plantest.WantText(t, planSingle(t, plan.Request{Rate: row.rate}, row.sets...), "MISSED", want)
 	}
-	plantest.WantText(t, planSingle(t, plan.Request{Rate: 0.05}, slow...), "MET  0.05 msg/s", "implied keep up with the load", "workers.prefetch=1 ")
-	plantest.WantText(t, planSingle(t, plan.Request{Rate: 0.05, Outage: 2 * time.Minute}), "MET  0.05 msg/s")
+	plantest.WantText(t, planSingle(t, plan.Request{Rate: 0.05}, slow...), "MET  ", "for 0.05 msg/s", "implied keep up with the load", "workers.prefetch=1 ")
+	plantest.WantText(t, planSingle(t, plan.Request{Rate: 0.05, Outage: 2 * time.Minute}), "MET  ", "for 0.05 msg/s")
 }
 
 func TestMake_backlog(t *testing.T) {

@@ -138,7 +138,7 @@ func (c *candidate) setOfItem(item int, key string, value, current float64, reas
 
 func (c *candidate) reasonUnlessGiven(item int, key, reason string) string {
 	if c.question.fixes(item, key) {
-		return "as given with --set"
+		return plan.GivenReason
 	}
 	return reason
 }

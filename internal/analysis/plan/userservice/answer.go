@@ -80,7 +80,7 @@ func planWith(req plan.Request, m *Model) (_ *Answer, err error) {
 		return nil, err
 	}
 	a.decideVerdict()
-	return a, nil
+	return a, a.addBaseline()
 }
 
 func newAnswer(req plan.Request, m *Model) *Answer {

@@ -161,33 +161,39 @@ func (c *candidate) isBetterThan(other *candidate) bool {
 	return cmp.Or(cmp.Compare(*a.Parked, *b.Parked), cmp.Compare(*a.OldestAgeMaxSeconds, *b.OldestAgeMaxSeconds)) < 0
 }
 
-// addCurrentRow adds the row for the service's current retry settings. The row has no figures if
+// addCurrentRow adds the row for the service's current retry settings.
+func (a *Answer) addCurrentRow() error {
+	row, predicted, err := a.predictCurrentRetries(a.model.profile.Service.Count)
+	for _, limit := range append(predicted.Median.limits.exceededBy(&predicted.Median), predicted.Greatest.unsimulatedLimit) {
+		if limit != "" {
+			a.Notes = append(a.Notes, "with the current settings, "+limit)
+		}
+	}
+	a.Retries = append(a.Retries, row)
+	return err
+}
+
+// predictCurrentRetries predicts n instances with the service's current retry settings. The row has no figures if
 // the instances do not keep up, or if the delays block each other.
 //
 // The service's limit of attempts may be unknown. If the runs saw 4 attempts, the row then shows 4 or more, and the
 // simulation never gives up on a message. If the outage uses up those 4, the row leaves the parked messages unknown.
-func (a *Answer) addCurrentRow() (err error) {
+func (a *Answer) predictCurrentRetries(n int) (row plan.RetryRow, predicted Range, err error) {
 	m := a.model
-	shown := outageScenario(m, &a.req, m.profile.Service.Count, a.req.Outage)
+	shown := outageScenario(m, &a.req, n, a.req.Outage)
 	simulated := shown
 	simulated.Retries = m.outage.retries // the same, but with plan.MaxAttempts for an unknown limit
-	var predicted Range
 	if a.req.Rate < shown.Capacity && !m.queues.blocksDelays(shown.Retries.Delays) {
 		predicted, err = PredictRange(m, simulated)
 	}
+
 	assumesMoreAttempts := shown.Retries.Attempts < simulated.Retries.Attempts
 	if assumesMoreAttempts && shown.Retries.FailuresIn(a.req.Outage) >= shown.Retries.Attempts {
 		for _, p := range []*Prediction{&predicted.Median, &predicted.Least, &predicted.Greatest} {
 			p.Parked = nil
 		}
 	}
-	for _, limit := range append(predicted.Median.limits.exceededBy(&predicted.Median), predicted.Greatest.unsimulatedLimit) {
-		if limit != "" {
-			a.Notes = append(a.Notes, "with the current settings, "+limit)
-		}
-	}
-	a.Retries = append(a.Retries, a.model.retryRow("current", shown, &predicted))
-	return err
+	return m.retryRow("current", shown, &predicted), predicted, err
 }
 
 func (m *Model) retryRow(name string, s Scenario, r *Range) plan.RetryRow {

@@ -61,7 +61,7 @@ func planOutage(t *testing.T, req plan.Request, runs ...plan.Run) *userservice.A
 func TestServiceOutage_takesTheRetriesFromAShortenedRun(t *testing.T) {
 	t.Parallel()
 	made := planOutage(t, plan.Request{Rate: 20, Outage: 200 * time.Second}, saturated(t), shortOutage(t))
-	plantest.WantText(t, made.Plan, "MET", "dependency outage of 3 min 20 s: use delays of 10s, 1m with 6 attempts", "Confidence: good")
+	plantest.WantText(t, made.Plan, "MET", "MET  6 attempts with the same instance: ", "dependency outage of 200 s", "'topology.tiers=[10s, 1m]'", "Confidence: good")
 	current, recommended := made.Retries[0], made.Retries[1]
 	if !slices.Equal(current.DelaysSeconds, []float64{10, 60}) || current.Attempts != 4 || current.SurvivesSeconds != 130 || *recommended.Simulated.Parked != 0 {
 		t.Errorf("current %+v, recommended %+v", current, recommended)
@@ -89,12 +89,12 @@ func TestServiceOutage_verdicts(t *testing.T) {
 		runs []plan.Run
 		says []string
 	}{
-		"an outage that they survive": {plan.Request{}, []plan.Run{saturated(t), shortOutage(t)}, []string{"MET", "keep delays of 10s, 1m with 4 attempts"}},
-		"a shorter last delay":        {plan.Request{Outage: 95 * time.Second, SLOs: within("115s")}, []plan.Run{saturated(t), shortOutage(t)}, []string{"MET", "use delays of 10s, 30s with 5 attempts"}},
+		"an outage that they survive": {plan.Request{}, []plan.Run{saturated(t), shortOutage(t)}, []string{"MET", "The current instance: ", "'topology.tiers=[10s, 1m]' unchanged", "retry.attempts=4 unchanged"}},
+		"a shorter last delay":        {plan.Request{Outage: 95 * time.Second, SLOs: within("115s")}, []plan.Run{saturated(t), shortOutage(t)}, []string{"MET", "Delays of 10s, 30s and 5 attempts with"}},
 		"an age below the outage":     {plan.Request{SLOs: within("90s"), KeysSetByUser: []string{"service.count"}}, []plan.Run{saturated(t), shortOutage(t)}, []string{"MISSED", "no delays from 1s to 1h help"}},
-		"stated by the user":          {plan.Request{StatedRetries: stated}, []plan.Run{saturated(t)}, []string{"MET", "keep delays of 10s, 1m", "no run had an outage"}},
+		"stated by the user":          {plan.Request{StatedRetries: stated}, []plan.Run{saturated(t)}, []string{"MET", "The current instance: ", "'topology.tiers=[10s, 1m]' unchanged", "no run had an outage"}},
 		"passed by the profile": {plan.Request{}, []plan.Run{saturated(t, append(stated, "service.env.R='{{retry_delays_ms}} {{retry_attempts}}'")...)},
-			[]string{"MET", "keep delays of 10s, 1m with 4 attempts"}},
+			[]string{"MET", "The current instance: ", "'topology.tiers=[10s, 1m]' unchanged", "retry.attempts=4 unchanged"}},
 		"no retry seen":                {plan.Request{}, []plan.Run{saturated(t)}, []string{"UNDECIDED", "no run shows the service's retry delays"}},
 		"a template that was not read": {plan.Request{}, []plan.Run{saturated(t, "service.files={app.yml: app.tmpl}")}, []string{"UNDECIDED", "no run shows the service's retry delays"}},
 		"none parked": {plan.Request{}, []plan.Run{with(shortOutage(t), func(r *result.Result) { r.Messages.ParkedValid = new(int64(0)) })},
@@ -108,9 +108,9 @@ func TestServiceOutage_verdicts(t *testing.T) {
 		"no run without a fault":        {plan.Request{Rate: 5}, []plan.Run{shortOutage(t)}, []string{"MET", "parked per day -", "unknown how often attempts fail"}},
 		"a capacity that no run showed": {plan.Request{}, []plan.Run{shortOutage(t)}, []string{"UNDECIDED", "no run saturated the service"}},
 		"more than one instance handles": {plan.Request{Rate: 250, Outage: 20 * time.Second}, []plan.Run{saturated(t), shortOutage(t)},
-			[]string{"UNDECIDED", "and service.count=2 may be enough"}},
+			[]string{"UNDECIDED", "2 instances may be enough"}},
 		"failures by chance": {plan.Request{StatedRetries: []string{stated[0], "retry.attempts=3"}, Outage: 5 * time.Second}, []plan.Run{saturated(t, "service.dependency.down=0.01")},
-			[]string{"MET", "use delays of 10s, 1m with 5 attempts", "parked per day 1.73"}},
+			[]string{"MET", "MET 5 attempts with", "'topology.tiers=[10s, 1m]' unchanged", "parked per day 1.73"}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()

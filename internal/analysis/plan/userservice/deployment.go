@@ -1,6 +1,7 @@
 package userservice
 
 import (
+	"cmp"
 	"math"
 
 	"spillway/internal/analysis/format"
@@ -137,8 +138,8 @@ func (d *deployment) addAssumptions(size sizing) {
 	fleet.AddAssumption("An instance handles %s in production, as on the test machine%s.",
 		format.Rate(d.model.curve.busiestInstanceRate(size.count)), margin)
 	fleet.AddAssumption("The production broker and database can take the demand below, and the messages cost as much as those of the runs.")
-	if fleet.OutageFromSeconds != nil {
-		fleet.AddAssumption("The outage comes at the worst moment, %s into the chart.", result.DurationText(*fleet.OutageFromSeconds))
+	if from := fleet.OutageFromSeconds; from != nil {
+		fleet.AddAssumption("The outage comes at the worst moment, %s.", cmp.Or(d.req.TrafficFile.DateText(*from), result.DurationText(*from)+" into the chart"))
 	}
 	fleet.Assumptions = append(fleet.Assumptions, aboutOutage...)
 	if margin := d.chosen.Scenario.AgeMargin; margin > 0 {

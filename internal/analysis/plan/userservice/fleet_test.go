@@ -60,7 +60,8 @@ func planFleet(t *testing.T, req plan.Request, runs ...plan.Run) *userservice.An
 func TestFleet_agreesWithArithmetic(t *testing.T) {
 	t.Parallel()
 	made := planFleet(t, blackFriday(t, func(r *plan.Request) { r.Arrivals = "constant" }), fleetRun(t, 1, 10), fleetRun(t, 2, 20), blocked(t, 20))
-	plantest.WantText(t, made.Plan, "UNDECIDED  53 instances may be enough for a peak of 500 msg/s for 2 h and a database outage of 10 min, if each beyond the 2 that ran adds 10 msg/s",
+	plantest.WantText(t, made.Plan, "UNDECIDED  53 instances may be enough: age 10 min 0 s, if each beyond the 2 that ran adds 10 msg/s",
+		"for a peak of 500 msg/s for 2 h, with a database outage of 10 min",
 		"49, extrapolated", "159; the test server allows 100", "keeps its messages in order")
 	f, d := made.Fleet, made.Demand
 	plantest.Near(t, "oldest age", *made.Simulated.OldestAgeMaxSeconds, 600, 0.01)

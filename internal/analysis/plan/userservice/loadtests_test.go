@@ -57,7 +57,7 @@ func TestThroughput(t *testing.T) {
 		"a partition that lags a little":  {plan.Request{Rate: 17}, aging("kafka"), []string{"UNDECIDED", "they fell behind"}},
 		"a retry that waits in its queue": {plan.Request{Rate: 17}, aging("jetstream"), []string{"MET", "service.count=2 "}},
 		"a slow start":                    {plan.Request{Rate: 30}, thirteen(append([]float64{0, 3, 4, 5, 11, 20, 31}, level(65)...)...), []string{"MET", "service.count=7 ", "65   saturated"}},
-		"a rate that still rises":         {plan.Request{Rate: 90}, thirteen(0, 3, 4, 5, 11, 15, 20, 26, 31, 35, 40, 44, 48), []string{"UNDECIDED", "service.count=21 may"}},
+		"a rate that still rises":         {plan.Request{Rate: 90}, thirteen(0, 3, 4, 5, 11, 15, 20, 26, 31, 35, 40, 44, 48), []string{"UNDECIDED", "21 instances may be enough"}},
 		"a rate that still falls":         {plan.Request{Rate: 30}, thirteen(falling...), []string{"UNDECIDED", "did not reach a level rate"}},
 		"but far above the rate":          {plan.Request{Rate: 0.2}, thirteen(falling...), []string{"MET", "service.count=1 ", "did not reach a level rate"}},
 		"but far above the peak":          {peak(t, 0.2, "15m"), thirteen(falling...), []string{"MET", "did not reach a level rate"}},

@@ -122,7 +122,7 @@ func checkOutageRequest(r *plan.Request, p *profile.Profile) error {
 	}
 }
 
-const givenReason = "as given with --set"
+const givenReason = plan.GivenReason
 
 // givenCount returns the service.count that the user has set, or 0. A profile cannot hold a count above
 // MaxRunInstances, so such a count, and no other, is in r.Instances.

@@ -1,46 +1,30 @@
-package report
+package sweep
 
 import (
 	"slices"
 	"strings"
 
 	"spillway/internal/analysis/format"
-	"spillway/internal/analysis/sweep"
 	"spillway/internal/profile"
 	"spillway/internal/result"
 )
 
-// maxConditionTexts limits the variants of a load or a fault that the page lists.
-const maxConditionTexts = 4
+// addConditions sets Report.Loads and Report.Faults from the runs.
+func (r *Report) addConditions() {
+	withText := func(texts []string, text string) []string {
+		if slices.Contains(texts, text) {
+			return texts
+		}
+		return append(texts, text)
+	}
 
-// sweepConditions states the load and the faults that the runs of a sweep had.
-func sweepConditions(r *sweep.Report) []Note {
-	var loads, faults []string
 	for _, run := range r.Results {
 		if len(run.Profile) > 0 {
 			p := profile.Recorded(run.Profile)
-			loads = append(loads, plannedLoadText(p))
-			faults = append(faults, plannedFaultsText(p))
+			r.Loads = withText(r.Loads, plannedLoadText(p))
+			r.Faults = withText(r.Faults, plannedFaultsText(p))
 		}
 	}
-	var notes noteList
-	notes.add("Load", variantsText(loads))
-	notes.add("Fault", variantsText(faults))
-	return notes
-}
-
-// variantsText lists the distinct texts.
-func variantsText(texts []string) string {
-	var distinct []string
-	for _, text := range texts {
-		if !slices.Contains(distinct, text) {
-			distinct = append(distinct, text)
-		}
-	}
-	if len(distinct) > maxConditionTexts {
-		distinct = append(distinct[:maxConditionTexts], "others, as in the table of all cells")
-	}
-	return strings.Join(distinct, "; or ")
 }
 
 func plannedLoadText(p *profile.Profile) string {

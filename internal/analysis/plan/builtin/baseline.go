@@ -1,0 +1,81 @@
+package builtin
+
+import (
+	"cmp"
+	"slices"
+	"strings"
+
+	"spillway/internal/analysis/plan"
+	"spillway/internal/profile"
+)
+
+// simulated is a model with its forecast, which is nil if the workers do not keep up.
+type simulated struct {
+	model    *model
+	forecast *Forecast
+}
+
+// addBaseline predicts the user's profile without the given settings. It returns nil if there is nothing else to chart.
+func (pl *planner) addBaseline() (_ *simulated, err error) {
+	before := pl.req.Before
+	if before == nil {
+		return nil, nil //nolint:nilnil // the request asks for no comparison
+	}
+	pl.addValuesBefore(before)
+
+	// No model has fewer brokers than the load needs, and a given setting may be what makes the question valid.
+	pl.plan.Before = &plan.Baseline{}
+	if pl.model.stacks > pl.req.Stacks || CheckRequest(&pl.req, before) != nil {
+		return nil, nil //nolint:nilnil // the baseline is unknown
+	}
+
+	s := &simulated{model: pl.current}
+	switch {
+	case slices.ContainsFunc(pl.plan.Given, pl.plan.Changes):
+		s.model = pl.withProfile(before).current
+		s.forecast, err = s.model.simulateIfKeepsUp()
+	case pl.changesCurrent():
+		s.forecast, err = pl.forecastOfCurrent()
+	default:
+		pl.plan.Before = baselineOf(pl.model, pl.forecast)
+		return nil, nil //nolint:nilnil // its line is that of the plan
+	}
+	pl.plan.Before = baselineOf(s.model, s.forecast)
+	return s, err
+}
+
+func baselineOf(m *model, f *Forecast) *plan.Baseline {
+	b := &plan.Baseline{RetryRow: retryRow("current", m, f), FallsBehind: f == nil}
+	if f != nil {
+		b.Objectives = judgeObjectives(m, f)
+	}
+	return b
+}
+
+// addValuesBefore gives each setting its value in the baseline, if a given setting has changed that.
+func (pl *planner) addValuesBefore(before *profile.Profile) {
+	if len(pl.plan.Given) == 0 {
+		return
+	}
+	for i := range pl.plan.Settings {
+		s := &pl.plan.Settings[i]
+		if value := effectiveValue(before, s); s.Path != "" && value != effectiveValue(pl.original, s) {
+			s.Before = &value
+		}
+	}
+}
+
+// effectiveValue returns a profile's value for the key of a setting. An item of topology.queues inherits what it leaves out.
+// The value is "" if the profile has no such item.
+func effectiveValue(p *profile.Profile, s *plan.Setting) string {
+	if s.Queue == "" {
+		return p.TextAt(s.Path)
+	}
+
+	item := slices.Index(p.Topology.QueueNames(), s.Queue)
+	if item < 0 {
+		return ""
+	}
+	key := s.Path[strings.Index(s.Path, ".workers.")+len("."):]
+	return cmp.Or(p.TextAt(keyOfItem(p, item, key)), p.TextAt(key))
+}

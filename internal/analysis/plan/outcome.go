@@ -1,0 +1,162 @@
+package plan
+
+import (
+	"cmp"
+	"math"
+	"slices"
+	"strings"
+
+	"spillway/internal/profile"
+	"spillway/internal/result"
+)
+
+// Outcome is a figure by which a plan is judged or described, before and after its changes.
+type Outcome struct {
+	profile.Threshold // only its Path is set if the figure has no limit
+
+	IsMet         bool
+	Before, After result.ThresholdOutcome // only their values count
+	Measured      *float64                // by the verification run
+}
+
+// HasLimit reports whether an objective limits the figure, be it a stated or an implied one.
+func (o *Outcome) HasLimit() bool { return o.Op != "" }
+
+// LimitText formats the limit of a threshold without its operator.
+func LimitText(t profile.Threshold) string {
+	if profile.IsTime(t.Path) {
+		return RoundText(t.Value)
+	}
+	return cmp.Or(t.Word, result.ValueText(t.Path, t.Value))
+}
+
+// strain returns the factor by which the figure exceeds its limit, which is below 1 within the limit.
+func (o *Outcome) strain() float64 {
+	figure := cmp.Or(o.Measured, o.After.Observed)
+	switch isLowerLimit := strings.HasPrefix(o.Op, ">"); {
+	case figure == nil || *figure == o.Value:
+		return 1
+	case isLowerLimit:
+		return o.Value / *figure
+	default:
+		return math.Abs(*figure / o.Value)
+	}
+}
+
+// compareWorstFirst orders the misses by how far they miss, and then the others by how close they come.
+func compareWorstFirst(a, b Outcome) int {
+	switch {
+	case a.IsMet == b.IsMet:
+		return cmp.Compare(b.strain(), a.strain())
+	case a.IsMet:
+		return 1
+	default:
+		return -1
+	}
+}
+
+// outcomesInOrder is the number of objectives up to which those that are met keep the user's order.
+const outcomesInOrder = 3
+
+// ObjectiveOutcomes returns an outcome for each objective, the worst first.
+func (p *Plan) ObjectiveOutcomes() []Outcome {
+	baseline := p.Baseline()
+	outcomes := make([]Outcome, len(p.Objectives))
+	for i, objective := range p.Objectives {
+		limit, err := profile.ParseThreshold(objective.Expression)
+		if err != nil { // only in a file that was edited
+			limit.Path = objective.Expression
+		}
+		limit.Text = objective.Expression
+
+		o := p.outcomeAt(limit.Path, baseline)
+		o.Threshold = limit
+		o.IsMet = objective.OK
+		o.After = objective
+		o.After.Observed = cmp.Or(objective.Observed, o.Measured) // that of a service may have no prediction
+		if len(baseline.Objectives) == len(p.Objectives) {
+			o.Before = baseline.Objectives[i]
+		}
+		outcomes[i] = o
+	}
+
+	if len(outcomes) > outcomesInOrder || len(p.Misses) > 0 {
+		slices.SortStableFunc(outcomes, compareWorstFirst)
+	}
+	return outcomes
+}
+
+// Outcomes returns ObjectiveOutcomes, followed by the other figures that answer the question.
+func (p *Plan) Outcomes() []Outcome {
+	outcomes := p.ObjectiveOutcomes()
+	for _, limit := range p.mainFigures() {
+		o := p.outcomeAt(limit.Path, p.Baseline())
+		o.Threshold = limit
+
+		isListed := slices.ContainsFunc(outcomes, func(other Outcome) bool { return other.Path == o.Path })
+		isOfAllClasses := !o.HasLimit() && len(p.ClassesWithObjective()) > 0 // it would hide the class that matters
+		if o.After.Observed == nil || isListed || isOfAllClasses {
+			continue
+		}
+		o.IsMet = p.Met || (p.Undecided == "" && o.HasLimit() && limit.Holds(*cmp.Or(o.Measured, o.After.Observed)))
+		outcomes = append(outcomes, o)
+	}
+	return outcomes
+}
+
+// mainFigures returns the figures that a question is about, with the limits that it implies.
+func (p *Plan) mainFigures() []profile.Threshold {
+	age := profile.Threshold{Path: OldestPath}
+	drain := profile.Threshold{Path: DrainPath}
+	if within := p.Asked.WithinSeconds; within > 0 {
+		drain = profile.Threshold{Path: DrainPath, Op: "<=", Value: within}
+	}
+
+	parked := profile.Threshold{Path: ParkedPath, Op: "=="}
+	if slices.ContainsFunc(p.Objectives, func(o result.ThresholdOutcome) bool { return strings.Contains(o.Expression, ParkedPath) }) {
+		parked.Op = "" // that objective replaces the implied one
+	}
+
+	switch {
+	case p.Asked.Backlog > 0:
+		return []profile.Threshold{drain}
+	case p.Asked.OutageSeconds > 0:
+		return []profile.Threshold{age, drain, parked}
+	case p.Fleet != nil || p.HasVaryingTraffic():
+		return []profile.Threshold{age}
+	default:
+		return []profile.Threshold{{Path: P99Path}}
+	}
+}
+
+func (p *Plan) outcomeAt(path string, baseline *Baseline) Outcome {
+	o := Outcome{
+		Before: result.ThresholdOutcome{Expression: path, Observed: baseline.Simulated.At(path)},
+		After:  result.ThresholdOutcome{Expression: path, Observed: p.Simulated.At(path)},
+	}
+	if v := p.Verification; v != nil && p.Fleet == nil { // the run of a fleet has a smaller scenario
+		if i := slices.IndexFunc(v.Rows, func(row Comparison) bool { return row.Path == path }); i >= 0 {
+			o.Measured = v.Rows[i].Measured
+		}
+	}
+	return o
+}
+
+// At returns the figure for a path of result.json, or nil.
+func (f *Figures) At(path string) *float64 {
+	class, path := result.SplitClass(path)
+	if class != "" {
+		f = f.OfClass(class)
+	}
+	return map[string]*float64{
+		OldestPath: f.OldestAgeMaxSeconds, P99Path: f.SojournP99Seconds, StormPath: f.PeakReturnsPerSecond, ParkedPath: f.Parked, DrainPath: f.DrainSeconds,
+	}[path]
+}
+
+// WorstClasses returns up to n of the classes that an objective names, the worst first.
+func (p *Plan) WorstClasses(n int) (names []string) {
+	for _, o := range p.ObjectiveOutcomes() {
+		names = withClassOf(names, o.Path)
+	}
+	return names[:min(n, len(names))]
+}

@@ -1,0 +1,73 @@
+package userservice
+
+import (
+	"slices"
+
+	"spillway/internal/analysis/plan"
+	"spillway/internal/result"
+)
+
+// addBaseline predicts the instances of the user's profile. Their figures stay unknown if a given setting has changed the
+// service itself, since every run had that setting.
+func (a *Answer) addBaseline() (err error) {
+	if a.req.Before == nil {
+		return nil
+	}
+
+	n := a.req.Before.Service.Count
+	b := &plan.Baseline{RetryRow: plan.RetryRow{Name: "current", Instances: n}}
+	a.Before = b
+
+	curve := &a.model.curve
+	changesService := slices.ContainsFunc(a.Given, func(s plan.Setting) bool { return s.Path != countKey && a.Changes(s) })
+	if changesService || len(a.MissingRunSets) > 0 || curve.isUntested(n) {
+		return nil
+	}
+
+	w := &workload{plan.WorkloadOf(&a.req), &a.req}
+	keepsUp := curve.capacityOf(n) > w.RateAfter
+	b.FallsBehind = !keepsUp && curve.anySaturated()
+	switch {
+	case len(a.Retries) > 0 && n == a.Retries[0].Instances:
+		b.RetryRow = a.Retries[0]
+	case len(a.Retries) > 0:
+		b.RetryRow, _, err = a.predictCurrentRetries(n)
+	case a.Fleet != nil:
+		err = a.addFleetBaseline(w, keepsUp)
+	case keepsUp:
+		b.Simulated = predictSteady(a.model, &a.req, n, 1).Figures
+		if tests := a.loadTests.withCount(n); len(tests) > 0 {
+			b.Objectives = result.Evaluate(a.req.SLOs, tests[len(tests)-1].Result)
+		}
+	}
+	return err
+}
+
+// addFleetBaseline predicts the figures of the baseline at its own worst moment, and its timeline at that of the plan.
+func (a *Answer) addFleetBaseline(w *workload, keepsUp bool) error {
+	m := a.model
+	b := a.Before
+	moments := a.Fleet.Timeline
+	if len(moments) < 2 { // no fleet was found
+		return nil
+	}
+	if b.Instances == a.plannedCount {
+		b.Simulated = a.Simulated
+		return nil
+	}
+
+	charted := a.chosenPrediction.Scenario
+	charted.Instances = b.Instances
+	charted.Capacity = m.curve.capacityOf(b.Instances)
+	predicted, err := Predict(m, charted)
+	if err != nil {
+		return err
+	}
+	b.Timeline = timelineOf(&predicted, moments[1].Seconds)
+
+	if keepsUp {
+		predicted, err = predictWorst(m, &a.req, w.usualScenarios(m, charted.Capacity, a.req.Outage.Seconds()))
+		b.Simulated = predicted.Figures
+	}
+	return err
+}

@@ -113,11 +113,13 @@ var goldenCases = []goldenCase{
 	{"search-verbose", storedSearch + " --verbose", ""},
 	{"search-json", storedSearch + " --json", ""},
 	{"search-report", "report limit", "limit/report.html"},
+	{"search-markdown", "report limit --format markdown", ""},
 
 	{"sweep-screen", storedSweep, "tuning/report.html tuning/sweep.csv"},
 	{"sweep-verbose", storedSweep + " --verbose", ""},
 	{"sweep-json", storedSweep + " --json", ""},
 	{"sweep-report", "report tuning", ""},
+	{"sweep-markdown", "report tuning --format markdown", ""},
 
 	{"plan-screen", storedPlan, "out/report.html"},
 	{"plan-verbose", storedPlan + " --verbose", ""},
@@ -126,11 +128,13 @@ var goldenCases = []goldenCase{
 	{"plan-predict", "plan --from run --predict steady --verbose", ""},
 	{"plan-predict-screen", "plan --from run --predict slow-dependency -o out", "out/report.html"},
 	{"plan-report", "report plan", "plan/report.html"},
+	{"plan-markdown", "report plan --format markdown", ""},
 
 	{"fleet-screen", storedFleet, "out/scaledobject.yaml out/alerts.yaml"},
 	{"fleet-verbose", storedFleet + " --verbose", ""},
 	{"fleet-json", storedFleet + " --json", ""},
 	{"fleet-report", "report fleet-plan", "fleet-plan/report.html"},
+	{"fleet-markdown", "report fleet-plan --format markdown", ""},
 	{"fleet-extrapolated", largeFleet, ""},
 	{"fleet-parks", largeFleet + " --outage 10m", ""},
 	{"fleet-day", "plan --from fleet --rate 60 --day 0.3,0.2,0.5,1,0.9,0.6 --slo oldest_age_seconds.unsettled.max<15m -o out", ""},
@@ -138,6 +142,7 @@ var goldenCases = []goldenCase{
 	{"fleet-lacks-run", "plan --from retries" + peakAndOutage, ""},
 
 	{"retries-report", "report retry-plan", "retry-plan/report.html"},
+	{"retries-markdown", "report retry-plan --format markdown", ""},
 
 	{"compare-paired", "compare --paired gate/a gate/b -o out", ""},
 	{"compare-unpaired", "compare gate/a gate/b -o out", ""},

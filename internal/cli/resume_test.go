@@ -226,6 +226,10 @@ func TestRead_releasedClassesQueuesAndCalls(t *testing.T) {
 				t.Errorf("%s: exit %d, want %q in\n%s%s", name, code, want, out, errs)
 			}
 		}
+
+		if code, out, errs := runCommand(t, "", "report", dir, "--format", "markdown"); code != result.ExitPass || !strings.Contains(out, "\n| ") {
+			t.Errorf("%s: exit %d, want a Markdown table in\n%s%s", name, code, out, errs)
+		}
 	}
 }
 

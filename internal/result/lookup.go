@@ -193,6 +193,11 @@ func pathsOf(t reflect.Type, path string) []string {
 		for _, k := range keysOf(t) {
 			out = append(out, pathsOf(k.typ, join(path, k.name))...)
 		}
+		for f := range t.Fields() {
+			if isInlined := f.Anonymous && f.Tag.Get("json") == ""; isInlined {
+				out = append(out, pathsOf(f.Type, path)...)
+			}
+		}
 		return out
 	case t.Kind() == reflect.Map || t.Kind() == reflect.Slice:
 		return pathsOf(t.Elem(), path+".*")

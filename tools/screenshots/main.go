@@ -1,7 +1,8 @@
 //go:build full
 
 // Command screenshots retakes docs/live.png and docs/report.png from one run of the profile outage, and
-// docs/drill.png from the drills of the README. `make screenshots` runs it in the root of the repository.
+// docs/plan.png and docs/drill.png from the plan and the drills of the README. `make screenshots` runs it
+// in the root of the repository.
 // It needs bin/spillway, Chromium on PATH, and the requirements of examples/inventory-python.
 package main
 
@@ -61,7 +62,22 @@ func run() error {
 	if err := save(tab, "docs/report.png", "file://"+filepath.Join(dir, "report.html"), 1065, `!!document.querySelector('canvas')`); err != nil {
 		return err
 	}
+	if err := savePlan(tab, filepath.Join(dir, "plan")); err != nil {
+		return err
+	}
 	return saveDrills(tab)
+}
+
+// savePlan plans the newsletter into dir, and saves the page.
+func savePlan(tab context.Context, dir string) error {
+	cmd := exec.CommandContext(tab, "bin/spillway", "plan", "examples/mail.yaml", "--set", "load.classes.reset.priority=9", "--busy-machine", "--quiet", "-o", dir)
+	cmd.Stdout = os.Stdout
+	cmd.Stderr = os.Stderr
+	cmd.Cancel = func() error { return cmd.Process.Signal(os.Interrupt) }
+	if err := cmd.Run(); err != nil {
+		return fmt.Errorf("plan the newsletter: %w", err)
+	}
+	return save(tab, "docs/plan.png", "file://"+filepath.Join(dir, "report.html"), 1000, "true")
 }
 
 // saveDrills drills a defective example, and saves the page.

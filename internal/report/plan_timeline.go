@@ -255,7 +255,7 @@ func (in *chartInput) agePanel(panel agePanel) timelinePanel {
 	highest := highestOf(lines)
 	if ofInterest > 0 && highest > maxLinearRatio*ofInterest {
 		y := newScale([]float64{max(ofInterest/maxLinearRatio, 1/maxPlotted), highest}, true)
-		return newPanel(title+" (log scale)", lines, y, []float64{y.ticks[0], y.ticks[len(y.ticks)/2], y.ticks[len(y.ticks)-1]}, briefDurationText)
+		return newPanel(title+" (log scale)", lines, y, roundDurationsOf(y), briefDurationText)
 	}
 
 	unit, _ := timeUnit(highest)
@@ -264,6 +264,17 @@ func (in *chartInput) agePanel(panel agePanel) timelinePanel {
 		y.ticks[i] *= unit
 	}
 	return newPanel(title, lines, y, endsAndMiddle(y), briefDurationText)
+}
+
+// roundDurationsOf returns the ticks of a logarithmic axis of seconds that fit a panel: the lowest, a middle and the highest round one.
+func roundDurationsOf(y scale) []float64 {
+	round := slices.DeleteFunc([]float64{0.001, 0.01, 0.1, 1, 10, 60, 600, 3600, 10 * 3600, 100 * 3600, 1000 * 3600}, func(at float64) bool {
+		return y.position(at) < -0.01 || y.position(at) > 1.01
+	})
+	if len(round) < 3 {
+		return round
+	}
+	return []float64{round[0], round[len(round)/2], round[len(round)-1]}
 }
 
 func briefDurationText(seconds float64) string {

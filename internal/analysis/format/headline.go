@@ -48,7 +48,7 @@ func (h Headline) text(changes, outcomes int) string {
 		text += ": " + strings.Join(h.Outcomes[:outcomes], ", ")
 	}
 	if others := len(h.Outcomes) - outcomes; outcomes > 0 && others > 0 {
-		text += " and " + Count(others) + " more"
+		text += " and " + result.Plural(others, "more figure")
 	}
 	return text + h.Suffix
 }

@@ -33,7 +33,7 @@ func TestChangesInWords(t *testing.T) {
 func TestHeadline_countsWhatDoesNotFit(t *testing.T) {
 	t.Parallel()
 	h := format.Headline{Changes: slices.Repeat([]string{"3 workers for the queue"}, 9), Outcomes: slices.Repeat([]string{"reset age 82 ms"}, 9), Suffix: "; a tie"}
-	const want = "3 workers for the queue, 3 workers for the queue, 3 workers for the queue and 6 more changes: reset age 82 ms, reset age 82 ms and 7 more; a tie"
+	const want = "3 workers for the queue, 3 workers for the queue and 7 more changes: reset age 82 ms, reset age 82 ms and 7 more figures; a tie"
 	if got := h.String(); got != want {
 		t.Errorf("got %q", got)
 	}

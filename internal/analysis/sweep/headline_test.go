@@ -68,6 +68,17 @@ func TestAnswer_comparesWithTheProfile(t *testing.T) {
 	}
 }
 
+func TestRanked_startsWithTheLeaderOfAnUndecidedFinal(t *testing.T) {
+	t.Parallel()
+	r := sweepFrom(t, 1)
+	r.Choice.Best, *r.Choice.RunnerUp = *r.Choice.RunnerUp, r.Choice.Best
+	r.Choice.Final.Verdict = ""
+
+	if leader, _ := r.Answer().Best(); r.Answer().Verdict() != "UNDECIDED" || r.Ranked()[0] != leader {
+		t.Errorf("%s: cell %d leads, but the order is %v", r.Answer().Verdict(), leader, r.Ranked())
+	}
+}
+
 func TestFinal_readsAsARatio(t *testing.T) {
 	t.Parallel()
 	if got := sweepFrom(t, 1).Answer().FinalText("cell 2", "cell 3", ""); !strings.Contains(got, "Inbox throughput of cell 3 was 0.80 times that of cell 2") {

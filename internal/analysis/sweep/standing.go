@@ -31,7 +31,11 @@ func (r *Report) Ranked() (order []int) {
 	}
 	priority := make([]int, len(r.Rows)) // higher comes first; -1 for all other standings
 	for i := range priority {
-		priority[i] = slices.Index([]string{finalist, recommended, brokeGuarantee}, r.Standing(i))
+		standing := r.Standing(i)
+		if leadsUndecided := standing == finalist && i == r.Choice.Best; leadsUndecided {
+			standing = recommended
+		}
+		priority[i] = slices.Index([]string{finalist, recommended, brokeGuarantee}, standing)
 	}
 	givenUp := r.grid().mostGivenUp()
 	slices.SortStableFunc(order, func(a, b int) int {

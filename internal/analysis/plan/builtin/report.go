@@ -226,7 +226,9 @@ func (pl *planner) addOffer() error {
 	if len(effects) == 0 {
 		effects = mainFigures(&v.figures)
 	}
-	pl.plan.Offer = pl.optionOf(way.sets, c, v, effects)
+
+	namedSets := strings.Split(pl.original.WithItemNames(strings.Join(way.sets, "\n")), "\n") // together, since one may replace the list
+	pl.plan.Offer = pl.optionOf(namedSets, c, v, effects)
 	pl.plan.Offer.Name = pl.setsInWords(way.sets)
 	return nil
 }

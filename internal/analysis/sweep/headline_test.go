@@ -50,6 +50,7 @@ func TestAnswer_comparesWithTheProfile(t *testing.T) {
 	}{
 		"its own setting was run": {sweepFrom(t, 1), []string{
 			"**RECOMMENDED** Prefetch 16&#58; 500 msg/s, p99 20.0 ms\n", "| End-to-end latency p99 | 900 ms | 20.0 ms | &#60; 1 s | met |", "| workers.prefetch | 1 | 16 |",
+			"**Confidence:** Good&#58; measured in ",
 		}},
 		"it was not": {sweepFrom(t, 50), []string{"| End-to-end latency p99 | not measured | 20.0 ms |", "| workers.prefetch | 50 | 16 |"}},
 		"it is the best": {sweepFrom(t, 16), []string{

@@ -89,11 +89,19 @@ func (a Answer) WhyParked() (texts []string) {
 	return texts
 }
 
-// ConfidenceText says on how many runs the Best cell rests, and what the final has shown.
+// ConfidenceText rates the Best cell in the words of a plan, and says on how many runs it rests and what the final has shown.
 func (a Answer) ConfidenceText() string {
 	r := a.report
 	row := &r.Rows[a.cell]
-	text := "measured in " + result.RunsText(row.Runs)
+	level := "good"
+	switch {
+	case a.decision != Recommended:
+		level = "poor"
+	case row.NoisyRuns > 0 || !r.Choice.HasRunnerUp():
+		level = "fair"
+	}
+
+	text := level + ": measured in " + result.RunsText(row.Runs)
 	if row.NoisyRuns > 0 {
 		text += ", " + format.Count(row.NoisyRuns) + " of them on a busy machine"
 	}

@@ -85,6 +85,10 @@ func poolFull(r *result.Result) {
 	r.Utilization.Pool, r.Utilization.PoolWait, r.Utilization.Database = new(1.0), new(0.875), new(0.125)
 }
 
+func poolUsed(share float64) change {
+	return func(r *result.Result) { r.Utilization.Pool = &share }
+}
+
 func relayed(rowsPerClaim int64) change {
 	return func(r *result.Result) {
 		r.Publish.Orders, r.Publish.Relay = new(int64(1000)), &result.Relay{Batches: 1000 / rowsPerClaim, Published: 1000}
@@ -199,6 +203,7 @@ func TestFind(t *testing.T) {
 			"concurrency", "workers.concurrency=23", "Handlers are busy 90 % of the time",
 		},
 		"pool":                        {"workers.pool_size=2 network.database_delay=12ms", []change{slowHandlers, inDatabase(0.012, onWay), poolFull}, "pool", "workers.pool_size=6", ""},
+		"a pool for part of the load": {"workers.pool_size=2 network.database_delay=12ms", []change{slowHandlers, inDatabase(0.012, onWay), poolFull, poolUsed(0.7)}, "pool", "workers.pool_size=6", ""},
 		"a row lock behind the pool":  {"workers.pool_size=14", []change{slowHandlers, inDatabase(0.0001, locked, onWay), poolFull}, "row-lock", "inbox.strategy=batch", ""},
 		"a lock held on a round trip": {"network.database_delay=20ms", []change{slowHandlers, inDatabase(0.02, locked, onWay)}, "row-lock", "inbox.strategy=statement", "13 of 16"},
 		"a lock after a slow start, on a busy machine": {"network.database_delay=20ms", []change{

@@ -101,9 +101,11 @@ func (r *run) topWait() string {
 	return "mostly " + strings.TrimSuffix(w.Type+":"+w.Event, ":")
 }
 
-// connectionPool applies if all connections are in use, and handlers wait for one.
+// connectionPool applies if all connections are in use, and handlers wait for one. If that wait is what fills the
+// handlers, the pool need not be in use for the whole load.
 func connectionPool(r *workerRun) *finding {
-	handlersWaitForPool := orNaN(r.util.Pool) >= saturated && orNaN(r.util.PoolWait) >= significant
+	waitFillsHandlers := r.util.Pool != nil && orNaN(r.util.PoolWait) >= dominant && r.handlersFull()
+	handlersWaitForPool := waitFillsHandlers || (orNaN(r.util.Pool) >= saturated && orNaN(r.util.PoolWait) >= significant)
 	attemptsWereTimed := r.serviceTime > 0
 	if handlersWaitForPool && attemptsWereTimed && r.poolIsLimit() {
 		f := &finding{

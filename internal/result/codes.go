@@ -63,6 +63,7 @@ var Codes = map[Kind][]string{
 		CodeHeldByBroker, CodeLiteralValues, CodeMaskedSecret, CodeMembersRemoved, CodeMetastable, CodeNegativeDurations,
 		CodeNotDrained, CodeOrder, CodeOrdersRefused, CodePublishesFailed, CodeQuota, CodeRemoteNotAudited,
 		CodePriorityIgnored, CodeSerializationFailures, CodeStandIn, CodeStaticMembers, CodeTimelinesUnsaved, CodeTracesUnsent, CodeUnscaledTimer,
+		CodeSettingIgnored,
 	},
 }
 
@@ -183,6 +184,7 @@ const (
 	CodeOwnCPU                    = "own-cpu"
 	CodePrefetchStalled           = "prefetch-stalled"
 	CodePriorityIgnored           = "priority-ignored"
+	CodeSettingIgnored            = "setting-ignored"
 	CodeProbeGap                  = "probe-gap"
 	CodePublishedBeforeCommit     = "published-before-commit"
 	CodePublisherSlow             = "publisher-slow"

@@ -849,6 +849,11 @@ var catalogue = []section{
 				"Use a quorum queue of RabbitMQ 4.3 or a classic queue with `x-max-priority`, and the strategy `ttl-tiers`.",
 			},
 			{
+				"setting-ignored", "warning",
+				"A queue of your service has an argument or a policy that [RabbitMQ ignores](rabbitmq.md#effective-settings).",
+				"Correct or remove it. The run judges the queue by what the broker does.",
+			},
+			{
 				"stand-in", "warning",
 				"An emulator stood in for a hosted broker. Rates and latencies are those of the emulator.",
 				"Measure performance against the real service.",

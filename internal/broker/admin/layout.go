@@ -63,6 +63,8 @@ type Queue struct {
 
 	DeadLetterExchange        string // "" for none, or the default exchange
 	DeadLetterExchangeMissing bool
+
+	Ignored []string // a sentence for each of its declared values that has no effect
 }
 
 // Identifier is a Namespace that can read queues whose messages a user's service has made.

@@ -79,9 +79,10 @@ func (ns *namespace) policyToExtend(ctx context.Context, queue string) (map[stri
 	if err != nil {
 		return nil, err
 	}
+	blocked := declared{Type: q.Type, Arguments: q.Arguments, Policy: settings{"overflow": "reject-publish"}}
 	definition := map[string]any{}
 	switch {
-	case q.Type != topology.Quorum && q.Arguments["x-overflow"] == "drop-head": // in a classic queue, the argument overrides the policy
+	case blocked.effective("").DropsHead:
 		return nil, errDropsHead
 	case !bytes.HasPrefix(q.Policy, []byte("{")): // the API writes an empty object as an empty list
 		return definition, nil

@@ -5,11 +5,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"maps"
 	"net/http"
 	"slices"
-	"strconv"
-	"strings"
 	"time"
 
 	"spillway/internal/broker"
@@ -34,6 +31,7 @@ type deadLetterCheck struct {
 	key       *string                  // the queue's dead-letter-routing-key; nil for none
 	dropsHead bool                     // the queue discards its oldest messages at its length limit
 	maxLength int                      // length limit in messages; 0 if the limit is only in bytes
+	ignored   []string                 // see topology.Effective
 	exchanges map[string]exchangeRoute // existing exchanges reachable from the dead-letter exchange
 }
 
@@ -78,26 +76,26 @@ func (c *deadLetterCheck) load(ctx context.Context) error {
 	}
 	ctx, cancel := context.WithTimeout(ctx, deadLetterCheckTimeout)
 	defer cancel()
-	e, err := c.readQueue(ctx)
+	q, err := c.readQueue(ctx)
 	if errors.Is(err, admin.ErrNotFound) {
 		return nil // the publish will report the missing queue
 	}
 	if err != nil {
 		return err
 	}
-	merged := settings{}
-	for _, source := range e.sources() { // arguments come last, and override the policy
-		maps.Copy(merged, source)
-		if n, err := strconv.Atoi(source["max-length"]); err == nil { // for max-length, the lower limit applies instead
-			c.maxLength = min(n, cmp.Or(c.maxLength, n))
-		}
+
+	e := q.effective("")
+	c.key = e.DeadLetterKey
+	c.ignored = e.Ignored
+	if e.DeadLetterExchange != nil {
+		c.exchange = *e.DeadLetterExchange
 	}
-	exchange, hasExchange := merged["dead-letter-exchange"]
-	if key, ok := merged["dead-letter-routing-key"]; ok {
-		c.key = &key
+	if e.MaxLength != nil {
+		c.maxLength = int(e.MaxLength.Value)
 	}
-	limited := merged["max-length"] != "" || merged["max-length-bytes"] != ""
-	c.exchange, c.dropsHead = exchange, limited && !hasExchange && !strings.HasPrefix(merged["overflow"], "reject-publish")
+	isLimited := e.MaxLength != nil || e.MaxLengthBytes != nil
+	c.dropsHead = isLimited && e.DropsHead && e.DeadLetterExchange == nil
+
 	c.exchanges = map[string]exchangeRoute{}
 	return c.loadExchange(ctx, c.exchange)
 }
@@ -106,7 +104,7 @@ func (c *deadLetterCheck) load(ctx context.Context) error {
 // only then does RabbitMQ 4.3 report the policy of a classic queue immediately (totals must be
 // disabled too). It then asks with them, because 3.10 reports the policy only in statistics, which
 // a new queue lacks.
-func (c *deadLetterCheck) readQueue(ctx context.Context) (e effective, err error) {
+func (c *deadLetterCheck) readQueue(ctx context.Context) (e declared, err error) {
 	for _, query := range []string{"?disable_stats=true", ""} {
 		if err = c.management.do(ctx, http.MethodGet, apiPath(KindQueues, c.vhost, c.queue)+query, nil, &e); err != nil || e.Policy != nil {
 			return e, err

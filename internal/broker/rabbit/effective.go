@@ -29,6 +29,9 @@ const (
 	maxDifferences = 6
 )
 
+// withoutManagement is the flag with which a run does not use the management API.
+const withoutManagement = "--set topology.management=none"
+
 // ErrPolicyDiffers is returned when the settings in effect on a queue are not the intended ones.
 var ErrPolicyDiffers = errors.New("the effective settings differ from the intended ones")
 
@@ -54,38 +57,42 @@ func (s *settings) UnmarshalJSON(b []byte) error {
 	return nil
 }
 
-// ignoredKeys are not compared: they place replicas and do not change what happens to a message.
-// The queue type is compared separately.
-var ignoredKeys = []string{"queue-type", "quorum-initial-group-size", "quorum-target-group-size", "queue-leader-locator"}
-
-// effective holds the settings in effect on one queue, by source.
-type effective struct {
+// declared is a queue as the management API describes it.
+type declared struct {
 	Type      string   `json:"type"`
-	Policy    settings `json:"effective_policy_definition"`
+	Policy    settings `json:"effective_policy_definition"` // with the operator policy merged in
+	Operator  string   `json:"operator_policy"`             // the name of that policy, or ""
 	Arguments settings `json:"arguments"`
 	stale     bool     // the policy came from statistics, which lag, or is absent
 }
 
-// effectiveSettings returns the settings in effect on a queue. It queries without statistics first, since a
+// effective returns the settings in effect. brokerVersion decides the defaults, and may be "".
+func (e *declared) effective(brokerVersion string) topology.Effective {
+	d := topology.Declaration{Type: e.Type, Arguments: e.Arguments, Policy: e.Policy}
+	d.Major, d.Minor, _ = MajorMinor(brokerVersion)
+	return d.Effective()
+}
+
+// declaredSettings returns the arguments and the policy of a queue. It queries without statistics first, since a
 // new queue has none for some seconds. Newer brokers (4.3.6) include the policy in that response;
 // older ones (3.10.8) report it only in statistics.
-func (m *Management) effectiveSettings(ctx context.Context, vhost, queue string) (effective, error) {
+func (m *Management) declaredSettings(ctx context.Context, vhost, queue string) (declared, error) {
 	queuePath := apiPath(KindQueues, vhost, queue)
-	var e effective
+	var e declared
 	err := m.do(ctx, http.MethodGet, queuePath+queueTotalsQuery, nil, &e)
 	if err == nil && e.Policy == nil {
-		e = effective{stale: true}
+		e = declared{stale: true}
 		err = m.do(ctx, http.MethodGet, queuePath, nil, &e)
 	}
 	if err != nil {
-		return effective{}, fmt.Errorf("read the effective settings of queue %q: %w", queue, err)
+		return declared{}, fmt.Errorf("read the effective settings of queue %q: %w", queue, err)
 	}
 	return e, nil
 }
 
 // sources returns two sets of settings: the policy's, then the arguments'. Both use policy keys
-// (without "x-") and omit ignoredKeys.
-func (e *effective) sources() []settings {
+// (without "x-") and omit the keys of storage, and the queue type, which is compared separately.
+func (e *declared) sources() []settings {
 	arguments := settings{}
 	for key, value := range e.Arguments {
 		if name, ok := strings.CutPrefix(key, "x-"); ok {
@@ -94,7 +101,7 @@ func (e *effective) sources() []settings {
 	}
 	both := []settings{e.Policy, arguments}
 	for _, s := range both {
-		maps.DeleteFunc(s, func(key, _ string) bool { return slices.Contains(ignoredKeys, key) })
+		maps.DeleteFunc(s, func(key, _ string) bool { return key == "queue-type" || topology.IsStorageKey(key) })
 	}
 	return both
 }
@@ -124,16 +131,16 @@ func differencesError(found []string) error {
 	if n := len(found) - maxDifferences; n > 0 {
 		found, more = found[:maxDifferences], fmt.Sprintf("; and %d more", n)
 	}
-	return fmt.Errorf("%w: %s%s: remove the conflicting policy or argument, or give the queues another prefix",
-		ErrPolicyDiffers, strings.Join(found, "; "), more)
+	return fmt.Errorf("%w: %s%s: remove the conflicting policy or argument, or give the queues another prefix; to run without this check, add %s",
+		ErrPolicyDiffers, strings.Join(found, "; "), more, withoutManagement)
 }
 
 // differences returns the differences on all queues. stale reports that some response may be out of
 // date.
 func (m *Management) differences(ctx context.Context, vhost string, p *topology.Plan) (found []string, stale bool, err error) {
-	actual := make([]effective, len(p.Queues))
+	actual := make([]declared, len(p.Queues))
 	err = concurrently(ctx, p.Queues, func(i int, q topology.Queue) (err error) {
-		actual[i], err = m.effectiveSettings(ctx, vhost, q.Name)
+		actual[i], err = m.declaredSettings(ctx, vhost, q.Name)
 		return err
 	})
 	if err != nil {
@@ -141,8 +148,13 @@ func (m *Management) differences(ctx context.Context, vhost string, p *topology.
 	}
 	for i, q := range p.Queues {
 		stale = stale || actual[i].stale
+
+		queue := fmt.Sprintf("queue %q", q.Name)
+		if name := actual[i].Operator; name != "" {
+			queue += fmt.Sprintf(" (operator policy %q)", name)
+		}
 		for _, d := range compareQueue(q, actual[i]) {
-			found = append(found, fmt.Sprintf("queue %q: %s", q.Name, d))
+			found = append(found, queue+": "+d)
 		}
 	}
 	return found, stale, nil
@@ -151,7 +163,7 @@ func (m *Management) differences(ctx context.Context, vhost string, p *topology.
 // compareQueue returns the differences between the intended and effective settings of one queue, sorted
 // by key. A key set by both policy and argument must be correct in both, because precedence depends
 // on the key.
-func compareQueue(q topology.Queue, e effective) []string {
+func compareQueue(q topology.Queue, e declared) []string {
 	var found []string
 	if e.Type != "" && e.Type != q.Type() {
 		found = append(found, fmt.Sprintf("type is %q, intended %q", e.Type, q.Type()))

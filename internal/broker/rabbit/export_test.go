@@ -25,3 +25,8 @@ func (m *Management) QueuesReached(ctx context.Context, vhost, exchange, key str
 	routes, err := m.listRoutes(ctx, vhost)
 	return routes.certainQueues(exchange, key), err
 }
+
+// PutOperatorPolicy sets an operator policy for all queues.
+func (m *Management) PutOperatorPolicy(ctx context.Context, vhost, name string, definition map[string]any) error {
+	return m.put(ctx, "set an operator policy", map[string]any{"pattern": ".*", "apply-to": "queues", "definition": definition}, kindOperatorPolicies, vhost, name)
+}

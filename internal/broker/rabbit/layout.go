@@ -8,18 +8,18 @@ import (
 	"maps"
 	"net/http"
 	"slices"
-	"strconv"
 	"time"
 
 	"spillway/internal/broker"
 	"spillway/internal/broker/admin"
+	"spillway/internal/broker/topology"
 )
 
 var _ admin.Lister = (*namespace)(nil)
 
 // listedQueue is a queue in the management API's list.
 type listedQueue struct {
-	effective
+	declared
 
 	Name       string `json:"name"`
 	Exclusive  bool   `json:"exclusive"`
@@ -178,82 +178,28 @@ func (m *Management) alternateExchanges(ctx context.Context, vhost string) (map[
 }
 
 func (t routeTable) describe(q *listedQueue) admin.Queue {
-	out := admin.Queue{Name: q.Name, Stream: q.Type == "stream", Exclusive: q.Exclusive, AutoDelete: q.AutoDelete}
-	merged := settings{}
-	for _, source := range q.sources() { // arguments come last, and override the policy
-		maps.Copy(merged, source)
+	e := q.effective(q.brokerVersion)
+	withoutPolicy := declared{Type: q.Type, Arguments: q.Arguments}
+	exchange, key := e.DeadLetterExchange, e.DeadLetterKey
+	out := admin.Queue{
+		Name: q.Name, Stream: q.Type == topology.Stream, Exclusive: q.Exclusive, AutoDelete: q.AutoDelete,
+		TTL: e.MessageTTL.Duration(), DeclaredTTL: withoutPolicy.effective("").MessageTTL.Duration(), DeadLetters: exchange != nil, DeadLetterKey: key,
+		ConsumerTimeout: e.ConsumerTimeout, NoConsumerTimeout: e.NoConsumerTimeout, DeliveryLimit: e.DeliveryLimit,
+		MaxLength: e.MaxLength.Number(), MaxLengthBytes: e.MaxLengthBytes.Number(), Ignored: e.Ignored,
 	}
-	exchange, hasExchange := merged["dead-letter-exchange"]
-	key, hasKey := merged["dead-letter-routing-key"]
-	out.TTL, out.DeadLetters = q.ttl(), hasExchange
-	out.DeclaredTTL = (&effective{Arguments: q.Arguments}).ttl()
-	if ms, err := strconv.ParseInt(merged["consumer-timeout"], 10, 64); err == nil {
-		out.ConsumerTimeout = time.Duration(ms) * time.Millisecond
-	}
-	out.NoConsumerTimeout = q.lacksConsumerTimeout()
-	out.DeliveryLimit = q.deliveryLimit()
-	out.MaxLength = lowestLimit(q.numbers("max-length"))
-	out.MaxLengthBytes = lowestLimit(q.numbers("max-length-bytes"))
-	if hasKey {
-		out.DeadLetterKey = &key
-	}
+
 	switch {
-	case !hasExchange:
-	case exchange != "":
-		_, exists := t[exchange]
-		out.DeadLetterExchange, out.DeadLetterExchangeMissing = exchange, !exists
-		out.DeadLettersTo = t.reachableQueues(exchange, func(e *exchangeRoute, binding string) bool { return !hasKey || e.matches(binding, key) })
-	case hasKey:
-		out.DeadLettersTo = []string{key}
+	case exchange == nil:
+	case *exchange != "":
+		_, exists := t[*exchange]
+		out.DeadLetterExchange, out.DeadLetterExchangeMissing = *exchange, !exists
+		out.DeadLettersTo = t.reachableQueues(*exchange, func(e *exchangeRoute, binding string) bool { return key == nil || e.matches(binding, *key) })
+	case key != nil:
+		out.DeadLettersTo = []string{*key}
 	default:
 		out.DeadLettersByKey = true
 	}
 	return out
-}
-
-// lacksConsumerTimeout reports whether the broker never takes back a delivery of this queue. See
-// quorumOnlyTimeoutSince.
-func (q *listedQueue) lacksConsumerTimeout() bool {
-	major, minor, _ := MajorMinor(q.brokerVersion)
-	return q.Type != "quorum" && slices.Compare([]int{major, minor, 0}, quorumOnlyTimeoutSince[:]) >= 0
-}
-
-// defaultDeliveryLimit is the limit of a quorum queue that sets none, since RabbitMQ 4.0. Earlier
-// versions have no default (rabbitmq.com/docs/quorum-queues).
-const defaultDeliveryLimit = 20
-
-// deliveryLimit returns the limit of a quorum queue, or nil. A negative value sets none. Of a policy and an
-// argument, the lower limit applies (resolve_delivery_limit, rabbit_quorum_queue.erl).
-func (q *listedQueue) deliveryLimit() *int64 {
-	if q.Type != "quorum" {
-		return nil
-	}
-	if values := q.numbers("delivery-limit"); len(values) > 0 {
-		return lowestLimit(values)
-	}
-	if major, _, known := MajorMinor(q.brokerVersion); known && major < 4 {
-		return nil
-	}
-	return new(int64(defaultDeliveryLimit))
-}
-
-// numbers returns the values that the policy and the arguments give a key.
-func (q *listedQueue) numbers(key string) (values []int64) {
-	for _, source := range q.sources() {
-		if n, err := strconv.ParseInt(source[key], 10, 64); err == nil {
-			values = append(values, n)
-		}
-	}
-	return values
-}
-
-// lowestLimit returns the lowest value that is not negative, or nil.
-func lowestLimit(values []int64) *int64 {
-	limits := slices.DeleteFunc(values, func(n int64) bool { return n < 0 })
-	if len(limits) == 0 {
-		return nil
-	}
-	return new(slices.Min(limits))
 }
 
 // certainQueues returns the queues that a publish is certain to reach: those behind exchanges that

@@ -9,7 +9,9 @@ import (
 	"testing"
 	"time"
 
+	"spillway/internal/broker"
 	"spillway/internal/broker/admin"
+	"spillway/internal/broker/topology"
 	"spillway/internal/testutil/must"
 )
 
@@ -48,7 +50,7 @@ func TestRouteTable_deadLetters(t *testing.T) {
 		"a key without a binding":  {policy: settings{"dead-letter-exchange": "topic", "dead-letter-routing-key": "x"}, want: []string{"unrouted"}},
 		"an argument takes effect": {policy: settings{"dead-letter-exchange": "topic"}, arguments: settings{"x-dead-letter-exchange": ""}, byKey: true},
 	} {
-		got := testRoutes.describe(&listedQueue{effective: effective{Policy: tt.policy, Arguments: tt.arguments}})
+		got := testRoutes.describe(&listedQueue{declared: declared{Policy: tt.policy, Arguments: tt.arguments}})
 		if !slices.Equal(got.DeadLettersTo, tt.want) || got.DeadLettersByKey != tt.byKey {
 			t.Errorf("%s: %+v, want %q and by key %v", name, got, tt.want, tt.byKey)
 		}
@@ -57,7 +59,7 @@ func TestRouteTable_deadLetters(t *testing.T) {
 
 func TestRouteTable_lowerLengthLimitApplies(t *testing.T) {
 	t.Parallel()
-	q := testRoutes.describe(&listedQueue{effective: effective{Policy: settings{"max-length": "500"}, Arguments: settings{"x-max-length": "1000"}}})
+	q := testRoutes.describe(&listedQueue{declared: declared{Policy: settings{"max-length": "500"}, Arguments: settings{"x-max-length": "1000"}}})
 	if q.MaxLength == nil || *q.MaxLength != 500 || q.MaxLengthBytes != nil {
 		t.Errorf("%+v, want a length of 500, and no limit in bytes", q)
 	}
@@ -81,28 +83,24 @@ func TestTotal_queueIsBeingDeleted(t *testing.T) {
 	}
 }
 
-func TestListedQueue_deliveryLimit(t *testing.T) {
+func TestListedQueue_quorumQueueDropsDespiteRejectPublishDLX(t *testing.T) {
 	t.Parallel()
-	const none = -1
-	for _, row := range []struct {
-		kind, policy, argument string
-		want                   int64
-	}{
-		{"classic", "5", "", none},
-		{"quorum", "", "", 20},
-		{"quorum", "", "0", 0},
-		{"quorum", "", "-1", none},
-		{"quorum", "5", "50", 5},
-		{"quorum", "50", "-1", 50},
-	} {
-		q := listedQueue{effective: effective{Type: row.kind, Policy: settings{"delivery-limit": row.policy}, Arguments: settings{"x-delivery-limit": row.argument}}}
-		got := int64(none)
-		if limit := q.deliveryLimit(); limit != nil {
-			got = *limit
+	arguments := settings{"x-max-length": "20", "x-overflow": "reject-publish-dlx"}
+	for kind, want := range map[string][]broker.Drop{"classic": nil, "quorum": {{Setting: "x-max-length 20", Messages: 20}}} {
+		q := listedQueue{declared: declared{Type: kind, Arguments: arguments}}
+		if got := q.limits().Drops; !slices.Equal(got, want) {
+			t.Errorf("a %s queue drops by %v, want %v", kind, got, want)
 		}
-		if got != row.want {
-			t.Errorf("%+v: the limit is %d", row, got)
-		}
+	}
+}
+
+func TestCompareQueue_leavesOutStorage(t *testing.T) {
+	t.Parallel()
+	intended := topology.Queue{Arguments: map[string]any{"x-queue-type": "classic"}}
+	policy := settings{"queue-version": "2", "ha-mode": "all", "ha-sync-mode": "automatic", "queue-mode": "lazy", "max-length": "10"}
+	want := []string{`max-length is "10", intended to be unset`}
+	if got := compareQueue(intended, declared{Type: "classic", Policy: policy}); !slices.Equal(got, want) {
+		t.Errorf("got %q, want %q", got, want)
 	}
 }
 
@@ -120,7 +118,7 @@ func TestRouteTable_defaultsDependOnVersion(t *testing.T) {
 		{"5.0.0", "classic", false, false},
 		{"", "classic", false, true},
 	} {
-		q := testRoutes.describe(&listedQueue{effective: effective{Type: row.kind}, brokerVersion: row.version})
+		q := testRoutes.describe(&listedQueue{declared: declared{Type: row.kind}, brokerVersion: row.version})
 		if hasLimit := q.DeliveryLimit != nil; hasLimit != row.hasLimit || q.NoConsumerTimeout == row.hasTimeout {
 			t.Errorf("%+v: got %+v", row, q)
 		}
@@ -129,7 +127,7 @@ func TestRouteTable_defaultsDependOnVersion(t *testing.T) {
 
 func TestRouteTable_policyLowersDeclaredTTL(t *testing.T) {
 	t.Parallel()
-	q := testRoutes.describe(&listedQueue{effective: effective{Policy: settings{"message-ttl": "30000"}, Arguments: settings{"x-message-ttl": "300000"}}})
+	q := testRoutes.describe(&listedQueue{declared: declared{Policy: settings{"message-ttl": "30000"}, Arguments: settings{"x-message-ttl": "300000"}}})
 	if q.TTL != 30*time.Second || q.DeclaredTTL != 5*time.Minute {
 		t.Errorf("%+v, want a TTL of 30 s instead of 5 min", q)
 	}

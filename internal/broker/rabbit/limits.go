@@ -1,14 +1,14 @@
 package rabbit
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 	"slices"
-	"time"
+	"strconv"
 
 	"spillway/internal/broker"
 	"spillway/internal/broker/admin"
+	"spillway/internal/broker/topology"
 )
 
 var _ admin.Limited = (*namespace)(nil)
@@ -31,33 +31,20 @@ func (ns *namespace) Limits(ctx context.Context, queue string) (broker.Limits, e
 
 func (q *listedQueue) limits() broker.Limits {
 	l := broker.Limits{SingleActive: q.Arguments["x-single-active-consumer"] == "true"}
-	// The other values of overflow nack the publish, which the producer sees (rabbitmq.com/docs/maxlength).
-	dropsHead := cmp.Or(q.Arguments["x-overflow"], q.Policy["overflow"], "drop-head") == "drop-head" && q.Type != "stream"
-	if n, setting := q.lowest("max-length"); setting != "" && dropsHead {
-		l.Drops = append(l.Drops, broker.Drop{Setting: setting, Messages: n})
+	e := q.effective("")
+	if e.MaxLength != nil && e.DropsHead { // otherwise it nacks the publish, which the producer sees
+		l.Drops = append(l.Drops, broker.Drop{Setting: e.MaxLength.Setting, Messages: e.MaxLength.Value})
 	}
-	if n, setting := q.lowest("max-length-bytes"); setting != "" && dropsHead {
-		l.Drops = append(l.Drops, broker.Drop{Setting: setting, Bytes: n})
+	if e.MaxLengthBytes != nil && e.DropsHead {
+		l.Drops = append(l.Drops, broker.Drop{Setting: e.MaxLengthBytes.Setting, Bytes: e.MaxLengthBytes.Value})
 	}
-	if ms, setting := q.lowest("message-ttl"); setting != "" {
-		l.Drops = append(l.Drops, broker.Drop{Setting: setting, Age: time.Duration(ms) * time.Millisecond})
+	if e.MessageTTL != nil {
+		l.Drops = append(l.Drops, broker.Drop{Setting: e.MessageTTL.Setting, Age: e.MessageTTL.Duration()})
 	}
-	if q.Type == "classic" {
-		highest, _ := q.lowest("max-priority")
-		l.ClassicMaxPriority = new(int(highest))
+
+	if q.Type == topology.Classic {
+		highest, _ := strconv.Atoi(q.Arguments["x-max-priority"]) // 0 without it; no policy can set it
+		l.ClassicMaxPriority = &highest
 	}
 	return l
-}
-
-// lowest returns the limit that applies, and the argument or policy that sets it. setting is "" without a limit.
-func (q *listedQueue) lowest(key string) (limit int64, setting string) {
-	n := lowestLimit(q.numbers(key))
-	switch {
-	case n == nil:
-		return 0, ""
-	case q.Arguments["x-"+key] == fmt.Sprint(*n):
-		return *n, fmt.Sprintf("x-%s %d", key, *n)
-	default:
-		return *n, fmt.Sprintf("the policy's %s %d", key, *n)
-	}
 }

@@ -106,6 +106,27 @@ func TestProvision_namesOverridingPolicy(t *testing.T) {
 	}
 }
 
+// Amazon MQ has an operator policy with queue-version in every virtual host.
+func TestProvision_operatorPolicies(t *testing.T) {
+	t.Parallel()
+	b, ctx := rabbittest.Empty(t), rabbittest.Context(t)
+	plan := b.Build(t, func(s *topology.Settings) {
+		s.Declare, s.QueueType = topology.DeclarePolicy, topology.Classic
+		s.DeadLetterStrategy, s.DeliveryLimit = "at-most-once", topology.Unlimited
+	})
+	must.Do(t, b.Management.PutOperatorPolicy(ctx, b.Driver.Vhost(), "managed", map[string]any{"queue-version": 2}))
+	site := must.Get(provision(t, b, "", plan, shared))(t)
+	must.Do(t, site.Remove(ctx))
+
+	must.Do(t, b.Management.PutOperatorPolicy(ctx, b.Driver.Vhost(), "managed", map[string]any{"max-length": 10}))
+	_, err := provision(t, b, "", plan, shared)
+	for _, part := range []string{`(operator policy "managed"): max-length is "10"`, "--set topology.management=none"} {
+		if !errors.Is(err, rabbit.ErrPolicyDiffers) || !strings.Contains(err.Error(), part) {
+			t.Errorf("%q is not in: %v", part, err)
+		}
+	}
+}
+
 func TestProvision_checksArguments(t *testing.T) {
 	t.Parallel()
 	b, o := rabbittest.Empty(t), shared

@@ -167,6 +167,11 @@ const renamedDeathHeader = "x-redriven-death"
 // keys. If that cannot be checked, it warns once, unless the key is known to be safe.
 func (r *redriveRoute) checkDeadLettering(ctx context.Context, keys []string, knownSafe bool) error {
 	err := r.deadLetters.check(ctx, keys)
+	for _, ignored := range r.deadLetters.ignored {
+		r.options.Warn(fmt.Sprintf("queue %q: %s", r.options.To, ignored))
+	}
+	r.deadLetters.ignored = nil // warn once
+
 	if r.deadLetters.dropsHead {
 		return r.once("overflow", func() error { return r.checkCapacity(ctx) })
 	}

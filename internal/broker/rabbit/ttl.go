@@ -9,7 +9,6 @@ import (
 	"net/http"
 	"regexp"
 	"slices"
-	"strconv"
 	"time"
 
 	"spillway/internal/broker"
@@ -39,7 +38,7 @@ func (ns *namespace) LimitTTL(ctx context.Context, queue string, ttl time.Durati
 	case err != nil:
 		return err
 	default:
-		_, err = ns.awaitPolicies(ctx, queue, func(q *queuePolicies) bool { return q.ttl() == ttl })
+		_, err = ns.awaitPolicies(ctx, queue, func(q *declared) bool { return q.effective("").MessageTTL.Duration() == ttl })
 		return err
 	}
 }
@@ -78,27 +77,20 @@ func (ns *namespace) operatorPolicy(ctx context.Context, queue string) (*operato
 	if err != nil || len(all) == 0 {
 		return nil, err
 	}
-	q, err := ns.awaitPolicies(ctx, queue, func(*queuePolicies) bool { return true })
+	q, err := ns.awaitPolicies(ctx, queue, func(*declared) bool { return true })
 	if i := slices.IndexFunc(all, func(p operatorPolicy) bool { return p.Name == q.Operator }); i >= 0 {
 		return &all[i], err
 	}
 	return nil, err
 }
 
-// queuePolicies is the settings of a queue, with the name of its operator policy.
-type queuePolicies struct {
-	effective
-
-	Operator string `json:"operator_policy"`
-}
-
 // awaitPolicies polls a queue until the broker reports its policies, and they are the wanted ones. RabbitMQ 4.3
 // reports them at once, and 3.10 only in statistics.
-func (ns *namespace) awaitPolicies(ctx context.Context, queue string, wanted func(*queuePolicies) bool) (q queuePolicies, err error) {
+func (ns *namespace) awaitPolicies(ctx context.Context, queue string, wanted func(*declared) bool) (q declared, err error) {
 	ctx, cancel := context.WithTimeoutCause(ctx, policyStatsTimeout, ErrPolicyDiffers)
 	defer cancel()
 	for {
-		q = queuePolicies{}
+		q = declared{}
 		path := apiPath(KindQueues, ns.Scope(), queue)
 		if err = ns.do(ctx, http.MethodGet, path+"?disable_stats=true", nil, &q); err == nil && q.Policy == nil {
 			err = ns.do(ctx, http.MethodGet, path, nil, &q)
@@ -110,16 +102,4 @@ func (ns *namespace) awaitPolicies(ctx context.Context, queue string, wanted fun
 			return q, fmt.Errorf("await the policies of queue %q: %w", queue, cmp.Or(context.Cause(ctx), err))
 		}
 	}
-}
-
-// ttl returns the lower of the policy's and the argument's message TTL, or 0 if there is none.
-func (e *effective) ttl() (lowest time.Duration) {
-	found := false
-	for _, source := range e.sources() {
-		ms, err := strconv.ParseInt(source[keyMessageTTL], 10, 64)
-		if ttl := time.Duration(ms) * time.Millisecond; err == nil && (!found || ttl < lowest) {
-			lowest, found = ttl, true
-		}
-	}
-	return lowest
 }

@@ -3,10 +3,8 @@ package topology
 import (
 	"cmp"
 	"fmt"
-	"maps"
 	"regexp"
 	"slices"
-	"strings"
 )
 
 // usePolicies uses the policies that the broker reports, or estimates them if reported is nil.
@@ -48,16 +46,12 @@ func appliesTo(applyTo string, q definedQueue) bool {
 	return slices.Contains([]string{"", "all", "queues", cmp.Or(kind, Classic) + "_queues", kind + "s"}, applyTo) // the last matches "streams"
 }
 
-// settings returns a queue's effective settings under their policy keys. Arguments override the
-// policy.
-func (d *definitions) settings(name string) map[string]any {
+// effective returns the settings of a queue, on a broker of any version.
+func (d *definitions) effective(name string) Effective {
 	q, _ := d.queue(name)
-	merged := map[string]any{}
-	maps.Copy(merged, d.policies[name])
-	for key, value := range q.Arguments {
-		merged[strings.TrimPrefix(key, "x-")] = value
-	}
-	return merged
+	kind, _ := q.Arguments[argumentQueueType].(string)
+	declared := Declaration{Type: cmp.Or(kind, Classic), Arguments: asText(q.Arguments), Policy: asText(d.policies[name])}
+	return declared.Effective()
 }
 
 // bindingsBySource groups bindings by their source exchange. It includes every binding that leads
@@ -76,16 +70,17 @@ func (d *definitions) bindingsBySource(wanted func(queue string) bool) map[strin
 // Without a dead-letter routing key, messages keep their own, so any queue bound to the exchange is
 // a candidate.
 func (d *definitions) deadLetterTargets(name string, bindings map[string][]definedBinding) []string {
-	s := d.settings(name)
-	exchange, hasExchange := s[keyDeadLetterExchange].(string)
-	key, hasKey := s[keyDeadLetterKey].(string)
+	e := d.effective(name)
+	exchange, key := e.DeadLetterExchange, e.DeadLetterKey
 	switch {
-	case !hasExchange:
+	case exchange == nil:
 		return nil
-	case exchange == "" && hasKey:
-		return []string{key}
+	case *exchange == "" && key != nil:
+		return []string{*key}
 	default:
-		return reachableQueues(exchange, bindings, func(b definedBinding) bool { return !hasKey || bindingMatches(d.exchangeTypes[b.Source], b.Key, key) })
+		return reachableQueues(*exchange, bindings, func(b definedBinding) bool {
+			return key == nil || bindingMatches(d.exchangeTypes[b.Source], b.Key, *key)
+		})
 	}
 }
 
@@ -137,9 +132,9 @@ func (d *definitions) retryQueues(work string) (names []string) {
 // only to retry queues.
 func (d *definitions) parking(work string, retry []string) (queue, whyUnknown string) {
 	targets := d.deadLetterTargets(work, d.bindingsBySource(func(string) bool { return true }))
-	exchange, hasExchange := d.settings(work)[keyDeadLetterExchange]
-	if hasExchange && len(targets) == 0 {
-		return "", fmt.Sprintf("queue %q dead-letters to exchange %q, and the definitions bind no matching queue to it", work, exchange)
+	exchange := d.effective(work).DeadLetterExchange
+	if exchange != nil && len(targets) == 0 {
+		return "", fmt.Sprintf("queue %q dead-letters to exchange %q, and the definitions bind no matching queue to it", work, *exchange)
 	}
 	switch targets = slices.DeleteFunc(targets, func(name string) bool { return name == work || slices.Contains(retry, name) }); {
 	case len(targets) == 1:

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"strconv"
 	"strings"
 	"time"
 )
@@ -160,19 +159,9 @@ func (d *definitions) checkExchanges(names ...string) error {
 	return nil
 }
 
-// delay returns a queue's message TTL, or 0 if it has none. Of an argument and a policy, the lower
-// one applies (rabbitmq.com/docs/ttl).
+// delay returns a queue's message TTL, or 0 if it has none.
 func (d *definitions) delay(name string) time.Duration {
-	var ttls []time.Duration
-	for _, value := range []any{d.settings(name)[keyMessageTTL], d.policies[name][keyMessageTTL]} {
-		if ms, err := strconv.ParseFloat(fmt.Sprint(value), 64); err == nil {
-			ttls = append(ttls, time.Duration(ms*float64(time.Millisecond)))
-		}
-	}
-	if len(ttls) == 0 {
-		return 0
-	}
-	return slices.Min(ttls)
+	return d.effective(name).MessageTTL.Duration()
 }
 
 // addTier adds a retry queue to the tier of its delay. A queue without a TTL is its own tier, named

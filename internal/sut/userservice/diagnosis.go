@@ -29,6 +29,7 @@ func (d *diagnoser) Report(facts *lifecycle.Facts, res *result.Result, f *valida
 	d.Missed(d.evidence.wireIncomplete())
 	res.Service = d.Summary()
 	res.Service.Path = d.evidence.messagePath()
+	d.evidence.warnIgnoredSettings(f)
 	d.reportDelays(res.Service, f)
 	logged := d.service.logs.loggedErrors()
 	f.Diagnosed(d.diagnose(facts, res, len(logged) > 0))

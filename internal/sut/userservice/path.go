@@ -7,6 +7,7 @@ import (
 	"spillway/internal/observe/queues"
 	"spillway/internal/profile"
 	"spillway/internal/result"
+	"spillway/internal/validate"
 	"spillway/internal/validate/account"
 )
 
@@ -29,6 +30,15 @@ func (ev *evidence) messagePath() *result.MessagePath {
 	}
 	addQueuesOnPath(path, ev.vhost.QueuesOnPath(), shortened)
 	return path
+}
+
+// warnIgnoredSettings names the declared values that have no effect, in the queues that the load passes through.
+func (ev *evidence) warnIgnoredSettings(f *validate.Findings) {
+	for _, q := range ev.vhost.QueuesOnPath() {
+		for _, ignored := range q.Ignored {
+			f.Warn(result.CodeSettingIgnored, "queue %q: %s", q.Name, ignored)
+		}
+	}
 }
 
 // maxQueued implements sut.Consumers.MaxQueued.

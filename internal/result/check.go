@@ -166,6 +166,9 @@ func (c Check) WithFix(format string, args ...any) Check {
 // Drain is the state of the queues when the drain ended, before the consumers were stopped.
 type Drain struct {
 	Completed bool `json:"completed"` // no backlog remained
+	// Seconds is the time from the end of the load to the last message. It is null unless the drain
+	// completed and the run saw messages finish, and in results of earlier releases.
+	Seconds *float64 `json:"seconds"`
 	// IdleSeconds is how long no message had been finished, while the broker was delivering.
 	IdleSeconds float64 `json:"idle_seconds"`
 	// Waiting is the smallest number of unfinished messages in the work queues during that time. It

@@ -63,7 +63,7 @@ var Codes = map[Kind][]string{
 		CodeHeldByBroker, CodeLiteralValues, CodeMaskedSecret, CodeMembersRemoved, CodeMetastable, CodeNegativeDurations,
 		CodeNotDrained, CodeOrder, CodeOrdersRefused, CodePublishesFailed, CodeQuota, CodeRemoteNotAudited,
 		CodePriorityIgnored, CodeSerializationFailures, CodeStandIn, CodeStaticMembers, CodeTimelinesUnsaved, CodeTracesUnsent, CodeUnscaledTimer,
-		CodeSettingIgnored,
+		CodeSettingIgnored, CodeDepthUnread,
 	},
 }
 
@@ -185,6 +185,7 @@ const (
 	CodePrefetchStalled           = "prefetch-stalled"
 	CodePriorityIgnored           = "priority-ignored"
 	CodeSettingIgnored            = "setting-ignored"
+	CodeDepthUnread               = "depth-unread"
 	CodeProbeGap                  = "probe-gap"
 	CodePublishedBeforeCommit     = "published-before-commit"
 	CodePublisherSlow             = "publisher-slow"

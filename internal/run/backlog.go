@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"spillway/internal/broker"
+	"spillway/internal/broker/admin"
 	"spillway/internal/lifecycle"
 	"spillway/internal/result"
 	"spillway/internal/sut"
@@ -150,14 +151,11 @@ func (b *backlog) caughtUp(ctx context.Context) bool {
 
 // readyLoad returns the number of ready messages in the queues of the load.
 func (r *run) readyLoad(ctx context.Context) (ready int64, err error) {
-	for _, queue := range r.Plan.LoadQueues() {
-		depth, err := r.Namespace.Depth(ctx, queue)
-		if err != nil {
-			return 0, err
-		}
-		ready += int64(depth.Ready)
+	counts, err := admin.ReadyCounts(ctx, r.Namespace, r.Plan.LoadQueues())
+	for _, n := range counts {
+		ready += int64(n)
 	}
-	return ready, nil
+	return ready, err
 }
 
 // stopWatching stops polling, with a final poll if the run has drained.

@@ -61,6 +61,9 @@ func (c *countsOnly) Emptied(time.Duration) {}
 // TakeEnded returns 0, because no ages are known.
 func (c *countsOnly) TakeEnded() time.Duration { return 0 }
 
+// LastFinishedAt returns 0, because no times are known.
+func (c *countsOnly) LastFinishedAt() time.Duration { return 0 }
+
 // SetDepths does nothing.
 func (c *countsOnly) SetDepths(time.Duration, ledger.QueueDepths) {}
 

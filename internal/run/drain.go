@@ -34,14 +34,17 @@ func (r *run) drain(ctx context.Context) bool {
 		r.Logf("drain: skipped, because the load phase already decided the result")
 		return false
 	}
-	r.Drained = r.awaitDrained(ctx, "drain")
+	d := r.newDrainer()
+	r.Drained = r.awaitDrained(ctx, d, "drain")
+	if r.Drained {
+		r.Drain.Seconds = d.secondsSince(start)
+	}
 	return true
 }
 
 // awaitDrained waits for the queues to empty, and reports whether they did. step is the prefix of its log
 // lines.
-func (r *run) awaitDrained(ctx context.Context, step string) bool {
-	d := r.newDrainer()
+func (r *run) awaitDrained(ctx context.Context, d *drainer, step string) bool {
 	status, v := d.await(ctx)
 	r.Drain = d.watch.result(r.clock.Now(), status != ledger.Draining)
 	switch status {
@@ -86,6 +89,7 @@ type drainer struct {
 
 	progressAt    time.Duration // when the drain last made progress
 	progressCount int64         // sum of the event counters at progressAt
+	hadWorkAt     time.Duration // when the last poll began that found work left
 }
 
 // newDrainer returns a drainer for the system's queues.
@@ -193,8 +197,22 @@ func (d *drainer) poll(ctx context.Context) ledger.DrainState {
 		d.progressAt = d.now()
 		d.progressCount = eventCount
 	}
+	if s.HasWork() {
+		d.hadWorkAt = v.At
+	}
 	s.IdleFor = d.now() - d.progressAt
 	return s
+}
+
+// secondsSince returns the time from start to the last message of a completed drain, without the polls that
+// confirmed its end. A user's service may finish messages without a result, which only a poll shows.
+// It returns nil if no message had a result.
+func (d *drainer) secondsSince(start time.Duration) *float64 {
+	finishedAt := d.messageLog.LastFinishedAt()
+	if finishedAt == 0 {
+		return nil
+	}
+	return result.Seconds(max(finishedAt, d.hadWorkAt, start) - start)
 }
 
 // redriveParked moves parked messages back to the work queue and waits until they are processed. It
@@ -230,7 +248,9 @@ func (r *run) redriveParked(ctx, hardStopCtx context.Context) {
 		},
 	})
 	r.parts = append(r.parts, &redriveReport{moved: result.Redrive{Parked: sum.Parked, Moved: sum.Moved, Back: sum.NewlyParked, Duplicates: duplicates}, err: err})
-	r.Drained = r.awaitDrained(hardStopCtx, "redrive") && r.Drained
+	drainSeconds := r.Drain.Seconds
+	r.Drained = r.awaitDrained(hardStopCtx, r.newDrainer(), "redrive") && r.Drained
+	r.Drain.Seconds = drainSeconds
 	r.Logf("redrive: %d of %d parked messages moved back", sum.Moved, sum.Parked)
 }
 

@@ -121,3 +121,26 @@ func TestEndingAtTimeout_ignoresDiscardedMessages(t *testing.T) {
 		}
 	}
 }
+
+func TestDrainer_timeEndsWithLastMessage(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		base, messageLog := event.NewClock(), ledger.New(nil, 0, 0)
+		messageLog.Arrived(event.Arrival{})
+		messageLog.Settled(event.Settled{Outcome: broker.Confirmed, Final: true})
+		time.AfterFunc(3*time.Second, func() { messageLog.Handled(event.Handled{Attempt: 1, Result: event.Applied, Finished: base.Now()}) })
+		slowPoll := func(ctx context.Context) (int, error) {
+			broker.Wait(ctx, 2*time.Second)
+			return 0, nil
+		}
+
+		d := drainer{now: base.Now, messageLog: messageLog, ready: slowPoll, workersExited: new(atomic.Bool)}
+		if d.secondsSince(0) != nil {
+			t.Error("it has a time before any message has finished")
+		}
+		d.await(t.Context())
+		if got := *d.secondsSince(time.Second); got != 2 || base.Now() < 4*time.Second {
+			t.Errorf("a drain of %v s, whose polls ended at %v; want 2 s", got, base.Now())
+		}
+	})
+}

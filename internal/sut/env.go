@@ -114,15 +114,7 @@ func (e *Env) DatabaseConfig(schema string, conns int, name string) postgres.Con
 // ReadyDepths polls the number of ready messages in every queue. On RabbitMQ it uses passive
 // declares, which are exact, whereas the management API's statistics are seconds old.
 func (e *Env) ReadyDepths(ctx context.Context) (map[string]int, error) {
-	ready := make(map[string]int, len(e.Plan.Queues))
-	for _, name := range slices.Concat(e.Plan.QueueNames(), e.Plan.ClassQueues) {
-		depth, err := e.Namespace.Depth(ctx, name)
-		if err != nil {
-			return nil, err
-		}
-		ready[name] = depth.Ready
-	}
-	return ready, nil
+	return admin.ReadyCounts(ctx, e.Namespace, slices.Concat(e.Plan.QueueNames(), e.Plan.ClassQueues))
 }
 
 // ReadyInPlan returns the number of ready messages in the plan's work queues and retry tiers.

@@ -148,6 +148,7 @@ type MessageLog interface {
 	Expired(now time.Duration, f func(seq int64))
 	Emptied(at time.Duration)
 	TakeEnded() time.Duration
+	LastFinishedAt() time.Duration
 	SetDepths(at time.Duration, where ledger.QueueDepths)
 	Keep(n int, now time.Duration)
 }

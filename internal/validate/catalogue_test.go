@@ -854,6 +854,11 @@ var catalogue = []section{
 				"Correct or remove it. The run judges the queue by what the broker does.",
 			},
 			{
+				"depth-unread", "warning",
+				"No poll of the queues' depths succeeded during the load, so they are not measured.",
+				"See the error in the message. If the broker is slow or distant, raise `load.duration`, or use fewer queues.",
+			},
+			{
 				"stand-in", "warning",
 				"An emulator stood in for a hosted broker. Rates and latencies are those of the emulator.",
 				"Measure performance against the real service.",

@@ -4,9 +4,11 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"sync"
 
 	amqp "github.com/rabbitmq/amqp091-go"
+	"golang.org/x/sync/errgroup"
 
 	"spillway/internal/broker"
 	"spillway/internal/broker/admin"
@@ -24,6 +26,8 @@ type Admin struct {
 	mu      sync.Mutex
 	conn    *connection   // nil while disconnected; guarded by mu
 	channel *amqp.Channel // guarded by mu
+
+	depthChannels [maxDepthChannels]*amqp.Channel // opened on first use, the first being channel; guarded by mu
 }
 
 // NewAdmin returns an Admin for the driver's virtual host. It opens no connection.
@@ -111,6 +115,7 @@ func (a *Admin) open(ctx context.Context) error {
 		return fmt.Errorf("%w: %s closed the connection", broker.ErrUnreachable, conn.endpoint)
 	}
 	a.conn, a.channel = conn, channel
+	a.depthChannels = [maxDepthChannels]*amqp.Channel{channel}
 	return nil
 }
 
@@ -226,11 +231,53 @@ func (a *Admin) Delete(ctx context.Context, p *topology.Plan) error {
 // Depth returns the number of ready messages and consumers of a queue. It uses a passive declare,
 // which is exact and current, but does not count unacked messages.
 func (a *Admin) Depth(ctx context.Context, queue string) (admin.Depth, error) {
-	var depth admin.Depth
-	err := a.do(ctx, fmt.Sprintf("inspect queue %q", queue), func(ch *amqp.Channel) error {
-		q, err := ch.QueueDeclarePassive(queue, true, false, false, false, nil)
-		depth = admin.Depth{Ready: q.Messages, Consumers: q.Consumers}
-		return err
-	})
-	return depth, err
+	depths, err := a.Depths(ctx, []string{queue})
+	if err != nil {
+		return admin.Depth{}, err
+	}
+	return depths[0], nil
+}
+
+// A passive declare is synchronous, so a channel takes a round trip for each queue. A managed broker
+// limits channels, so a few queues get no further one, and 1,000 queues take 63 round trips.
+const (
+	queuesPerDepthChannel = 16
+	maxDepthChannels      = 16
+)
+
+// Depths is Depth for several queues, which it asks in parallel. Other calls take turns with it.
+func (a *Admin) Depths(ctx context.Context, queues []string) ([]admin.Depth, error) {
+	channels := min(1+len(queues)/queuesPerDepthChannel, maxDepthChannels)
+	depths := make([]admin.Depth, 0, len(queues))
+	for round := range slices.Chunk(queues, channels) {
+		found := make([]admin.Depth, len(round))
+		err := a.withConnection(ctx, inspecting(round[0]), func() error {
+			var group errgroup.Group
+			for i, queue := range round {
+				group.Go(func() (err error) {
+					found[i], err = a.depthOn(i, queue)
+					return channelError(inspecting(queue), err)
+				})
+			}
+			return group.Wait()
+		})
+		if err != nil {
+			return nil, err
+		}
+		depths = append(depths, found...)
+	}
+	return depths, nil
+}
+
+func inspecting(queue string) string { return fmt.Sprintf("inspect queue %q", queue) }
+
+// depthOn asks for a depth on the i-th channel. The caller holds the lock.
+func (a *Admin) depthOn(i int, queue string) (_ admin.Depth, err error) {
+	if a.depthChannels[i] == nil {
+		if a.depthChannels[i], err = a.conn.Channel(); err != nil {
+			return admin.Depth{}, err
+		}
+	}
+	q, err := a.depthChannels[i].QueueDeclarePassive(queue, true, false, false, false, nil)
+	return admin.Depth{Ready: q.Messages, Consumers: q.Consumers}, err
 }

@@ -5,6 +5,9 @@ package rabbit_test
 import (
 	"context"
 	"errors"
+	"fmt"
+	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -104,5 +107,28 @@ func TestDeclare_failsOnDifferentArguments(t *testing.T) {
 	other := b.Build(t, func(s *topology.Settings) { s.DeliveryLimit = 5 })
 	if err := b.Admin.Declare(rabbittest.Context(t), other); err == nil {
 		t.Error("the other arguments were taken")
+	}
+}
+
+func TestDepths_asksManyQueuesOnSeveralChannels(t *testing.T) {
+	t.Parallel()
+	b, ctx := rabbittest.Empty(t), rabbittest.Context(t)
+	plan := &topology.Plan{}
+	for i := range 40 {
+		plan.Queues = append(plan.Queues, topology.Queue{Name: fmt.Sprint("q", i), Arguments: map[string]any{"x-queue-type": topology.Classic}})
+	}
+	must.Do(t, b.Admin.Declare(ctx, plan))
+	want := make([]admin.Depth, len(plan.Queues))
+	for i, n := range map[int]int{0: 1, 20: 2, 39: 3} {
+		fill(t, b, "", plan.Queues[i].Name, n)
+		want[i].Ready = n
+	}
+
+	withMissing := slices.Insert(plan.QueueNames(), 4, "missing")
+	if _, err := b.Admin.Depths(ctx, withMissing); !errors.Is(err, admin.ErrNotFound) || !strings.Contains(err.Error(), `inspect queue "missing"`) {
+		t.Errorf("with a missing queue: %v", err)
+	}
+	if got := must.Get(b.Admin.Depths(ctx, plan.QueueNames()))(t); !slices.Equal(got, want) {
+		t.Errorf("got %v, want %v", got, want)
 	}
 }

@@ -277,16 +277,38 @@ func contentOf(d *amqp.Delivery) *envelope.Content {
 // pollReady returns the total number of ready messages in the queues, and updates each queue's
 // hasReady.
 func (a *audit) pollReady(ctx context.Context) (int, error) {
+	depths, err := a.depths(ctx)
+	if err != nil {
+		return 0, err
+	}
+
 	total := 0
-	for _, q := range a.queues {
-		depth, err := a.admin.Depth(ctx, q.name)
-		if err != nil && (!q.hadReader || !errors.Is(err, admin.ErrNotFound)) { // an auto-delete queue disappears when its reader stops
-			return 0, err
-		}
-		q.hasReady = depth.Ready > 0
-		total += depth.Ready
+	for i, q := range a.queues {
+		q.hasReady = depths[i].Ready > 0
+		total += depths[i].Ready
 	}
 	return total, nil
+}
+
+// depths returns the depth of each queue. An auto-delete queue disappears when its reader stops, and is then empty.
+func (a *audit) depths(ctx context.Context) ([]admin.Depth, error) {
+	names := make([]string, len(a.queues))
+	for i, q := range a.queues {
+		names[i] = q.name
+	}
+	depths, err := a.admin.Depths(ctx, names)
+	if !errors.Is(err, admin.ErrNotFound) {
+		return depths, err
+	}
+
+	depths = make([]admin.Depth, len(a.queues))
+	for i, q := range a.queues {
+		depths[i], err = a.admin.Depth(ctx, q.name)
+		if isGone := q.hadReader && errors.Is(err, admin.ErrNotFound); err != nil && !isGone {
+			return nil, err
+		}
+	}
+	return depths, nil
 }
 
 // stopReaders cancels the consumers and waits for deliveries in transit. The channels stay open, so

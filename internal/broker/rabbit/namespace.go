@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"net/http"
 	"net/url"
+	"slices"
 	"strings"
 	"time"
 
@@ -53,6 +54,24 @@ func (ns *namespace) Depth(ctx context.Context, queue string) (admin.Depth, erro
 		return ns.exclusiveDepth(ctx, queue)
 	}
 	return ns.admin.Depth(ctx, queue)
+}
+
+// Depths implements admin.DepthsReader.
+func (ns *namespace) Depths(ctx context.Context, queues []string) ([]admin.Depth, error) {
+	isExclusive := func(queue string) bool {
+		_, exclusive := ns.exclusive.Load(queue)
+		return exclusive
+	}
+	if !slices.ContainsFunc(queues, isExclusive) {
+		return ns.admin.Depths(ctx, queues)
+	}
+
+	depths := make([]admin.Depth, len(queues))
+	err := concurrently(ctx, queues, func(i int, queue string) (err error) {
+		depths[i], err = ns.Depth(ctx, queue)
+		return err
+	})
+	return depths, err
 }
 
 // DiedAt returns when the broker first dead-lettered the message, or the zero time. It implements

@@ -44,6 +44,7 @@ var (
 	_ admin.Namespace   = (*namespace)(nil)
 	_ admin.Addressable = (*namespace)(nil)
 	_ admin.Quiescer    = (*namespace)(nil)
+	_ admin.DepthsReader = (*namespace)(nil)
 )
 
 func (b *Broker) namespace(driver *Driver, plan *topology.Plan) *namespace {

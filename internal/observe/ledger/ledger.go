@@ -55,6 +55,7 @@ type Ledger struct {
 
 	keepNext   int64        // first sequence number that Keep has not visited
 	ended      atomic.Int64 // in ns; see TakeEnded
+	finishedAt atomic.Int64 // offset in ns; see LastFinishedAt
 	goneBefore atomic.Int64 // offset in ns; a message that was ready before this time is considered gone; see Emptied
 
 	depths     atomic.Pointer[QueueDepths] // nil if workers report every message
@@ -199,6 +200,8 @@ func (l *Ledger) Republished(outcome broker.Outcome, _ time.Duration) {
 
 // finish records the final result of a message and counts its retries, once.
 func (l *Ledger) finish(seq int64, attempt int, reported reportedResult, at time.Duration) {
+	raise(&l.finishedAt, at)
+
 	retries := 0
 	first := false
 	l.update(seq, func(r *record) {
@@ -214,6 +217,9 @@ func (l *Ledger) finish(seq int64, attempt int, reported reportedResult, at time
 		l.counts.retries[min(retries, maxRetriesCounted)].Add(1)
 	}
 }
+
+// LastFinishedAt returns when a message was last handled or parked, or 0 if none was.
+func (l *Ledger) LastFinishedAt() time.Duration { return time.Duration(l.finishedAt.Load()) }
 
 // update changes a message's record under its page's lock. It ignores sequence numbers outside the
 // run's range.

@@ -59,6 +59,7 @@ func table(t *testing.T) string {
 	m.SetClassStorm("reset", 0)
 	m.SetWorkQueueAge("bulk", 0, 0)
 	m.SetWorkQueueDepth("bulk", 0)
+	m.SetDepth("work", 0)
 	var b strings.Builder
 	b.WriteString("| metric | type | labels | description |\n|---|---|---|---|\n")
 	used := 0

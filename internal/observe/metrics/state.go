@@ -18,9 +18,9 @@ type state struct {
 	inFlight      prometheus.Gauge
 	unacked       prometheus.Gauge
 	retryDebt     prometheus.Gauge
-	storm         *prometheus.GaugeVec // without labels: it has no series until it is set
-	smoothedStorm *prometheus.GaugeVec // likewise
-	ready         family[prometheus.Gauge]
+	storm         *prometheus.GaugeVec            // without labels: it has no series until it is set
+	smoothedStorm *prometheus.GaugeVec            // likewise
+	ready         func() family[prometheus.Gauge] // has no series before its first call
 	age           family[prometheus.Gauge]
 	phase         family[prometheus.Gauge]
 	fault         family[prometheus.Gauge]
@@ -55,6 +55,7 @@ func Phases() []string {
 func newState(b *builder, o Options) state {
 	queues := append([]string{Work, Parking}, o.Tiers...)
 	places := append([]string{Work, Retry, Parking, Unsettled}, o.Tiers...)
+	ready := b.gaugeVec("queue_ready_messages", "Ready messages in a queue, as counted by the broker. Absent until it has been read.", "queue")
 	return state{
 		peaks: &peakLog{},
 		offered: b.gauge("offered_messages_per_second",
@@ -65,7 +66,7 @@ func newState(b *builder, o Options) state {
 		retryDebt:     b.gauge(debtGauge, "Messages waiting in retry tiers. Peak since the previous scrape."),
 		storm:         b.gaugeVec(stormGauge, "Unsmoothed rate at which retry tiers released messages. Peak since the previous scrape. Absent if not measured."),
 		smoothedStorm: b.gaugeVec(smoothedStormGauge, "Smoothed rate at which retry tiers released messages. Peak since the previous scrape. Absent if not measured."),
-		ready:         b.gauges("queue_ready_messages", "Ready messages in a queue, as counted by the broker.", "queue", queues),
+		ready:         sync.OnceValue(func() family[prometheus.Gauge] { return familyOf(ready.WithLabelValues, queues) }),
 		age: b.gauges(ageGauge,
 			"Age of the oldest message in the place: since it entered, or for unsettled since it was due. Peak since the previous scrape.", "place", places),
 		phase:     b.gauges("phase", "1 for the current phase of the run, 0 for the others.", "phase", Phases()),
@@ -118,7 +119,7 @@ func (s *state) SetRetryStorm(rates storm.Rates) {
 
 // SetDepth sets the number of ready messages in a queue: Work, Parking, or a retry tier, named
 // after its configured delay ("30s"). The caller sums the queues of a tier.
-func (s *state) SetDepth(queue string, ready int) { s.ready.get(queue).Set(float64(ready)) }
+func (s *state) SetDepth(queue string, ready int) { s.ready().get(queue).Set(float64(ready)) }
 
 // SetOldestAge sets the age of the oldest message in a place: Work, Retry, Parking, Unsettled, or a
 // retry tier, named as for SetDepth. 0 means empty. A negative age means unknown, and is exported

@@ -1,7 +1,9 @@
 package monitor
 
 import (
+	"cmp"
 	"context"
+	"fmt"
 	"sync"
 	"time"
 
@@ -17,13 +19,16 @@ const (
 	depthInterval = time.Second
 )
 
-// depthTimeout bounds one poll of the depths, so that an unreachable broker does not delay later
-// polls.
-const depthTimeout = 2 * time.Second
+// A poll of the depths has a timeout, so that an unreachable broker does not delay later polls for
+// long. It grows for many queues on a distant broker, whose depths are then read less often.
+const (
+	minDepthTimeout = 2 * time.Second
+	maxDepthTimeout = time.Minute
+)
 
 // depths is one poll of the ready messages in each queue.
 type depths struct {
-	At    time.Duration
+	At    time.Duration  // when the poll began
 	Ready map[string]int // by queue name
 }
 
@@ -48,6 +53,11 @@ type probe struct {
 	cfg   probeConfig
 	ages  *ages
 	drift time.Duration // largest signed drift of the wall clock; owned by the sampling goroutine
+
+	// The polling goroutine owns these.
+	depthTimeout time.Duration
+	firstDepthAt time.Duration // when the first successful poll ended; 0 before that
+	depthErr     error         // of the last failed poll before that
 }
 
 // newProbe returns a probe. Run starts it.
@@ -55,7 +65,7 @@ func newProbe(cfg probeConfig) *probe {
 	if cfg.Wall == nil {
 		cfg.Wall = time.Now
 	}
-	return &probe{cfg: cfg, ages: &ages{tiers: map[string]*samples{}}}
+	return &probe{cfg: cfg, ages: &ages{tiers: map[string]*samples{}}, depthTimeout: minDepthTimeout}
 }
 
 // Run samples until ctx is done.
@@ -77,13 +87,19 @@ func (p *probe) sampleAges() {
 	p.cfg.Listener.ObserveView(v)
 }
 
-// pollDepths polls the queue depths. A failed poll is skipped silently, because the clients'
-// connection events already report an unreachable broker.
+// pollDepths polls the queue depths. A failed poll leaves a gap; see Monitor.warnDepthUnread.
 func (p *probe) pollDepths(ctx context.Context) {
-	ctx, cancel := context.WithTimeout(ctx, depthTimeout)
+	began := p.cfg.Base.Now()
+	polling, cancel := context.WithTimeoutCause(ctx, p.depthTimeout, fmt.Errorf("no response within %v", p.depthTimeout))
 	defer cancel()
-	ready, err := p.cfg.Depths(ctx)
+	ready, err := p.cfg.Depths(polling)
+	ended := p.cfg.Base.Now()
+	p.depthTimeout = min(max(minDepthTimeout, 2*(ended-began)), maxDepthTimeout)
+
 	if err == nil {
-		p.cfg.Listener.ObserveDepths(depths{At: p.cfg.Base.Now(), Ready: ready})
+		p.firstDepthAt = cmp.Or(p.firstDepthAt, ended)
+		p.cfg.Listener.ObserveDepths(depths{At: began, Ready: ready})
+	} else if p.firstDepthAt == 0 && ctx.Err() == nil {
+		p.depthErr = err
 	}
 }

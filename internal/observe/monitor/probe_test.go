@@ -10,10 +10,12 @@ import (
 	"testing/synctest"
 	"time"
 
+	"spillway/internal/broker"
 	"spillway/internal/event"
 	"spillway/internal/observe/ledger"
 	"spillway/internal/result"
 	"spillway/internal/testutil/leaktest"
+	"spillway/internal/validate"
 )
 
 func TestMain(m *testing.M) { leaktest.Main(m) }
@@ -144,6 +146,54 @@ func TestProbe_hangingPollTimesOutWithoutBlockingViews(t *testing.T) {
 			t.Errorf("asked %d times, depths %v; want the rounds to go on at 3 s", asked, heard.depths)
 		}
 	})
+}
+
+func TestProbe_slowPollGetsLongerTimeout(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		heard, _ := run(t, 18*sec, probeConfig{View: view, Depths: func(ctx context.Context) (map[string]int, error) {
+			if !broker.Wait(ctx, 5*sec) {
+				return nil, ctx.Err()
+			}
+			return nil, nil
+		}})
+		if want := []depths{{At: 7 * sec}, {At: 12 * sec}}; !reflect.DeepEqual(heard.depths, want) { // after timeouts of 2 s and 4 s
+			t.Errorf("got %v, want %v", heard.depths, want)
+		}
+	})
+}
+
+func TestWarnDepthUnread(t *testing.T) {
+	t.Parallel()
+	for name, row := range map[string]struct {
+		failures int
+		loadEnd  time.Duration
+		warns    bool
+	}{
+		"every poll fails":                  {9, 4 * sec, true},
+		"a poll succeeds under load":        {2, 4 * sec, false},
+		"a poll succeeds only in the drain": {2, 2 * sec, true},
+		"the load ends before the first":    {0, 500 * ms, false},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			asked := 0
+			m := &Monitor{probe: newProbe(probeConfig{Base: event.NewClock(), View: view, Listener: &recordingListener{}, Depths: func(context.Context) (map[string]int, error) {
+				if asked++; asked <= row.failures {
+					return nil, errors.New("the broker is away")
+				}
+				return nil, nil
+			}})}
+			ctx, cancel := context.WithTimeout(t.Context(), 4500*ms)
+			defer cancel()
+			m.Run(ctx)
+
+			var f validate.Findings
+			m.warnDepthUnread(&f, row.loadEnd)
+			if got := f.All(); (len(got) == 1 && got[0].Why == "the broker is away") != row.warns {
+				t.Errorf("%s: %+v", name, got)
+			}
+		})
+	}
 }
 
 func TestProbe_cancelsHangingPoll(t *testing.T) {

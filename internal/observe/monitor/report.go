@@ -2,6 +2,7 @@ package monitor
 
 import (
 	"cmp"
+	"time"
 
 	"spillway/internal/lifecycle"
 	"spillway/internal/observe/latency"
@@ -44,10 +45,23 @@ func (m *Monitor) Report(facts *lifecycle.Facts, res *result.Result, f *validate
 
 	f.Clock(m.probe.drift, m.probe.ages.longestGap)
 	m.checkLatencies(f)
+	m.warnDepthUnread(f, facts.MeasuredUntil)
 	m.findDisconnected(facts.MeasuredUntil, f.Invalid)
 	m.warnFailures(f, facts.MeasuredUntil, &res.Messages)
 	if len(m.cfg.Profile.Faults) == 0 {
 		m.warnDrops(f)
+	}
+}
+
+// warnDepthUnread warns if every poll of the depths failed until the load ended. Later gaps need no
+// finding, because the clients' connection events report an unreachable broker.
+func (m *Monitor) warnDepthUnread(f *validate.Findings, loadEnd time.Duration) {
+	p := m.probe
+	wasReadUnderLoad := p.firstDepthAt > 0 && p.firstDepthAt <= loadEnd
+	if p.depthErr != nil && !wasReadUnderLoad {
+		f.Warn(result.CodeDepthUnread, "the depth of the queues was not measured during the load").
+			WithWhy("%v", p.depthErr).
+			WithFix("if the broker is slow or distant, raise load.duration, or use fewer queues")
 	}
 }
 

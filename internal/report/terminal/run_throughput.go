@@ -1,6 +1,8 @@
 package terminal
 
 import (
+	"cmp"
+
 	"spillway/internal/profile"
 	"spillway/internal/result"
 )
@@ -95,7 +97,7 @@ func behindText(r *result.Result, short float64) string {
 	case r.Drain == nil:
 		return text
 	case r.Drain.Completed:
-		return text + ", and drained in " + result.DurationText(phaseSeconds(r, "drain"))
+		return text + ", and drained in " + result.DurationText(*cmp.Or(r.Drain.Seconds, new(phaseSeconds(r, "drain"))))
 	default:
 		return text + ", and did not drain"
 	}

@@ -27,5 +27,13 @@ spillway run steady --rate 100 -z 3s --set expect.busy_machine=true --out "$work
 expect "rabbitmq $(pinned rabbitmq-server)"
 expect "postgres $(pinned postgresql)"
 expect "warning: RabbitMQ $(pinned rabbitmq-server) is older than 4.3"
+
+# Before RabbitMQ 4.3, priorities hold back retries in their tier. The work queue stays empty, so most of that wait is retry_delay.
+spillway run steady --rate 60 --duration 8s --busy-machine --out "$work/late" --set topology.tiers=[2s] \
+	--set workers.fail.transient=0.3 --set retry.attempts=20 --set 'thresholds=[]' \
+	--set 'load.classes=[{name: reset, share: 1, priority: 9}, {name: bulk, share: 5, priority: 1}]'
+jq -e 'any(.findings[]; .code == "late-retries") and .stages_seconds.retry_delay > 4 * .stages_seconds.ready' "$work/late/result.json" >/dev/null ||
+	{ echo "FAIL: late retries were not reported as such" >&2; exit 1; }
+
 [ ! -e "$work/cache/spillway/root" ] || { echo "FAIL: servers were installed" >&2; exit 1; }
 echo "ok: --source host with environment.yml"

@@ -63,7 +63,7 @@ var Codes = map[Kind][]string{
 		CodeHeldByBroker, CodeLiteralValues, CodeMaskedSecret, CodeMembersRemoved, CodeMetastable, CodeNegativeDurations,
 		CodeNotDrained, CodeOrder, CodeOrdersRefused, CodePublishesFailed, CodeQuota, CodeRemoteNotAudited,
 		CodePriorityIgnored, CodeSerializationFailures, CodeStandIn, CodeStaticMembers, CodeTimelinesUnsaved, CodeTracesUnsent, CodeUnscaledTimer,
-		CodeSettingIgnored, CodeDepthUnread,
+		CodeSettingIgnored, CodeDepthUnread, CodeLateRetries,
 	},
 }
 
@@ -186,6 +186,7 @@ const (
 	CodePriorityIgnored           = "priority-ignored"
 	CodeSettingIgnored            = "setting-ignored"
 	CodeDepthUnread               = "depth-unread"
+	CodeLateRetries               = "late-retries"
 	CodeProbeGap                  = "probe-gap"
 	CodePublishedBeforeCommit     = "published-before-commit"
 	CodePublisherSlow             = "publisher-slow"

@@ -53,7 +53,8 @@ type assembly struct {
 func (r *run) assemble() error {
 	start := time.Now().Add(-lifecycle.LeadTime)
 	r.clock.Restart(start, start)
-	r.ledger, r.tracker = r.newMessageLog(), r.newTracker()
+	r.ledger = r.newMessageLog()
+	r.tracker = r.newTracker()
 	for _, add := range []func() error{r.addClasses, r.addMonitor, r.addFaults, r.addTraces, r.addJournal, r.addSystem, r.addLoad} { // observers before what they observe
 		if err := add(); err != nil {
 			return err

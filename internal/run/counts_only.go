@@ -58,6 +58,12 @@ func (c *countsOnly) Redriven(int64, time.Duration) {}
 // Emptied does nothing, for the same reason.
 func (c *countsOnly) Emptied(time.Duration) {}
 
+// Polled does nothing.
+func (c *countsOnly) Polled(time.Duration, int, int) {}
+
+// LeftTier returns due.
+func (c *countsOnly) LeftTier(due, _ time.Duration) time.Duration { return due }
+
 // TakeEnded returns 0, because no ages are known.
 func (c *countsOnly) TakeEnded() time.Duration { return 0 }
 

@@ -26,6 +26,7 @@ func (r *run) judge(res *result.Result) {
 	validate.CountValidParked(r.Profile, &res.Messages, r.load.InvalidParked(res.Messages.Offered))
 	f.UnscaledTimers(res, r.Profile)
 	f.Priorities(res, r.Profile, r.Limits)
+	f.LateRetries(res, r.Profile, r.Plan.HasQuorumTier())
 	r.addWarnings(res, f)
 	f.Conclude(res, r.Profile, r.Interrupted, r.opts.Strict)
 	res.Run.Kept = r.keeps(res.Verdict == result.Pass)

@@ -20,6 +20,7 @@ func (r *run) newTracker() *stages.Tracker {
 	c := r.startedSystem.Stages
 	c.Classes = len(r.Profile.Load.Classes)
 	c.ClassOf = settings.ClassOf(&r.Profile.Load, r.id.Seed)
+	c.LeftTier = r.ledger.LeftTier
 	return stages.New(c)
 }
 

@@ -147,6 +147,8 @@ type MessageLog interface {
 	Redriven(seq int64, at time.Duration)
 	Expired(now time.Duration, f func(seq int64))
 	Emptied(at time.Duration)
+	Polled(at time.Duration, inWork, inTiers int)
+	LeftTier(due, delivered time.Duration) time.Duration
 	TakeEnded() time.Duration
 	LastFinishedAt() time.Duration
 	SetDepths(at time.Duration, where ledger.QueueDepths)

@@ -859,6 +859,11 @@ var catalogue = []section{
 				"See the error in the message. If the broker is slow or distant, raise `load.duration`, or use fewer queues.",
 			},
 			{
+				"late-retries", "warning",
+				"On RabbitMQ 4.0 to 4.2, classes with priorities up to 4 and above share a quorum retry tier, which [returns retries late](classes.md#priorities-delay-retries-before-rabbitmq-43).",
+				"Use RabbitMQ 4.3, or classic queues for the tiers.",
+			},
+			{
 				"stand-in", "warning",
 				"An emulator stood in for a hosted broker. Rates and latencies are those of the emulator.",
 				"Measure performance against the real service.",

@@ -26,6 +26,33 @@ func (f *Findings) Priorities(res *result.Result, p *profile.Profile, limits *br
 	}
 }
 
+// highestNormal is the highest priority on the lower of the two levels of a quorum queue, in RabbitMQ 4.0 to 4.2.
+const highestNormal = 4
+
+// LateRetries warns if priorities hold back retries in tiers that are quorum queues. In RabbitMQ 4.0 to 4.2, such a queue
+// expires only the message that it would deliver next (expire_msgs in rabbit_fifo.erl).
+func (f *Findings) LateRetries(res *result.Result, p *profile.Profile, hasQuorumTier bool) {
+	version := res.Environment.Broker.Version
+	var major, minor int
+	_, _ = fmt.Sscanf(version, "%d.%d", &major, &minor) // an unknown version is 0
+	hasTwoLevels := hasQuorumTier && major == 4 && minor < 3
+
+	var retriesNormal, retriesHigh bool
+	for i, c := range p.Load.Classes {
+		if class := res.Classes[c.Name]; class == nil || result.OrZero(class.Messages.RetriesScheduled) == 0 {
+			continue
+		}
+		retriesNormal = retriesNormal || p.Load.PriorityOf(i) <= highestNormal
+		retriesHigh = retriesHigh || p.Load.PriorityOf(i) > highestNormal
+	}
+
+	if hasTwoLevels && retriesNormal && retriesHigh {
+		f.Warn(result.CodeLateRetries, "priorities can hold retries in their tier far beyond its delay").
+			WithWhy("a quorum queue of RabbitMQ %s expires only its next message, so a young one with a priority above %d blocks the others", version, highestNormal).
+			WithFix("use RabbitMQ 4.3, or classic queues for the tiers")
+	}
+}
+
 // priorityLevels is how a queue ranks priorities.
 type priorityLevels struct {
 	levelOf  func(priority int) int
@@ -34,7 +61,6 @@ type priorityLevels struct {
 
 // priorityLevelsOf follows rabbitmq.com/docs/priority, in each version.
 func priorityLevelsOf(res *result.Result, p *profile.Profile, limits *broker.Limits) priorityLevels {
-	const highestNormal = 4
 	version := res.Environment.Broker.Version
 	var major, minor int
 	_, err := fmt.Sscanf(version, "%d.%d", &major, &minor)

@@ -38,3 +38,32 @@ func TestPriorities_namesWhatTheBrokerIgnores(t *testing.T) {
 		}
 	}
 }
+
+func TestLateRetries(t *testing.T) {
+	t.Parallel()
+	const classes = "name: a\nload: {rate: 5, duration: 1s, classes: [{name: a, priority: 9}, {name: b, priority: 5}, {name: c, priority: 4}]}\n"
+	p := must.Get(profile.Parse(profile.Source{Data: []byte(classes)}, nil))(t)
+	for _, row := range []struct {
+		version, retried     string
+		hasQuorumTier, warns bool
+	}{
+		{"4.2.5", "b c", true, true},
+		{"4.0.0", "a c", true, true},
+		{"4.2.5", "a b", true, false},
+		{"4.2.5", "c", true, false},
+		{"4.2.5", "b c", false, false},
+		{"4.3.0", "b c", true, false},
+		{"3.13.7", "b c", true, false},
+	} {
+		res := &result.Result{Environment: result.Environment{Broker: result.Broker{Version: row.version}}, Classes: map[string]*result.Class{}}
+		for name := range strings.FieldsSeq(row.retried) {
+			res.Classes[name] = &result.Class{}
+			res.Classes[name].Messages.RetriesScheduled = new(int64(1))
+		}
+		var f validate.Findings
+		f.LateRetries(res, p, row.hasQuorumTier)
+		if got := f.All(); (len(got) == 1) != row.warns {
+			t.Errorf("%+v: %+v", row, got)
+		}
+	}
+}

@@ -142,6 +142,13 @@ func (p *Plan) TierQueues() []TierQueue {
 	return queues
 }
 
+// HasQuorumTier reports whether retries wait in a queue that is declared as a quorum queue.
+func (p *Plan) HasQuorumTier() bool {
+	return slices.ContainsFunc(p.TierQueues(), func(tier TierQueue) bool {
+		return slices.ContainsFunc(p.Queues, func(q Queue) bool { return q.Name == tier.Queue && q.Arguments[argumentQueueType] == Quorum })
+	})
+}
+
 // Type returns the queue's type, Quorum or Classic.
 func (q *Queue) Type() string { return q.Arguments[argumentQueueType].(string) }
 

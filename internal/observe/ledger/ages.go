@@ -11,7 +11,7 @@ import (
 // delay) that workers do not report; see SetDepths.
 //
 // Ages are exact, except for the delay in reporting an event and, for messages back from a tier,
-// the difference between the tier's actual and configured delay. The broker cannot provide ages:
+// up to one poll of the queues; see late.go. The broker cannot provide ages:
 // quorum queues report none, and classic queues only a timestamp in whole seconds.
 type View struct {
 	At        time.Duration
@@ -101,8 +101,9 @@ func (l *Ledger) scan(now, goneBefore time.Duration) pageSummary {
 	l.activate(pages[l.scanned:]...)
 	l.scanned = len(pages)
 	total := emptySummary()
+	late := l.latenessAt(now)
 	l.active = slices.DeleteFunc(l.active, func(p *page) bool {
-		summary, done := p.summary(now, goneBefore)
+		summary, done := p.summary(now, goneBefore, late)
 		p.active = !done
 		if p.active {
 			total.merge(summary)

@@ -49,6 +49,8 @@ type Ledger struct {
 	parking parkingQueue
 	classes classes
 
+	tierPolls tierPolls
+
 	scanMu  sync.Mutex // guards active and scanned; acquired before mu
 	active  []*page    // scanned pages that may hold unsettled messages
 	scanned int        // number of pages scanned at least once

@@ -28,6 +28,7 @@ type page struct {
 	closed   int             // number of closed records
 	dirty    bool            // records changed since the last scan
 	cached   pageSummary     // result of the last scan
+	late     lateness        // what that scan knew of late returns
 }
 
 // pageSummary is a snapshot of the ages and counts of one page.
@@ -175,7 +176,7 @@ func (p *page) state(i int) state {
 //
 // The broker has reported an empty work queue since goneBefore. A message that should have been waiting there from an
 // earlier time is therefore gone, and is left out.
-func (p *page) summary(now, goneBefore time.Duration) (s pageSummary, done bool) {
+func (p *page) summary(now, goneBefore time.Duration, late lateness) (s pageSummary, done bool) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if p.compact != nil && len(p.reopened) == 0 {
@@ -183,7 +184,8 @@ func (p *page) summary(now, goneBefore time.Duration) (s pageSummary, done bool)
 	}
 	delayExpired := now >= p.cached.nextReadyAt
 	countsGoneMessage := p.cached.readySince < goneBefore
-	if p.dirty || delayExpired || countsGoneMessage {
+	if p.dirty || delayExpired || countsGoneMessage || late != p.late {
+		p.late = late
 		p.cached = p.summarise(now, goneBefore)
 		p.dirty = false
 	}
@@ -200,6 +202,11 @@ func (p *page) summarise(now, goneBefore time.Duration) pageSummary {
 		isGone := r.place == ready && r.readyAt < goneBefore
 		if r.place == unseen || r.place == finished || isGone {
 			return
+		}
+		if r.place == inTier {
+			observed := *r
+			observed.readyAt = p.late.leftTier(r.readyAt, never)
+			r = &observed
 		}
 		s.add(r, now)
 		if p.classOf != nil {
@@ -234,7 +241,7 @@ func (s *pageSummary) add(r *record, now time.Duration) {
 	}
 }
 
-// addInTier adds a message that was sent to a tier. Once the tier's delay has expired, it counts
+// addInTier adds a message that was sent to a tier. From its readyAt on, it counts
 // as in the work queue, although the broker may still be moving it there.
 func (s *pageSummary) addInTier(r *record, now time.Duration) {
 	if now >= r.readyAt {

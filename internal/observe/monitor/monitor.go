@@ -72,6 +72,7 @@ type Messages interface {
 	View(now time.Duration) ledger.View
 	TakeEnded() time.Duration
 	Emptied(at time.Duration)
+	Polled(at time.Duration, inWork, inTiers int)
 }
 
 // Sources connects the Monitor to other parts of the run.

@@ -126,13 +126,18 @@ func (w *seriesWriter) ObserveDepths(d depths) {
 	}
 	m.SetDepth(metrics.Work, ready)
 	m.SetDepth(metrics.Parking, d.Ready[p.Parking])
+
+	inTiers := 0
 	for _, t := range p.Tiers {
 		n := 0
 		for _, q := range t.Queues {
 			n += d.Ready[q.Queue]
 		}
 		m.SetDepth(t.Name, n)
+		inTiers += n
 	}
+	w.cfg.Messages.Polled(d.At, ready, inTiers)
+
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	w.ready = d.Ready

@@ -18,6 +18,7 @@ type history struct {
 	cursor        time.Duration // the time up to which the stages are charged
 	readyAt       time.Duration // while waiting: when it is back in the work queue
 	waiting       bool          // the message has failed or was released, and has not been delivered since
+	inTier        bool          // readyAt is the end of a retry delay, which the broker may exceed
 	partial       bool          // there were attempts before the first known delivery
 	batch         int32         // see event.Handled; of the last attempt
 	spent         [numStages]time.Duration

@@ -56,6 +56,8 @@ type Config struct {
 	// Classes is the number of message classes, and ClassOf returns that of a message. It may be nil.
 	Classes int
 	ClassOf func(seq int64) int
+	// LeftTier returns when a delivered message left its retry tier, whose delay expired at due. If it is nil, that is due.
+	LeftTier func(due, delivered time.Duration) time.Duration
 }
 
 // Tracker sums the stages of a run's messages (see Totals) and the busy times (see Busy). It
@@ -131,7 +133,7 @@ func (t *Tracker) Delivered(e event.Delivered) {
 	}
 	s := t.lockShard(e.Seq)
 	defer s.mu.Unlock()
-	h := s.history(e.Seq, e.Attempt, e.At)
+	h := t.history(s, e.Seq, e.Attempt, e.At)
 	h.deliver(e.At, e.At) // when a handler took it is unknown, so the delivery stands in for that
 	s.histories[e.Seq] = h
 }
@@ -145,7 +147,7 @@ func (t *Tracker) Handled(e event.Handled) {
 	if e.Seq < 0 {
 		return
 	}
-	h := s.history(e.Seq, e.Attempt, e.Delivered)
+	h := t.history(s, e.Seq, e.Attempt, e.Delivered)
 	h.attempt(&e)
 	if failed(e.Result) {
 		s.histories[e.Seq] = h
@@ -178,6 +180,7 @@ func (t *Tracker) Retried(e event.Retried) {
 		return
 	}
 	h.readyAt = e.At + e.Delay
+	h.inTier = true
 	sharers := time.Duration(max(1, h.batch))
 	switch {
 	case t.cfg.UserService:
@@ -205,7 +208,7 @@ func (t *Tracker) Released(e event.Released) {
 	if _, ok := s.histories[e.Seq]; !ok && t.cfg.UserService { // the message has already taken effect
 		return
 	}
-	h := s.history(e.Seq, e.Attempt, e.Delivered)
+	h := t.history(s, e.Seq, e.Attempt, e.Delivered)
 	h.release(&e)
 	s.histories[e.Seq] = h
 }
@@ -217,12 +220,18 @@ func (t *Tracker) Parked(e event.Parked) {
 	delete(s.histories, e.Seq)
 }
 
-// history returns a message's history, or a new one that starts with the delivery.
-func (s *shard) history(seq int64, attempt int, delivered time.Duration) history {
-	if h, ok := s.histories[seq]; ok {
-		return h
+// history returns a message's history before a delivery, or a new one that starts with it.
+func (t *Tracker) history(s *shard, seq int64, attempt int, delivered time.Duration) history {
+	h, ok := s.histories[seq]
+	if !ok {
+		return history{firstDelivery: delivered, cursor: delivered, partial: attempt > 1}
 	}
-	return history{firstDelivery: delivered, cursor: delivered, partial: attempt > 1}
+
+	if h.inTier && t.cfg.LeftTier != nil {
+		h.readyAt = t.cfg.LeftTier(h.readyAt, delivered)
+	}
+	h.inTier = false
+	return h
 }
 
 // finish adds the stages of a message that took effect to the shard's totals. Its times are clamped so that

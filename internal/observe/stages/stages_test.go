@@ -267,3 +267,12 @@ func BenchmarkMessage(b *testing.B) {
 		}
 	})
 }
+
+func TestTracker_lateReturnIsRetryDelay(t *testing.T) {
+	t.Parallel()
+	tracker := New(Config{LeftTier: func(due, delivered time.Duration) time.Duration { return max(due, delivered-10*ms) }})
+	send(tracker, confirm(110*ms), attempt(1, 110*ms, event.Transient), event.Retried{Attempt: 1, At: 144 * ms, Delay: 100 * ms}, attempt(2, 944*ms, event.Applied))
+	if got := tracker.Totals().Seconds; got[RetryDelay] != 0.79 || got[Ready] != 0.01 {
+		t.Errorf("%v s in the tier and %v s ready, want 0.79 and 0.01", got[RetryDelay], got[Ready])
+	}
+}

@@ -52,7 +52,7 @@ func sqsRejections(v *validator) []rejection {
 	if v.valid("topology.tiers") && v.valid("topology.time_scale") {
 		delayKey, delayMessage = t.checkSQSDelays()
 	}
-	sizeKey, largest := v.Load.largestBody()
+	sizeKey, largest := v.Load.LargestBody()
 	lease := LeaseOf(v.Workers.Heartbeat)
 	return append(routingRejections(v, "Amazon SQS"), []rejection{
 		{sizeKey, largest > sqsMaxBody, fmt.Sprintf("an Amazon SQS message is limited to 1 MiB including headers; want at most %d bytes", sqsMaxBody)},
@@ -68,8 +68,8 @@ func sqsRejections(v *validator) []rejection {
 	}...)
 }
 
-// largestBody returns the maximum body size in bytes, and the key that sets it.
-func (l *Load) largestBody() (key string, bytes int) {
+// LargestBody returns the maximum body size in bytes, and the key that sets it.
+func (l *Load) LargestBody() (key string, bytes int) {
 	switch l.Sizes.Distribution {
 	case "fixed":
 		return "load.size", l.Size

@@ -63,7 +63,7 @@ var Codes = map[Kind][]string{
 		CodeHeldByBroker, CodeLiteralValues, CodeMaskedSecret, CodeMembersRemoved, CodeMetastable, CodeNegativeDurations,
 		CodeNotDrained, CodeOrder, CodeOrdersRefused, CodePublishesFailed, CodeQuota, CodeRemoteNotAudited,
 		CodePriorityIgnored, CodeSerializationFailures, CodeStandIn, CodeStaticMembers, CodeTimelinesUnsaved, CodeTracesUnsent, CodeUnscaledTimer,
-		CodeSettingIgnored, CodeDepthUnread, CodeLateRetries,
+		CodeSettingIgnored, CodeDepthUnread, CodeLateRetries, CodeManagementUnread,
 	},
 }
 
@@ -187,6 +187,7 @@ const (
 	CodeSettingIgnored            = "setting-ignored"
 	CodeDepthUnread               = "depth-unread"
 	CodeLateRetries               = "late-retries"
+	CodeManagementUnread          = "management-unread"
 	CodeProbeGap                  = "probe-gap"
 	CodePublishedBeforeCommit     = "published-before-commit"
 	CodePublisherSlow             = "publisher-slow"

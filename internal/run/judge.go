@@ -78,6 +78,9 @@ func (r *run) addWarnings(res *result.Result, f *validate.Findings) {
 	f.WarnOf(result.CodeMaskedSecret, r.maskedSecretsWarning())
 	r.warnBehind(res, f)
 	r.warnEmulator(f)
+	if r.WithoutAPI != nil {
+		f.Warn(result.CodeManagementUnread, "the queues' settings and limits, unacked messages and flow control were not measured").WithWhy("%v", r.WithoutAPI)
+	}
 	if why := res.Run.Shortened; why != nil {
 		f.Warn(result.CodeNotDrained, "the run was ended early, without a drain: %s", why.Reason)
 	} else if !r.Drained {

@@ -71,10 +71,30 @@ func (srv *servers) connect(ctx context.Context) error {
 	if srv.Product, srv.BrokerVersion, err = srv.Broker.ServerInfo(ctx); err != nil {
 		return sut.Errorf("broker: %w", err)
 	}
+	if err := srv.checkAccess(ctx); err != nil {
+		return err
+	}
 	if err := srv.checkNodes(ctx); err != nil {
 		return err
 	}
 	srv.warnOtherRuns(ctx)
+	return nil
+}
+
+// checkAccess rejects a broker whose permissions or limits do not allow the run.
+func (srv *servers) checkAccess(ctx context.Context) error {
+	b, ok := srv.Broker.(admin.Preflighter)
+	if !ok {
+		return nil
+	}
+
+	var err error
+	if srv.WithoutAPI, err = b.Preflight(ctx); err != nil {
+		return sut.Errorf("broker: %w", err)
+	}
+	if srv.WithoutAPI != nil {
+		srv.Logf("going on without the management API: %v", srv.WithoutAPI)
+	}
 	return nil
 }
 

@@ -66,7 +66,7 @@ func (r *run) checkConnectionLimit() error {
 	for _, reason := range r.monitor.ConnectErrors() {
 		if strings.Contains(reason, "connection limit") {
 			reason, _, _ = strings.Cut(reason, ": check ") // the driver's advice is for any refused login
-			return sut.Errorf("the run needs %d connections, but %s; raise that limit, or use fewer publishers or workers",
+			return sut.Errorf("the run needs %d connections, but %s; raise that limit, or lower load.publishers or workers.count",
 				r.load.Connections()+r.consumers.Connections+ownConnections, r.secrets.Redact(reason))
 		}
 	}

@@ -67,6 +67,7 @@ type Env struct {
 	Broker        admin.Broker
 	Product       string
 	BrokerVersion string
+	WithoutAPI    error // why the run does without the management API, although its profile allows it; or nil
 	DB            Database
 	Plan          *topology.Plan
 	Namespace     admin.Namespace // the run's resources on the broker

@@ -864,6 +864,11 @@ var catalogue = []section{
 				"Use RabbitMQ 4.3, or classic queues for the tiers.",
 			},
 			{
+				"management-unread", "warning",
+				"RabbitMQ's management API was absent, too slow or refused the login, and the run went on without it.",
+				"Correct `--management` or the login, or set `topology.management: none`.",
+			},
+			{
 				"stand-in", "warning",
 				"An emulator stood in for a hosted broker. Rates and latencies are those of the emulator.",
 				"Measure performance against the real service.",

@@ -1,6 +1,16 @@
 package admin
 
-import "fmt"
+import (
+	"context"
+	"fmt"
+)
+
+// Preflighter is a Broker that checks, before a run creates anything, whether its permissions and limits allow the run.
+type Preflighter interface {
+	// Preflight returns the error of a failed Check. If the management API fails and the run can do without it, the
+	// broker stops using it, and returns that failure as withoutAPI. Call it before any concurrent use.
+	Preflight(ctx context.Context) (withoutAPI, err error)
+}
 
 // Check is the result of testing one requirement that a run has of a broker.
 type Check struct {
@@ -35,3 +45,11 @@ func ReachabilityChecks(product, version string, err error) []Check {
 
 // Failed returns the check as failed, with err as its detail.
 func (c Check) Failed(err error, fix string) Check { return c.Unmet(fix, "%v", err) }
+
+// Err returns the detail and the fix as an error, or nil if the check has passed.
+func (c Check) Err() error {
+	if c.OK {
+		return nil
+	}
+	return fmt.Errorf("%s; %s", c.Detail, c.Fix)
+}

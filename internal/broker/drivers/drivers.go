@@ -67,6 +67,9 @@ type Run struct {
 	// would need escaping.
 	NamedVhost bool
 
+	LargestBody    int // see profile.Load.LargestBody
+	LargestBodyKey string
+
 	Heartbeat time.Duration     // heartbeat interval of the workers; 0 is the default
 	Kafka     profile.Kafka     // topic settings
 	JetStream profile.JetStream // stream and consumer settings
@@ -92,6 +95,7 @@ func (a Address) ForRun(p *profile.Profile, runID, prefix string) Address {
 		Isolation: t.Isolation, Declare: t.Declare, Management: t.Management, Prefix: prefix, Nodes: t.Nodes,
 		ID: runID, NamedVhost: p.Service.Uses("vhost"), Heartbeat: p.Workers.Heartbeat, JetStream: p.JetStream, SQS: p.SQS,
 	}
+	a.Run.LargestBodyKey, a.Run.LargestBody = p.Load.LargestBody()
 	a.Run.Kafka = p.Kafka
 	switch {
 	case p.Kafka.Partitions > 0:

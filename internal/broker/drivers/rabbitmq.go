@@ -21,7 +21,7 @@ func openRabbitMQ(a *Address) (admin.Broker, error) {
 	c.ID = a.Run.idPlace()
 	return rabbit.Open(c, a.managementConfig(c), rabbit.Options{
 		Isolation: a.Run.Isolation, Declare: a.Run.Declare, Management: a.Run.Management, Prefix: a.Run.Prefix,
-		Dedicated: a.Dedicated, NamedVhost: a.Run.NamedVhost,
+		Dedicated: a.Dedicated, NamedVhost: a.Run.NamedVhost, LargestBody: a.Run.LargestBody, LargestBodyKey: a.Run.LargestBodyKey,
 	})
 }
 

@@ -17,6 +17,9 @@ type Options struct {
 	Management string // topology.ManagementFull, ManagementRead or ManagementNone
 	Prefix     string // prefix of all names with topology.IsolationPrefix; used only in text for users
 
+	LargestBody    int    // in bytes
+	LargestBodyKey string // the profile key that sets it
+
 	Dedicated  bool // the broker belongs to a user's service: Provision resets it, and uses the virtual host "/"
 	NamedVhost bool // a run on a dedicated broker still gets a virtual host of its own
 }

@@ -10,14 +10,12 @@ import (
 
 	"spillway/internal/broker"
 	"spillway/internal/broker/admin"
-	"spillway/internal/broker/topology"
 )
 
-// Names of checks that not every run needs.
+// Names of the checks that a run also makes.
 const (
 	nameManagement = "management API"
 	nameTags       = "user tags"
-	namePlugins    = "plugins"
 )
 
 // neededFlags maps the feature flags that the topology needs to what they are needed for. Newer
@@ -27,51 +25,38 @@ var neededFlags = map[string]string{
 	"stream_queue": "at-least-once dead-lettering (RabbitMQ 3.10 to 3.11)",
 }
 
-// Check runs Doctor, and marks the checks that a run with these options can do without. It
-// implements admin.Broker.
+// Check implements admin.Broker.
 func (b *Broker) Check(ctx context.Context) []admin.Check {
-	checks := Doctor(ctx, b.driver, b.management)
-	for i := range checks {
-		checks[i].Optional = b.isOptional(checks[i].Name)
-	}
-	return checks
+	return Doctor(ctx, b.driver, b.management, &b.options)
 }
 
-// isOptional reports whether a run with these options works even if the check fails.
-func (b *Broker) isOptional(check string) bool {
-	o := &b.options
-	switch check {
-	case nameManagement:
-		return o.Management == topology.ManagementNone
-	case nameTags:
-		return o.Isolation != topology.IsolationVhost && o.Declare != topology.DeclarePolicy
-	default:
-		return check == namePlugins // the plugin only provides the broker's own metrics
-	}
-}
-
-// Doctor tests everything that a run needs from the broker and returns all results, passed and
-// failed. management may be nil.
-func Doctor(ctx context.Context, d *Driver, management *Management) []admin.Check {
+// Doctor tests everything that a run with these options needs from the broker and returns all
+// results, passed and failed. management may be nil.
+func Doctor(ctx context.Context, d *Driver, management *Management, o *Options) []admin.Check {
 	checks := []admin.Check{checkServer(ctx, d)}
-	if management == nil {
-		return append(checks, admin.Check{
-			Name: nameManagement, Detail: "no address was given",
-			Fix: "pass --management, or set topology.management to none, which limits the audit",
-		})
+	if size, applies := checkMessageSize(ctx, d, o); applies {
+		checks = append(checks, size)
 	}
+
 	managementCheck := checkManagement(ctx, management)
+	managementCheck.Optional = !o.needsManagement()
 	checks = append(checks, managementCheck)
 	if !managementCheck.OK {
 		return checks
 	}
 	return append(checks,
-		checkTags(ctx, management),
+		checkTags(ctx, management, o),
 		checkPermissions(ctx, d, management),
 		checkPlugins(ctx, management),
 		checkFlags(ctx, management),
 		checkAlarms(ctx, management),
 	)
+}
+
+// unread returns a check that could not be made. A run does not need the tag that it takes.
+func unread(c admin.Check, err error, tag string) admin.Check {
+	c.Optional = c.Optional || errors.Is(err, broker.ErrLoginRefused) || errors.Is(err, broker.ErrPermissionDenied)
+	return c.Failed(err, "to check this, give the user the "+tag+" tag")
 }
 
 func checkServer(ctx context.Context, d *Driver) admin.Check {
@@ -84,28 +69,22 @@ func checkServer(ctx context.Context, d *Driver) admin.Check {
 }
 
 func checkManagement(ctx context.Context, m *Management) admin.Check {
-	c := admin.Check{Name: nameManagement}
+	if m == nil {
+		return managementFailed(errors.New("no address was given with --management"))
+	}
 	o, err := m.Overview(ctx)
 	if err != nil {
-		return c.Failed(err, "enable the rabbitmq_management plugin and give the user at least the management tag")
+		return managementFailed(err)
 	}
-	return c.Passed("%s %s at %s", o.Product, o.Version, m)
+	return admin.Check{Name: nameManagement}.Passed("%s %s at %s", o.Product, o.Version, m)
 }
 
-// checkTags checks for the tags needed to create virtual hosts (administrator) and policies
-// (policymaker).
-func checkTags(ctx context.Context, m *Management) admin.Check {
-	c := admin.Check{Name: nameTags}
+func checkTags(ctx context.Context, m *Management, o *Options) admin.Check {
 	tags, err := m.Tags(ctx)
 	if err != nil {
-		return c.Failed(err, "give the user at least the management tag")
+		return admin.Check{Name: nameTags, Optional: !o.needsManagement()}.Failed(err, "give the user at least the management tag")
 	}
-	detail := fmt.Sprintf("user %q has %s", m.Username(), strings.Join(tags, ", "))
-	if slices.Contains(tags, "administrator") {
-		return c.Passed("%s", detail)
-	}
-	return c.Unmet("give the user the administrator tag for topology.isolation vhost, or policymaker for prefix; or set topology.declare to arguments and topology.management to read",
-		"%s", detail)
+	return judgeTags(m.Username(), tags, o)
 }
 
 func checkPermissions(ctx context.Context, d *Driver, m *Management) admin.Check {
@@ -117,7 +96,7 @@ func checkPermissions(ctx context.Context, d *Driver, m *Management) admin.Check
 	case errors.Is(err, admin.ErrNotFound):
 		return c.Unmet(fix, "user %q has no permissions in virtual host %q", d.Username(), d.Vhost())
 	case err != nil:
-		return c.Failed(err, "give the management user the administrator tag, or check the permissions manually")
+		return unread(c, err, "administrator")
 	case r.Configure == "" || r.Write == "" || r.Read == "":
 		return c.Unmet(fix, "%s", detail)
 	default:
@@ -146,11 +125,11 @@ func findNode(ctx context.Context, m *Management, matches func(Node) bool) (node
 }
 
 func checkPlugins(ctx context.Context, m *Management) admin.Check {
-	c := admin.Check{Name: namePlugins}
+	c := admin.Check{Name: "plugins", Optional: true} // the plugin only provides the broker's own metrics
 	nodes, i, err := findNode(ctx, m, func(n Node) bool { return n.Running && !slices.Contains(n.Plugins, "rabbitmq_prometheus") })
 	switch {
 	case err != nil:
-		return c.Failed(err, "give the user the monitoring tag")
+		return unread(c, err, "monitoring")
 	case i >= 0:
 		return c.Unmet("rabbitmq-plugins enable rabbitmq_prometheus",
 			"node %s lacks the rabbitmq_prometheus plugin, which provides the broker's metrics", nodes[i].Name)
@@ -163,7 +142,7 @@ func checkFlags(ctx context.Context, m *Management) admin.Check {
 	c := admin.Check{Name: "feature flags"}
 	flags, err := m.FeatureFlags(ctx)
 	if err != nil {
-		return c.Failed(err, "give the user the administrator tag")
+		return unread(c, err, "administrator")
 	}
 	var missing []string
 	for _, f := range flags {
@@ -182,7 +161,7 @@ func checkAlarms(ctx context.Context, m *Management) admin.Check {
 	nodes, i, err := findNode(ctx, m, func(n Node) bool { return n.MemoryAlarm || n.DiskAlarm })
 	switch {
 	case err != nil:
-		return c.Failed(err, "give the user the monitoring tag")
+		return unread(c, err, "monitoring")
 	case i >= 0:
 		return c.Unmet("free memory or disk, or raise vm_memory_high_watermark or lower disk_free_limit",
 			"node %s has an alarm (memory %v, disk %v): publishers are blocked", nodes[i].Name, nodes[i].MemoryAlarm, nodes[i].DiskAlarm)

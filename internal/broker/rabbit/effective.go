@@ -29,9 +29,6 @@ const (
 	maxDifferences = 6
 )
 
-// withoutManagement is the flag with which a run does not use the management API.
-const withoutManagement = "--set topology.management=none"
-
 // ErrPolicyDiffers is returned when the settings in effect on a queue are not the intended ones.
 var ErrPolicyDiffers = errors.New("the effective settings differ from the intended ones")
 

@@ -175,7 +175,8 @@ func (m *Management) send(ctx context.Context, base, method, path string, body, 
 	}
 	response, err := m.client.Do(request)
 	if err != nil {
-		return fmt.Errorf("%w: management API at %s (%w): check the address and that the rabbitmq_management plugin is enabled",
+		return fmt.Errorf("%w: management API at %s (%w): enable the rabbitmq_management plugin, or give its address with --management, "+
+			"which is often https://HOST on a managed broker",
 			broker.ErrUnreachable, base, causeOf(err))
 	}
 	defer response.Body.Close()

@@ -41,9 +41,9 @@ type namespace struct {
 }
 
 var (
-	_ admin.Namespace   = (*namespace)(nil)
-	_ admin.Addressable = (*namespace)(nil)
-	_ admin.Quiescer    = (*namespace)(nil)
+	_ admin.Namespace    = (*namespace)(nil)
+	_ admin.Addressable  = (*namespace)(nil)
+	_ admin.Quiescer     = (*namespace)(nil)
 	_ admin.DepthsReader = (*namespace)(nil)
 )
 
@@ -157,7 +157,11 @@ func (ns *namespace) createVhost(ctx context.Context, runID string) error {
 	ns.ownVhost = true // set first: the request may fail after the broker has created the virtual host
 	ns.driver = ns.driver.WithVhost(name)
 	ns.admin = NewAdmin(ns.driver)
-	if err := ns.CreateVhost(ctx, name, ns.driver.Username()); err != nil || !ns.broker.options.Dedicated {
+	err = ns.CreateVhost(ctx, name, ns.driver.Username())
+	if errors.Is(err, ErrManagement) { // as at the broker's vhost_max
+		return fmt.Errorf("%w; `spillway doctor --clean` removes the virtual hosts that failed runs have kept; to use that of the address, add %s", err, withoutVhost)
+	}
+	if err != nil || !ns.broker.options.Dedicated {
 		return err
 	}
 	return ns.grant(ctx, name, defaultLogin)

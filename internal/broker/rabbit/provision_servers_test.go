@@ -203,7 +203,7 @@ func TestProvision_reportsMissingPermissions(t *testing.T) {
 	if !errors.Is(err, broker.ErrPermissionDenied) && !errors.Is(err, broker.ErrLoginRefused) {
 		t.Errorf("a virtual host without the tag: %v", err)
 	}
-	for _, c := range rabbit.Doctor(rabbittest.Context(t), d, m) {
+	for _, c := range rabbit.Doctor(rabbittest.Context(t), d, m, &shared) {
 		if c.Name == "user tags" && (c.OK || c.Fix == "") {
 			t.Errorf("the doctor says %+v", c)
 		}
@@ -214,7 +214,7 @@ func TestDoctor_passesHealthyBroker(t *testing.T) {
 	t.Parallel()
 	b := rabbittest.Empty(t)
 	awaitPlugins(t, b)
-	checks := rabbit.Doctor(rabbittest.Context(t), b.Driver, b.Management)
+	checks := rabbit.Doctor(rabbittest.Context(t), b.Driver, b.Management, &shared)
 	if len(checks) != 7 {
 		t.Errorf("%d checks", len(checks))
 	}
@@ -223,7 +223,7 @@ func TestDoctor_passesHealthyBroker(t *testing.T) {
 			t.Errorf("%+v", c)
 		}
 	}
-	if c := rabbit.Doctor(rabbittest.Context(t), b.Driver, nil); len(c) != 2 || c[1].OK || c[1].Fix == "" {
+	if c := rabbit.Doctor(rabbittest.Context(t), b.Driver, nil, &shared); len(c) != 2 || c[1].OK || c[1].Fix == "" {
 		t.Errorf("without management: %+v", c)
 	}
 }

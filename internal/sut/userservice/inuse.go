@@ -144,7 +144,7 @@ func (sq *sharedQueues) inProgress(ctx context.Context, drained bool) int64 {
 	if !sq.Profile.Service.Done.Configured() { // only the queues show what is unfinished
 		return sq.addedBacklog(ctx)
 	}
-	seesUnacked := sq.Profile.Topology.Management != topology.ManagementNone // only the management API counts them
+	seesUnacked := sq.Profile.Topology.Management != topology.ManagementNone && sq.WithoutAPI == nil // only the management API counts them
 	if drained && seesUnacked {
 		return 0
 	}

@@ -55,6 +55,7 @@ services:
   spillway:
     build: .
     image: spillway
+    pull_policy: build # otherwise the image of an earlier release would be used after an upgrade
     profiles: [run]
     init: true # so that a second Ctrl-C gives exit code 130
     stop_grace_period: 3m # after a stop it drains and audits, for a minute each by default
@@ -81,6 +82,7 @@ services:
         condition: service_healthy
 
   # One run of several instances, see docs/guides/instances.md. They reach the servers, and each other, by the names of their services.
+  # They use the image that `docker compose build spillway` makes.
   lead: &instance
     image: spillway
     profiles: [run]

@@ -51,6 +51,17 @@ func TestComposeFile_optionalBrokersNeedProfile(t *testing.T) {
 	}
 }
 
+func TestComposeFile_reliesOnNoDefaultOfDocker(t *testing.T) {
+	t.Parallel()
+	services := loadProject(t).Services
+	if got := services["spillway"].PullPolicy; got != types.PullPolicyBuild {
+		t.Errorf("the pull policy is %q, so an upgrade keeps the old image", got)
+	}
+	if got := services[RabbitMQ].Ulimits["nofile"]; got == nil || got.Soft != 16384 || got.Hard != 16384 {
+		t.Errorf("the broker's limit of open files is %+v", got)
+	}
+}
+
 // TestComposeFile_portsMatchAddresses uses the settings that a container stack writes for compose.
 func TestComposeFile_portsMatchAddresses(t *testing.T) {
 	t.Parallel()

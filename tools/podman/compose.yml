@@ -5,3 +5,5 @@ services:
   rabbitmq:
     healthcheck:
       timeout: 2m # the check starts an Erlang VM, which is slow on a busy machine
+  spillway:
+    pull_policy: never # run.sh has built the image

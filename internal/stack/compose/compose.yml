@@ -8,6 +8,9 @@ services:
     environment:
       RABBITMQ_DEFAULT_USER: spillway
       RABBITMQ_DEFAULT_PASS: ${SPILLWAY_PASSWORD:-spillway}
+    ulimits:
+      # Docker 29 allows 1,024 files. The largest profile needs about 4,000, for its connections and queues.
+      nofile: { soft: 16384, hard: 16384 }
     volumes:
       - ./advanced.config:/etc/rabbitmq/advanced.config:ro
     ports:

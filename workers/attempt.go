@@ -71,7 +71,7 @@ func (s *Service) conclude(hardStopCtx, channelCtx context.Context, d *broker.De
 		Error:    errorText(h.err, d.MessageID),
 		Warmup:   s.cfg.Base.FromMicros(d.Headers.ScheduledAt) < s.cfg.MeasureFrom,
 		Redriven: d.Headers.RedrivenAt != 0, Admission: t.started - t.dequeued, PoolWait: h.poolWait, Database: h.databaseTime(t.finished),
-		Batch: h.batch, Innocent: h.innocent, OverQuota: h.class != 0 && errors.Is(h.err, errOverQuota),
+		Batch: h.batch, Innocent: h.innocent, OverQuota: h.class != 0 && errors.Is(h.err, errOverQuota), NoCall: h.noCall,
 	})
 	if h.class == 0 {
 		s.callKillHook(AfterCommit, d.Headers.Seq)
@@ -107,6 +107,7 @@ type handled struct {
 
 	batch    int // see event.Handled
 	innocent bool
+	noCall   bool
 
 	inboxCalledAt time.Duration // when the inbox was called; 0 if it was not, or if it has no database
 	poolWait      time.Duration
@@ -129,10 +130,13 @@ func (s *Service) handle(ctx context.Context, d *broker.Delivery) handled {
 	switch {
 	case d.MessageID == "":
 		out = permanent(retry.EmptyID, errEmptyID)
+		out.noCall = true
 	case order.Type != "" && !envelope.KnownType(order.Type): // the message is for another service, so a decoding error does not matter
 		out = s.apply(ctx, d, &order, inbox.Claim{Ignore: true})
+		out.noCall = true
 	case err != nil:
 		out = permanent(decodeReason(err), err)
+		out.noCall = true
 	case !s.canTimeOut(&c.shares.Shares):
 		out = s.work(ctx, d, &order, c)
 	default:
@@ -169,6 +173,7 @@ func (s *Service) work(ctx context.Context, d *broker.Delivery, o *envelope.Orde
 	if s.cfg.Effect != nil && !refuse {
 		response := s.cfg.Effect.Do(ctx, effect.Call{MessageID: d.MessageID, Attempt: attempt, Body: d.Body, TraceParent: d.Headers.TraceParent})
 		if failure, isFailure := effectFailure(response); isFailure {
+			failure.noCall = s.cfg.InTransaction
 			return failure
 		}
 		refuse = response.Outcome == effect.Refused
@@ -203,8 +208,9 @@ func dependencyFailure(result service.SimulatedResult, err error) (handled, bool
 // applyAroundCall is apply with a call of the dependency inside the transaction.
 func (s *Service) applyAroundCall(ctx context.Context, d *broker.Delivery, o *envelope.Order, c call, claim inbox.Claim) handled {
 	var failure handled
-	var hasFailed bool
+	var wasCalled, hasFailed bool
 	h := s.apply(inbox.AfterUpdate(ctx, func() error {
+		wasCalled = true
 		failure, hasFailed = dependencyFailure(s.callDependency(ctx, c, d.Headers.Seq, d.Headers.Attempt()))
 		if hasFailed {
 			return errCallFailed
@@ -212,6 +218,7 @@ func (s *Service) applyAroundCall(ctx context.Context, d *broker.Delivery, o *en
 		return nil
 	}), d, o, claim)
 	if !hasFailed {
+		h.noCall = !wasCalled // as for a duplicate
 		return h
 	}
 	failure.inboxCalledAt = h.inboxCalledAt

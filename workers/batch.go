@@ -71,7 +71,7 @@ func (s *Service) attemptBatch(hardStopCtx, channelCtx context.Context, batch []
 	failures.Wait()
 }
 
-// decodeBatch returns the messages for the call. It settles the others, such as one that cannot be decoded, one by one.
+// decodeBatch returns the messages for the call. Each of the others, such as one that cannot be decoded, gets an attempt of its own.
 func (s *Service) decodeBatch(hardStopCtx, channelCtx context.Context, batch []*broker.Delivery, done func(handlerResult)) (members []*member) {
 	for _, d := range batch {
 		order, err := envelope.Decode(d.Body)
@@ -81,9 +81,7 @@ func (s *Service) decodeBatch(hardStopCtx, channelCtx context.Context, batch []*
 		case err == nil && d.MessageID != "" && envelope.KnownType(order.Type):
 			members = append(members, &member{delivery: d, order: order})
 		default:
-			now := s.cfg.Base.Now()
-			h := s.handle(hardStopCtx, d)
-			done(handlerResult{d, s.conclude(hardStopCtx, channelCtx, d, &h, callTimes{now, now, s.cfg.Base.Now()})})
+			done(handlerResult{d, s.attempt(hardStopCtx, channelCtx, d, nil)})
 		}
 	}
 	return members

@@ -140,6 +140,7 @@ type Handled struct {
 	Batch     int  // messages in the call, which all report its times; 0 unless handlers take batches
 	Innocent  bool // it failed only because another message of its batch did
 	OverQuota bool // the dependency refused the call
+	NoCall    bool // the attempt ended before it called the dependency, as for a message that cannot be decoded
 }
 
 // Retried is a message whose copy was confirmed in a retry tier (a queue with a fixed delay), or

@@ -47,6 +47,23 @@ func (d *decoder) noteOwnSettings(p *Profile) {
 	}
 }
 
+// warnOfSplitRateLimit warns of the first item that cannot use the whole of workers.rate_limit. Each worker process has a
+// share of that limit, and the workers are dealt to the processes in turn.
+func (d *decoder) warnOfSplitRateLimit(p *Profile) {
+	const key = "workers.rate_limit"
+	if p.Workers.RateLimit == 0 {
+		return
+	}
+	for _, q := range p.Topology.Queues {
+		if workers := p.Workers.ForQueue(q).Count; workers < p.Workers.Processes {
+			message := fmt.Sprintf("is split between %d processes, and queue %s has a worker in only %d of them, so it cannot use the whole limit; "+
+				"give it a worker for each process, or set workers.processes to 0", p.Workers.Processes, q.Name, workers)
+			d.warnings = append(d.warnings, d.positions[key].problem(key, message).String())
+			return
+		}
+	}
+}
+
 // checkQueues checks topology.queues.
 func checkQueues(v *validator) {
 	t := &v.Topology

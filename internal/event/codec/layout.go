@@ -78,7 +78,7 @@ func (c *codec) handled(e *event.Handled) bool {
 	c.ints(&e.Attempt, &e.Batch)
 	c.times(&e.Scheduled, &e.SentAt, &e.Delivered, &e.Started, &e.Finished)
 	enum(c, &e.Result, event.UnknownError)
-	c.flags(&e.Simulated, &e.Conflict, &e.Warmup, &e.Redriven, &e.Innocent, &e.OverQuota)
+	c.flags(&e.Simulated, &e.Conflict, &e.Warmup, &e.Redriven, &e.Innocent, &e.OverQuota, &e.NoCall)
 	c.durations(&e.Admission, &e.PoolWait, &e.Database)
 	c.texts(&e.Error)
 	return !c.malformed

@@ -42,7 +42,7 @@ func (c *Calls) Handled(e event.Handled) {
 		state.failedLast = e.Innocent
 		c.innocents.Set(e.Seq, state)
 	}
-	if wasLeftOut := c.workers.Batch.Size > 0 && e.Batch == 0; wasLeftOut {
+	if e.NoCall {
 		return
 	}
 	share := 1 / float64(max(1, e.Batch))

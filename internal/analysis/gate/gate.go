@@ -1,6 +1,7 @@
 package gate
 
 import (
+	"bytes"
 	"cmp"
 	"encoding/json"
 	"errors"
@@ -27,7 +28,8 @@ type Policy struct {
 	// not judged. Times are always judged.
 	MetricsChosen bool
 
-	judgesCosts bool // the costs of a user's service are judged too; see Gate.Counts
+	judgesCosts         bool // the costs of a user's service are judged too; see Gate.Counts
+	replacesServiceTime bool // the median sojourn time is judged instead; see differInBatches
 }
 
 // Default returns the default policy. Ten pairs on a small machine can detect a 5 % change in a
@@ -146,19 +148,24 @@ type Report struct {
 	// UndecidedPasses is set by the caller if a valid measurement with an unclear result may be merged.
 	UndecidedPasses bool
 
-	judgesCosts bool // see Gate.Counts
-	trailers    trailers
+	judgesCosts         bool // see Gate.Counts
+	replacesServiceTime bool // see Policy
+	trailers            trailers
 }
 
-const pathGoodput = "rates.applied_per_second"
+const (
+	pathGoodput    = "rates.applied_per_second"
+	pathServiceP50 = "latency_seconds.service.p50"
+	pathSojournP50 = "latency_seconds.sojourn.p50"
+)
 
 // GatedMetrics returns the default metrics with narrow limits: goodput, service time and per-message
 // costs. For a user's service, whose handlers cannot be observed, the median sojourn time replaces
 // the service time. Worst-case metrics are judged separately; see tailMetric.
 func GatedMetrics(userService bool) []compare.Metric {
-	latency := "latency_seconds.service.p50"
+	latency := pathServiceP50
 	if userService {
-		latency = "latency_seconds.sojourn.p50"
+		latency = pathSojournP50
 	}
 	var out []compare.Metric
 	for _, m := range compare.Default() {
@@ -182,6 +189,20 @@ func IsUserService(runs []*result.Result) bool {
 	return json.Unmarshal(runs[0].Profile, &p) == nil && p.Service.Queue != "" // an unreadable profile is rejected elsewhere
 }
 
+// differInBatches reports whether some runs differ in workers.batch. Their service times are then those of calls that
+// do different amounts of work.
+func differInBatches(runs []*result.Result) bool {
+	batchOf := func(r *result.Result) (batch profile.CallBatch) {
+		if recorded := profile.Recorded(r.Profile).Workers.Batch; recorded.Size > 0 { // otherwise its other keys have no effect
+			batch = recorded
+		}
+		return batch
+	}
+	return slices.ContainsFunc(runs, func(r *result.Result) bool {
+		return !bytes.Equal(r.Profile, runs[0].Profile) && batchOf(r) != batchOf(runs[0])
+	})
+}
+
 // Judge builds the report for a comparison of the baseline (A) with the candidate (B). Without
 // usable runs its status is Invalid or Broken. name is the profile's name.
 func Judge(name string, c *compare.Comparison, p Policy, at time.Time) *Report {
@@ -192,7 +213,7 @@ func Judge(name string, c *compare.Comparison, p Policy, at time.Time) *Report {
 // purpose, that explains a lower goodput, and checks that the runs could not make.
 func (g Gate) report(name string, c *compare.Comparison, at time.Time) *Report {
 	p := g.Policy
-	r := &Report{Comparison: c, At: at, Name: name, judgesCosts: p.judgesCosts, trailers: readTrailers(g.AcceptFor, g.Allowances)}
+	r := &Report{Comparison: c, At: at, Name: name, judgesCosts: p.judgesCosts, replacesServiceTime: p.replacesServiceTime, trailers: readTrailers(g.AcceptFor, g.Allowances)}
 	outcomes := judged(&r.trailers, outcomeChecks(c)...)
 	parkedShare := skippedOnPurpose(outcomes, result.OutcomeParked)
 	vanishedShare := skippedOnPurpose(outcomes, result.OutcomeVanished)
@@ -228,6 +249,9 @@ func (p Policy) metricChecks(c *compare.Comparison) (checks []Check) {
 	var ownCosts []Check // spillway's own CPU time and allocations, which are shown last
 	for i := range c.Rows {
 		check := p.checkRow(c, &c.Rows[i])
+		if p.replacesServiceTime && check.Name == pathServiceP50 {
+			check.markInfo("the sides differ in workers.batch, so the median end-to-end latency is judged instead")
+		}
 		isOwnCost := strings.HasPrefix(check.Name, compare.OwnCostPrefix)
 		if !isOwnCost || judgesOwnCosts {
 			checks = append(checks, check)

@@ -67,7 +67,10 @@ func (r *Report) historyRow() (head, row []string, err error) {
 	}
 	// Only the metrics in Comparison.Rows get columns, in that order. The tails and costs that the gate adds to them
 	// may have no value or no ratio, and every cell needs a number.
-	checks := filter(r.Checks, func(c Check) bool { return c.isMetric() && rowIndex(c) >= 0 })
+	checks := filter(r.Checks, func(c Check) bool {
+		isReplacement := r.replacesServiceTime && c.Name == pathSojournP50 // the file keeps its columns when batches change
+		return c.isMetric() && rowIndex(c) >= 0 && !isReplacement
+	})
 	slices.SortStableFunc(checks, func(a, b Check) int { return rowIndex(a) - rowIndex(b) })
 	for _, c := range checks {
 		if c.Row.NoData != "" {

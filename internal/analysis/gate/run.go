@@ -178,6 +178,10 @@ func (g Gate) Judge(baseline, candidate compare.Side, paired bool) (*Report, err
 	if !g.Policy.MetricsChosen {
 		metrics = GatedMetrics(IsUserService(candidate.Runs))
 		g.Policy.judgesCosts = g.Counts && paired && IsUserService(candidate.Runs)
+		g.Policy.replacesServiceTime = !IsUserService(candidate.Runs) && differInBatches(slices.Concat(baseline.Runs, candidate.Runs))
+	}
+	if g.Policy.replacesServiceTime {
+		metrics = append(metrics, compare.Metric{Path: pathSojournP50})
 	}
 	c, err := compare.Of(baseline, candidate, compare.Options{
 		Metrics:    metrics,

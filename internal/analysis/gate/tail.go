@@ -48,9 +48,9 @@ func classMetrics(runs []*result.Result) (all []tailMetric) {
 	if len(runs) == 0 {
 		return nil
 	}
-	median := tailMetric{path: "latency_seconds.service.p50", floor: 0.0005}
-	if IsUserService(runs) { // its handler time is not observed
-		median = tailMetric{path: "latency_seconds.sojourn.p50", floor: 0.002}
+	median := tailMetric{path: pathServiceP50, floor: 0.0005}
+	if IsUserService(runs) || differInBatches(runs) { // the handler time is not observed, or not comparable
+		median = tailMetric{path: pathSojournP50, floor: 0.002}
 	}
 	for _, class := range runs[0].ClassNames() {
 		for _, t := range []tailMetric{

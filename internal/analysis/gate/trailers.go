@@ -6,6 +6,8 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+
+	"spillway/internal/analysis/format"
 )
 
 // The keys of the commit trailers.
@@ -52,7 +54,7 @@ func readTrailers(reasons []string, allowances []Trailer) trailers {
 			all.unreadable = append(all.unreadable, t.String()+` has no effect: a trailer starts its line, and reads "KEY: VALUE"`)
 		case !ok:
 			all.unreadable = append(all.unreadable, t.withoutEffect(`it must read "NAME by BOUND; REASON" or "value NAME; REASON"`))
-		case !slices.ContainsFunc(all.allowances, func(newer allowance) bool { return newer.name == a.name && newer.Commit != a.Commit }):
+		case !slices.ContainsFunc(all.allowances, func(newer allowance) bool { return newer.supersedes(&a) }):
 			all.allowances = append(all.allowances, a)
 		}
 	}
@@ -102,11 +104,17 @@ func (t *trailers) allowanceFor(d *difference) (found *allowance) {
 }
 
 // names reports whether the allowance is for the difference with this label. An allowance for a column also
-// applies to the paths in its documents: "value outbox.payload" names "value outbox.payload/price".
+// applies to the paths in its documents: "value outbox.payload" names "value outbox.payload/price". A metric may
+// have the name under which reports show it.
 func (a *allowance) names(label string) bool {
 	isColumn := strings.HasPrefix(a.name, valuePrefix) && strings.Contains(a.name, ".")
 	isPathInColumn := isColumn && strings.HasPrefix(label, a.name+"/")
-	return label == a.name || isPathInColumn
+	return a.name == label || a.name == format.Names(label) || isPathInColumn
+}
+
+// supersedes reports whether an allowance of an older commit is for the same difference, by either of its names.
+func (a *allowance) supersedes(older *allowance) bool {
+	return a.Commit != older.Commit && format.Names(a.name) == format.Names(older.name)
 }
 
 // covers reports whether a difference is within the bound. The allowance may be nil.

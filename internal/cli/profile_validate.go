@@ -96,6 +96,9 @@ func validateOne(arg string, sets []string, stdin io.Reader) (validation, error)
 	if question != nil {
 		p.Warnings = question.Warnings // those of the profile, and of its section plan
 	}
+	result.CheckThresholdSections(p, func(path, message string) { // a sweep or a plan may add the section
+		p.Warnings = append(p.Warnings, path+": "+message)
+	})
 	return validation{Name: source.Name, Valid: true, Problems: []string{}, Notices: append([]string{}, loader.Notices(files, source, p)...)}, nil
 }
 

@@ -264,7 +264,7 @@ func runExit(res *result.Result, err error) error {
 
 // profileOfRun returns the profile of the command run, with its notices printed.
 func (a *app) profileOfRun(source profile.Source, settings loader.Overrides, f *runFlags) (*profile.Profile, error) {
-	p, err := a.profileLoader().ToRun(source, settings)
+	p, err := a.profileLoader().ToRun(source, settings, result.CheckThresholdSections)
 	if err != nil {
 		return nil, err
 	}

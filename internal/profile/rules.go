@@ -115,7 +115,16 @@ func (v *validator) report(path, format string, args ...any) {
 			break
 		}
 	}
-	v.d.problems = append(v.d.problems, at.problem(path, fmt.Sprintf(format, args...)))
+	v.d.problems = append(v.d.problems, at.problem(path, fmt.Sprintf(format, args...)+v.defaultNote(path)))
+}
+
+// defaultNote returns the end of a problem's message if the user has not written its key, and otherwise "".
+func (v *validator) defaultNote(path string) string {
+	_, isWritten := v.d.positions[path]
+	if row := tableRow(path); isWritten || row == nil || row.Default == "" {
+		return ""
+	}
+	return " (this key is not set, so it has its default)"
 }
 
 // validate runs the rules over a decoded profile.

@@ -110,6 +110,9 @@ func (t *Topology) checkSQSDelays() (key, message string) {
 	if trial.TimeScale == 0 || trial.unsupportedDelay(maxDelay) != 0 {
 		return "topology.tiers", message + "topology.tiers of whole seconds up to that, with topology.time_scale 1 and topology.jitter false"
 	}
+	if trial.TimeScale == t.TimeScale {
+		return "topology.jitter", message + "false"
+	}
 	return "topology.time_scale", message + fmt.Sprintf("topology.time_scale %v and topology.jitter false", trial.TimeScale)
 }
 

@@ -139,7 +139,7 @@ func TestWhatSQSLacksIsRefusedWithTheNearestThatWorks(t *testing.T) {
 		"topology: {parking_retention: 1h}":                             "not parked; want 0",
 		"topology: {subscriber: true}":                                  "cannot have a second subscriber; remove this key",
 		"topology: {time_scale: 0.02}":                                  "topology.time_scale: Amazon SQS delays a message by whole seconds, up to 15m, and a retry would wait 80ms; want topology.time_scale 0.2 and topology.jitter false",
-		"topology: {tiers: [7s]}":                                       "a retry would wait 5.6s; want topology.time_scale 1 and topology.jitter false",
+		"topology: {tiers: [7s]}":                                       "topology.jitter: Amazon SQS delays a message by whole seconds, up to 15m, and a retry would wait 5.6s; want false",
 		"topology: {tiers: [500ms, 2s], jitter: false}":                 "would wait 500ms; want topology.tiers of whole seconds",
 		"topology: {tiers: [20m], jitter: false}":                       "topology.tiers: Amazon SQS delays a message by whole seconds, up to 15m, and a retry would wait 20m; want topology.tiers of whole seconds up to that",
 		"topology: {strategy: delayed-retry, tiers: [5s, 6s, 13h]}":     "up to 12h, and a retry would wait 13h",

@@ -63,6 +63,53 @@ func CheckThresholds(p *profile.Profile, report func(path, message string)) {
 	}
 }
 
+// CheckThresholdSections is a profile.Check that reports thresholds on a section that a run of the profile leaves null,
+// so that they could only be missed. It is not for commands that vary the profile.
+func CheckThresholdSections(p *profile.Profile, report func(path, message string)) {
+	for i, text := range p.Thresholds {
+		t, err := profile.ParseThreshold(text)
+		if err != nil {
+			continue // reported by the profile's own rules
+		}
+		if lacking := lackingFor(t.Path, p); lacking != "" {
+			report(fmt.Sprintf("thresholds.%d", i), fmt.Sprintf("%s is not measured without %s; set that, or remove the threshold", t.Path, lacking))
+		}
+	}
+}
+
+// lackingFor returns what a profile lacks for its result to have the section of a path, or "".
+func lackingFor(path string, p *profile.Profile) string {
+	class, ofClass := SplitClass(path)
+	if i := slices.Index(p.Load.ClassNames(), class); i >= 0 && strings.HasPrefix(ofClass, "backlog.") {
+		sharesBacklog := p.Load.Backlog > 0 && p.Load.ClassFractions()[i] > 0
+		if !sharesBacklog && p.Load.Classes[i].Backlog == 0 {
+			return "a backlog of class " + class
+		}
+	}
+
+	section, _, _ := strings.Cut(path, ".")
+	for _, s := range []struct {
+		name, needs string
+		isPresent   bool
+	}{
+		{"backlog", "load.backlog", p.Load.TotalBacklog() > 0},
+		{"batches", "workers.batch.size", p.Workers.Batch.Size > 0},
+		{"quota", "workers.service.quota", p.Workers.Service.Quota > 0},
+		{"redrive", "redrive.rate", p.Redrive.Rate > 0},
+		{"subscriber", "topology.subscriber", p.Topology.Subscriber},
+		{"effect", "effect.kind", p.Effect.Kind != profile.EffectNone},
+		{"order", "load.aggregates.versions above 1", p.ChecksOrder()},
+		{"requests", "request.url", p.SendsRequests()},
+		{"service", "a service of your own", p.Service.Configured()},
+		{"work", "service.command", len(p.Service.Command) > 0},
+	} {
+		if s.name == section && !s.isPresent {
+			return s.needs
+		}
+	}
+	return ""
+}
+
 // CheckThresholdIn is CheckThreshold, but also knows the classes and queues of a profile.
 func CheckThresholdIn(t profile.Threshold, p *profile.Profile) error {
 	if near := suggestInClass(t.Path, p); near != "" {

@@ -6,10 +6,12 @@ import (
 	"fmt"
 	"io"
 	"text/tabwriter"
+	"time"
 
 	"github.com/spf13/cobra"
 
 	"spillway/internal/doctor"
+	"spillway/internal/experiment"
 	"spillway/internal/loader"
 	"spillway/internal/result"
 	"spillway/internal/result/exit"
@@ -38,7 +40,8 @@ and connections; the available faults; and this machine's resources.
 doctor checks the servers of --uri and --postgres, or else a running stack. Without either, it
 starts temporary servers as a run would, and freezes, kills and restarts only those. If they are not
 installed yet, it only checks the cache directory and the package mirror. It installs nothing and
-starts no containers.
+starts no containers. To find the limits of a RabbitMQ at --uri, it briefly takes the virtual host
+and the connections that a run would.
 
 Exit codes:
   0    all requirements are met
@@ -73,7 +76,7 @@ func (a *app) runDoctor(ctx context.Context, f *doctorFlags) error {
 	if err != nil {
 		return err
 	}
-	checks, err := doctor.Examine(ctx, doctor.Options{Profile: p, Servers: servers, Clean: f.clean})
+	checks, err := doctor.Examine(ctx, doctor.Options{Profile: p, Servers: servers, RunID: experiment.NewRunID(time.Now()), Clean: f.clean})
 	if checks == nil {
 		return err
 	}

@@ -47,7 +47,8 @@ func (c Check) requiredIf(needed bool) Check {
 type Options struct {
 	Profile *profile.Profile
 	Servers *serverset.Spec
-	Clean   bool // remove the leftovers of finished runs
+	RunID   string // names the virtual host that the check of the limits creates
+	Clean   bool   // remove the leftovers of finished runs
 }
 
 // Examine runs all checks. If it only fails to remove a leftover, it returns the checks with the error.
@@ -65,6 +66,7 @@ func Examine(ctx context.Context, o Options) ([]Check, error) {
 	if o.Clean {
 		err = found.remove(ctx, d)
 	}
+	d.checkBrokerLimits(ctx, o.RunID) // after the removal, which may make room
 	d.addChecks(found.asCheck(o.Clean && err == nil))
 	if err != nil {
 		return d.checks, exit.Environment(err)

@@ -102,6 +102,17 @@ func (d *diagnosis) checkBroker(ctx context.Context) {
 	}
 }
 
+// checkBrokerLimits checks a broker that the user has given. Those that spillway starts have no limits.
+func (d *diagnosis) checkBrokerLimits(ctx context.Context, runID string) {
+	b, hasLimits := d.broker.(admin.LimitTester)
+	if !hasLimits || !d.spec.HasBroker() || d.hasFailed("broker") {
+		return
+	}
+
+	c := b.TestLimits(ctx, runID, run.BrokerConnections(d.profile))
+	d.addChecks(requiredCheck("broker", c.Name, c.OK, c.Detail, c.Fix))
+}
+
 func (d *diagnosis) checkDatabase(ctx context.Context) {
 	if d.servers.Postgres == "" || !d.profile.NeedsDatabase() {
 		return

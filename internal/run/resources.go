@@ -24,17 +24,18 @@ const (
 
 // OpenFiles returns about how many files a run of the profile opens.
 func OpenFiles(p *profile.Profile) uint64 {
-	return uint64(baseOpenFiles + brokerConnections(p) + builtin.DatabaseConnections(p))
+	return uint64(baseOpenFiles + BrokerConnections(p) + builtin.DatabaseConnections(p))
 }
 
-func brokerConnections(p *profile.Profile) int {
+// BrokerConnections returns about how many connections to the broker a run of the profile opens.
+func BrokerConnections(p *profile.Profile) int {
 	return p.Load.Publishers + p.TotalWorkers() + max(1, p.Workers.Processes) + ownConnections
 }
 
 // checkOpenFiles refuses a run that would run out of file descriptors.
 func (r *run) checkOpenFiles(ctx context.Context) error {
 	p := r.Profile
-	connections := brokerConnections(p)
+	connections := BrokerConnections(p)
 	if connections <= fewConnections {
 		return nil
 	}
@@ -66,8 +67,8 @@ func (r *run) checkConnectionLimit() error {
 	for _, reason := range r.monitor.ConnectErrors() {
 		if strings.Contains(reason, "connection limit") {
 			reason, _, _ = strings.Cut(reason, ": check ") // the driver's advice is for any refused login
-			return sut.Errorf("the run needs %d connections, but %s; raise that limit, or lower load.publishers or workers.count",
-				r.load.Connections()+r.consumers.Connections+ownConnections, r.secrets.Redact(reason))
+			return sut.Errorf("the run needs %d connections, but %s; %s",
+				r.load.Connections()+r.consumers.Connections+ownConnections, r.secrets.Redact(reason), admin.ConnectionLimitFix)
 		}
 	}
 	return nil

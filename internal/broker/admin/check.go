@@ -12,6 +12,15 @@ type Preflighter interface {
 	Preflight(ctx context.Context) (withoutAPI, err error)
 }
 
+// LimitTester is a Broker with limits that show only when a client meets them.
+type LimitTester interface {
+	// TestLimits briefly takes what a run would: its namespace, and a number of connections.
+	TestLimits(ctx context.Context, runID string, connections int) Check
+}
+
+// ConnectionLimitFix is the remedy if the broker does not accept all connections of a run.
+const ConnectionLimitFix = "raise that limit, or lower load.publishers or workers.count"
+
 // Check is the result of testing one requirement that a run has of a broker.
 type Check struct {
 	Name     string

@@ -11,6 +11,11 @@ func (m *Management) AddUser(ctx context.Context, name, password, tags, vhost st
 		m.put(ctx, "give it rights", r, "permissions", vhost, name))
 }
 
+// LimitConnections sets the number of connections that a user may have.
+func (m *Management) LimitConnections(ctx context.Context, user string, n int) error {
+	return m.put(ctx, "limit a user", map[string]int{"value": n}, "user-limits", user, "max-connections")
+}
+
 // DeleteUser removes a user.
 func (m *Management) DeleteUser(ctx context.Context, name string) error {
 	return m.remove(ctx, "delete a user", "users", name)

@@ -98,7 +98,9 @@ func (ns *namespace) create(ctx context.Context, runID string) error {
 			return err
 		}
 	}
-	if err := ns.createVhost(ctx, runID); err != nil {
+	if err := ns.createVhost(ctx, runID); errors.Is(err, ErrManagement) {
+		return fmt.Errorf("%w; %s", err, vhostLimitFix)
+	} else if err != nil {
 		return err
 	}
 	steps := []func(context.Context) error{ns.survey, ns.setPolicies, ns.declare, ns.checkUnused, ns.checkEffective}
@@ -157,11 +159,7 @@ func (ns *namespace) createVhost(ctx context.Context, runID string) error {
 	ns.ownVhost = true // set first: the request may fail after the broker has created the virtual host
 	ns.driver = ns.driver.WithVhost(name)
 	ns.admin = NewAdmin(ns.driver)
-	err = ns.CreateVhost(ctx, name, ns.driver.Username())
-	if errors.Is(err, ErrManagement) { // as at the broker's vhost_max
-		return fmt.Errorf("%w; `spillway doctor --clean` removes the virtual hosts that failed runs have kept; to use that of the address, add %s", err, withoutVhost)
-	}
-	if err != nil || !ns.broker.options.Dedicated {
+	if err := ns.CreateVhost(ctx, name, ns.driver.Username()); err != nil || !ns.broker.options.Dedicated {
 		return err
 	}
 	return ns.grant(ctx, name, defaultLogin)

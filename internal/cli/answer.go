@@ -147,14 +147,14 @@ func (a *app) writeAnswer(answer *report.Answer, dir string, f *reportFlags) err
 		var text bytes.Buffer
 		err := answer.Markdown(&text)
 		if errors.Is(err, report.ErrNoMarkdown) {
-			return formatOfRunsError(f.format, dir, answer)
+			return unsupportedFormatError(f.format, dir, answer)
 		}
 		if err != nil {
 			return err
 		}
 		return a.writeReport(text.Bytes(), f.out)
 	case f.format != "html" && f.format != "text":
-		return formatOfRunsError(f.format, dir, answer)
+		return unsupportedFormatError(f.format, dir, answer)
 	}
 
 	page := cmp.Or(f.out, filepath.Join(dir, result.FileReport))
@@ -175,9 +175,9 @@ func (a *app) writeAnswer(answer *report.Answer, dir string, f *reportFlags) err
 	return a.printAnswer(text, true)
 }
 
-func formatOfRunsError(format, dir string, answer *report.Answer) error {
-	return exit.InvalidUsagef("--format %s is not for a %s, whose result %s holds; use html or json, or name one of its runs",
-		format, profile.Printable(answer.Command), profile.Printable(dir))
+func unsupportedFormatError(format, dir string, answer *report.Answer) error {
+	return exit.InvalidUsagef("%s holds the result of a %s, which has no --format %s; use html or json, or name one of its runs",
+		profile.Printable(dir), profile.Printable(answer.Command), format)
 }
 
 func repeatAdvice(dir string) string {

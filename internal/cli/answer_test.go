@@ -89,7 +89,8 @@ func TestReport_advisesOnDirectoryWithoutPage(t *testing.T) {
 		"cannot be rendered again; open ":                         {directory(report.FileAnswer, `{"command":"sweep"}`, result.FileReport, ""), "--format", "html"},
 		"not the report of a sweep":                               {directory(report.FileAnswer, `{"command":"sweep","cells":[{"values":[3]}],"axes":[{"key":"a"}]}`)},
 		"not an answer that this build reads":                     {directory(report.FileAnswer, `{"command":"gate","metrics":3}`)},
-		"--format csv is for single runs":                         {gated, "--format", "csv"},
+		"of a gate, which has no --format csv":                    {gated, "--format", "csv"},
+		"of a gate, which has no --format markdown":               {gated, "--format", "markdown"},
 		"pass it as the only argument":                            {gated, gated},
 		"is not a run directory":                                  {t.TempDir()},
 	} {

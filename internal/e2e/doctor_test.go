@@ -74,7 +74,7 @@ func TestDoctor_reportsUnmetProfileRequirements(t *testing.T) {
 	user.postgres = role.postgres
 	all := doctor(t, user.env(), 6, "--profile", "outage")
 	for name, fix := range map[string]string{
-		"broker: user tags":        "administrator",
+		"broker: user tags":        "--set topology.management=read",
 		"database: create schemas": "GRANT CREATE ON DATABASE",
 	} {
 		if c := all[name]; c.Condition != "missing" || !strings.Contains(c.Fix, fix) {

@@ -81,7 +81,7 @@ func says(t *testing.T, made *plan.Plan, verdict string, texts ...string) {
 func TestCampaign_fromOneQueueToPrioritiesToAQueueEach(t *testing.T) {
 	t.Parallel()
 	slos := []string{resetAge + "<2s", mailDrain + "<2m"}
-	says(t, planMail(t, []string{campaign}, slos...), "MISSED", "while mail holds the handlers with its backlog", "Offer: --set load.classes.0.priority=9")
+	says(t, planMail(t, []string{campaign}, slos...), "MISSED", "while mail holds the handlers with its backlog", "Offer: --set load.classes.reset.priority=9")
 
 	says(t, planMail(t, []string{campaign, priorities, "workers.prefetch=200", "workers.concurrency=4"}, slos...), "MISSED", "in the prefetch of 200", "Offer: --set workers.prefetch=")
 

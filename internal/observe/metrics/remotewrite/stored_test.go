@@ -133,6 +133,7 @@ func TestStoredNamesAreThoseOfALiveRun(t *testing.T) {
 	registry := prometheus.NewRegistry()
 	m := must.Get(metrics.New(registry, metrics.Options{Latencies: latency.NewSet().WithResponses(), Counts: func() ledger.Counts { return ledger.Counts{RetriedTo: []int64{0}} }}))(t)
 	m.SetRetryStorm(storm.Rates{})
+	m.SetDepth(metrics.Work, 0)
 	live := index{}.flatten(must.Get(registry.Gather())(t), 0)
 	all := slices.Clone(columns)
 	for _, h := range latencyLogMetrics {

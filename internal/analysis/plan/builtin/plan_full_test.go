@@ -192,7 +192,7 @@ func TestNothingIsMadeWorseForWhatNothingMeets(t *testing.T) {
 		if made.Met || len(made.OtherMisses()) != 1 || !strings.Contains(made.OtherMisses()[0], why[bound]) {
 			t.Errorf("%s: met %v, misses %q", bound, made.Met, made.Misses)
 		}
-		if got, said := number(t, made, "workers.count"), plantest.Text(t, made); got < float64(p.Workers.Count) || !strings.Contains(said, "more workers do not help") || !strings.Contains(said, ": no settings were found") {
+		if got, said := number(t, made, "workers.count"), plantest.Text(t, made); got < float64(p.Workers.Count) || !strings.Contains(said, "more workers do not help") || !strings.Contains(said, "MISSED  age 6 min 29 s misses its limit") {
 			t.Errorf("%s: %v workers in place of %d, in\n%s", bound, got, p.Workers.Count, said)
 		}
 	}

@@ -128,5 +128,8 @@ func (r *Runner) overdueRetries(ctx context.Context) int64 {
 	for _, q := range r.Plan.TierQueues() {
 		queued += ready[q.Queue]
 	}
-	return max(0, int64(queued-r.Messages.View(r.Base.Now()).RetryDebt))
+
+	v := r.Messages.View(r.Base.Now())
+	withinDelay := v.RetryDebt - v.Overdue
+	return max(0, int64(queued-withinDelay))
 }

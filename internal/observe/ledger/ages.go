@@ -27,6 +27,7 @@ type View struct {
 	Held      int                      // delivered, unsettled
 	Pending   int                      // due, not known to be at the broker
 	RetryDebt int                      // waiting in the retry tiers
+	Overdue   int                      // the part of RetryDebt whose delay has expired
 
 	Classes           []ClassAge   // nil without WithClasses
 	UnfinishedByClass []Unfinished // the same; for a user's service, it lacks what only the broker counts
@@ -46,7 +47,7 @@ func (l *Ledger) View(now time.Duration) View {
 	total := l.scan(now, time.Duration(l.goneBefore.Load()))
 	v := View{
 		At: now, GracePeriod: l.gracePeriod, Work: age(now, total.oldestEntered), Unsettled: age(now, total.oldestDue), Backlog: total.backlog, Held: total.held,
-		Pending: total.pending, Tiers: make(map[string]time.Duration, len(l.tiers)), InTier: make(map[string]int, len(l.tiers)),
+		Pending: total.pending, Overdue: total.overdue, Tiers: make(map[string]time.Duration, len(l.tiers)), InTier: make(map[string]int, len(l.tiers)),
 	}
 	for i, name := range l.tiers {
 		t := total.tier(i)

@@ -34,6 +34,9 @@ func TestPolled_lateReturnCountsAsInTier(t *testing.T) {
 		if v.RetryDebt != step.debt || v.Backlog != 1-step.debt || v.Work != step.workAge || left != step.leftTierAt {
 			t.Errorf("%s: a debt of %d, a backlog of %d and %v; it left its tier at %v", step.name, v.RetryDebt, v.Backlog, v.Work, left)
 		}
+		if v.Overdue != step.debt {
+			t.Errorf("%s: %d are overdue, want %d", step.name, v.Overdue, step.debt)
+		}
 	}
 	if got := b.LeftTier(6*s, 6900*ms); got != 6*s {
 		t.Errorf("a poll after its delivery has moved its return to %v", got)

@@ -40,6 +40,7 @@ type pageSummary struct {
 	pending       int           // due, and not known to be at the broker
 	backlog       int           // in the work queue
 	held          int
+	overdue       int           // in a tier, although their delay has expired
 	tiers         []tierSummary // up to the last tier that has a message
 
 	classes []classSummary // up to the last class that has a message
@@ -207,6 +208,9 @@ func (p *page) summarise(now, goneBefore time.Duration) pageSummary {
 			observed := *r
 			observed.readyAt = p.late.leftTier(r.readyAt, never)
 			r = &observed
+			if r.readyAt == never {
+				s.overdue++
+			}
 		}
 		s.add(r, now)
 		if p.classOf != nil {
@@ -262,6 +266,7 @@ func (s *pageSummary) merge(o pageSummary) {
 	s.pending += o.pending
 	s.backlog += o.backlog
 	s.held += o.held
+	s.overdue += o.overdue
 	for i, other := range o.classes {
 		s.class(i).merge(other)
 	}

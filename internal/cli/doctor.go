@@ -21,6 +21,7 @@ import (
 type doctorFlags struct {
 	servers serverFlags
 	profile string
+	sets    []string
 	clean   bool
 	asJSON  bool
 }
@@ -56,6 +57,8 @@ Exit codes:
 	}
 	flags := cmd.Flags()
 	flags.StringVar(&f.profile, "profile", doctorProfile, "check the requirements of this `profile`, a file or a built-in name")
+	addSetFlag(cmd, &f.sets)
+	useCommandVariable(flags, cmd.Name(), "set")
 	flags.BoolVar(&f.clean, "clean", false, "remove what finished or killed runs left on the servers")
 	flags.BoolVar(&f.asJSON, "json", false, "print the checks as JSON")
 	f.servers.addFlags(flags, a.getenv)
@@ -68,7 +71,7 @@ func (a *app) runDoctor(ctx context.Context, f *doctorFlags) error {
 	if err != nil {
 		return exit.Usage(err)
 	}
-	p, err := loader.Parse(source, f.servers.overridesWith(nil))
+	p, err := loader.Parse(source, f.servers.overridesWith(f.sets))
 	if err != nil {
 		return err
 	}

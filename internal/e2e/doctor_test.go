@@ -81,4 +81,12 @@ func TestDoctor_reportsUnmetProfileRequirements(t *testing.T) {
 			t.Errorf("%s is %+v, want it missing, with a fix", name, c)
 		}
 	}
+
+	all = doctor(t, user.env(), 6, "--profile", "outage", "--set", "topology.management=read")
+	if c := all["broker: user tags"]; c.Condition != "ok" {
+		t.Errorf("with the fix, the tags are %+v", c)
+	}
+	if c := all["broker: rights"]; !strings.HasSuffix(c.Detail, "this needs the administrator tag") {
+		t.Errorf("the rights are %+v, want the tag that reads them", c)
+	}
 }

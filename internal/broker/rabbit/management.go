@@ -239,8 +239,11 @@ func (m *Management) statusError(base, method, path string, status int, body []b
 	}
 	switch status {
 	case http.StatusUnauthorized:
-		return fmt.Errorf("%w: management API at %s, user %q (%v): check the password, and that the user has the management tag",
-			broker.ErrLoginRefused, base, m.username, reply.Reason)
+		fix := "check the password, and that the user has the management tag"
+		if reply.Reason == "Not administrator user" { // the login itself has passed
+			fix = "this needs the administrator tag"
+		}
+		return fmt.Errorf("%w: management API at %s, user %q (%v): %s", broker.ErrLoginRefused, base, m.username, reply.Reason, fix)
 	case http.StatusForbidden:
 		return fmt.Errorf("%w: %s %s, user %q (%v)", broker.ErrPermissionDenied, method, path, m.username, reply.Reason)
 	case http.StatusNotFound:

@@ -144,15 +144,7 @@ func (a *app) writeAnswer(answer *report.Answer, dir string, f *reportFlags) err
 		_, err := answer.HTML(a.stdout, ".")
 		return err
 	case f.format == "markdown":
-		var text bytes.Buffer
-		err := answer.Markdown(&text)
-		if errors.Is(err, report.ErrNoMarkdown) {
-			return unsupportedFormatError(f.format, dir, answer)
-		}
-		if err != nil {
-			return err
-		}
-		return a.writeReport(text.Bytes(), f.out)
+		return a.writeMarkdown(answer, dir, f)
 	case f.format != "html" && f.format != "text":
 		return unsupportedFormatError(f.format, dir, answer)
 	}
@@ -173,6 +165,18 @@ func (a *app) writeAnswer(answer *report.Answer, dir string, f *reportFlags) err
 		text.page = page
 	}
 	return a.printAnswer(text, true)
+}
+
+func (a *app) writeMarkdown(answer *report.Answer, dir string, f *reportFlags) error {
+	var text bytes.Buffer
+	err := answer.Markdown(&text)
+	if errors.Is(err, report.ErrNoMarkdown) {
+		return unsupportedFormatError(f.format, dir, answer)
+	}
+	if err != nil {
+		return err
+	}
+	return a.writeReport(text.Bytes(), f.out)
 }
 
 func unsupportedFormatError(format, dir string, answer *report.Answer) error {

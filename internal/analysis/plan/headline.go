@@ -58,21 +58,14 @@ func (p *Plan) missedThresholdsText() string {
 	return text
 }
 
-// changeWords names the changes. If the number of workers is none of them, the qualifier has it.
-func (p *Plan) changeWords() (words []string, qualifier string) {
-	workers, noun := p.TotalWorkers()
-	total := result.Plural(workers, noun)
-	givesTotal := len(p.QueueNames()) > format.MaxQueuesNamed || (noun == "worker" && workers != p.sumOfCounts(workersCountKey))
-
+// settingWords names the changed settings. With omitsQueues, it only reports whether one belongs to a queue.
+func (p *Plan) settingWords(omitsQueues bool) (words []string, changesQueues bool) {
 	var changes []format.SettingChange
-	changesCount := false
-	changesQueues := false
 	for _, s := range p.ChangedSettings() {
-		changesCount = changesCount || s.Path == serviceCountKey || strings.HasSuffix(s.Path, workersCountKey)
 		switch change := p.changeOf(s); {
 		case s.Path == "": // more brokers
 			words = append(words, s.Value)
-		case s.Queue != "" && givesTotal:
+		case s.Queue != "" && omitsQueues:
 			changesQueues = true
 		case s.Path == attemptsKey && p.ChoosesServiceRetries():
 			change.To = p.Retries[len(p.Retries)-1].AttemptsText()
@@ -81,7 +74,19 @@ func (p *Plan) changeWords() (words []string, qualifier string) {
 			changes = append(changes, change)
 		}
 	}
-	words = append(words, format.ChangesInWords(changes)...)
+	return append(words, format.ChangesInWords(changes)...), changesQueues
+}
+
+// changeWords names the changes. If the number of workers is none of them, the qualifier has it.
+func (p *Plan) changeWords() (words []string, qualifier string) {
+	workers, noun := p.TotalWorkers()
+	total := result.Plural(workers, noun)
+	givesTotal := len(p.QueueNames()) > format.MaxQueuesNamed || (noun == "worker" && workers != p.sumOfCounts(workersCountKey))
+
+	words, changesQueues := p.settingWords(givesTotal)
+	changesCount := slices.ContainsFunc(p.ChangedSettings(), func(s Setting) bool {
+		return s.Path == serviceCountKey || strings.HasSuffix(s.Path, workersCountKey)
+	})
 
 	same := strings.TrimPrefix(total, "1 ")
 	switch {

@@ -46,15 +46,21 @@ func (ns *namespace) testLimits(ctx context.Context, runID string, connections i
 
 // countConnections opens up to n connections at a time, and returns how many the broker has accepted. It closes them again.
 func (d *Driver) countConnections(ctx context.Context, n int) (int, error) {
-	var closing sync.WaitGroup
-	defer closing.Wait()
+	var opened []*connection
+	defer func() {
+		var closing sync.WaitGroup
+		for _, conn := range opened {
+			closing.Go(func() { _ = conn.close(ctx) }) // nothing is in flight
+		}
+		closing.Wait()
+	}()
 
-	for opened := range n {
+	for range n {
 		conn, err := d.dial(ctx, "spillway doctor")
 		if err != nil {
-			return opened, err
+			return len(opened), err
 		}
-		defer closing.Go(func() { _ = conn.close(ctx) }) // nothing is in flight
+		opened = append(opened, conn)
 	}
 	return n, nil
 }

@@ -43,9 +43,10 @@ func TestTestLimits_connections(t *testing.T) {
 func TestTestLimits_virtualHosts(t *testing.T) {
 	t.Parallel()
 	full := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if r.Method == http.MethodPut {
-			http.Error(w, `{"error": "bad_request", "reason": "vhost limit of 10 is reached"}`, http.StatusBadRequest)
+		if r.Method != http.MethodPut {
+			return
 		}
+		http.Error(w, `{"error": "bad_request", "reason": "vhost limit of 10 is reached"}`, http.StatusBadRequest)
 	}))
 	t.Cleanup(full.Close)
 	opened := openIn(t, rabbittest.Empty(t), rabbit.ManagementConfig{URL: full.URL}, ownVhost)

@@ -25,7 +25,8 @@ func (pl *planner) addBaseline() (_ *simulated, err error) {
 
 	// No model has fewer brokers than the load needs, and a given setting may be what makes the question valid.
 	pl.plan.Before = &plan.Baseline{}
-	if pl.model.stacks > pl.req.Stacks || CheckRequest(&pl.req, before) != nil {
+	isValid := CheckRequest(&pl.req, before) == nil
+	if pl.model.stacks > pl.req.Stacks || !isValid {
 		return nil, nil //nolint:nilnil // the baseline is unknown
 	}
 

@@ -80,7 +80,10 @@ func planWith(req plan.Request, m *Model) (_ *Answer, err error) {
 		return nil, err
 	}
 	a.decideVerdict()
-	return a, a.addBaseline()
+	if err := a.addBaseline(); err != nil {
+		return nil, err
+	}
+	return a, nil
 }
 
 func newAnswer(req plan.Request, m *Model) *Answer {

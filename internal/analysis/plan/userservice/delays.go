@@ -193,7 +193,8 @@ func (a *Answer) predictCurrentRetries(n int) (row plan.RetryRow, predicted Rang
 			p.Parked = nil
 		}
 	}
-	return m.retryRow("current", shown, &predicted), predicted, err
+	row = m.retryRow("current", shown, &predicted)
+	return row, predicted, err
 }
 
 func (m *Model) retryRow(name string, s Scenario, r *Range) plan.RetryRow {

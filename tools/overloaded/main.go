@@ -8,6 +8,7 @@
 //	POLL       use basic.get
 //	FORWARD    publish each message on the consuming connection
 //	STALL      work on message 30 for this long, without sending heartbeats if HEARTBEAT gives their timeout
+//	STALL_ONCE stall only at its first delivery
 //	CRASH      exit at message 30
 //	IGNORE     ack every tenth message without an effect
 //	FAIL       give every tenth message back "once" or "always", on JetStream for DELAY
@@ -93,7 +94,7 @@ func (s *service) handle(body []byte, isFirst bool, stall func()) error {
 	switch {
 	case m.Seq == oddOne && isSet("CRASH"):
 		os.Exit(1)
-	case m.Seq == oddOne:
+	case m.Seq == oddOne && (isFirst || !isSet("STALL_ONCE")):
 		stall()
 	case isOdd && isSet("IGNORE"):
 		return nil

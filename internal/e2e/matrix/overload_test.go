@@ -55,7 +55,7 @@ var overloads = []overload{
 	{name: "delivery-limit", broker: "rabbitmq", loses: true, finding: result.CodeCrashLoop,
 		sets: []string{env("QUEUE_ARGS", `{"x-queue-type": "quorum", "x-delivery-limit": 2}`), env("CRASH", "yes"), noWork}},
 	{name: "consumer-timeout", broker: "rabbitmq", passes: true, finding: result.CodeConsumerTimeout,
-		sets: []string{env("QUEUE_ARGS", `{"x-queue-type": "quorum", "x-consumer-timeout": 2000}`), env("STALL", "4s"), noWork}},
+		sets: []string{env("QUEUE_ARGS", `{"x-queue-type": "quorum", "x-consumer-timeout": 2000}`), env("STALL", "4s"), env("STALL_ONCE", "yes"), noWork}},
 	{name: "heartbeats", broker: "rabbitmq", sets: []string{env("HEARTBEAT", "2s"), env("STALL", "8s"), noWork, "drain.timeout=10s"}, finding: result.CodeMissedHeartbeats},
 	{name: "alarm", broker: "rabbitmq", ownServers: true, passes: true, finding: result.CodeConsumerBlocked,
 		sets: []string{env("FORWARD", "yes"), "load.backlog=60", "faults=[{kind: broker.memory-alarm, from: 2s, for: 4s}]"}},

@@ -57,6 +57,9 @@ func (b *Broker) unusedVhosts(ctx context.Context, isOld func(runID string) bool
 			continue
 		}
 		connections, err := b.management.Connections(ctx, vhost)
+		if errors.Is(err, admin.ErrNotFound) { // it was just removed, or the user has no permissions in it
+			continue
+		}
 		if err != nil {
 			return nil, err
 		}

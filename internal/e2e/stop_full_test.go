@@ -17,7 +17,7 @@ func TestSearch_endsAnOverloadEarly(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
 	overload := set("load.rate=300", "load.duration=30s", "load.warmup=1s", "workers.count=1", "workers.concurrency=8", "workers.service.mean=80ms")
-	p := start(t, call{args: slices.Concat([]string{"search", "steady", "-o", dir}, busy, overload, fewQueues), env: sharedServers(t).env()})
+	p := start(t, call{args: slices.Concat([]string{"search", "steady", "--verbose", "-o", dir}, busy, overload, fewQueues), env: sharedServers(t).env()})
 	p.awaitOutput("run 2 of about ")
 	p.signal(syscall.SIGINT)
 	end := p.wait()

@@ -20,11 +20,12 @@ func classFields(r *result.Result) []Field {
 
 	delayed := r.DelayedClasses()
 	for i, name := range delayed[:min(len(delayed), maxListed)] {
-		field := Field{Text: r.Classes[name].Bottleneck.Evidence}
+		why := r.Classes[name].Bottleneck
+		field := Field{Text: why.Evidence}
 		if i == 0 {
 			field.Label = "Waits"
 			field.Lines = 4
-			field.Whole = true
+			field.Whole = len(why.Faults) == 0 // the field Fault says more
 		}
 		fields = append(fields, field)
 	}

@@ -45,3 +45,17 @@ func TestRunScreen_keepsTheWorstClass(t *testing.T) {
 		}
 	}
 }
+
+func TestClassFields_aWaitForAFaultGivesWay(t *testing.T) {
+	t.Parallel()
+	for want, faults := range map[bool][]string{false: {"postgres.stop"}, true: nil} {
+		r := resulttest.ManyParts()
+		for _, class := range r.Classes {
+			class.Bottleneck = &result.Bottleneck{Name: result.BottleneckUnclear, Evidence: "It waited.", Faults: faults}
+		}
+
+		if waits := classFields(r)[1]; waits.Whole != want {
+			t.Errorf("with the faults %v, the screen must keep the waits: %v, want %v", faults, waits.Whole, want)
+		}
+	}
+}

@@ -51,6 +51,8 @@ var overloads = []overload{
 	{name: "overflow-kept", broker: "rabbitmq", sets: []string{maxLength, env("DEAD_LETTER", "yes"), "thresholds=[messages.parked<=240]"}, drops: "x-max-length 30", passes: true},
 	{name: "drops-unseen", broker: "rabbitmq", sets: []string{maxLength, "service.observe=outside"}, drops: "x-max-length 30", dropsUnknown: true, passes: true},
 	{name: "reject-publish", broker: "rabbitmq", sets: []string{env("QUEUE_ARGS", `{"x-max-length": 30, "x-overflow": "reject-publish"}`)}, passes: true},
+	{name: "overflow-ignored", broker: "rabbitmq", drops: "x-max-length 30", finding: result.CodeSettingIgnored,
+		sets: []string{env("QUEUE_ARGS", `{"x-queue-type": "quorum", "x-max-length": 30, "x-overflow": "reject-publish-dlx"}`)}},
 	{name: "ignores-some", broker: "rabbitmq", sets: []string{env("QUEUE_ARGS", `{"x-max-length": 200}`), env("IGNORE", "yes"), noWork}, passes: true},
 	{name: "delivery-limit", broker: "rabbitmq", loses: true, finding: result.CodeCrashLoop,
 		sets: []string{env("QUEUE_ARGS", `{"x-queue-type": "quorum", "x-delivery-limit": 2}`), env("CRASH", "yes"), noWork}},

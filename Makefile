@@ -196,7 +196,7 @@ answers: build ## measure how often gate, sweep, search and plan are right in si
 gate-power: setup ## measure the gate's false alarms and power from 154 runs: 20 to 45 minutes
 	@tools/lab.sh gate
 
-check-bottlenecks: setup ## inject fifteen bottlenecks and overload ten services, count how often the limit is named, and follow the advice, also for 30 random profiles: 150 runs; raises broker alarms (ONLY=pool,calm,drawn SEED=1)
+check-bottlenecks: setup ## inject sixteen bottlenecks and overload ten services, count how often the limit is named, and follow the advice, also for 42 random profiles: 180 runs; raises broker alarms (ONLY=pool,calm,drawn SEED=1)
 	@tools/lab.sh bottlenecks $(if $(ONLY),-only '$(ONLY)') $(if $(SEED),-seed $(SEED))
 
 check-search: setup ## compare searches with a grid of runs around their results: 200 runs (ONLY=outage)
@@ -206,7 +206,7 @@ validate-plan: setup ## compare plans with runs: 50 minutes (ONLY=random,stopped
 	@tools/lab.sh plan $(if $(ONLY),-only '$(ONLY)')
 	@$(if $(ONLY),true,tools/lab.sh plan-drawn $(if $(SEED),-seed $(SEED)))
 
-validate-plan-drawn: setup ## compare plans with runs of 40 random profiles from a new seed: 15 minutes (SEED=1)
+validate-plan-drawn: setup ## compare plans with runs of 70 random profiles on all brokers, from a new seed: 30 minutes (SEED=1)
 	@tools/lab.sh plan-drawn $(if $(SEED),-seed $(SEED))
 
 validate-plan-service: setup ## compare a service's plans with 1,000 simulations and with runs: half an hour, needs Node.js

@@ -16,7 +16,7 @@ else
 	services=rabbitmq,postgres,prometheus
 	if [ "${1:-}" = brokers ]; then
 		services=$(bin/lab installed)
-	elif [ "${1:-}" = bottlenecks ]; then
+	elif [ "${1:-}" = bottlenecks ] || [ "${1:-}" = plan-drawn ]; then
 		bin/spillway stack setup --with jetstream,kafka,sqs >/dev/null
 		services=rabbitmq,jetstream,kafka,sqs,postgres
 	elif [ "${1:-}" = speed ]; then

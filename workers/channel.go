@@ -29,6 +29,8 @@ type session struct {
 	dispatched   int                // deliveries that are queued in jobs or being handled
 	undispatched []*broker.Delivery // received, but with no room in jobs; this happens with early acks, since the broker's prefetch limit counts only unacked deliveries
 	ending       bool               // the worker is stopping, and waits for the last result
+
+	roundIsOverdue <-chan time.Time // nil outside a round, and without Poll.MaxInterval
 }
 
 func newSession(s *Service, c broker.Consumer, stopping <-chan struct{}) *session {
@@ -58,6 +60,7 @@ func (s *session) run(ctx context.Context) {
 	unwatch := context.AfterFunc(ctx, s.consumer.Abort) // a blocked socket must not outlive the hard stop
 	defer unwatch()
 
+	s.poll()
 	s.loop()
 
 	cancelChannel()
@@ -132,16 +135,23 @@ func (s *session) loop() {
 			s.ending = true
 			s.dispatch()
 			_ = s.consumer.Cancel() // an error ends the channel, which Done reports
+		case <-s.roundIsOverdue:
+			s.service.cfg.Links.ConsumerCancelled(s.service.cfg.Base.Now())
+			return
 		case <-s.consumer.Done():
 			s.reportEnd()
 			return
 		}
-		if stopping == nil && deliveries == nil && s.dispatched+len(s.undispatched) == 0 {
+		if deliveries == nil && s.hasFinishedStopping() {
 			s.ackAllFinished()
 			return
 		}
 		s.armIfUnsettled(ticker)
 	}
+}
+
+func (s *session) hasFinishedStopping() bool {
+	return s.ending && s.dispatched+len(s.undispatched) == 0
 }
 
 // endBatchCall frees the handler of a batch whose call has ended, and settles its messages.
@@ -155,7 +165,7 @@ func (s *session) endBatchCall() {
 
 // armIfUnsettled keeps the ticker running while a delivery is with a handler or awaits its ack.
 func (s *session) armIfUnsettled(ticker *ackTicker) {
-	if s.dispatched+s.acks.finished > 0 {
+	if s.dispatched+s.acks.finished > 0 && !s.service.cfg.Poll.Enabled {
 		ticker.arm()
 	}
 }
@@ -187,6 +197,7 @@ func (s *session) dispatch() {
 	s.dispatched += n
 	s.undispatched = append(s.undispatched[:0], s.undispatched[n:]...)
 	s.results.wakeWhenIdle(len(s.undispatched) > 0 || s.ending, s.jobs)
+	s.watchRound()
 }
 
 // recordDelivery reports a delivery to the observer, and tracks it for a later ack. With AckOnDelivery and
@@ -223,11 +234,17 @@ func (s *session) recordDelivery(d *broker.Delivery) {
 
 // settleAll settles the deliveries that handlers have finished, and dispatches more.
 func (s *session) settleAll() {
+	if s.isInRound() {
+		return
+	}
+
 	for _, result := range s.results.drain() {
 		s.dispatched--
 		s.settle(result)
 		result.delivery.Recycle()
 	}
+	s.endRound()
+
 	s.results.wakeWhenPending(s.service.cfg.AckBatch - s.acks.finished)
 	s.dispatch()
 }

@@ -44,6 +44,13 @@ func (r *results) add(result handlerResult, jobs <-chan *broker.Delivery) {
 	}
 }
 
+// count returns the number of results that drain would return.
+func (r *results) count() int {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return len(r.pending)
+}
+
 // drain returns the results added since the last call. The slice is valid until the next call.
 func (r *results) drain() []handlerResult {
 	clear(r.drained) // drop the references to the deliveries

@@ -54,6 +54,7 @@ type Config struct {
 	AckBatch    int           // number of finished deliveries that are acked together, at most Prefetch
 	AckInterval time.Duration // interval at which an incomplete batch is acked
 	Ack         Ack
+	Poll        Poll // excludes Batch and Shards
 
 	// Bulkheads divide the workers. They replace Queue, Shards, Workers and the fields that a Bulkhead has, and exclude
 	// MaxWorkers and Limit.
@@ -247,7 +248,7 @@ func (w *worker) run(ctx context.Context) error {
 	tries := 0
 	for openedBefore := false; ctx.Err() == nil && w.stopping.Err() == nil; {
 		consumer, err := s.cfg.Driver.OpenConsumer(ctx, w.name, broker.ConsumerOptions{
-			Queue: w.queue, Tag: w.name, Prefetch: s.cfg.Prefetch, AutoAck: s.cfg.Ack == AckAuto,
+			Queue: w.queue, Tag: w.name, Prefetch: s.cfg.Prefetch, AutoAck: s.cfg.Ack == AckAuto, Polled: s.cfg.Poll.Enabled,
 		})
 		if err != nil {
 			w.reportLink(ctx, err)

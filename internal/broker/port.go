@@ -175,7 +175,11 @@ type ConsumerOptions struct {
 	Tag      string // consumer tag, unique in the run
 	Prefetch int    // 1 to 65535; 0 is rejected, because a quorum queue treats it as 2,000
 	AutoAck  bool   // the broker settles each delivery as it sends it, and ignores Prefetch
+	Polled   bool   // the consumer takes messages only when Consumer.Poll asks for them
 }
+
+// EmptyPollPause is how long a polled consumer waits after an empty answer on RabbitMQ, which has no long poll.
+const EmptyPollPause = 50 * time.Millisecond
 
 // Check returns an error if Prefetch is out of range.
 func (o *ConsumerOptions) Check() error {
@@ -195,6 +199,9 @@ type Consumer interface {
 	// sent on it; after the broker cancels the consumer; or when the connection ends. Err
 	// distinguishes these cases.
 	Deliveries() <-chan []*Delivery
+	// Poll asks a polled consumer for one batch: the messages that are available, at least one and at most the prefetch.
+	// Call it once all earlier deliveries are settled. It does not block, and other consumers ignore it.
+	Poll()
 	// Ack settles one delivery or, with multiple, all unsettled deliveries up to tag. Use multiple
 	// only for a contiguous range of finished tags: the broker closes the channel on an unknown
 	// tag.

@@ -38,6 +38,7 @@ func Random(seed uint64, broker string) profile.Source {
 	variants.drawQueues(&s, broker)
 	faults := d.drawFaults(s, broker)
 	variants.drawCalls(&s, faults)
+	variants.drawRounds(&s, broker)
 	profileSeed := seed | 1 // never 0, with which the run would take a seed from the clock
 	text := &strings.Builder{}
 	fmt.Fprintf(text, `name: random
@@ -56,6 +57,7 @@ workers:
   concurrency: %d
   ack_batch: %d
   heartbeat: %s
+  poll: {%s}
   batch: {%s}
   service: {%s}
   fail: {transient: %v, permanent: %v, refused: %v, dies: %v}
@@ -71,7 +73,7 @@ faults:
 		s.publishMode, s.killShare, s.replay, s.replayAfter,
 		s.inboxStrategy, s.eventsKillShare,
 		s.effect,
-		s.workers, s.processes, s.ack, s.prefetch, s.concurrency, s.ackBatch, s.heartbeat, s.batch, s.service, s.transient, s.permanent, s.refused, s.dies, s.breaker,
+		s.workers, s.processes, s.ack, s.prefetch, s.concurrency, s.ackBatch, s.heartbeat, s.poll, s.batch, s.service, s.transient, s.permanent, s.refused, s.dies, s.breaker,
 		s.order, s.workShards,
 		s.attempts, s.attempts, s.budgetRatio, s.overBudget,
 		s.retryStrategy, s.tierShards, s.returnBy, s.tiers, s.timeScale, s.jitter, s.deliveryLimit, s.deliveryLimitTo, s.deadLetters, s.queues,
@@ -86,9 +88,11 @@ faults:
 	}
 	// A Kafka share group can neither let a retry wait in a topic nor keep the order of a shard.
 	allowsShareGroup := !s.retriesByCopy() && s.order != profile.OrderSharded
+	group := profile.GroupConsumer
 	if broker == profile.BrokerKafka && allowsShareGroup {
-		fmt.Fprintf(text, "kafka: {group: %s}\n", pickOne(d, profile.GroupConsumer, profile.GroupShare))
+		group = pickOne(d, profile.GroupConsumer, profile.GroupShare)
 	}
+	text.WriteString(variants.drawBrokerSection(&s, broker, group))
 	return profile.Source{Name: fmt.Sprintf("random drill, seed %d", seed), Data: []byte(text.String())}
 }
 
@@ -117,7 +121,7 @@ type randomSettings struct {
 	deliveryLimitTo, deadLetters                           string // delivery_limit_to, dead_letter_strategy
 	versions, workShards                                   int
 	order                                                  string // order.policy
-	classes, queues, batch, service                        string
+	classes, queues, poll, batch, service                  string
 	budgetRatio, timeScale                                 float64
 }
 

@@ -45,3 +45,40 @@ func (d *draws) drawCalls(s *randomSettings, faults []string) {
 	}
 	s.service = strings.Join(service, ", ")
 }
+
+// drawRounds lets a quarter of the drills poll in rounds, if their settings allow that. On Kafka, a fault may make a
+// round outlast its interval.
+func (d *draws) drawRounds(s *randomSettings, broker string) {
+	if d.IntN(4) != 0 || s.batch != "" || s.order == profile.OrderSharded {
+		return
+	}
+
+	if broker == profile.BrokerSQS {
+		const mostPerRequest = 10
+		s.prefetch = mostPerRequest
+		s.concurrency = min(s.concurrency, mostPerRequest)
+		s.ackBatch = min(s.ackBatch, mostPerRequest)
+	}
+	s.poll = fmt.Sprint("size: ", s.prefetch)
+
+	hasConsumerGroup := broker == profile.BrokerKafka && s.retriesByCopy()
+	if hasConsumerGroup && s.deliveryLimit < 0 && d.IntN(2) == 0 {
+		s.poll += ", max_interval: 2s"
+	}
+}
+
+// drawBrokerSection returns the section of the profile that has the broker's name, or "". It may have partitions that the
+// workers share unevenly, or a limit on unacked messages.
+func (d *draws) drawBrokerSection(s *randomSettings, broker, group string) string {
+	hasLimit := d.IntN(3) == 0 && s.order != profile.OrderSharded
+	switch {
+	case broker == profile.BrokerKafka && group == profile.GroupConsumer && hasLimit:
+		return fmt.Sprintf("kafka: {partitions: %d}\n", s.workers+1)
+	case broker == profile.BrokerKafka:
+		return fmt.Sprintf("kafka: {group: %s}\n", group)
+	case broker == profile.BrokerJetStream && hasLimit:
+		return "jetstream: {max_ack_pending: 1000}\n"
+	default:
+		return ""
+	}
+}

@@ -22,10 +22,7 @@ const wholeSecondsReason = "Amazon SQS delays a retry by whole seconds"
 // longer, so it also extends the outages that must outlast them.
 func roundRetryDelays(a *adapter) {
 	budget := a.retryBudget()
-	fractional := func() bool {
-		key, _ := a.Topology.checkSQSDelays()
-		return key != ""
-	}
+	fractional := func() bool { return !a.Topology.HasSQSDelays() }
 	if fractional() && a.Topology.Jitter {
 		a.change(wholeSecondsReason, setTo("topology.jitter", false))
 	}

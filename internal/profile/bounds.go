@@ -12,6 +12,7 @@ import (
 // overridden value never changes.
 func (d *decoder) fitBounds(p *Profile) {
 	for _, f := range keyTable {
+		f = p.withBounds(f)
 		_, written := d.positions[f.Path]
 		if f.AtLeast != "" && !written {
 			v := structFieldAt(p, f.Path)
@@ -24,6 +25,14 @@ func (d *decoder) fitBounds(p *Profile) {
 			d.lowerToBound(p, f)
 		}
 	}
+}
+
+// withBounds returns f with the bounds that it has in this profile: the size of a round replaces the prefetch.
+func (p *Profile) withBounds(f Field) Field {
+	if f.AtMost == PrefetchKey {
+		f.AtMost = p.Workers.PrefetchKey()
+	}
+	return f
 }
 
 func (d *decoder) lowerToBound(p *Profile, f Field) {
@@ -55,6 +64,7 @@ func (d *decoder) overridden(path string) bool {
 
 // checkBounds checks a key against the keys named by its AtMost and AtLeast.
 func (v *validator) checkBounds(f Field) {
+	f = v.withBounds(f)
 	for _, b := range []struct {
 		other, relation, remedy string
 		breached                func(value, other int64) bool

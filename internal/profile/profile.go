@@ -83,7 +83,7 @@ type Workers struct {
 	Count               int           `yaml:"count"`        // number of workers, each with its own connection
 	Processes           int           `yaml:"processes"`    // child processes, at most count; 0 runs the workers in-process
 	Ack                 string        `yaml:"ack"`          // when to ack: "after-commit", "before-commit", "on-delivery" or "auto"
-	Prefetch            int           `yaml:"prefetch"`     // unacked deliveries per worker, 1 to 65535
+	Prefetch            int           `yaml:"prefetch"`     // unacked deliveries per worker, 1 to 65535; with rounds, Poll.Size
 	Concurrency         int           `yaml:"concurrency"`  // concurrent handlers per worker, at most prefetch
 	PoolSize            int           `yaml:"pool_size"`    // database connections per process; 0 is one per handler
 	AckBatch            int           `yaml:"ack_batch"`    // acks per flush, at most prefetch
@@ -92,6 +92,7 @@ type Workers struct {
 	RetryPublishTimeout time.Duration `yaml:"retry_publish_timeout"` // for one publish to a retry tier or the parking queue
 	Heartbeat           time.Duration `yaml:"heartbeat"`             // heartbeat interval, in whole seconds
 	RateLimit           float64       `yaml:"rate_limit"`            // handler calls per second, all workers; 0 is no limit
+	Poll                Poll          `yaml:"poll"`
 	Batch               CallBatch     `yaml:"batch"`
 	Service             ServiceTime   `yaml:"service"`
 	Fail                Fail          `yaml:"fail"`

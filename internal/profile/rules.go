@@ -37,6 +37,7 @@ func rules() []rule {
 		{[]string{"load", "broker"}, checkClasses},
 		{[]string{"topology", "workers", "load", "broker", "order"}, checkQueues},
 		{[]string{"workers", "inbox.strategy", "effect", "order", "topology", "faults", "load"}, checkBatch},
+		{[]string{"workers", "broker", "kafka.group", "order.policy", queuesKey}, checkPoll},
 		{[]string{"workers.service", "workers.processes", "inbox.strategy"}, checkDependencyLimits},
 		{[]string{"effect.kind", "effect.key", "effect.key_format"}, checkKeyFormat},
 		{[]string{"workers.processes", "workers.count", "workers.concurrency", "workers.adaptive", "workers.scale"}, checkBackpressure},

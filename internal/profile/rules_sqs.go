@@ -83,6 +83,12 @@ func (l *Load) LargestBody() (key string, bytes int) {
 	}
 }
 
+// HasSQSDelays reports whether Amazon SQS supports the retry delays.
+func (t *Topology) HasSQSDelays() bool {
+	key, _ := t.checkSQSDelays()
+	return key == ""
+}
+
 // checkSQSDelays checks that Amazon SQS supports the retry delays. If not, it returns the key to
 // change and a message with the closest valid setting; otherwise both are "".
 func (t *Topology) checkSQSDelays() (key, message string) {

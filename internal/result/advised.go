@@ -105,7 +105,10 @@ func (r *Result) classToMend() string {
 
 // HasKnownMistake reports whether a finding has diagnosed a mistake, whose fix comes before any other advice.
 func (r *Result) HasKnownMistake() bool {
-	return slices.ContainsFunc(r.Findings, func(f Finding) bool { return IsDiagnosis(f.Code) })
+	return slices.ContainsFunc(r.Findings, func(f Finding) bool {
+		isSimulated := f.Code == CodeConsumerTimeout && r.Service == nil
+		return IsDiagnosis(f.Code) && !isSimulated
+	})
 }
 
 // SimulatedChange returns the change that a simulation has found, or nil.

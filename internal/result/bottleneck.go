@@ -20,7 +20,8 @@ const (
 	BottleneckOutboxRelay      = "outbox-relay"
 	BottleneckRetries          = "retries"
 	BottleneckSmallBatches     = "small-batches"
-	BottleneckQuota            = "quota" // of the simulated dependency
+	BottleneckRounds           = "rounds" // of workers.poll
+	BottleneckQuota            = "quota"  // of the simulated dependency
 
 	// These are caps by which the broker holds deliveries back.
 	BottleneckMaxUnacked   = "max-unacked"

@@ -36,9 +36,17 @@ func SettingsOf(p *profile.Profile) Settings {
 		if w.Breaker.Enabled {
 			breaker = "breaker on"
 		}
-		parts = append(parts, Plural(w.Count, "worker"), "prefetch "+CountText(int64(w.Prefetch)), "concurrency "+CountText(int64(w.Concurrency)), breaker)
+		parts = append(parts, Plural(w.Count, "worker"), PrefetchText(w), "concurrency "+CountText(int64(w.Concurrency)), breaker)
 	}
 	return Settings{Text: strings.Join(parts, " · "), Values: values}
+}
+
+// PrefetchText says how many messages a built-in worker takes at once.
+func PrefetchText(w *profile.Workers) string {
+	if w.Polls() {
+		return "rounds of " + CountText(int64(w.Poll.Size))
+	}
+	return "prefetch " + CountText(int64(w.Prefetch))
 }
 
 func addWorkerValues(values map[string]float64, w *profile.Workers) {

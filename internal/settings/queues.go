@@ -3,8 +3,12 @@ package settings
 import (
 	"strconv"
 
+	"spillway/internal/broker"
 	"spillway/internal/profile"
 )
+
+// EmptyPollPause is the pause of a worker that polls an empty queue of RabbitMQ.
+const EmptyPollPause = broker.EmptyPollPause
 
 // WorkQueues returns a name for each queue of topology.queues. The plan has its work queues in this order.
 func WorkQueues(t *profile.Topology) (names []string) {

@@ -344,8 +344,8 @@ var catalogue = []section{
 			},
 			{
 				"consumer-timeout", "error, warning",
-				"The broker took deliveries back, because the service held one for longer than the consumer timeout, `max.poll.interval.ms`, AckWait or the visibility timeout.",
-				"Lower the prefetch or the batch size, or raise the timeout.",
+				"The broker took deliveries back, because a consumer held one for longer than the consumer timeout, `max.poll.interval.ms`, AckWait or the visibility timeout.",
+				"Lower the prefetch, or the size of a batch or a round, or raise the timeout.",
 			},
 			{
 				"dropped-by-broker", "error",

@@ -8,7 +8,7 @@ import (
 	"spillway/internal/result"
 )
 
-// This file and mistakes_retry.go diagnose the mistakes that a profile can ask of the built-in producer and
+// This file and the other mistakes_*.go diagnose the mistakes that a profile can ask of the built-in producer and
 // workers. A setting alone is no evidence: a mistake is named only if the run has measured its harm.
 
 // mistake is a diagnosis whose severity is not decided yet.
@@ -26,7 +26,7 @@ func (f *Findings) diagnoseMistakes(res *result.Result, p *profile.Profile) {
 	}
 	rules := []func(*result.Result, *profile.Profile) *mistake{commitFirst, publishFirst}
 	if !p.Service.Configured() {
-		rules = append(rules, requeueLoop, sleepingHandlers, sharedRetryQueue)
+		rules = append(rules, requeueLoop, sleepingHandlers, sharedRetryQueue, heldTooLong)
 	}
 	for _, rule := range rules {
 		m := rule(res, p)
@@ -36,7 +36,7 @@ func (f *Findings) diagnoseMistakes(res *result.Result, p *profile.Profile) {
 		// A mistake is an error only if it explains a failed check. If a guarantee is broken, the mistake stays a
 		// warning: no mistake explains that, and the answer would present an error as the cause.
 		m.Severity = result.ErrorIf(len(f.byWeight[broken]) == 0 && slices.ContainsFunc(res.Checks, m.explainsFailure))
-		if isValidWith(p, m.settings) {
+		if len(m.settings) > 0 && isValidWith(p, m.settings) {
 			m.Fix += ": --set " + strings.Join(m.settings, " --set ")
 			m.replaceAdvice(res.Bottleneck)
 		}

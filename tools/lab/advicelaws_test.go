@@ -8,6 +8,7 @@ import (
 
 	"spillway/internal/analysis/plan"
 	"spillway/internal/analysis/plan/builtin"
+	"spillway/internal/profile"
 	"spillway/internal/report/plantest"
 	"spillway/internal/result"
 	"spillway/internal/testutil/must"
@@ -17,7 +18,11 @@ import (
 func TestAdviceLaws(t *testing.T) {
 	t.Parallel()
 	advised := 0
-	for _, drawn := range drawSettings(*firstLawSeed, drawnProfiles/2) {
+	all := drawSettings(profile.BrokerRabbitMQ, *firstLawSeed, drawnProfiles/2)
+	for _, broker := range otherBrokers {
+		all = append(all, drawSettings(broker, *firstLawSeed, drawnOtherProfiles/2)...)
+	}
+	for _, drawn := range all {
 		p := must.Get(drawn.profile())(t)
 		before := plantest.SimulatedRun(t, p).Result
 		thresholds := fmt.Sprintf(`thresholds=["p99<%.3fs", "p50<%.3fs"]`, 0.7*before.Latency.Sojourn.P99, 1.5*before.Latency.Sojourn.P50)

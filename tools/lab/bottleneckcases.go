@@ -73,6 +73,11 @@ var injectedBottlenecks = []injectedBottleneck{
 		"workers.batch.size=20 workers.batch.linger=500ms workers.prefetch=16 workers.concurrency=2",
 		"inbox.strategy=batch inbox.batch.size=32 inbox.batch.linger=250ms",
 	}},
+	{name: result.BottleneckRounds, sizes: [3]string{
+		"workers.count=1 workers.poll.size=10 workers.concurrency=10 workers.service.mean=50ms workers.service.distribution=exponential",
+		"workers.count=2 workers.poll.size=8 workers.concurrency=8 workers.service.mean=70ms workers.service.distribution=lognormal workers.service.sigma=1",
+		"workers.count=2 workers.poll.size=2 workers.service.mean=10ms network.broker_delay=20ms",
+	}},
 	{name: result.BottleneckQuota, variant: "at-rate-limit", remedy: "workers.service.quota=200 workers.rate_limit=200", sizes: [3]string{
 		"workers.service.quota=50 workers.rate_limit=50",
 		"workers.service.quota=60 workers.rate_limit=60 workers.service.mean=100ms",

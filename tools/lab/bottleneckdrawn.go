@@ -23,6 +23,7 @@ import (
 
 const (
 	drawnAdviceProfiles = 30
+	drawnAdviceOthers   = 4    // further profiles, on each other broker
 	drawnAdviceDraws    = 1500 // only about one in twelve has such a threshold
 	minAdvicePassShare  = 26.0 / drawnAdviceProfiles
 
@@ -34,13 +35,16 @@ var errTooFewDrawn = errors.New("too few random profiles have a threshold that o
 
 // drawnAdvice draws the profiles of a seed as they are needed, and collects their runs.
 type drawnAdvice struct {
-	seed uint64
+	seed     uint64
+	byBroker map[string]*adviceDraws
+	trials   []adviceTrial
+}
 
+// adviceDraws are the random profiles of one broker.
+type adviceDraws struct {
 	calibration *builtin.Calibration
 	untried     []setting
 	missing     []setting // each with its thresholds
-
-	trials []adviceTrial
 }
 
 // adviceTrial is the run of a profile, and the run that its answer proposes next.
@@ -51,23 +55,57 @@ type adviceTrial struct {
 	halved        *result.Result // the advised run with fewer than half of its handlers; nil unless the advice added some, and passed
 }
 
-func drawnAdviceName(i int) string { return fmt.Sprintf("drawn-%02d", i+1) }
-
-// measure runs profile i, and follows its advice once.
-func (d *drawnAdvice) measure(ctx context.Context, dir string, i int) (err error) {
-	dir = filepath.Join(dir, fmt.Sprint("drawn-", d.seed))
-	if d.calibration == nil {
-		fmt.Fprintln(os.Stderr, "seed", d.seed)
-		if d.calibration, err = calibratePlans(ctx, dir, drawnCalibrations()); err != nil {
-			return err
-		}
-		d.untried = drawSettings(d.seed, drawnAdviceDraws)
+func drawnAdviceName(broker string, i int) string {
+	if broker == profile.BrokerRabbitMQ {
+		return fmt.Sprintf("drawn-%02d", i+1)
 	}
-	if err := d.drawUpTo(i); err != nil {
+	return fmt.Sprintf("drawn-%s-%d", broker, i+1)
+}
+
+// steps returns a step for each random profile.
+func (d *drawnAdvice) steps(dir string) (all []bottleneckStep) {
+	add := func(broker string, profiles int) {
+		for i := range profiles {
+			all = append(all, bottleneckStep{drawnAdviceName(broker, i), func(ctx context.Context) error { return d.measure(ctx, dir, broker, i) }})
+		}
+	}
+
+	add(profile.BrokerRabbitMQ, drawnAdviceProfiles)
+	for _, broker := range otherBrokers {
+		add(broker, drawnAdviceOthers)
+	}
+	return all
+}
+
+// drawsOn returns the profiles of a broker, which it calibrates at the first call.
+func (d *drawnAdvice) drawsOn(ctx context.Context, dir, broker string) (*adviceDraws, error) {
+	if d.byBroker == nil {
+		fmt.Fprintln(os.Stderr, "seed", d.seed)
+		d.byBroker = map[string]*adviceDraws{}
+	}
+
+	if d.byBroker[broker] == nil {
+		calibration, err := calibratePlans(ctx, dir, drawnCalibrations(broker))
+		if err != nil {
+			return nil, err
+		}
+		d.byBroker[broker] = &adviceDraws{calibration: calibration, untried: drawSettings(broker, d.seed, drawnAdviceDraws)}
+	}
+	return d.byBroker[broker], nil
+}
+
+// measure runs profile i of a broker, and follows its advice once.
+func (d *drawnAdvice) measure(ctx context.Context, dir, broker string, i int) error {
+	dir = filepath.Join(dir, fmt.Sprint("drawn-", d.seed), broker)
+	draws, err := d.drawsOn(ctx, dir, broker)
+	if err != nil {
+		return err
+	}
+	if err := draws.drawUpTo(i); err != nil {
 		return err
 	}
 
-	trial := adviceTrial{setting: d.missing[i]}
+	trial := adviceTrial{setting: draws.missing[i]}
 	dir = filepath.Join(dir, trial.setting.name)
 	if trial.before, err = runSetting(ctx, dir, trial.setting); err != nil {
 		return err
@@ -151,7 +189,7 @@ func (s setting) with(changes ...string) setting {
 }
 
 // drawUpTo draws until d.missing has profile i.
-func (d *drawnAdvice) drawUpTo(i int) error {
+func (d *adviceDraws) drawUpTo(i int) error {
 	for len(d.missing) <= i {
 		if len(d.untried) == 0 {
 			return errTooFewDrawn
@@ -169,7 +207,7 @@ func (d *drawnAdvice) drawUpTo(i int) error {
 		}
 
 		if thresholds := thresholdsBetween(pair[0].predicted, pair[1].predicted); thresholds != nil {
-			s.name = drawnAdviceName(len(d.missing))
+			s.name = drawnAdviceName(s.broker(), len(d.missing))
 			d.missing = append(d.missing, s.with("thresholds=["+strings.Join(thresholds, ", ")+"]"))
 		}
 	}
@@ -186,10 +224,14 @@ func withAmpleSettings(s setting) (setting, error) {
 	}
 
 	w := &p.Workers
+	if w.Polls() { // larger rounds are not always faster, and SQS has none
+		s = s.with(fmt.Sprint("workers.count=", factor*w.Count))
+	} else {
+		s = s.with(fmt.Sprint("workers.concurrency=", factor*w.Concurrency), fmt.Sprint("workers.prefetch=", factor*w.Prefetch))
+	}
 	return s.with(
+		"kafka.partitions=0", "jetstream.max_ack_pending=0",
 		"topology.queues=[]",
-		fmt.Sprint("workers.concurrency=", factor*w.Concurrency),
-		fmt.Sprint("workers.prefetch=", factor*w.Prefetch),
 		fmt.Sprint("workers.pool_size=", factor*w.PoolSize), // 0 stays the default
 		fmt.Sprint("workers.rate_limit=", w.Service.Quota),
 	), nil

@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"spillway/internal/analysis/plan"
+	"spillway/internal/profile"
 	"spillway/internal/result"
 	"spillway/internal/testutil/must"
 	"spillway/tools/lab/runs"
@@ -15,7 +16,11 @@ import (
 
 func TestWithAmpleSettings_isValidForEveryDrawnProfile(t *testing.T) {
 	t.Parallel()
-	for _, s := range drawSettings(1, 200) {
+	all := drawSettings(profile.BrokerRabbitMQ, 1, 200)
+	for _, broker := range otherBrokers {
+		all = append(all, drawSettings(broker, 1, 40)...)
+	}
+	for _, s := range all {
 		ample := must.Get(withAmpleSettings(s))(t)
 		if _, err := ample.profile(); err != nil {
 			t.Errorf("%s: %v", s.description, err)

@@ -98,9 +98,7 @@ func (b *bottleneckRuns) steps(dir string) (all []bottleneckStep) {
 			return err
 		}})
 	}
-	for i := range drawnAdviceProfiles {
-		all = append(all, bottleneckStep{drawnAdviceName(i), func(ctx context.Context) error { return b.drawn.measure(ctx, dir, i) }})
-	}
+	all = append(all, b.drawn.steps(dir)...)
 	return all
 }
 

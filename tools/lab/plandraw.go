@@ -7,6 +7,8 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"spillway/internal/profile"
 )
 
 // drawnChanges are the overrides of all random profiles and their calibration.
@@ -22,9 +24,9 @@ const (
 )
 
 // drawnCalibrations have fixed handler times, and no delay, pool, rate limit, backlog or retry.
-func drawnCalibrations() []setting {
+func drawnCalibrations(broker string) []setting {
 	at := func(rate int) []string {
-		return append(slices.Clone(drawnChanges), "load.duration=10s", fmt.Sprint("load.rate=", rate))
+		return append(changesOn(broker), "load.duration=10s", fmt.Sprint("load.rate=", rate))
 	}
 	return []setting{{name: "calm", changes: at(drawnCalibrationRate / 3)}, {name: "busy", changes: at(drawnCalibrationRate)}}
 }
@@ -53,18 +55,23 @@ const (
 	drawnFeatures
 )
 
-func drawSettings(seed uint64, n int) []setting {
-	source := rand.New(rand.NewPCG(seed, 0))
+func drawSettings(broker string, seed uint64, n int) []setting {
+	stream := uint64(1 + slices.Index(otherBrokers, broker)) // 0 for RabbitMQ
+	source := rand.New(rand.NewPCG(seed, stream))
+	variants := rand.New(rand.NewPCG(seed, ^stream))
 	all := make([]setting, n)
 	for i := range all {
-		d := drawing{source: source}
+		d := drawing{broker: broker, source: source, variants: variants}
 		for feature := range drawnFeatures {
 			d.has[feature] = source.IntN(6) == 0 || feature == i%drawnFeatures
 		}
-		d.changes = append(slices.Clone(drawnChanges), fmt.Sprint("seed=", 1+source.IntN(1_000_000)))
+		d.has[withSeveralQueues] = d.has[withSeveralQueues] && broker == profile.BrokerRabbitMQ
+		d.changes = append(changesOn(broker), fmt.Sprint("seed=", 1+source.IntN(1_000_000)))
 
 		d.drawWorkers()
 		d.drawNetwork()
+		d.drawRounds()
+		d.drawBrokerLimits()
 		d.drawCalls()
 		d.drawLimits()
 		d.drawFailures()
@@ -73,6 +80,9 @@ func drawSettings(seed uint64, n int) []setting {
 		d.drawQueues()
 		d.drawLoad()
 		all[i] = setting{name: fmt.Sprintf("%02d", i+1), description: strings.Join(d.words, ", "), changes: d.changes}
+		if broker != profile.BrokerRabbitMQ {
+			all[i].name = broker + "-" + all[i].name
+		}
 	}
 	return all
 }
@@ -80,10 +90,12 @@ func drawSettings(seed uint64, n int) []setting {
 // drawing is a random profile under construction. Its methods estimate the profile's capacity
 // roughly, without plan's model, and only in order to choose a load that suits it.
 type drawing struct {
-	source  *rand.Rand
-	has     [drawnFeatures]bool
-	changes []string
-	words   []string
+	broker   string
+	source   *rand.Rand
+	variants *rand.Rand
+	has      [drawnFeatures]bool
+	changes  []string
+	words    []string
 
 	workers, concurrency, prefetch int
 	perCall                        int           // messages

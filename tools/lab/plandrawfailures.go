@@ -2,7 +2,10 @@ package main
 
 import (
 	"fmt"
+	"slices"
 	"time"
+
+	"spillway/internal/profile"
 )
 
 // This file draws the failures, retries, classes and queues of a random profile.
@@ -52,7 +55,7 @@ func (d *drawing) drawRetries() {
 	}
 
 	attempts := oneOf(d, 3, 5, 8)
-	strategy := oneOf(d, "ttl-tiers", "ttl-tiers", "ttl-tiers", "message-ttl", "delayed-retry", "requeue", "sleep")
+	strategy := strategyOn(d.broker, oneOf(d, "ttl-tiers", "ttl-tiers", "ttl-tiers", "message-ttl", "delayed-retry", "requeue", "sleep"))
 	d.set(fmt.Sprintf("%d attempts by %s", attempts, strategy), "retry.attempts=%d; retry.unknown_attempts=2; topology.strategy=%s", attempts, strategy)
 	if strategy != "ttl-tiers" {
 		return
@@ -64,6 +67,11 @@ func (d *drawing) drawRetries() {
 		{"shards", "topology.shards=2; topology.dead_letter_strategy=at-most-once"},
 		{"maximum age", "retry.max_age=2s"},
 		{"retry budget", "retry.tokens={ratio: 0.2, floor: 2, over: " + oneOf(d, "park", "defer") + "}"},
+	}
+	if d.broker == profile.BrokerSQS { // it has none of the first three
+		variants = variants[3:]
+	} else if d.broker != profile.BrokerRabbitMQ {
+		variants = slices.Delete(variants, 2, 3)
 	}
 	variant := oneOf(d, variants...)
 	d.set(variant[0], "%s", variant[1])
@@ -77,7 +85,7 @@ func (d *drawing) drawClasses() {
 	_, service := d.drawService(d.work / 2)
 	words := "classes"
 	first := "service: " + service
-	if d.source.IntN(2) == 0 {
+	if d.source.IntN(2) == 0 && d.broker == profile.BrokerRabbitMQ {
 		words += " with a priority"
 		first += ", priority: 5"
 	}

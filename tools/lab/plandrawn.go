@@ -17,40 +17,64 @@ import (
 	"spillway/internal/profile"
 	"spillway/internal/result"
 	"spillway/tools/lab/evidence"
-	"spillway/tools/lab/runs"
 )
 
-const drawnProfiles = 40
+// The numbers of random profiles: on RabbitMQ, and on each other broker.
+const (
+	drawnProfiles      = 40
+	drawnOtherProfiles = 10
+)
 
 // checkRandomPlans generates random profiles from a seed, predicts their results, and runs each once.
 func checkRandomPlans(ctx context.Context, o options) (table string, complete bool, err error) {
 	seed := cmp.Or(o.seed, uint64(time.Now().Unix()))
-	all, err := pick(o, drawSettings(seed, drawnProfiles), func(s setting) string { return s.name })
-	if err != nil {
+	all := drawSettings(profile.BrokerRabbitMQ, seed, drawnProfiles)
+	for _, broker := range otherBrokers {
+		all = append(all, drawSettings(broker, seed, drawnOtherProfiles)...)
+	}
+	if all, err = pick(o, all, func(s setting) string { return s.name }); err != nil {
 		return "", false, err
 	}
 	fmt.Fprintln(os.Stderr, "seed", seed)
 	dir := cmp.Or(o.dir, filepath.Join(planDir, fmt.Sprint("drawn-", seed)))
-	c, err := calibratePlans(ctx, dir, drawnCalibrations())
+
+	var tables []string
+	for _, broker := range append([]string{profile.BrokerRabbitMQ}, otherBrokers...) {
+		own := slices.DeleteFunc(slices.Clone(all), func(s setting) bool { return s.broker() != broker })
+		if len(own) == 0 {
+			continue
+		}
+
+		results, err := predictAndRun(ctx, filepath.Join(dir, broker), own)
+		if err != nil {
+			return strings.Join(tables, "\n"), false, err
+		}
+		e := &results[0].Environment
+		caption := fmt.Sprintf("Measured on %s with %d CPUs, %s %s and PostgreSQL %s, with seed %d.",
+			results[0].Run.StartedAt.Format(time.DateOnly), e.Host.CPUs, e.Broker.Product, e.Broker.Version, e.Postgres.Version, seed)
+		tables = append(tables, drawnTable(os.Stderr, caption, own, results))
+	}
+	return strings.Join(tables, "\n"), o.only == nil, nil
+}
+
+// predictAndRun takes random profiles of one broker.
+func predictAndRun(ctx context.Context, dir string, all []setting) (results []*result.Result, err error) {
+	c, err := calibratePlans(ctx, dir, drawnCalibrations(all[0].broker()))
 	if err != nil {
-		return "", false, err
+		return nil, err
 	}
 	if err := predict(all, c); err != nil { // predict first, so that the runs cannot influence the predictions
-		return "", false, err
+		return nil, err
 	}
-	results := make([]*result.Result, len(all))
-	for i := range all {
-		p, err := all[i].profile()
-		if err == nil {
-			results[i], err = runs.Make(ctx, filepath.Join(dir, all[i].name), p)
-		}
+
+	for _, s := range all {
+		r, err := runSetting(ctx, filepath.Join(dir, s.name), s)
 		if err != nil {
-			return "", false, err
+			return nil, err
 		}
+		results = append(results, r)
 	}
-	e := &results[0].Environment
-	caption := fmt.Sprintf("%s, with seed %d.", measuredOn(results[0].Run.StartedAt, e.Host.CPUs, e.Broker.Version, e.Postgres.Version), seed)
-	return drawnTable(os.Stderr, caption, all, results), o.only == nil, nil
+	return results, nil
 }
 
 // A figure agrees with the run within drawnTolerance, or within an absolute difference.
@@ -144,6 +168,10 @@ func drawnTable(log io.Writer, caption string, all []setting, results []*result.
 
 	caption += fmt.Sprintf(" Cells are predicted / measured, for all messages.\nAgree: %d of %d. Far too optimistic, and not marked as uncertain: %d.",
 		agreeing, len(all), optimistic)
-	return evidence.Table(caption, lines) + fmt.Sprintf("%snine in ten agree: %s. None is far too optimistic: %s.\n",
-		evidence.TargetLine, grade(10*agreeing >= 9*len(all)), grade(optimistic == 0))
+	target, inTen := "nine", 9
+	if all[0].broker() != profile.BrokerRabbitMQ {
+		target, inTen = "eight", 8
+	}
+	return evidence.Table(caption, lines) + fmt.Sprintf("%s%s in ten agree: %s. None is far too optimistic: %s.\n",
+		evidence.TargetLine, target, grade(10*agreeing >= inTen*len(all)), grade(optimistic == 0))
 }

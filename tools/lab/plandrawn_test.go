@@ -17,7 +17,7 @@ import (
 
 // notDrawn matches the modelled keys that a random profile of the built-in workers cannot use.
 var notDrawn = regexp.MustCompile(strings.Join([]string{
-	`^broker$`, `^service\.count$`, // plans of the built-in workers are for RabbitMQ
+	`^service\.count$`,
 	`^topology\.consumer_timeout$`, // a plan that would reach it is missed by a formula; it is not simulated
 	`^load\.shape\[\]\.file$`,      // predictions refuse a replay
 	`\.dies$`,                      // predictions name it as ignored
@@ -44,13 +44,17 @@ func TestDrawSettings_drawsEveryModelledKey(t *testing.T) {
 	t.Parallel()
 	drawn := map[string]bool{}
 	listIndex := regexp.MustCompile(`\.\d+`)
-	for seed := range uint64(20) {
-		for _, s := range append(drawSettings(seed, drawnProfiles), drawnCalibrations()...) {
+	for seed := range uint64(32) {
+		broker := profile.BrokerRabbitMQ
+		if seed >= 20 {
+			broker = otherBrokers[seed%3]
+		}
+		for _, s := range append(drawSettings(broker, seed, drawnProfiles), drawnCalibrations(broker)...) {
 			p, err := s.profile()
 			if err != nil {
 				t.Fatalf("seed %d, %s: %v", seed, s.description, err)
 			}
-			if ignored := plan.IgnoredKeys(p, must.Get(drawnCalibrations()[0].profile())(t)); len(ignored) > 0 {
+			if ignored := plan.IgnoredKeys(p, must.Get(drawnCalibrations(broker)[0].profile())(t)); len(ignored) > 0 {
 				t.Fatalf("seed %d, %s: a prediction ignores %s", seed, s.description, ignored)
 			}
 			for _, change := range s.changes {
@@ -97,7 +101,7 @@ func TestDrawnTable_judgesEachFigureOfEachClass(t *testing.T) {
 		"six parked messages":    {plan.ParkedPath, plan.Measure{Value: 6}, "Agree: 0 of 1."},
 		"a drain that never was": {plan.DrainPath, plan.Measure{Value: 1}, "Agree: 0 of 1. Far too optimistic, and not marked as uncertain: 1."},
 	} {
-		s := drawnCalibrations()[0]
+		s := drawnCalibrations(profile.BrokerRabbitMQ)[0]
 		s.predicted = map[string]plan.Measure{plan.P99Path: {Value: 4}, classP99: {Value: 0.1}, plan.ParkedPath: {}}
 		s.predicted[row.path] = row.measure
 		var log strings.Builder

@@ -31,10 +31,14 @@ var (
 func TestPlanLaws(t *testing.T) {
 	t.Parallel()
 	for seed := *firstLawSeed; seed < *firstLawSeed+*lawSeeds; seed++ {
-		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
+		broker := profile.BrokerRabbitMQ
+		if seed%2 == 1 {
+			broker = otherBrokers[seed/2%3]
+		}
+		t.Run(fmt.Sprint("seed ", seed, " on ", broker), func(t *testing.T) {
 			t.Parallel()
 			source := rand.New(rand.NewPCG(seed, 134))
-			q := drawPlanQuestion(t, seed, source)
+			q := drawPlanQuestion(t, broker, seed, source)
 			answer := q.ask(t)
 
 			const beyondMargin = 1.25
@@ -104,11 +108,11 @@ func pathOf(class, path string) string {
 
 // drawPlanQuestion turns the load of a random profile into a request. Its limit lies between the figure of a plan without
 // an objective and that of many workers, mostly near the latter.
-func drawPlanQuestion(t *testing.T, seed uint64, source *rand.Rand) planQuestion {
+func drawPlanQuestion(t *testing.T, broker string, seed uint64, source *rand.Rand) planQuestion {
 	t.Helper()
-	drawn := drawSettings(seed/drawnProfiles, drawnProfiles)[seed%drawnProfiles]
+	drawn := drawSettings(broker, seed/drawnProfiles, drawnProfiles)[seed%drawnProfiles]
 	p := must.Get(drawn.profile())(t)
-	base := must.Get((&setting{changes: drawnChanges}).profile())(t)
+	base := must.Get((&setting{changes: changesOn(broker)}).profile())(t)
 	q := planQuestion{
 		description: drawn.description, profile: p, req: requestFor(p),
 		calibration: must.Get(builtin.Calibrate([]plan.Run{{Result: plantest.Measured("one"), Profile: base}}))(t),
@@ -187,7 +191,7 @@ func (a *planAnswer) String() string {
 // remedies returns the keys that a plan changes, besides the workers and what follows from them.
 func (a *planAnswer) remedies() (keys []string) {
 	for _, s := range a.Settings {
-		follows := slices.ContainsFunc([]string{".count", ".prefetch", ".ack_batch", ".window", ".max_age"}, func(end string) bool { return strings.HasSuffix(s.Path, end) })
+		follows := slices.ContainsFunc([]string{".count", ".prefetch", ".ack_batch", ".window", ".max_age", ".partitions"}, func(end string) bool { return strings.HasSuffix(s.Path, end) })
 		if s.Value != s.Current && !follows {
 			keys = append(keys, s.Path)
 		}

@@ -35,6 +35,15 @@ func (s *setting) hasOutage() bool {
 	return slices.ContainsFunc(s.changes, func(change string) bool { return strings.HasPrefix(change, "faults=") })
 }
 
+func (s *setting) broker() string {
+	for _, change := range s.changes {
+		if broker, isSet := strings.CutPrefix(change, "broker="); isSet {
+			return broker
+		}
+	}
+	return profile.BrokerRabbitMQ
+}
+
 func (s *setting) profile() (*profile.Profile, error) {
 	return runs.Profile(plannedProfile, slices.Concat(plannedChanges, s.changes)...)
 }

@@ -43,6 +43,7 @@ var wordings = []wording{
 	{"service.count", countWords("instance")},
 	{"workers.concurrency", amountWords("concurrency #", "concurrency 0")},
 	{"workers.prefetch", amountWords("prefetch #", "no prefetch limit")},
+	{"workers.poll.size", amountWords("rounds of #", "no rounds")},
 }
 
 var keyOfItem = regexp.MustCompile(`^(?:load\.(class)es|topology\.(queue)s)\.([^.]+)\.(.+)$`)

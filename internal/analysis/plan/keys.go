@@ -35,10 +35,12 @@ var treatments = map[treatment][]string{
 		"workers.rate_limit", "workers.pool_size", "workers.service", "workers.fail", "workers.breaker", "workers.batch",
 		"topology.strategy", "topology.shards", "topology.dead_letter_strategy", "topology.consumer_timeout", "topology.tiers",
 		"topology.jitter", "topology.time_scale", "topology.queues", "service.count",
+		"workers.poll", "kafka.partitions", "jetstream.max_ack_pending", "sqs.fixed_visibility",
 	},
 	irrelevant: {
 		"name", "description", "labels", "adapted", "fault_order", "thresholds", "expect", "sweep", "plan",
-		"kafka", "sqs", "jetstream", // plans are for RabbitMQ
+		"kafka.commit", "kafka.membership", // they matter after a crash
+		"sqs.redrive_policy", "jetstream.max_deliver", // they say who parks a message
 		"redrive", // happens after everything that is predicted
 		"topology.isolation", "topology.declare", "topology.management", "topology.prefix", "topology.parking_retention",
 		"workers.heartbeat", "workers.retry_publish_timeout",
@@ -48,12 +50,12 @@ var treatments = map[treatment][]string{
 		"load.count_min", "load.count_max", "load.aggregates", "load.schemas.v2",
 		"request", "message", "service", "setup", "workers.processes", "inbox.strategy", "inbox.batch", "inbox.events", "inbox.retention",
 		"topology.nodes", "topology.queue_type", "topology.subscriber", "topology.delivery_limit", "topology.delivery_limit_to",
-		"topology.return_via", "topology.park_via",
+		"topology.return_via", "topology.park_via", "kafka.replicas", "kafka.min_replicas",
 	},
 	unmodelled: {
 		"load.mode", "load.bad", "load.schemas.v3", "load.schemas.v3_type", "publish", "effect", "order", "inbox.initial_stock",
 		"workers.ack", "workers.fail.dies", "workers.adaptive", "workers.scale",
-		"topology.max_length", "topology.return_by", "topology.delayed_retry_type",
+		"topology.max_length", "topology.return_by", "topology.delayed_retry_type", "kafka.group", "kafka.retention", "jetstream.max_bytes",
 	},
 }
 

@@ -22,7 +22,7 @@ var (
 	ErrNoRun = errors.New("no result to plan from")
 
 	// ErrOtherBroker is returned for a broker other than RabbitMQ. Its text ends a sentence such as "run 17 was on ...".
-	ErrOtherBroker = errors.New("another broker, and plans model only RabbitMQ's retries; use `spillway search` to find the maximum rate or outage")
+	ErrOtherBroker = errors.New("another broker, and plans model a service's retries only on RabbitMQ; use `spillway search` to find the maximum rate or outage")
 )
 
 // Run is a result together with its profile.

@@ -39,6 +39,7 @@ func resourceKeys() []resource {
 		{"workers.concurrency", "fewer handlers"},
 		{"load.publishers", "fewer broker connections"},
 		{"workers.prefetch", prefetchSaves},
+		{"workers.poll.size", prefetchSaves},
 		{"load.confirm_window", "fewer unconfirmed messages to hold"},
 		{"workers.ack_batch", "fewer messages to redeliver after a crash"},
 		{"inbox.batch.size", "smaller transactions"},

@@ -49,6 +49,7 @@ var groups = []caseGroup{
 	{name: "consuming", change: func(s *topology.Settings) { s.DeliveryLimit = deliveryLimit }, cases: []testCase{
 		{"prefetch limits unacked deliveries", testPrefetch},
 		{"messages beyond one consumer's prefetch go to another", testCompetingConsumers},
+		{"a poll takes what is available, and nothing until the next", testPoll},
 		{"single and multiple acks", testAck},
 		{"reject and nack requeue and are counted", testDeliveryCounts},
 		{"unacked messages are requeued when the consumer closes", testRequeueOnClose},

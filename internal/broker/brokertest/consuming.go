@@ -37,6 +37,44 @@ func testCompetingConsumers(t testing.TB, r *run) {
 	second.ack(t, rest[19], true)
 }
 
+// testPoll allows a poll to return fewer messages than are available, as Amazon SQS and a Kafka fetch may.
+func testPoll(t testing.TB, r *run) {
+	const size, backlog = 4, 10
+	r.publishConfirmed(t, r.orders(backlog)...)
+	options := broker.ConsumerOptions{Queue: r.plan.Work, Tag: "poller", Prefetch: size, Polled: true}
+	c := &consumer{Consumer: must.Get(r.Driver(r.heartbeat).OpenConsumer(r.ctx, options.Tag, options))(t), ctx: r.ctx}
+	t.Cleanup(func() { closeConsumer(c) })
+	receiveRound := func() []*broker.Delivery {
+		first := c.receive(t, 1)
+		return append(first, c.receive(t, len(c.buffered))...)
+	}
+
+	largest := 0
+	for left := backlog; left > 0; {
+		r.awaitReady(t, r.plan.Work, left)
+		c.checkIdle(t)
+		c.Poll()
+		round := receiveRound()
+		c.ack(t, round[len(round)-1], true)
+		left -= len(round)
+		largest = max(largest, len(round))
+	}
+	if largest != size {
+		t.Errorf("the largest round has %d messages, want %d", largest, size)
+	}
+
+	c.Poll() // it waits for a message
+	r.publishConfirmed(t, r.order())
+	short := receiveRound()
+	r.publishConfirmed(t, r.order())
+	r.awaitReady(t, r.plan.Work, 1)
+	c.checkIdle(t)
+
+	c.ack(t, short[0], false)
+	c.Poll()
+	c.ack(t, receiveRound()[0], false)
+}
+
 func testAck(t testing.TB, r *run) {
 	messages := r.orders(6)
 	r.publishConfirmed(t, messages...)

@@ -38,6 +38,8 @@ type consumer struct {
 	outClosed   chan struct{}           // closed with out
 	wakeup      chan struct{}           // wakes run after a settlement; capacity 1
 
+	round round // unused unless the consumer is polled
+
 	advisories *advisories // nil unless the server enforces the delivery limit
 
 	pullMu    sync.Mutex // held during a pull request, and by Cancel
@@ -88,6 +90,10 @@ func (d *Driver) consume(ctx context.Context, conn *connection, o broker.Consume
 		wakeup: make(chan struct{}, 1), maxBatch: cmp.Or(info.Config.MaxRequestBatch, o.Prefetch), serverBackoff: len(info.Config.BackOff) > 0,
 	}
 	c.leader.name = leaderOf(info.Cluster)
+	if o.Polled { // one request brings a whole round
+		c.round.gate.IsPolled = true
+		c.prefetch = min(c.prefetch, c.maxBatch)
+	}
 	if info.Config.MaxDeliver > 0 {
 		if err := c.subscribeToAdvisories(ctx, api); err != nil {
 			return nil, err
@@ -107,6 +113,10 @@ func (c *consumer) pull() {
 	c.pullMu.Lock()
 	defer c.pullMu.Unlock()
 	if c.cancelled {
+		return
+	}
+	if c.round.gate.IsPolled {
+		c.pullRound()
 		return
 	}
 	for wanted := c.unsettled.reserve(); wanted > 0; wanted -= c.maxBatch {
@@ -161,6 +171,7 @@ func (c *consumer) deliverRemaining() {
 	for len(c.in) > 0 {
 		_ = c.deliver(<-c.in) // a deleted consumer is irrelevant after Cancel
 	}
+	c.send(c.round.take())
 	c.closeDeliveries()
 }
 
@@ -196,13 +207,21 @@ func (c *consumer) deliver(first *nats.Msg) (err error) {
 			break
 		}
 	}
-	if len(batch) > 0 {
-		select {
-		case c.out <- batch:
-		case <-c.conn.closed: // out fills up only with auto-ack, where the prefetch does not limit it
-		}
+	if c.round.gate.IsPolled {
+		batch = c.gather(batch)
 	}
+	c.send(batch)
 	return err
+}
+
+func (c *consumer) send(batch []*broker.Delivery) {
+	if len(batch) == 0 {
+		return
+	}
+	select {
+	case c.out <- batch:
+	case <-c.conn.closed: // out fills up only with auto-ack, where the prefetch does not limit it
+	}
 }
 
 // serverShutdown is the status description that a server sends shortly before it stops.
@@ -220,6 +239,10 @@ func (c *consumer) onStatus(m *nats.Msg) error {
 		return nil
 	case description == serverShutdown, status == statusNoResponders && c.conn.clustered():
 		c.leader.name = "" // not fatal: the status may concern another server of the cluster, and a new leader will follow
+		return nil
+	case c.round.gate.IsPolled && (status == statusNoMessages || status == statusTimeout): // the request of a round has ended
+		c.unreserve(c.prefetch)
+		c.wake()
 		return nil
 	case status == statusWrongPin: // another client is pinned, or none is
 		unfilled, err := strconv.Atoi(m.Header.Get(headerPending))

@@ -15,6 +15,8 @@ const (
 	statusNoMessage    = "404"
 	statusEndOfBatch   = "204"
 	statusBadRequest   = "400"
+	statusNoMessages   = "404" // a pull request with no_wait has got all that is available
+	statusTimeout      = "408" // a pull request has expired
 	statusWrongPin     = "423"
 	statusNoResponders = "503" // no subscriber on the subject
 )

@@ -33,6 +33,13 @@ func (u *unsettled) reserve() int {
 	return n
 }
 
+// awaitsMessages reports whether a pull request is pending.
+func (u *unsettled) awaitsMessages() bool {
+	u.mu.Lock()
+	defer u.mu.Unlock()
+	return u.requested > 0
+}
+
 // unreserve cancels reservations for messages that will not arrive, or arrived and are not held.
 func (u *unsettled) unreserve(n int) {
 	u.mu.Lock()

@@ -39,6 +39,7 @@ func (d *Driver) OpenConsumer(ctx context.Context, name string, o broker.Consume
 		return d.openShareConsumer(ctx, name, l, q, o)
 	}
 	c := &consumer{consumerBase: d.newConsumerBase(l, q, o), committing: make(chan struct{}, 1), state: newGroupState(o.Prefetch, q.DeliveryLimit())}
+	c.state.gate.IsPolled = o.Polled
 	if slices.Contains(l.workQueues(), q) {
 		c.state.omitMetadata = d.config.PlainCommits
 		if d.config.StaticMembers {
@@ -158,6 +159,12 @@ func (c *consumer) deliverDue() (next time.Time, pending bool) {
 	c.deliver(batch, c.Ack)
 	c.throttleFetches()
 	return next, pending
+}
+
+// Poll implements broker.Consumer. As in other clients, it takes records that were fetched in the background.
+func (c *consumer) Poll() {
+	c.state.gate.Open()
+	wake(c.wakeup)
 }
 
 // RaisePrefetch allows more unsettled deliveries. It implements broker.PrefetchRaiser.

@@ -13,6 +13,7 @@ type groupState struct {
 	prefetch      int
 	deliveryLimit int64 // redeliveries after which a message is parked, or topology.Unlimited
 	omitMetadata  bool  // commit without metadata
+	gate          broker.PollGate
 
 	partitions []*partition
 	open       broker.Unsettled[recordRef] // unsettled deliveries, including those from dropped partitions
@@ -79,6 +80,7 @@ func (g *groupState) takeDue(now time.Time) (deliveries []*broker.Delivery, over
 		d.Tag, d.ReceivedAt, d.DeliveryCount, d.Redelivered = g.open.Add(ref), now, r.redeliveries, r.redeliveries > 0
 		deliveries = append(deliveries, d)
 	}
+	g.gate.Pass(deliveries)
 	return deliveries, overLimit
 }
 
@@ -93,7 +95,7 @@ func (g *groupState) next() (first *partition, earliest time.Time, pending bool)
 	return first, earliest, pending
 }
 
-func (g *groupState) hasCapacity() bool { return g.open.Len() < g.prefetch }
+func (g *groupState) hasCapacity() bool { return g.open.Len() < g.prefetch && g.gate.IsOpen() }
 
 // nextDue returns the time at which the next record is due, or false if none is waiting or the
 // prefetch limit is reached.

@@ -40,6 +40,7 @@ func (d *Driver) openShareConsumer(ctx context.Context, name string, l *layout, 
 	s := &shareConsumer{
 		consumerBase: d.newConsumerBase(l, q, o), memberID: memberID(), leaders: map[int32]int32{}, leftGroup: make(chan struct{}), state: newShareState(o.Prefetch, q.DeliveryLimit()),
 	}
+	s.state.gate.IsPolled = o.Polled
 	s.heartbeatCtx, s.stopHeartbeat = context.WithCancel(s.conn.ctx)
 	if err := s.conn.open(ctx, name, kgo.ConnIdleTimeout(2*d.config.Lease+time.Minute), kgo.WithHooks(fetchThrottle{d.observed})); err != nil { // the connection must outlast idle periods, because closing it releases all record locks
 		return nil, err
@@ -183,7 +184,14 @@ func (s *shareConsumer) dispatch(acquired []*acquiredRecord) {
 	for _, rec := range copies {
 		s.republish(rec)
 	}
+	s.state.gate.Pass(batch)
 	s.deliver(batch, s.Ack)
+}
+
+// Poll implements broker.Consumer.
+func (s *shareConsumer) Poll() {
+	s.state.gate.Open()
+	wake(s.wakeup)
 }
 
 // Ack implements broker.Consumer. The acknowledgement is sent within milliseconds, or after the

@@ -16,6 +16,7 @@ import (
 type shareState struct {
 	prefetch      int
 	deliveryLimit int64 // redeliveries after which a message is parked, or topology.Unlimited
+	gate          broker.PollGate
 
 	open      broker.Unsettled[*acquiredRecord] // held by the worker
 	unsettled map[*acquiredRecord]struct{}      // all unsettled records, including those being copied or awaiting redelivery
@@ -64,7 +65,12 @@ func newShareState(prefetch int, limit int64) *shareState {
 }
 
 // capacity returns how many more deliveries the prefetch limit allows.
-func (s *shareState) capacity() int { return max(0, s.prefetch-s.open.Len()) }
+func (s *shareState) capacity() int {
+	if !s.gate.IsOpen() {
+		return 0
+	}
+	return max(0, s.prefetch-s.open.Len())
+}
 
 // held returns the number of a partition's records that the broker still considers acquired.
 func (s *shareState) held(partition int32) (n int64) {

@@ -52,16 +52,22 @@ func (d *Driver) OpenConsumer(ctx context.Context, name string, o broker.Consume
 		return nil, err
 	}
 	stop := context.AfterFunc(ctx, conn.abort)
-	c, libraryDeliveries, err := newConsumer(conn, o)
+	c, start, err := newConsumer(conn, o)
 	if err != nil || !stop() {
 		conn.abort()
 		return nil, channelError(fmt.Sprintf("consume queue %q", o.Queue), errors.Join(err, context.Cause(ctx)))
 	}
-	go c.run(libraryDeliveries)
+	start()
 	return c, nil
 }
 
-func newConsumer(conn *connection, o broker.ConsumerOptions) (*consumer, <-chan amqp.Delivery, error) {
+// newConsumer returns a consumer, and the function that starts its goroutines.
+func newConsumer(conn *connection, o broker.ConsumerOptions) (_ broker.Consumer, start func(), _ error) {
+	if o.Polled {
+		p, err := newPoller(conn, o)
+		return p, p.start, err
+	}
+
 	channel, err := conn.Channel()
 	if err != nil {
 		return nil, nil, err
@@ -78,7 +84,7 @@ func newConsumer(conn *connection, o broker.ConsumerOptions) (*consumer, <-chan 
 	}
 	c.channelNumber = conn.socket.setFastChannel(c)
 	libraryDeliveries, err := channel.Consume(o.Queue, o.Tag, o.AutoAck, false, false, false, nil)
-	return c, libraryDeliveries, err
+	return c, func() { go c.run(libraryDeliveries) }, err
 }
 
 // autoAckBuffer is the number of delivery batches buffered with auto-ack, where the broker sends a
@@ -173,6 +179,9 @@ func (c *consumer) end(err error) {
 
 // Deliveries implements broker.Consumer.
 func (c *consumer) Deliveries() <-chan []*broker.Delivery { return c.deliveries }
+
+// Poll implements broker.Consumer. A polled consumer is a poller.
+func (*consumer) Poll() {}
 
 // Ack implements broker.Consumer.
 func (c *consumer) Ack(tag uint64, multiple bool) error {

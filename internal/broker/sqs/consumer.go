@@ -71,6 +71,7 @@ func (d *Driver) OpenConsumer(ctx context.Context, name string, o broker.Consume
 		out: make(chan []*broker.Delivery, o.Prefetch), outClosed: make(chan struct{}),
 	}
 	c.deletes, c.parks, c.changes = newBatcher(maxConcurrentBatches, nil, c.delete), newBatcher(1, (*message).size, c.park), newBatcher(1, nil, c.sendVisibilityChanges)
+	c.gate.IsPolled = o.Polled
 	q.consumers.Add(1)
 	context.AfterFunc(c.ctx, c.stop)
 	c.start()
@@ -118,7 +119,7 @@ func (c *consumer) poll(extra bool) {
 			wait = pollWait
 		}
 		switch {
-		case received == maxBatch:
+		case received == maxBatch && !c.gate.IsPolled:
 			c.addPoller()
 		case extra && received < maxBatch/2:
 			return
@@ -185,6 +186,7 @@ func (c *consumer) deliver(messages []types.Message) {
 	if len(batch) == 0 {
 		return
 	}
+	c.gate.Pass(batch)
 	select {
 	case c.out <- batch:
 	case <-c.ctx.Done(): // out fills up only with auto-ack, where the prefetch does not limit it

@@ -26,6 +26,7 @@ func (m *message) size() int {
 type unsettled struct {
 	prefetch int
 	queue    *queue
+	gate     broker.PollGate
 
 	mu       sync.Mutex // guards the fields below
 	freed    *sync.Cond // signalled when capacity is freed or the consumer stops
@@ -44,7 +45,7 @@ func newUnsettled(prefetch int, q *queue) *unsettled {
 func (u *unsettled) reserve(limit int) int {
 	u.mu.Lock()
 	defer u.mu.Unlock()
-	for !u.stopped && u.open.Len()+u.reserved >= u.prefetch {
+	for !u.stopped && (u.open.Len()+u.reserved >= u.prefetch || !u.gate.IsOpen()) {
 		u.freed.Wait()
 	}
 	if u.stopped {
@@ -53,6 +54,14 @@ func (u *unsettled) reserve(limit int) int {
 	n := min(limit, u.prefetch-u.open.Len()-u.reserved)
 	u.reserved += n
 	return n
+}
+
+// Poll implements broker.Consumer.
+func (u *unsettled) Poll() {
+	u.mu.Lock()
+	defer u.mu.Unlock()
+	u.gate.Open()
+	u.freed.Broadcast()
 }
 
 // stop makes all pending and later calls of reserve return 0.

@@ -74,6 +74,7 @@ setup: {sql: [schema.sql, slow.sql]}`,
 		service: `{message: {routing_key: "{{class}}"}, service: {also: {reports: [env, QUEUE=reports, consumer]}}}`,
 	},
 	{name: "batches", keys: `workers: {batch: {size: 4, linger: 10ms, per_message: 20ms}}`},
+	{name: "rounds", keys: `workers: {poll: {size: 8}}`},
 	{name: "backlog", keys: `load: {backlog: 20}`},
 	{
 		name:    "fault",

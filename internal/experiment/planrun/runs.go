@@ -198,7 +198,7 @@ func newBase(first plan.Run, userSets []string) (*Base, error) {
 func impliedSets(saved *profile.Workers, set profile.Set) []string {
 	n, err := profile.Count.Parse(set.Value) // an error is reported by the profile's rules
 	if err == nil && (set.Path == "workers.concurrency" || set.Path == "workers.ack_batch") && n > float64(saved.Prefetch) {
-		return []string{"workers.prefetch=" + set.Value}
+		return []string{saved.PrefetchKey() + "=" + set.Value}
 	}
 	return nil
 }

@@ -104,7 +104,7 @@ func loadText(r *result.Result, p *profile.Profile) string {
 		return result.Joined("; ", load, result.QueuesText(p))
 	}
 	if !p.Service.Configured() {
-		return result.Joined("; ", load, result.Plural(p.Workers.Count, "worker")+", "+prefetchText(p.Workers.Prefetch))
+		return result.Joined("; ", load, result.Plural(p.Workers.Count, "worker")+", "+result.PrefetchText(&p.Workers))
 	}
 	instances := ""
 	prefetch := ""

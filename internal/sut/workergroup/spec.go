@@ -137,6 +137,7 @@ func NewService(cfg *WorkerConfig, deps Deps) (*Service, error) {
 		InPlace: cfg.Order.Policy == profile.OrderSharded, WaitLimits: workers.WaitLimits{Wait: cfg.Order.Wait, Ahead: int64(cfg.Order.Waiters)},
 		Quota: w.Service.Quota, InTransaction: w.Service.InTransaction,
 		Batch:     workers.Batch{Size: w.Batch.Size, Linger: w.Batch.Linger, PerMessage: w.Batch.PerMessage, Isolate: w.Batch.OnFailure == profile.FailEach},
+		Poll:      workers.Poll{Enabled: w.Polls(), MaxInterval: w.Poll.MaxInterval},
 		Bulkheads: cfg.Bulkheads, ReturnKeys: cfg.ReturnKeys,
 		Routes: cfg.Routes, AtPoint: deps.AtKillPoint, Observer: deps.Observer, Links: deps.Links, Breakers: deps.Breakers,
 	})

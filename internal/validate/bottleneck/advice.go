@@ -82,11 +82,18 @@ func (r *workerRun) sizeWorkersWith(service, transit float64) (a advice) {
 	} else if w.RateLimit > 0 {
 		a.raiseSetting("workers.rate_limit", int(w.RateLimit), rate)
 	}
-	if workers < float64(w.Count) {
-		workers = float64(a.raiseSetting("kafka.partitions", r.profile.Kafka.Partitions, float64(w.Count)))
+
+	concurrency := w.Concurrency
+	if w.Polls() {
+		workers = r.addPollingWorkers(&a, rate)
+	} else {
+		if workers < float64(w.Count) {
+			workers = float64(a.raiseSetting("kafka.partitions", r.profile.Kafka.Partitions, float64(w.Count)))
+		}
+		concurrency = a.raiseSetting("workers.concurrency", w.Concurrency, rate*service/workers)
+		a.raiseSetting("workers.prefetch", w.Prefetch, max(float64(concurrency), rate*(service+transit)/workers)*float64(max(1, w.Batch.Size)))
 	}
-	concurrency := a.raiseSetting("workers.concurrency", w.Concurrency, rate*service/workers)
-	a.raiseSetting("workers.prefetch", w.Prefetch, max(float64(concurrency), rate*(service+transit)/workers)*float64(max(1, w.Batch.Size)))
+
 	if !r.profile.NeedsDatabase() || r.profile.Inbox.Strategy == strategyBatch {
 		return a
 	}
@@ -96,7 +103,7 @@ func (r *workerRun) sizeWorkersWith(service, transit float64) (a advice) {
 	switch {
 	case w.PoolSize > 0:
 		a.raiseSetting("workers.pool_size", w.PoolSize, connections)
-	case concurrency > w.Concurrency && workers*float64(concurrency) > limit: // by default each handler has a connection
+	case workers*float64(concurrency) > max(limit, float64(r.profile.TotalHandlers())): // by default each handler has a connection
 		a.addSetting("workers.pool_size", int(max(1, limit/processes)))
 	}
 	return a
@@ -113,7 +120,7 @@ func (r *workerRun) connectionLimit() float64 {
 }
 
 func (r *workerRun) lowerPrefetch(n int) (a advice) {
-	a.addSetting("workers.prefetch", n)
+	a.addSetting(r.profile.Workers.PrefetchKey(), n)
 	if r.profile.Workers.AckBatch > n {
 		a.addSetting("workers.ack_batch", n)
 	}

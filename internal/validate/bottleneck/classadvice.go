@@ -33,7 +33,7 @@ func (c *classRun) adviseAgainstOthers(ahead []*classRun) advice {
 	case !hasPriorities && c.profile.Service.Configured():
 		return advice{text: "This broker has no priorities, so it needs more capacity or a queue of its own.", set: c.result.Bottleneck.Set}
 	case !hasPriorities:
-		return advice{text: "It needs more capacity, since priorities and several queues need RabbitMQ.", set: c.result.Bottleneck.Set}
+		return advice{text: "This broker has no priorities, so it needs more capacity or a queue of its own; measure that as a profile of its own.", set: c.result.Bottleneck.Set}
 	case slices.ContainsFunc(holders, c.isHeldUpByOneAttemptOf):
 		return c.adviseAgainstLongAttempts(holders)
 	default:

@@ -46,7 +46,7 @@ func TestFind_savedRuns(t *testing.T) {
 		{run: "dead-receiver", class: "healthy", name: "other-classes", set: "workers.concurrency=6 workers.prefetch=6", evidence: "behind dead, which took 78 %"},
 		{run: "dead-receiver", class: "dead", name: "none"},
 		{run: "long-and-short", class: "ingest", name: "other-classes", set: "topology.queues=[{name: slow, classes: [render]}, {name: fast}]"},
-		{run: "long-and-short-sqs", class: "ingest", name: "other-classes", set: "workers.concurrency=2 workers.prefetch=2", advice: "need RabbitMQ"},
+		{run: "long-and-short-sqs", class: "ingest", name: "other-classes", set: "workers.concurrency=2 workers.prefetch=2", advice: "a profile of its own"},
 		{run: "tenants", class: "quiet-a", name: "other-classes", set: bothTenants, evidence: "behind noisy, which"},
 		{run: "tenants", class: "quiet-b", name: "other-classes", set: bothTenants, evidence: "behind noisy, which"},
 

@@ -21,14 +21,15 @@ var workerRules = []rule[*workerRun]{
 	sleepingRetries,
 	workersMaxUnacked,
 	orRetries(smallBatches),
-	orRetries(prefetchTooLow),
+	orRetries(idleInRounds),
+	withoutRounds(orRetries(prefetchTooLow)),
 	prefetchHidesBacklog,
 	orRetries(distantDatabase),
 	orRetries(adaptiveLimit),
 	orRetries(workersFewPartitions),
 	orRetries(handlerConcurrency),
 	awaitingAdmission,
-	prefetchTooHigh,
+	withoutRounds(prefetchTooHigh),
 }
 
 // rateLimit applies if handlers wait for the rate limit. That wait is measured together with those for the breaker and

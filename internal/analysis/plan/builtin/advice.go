@@ -20,7 +20,7 @@ import (
 func Advise(run plan.Run) *result.Advice {
 	r := run.Result
 	objectives, missed, unpredicted := objectivesOf(run)
-	hasProblem := len(missed)+len(unpredicted) > 0 || plan.Exhausted(r) > 0 || r.BottleneckToMend().Identified()
+	hasProblem := len(missed)+len(unpredicted) > 0 || plan.Exhausted(r) > 0 || r.BottleneckToMend().Identified() || r.HasFinding(result.CodeConsumerTimeout)
 	if !r.Measured() || r.BrokeGuarantee() || !hasProblem {
 		return nil
 	}
@@ -59,6 +59,8 @@ func objectivesOf(run plan.Run) (objectives []profile.Threshold, missed, unpredi
 	return objectives, missed, unpredicted
 }
 
+const queuedPath = "messages.queued_at_end"
+
 // figuresInQuestion returns the paths of the figures that the advice is to improve.
 func figuresInQuestion(r *result.Result, missed []string) []string {
 	paths := slices.Clone(missed)
@@ -69,6 +71,8 @@ func figuresInQuestion(r *result.Result, missed []string) []string {
 	switch {
 	case len(paths) > 0:
 		return paths
+	case r.Messages.QueuedAtEnd > 0 && r.HasFinding(result.CodeConsumerTimeout): // its latencies are those of a few messages
+		return []string{queuedPath}
 	case r.Backlog != nil:
 		return []string{plan.DrainPath}
 	default:
@@ -77,7 +81,7 @@ func figuresInQuestion(r *result.Result, missed []string) []string {
 }
 
 var (
-	errNotBuiltin   = errors.New("only the built-in workers on RabbitMQ can be simulated")
+	errNotBuiltin   = errors.New("only the built-in workers can be simulated")
 	errNothingFound = errors.New("the simulation found no setting that is enough")
 	errOnlyRunMiss  = errors.New("the simulation sees no problem that a setting would mend")
 )
@@ -116,7 +120,7 @@ func addChanges(advice *result.Advice, run plan.Run, objectives []profile.Thresh
 // reproduce returns the question of a run, and the simulation of that run if it can be trusted.
 func reproduce(run plan.Run, objectives []profile.Threshold, paths []string) (*question, *result.Result, error) {
 	p := run.Profile
-	if p.Service.Configured() || p.Broker != profile.BrokerRabbitMQ {
+	if p.Service.Configured() {
 		return nil, nil, errNotBuiltin
 	}
 	if limit := run.Result.Bottleneck; isOutsideModel(limit, p) {

@@ -40,6 +40,9 @@ func describeChange(c *change, run, before *result.Result, paths []string) *resu
 	if len(m.profile.Load.Classes) == 0 {
 		others = append(others, plan.P99Path)
 	}
+	if slices.Contains(paths, queuedPath) { // the run's figures leave those messages out
+		others = nil
+	}
 	for _, path := range others {
 		if figure := figureAt(path); figure.IsWorse && !slices.Contains(paths, path) {
 			described.Figures = append(described.Figures, figure)
@@ -98,6 +101,12 @@ func settingText(s *setting) string {
 		return "a concurrency of " + s.Value
 	case prefetchKey:
 		return "a prefetch of " + s.Value
+	case profile.PollSizeKey:
+		return "rounds of " + s.Value
+	case partitionsKey:
+		return result.Plural(n, "partition")
+	case maxAckPendingKey:
+		return "a MaxAckPending of " + s.Value
 	case poolKey:
 		return "a pool of " + s.Value
 	case lingerKey:

@@ -158,7 +158,7 @@ const steadyStateFactor = 3
 
 // steadyState returns the longest retry delay that a simulation of a constant rate should have, and how long the retries
 // then take to build up. Both are 0 if there are hardly any retries. maxDelay is 0 if the delays cannot be shortened,
-// since they block a handler or each other.
+// since they block a handler, each other or new deliveries.
 func (m *model) steadyState() (maxDelay, buildUp time.Duration) {
 	const delayInCalls = 10          // the jitter of a delay then spans several calls
 	const minDelay = 2 * time.Second // a quota refills in half of that
@@ -169,7 +169,7 @@ func (m *model) steadyState() (maxDelay, buildUp time.Duration) {
 	}
 
 	limit := maxLoadDuration
-	if topology.Strategy != profile.StrategySleep && topology.Strategy != profile.StrategyMessageTTL {
+	if topology.Strategy != profile.StrategySleep && topology.Strategy != profile.StrategyMessageTTL && !holdsRetriesUnacked(m.profile) {
 		maxDelay = max(minDelay, seconds(delayInCalls*m.handlerSeconds()))
 		limit = maxDelay
 	}
@@ -191,7 +191,11 @@ func (m *model) sleepSeconds() float64 {
 	if m.profile.Topology.Strategy != profile.StrategySleep {
 		return 0
 	}
+	return m.retryDelaySeconds()
+}
 
+// retryDelaySeconds returns the mean retry delay that follows an attempt, outside an outage.
+func (m *model) retryDelaySeconds() float64 {
 	perMessage := meanOverClasses(m.profile, func(class *profile.Workers) (sum float64) {
 		for failures := 1; failures < m.profile.AttemptsInEffect(); failures++ {
 			sum += math.Pow(class.Fail.Transient, float64(failures)) * m.retryDelay(failures).Seconds()

@@ -65,9 +65,6 @@ func Calibrate(runs []plan.Run) (*Calibration, error) {
 		if r.Profile.Service.Configured() {
 			return nil, fmt.Errorf("%w: run %s measured %w", plan.ErrNoRun, id, errOwnService)
 		}
-		if r.Profile.Broker != profile.BrokerRabbitMQ {
-			return nil, fmt.Errorf("%w: run %s was on %w", plan.ErrNoRun, id, plan.ErrOtherBroker)
-		}
 		if why := c.exclusionReason(r); why != "" {
 			c.Excluded = append(c.Excluded, id+": "+why)
 			continue

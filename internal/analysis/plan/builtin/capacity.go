@@ -13,12 +13,22 @@ import (
 
 // bound is one limit on the attempts per second of a queue.
 type bound struct {
-	name        string
-	whenReached string // what happens at the limit, for Plan.Limits; "" if the bound is not listed there
-	rate        float64
-	stage       sim.Stage // where messages wait at the limit
-	item        int       // of topology.queues, for a limit of one
-	isQuota     bool
+	name         string
+	whenReached  string // what happens at the limit, for Plan.Limits; "" if the bound is not listed there
+	rate         float64
+	stage        sim.Stage // where messages wait at the limit
+	item         int       // of topology.queues, for a limit of one
+	isQuota      bool
+	isMaxUnacked bool
+}
+
+// cause returns the cause of a miss at the limit.
+func (b *bound) cause() cause {
+	c := causeAt(b.stage, b.item)
+	if b.isMaxUnacked {
+		c.atMaxUnacked = 1
+	}
+	return c
 }
 
 // throughputBounds returns the throughput limits imposed by the settings and the servers.
@@ -52,6 +62,12 @@ func (m *model) sharedBounds() (bounds []bound) {
 	}
 	if slots := float64(workers.Service.Slots); slots > 0 && meanWorkTime(p) > 0 {
 		addCalls("workers.service.slots", slots, slots/meanWorkTime(p), bound{whenReached: "the dependency that handlers call is saturated", stage: sim.AtSlots})
+	}
+	if limit := p.JetStream.MaxAckPending; limit > 0 {
+		bounds = append(bounds, bound{
+			name: fmt.Sprint(maxAckPendingKey, "=", limit), whenReached: maxAckPendingKey + " is reached",
+			rate: float64(limit) / m.unackedSeconds(), stage: sim.InQueue, isMaxUnacked: true,
+		})
 	}
 
 	if workers.Service.InTransaction {
@@ -106,12 +122,24 @@ func (m *model) workerBound() bound {
 func (m *model) boundOfOneQueue(handlers, allHandlers, prefetchPath string) bound {
 	workers := &m.profile.Workers
 	busy := m.handlerSeconds() + m.sleepSeconds()
-	handlerRate := float64(m.profile.TotalHandlers()) * messagesPerCall(m.profile) / busy
+	count := effectiveWorkers(m.profile)
+	if count < float64(workers.Count) {
+		handlers += fmt.Sprintf(" on %d partitions", partitionsOf(m.profile))
+		allHandlers = "the handlers with the most partitions"
+	}
+	if workers.Polls() {
+		return bound{
+			name: fmt.Sprintf("%s in rounds of %d", handlers, workers.Poll.Size), whenReached: "all rounds are full",
+			rate: count * float64(workers.Prefetch) / m.roundSeconds(), stage: sim.InQueue,
+		}
+	}
+
+	handlerRate := count * float64(workers.Concurrency) * messagesPerCall(m.profile) / busy
 	idle := m.refillSeconds()
 	if workers.Prefetch < workers.Batch.Size { // no batch can fill
 		idle += workers.Batch.Linger.Seconds()
 	}
-	if prefetchRate := float64(workers.Count*workers.Prefetch) / (busy + idle); prefetchRate < handlerRate {
+	if prefetchRate := count * float64(workers.Prefetch) / (busy + idle); prefetchRate < handlerRate {
 		// A negligible idle time lowers the rate too, but is not blamed on the prefetch.
 		if idle > idleShare*m.handlerSeconds() || workers.Prefetch < workers.Concurrency*workers.Batch.Size {
 			name := fmt.Sprintf("%s=%d", prefetchPath, workers.Prefetch)
@@ -129,10 +157,11 @@ const idleShare = 0.05
 // refillSeconds returns the mean time from the end of a handler until its ack has made the broker
 // deliver the next message.
 func (m *model) refillSeconds() float64 {
+	roundTrip := m.calibration.ackRoundTrip(m.profile)
 	if m.profile.Workers.AckBatch == 1 {
-		return m.calibration.Confirm.Seconds()
+		return roundTrip.Seconds()
 	}
-	return (m.calibration.Confirm + m.profile.Workers.AckInterval/2).Seconds()
+	return (roundTrip + m.profile.Workers.AckInterval/2).Seconds()
 }
 
 // tightestBound returns the lowest of the bounds.

@@ -141,9 +141,19 @@ func placeText(m *model, f *Forecast, e evidence, stage sim.Stage) string {
 		if open := f.FirstRun.BreakerOpen.Seconds(); open > e.age/2 && e.at[sim.InOutage] == 0 {
 			return "in the work queue, while the breaker is open"
 		}
+		if e.atMaxUnacked > 0.5 {
+			return fmt.Sprintf("in the work queue, while %s=%d is reached", maxAckPendingKey, p.JetStream.MaxAckPending)
+		}
+		if p.Workers.Polls() {
+			return "in the work queue, until a worker has finished its round"
+		}
 		return "in the work queue, " + cmp.Or(holderText(m, e, e.rival, "holds the handlers"), "while all handlers are busy")
 	case sim.InWorker:
-		return result.Joined(", ", fmt.Sprintf("in the prefetch of %d", workersOf(p, e.item).Prefetch), holderText(m, e, e.rival, "holds the handlers"))
+		place := "in the prefetch of"
+		if p.Workers.Polls() {
+			place = "in its round of up to"
+		}
+		return result.Joined(", ", fmt.Sprint(place, " ", workersOf(p, e.item).Prefetch), holderText(m, e, e.rival, "holds the handlers"))
 	case sim.InLinger:
 		return "until its batch is due, with " + lingerKey + "=" + p.Workers.Batch.Linger.String()
 	case sim.InCall:

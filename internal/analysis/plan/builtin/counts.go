@@ -200,7 +200,7 @@ func (q *question) sizeRange(d design, how speed) (least, most, isCutShort []int
 
 		least = append(least, min(needed, highest))
 		most = append(most, min(useful, highest))
-		if useful > highest && highest == q.maxWorkers() {
+		if useful > highest && highest == q.mostUsefulWorkers(&d) {
 			isCutShort = append(isCutShort, i)
 		}
 	}
@@ -216,10 +216,11 @@ func (q *question) sizeLimits(d *design, item int) (lowest, highest int) {
 	case q.fixes(item, countKey):
 		return original.Count, original.Count
 	case q.keepsWorkers() && !q.isNewQueue(item):
-		return max(original.Count, q.minWorkers()), q.maxWorkers()
+		lowest = max(original.Count, q.minWorkers())
 	default:
-		return q.minWorkers(), q.maxWorkers()
+		lowest = q.minWorkers()
 	}
+	return lowest, max(lowest, q.mostUsefulWorkers(d))
 }
 
 // workersForLoad returns the workers that an item needs for its rate and its backlogs.

@@ -36,6 +36,10 @@ type design struct {
 	pool        int
 	linger      *time.Duration
 
+	roundSize      int
+	addsPartitions bool // kafka.partitions are raised to a multiple of the workers
+	maxAckPending  int
+
 	concurrency []int // by item
 	// sizesConcurrency has the items whose size is their concurrency instead. They have as few workers as they may.
 	sizesConcurrency []int
@@ -77,6 +81,10 @@ func (q *question) firstDesign() design {
 // withFittedPrefetch returns a design whose prefetch suits its handlers. A larger one keeps fast handlers busy. With slow
 // ones it only makes messages wait behind a slow job.
 func (q *question) withFittedPrefetch(d design) design {
+	if q.original.Workers.Polls() {
+		return d
+	}
+
 	d.keepsPrefetch = false
 	for i, item := range q.configure(d, q.sizesOfOne()).byQueue() {
 		if !q.fixes(i, prefetchKey) && item.refillSeconds() > idleShare*item.handlerSeconds() {
@@ -116,7 +124,9 @@ func (q *question) configure(d design, sizes []int) *candidate {
 	c := &candidate{model: q.current.clone(), question: q, design: d, sizes: slices.Clone(sizes)}
 	c.applyRetries()
 	c.applyCalls()
+	c.applyRounds()
 	c.applyWorkers()
+	c.applyBroker()
 
 	c.fitPool()
 	c.fitBreakerWindow()

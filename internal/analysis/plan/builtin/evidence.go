@@ -23,11 +23,12 @@ type cause struct {
 	handlers sim.Spent // the shares of the time of all handlers of the item
 	rival    int       // the class that takes the most of that time; it may be this one
 
-	outage      float64 // seconds for which none of its attempts can succeed
-	overQuota   bool    // the quota has refused calls
-	agesOut     bool    // messages were parked for retry.max_age
-	isPoisoned  bool    // permanent failures fail whole batches
-	isByFormula bool
+	outage       float64 // seconds for which none of its attempts can succeed
+	atMaxUnacked float64 // see sim.Result.ShareAtMaxUnacked
+	overQuota    bool    // the quota has refused calls
+	agesOut      bool    // messages were parked for retry.max_age
+	isPoisoned   bool    // permanent failures fail whole batches
+	isByFormula  bool
 }
 
 // causeAt returns the cause of a miss by formula.
@@ -108,7 +109,7 @@ func causeOf(m *model, f *Forecast, miss *miss, class int) cause {
 	c := cause{
 		class: class, item: max(0, items[class]), rival: class,
 		overQuota: f.FirstRun.OverQuota > 0, agesOut: f.Result.Messages.ParkedByReason["age-exhausted"] > 0,
-		isPoisoned: miss.kind == parksValid && hasPoisonedBatches(m.profile),
+		isPoisoned: miss.kind == parksValid && hasPoisonedBatches(m.profile), atMaxUnacked: f.FirstRun.ShareAtMaxUnacked(),
 	}
 
 	if m.outageStops(miss.class) {

@@ -41,6 +41,7 @@ func (pl *planner) fillPlan() error {
 
 	pl.addCertainty(pl.forecast, disagreements)
 	pl.addAlarms()
+	pl.noteOwnQueue()
 	pl.addAlternative()
 	pl.addVariants()
 	return errors.Join(pl.addScenario(), pl.addLimits(), pl.addDay(), pl.addDrainTable(), pl.addOffer(), pl.search.judge.err)
@@ -73,8 +74,12 @@ func (pl *planner) pessimisticFigures() (plan.Figures, error) {
 	return slow.simulatedFigures(f), nil
 }
 
-// diskBytes returns the disk space for one replica of a backlog: its messages, and each broker's write-ahead log.
+// diskBytes returns the disk space for one replica of a backlog: its messages, and each broker's write-ahead log. Those are
+// known only for RabbitMQ.
 func (m *model) diskBytes(backlog float64) *float64 {
+	if m.profile.Broker != profile.BrokerRabbitMQ {
+		return nil
+	}
 	return result.Number(backlog*float64(m.req.Size+plan.MessageOverheadBytes) + float64(m.stacks)*plan.BrokerLogBytes)
 }
 
@@ -246,11 +251,14 @@ func outageFormulaFigures(m *model) plan.Figures {
 }
 
 // formulasApply reports whether the formulas describe the request. They assume a constant rate of one kind of message,
-// and handlers that take one at a time from one queue, without a quota or a lock. They also assume that an outage only delays messages: every call fails, none hangs, and no message is parked.
+// and handlers that take one at a time from one queue, without a quota, a lock or rounds.
+// They also assume that an outage only delays messages: every call fails, none hangs, and no message is parked.
 func formulasApply(m *model, f *Forecast) bool {
 	workers := &m.profile.Workers
 	hasPlainCalls := workers.Batch.Size == 0 && workers.Service.Quota == 0 && !workers.Service.InTransaction
-	if trafficVaries(&m.req) || len(m.profile.Load.Classes) > 0 || hasQueues(m.profile) || !hasPlainCalls {
+	hasOneQueue := !hasQueues(m.profile) && partitionsOf(m.profile) <= 1
+	deliversFreely := !workers.Polls() && m.profile.JetStream.MaxAckPending == 0
+	if trafficVaries(&m.req) || len(m.profile.Load.Classes) > 0 || !hasOneQueue || !hasPlainCalls || !deliversFreely {
 		return false
 	}
 	outageOnlyDelays := m.outageFailsEveryCall() && !holdsCalls(&m.req) && m.parkedByOutage(f) == 0
@@ -266,7 +274,7 @@ func (m *model) maxFailureRate() float64 {
 // maxDeadLetterRate returns the maximum messages per second that one retry tier can dead-letter. Only at-least-once
 // dead-lettering has a limit, since it waits for confirms.
 func (m *model) maxDeadLetterRate() float64 {
-	if m.profile.Topology.DeadLetterStrategy != "at-least-once" {
+	if m.profile.Broker != profile.BrokerRabbitMQ || m.profile.Topology.DeadLetterStrategy != "at-least-once" {
 		return math.Inf(1)
 	}
 	queues := max(1, m.profile.Topology.Shards) * len(m.profile.Topology.Delays(0)) // one per shard and jittered delay

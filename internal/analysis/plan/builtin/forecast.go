@@ -134,8 +134,8 @@ func (how simulator) once(p *profile.Profile, c *Calibration, replicate int, eve
 	if p.Service.Configured() {
 		return nil, fmt.Errorf("profile %s %w: it is for %w", p.Name, plan.ErrRequest, errOwnService)
 	}
-	if p.Broker != profile.BrokerRabbitMQ {
-		return nil, otherBrokerError(p)
+	if err := c.checkBroker(p); err != nil {
+		return nil, err
 	}
 	s, err := systemOf(p, c.forNetwork(p))
 	if err != nil {

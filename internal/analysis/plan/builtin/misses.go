@@ -1,7 +1,6 @@
 package builtin
 
 import (
-	"cmp"
 	"fmt"
 	"math"
 	"slices"
@@ -118,6 +117,7 @@ func missesBySimulation(m *model, f *Forecast) []miss {
 		misses = append(misses, missedDrain(m.outageDrain(f), m.req.Within)...)
 	}
 	misses = append(misses, missesByParking(m, f)...)
+	misses = append(misses, missedByOverdue(m, f)...)
 
 	end := levelsAt(f.FirstRun, f.loadEnd())
 	switch queued := f.Result.Messages.QueuedAtEnd; {
@@ -226,7 +226,7 @@ func missesByFormula(m *model) (misses []miss) {
 			how = "too fast in the peak"
 		}
 		text := fmt.Sprintf("the queue grows %s: the limit of %s is %s", how, b.name, format.Rate(m.totalQueues()*b.rate/m.attemptRate(1)))
-		misses = append(misses, impliedMiss(overloaded, m.attemptRate(load.Rate)/b.rate, 1, text, causeAt(b.stage, b.item)))
+		misses = append(misses, impliedMiss(overloaded, m.attemptRate(load.Rate)/b.rate, 1, text, b.cause()))
 	}
 
 	if limit := m.calibration.maxPublishRate(m.profile); load.Rate >= limit {
@@ -235,14 +235,7 @@ func missesByFormula(m *model) (misses []miss) {
 		misses = append(misses, impliedMiss(publishersBehind, load.Rate, limit, text, causeAt(sim.InPublisher, 0)))
 	}
 
-	timeout := cmp.Or(m.profile.Topology.ConsumerTimeout, defaultConsumerTimeout).Seconds()
-	for i, q := range m.byQueue() {
-		if held := longestUnacked(q, timeout); held >= timeout {
-			text := fmt.Sprintf("a delivery can stay unacked for %s with %s=%d, and the consumer timeout is %s",
-				result.DurationText(held), keyOfItem(m.profile, i, prefetchKey), q.profile.Workers.Prefetch, result.DurationText(timeout))
-			misses = append(misses, impliedMiss(consumerTimeout, held, timeout, text, causeAt(sim.InWorker, i)))
-		}
-	}
+	misses = append(misses, missedHoldLimit(m)...)
 
 	if free := m.calibration.freeConnections(); m.profile.NeedsDatabase() && free > 0 && m.databaseConnections() > free {
 		text := fmt.Sprintf("handlers open %d database connections, too many for max_connections=%d: lower workers.pool_size",
@@ -250,23 +243,4 @@ func missesByFormula(m *model) (misses []miss) {
 		misses = append(misses, impliedMiss(tooManyConnections, float64(m.databaseConnections()), float64(free), text, causeAt(sim.AtPool, 0)))
 	}
 	return misses
-}
-
-// defaultConsumerTimeout is RabbitMQ's default consumer_timeout.
-const defaultConsumerTimeout = 30 * time.Minute
-
-// longestUnacked estimates how many seconds a delivery stays unacked when the prefetch buffer is
-// full: the wait in the buffer plus a slow handler. It returns 0 if that cannot reach a limit.
-func longestUnacked(m *model, limit float64) float64 {
-	workers := &m.profile.Workers
-	waiting := max(0, float64(workers.Count*workers.Prefetch)/m.attemptCapacity()-m.handlerSeconds())
-	if waiting+workers.HandlerTimeout.Seconds() < limit {
-		return 0
-	}
-
-	times, err := handlerTimes(m)
-	if err != nil {
-		return 0 // the simulation reports the error
-	}
-	return waiting + min(slices.Max(times), workers.HandlerTimeout).Seconds()
 }

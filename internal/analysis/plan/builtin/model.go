@@ -14,13 +14,14 @@ type model struct {
 	workload        *plan.Workload
 	stacks          int // broker and database pairs that share the load
 	calibration     *Calibration
-	slowCalibration *Calibration     // calibration, slowed by the margin
-	profile         *profile.Profile // the settings and the load of one queue
-	calls           callTimes        // shared by all copies, which one goroutine uses
-	backlogFactor   float64          // by which the capacity must exceed the load's rate, for the backlog of a peak
-	margin          float64          // by which the pessimistic case is slower
-	run             *asRun           // nil unless it has the load of a run
-	hopeless        []bool           // by class: none of its calls can succeed, at the measured speed
+	slowCalibration *Calibration          // calibration, slowed by the margin
+	profile         *profile.Profile      // the settings and the load of one queue
+	calls           callTimes             // shared by all copies, which one goroutine uses
+	rounds          map[roundKind]float64 // the results of callsPerRound, shared in the same way
+	backlogFactor   float64               // by which the capacity must exceed the load's rate, for the backlog of a peak
+	margin          float64               // by which the pessimistic case is slower
+	run             *asRun                // nil unless it has the load of a run
+	hopeless        []bool                // by class: none of its calls can succeed, at the measured speed
 }
 
 func newModel(req plan.Request, p *profile.Profile, c *Calibration, margin float64) *model {
@@ -34,6 +35,7 @@ func newModel(req plan.Request, p *profile.Profile, c *Calibration, margin float
 		margin:          margin,
 		profile:         new(*p),
 		calls:           callTimes{},
+		rounds:          map[roundKind]float64{},
 		hopeless:        hopelessClasses(p),
 	}
 }

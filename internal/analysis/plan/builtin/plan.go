@@ -55,7 +55,7 @@ type planner struct {
 // run. Errors wrap ErrRequest, ErrNoMetric or a simulation error. Objectives that cannot be met are
 // not an error.
 func Build(req plan.Request, p *profile.Profile, c *Calibration) (*plan.Plan, error) {
-	if err := CheckRequest(&req, p); err != nil {
+	if err := cmp.Or(CheckRequest(&req, p), c.checkBroker(p)); err != nil {
 		return nil, err
 	}
 	if c.MaxRate == 0 {

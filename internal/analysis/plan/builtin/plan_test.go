@@ -224,18 +224,3 @@ func TestABacklogOnDiskHasTheLogBesideIt(t *testing.T) {
 }
 
 // A plan checks its request before it makes a run.
-func TestCheckRequest_refusesOtherBrokers(t *testing.T) {
-	t.Parallel()
-	for broker, want := range map[string]error{
-		profile.BrokerRabbitMQ:  nil,
-		profile.BrokerJetStream: plan.ErrOtherBroker,
-		profile.BrokerKafka:     plan.ErrOtherBroker,
-		profile.BrokerSQS:       plan.ErrOtherBroker,
-	} {
-		p := settings(t)
-		p.Broker = broker
-		if err := builtin.CheckRequest(&plan.Request{Rate: 100, Stacks: 1, Queues: 1}, p); !errors.Is(err, want) {
-			t.Errorf("%s: got %v, want %v", broker, err, want)
-		}
-	}
-}

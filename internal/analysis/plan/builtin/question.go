@@ -169,9 +169,9 @@ func (q *question) maxConcurrency(item int) int {
 	switch {
 	case q.original.Sharded(): // more handlers would reorder a shard's messages
 		return original.Concurrency
-	case q.fixes(item, prefetchKey): // further handlers would never get a message
+	case q.fixes(item, original.PrefetchKey()): // further handlers would never get a message
 		return original.Prefetch
 	default:
-		return plan.MaximumOf(concurrencyKey)
+		return min(plan.MaximumOf(concurrencyKey), q.original.MaxPrefetch())
 	}
 }

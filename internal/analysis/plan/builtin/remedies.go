@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"spillway/internal/analysis/plan/sim"
+	"spillway/internal/profile"
 )
 
 // usage says when a plan takes a remedy.
@@ -43,6 +44,7 @@ type attempt struct {
 func remedyTable() []*remedy {
 	return []*remedy{
 		{name: "a smaller prefetch", keys: []string{prefetchKey}, isCalledFor: waitsIn(sim.InWorker), values: smallerPrefetch},
+		{name: "smaller rounds", keys: []string{profile.PollSizeKey}, isCalledFor: waitsIn(sim.InWorker), values: smallerRounds},
 		{name: "more attempts", keys: []string{attemptsKey}, isCalledFor: runsOutOfAttempts, values: moreAttempts, worsens: []concern{aboutRetries}},
 		{name: "a rate limit", keys: []string{rateLimitKey}, isCalledFor: contendsForQuota, values: otherRateLimits},
 		{name: "shorter delays", keys: []string{tiersKey}, isCalledFor: waitsIn(sim.InRetryDelay), values: shorterDelays, worsens: []concern{aboutRetries, aboutParking}},
@@ -50,6 +52,9 @@ func remedyTable() []*remedy {
 		{name: "the breaker", keys: []string{breakerKey}, isCalledFor: suffersFromFailures, values: addBreaker},
 		{name: "a single delay", keys: []string{tiersKey}, isCalledFor: retriesTooOften, values: singleDelay, worsens: []concern{aboutAge, aboutProgress}},
 
+		{name: "larger rounds", keys: []string{profile.PollSizeKey}, usage: kept, isCalledFor: waitsIn(sim.InQueue), values: largerRounds},
+		{name: "more partitions", keys: []string{partitionsKey}, usage: kept, isCalledFor: evidence.waitsForAHandler, values: morePartitions},
+		{name: "a higher MaxAckPending", keys: []string{maxAckPendingKey}, usage: kept, isCalledFor: waitsAtMaxUnacked, values: higherMaxAckPending},
 		{name: "a larger pool", keys: []string{poolKey}, usage: kept, isCalledFor: waitsForPool, values: otherPool},
 		{name: "a higher concurrency", keys: []string{concurrencyKey}, usage: kept, isCalledFor: evidence.waitsForAHandler, values: higherConcurrency},
 		{name: "a shorter linger", keys: []string{lingerKey}, usage: kept, isCalledFor: waitsIn(sim.InLinger), values: shorterLinger},
@@ -81,6 +86,8 @@ func suffersFromFailures(e evidence) bool { return !e.isByFormula }
 func waitsForPool(e evidence) bool {
 	return e.waitsIn(sim.AtPool) || (e.waitsForAHandler() && e.handlers[sim.AtPool] > minShare)
 }
+
+func waitsAtMaxUnacked(e evidence) bool { return e.atMaxUnacked > 0 && e.waitsIn(sim.InQueue) }
 
 func waitsBehindRival(e evidence) bool {
 	waitsForItsTurn := e.waitsIn(slices.Concat(forAHandler, forAShared)...)

@@ -16,11 +16,9 @@ import (
 func CheckRequest(r *plan.Request, p *profile.Profile) error {
 	r = &readingsOf(*r)[0]
 	load := plannedLoad(r, &p.Load, 1)
-	switch err := cmp.Or(r.Check(), checkClassObjectives(r, p)); {
+	switch err := cmp.Or(r.Check(), checkClassObjectives(r, p), checkAlarms(r, p)); {
 	case err != nil:
 		return err
-	case p.Broker != profile.BrokerRabbitMQ:
-		return otherBrokerError(p)
 	case r.StartTime > 0 || r.MaxConnections > 0:
 		return fmt.Errorf("%w: --start-time and --max-connections are for your own service; the built-in workers have workers.pool_size",
 			plan.ErrRequest)
@@ -55,10 +53,6 @@ func readingsOf(req plan.Request) (readings []plan.Request) {
 		readings = append(readings, byAge)
 	}
 	return readings
-}
-
-func otherBrokerError(p *profile.Profile) error {
-	return fmt.Errorf("profile %s %w: it is for %w", p.Name, plan.ErrRequest, plan.ErrOtherBroker)
 }
 
 // isTransient reports whether all failures are of the kind that retry.attempts and the breaker act on.

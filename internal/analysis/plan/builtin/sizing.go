@@ -9,6 +9,7 @@ import (
 
 	"spillway/internal/analysis/format"
 	"spillway/internal/analysis/plan"
+	"spillway/internal/profile"
 )
 
 // This file turns a candidate's sizes into the settings of its workers.
@@ -50,12 +51,19 @@ func (c *candidate) applyWorkers() {
 	measured := c.calibration.measuredProfile
 	isBelowMeasured := measured != nil && workers.AckBatch < measured.Workers.AckBatch
 	if workers.AckBatch != original.AckBatch || isBelowMeasured {
-		c.set("workers.ack_batch", strconv.Itoa(workers.AckBatch), c.reasonUnlessGiven(anyItem, "workers.ack_batch", "must not exceed the prefetch"))
+		c.set("workers.ack_batch", strconv.Itoa(workers.AckBatch), c.reasonUnlessGiven(anyItem, "workers.ack_batch", "must not exceed "+limitWords(workers)))
 	}
 
 	if limit := original.Scale.Max; limit > 0 && limit < workers.Count && !c.req.SetByUser("workers.scale.most") {
 		c.set("workers.scale.most", strconv.Itoa(workers.Count), "must not be below workers.count")
 	}
+}
+
+func limitWords(workers *profile.Workers) string {
+	if workers.Polls() {
+		return "the size of a round"
+	}
+	return "the prefetch"
 }
 
 // workersAt returns the workers of each queue of an item at a size, and their concurrency.
@@ -76,6 +84,9 @@ func (q *question) workersAt(d *design, item, size int) (count, concurrency int)
 
 // prefetchOf returns the prefetch of an item. It is as small as it can be, since no priority acts in a worker.
 func (c *candidate) prefetchOf(item, concurrency int) int {
+	if c.profile.Workers.Polls() {
+		return c.profile.Workers.Poll.Size
+	}
 	if c.question.fixes(item, prefetchKey) {
 		return workersOf(c.question.original, item).Prefetch
 	}
@@ -93,7 +104,7 @@ func (c *candidate) prefetchOf(item, concurrency int) int {
 	}
 
 	// The buffer must cover the messages that a worker finishes while an ack is batched and in transit.
-	inFlight := float64(concurrency) * messagesPerCall(q.profile) / q.handlerSeconds() * (q.calibration.Confirm + workers.AckInterval).Seconds()
+	inFlight := float64(concurrency) * messagesPerCall(q.profile) / q.handlerSeconds() * (q.calibration.ackRoundTrip(q.profile) + workers.AckInterval).Seconds()
 	prefetch := min(plan.MaximumOf(prefetchKey), workers.Prefetch+int(math.Ceil(float64(c.design.prefetchHeadroom)*inFlight)))
 	if c.req.SetByUser("workers.ack_batch") && !slices.Contains(c.question.freed, prefetchKey) {
 		return max(prefetch, c.question.original.Workers.AckBatch)
@@ -112,6 +123,8 @@ func (c *candidate) listWorkers(item int) {
 	switch statesConcurrency := !hasQueues(given) || c.profile.Topology.Queues[item].Workers.Concurrency != given.Topology.Queues[item].Workers.Concurrency; {
 	case workers.Concurrency != original.Concurrency && slices.Contains(c.design.sizesConcurrency, item):
 		reason = "in place of more workers, in which messages would wait while others are idle"
+	case workers.Concurrency != original.Concurrency && c.question.mostUsefulWorkers(&c.design) < c.question.maxWorkers():
+		reason = fmt.Sprintf("raised from %d, since further workers would have no partition", original.Concurrency)
 	case workers.Concurrency != original.Concurrency:
 		reason = fmt.Sprintf("raised from %d, since a profile has at most %d workers", original.Concurrency, c.question.maxWorkers())
 	case statesConcurrency:
@@ -121,7 +134,9 @@ func (c *candidate) listWorkers(item int) {
 		c.setOfItem(item, concurrencyKey, float64(workers.Concurrency), float64(original.Concurrency), reason)
 	}
 
-	c.setOfItem(item, prefetchKey, float64(workers.Prefetch), float64(original.Prefetch), c.prefetchReason())
+	if !workers.Polls() {
+		c.setOfItem(item, prefetchKey, float64(workers.Prefetch), float64(original.Prefetch), c.prefetchReason())
+	}
 }
 
 // setOfItem recommends a value for the workers of an item.

@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"spillway/internal/analysis/plan"
-	"spillway/internal/analysis/plan/queueing"
 	"spillway/internal/analysis/plan/sim"
 	"spillway/internal/broker/topology"
 	"spillway/internal/observe/storm"
@@ -63,34 +62,30 @@ func systemOf(p *profile.Profile, c *Calibration) (*system, error) {
 		Batch:           batchOf(&workers.Batch),
 		Quota:           workers.Service.Quota,
 		AckInterval:     workers.AckInterval,
-		// The broker returns credit once the queue's nodes have replicated the ack, which takes as
-		// long as a confirm.
-		AckRoundTrip:  c.Confirm,
-		PublishDelay:  c.Confirm,
-		ConfirmWindow: limitingWindow(p),
-		ConnectTime:   roundTripsToSubscribe * c.Confirm,
-		Stalls:        c.Stalls,
-		Work:          work,
-		WorkSlots:     workers.Service.Slots,
-		Timeout:       workers.HandlerTimeout,
-		Database:      c.commitTimes(),
-		FailedAttempt: sim.Constant(max(plan.MinCallTime, c.Confirm)),
-		Capacity:      c.rateBetweenStalls(p),
-		Fail:          settings.Shares(workers.Fail),
-		Budget:        settings.Budget(&p.Retry, queues.Tiers),
-		Tokens:        settings.Tokens(p.Retry.Tokens),
-		Return:        returnModeOf(p.Topology.Strategy),
-		DrainTimeout:  p.Drain.Timeout,
-		Step:          plan.SamplingInterval,
-		Bin:           storm.BinWidth(queues.ShortestTierDelay()),
+		Rounds:          roundsOf(p, c),
+		PublishDelay:    c.Confirm,
+		ConfirmWindow:   limitingWindow(p),
+		ConnectTime:     roundTripsToSubscribe * c.Confirm,
+		Stalls:          c.Stalls,
+		Work:            work,
+		WorkSlots:       workers.Service.Slots,
+		Timeout:         workers.HandlerTimeout,
+		Database:        c.commitTimes(),
+		FailedAttempt:   sim.Constant(max(plan.MinCallTime, c.Confirm)),
+		Capacity:        c.rateBetweenStalls(p),
+		Fail:            settings.Shares(workers.Fail),
+		Budget:          settings.Budget(&p.Retry, queues.Tiers),
+		Tokens:          settings.Tokens(p.Retry.Tokens),
+		Return:          returnModeOf(p.Topology.Strategy),
+		DrainTimeout:    p.Drain.Timeout,
+		Step:            plan.SamplingInterval,
+		Bin:             storm.BinWidth(queues.ShortestTierDelay()),
 	}
 	if err := errors.Join(s.addClasses(p), s.addRowLocks(p)); err != nil {
 		return nil, err
 	}
 	s.Budget.Attempts = p.AttemptsInEffect()
-	if p.Topology.DeadLetterStrategy == "at-least-once" {
-		s.DeadLetterGap = c.brokerLatency() / queueing.DeadLetterPrefetch
-	}
+	s.addBroker(p, c)
 	if load == nil { // without arrivals, the run ends when the backlog has drained
 		s.DrainTimeout += p.Load.Duration
 	}
@@ -186,7 +181,7 @@ func returnModeOf(strategy string) sim.ReturnMode {
 	switch strategy {
 	case topology.MessageTTL:
 		return sim.BySharedQueue
-	case topology.DelayedRetry:
+	case topology.DelayedRetry, profile.StrategyBackoff:
 		return sim.ByBroker
 	case topology.Requeue:
 		return sim.Immediately

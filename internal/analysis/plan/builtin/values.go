@@ -20,6 +20,9 @@ func (a *attempt) with(change func(*design)) []design {
 }
 
 func smallerPrefetch(a *attempt) []design {
+	if a.profile.Workers.Polls() {
+		return nil
+	}
 	if a.design.keepsPrefetch {
 		return []design{a.question.withFittedPrefetch(a.design)}
 	}
@@ -107,7 +110,9 @@ func longerDelays(a *attempt) []design {
 
 func singleDelay(a *attempt) []design {
 	current := a.question.original.Topology.Tiers
-	lists := alternativeDelays(current, func(list []time.Duration) bool { return len(list) == 1 && list[0] > slices.Min(current) })
+	lists := alternativeDelays(current, func(list []time.Duration) bool {
+		return len(list) == 1 && list[0] > slices.Min(current) && a.question.acceptsDelays(list)
+	})
 	slices.SortFunc(lists, slices.Compare)
 	if len(lists) > 0 && !slices.ContainsFunc(lists, a.hasDelays) { // it replaces any other delays
 		return a.with(func(d *design) { d.delays = lists[0] })
@@ -139,7 +144,7 @@ func nextDelays(a *attempt, lists [][]time.Duration) []design {
 
 	for _, list := range lists[own+1:] {
 		next := a.with(func(d *design) { d.delays = list })
-		if a.question.configure(next[0], a.sizes).retriesLastLongEnough() {
+		if a.question.acceptsDelays(list) && a.question.configure(next[0], a.sizes).retriesLastLongEnough() {
 			return next
 		}
 	}
@@ -190,7 +195,7 @@ func higherConcurrency(a *attempt) []design {
 	switch {
 	case q.fixes(item, countKey), slices.Contains(a.design.sizesConcurrency, item), 2*workers.Concurrency > q.maxConcurrency(item):
 		return nil
-	case a.isCutShort && workers.Count == q.maxWorkers():
+	case a.isCutShort && workers.Count == q.mostUsefulWorkers(&a.design):
 		return a.with(func(d *design) {
 			d.concurrency = nil
 			for i := range q.items() {

@@ -228,6 +228,8 @@ func settingsAllowShortening(p *profile.Profile) bool {
 		return false
 	case p.Retry.Tokens.Ratio > 0, p.Topology.MaxLength > 0: // a shorter outage would not exhaust these limits
 		return false
+	case holdsRetriesUnacked(p), p.Workers.Poll.MaxInterval > 0: // nor would it reach these
+		return false
 	case p.Topology.Strategy == profile.StrategySleep: // a shorter sleep would not reach the consumer timeout
 		return false
 	default:

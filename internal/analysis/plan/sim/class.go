@@ -1,6 +1,7 @@
 package sim
 
 import (
+	"math"
 	"slices"
 	"time"
 
@@ -26,6 +27,9 @@ type class struct {
 // addClasses adds the classes, with the bulkheads that take them.
 func (s *simulation) addClasses() {
 	levels := priorityLevels(s.config.Classes)
+	if s.config.Broker.RedeliversFirst {
+		levels = slices.Insert(levels, 0, math.MaxInt)
+	}
 	for i := range s.config.Queues {
 		s.addBulkhead(i, len(levels))
 	}

@@ -65,7 +65,7 @@ type Config struct {
 
 	// Queues replaces Workers, Prefetch, Concurrency, AckBatch and Breaker, which describe a single work queue.
 	Queues []Queue
-	// QueueOf chooses one of the queues of a Queue for a message. It may be nil if each has only one.
+	// QueueOf chooses one of the queues of a Queue for a message, or one of its partitions. It may be nil if each has only one.
 	QueueOf func(seq int64, queues int) int
 	// Classes replaces Work and Fail, which describe a single kind of message. ClassOf gives a message's index in it.
 	Classes []Class
@@ -84,8 +84,10 @@ type Config struct {
 	RateLimit float64 // total handler starts per second; 0 means no limit
 	Pool      int     // total database connections; 0 means one per handler
 
-	Batch Batch
-	Quota float64 // calls per second that the dependency accepts; 0 means no limit
+	Broker Broker
+	Rounds Rounds // excludes Batch
+	Batch  Batch
+	Quota  float64 // calls per second that the dependency accepts; 0 means no limit
 	// RowOf, if set, puts Work inside the transaction, which holds a connection and the lock of that row meanwhile.
 	RowOf func(seq int64) int
 
@@ -139,6 +141,8 @@ type Queue struct {
 	AckBatch    int
 	RateLimit   float64 // in addition to Config.RateLimit
 	Breaker     *breaker.Settings
+	// Partitions, if not 0, are dealt out to the queues in turn, and are at least as many. Retries have no key, and go to each in turn.
+	Partitions int
 
 	// rest is the time for which a handler stays idle after an attempt, as a fraction of that attempt. It takes back the
 	// capacity that RunSlice adds by rounding up the handlers.
@@ -216,7 +220,7 @@ func (c *Config) checkQueue(q *Queue) error {
 	switch {
 	case q.Count < 1 || q.Workers < 1 || q.Workers > maxWorkers:
 		return configError("%d workers", q.Count*q.Workers)
-	case q.Count > 1 && c.QueueOf == nil:
+	case max(q.Count, q.Partitions) > 1 && c.QueueOf == nil:
 		return configError("%d queues without QueueOf", q.Count)
 	case q.Prefetch < 1 || q.Prefetch > maxPrefetch:
 		return configError("a prefetch of %d", q.Prefetch)

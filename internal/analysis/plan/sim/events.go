@@ -28,6 +28,7 @@ const (
 	lingerEnds                     // target is a worker
 	rowUnlocks                     // amount is a row
 	workersStart                   // see Config.ConnectTime
+	pollReturns                    // target is a worker; see Rounds.PerMessage
 )
 
 // Layout of a tag, from the high bits: kind, target, amount.

@@ -172,6 +172,9 @@ func (s *simulation) endHandler(slotIndex int32) {
 	size := handler.size
 	queue := s.workers[handler.worker].queue
 	handler.class.timing.Handlers.addCall(handler, s.now)
+	if w := &s.workers[handler.worker]; s.config.Broker.HoldLimit > 0 {
+		w.handled = append(w.handled, handler.messages...)
+	}
 	if sleep := s.settle(handler, failure); len(handler.messages) > 0 {
 		handler.class.timing.Handlers[InRetryDelay] += float64(sleep)
 		s.schedule(sleeperWakes, slotIndex, s.now+sleep)
@@ -187,6 +190,10 @@ func (s *simulation) endHandler(slotIndex int32) {
 func (s *simulation) settle(handler *slot, ofCall retry.Class) (sleep time.Duration) {
 	sleepers := handler.messages[:0]
 	for _, d := range handler.messages {
+		if d.isRepeat() {
+			continue
+		}
+
 		result := handler.result
 		failure := ofCall
 		if s.config.Batch.Size > 0 && failure == noFailure {

@@ -18,6 +18,7 @@ type bulkhead struct {
 	tokens      *retry.Tokens
 	gate        gate
 	limiter     limiter
+	retries     int // those that have got a partition
 }
 
 // workQueue is one queue at the broker.
@@ -61,15 +62,24 @@ func priorityLevels(classes []Class) (levels []int) {
 type broker struct {
 	queueOf func(seq int64, queues int) int // Config.QueueOf
 	ready   int                             // messages in all work queues
+	repeats int                             // those of them that were handled before
 }
 
 // find returns the work queue of a message.
 func (b *broker) find(c *class, m message) *workQueue {
 	queues := c.bulkhead.queues
-	if len(queues) == 1 {
+	partitions := c.bulkhead.Partitions
+	switch {
+	case len(queues) == 1:
 		return &queues[0]
+	case partitions == 0:
+		return &queues[b.queueOf(m.seq(), len(queues))]
+	case m.attempt() == 1:
+		return &queues[b.queueOf(m.seq(), partitions)%len(queues)]
+	default:
+		c.bulkhead.retries++
+		return &queues[c.bulkhead.retries%partitions%len(queues)]
 	}
-	return &queues[b.queueOf(m.seq(), len(queues))]
 }
 
 // enqueue puts a message at the end of a priority level, and returns its work queue.
@@ -81,14 +91,6 @@ func (b *broker) enqueue(c *class, m message, level int, now time.Duration) *wor
 	return q
 }
 
-// requeue puts a message at the head of its work queue, whatever its priority.
-func (b *broker) requeue(c *class, m message, now time.Duration) {
-	q := b.find(c, m)
-	q.levels[0].pushFirst(queued{now, m})
-	q.ready++
-	b.ready++
-}
-
 // dequeue removes the next message from a work queue that is not empty.
 func (b *broker) dequeue(q *workQueue) queued {
 	level := 0
@@ -97,7 +99,12 @@ func (b *broker) dequeue(q *workQueue) queued {
 	}
 	q.ready--
 	b.ready--
-	return q.levels[level].pop()
+
+	m := q.levels[level].pop()
+	if m.isRepeat() {
+		b.repeats--
+	}
+	return m
 }
 
 // longestWait returns the longest time that a message at the head of a priority level has been in its work queue.

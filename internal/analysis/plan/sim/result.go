@@ -23,6 +23,7 @@ type Result struct {
 	Retries    int64
 	Timeouts   int64 // attempts that reached Config.Timeout
 	OverQuota  int64 // calls that Config.Quota refused
+	Overdue    int64 // deliveries that were unacked at Broker.HoldLimit
 	Backlog    int64 // messages of Config.Backlog
 
 	// Classes has a result for each of Config.Classes, with its counts of messages, its Sojourn, and the counts and the
@@ -54,6 +55,8 @@ type Result struct {
 	Bin      time.Duration
 	Arrived  Bins // messages by due time
 	Returned Bins // retries by the end of their delay; see Config.ReturnsAtDelivery
+
+	samplesWithReady, samplesAtMaxUnacked int
 }
 
 // Bins holds counts for equal intervals from the start of the load.
@@ -175,6 +178,7 @@ func (s *simulation) sampleUntil(until time.Duration) {
 		step.Waiting = int64(s.inTiers)
 		if s.broker.ready > 0 {
 			step.WorkAge = s.longestWait(s.sampleAt)
+			s.sampleMaxUnacked()
 		}
 		if s.config.Speed != nil {
 			s.speed = s.config.Speed(s.sampleAt, s.broker.ready+s.unacked)

@@ -111,19 +111,19 @@ func (s *simulation) retryOrPark(handler *slot, d delivery, failure retry.Class)
 		s.unfinished.addDelay(m, delay, delay)
 		return delay, true
 	case Immediately:
-		s.broker.requeue(c, m.retried(), s.now)
+		s.requeue(&s.workers[handler.worker], m.retried())
 	default:
 		s.enqueueRetry(c, m.retried(), decision)
 	}
 	return 0, false
 }
 
-// endRetrySleep ends a handler's sleep and requeues its messages at the head of the work queue.
+// endRetrySleep ends a handler's sleep and requeues its messages.
 func (s *simulation) endRetrySleep(slotIndex int32) {
 	handler := &s.slots[slotIndex]
 	queue := s.workers[handler.worker].queue
 	for _, d := range handler.messages {
-		s.broker.requeue(handler.class, d.retried(), s.now)
+		s.requeue(&s.workers[handler.worker], d.retried())
 	}
 	s.restOrFree(slotIndex)
 	s.deliverReady(queue)
@@ -187,7 +187,11 @@ func (s *simulation) enqueueRetry(c *class, m message, decision retry.Decision) 
 // scheduleExpiry schedules the expiry of the message at the head of a tier.
 func (s *simulation) scheduleExpiry(tierIndex int32) {
 	t := &s.tiers[tierIndex]
-	s.events.add(event{max(t.messages.first().at, t.freeAt), tagOf(tierExpires, int(tierIndex), 0)})
+	at := max(t.messages.first().at, t.freeAt, s.now)
+	if at > s.timerRanAt {
+		at = max(at, s.timerRanAt+s.config.Broker.TimerGap)
+	}
+	s.events.add(event{at, tagOf(tierExpires, int(tierIndex), 0)})
 }
 
 // expireTierHead moves the message at the head of a tier back to the work queue.
@@ -195,6 +199,7 @@ func (s *simulation) expireTierHead(tierIndex int32) {
 	t := &s.tiers[tierIndex]
 	m := t.messages.pop().message
 	s.inTiers--
+	s.timerRanAt = s.now
 	c := s.classOf(m)
 	level := 0 // a message that the broker has held back has no priority
 	if s.config.Return != ByBroker {

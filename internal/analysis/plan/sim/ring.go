@@ -43,6 +43,12 @@ func (r *ring[T]) pop() T {
 	return v
 }
 
+// popLast removes and returns the item that was pushed last. The ring must not be empty.
+func (r *ring[T]) popLast() T {
+	r.count--
+	return r.items[(r.head+r.count)&(len(r.items)-1)]
+}
+
 func (r *ring[T]) grow() {
 	items := make([]T, max(minRing, 2*len(r.items)))
 	n := copy(items, r.items[r.head:])
@@ -57,8 +63,24 @@ type message uint64
 // attemptBits is enough for any retry budget, and leaves the 40 bits that arrival.MaxTotal needs.
 const attemptBits = 24
 
-func (m message) seq() int64   { return int64(m >> attemptBits) }
-func (m message) attempt() int { return int(m & (1<<attemptBits - 1)) }
+func (m message) seq() int64 { return int64(m >> attemptBits) }
+
+func (m message) attempt() int {
+	if m.isRepeat() {
+		return 1
+	}
+	return int(m & (1<<attemptBits - 1))
+}
+
+// repeatFlag marks a further delivery of a message that was handled. That may be finished and forgotten, so a repeat has
+// its class in place of the attempt.
+const repeatFlag = 1 << (attemptBits - 1)
+
+func (m message) isRepeat() bool { return m&repeatFlag != 0 }
+
+func (m message) repeated(class int) message {
+	return message(m.seq()<<attemptBits) | repeatFlag | message(class)
+}
 
 // retried returns the message at its next attempt.
 func (m message) retried() message { return m + 1 }
@@ -117,6 +139,9 @@ func (u *unfinishedMessages) grow() {
 }
 
 func (u *unfinishedMessages) classOf(m message) uint8 {
+	if m.isRepeat() {
+		return uint8(m)
+	}
 	return u.classes[m.seq()&int64(len(u.dues)-1)]
 }
 

@@ -45,6 +45,7 @@ type simulation struct {
 	measuredFrom, measuredUntil int64 // the sequence numbers that count in Result.Sojourn
 
 	lingered          time.Duration // time of the last lingerEnds event, or -1
+	timerRanAt        time.Duration // time of the last tierExpires event
 	outages           outages
 	commitGap         time.Duration // minimum gap between commits, from Config.Capacity
 	nextCommitAt      time.Duration // earliest time of the next commit
@@ -188,6 +189,8 @@ func (s *simulation) handleEvent(e event) {
 		s.passLock(e.amount())
 	case workersStart:
 		s.subscribeWorkers()
+	case pollReturns:
+		s.continuePoll(int32(e.target()))
 	case lingerEnds:
 		s.lingered = s.now
 		s.startBuffered(int32(e.target()))

@@ -18,7 +18,7 @@ import (
 // the size: a few handlers queue at a load at which many do not, so short waits are overestimated.
 //
 // A slice has fewer workers and handlers, and its share of every limit. What cannot be divided stays whole: a row's
-// lock, a batch, a slot, a connection. If that leaves too many events, runStretched removes the rest.
+// lock, a batch, a round, a slot, a connection. If that leaves too many events, runStretched removes the rest.
 func RunSlice(c Config, n float64) (*Result, error) {
 	if err := c.prepare(); err != nil {
 		return nil, err
@@ -81,18 +81,29 @@ func (c *Config) wholeUnits() (counts []float64) {
 			counts = append(counts, float64(shared))
 		}
 	}
-	if c.Batch.Size == 0 {
-		return counts
+	if limit := c.Broker.MaxUnacked; limit > 0 {
+		counts = append(counts, float64(limit))
 	}
 
-	for _, q := range c.Queues { // a part of a worker would collect smaller batches
-		if q.Count > 1 {
+	for _, q := range c.Queues {
+		switch {
+		case q.Partitions%q.Count != 0: // a slice keeps the share of the queues that have one more
+			counts = append(counts, float64(greatestCommonDivisor(q.Partitions, q.Count)))
+		case c.Batch.Size == 0 && !c.Rounds.Enabled: // otherwise a part of a worker would have smaller batches or rounds
+		case q.Count > 1:
 			counts = append(counts, float64(q.Count))
-		} else {
+		default:
 			counts = append(counts, float64(q.Workers))
 		}
 	}
 	return counts
+}
+
+func greatestCommonDivisor(a, b int) int {
+	for b != 0 {
+		a, b = b, a%b
+	}
+	return a
 }
 
 // largestQueueUnits returns the workers of the largest Queue, or its handlers if it has fewer than n workers.
@@ -144,6 +155,7 @@ func (c *Config) scaleDown(parts float64) {
 	}
 
 	c.divideRates(parts)
+	c.Broker.MaxUnacked = int(math.Round(float64(c.Broker.MaxUnacked) / parts))
 	c.Quota /= parts
 	c.ConfirmWindow /= parts
 	if rowOf := c.RowOf; rowOf != nil {
@@ -164,6 +176,7 @@ func (q *Queue) divide(parts float64) {
 	handlers := q.Handlers()
 	count := partOf(q.Count, parts)
 	left := parts * float64(count) / float64(q.Count) // the divisor for each remaining queue
+	q.Partitions = q.Partitions * count / q.Count
 	q.Count = count
 	if share := float64(q.Workers) / left; share >= 1-roundingError { // the slice as a number of workers
 		q.Workers = partOf(q.Workers, left)
@@ -238,7 +251,7 @@ func (o *Result) scaleUp(parts float64) {
 			*n = int64(math.Round(float64(*n) * parts))
 		}
 	}
-	scale(&o.Offered, &o.Applied, &o.Refused, &o.Left, &o.Deliveries, &o.Retries, &o.Timeouts, &o.OverQuota, &o.Backlog)
+	scale(&o.Offered, &o.Applied, &o.Refused, &o.Left, &o.Deliveries, &o.Retries, &o.Timeouts, &o.OverQuota, &o.Overdue, &o.Backlog)
 	for reason, n := range o.Parked {
 		scale(&n)
 		o.Parked[reason] = n

@@ -88,7 +88,9 @@ func runWithStretch(c Config, k float64, steady []bool) (*Result, error) {
 	c.steady = steady
 
 	c.Bin = cmp.Or(c.Bin, c.Step)
-	for _, d := range []*time.Duration{&c.Timeout, &c.AckInterval, &c.AckRoundTrip, &c.PublishDelay, &c.MaxDelay, &c.Bin} {
+	for _, d := range []*time.Duration{
+		&c.Timeout, &c.AckInterval, &c.AckRoundTrip, &c.PublishDelay, &c.MaxDelay, &c.Bin, &c.Broker.HoldLimit, &c.Rounds.PerMessage, &c.Rounds.EmptyPause,
+	} {
 		*d = c.stretched(*d)
 	}
 	c.Database = c.Database.Scaled(k)

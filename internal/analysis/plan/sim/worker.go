@@ -21,17 +21,26 @@ type worker struct {
 	finished      int32          // messages that are handled but not yet acked
 	inRoundRobin  bool           // the worker is in workQueue.roundRobin
 	ackTimerArmed bool           // an acksDue event is pending
+	handled       []delivery     // not yet acked; kept only for Broker.HoldLimit
+
+	phase          roundPhase
+	creditAt       time.Duration // when it last got credit
+	roundStartedAt time.Duration
 }
 
 // deliverReady distributes messages round-robin among the workers with credit, as RabbitMQ does.
 func (s *simulation) deliverReady(q *workQueue) {
-	for q.ready > 0 && q.roundRobin.len() > 0 {
+	for q.roundRobin.len() > 0 && s.canDeliver(q) {
 		i := q.roundRobin.pop()
 		w := &s.workers[i]
 		s.deliver(w, s.broker.dequeue(q))
-		if w.credit > 0 {
+		switch {
+		case s.config.Rounds.Enabled:
+			s.beginPoll(i)
+			continue
+		case w.credit > 0:
 			q.roundRobin.push(i)
-		} else {
+		default:
 			w.inRoundRobin = false
 		}
 		s.startBuffered(i)
@@ -61,6 +70,10 @@ func (s *simulation) deliver(w *worker, m queued) {
 
 // startBuffered starts handlers for a worker's buffered messages.
 func (s *simulation) startBuffered(workerIndex int32) {
+	if s.config.Rounds.Enabled && !s.continueRound(workerIndex) {
+		return
+	}
+
 	w := &s.workers[workerIndex]
 	for w.busy < int32(w.bulkhead.Concurrency) {
 		var batch *collecting
@@ -122,7 +135,7 @@ func (s *simulation) watchBacklog(attempts int32) {
 	if alreadyRecorded || backlogRemains {
 		return
 	}
-	ready := float64(s.broker.ready)
+	ready := float64(s.broker.ready - s.broker.repeats)
 	hasOnlyNewArrivals := ready > 0 && s.config.Load != nil && ready <= caughtUpWithin*s.config.Load.Rate(s.now)
 	if ready == 0 || hasOnlyNewArrivals {
 		s.out.Drained = s.now
@@ -150,6 +163,7 @@ func (s *simulation) freeSlot(slotIndex int32) {
 	w.busy--
 	w.finished += s.slots[slotIndex].size
 	switch {
+	case s.config.Rounds.Enabled: // continueRound acks
 	case ackbatch.IsDue(int(w.finished), w.bulkhead.AckBatch, s.config.Batch.Size > 0):
 		s.flushAcks(workerIndex)
 	case !w.ackTimerArmed:
@@ -173,6 +187,7 @@ func (s *simulation) flushAcks(workerIndex int32) {
 	n := w.finished
 	w.finished = 0
 	s.unacked -= int(n)
+	s.repeatOverdue(w)
 	if s.config.AckRoundTrip > 0 {
 		s.events.add(event{s.now + s.config.AckRoundTrip, tagOf(creditBack, int(workerIndex), int(n))})
 		return
@@ -183,6 +198,7 @@ func (s *simulation) flushAcks(workerIndex int32) {
 func (s *simulation) giveCredit(workerIndex, n int32) {
 	w := &s.workers[workerIndex]
 	w.credit += n
+	w.creditAt = s.now
 	if !w.inRoundRobin {
 		w.inRoundRobin = true
 		w.queue.roundRobin.push(workerIndex)

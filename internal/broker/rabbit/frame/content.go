@@ -6,7 +6,7 @@ import (
 	"time"
 )
 
-// Route holds the arguments of basic.deliver or basic.return.
+// Route holds the arguments of basic.deliver, basic.get-ok or basic.return.
 type Route struct {
 	Tag         uint64 // deliveries only
 	Redelivered bool   // deliveries only
@@ -16,7 +16,7 @@ type Route struct {
 	RoutingKey  string
 }
 
-// Read parses a Deliver or Return frame. It reuses unchanged strings, so a stream of messages
+// Read parses a Deliver, GetOk or Return frame. It reuses unchanged strings, so a stream of messages
 // shares one copy of them.
 func (rt *Route) Read(f *Frame) error {
 	r := reader{rest: f.View()[4:]} // aliases the payload, so store strings only with cloneIfChanged
@@ -24,7 +24,9 @@ func (rt *Route) Read(f *Frame) error {
 		rt.Tag, rt.Redelivered, rt.Code = 0, false, int(r.uint(2))
 		cloneIfChanged(&rt.Text, r.shortString())
 	} else {
-		r.shortString() // consumer tag; there is only one consumer
+		if f.Kind() == Deliver {
+			r.shortString() // consumer tag; there is only one consumer
+		}
 		rt.Tag, rt.Redelivered, rt.Code, rt.Text = r.uint(8), r.octet()&1 != 0, 0, ""
 	}
 	cloneIfChanged(&rt.Exchange, r.shortString())

@@ -36,12 +36,15 @@ const (
 
 // Methods of the class basic.
 const (
-	methodPublish = 40
-	methodReturn  = 50
-	methodDeliver = 60
-	methodAck     = 80
-	methodReject  = 90
-	methodNack    = 120
+	methodPublish  = 40
+	methodReturn   = 50
+	methodDeliver  = 60
+	methodGet      = 70
+	methodGetOk    = 71
+	methodGetEmpty = 72
+	methodAck      = 80
+	methodReject   = 90
+	methodNack     = 120
 )
 
 // Class and method numbers of channel.open; see OpensChannel.

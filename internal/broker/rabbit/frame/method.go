@@ -36,9 +36,9 @@ const (
 	BasicPublish        MethodID = classBasic<<16 | methodPublish
 	BasicReturn         MethodID = classBasic<<16 | methodReturn
 	BasicDeliver        MethodID = classBasic<<16 | methodDeliver
-	BasicGet            MethodID = classBasic<<16 | 70
-	BasicGetOk          MethodID = classBasic<<16 | 71
-	BasicGetEmpty       MethodID = classBasic<<16 | 72
+	BasicGet            MethodID = classBasic<<16 | methodGet
+	BasicGetOk          MethodID = classBasic<<16 | methodGetOk
+	BasicGetEmpty       MethodID = classBasic<<16 | methodGetEmpty
 	BasicAck            MethodID = classBasic<<16 | methodAck
 	BasicReject         MethodID = classBasic<<16 | methodReject
 	BasicRecoverAsync   MethodID = classBasic<<16 | 100

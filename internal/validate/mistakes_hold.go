@@ -1,0 +1,32 @@
+package validate
+
+import (
+	"spillway/internal/profile"
+	"spillway/internal/result"
+)
+
+// heldTooLong diagnoses built-in workers that ack after the broker has taken their deliveries back.
+func heldTooLong(res *result.Result, p *profile.Profile) *mistake {
+	if !res.HeldTooLong(p) {
+		return nil
+	}
+
+	limit, name := p.HoldLimit()
+	longerThan := "longer than " + name + " of " + result.DurationText(limit.Seconds())
+	m := &mistake{
+		Finding:  result.Finding{Code: result.CodeConsumerTimeout},
+		explains: []string{"expect.queued", "latency_seconds.sojourn", "oldest_age_seconds", "messages.", result.CheckParking},
+	}
+
+	if p.Broker == profile.BrokerKafka {
+		m.What = result.Plural(int(res.Signals.ConsumerCancels), "round") + " took " + longerThan
+		m.Why = "the worker then leaves its group without a commit, and the round is repeated"
+		m.Fix = "lower " + profile.PollSizeKey + ", or raise the interval"
+		return m
+	}
+
+	m.What = result.CountText(res.Messages.Redelivered) + " deliveries were repeated"
+	m.Why = "messages probably stayed in a worker for " + longerThan
+	m.Fix = "lower " + p.Workers.PrefetchKey() + ", raise workers.heartbeat, or extend the visibility with sqs.fixed_visibility=false"
+	return m
+}

@@ -43,6 +43,9 @@ func exportPlan(ctx context.Context, servers *serverset.Spec, queue string) (*to
 		return nil, exit.Environment(err)
 	}
 	plan, err := topology.FromDefinitions(text, path)
+	if err == nil && plan.SelfDeclared {
+		err = fmt.Errorf("there is no queue %q", queue)
+	}
 	if err != nil {
 		return nil, exit.Usage(fmt.Errorf("--queue: %w; correct the name, or the virtual host at the end of %s, which is %q",
 			err, servers.Origin("uri"), broker.Attach("").Scope()))

@@ -118,6 +118,9 @@ func (fs Files) Describe(p *profile.Profile) (lines []string) {
 func (f File) describe(span time.Duration) string {
 	n := len(f.Times)
 	text := fmt.Sprintf("%d arrivals in %v, read from %s as %s", n, f.Times[n-1], f.Column, f.Unit)
+	if f.Sorted {
+		text += "; " + recording.NoteOnSorting
+	}
 	if f.Whole && f.Moments < n {
 		text += fmt.Sprintf("; its times are whole seconds, so they come in %d bursts, each at the beginning of its second", f.Moments)
 	}

@@ -46,6 +46,8 @@ type Recording struct {
 	Whole bool
 	// Moments is the number of distinct times.
 	Moments int
+	// Sorted is true if the rows were in another order than Times.
+	Sorted bool
 }
 
 // ReadReplay reads arrival times from a table and returns them as offsets from the first.
@@ -61,8 +63,9 @@ type Recording struct {
 // microseconds or nanoseconds since 1970. The table may be CSV or a similar format, including
 // psql's aligned output; see package textfile.
 //
-// Times must be in order, oldest or newest first. Unordered times usually indicate the wrong column
-// or a clock adjustment, and sorting them would hide that.
+// A column of dates is joined with one of times of day. Rows in any order are sorted, unless that
+// could hide a wrong column or a clock adjustment: plain numbers that are not named as times, and
+// local times that repeat an hour, give ErrOrder.
 //
 // All problems are returned together, joined, each as a textfile.PositionError; reading stops after
 // MaxReplayProblems. They wrap ErrBadTime, ErrTimeRange, ErrMixedTimes, ErrWhichColumn, ErrCounts,
@@ -70,5 +73,5 @@ type Recording struct {
 // ErrNoTimes.
 func ReadReplay(r io.Reader) (Recording, error) {
 	a, err := recording.ReadArrivals(r)
-	return Recording{Times: a.Times, Column: a.Column, Unit: a.Unit, Guessed: a.Guessed, Whole: a.Whole, Moments: a.Moments}, err
+	return Recording{Times: a.Times, Column: a.Column, Unit: a.Unit, Guessed: a.Guessed, Whole: a.Whole, Moments: a.Moments, Sorted: a.Sorted}, err
 }

@@ -73,7 +73,7 @@ func (m *Management) Import(ctx context.Context, vhost string, definitions []byt
 		return fmt.Errorf("import setup.definitions: %w; the broker is overloaded, or does not support a setting of that queue, "+
 			"such as x-queue-master-locator: remove it from the file, or use an older broker (docs/reference/servers.md)", err)
 	case errors.Is(err, ErrManagement):
-		return fmt.Errorf("import setup.definitions: %w; remove that part from the file, or run with --uri on a broker that supports it, "+
+		return fmt.Errorf("import setup.definitions: %w; correct or remove that part of the file, or, if it is valid, run with --uri on a broker that supports it, "+
 			"or with --source host on an older one (docs/reference/servers.md)", err)
 	default:
 		return fmt.Errorf("import setup.definitions: %w", err)

@@ -249,6 +249,6 @@ func (m *Management) statusError(base, method, path string, status int, body []b
 	case http.StatusNotFound:
 		return fmt.Errorf("%w: %s %s", admin.ErrNotFound, method, path)
 	default:
-		return fmt.Errorf("%w: %s %s: status %d: %v", ErrManagement, method, path, status, reply.Reason)
+		return fmt.Errorf("%w: %s %s: status %d: %v", ErrManagement, method, path, status, plainReason(fmt.Sprint(reply.Reason)))
 	}
 }

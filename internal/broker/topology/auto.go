@@ -39,13 +39,13 @@ func Inputs(text []byte, path Path, keys []string) (reached, exclusive []string,
 }
 
 // checkOneVhost rejects an export of several virtual hosts.
-func (d *definitions) checkOneVhost() error {
+func (d *definitions) checkOneVhost(queue string) error {
 	var vhost any
 	for _, items := range d.items {
 		for _, item := range items {
 			name, named := item["vhost"].(string)
 			if named && vhost != nil && vhost != name {
-				return fmt.Errorf("%w: they have several virtual hosts, and service.queue %s selects none; export one of them", ErrBadDefinitions, AutoQueue)
+				return fmt.Errorf("%w: they have several virtual hosts, and service.queue %s selects none; correct it, or export one of them", ErrBadDefinitions, queue)
 			}
 			if named {
 				vhost = name

@@ -1,6 +1,7 @@
 package topology
 
 import (
+	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -29,7 +30,7 @@ func Declared(text []byte, path Path, keys []string) (*Plan, error) {
 	if err != nil {
 		return nil, err
 	}
-	if err := d.checkRoute(path, keys); err != nil {
+	if err := cmp.Or(d.checkQueue(path.Work), d.checkRoute(path, keys)); err != nil {
 		return nil, err
 	}
 	if _, exists := d.exchangeTypes[path.Events.Exchange]; !exists && path.Events.Exchange != "" {

@@ -1,6 +1,7 @@
 package topology
 
 import (
+	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -35,17 +36,17 @@ var ErrBadDefinitions = errors.New("unusable definitions")
 
 // FromDefinitions builds a plan from a RabbitMQ definitions export. The plan lists only the queues
 // of the path and the bindings of the work queue; everything else that the service needs is in
-// Plan.Definitions.
+// Plan.Definitions. If they lack the work queue, the service declares it, and Declared completes the plan.
 func FromDefinitions(text []byte, path Path) (*Plan, error) {
 	d, err := readDefinitions(text, path.Work)
 	if err != nil {
 		return nil, err
 	}
-	p, missing := d.plan(path)
-	if p.SelfDeclared = slices.Contains(missing, AutoQueue); len(missing) > 0 && !p.SelfDeclared {
-		return nil, fmt.Errorf("%w: there is no queue %q among %s", ErrBadDefinitions, missing[0], d.queueNames())
+	if err := d.checkBindings(); err != nil {
+		return nil, err
 	}
-	if err := d.checkExchanges(path.Exchange, path.Events.Exchange); err != nil {
+	p, err := d.checkedPlan(path)
+	if err != nil {
 		return nil, err
 	}
 	if path.Target != nil {
@@ -56,6 +57,22 @@ func FromDefinitions(text []byte, path Path) (*Plan, error) {
 	d.exemptEventQueue(path.Events)
 	p.Definitions, err = json.Marshal(d.items)
 	return p, err
+}
+
+// checkedPlan is like plan, but requires the queues and exchanges of the path, unless the service declares
+// the work queue: then it may declare those, too.
+func (d *definitions) checkedPlan(path Path) (*Plan, error) {
+	p, missing := d.plan(path)
+	switch {
+	case slices.Contains(missing, path.Work):
+		p.SelfDeclared = true
+		p.Extra = nil // its exchange may not exist yet
+		return p, nil
+	case len(missing) > 0:
+		return nil, fmt.Errorf("%w: there is no queue %q among %s", ErrBadDefinitions, missing[0], d.queueNames())
+	default:
+		return p, d.checkExchanges(path.Exchange, path.Events.Exchange)
+	}
 }
 
 // plan builds the plan for the queues of a path. missing lists the queues that the definitions
@@ -99,11 +116,15 @@ func (d *definitions) bindingsOf(queue string) (all []Binding) {
 
 // Existing builds a plan for queues that are already in use, from the broker's export.
 func Existing(text []byte, path Path) (*Plan, error) {
-	p, err := FromDefinitions(text, path)
+	d, err := readDefinitions(text, path.Work)
 	if err != nil {
 		return nil, err
 	}
-	p.Definitions, p.InUse = nil, true
+	p, err := d.checkedPlan(path)
+	if err = cmp.Or(d.checkQueue(path.Work), err); err != nil {
+		return nil, err
+	}
+	p.InUse = true
 	return p, nil
 }
 

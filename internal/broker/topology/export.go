@@ -78,7 +78,7 @@ func UsedParts(text []byte, queue string) ([]byte, error) {
 }
 
 // readDefinitions parses the definitions of the virtual host that contains the work queue. An
-// export of a whole broker has several virtual hosts.
+// export of a whole broker has several virtual hosts. One without the work queue must have only one.
 func readDefinitions(text []byte, work string) (*definitions, error) {
 	if bytes.Count(text, []byte("{")) > maxObjects || bytes.Count(text, []byte(","))+bytes.Count(text, []byte("[")) > maxValues {
 		return nil, fmt.Errorf("%w: the export has more than %d objects or %d values; export only the virtual host of the service", ErrBadDefinitions, maxObjects, maxValues)
@@ -178,6 +178,32 @@ func (d *definitions) dropDanglingBindings() {
 	})
 }
 
+// checkBindings returns an error that names the first binding with a missing exchange, which would fail
+// the import. Exports omit the exchanges of the broker's own features, such as amq.rabbitmq.trace.
+func (d *definitions) checkBindings() error {
+	for _, b := range d.Bindings {
+		exchanges := []string{b.Source}
+		if b.Kind == "exchange" {
+			exchanges = append(exchanges, b.Destination)
+		}
+		for _, name := range exchanges {
+			if _, exists := d.exchangeTypes[name]; !exists && name != "" && !strings.HasPrefix(name, "amq.rabbitmq.") {
+				return fmt.Errorf(`%w: the binding from %q to %s %q needs exchange %q, which is missing; correct the name, or add it to "exchanges"`,
+					ErrBadDefinitions, b.Source, b.Kind, b.Destination, name)
+			}
+		}
+	}
+	return nil
+}
+
+// checkQueue returns an error if the definitions lack a queue.
+func (d *definitions) checkQueue(name string) error {
+	if _, exists := d.queue(name); !exists {
+		return fmt.Errorf("%w: there is no queue %q", ErrBadDefinitions, name)
+	}
+	return nil
+}
+
 // vhostOf returns the virtual host of a queue, or nil if a single-vhost export does not name it.
 func (d *definitions) vhostOf(queue string) (vhost any, err error) {
 	var found []any
@@ -186,12 +212,9 @@ func (d *definitions) vhostOf(queue string) (vhost any, err error) {
 			found = append(found, item["vhost"])
 		}
 	}
-	if len(found) == 0 && queue == AutoQueue {
-		return nil, d.checkOneVhost()
-	}
 	switch len(found) {
 	case 0:
-		return nil, fmt.Errorf("%w: there is no queue %q", ErrBadDefinitions, queue)
+		return nil, d.checkOneVhost(queue)
 	case 1:
 		return found[0], nil
 	default:

@@ -101,18 +101,22 @@ func trafficOfArrivals(arrivals *recording.Arrivals, mean float64) (trafficFile,
 	isSparse := arrivals.Whole && span > time.Duration(len(times))*time.Second
 	mayBeMilliseconds := isSparse || span > maxGuessedSpan
 	if arrivals.Guessed && mayBeMilliseconds {
-		return trafficFile{}, fmt.Errorf("are the times in %s seconds? name the column time_s if they are, or time_ms, time_us or time_ns", arrivals.Column)
+		return trafficFile{}, fmt.Errorf("line %d: are the times in %s seconds? name the column time_s if they are, or time_ms, time_us or time_ns", arrivals.Line, arrivals.Column)
 	}
 	traffic := plan.RecordedTraffic(times, mean)
 	window := min(time.Minute, traffic.Span())
-	return trafficFile{
+	file := trafficFile{
 		traffic:    traffic,
 		reading:    fmt.Sprintf("%s arrivals, one in each row, read from %s as %s", format.Count(len(times)), arrivals.Column, arrivals.Unit),
 		start:      arrivals.Start,
 		mean:       float64(len(times)) / traffic.Span().Seconds(),
 		peak:       float64(mostWithin(times, window)) / window.Seconds(),
 		peakWindow: window,
-	}, nil
+	}
+	if arrivals.Sorted {
+		file.notes = []string{recording.NoteOnSorting}
+	}
+	return file, nil
 }
 
 // mostWithin returns the most arrivals in a window that begins at a whole second.

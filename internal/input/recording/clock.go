@@ -17,24 +17,15 @@ const day = 24 * time.Hour
 type clock struct {
 	notation
 
-	column  int
 	scale   time.Duration // what the number 1 stands for; 0 if the notation reads the times
 	serial  bool          // the numbers are serial dates
-	undated bool          // times of day without a date, which start again at midnight
+	undated bool          // as in layout
 }
 
 // clockOf returns the clock for the first rows of a file.
 func (l *layout) clockOf(data []textfile.Row) clock {
-	c := clock{notation: l.notation, column: l.column}
-	first := cell(data[0].Cells, l.column)
+	c := clock{notation: l.notation, undated: l.undated}
 	switch {
-	case isTimeOfDay(first) || dateAlone.MatchString(first):
-		texts := make([]string, len(data))
-		for i := range data {
-			texts[i] = c.text(data[i].Cells)
-		}
-		c.notation = notationOf("", texts, 0)
-		c.undated = !slices.ContainsFunc(data[0].Cells, dateAlone.MatchString)
 	case !l.unitGuessed:
 	case l.hasSerialDates(data):
 		c.scale = day
@@ -60,23 +51,7 @@ func (l *layout) hasSerialDates(data []textfile.Row) bool {
 	return fractions
 }
 
-// text returns the time of a row, with its date if that is in another cell.
-func (c *clock) text(cells []string) string {
-	text := cell(cells, c.column)
-	switch {
-	case isTimeOfDay(text):
-		return withDate(text, cells)
-	case dateAlone.MatchString(text):
-		if i := slices.IndexFunc(cells, isTimeOfDay); i >= 0 {
-			return withDate(cells[i], cells)
-		}
-		return text + " 00:00"
-	default:
-		return text
-	}
-}
-
-// parse parses the result of text.
+// parse parses the result of timeText.
 func (c *clock) parse(text string) (instant, error) {
 	const serialOf1970 = 25569
 	at, err := c.parseInstant(text)
@@ -131,12 +106,31 @@ func (l *layout) gaps(data []textfile.Row) (gaps []time.Duration) {
 	c := l.clockOf(data)
 	var times []instant
 	for _, row := range data {
-		if at, err := c.parse(c.text(row.Cells)); err == nil {
+		text, _ := l.timeText(row.Cells) // empty, and so invalid, on an error
+		if at, err := c.parse(text); err == nil {
 			times = append(times, at)
 		}
 	}
 	for i := 1; i < len(times); i++ {
 		gaps = append(gaps, c.between(times[i-1], times[i]))
+	}
+	return gaps
+}
+
+// sortedGaps is like gaps, for the rows in the order of their times.
+func (l *layout) sortedGaps(data []textfile.Row) []time.Duration {
+	times := []time.Duration{0}
+	for i, gap := range l.gaps(data) {
+		times = append(times, max(-maxDistance, min(times[i]+gap, maxDistance)))
+	}
+	slices.Sort(times)
+	return gapsBetween(times)
+}
+
+func gapsBetween(times []time.Duration) []time.Duration {
+	gaps := make([]time.Duration, len(times)-1)
+	for i := range gaps {
+		gaps[i] = times[i+1] - times[i]
 	}
 	return gaps
 }

@@ -49,9 +49,14 @@ func normaliseDate(text string) string {
 
 // isDate reports whether text is a valid date with a time of day, in either order of day and month.
 func isDate(text string) bool {
-	parser := dateParser{order: dateOrderOf([]string{text})}
-	_, ok := parser.parse(text)
+	_, ok := parseAlone(text)
 	return ok
+}
+
+// parseAlone parses a date without the help of other rows.
+func parseAlone(text string) (time.Time, bool) {
+	parser := dateParser{order: dateOrderOf([]string{text})}
+	return parser.parse(text)
 }
 
 func (p *dateParser) parse(text string) (time.Time, bool) {

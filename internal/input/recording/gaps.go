@@ -22,9 +22,9 @@ func (t *timeline) knownValues() (values []float64, err error) {
 	}
 	switch {
 	case len(values) < 2:
-		return nil, fmt.Errorf("%s has fewer than two values", t.seriesName)
+		return nil, fmt.Errorf("%s has fewer than two values; export a longer time", t.seriesName)
 	case slices.Max(values) == 0:
-		return nil, fmt.Errorf("%s has no traffic: all its values are 0", t.seriesName)
+		return nil, fmt.Errorf("%s has no traffic: all its values are 0; export a time with traffic", t.seriesName)
 	default:
 		return values, nil
 	}

@@ -33,11 +33,15 @@ type intervalsFile struct {
 	clock       clock
 	valueColumn int
 	valueUnit   string // the unit in the cells, if any
+
+	aggregateColumn int // see findAggregateColumn
 }
 
 func (f *file) readIntervals() (*Intervals, error) {
 	s := intervalsFile{file: f, clock: f.clockOf(f.head)}
 	s.rowName = "line"
+	s.timesName = f.describeTimes()
+	s.wraps = f.undated
 	s.localTimes = s.clock.hasLocalTimes()
 	for _, stage := range []func() error{s.chooseSeries, s.collect, s.parseTimes, s.parseValues, s.arrange} {
 		if err := stage(); err != nil {
@@ -61,7 +65,7 @@ func (f *file) readIntervals() (*Intervals, error) {
 		return nil, err
 	}
 
-	intervals := s.intervalsOf(values, scale, period, f.describeColumn(f.column)+" as "+s.clock.describe())
+	intervals := s.intervalsOf(values, scale, period, s.timesName+" as "+s.clock.describe())
 	if s.clock.undated {
 		intervals.Start = nil
 	}
@@ -82,22 +86,6 @@ func (t *timeline) intervalsOf(values []float64, scale float64, period time.Dura
 	return &Intervals{Step: t.step, Rates: values, Reading: reading, Notes: t.notes, Start: first.local.asStart(!t.localTimes)}
 }
 
-// chooseSeries takes the only series, or the one that the user has named. A sum would be a guess: the
-// others may be the same messages, delivered or acked.
-func (f *intervalsFile) chooseSeries() error {
-	series := f.series
-	if len(series) > 1 {
-		series = slices.DeleteFunc(slices.Clone(series), func(i int) bool { return !answerName.MatchString(f.name(i)) })
-	}
-	if len(series) != 1 {
-		return fmt.Errorf("which of its %d series is the traffic, such as %s or %s? keep only that column or their sum, or name that one msg/s, msg/min or count",
-			len(f.series), f.describeColumn(f.series[0]), f.describeColumn(f.series[1]))
-	}
-	f.valueColumn = series[0]
-	f.seriesName = f.describeColumn(f.valueColumn)
-	return nil
-}
-
 // collect keeps the time and the value of each row as text, since a later row may decide how to read
 // them.
 func (f *intervalsFile) collect() error {
@@ -107,12 +95,19 @@ func (f *intervalsFile) collect() error {
 		switch {
 		case err != nil:
 			return err
+		case f.isPartOfAggregate(row):
+			continue
 		case len(f.samples) == MaxIntervals:
-			return errManyIntervals
+			return row.At(f.column, errManyIntervals)
 		case cell(row.Cells, f.width) != "":
 			return row.At(f.width, errors.New("more cells than earlier lines have; put a number with a comma in quotes"))
 		}
-		f.samples = append(f.samples, sample{line: row.Line, timeText: keep(f.clock.text(row.Cells)), valueText: keep(cell(row.Cells, f.valueColumn))})
+
+		text, err := f.timeText(row.Cells)
+		if err != nil {
+			return row.At(f.column, err)
+		}
+		f.samples = append(f.samples, sample{line: row.Line, timeText: keep(text), valueText: keep(cell(row.Cells, f.valueColumn))})
 	}
 	return cmp.Or(f.checkSize(), f.table.CheckTotals())
 }
@@ -130,14 +125,18 @@ func (f *intervalsFile) parseTimes() error {
 	if order != unknownOrder || !isLocalDate(f.samples[0].timeText) {
 		return f.parseTimesAs(order)
 	}
-	span := func() time.Duration { return f.samples[len(f.samples)-1].at.Abs() }
+	span := func() time.Duration {
+		return slices.MaxFunc(f.samples, compareTimes).at - slices.MinFunc(f.samples, compareTimes).at
+	}
 	if err := f.parseTimesAs(monthFirst); err != nil {
 		return err
 	}
 	monthFirstSpan := span()
 	if f.parseTimesAs(dayFirst) == nil && span() < monthFirstSpan {
+		f.notes = append(f.notes, "no date tells the day from the month, so they are read day first, which gives the shorter time")
 		return nil
 	}
+	f.notes = append(f.notes, "no date tells the day from the month, so they are read month first")
 	return f.parseTimesAs(monthFirst)
 }
 
@@ -146,7 +145,7 @@ func (f *intervalsFile) parseTimesAs(order dateOrder) (err error) {
 	for i := range f.samples {
 		s := &f.samples[i]
 		if s.local, err = f.clock.parse(s.timeText); err != nil {
-			return f.errorAt(s, "%w", err)
+			return f.errorAt(s, "%w", withAdviceOnTime(err))
 		}
 		if i > 0 {
 			previous := &f.samples[i-1]
@@ -166,13 +165,16 @@ func (f *intervalsFile) parseValues() error {
 		}
 		value, unit, err := parseValue(s.valueText, &numbers)
 		if errors.Is(err, textfile.ErrAmbiguousNumber) {
-			return f.errorAt(s, "%s", questionOnMark(s.valueText))
+			return f.errorIn(s, f.seriesName, errors.New(questionOnMark(s.valueText)))
+		}
+		if errors.Is(err, errBadValue) {
+			err = fmt.Errorf("%w; write a plain number, or leave the cell empty", err)
 		}
 		if err != nil {
-			return f.errorAt(s, "%w", err)
+			return f.errorIn(s, f.seriesName, err)
 		}
 		if f.valueUnit = cmp.Or(f.valueUnit, unit); unit != "" && unit != f.valueUnit {
-			return f.errorAt(s, "%q has another unit than the %s above it; use one unit", s.valueText, f.valueUnit)
+			return f.errorIn(s, f.seriesName, fmt.Errorf("%q has another unit than the %s above it; use one unit", s.valueText, f.valueUnit))
 		}
 		s.value = value
 	}

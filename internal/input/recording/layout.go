@@ -1,6 +1,7 @@
 package recording
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"slices"
@@ -25,10 +26,16 @@ var (
 type layout struct {
 	names        []string // column names; nil without a header
 	firstDataRow int      // index of the first data row
+	headerLine   int      // line of the names, or else of the first row
 	column       int      // 0-based index of the time column
+	dateColumn   int      // the column with the dates for its times of day, or noColumn
 	width        int      // number of cells in the longest row
 	series       []int    // columns with a rate or count for each interval; none in a file of arrivals
 	notation
+
+	undated       bool // the times are times of day without a date, which start again at midnight
+	hasDays       bool // the time column has dates without a time of day, which stand for midnight
+	hasOtherDates bool // some column has dates
 }
 
 // Keywords in headers, in lower case.
@@ -36,31 +43,56 @@ var (
 	timeWords  = strings.Fields("time times timestamp ts date datetime at due arrival arrivals arrived when elapsed offset epoch created")
 	idWords    = strings.Fields("id ids uuid key index row nr no number line")
 	countWords = strings.Fields("count counts cnt requests hits rate rps qps")
+	// arrivalWords make up the names that cannot be those of a duration, unlike "elapsed" or "response_time".
+	arrivalWords = strings.Fields("t time times timestamp stamp ts epoch unix offset arrival arrived due start created sent at")
 	// missingWords stand for a missing value.
 	missingWords = strings.Fields("nan nat null none n/a na inf infinity undefined")
 )
 
-// layoutOf detects the layout from head, the first rows of a file including any header.
-func layoutOf(head []textfile.Row, separator rune) (layout, error) {
-	var l layout
+// detect finds the layout from head, the first rows of a file including any header.
+func (l *layout) detect(head []textfile.Row, separator rune) error {
 	for _, row := range head {
 		l.width = max(l.width, len(row.Cells))
 	}
 	l.readHeader(head)
 	data := head[l.firstDataRow:]
 	if len(data) == 0 {
-		return l, nil
+		return nil
 	}
+	l.headerLine = cmp.Or(l.headerLine, data[0].Line)
+
 	if !l.chooseTimeColumn(data) {
-		return l, &textfile.PositionError{Line: data[0].Line, Err: ErrWhichColumn}
+		return &textfile.PositionError{Line: data[0].Line, Cell: l.describeColumn(0), Err: ErrWhichColumn}
 	}
-	column := make([]string, len(data))
-	for i, row := range data {
-		column[i] = cell(row.Cells, l.column)
+	if err := l.pairTimeColumns(data); err != nil {
+		return err
 	}
-	l.notation = notationOf(l.name(l.column), column, separator)
-	l.series = l.findSeries(data)
-	return l, nil
+	l.undated = l.dateColumn == noColumn && isTimeOfDay(cell(data[0].Cells, l.column))
+	l.hasDays = countCells(data, l.column, dateAlone.MatchString) > 0
+
+	times := make([]string, len(data))
+	for i := range data {
+		var err error
+		if times[i], err = l.timeText(data[i].Cells); err != nil {
+			return data[i].At(l.column, err)
+		}
+	}
+	l.notation = notationOf(l.name(l.column), times, separator)
+
+	if l.series = l.findSeries(data, l.gaps(data)); l.series == nil {
+		l.series = l.findSeries(data, l.sortedGaps(data))
+	}
+	return nil
+}
+
+// countCells returns the number of cells of a column that match.
+func countCells(data []textfile.Row, column int, matches func(string) bool) (n int) {
+	for _, row := range data {
+		if matches(cell(row.Cells, column)) {
+			n++
+		}
+	}
+	return n
 }
 
 // cell returns a cell, or "" if the row is too short.
@@ -78,6 +110,7 @@ func (l *layout) name(column int) string { return cell(l.names, column) }
 func (l *layout) readHeader(head []textfile.Row) {
 	if i := cloudWatchHeader(head); i >= 0 {
 		l.names = slices.Clone(head[i].Cells)
+		l.headerLine = head[i].Line
 		l.firstDataRow = i + 1
 		return
 	}
@@ -97,7 +130,12 @@ func (l *layout) readHeader(head []textfile.Row) {
 		for l.firstDataRow = 1; l.firstDataRow < wordRows && l.width > 1 && countNonEmpty(head[l.firstDataRow-1].Cells) == 1; l.firstDataRow++ { // skip title rows
 		}
 	}
+	if slices.ContainsFunc(head[l.firstDataRow-1].Cells, isTimeOfDay) { // a row of data that starts with a word
+		l.firstDataRow--
+		return
+	}
 	l.names = slices.Clone(head[l.firstDataRow-1].Cells)
+	l.headerLine = head[l.firstDataRow-1].Line
 	if l.firstDataRow < len(head) && isUnits(head[l.firstDataRow].Cells) {
 		for i, unit := range head[l.firstDataRow].Cells[:min(len(l.names), len(head[l.firstDataRow].Cells))] {
 			l.names[i] += " " + unit
@@ -215,14 +253,15 @@ func (l *layout) timeRank(data []textfile.Row, column int) (rank int) {
 	return rank
 }
 
-// holdsTimes reports whether a column has dates, or numbers in order. One that is named
+// holdsTimes reports whether a column has dates, Unix times, or numbers in order. One that is named
 // "arrivals" or "created" may hold counts instead.
 func holdsTimes(data []textfile.Row, column int) bool {
 	numbers := secondsOf(data, column)
 	slices.Reverse(numbers)
 	descending := slices.IsSorted(numbers)
 	slices.Reverse(numbers)
-	return isInstant(cell(data[0].Cells, column)) && (descending || slices.IsSorted(numbers))
+	_, isEpoch := epochUnit(cell(data[0].Cells, column))
+	return isInstant(cell(data[0].Cells, column)) && (isEpoch || descending || slices.IsSorted(numbers))
 }
 
 // findSpreadsheetTimes returns the first column that has dates in a country's format or times of
@@ -238,13 +277,11 @@ func (l *layout) findSpreadsheetTimes(data []textfile.Row) int {
 // holdsDates reports whether most cells of a column are dates that begin with the year.
 func holdsDates(data []textfile.Row, column int) bool {
 	var parser dateParser
-	n := 0
-	for _, row := range data {
-		if _, ok := parser.parse(cell(row.Cells, column)); ok && !isLocalDate(cell(row.Cells, column)) {
-			n++
-		}
+	beginsWithYear := func(text string) bool {
+		_, ok := parser.parse(text)
+		return ok && !isLocalDate(text)
 	}
-	return 2*n > len(data)
+	return 2*countCells(data, column, beginsWithYear) > len(data)
 }
 
 // isIncreasing reports whether a column holds non-decreasing numbers, over enough rows to rule out

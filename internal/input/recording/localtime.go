@@ -24,7 +24,7 @@ const (
 
 var (
 	localDate = regexp.MustCompile(`^(\d\d?)([/.-])(\d\d?)[/.-]\d\d(\d\d)?,?\pZ+\d\d?:\d\d`)
-	timeOfDay = regexp.MustCompile(`^\d\d?:\d\d(:\d\d)?(\pZ?[AaPp]\.?[Mm]\.?)?$`)
+	timeOfDay = regexp.MustCompile(`^\d\d?:\d\d(:\d\d([.,]\d+)?)?(\pZ?[AaPp]\.?[Mm]\.?|Z|[+-]\d\d(:?\d\d)?)?$`)
 	dateAlone = regexp.MustCompile(`^(\d{4}[/.-]\d\d?[/.-]\d\d?|\d\d?[/.-]\d\d?[/.-]\d\d(\d\d)?|\d\d?[ -]\pL{3,9}[ -]\d\d(\d\d)?|\pL{3,9} \d\d?,? \d{4})$`)
 )
 
@@ -63,14 +63,4 @@ func mayChangeClocks(at instant, step time.Duration) bool {
 	sinceSunday := time.Duration(local.Weekday())*day + local.Sub(local.Truncate(day))
 	months := []time.Month{time.March, time.April, time.September, time.October, time.November}
 	return sinceSunday < night+step && slices.Contains(months, local.Month())
-}
-
-// withDate completes a time of day with the date in another cell of its row, or else with an arbitrary
-// one.
-func withDate(clock string, cells []string) string {
-	date := "2000-01-01"
-	if i := slices.IndexFunc(cells, dateAlone.MatchString); i >= 0 {
-		date = cells[i]
-	}
-	return date + " " + clock
 }

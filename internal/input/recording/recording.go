@@ -18,7 +18,8 @@ import (
 
 // Limits of a file.
 const (
-	// MaxArrivals limits the arrivals, which take 8 bytes each.
+	// MaxArrivals limits the arrivals, which take 8 bytes each and are sorted in place. They take twice
+	// that until a date tells the day from the month.
 	MaxArrivals = 10_000_000
 	// MaxIntervals limits the intervals, which take about 200 bytes each while they are read. It is
 	// enough for a month in steps of 5 s, and for MaxSpan in steps of a minute.
@@ -51,10 +52,20 @@ func Read(r io.Reader) (Traffic, error) {
 		intervals, err := readPrometheus(f.json)
 		return Traffic{Intervals: intervals}, err
 	}
+
+	traffic, err := f.readTraffic()
+	if _, hasLine := errors.AsType[*textfile.PositionError](err); err != nil && !hasLine && f.headerLine > 0 {
+		err = &textfile.PositionError{Line: f.headerLine, Err: err} // it is about a whole column
+	}
+	return traffic, err
+}
+
+func (f *file) readTraffic() (Traffic, error) {
 	if len(f.series) > 0 {
 		intervals, err := f.readIntervals()
 		return Traffic{Intervals: intervals}, err
 	}
+
 	arrivals, err := f.readArrivals(MaxArrivals, MaxSpan)
 	if err != nil {
 		return Traffic{}, FirstProblem(err)
@@ -62,7 +73,7 @@ func Read(r io.Reader) (Traffic, error) {
 	if arrivals.Guessed && f.hasSerialDates(f.head) && arrivals.Times[len(arrivals.Times)-1] < time.Minute {
 		return Traffic{}, fmt.Errorf("are the times in %s a spreadsheet's serial dates? format them as dates if they are, or name the column time_s", arrivals.Column)
 	}
-	if err := f.checkAttributes(f.head); err != nil {
+	if err := f.checkAttributes(f.head, arrivals.firstGaps()); err != nil {
 		return Traffic{}, err
 	}
 	return Traffic{Arrivals: &arrivals}, nil
@@ -99,6 +110,7 @@ type file struct {
 // openFile reads the first rows, and detects the layout from them.
 func openFile(r io.Reader, maxBytes int64) *file {
 	f := &file{limited: &io.LimitedReader{R: r, N: maxBytes + 1}, maxBytes: maxBytes}
+	f.dateColumn = noColumn
 	text := bufio.NewReader(textfile.Text(f.limited))
 	if beginsJSON(text) {
 		f.json = text
@@ -106,6 +118,7 @@ func openFile(r io.Reader, maxBytes int64) *file {
 		return f
 	}
 	f.table = textfile.NewTable(textfile.WithoutComments(text))
+	f.table.DescribeColumn = f.describeColumn
 	for len(f.head) < headRows && f.headErr == nil {
 		var row textfile.Row
 		if row, f.headErr = f.next(); f.headErr == nil {
@@ -114,7 +127,7 @@ func openFile(r io.Reader, maxBytes int64) *file {
 		}
 	}
 	f.inHeader = false
-	f.layout, f.layoutErr = layoutOf(f.head, f.table.Separator())
+	f.layoutErr = f.detect(f.head, f.table.Separator())
 	f.head = f.head[f.firstDataRow:]
 	return f
 }
@@ -124,7 +137,8 @@ func (f *file) firstTime() string {
 	if len(f.head) == 0 {
 		return ""
 	}
-	return cell(f.head[0].Cells, f.column)
+	text, _ := f.timeText(f.head[0].Cells) // detect has reported the error
+	return text
 }
 
 // rows yields every row below the header, and last any error that ends the reading.
@@ -157,8 +171,11 @@ func (f *file) next() (textfile.Row, error) {
 	for err == nil && f.isDecoration(&row) {
 		row, err = f.table.Next()
 	}
-	if errors.Is(err, textfile.ErrQuotes) && len(row.Cells) > f.column {
+	if errors.Is(err, textfile.ErrQuotes) && len(row.Cells) > max(f.column, f.dateColumn) {
 		err = nil
+	}
+	if place, ok := errors.AsType[*textfile.PositionError](err); ok && errors.Is(err, textfile.ErrQuotes) {
+		place.Cell = f.describeColumn(len(row.Cells))
 	}
 	if err == nil {
 		f.line = row.Line
@@ -178,5 +195,5 @@ func (f *file) checkSize() error {
 	if f.limited.N > 0 {
 		return nil
 	}
-	return &textfile.PositionError{Line: f.line, Err: fmt.Errorf("%w: more than %d bytes", ErrLongReplay, f.maxBytes)}
+	return &textfile.PositionError{Line: f.line, Err: fmt.Errorf("%w: more than %d bytes; export a shorter time, or fewer columns", ErrLongReplay, f.maxBytes)}
 }

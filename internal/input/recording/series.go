@@ -15,7 +15,7 @@ var attributeWords = slices.Concat(idWords, strings.Fields(
 
 // findSeries returns the columns that hold a rate or count for each interval, or nil if each row is
 // an arrival.
-func (l *layout) findSeries(data []textfile.Row) []int {
+func (l *layout) findSeries(data []textfile.Row, gaps []time.Duration) []int {
 	var numeric, series []int
 	for i := range l.width {
 		if i != l.column && l.holdsValues(data, i) {
@@ -26,7 +26,6 @@ func (l *layout) findSeries(data []textfile.Row) []int {
 			}
 		}
 	}
-	gaps := l.gaps(data)
 	if slices.ContainsFunc(series, func(i int) bool { return l.isSeries(data, i, gaps) }) {
 		return series
 	}
@@ -106,17 +105,19 @@ func (l *layout) hasTimesOfExport(data []textfile.Row, gaps []time.Duration) boo
 	if step >= time.Minute {
 		return isRegular(gaps) || isSparse
 	}
-	isEpoch := !l.unitGuessed && unitOf(l.name(l.column)) == nil
-	absolute := l.dates || isEpoch || isTimeOfDay(cell(data[0].Cells, l.column))
 	hasIDs := slices.ContainsFunc(l.names, func(name string) bool { return hasKeyword(name, []string{"id", "uuid"}) && isAttribute(name) })
 	followsClock := isRegular(gaps) || isSparse
-	return absolute && !hasIDs && len(data) >= minRows && followsClock
+	return l.hasAbsoluteTimes() && !hasIDs && len(data) >= minRows && followsClock
+}
+
+// hasAbsoluteTimes reports whether the times are dates, or Unix times that their digits show as such.
+func (l *layout) hasAbsoluteTimes() bool {
+	return l.dates || (!l.unitGuessed && unitOf(l.name(l.column)) == nil)
 }
 
 // checkAttributes asks about a file that was taken for arrivals only because of the name of a column:
 // its numbers vary or are missing, and its times are those of an export. One message in each second is plausible.
-func (l *layout) checkAttributes(data []textfile.Row) error {
-	gaps := l.gaps(data)
+func (l *layout) checkAttributes(data []textfile.Row, gaps []time.Duration) error {
 	if commonStep(gaps) <= time.Second || !l.hasTimesOfExport(data, gaps) {
 		return nil
 	}
@@ -124,10 +125,14 @@ func (l *layout) checkAttributes(data []textfile.Row) error {
 		varies := slices.ContainsFunc(data, func(row textfile.Row) bool { return cell(row.Cells, i) != cell(data[0].Cells, i) })
 		mayBeSeries := varies || isMissing(cell(data[0].Cells, i))
 		if i != l.column && mayBeSeries && l.holdsValues(data, i) && !isIncreasing(data, i) {
-			return fmt.Errorf("is %s the traffic of each %s? name it msg/s, msg/min or count, or, %s", l.describeColumn(i), stepText(commonStep(gaps)), adviceOnArrivals)
+			return l.questionOnSeries(i, gaps)
 		}
 	}
 	return nil
+}
+
+func (l *layout) questionOnSeries(column int, gaps []time.Duration) error {
+	return fmt.Errorf("is %s the traffic of each %s? name it msg/s, msg/min or count, or, %s", l.describeColumn(column), stepText(commonStep(gaps)), adviceOnArrivals)
 }
 
 // countsEvenIntervals reports whether a column, whatever its name, has varying integers next to times

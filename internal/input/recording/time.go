@@ -23,6 +23,18 @@ var (
 	ErrMixedTimes = errors.New("the file mixes numbers and dates, or dates with and without a time zone")
 )
 
+// withAdviceOnTime adds the remedy to one of these errors. It returns others unchanged.
+func withAdviceOnTime(err error) error {
+	switch {
+	case errors.Is(err, ErrMixedTimes):
+		return fmt.Errorf("%w; write all times in one way", err)
+	case errors.Is(err, ErrBadTime), errors.Is(err, ErrTimeRange):
+		return fmt.Errorf(`%w; correct or remove such lines, or, if another column has the times, name only that one "time"`, err)
+	default:
+		return err
+	}
+}
+
 // instant is a point in time: seconds from some origin, and nanoseconds within that second.
 type instant struct {
 	seconds, nanos int64

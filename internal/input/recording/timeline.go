@@ -2,10 +2,11 @@ package recording
 
 import (
 	"cmp"
-	"errors"
 	"fmt"
 	"slices"
 	"time"
+
+	"spillway/internal/input/textfile"
 )
 
 // sample is one row of a series.
@@ -23,13 +24,18 @@ type timeline struct {
 	samples    []sample
 	rowName    string // what sample.line counts: "line" or "point"
 	seriesName string // such as: column 2, "count"
+	timesName  string // such as: column 1, "time"
+	wraps      bool   // the times start again at midnight
 	localTimes bool   // the times are dates without a zone
 	step       time.Duration
 	notes      []string
 }
 
+// NoteOnSorting tells the user that the order of a file was changed.
+const NoteOnSorting = "its rows are not oldest first, so they were sorted by time"
+
 const (
-	adviceOnArrivals = "if each row is one message, remove that column"
+	adviceOnArrivals = "if each row is one message, keep only the date and time"
 	// maxClockChanges is the most ends of daylight saving time within MaxSpan.
 	maxClockChanges = 2
 )
@@ -37,8 +43,17 @@ const (
 // place says where a sample is in its file.
 func (t *timeline) place(s *sample) string { return fmt.Sprintf("%s %d", t.rowName, s.line) }
 
+// errorAt returns an error about the time of a sample.
 func (t *timeline) errorAt(s *sample, format string, args ...any) error {
-	return fmt.Errorf("%s: %w", t.place(s), fmt.Errorf(format, args...))
+	return t.errorIn(s, t.timesName, fmt.Errorf(format, args...))
+}
+
+// errorIn returns an error about a sample, which names the column if it is in a table.
+func (t *timeline) errorIn(s *sample, column string, err error) error {
+	if t.rowName == jsonRowName {
+		return fmt.Errorf("%s: %w", t.place(s), err)
+	}
+	return &textfile.PositionError{Line: s.line, Cell: column, Err: err}
 }
 
 // arrange finds the step, and sorts the samples. It checks the span first, since one wrong date would
@@ -60,7 +75,7 @@ func (t *timeline) checkSpan() error {
 	if last.at-first.at <= MaxSpan {
 		return nil
 	}
-	return fmt.Errorf("%w, from %q in %s to %q in %s; export a year or less", errLongTraffic, first.timeText, t.place(&first), last.timeText, t.place(&last))
+	return t.errorAt(&last, "%w, from %q in %s to %q; correct a wrong date, or export a year or less", errLongTraffic, first.timeText, t.place(&first), last.timeText)
 }
 
 // findStep finds the length of an interval.
@@ -70,14 +85,11 @@ func (t *timeline) findStep() error {
 		times[i] = t.samples[i].at
 	}
 	slices.Sort(times)
-	for i := range len(times) - 1 {
-		times[i] = times[i+1] - times[i]
-	}
-	switch t.step = commonStep(times[:len(times)-1]); {
+	switch t.step = commonStep(gapsBetween(times)); {
 	case t.step == 0:
 		return fmt.Errorf("%s appears to hold a rate or count, which needs two or more times that are at least 1 s apart%s", t.seriesName, t.inTable("; "+adviceOnArrivals))
 	case t.step >= day:
-		return errors.New("intervals of a day or more hide the peaks; export minutes or hours")
+		return t.errorAt(&t.samples[0], "intervals of a day or more hide the peaks; export minutes or hours")
 	default:
 		return nil
 	}
@@ -100,14 +112,27 @@ func (t *timeline) sortByTime() error {
 			back++
 		}
 	}
-	if 2*back >= len(t.samples) {
+	isNewestFirst := 2*back >= len(t.samples)
+	if isNewestFirst {
 		slices.Reverse(t.samples)
 		back = len(t.samples) - 1 - back
 	}
-	if t.localTimes && back <= maxClockChanges {
+
+	isShuffled := back > maxClockChanges // so only a skipped hour can be undone
+	if isShuffled {
+		slices.SortStableFunc(t.samples, compareTimes)
+		if last := &t.samples[len(t.samples)-1]; t.wraps && last.at-t.samples[0].at >= day {
+			return t.errorAt(last, "times of day that are out of order do not tell their day; sort the rows, or add a column with dates")
+		}
+	}
+	if t.localTimes {
 		t.undoClockChanges()
 	}
-	slices.SortStableFunc(t.samples, compareTimes)
+	if isNewestFirst || isShuffled || !slices.IsSortedFunc(t.samples, compareTimes) {
+		t.notes = append(t.notes, NoteOnSorting)
+		slices.SortStableFunc(t.samples, compareTimes)
+	}
+
 	for i := 1; i < len(t.samples); i++ {
 		if err := t.checkGap(&t.samples[i-1], &t.samples[i]); err != nil {
 			return err
@@ -153,7 +178,7 @@ func (t *timeline) checkGap(earlier, later *sample) error {
 	case gap == 0 && t.localTimes && mayChangeClocks(later.local, 0) && later.at != t.samples[0].at:
 		return t.errorAt(later, "has the same time as %s; %s", t.place(earlier), adviceOnClockChange)
 	case gap == 0:
-		return t.errorAt(later, "has the same time as %s; keep one row for each interval, and of several series only one or their sum", t.place(earlier))
+		return t.errorAt(later, "has the same time as %s; keep one row for each interval, and of several series only one or their sum%s", t.place(earlier), t.inTable("; "+adviceOnArrivals))
 	case t.step > time.Hour && t.jumpOfAnHour(gap) != 0:
 		return t.errorAt(later, "is %v after %s, but the step is %s; if daylight saving time began or ended here, export intervals of 1 h or less", gap, t.place(earlier), stepText(t.step))
 	default:

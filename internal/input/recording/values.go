@@ -33,6 +33,8 @@ var (
 	stepRange = regexp.MustCompile(`^\$\{?__(interval|auto)\}?$`)
 	// arithmetic matches a factor or divisor after a call, which changes the unit.
 	arithmetic = regexp.MustCompile(`\) *[*/]|[0-9] *\*`)
+	// countPrefix matches the words of names such as "num_orders", but not of "order_num", which is an id.
+	countPrefix = regexp.MustCompile(`^(number of|no of |num |n |nb )`)
 	// answerName matches the names that the questions of this package suggest.
 	answerName = regexp.MustCompile(`^(?i:count|(msgs?|messages)/(s|min|h))$`)
 )
@@ -119,7 +121,7 @@ func namedInterval(name string) time.Duration {
 
 // isCountName reports whether a name such as "RequestCount" or "NumberOfMessagesSent" suggests counts.
 func isCountName(name string) bool {
-	return hasKeyword(name, []string{"count", "counts", "cnt"}) || strings.HasPrefix(strings.Join(words(name), " "), "number of")
+	return hasKeyword(name, []string{"count", "counts", "cnt"}) || countPrefix.MatchString(strings.Join(words(name), " "))
 }
 
 // isCounter reports whether values only grow, apart from rare restarts, like a counter's total.

@@ -10,7 +10,6 @@ import (
 	"regexp"
 	"slices"
 	"strings"
-	"unicode/utf8"
 )
 
 const (
@@ -33,6 +32,9 @@ var (
 // otherwise it is detected from the first rows. Empty rows are skipped. It is not safe for
 // concurrent use.
 type Table struct {
+	// DescribeColumn, if set, names a column (0-based) in the errors of Row.At.
+	DescribeColumn func(column int) string
+
 	rows      *csv.Reader
 	limit     *limitedReader
 	separator rune
@@ -53,7 +55,7 @@ type Row struct {
 
 // Clone returns a copy that stays valid after Next.
 func (r *Row) Clone() Row {
-	kept := Row{Line: r.Line, Cells: slices.Clone(r.Cells), positions: make([]PositionError, len(r.Cells))}
+	kept := Row{Line: r.Line, Cells: slices.Clone(r.Cells), table: r.table, positions: make([]PositionError, len(r.Cells))}
 	for i := range r.Cells {
 		kept.positions[i] = r.position(i)
 	}
@@ -141,10 +143,13 @@ func trim(cells []string) (content bool) {
 
 // At wraps err with the position of a cell (0-based).
 func (r *Row) At(cell int, err error) error {
-	if cell >= len(r.Cells) {
-		return &PositionError{Line: r.Line, Err: err}
+	position := PositionError{Line: r.Line}
+	if cell < len(r.Cells) {
+		position = r.position(cell)
 	}
-	position := r.position(cell)
+	if r.table.DescribeColumn != nil {
+		position.Cell = r.table.DescribeColumn(cell)
+	}
 	position.Err = err
 	return &position
 }
@@ -184,97 +189,6 @@ func (l *limitedReader) Read(p []byte) (int, error) {
 	n, err := l.from.Read(p)
 	l.left -= n
 	return n, err
-}
-
-// separators are the supported cell separators. The comma is first, so that separators[1:] are
-// those that cannot be part of a number.
-const separators = ",;\t|"
-
-// numberWithComma matches a number or time of day that contains commas: 0,25 or 1,200.75 or
-// 12:00:00,250. commaAfterDate matches a comma after a date or a time zone, which must be a
-// separator.
-var (
-	numberWithComma = regexp.MustCompile(`^([0-9]+|.*:[0-9]{2}:[0-9]{2}),[0-9]+Z?$|^[0-9]{1,3}(,[0-9]{3})+\.[0-9]*$`)
-	commaAfterDate  = regexp.MustCompile(`[0-9][+-][0-9]{2}(:?[0-9]{2})?,`)
-)
-
-// separatorOf detects the cell separator from the first separator in each line. If a comma may be
-// part of a number, the other lines decide: a one-cell header or a line without a comma implies a
-// single column. Without either, it returns ErrAmbiguousSeparator.
-func separatorOf(sample string) (rune, error) {
-	var votes [utf8.RuneSelf]int
-	best := byte(0)
-	oneColumn := false
-	firstAmbiguousLine := 0
-	for i, line := range strings.Split(sample, "\n") {
-		separator, ambiguous := firstSeparator(line)
-		switch {
-		case strings.TrimSpace(line) == "":
-		case ambiguous && firstAmbiguousLine == 0:
-			firstAmbiguousLine = i + 1
-		case ambiguous:
-		case separator == 0:
-			oneColumn = true
-		default:
-			votes[separator]++
-			if best == 0 || votes[separator] > votes[best] {
-				best = separator
-			}
-		}
-	}
-	switch {
-	case best != 0:
-		return rune(best), nil
-	case firstAmbiguousLine > 0 && !oneColumn:
-		return ',', &PositionError{Line: firstAmbiguousLine, Err: ErrAmbiguousSeparator}
-	case firstAmbiguousLine > 0:
-		return ';', nil
-	default:
-		return ',', nil
-	}
-}
-
-// firstSeparator returns the first unquoted separator in a line, or 0. It skips a comma that may be
-// part of a number; ambiguous reports that the line has only such commas.
-func firstSeparator(line string) (separator byte, ambiguous bool) {
-	quoted := false
-	at := strings.IndexFunc(line, func(c rune) bool {
-		quoted = quoted != (c == '"')
-		return !quoted && strings.ContainsRune(separators, c)
-	})
-	if at < 0 {
-		return 0, false
-	}
-	cell := line
-	end := strings.IndexAny(line, separators[1:])
-	if end >= 0 {
-		cell = line[:end]
-	}
-	cell = strings.TrimSpace(cell)
-	switch {
-	case line[at] != ',' || !numberWithComma.MatchString(cell) || commaAfterDate.MatchString(cell):
-		return line[at], false
-	case end < 0:
-		return 0, true
-	default:
-		return line[end], false
-	}
-}
-
-// separatorLine parses a first line such as Excel's "sep=;" and returns the separator and the
-// line's length in bytes, or 0 if there is no such line.
-func separatorLine(text string) (separator rune, length int) {
-	line, _, more := strings.Cut(text, "\n")
-	length = len(line)
-	if more {
-		length++
-	}
-	const key = "sep="
-	line = strings.Trim(line, `" `)
-	if len(line) <= len(key) || !strings.EqualFold(line[:len(key)], key) || !strings.ContainsRune(separators, rune(line[len(key)])) {
-		return 0, 0
-	}
-	return rune(line[len(key)]), length
 }
 
 var (

@@ -28,10 +28,16 @@ type PositionError struct {
 	Line   int // 1-based
 	Column int // in bytes, 1-based; 0 means the whole line
 	Err    error
+	// Cell describes the column of a table, such as: column 2, "time". If set, it is printed instead
+	// of Column.
+	Cell string
 }
 
 // Error implements error.
 func (e *PositionError) Error() string {
+	if e.Cell != "" {
+		return fmt.Sprintf("line %d, %s: %v", e.Line, e.Cell, e.Err)
+	}
 	if e.Column == 0 {
 		return fmt.Sprintf("line %d: %v", e.Line, e.Err)
 	}
@@ -172,7 +178,7 @@ func (r errReader) Read([]byte) (int, error) { return 0, r.err }
 const maxLine = 64 << 10
 
 // ErrLongLine is returned for a line of more than 64 KiB, in a PositionError.
-var ErrLongLine = errors.New("is longer than 64 KiB")
+var ErrLongLine = errors.New("is longer than 64 KiB; shorten it, or save the file with one row on each line")
 
 // WithoutComments is like Text, but replaces each line that starts with # by an empty line. A
 // spreadsheet error value such as #N/A is not a comment.

@@ -16,7 +16,7 @@ var totalLabels = []string{"total", "totals", "grand total", "subtotal", "sum", 
 type totals struct {
 	columns []int // columns that have held a label: there, the word is a name or a value
 	started bool  // whether there was a row
-	last    error // set if the latest row has a label in a new column
+	last    *Row  // set if the latest row has a label in a new column, which is the last of columns
 }
 
 func (t *totals) observe(row *Row) {
@@ -25,7 +25,7 @@ func (t *totals) observe(row *Row) {
 	for i, cell := range row.Cells[:min(len(row.Cells), maxColumns)] {
 		if isTotalLabel(cell) && !slices.Contains(t.columns, i) {
 			if t.columns = append(t.columns, i); t.started {
-				t.last = row.At(i, ErrTotals)
+				t.last = new(row.Clone())
 			}
 		}
 	}
@@ -42,4 +42,9 @@ func isTotalLabel(cell string) bool {
 
 // CheckTotals returns ErrTotals if the row that Next returned last is labelled as a row of totals.
 // Call it at the end of a table in which such a row would pass for data.
-func (t *Table) CheckTotals() error { return t.totals.last }
+func (t *Table) CheckTotals() error {
+	if t.totals.last == nil {
+		return nil
+	}
+	return t.totals.last.At(t.totals.columns[len(t.totals.columns)-1], ErrTotals)
+}

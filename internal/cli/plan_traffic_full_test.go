@@ -37,7 +37,7 @@ func TestPlan_traffic(t *testing.T) {
 			"cannot see bursts within 1 h", "recorded traffic of 3 h with up to 200 msg/s",
 		}},
 		"scaled counts":      {hourly, []string{"--rate", "50"}, result.ExitPass, []string{"--rate scales these to 50 msg/s and 100 msg/s", "with up to 100 msg/s"}},
-		"unordered arrivals": {"time_s\n0\n" + strings.Repeat("100\n130.5\n", 60), nil, result.ExitUsage, []string{`out of order: "100" (later lines have problems too)`}},
+		"unordered arrivals": {"time_s\n0\n" + strings.Repeat("100\n130.5\n", 60), nil, result.ExitPass, []string{"121 arrivals", "a peak of 2 msg/s", "they were sorted by time"}},
 		"a burst of arrivals": {"time_s\n0\n" + strings.Repeat("100\n", 60) + strings.Repeat("159.5\n", 60) + "160\n", nil, result.ExitPass, []string{
 			"122 arrivals, one in each row", "it lasts 2 min 41 s, with a mean of 0.76 msg/s and a peak of 2 msg/s over 1 min",
 		}},

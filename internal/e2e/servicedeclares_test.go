@@ -3,8 +3,12 @@
 package e2e
 
 import (
+	"os"
+	"path/filepath"
 	"strings"
 	"testing"
+
+	"spillway/internal/testutil/must"
 )
 
 // TestService_declaresOwnQueues names a parking queue that is declared with the first bad message,
@@ -22,6 +26,18 @@ func TestService_declaresOwnQueues(t *testing.T) {
 func TestService_eventsOfDeclaredExchange(t *testing.T) {
 	t.Parallel()
 	r := runProfile(t, declaringService(t, idAndTime, arrayBody, "service.done={event: {exchange: shop.events}}", "message.id=body:/0/0"), 0)
+	if r.Messages.Applied != 100 {
+		t.Errorf("account %+v, want 100 applied", r.Messages)
+	}
+}
+
+func TestService_policiesForDeclaredQueue(t *testing.T) {
+	t.Parallel()
+	definitions := filepath.Join(t.TempDir(), "policies.json")
+	must.Do(t, os.WriteFile(definitions, []byte(`{"policies": [{"vhost": "/", "name": "cap", "pattern": "^orders$", "apply-to": "queues",
+		"definition": {"max-length": 1000, "overflow": "reject-publish"}}]}`), 0o600))
+
+	r := runProfile(t, declaringService(t, idAndTime, arrayBody, "setup.definitions="+definitions, "service.done={event: {exchange: shop.events}}", "message.id=body:/0/0"), 0)
 	if r.Messages.Applied != 100 {
 		t.Errorf("account %+v, want 100 applied", r.Messages)
 	}

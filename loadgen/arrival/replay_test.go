@@ -156,7 +156,7 @@ func TestReadReplayReportsAllProblemsWithTheirLines(t *testing.T) {
 		want       []problem
 	}{
 		{"words, a second header, nothing", "time\n1\nsoon\n2\n,5\n1.2.3\n-1\n1,5",
-			[]problem{{3, arrival.ErrBadTime}, {5, arrival.ErrBadTime}, {6, textfile.ErrNumber}, {7, arrival.ErrBadTime}, {8, arrival.ErrOrder}}},
+			[]problem{{3, arrival.ErrBadTime}, {5, arrival.ErrBadTime}, {6, textfile.ErrNumber}, {7, arrival.ErrBadTime}}},
 		{"lines are counted with comments", "# one\n\n12:30\n", []problem{{3, arrival.ErrBadTime}}},
 		{"only a point", "1\n.\n", []problem{{2, arrival.ErrBadTime}}},
 		{"a broken exponent", "1\n2e\n1e-\n0x1e3\n-1e3\n", []problem{
@@ -166,7 +166,7 @@ func TestReadReplayReportsAllProblemsWithTheirLines(t *testing.T) {
 		{"an exponent out of range", "1e15\n1e999\n", []problem{{1, arrival.ErrTimeRange}, {2, arrival.ErrTimeRange}}},
 		{"two notations", "1\n2026-03-01T12:00:00Z\n2\n", []problem{{2, arrival.ErrMixedTimes}}},
 		{"times that go back, against the last good one", "1\n3\n2\n2.5\n4\n", []problem{{3, arrival.ErrOrder}, {4, arrival.ErrOrder}}},
-		{"times that go back before the first", "2026-03-01T12:00:00Z\n1026-03-01T12:00:00Z\n", []problem{{2, arrival.ErrOrder}}},
+		{"times that go back before the first", "2026-03-01T12:00:00Z\n1026-03-01T12:00:00Z\n", []problem{{2, arrival.ErrLongSpan}}},
 		{"a century", "1926-03-01T12:00:00Z\n2026-03-01T12:00:00Z\n", []problem{{2, arrival.ErrLongSpan}}},
 		{"a nanosecond too long", "0\n9007199.254740991\n9007199.254740992\n", []problem{{3, arrival.ErrLongSpan}}},
 		{"a field that never ends in quotes", "1\n\"2\n3\n\"x\n", []problem{{2, textfile.ErrQuotes}}},

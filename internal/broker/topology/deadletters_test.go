@@ -32,7 +32,7 @@ func TestFromDefinitions_parking(t *testing.T) {
 		"estimate by queue type":            {policies: `{"pattern": ".", "apply-to": "classic_queues", "priority": 5}, {"pattern": "k$", "apply-to": "quorum_queues", ` + toA + `}`, want: "a"},
 		"estimate with a PCRE pattern":      {policies: `{"pattern": "^(?!amq)", ` + toA + `}`, unknown: "which policy applies"},
 	} {
-		text := `{` + queues + `, "policies": [` + tt.policies + `], "bindings": [` + tt.bindings + `]}`
+		text := `{` + queues + `, "exchanges": [{"name": "dlx"}, {"name": "x"}], "policies": [` + tt.policies + `], "bindings": [` + tt.bindings + `]}`
 		p := must.Get(FromDefinitions([]byte(text), Path{Work: "work", Policies: tt.reported}))(t)
 		if p.Parking != tt.want || !strings.Contains(p.ParkingUnknown, tt.unknown) || tt.unknown == "" && p.ParkingUnknown != "" {
 			t.Errorf("%s: parking %q, unknown: %q", name, p.Parking, p.ParkingUnknown)

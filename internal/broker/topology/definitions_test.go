@@ -102,7 +102,6 @@ func TestFromDefinitions_addsEventQueue(t *testing.T) {
 func TestFromDefinitions_errors(t *testing.T) {
 	t.Parallel()
 	for want, path := range map[string]Path{
-		`no queue "missing"`:                             {Work: "missing"},
 		`no queue "lot" among`:                           {Work: "inventory.orders", Parking: "lot"},
 		`no exchange "nowhere" among orders, inventory,`: {Work: "inventory.orders", Exchange: "nowhere"},
 		`no exchange "events" among orders, inventory,`:  {Work: "inventory.orders", Exchange: "orders", Events: Binding{Exchange: "events"}},
@@ -114,6 +113,47 @@ func TestFromDefinitions_errors(t *testing.T) {
 	for _, text := range []string{"", "[]", `{"queues": 1}`} {
 		if _, err := FromDefinitions([]byte(text), Path{Work: "q"}); !errors.Is(err, ErrBadDefinitions) {
 			t.Errorf("%q: %v", text, err)
+		}
+	}
+}
+
+func TestFromDefinitions_withoutWorkQueue(t *testing.T) {
+	t.Parallel()
+	const policy = `{"vhost": "/", "name": "cap", "pattern": "^orders$", "definition": {"max-length": 1000}}`
+	text := []byte(`{"policies": [` + policy + `]}`)
+	path := Path{Work: "orders", Exchange: "shop", Parking: "lot", Events: Binding{Exchange: "done", Queue: "events"}}
+
+	p, err := FromDefinitions(text, path)
+	if err != nil || !p.SelfDeclared || p.Extra != nil || !strings.Contains(string(p.Definitions), `"max-length":1000`) {
+		t.Errorf("%+v, error %v", p, err)
+	}
+
+	_, existingErr := Existing(text, path)
+	_, declaredErr := Declared(text, path, nil)
+	for _, err := range []error{existingErr, declaredErr} {
+		if !errors.Is(err, ErrBadDefinitions) || !strings.Contains(err.Error(), `no queue "orders"`) {
+			t.Errorf("the export of a broker: error %v", err)
+		}
+	}
+
+	_, err = FromDefinitions([]byte(`{"policies": [`+policy+`, {"vhost": "other"}]}`), path)
+	if err == nil || !strings.Contains(err.Error(), "service.queue orders selects none") {
+		t.Errorf("two virtual hosts: error %v", err)
+	}
+}
+
+func TestFromDefinitions_namesBindingWithMissingExchange(t *testing.T) {
+	t.Parallel()
+	for binding, want := range map[string]string{
+		`"source": "shops", "destination": "q", "destination_type": "queue"`:              `the binding from "shops" to queue "q" needs exchange "shops"`,
+		`"source": "shop", "destination": "audit", "destination_type": "exchange"`:        `the binding from "shop" to exchange "audit" needs exchange "audit"`,
+		`"source": "amq.topic", "destination": "shop", "destination_type": "exchange"`:    "",
+		`"source": "amq.rabbitmq.trace", "destination": "q", "destination_type": "queue"`: "",
+	} {
+		text := `{"exchanges": [{"name": "shop"}], "queues": [{"name": "q"}], "bindings": [{` + binding + `}]}`
+		_, err := FromDefinitions([]byte(text), Path{Work: "q"})
+		if (err == nil) != (want == "") || (err != nil && !strings.Contains(err.Error(), want)) {
+			t.Errorf("%s: error %v, want %s", binding, err, want)
 		}
 	}
 }

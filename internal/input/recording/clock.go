@@ -117,11 +117,19 @@ func (l *layout) gaps(data []textfile.Row) (gaps []time.Duration) {
 	return gaps
 }
 
-// sortedGaps is like gaps, for the rows in the order of their times.
-func (l *layout) sortedGaps(data []textfile.Row) []time.Duration {
+// unshuffled returns the gaps between the sorted times, if rows often step in both directions. Series that
+// follow each other seldom do, and keep the gaps that show their step.
+func unshuffled(gaps []time.Duration) []time.Duration {
 	times := []time.Duration{0}
-	for i, gap := range l.gaps(data) {
+	turns := 0
+	for i, gap := range gaps {
 		times = append(times, max(-maxDistance, min(times[i]+gap, maxDistance)))
+		if i > 0 && (gap < 0) != (gaps[i-1] < 0) {
+			turns++
+		}
+	}
+	if 5*turns <= len(gaps) {
+		return gaps
 	}
 	slices.Sort(times)
 	return gapsBetween(times)

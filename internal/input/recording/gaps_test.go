@@ -68,9 +68,9 @@ func TestRead_refusesGapsWithTheirCause(t *testing.T) {
 		"a grouped rate":              {burstBeforeGap("minute,msg/s"), guessed},
 		"sparse steps of 15 s":        {rowsAt("Time,orders", thinned(15), fraction), "no value for 13 of 40 intervals"},
 		"sparse steps of 1 s":         {rowsAt("Time,orders/s", thinned(1), fraction), "no value for 13 of 40 intervals"},
-		"counts in two steps":         {rowsAt("time,count", twoSteps, whole), "line 2: the step is 2 min from here, and 1 min elsewhere"},
-		"rates in two steps":          {rowsAt("time,msg/s", twoSteps[:30], fraction), "line 2: the step is 2 min from here, and 1 min elsewhere"},
-		"steps of local hours":        {rowsAt("time,msg/s", slices.Concat(every(7200, 0, 28_800), []int{32_400}), fraction), "line 6: is 3h0m0s after line 5, but the step is 2 h; if daylight saving time"},
+		"counts in two steps":         {rowsAt("time,count", twoSteps, whole), "line 2, column 1, \"time\": the step is 2 min from here, and 1 min elsewhere"},
+		"rates in two steps":          {rowsAt("time,msg/s", twoSteps[:30], fraction), "line 2, column 1, \"time\": the step is 2 min from here, and 1 min elsewhere"},
+		"steps of local hours":        {rowsAt("time,msg/s", slices.Concat(every(7200, 0, 28_800), []int{32_400}), fraction), "line 6, column 1, \"time\": is 3h0m0s after line 5, but the step is 2 h; if daylight saving time"},
 	} {
 		if _, err := recording.Read(strings.NewReader(row.text)); err == nil || !strings.Contains(err.Error(), row.want) {
 			t.Errorf("%s: error %v, want %s", name, err, row.want)

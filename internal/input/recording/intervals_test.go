@@ -77,7 +77,12 @@ var exports = map[string]string{
 	"three decimals beside Swiss dates":       "Zeit,msg/s\n27.11.2026 00:00,10.000\n27.11.2026 00:01,50.000\n27.11.2026 00:02,20.000\n",
 	"three decimals beside whole numbers":     minutes("msg/s", "10.000", "50", "20"),
 	"a named month, and the time apart":       "Day,Clock,msg/s\n3 Nov 2026,11:59 pm,10\n4 Nov 2026,12:00 am,50\n4 Nov 2026,12:01 am,20\n",
-	"it ends, with zones":                     "Time,msg/s\n2026-10-25T02:59:00+02:00,10\n2026-10-25T02:00:00+01:00,50\n2026-10-25T02:01:00+01:00,20\n",
+	"num_orders":                              "datetime,num_orders\n2026-11-03 00:00,600\n2026-11-03 00:01,3000\n2026-11-03 00:02,1200\n",
+	"a date at midnight, and the time apart":  "date,time,count\n2026-11-03 00:00:00,23:59,600\n2026-11-04 00:00:00,0:00,3000\n2026-11-04 00:00:00,0:01,1200\n",
+	"a comma in the name of the series":       "Series;Time;msg/s\nn{a=1,b=2};2026-11-03T00:00:00Z;10\nn{a=1,b=2};2026-11-03T00:01:00Z;50\nn{a=1,b=2};2026-11-03T00:02:00Z;20\n",
+	"Locust's full history": "Timestamp,User Count,Type,Name,Requests/s,Failures/s\n1793664000,5,GET,/,4,0\n1793664000,5,,Aggregated,10,0\n" +
+		"1793664060,5,GET,/,9,0\n1793664060,5,,Aggregated,50,1\n1793664120,5,GET,/,2,0\n1793664120,5,,Aggregated,20,0\n",
+	"it ends, with zones": "Time,msg/s\n2026-10-25T02:59:00+02:00,10\n2026-10-25T02:00:00+01:00,50\n2026-10-25T02:01:00+01:00,20\n",
 }
 
 func TestRead_exports(t *testing.T) {
@@ -147,12 +152,12 @@ func TestRead_namesTheCauseInOneLine(t *testing.T) {
 		"a series like an attribute":  {minutes("paid,paid.status", "1 msg/s,9 msg/s", "2 msg/s,8 msg/s", "1 msg/s,9 msg/s"), "which of its 2 series"},
 		"an empty attribute in steps": {minutes("invoice.status", repeated(10, "")...), "the traffic of each 1 min?"},
 		"two periods":                 {minutes("msg/min", "5 msg/s", "6 msg/s"), `is column 2, "msg/min" per 1 min, as its name says, or in msg/s, as its cells say?`},
-		"points beside German dates":  {"Zeit\tmsg/min\n27.11.2026 00:00\t3.125\n27.11.2026 00:01\t1.250\n", `line 2: does the mark in 3.125 separate thousands? in this one cell, write "3.125,0" if it does, or "3.1250" if not`},
-		"points beside hundreds":      {minutes("msg/s", "980", "1.009"), "line 3: does the mark in 1.009 separate thousands?"},
+		"points beside German dates":  {"Zeit\tmsg/min\n27.11.2026 00:00\t3.125\n27.11.2026 00:01\t1.250\n", `line 2, column 2, "msg/min": does the mark in 3.125 separate thousands? in this one cell, write "3.125,0" if it does, or "3.1250" if not`},
+		"points beside hundreds":      {minutes("msg/s", "980", "1.009"), `line 3, column 2, "msg/s": does the mark in 1.009 separate thousands?`},
 		"points in a count":           {"time\tcount\n2026-11-03 00:00\t3.125\n2026-11-03 00:01\t1.250\n", "does the mark in 3.125"},
 		"commas beside units":         {minutes("msg/s", "2", `"1,125"`), `write "1,125.0" if it does, or "1,1250" if not`},
-		"a day that does not exist":   {"Time,msg/s\n31/02/2026 09:00,5\n31/02/2026 09:01,6\n", `line 2: neither a number of seconds nor a time`},
-		"a wrong year":                {minutes("msg/s", "5", "6", "7") + "2062-11-03 00:03:00,5\n", `more than 400 days, from "2026-11-03 00:00:00" in line 2 to "2062-11-03 00:03:00" in line 5`},
+		"a day that does not exist":   {"Time,msg/s\n31/02/2026 09:00,5\n31/02/2026 09:01,6\n", `line 2, column 1, "Time": neither a number of seconds nor a time`},
+		"a wrong year":                {minutes("msg/s", "5", "6", "7") + "2062-11-03 00:03:00,5\n", `line 5, column 1, "Time": it lasts more than 400 days, from "2026-11-03 00:00:00" in line 2 to "2062-11-03 00:03:00"`},
 		"arrivals of two years":       {"2026-01-01 00:00\n2028-01-01 00:00\n", `line 2, column 1: it lasts more than 400 days up to "2028-01-01 00:00"`},
 		"milliseconds without a name": {"0.5\n86400000.5\n", "if its times are not seconds, name the column time_ms"},
 		"no header":                   {"2026-11-03T00:00:00Z,5.5\n2026-11-03T00:01:00Z,6\n2026-11-03T00:02:00Z,5\n", question},
@@ -163,23 +168,23 @@ func TestRead_namesTheCauseInOneLine(t *testing.T) {
 		"a counter":                   {minutes("http_count", strings.Fields("5 7 9 12 20 21 25 28 30 33 39")...), `only grows, like the total of a counter; export its rate, or name the column "per 1 min"`},
 		"series in columns":           {minutes("a,b", "1,5", "7,6", "3,5"), `which of its 2 series is the traffic, such as column 2, "a" or column 3, "b"?`},
 		"a series that is empty":      {minutes("rate,b", "1,", "7,", "3,"), "which of its 2 series"},
-		"series in rows":              {twoSeries, "line 3: has the same time as line 2; keep one row for each interval"},
-		"a sorted repeated hour":      {"Time,msg/s\n2026-11-01 00:59,1\n2026-11-01 01:00,1\n2026-11-01 01:00,2\n2026-11-01 01:01,1\n", "line 4: has the same time as line 3; if daylight saving time ended here"},
+		"series in rows":              {twoSeries, `line 3, column 1, "time": has the same time as line 2; keep one row for each interval`},
+		"a sorted repeated hour":      {"Time,msg/s\n2026-11-01 00:59,1\n2026-11-01 01:00,1\n2026-11-01 01:00,2\n2026-11-01 01:01,1\n", `line 4, column 1, "Time": has the same time as line 3; if daylight saving time ended here`},
 		"an hour on a Tuesday":        {"Time,msg/s\n2026-03-31 01:59,10\n2026-03-31 03:00,50\n2026-03-31 03:01,20\n", "no value for 60 of 63 intervals"},
-		"uneven times":                {"time_s,count\n0,1\n60,2\n120,1\n150,3\n", "line 5: is 30s after line 4"},
+		"uneven times":                {"time_s,count\n0,1\n60,2\n120,1\n150,3\n", `line 5, column 1, "time_s": is 30s after line 4`},
 		"days":                        {"date,count\n2026-11-03,5\n2026-11-04,7\n2026-11-05,6\n", "intervals of a day or more"},
 		"one row":                     {minutes("count", "5"), "needs two or more times"},
 		"one value":                   {minutes("count", "5", ""), "fewer than two values"},
 		"no traffic":                  {minutes("count", "0", "0"), "all its values are 0"},
-		"a negative value":            {minutes("count", "5", "-1", "-2"), `line 3: neither a rate nor a count of 0 or more: "-1"`},
-		"bytes":                       {minutes("In", "5 kB/s", "6 kB/s", "7 kB/s"), "line 2: neither a rate nor a count"},
-		"spaces in numbers":           {minutes("In", "1 200", "1 300", "1 100"), `line 2: neither a rate nor a count of 0 or more: "1 200"`},
-		"two units":                   {minutes("In", "5 msg/s", "6 msg/m"), "line 3: \"6 msg/m\" has another unit"},
-		"totals":                      {minutes("count", "5", "7") + "Total,12\n", "line 4, column 1: this looks like a row of totals"},
-		"a late decimal comma":        {minutes("msg/s", append(repeated(1000, "5"), "5,5")...), "line 1002, column 23: more cells"},
-		"too many intervals":          {"time_s,count\n0,1\n1,2\n2,1\n600000,1\n", "line 5: up to this time, it has more than 600000 intervals"},
+		"a negative value":            {minutes("count", "5", "-1", "-2"), `line 3, column 2, "count": neither a rate nor a count of 0 or more: "-1"`},
+		"bytes":                       {minutes("In", "5 kB/s", "6 kB/s", "7 kB/s"), `line 2, column 2, "In": neither a rate nor a count`},
+		"spaces in numbers":           {minutes("In", "1 200", "1 300", "1 100"), `line 2, column 2, "In": neither a rate nor a count of 0 or more: "1 200"; write a plain number`},
+		"two units":                   {minutes("In", "5 msg/s", "6 msg/m"), `line 3, column 2, "In": "6 msg/m" has another unit`},
+		"totals":                      {minutes("count", "5", "7") + "Total,12\n", `line 4, column 1, "Time": this looks like a row of totals`},
+		"a late decimal comma":        {minutes("msg/s", append(repeated(1000, "5"), "5,5")...), "line 1002, column 3: more cells"},
+		"too many intervals":          {"time_s,count\n0,1\n1,2\n2,1\n600000,1\n", `line 5, column 1, "time_s": up to this time, it has more than 600000 intervals`},
 		"too many rows":               {"time_s,count\n" + strings.Repeat("0,1\n", recording.MaxIntervals+1), "more than 600000 intervals"},
-		"no times at all":             {"1\n" + strings.Repeat("soon\n", 50), `"soon" (later lines have problems too)`},
+		"no times at all":             {"1\n" + strings.Repeat("soon\n", 50), `name only that one "time" (later lines have problems too)`},
 		"arrivals as serial dates":    {"46353.1\n46353.25\n46354.7\n", "serial dates? format them as dates"},
 		"arrivals on 01/02":           {"01/02/2026 12:00:00\n01/02/2026 12:00:03\n", "cannot tell the day from the month"},
 		"arrivals as summer ends":     {"2026-11-01 01:59:58\n2026-11-01 01:00:01\n", "if daylight saving time ended here"},
@@ -231,6 +236,9 @@ func FuzzRead(f *testing.F) {
 	}
 	f.Add(matrix(`{}`, `[60,"1.5"],[120,"NaN"],[180,"2"]`))
 	f.Add("time\n9\n3\n2\n")
+	for _, text := range orderLists {
+		f.Add(text)
+	}
 	f.Fuzz(func(t *testing.T, text string) {
 		got, err := recording.Read(strings.NewReader(text))
 		switch {

@@ -78,10 +78,7 @@ func (l *layout) detect(head []textfile.Row, separator rune) error {
 		}
 	}
 	l.notation = notationOf(l.name(l.column), times, separator)
-
-	if l.series = l.findSeries(data, l.gaps(data)); l.series == nil {
-		l.series = l.findSeries(data, l.sortedGaps(data))
-	}
+	l.series = l.findSeries(data, unshuffled(l.gaps(data)))
 	return nil
 }
 
@@ -127,7 +124,7 @@ func (l *layout) readHeader(head []textfile.Row) {
 	case slices.ContainsFunc(head[wordRows-1].Cells, isTimeName):
 		l.firstDataRow = wordRows
 	default:
-		for l.firstDataRow = 1; l.firstDataRow < wordRows && l.width > 1 && countNonEmpty(head[l.firstDataRow-1].Cells) == 1; l.firstDataRow++ { // skip title rows
+		for l.firstDataRow = 1; l.firstDataRow < wordRows && l.isTitle(head[l.firstDataRow-1].Cells, head[l.firstDataRow].Cells); l.firstDataRow++ {
 		}
 	}
 	if slices.ContainsFunc(head[l.firstDataRow-1].Cells, isTimeOfDay) { // a row of data that starts with a word
@@ -142,6 +139,10 @@ func (l *layout) readHeader(head []textfile.Row) {
 		}
 		l.firstDataRow++
 	}
+}
+
+func (l *layout) isTitle(cells, nextCells []string) bool {
+	return (l.width > 1 && countNonEmpty(cells) == 1) || len(cells) < len(nextCells)
 }
 
 // cloudWatchHeader returns the index of the row that names the series in a download from
@@ -261,7 +262,7 @@ func holdsTimes(data []textfile.Row, column int) bool {
 	descending := slices.IsSorted(numbers)
 	slices.Reverse(numbers)
 	_, isEpoch := epochUnit(cell(data[0].Cells, column))
-	return isInstant(cell(data[0].Cells, column)) && (isEpoch || descending || slices.IsSorted(numbers))
+	return isEpoch || (isInstant(cell(data[0].Cells, column)) && (descending || slices.IsSorted(numbers)))
 }
 
 // findSpreadsheetTimes returns the first column that has dates in a country's format or times of

@@ -104,6 +104,7 @@ type file struct {
 	head      []textfile.Row // the first rows below the header
 	headErr   error          // what ended the head early, such as io.EOF
 	line      int            // line number of the last row
+	cellsRead int            // of the last row, up to any error
 	inHeader  bool           // the last row was a header or a title
 }
 
@@ -160,6 +161,8 @@ func (f *file) rows(yield func(*textfile.Row, error) bool) {
 	}
 	if place := new(textfile.PositionError); !errors.As(err, &place) {
 		err = &textfile.PositionError{Line: f.line + 1, Err: err}
+	} else if errors.Is(err, textfile.ErrQuotes) {
+		place.Cell = f.describeColumn(f.cellsRead)
 	}
 	yield(nil, err)
 }
@@ -174,9 +177,7 @@ func (f *file) next() (textfile.Row, error) {
 	if errors.Is(err, textfile.ErrQuotes) && len(row.Cells) > max(f.column, f.dateColumn) {
 		err = nil
 	}
-	if place, ok := errors.AsType[*textfile.PositionError](err); ok && errors.Is(err, textfile.ErrQuotes) {
-		place.Cell = f.describeColumn(len(row.Cells))
-	}
+	f.cellsRead = len(row.Cells)
 	if err == nil {
 		f.line = row.Line
 	}

@@ -1,7 +1,6 @@
 package recording
 
 import (
-	"errors"
 	"fmt"
 	"regexp"
 	"slices"
@@ -18,8 +17,6 @@ const noColumn = -1
 const arbitraryDay = "2000-01-01"
 
 var (
-	errTwoTimes = errors.New("two time columns disagree")
-
 	// midnight matches the time that databases and spreadsheets append to a date.
 	midnight = regexp.MustCompile(`,?[\pZT]+(0?0:00(:00([.,]0+)?)?|12:00(:00)?\pZ?(?i:a\.?m\.?))( ?(Z|UTC|[+-]\d\d(:?\d\d)?))?$`)
 	// dayZero matches the date that they put before a time of day: the start of their calendar.
@@ -47,13 +44,14 @@ func (l *layout) joinDateAndTime(date, clock string) (string, error) {
 		return day + " " + dayZero.ReplaceAllString(clock, ""), nil
 	}
 	if offset, known := clockOffset(date, clock); known && offset.Abs() >= time.Minute {
-		return "", l.disagreement(l.dateColumn, date, clock)
+		return "", l.disagreement(clock, l.dateColumn, date)
 	}
 	return date, nil
 }
 
-func (l *layout) disagreement(other int, otherText, text string) error {
-	return fmt.Errorf("%w: it has %.40q, but %s has %.40q; remove the wrong column, or keep only the day in the dates", errTwoTimes, text, l.describeColumn(other), otherText)
+func (l *layout) disagreement(text string, other int, otherText string) error {
+	return fmt.Errorf("two time columns disagree: it has %.40q, but %s has %.40q; remove the wrong column, or keep only the day in one and the time of day in the other",
+		text, l.describeColumn(other), otherText)
 }
 
 // dayOf returns the date of a cell that has no time of day, or that of midnight.
@@ -102,46 +100,55 @@ func (l *layout) classifyTimes(data []textfile.Row) (c timeColumns) {
 }
 
 // pairTimeColumns completes the chosen time column with another, if it holds only a part of the time.
-func (l *layout) pairTimeColumns(data []textfile.Row) error {
+func (l *layout) pairTimeColumns(data []textfile.Row) (err error) {
 	c := l.classifyTimes(data)
+	first := &data[0]
 	l.hasOtherDates = len(c.days)+len(c.stamps) > 0
-	hasPart := slices.Contains(c.days, l.column) || slices.Contains(c.clocks, l.column) || isTimeOfDay(cell(data[0].Cells, l.column))
+	hasPart := slices.Contains(c.days, l.column) || slices.Contains(c.clocks, l.column) || isTimeOfDay(cell(first.Cells, l.column))
 	switch {
 	case slices.Contains(c.stamps, l.column):
-		return l.pairStamps(&data[0], c)
+		err = l.pairStamps(first, c)
 	case hasPart && len(c.clocks) > 0:
 		l.column = c.clocks[0]
-		return l.chooseDateColumn(&data[0], c)
+		err = l.chooseDateColumn(first, c)
 	case hasPart:
 		l.preferStamps(data, c)
 	}
-	return nil
+
+	if slices.Contains(c.stamps, l.dateColumn) && isInOtherZone(cell(first.Cells, l.dateColumn), cell(first.Cells, l.column)) {
+		l.column = l.dateColumn
+		l.dateColumn = noColumn
+	}
+	return err
+}
+
+// isInOtherZone reports whether a time of day may be the local time of a date with a zone.
+func isInOtherZone(date, clock string) bool {
+	const zoneStep = 15 * time.Minute
+	var parser dateParser
+	_, isDate := parser.parse(date)
+	offset, _ := clockOffset(date, clock)
+	return isDate && parser.zoned() && offset.Round(time.Minute)%zoneStep == 0
 }
 
 // pairStamps finds the column that must agree with a column of whole times, since it is named as their
-// date or their time of day. A time of day in another zone than theirs is ignored.
+// date or their time of day.
 func (l *layout) pairStamps(first *textfile.Row, c timeColumns) error {
-	const zoneStep, maxDayOffset = 15 * time.Minute, 2 * day
-	text := cell(first.Cells, l.column)
-	var parser dateParser
-	_, _ = parser.parse(text) // only to learn whether it has a zone
-	for _, clock := range c.clocks {
-		offset, _ := clockOffset(text, cell(first.Cells, clock))
-		isOtherZone := parser.zoned() && offset.Round(time.Minute)%zoneStep == 0
-		if l.areNamedAsPair(l.column, clock) && !isOtherZone {
-			l.dateColumn = l.column
-			l.column = clock
-			return nil
-		}
+	const maxDayOffset = 2 * day // a business day or a zone explains less
+	if i := slices.IndexFunc(c.clocks, func(clock int) bool { return l.areNamedAsPair(l.column, clock) }); i >= 0 {
+		l.dateColumn = l.column
+		l.column = c.clocks[i]
+		return nil
 	}
 
+	text := cell(first.Cells, l.column)
 	stamp, _ := parseAlone(text)
 	for _, column := range c.days {
 		date, _ := dayOf(cell(first.Cells, column))
 		at, known := parseAlone(date + " 00:00")
 		isFar := known && !isLocalDate(date+" 00:00") && !isLocalDate(text) && at.Sub(stamp).Abs() > maxDayOffset
 		if isFar && l.areNamedAsPair(column, l.column) {
-			return first.At(l.column, fmt.Errorf("%w: it has %.40q, but %s has %q; remove the wrong column, or keep only the time of day in this one", errTwoTimes, text, l.describeColumn(column), date))
+			return first.At(l.column, l.disagreement(text, column, date))
 		}
 	}
 	return nil

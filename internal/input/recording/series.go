@@ -45,7 +45,7 @@ func (l *layout) holdsValues(data []textfile.Row, column int) bool {
 	others := 0
 	for _, row := range data {
 		text := cell(row.Cells, column)
-		if valuePattern.MatchString(text) && !dateAlone.MatchString(text) || numberAndWords.MatchString(text) {
+		if (valuePattern.MatchString(text) || numberAndWords.MatchString(text)) && !dateAlone.MatchString(text) {
 			numbers++
 		} else if !isMissing(text) {
 			others++

@@ -183,7 +183,7 @@ var keyTable = withQueueBreakerKeys(withClassKeys([]Field{
 	{Path: "service.late_events", Doc: "What the service must do with an event that comes after a newer one of its order, as after a retry; see load.aggregates. apply: leave the same effects as in the published order. skip: that, or leave the event out. unknown: a drill asks if the rows cannot tell.", Default: LateEventsUnknown, Choices: []string{LateEventsUnknown, LateEventsApply, LateEventsSkip}},
 
 	{Path: "setup", Doc: "What the run sets up in its own virtual host and database before the service starts."},
-	{Path: "setup.definitions", Doc: "RabbitMQ definitions file with the service's exchanges, queues, bindings and policies. Users and permissions in it are ignored. If empty, the service declares its own queues, and the run waits for service.queue to exist."},
+	{Path: "setup.definitions", Doc: "RabbitMQ definitions file with the service's exchanges, queues, bindings and policies. Users and permissions in it are ignored. If it is empty or lacks service.queue, the service declares its own queues, and the run waits for service.queue to exist."},
 	{Path: "setup.sql", Doc: "SQL files or migration directories that create the service's tables, applied in order. Supported are plain SQL, pg_dump output, and goose, dbmate, Flyway and golang-migrate migrations. Only up migrations run."},
 	{Path: "setup.sql[]", Doc: "One file or directory.", Required: true},
 	{Path: "setup.command", Doc: "Migration tool and its arguments. It runs once, after setup.sql and before the service starts, without a shell and with the variables of service.env."},

@@ -24,7 +24,7 @@ func (f *intervalsFile) chooseSeries() error {
 	if len(series) > 1 {
 		series = slices.DeleteFunc(slices.Clone(series), func(i int) bool { return !answerName.MatchString(f.name(i)) })
 	}
-	if rate := slices.Index(f.names, locustRate); len(series) == 0 && rate >= 0 && f.aggregateColumn != noColumn {
+	if rate := f.findColumn(locustRate); len(series) == 0 && f.aggregateColumn != noColumn {
 		series = []int{rate}
 	}
 	if len(series) != 1 {
@@ -39,16 +39,22 @@ func (f *intervalsFile) chooseSeries() error {
 
 // findAggregateColumn returns the column that marks Locust's aggregated rows, or noColumn.
 func (f *file) findAggregateColumn() int {
-	column := slices.Index(f.names, locustName)
-	if column < 0 || countCells(f.head, column, func(text string) bool { return text == locustAggregated }) == 0 {
+	column := f.findColumn(locustName)
+	if column == noColumn || f.findColumn(locustRate) == noColumn || countCells(f.head, column, isAggregated) == 0 {
 		return noColumn
 	}
 	return column
 }
 
+func isAggregated(name string) bool { return strings.EqualFold(name, locustAggregated) }
+
+func (l *layout) findColumn(name string) int {
+	return slices.IndexFunc(l.names, func(other string) bool { return strings.EqualFold(other, name) })
+}
+
 // isPartOfAggregate reports whether Locust counts the requests of a row in another one, too.
 func (f *intervalsFile) isPartOfAggregate(row *textfile.Row) bool {
-	return f.aggregateColumn != noColumn && cell(row.Cells, f.aggregateColumn) != locustAggregated
+	return f.aggregateColumn != noColumn && !isAggregated(cell(row.Cells, f.aggregateColumn))
 }
 
 // describeLikelySeries lists the first series that have numbers: those named like a rate, then like a

@@ -39,7 +39,7 @@ func drawFile(r *rand.Rand) *drawnFile {
 
 	var text strings.Builder
 	separator := pick(r, ',', ';', '\t', '|')
-	table := csv.NewWriter(&text)
+	table := csv.NewWriter(&text) //nolint:forbidigo // writes as other tools do, with any separator
 	table.Comma = separator
 	write := func(cell func(drawnColumn) string) {
 		var cells []string

@@ -128,6 +128,10 @@ func (s *sequence) checkClockChange() error {
 // so each day would arrive as one burst.
 func (f *arrivalsFile) checkDays(a *Arrivals) error {
 	const shortestDay = day - time.Hour
+	if a.Guessed && a.Whole && hasKeyword(f.name(f.column), []string{"date"}) {
+		return f.head[0].At(f.column, fmt.Errorf("is %.40q a day? write the dates as 2026-03-01 if it is, or name the column time_s", f.firstTime()))
+	}
+
 	for i := 1; i < len(a.Times); i++ {
 		if gap := a.Times[i] - a.Times[i-1]; gap > 0 && gap < shortestDay {
 			return nil

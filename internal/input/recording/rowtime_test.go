@@ -56,6 +56,7 @@ func TestRead_refusalNamesLineColumnAndRemedy(t *testing.T) {
 		"two dates": {"date,time\n2026-03-02,2027-01-05 10:00:00\n2026-03-03,2027-01-05 09:00:07\n", `line 2, column 2, "time"`, "two time columns disagree", "keep only the day in one"},
 		"which date": {"born,bought,time\n1990-01-05,2026-03-02,10:00:00\n1985-11-20,2026-03-02,10:00:07\n",
 			`line 2, column 3, "time"`, `is its date in column 1, "born" or in column 2, "bought"?`, `name the right one "date"`},
+		"days as numbers":    {"order_date,order_time\n20260302,23:59:50\n20260303,00:00:05\n", `line 2, column 1, "order_date"`, `is "20260302" a day?`, "write the dates as 2026-03-01"},
 		"a bad date":         {"date,time\n2026-03-02,10:00\n2026-03-02,10:07\nsoon,10:09\n", `line 4, column 1, "date"`, "neither a number", "correct or remove such lines"},
 		"a bad time":         {"date,time\n2026-03-02,10:00\n2026-03-02,10:07\n2026-03-02,\n", `line 4, column 2, "time"`, "neither a number", "correct or remove such lines"},
 		"durations":          {"url,response_time_ms\n/a,50\n/b,20\n/c,70\n", `line 3, column 2, "response_time_ms"`, "out of order", "if not, remove it"},

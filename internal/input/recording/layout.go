@@ -225,7 +225,10 @@ func (l *layout) chooseTimeColumn(data []textfile.Row) bool {
 	bestRank := 0
 	increasingColumns := 0
 	for i := range l.width {
-		if rank := l.timeRank(data, i); rank > bestRank {
+		rank := l.timeRank(data, i)
+		_, isEpoch := epochUnit(cell(data[0].Cells, i))
+		winsTie := rank > 0 && rank == bestRank && isEpoch && !holdsTimes(data, l.column)
+		if rank > bestRank || winsTie {
 			l.column = i
 			bestRank = rank
 		}

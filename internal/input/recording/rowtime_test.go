@@ -16,19 +16,20 @@ import (
 
 // orderLists all have arrivals after 0, 15 and 22 s.
 var orderLists = map[string]string{
-	"date and time":             "id,date,time\n1,2026-03-02,23:59:50\n2,2026-03-03,00:00:05\n3,2026-03-03,00:00:12\n",
-	"a date at midnight":        "order_date,order_time\n2026-03-02 00:00:00,23:59:50\n2026-03-03 00:00:00,00:00:05\n2026-03-03 00:00:00,00:00:12\n",
-	"midnight in America":       "Date,Time\n3/12/2026 12:00:00 AM,11:59:50 PM\n3/13/2026 12:00:00 AM,12:00:05 AM\n3/13/2026 12:00:00 AM,12:00:12 AM\n",
-	"a time on day zero":        "date,time\n2026-03-02,1899-12-30 23:59:50\n2026-03-03,1899-12-30 00:00:05\n2026-03-03,1899-12-30 00:00:12\n",
-	"no header":                 "Tea,2026-03-02,23:59:50\nTea,2026-03-03,00:00:05\nCake,2026-03-03,00:00:12\n",
-	"a duration first":          "duration,date,start\n00:03:00,2026-03-02,23:59:50\n00:01:00,2026-03-03,00:00:05\n00:09:00,2026-03-03,00:00:12\n",
-	"another date first":        "ship_date,order_date,order_time\n2026-03-09,2026-03-02,23:59:50\n2026-03-05,2026-03-03,00:00:05\n2026-03-04,2026-03-03,00:00:12\n",
-	"days beside whole times":   "date,created\n2026-03-02 00:00,2026-03-02 23:59:50\n2026-03-03 00:00,2026-03-03 00:00:05\n2026-03-03 00:00,2026-03-03 00:00:12\n",
-	"two columns that agree":    "date,time\n2026-03-02 23:59:50,23:59:50\n2026-03-03 00:00:05,00:00:05\n2026-03-03 00:00:12,00:00:12\n",
-	"local times beside UTC":    "timestamp,time\n2026-03-02T22:59:50Z,23:59:50\n2026-03-02T23:00:05Z,00:00:05\n2026-03-02T23:00:12Z,00:00:12\n",
-	"the time of another event": "created_at,pickup_time\n2026-03-02 23:59:50,08:00\n2026-03-03 00:00:05,09:30\n2026-03-03 00:00:12,08:10\n",
-	"in the order of the ends":  "timeStamp,elapsed,hour\n1780000015000,5,20\n1780000000000,16000,20\n1780000022000,9,20\n",
-	"seconds in any order":      "time\n22\n0\n15\n",
+	"date and time":              "id,date,time\n1,2026-03-02,23:59:50\n2,2026-03-03,00:00:05\n3,2026-03-03,00:00:12\n",
+	"a date at midnight":         "order_date,order_time\n2026-03-02 00:00:00,23:59:50\n2026-03-03 00:00:00,00:00:05\n2026-03-03 00:00:00,00:00:12\n",
+	"midnight in America":        "Date,Time\n3/12/2026 12:00:00 AM,11:59:50 PM\n3/13/2026 12:00:00 AM,12:00:05 AM\n3/13/2026 12:00:00 AM,12:00:12 AM\n",
+	"a time on day zero":         "date,time\n2026-03-02,1899-12-30 23:59:50\n2026-03-03,1899-12-30 00:00:05\n2026-03-03,1899-12-30 00:00:12\n",
+	"no header":                  "Tea,2026-03-02,23:59:50\nTea,2026-03-03,00:00:05\nCake,2026-03-03,00:00:12\n",
+	"a duration first":           "duration,date,start\n00:03:00,2026-03-02,23:59:50\n00:01:00,2026-03-03,00:00:05\n00:09:00,2026-03-03,00:00:12\n",
+	"another date first":         "ship_date,order_date,order_time\n2026-03-09,2026-03-02,23:59:50\n2026-03-05,2026-03-03,00:00:05\n2026-03-04,2026-03-03,00:00:12\n",
+	"days beside whole times":    "date,created\n2026-03-02 00:00,2026-03-02 23:59:50\n2026-03-03 00:00,2026-03-03 00:00:05\n2026-03-03 00:00,2026-03-03 00:00:12\n",
+	"two columns that agree":     "date,time\n2026-03-02 23:59:50,23:59:50\n2026-03-03 00:00:05,00:00:05\n2026-03-03 00:00:12,00:00:12\n",
+	"local times beside UTC":     "timestamp,time\n2026-03-02T22:59:50Z,23:59:50\n2026-03-02T23:00:05Z,00:00:05\n2026-03-02T23:00:12Z,00:00:12\n",
+	"the time of another event":  "created_at,pickup_time\n2026-03-02 23:59:50,08:00\n2026-03-03 00:00:05,09:30\n2026-03-03 00:00:12,08:10\n",
+	"in the order of the ends":   "timeStamp,elapsed,hour\n1780000015000,5,20\n1780000000000,16000,20\n1780000022000,9,20\n",
+	"durations before the times": "elapsed,timeStamp\n9,1780000000000\n5,1780000015000\n7,1780000022000\n",
+	"seconds in any order":       "time\n22\n0\n15\n",
 }
 
 func TestReadArrivals_findsTimeOfRow(t *testing.T) {
@@ -88,6 +89,16 @@ func TestReadArrivals_lateDateTellsDayFromMonth(t *testing.T) {
 		got := must.Get(recording.ReadArrivals(strings.NewReader(text)))(t)
 		if got.Times[rows-1] != (rows-1)*step || !got.Start.Time.Equal(start) || got.Sorted {
 			t.Errorf("%s: the last arrival is %v after %v", layout, got.Times[rows-1], got.Start)
+		}
+	}
+}
+
+func TestRead_saysWhichOrderOfDatesItAssumed(t *testing.T) {
+	t.Parallel()
+	for name, want := range map[string]string{"day first, by the next day": "read day first", "month first, by the next day": "read month first"} {
+		got := must.Get(recording.Read(strings.NewReader(exports[name])))(t).Intervals
+		if !strings.Contains(fmt.Sprint(got.Notes), want) {
+			t.Errorf("%s: notes %q", name, got.Notes)
 		}
 	}
 }

@@ -283,7 +283,8 @@ func (s *session) settle(result handlerResult) {
 // has nothing to requeue, or with RetryByNack, because the broker does not count nacks.
 func (s *session) brokerParkReason(d *broker.Delivery) string {
 	cfg := &s.service.cfg
-	if cfg.DeliveryLimit == 0 || d.DeliveryCount < cfg.DeliveryLimit || cfg.Ack != AckAfterCommit || cfg.RetryBy == RetryByNack {
+	limitApplies := cfg.DeliveryLimit != 0 && cfg.Ack == AckAfterCommit && cfg.RetryBy != RetryByNack
+	if !limitApplies || d.DeliveryCount < cfg.DeliveryLimit {
 		return ""
 	}
 	return string(retry.DeliveryLimit)

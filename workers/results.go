@@ -37,7 +37,8 @@ func newResults(batch int) *results {
 func (r *results) add(result handlerResult, jobs <-chan *broker.Delivery) {
 	r.mu.Lock()
 	r.pending = append(r.pending, result)
-	shouldWake := result.settlement != ack || len(r.pending) >= r.wakeThreshold || r.wakeOnIdle && len(jobs) == 0
+	needsJobs := r.wakeOnIdle && len(jobs) == 0
+	shouldWake := result.settlement != ack || len(r.pending) >= r.wakeThreshold || needsJobs
 	r.mu.Unlock()
 	if shouldWake {
 		r.wake()

@@ -138,7 +138,9 @@ func New(cfg Config) *Service {
 			s.serviceTimes = append(s.serviceTimes, c.ServiceTime)
 		}
 	}
-	s.hasWork = !withoutInbox || cfg.Effect != nil || cfg.Batch.PerMessage > 0 || slices.ContainsFunc(s.serviceTimes, func(t service.Time) bool { return !t.IsZero() })
+
+	takesTime := cfg.Batch.PerMessage > 0 || slices.ContainsFunc(s.serviceTimes, func(t service.Time) bool { return !t.IsZero() })
+	s.hasWork = !withoutInbox || cfg.Effect != nil || takesTime
 	s.stopping, s.stop = context.WithCancel(context.Background())
 	return s
 }

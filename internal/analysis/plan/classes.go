@@ -97,7 +97,8 @@ func HasTooFewSamples(t profile.Threshold, r *result.Result) bool {
 	}
 	prefix, beyond := percentileOf(t)
 	count := NumberAt(r, result.ClassPath(name, prefix+"count"))
-	return r.Classes[name] == nil || beyond > 0 && count != nil && *count*beyond < minBeyond
+	hasFewBeyond := beyond > 0 && count != nil && *count*beyond < minBeyond
+	return r.Classes[name] == nil || hasFewBeyond
 }
 
 // FitCampaign sets BacklogShare to the part of the campaigns that drains in a time, and makes the load outlast that part.

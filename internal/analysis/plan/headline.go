@@ -7,7 +7,6 @@ import (
 	"slices"
 	"strings"
 
-	"spillway/internal/analysis/compare"
 	"spillway/internal/analysis/format"
 	"spillway/internal/profile"
 	"spillway/internal/result"
@@ -24,15 +23,44 @@ func (p *Plan) HeadlineWith(reservation string) string {
 		suffix = "; " + suffix
 	}
 
+	switch p.kind() {
+	case asksForRun:
+		return "Another run is needed" + suffix
+	case missesObjective:
+		return p.missedHeadline()
+	case lacksSettings:
+		return "The runs do not show which settings are enough" + suffix
+	default:
+		return p.proposalHeadline(suffix)
+	}
+}
+
+// planKind says what a plan has to tell its reader.
+type planKind uint8
+
+const (
+	proposesSettings planKind = iota // they are enough, or may be
+	asksForRun                       // it names a run without which it cannot choose any
+	missesObjective
+	lacksSettings // it has none, and knows no run that would give some
+)
+
+// kind classifies a plan. Stored plans have no key for that, so it follows from the parts that each kind fills in.
+func (p *Plan) kind() planKind {
 	switch {
 	case len(p.MissingRunSets) > 0:
-		return "Another run is needed" + suffix
+		return asksForRun
 	case p.Verdict() == "MISSED":
-		return p.missedHeadline()
+		return missesObjective
 	case len(p.Settings) == 0:
-		return "The runs do not show which settings are enough" + suffix
+		return lacksSettings
+	default:
+		return proposesSettings
 	}
+}
 
+// proposalHeadline names the changes and their outcome, as in "3 workers may be enough: p99 1.98 s".
+func (p *Plan) proposalHeadline(suffix string) string {
 	h := format.Headline{Outcomes: p.outcomeWords(), Suffix: suffix}
 	h.Changes, h.Qualifier = p.changeWords()
 	if p.Undecided != "" {
@@ -193,74 +221,4 @@ func (p *Plan) firstMissText() string {
 		text = text[:max(0, end)]
 	}
 	return text
-}
-
-// Question describes the requested load and outage.
-func (p *Plan) Question() string {
-	asked := &p.Asked
-	question := p.loadText()
-
-	campaigns := asked.Campaigns
-	if len(campaigns) > format.MaxQueuesNamed {
-		total := Campaign{Class: format.Count(len(campaigns)) + " classes"}
-		for _, c := range campaigns {
-			total.Messages += c.Messages
-		}
-		campaigns = []Campaign{total}
-	}
-	for _, c := range campaigns {
-		question += ", " + format.Count(c.Messages) + " of " + c.Class + " waiting"
-	}
-
-	if asked.OutageSeconds > 0 {
-		question += ", with a " + cmp.Or(asked.OutageOf, OfDatabase) + " outage of " + RoundText(asked.OutageSeconds)
-	}
-	if queues := len(p.QueueNames()); queues > format.MaxQueuesNamed {
-		question += ", in " + result.Plural(queues, "queue")
-	}
-	return "for " + question
-}
-
-func (p *Plan) loadText() string {
-	asked := &p.Asked
-	rate := format.Rate(asked.RatePerSecond)
-	if asked.SizeBytes > 0 {
-		rate += " of " + format.Count(asked.SizeBytes) + " bytes"
-	}
-	if asked.ConstantPeakSeconds > 0 {
-		rate = "a peak of " + rate + ", planned as a constant rate"
-	}
-
-	switch {
-	case p.Fleet != nil:
-		return p.Fleet.Traffic
-	case p.HasVaryingTraffic():
-		return p.Scenario.Traffic
-	case asked.Backlog > 0 && asked.RatePerSecond == 0:
-		return fmt.Sprintf("a backlog of %s messages, and no new ones", format.Count(asked.Backlog))
-	case asked.Backlog > 0:
-		return fmt.Sprintf("a backlog of %s messages, while %s arrive", format.Count(asked.Backlog), format.Rate(asked.RatePerSecond))
-	case asked.Arrivals == "constant":
-		return rate + ", evenly spaced"
-	default:
-		return rate + ", arriving at random"
-	}
-}
-
-// NoteUnusable adds a note that the run which was to verify the plan is invalid or broke a
-// guarantee, and why.
-func (p *Plan) NoteUnusable(r *result.Result) {
-	why := r.FirstError()
-	if r.InvalidOnlyByHost() {
-		why = compare.BusyOf(r).Notes()[0] // the one note says what kept the machine busy, and what to do about it
-	}
-	p.Notes = append(p.Notes, NotVerified(r)+": "+why)
-}
-
-// NotVerified says why a run could not verify the plan.
-func NotVerified(r *result.Result) string {
-	if r.BrokeGuarantee() {
-		return "NOT VERIFIED, the run broke a guarantee"
-	}
-	return "NOT VERIFIED, the run is invalid"
 }

@@ -98,7 +98,9 @@ func (p *Plan) Outcomes() []Outcome {
 		if o.After.Observed == nil || isListed || isOfAllClasses {
 			continue
 		}
-		o.IsMet = p.Met || (p.Undecided == "" && o.HasLimit() && limit.Holds(*cmp.Or(o.Measured, o.After.Observed)))
+
+		isWithinLimit := o.HasLimit() && limit.Holds(*cmp.Or(o.Measured, o.After.Observed))
+		o.IsMet = p.Met || (p.Undecided == "" && isWithinLimit)
 		outcomes = append(outcomes, o)
 	}
 	return outcomes

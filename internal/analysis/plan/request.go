@@ -224,7 +224,8 @@ func (r *Request) busiestRate() float64 {
 // MakePeakConstant turns a peak with an objective on a percentile into a constant rate, the only load at which a
 // percentile is judged. It changes no invalid request, and none with Within, which a constant rate cannot have.
 func (r *Request) MakePeakConstant() {
-	if r.Peak == 0 || r.Within > 0 || r.Check() != nil || !slices.ContainsFunc(r.SLOs, limitsPercentile) {
+	asksPercentileAtPeak := r.Peak != 0 && slices.ContainsFunc(r.SLOs, limitsPercentile)
+	if !asksPercentileAtPeak || r.Within > 0 || r.Check() != nil {
 		return
 	}
 	r.Rate = r.Peak
@@ -245,7 +246,8 @@ func (r *Request) LimitAgeForPercentiles() {
 		t := &r.SLOs[i]
 		class, path := result.SplitClass(t.Path)
 		isUpperLimit := t.Op == "<" || t.Op == "<="
-		if !limitsPercentile(*t) || !strings.HasPrefix(path, "latency_seconds.sojourn.") || !isUpperLimit || t.Value <= SamplingInterval.Seconds() {
+		isOfLatency := limitsPercentile(*t) && strings.HasPrefix(path, "latency_seconds.sojourn.")
+		if !isOfLatency || !isUpperLimit || t.Value <= SamplingInterval.Seconds() {
 			continue
 		}
 

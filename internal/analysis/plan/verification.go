@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 
+	"spillway/internal/analysis/compare"
 	"spillway/internal/result"
 )
 
@@ -69,4 +70,22 @@ func (p *Plan) WhyNotRun() string {
 		return "the plan recommends no settings"
 	}
 	return ""
+}
+
+// NoteUnusable adds a note that the run which was to verify the plan is invalid or broke a
+// guarantee, and why.
+func (p *Plan) NoteUnusable(r *result.Result) {
+	why := r.FirstError()
+	if r.InvalidOnlyByHost() {
+		why = compare.BusyOf(r).Notes()[0] // the one note says what kept the machine busy, and what to do about it
+	}
+	p.Notes = append(p.Notes, NotVerified(r)+": "+why)
+}
+
+// NotVerified says why a run could not verify the plan.
+func NotVerified(r *result.Result) string {
+	if r.BrokeGuarantee() {
+		return "NOT VERIFIED, the run broke a guarantee"
+	}
+	return "NOT VERIFIED, the run is invalid"
 }

@@ -20,7 +20,9 @@ import (
 func Advise(run plan.Run) *result.Advice {
 	r := run.Result
 	objectives, missed, unpredicted := objectivesOf(run)
-	hasProblem := len(missed)+len(unpredicted) > 0 || plan.Exhausted(r) > 0 || r.BottleneckToMend().Identified() || r.HasFinding(result.CodeConsumerTimeout)
+	hasMissed := len(missed)+len(unpredicted) > 0 || plan.Exhausted(r) > 0
+	hasLimit := r.BottleneckToMend().Identified() || r.HasFinding(result.CodeConsumerTimeout)
+	hasProblem := hasMissed || hasLimit
 	if !r.Measured() || r.BrokeGuarantee() || !hasProblem {
 		return nil
 	}
@@ -94,7 +96,8 @@ func addChanges(advice *result.Advice, run plan.Run, objectives []profile.Thresh
 	}
 
 	changes, err := findChanges(q)
-	if len(changes) == 0 && err == nil && len(run.Result.Thresholds) > 0 && plan.Exhausted(run.Result) > 0 {
+	foundNothing := len(changes) == 0 && err == nil
+	if foundNothing && len(run.Result.Thresholds) > 0 && plan.Exhausted(run.Result) > 0 {
 		q.current.run.allowsParked = true // the thresholds come first
 		changes, err = findChanges(q)
 	}

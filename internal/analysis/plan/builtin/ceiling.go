@@ -40,7 +40,8 @@ func (c *Calibration) fitCurve() {
 		workers := &t.Profile.Workers
 		lacksHandlers := bottleneck.Identified() && bottleneck.Name == result.BottleneckConcurrency
 		limited := bottleneck.ServerSaturated() || lacksHandlers
-		if !limited || !t.Backlogged || workers.Service.Slots > 0 || t.Profile.Network != c.throughputs[0].Profile.Network {
+		isComparable := workers.Service.Slots == 0 && t.Profile.Network == c.throughputs[0].Profile.Network
+		if !limited || !t.Backlogged || !isComparable {
 			continue
 		}
 		if len(points) == 0 {

@@ -226,7 +226,9 @@ func (e evidence) lacksHandlers() bool {
 
 // mayHaveTooManyHandlers reports whether fewer handlers may end the miss. They fail fewer calls, and crowd a shared limit less.
 func (e evidence) mayHaveTooManyHandlers() bool {
-	return e.concern() == aboutRetries || e.concern() == aboutParking || e.overQuota || e.waitsIn(forAShared...)
+	failsTooMany := e.concern() == aboutRetries || e.concern() == aboutParking
+	crowdsALimit := e.overQuota || e.waitsIn(forAShared...)
+	return failsTooMany || crowdsALimit
 }
 
 // itemsWhere returns the items of the causes for which a condition holds.

@@ -255,12 +255,13 @@ func outageFormulaFigures(m *model) plan.Figures {
 // They also assume that an outage only delays messages: every call fails, none hangs, and no message is parked.
 func formulasApply(m *model, f *Forecast) bool {
 	workers := &m.profile.Workers
-	hasPlainCalls := workers.Batch.Size == 0 && workers.Service.Quota == 0 && !workers.Service.InTransaction
 	hasOneQueue := !hasQueues(m.profile) && partitionsOf(m.profile) <= 1
-	deliversFreely := !workers.Polls() && m.profile.JetStream.MaxAckPending == 0
-	if trafficVaries(&m.req) || len(m.profile.Load.Classes) > 0 || !hasOneQueue || !hasPlainCalls || !deliversFreely {
+	hasPlainWorkers := hasPlainCalls(workers) && !workers.Polls() && m.profile.JetStream.MaxAckPending == 0
+	hasUniformLoad := !trafficVaries(&m.req) && len(m.profile.Load.Classes) == 0
+	if !hasUniformLoad || !hasOneQueue || !hasPlainWorkers {
 		return false
 	}
+
 	outageOnlyDelays := m.outageFailsEveryCall() && !holdsCalls(&m.req) && m.parkedByOutage(f) == 0
 	return m.req.Outage == 0 || outageOnlyDelays
 }

@@ -82,7 +82,7 @@ func Predict(p *profile.Profile, c *Calibration, events float64) (*Forecast, err
 
 // simulator holds the options of a simulation. The zero value simulates the profile's own load.
 type simulator struct {
-	coarse        bool          // one message may stand for a batch, which is faster but spoils the percentiles
+	coarse        bool          // one message may stand for a bundle of real ones, which is faster but spoils the percentiles
 	traffic       arrival.Shape // if not nil, it replaces the profile's load
 	duringBacklog bool          // latencies are those of the messages that arrive until the backlog has drained
 	start         float64       // where traffic begins within the request's whole traffic, in seconds

@@ -59,7 +59,8 @@ func (m *model) outageFailsEveryCall() bool {
 // outageStops reports whether no attempt at a message of a class succeeds in the outage. The class "" is any.
 func (m *model) outageStops(class string) bool {
 	hit := outageFault(&m.req).Class
-	return m.outageFailsEveryCall() && (hit == "" || class == "" || hit == class)
+	hitsClass := hit == "" || class == "" || hit == class
+	return hitsClass && m.outageFailsEveryCall()
 }
 
 // holdsCalls reports whether the outage makes calls hang or slow down, by more than 10 ms, instead of failing them at

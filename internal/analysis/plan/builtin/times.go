@@ -193,10 +193,13 @@ func workVaries(p *profile.Profile) bool {
 // hasOtherCallTimes reports whether some calls do not take the time of workers.service.
 func hasOtherCallTimes(p *profile.Profile) bool {
 	hasOwnTime := slices.ContainsFunc(p.Load.Classes, func(c profile.Class) bool { return c.Service != nil })
-	if hasOwnTime || p.Workers.Batch.Size > 0 || p.Workers.Service.Quota > 0 || p.Workers.Service.InTransaction {
-		return true
-	}
-	return p.WorstFail().Time > 0 || slices.ContainsFunc(p.Faults, func(f profile.Fault) bool { return f.CallTime() > 0 })
+	failsInOwnTime := p.WorstFail().Time > 0 || slices.ContainsFunc(p.Faults, func(f profile.Fault) bool { return f.CallTime() > 0 })
+	return hasOwnTime || failsInOwnTime || !hasPlainCalls(&p.Workers)
+}
+
+// hasPlainCalls reports whether a call takes one message, is never refused, and holds no lock.
+func hasPlainCalls(workers *profile.Workers) bool {
+	return workers.Batch.Size == 0 && workers.Service.Quota == 0 && !workers.Service.InTransaction
 }
 
 // slowerWork returns the profile with the handlers' work slowed by a factor.

@@ -32,7 +32,7 @@ func (all *outages) isDatabaseDown(now time.Duration) bool {
 func (all *outages) sharesOf(c *class, now time.Duration) *service.Shares {
 	o := all.activeAt(now)
 	switch {
-	case o == nil || !isSet(&o.Fail) || o.Fail.Class != "" && o.Fail.Class != c.Name:
+	case o == nil || !isSet(&o.Fail) || !o.hits(c.Name):
 		return &c.Fail
 	case o.Fail.Delay > 0 && len(c.results) > 1: // there are classes
 		c.delayed = c.Fail
@@ -43,7 +43,9 @@ func (all *outages) sharesOf(c *class, now time.Duration) *service.Shares {
 	}
 }
 
+func (o *Outage) hits(class string) bool { return o.Fail.Class == "" || o.Fail.Class == class }
+
 // isSet reports whether the shares change any attempt. It is much faster than a comparison with the zero value.
 func isSet(s *service.Shares) bool {
-	return s.Transient != 0 || s.Permanent != 0 || s.Refused != 0 || s.Dies != 0 || s.Unknown != 0 || s.Delay != 0
+	return s.Transient+s.Permanent+s.Refused+s.Dies+s.Unknown > 0 || s.Delay != 0
 }

@@ -52,7 +52,8 @@ func runStretched(c Config, k float64) (*Result, error) {
 // hasUniformLoad reports whether all measured messages meet the same conditions. Otherwise a short disturbance could
 // pass for random queueing.
 func (c *Config) hasUniformLoad() bool {
-	return c.HasConstantRate && len(c.Outages) == 0 && (c.Backlog == 0 || c.MeasuresBacklogOnly)
+	outlastsBacklog := c.Backlog > 0 && !c.MeasuresBacklogOnly
+	return c.HasConstantRate && len(c.Outages) == 0 && !outlastsBacklog
 }
 
 // ByClass returns the result of each class. A single kind of message has the total.

@@ -171,9 +171,9 @@ func historyOf(s *simulation, handler *slot, d delivery) (spent Spent) {
 func (c *Config) timeStopped(class string, from, until time.Duration) (sum time.Duration) {
 	for i := range c.Outages {
 		o := &c.Outages[i]
-		hitsClass := o.Fail.Class == "" || o.Fail.Class == class
 		timesOut := c.Timeout > 0 && c.stretched(o.Fail.Delay) >= c.Timeout
-		if hitsClass && (!isSet(&o.Fail) || o.Fail.Transient >= 1 || timesOut) {
+		failsEveryAttempt := !isSet(&o.Fail) || o.Fail.Transient >= 1 || timesOut
+		if o.hits(class) && failsEveryAttempt {
 			sum += max(0, min(until, o.From+o.For)-max(from, o.From))
 		}
 	}

@@ -24,6 +24,7 @@
 //     (Least) has the fastest.
 //   - Retry delays block each other if they share a queue: RabbitMQ expires only the first message of a queue, so a
 //     long delay holds back shorter ones. The simulation omits this.
+//   - A bundle is the real messages for which one simulated message stands.
 //   - A chance failure is an attempt that fails at random, outside an outage.
 //   - The everyday wait is how long messages wait under an autoscaler without a peak or an outage.
 //

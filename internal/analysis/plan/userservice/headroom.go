@@ -115,7 +115,9 @@ func mainFigureText(p *Prediction) string {
 func (a *Answer) qualifyLostInstance(n int) {
 	passing := a.loadTests.passing()
 	needsLoadTest := len(a.req.SLOs) > 0 || n > a.fewestToTry
-	if len(a.Variants) == 0 || !a.Variants[0].Met || !needsLoadTest || passing != nil && passing.count < n {
+	oneFewerSeemsEnough := len(a.Variants) > 0 && a.Variants[0].Met
+	fewerHavePassed := passing != nil && passing.count < n
+	if !oneFewerSeemsEnough || !needsLoadTest || fewerHavePassed {
 		return
 	}
 	variant := &a.Variants[0]

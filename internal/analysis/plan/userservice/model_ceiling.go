@@ -33,7 +33,8 @@ func (c *capacityCurve) findCeiling(runs []plan.Throughput) ceiling {
 		for _, t := range runs {
 			limit := t.Result.SharedLimit()
 			isFastest := (1+plan.MinMargin)*t.Rate >= c.fastestRow().RatePerSecond // otherwise another run has passed that limit
-			if limit != "" && c.busyInstances(t.Profile.Service.Count) == row.Count && t.Backlogged && isFastest {
+			saturatedThisCount := t.Backlogged && c.busyInstances(t.Profile.Service.Count) == row.Count
+			if limit != "" && saturatedThisCount && isFastest {
 				return ceiling{row.RatePerSecond, row.Count, fmt.Sprintf("at %s with service.count=%d, %s",
 					format.Rate(row.RatePerSecond), row.Count, limit)}
 			}

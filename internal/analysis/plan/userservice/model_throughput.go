@@ -103,7 +103,8 @@ func followSlowest(t *plan.Throughput, growth float64) {
 
 func isConstantLoad(r plan.Run) bool {
 	load := &r.Profile.Load
-	return len(r.Result.Faults) == 0 && len(load.Shape) == 0 && load.Backlog == 0 && !load.Closed()
+	hasOneRate := len(load.Shape) == 0 && load.Backlog == 0 && !load.Closed()
+	return hasOneRate && len(r.Result.Faults) == 0
 }
 
 // isBehind reports whether the consumers fell behind without a fault, or did not finish a backlog.

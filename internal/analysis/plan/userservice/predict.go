@@ -79,9 +79,9 @@ type Prediction struct {
 	retrying               map[time.Duration]int64 // by retry delay, the peak number of simulated messages waiting in it
 	unsimulatedLimit       string                  // see findUnsimulatedLimit
 
-	batchSize float64 // messages that each simulated one stands for
+	bundleSize float64 // messages that each simulated one stands for
 
-	// These come from simulateBatches.
+	// These come from simulateBundles.
 	samples  []sim.Step
 	replicas []int // number of instances in each period of Scenario.Scaler
 }
@@ -94,7 +94,7 @@ func Predict(m *Model, s Scenario) (p Prediction, err error) {
 	case m.followsEachMessage(s):
 		p, err = simulateMessages(m, s)
 	default:
-		p, err = simulateBatches(m, s)
+		p, err = simulateBundles(m, s)
 	}
 	p.Scenario = s
 	p.Utilisation = result.Number(s.Peak / s.Capacity)
@@ -118,7 +118,7 @@ func (p *Prediction) measureQueue(samples []sim.Step) {
 	var wait, length float64
 	for _, sample := range samples {
 		wait = max(wait, sample.WorkAge.Seconds())
-		length = max(length, float64(sample.Ready)*p.batchSize)
+		length = max(length, float64(sample.Ready)*p.bundleSize)
 	}
 	p.queueWait = &wait
 	p.queueLength = &length

@@ -121,7 +121,7 @@ func (p *Prediction) mostRetrying(delay time.Duration) float64 {
 			mean += p.Scenario.retryingAfter(i + 1)
 		}
 	}
-	return max(float64(p.retrying[delay])*p.batchSize, mean+deviations*math.Sqrt(mean))
+	return max(float64(p.retrying[delay])*p.bundleSize, mean+deviations*math.Sqrt(mean))
 }
 
 // waitBySlowMessages returns the seconds that varying handler times add to the oldest age in the worst case. It is the

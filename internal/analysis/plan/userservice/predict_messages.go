@@ -43,7 +43,7 @@ func simulateMessages(m *Model, s Scenario) (p Prediction, err error) {
 	eventBudget := plan.SearchEvents
 	if outage.For >= plan.LongOutage {
 		run = sim.RunCoarse
-		eventBudget /= 8 // a chosen factor; all attempts take equally long, so batches lose little
+		eventBudget /= 8 // a chosen factor; all attempts take equally long, so bundles lose little
 	}
 	longestDelay := slices.Max(append([]time.Duration{0}, s.Retries.Delays...))
 	// The number of samples is bounded, also if a retry delay far outlasts the load.
@@ -75,7 +75,7 @@ func simulateMessages(m *Model, s Scenario) (p Prediction, err error) {
 	if s.WorstCase {
 		ageByChance, parkedByChance = outcomeByChance(s, samples)
 	}
-	p.batchSize = 1
+	p.bundleSize = 1
 	p.retrying = simulated.MostWaiting
 	p.measureQueue(samples)
 	p.Parked = result.Number(max(float64(simulated.TotalParked()), parkedByChance))

@@ -252,10 +252,10 @@ func verificationCount(m *Model) int {
 
 // backlogSpan returns the period, in seconds, of the backlog that holds a prediction's oldest
 // message. The period begins a little before that backlog and ends some time after it. Without a backlog, it is the
-// whole scenario. The simulation moves messages in batches, so a single waiting batch is no backlog.
+// whole scenario. The simulation moves messages in bundles, so a single waiting bundle is no backlog.
 func backlogSpan(p *Prediction) (from, to float64) {
 	scenario := p.Scenario
-	hasBacklog := func(i int) bool { return p.backlogAt(p.samples[i]) > p.batchSize }
+	hasBacklog := func(i int) bool { return p.backlogAt(p.samples[i]) > p.bundleSize }
 	oldest := sim.OldestAge(p.samples)
 	first := slices.IndexFunc(p.samples, func(sample sim.Step) bool { return sample.Age == oldest })
 	if !hasBacklog(first) {

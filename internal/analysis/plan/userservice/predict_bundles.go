@@ -11,7 +11,7 @@ import (
 	"spillway/loadgen/arrival"
 )
 
-// simulatedAttempts returns roughly how many attempts simulateBatches should simulate: a few for
+// simulatedAttempts returns roughly how many attempts simulateBundles should simulate: a few for
 // each sample, or the maximum if the traffic has short bursts.
 func simulatedAttempts(s Scenario) float64 {
 	const fewest, most, perSample = 20_000, 150_000, 3
@@ -21,16 +21,16 @@ func simulatedAttempts(s Scenario) float64 {
 	return max(fewest, min(most, perSample*s.Traffic.End()/s.Step))
 }
 
-// simulateBatches simulates any scenario at a cost that does not depend on its size. One handler
-// does the work of all instances, and each simulated message stands for a batch of real ones. The
+// simulateBundles simulates any scenario at a cost that does not depend on its size. One handler
+// does the work of all instances, and each simulated message stands for a bundle of real ones. The
 // effects of chance failures and random arrivals are then added by formula.
-func simulateBatches(m *Model, s Scenario) (p Prediction, err error) {
-	p.batchSize = realAttempts(m, s) / simulatedAttempts(s)
-	config := batchConfig(m, s, p.batchSize)
+func simulateBundles(m *Model, s Scenario) (p Prediction, err error) {
+	p.bundleSize = realAttempts(m, s) / simulatedAttempts(s)
+	config := bundleConfig(m, s, p.bundleSize)
 	scaler := &autoscaler{rule: s.Scaler, outage: s.Outage}
 	if s.Scaler != nil {
 		config.Speed = func(now time.Duration, queued int) float64 {
-			return m.curve.capacityOf(scaler.readyInstances(now.Seconds(), float64(queued)*p.batchSize)) / m.curve.capacityOf(s.Instances)
+			return m.curve.capacityOf(scaler.readyInstances(now.Seconds(), float64(queued)*p.bundleSize)) / m.curve.capacityOf(s.Instances)
 		}
 	}
 	simulated, err := sim.Run(config)
@@ -40,7 +40,7 @@ func simulateBatches(m *Model, s Scenario) (p Prediction, err error) {
 	p.samples = slices.DeleteFunc(simulated.Steps, isUnsampled)
 	p.replicas = scaler.replicas
 	p.retrying = simulated.MostWaiting
-	p.measureBatches(m, s, simulated)
+	p.measureBundles(m, s, simulated)
 	return p, nil
 }
 
@@ -70,19 +70,19 @@ func realAttempts(m *Model, s Scenario) float64 {
 	return s.Traffic.Messages() + min(arrivedInOutage*float64(failuresEach), mostFailuresPossible)
 }
 
-// batchConfig returns a system whose one handler takes as long for a message as all instances do for a batch.
-func batchConfig(m *Model, s Scenario, batchSize float64) sim.Config {
-	batchSeconds := batchSize / s.Capacity
+// bundleConfig returns a system whose one handler takes as long for a message as all instances do for a bundle.
+func bundleConfig(m *Model, s Scenario, bundleSize float64) sim.Config {
+	bundleSeconds := bundleSize / s.Capacity
 	config := sim.Config{
 		Seed:          s.Seed + 1,
-		Load:          s.Traffic.Times(1 / batchSize),
+		Load:          s.Traffic.Times(1 / bundleSize),
 		Arrivals:      arrival.Constant,
 		Workers:       1,
 		Concurrency:   1,
 		Prefetch:      1,
 		AckBatch:      1,
-		Database:      sim.Constant(max(time.Nanosecond, seconds(batchSeconds))),
-		FailedAttempt: sim.Constant(max(time.Nanosecond, seconds(batchSeconds*m.attempts.failCost()))),
+		Database:      sim.Constant(max(time.Nanosecond, seconds(bundleSeconds))),
+		FailedAttempt: sim.Constant(max(time.Nanosecond, seconds(bundleSeconds*m.attempts.failCost()))),
 		Budget:        s.Retries.AsBudget(),
 		DrainTimeout:  plan.DrainTimeout,
 		Step:          seconds(s.Step),
@@ -93,25 +93,25 @@ func batchConfig(m *Model, s Scenario, batchSize float64) sim.Config {
 	return config
 }
 
-// measureBatches derives the figures of real messages from simulated batches. The oldest age is the sum of:
+// measureBundles derives the figures of real messages from simulated bundles. The oldest age is the sum of:
 //   - the longest wait behind a backlog, or in retries;
 //   - the time to handle the message, and its wait behind slow ones;
 //   - the wait that random arrivals cause, and the scenario's margin.
-func (p *Prediction) measureBatches(m *Model, s Scenario, simulated *sim.Result) {
-	batchSeconds := p.batchSize / s.Capacity
+func (p *Prediction) measureBundles(m *Model, s Scenario, simulated *sim.Result) {
+	bundleSeconds := p.bundleSize / s.Capacity
 	p.measureQueue(p.samples) // sets queueWait and queueLength
 	ageByChance, parkedByChance := outcomeByChance(s, p.samples)
 	age := max(sim.OldestAge(p.samples).Seconds(), ageByChance)
-	// An age up to the time of one batch is an artefact of batching: no real message waited.
-	if age <= batchSeconds {
+	// An age up to the time of one bundle is an artefact of bundling: no real message waited.
+	if age <= bundleSeconds {
 		age = 0
 	}
 	backlog := p.largestBacklog()
-	if s.hasShortBursts() { // the samples may miss a burst, and the batches may blur it
+	if s.hasShortBursts() { // the samples may miss a burst, and the bundles may blur it
 		calculated := s.Traffic.BacklogAt(s.Capacity)
 		*p.queueWait = max(*p.queueWait, burstWait(s, calculated, outageUntilResumed(m, s)))
 		*p.queueLength = max(*p.queueLength, calculated.Largest)
-		age = max(age, simulated.LongestSojourn.Seconds()-batchSeconds, *p.queueWait)
+		age = max(age, simulated.LongestSojourn.Seconds()-bundleSeconds, *p.queueWait)
 		backlog = max(backlog, calculated.Largest)
 	}
 	age += m.attempts.latency + waitBySlowMessages(m, s, backlog)
@@ -121,14 +121,14 @@ func (p *Prediction) measureBatches(m *Model, s Scenario, simulated *sim.Result)
 	p.OldestAgeMaxSeconds = result.Number(age + randomWait + s.AgeMargin)
 	p.BacklogMessages = result.Number(math.Round(backlog))
 	if s.Outage.For > 0 {
-		// Without a backlog, the oldest age stays below the time of this many batches.
-		const idleBatches = 3
-		p.DrainSeconds = drainTime(p.samples, s.Outage.end(), max(idleBatches*batchSeconds, s.DrainedShare*age))
+		// Without a backlog, the oldest age stays below the time of this many bundles.
+		const idleBundles = 3
+		p.DrainSeconds = drainTime(p.samples, s.Outage.end(), max(idleBundles*bundleSeconds, s.DrainedShare*age))
 	} else {
 		p.DrainSeconds = plan.DrainOfLongestQueue(p.samples)
 	}
 	if retriesInOutage(s) {
-		p.Parked = result.Number(math.Round(float64(simulated.TotalParked())*p.batchSize) + parkedByChance)
+		p.Parked = result.Number(math.Round(float64(simulated.TotalParked())*p.bundleSize) + parkedByChance)
 	}
 }
 
@@ -146,7 +146,7 @@ func burstWait(s Scenario, b plan.Backlog, outage sim.Outage) float64 {
 
 // backlogAt returns the messages that wait at a sample.
 func (p *Prediction) backlogAt(sample sim.Step) float64 {
-	return float64(sample.Ready+sample.Waiting) * p.batchSize
+	return float64(sample.Ready+sample.Waiting) * p.bundleSize
 }
 
 func (p *Prediction) largestBacklog() (backlog float64) {

@@ -1,0 +1,62 @@
+package plan
+
+import (
+	"cmp"
+	"fmt"
+
+	"spillway/internal/analysis/format"
+	"spillway/internal/result"
+)
+
+// Question describes the requested load and outage.
+func (p *Plan) Question() string {
+	asked := &p.Asked
+	question := p.loadText()
+
+	campaigns := asked.Campaigns
+	if len(campaigns) > format.MaxQueuesNamed {
+		total := Campaign{Class: format.Count(len(campaigns)) + " classes"}
+		for _, c := range campaigns {
+			total.Messages += c.Messages
+		}
+		campaigns = []Campaign{total}
+	}
+	for _, c := range campaigns {
+		question += ", " + format.Count(c.Messages) + " of " + c.Class + " waiting"
+	}
+
+	if asked.OutageSeconds > 0 {
+		question += ", with a " + cmp.Or(asked.OutageOf, OfDatabase) + " outage of " + RoundText(asked.OutageSeconds)
+	}
+	if queues := len(p.QueueNames()); queues > format.MaxQueuesNamed {
+		question += ", in " + result.Plural(queues, "queue")
+	}
+	return "for " + question
+}
+
+func (p *Plan) loadText() string {
+	asked := &p.Asked
+	rate := format.Rate(asked.RatePerSecond)
+	if asked.SizeBytes > 0 {
+		rate += " of " + format.Count(asked.SizeBytes) + " bytes"
+	}
+	if asked.ConstantPeakSeconds > 0 {
+		rate = "a peak of " + rate + ", planned as a constant rate"
+	}
+
+	isForService := p.Fleet != nil
+	switch {
+	case isForService:
+		return p.Fleet.Traffic
+	case p.HasVaryingTraffic():
+		return p.Scenario.Traffic
+	case asked.Backlog > 0 && asked.RatePerSecond == 0:
+		return fmt.Sprintf("a backlog of %s messages, and no new ones", format.Count(asked.Backlog))
+	case asked.Backlog > 0:
+		return fmt.Sprintf("a backlog of %s messages, while %s arrive", format.Count(asked.Backlog), format.Rate(asked.RatePerSecond))
+	case asked.Arrivals == "constant":
+		return rate + ", evenly spaced"
+	default:
+		return rate + ", arriving at random"
+	}
+}

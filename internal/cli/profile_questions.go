@@ -22,6 +22,7 @@ var questionOfProfile = map[string]string{
 	"outage-breaker":   "Does a circuit breaker calm the retries after an outage?",
 	"overload":         "How old do messages get if more arrive than the workers handle?",
 	"poison":           "Do invalid messages delay the valid ones?",
+	"poll-rounds":      "What does it cost to finish a whole poll before the next?",
 	"priority":         "Why do urgent messages wait?",
 	"quota":            "What should I do about an API that answers 429?",
 	"requeue-loop":     "Can I requeue a failed message at once?",

@@ -146,3 +146,12 @@ func TestJetStream_maxAckPending(t *testing.T) {
 		t.Errorf("want 20 deliveries, and all queued: %+v", m)
 	}
 }
+
+// A round that MaxAckPending keeps from filling goes on with the messages that it has.
+func TestJetStream_roundLargerThanMaxAckPending(t *testing.T) {
+	t.Parallel()
+	r := runProfile(t, onSharedNATS(t, "workers.poll.size=10", "jetstream.max_ack_pending=3"), 0)
+	if m := r.Messages; m.Applied != shortOffers || m.QueuedAtEnd != 0 {
+		t.Errorf("want all applied: %+v", m)
+	}
+}

@@ -26,7 +26,11 @@ const (
 // drawnCalibrations have fixed handler times, and no delay, pool, rate limit, backlog or retry.
 func drawnCalibrations(broker string) []setting {
 	at := func(rate int) []string {
-		return append(changesOn(broker), "load.duration=10s", fmt.Sprint("load.rate=", rate))
+		changes := append(changesOn(broker), "load.duration=10s", fmt.Sprint("load.rate=", rate))
+		if broker == profile.BrokerSQS { // ElasticMQ is slow until its JVM has compiled it
+			changes = append(changes, "load.warmup=20s")
+		}
+		return changes
 	}
 	return []setting{{name: "calm", changes: at(drawnCalibrationRate / 3)}, {name: "busy", changes: at(drawnCalibrationRate)}}
 }

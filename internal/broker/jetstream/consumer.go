@@ -240,9 +240,8 @@ func (c *consumer) onStatus(m *nats.Msg) error {
 	case description == serverShutdown, status == statusNoResponders && c.conn.clustered():
 		c.leader.name = "" // not fatal: the status may concern another server of the cluster, and a new leader will follow
 		return nil
-	case c.round.gate.IsPolled && (status == statusNoMessages || status == statusTimeout): // the request of a round has ended
-		c.unreserve(c.prefetch)
-		c.wake()
+	case c.round.gate.IsPolled && (status == statusNoMessages || status == statusTimeout):
+		c.endRequest(description)
 		return nil
 	case status == statusWrongPin: // another client is pinned, or none is
 		unfilled, err := strconv.Atoi(m.Header.Get(headerPending))

@@ -13,8 +13,12 @@ type round struct {
 	gathered []*broker.Delivery // owned by consumer.run
 }
 
-// roundWait is how long a pull request waits for its first message, before it is repeated.
-const roundWait = 5 * time.Second
+// roundWait is how long a pull request lasts at most, before it is repeated. It is short, because the server keeps a
+// request that has some messages open until it expires, if MaxAckPending withholds the others.
+const roundWait = 50 * time.Millisecond
+
+// requestsPending describes the immediate refusal of a request, when earlier requests want every available message.
+const requestsPending = "Requests Pending"
 
 // Poll implements broker.Consumer.
 func (c *consumer) Poll() {
@@ -32,6 +36,16 @@ func (c *consumer) pullRound() {
 		request := fmt.Appendf(nil, `{"batch":%d,"no_wait":true,"expires":%d}`, n, roundWait)
 		_ = c.conn.PublishRequest(c.pullSubject, c.inbox, request) // run notices a failed connection
 	}
+}
+
+// endRequest ends the request of a poll. If it brought nothing, the next one follows.
+func (c *consumer) endRequest(description string) {
+	c.unreserve(c.prefetch)
+	if description == requestsPending {
+		time.AfterFunc(roundWait, c.wake)
+		return
+	}
+	c.wake()
 }
 
 // gather adds deliveries to the round, and returns all of it once its request has ended.

@@ -16,6 +16,9 @@ import (
 const (
 	helpWidth  = 100
 	flagColumn = 34 // where the descriptions of flags start
+
+	// maxSyntaxWidth leaves two spaces on each side of a flag. A longer one gets a line of its own.
+	maxSyntaxWidth = flagColumn - 4
 )
 
 // environmentHelp ends the help of every command that has flags.
@@ -175,6 +178,10 @@ func writeFlags(b *strings.Builder, cmd *cobra.Command) {
 			syntax := flagSyntax(f)
 			if f.Shorthand == "" {
 				syntax = "    " + syntax
+			}
+			if len(syntax) > maxSyntaxWidth {
+				fmt.Fprintf(b, "  %s\n", syntax)
+				syntax = ""
 			}
 			for _, line := range terminal.Wrap(flagDescription(f), helpWidth-flagColumn, 0) {
 				fmt.Fprintf(b, "  %-*s %s\n", flagColumn-3, syntax, line)

@@ -48,6 +48,24 @@ func TestHelp_fitsTheWidth(t *testing.T) {
 	}
 }
 
+func TestHelp_separatesFlagsFromTheirDescriptions(t *testing.T) {
+	t.Parallel()
+	for _, cmd := range allCommands(t) {
+		if cmd.HasAvailableSubCommands() {
+			continue
+		}
+
+		_, out, _ := runCommand(t, "", append(strings.Fields(cmd.CommandPath())[1:], "--help")...)
+		for _, section := range flagSections(cmd) {
+			for _, f := range section.flags {
+				if syntax := flagSyntax(f); !strings.Contains(out, syntax+"  ") && !strings.Contains(out, syntax+"\n") {
+					t.Errorf("%s: want two spaces or a new line after %s", cmd.CommandPath(), syntax)
+				}
+			}
+		}
+	}
+}
+
 func TestFlagGroups_matchTheFlags(t *testing.T) {
 	t.Parallel()
 	const maxUngrouped = 10

@@ -84,7 +84,7 @@ ones from the runs, or from --set topology.tiers and --set retry.attempts.
 For the built-in workers, it also chooses retry delays, attempts and the breaker. In an outage of
 the dependency, calls behave as --outage-calls says, or as in a fault workers.fail or workers.slow.
 It sizes each of topology.queues, and an objective may name a class. --set load.classes.NAME.backlog
-plans a campaign; limit its time with NAME.drain.
+plans for messages of that class that wait at the start; limit their time with NAME.drain.
 
 The profile's section plan can hold the question: its keys are the flags for load, objectives and
 capacity, with underscores, and set. A flag overrides its key.
@@ -154,7 +154,8 @@ func (f *planFlags) addFlags(cmd *cobra.Command, getenv func(string) string) {
 	flags.StringVar(&f.outageCalls, "outage-calls", "", "`fail|hang`: whether calls to the dependency fail at once in the --outage, or hang until their timeout")
 	flags.StringArrayVar(&f.slos, "slo", nil, "`objective` to meet, such as 'age<15m'; repeatable")
 	flags.IntVar(&f.brokers, "brokers", 1, "number of brokers that share the load, each with its own database")
-	flags.IntVar(&f.queues, "queues", 1, "number of work queues per broker")
+	flags.IntVar(&f.queues, "queues", 1, "number of identical work queues per broker that share the load; "+
+		"for queues with their own classes and workers, use topology.queues instead")
 	flags.StringVar(&f.disk, "disk", "", "disk space that a broker may use before its alarm, as a `size` such as 50GB")
 	flags.StringVar(&f.memory, "memory", "", "memory that a broker may use before its alarm, as a `size` such as 4GB")
 	flags.Float64SliceVar(&f.day, "day", nil, "daily load curve, as comma-separated `fractions` of --rate for equal intervals")

@@ -14,7 +14,7 @@ var questionOfProfile = map[string]string{
 	"delayed-retry":    "Can the broker delay a retry without a retry queue?",
 	"dual-write":       "Can I commit an order and then publish its event?",
 	"full-database":    "Why do more workers not help?",
-	"gate":             "What is the highest rate that my workers sustain?",
+	"gate":             "Does a change of settings make the workers slower?",
 	"message-ttl":      "Can retries with different delays share a queue?",
 	"metastable":       "Why does the overload go on after its cause has ended?",
 	"metastable-cured": "Does a retry budget end such an overload?",

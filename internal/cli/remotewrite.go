@@ -37,7 +37,7 @@ func (r *remoteWriteFlag) addFlags(flags *pflag.FlagSet) {
 	flags.StringVar(&r.url, "remote-write", "", "send samples to this Prometheus remote write `URL`; "+
 		"credentials come from $"+remoteWritePrefix+"USERNAME and _PASSWORD, or _TOKEN")
 	durationVar(flags, &r.interval, "remote-write-interval", remotewrite.MinInterval,
-		"`time` between the samples of --remote-write, from 1s to 2m; hosted services bill by the sample")
+		"interval between the samples of --remote-write, as a `time` from 1s to 2m; hosted services bill by the sample")
 }
 
 // openClient returns a client, or nil without the flag. It does not contact the receiver. Errors carry

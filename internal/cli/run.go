@@ -60,6 +60,9 @@ func (a *app) newRun() *cobra.Command {
 		Long: `Run a profile: publish its load, process it through the retry topology into a PostgreSQL inbox,
 inject its faults, and then account for every message.
 
+If the profile has a service section, your own service takes the place of the built-in workers and
+their inbox. "spillway init" drafts such a profile; see docs/guides/service.md.
+
 PROFILE is a file or the name of a built-in profile (see "spillway profile list"). Without --uri and
 --postgres, spillway starts real servers on this machine and stops them afterwards.
 

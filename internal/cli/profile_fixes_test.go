@@ -90,6 +90,13 @@ func TestShortcuts_workers(t *testing.T) {
 func TestShortcuts_anyPrefetchWithEveryProfile(t *testing.T) {
 	t.Parallel()
 	for _, name := range profiles.List() {
+		if name == "poll-rounds" { // its rounds replace the prefetch
+			if _, _, err := profilesOf(t, nil, "run "+name+" -q 1"); err == nil || !strings.Contains(err.Error(), "conflicts with workers.poll") {
+				t.Errorf("%s with a prefetch: %v", name, err)
+			}
+			continue
+		}
+
 		for _, line := range []string{"run " + name + " -q 1", "run " + name + " -q 65535", "sweep " + name + " --vary workers.prefetch=1,65535"} {
 			if _, _, err := profilesOf(t, nil, line); err != nil {
 				t.Errorf("%s: %v", line, err)

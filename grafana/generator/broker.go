@@ -15,6 +15,7 @@ func broker() board {
 		rows: []row{
 			{"Queues and traffic", append(queues(), traffic()...)},
 			{"Connections and alarms", connections()},
+			{"CPU and memory", serverUsage()},
 		},
 		collapsedRows: []row{{"RabbitMQ: queues, dead letters and memory", rabbitMQ()}},
 	}
@@ -99,6 +100,26 @@ func connections() []panel {
 				{"schedule lag p50", quantile(0.5, "spillway_schedule_lag_seconds")},
 				{"schedule lag p99", quantile(0.99, "spillway_schedule_lag_seconds")},
 			},
+		},
+	}
+}
+
+// serverUsage shows what the run reads of the servers' processes.
+func serverUsage() []panel {
+	const emptyIf = "spillway did not start the servers; they run in containers; another run shared them"
+	return []panel{
+		graph{
+			title: "CPU usage of the servers", axis: "cores", unit: units.Short, emptyIf: emptyIf,
+			description: "From the operating system. The broker's figure is the sum of its nodes.",
+			series: []series{
+				{"broker", "max(" + peak("spillway_broker_cpu_cores{@}") + ")"},
+				{"database", "max(" + peak("spillway_database_cpu_cores{@}") + ")"},
+			},
+		},
+		graph{
+			title: "Resident size of the broker", axis: "bytes", unit: units.BytesIEC, emptyIf: emptyIf,
+			description: "From the operating system, for the largest node. It includes what earlier runs have left.",
+			series:      []series{{"largest node", "max(" + peak("spillway_broker_resident_bytes{@}") + ")"}},
 		},
 	}
 }

@@ -152,6 +152,9 @@ var panelIDs = map[string]map[string]uint32{
 		"RabbitMQ memory":                           14,
 		"Load generator lag":                        15,
 		"RabbitMQ: queues, dead letters and memory": 16,
+		"CPU and memory":                            17,
+		"CPU usage of the servers":                  18,
+		"Resident size of the broker":               19,
 	},
 	"runs": {
 		"Results":                      1,

@@ -51,10 +51,11 @@ type Runner struct {
 	Exporter *Exporter
 	Execute  func(context.Context, run.Options) (*result.Result, error) // run.Run, except in tests
 	// AwaitsProgress gives run.Options.AwaitProgress for a profile. If it is nil, that is false.
-	AwaitsProgress func(p *profile.Profile) bool
-	PairSeed       uint64                              // of the next runs; see run.Options
-	AwaitInstances bool                                // see run.Options
-	KeepValues     func(runID string, run *values.Run) // see run.Options
+	AwaitsProgress   func(p *profile.Profile) bool
+	PairSeed         uint64                              // of the next runs; see run.Options
+	AwaitInstances   bool                                // see run.Options
+	ReadBrokerMemory bool                                // see run.Options
+	KeepValues       func(runID string, run *values.Run) // see run.Options
 
 	allowHosts          []string
 	release             []func() error       // in order of acquisition
@@ -155,6 +156,7 @@ func (rn *Runner) Run(ctx context.Context, p *profile.Profile, settingsLabel, di
 	}
 	options.AwaitProgress = rn.AwaitsProgress != nil && rn.AwaitsProgress(p)
 	options.AwaitInstances = rn.AwaitInstances
+	options.ReadBrokerMemory = rn.ReadBrokerMemory
 	early.applyTo(&options)
 	rn.Exporter.Add(&options, settingsLabel)
 	res, err := rn.Execute(ctx, options)

@@ -102,8 +102,9 @@ func roundForChart(x float64) float64 {
 // timeChart is a chart of columns of series.csv.
 type timeChart struct {
 	chart
-	rate          bool // the columns hold a count for each row, and are drawn per second
-	omitZeroLines bool // lines that are always zero are omitted, as hidden ones always are
+	rate          bool    // the columns hold a count for each row, and are drawn per second
+	omitZeroLines bool    // lines that are always zero are omitted, as hidden ones always are
+	divisor       float64 // converts the columns to the unit; 0 for none
 }
 
 // timeCharts returns the charts for the columns of series.csv that measureCharts does not draw.
@@ -144,6 +145,13 @@ func timeCharts() []timeChart {
 				{Label: "blocked", Colour: "purple", column: "blocked_seconds"},
 			},
 		}, omitZeroLines: true},
+		{chart: chart{Title: "CPU usage of the servers", Unit: "cores", Series: []line{
+			{Label: "broker", Colour: "orange", column: "broker_cpu_cores"},
+			{Label: "database", Colour: "blue", column: "database_cpu_cores"},
+		}}},
+		{chart: chart{Title: "Resident size of the broker", Unit: "MiB", Series: []line{
+			{Label: "largest node", Colour: "orange", column: "broker_resident_bytes"},
+		}}, divisor: 1 << 20},
 	}
 }
 
@@ -194,12 +202,23 @@ func (c *timeChart) fillFromSeries(s *result.Series) bool {
 		if c.rate {
 			ys = perSecond(xs, ys)
 		}
+		if c.divisor != 0 {
+			ys = divided(ys, c.divisor)
+		}
 		lines = append(lines, l)
 		columns = append(columns, ys)
 	}
 	c.Series = lines
 	c.Data = chartData(xs, columns)
 	return len(lines) > 0 && len(xs) > 0
+}
+
+func divided(ys []float64, divisor float64) []float64 {
+	out := make([]float64, len(ys))
+	for i, y := range ys {
+		out[i] = y / divisor
+	}
+	return out
 }
 
 func anyPositive(ys []float64) bool {

@@ -111,9 +111,11 @@ func utilizationGauges(u *result.Utilization) []gauge {
 		}
 		return gauge{Name: name, Value: format.Share(*x), IsRatio: true, Percent: percentOf(*x)}
 	}
-	roundTrip := result.NotMeasured
-	if u.DatabaseRoundTripSeconds != nil {
-		roundTrip = result.DurationText(*u.DatabaseRoundTripSeconds)
+	optionalText := func(x *float64, text func(float64) string) string {
+		if x == nil {
+			return result.NotMeasured
+		}
+		return text(*x)
 	}
 	return slices.DeleteFunc([]gauge{
 		ratio("handlers busy", u.Handlers),
@@ -128,7 +130,11 @@ func utilizationGauges(u *result.Utilization) []gauge {
 		ratio("publishers blocked by the broker", u.BrokerBlocked),
 		ratio("broker in flow control", u.BrokerFlow),
 		{Name: "messages ready, mean", Value: optionalNumber(u.ReadyMean)},
-		{Name: "database round trip, median", Value: roundTrip},
+		{Name: "database round trip, median", Value: optionalText(u.DatabaseRoundTripSeconds, result.DurationText)},
+		{Name: "broker's CPU cores", Value: optionalNumber(u.BrokerCPUCores)},
+		{Name: "broker's CPU time per message", Value: optionalText(u.BrokerCPUSecondsPerMessage, result.DurationText)},
+		{Name: "broker's resident size, peak", Value: optionalText(u.BrokerResidentPeakBytes, result.BytesText)},
+		{Name: "database's CPU cores", Value: optionalNumber(u.DatabaseCPUCores)},
 	}, func(g gauge) bool { return g.Value == result.NotMeasured })
 }
 

@@ -42,8 +42,11 @@ func sweepCurvesOf(r *sweep.Report) *sweepCurves {
 	plots := layout.objectivePlots(r)
 	subject := "Throughput and latency"
 	if profile.IsQueueCount(r.Axes[layout.across].Key) {
-		plots = layout.scalePlots(r)
-		subject = "Oldest-message age, confirm latency and the broker's memory"
+		plots = layout.measurePlots(r, func(m result.Measure) bool { return m.Unit == "" || isBrokerCost(m) })
+		subject = "Oldest-message age, confirm latency and the broker's cost"
+	} else if costs := layout.measurePlots(r, isBrokerCost); costs != nil {
+		plots = append(plots, costs...)
+		subject = "Throughput, latency and the broker's cost"
 	}
 	views := plotViews(plots...)
 	if len(views) == 0 {
@@ -52,14 +55,17 @@ func sweepCurvesOf(r *sweep.Report) *sweepCurves {
 	return &sweepCurves{Text: subject + layout.captionText(r), Plots: views}
 }
 
-// scalePlots show what a number of queues costs.
-func (l *curveLayout) scalePlots(r *sweep.Report) (plots []plot) {
+func isBrokerCost(m result.Measure) bool { return m == result.BrokerMemory || m == result.BrokerCPU }
+
+// measurePlots returns a plot for each selected measure, which is a time or the broker's memory.
+func (l *curveLayout) measurePlots(r *sweep.Report, isSelected func(result.Measure) bool) (plots []plot) {
 	for k, m := range r.Measures {
+		if !isSelected(m) {
+			continue
+		}
 		p := plot{title: result.NameOf(m.Path), x: l.x, y: axis{title: "time", format: result.DurationText}}
 		if m == result.BrokerMemory {
 			p.y = axis{title: "memory", format: result.BytesText}
-		} else if m.Unit != "" {
-			continue
 		}
 		p.lines = l.plotLines(r, p.title, func(cell int) *float64 { return r.Rows[cell].Measures[k] })
 		plots = append(plots, p)

@@ -87,6 +87,10 @@ func lackingFor(path string, p *profile.Profile) string {
 		}
 	}
 
+	if path == BrokerMemory.Path && p.Broker != profile.BrokerRabbitMQ {
+		return "broker rabbitmq"
+	}
+
 	section, _, _ := strings.Cut(path, ".")
 	for _, s := range []struct {
 		name, needs string

@@ -135,7 +135,7 @@ func ValueText(expression string, x float64) string {
 	if profile.IsTime(path) {
 		return DurationText(x)
 	}
-	if strings.HasPrefix(path, "service.memory_") || path == BrokerMemory.Path {
+	if strings.HasPrefix(path, "service.memory_") || (strings.HasPrefix(path, "utilization.") && strings.HasSuffix(path, "_bytes")) {
 		return BytesText(x)
 	}
 	return NumberText(x)

@@ -46,7 +46,7 @@ func MeasuresOf(runs ...*Result) []Measure {
 // OldestAgePath is the path of the oldest-message age.
 const OldestAgePath = "oldest_age_seconds.unsettled.max"
 
-// BrokerMemory is the measure that joins the four where the number of queues varies.
+// BrokerMemory is the measure that joins the four where a sweep varies a condition.
 var BrokerMemory = Measure{Name: "Broker's peak memory", Path: "utilization.broker_memory_peak_bytes", Unit: "bytes", Statistic: "maximum"}
 
 // StormSizePath returns StormPath, or UnsmoothedStormPath if one of the runs has only that. The two

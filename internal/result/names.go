@@ -95,6 +95,11 @@ var pathNames = map[string]string{
 
 	"utilization":                             "Utilization of",
 	BrokerMemory.Path:                         BrokerMemory.Name,
+	BrokerCPU.Path:                            BrokerCPU.Name,
+	"utilization.broker_cpu_cores":            "Broker's CPU cores",
+	"utilization.database_cpu_cores":          "Database's CPU cores",
+	"utilization.broker_resident_start_bytes": "Broker's resident size at the start",
+	"utilization.broker_resident_peak_bytes":  "Broker's peak resident size",
 	"utilization.ready_mean":                  "Mean messages ready in the queue",
 	"utilization.unacked_mean":                "Mean unacked deliveries",
 	"utilization.in_progress_mean":            "Mean deliveries seen in progress",

@@ -72,6 +72,11 @@ type Row struct {
 	// For a user's service, it is nil until the audit.
 	Unfinished *float64 `csv:"unfinished"`
 
+	// See ServerUsage.
+	BrokerCores    *float64 `csv:"broker_cpu_cores"`
+	DatabaseCores  *float64 `csv:"database_cpu_cores"`
+	BrokerResident *float64 `csv:"broker_resident_bytes"`
+
 	Classes []ClassRow // their columns follow, named by ClassPath
 	Queues  []QueueRow // their columns come last, named by QueuePath
 }

@@ -103,8 +103,17 @@ type Utilization struct {
 	BrokerBlocked *float64 `json:"broker_blocked"` // share of time in which an alarm or a quota blocked a publisher
 	BrokerFlow    *float64 `json:"broker_flow"`    // share of samples in which the broker reported flow control
 
-	// BrokerMemoryPeakBytes is the most that one node had in use; null without topology.queues, or the management API.
+	// BrokerMemoryPeakBytes is the most that one node had in use, by RabbitMQ's management API. It is read only with
+	// topology.queues, for a threshold, and in a sweep of a condition.
 	BrokerMemoryPeakBytes *float64 `json:"broker_memory_peak_bytes"`
+
+	// What the operating system says of the servers; null unless spillway started them, outside containers, and the run
+	// had them to itself. The resident size is that of the largest node, from before the first message to the end of the drain.
+	BrokerCPUCores             *float64 `json:"broker_cpu_cores"` // of all nodes
+	BrokerCPUSecondsPerMessage *float64 `json:"broker_cpu_seconds_per_message"`
+	DatabaseCPUCores           *float64 `json:"database_cpu_cores"`
+	BrokerResidentStartBytes   *float64 `json:"broker_resident_start_bytes"`
+	BrokerResidentPeakBytes    *float64 `json:"broker_resident_peak_bytes"`
 
 	ReadyMean *float64 `json:"ready_mean"` // messages in the work queue that no consumer held
 

@@ -4,11 +4,13 @@ import (
 	"context"
 
 	"spillway/internal/broker/admin"
+	"spillway/internal/observe/serverusage"
 	"spillway/internal/observe/stages"
 	"spillway/internal/observe/utilization"
 	"spillway/internal/profile"
 	"spillway/internal/result"
 	"spillway/internal/settings"
+	"spillway/internal/stack"
 )
 
 // newTracker returns the observer that splits the time of messages into stages, or nil with
@@ -59,8 +61,25 @@ func (r *run) addMeter() {
 	r.consumers.Meter(&c)
 	r.meter = utilization.New(c)
 	r.parts = append(r.parts, r.meter)
-	if b, ok := r.Broker.(admin.Metered); ok && len(r.Profile.Topology.Queues) > 0 {
+	needsMemory := r.opts.ReadBrokerMemory || len(r.Profile.Topology.Queues) > 0 || result.NamesBrokerMemory(r.Profile)
+	if b, ok := r.Broker.(admin.Metered); ok && needsMemory {
 		r.parts = append(r.parts, utilization.NewBrokerMemory(b.Memory, r.Profile.Load.Duration))
+	}
+	r.addServerUsage()
+}
+
+// addServerUsage adds the part that reads the servers' processes, if spillway started one that the run uses.
+func (r *run) addServerUsage() {
+	c := serverusage.Config{Now: r.clock.Now, Observe: r.monitor.ObserveServers}
+	if control := r.controlOf(r.Profile.Broker); control != nil {
+		c.Broker = control.Addresses().ServicesOf(r.Profile.Broker)
+	}
+	if r.OwnDatabase && r.Profile.NeedsDatabase() {
+		c.Database = []string{stack.PostgreSQL}
+	}
+	if len(c.Broker)+len(c.Database) > 0 {
+		c.Occupancy = r.opts.Servers.Control.Occupancy
+		r.parts = append(r.parts, serverusage.New(c))
 	}
 }
 

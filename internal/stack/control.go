@@ -208,6 +208,8 @@ type Control interface {
 	CopyLogs(dir string, after map[string]string) error
 	// Versions returns what each server reports as its version, by service name.
 	Versions() map[string]string
+	// Occupancy returns the servers' processes, and how many runs use them.
+	Occupancy(ctx context.Context) (Occupancy, error)
 	// Exits reports servers that exit unexpectedly after the call. The channel is closed when ctx
 	// ends, or earlier if exits cannot be observed. A slow receiver misses exits and blocks
 	// nothing.

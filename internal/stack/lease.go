@@ -64,13 +64,15 @@ func (s *supervisor) lease(w http.ResponseWriter, r *http.Request) {
 			s.disrupted.Lock()
 			defer s.disrupted.Unlock()
 		}
-		s.users.leave(user)
+		s.users.leave(user, granted)
 	}()
 	reminder := time.Tick(waitReminder)
 	for {
 		ahead, changed := s.users.ahead(user)
 		if !granted && (len(ahead) == 0 || !slices.Equal(ahead, sent)) {
-			granted = len(ahead) == 0
+			if granted = len(ahead) == 0; granted {
+				s.users.grant()
+			}
 			sent = ahead
 			_, _ = json.NewEncoder(w).Encode(ahead), http.NewResponseController(w).Flush() // if the client is gone, its context ends
 		}
@@ -91,6 +93,8 @@ type userQueue struct {
 	mu      sync.Mutex // guards all below
 	users   []*User
 	changed chan struct{} // closed and replaced when a user leaves
+	running int           // users that have their turn
+	turns   int           // users that have ever had one
 }
 
 func (q *userQueue) join(user *User) {
@@ -101,9 +105,25 @@ func (q *userQueue) join(user *User) {
 	}
 }
 
-func (q *userQueue) leave(user *User) {
+func (q *userQueue) grant() {
 	q.mu.Lock()
 	defer q.mu.Unlock()
+	q.running++
+	q.turns++
+}
+
+func (q *userQueue) countTurns() (running, ever int) {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	return q.running, q.turns
+}
+
+func (q *userQueue) leave(user *User, hadTurn bool) {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	if hadTurn {
+		q.running--
+	}
 	q.users = slices.DeleteFunc(q.users, func(u *User) bool { return u == user })
 	close(q.changed)
 	q.changed = make(chan struct{})

@@ -24,6 +24,8 @@ type State struct {
 	Addresses Addresses `json:"addresses"`
 	Services  []Status  `json:"services"`
 	Problem   string    `json:"problem,omitempty"` // why the service states are unavailable; empty otherwise
+	Runs      int       `json:"runs,omitempty"`    // see Occupancy
+	Turns     int       `json:"turns,omitempty"`
 }
 
 // SuperviseOptions configure a supervisor. With the zero value it uses the default socket and runs
@@ -242,6 +244,7 @@ func (s *supervisor) state(ctx context.Context) State {
 		PID: os.Getpid(), StartedAt: s.startedAt, EndsAt: s.endsAt, Source: s.source, Suite: s.stack.Suite(),
 		Addresses: s.stack.Addresses(), Services: services,
 	}
+	state.Runs, state.Turns = s.users.countTurns()
 	if err != nil {
 		state.Problem = err.Error()
 	}

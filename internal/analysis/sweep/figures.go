@@ -11,8 +11,8 @@ import (
 // computeFigures sets the medians of every row from the valid runs of its cell.
 func (r *Report) computeFigures() {
 	r.Measures = result.MeasuresOf(validRuns(r.Results)...)
-	if r.VariesScale() {
-		r.Measures = append(r.Measures, result.BrokerMemory)
+	if slices.ContainsFunc(r.Axes, IsCondition) {
+		r.addBrokerMeasures()
 	}
 	retries := aboutRetries(r.Axes, r.Results)
 	for cell := range r.Rows {
@@ -35,9 +35,14 @@ func (r *Report) computeFigures() {
 	}
 }
 
-// VariesScale reports whether the number of queues varies.
-func (r *Report) VariesScale() bool {
-	return slices.ContainsFunc(r.Axes, func(a profile.Axis) bool { return profile.IsQueueCount(a.Key) })
+// addBrokerMeasures adds what the conditions cost the broker, as far as that was measured. The resident size is not
+// among them, since it includes what earlier runs have left.
+func (r *Report) addBrokerMeasures() {
+	for _, m := range []result.Measure{result.BrokerMemory, result.BrokerCPU} {
+		if medianMeasure(m, validRuns(r.Results)) != nil {
+			r.Measures = append(r.Measures, m)
+		}
+	}
 }
 
 // addFinalRun records a run of the final, whose directory is relative to that of the sweep. The

@@ -88,6 +88,7 @@ func Run(ctx context.Context, rn *experiment.Runner, s *sweep.Series) (*sweep.Re
 			return nil, err
 		}
 	}
+	rn.ReadBrokerMemory = slices.ContainsFunc(s.Axes, sweep.IsCondition)
 	s.Reporter = rn.Panel.Reporter()
 	s.Run = func(ctx context.Context, job sweep.Job) (*result.Result, error) {
 		rn.PairSeed = job.PairSeed

@@ -9,6 +9,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"spillway/internal/observe/storm"
+	"spillway/internal/result"
 )
 
 // state holds the instruments that the monitor and other parts of the run set explicitly.
@@ -29,6 +30,9 @@ type state struct {
 	poolWait      *durationCounter
 	inboxDeleted  prometheus.Counter
 	peaks         *peakLog
+
+	// Without labels, as storm.
+	brokerCores, databaseCores, brokerResident *prometheus.GaugeVec
 
 	// PostgreSQL's own statistics.
 	wal, commits   prometheus.Counter
@@ -75,6 +79,9 @@ func newState(b *builder, o Options) state {
 		poolLimit: b.gauge("pool_limit_connections", "Maximum size of the database pool."),
 		poolWait: &durationCounter{counter: b.counter("pool_wait_seconds_total",
 			"Total time that handlers waited for a database connection.")},
+		brokerCores:    b.gaugeVec("broker_cpu_cores", "CPU cores that all nodes of the broker used in the last second. Absent if not measured."),
+		databaseCores:  b.gaugeVec("database_cpu_cores", "CPU cores that PostgreSQL used in the last second. Absent if not measured."),
+		brokerResident: b.gaugeVec("broker_resident_bytes", "Resident size of the broker's largest node. Absent if not measured."),
 		databasePolled: new(atomic.Bool),
 		inboxDeleted:   b.counter("inbox_forgotten_total", "Claims deleted by the inbox's retention."),
 		wal:            b.counter("postgres_wal_bytes_total", "Write-ahead log written by the entire server since the run started."),
@@ -115,6 +122,21 @@ func (s *state) SetRetryStorm(rates storm.Rates) {
 	s.peaks.add(peakSeries{metric: stormGauge}, rates.Unsmoothed)
 	s.smoothedStorm.WithLabelValues().Set(rates.Smoothed)
 	s.peaks.add(peakSeries{metric: smoothedStormGauge}, rates.Smoothed)
+}
+
+// SetServers sets what the servers have used.
+func (s *state) SetServers(u result.ServerUsage) {
+	setOrRemove(s.brokerCores, u.BrokerCores)
+	setOrRemove(s.databaseCores, u.DatabaseCores)
+	setOrRemove(s.brokerResident, u.BrokerResident)
+}
+
+func setOrRemove(gauge *prometheus.GaugeVec, value *float64) {
+	if value == nil {
+		gauge.Reset()
+		return
+	}
+	gauge.WithLabelValues().Set(*value)
 }
 
 // SetDepth sets the number of ready messages in a queue: Work, Parking, or a retry tier, named

@@ -10,6 +10,7 @@ package monitor
 import (
 	"context"
 	"fmt"
+	"sync/atomic"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
@@ -42,6 +43,7 @@ type Monitor struct {
 	probe     *probe
 	series    *seriesWriter
 	statuses  statusCounts
+	servers   atomic.Pointer[result.ServerUsage] // the latest reading, until a row takes it
 }
 
 // Config configures a Monitor.
@@ -161,6 +163,12 @@ func (m *Monitor) FaultChanged(kind, class string, active bool, at time.Duration
 		return
 	}
 	m.cfg.Logf("fault: %s healed at %.1fs", result.FaultName(kind, class), at.Seconds())
+}
+
+// ObserveServers records what the servers have used in the last second.
+func (m *Monitor) ObserveServers(u result.ServerUsage) {
+	m.servers.Store(&u)
+	m.Metrics.SetServers(u)
 }
 
 // Flush writes buffered latencies to disk, for a run that may be killed soon.

@@ -232,6 +232,11 @@ func (w *seriesWriter) row(v ledger.View, highest peaks, now snapshot) result.Ro
 		row.ResponseP50, row.ResponseP99 = nextQuantiles(w.responses)
 		w.statuses.moveTo(&row)
 	}
+	if u := w.servers.Swap(nil); u != nil {
+		row.BrokerCores = u.BrokerCores
+		row.DatabaseCores = u.DatabaseCores
+		row.BrokerResident = u.BrokerResident
+	}
 	if len(w.ready) > 0 {
 		row.Ready = result.Number(float64(readyIn(w.ready, w.cfg.Plan.LoadQueues())))
 	}

@@ -48,6 +48,7 @@ func figureFields(r *result.Result, a *result.Answer, p *profile.Profile) []Fiel
 		{Label: "Innocent", Text: r.Batches.Text(), Lines: 3, Whole: true},
 		timing("Backlog", backlogText(r.Backlog)),
 		{Label: "Per message", Text: perMessageText(r), Lines: 1},
+		{Label: "Broker", Text: r.BrokerText()},
 	}, faultFields(r, a), []Field{{Label: "Thresholds", Text: thresholdsText(r)}})
 }
 

@@ -46,11 +46,23 @@ func (s *summary) writeUtilization() {
 		}
 	}
 	s.section("Utilization under load")
-	for _, text := range append([]string{strings.Join(parts, ", "), databaseText(u)}, u.Unknown...) {
+	for _, text := range append([]string{strings.Join(parts, ", "), databaseText(u), serversText(s.r)}, u.Unknown...) {
 		if text != "" {
 			s.printf("  %s\n", result.Plain(text))
 		}
 	}
+}
+
+// serversText says what the broker and the database have used.
+func serversText(r *result.Result) string {
+	var broker, database string
+	if text := r.BrokerText(); text != "" {
+		broker = "broker: " + text
+	}
+	if cores := r.Utilization.DatabaseCPUCores; cores != nil {
+		database = "database: " + result.NumberText(*cores) + " CPU cores"
+	}
+	return result.Joined("; ", broker, database)
 }
 
 // The summary lists the largest wait events that average at least a tenth of a session.

@@ -48,6 +48,25 @@ func (t *Tree) Usage() Usage {
 	return u
 }
 
+// CPUBelow returns the CPU time of the processes below a supervisor, which may be that of another process.
+func CPUBelow(supervisor int) time.Duration {
+	cpu := reapedCPU(supervisor) // parents first, as in Tree.Usage
+	for _, pid := range Descendants(supervisor) {
+		cpu += CPUTime(pid)
+	}
+	return cpu
+}
+
+// ResidentBelow returns their resident memory in bytes. It walks no page table, which would hold a server up, so a page that
+// forks share counts for each of them.
+func ResidentBelow(supervisor int) int64 {
+	var u Usage
+	for _, pid := range Descendants(supervisor) {
+		u = u.Plus(memoryOf(pid, false))
+	}
+	return u.Memory()
+}
+
 // ConnectedTo reports whether one of the processes has a TCP connection to one of the ports.
 func (t *Tree) ConnectedTo(ports []int) bool {
 	return slices.ContainsFunc(Descendants(t.supervisor.Pid), func(pid int) bool { return len(localPortsTo(pid, ports)) > 0 })

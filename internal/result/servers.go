@@ -1,0 +1,44 @@
+package result
+
+import (
+	"slices"
+	"strings"
+
+	"spillway/internal/profile"
+)
+
+// ServerUsage is what the servers that spillway started have used in an interval. A field is nil if it was not read.
+type ServerUsage struct {
+	BrokerCores, DatabaseCores *float64
+	BrokerResident             *float64 // bytes, of the largest node
+}
+
+// BrokerCPU is the measure that joins BrokerMemory where a sweep varies a condition.
+var BrokerCPU = Measure{Name: "Broker's CPU time per message", Path: "utilization.broker_cpu_seconds_per_message", Statistic: "mean"}
+
+// BrokerText says what the broker has used, or returns "" if that is unknown.
+func (r *Result) BrokerText() string {
+	u := r.Utilization
+	if u == nil {
+		return ""
+	}
+
+	var cpu, memory string
+	if u.BrokerCPUCores != nil {
+		cpu = NumberText(*u.BrokerCPUCores) + " CPU cores"
+	}
+	if u.BrokerCPUSecondsPerMessage != nil {
+		cpu += ", " + DurationText(*u.BrokerCPUSecondsPerMessage) + " per message"
+	}
+	if u.BrokerResidentStartBytes != nil && u.BrokerResidentPeakBytes != nil {
+		peak := BytesText(*u.BrokerResidentPeakBytes)
+		unit := peak[strings.LastIndexByte(peak, ' '):]
+		memory = "resident " + strings.TrimSuffix(BytesText(*u.BrokerResidentStartBytes), unit) + " to " + peak
+	}
+	return Joined("; ", cpu, memory)
+}
+
+// NamesBrokerMemory reports whether a threshold of the profile needs BrokerMemory.
+func NamesBrokerMemory(p *profile.Profile) bool {
+	return slices.ContainsFunc(p.ParsedThresholds(), func(t profile.Threshold) bool { return t.Path == BrokerMemory.Path })
+}

@@ -124,7 +124,7 @@ func (h *handled) databaseTime(finished time.Duration) time.Duration {
 // handle is a worker's business logic: within the handler timeout, it turns one delivery into a
 // database effect or a classified failure. It does not settle the delivery.
 func (s *Service) handle(ctx context.Context, d *broker.Delivery) handled {
-	order, err := envelope.Decode(d.Body)
+	order, err := d.Order()
 	c := s.callFor(d.Headers.Seq)
 	var out handled
 	switch {

@@ -74,7 +74,7 @@ func (s *Service) attemptBatch(hardStopCtx, channelCtx context.Context, batch []
 // decodeBatch returns the messages for the call. Each of the others, such as one that cannot be decoded, gets an attempt of its own.
 func (s *Service) decodeBatch(hardStopCtx, channelCtx context.Context, batch []*broker.Delivery, done func(handlerResult)) (members []*member) {
 	for _, d := range batch {
-		order, err := envelope.Decode(d.Body)
+		order, err := d.Order()
 		switch {
 		case channelCtx.Err() != nil:
 			done(handlerResult{d, release})

@@ -61,6 +61,26 @@ func (m *Message) WriteHeaders(w envelope.HeaderWriter) {
 	}
 }
 
+// HeaderSizer is a Driver that knows the size of a message's properties and headers on the wire.
+type HeaderSizer interface{ HeaderSize(m *Message) int }
+
+// HeaderSize returns how many bytes the properties and headers add to a message. Unless the driver is a HeaderSizer, that
+// is the length of their names and values.
+func HeaderSize(d Driver, m *Message) int {
+	if sizer, ok := d.(HeaderSizer); ok {
+		return sizer.HeaderSize(m)
+	}
+	var size textSize
+	m.WriteHeaders(&size)
+	return int(size)
+}
+
+// textSize is an envelope.HeaderWriter that counts bytes.
+type textSize int
+
+func (s *textSize) Text(key, value string)          { *s += textSize(len(key) + len(value)) }
+func (s *textSize) Integer(key string, value int64) { s.Text(key, strconv.FormatInt(value, 10)) }
+
 // FindID returns the id of a stored message on a broker that has headers but no properties. place
 // is where a user's messages carry their id; nil means spillway's own message format. The fallback is
 // HeaderMessageID, which a copy still has if its body was made invalid.

@@ -77,7 +77,7 @@ const (
 // padOverhead is the size of an empty pad field.
 const padOverhead = len(padName) + 1
 
-// MinSize is the smallest body size in bytes that can be requested. Every unpadded body that this
+// MinSize is the smallest size of a whole body in bytes; see also MinCompactSize. Every unpadded body that this
 // build writes fits, even with the longest ids, SKU and numbers.
 const MinSize = 480
 

@@ -18,9 +18,9 @@ type Load struct {
 	Shape         []ShapePart   `yaml:"shape"`          // consecutive parts of the rate curve; empty is flat
 	CatchUp       string        `yaml:"catch_up"`       // policy for overdue arrivals: "bounded", "shed" or "burst"
 	Publishers    int           `yaml:"publishers"`     // connections, 1 to 1000; the rate is shared evenly
-	ConfirmWindow int           `yaml:"confirm_window"` // unconfirmed messages per publisher, 1 to 1000
+	ConfirmWindow int           `yaml:"confirm_window"` // unconfirmed messages per publisher, 1 to 32768
 	ShedAfter     time.Duration `yaml:"shed_after"`     // an arrival is shed when the window has been full for this long
-	Size          int           `yaml:"size"`           // body bytes, envelope.MinSize (480) to 1 MiB
+	Size          int           `yaml:"size"`           // body bytes, 12 to 1 MiB; see HasCompactBodies
 	Sizes         Sizes         `yaml:"sizes"`          // distribution of the body sizes
 	SKUs          int           `yaml:"skus"`           // distinct products (stock-keeping units) that orders refer to
 	SKUDraw       SKUDraw       `yaml:"sku_draw"`       // distribution of the SKUs

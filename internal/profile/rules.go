@@ -29,6 +29,8 @@ func rules() []rule {
 		{[]string{"load.mode", "load.shape", "load.arrivals", "publish.mode"}, checkClosedMode},
 		{[]string{"load.shape", "load.arrivals"}, checkShape},
 		{[]string{"load.sizes"}, checkSizes},
+		{[]string{"load", "effect"}, checkCompactBodies},
+		{[]string{"load", "publish"}, checkConfirmWindow},
 		{[]string{"load.bad"}, checkBadShares},
 		{[]string{"load.bad", "service", "message.id"}, checkBadFields},
 		{[]string{"load.schemas", "load.aggregates"}, checkSchemas},

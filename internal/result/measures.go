@@ -146,6 +146,8 @@ type Publish struct {
 	// SentEachSecond counts first publishes by send time, for each full second of the measured
 	// load. It is empty if observers were off.
 	SentEachSecond []int64 `json:"sent_each_second"`
+	// HeaderBytes is what the properties and headers add to the last message; null unless load.size is below 480.
+	HeaderBytes *int64 `json:"header_bytes"`
 }
 
 // Relay counts the work of the relays, which claim batches of outbox rows, publish them and mark

@@ -38,6 +38,14 @@ func (r *Result) BrokerText() string {
 	return Joined("; ", cpu, memory)
 }
 
+// SizeText says how large the messages with a compact body were, or returns "" for others.
+func (r *Result) SizeText(p *profile.Profile) string {
+	if r.Publish.HeaderBytes == nil {
+		return ""
+	}
+	return "bodies of " + CountText(int64(p.Load.Size)) + " B; the headers add " + CountText(*r.Publish.HeaderBytes) + " B"
+}
+
 // NamesBrokerMemory reports whether a threshold of the profile needs BrokerMemory.
 func NamesBrokerMemory(p *profile.Profile) bool {
 	return slices.ContainsFunc(p.ParsedThresholds(), func(t profile.Threshold) bool { return t.Path == BrokerMemory.Path })

@@ -7,7 +7,6 @@ import (
 	"spillway/internal/observe/serverusage"
 	"spillway/internal/observe/stages"
 	"spillway/internal/observe/utilization"
-	"spillway/internal/profile"
 	"spillway/internal/result"
 	"spillway/internal/settings"
 	"spillway/internal/stack"
@@ -50,7 +49,7 @@ func (r *run) addMeter() {
 		return
 	}
 	c := utilization.Config{
-		Tracker: r.tracker, Hidden: r.hiddenStages, ConfirmWindow: totalConfirmWindow(r.Profile), Blocked: r.monitor.BlockedFor, Relay: r.load.RelayBusy(),
+		Tracker: r.tracker, Hidden: r.hiddenStages, ConfirmWindow: r.Profile.TotalConfirmWindow(), Blocked: r.monitor.BlockedFor, Relay: r.load.RelayBusy(),
 		Redact: r.secrets.Redact,
 	}
 	if namespace, ok := r.Namespace.(flowReporter); ok {
@@ -80,17 +79,5 @@ func (r *run) addServerUsage() {
 	if len(c.Broker)+len(c.Database) > 0 {
 		c.Occupancy = r.opts.Servers.Control.Occupancy
 		r.parts = append(r.parts, serverusage.New(c))
-	}
-}
-
-// totalConfirmWindow returns the maximum number of unconfirmed publishes across all publishers.
-func totalConfirmWindow(p *profile.Profile) int {
-	switch p.Publish.Mode {
-	case "direct":
-		return p.Load.Publishers * p.Load.ConfirmWindow
-	case "outbox":
-		return p.Publish.Outbox.Relays * p.Load.ConfirmWindow
-	default:
-		return p.Load.ConfirmWindow
 	}
 }

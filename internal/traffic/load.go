@@ -252,6 +252,7 @@ func (ld *Load) newFactory() (*publish.Factory, error) {
 	ld.messages = f
 	ld.orderFactory = f
 	f.Traced = ld.cfg.TraceEvery
+	f.Compact = l.HasCompactBodies()
 	f.Versions = l.Aggregates.Versions
 	f.Open = l.Aggregates.Open
 	f.Reorder = l.Aggregates.Reorder

@@ -70,6 +70,7 @@ func (fs Files) messageTemplates(p *profile.Profile, env func(name string) strin
 		return t, parser
 	}
 	parser.checkClass(&t, &p.Load)
+	parser.checkBytesInFlight(&t, p)
 	if err := checkBusinessKey(&t, p.Service.Done.Key); err != nil && len(parser) == 0 {
 		parser["service.done.key"] = err
 	}
@@ -285,6 +286,16 @@ func render(t *publish.Templates, m *template.Message) string {
 func (p templateParser) checkClass(t *publish.Templates, l *profile.Load) {
 	if len(l.Classes) == 0 && len(p) == 0 && len(t.Bodies) > 0 && strings.Contains(render(t, testMessage()), testClass) {
 		p["load.classes"] = errors.New("is required for a message with {{class}}, such as [{name: reset}, {name: newsletter}]")
+	}
+}
+
+// checkBytesInFlight rejects a confirm window that is too large for the size of the first body.
+func (p templateParser) checkBytesInFlight(t *publish.Templates, of *profile.Profile) {
+	if len(p) > 0 || len(t.Bodies) == 0 {
+		return
+	}
+	if err := of.CheckBytesInFlight(len(t.Bodies[0].Text.Append(nil, testMessage()))); err != nil {
+		p["load.confirm_window"] = err
 	}
 }
 

@@ -6,6 +6,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"spillway/internal/broker"
 	"spillway/internal/event"
 	"spillway/internal/lifecycle"
 	"spillway/internal/postgres"
@@ -27,6 +28,10 @@ func (ld *Load) Report(facts *lifecycle.Facts, res *result.Result, f *validate.F
 	}
 	if ld.sent != nil {
 		res.Publish.SentEachSecond = ld.sent.until(facts.OfferedUntil)
+	}
+	if ld.cfg.Profile.Load.HasCompactBodies() {
+		last := ld.Message(max(0, facts.Account.Offered-1), facts.OfferedUntil)
+		res.Publish.HeaderBytes = new(int64(broker.HeaderSize(ld.cfg.Driver, &last)))
 	}
 	ld.reportPunctuality(facts.Account.Offered, res, f)
 	f.Relay(res.Publish.Relay)

@@ -42,7 +42,7 @@ type RelayConfig struct {
 	Base         *event.Clock  // the run's clock; all times are offsets on it
 	// MeasureFrom is the offset on Base at which the warm-up ends.
 	MeasureFrom time.Duration
-	Window      int                // maximum number of in-flight publishes across all lanes, 1 to 1000
+	Window      int                // maximum number of in-flight publishes across all lanes, 1 to 65535
 	Batch       int                // maximum number of rows per claim, at least 1
 	Lanes       int                // number of concurrent claims; a lane publishes its rows while another waits for confirms and marks
 	Poll        time.Duration      // poll interval of an idle lane that is not woken

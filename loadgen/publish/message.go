@@ -70,6 +70,10 @@ type Factory struct {
 	// first orders are not drawn: for each kind and version, one of them is invalid from that version on.
 	SpoilsOrders bool
 
+	// Compact writes bodies that hold only the SKU and the count, and so can be as small as 12 bytes. It excludes Bad,
+	// Versions and Schemas.
+	Compact bool
+
 	// Classes are the kinds of message, and ClassOf returns the index of a message's. Both may be nil.
 	Classes []Class
 	ClassOf func(seq int64) int
@@ -179,8 +183,12 @@ func (f *Factory) Order(seq int64) (sku string, count int) {
 // buffer. sent is the send time.
 func (f *Factory) Make(m *broker.Message, body []byte, seq int64, scheduled, sent time.Duration) []byte {
 	var order envelope.Order
-	bad := f.head(m, &order, seq, scheduled, sent)
-	m.Body = f.body(&order, body, f.Size.Bytes(f.Seed, seq), bad)
+	d := f.head(m, &order, seq, scheduled, sent)
+	if size := f.Size.Bytes(f.Seed, seq); f.Compact {
+		m.Body = envelope.AppendCompact(body[:0], d.sku, d.count, size)
+	} else {
+		m.Body = f.body(&order, body, size, d.bad.Kind)
+	}
 	return m.Body
 }
 
@@ -190,9 +198,9 @@ func (f *Factory) Head(m *broker.Message, seq int64, scheduled, sent time.Durati
 }
 
 // head builds the message without its body, fills in order (which must be empty) for the body, and
-// returns the way in which the message is invalid, or "". Fields are set individually because a
+// returns the message's random choices. Fields are set individually because a
 // literal would be built on the stack and then copied.
-func (f *Factory) head(m *broker.Message, order *envelope.Order, seq int64, scheduled, sent time.Duration) (bad string) {
+func (f *Factory) head(m *broker.Message, order *envelope.Order, seq int64, scheduled, sent time.Duration) draws {
 	contentSeq, schema := f.Schemas.versionOf(f.Seed, seq)
 	d := f.draw(contentSeq)
 	if contentSeq != seq {
@@ -228,7 +236,7 @@ func (f *Factory) head(m *broker.Message, order *envelope.Order, seq int64, sche
 	if d.bad.Kind == EmptyID {
 		m.MessageID = ""
 	}
-	return d.bad.Kind
+	return d
 }
 
 // aggregate returns the number of the order that a message belongs to, and the order's version
@@ -290,7 +298,7 @@ func idsOf(id envelope.UUID, traced bool, seq, orderNumber int64, skuNumber int)
 	commandStart := len(joined)
 	joined = append(append(joined, "cmd-"...), joined[requestStart+len("req-"):]...)
 	orderStart := len(joined)
-	joined = strconv.AppendInt(append(joined, "order-"...), orderNumber, 10)
+	joined = strconv.AppendInt(append(joined, envelope.OrderIDPrefix...), orderNumber, 10)
 	skuStart := len(joined)
 	text := string(envelope.AppendSKU(joined, skuNumber))
 	return ids{text[:traceStart], text[traceStart:requestStart], text[requestStart:commandStart], text[commandStart:orderStart], text[orderStart:skuStart], text[skuStart:]}

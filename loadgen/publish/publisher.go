@@ -32,7 +32,7 @@ type Config struct {
 	Driver    broker.Driver
 	Base      *event.Clock // the run's clock; all times are offsets on it
 	Factory   Messages
-	Window    int                // maximum number of unconfirmed messages, 1 to 1000
+	Window    int                // maximum number of unconfirmed messages, 1 to 65535
 	ShedAfter time.Duration      // an arrival that waited this long for a window slot is shed (dropped and counted)
 	CatchUp   *CatchUp           // policy for late arrivals
 	Replay    Replay             // the zero value replays nothing

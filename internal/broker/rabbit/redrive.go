@@ -305,6 +305,9 @@ func verbatimHeader(m *broker.Message) string {
 	return content.String()
 }
 
+// HeaderSize implements broker.HeaderSizer.
+func (*Driver) HeaderSize(m *broker.Message) int { return headerFrameSize(m) }
+
 // headerFrameSize returns the size of the frame with the properties and headers of a message, which
 // AMQP cannot split.
 func headerFrameSize(m *broker.Message) int {

@@ -1,0 +1,79 @@
+package profile
+
+import (
+	"fmt"
+
+	"spillway/internal/envelope"
+)
+
+// HasCompactBodies reports whether the bodies are too small for a whole order; see envelope.AppendCompact.
+func (l *Load) HasCompactBodies() bool {
+	return l.Sizes.Distribution == "fixed" && l.Size < envelope.MinSize
+}
+
+// checkCompactBodies rejects what needs a whole body beside a compact one.
+func checkCompactBodies(v *validator) {
+	l := &v.Load
+	if !l.HasCompactBodies() || v.Service.Configured() { // checkBuiltinOnlyKeys refuses the size
+		return
+	}
+
+	needsBody := fmt.Sprintf("needs a whole body, and load.size is %d; raise that to %d or more, or remove this key", l.Size, envelope.MinSize)
+	v.reject("", []rejection{
+		{"load.bad", len(l.Bad) > 0, needsBody},
+		{"load.schemas", l.Schemas.V2+l.Schemas.V3 > 0, needsBody},
+		{"load.aggregates.versions", l.Aggregates.Versions > 1, needsBody},
+		{"effect.command", len(v.Effect.Command) > 0, needsBody},
+		{"effect.url", v.Effect.URL != "", needsBody},
+	})
+}
+
+const (
+	// smallWindow is the confirm window up to which any size is allowed, as it was when that was the largest window.
+	smallWindow = 1000
+	// maxBytesInFlight bounds what a client library or the broker has to buffer for a larger window.
+	maxBytesInFlight = 1 << 30
+)
+
+// TotalConfirmWindow returns the maximum number of unconfirmed publishes across all publishers.
+func (p *Profile) TotalConfirmWindow() int {
+	switch p.Publish.Mode {
+	case "direct":
+		return p.Load.Publishers * p.Load.ConfirmWindow
+	case "outbox":
+		return p.Publish.Outbox.Relays * p.Load.ConfirmWindow
+	default:
+		return p.Load.ConfirmWindow
+	}
+}
+
+// CheckBytesInFlight returns an error if the confirm windows could hold too many bodies of that size.
+func (p *Profile) CheckBytesInFlight(bodyBytes int) error {
+	messages := p.TotalConfirmWindow()
+	if p.Load.ConfirmWindow <= smallWindow || messages*bodyBytes <= maxBytesInFlight {
+		return nil
+	}
+	fitting := maxBytesInFlight / bodyBytes / (messages / p.Load.ConfirmWindow)
+	return fmt.Errorf("%d unconfirmed bodies of %d bytes exceed the limit of 1 GiB in flight; want at most %d", messages, bodyBytes, max(smallWindow, fitting))
+}
+
+// checkConfirmWindow applies CheckBytesInFlight to the largest built-in body.
+func checkConfirmWindow(v *validator) {
+	if err := v.CheckBytesInFlight(v.Load.largestBody()); err != nil && !v.Service.Configured() {
+		v.report("load.confirm_window", "%v", err)
+	}
+}
+
+func (l *Load) largestBody() (bytes int) {
+	switch l.Sizes.Distribution {
+	case "fixed":
+		return l.Size
+	case "list":
+		for _, item := range l.Sizes.List {
+			bytes = max(bytes, item.Bytes)
+		}
+		return bytes
+	default:
+		return l.Sizes.Max
+	}
+}

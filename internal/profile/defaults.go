@@ -12,6 +12,7 @@ func (d *decoder) adjustDefaults(p *Profile) {
 	p.keepUnusedKafkaDefaults()
 	d.followChoices(p)
 	d.followPartitions(p)
+	d.followNoWorkers(p)
 	d.followVersions(p)
 	p.Workers.Service.followPercentiles()
 	d.followClassTimes(p)

@@ -192,7 +192,7 @@ var keyTable = withQueueBreakerKeys(withClassKeys([]Field{
 	{Path: "setup.seed[]", Doc: "One file or directory.", Required: true},
 
 	{Path: "workers", Doc: "spillway's built-in consumers."},
-	{Path: "workers.count", Doc: "Number of workers, each with its own broker connection.", Default: "2", Range: from(1, 256)},
+	{Path: "workers.count", Doc: "Number of workers, each with its own broker connection. With 0, the run only publishes, and the audit must find every confirmed message in its queue.", Default: "2", Range: from(0, 256)},
 	{Path: "workers.processes", Doc: "Number of child processes over which the workers are distributed. With 0, they run in the main process. Each process has its own circuit breaker and a share of the rate limit.", Default: "0", Range: from(0, 64), AtMost: "workers.count"},
 	{Path: "workers.ack", Doc: "When a delivery is acked. after-commit is safe. before-commit, on-delivery and auto (the broker's automatic acknowledgement) lose messages when a worker crashes; set expect.lost to allow that loss.", Default: AckAfterCommit, Choices: []string{AckAfterCommit, AckBeforeCommit, AckOnDelivery, AckAuto}},
 	{Path: "workers.prefetch", Doc: "Maximum number of unacked deliveries per worker. 0 is rejected, because the broker treats it as 2,000 on a quorum queue.", Unit: "messages", Default: "50", Range: from(1, 65535)},
@@ -395,7 +395,7 @@ var keyTable = withQueueBreakerKeys(withClassKeys([]Field{
 	{Path: "expect.duplicate_effects", Doc: "Maximum number of duplicate effects.", Unit: "effects", Default: "0", Range: from(0, maxCount)},
 	{Path: "expect.missing_effects", Doc: "Maximum number of missing effects.", Unit: "effects", Default: "0", Range: from(0, maxCount)},
 	{Path: "expect.shed", Doc: "Maximum number of shed messages. The value any disables the check.", Unit: "messages", Default: "0", Range: from(0, maxCount)},
-	{Path: "expect.queued", Doc: "Maximum number of messages still queued at the end. The value any disables the check.", Unit: "messages", Default: "0", Range: from(0, maxCount)},
+	{Path: "expect.queued", Doc: "Maximum number of messages still queued at the end. The value any disables the check, and is the default without workers.", Unit: "messages", Default: "0", Range: from(0, maxCount)},
 	{Path: "expect.parked", Doc: "Exact number of parked messages. With any, a run fails only if valid messages are parked and no fault, failure setting or threshold on messages.parked explains it.", Unit: "messages", Default: "any", Range: from(0, maxCount)},
 	{Path: "expect.without_effect", Doc: "Maximum number of messages that your service handled without an effect. It requires service.done.effects, service.done.command, a stand-in or, without service.done, service.writes.effects; a message that no commit names then counts too. The value any disables the check.", Unit: "messages", Default: "any", Range: from(0, maxCount)},
 	{Path: "expect.confirmed_shortage", Doc: "Maximum number of messages that were offered but not confirmed or, with request and without faults, of requests that were neither accepted nor refused with a status in request.refusal. The value any disables the check.", Unit: "messages", Default: "0", Range: from(0, maxCount)},

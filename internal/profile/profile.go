@@ -80,7 +80,7 @@ const InboxNone = "none"
 
 // Workers configures spillway's built-in consumers.
 type Workers struct {
-	Count               int           `yaml:"count"`        // number of workers, each with its own connection
+	Count               int           `yaml:"count"`        // number of workers, each with its own connection; see PublishesOnly
 	Processes           int           `yaml:"processes"`    // child processes, at most count; 0 runs the workers in-process
 	Ack                 string        `yaml:"ack"`          // when to ack: "after-commit", "before-commit", "on-delivery" or "auto"
 	Prefetch            int           `yaml:"prefetch"`     // unacked deliveries per worker, 1 to 65535; with rounds, Poll.Size

@@ -31,6 +31,7 @@ func rules() []rule {
 		{[]string{"load.sizes"}, checkSizes},
 		{[]string{"load", "effect"}, checkCompactBodies},
 		{[]string{"load", "publish"}, checkConfirmWindow},
+		{[]string{"workers.count"}, checkPublishOnly},
 		{[]string{"load.bad"}, checkBadShares},
 		{[]string{"load.bad", "service", "message.id"}, checkBadFields},
 		{[]string{"load.schemas", "load.aggregates"}, checkSchemas},

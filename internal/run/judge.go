@@ -34,7 +34,7 @@ func (r *run) judge(res *result.Result) {
 
 // addUnfinishedGrowth judges the series, which the parts have completed. Without it, the growth stays unknown.
 func (r *run) addUnfinishedGrowth(res *result.Result) {
-	if series, err := result.ReadSeries(r.dir); err == nil {
+	if series, err := result.ReadSeries(r.dir); err == nil && !r.Profile.PublishesOnly() {
 		unfinished.Report(res, r.Profile, series)
 	}
 }
@@ -83,7 +83,7 @@ func (r *run) addWarnings(res *result.Result, f *validate.Findings) {
 	}
 	if why := res.Run.Shortened; why != nil {
 		f.Warn(result.CodeNotDrained, "the run was ended early, without a drain: %s", why.Reason)
-	} else if !r.Drained {
+	} else if !r.Drained && !r.Profile.PublishesOnly() {
 		f.Warn(result.CodeNotDrained, "a backlog remained when the drain ended (drain.timeout is %v)", r.Profile.Drain.Timeout)
 	}
 	if !r.Profile.RelaysEvents() && r.Account.Refused > 0 {
@@ -122,6 +122,9 @@ func (r *run) warnBehind(res *result.Result, f *validate.Findings) {
 	done := completed(&end.counts) - completed(&start.counts)
 	if r.History != nil { // its count includes messages that the service discarded, which are not a backlog
 		done, _ = r.History.Count(start.at, end.at)
+	}
+	if r.Profile.PublishesOnly() { // a message is done with its confirm
+		done = offered - (unconfirmed(&end.counts) - unconfirmed(&start.counts))
 	}
 	f.Progress(validate.Progress{
 		Span: end.at - start.at, Offered: offered, Done: done, InRetry: int64(end.inRetry - start.inRetry),

@@ -143,9 +143,11 @@ func (f *Findings) All() []result.Finding {
 // findings. With strict, a check that could not be made gives a pass the exit code of an invalid run.
 func (f *Findings) Conclude(res *result.Result, p *profile.Profile, interrupted, strict bool) {
 	f.addScheduleLag(res.Latency.ScheduleLag, &res.Process)
-	res.Findings = f.All() // bottleneck.Find reads the findings so far; Check and Decide update the list
-	res.Bottleneck = bottleneck.Find(res, p)
-	bottleneck.FindForClasses(res, p)
+	res.Findings = f.All()  // bottleneck.Find reads the findings so far; Check and Decide update the list
+	if !p.PublishesOnly() { // the rules need the stages of finished messages
+		res.Bottleneck = bottleneck.Find(res, p)
+		bottleneck.FindForClasses(res, p)
+	}
 	adviseOnErrors(res)
 	f.Check(res, p)
 	f.diagnoseMistakes(res, p)

@@ -104,7 +104,7 @@ func (a Address) ForRun(p *profile.Profile, runID, prefix string) Address {
 	case p.Service.Configured():
 		a.Run.Kafka.Partitions = p.Service.Count
 	default:
-		a.Run.Kafka.Partitions = max(p.Workers.Count, p.Workers.Scale.Max)
+		a.Run.Kafka.Partitions = max(1, p.Workers.Count, p.Workers.Scale.Max)
 	}
 	if p.StaticMembers() {
 		a.Run.Kafka.Membership = profile.MembershipStatic

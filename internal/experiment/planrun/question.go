@@ -41,6 +41,10 @@ func FirstProfile(from []string) string {
 // takeQuestion completes the request from the profile that the plan starts from, and from the runs so far. Measure calls it
 // before its first run, whose stored profile lacks the thresholds, so only the first call takes the question itself.
 func (pl *Planner) takeQuestion(p *profile.Profile, runs ...plan.Run) error {
+	if p.PublishesOnly() {
+		return exit.InvalidUsagef("a plan starts from measured workers, and workers.count is 0; set it to 1 or more")
+	}
+
 	req := &pl.Request
 	if req.OutageOf == plan.OfDependency && !p.Service.Configured() { // so that --set may describe a fault
 		req.KeysSetByUser = slices.DeleteFunc(slices.Clone(req.KeysSetByUser), isAboutFaults)

@@ -106,6 +106,9 @@ func (r *Request) searchProfile(sets ...profile.Set) (*profile.Profile, error) {
 	if p.Load.Closed() || p.Load.ReplaysOnly() {
 		return nil, exit.InvalidUsagef("profile %s has no rate to vary", p.Name)
 	}
+	if p.PublishesOnly() {
+		return nil, exit.InvalidUsagef("a search finds what the workers sustain, and workers.count is 0; for the highest rate of confirms, run with --set load.mode=closed")
+	}
 	for _, slo := range r.SLOs {
 		if err := result.CheckNamesIn(slo.Path, p); err != nil {
 			return nil, exit.InvalidUsagef("--slo %s: %v", slo.Text, err)

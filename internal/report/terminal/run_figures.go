@@ -18,6 +18,10 @@ func figureFields(r *result.Result, a *result.Answer, p *profile.Profile) []Fiel
 		}
 		return Field{Label: label, Text: text, Lines: 1}
 	}
+	if p.PublishesOnly() {
+		return publishOnlyFields(r, a, p, timing)
+	}
+
 	measures := result.Measures()
 	oldest := measures[0]
 	confirm := measures[1]
@@ -103,6 +107,9 @@ func loadText(r *result.Result, p *profile.Profile) string {
 	}
 	if len(p.Topology.Queues) > 0 {
 		return result.Joined("; ", load, result.QueuesText(p))
+	}
+	if p.PublishesOnly() {
+		return result.Joined("; ", load, "no workers")
 	}
 	if !p.Service.Configured() {
 		return result.Joined("; ", load, result.Plural(p.Workers.Count, "worker")+", "+result.PrefetchText(&p.Workers))

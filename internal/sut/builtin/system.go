@@ -114,7 +114,18 @@ func (s *System) add(p lifecycle.Part) {
 	s.wiring.Add(p)
 }
 
+// noWorkers takes the place of the workers in a run that only publishes.
+type noWorkers struct{}
+
+func (noWorkers) Run(context.Context) error { return nil }
+func (noWorkers) Stop()                     {}
+
 func (s *System) addWorkers() (err error) {
+	if s.Profile.PublishesOnly() {
+		s.workers = workergroup.GroupOf(noWorkers{})
+		return nil
+	}
+
 	w := &s.wiring
 	config := WorkerConfig(s.Env, s.wiring.Seed, s.calls)
 	config.Traced = w.Traced
@@ -151,6 +162,10 @@ func WorkerConfig(e *sut.Env, seed uint64, calls *workload.ExternalCalls) worker
 // sample their use.
 func (s *System) configureMeter(c *utilization.Config) {
 	p := s.Profile
+	if p.PublishesOnly() {
+		return
+	}
+
 	c.Workers = p.TotalWorkers()
 	c.Queues = utilization.QueuesOf(p)
 	c.Concurrency = float64(p.TotalHandlers()) / float64(c.Workers)

@@ -231,6 +231,7 @@ type Topology struct {
 	QueueType          string          `yaml:"queue_type"`           // "quorum" or "classic"
 	Queues             []Queue         `yaml:"queues"`               // the work queues; empty for one
 	Subscriber         bool            `yaml:"subscriber"`           // bind a second queue to the orders exchange, as another subscriber would
+	Subscribers        int             `yaml:"subscribers"`          // further queues that each get every message, and account for it
 	Strategy           string          `yaml:"strategy"`             // how a failed message is retried; see StrategyTTLTiers and the constants beside it
 	ReturnBy           string          `yaml:"return_by"`            // for delayed-retry, requeue and sleep: "reject" or "nack"
 	DelayedRetryType   string          `yaml:"delayed_retry_type"`   // for delayed-retry: which requeued messages wait, "all", "failed" or "returned"

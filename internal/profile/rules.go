@@ -32,6 +32,7 @@ func rules() []rule {
 		{[]string{"load", "effect"}, checkCompactBodies},
 		{[]string{"load", "publish"}, checkConfirmWindow},
 		{[]string{"workers.count"}, checkPublishOnly},
+		{[]string{"topology.subscriber", "topology.subscribers"}, checkSubscribers},
 		{[]string{"load.bad"}, checkBadShares},
 		{[]string{"load.bad", "service", "message.id"}, checkBadFields},
 		{[]string{"load.schemas", "load.aggregates"}, checkSchemas},

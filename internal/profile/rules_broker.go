@@ -136,6 +136,7 @@ func routingRejections(v *validator, title string) []rejection {
 	t := &v.Topology
 	return []rejection{
 		{"topology.subscriber", t.Subscriber, "a work queue on " + title + " cannot have a second subscriber; remove this key"},
+		{"topology.subscribers", t.Subscribers > 0, "a work queue on " + title + " cannot copy its messages to subscribers; remove this key, or run on RabbitMQ"},
 		{"topology.strategy", t.Strategy == StrategyMessageTTL, title + " does not support per-message TTLs in a shared queue; want " + StrategyTTLTiers},
 		{"topology.return_via", t.ReturnVia != "queue", "on " + title + ", a retry can return only to its own queue; want queue"},
 		{"topology.delivery_limit_to", t.DeliveryLimitTo != "parking", title + " cannot dead-letter from the work queue to a retry tier; want parking"},

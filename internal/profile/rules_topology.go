@@ -155,3 +155,10 @@ func checkFaultOverlap(v *validator) {
 
 // maxTiers limits topology.tiers; three are typical.
 const maxTiers = 16
+
+// checkSubscribers rejects the two kinds of subscriber together.
+func checkSubscribers(v *validator) {
+	if t := &v.Topology; t.Subscriber && t.Subscribers > 0 {
+		v.report("topology.subscribers", "excludes topology.subscriber, which adds one queue that is only counted; remove one of the two")
+	}
+}

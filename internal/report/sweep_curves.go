@@ -44,7 +44,7 @@ func sweepCurvesOf(r *sweep.Report) *sweepCurves {
 	if profile.IsQueueCount(r.Axes[layout.across].Key) {
 		plots = layout.measurePlots(r, func(m result.Measure) bool { return m.Unit == "" || isBrokerCost(m) })
 		subject = "Oldest-message age, confirm latency and the broker's cost"
-	} else if costs := layout.measurePlots(r, isBrokerCost); costs != nil {
+	} else if costs := layout.measurePlots(r, func(m result.Measure) bool { return m.Name == result.SubscriberLatencyName || isBrokerCost(m) }); costs != nil {
 		plots = append(plots, costs...)
 		subject = "Throughput, latency and the broker's cost"
 	}

@@ -22,7 +22,7 @@ var Codes = map[Kind][]string{
 	KindViolation: {
 		CodeAcceptedWithoutOrder, CodeChangedEventID, CodeDuplicateEffects, CodeEventWithoutOrder, CodeEventsMismatch, CodeLost,
 		CodeMissingEffects, CodeOrderViolations, CodeOrderWithoutEvent, CodeRemoteDuplicates, CodeRemoteMissing, CodeRowsSkipped,
-		CodeSecondOrder, CodeGivenUp,
+		CodeSecondOrder, CodeGivenUp, CodeSubscriberMissed,
 	},
 	KindMiss: {
 		CodeExpectation, CodeThreshold,
@@ -220,6 +220,7 @@ const (
 	CodeStatementsUnread          = "statements-unread"
 	CodeStaticMembers             = "static-members"
 	CodeStolenCPU                 = "stolen-cpu"
+	CodeSubscriberMissed          = "subscriber-missed"
 	CodeThreadsWaited             = "threads-waited"
 	CodeThreshold                 = "threshold"
 	CodeThrottledCPU              = "throttled-cpu"

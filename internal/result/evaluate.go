@@ -101,6 +101,7 @@ func lackingFor(path string, p *profile.Profile) string {
 		{"quota", "workers.service.quota", p.Workers.Service.Quota > 0},
 		{"redrive", "redrive.rate", p.Redrive.Rate > 0},
 		{"subscriber", "topology.subscriber", p.Topology.Subscriber},
+		{"subscribers", "topology.subscribers", p.Topology.Subscribers > 0},
 		{"effect", "effect.kind", p.Effect.Kind != profile.EffectNone},
 		{"order", "load.aggregates.versions above 1", p.ChecksOrder()},
 		{"requests", "request.url", p.SendsRequests()},

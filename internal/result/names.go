@@ -89,6 +89,13 @@ var pathNames = map[string]string{
 	"backlog.level_per_second":     "Capacity",
 	"backlog.processed_per_second": "Throughput under the backlog",
 
+	"subscribers.count":                 "Subscribers",
+	"subscribers.deliveries":            "All deliveries to subscribers",
+	"subscribers.missed":                "Copies missed by subscribers",
+	"subscribers.unknown":               "Copies outstanding at subscribers",
+	"subscribers.deliveries_per_second": SubscriberRateName,
+	"subscribers.latency_seconds":       SubscriberLatencyName,
+
 	"stages_seconds":          "Mean time in stage",
 	"stages_seconds.total":    "Mean time in all stages",
 	"stages_seconds.messages": "Messages with stage times",

@@ -29,7 +29,7 @@ func OpenFiles(p *profile.Profile) uint64 {
 
 // BrokerConnections returns about how many connections to the broker a run of the profile opens.
 func BrokerConnections(p *profile.Profile) int {
-	return p.Load.Publishers + p.TotalWorkers() + max(1, p.Workers.Processes) + ownConnections
+	return p.Load.Publishers + p.TotalWorkers() + p.Topology.Subscribers + max(1, p.Workers.Processes) + ownConnections
 }
 
 // checkOpenFiles refuses a run that would run out of file descriptors.
@@ -44,10 +44,12 @@ func (r *run) checkOpenFiles(ctx context.Context) error {
 		need += 2 * uint64(connections)
 	}
 	var limit syscall.Rlimit
-	hasAllClients := p.Workers.Processes+r.opts.Instances.Load == 0
-	if hasAllClients && syscall.Getrlimit(syscall.RLIMIT_NOFILE, &limit) == nil && limit.Cur < need {
-		return sut.Errorf("the run needs about %d file descriptors, and this process may open %d; raise the limit with ulimit -n, or use fewer publishers or workers",
-			need, limit.Cur)
+	if hasAllClients := p.Workers.Processes+r.opts.Instances.Load == 0; !hasAllClients {
+		need = uint64(baseOpenFiles + p.Topology.Subscribers) // those are always in this process
+	}
+	if syscall.Getrlimit(syscall.RLIMIT_NOFILE, &limit) == nil && limit.Cur < need {
+		return sut.Errorf("the run needs about %d file descriptors, and this process may open %d; raise the limit with ulimit -n, or use fewer %s",
+			need, limit.Cur, clientsText(p))
 	}
 	b, ok := r.Broker.(admin.Metered)
 	if !ok {
@@ -55,10 +57,18 @@ func (r *run) checkOpenFiles(ctx context.Context) error {
 	}
 	atBroker := connections + len(r.Plan.Queues) // a queue opens a file when it writes a segment
 	if free, limit := b.Files(ctx); limit > 0 && free < atBroker {
-		return sut.Errorf("the run needs about %d file descriptors at the broker, which has %d of its %d free; raise its limit, or use fewer queues, publishers or workers",
-			atBroker, free, limit)
+		return sut.Errorf("the run needs about %d file descriptors at the broker, which has %d of its %d free; raise its limit, or use fewer queues, %s",
+			atBroker, free, limit, clientsText(p))
 	}
 	return nil
+}
+
+// clientsText names the clients that a profile could have fewer of.
+func clientsText(p *profile.Profile) string {
+	if p.Topology.Subscribers > 0 {
+		return "subscribers, publishers or workers"
+	}
+	return "publishers or workers"
 }
 
 // checkConnectionLimit refuses a run if a limit of the broker has kept a client out. RabbitMQ has such limits for a node, a

@@ -105,7 +105,7 @@ func Topology(p *profile.Profile) topology.Settings {
 		DeliveryLimit: t.DeliveryLimit, DeliveryLimitTo: t.DeliveryLimitTo, ConsumerTimeout: t.ConsumerTimeout, MaxLength: t.MaxLength,
 		ReturnVia: t.ReturnVia, ParkVia: t.ParkVia, ParkingRetention: t.ParkingRetention, Tiers: t.Tiers, Jitter: t.Jitter,
 		TimeScale: t.TimeScale, Declare: t.Declare, Events: p.RelaysEvents(),
-		QueueType: t.QueueType, Subscriber: t.Subscriber, LosingCycle: p.Expect.Lost > 0, WorkShards: shards,
+		QueueType: t.QueueType, Subscriber: t.Subscriber, Subscribers: t.Subscribers, LosingCycle: p.Expect.Lost > 0, WorkShards: shards,
 		MaxPriority: p.Load.HighestPriority(), WorkQueues: WorkQueues(t),
 	}
 }

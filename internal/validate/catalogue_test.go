@@ -77,6 +77,11 @@ var catalogue = []section{
 				"Store the idempotency key under a unique constraint, in the transaction of the order.",
 			},
 			{
+				"subscriber-missed", "error",
+				"A confirmed message never reached one of `topology.subscribers`, whose queue was read empty.",
+				"Use quorum queues, and keep other consumers off the run's queues.",
+			},
+			{
 				"rows-skipped", "error",
 				"The relay published later outbox rows, but never these.",
 				"Report it as a bug in spillway's relay, with the run's directory.",

@@ -20,7 +20,7 @@ import (
 func CheckRun(r *result.Result, p *profile.Profile) result.Checks {
 	j := checker{r, &r.Messages, p}
 	all := result.Checks{j.checkLoss(), j.checkEffects(), j.checkDuplicates(), j.checkAcks(), j.checkLoops(), j.checkOrder(), j.checkParking(), j.checkPoison()}
-	return slices.Concat(j.withProducerChecks(all), j.checkFollowUps(), j.checkThresholds(), j.checkExpectations())
+	return slices.Concat(j.withProducerChecks(all), j.checkFollowUps(), j.checkSubscribers(), j.checkThresholds(), j.checkExpectations())
 }
 
 // checker makes the checks of one run.

@@ -11,8 +11,9 @@ import (
 // computeFigures sets the medians of every row from the valid runs of its cell.
 func (r *Report) computeFigures() {
 	r.Measures = result.MeasuresOf(validRuns(r.Results)...)
+	r.addIfMeasured(result.SubscriberMeasures()...)
 	if slices.ContainsFunc(r.Axes, IsCondition) {
-		r.addBrokerMeasures()
+		r.addIfMeasured(result.BrokerMemory, result.BrokerCPU) // not the resident size, which includes what earlier runs have left
 	}
 	retries := aboutRetries(r.Axes, r.Results)
 	for cell := range r.Rows {
@@ -35,10 +36,9 @@ func (r *Report) computeFigures() {
 	}
 }
 
-// addBrokerMeasures adds what the conditions cost the broker, as far as that was measured. The resident size is not
-// among them, since it includes what earlier runs have left.
-func (r *Report) addBrokerMeasures() {
-	for _, m := range []result.Measure{result.BrokerMemory, result.BrokerCPU} {
+// addIfMeasured adds the measures that some valid run has.
+func (r *Report) addIfMeasured(measures ...result.Measure) {
+	for _, m := range measures {
 		if medianMeasure(m, validRuns(r.Results)) != nil {
 			r.Measures = append(r.Measures, m)
 		}

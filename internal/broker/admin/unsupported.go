@@ -23,7 +23,7 @@ func RejectRabbitMQOnly(product string, plan *topology.Plan) error {
 	if plan.Hosted {
 		return nil
 	}
-	if plan.Subscriber != "" {
+	if plan.Subscriber != "" || len(plan.Subscribers) > 0 {
 		return Unsupported(product, "topology.subscriber", "a work queue cannot copy messages to a subscriber; remove the setting")
 	}
 	tiers := plan.TierQueues()

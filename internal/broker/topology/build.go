@@ -4,6 +4,7 @@ import (
 	"errors"
 	"maps"
 	"regexp"
+	"strconv"
 	"strings"
 	"time"
 )
@@ -18,6 +19,7 @@ const (
 	eventsExchange     = "inventory.events"
 	eventsQueue        = "inventory.events"
 	subscriberQueue    = "billing.orders"
+	subscribersPrefix  = "subscriber.orders"
 
 	workBindingKey = "order.*"
 	// returnKey is the routing key of a retry that comes back through the orders exchange. It
@@ -95,7 +97,25 @@ func (b *builder) plan() *Plan {
 		p.Subscriber = b.name(subscriberQueue)
 		b.add(p, p.Subscriber, Binding{p.Orders, p.Subscriber, b.subscriberKey(p)}, b.keepAllSettings())
 	}
+	b.addSubscribers(p)
 	return p
+}
+
+// addSubscribers appends the queues of Settings.Subscribers. They share one policy, as the queues of Settings.WorkQueues do.
+func (b *builder) addSubscribers(p *Plan) {
+	prefix := b.name(subscribersPrefix)
+	others := len(p.Policies)
+	for i := range b.settings.Subscribers {
+		name := prefix + "." + strconv.Itoa(i+1)
+		b.add(p, name, Binding{p.Orders, name, b.subscriberKey(p)}, b.keepAllSettings())
+		p.Subscribers = append(p.Subscribers, name)
+	}
+
+	if len(p.Policies) > others {
+		shared := policyOf(prefix, p.Policies[others].Definition)
+		shared.Pattern = "^" + regexp.QuoteMeta(prefix+".")
+		p.Policies = append(p.Policies[:others], shared)
+	}
 }
 
 // addEvents appends the exchange and queue for the workers' outgoing events.

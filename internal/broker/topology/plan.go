@@ -46,7 +46,8 @@ type Plan struct {
 	Events      string `json:"events,omitempty"`       // exchange for the workers' events, keyed by type
 	EventsQueue string `json:"events_queue,omitempty"` // collects the events; has no consumers
 
-	Subscriber string `json:"subscriber,omitempty"` // another service's queue on Orders; "" if none
+	Subscriber  string   `json:"subscriber,omitempty"`  // another service's queue on Orders; "" if none
+	Subscribers []string `json:"subscribers,omitempty"` // the queues of Settings.Subscribers, which are the last of Queues
 
 	// Hosted means that the run creates the queues of a user's service from their names alone, as it
 	// does on every broker but RabbitMQ. Tiers are then plain queues without a delay.
@@ -153,10 +154,10 @@ func (p *Plan) HasQuorumTier() bool {
 func (q *Queue) Type() string { return q.Arguments[argumentQueueType].(string) }
 
 // QueueNames returns the names of the queues whose messages the run accounts for: the work queues,
-// the tier queues, the parking queue and the events queue. It excludes the subscriber's queue.
+// the tier queues, the parking queue and the events queue. It excludes the subscribers' queues.
 func (p *Plan) QueueNames() []string {
 	names := make([]string, 0, len(p.Queues))
-	for _, q := range p.Queues {
+	for _, q := range p.Queues[:len(p.Queues)-len(p.Subscribers)] {
 		if q.Name != p.Subscriber {
 			names = append(names, q.Name)
 		}

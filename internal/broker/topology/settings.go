@@ -66,6 +66,8 @@ type Settings struct {
 	// Subscriber binds a queue of another service to the orders exchange, to show which messages
 	// that service would receive.
 	Subscriber bool
+	// Subscribers is the number of further queues that are bound like that one.
+	Subscribers int
 	// Strategy is how a failed message is retried: TTLTiers, DelayedRetry, Requeue, Sleep,
 	// MessageTTL or Backoff; "" is TTLTiers.
 	Strategy string

@@ -83,6 +83,9 @@ setup: {sql: [schema.sql, slow.sql]}`,
 	},
 	{name: "processes", keys: `workers: {processes: 2}`},
 	{name: "outbox", keys: `publish: {mode: outbox}`},
+	{name: "compact", keys: `load: {size: 12}`},
+	{name: "no-workers", keys: `workers: {count: 0}`},
+	{name: "subscribers", keys: `topology: {subscribers: 2}`},
 }
 
 const userService = "service"

@@ -102,7 +102,7 @@ func SweepMeasures(r *sweep.Report) (columns []SweepColumn) {
 	shortTitles := map[string]string{
 		result.OldestAgeName: "oldest age", result.ConfirmLatencyName: "confirm p99",
 		result.RetryStormName: "retry storm/s", result.InboxThroughputName: "inbox msg/s", result.BrokerMemory.Name: "broker memory",
-		result.BrokerCPU.Name: "broker CPU/msg",
+		result.BrokerCPU.Name: "broker CPU/msg", result.SubscriberRateName: "subscribers msg/s", result.SubscriberLatencyName: "subscribers p99",
 	}
 	for k, m := range r.Measures {
 		c := SweepColumnOf(r, measureTitle(m), shortTitles[m.Name], func(cell int) string { return measureText(&r.Rows[cell], m, k) })

@@ -47,6 +47,7 @@ func figureFields(r *result.Result, a *result.Answer, p *profile.Profile) []Fiel
 		timing("Confirms", withStatistic(confirm, r)),
 		{Label: "Backpressure", Text: r.BackpressureText(), Lines: 3, Whole: true},
 		{Label: "Outbox", Text: r.OutboxText(), Lines: 1, Whole: true},
+		subscribersField(r, timing),
 		timing("Retry storm", retries),
 		{Label: "Quota", Text: r.Quota.Text(), Lines: 1, Whole: true},
 		{Label: "Innocent", Text: r.Batches.Text(), Lines: 3, Whole: true},
@@ -54,6 +55,12 @@ func figureFields(r *result.Result, a *result.Answer, p *profile.Profile) []Fiel
 		{Label: "Per message", Text: perMessageText(r), Lines: 1},
 		{Label: "Broker", Text: r.BrokerText()},
 	}, faultFields(r, a), []Field{{Label: "Thresholds", Text: thresholdsText(r)}})
+}
+
+func subscribersField(r *result.Result, timing func(label, text string) Field) Field {
+	field := timing("Subscribers", r.Subscribers.Text())
+	field.Lines = 2
+	return field
 }
 
 // withStatistic returns a measure with its statistic, such as "p99 144 ms".

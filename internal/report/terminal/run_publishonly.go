@@ -30,6 +30,7 @@ func publishOnlyFields(r *result.Result, a *result.Answer, p *profile.Profile, t
 		timing("Confirms", confirms),
 		{Label: "Backpressure", Text: backpressure, Lines: 3, Whole: true},
 		{Label: "Outbox", Text: r.OutboxText(), Lines: 1, Whole: true},
+		subscribersField(r, timing),
 		{Label: "Broker", Text: r.BrokerText(), Lines: 2},
 		{Label: "Growth", Text: growthText(r), Lines: 1},
 	}, faultFields(r, a), []Field{{Label: "Thresholds", Text: thresholdsText(r)}})

@@ -28,12 +28,7 @@ func (s *System) addInventory() error {
 	if p.ChecksOrder() {
 		s.add(workload.NewOrder(p, s.DB.OrderBreaches))
 	}
-	if s.Plan.Subscriber != "" {
-		s.add(workload.NewSubscriber(workload.SubscriberConfig{
-			Run: s.RunID, Driver: s.Namespace.Driver(0), Queue: s.Plan.Subscriber, DrainTimeout: p.Drain.Timeout, ConnChanged: s.wiring.Monitor.ConnChanged, Now: s.wiring.Clock.Now,
-			ServerDied: s.wiring.ServerDied, Depth: sut.ReadyIn(s.Namespace, s.Plan.Subscriber),
-		}))
-	}
+	s.addSubscribers()
 	if err := s.addEventRelay(); err != nil {
 		return err
 	}
@@ -44,6 +39,22 @@ func (s *System) addInventory() error {
 		return err
 	}
 	return s.addDatabaseStats()
+}
+
+// addSubscribers adds the consumers of topology.subscriber or topology.subscribers.
+func (s *System) addSubscribers() {
+	consumers := workload.Consumers{
+		Run: s.RunID, Driver: s.Namespace.Driver(0), DrainTimeout: s.Profile.Drain.Timeout, ServerDied: s.wiring.ServerDied,
+		ConnChanged: s.wiring.Monitor.ConnChanged, Clock: s.wiring.Clock,
+	}
+	if queue := s.Plan.Subscriber; queue != "" {
+		s.add(workload.NewSubscriber(workload.SubscriberConfig{Consumers: consumers, Queue: queue, Depth: sut.ReadyIn(s.Namespace, queue)}))
+	}
+	if len(s.Plan.Subscribers) > 0 {
+		s.add(workload.NewFanOut(workload.FanOutConfig{
+			Consumers: consumers, Queues: s.Plan.Subscribers, Namespace: s.Namespace, MeasureFrom: lifecycle.LeadTime + s.Profile.Load.Warmup,
+		}))
+	}
 }
 
 // connectToSchema opens a separate connection pool for a part.

@@ -98,7 +98,7 @@ func (s *System) Assemble(w sut.Wiring) (sut.Consumers, error) {
 		return sut.Consumers{}, err
 	}
 	w.Add(&conflicts{system: s})
-	c := sut.Consumers{Workers: s.workers, Connections: s.workers.Connections(), Meter: s.configureMeter}
+	c := sut.Consumers{Workers: s.workers, Connections: s.workers.Connections() + len(s.Plan.Subscribers), Meter: s.configureMeter}
 	if s.Profile.RelaysEvents() {
 		c.Connections += s.Profile.Inbox.Events.Relays
 	}

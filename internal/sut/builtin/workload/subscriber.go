@@ -27,14 +27,19 @@ type Subscriber struct {
 
 // SubscriberConfig configures a Subscriber.
 type SubscriberConfig struct {
+	Consumers
+	Queue string
+	Depth func(ctx context.Context) (int, error) // returns the number of ready messages in Queue
+}
+
+// Consumers is what the consumers of all subscribers' queues need.
+type Consumers struct {
 	Run          string // only this run's messages count
 	Driver       broker.Driver
-	Queue        string
-	Depth        func(ctx context.Context) (int, error) // returns the number of ready messages in Queue
-	DrainTimeout time.Duration                          // bounds the wait in Finish
-	ServerDied   func() bool                            // whether the broker has died, so that draining is pointless
-	ConnChanged  func(e event.ConnState)                // receives the result of each connection attempt
-	Now          func() time.Duration
+	DrainTimeout time.Duration           // bounds the wait in Finish
+	ServerDied   func() bool             // whether the broker has died, so that draining is pointless
+	ConnChanged  func(e event.ConnState) // receives the result of each connection attempt
+	Clock        *event.Clock
 }
 
 // NewSubscriber returns a Subscriber. It connects in Start.
@@ -52,11 +57,17 @@ const (
 	// longer than the broker takes to deliver a message that it has written.
 	subscriberQuiet = 500 * time.Millisecond
 	subscriberPoll  = 100 * time.Millisecond
+	// A subscriber acks when half of its prefetch is used, or with the first delivery after
+	// subscriberAckInterval. A timer would cost each of a thousand subscribers further wake-ups.
+	subscriberAckBatch    = subscriberPrefetch / 2
+	subscriberAckInterval = 100 * time.Millisecond
+	// subscriberStopTimeout bounds the graceful end of a consumer.
+	subscriberStopTimeout = 10 * time.Second
 )
 
 // Start implements lifecycle.Part.
 func (s *Subscriber) Start(hardStopCtx context.Context) error {
-	s.consuming.Start(hardStopCtx, s.consume)
+	s.consuming.Start(hardStopCtx, func(ctx context.Context) { s.cfg.consume(ctx, SubscriberName, s.cfg.Queue, s.count) })
 	return nil
 }
 
@@ -84,41 +95,6 @@ func (s *Subscriber) Report(_ *lifecycle.Facts, res *result.Result, _ *validate.
 	res.Subscriber = &result.Subscriber{Deliveries: s.deliveries.Load(), Retries: s.retries.Load()}
 }
 
-// consume consumes until ctx is done, reconnecting with backoff.
-func (s *Subscriber) consume(ctx context.Context) {
-	for tries := 0; ctx.Err() == nil; tries++ {
-		consumer, err := s.cfg.Driver.OpenConsumer(ctx, SubscriberName, broker.ConsumerOptions{
-			Queue: s.cfg.Queue, Tag: SubscriberName, Prefetch: subscriberPrefetch,
-		})
-		if err == nil || ctx.Err() == nil {
-			s.cfg.ConnChanged(event.ConnStateOf("subscriber", SubscriberName, s.cfg.Now(), err))
-		}
-		if err != nil {
-			broker.Wait(ctx, broker.ReconnectBackoff.Delay(tries, rand.Float64()))
-			continue
-		}
-		tries = 0
-		s.receive(ctx, consumer)
-	}
-}
-
-// receive counts and acks deliveries until the channel closes or ctx is done.
-func (s *Subscriber) receive(ctx context.Context, consumer broker.Consumer) {
-	defer consumer.Abort()
-	for {
-		select {
-		case batch, open := <-consumer.Deliveries():
-			if !open {
-				return
-			}
-			s.count(batch)
-			_ = consumer.Ack(batch[len(batch)-1].Tag, true) // an error ends the channel, which closes Deliveries
-		case <-ctx.Done():
-			return
-		}
-	}
-}
-
 func (s *Subscriber) count(batch []*broker.Delivery) {
 	for _, d := range batch {
 		if d.Headers.Run != s.cfg.Run {
@@ -129,4 +105,56 @@ func (s *Subscriber) count(batch []*broker.Delivery) {
 			s.retries.Add(1)
 		}
 	}
+}
+
+// consume passes the deliveries of a queue to record until ctx is done, reconnecting with backoff. It reports
+// whether it ended gracefully, so that record has had all that the broker sent.
+func (c *Consumers) consume(ctx context.Context, name, queue string, record func([]*broker.Delivery)) (endedGracefully bool) {
+	for tries := 0; ctx.Err() == nil; tries++ {
+		consumer, err := c.Driver.OpenConsumer(ctx, name, broker.ConsumerOptions{Queue: queue, Tag: name, Prefetch: subscriberPrefetch})
+		if err == nil || ctx.Err() == nil {
+			c.ConnChanged(event.ConnStateOf("subscriber", name, c.Clock.Now(), err))
+		}
+		if err != nil {
+			endedGracefully = false
+			broker.Wait(ctx, broker.ReconnectBackoff.Delay(tries, rand.Float64()))
+			continue
+		}
+		tries = 0
+		endedGracefully = receive(ctx, consumer, record)
+	}
+	return endedGracefully
+}
+
+// receive records and acks deliveries until the channel closes. Once ctx is done, it cancels the consumer,
+// and receives what was in transit.
+func receive(ctx context.Context, consumer broker.Consumer, record func([]*broker.Delivery)) (endedGracefully bool) {
+	defer consumer.Abort()
+	defer context.AfterFunc(ctx, func() {
+		time.AfterFunc(subscriberStopTimeout, consumer.Abort)
+		_ = consumer.Cancel() // an error ends the channel, which closes Deliveries
+	})()
+
+	var lastTag uint64
+	var ackedAt time.Time
+	unacked := 0
+	for batch := range consumer.Deliveries() {
+		record(batch)
+		last := batch[len(batch)-1]
+		lastTag = last.Tag
+		unacked += len(batch)
+		if unacked >= subscriberAckBatch || last.ReceivedAt.Sub(ackedAt) >= subscriberAckInterval {
+			_ = consumer.Ack(lastTag, true) // as for Cancel
+			ackedAt = last.ReceivedAt
+			unacked = 0
+		}
+		for _, d := range batch {
+			d.Recycle()
+		}
+	}
+
+	if ctx.Err() == nil || consumer.Err() != nil || (unacked > 0 && consumer.Ack(lastTag, true) != nil) {
+		return false
+	}
+	return consumer.Close(context.WithoutCancel(ctx)) == nil
 }

@@ -68,9 +68,17 @@ func runBesideAThief(t *testing.T, queue string, want int, sets ...string) run {
 func TestPublishOnly_isRefusedByPlanAndSearch(t *testing.T) {
 	t.Parallel()
 	for _, command := range []string{"plan", "search"} {
-		end := spillway(t, sharedServers(t).call(command, "steady", "--set", "workers.count=0"))
+		end := spillway(t, sharedServers(t).call(command, "steady", "--set", "workers.count=0", "--set", "thresholds=[]"))
 		if end.code != result.ExitUsage || !strings.Contains(end.stderr, "workers.count is 0") {
 			t.Errorf("%s: exit %d\n%s", command, end.code, end.output())
 		}
+	}
+}
+
+func TestPublishOnly_refusesAThresholdThatNeedsWorkers(t *testing.T) {
+	t.Parallel()
+	end := spillway(t, sharedServers(t).call("run", "steady", "--set", "workers.count=0"))
+	if end.code != result.ExitUsage || !strings.Contains(end.stderr, "latency_seconds.sojourn.p99 is not measured without workers.count above 0") {
+		t.Errorf("exit %d\n%s", end.code, end.output())
 	}
 }

@@ -241,6 +241,7 @@ type Topology struct {
 	DeliveryLimitTo    string          `yaml:"delivery_limit_to"`    // destination at the limit: "parking", or "retry", which loses messages
 	ConsumerTimeout    time.Duration   `yaml:"consumer_timeout"`     // maximum time unacked; 0 uses the broker's setting
 	MaxLength          int             `yaml:"max_length"`           // length limit of the work queue; 0 is no limit
+	MemoryLimit        int64           `yaml:"memory_limit"`         // the broker's memory watermark in bytes; 0 leaves it
 	ReturnVia          string          `yaml:"return_via"`           // route from a tier to the work queue: "queue" (direct) or "exchange" (shared)
 	ParkVia            string          `yaml:"park_via"`             // "publish": the worker publishes a copy; "reject": the broker dead-letters
 	ParkingRetention   time.Duration   `yaml:"parking_retention"`    // message TTL of the parking queue; 0 keeps forever

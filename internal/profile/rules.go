@@ -33,6 +33,7 @@ func rules() []rule {
 		{[]string{"load", "publish"}, checkConfirmWindow},
 		{[]string{"workers.count"}, checkPublishOnly},
 		{[]string{"topology.subscriber", "topology.subscribers"}, checkSubscribers},
+		{[]string{"topology.memory_limit", "faults"}, checkMemoryLimit},
 		{[]string{"load.bad"}, checkBadShares},
 		{[]string{"load.bad", "service", "message.id"}, checkBadFields},
 		{[]string{"load.schemas", "load.aggregates"}, checkSchemas},

@@ -113,6 +113,7 @@ func checkBrokerSupport(v *validator) {
 		{"topology.delayed_retry_type", t.DelayedRetryType != "all", rabbitOnly},
 		{"topology.dead_letter_strategy", t.DeadLetterStrategy != "at-least-once", rabbitOnly},
 		{"topology.consumer_timeout", t.ConsumerTimeout != 0, rabbitOnly},
+		{"topology.memory_limit", t.MemoryLimit != 0, rabbitOnly},
 	})
 	rejections := append(b.rejections(v), hostedServiceRejections(v, b)...)
 	for i, f := range v.Faults {

@@ -99,7 +99,7 @@ func checkBuiltinOnlyKeys(v *validator) {
 		messagesOnly = "applies only to spillway's built-in messages; define those for your service under message"
 	)
 	def := &Profile{}
-	allowedTopologyKeys := []string{"nodes", "management", "time_scale", "tiers"}
+	allowedTopologyKeys := []string{"nodes", "management", "time_scale", "tiers", "memory_limit"}
 	if v.ServiceAlreadyRunning() {
 		allowedTopologyKeys = append(allowedTopologyKeys, "isolation", "declare")
 	}

@@ -162,3 +162,18 @@ func checkSubscribers(v *validator) {
 		v.report("topology.subscribers", "excludes topology.subscriber, which adds one queue that is only counted; remove one of the two")
 	}
 }
+
+// checkMemoryLimit rejects the faults that would replace the limit, or block publishers for another reason.
+func checkMemoryLimit(v *validator) {
+	if v.Topology.MemoryLimit == 0 {
+		return
+	}
+	for _, f := range v.Faults {
+		switch f.Kind {
+		case FaultMemoryAlarm, FaultDiskAlarm:
+			v.report("topology.memory_limit", "excludes %s, whose alarm could not be told from that of the limit; remove one of the two", f.Kind)
+		case FaultBrokerRestart, FaultBrokerKill, FaultNodeKill, FaultLeaderLoss:
+			v.report("topology.memory_limit", "excludes %s, since a node forgets the limit when it restarts; remove one of the two", f.Kind)
+		}
+	}
+}

@@ -124,7 +124,7 @@ func (r *Result) blockedText(b *Backpressure, p *profile.Profile) string {
 		who = Plural(int(*b.Blocked), "message")
 	}
 	cause := "a memory or disk alarm"
-	switch memory, disk := r.hadFault(profile.FaultMemoryAlarm), r.hadFault(profile.FaultDiskAlarm); {
+	switch memory, disk := r.hadFault(profile.FaultMemoryAlarm) || r.MemoryLimit != nil, r.hadFault(profile.FaultDiskAlarm); {
 	case p.Broker != profile.BrokerRabbitMQ:
 		cause = "the broker's quota"
 	case memory && !disk:

@@ -3,6 +3,7 @@ package result
 import (
 	"cmp"
 	"fmt"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -77,6 +78,9 @@ func CheckThresholdSections(p *profile.Profile, report func(path, message string
 	}
 }
 
+// needsWorkers matches the paths that are null unless a message is finished.
+var needsWorkers = regexp.MustCompile(`^(latency_seconds\.(sojourn|service|delay_error)|stages_seconds\.|drain\.|utilization\.(handlers|prefetch|pool))`)
+
 // lackingFor returns what a profile lacks for its result to have the section of a path, or "".
 func lackingFor(path string, p *profile.Profile) string {
 	class, ofClass := SplitClass(path)
@@ -87,6 +91,9 @@ func lackingFor(path string, p *profile.Profile) string {
 		}
 	}
 
+	if p.PublishesOnly() && needsWorkers.MatchString(path) {
+		return "workers.count above 0"
+	}
 	if path == BrokerMemory.Path && p.Broker != profile.BrokerRabbitMQ {
 		return "broker rabbitmq"
 	}
@@ -102,6 +109,7 @@ func lackingFor(path string, p *profile.Profile) string {
 		{"redrive", "redrive.rate", p.Redrive.Rate > 0},
 		{"subscriber", "topology.subscriber", p.Topology.Subscriber},
 		{"subscribers", "topology.subscribers", p.Topology.Subscribers > 0},
+		{"memory_limit", "topology.memory_limit", p.Topology.MemoryLimit > 0},
 		{"effect", "effect.kind", p.Effect.Kind != profile.EffectNone},
 		{"order", "load.aggregates.versions above 1", p.ChecksOrder()},
 		{"requests", "request.url", p.SendsRequests()},

@@ -51,11 +51,12 @@ type Result struct {
 	Service     *UserService       `json:"service"`                   // null without a user's service
 	Work        *Work              `json:"work"`                      // null unless the run started a service, and saw it finish messages
 	Inbox       Inbox              `json:"inbox"`
-	Order       *Order             `json:"order"`       // null if the profile's events cannot overtake one another
-	Redrive     *Redrive           `json:"redrive"`     // null unless the run moved parked messages back to the work queue
-	Subscriber  *Subscriber        `json:"subscriber"`  // null without a second subscriber
-	Subscribers *Subscribers       `json:"subscribers"` // null without topology.subscribers
-	Effect      *Effect            `json:"effect"`      // side effects outside the database; null if there are none
+	Order       *Order             `json:"order"`        // null if the profile's events cannot overtake one another
+	Redrive     *Redrive           `json:"redrive"`      // null unless the run moved parked messages back to the work queue
+	Subscriber  *Subscriber        `json:"subscriber"`   // null without a second subscriber
+	Subscribers *Subscribers       `json:"subscribers"`  // null without topology.subscribers
+	MemoryLimit *MemoryLimit       `json:"memory_limit"` // null without topology.memory_limit
+	Effect      *Effect            `json:"effect"`       // side effects outside the database; null if there are none
 	Publish     Publish            `json:"publish"`
 	Signals     Signals            `json:"signals"`
 	Process     Process            `json:"process"`

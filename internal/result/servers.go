@@ -50,3 +50,36 @@ func (r *Result) SizeText(p *profile.Profile) string {
 func NamesBrokerMemory(p *profile.Profile) bool {
 	return slices.ContainsFunc(p.ParsedThresholds(), func(t profile.Threshold) bool { return t.Path == BrokerMemory.Path })
 }
+
+// MemoryLimit is what topology.memory_limit did. Signals has the time for which publishers were blocked.
+type MemoryLimit struct {
+	Bytes int64 `json:"bytes"`
+	// BlockedAtBacklog is the number of confirmed and unfinished messages when a publisher was first blocked; null if none was.
+	BlockedAtBacklog *int64 `json:"blocked_at_backlog"`
+	AlarmAtEnd       *bool  `json:"alarm_at_end"` // after the drain; null if the broker did not say
+}
+
+// MemoryLimitText says at which backlog the limit blocked the publishers, for how long, what was shed, and whether the alarm
+// cleared. It is "" without a limit.
+func (r *Result) MemoryLimitText() string {
+	m := r.MemoryLimit
+	if m == nil {
+		return ""
+	}
+
+	text := BytesText(float64(m.Bytes)) + " blocked no publisher"
+	if m.BlockedAtBacklog != nil {
+		text = BytesText(float64(m.Bytes)) + " blocked publishers at a backlog of " + Plural(int(*m.BlockedAtBacklog), "message") +
+			", for " + DurationText(OrZero(r.Signals.BlockedSeconds)) + " in all; " + CountText(r.Messages.Shed) + " shed"
+	}
+	switch {
+	case m.AlarmAtEnd == nil:
+		return text + "; whether an alarm remained is unknown"
+	case *m.AlarmAtEnd:
+		return text + "; the alarm did not clear"
+	case m.BlockedAtBacklog != nil:
+		return text + "; the alarm cleared"
+	default:
+		return text
+	}
+}

@@ -92,7 +92,7 @@ func (w *drainWatch) observe(ctx context.Context, s *ledger.DrainState, c ledger
 	readyFell := w.ready.lower(s.Ready)
 	unresolvedFell := w.unresolved.lower(s.View.Unresolved())
 	waiting := max(0, s.View.Backlog+s.View.Held-w.progress.Hidden)
-	if progressed := readyFell || unresolvedFell || completed(&c) != w.finished; progressed && w.sampled {
+	if progressed := readyFell || unresolvedFell || c.Completed() != w.finished; progressed && w.sampled {
 		w.finishedAt = now
 		w.movedAt = now
 		w.waiting = waiting
@@ -100,7 +100,7 @@ func (w *drainWatch) observe(ctx context.Context, s *ledger.DrainState, c ledger
 		w.waiting = waiting
 	}
 	w.sampled = true
-	w.finished = completed(&c)
+	w.finished = c.Completed()
 	w.hasWork = s.View.Backlog+s.View.Held > 0
 }
 

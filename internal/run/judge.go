@@ -5,7 +5,6 @@ import (
 
 	"spillway/internal/analysis/unfinished"
 	"spillway/internal/broker/admin"
-	"spillway/internal/event"
 	"spillway/internal/observe/ledger"
 	"spillway/internal/result"
 	"spillway/internal/validate"
@@ -119,7 +118,7 @@ func (r *run) warnBehind(res *result.Result, f *validate.Findings) {
 		return
 	}
 	offered := end.counts.Offered - start.counts.Offered
-	done := completed(&end.counts) - completed(&start.counts)
+	done := end.counts.Completed() - start.counts.Completed()
 	if r.History != nil { // its count includes messages that the service discarded, which are not a backlog
 		done, _ = r.History.Count(start.at, end.at)
 	}
@@ -134,11 +133,6 @@ func (r *run) warnBehind(res *result.Result, f *validate.Findings) {
 
 // unconfirmed returns the number of offered messages that the broker has not confirmed.
 func unconfirmed(c *ledger.Counts) int64 { return c.Offered - (c.Confirmed - c.Repeated) }
-
-// completed returns the number of messages that reached a final state.
-func completed(c *ledger.Counts) int64 {
-	return c.Applied + c.Refused + c.Handled[event.Ignored] + c.Parked
-}
 
 // warnEmulator warns if the broker is an emulator of a hosted service.
 func (r *run) warnEmulator(f *validate.Findings) {

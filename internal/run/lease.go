@@ -34,9 +34,9 @@ func leaseServers(ctx context.Context, o *Options) (release func(), err error) {
 	}
 }
 
-// disruptsServer reports whether a fault of the profile affects all clients of a server.
+// disruptsServer reports whether the memory limit or a fault of the profile affects all clients of a server.
 func disruptsServer(p *profile.Profile) bool {
-	return slices.ContainsFunc(profile.FaultKinds(), func(kind profile.FaultKind) bool {
+	return p.Topology.MemoryLimit > 0 || slices.ContainsFunc(profile.FaultKinds(), func(kind profile.FaultKind) bool {
 		return kind.Server != "" && slices.ContainsFunc(p.Faults, func(f profile.Fault) bool { return f.Kind == kind.Name })
 	})
 }

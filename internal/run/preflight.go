@@ -25,6 +25,9 @@ func (r *run) preflight(ctx context.Context) error {
 	if r.Profile.SendsRequests() && r.opts.Instances.Load+r.opts.Instances.Work > 0 {
 		return sut.Errorf("request is not supported with load or work instances; run it in one instance")
 	}
+	if err := r.checkMemoryLimit(ctx); err != nil {
+		return err
+	}
 	if err := r.makeDir(); err != nil {
 		return err
 	}

@@ -32,6 +32,7 @@ type run struct {
 	phases        []result.Phase
 	measured      measured
 	backlog       *backlog           // nil without load.backlog
+	memoryLimit   *memoryLimit       // nil without topology.memory_limit
 	env           result.Environment // set by the audit
 	steps         walltime.Sequence
 
@@ -114,6 +115,9 @@ func (r *run) prepare(ctx context.Context) error {
 	if err := r.prepareBacklog(ctx); err != nil {
 		return errors.Join(err, r.remove())
 	}
+	if err := r.addMemoryLimit(ctx); err != nil {
+		return errors.Join(err, r.remove())
+	}
 	return nil
 }
 
@@ -127,6 +131,7 @@ func (r *run) measure(ctx context.Context) (*result.Result, error) {
 	}
 	r.steps.Next(ctx, walltime.Audit)
 	r.audit()
+	r.memoryLimit.restore()
 	r.History = r.system.History(&r.Facts)
 	res, err := r.result()
 	if err == nil && r.opts.Judged != nil {

@@ -80,7 +80,7 @@ func (t *topUp) missing(ctx context.Context, offered int64) int64 {
 // finished returns the messages that were seen to end, or else those that were acked.
 func (t *topUp) finished() int64 {
 	counts := t.run.ledger.Counts()
-	return cmp.Or(completed(&counts), counts.Acked)
+	return cmp.Or(counts.Completed(), counts.Acked)
 }
 
 // Start implements lifecycle.Part.

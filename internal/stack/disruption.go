@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strconv"
 	"strings"
 	"syscall"
 	"time"
@@ -24,6 +25,23 @@ const (
 	Partitioned Disruption = "apart"        // a RabbitMQ node is partitioned from its peers; then reconnected
 	Synchronous Disruption = "synchronous"  // PostgreSQL responds to a commit only when StandbyName has confirmed it; then at once again
 )
+
+// memoryLimitPrefix is followed by the bytes of a MemoryLimit.
+const memoryLimitPrefix = "memory-limit-"
+
+// MemoryLimit returns the disruption that sets RabbitMQ's memory watermark to a size. It is restored as that of MemoryAlarm is.
+func MemoryLimit(bytes int64) Disruption {
+	return Disruption(memoryLimitPrefix + strconv.FormatInt(bytes, 10))
+}
+
+// limitBytes returns the size of a MemoryLimit, or 0 for another disruption.
+func (d Disruption) limitBytes() uint64 {
+	number, isLimit := strings.CutPrefix(string(d), memoryLimitPrefix)
+	if bytes, err := strconv.ParseUint(number, 10, 63); isLimit && err == nil {
+		return bytes
+	}
+	return 0
+}
 
 // StandbyName is the application_name of the standby that Synchronous waits for.
 const StandbyName = "spillway_standby"
@@ -77,7 +95,8 @@ type disruptable interface {
 
 // hold applies a disruption to a service, and rolls it back if that fails.
 func hold(ctx context.Context, c disruptable, service string, d Disruption) (Release, error) {
-	if !slices.Contains(Disruptions(service), d) {
+	isMemoryLimit := d.limitBytes() > 0 && baseServiceName(service) == RabbitMQ
+	if !isMemoryLimit && !slices.Contains(Disruptions(service), d) {
 		return nil, fmt.Errorf("%w: %s for %s", ErrUnknownDisruption, d, service)
 	}
 	if _, has := c.Versions()[service]; !has {
@@ -107,6 +126,9 @@ func transitions(c disruptable, service string, d Disruption) (apply, revert fun
 	standby := func(name string) func(context.Context) error {
 		return func(ctx context.Context) error { return setStandby(ctx, c.Addresses().Postgres, name) }
 	}
+	if bytes := d.limitBytes(); bytes > 0 {
+		return eval(setMemoryWatermark, fmt.Sprintf("{absolute, %d}", bytes)), eval(setMemoryWatermark, memoryWatermark)
+	}
 	switch d {
 	case Synchronous:
 		return standby(StandbyName), standby("")
@@ -123,6 +145,19 @@ func transitions(c disruptable, service string, d Disruption) (apply, revert fun
 	default:
 		return eval(setDiskFreeLimit, hugeDiskLimit), eval(setDiskFreeLimit, diskFreeLimit)
 	}
+}
+
+// assertMemoryAlarm is an Erlang expression that fails unless %t says whether a node of the cluster has a memory alarm.
+const assertMemoryAlarm = "%t = [N || {{resource_limit, memory, N}, _} <- rabbit_alarm:get_alarms()] =/= []."
+
+// HasMemoryAlarm reports whether a node of RabbitMQ has its memory alarm raised now. The management API would say so
+// only seconds later.
+func HasMemoryAlarm(ctx context.Context, c Control) (bool, error) {
+	if c.Eval(ctx, RabbitMQ, fmt.Sprintf(assertMemoryAlarm, false)) == nil {
+		return false, nil
+	}
+	err := c.Eval(ctx, RabbitMQ, fmt.Sprintf(assertMemoryAlarm, true)) // the first may have failed for another reason
+	return err == nil, err
 }
 
 // Erlang expressions that partition a node from its peers, listed in %s, and heal the partition.

@@ -56,7 +56,7 @@ var treatments = map[treatment][]string{
 		"load.mode", "load.bad", "load.schemas.v3", "load.schemas.v3_type", "publish", "effect", "order", "inbox.initial_stock",
 		"workers.ack", "workers.fail.dies", "workers.adaptive", "workers.scale",
 		"topology.max_length", "topology.return_by", "topology.delayed_retry_type", "kafka.group", "kafka.retention", "jetstream.max_bytes",
-		"topology.subscribers",
+		"topology.subscribers", "topology.memory_limit",
 	},
 }
 

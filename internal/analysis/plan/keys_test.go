@@ -39,6 +39,9 @@ func TestKeys_ignored(t *testing.T) {
 		"rows in a transaction":        {with("load.skus=10", "workers.service.in_transaction=true"), with(), nil},
 		"unmodelled, also as measured": {with("publish.mode=outbox"), with("publish.mode=outbox"), []string{"publish.mode=outbox"}},
 		"unmodelled, only as measured": {with(), with("effect.kind=http"), []string{"effect.kind=none"}},
+		"subscribers and a memory limit": {
+			with("topology.subscribers=3", "topology.memory_limit=300MB"), nil, []string{"topology.memory_limit=300000000", "topology.subscribers=3"},
+		},
 	} {
 		if got := IgnoredKeys(row.p, row.measured); !slices.Equal(got, row.want) {
 			t.Errorf("%s: ignored %q, want %q", name, got, row.want)

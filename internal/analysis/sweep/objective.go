@@ -174,7 +174,7 @@ func (o Objective) bestValue(values []float64) float64 {
 // IsCondition reports whether an axis is a condition, such as a load, a number of queues or a fault. A
 // recommendation must hold under each of its values.
 func IsCondition(a profile.Axis) bool {
-	environment := []string{"load", "network", "faults", "workers.service", "workers.fail", "effect.service", "topology.subscribers"}
+	environment := []string{"load", "network", "faults", "workers.service", "workers.fail", "effect.service", "topology.subscribers", "topology.memory_limit"}
 	producerSettings := []string{"load.publishers", "load.confirm_window", "load.catch_up"}
 	if profile.IsQueueCount(a.Key) {
 		return true

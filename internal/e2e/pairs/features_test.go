@@ -86,6 +86,7 @@ setup: {sql: [schema.sql, slow.sql]}`,
 	{name: "compact", keys: `load: {size: 12}`},
 	{name: "no-workers", keys: `workers: {count: 0}`},
 	{name: "subscribers", keys: `topology: {subscribers: 2}`},
+	{name: "memory-limit", keys: `topology: {memory_limit: 4GB}`},
 }
 
 const userService = "service"

@@ -93,3 +93,8 @@ func (c *counters) histogram() map[int]int64 {
 	}
 	return out
 }
+
+// Completed returns the number of messages that reached a final state.
+func (c *Counts) Completed() int64 {
+	return c.Applied + c.Refused + c.Handled[event.Ignored] + c.Parked
+}

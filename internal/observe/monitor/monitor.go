@@ -90,7 +90,11 @@ type Sources struct {
 // New returns a Monitor and starts exporting the run's metrics.
 func New(c Config) (*Monitor, error) {
 	offered := func() int64 { return c.Messages.Counts().Offered }
-	m := &Monitor{cfg: c, signals: newSignals(offered), Latencies: latency.NewSet()}
+	backlog := func() int64 {
+		counts := c.Messages.Counts()
+		return max(0, counts.Confirmed-counts.Repeated-counts.Completed())
+	}
+	m := &Monitor{cfg: c, signals: newSignals(offered, backlog), Latencies: latency.NewSet()}
 	if c.Profile.SendsRequests() {
 		m.Latencies.WithResponses()
 	}

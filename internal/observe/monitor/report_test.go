@@ -19,7 +19,7 @@ import (
 // validMonitor returns a monitor without findings.
 func validMonitor() *Monitor {
 	m := &Monitor{
-		signals: newSignals(noMessages), Latencies: latency.NewSet(), probe: newProbe(probeConfig{}),
+		signals: newSignals(noMessages, noMessages), Latencies: latency.NewSet(), probe: newProbe(probeConfig{}),
 		cfg: Config{Base: event.NewClock(), Messages: ledger.New(nil, 0, 0), Profile: &profile.Profile{}},
 	}
 	for range 200 {

@@ -25,17 +25,19 @@ type signals struct {
 	breakerOpens atomic.Int64
 
 	offered func() int64 // returns the number of messages that were due so far
+	backlog func() int64 // returns the number of messages at the broker
 
 	mu              sync.Mutex               // guards all below
 	blocked         stopwatch[time.Duration] // runs while any connection is blocked
 	blockedMessages stopwatch[int64]         // counts the messages that become due during that time
 	blockedLinks    map[string]int           // number of blocked connections, by role
+	firstBacklog    *int64                   // when a connection was first blocked
 	breaker         stopwatch[time.Duration] // runs while the breaker is open or half-open
 	breakerState    string
 }
 
-func newSignals(offered func() int64) *signals {
-	return &signals{linkErrors: newLinkErrors(), offered: offered, blockedLinks: map[string]int{}, breakerState: "closed"}
+func newSignals(offered, backlog func() int64) *signals {
+	return &signals{linkErrors: newLinkErrors(), offered: offered, backlog: backlog, blockedLinks: map[string]int{}, breakerState: "closed"}
 }
 
 // stopwatch sums how far a clock or a counter advances while a condition holds.
@@ -74,6 +76,7 @@ func (s *signals) Blocked(role string, blocked bool, at time.Duration) {
 	defer s.mu.Unlock()
 	if blocked {
 		s.blockedLinks[role]++
+		s.firstBacklog = cmp.Or(s.firstBacklog, new(s.backlog()))
 	} else {
 		s.blockedLinks[role]--
 	}
@@ -109,6 +112,14 @@ func (s *signals) BlockedFor(now time.Duration) time.Duration {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return s.blocked.sum(now)
+}
+
+// BacklogAtFirstBlock returns the number of confirmed and unfinished messages when the broker first blocked a
+// connection, or nil if it never did.
+func (s *signals) BacklogAtFirstBlock() *int64 {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.firstBacklog
 }
 
 // dueWhileBlocked returns the number of messages that were due while any publishing connection was blocked.

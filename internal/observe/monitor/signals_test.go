@@ -16,7 +16,7 @@ import (
 
 func TestSignals_countOverlappingBlocksOnce(t *testing.T) {
 	t.Parallel()
-	s := newSignals(noMessages)
+	s := newSignals(noMessages, noMessages)
 	s.Blocked("producer", true, 1*time.Second)
 	s.Blocked("producer", true, 2*time.Second)
 	s.Blocked("republisher", true, 3*time.Second)
@@ -36,7 +36,7 @@ func noMessages() int64 { return 0 }
 func TestSignals_countMessagesDueWhileBlocked(t *testing.T) {
 	t.Parallel()
 	offered := int64(100)
-	s := newSignals(func() int64 { return offered })
+	s := newSignals(func() int64 { return offered }, noMessages)
 	s.Blocked("producer", true, 1*time.Second)
 	offered += 30
 	s.Blocked("producer", false, 2*time.Second)
@@ -50,7 +50,7 @@ func TestSignals_countMessagesDueWhileBlocked(t *testing.T) {
 
 func TestSignals_breakerOpenIncludesHalfOpen(t *testing.T) {
 	t.Parallel()
-	s := newSignals(noMessages)
+	s := newSignals(noMessages, noMessages)
 	for i, state := range []string{"open", "half-open", "open", "half-open", "closed"} {
 		s.BreakerChanged(state, time.Duration(i+1)*time.Second)
 	}

@@ -45,6 +45,7 @@ func figureFields(r *result.Result, a *result.Answer, p *profile.Profile) []Fiel
 		latency,
 		timing("Oldest age", withStatistic(oldest, r)+oldest.InProduction(r)),
 		timing("Confirms", withStatistic(confirm, r)),
+		{Label: "Memory limit", Text: r.MemoryLimitText(), Lines: 2, Whole: true},
 		{Label: "Backpressure", Text: r.BackpressureText(), Lines: 3, Whole: true},
 		{Label: "Outbox", Text: r.OutboxText(), Lines: 1, Whole: true},
 		subscribersField(r, timing),

@@ -28,6 +28,7 @@ func publishOnlyFields(r *result.Result, a *result.Answer, p *profile.Profile, t
 		timing("Throughput", throughput),
 		{Label: "Messages", Text: accountText(r), Lines: 2, Whole: true},
 		timing("Confirms", confirms),
+		{Label: "Memory limit", Text: r.MemoryLimitText(), Lines: 2, Whole: true},
 		{Label: "Backpressure", Text: backpressure, Lines: 3, Whole: true},
 		{Label: "Outbox", Text: r.OutboxText(), Lines: 1, Whole: true},
 		subscribersField(r, timing),

@@ -1,0 +1,81 @@
+//go:build servers
+
+package e2e
+
+import (
+	"fmt"
+	"path/filepath"
+	"slices"
+	"strings"
+	"syscall"
+	"testing"
+
+	"spillway/internal/result"
+)
+
+func TestMemoryLimit_isRefusedForABrokerGivenByAddress(t *testing.T) {
+	t.Parallel()
+	end := spillway(t, sharedServers(t).call(short(set("topology.memory_limit=4GB")...)...))
+	if end.code != result.ExitEnvironment || !strings.Contains(end.stderr, "this one was given by address") {
+		t.Errorf("exit %d\n%s", end.code, end.output())
+	}
+}
+
+func TestMemoryLimit_belowTheIdleSizeWarnsAndIsRestored(t *testing.T) {
+	t.Parallel()
+	env := takeStack(t).env()
+	blocked := runProfile(t, call{args: short(set("topology.memory_limit=10MB", "drain.timeout=2s", "load.shed_after=1s")...), env: env}, result.ExitInvalid)
+	blocked.finding(t, result.CodeLimitBelowIdle)
+	if m := blocked.MemoryLimit; m.AlarmAtEnd == nil || !*m.AlarmAtEnd || !strings.Contains(blocked.stdout, "the alarm did not clear") {
+		t.Errorf("%+v\n%s", m, blocked.stdout)
+	}
+	checkNotBlocked(t, env)
+
+	killed := start(t, call{args: short(set("topology.memory_limit=10MB", "load.duration="+endless)...), env: env})
+	killed.awaitOutput("is below the broker's idle size")
+	waiting := start(t, call{args: short(), env: env})
+	waiting.awaitOutput("waiting: a server of the running stack is reserved")
+	killed.signal(syscall.SIGKILL)
+	if end := waiting.wait(); end.code != 0 {
+		t.Errorf("exit %d after the kill\n%s", end.code, end.output())
+	}
+
+	roomy := runProfile(t, call{args: short(set("topology.memory_limit=64GB")...), env: env}, 0)
+	if m := roomy.MemoryLimit; m.BlockedAtBacklog != nil || *m.AlarmAtEnd || roomy.HasFinding(result.CodeLimitBelowIdle) {
+		t.Errorf("%+v\n%s", m, roomy.stdout)
+	}
+}
+
+// checkNotBlocked returns a run on a stack, and fails if an alarm has blocked it.
+func checkNotBlocked(t *testing.T, env []string) run {
+	t.Helper()
+	r := runProfile(t, call{args: short(), env: env}, 0)
+	if blocked := *r.Signals.BlockedSeconds; blocked > 0 {
+		t.Errorf("a normal run was blocked for %v s", blocked)
+	}
+	return r
+}
+
+func TestMemoryLimit_isReachedByABacklog(t *testing.T) {
+	t.Parallel()
+	env := takeStack(t).env()
+	const room = 40 << 20
+	limit := int64(*checkNotBlocked(t, env).Utilization.BrokerResidentPeakBytes) + room
+
+	dir := filepath.Join(t.TempDir(), "out")
+	sets := set(fmt.Sprint("topology.memory_limit=", limit), "workers.count=0", "load.size=64kB", "load.shed_after=1s", "drain.timeout=2s",
+		"expect.shed=any", "expect.confirmed_shortage=any", "load.duration="+endless)
+	p := start(t, call{args: short(append(sets, "-o", dir)...), env: env})
+	eventually(t, "a blocked publisher", func() bool {
+		series, err := result.ReadSeries(dir)
+		return err == nil && slices.ContainsFunc(series.Numbers["blocked_seconds"], func(x float64) bool { return x > 0 })
+	})
+	p.signal(syscall.SIGINT)
+
+	r := readRun(t, p.wait(), dir, result.ExitInterrupted)
+	backlog := result.OrZero(r.MemoryLimit.BlockedAtBacklog)
+	if backlog == 0 || backlog > r.Messages.Confirmed || r.Messages.Lost != 0 || !strings.Contains(r.stdout, "at a backlog of "+result.CountText(backlog)) {
+		t.Errorf("blocked at a backlog of %d:\n%s", backlog, r.stdout)
+	}
+	checkNotBlocked(t, env)
+}

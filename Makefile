@@ -175,7 +175,7 @@ web: $(WEB) ## bundle internal/report/web/src into dist; needs Node.js
 # Most of these write the tables of docs/design/evidence.md. An interrupted target resumes; AGAIN=1 restarts it. ONLY= takes comma-separated names or
 # regular expressions. With ONLY=, bench-self updates just those rows, and the other targets leave the page unchanged.
 
-calibrate: setup ## compare the four measures with a wire tap and the database's own timestamps, and recovery and priorities with arithmetic: five minutes (ONLY=closed)
+calibrate: setup ## compare the four measures with a wire tap and the database's own timestamps, recovery and priorities with arithmetic, and the broker's CPU time with /proc: five minutes (ONLY=closed)
 	@tools/lab.sh calibrate $(if $(ONLY),-only '$(ONLY)')
 
 bench-self: setup ## measure spillway's speed against simple baselines: 60 minutes, 40 more after make peers (ONLY=plain-loop PAIRS=10 AGAIN=1)

@@ -33,7 +33,7 @@ func setsOf(t *testing.T, texts ...string) (sets []profile.Set) {
 // TestOnlyWhatABrokerCannotDoIsRefused allows refusals only for drills and profiles of a broker's own features.
 func TestOnlyWhatABrokerCannotDoIsRefused(t *testing.T) {
 	t.Parallel()
-	rabbitMQOnly := []string{"bulkhead", "consumer-timeout", "memory-alarm", "message-ttl", "partition", "priority"}
+	rabbitMQOnly := []string{"bulkhead", "consumer-timeout", "fan-out", "memory-alarm", "message-ttl", "partition", "priority"}
 	for broker, cannot := range map[string][]string{
 		profile.BrokerRabbitMQ:  {"offset-rewind"},
 		profile.BrokerJetStream: append([]string{"offset-rewind"}, rabbitMQOnly...),

@@ -13,6 +13,7 @@ var questionOfProfile = map[string]string{
 	"bulkhead":         "Does a queue of its own protect a class from another's outage?",
 	"delayed-retry":    "Can the broker delay a retry without a retry queue?",
 	"dual-write":       "Can I commit an order and then publish its event?",
+	"fan-out":          "What do many subscribers cost the broker?",
 	"full-database":    "Why do more workers not help?",
 	"gate":             "Does a change of settings make the workers slower?",
 	"message-ttl":      "Can retries with different delays share a queue?",

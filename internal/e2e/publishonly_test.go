@@ -18,9 +18,11 @@ import (
 
 func TestPublishOnly_findsEveryMessageInItsQueue(t *testing.T) {
 	t.Parallel()
-	c := sharedServers(t).call(short(set("workers.count=0")...)...)
-	c.brief = true
-	checkPublishOnly(t, runProfile(t, c, 0))
+	for _, inbox := range []string{"batch", "none"} {
+		c := sharedServers(t).call(short(set("workers.count=0", "inbox.strategy="+inbox)...)...)
+		c.brief = true
+		checkPublishOnly(t, runProfile(t, c, 0))
+	}
 }
 
 func checkPublishOnly(t *testing.T, r run) {

@@ -142,7 +142,7 @@ loadd: {}
 load:
   rate: -1
   duration: 10s
-  size: 100
+  size: 10
 workers: {prefetch: 20, ack_batch: 64}
 faults:
   - {kind: postgres.stop, from: 8s, for: 5s}
@@ -150,7 +150,7 @@ faults:
 	want := strings.Join([]string{
 		`p.yaml:2:1: loadd: unknown key; did you mean "load"?`,
 		`p.yaml:4:9: load.rate: -1 is out of range; want 0 to 10000000 messages/s`,
-		`p.yaml:6:9: load.size: 100 is out of range; want 480 to 1048576 bytes`,
+		`p.yaml:6:9: load.size: 10 is out of range; want 12 to 1048576 bytes`,
 		`p.yaml:7:36: workers.ack_batch: 64 is above workers.prefetch, which is 20; lower it or raise workers.prefetch`,
 		`p.yaml:9:42: faults.0.for: the fault ends 13s into the load, after the load's end at 10s`,
 		`--set load.skus=many: load.skus: "many" is not a count such as 1500, 500k or 2M`,
@@ -206,8 +206,8 @@ var mistakes = []struct{ name, yaml, want string }{
 	{"prefetch beyond its two bytes", sound + "workers: {prefetch: 65536}\n", "workers.prefetch: 65536 is out of range"},
 	{"concurrency above prefetch names both", sound + "workers: {prefetch: 4, concurrency: 5}\n", "workers.concurrency: 5 is above workers.prefetch, which is 4"},
 	{"max below min names both", sound + "load2: 1\nworkers: {service: {distribution: uniform, min: 2s, max: 1s}}\n", "workers.service.max: 1s is below workers.service.min, which is 2s"},
-	{"a confirm window of 0", "name: a\nload: {rate: 1, duration: 1s, confirm_window: 0}\n", "load.confirm_window: 0 is out of range; want 1 to 1000"},
-	{"a confirm window that is costly to scan", "name: a\nload: {rate: 1, duration: 1s, confirm_window: 1001}\n", "load.confirm_window: 1001 is out of range"},
+	{"a confirm window of 0", "name: a\nload: {rate: 1, duration: 1s, confirm_window: 0}\n", "load.confirm_window: 0 is out of range; want 1 to 32768"},
+	{"a confirm window that is costly to scan", "name: a\nload: {rate: 1, duration: 1s, confirm_window: 32769}\n", "load.confirm_window: 32769 is out of range"},
 	{"a body larger than 1 MiB", "name: a\nload: {rate: 1, duration: 1s, size: 1048577}\n", "load.size: 1048577 is out of range"},
 	{"a negative duration", sound + "drain: {timeout: -1s}\n", "drain.timeout: -1s is out of range"},
 	{"a duration in words", sound + "drain: {timeout: soon}\n", `drain.timeout: "soon" is not a duration`},
@@ -377,8 +377,8 @@ func TestSoundProfilesThatLookOdd(t *testing.T) {
 
 func TestTheLeastSizeIsTheEnvelopes(t *testing.T) {
 	t.Parallel()
-	if got := tableRow("load.size").Range.Low; got != envelope.MinSize {
-		t.Errorf("the least size is %v, want %v", got, envelope.MinSize)
+	if got := tableRow("load.size").Range.Low; got != envelope.MinCompactSize {
+		t.Errorf("the least size is %v, want %v", got, envelope.MinCompactSize)
 	}
 }
 

@@ -21,6 +21,8 @@ type tappedLoad struct {
 	narrow  bool     // the bins hold a few returns each, so a millisecond decides the unsmoothed size
 	// compute compares a result with arithmetic, in place of the observer. It may be nil.
 	compute func(*result.Result, *profile.Profile) ([]reading, error)
+	// measure makes the run itself, beside an observer of its own. It may be nil.
+	measure func(context.Context, *profile.Profile) (*result.Result, []reading, error)
 }
 
 func tappedLoads() []tappedLoad {
@@ -40,6 +42,7 @@ func tappedLoads() []tappedLoad {
 		recoveryLoad("recovery-50", 100, "8s", "25s"),
 		recoveryLoad("recovery-90", 180, "4s", "55s"),
 		priorityLoad(),
+		brokerCPULoad(),
 	}
 }
 
@@ -77,6 +80,9 @@ func calibrateMeasures(ctx context.Context, o options) (table string, complete b
 
 // calibrateLoad makes the run of a load, and returns its result and readings.
 func calibrateLoad(ctx context.Context, p *profile.Profile, load tappedLoad) (*result.Result, []reading, error) {
+	if load.measure != nil {
+		return load.measure(ctx, p)
+	}
 	if load.compute != nil {
 		r, _, err := runOnce(ctx, p, nil)
 		if err != nil {

@@ -60,7 +60,7 @@ func sampleMessage(run string) *broker.Message {
 }
 
 const (
-	kafkaWindow   = 1000 // limit of unconfirmed messages; the maximum that a profile allows
+	kafkaWindow   = 1000 // limit of unconfirmed messages
 	kafkaOverhead = 10   // overhead of a record in a batch, in bytes (DefaultRecord.sizeInBytes in Kafka's client)
 )
 

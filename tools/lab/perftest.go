@@ -43,7 +43,8 @@ func perfTestBenchmarks() (all []benchmark) {
 	fastest.rows = append(fastest.rows, row{
 		label: "peak memory of spillway's process, at 10,000/s", key: "spillway MB", summary: largest, wanted: atMost, bound: 105, noInterval: true,
 	})
-	all = append(all, manyQueues(ours, theirs, length), punctuality(3000, 0.16), punctuality(10_000, 0.45))
+	all = append(all, manyQueues(ours, theirs, length), smallBodies(ours, theirs, length), manySubscribers(ours, theirs, length),
+		punctuality(3000, 0.16), punctuality(10_000, 0.45))
 	return append(all, benchmark{
 		name: "perftest", peer: &perfTest,
 		sides: []side{spillwaySide("spillway", "closed", append(length, "expect.busy_machine=true")...), perfTestSide(warmupSeconds)},
@@ -64,6 +65,31 @@ func manyQueues(ours, theirs string, length []string) benchmark {
 		name: "perftest-queues", peer: &perfTest,
 		sides: []side{atRate(spillwaySide("spillway", "paced", changes...), rate), atRate(peerSide, rate)},
 		rows:  []row{{label: "CPU per message against PerfTest, with 100 queues at " + perSecond(rate), key: ours, baseKey: theirs, wanted: atMost, bound: 0.7, digits: 3}},
+	}
+}
+
+// smallBodies sends PerfTest's default of 12 bytes, with spillway's headers on both sides.
+func smallBodies(ours, theirs string, length []string) benchmark {
+	const rate = 10_000
+	changes := append([]string{"load.rate=10000", "load.size=12"}, length...)
+	return benchmark{
+		name: "perftest-small", peer: &perfTest,
+		sides: []side{atRate(spillwaySide("spillway", "paced", changes...), rate), atRate(perfTestSide(perfTestWarmup(rate), "--rate", "10000", "--size", "12"), rate)},
+		rows:  []row{{label: "CPU per message against PerfTest, with 12 bytes at " + perSecond(rate), key: ours, baseKey: theirs, wanted: atMost, bound: 0.9, digits: 3}},
+	}
+}
+
+// manySubscribers copies each message to 100 subscribers and to the work queue. PerfTest gets as many queues with a consumer
+// each, so the ratio per message is also that per delivery.
+func manySubscribers(ours, theirs string, length []string) benchmark {
+	const rate = 20
+	changes := append([]string{"load.rate=20", "topology.subscribers=100"}, length...)
+	peerSide := perfTestSide(3*warmupSeconds, "--rate", "20", "--producers", "1", "--consumers", "101", "--exchange", "peers", "--type", "fanout",
+		"--queue-pattern", "peer-%d", "--queue-pattern-from", "1", "--queue-pattern-to", "101")
+	return benchmark{
+		name: "perftest-subscribers", peer: &perfTest,
+		sides: []side{atRate(spillwaySide("spillway", "paced", changes...), rate), atRate(peerSide, rate)},
+		rows:  []row{{label: "CPU per delivery against PerfTest, with 100 subscribers at " + perSecond(rate), key: ours, baseKey: theirs, wanted: atMost, bound: 0.7, digits: 3}},
 	}
 }
 
@@ -121,9 +147,12 @@ func perfTestSide(warmup int, flags ...string) side {
 // the same properties and headers.
 func measurePerfTest(ctx context.Context, address *url.URL, warmup int, flags ...string) (round, error) {
 	return withQueues(ctx, perfTest.broker, func(namespace admin.Namespace, _ *topology.Plan) (round, error) {
-		cmd := perfTest.command(ctx, "--message-properties", perfTestProperties(namespace.Scope()), "--quorum-queue", "--flag", "persistent", "--flag", "mandatory", "--size", peerSize,
+		cmd := perfTest.command(ctx, "--message-properties", perfTestProperties(namespace.Scope()), "--quorum-queue", "--flag", "persistent", "--flag", "mandatory",
 			"--confirm", peerWindow, "--qos", peerWindow, "--multi-ack-every", "100", "--metrics-format", "default", "--time", strconv.Itoa(warmup+10))
 		cmd.Args = append(cmd.Args, flags...)
+		if !slices.Contains(flags, "--size") {
+			cmd.Args = append(cmd.Args, "--size", peerSize)
+		}
 		if !slices.Contains(flags, "--queue-pattern") {
 			cmd.Args = append(cmd.Args, "--queue", "peer")
 		}

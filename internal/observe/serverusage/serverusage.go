@@ -23,6 +23,9 @@ const (
 	readingLead = 50 * time.Millisecond
 	// occupancyTimeout bounds a request to the stack's supervisor.
 	occupancyTimeout = 5 * time.Second
+	// brokerListAge is for how long the list of a broker's processes is reused. Finding them opens a file for each of their
+	// threads, which took 2 % of the CPU time of a load of 3,000/s. PostgreSQL starts a process for each connection.
+	brokerListAge = 5 * time.Second
 )
 
 // Config configures a Meter.
@@ -54,6 +57,8 @@ type Meter struct {
 type server struct {
 	pid             int
 	earlier, latest time.Duration // of its earlier processes, and of the present one
+	processes       []int         // below pid
+	listedAt        time.Time
 }
 
 // reading is the usage at one instant.
@@ -121,11 +126,9 @@ func (m *Meter) read(ctx context.Context) (reading, bool) {
 		return reading{}, false
 	}
 
-	now := reading{at: m.cfg.Now(), broker: m.cpuOf(m.cfg.Broker, occupancy), database: m.cpuOf(m.cfg.Database, occupancy)}
+	now := reading{at: m.cfg.Now(), broker: m.cpuOf(m.cfg.Broker, occupancy, brokerListAge), database: m.cpuOf(m.cfg.Database, occupancy, 0)}
 	for _, node := range m.cfg.Broker {
-		if pid := occupancy.PIDs[node]; pid != 0 {
-			now.resident = max(now.resident, child.ResidentBelow(pid))
-		}
+		now.resident = max(now.resident, child.Resident(m.servers[node].processes))
 	}
 	m.peak = max(m.peak, now.resident)
 	m.unshown = max(m.unshown, now.resident)
@@ -133,7 +136,7 @@ func (m *Meter) read(ctx context.Context) (reading, bool) {
 }
 
 // cpuOf returns the CPU time of some services so far. Of a process that has ended, the time since the last reading is lost.
-func (m *Meter) cpuOf(services []string, occupancy stack.Occupancy) (total time.Duration) {
+func (m *Meter) cpuOf(services []string, occupancy stack.Occupancy, listAge time.Duration) (total time.Duration) {
 	for _, name := range services {
 		s := m.servers[name]
 		if s == nil {
@@ -146,11 +149,19 @@ func (m *Meter) cpuOf(services []string, occupancy stack.Occupancy) (total time.
 			*s = server{pid: pid, earlier: s.earlier + s.latest}
 		}
 		if pid != 0 {
-			s.latest = max(s.latest, child.CPUBelow(pid)) // a reading misses a child that exits meanwhile
+			s.read(listAge)
 		}
 		total += s.earlier + s.latest
 	}
 	return total
+}
+
+func (s *server) read(listAge time.Duration) {
+	if time.Since(s.listedAt) >= listAge {
+		s.processes = child.Descendants(s.pid)
+		s.listedAt = time.Now()
+	}
+	s.latest = max(s.latest, child.CPUBelow(s.pid, s.processes)) // a reading misses a child that exits meanwhile
 }
 
 // usageBetween returns the CPU usage between two readings. A server without CPU time was not read.

@@ -78,7 +78,7 @@ func TestMeter_sumsNodesAcrossARestart(t *testing.T) {
 	if got, want := *u.BrokerCPUSecondsPerMessage, *u.BrokerCPUCores/100; got != want {
 		t.Errorf("%v s per message, want %v", got, want)
 	}
-	if one := float64(child.ResidentBelow(first.supervisor)); *u.BrokerResidentPeakBytes < one || *u.BrokerResidentPeakBytes > 1.5*one {
+	if one := float64(child.Resident(child.Descendants(first.supervisor))); *u.BrokerResidentPeakBytes < one || *u.BrokerResidentPeakBytes > 1.5*one {
 		t.Errorf("peak of %v bytes, want that of one node, about %v", *u.BrokerResidentPeakBytes, one)
 	}
 	if u.DatabaseCPUCores != nil {

@@ -71,6 +71,7 @@ func (s *System) readInbox(ctx context.Context, facts *lifecycle.Facts, truth *a
 		facts.Commits, err = s.DB.Commits(ctx)
 	}
 	switch {
+	case errors.Is(err, sut.ErrNoDatabase) && s.Profile.PublishesOnly(): // the queues hold all that there is
 	case errors.Is(err, sut.ErrNoDatabase):
 		truth.Unaudited(err.Error())
 	case err != nil:

@@ -48,20 +48,20 @@ func (t *Tree) Usage() Usage {
 	return u
 }
 
-// CPUBelow returns the CPU time of the processes below a supervisor, which may be that of another process.
-func CPUBelow(supervisor int) time.Duration {
+// CPUBelow returns the CPU time of a supervisor's descendants. The supervisor may be that of another process.
+func CPUBelow(supervisor int, descendants []int) time.Duration {
 	cpu := reapedCPU(supervisor) // parents first, as in Tree.Usage
-	for _, pid := range Descendants(supervisor) {
+	for _, pid := range descendants {
 		cpu += CPUTime(pid)
 	}
 	return cpu
 }
 
-// ResidentBelow returns their resident memory in bytes. It walks no page table, which would hold a server up, so a page that
-// forks share counts for each of them.
-func ResidentBelow(supervisor int) int64 {
+// Resident returns the resident memory of some processes in bytes. It walks no page table, which would hold a server up,
+// so a page that forks share counts for each of them.
+func Resident(pids []int) int64 {
 	var u Usage
-	for _, pid := range Descendants(supervisor) {
+	for _, pid := range pids {
 		u = u.Plus(memoryOf(pid, false))
 	}
 	return u.Memory()

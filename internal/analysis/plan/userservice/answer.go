@@ -111,6 +111,9 @@ func (a *Answer) decideVerdict() {
 	a.addQueueDoubts()
 	a.addCapacityDoubts()
 	a.Certainty.AddCPUCaveat(a.model.runs)
+	if a.model.runs[0].Profile.Topology.MemoryLimit > 0 {
+		a.Certainty.AddCaveat("the plan does not model topology.memory_limit")
+	}
 	a.Certainty.SetLevel()
 	if asksForRun := len(a.MissingRunSets) > 0; asksForRun {
 		a.lastingDoubt = "" // it would hide a.doubt, which says why that run is needed

@@ -81,7 +81,7 @@ func TestEveryCellOfATuningProfileIsSound(t *testing.T) {
 	t.Parallel()
 	for _, name := range List() {
 		p := parsed(t, Get, name)
-		if tunes := strings.HasPrefix(name, "tune-"); tunes != (len(p.Sweep.Vary) > 0) {
+		if tunes := strings.HasPrefix(name, "tune-") || name == "fan-out"; tunes != (len(p.Sweep.Vary) > 0) {
 			t.Errorf("%s has %d axes", name, len(p.Sweep.Vary))
 		}
 		cells := must.Get(sweep.Cells(p.Sweep.Vary, 0, 1))(t)

@@ -86,6 +86,8 @@ func suggestDrillOrSearch(root *cobra.Command, again commandLine, p *profile.Pro
 	switch {
 	case p.Load.Closed() || p.Load.TotalBacklog() > 0: // such a run has measured the limit
 		return ""
+	case p.PublishesOnly(): // a search needs workers
+		return ""
 	case missed >= 0 && len(p.Faults) == 0:
 		return again.withoutSets("thresholds").withFlag("slo", res.Thresholds[missed].Expression).formatSupportedBy(root, "search")
 	case res.Verdict != result.Pass:

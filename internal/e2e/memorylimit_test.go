@@ -31,7 +31,7 @@ func TestMemoryLimit_belowTheIdleSizeWarnsAndIsRestored(t *testing.T) {
 	}
 	checkNotBlocked(t, env)
 
-	killed := start(t, call{args: short(set("topology.memory_limit=10MB", "load.duration="+endless)...), env: env})
+	killed := start(t, call{args: short("--set", "topology.memory_limit=10MB", "-z", endless), env: env})
 	killed.awaitOutput("is below the broker's idle size")
 	waiting := start(t, call{args: short(), env: env})
 	waiting.awaitOutput("waiting: a server of the running stack is reserved")
@@ -64,8 +64,8 @@ func TestMemoryLimit_isReachedByABacklog(t *testing.T) {
 
 	dir := filepath.Join(t.TempDir(), "out")
 	sets := set(fmt.Sprint("topology.memory_limit=", limit), "workers.count=0", "load.size=64kB", "load.shed_after=1s", "drain.timeout=2s",
-		"expect.shed=any", "expect.confirmed_shortage=any", "load.duration="+endless)
-	p := start(t, call{args: short(append(sets, "-o", dir)...), env: env})
+		"expect.shed=any", "expect.confirmed_shortage=any")
+	p := start(t, call{args: short(append(sets, "-z", endless, "-o", dir)...), env: env})
 	eventually(t, "a blocked publisher", func() bool {
 		series, err := result.ReadSeries(dir)
 		return err == nil && slices.ContainsFunc(series.Numbers["blocked_seconds"], func(x float64) bool { return x > 0 })

@@ -40,14 +40,20 @@ func checkPublishOnly(t *testing.T, r run) {
 
 func TestPublishOnly_failsIfAMessageIsGone(t *testing.T) {
 	t.Parallel()
-	r := runBesideAThief(t, "inventory.orders", result.ExitBroken, "workers.count=0")
+	r := runBesideAThief(t, thief{queue: "inventory.orders", acks: true}, result.ExitBroken, "workers.count=0")
 	if m := r.Messages; m.Lost != 1 || m.QueuedAtEnd != m.Confirmed-1 {
 		t.Errorf("%+v", m)
 	}
 }
 
-// runBesideAThief makes a run during which another client takes one message from a queue.
-func runBesideAThief(t *testing.T, queue string, want int, sets ...string) run {
+// thief is another client that takes one message from a queue of a run. Unless it acks, it holds the message.
+type thief struct {
+	queue string
+	acks  bool
+}
+
+// runBesideAThief makes a run that ends once the thief has its message.
+func runBesideAThief(t *testing.T, other thief, want int, sets ...string) run {
 	t.Helper()
 	servers := stackServers(t, takeStack(t).env()) // its only virtual host is that of the run
 	dir := filepath.Join(t.TempDir(), "out")
@@ -58,10 +64,12 @@ func runBesideAThief(t *testing.T, queue string, want int, sets ...string) run {
 	conn := must.Get(amqp.DialConfig(servers.uri, amqp.Config{Vhost: vhosts[0]}))(t)
 	channel := must.Get(conn.Channel())(t)
 	must.Do(t, channel.Qos(1, 0, false))
-	stolen := <-must.Get(channel.Consume(queue, "thief", false, false, false, false, nil))(t)
+	stolen := <-must.Get(channel.Consume(other.queue, "thief", false, false, false, false, nil))(t)
 	must.Do(t, channel.Cancel("thief", false))
-	must.Do(t, stolen.Ack(false))
-	must.Do(t, conn.Close())
+	defer conn.Close()
+	if other.acks {
+		must.Do(t, stolen.Ack(false))
+	}
 
 	p.signal(syscall.SIGINT)
 	return readRun(t, p.wait(), dir, want)

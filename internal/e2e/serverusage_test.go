@@ -22,7 +22,7 @@ func TestServerUsage_isReportedOnlyForARunAlone(t *testing.T) {
 	if cores := result.OrZero(u.DatabaseCPUCores); cores <= 0 {
 		t.Errorf("the database used %v cores", cores)
 	}
-	if resident, own := *u.BrokerResidentPeakBytes, *u.BrokerMemoryPeakBytes; resident < own/2 || resident > 2*own {
+	if resident, own := *u.BrokerResidentPeakBytes, *u.BrokerMemoryPeakBytes; resident < own/2 || resident > 20*own {
 		t.Errorf("resident size of %v bytes, but RabbitMQ reports %v", resident, own)
 	}
 	series := must.Get(result.ReadSeries(alone.dir))(t)

@@ -25,12 +25,20 @@ func TestSubscribers_eachGetsEveryMessage(t *testing.T) {
 
 func TestSubscribers_aMissedMessageBreaksTheGuarantee(t *testing.T) {
 	t.Parallel()
-	r := runBesideAThief(t, "subscriber.orders.2", result.ExitBroken, "topology.subscribers=3")
+	r := runBesideAThief(t, thief{queue: "subscriber.orders.2", acks: true}, result.ExitBroken, "topology.subscribers=3")
 	if got := r.Subscribers; got.Missed != 1 || got.Unknown != 0 || r.Messages.Lost != 0 {
 		t.Errorf("%+v", got)
 	}
 	if text := r.finding(t, result.CodeSubscriberMissed); !strings.Contains(text, "1 of 3 subscribers") || !strings.Contains(text, "subscriber.orders.2") {
 		t.Error(text)
+	}
+}
+
+func TestSubscribers_aMessageStillAtTheBrokerIsUnknown(t *testing.T) {
+	t.Parallel()
+	r := runBesideAThief(t, thief{queue: "subscriber.orders.1"}, result.ExitInterrupted, "topology.subscribers=2")
+	if got := r.Subscribers; got.Missed != 0 || got.Unknown != 1 || got.Latency != nil || r.Checks.Named(result.CheckSubscribers).Status != result.CheckUnknown {
+		t.Errorf("%+v\n%s", got, r.stdout)
 	}
 }
 

@@ -95,8 +95,11 @@ func speedNotes(r *result.Result) []Note {
 	} else if r.UnfinishedGrew() {
 		notes.add("Fell behind", asSentence(r.UnfinishedGrowthText()))
 	}
+	notes.add("Memory limit", r.MemoryLimitText())
 	notes.add("Backpressure", r.BackpressureText())
 	notes.add("Outbox", r.OutboxText())
+	notes.add("Subscribers", r.Subscribers.Text())
+	notes.add("Size", r.SizeText())
 	notes = append(notes, limitNotes(r)...)
 	if !r.NoiseIsProblem() {
 		notes.add("Noisy timings", r.Noise())

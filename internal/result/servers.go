@@ -39,11 +39,11 @@ func (r *Result) BrokerText() string {
 }
 
 // SizeText says how large the messages with a compact body were, or returns "" for others.
-func (r *Result) SizeText(p *profile.Profile) string {
+func (r *Result) SizeText() string {
 	if r.Publish.HeaderBytes == nil {
 		return ""
 	}
-	return "bodies of " + CountText(int64(p.Load.Size)) + " B; the headers add " + CountText(*r.Publish.HeaderBytes) + " B"
+	return "bodies of " + CountText(int64(profile.Recorded(r.Profile).Load.Size)) + " B; the headers add " + CountText(*r.Publish.HeaderBytes) + " B"
 }
 
 // NamesBrokerMemory reports whether a threshold of the profile needs BrokerMemory.

@@ -39,7 +39,7 @@ func figureFields(r *result.Result, a *result.Answer, p *profile.Profile) []Fiel
 		account = ""
 		retries = ""
 	}
-	return slices.Concat([]Field{loadField(r, p), {Label: "Size", Text: r.SizeText(p), Lines: 1}}, requestFields(r, timing), []Field{
+	return slices.Concat([]Field{loadField(r, p), {Label: "Size", Text: r.SizeText(), Lines: 1}}, requestFields(r, timing), []Field{
 		throughput,
 		{Label: "Messages", Text: account, Lines: 2, Whole: true},
 		latency,

@@ -24,7 +24,7 @@ func publishOnlyFields(r *result.Result, a *result.Answer, p *profile.Profile, t
 
 	return slices.Concat([]Field{
 		loadField(r, p),
-		{Label: "Size", Text: r.SizeText(p), Lines: 1},
+		{Label: "Size", Text: r.SizeText(), Lines: 1},
 		timing("Throughput", throughput),
 		{Label: "Messages", Text: accountText(r), Lines: 2, Whole: true},
 		timing("Confirms", confirms),

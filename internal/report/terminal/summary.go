@@ -137,6 +137,7 @@ func (s *summary) writeMeasures() {
 	}
 	for _, note := range [][2]string{
 		{"Time scale ", s.r.TimeScaleText()}, {"Parked: ", s.r.ParkedText()}, {"Backpressure: ", s.r.BackpressureText()}, {"Outbox: ", s.r.OutboxText()},
+		{"Memory limit: ", s.r.MemoryLimitText()}, {"Subscribers: ", s.r.Subscribers.Text()}, {"Size: ", s.r.SizeText()},
 	} {
 		if note[1] != "" {
 			s.printf("  %s\n", strings.Join(Wrap(note[0]+result.Plain(note[1]), screenColumns-2, 0), "\n  "))

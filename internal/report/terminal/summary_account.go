@@ -85,12 +85,6 @@ func (s *summary) writeWorkerCounts() {
 	if b := s.r.Subscriber; b != nil {
 		s.printf("  %s deliveries to the second subscriber, %s of them leaked retries\n", result.CountText(b.Deliveries), result.CountText(b.Retries))
 	}
-	if text := s.r.MemoryLimitText(); text != "" {
-		s.printf("  the memory limit of %s\n", text)
-	}
-	if text := s.r.Subscribers.Text(); text != "" {
-		s.printf("  subscribers: %s\n", text)
-	}
 }
 
 // writeCount writes one line of the account, indented by depth.

@@ -134,6 +134,7 @@ func TestStoredNamesAreThoseOfALiveRun(t *testing.T) {
 	m := must.Get(metrics.New(registry, metrics.Options{Latencies: latency.NewSet().WithResponses(), Counts: func() ledger.Counts { return ledger.Counts{RetriedTo: []int64{0}} }}))(t)
 	m.SetRetryStorm(storm.Rates{})
 	m.SetDepth(metrics.Work, 0)
+	m.SetServers(result.ServerUsage{BrokerCores: new(1.0), DatabaseCores: new(1.0), BrokerResident: new(1.0)})
 	live := index{}.flatten(must.Get(registry.Gather())(t), 0)
 	all := slices.Clone(columns)
 	for _, h := range latencyLogMetrics {

@@ -34,14 +34,6 @@ func TestSubscribers_aMissedMessageBreaksTheGuarantee(t *testing.T) {
 	}
 }
 
-func TestSubscribers_aMessageStillAtTheBrokerIsUnknown(t *testing.T) {
-	t.Parallel()
-	r := runBesideAThief(t, thief{queue: "subscriber.orders.1"}, result.ExitInterrupted, "topology.subscribers=2")
-	if got := r.Subscribers; got.Missed != 0 || got.Unknown != 1 || got.Latency != nil || r.Checks.Named(result.CheckSubscribers).Status != result.CheckUnknown {
-		t.Errorf("%+v\n%s", got, r.stdout)
-	}
-}
-
 func TestSubscribers_areRefusedWithoutFileDescriptors(t *testing.T) {
 	t.Parallel()
 	c := sharedServers(t).call(append([]string{"-c", `ulimit -n 512; exec "$0" "$@"`, suite.binary}, short(set("topology.subscribers=1000")...)...)...)

@@ -28,12 +28,11 @@ const (
 // drain waits up to drain.timeout for all offered messages to finish. It returns false if
 // Options.Shorten or SkipDrain skipped it, or if there are no workers.
 func (r *run) drain(ctx context.Context) bool {
-	if r.Profile.PublishesOnly() {
-		return false
-	}
-
 	start := r.OfferedUntil
 	defer func() { r.phases = append(r.phases, phase(lifecycle.PhaseDrain, start, r.clock.Now())) }()
+	if r.Profile.PublishesOnly() { // the phase is only the wait for the last confirms
+		return false
+	}
 	if r.shortened.Load() != nil || r.opts.SkipDrain != nil && r.opts.SkipDrain(r.dir) {
 		r.Logf("drain: skipped, because the load phase already decided the result")
 		return false

@@ -77,7 +77,7 @@ func (r *run) addServerUsage() {
 		c.Database = []string{stack.PostgreSQL}
 	}
 	if len(c.Broker)+len(c.Database) > 0 {
-		c.Occupancy = r.opts.Servers.Control.Occupancy
+		c.Supervisors = stack.WatchAlone(r.opts.Servers.Control.Occupancy)
 		r.parts = append(r.parts, serverusage.New(c))
 	}
 }

@@ -1,6 +1,9 @@
 package stack
 
-import "context"
+import (
+	"context"
+	"errors"
+)
 
 // Occupancy says which processes a stack's servers are, and how many runs use them.
 type Occupancy struct {
@@ -11,9 +14,34 @@ type Occupancy struct {
 	Runs, Turns int
 }
 
-// IsAloneSince reports whether one run has had the servers to itself since an earlier reading.
-func (o Occupancy) IsAloneSince(earlier Occupancy) bool {
-	return earlier.Runs == 1 && o.Turns == earlier.Turns
+var (
+	errInContainers = errors.New("they run in containers")
+	errShared       = errors.New("another run shared them")
+)
+
+// WatchAlone returns a function that gives the PIDs of Occupancy, for as long as one run has had the servers to itself since
+// its first call. Otherwise its error says why not. It is not safe for concurrent use.
+func WatchAlone(read func(context.Context) (Occupancy, error)) func(context.Context) (map[string]int, error) {
+	var first *Occupancy
+	return func(ctx context.Context) (map[string]int, error) {
+		now, err := read(ctx)
+		if first == nil {
+			first = &now
+		}
+
+		switch {
+		case err != nil:
+			return nil, errSupervisorGone
+		case len(first.PIDs) == 0:
+			return nil, errInContainers
+		case first.Turns == 0:
+			return nil, ErrNoLeases
+		case first.Runs != 1 || now.Turns != first.Turns:
+			return nil, errShared
+		default:
+			return now.PIDs, nil
+		}
+	}
 }
 
 // Occupancy implements Control. Nobody else can attach to this stack.

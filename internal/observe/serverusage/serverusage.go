@@ -12,7 +12,6 @@ import (
 	"spillway/internal/broker"
 	"spillway/internal/lifecycle"
 	"spillway/internal/result"
-	"spillway/internal/stack"
 	"spillway/internal/sys/child"
 	"spillway/internal/validate"
 )
@@ -21,8 +20,8 @@ const (
 	// readingLead is how long before each second of the run's clock the servers are read, so that the
 	// row of the series for that second has the reading.
 	readingLead = 50 * time.Millisecond
-	// occupancyTimeout bounds a request to the stack's supervisor.
-	occupancyTimeout = 5 * time.Second
+	// supervisorTimeout bounds a request to the stack's supervisor.
+	supervisorTimeout = 5 * time.Second
 	// brokerListAge is for how long the list of a broker's processes is reused. Finding them opens a file for each of their
 	// threads, which took 2 % of the CPU time of a load of 3,000/s. PostgreSQL starts a process for each connection.
 	brokerListAge = 5 * time.Second
@@ -30,7 +29,9 @@ const (
 
 // Config configures a Meter.
 type Config struct {
-	Occupancy        func(context.Context) (stack.Occupancy, error)
+	// Supervisors returns the process above each running service, or why their usage is not the run's own.
+	Supervisors func(context.Context) (map[string]int, error)
+
 	Broker, Database []string // their services in the stack; empty for a server that was given by address, or is not used
 	Now              func() time.Duration
 	Observe          func(result.ServerUsage) // receives the usage of each second
@@ -44,8 +45,7 @@ type Meter struct {
 	sampling lifecycle.Background
 
 	mu      sync.Mutex // guards all below
-	first   stack.Occupancy
-	unknown string // why there are no figures; "" while there are
+	unknown error      // why there are no figures; nil while there are
 	servers map[string]*server
 	initial reading   // before the first message
 	load    []reading // at the start and the end of the measured load
@@ -102,31 +102,19 @@ func (m *Meter) sample(ctx context.Context) {
 
 // read takes a reading. It reports false from the moment at which the figures are not the run's own.
 func (m *Meter) read(ctx context.Context) (reading, bool) {
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), occupancyTimeout)
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), supervisorTimeout)
 	defer cancel()
-	occupancy, err := m.cfg.Occupancy(ctx)
-
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	if m.first.PIDs == nil {
-		m.first = occupancy
+	var pids map[string]int
+	if m.unknown == nil {
+		pids, m.unknown = m.cfg.Supervisors(ctx)
 	}
-	switch {
-	case m.unknown != "":
-	case err != nil:
-		m.unknown = "the stack's supervisor did not respond"
-	case len(m.first.PIDs) == 0:
-		m.unknown = "they run in containers"
-	case m.first.Turns == 0:
-		m.unknown = "the stack was started by an earlier version of spillway"
-	case !occupancy.IsAloneSince(m.first):
-		m.unknown = "another run shared them"
-	}
-	if m.unknown != "" {
+	if m.unknown != nil {
 		return reading{}, false
 	}
 
-	now := reading{at: m.cfg.Now(), broker: m.cpuOf(m.cfg.Broker, occupancy, brokerListAge), database: m.cpuOf(m.cfg.Database, occupancy, 0)}
+	now := reading{at: m.cfg.Now(), broker: m.cpuOf(m.cfg.Broker, pids, brokerListAge), database: m.cpuOf(m.cfg.Database, pids, 0)}
 	for _, node := range m.cfg.Broker {
 		now.resident = max(now.resident, child.Resident(m.servers[node].processes))
 	}
@@ -136,7 +124,7 @@ func (m *Meter) read(ctx context.Context) (reading, bool) {
 }
 
 // cpuOf returns the CPU time of some services so far. Of a process that has ended, the time since the last reading is lost.
-func (m *Meter) cpuOf(services []string, occupancy stack.Occupancy, listAge time.Duration) (total time.Duration) {
+func (m *Meter) cpuOf(services []string, pids map[string]int, listAge time.Duration) (total time.Duration) {
 	for _, name := range services {
 		s := m.servers[name]
 		if s == nil {
@@ -144,7 +132,7 @@ func (m *Meter) cpuOf(services []string, occupancy stack.Occupancy, listAge time
 			m.servers[name] = s
 		}
 
-		pid := occupancy.PIDs[name]
+		pid := pids[name]
 		if pid != s.pid {
 			*s = server{pid: pid, earlier: s.earlier + s.latest}
 		}
@@ -210,8 +198,8 @@ func (m *Meter) Report(_ *lifecycle.Facts, res *result.Result, _ *validate.Findi
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	u := res.Utilization
-	if m.unknown != "" {
-		u.Unknown = append(u.Unknown, "The servers' CPU time and resident size are unknown: "+m.unknown+".")
+	if m.unknown != nil {
+		u.Unknown = append(u.Unknown, "The servers' CPU time and resident size are unknown: "+m.unknown.Error()+".")
 		return
 	}
 

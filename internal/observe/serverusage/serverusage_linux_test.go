@@ -12,7 +12,6 @@ import (
 	"time"
 
 	"spillway/internal/result"
-	"spillway/internal/stack"
 	"spillway/internal/sys/child"
 	"spillway/internal/testutil/must"
 )
@@ -57,9 +56,7 @@ func TestMeter_sumsNodesAcrossARestart(t *testing.T) {
 	now := time.Duration(0)
 	m := New(Config{
 		Broker: []string{"a", "b"}, Now: func() time.Duration { return now },
-		Occupancy: func(context.Context) (stack.Occupancy, error) {
-			return stack.Occupancy{PIDs: pids, Runs: 1, Turns: 4}, nil
-		},
+		Supervisors: func(context.Context) (map[string]int, error) { return pids, nil },
 	})
 
 	before := first.compute(t) + second.compute(t)
@@ -89,25 +86,19 @@ func TestMeter_sumsNodesAcrossARestart(t *testing.T) {
 func TestMeter_reportsNothingThatIsNotTheRunsOwn(t *testing.T) {
 	t.Parallel()
 	pids := map[string]int{"a": startBusyServer(t).supervisor}
-	for name, row := range map[string]struct {
-		readings [2]stack.Occupancy
-		why      string
-	}{
-		"a run was there before": {[2]stack.Occupancy{{PIDs: pids, Runs: 2, Turns: 2}, {PIDs: pids, Runs: 1, Turns: 2}}, "another run"},
-		"a run came and went":    {[2]stack.Occupancy{{PIDs: pids, Runs: 1, Turns: 1}, {PIDs: pids, Runs: 1, Turns: 2}}, "another run"},
-		"runs are not counted":   {[2]stack.Occupancy{{PIDs: pids}, {PIDs: pids}}, "earlier version"},
-		"containers":             {why: "containers"},
-	} {
-		n := 0
-		m := New(Config{
-			Broker: []string{"a"}, Now: func() time.Duration { return time.Duration(n) * time.Second },
-			Occupancy: func(context.Context) (stack.Occupancy, error) { return row.readings[n], nil },
-		})
-		m.Measure(t.Context(), 0)
-		n++
-		m.Measure(t.Context(), 0)
-		if u := report(m); u.BrokerCPUCores != nil || u.BrokerResidentPeakBytes != nil || !strings.Contains(strings.Join(u.Unknown, ""), row.why) {
-			t.Errorf("%s: %+v", name, u)
-		}
+	var why error
+	m := New(Config{
+		Broker: []string{"a"}, Now: func() time.Duration { return 0 },
+		Supervisors: func(context.Context) (map[string]int, error) { return pids, why },
+	})
+
+	m.Measure(t.Context(), 0)
+	why = errors.New("another run shared them")
+	m.read(t.Context())
+	why = nil
+	m.Measure(t.Context(), 0)
+
+	if u := report(m); u.BrokerCPUCores != nil || u.BrokerResidentPeakBytes != nil || !strings.Contains(strings.Join(u.Unknown, ""), "another run") {
+		t.Errorf("%+v", u)
 	}
 }

@@ -113,14 +113,8 @@ func loadText(r *result.Result, p *profile.Profile) string {
 	if len(r.Profile) == 0 {
 		return load
 	}
-	if len(p.Topology.Queues) > 0 {
-		return result.Joined("; ", load, result.QueuesText(p))
-	}
-	if p.PublishesOnly() {
-		return result.Joined("; ", load, "no workers")
-	}
 	if !p.Service.Configured() {
-		return result.Joined("; ", load, result.Plural(p.Workers.Count, "worker")+", "+result.PrefetchText(&p.Workers))
+		return result.Joined("; ", load, workersText(p))
 	}
 	instances := ""
 	prefetch := ""
@@ -139,6 +133,18 @@ func loadText(r *result.Result, p *profile.Profile) string {
 		}
 	}
 	return result.Joined("; ", load, result.Joined(", ", instances, prefetch))
+}
+
+// workersText describes the built-in workers.
+func workersText(p *profile.Profile) string {
+	switch {
+	case len(p.Topology.Queues) > 0:
+		return result.QueuesText(p)
+	case p.PublishesOnly():
+		return "no workers"
+	default:
+		return result.Plural(p.Workers.Count, "worker") + ", " + result.PrefetchText(&p.Workers)
+	}
 }
 
 func prefetchText(n int) string {

@@ -28,7 +28,9 @@ func readOrder(d *amqp.Delivery) (order, error) {
 	if err := json.Unmarshal(d.Body, &o); err != nil {
 		return o, fmt.Errorf("%w: %w", errBadMessage, err)
 	}
-	if o.messageID == "" || o.OrderID == "" || o.SKU == "" || o.Count < 1 {
+	hasIDs := o.messageID != "" && o.OrderID != ""
+	hasItems := o.SKU != "" && o.Count >= 1
+	if !hasIDs || !hasItems {
 		return o, fmt.Errorf("%w: message id, order_id, sku and count are needed", errBadMessage)
 	}
 	return o, nil

@@ -213,7 +213,9 @@ func childOf(parent []byte, name string) []byte {
 
 // parseNumber reads a decimal number without a sign or leading zeros.
 func parseNumber(text string) (n int64, ok bool) {
-	if text == "" || text[0] < '0' || text[0] > '9' || text[0] == '0' && len(text) > 1 {
+	startsWithDigit := text != "" && '0' <= text[0] && text[0] <= '9'
+	hasLeadingZero := len(text) > 1 && text[0] == '0'
+	if !startsWithDigit || hasLeadingZero {
 		return 0, false
 	}
 	n, err := strconv.ParseInt(text, 10, 64)

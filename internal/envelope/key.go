@@ -74,7 +74,8 @@ func ParseKey(template string) (k Key, err error) {
 	for _, loc := range placeholderPattern.FindAllStringSubmatchIndex(text, -1) {
 		name, argument, _ := strings.Cut(text[loc[2]:loc[3]], " ")
 		width, isPadded := ParseWidth(strings.TrimSpace(argument))
-		if argument != "" && (!isPadded || name != KeySeq && name != KeyOrder) {
+		takesWidth := name == KeySeq || name == KeyOrder
+		if argument != "" && (!isPadded || !takesWidth) {
 			name = ""
 		}
 		switch name {
@@ -191,5 +192,12 @@ func (k Key) Finder(run string) func(text string, each func(n int64)) {
 }
 
 func isWordAt(text string, i int) bool {
-	return i >= 0 && i < len(text) && ('0' <= text[i] && text[i] <= '9' || 'a' <= text[i]|0x20 && text[i]|0x20 <= 'z')
+	if i < 0 || i >= len(text) {
+		return false
+	}
+
+	lower := text[i] | 0x20
+	isLetter := 'a' <= lower && lower <= 'z'
+	isDigit := '0' <= text[i] && text[i] <= '9'
+	return isLetter || isDigit
 }

@@ -84,7 +84,9 @@ func (s *scanner) number() (n int64) {
 			break
 		}
 	}
-	if digits == 0 || digits > maxDigits || s.rest[0] == '0' && digits > 1 {
+
+	hasLeadingZero := digits > 1 && s.rest[0] == '0'
+	if digits == 0 || digits > maxDigits || hasLeadingZero {
 		s.fail()
 		return 0
 	}

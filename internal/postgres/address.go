@@ -68,7 +68,8 @@ func tlsSettings(uri string) url.Values {
 		if !ok {
 			value = os.Getenv(key.variable)
 		}
-		if abs, err := filepath.Abs(value); err == nil && key.isFile && value != "" && value != systemRoots {
+		namesFile := key.isFile && value != "" && value != systemRoots
+		if abs, err := filepath.Abs(value); err == nil && namesFile {
 			value = abs
 		}
 		if value != "" {

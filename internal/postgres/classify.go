@@ -84,7 +84,8 @@ func classifyCode(code string) Class {
 // partition constraint has no name (PostgreSQL 18, ExecPartitionCheckEmitError).
 func missedPartition(err error) bool {
 	var pg *pgconn.PgError
-	return errors.As(err, &pg) && pg.Code == checkViolation && pg.TableName != "" && pg.ConstraintName == ""
+	isCheckViolation := errors.As(err, &pg) && pg.Code == checkViolation
+	return isCheckViolation && pg.TableName != "" && pg.ConstraintName == ""
 }
 
 // timedOut reports whether err is a deadline or a cancelled context, including the handler's own.
@@ -96,10 +97,12 @@ func timedOut(err error) bool {
 func lostConnection(err error) bool {
 	var connect *pgconn.ConnectError
 	var network net.Error
-	return errors.As(err, &connect) || errors.As(err, &network) ||
-		errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF) ||
-		errors.Is(err, net.ErrClosed) || errors.Is(err, pgconn.ErrConnClosed)
+	hasFailed := errors.As(err, &connect) || errors.As(err, &network)
+	isClosed := errors.Is(err, net.ErrClosed) || errors.Is(err, pgconn.ErrConnClosed)
+	return hasFailed || isClosed || isEOF(err)
 }
+
+func isEOF(err error) bool { return errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF) }
 
 // CommitError interprets the error of a step that included a COMMIT. A plain ERROR from the server,
 // a ROLLBACK response, or a failure before anything was sent means that nothing was committed, and

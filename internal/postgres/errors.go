@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"io/fs"
 	"net"
 	"os"
@@ -87,8 +86,11 @@ func openError(uri string, err error) error {
 func responded(err error) bool {
 	var dnsErr *net.DNSError
 	var opErr *net.OpError
-	noResponse := errors.Is(err, context.DeadlineExceeded) || errors.Is(err, context.Canceled) || errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF)
-	return !noResponse && !errors.As(err, &dnsErr) && !(errors.As(err, &opErr) && opErr.Op != "remote error") // "remote error" is a TLS alert, which is a response
+	isAbandoned := errors.Is(err, context.DeadlineExceeded) || errors.Is(err, context.Canceled)
+	isDNSError := errors.As(err, &dnsErr)
+	isNetworkError := errors.As(err, &opErr) && opErr.Op != "remote error" // "remote error" is a TLS alert, which is a response
+	isUnreachable := isDNSError || isNetworkError
+	return !isAbandoned && !isUnreachable && !isEOF(err)
 }
 
 // envHint returns a suffix for an error message that lists the PG* connection variables that are

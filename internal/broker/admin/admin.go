@@ -115,7 +115,8 @@ func ScopeOf(runID string) string { return ScopePrefix + runID }
 // CheckRunID rejects an id that is not valid in resource names on every broker.
 func CheckRunID(id string) error {
 	if strings.ContainsFunc(id, func(r rune) bool {
-		return r != '-' && (r > unicode.MaxASCII || !unicode.IsLetter(r) && !unicode.IsDigit(r))
+		isAlphanumeric := r <= unicode.MaxASCII && (unicode.IsLetter(r) || unicode.IsDigit(r))
+		return !isAlphanumeric && r != '-'
 	}) {
 		return fmt.Errorf("run id %q cannot be part of a name: want letters, digits and -", id)
 	}

@@ -81,7 +81,8 @@ func (f *Fill) mayBeCopy(r *Record, bodyBytes int) bool {
 		if seen == nil {
 			return true
 		}
-		differs = differs || field.path == opaque || len(seen) <= maxValues && !seen[field.value]
+		isNewValue := len(seen) <= maxValues && !seen[field.value]
+		differs = differs || field.path == opaque || isNewValue
 	}
 	hasRoom := 3*r.size() >= 2*bodyBytes // a copy may lack the template's white space
 	return 2*r.size() > 3*f.longest || differs && hasRoom

@@ -165,7 +165,9 @@ func testVerbatim(t testing.TB, r *run) {
 	d := c.receive(t, 1)[0]
 	r.publishConfirmed(t, &broker.Message{RoutingKey: r.plan.Work, Verbatim: true, Baggage: d.Baggage, Native: d.Native, Body: d.Body, Headers: envelope.Headers{RedrivenAt: 7}})
 	again := c.receive(t, 1)[0]
-	if h := again.Headers; again.MessageID != m.MessageID || h.Failure.LastError != trace || h.RedrivenAt != 7 || r.Header(again, "tenant") != "blue" || string(again.Body) != "{}" {
+	isSameMessage := again.MessageID == m.MessageID && string(again.Body) == "{}"
+	keepsHeaders := again.Headers.Failure.LastError == trace && r.Header(again, "tenant") == "blue"
+	if !isSameMessage || !keepsHeaders || again.Headers.RedrivenAt != 7 {
 		t.Errorf("received copy = %+v", again)
 	}
 	c.ack(t, again, true)

@@ -52,7 +52,9 @@ func (r *run) retry(t testing.TB, c *consumer) (onTime bool) {
 	r.publishConfirmed(t, copies...)
 	c.ack(t, original, false)
 	again := c.receive(t, 1)[0]
-	if again.MessageID != m.MessageID || again.Headers.Retries != 1 || r.Header(again, "tenant") != tenant || r.Header(again, "owner") != "" {
+	isFirstRetry := again.MessageID == m.MessageID && again.Headers.Retries == 1
+	hasSameHeaders := r.Header(again, "tenant") == tenant && r.Header(again, "owner") == ""
+	if !isFirstRetry || !hasSameHeaders {
 		t.Errorf("received copy = %+v, with tenant %q", again, r.Header(again, "tenant"))
 	}
 	c.ack(t, again, false)

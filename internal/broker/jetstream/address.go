@@ -31,9 +31,16 @@ type endpoint struct {
 
 func parseEndpoint(text string) (endpoint, error) {
 	u, err := url.Parse(text)
-	if err != nil || address.NeedsEscaping(text) || u.Scheme != schemePlain && u.Scheme != schemeTLS || u.Hostname() == "" || u.Path != "" && u.Path != "/" {
+	if err != nil || address.NeedsEscaping(text) {
 		return endpoint{}, ErrBadURI // not wrapped: the parser quotes its input
 	}
+
+	isKnownScheme := u.Scheme == schemePlain || u.Scheme == schemeTLS
+	hasPath := u.Path != "" && u.Path != "/"
+	if !isKnownScheme || u.Hostname() == "" || hasPath {
+		return endpoint{}, ErrBadURI
+	}
+
 	e := endpoint{scheme: u.Scheme, host: u.Hostname(), port: cmp.Or(u.Port(), defaultPort), username: u.User.Username()}
 	e.password, _ = u.User.Password()
 	switch u.RawQuery {

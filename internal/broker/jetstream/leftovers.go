@@ -29,7 +29,8 @@ func (b *Broker) idleScopes(ctx context.Context, isOld func(runID string) bool, 
 	for info := range streams.Info() {
 		name := info.Config.Name
 		id, hasPrefix := strings.CutPrefix(name, admin.ScopePrefix)
-		if !hasPrefix || !isOld(id) || info.State.LastTime.After(since) || info.Created.After(since) {
+		isRecentlyUsed := info.State.LastTime.After(since) || info.Created.After(since)
+		if !hasPrefix || !isOld(id) || isRecentlyUsed {
 			continue
 		}
 		stream, err := openStream(ctx, c, api, name)
@@ -38,7 +39,8 @@ func (b *Broker) idleScopes(ctx context.Context, isOld func(runID string) bool, 
 		}
 		consumers, busy := stream.ListConsumers(ctx), false
 		for state := range consumers.Info() {
-			busy = busy || state.NumWaiting > 0 || activeAfter(state.Delivered, since) || activeAfter(state.AckFloor, since)
+			wasActive := activeAfter(state.Delivered, since) || activeAfter(state.AckFloor, since)
+			busy = busy || state.NumWaiting > 0 || wasActive
 		}
 		if err := consumers.Err(); err != nil {
 			return nil, apiError(c, "list consumers of "+name, err)

@@ -54,7 +54,8 @@ func (ns *namespace) workConsumers(ctx context.Context) ([]*jetstream.ConsumerIn
 	if err := listed.Err(); err != nil {
 		return nil, fmt.Errorf("list consumers: %w", err)
 	}
-	if len(existing) > 0 && existing[0].Cluster == nil && stream.CachedInfo().Config.Replicas > 1 && existing[0].Config.Durable != "" {
+	isUnclusteredDurable := len(existing) > 0 && existing[0].Cluster == nil && existing[0].Config.Durable != ""
+	if isUnclusteredDurable && stream.CachedInfo().Config.Replicas > 1 {
 		return nil, errNotLeader // see checkUnreplicated
 	}
 	slices.SortStableFunc(existing, func(a, b *jetstream.ConsumerInfo) int { return backlog(b) - backlog(a) })

@@ -60,7 +60,8 @@ func (u unrouted) reclassify(batch []broker.Settlement, isUnbound func(subject s
 // is a fast path that avoids decoding JSON.
 func isPubAck(reply []byte) bool {
 	name, found := bytes.CutPrefix(reply, []byte(`{"stream":"`))
-	return found && !bytes.HasPrefix(name, []byte(`"`)) && !bytes.Contains(name, []byte(`"error"`)) && bytes.HasSuffix(name, []byte("}"))
+	namesStream := found && !bytes.HasPrefix(name, []byte(`"`))
+	return namesStream && !bytes.Contains(name, []byte(`"error"`)) && bytes.HasSuffix(name, []byte("}"))
 }
 
 // outcomeOf classifies the reply to a publish.

@@ -160,7 +160,9 @@ func (s *service) follow(existing []*jetstream.ConsumerInfo) []*jetstream.Consum
 	anyAttached := slices.ContainsFunc(existing, attached)
 	used := slices.DeleteFunc(slices.Clone(existing), func(info *jetstream.ConsumerInfo) bool {
 		known := slices.ContainsFunc(s.consumers, func(old *jetstream.ConsumerInfo) bool { return old.Name == info.Name })
-		inUse := (known || info.Delivered.Consumer > 0) && (info.Config.Durable != "" || !anyAttached)
+		wasUsed := known || info.Delivered.Consumer > 0
+		isSuperseded := info.Config.Durable == "" && anyAttached
+		inUse := wasUsed && !isSuperseded
 		return !attached(info) && !inUse
 	})
 	switch {
@@ -184,9 +186,11 @@ func (s *service) follow(existing []*jetstream.ConsumerInfo) []*jetstream.Consum
 func (s *service) settled(info *jetstream.ConsumerInfo, retention jetstream.RetentionPolicy, seq uint64) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	mayBeExhausted := info.Config.MaxDeliver > 0 && info.Config.AckPolicy == jetstream.AckExplicitPolicy &&
-		(retention != jetstream.LimitsPolicy || !s.missedAcks && info.Config.DeliverPolicy == jetstream.DeliverAllPolicy)
-	return seq <= info.AckFloor.Stream && !mayBeExhausted || s.sawAck(info, seq)
+
+	limitsDeliveries := info.Config.MaxDeliver > 0 && info.Config.AckPolicy == jetstream.AckExplicitPolicy
+	seesEveryAck := !s.missedAcks && info.Config.DeliverPolicy == jetstream.DeliverAllPolicy
+	mayBeExhausted := limitsDeliveries && (retention != jetstream.LimitsPolicy || seesEveryAck)
+	return (seq <= info.AckFloor.Stream && !mayBeExhausted) || s.sawAck(info, seq)
 }
 
 // sawAck reports whether a consumer was seen to settle a message. The caller holds mu.
@@ -242,5 +246,13 @@ func receives(info *jetstream.ConsumerInfo, subject string) bool {
 func matches(filter, subject string) bool {
 	want, filter, moreWanted := strings.Cut(filter, ".")
 	token, subject, more := strings.Cut(subject, ".")
-	return want == ">" || (want == "*" || want == token) && more == moreWanted && (!more || matches(filter, subject))
+	if want == ">" {
+		return true
+	}
+
+	tokenMatches := want == "*" || want == token
+	if !tokenMatches || more != moreWanted {
+		return false
+	}
+	return !more || matches(filter, subject)
 }

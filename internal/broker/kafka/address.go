@@ -5,6 +5,7 @@ import (
 	"errors"
 	"net"
 	"net/url"
+	"slices"
 
 	"github.com/twmb/franz-go/pkg/sasl"
 	"github.com/twmb/franz-go/pkg/sasl/plain"
@@ -42,14 +43,21 @@ const (
 
 func parseEndpoint(text string) (endpoint, error) {
 	u, err := url.Parse(text)
-	if err != nil || address.NeedsEscaping(text) || u.Scheme != schemePlain && u.Scheme != schemeTLS || u.Hostname() == "" || u.Path != "" && u.Path != "/" {
+	if err != nil || address.NeedsEscaping(text) {
 		return endpoint{}, ErrBadURI // not wrapped: the parser quotes its input
 	}
+
+	isKnownScheme := u.Scheme == schemePlain || u.Scheme == schemeTLS
+	hasPath := u.Path != "" && u.Path != "/"
+	if !isKnownScheme || u.Hostname() == "" || hasPath {
+		return endpoint{}, ErrBadURI
+	}
+
 	e := endpoint{scheme: u.Scheme, host: u.Hostname(), port: cmp.Or(u.Port(), defaultPort)}
 	e.username, e.saslName = u.User.Username(), saslPlain
 	e.password, _ = u.User.Password()
 	for key, values := range u.Query() {
-		if key != "sasl" || len(values) != 1 || values[0] != saslPlain && values[0] != saslScramSHA256 && values[0] != saslScramSHA512 {
+		if key != "sasl" || len(values) != 1 || !slices.Contains([]string{saslPlain, saslScramSHA256, saslScramSHA512}, values[0]) {
 			return endpoint{}, ErrBadURI
 		}
 		e.saslName = values[0]

@@ -71,7 +71,10 @@ func parseCommitMeta(offset int64, text string) (meta commitMeta) {
 	end := offset
 	for _, word := range words[1:] {
 		var a, b int64
-		if _, err := fmt.Sscanf(word, "%d+%d", &a, &b); err == nil && a >= 0 && b > 0 && a+b > 0 && end+a+b > end {
+		_, err := fmt.Sscanf(word, "%d+%d", &a, &b)
+		isSpan := err == nil && a >= 0 && b > 0
+		overflows := a+b <= 0 || end+a+b <= end
+		if isSpan && !overflows {
 			meta.done = append(meta.done, span{end + a, end + a + b})
 			end += a + b
 			continue

@@ -101,7 +101,8 @@ func New(c Config) (*Driver, error) {
 	var problems []error
 	for i, uri := range c.URIs {
 		e, err := parseEndpoint(uri)
-		if err == nil && i > 0 && (e.scheme != d.endpoints[0].scheme || e.login != d.endpoints[0].login) {
+		isFurtherAddress := err == nil && i > 0
+		if isFurtherAddress && (e.scheme != d.endpoints[0].scheme || e.login != d.endpoints[0].login) {
 			err = errMixedAddresses
 		}
 		if err != nil {

@@ -161,7 +161,8 @@ func createOnceUnfenced(ctx context.Context, client kmsg.Requestor, request *kms
 	deadline := time.Now().Add(retryTimeout)
 	for {
 		resp, err := request.RequestWith(ctx, client)
-		if err != nil || !allFenced(resp) || time.Now().After(deadline) || !broker.Wait(ctx, retryPause) {
+		isFenced := err == nil && allFenced(resp)
+		if !isFenced || time.Now().After(deadline) || !broker.Wait(ctx, retryPause) {
 			return resp, err
 		}
 	}

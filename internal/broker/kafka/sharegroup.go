@@ -57,7 +57,8 @@ func (s *shareConsumer) heartbeatLoop() {
 // notReady reports whether a group error is transient. A broker can be advertised as coordinator
 // shortly before it has taken on the role.
 func notReady(err error, joined bool) bool {
-	return electionPending(err) || errors.Is(err, kerr.CoordinatorLoadInProgress) || !joined && errors.Is(err, kerr.NotCoordinator)
+	isAdvertisedEarly := !joined && errors.Is(err, kerr.NotCoordinator)
+	return electionPending(err) || errors.Is(err, kerr.CoordinatorLoadInProgress) || isAdvertisedEarly
 }
 
 // heartbeat sends a ShareGroupHeartbeat. A member epoch of 0 joins the group, and leaveEpoch leaves

@@ -85,7 +85,8 @@ func (ns *namespace) ConsumersElsewhere(ctx context.Context, queue string) (map[
 	}](ctx, ns.Management, "list consumers", path...)
 	scopes := map[string]string{}
 	for _, c := range consumers {
-		if c.Queue.Name == queue && c.Queue.Vhost != ns.Scope() && (dedicated || c.Channel.User == ns.driver.Username()) {
+		isElsewhere := c.Queue.Name == queue && c.Queue.Vhost != ns.Scope()
+		if isElsewhere && (dedicated || c.Channel.User == ns.driver.Username()) {
 			scopes[c.Channel.Name+" "+c.Tag] = c.Queue.Vhost
 		}
 	}

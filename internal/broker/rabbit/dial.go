@@ -101,8 +101,9 @@ func unreachable(e endpoint, err error) error {
 // at that moment looks the same.
 func loginError(e endpoint, err, socketErr error) error {
 	var reply *amqp.Error
+	isServerReply := errors.As(err, &reply) && reply.Server
 	switch {
-	case errors.As(err, &reply) && reply.Server && (reply.Code == amqp.AccessRefused || reply.Code == amqp.NotAllowed):
+	case isServerReply && (reply.Code == amqp.AccessRefused || reply.Code == amqp.NotAllowed):
 		return fmt.Errorf("%w at %s (%s): check user, password and virtual host, the user's permissions on it, and the connection limits", broker.ErrLoginRefused, e, reply.Reason)
 	case errors.Is(err, amqp.ErrSASL):
 		return fmt.Errorf("%w at %s: it does not offer the mechanism %s; check its auth_mechanisms, and auth_mechanism in the address", broker.ErrLoginRefused, e, strings.Join(e.mechanisms(), " or "))

@@ -134,7 +134,11 @@ func (fc *fastConn) idle() bool {
 // leaves the rest to the flusher. Waking the flusher would cost as much as the write itself. mu
 // must be held.
 func (fc *fastConn) writeNow() {
-	if plain, ok := fc.Conn.(*rawio.Conn); ok && !fc.flushDue && !fc.writing && !fc.closing && fc.err == nil && len(fc.pending) > 0 {
+	plain, isPlain := fc.Conn.(*rawio.Conn)
+	isFlusherIdle := !fc.flushDue && !fc.writing
+	isOpen := !fc.closing && fc.err == nil
+	canWrite := isPlain && isFlusherIdle && isOpen
+	if canWrite && len(fc.pending) > 0 {
 		n := plain.WriteNow(fc.pending)
 		fc.pending = fc.pending[:copy(fc.pending, fc.pending[n:])]
 	}

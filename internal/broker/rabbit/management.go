@@ -63,7 +63,7 @@ func NewManagement(c ManagementConfig) (*Management, error) {
 	usesTLS := false
 	for i, text := range append([]string{c.URL}, c.Others...) {
 		u, err := url.Parse(text)
-		if err != nil || u.Host == "" || address.NeedsEscaping(text) || (u.Scheme != "http" && u.Scheme != "https") {
+		if err != nil || !address.IsHTTP(u) || address.NeedsEscaping(text) {
 			return nil, fmt.Errorf("management address %d: %w", i+1, ErrBadManagementURL) // not wrapped: the parser's error quotes its input
 		}
 		if i == 0 {

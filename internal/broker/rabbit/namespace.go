@@ -145,7 +145,8 @@ func (ns *namespace) Read(ctx context.Context, queues []string, anyMissing func(
 // once more after the last poll. It polls again only while another consumer holds messages unacked.
 func (s *statistics) keepReading(ctx context.Context, found map[string][]admin.Stored, anyMissing func(map[string][]admin.Stored) bool) bool {
 	heldByOthers := s.unacked > countMessages(found)
-	if s.Management == nil || s.polls == maxStatisticsPolls || s.polls > 0 && !heldByOthers {
+	isDonePolling := s.polls == maxStatisticsPolls || (s.polls > 0 && !heldByOthers)
+	if s.Management == nil || isDonePolling {
 		return false
 	}
 	if !anyMissing(found) || !broker.Wait(ctx, statisticsAge) {

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"spillway/internal/broker"
@@ -83,5 +84,5 @@ func (a *audit) readAtLeast(ctx context.Context, want int) error {
 // delivery.
 func nackIsUncounted(version string) bool {
 	major, minor, known := MajorMinor(version)
-	return known && (major > 4 || major == 4 && minor >= 3)
+	return known && slices.Compare([]int{major, minor}, []int{4, 3}) >= 0
 }

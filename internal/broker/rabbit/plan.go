@@ -52,7 +52,9 @@ func checkSettings(s *topology.Settings, versionText string) error {
 				r.setting, broker.ErrUnavailable, r.since[0], r.since[1], r.since[2], versionText, r.fix)
 		}
 	}
-	if s.ConsumerTimeout > 0 && s.QueueType == topology.Classic && parsedParts == 3 && slices.Compare(version[:], quorumOnlyTimeoutSince[:]) >= 0 {
+
+	limitsTimeoutToQuorum := parsedParts == 3 && slices.Compare(version[:], quorumOnlyTimeoutSince[:]) >= 0
+	if s.ConsumerTimeout > 0 && s.QueueType == topology.Classic && limitsTimeoutToQuorum {
 		return fmt.Errorf("topology.consumer_timeout: %w: RabbitMQ %s supports it for quorum queues only, and topology.queue_type is %s; remove it, or set the type to %s",
 			broker.ErrUnavailable, versionText, topology.Classic, topology.Quorum)
 	}

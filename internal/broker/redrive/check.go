@@ -27,7 +27,8 @@ func checkAll(ctx context.Context, o Options) error {
 // checking reports whether the check of the selected messages is still under way. No message moves
 // until it ends.
 func (r *redriver) checking() bool {
-	return r.o.Prepare != nil && !r.checked && !r.summary.Complete() && !r.limitReached()
+	needsCheck := r.o.Prepare != nil && !r.checked
+	return needsCheck && !r.summary.Complete() && !r.limitReached()
 }
 
 // prepare returns the copy of a selected message, or nil if it stays parked.

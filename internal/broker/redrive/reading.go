@@ -238,9 +238,12 @@ func (f *Filter) Matches(d *broker.Delivery, id string, failedAt, now time.Time)
 	if failedAt.IsZero() && (f.OlderThan != 0 || f.YoungerThan != 0) {
 		return false
 	}
+
 	age := now.Sub(failedAt)
-	return matchesAny(f.Types, d.Type) && matchesAny(f.ErrorClasses, d.Headers.Failure.Class) &&
-		(f.OlderThan == 0 || age > f.OlderThan) && (f.YoungerThan == 0 || age < f.YoungerThan)
+	isOldEnough := f.OlderThan == 0 || age > f.OlderThan
+	isYoungEnough := f.YoungerThan == 0 || age < f.YoungerThan
+	matchesAge := isOldEnough && isYoungEnough
+	return matchesAny(f.Types, d.Type) && matchesAny(f.ErrorClasses, d.Headers.Failure.Class) && matchesAge
 }
 
 func matchesAny(wanted []string, have string) bool {

@@ -126,7 +126,9 @@ func Run(ctx context.Context, o Options) (Summary, error) {
 		r.recordAbsent()
 		return r.summary, nil
 	}
-	if o.Prepare != nil && !o.DryRun && ready > prefetch && (o.Limit == 0 || o.Limit > prefetch) {
+
+	exceedsPrefetch := ready > prefetch && (o.Limit == 0 || o.Limit > prefetch)
+	if o.Prepare != nil && !o.DryRun && exceedsPrefetch {
 		if err := checkAll(ctx, o); err != nil {
 			return r.summary, err
 		}
@@ -292,7 +294,8 @@ func (r *redriver) run(ctx, graceCtx context.Context) error {
 // schedule arms the timer for the next move, unless it is armed already or no move can start. It
 // reports whether the timer is armed.
 func (r *redriver) schedule(moveTimer *time.Timer, armed bool) bool {
-	if armed || len(r.selected) == 0 || len(r.freeSlots) == 0 || r.checking() {
+	canMove := len(r.selected) > 0 && len(r.freeSlots) > 0
+	if armed || !canMove || r.checking() {
 		return armed
 	}
 	moveTimer.Reset(r.limiter.Reserve().Delay())
@@ -302,7 +305,8 @@ func (r *redriver) schedule(moveTimer *time.Timer, armed bool) bool {
 // done reports whether all messages were seen or the limit was reached, and all selected messages
 // were moved.
 func (r *redriver) done() bool {
-	return (r.summary.Complete() || r.limitReached()) && len(r.selected) == 0 && len(r.freeSlots) == window
+	hasMovedAll := len(r.selected) == 0 && len(r.freeSlots) == window
+	return (r.summary.Complete() || r.limitReached()) && hasMovedAll
 }
 
 func (r *redriver) limitReached() bool { return r.o.Limit > 0 && r.summary.Selected >= r.o.Limit }
@@ -375,7 +379,10 @@ func (r *redriver) checkProgress(ctx context.Context) error {
 	if r.o.Progress != nil {
 		r.o.Progress(r.summary)
 	}
-	if r.o.StopShare > 0 && !r.o.Remove && r.summary.Moved >= minSample && float64(r.summary.NewlyParked) > r.o.StopShare*float64(r.summary.Moved) {
+
+	watchesParking := r.o.StopShare > 0 && !r.o.Remove
+	exceedsStopShare := r.summary.Moved >= minSample && float64(r.summary.NewlyParked) > r.o.StopShare*float64(r.summary.Moved)
+	if watchesParking && exceedsStopShare {
 		return fmt.Errorf("%w: %d of the %d moved messages; fix the cause of their failure first", ErrParkedAgain, r.summary.NewlyParked, r.summary.Moved)
 	}
 	return nil

@@ -35,9 +35,16 @@ type endpoint struct {
 
 func parseEndpoint(text string) (endpoint, error) {
 	u, err := url.Parse(text)
-	if err != nil || address.NeedsEscaping(text) || defaultPorts[u.Scheme] == "" || u.Hostname() == "" || u.Path != "" && u.Path != "/" {
+	if err != nil || address.NeedsEscaping(text) {
 		return endpoint{}, ErrBadURI // not wrapped: the parser quotes its input
 	}
+
+	isKnownScheme := defaultPorts[u.Scheme] != ""
+	hasPath := u.Path != "" && u.Path != "/"
+	if !isKnownScheme || u.Hostname() == "" || hasPath {
+		return endpoint{}, ErrBadURI
+	}
+
 	settings, err := url.ParseQuery(u.RawQuery)
 	region := cmp.Or(settings.Get("region"), regionIn(u.Hostname()), defaultRegion)
 	if delete(settings, "region"); err != nil || len(settings) > 0 {

@@ -182,10 +182,15 @@ func (a *audit) unblock(ctx context.Context, anyMissing, finalRound bool) (relea
 		if r.queue.SingleActive() {
 			return anyMissing && len(r.held) > 0 && r.copies == nil
 		}
+		if len(r.found) <= r.foundAtRelease {
+			return false
+		}
+
 		// A queue may be at its in-flight limit without any error or count showing it, so release
 		// once before concluding that a message is absent. Skip that on a queue with a redrive
 		// policy, where each further receive brings a message closer to being parked.
-		return len(r.found) > r.foundAtRelease && (r.overLimit || anyMissing && r.counts.redrivePolicy == "" && (finalRound || r.counts.ready > 0))
+		mayBeAtLimit := anyMissing && (finalRound || r.counts.ready > 0)
+		return r.overLimit || (mayBeAtLimit && r.counts.redrivePolicy == "")
 	}
 	released = slices.ContainsFunc(a.readers, blocked)
 	return released, a.each(func(r *reader) error {

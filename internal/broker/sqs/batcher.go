@@ -44,7 +44,7 @@ func (b *batcher[T]) add(items ...T) {
 
 // start sends the batches that are ready. The caller holds mu.
 func (b *batcher[T]) start() {
-	for len(b.waiting) > 0 && (b.running == 0 || b.running < b.maxConcurrent && (b.eager || len(b.waiting) >= maxBatch)) {
+	for len(b.waiting) > 0 && b.maySend() {
 		n := b.nextBatchLen()
 		batch := slices.Clone(b.waiting[:n])
 		clear(b.waiting[:n]) // drop the references
@@ -52,6 +52,12 @@ func (b *batcher[T]) start() {
 		b.running++
 		go b.run(batch)
 	}
+}
+
+// maySend reports whether the next batch may start now. The caller holds mu.
+func (b *batcher[T]) maySend() bool {
+	isWorthSending := b.eager || len(b.waiting) >= maxBatch
+	return b.running == 0 || (b.running < b.maxConcurrent && isWorthSending)
 }
 
 // nextBatchLen returns how many waiting items fit into one request, at least one.

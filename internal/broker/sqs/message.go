@@ -66,7 +66,10 @@ func (h headers) toJSON() string {
 // XML.
 func isValidText(text string) bool {
 	refused := func(r rune) bool {
-		return r < ' ' && r != '\t' && r != '\n' && r != '\r' || r == '\ufffe' || r == '\uffff'
+		if r < ' ' {
+			return r != '\t' && r != '\n' && r != '\r'
+		}
+		return r == '\ufffe' || r == '\uffff'
 	}
 	return text != "" && utf8.ValidString(text) && !strings.ContainsFunc(text, refused)
 }
@@ -108,10 +111,12 @@ const maxAttributes = 10
 // unchanged if m has no room for another attribute, or uses that name for something else.
 func attributesWithHeaders(m *types.Message, h headers) map[string]types.MessageAttributeValue {
 	present, ok := m.MessageAttributes[headersAttribute]
-	if ok && (aws.ToString(present.DataType) != "String" || json.Unmarshal([]byte(aws.ToString(present.StringValue)), new(headers)) != nil) ||
-		!ok && len(m.MessageAttributes) >= maxAttributes {
+	isNameTaken := ok && !holdsHeaders(present)
+	lacksRoom := !ok && len(m.MessageAttributes) >= maxAttributes
+	if isNameTaken || lacksRoom {
 		return m.MessageAttributes
 	}
+
 	merged := attributesOf(h.toJSON())
 	for name, value := range m.MessageAttributes {
 		if name != headersAttribute {
@@ -119,6 +124,10 @@ func attributesWithHeaders(m *types.Message, h headers) map[string]types.Message
 		}
 	}
 	return merged
+}
+
+func holdsHeaders(attribute types.MessageAttributeValue) bool {
+	return aws.ToString(attribute.DataType) == "String" && json.Unmarshal([]byte(aws.ToString(attribute.StringValue)), new(headers)) == nil
 }
 
 // verbatimAttributes returns the attributes of a verbatim copy.

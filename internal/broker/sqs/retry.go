@@ -147,7 +147,8 @@ func retryable[T any](c *client, batch []T, failed []types.BatchResultErrorEntry
 	for _, entry := range failed {
 		code, message := aws.ToString(entry.Code), c.endpoint.redact(aws.ToString(entry.Message))
 		i, parseErr := strconv.Atoi(aws.ToString(entry.Id))
-		if parseErr == nil && i >= 0 && i < len(batch) && (!entry.SenderFault || isThrottle(code)) {
+		isInBatch := parseErr == nil && i >= 0 && i < len(batch)
+		if isInBatch && (!entry.SenderFault || isThrottle(code)) {
 			c.retries.add(code, message)
 			again, err = append(again, batch[i]), fmt.Errorf("%w: %s: %s", errServerFault, code, message)
 		}

@@ -78,7 +78,9 @@ func (ns *namespace) searchQueues(ctx context.Context, strays *admin.Strays) err
 			continue
 		}
 		current, err := ns.client.fetchAttributes(ctx, q)
-		if err == nil && current.total() > max(0, before) || own && err != nil && !errors.Is(err, admin.ErrNotFound) {
+		hasGrown := err == nil && current.total() > max(0, before)
+		isUnreadable := err != nil && !errors.Is(err, admin.ErrNotFound)
+		if hasGrown || (own && isUnreadable) {
 			strays.Suspect("queue " + q.sqsName)
 		}
 	}

@@ -130,7 +130,8 @@ func (d *Declaration) lowest(key string) (limit *Limit) {
 			continue
 		}
 		n, err := strconv.ParseFloat(*s.value, 64) // a definitions file may have 6e+06
-		if err == nil && n >= 0 && (limit == nil || int64(n) < limit.Value) {
+		isValid := err == nil && n >= 0
+		if isValid && (limit == nil || int64(n) < limit.Value) {
 			limit = &Limit{Value: int64(n), Setting: s.text}
 		}
 	}

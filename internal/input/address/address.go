@@ -1,9 +1,10 @@
-// Package address checks server addresses: whether a URI with credentials is safe to parse, and
-// whether a host is local.
+// Package address checks server addresses: whether a URI with credentials is safe to parse, whether
+// it is one for HTTP, and whether a host is local.
 package address
 
 import (
 	"net"
+	"net/url"
 	"strings"
 )
 
@@ -34,6 +35,11 @@ func NeedsEscaping(uri string) bool {
 		}
 	}
 	return false
+}
+
+// IsHTTP reports whether u is an http or https URL whose Host is not empty.
+func IsHTTP(u *url.URL) bool {
+	return (u.Scheme == "http" || u.Scheme == "https") && u.Host != ""
 }
 
 // IsLoopback reports whether host is localhost or a loopback IP. Other names count as remote,

@@ -32,7 +32,11 @@ func Waiting(ctx context.Context, pool *pgxpool.Pool, c Commit) (pid int, err er
 func Terminate(ctx context.Context, pool *pgxpool.Pool, c Commit, pid int) (ended bool, err error) {
 	var signalled bool
 	err = pool.QueryRow(ctx, "select pg_terminate_backend($1)", pid).Scan(&signalled)
-	for err == nil && signalled && !ended && wait(ctx, awaitPoll) {
+	if err != nil || !signalled {
+		return false, err
+	}
+
+	for err == nil && !ended && wait(ctx, awaitPoll) {
 		err = pool.QueryRow(ctx, "select not exists (select from pg_stat_activity where backend_xid::text = $1)", c.xid()).Scan(&ended)
 	}
 	return ended, err

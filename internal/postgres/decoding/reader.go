@@ -79,7 +79,8 @@ func (r *Reader) Run(ctx context.Context, h Handler) {
 			r.err = errLongRow
 		}
 		const noSlot, invalidSlot = "42704", "55000"
-		if !r.cfg.Durable || errors.Is(r.err, errSyntax) || errors.Is(r.err, errLongRow) || hasState(r.err, noSlot, invalidSlot) || !r.reconnect(ctx) {
+		isPermanent := errors.Is(r.err, errSyntax) || errors.Is(r.err, errLongRow) || hasState(r.err, noSlot, invalidSlot)
+		if !r.cfg.Durable || isPermanent || !r.reconnect(ctx) {
 			_ = r.conn.Conn().Close() // a standby that stays connected would hold up every commit
 			return
 		}

@@ -117,10 +117,18 @@ func hasWord(sql string, words ...string) bool {
 // needsAutocommit reports whether a statement controls transactions itself, or cannot run in one.
 func needsAutocommit(it item) bool {
 	ts := it.tokens
-	return ts.startsWith("BEGIN", "START TRANSACTION", "COMMIT", "END", "ABORT", "VACUUM", "DISCARD ALL", "REINDEX SCHEMA") ||
-		ts.startsWith("ROLLBACK") && !ts.contains("TO") ||
-		ts.startsWith("CREATE INDEX", "CREATE UNIQUE INDEX", "DROP INDEX", "REINDEX", "ALTER TABLE") && ts.contains("CONCURRENTLY") ||
-		ts.startsWith("DO") && bodyCommit.MatchString(it.text)
+	switch {
+	case ts.startsWith("BEGIN", "START TRANSACTION", "COMMIT", "END", "ABORT", "VACUUM", "DISCARD ALL", "REINDEX SCHEMA"):
+		return true
+	case ts.startsWith("ROLLBACK"):
+		return !ts.contains("TO")
+	case ts.startsWith("CREATE INDEX", "CREATE UNIQUE INDEX", "DROP INDEX", "REINDEX", "ALTER TABLE"):
+		return ts.contains("CONCURRENTLY")
+	case ts.startsWith("DO"):
+		return bodyCommit.MatchString(it.text)
+	default:
+		return false
+	}
 }
 
 func mentionsCreateRole(it item) bool {
@@ -131,10 +139,12 @@ func mentionsCreateRole(it item) bool {
 // skips all other statements that name a database. Like classifyRole and classifyPrivilege, it
 // updates st and reports whether it recognised the statement.
 func classifyDatabase(st *statement, ts tokens) bool {
-	switch on := ts.index("ON DATABASE"); {
+	on := ts.index("ON DATABASE")
+	namesDatabase := on > 0 && on+3 < len(ts) && !ts.at(on+2).is("TO", "FROM")
+	switch {
 	case ts.startsWith("ALTER DATABASE") && ts.at(3).is("SET", "RESET") && !ts.at(4).is("TABLESPACE"):
 		st.replaceWithDatabase(ts[2].offset, ts[2].end(), "")
-	case ts.startsWith("GRANT", "REVOKE") && on > 0 && on+3 < len(ts) && !ts.at(on+2).is("TO", "FROM"):
+	case ts.startsWith("GRANT", "REVOKE") && namesDatabase:
 		names := ts.list(on + 2)
 		st.replaceWithDatabase(names[0].offset, max(names[0].end(), names[len(names)-1].end()), "")
 	case ts.startsWith("CREATE DATABASE", "DROP DATABASE", "ALTER DATABASE", "COMMENT ON DATABASE"), ts.startsWith("SECURITY LABEL") && on > 0:
@@ -219,7 +229,14 @@ func isServerObject(ts tokens) bool {
 // isDumpBoilerplate reports whether pg_dump writes such a statement around the schema: the settings
 // of its own version, what --clean drops, and objects that every database has.
 func isDumpBoilerplate(ts tokens) bool {
-	return ts.startsWith("SET", "DROP", "CREATE SCHEMA public", `CREATE SCHEMA "public"`, "COMMENT ON EXTENSION", "COMMENT ON SCHEMA", "COMMENT ON POLICY") ||
-		ts.startsWith("ALTER") && ts.contains("DROP") ||
-		ts.startsWith("CREATE OR REPLACE VIEW") && ts.contains("SELECT NULL") // the dummy view with which --clean breaks a cycle of views
+	switch {
+	case ts.startsWith("SET", "DROP", "CREATE SCHEMA public", `CREATE SCHEMA "public"`, "COMMENT ON EXTENSION", "COMMENT ON SCHEMA", "COMMENT ON POLICY"):
+		return true
+	case ts.startsWith("ALTER"):
+		return ts.contains("DROP")
+	case ts.startsWith("CREATE OR REPLACE VIEW"):
+		return ts.contains("SELECT NULL") // the dummy view with which --clean breaks a cycle of views
+	default:
+		return false
+	}
 }

@@ -211,8 +211,9 @@ func (p *parser) trackSession(it item) {
 
 func (p *parser) finish() {
 	s := p.script
+	needsUpMarker := s.IsDir && (s.tool == goose || s.tool == dbmate)
 	switch {
-	case s.IsDir && (s.tool == goose || s.tool == dbmate) && p.tool != s.tool:
+	case needsUpMarker && p.tool != s.tool:
 		p.problems = append(p.problems, inFile(p.file, errNoUp))
 	case !s.IsDir && p.tool != plain:
 		s.tool = p.tool

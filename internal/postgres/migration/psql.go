@@ -79,7 +79,10 @@ func (p *parser) trackDatabase(it item, st statement) {
 	if st.kind != ordinary && st.kind != copyIn || it.tokens.startsWith("SET", "RESET", "SELECT") {
 		return
 	}
-	isSecondDatabase := c.writtenTo != nil && *c.writtenTo != c.current || c.current != "" && p.script.Database != "" && p.script.Database != c.current
+
+	differsFromEarlierWrites := c.writtenTo != nil && *c.writtenTo != c.current
+	differsFromScript := c.current != "" && p.script.Database != "" && p.script.Database != c.current
+	isSecondDatabase := differsFromEarlierWrites || differsFromScript
 	if isSecondDatabase {
 		p.report(it.line, fmt.Errorf("this statement is for a second database, %q: %w", c.current, ErrTwoDatabases))
 	}

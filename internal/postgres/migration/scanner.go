@@ -85,7 +85,8 @@ func (s *scanner) statement() (item, error) {
 	for s.pos < len(s.text) {
 		tokenStart := s.pos
 		c := s.text[s.pos]
-		if c == '\\' || c == ';' && depth.outermost() || s.atAnnotation() {
+		isTerminator := c == ';' && depth.outermost()
+		if c == '\\' || isTerminator || s.atAnnotation() {
 			break
 		}
 		isToken, err := s.advance()
@@ -149,7 +150,7 @@ func (s *scanner) advance() (isToken bool, err error) {
 		s.pos++
 		return true, s.skipQuoted(true)
 	case isLetter(c):
-		for s.pos < len(s.text) && (isLetter(s.text[s.pos]) || isDigit(s.text[s.pos]) || s.text[s.pos] == '$') {
+		for s.pos < len(s.text) && continuesIdentifier(s.text[s.pos]) {
 			s.pos++
 		}
 	default:
@@ -217,7 +218,8 @@ func (s *scanner) skipQuoted(escapes bool) error {
 // skipDollarQuoted skips $tag$...$tag$, or else a single dollar sign, as in the parameter $1.
 func (s *scanner) skipDollarQuoted() error {
 	i := s.pos + 1
-	for i < len(s.text) && (isLetter(s.text[i]) || i > s.pos+1 && isDigit(s.text[i])) {
+	isInTag := func(i int) bool { return isLetter(s.text[i]) || (i > s.pos+1 && isDigit(s.text[i])) }
+	for i < len(s.text) && isInTag(i) {
 		i++
 	}
 	if i == len(s.text) || s.text[i] != '$' {
@@ -250,5 +252,10 @@ func (s *scanner) copyData() (string, error) {
 func isSpace(c byte) bool { return c == ' ' || '\t' <= c && c <= '\r' }
 func isDigit(c byte) bool { return '0' <= c && c <= '9' }
 func isLetter(c byte) bool {
-	return 'a' <= c && c <= 'z' || 'A' <= c && c <= 'Z' || c == '_' || c >= 0x80
+	isLower := 'a' <= c && c <= 'z'
+	isUpper := 'A' <= c && c <= 'Z'
+	isASCIILetter := isLower || isUpper
+	return isASCIILetter || c == '_' || c >= 0x80
 }
+
+func continuesIdentifier(c byte) bool { return isLetter(c) || isDigit(c) || c == '$' }

@@ -91,7 +91,8 @@ func parseFile(name string, data []byte) (*Script, error) {
 // Verbatim reports whether the script runs just as it is written: it is one file of plain SQL, not
 // empty, and Read left nothing out.
 func (s *Script) Verbatim() bool {
-	return s.tool == plain && !s.IsDir && len(s.omitted) == 0 && s.statements > 0
+	isPlainFile := s.tool == plain && !s.IsDir
+	return isPlainFile && len(s.omitted) == 0 && s.statements > 0
 }
 
 // String describes how the script was read and which parts will be skipped.

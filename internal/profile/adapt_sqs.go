@@ -94,7 +94,8 @@ func (a *adapter) retryBudget() (total time.Duration) {
 func (a *adapter) extendOutages(oldBudget time.Duration) {
 	growth := ceilSecond(a.retryBudget() - oldBudget)
 	for i, f := range a.Faults {
-		if f.Kind == FaultPostgresStop && a.Redrive.Rate > 0 && f.For > oldBudget && growth > 0 {
+		isMeantToPark := f.Kind == FaultPostgresStop && a.Redrive.Rate > 0 && f.For > oldBudget
+		if isMeantToPark && growth > 0 {
 			a.change("the outage must outlast the longer retries",
 				setTo(fmt.Sprintf("faults.%d.for", i), f.For+growth), setTo("load.duration", a.Load.Duration+growth))
 		}

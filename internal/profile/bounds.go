@@ -53,7 +53,9 @@ func (d *decoder) lowerToBound(p *Profile, f Field) {
 // checkBuiltinOnlyKeys refuses such a key, and its bounds would only add problems to that one. With topology.queues,
 // workers.count is not the total, so checkQueues checks that bound.
 func (p *Profile) ignoresBounds(f Field) bool {
-	return p.Service.Configured() && strings.HasPrefix(f.Path, "workers.") || len(p.Topology.Queues) > 0 && f.AtMost == "workers.count"
+	isBuiltinOnly := p.Service.Configured() && strings.HasPrefix(f.Path, "workers.")
+	isCheckedWithQueues := len(p.Topology.Queues) > 0 && f.AtMost == "workers.count"
+	return isBuiltinOnly || isCheckedWithQueues
 }
 
 // overridden reports whether the value of a key is from a Set, and not from the file or a default.
@@ -72,7 +74,8 @@ func (v *validator) checkBounds(f Field) {
 		{f.AtMost, "above", "lower it or raise", func(value, other int64) bool { return value > other }},
 		{f.AtLeast, "below", "raise it or lower", func(value, other int64) bool { return value < other }},
 	} {
-		if b.other == "" || !v.valid(f.Path) || !v.valid(b.other) || v.ignoresBounds(f) {
+		isComparable := b.other != "" && v.valid(f.Path) && v.valid(b.other)
+		if !isComparable || v.ignoresBounds(f) {
 			continue
 		}
 		value := structFieldAt(v.Profile, f.Path)

@@ -122,7 +122,10 @@ func checkDependency(v *validator) {
 	if s.Has(SourceHTTP) {
 		return
 	}
-	if s.Configured() && (d.Response != "" || len(d.Headers) > 0 || d.Time > 0 || d.Refused() > 0) {
+
+	setsResponse := d.Response != "" || len(d.Headers) > 0
+	setsBehaviour := d.Time > 0 || d.Refused() > 0
+	if s.Configured() && (setsResponse || setsBehaviour) {
 		v.report("service.dependency", "needs %s", needsSource[SourceHTTP])
 	}
 	for i, f := range v.Faults {

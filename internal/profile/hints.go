@@ -163,7 +163,8 @@ func editDistance(a, b string) int {
 				replaced++
 			}
 			distances[i][j] = min(replaced, distances[i-1][j]+1, distances[i][j-1]+1)
-			if isSwap := i > 1 && j > 1 && a[i-1] == b[j-2] && a[i-2] == b[j-1]; isSwap {
+			hasTwoBytes := i > 1 && j > 1
+			if isSwap := hasTwoBytes && a[i-1] == b[j-2] && a[i-2] == b[j-1]; isSwap {
 				distances[i][j] = min(distances[i][j], distances[i-2][j-2]+1)
 			}
 		}

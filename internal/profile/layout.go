@@ -100,7 +100,8 @@ func (l layout) endsValue(i int, at place) bool {
 		return false
 	}
 	next := l.skipSpace(i)
-	isOwnItem := !at.isItem && l.column(next) == at.indent && l.isOneOf(next, "-") && l.isOneOf(next+1, " \n")
+	startsItem := l.isOneOf(next, "-") && l.isOneOf(next+1, " \n")
+	isOwnItem := !at.isItem && l.column(next) == at.indent && startsItem
 	return l.column(next) <= at.indent && !isOwnItem
 }
 
@@ -124,8 +125,9 @@ func (l layout) skipContent(i, depth int, startsScalar bool) (next, newDepth int
 // quoteEnd returns the position after the quoted text that starts at start.
 func (l layout) quoteEnd(start int) int {
 	for i := start + 1; i < len(l); i++ {
-		isEscape := (l[start] == '"' && l[i] == '\\') || (l[start] == '\'' && strings.HasPrefix(string(l[i:]), "''"))
-		if isEscape {
+		isBackslashEscape := l[start] == '"' && l[i] == '\\'
+		isDoubledQuote := l[start] == '\'' && strings.HasPrefix(string(l[i:]), "''")
+		if isBackslashEscape || isDoubledQuote {
 			i++
 		} else if l[i] == l[start] {
 			return i + 1

@@ -111,14 +111,17 @@ func scalarText(v reflect.Value) string {
 
 // quoteIfNeeded returns s unquoted if it is a plain word, and quoted otherwise.
 func quoteIfNeeded(s string) string {
-	bare := s != "" && unicode.IsLetter(rune(s[0])) && !slices.Contains([]string{"true", "false", "null", "yes", "no", "on", "off"}, strings.ToLower(s))
-	for _, r := range s {
-		bare = bare && (r >= 'a' && r <= 'z' || r >= 'A' && r <= 'Z' || r >= '0' && r <= '9' || r == '-' || r == '.' || r == '_')
-	}
-	if bare {
+	startsWithLetter := s != "" && unicode.IsLetter(rune(s[0]))
+	isKeyword := slices.Contains([]string{"true", "false", "null", "yes", "no", "on", "off"}, strings.ToLower(s))
+	if startsWithLetter && !isKeyword && !strings.ContainsFunc(s, isNotInPlainWord) {
 		return s
 	}
 	return quote(s)
+}
+
+func isNotInPlainWord(r rune) bool {
+	isAlphanumeric := r <= unicode.MaxASCII && (unicode.IsLetter(r) || unicode.IsDigit(r))
+	return !isAlphanumeric && !strings.ContainsRune("-._", r)
 }
 
 // quote returns s as a double-quoted scalar. JSON escapes are valid in YAML.

@@ -58,7 +58,8 @@ func (p *Profile) HoldLimit() (limit time.Duration, name string) {
 // every key, so a stated prefetch gives way if it is the default, or if the size is overridden.
 func (d *decoder) followPoll(p *Profile) {
 	w := &p.Workers
-	if !w.Polls() || w.Prefetch == w.Poll.Size || d.overridden(PrefetchKey) || p.Service.Configured() {
+	differsFromRound := w.Polls() && w.Prefetch != w.Poll.Size
+	if !differsFromRound || d.overridden(PrefetchKey) || p.Service.Configured() {
 		return
 	}
 

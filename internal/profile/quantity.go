@@ -68,7 +68,8 @@ func (q Quantity) Parse(text string) (float64, error) {
 
 	x, isFinite := scaled(number, suffix)
 	seconds, isPeriod := periodSeconds[period]
-	if !isFinite || !isPeriod || !q.takes(suffix) || (period != "" && q != Rate) {
+	fitsQuantity := q.takes(suffix) && (period == "" || q == Rate)
+	if !isFinite || !isPeriod || !fitsQuantity {
 		return 0, invalid
 	}
 	return x / seconds, nil

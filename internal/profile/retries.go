@@ -11,7 +11,8 @@ import (
 // limit may end its retries before retry.attempts does.
 func (p *Profile) AttemptsInEffect() int {
 	t := &p.Topology
-	if p.Service.Configured() || t.RetriesByCopy() || t.ReturnBy == ReturnByNack || t.DeliveryLimit <= 0 {
+	countsDeliveries := !t.RetriesByCopy() && t.ReturnBy != ReturnByNack
+	if p.Service.Configured() || !countsDeliveries || t.DeliveryLimit <= 0 {
 		return p.Retry.Attempts
 	}
 	return min(p.Retry.Attempts, t.DeliveryLimit+1)

@@ -75,8 +75,8 @@ func hostedServiceRejections(v *validator, b otherBroker) []rejection {
 // hostedFaultRejections rejects the faults that need RabbitMQ, or spillway's own workers.
 func hostedFaultRejections(v *validator, b otherBroker) (rejections []rejection) {
 	for i, f := range v.Faults {
-		unavailable := f.Kind == FaultServiceLostAck || f.Kind == FaultCloseConnections && f.Side != SideProducer || f.Kind == FaultBindingRemoved ||
-			f.Kind == FaultOffsetRewind
+		closesConsumers := f.Kind == FaultCloseConnections && f.Side != SideProducer
+		unavailable := closesConsumers || slices.Contains([]string{FaultServiceLostAck, FaultBindingRemoved, FaultOffsetRewind}, f.Kind)
 		rejections = append(rejections, rejection{fmt.Sprintf("faults.%d.kind", i), unavailable, "your own service on " + b.title + " does not support the fault " + f.Kind + "; use " + FaultServiceKill})
 	}
 	return rejections

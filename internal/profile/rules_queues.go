@@ -17,7 +17,8 @@ func (d *decoder) followQueues(p *Profile) {
 		}
 		prefetch := stated(q.Workers.Prefetch, p.Workers.Prefetch)
 		own := q.Workers.Concurrency
-		if own == nil || *own <= prefetch || prefetch < 1 || !d.overridden(bound) || d.overridden(key+"concurrency") {
+		exceedsPrefetch := own != nil && *own > prefetch && prefetch >= 1
+		if !exceedsPrefetch || !d.overridden(bound) || d.overridden(key+"concurrency") {
 			continue
 		}
 		to := strconv.Itoa(prefetch)
@@ -31,7 +32,8 @@ func (d *decoder) followQueues(p *Profile) {
 func (d *decoder) noteOwnSettings(p *Profile) {
 	for _, f := range keyTable {
 		key, isOfItem := strings.CutPrefix(f.Path, queuesKey+"[].")
-		replacesTopLevel := isOfItem && strings.HasPrefix(key, "workers.") && key != "workers.rate_limit" && key != "workers.breaker"
+		isWorkersKey := isOfItem && strings.HasPrefix(key, "workers.")
+		replacesTopLevel := isWorkersKey && key != "workers.rate_limit" && key != "workers.breaker"
 		if !replacesTopLevel || !d.overridden(key) {
 			continue
 		}
@@ -131,7 +133,10 @@ func (v *validator) queueGetsMessages(i int) bool {
 	l := &v.Load
 	sharesCount := !l.BacklogOnly() || l.Backlog > 0
 	return slices.ContainsFunc(v.ClassesOfQueue(i), func(k int) bool {
-		return len(l.Classes) == 0 || l.Classes[k].Backlog > 0 || sharesCount && l.Classes[k].Share > 0
+		if len(l.Classes) == 0 {
+			return true
+		}
+		return l.Classes[k].Backlog > 0 || (sharesCount && l.Classes[k].Share > 0)
 	})
 }
 

@@ -8,6 +8,7 @@ import (
 	"slices"
 
 	"spillway/internal/envelope"
+	"spillway/internal/input/address"
 )
 
 // checkRequest checks a profile whose load is HTTP requests, and rejects their keys in any other.
@@ -58,7 +59,8 @@ const wantResponsePlace = "want body:/path/to/field or header:NAME"
 // isResponsePlace reports whether a text is empty, or a location in an HTTP response.
 func isResponsePlace(text string) bool {
 	place, err := envelope.ParseIDPlace(text)
-	return text == "" || err == nil && (place.Body != nil || place.Header != "")
+	isInResponse := err == nil && (place.Body != nil || place.Header != "")
+	return text == "" || isInResponse
 }
 
 func checkResponse(v *validator) {
@@ -73,8 +75,10 @@ func checkResponse(v *validator) {
 func checkLogin(v *validator) {
 	l := &v.Request.Login
 	usesToken := hasToken(v.Request.Headers)
+	describesRequest := l.URL != "" || l.Body != "" || len(l.Headers) > 0
+	hasLogin := describesRequest || l.Token != ""
 	v.reject("", []rejection{
-		{"request.login.url", (l.URL != "" || l.Body != "" || l.Token != "" || len(l.Headers) > 0) && !IsRequestURL(l.URL), "want an http or https URL, such as http://127.0.0.1:{{port}}/login"},
+		{"request.login.url", hasLogin && !IsRequestURL(l.URL), "want an http or https URL, such as http://127.0.0.1:{{port}}/login"},
 		{"request.login.token", !isResponsePlace(l.Token) && !headerName.MatchString(l.TokenCookie()), "want body:/path/to/field, header:NAME or cookie:NAME"},
 		{"request.login.token", l.Token != "" && !usesToken && !l.NeedsToken(), "is not used: add a header such as Authorization: 'Bearer {{token}}' to request.headers"},
 		{"request.headers", l.Token == "" && usesToken, "has {{token}}, which needs request.login.token"},
@@ -91,7 +95,8 @@ var headerName = regexp.MustCompile("^[\\w!#$%&'*+.^`|~-]+$")
 func IsRequestURL(text string) bool {
 	text = EnvPlaceholder.ReplaceAllLiteralString(PortPlaceholder.ReplaceAllLiteralString(text, "1"), "{}")
 	u, err := url.Parse(text) // it rejects braces in a host
-	return err == nil && (u.Scheme == "http" || u.Scheme == "https") && u.Hostname() != "" && u.User == nil
+	isHTTP := err == nil && address.IsHTTP(u)
+	return isHTTP && u.Hostname() != "" && u.User == nil
 }
 
 func checkWithoutRequest(v *validator) {

@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"net/url"
 	"strings"
+
+	"spillway/internal/input/address"
 )
 
 // Values of workers.ack.
@@ -101,7 +103,7 @@ func checkEffect(v *validator) {
 	if e.Kind == EffectCommand && v.Workers.Processes > 0 {
 		v.report("effect.kind", "a command runs only for workers in spillway's own process; set workers.processes to 0, and omit --work-instances")
 	}
-	if u, err := url.Parse(e.URL); e.URL != "" && (err != nil || u.Host == "" || u.Scheme != "http" && u.Scheme != "https" || u.User != nil) {
+	if e.URL != "" && !isEffectURL(e.URL) {
 		v.report("effect.url", "want an http or https URL without user and password, such as http://127.0.0.1:8080/orders")
 	}
 	if e.Kind == EffectHTTP && e.Via == ViaIntent && !v.NeedsDatabase() {
@@ -111,17 +113,23 @@ func checkEffect(v *validator) {
 	v.checkIneffectiveEffectKeys()
 }
 
+func isEffectURL(text string) bool {
+	u, err := url.Parse(text)
+	return err == nil && address.IsHTTP(u) && u.User == nil
+}
+
 // checkIneffectiveEffectKeys rejects keys that belong to another kind of effect.
 func (v *validator) checkIneffectiveEffectKeys() {
 	e := &v.Effect
 	kind := "effect.kind is " + v.Effect.Kind
 	def := Remote{}
 	setDefaults(&def, "effect.service")
+	handlerSendsKey := e.Kind == EffectHTTP && e.Key && e.Via != ViaIntent
 	v.reject(noEffect, []rejection{
 		{"effect.command", len(e.Command) > 0 && e.Kind != EffectCommand, kind},
 		{"effect.url", e.URL != "" && e.Kind != EffectHTTP, kind},
 		{"effect.key", !e.Key && e.Kind != EffectHTTP, kind},
-		{"effect.conflict", e.Conflict != ConflictBusy && (e.Kind != EffectHTTP || !e.Key || e.Via == ViaIntent), "it applies only to http requests that a handler sends with an idempotency key"},
+		{"effect.conflict", e.Conflict != ConflictBusy && !handlerSendsKey, "it applies only to http requests that a handler sends with an idempotency key"},
 		{"effect.via", e.Via != ViaHandler && e.Kind != EffectHTTP, kind},
 		{"effect.service", e.Service != def && !e.UsesBuiltinEndpoint(), "the built-in HTTP endpoint is not used"},
 	})
@@ -129,7 +137,10 @@ func (v *validator) checkIneffectiveEffectKeys() {
 
 // checkWithoutEffect rejects expect.without_effect if nothing says what an effect is.
 func checkWithoutEffect(v *validator) {
-	if v.Expect.WithoutEffect != nil && v.Service.Done.Effects == "" && !v.Service.HasSources() && (v.Service.Done.Configured() || len(v.Service.Writes.Effects) == 0) {
+	s := &v.Service
+	countsWrites := !s.Done.Configured() && len(s.Writes.Effects) > 0
+	definesEffect := s.Done.Effects != "" || s.HasSources() || countsWrites
+	if v.Expect.WithoutEffect != nil && !definesEffect {
 		v.report("expect.without_effect", "needs service.done.effects, a query that counts the effects of each message; service.done.command or a stand-in; or, without service.done, service.writes.effects")
 	}
 }

@@ -141,7 +141,8 @@ func quantitySchema(t reflect.Type, f *Field) orderedObject {
 		number = numberSchema("integer", f)
 	}
 
-	takesSuffix := suffixPatterns[q] != "" && t.Kind() != reflect.Uint64 && (q != Count || f.Range.High >= 1000)
+	isSmallCount := q == Count && f.Range.High < 1000
+	takesSuffix := suffixPatterns[q] != "" && t.Kind() != reflect.Uint64 && !isSmallCount
 	if !takesSuffix {
 		return number
 	}

@@ -62,7 +62,8 @@ func (p *Profile) ReadsCommits() bool { return !p.ServiceAlreadyRunning() && p.S
 
 // ComparesWrites reports whether drills compare the writes of the service with those of a reference run.
 func (p *Profile) ComparesWrites() bool {
-	return p.ReadsCommits() && !p.SendsRequests() && (p.Service.Unchecked() || p.Service.Writes.Configured())
+	reliesOnWrites := p.Service.Unchecked() || p.Service.Writes.Configured()
+	return p.ReadsCommits() && !p.SendsRequests() && reliesOnWrites
 }
 
 // ComparesEffects reports whether drills compare effects outside PostgreSQL with those of a reference run.

@@ -75,8 +75,9 @@ func (r *Result) withRuleAdvice(whyNotSimulated string) *Bottleneck {
 		b.Set = class.Set
 	}
 
+	builtinWorkersFailed := r.Verdict == Fail && r.Service == nil
 	switch {
-	case b.Advice == "" && whyNotSimulated != "" && r.Verdict == Fail && r.Service == nil:
+	case b.Advice == "" && whyNotSimulated != "" && builtinWorkersFailed:
 		b.Advice = "None: " + whyNotSimulated + "."
 	case len(b.Set) > 0 && r.Service != nil: // the reason is always the same
 		b.Advice += " Not simulated."

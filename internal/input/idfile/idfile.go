@@ -79,7 +79,7 @@ func blankComments(text string) (string, error) {
 		switch number++; {
 		case len(line) > maxIDLine:
 			return "", &textfile.PositionError{Line: number, Err: errIDLine}
-		case number < header || trimmed == "" || trimmed == "#" || strings.HasPrefix(trimmed, "# "),
+		case number < header || trimmed == "" || isComment(trimmed),
 			header > 0 && (textfile.IsPsqlRule(trimmed) || textfile.IsPsqlFooter(trimmed)):
 			kept.WriteByte('\n')
 		case dataLines > maxIDs:
@@ -91,6 +91,8 @@ func blankComments(text string) (string, error) {
 	}
 	return kept.String(), nil
 }
+
+func isComment(line string) bool { return line == "#" || strings.HasPrefix(line, "# ") }
 
 // headerLine returns the number of the first line that names a column of ids, 0 for none.
 func headerLine(text string) int {

@@ -167,7 +167,8 @@ func isHeader(cells []string) bool {
 	}
 	letter, _ := utf8.DecodeRuneInString(strings.TrimLeft(first, "_@$"))
 	missing := slices.Contains(missingWords, strings.ToLower(first))
-	return (unicode.IsLetter(letter) || first == "#") && !missing && !slices.ContainsFunc(cells, isInstant)
+	startsWithWord := (unicode.IsLetter(letter) || first == "#") && !missing
+	return startsWithWord && !slices.ContainsFunc(cells, isInstant)
 }
 
 // isUnits reports whether a row below the header lists the columns' units.
@@ -176,7 +177,8 @@ func isUnits(cells []string) bool {
 	for _, text := range cells {
 		text = strings.Trim(text, "[]()")
 		hasUnit = hasUnit || unitOf(text) != nil
-		if len(cells) == 1 && !hasUnit || isInstant(text) || isTimeOfDay(text) {
+		isTime := isInstant(text) || isTimeOfDay(text)
+		if isTime || (len(cells) == 1 && !hasUnit) {
 			return false
 		}
 	}
@@ -195,7 +197,10 @@ func countNonEmpty(cells []string) (n int) {
 // isTimeName reports whether a column name suggests a time.
 // The unit of "time/s" is that of a time, and the unit of "msg/s" is not.
 func isTimeName(name string) bool {
-	return hasKeyword(name, timeWords) || unitOf(name) != nil && (periodOf(name) == 0 || words(name)[0] == "t")
+	if hasKeyword(name, timeWords) {
+		return true
+	}
+	return unitOf(name) != nil && (periodOf(name) == 0 || words(name)[0] == "t")
 }
 
 func hasKeyword(name string, keywords []string) bool {
@@ -227,7 +232,8 @@ func (l *layout) chooseTimeColumn(data []textfile.Row) bool {
 	for i := range l.width {
 		rank := l.timeRank(data, i)
 		_, isEpoch := epochUnit(cell(data[0].Cells, i))
-		winsTie := rank > 0 && rank == bestRank && isEpoch && !holdsTimes(data, l.column)
+		isTie := rank > 0 && rank == bestRank
+		winsTie := isTie && isEpoch && !holdsTimes(data, l.column)
 		if rank > bestRank || winsTie {
 			l.column = i
 			bestRank = rank
@@ -240,12 +246,19 @@ func (l *layout) chooseTimeColumn(data []textfile.Row) bool {
 		l.column = i
 		return true
 	}
-	return bestRank > 0 || l.width == 1 || increasingColumns < 2 && !hasKeyword(l.name(0), idWords) && !hasKeyword(l.name(0), countWords)
+	if bestRank > 0 || l.width == 1 {
+		return true
+	}
+
+	isNamedOtherwise := hasKeyword(l.name(0), idWords) || hasKeyword(l.name(0), countWords)
+	return increasingColumns < 2 && !isNamedOtherwise
 }
 
 // timeRank is higher for a column that is more likely to hold the times, and 0 if nothing suggests that.
 func (l *layout) timeRank(data []textfile.Row, column int) (rank int) {
-	if name := words(l.name(column)); len(name) > 0 && name[0] == "time" && (len(name) == 1 || unitOf(l.name(column)) != nil) {
+	name := words(l.name(column))
+	startsWithTime := len(name) > 0 && name[0] == "time"
+	if startsWithTime && (len(name) == 1 || unitOf(l.name(column)) != nil) {
 		rank += 4
 	}
 	if isTimeName(l.name(column)) {
@@ -265,7 +278,8 @@ func holdsTimes(data []textfile.Row, column int) bool {
 	descending := slices.IsSorted(numbers)
 	slices.Reverse(numbers)
 	_, isEpoch := epochUnit(cell(data[0].Cells, column))
-	return isEpoch || (isInstant(cell(data[0].Cells, column)) && (descending || slices.IsSorted(numbers)))
+	isOrdered := descending || slices.IsSorted(numbers)
+	return isEpoch || (isInstant(cell(data[0].Cells, column)) && isOrdered)
 }
 
 // findSpreadsheetTimes returns the first column that has dates in a country's format or times of
@@ -292,7 +306,8 @@ func holdsDates(data []textfile.Row, column int) bool {
 // chance.
 func isIncreasing(data []textfile.Row, column int) bool {
 	numbers := secondsOf(data, column)
-	return len(numbers) == len(data) && len(data) > 2 && slices.IsSorted(numbers) && numbers[0] != numbers[len(numbers)-1]
+	hasEnoughNumbers := len(numbers) == len(data) && len(data) > 2
+	return hasEnoughNumbers && slices.IsSorted(numbers) && numbers[0] != numbers[len(numbers)-1]
 }
 
 // secondsOf parses the numbers of a column as seconds, whatever their real unit.

@@ -96,7 +96,8 @@ func (l *layout) surelyHasTimes() bool {
 // watchClockChange remembers a step that may be the repeated hour of local times.
 func (f *arrivalsFile) watchClockChange(row *textfile.Row, text string, at instant, step time.Duration) {
 	isMostOfAnHour := step.Abs() > time.Hour/2 && step.Abs() <= time.Hour+time.Minute
-	if !isMostOfAnHour || !f.dates || f.zoned || !mayChangeClocks(at, 0) {
+	hasLocalTimes := f.dates && !f.zoned
+	if !isMostOfAnHour || !hasLocalTimes || !mayChangeClocks(at, 0) {
 		return
 	}
 

@@ -53,7 +53,9 @@ func (f *intervalsFile) impliedPeriod(whole bool) time.Duration {
 		if stepRange.MatchString(call[2]) && !arithmetic.MatchString(name) {
 			return f.step
 		}
-	case whole && name != "" && !hasKeyword(name, []string{"rate"}) && f.namesPromiseCounts():
+	case name == "" || hasKeyword(name, []string{"rate"}):
+		return 0
+	case whole && f.namesPromiseCounts():
 		return f.step
 	}
 	return 0

@@ -187,8 +187,12 @@ func (f *file) next() (textfile.Row, error) {
 // isDecoration reports whether a row is psql's footer, or its line of dashes below the header.
 // Further down, dashes are a missing value.
 func (f *file) isDecoration(row *textfile.Row) bool {
+	if len(row.Cells) > 1 {
+		return false
+	}
+
 	first := row.Cells[0]
-	return len(row.Cells) == 1 && (f.inHeader && textfile.IsPsqlRule(first) || textfile.IsPsqlFooter(first))
+	return (f.inHeader && textfile.IsPsqlRule(first)) || textfile.IsPsqlFooter(first)
 }
 
 // checkSize returns an error if the reading has reached the limit of bytes.

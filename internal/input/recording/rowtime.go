@@ -146,7 +146,8 @@ func (l *layout) pairStamps(first *textfile.Row, c timeColumns) error {
 	for _, column := range c.days {
 		date, _ := dayOf(cell(first.Cells, column))
 		at, known := parseAlone(date + " 00:00")
-		isFar := known && !isLocalDate(date+" 00:00") && !isLocalDate(text) && at.Sub(stamp).Abs() > maxDayOffset
+		areZoned := known && !isLocalDate(date+" 00:00") && !isLocalDate(text)
+		isFar := areZoned && at.Sub(stamp).Abs() > maxDayOffset
 		if isFar && l.areNamedAsPair(column, l.column) {
 			return first.At(l.column, l.disagreement(text, column, date))
 		}

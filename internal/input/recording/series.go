@@ -66,7 +66,9 @@ func hasRateCells(data []textfile.Row, column int) bool {
 // as in {code="200"}, do not.
 func isAttribute(name string) bool {
 	all := words(name)
-	return len(all) > 0 && slices.Contains(attributeWords, all[len(all)-1]) && !strings.ContainsAny(name, "={") && periodOf(name) == 0
+	endsLikeAttribute := len(all) > 0 && slices.Contains(attributeWords, all[len(all)-1])
+	hasLabels := strings.ContainsAny(name, "={")
+	return endsLikeAttribute && !hasLabels && periodOf(name) == 0
 }
 
 // isRowNumber reports whether a column counts the rows, from 0 or 1.
@@ -106,8 +108,8 @@ func (l *layout) hasTimesOfExport(data []textfile.Row, gaps []time.Duration) boo
 		return isRegular(gaps) || isSparse
 	}
 	hasIDs := slices.ContainsFunc(l.names, func(name string) bool { return hasKeyword(name, []string{"id", "uuid"}) && isAttribute(name) })
-	followsClock := isRegular(gaps) || isSparse
-	return l.hasAbsoluteTimes() && !hasIDs && len(data) >= minRows && followsClock
+	followsClock := len(data) >= minRows && (isRegular(gaps) || isSparse)
+	return l.hasAbsoluteTimes() && !hasIDs && followsClock
 }
 
 // hasAbsoluteTimes reports whether the times are dates, or Unix times that their digits show as such.
@@ -122,9 +124,13 @@ func (l *layout) checkAttributes(data []textfile.Row, gaps []time.Duration) erro
 		return nil
 	}
 	for i := range l.width {
+		if i == l.column {
+			continue
+		}
+
 		varies := slices.ContainsFunc(data, func(row textfile.Row) bool { return cell(row.Cells, i) != cell(data[0].Cells, i) })
 		mayBeSeries := varies || isMissing(cell(data[0].Cells, i))
-		if i != l.column && mayBeSeries && l.holdsValues(data, i) && !isIncreasing(data, i) {
+		if mayBeSeries && l.holdsValues(data, i) && !isIncreasing(data, i) {
 			return l.questionOnSeries(i, gaps)
 		}
 	}
@@ -142,7 +148,9 @@ func (l *layout) countsEvenIntervals(data []textfile.Row, column int, gaps []tim
 	if l.names != nil {
 		minStep = time.Minute
 	}
-	if len(gaps) < 2 || slices.Min(gaps) != slices.Max(gaps) || gaps[0] < minStep || gaps[0]%minStep != 0 {
+
+	isEvenlySpaced := len(gaps) >= 2 && slices.Min(gaps) == slices.Max(gaps)
+	if !isEvenlySpaced || gaps[0] < minStep || gaps[0]%minStep != 0 {
 		return false
 	}
 	numbers := secondsOf(data, column)

@@ -175,7 +175,7 @@ func (t *timeline) checkGap(earlier, later *sample) error {
 	switch {
 	case even && steps > 0:
 		return nil
-	case gap == 0 && t.localTimes && mayChangeClocks(later.local, 0) && later.at != t.samples[0].at:
+	case gap == 0 && t.mayBeInRepeatedHour(later):
 		return t.errorAt(later, "has the same time as %s; %s", t.place(earlier), adviceOnClockChange)
 	case gap == 0:
 		return t.errorAt(later, "has the same time as %s; keep one row for each interval, and of several series only one or their sum%s", t.place(earlier), t.inTable("; "+adviceOnArrivals))
@@ -185,4 +185,9 @@ func (t *timeline) checkGap(earlier, later *sample) error {
 		return t.errorAt(later, "is %v after %s, although %s appears to hold a rate or count for each %s; export even intervals%s",
 			gap, t.place(earlier), t.seriesName, stepText(t.step), t.inTable(", or, "+adviceOnArrivals))
 	}
+}
+
+// mayBeInRepeatedHour reports whether a change of the clocks may explain that the time of s occurs twice.
+func (t *timeline) mayBeInRepeatedHour(s *sample) bool {
+	return t.localTimes && mayChangeClocks(s.local, 0) && s.at != t.samples[0].at
 }

@@ -39,8 +39,10 @@ var (
 	answerName = regexp.MustCompile(`^(?i:count|(msgs?|messages)/(s|min|h))$`)
 )
 
+// isMissing reports whether a cell is empty, or has a marker for a missing value.
 func isMissing(text string) bool {
-	return text == "" || text == "-" || text == "#N/A" || slices.Contains(missingWords, strings.ToLower(text))
+	isPlaceholder := text == "-" || text == "#N/A"
+	return text == "" || isPlaceholder || slices.Contains(missingWords, strings.ToLower(text))
 }
 
 // splitValue returns the number of a cell and its unit, if it has one.
@@ -58,18 +60,27 @@ func parseValue(text string, numbers *textfile.Numbers) (value float64, unit str
 	if parts == nil {
 		return 0, "", fmt.Errorf("%w: %.40q", errBadValue, text)
 	}
-	plain, err := numbers.Plain(parts[1])
+	number, multiplier, unit := parts[1], parts[2], parts[3]
+
+	plain, err := numbers.Plain(number)
 	if err != nil {
 		return 0, "", err
 	}
 	value, err = strconv.ParseFloat(plain, 64)
-	value *= multipliers[parts[2]]
-	unit = parts[3]
-	isBytes := strings.Contains(unit, "B/") || strings.Contains(unit, "b/")
-	if err != nil || value < 0 || value > maxValue || unit != "" && (periodOf(unit) == 0 || isBytes) {
+	value *= multipliers[multiplier]
+
+	isOutOfRange := value < 0 || value > maxValue
+	hasWrongUnit := unit != "" && !isMessageRate(unit)
+	if err != nil || isOutOfRange || hasWrongUnit {
 		return 0, "", fmt.Errorf("%w: %.40q", errBadValue, text)
 	}
 	return value, unit, nil
+}
+
+// isMessageRate reports whether a unit counts messages per period, as "msg/s" does, and "MB/s" or "%" do not.
+func isMessageRate(unit string) bool {
+	countsBytes := strings.Contains(unit, "B/") || strings.Contains(unit, "b/")
+	return periodOf(unit) != 0 && !countsBytes
 }
 
 // periodOf returns the time for which a name or a unit says that a value counts messages: a second
@@ -78,12 +89,15 @@ func periodOf(name string) time.Duration {
 	if call := promFunction.FindStringSubmatch(name); call != nil {
 		return promPeriod(name, call[1], call[2])
 	}
+
 	spaced := strings.NewReplacer("_", " ", "-", " ", "Per", " per ").Replace(name)
 	if parts := perPeriod.FindStringSubmatch(strings.ToLower(spaced)); parts != nil {
 		number, _ := strconv.Atoi(parts[1]) // 0 if there is none
-		period := map[byte]time.Duration{'s': time.Second, 'm': time.Minute, 'h': time.Hour}[parts[2][0]]
+		initial := parts[2][0]
+		period := map[byte]time.Duration{'s': time.Second, 'm': time.Minute, 'h': time.Hour}[initial]
 		return time.Duration(max(number, 1)) * period
 	}
+
 	switch {
 	case hasKeyword(name, []string{"rps", "qps", "mps", "tps"}):
 		return time.Second

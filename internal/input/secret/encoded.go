@@ -29,7 +29,9 @@ func replaceDecoded(text, value string, next decoder) string {
 	var out strings.Builder
 	copied := 0
 	for i := 0; i < len(text); i++ {
-		if c := text[i]; c != value[0] && c != '%' && c != '+' && c != '\\' {
+		c := text[i]
+		mayBeEscape := c == '%' || c == '+' || c == '\\'
+		if c != value[0] && !mayBeEscape {
 			continue
 		}
 		if size := encodedSize(text[i:], value, next); size > 0 {

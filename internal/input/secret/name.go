@@ -137,7 +137,8 @@ func wordsOf(name string) []string {
 }
 
 func isNotInName(c rune) bool {
-	return c > unicode.MaxASCII || !unicode.IsLetter(c) && !unicode.IsDigit(c) && c != '_' && c != '.' && c != '-'
+	isAlphanumeric := c <= unicode.MaxASCII && (unicode.IsLetter(c) || unicode.IsDigit(c))
+	return !isAlphanumeric && !strings.ContainsRune("_.-", c)
 }
 
 // hasSecretName reports whether any word of a text may be the name of a secret. Most log lines have

@@ -108,12 +108,14 @@ func markOf(digits string) byte {
 	other := '.' + ',' - digits[last]
 	whole := digits[:last]
 	fraction := digits[last+1:]
+	mayBeThousands := whole != "" && whole[0] != '0' && len(whole) <= 3
+
 	switch {
 	case strings.IndexByte(whole, mark) >= 0: // 1,000,000
 		return other
 	case strings.IndexByte(whole, other) >= 0: // 1,000.25
 		return mark
-	case len(fraction) != 3 || whole == "" || whole[0] == '0' || len(whole) > 3:
+	case len(fraction) != 3 || !mayBeThousands:
 		return mark
 	default:
 		return 0

@@ -77,7 +77,9 @@ func continues(line []byte, i, direction int) bool {
 	}
 	isDigit := func(c byte) bool { return '0' <= c && c <= '9' }
 	c := byteAt(i)
-	isLetter := 'a' <= c && c <= 'z' || 'A' <= c && c <= 'Z' || c == '_'
+	isLower := 'a' <= c && c <= 'z'
+	isUpper := 'A' <= c && c <= 'Z'
+	isLetter := isLower || isUpper || c == '_'
 	inNumber := strings.IndexByte(".:/-", c) >= 0 && isDigit(byteAt(i+direction)) && isDigit(byteAt(i-direction))
 	return isDigit(c) || isLetter || inNumber
 }

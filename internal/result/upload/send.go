@@ -32,7 +32,8 @@ func (t *Target) Send(ctx context.Context, dir, topDir string) error {
 	backoff := t.backoff
 	for attempt := 1; ; attempt++ {
 		err := t.put(ctx, client, archive)
-		if err == nil || attempt == maxAttempts || ctx.Err() != nil || !isRetryable(err) {
+		isLastAttempt := attempt == maxAttempts || ctx.Err() != nil
+		if err == nil || isLastAttempt || !isRetryable(err) {
 			return err
 		}
 		select {
@@ -126,6 +127,13 @@ func (e *statusError) Error() string {
 // isRetryable reports whether err is a connection error or a transient status.
 func isRetryable(err error) bool {
 	statusErr, isStatus := errors.AsType[*statusError](err)
-	return !isStatus || statusErr.status/100 == 5 || statusErr.status == http.StatusTooManyRequests || statusErr.status == http.StatusRequestTimeout ||
+	if !isStatus {
+		return true
+	}
+
+	isServerError := statusErr.status/100 == 5
+	isThrottled := statusErr.status == http.StatusTooManyRequests
+	isTimeout := statusErr.status == http.StatusRequestTimeout ||
 		bytes.Contains(statusErr.body, []byte("<Code>RequestTimeout</Code>")) // S3 sends it with status 400, and its SDK retries it
+	return isServerError || isThrottled || isTimeout
 }

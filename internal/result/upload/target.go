@@ -32,7 +32,7 @@ var (
 func Parse(text string) (*Target, error) {
 	u, err := url.Parse(text)
 	switch {
-	case err != nil || u.Hostname() == "" || u.Scheme != "https" && u.Scheme != "http":
+	case err != nil || !address.IsHTTP(u) || u.Hostname() == "":
 		return nil, errInvalidURL
 	case u.Scheme == "http" && !address.IsLoopback(u.Hostname()):
 		return nil, errPlainHTTP

@@ -67,7 +67,8 @@ const MaxWait = 30 * time.Second
 // endsBefore reports whether e has the same server as other, and is scheduled to end before other
 // starts.
 func (e Entry) endsBefore(other Entry) bool {
-	return e.Server != "" && e.Server == other.Server && e.From < other.From && e.From+e.For <= other.From
+	hasSameServer := e.Server != "" && e.Server == other.Server
+	return hasSameServer && e.From < other.From && e.From+e.For <= other.From
 }
 
 // Window is the outcome of an entry.

@@ -186,11 +186,15 @@ func (t *Timeline) awaitHit(ctx context.Context, e Entry) bool {
 // await polls a condition, which may be nil, for up to MaxWait. It gives up once there is nothing left to hit.
 func (t *Timeline) await(ctx context.Context, condition func(context.Context) bool) bool {
 	for deadline := t.clock.Now() + MaxWait; condition != nil && !condition(ctx); {
-		if now := t.clock.Now(); now > deadline || now > t.loadEnd+afterLoad && t.Idle != nil && t.Idle() || !broker.Wait(ctx, evidencePoll) {
+		if now := t.clock.Now(); now > deadline || t.hasNothingToHit(now) || !broker.Wait(ctx, evidencePoll) {
 			return false
 		}
 	}
 	return true
+}
+
+func (t *Timeline) hasNothingToHit(now time.Duration) bool {
+	return now > t.loadEnd+afterLoad && t.Idle != nil && t.Idle()
 }
 
 // afterLoad is how long the last messages of the load may take to reach their consumer.
@@ -200,7 +204,8 @@ const afterLoad = 2 * time.Second
 // Evidence cannot be attributed once another fault has started; started is the number of faults
 // that had started when this one ended.
 func (t *Timeline) mayStillHaveEffect(w *Window, started int64) bool {
-	return len(w.Evidence) > 0 && !w.Missed && !w.HadEffect() && t.started.Load() == started && t.clock.Now() < w.End+lateEvidence
+	awaitsEvidence := len(w.Evidence) > 0 && !w.Missed && !w.HadEffect()
+	return awaitsEvidence && t.started.Load() == started && t.clock.Now() < w.End+lateEvidence
 }
 
 // joinErrors joins two errors on one line. The first may be nil.

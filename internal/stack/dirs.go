@@ -50,10 +50,15 @@ func ownCacheDir() (string, error) {
 // unless XDG_CACHE_HOME names a directory that the servers' user can enter.
 func WorkDir() (string, error) {
 	cache, err := CacheDir()
-	if os.Geteuid() != 0 || err == nil && os.Getenv("XDG_CACHE_HOME") != "" && callerAccount().uid == 0 && serverAccount().firstInaccessible(cache) == "" {
+	if os.Geteuid() != 0 || (err == nil && isRootsChosenCache(cache)) {
 		return cache, err
 	}
 	return sharedDir, nil
+}
+
+// isRootsChosenCache reports whether root has set XDG_CACHE_HOME, and the servers' user can enter cache.
+func isRootsChosenCache(cache string) bool {
+	return os.Getenv("XDG_CACHE_HOME") != "" && callerAccount().uid == 0 && serverAccount().firstInaccessible(cache) == ""
 }
 
 // openWorkDir creates a directory in WorkDir, and checks that servers can use it.

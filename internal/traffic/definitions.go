@@ -37,9 +37,14 @@ func readDefinitions(path string) (File, error) {
 	r.isDefinitions = true
 	r.reread = readDefinitions
 	text, _ := textfile.Bytes(r.text) // encoding errors are reported when it is parsed
-	var kept keptDefinitions
-	if err != nil || !bytes.Contains(text, []byte("original_sha256")) || json.Unmarshal(text, &kept) != nil || kept.Origin == nil {
+	if err != nil || !bytes.Contains(text, []byte("original_sha256")) {
 		return r, err
+	}
+
+	var kept keptDefinitions
+	isKeptCopy := json.Unmarshal(text, &kept) == nil && kept.Origin != nil
+	if !isKeptCopy {
+		return r, nil
 	}
 	from := kept.Origin
 	kept.Origin = nil

@@ -80,7 +80,8 @@ func (fs Files) Reader(dir string) profile.Check {
 func (f File) checkUnit(span time.Duration) error {
 	within := f.arrivalsWithin(span)
 	sparse := float64(within) < span.Seconds()
-	if !f.Guessed || within == len(f.Times) || !f.Whole && !sparse {
+	mayBeSmallerUnit := f.Whole || sparse
+	if !f.Guessed || within == len(f.Times) || !mayBeSmallerUnit {
 		return nil
 	}
 	return fmt.Errorf("are the times in %s seconds? then %d of %d arrivals come after the part's end at %v; name the column time_s if they are, or time_ms, time_us or time_ns",

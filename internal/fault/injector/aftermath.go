@@ -32,7 +32,9 @@ func countLateReconnects(faults []result.Fault, log reconnectLog) {
 		latest := -1
 		for i, f := range faults {
 			_, closesConnections := f.Evidence[profile.CounterReconnects]
-			if closesConnections && f.StartSeconds < at && at <= f.EndSeconds+reconnectGrace.Seconds() && (latest < 0 || f.StartSeconds > faults[latest].StartSeconds) {
+			followsFault := f.StartSeconds < at && at <= f.EndSeconds+reconnectGrace.Seconds()
+			isLatest := latest < 0 || f.StartSeconds > faults[latest].StartSeconds
+			if closesConnections && followsFault && isLatest {
 				latest = i
 			}
 		}

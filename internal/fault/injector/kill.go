@@ -152,7 +152,9 @@ func (k *kills) awaitClosed(ctx context.Context, gate *fault.Gate, held, disconn
 	if !single {
 		timeout = statementTimeout
 	}
-	closed := held == 0 || eventually(ctx, timeout, func() bool { return gate.Discarded() >= held }) || gate.Discarded() > 0 || !single
+
+	discardedAll := held == 0 || eventually(ctx, timeout, func() bool { return gate.Discarded() >= held })
+	closed := discardedAll || gate.Discarded() > 0 || !single
 	if r.Observed().Lacks(result.SeeEachDelivery) {
 		return closed
 	}

@@ -85,7 +85,8 @@ func (w *blockWatch) hasHit() bool { return w.refused.Load() > 0 || w.withoutCon
 // fanout or headers exchange, matches every key.
 func mayRoute(bindings []topology.Binding, e *wiretap.Event) bool {
 	return slices.ContainsFunc(bindings, func(b topology.Binding) bool {
-		return b.Exchange == e.Exchange && (b.Key == e.RoutingKey || b.Exchange != "" && (b.Key == "" || strings.ContainsAny(b.Key, "*#")))
+		matchesEveryKey := b.Exchange != "" && (b.Key == "" || strings.ContainsAny(b.Key, "*#"))
+		return b.Exchange == e.Exchange && (b.Key == e.RoutingKey || matchesEveryKey)
 	})
 }
 

@@ -70,7 +70,12 @@ var (
 const minBase64 = 8
 
 func isNotBase64(r rune) bool {
-	return (r < 'a' || r > 'z') && (r < 'A' || r > 'Z') && (r < '0' || r > '9') && r != '+' && r != '/' && r != '-' && r != '_'
+	isLower := 'a' <= r && r <= 'z'
+	isUpper := 'A' <= r && r <= 'Z'
+	isDigit := '0' <= r && r <= '9'
+	isStandardSymbol := r == '+' || r == '/'
+	isURLSymbol := r == '-' || r == '_'
+	return !isLower && !isUpper && !isDigit && !isStandardSymbol && !isURLSymbol
 }
 
 func unescape(escape string) string {

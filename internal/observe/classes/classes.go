@@ -86,7 +86,8 @@ func (s *Set) Arrived(e event.Arrival) { s.of(e.Seq).offered.Add(1) }
 
 // Settled records the confirm latency.
 func (s *Set) Settled(e event.Settled) {
-	if e.Seq >= 0 && !e.Warmup && !e.Replay && e.Outcome == broker.Confirmed {
+	isMeasured := e.Seq >= 0 && !e.Warmup && !e.Replay
+	if isMeasured && e.Outcome == broker.Confirmed {
 		s.of(e.Seq).Confirm.Record(e.At - e.Sent)
 	}
 }

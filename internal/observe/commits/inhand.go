@@ -53,7 +53,10 @@ func (o *Observer) wasOnlyInHand(seq int64) bool {
 // service gave back, since a job may have made the commit.
 func (o *Observer) markInHand(truth *account.Truth) {
 	for p := range o.log.Named() {
-		if !p.Partial && o.wasOnlyInHand(p.Seq) && !truth.Found(p.Seq) && !truth.WasDropped(p.Seq) {
+		if p.Partial || !o.wasOnlyInHand(p.Seq) {
+			continue
+		}
+		if !truth.Found(p.Seq) && !truth.WasDropped(p.Seq) {
 			truth.Effects(p.Seq, 1, 0)
 		}
 	}

@@ -87,7 +87,8 @@ func (t *totals) since(before *totals, span time.Duration) validate.Pressure {
 func (s schedStats) since(before schedStats) *validate.ThreadWait {
 	total := s.waited - before.waited
 	runs := s.runs - before.runs
-	if !s.known || !before.known || total < 0 || runs <= 0 {
+	areKnown := s.known && before.known
+	if !areKnown || total < 0 || runs <= 0 {
 		return nil
 	}
 	return &validate.ThreadWait{Total: total, Mean: total / time.Duration(runs)}
@@ -152,7 +153,9 @@ func treeTicks(roots []int) uint64 {
 // unknown.
 func (t *totals) othersSince(before *totals) *float64 {
 	machineTicks := t.machine.total - before.machine.total
-	if !t.machine.known || !before.machine.known || machineTicks == 0 || t.runTicks == 0 || before.runTicks == 0 {
+	isMachineKnown := t.machine.known && before.machine.known && machineTicks != 0
+	isRunKnown := t.runTicks != 0 && before.runTicks != 0
+	if !isMachineKnown || !isRunKnown {
 		return nil
 	}
 	busy := float64(t.machine.busy - before.machine.busy)

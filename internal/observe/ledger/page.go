@@ -185,7 +185,8 @@ func (p *page) summary(now, goneBefore time.Duration, late lateness) (s pageSumm
 	}
 	delayExpired := now >= p.cached.nextReadyAt
 	countsGoneMessage := p.cached.readySince < goneBefore
-	if p.dirty || delayExpired || countsGoneMessage || late != p.late {
+	hasChanged := p.dirty || late != p.late
+	if hasChanged || delayExpired || countsGoneMessage {
 		p.late = late
 		p.cached = p.summarise(now, goneBefore)
 		p.dirty = false

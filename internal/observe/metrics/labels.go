@@ -74,7 +74,10 @@ func uniqueName(name string, taken prometheus.Labels) string {
 }
 
 func labelRune(r rune) rune {
-	if r == '_' || r >= '0' && r <= '9' || r >= 'a' && r <= 'z' || r >= 'A' && r <= 'Z' {
+	isLower := 'a' <= r && r <= 'z'
+	isUpper := 'A' <= r && r <= 'Z'
+	isDigit := '0' <= r && r <= '9'
+	if isLower || isUpper || isDigit {
 		return r
 	}
 	return '_'

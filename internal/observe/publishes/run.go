@@ -73,6 +73,6 @@ func (r *Recorder) add(all followups.Events, p *publish) followups.Events {
 // mayBeLost reports whether a failing broker may not have taken the last publish of an event.
 func (r *Recorder) mayBeLost(p *publish) bool {
 	closedAt, isClosed := r.closedAt[p.connection]
-	wasInFlight := p.confirming || closedAt.Sub(p.at) < closingWindow
-	return r.cfg.BrokerFails && !p.isTaken && isClosed && wasInFlight
+	wasInFlight := isClosed && (p.confirming || closedAt.Sub(p.at) < closingWindow)
+	return r.cfg.BrokerFails && !p.isTaken && wasInFlight
 }

@@ -91,7 +91,8 @@ func (e *Endpoint) readHeaders(list string) error {
 		name, value, _ := strings.Cut(text, "=")
 		name = strings.TrimSpace(name)
 		value, err := url.PathUnescape(strings.TrimSpace(value))
-		if err != nil || value == "" || !isToken(name) || strings.ContainsFunc(value, isControl) {
+		isValidValue := err == nil && value != "" && !strings.ContainsFunc(value, isControl)
+		if !isToken(name) || !isValidValue {
 			return fmt.Errorf("header %d: %w", i+1, errHeaders)
 		}
 		e.headers.Set(name, value)

@@ -51,7 +51,8 @@ func (l *Log) InHand(order int64, at time.Time) (seqs []int64) {
 	defer l.mu.Unlock()
 	for _, h := range l.holds[order] {
 		isStillHeld := h.until.IsZero() || !h.until.Before(at)
-		if l.onWire && !h.from.After(at) && isStillHeld && !slices.Contains(seqs, h.seq) {
+		wasHeld := !h.from.After(at) && isStillHeld
+		if l.onWire && wasHeld && !slices.Contains(seqs, h.seq) {
 			seqs = append(seqs, h.seq)
 		}
 	}

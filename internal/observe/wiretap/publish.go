@@ -49,12 +49,18 @@ func (c *channel) returned(e *Event) {
 	for i := range unconfirmed {
 		p := &unconfirmed[i].value
 		canReturn := !unconfirmed[i].removed && p.mandatory && !p.returned
-		if canReturn && p.seq == e.Seq && p.origin == e.Origin && p.exchange == e.Exchange && p.routingKey == e.RoutingKey {
+		if canReturn && p.matches(e) {
 			p.returned = true
 			break
 		}
 	}
 	c.emit(e)
+}
+
+// matches reports whether an event has the message and the route of p.
+func (p *publish) matches(e *Event) bool {
+	isSameMessage := p.seq == e.Seq && p.origin == e.Origin
+	return isSameMessage && p.exchange == e.Exchange && p.routingKey == e.RoutingKey
 }
 
 // confirm handles the broker's ack or nack.

@@ -91,7 +91,12 @@ func (a apt) fileFromPackage(ctx context.Context, name, path string) ([]byte, er
 func pickMirror(indexes string) string {
 	for line := range strings.Lines(indexes) {
 		fields := strings.SplitN(strings.TrimSpace(line), "|", 4)
-		if len(fields) < 4 || fields[0] != "Debian" || fields[2] != "main" || strings.Contains(fields[1], "-") {
+		if len(fields) < 4 {
+			continue
+		}
+
+		isMainArchive := fields[0] == "Debian" && fields[2] == "main" && !strings.Contains(fields[1], "-")
+		if !isMainArchive {
 			continue
 		}
 		if uri := fields[3]; strings.HasPrefix(uri, "http") || strings.HasPrefix(uri, "mirror+") {

@@ -58,7 +58,8 @@ func (g *graph) rejected(queue, key string) route {
 // queue itself. It returns nil if the message never reaches a work queue. visited guards against cycles.
 func (g *graph) delaysFrom(queue, key string, visited map[string]bool) (delays []string) {
 	q := g.queues[queue]
-	if q == nil || !q.DeadLetters || !g.mayDelay(queue) || visited[queue] {
+	isDelayQueue := q != nil && q.DeadLetters && g.mayDelay(queue)
+	if !isDelayQueue || visited[queue] {
 		return nil
 	}
 	visited[queue] = true

@@ -62,7 +62,9 @@ func readOptions(args []string, at int) (names []string, end int) {
 			}
 			takesValue = len(rest) == 1
 		}
-		if takesValue && !hasValue && at < len(args) && !strings.HasPrefix(args[at], "--") {
+
+		awaitsValue := takesValue && !hasValue
+		if awaitsValue && at < len(args) && !strings.HasPrefix(args[at], "--") {
 			at++
 		}
 	}

@@ -155,7 +155,9 @@ func CheckTemplates(p *profile.Profile, report func(path, message string)) {
 			report(key, "all processes read the same file, so it cannot have {{instance}}; put that into service.env or service.command")
 		}
 	}
-	if !valid || !p.Service.Configured() || p.ServiceAlreadyRunning() || p.Service.StandardPorts {
+
+	startsService := p.Service.Configured() && !p.ServiceAlreadyRunning()
+	if !valid || !startsService || p.Service.StandardPorts {
 		return
 	}
 	for _, target := range []struct {

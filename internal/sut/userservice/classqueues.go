@@ -14,7 +14,10 @@ import (
 // to the plan. The service was ready once service.queue had a consumer, but another process may consume the others.
 func (svc *service) awaitClassQueues(ctx context.Context) {
 	namespace, canExport := svc.Namespace.(declaredNamespace)
-	if !canExport || !svc.Profile.RoutesByClass() || svc.Plan.InUse || svc.Plan.Transient {
+	if !canExport || !svc.Profile.RoutesByClass() {
+		return
+	}
+	if svc.Plan.InUse || svc.Plan.Transient {
 		return
 	}
 

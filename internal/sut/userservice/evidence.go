@@ -151,7 +151,8 @@ func (ev *evidence) addDeliveryCounter() {
 // addDatabaseStats adds the part that exports the statistics of the run's own database. They are only
 // metrics, so the run goes on without them.
 func (ev *evidence) addDatabaseStats() {
-	if ev.service.db == nil || ev.Plan.InUse || ev.Unobserved || !sut.UsesDatabase(ev.Profile) {
+	hasOwnDatabase := ev.service.db != nil && !ev.Plan.InUse
+	if !hasOwnDatabase || ev.Unobserved || !sut.UsesDatabase(ev.Profile) {
 		return
 	}
 	stats, err := ev.wiring.Monitor.NewDatabaseStats(ev.service.db.DB)

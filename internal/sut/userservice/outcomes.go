@@ -28,7 +28,8 @@ type outcomeCounter struct {
 // newOutcomeCounter returns nil if the run has no use for the counts: drills judge their messages themselves,
 // and the queues of a running service are not read.
 func (ev *evidence) newOutcomeCounter() *outcomeCounter {
-	if ev.Unobserved || ev.Plan.InUse || ev.WritePairing != nil || ev.EventPairing != nil {
+	isDrill := ev.WritePairing != nil || ev.EventPairing != nil
+	if ev.Unobserved || ev.Plan.InUse || isDrill {
 		return nil
 	}
 	writes := &ev.Profile.Service.Writes
@@ -43,9 +44,13 @@ func (c *outcomeCounter) committed(tx *attribution.Transaction) {
 
 // await gives the jobs and relays of a gate's service time to reach the last messages, up to drain.timeout.
 func (c *outcomeCounter) await(ctx context.Context, facts *lifecycle.Facts) {
-	if c == nil || !c.evidence.Env.IsGatePair || !facts.Drained || facts.Interrupted {
+	if c == nil || !c.evidence.Env.IsGatePair {
 		return
 	}
+	if !facts.Drained || facts.Interrupted {
+		return
+	}
+
 	ctx, cancel := context.WithTimeout(ctx, c.evidence.Profile.Drain.Timeout)
 	defer cancel()
 	isAcked := func(_ int64, m *followups.Message) bool { return !m.Acked.IsZero() }

@@ -21,11 +21,16 @@ func (dr *drain) timer(ctx context.Context) (admin.Progress, error) {
 		return admin.Progress{Timer: "service.pending_timeout", Hold: timeout, Hidden: dr.service.producer.InOutbox()}, nil
 	}
 	p, err := dr.brokerTimer(ctx)
-	if err == nil && !p.Paused && dr.service.db != nil && !dr.Plan.InUse && dr.service.db.Stalled(ctx) {
+	if err != nil || p.Paused {
+		return p, err
+	}
+
+	hasOwnDatabase := dr.service.db != nil && !dr.Plan.InUse
+	if hasOwnDatabase && dr.service.db.Stalled(ctx) {
 		p.Timer = "a stall of PostgreSQL"
 		p.Paused = true
 	}
-	return p, err
+	return p, nil
 }
 
 // brokerTimer returns the broker's timer. On RabbitMQ that is the TTL of a retry queue. It matters only

@@ -76,7 +76,8 @@ func (r *reporter) flush(rep report) error {
 	defer r.mu.Unlock()
 	rep.Events, _ = r.Take(r.scratch)
 	r.scratch = rep.Events
-	if len(rep.Events) == 0 && rep.Status == nil && !rep.AtKillPoint && !rep.ClockSet {
+	hasSignal := rep.AtKillPoint || rep.ClockSet
+	if len(rep.Events) == 0 && rep.Status == nil && !hasSignal {
 		return nil
 	}
 	return r.encoder.Encode(rep)

@@ -15,7 +15,8 @@ func children(pid int) (all []int) {
 	table, _ := unix.SysctlKinfoProcSlice("kern.proc.all") // every user may read it
 	for i := range table {
 		p, parent, group := int(table[i].Proc.P_pid), int(table[i].Eproc.Ppid), int(table[i].Eproc.Pgid)
-		if parent == pid || parent == 1 && group == pid && p != pid {
+		isOrphanInGroup := parent == 1 && group == pid && p != pid
+		if parent == pid || isOrphanInGroup {
 			all = append(all, p)
 		}
 	}

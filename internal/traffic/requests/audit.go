@@ -54,7 +54,8 @@ func (t *Tracker) Reconcile(facts *lifecycle.Facts, truth *account.Truth, sawAll
 	end := t.wiring.Clock.Offset(t.readAt)
 	e.Unread, e.SawAll, e.Waited, e.Silent = !t.audited, sawAll, t.readAt.Sub(t.startedAt), end-t.lastPublishAt
 	e.UnnamedRoutes = slices.Collect(maps.Keys(t.unnamed))
-	e.Cut = facts.Drain == nil || facts.Interrupted || !facts.Drained && t.wiring.Clock.Now()-t.progressAt < result.StallTime
+	wasStillDraining := !facts.Drained && t.wiring.Clock.Now()-t.progressAt < result.StallTime
+	e.Cut = facts.Drain == nil || facts.Interrupted || wasStillDraining
 	t.judgement = orders.Judge(e, truth)
 	for seq, r := range t.all {
 		t.reconcileLedger(t.at(seq), seq)

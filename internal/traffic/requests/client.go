@@ -141,7 +141,8 @@ func (c *client) send(request *http.Request, used *credentials) response {
 
 // asksForLogin reports whether a status may mean that the credentials do not hold.
 func asksForLogin(status int, class orders.Class) bool {
-	return status == http.StatusUnauthorized || class == orders.Rejected && (status == http.StatusForbidden || status == statusPageExpired)
+	mayBeExpiredSession := status == http.StatusForbidden || status == statusPageExpired
+	return status == http.StatusUnauthorized || (class == orders.Rejected && mayBeExpiredSession)
 }
 
 func (c *client) classOf(status int) orders.Class {

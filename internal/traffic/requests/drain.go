@@ -61,7 +61,9 @@ func (t *Tracker) countAwaited(isBusy bool) (n int) {
 		if wait == orders.UntilDeadline && r.Pending {
 			t.inOutbox++
 		}
-		if wait != orders.Done && isBusy || wait == orders.UntilDeadline && (!r.Pending || !isOverdue) {
+		awaitsBusyService := wait != orders.Done && isBusy
+		awaitsDeadline := wait == orders.UntilDeadline && (!r.Pending || !isOverdue)
+		if awaitsBusyService || awaitsDeadline {
 			n++
 		}
 	}
@@ -83,7 +85,9 @@ func (t *Tracker) InHand() (n int) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	for i := range t.requests {
-		if r := &t.requests[i]; (r.Class == orders.InFlight || r.Class == orders.Accepted || len(r.Commits) > 0) && !r.isAtBroker() {
+		r := &t.requests[i]
+		mayBeTaken := r.Class == orders.InFlight || r.Class == orders.Accepted || len(r.Commits) > 0
+		if mayBeTaken && !r.isAtBroker() {
 			n++
 		}
 	}

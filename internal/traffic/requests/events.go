@@ -120,6 +120,10 @@ func (t *Tracker) isProducers(r *request, route *orders.Route, p *wiretap.Event)
 	case c.consumes:
 		return false
 	default: // a second event, or a relay that has lost its connection before it marked the row
-		return route.ToQueue && (!hasBody && !hasID || t.reconnects && r.eventOf(route, &p.Origin) >= 0)
+		if !route.ToQueue {
+			return false
+		}
+		isSecondEvent := !hasBody && !hasID
+		return isSecondEvent || (t.reconnects && r.eventOf(route, &p.Origin) >= 0)
 	}
 }

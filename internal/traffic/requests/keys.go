@@ -43,7 +43,9 @@ func (t *Tracker) replay(e wiretap.Event, seq int64) {
 
 // learnKey records the key of a request. The caller holds mu.
 func (t *Tracker) learnKey(key string, seq int64) {
-	if owner, ok := t.known[key]; ok && owner != envelope.NoSeq || t.keyAt == nil || key == "" {
+	owner, isKnown := t.known[key]
+	hasOwner := isKnown && owner != envelope.NoSeq
+	if hasOwner || t.keyAt == nil || key == "" {
 		return
 	}
 	if r := t.at(seq); r != nil {
@@ -94,7 +96,12 @@ func (t *Tracker) hasEvent(key string) bool {
 			return e.Kind == kind && (kind == wiretap.Delivered || t.routeOf(Route{e.Exchange, e.RoutingKey}).ToQueue)
 		})
 	}
-	return has(wiretap.Published) && (t.stored[key] || has(wiretap.Delivered) || !t.audited && has(wiretap.Confirmed))
+	if !has(wiretap.Published) {
+		return false
+	}
+
+	wasSeenInQueue := t.stored[key] || has(wiretap.Delivered)
+	return wasSeenInQueue || (!t.audited && has(wiretap.Confirmed))
 }
 
 // keysInterval is the pause between two queries for the keys. As in package completion, a slow query is followed

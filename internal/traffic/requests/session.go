@@ -123,7 +123,12 @@ func (c *client) credentials(ctx context.Context) (*credentials, *response) {
 func (s *session) isLoginPage(target, request *url.URL) bool {
 	page := func(u *url.URL) string { return strings.Trim(u.Path, "/") }
 	login, err := url.Parse(s.login.URL)
-	return err == nil && page(target) == page(login) && page(login) != "" && page(login) != page(request)
+	if err != nil {
+		return false
+	}
+
+	mayFollowSuccess := page(login) == "" || page(login) == page(request)
+	return page(target) == page(login) && !mayFollowSuccess
 }
 
 // maxMasked is the number of changed cookies in responses to the load that become secrets. Each secret
@@ -133,7 +138,11 @@ const maxMasked = 1000
 // keepCookies stores the cookies of a response to the load in the credentials of its request.
 func (c *client) keepCookies(used *credentials, request *http.Request, r *http.Response) {
 	set := cookiesOf(r.Header, request.URL)
-	if len(set) > 0 && used.host == request.URL.Hostname() && used.store(set) && c.session.masked.Add(int64(len(set))) <= maxMasked {
+	if len(set) == 0 || used.host != request.URL.Hostname() {
+		return
+	}
+
+	if used.store(set) && c.session.masked.Add(int64(len(set))) <= maxMasked {
 		c.mask(set)
 	}
 }

@@ -68,10 +68,14 @@ func (s *sink) send(a publish.Arrival) {
 		s.wiring.Latencies.ScheduleLag.Record(sent - a.Scheduled)
 	}
 	r := s.client.do(s.ctx, m)
-	if s.repeats.Load() && (r.class == orders.Unknown || r.class == orders.Accepted && s.cfg.Profile.Request.Idempotent) {
+	if s.repeats.Load() && s.isRepeatable(r.class) {
 		r = s.repeat(a.Seq, m, r)
 	}
 	s.responded(a, sent, r)
+}
+
+func (s *sink) isRepeatable(class orders.Class) bool {
+	return class == orders.Unknown || (class == orders.Accepted && s.cfg.Profile.Request.Idempotent)
 }
 
 // repeat sends a request again, as a client does that has got no response. A success stands, whatever follows it.

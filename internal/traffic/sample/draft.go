@@ -193,7 +193,10 @@ func describeKept(fields []field, replaced map[int]string) []string {
 	}
 	var pointers []string
 	for _, f := range fields {
-		if replaced[f.start] == "" && (f.mayIdentify() || f.quoted && uniqueName.MatchString(f.name())) {
+		if replaced[f.start] != "" {
+			continue
+		}
+		if f.mayIdentify() || (f.quoted && uniqueName.MatchString(f.name())) {
 			pointers = append(pointers, f.pointer())
 		}
 	}

@@ -42,7 +42,8 @@ func (f field) isWord() bool { return plainWord.MatchString(f.value) && (f.quote
 
 // isToken reports whether the value looks random, like a UUID or a hash.
 func (f field) isToken() bool {
-	return f.isUUID() || f.isWord() && len(f.value) >= 2*tokenLength && strings.Trim(strings.ToLower(f.value), digits+"abcdef") == ""
+	isLongHex := f.isWord() && len(f.value) >= 2*tokenLength && strings.Trim(strings.ToLower(f.value), digits+"abcdef") == ""
+	return f.isUUID() || isLongHex
 }
 
 // unique returns a template for values of the same form that differ between messages, and by which

@@ -122,7 +122,9 @@ func (p *Probe) overflows(f keptField) *place {
 	value := p.changed[f.id()]
 	isLong := strings.Contains(value, "{{run}}{{") || strings.Contains(value, "{{now_ms}}")
 	for _, at := range p.places[f.id()] {
-		if at.columnType == "integer" && isLong || at.columnType == "smallint" && (isLong || strings.HasPrefix(value, numberMark)) {
+		overflowsInteger := at.columnType == "integer" && isLong
+		overflowsSmallint := at.columnType == "smallint" && (isLong || strings.HasPrefix(value, numberMark))
+		if overflowsInteger || overflowsSmallint {
 			return &at
 		}
 	}
@@ -155,7 +157,9 @@ func (p *Probe) mayVary(f keptField) bool {
 	places := p.places[f.id()]
 	isTooSmall := slices.ContainsFunc(places, func(at place) bool { return at.columnType == "smallint" })
 	switch {
-	case isSecret || places == nil || p.parentOf(f) != "" || isTooSmall:
+	case isSecret || places == nil:
+		return false
+	case p.parentOf(f) != "" || isTooSmall:
 		return false
 	case f.isWord() && (f.isNamedLikeID() || p.isUnique(f)):
 		return true

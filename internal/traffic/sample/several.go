@@ -182,7 +182,8 @@ func (d *versionSample) replaceOwn(f field, value string) {
 func (s samples) newEntity(d *versionSample) (_ field, found bool) {
 	for _, f := range d.candidates {
 		_, isKnown := s[0].counterpart(f)
-		if d.values[f.start] == "" && !isKnown && f.quoted && strings.ContainsAny(f.value, digits) {
+		isTextWithDigits := f.quoted && strings.ContainsAny(f.value, digits)
+		if d.values[f.start] == "" && !isKnown && isTextWithDigits {
 			return f, true
 		}
 	}

@@ -50,8 +50,9 @@ func placesOf(f field, run *rows.Run) (places []place) {
 // parentOf returns the table with an earlier row that a value of a change refers to, or "".
 func parentOf(v rows.Value, c *rows.Change, run *rows.Run) string {
 	column := run.Tables[c.Table].Columns[v.Column]
+	isOldValue := c.Old != nil && (c.New == nil || !slices.Contains(c.Updated, v.Column))
 	switch {
-	case c.Old != nil && (c.New == nil || !slices.Contains(c.Updated, v.Column)) && !inserts(run, c.Table, v.Column, v.Text):
+	case isOldValue && !inserts(run, c.Table, v.Column, v.Text):
 		return c.Table
 	case column.Parent != "" && !inserts(run, column.Parent, column.ParentColumn, v.Text):
 		return column.Parent
@@ -109,7 +110,8 @@ func (f field) isNamedLike(column string, isSerial bool) bool {
 	name := strings.ToLower(notAlnum.ReplaceAllString(f.name(), ""))
 	column = strings.ToLower(notAlnum.ReplaceAllString(column, ""))
 	if isSerial {
-		return name == column || column == "id" && f.isNamedLikeID() && f.value != "1"
+		mayBeRowID := column == "id" && f.isNamedLikeID() && f.value != "1"
+		return name == column || mayBeRowID
 	}
 	return strings.Contains(column, name) || strings.Contains(name, column)
 }

@@ -12,8 +12,13 @@ import (
 // listed effects were compared.
 func (s *Suite) cannotPassForOverflow(d *ServiceDrill) bool {
 	steady := s.references.Steady
+	if steady == nil || !steady.Overflow {
+		return false
+	}
+
+	listsEffects := len(s.Profile.Service.Writes.Effects) > 0
 	isCompared := d.Name != trial.SteadyLoad && d.Name != trial.Reordering
-	return steady != nil && steady.Overflow && len(s.Profile.Service.Writes.Effects) > 0 && isCompared && !s.SeeksFailures
+	return listsEffects && isCompared && !s.SeeksFailures
 }
 
 // notRunForOverflow returns the result of a drill that cannotPassForOverflow. If steady-load is not reported itself,

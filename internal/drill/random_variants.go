@@ -16,7 +16,8 @@ func variantDraws(seed uint64) *draws { return &draws{rand.New(rand.NewPCG(seed,
 func (d *draws) drawQueues(s *randomSettings, broker string) {
 	isDrawn := d.IntN(3) == 0
 	count := 1 + d.IntN(4)
-	if !isDrawn || broker != profile.BrokerRabbitMQ || s.order == profile.OrderSharded || s.hasDeadLetterCycle() {
+	allowsQueues := broker == profile.BrokerRabbitMQ && s.order != profile.OrderSharded && !s.hasDeadLetterCycle()
+	if !isDrawn || !allowsQueues {
 		return
 	}
 	s.classes = "{name: urgent}, {name: bulk, share: 3}"
@@ -33,11 +34,12 @@ func (d *draws) drawCalls(s *randomSettings, faults []string) {
 	}
 	needsOwnCommit := s.ack == profile.AckBeforeCommit || strings.Contains(strings.Join(faults, " "), profile.PointBeforeCommit)
 	handlerHasEffect := s.effect != "kind: none" && !strings.Contains(s.effect, profile.ViaIntent)
+	allowsBatches := s.inboxStrategy != "batch" && !needsOwnCommit && !handlerHasEffect
 	switch {
 	case s.order == profile.OrderSharded:
 	case kind == 0 && s.inboxStrategy == "transaction":
 		service = append(service, "mean: 1ms, in_transaction: true")
-	case kind > 1 && s.inboxStrategy != "batch" && !needsOwnCommit && !handlerHasEffect:
+	case kind > 1 && allowsBatches:
 		if s.dies > 0 || s.attempts == manyAttempts { // with all, a permanent failure would be retried until the drain ends
 			onFailure = profile.FailEach
 		}

@@ -76,7 +76,8 @@ func (s *Suite) referencesFitAnyLength() bool {
 // endsWhenCaughtUp reports whether a drill's load may end early, once the service has caught up after the faults. A
 // load whose duration the user has changed with --set does not end early.
 func (s *Suite) endsWhenCaughtUp(d *ServiceDrill, p *profile.Profile) bool {
-	return len(p.Faults) > 0 && !d.UntilHealed && s.referencesFitAnyLength() && p.Load.Duration == d.plan(s).duration
+	mayEndEarly := len(p.Faults) > 0 && !d.UntilHealed && s.referencesFitAnyLength()
+	return mayEndEarly && p.Load.Duration == d.plan(s).duration
 }
 
 // shortestDrillMessages returns how many messages a drill of steadyDuration sends.

@@ -198,7 +198,8 @@ func loadDurationFor(n int, rate float64) time.Duration {
 // rateWithoutDrops returns a rate at which a run whose queue has dropped messages would have kept up. Otherwise it is 0.
 func rateWithoutDrops(m *result.Messages, t *writes.Tally) float64 {
 	const utilization = 0.8
-	if m == nil || t == nil || t.Duration() <= 0 || result.OrZero(m.Dropped)+result.OrZero(m.DroppedParked) == 0 {
+	hasDropped := m != nil && result.OrZero(m.Dropped)+result.OrZero(m.DroppedParked) != 0
+	if !hasDropped || t == nil || t.Duration() <= 0 {
 		return 0
 	}
 	return utilization * float64(len(t.Named)) / t.Duration().Seconds()

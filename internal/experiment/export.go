@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"spillway/internal/input/address"
 	"spillway/internal/observe/metrics/remotewrite"
 	"spillway/internal/result/exit"
 	"spillway/internal/run"
@@ -80,7 +81,7 @@ func ParseGrafanaURL(text string) (*url.URL, error) {
 		return nil, nil //nolint:nilnil // no link is printed
 	}
 	u, err := url.Parse(text)
-	if err != nil || u.Host == "" || u.User != nil || u.Scheme != "http" && u.Scheme != "https" {
+	if err != nil || !address.IsHTTP(u) || u.User != nil {
 		return nil, exit.InvalidUsagef("--grafana: want a URL without a login, such as http://127.0.0.1:3000")
 	}
 	root := &url.URL{Scheme: u.Scheme, Host: u.Host}

@@ -116,7 +116,8 @@ func (e *DropEvidence) wasReachable(d broker.Drop) bool {
 // wasNear reports whether the queue was at least half as long as a limit allows. One that drops stays at its limit.
 func (e *DropEvidence) wasNear(d broker.Drop) bool {
 	twice := 2 * e.PeakQueued
-	return e.wasReachable(d) && twice >= d.Messages && twice*e.Bytes >= d.Bytes && float64(twice) >= e.Rate*d.Age.Seconds()
+	isNearLimits := twice >= d.Messages && twice*e.Bytes >= d.Bytes && float64(twice) >= e.Rate*d.Age.Seconds()
+	return e.wasReachable(d) && isNearLimits
 }
 
 // DrillExpect returns the limits of a drill, whose expect.lost allows only what the queue has dropped by design.
@@ -130,7 +131,8 @@ func DrillExpect(e profile.Expect, a *account.Account) *profile.Expect {
 func (f *Findings) Drops(a *account.Account, allowed *profile.Expect, limitsRead bool, res *result.Result) {
 	d := &a.Drops
 	res.Signals.DropSetting = d.Setting
-	if !d.Unknown && limitsRead && a.NotAudited == 0 || d.Lost+d.Parked > 0 {
+	seesAllDrops := !d.Unknown && limitsRead && a.NotAudited == 0
+	if seesAllDrops || d.Lost+d.Parked > 0 {
 		res.Messages.Dropped = &d.Lost
 		res.Messages.DroppedParked = &d.Parked
 	}

@@ -29,7 +29,10 @@ func (f *Findings) LoggedErrors(all []LoggedError, p *profile.Profile, offered i
 			record = f.Warn
 		}
 		record(result.CodeLoggedError, "%s", logged.Quote)
-		if affectsMost && logged.Constraint && !noEffect && p.Unchecked() && len(p.Service.Writes.Effects) == 0 {
+
+		refusesMostWrites := affectsMost && logged.Constraint
+		anyCommitCounts := p.Unchecked() && len(p.Service.Writes.Effects) == 0
+		if refusesMostWrites && anyCommitCounts && !noEffect {
 			f.Warn(result.CodeConstraintViolations, "PostgreSQL refused %s writes for %s messages, so their commits may only record a failure",
 				result.CountText(logged.Count), result.CountText(offered)).
 				WithFix("vary the field in the message with {{seq}}, or add the row that it refers to; if the service expects the violations, set service.writes.effects")

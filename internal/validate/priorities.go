@@ -64,7 +64,8 @@ func priorityLevelsOf(res *result.Result, p *profile.Profile, limits *broker.Lim
 	version := res.Environment.Broker.Version
 	var major, minor int
 	_, err := fmt.Sscanf(version, "%d.%d", &major, &minor)
-	isQuorum := limits != nil || !p.Service.Configured() && p.Topology.QueueType == profile.QueueQuorum
+	isQuorum := limits != nil || (!p.Service.Configured() && p.Topology.QueueType == profile.QueueQuorum)
+	hasAllLevels := major > 4 || (major == 4 && minor >= 3)
 	switch {
 	case limits != nil && limits.ClassicMaxPriority != nil:
 		highest := *limits.ClassicMaxPriority
@@ -73,7 +74,7 @@ func priorityLevelsOf(res *result.Result, p *profile.Profile, limits *broker.Lim
 			why = "the classic work queue has no x-max-priority"
 		}
 		return priorityLevels{func(n int) int { return min(n, highest) }, why, fmt.Sprintf("declare it with x-max-priority %d", p.Load.HighestPriority())}
-	case err != nil || !isQuorum || major > 4 || major == 4 && minor >= 3:
+	case err != nil || !isQuorum || hasAllLevels:
 		return priorityLevels{levelOf: func(n int) int { return n }}
 	case major == 4:
 		return priorityLevels{

@@ -37,8 +37,12 @@ func Never(key string, runs []*result.Result) Idle {
 // Unseen returns why it is unknown whether a key that needs a trigger acted in the runs of a user's service. That may retry
 // within its process, where no run sees it.
 func Unseen(key string, runs []*result.Result) Idle {
+	if triggerOf(key) == nil || profile.IsClassSetting(key) {
+		return Idle{}
+	}
+
 	showsRetries := func(r *result.Result) bool { return r.Service == nil || r.Messages.RetriesScheduled > 0 }
-	if triggerOf(key) == nil || profile.IsClassSetting(key) || len(runs) == 0 || slices.ContainsFunc(runs, showsRetries) {
+	if len(runs) == 0 || slices.ContainsFunc(runs, showsRetries) {
 		return Idle{}
 	}
 	return Idle{"no retry was seen", "a fault postgres.stop, or failures of service.dependency"}

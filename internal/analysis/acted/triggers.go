@@ -40,7 +40,8 @@ func triggers() []trigger {
 			func(r *result.Result) bool {
 				p := profile.Recorded(r.Profile)
 				s := &p.Workers.Service
-				return s.Slots == 0 && s.Quota == 0 && !s.InTransaction && everyClass(p, func(c profile.Class) bool { return c.Service != nil })
+				setsOnlyTime := s.Slots == 0 && s.Quota == 0 && !s.InTransaction
+				return setsOnlyTime && everyClass(p, func(c profile.Class) bool { return c.Service != nil })
 			},
 		},
 		{

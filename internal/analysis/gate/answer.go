@@ -89,7 +89,8 @@ func (r *Report) Answer(dir string) *Answer {
 func (a *Answer) ShownMetrics() []MetricAnswer {
 	hasSmoothed := slices.ContainsFunc(a.Metrics, func(m MetricAnswer) bool { return m.Metric == result.StormPath })
 	return slices.DeleteFunc(slices.Clone(a.Metrics), func(m MetricAnswer) bool {
-		return hasSmoothed && m.Metric == result.UnsmoothedStormPath && m.Outcome == string(Info) && m.Reason == ""
+		isUnremarkable := m.Outcome == string(Info) && m.Reason == ""
+		return hasSmoothed && m.Metric == result.UnsmoothedStormPath && isUnremarkable
 	})
 }
 

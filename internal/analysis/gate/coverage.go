@@ -65,7 +65,10 @@ func withDrillCoverage(checks []Check, outcomes []DrillOutcome) []Check {
 	}
 	retried := slices.ContainsFunc(withOutcome(outcomes, trial.Pass), func(o DrillOutcome) bool { return o.Messages != nil && o.Messages.RetriesScheduled > 0 })
 	checks = slices.DeleteFunc(checks, func(c Check) bool {
-		return c.Status == Unknown && c.Row == nil && (made(c.Name) || c.isKey && retried)
+		if c.Status != Unknown || c.isMetric() {
+			return false
+		}
+		return made(c.Name) || (c.isKey && retried)
 	})
 	for _, passed := range withOutcome(outcomes, trial.Pass) {
 		for _, open := range passed.Checks.With(result.CheckUnknown) {

@@ -104,8 +104,10 @@ func (dc *drillCount) compareCounts(rounds *drillRounds) []Check {
 
 // isKnownIn reports whether a run was hit by its fault, and has the count.
 func (dc *drillCount) isKnownIn(o *DrillOutcome) bool {
-	return o.Messages != nil && dc.countIn(o) != nil && o.Status != trial.Skipped &&
-		o.Checks.Named(result.CheckFault).Status != result.CheckUnknown && o.Checks.Named(dc.check).Status != result.CheckUnknown
+	hasCount := o.Messages != nil && dc.countIn(o) != nil
+	wasHit := o.Status != trial.Skipped && o.Checks.Named(result.CheckFault).Status != result.CheckUnknown
+	wasChecked := o.Checks.Named(dc.check).Status != result.CheckUnknown
+	return hasCount && wasHit && wasChecked
 }
 
 // excessiveRuns returns the candidate's runs whose count is clearly above the counts of the given

@@ -15,7 +15,8 @@ func (s *Series) Advise(ctx context.Context, simulate advice.Simulator) {
 	search := s.Searches[0]
 	b, rate := search.Bottleneck()
 	i := slices.IndexFunc(search.Probes, func(p Probe) bool { return p.Bottleneck == b && p.result != nil })
-	if b == nil || i < 0 || !search.IsRate() || search.WhyNoRate() != "" {
+	hasBottleneckRun := b != nil && i >= 0
+	if !hasBottleneckRun || !search.IsRate() || search.WhyNoRate() != "" {
 		return
 	}
 

@@ -15,7 +15,10 @@ import (
 func (s *Search) withoutCutOffBacklog(r *result.Result, samples *result.Series, rate float64) *result.Result {
 	goal, isRate := s.Goal.(Rate)
 	isDrained := r.Drain != nil && r.Drain.Completed
-	if !isRate || isDrained || samples == nil || !unfinished.IsCounted(samples) {
+	if !isRate || isDrained {
+		return r
+	}
+	if samples == nil || !unfinished.IsCounted(samples) {
 		return r
 	}
 

@@ -80,7 +80,8 @@ func (rt Rate) warmupDuration() time.Duration {
 // more than 1.5 times the duration of that run. If so, later runs are longer and the caller must repeat the first.
 func (s *Search) lengthenForSlowHandlers(r *result.Result, samples *result.Series, rate float64) (handler time.Duration, longer bool) {
 	goal, ok := s.Goal.(Rate)
-	if !ok || len(s.Probes) > 0 || goal.firstRunHandlerTime > 0 || !r.Measured() {
+	isFirstRun := len(s.Probes) == 0 && goal.firstRunHandlerTime <= 0
+	if !ok || !isFirstRun || !r.Measured() {
 		return 0, false
 	}
 	firstDuration := goal.loadDuration(rate)
@@ -197,7 +198,9 @@ func (rt Rate) lengthNotes(rates []float64) (notes []string) {
 // 0 unless no rate held, and the backlog grew even at that minimum.
 func (s *Search) LongerRuns() time.Duration {
 	goal, ok := s.Goal.(Rate)
-	if low, high := s.Answer(); !ok || low > 0 || high > s.Min || !s.fellBehind(high) {
+	low, high := s.Answer()
+	mayHoldMinimum := low > 0 || high > s.Min
+	if !ok || mayHoldMinimum || !s.fellBehind(high) {
 		return 0
 	}
 	return goal.neededDuration(s.Min / (stepFactor * stepFactor))

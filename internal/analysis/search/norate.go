@@ -31,9 +31,14 @@ const minNoiseSeconds = 1
 func worstMiss(r *result.Result, p *profile.Profile, slos []profile.Threshold) (worst *miss) {
 	for i, o := range result.Evaluate(slos, r) {
 		slo := slos[i]
-		if o.OK || o.Observed == nil || !isUpperLimit(slo) || worst != nil && *o.Observed*worst.objective.Value <= worst.observed*slo.Value {
+		exceedsLimit := !o.OK && o.Observed != nil && isUpperLimit(slo)
+		if !exceedsLimit {
 			continue
 		}
+		if worst != nil && *o.Observed*worst.objective.Value <= worst.observed*slo.Value {
+			continue
+		}
+
 		// Noise may double a time, and add its stalls.
 		explicable := 2*slo.Value + max(minNoiseSeconds, 2*result.OrZero(r.Process.ProbeGapMaxSeconds))
 		isTime := strings.Contains(slo.Path, "_seconds")
@@ -56,7 +61,9 @@ func measuredCause(r *result.Result, p *profile.Profile, slo profile.Threshold) 
 		serviceKey = handlerOf(p, class).serviceKey
 	}
 	withServiceKey := strings.NewReplacer("workers.service", serviceKey).Replace
-	if stages == nil || result.OrZero(stages.Total) <= 0 || !isEndToEnd && path != "latency_seconds.sojourn.mean" {
+	hasStages := stages != nil && result.OrZero(stages.Total) > 0
+	spansStages := isEndToEnd || path == "latency_seconds.sojourn.mean"
+	if !hasStages || !spansStages {
 		return "Change " + withServiceKey(cmp.Or(keyOfMetric(path), "the system")) + ", or " + relax
 	}
 	longest := slices.MaxFunc(stages.List(), func(a, b result.Stage) int { return cmp.Compare(result.OrZero(a.Seconds), result.OrZero(b.Seconds)) })
@@ -238,7 +245,9 @@ func (s *Search) WhyNoRate() string {
 // missWithoutLoad returns the last miss at a rate if all its runs have one that neither a backlog nor noise explains.
 func (s *Search) missWithoutLoad(rate float64) (last *miss) {
 	for _, p := range s.probesAt(rate) {
-		if p.miss == nil || p.FellBehind || p.OwnLimit || (p.Noisy || p.CPUShortage != "") && p.noiseMayExplain() {
+		mayBeNoise := (p.Noisy || p.CPUShortage != "") && p.noiseMayExplain()
+		isOverloaded := p.FellBehind || p.OwnLimit
+		if p.miss == nil || isOverloaded || mayBeNoise {
 			return nil
 		}
 		last = p.miss
@@ -248,5 +257,6 @@ func (s *Search) missWithoutLoad(rate float64) (last *miss) {
 
 // noiseMayExplain reports whether a busy machine could cause a failure like this one.
 func (p Probe) noiseMayExplain() bool {
-	return p.ruledOut == "" && (p.FellBehind || p.miss == nil || !p.miss.beyondNoise)
+	isBeyondNoise := !p.FellBehind && p.miss != nil && p.miss.beyondNoise
+	return p.ruledOut == "" && !isBeyondNoise
 }

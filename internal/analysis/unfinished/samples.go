@@ -35,7 +35,8 @@ func (l *load) queueAgeMisleads(isAudited bool) bool {
 	}
 
 	hasRetries := slices.ContainsFunc(l.samples("retry_debt").values, func(n float64) bool { return n > 0 })
-	return !isAudited || hasRetries || p.Broker == profile.BrokerJetStream || p.Broker == profile.BrokerSQS
+	keepsRetriesInQueue := p.Broker == profile.BrokerJetStream || p.Broker == profile.BrokerSQS
+	return !isAudited || hasRetries || keepsRetriesInQueue
 }
 
 // atBroker returns the messages that wait for a handler, as far as the broker counts them: in the work queue or in a

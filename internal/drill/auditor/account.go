@@ -56,7 +56,10 @@ func (m *message) effectLogRows() int64 { return m.applied + m.refused + m.ignor
 
 // missingMessages returns the confirmed messages that were not found.
 func (ev evidence) missingMessages() []int64 {
-	return ev.messagesWhere(func(m *message) bool { return m.confirmed && m.effectLogRows() == 0 && !m.parked && !m.queued })
+	return ev.messagesWhere(func(m *message) bool {
+		isFound := m.effectLogRows() != 0 || m.parked || m.queued
+		return m.confirmed && !isFound
+	})
 }
 
 func (ev evidence) messagesWhere(match func(*message) bool) (ids []int64) {

@@ -41,11 +41,16 @@ func (t *serviceTrial) completeOutcome(o *drill.Result, secrets *secret.Set) {
 		o.Details = explainCommand(t.Result)
 		saved := profile.ShellWord(filepath.Join(o.Folder, result.FileProfile))
 		o.Reproduce = "spillway run " + saved + t.serverFlags
-		if t.Profile.SendsRequests() || t.Profile.ComparesEffects() || t.Profile.ComparesWrites() && t.Result.Commits() != nil { // a single run has no reference run
+		if t.needsReferenceRun() { // a single run has none
 			o.Reproduce = "spillway drill " + saved + " --only " + t.Drill.Name + t.serverFlags
 		}
 	}
 	o.Redact(secrets.Redact)
+}
+
+func (t *serviceTrial) needsReferenceRun() bool {
+	comparesCommits := t.Profile.ComparesWrites() && t.Result.Commits() != nil
+	return t.Profile.SendsRequests() || t.Profile.ComparesEffects() || comparesCommits
 }
 
 // explainCommand returns the command that shows a message with the run's worst problem; "" if no

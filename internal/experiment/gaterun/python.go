@@ -76,7 +76,9 @@ func (s *baseSide) usedOutsidePackages() bool {
 	}
 	ranPython := false
 	for _, file := range files {
-		if extension := filepath.Ext(file); extension != ".py" && extension != ".pyc" || recorded && !wasRead(file) {
+		extension := filepath.Ext(file)
+		isPython := extension == ".py" || extension == ".pyc"
+		if !isPython || (recorded && !wasRead(file)) {
 			continue
 		}
 		for site := range sites {

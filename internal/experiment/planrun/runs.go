@@ -46,10 +46,15 @@ func (pl *Planner) moveSetsToRequest(p *profile.Profile, sets []string) (others 
 	for _, set := range sets {
 		key, value, _ := strings.Cut(set, "=")
 		n, _ := profile.Count.Parse(value) // the profile's rules report what is no number
+		isRetrySetting := slices.Contains(userservice.RetryKeys, key)
+		simulatesRetries := req.Outage > 0 || req.HasTraffic()
+		isWhole := n == float64(int32(n))
+		exceedsRun := key == "service.count" && n > float64(userservice.MaxRunInstances())
+
 		switch {
-		case service && slices.Contains(userservice.RetryKeys, key) && (req.Outage > 0 || req.HasTraffic()):
+		case service && isRetrySetting && simulatesRetries:
 			req.StatedRetries = append(req.StatedRetries, set)
-		case service && key == "service.count" && n > float64(userservice.MaxRunInstances()) && n == float64(int32(n)):
+		case service && exceedsRun && isWhole:
 			req.Instances = int(n)
 		default:
 			others = append(others, set)
@@ -197,7 +202,8 @@ func newBase(first plan.Run, userSets []string) (*Base, error) {
 // is applied: a plan raises the prefetch to a given concurrency or ack batch.
 func impliedSets(saved *profile.Workers, set profile.Set) []string {
 	n, err := profile.Count.Parse(set.Value) // an error is reported by the profile's rules
-	if err == nil && (set.Path == "workers.concurrency" || set.Path == "workers.ack_batch") && n > float64(saved.Prefetch) {
+	isBoundByPrefetch := set.Path == "workers.concurrency" || set.Path == "workers.ack_batch"
+	if err == nil && isBoundByPrefetch && n > float64(saved.Prefetch) {
 		return []string{saved.PrefetchKey() + "=" + set.Value}
 	}
 	return nil

@@ -211,7 +211,10 @@ func (t *Truth) TookEffect(seq int64) bool {
 // Settled reports whether a message left the queues in a run that does not check effects. It is
 // valid after Log.Account.
 func (t *Truth) Settled(seq int64) bool {
-	return t.unchecked && t.marks.At(seq)&markConfirmed != 0 && !t.Found(seq) && !t.dropped.At(seq) && !t.undecided.At(seq)
+	if !t.unchecked || t.marks.At(seq)&markConfirmed == 0 {
+		return false
+	}
+	return !t.Found(seq) && !t.dropped.At(seq) && !t.undecided.At(seq)
 }
 
 // Parked reports whether a message is in the parking queue, or has expired from it.

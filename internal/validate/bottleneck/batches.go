@@ -61,13 +61,19 @@ func (r *run) batching() *batching {
 
 func (b *batching) isSmall() bool {
 	const nearlyFull = 0.95
-	return b != nil && (b.mean < saturated*b.size || b.limitText != "" && b.mean < nearlyFull*b.size)
+	if b == nil {
+		return false
+	}
+
+	isHeldBelowFull := b.limitText != "" && b.mean < nearlyFull*b.size
+	return b.mean < saturated*b.size || isHeldBelowFull
 }
 
 // batchesCanGrow reports whether busy handlers would take a higher rate in larger batches.
 func (r *run) batchesCanGrow() bool {
 	b := r.batching()
-	return r.result.Batches != nil && b.isSmall() && b.limitText == "" && !r.behind
+	hasRoom := b.isSmall() && b.limitText == ""
+	return r.result.Batches != nil && hasRoom && !r.behind
 }
 
 // batchesSentence gives the mean size of the batches, and what keeps them small. It is "" without batches.

@@ -253,7 +253,8 @@ func (r *run) meetsItsAim() bool {
 	thresholds := result.Evaluate(r.profile.ParsedThresholds(), r.result)
 	hasAim := r.profile.Workers.Service.Quota > 0 || r.profile.Load.TotalBacklog() > 0 || len(thresholds) > 0
 	hasMissed := slices.ContainsFunc(thresholds, func(t result.ThresholdOutcome) bool { return !t.OK && t.Observed != nil })
-	return hasAim && !hasMissed && !r.behind && r.result.ValidEverParked() == 0
+	hasPassed := !hasMissed && !r.behind && r.result.ValidEverParked() == 0
+	return hasAim && hasPassed
 }
 
 // unclearByFaults builds the result of a run whose measurements include faults. It gives no settings,

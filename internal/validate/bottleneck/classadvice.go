@@ -48,7 +48,8 @@ func (c *classRun) isHeldUpByOneAttemptOf(other *classRun) bool {
 	isMissed := func(t profile.Threshold) bool {
 		class, path := result.SplitClass(t.Path)
 		limitsTime := strings.HasPrefix(path, "latency_seconds.sojourn.") || strings.HasPrefix(path, "oldest_age_seconds.")
-		return class == c.name && limitsTime && strings.HasPrefix(t.Op, "<") && untilFreeHandler+c.working >= t.Value
+		isExceeded := strings.HasPrefix(t.Op, "<") && untilFreeHandler+c.working >= t.Value
+		return class == c.name && limitsTime && isExceeded
 	}
 	return untilFreeHandler >= dominant*c.wait() || slices.ContainsFunc(c.profile.ParsedThresholds(), isMissed)
 }

@@ -14,7 +14,8 @@ import (
 // FindForClasses sets the bottleneck of each item of topology.queues and of each message class: why its messages waited
 // for the consumers. Call it after Find.
 func FindForClasses(res *result.Result, p *profile.Profile) {
-	if len(res.Classes)+len(res.Queues) == 0 || res.Stages == nil || res.Utilization == nil || res.Rates.Offered == nil {
+	isMeasured := res.Stages != nil && res.Utilization != nil && res.Rates.Offered != nil
+	if len(res.Classes)+len(res.Queues) == 0 || !isMeasured {
 		return
 	}
 	measured := newRun(res, p)
@@ -101,7 +102,8 @@ func (c *classRun) splitTime() {
 	c.admission = orZero(s.Admission)
 	c.working = orZero(s.Handler) + orZero(s.Database)
 	m := &c.class.Messages
-	if age := c.class.OldestAge.Unsettled; age != nil && m.Delivered != nil && m.Confirmed != nil && *m.Delivered < *m.Confirmed {
+	hasUndelivered := m.Delivered != nil && m.Confirmed != nil && *m.Delivered < *m.Confirmed
+	if age := c.class.OldestAge.Unsettled; age != nil && hasUndelivered {
 		c.queued = max(c.queued, age.P50)
 	}
 	// Under a backlog, what exceeds the time of a service's fastest message is taken for a wait, as in run.splitTime.

@@ -40,7 +40,8 @@ func serviceSlowFailures(r *serviceRun) *finding {
 	held := r.failureTime()
 	share := r.failedShare()
 	databaseIsWorking := r.sessions.Active+r.sessions.AnyLock >= dominant
-	if !r.saturatesService() || share < significant || held < minTimeout || databaseIsWorking {
+	areFewOrQuick := share < significant || held < minTimeout
+	if !r.saturatesService() || areFewOrQuick || databaseIsWorking {
 		return nil
 	}
 	failuresPerSecond := r.finishedRate * share / (1 - share)

@@ -61,16 +61,23 @@ func (r *run) addRetries(f *finding) {
 
 // sleepingRetries applies if the handlers are full because they sleep through the retry delays.
 func sleepingRetries(r *workerRun) *finding {
-	if r.profile.Topology.Strategy == "sleep" && r.handlerOccupiedShare() >= saturated && orNaN(r.util.Retries) >= dominant && r.wait.retry >= r.work {
-		a := advice{text: "Fix the failures, or let messages wait for their retry in the broker."}
-		a.addSetting("topology.strategy", "ttl-tiers")
-		return &finding{
-			names: []string{result.BottleneckRetries}, advice: a, causedByProfile: true,
-			evidence: fmt.Sprintf("Handlers spend %s of their time in failed attempts and sleeping between attempts%s.",
-				percentText(*r.util.Retries), r.whileWaitingText()),
-		}
+	if r.profile.Topology.Strategy != "sleep" {
+		return nil
 	}
-	return nil
+
+	areHandlersFull := r.handlerOccupiedShare() >= saturated
+	retriesDominate := orNaN(r.util.Retries) >= dominant && r.wait.retry >= r.work
+	if !areHandlersFull || !retriesDominate {
+		return nil
+	}
+
+	a := advice{text: "Fix the failures, or let messages wait for their retry in the broker."}
+	a.addSetting("topology.strategy", "ttl-tiers")
+	return &finding{
+		names: []string{result.BottleneckRetries}, advice: a, causedByProfile: true,
+		evidence: fmt.Sprintf("Handlers spend %s of their time in failed attempts and sleeping between attempts%s.",
+			percentText(*r.util.Retries), r.whileWaitingText()),
+	}
 }
 
 // retryDelays applies if enough attempts fail that the retry delays are a large part of the total

@@ -11,7 +11,8 @@ func (r *run) whileWaiting() *run {
 	measured := r.util.WhileWaiting
 	loadVaries := len(r.profile.Load.Shape) > 0 || r.profile.Load.TotalBacklog() > 0
 	mayBeStall := !loadVaries && r.cpuShortage() != ""
-	if measured == nil || orZero(r.util.Handlers) == 0 || mayBeStall || len(r.distortingFaults(&finding{})) > 0 {
+	isMeasured := measured != nil && orZero(r.util.Handlers) != 0
+	if !isMeasured || mayBeStall || len(r.distortingFaults(&finding{})) > 0 {
 		return nil
 	}
 

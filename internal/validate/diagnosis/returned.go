@@ -11,7 +11,8 @@ func (w *Wire) Returned(ways Flag) iter.Seq[int64] {
 	return func(yield func(int64) bool) {
 		for seq, history := range w.Histories.All() {
 			settledCopy := history.Has(Acked | AutoAcked | Rejected) // the producer may have sent the message twice
-			if w.Complete && history.Has(ways) && !settledCopy && !yield(seq) {
+			wasReturned := w.Complete && history.Has(ways) && !settledCopy
+			if wasReturned && !yield(seq) {
 				return
 			}
 		}

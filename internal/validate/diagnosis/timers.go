@@ -35,12 +35,13 @@ func (h *Hosted) diagnoseTimers() []result.Finding {
 	timers := &h.Timers
 	f := result.Finding{Severity: result.Warning, Code: result.CodeConsumerTimeout}
 	texts, hasHoldTimer := holdTexts[h.Broker]
+	mayHaveExpired := timers.Hold > 0 && timers.Slowest >= timers.Hold
 	switch {
 	case h.Broker == profile.BrokerKafka && timers.PollIntervalExceeded:
 		f.What = "the service logged that it exceeded max.poll.interval.ms"
 		f.Why = "it then loses its partitions of " + h.Queue + ", cannot commit its batch, and gets it again"
 		f.Fix = "lower the batch size (max.poll.records, or the count that the service consumes at a time) until a batch takes less than max.poll.interval.ms, or raise that"
-	case hasHoldTimer && timers.Unexplained > 0 && timers.Hold > 0 && timers.Slowest >= timers.Hold:
+	case hasHoldTimer && timers.Unexplained > 0 && mayHaveExpired:
 		f.What = fmt.Sprintf("%s had %s without a fault or a logged error", h.Queue, redeliveriesText(timers.Unexplained))
 		f.Why = fmt.Sprintf("messages took up to %s, so %s of %s probably expired before they were %s",
 			formatDuration(timers.Slowest), texts.timer, formatDuration(timers.Hold), texts.settled)

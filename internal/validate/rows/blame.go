@@ -82,7 +82,8 @@ func countCommits(items []*item, column string) commitCounts {
 func (b *Blame) blameCommits(got, want commitCounts, countable bool) (found bool) {
 	b.Writes += got.total
 	b.ReferenceWrites += want.total
-	if !countable || got.hasBatches || want.hasBatches || got.equals(want) {
+	hasBatches := got.hasBatches || want.hasBatches
+	if !countable || hasBatches || got.equals(want) {
 		return false
 	}
 	b.addSurplus(got.byOwner, want.byOwner)

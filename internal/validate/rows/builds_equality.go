@@ -15,7 +15,9 @@ import (
 // recognises Unix times and random UUIDs by their values.
 func (t *table) buildEquality(f *field) equality {
 	eq := t.usualEquality(f)
-	if scale := t.epochScale(f); f.part == content && scale != 0 && !f.namesMessage && !maps.Equal(f.distinctTexts()) {
+	scale := t.epochScale(f)
+	isUnixTime := f.part == content && scale != 0 && !f.namesMessage
+	if isUnixTime && !maps.Equal(f.distinctTexts()) {
 		return equality{unitsPerSecond: scale}
 	}
 	eq.masksUUIDs = f.hasUUID()

@@ -155,7 +155,9 @@ func (r *Run) AddsAmounts(other *Run, table, column string) bool {
 		amounts[float32(ours.amount)] = true
 		foundOtherValue = foundOtherValue || ours.found != their.found
 	}
-	return column != "" && foundOtherValue && len(amounts) > 1 && !r.keepsPrevious(table, column)
+
+	addsVaryingAmounts := foundOtherValue && len(amounts) > 1
+	return column != "" && addsVaryingAmounts && !r.keepsPrevious(table, column)
 }
 
 // keepsPrevious reports whether each update of a column copies an old value of its row, as previous_balance = balance

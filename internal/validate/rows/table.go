@@ -260,7 +260,8 @@ func (c *Change) addsToSum(column string) bool {
 	_, wasSet := c.Old.columnText(column)
 	_, isSet := c.New.columnText(column)
 	amount := math.Abs(c.amountAdded(column))
-	return wasSet && isSet && amount > 0 && amount != 1
+	isUpdate := wasSet && isSet
+	return isUpdate && amount > 0 && amount != 1
 }
 
 // comparisonRank returns the place of a field in the order of comparison. If two fields each have

@@ -39,7 +39,8 @@ func (t *Trial) makeChecks() (all result.Checks) {
 // isReferenceRun reports whether the trial is the one whose writes the others are compared with.
 func (t *Trial) isReferenceRun() bool {
 	seesMessages := t.Result.Known("messages.applied") || t.equalCounters() != ""
-	return t.Name == SteadyLoad && t.Profile.ComparesWrites() && t.Result.Commits() != nil && seesMessages
+	comparesCommits := t.Profile.ComparesWrites() && t.Result.Commits() != nil
+	return t.Name == SteadyLoad && comparesCommits && seesMessages
 }
 
 // waiveInReferenceRun makes a check not applicable if it is unknown only because this run is the reference, which

@@ -11,7 +11,8 @@ import (
 // equalCounters returns the counters that equal those of a reference run, if they are all that shows a loss, or "".
 func (t *Trial) equalCounters() string {
 	c := t.Result.Commits()
-	if c == nil || c.Equal == nil || t.isProducer() || !t.Result.Observed.Lacks(result.SeeEffects) {
+	equalsReference := c != nil && c.Equal != nil
+	if !equalsReference || t.isProducer() || !t.Result.Observed.Lacks(result.SeeEffects) {
 		return ""
 	}
 	return result.Plain(strings.Join(c.Equal.Counters, ", "))

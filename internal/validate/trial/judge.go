@@ -55,7 +55,8 @@ func Judge(t Trial) Judgement {
 	j.Warnings = t.findingsWhere(func(f result.Finding) bool {
 		mattersToDrill := result.IsDiagnosis(f.Code) || slices.Contains(setupWarnings, f.Code)
 		isMoot := f.Code == result.CodeNoKnownID && t.equalCounters() != "" // the check of loss names the limit
-		return f.Severity == result.Warning && mattersToDrill && !isMoot && !slices.Contains(j.Failures, f)
+		isRelevantWarning := f.Severity == result.Warning && mattersToDrill && !isMoot
+		return isRelevantWarning && !slices.Contains(j.Failures, f)
 	})
 	return j
 }

@@ -195,7 +195,8 @@ func (c *comparison) compareTable(table string, got, want *rows.State, inEvents 
 // isEffect reports whether either side lists a loss, or its table, as an effect.
 func (c *comparison) isEffect(l *loss) bool {
 	lists := func(r *rows.Rules) bool {
-		return r.Lists(l.table, "") || r.Lists(l.table, l.Column) || l.IsWholeRow && r.HasEffectIn(l.table)
+		isEffectRow := l.IsWholeRow && r.HasEffectIn(l.table)
+		return r.Lists(l.table, "") || r.Lists(l.table, l.Column) || isEffectRow
 	}
 	return lists(&c.got.Rules) || lists(&c.want.Rules)
 }

@@ -22,7 +22,9 @@ func withJSONSwitch(root *cobra.Command, args []string) []string {
 		if arg == "--" {
 			break
 		}
-		if arg == "--json" && (i+1 == len(args) || args[i+1] != "-" && strings.HasPrefix(args[i+1], "-")) {
+		isLast := i+1 == len(args)
+		precedesFlag := !isLast && args[i+1] != "-" && strings.HasPrefix(args[i+1], "-")
+		if arg == "--json" && (isLast || precedesFlag) {
 			args[i] = "--json=-"
 		}
 	}

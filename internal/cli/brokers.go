@@ -96,7 +96,8 @@ func (a *app) loginByPrecedence(f *serverFlags) (username, password, credentials
 func (a *app) managementOf(f *serverFlags) []string {
 	envHosts := hostsOf(splitList(a.getenv(variablePrefix + "URI")))
 	isEnvHost := func(host string) bool { return slices.Contains(envHosts, host) }
-	if f.sourceVariable("management") != "" && f.onCommandLine("uri") && len(envHosts) > 0 && !slices.ContainsFunc(hostsOf(f.uris), isEnvHost) {
+	namesOtherHost := f.onCommandLine("uri") && len(envHosts) > 0 && !slices.ContainsFunc(hostsOf(f.uris), isEnvHost)
+	if f.sourceVariable("management") != "" && namesOtherHost {
 		return nil
 	}
 	return f.management
@@ -168,5 +169,6 @@ func (a *app) loginIgnored(f *serverFlags, username, password string) bool {
 	}
 	uriPassword, _ := inURI.Password()
 	envPassword := a.getenv("SPILLWAY_PASSWORD")
-	return password == "" && (f.sourceVariable("password-file") != "" || envPassword != "" && envPassword != uriPassword)
+	hasOtherPassword := envPassword != "" && envPassword != uriPassword
+	return password == "" && (f.sourceVariable("password-file") != "" || hasOtherPassword)
 }

@@ -29,8 +29,11 @@ func isProfileFile(arg string) bool {
 	if _, err := profiles.Drill(profiles.DrillsOf(arg)[0]); err == nil {
 		return false
 	}
+
 	info, err := os.Stat(arg)
-	return arg == loader.Stdin || err == nil && !info.IsDir() || strings.HasSuffix(arg, ".yaml") || strings.HasSuffix(arg, ".yml")
+	isFile := err == nil && !info.IsDir()
+	hasYAMLSuffix := strings.HasSuffix(arg, ".yaml") || strings.HasSuffix(arg, ".yml")
+	return arg == loader.Stdin || isFile || hasYAMLSuffix
 }
 
 // suiteRun runs the drills of a user's service.

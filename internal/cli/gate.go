@@ -277,13 +277,21 @@ func (f *gateFlags) suggestNext(cmd *cobra.Command, args []string, r *gate.Repor
 		return series.Next{}
 	case f.results == "" && r.TooBusy():
 		return suggestBusyMachine(cmd, args)
-	case f.results == "" && (r.Status == gate.Undecided || r.LacksPairs() && len(r.Comparison.A.Runs) > 0):
+	case f.results == "" && needsMorePairs(r):
 		return suggestMorePairs(cmd, args, f.pairs.out, len(r.Comparison.AllA)+extraPairs)
-	case r.Status == gate.Fail && f.baseline != "" && (f.results != "" || !gaterun.OnlyCommandsDiffer(r.Comparison.Settings)):
+	case r.Status == gate.Fail && f.mayAcceptAsBaseline(r):
 		return f.suggestAccept(secret.From(cmd.Context()), args)
 	default:
 		return suggestInspection(r.Comparison)
 	}
+}
+
+func needsMorePairs(r *gate.Report) bool {
+	return r.Status == gate.Undecided || (r.LacksPairs() && len(r.Comparison.A.Runs) > 0)
+}
+
+func (f *gateFlags) mayAcceptAsBaseline(r *gate.Report) bool {
+	return f.baseline != "" && (f.results != "" || !gaterun.OnlyCommandsDiffer(r.Comparison.Settings))
 }
 
 // suggestAccept returns the command that makes the candidate the baseline.

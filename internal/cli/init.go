@@ -139,10 +139,11 @@ func (f *initFlags) checkQueue(fw draft.Framework, queue string) error {
 // checkCombination rejects the flags from which no valid profile can be drafted.
 func (f *initFlags) checkCombination(fw draft.Framework) error {
 	rabbitConsumer := f.framework != "" || f.running
+	needsRabbitMQ := rabbitConsumer || f.request != "" || f.servers.onCommandLine("uri")
 	switch brokers := choicesOf("broker"); {
 	case !slices.Contains(brokers, f.broker):
 		return fmt.Errorf("--broker %q: want one of %s", f.broker, strings.Join(brokers, ", "))
-	case f.broker != profile.BrokerRabbitMQ && (rabbitConsumer || f.request != "" || f.servers.onCommandLine("uri")):
+	case f.broker != profile.BrokerRabbitMQ && needsRabbitMQ:
 		return fmt.Errorf("--framework, --request, --running and --uri need RabbitMQ; omit them for a consumer on %s", f.broker)
 	case f.request != "":
 		return f.checkRequest()

@@ -119,10 +119,15 @@ func (a *app) adaptToInstances(
 		return nil, exit.Usage(fmt.Errorf("the profile cannot run on several instances: %w", err))
 	}
 	addresses, err := a.addressesForBroker(*servers, p.Broker)
-	if err == nil && (len(addresses.uris) == 0 || p.NeedsDatabase() && addresses.postgres == "") {
-		err = exit.Usage(errLocalServers)
+	if err != nil {
+		return p, err
 	}
-	return p, err
+
+	lacksDatabase := p.NeedsDatabase() && addresses.postgres == ""
+	if len(addresses.uris) == 0 || lacksDatabase {
+		return p, exit.Usage(errLocalServers)
+	}
+	return p, nil
 }
 
 var errLocalServers = errors.New("a run on several instances needs --uri and --postgres; " +

@@ -18,7 +18,8 @@ import (
 func checkWritable(paths ...string) error {
 	for _, path := range paths {
 		info, err := os.Stat(path)
-		if path == "" || err == nil && !info.IsDir() && !info.Mode().IsRegular() { // opening a pipe twice would send EOF to its reader
+		isSpecialFile := err == nil && !info.IsDir() && !info.Mode().IsRegular()
+		if path == "" || isSpecialFile { // opening a pipe twice would send EOF to its reader
 			continue
 		}
 		missing := errors.Is(err, fs.ErrNotExist)

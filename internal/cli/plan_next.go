@@ -33,15 +33,20 @@ func (f *planFlags) commandLines(pl *planrun.Planner) (forPlan, forRun commandLi
 	if f.profile == "" {
 		return forPlan, forRun
 	}
+
 	if f.profile != loader.Stdin {
 		forRun.profile = f.profile
 	}
-	if f.rate == 0 && f.backlog == 0 && f.traffic == "" && f.section == nil {
+
+	// This plan has run a profile. The next one reads that run instead, so its flags must state what the profile did.
+	tookRateFromProfile := f.rate == 0 && !f.hasLoadBesidesRate()
+	if tookRateFromProfile {
 		forPlan = forPlan.withFlag("rate", plainNumber(pl.Request.Rate))
 	}
 	forPlan = forPlan.withoutSets(pl.MeasuredKeys()...)
 	if pl.HasOutageFault { // the plan's own run had no fault
-		forPlan = forPlan.withSets("faults=[" + builtin.FaultItem(&pl.Request, 0, min(time.Second, pl.Base.Profile.Load.Duration)) + "]")
+		outage := builtin.FaultItem(&pl.Request, 0, min(time.Second, pl.Base.Profile.Load.Duration))
+		forPlan = forPlan.withSets("faults=[" + outage + "]")
 	}
 	return forPlan, forRun
 }
@@ -52,45 +57,84 @@ func (f *planFlags) suggestNext(pl *planrun.Planner) []series.Next {
 		f.from = []string{pl.Dir}
 	}
 	forPlan, forRun := f.commandLines(pl)
-	switch verification := pl.Plan.Verification; {
-	case pl.VerificationRun != nil && pl.VerificationRun.InvalidOnlyByHost():
-		return []series.Next{{Why: acceptNoise, Command: planCommand(forPlan.withSets(compare.SetBusyMachine), f.from, true)}}
-	case pl.VerificationRun != nil && verification == nil:
-		return []series.Next{{Why: "Inspect the run", Command: shellCommand("report", pl.VerificationRun.Dir)}}
-	case verification != nil && verification.Met && f.backlog == 0 && !pl.Plan.HasOutageTable() && pl.Plan.Fleet == nil && f.peak == 0 && f.traffic == "":
-		forRun.profile = filepath.Join(pl.Dir, verification.Directory, result.FileProfile)
-		return []series.Next{{Why: "Find the highest rate that these settings sustain", Command: forRun.formatAs("search")}}
-	case verification != nil:
-		return []series.Next{{Why: "See where the time went in that run", Command: shellCommand("report", filepath.Join(pl.Dir, verification.Directory))}}
-	default:
+
+	// With --verify, a run has tried the plan's settings. There is no verification if that run could not be judged.
+	run := pl.VerificationRun
+	verification := pl.Plan.Verification
+	switch {
+	case run != nil && run.InvalidOnlyByHost():
+		return suggestOne(acceptNoise, planCommand(forPlan.withSets(compare.SetBusyMachine), f.from, true))
+	case run != nil && verification == nil:
+		return suggestOne("Inspect the run", shellCommand("report", run.Dir))
+	case verification == nil:
 		return f.suggestWithoutRun(pl, forPlan, forRun)
+	case verification.Met && f.plansSteadyRate(pl.Plan):
+		forRun.profile = filepath.Join(pl.Dir, verification.Directory, result.FileProfile)
+		return suggestOne("Find the highest rate that these settings sustain", forRun.formatAs("search"))
+	default:
+		return suggestOne("See where the time went in that run", shellCommand("report", filepath.Join(pl.Dir, verification.Directory)))
 	}
+}
+
+// plansSteadyRate reports whether a plan is for a constant rate and nothing else, which is what a search measures.
+func (f *planFlags) plansSteadyRate(p *plan.Plan) bool {
+	loadVaries := f.backlog != 0 || f.peak != 0 || f.traffic != ""
+	return !loadVaries && !p.HasOutageTable() && p.Fleet == nil
 }
 
 // suggestWithoutRun is suggestNext for a plan that no run has verified.
 func (f *planFlags) suggestWithoutRun(pl *planrun.Planner, forPlan, forRun commandLine) []series.Next {
-	switch isConfirmed := pl.Plan.Met && pl.Plan.RunOfSettings != ""; {
-	case pl.Plan.Offer != nil && loader.IsEditable(f.profile): // only a plan of the file can say how to save its settings
-		return []series.Next{{Why: "Plan with the offer", Command: captureWithExports(f.profile, f.servers.flags, pl.Base.Profile).withSets(pl.Plan.Offer.Sets...).formatAs("plan")}}
-	case pl.Plan.Offer != nil:
-		return []series.Next{{Why: "Plan with the offer", Command: planCommand(forPlan.withSets(pl.Plan.Offer.Sets...), f.from, f.verify)}}
-	case len(pl.Plan.MissingRunSets) > 0:
-		out := filepath.Join(pl.Dir, "run")
-		run := forRun.withoutFlags("slo").withoutSets(pl.UnmeasuredKeys()...).withoutSets(userservice.RetryKeys...)
-		run = run.withSets(pl.Plan.MissingRunSets...).withFlag("out", out)
-		return []series.Next{
-			{Why: "Measure what the runs do not show", Command: run.formatAs("run")},
-			{Why: "Plan again", Command: planCommand(forPlan, append(slices.Clone(f.from), out), f.verify)},
-		}
-	case pl.WhyNotRun() == "" && pl.Plan.Fleet != nil:
-		return []series.Next{{Why: "Run the scenario scaled down, and compare" + f.lengthText(pl), Command: planCommand(forPlan, f.from, true)}}
-	case pl.WhyNotRun() == "" && !isConfirmed:
-		return []series.Next{{Why: "Run these settings and compare" + f.lengthText(pl), Command: planCommand(forPlan, f.from, true)}}
-	case pl.Plan.HasOutageTable(), pl.Plan.Fleet != nil, pl.ExceedsRun(), isConfirmed, len(pl.Plan.Asked.Campaigns) > 0:
-		return []series.Next{{Why: "See every figure and reason", Command: shellCommand("report", pl.Dir)}}
-	default:
-		return []series.Next{{Why: "Measure what these settings sustain", Command: f.searchCommand(forRun, pl)}}
+	if pl.Plan.Offer != nil {
+		return suggestOne("Plan with the offer", f.offerCommand(pl, forPlan))
 	}
+	if len(pl.Plan.MissingRunSets) > 0 {
+		return f.suggestMissingRun(pl, forPlan, forRun)
+	}
+
+	canVerify := pl.WhyNotRun() == ""
+	isFleet := pl.Plan.Fleet != nil
+	isConfirmed := pl.Plan.Met && pl.Plan.RunOfSettings != "" // an earlier run had these settings
+	switch {
+	case canVerify && isFleet:
+		return suggestOne("Run the scenario scaled down, and compare"+f.lengthText(pl), planCommand(forPlan, f.from, true))
+	case canVerify && !isConfirmed:
+		return suggestOne("Run these settings and compare"+f.lengthText(pl), planCommand(forPlan, f.from, true))
+	case isConfirmed || isBeyondSearch(pl):
+		return suggestOne("See every figure and reason", shellCommand("report", pl.Dir))
+	default:
+		return suggestOne("Measure what these settings sustain", f.searchCommand(forRun, pl))
+	}
+}
+
+// isBeyondSearch reports whether a plan is about more than a search with its settings could measure.
+func isBeyondSearch(pl *planrun.Planner) bool {
+	hasScenario := pl.Plan.HasOutageTable() || pl.Plan.Fleet != nil || len(pl.Plan.Asked.Campaigns) > 0
+	return hasScenario || pl.ExceedsRun()
+}
+
+// offerCommand formats the same plan with the settings that it offers as an alternative.
+func (f *planFlags) offerCommand(pl *planrun.Planner, forPlan commandLine) string {
+	sets := pl.Plan.Offer.Sets
+	if loader.IsEditable(f.profile) { // only a plan of the file can say how to save its settings
+		return captureWithExports(f.profile, f.servers.flags, pl.Base.Profile).withSets(sets...).formatAs("plan")
+	}
+	return planCommand(forPlan.withSets(sets...), f.from, f.verify)
+}
+
+// suggestMissingRun returns a run that measures what the plan lacks, and the same plan with that run added.
+func (f *planFlags) suggestMissingRun(pl *planrun.Planner, forPlan, forRun commandLine) []series.Next {
+	out := filepath.Join(pl.Dir, "run")
+	run := forRun.withoutFlags("slo").withoutSets(pl.UnmeasuredKeys()...).withoutSets(userservice.RetryKeys...)
+	run = run.withSets(pl.Plan.MissingRunSets...).withFlag("out", out)
+
+	return []series.Next{
+		{Why: "Measure what the runs do not show", Command: run.formatAs("run")},
+		{Why: "Plan again", Command: planCommand(forPlan, append(slices.Clone(f.from), out), f.verify)},
+	}
+}
+
+func suggestOne(why, command string) []series.Next {
+	return []series.Next{{Why: why, Command: command}}
 }
 
 // lengthText says how long the verification takes, unless it is short.
@@ -116,9 +160,13 @@ func planCommand(forPlan commandLine, from []string, verify bool) string {
 func (f *planFlags) searchCommand(r commandLine, pl *planrun.Planner) string {
 	var secrets secret.Set
 	pl.Base.Profile.AddSecrets(&secrets)
-	r = r.withSets(maskFlags(&secrets, "set", slices.Concat(pl.Base.Sets, pl.Plan.Sets()))...).withSets("faults=[]", "load.backlog=0")
+	settings := maskFlags(&secrets, "set", slices.Concat(pl.Base.Sets, pl.Plan.Sets()))
+	r = r.withSets(settings...).withSets("faults=[]", "load.backlog=0")
+
 	if f.rate > 0 {
-		r = r.withSets("load.rate=" + strconv.FormatFloat(pl.Plan.Asked.RatePerSecond/float64(pl.Plan.Asked.Stacks*pl.Plan.Asked.Queues), 'f', -1, 64))
+		asked := pl.Plan.Asked
+		ratePerQueue := asked.RatePerSecond / float64(asked.Stacks*asked.Queues)
+		r = r.withSets("load.rate=" + strconv.FormatFloat(ratePerQueue, 'f', -1, 64))
 	}
 	if f.outage > 0 {
 		r = r.withFlag("for", "outage").withFlag("longest", f.outage.String())

@@ -72,7 +72,7 @@ func (f *planFlags) checkOutage() error {
 }
 
 func (f *planFlags) checkValues() error {
-	needsRate := f.backlog == 0 && f.traffic == "" && f.profile == "" && f.section == nil
+	needsRate := !f.hasLoadBesidesRate() && f.profile == ""
 	switch {
 	case !(f.rate > 0) && (needsRate || f.rate != 0):
 		return fmt.Errorf("%w: --rate %g: want messages per second above 0, or --backlog", exit.ErrUsage, f.rate)
@@ -85,6 +85,11 @@ func (f *planFlags) checkValues() error {
 		}
 	}
 	return nil
+}
+
+// hasLoadBesidesRate reports whether a backlog, a traffic file or the profile's section plan says what to plan for.
+func (f *planFlags) hasLoadBesidesRate() bool {
+	return f.backlog != 0 || f.traffic != "" || f.section != nil
 }
 
 // parseBytesFlag parses a size with an optional unit. It returns 0 for "".
@@ -101,7 +106,8 @@ func parseBytesFlag(flag, text string) (float64, error) {
 
 // takeArguments treats a single argument as a profile, unless there is --from, or it is a stored result.
 func (f *planFlags) takeArguments(args []string) {
-	if len(f.from) == 0 && len(args) == 1 && f.predict == "" && filepath.Base(args[0]) != result.FileResult {
+	isOnlySource := len(f.from) == 0 && len(args) == 1 && f.predict == ""
+	if isOnlySource && filepath.Base(args[0]) != result.FileResult {
 		if info, err := os.Stat(args[0]); err != nil || !info.IsDir() {
 			f.profile = args[0]
 			return

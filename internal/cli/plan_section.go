@@ -152,7 +152,8 @@ func (f *planFlags) withSection(c commandLine, pl *planrun.Planner) commandLine 
 // mentionSection appends to a usage error the keys that set flags, since the error names those flags.
 func (f *planFlags) mentionSection(err error) error {
 	e, hasCode := errors.AsType[*exit.Error](err)
-	if !hasCode || e.Err == nil || exit.Code(err) != result.ExitUsage || len(f.takenKeys) == 0 {
+	isUsageError := hasCode && e.Err != nil && exit.Code(err) == result.ExitUsage
+	if !isUsageError || len(f.takenKeys) == 0 {
 		return err
 	}
 	keys := strings.ReplaceAll(strings.Join(f.takenKeys, ", "), "-", "_")

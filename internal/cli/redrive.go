@@ -191,8 +191,9 @@ func (a *app) redriveOptions(f *redriveFlags, selected *[]parkedMessage) redrive
 const maxRoutingKey = 255
 
 func (f *redriveFlags) check(args []string) error {
+	namesQueues := f.from != "" && (f.to != "" || f.remove)
 	switch {
-	case len(args) == 0 && (f.from == "" || f.to == "" && !f.remove):
+	case len(args) == 0 && !namesQueues:
 		return exit.InvalidUsagef("name the parking queue: give a run directory, or --from and --to")
 	case f.from != "" && f.from == f.to:
 		return exit.InvalidUsagef("--from and --to are the same queue, %q", f.from)
@@ -308,7 +309,8 @@ func newestKeptRun(dir string) (string, error) {
 		found, _ := filepath.Glob(filepath.Join(dir, depth, result.FileResult)) // the pattern is valid
 		for _, path := range found {
 			r, err := stored.Read(path)
-			if err == nil && r.Run.Kept && r.Messages.Parked > 0 && (newest == nil || r.Run.StartedAt.After(newest.Run.StartedAt)) {
+			keepsParked := err == nil && r.Run.Kept && r.Messages.Parked > 0
+			if keepsParked && (newest == nil || r.Run.StartedAt.After(newest.Run.StartedAt)) {
 				newest = r
 			}
 		}

@@ -82,7 +82,10 @@ func (f *serverFlags) sourceVariable(flag string) string {
 
 // onCommandLine reports whether a flag is on the command line.
 func (f *serverFlags) onCommandLine(flag string) bool {
-	return f != nil && f.flags != nil && f.flags.Changed(flag) && f.sourceVariable(flag) == ""
+	if f == nil || f.flags == nil {
+		return false
+	}
+	return f.flags.Changed(flag) && f.sourceVariable(flag) == ""
 }
 
 // overriddenBySet reports whether a flag comes from the environment while a --set on the command line

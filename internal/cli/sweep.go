@@ -137,7 +137,8 @@ func (a *app) runSweep(cmd *cobra.Command, arg string, f *sweepFlags) error {
 
 // prepareSweep builds the series and validates everything before the first run.
 func (a *app) prepareSweep(cmd *cobra.Command, arg string, f *sweepFlags) (*sweep.Series, error) {
-	if f.repeat < 0 || f.sample < 0 || f.pairs < 1 || f.budget < 0 {
+	hasNegativeValue := f.repeat < 0 || f.sample < 0 || f.budget < 0
+	if hasNegativeValue || f.pairs < 1 {
 		return nil, exit.InvalidUsagef("--repeat %d, --sample %d, --pairs %d, --budget %v: want at least 1 pair and no negative value",
 			f.repeat, f.sample, f.pairs, f.budget)
 	}

@@ -11,7 +11,11 @@ func limitNotes(r *result.Result) (notes []Note) {
 	if b.Identified() {
 		notes = append(notes, Note{Label: "Bottleneck", Text: asSentence(b.Label()) + " " + b.Evidence})
 	}
-	if b != nil && b.Advice != "" && (b.Identified() || len(b.Set) > 0 || r.Advice != nil) {
+	if b == nil || b.Advice == "" {
+		return notes
+	}
+
+	if b.Identified() || len(b.Set) > 0 || r.Advice != nil {
 		notes = append(notes, Note{Label: "Advice", Text: b.Advice, Code: table.SetFlags(b.Set)})
 	}
 	return notes

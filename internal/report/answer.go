@@ -140,7 +140,9 @@ func (p *answerPage) addSections(sections ...section) {
 		if s.Table != nil && len(s.Table.Rows) == 0 {
 			s.Table = nil
 		}
-		if len(s.Plots) > 0 || s.Changes != nil || s.Table != nil || s.Hint != "" || s.Code != "" || len(s.List) > 0 {
+		hasFigures := len(s.Plots) > 0 || s.Changes != nil || s.Table != nil
+		hasDetails := s.Hint != "" || s.Code != "" || len(s.List) > 0
+		if hasFigures || hasDetails {
 			p.Sections = append(p.Sections, s)
 		}
 	}
@@ -222,7 +224,10 @@ func (l linker) runLinksCell(dirs ...string) cell {
 // or an answer page.
 func IsReplaceable(path string) bool {
 	page, err := textfile.ReadFile(path, maxAnswerBytes)
-	return errors.Is(err, fs.ErrNotExist) || err == nil && (len(page) == 0 || bytes.Contains(page, []byte(`<body class="answer">`)))
+	if err != nil {
+		return errors.Is(err, fs.ErrNotExist)
+	}
+	return len(page) == 0 || bytes.Contains(page, []byte(`<body class="answer">`))
 }
 
 // nextOf returns the suggested next command of an answer that has at most one, with the reason for

@@ -110,7 +110,8 @@ func limitOnAge(a *plan.Plan, class string) profile.Threshold {
 	for _, prefix := range []string{plan.OldestPath, "latency_seconds.sojourn.", plan.DrainPath} {
 		for _, o := range objectives {
 			owner, path := result.SplitClass(o.Path)
-			if owner == class && strings.HasPrefix(path, prefix) && strings.HasPrefix(o.Op, "<") && o.Value > 0 {
+			isUpperLimit := strings.HasPrefix(o.Op, "<") && o.Value > 0
+			if owner == class && strings.HasPrefix(path, prefix) && isUpperLimit {
 				return o.Threshold
 			}
 		}

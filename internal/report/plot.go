@@ -148,7 +148,10 @@ func (p *plot) layOut() (plotView, bool) {
 const maxPlotted = 1e15
 
 func (p *plot) isDrawable(pt point) bool {
-	return pt.y != nil && *pt.y < maxPlotted && (!p.y.log || *pt.y > 1/maxPlotted)
+	if pt.y == nil {
+		return false
+	}
+	return *pt.y < maxPlotted && (!p.y.log || *pt.y > 1/maxPlotted)
 }
 
 func (p *plot) lineView(l plotLine, x, y scale) lineView {

@@ -51,7 +51,8 @@ func Classes(r *result.Result, brief bool) [][]string {
 	for _, column := range classColumns {
 		isWorthShowing := func(name string) bool {
 			x, isKnown, _ := r.Lookup(result.ClassPath(name, column.path))
-			return isKnown && (!brief || column.isBrief && x != 0)
+			belongsInBrief := column.isBrief && x != 0
+			return isKnown && (!brief || belongsInBrief)
 		}
 		if !slices.ContainsFunc(names, isWorthShowing) {
 			continue

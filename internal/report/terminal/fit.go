@@ -110,7 +110,9 @@ func nextCut(fields []fitting) *fitting {
 	} {
 		var cut *fitting
 		for i := range fields {
-			if f := &fields[i]; f.mayShorten() && rule.applies(f) && (cut == nil || rule.compare(f, cut) >= 0) {
+			f := &fields[i]
+			isCandidate := f.mayShorten() && rule.applies(f)
+			if isCandidate && (cut == nil || rule.compare(f, cut) >= 0) {
 				cut = f
 			}
 		}
@@ -142,7 +144,9 @@ func lastGap(text string, gap *regexp.Regexp) int {
 }
 
 func (f *fitting) hasSeveralNotes() bool {
-	return len(f.notes) > 1 || f.notes == nil && lastGap(f.Text, sentenceEnd) >= 0 || f.brief != "" && f.Text != f.brief
+	hasSeveralSentences := f.notes == nil && lastGap(f.Text, sentenceEnd) >= 0
+	hasBrieferText := f.brief != "" && f.Text != f.brief
+	return len(f.notes) > 1 || hasSeveralSentences || hasBrieferText
 }
 
 // shorten leaves out the last row or the last note. A whole field goes at once.

@@ -114,20 +114,27 @@ func metricFields(r *gate.Report, columns int) []Field {
 // gateTable returns the judged metrics and the tails, worst first. It leaves out those that are 0
 // on both sides, and spillway's own cost unless that is judged or would have failed.
 func gateTable(r *gate.Report) [][]string {
-	checks := slices.DeleteFunc(gate.WorstFirst(r.Checks), func(c gate.Check) bool {
-		if c.Row == nil || c.Row.NoData != "" || c.Status == gate.Noisy || c.Status == gate.Unknown {
-			return true
-		}
-		isZero := (c.Status == gate.Pass || c.Status == gate.Info) && c.Row.A == 0 && c.Row.B == 0
-		isUnremarkable := c.Status == gate.Info && (!c.IsTailMetric || c.Superseded) && c.Reason == ""
-		return isZero || isUnremarkable
-	})
+	checks := slices.DeleteFunc(gate.WorstFirst(r.Checks), isOmittedFromGateTable)
 	rows := [][]string{{"metric", "baseline", "candidate", "worse by", "allowed", "outcome"}}
 	for _, c := range checks {
 		by, allowed := c.Margins()
 		rows = append(rows, append(table.MetricCells(c.Row.Summary())[:3], by, allowed, string(c.Status)))
 	}
 	return rows
+}
+
+func isOmittedFromGateTable(c gate.Check) bool {
+	hasData := c.Row != nil && c.Row.NoData == ""
+	isUnjudged := c.Status == gate.Noisy || c.Status == gate.Unknown
+	if !hasData || isUnjudged {
+		return true
+	}
+
+	isHarmless := c.Status == gate.Pass || c.Status == gate.Info
+	isZero := c.Row.A == 0 && c.Row.B == 0
+	isShownTail := c.IsTailMetric && !c.Superseded
+	isUnremarkable := c.Status == gate.Info && !isShownTail && c.Reason == ""
+	return (isHarmless && isZero) || isUnremarkable
 }
 
 // Gate writes the whole answer as text, without the next command.

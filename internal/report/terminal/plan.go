@@ -183,11 +183,12 @@ func settingsText(p *plan.Plan) string {
 	for _, s := range p.AllSettings() {
 		isGiven := s.Reason == plan.GivenReason
 		inTable := slices.Contains([]string{"workers.count", "service.count", "topology.tiers", "retry.attempts", "workers.breaker.enabled"}, s.Path)
+		onlyIfChanged := !isGiven && (s.Queue != "" || p.HasOutageTable())
 		switch {
 		case s.Path == "":
 			words = append(words, s.Value+";")
 		case p.HasOutageTable() && inTable:
-		case !isGiven && !p.Changes(s) && (s.Queue != "" || p.HasOutageTable()):
+		case onlyIfChanged && !p.Changes(s):
 		case s.Queue != "" && len(p.QueueNames()) > format.MaxQueuesNamed:
 			ofQueues++
 		default:
@@ -234,7 +235,9 @@ func figuresField(p *plan.Plan) Field {
 	var figures []string
 	for i, row := range table.Expected(p) {
 		isInBacklogField := p.HasVaryingTraffic() && (row[0] == "largest backlog" || row[0] == "drain time")
-		if i > 0 && !p.HasOutageTable() && !isInBacklogField && row[1] != "-" && row[1] != "0" {
+		isShownElsewhere := p.HasOutageTable() || isInBacklogField
+		hasValue := i > 0 && row[1] != "-" && row[1] != "0"
+		if hasValue && !isShownElsewhere {
 			figures = append(figures, row[0]+" "+row[1])
 		}
 	}

@@ -161,7 +161,8 @@ func warningFields(r *result.Result, a *result.Answer) []Field {
 	var texts []string
 	for _, f := range r.Findings {
 		isSetup := a.Setup != nil && f == *a.Setup
-		if f.Severity == result.Warning && !f.IsHostIssue() && !slices.Contains(covered, f.Code) && !isSetup {
+		isCovered := f.IsHostIssue() || slices.Contains(covered, f.Code) || isSetup
+		if f.Severity == result.Warning && !isCovered {
 			texts = append(texts, f.Message())
 		}
 	}

@@ -19,7 +19,12 @@ const (
 // keptUpText.
 func throughputText(r *result.Result, p *profile.Profile) string {
 	text := finishedText(r)
-	if text == result.NotMeasured || result.OrZero(r.Rates.Offered) == 0 || p.Load.Closed() || p.Load.TotalBacklog() > 0 && !r.FellBehind() {
+	if text == result.NotMeasured || result.OrZero(r.Rates.Offered) == 0 {
+		return text
+	}
+
+	drainsBacklog := p.Load.TotalBacklog() > 0 && !r.FellBehind()
+	if p.Load.Closed() || drainsBacklog {
 		return text
 	}
 	return text + "; " + keptUpText(r)

@@ -58,7 +58,7 @@ func searchFields(s *search.Search, columns int, tooBusy bool) []Field {
 	switch b, at := s.Bottleneck(); {
 	case s.WhyNoRate() != "":
 		rows = append(rows, Field{Label: "Limit", Text: s.WhyNoRate(), Lines: 3, Whole: true})
-	case b.Identified(), b != nil && (b.Label() == result.BottleneckUnclear || low == 0 && b.Name == result.BottleneckNone):
+	case b.Identified(), b != nil && explainsSearch(b, low):
 		limit := result.Joined(" ", fmt.Sprintf("%s, at %s.", b.NameAndQueue(), s.ValueText(at)), limitText(b))
 		advice := wholeField("Advice", 3, b.Advice)
 		advice.notes = nil // an overlong one loses its last sentences, and keeps the change
@@ -70,6 +70,12 @@ func searchFields(s *search.Search, columns int, tooBusy bool) []Field {
 			s.ValueText(*knee), s.ValueText(s.Values()[0]))})
 	}
 	return rows
+}
+
+// explainsSearch reports whether a bottleneck that names no resource is still worth showing. low is the highest value
+// that held, or 0.
+func explainsSearch(b *result.Bottleneck, low float64) bool {
+	return b.Label() == result.BottleneckUnclear || (low == 0 && b.Name == result.BottleneckNone)
 }
 
 // limitText returns the evidence for a bottleneck, but only if there is no advice, or if

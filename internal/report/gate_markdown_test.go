@@ -27,7 +27,7 @@ func drilled(t *testing.T, status gate.Status, change func(*gatetest.Service), c
 	t.Helper()
 	r := gatetest.Gated(t, 1, nil, change)
 	r.Base = "1a2b3c4, the merge base with origin/main"
-	r.Checks = slices.Concat(r.Checks, []gate.Check{{Name: "drill duplicate-delivery", Status: gate.Pass, Reason: "6 duplicates, none applied twice", Conclusive: true}}, checks)
+	r.Checks = slices.Concat(r.Checks, []gate.Check{{Name: "drill duplicate-delivery", Status: gate.Pass, Reason: "6 duplicates, none applied twice", Final: true}}, checks)
 	r.Status = status
 	return r
 }
@@ -38,8 +38,8 @@ func TestGateMarkdown_golden(t *testing.T) {
 	gatetest.Loses(lost[0])
 	for name, r := range map[string]*gate.Report{
 		"pass": drilled(t, gate.Pass, nil,
-			gate.Check{Name: "drill crash-before-ack", Status: gate.Known, Reason: "the baseline fails it too: 2 messages were lost", Conclusive: true},
-			gate.Check{Name: "tables", Status: gate.Info, Reason: "`bills` replaces `invoices`", Conclusive: true}),
+			gate.Check{Name: "drill crash-before-ack", Status: gate.Known, Reason: "the baseline fails it too: 2 messages were lost", Final: true},
+			gate.Check{Name: "tables", Status: gate.Info, Reason: "`bills` replaces `invoices`", Final: true}),
 		"n-plus-1": drilled(t, gate.Fail, gatetest.NPlusOne),
 		"drill": drilled(t, gate.Broken, nil,
 			gate.Check{Name: "drill crash-before-ack", Status: gate.Broken, Reason: "6 messages were acked and lost"},

@@ -140,7 +140,7 @@ func (c *Check) noteExcess(a *allowance) {
 	}
 	const standardErrors = 2
 	if lowestLikelyShare := c.outcome.shareBound(-standardErrors); lowestLikelyShare <= a.bound {
-		c.Conclusive = false
+		c.Final = false
 	}
 }
 

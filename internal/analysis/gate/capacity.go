@@ -28,7 +28,7 @@ const (
 // ErrNoBacklog is wrapped by Gate.Drain if the profile allows no backlog.
 var ErrNoBacklog = errors.New("no backlog is possible")
 
-// compareCapacity drains pairs until their checks are conclusive. It may always make capacityPairs, and beyond those
+// compareCapacity drains pairs until their checks are final. It may always make capacityPairs, and beyond those
 // as many as the gate's own limits leave.
 func (g Gate) compareCapacity(ctx context.Context, c *compare.Comparison) ([]Check, error) {
 	if len(g.Metrics) > 0 {
@@ -44,12 +44,12 @@ func (g Gate) compareCapacity(ctx context.Context, c *compare.Comparison) ([]Che
 	loop.CanStop = func(a, b compare.Side) bool {
 		nextEnd := time.Now().Add(time.Since(began) / time.Duration(len(a.Runs)))
 		isOutOfTime := len(a.Runs) >= capacityPairs && !g.deadline.IsZero() && nextEnd.After(g.deadline)
-		return isOutOfTime || allConclusive(pairedRuns{a.Runs, b.Runs}.backlogChecks())
+		return isOutOfTime || allFinal(pairedRuns{a.Runs, b.Runs}.backlogChecks())
 	}
 	a, b, err := loop.Go(ctx)
 	switch {
 	case errors.Is(err, ErrNoBacklog) && lastSide == compare.B: // the baseline ran first, and could have a backlog
-		check := Check{Name: checkCapacity, Reason: "unlike in the base, " + errors.Unwrap(err).Error(), Conclusive: true}
+		check := Check{Name: checkCapacity, Reason: "unlike in the base, " + errors.Unwrap(err).Error(), Final: true}
 		check.difference = &difference{harm: slowdown, evidence: suspected, label: checkCapacity, share: 1}
 		return []Check{check}, nil
 	case errors.Is(err, ErrNoBacklog):
@@ -58,7 +58,7 @@ func (g Gate) compareCapacity(ctx context.Context, c *compare.Comparison) ([]Che
 		return nil, fmt.Errorf("drain a backlog: %w", err)
 	}
 	checks := pairedRuns{a.Runs, b.Runs}.backlogChecks()
-	checks[0].Conclusive = checks[0].Conclusive || checks[0].difference == nil // the limits have ended the search for a quiet pair
+	checks[0].Final = checks[0].Final || checks[0].difference == nil // the limits have ended the search for a quiet pair
 	return checks, nil
 }
 
@@ -89,7 +89,7 @@ func (p pairedRuns) backlogChecks() []Check {
 	if len(broken) == 0 || slices.ContainsFunc(p.baseline, (*result.Result).BrokeGuarantee) {
 		return checks
 	}
-	breach := Check{Name: "under a backlog", difference: &difference{harm: brokenGuarantee, evidence: suspected}, Conclusive: len(p.candidate) >= capacityPairs}
+	breach := Check{Name: "under a backlog", difference: &difference{harm: brokenGuarantee, evidence: suspected}, Final: len(p.candidate) >= capacityPairs}
 	breach.Reason = broken[0].FirstError() + onlyInCandidate(len(broken), p.candidate)
 	if len(broken) >= capacityPairs {
 		breach.difference.evidence = proven
@@ -143,7 +143,7 @@ func (p pairedRuns) capacityCheck() Check {
 	mostShowLoss := 2*len(filter(pairs, drainedPair.showsLoss)) > len(pairs)
 	mayHideLoss := allNoisy && slices.Min(losses) >= maxCapacityLoss/2
 	d := &difference{harm: slowdown, label: checkCapacity, share: stats.Median(losses)}
-	check := Check{Name: checkCapacity, Status: Pass, Conclusive: !pairs[len(pairs)-1].isNoisy()}
+	check := Check{Name: checkCapacity, Status: Pass, Final: !pairs[len(pairs)-1].isNoisy()}
 	check.Reason = fmt.Sprintf("a backlog drains at %s msg/s, and in the base at %s", rangeText(pathDrainRate, now), rangeText(pathDrainRate, was))
 	switch {
 	case mostShowLoss && fastestLoss >= maxCapacityLoss && len(filter(pairs, drainedPair.provesLoss)) >= capacityPairs:
@@ -163,7 +163,7 @@ func (p pairedRuns) capacityCheck() Check {
 		return check
 	}
 	check.difference = d
-	check.Conclusive = d.evidence == proven
+	check.Final = d.evidence == proven
 	check.problem.Fix = "look for fewer handlers, a lower prefetch, a smaller pool or a new lock"
 	return check
 }

@@ -24,7 +24,7 @@ const (
 
 // checkMetric judges one metric, out of metricCount in the comparison. Its limit is the policy's minimum effect or
 // twice the noise, whichever is larger. The metric fails if its median regression is beyond the limit and
-// significant. A pass is conclusive once the upper confidence bound is within the limit.
+// significant. A pass is final once the upper confidence bound is within the limit.
 func (p Policy) checkMetric(row *compare.Row, metricCount int) Check {
 	c := Check{Name: row.Metric.Path, Row: row, Status: Pass}
 	if row.NoData != "" {
@@ -46,10 +46,10 @@ func (p Policy) checkMetric(row *compare.Row, metricCount int) Check {
 	switch {
 	case tooMuch && c.Significant:
 		c.Status = Fail
-		c.Conclusive = low > 0
+		c.Final = low > 0
 		c.Reason = c.regressionText()
 	case high < minEffect:
-		c.Conclusive = true // the change is within the limit regardless of noise
+		c.Final = true // the change is within the limit regardless of noise
 	case row.Noise > maxNoise:
 		c.Status = p.inconclusiveStatus(row.Metric, Noisy)
 		c.Reason = fmt.Sprintf("run-to-run noise is %s, above the %s of --max-noise", format.Magnitude(row.Noise), format.Magnitude(maxNoise))
@@ -60,7 +60,7 @@ func (p Policy) checkMetric(row *compare.Row, metricCount int) Check {
 		c.Status = p.inconclusiveStatus(row.Metric, Noisy)
 		c.Reason = "in the candidate, " + compare.BimodalText(*row.ModesB)
 	case high < c.Allowed:
-		c.Conclusive = true
+		c.Final = true
 	case isPaired && pairs < minMedianPairs:
 		c.Status = p.inconclusiveStatus(row.Metric, Unknown)
 		c.Reason = fmt.Sprintf("%d pairs cannot show whether it is worse by more than %s", pairs, c.FormatShare(c.Allowed))
@@ -74,7 +74,7 @@ func withoutData(row *compare.Row) Check {
 	// Times that end at different points, such as the ack and the commit, get one check for all from latencyEnds.
 	if row.NoData == compare.NoCommonEnd {
 		c.Status = Unknown
-		c.Conclusive = true
+		c.Final = true
 	}
 	return c
 }
@@ -187,13 +187,13 @@ func (r *Report) CanStop() bool {
 	if r.Status == Fail {
 		// Proving a changed value takes one pair more than proving a changed outcome. Wait for that pair, so that
 		// the answer suggests the trailers for both.
-		awaitsValue := slices.ContainsFunc(r.Checks, func(c Check) bool { return c.isValue() && !c.Conclusive })
-		return !awaitsValue && slices.ContainsFunc(r.Checks, func(c Check) bool { return c.Conclusive && c.Status == Fail })
+		awaitsValue := slices.ContainsFunc(r.Checks, func(c Check) bool { return c.isValue() && !c.Final })
+		return !awaitsValue && slices.ContainsFunc(r.Checks, func(c Check) bool { return c.Final && c.Status == Fail })
 	}
 	return !slices.ContainsFunc(r.Checks, r.mayYetFail)
 }
 
 func (r *Report) mayYetFail(c Check) bool {
 	wouldBeAccepted := len(r.trailers.acceptReasons) > 0 && c.isSlowdown()
-	return !c.Conclusive && !wouldBeAccepted
+	return !c.Final && !wouldBeAccepted
 }

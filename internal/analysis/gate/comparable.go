@@ -19,7 +19,7 @@ import (
 // checkComparability rejects a comparison that cannot isolate the effect of the change.
 func checkComparability(c *compare.Comparison) Check {
 	reject := func(format string, args ...any) Check {
-		return Check{Name: checkComparable, Status: Invalid, Reason: fmt.Sprintf(format, args...), Conclusive: true}
+		return Check{Name: checkComparable, Status: Invalid, Reason: fmt.Sprintf(format, args...), Final: true}
 	}
 	if isUnreached(c) {
 		return reject("%s: the broker has returned every one; %s", Unreached, AcceptBothRoutes)
@@ -40,7 +40,7 @@ func checkComparability(c *compare.Comparison) Check {
 	if len(c.Rows) == 0 {
 		return reject("no run of either side has any of the metrics")
 	}
-	return Check{Name: checkComparable, Status: Pass, Conclusive: true}
+	return Check{Name: checkComparable, Status: Pass, Final: true}
 }
 
 // Both sides get the messages that the key "message" of the base's profile describes. These are the problem and the

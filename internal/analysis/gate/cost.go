@@ -61,7 +61,7 @@ func (p Policy) checkCost(c *compare.Comparison, judged *cost) Check {
 	runs := pairsWith(c, judged.valueIn)
 	if len(runs.baseline) == 0 {
 		row := &compare.Row{Metric: m, NoData: judged.whyUnmeasured(c)}
-		return Check{Name: judged.path, Status: Unknown, Reason: row.NoData, Row: row, Conclusive: true}
+		return Check{Name: judged.path, Status: Unknown, Reason: row.NoData, Row: row, Final: true}
 	}
 	row := runs.compareBy(m, judged.valueIn)
 	share := max(judged.share, p.MinCountedEffect, minAllowedShare)
@@ -77,7 +77,7 @@ func (p Policy) checkCost(c *compare.Comparison, judged *cost) Check {
 	check.Status = judgeRepeatedIncrease(&row, limit, judged.minPairs)
 	check.Significant = check.Status == Fail
 	isDecided := check.Status != Unknown
-	check.Conclusive = isDecided || check.Worse <= share // more pairs are worthwhile only for a median beyond the limit
+	check.Final = isDecided || check.Worse <= share // more pairs are worthwhile only for a median beyond the limit
 	switch {
 	case check.Status == Fail:
 		check.Reason = fmt.Sprintf("%s, up from %s (limit +%s)",

@@ -59,7 +59,7 @@ func (p Policy) withCounts(c *compare.Comparison, checks []Check) []Check {
 		case check.Status != Fail && len(c.A.Runs) < minPairsToJudge: // so few pairs can show a failure, but no pass
 			check.Status = Unknown
 			check.Reason = tooFewPairs
-			check.Conclusive = false
+			check.Final = false
 		case hasLowLatency && check.Name != pathLowLatency: // the low percentile stands in for a time that is relaxed
 			p.allowForNoise(c, check)
 		}
@@ -80,7 +80,7 @@ func (p Policy) comparabilityFor(c *compare.Comparison, metrics []Check) Check {
 		return m.Status == Fail && resistsNoise
 	}
 	if p.judgesCosts && slices.ContainsFunc(metrics, hasRepeated) && whyIncomparable(c) == "" {
-		return Check{Name: checkComparable, Status: Pass, Conclusive: true}
+		return Check{Name: checkComparable, Status: Pass, Final: true}
 	}
 	return checkComparability(c)
 }
@@ -99,7 +99,7 @@ func (p Policy) checkLowLatency(c *compare.Comparison) []Check {
 	row := c.RowOf(metric, baseline, candidate)
 	const metricCount = 2 // the low percentile shares the risk of a false failure with the median
 	paired := p.checkMetric(&row, metricCount)
-	if paired.Conclusive || len(baseline) < earlyPairs {
+	if paired.Final || len(baseline) < earlyPairs {
 		return []Check{paired}
 	}
 	return p.checkBestRuns(c, paired)
@@ -119,12 +119,12 @@ func (p Policy) checkBestRuns(c *compare.Comparison, paired Check) []Check {
 	best.Ratio = stats.Interval{Low: math.Inf(-1), Mid: candidate[0] / baseline[0], High: math.Inf(1)}
 	limit := max(p.MinEffect, p.waitAllowance(&best))
 	check := Check{
-		Name:       pathLowLatency,
-		Status:     Pass,
-		Row:        &best,
-		Worse:      relativeRegression(&best),
-		Allowed:    limit,
-		Conclusive: true,
+		Name:    pathLowLatency,
+		Status:  Pass,
+		Row:     &best,
+		Worse:   relativeRegression(&best),
+		Allowed: limit,
+		Final:   true,
 	}
 	minSlowdown := candidate[0]/baseline[1] - 1
 	maxSlowdown := candidate[1]/baseline[0] - 1
@@ -172,7 +172,7 @@ func (p Policy) confirmFailure(c *compare.Comparison, check *Check) {
 		check.markNoisy(pairs)
 	case pairs < minBusyPairs:
 		check.Status = Undecided
-		check.Conclusive = false
+		check.Final = false
 		check.Reason += fmt.Sprintf(", but %d pairs are too few on a busy machine", pairs)
 	}
 }
@@ -184,7 +184,7 @@ func (p Policy) allowForNoise(c *compare.Comparison, check *Check) {
 	exceedsMaxNoise := !check.IsTailMetric && check.Row.Noise > p.MaxNoise
 	pairs := len(c.A.Runs)
 	switch {
-	case check.Status == Pass && check.Conclusive:
+	case check.Status == Pass && check.Final:
 		return
 	case busy && check.Status == Fail:
 		p.confirmFailure(c, check)
@@ -196,14 +196,14 @@ func (p Policy) allowForNoise(c *compare.Comparison, check *Check) {
 		check.markNoisy(pairs)
 		// Noise may have widened the limit beyond coarseEffect, and so large a slowdown deserves more pairs. The limit
 		// of a tail is wide anyway.
-		check.Conclusive = check.IsTailMetric || check.Worse <= coarseEffect
+		check.Final = check.IsTailMetric || check.Worse <= coarseEffect
 	}
 }
 
 func (c *Check) markNoisy(pairs int) {
 	c.Status = Noisy
 	c.Reason = fmt.Sprintf("too noisy in %d pairs", pairs)
-	c.Conclusive = true
+	c.Final = true
 }
 
 // bestRunsAgree reports whether the candidate's best run is within the policy's limit of the

@@ -40,7 +40,7 @@ func newDiagnoses(c *compare.Comparison) (checks []Check) {
 			check.newFinding = newDiagnosisName(c, f, runsWithIt)
 			if runsWithIt == len(c.AllB) && slices.Contains(unsafeDiagnoses, f.Code) && observedAlike(c) {
 				check.difference = provenDefect()
-				check.Conclusive = runsWithIt >= minPairsToJudge
+				check.Final = runsWithIt >= minPairsToJudge
 				check.problem = result.Problem{Fix: f.Remedy()}
 			}
 			checks = append(checks, check)
@@ -66,7 +66,7 @@ func checkChannels(c *compare.Comparison) []Check {
 	check.problem.Fix = fixChannelErrors
 	if failed >= roundsToProve { // as often as the failure of a drill must repeat
 		check.difference.evidence = proven
-		check.Conclusive = true
+		check.Final = true
 	}
 	return []Check{check}
 }
@@ -114,16 +114,16 @@ func (g Gate) checkServiceWorks(c *compare.Comparison) []Check {
 	case countRuns(runs, completedNothing) == len(runs):
 		example = runs[0]
 		check.difference = provenDefect()
-		check.Conclusive = true
+		check.Final = true
 		check.Reason = "the candidate completed no message"
 	case crashes > 0:
 		example = runs[slices.IndexFunc(runs, (*result.Result).Crashed)]
 		check.Reason = "the candidate crashed" + onlyInCandidate(crashes, runs)
 		if inMostRuns := 2*crashes > len(runs); inMostRuns {
 			check.difference = provenDefect()
-			check.Conclusive = crashes > 1
+			check.Final = crashes > 1
 		} else {
-			check.Status = Pass // but not conclusive, so the gate runs more pairs
+			check.Status = Pass // but not final, so the gate runs more pairs
 		}
 	default:
 		return nil
@@ -190,7 +190,7 @@ func notStarted(baseline *result.Result, cause string) *Report {
 				Name:        checkWorks,
 				Status:      Fail,
 				Reason:      "the candidate does not start: " + cause,
-				Conclusive:  true,
+				Final:       true,
 				standsAlone: true,
 				difference:  provenDefect(),
 			},

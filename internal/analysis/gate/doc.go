@@ -21,7 +21,7 @@
 //   - A trailer is a line of a commit message that accepts an intended change. AcceptTrailer accepts every slowdown.
 //     An allowance (AllowTrailer) accepts one difference up to a bound: "Spillway-Allow: parked by 10%; REASON".
 //   - A Check that finds the sides to differ has a difference, from which rule.go derives its status. A check is
-//     conclusive if more runs are unlikely to change that status. A defect is a failed difference that is not one of
+//     final if more runs are unlikely to change that status. A defect is a failed difference that is not one of
 //     a metric or a threshold.
 //   - A metric's Check.Worse is its regression, and Check.Allowed the limit for that. Both are fractions: of
 //     Check.scale for a cost or a tail, and otherwise such that twice the time or half the rate is worse by 1.

@@ -74,13 +74,13 @@ func (dc *drillCount) compareCounts(rounds *drillRounds) []Check {
 	}
 	roundCount := len(rounds.candidate)
 	roundsLeft := maxRounds - roundCount
-	c := Check{difference: &difference{harm: dc.harm}, Conclusive: true, problem: excessive[0].Problem, details: excessive[0].Details}
+	c := Check{difference: &difference{harm: dc.harm}, Final: true, problem: excessive[0].Problem, details: excessive[0].Details}
 	c.problem.Fix = cmp.Or(dc.fix, c.problem.Fix)
 	c.Reason = "the candidate " + dc.verb + " " + dc.countsText(excessive)
 	switch {
 	case rounds.awaitsBaseline():
 		c.difference.evidence = incomparable
-		c.Conclusive = false
+		c.Final = false
 		c.Reason += ", which was not compared with the baseline"
 	case len(knownBaseline) == 0 && roundCount >= maxInconclusiveRounds:
 		c.difference.evidence = incomparable
@@ -90,7 +90,7 @@ func (dc *drillCount) compareCounts(rounds *drillRounds) []Check {
 		c.Reason += fmt.Sprintf(", and the baseline %s (in %d of %d runs)", dc.rangeIn(knownBaseline), len(excessive), roundCount)
 	case roundsLeft > 0 && len(excessive)+roundsLeft >= roundsToProve: // further rounds can still prove it
 		c.difference.evidence = unrepeated
-		c.Conclusive = false
+		c.Final = false
 	case len(excessive) >= roundsToProve: // it has repeated, but the fault has missed most runs of the baseline
 		c.difference.evidence = suspected
 		c.Reason += fmt.Sprintf(", and the baseline %s, but only %d of its %d runs could be compared",

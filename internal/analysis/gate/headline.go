@@ -171,7 +171,7 @@ func (r *Report) passReason() (reason string, stated []string) {
 	if c := r.worstMetric((*Check).isToleratedRegression); c != nil {
 		return fmt.Sprintf("%s is worse by %s, within the %s allowed", c.Name, c.FormatShare(c.Worse), c.FormatShare(c.Allowed)), nil
 	}
-	leavesDoubt := func(c Check) bool { return !c.isMetric() && !c.Conclusive } // such as a crash in one run
+	leavesDoubt := func(c Check) bool { return !c.isMetric() && !c.Final } // such as a crash in one run
 	if i := slices.IndexFunc(r.Checks, leavesDoubt); i >= 0 {
 		reason = r.Checks[i].Text()
 		return reason, []string{reason}
@@ -243,7 +243,7 @@ func (r *Report) Certainty() string {
 		if r.judgesCosts {
 			return "based on " + sample + "; the limits are those that their noise allows"
 		}
-		if r.CanStop() && len(r.AcceptedFor) == 0 && allConclusive(r.Checks) {
+		if r.CanStop() && len(r.AcceptedFor) == 0 && allFinal(r.Checks) {
 			return fmt.Sprintf("high after %s; a regression beyond the limits has at most a %.0f %% chance of such a result", sample, 100*passRisk)
 		}
 		return fmt.Sprintf("based on the medians of %s; run-to-run noise is up to %s", sample, format.Magnitude(maxTimingNoise(r.Checks)))

@@ -36,7 +36,7 @@ func explainLatencyByStatement(c *compare.Comparison, checks []Check) {
 	if blocksCheck.Status == Unknown {
 		blocksCheck.Status = Info
 		blocksCheck.Reason = "the cause of the higher latency"
-		blocksCheck.Conclusive = true
+		blocksCheck.Final = true
 	}
 }
 

@@ -12,7 +12,7 @@ import (
 
 func (o *outcomeChange) asCheck() Check {
 	check := Check{Name: outcomePrefix + o.outcomeLabel(), difference: o.asDifference(), outcome: o, standsAlone: true}
-	check.Conclusive = !o.mayBeChance()
+	check.Final = !o.mayBeChance()
 	check.Reason, check.problem.Fix = o.describe()
 	return check
 }

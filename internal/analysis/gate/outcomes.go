@@ -83,11 +83,11 @@ func outcomeChecks(c *compare.Comparison) (checks []Check) {
 	if label := firstUncompared(c, all); label != "" {
 		return append(checks, notChecked(checkOutcomes, "only one side has counted "+label))
 	}
-	return append(checks, Check{Name: checkOutcomes, Status: Pass, Conclusive: true})
+	return append(checks, Check{Name: checkOutcomes, Status: Pass, Final: true})
 }
 
 func notChecked(name, why string) Check {
-	return Check{Name: name, Status: Unknown, Reason: why, Conclusive: true}
+	return Check{Name: name, Status: Unknown, Reason: why, Final: true}
 }
 
 // findChange classifies how an outcome has changed. Edits of the profile or the schema come first, since they would

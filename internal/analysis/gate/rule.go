@@ -65,7 +65,7 @@ func judged(t *trailers, checks ...Check) []Check {
 	for i := range checks {
 		if c := &checks[i]; c.difference != nil {
 			c.Status = statusOf(c.difference, t)
-			c.Conclusive = c.Conclusive || c.Status == Accepted || c.Status == Info
+			c.Final = c.Final || c.Status == Accepted || c.Status == Info
 		}
 	}
 	return checks

@@ -68,7 +68,7 @@ func scanCheck(was, now tableUses) Check {
 		perMessage = append(perMessage, u.scansPerMessage())
 		rowsPerScan = append(rowsPerScan, float64(u.SeqRows)/float64(u.SeqScans))
 	}
-	check := Check{Name: name, Status: Info, Conclusive: true}
+	check := Check{Name: name, Status: Info, Final: true}
 	check.Reason = fmt.Sprintf("%s per message, of %s rows each, and the table grows with the messages",
 		result.NumberText(stats.Median(perMessage)), roundedCountText(stats.Median(rowsPerScan)))
 	hasFewerIndexes := now[0].Indexes < was[0].Indexes

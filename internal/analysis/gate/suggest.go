@@ -132,7 +132,7 @@ func (c *Check) needsTrailer() bool {
 	case c.Status == Fail:
 		return true
 	case !c.isMetric():
-		return c.Status == Undecided && c.Conclusive // more pairs would leave it undecided
+		return c.Status == Undecided && c.Final // more pairs would leave it undecided
 	default:
 		return c.Status != Accepted && c.Status != Info && c.isAlwaysBeyondLimit()
 	}

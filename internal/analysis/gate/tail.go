@@ -140,7 +140,7 @@ func (p Policy) checkTail(c *compare.Comparison, t tailMetric) Check {
 	}
 	if c.LacksCommonEnd(t.path) { // for example, some runs time the ack, and others the commit
 		row := &compare.Row{Metric: metric, NoData: compare.NoCommonEnd}
-		return Check{Name: t.path, Status: Unknown, Reason: row.NoData, Row: row, IsTailMetric: true, Conclusive: true}
+		return Check{Name: t.path, Status: Unknown, Reason: row.NoData, Row: row, IsTailMetric: true, Final: true}
 	}
 	share := max(p.MinTailEffect, minAllowedShare)
 	offset := t.floor / share
@@ -160,18 +160,18 @@ func (p Policy) checkTail(c *compare.Comparison, t tailMetric) Check {
 	eitherTestShowsIt := low > 1 || shifted.P/2 < signTestRisk/tests
 	check.Significant = check.Worse > 0 && eitherTestShowsIt
 	if check.Worse <= check.Allowed {
-		check.Conclusive = high-1 < check.Allowed
+		check.Final = high-1 < check.Allowed
 		if t.path == pathRecovery && unrecoveredShare(c.B.Runs) > unrecoveredShare(c.A.Runs) {
 			// The time of a run that never recovered is only a lower bound, so it cannot show a pass.
 			check.Status = Undecided
-			check.Conclusive = false
+			check.Final = false
 		}
 		return check
 	}
 	values := fmt.Sprintf("%s, up from %s", result.ValueText(t.path, row.B), result.ValueText(t.path, row.A))
 	if check.Significant {
 		check.Status = Fail
-		check.Conclusive = true
+		check.Final = true
 		check.Reason = fmt.Sprintf("%s (limit +%s)", values, check.FormatShare(check.Allowed))
 	} else {
 		check.Status = Undecided
@@ -232,7 +232,7 @@ const (
 // checkWithMissingValues returns the check for a tail that some runs lack. It affects the verdict
 // only if every run of the baseline has the tail.
 func (t tailMetric) checkWithMissingValues(c *compare.Comparison, missingA, missingB int) Check {
-	check := Check{Name: t.path, Status: Unknown, IsTailMetric: true, Conclusive: true}
+	check := Check{Name: t.path, Status: Unknown, IsTailMetric: true, Final: true}
 	everywhere := missingA == len(c.A.Runs) && missingB == len(c.B.Runs)
 	switch {
 	case everywhere && t.path == pathRecovery && len(c.B.Runs[0].Faults) == 0:

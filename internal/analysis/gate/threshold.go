@@ -113,7 +113,7 @@ func unknownChecks(c *compare.Comparison, ignoresSome bool) (checks []Check) {
 	for _, name := range checkNames(c.B.Runs, result.CheckUnknown) {
 		unknown := withStatus(c.B.Runs, name, result.CheckUnknown)
 		known := len(withStatus(c.A.Runs, name, result.CheckPass, result.CheckFail))
-		check := Check{Name: name, Status: Unknown, Conclusive: true}
+		check := Check{Name: name, Status: Unknown, Final: true}
 		baselineAlwaysChecked := known == len(c.A.Runs)
 		majorityFlipped := 2*known > len(c.A.Runs) && 2*len(unknown) > len(c.B.Runs) // from checked to unknown
 		changeRemovedCheck := baselineAlwaysChecked || majorityFlipped
@@ -159,7 +159,7 @@ func (c thresholdCounts) summaryText(what string) string {
 func (c thresholdCounts) judgeThreshold(p float64) Check {
 	summary := c.summaryText("missed")
 	missedMoreOften := c.missedMoreOften()
-	check := Check{Name: c.name, Status: Pass, Conclusive: !missedMoreOften}
+	check := Check{Name: c.name, Status: Pass, Final: !missedMoreOften}
 	switch {
 	case c.candidate.endedEarly > 0:
 		check.Status = Invalid

@@ -40,7 +40,7 @@ func valueChecks(found *values.Findings) (checks []Check) {
 	for _, v := range found.Changed {
 		name := valuePrefix + v.Name
 		proof := valueProofs[v.Proof]
-		check := Check{Name: name, Reason: valueText(&v) + proof.caveat, Conclusive: v.Proof != values.Suspected, standsAlone: true}
+		check := Check{Name: name, Reason: valueText(&v) + proof.caveat, Final: v.Proof != values.Suspected, standsAlone: true}
 		check.difference = &difference{harm: behaviour, evidence: proof.evidence, label: name}
 		check.exampleRow = v.Example
 		check.problem.Fix = valueFix(&v)
@@ -49,7 +49,7 @@ func valueChecks(found *values.Findings) (checks []Check) {
 	if len(found.Added) > 0 {
 		checks = append(checks, Check{Name: checkNewValues, Reason: "new values: " + namesText(found.Added), difference: &difference{harm: harmless}, standsAlone: true})
 	}
-	coverage := Check{Name: checkValues, Status: Pass, Reason: "compared " + namesText(found.Compared), Conclusive: true}
+	coverage := Check{Name: checkValues, Status: Pass, Reason: "compared " + namesText(found.Compared), Final: true}
 	if len(found.Compared) == 0 {
 		coverage = notChecked(checkValues, "no pair had rows or events to compare")
 	}

@@ -63,7 +63,7 @@ func metastable(t *testing.T, a *app, sets ...string) *profile.Profile {
 func claim(a *app, dir string, variants ...*profile.Profile) (*profile.Profile, error) {
 	rn := &experiment.Runner{Files: a.files, Panel: a.newPanel(true)}
 	defer rn.Panel.Close()
-	return rn.Claim(dir, variants...)
+	return rn.Claim(dir, variants[0], variants[1:]...)
 }
 
 func TestSearch_resumesReleasedDirectory(t *testing.T) {

@@ -59,8 +59,9 @@ func runProbe(ctx context.Context, rn *experiment.Runner, job search.Job) (*resu
 		return err == nil && job.Search.FailsEarly(series, job.Value)
 	}
 	variants := job.Search.ProfileVariants(job.Value)
+	current, earlier := variants[0], variants[1:]
 	early := experiment.EarlyEnd{SkipDrain: failsEarly, Objective: job.Objective}
-	res, err := rn.RunOnce(ctx, job.Dir, probeSettings(job.Search, variants[0], job.Value), early, variants...)
+	res, err := rn.RunOnce(ctx, job.Dir, probeSettings(job.Search, current, job.Value), early, current, earlier...)
 	if err != nil {
 		return res, nil, err
 	}

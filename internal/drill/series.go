@@ -80,12 +80,12 @@ type Series struct {
 	Results  []Result
 	Coverage Coverage // covers the drills that passed or failed
 
-	mu         sync.Mutex // guards the series, its tasks and its suite; a lane releases it only for a run
-	changed    sync.Cond  // a task or a reference run has ended
-	started    int        // the number of tasks that have started, not counting repeats
-	persistent bool       // the servers outlive the command
-	overheads  series.Overheads
-	asked      []string // the tables and columns that a drill has asked about
+	mu          sync.Mutex // guards the series, its tasks and its suite; a lane releases it only for a run
+	changed     sync.Cond  // a task or a reference run has ended
+	started     int        // the number of tasks that have started, not counting repeats
+	persistent  bool       // the servers outlive the command
+	overheads   series.Overheads
+	askedWrites []string // the tables and columns that a drill has asked the user about; see question.go
 }
 
 // Run runs built-in drills. It stops at a drill whose servers cannot be started, since later drills

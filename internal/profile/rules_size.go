@@ -59,21 +59,23 @@ func (p *Profile) CheckBytesInFlight(bodyBytes int) error {
 
 // checkConfirmWindow applies CheckBytesInFlight to the largest built-in body.
 func checkConfirmWindow(v *validator) {
-	if err := v.CheckBytesInFlight(v.Load.largestBody()); err != nil && !v.Service.Configured() {
+	_, largest := v.Load.LargestBody()
+	if err := v.CheckBytesInFlight(largest); err != nil && !v.Service.Configured() {
 		v.report("load.confirm_window", "%v", err)
 	}
 }
 
-func (l *Load) largestBody() (bytes int) {
+// LargestBody returns the maximum body size in bytes, and the key that sets it.
+func (l *Load) LargestBody() (key string, bytes int) {
 	switch l.Sizes.Distribution {
 	case "fixed":
-		return l.Size
+		return "load.size", l.Size
 	case "list":
-		for _, item := range l.Sizes.List {
-			bytes = max(bytes, item.Bytes)
+		for _, size := range l.Sizes.List {
+			bytes = max(bytes, size.Bytes)
 		}
-		return bytes
+		return "load.sizes.list", bytes
 	default:
-		return l.Sizes.Max
+		return "load.sizes.max", l.Sizes.Max
 	}
 }

@@ -68,21 +68,6 @@ func sqsRejections(v *validator) []rejection {
 	}...)
 }
 
-// LargestBody returns the maximum body size in bytes, and the key that sets it.
-func (l *Load) LargestBody() (key string, bytes int) {
-	switch l.Sizes.Distribution {
-	case "fixed":
-		return "load.size", l.Size
-	case "list":
-		for _, size := range l.Sizes.List {
-			bytes = max(bytes, size.Bytes)
-		}
-		return "load.sizes.list", bytes
-	default:
-		return "load.sizes.max", l.Sizes.Max
-	}
-}
-
 // HasSQSDelays reports whether Amazon SQS supports the retry delays.
 func (t *Topology) HasSQSDelays() bool {
 	key, _ := t.checkSQSDelays()

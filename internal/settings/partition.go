@@ -5,6 +5,7 @@ import (
 	"math"
 	"strconv"
 
+	"spillway/internal/envelope"
 	"spillway/internal/profile"
 )
 
@@ -17,7 +18,7 @@ func Partition(l *profile.Load) func(seq int64, partitions int) int {
 		if orderOf != nil {
 			seq = orderOf(seq)
 		}
-		key = strconv.AppendInt(append(key[:0], "order-"...), seq, 10)
+		key = strconv.AppendInt(append(key[:0], envelope.OrderIDPrefix...), seq, 10)
 		return int(murmur2(key)&math.MaxInt32) % partitions
 	}
 }

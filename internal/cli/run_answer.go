@@ -49,7 +49,8 @@ func (a *app) remarkWriter(asJSON bool) io.Writer {
 // suggestSaving returns the command that saves the advice of a sound run, or "".
 func suggestSaving(cmd *cobra.Command, arg string, p *profile.Profile, res *result.Result) string {
 	bottleneck := res.BottleneckToMend()
-	if bottleneck == nil || res.Verdict == result.Invalid || res.BrokeGuarantee() || res.Interrupted() {
+	isSound := res.Verdict != result.Invalid && !res.BrokeGuarantee() && !res.Interrupted()
+	if bottleneck == nil || !isSound {
 		return ""
 	}
 	return captureCommandLine(arg, cmd.Flags(), p).formatAsSave(bottleneck.Set)

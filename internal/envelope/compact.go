@@ -43,7 +43,8 @@ func DecodeCompact(body []byte, h *Headers) (o Order, ok bool) {
 	sku, skuErr := strconv.ParseUint(string(body[1:1+compactDigits]), 16, 32)
 	count, countErr := strconv.ParseUint(string(body[1+compactDigits:1+2*compactDigits]), 16, 32)
 	pad := body[1+2*compactDigits : len(body)-1]
-	if skuErr != nil || countErr != nil || count == 0 || len(bytes.TrimLeft(pad, "x")) > 0 {
+	hasNumbers := skuErr == nil && countErr == nil
+	if !hasNumbers || count == 0 || len(bytes.TrimLeft(pad, "x")) > 0 {
 		return o, false
 	}
 

@@ -40,7 +40,8 @@ func (l *Load) Closed() bool { return l.Mode == LoadClosed }
 // initial backlog, follows a schedule, and meets no fault.
 func (p *Profile) HasConstantLoad() bool {
 	l := &p.Load
-	return !l.Closed() && l.TotalBacklog() == 0 && len(l.Shape) == 0 && len(p.Faults) == 0
+	isFlat := l.TotalBacklog() == 0 && len(l.Shape) == 0
+	return !l.Closed() && isFlat && len(p.Faults) == 0
 }
 
 // classPlaceholder matches {{class}}.
@@ -55,7 +56,12 @@ func (p *Profile) RoutesByClass() bool {
 
 // BacklogOnly reports whether nothing is offered after the backlog.
 func (l *Load) BacklogOnly() bool {
-	return l.TotalBacklog() > 0 && l.Rate == 0 && !l.Closed() && !l.ReplaysOnly()
+	return l.TotalBacklog() > 0 && l.offersNothing()
+}
+
+// offersNothing reports whether no message follows the backlog, if there is one.
+func (l *Load) offersNothing() bool {
+	return l.Rate == 0 && !l.Closed() && !l.ReplaysOnly()
 }
 
 // LoadClosed is the mode of loads without a schedule.

@@ -64,7 +64,9 @@ func (p *Profile) NeedsDatabase() bool {
 		atDatabase := func(f Fault) bool {
 			return strings.HasPrefix(f.Kind, databaseFaultPrefix) || f.Target == TargetDatabase
 		}
-		return s.UsesDatabase() || s.Done.SQL != "" || len(p.Setup.Scripts()) > 0 || p.Network.DatabaseDelay > 0 || slices.ContainsFunc(p.Faults, atDatabase)
+		runsSQL := s.Done.SQL != "" || len(p.Setup.Scripts()) > 0
+		disturbsDatabase := p.Network.DatabaseDelay > 0 || slices.ContainsFunc(p.Faults, atDatabase)
+		return s.UsesDatabase() || runsSQL || disturbsDatabase
 	}
 	return p.Inbox.Strategy != InboxNone
 }

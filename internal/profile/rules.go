@@ -105,7 +105,9 @@ type validator struct {
 // valid reports whether the key, its parents and its children are all free of decoding problems.
 func (v *validator) valid(path string) bool {
 	for invalid := range v.d.invalid {
-		if invalid == path || invalid == "" || strings.HasPrefix(invalid, path+".") || strings.HasPrefix(path, invalid+".") {
+		isParent := invalid == "" || strings.HasPrefix(path, invalid+".")
+		isChild := strings.HasPrefix(invalid, path+".")
+		if invalid == path || isParent || isChild {
 			return false
 		}
 	}
@@ -171,7 +173,7 @@ func fieldBelow(section any, path string) reflect.Value {
 }
 
 func checkRateRequired(v *validator) {
-	if !v.Load.Closed() && !v.Load.ReplaysOnly() && v.Load.Rate == 0 && v.Load.TotalBacklog() == 0 {
+	if v.Load.offersNothing() && v.Load.TotalBacklog() == 0 {
 		v.report("load.rate", "is required, above 0, unless load.mode is closed, load.backlog is set or every part of load.shape is a replay")
 	}
 }

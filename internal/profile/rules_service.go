@@ -42,7 +42,7 @@ func checkService(v *validator) {
 	v.checkTypes()
 	v.checkSetupCommand()
 	checkOutputs(v)
-	if u, err := url.Parse(s.Ready); s.Ready != ReadyConsumers && (err != nil || u.Host == "" || u.Scheme != "http" || u.User != nil) {
+	if s.Ready != ReadyConsumers && !isReadyURL(s.Ready) {
 		v.report("service.ready", "want %s, or a URL such as http://127.0.0.1:8080/health", ReadyConsumers)
 	}
 }
@@ -85,7 +85,8 @@ func (p *Profile) hasServiceKeys() bool {
 	def := UserService{}
 	setDefaults(&message, "message")
 	setDefaults(&def, "service")
-	return p.SendsRequests() || !reflect.DeepEqual(p.Message, message) || !reflect.DeepEqual(p.Service, def) || !reflect.DeepEqual(p.Setup, Setup{})
+	hasDefaults := reflect.DeepEqual(p.Message, message) && reflect.DeepEqual(p.Service, def) && reflect.DeepEqual(p.Setup, Setup{})
+	return p.SendsRequests() || !hasDefaults
 }
 
 // checkBuiltinOnlyKeys rejects the settings of spillway's workers, queues, retries and inbox in a
@@ -137,6 +138,7 @@ func checkServiceDone(v *validator) {
 	d := &v.Service.Done
 	def := DoneEvent{}
 	setDefaults(&def, "service.done.event")
+	seesKeys := d.SQL != "" || v.ReadsCommits() || v.Service.HasSources()
 	switch {
 	case d.Event != def && d.Event.Exchange == "":
 		v.report("service.done.event.exchange", "is required: the exchange to which the service publishes an event for each handled message")
@@ -144,7 +146,7 @@ func checkServiceDone(v *validator) {
 		v.report("service.done.effects", "requires service.done.sql")
 	case d.Versions != "" && d.SQL == "":
 		v.report("service.done.versions", "requires service.done.sql")
-	case d.Key != "" && d.SQL == "" && !v.ReadsCommits() && !v.Service.HasSources():
+	case d.Key != "" && !seesKeys:
 		v.report("service.done.key", "requires service.done.sql or service.done.command, or a service that the run starts on its database or a stand-in")
 	}
 	if _, err := envelope.ParseIDPlace(d.Event.ID); err != nil {
@@ -154,10 +156,19 @@ func checkServiceDone(v *validator) {
 
 const needsRunDatabase = "needs a service that the run starts on its database: set service.command, and {{postgres}} or {{jdbc}} in service.env"
 
+func isReadyURL(text string) bool {
+	u, err := url.Parse(text)
+	if err != nil {
+		return false
+	}
+	return u.Scheme == "http" && u.Host != "" && u.User == nil
+}
+
 // checkServiceWrites checks service.writes.
 func checkServiceWrites(v *validator) {
 	w := &v.Service.Writes
-	if w.Configured() && v.Service.Configured() && !v.ServiceAlreadyRunning() && !v.ReadsCommits() { // other rules cover the other cases
+	startsService := v.Service.Configured() && !v.ServiceAlreadyRunning()
+	if w.Configured() && startsService && !v.ReadsCommits() { // other rules cover the other cases
 		v.report("service.writes", needsRunDatabase)
 	}
 	for i, name := range w.Ignore {
@@ -173,10 +184,11 @@ func checkCommitFaults(v *validator) {
 		holds := f.Kind == FaultCrashAfterCommit || f.Kind == FaultLostCommitResponse
 		overlaps := func(other Fault) bool {
 			kind, _ := faultKind(other.Kind)
-			return other.Kind != f.Kind && kind.Server == "postgres" && f.From < other.From+other.For && other.From < f.From+f.For
+			return other.Kind != f.Kind && kind.Server == "postgres" && f.overlaps(&other)
 		}
+		hitsCommits := holds || slices.Contains([]string{FaultSerializationFailure, FaultDeadlock, FaultCommitFails, FaultCommitDelay}, f.Kind)
 		switch {
-		case (holds || slices.Contains([]string{FaultSerializationFailure, FaultDeadlock, FaultCommitFails, FaultCommitDelay}, f.Kind)) && len(v.Service.Command) > 0 && !v.ReadsCommits():
+		case hitsCommits && len(v.Service.Command) > 0 && !v.ReadsCommits():
 			v.report(fmt.Sprintf("faults.%d.kind", i), "%s %s", f.Kind, needsRunDatabase)
 		case holds && slices.ContainsFunc(v.Faults, overlaps):
 			v.report(fmt.Sprintf("faults.%d.from", i), "overlaps with another fault that needs PostgreSQL to itself")

@@ -111,7 +111,8 @@ func (v *validator) checkFault(f *Fault, path string) {
 		v.report(path+".delay", "%s is out of range; want at most 1m for %s", durationText(f.Delay), f.Kind)
 	}
 	v.checkShareSum(path+".fail", f.Fail.sum())
-	if err := v.Load.CheckClassName(f.Class); err != nil && f.Class != "" && f.HitsHandlers() && v.valid(classesKey) {
+	hitsClass := f.Class != "" && f.HitsHandlers()
+	if err := v.Load.CheckClassName(f.Class); err != nil && hitsClass && v.valid(classesKey) {
 		v.report(path+".class", "%v", err)
 	}
 }
@@ -143,8 +144,9 @@ func checkFaultOverlap(v *validator) {
 			if !v.valid(fmt.Sprintf("faults.%d", i)) || !v.valid(fmt.Sprintf("faults.%d", k)) {
 				continue
 			}
-			switch overlaps := a.From < b.From+b.For && b.From < a.From+a.For; {
-			case overlaps && a.Kind == b.Kind && a.Target == b.Target && a.Process == b.Process:
+			isSame := a.Kind == b.Kind && a.Target == b.Target && a.Process == b.Process
+			switch overlaps := a.overlaps(&b); {
+			case overlaps && isSame:
 				v.report(fmt.Sprintf("faults.%d.from", i), "overlaps with item %d, which is also a %s", k, a.Kind)
 			case overlaps && a.HitsHandlers() && b.HitsHandlers():
 				v.report(fmt.Sprintf("faults.%d.from", i), "overlaps with item %d, a %s of the same handlers; for slow failures, set fail.time", k, b.Kind)
@@ -176,4 +178,8 @@ func checkMemoryLimit(v *validator) {
 			v.report("topology.memory_limit", "excludes %s, since a node forgets the limit when it restarts; remove one of the two", f.Kind)
 		}
 	}
+}
+
+func (f *Fault) overlaps(other *Fault) bool {
+	return f.From < other.From+other.For && other.From < f.From+f.For
 }

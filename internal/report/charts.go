@@ -196,7 +196,8 @@ func (c *timeChart) fillFromSeries(s *result.Series) bool {
 	var columns [][]float64
 	for _, l := range c.Series {
 		ys := s.Numbers[l.column]
-		if !anyKnown(ys) || (c.omitZeroLines || l.Hidden) && !anyPositive(ys) {
+		omitsZeros := c.omitZeroLines || l.Hidden
+		if !anyKnown(ys) || (omitsZeros && !anyPositive(ys)) {
 			continue
 		}
 		if c.rate {

@@ -125,7 +125,8 @@ func (b *backlog) poll(ctx context.Context, patience time.Duration) {
 		b.firstUnresolved++
 	}
 	blind := r.observed().Lacks(result.SeeEffects)
-	if b.firstUnresolved < b.offered && !blind && !r.Profile.Unchecked() || !b.caughtUp(ctx) {
+	awaitsEffects := b.firstUnresolved < b.offered && !blind && !r.Profile.Unchecked()
+	if awaitsEffects || !b.caughtUp(ctx) {
 		return
 	}
 	var unresolved int64

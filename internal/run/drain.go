@@ -131,7 +131,8 @@ func (d *drainer) await(ctx context.Context) (ledger.DrainStatus, ledger.View) {
 			return status, state.View
 		}
 		pause := min(broker.PollPause(d.now()-start, drainPollShort, drainPollLong), d.watch.deadline()-d.now())
-		if workersExited && state.HasWork() || !broker.Wait(ctx, pause) || d.now() >= d.watch.deadline() {
+		isAbandoned := workersExited && state.HasWork()
+		if isAbandoned || !broker.Wait(ctx, pause) || d.now() >= d.watch.deadline() {
 			return atTimeout, state.View
 		}
 	}
@@ -142,7 +143,7 @@ func (d *drainer) step(ctx context.Context) (ledger.DrainStatus, ledger.DrainSta
 	state := d.poll(ctx)
 	d.watch.observe(ctx, &state, d.messageLog.Counts())
 	switch status := state.Status(); {
-	case state.Ready == 0 && !state.HasWork() && d.ignoresRest != nil && d.ignoresRest():
+	case isIdle(&state) && d.ignoresRest != nil && d.ignoresRest():
 		return ledger.Drained, state
 	case status == ledger.Draining && d.restIsParked(ctx, &state) && !d.awaitsMissing(ctx):
 		return ledger.Drained, state
@@ -168,7 +169,8 @@ const minIdleTime = time.Second
 // service is idle and has acked or rejected all remaining messages: what the service discarded is
 // not a backlog. Otherwise it is Draining.
 func statusAtTimeout(s *ledger.DrainState) ledger.DrainStatus {
-	if v := &s.View; s.Ready == 0 && !s.HasWork() && (v.Backlog+v.Pending == 0 && s.IdleFor >= minIdleTime || s.Status() == ledger.Silent) {
+	hasSettledAll := s.View.Backlog+s.View.Pending == 0 && s.IdleFor >= minIdleTime
+	if isIdle(s) && (hasSettledAll || s.Status() == ledger.Silent) {
 		return ledger.Silent
 	}
 	return ledger.Draining
@@ -181,8 +183,12 @@ const peekAfter = 500 * time.Millisecond
 // restIsParked reports whether all work and retry queues are empty, and every unresolved message is
 // in a parking queue.
 func (d *drainer) restIsParked(ctx context.Context, s *ledger.DrainState) bool {
-	return d.parked != nil && s.Ready == 0 && !s.HasWork() && s.IdleFor >= peekAfter && d.parked(ctx) >= s.View.Unresolved()
+	mayPeek := d.parked != nil && isIdle(s) && s.IdleFor >= peekAfter
+	return mayPeek && d.parked(ctx) >= s.View.Unresolved()
 }
+
+// isIdle reports whether no message is ready, and the consumers have no work.
+func isIdle(s *ledger.DrainState) bool { return s.Ready == 0 && !s.HasWork() }
 
 // poll samples the state of the drain. It does not query the broker while events show that messages
 // are unacked, waiting for a retry, or still being processed.

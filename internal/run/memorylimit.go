@@ -95,7 +95,8 @@ func (m *memoryLimit) Finish(ctx context.Context) {
 		if err == nil {
 			m.alarmAtEnd = &isRaised
 		}
-		if (err == nil && !isRaised) || time.Since(start) >= alarmGrace || !broker.Wait(ctx, alarmPoll) {
+		hasCleared := err == nil && !isRaised
+		if hasCleared || time.Since(start) >= alarmGrace || !broker.Wait(ctx, alarmPoll) {
 			return
 		}
 	}

@@ -168,9 +168,10 @@ func foreignFile(dir string, profileText []byte) string {
 		if errors.Is(err, fs.ErrNotExist) {
 			continue
 		}
+		isEmptyFile := err == nil && info.Mode().IsRegular() && info.Size() == 0
 		var writtenByRun bool
 		switch {
-		case err == nil && info.Mode().IsRegular() && info.Size() == 0 && filepath.Ext(name) == ".hlog": // left unflushed by a killed run
+		case isEmptyFile && filepath.Ext(name) == ".hlog": // left unflushed by a killed run
 			writtenByRun = true
 		case name == result.FileProfile:
 			writtenByRun = mayOverwriteProfile(path, profileText, dir)

@@ -134,7 +134,8 @@ func (p *Parking) Redrive(ctx context.Context, o redrive.Options, withWorkers bo
 	}
 	defer func() {
 		sum.OtherConsumers = parking.Consumers
-		if err == nil && o.CountByReceiving != nil && int64(parking.Ready) > sum.Parked && p.Warn != nil {
+		receivedTooFew := o.CountByReceiving != nil && int64(parking.Ready) > sum.Parked
+		if err == nil && receivedTooFew && p.Warn != nil {
 			p.Warn(fmt.Sprintf("only %d parked messages could be received, but the broker estimates %d: its count is stale, or another consumer holds the rest; "+
 				"try again in a minute", sum.Parked, parking.Ready))
 		}

@@ -70,7 +70,8 @@ const cleanTimeout = 30 * time.Second
 // keeps reports whether the run's resources stay on the servers. That requires servers that outlive
 // the run.
 func (srv *servers) keeps(passed bool) bool {
-	return !srv.Plan.InUse && srv.opts.Servers.Persistent && (srv.opts.Keep == KeepAll || (srv.opts.Keep == KeepFailed && !passed))
+	isWanted := srv.opts.Keep == KeepAll || (srv.opts.Keep == KeepFailed && !passed)
+	return !srv.Plan.InUse && srv.opts.Servers.Persistent && isWanted
 }
 
 // clean removes the run's resources, or logs where they are kept. Temporary servers need no cleanup

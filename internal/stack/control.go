@@ -233,7 +233,8 @@ func (o Options) services() []string {
 
 // canOmitPrometheus reports whether the stack may start without the Prometheus that it asks for.
 func (o Options) canOmitPrometheus() bool {
-	return len(o.Services) == 0 || o.OptionalPrometheus && len(o.Services) > 1 && slices.Contains(o.Services, Prometheus)
+	isOneOfSeveral := len(o.Services) > 1 && slices.Contains(o.Services, Prometheus)
+	return len(o.Services) == 0 || (o.OptionalPrometheus && isOneOfSeveral)
 }
 
 func (o Options) withoutPrometheus() Options {

@@ -284,7 +284,8 @@ func render(t *publish.Templates, m *template.Message) string {
 
 // checkClass rejects {{class}} in a load without classes.
 func (p templateParser) checkClass(t *publish.Templates, l *profile.Load) {
-	if len(l.Classes) == 0 && len(p) == 0 && len(t.Bodies) > 0 && strings.Contains(render(t, testMessage()), testClass) {
+	canRender := len(p) == 0 && len(t.Bodies) > 0
+	if len(l.Classes) == 0 && canRender && strings.Contains(render(t, testMessage()), testClass) {
 		p["load.classes"] = errors.New("is required for a message with {{class}}, such as [{name: reset}, {name: newsletter}]")
 	}
 }

@@ -191,7 +191,7 @@ func (f *Findings) Check(res *result.Result, p *profile.Profile) {
 	res.Checks = CheckRun(res, p)
 	for _, c := range res.Checks {
 		isThreshold := slices.ContainsFunc(res.Thresholds, func(t result.ThresholdOutcome) bool { return t.Expression == c.Name })
-		isExpectation := c.Name == result.CheckAcks || c.Name == result.CheckParking || c.Name == result.CheckResponses ||
+		isExpectation := slices.Contains([]string{result.CheckAcks, result.CheckParking, result.CheckResponses}, c.Name) ||
 			strings.HasPrefix(c.Name, "expect.")
 		switch {
 		case isThreshold && res.Threshold(c.Name).Undecided:

@@ -132,7 +132,8 @@ func NewSpike(base, peak float64, at, width, span time.Duration) (Shape, error) 
 	if err := checkSpan(span); err != nil {
 		return nil, fmt.Errorf("spike within %s: %w", span, err)
 	}
-	if at < 0 || width <= 0 || at > span || width > span-at {
+	startsWithin := 0 <= at && at <= span
+	if !startsWithin || width <= 0 || width > span-at {
 		return nil, fmt.Errorf("%w: a spike of %s at %s is not within %s", ErrBadShape, width, at, span)
 	}
 	steps := []step{{base, at}, {peak, width}, {base, span - at - width}}

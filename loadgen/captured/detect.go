@@ -33,8 +33,14 @@ type fields struct {
 func (f *fields) resembleRecord() bool {
 	has := func(field json.RawMessage) bool { return field != nil }
 	hasRabbitMQName := slices.ContainsFunc([]json.RawMessage{f.Encoding, f.Size, f.RoutedQueues}, has)
-	hasRoutingFields := has(f.Key) && has(f.Exchange) && has(f.Redelivered) && has(f.MessageCount) || has(f.Keys) && has(f.Node) && has(f.Properties)
-	return hasRoutingFields || hasRabbitMQName && (has(f.Payload) || has(f.Properties) && has(f.Key))
+	hasContent := has(f.Payload) || (has(f.Properties) && has(f.Key))
+
+	hasRoute := has(f.Key) && has(f.Exchange)
+	isFromGet := hasRoute && has(f.Redelivered) && has(f.MessageCount)
+	isFromTracing := has(f.Keys) && has(f.Node) && has(f.Properties)
+	hasRoutingFields := isFromGet || isFromTracing
+
+	return hasRoutingFields || (hasRabbitMQName && hasContent)
 }
 
 // AreRecords reports whether text consists of one or more RabbitMQ message records.

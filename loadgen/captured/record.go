@@ -41,7 +41,8 @@ const (
 
 // problem describes what a record lacks, or returns "".
 func (r *record) problem() string {
-	fromTracingPlugin := len(r.Keys) > 0 && r.Node != "" && (r.Kind == "published" || r.Kind == "received")
+	isTraceEvent := r.Kind == "published" || r.Kind == "received"
+	fromTracingPlugin := len(r.Keys) > 0 && r.Node != "" && isTraceEvent
 	switch {
 	case r.Payload == nil:
 		return "it has no payload"

@@ -290,7 +290,8 @@ func (p *Publisher) settle(e *broker.Settlement) (final bool) {
 	if e.Outcome != broker.Confirmed {
 		p.cfg.Links.Unconfirmed("producer", e.Outcome, e.Reason)
 	}
-	replay := e.Outcome == broker.Confirmed && !s.replay && p.cfg.Replay.Chosen != nil && p.cfg.Replay.Chosen(s.arrival.Seq)
+	isFirstConfirm := e.Outcome == broker.Confirmed && !s.replay
+	replay := isFirstConfirm && p.cfg.Replay.Chosen != nil && p.cfg.Replay.Chosen(s.arrival.Seq)
 	final = !replay && !needsRepublish(e.Outcome)
 	if s.race != nil {
 		replay = false

@@ -94,7 +94,8 @@ func appendRun(dst []byte, m *Message, _ uint64) []byte {
 // buildUUID builds the value {{uuid}}, of version 8, {{uuid 4}}, or {{uuid hex}}, which is that without hyphens.
 func buildUUID(args []parse.Node, _ Format) (value, error) {
 	isHex := len(args) == 1 && args[0].String() == "hex"
-	if len(args) > 1 || len(args) == 1 && args[0].String() != "4" && !isHex {
+	isVersion4 := len(args) == 1 && args[0].String() == "4"
+	if len(args) > 0 && !isVersion4 && !isHex {
 		return nil, errors.New("want no argument, the version 4, or hex for 32 digits without hyphens")
 	}
 	return func(dst []byte, m *Message, salt uint64) []byte {

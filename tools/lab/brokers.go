@@ -103,7 +103,8 @@ func brokers(ctx context.Context, o options) (page string, complete bool, err er
 	}
 	failed := s.measure(ctx, runs.Make)
 	page, err = s.page()
-	if err != nil || failed != nil || o.only != nil || s.rounds < comparisonRounds {
+	isPartial := o.only != nil || s.rounds < comparisonRounds
+	if err != nil || failed != nil || isPartial {
 		return page, false, errors.Join(failed, err)
 	}
 	if err := runs.Save("results/baselines/study-brokers.json", s.figures()); err != nil {

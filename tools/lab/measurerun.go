@@ -104,7 +104,9 @@ func checkUsable(p *profile.Profile, r *result.Result) error {
 	}
 	// Messages that are still queued count as accounted for: if the profile does not expect them,
 	// the run has a finding, which was checked above.
-	if m := &r.Messages; m.Offered == 0 || m.Confirmed != m.Offered || m.Applied+m.NotAudited+m.QueuedAtEnd != m.Offered || m.Lost != 0 {
+	m := &r.Messages
+	isAccountedFor := m.Applied+m.NotAudited+m.QueuedAtEnd == m.Offered && m.Lost == 0
+	if m.Offered == 0 || m.Confirmed != m.Offered || !isAccountedFor {
 		return fmt.Errorf("%w: %d confirmed, %d applied, %d not audited, %d queued, of %d",
 			errUnusable, m.Confirmed, m.Applied, m.NotAudited, m.QueuedAtEnd, m.Offered)
 	}

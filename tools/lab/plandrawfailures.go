@@ -49,7 +49,9 @@ func (d *drawing) drawBreaker() string {
 
 // drawRetries draws the retry settings of a profile in which attempts may fail.
 func (d *drawing) drawRetries() {
-	mayFail := d.has[withFailures] || d.has[withOutage] || d.has[withBreaker] || d.has[withQuota] || d.has[withTimeout]
+	hasFailures := d.has[withFailures] || d.has[withOutage] || d.has[withBreaker]
+	hasLimits := d.has[withQuota] || d.has[withTimeout]
+	mayFail := hasFailures || hasLimits
 	if !mayFail {
 		return
 	}

@@ -142,7 +142,8 @@ func (o *drawnOutcome) compare(s *setting, r *result.Result, figure *planFigure)
 		text += " (uncertain)"
 	}
 	o.disagreements = append(o.disagreements, text)
-	o.isOptimistic = o.isOptimistic || (isTime && m.Unsure == "" && measured > max(2*predicted, predicted+1))
+	isFarTooShort := isTime && measured > max(2*predicted, predicted+1)
+	o.isOptimistic = o.isOptimistic || (isFarTooShort && m.Unsure == "")
 	return cell
 }
 

@@ -53,7 +53,8 @@ func (b *benchmark) measure(ctx context.Context, o options, current record, want
 	if err != nil {
 		return nil, err
 	}
-	if saved == nil || saved.Program != current.Program || strings.Contains(current.Program, "+dirty") || o.remeasure {
+	isOfThisBuild := saved != nil && saved.Program == current.Program && !strings.Contains(current.Program, "+dirty")
+	if !isOfThisBuild || o.remeasure {
 		saved = &current
 		if b.peer != nil && b.peer.broker != profile.BrokerRabbitMQ {
 			product, version, err := versionAt(ctx, b.peer.broker)

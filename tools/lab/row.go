@@ -100,12 +100,13 @@ func (r *row) resultCell(value stats.Interval, rounds int) string {
 
 // targetCell returns the cell with the row's target and its grade, or "-" if the row has no target.
 func (r *row) targetCell(value stats.Interval, rounds int) string {
+	isWholeIntervalMet := r.meets(value.Low) && r.meets(value.High)
 	switch {
 	case r.wanted == "":
 		return "-"
 	case rounds < cmp.Or(r.needRounds, minRounds):
 		return r.targetText() + ": too few pairs"
-	case r.noInterval || !r.meets(value.Mid) || r.meets(value.Low) && r.meets(value.High):
+	case r.noInterval || !r.meets(value.Mid) || isWholeIntervalMet:
 		return r.targetText() + ": " + grade(r.meets(value.Mid))
 	default:
 		return r.targetText() + ": " + undecided

@@ -90,8 +90,9 @@ func (r *Request) rateSearch() (*search.Search, error) {
 func fixedLengths(sets []string) (fixed search.Fixed) {
 	for _, set := range sets {
 		key, value, _ := strings.Cut(set, "=")
-		fixed.Duration = fixed.Duration || key == "load.duration" || key == "load" && strings.Contains(value, "duration")
-		fixed.Warmup = fixed.Warmup || key == "load.warmup" || key == "load" && strings.Contains(value, "warmup")
+		setsLoad := func(name string) bool { return key == "load."+name || (key == "load" && strings.Contains(value, name)) }
+		fixed.Duration = fixed.Duration || setsLoad("duration")
+		fixed.Warmup = fixed.Warmup || setsLoad("warmup")
 	}
 	return fixed
 }

@@ -172,7 +172,8 @@ func accountText(r *result.Result) string {
 		return result.CountText(n) + " " + what
 	}
 	known := func(path, check string, n int64, what string) string {
-		if !r.Known("messages."+path) || n == 0 && (m.NotAudited > 0 || r.Checks.Named(check).Status == result.CheckUnknown) { // the headline names it
+		isUnchecked := m.NotAudited > 0 || r.Checks.Named(check).Status == result.CheckUnknown
+		if !r.Known("messages."+path) || (n == 0 && isUnchecked) { // the headline names it
 			return ""
 		}
 		return result.CountText(n) + " " + what

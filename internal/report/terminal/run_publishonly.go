@@ -40,7 +40,8 @@ func publishOnlyFields(r *result.Result, a *result.Answer, p *profile.Profile, t
 // growthText says by how much the broker's resident size grew, or returns "" if that is unknown.
 func growthText(r *result.Result) string {
 	u := r.Utilization
-	if u == nil || u.BrokerResidentStartBytes == nil || u.BrokerResidentPeakBytes == nil || r.Messages.QueuedAtEnd == 0 {
+	isMeasured := u != nil && u.BrokerResidentStartBytes != nil && u.BrokerResidentPeakBytes != nil
+	if !isMeasured || r.Messages.QueuedAtEnd == 0 {
 		return ""
 	}
 	growth := *u.BrokerResidentPeakBytes - *u.BrokerResidentStartBytes

@@ -306,8 +306,11 @@ func (q *question) allows(s *service, o *observed) bool {
 	if q.p99 > 0 {
 		return latencyOf(o.sojourns).P99 < q.p99
 	}
-	return within(o.oldest, q.age) && within(float64(o.storm), q.storm) && (o.parked == 0 || q.Outage == 0) &&
-		within(o.longestWait, s.ttl) && within(float64(o.longestQueue), float64(s.maxLength))
+
+	meetsObjectives := within(o.oldest, q.age) && within(float64(o.storm), q.storm)
+	survivesOutage := o.parked == 0 || q.Outage == 0
+	fitsQueue := within(o.longestWait, s.ttl) && within(float64(o.longestQueue), float64(s.maxLength))
+	return meetsObjectives && survivesOutage && fitsQueue
 }
 
 // isFeasible reports whether the given instances, or else the most that a run can start, meet the objectives.

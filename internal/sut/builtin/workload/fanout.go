@@ -182,7 +182,8 @@ func (f *FanOut) Audit(ctx context.Context, _ *account.Truth) error {
 	contents, err := f.cfg.Namespace.Read(ctx, empty, func(map[string][]admin.Stored) bool { return true })
 	isConclusive := err == nil && contents.Unreadable == 0
 	for _, s := range f.subscribers {
-		s.wasReadEmpty = isConclusive && s.endedGracefully && slices.Contains(empty, s.queue) && len(contents.Found[s.queue]) == 0
+		isEmpty := slices.Contains(empty, s.queue) && len(contents.Found[s.queue]) == 0
+		s.wasReadEmpty = isConclusive && s.endedGracefully && isEmpty
 	}
 	return nil
 }

@@ -153,7 +153,8 @@ func receive(ctx context.Context, consumer broker.Consumer, record func([]*broke
 		}
 	}
 
-	if ctx.Err() == nil || consumer.Err() != nil || (unacked > 0 && consumer.Ack(lastTag, true) != nil) {
+	wasStopped := ctx.Err() != nil && consumer.Err() == nil
+	if !wasStopped || (unacked > 0 && consumer.Ack(lastTag, true) != nil) {
 		return false
 	}
 	return consumer.Close(context.WithoutCancel(ctx)) == nil

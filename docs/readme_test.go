@@ -59,7 +59,7 @@ func examplesOf(t *testing.T, page string) (examples []example) {
 			examples = append(examples, example{commands: strings.TrimRight(commands, "\n") + "\n"})
 		}
 		switch last := len(examples) - 1; {
-		case block == "" || page != readme && yamlStart.MatchString(block):
+		case block == "" || (page != readme && yamlStart.MatchString(block)):
 		case page != readme && answerStart.MatchString(block) && last >= 0 && examples[last].answer == "":
 			examples[last].answer = block
 		default:

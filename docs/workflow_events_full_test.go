@@ -21,7 +21,7 @@ func (r *runner) gitHubCommand() string {
 		event = "push"
 	}
 	filter, listens := workflow.On[event]
-	if !listens || filter.Branches != nil && !slices.Contains(filter.Branches, cmp.Or(r.branch, "main")) {
+	if !listens || (filter.Branches != nil && !slices.Contains(filter.Branches, cmp.Or(r.branch, "main"))) {
 		return ""
 	}
 	steps := workflow.Jobs.Gate.Steps

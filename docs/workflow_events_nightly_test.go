@@ -20,7 +20,7 @@ func TestAWorkflowFillsTheCacheAlone(t *testing.T) { //nolint:paralleltest // it
 		if service == "GitHub" {
 			binary = filepath.Join(r.temp, "spillway-bin", "spillway")
 		}
-		if _, err := os.Stat(binary); r.code != 0 || err != nil || service == "GitHub" && !r.saved {
+		if _, err := os.Stat(binary); r.code != 0 || err != nil || (service == "GitHub" && !r.saved) {
 			t.Errorf("%s: exit %d, binary %v, saved %v; log:\n%s", service, r.code, err, r.saved, r.log)
 		}
 	}

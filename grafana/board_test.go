@@ -255,7 +255,7 @@ func TestLinksKeepTheRangeOnlyAmongEqualOnes(t *testing.T) {
 		for _, to := range all {
 			isLinked := from.UID == to.UID
 			for _, link := range from.Links {
-				leadsThere := len(link.Tags) > 0 && slices.Contains(to.Tags, link.Tags[0]) || strings.HasPrefix(link.URL, "/d/"+to.UID+"?")
+				leadsThere := (len(link.Tags) > 0 && slices.Contains(to.Tags, link.Tags[0])) || strings.HasPrefix(link.URL, "/d/"+to.UID+"?")
 				isLinked = isLinked || leadsThere
 				if leadsThere && from.UID != to.UID && link.KeepTime != (from.Time == to.Time) {
 					t.Errorf("the link from %s to %s keeps the range: %t", from.UID, to.UID, link.KeepTime)

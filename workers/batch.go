@@ -105,7 +105,7 @@ func (s *Service) handleBatch(ctx context.Context, members []*member) health {
 		return healthOf(failure.result)
 	}
 	sound, claims := s.drawMembers(members, c.class)
-	if len(sound) == len(members) || s.cfg.Batch.Isolate && len(sound) > 0 {
+	if len(sound) == len(members) || (s.cfg.Batch.Isolate && len(sound) > 0) {
 		s.applyBatch(ctx, sound, claims)
 	}
 	if !s.cfg.Batch.Isolate && retryAll(members) {
@@ -158,7 +158,7 @@ func retryAll(members []*member) bool {
 		if isCommitted := m.class == 0 && m.result != 0; isCommitted {
 			continue
 		}
-		if m.innocent = m.class == 0 && !m.crashed || errors.Is(m.err, inbox.ErrOtherClaim); m.innocent || m.crashed {
+		if m.innocent = (m.class == 0 && !m.crashed) || errors.Is(m.err, inbox.ErrOtherClaim); m.innocent || m.crashed {
 			m.err = errOtherMessage
 		}
 		m.crashed = false

@@ -67,7 +67,7 @@ func (p *publisher) publish(ctx context.Context, events ...event) error {
 	}
 	refused := false
 	for _, confirm := range confirms {
-		refused = confirm != nil && !confirm.Wait() || refused
+		refused = (confirm != nil && !confirm.Wait()) || refused
 	}
 	for len(p.returns) > 0 { // a return comes before the confirm of its publish
 		<-p.returns

@@ -67,7 +67,7 @@ func TestRate_precedence(t *testing.T) {
 		a.configureCommand(cmd)
 		must.Do(t, cmd.ParseFlags(strings.Fields(tt.flags)))
 		must.Do(t, cmd.RunE(cmd, nil))
-		if again := captureCommandLine("p", cmd.Flags()).formatAs("sweep"); !slices.Equal(sets, strings.Fields(tt.want)) || tt.rerun != "" && again != tt.rerun {
+		if again := captureCommandLine("p", cmd.Flags()).formatAs("sweep"); !slices.Equal(sets, strings.Fields(tt.want)) || (tt.rerun != "" && again != tt.rerun) {
 			t.Errorf("%+v: %q and %q", tt, sets, again)
 		}
 	}

@@ -51,7 +51,7 @@ func (f *serverFlags) resolveBroker(brokerFlag string, sets []string) string {
 // an error on the command line.
 func (a *app) addressesForBroker(f serverFlags, name string) (serverFlags, error) {
 	uriBroker := f.uriBroker()
-	if uriBroker == name || uriBroker == "" && len(f.uris) > 0 { // the driver rejects an unknown scheme later
+	if uriBroker == name || (uriBroker == "" && len(f.uris) > 0) { // the driver rejects an unknown scheme later
 		return f, nil
 	}
 	if f.onCommandLine("uri") {

@@ -145,7 +145,7 @@ func TestRefusal_printsFlagsThatWork(t *testing.T) {
 	} {
 		_, _, err := profilesOf(t, nil, c.command+" "+c.vary)
 		refused, ok := errors.AsType[*loader.RefusedError](err)
-		if !ok || !slices.Equal(refused.Flags, c.want) || len(c.want) > 0 && !strings.Contains(err.Error(), c.want[0]) {
+		if !ok || !slices.Equal(refused.Flags, c.want) || (len(c.want) > 0 && !strings.Contains(err.Error(), c.want[0])) {
 			t.Errorf("%s %s: %v\nwant the flags %q", c.command, c.vary, err, c.want)
 			continue
 		}

@@ -141,7 +141,7 @@ func (f *runFlags) labelOverrides(p *profile.Profile) map[string]string {
 	labels := maps.Clone(f.export.labels)
 	maps.DeleteFunc(labels, func(name, _ string) bool {
 		_, exists := p.Labels[name]
-		return f.servers.overriddenBySet("label", f.sets, "labels."+name+"=") || exists && f.servers.overriddenBySet("label", f.sets, "labels=")
+		return f.servers.overriddenBySet("label", f.sets, "labels."+name+"=") || (exists && f.servers.overriddenBySet("label", f.sets, "labels="))
 	})
 	return labels
 }

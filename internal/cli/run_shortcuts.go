@@ -69,7 +69,7 @@ func (a *app) warnIgnoredShortcuts(o loader.Overrides, p *profile.Profile) {
 func settingFor(cmd *cobra.Command, flag string) string {
 	for _, s := range shortcuts {
 		switch {
-		case flag != s.name && flag != s.short || cmd.Flags().Lookup("set") == nil:
+		case (flag != s.name && flag != s.short) || cmd.Flags().Lookup("set") == nil:
 		case s.name == breakerFlag:
 			return "--set " + s.path + "=true"
 		default:

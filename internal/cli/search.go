@@ -141,7 +141,7 @@ func (a *app) runSearch(cmd *cobra.Command, arg string, f *searchFlags) error {
 	if err != nil {
 		return err
 	}
-	if f.servers.overriddenBySet("rates", f.sets, "load.rate=") || f.servers.onCommandLine("rate") && !f.servers.onCommandLine("rates") {
+	if f.servers.overriddenBySet("rates", f.sets, "load.rate=") || (f.servers.onCommandLine("rate") && !f.servers.onCommandLine("rates")) {
 		f.rates = nil
 	}
 	if f.servers.overriddenBySet("fault", f.sets, "faults") {

@@ -40,7 +40,7 @@ func suggestAfterSweep(s *sweep.Series, report *sweep.Report, typed commandLine)
 
 // suggestCellReport returns the command that shows a run of the first cell with the worst kind of problem.
 func suggestCellReport(s *sweep.Series, report *sweep.Report) []series.Next {
-	cell := max(0, slices.IndexFunc(report.Rows, func(row sweep.Row) bool { return row.Broken || !report.Broken() && !row.Eligible }))
+	cell := max(0, slices.IndexFunc(report.Rows, func(row sweep.Row) bool { return row.Broken || (!report.Broken() && !row.Eligible) }))
 	firstRun := filepath.Join(sweeprun.CellDir(s.Dir, cell), "01")
 	return []series.Next{{Why: "Inspect a run of cell " + strconv.Itoa(cell+1), Command: shellCommand("report", firstRun)}}
 }

@@ -47,7 +47,7 @@ func TestEnvironment_sharedVariableIsFallback(t *testing.T) {
 		if got := cmd.Flags().Lookup(flag).Value.String(); got != tt.want {
 			t.Errorf("%s: --%s = %q, want %q", name, flag, got, tt.want)
 		}
-		if got := stderr.String(); !strings.Contains(got, tt.warning) || tt.warning == "" && got != "" {
+		if got := stderr.String(); !strings.Contains(got, tt.warning) || (tt.warning == "" && got != "") {
 			t.Errorf("%s: standard error %q, want %q", name, got, tt.warning)
 		}
 	}

@@ -65,7 +65,7 @@ func (o *Output) Finish(verdict error) error {
 	switch {
 	case o.err == nil:
 		return verdict
-	case verdict == nil || exit.Code(verdict) == result.ExitInternal && errors.Is(verdict, o.err):
+	case verdict == nil || (exit.Code(verdict) == result.ExitInternal && errors.Is(verdict, o.err)):
 		return exit.Environment(o.err)
 	case errors.Is(verdict, o.err):
 		return verdict

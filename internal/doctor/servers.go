@@ -185,7 +185,7 @@ func (d *diagnosis) isReplaced(kind profile.FaultKind) bool {
 // canCloseConnections reports whether a run could make the broker close its connections. A broker that is not
 // running yet will be a local one, which can.
 func (d *diagnosis) canCloseConnections() bool {
-	if d.broker == nil || d.servers.Control != nil && !d.spec.HasBroker() {
+	if d.broker == nil || (d.servers.Control != nil && !d.spec.HasBroker()) {
 		return true
 	}
 	return d.broker.Attach("").ConnectionCloser(nil, nil) != nil

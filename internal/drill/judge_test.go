@@ -207,7 +207,7 @@ func TestJudge(t *testing.T) {
 		if j.AlignResult(tr.Result); slices.Contains(tr.Result.Findings, faultOrder) {
 			t.Errorf("%s: the result advises on faults that the user did not write", name)
 		}
-		if v := tr.Result.Verdict; row.status == Pass && v != result.Pass || row.status == Fail && v != result.Fail {
+		if v := tr.Result.Verdict; (row.status == Pass && v != result.Pass) || (row.status == Fail && v != result.Fail) {
 			t.Errorf("%s: the run's verdict is %s", name, v)
 		}
 		o := NewResult(row.drill, tr.Result, nil, 1)
@@ -215,7 +215,7 @@ func TestJudge(t *testing.T) {
 		if want := map[bool]int{true: result.ExitBroken, false: result.ExitMissed}[broken]; row.status == Fail && o.ExitCode != want {
 			t.Errorf("%s: exit code %d, want %d", name, o.ExitCode, want)
 		}
-		if failed := len(o.Checks.With(result.CheckFail)) > 0; failed && row.status == Pass || !failed && row.status == Fail {
+		if failed := len(o.Checks.With(result.CheckFail)) > 0; (failed && row.status == Pass) || (!failed && row.status == Fail) {
 			t.Errorf("%s: %s with the checks %+v", name, o.Status, o.Checks)
 		}
 		if o.Status != row.status || (o.ExitCode == result.ExitPass) != (row.status == Pass) || (len(o.Reasons) == 0) != (row.status == Pass) {

@@ -86,7 +86,7 @@ func TestSuite_replacesLoadFaultsAndThresholds(t *testing.T) {
 			if p == nil {
 				continue
 			}
-			if l := p.Load; l.Rate > 50 || l.Rate*l.Duration.Seconds() < fewest || l.Duration > 10*time.Second && !d.UntilHealed || l.Warmup != 0 || len(l.Shape) > 0 || l.CatchUp == "shed" {
+			if l := p.Load; l.Rate > 50 || l.Rate*l.Duration.Seconds() < fewest || (l.Duration > 10*time.Second && !d.UntilHealed) || l.Warmup != 0 || len(l.Shape) > 0 || l.CatchUp == "shed" {
 				t.Errorf("%s: load %+v", d.Name, l)
 			}
 			frozen := slices.ContainsFunc(p.Faults, func(f profile.Fault) bool { return f.Kind == profile.FaultServiceFreeze })

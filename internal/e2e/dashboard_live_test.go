@@ -111,7 +111,7 @@ func checkEarlierRelease(t *testing.T) {
 				for _, l := range receiver.queryPanel(t, panel, i, dashboardRanges[0], r) {
 					got = append(got, slices.Max(l.values))
 				}
-				if strings.HasSuffix(target.LegendFormat, "unsmoothed") || panel.Title == "Runs" && unsmoothedStorm.MatchString(target.Expr) {
+				if strings.HasSuffix(target.LegendFormat, "unsmoothed") || (panel.Title == "Runs" && unsmoothedStorm.MatchString(target.Expr)) {
 					want = knownValue(t, r, result.UnsmoothedStormPath)
 					queries++
 				}

@@ -112,7 +112,7 @@ func TestRunningService_isMeasuredAndLeftIntact(t *testing.T) {
 		t.Errorf("%d messages are parked, want the run's %d and one of others; kept %v", stored, m.Parked, r.Run.Kept)
 	}
 	major, minor, _ := rabbit.MajorMinor(r.Environment.Broker.Version)
-	canPeek := major > 4 || major == 4 && minor >= 3
+	canPeek := major > 4 || (major == 4 && minor >= 3)
 	if counted := slices.ContainsFunc(r.Findings, func(f result.Finding) bool { return f.Code == "not-read" }); counted == canPeek {
 		t.Errorf("RabbitMQ %s: parked messages were only counted: %v", r.Environment.Broker.Version, counted)
 	}

@@ -76,7 +76,7 @@ func takeSlot(t *testing.T, first bool) {
 	if first {
 		slots.first++
 	}
-	for slots.free == 0 || !first && slots.first > 0 {
+	for slots.free == 0 || (!first && slots.first > 0) {
 		slotFreed.Wait()
 	}
 	if first {

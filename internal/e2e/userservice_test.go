@@ -35,7 +35,7 @@ func TestService_accountsForEveryMessage(t *testing.T) {
 	if r.OldestAge.Retry != nil || r.RetryStorm.DebtMax == nil || *r.RetryStorm.DebtMax == 0 {
 		t.Errorf("retries: age %+v, want none, and at most %v at once, want some", r.OldestAge.Retry, r.RetryStorm.DebtMax)
 	}
-	if s := r.Service; s.MemoryPeakBytes == nil || *s.MemoryPeakBytes < 1<<20 || s.CPUSecondsPerMessage != nil && *s.CPUSecondsPerMessage <= 0 { // a stall can leave too few samples for the latter
+	if s := r.Service; s.MemoryPeakBytes == nil || *s.MemoryPeakBytes < 1<<20 || (s.CPUSecondsPerMessage != nil && *s.CPUSecondsPerMessage <= 0) { // a stall can leave too few samples for the latter
 		t.Errorf("peak memory %s, CPU time %s", r.TextAt("service.memory_peak_bytes"), r.TextAt("service.cpu_seconds_per_message"))
 	}
 	traces, consumed, parked := to.Traces(), int64(0), int64(0)

@@ -62,7 +62,7 @@ func TestAppendJSON_escapesStrings(t *testing.T) {
 		if err := json.Unmarshal(body, &got); err != nil {
 			t.Errorf("%q: %v in %s", hostile, err, body)
 		}
-		if want := strings.ToValidUTF8(hostile, "\ufffd"); got.ID != want && hostile != "\xff\xfe" || got.Data.SKU != got.ID || got.Producer != got.ID {
+		if want := strings.ToValidUTF8(hostile, "\ufffd"); (got.ID != want && hostile != "\xff\xfe") || got.Data.SKU != got.ID || got.Producer != got.ID {
 			t.Errorf("%q came back as %q", hostile, got.ID)
 		}
 	}

@@ -127,7 +127,7 @@ func FindField(text []byte, path []string) (f Field, ok bool) {
 func fieldIn(parent []byte, name string) (f Field, ok bool) {
 	d := json.NewDecoder(bytes.NewReader(parent))
 	first, err := d.Token()
-	if err != nil || first != json.Delim('{') && first != json.Delim('[') {
+	if err != nil || (first != json.Delim('{') && first != json.Delim('[')) {
 		return f, false
 	}
 	for i := 0; d.More(); i++ {

@@ -205,7 +205,7 @@ func TestTimeline_skipsFaultAfterLoad(t *testing.T) {
 				s := newStage(fault.Entry{Fault: slow, From: sec, For: sec, Server: "a"}, fault.Entry{Fault: next, From: 3 * sec, For: sec, Server: "a"})
 				s.timeline.Run(t.Context())
 				want(t, "changes", s.changes, wanted)
-				if late := s.timeline.TooLate(); len(late) != 2-len(s.timeline.Windows()) || len(late) == 1 && late[0] != "next" {
+				if late := s.timeline.TooLate(); len(late) != 2-len(s.timeline.Windows()) || (len(late) == 1 && late[0] != "next") {
 					t.Errorf("too late %v of windows %+v", late, s.timeline.Windows())
 				}
 			})

@@ -148,7 +148,7 @@ func (h *History) LevelRate(ready, end time.Duration, drained bool) *float64 {
 		end = h.timeOf(total - total/5)
 	}
 	ended, _ := h.Count(ready, end)
-	if end-ready < shortest || drained && ended < total/5 {
+	if end-ready < shortest || (drained && ended < total/5) {
 		return nil
 	}
 	return new(float64(ended) / (end - ready).Seconds())

@@ -21,7 +21,7 @@ func (d *decoder) fitBounds(p *Profile) {
 		if f.AtMost == "" || p.ignoresBounds(f) {
 			continue
 		}
-		if !written || d.overridden(f.AtMost) && !d.overridden(f.Path) {
+		if !written || (d.overridden(f.AtMost) && !d.overridden(f.Path)) {
 			d.lowerToBound(p, f)
 		}
 	}

@@ -13,7 +13,7 @@ func TestKeyFormatNeedsKey(t *testing.T) {
 		"{key_format: bare}":                         false,
 	} {
 		_, err := Parse(Source{Data: []byte("name: a\nload: {rate: 5, duration: 1s}\neffect: " + effect)}, nil)
-		if valid != (err == nil) || err != nil && !strings.Contains(err.Error(), "effect.key_format") {
+		if valid != (err == nil) || (err != nil && !strings.Contains(err.Error(), "effect.key_format")) {
 			t.Errorf("effect: %s gives %v, want valid = %t", effect, err, valid)
 		}
 	}

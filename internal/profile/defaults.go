@@ -47,7 +47,7 @@ func (d *decoder) followChoices(p *Profile) {
 			v := structFieldAt(p, path)
 			from := settingText(v)
 			_, written := d.positions[path]
-			mayFollow := !written || d.overridden(choice) && !d.overridden(path)
+			mayFollow := !written || (d.overridden(choice) && !d.overridden(path))
 			if mayFollow && from == tableRow(path).Default {
 				d.scalar(&node{kind: scalar, at: d.root, text: value}, v, path)
 				p.Adjusted = append(p.Adjusted, Adjustment{Path: path, From: from, To: value, Cause: choice, CauseValue: chosen})

@@ -54,7 +54,7 @@ func TestChoices_workAlone(t *testing.T) {
 			problems := problemsOf(t, minimalProfile, Set{Path: f.Path, Value: choice, Origin: "--set"})
 			want := cmp.Or(intendedRefusals[set], intendedRefusals[f.Path])
 			isRefused := want != "" && choice != f.Default
-			if !isRefused && len(problems) > 0 || isRefused && (len(problems) != 1 || !strings.Contains(problems.Error(), want)) {
+			if (!isRefused && len(problems) > 0) || (isRefused && (len(problems) != 1 || !strings.Contains(problems.Error(), want))) {
 				t.Errorf("%s: refusal intended: %t, only for %q; got %v", set, isRefused, want, problems)
 			}
 		}

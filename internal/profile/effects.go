@@ -129,7 +129,7 @@ func checkDependency(v *validator) {
 		v.report("service.dependency", "needs %s", needsSource[SourceHTTP])
 	}
 	for i, f := range v.Faults {
-		if f.Kind == FaultDependencyDown || f.Kind == FaultLostResponse && s.Configured() { // see checkWithoutService
+		if f.Kind == FaultDependencyDown || (f.Kind == FaultLostResponse && s.Configured()) { // see checkWithoutService
 			v.report(fmt.Sprintf("faults.%d.kind", i), "%s needs %s", f.Kind, needsSource[SourceHTTP])
 		}
 	}

@@ -12,7 +12,7 @@ func (p *Profile) StopsDatabase() bool {
 
 // IsDatabaseOutage reports whether the fault makes every call to the database fail at once.
 func (f Fault) IsDatabaseOutage() bool {
-	return f.Kind == FaultPostgresStop || f.Kind == FaultReset && f.Target == TargetDatabase
+	return f.Kind == FaultPostgresStop || (f.Kind == FaultReset && f.Target == TargetDatabase)
 }
 
 // ResetNote is the line of Profile.Adapted that ForExternalDatabase adds.

@@ -27,7 +27,7 @@ func TestBacklogAndPoolRules(t *testing.T) {
 		"squeeze of nothing":     {steady + "workers: {pool_size: 2}\n" + squeeze, "want less than workers.pool_size"},
 	} {
 		_, err := Parse(Source{Data: []byte("name: a\n" + c.text)}, nil)
-		if (err == nil) != (c.want == "") || err != nil && !strings.Contains(err.Error(), c.want) {
+		if (err == nil) != (c.want == "") || (err != nil && !strings.Contains(err.Error(), c.want)) {
 			t.Errorf("%s: got %v, want %q", name, err, c.want)
 		}
 	}

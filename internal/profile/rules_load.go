@@ -65,7 +65,7 @@ func (p *ShapePart) offers() bool {
 		}
 		return false
 	case "spike":
-		return p.Level > 0 || p.Peak > 0 && p.Width > 0
+		return p.Level > 0 || (p.Peak > 0 && p.Width > 0)
 	case PartReplay: // depends on the file
 		return true
 	default:

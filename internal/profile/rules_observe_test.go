@@ -10,7 +10,7 @@ func TestWireNeedsStartedService(t *testing.T) {
 	const running = "name: a\nload: {rate: 5, duration: 1s}\nmessage: {routing_key: q, body: m.json}\ntopology: {isolation: predeclared, declare: none}\n"
 	for mode, valid := range map[string]bool{ObserveAuto: true, ObserveOutside: true, ObserveWire: false} {
 		_, err := Parse(Source{Data: []byte(running + "service: {queue: q, observe: " + mode + "}")}, nil)
-		if valid != (err == nil) || err != nil && !strings.Contains(err.Error(), "set service.command, or set this to outside") {
+		if valid != (err == nil) || (err != nil && !strings.Contains(err.Error(), "set service.command, or set this to outside")) {
 			t.Errorf("%s: %v, want valid = %t", mode, err, valid)
 		}
 	}

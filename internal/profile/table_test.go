@@ -64,7 +64,7 @@ func typeAt(path string) reflect.Type {
 func TestEveryRowIsDocumentedAndEveryNumberHasARange(t *testing.T) {
 	t.Parallel()
 	for _, f := range Fields() {
-		if f.Doc == "" || !strings.HasSuffix(f.Doc, ".") && f.Path != "thresholds[]" {
+		if f.Doc == "" || (!strings.HasSuffix(f.Doc, ".") && f.Path != "thresholds[]") {
 			t.Errorf("%s: its documentation is no sentence: %q", f.Path, f.Doc)
 		}
 		kind := typeAt(f.Path).Kind()

@@ -192,7 +192,7 @@ func zoomsTogether(t *testing.T, p *webtest.Page) {
 	webtest.Eval[bool](p, `(drawn.texts.clear(), true)`)
 	p.Drag("#charts .u-over", 0.3, 0.4)
 	p.Await(`drawn.texts.has('20.5') || drawn.texts.has('20') || drawn.texts.has('22')`)
-	if texts := p.DrawnTexts(); slices.Contains(texts, "60") || slices.Contains(texts, "5") && slices.Contains(texts, "55") {
+	if texts := p.DrawnTexts(); slices.Contains(texts, "60") || (slices.Contains(texts, "5") && slices.Contains(texts, "55")) {
 		t.Errorf("after zooming some chart still shows the whole run: %q", texts)
 	}
 }

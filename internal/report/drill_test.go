@@ -145,7 +145,7 @@ func TestDrills_keepTextsLiteral(t *testing.T) {
 	}}}
 	for line := range strings.Lines(golden.Rendered(t, report.DrillsMarkdown, a)) {
 		isCode := strings.HasPrefix(line, "    =1|<b>@me ```")
-		if strings.Contains(line, "\x1b") || !isCode && (strings.ContainsAny(line, "<@") || strings.Contains(line, "1|") || strings.Contains(line, "``")) {
+		if strings.Contains(line, "\x1b") || (!isCode && (strings.ContainsAny(line, "<@") || strings.Contains(line, "1|") || strings.Contains(line, "``"))) {
 			t.Errorf("Markdown has markup from a text: %q", line)
 		}
 	}

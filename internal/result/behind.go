@@ -90,7 +90,7 @@ func (r *Result) behindClause() string {
 // ProducerBehindSuffix returns the clause that the first line of a failed or invalid run adds if
 // the producer fell behind, with its separator, or "". For a pass, AccountSentence has it.
 func (r *Result) ProducerBehindSuffix() string {
-	if _, complete := r.CountSentence(); !r.ProducerFellBehind() || r.Verdict == Pass && complete {
+	if _, complete := r.CountSentence(); !r.ProducerFellBehind() || (r.Verdict == Pass && complete) {
 		return ""
 	}
 	return "; " + r.behindClause()

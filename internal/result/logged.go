@@ -19,7 +19,7 @@ func (r *Result) LogsManyErrors() bool {
 
 // ErrorsToShow is LoggedErrors for the answer of a run. It omits those that explain nothing.
 func (r *Result) ErrorsToShow() []string {
-	if r.LogsManyErrors() || r.Verdict != Pass && !r.InvalidOnlyByHost() {
+	if r.LogsManyErrors() || (r.Verdict != Pass && !r.InvalidOnlyByHost()) {
 		return r.LoggedErrors()
 	}
 	return nil

@@ -148,7 +148,7 @@ func (r *Result) RecoveryText(s *Storm) string {
 // a fault or a retry.
 func (r *Result) TimeScaleText() string {
 	scale, shortened := r.TimeScale()
-	if !shortened || len(r.Faults) == 0 && r.Messages.RetriesScheduled == 0 {
+	if !shortened || (len(r.Faults) == 0 && r.Messages.RetriesScheduled == 0) {
 		return ""
 	}
 	return fmt.Sprintf("%g: retry delays and faults stand for %.4g times their length", scale, 1/scale)

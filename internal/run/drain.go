@@ -33,7 +33,7 @@ func (r *run) drain(ctx context.Context) bool {
 	if r.Profile.PublishesOnly() { // the phase is only the wait for the last confirms
 		return false
 	}
-	if r.shortened.Load() != nil || r.opts.SkipDrain != nil && r.opts.SkipDrain(r.dir) {
+	if r.shortened.Load() != nil || (r.opts.SkipDrain != nil && r.opts.SkipDrain(r.dir)) {
 		r.Logf("drain: skipped, because the load phase already decided the result")
 		return false
 	}

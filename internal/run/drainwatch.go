@@ -60,7 +60,7 @@ type lowest int
 // lower takes in a count, and reports whether it is below an earlier lowest.
 func (l *lowest) lower(n int) bool {
 	fell := n > 0 && n < int(*l)
-	if fell || n > 0 && *l == 0 {
+	if fell || (n > 0 && *l == 0) {
 		*l = lowest(n)
 	}
 	return fell

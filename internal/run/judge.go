@@ -12,7 +12,7 @@ import (
 
 // judge passes the evidence of the run and of its parts to package validate, which sets the verdict of res.
 func (r *run) judge(res *result.Result) {
-	f := &validate.Findings{BusyMachine: r.Profile.Expect.BusyMachine || r.Counts && r.Profile.Service.Configured()}
+	f := &validate.Findings{BusyMachine: r.Profile.Expect.BusyMachine || (r.Counts && r.Profile.Service.Configured())}
 	res.Messages.Queues = r.queuesAtEnd()
 	r.findErrors(f)
 	r.judgeBroker(res, f)
@@ -114,7 +114,7 @@ func (r *run) warnForeign(f *validate.Findings) {
 // warnBehind has the progress during the measured load judged.
 func (r *run) warnBehind(res *result.Result, f *validate.Findings) {
 	start, end, ok := r.measured.span()
-	if !ok || r.History == nil && r.observed().Lacks(result.SeeEffects) { // completions are unknown; only queue depths are known
+	if !ok || (r.History == nil && r.observed().Lacks(result.SeeEffects)) { // completions are unknown; only queue depths are known
 		return
 	}
 	offered := end.counts.Offered - start.counts.Offered

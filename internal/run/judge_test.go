@@ -44,7 +44,7 @@ func TestFindErrors(t *testing.T) {
 		}, &validate.Findings{}
 		tt.spoil(r)
 		r.findErrors(f)
-		if found := f.All(); (len(found) > 0) != (tt.code != "") || len(found) > 0 && found[0].Code != tt.code {
+		if found := f.All(); (len(found) > 0) != (tt.code != "") || (len(found) > 0 && found[0].Code != tt.code) {
 			t.Errorf("%s: found %v, want %q", name, found, tt.code)
 		}
 	}

@@ -105,7 +105,7 @@ func TestOutputDir_refusesToOverwriteForeignFiles(t *testing.T) {
 			fill(t, dir, row.files)
 			r := &run{servers: serversOf(&Options{Profile: now, Dir: dir, RunID: "id"})}
 			err := r.makeDir()
-			if refused := errors.Is(err, ErrEnvironment); refused != (row.foreign != "") || refused && !strings.Contains(err.Error(), ": "+row.foreign+" ") {
+			if refused := errors.Is(err, ErrEnvironment); refused != (row.foreign != "") || (refused && !strings.Contains(err.Error(), ": "+row.foreign+" ")) {
 				t.Errorf("refused with %v, want it to name %q", err, row.foreign)
 			}
 			if there := filesOf(t, dir); len(there) != len(row.files) {
@@ -142,7 +142,7 @@ func TestOutputDir_replacesEarlierRunOnlyWithResult(t *testing.T) {
 			r.discardDir()
 			there := filesOf(t, dir)
 			for name, text := range want {
-				if got, ok := there[name]; !ok || text != "" && got != text {
+				if got, ok := there[name]; !ok || (text != "" && got != text) {
 					t.Errorf("%s: %q, want %q", name, got, text)
 				}
 			}

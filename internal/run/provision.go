@@ -85,7 +85,7 @@ func (srv *servers) describeQueues() string {
 // virtual host of a running service. Call it before creating anything.
 func (srv *servers) startWatchdog() error {
 	addsToSharedVhost := srv.Plan.InUse && srv.Plan.Extra != nil
-	if srv.opts.Keep != KeepNone && !addsToSharedVhost || !srv.opts.Servers.Persistent {
+	if (srv.opts.Keep != KeepNone && !addsToSharedVhost) || !srv.opts.Servers.Persistent {
 		return nil
 	}
 	access := cleanup.Access{Postgres: srv.PostgresURI, Broker: srv.opts.Servers.Broker}

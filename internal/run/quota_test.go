@@ -21,7 +21,7 @@ func TestQuotas_Report(t *testing.T) {
 	} {
 		var f validate.Findings
 		(&quotas{namespace: fetchThrottled(row.fetch), blocked: func() time.Duration { return row.publish }}).Report(nil, nil, &f)
-		if all := f.All(); want == "" && len(all) > 0 || want != "" && (len(all) != 1 || !strings.Contains(all[0].Message(), want)) {
+		if all := f.All(); (want == "" && len(all) > 0) || (want != "" && (len(all) != 1 || !strings.Contains(all[0].Message(), want))) {
 			t.Errorf("%+v: findings %v, want %q", row, all, want)
 		}
 	}

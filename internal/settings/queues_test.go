@@ -22,7 +22,7 @@ topology: {queues: [{name: x, classes: [b], count: 4}, {name: y}]}`)}, nil))(t)
 	for seq := range int64(messages) {
 		queue := queueOf(seq)
 		counts[queue]++
-		if isFirstEvent := seq%14 < 7; isFirstEvent && queueOf(seq+7) != queue || (queue == 4) != (classOf(seq) == 0) {
+		if isFirstEvent := seq%14 < 7; (isFirstEvent && queueOf(seq+7) != queue) || (queue == 4) != (classOf(seq) == 0) {
 			t.Fatalf("message %d of class %d is in queue %d, and the next event of its order in %d", seq, classOf(seq), queue, queueOf(seq+7))
 		}
 	}

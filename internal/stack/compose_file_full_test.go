@@ -173,7 +173,7 @@ func TestComposeFile_consistentPortsAndPaths(t *testing.T) {
 		"SPILLWAY_SQS": published(project, SQS, 1009),
 	} {
 		u, err := url.Parse(*cmp.Or(spillway[variable], new(string)))
-		if err != nil || u.Host != want || u.User != nil && !strings.HasSuffix(u.User.String(), ":other") {
+		if err != nil || u.Host != want || (u.User != nil && !strings.HasSuffix(u.User.String(), ":other")) {
 			t.Errorf("%s is %v, %v; want %s", variable, u, err, want)
 		}
 	}

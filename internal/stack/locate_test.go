@@ -55,7 +55,7 @@ func TestLocate_namedRootNeedsServers(t *testing.T) {
 		{tree(t, "usr/bin/sh", jar), []string{Kafka}, "has no kafka"},
 	} {
 		err := Options{Root: row.root, Services: row.services}.CheckRoot()
-		if (err == nil) != (row.want == "") || err != nil && (!errors.Is(err, ErrNoRoot) || !strings.HasSuffix(err.Error(), row.want)) {
+		if (err == nil) != (row.want == "") || (err != nil && (!errors.Is(err, ErrNoRoot) || !strings.HasSuffix(err.Error(), row.want))) {
 			t.Errorf("%v in %s: %v, want %q", row.services, row.root, err, row.want)
 		}
 	}
@@ -231,7 +231,7 @@ func TestLocate_withoutPrometheus(t *testing.T) {
 		{"another server is missing too", Options{Source: SourceHost, Services: []string{JetStream, Prometheus}, OptionalPrometheus: true}, false},
 	} {
 		picked, err := Pick(t.Context(), row.o)
-		if (err == nil) != row.usable || row.usable && !strings.HasSuffix(picked.Detail, ", without Prometheus") {
+		if (err == nil) != row.usable || (row.usable && !strings.HasSuffix(picked.Detail, ", without Prometheus")) {
 			t.Errorf("%s: %v, %v; want usable %v", row.name, picked, err, row.usable)
 		}
 	}

@@ -75,7 +75,7 @@ func TestLoad_poison(t *testing.T) {
 		res, f := &result.Result{Messages: result.Messages{ParkedByReason: map[string]int64{event.ReasonUnseen: 3}}}, &validate.Findings{}
 		f.Poison(r.orderFactory.BadKind, r.truth, &account, res, r.cfg.Profile)
 		all := f.All()
-		if row.code == "" && len(all) > 0 || row.code != "" && (len(all) != 1 || all[0].Code != row.code || !strings.Contains(all[0].Message(), "1 of 5") || !strings.Contains(all[0].Message(), "message 3")) {
+		if (row.code == "" && len(all) > 0) || (row.code != "" && (len(all) != 1 || all[0].Code != row.code || !strings.Contains(all[0].Message(), "1 of 5") || !strings.Contains(all[0].Message(), "message 3"))) {
 			t.Errorf("%s: %+v, want %q", name, all, row.code)
 		}
 		if got := res.Messages.ParkedByReason[publish.BadJSON]; got != row.parked {

@@ -27,7 +27,7 @@ func TestReader_checksFirstMessage(t *testing.T) {
 	} {
 		_, _, got := checkExample(t, map[string]string{row.file: row.text}, map[string]string{"message.body": row.file, "message.properties": row.properties})
 		place, remedy, _ := strings.Cut(row.want, " * ")
-		if (got == "") != (row.want == "") || got != "" && (!strings.HasPrefix(got, "message.body: "+place) || !strings.Contains(got, remedy)) {
+		if (got == "") != (row.want == "") || (got != "" && (!strings.HasPrefix(got, "message.body: "+place) || !strings.Contains(got, remedy))) {
 			t.Errorf("%s: %q, want %q", name, got, row.want)
 		}
 	}

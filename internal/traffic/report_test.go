@@ -64,7 +64,7 @@ func wantMachineFinding(t *testing.T, r *Load, code string) {
 	f := &validate.Findings{BusyMachine: true}
 	r.Report(&lifecycle.Facts{Account: account.Account{Offered: 200}}, &result.Result{}, f)
 	found := f.All()
-	if len(found) > 0 != (code != "") || len(found) > 0 && (found[0].Code != code || found[0].Severity != result.Warning || !found[0].IsHostIssue()) {
+	if len(found) > 0 != (code != "") || (len(found) > 0 && (found[0].Code != code || found[0].Severity != result.Warning || !found[0].IsHostIssue())) {
 		t.Errorf("found %v, want %q", found, code)
 	}
 }

@@ -36,7 +36,7 @@ func TestUnexplainedParked(t *testing.T) {
 		p := must.Get(profile.Parse(profile.Source{Data: []byte("name: a\n" + row.keys)}, nil))(t)
 		CountValidParked(p, m, row.invalid)
 		c := CheckRun(&result.Result{Messages: *m}, p).Named(result.CheckParking)
-		if failed := c.Status == result.CheckFail; failed != (row.want > 0) || failed && !strings.HasPrefix(c.Evidence, fmt.Sprint(row.want, " valid")) {
+		if failed := c.Status == result.CheckFail; failed != (row.want > 0) || (failed && !strings.HasPrefix(c.Evidence, fmt.Sprint(row.want, " valid"))) {
 			t.Errorf("%s: %+v, want %d unexplained", name, c, row.want)
 		}
 	}

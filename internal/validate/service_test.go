@@ -43,7 +43,7 @@ func TestNeverAcked(t *testing.T) {
 		p.Service = profile.UserService{Queue: "work", Command: []string{"service"}}
 		res := &result.Result{Drain: row.drain, Messages: result.Messages{Applied: 16}}
 		Acks{Account: &account.Account{Unacked: row.unacked}, Drain: row.drain, HeldIdle: row.held}.Count(&p, &res.Messages)
-		if c := CheckRun(res, &p).Named(result.CheckAcks); c.Status != row.want || row.count != "" && !strings.HasPrefix(c.Evidence, row.count+" applied") {
+		if c := CheckRun(res, &p).Named(result.CheckAcks); c.Status != row.want || (row.count != "" && !strings.HasPrefix(c.Evidence, row.count+" applied")) {
 			t.Errorf("%s: %+v, want %s %s", name, c, row.want, row.count)
 		}
 	}

@@ -114,7 +114,7 @@ func TestCheck_unknownDecidesOnlyWhatWasAskedFor(t *testing.T) {
 		res := &result.Result{Observed: result.SeeEffects, Drain: row.drain, Messages: result.Messages{QueuedAtEnd: row.queued}}
 		res.OmitUnobserved()
 		f.Check(res, &profile.Profile{Service: service, Thresholds: row.thresholds, Expect: profile.Expect{Queued: new(int64)}})
-		if f.Decide(res, false); res.Run.ExitCode != row.want || row.want == result.ExitInvalid && !strings.Contains(res.FirstError(), "47s or more") {
+		if f.Decide(res, false); res.Run.ExitCode != row.want || (row.want == result.ExitInvalid && !strings.Contains(res.FirstError(), "47s or more")) {
 			t.Errorf("%s: exit %d with %v, want %d", name, res.Run.ExitCode, res.Findings, row.want)
 		}
 	}

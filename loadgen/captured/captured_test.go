@@ -151,7 +151,7 @@ func FuzzRead(f *testing.F) {
 			t.Errorf("%d messages, %v", len(all), err)
 		}
 		for _, m := range all {
-			if m.Line < 1 || m.Head == nil && len(m.Body) == 0 {
+			if m.Line < 1 || (m.Head == nil && len(m.Body) == 0) {
 				t.Errorf("%+v", m)
 			}
 		}

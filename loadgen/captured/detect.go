@@ -54,7 +54,7 @@ func AreRecords(text []byte) bool {
 // list of something else costs no memory.
 func eachRecord(text []byte, visit func(*record) error) (found bool, err error) {
 	text = bytes.TrimSpace(text)
-	if !bytes.Contains(text, []byte(`"payload`)) && !bytes.Contains(text, []byte(`"routing_key`)) || !json.Valid(text) {
+	if (!bytes.Contains(text, []byte(`"payload`)) && !bytes.Contains(text, []byte(`"routing_key`))) || !json.Valid(text) {
 		return false, nil
 	}
 	list := json.NewDecoder(bytes.NewReader(text))

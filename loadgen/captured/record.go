@@ -65,7 +65,7 @@ func (r *record) problem() string {
 // truncated it. If it is still a complete JSON object or array, it was edited instead, and is
 // accepted.
 func (r *record) checkSize(body []byte) error {
-	if r.Size <= float64(len(body)) || bytes.IndexAny(bytes.TrimSpace(body), "{[") == 0 && json.Valid(body) {
+	if r.Size <= float64(len(body)) || (bytes.IndexAny(bytes.TrimSpace(body), "{[") == 0 && json.Valid(body)) {
 		return nil
 	}
 	return fmt.Errorf("payload has %d bytes, and payload_bytes says %.0f; if you have edited it, remove payload_bytes; otherwise capture it without truncate",

@@ -150,7 +150,7 @@ func (r *Relay) Run(ctx context.Context) error {
 // reportConnState reports the state of the broker connection: up if err is nil, and otherwise down. It
 // omits errors caused by a stop.
 func (r *Relay) reportConnState(ctx context.Context, err error) {
-	if err == nil || ctx.Err() == nil && !r.stopping(ctx) {
+	if err == nil || (ctx.Err() == nil && !r.stopping(ctx)) {
 		r.cfg.Links.ConnChanged(event.ConnStateOf("relay", r.cfg.Name, r.cfg.Base.Now(), err))
 	}
 }

@@ -75,7 +75,7 @@ func TestARelayThatDiesAtAnyPointSkipsNothing(t *testing.T) {
 			if c.Confirmed < n || c.Confirmed > n+c.Duplicates {
 				t.Errorf("%d confirms of %d rows, with %d duplicates", c.Confirmed, n, c.Duplicates)
 			}
-			if at == outbox.AfterConfirm && (c.Duplicates == 0 || before.Marked == 0 && before.Confirmed == 0) {
+			if at == outbox.AfterConfirm && (c.Duplicates == 0 || (before.Marked == 0 && before.Confirmed == 0)) {
 				t.Errorf("no duplicate after deaths between confirm and mark: %+v", c)
 			}
 		})

@@ -134,7 +134,7 @@ func (d *selfDelay) sent(took time.Duration) {
 // record counts an arrival as slow if the publisher's own share of its lag is at least SlowAfter,
 // or at least LateAfter if the catch-up policy shed it.
 func (d *selfDelay) record(ownLag time.Duration, shed bool) {
-	if ownLag >= SlowAfter || shed && ownLag >= LateAfter {
+	if ownLag >= SlowAfter || (shed && ownLag >= LateAfter) {
 		d.slow.Add(1)
 	}
 }

@@ -111,7 +111,7 @@ func FuzzSpoil(f *testing.F) {
 		for _, kind := range []string{publish.BadJSON, publish.MissingField, publish.UnknownSchema, publish.OutOfRange, publish.EmptyID} {
 			bad := publish.Bad{Kind: kind, Field: place.Body}
 			got, err := bad.Spoil([]byte(string(body)))
-			if sound := json.Valid(got); err == nil && sound != (kind != publish.BadJSON) || err != nil && string(got) != string(body) {
+			if sound := json.Valid(got); (err == nil && sound != (kind != publish.BadJSON)) || (err != nil && string(got) != string(body)) {
 				t.Errorf("%s in %q: %q, %v", kind, body, got, err)
 			}
 		}

@@ -184,7 +184,7 @@ func TestOfferAll_writesTogetherWhatNeedsNoWait(t *testing.T) {
 			p.OfferAll([]publish.Arrival{{Seq: 0}, {Seq: 1}, {Seq: 2}, {Seq: 3}, {Seq: 4, Scheduled: now.Now()}})
 			synctest.Wait()
 			want(t, name, d.seqs(), []int64{0, 1, 2, 3, 4}[:row.written])
-			if row.room == 0 && d.writes != row.writes || d.writes < row.writes {
+			if (row.room == 0 && d.writes != row.writes) || d.writes < row.writes {
 				t.Errorf("%s: %d writes, want %d", name, d.writes, row.writes)
 			}
 			for i := range 5 {

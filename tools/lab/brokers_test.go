@@ -188,7 +188,7 @@ func TestEachBrokerHasItsPartInTheStudy(t *testing.T) {
 		case c.scenario == &brokerKilled:
 			lacks = c.broker.key == "sqs" // its server keeps queues in memory only
 		}
-		if (c.profile == nil) != lacks || lacks && c.skipReason == "" {
+		if (c.profile == nil) != lacks || (lacks && c.skipReason == "") {
 			t.Errorf("%s on %s: lacks it for %q, want %v", c.name, c.broker.name, c.skipReason, lacks)
 		}
 	}

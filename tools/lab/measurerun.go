@@ -97,7 +97,7 @@ var errUnusable = errors.New("the run cannot be used")
 // idle virtual machines, where a schedule of 5,000/s alone raises it to 5 %.
 func checkUsable(p *profile.Profile, r *result.Result) error {
 	for _, f := range r.Findings {
-		expected := f.Code == result.CodeTooFewSamples || f.Code == result.CodeAccount && !p.NeedsDatabase()
+		expected := f.Code == result.CodeTooFewSamples || (f.Code == result.CodeAccount && !p.NeedsDatabase())
 		if f.Severity == result.Error && !expected {
 			return fmt.Errorf("%w: %s", errUnusable, f.Message())
 		}

@@ -35,7 +35,7 @@ func TestANoisyMachineIsToldWhatItWouldTake(t *testing.T) {
 		line.row.label, line.row.key, line.row.baseKey = "speed", "a msg/s", "b msg/s"
 		b := benchmark{name: "test", rows: []row{line.row}, roundsPerPair: 2}
 		got := strings.Join(b.noiseWarnings(line.rounds, line.planned, 30*time.Second), "\n")
-		if !strings.HasSuffix(got, line.want) || line.want == "" && got != "" {
+		if !strings.HasSuffix(got, line.want) || (line.want == "" && got != "") {
 			t.Errorf("%s: %q, want %q", name, got, line.want)
 		}
 	}

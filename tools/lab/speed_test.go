@@ -226,7 +226,7 @@ func TestAnUnknownNameGetsThoseThatThereAre(t *testing.T) {
 	for only, want := range map[string]int{"": len(benchmarks()), "inbox,relay": 3, "speed": 0} {
 		o := must.Get(parse([]string{"-only", only}))(t)
 		picked, err := pick(o, benchmarks(), benchmark.String)
-		if len(picked) != want || want == 0 && (!errors.Is(err, errNoMatch) || !strings.Contains(err.Error(), "plain-loop")) {
+		if len(picked) != want || (want == 0 && (!errors.Is(err, errNoMatch) || !strings.Contains(err.Error(), "plain-loop"))) {
 			t.Errorf("%q: %v, %v; want %d", only, picked, err, want)
 		}
 	}

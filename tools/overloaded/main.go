@@ -90,7 +90,7 @@ func (s *service) handle(body []byte, isFirst bool, stall func()) error {
 	fmt.Fprintln(s.record, "delivered", m.Seq)
 	time.Sleep(duration("WORK"))
 	isOdd := m.Seq%oddEvery == oddEvery-1
-	fails := os.Getenv("FAIL") == "always" || isSet("FAIL") && isFirst
+	fails := os.Getenv("FAIL") == "always" || (isSet("FAIL") && isFirst)
 	switch {
 	case m.Seq == oddOne && isSet("CRASH"):
 		os.Exit(1)

@@ -50,7 +50,7 @@ func TestTheAnswerOfACommandIsItsVerdict(t *testing.T) {
 		t.Run(response[:min(len(response), 20)], func(t *testing.T) {
 			t.Parallel()
 			got := shell(t, each(`echo "`+response+`"`)).Do(t.Context(), delivery)
-			if got.Outcome != want.outcome || (got.Err == nil) != (want.reason == "") || got.Err != nil && !strings.Contains(got.Err.Error(), strings.Trim(want.reason, `"`)) {
+			if got.Outcome != want.outcome || (got.Err == nil) != (want.reason == "") || (got.Err != nil && !strings.Contains(got.Err.Error(), strings.Trim(want.reason, `"`))) {
 				t.Errorf("verdict %d with %v, want %d with %s", got.Outcome, got.Err, want.outcome, want.reason)
 			}
 		})

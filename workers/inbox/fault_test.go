@@ -188,7 +188,7 @@ func (c *cutter) serve(client net.Conn, address string) {
 	})
 	for {
 		answer, ping, err := readAnswer(server)
-		if err != nil || !ping && c.after.Load() > 0 && c.after.Add(-1) == 0 {
+		if err != nil || (!ping && c.after.Load() > 0 && c.after.Add(-1) == 0) {
 			return
 		}
 		if _, err := client.Write(answer); err != nil {

@@ -197,7 +197,7 @@ type key struct {
 // key validates the claim and converts its ids, so that an invalid message needs no connection. Its
 // error wraps postgres.ErrInvalidInput, which is a permanent failure.
 func (c *Claim) key() (k key, err error) {
-	if !c.Ignore && c.Count < 1 || c.Count > math.MaxInt32 {
+	if (!c.Ignore && c.Count < 1) || c.Count > math.MaxInt32 {
 		return key{}, fmt.Errorf("message %q, count %d: %w", c.MessageID, c.Count, postgres.ErrInvalidInput)
 	}
 	if c.Instance < 0 || c.Instance > math.MaxInt32 {

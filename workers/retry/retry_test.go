@@ -194,7 +194,7 @@ func TestSpreadIsUniformAndRepeatable(t *testing.T) {
 			var bins [3]int
 			for i := range 30_000 {
 				s := draw(i)
-				if s < 0 || s >= 1 || i < 100 && s != draw(i) {
+				if s < 0 || s >= 1 || (i < 100 && s != draw(i)) {
 					t.Fatalf("draw %d is %v, then %v", i, s, draw(i))
 				}
 				bins[int(s*3)]++

@@ -72,7 +72,7 @@ func TestAccept_chosenMetrics(t *testing.T) {
 		}
 		g := gate.Gate{Policy: gate.Default(), Metrics: must.Get(compare.Parse(c.metrics))(t), AcceptFor: c.reasons}
 		r := must.Get(g.Judge(compare.Side{Runs: was}, compare.Side{Runs: now}, true))(t)
-		if r.Base = "main"; r.Status != c.want || c.reasons == nil && len(printedTrailers(r)) == 0 {
+		if r.Base = "main"; r.Status != c.want || (c.reasons == nil && len(printedTrailers(r)) == 0) {
 			t.Errorf("%s: %s (%s), want %s", name, r.Headline(), printedTrailers(r), c.want)
 		}
 	}

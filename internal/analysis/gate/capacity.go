@@ -109,7 +109,7 @@ func (p drainedPair) showsLoss() bool { return p.loss() >= maxCapacityLoss }
 
 // provesLoss reports whether noise cannot explain the loss. It can only slow a run down.
 func (p drainedPair) provesLoss() bool {
-	return p.loss() >= maxNoisyLoss || p.showsLoss() && !p.isChangeNoisy
+	return p.loss() >= maxNoisyLoss || (p.showsLoss() && !p.isChangeNoisy)
 }
 
 const pathDrainRate = "backlog.level_per_second"

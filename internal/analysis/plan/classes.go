@@ -133,7 +133,7 @@ func (check *Check) ScaleByModel(predicted *result.Result) {
 	for path, value := range inFull {
 		// A smaller difference, in seconds or messages, may be chance: a longer load has worse extremes.
 		const minGrowth = 5
-		isScaled := hasPartOfBacklog || check.TimeScale < 1 && IsOfClass(path)
+		isScaled := hasPartOfBacklog || (check.TimeScale < 1 && IsOfClass(path))
 		part := result.OrZero(NumberAt(predicted, path))
 		if full := result.OrZero(value); isScaled && part > 0 && full-part > math.Max(minGrowth, PredictionTolerance*full) {
 			check.factors[path] = part / full

@@ -115,7 +115,7 @@ func TestAnOutageIsSurvivedWhenTheLoadGoesOnWithoutIt(t *testing.T) {
 			slos = objective(t, "retry_storm.recovery_seconds<20s")
 		}
 		p, err := search.Outage{}.Judge(r, s, slos, 5)
-		if !errors.Is(err, row.err) || err == nil && (p.Holds != (row.because == "") || !strings.Contains(p.Because, row.because)) {
+		if !errors.Is(err, row.err) || (err == nil && (p.Holds != (row.because == "") || !strings.Contains(p.Because, row.because))) {
 			t.Errorf("%s: %+v, %v", name, p, err)
 		}
 	}
@@ -193,7 +193,7 @@ func TestARateHoldsWhileNoMessageGrowsOlder(t *testing.T) {
 		"no samples":                     {silent, 0, "", search.ErrUndecided},
 	} {
 		p, err := plainRate().Judge(row.r, backlogSeries(row.growth), slos, 100)
-		if !errors.Is(err, row.err) || err == nil && (p.Holds != (row.because == "") || !strings.Contains(p.Because, row.because)) {
+		if !errors.Is(err, row.err) || (err == nil && (p.Holds != (row.because == "") || !strings.Contains(p.Because, row.because))) {
 			t.Errorf("%s: %+v, %v", name, p, err)
 		}
 	}

@@ -48,7 +48,7 @@ func TestSearch_repeatsNoisyFailure(t *testing.T) {
 		}
 		must.Do(t, s.Go(t.Context()))
 		low, high := s.Searches[0].Answer()
-		if low > 1.01*capacity || high < capacity || high > 1.05*low || len(dirs) > tt.mostRuns || tt.disturbed != "" && !slices.Contains(dirs, tt.disturbed) {
+		if low > 1.01*capacity || high < capacity || high > 1.05*low || len(dirs) > tt.mostRuns || (tt.disturbed != "" && !slices.Contains(dirs, tt.disturbed)) {
 			t.Errorf("%s: %v to %v after %v, want about %d after at most %d runs", name, low, high, dirs, capacity, tt.mostRuns)
 		}
 		text := golden.Rendered(t, terminal.Search, s.Report(nil))

@@ -70,7 +70,7 @@ func TestSearch_rulesOutNoRateOfASoundSystem(t *testing.T) {
 		"waits that fall with the rate": {"", func(rate float64) float64 { return 0.9 / (1 - rate/110) }},
 	} {
 		s, screen := searchLatency(t, tt.profile+"\n", "p99<1s", false, tt.p99)
-		if strings.Contains(screen, "no rate will do") || !s.Found() && s.Searches[0].Values()[0] > 25 {
+		if strings.Contains(screen, "no rate will do") || (!s.Found() && s.Searches[0].Values()[0] > 25) {
 			t.Errorf("%s: %s", name, screen)
 		}
 	}

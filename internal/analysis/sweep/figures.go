@@ -112,7 +112,7 @@ func (r *Report) HasThreshold(path string) bool {
 
 // Ranks reports whether the k-th objective has ranked the cells. A cost does so only if it separates the finalists most.
 func (r *Report) Ranks(k int) bool {
-	return !r.Objectives[k].cost || r.Choice.HasRunnerUp() && r.Choice.By == k
+	return !r.Objectives[k].cost || (r.Choice.HasRunnerUp() && r.Choice.By == k)
 }
 
 // objectiveMedian returns the median of an objective over the runs, or nil if no run has samples.

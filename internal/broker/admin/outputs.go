@@ -85,7 +85,7 @@ func (f *Fill) mayBeCopy(r *Record, bodyBytes int) bool {
 		differs = differs || field.path == opaque || isNewValue
 	}
 	hasRoom := 3*r.size() >= 2*bodyBytes // a copy may lack the template's white space
-	return 2*r.size() > 3*f.longest || differs && hasRoom
+	return 2*r.size() > 3*f.longest || (differs && hasRoom)
 }
 
 func (r *Record) size() int {
@@ -140,7 +140,7 @@ func appendLeaves(fields []field, path string, value any) []field {
 // numbers as short as a status code stay.
 func generalise(text string) string {
 	const codeBytes = 3
-	if len(text) > maxValueBytes || len(text) > codeBytes && strings.ContainsAny(text, "0123456789") {
+	if len(text) > maxValueBytes || (len(text) > codeBytes && strings.ContainsAny(text, "0123456789")) {
 		return "*"
 	}
 	return text

@@ -59,7 +59,7 @@ func testTraffic(t testing.TB, r *run) {
 func testCheck(t testing.TB, r *run) {
 	checks := r.broker.Check(r.ctx)
 	for _, c := range checks {
-		if !c.OK && !c.Optional || c.Detail == "" {
+		if (!c.OK && !c.Optional) || c.Detail == "" {
 			t.Errorf("%+v", c)
 		}
 	}

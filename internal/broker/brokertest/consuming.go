@@ -102,7 +102,7 @@ func testDeliveryCounts(t testing.TB, r *run) {
 		func(tag uint64) error { return c.Ack(tag, false) },
 	} {
 		d := c.receive(t, 1)[0]
-		if d.Redeliveries() != i || i == 1 && d.DeliveryCount != 1 {
+		if d.Redeliveries() != i || (i == 1 && d.DeliveryCount != 1) {
 			t.Errorf("delivery %d has delivery count %d and acquired count %d", i+1, d.DeliveryCount, d.AcquiredCount)
 		}
 		must.Do(t, settle(d.Tag))

@@ -27,7 +27,7 @@ func CheckDoubt(t testing.TB, ns admin.Namespace, plan *topology.Plan, want stri
 	} else if err != nil {
 		t.Fatal(err)
 	}
-	if got := strings.Join(doubts, "; "); !strings.Contains(got, want) || want == "" && got != "" {
+	if got := strings.Join(doubts, "; "); !strings.Contains(got, want) || (want == "" && got != "") {
 		t.Errorf("the doubts are %q, want %q", got, want)
 	}
 }

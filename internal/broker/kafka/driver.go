@@ -172,7 +172,7 @@ func (d *Driver) Hosts() []string {
 // to its clients.
 func (d *Driver) checkHost(host string) error {
 	configured := slices.ContainsFunc(d.endpoints, func(e endpoint) bool {
-		return e.host == host || address.IsLoopback(e.host) && address.IsLoopback(host)
+		return e.host == host || (address.IsLoopback(e.host) && address.IsLoopback(host))
 	})
 	if configured || slices.Contains(d.config.AllowHosts, host) {
 		return nil

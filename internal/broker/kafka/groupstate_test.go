@@ -69,7 +69,7 @@ func newWorld(t *testing.T, seed uint64) *world {
 
 func (w *world) step() {
 	w.now = w.now.Add(time.Duration(w.IntN(1000)) * time.Millisecond)
-	if len(w.members) == 0 || len(w.members) < 3 && w.IntN(20) == 0 {
+	if len(w.members) == 0 || (len(w.members) < 3 && w.IntN(20) == 0) {
 		w.members = append(w.members, &member{groupState: newGroupState(1+w.IntN(8), w.limit), read: map[*log]int64{}})
 	}
 	l, m := w.topic[w.IntN(len(w.topic))], w.members[w.IntN(len(w.members))]
@@ -132,7 +132,7 @@ func (w *world) take(m *member) {
 	}
 	for _, d := range all {
 		given := &w.topic[d.Headers.Instance].given[d.Headers.Seq]
-		if m.last++; d.Tag != m.last || d.DeliveryCount > *given || w.limit >= 0 && int64(d.DeliveryCount) > w.limit {
+		if m.last++; d.Tag != m.last || d.DeliveryCount > *given || (w.limit >= 0 && int64(d.DeliveryCount) > w.limit) {
 			w.t.Errorf("delivery %d of record %d has a delivery count of %d after %d deliveries", d.Tag, d.Headers.Seq, d.DeliveryCount, *given)
 		}
 		*given++

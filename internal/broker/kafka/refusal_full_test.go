@@ -35,7 +35,7 @@ func TestBroker_rejectsUnlistedAdvertisedHost(t *testing.T) {
 		must.Do(t, err)
 		_, _, err = b.ServerInfo(t.Context())
 		b.Close()
-		if allowed != (err == nil) || !allowed && (!errors.Is(err, kafka.ErrHostNotAllowed) || !strings.Contains(err.Error(), "--allow-host 127.0.0.1")) {
+		if allowed != (err == nil) || (!allowed && (!errors.Is(err, kafka.ErrHostNotAllowed) || !strings.Contains(err.Error(), "--allow-host 127.0.0.1"))) {
 			t.Errorf("allowed %v: %v", allowed, err)
 		}
 		close(dialled)

@@ -43,7 +43,7 @@ func (s *shareConsumer) roundTrip(session *shareSession, wait time.Duration) (ac
 	}
 	s.mu.Unlock()
 	canFetch := capacity > 0 && len(fetchPartitions) > 0
-	if len(renewals) > 0 || len(acks) > 0 && !canFetch { // ShareFetch cannot renew locks
+	if len(renewals) > 0 || (len(acks) > 0 && !canFetch) { // ShareFetch cannot renew locks
 		err = s.acknowledge(session, append(acks, renewals...), len(renewals) > 0)
 		acks = nil
 	}
@@ -149,7 +149,7 @@ func (s *shareSession) partitionChanges(fetchPartitions []int32, acks map[int32]
 	}
 	for _, partition := range slices.Sorted(maps.Keys(involved)) {
 		wanted := slices.Contains(fetchPartitions, partition)
-		if items, hasAcks := acks[partition]; hasAcks || wanted && !s.partitions[partition] {
+		if items, hasAcks := acks[partition]; hasAcks || (wanted && !s.partitions[partition]) {
 			entry := kmsg.NewShareFetchRequestTopicPartition()
 			entry.Partition, entry.PartitionMaxBytes, entry.AcknowledgementBatches = partition, fetchMaxBytes, items
 			listed = append(listed, entry)

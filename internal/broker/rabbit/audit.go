@@ -193,7 +193,7 @@ func (a *audit) readUntilQuiet(ctx context.Context) error {
 // queues get none, since a connection has only 2,047 channels.
 func (a *audit) addReaders() error {
 	for _, q := range a.queues {
-		if !q.hasReady || q.current != nil && q.current.received.Load() < broker.MaxPrefetch {
+		if !q.hasReady || (q.current != nil && q.current.received.Load() < broker.MaxPrefetch) {
 			continue
 		}
 		if err := a.addReader(q); err != nil {

@@ -29,7 +29,7 @@ func TestImport_namesQueueThatWasSkipped(t *testing.T) {
 	} {
 		definitions := fmt.Appendf(nil, `{"queues": [%s, {"name": "skipped", "auto_delete": true, "arguments": {"x-queue-type": %q}}]}`, others, c.kind)
 		err := b.Management.Import(ctx, b.Driver.Vhost(), definitions, c.needed...)
-		if (err != nil) != c.refused || c.refused && !strings.Contains(err.Error(), `did not create a queue: "skipped"`) {
+		if (err != nil) != c.refused || (c.refused && !strings.Contains(err.Error(), `did not create a queue: "skipped"`)) {
 			t.Errorf("%+v: got %v", c, err)
 		}
 	}

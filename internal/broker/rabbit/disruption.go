@@ -184,7 +184,7 @@ type nameFilter struct {
 }
 
 func (n *nameFilter) matches(name string) bool {
-	return len(n.prefixes) == 0 || strings.HasSuffix(name, n.suffix) && slices.ContainsFunc(n.prefixes, func(prefix string) bool { return strings.HasPrefix(name, prefix) })
+	return len(n.prefixes) == 0 || (strings.HasSuffix(name, n.suffix) && slices.ContainsFunc(n.prefixes, func(prefix string) bool { return strings.HasPrefix(name, prefix) }))
 }
 
 // ConnectionCloser returns a function that closes the run's connections whose names have one of the

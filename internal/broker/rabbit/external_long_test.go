@@ -50,7 +50,7 @@ func TestLoginByCertificate(t *testing.T) {
 	for user, want := range map[string]error{"spillway": nil, "stranger": broker.ErrLoginRefused} {
 		cert, key := a.Issue(t, user)
 		d := must.Get(rabbit.New(rabbit.Config{URIs: []string{uri}, TLS: rabbit.TLS{CAFile: a.File, CertFile: cert, KeyFile: key}, DialTimeout: rabbittest.Timeout}))(t)
-		if _, _, err := d.Server(t.Context()); !errors.Is(err, want) || err != nil && !strings.Contains(err.Error(), "certificate") {
+		if _, _, err := d.Server(t.Context()); !errors.Is(err, want) || (err != nil && !strings.Contains(err.Error(), "certificate")) {
 			t.Errorf("certificate of %s: got %v, want %v", user, err, want)
 		}
 		if !strings.HasSuffix(d.URL().String(), "?auth_mechanism=EXTERNAL") {

@@ -77,7 +77,7 @@ func (fc *fastConn) fill() error {
 // compact moves the unread bytes to the front of the buffer, and grows the buffer if one frame or
 // one read filled it.
 func (in *inbound) compact() {
-	if len(in.unread) == cap(in.buffer) || in.full && cap(in.buffer) < maxReadSize {
+	if len(in.unread) == cap(in.buffer) || (in.full && cap(in.buffer) < maxReadSize) {
 		in.buffer = make([]byte, max(initialReadSize, 2*cap(in.buffer)))
 	}
 	in.buffer = in.buffer[:cap(in.buffer)]

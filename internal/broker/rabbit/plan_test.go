@@ -15,7 +15,7 @@ func TestPlan_rejectsConsumerTimeoutOnClassicQueue(t *testing.T) {
 	for version, refused := range map[string]bool{"4.2.5": false, "4.3.0": true, "4.3.6": true} {
 		for queue, can := range map[string]bool{topology.Classic: !refused, topology.Quorum: true} {
 			err := checkSettings(&topology.Settings{ConsumerTimeout: time.Second, QueueType: queue}, version)
-			if (err == nil) != can || err != nil && !strings.Contains(err.Error(), "for quorum queues only") {
+			if (err == nil) != can || (err != nil && !strings.Contains(err.Error(), "for quorum queues only")) {
 				t.Errorf("%s on RabbitMQ %s: %v", queue, version, err)
 			}
 		}

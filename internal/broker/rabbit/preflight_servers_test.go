@@ -44,7 +44,7 @@ func checkRemedy(t *testing.T, opened *rabbit.Broker, want string) {
 		}
 	}
 	_, err := opened.Preflight(rabbittest.Context(t))
-	isSame := err == nil && doctors == "" || doctors != "" && strings.HasSuffix(fmt.Sprint(err), doctors)
+	isSame := (err == nil && doctors == "") || (doctors != "" && strings.HasSuffix(fmt.Sprint(err), doctors))
 	if !isSame || (err == nil) != (want == "") || !strings.Contains(doctors, want) {
 		t.Errorf("the run says %v, and the doctor %q; want %q", err, doctors, want)
 	}

@@ -35,7 +35,7 @@ func checkVersion(product, version string, e endpoint) error {
 	if product != productRabbitMQ || !ok {
 		return nil // other products have their own version numbers
 	}
-	if major > oldestMajor || major == oldestMajor && minor >= oldestMinor {
+	if major > oldestMajor || (major == oldestMajor && minor >= oldestMinor) {
 		return nil
 	}
 	return fmt.Errorf("%w: %s is RabbitMQ %s, and at-least-once dead-lettering needs %d.%d or later: upgrade it, or give another address",

@@ -92,7 +92,7 @@ func (r *redriver) handleIdle(ctx context.Context) error {
 	case Done:
 		r.summary.Parked = r.summary.Seen
 	case Wait:
-		expectsDeliveries := r.checking() || len(r.selected) == 0 && len(r.freeSlots) == window // otherwise the reader may be silent because pending moves fill its prefetch
+		expectsDeliveries := r.checking() || (len(r.selected) == 0 && len(r.freeSlots) == window) // otherwise the reader may be silent because pending moves fill its prefetch
 		if expectsDeliveries && !state.Cancelling && time.Since(r.lastDelivery) > stallTimeout {
 			return fmt.Errorf("%w for %v, although %d messages are ready: another consumer holds the queue; stop it and try again", errStalled, stallTimeout, ready)
 		}

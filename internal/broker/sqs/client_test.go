@@ -75,7 +75,7 @@ func TestClient_ignoresEnvironment(t *testing.T) {
 			continue
 		}
 		host := strings.TrimPrefix(s.dialled[0], "sqs.south-1.")
-		if len(s.dialled) != 1 || host != "queues.test:80" && host != "queues.test:8080" {
+		if len(s.dialled) != 1 || (host != "queues.test:80" && host != "queues.test:8080") {
 			t.Errorf("%s: dialled were %v", uri, s.dialled)
 		}
 		words := strings.Fields(strings.ReplaceAll(s.asked[0].Header.Get("Authorization"), ",", " "))
@@ -86,7 +86,7 @@ func TestClient_ignoresEnvironment(t *testing.T) {
 			}
 			return strings.Join(parts, "/") == want
 		})
-		if want == "" && len(words) > 0 || want != "" && signed < 0 {
+		if (want == "" && len(words) > 0) || (want != "" && signed < 0) {
 			t.Errorf("%s: signed as %q, want %q", uri, words, want)
 		}
 	}

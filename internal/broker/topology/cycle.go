@@ -84,7 +84,7 @@ func wordsMatch(pattern, words []string) bool {
 	case len(pattern) == 0:
 		return len(words) == 0
 	case pattern[0] == "#":
-		return wordsMatch(pattern[1:], words) || len(words) > 0 && wordsMatch(pattern, words[1:])
+		return wordsMatch(pattern[1:], words) || (len(words) > 0 && wordsMatch(pattern, words[1:]))
 	case len(words) == 0:
 		return false
 	default:

@@ -34,7 +34,7 @@ func TestFromDefinitions_parking(t *testing.T) {
 	} {
 		text := `{` + queues + `, "exchanges": [{"name": "dlx"}, {"name": "x"}], "policies": [` + tt.policies + `], "bindings": [` + tt.bindings + `]}`
 		p := must.Get(FromDefinitions([]byte(text), Path{Work: "work", Policies: tt.reported}))(t)
-		if p.Parking != tt.want || !strings.Contains(p.ParkingUnknown, tt.unknown) || tt.unknown == "" && p.ParkingUnknown != "" {
+		if p.Parking != tt.want || !strings.Contains(p.ParkingUnknown, tt.unknown) || (tt.unknown == "" && p.ParkingUnknown != "") {
 			t.Errorf("%s: parking %q, unknown: %q", name, p.Parking, p.ParkingUnknown)
 		}
 	}

@@ -39,7 +39,7 @@ func Declared(text []byte, path Path, keys []string) (*Plan, error) {
 	}
 	p, _ := d.plan(path)
 	work, _ := d.queue(path.Work)
-	p.SelfDeclared, p.Transient = true, work.Exclusive || path.Found && work.AutoDelete == true
+	p.SelfDeclared, p.Transient = true, work.Exclusive || (path.Found && work.AutoDelete == true)
 	for i := 0; (p.Transient || path.EachKey) && i < len(keys); i++ { // an unroutable message would count as lost
 		if err := d.checkRoute(path, keys[i:i+1]); err != nil {
 			return nil, err

@@ -41,7 +41,7 @@ func TestDeclared_checksRoute(t *testing.T) {
 		"no event exchange":  {declaredExport, "", "work", "events", `service.done.event.exchange: exchange "events" does not exist`},
 	} {
 		_, err := Declared([]byte(row.export), Path{Exchange: row.exchange, Work: "work", Events: Binding{Exchange: row.events}}, strings.Fields(row.keys))
-		if (err == nil) != (row.want == "") || err != nil && !strings.Contains(err.Error(), row.want) {
+		if (err == nil) != (row.want == "") || (err != nil && !strings.Contains(err.Error(), row.want)) {
 			t.Errorf("%s: %v, want %q", name, err, row.want)
 		}
 	}

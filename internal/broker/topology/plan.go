@@ -190,7 +190,7 @@ func (p *Plan) ShortestTierDelay() time.Duration {
 	var shortest time.Duration
 	for _, t := range p.Tiers {
 		for _, q := range t.Queues {
-			if shortest == 0 || q.Delay < shortest && q.Delay > 0 {
+			if shortest == 0 || (q.Delay < shortest && q.Delay > 0) {
 				shortest = q.Delay
 			}
 		}

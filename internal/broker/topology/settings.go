@@ -155,7 +155,7 @@ func (s *Settings) problems() (found problems) {
 	if s.DeliveryLimit < Unlimited {
 		found.add("delivery_limit is %d: want -1 (no limit) or more", s.DeliveryLimit)
 	}
-	if s.WorkShards < 0 || s.WorkShards > 0 && s.strategy() != Sleep {
+	if s.WorkShards < 0 || (s.WorkShards > 0 && s.strategy() != Sleep) {
 		found.add("work_shards is %d: want 0 or more, and strategy %s, in which no message leaves its queue", s.WorkShards, Sleep)
 	}
 	if len(s.WorkQueues) > 0 && (s.WorkShards > 0 || s.DeliveryLimitTo == ToRetry) {

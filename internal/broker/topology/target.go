@@ -39,7 +39,7 @@ func (d *definitions) dropUnsupportedExchanges(t Target, queues, exchanges []str
 	isDropped := func(item map[string]any, key string) bool { return dropped[fmt.Sprint(item[key])] }
 	d.items["exchanges"] = slices.DeleteFunc(d.items["exchanges"], func(e map[string]any) bool { return isDropped(e, "name") })
 	d.items["bindings"] = slices.DeleteFunc(d.items["bindings"], func(b map[string]any) bool {
-		return isDropped(b, "source") || b["destination_type"] == "exchange" && isDropped(b, "destination")
+		return isDropped(b, "source") || (b["destination_type"] == "exchange" && isDropped(b, "destination"))
 	})
 	return omitted, nil
 }

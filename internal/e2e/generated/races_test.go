@@ -94,7 +94,7 @@ func (s service) racingStatements() []string {
 		return []string{fmt.Sprintf("update t set v = %s, noise = %s where k = SKU", typ.step, noise)}
 	}
 	isNewer := "version < VERSION"
-	if s.Defect == noGuard || s.Pattern == everyEvent && s.Defect != watermark {
+	if s.Defect == noGuard || (s.Pattern == everyEvent && s.Defect != watermark) {
 		isNewer = "true"
 	}
 	set := "v = " + stepFrom(s.zero())

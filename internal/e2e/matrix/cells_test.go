@@ -78,7 +78,7 @@ func (w way) byCommits() bool { return len(completions[w.done]) == 0 }
 // within reports whether w is other with observations taken away.
 func (w way) within(other way) bool {
 	return w != other && (w.observe == other.observe || w.observe == "outside") &&
-		(w.done == other.done || w.done == "none" || (w.done == "sql" || w.done == "commits") && other.done == "effects")
+		(w.done == other.done || w.done == "none" || ((w.done == "sql" || w.done == "commits") && other.done == "effects"))
 }
 
 // A cell is one drill.

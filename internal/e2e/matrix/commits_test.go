@@ -64,7 +64,7 @@ func TestCommits_verdictsAreTrue(t *testing.T) {
 			undecided = append(undecided, v.details())
 		}
 	}
-	if len(undecided) > len(services)/10 || len(undecided) > 0 && !*whole {
+	if len(undecided) > len(services)/10 || (len(undecided) > 0 && !*whole) {
 		t.Errorf("%d services are unknown with service.writes:\n%s", len(undecided), strings.Join(undecided, "\n"))
 	}
 }
@@ -131,7 +131,7 @@ func (b *commitBench) decide(t *testing.T, s suite) verdict {
 		drain = longDrain
 	}
 	v, err := b.drill(t, s, drain)
-	if v.named(wrong, "") == nil && (err != nil || v.word() == unknown && s.writes) {
+	if v.named(wrong, "") == nil && (err != nil || (v.word() == unknown && s.writes)) {
 		t.Logf("repeating: %s\nerror: %v", v.details(), err)
 		v, err = b.drill(t, s, longDrain)
 	}

@@ -81,7 +81,7 @@ func TestMatrix_verdictsAreTrue(t *testing.T) {
 				o.mark, o.why, keep[fuller.dir] = wrong, fmt.Sprintf("%s, compared with %s", why, fuller.way), true
 			}
 		}
-		if o.mark == wrong || o.mark == unknown && o.mustDecide() {
+		if o.mark == wrong || (o.mark == unknown && o.mustDecide()) {
 			keep[o.dir] = true
 			errs = append(errs, fmt.Sprintf("%s is %s: %s\ndrill: %s, %s\ntruth: %v\nfiles: %s", o.cell, o.mark, o.why, o.report.Status, o.report.Summary, o.found, o.dir))
 		}
@@ -144,7 +144,7 @@ func (b *bench) decide(t *testing.T, c cell) outcome {
 		first, second = defaultDrain, defaultDrain
 	}
 	o := b.drill(t, c, first)
-	if o.mark == "" || o.mark == unknown && c.mustDecide() {
+	if o.mark == "" || (o.mark == unknown && c.mustDecide()) {
 		o = b.drill(t, c, second)
 	}
 	if o.mark == "" {

@@ -170,10 +170,10 @@ func (o *overload) checkAccount(t *testing.T, r *result.Result, delivered, handl
 	if o.givesUp {
 		givenUp = m.Confirmed - handled
 	}
-	if got := r.DroppedByBroker(); got != dropped || o.dropsUnknown && m.Dropped != nil {
+	if got := r.DroppedByBroker(); got != dropped || (o.dropsUnknown && m.Dropped != nil) {
 		t.Errorf("%d messages count as dropped, and %d were", got, dropped)
 	}
-	if got := result.OrZero(m.GivenUp); got != givenUp || o.givesUp && m.QueuedAtEnd > 0 {
+	if got := result.OrZero(m.GivenUp); got != givenUp || (o.givesUp && m.QueuedAtEnd > 0) {
 		t.Errorf("%d messages count as given up and %d as queued, and %d were given up", got, m.QueuedAtEnd, givenUp)
 	}
 	if other := m.Lost - result.OrZero(m.Dropped); (other > 0) != o.loses || m.Lost > m.Confirmed-handled {
@@ -190,7 +190,7 @@ func (o *overload) checkAnswer(t *testing.T, r *result.Result) {
 	if passed := r.Verdict == result.Pass; passed != o.passes {
 		t.Errorf("the verdict is %s", r.Verdict)
 	}
-	if got := r.Signals.DropSetting; !strings.Contains(got, o.drops) || o.drops == "" && got != "" {
+	if got := r.Signals.DropSetting; !strings.Contains(got, o.drops) || (o.drops == "" && got != "") {
 		t.Errorf("the setting that drops is %q, want %q", got, o.drops)
 	}
 	if o.finding != "" && !r.HasFinding(o.finding) {

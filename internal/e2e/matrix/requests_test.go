@@ -73,7 +73,7 @@ func (c producerCell) run(t *testing.T, spillway string, profile object) {
 	t.Helper()
 	r := must.Get(runDrills(t, producerCommand(t, spillway), t.TempDir(), profile, c.drill))(t)[0]
 	t.Logf("%s: %s", r.Status, r.Summary)
-	if c.cause == "" && r.Status != "pass" || c.cause != "" && (r.Status != "fail" || !strings.Contains(strings.Join(r.Reasons, " "), c.cause)) {
+	if (c.cause == "" && r.Status != "pass") || (c.cause != "" && (r.Status != "fail" || !strings.Contains(strings.Join(r.Reasons, " "), c.cause))) {
 		t.Errorf("%s, want %q: %q", r.Status, cmp.Or(c.cause, "a pass"), r.Reasons)
 	}
 }

@@ -70,7 +70,7 @@ func adviseBaseFlag(settings []compare.Difference, candidate *profile.Profile) c
 	differs := slices.ContainsFunc(settings, func(d compare.Difference) bool {
 		return d.Path == "service.command" || d.Path == "service.build" || strings.HasPrefix(d.Path, "setup.")
 	})
-	if len(candidate.Service.Command) == 0 || !differs && len(candidate.Service.Build) == 0 {
+	if len(candidate.Service.Command) == 0 || (!differs && len(candidate.Service.Build) == 0) {
 		return nil
 	}
 	return compare.Warnings{{Text: "use --base REF to give each side the build and the schema of its own revision"}}

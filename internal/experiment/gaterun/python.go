@@ -46,7 +46,7 @@ func (s *baseSide) environmentCaveat(service *profile.UserService, edited []stri
 	active := cmp.Or(getenv("VIRTUAL_ENV"), getenv("CONDA_PREFIX"))
 	// Unless an environment is active, Poetry and Pipenv keep a separate one for each project directory.
 	isManaged := slices.Contains([]string{"poetry", "pipenv"}, filepath.Base(service.Command[0]))
-	if isManaged && active == "" || !s.usedOutsidePackages() {
+	if (isManaged && active == "") || !s.usedOutsidePackages() {
 		return ""
 	}
 	environment := "one Python environment"

@@ -237,7 +237,7 @@ func runsBelow(path string) (dirs []string, err error) {
 		}
 		return err
 	})
-	if errors.Is(err, fs.ErrNotExist) || err == nil && len(dirs) == 0 {
+	if errors.Is(err, fs.ErrNotExist) || (err == nil && len(dirs) == 0) {
 		return nil, fmt.Errorf("%s: %w", path, errNoResult)
 	}
 	if best := recommendedDir(path); best != "" {

@@ -90,7 +90,7 @@ func causeOfMaxAge(res *result.Result, samples []storm.Sample) (cause *result.Fa
 			continue
 		}
 		f := causeOfWait(res.Faults, (s.At - s.Age).Seconds(), s.At.Seconds())
-		if f == nil || cause != nil && f != cause {
+		if f == nil || (cause != nil && f != cause) {
 			return nil
 		}
 		cause = f

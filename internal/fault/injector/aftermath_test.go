@@ -76,7 +76,7 @@ func TestReportAftermath_givesTheRunsHighestAgeToItsOnlyCause(t *testing.T) {
 		res.OldestAge.Unsettled = &result.Age{Max: 10.5}
 		res.Process.ProbeGapMaxSeconds = new(1.0)
 		age := func(second int) int {
-			if wait := second % 100; second/100 == 1 && wait <= 10 || second/100 == 2 && wait <= row.secondWait {
+			if wait := second % 100; (second/100 == 1 && wait <= 10) || (second/100 == 2 && wait <= row.secondWait) {
 				return wait
 			}
 			return 0

@@ -197,7 +197,7 @@ func (r *Runner) meetEachTable(h *fault.HeldFault, list func(context.Context) ([
 		}
 		known = failed
 		mayMeet := func(p attribution.Path) bool {
-			return p.Writes == "" && len(armed) > 0 || slices.Contains(armed, p.Writes)
+			return (p.Writes == "" && len(armed) > 0) || slices.Contains(armed, p.Writes)
 		}
 		regular, _ := r.Commits.UnmetTables(failed)
 		return !slices.ContainsFunc(regular, mayMeet)

@@ -45,7 +45,7 @@ func TestReport_skippedFaultIsInvalidUnlessStopped(t *testing.T) {
 	} {
 		f := &validate.Findings{}
 		of(&profile.Profile{Faults: []profile.Fault{{Kind: profile.FaultWorkersFail}}}).Report(&row.outcome, &result.Result{}, f)
-		if found := f.All(); len(found) > 0 != row.invalid || row.invalid && found[0].Code != "fault-missing" {
+		if found := f.All(); len(found) > 0 != row.invalid || (row.invalid && found[0].Code != "fault-missing") {
 			t.Errorf("%s: found %v", name, found)
 		}
 	}

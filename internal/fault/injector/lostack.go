@@ -45,7 +45,7 @@ func (l *lostAcks) Observe(e *wiretap.Event) {
 var errNoAcks = errors.New("no ack can be dropped")
 
 func (l *lostAcks) drop(ctx context.Context) (bool, error) {
-	if l.tap.Incomplete() != "" || l.auto.Load() && !l.manual.Load() { // waiting would only delay the next fault
+	if l.tap.Incomplete() != "" || (l.auto.Load() && !l.manual.Load()) { // waiting would only delay the next fault
 		return false, errNoAcks
 	}
 	ok, err := l.tap.DropAck(ctx, l.afterRetry)

@@ -64,7 +64,7 @@ type blockWatch struct {
 // sends to the blocked queues.
 func (w *blockWatch) Observe(e *wiretap.Event) {
 	routes := w.routes.Load()
-	if routes == nil || e.Seq == envelope.NoSeq && !w.countsAll {
+	if routes == nil || (e.Seq == envelope.NoSeq && !w.countsAll) {
 		return
 	}
 	switch {

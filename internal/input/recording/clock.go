@@ -72,7 +72,7 @@ func (c *clock) parse(text string) (instant, error) {
 // between returns the time from one row to the next.
 func (c *clock) between(earlier, later instant) time.Duration {
 	gap := later.since(earlier)
-	if c.undated || c.scale == time.Hour && gap.Abs() == day-time.Hour {
+	if c.undated || (c.scale == time.Hour && gap.Abs() == day-time.Hour) {
 		return gap - gap.Round(day)
 	}
 	return gap

@@ -31,7 +31,7 @@ func (l *layout) findSeries(data []textfile.Row, gaps []time.Duration) []int {
 	}
 	for i := range l.width {
 		named := i != l.column && hasKeyword(l.name(i), countWords)
-		if named || slices.Contains(numeric, i) && l.countsEvenIntervals(data, i, gaps) {
+		if named || (slices.Contains(numeric, i) && l.countsEvenIntervals(data, i, gaps)) {
 			return []int{i}
 		}
 	}
@@ -51,7 +51,7 @@ func (l *layout) holdsValues(data []textfile.Row, column int) bool {
 			others++
 		}
 	}
-	return numbers > others || others == 0 && l.name(column) != ""
+	return numbers > others || (others == 0 && l.name(column) != "")
 }
 
 // hasRateCells reports whether a cell of a column has a unit such as msg/s.
@@ -178,7 +178,7 @@ func isRegular(gaps []time.Duration) bool {
 			sameRows++
 		}
 	}
-	return 4*len(onStep) >= 3*len(gaps) || step > time.Second && 4*sameRows*rowsPerTime >= 3*len(gaps)
+	return 4*len(onStep) >= 3*len(gaps) || (step > time.Second && 4*sameRows*rowsPerTime >= 3*len(gaps))
 }
 
 // isOnGrid reports whether three quarters of the gaps are multiples of a step above a second, which
@@ -211,7 +211,7 @@ func commonStep(gaps []time.Duration) (step time.Duration) {
 	}
 	most := 0
 	for gap, n := range frequency {
-		if n > most || n == most && gap < step {
+		if n > most || (n == most && gap < step) {
 			step = gap
 			most = n
 		}

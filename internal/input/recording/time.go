@@ -113,7 +113,7 @@ func notationOf(name string, column []string, separator rune) notation {
 	dates := 0
 	for _, text := range column {
 		if _, ok := n.parser.parse(text); ok {
-			n.zoned = n.zoned || dates == 0 && n.parser.zoned()
+			n.zoned = n.zoned || (dates == 0 && n.parser.zoned())
 			dates++
 		}
 		n.decimalMark.Learn(text)

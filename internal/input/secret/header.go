@@ -34,5 +34,5 @@ func isCookie(key string) bool {
 // isSecretHeader reports whether a name is that of a cookie, or the key of a header that may hold a login.
 func isSecretHeader(key string) bool {
 	name, found := HeaderName(key)
-	return isCookie(key) || found && !plainHeader.MatchString(name)
+	return isCookie(key) || (found && !plainHeader.MatchString(name))
 }

@@ -75,7 +75,7 @@ func isSecret(name, value string) bool {
 	case value == Placeholder: // so that a masked value is known as such
 		return true
 	case l == likely:
-		return !settingValue.MatchString(value) || pin.MatchString(value) && strings.Contains(strings.ToLower(name), "pass")
+		return !settingValue.MatchString(value) || (pin.MatchString(value) && strings.Contains(strings.ToLower(name), "pass"))
 	default:
 		return !settingValue.MatchString(value) && !plainKey.MatchString(value)
 	}

@@ -108,7 +108,7 @@ func (s *Set) add(text string, credential bool) {
 // isDistinctive reports whether a text is unlikely to occur by chance.
 func isDistinctive(text string) bool {
 	plain := strings.TrimFunc(text, unicode.IsLetter) == "" || strings.TrimFunc(text, unicode.IsDigit) == ""
-	return len(text) >= minWord || len(text) >= minDistinctive && !plain
+	return len(text) >= minWord || (len(text) >= minDistinctive && !plain)
 }
 
 // Redact masks secrets in spillway's own messages: the values of the set, and those recognisable by

@@ -134,7 +134,7 @@ func TestTally_keepsWhatMatters(t *testing.T) {
 		"inbox3 [{id <id 3> true}] false", "stock3 [{n 2 false} {large text false}] false",
 		"stock-1 [{tries 2 false} {large text false}] true", "stock-1 [{beat 2 false} {large text false}] true",
 	}
-	if !slices.Equal(got, want) || !tally.WithoutOldRows["late"] || !tally.AllOwned() || tally.IsQuiet(time.Now(), 0) && len(tally.Busy) > 0 {
+	if !slices.Equal(got, want) || !tally.WithoutOldRows["late"] || !tally.AllOwned() || (tally.IsQuiet(time.Now(), 0) && len(tally.Busy) > 0) {
 		t.Errorf("%q, want %q; blind: %v", got, want, tally.WithoutOldRows)
 	}
 }

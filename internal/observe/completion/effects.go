@@ -191,7 +191,7 @@ func (e *Effects) awaits(start time.Time) bool {
 			return false
 		case isMissing && e.cfg.Profile.Expect.WithoutEffect == nil: // the profile makes no allowance for that
 			return true
-		case isMissing || mayBeMissing && !s.hasOnlyReads():
+		case isMissing || (mayBeMissing && !s.hasOnlyReads()):
 			quietFor := min(time.Since(start), time.Since(s.changedAt))
 			return quietFor < result.StallTime
 		default:

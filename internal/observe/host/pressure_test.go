@@ -59,7 +59,7 @@ func TestSchedStats_meanWaitPerWakeup(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			got := row.now.since(row.before)
-			if (got == nil) != (row.want == nil) || got != nil && *got != *row.want {
+			if (got == nil) != (row.want == nil) || (got != nil && *got != *row.want) {
 				t.Errorf("waited %+v, want %+v", got, row.want)
 			}
 		})
@@ -125,7 +125,7 @@ func TestUsage_reportsCPUSaturation(t *testing.T) {
 			u, f := &Usage{loadReadings: []reading{{at: time.Second}, {at: 2 * time.Second, totals: totals{cpu: row.took}}}}, &validate.Findings{BusyMachine: true}
 			u.Report(&lifecycle.Facts{ClosedLoad: row.closed}, &result.Result{}, f)
 			found := f.All()
-			if len(found) > 0 != row.want || row.want && (found[0].Code != "own-cpu" || found[0].Severity != result.Warning || !found[0].IsHostIssue()) {
+			if len(found) > 0 != row.want || (row.want && (found[0].Code != "own-cpu" || found[0].Severity != result.Warning || !found[0].IsHostIssue())) {
 				t.Errorf("found %v", found)
 			}
 		})

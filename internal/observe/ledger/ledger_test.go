@@ -436,7 +436,7 @@ func TestAccount_Violations(t *testing.T) {
 			tt.tell(truth)
 			a := b.Account(truth)
 			broken := a.Violations(&profile.Expect{})
-			if (tt.want == "") != (len(broken) == 0) || len(broken) > 1 || len(broken) == 1 && broken[0].Code != tt.want || a.NotAudited != tt.notAudited {
+			if (tt.want == "") != (len(broken) == 0) || len(broken) > 1 || (len(broken) == 1 && broken[0].Code != tt.want) || a.NotAudited != tt.notAudited {
 				t.Fatalf("broken %v, %d not audited; want %v and %d", broken, a.NotAudited, tt.want, tt.notAudited)
 			}
 			if allowed := a.Violations(&profile.Expect{Lost: 1, DuplicateEffects: 1, MissingEffects: 1}); allowed != nil {

@@ -22,7 +22,7 @@ func peakValues(t *testing.T, g prometheus.Gatherer) string {
 		case "spillway_oldest_age_seconds", "spillway_retry_debt_messages", "spillway_retry_storm_per_second", "spillway_retry_storm_smoothed_per_second":
 			for _, series := range family.GetMetric() {
 				for _, l := range series.GetLabel() {
-					if l.GetValue() == metrics.Unsettled || l.GetName() == "run_id" && len(family.GetMetric()) == 1 {
+					if l.GetValue() == metrics.Unsettled || (l.GetName() == "run_id" && len(family.GetMetric()) == 1) {
 						values = append(values, series.GetGauge().GetValue())
 					}
 				}

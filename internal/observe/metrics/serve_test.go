@@ -99,7 +99,7 @@ func TestServe_fallsBackToAnyPort(t *testing.T) {
 		defer func() { _ = last.Close() }()
 	}
 	s := serve(t, prometheus.NewRegistry(), "127.0.0.1:65535")
-	if got := netip.MustParseAddrPort(s.Addr()).Port(); err == nil && got == 65535 || got == 0 {
+	if got := netip.MustParseAddrPort(s.Addr()).Port(); (err == nil && got == 65535) || got == 0 {
 		t.Errorf("served on port %d, want another", got)
 	}
 }

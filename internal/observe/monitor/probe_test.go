@@ -142,7 +142,7 @@ func TestProbe_hangingPollTimesOutWithoutBlockingViews(t *testing.T) {
 		}
 		// The first poll starts at 1 s and times out at 3 s. The pending tick is served
 		// immediately, and so is the tick at 3 s if it fires just after.
-		if len(heard.depths) == 0 || heard.depths[0].At != 3*time.Second || asked != 5 && asked != 6 {
+		if len(heard.depths) == 0 || heard.depths[0].At != 3*time.Second || (asked != 5 && asked != 6) {
 			t.Errorf("asked %d times, depths %v; want the rounds to go on at 3 s", asked, heard.depths)
 		}
 	})

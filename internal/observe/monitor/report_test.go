@@ -43,7 +43,7 @@ func TestReport_invalidMeasurements(t *testing.T) {
 		m, f := validMonitor(), &validate.Findings{}
 		tt.spoil(m)
 		m.Report(&lifecycle.Facts{}, &result.Result{}, f)
-		if found := f.All(); (len(found) > 0) != (tt.code != "") || len(found) > 0 && found[0].Code != tt.code {
+		if found := f.All(); (len(found) > 0) != (tt.code != "") || (len(found) > 0 && found[0].Code != tt.code) {
 			t.Errorf("%s: found %v, want %q", name, found, tt.code)
 		}
 	}

@@ -138,7 +138,7 @@ func TestUnobservedTrafficIsNoted(t *testing.T) {
 	for r, want := range map[*Recorder]string{outside: "observed from outside", blind: "publishes: TLS."} {
 		publish(r, 0)
 		s, messages := extract(r, 10, exceptions(account.Lost, 0))
-		if len(s.Notes) != 1 || !strings.Contains(s.Notes[0], want) || r == blind && !messages[0].Incomplete {
+		if len(s.Notes) != 1 || !strings.Contains(s.Notes[0], want) || (r == blind && !messages[0].Incomplete) {
 			t.Errorf("notes %q, want %q", s.Notes, want)
 		}
 	}

@@ -107,4 +107,4 @@ func isToken(name string) bool {
 	})
 }
 
-func isControl(r rune) bool { return r < ' ' && r != '\t' || r == 0x7f }
+func isControl(r rune) bool { return (r < ' ' && r != '\t') || r == 0x7f }

@@ -155,7 +155,7 @@ func TestWirePrefetch(t *testing.T) {
 		{wiretap.Event{Kind: wiretap.Cancelled, Queue: "work", Connection: 1}, 0.125},
 	} {
 		w.Observe(&step.event)
-		if got, ok := w.Share(0); ok != (step.want > 0) || ok && got != step.want {
+		if got, ok := w.Share(0); ok != (step.want > 0) || (ok && got != step.want) {
 			t.Errorf("step %d: %v, %v; want %v", i, got, ok, step.want)
 		}
 	}

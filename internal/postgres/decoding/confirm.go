@@ -17,7 +17,7 @@ const DefaultMaxRetained = 4 << 30
 
 // confirm tells the server how far the commits were passed on.
 func (r *Reader) confirm(ctx context.Context, requested bool) error {
-	if atOnce := requested || r.cfg.Standby && !r.open; !atOnce && time.Since(r.confirmedAt) < confirmInterval {
+	if atOnce := requested || (r.cfg.Standby && !r.open); !atOnce && time.Since(r.confirmedAt) < confirmInterval {
 		return nil
 	}
 	position := r.position.Load()
@@ -54,7 +54,7 @@ func (r *Reader) mayMatchStandbyNames(ctx context.Context) bool {
 		return true
 	}
 	own := strings.ToLower(r.conn.ParameterStatus("application_name"))
-	return strings.Contains(names, "*") || own != "" && strings.Contains(names, own)
+	return strings.Contains(names, "*") || (own != "" && strings.Contains(names, own))
 }
 
 // sendStatus sends a standby status update for each flush position, in one write. pglogrepl cannot send the

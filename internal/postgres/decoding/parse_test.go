@@ -22,7 +22,7 @@ func TestParseChange(t *testing.T) {
 	} {
 		var c Change
 		tables, err := parseChange(line, &c)
-		if got := fmt.Sprint(tables, " ", c.Op, " ", c.Old, " ", c.New); err == nil && got != want || err != nil && want != "" {
+		if got := fmt.Sprint(tables, " ", c.Op, " ", c.Old, " ", c.New); (err == nil && got != want) || (err != nil && want != "") {
 			t.Errorf("%s:\n got %s, %v\nwant %s", line, got, err, want)
 		}
 	}

@@ -129,7 +129,7 @@ func TestReader_resumesOnlyWithDurableSlot(t *testing.T) {
 		exec(t, c.Pool, "insert into t values (1)")
 		must.Do(t, reader.Sync(t.Context()))
 		exec(t, c.Pool, "select pg_terminate_backend(active_pid, 60000) from pg_replication_slots where database = current_database()", "insert into t values (2)")
-		if err := reader.Sync(t.Context()); durable != (err == nil) || durable && len(seen.lines) != 2 {
+		if err := reader.Sync(t.Context()); durable != (err == nil) || (durable && len(seen.lines) != 2) {
 			t.Errorf("durable %t: %v, changes %q; want each commit once, or an error", durable, err, seen.lines)
 		}
 	}

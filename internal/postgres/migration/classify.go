@@ -97,7 +97,7 @@ func callsDblink(sql string) bool { // the pattern alone is slow on megabytes of
 // name, instead of the run's.
 func preparesDropDatabase(it item) bool {
 	return it.tokens.startsWith("UPDATE pg_database", "UPDATE pg_catalog . pg_database") ||
-		it.tokens.startsWith("SELECT", "WITH") && hasWord(it.text, "pg_terminate_backend", "pg_cancel_backend")
+		(it.tokens.startsWith("SELECT", "WITH") && hasWord(it.text, "pg_terminate_backend", "pg_cancel_backend"))
 }
 
 // hasWord reports whether a statement has one of the words outside quotes and comments, at any depth.

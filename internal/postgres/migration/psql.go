@@ -76,7 +76,7 @@ func (p *parser) connect(line int, args string) {
 // trackDatabase reports a statement that psql would run in another database than those before it.
 func (p *parser) trackDatabase(it item, st statement) {
 	c := &p.connection
-	if st.kind != ordinary && st.kind != copyIn || it.tokens.startsWith("SET", "RESET", "SELECT") {
+	if (st.kind != ordinary && st.kind != copyIn) || it.tokens.startsWith("SET", "RESET", "SELECT") {
 		return
 	}
 

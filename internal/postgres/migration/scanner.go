@@ -249,7 +249,7 @@ func (s *scanner) copyData() (string, error) {
 	return "", errOpenCopy
 }
 
-func isSpace(c byte) bool { return c == ' ' || '\t' <= c && c <= '\r' }
+func isSpace(c byte) bool { return c == ' ' || ('\t' <= c && c <= '\r') }
 func isDigit(c byte) bool { return '0' <= c && c <= '9' }
 func isLetter(c byte) bool {
 	isLower := 'a' <= c && c <= 'z'

@@ -120,7 +120,7 @@ func mergeQueues(a, b livefeed.QueueStep) livefeed.QueueStep {
 }
 
 func maxKnown(a, b *float64) *float64 {
-	if a == nil || b != nil && *b > *a {
+	if a == nil || (b != nil && *b > *a) {
 		return b
 	}
 	return a

@@ -101,7 +101,7 @@ func nextCut(fields []fitting) *fitting {
 		applies func(*fitting) bool
 		compare func(a, b *fitting) int
 	}{
-		{func(f *fitting) bool { return f.textLines > ScreenLines || !f.Whole && f.textLines > maxNoteLines }, byExcess},
+		{func(f *fitting) bool { return f.textLines > ScreenLines || (!f.Whole && f.textLines > maxNoteLines) }, byExcess},
 		{func(f *fitting) bool { return !f.Whole && f.excess() > 0 && f.rows > f.fewestRows() }, byExcess},
 		{func(f *fitting) bool { return f.Lines == 0 }, func(*fitting, *fitting) int { return 0 }},
 		{func(f *fitting) bool { return !f.Whole && f.textLines > 1 && f.hasSeveralNotes() }, byExcess},

@@ -90,7 +90,7 @@ func sentLess(r *result.Result) bool {
 		return false
 	}
 	missing := 1 - *r.Rates.Confirmed / *r.Rates.Offered
-	return r.ProducerFellBehind() || missing > minShare && missing*phaseSeconds(r, "load") > minSeconds
+	return r.ProducerFellBehind() || (missing > minShare && missing*phaseSeconds(r, "load") > minSeconds)
 }
 
 // loadText describes what was offered, and to whom.

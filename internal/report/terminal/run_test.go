@@ -118,7 +118,7 @@ func TestAnswer_fitsScreenWhateverTheRun(t *testing.T) {
 			got := s.Text(columns)
 			body, _, _ := strings.Cut(got, "\nDetails ")
 			hasLong := slices.ContainsFunc(s.Fields, func(f Field) bool { return f.Whole && f.Lines > 0 && len(f.Text) > 50*f.Lines })
-			if columns >= 80 && strings.Count(got, "\n") > ScreenLines && !hasLong || strings.Contains(got, "\x1b") || !strings.Contains(got, " lost, ") && columns == 100 {
+			if (columns >= 80 && strings.Count(got, "\n") > ScreenLines && !hasLong) || strings.Contains(got, "\x1b") || (!strings.Contains(got, " lost, ") && columns == 100) {
 				t.Fatalf("at %d columns, the answer has %d lines, an escape character, or no account:\n%s", columns, strings.Count(got, "\n"), got)
 			}
 			for line := range strings.SplitSeq(body, "\n") {

@@ -82,7 +82,7 @@ func explainsSearch(b *result.Bottleneck, low float64) bool {
 // the advice changes no setting. Such advice refers to a lock or a statement that only the evidence
 // names.
 func limitText(b *result.Bottleneck) string {
-	if b.Advice == "" || b.Identified() && len(b.Set) == 0 {
+	if b.Advice == "" || (b.Identified() && len(b.Set) == 0) {
 		return b.EvidenceInQueue()
 	}
 	return ""

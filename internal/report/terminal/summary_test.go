@@ -158,7 +158,7 @@ func TestSummary_escapesUntrustedText(t *testing.T) {
 	r.Dir, r.Files = evil, []string{evil}
 	got := summaryOf(t, r)
 	for _, c := range got {
-		if c != '\n' && (c < ' ' || c == 0x7f || c >= 0x80 && c < 0xa0 || c == '\u202e' || c == '\ufffd') {
+		if c != '\n' && (c < ' ' || c == 0x7f || (c >= 0x80 && c < 0xa0) || c == '\u202e' || c == '\ufffd') {
 			t.Fatalf("the character %U came through:\n%q", c, got)
 		}
 	}

@@ -27,7 +27,7 @@ func TestCheck(t *testing.T) {
 		"name: a\nload: {mode: closed, duration: 20s, bad: [{kind: bad-json, share: 0.1}]}": "load.bad: supports at most one load instance",
 	} {
 		_, err := profile.Parse(profile.Source{Data: []byte(text)}, nil, Check(2, 2))
-		if err == nil && want != "" || err != nil && (want == "" || !strings.Contains(err.Error(), want)) {
+		if (err == nil && want != "") || (err != nil && (want == "" || !strings.Contains(err.Error(), want))) {
 			t.Errorf("%s\n%v, want %q", text, err, want)
 		}
 	}

@@ -36,7 +36,7 @@ func TestJoin_rejectsForbiddenTask(t *testing.T) {
 			err := x.AwaitMembers(t.Context(), x.task)
 			x.Close()
 			<-ended
-			if (want == "") != (err == nil) || err != nil && !strings.Contains(err.Error(), want) {
+			if (want == "") != (err == nil) || (err != nil && !strings.Contains(err.Error(), want)) {
 				t.Errorf("%s: %v, want %q", keys, err, want)
 			}
 		})

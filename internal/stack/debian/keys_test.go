@@ -32,7 +32,7 @@ func TestOpen_builtinKeys(t *testing.T) {
 	} {
 		t.Setenv(keyringVariable, row.named)
 		_, err := open(t.Context(), t.TempDir(), must.Get(os.ReadFile(row.builtin))(t))
-		if (err == nil) != row.accepted || err != nil && !strings.Contains(err.Error(), "not signed") {
+		if (err == nil) != row.accepted || (err != nil && !strings.Contains(err.Error(), "not signed")) {
 			t.Errorf("%s: %v, want accepted %v", row.name, err, row.accepted)
 		}
 	}

@@ -30,7 +30,7 @@ func findMirror(ctx context.Context, dir, config string, builtin []byte) (mirror
 		mirror = pickMirror(indexes)
 	}
 	keys, err = readKeyrings(builtin)
-	if err != nil || mirror != "" && keys.host != nil {
+	if err != nil || (mirror != "" && keys.host != nil) {
 		return mirror, keys, err
 	}
 	mirror, keys.host, err = queryHostArchive(ctx, dir, config, mirror, keys.host)

@@ -40,7 +40,7 @@ func TestCommand_checkSaysWhatIsWrong(t *testing.T) {
 		if strings.HasPrefix(row.script, "sleep") {
 			c.Timeout = 10 * time.Millisecond
 		}
-		if err := c.Check(t.Context()); (err == nil) != (row.want == "") || err != nil && !strings.Contains(err.Error(), row.want) {
+		if err := c.Check(t.Context()); (err == nil) != (row.want == "") || (err != nil && !strings.Contains(err.Error(), row.want)) {
 			t.Errorf("%s: %v, want %q", row.script, err, row.want)
 		}
 	}

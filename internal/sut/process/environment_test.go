@@ -65,7 +65,7 @@ func TestEnvironment_rejectsUnusableAddresses(t *testing.T) {
 		"others at a Unix socket, or by part": {onSocket, "{{postgres}} {{postgres_host}}", ""},
 	} {
 		env, err := Environment(&profile.UserService{Env: map[string]string{"A": row.text}}, row.servers)
-		if (err == nil) != (row.want == "") || err != nil && !strings.Contains(err.Error(), row.want) {
+		if (err == nil) != (row.want == "") || (err != nil && !strings.Contains(err.Error(), row.want)) {
 			t.Errorf("%s: %v, want %q", name, err, row.want)
 		}
 		if row.servers == onSocket && err == nil && !slices.Contains(env, "A=postgresql://u@/d?host=%2Frun%2Fpg&port=5432 /run/pg") {
@@ -93,7 +93,7 @@ func TestCheck_networkFaultsNeedRunAddresses(t *testing.T) {
 		}
 		var found []string
 		Check(nil)(p, func(path, message string) { found = append(found, path+": "+message) })
-		if len(found) != want || want > 0 && !strings.Contains(found[want-1], "service.env: the profile disturbs the network to the ") {
+		if len(found) != want || (want > 0 && !strings.Contains(found[want-1], "service.env: the profile disturbs the network to the ")) {
 			t.Errorf("%s: %v, want %d problems", text, found, want)
 		}
 	}

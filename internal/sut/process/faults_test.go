@@ -88,7 +88,7 @@ func TestHalt_reachesEveryDescendant(t *testing.T) {
 			}
 			// In another session, a forwarded signal is not merged.
 			terms := countInLog(dir, "term\n")
-			if countInLog(dir, "bye") != 1 || countInLog(dir, "hangup") > 0 || terms > 1 && name != "setsid, timeout" {
+			if countInLog(dir, "bye") != 1 || countInLog(dir, "hangup") > 0 || (terms > 1 && name != "setsid, timeout") {
 				t.Errorf("the log has %q", must.Get(os.ReadFile(filepath.Join(dir, "service-1.log")))(t))
 			}
 		})

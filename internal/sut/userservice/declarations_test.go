@@ -55,7 +55,7 @@ func TestDeclarations_abortHopelessStart(t *testing.T) {
 				t.Fatalf("%s: the start ended after %v: %v", name, now.Sub(start), context.Cause(ctx))
 			}
 		}
-		if err := context.Cause(ctx); (err == nil) != (row.want == "") || err != nil && !strings.Contains(err.Error()+d.explain(), row.want) {
+		if err := context.Cause(ctx); (err == nil) != (row.want == "") || (err != nil && !strings.Contains(err.Error()+d.explain(), row.want)) {
 			t.Errorf("%s: %v%s, want %q", name, err, d.explain(), row.want)
 		}
 		abort(nil)

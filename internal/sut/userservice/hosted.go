@@ -120,7 +120,7 @@ func (ln *launcher) startShared(ctx context.Context, c process.Config, hosting a
 	defer abort(nil)
 	s, err := startAndDiscover(starting, c, hosting)
 	exitedAfterRefusal := errors.Is(err, process.ErrExitedEarly) && ln.loggedRefusal(c.Dir) != ""
-	if errors.Is(err, errLoginRefused) || exitedAfterRefusal && !lacksLogin {
+	if errors.Is(err, errLoginRefused) || (exitedAfterRefusal && !lacksLogin) {
 		return nil, fmt.Errorf("%w; %s", err, ln.loginAdvice(hosting))
 	}
 	// A JetStream service that exits without an error of its own may have tried to declare its own stream.

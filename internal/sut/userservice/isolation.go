@@ -78,7 +78,7 @@ func (ln *launcher) awaitConsumerElsewhere(ctx context.Context, owner admin.Owne
 				continue
 			}
 			depth, err := ln.Namespace.Depth(ctx, queue)
-			if isUndeclared := errors.Is(err, admin.ErrNotFound); isUndeclared || err == nil && depth.Consumers == 0 {
+			if isUndeclared := errors.Is(err, admin.ErrNotFound); isUndeclared || (err == nil && depth.Consumers == 0) {
 				return fmt.Errorf("queue %q got a consumer in virtual host %q instead of %q, so the service was stopped; %s", queue, vhost, ln.Namespace.Scope(), ln.vhostRemedy())
 			}
 		}

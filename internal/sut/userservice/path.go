@@ -17,7 +17,7 @@ func (ev *evidence) messagePath() *result.MessagePath {
 		return nil
 	}
 	path := &result.MessagePath{BodyBytes: ev.Files.BodyBytes(ev.Profile), Retry: []string{}, Parking: ev.Plan.Parking}
-	path.DeadLetters = ev.vhost.DeadLettering()[ev.Plan.Work] || ev.Profile.Broker == profile.BrokerSQS && ev.Profile.SQS.RedrivePolicy
+	path.DeadLetters = ev.vhost.DeadLettering()[ev.Plan.Work] || (ev.Profile.Broker == profile.BrokerSQS && ev.Profile.SQS.RedrivePolicy)
 	for _, q := range ev.Plan.TierQueues() {
 		path.Retry = append(path.Retry, q.Queue)
 	}

@@ -22,7 +22,7 @@ func TestObservesWire(t *testing.T) {
 		{profile.ObserveOutside, "amqp", false, false},
 	} {
 		wire, err := observesWire(row.mode, row.scheme)
-		if wire != row.wire || errors.Is(err, sut.ErrEnvironment) != row.refused || row.refused && !strings.Contains(err.Error(), "set service.observe to outside") {
+		if wire != row.wire || errors.Is(err, sut.ErrEnvironment) != row.refused || (row.refused && !strings.Contains(err.Error(), "set service.observe to outside")) {
 			t.Errorf("%+v: got %t, %v", row, wire, err)
 		}
 	}

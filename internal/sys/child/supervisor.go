@@ -66,7 +66,7 @@ func RunSupervisor(afterServer func()) int {
 	}
 	// A wrapper that dies of SIGTERM must not cut short the shutdown of the program behind it.
 	spare := func(status syscall.WaitStatus) bool {
-		return terminating.Load() || r.Program.MayDaemonize && status == 0
+		return terminating.Load() || (r.Program.MayDaemonize && status == 0)
 	}
 	_ = report.Encode(reap(pid, parentPipe, spare))
 	return 0

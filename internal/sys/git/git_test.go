@@ -140,7 +140,7 @@ func TestTrailers_onAnyLine(t *testing.T) {
 	} {
 		origin.Commit(t, message, nil)
 		found := must.Get(r.Trailers(t.Context(), "HEAD^", "Spillway-Allow"))(t)
-		if len(found) != 1 || found[0].Malformed == isRead || isRead && found[0].Value != "parked by 5%; why" {
+		if len(found) != 1 || found[0].Malformed == isRead || (isRead && found[0].Value != "parked by 5%; why") {
 			t.Errorf("%q: %+v", message, found)
 		}
 	}

@@ -119,7 +119,7 @@ func (t *Tracker) Overtaken() (n int64) {
 			if !seen {
 				later = math.MaxInt64
 			}
-			r.Overtaken = r.Overtaken || r.isProducersInsert(c) && c.At-overtakenBy > later
+			r.Overtaken = r.Overtaken || (r.isProducersInsert(c) && c.At-overtakenBy > later)
 			earliest[c.Shape] = min(later, c.At)
 		}
 		if r.Overtaken {

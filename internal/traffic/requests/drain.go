@@ -42,7 +42,7 @@ func (t *Tracker) Outstanding(ctx context.Context) (n int) {
 	start := time.Now()
 	n = t.countAwaited(idle < result.StallTime)
 	t.took = time.Since(start)
-	if err != nil || t.byStatus[statusTimeout]+t.byStatus[statusBroken] > 0 && idle < quiet {
+	if err != nil || (t.byStatus[statusTimeout]+t.byStatus[statusBroken] > 0 && idle < quiet) {
 		n++
 	}
 	t.outstanding = n

@@ -33,7 +33,7 @@ func (r *request) addPublish(route *orders.Route, p *wiretap.Event, isOwn, isMen
 		i = len(r.Events)
 		r.Events = append(r.Events, orders.Event{Route: route, ID: hashOf(p.EventID), Body: p.Body, Early: r.DeliveredAt == 0, Foreign: true, Mention: isMention})
 	}
-	if i < 0 || !isOwn && !r.Events[i].Foreign { // a consumer's copy
+	if i < 0 || (!isOwn && !r.Events[i].Foreign) { // a consumer's copy
 		return -1
 	}
 	e := &r.Events[i]

@@ -69,7 +69,7 @@ func (c *client) sendLogin(ctx context.Context, method, body string, fresh *cred
 		return 0, errBadLoginURL
 	}
 	for name, value := range login.Headers {
-		if method == http.MethodPost || name != "Content-Type" && !profile.TokenPlaceholder.MatchString(value) {
+		if method == http.MethodPost || (name != "Content-Type" && !profile.TokenPlaceholder.MatchString(value)) {
 			request.Header.Set(name, profile.TokenPlaceholder.ReplaceAllLiteralString(value, profile.TokenMark))
 		}
 	}

@@ -109,7 +109,7 @@ func TestLogin_repeatsOnlyWhatItsCredentialsSpoiled(t *testing.T) {
 		old.store([]cookie{{name: "s", value: "old", path: "/"}})
 		c.session.valid.Store(old)
 		got := send(t, c, server.URL+"/orders", "")
-		if got.class != row.class || got.status != row.status || logins.Load() != row.logins || taken.Load() > 1 || got.class == orders.Accepted && got.renewal <= 0 {
+		if got.class != row.class || got.status != row.status || logins.Load() != row.logins || taken.Load() > 1 || (got.class == orders.Accepted && got.renewal <= 0) {
 			t.Errorf("%s: %+v after %d logins, with %d orders", name, got, logins.Load(), taken.Load())
 		}
 	}

@@ -161,7 +161,7 @@ func (c *credentials) store(set []cookie) (changed bool) {
 	defer c.mu.Unlock()
 	next := c.cookies.with(set)
 	header := next.header()
-	if slices.Equal(next, c.cookies) || c.maxBytes > 0 && len(header) > c.maxBytes {
+	if slices.Equal(next, c.cookies) || (c.maxBytes > 0 && len(header) > c.maxBytes) {
 		return false
 	}
 	c.cookies = next

@@ -155,7 +155,7 @@ func (t *Tracker) publish(r *request, e *wiretap.Event, at time.Duration) {
 	r.sentAt = at
 	t.connection(e.Connection).produces = true
 	t.published++
-	t.NoConfirms = t.NoConfirms || !e.Confirming && !e.Transacted
+	t.NoConfirms = t.NoConfirms || (!e.Confirming && !e.Transacted)
 	t.NotMandatory = t.NotMandatory || !e.Mandatory
 	t.NotPersistent = t.NotPersistent || !e.Persistent
 	t.NoID = t.NoID || e.EventID == ""

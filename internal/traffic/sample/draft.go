@@ -130,7 +130,7 @@ func replace(values map[int]string, fields []field, f field, value string) {
 }
 
 // mayIdentify reports whether the field looks like an id or a key.
-func (f field) mayIdentify() bool { return f.isWord() && f.isNamedLikeID() || f.isToken() }
+func (f field) mayIdentify() bool { return (f.isWord() && f.isNamedLikeID()) || f.isToken() }
 
 // chooseFields returns the indexes of the message's id and of its key, or -1. Other identifiers, such as that of
 // a customer, must stay as they are, since they may refer to existing rows.

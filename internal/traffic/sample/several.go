@@ -128,7 +128,7 @@ func (d *versionSample) counterpart(f field) (_ field, found bool) {
 		func(other field) bool { return other.pointer() == f.pointer() && other.value == f.value },
 		func(other field) bool { return f.entity() != "" && other.entity() == f.entity() },
 		// The first message may say id, and the later ones order_id.
-		func(other field) bool { return f.isRepeatOf(other) || f.entity() == "" && other.value == f.value },
+		func(other field) bool { return f.isRepeatOf(other) || (f.entity() == "" && other.value == f.value) },
 		func(other field) bool { return other.pointer() == f.pointer() },
 	} {
 		for _, other := range d.candidates {

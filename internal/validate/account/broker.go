@@ -46,7 +46,7 @@ func (a *Account) creditDrops(truth *Truth) {
 	a.Lost += settled
 	a.Drops.Lost += min(truth.removed, a.Lost)
 	unexplained := a.Lost + a.Settled + a.Parked + a.NotAudited
-	if a.Drops.Lost+a.Drops.Parked > 0 || truth.drops.Unknown && unexplained > 0 {
+	if a.Drops.Lost+a.Drops.Parked > 0 || (truth.drops.Unknown && unexplained > 0) {
 		a.Drops.Setting = truth.drops.Setting
 		a.Drops.Unknown = truth.drops.Unknown
 	}

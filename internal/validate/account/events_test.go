@@ -67,7 +67,7 @@ func TestEvents_Account(t *testing.T) {
 		if got != row.want {
 			t.Errorf("%s: account %+v, want %+v", name, got, row.want)
 		}
-		if findings := got.Check(); (findings == nil) != row.fine || len(findings) > 0 && findings[0].Code != result.CodeEventsMismatch {
+		if findings := got.Check(); (findings == nil) != row.fine || (len(findings) > 0 && findings[0].Code != result.CodeEventsMismatch) {
 			t.Errorf("%s: broken: %v, want none: %v", name, findings, row.fine)
 		}
 	}

@@ -118,7 +118,7 @@ func (c *classRun) wait() float64 { return c.queued + c.buffered + c.admission }
 func (c *classRun) explain() *result.Bottleneck {
 	wait := c.wait()
 	b := &result.Bottleneck{Name: result.BottleneckNone, Set: []string{}, Candidates: []string{}, Faults: []string{}}
-	isWorthNaming := wait >= minWait || c.hasMissed && wait >= significant*orZero(cmp.Or(c.class.Stages, &result.Stages{}).Total)
+	isWorthNaming := wait >= minWait || (c.hasMissed && wait >= significant*orZero(cmp.Or(c.class.Stages, &result.Stages{}).Total))
 	if !isWorthNaming || wait <= significant*c.working {
 		return b
 	}

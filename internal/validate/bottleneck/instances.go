@@ -48,7 +48,7 @@ func (r *serviceRun) usefulInstances() (n float64, name, text string) {
 	switch c := r.caps(); {
 	case c.SingleActive:
 		return 1, result.BottleneckSingleActive, singleActiveAdvice
-	case c.AtMax >= significant || c.MaxUnacked > 0 && float64(c.MaxUnacked) <= r.instances():
+	case c.AtMax >= significant || (c.MaxUnacked > 0 && float64(c.MaxUnacked) <= r.instances()):
 		return 1, result.BottleneckMaxUnacked, fmt.Sprintf("The unacked messages reach MaxAckPending %d. "+
 			"Run it again with twice that: if the rate stays, add handlers or instances.", c.MaxUnacked)
 	case c.Keys.Count > 0:

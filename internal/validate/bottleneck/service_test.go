@@ -127,7 +127,7 @@ func TestFind_service(t *testing.T) {
 				t.Errorf("got %q, want %q with the words %q:\n%s", got, tt.want, tt.says, b)
 			}
 			r.Bottleneck = b
-			if limit := r.SharedLimit(); (limit != "") != tt.shared || tt.shared && (strings.Contains(b.Advice, "Try") || strings.Contains(b.Advice, "add capacity")) {
+			if limit := r.SharedLimit(); (limit != "") != tt.shared || (tt.shared && (strings.Contains(b.Advice, "Try") || strings.Contains(b.Advice, "add capacity"))) {
 				t.Errorf("the shared limit is %q, and the advice %q", limit, b.Advice)
 			}
 			checkWithoutEachMeasure(t, r, p)
@@ -142,7 +142,7 @@ func TestFind_serviceHoards(t *testing.T) {
 			r.Findings, r.Rates.Applied, r.Stages.Ready, r.Stages.Unseen = nil, new(100.0), new(0.0), new(0.3)
 			r.Utilization.ReadyMean, r.Utilization.Prefetch, r.Utilization.UnackedMean = new(0.0), new(0.075), new(30.0)
 		}})
-		if b := bottleneck.Find(r, profileOf(t, ownService+" service.count=4")); b.Name != want || b.Identified() && !strings.Contains(b.Advice, "Lower its prefetch") {
+		if b := bottleneck.Find(r, profileOf(t, ownService+" service.count=4")); b.Name != want || (b.Identified() && !strings.Contains(b.Advice, "Lower its prefetch")) {
 			t.Errorf("with %v in progress, want %s: %s", inProgress, want, b)
 		}
 	}

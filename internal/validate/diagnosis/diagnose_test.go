@@ -251,7 +251,7 @@ func TestDiagnose(t *testing.T) {
 			row.change(&a)
 		}
 		got := lines(wireOf(play(t, !row.outside, row.script)).Diagnose(a))
-		if row.want == "" && len(got) > 0 || row.want != "" && (len(got) != 1 || !regexp.MustCompile("^"+row.want).MatchString(got[0])) {
+		if (row.want == "" && len(got) > 0) || (row.want != "" && (len(got) != 1 || !regexp.MustCompile("^"+row.want).MatchString(got[0]))) {
 			t.Errorf("%s:\ngot  %q\nwant %q", name, got, row.want)
 		}
 	}

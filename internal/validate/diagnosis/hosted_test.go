@@ -28,7 +28,7 @@ func TestHosted_diagnosesFromCounts(t *testing.T) {
 			Exceptions: slices.Values([]account.Exception{{Seq: 1, Problems: row.problem}, {Seq: 2, Problems: row.problem}}), Bad: func(seq int64) bool { return seq == 1 },
 		})
 		code, text, _ := strings.Cut(row.want, ": ")
-		if (len(found) == 0) != (code == "") || len(found) > 0 && (found[0].Code != code || !strings.Contains(found[0].Message(), text)) {
+		if (len(found) == 0) != (code == "") || (len(found) > 0 && (found[0].Code != code || !strings.Contains(found[0].Message(), text))) {
 			t.Errorf("%s: %+v, want %q", name, found, row.want)
 		}
 	}

@@ -31,7 +31,7 @@ func TestHosted_namesTimerAsFarAsEvidenceGoes(t *testing.T) {
 		h := diagnosis.Hosted{Broker: row.broker, Queue: "orders", Timers: row.timers}
 		found := h.Diagnose(&diagnosis.Audit{Exceptions: slices.Values([]account.Exception{})})
 		named := len(found) == 1 && found[0].Code == result.CodeConsumerTimeout && found[0].Severity == result.Warning
-		if named != (row.want != "") || named && !strings.Contains(found[0].Message(), row.want) {
+		if named != (row.want != "") || (named && !strings.Contains(found[0].Message(), row.want)) {
 			t.Errorf("%s: %+v, want %q", name, found, row.want)
 		}
 	}

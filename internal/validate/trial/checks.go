@@ -169,7 +169,7 @@ func (t *Trial) stuckCount() (n int64) {
 func (t *Trial) retriesDue() (n int64) {
 	m := &t.Result.Messages
 	for _, q := range m.Queues {
-		if q.Role == result.RoleRetry || q.Role == result.RoleWork && q.Messages <= t.retriesTo(q.Name) {
+		if q.Role == result.RoleRetry || (q.Role == result.RoleWork && q.Messages <= t.retriesTo(q.Name)) {
 			n += q.Messages
 		}
 	}

@@ -27,7 +27,7 @@ func TestJudgeRaces(t *testing.T) {
 		"both migrate, and one exits": {Fail, run(result.UserService{Exits: []result.ServiceExit{{Process: "2", Status: new(1)}}}), result.CheckUnknown, 0},
 	} {
 		c, warnings := JudgeRaces(row.status, "", row.res)
-		if c.Status != row.want || len(warnings) != row.warnings || c.Status != result.CheckPass && !strings.Contains(c.Evidence, "service.count") {
+		if c.Status != row.want || len(warnings) != row.warnings || (c.Status != result.CheckPass && !strings.Contains(c.Evidence, "service.count")) {
 			t.Errorf("%s: %+v, %+v", name, c, warnings)
 		}
 	}

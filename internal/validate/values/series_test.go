@@ -66,7 +66,7 @@ func (b build) run(t *testing.T, start time.Time, luck *rand.Rand) *Run {
 	var swap, total int64
 	for position := range int64(messages) {
 		if position%2 == 0 {
-			if swap = 0; b.threads || b.jitter && luck.IntN(2) == 0 {
+			if swap = 0; b.threads || (b.jitter && luck.IntN(2) == 0) {
 				swap = 1
 			}
 		}

@@ -87,7 +87,7 @@ func TestTenTimesTheInputCostsTenTimesAsMuch(t *testing.T) { //nolint:parallelte
 // typical input.
 func (in *input) longer(t *testing.T) (ratios []float64) {
 	t.Helper()
-	for spent := time.Duration(0); len(ratios) < pairs || spent < pairsTake && len(ratios) < mostPairs; {
+	for spent := time.Duration(0); len(ratios) < pairs || (spent < pairsTake && len(ratios) < mostPairs); {
 		usual, more := in.measure(t, in.usual), in.measure(t, times*in.usual)
 		ratios, spent = append(ratios, more.cpu.Seconds()/usual.cpu.Seconds()), spent+usual.cpu+more.cpu
 	}

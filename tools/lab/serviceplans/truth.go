@@ -119,7 +119,7 @@ func (s *service) simulate(e episode, source *rand.Rand) observed {
 		}
 	}
 	for len(arrivals) > 0 || len(w.pending) > 0 {
-		if len(w.pending) == 0 || len(arrivals) > 0 && arrivals[0] <= w.pending[0].queuedAt {
+		if len(w.pending) == 0 || (len(arrivals) > 0 && arrivals[0] <= w.pending[0].queuedAt) {
 			w.attempt(message{due: arrivals[0], queuedAt: arrivals[0]})
 			arrivals = arrivals[1:]
 		} else {

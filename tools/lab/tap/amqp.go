@@ -132,7 +132,7 @@ func (c *connection) settle(ch *channel, f frame, at time.Time) {
 	last := binary.BigEndian.Uint64(f.payload)
 	multiple := f.payload[8]&1 != 0
 	for tag, p := range ch.inFlight {
-		if tag > last || tag < last && !multiple {
+		if tag > last || (tag < last && !multiple) {
 			continue
 		}
 		delete(ch.inFlight, tag)

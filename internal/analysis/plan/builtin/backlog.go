@@ -22,7 +22,7 @@ const (
 func (m *model) simulatesWholeBacklog() bool {
 	p := m.profile
 	isPlain := len(m.req.SLOs) == 0 && len(p.Load.Classes) == 0 && !hasQueues(p)
-	return m.hasCampaign() || m.req.Backlog > 0 && !isPlain
+	return m.hasCampaign() || (m.req.Backlog > 0 && !isPlain)
 }
 
 // fitBacklog sets the part of any backlog that is simulated, and a load that outlasts it.

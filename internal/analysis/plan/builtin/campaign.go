@@ -106,7 +106,7 @@ func simulateOutageInCampaign(m *model, how simulator, events, runs float64) (*F
 	const roughEvents = plan.SearchEvents / 16
 	const nearEnd = 0.98
 	early, err := how.repeat(m.profile, m.calibration, events, runs)
-	if err != nil || len(findMisses(m, early)) > 0 && runs == 1 { // a search needs no second miss
+	if err != nil || (len(findMisses(m, early)) > 0 && runs == 1) { // a search needs no second miss
 		return early, err
 	}
 	p := *m.profile

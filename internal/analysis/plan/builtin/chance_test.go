@@ -74,7 +74,7 @@ func unlike(runs []*result.Result, path string, m plan.Measure, known bool) (wro
 		from, to = 0.85*from, 1.15*to
 	}
 	for _, r := range runs {
-		if x, has, err := r.Lookup(path); err != nil || has != known || has && (x < from || x > to) {
+		if x, has, err := r.Lookup(path); err != nil || has != known || (has && (x < from || x > to)) {
 			wrong++
 		}
 	}

@@ -61,7 +61,7 @@ func isTransient(f profile.Fail) bool { return f == profile.Fail{Transient: f.Tr
 func checkObjectives(r *plan.Request) error {
 	for _, t := range r.SLOs {
 		class, path := result.SplitClass(t.Path)
-		if !Predicts(t.Path) || class != "" && path == "retry_storm.size_per_second" {
+		if !Predicts(t.Path) || (class != "" && path == "retry_storm.size_per_second") {
 			return fmt.Errorf("%q %w: a plan does not predict it", profile.ShortPath(t.Path), plan.ErrNoMetric)
 		}
 		if t.Path == plan.DrainPath {

@@ -30,7 +30,7 @@ func TestMake_onlyASaturatedServerIsALimit(t *testing.T) {
 		r.Rates.Applied, r.Bottleneck = result.Number(33), row.bottleneck
 		r.Dir = plantest.SeriesDir(t, "1,33,0,30,closed,", "2,33,0,60,closed,", "3,33,0,90,closed,", "4,33,0,120,closed,")
 		made := planned(t, plan.Request{Rate: 400}, p, calibrated(t, plan.Run{Result: r, Profile: p}))
-		if made.Asked.Stacks != row.stacks || made.Met != row.bottleneck.ServerSaturated() || !made.Met && made.Undecided == "" {
+		if made.Asked.Stacks != row.stacks || made.Met != row.bottleneck.ServerSaturated() || (!made.Met && made.Undecided == "") {
 			t.Errorf("%s: %s on %d brokers, want %d", name, made.Verdict(), made.Asked.Stacks, row.stacks)
 		}
 		plantest.WantText(t, made, row.says)

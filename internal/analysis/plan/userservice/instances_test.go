@@ -83,7 +83,7 @@ func TestMakeInstances(t *testing.T) {
 			row.ask.Stacks, row.ask.Queues = 1, 1
 			made := must.Get(userservice.Build(row.ask, row.runs[0].Profile, row.runs))(t)
 			plantest.WantText(t, made.Plan, row.says...)
-			if made.Verdict() != row.says[0] || name == "one count" && !slices.Contains(made.MissingRunSets, "service.count=2") {
+			if made.Verdict() != row.says[0] || (name == "one count" && !slices.Contains(made.MissingRunSets, "service.count=2")) {
 				t.Errorf("%s, and to measure %q", made.Verdict(), made.MissingRunSets)
 			}
 		})

@@ -80,7 +80,7 @@ func TestVerification_refutesBeyondTheRange(t *testing.T) {
 		check := must.Get(made.NewCheck(0))(t)
 		r := verificationRun(t, runs[0].Profile, check.Sets)
 		r.OldestAge.Unsettled = &result.Age{Max: oldest}
-		if check.Judge(r, "verify-01"); made.Verdict() != want || want != "MET" && !strings.Contains(made.Undecided, "refutes the prediction") {
+		if check.Judge(r, "verify-01"); made.Verdict() != want || (want != "MET" && !strings.Contains(made.Undecided, "refutes the prediction")) {
 			t.Errorf("an age of %v s: %s %s", oldest, made.Verdict(), made.Undecided)
 		}
 	}

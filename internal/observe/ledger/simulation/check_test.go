@@ -24,7 +24,7 @@ func (w *world) checkView() error {
 	want := ledger.View{At: w.now}
 	for i := range w.messages {
 		m := &w.messages[i]
-		if m.tangled || m.unreported != 0 && w.emptied <= m.unreported+got.GracePeriod {
+		if m.tangled || (m.unreported != 0 && w.emptied <= m.unreported+got.GracePeriod) {
 			return nil // its place is ambiguous, or not knowable yet
 		}
 		w.place(&want, i, m)
@@ -47,7 +47,7 @@ func (w *world) checkView() error {
 // place counts a message at its observable location. One that reached the broker without a confirm
 // and was returned later appears only with its delivery.
 func (w *world) place(v *ledger.View, seq int, m *message) {
-	if m.shed || m.end != open || m.final && !m.known {
+	if m.shed || m.end != open || (m.final && !m.known) {
 		return
 	}
 	at := -1
@@ -89,13 +89,13 @@ func (w *world) checkDrainStatus(v ledger.View) error {
 		c := &w.copies[i]
 		m := &w.messages[c.seq]
 		tangled = tangled || m.tangled
-		left = left || m.end == open && c.where != inParking && c.where != inTransit && w.canKnow(c)
+		left = left || (m.end == open && c.where != inParking && c.where != inTransit && w.canKnow(c))
 	}
 	for i := range w.messages {
 		m := &w.messages[i]
-		waiting = waiting || !m.final && (!m.known || w.visibility != inside)
+		waiting = waiting || (!m.final && (!m.known || w.visibility != inside))
 		tangled = tangled || m.tangled
-		unreported = unreported || m.unreported != 0 && w.emptied <= m.unreported+v.GracePeriod
+		unreported = unreported || (m.unreported != 0 && w.emptied <= m.unreported+v.GracePeriod)
 	}
 	ending := signs.Status()
 	if w.visibility != inside && waiting { // a drain starts only after the producer has finished
@@ -229,7 +229,7 @@ func (w *world) truth() (a totals, hidden int, tangled bool) {
 			a.neverSent++
 		}
 		hidden += unreadable
-		tangled = tangled || m.expired && (m.tangled || places[delayed]+places[inTransit] > 0)
+		tangled = tangled || (m.expired && (m.tangled || places[delayed]+places[inTransit] > 0))
 	}
 	return a, hidden, tangled
 }

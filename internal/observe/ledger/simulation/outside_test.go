@@ -69,7 +69,7 @@ func (w *world) poll() {
 
 // canKnow reports whether a copy is observable outside its worker.
 func (w *world) canKnow(c *copyOf) bool {
-	return w.visibility == inside || w.messages[c.seq].confirmed && !c.acked
+	return w.visibility == inside || (w.messages[c.seq].confirmed && !c.acked)
 }
 
 // unacked returns the broker's count of unacked messages.
@@ -106,7 +106,7 @@ func (w *world) checkCounted(got ledger.View) error {
 		places, _ := w.placesOf(i)
 		under := places[work] + places[tier] + places[inWorker]
 		due := number(m.confirmed && m.end == open && !m.hadEffect())
-		if m.tangled || !m.final && !m.confirmed || int64(under) != due || w.early {
+		if m.tangled || (!m.final && !m.confirmed) || int64(under) != due || w.early {
 			return nil
 		}
 	}

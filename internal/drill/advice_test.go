@@ -72,7 +72,7 @@ func TestSuite_keepsEveryAdvisedKey(t *testing.T) {
 	}
 	// No drill of a service shows the findings that advise these. TestSuite_poisonUsesProfileKinds has load.bad.
 	notShown := []string{"faults[].for", "faults[].times", "load.duration", "load.shed_after", "load.bad", "workers.handler_timeout",
-		"workers.rate_limit", "workers.batch.on_failure"}
+		"workers.rate_limit", "workers.batch.on_failure", "workers.heartbeat"}
 	keys := advisedKeys(t)
 	for _, key := range []string{"service.pending_timeout", "request.refusal", "expect.confirmed_shortage"} {
 		if keys[key] == "" {

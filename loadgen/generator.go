@@ -118,6 +118,7 @@ func (g *Generator) waitForStart(ctx context.Context) bool {
 	if g.cfg.Begin == nil {
 		return true
 	}
+
 	select {
 	case <-g.cfg.Begin:
 		return true
@@ -132,11 +133,14 @@ func (g *Generator) waitForStart(ctx context.Context) bool {
 func (g *Generator) offerAll(ctx context.Context) {
 	batch := newBatch(&g.cfg)
 	defer batch.finish()
+
 	if !g.waitForStart(ctx) {
 		return
 	}
+
 	pacer := newPacer(g.cfg.Base, g.stopped, g.cfg.newAlarm())
 	defer pacer.close()
+
 	woke := time.Duration(math.MinInt64)
 	for seq := g.firstSeq; ; seq++ {
 		due, more := g.schedule.Next()
@@ -146,6 +150,7 @@ func (g *Generator) offerAll(ctx context.Context) {
 		if !batch.hasSink(seq) {
 			continue
 		}
+
 		due += g.cfg.Start
 		if due > woke || batch.full() {
 			batch.offer()
@@ -154,6 +159,7 @@ func (g *Generator) offerAll(ctx context.Context) {
 			}
 			woke = g.cfg.Base.Now()
 		}
+
 		batch.add(publish.Arrival{Seq: seq, Scheduled: due, Warmup: due < g.cfg.Start+g.cfg.Warmup})
 	}
 }

@@ -44,6 +44,7 @@ func (p *pacer) waitUntil(ctx context.Context, due time.Duration) bool {
 	case wait > preciseWindow && !p.sleep(ctx, wait-preciseWindow/2):
 		return false
 	}
+
 	if left := due - p.base.Now(); left > 0 && !p.alarm.Sleep(left) {
 		return p.sleep(ctx, left)
 	}

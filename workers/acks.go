@@ -64,6 +64,7 @@ func (s *session) requestEarlyAck(channelCtx context.Context, tag uint64, seq in
 	case <-channelCtx.Done():
 		return
 	}
+
 	select {
 	case <-req.done:
 		s.awaitAcksSent() // waits here, not in the session goroutine, so that the acks of several handlers can go in one request
@@ -159,11 +160,13 @@ func (a *acks) takeFinishedPrefix() (upTo uint64, n int) {
 		upTo = a.open[n].tag
 		n++
 	}
+
 	if rest := a.open[n:]; len(rest) <= n { // few are left, so move them to the front, which keeps the slice's capacity
 		a.open = append(a.open[:0], rest...)
 	} else {
 		a.open = rest
 	}
+
 	a.finished -= n
 	return upTo, n
 }
@@ -175,6 +178,7 @@ func (a *acks) takeFinished() []uint64 {
 	if a.finished == 0 {
 		return nil
 	}
+
 	var tags []uint64
 	rest := a.open[:0]
 	for _, t := range a.open {
@@ -184,6 +188,7 @@ func (a *acks) takeFinished() []uint64 {
 			rest = append(rest, t)
 		}
 	}
+
 	a.open = rest
 	a.finished = 0
 	return tags

@@ -39,6 +39,7 @@ func newAdmission(cfg *Config) *admission {
 	if s := cfg.Limit; s != nil {
 		a.permits = &permits{limit: scale.NewLimit(*s), observedRange: Concurrency{Min: s.Min, Max: s.Min, Now: s.Min}}
 	}
+
 	return a
 }
 
@@ -109,13 +110,16 @@ func (a *admission) acquire(ctx context.Context) (permit, error) {
 			return permit{}, err
 		}
 	}
+
 	if a.breaker == nil && a.permits == nil {
 		return permit{}, ctx.Err()
 	}
+
 	for {
 		if err := ctx.Err(); err != nil {
 			return permit{}, err
 		}
+
 		p, ok, wait, changed := a.tryAcquire()
 		if ok {
 			return p, nil
@@ -129,16 +133,19 @@ func (a *admission) acquire(ctx context.Context) (permit, error) {
 func (a *admission) tryAcquire() (p permit, ok bool, wait time.Duration, changed <-chan struct{}) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
+
 	now := a.base.Now()
 	if a.permits.full() { // checked before the breaker, which when half-open would spend a probe on a handler that cannot start
 		return permit{}, false, 0, a.changed
 	}
+
 	p = permit{admission: a, started: now}
 	ok = true
 	if a.breaker != nil {
 		p.ticket, ok, wait = a.breaker.Allow(now)
 		a.reportState(now)
 	}
+
 	if ok && a.permits != nil {
 		a.permits.inUse++
 	}
@@ -166,9 +173,11 @@ func (p permit) release(h health) {
 	if p.admission == nil {
 		return
 	}
+
 	a := p.admission
 	a.mu.Lock()
 	defer a.mu.Unlock()
+
 	now := a.base.Now()
 	wakeWaiters := a.permits != nil
 	if a.permits != nil {
@@ -177,6 +186,7 @@ func (p permit) release(h health) {
 	if a.breaker != nil {
 		wakeWaiters = a.updateBreaker(p.ticket, h, now) || wakeWaiters
 	}
+
 	if wakeWaiters {
 		close(a.changed)
 		a.changed = make(chan struct{})

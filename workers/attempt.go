@@ -33,10 +33,12 @@ func (s *Service) attemptOnce(hardStopCtx, channelCtx context.Context, d *broker
 	if err != nil {
 		return s.notAdmitted(d, dequeuedAt)
 	}
+
 	started := dequeuedAt
 	if s.admission.canBlock() {
 		started = s.cfg.Base.Now()
 	}
+
 	s.earnTokens(d, started)
 	// The handler continues when the channel ends. If it still commits, the inbox recognises the
 	// redelivery as a duplicate.
@@ -64,6 +66,7 @@ func (s *Service) conclude(hardStopCtx, channelCtx context.Context, d *broker.De
 	if hardStopCtx.Err() != nil && h.class != 0 {
 		return release // interrupted by the hard stop, which does not count as an attempt
 	}
+
 	s.cfg.Observer.Handled(event.Handled{
 		Seq: d.Headers.Seq, Attempt: d.Headers.Attempt(), Scheduled: s.cfg.Base.FromMicros(d.Headers.ScheduledAt),
 		SentAt: s.cfg.Base.FromMicros(d.Headers.SentAt), Delivered: s.cfg.Base.Offset(d.ReceivedAt), Started: t.started, Finished: t.finished, Result: h.result, Simulated: h.simulated,
@@ -73,6 +76,7 @@ func (s *Service) conclude(hardStopCtx, channelCtx context.Context, d *broker.De
 		Redriven: d.Headers.RedrivenAt != 0, Admission: t.started - t.dequeued, PoolWait: h.poolWait, Database: h.databaseTime(t.finished),
 		Batch: h.batch, Innocent: h.innocent, OverQuota: h.class != 0 && errors.Is(h.err, errOverQuota), NoCall: h.noCall,
 	})
+
 	if h.class == 0 {
 		s.callKillHook(AfterCommit, d.Headers.Seq)
 		return ack
@@ -144,6 +148,7 @@ func (s *Service) handle(ctx context.Context, d *broker.Delivery) handled {
 		defer cancel()
 		out = s.work(handlerCtx, d, &order, c)
 	}
+
 	if out.class != 0 {
 		out.order = new(order) // copied so that order stays on the stack on the success path
 	}
@@ -169,6 +174,7 @@ func (s *Service) work(ctx context.Context, d *broker.Delivery, o *envelope.Orde
 			return failure
 		}
 	}
+
 	refuse := result == service.Refused
 	if s.cfg.Effect != nil && !refuse {
 		response := s.cfg.Effect.Do(ctx, effect.Call{MessageID: d.MessageID, Attempt: attempt, Body: d.Body, TraceParent: d.Headers.TraceParent})
@@ -178,6 +184,7 @@ func (s *Service) work(ctx context.Context, d *broker.Delivery, o *envelope.Orde
 		}
 		refuse = response.Outcome == effect.Refused
 	}
+
 	if s.cfg.InTransaction {
 		return s.applyAroundCall(ctx, d, o, c, inbox.Claim{Refuse: refuse})
 	}
@@ -191,6 +198,7 @@ func dependencyFailure(result service.SimulatedResult, err error) (handled, bool
 		h.simulated = errors.Is(err, errOverQuota)
 		return h, true
 	}
+
 	switch result {
 	case service.Transient:
 		return simulated(failed(retry.Transient, errSimulatedTransient)), true
@@ -217,10 +225,12 @@ func (s *Service) applyAroundCall(ctx context.Context, d *broker.Delivery, o *en
 		}
 		return nil
 	}), d, o, claim)
+
 	if !hasFailed {
 		h.noCall = !wasCalled // as for a duplicate
 		return h
 	}
+
 	failure.inboxCalledAt = h.inboxCalledAt
 	failure.poolWait = h.poolWait
 	return failure
@@ -295,6 +305,7 @@ func databaseFailure(err error) handled {
 	if _, early := errors.AsType[*inbox.GapError](err); early {
 		return handled{result: event.Early, class: retry.NotYet, err: err}
 	}
+
 	switch postgres.Classify(err) {
 	case postgres.Transient: // includes a COMMIT without a response: if it succeeded, the retry is a duplicate
 		return failed(retry.Transient, err)

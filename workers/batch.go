@@ -40,6 +40,7 @@ func (s *Service) attemptBatch(hardStopCtx, channelCtx context.Context, batch []
 	if len(members) == 0 {
 		return
 	}
+
 	times := callTimes{dequeued: s.cfg.Base.Now()}
 	permit, err := s.admission.acquire(channelCtx)
 	if err != nil {
@@ -49,12 +50,15 @@ func (s *Service) attemptBatch(hardStopCtx, channelCtx context.Context, batch []
 		}
 		return
 	}
+
 	times.started = s.cfg.Base.Now()
 	for _, m := range members {
 		s.earnTokens(m.delivery, times.started)
 	}
+
 	permit.release(s.handleBatch(hardStopCtx, members))
 	times.finished = s.cfg.Base.Now()
+
 	var failures sync.WaitGroup // each waits for the confirm of its copy, or sleeps
 	for _, m := range members {
 		m.batch = len(members)
@@ -62,12 +66,14 @@ func (s *Service) attemptBatch(hardStopCtx, channelCtx context.Context, batch []
 		conclude := func() {
 			done(handlerResult{m.delivery, s.conclude(hardStopCtx, channelCtx, m.delivery, &m.handled, times)})
 		}
+
 		if m.class == 0 {
 			conclude()
 		} else {
 			failures.Go(conclude)
 		}
 	}
+
 	failures.Wait()
 }
 
@@ -93,21 +99,25 @@ func (s *Service) handleBatch(ctx context.Context, members []*member) health {
 	first := &members[0].delivery.Headers
 	c := s.callFor(first.Seq)
 	c.batch = len(members)
+
 	if s.canTimeOut(&c.shares.Shares) {
 		var cancel context.CancelFunc
 		ctx, cancel = context.WithTimeoutCause(ctx, s.cfg.HandlerTimeout, errHandlerTimeout)
 		defer cancel()
 	}
+
 	if failure, isFailure := dependencyFailure(s.callDependency(ctx, c, first.Seq, first.Attempt())); isFailure {
 		for _, m := range members {
 			m.handled = failure
 		}
 		return healthOf(failure.result)
 	}
+
 	sound, claims := s.drawMembers(members, c.class)
 	if len(sound) == len(members) || (s.cfg.Batch.Isolate && len(sound) > 0) {
 		s.applyBatch(ctx, sound, claims)
 	}
+
 	if !s.cfg.Batch.Isolate && retryAll(members) {
 		return inconclusive
 	}
@@ -121,6 +131,7 @@ func (s *Service) handleBatch(ctx context.Context, members []*member) health {
 func (s *Service) drawMembers(members []*member, class int) (sound []*member, claims []inbox.Claim) {
 	shares := *s.cfg.Failing.current(class)
 	shares.Shares = shares.OfMessage()
+
 	for _, m := range members {
 		result := s.cfg.Failing.draw(&shares, m.delivery.Headers.Seq, m.delivery.Headers.Attempt())
 		var isFailure bool
@@ -154,6 +165,7 @@ func retryAll(members []*member) bool {
 	if !slices.ContainsFunc(members, func(m *member) bool { return m.class == retry.Permanent || m.crashed }) {
 		return false
 	}
+
 	for _, m := range members {
 		if isCommitted := m.class == 0 && m.result != 0; isCommitted {
 			continue

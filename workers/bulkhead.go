@@ -27,6 +27,7 @@ func (s *Service) newBulkheads() (pools []*Service) {
 	if len(s.cfg.Bulkheads) == 0 {
 		return []*Service{s}
 	}
+
 	states := &breakerStates{observer: s.cfg.Breakers, current: make([]string, len(s.cfg.Bulkheads)), worst: breaker.Closed.String()}
 	first := s.cfg.First
 	for i, b := range s.cfg.Bulkheads {
@@ -48,6 +49,7 @@ func (s *Service) newBulkheads() (pools []*Service) {
 		pools = append(pools, &pool)
 		first += c.Workers
 	}
+
 	return pools
 }
 
@@ -82,6 +84,7 @@ type bulkheadBreaker struct {
 func (b bulkheadBreaker) BreakerChanged(state string, at time.Duration) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
+
 	b.current[b.index] = state
 	worst := breaker.Closed.String()
 	for _, worse := range []breaker.State{breaker.HalfOpen, breaker.Open} {
@@ -89,6 +92,7 @@ func (b bulkheadBreaker) BreakerChanged(state string, at time.Duration) {
 			worst = worse.String()
 		}
 	}
+
 	if worst != b.worst || state == breaker.Open.String() {
 		b.observer.BreakerChanged(worst, at)
 	}

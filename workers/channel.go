@@ -90,6 +90,7 @@ func (s *session) beforeCommit(channelCtx context.Context, d *broker.Delivery) f
 	if cfg.Ack != AckBeforeCommit && cfg.AtPoint == nil {
 		return nil
 	}
+
 	tag, seq := d.Tag, d.Headers.Seq // a batch may commit after its handler has timed out and d has been recycled
 	return func() {
 		if cfg.Ack == AckBeforeCommit {
@@ -104,6 +105,7 @@ func (s *session) beforeCommit(channelCtx context.Context, d *broker.Delivery) f
 func (s *session) loop() {
 	ticker := newAckTicker(s.service.cfg.AckInterval)
 	defer ticker.Stop()
+
 	deliveries := s.consumer.Deliveries()
 	stopping := s.stopping
 	lingered, callEnded := s.collector.events()
@@ -112,6 +114,7 @@ func (s *session) loop() {
 		if len(s.undispatched) > 0 { // backpressure: leave further deliveries with the broker
 			incoming = nil
 		}
+
 		select {
 		case batch, open := <-incoming:
 			if !open {
@@ -142,10 +145,12 @@ func (s *session) loop() {
 			s.reportEnd()
 			return
 		}
+
 		if deliveries == nil && s.hasFinishedStopping() {
 			s.ackAllFinished()
 			return
 		}
+
 		s.armIfUnsettled(ticker)
 	}
 }
@@ -194,6 +199,7 @@ func (s *session) dispatch() {
 			s.jobs <- d
 		}
 	}
+
 	s.dispatched += n
 	s.undispatched = append(s.undispatched[:0], s.undispatched[n:]...)
 	s.results.wakeWhenIdle(len(s.undispatched) > 0 || s.ending, s.jobs)
@@ -207,6 +213,7 @@ func (s *session) recordDelivery(d *broker.Delivery) {
 	if runID := s.service.cfg.Run; runID != "" { // a message of another run gets no sequence number, so that it is not mistaken for one of ours
 		d.Headers.Seq = envelope.Sequence(runID, &d.Headers, d.MessageID)
 	}
+
 	receivedAt := s.service.cfg.Base.Offset(d.ReceivedAt)
 	e := event.Delivered{Seq: d.Headers.Seq, Redelivered: d.Redelivered, At: receivedAt, ParkedFor: s.brokerParkReason(d)}
 	if s.service.cfg.RetryBy != RetryByCopy { // the broker requeues the original, so the attempt number comes from its count, not from the headers
@@ -214,12 +221,14 @@ func (s *session) recordDelivery(d *broker.Delivery) {
 		e.DeliveryCount = d.DeliveryCount
 		e.AcquiredCount = d.AcquiredCount
 	}
+
 	e.Attempt = d.Headers.Attempt()
 	if h := &d.Headers; h.RetriedAt != 0 && !d.Redelivered {
 		retryDue := s.service.cfg.Base.FromMicros(h.RetriedAt) + time.Duration(h.RetryDelay)*time.Microsecond
 		e.DelayError = receivedAt - retryDue
 		e.HasDelayError = true
 	}
+
 	s.service.cfg.Observer.Delivered(e)
 	switch s.service.cfg.Ack {
 	case AckAfterCommit, AckBeforeCommit:
@@ -349,6 +358,7 @@ func (s *session) reportAllReleased() {
 	for _, d := range s.undispatched { // never dispatched
 		s.reportReleased(d)
 	}
+
 	for _, result := range s.results.drain() {
 		switch result.settlement {
 		case release, requeue:

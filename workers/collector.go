@@ -50,6 +50,7 @@ func (c *collector) dispatch(flush bool) {
 			}
 			return
 		}
+
 		n := min(len(next.deliveries), c.service.cfg.Batch.Size)
 		c.batches <- slices.Clone(next.deliveries[:n])
 		*next = collecting{deliveries: slices.Delete(next.deliveries, 0, n)}
@@ -66,9 +67,11 @@ func (c *collector) next(flush bool) (next *collecting, wakeAt time.Time) {
 		if len(class.deliveries) == 0 {
 			continue
 		}
+
 		if class.dueAt.IsZero() {
 			class.dueAt = now.Add(batch.Linger)
 		}
+
 		if isReady := flush || len(class.deliveries) >= batch.Size || !now.Before(class.dueAt); !isReady {
 			if wakeAt.IsZero() || class.dueAt.Before(wakeAt) {
 				wakeAt = class.dueAt
@@ -77,6 +80,7 @@ func (c *collector) next(flush bool) (next *collecting, wakeAt time.Time) {
 			next = class
 		}
 	}
+
 	return next, wakeAt
 }
 

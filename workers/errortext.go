@@ -17,10 +17,12 @@ func errorText(err error, messageID string) string {
 	if err == nil {
 		return ""
 	}
+
 	text := err.Error()
 	if len(messageID) >= minReplacedID {
 		text = strings.ReplaceAll(text, messageID, "<id>")
 	}
+
 	if len(text) > maxErrorText {
 		return strings.Clone(text[:maxErrorText])
 	}

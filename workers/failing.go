@@ -63,6 +63,7 @@ func (f *Failing) Open(s service.Shares) {
 		f.override.Store(&[]classShares{{Shares: s}})
 		return
 	}
+
 	all := slices.Clone(*f.byClass)
 	for i := range all {
 		switch {
@@ -74,6 +75,7 @@ func (f *Failing) Open(s service.Shares) {
 			all[i].Shares = s
 		}
 	}
+
 	f.override.Store(&all)
 }
 
@@ -110,6 +112,7 @@ func (f *Failing) begin(shares *classShares, seq int64, attempt int) service.Sim
 	if shares.Time == 0 && shares.Delay == 0 {
 		return service.None
 	}
+
 	result := service.Draw(shares.Shares, f.seed, seq, attempt)
 	if !shares.HasOwnTime(result) {
 		result = service.None
@@ -152,6 +155,7 @@ func (s *Service) callDependency(ctx context.Context, c call, seq int64, attempt
 	if s.quota != nil && !s.quota.Accept(s.cfg.Base.Now()) {
 		return service.None, errOverQuota
 	}
+
 	shares := c.sharesOfCall(c.shares)
 	wait := shares.Delay
 	result := s.cfg.Failing.begin(shares, seq, attempt)
@@ -160,9 +164,11 @@ func (s *Service) callDependency(ctx context.Context, c call, seq int64, attempt
 	} else if work := s.serviceTimes[c.class].Draw(seq, attempt) + time.Duration(c.batch)*s.cfg.Batch.PerMessage; work > 0 {
 		wait += s.capacity.Call(s.cfg.Base.Now(), work)
 	}
+
 	if wait > 0 && !broker.Wait(ctx, wait) {
 		return service.None, context.Cause(ctx)
 	}
+
 	if result == service.None { // a fault may have begun meanwhile
 		result = s.cfg.Failing.draw(c.sharesOfCall(s.cfg.Failing.current(c.class)), seq, attempt)
 	}

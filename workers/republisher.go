@@ -51,11 +51,13 @@ func (r *republisher) run(ctx context.Context) error { return r.producer.Run(ctx
 func (r *republisher) publish(ctx context.Context, timeout time.Duration, m *broker.Message) broker.Settlement {
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
+
 	token := r.lastToken.Add(1)
 	result := make(chan broker.Settlement, 1) // buffered so that settled never blocks
 	r.mu.Lock()
 	r.waiting[token] = result
 	r.mu.Unlock()
+
 	s := broker.Settlement{Outcome: broker.Unknown}
 	if r.producer.Publish(ctx, token, m) == nil {
 		select {
@@ -63,10 +65,12 @@ func (r *republisher) publish(ctx context.Context, timeout time.Duration, m *bro
 		case <-ctx.Done():
 		}
 	}
+
 	if s.At.IsZero() {
 		r.removeWaiter(token)
 		s.At = time.Now()
 	}
+
 	if s.Outcome != broker.Confirmed {
 		r.links.Unconfirmed("republisher", s.Outcome, s.Reason)
 	}
@@ -99,12 +103,14 @@ func (s *Service) copyOf(d *broker.Delivery, h handled) broker.Message {
 		MessageID: d.MessageID, CorrelationID: d.CorrelationID, Type: d.Type, ContentType: d.ContentType,
 		Timestamp: d.Timestamp, Priority: d.Priority, Headers: d.Headers, Body: d.Body,
 	}
+
 	m.Headers.Deadline = deadlineOf(d)
 	f := &m.Headers.Failure
 	f.Class, f.LastError = h.class.String(), h.err.Error()
 	f.SchemaVersion = h.order.SchemaVersion
 	f.Producer = h.order.Producer
 	f.WorkerVersion = s.cfg.Version
+
 	if f.FirstFailedAt == 0 {
 		f.FirstFailedAt = s.cfg.Base.Micros(s.cfg.Base.Now())
 		f.OriginalExchange = d.Exchange

@@ -69,6 +69,7 @@ func (s *Service) settle(ctx context.Context, d *broker.Delivery, h handled) set
 		// The shared retry budget is exhausted: park the message, or defer it to the longest tier.
 		decision = s.cfg.Budget.Over(decision, s.cfg.Tokens)
 	}
+
 	if decision.Park {
 		return s.park(ctx, d, h, decision)
 	}
@@ -100,6 +101,7 @@ func (s *Service) failure(d *broker.Delivery, h handled) retry.Failure {
 		Class: h.class, Reason: h.reason, Attempt: attempt, Born: s.budgetStart(d, h.order), Now: s.cfg.Base.Now(),
 		Spread: retry.Spread(d.MessageID, d.Headers.Seq, attempt, s.cfg.Seed), // jitter that is the same in every run with this seed
 	}
+
 	if deadline := deadlineOf(d); deadline != 0 {
 		f.Deadline = s.cfg.Base.FromMicros(deadline)
 	}
@@ -167,15 +169,18 @@ func (s *Service) retry(ctx context.Context, d *broker.Delivery, h handled, deci
 		m.Exchange += "." + decision.Key
 		m.RoutingKey = s.returnKey
 	}
+
 	s.countRetry(&m.Headers, h.class)
 	m.Headers.RetryDelay = decision.Delay.Microseconds()
 	if s.cfg.Expire {
 		m.Expiration = decision.Delay
 	}
+
 	confirmedAt, ok := s.publishCopy(ctx, &m)
 	if !ok {
 		return release
 	}
+
 	s.cfg.Observer.Retried(event.Retried{
 		Seq: d.Headers.Seq, Attempt: d.Headers.Attempt(), Tier: decision.Tier, Delay: decision.Delay, Class: h.class.String(), At: confirmedAt,
 	})
@@ -196,6 +201,7 @@ func (s *Service) park(ctx context.Context, d *broker.Delivery, h handled, decis
 		}
 		settleAs = ack
 	}
+
 	s.cfg.Observer.Parked(event.Parked{
 		Seq: d.Headers.Seq, Attempt: d.Headers.Attempt(), Reason: string(decision.Reason), At: parkedAt,
 	})

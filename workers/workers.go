@@ -217,6 +217,7 @@ func (s *Service) resize(ctx context.Context, group *errgroup.Group) {
 				stopExtra = append(stopExtra, stop)
 				group.Go(func() error { return w.run(ctx) })
 			}
+
 			for len(stopExtra) > max(0, n) {
 				stopExtra[len(stopExtra)-1]()
 				stopExtra = stopExtra[:len(stopExtra)-1]
@@ -247,6 +248,7 @@ func (w *worker) run(ctx context.Context) error {
 	backoffCtx, cancel := context.WithCancel(ctx) // ends on a graceful or hard stop
 	defer cancel()
 	defer context.AfterFunc(w.stopping, cancel)()
+
 	tries := 0
 	for openedBefore := false; ctx.Err() == nil && w.stopping.Err() == nil; {
 		consumer, err := s.cfg.Driver.OpenConsumer(ctx, w.name, broker.ConsumerOptions{
@@ -258,19 +260,23 @@ func (w *worker) run(ctx context.Context) error {
 			tries++
 			continue
 		}
+
 		if w.stopping.Err() == nil { // during a stop, an open may succeed only because other workers have left, which does not show that this one can connect
 			w.reportLink(ctx, nil)
 		}
 		tries = 0
+
 		if openedBefore {
 			s.cfg.Links.Reconnected("worker", s.cfg.Base.Now())
 		}
 		openedBefore = true
 		newSession(s, consumer, w.stopping.Done()).run(ctx)
+
 		if err := consumer.Err(); err != nil && w.stopping.Err() == nil {
 			w.reportLink(ctx, err)
 		}
 	}
+
 	if w.stopping.Err() != nil && s.stopping.Err() == nil { // removed by Scale, so it must not be reported as disconnected
 		w.reportLink(ctx, nil)
 	}

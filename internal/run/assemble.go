@@ -55,18 +55,22 @@ func (r *run) assemble() error {
 	r.clock.Restart(start, start)
 	r.ledger = r.newMessageLog()
 	r.tracker = r.newTracker()
+
 	for _, add := range []func() error{r.addClasses, r.addMonitor, r.addFaults, r.addTraces, r.addJournal, r.addSystem, r.addLoad} { // observers before what they observe
 		if err := add(); err != nil {
 			return err
 		}
 	}
+
 	r.addMeter()
 	r.addBrokerLimits()
 	r.parts = append(r.parts, r.usage) // last: its findings about a busy machine explain less than those of other parts
 	slices.SortStableFunc(r.parts, func(a, b lifecycle.Part) int { return reportOrder(a) - reportOrder(b) })
+
 	if err := r.faults.Prepare(r.consumers.Workers); err != nil {
 		return sut.Errorf("%w", err)
 	}
+
 	if r.consumers.Attach != nil {
 		r.consumers.Attach(r.parts)
 	}
@@ -111,6 +115,7 @@ func (r *run) addMonitor() (err error) {
 		Endpoint: r.opts.Metrics, Prometheus: r.opts.Servers.Prometheus, Persistent: r.opts.Servers.Persistent, Progress: r.opts.Progress,
 		Logf: (&sut.Env{Log: r.Log}).Logf, // the endpoint keeps it, and r.Logf would keep the whole run
 	}
+
 	if r.opts.Page != nil { // a nil pointer would make a non-nil interface
 		c.Page = r.opts.Page
 	}
@@ -120,6 +125,7 @@ func (r *run) addMonitor() (err error) {
 	if r.tracker != nil {
 		c.Stages = func() map[string]float64 { return r.tracker.Totals().Counters(r.hiddenStages()...) }
 	}
+
 	r.monitor, err = monitor.New(c)
 	var address *net.OpError
 	var file *fs.PathError
@@ -129,6 +135,7 @@ func (r *run) addMonitor() (err error) {
 	if err != nil {
 		return err
 	}
+
 	r.parts = append(r.parts, r.monitor)
 	return nil
 }
@@ -141,6 +148,7 @@ func (r *run) addFaults() error {
 		Processes: r.startedSystem.Service, Producer: r.startedSystem.Producer, Tap: r.startedSystem.Tap, Fronts: r.startedSystem.Fronts,
 		Database: r.DB, BrokerLink: r.BrokerLink, DatabaseLink: r.DatabaseLink,
 	})
+
 	r.parts = append(r.parts, r.faults)
 	if r.classes != nil && r.faults.Meter() != nil {
 		r.classes.WatchStorms(r.faults.NewMeter)
@@ -172,14 +180,17 @@ func (r *run) addLoad() (err error) {
 		TraceEvery: r.opts.Traces.sampleInterval(), Requests: r.startedSystem.Requests, Contents: r.WritePairing.MessageOrder(),
 		AwaitFinished: r.startedSystem.AwaitFinished,
 	}
+
 	if r.opts.Saturate {
 		part := &topUp{run: r}
 		r.parts = append(r.parts, part)
 		c.AwaitRoom = part.awaitRoom
 	}
+
 	if r.opts.Instances.Load > 0 {
 		c.Remote = r.remotePublishers()
 	}
+
 	r.load, err = traffic.New(c)
 	if errors.Is(err, traffic.ErrDatabase) {
 		return sut.Errorf("%w", err)
@@ -187,6 +198,7 @@ func (r *run) addLoad() (err error) {
 	if err != nil {
 		return err
 	}
+
 	r.parts = append(r.parts, r.load)
 	return nil
 }
@@ -204,6 +216,7 @@ func (r *run) loadObserver(more ...event.LoadObserver) event.LoadObserver {
 	if r.Unobserved {
 		return r.ledger
 	}
+
 	all := append(event.Load{r.ledger, r.monitor.Latencies, r.tracker}, r.faults.LoadObservers()...)
 	all = append(all, more...)
 	for _, p := range r.parts {
@@ -211,6 +224,7 @@ func (r *run) loadObserver(more ...event.LoadObserver) event.LoadObserver {
 			all = append(all, observer)
 		}
 	}
+
 	if r.opts.Publishes != nil {
 		all = append(all, r.opts.Publishes)
 	}
@@ -237,15 +251,18 @@ func (r *run) addTraces() error {
 	if t == nil {
 		return nil
 	}
+
 	server := ""
 	if hosts, _ := r.Broker.Hosts(); len(hosts) == 1 {
 		server = hosts[0]
 	}
+
 	r.parts = append(r.parts, traceexport.New(trace.Config{
 		Endpoint: t.To, SampleEvery: t.Every, Run: r.RunID, Profile: r.Profile.Name, Version: r.Version, Clock: r.clock, System: r.opts.Servers.Broker.MessagingSystem(), Server: server,
 		Plan: r.Plan, RetriesByCopy: r.Profile.Topology.RetriesByCopy(), ParksByReject: r.Profile.Topology.ParkVia == "reject",
 		Message: func(seq int64, due time.Duration) broker.Message { return r.load.Message(seq, due) }, // the load is created after its observers
 	}))
+
 	r.Logf("traces: exporting 1 in %d messages, plus the slowest, parked and lost ones, to %v", t.Every, t.To)
 	return nil
 }

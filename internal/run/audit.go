@@ -26,16 +26,20 @@ func (r *run) audit() {
 	start := r.clock.Now()
 	ctx, cancel := context.WithTimeout(context.Background(), auditTimeout(r.ledger.Span()))
 	defer cancel()
+
 	truth := account.NewTruth(r.ledger.Span())
 	r.system.ReadDatabase(ctx, &r.Facts, truth)
+
 	for _, p := range r.parts {
 		if err := p.Audit(ctx, truth); err != nil {
 			truth.Unaudited(err.Error())
 		}
 	}
+
 	for _, what := range r.Namespace.NotAudited() {
 		truth.Unaudited(what)
 	}
+
 	r.env = r.environment() // between the two reads, so that messages moving between queues have more time to arrive
 	r.system.ReadQueues(ctx, &r.Facts, truth)
 	r.Account = r.ledger.Account(truth)
@@ -43,6 +47,7 @@ func (r *run) audit() {
 	if r.opts.Drill {
 		r.Expect = validate.DrillExpect(r.Profile.Expect, &r.Account)
 	}
+
 	r.parts = append(r.parts, &brokerReport{broker: r.Broker, profile: r.Profile})
 	r.Exceptions = r.ledger.Exceptions(truth, r.Account)
 	r.phases = append(r.phases, phase(lifecycle.PhaseAudit, start, r.clock.Now()))
@@ -56,9 +61,11 @@ func (r *run) queuesAtEnd() []result.QueueAtEnd {
 	if r.Plan.InUse && a.Queued == 0 && a.Parked > 0 { // for a running service, only the parking queue is known
 		counts = []account.QueueCount{{Name: r.Plan.Parking, Role: account.InParking, Messages: a.Parked}}
 	}
+
 	if counts == nil || r.Unobserved {
 		return nil
 	}
+
 	roles := [...]string{account.InWork: result.RoleWork, account.InTier: result.RoleRetry, account.InParking: result.RoleParking}
 	queues := make([]result.QueueAtEnd, len(counts))
 	for i, c := range counts {

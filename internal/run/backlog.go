@@ -79,17 +79,20 @@ func (r *run) fillBacklog(offerCtx, sendCtx context.Context) {
 	if b == nil {
 		return
 	}
+
 	r.Logf("backlog: publishing %d messages", r.Profile.Load.TotalBacklog())
 	r.monitor.EnterPhase(lifecycle.PhaseWarmup)
 	b.offered, b.confirmed = r.load.Fill(offerCtx, sendCtx)
 	b.filledAt = r.clock.Now()
 	r.Logf("backlog: %d messages confirmed, starting the consumers", b.confirmed)
 	close(b.released)
+
 	if b.resume != nil {
 		if err := b.resume(offerCtx); err != nil && offerCtx.Err() == nil {
 			r.Logf("backlog: the service did not become ready after its restart: %v", err)
 		}
 	}
+
 	start := max(lifecycle.LeadTime, r.clock.Now())
 	b.start.Store(int64(start))
 	r.load.Postpone(start-lifecycle.LeadTime, b.offered)
@@ -124,21 +127,25 @@ func (b *backlog) poll(ctx context.Context, patience time.Duration) {
 	for b.firstUnresolved < b.offered && !r.ledger.Unresolved(b.firstUnresolved) {
 		b.firstUnresolved++
 	}
+
 	blind := r.observed().Lacks(result.SeeEffects)
 	awaitsEffects := b.firstUnresolved < b.offered && !blind && !r.Profile.Unchecked()
 	if awaitsEffects || !b.caughtUp(ctx) {
 		return
 	}
+
 	var unresolved int64
 	for seq := b.firstUnresolved; seq < b.offered && !blind; seq++ {
 		if r.ledger.Unresolved(seq) {
 			unresolved++
 		}
 	}
+
 	if b.changedAt == 0 || unresolved != b.unresolved {
 		counts := r.ledger.Counts()
 		b.unresolved, b.changedAt, b.loadConfirmed = unresolved, r.clock.Now(), max(0, counts.Confirmed-counts.Repeated-b.confirmed)
 	}
+
 	if unresolved == 0 || r.clock.Now()-b.changedAt >= patience {
 		b.drainedAt = b.changedAt
 	}
@@ -164,12 +171,15 @@ func (b *backlog) stopWatching(ctx context.Context) {
 	if b == nil {
 		return
 	}
+
 	b.watching.Stop()
 	if !b.run.Drained {
 		return
 	}
+
 	ctx, cancel := context.WithTimeout(ctx, sut.StepTimeout)
 	defer cancel()
+
 	if b.drainedAt == 0 {
 		b.poll(ctx, 0)
 	}
@@ -187,6 +197,7 @@ func (b *backlog) Report(facts *lifecycle.Facts, res *result.Result, f *validate
 		res.Backlog.ProcessedPerSecond = result.Number(float64(b.confirmed+b.loadConfirmed) / took)
 		res.Backlog.OutlastedLoad = !l.BacklogOnly() && b.drainedAt > facts.OfferedUntil
 	}
+
 	switch {
 	case !l.BacklogOnly():
 	case facts.History != nil:
@@ -194,6 +205,7 @@ func (b *backlog) Report(facts *lifecycle.Facts, res *result.Result, f *validate
 	case !b.run.Profile.Service.Configured(): // the built-in workers start at once
 		res.Backlog.LevelPerSecond = res.Backlog.ProcessedPerSecond
 	}
+
 	if !facts.Interrupted && !facts.OutOfTime {
 		f.Backlog(b.confirmed, l)
 	}

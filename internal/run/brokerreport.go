@@ -28,10 +28,12 @@ func (b *brokerReport) Report(facts *lifecycle.Facts, res *result.Result, f *val
 	if len(b.profile.Adapted) > 0 {
 		f.Info(result.CodeAdapted, "the profile was %s: %s", b.profile.AdaptedTo(), result.Plain(strings.Join(b.profile.Adapted, "; ")))
 	}
+
 	retrier, ok := b.broker.(admin.Retrier)
 	if !ok {
 		return
 	}
+
 	var throttled, failed []string
 	for _, r := range retrier.Retries() {
 		text := fmt.Sprintf("%d after %q", r.Count, r.Cause)
@@ -41,14 +43,17 @@ func (b *brokerReport) Report(facts *lifecycle.Facts, res *result.Result, f *val
 			failed = append(failed, text)
 		}
 	}
+
 	uncounted := ""
 	if b.profile.Workers.Processes > 0 {
 		uncounted = " (excluding worker processes)"
 	}
+
 	if len(throttled) > 0 {
 		f.Warn(result.CodeBrokerThrottled, "the broker throttled requests, so rates and latencies reflect its quota").
 			WithDetail("retries%s: %s", uncounted, strings.Join(throttled, ", "))
 	}
+
 	if len(failed) > 0 {
 		f.Info(result.CodeBrokerRetries, "requests to the broker failed").
 			WithDetail("retries%s: %s", uncounted, strings.Join(failed, ", "))

@@ -15,11 +15,13 @@ func (r *run) addClasses() error {
 	if len(l.Classes) == 0 || !isObserved {
 		return nil
 	}
+
 	classOf := settings.ClassOf(l, r.id.Seed)
 	r.classes = classes.New(classes.Config{
 		Names: l.ClassNames(), ClassOf: classOf, Ledger: fullLedger.WithClasses(len(l.Classes), classOf, r.initialBacklog()),
 		Tracker: r.tracker, Hidden: r.hiddenStages, BacklogStart: func() time.Duration { return time.Duration(r.backlog.start.Load()) },
 	})
+
 	r.parts = append(r.parts, r.classes)
 	return nil
 }

@@ -24,6 +24,7 @@ const (
 func (r *run) startClock(ctx context.Context) {
 	connecting, cancel := context.WithTimeout(ctx, connectTimeout)
 	defer cancel()
+
 	want := r.load.Connections() + r.consumers.Connections
 	if r.backlog != nil { // the workers start later
 		want -= r.consumers.Workers.Connections()
@@ -31,10 +32,12 @@ func (r *run) startClock(ctx context.Context) {
 	if have := r.monitor.AwaitConnections(connecting, want); have < want && ctx.Err() == nil {
 		r.Logf("starting the load with %d of %d connections: the rest did not connect within %v", have, want, connectTimeout)
 	}
+
 	notice := clockNotice
 	if r.leader != nil {
 		notice = lifecycle.LeadTime // other machines need more notice; any more than this would make the clock start below 0
 	}
+
 	start := r.alignClock(ctx, lifecycle.LeadTime-notice)
 	r.clock.Restart(start, start)
 	r.consumers.Workers.SyncClocks(connecting)
@@ -49,6 +52,7 @@ func (r *run) alignClock(ctx context.Context, elapsed time.Duration) time.Time {
 	if r.startedSystem.Tap == nil || r.opts.Drill || r.opts.IsGatePair { // nobody lays their time series beside a log
 		return start
 	}
+
 	wait := time.Second - time.Duration(start.Nanosecond())
 	if !broker.Wait(ctx, wait) {
 		return time.Now().Add(-elapsed)

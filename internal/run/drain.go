@@ -30,13 +30,16 @@ const (
 func (r *run) drain(ctx context.Context) bool {
 	start := r.OfferedUntil
 	defer func() { r.phases = append(r.phases, phase(lifecycle.PhaseDrain, start, r.clock.Now())) }()
+
 	if r.Profile.PublishesOnly() { // the phase is only the wait for the last confirms
 		return false
 	}
+
 	if r.shortened.Load() != nil || (r.opts.SkipDrain != nil && r.opts.SkipDrain(r.dir)) {
 		r.Logf("drain: skipped, because the load phase already decided the result")
 		return false
 	}
+
 	d := r.newDrainer()
 	r.Drained = r.awaitDrained(ctx, d, "drain")
 	if r.Drained {
@@ -50,6 +53,7 @@ func (r *run) drain(ctx context.Context) bool {
 func (r *run) awaitDrained(ctx context.Context, d *drainer, step string) bool {
 	status, v := d.await(ctx)
 	r.Drain = d.watch.result(r.clock.Now(), status != ledger.Draining)
+
 	switch status {
 	case ledger.Drained:
 	case ledger.Silent:
@@ -71,6 +75,7 @@ func (r *run) awaitDrained(ctx context.Context, d *drainer, step string) bool {
 		}
 		r.Logf("%s: %s: %d messages in the work queue, %d unacked, %d in retry tiers, %d unconfirmed", step, reason, v.Backlog, v.Held, v.RetryDebt, v.Pending)
 	}
+
 	return r.Drain.Completed
 }
 
@@ -127,9 +132,11 @@ func (d *drainer) await(ctx context.Context) (ledger.DrainStatus, ledger.View) {
 			atTimeout = statusAtTimeout(&state)
 		}
 		cancel()
+
 		if status != ledger.Draining {
 			return status, state.View
 		}
+
 		pause := min(broker.PollPause(d.now()-start, drainPollShort, drainPollLong), d.watch.deadline()-d.now())
 		isAbandoned := workersExited && state.HasWork()
 		if isAbandoned || !broker.Wait(ctx, pause) || d.now() >= d.watch.deadline() {
@@ -142,6 +149,7 @@ func (d *drainer) await(ctx context.Context) (ledger.DrainStatus, ledger.View) {
 func (d *drainer) step(ctx context.Context) (ledger.DrainStatus, ledger.DrainState) {
 	state := d.poll(ctx)
 	d.watch.observe(ctx, &state, d.messageLog.Counts())
+
 	switch status := state.Status(); {
 	case isIdle(&state) && d.ignoresRest != nil && d.ignoresRest():
 		return ledger.Drained, state
@@ -202,10 +210,12 @@ func (d *drainer) poll(ctx context.Context) ledger.DrainState {
 			s.Ready = ready
 		}
 	}
+
 	if eventCount != d.progressCount || s.Ready != 0 {
 		d.progressAt = d.now()
 		d.progressCount = eventCount
 	}
+
 	if s.HasWork() {
 		d.hadWorkAt = v.At
 	}
@@ -232,13 +242,16 @@ func (r *run) redriveParked(ctx, hardStopCtx context.Context) {
 	if cfg.Rate == 0 {
 		return
 	}
+
 	if ctx.Err() != nil || r.OutOfTime {
 		r.Logf("redrive: skipped, because the run stopped early; parked messages stay parked")
 		return
 	}
+
 	r.monitor.EnterPhase(lifecycle.PhaseRedrive)
 	start := r.clock.Now()
 	defer func() { r.phases = append(r.phases, phase(lifecycle.PhaseRedrive, start, r.clock.Now())) }()
+
 	var moved sparse.Table[bool]
 	var duplicates int64
 	sum, err := redrive.Run(ctx, redrive.Options{
@@ -256,6 +269,7 @@ func (r *run) redriveParked(ctx, hardStopCtx context.Context) {
 			}
 		},
 	})
+
 	r.parts = append(r.parts, &redriveReport{moved: result.Redrive{Parked: sum.Parked, Moved: sum.Moved, Back: sum.NewlyParked, Duplicates: duplicates}, err: err})
 	drainSeconds := r.Drain.Seconds
 	r.Drained = r.awaitDrained(hardStopCtx, r.newDrainer(), "redrive") && r.Drained

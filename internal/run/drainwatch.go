@@ -71,8 +71,10 @@ func (w *drainWatch) observe(ctx context.Context, s *ledger.DrainState, c ledger
 	if w == nil {
 		return
 	}
+
 	now := s.View.At
 	w.excuseSlowPoll(now)
+
 	if w.timer != nil && (!w.sampled || now-w.polledAt >= timerPoll) {
 		if p, err := w.timer(ctx); err == nil {
 			w.progress = p
@@ -81,13 +83,16 @@ func (w *drainWatch) observe(ctx context.Context, s *ledger.DrainState, c ledger
 			w.finishedAt = now
 		}
 	}
+
 	if w.progress.Paused {
 		w.pausedAt = now
 		w.pausedBy = w.progress.Timer
 	}
+
 	if w.progress.Hidden > 0 {
 		w.heldUntil = w.start + w.progress.Hold + timerSlack
 	}
+
 	// Duplicates, and all messages of a service without service.done, finish without a result.
 	readyFell := w.ready.lower(s.Ready)
 	unresolvedFell := w.unresolved.lower(s.View.Unresolved())
@@ -99,6 +104,7 @@ func (w *drainWatch) observe(ctx context.Context, s *ledger.DrainState, c ledger
 	} else if !w.sampled || waiting < w.waiting {
 		w.waiting = waiting
 	}
+
 	w.sampled = true
 	w.finished = c.Completed()
 	w.hasWork = s.View.Backlog+s.View.Held > 0
@@ -119,6 +125,7 @@ func (w *drainWatch) deadline() time.Duration {
 	if w == nil {
 		return math.MaxInt64
 	}
+
 	end := w.start + w.timeout
 	extended := end
 	if timer := max(w.heldUntil, w.pausedAt); w.mayExtend && timer > 0 && w.heldUntil <= end+maxExtension {
@@ -135,6 +142,7 @@ func (w *drainWatch) result(now time.Duration, completed bool) *result.Drain {
 	w.excuseSlowPoll(now)
 	idle := now - max(w.finishedAt, w.pausedAt)
 	d := &result.Drain{Completed: completed, IdleSeconds: idle.Seconds(), Waiting: int64(w.waiting), Hidden: int64(w.progress.Hidden)}
+
 	needed := time.Duration(0)
 	timer := w.pausedBy
 	switch {
@@ -147,6 +155,7 @@ func (w *drainWatch) result(now time.Duration, completed bool) *result.Drain {
 		needed = w.heldUntil - w.start + afterTimer
 		timer = w.progress.Timer
 	}
+
 	if needed > 0 {
 		d.Timer = timer
 		d.NeededSeconds = result.Seconds(needed)

@@ -17,10 +17,12 @@ import (
 func (r *run) environment() result.Environment {
 	ctx, cancel := context.WithTimeout(context.Background(), statisticsTimeout)
 	defer cancel()
+
 	version, _ := r.DB.Version(ctx)   // unknown if the database is down
 	settings, _ := r.DB.Settings(ctx) // also unknown if the database is down
 	machine := r.usage.Host()
 	machine.FsyncSeconds = host.FsyncSeconds(r.opts.Dir)
+
 	return result.Environment{
 		Host:      machine,
 		Broker:    result.Broker{Product: r.Product, Version: r.BrokerVersion, Nodes: r.nodes(ctx), Synced: r.syncsBeforeConfirm()},

@@ -50,34 +50,41 @@ func (r *run) execute(ctx context.Context) error {
 
 	sendCtx, abandonUnconfirmed := context.WithCancel(hardStopCtx)
 	defer abandonUnconfirmed()
+
 	var workersGroup, loadGroup, background errgroup.Group
 	background.Go(func() error { r.serverExits.follow(watchCtx, &r.servers, cancelAlive); return nil })
 	background.Go(func() error { r.watchInstances(watchCtx, cancelAlive); return nil })
 	workersGroup.Go(func() error { r.backlog.awaitRelease(); return r.serve(hardStopCtx) })
 	loadGroup.Go(func() error { r.load.Run(sendCtx); return nil })
 	r.startClock(offerCtx)
+
 	if err := r.checkConnectionLimit(); err != nil {
 		r.refused.Store(true)
 		r.load.Stop()
 		cancelAlive()
 		background.Go(func() error { return err })
 	}
+
 	r.steps.Next(ctx, walltime.Load)
 	background.Go(func() error { r.monitor.Run(watchCtx); return nil })
 	finishPartialSave := r.saveWhenInterrupted(ctx)
 	r.fillBacklog(offerCtx, sendCtx)
 	r.load.Begin()
+
 	background.Go(func() error {
 		r.measured.follow(watchCtx, r.loadStart()-r.clock.Now(), r.load.Walked(), r.takeReading)
 		return nil
 	})
+
 	background.Go(func() error { return r.stopWhenRefused(offerCtx, cancelAlive) })
 
 	r.offer(offerCtx, sendCtx, abandonUnconfirmed, &loadGroup)
 	r.steps.Next(ctx, walltime.Drain)
+
 	if !r.serverExits.anyExited() && !r.refused.Load() && r.drain(hardStopCtx) { // the queues cannot drain once a server has died
 		r.redriveParked(aliveCtx, hardStopCtx)
 	}
+
 	r.backlog.stopWatching(hardStopCtx)
 	r.system.Stopping(hardStopCtx, &r.Facts)
 	r.Interrupted = ctx.Err() != nil // checked this late because an interrupt may also arrive during the drain
@@ -106,6 +113,7 @@ func (r *run) startParts(ctx context.Context) (finish func(), err error) {
 			return nil, err
 		}
 	}
+
 	return func() {
 		defer hardStop()
 		for _, p := range r.parts {
@@ -196,6 +204,7 @@ func (r *run) stopWorkers(hardStopCtx context.Context, hardStop context.CancelFu
 	if awaitGrace == nil {
 		awaitGrace = func(ctx context.Context) bool { return broker.Wait(ctx, stopTimeout) }
 	}
+
 	var timer lifecycle.Background
 	timer.Start(hardStopCtx, func(ctx context.Context) {
 		if awaitGrace(ctx) {
@@ -203,6 +212,7 @@ func (r *run) stopWorkers(hardStopCtx context.Context, hardStop context.CancelFu
 		}
 	})
 	defer timer.Stop()
+
 	if err := workersGroup.Wait(); err != nil {
 		r.Logf("workers: %v", err)
 	}
@@ -237,8 +247,10 @@ func (r *run) stopWhenRefused(ctx context.Context, stop context.CancelFunc) erro
 	if r.consumers.Refusal == nil {
 		return nil
 	}
+
 	ctx, cancel := r.duringLoad(ctx)
 	defer cancel()
+
 	err := r.consumers.Refusal(ctx)
 	if err != nil {
 		r.refused.Store(true)

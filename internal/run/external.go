@@ -25,10 +25,12 @@ func (s *Servers) Adapt(p *profile.Profile, others instances.Config) (*profile.P
 	if s.Postgres == "" || s.controlOf(stack.PostgreSQL) != nil {
 		return p, nil
 	}
+
 	checks := []profile.Check{process.CheckTemplates}
 	if others.Load+others.Work > 0 {
 		checks = append(checks, instances.Check(others.Load, others.Work))
 	}
+
 	adapted, err := p.ForExternalDatabase(checks...)
 	if err != nil {
 		return nil, fmt.Errorf("%w: %w", fault.ErrUnavailable, err)

@@ -16,6 +16,7 @@ func (r *run) awaitInstances(ctx context.Context) error {
 	if c.Load+c.Work == 0 {
 		return nil
 	}
+
 	c.Clock = r.clock
 	c.Logf = r.Logf
 	profile, files, err := instances.Pack(r.Profile, r.Files)
@@ -25,6 +26,7 @@ func (r *run) awaitInstances(ctx context.Context) error {
 	if r.leader, err = instances.Listen(ctx, c); err != nil {
 		return sut.Errorf("%w", err)
 	}
+
 	r.parts = append(r.parts, r.leader)
 	err = r.leader.AwaitMembers(ctx, instances.Task{
 		Run: r.RunID, Profile: profile, Files: files, Seed: r.id.Seed, Prefix: r.Prefix(), TraceEvery: r.opts.Traces.sampleInterval(),

@@ -51,15 +51,18 @@ func (j *journalPart) Close() { j.Recorder.Close() }
 // write the files does not change the verdict.
 func (j *journalPart) Report(facts *lifecycle.Facts, res *result.Result, f *validate.Findings) {
 	defer j.Close()
+
 	summary, messages := j.Extract(recorder.Audit{Exceptions: facts.Exceptions, Messages: &res.Messages, Faults: res.Faults, OfferedUntil: facts.OfferedUntil})
 	if summary == nil {
 		return
 	}
+
 	details := "; run `" + journal.Command(res.Dir) + "`"
 	if err := journal.Write(j.output.dir, summary, messages); err != nil {
 		f.Warn(result.CodeTimelinesUnsaved, "the timelines of the affected messages were not saved: %v", err)
 		details = ""
 	}
+
 	for _, p := range summary.Problems {
 		for code, problem := range problemsByCode {
 			if problem == p.Name && len(p.FirstIDs) > 0 {

@@ -17,9 +17,11 @@ func (r *run) judge(res *result.Result) {
 	r.findErrors(f)
 	r.judgeBroker(res, f)
 	r.ClosedLoad, r.MeasuredUntil = r.Profile.Load.Closed(), r.measured.endedAt()
+
 	for _, p := range r.parts {
 		p.Report(&r.Facts, res, f)
 	}
+
 	res.CountByQueue(r.Profile)
 	r.addUnfinishedGrowth(res)
 	validate.CountValidParked(r.Profile, &res.Messages, r.load.InvalidParked(res.Messages.Offered))
@@ -69,30 +71,37 @@ func (r *run) addWarnings(res *result.Result, f *validate.Findings) {
 		f.Warn(result.CodeInterrupted, "the run was interrupted").
 			WithDetail("the messages offered until then were drained and audited")
 	}
+
 	if r.Profile.Load.Closed() {
 		f.Warn(result.CodeClosedLoad, "the load was closed-loop, with no schedule: acceptance and sojourn latencies start when a message is sent, "+
 			"so they omit the time for which a slow broker delayed the sending (coordinated omission)").
 			WithFix("rely on the rates")
 	}
+
 	f.WarnOf(result.CodeMaskedSecret, r.maskedSecretsWarning())
 	r.warnBehind(res, f)
 	r.warnEmulator(f)
+
 	if r.WithoutAPI != nil {
 		f.Warn(result.CodeManagementUnread, "the queues' settings and limits, unacked messages and flow control were not measured").WithWhy("%v", r.WithoutAPI)
 	}
+
 	if why := res.Run.Shortened; why != nil {
 		f.Warn(result.CodeNotDrained, "the run was ended early, without a drain: %s", why.Reason)
 	} else if !r.Drained && !r.Profile.PublishesOnly() {
 		f.Warn(result.CodeNotDrained, "a backlog remained when the drain ended (drain.timeout is %v)", r.Profile.Drain.Timeout)
 	}
+
 	if !r.Profile.RelaysEvents() && r.Account.Refused > 0 {
 		f.Warn(result.CodeEventsNotRelayed, "%d refusal events remain in the database, because no relay runs with "+
 			"inbox.events.relay %s", r.Account.Refused, r.Profile.Inbox.Events.Relay)
 	}
+
 	if r.Account.Unreadable > 0 {
 		f.Warn(result.CodeHeldByBroker, "the broker holds %d messages until a delay expires or a dead-letter target accepts them", r.Account.Unreadable).
 			WithDetail("their ids cannot be read, so they count as queued by number only")
 	}
+
 	if !r.Profile.SendsRequests() { // the request before the load is foreign
 		r.warnForeign(f)
 	}
@@ -117,6 +126,7 @@ func (r *run) warnBehind(res *result.Result, f *validate.Findings) {
 	if !ok || (r.History == nil && r.observed().Lacks(result.SeeEffects)) { // completions are unknown; only queue depths are known
 		return
 	}
+
 	offered := end.counts.Offered - start.counts.Offered
 	done := end.counts.Completed() - start.counts.Completed()
 	if r.History != nil { // its count includes messages that the service discarded, which are not a backlog
@@ -125,6 +135,7 @@ func (r *run) warnBehind(res *result.Result, f *validate.Findings) {
 	if r.Profile.PublishesOnly() { // a message is done with its confirm
 		done = offered - (unconfirmed(&end.counts) - unconfirmed(&start.counts))
 	}
+
 	f.Progress(validate.Progress{
 		Span: end.at - start.at, Offered: offered, Done: done, InRetry: int64(end.inRetry - start.inRetry),
 		Unconfirmed: unconfirmed(&end.counts) - unconfirmed(&start.counts), Returned: end.counts.Returned - start.counts.Returned,

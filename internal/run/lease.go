@@ -19,6 +19,7 @@ func leaseServers(ctx context.Context, o *Options) (release func(), err error) {
 	if o.Servers.Shared == nil {
 		return func() {}, nil
 	}
+
 	user := stack.User{Name: fmt.Sprintf("%s (run %s, pid %d)", profile.Printable(o.Profile.Name), o.RunID, os.Getpid()), Exclusive: disruptsServer(o.Profile)}
 	release, err = o.Servers.Shared.Lease(ctx, user, func(ahead []stack.User) { fmt.Fprintln(o.Log, describeWait(user, ahead)) })
 	switch {

@@ -37,6 +37,7 @@ func (m *measured) follow(ctx context.Context, warmup time.Duration, scheduleEnd
 	case <-ctx.Done():
 		return
 	}
+
 	select {
 	case <-scheduleEnded:
 		m.set(&m.end, read(context.WithoutCancel(ctx))) // not cancellable: a short drain may end ctx before the database responds

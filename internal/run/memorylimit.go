@@ -89,6 +89,7 @@ func (m *memoryLimit) belowIdleWarning() result.Finding {
 func (m *memoryLimit) Finish(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, sut.StepTimeout)
 	defer cancel()
+
 	for start := time.Now(); ; {
 		m.alarmAtEnd = nil
 		isRaised, err := stack.HasMemoryAlarm(ctx, m.control)

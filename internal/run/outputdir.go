@@ -43,6 +43,7 @@ func (r *run) makeDir() (err error) {
 	if r.lock, err = LockDir(r.opts.Dir); err != nil {
 		return err
 	}
+
 	r.createdDir = r.lock.created
 	if err := checkWritable(r.opts.Dir); err != nil {
 		return sut.Errorf("cannot write to results directory %s: %w; %s", r.opts.Dir, err, remedy(r.opts.Dir, err))
@@ -50,6 +51,7 @@ func (r *run) makeDir() (err error) {
 	if name := foreignFile(r.opts.Dir, profile.Marshal(r.opts.Profile)); name != "" {
 		return sut.Errorf("results directory %s: %s was not written by a run, or was edited since, and will not be overwritten; choose another directory with -o", r.opts.Dir, name)
 	}
+
 	r.dir = r.opts.Dir
 	if isResult(filepath.Join(r.opts.Dir, result.FileResult)) {
 		r.dir = filepath.Join(r.opts.Dir, unfinishedPrefix+r.opts.RunID)
@@ -71,9 +73,11 @@ func LockDir(dir string) (*DirLock, error) {
 	if err == nil {
 		lock.dir, err = os.Open(dir)
 	}
+
 	if err != nil {
 		return nil, sut.Errorf("cannot create results directory %s: %w; %s", dir, err, remedy(dir, err))
 	}
+
 	// Other errors come from file systems that cannot lock a directory, such as NFS.
 	if errors.Is(syscall.Flock(int(lock.dir.Fd()), syscall.LOCK_EX|syscall.LOCK_NB), syscall.EWOULDBLOCK) {
 		_ = lock.dir.Close() // read-only
@@ -161,6 +165,7 @@ func foreignFile(dir string, profileText []byte) string {
 		paths, _ := fs.Glob(os.DirFS(dir), filepath.ToSlash(pattern)) // the patterns are valid
 		names = append(names, paths...)
 	}
+
 	hasEarlierResult := isResult(filepath.Join(dir, result.FileResult))
 	for _, name := range names {
 		path := filepath.Join(dir, name)
@@ -168,6 +173,7 @@ func foreignFile(dir string, profileText []byte) string {
 		if errors.Is(err, fs.ErrNotExist) {
 			continue
 		}
+
 		isEmptyFile := err == nil && info.Mode().IsRegular() && info.Size() == 0
 		var writtenByRun bool
 		switch {
@@ -182,10 +188,12 @@ func foreignFile(dir string, profileText []byte) string {
 		default:
 			writtenByRun = hasMarker(path, markers[filepath.Ext(name)])
 		}
+
 		if !writtenByRun {
 			return name
 		}
 	}
+
 	return ""
 }
 
@@ -229,18 +237,22 @@ func mayOverwriteProfile(path string, profileText []byte, dir string) bool {
 	if err != nil || bytes.Equal(existing, profileText) {
 		return err == nil
 	}
+
 	earlier, err := stored.Read(dir)
 	if err != nil {
 		return false
 	}
+
 	p, err := profile.Parse(profile.Source{Data: existing}, nil)
 	if err != nil {
 		return false
 	}
+
 	document, err := json.Marshal(p)
 	if err != nil {
 		return false
 	}
+
 	// The copies that are saved with a result may have other names than the files that it records.
 	onDisk := profile.Recorded(document)
 	inResult := profile.Recorded(earlier.Profile)
@@ -260,8 +272,10 @@ func (r *run) replaceEarlier() error {
 	if r.dir == r.opts.Dir {
 		return nil
 	}
+
 	logs, _ := fs.Glob(os.DirFS(r.opts.Dir), result.DirStackLogs+"/*.log") // the pattern is valid
 	old, _ := fs.Glob(os.DirFS(r.opts.Dir), process.Logs)                  // the pattern is valid
+
 	// Remove the earlier run's files that the move might leave in place: this run writes its report
 	// later, and may have no journal.
 	old = append(old, result.FileReport, journal.FileMessages, journal.FileTimelines)
@@ -270,10 +284,12 @@ func (r *run) replaceEarlier() error {
 			return err
 		}
 	}
+
 	_ = os.Remove(filepath.Join(r.opts.Dir, result.DirStackLogs)) // fails unless empty
 	if err := moveFiles(r.dir, r.opts.Dir); err != nil {
 		return err
 	}
+
 	staged := r.dir
 	r.dir = r.opts.Dir
 	stagingDirs, _ := filepath.Glob(filepath.Join(r.opts.Dir, unfinishedPrefix+"*")) // best effort: the path may contain glob characters
@@ -305,6 +321,7 @@ func moveFiles(from, to string) error {
 		if err != nil {
 			return err
 		}
+
 		name, err := filepath.Rel(from, path)
 		switch {
 		case err != nil:
@@ -330,6 +347,7 @@ func (r *run) discardDir() {
 		}
 		_ = os.Remove(r.dir) // fails unless empty
 	}
+
 	if r.createdDir {
 		for _, name := range []string{result.FileSeries, result.DirLatency} {
 			_ = os.RemoveAll(filepath.Join(r.opts.Dir, name)) // best effort

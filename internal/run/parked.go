@@ -60,12 +60,14 @@ func ParkingOf(p *profile.Profile, runID, brokerVersion string, seed uint64, s S
 		return Parking{}, fmt.Errorf("%w from its results directory, because its queues belong to your service; use --vhost %s --from %s --to %s instead",
 			ErrNotRedrivable, admin.ScopeOf(runID), profile.Printable(cmp.Or(p.Service.Parking, "PARKING-QUEUE")), profile.Printable(p.Service.Queue))
 	}
+
 	srv := &servers{Env: envOf(&Options{Profile: p, RunID: runID, Servers: s})}
 	b, err := srv.openBroker()
 	if err != nil {
 		return Parking{}, err
 	}
 	defer b.Close()
+
 	plan, err := b.Plan(brokerVersion, srv.TopologySettings())
 	if err != nil {
 		return Parking{}, fmt.Errorf("topology: %w", err)
@@ -83,6 +85,7 @@ func (p *Parking) attach(ctx context.Context) (admin.Namespace, admin.Broker, er
 	if effective == nil {
 		effective = &profile.Profile{}
 	}
+
 	srv := &servers{Env: envOf(&Options{Profile: effective, RunID: p.RunID, Servers: p.Servers})}
 	switch { // log in to the queues' virtual host: the user may lack access to the one in the address
 	case p.Vhost != "":
@@ -90,10 +93,12 @@ func (p *Parking) attach(ctx context.Context) (admin.Namespace, admin.Broker, er
 	case effective.Topology.Isolation == topology.IsolationVhost:
 		srv.BrokerAddress.Scope = admin.ScopeOf(p.RunID)
 	}
+
 	b, err := srv.openBroker()
 	if err != nil {
 		return nil, nil, err
 	}
+
 	if _, _, err := b.ServerInfo(ctx); err != nil {
 		b.Close()
 		return nil, nil, sut.Errorf("broker: %w", err)
@@ -119,19 +124,23 @@ func (p *Parking) Redrive(ctx context.Context, o redrive.Options, withWorkers bo
 			return sum, done, err
 		}
 	}
+
 	namespace, b, err := p.attach(ctx)
 	if err != nil {
 		return redrive.Summary{}, Processed{}, err
 	}
 	defer b.Close()
 	defer namespace.Close()
+
 	o.Driver, o.From, o.To, o.DiedAt, o.Ready = namespace.Driver(0), p.From, p.To, namespace.DiedAt, sut.ReadyIn(namespace, p.From)
 	o.Header = namespace.Header
 	o.CountByReceiving = countIn(namespace, p.From)
+
 	parking, err := namespace.Depth(ctx, p.From)
 	if err != nil {
 		return redrive.Summary{}, Processed{}, sut.Errorf("broker: %w", err)
 	}
+
 	defer func() {
 		sum.OtherConsumers = parking.Consumers
 		receivedTooFew := o.CountByReceiving != nil && int64(parking.Ready) > sum.Parked
@@ -140,16 +149,19 @@ func (p *Parking) Redrive(ctx context.Context, o redrive.Options, withWorkers bo
 				"try again in a minute", sum.Parked, parking.Ready))
 		}
 	}()
+
 	if o.DryRun && !o.Remove {
 		if _, err := namespace.Depth(ctx, p.To); errors.Is(err, admin.ErrNotFound) {
 			return redrive.Summary{}, Processed{}, sut.Errorf("broker: a redrive would move nothing: %w", err)
 		}
 	}
+
 	closeRoute, err := p.route(ctx, &o, namespace)
 	if err != nil {
 		return redrive.Summary{}, Processed{}, err
 	}
 	defer func() { err = errors.Join(err, closeRoute()) }()
+
 	if !withWorkers {
 		sum, err = redrive.Run(ctx, o)
 		return sum, done, err
@@ -194,6 +206,7 @@ func (p *Parking) route(ctx context.Context, o *redrive.Options, namespace admin
 	if !ok || o.Remove {
 		return func() error { return nil }, nil
 	}
+
 	if p.ToOwnQueue {
 		if p.RoutingKey != "" || p.DropUserID {
 			return nil, sut.Errorf("the run has several work queues, so --routing-key and --drop-user-id need --to")
@@ -201,16 +214,19 @@ func (p *Parking) route(ctx context.Context, o *redrive.Options, namespace admin
 		o.Prepare = toOwnQueue(p.Profile, p.plan, p.RunID, p.Seed)
 		return func() error { return nil }, nil
 	}
+
 	key := p.RoutingKey
 	if p.plan != nil && slices.Contains(p.plan.WorkQueues(), p.To) { // the plan's dead-letter-routing-key has replaced the original key
 		key = cmp.Or(key, p.To)
 	}
+
 	parked, _ := o.Ready(ctx) // the redrive polls again and reports any error
 	if o.Limit > 0 {
 		parked = min(parked, int(o.Limit))
 	}
 	route := redriver.RedriveRoute(admin.RouteOptions{To: p.To, RoutingKey: key, Messages: parked, DropUserID: p.DropUserID, DryRun: o.DryRun, Warn: p.Warn})
 	o.Prepare = route.Prepare
+
 	return func() error {
 		closing, cancel := context.WithTimeout(context.WithoutCancel(ctx), routeCloseTimeout)
 		defer cancel()
@@ -226,9 +242,11 @@ func (p *Parking) redriveAndWork(ctx context.Context, o redrive.Options, namespa
 		return sum, done, sut.Errorf("database: %w", err)
 	}
 	defer db.Close()
+
 	clock := event.NewClock()
 	messageLog := ledger.New(p.plan.TierNames(), 0, p.plan.MaxRedeliveryDelay())
 	env := &sut.Env{Profile: p.Profile, RunID: p.RunID, Version: p.Version, Plan: p.plan, Namespace: namespace}
+
 	spec := builtin.WorkerConfig(env, p.Seed, nil)
 	service, err := workergroup.NewService(&spec, workergroup.Deps{
 		Base: clock, Driver: o.Driver, Pool: db.Pool(), Observer: messageLog, Links: event.NopConnObserver{}, Breakers: event.Breakers{},
@@ -236,21 +254,26 @@ func (p *Parking) redriveAndWork(ctx context.Context, o redrive.Options, namespa
 	if err != nil {
 		return sum, done, err
 	}
+
 	hardStopCtx, hardStop := context.WithCancel(context.WithoutCancel(ctx))
 	defer hardStop()
+
 	var group errgroup.Group
 	group.Go(func() error { return service.Run(hardStopCtx) })
 	o.BeforeMove = func(d *broker.Delivery) {
 		registerRedriven(messageLog, envelope.Sequence(p.RunID, &d.Headers, d.MessageID), clock.Now())
 	}
+
 	sum, err = redrive.Run(ctx, o)
 	d := &drainer{now: clock.Now, messageLog: messageLog, progressAt: clock.Now(), workersExited: new(atomic.Bool), ready: env.ReadyInPlan}
 	if status, _ := d.await(ctx); status == ledger.Draining {
 		err = errors.Join(err, context.Cause(ctx))
 	}
+
 	service.Stop()
 	timer := time.AfterFunc(stopTimeout, hardStop)
 	defer timer.Stop()
+
 	err = errors.Join(err, group.Wait())
 	return sum, processedOf(messageLog.Counts()), err
 }

@@ -26,6 +26,7 @@ func (r *run) saveWhenInterrupted(ctx context.Context) (finish func()) {
 			r.Logf("cannot save the partial result: %v", err) // the final save tries again
 		}
 	})
+
 	return func() {
 		if !stop() {
 			<-saved
@@ -44,6 +45,7 @@ func (r *run) partialResult() *result.Result {
 	effective, _ := json.Marshal(r.Profile) // cannot fail for a profile that is running
 	id := r.identity()
 	id.Instances = r.instances(c.Offered)
+
 	res := &result.Result{
 		Run: id, Profile: effective, Latency: r.monitor.LatencySummaries(),
 		Environment: result.Environment{
@@ -56,6 +58,7 @@ func (r *run) partialResult() *result.Result {
 			NotAudited: max(0, c.Offered-c.Applied-c.Refused-ignored-c.Parked), RetriesPerMessage: byRetryCount(c.RetriesPerMessage),
 		},
 	}
+
 	res.Phases = r.loadPhases(r.loadStart(), now)
 	r.omitUnmeasured(res)
 	res.Observed &^= result.SeeDuplicates // only the audit counts effects
@@ -64,12 +67,14 @@ func (r *run) partialResult() *result.Result {
 	f.Invalid(result.CodeInterrupted, "the run was interrupted, and then killed before its drain and audit finished").
 		WithDetail("these figures are from the time of the interrupt")
 	f.Decide(res, true)
+
 	for _, c := range validate.CheckRun(res, r.Profile) {
 		if c.Status != result.CheckNotApplicable {
 			c = c.With(result.CheckUnknown, "the run was not audited")
 		}
 		res.Checks = append(res.Checks, c)
 	}
+
 	res.Run.ExitCode = result.ExitInterrupted // overrides the code for an invalid run
 	return res
 }

@@ -31,6 +31,7 @@ func (r *run) preflight(ctx context.Context) error {
 	if err := r.makeDir(); err != nil {
 		return err
 	}
+
 	var err error
 	if r.system, err = newSystem(&r.Env); err != nil {
 		return err
@@ -41,6 +42,7 @@ func (r *run) preflight(ctx context.Context) error {
 	if err := r.openDatabase(ctx, r.system); err != nil {
 		return err
 	}
+
 	if err := r.system.MakePlan(ctx); err != nil {
 		return err
 	}
@@ -68,6 +70,7 @@ func (srv *servers) connect(ctx context.Context) error {
 	if srv.Broker, err = srv.openBroker(); err != nil {
 		return err
 	}
+
 	if err := srv.checkHosts(); err != nil {
 		return err
 	}
@@ -80,6 +83,7 @@ func (srv *servers) connect(ctx context.Context) error {
 	if err := srv.checkNodes(ctx); err != nil {
 		return err
 	}
+
 	srv.warnOtherRuns(ctx)
 	return nil
 }
@@ -123,10 +127,12 @@ func (srv *servers) checkNodes(ctx context.Context) error {
 	if need <= 1 {
 		return nil
 	}
+
 	nodes, err := srv.Broker.Nodes(ctx)
 	if err != nil {
 		return sut.Errorf("count the broker's nodes: %w", err)
 	}
+
 	if nodes < need {
 		return sut.Errorf("%w: the broker has %d of the %d nodes that topology.nodes requires; omit its address, or start a cluster with `%s`",
 			fault.ErrUnavailable, nodes, need, stack.ClusterCommand(cmp.Or(srv.Profile.Broker, stack.RabbitMQ), need))
@@ -156,5 +162,6 @@ func (srv *servers) checkHosts() error {
 		}
 		hosts = append(hosts, database...)
 	}
+
 	return sut.CheckHosts(hosts, srv.AllowHosts)
 }

@@ -21,9 +21,11 @@ func (srv *servers) provision(ctx context.Context) error {
 		srv.Logf("--keep has no effect on servers that stop with the run; to inspect the queues and tables, run `spillway stack up --detach` first")
 	}
 	srv.Logf("provision: %s and %s", srv.describeQueues(), srv.describeSchema())
+
 	if err := srv.startWatchdog(); err != nil {
 		return err
 	}
+
 	var schemaErr error
 	var creating sync.WaitGroup
 	creating.Go(func() { schemaErr = srv.createSchema(ctx) })
@@ -31,6 +33,7 @@ func (srv *servers) provision(ctx context.Context) error {
 	creating.Wait()
 	cleanupCtx, cancel := context.WithTimeout(context.WithoutCancel(ctx), cleanTimeout)
 	defer cancel()
+
 	switch { // the step that failed has cleaned up after itself
 	case queuesErr != nil && schemaErr == nil:
 		return errors.Join(queuesErr, srv.DB.Drop(cleanupCtx))
@@ -62,9 +65,11 @@ func (srv *servers) createSchema(ctx context.Context) error {
 		SKUs: srv.Profile.Load.SKUs, InitialStock: inbox.InitialStock, InboxPartition: partitionSpan(&inbox.Retention),
 		Intents: srv.Profile.Effect.Via == profile.ViaIntent,
 	})
+
 	if err != nil {
 		return sut.Errorf("database: %w", err)
 	}
+
 	if srv.Profile.Workers.Processes == 0 { // worker processes open their own pools
 		srv.DB.OpenAll(ctx)
 	}
@@ -88,11 +93,13 @@ func (srv *servers) startWatchdog() error {
 	if (srv.opts.Keep != KeepNone && !addsToSharedVhost) || !srv.opts.Servers.Persistent {
 		return nil
 	}
+
 	access := cleanup.Access{Postgres: srv.PostgresURI, Broker: srv.opts.Servers.Broker}
 	var err error
 	if srv.watchdog, err = cleanup.Start(access); err != nil {
 		return sut.Errorf("%w", err)
 	}
+
 	resources := brokerResources(srv.Broker.Planned(srv.RunID))
 	if srv.databaseResource != (cleanup.Resource{}) {
 		resources = append(resources, srv.databaseResource)

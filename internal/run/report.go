@@ -29,10 +29,12 @@ func (r *run) result() (*result.Result, error) {
 	if err != nil {
 		return nil, fmt.Errorf("profile: %w", err)
 	}
+
 	res := &result.Result{
 		Schema: result.Schema, Run: r.identity(), Environment: r.env, Profile: effective, Phases: r.phases,
 		Messages: r.messages(), Rates: r.rates(), Inbox: r.inbox(), Drain: r.Drain, Dir: r.opts.Dir,
 	}
+
 	r.omitUnmeasured(res)
 	r.judge(res)
 	return res.Clone(), nil // the parts may have reported pointers into the run
@@ -43,9 +45,11 @@ func identityOf(o *Options) result.Run {
 	labels := map[string]string{}
 	maps.Copy(labels, o.Profile.Labels)
 	maps.Copy(labels, o.Labels) // these override the profile's labels
+
 	for name, value := range labels {
 		labels[name] = secret.Mask(name, value)
 	}
+
 	now := time.Now()
 	seed := cmp.Or(o.Profile.Seed, o.PairSeed, uint64(now.UnixNano()))
 	return result.Run{
@@ -111,6 +115,7 @@ func (r *run) rates() result.Rates {
 	if !ok {
 		return result.Rates{}
 	}
+
 	per := perSecond(end.at - start.at)
 	s := start.counts
 	e := end.counts
@@ -118,9 +123,11 @@ func (r *run) rates() result.Rates {
 		Offered: per(e.Offered - s.Offered), Confirmed: per(e.Confirmed - e.Repeated - s.Confirmed + s.Repeated), Delivered: per(e.Delivered - s.Delivered),
 		Acked: per(e.Acked - s.Acked), Applied: per(r.doneBetween(&start, &end)), Parked: per(e.Parked - s.Parked),
 	}
+
 	if r.History != nil && r.Profile.Unchecked() {
 		rates.Settled = rates.Applied
 	}
+
 	if r.History != nil && r.Account.Settled > 0 && !r.observed().Lacks(result.SeeEffects) { // the commits name only some messages
 		ended, _ := r.History.Count(start.at, end.at)
 		parked := e.Parked - s.Parked
@@ -154,19 +161,23 @@ func (r *run) inbox() result.Inbox {
 	if done := r.Account.Applied + r.Account.Refused + r.Account.Ignored; done > 0 && r.Commits > 0 {
 		out.CommitsPerMessage = result.Number(float64(r.Commits) / float64(done))
 	}
+
 	start, end, ok := r.measured.span()
 	if !ok {
 		return out
 	}
+
 	per := perSecond(end.at - start.at)
 	applied := r.doneBetween(&start, &end)
 	claims := applied + end.counts.Refused - start.counts.Refused + end.counts.Handled[event.Ignored] - start.counts.Handled[event.Ignored]
 	out.AppliedPerSecond, out.ClaimsPerSecond = per(applied), per(claims)
+
 	if start.databaseKnown && end.databaseKnown {
 		d := end.database.Since(start.database)
 		out.CommitsPerSecond = per(d.Commits)
 		out.WALBytes = result.Number(float64(d.WALBytes))
 		out.DeadTuples = result.Number(float64(d.DeadTuples))
+
 		if d.Commits > 0 {
 			out.RowsPerCommit = result.Number(float64(claims) / float64(d.Commits))
 		}
@@ -174,6 +185,7 @@ func (r *run) inbox() result.Inbox {
 			out.WALBytesPerMessage = result.Number(float64(d.WALBytes) / float64(claims))
 		}
 	}
+
 	return out
 }
 
@@ -221,13 +233,16 @@ func (r *run) saveResult(res *result.Result) error {
 	if err != nil {
 		r.Logf("%v; the saved %s can only be rerun where that file exists", err, result.FileProfile) // not fatal, because the result matters more
 	}
+
 	if err := os.WriteFile(filepath.Join(r.dir, result.FileProfile), profile.Marshal(kept), 0o644); err != nil {
 		return err
 	}
+
 	r.redactFindings(res)
 	if err := result.Write(r.dir, res); err != nil {
 		return err
 	}
+
 	res.Dir = r.opts.Dir
 	return r.replaceEarlier()
 }

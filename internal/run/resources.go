@@ -39,22 +39,27 @@ func (r *run) checkOpenFiles(ctx context.Context) error {
 	if connections <= fewConnections {
 		return nil
 	}
+
 	need := OpenFiles(p)
 	if r.BrokerLink != nil { // its proxy has two further sockets for each connection
 		need += 2 * uint64(connections)
 	}
 	var limit syscall.Rlimit
+
 	if hasAllClients := p.Workers.Processes+r.opts.Instances.Load == 0; !hasAllClients {
 		need = uint64(baseOpenFiles + p.Topology.Subscribers) // those are always in this process
 	}
+
 	if syscall.Getrlimit(syscall.RLIMIT_NOFILE, &limit) == nil && limit.Cur < need {
 		return sut.Errorf("the run needs about %d file descriptors, and this process may open %d; raise the limit with ulimit -n, or use fewer %s",
 			need, limit.Cur, clientsText(p))
 	}
+
 	b, ok := r.Broker.(admin.Metered)
 	if !ok {
 		return nil
 	}
+
 	atBroker := connections + len(r.Plan.Queues) // a queue opens a file when it writes a segment
 	if free, limit := b.Files(ctx); limit > 0 && free < atBroker {
 		return sut.Errorf("the run needs about %d file descriptors at the broker, which has %d of its %d free; raise its limit, or use fewer queues, %s",

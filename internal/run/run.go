@@ -47,15 +47,18 @@ func Run(ctx context.Context, o Options) (*result.Result, error) {
 	if err := adaptProfile(&o); err != nil {
 		return nil, err
 	}
+
 	release, err := leaseServers(ctx, &o)
 	if err != nil {
 		return nil, err
 	}
 	defer release()
+
 	usage := host.NewUsage()
 	if serversPID := stack.OwnerPID(o.Servers.Control); serversPID != 0 {
 		usage.RootPIDs = []int{os.Getpid(), serversPID}
 	}
+
 	ctx, secrets := collectSecrets(ctx, &o)
 	r := &run{servers: serversOf(&o), secrets: secrets, id: identityOf(&o), assembly: assembly{usage: usage}, clock: event.NewClock()}
 	r.Redact, r.DatabaseLog = secrets.Redact, r.databaseLog
@@ -76,12 +79,15 @@ func (r *run) takeSteps(ctx context.Context) (*result.Result, error) {
 	if control := r.opts.Servers.Control; control != nil {
 		r.logEnds = control.LogEnds(ctx)
 	}
+
 	if err := r.prepare(ctx); err != nil {
 		r.discardDir()
 		return nil, err
 	}
+
 	res, err := r.measure(ctx)
 	r.steps.Next(ctx, walltime.CleanUp)
+
 	if err != nil {
 		r.discardDir()
 		_ = r.clean(r.nothingOffered()) // the original error matters more
@@ -101,6 +107,7 @@ func (r *run) prepare(ctx context.Context) error {
 	if err := r.provision(ctx); err != nil {
 		return err
 	}
+
 	r.steps.Next(ctx, walltime.Start)
 	var err error
 	if r.startedSystem, err = r.system.Start(ctx, r.dir); err != nil { // before verifyInstances: a service may declare the queue that the instances look for
@@ -112,6 +119,7 @@ func (r *run) prepare(ctx context.Context) error {
 	if err := r.assemble(); err != nil {
 		return errors.Join(err, r.remove())
 	}
+
 	if err := r.prepareBacklog(ctx); err != nil {
 		return errors.Join(err, r.remove())
 	}
@@ -129,10 +137,12 @@ func (r *run) measure(ctx context.Context) (*result.Result, error) {
 	if r.Interrupted && r.nothingOffered() {
 		return nil, sut.Errorf("interrupted before the first message")
 	}
+
 	r.steps.Next(ctx, walltime.Audit)
 	r.audit()
 	r.memoryLimit.restore()
 	r.History = r.system.History(&r.Facts)
+
 	res, err := r.result()
 	if err == nil && r.opts.Judged != nil {
 		r.opts.Judged(context.WithoutCancel(ctx), res, r.leftovers())
@@ -150,6 +160,7 @@ func (r *run) finish(ctx context.Context, res *result.Result) error {
 			r.Logf("clean up: %v", err)
 		}
 	})
+
 	err := r.save(ctx, res)
 	background.Wait()
 	return err

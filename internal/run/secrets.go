@@ -22,22 +22,27 @@ func collectSecrets(ctx context.Context, o *Options) (context.Context, *secret.S
 	secrets := secret.From(ctx)
 	broker := &o.Servers.Broker
 	secrets.Add(broker.Password)
+
 	for _, address := range slices.Concat(broker.URIs, broker.Management, []string{o.Servers.Postgres}) {
 		secrets.Scan("", address)
 	}
+
 	if resolved, err := postgres.AddressOf(o.Servers.Postgres, ""); o.Servers.Postgres != "" && err == nil { // resolving also finds a password in a password file
 		secrets.Scan("", resolved.String())
 	}
 	o.Profile.AddSecrets(secrets)
+
 	var bodies []string
 	for _, name := range append(o.Profile.Message.Bodies(), o.Profile.Request.Body) {
 		bodies = append(bodies, string(o.Files.Text(name)))
 	}
+
 	process.AddSecrets(o.Profile, secrets, bodies...)
 	o.Labels = maps.Clone(o.Labels)
 	for name, value := range o.Labels {
 		o.Labels[name] = secrets.Redact(value)
 	}
+
 	o.Log = secrets.Messages(o.Log)
 	return secret.NewContext(ctx, secrets), secrets
 }

@@ -51,6 +51,7 @@ func (srv *servers) close() {
 	if srv.Broker != nil {
 		srv.Broker.Close()
 	}
+
 	srv.stopWatchdog()
 	for _, link := range []*fault.Link{srv.BrokerLink, srv.DatabaseLink} {
 		if link != nil {
@@ -126,6 +127,7 @@ func (e *serverExits) follow(ctx context.Context, srv *servers, onExit func()) {
 	if srv.opts.Servers.Control == nil {
 		return
 	}
+
 	for exit := range srv.opts.Servers.Control.Exits(ctx) {
 		srv.Logf("%s exited unexpectedly: %v", exit.Service, exit.Err)
 		if exit.Service == stack.Prometheus || srv.controlOf(exit.Service) == nil {

@@ -48,15 +48,18 @@ func (r *run) addMeter() {
 	if r.tracker == nil {
 		return
 	}
+
 	c := utilization.Config{
 		Tracker: r.tracker, Hidden: r.hiddenStages, ConfirmWindow: r.Profile.TotalConfirmWindow(), Blocked: r.monitor.BlockedFor, Relay: r.load.RelayBusy(),
 		Redact: r.secrets.Redact,
 	}
+
 	if namespace, ok := r.Namespace.(flowReporter); ok {
 		c.Flow = func(ctx context.Context) (bool, bool, error) {
 			return namespace.InFlow(ctx, "spillway-producer", "spillway-relay")
 		}
 	}
+
 	r.consumers.Meter(&c)
 	r.meter = utilization.New(c)
 	r.parts = append(r.parts, r.meter)
@@ -76,6 +79,7 @@ func (r *run) addServerUsage() {
 	if r.OwnDatabase && r.Profile.NeedsDatabase() {
 		c.Database = []string{stack.PostgreSQL}
 	}
+
 	if len(c.Broker)+len(c.Database) > 0 {
 		c.Supervisors = stack.WatchAlone(r.opts.Servers.Control.Occupancy)
 		r.parts = append(r.parts, serverusage.New(c))

@@ -43,6 +43,7 @@ func (t *topUp) awaitRoom(ctx context.Context, seq int64) bool {
 		t.target = min(t.run.Profile.Load.Backlog, t.maxTarget)
 		t.allowed = t.target
 	}
+
 	for seq >= t.allowed {
 		if !broker.Wait(ctx, topUpPoll) {
 			return false
@@ -97,13 +98,16 @@ func (t *topUp) stopWhenLevel(ctx context.Context) {
 		if !broker.Wait(ctx, time.Second) {
 			return
 		}
+
 		finished := t.finished()
 		rates = append(rates, float64(max(0, finished-before))/time.Since(from).Seconds())
 		before = finished
+
 		if t.run.Profile.IsConsumerGroup() || len(t.run.Plan.ClassQueues) > 0 { // until the backlog has gathered, the others add to the rate
 			waits = append(waits, t.run.ledger.View(t.run.clock.Now()).Work.Seconds())
 		}
 	}
+
 	t.run.load.Stop()
 }
 

@@ -83,6 +83,7 @@ func FromShape(shape Shape, kind string, seed uint64) (Process, error) {
 	if p.expected().Sign() == 0 {
 		return nil, fmt.Errorf("%s arrivals for %s: %w", kind, p.Span(), ErrNothingOffered)
 	}
+
 	switch {
 	case kind == Constant:
 		return newConstantProcess(p), nil
@@ -123,6 +124,7 @@ func newConstantProcess(p part) *constantProcess {
 	if s, ok := p.(*sequence); ok {
 		parts = s.parts
 	}
+
 	r := &constantProcess{total: floor(p.expected())}
 	previousEnd := int64(0)
 	for i := range parts {
@@ -143,9 +145,11 @@ func (r *constantProcess) Next() (time.Duration, bool) {
 	if r.next == r.total {
 		return 0, false
 	}
+
 	if r.next == r.segments[0].endArrival {
 		r.segments = r.segments[1:]
 	}
+
 	current := &r.segments[0]
 	due := current.start + min(max(current.due(r.next), 0), current.span-1)
 	r.next++

@@ -29,6 +29,7 @@ func New(kind string, rate float64, span time.Duration, seed uint64) (Process, e
 	if _, err := totalAt(rate, span); err != nil {
 		return nil, fmt.Errorf("%s arrivals at %v/s for %s: %w", kind, rate, span, err)
 	}
+
 	switch kind {
 	case Constant:
 		return NewConstant(rate, span), nil
@@ -86,6 +87,7 @@ func totalAt(rate float64, span time.Duration) (int64, error) {
 	if span <= 0 {
 		return 0, ErrBadSpan
 	}
+
 	expected := new(big.Rat).Mul(decimal(rate), seconds(span))
 	if expected.Cmp(big.NewRat(MaxTotal+1, 1)) >= 0 {
 		return 0, ErrTooMany

@@ -74,6 +74,7 @@ func (f *flat) schedule(arrivalsBefore *big.Rat) func(int64) time.Duration {
 	gap, gapRemainder := slope.QuoRem(slope, divisor, new(big.Int))
 	next := due.Int64()
 	step := gap.Int64()
+
 	return func(int64) time.Duration {
 		current := next
 		next += step
@@ -106,6 +107,7 @@ func NewSteps(rates []float64, span time.Duration) (Shape, error) {
 	if len(rates) > MaxParts {
 		return nil, fmt.Errorf("%w: more than %d steps", ErrBadShape, MaxParts) // the limit also prevents an overflow in boundary
 	}
+
 	steps := make([]step, len(rates))
 	boundary := func(i int) time.Duration { return time.Duration(int64(span) * int64(i) / int64(len(rates))) }
 	for i, rate := range rates {

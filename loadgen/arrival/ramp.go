@@ -33,13 +33,16 @@ func NewRamp(from, to float64, span time.Duration) (Shape, error) {
 	if err := checkRates(from, to); err != nil {
 		return nil, fmt.Errorf("ramp: %w", err)
 	}
+
 	r := &ramp{from: from, to: to}
 	r.span, r.total = span, new(big.Rat).Add(decimal(from), decimal(to))
 	r.total.Mul(r.total, seconds(span))
 	r.total.Quo(r.total, big.NewRat(2, 1))
+
 	if err := checkLimits(r); err != nil {
 		return nil, fmt.Errorf("ramp from %v/s to %v/s for %s: %w", from, to, span, err)
 	}
+
 	r.slope = (to - from) / span.Seconds()
 	r.totalFloat, _ = r.total.Float64()
 	return r, nil

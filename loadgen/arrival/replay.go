@@ -57,6 +57,7 @@ func NewReplay(times []time.Duration) (Shape, error) {
 	if times[0] < 0 || !slices.IsSorted(times) {
 		return nil, ErrOrder
 	}
+
 	last := times[len(times)-1]
 	if last >= MaxSpan {
 		return nil, fmt.Errorf("replay for %s: %w", last, ErrLongSpan)

@@ -49,6 +49,7 @@ func NewSequence(shapes ...Shape) (Shape, error) {
 	if len(shapes) == 0 {
 		return nil, fmt.Errorf("%w: the sequence is empty", ErrBadShape)
 	}
+
 	s := &sequence{extent: extent{total: new(big.Rat)}}
 	for i, shape := range shapes {
 		p, err := asPart(shape)
@@ -71,9 +72,11 @@ func (s *sequence) add(p part) error {
 		}
 		return nil
 	}
+
 	if len(s.parts) == MaxParts {
 		return fmt.Errorf("%w: more than %d parts", ErrBadShape, MaxParts)
 	}
+
 	s.parts = append(s.parts, place(p, s.span, s.total))
 	s.span += p.Span() // two spans of at most MaxSpan: no overflow
 	s.total = new(big.Rat).Add(s.total, p.expected())

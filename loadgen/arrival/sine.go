@@ -44,12 +44,15 @@ func NewSine(mean, amplitude float64, period, span time.Duration) (Shape, error)
 	if period <= 0 {
 		return nil, fmt.Errorf("%w: sine with a period of %s", ErrBadShape, period)
 	}
+
 	s := &sine{mean: mean, amplitude: amplitude, period: period}
 	s.span, s.total = span, new(big.Rat).Mul(decimal(mean), seconds(span))
 	s.perPeriod, _ = new(big.Rat).Mul(decimal(mean), seconds(period)).Float64()
+
 	if err := checkLimits(s); err != nil {
 		return nil, fmt.Errorf("sine around %v/s for %s: %w", mean, span, err)
 	}
+
 	s.total.Add(s.total, new(big.Rat).SetFloat64(s.swing(span))) // the swing is 0 after whole periods, so the total is exact for such a span
 	s.totalFloat, _ = s.total.Float64()
 	return s, nil
@@ -107,14 +110,18 @@ func solveAngle(y, a float64) float64 {
 		} else {
 			low = x
 		}
+
 		next := x - excess/(1+a*sin)
 		if !(next >= low && next <= high) { // also when the slope is 0
 			next = low + (high-low)/2
 		}
+
 		if math.Abs(next-x) <= 4e-15 { // a few times the gap between adjacent floats near 2 pi; a stricter bound may never be met
 			return next
 		}
+
 		x = next
 	}
+
 	return x
 }

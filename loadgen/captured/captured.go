@@ -72,12 +72,14 @@ func Read(file []byte) ([]Message, error) {
 	if err != nil {
 		return nil, err
 	}
+
 	r := reader{messages: make([]Message, 0, min(MaxMessages, bytes.Count(text, []byte("\n"))+1))} // allocated once: growing the slice by appends would allocate five times as much
 	if found, err := r.addRecords(1, text); err != nil {                                           // try the whole file as one response of the management API, which some tools spread over several lines
 		return nil, err
 	} else if found {
 		return r.messages, nil
 	}
+
 	number := 0
 	for line := range bytes.Lines(text) {
 		if number++; len(bytes.TrimSpace(line)) == 0 {
@@ -87,6 +89,7 @@ func Read(file []byte) ([]Message, error) {
 			return nil, err
 		}
 	}
+
 	if len(r.messages) == 0 {
 		return nil, ErrNone
 	}
@@ -112,6 +115,7 @@ func (r *reader) addLine(number int, line []byte) error {
 	case string(document) == "[]":
 		return atLine(number, errEmptyResponse)
 	}
+
 	if found, err := r.addRecords(number, line); found {
 		return err
 	}
@@ -124,6 +128,7 @@ func (r *reader) addRecords(number int, text []byte) (found bool, err error) {
 	if err := errorResponse(text); err != nil {
 		return true, atLine(number, err)
 	}
+
 	found, err = eachRecord(text, func(rec *record) error {
 		m, err := rec.message()
 		if m.Line = number; err != nil {
@@ -158,6 +163,7 @@ func (r *reader) add(m Message) error {
 			r.headerValues += 1 + countNested(h.Data)
 		}
 	}
+
 	switch {
 	case len(m.Body) > MaxBody:
 		return errLongBody
@@ -166,6 +172,7 @@ func (r *reader) add(m Message) error {
 	case r.headerValues > maxHeaderValues:
 		return errHeaderValues
 	}
+
 	r.messages = append(r.messages, m)
 	return nil
 }

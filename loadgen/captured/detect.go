@@ -57,13 +57,16 @@ func eachRecord(text []byte, visit func(*record) error) (found bool, err error) 
 	if (!bytes.Contains(text, []byte(`"payload`)) && !bytes.Contains(text, []byte(`"routing_key`))) || !json.Valid(text) {
 		return false, nil
 	}
+
 	list := json.NewDecoder(bytes.NewReader(text))
 	if text[0] == '[' {
 		_, _ = list.Token() // the bracket
 	}
+
 	for n := 1; list.More(); n++ {
 		var element json.RawMessage
 		_ = list.Decode(&element) // the text is valid
+
 		r, err := recordOf(element)
 		switch {
 		case errors.Is(err, errNotRecord) && n == 1:
@@ -71,6 +74,7 @@ func eachRecord(text []byte, visit func(*record) error) (found bool, err error) 
 		case err == nil:
 			err = visit(r)
 		}
+
 		if errors.Is(err, errLongBody) || errors.Is(err, ErrTooMany) {
 			return true, err
 		}
@@ -78,6 +82,7 @@ func eachRecord(text []byte, visit func(*record) error) (found bool, err error) 
 			return true, fmt.Errorf("message %d: %w", n, err)
 		}
 	}
+
 	return true, nil
 }
 
@@ -92,6 +97,7 @@ func recordOf(document []byte) (*record, error) {
 	if len(document) > maxRecord {
 		return nil, errLongBody
 	}
+
 	var r record
 	var problem string
 	err := json.Unmarshal(document, &r)
@@ -112,11 +118,13 @@ func errorResponse(document []byte) error {
 	if len(document) > maxErrorResponse || !bytes.Contains(document, []byte(`"reason"`)) {
 		return nil
 	}
+
 	var response map[string]json.RawMessage
 	_ = json.Unmarshal(document, &response) // stays empty unless it is an object
 	if len(response) != 2 || response["error"] == nil || response["reason"] == nil {
 		return nil
 	}
+
 	var text [2]string
 	_, _ = json.Unmarshal(response["error"], &text[0]), json.Unmarshal(response["reason"], &text[1]) // stays empty unless it is a string
 	return fmt.Errorf("is an error response of RabbitMQ's management API (%.100q: %.200q), not a message; check user, virtual host and queue, and capture again",

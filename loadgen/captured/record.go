@@ -99,27 +99,33 @@ func (r *record) message() (m Message, err error) {
 			return m, fmt.Errorf("payload: %w", err)
 		}
 	}
+
 	if err := r.checkSize(m.Body); err != nil {
 		return m, err
 	}
 	if len(r.Properties) > maxProperties {
 		return m, errLongProperties
 	}
+
 	var p properties
 	if err := readTable(r.Properties, &p); err != nil {
 		return m, fmt.Errorf("properties: %w", err)
 	}
+
 	priority := *cmp.Or(p.Priority, new(0.0))
 	if priority < 0 || priority > math.MaxUint8 || priority != math.Trunc(priority) {
 		return m, fmt.Errorf("properties: priority %v: want an integer from 0 to 255", priority)
 	}
+
 	m.Head = &Head{
 		ContentType: p.ContentType, CorrelationID: p.CorrelationID, Type: p.Type,
 		Own: broker.Own{ContentEncoding: p.ContentEncoding, ReplyTo: p.ReplyTo, AppID: p.AppID, Priority: uint8(priority), HasPriority: p.Priority != nil},
 	}
+
 	if m.Head.Own.Headers, err = headersOf(p.Headers); err != nil {
 		return m, fmt.Errorf("headers: %w", err)
 	}
+
 	if r.Key != nil {
 		m.Head.RoutingKey = *r.Key
 	} else {
@@ -145,9 +151,11 @@ func headersOf(text json.RawMessage) ([]broker.Header, error) {
 	if err := readTable(text, &table); err != nil {
 		return nil, err
 	}
+
 	maps.DeleteFunc(table, func(key string, _ any) bool {
 		return envelope.IsSetByBroker(key) || key == "traceparent" || key == "tracestate"
 	})
+
 	var headers []broker.Header
 	for _, key := range slices.Sorted(maps.Keys(table)) {
 		headers = append(headers, headerOf(key, table[key]))
@@ -197,6 +205,7 @@ func headerValue(value any) any {
 			v[key] = headerValue(v[key])
 		}
 	}
+
 	return value
 }
 

@@ -30,10 +30,12 @@ func newLane(r *Relay) *lane { return &lane{relay: r, rows: make([]row, r.cfg.Ba
 func (l *lane) run(ctx context.Context, s *session) {
 	idle := time.NewTimer(0)
 	defer idle.Stop()
+
 	for failures := 0; l.running(ctx, s); {
 		l.relay.cfg.RelayTracker.busyLanes.Add(1)
 		n, err := l.runBatch(ctx, s)
 		l.relay.cfg.RelayTracker.busyLanes.Add(-1)
+
 		switch {
 		case err != nil:
 			failures++
@@ -45,6 +47,7 @@ func (l *lane) run(ctx context.Context, s *session) {
 			failures = 0
 		}
 	}
+
 	if l.outcomesPending && !l.relay.killed.Load() {
 		l.writePending(ctx)
 	}
@@ -83,11 +86,13 @@ func (l *lane) runBatch(ctx context.Context, s *session) (n int, err error) {
 		return 0, err
 	}
 	defer conn.Release() // the pool discards a connection that is closed or in a transaction
+
 	if l.outcomesPending {
 		if err := l.writeOutcomes(ctx, conn.Conn()); err != nil {
 			return 0, err
 		}
 	}
+
 	if n, err = l.claim(ctx, conn.Conn()); err != nil || n == 0 {
 		return n, err
 	}
@@ -104,15 +109,18 @@ func (l *lane) claim(ctx context.Context, conn *pgx.Conn) (n int, err error) {
 	if err != nil {
 		return 0, err
 	}
+
 	l.claimedAt = r.cfg.Base.Now()
 	r.scanStart.update(sweep, l.rows[:n], now)
 	if sweep {
 		r.scanStart.swept(time.Now(), time.Since(started))
 	}
+
 	if n > 0 {
 		r.cfg.RelayTracker.claims.Add(1)
 		r.cfg.RelayTracker.claimed.Add(int64(n))
 	}
+
 	if n == len(l.rows) {
 		trySignal(r.moreRows)
 	}
@@ -124,17 +132,20 @@ func (l *lane) publishAndMark(ctx context.Context, s *session, conn *pgxpool.Con
 	if l.relay.shouldCrash(AfterClaim) {
 		return l.crash(s, conn)
 	}
+
 	holdTimer := time.AfterFunc(l.relay.cfg.Hold, s.publisher.Abort)
 	l.publish(ctx, s, rows)
 	if l.relay.shouldCrash(AfterPublish) {
 		holdTimer.Stop()
 		return l.crash(s, conn)
 	}
+
 	l.inFlight.Wait() // bounded: holdTimer aborts the publisher, which settles every publish
 	holdTimer.Stop()
 	if l.relay.shouldCrash(AfterConfirm) {
 		return l.crash(s, conn)
 	}
+
 	l.outcomes.classify(rows, rand.Float64)
 	l.outcomesPending = true
 	err := l.writeOutcomes(ctx, conn.Conn())
@@ -142,6 +153,7 @@ func (l *lane) publishAndMark(ctx context.Context, s *session, conn *pgxpool.Con
 		l.relay.cfg.RelayTracker.lostClaims.Add(1)
 		return err
 	}
+
 	if l.relay.shouldCrash(AfterMark) {
 		return l.crash(s, conn)
 	}
@@ -170,6 +182,7 @@ func (l *lane) publish(ctx context.Context, s *session, rows []row) {
 		case <-ctx.Done():
 			return
 		}
+
 		if l.relay.killed.Load() {
 			return
 		}
@@ -184,11 +197,13 @@ func (l *lane) send(s *session, i, token int) {
 	r.slots[token] = rowRef{l, i}
 	claimed.sent = r.cfg.Base.Now()
 	claimed.message.Headers.SentAt = r.cfg.Base.Micros(claimed.sent)
+
 	isRepublish := r.cfg.RelayTracker.publish(claimed.id)
 	if r.cfg.Source.isOrders {
 		scheduled, warmup := r.dueTime(claimed)
 		r.cfg.Load.Sent(event.Sent{Seq: claimed.seq, Scheduled: scheduled, At: claimed.sent, Republish: isRepublish, Relayed: true, Warmup: warmup})
 	}
+
 	l.inFlight.Add(1)
 	if err := s.publish(uint64(token), &claimed.message); err != nil { // the broker may still have received the message
 		r.settled([]broker.Settlement{{Token: uint64(token), Outcome: broker.Unknown, At: time.Now(), Reason: err.Error()}})

@@ -77,15 +77,18 @@ func (n *Notifier) send(ctx context.Context, conn *pgx.Conn) error {
 	if _, err := conn.Exec(ctx, `set synchronous_commit = off`); err != nil {
 		return err
 	}
+
 	for {
 		select {
 		case <-ctx.Done():
 			return nil
 		case <-n.hints:
 		}
+
 		if _, err := conn.Exec(ctx, `select pg_notify($1, '')`, n.channel); err != nil {
 			return err
 		}
+
 		n.sent.Add(1)
 		if !broker.Wait(ctx, minNotifyInterval) {
 			return nil
@@ -127,6 +130,7 @@ func keepConnected(ctx context.Context, pool *pgxpool.Pool, session func(*pgx.Co
 				tries = 0 // the connection was healthy for a while
 			}
 		}
+
 		if err == nil || !broker.Wait(ctx, databaseBackoff.Delay(tries, rand.Float64())) {
 			return
 		}

@@ -71,10 +71,12 @@ func New(cfg Config) *Sink {
 	written := cfg.Writer.Written
 	s := &Sink{tracker: NewRelayTracker(), notifier: NewNotifier(pool, cfg.Schema, postgres.OutboxOrders)}
 	cfg.Writer.Event = true
+
 	cfg.Writer.Written = func(a publish.Arrival, started time.Duration) {
 		written(a, started)
 		s.notifier.Hint()
 	}
+
 	s.writer = NewWriter(cfg.Writer)
 	cfg.Relay.RelayTracker, cfg.Relay.Wake = s.tracker, s.notifier.Wake()
 	s.relays = NewRelays(cfg.Relay, cfg.Relays)
@@ -95,6 +97,7 @@ func (s *Sink) Run(ctx context.Context) error {
 	notifierCtx, stopNotifier := context.WithCancel(ctx)
 	group.Go(func() error { return s.notifier.Run(notifierCtx) })
 	group.Go(func() error { return s.relays.Run(ctx) })
+
 	group.Go(func() error {
 		defer stopNotifier()
 		defer s.relays.Stop()

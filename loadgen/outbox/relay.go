@@ -113,9 +113,11 @@ func newRelay(stoppedCtx context.Context, cfg RelayConfig) *Relay {
 		cfg: cfg, slots: make([]rowRef, cfg.Window), freeSlots: make(chan int, cfg.Window), stoppedCtx: stoppedCtx, moreRows: make(chan struct{}, 1),
 		markTimeout: defaultMarkTimeout,
 	}
+
 	for i := range cfg.Window {
 		r.freeSlots <- i
 	}
+
 	for range cfg.Lanes {
 		r.lanes = append(r.lanes, newLane(r))
 	}
@@ -131,13 +133,16 @@ func (r *Relay) Run(ctx context.Context) error {
 		if publisher == nil {
 			return nil
 		}
+
 		if isReconnect {
 			r.cfg.Links.Reconnected("relay", r.cfg.Base.Now())
 		}
 		r.serve(ctx, publisher)
+
 		if err := publisher.Err(); err != nil && !r.killed.Load() {
 			r.reportConnState(ctx, err)
 		}
+
 		switch {
 		case r.killed.Load():
 			return ErrKilled
@@ -165,6 +170,7 @@ func (r *Relay) open(ctx context.Context) broker.Publisher {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	defer context.AfterFunc(r.stoppedCtx, cancel)()
+
 	for tries := 0; ; tries++ {
 		publisher, err := r.cfg.Driver.OpenPublisher(ctx, r.cfg.Name, r.cfg.Window, r.settled, event.Flow{Links: r.cfg.Links, Clock: r.cfg.Base, Role: "relay"})
 		r.reportConnState(ctx, err)
@@ -183,19 +189,23 @@ const closeTimeout = 5 * time.Second
 // serve runs the lanes on one publisher, until it closes or the relay stops.
 func (r *Relay) serve(ctx context.Context, publisher broker.Publisher) {
 	defer context.AfterFunc(ctx, publisher.Abort)()
+
 	s := &session{publisher: publisher}
 	var lanes sync.WaitGroup
 	for _, l := range r.lanes {
 		lanes.Go(func() { l.run(ctx, s) })
 	}
+
 	lanes.Wait()
 	closeCtx, cancel := context.WithTimeout(context.WithoutCancel(ctx), closeTimeout)
 	defer cancel()
+
 	if r.killed.Load() {
 		publisher.Abort()
 	} else {
 		_ = publisher.Close(closeCtx) // nothing is in flight, so a failed close is harmless
 	}
+
 	<-publisher.Done()
 }
 
@@ -234,9 +244,11 @@ func (r *Relay) settle(e *broker.Settlement) {
 	l := ref.lane
 	claimed := &ref.lane.rows[ref.row]
 	claimed.outcome = e.Outcome
+
 	if e.Outcome != broker.Confirmed {
 		r.cfg.Links.Unconfirmed("relay", e.Outcome, e.Reason)
 	}
+
 	claimed.duplicate = r.cfg.RelayTracker.settle(claimed.id, e.Outcome)
 	r.reportOutcome(l, claimed, r.cfg.Base.Offset(e.At))
 	r.freeSlots <- int(e.Token)
@@ -254,6 +266,7 @@ func (r *Relay) reportOutcome(l *lane, claimed *row, at time.Duration) {
 			Replay: claimed.duplicate,
 		})
 	}
+
 	if confirmed && r.cfg.Relayed != nil {
 		r.cfg.Relayed(Relayed{
 			Lag: claimed.age + at - l.claimedAt, Warmup: warmup, Duplicate: claimed.duplicate, Table: r.cfg.Source.table, Seq: claimed.seq, At: at,

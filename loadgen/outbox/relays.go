@@ -48,6 +48,7 @@ func (r *Relays) Run(ctx context.Context) error {
 			}
 		})
 	}
+
 	goroutines.Wait()
 	return nil
 }

@@ -57,8 +57,10 @@ func (s *scanStart) update(sweep bool, rows []row, now time.Time) {
 			at = rows[i].due
 		}
 	}
+
 	s.mu.Lock()
 	defer s.mu.Unlock()
+
 	if sweep || at.After(s.at) {
 		s.at = at
 	}

@@ -102,17 +102,20 @@ func scanOrder(s *Source, from pgx.CollectableRow, r *row) error {
 	var age int64
 	var messageID pgtype.UUID
 	var scheduled time.Time
+
 	m := broker.Message{Exchange: s.exchange, ContentType: contentType, Headers: envelope.Headers{Run: s.run}}
 	err := from.Scan(&r.id, &r.due, &r.tries, &age, &m.Headers.Seq, &m.Headers.Instance, &messageID, &m.Type,
 		&m.RoutingKey, &m.CorrelationID, &m.Headers.TraceParent, &scheduled, &m.Body)
 	if err != nil {
 		return err
 	}
+
 	m.MessageID = messageID.String() // "" for null
 	m.Timestamp, m.Headers.ScheduledAt = scheduled, scheduled.UnixMicro()
 	if s.priorityOf != nil {
 		m.Priority.Level, m.Priority.IsSet = s.priorityOf(m.Headers.Seq)
 	}
+
 	r.age = time.Duration(age) * time.Microsecond
 	r.seq = m.Headers.Seq
 	r.scheduledMicros = m.Headers.ScheduledAt
@@ -128,10 +131,12 @@ func scanRefusal(s *Source, from pgx.CollectableRow, r *row) error {
 		Exchange: s.exchange, RoutingKey: s.routingKey, ContentType: contentType,
 		Headers: envelope.Headers{Run: s.run, Seq: envelope.NoSeq},
 	}
+
 	err := from.Scan(&r.id, &r.due, &r.tries, &age, &m.Type, &m.CorrelationID, &m.Timestamp, &m.Body)
 	if err != nil {
 		return err
 	}
+
 	m.MessageID = pgtype.UUID{Bytes: r.id, Valid: true}.String()
 	r.age = time.Duration(age) * time.Microsecond
 	r.seq = envelope.NoSeq
@@ -169,6 +174,7 @@ func claim(ctx context.Context, conn *pgx.Conn, s *Source, from time.Time, into 
 	for _, step := range [...]string{sqlBegin, sqlNoSync, sqlNoSeqScan, sqlNoBitmapScan} {
 		b.Queue(step)
 	}
+
 	b.Queue(sqlNow).QueryRow(func(r pgx.Row) error { return r.Scan(&now) })
 	b.Queue(s.claimSQL, from, len(into)).Query(func(rows pgx.Rows) error {
 		for rows.Next() {
@@ -179,9 +185,11 @@ func claim(ctx context.Context, conn *pgx.Conn, s *Source, from time.Time, into 
 		}
 		return rows.Err()
 	})
+
 	if err := conn.SendBatch(ctx, &b).Close(); err != nil {
 		return 0, time.Time{}, err
 	}
+
 	if n == 0 {
 		_, err = conn.Exec(ctx, sqlRollback)
 	}
@@ -240,6 +248,7 @@ func (o *rowOutcomes) write(ctx context.Context, conn *pgx.Conn, s *Source) erro
 	if len(o.postponed) > 0 {
 		b.Queue("update "+s.table+sqlPostpone, o.postponed, o.delayMicros)
 	}
+
 	b.Queue(sqlCommit).Exec(func(tag pgconn.CommandTag) error {
 		if tag.String() != "COMMIT" {
 			return pgx.ErrTxCommitRollback

@@ -89,15 +89,18 @@ func (w *Writer) Run(ctx context.Context) error {
 			}
 		})
 	}
+
 	admitted := make(chan publish.Arrival, w.cfg.Gather) // holds one full batch
 	goroutines.Go(func() {
 		defer close(admitted)
 		w.pace(ctx, admitted)
 	})
+
 	goroutines.Go(func() {
 		defer close(batches)
 		w.dispatch(ctx, admitted, batches)
 	})
+
 	goroutines.Wait()
 	return nil
 }
@@ -118,11 +121,13 @@ func (w *Writer) pace(ctx context.Context, admitted chan<- publish.Arrival) {
 func (w *Writer) dispatch(ctx context.Context, admitted <-chan publish.Arrival, batches chan<- []publish.Arrival) {
 	timer := time.NewTimer(0)
 	defer timer.Stop()
+
 	for a := range admitted {
 		waiting := []publish.Arrival{a}
 		for len(waiting) < w.cfg.Gather && len(admitted) > 0 { // the receive cannot block: this goroutine is the only receiver
 			waiting = append(waiting, <-admitted)
 		}
+
 		for len(waiting) > 0 {
 			timer.Reset(waiting[0].Scheduled + w.cfg.ShedAfter - w.cfg.Base.Now())
 			select {
@@ -155,14 +160,17 @@ func (w *Writer) write(ctx context.Context, batch []publish.Arrival, maybeWritte
 			}
 			return
 		}
+
 		maybeWritten = maybeWritten || errors.Is(err, postgres.ErrCommitUnknown)
 		if postgres.Classify(err) != postgres.Transient {
 			w.handleRefusal(ctx, batch, maybeWritten, err)
 			return
 		}
+
 		if !maybeWritten {
 			batch = w.shedExpired(batch)
 		}
+
 		if len(batch) == 0 || !broker.Wait(ctx, databaseBackoff.Delay(tries-1, rand.Float64())) {
 			w.giveUp(batch, maybeWritten)
 			return
@@ -248,12 +256,14 @@ type orderBatch struct {
 func (c *WriterConfig) statements(batch []publish.Arrival) *pgx.Batch {
 	var columns orderBatch
 	var statements pgx.Batch
+
 	for _, a := range batch {
 		columns.addOrder(c, a)
 		if c.Event {
 			columns.addEvent(c, a)
 		}
 	}
+
 	statements.Queue(sqlWriteOrders, c.Factory.Instance, columns.ids, columns.seqs, columns.placed, columns.skus, columns.counts)
 	if c.Event {
 		statements.Queue(sqlWriteEvents, c.Factory.Instance, columns.ids, columns.seqs, columns.placed, columns.messageIDs, columns.types, columns.keys, columns.correlations, columns.traces, columns.bodies)

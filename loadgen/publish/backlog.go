@@ -51,9 +51,11 @@ func (b *backlog) signal() {
 func (b *backlog) take() (a Arrival, ok, ended bool) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
+
 	if len(b.arrivals) == 0 {
 		return a, false, b.closed
 	}
+
 	a = b.arrivals[0]
 	if len(b.arrivals) == 1 {
 		b.arrivals = b.arrivals[:0] // keeps the capacity, so that a short backlog does not allocate

@@ -52,10 +52,12 @@ func (c *CatchUp) admit(ctx context.Context, due, lag time.Duration, beforeDelay
 	if c == nil {
 		return ctx.Err() == nil
 	}
+
 	late := lag >= LateAfter
 	if late {
 		c.late.Add(1)
 	}
+
 	switch c.policy {
 	case Shed:
 		return !late

@@ -88,6 +88,7 @@ func (c *Closed) waitForStart(ctx context.Context) bool {
 			return false
 		}
 	}
+
 	c.endTimer.Do(func() { time.AfterFunc(c.cfg.Start+c.cfg.Span-c.cfg.Base.Now(), c.end) }) // ends the load by a timer, so that a stalled broker cannot prolong it
 	return broker.Wait(ctx, c.cfg.Start-c.cfg.Base.Now())
 }

@@ -120,11 +120,13 @@ type draws struct {
 func (f *Factory) draw(seq int64) draws {
 	var source rand.PCG // on the stack: this is the hot path
 	source.Seed(f.Seed, uint64(seq))
+
 	d := draws{
 		sku:   f.Keys.Index(f.Seed, seq),
 		count: f.CountMin + int(source.Uint64()%uint64(f.CountMax-f.CountMin+1)), // the modulo bias is negligible for a range below 2^20
 		bad:   pickBad(f.Bad, float64(source.Uint64()>>11)/(1<<53)),
 	}
+
 	if f.SpoilsOrders {
 		d.bad = f.badByOrder(seq)
 	}
@@ -206,6 +208,7 @@ func (f *Factory) head(m *broker.Message, order *envelope.Order, seq int64, sche
 	if contentSeq != seq {
 		d.bad = f.draw(seq).bad
 	}
+
 	due := f.Base.Wall(scheduled)
 	uuid := envelope.Identity{Run: f.Run, Instance: f.Instance, Seq: seq}.UUID(due)
 	orderNumber, version := f.aggregate(contentSeq)
@@ -233,6 +236,7 @@ func (f *Factory) head(m *broker.Message, order *envelope.Order, seq int64, sche
 	h.Seq = seq
 	h.TraceParent = ids.trace
 	h.ScheduledAt, h.SentAt = f.Base.Micros(scheduled), f.Base.Micros(sent)
+
 	if d.bad.Kind == EmptyID {
 		m.MessageID = ""
 	}
@@ -246,10 +250,12 @@ func (f *Factory) aggregate(seq int64) (order, version int64) {
 	if f.Versions < 2 {
 		return seq, 1
 	}
+
 	open := int64(f.Open)
 	group := seq / (open * int64(f.Versions))
 	position := seq % (open * int64(f.Versions))
 	order = group*open + position%open
+
 	version = 1 + position/open
 	if last := int64(f.Versions); f.Reorder && version >= last-1 {
 		version = 2*last - 1 - version
@@ -314,6 +320,7 @@ func (f *Factory) body(o *envelope.Order, scratch []byte, size int, bad string) 
 	case OutOfRange:
 		o.Data.Count = outOfRangeCount
 	}
+
 	scratch = o.AppendJSON(scratch[:0], size)
 	if bad == BadJSON {
 		scratch[0] = '['
@@ -338,6 +345,7 @@ func (s *Schemas) versionOf(seed uint64, seq int64) (contentSeq int64, schema in
 	case s.Own:
 		return s.paired(seed, seq)
 	}
+
 	switch draw := schemaDraw(seed, seq); {
 	case draw < s.V3:
 		return seq, envelope.SchemaVersionV3

@@ -37,19 +37,23 @@ func (p *Publisher) sendAtOnce(arrivals []Arrival) (sent int) {
 		return 0
 	}
 	defer p.turn.Unlock()
+
 	if !p.backlog.empty() || p.cfg.CatchUp.mayDelayPunctual() {
 		return 0
 	}
+
 	return p.producer.TryPublish(len(arrivals), func(n int) (uint64, *broker.Message) {
 		a := arrivals[n]
 		now := p.cfg.Base.Now()
 		if now-a.Scheduled > maxOwnLag {
 			return 0, nil
 		}
+
 		i, ok := p.window.acquire()
 		if !ok {
 			return 0, nil
 		}
+
 		p.catchUp(context.Background(), a.Scheduled, now-a.Scheduled) // a punctual arrival passes at once
 		p.window.begin(i, a)
 		p.prepare(i, now)
@@ -63,9 +67,11 @@ func (p *Publisher) enqueue(a Arrival) {
 	if windowFull {
 		p.heldBack.Add(1)
 	}
+
 	if p.backlog.add(a) {
 		return
 	}
+
 	p.shed(a)
 	if !windowFull {
 		p.selfDelay.slow.Add(1)

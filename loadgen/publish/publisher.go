@@ -85,6 +85,7 @@ func New(cfg Config) *Publisher {
 		cfg: cfg, window: newWindow(cfg.Window), backlog: newBacklog(), republishes: newDelayQueue[int](),
 		replays: newDelayQueue[slot](), timer: time.NewTimer(never),
 	}
+
 	p.producer = broker.NewProducer(broker.ProducerConfig{
 		Driver: cfg.Driver, Name: cfg.Name, Window: cfg.Window, Buffered: true, Backoff: broker.ReconnectBackoff, Settled: p.settled,
 		Flow:        event.Flow{Links: cfg.Links, Clock: cfg.Base, Role: "producer"},
@@ -111,6 +112,7 @@ func (p *Publisher) run(ctx context.Context, work func(context.Context)) error {
 		}
 		return nil
 	})
+
 	group.Go(func() error {
 		defer stopProducer()
 		work(ctx)
@@ -126,6 +128,7 @@ func (p *Publisher) run(ctx context.Context, work func(context.Context)) error {
 func (p *Publisher) loop(ctx context.Context) {
 	p.turn.Lock()
 	defer p.turn.Unlock()
+
 	for exhausted := false; ctx.Err() == nil; {
 		wait := p.republishAndReplay(ctx)
 		a, arrived, ended := p.backlog.take()
@@ -133,15 +136,18 @@ func (p *Publisher) loop(ctx context.Context) {
 			p.sendOrShed(ctx, a)
 			continue
 		}
+
 		if ended && !exhausted {
 			exhausted = true
 			p.window.markExhausted()
 		}
+
 		p.flush()
 		if drained := p.awaitWork(ctx, wait); drained {
 			return
 		}
 	}
+
 	p.abandon()
 }
 
@@ -151,6 +157,7 @@ func (p *Publisher) awaitWork(ctx context.Context, wait time.Duration) (drained 
 	p.timer.Reset(wait)
 	p.turn.Unlock()
 	defer p.turn.Lock()
+
 	select {
 	case <-p.window.drained:
 		return true
@@ -190,11 +197,13 @@ func (p *Publisher) sendOrShed(ctx context.Context, a Arrival) {
 		p.shed(a)
 		return
 	}
+
 	i, ok := p.acquireSlot(ctx, a.Scheduled+p.cfg.ShedAfter, nil)
 	if !ok {
 		p.shed(a)
 		return
 	}
+
 	p.window.begin(i, a)
 	p.send(ctx, i)
 }
@@ -217,12 +226,15 @@ func (p *Publisher) acquireSlot(ctx context.Context, deadline time.Duration, sto
 	if i, ok := p.window.acquire(); ok {
 		return i, true
 	}
+
 	started := p.cfg.Base.Now()
 	defer func() { p.selfDelay.waited += p.cfg.Base.Now() - started }()
+
 	for {
 		wait := p.republishDue(ctx)
 		p.flush()
 		p.timer.Reset(min(wait, deadline-p.cfg.Base.Now()))
+
 		select {
 		case <-p.window.freed:
 		case <-p.republishes.wake:
@@ -232,6 +244,7 @@ func (p *Publisher) acquireSlot(ctx context.Context, deadline time.Duration, sto
 		case <-ctx.Done():
 			return 0, false
 		}
+
 		if i, ok := p.window.acquire(); ok {
 			return i, true
 		}
@@ -290,6 +303,7 @@ func (p *Publisher) settle(e *broker.Settlement) (final bool) {
 	if e.Outcome != broker.Confirmed {
 		p.cfg.Links.Unconfirmed("producer", e.Outcome, e.Reason)
 	}
+
 	isFirstConfirm := e.Outcome == broker.Confirmed && !s.replay
 	replay := isFirstConfirm && p.cfg.Replay.Chosen != nil && p.cfg.Replay.Chosen(s.arrival.Seq)
 	final = !replay && !needsRepublish(e.Outcome)
@@ -297,10 +311,12 @@ func (p *Publisher) settle(e *broker.Settlement) (final bool) {
 		replay = false
 		s.replay, final = s.race.settle(e.Outcome)
 	}
+
 	p.cfg.Observer.Settled(event.Settled{
 		Seq: s.arrival.Seq, Scheduled: s.arrival.Scheduled, Sent: s.sent, At: p.cfg.Base.Offset(e.At), Outcome: e.Outcome,
 		Warmup: s.arrival.Warmup, Final: final, Replay: s.replay,
 	})
+
 	switch {
 	case replay:
 		s.replay = true

@@ -42,11 +42,13 @@ func (p *Publisher) republishAndReplay(ctx context.Context) time.Duration {
 		if !ok {
 			return min(wait, replayWait)
 		}
+
 		i, ok := p.acquireSlot(ctx, p.cfg.Base.Now()+maxReplayWait, nil)
 		if !ok {
 			p.replays.add(s, replayRetryDelay)
 			return 0
 		}
+
 		p.window.slots[i] = s
 		p.send(ctx, i)
 	}

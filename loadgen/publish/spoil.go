@@ -33,6 +33,7 @@ func (b *Bad) spoil(body []byte, turn int64) ([]byte, error) {
 	case b.Kind == EmptyID && b.Field == nil: // the id is not in the body
 		return body, nil
 	}
+
 	field, found := envelope.FindField(body, b.Field)
 	switch {
 	case !found:
@@ -99,6 +100,7 @@ func outOfRange(body []byte, f envelope.Field) ([]byte, error) {
 		begin++
 		end--
 	}
+
 	number := body[begin:end]
 	if len(number) == 0 || !strings.ContainsRune("-0123456789", rune(number[0])) || !json.Valid(number) {
 		return body, errNoNumber

@@ -77,11 +77,13 @@ func (t *Templates) bodyOf(seq int64) *Body { return &t.Bodies[seq%int64(len(t.B
 func (t *Templates) head(m *broker.Message, seq int64, scheduled time.Duration) (inputs *template.Message, bad *Bad) {
 	due := t.Base.Wall(scheduled)
 	uuid := envelope.Identity{Run: t.Run, Instance: t.Instance, Seq: seq}.UUID(due)
+
 	if seq < int64(len(t.Contents)) {
 		seq = t.Contents[seq]
 	} else if seq < t.Reversed {
 		seq = t.Reversed - 1 - seq
 	}
+
 	d := t.draw(seq)
 	var buf [64]byte
 	id := uuid.Append(buf[:0])
@@ -90,13 +92,16 @@ func (t *Templates) head(m *broker.Message, seq int64, scheduled time.Duration) 
 	inputs.Order, inputs.Version = t.aggregate(seq)
 	class := t.class(seq)
 	inputs.Class = class.Name
+
 	extras := &broker.Own{}
 	*m = broker.Message{
 		Exchange: t.Exchange, MessageID: inputs.ID, Timestamp: due, Headers: envelope.Headers{Seq: envelope.NoSeq}, Extras: extras,
 		Priority: broker.Priority{Level: class.Priority, IsSet: class.HasPriority},
 	}
+
 	texts := t.textsOf(inputs.Version)
 	texts.fillHead(m, inputs)
+
 	switch {
 	case t.ID.Correlation && d.bad.Kind == EmptyID:
 		m.CorrelationID = ""
@@ -105,6 +110,7 @@ func (t *Templates) head(m *broker.Message, seq int64, scheduled time.Duration) 
 	case t.ID.Header != "" && d.bad.Kind != EmptyID:
 		extras.Headers = append(extras.Headers, broker.Header{Key: t.ID.Header, Value: inputs.ID})
 	}
+
 	if t.Traced > 0 && !slices.ContainsFunc(texts.Headers, func(h Named) bool { return h.Name == "traceparent" }) {
 		m.Headers.TraceParent = uuid.Trace().Parent(seq%t.Traced == 0)
 	}
@@ -122,15 +128,18 @@ func (t *Templates) fillHead(m *broker.Message, inputs *template.Message) {
 		*extras = c.Own
 		extras.Headers = slices.Clip(extras.Headers) // appends must not modify the shared slice
 	}
+
 	if t.RoutingKey != nil {
 		m.RoutingKey = t.RoutingKey.Text(inputs)
 	}
 	if t.PartitionKey != nil {
 		m.Key = t.PartitionKey.Text(inputs)
 	}
+
 	for _, p := range t.Properties {
 		*property(m, p.Name) = p.Text.Text(inputs)
 	}
+
 	extras.Headers = t.appendHeaders(extras.Headers, inputs)
 }
 

@@ -87,9 +87,11 @@ func (w *window) release(settlements []broker.Settlement, finals int) {
 			w.free = append(w.free, int(settlements[i].Token))
 		}
 	}
+
 	w.unfinished -= finals
 	w.closeIfDrained()
 	w.mu.Unlock()
+
 	select {
 	case w.freed <- struct{}{}:
 	default: // a wake-up is already pending

@@ -70,6 +70,7 @@ func (k Keys) WithHot(share float64) (Keys, error) {
 	if k.hotShare > 0 {
 		return Keys{}, fmt.Errorf("%w: it already has a hot key", ErrBadKeys)
 	}
+
 	k.hotShare = share
 	if k.zipf != nil && k.n > 1 {
 		k.zipf = newZipf(k.zipf.s, k.n-1)

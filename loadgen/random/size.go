@@ -95,6 +95,7 @@ func WeightedSize(list []Weight) (Size, error) {
 	if len(list) == 0 || len(list) > MaxWeights {
 		return Size{}, fmt.Errorf("%w: the list has %d sizes; want 1 to %d", ErrBadSize, len(list), MaxWeights)
 	}
+
 	s := Size{kind: weightedSize}
 	total := 0.0
 	for _, each := range list {
@@ -108,6 +109,7 @@ func WeightedSize(list []Weight) (Size, error) {
 		s.sizes = append(s.sizes, each.Bytes)
 		s.cumulative = append(s.cumulative, total)
 	}
+
 	if math.IsInf(total, 0) {
 		return Size{}, fmt.Errorf("%w: the sum of the weights is not finite", ErrBadSize)
 	}
@@ -126,6 +128,7 @@ func (s Size) Bytes(seed uint64, seq int64) int {
 	if s.kind == uniformSize && s.min == s.max {
 		return s.min
 	}
+
 	random := bitsOf(seed, sizeStream, seq, 0)
 	switch s.kind {
 	case lognormalSize:

@@ -52,6 +52,7 @@ func Parse(name, text string, f Format) (*Template, error) {
 	if err := checkUnfilled(tree); err != nil {
 		return nil, err
 	}
+
 	c := &compiler{format: f}
 	for _, node := range tree.Root.Nodes {
 		if err := c.add(node); err != nil {
@@ -59,6 +60,7 @@ func Parse(name, text string, f Format) (*Template, error) {
 			return nil, fmt.Errorf("%s: %w", where, err)
 		}
 	}
+
 	c.flush()
 	return &c.out, nil
 }
@@ -79,6 +81,7 @@ func checkUnfilled(tree *parse.Tree) error {
 			unfilled = append(unfilled, fmt.Sprintf("%s: replace {{fill ...}} with %s", where, what.Text))
 		}
 	}
+
 	if unfilled == nil {
 		return nil
 	}
@@ -172,25 +175,31 @@ func (c *compiler) action(args []parse.Node) error {
 		c.text(c.format.escape(s.Text))
 		return nil
 	}
+
 	name, ok := args[0].(*parse.IdentifierNode)
 	if !ok {
 		return fmt.Errorf("{{%s}} is not a value. %s", args[0], knownValuesHint())
 	}
+
 	k, ok := kinds[name.Ident]
 	if !ok {
 		return fmt.Errorf("{{%s}} is unknown. %s", name.Ident, knownValuesHint())
 	}
+
 	v, err := k.build(args[1:], c.format)
 	if err != nil {
 		return fmt.Errorf("{{%s}}: %w", name.Ident, err)
 	}
+
 	quote := c.format == JSON && !c.state.inString && !k.number
 	if quote {
 		c.text(`"`)
 	}
+
 	c.flush()
 	c.valueCount++
 	c.out.parts = append(c.out.parts, part{value: v, salt: c.valueCount})
+
 	if quote {
 		c.text(`"`)
 	}

@@ -98,6 +98,7 @@ func buildUUID(args []parse.Node, _ Format) (value, error) {
 	if len(args) > 0 && !isVersion4 && !isHex {
 		return nil, errors.New("want no argument, the version 4, or hex for 32 digits without hyphens")
 	}
+
 	return func(dst []byte, m *Message, salt uint64) []byte {
 		id, _ := envelope.ParseUUID(m.ID) // a run's message ids are always UUIDs
 		if id = id.Derived(strconv.FormatUint(salt, 10)); len(args) > 0 {
@@ -123,11 +124,13 @@ func buildInt(args []parse.Node, _ Format) (value, error) {
 		}
 		ends[i] = n.Int64
 	}
+
 	low := ends[0]
 	span := ends[1] - ends[0]
 	if span < 0 || span >= random.MaxKeys {
 		return nil, fmt.Errorf("the range from %d to %d is empty or has more than %d numbers", ends[0], ends[1], random.MaxKeys)
 	}
+
 	return func(dst []byte, m *Message, salt uint64) []byte {
 		return strconv.AppendInt(dst, low+int64(choose(m, salt, int(span)+1)), 10)
 	}, nil
@@ -138,6 +141,7 @@ func buildPick(args []parse.Node, f Format) (value, error) {
 	if len(args) == 0 {
 		return nil, errors.New(`want the strings to choose from, as in {{pick "a" "b"}}`)
 	}
+
 	texts := make([]string, len(args))
 	for i, a := range args {
 		s, ok := a.(*parse.StringNode)
@@ -146,6 +150,7 @@ func buildPick(args []parse.Node, f Format) (value, error) {
 		}
 		texts[i] = f.escape(s.Text)
 	}
+
 	return func(dst []byte, m *Message, salt uint64) []byte {
 		return append(dst, texts[choose(m, salt, len(texts))]...)
 	}, nil

@@ -123,10 +123,12 @@ func (b *Breaker) Done(t Ticket, success bool, now time.Duration) {
 	if t.generation != b.generation {
 		return
 	}
+
 	if b.state == HalfOpen {
 		b.recordProbe(t, success)
 		return
 	}
+
 	b.window.add(b.now, success)
 	if !success && b.window.failing(b.settings) {
 		b.leftClosedAt = b.now

@@ -27,11 +27,13 @@ func (w *window) add(now time.Duration, success bool) {
 	if b.number != number {
 		*b = bucket{number: number}
 	}
+
 	if success {
 		b.successes++
 	} else {
 		b.failures++
 	}
+
 	w.forget(number)
 }
 

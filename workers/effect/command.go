@@ -85,10 +85,12 @@ func (c *Command) do(ctx context.Context, call Call) (answer Answer, responded b
 	if err != nil {
 		return Answer{Outcome: Permanent, Err: err}, true
 	}
+
 	proc, err := c.acquire()
 	if err != nil {
 		return Answer{Outcome: Transient, Err: fmt.Errorf("%w: %w", errCannotStart, err)}, false
 	}
+
 	cancelKill := context.AfterFunc(ctx, proc.kill)
 	response, err := proc.roundTrip(line)
 	inTime := cancelKill()
@@ -107,6 +109,7 @@ func (c *Command) do(ctx context.Context, call Call) (answer Answer, responded b
 		c.release(proc)
 		return answer, true
 	}
+
 	proc.kill()
 	return answer, false
 }
@@ -136,6 +139,7 @@ func (c *Command) parseResponse(response string) (a Answer, ok bool) {
 	default:
 		return Answer{}, false
 	}
+
 	if reason == "" {
 		reason = word
 	}
@@ -175,11 +179,14 @@ func (c *Command) Close() {
 	c.idle = nil
 	c.closed = true
 	c.mu.Unlock()
+
 	for _, proc := range children {
 		_ = proc.in.Close()
 	}
+
 	timer := time.NewTimer(exitTimeout)
 	defer timer.Stop()
+
 	for _, proc := range children {
 		select {
 		case <-proc.exited:
@@ -215,23 +222,28 @@ func startChild(argv []string) (*commandProcess, error) {
 	proc.cmd.Env = environment()
 	proc.cmd.Stderr = &proc.stderr
 	proc.cmd.WaitDelay = exitTimeout // a surviving grandchild may keep standard error open
+
 	var err error
 	if proc.in, err = proc.cmd.StdinPipe(); err != nil {
 		return nil, err
 	}
+
 	read, write, err := os.Pipe() // not StdoutPipe: Wait would close it before the last response is read
 	if err != nil {
 		return nil, err
 	}
+
 	proc.out = read
 	proc.lines = bufio.NewReaderSize(read, maxResponseLine)
 	proc.cmd.Stdout = write
 	ended, err := child.Start(proc.cmd)
 	_ = write.Close() // the child has its own copy
+
 	if err != nil {
 		_ = read.Close()
 		return nil, err
 	}
+
 	go func() {
 		proc.waitErr = <-ended
 		close(proc.exited)
@@ -293,6 +305,7 @@ func (p *commandProcess) exitError() error {
 	case <-time.After(exitTimeout):
 		return fmt.Errorf("%w its output", errDied)
 	}
+
 	status := "exit status 0"
 	if p.waitErr != nil {
 		status = p.waitErr.Error()

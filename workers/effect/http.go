@@ -65,6 +65,7 @@ func (h *HTTP) post(ctx context.Context, c Call) Answer {
 	if err != nil {
 		return Answer{Outcome: Permanent, Err: fmt.Errorf("call %s: %w", h.url, err)}
 	}
+
 	request.Header.Set("Content-Type", "application/json")
 	if h.keyed {
 		request.Header.Set(KeyHeader, h.key(c.MessageID))
@@ -72,10 +73,12 @@ func (h *HTTP) post(ctx context.Context, c Call) Answer {
 	if h.traced && c.TraceParent != "" {
 		request.Header.Set("traceparent", c.TraceParent)
 	}
+
 	response, err := h.client.Do(request)
 	if err != nil {
 		return Answer{Outcome: Transient, Err: err}
 	}
+
 	_, _ = io.CopyN(io.Discard, response.Body, maxResponseBytes) // only the status matters; an error surfaces in the next call
 	_ = response.Body.Close()
 	if response.StatusCode == http.StatusConflict && h.conflictIsBusy {

@@ -69,6 +69,7 @@ func (r *Relay) Run(ctx context.Context) {
 			}
 		})
 	}
+
 	callers.Wait()
 }
 
@@ -88,22 +89,27 @@ update effect_intent set due = clock_timestamp() + $2, tries = tries + 1
  where message_id in (select message_id from effect_intent where had_at is null and due <= clock_timestamp()
                        order by due limit $1 for update skip locked)
 returning message_id::text, payload::text::bytea, tries`
+
 	lastStart := time.Now().Add(r.lease - r.callTimeout())
 	rows, err := r.pool.Query(ctx, claim, relayBatch, r.lease)
 	if err != nil {
 		return 0, fmt.Errorf("claim intents: %w", err)
 	}
+
 	claimed, err := pgx.CollectRows(rows, func(row pgx.CollectableRow) (i intent, err error) {
 		return i, row.Scan(&i.messageID, &i.payload, &i.tries)
 	})
+
 	if err != nil {
 		return 0, fmt.Errorf("claim intents: %w", err)
 	}
+
 	for _, i := range claimed {
 		handle := r.perform
 		if time.Now().After(lastStart) {
 			handle = r.unclaim
 		}
+
 		err := handle(ctx, i)
 		if _, isServerError := errors.AsType[*pgconn.PgError](err); isServerError { // the row is retried after its lease, and does not block the others
 			r.reportFailure(err)
@@ -128,6 +134,7 @@ func (r *Relay) unclaim(ctx context.Context, i intent) error {
 func (r *Relay) perform(ctx context.Context, i intent) error {
 	callCtx, cancel := context.WithTimeout(ctx, r.callTimeout())
 	defer cancel()
+
 	answer := r.effect.Do(callCtx, Call{MessageID: i.messageID, Attempt: i.tries, Body: i.payload}).normalised()
 	var err error
 	if answer.Outcome == Done {
@@ -139,6 +146,7 @@ func (r *Relay) perform(ctx context.Context, i intent) error {
 		wait := min(maxRelayBackoff, minRelayBackoff<<min(i.tries-1, 10))
 		_, err = r.pool.Exec(ctx, `update effect_intent set due = clock_timestamp() + $2 where message_id = $1`, i.messageID, wait)
 	}
+
 	if err != nil {
 		return fmt.Errorf("record the effect of %s: %w", i.messageID, err)
 	}

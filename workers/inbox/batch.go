@@ -133,14 +133,17 @@ func (b *Batch) applyTimed(ctx context.Context, c Claim) (event.Result, time.Dur
 	if c.Ignore {
 		return (&perMessageInbox{pool: b.pool, apply: ignore}).applyTimed(ctx, c)
 	}
+
 	k, err := c.key()
 	if err != nil {
 		return 0, 0, err
 	}
+
 	pending := &call{claim: c, key: k, arrived: time.Now(), done: outcomeChannels.Get().(chan outcome)}
 	if err := b.enqueue(ctx, pending); err != nil {
 		return 0, 0, fmt.Errorf("apply message %s: %w", c.MessageID, err)
 	}
+
 	o := b.await(ctx, pending)
 	if o.err != nil {
 		return 0, pending.waited(), fmt.Errorf("apply message %s: %w", c.MessageID, o.err)
@@ -162,11 +165,14 @@ func (b *Batch) enqueue(ctx context.Context, c *call) error {
 	if ctx.Err() != nil {
 		return notSent(context.Cause(ctx))
 	}
+
 	b.mu.Lock()
 	defer b.mu.Unlock()
+
 	if b.closed {
 		return notSent(ErrClosed)
 	}
+
 	b.waiting = append(b.waiting, c)
 	b.dispatch()
 	return nil
@@ -180,6 +186,7 @@ func (b *Batch) await(ctx context.Context, c *call) outcome {
 		return o
 	case <-ctx.Done():
 	}
+
 	switch f := b.withdraw(c); {
 	case f == nil:
 		return outcome{err: notSent(context.Cause(ctx))}

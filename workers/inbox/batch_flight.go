@@ -109,12 +109,14 @@ func (f *flight) settle(conn *pgx.Conn, calls []*call, complete func(*call, outc
 		f.blame(conn, calls, err, complete)
 		return
 	}
+
 	if err != nil && len(calls) > 1 && isMessageError(err) {
 		half := len(calls) / 2
 		f.settle(conn, calls[:half], complete)
 		f.settle(conn, calls[half:], complete)
 		return
 	}
+
 	for i, c := range calls {
 		if err != nil {
 			complete(c, outcome{err: err})
@@ -150,6 +152,7 @@ func outcomesOf(n int, applied, refused, ignored []int64) []outcome {
 	for i := range results {
 		results[i].result = event.Duplicate
 	}
+
 	for _, group := range [...]struct {
 		places []int64
 		result event.Result

@@ -107,6 +107,7 @@ func (b *Batch) lane() {
 		if conn != nil {
 			conn.Release() // the pool discards a broken connection
 		}
+
 		if f == nil {
 			return
 		}
@@ -117,15 +118,18 @@ func (b *Batch) lane() {
 func (b *Batch) nextBatch() *flight {
 	b.mu.Lock()
 	defer b.mu.Unlock()
+
 	if !b.due() {
 		b.lanes--
 		b.armTimer()
 		b.signalIdle()
 		return nil
 	}
+
 	n := min(len(b.waiting), b.options.Size)
 	f := newFlight(b.ctx, b.options.Order, slices.Clone(b.waiting[:n]))
 	b.waiting = slices.Delete(b.waiting, 0, n)
+
 	for _, c := range f.calls {
 		c.flight = f
 	}

@@ -102,9 +102,11 @@ func New(strategy string, pool *pgxpool.Pool, options ...Option) (Inbox, error) 
 	for _, option := range options {
 		option.apply(&o)
 	}
+
 	if o.Order != Unwatched && strategy != StrategyTransaction && strategy != StrategyBatch {
 		return nil, fmt.Errorf("%w: %q; %q and %q do", ErrOrderUnsupported, strategy, StrategyTransaction, StrategyBatch)
 	}
+
 	switch strategy {
 	case StrategyTransaction:
 		return NewTransaction(pool, o.Order), nil
@@ -149,6 +151,7 @@ func (s *perMessageInbox) applyTimed(ctx context.Context, c Claim) (event.Result
 	if err != nil {
 		return 0, 0, err
 	}
+
 	started := time.Now()
 	conn, err := postgres.Acquire(ctx, s.pool)
 	wait := time.Since(started)
@@ -156,10 +159,12 @@ func (s *perMessageInbox) applyTimed(ctx context.Context, c Claim) (event.Result
 		return 0, wait, fmt.Errorf("apply message %s: %w", c.MessageID, err)
 	}
 	defer conn.Release() // the pool discards a connection that is closed or in a transaction
+
 	apply := s.apply
 	if c.Ignore {
 		apply = ignore
 	}
+
 	result, err := apply(ctx, conn.Conn(), c, k)
 	if err != nil {
 		return 0, wait, fmt.Errorf("apply message %s: %w", c.MessageID, err)
@@ -203,19 +208,23 @@ func (c *Claim) key() (k key, err error) {
 	if c.Instance < 0 || c.Instance > math.MaxInt32 {
 		return key{}, fmt.Errorf("message %q, instance %d: %w", c.MessageID, c.Instance, postgres.ErrInvalidInput)
 	}
+
 	for _, text := range []string{c.SKU, c.OrderID, c.CorrelationID} {
 		if !utf8.ValidString(text) || strings.IndexByte(text, 0) >= 0 {
 			return key{}, fmt.Errorf("message %q, text %q: %w", c.MessageID, text, postgres.ErrInvalidInput)
 		}
 	}
+
 	id, canonical := envelope.ParseUUID(c.MessageID)
 	k.message.Bytes = id
 	k.message.Valid = canonical
+
 	if !canonical { // another producer may format UUIDs differently
 		if err := k.message.Scan(c.MessageID); err != nil {
 			return key{}, fmt.Errorf("message id %q is not a UUID: %w", c.MessageID, postgres.ErrInvalidInput)
 		}
 	}
+
 	k.refusal.Bytes = envelope.UUID(k.message.Bytes).Derived(TypeStockRefused)
 	k.refusal.Valid = true
 	return k, nil

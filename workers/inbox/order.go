@@ -155,14 +155,17 @@ func (f *flight) applyInOrder(conn *pgx.Conn, calls []*call) ([]outcome, error) 
 	var applied, refused, ignored, early, currentVersions []int64
 	var pipeline pgx.Batch
 	pipeline.Queue(sqlEnsureAggregates, column{calls, func(c *call) any { return orderOf{c} }})
+
 	versions := column{calls, func(c *call) any { return versionOf{c} }}
 	arguments := append(arguments(calls), versions, f.order == Gapless, f.order == AsTheyCome)
 	pipeline.Queue(sqlApplyBatchInOrder, arguments...).QueryRow(func(row pgx.Row) error {
 		return row.Scan(&applied, &refused, &ignored, &early, &currentVersions)
 	})
+
 	if err := conn.SendBatch(f.ctx, &pipeline).Close(); err != nil {
 		return nil, postgres.CommitError(err)
 	}
+
 	results := outcomesOf(len(calls), applied, refused, ignored)
 	for i, position := range early {
 		results[position-1] = outcome{err: &GapError{Version: calls[position-1].claim.Version, Reached: currentVersions[i]}}

@@ -64,11 +64,13 @@ func (r *Retention) Run(ctx context.Context) {
 			return
 		case <-ticker:
 		}
+
 		started := time.Now()
 		n, err := r.purge(ctx, started)
 		if ctx.Err() != nil && err != nil {
 			return
 		}
+
 		r.record(n, time.Since(started), err)
 	}
 }
@@ -84,10 +86,12 @@ func (r *Retention) purge(ctx context.Context, now time.Time) (int64, error) {
 func (r *Retention) record(n int64, took time.Duration, err error) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
+
 	c := &r.counts
 	c.Claims += n
 	c.Busy += took
 	c.Longest = max(c.Longest, took)
+
 	switch {
 	case errors.Is(err, postgres.ErrInUse):
 		c.Postponed++

@@ -35,6 +35,7 @@ func ApplyTogether(ctx context.Context, i Inbox, claims []Claim, isolate bool) (
 		}
 		return outcomes, 0
 	}
+
 	calls := make([]*call, len(claims))
 	f := &flight{order: box.order, ctx: ctx, cancel: func(error) {}, isWhole: !isolate}
 	for k, c := range claims {
@@ -44,8 +45,10 @@ func ApplyTogether(ctx context.Context, i Inbox, claims []Claim, isolate bool) (
 			f.complete(calls[k], outcome{err: err})
 		}
 	}
+
 	f.calls = slices.DeleteFunc(slices.Clone(calls), func(c *call) bool { return c.finished.Load() })
 	wait = f.send(box, len(f.calls) < len(calls))
+
 	for k, c := range calls {
 		o := <-c.done
 		outcomes[k].Result = o.result
@@ -62,9 +65,11 @@ func (f *flight) send(box *perMessageInbox, hasInvalidClaim bool) time.Duration 
 		f.completeAll(f.calls, outcome{err: ErrOtherClaim})
 		return 0
 	}
+
 	started := time.Now()
 	conn, err := postgres.Acquire(f.ctx, box.pool)
 	wait := time.Since(started)
+
 	if err == nil {
 		defer conn.Release()
 	}
@@ -82,6 +87,7 @@ func (f *flight) blame(conn *pgx.Conn, calls []*call, err error, complete func(*
 		}
 		return
 	}
+
 	for _, c := range calls {
 		complete(c, outcome{err: err})
 	}

@@ -65,23 +65,28 @@ func (t transaction) apply(ctx context.Context, conn *pgx.Conn, c Claim, k key) 
 			rollback(ctx, conn)
 		}
 	}()
+
 	claimed, currentVersion, err := t.beginAndClaim(ctx, conn, &c, k)
 	if err != nil {
 		return 0, fmt.Errorf("claim: %w", err)
 	}
+
 	if !claimed {
 		rollback(ctx, conn)
 		return event.Duplicate, nil
 	}
+
 	switch t.order.classify(c.Version, currentVersion) {
 	case early:
 		return 0, &GapError{Version: c.Version, Reached: currentVersion}
 	case stale:
 		return t.logAndCommit(ctx, conn, &c, k, event.Ignored)
 	}
+
 	if result, err = reserve(ctx, conn, &c); err != nil {
 		return 0, fmt.Errorf("reserve: %w", err)
 	}
+
 	if work, ok := ctx.Value(workKey{}).(func() error); ok {
 		if err := work(); err != nil {
 			return 0, err
@@ -125,11 +130,13 @@ func (t transaction) logAndCommit(ctx context.Context, conn *pgx.Conn, c *Claim,
 		pipeline.Queue(sqlRefuse, k.refusal, k.message, TypeStockRefused, c.OrderID, c.CorrelationID, c.SKU, c.Count, c.reason())
 	}
 	pipeline.Queue(sqlLogEffect, c.Seq, c.Instance, k.message, effectKinds[result], c.SKU, c.Count)
+
 	if t.order != Unwatched && result != event.Ignored {
 		pipeline.Queue(sqlLogOrder, c.OrderID, c.Version, c.Seq)
 	}
 	aboutToCommit(ctx)
 	pipeline.Queue(sqlCommit).Exec(checkCommitted)
+
 	if err := postgres.CommitError(conn.SendBatch(ctx, &pipeline).Close()); err != nil {
 		return 0, fmt.Errorf("log and commit: %w", err)
 	}

@@ -169,6 +169,7 @@ func (b *Budget) Decide(f Failure) Decision {
 		}
 		return park(PermanentFailure)
 	}
+
 	if reason, usedUp := b.attemptsUsedUp(f); usedUp {
 		return park(reason)
 	}
@@ -178,6 +179,7 @@ func (b *Budget) Decide(f Failure) Decision {
 	if b.MaxAge > 0 && f.Now-f.Born >= b.MaxAge {
 		return park(AgeExhausted)
 	}
+
 	tier, route := b.route(f)
 	delay := route.delay(f.Attempt)
 	if f.Deadline != 0 && f.Now+delay >= f.Deadline {
@@ -192,6 +194,7 @@ func (b *Budget) attemptsUsedUp(f Failure) (Reason, bool) {
 	if len(b.Tiers) == 0 || slices.ContainsFunc(b.Tiers, func(t Tier) bool { return len(t.Routes) == 0 }) {
 		return AttemptsExhausted, true
 	}
+
 	switch f.Class {
 	case Transient:
 		return AttemptsExhausted, f.Attempt >= b.Attempts
@@ -214,6 +217,7 @@ func (b *Budget) route(f Failure) (string, Route) {
 			step++
 		}
 	}
+
 	tier := b.Tiers[min(max(step, 1), len(b.Tiers))-1]
 	n := len(tier.Routes)
 	i := int(f.Spread * float64(n))

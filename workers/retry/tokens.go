@@ -63,8 +63,10 @@ func (t *Tokens) Spend(now time.Duration) bool {
 	if t == nil {
 		return true
 	}
+
 	t.mu.Lock()
 	defer t.mu.Unlock()
+
 	current := t.slot(now)
 	firstAttempts := 0
 	retries := 0
@@ -74,9 +76,11 @@ func (t *Tokens) Spend(now time.Duration) bool {
 			retries += s.retries
 		}
 	}
+
 	if float64(retries+1) > t.settings.Ratio*float64(firstAttempts)+t.settings.Floor*TokenWindow.Seconds() {
 		return false
 	}
+
 	current.retries++
 	return true
 }

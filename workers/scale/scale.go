@@ -37,13 +37,16 @@ func (s *Scale) Want(now time.Duration, workers, ready int) int {
 		s.tooMany = false
 		return desired
 	}
+
 	if !s.tooMany {
 		s.tooMany = true
 		s.tooManySince = now
 	}
+
 	if now-s.tooManySince < s.settings.Hold {
 		return workers
 	}
+
 	s.tooManySince = now
 	return workers - 1
 }

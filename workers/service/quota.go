@@ -30,12 +30,15 @@ func (q *Quota) Accept(now time.Duration) bool {
 	if q == nil {
 		return true
 	}
+
 	q.mu.Lock()
 	defer q.mu.Unlock()
+
 	fullAt := max(q.fullAt, now) + q.interval
 	if fullAt-now > q.depth {
 		return false
 	}
+
 	q.fullAt = fullAt
 	return true
 }

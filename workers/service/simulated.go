@@ -112,14 +112,17 @@ func (s *SharedCapacity) Call(now, work time.Duration) time.Duration {
 	if s == nil {
 		return work
 	}
+
 	s.mu.Lock()
 	defer s.mu.Unlock()
+
 	earliest := 0
 	for i, at := range s.freeAt {
 		if at < s.freeAt[earliest] {
 			earliest = i
 		}
 	}
+
 	s.freeAt[earliest] = max(now, s.freeAt[earliest]) + work
 	return s.freeAt[earliest] - now
 }

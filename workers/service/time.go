@@ -118,6 +118,7 @@ func (t Time) nanoseconds(u float64) float64 {
 	if t.quantiles != nil {
 		return float64(t.quantiles.Quantile(u))
 	}
+
 	switch t.distribution {
 	case Uniform:
 		return t.low + u*(t.high-t.low)

@@ -94,6 +94,7 @@ func New(req Request) *Plan {
 	if req.OutageOf == OfDatabase {
 		req.OutageOf = ""
 	}
+
 	notes := []string{}
 	if req.constantPeakFor > 0 {
 		notes = append(notes, "a percentile needs a constant rate, so the plan is for a peak that never ends, without scaling down")

@@ -150,6 +150,7 @@ func (p *Plan) TotalWorkers() (n int, noun string) {
 			return n, "instance"
 		}
 	}
+
 	if p.Scenario != nil && p.Scenario.Workers > 0 {
 		return p.Scenario.Workers, "worker"
 	}

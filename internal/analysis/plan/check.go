@@ -79,10 +79,12 @@ func (check *Check) SteadyLoad(p *profile.Profile, length, defaultLength time.Du
 		Thresholds:   check.scaledObjectives(),
 		DrainTimeout: max(p.Drain.Timeout, longestDelay+defaultLength).Round(time.Second),
 	}
+
 	var enoughMessages time.Duration // only new messages have confirm latencies
 	if load.Rate > 0 {
 		enoughMessages = seconds(min(MinCheckMessages/load.Rate, maxCheckDuration.Seconds()))
 	}
+
 	load.Duration = cmp.Or(length, max(defaultLength, enoughMessages))
 	if backlog := float64(check.Request.Backlog); backlog > 0 {
 		drain := *check.Plan.Simulated.DrainSeconds
@@ -93,6 +95,7 @@ func (check *Check) SteadyLoad(p *profile.Profile, length, defaultLength time.Du
 		load.Warmup = 0
 		load.Duration = max(seconds(drainReserve*check.BacklogShare*drain)+CheckWarmup, enoughMessages)
 	}
+
 	load.Duration = max(time.Second, load.Duration.Round(time.Second))
 	return load
 }
@@ -110,6 +113,7 @@ func (check *Check) DescribeLoad() string {
 	if n := check.Plan.Asked.Stacks * check.Plan.Asked.Queues; n > 1 {
 		text += fmt.Sprintf(", on one of the %d work queues", n)
 	}
+
 	return text
 }
 
@@ -126,20 +130,24 @@ func (check *Check) MeasuredRows(r *result.Result) []Comparison {
 			Comparison{Name: "sojourn p50", Path: "latency_seconds.sojourn.p50"},
 			Comparison{Name: "sojourn p99", Path: P99Path})
 	}
+
 	if !check.Profile.Service.Configured() {
 		rows = append(rows, classRows(r)...)
 	}
+
 	if check.Request.Outage > 0 {
 		rows = append(rows,
 			Comparison{Name: "oldest message", Path: OldestPath},
 			Comparison{Name: "recovery", Path: RecoveryPath},
 			Comparison{Name: "parked", Path: ParkedPath})
 	}
+
 	for _, t := range check.Request.SLOs {
 		if !slices.ContainsFunc(rows, func(row Comparison) bool { return row.Path == t.Path }) && t.Word == "" {
 			rows = append(rows, Comparison{Name: t.Path, Path: t.Path})
 		}
 	}
+
 	for i := range rows {
 		rows[i].Measured = NumberAt(r, rows[i].Path)
 	}

@@ -19,11 +19,13 @@ func (check *Check) Judge(r *result.Result, directory string) {
 		check.Plan.MarkUndecided(err.Error())
 		return
 	}
+
 	for i := range rows {
 		rows[i].Predicted = check.productionValue(rows[i].Path, rows[i].Predicted)
 		rows[i].Greatest = check.productionValue(rows[i].Path, rows[i].Greatest)
 		rows[i].Measured = check.productionValue(rows[i].Path, rows[i].Measured)
 	}
+
 	verification := &Verification{
 		Directory:  directory,
 		Run:        description,
@@ -31,16 +33,19 @@ func (check *Check) Judge(r *result.Result, directory string) {
 		Rows:       rows,
 		Bottleneck: r.Bottleneck.String(),
 	}
+
 	check.Plan.Verification = verification
 	if check.OnlyRefutes { // the run had less than the planned load
 		check.judgeScaledDown(verification, r)
 	} else {
 		check.judgeObjectives(verification, r)
 	}
+
 	if len(check.Plan.Misses) > 0 {
 		check.doubtDisturbedRun(r)
 		return // a missed plan stays missed, however good or bad its prediction was
 	}
+
 	check.judgePrediction(verification)
 }
 
@@ -60,6 +65,7 @@ func (check *Check) judgePrediction(verification *Verification) {
 		verification.Misses = append(verification.Misses, worse...)
 		verification.Met = false
 	}
+
 	switch {
 	case !verification.Met:
 		check.Plan.Assumption = "" // the headline must no longer say "may be enough, if ..."
@@ -100,6 +106,7 @@ func (check *Check) judgeScaledDown(verification *Verification, r *result.Result
 			verification.Misses = append(verification.Misses, "it has no "+row.Name+" to compare")
 		}
 	}
+
 	if n := ParkedValid(r); n > 0 && result.OrZero(check.Plan.Simulated.Parked) == 0 {
 		verification.Misses = append(verification.Misses, "it parked "+format.Count(n)+" valid messages")
 	}
@@ -112,6 +119,7 @@ func (check *Check) judgeObjectives(verification *Verification, r *result.Result
 	if check.Plan.ChoosesServiceRetries() { // no retry settings can save a poison message
 		judged.Messages.Parked = ParkedValid(r)
 	}
+
 	outcomes := check.evaluateObjectives(&judged)
 	verification.Misses = append(check.implicitMisses(r, verification.Rows), MissedObjectives(outcomes, "measured")...)
 	verification.Met = len(verification.Misses) == 0
@@ -120,9 +128,11 @@ func (check *Check) judgeObjectives(verification *Verification, r *result.Result
 	}
 	undecidedBefore := check.Plan.Undecided // applyVerification clears it
 	check.Plan.applyVerification(verification, outcomes)
+
 	if !verification.Met {
 		return
 	}
+
 	// An objective on the recovery is neither met nor missed if the load ended first, nor is that of a class without a message.
 	firstUndecided := slices.IndexFunc(outcomes, func(o result.ThresholdOutcome) bool { return o.Undecided })
 	switch {
@@ -161,6 +171,7 @@ func (check *Check) implicitMisses(r *result.Result, rows []Comparison) []string
 			misses = append(misses, "the run did not keep up: "+r.UnfinishedGrowthText())
 		}
 	}
+
 	for _, leftover := range []struct {
 		messages int64
 		what     string
@@ -194,6 +205,7 @@ func (check *Check) fullDrain(r *result.Result, row Comparison) *float64 {
 	if row.Measured == nil || row.Predicted == nil {
 		return nil
 	}
+
 	// The load was sized for this drain time. A slower drain ended without new arrivals, so its time is too optimistic.
 	longestMeasurable := *row.Predicted * drainReserve
 	if r.Backlog.OutlastedLoad && *row.Measured > longestMeasurable {
@@ -202,6 +214,7 @@ func (check *Check) fullDrain(r *result.Result, row Comparison) *float64 {
 	if check.BacklogShare == 1 {
 		return row.Measured
 	}
+
 	predictedInFull := *check.Plan.Simulated.DrainSeconds
 	measured := *row.Measured
 	predicted := *row.Predicted
@@ -216,14 +229,17 @@ func (p *Plan) applyVerification(verification *Verification, outcomes []result.T
 	p.Misses = verification.Misses
 	p.Undecided = ""
 	p.Assumption = ""
+
 	for i := range p.Objectives {
 		p.Objectives[i].OK = outcomes[i].OK
 	}
+
 	for _, row := range verification.Rows {
 		if share, ok := row.Deviation(); ok && math.Abs(share) > PredictionTolerance {
 			certainty.AddCaveat("%s was predicted as %s, but the run measured %s", row.Name, row.valueText(row.Predicted), row.valueText(row.Measured))
 		}
 	}
+
 	switch {
 	case !verification.Met:
 		certainty.Level = Poor
@@ -242,12 +258,14 @@ func (check *Check) markTested() {
 	if check.Profile.Service.Configured() {
 		workers = check.Profile.Service.Count
 	}
+
 	for i := range check.Plan.Drain {
 		if row := &check.Plan.Drain[i]; row.Workers <= workers {
 			row.Measured = true
 			reached = max(reached, row.RatePerSecond)
 		}
 	}
+
 	check.Plan.Limits = slices.DeleteFunc(check.Plan.Limits, func(l Limit) bool { return l.What == UntestedLimit && l.RatePerSecond < reached })
 }
 

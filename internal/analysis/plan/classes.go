@@ -66,6 +66,7 @@ func (r *Request) WronglyParked(res *result.Result) int64 {
 	if r.AllowsParkedInOutage() {
 		return 0
 	}
+
 	others := res.Messages.Parked
 	for _, name := range r.ClassesWithObjective() {
 		path := result.ClassPath(name, ParkedPath)
@@ -73,6 +74,7 @@ func (r *Request) WronglyParked(res *result.Result) int64 {
 			others -= int64(result.OrZero(NumberAt(res, path)))
 		}
 	}
+
 	if others == res.Messages.Parked {
 		return Exhausted(res)
 	}
@@ -124,11 +126,13 @@ func (check *Check) ScaleByModel(predicted *result.Result) {
 		inFull[result.ClassPath(name, P99Path)] = figures.SojournP99Seconds
 		inFull[result.ClassPath(name, DrainPath)] = figures.DrainSeconds
 	}
+
 	inFull[OldestPath] = check.Plan.Simulated.OldestAgeMaxSeconds
 	inFull[P99Path] = check.Plan.Simulated.SojournP99Seconds
 	for i, t := range check.Request.SLOs {
 		inFull[t.Path] = check.Plan.Objectives[i].Observed
 	}
+
 	check.factors = map[string]float64{}
 	for path, value := range inFull {
 		// A smaller difference, in seconds or messages, may be chance: a longer load has worse extremes.

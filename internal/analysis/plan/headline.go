@@ -102,6 +102,7 @@ func (p *Plan) settingWords(omitsQueues bool) (words []string, changesQueues boo
 			changes = append(changes, change)
 		}
 	}
+
 	return append(words, format.ChangesInWords(changes)...), changesQueues
 }
 

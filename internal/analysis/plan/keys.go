@@ -90,6 +90,7 @@ func IgnoredKeys(p, measured *profile.Profile) (out []string) {
 	if measured != nil {
 		measuredValues = valuesByPath(measured)
 	}
+
 	for _, path := range slices.Sorted(maps.Keys(values)) {
 		t := treatmentOf(path)
 		if t == irrelevant || IsModelled(p, path) {
@@ -101,6 +102,7 @@ func IgnoredKeys(p, measured *profile.Profile) (out []string) {
 			out = append(out, path+"="+value)
 		}
 	}
+
 	out = append(out, ignoredClassKeys(&p.Load)...)
 	if p.Inbox.Strategy == InboxBatch { // the lanes, which commit batches concurrently, are not simulated
 		if n := p.Workers.PoolSize; n > 0 && n < p.Inbox.Batch.Lanes {
@@ -155,6 +157,7 @@ func valuesByPath(p *profile.Profile) map[string]string {
 			sections[f.Path[:i]] = true
 		}
 	}
+
 	out := map[string]string{}
 	var walk func(path string, value json.RawMessage)
 	walk = func(path string, value json.RawMessage) {
@@ -168,6 +171,7 @@ func valuesByPath(p *profile.Profile) map[string]string {
 			walk(strings.TrimPrefix(path+"."+key, "."), inner)
 		}
 	}
+
 	document, _ := p.MarshalJSON() // a profile always marshals
 	walk("", document)
 	return out

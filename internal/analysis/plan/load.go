@@ -31,15 +31,18 @@ func (l *Load) Sets() []string {
 		}
 		shape = "{kind: steps, levels: [" + strings.Join(levels, ", ") + "]}"
 	}
+
 	thresholds := make([]string, len(l.Thresholds))
 	for i, t := range l.Thresholds {
 		thresholds[i] = strconv.Quote(t.Text)
 	}
+
 	sets := []string{
 		"load.mode=open", "load.shape=[" + shape + "]", "load.rate=" + format.Exact(l.Rate), "load.backlog=" + format.Exact(l.Backlog),
 		"load.warmup=" + l.Warmup.String(), "load.duration=" + l.Duration.String(), "faults=[" + l.Fault + "]",
 		"thresholds=[" + strings.Join(thresholds, ", ") + "]", "expect.parked=any",
 	}
+
 	if l.Arrivals != "" {
 		sets = append(sets, "load.arrivals="+l.Arrivals)
 	}

@@ -41,21 +41,26 @@ func JudgeSample(t profile.Threshold, r Run, instances int, noise float64) Sampl
 	if allowed == 0 || !known {
 		return Sampled{Holds: holds, Fails: !holds}
 	}
+
 	valueOf := func(name string) float64 { return result.OrZero(NumberAt(r.Result, prefix+name)) }
 	load := &r.Profile.Load
+
 	// A group is a slow message, and those that reach its instance during the time that it takes beyond the median.
 	// At 10 messages a second for each instance, 0.3 s beyond the median makes a group of 4.
 	slowSeconds := max(valueOf("p90"), result.OrZero(NumberAt(r.Result, t.Path)))
 	groupSize := 1 + load.Rate/float64(instances)*(slowSeconds-valueOf("p50"))
+
 	// The outcome must survive the noise, so a missed limit is raised, and a met one is lowered.
 	limit := (1 + noise) * t.Value
 	if holds {
 		limit = t.Value / (1 + noise)
 	}
+
 	share := shareBeyond(limit, count, valueOf)
 	if holdsWithNoise := share < allowed; holdsWithNoise != holds {
 		return Sampled{}
 	}
+
 	samples := count / groupSize
 	// This solves |share - allowed| = z * sqrt(allowed * (1-allowed) / n) for the number of samples n.
 	needed := confidenceZ * confidenceZ * allowed * (1 - allowed) / ((share - allowed) * (share - allowed))
@@ -90,6 +95,7 @@ func shareBeyond(limit, count float64, valueOf func(percentile string) float64) 
 	if limit < valueOf("min") {
 		return 1
 	}
+
 	for i, upper := range percentiles[1:] {
 		lower := percentiles[i]
 		if from, to := valueOf(lower.name), valueOf(upper.name); limit < to {

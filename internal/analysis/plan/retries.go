@@ -97,28 +97,34 @@ func AlternativeDelays(current []time.Duration) (lists [][]time.Duration) {
 			lists = append(lists, list)
 		}
 	}
+
 	// upTo keeps the current delays below last, and appends last: [5s 30s 5m] up to 1m is [5s 30s 1m].
 	upTo := func(last time.Duration) []time.Duration {
 		cut, _ := slices.BinarySearch(current, last)
 		return append(slices.Clone(current[:cut]), last)
 	}
+
 	add(current...)
 	lasts := slices.Sorted(slices.Values(slices.Concat(roundDelays, current)))
 	shorter := lasts
 	if len(current) > 0 {
 		shorter = lasts[:slices.Index(lasts, current[len(current)-1])]
 	}
+
 	for _, last := range slices.Backward(shorter) {
 		add(upTo(last)...)
 	}
+
 	if len(current) == 1 { // a service with one delay prefers another single one
 		for _, only := range lasts {
 			add(only)
 		}
 	}
+
 	for _, last := range lasts {
 		add(upTo(last)...)
 	}
+
 	for _, only := range lasts {
 		add(only)
 	}
@@ -140,6 +146,7 @@ func ShorterFirstDelays(current []time.Duration) (lists [][]time.Duration) {
 			}
 		}
 	}
+
 	for _, only := range slices.Backward(roundDelays) {
 		if only <= current[0] && only < current[len(current)-1] {
 			lists = append(lists, []time.Duration{only})
@@ -191,6 +198,7 @@ func (r Retries) Row(name string, instances int) RetryRow {
 		Attempts:        r.Attempts,
 		SurvivesSeconds: r.LongestSurvivedOutage().Seconds(),
 	}
+
 	for _, d := range r.Delays {
 		row.DelaysSeconds = append(row.DelaysSeconds, d.Seconds())
 	}

@@ -94,6 +94,7 @@ func ThroughputOf(r Run) Throughput {
 		rate = result.OrZero(backlog.ProcessedPerSecond)
 	}
 	backlogged := rate > 0
+
 	// With or without a backlog, the workers reached at least their mean rate over the entire load.
 	if mean := r.Result.Handled(); mean != nil {
 		rate = max(rate, *mean)
@@ -114,9 +115,11 @@ func backloggedRate(r Run) float64 {
 	ready := series.Numbers["ready"]
 	applied := series.Numbers["applied"]
 	refused := series.Numbers["refused"]
+
 	if ready == nil || applied == nil {
 		return 0
 	}
+
 	rows := 0 // the series has one row per second
 	handled := 0.0
 	duration := 0.0
@@ -125,13 +128,16 @@ func backloggedRate(r Run) float64 {
 		if !backlogged || hasFaultOrOpenBreaker(series, i) || math.IsNaN(applied[i]) {
 			continue
 		}
+
 		rows++
 		handled += applied[i]
 		duration = duration + elapsed[i] - elapsed[i-1]
+
 		if i < len(refused) && !math.IsNaN(refused[i]) { // a series may lack this column
 			handled += refused[i]
 		}
 	}
+
 	if rows < minBackloggedSeconds {
 		return 0
 	}
@@ -188,6 +194,7 @@ func Bottlenecks(runsUsed []Throughput) []string {
 		runCounts[kind]++
 		maxRate[kind] = max(maxRate[kind], t.Rate)
 	}
+
 	out := make([]string, len(kinds))
 	for i, kind := range kinds {
 		out[i] = fmt.Sprintf("%s, up to %s (%s)", result.RunsText(runCounts[kind]), format.Rate(maxRate[kind]), kind)

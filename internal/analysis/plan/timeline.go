@@ -71,6 +71,7 @@ func DrainOfLongestQueue(samples []sim.Step) *float64 {
 			longest = i
 		}
 	}
+
 	for _, sample := range samples[longest:] {
 		if sample.Ready == 0 {
 			return result.Seconds(sample.At - samples[longest].At)

@@ -49,13 +49,16 @@ func countArrivals(arrivals []time.Duration, span time.Duration, tolerance float
 		for counted < len(arrivals) && arrivals[counted] < now {
 			counted++
 		}
+
 		if !open.fits(now.Seconds(), float64(counted)) { // the second that has just ended starts a new step
 			open = newOpenStep(now.Seconds()-1, float64(before))
 			t.stepStarts = append(t.stepStarts, open.start)
 			t.messagesBefore = append(t.messagesBefore, open.messagesBefore)
 		}
+
 		open.extend(now.Seconds(), float64(counted), tolerance)
 	}
+
 	t.stepStarts = append(t.stepStarts, span.Seconds())
 	t.messagesBefore = append(t.messagesBefore, float64(counted))
 	return t

@@ -15,10 +15,12 @@ func (t Traffic) OutageStarts(capacity, outage, last float64, hasShortBursts, ha
 	if t.End()/fluidSteps > outage/minStepsInOutage { // the steps are too coarse, so also search a shorter part
 		moments = append(moments, t.worstOutageStartsNear(t.largestOutageStart(capacity, outage, last), capacity, outage, last)...)
 	}
+
 	backlog := t.BacklogAt(capacity)
 	if hasShortBursts { // worstOutageStarts is too coarse for them
 		moments = append(moments, min(last, backlog.LargestAt))
 	}
+
 	// A message may wait in the backlog, fail in the outage, and then wait in the backlog again. So try outages
 	// centred on each quarter mark of the build-up, one at the peak, and one when half of that backlog is handled.
 	if hasRetries && backlog.Largest > 0 {
@@ -74,10 +76,12 @@ func (t Traffic) worstOutageStarts(capacity, outage, last float64) []float64 {
 	for i := range arrived {
 		arrived[i] = t.Before(float64(i) * step)
 	}
+
 	var harms []outageHarm
 	for _, from := range t.candidateOutageStarts(outage, last) {
 		harms = append(harms, outageHarm{from: from})
 	}
+
 	// All outages advance together, so that the CPU overlaps their calculations.
 	for i := 1; i <= fluidSteps; i++ {
 		now := float64(i) * step
@@ -90,6 +94,7 @@ func (t Traffic) worstOutageStarts(capacity, outage, last float64) []float64 {
 			h.advance(arrived[:i+1], capacity*(step-down))
 		}
 	}
+
 	longest := slices.MaxFunc(harms, func(a, b outageHarm) int { return cmp.Compare(a.waits, b.waits) })
 	oldest := slices.MaxFunc(harms, func(a, b outageHarm) int { return cmp.Compare(a.ageSteps, b.ageSteps) })
 	if oldest.ageSteps > longest.ageSteps+1 { // one step is rounding
@@ -155,6 +160,7 @@ func (t Traffic) BacklogAt(capacity float64) (b Backlog) {
 			b.Since = emptyAt
 		}
 	}
+
 	b.Largest += 2 * t.smoothingError // the steps may have too many messages before a burst, and too few after it
 	return b
 }
@@ -171,6 +177,7 @@ func (t Traffic) BacklogAround(capacity, moment, outage float64) (from, to float
 			from = start
 		}
 	}
+
 	for i := stepOf(t.stepStarts, moment+outage); i < len(t.stepStarts)-1; i++ {
 		at := max(moment+outage, t.stepStarts[i])
 		backlog := excess(at) - excess(from) + capacity*outage

@@ -29,9 +29,11 @@ func (t Traffic) HardestDays() (hardest *Traffic, numbers []int, err error) {
 	if t.Span() <= maxWholeTraffic {
 		return &t, nil, nil
 	}
+
 	days := int(math.Ceil(t.End() / Day.Seconds()))
 	split := t.joinDays(slices.Repeat([]bool{true}, days)) // now no step lasts beyond its day
 	chosen := make([]bool, days)
+
 	// The shortest window, which is the peak, comes first, so that hardDayMargin cannot exclude it. The other lengths
 	// follow from long to short, since the days of a long window often hold the shorter ones too.
 	shortest := split.ShortestStep()
@@ -39,14 +41,17 @@ func (t Traffic) HardestDays() (hardest *Traffic, numbers []int, err error) {
 	for length := longestWindow.Seconds(); length > shortest; length /= windowRatio {
 		split.chooseBusiestWindow(length, chosen)
 	}
+
 	for day, isChosen := range chosen {
 		if isChosen {
 			numbers = append(numbers, day+1)
 		}
 	}
+
 	if len(numbers) > maxHardDays {
 		return nil, nil, fmt.Errorf("its peaks are spread over %d days, and a plan simulates at most %d; export the busiest month", len(numbers), maxHardDays)
 	}
+
 	joined := t.joinDays(chosen)
 	joined.hardDays = len(numbers)
 	return &joined, numbers, nil
@@ -66,23 +71,28 @@ func (t Traffic) chooseBusiestWindow(length float64, chosen []bool) {
 		for starts[first+1] <= from {
 			first++
 		}
+
 		rate := (before[first+1] - before[first]) / (starts[first+1] - starts[first]) // rateOf would copy t
 		messages := before[end] - before[first] - rate*(from-starts[first])
 		if messages <= mostInChosen {
 			continue
 		}
+
 		days := chosen[dayOf(first) : dayOf(end-1)+1]
 		if !slices.Contains(days, false) {
 			mostInChosen = messages
 		}
+
 		if messages > most {
 			most = messages
 			busiestDays = days
 		}
 	}
+
 	if most <= hardDayMargin*mostInChosen {
 		return
 	}
+
 	for i := range busiestDays {
 		busiestDays[i] = true
 	}

@@ -39,6 +39,7 @@ func WorkloadOf(req *Request) *Workload {
 		w.Traffic.Add(req.Rate, max(time.Minute, req.PeakFor/8).Seconds())
 		w.Traffic.Add(req.Peak, req.PeakFor.Seconds())
 	}
+
 	w.LatestOutageStart = w.Traffic.End()
 	w.RateAfter = w.Traffic.Mean()
 	w.LowestRate, w.PeakRate = w.Traffic.Extremes()
@@ -57,6 +58,7 @@ func WorkloadOf(req *Request) *Workload {
 		w.PeakRate = req.Peak
 		w.Description = fmt.Sprintf("a peak of %s for %s", format.Rate(req.Peak), RoundText(req.PeakFor.Seconds()))
 	}
+
 	return w
 }
 
@@ -92,11 +94,13 @@ func SearchCapacity(low, high float64, isEnough func(capacity float64) (bool, er
 		if err != nil {
 			return 0, err
 		}
+
 		if enough {
 			high = middle
 		} else {
 			low = middle
 		}
 	}
+
 	return high, nil
 }

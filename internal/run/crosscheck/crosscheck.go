@@ -31,6 +31,7 @@ func Attach(o *run.Options) {
 	id := o.RunID
 	path := filepath.Join(o.Dir, publishLog)
 	o.Publishes = log
+
 	o.Judged = func(ctx context.Context, res *result.Result, left run.Leftovers) {
 		trial.DropFaultOrder(res)
 		err := log.Close()
@@ -38,16 +39,19 @@ func Attach(o *run.Options) {
 		if err == nil {
 			err = addressErr
 		}
+
 		where.ID = id
 		where.LogFile = path
 		account := &auditor.Account{}
 		if err == nil {
 			account, err = auditor.Audit(ctx, where)
 		}
+
 		if err != nil {
 			noteNoAccount(res, err)
 			return
 		}
+
 		noteAccount(res, account.String(), account.Diff(res))
 	}
 }
@@ -59,6 +63,7 @@ func auditedRun(s run.Servers, left run.Leftovers) (auditor.Run, error) {
 		Postgres: s.Postgres, Schema: left.Schema, Scope: left.Vhost, Queues: left.Queues, Parking: left.Parking, ForEachEffect: left.Record,
 		CredentialsFile: a.Credentials, AllowHosts: a.AllowHosts,
 	}
+
 	var err error
 	switch a.Broker {
 	case profile.BrokerJetStream:
@@ -81,18 +86,22 @@ func atRabbitMQ(r *auditor.Run, a *drivers.Address) error {
 	if len(a.Management) == 0 {
 		return errNoManagement
 	}
+
 	management, err := url.Parse(a.Management[0])
 	if err != nil {
 		return errNoAddress
 	}
+
 	broker.Path = "/" + r.Scope
 	broker.RawPath = "/" + url.PathEscape(r.Scope)
 	if _, hasPassword := broker.User.Password(); !hasPassword { // the same defaults as the run's client
 		broker.User = url.UserPassword(cmp.Or(broker.User.Username(), "guest"), "guest")
 	}
+
 	broker.User = userOf(broker.User, a.Username, a.Password)
 	management.User = userOf(cmp.Or(management.User, broker.User), a.Username, a.Password)
 	r.AMQP, r.Management = broker.String(), management.String()
+
 	if a.TLS != (admin.TLS{}) {
 		r.TLS, err = a.TLS.Load()
 	}
@@ -106,6 +115,7 @@ func addressOf(a *drivers.Address) (address string, secure *tls.Config, err erro
 	if err != nil {
 		return "", nil, errNoAddress
 	}
+
 	at.User = userOf(at.User, a.Username, a.Password)
 	if at.User == nil && a.Password != "" { // a token
 		at.User = url.User(a.Password)

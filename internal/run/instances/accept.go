@@ -36,22 +36,26 @@ func (l *Lead) serveConn(c net.Conn) {
 		return
 	}
 	defer k.close()
+
 	var h hello
 	if err := k.receive(&h); err != nil {
 		return // the peer has disconnected
 	}
+
 	h.Name = profile.Printable(h.Name)
 	h.Role = profile.Printable(h.Role)
 	if h.Clock {
 		serveClock(k, l.epoch)
 		return
 	}
+
 	m := newMember(h, k)
 	if refusal := l.admit(m); refusal != "" {
 		l.cfg.Logf("%s (%s) was rejected: %s", h.Name, h.Role, refusal)
 		_ = k.send(instruction{Refused: refusal}) // the peer may have disconnected
 		return
 	}
+
 	go m.writeLoop()
 	err = m.readLoop(l.cfg.Clock.Now, l.notify)
 	m.releaseHeld(l.cfg.Clock.Now())
@@ -63,6 +67,7 @@ func (l *Lead) serveConn(c net.Conn) {
 func (l *Lead) admit(m *member) (refused string) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
+
 	want := map[string]int{RoleLoad: l.cfg.Load, RoleWork: l.cfg.Work}[m.Role]
 	sameNameIndex := -1
 	othersInRole := 0
@@ -73,6 +78,7 @@ func (l *Lead) admit(m *member) (refused string) {
 			othersInRole++
 		}
 	}
+
 	nameErr := CheckName(m.Name)
 	switch {
 	case nameErr != nil:
@@ -93,6 +99,7 @@ func (l *Lead) admit(m *member) (refused string) {
 	case othersInRole == want:
 		return fmt.Sprintf("all %d %s instances have already joined", want, m.Role)
 	}
+
 	l.cfg.Logf("%s (%s) joined", m.Name, m.Role)
 	l.members = append(l.members, m)
 	m.send(instruction{Task: l.task})
@@ -112,10 +119,12 @@ func (l *Lead) handleDisconnect(m *member, cause error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	defer l.notify()
+
 	i := slices.Index(l.members, m)
 	if m.failureReason != "" {
 		cause = fmt.Errorf("%w: %s: %s", ErrCannotParticipate, m.Name, m.failureReason)
 	}
+
 	switch {
 	case i < 0, l.closing, isClosed(m.done): // not part of the run, or finished
 	case !l.started:

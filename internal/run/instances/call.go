@@ -62,28 +62,34 @@ func joinRun(ctx context.Context, o Options) error {
 	if err != nil {
 		return err
 	}
+
 	mainLink, err := o.connect(ctx, tlsCfg)
 	if err != nil {
 		return err
 	}
 	defer mainLink.close()
+
 	h := hello{Name: o.Name, Role: o.Role, Build: o.Build, Clock: true}
 	clockLink, err := o.connectOnce(ctx, tlsCfg) // the lead is up, so no retry is needed
 	if err == nil {
 		defer clockLink.close()
 		err = clockLink.send(h)
 	}
+
 	var c *clock
 	if err == nil {
 		c, err = newClock(clockLink)
 	}
+
 	if err != nil {
 		return fmt.Errorf("%w: compare clocks: %w", ErrLost, err)
 	}
+
 	h.Clock = false
 	if err := mainLink.send(h); err != nil {
 		return fmt.Errorf("%w: %w", ErrLost, err)
 	}
+
 	o.Logf("joined %s as %s, in the role %s", o.Lead, o.Name, o.Role)
 	return newInstance(o, mainLink, c).serve(ctx)
 }
@@ -92,14 +98,17 @@ func joinRun(ctx context.Context, o Options) error {
 func (o *Options) connect(ctx context.Context, tlsCfg *tls.Config) (*link, error) {
 	ctx, cancel := context.WithTimeoutCause(ctx, o.Timeout, ErrNoLead)
 	defer cancel()
+
 	for tries := 0; ; tries++ {
 		k, err := o.connectOnce(ctx, tlsCfg)
 		if err == nil || errors.Is(err, errOtherToken) {
 			return k, err
 		}
+
 		if tries == 0 {
 			o.Logf("no lead at %s yet: %v", o.Lead, err)
 		}
+
 		if broker.Wait(ctx, broker.ReconnectBackoff.Delay(tries, rand.Float64())) {
 			continue
 		}

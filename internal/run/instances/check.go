@@ -51,14 +51,17 @@ func checkWork(p *profile.Profile, report func(path, message string)) {
 	if p.Service.Configured() {
 		report("service.queue", "your own service consumes the messages; run without work instances")
 	}
+
 	for i, f := range p.Faults {
 		if f.Kind == profile.FaultWorkersKill || f.Kind == profile.FaultWorkersFreeze {
 			report(fmt.Sprintf("faults.%d.kind", i), f.Kind+" applies only to processes on this machine; run without work instances")
 		}
 	}
+
 	if p.Effect.Via == profile.ViaIntent || p.Effect.Kind != profile.EffectHTTP { // the work instances then make no HTTP calls, so effect.url needs no check
 		return
 	}
+
 	if u, err := url.Parse(p.Effect.URL); p.Effect.UsesBuiltinEndpoint() || err != nil || address.IsLoopback(u.Hostname()) {
 		report("effect.url", "this service is local to the lead's machine; give a URL that the work instances can reach")
 	}

@@ -75,10 +75,12 @@ func (c *clock) compare(times int) error {
 		if _, err := io.ReadFull(c.link.conn, reading); err != nil {
 			return err
 		}
+
 		received := time.Since(c.epoch)
 		c.updateBounds(boundsFromExchange(sent, time.Duration(binary.BigEndian.Uint64(reading)), received), received, first)
 		first = false
 	}
+
 	return nil
 }
 

@@ -64,16 +64,20 @@ func newInstance(o Options, k *link, c *clock) *instance {
 // serve handles the lead's instructions until the run is over.
 func (i *instance) serve(ctx context.Context) error {
 	defer context.AfterFunc(ctx, i.link.abort)()
+
 	serveCtx, cancel := context.WithCancel(context.WithoutCancel(ctx))
 	defer i.awaitShare()
 	defer cancel()
+
 	go i.clock.keepSynchronised(serveCtx)
 	go lifecycle.Every(serveCtx, heartbeatInterval, func() { _ = i.send(report{}) }) // the receive loop detects a lost lead
+
 	for {
 		var instr instruction
 		if err := i.link.receive(&instr); err != nil {
 			return i.finishWithoutLead(ctx, err)
 		}
+
 		switch {
 		case instr.End:
 			i.Logf("the last run is over")
@@ -83,6 +87,7 @@ func (i *instance) serve(ctx context.Context) error {
 		case instr.Refused != "":
 			return fmt.Errorf("%w: %s", ErrRefused, instr.Refused)
 		}
+
 		if err := i.handle(serveCtx, &instr); err != nil {
 			_ = i.send(report{Failed: err.Error()}) // the share's error matters more
 			return err
@@ -113,13 +118,16 @@ func (i *instance) finishWithoutLead(ctx context.Context, lost error) error {
 		err = context.Cause(ctx)
 	}
 	i.link.abort() // unblocks pending sends
+
 	if i.share == nil {
 		return err
 	}
+
 	i.Logf("%v; finishing the work in progress, for up to %v", err, readTimeout)
 	i.share.Stop()
 	timer := time.AfterFunc(readTimeout, i.abort)
 	defer timer.Stop()
+
 	i.awaitShare()
 	return err
 }
@@ -142,6 +150,7 @@ func (i *instance) handle(ctx context.Context, instr *instruction) error {
 	case i.share != nil:
 		i.control(instr)
 	}
+
 	return nil
 }
 
@@ -157,6 +166,7 @@ func (i *instance) prepare(t *Task) (err error) {
 	if i.profile, i.files, err = unpack(t.Profile, t.Files); err != nil {
 		return fmt.Errorf("profile: %w", err)
 	}
+
 	i.servers, err = i.ServersFor(i.profile)
 	switch {
 	case err != nil:
@@ -170,6 +180,7 @@ func (i *instance) prepare(t *Task) (err error) {
 			return err
 		}
 	}
+
 	return i.send(report{Ready: true})
 }
 
@@ -183,10 +194,12 @@ func (i *instance) start(ctx context.Context, s *start) error {
 	default:
 		newShare = newWorkShare
 	}
+
 	share, err := newShare(ctx, i, s)
 	if err != nil {
 		return err
 	}
+
 	i.share = share
 	ctx, i.abort = context.WithCancel(ctx)
 	go i.run(ctx)
@@ -199,6 +212,7 @@ func (i *instance) control(instr *instruction) {
 		i.clock.start(*instr.Clock)
 		_ = i.send(report{ClockSet: true}) // serve detects a lost lead
 	}
+
 	switch {
 	case instr.Begin:
 		i.share.Begin()
@@ -216,12 +230,15 @@ func (i *instance) control(instr *instruction) {
 // run runs the share, and reports its events and outcome.
 func (i *instance) run(ctx context.Context) {
 	defer close(i.shareDone)
+
 	reportCtx, stop := context.WithCancel(context.WithoutCancel(ctx)) // outlives ctx: workers may block until their events are sent
 	var reporters sync.WaitGroup
 	reporters.Go(func() { i.events.Run(reportCtx.Done(), func() { _ = i.send(report{}) }) })
+
 	reporters.Go(func() {
 		lifecycle.Every(reportCtx, heartbeatInterval, func() { _ = i.send(report{Status: i.status()}) })
 	}) // serve detects a lost lead
+
 	reporters.Go(func() {
 		select {
 		case <-i.share.Walked():
@@ -229,9 +246,11 @@ func (i *instance) run(ctx context.Context) {
 		case <-reportCtx.Done():
 		}
 	})
+
 	if err := i.share.Run(ctx); err != nil {
 		i.Logf("%v", err)
 	}
+
 	stop()
 	reporters.Wait()
 	_ = i.send(report{Status: i.status(), Done: i.outcome()}) // serve detects a lost lead

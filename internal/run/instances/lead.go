@@ -72,13 +72,16 @@ func Listen(ctx context.Context, c Config) (*Lead, error) {
 	if err != nil {
 		return nil, err
 	}
+
 	if c.Series != nil {
 		c.Listen = cmp.Or(c.Series.addr, c.Listen)
 	}
+
 	listener, err := new(net.ListenConfig).Listen(ctx, "tcp", c.Listen)
 	if err != nil {
 		return nil, fmt.Errorf("listen for instances: %w", err)
 	}
+
 	if c.Series != nil {
 		c.Series.addr = listener.Addr().String()
 	}
@@ -114,10 +117,12 @@ func (l *Lead) awaitJoins(ctx context.Context) error {
 	l.cfg.Logf("listening on %v for %s; start them with `spillway join`", l.listener.Addr(), l.expectedText())
 	ctx, cancel := context.WithTimeoutCause(ctx, l.cfg.Timeout, ErrMissing)
 	defer cancel()
+
 	for {
 		if started, err := l.startIfAllReady(); started || err != nil {
 			return err
 		}
+
 		select {
 		case <-l.changed:
 		case <-ctx.Done():
@@ -148,6 +153,7 @@ func (l *Lead) joinedText() string {
 func (l *Lead) startIfAllReady() (started bool, err error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
+
 	ready := 0
 	for _, m := range l.members {
 		m.mu.Lock()
@@ -156,9 +162,11 @@ func (l *Lead) startIfAllReady() (started bool, err error) {
 		}
 		m.mu.Unlock()
 	}
+
 	if l.participationErr != nil || ready < l.cfg.Load+l.cfg.Work {
 		return false, l.participationErr
 	}
+
 	slices.SortFunc(l.members, func(a, b *member) int { return cmp.Or(cmp.Compare(a.Role, b.Role), cmp.Compare(a.Name, b.Name)) })
 	l.started = true
 	return true, nil
@@ -195,14 +203,17 @@ func (l *Lead) Close() {
 	l.closing = true
 	members := slices.Concat(l.members, l.latecomers)
 	l.mu.Unlock()
+
 	if !first {
 		return
 	}
+
 	_ = l.listener.Close() // no more instances are accepted
 	if l.cfg.Series == nil {
 		dismiss(members, instruction{End: true})
 		return
 	}
+
 	dismiss(members, instruction{EndAndStay: true})
 	l.cfg.Series.idle = members
 }

@@ -84,6 +84,7 @@ func (m *member) writeLoop() {
 		case <-m.closed:
 			return
 		}
+
 		if m.link.send(instr) != nil {
 			m.link.abort()
 			return
@@ -124,10 +125,12 @@ func (m *member) readLoop(now func() time.Duration, changed func()) error {
 		if err := m.handle(&r, now); err != nil {
 			return err
 		}
+
 		if r.Idle && !isClosed(m.idle) {
 			m.releaseHeld(now())
 			close(m.idle)
 		}
+
 		if r.Ready || r.Failed != "" {
 			changed()
 		}
@@ -148,12 +151,15 @@ func (m *member) handle(r *report, now func() time.Duration) error {
 			return err
 		}
 	}
+
 	m.mu.Lock()
 	defer m.mu.Unlock()
+
 	if isClosed(m.synced) && len(r.Events) > 0 {
 		m.eventDelay = max(0, now()-r.First)
 		m.peakEventDelay = max(m.peakEventDelay, m.eventDelay)
 	}
+
 	m.ready = m.ready || r.Ready
 	m.failureReason += r.Failed
 	if r.Status != nil {
@@ -162,6 +168,7 @@ func (m *member) handle(r *report, now func() time.Duration) error {
 	if r.Done != nil {
 		m.outcome = *r.Done
 	}
+
 	closeIf(m.verified, r.Verified)
 	closeIf(m.synced, r.ClockSet)
 	closeIf(m.scheduleEnded, r.ScheduleEnded || r.Done != nil)

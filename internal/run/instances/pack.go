@@ -14,15 +14,18 @@ func Pack(p *profile.Profile, files traffic.Files) (text []byte, contents map[st
 	if len(files.UsedBy(p)) == 0 {
 		return marshal(p), nil, nil
 	}
+
 	dir, err := os.MkdirTemp("", "spillway-")
 	if err != nil {
 		return nil, nil, err
 	}
 	defer func() { _ = os.RemoveAll(dir) }() // best effort
+
 	kept, err := files.Keep(dir, p)
 	if err != nil {
 		return nil, nil, err
 	}
+
 	contents = map[string][]byte{}
 	err = fs.WalkDir(os.DirFS(dir), ".", func(name string, entry fs.DirEntry, err error) error {
 		if err != nil || entry.IsDir() {
@@ -50,6 +53,7 @@ func unpack(text []byte, contents map[string][]byte) (*profile.Profile, traffic.
 	if err != nil {
 		return nil, nil, err
 	}
+
 	dir := os.DevNull // with no files to unpack, the instance needs no writable directory
 	if len(contents) > 0 {
 		if dir, err = os.MkdirTemp("", "spillway-"); err != nil {
@@ -60,6 +64,7 @@ func unpack(text []byte, contents map[string][]byte) (*profile.Profile, traffic.
 			return nil, nil, err
 		}
 	}
+
 	p, err := profile.Parse(source, nil, files.Reader(dir))
 	return p, files, err
 }
@@ -81,6 +86,7 @@ func writeFiles(dir string, contents map[string][]byte) error {
 		return err
 	}
 	defer func() { _ = root.Close() }() // the files are already closed
+
 	for name, text := range contents {
 		if parent := filepath.Dir(name); parent != "." {
 			if err := root.MkdirAll(parent, 0o700); err != nil {

@@ -40,13 +40,16 @@ func dismiss(members []*member, instr instruction) {
 	for _, m := range members {
 		m.send(instr)
 	}
+
 	timer := time.NewTimer(closeTimeout)
 	defer timer.Stop()
+
 	for _, m := range members {
 		var idle chan struct{}
 		if instr.EndAndStay {
 			idle = m.idle
 		}
+
 		select {
 		case <-idle:
 		case <-m.closed:
@@ -67,6 +70,7 @@ func withGrace(parent context.Context) (context.Context, context.CancelFunc) {
 		case <-ctx.Done():
 		}
 	})
+
 	return ctx, func() {
 		stop()
 		cancel(nil)

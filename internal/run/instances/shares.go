@@ -19,12 +19,14 @@ func newLoadShare(_ context.Context, i *instance, s *start) (share, error) {
 	if err != nil {
 		return nil, fmt.Errorf("broker: %w", err)
 	}
+
 	l, err := traffic.New(traffic.Config{
 		Profile: i.profile, Run: i.task.Run, Seed: i.task.Seed, Share: s.Share, Files: i.files, Base: i.clock.runClock, Driver: driver, Plan: &s.Plan,
 		Observers:  func(...event.LoadObserver) event.LoadObserver { return i.events },
 		Unobserved: true, // the load's own observers run on the lead, which receives all events
 		Links:      i.events, TraceEvery: i.task.TraceEvery,
 	})
+
 	if err != nil {
 		return nil, err
 	}
@@ -57,10 +59,12 @@ func newWorkShare(ctx context.Context, i *instance, s *start) (share, error) {
 	if err := i.checkEffect(&s.Workers.Effect); err != nil { // prepare checked the profile's effect, but this one may differ
 		return nil, err
 	}
+
 	driver, err := drivers.Driver(i.servers.Broker.ForRun(i.profile, i.task.Run, i.task.Prefix), s.Scope, s.Workers.Workers.Heartbeat)
 	if err != nil {
 		return nil, fmt.Errorf("broker: %w", err)
 	}
+
 	s.Database.URI = ""
 	if s.Database.Schema != "" { // never use an address from the lead
 		s.Database.URI = i.servers.Postgres

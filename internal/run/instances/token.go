@@ -37,16 +37,19 @@ func tlsConfig(token string) (*tls.Config, error) {
 	if err := CheckToken(token); err != nil {
 		return nil, err
 	}
+
 	seed, err := hkdf.Key(sha256.New, []byte(token), nil, "spillway instances", ed25519.SeedSize)
 	if err != nil {
 		return nil, err
 	}
+
 	key := ed25519.NewKeyFromSeed(seed)
 	template := &x509.Certificate{SerialNumber: big.NewInt(1), NotBefore: time.Unix(0, 0), NotAfter: time.Unix(1<<32, 0)}
 	certificate, err := x509.CreateCertificate(rand.Reader, template, template, key.Public(), key)
 	if err != nil {
 		return nil, err
 	}
+
 	return &tls.Config{
 		MinVersion: tls.VersionTLS13, Certificates: []tls.Certificate{{Certificate: [][]byte{certificate}, PrivateKey: key}},
 		ClientAuth: tls.RequireAnyClientCert, InsecureSkipVerify: true, SessionTicketsDisabled: true,

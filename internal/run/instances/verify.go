@@ -33,6 +33,7 @@ func (l *Lead) Verify(ctx context.Context, resources Resources) (problems error)
 	for _, m := range members {
 		m.send(instruction{Verify: &resources})
 	}
+
 	for _, m := range members {
 		select {
 		case <-m.verified:
@@ -49,9 +50,11 @@ func (l *Lead) Verify(ctx context.Context, resources Resources) (problems error)
 func (i *instance) verify(ctx context.Context, s *Resources) error {
 	ctx, cancel := context.WithTimeout(ctx, verifyTimeout)
 	defer cancel()
+
 	if err := i.verifyBroker(ctx, s); err != nil {
 		return fmt.Errorf("broker: %w; --uri must point to the same broker as the lead's", err)
 	}
+
 	if i.Role == RoleWork && s.Schema != "" {
 		if err := i.verifyDatabase(ctx, s.Schema); err != nil {
 			return fmt.Errorf("database: %w; --postgres must point to the same database as the lead's", err)
@@ -66,12 +69,15 @@ func (i *instance) verifyBroker(ctx context.Context, s *Resources) error {
 		return err
 	}
 	defer b.Close()
+
 	ns := b.Attach(s.Scope)
 	defer ns.Close()
+
 	publisher, err := ns.Driver(0).OpenPublisher(ctx, "spillway-check", 1, func([]broker.Settlement) {}, nil)
 	if err != nil {
 		return err
 	}
+
 	publisher.Abort()
 	<-publisher.Done()
 	if _, err := ns.Depth(ctx, s.Queue); errors.Is(err, admin.ErrNotFound) { // other errors are ignored: a publish-only user may not be allowed to read the depth
@@ -110,6 +116,7 @@ func (i *instance) checkEffect(e *profile.Effect) error {
 	case e.Kind != profile.EffectHTTP:
 		return nil
 	}
+
 	u, err := url.Parse(e.URL)
 	if err != nil {
 		return fmt.Errorf("effect.url: %w", err)

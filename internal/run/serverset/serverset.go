@@ -56,18 +56,22 @@ func (s *Spec) Acquire(ctx context.Context, p *profile.Profile, log io.Writer) (
 	if err := userservice.CheckStandardPorts(p, !s.HasBroker(), !s.HasDatabase()); err != nil {
 		return external, stopNothing, exit.Environment(err)
 	}
+
 	needed := s.Missing(p)
 	if len(needed) == 0 {
 		external.Persistent = true
 		return external, stopNothing, nil
 	}
+
 	chosen, err := stack.Choose(ctx, stack.Options{
 		Services: needed, Nodes: p.Topology.Nodes, Source: s.Source, Root: s.Root, Progress: log, NoDecoding: !p.Service.Configured(),
 		OptionalPrometheus: true, ForService: p.Hosted(), NoLogin: p.Hosted() && !p.Service.UsesBrokerLogin(),
 	})
+
 	if err != nil {
 		return external, stopNothing, exit.Environment(err)
 	}
+
 	printSelection(log, chosen)
 	return s.WithLocal(chosen), func() error { return CloseStack(chosen) }, nil
 }
@@ -93,6 +97,7 @@ func (s *Spec) CheckExternal() error {
 	if err := CheckSource(string(s.Source)); err != nil {
 		return exit.Usage(err)
 	}
+
 	var hosts []string
 	if s.HasBroker() {
 		broker, err := s.OpenBroker(s.External.Broker)
@@ -103,6 +108,7 @@ func (s *Spec) CheckExternal() error {
 		messages, others := broker.Hosts()
 		hosts = slices.Concat(messages, others)
 	}
+
 	if s.HasDatabase() {
 		database, err := postgres.Hosts(s.External.Postgres)
 		if err != nil {
@@ -110,6 +116,7 @@ func (s *Spec) CheckExternal() error {
 		}
 		hosts = append(hosts, database...)
 	}
+
 	if err := sut.CheckHosts(hosts, s.AllowHosts); err != nil {
 		return exit.Environment(err)
 	}
@@ -132,6 +139,7 @@ func (s *Spec) OpenBroker(a drivers.Address) (admin.Broker, error) {
 	if err == nil {
 		return b, nil
 	}
+
 	origin := s.Origin("uri")
 	switch {
 	case errors.Is(err, drivers.ErrManagement):
@@ -157,6 +165,7 @@ func (s *Spec) Missing(p *profile.Profile) []string {
 	if !s.HasBroker() && !s.HasDatabase() {
 		needed = append(needed, stack.Prometheus)
 	}
+
 	return needed
 }
 
@@ -168,10 +177,12 @@ func (s *Spec) WithLocal(chosen *stack.Selection) run.Servers {
 	servers.Prometheus = local.Prometheus
 	servers.Shared, _ = chosen.Control.(*stack.Remote)
 	servers.Persistent = chosen.Attached || s.HasBroker() || s.HasDatabase()
+
 	if !s.HasBroker() {
 		servers.Broker.URIs, servers.Broker.Management = local.BrokerURIs(servers.Broker.Broker)
 		servers.Broker.Dedicated = !chosen.Attached
 	}
+
 	if !s.HasDatabase() {
 		servers.Postgres = local.Postgres
 		unsetPostgresVariables()

@@ -37,12 +37,14 @@ func describeChange(c *change, run, before *result.Result, paths []string) *resu
 	for _, class := range m.profile.Load.ClassNames() {
 		others = append(others, result.ClassPath(class, plan.P99Path))
 	}
+
 	if len(m.profile.Load.Classes) == 0 {
 		others = append(others, plan.P99Path)
 	}
 	if slices.Contains(paths, queuedPath) { // the run's figures leave those messages out
 		others = nil
 	}
+
 	for _, path := range others {
 		if figure := figureAt(path); figure.IsWorse && !slices.Contains(paths, path) {
 			described.Figures = append(described.Figures, figure)

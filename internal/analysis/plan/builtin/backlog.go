@@ -30,17 +30,20 @@ func fitBacklog(m *model) {
 	if m.req.Backlog == 0 && !m.hasCampaign() {
 		return
 	}
+
 	load := &m.profile.Load
 	simulated := math.Ceil(float64(m.req.Backlog) / m.totalQueues())
 	if !m.simulatesWholeBacklog() {
 		simulated = min(simulated, max(simulatedBacklogMessages, float64(simulatedBacklogBuffers*m.profile.TotalPrefetch())))
 	}
+
 	load.Backlog = int64(simulated)
 	load.Warmup = 0
 	load.Duration = plan.ExtraLoadTime
 	if m.req.Outage > 0 {
 		load.Duration = loadDuration(m)
 	}
+
 	// Add the drain times of the pessimistic case or, if that never drains, of the measured speed. Only that of a
 	// campaign is an upper bound.
 	for _, scenario := range []*model{m.pessimisticCase(), m} {
@@ -49,6 +52,7 @@ func fitBacklog(m *model) {
 			break
 		}
 	}
+
 	if load.Rate > 0 { // at a very low rate, last until two new messages have arrived
 		load.Duration = max(load.Duration, seconds(min(maxLoadDuration.Seconds(), 2/load.Rate))).Round(time.Second)
 	}
@@ -66,10 +70,12 @@ func (m *model) drainTime(f *Forecast) *float64 {
 	if f.FirstRun.Drained == 0 || m.utilisationAt(m.profile.Load.Rate) >= 1 {
 		return nil
 	}
+
 	total := float64(m.req.Backlog) / m.totalQueues()
 	if total <= float64(m.profile.Load.Backlog) {
 		return result.Seconds(f.FirstRun.Drained)
 	}
+
 	// Only the time to empty the queue scales with the backlog; the wait for the last retries does
 	// not. fluidDrain is the lower bound, because it includes the load of retries that return only
 	// after the simulated part has ended.
@@ -101,12 +107,14 @@ func (pl *planner) addDrainTable() error {
 	d := pl.chosen.candidate.design
 	d.sizesConcurrency = nil
 	d.concurrency = []int{m.profile.Workers.Concurrency}
+
 	for _, workers := range plan.DrainTableCounts(pl.original.Workers.Count, m.profile.Workers.Count, plan.MaximumOf("workers.count")) {
 		other := pl.configure(d, []int{workers}).model
 		f, err := other.simulate(plan.SearchEvents, 1)
 		if err != nil {
 			return err
 		}
+
 		tightest := other.tightestBound()
 		rate := tightest.rate / m.attemptRate(1)
 		pl.plan.Drain = append(pl.plan.Drain, plan.DrainRow{
@@ -116,9 +124,11 @@ func (pl *planner) addDrainTable() error {
 			LimitedBy:     tightest.name,
 			Measured:      !m.calibration.isUntestedRate(rate * float64(pl.req.Queues)),
 		})
+
 		if tightest != other.workerBound() && workers >= m.profile.Workers.Count {
 			break
 		}
 	}
+
 	return nil
 }

@@ -60,6 +60,7 @@ func (s *system) addBroker(p *profile.Profile, c *Calibration) {
 	case profile.BrokerKafka:
 		s.Broker = sim.Broker{EndsRound: true}
 	}
+
 	s.Broker.HoldLimit, _ = p.HoldLimit()
 
 	if partitions := partitionsOf(p); partitions > 0 { // each worker has a queue of its own

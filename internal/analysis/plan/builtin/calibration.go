@@ -65,25 +65,31 @@ func Calibrate(runs []plan.Run) (*Calibration, error) {
 		if r.Profile.Service.Configured() {
 			return nil, fmt.Errorf("%w: run %s measured %w", plan.ErrNoRun, id, errOwnService)
 		}
+
 		if why := c.exclusionReason(r); why != "" {
 			c.Excluded = append(c.Excluded, id+": "+why)
 			continue
 		}
+
 		mean, err := c.addRun(r)
 		if errors.Is(err, plan.ErrNoMetric) {
 			missing = fmt.Errorf("result %s %w", id, err)
 			c.Excluded = append(c.Excluded, id+" "+err.Error())
 			continue
 		}
+
 		if err != nil {
 			return nil, fmt.Errorf("result %s: %w", id, err)
 		}
+
 		means = append(means, mean)
 		c.Used = append(c.Used, id)
 	}
+
 	if len(c.Used) == 0 {
 		return nil, cmp.Or(missing, fmt.Errorf("%w: %s", plan.ErrNoRun, strings.Join(c.Excluded, "; ")))
 	}
+
 	c.Spread = (slices.Max(means) - slices.Min(means)) / slices.Min(means)
 	c.summariseStalls()
 	c.findCeiling()
@@ -115,6 +121,7 @@ func (c *Calibration) addRun(r plan.Run) (mean float64, err error) {
 	if r.Result.Latency.Service == nil || r.Result.Latency.Confirm == nil {
 		return 0, fmt.Errorf("%w: latency_seconds.service and latency_seconds.confirm", plan.ErrNoMetric)
 	}
+
 	database, err := databaseTimes(r)
 	if err != nil {
 		return 0, err
@@ -122,6 +129,7 @@ func (c *Calibration) addRun(r plan.Run) (mean float64, err error) {
 	if err := c.addStalls(r, database); err != nil {
 		return 0, err
 	}
+
 	if len(c.Used) == 0 {
 		c.Hardware = plan.HardwareOf(r.Result)
 		c.Inbox = r.Profile.Inbox.Strategy
@@ -130,11 +138,13 @@ func (c *Calibration) addRun(r plan.Run) (mean float64, err error) {
 		c.databaseDelay = databaseDelayOf(r.Profile)
 		c.maxConnections, _ = strconv.Atoi(r.Result.Environment.Postgres.Settings["max_connections"]) // 0 if it is missing
 	}
+
 	database = shiftTimes(database, c.databaseDelay-databaseDelayOf(r.Profile))
 	if c.Database == nil || database.Mean() < c.Database.Mean() {
 		c.Database = database
 		c.measuredProfile = r.Profile
 	}
+
 	confirm := max(plan.MinCallTime, seconds(r.Result.Latency.Confirm.P50)+c.brokerDelay-effectiveDelay(r.Profile.Network.BrokerDelay))
 	c.Confirm = min(cmp.Or(c.Confirm, confirm), confirm)
 	t := plan.ThroughputOf(r)
@@ -150,6 +160,7 @@ func (c *Calibration) forNetwork(p *profile.Profile) *Calibration {
 	if databaseChange == 0 && brokerChange == 0 {
 		return c
 	}
+
 	out := *c
 	out.databaseDelay = c.databaseDelay + databaseChange
 	out.brokerDelay = c.brokerDelay + brokerChange
@@ -169,11 +180,13 @@ func (c *Calibration) brokerLatency() time.Duration {
 func (c *Calibration) slowedBy(by float64) *Calibration {
 	out := *c
 	out.Ceiling /= by
+
 	if c.Curve != nil {
 		curve := *c.Curve
 		curve.Single /= by
 		out.Curve = &curve
 	}
+
 	networkCorrection := -scaleDuration(c.databaseDelay, by-1)
 	out.Database = shiftTimes(c.Database.Scaled(by), networkCorrection)
 	out.unstalled = shiftTimes(c.unstalled.Scaled(by), networkCorrection)
@@ -201,6 +214,7 @@ func (c *Calibration) untriedDesignReason(p *profile.Profile) string {
 		mostQueues = max(mostQueues, t.Profile.Topology.TotalQueues(), 1)
 		version = t.Result.Environment.Broker.Version
 	}
+
 	var major, minor int
 	_, err := fmt.Sscanf(version, "%d.%d", &major, &minor)
 	hasFewPriorities := err == nil && p.Topology.QueueType == profile.QueueQuorum && slices.Compare([]int{major, minor}, []int{4, 3}) < 0

@@ -89,14 +89,18 @@ func workersForCampaign(m *model) (workers int) {
 		if limit == 0 || c.Backlog == 0 {
 			continue
 		}
+
 		if m.outageStops(c.Name) && limit > m.req.Outage.Seconds() {
 			limit -= m.req.Outage.Seconds()
 		}
+
 		alone := m.clone()
 		alone.profile.Load.Classes = []profile.Class{c}
+
 		// A drain may use the workers fully, so multiply by the MaxUtilisation that workersFor divides by.
 		workers = max(workers, workersFor(alone, plan.MaxUtilisation*float64(c.Backlog)/limit))
 	}
+
 	return workers
 }
 
@@ -109,12 +113,14 @@ func simulateOutageInCampaign(m *model, how simulator, events, runs float64) (*F
 	if err != nil || (len(findMisses(m, early)) > 0 && runs == 1) { // a search needs no second miss
 		return early, err
 	}
+
 	p := *m.profile
 	p.Faults = nil
 	undisturbed, err := how.once(&p, m.calibration, 0, roughEvents)
 	if err != nil {
 		return nil, err
 	}
+
 	late := undisturbed
 	for range 2 { // the rough end may be too late, and then the outage has missed the campaign
 		p.Faults = []profile.Fault{outageFault(&m.req)}

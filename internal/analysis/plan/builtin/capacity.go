@@ -54,15 +54,18 @@ func (m *model) sharedBounds() (bounds []bound) {
 		addCalls(poolKey, float64(m.calibration.poolSize(p)), float64(pool)/m.transactionSeconds(),
 			bound{whenReached: "all database connections are in use", stage: sim.AtPool})
 	}
+
 	addCalls(rateLimitKey, workers.RateLimit, workers.RateLimit, bound{whenReached: rateLimitKey + " is reached", stage: sim.AtRateLimit})
 	for i, q := range p.Topology.Queues {
 		if key, limit := keyOfItem(p, i, rateLimitKey), q.Workers.RateLimit; limit > 0 {
 			addCalls(key, limit, limit/attemptShareOfQueue(m, i), bound{whenReached: key + " is reached", stage: sim.AtRateLimit, item: i})
 		}
 	}
+
 	if slots := float64(workers.Service.Slots); slots > 0 && meanWorkTime(p) > 0 {
 		addCalls("workers.service.slots", slots, slots/meanWorkTime(p), bound{whenReached: "the dependency that handlers call is saturated", stage: sim.AtSlots})
 	}
+
 	if limit := p.JetStream.MaxAckPending; limit > 0 {
 		bounds = append(bounds, bound{
 			name: fmt.Sprint(maxAckPendingKey, "=", limit), whenReached: maxAckPendingKey + " is reached",
@@ -108,6 +111,7 @@ func (m *model) workerBound() bound {
 	if !hasQueues(m.profile) {
 		return m.boundOfOneQueue("the handlers", "all handlers", prefetchKey)
 	}
+
 	var bounds []bound
 	for i, q := range m.profile.Topology.Queues {
 		b := m.ofQueue(i).boundOfOneQueue("the handlers of "+q.Name, "all handlers of "+q.Name, keyOfItem(m.profile, i, prefetchKey))

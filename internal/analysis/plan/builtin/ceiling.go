@@ -22,11 +22,13 @@ func (c *Calibration) findCeiling() {
 			c.Ceiling = max(c.Ceiling, t.Rate)
 		}
 	}
+
 	// Either no run saturated a server, or another run was clearly faster than those that did.
 	if c.MaxRate > (1+plan.MinMargin)*c.Ceiling {
 		c.Ceiling = 0
 		return
 	}
+
 	c.Ceiling = c.MaxRate
 	c.fitCurve()
 }
@@ -39,19 +41,24 @@ func (c *Calibration) fitCurve() {
 		bottleneck := t.Result.Bottleneck
 		workers := &t.Profile.Workers
 		lacksHandlers := bottleneck.Identified() && bottleneck.Name == result.BottleneckConcurrency
+
 		limited := bottleneck.ServerSaturated() || lacksHandlers
 		isComparable := workers.Service.Slots == 0 && t.Profile.Network == c.throughputs[0].Profile.Network
 		if !limited || !t.Backlogged || !isComparable {
 			continue
 		}
+
 		if len(points) == 0 {
 			c.curveWorkTime = meanWorkTime(t.Profile)
 		}
+
 		if !similarWorkTime(meanWorkTime(t.Profile), c.curveWorkTime) {
 			return
 		}
+
 		points = append(points, queueing.Point{Concurrency: float64(t.Profile.TotalHandlers()), Throughput: t.Rate})
 	}
+
 	if curve, err := queueing.FitUSL(points); err == nil {
 		c.Curve = &curve
 	}

@@ -66,6 +66,7 @@ func (pl *planner) chartSeconds() float64 {
 	if pl.req.Outage > 0 {
 		outageEnd = f.outageEnd().Seconds()
 	}
+
 	endOf := func(figures *plan.Figures) float64 {
 		end := 0.0
 		if drain := figures.DrainSeconds; drain != nil {

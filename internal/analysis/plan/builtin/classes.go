@@ -45,9 +45,11 @@ func (s *system) addClassResults(total *result.Result, p *profile.Profile, o *si
 			total.Classes = map[string]*result.Class{}
 		}
 		total.Classes[s.Classes[i].Name] = nil
+
 		if simulated.Offered == 0 {
 			continue
 		}
+
 		r := s.resultOf(p, simulated)
 		age := r.OldestAge.Unsettled
 		age.Max = max(age.Max, simulated.LongestSojourn.Seconds()) // samples miss most messages of a small class
@@ -68,6 +70,7 @@ func classOf(r *result.Result) *result.Class {
 		OldestAge:  result.ClassAges{Unsettled: r.OldestAge.Unsettled},
 		RetryStorm: result.ClassStorm{SmoothedPerSecond: r.RetryStorm.SmoothedPerSecond},
 	}
+
 	if r.Backlog != nil {
 		c.Backlog = &result.ClassBacklog{Messages: r.Backlog.Messages, DrainSeconds: r.Backlog.DrainSeconds}
 	}
@@ -91,12 +94,14 @@ func classFigures(m *model, r *result.Result) (figures map[string]plan.ClassFigu
 		if c == nil {
 			continue
 		}
+
 		at := func(path string) *float64 { return plan.NumberAt(r, result.ClassPath(name, path)) }
 		own := plan.ClassFigures{
 			OldestAgeMaxSeconds: at(plan.OldestPath),
 			DrainSeconds:        at(plan.DrainPath),
 			Parked:              result.Number(m.totalQueues() * result.OrZero(at(plan.ParkedPath))),
 		}
+
 		if !trafficVaries(&m.req) { // only its hardest part is simulated
 			own.SojournP99Seconds = at(plan.P99Path)
 		}
@@ -105,6 +110,7 @@ func classFigures(m *model, r *result.Result) (figures map[string]plan.ClassFigu
 		}
 		figures[name] = own
 	}
+
 	return figures
 }
 
@@ -123,6 +129,7 @@ func withParkedOfADay(m *model, r *result.Result) *result.Result {
 		c.Messages.Parked = new(max(*c.Messages.Parked, int64(perDay+0.5)))
 		classes[name] = &c
 	}
+
 	r.Classes = classes
 	return r
 }
@@ -156,11 +163,13 @@ func checkClassObjectives(r *plan.Request, p *profile.Profile) error {
 		if err := result.CheckNamesIn(t.Path, p); err != nil {
 			return fmt.Errorf("%w: --slo %s: %w", plan.ErrRequest, profile.WithShortNames(t.Text), err)
 		}
+
 		name, path := result.SplitClass(t.Path)
 		i := slices.Index(load.ClassNames(), name)
 		if i < 0 || load.Classes[i].Backlog > 0 {
 			continue
 		}
+
 		switch {
 		case load.Classes[i].Share == 0:
 			return fmt.Errorf("%w: --slo %s: %s", plan.ErrRequest, profile.WithShortNames(t.Text), p.WithItemNames(idleClassText(&load, i)))
@@ -168,6 +177,7 @@ func checkClassObjectives(r *plan.Request, p *profile.Profile) error {
 			return fmt.Errorf("%w: --slo %s needs a backlog: give --backlog, or --set %s=N", plan.ErrRequest, profile.WithShortNames(t.Text), p.WithItemNames(classBacklogKey(i)))
 		}
 	}
+
 	return nil
 }
 

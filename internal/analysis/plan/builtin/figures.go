@@ -101,15 +101,18 @@ func (m *model) parkedByOutage(f *Forecast) float64 {
 	if m.req.Outage == 0 {
 		return 0
 	}
+
 	fail := m.profile.WorstFail()
 	messages := &f.Result.Messages
 	parked := messages.Parked
 	if fail.Permanent+fail.Unknown > 0 { // such errors park messages anyway, so count only those that ran out of retries
 		parked = plan.Exhausted(f.Result)
 	}
+
 	chanceToFailEveryAttempt := meanOverClasses(m.profile, func(class *profile.Workers) float64 {
 		return math.Pow(class.Fail.Transient, float64(m.profile.Retry.Attempts))
 	})
+
 	byChance := float64(messages.Offered-parked) * chanceToFailEveryAttempt
 	return max(0, math.Round(m.totalQueues()*(float64(parked)-byChance)))
 }
@@ -121,6 +124,7 @@ func (m *model) outageDrain(f *Forecast) *float64 {
 	if !trafficVaries(&m.req) {
 		return f.Result.RetryStorm.RecoverySeconds
 	}
+
 	end := f.outageEnd()
 	for _, step := range f.FirstRun.Steps {
 		oldestArrival := step.At - step.Age
@@ -148,32 +152,39 @@ func totalFigures(m *model, f *Forecast) plan.Figures {
 	if m.req.Backlog > 0 {
 		return m.backlogFigures(m.drainTime(f))
 	}
+
 	figures := plan.Figures{
 		Utilisation:         result.Number(m.utilisationAt(m.highestRate() / queues)),
 		OldestAgeMaxSeconds: &r.OldestAge.Unsettled.Max,
 		Parked:              result.Number(float64(r.Messages.Parked) * queues),
 	}
+
 	if m.profile.WorstFail().Transient > 0 {
 		figures.ParkedPerDay = result.Number(queues * parkedPerDay(m))
 	}
+
 	// Only the hardest part of varying traffic is simulated, so its percentiles would mislead.
 	if r.Latency.Sojourn != nil && !trafficVaries(&m.req) {
 		figures.SojournP99Seconds = &r.Latency.Sojourn.P99
 	}
+
 	if m.req.Outage == 0 {
 		if trafficVaries(&m.req) {
 			addPeakFigures(m, &figures, f)
 		}
 		return figures
 	}
+
 	figures.Parked = result.Number(m.parkedByOutage(f))
 	if !m.hasCampaign() { // the workers do not recover before its end, which its class has
 		figures.DrainSeconds = m.outageDrain(f)
 	}
+
 	end := levelsAt(f.FirstRun, f.outageEnd())
 	backlog := float64(end.Ready+end.Unacked+end.Waiting) * queues
 	figures.BacklogMessages = &backlog
 	figures.DiskBytes = m.diskBytes(backlog)
+
 	if peak := r.RetryStorm.PeakReturnsPerSecond; peak != nil {
 		figures.PeakReturnsPerSecond = result.Number(*peak * queues)
 	}
@@ -201,6 +212,7 @@ func formulaFigures(m *model, f *Forecast) (plan.Figures, error) {
 	if !formulasApply(m, f) {
 		return plan.Figures{}, nil
 	}
+
 	times, err := handlerTimes(m)
 	if err != nil {
 		return plan.Figures{}, err
@@ -208,6 +220,7 @@ func formulaFigures(m *model, f *Forecast) (plan.Figures, error) {
 	if m.req.Outage > 0 {
 		return outageFormulaFigures(m), nil
 	}
+
 	rate := m.profile.Load.Rate
 	station := queueing.Station{
 		Arrivals:         m.attemptRate(rate),
@@ -215,9 +228,11 @@ func formulaFigures(m *model, f *Forecast) (plan.Figures, error) {
 		Handlers:         m.profile.TotalHandlers(),
 		ServiceVariation: times.Variation(),
 	}
+
 	if m.profile.Load.Arrivals == "poisson" {
 		station.ArrivalVariation = 1 // variance / mean^2 of the gaps between arrivals; 0 if they are evenly spaced
 	}
+
 	// The oldest message has three worst cases: a long wait in the queue, the slowest handler and the most retries.
 	oldest := station.WaitQuantile(0.999) + slices.Max(times).Seconds() + longestRetryWait(m.profile).Seconds()
 	return plan.Figures{Utilisation: result.Number(m.utilisationAt(rate)), OldestAgeMaxSeconds: result.Number(oldest)}, nil
@@ -230,6 +245,7 @@ func outageFormulaFigures(m *model) plan.Figures {
 	figures := plan.Figures{Utilisation: result.Number(m.utilisationAt(rate))}
 	backlog := rate * m.req.Outage.Seconds()
 	drain := queueing.DrainTime(backlog, m.attemptCapacity(), m.attemptRate(rate))
+
 	// Retries reorder the backlog, so the outage's first message may be handled last. New arrivals queue behind it, so it
 	// waits for the outage, and then for the backlog at the workers' full capacity.
 	oldest := m.req.Outage + seconds(backlog/m.attemptCapacity())
@@ -242,6 +258,7 @@ func outageFormulaFigures(m *model) plan.Figures {
 		// cannot return faster than the handlers fail them.
 		figures.PeakReturnsPerSecond = result.Number(m.totalQueues() * min(m.maxFailureRate(), rate*float64(pattern.retries)))
 	}
+
 	oldest = max(oldest, longestRetryWait(m.profile))
 	figures.OldestAgeMaxSeconds = result.Seconds(oldest)
 	figures.DrainSeconds = result.Number(drain)
@@ -304,6 +321,7 @@ func addDisagreements(p *plan.Plan) (caveats []string) {
 		if simulated == nil || formula == nil {
 			continue
 		}
+
 		from, to := plan.ReportedRange(*simulated, row.value(&p.Least), row.value(&p.Greatest))
 		text := fmt.Sprintf("%s is %s in the simulation and %s by queueing formulas", row.what, plan.RangeText(from, to, row.show), row.show(*formula))
 		isWorse := *formula > disagreementFactor*to
@@ -315,5 +333,6 @@ func addDisagreements(p *plan.Plan) (caveats []string) {
 			caveats = append(caveats, text)
 		}
 	}
+
 	return caveats
 }

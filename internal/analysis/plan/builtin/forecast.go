@@ -97,12 +97,14 @@ func (how simulator) repeat(p *profile.Profile, c *Calibration, events, runs flo
 	if err != nil {
 		return nil, err
 	}
+
 	affordableRuns := allRunsEvents / float64(max(1, first.FirstRun.Events))
 	n := int(min(runs, affordableRuns))
 	wasScaledDown := first.FirstRun.Slices > 1
 	if n < minRuns || wasScaledDown {
 		return first, nil
 	}
+
 	results := []*result.Result{first.Result}
 	timings := [][]*sim.Timing{first.timings}
 	for replicate := 1; replicate < n; replicate++ {
@@ -113,6 +115,7 @@ func (how simulator) repeat(p *profile.Profile, c *Calibration, events, runs flo
 		results = append(results, f.Result)
 		timings = append(timings, f.timings)
 	}
+
 	first.timings = medianTimings(timings)
 	err = first.aggregateRuns(results)
 	return first, err
@@ -131,36 +134,44 @@ func (how simulator) once(p *profile.Profile, c *Calibration, replicate int, eve
 		seeded.Seed = uint64(replicate) + 1
 		p = &seeded
 	}
+
 	if p.Service.Configured() {
 		return nil, fmt.Errorf("profile %s %w: it is for %w", p.Name, plan.ErrRequest, errOwnService)
 	}
 	if err := c.checkBroker(p); err != nil {
 		return nil, err
 	}
+
 	s, err := systemOf(p, c.forNetwork(p))
 	if err != nil {
 		return nil, err
 	}
+
 	s.Replicate = uint64(replicate)
 	s.MaxDelay = how.maxDelay
 	s.Warmup = max(s.Warmup, how.warmup)
 	s.MeasuresBacklogOnly = how.duringBacklog
+
 	if how.traffic != nil {
 		s.Load = how.traffic
 		s.HasConstantRate = false
 	}
+
 	run := sim.RunSlice
 	if how.coarse {
 		run = sim.RunCoarse
 	}
+
 	scaleDownBy := s.estimateEvents(p) / events // 4 simulates a quarter of the workers and the load; 1 or less, all
 	if s.RowOf != nil {                         // each attempt has a further event, for its lock
 		scaleDownBy *= 1.5
 	}
+
 	o, err := run(s.Config, scaleDownBy)
 	if err != nil {
 		return nil, err
 	}
+
 	r := s.resultOf(p, o)
 	s.addClassResults(r, p, o)
 	return &Forecast{Result: r, FirstRun: o, Missing: s.ignoredFaults, system: s, timings: o.Timings, start: how.start, how: how, profile: p}, nil
@@ -173,25 +184,30 @@ func (s *system) resultOf(p *profile.Profile, o *sim.Result) *result.Result {
 		Offered: o.Offered, Applied: o.Applied, Refused: o.Refused, Parked: o.TotalParked(), Delivered: o.Deliveries,
 		RetriesScheduled: o.Retries, QueuedAtEnd: o.Left, ParkedByReason: parkedByReason(o),
 	}
+
 	loadEnd := p.Load.Warmup + p.Load.Duration
 	r.Rates.Offered = perSecond(o, p.Load.Warmup, loadEnd, func(x *sim.Step) int64 { return x.Arrived })
 	r.Rates.Applied = perSecond(o, p.Load.Warmup, loadEnd, func(x *sim.Step) int64 { return x.Applied })
 	r.Latency.Sojourn = sojournOf(o)
 	r.OldestAge.Work = ageOf(o, func(x *sim.Step) time.Duration { return x.WorkAge })
+
 	r.OldestAge.Unsettled = ageOf(o, func(x *sim.Step) time.Duration { return x.Age })
 	if o.Step > plan.SamplingInterval {
 		// Samples that are sparser than a real run's may miss the peak age, which is the longest sojourn. A real run
 		// would sample that message half an interval before it finishes, on average.
 		r.OldestAge.Unsettled.Max = max(r.OldestAge.Unsettled.Max, (o.LongestSojourn - plan.SamplingInterval/2).Seconds())
 	}
+
 	r.Signals.BreakerOpens = o.BreakerOpens
 	r.Signals.BreakerOpenSeconds = result.Seconds(o.BreakerOpen)
+
 	if o.Backlog > 0 {
 		r.Backlog = &result.Backlog{Messages: min(o.Backlog, s.Backlog)} // a slice rounds it up
 		if o.Drained > 0 {                                               // 0 if the backlog never drained
 			r.Backlog.DrainSeconds = result.Seconds(o.Drained)
 		}
 	}
+
 	if len(s.Outages) > 0 {
 		r.RetryStorm = s.worstStorm(o, loadEnd)
 	}
@@ -232,6 +248,7 @@ func sojournOf(o *sim.Result) *result.Latency {
 	if h.TotalCount() == 0 {
 		return nil
 	}
+
 	seconds := func(ns int64) float64 { return min(time.Duration(ns), o.LongestSojourn).Seconds() } // the histogram rounds up
 	percentile := func(q float64) float64 { return seconds(h.ValueAtPercentile(q)) }
 	return &result.Latency{
@@ -254,6 +271,7 @@ func ageOf(o *sim.Result, age func(*sim.Step) time.Duration) *result.Age {
 	for i := range ages {
 		ages[i] = age(&o.Steps[i])
 	}
+
 	end := ages[n-1]
 	slices.Sort(ages)
 	percentile := func(percent int) float64 {
@@ -279,6 +297,7 @@ func (s *system) maxAttemptRate(p *profile.Profile) float64 {
 func (s *system) worstStorm(o *sim.Result, loadEnd time.Duration) result.Storm {
 	series := seriesOf(o)
 	var worst result.Storm
+
 	windows := make([]storm.Window, len(s.Outages))
 	for i, outage := range s.Outages {
 		windows[i] = storm.Window{
@@ -290,6 +309,7 @@ func (s *system) worstStorm(o *sim.Result, loadEnd time.Duration) result.Storm {
 			MaxRate: s.maxRate,
 		}
 	}
+
 	for i, m := range storm.AnalyseAll(series, windows) {
 		found := result.Storm{
 			Amplification:        result.Number(float64(o.Deliveries) / float64(max(1, o.Offered))),
@@ -301,19 +321,23 @@ func (s *system) worstStorm(o *sim.Result, loadEnd time.Duration) result.Storm {
 			AreaMessages:         result.Number(m.AreaMessages),
 			Outcome:              string(m.Outcome),
 		}
+
 		if m.HasRecovered() {
 			found.RecoverySeconds = result.Seconds(m.Recovery)
 		}
+
 		// If the load ended before the recovery, the analysis may estimate how long that would have taken under further
 		// load. A production load does not end, so that estimate is the prediction.
 		if m.Estimate > 0 {
 			found.RecoverySeconds = result.Seconds(m.Estimate)
 			found.Outcome = result.StormRecovered
 		}
+
 		if i == 0 || secondsToRecover(&found) > secondsToRecover(&worst) {
 			worst = found
 		}
 	}
+
 	return worst
 }
 
@@ -335,6 +359,7 @@ func seriesOf(o *sim.Result) storm.Series {
 		Goodput:  make([]int, int(length/time.Second)+1), // one count per second
 		Samples:  make([]storm.Sample, 0, len(o.Steps)),
 	}
+
 	for i := range o.Steps {
 		step := &o.Steps[i]
 		stepStart := time.Duration(i) * o.Step
@@ -351,6 +376,7 @@ func (f *Forecast) Measures() []plan.Measure {
 		if !Predicts(path) {
 			continue
 		}
+
 		if x := plan.NumberAt(f.Result, path); x != nil {
 			out = append(out, plan.Measure{
 				Path:     path,
@@ -361,6 +387,7 @@ func (f *Forecast) Measures() []plan.Measure {
 			})
 		}
 	}
+
 	return out
 }
 

@@ -19,26 +19,31 @@ func (pl *planner) addLimits() error {
 	m := pl.model
 	queues := m.totalQueues()
 	attemptsPerMessage := m.attemptRate(1)
+
 	add := func(what string, rate float64) {
 		if rate > 0 && !math.IsInf(rate, 1) {
 			pl.plan.Limits = append(pl.plan.Limits, plan.Limit{What: what, RatePerSecond: rate})
 		}
 	}
+
 	for _, b := range m.throughputBounds() {
 		// The only bound without a text is the highest measured rate, which is listed as UntestedLimit below.
 		if b.whenReached != "" {
 			add(b.whenReached, queues*b.rate/attemptsPerMessage)
 		}
 	}
+
 	if !m.calibration.hasMeasuredCeiling() {
 		add(plan.UntestedLimit, m.calibration.MaxRate*float64(pl.plan.Asked.Stacks))
 	}
+
 	// A retry tier can fall behind only if the handlers fail messages faster than it can return them. The last tier is
 	// the busiest, since a message passes it again and again until the outage ends.
 	if m.outageUsesTiers() && m.maxFailureRate() > m.maxDeadLetterRate() {
 		passesPerMessage := retryPatternOf(m.profile, pl.req.Outage).lastTierRetries
 		add("a retry tier dead-letters messages more slowly than they expire", queues*m.maxDeadLetterRate()/float64(passesPerMessage))
 	}
+
 	meetsObjectives := pl.plan.Met && len(pl.req.SLOs) > 0
 	if meetsObjectives && !trafficVaries(&pl.req) { // varying traffic has no single rate to raise
 		rate, err := pl.highestMetRate()
@@ -51,6 +56,7 @@ func (pl *planner) addLimits() error {
 		}
 		add(what, rate)
 	}
+
 	slices.SortStableFunc(pl.plan.Limits, func(a, b plan.Limit) int { return cmp.Compare(a.RatePerSecond, b.RatePerSecond) })
 	return nil
 }
@@ -192,14 +198,17 @@ func (pl *planner) addDay() error {
 	if pl.req.Day == nil {
 		return nil
 	}
+
 	p := *m.profile
 	p.Faults = nil
 	p.Load.Duration = 24 * time.Hour
 	p.Load.Shape = []profile.ShapePart{{Kind: "steps", Share: 1, Levels: pl.req.Day}}
+
 	f, err := Simulate(&p, m.calibration, 0, plan.FinalEvents)
 	if err != nil {
 		return err
 	}
+
 	interval := p.Load.Duration / time.Duration(len(pl.req.Day))
 	for i, shareOfRate := range pl.req.Day {
 		from := time.Duration(i) * interval
@@ -207,6 +216,7 @@ func (pl *planner) addDay() error {
 		for at := from + f.FirstRun.Step; at <= from+interval; at += f.FirstRun.Step {
 			oldest = max(oldest, levelsAt(f.FirstRun, at).Age)
 		}
+
 		rate := shareOfRate * m.profile.Load.Rate
 		pl.plan.Day = append(pl.plan.Day, plan.DayInterval{
 			FromSeconds:   from.Seconds(),
@@ -216,6 +226,7 @@ func (pl *planner) addDay() error {
 			Workers:       totalWorkersFor(m.pessimisticCase(), rate),
 		})
 	}
+
 	return nil
 }
 

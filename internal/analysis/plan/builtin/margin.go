@@ -52,23 +52,28 @@ func (pl *planner) addCertainty(f *Forecast, disagreements []string) {
 		Bottlenecks: plan.Bottlenecks(c.throughputs),
 		Ignored:     append(append([]string{}, f.Missing...), plan.IgnoredKeys(pl.model.profile, c.measuredProfile)...),
 	}
+
 	certainty.Reasons = append(certainty.Reasons, disagreements...)
 	addRunCaveats(&certainty, c.throughputs)
+
 	// Even a large spread of the database time is harmless if a handler spends nearly all its time on its work.
 	spreadSeconds := c.Spread * c.Database.Mean().Seconds()
 	spreadAffectsHandlers := spreadSeconds > plan.MinMargin*meanWorkTime(pl.model.profile)
 	if c.Spread > maxMargin && spreadAffectsHandlers {
 		certainty.AddCaveat("database time differs by %s between the runs: some ran near saturation or on a busy machine", format.Percent(c.Spread))
 	}
+
 	requested := float64(pl.req.Size)
 	measured := float64(c.Size)
 	if requested > 0 && max(requested, measured) > sizeTolerance*min(requested, measured) {
 		certainty.AddCaveat("the runs used bodies of %d bytes: the requested %d bytes affect only the disk estimate, not the speed of handlers and servers",
 			c.Size, pl.req.Size)
 	}
+
 	for _, objective := range f.borderlineObjectives(pl.req.SLOs) {
 		certainty.AddCaveat("%s holds in some simulated runs and not in others", objective)
 	}
+
 	certainty.SetLevel()
 	pl.plan.Certainty = certainty
 }
@@ -78,9 +83,11 @@ func addRunCaveats(c *plan.Certainty, runs []plan.Throughput) {
 	if len(runs) == 1 {
 		c.AddCaveat("there is only one run, so the variation between runs is unknown")
 	}
+
 	anyRun := func(matches func(*result.Bottleneck) bool) bool {
 		return slices.ContainsFunc(runs, func(t plan.Throughput) bool { return matches(t.Result.Bottleneck) })
 	}
+
 	if anyRun(func(b *result.Bottleneck) bool { return b == nil }) {
 		c.AddCaveat("results of an earlier release have no stages, so it is unknown whether a client or a server limited them")
 	}
@@ -88,6 +95,7 @@ func addRunCaveats(c *plan.Certainty, runs []plan.Throughput) {
 		c.AddCaveat("the bottleneck of a run is unclear, so the model may miss it")
 	}
 	c.AddCPUCaveat(runs)
+
 	if slices.ContainsFunc(runs, func(t plan.Throughput) bool {
 		b := t.Result.Bottleneck
 		return b.Identified() && b.Name == result.BottleneckRowLock && !t.Profile.Workers.Service.InTransaction
@@ -110,6 +118,7 @@ func (c *Calibration) withDrift(p *profile.Profile) *Calibration {
 	// slowedBy also lowers the measured limits of throughput. Restore them, since only the times drift.
 	drifted.Ceiling = c.Ceiling
 	drifted.Curve = c.Curve
+
 	if p.Network.DatabaseDelay > 0 {
 		// A timer injects this delay into each round trip, and fires up to one tick late. The calibration includes the
 		// mean of half a tick, so the worst case adds the other half.
@@ -127,6 +136,7 @@ func (f *Forecast) findUncertain(p *profile.Profile, c *Calibration, events floa
 	if err != nil {
 		return err
 	}
+
 	commonReason := "" // a reason to doubt every metric, if there is one
 	switch applied := f.Result.Rates.Applied; {
 	case len(f.Missing) > 0:
@@ -136,6 +146,7 @@ func (f *Forecast) findUncertain(p *profile.Profile, c *Calibration, events floa
 	case p.Load.Rate > c.maxPublishRate(p) && f.Result.OldestAge.Unsettled.Max > p.Load.ShedAfter.Seconds():
 		commonReason = "a run sheds the messages that wait for the confirm window beyond load.shed_after"
 	}
+
 	f.uncertain = map[string]string{}
 	for _, m := range f.Measures() {
 		from, to := m.Range() // equal unless the simulated runs vary by more than 15 %
@@ -149,6 +160,7 @@ func (f *Forecast) findUncertain(p *profile.Profile, c *Calibration, events floa
 			f.uncertain[m.Path] = "it is sensitive to small changes in the speed of handlers or servers"
 		}
 	}
+
 	return nil
 }
 
@@ -157,6 +169,7 @@ func (f *Forecast) borderlineObjectives(slos []profile.Threshold) (objectives []
 	if f.Min == nil { // only one run was simulated
 		return nil
 	}
+
 	low := evaluatePredicted(slos, f.Min)
 	high := evaluatePredicted(slos, f.Max)
 	for i := range slos {

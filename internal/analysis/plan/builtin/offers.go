@@ -176,6 +176,7 @@ func queueText(item *profile.Queue, classes []string) string {
 
 	alone := plan.DefaultProfile()
 	alone.Topology.Queues = []profile.Queue{*item}
+
 	var workers, breaker []string
 	for _, change := range alone.Changes() {
 		key, isOfWorkers := strings.CutPrefix(change.Path, profile.QueuePath(0)+".workers.")
@@ -185,6 +186,7 @@ func queueText(item *profile.Queue, classes []string) string {
 			workers = append(workers, key+": "+change.Value)
 		}
 	}
+
 	if len(breaker) > 0 {
 		workers = append(workers, "breaker: {"+strings.Join(breaker, ", ")+"}")
 	}

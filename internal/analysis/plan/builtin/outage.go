@@ -38,6 +38,7 @@ func FaultItem(req *plan.Request, from, length time.Duration) string {
 	case profile.FaultWorkersFail:
 		keys = fmt.Sprintf(", fail: {transient: %g, time: %s}", fail.Transient, fail.Time)
 	}
+
 	if fault.Class != "" {
 		keys += ", class: " + fault.Class
 	}
@@ -86,10 +87,12 @@ func outageText(m *model) string {
 	if !m.outageFailsEveryCall() {
 		calls = "with a chance of " + format.Percent(fault.Fail.Transient) + ", a call fails"
 	}
+
 	source := " (" + fault.Kind + ")"
 	if fault.Class != "" {
 		source = " (" + fault.Kind + ", only for " + fault.Class + ")"
 	}
+
 	switch {
 	case m.req.Outage == 0:
 		return ""

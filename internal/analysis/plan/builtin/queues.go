@@ -47,10 +47,12 @@ func (m *model) ofQueue(i int) *model {
 	if !hasQueues(m.profile) {
 		return m
 	}
+
 	share := shareOfQueue(m.profile, i)
 	p := m.profile.OfQueue(i)
 	p.Load.Rate *= share
 	p.Load.Backlog = 0
+
 	if share == 0 && p.Load.TotalBacklog() == 0 { // it gets no message, but the formulas need a mix of classes
 		p.Load.Classes[m.profile.ClassesOfQueue(i)[0]].Share = 1
 	}
@@ -73,6 +75,7 @@ func setWorkers(p *profile.Profile, i, count, concurrency, prefetch int) {
 		p.Workers.Prefetch = prefetch
 		return
 	}
+
 	p.Topology.Queues = slices.Clone(p.Topology.Queues) // copies of a profile share the list
 	item := &p.Topology.Queues[i]
 	if p.Workers.ForQueue(*item).Prefetch != prefetch {

@@ -179,6 +179,7 @@ func (pl *planner) impliedObjectives() []plan.Implied {
 			implied = append(implied, plan.Implied{Text: row.text, OK: !isMissed})
 		}
 	}
+
 	return implied
 }
 

@@ -79,12 +79,14 @@ func NextProbe(req *plan.Request, p *profile.Profile, runs []plan.Run) *plan.Pro
 	if len(runs) > 0 {
 		return nil
 	}
+
 	sets := []string{"faults=[]", "thresholds=[]"}
 	// The profile's duration was chosen for its faults. The probe has no faults, so it can be shorter.
 	if len(p.Faults) > 0 && p.Load.Rate > 0 && !req.SetByUser("load.duration") {
 		enough := max(plan.CheckDuration, seconds(max(plan.MinCheckMessages/p.Load.Rate, checkHandlerTimes*meanWorkTime(p))))
 		sets = append(sets, "load.duration="+min(p.Load.Duration, enough.Round(time.Second)).String())
 	}
+
 	for i, c := range p.Load.Classes { // a campaign is cut down to what the workers do in a few seconds
 		const probeSeconds = 10
 		const mostMessages = 20_000

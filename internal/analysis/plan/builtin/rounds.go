@@ -58,6 +58,7 @@ func (m *model) callsPerRound() float64 {
 			copy(freeAt, freeAt[1:i])
 			freeAt[i-1] = end
 		}
+
 		allRounds += freeAt[len(freeAt)-1]
 	}
 

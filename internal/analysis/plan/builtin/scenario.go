@@ -15,6 +15,7 @@ import (
 func (pl *planner) addScenario() error {
 	m := pl.model
 	f := pl.forecast
+
 	s := &plan.Scenario{
 		Name:              pl.original.Name,
 		Handler:           handlerText(pl.original),
@@ -24,6 +25,7 @@ func (pl *planner) addScenario() error {
 		Workers:           m.profile.TotalWorkers(),
 		Timeline:          []plan.Moment{},
 	}
+
 	pl.plan.Scenario = s
 	if trafficVaries(&pl.req) {
 		s.Traffic = m.workload.Description
@@ -126,14 +128,17 @@ func handlerText(p *profile.Profile) string {
 			parts = append(parts, key+" "+change.Value)
 		}
 	}
+
 	for _, c := range p.Load.Classes {
 		if c.Service != nil {
 			parts = append(parts, "mean "+result.DurationText(c.Service.MeanTime().Seconds())+" for "+c.Name)
 		}
 	}
+
 	if size := p.Workers.Batch.Size; size > 0 {
 		parts = append(parts, "batches of up to "+format.Count(size))
 	}
+
 	parts = append(parts, "timeout "+p.ValueText("workers.handler_timeout"))
 	if share := p.Workers.Fail.Transient; share > 0 {
 		parts = append(parts, format.Share(share)+" of the calls fail by chance")
@@ -162,9 +167,11 @@ func (f *Forecast) Prediction(p *profile.Profile) *plan.Prediction {
 	if backlog := p.Load.TotalBacklog(); backlog > 0 {
 		headline += ", after a backlog of " + format.Count(backlog)
 	}
+
 	for _, fault := range p.Faults {
 		headline += ", " + fault.Kind + " for " + plan.RoundText(fault.For.Seconds())
 	}
+
 	if scale := p.Topology.TimeScale; scale != 1 {
 		headline += "; times are those of the run, with topology.time_scale=" + format.Exact(scale)
 	}

@@ -44,6 +44,7 @@ func retryPatternOf(p *profile.Profile, outage time.Duration) retryPattern {
 				pattern.lastTierRetries++
 			}
 		}
+
 		next := make(map[time.Duration]bool)
 		for age := range failureAges {
 			for _, wait := range delays {
@@ -55,8 +56,10 @@ func retryPatternOf(p *profile.Profile, outage time.Duration) retryPattern {
 				}
 			}
 		}
+
 		failureAges = next
 	}
+
 	pattern.lastTierRetries = max(1, pattern.lastTierRetries)
 	return pattern
 }
@@ -82,6 +85,7 @@ func (c *candidate) fitInboxBatch() {
 	if m.profile.Inbox.Strategy != plan.InboxBatch || c.req.SetByUser("inbox.batch.size") {
 		return
 	}
+
 	// Up to inbox.batch.lanes batches commit concurrently, so each takes only its share of the
 	// messages.
 	perLane := m.attemptCapacity() * m.calibration.Database.Mean().Seconds() / float64(m.profile.Inbox.Batch.Lanes)
@@ -102,6 +106,7 @@ func (c *candidate) fitTierShards() {
 	if !m.outageUsesTiers() || topo.Strategy != topology.TTLTiers || c.req.SetByUser("topology.shards") {
 		return
 	}
+
 	returns := min(m.maxFailureRate(), m.highestRate()/m.totalQueues()*float64(retryPatternOf(m.profile, c.req.Outage).lastTierRetries))
 	perShard := tierLoad * m.maxDeadLetterRate() / float64(topo.Shards)
 	if need := min(plan.MaximumOf("topology.shards"), int(math.Ceil(returns/perShard))); need > topo.Shards {

@@ -20,6 +20,7 @@ func (f *Forecast) aggregateRuns(runs []*result.Result) error {
 			return fmt.Errorf("aggregate simulated runs: %w", err)
 		}
 	}
+
 	for rank, into := range map[int]**result.Result{0: &f.Min, len(runs) / 2: &f.Result, len(runs) - 1: &f.Max} {
 		*into = &result.Result{}
 		if err := convertByJSON(mergeAtRank(documents, rank), *into); err != nil {
@@ -46,11 +47,13 @@ func mergeAtRank(documents []any, rank int) any {
 			objects = append(objects, object)
 		}
 	}
+
 	if len(objects) < len(documents) { // scalars, or an object that some run lacks
 		sorted := slices.Clone(documents)
 		slices.SortStableFunc(sorted, func(a, b any) int { return cmp.Compare(sortKey(a), sortKey(b)) })
 		return sorted[rank]
 	}
+
 	out := make(map[string]any)
 	for _, object := range objects {
 		for key := range object {

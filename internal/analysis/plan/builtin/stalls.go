@@ -27,21 +27,25 @@ func (c *Calibration) addStalls(r plan.Run, database sim.Times) error {
 	if len(r.Result.Faults) > 0 || r.Result.Backlog != nil || fellBehind(r.Result) {
 		return nil
 	}
+
 	waits := longestWaits{}
 	if err := waits.addLog(r.Result, "acceptance", seconds(r.Result.Latency.Confirm.P50)); err != nil {
 		return err
 	}
+
 	// With varying work or a connection pool, a long service time need not be a stall.
 	if !workVaries(r.Profile) && !hasOtherCallTimes(r.Profile) && r.Profile.Workers.PoolSize == 0 {
 		if err := waits.addLog(r.Result, "service", seconds(meanWorkTime(r.Profile))+database[len(database)/2]); err != nil {
 			return err
 		}
 	}
+
 	logged := time.Duration(0)
 	for end, wait := range waits {
 		logged = max(logged, end)
 		c.Stalls.Lengths = append(c.Stalls.Lengths, wait)
 	}
+
 	c.stallLogSpan += logged
 	return nil
 }
@@ -88,6 +92,7 @@ func (w longestWaits) addLog(r *result.Result, name string, typical time.Duratio
 		return err
 	}
 	defer func() { _ = f.Close() }() // read-only file
+
 	_, err = latency.ReadIntervals(name, f, []float64{1}, func(end time.Duration, longest []time.Duration) {
 		if len(longest) > 0 {
 			w[end] = max(w[end], longest[0]-typical)

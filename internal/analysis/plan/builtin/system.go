@@ -35,16 +35,19 @@ func systemOf(p *profile.Profile, c *Calibration) (*system, error) {
 	if err != nil {
 		return nil, err
 	}
+
 	work, err := settings.ServiceTime(p.Workers.Service, p.Seed)
 	if err != nil {
 		return nil, err
 	}
+
 	var load arrival.Shape
 	if !p.Load.BacklogOnly() {
 		if load, err = settings.Shape(&p.Load, noReplay); err != nil {
 			return nil, err
 		}
 	}
+
 	workers := &p.Workers
 	s := &system{workers: p.TotalWorkers()}
 	s.Config = sim.Config{
@@ -81,18 +84,22 @@ func systemOf(p *profile.Profile, c *Calibration) (*system, error) {
 		Step:            plan.SamplingInterval,
 		Bin:             storm.BinWidth(queues.ShortestTierDelay()),
 	}
+
 	if err := errors.Join(s.addClasses(p), s.addRowLocks(p)); err != nil {
 		return nil, err
 	}
+
 	s.Budget.Attempts = p.AttemptsInEffect()
 	s.addBroker(p, c)
 	if load == nil { // without arrivals, the run ends when the backlog has drained
 		s.DrainTimeout += p.Load.Duration
 	}
+
 	if step := p.Load.Duration / plan.MaxSteps; step > plan.SamplingInterval && len(p.Faults) == 0 {
 		s.Step = step
 		s.Bin = step
 	}
+
 	s.maxRate = s.maxAttemptRate(p)
 	s.addFaults(p)
 	if len(s.Outages) > 0 || p.WorstFail().Transient > 0 {
@@ -209,8 +216,10 @@ func (s *system) addFaults(p *profile.Profile) {
 			s.ignoredFaults = append(s.ignoredFaults, "the fault "+f.Kind)
 			continue
 		}
+
 		s.Outages = append(s.Outages, o)
 	}
+
 	slices.SortStableFunc(s.Outages, func(a, b sim.Outage) int { return cmp.Compare(a.From, b.From) })
 }
 
@@ -221,10 +230,12 @@ func (s *system) estimateEvents(p *profile.Profile) float64 {
 	if s.Load == nil {
 		return n
 	}
+
 	n += plan.EventsPerMessage * s.Load.Integral(s.Load.Span())
 	if p.HasBreaker() {
 		return n
 	}
+
 	for _, o := range s.Outages {
 		backlogLeft := max(0, float64(s.Backlog)-o.From.Seconds()*s.maxRate)
 		messages := backlogLeft + s.Load.Integral(o.From+o.For) - s.Load.Integral(o.From)

@@ -27,10 +27,12 @@ func databaseTimes(r plan.Run) (sim.Times, error) {
 	if err != nil {
 		return nil, err
 	}
+
 	remainder, err := withoutWork(total, r)
 	if err != nil {
 		return nil, err
 	}
+
 	database, pool := meanDatabaseAndPool(r)
 	if r.Profile.Workers.Service.InTransaction && database > 0 {
 		return sim.Constant(statementTime(r, database)), nil
@@ -38,6 +40,7 @@ func databaseTimes(r plan.Run) (sim.Times, error) {
 	if database <= 0 {
 		return medianIfWorkVaries(remainder, r.Profile), nil
 	}
+
 	// With a long pool wait, varying work or calls with times of their own, the remainder is mostly noise.
 	if pool > maxPoolShare*database || workVaries(r.Profile) || hasOtherCallTimes(r.Profile) {
 		return sim.Constant(seconds(database)), nil
@@ -57,6 +60,7 @@ func statementTime(r plan.Run, stage float64) time.Duration {
 		}
 		shortestWork = min(shortestWork, shortest)
 	}
+
 	const typicalToFastest = 2
 	typical := typicalToFastest * (seconds(r.Result.Latency.Service.Min) - shortestWork)
 	const leastStatements = time.Millisecond // the estimates may be below 0 by chance
@@ -99,6 +103,7 @@ func serviceTimes(r *result.Result) (sim.Times, error) {
 		return nil, err
 	}
 	defer func() { _ = f.Close() }() // read-only file
+
 	recorder, err := latency.ReadLog("service", f)
 	if err != nil {
 		return nil, err
@@ -127,6 +132,7 @@ func fromQuantiles(l *result.Latency) sim.Times {
 		times[i] = seconds(x)
 		sum += x
 	}
+
 	return times.Scaled(l.Mean * sim.TimesLevels / sum)
 }
 
@@ -141,12 +147,14 @@ func withoutWork(total sim.Times, r plan.Run) (sim.Times, error) {
 	if err != nil || work.IsZero() {
 		return total, err
 	}
+
 	handled := r.Result.Latency.Service.Count
 	warmup := max(0, r.Result.Messages.Offered-handled)
 	draws := make(sim.Times, min(max(1, handled), maxDraws))
 	for i := range draws {
 		draws[i] = work.Draw(warmup+int64(i), 1)
 	}
+
 	slices.Sort(draws)
 	remainder := make(sim.Times, len(total))
 	for i := range remainder {
@@ -169,10 +177,12 @@ func handlerTimes(m *model) (times sim.Times, err error) {
 			times = append(times, database...)
 			continue
 		}
+
 		for i := range sim.TimesLevels {
 			times = append(times, work.Draw(int64(i), 1)+database[i*len(database)/sim.TimesLevels])
 		}
 	}
+
 	return times, nil
 }
 
@@ -207,6 +217,7 @@ func slowerWork(p *profile.Profile, by float64) *profile.Profile {
 	out := *p
 	out.Workers.Service.Scale(by)
 	out.Workers.Batch.PerMessage = scaleDuration(p.Workers.Batch.PerMessage, by)
+
 	out.Load.Classes = slices.Clone(p.Load.Classes)
 	for i := range out.Load.Classes {
 		if c := &out.Load.Classes[i]; c.Service != nil {

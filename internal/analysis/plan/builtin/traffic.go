@@ -26,10 +26,12 @@ func neededRate(req *plan.Request, w *plan.Workload) (rate, capacity float64) {
 	case age == 0:
 		return w.PeakRate, w.PeakRate
 	}
+
 	highest := w.PeakRate * time.Minute.Seconds() // handles the busiest minute in one second
 	capacity, _ = plan.SearchCapacity(w.RateAfter, highest, func(capacity float64) (bool, error) {
 		return w.Traffic.BacklogAt(capacity).Largest <= age*capacity, nil // so the search returns no error
 	})
+
 	// A backlog may use the workers fully, so multiply by the MaxUtilisation that workersFor divides by.
 	return max(w.RateAfter, plan.MaxUtilisation*capacity), capacity
 }
@@ -90,6 +92,7 @@ func (t *paddedTraffic) periodAround(moment, minLength float64) (from, to float6
 	margin := max(minMarginShare*(to-from), (minLength-(to-from))/2)
 	from -= margin
 	to += margin
+
 	// What one end of the traffic cuts off the period is added at its other end.
 	latestStart := t.End() - minLength
 	from = max(0, min(from, latestStart))
@@ -104,6 +107,7 @@ func (m *model) simulate(events, runs float64) (*Forecast, error) {
 	if m.req.Outage >= plan.LongOutage {
 		events /= 4 // its backlog is so large that a coarser simulation is enough
 	}
+
 	// In a coarse simulation, a message may stand for a batch. That spoils the percentiles, but not the size of a storm.
 	needsPercentiles := slices.ContainsFunc(m.req.SLOs, func(slo profile.Threshold) bool { return needsFullLength(slo) && slo.Path != plan.StormPath })
 	switch {
@@ -137,6 +141,7 @@ func simulateTraffic(m *model, events, runs float64) (*Forecast, error) {
 		}
 		worst = moments[slices.Index(all, slices.MaxFunc(all, m.compareSeverity))]
 	}
+
 	return m.simulateAround(&traffic, worst, events, runs)
 }
 

@@ -91,9 +91,11 @@ func loadSets(check *plan.Check, planned *profile.Profile, length time.Duration)
 		check.FitCampaign(&load, cmp.Or(length, defaultLength))
 		classes = plannedLoad(&check.Request, &planned.Load, perQueue*check.BacklogShare)
 	}
+
 	if activeClasses(&classes) < len(classes.Classes) { // classSets adds a backlog, which allows no warm-up
 		load.Warmup = 0
 	}
+
 	switch outage := outageInRun(check); {
 	case trafficVaries(&check.Request):
 		replayHardestPart(check, planned, &load, length)
@@ -102,6 +104,7 @@ func loadSets(check *plan.Check, planned *profile.Profile, length time.Duration)
 		after := max(loadAfterOutage(check), timeToJudgeRecovery(check)) + defaultLength
 		load.Duration = (checkBeforeOutage + outage + cmp.Or(length, after)).Round(time.Second)
 	}
+
 	sets := append(load.Sets(), "seed=1") // a fixed seed gives the prediction the same messages as the run
 	if size := check.Request.Size; size > 0 && size != planned.Load.Size {
 		sets = append(sets, "load.size="+strconv.Itoa(size))
@@ -143,6 +146,7 @@ func replayHardestPart(check *plan.Check, planned *profile.Profile, load *plan.L
 	if outageStart != nil {
 		hardestMoment = *outageStart // the plan has put the outage at the worst moment
 	}
+
 	from, to := traffic.periodAround(hardestMoment, load.Duration.Seconds())
 	if outageStart != nil {
 		startInRun := seconds(check.TimeScale * (*outageStart - from)).Round(time.Millisecond)
@@ -151,6 +155,7 @@ func replayHardestPart(check *plan.Check, planned *profile.Profile, load *plan.L
 			to = min(to, *outageStart+traffic.outage+length.Seconds()/check.TimeScale)
 		}
 	}
+
 	load.Rate = traffic.workload.PeakRate / float64(check.Plan.Asked.Stacks*check.Plan.Asked.Queues)
 	load.Levels = traffic.Levels(from, to, traffic.workload.PeakRate)
 	load.Warmup = 0
@@ -187,10 +192,12 @@ func chooseTimeScale(check *plan.Check, planned *profile.Profile) float64 {
 	if !requestAllowsShortening(req) || !settingsAllowShortening(planned) {
 		return 1
 	}
+
 	wait := req.Outage.Seconds()
 	if req.Outage == 0 { // messages wait behind the backlog of a peak instead
 		wait = *check.Plan.Simulated.OldestAgeMaxSeconds
 	}
+
 	scale := minWorkerOutage.Seconds() / wait
 	if hasRetries := req.Outage > 0 || planned.WorstFail().Transient > 0; hasRetries {
 		// A call is not shortened, and a delay must stay much longer than one that fails.
@@ -201,6 +208,7 @@ func chooseTimeScale(check *plan.Check, planned *profile.Profile) float64 {
 		minDelay := max(minWorkerDelay.Seconds(), plan.MinDelayAttempts*failedCall)
 		scale = max(scale, minDelay/planned.Topology.Tiers[0].Seconds())
 	}
+
 	if scale > maxCheckScale {
 		return 1
 	}
@@ -256,6 +264,7 @@ func shorteningSets(check *plan.Check, planned *profile.Profile) []string {
 	if check.TimeScale == 1 {
 		return nil
 	}
+
 	sets := []string{"topology.time_scale=" + format.Exact(check.TimeScale)}
 	for _, timer := range outageTimers(check, planned, check.TimeScale) {
 		sets = append(sets, timer.Set(check.TimeScale))
@@ -269,6 +278,7 @@ func setsForUserScale(check *plan.Check, planned *profile.Profile) (sets []strin
 	if check.Request.Outage == 0 {
 		return nil
 	}
+
 	scale := planned.Topology.TimeScale
 	for _, timer := range outageTimers(check, planned, scale) {
 		setByPlan := slices.ContainsFunc(check.Plan.Sets(), func(set string) bool { return strings.HasPrefix(set, timer.Key+"=") })
@@ -284,6 +294,7 @@ func setsForUserScale(check *plan.Check, planned *profile.Profile) (sets []strin
 // run's topology.time_scale, whether the check or the user chose it.
 func outageTimers(check *plan.Check, planned *profile.Profile, scale float64) (timers []profile.Timer) {
 	longestDelayInRun := seconds(check.TimeScale * planned.Topology.LongestDelay().Seconds())
+
 	// planMaxAge asks for a retry.max_age of the outage plus two delays, in production time. One that is long enough
 	// never expires. The tolerance keeps rounding from making it look too short.
 	const toleranceSeconds = 1
@@ -294,6 +305,7 @@ func outageTimers(check *plan.Check, planned *profile.Profile, scale float64) (t
 	if planned.Order.Policy == profile.OrderWaitForGap {
 		timers = append(timers, profile.Timer{Key: "order.wait", Value: planned.Order.Wait})
 	}
+
 	if planned.HasBreaker() {
 		// The window must still hold enough calls for the breaker to open, so its minimum depends on the run's rate.
 		loaded := *planned
@@ -318,6 +330,7 @@ func scaleText(check *plan.Check, r *result.Result) string {
 	if check.Request.Outage == 0 {
 		return ", shortened by a factor of " + format.Exact(check.TimeScale) + "; in production time"
 	}
+
 	length := outageInRun(check).Seconds()
 	if len(r.Faults) > 0 {
 		length = r.Faults[0].EndSeconds - r.Faults[0].StartSeconds

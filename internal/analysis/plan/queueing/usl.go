@@ -55,11 +55,14 @@ func FitUSL(points []Point) (USL, error) {
 		}
 		levels[p.Concurrency] = true
 	}
+
 	if len(levels) < MinPoints {
 		return USL{}, fmt.Errorf("%w: %d, want %d", ErrFewPoints, len(levels), MinPoints)
 	}
+
 	best := USL{}
 	minResidual := math.Inf(1)
+
 	// Fit all of γ, α and β, then without β, without α, and without both. The best fit that is not negative wins.
 	for _, free := range [][3]bool{{true, true, true}, {true, true, false}, {true, false, true}, {true, false, false}} {
 		u := fitParameters(points, free)
@@ -100,6 +103,7 @@ func fitParameters(points []Point, free [3]bool) USL {
 		for i := range matrix {
 			matrix[i][i] *= 1 + damp
 		}
+
 		step := solveLinearSystem(matrix, gradient)
 		next := USL{u.Single + step[0], u.Contention + step[1], u.Coherence + step[2]}
 		residual := next.squaredError(points)
@@ -109,14 +113,17 @@ func fitParameters(points []Point, free [3]bool) USL {
 			}
 			continue
 		}
+
 		done := residual >= minResidual*(1-minImprovement)
 		u = next
 		minResidual = residual
 		damp /= 10
+
 		if done {
 			break
 		}
 	}
+
 	return u
 }
 
@@ -135,6 +142,7 @@ func (u USL) normalEquations(points []Point, free [3]bool) (matrix [3][3]float64
 	for _, p := range points {
 		n := p.Concurrency
 		d := u.divisor(p.Concurrency)
+
 		x := u.Throughput(n)
 		slopes := [3]float64{n / d, -x * (n - 1) / d, -x * n * (n - 1) / d} // ∂X/∂γ, ∂X/∂α, ∂X/∂β
 		for i := range slopes {
@@ -149,6 +157,7 @@ func (u USL) normalEquations(points []Point, free [3]bool) (matrix [3][3]float64
 			}
 		}
 	}
+
 	for i := range free {
 		if !free[i] {
 			matrix[i][i] = 1
@@ -164,6 +173,7 @@ func solveLinearSystem(m [3][3]float64, right [3]float64) (out [3]float64) {
 	if det == 0 {
 		return out
 	}
+
 	for column := range out {
 		replaced := m
 		for row := range replaced {

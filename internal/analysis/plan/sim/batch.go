@@ -31,6 +31,7 @@ func (s *simulation) nextBatch(workerIndex int32) (next *collecting) {
 		if b.deliveries.len() == 0 {
 			continue
 		}
+
 		isFull := b.deliveries.len() >= s.config.Batch.Size
 		if !isFull && !b.isLingering {
 			b.isLingering = true
@@ -38,12 +39,14 @@ func (s *simulation) nextBatch(workerIndex int32) (next *collecting) {
 			b.dueAt = s.now + s.config.stretched(s.config.Batch.Linger)
 			s.events.add(event{b.dueAt, tagOf(lingerEnds, int(workerIndex), 0)})
 		}
+
 		// A batch without a linger waits for its event too, so that it gets all deliveries of this instant.
 		isReady := isFull || s.lingered >= b.dueAt
 		if isReady && (next == nil || b.deliveries.first().deliveredAt < next.deliveries.first().deliveredAt) {
 			next = b
 		}
 	}
+
 	return next
 }
 

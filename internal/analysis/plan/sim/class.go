@@ -30,9 +30,11 @@ func (s *simulation) addClasses() {
 	if s.config.Broker.RedeliversFirst {
 		levels = slices.Insert(levels, 0, math.MaxInt)
 	}
+
 	for i := range s.config.Queues {
 		s.addBulkhead(i, len(levels))
 	}
+
 	for i := range s.config.Classes {
 		c := &s.config.Classes[i]
 		results := []*Result{s.out}
@@ -40,6 +42,7 @@ func (s *simulation) addClasses() {
 			s.out.Classes = append(s.out.Classes, newResult(s.config, s.config.classStep()))
 			results = append(results, s.out.Classes[i])
 		}
+
 		s.out.Timings = append(s.out.Timings, &Timing{})
 		s.classes = append(s.classes, class{
 			Class: c, index: i, bulkhead: s.bulkheads[c.Queue], level: slices.Index(levels, c.Priority), hasWork: !c.Work.IsZero(), results: results,

@@ -201,11 +201,13 @@ func (c *Config) prepare() error {
 	if len(c.Classes) == 0 {
 		c.Classes = []Class{{Work: c.Work, Fail: c.Fail}}
 	}
+
 	for i := range c.Queues {
 		if err := c.checkQueue(&c.Queues[i]); err != nil {
 			return err
 		}
 	}
+
 	switch {
 	case !(c.Capacity >= 0):
 		return configError("a capacity of %v", c.Capacity)

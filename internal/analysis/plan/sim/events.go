@@ -68,6 +68,7 @@ const heapArity = 4
 func (c *eventHeap) add(e event) {
 	heap := append(*c, e)
 	*c = heap
+
 	i := len(heap) - 1
 	for i > 0 {
 		parent := (i - 1) / heapArity
@@ -77,6 +78,7 @@ func (c *eventHeap) add(e event) {
 		heap[i] = heap[parent]
 		i = parent
 	}
+
 	heap[i] = e
 }
 
@@ -87,15 +89,18 @@ func (c *eventHeap) pop() event {
 	last := heap[len(heap)-1]
 	heap = heap[:len(heap)-1]
 	*c = heap
+
 	if len(heap) == 0 {
 		return first
 	}
+
 	i := 0
 	for {
 		child := i*heapArity + 1
 		if child >= len(heap) {
 			break
 		}
+
 		earliest := child
 		if child+heapArity <= len(heap) {
 			earliest += earliestOfFour((*[heapArity]event)(heap[child:]))
@@ -104,12 +109,15 @@ func (c *eventHeap) pop() event {
 				earliest += (j - earliest) * heap[j].beforeBit(heap[earliest]) // j if it is earlier, without a branch
 			}
 		}
+
 		if !heap[earliest].before(last) {
 			break
 		}
+
 		heap[i] = heap[earliest]
 		i = earliest
 	}
+
 	heap[i] = last
 	return first
 }

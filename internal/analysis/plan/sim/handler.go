@@ -64,16 +64,19 @@ func (s *simulation) startHandler(slotIndex int32) {
 	handler.class = s.classOf(handler.messages[0].message)
 	handler.takenAt = s.now
 	handler.waits = callWaits{}
+
 	b := handler.class.bulkhead
 	for _, m := range handler.messages {
 		if m.attempt() == 1 {
 			b.tokens.First(s.now) // first attempts earn the tokens that retries spend
 		}
 	}
+
 	if start := max(b.limiter.take(s.now), s.limiter.take(s.now)); start > s.now {
 		s.schedule(handlerStarts, slotIndex, start)
 		return
 	}
+
 	s.beginAttempt(slotIndex)
 }
 
@@ -84,10 +87,12 @@ func (s *simulation) beginAttempt(slotIndex int32) {
 	handler.databaseDown = s.outages.isDatabaseDown(s.now)
 	handler.delay = s.outages.sharesOf(handler.class, s.now).Delay
 	handler.pooled = false
+
 	if s.config.RowOf != nil {
 		s.acquireConnection(slotIndex)
 		return
 	}
+
 	end := s.simulateWork(handler)
 	next := handlerEnds
 	switch {
@@ -98,6 +103,7 @@ func (s *simulation) beginAttempt(slotIndex int32) {
 	default:
 		end += s.simulateCommit(handler, end)
 	}
+
 	if s.speed > 0 { // an autoscaler is modelled by faster or slower handlers, instead of more or fewer
 		end = s.now + time.Duration(float64(end-s.now)/s.speed)
 	}
@@ -116,6 +122,7 @@ func (s *simulation) simulateWork(handler *slot) time.Duration {
 		s.out.OverQuota++
 		return s.now
 	}
+
 	first := handler.messages[0]
 	shares := s.outages.sharesOf(handler.class, s.now)
 	switch {
@@ -126,6 +133,7 @@ func (s *simulation) simulateWork(handler *slot) time.Duration {
 	default:
 		handler.result = service.Draw(*shares, c.Seed, first.seq(), first.attempt())
 	}
+
 	end := s.now + c.stretched(handler.delay)
 	if shares.HasOwnTime(handler.result) { // a failure that takes shares.Time instead of the usual work
 		end += c.stretched(shares.Time)
@@ -135,6 +143,7 @@ func (s *simulation) simulateWork(handler *slot) time.Duration {
 		handler.waits.slots = min(withWait-c.stretched(work), cmp.Or(c.Timeout, never))
 		end += withWait
 	}
+
 	if deadline := handler.startedAt + c.Timeout; c.Timeout > 0 && end > deadline {
 		handler.result = service.Transient
 		s.out.Timeouts++
@@ -162,19 +171,23 @@ func (s *simulation) endHandler(slotIndex int32) {
 	if handler.pooled {
 		s.releaseConnection()
 	}
+
 	failure := failureOf(handler.result, handler.databaseDown || s.outages.isDatabaseDown(s.now))
 	forBreaker := failure
 	if s.config.Batch.Size > 0 && failure == noFailure && s.isPoisoned(handler) {
 		failure = retry.Transient
 		forBreaker = retry.Permanent
 	}
+
 	s.reportToBreaker(handler.class.bulkhead, handler.ticket, forBreaker)
 	size := handler.size
 	queue := s.workers[handler.worker].queue
 	handler.class.timing.Handlers.addCall(handler, s.now)
+
 	if w := &s.workers[handler.worker]; s.config.Broker.HoldLimit > 0 {
 		w.handled = append(w.handled, handler.messages...)
 	}
+
 	if sleep := s.settle(handler, failure); len(handler.messages) > 0 {
 		handler.class.timing.Handlers[InRetryDelay] += float64(sleep)
 		s.schedule(sleeperWakes, slotIndex, s.now+sleep)
@@ -182,6 +195,7 @@ func (s *simulation) endHandler(slotIndex int32) {
 		s.restOrFree(slotIndex)
 		s.deliverReady(queue) // a message may have been requeued immediately
 	}
+
 	s.watchBacklog(size)
 }
 
@@ -200,6 +214,7 @@ func (s *simulation) settle(handler *slot, ofCall retry.Class) (sleep time.Durat
 			result = s.resultInBatch(handler.class, d.message)
 			failure = failureOf(result, false)
 		}
+
 		if failure == noFailure {
 			s.finishApplied(handler, d, result)
 		} else if delay, sleeps := s.retryOrPark(handler, d, failure); sleeps {
@@ -207,6 +222,7 @@ func (s *simulation) settle(handler *slot, ofCall retry.Class) (sleep time.Durat
 			sleep = max(sleep, delay)
 		}
 	}
+
 	handler.messages = sleepers
 	return sleep
 }
@@ -215,6 +231,7 @@ func (s *simulation) settle(handler *slot, ofCall retry.Class) (sleep time.Durat
 func (s *simulation) finishApplied(handler *slot, d delivery, result service.SimulatedResult) {
 	c := handler.class
 	m := d.message
+
 	sojourn := s.config.ageOf(c, s.now-s.unfinished.dueTime(m))
 	isMeasured := s.measuredFrom <= m.seq() && m.seq() < s.measuredUntil
 	for _, r := range c.results {
@@ -223,12 +240,14 @@ func (s *simulation) finishApplied(handler *slot, d delivery, result service.Sim
 		} else {
 			r.Applied++
 		}
+
 		r.stepAt(s.now).Applied++
 		if isMeasured {
 			_ = r.Sojourn.RecordValue(int64(sojourn)) // out-of-range values are dropped
 			r.LongestSojourn = max(r.LongestSojourn, sojourn)
 		}
 	}
+
 	c.timing.record(s, handler, d, sojourn, isMeasured)
 	s.finish(c, m)
 }

@@ -43,6 +43,7 @@ func (s *simulation) releaseConnection() {
 func (s *simulation) startTransaction(r connectionRequest) {
 	handler := &s.slots[r.slot]
 	handler.pooled = true
+
 	handler.waits.pool = s.now - r.since
 	switch {
 	case s.config.RowOf == nil:

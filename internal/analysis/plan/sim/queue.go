@@ -35,9 +35,11 @@ func (s *simulation) addBulkhead(index int, levels int) {
 		Queue: q, index: index, queues: make([]workQueue, q.Count), firstWorker: int32(len(s.workers)),
 		tokens: retry.NewTokens(s.config.Tokens), limiter: newRateLimit(q.RateLimit),
 	}
+
 	if q.Breaker != nil {
 		b.gate.breaker = breaker.New(*q.Breaker)
 	}
+
 	for i := range b.queues {
 		queue := &b.queues[i]
 		queue.levels = make([]ring[queued], levels)
@@ -45,6 +47,7 @@ func (s *simulation) addBulkhead(index int, levels int) {
 			s.workers = append(s.workers, worker{bulkhead: b, queue: queue})
 		}
 	}
+
 	s.bulkheads = append(s.bulkheads, b)
 }
 

@@ -176,10 +176,12 @@ func (s *simulation) sampleUntil(until time.Duration) {
 		step.Ready = int64(s.broker.ready)
 		step.Unacked = int64(s.unacked)
 		step.Waiting = int64(s.inTiers)
+
 		if s.broker.ready > 0 {
 			step.WorkAge = s.longestWait(s.sampleAt)
 			s.sampleMaxUnacked()
 		}
+
 		if s.config.Speed != nil {
 			s.speed = s.config.Speed(s.sampleAt, s.broker.ready+s.unacked)
 		}

@@ -23,10 +23,12 @@ func (s *simulation) askBreaker(b *bulkhead) (breaker.Ticket, bool) {
 	if b.gate.breaker == nil {
 		return breaker.Ticket{}, true
 	}
+
 	ticket, ok, wait := b.gate.breaker.Allow(s.now)
 	if ok {
 		return ticket, true
 	}
+
 	b.gate.blocked = true
 	if wait > 0 && !b.gate.armed {
 		b.gate.armed = true
@@ -42,12 +44,14 @@ func (s *simulation) reportToBreaker(b *bulkhead, t breaker.Ticket, failure retr
 	if b.gate.breaker == nil {
 		return
 	}
+
 	switch failure {
 	case noFailure, retry.Transient:
 		b.gate.breaker.Done(t, failure == noFailure, s.now)
 	default:
 		b.gate.breaker.Cancel(t, s.now)
 	}
+
 	if b.gate.blocked {
 		s.startAll(b)
 	}
@@ -85,9 +89,11 @@ func (s *simulation) retryOrPark(handler *slot, d delivery, failure retry.Class)
 		Now:     s.now,
 		Spread:  retry.Spread("", m.seq(), m.attempt(), s.jitterSeed),
 	})
+
 	if !decision.Park && !c.bulkhead.tokens.Spend(s.now) {
 		decision = s.config.Budget.Over(decision, s.config.Tokens)
 	}
+
 	if decision.Park {
 		if s.config.Batch.Size > 0 && s.resultInBatch(c, m) == service.Permanent {
 			decision.Reason = retry.PermanentFailure
@@ -99,12 +105,14 @@ func (s *simulation) retryOrPark(handler *slot, d delivery, failure retry.Class)
 		s.finish(c, m)
 		return 0, false
 	}
+
 	for _, r := range c.results {
 		r.Retries++
 		if !s.config.ReturnsAtDelivery {
 			r.Returned.increment((s.now + decision.Delay) / r.Bin)
 		}
 	}
+
 	switch s.config.Return {
 	case AfterSleep:
 		delay = s.config.stretched(decision.Delay)
@@ -169,16 +177,19 @@ func (s *simulation) enqueueRetry(c *class, m message, decision retry.Decision) 
 	if s.config.Return == BySharedQueue {
 		to = route{}
 	}
+
 	tierIndex, known := s.routes[to]
 	if !known {
 		tierIndex = int32(len(s.tiers))
 		s.routes[to] = tierIndex
 		s.tiers = append(s.tiers, tier{})
 	}
+
 	t := &s.tiers[tierIndex]
 	t.messages.push(queued{s.now + delay, m})
 	t.mostWaiting = max(t.mostWaiting, t.messages.len())
 	s.inTiers++
+
 	if t.messages.len() == 1 {
 		s.scheduleExpiry(tierIndex)
 	}
@@ -200,12 +211,14 @@ func (s *simulation) expireTierHead(tierIndex int32) {
 	m := t.messages.pop().message
 	s.inTiers--
 	s.timerRanAt = s.now
+
 	c := s.classOf(m)
 	level := 0 // a message that the broker has held back has no priority
 	if s.config.Return != ByBroker {
 		t.freeAt = s.now + s.config.DeadLetterGap
 		level = c.level
 	}
+
 	if t.messages.len() > 0 {
 		s.scheduleExpiry(tierIndex)
 	}

@@ -133,6 +133,7 @@ func (u *unfinishedMessages) grow() {
 		classes[seq&int64(len(dues)-1)] = u.classes[seq&int64(len(u.dues)-1)]
 		delays[seq&int64(len(dues)-1)] = u.delays[seq&int64(len(u.dues)-1)]
 	}
+
 	u.dues = dues
 	u.classes = classes
 	u.delays = delays

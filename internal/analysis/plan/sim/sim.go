@@ -72,6 +72,7 @@ func Run(c Config) (*Result, error) {
 	if err := c.prepare(); err != nil {
 		return nil, err
 	}
+
 	var arrivals arrival.Process
 	end := c.DrainTimeout
 	if c.Load != nil {
@@ -81,6 +82,7 @@ func Run(c Config) (*Result, error) {
 		}
 		end += c.Load.Span()
 	}
+
 	s := newSimulation(&c, arrivals)
 	s.run(end)
 	s.computeTotals()
@@ -98,9 +100,11 @@ func newSimulation(c *Config, arrivals arrival.Process) *simulation {
 		measuredUntil: math.MaxInt64, outages: c.Outages, broker: broker{queueOf: c.QueueOf},
 		pool: pool{free: cmp.Or(c.Pool, c.handlers()), locks: map[int][]connectionRequest{}},
 	}
+
 	if c.Capacity > 0 {
 		s.commitGap = time.Duration(float64(time.Second) / c.Capacity)
 	}
+
 	hasBreaker := slices.ContainsFunc(c.Queues, func(q Queue) bool { return q.Breaker != nil })
 	if c.stretch > 1 && !hasBreaker { // a breaker makes the waves, and is stretched too
 		s.waveQuota = service.NewQuota(c.Quota / c.stretch)
@@ -108,16 +112,20 @@ func newSimulation(c *Config, arrivals arrival.Process) *simulation {
 	if c.ConfirmWindow > 0 && c.PublishDelay > 0 {
 		s.window = limiter{rate: c.ConfirmWindow / c.PublishDelay.Seconds(), burst: max(1, int(c.ConfirmWindow))}
 	}
+
 	for i := len(s.slots) - 1; i >= 0; i-- {
 		s.freeSlots = append(s.freeSlots, int32(i))
 	}
+
 	s.addClasses()
 	s.addBacklog()
+
 	if c.Backlog > 0 && c.ConnectTime > 0 {
 		s.events.add(event{c.ConnectTime/2 + time.Duration(rng.Uint64()%uint64(c.ConnectTime)), tagOf(workersStart, 0, 0)})
 	} else {
 		s.subscribeWorkers()
 	}
+
 	s.scheduleNextArrival()
 	return s
 }
@@ -148,18 +156,22 @@ func (s *simulation) run(end time.Duration) {
 		if len(s.events) > 0 {
 			at = min(at, s.events[0].at)
 		}
+
 		if at >= end {
 			return
 		}
+
 		if at >= s.sampleAt {
 			s.sampleUntil(at)
 		}
 		s.now = at
 		s.out.Events++
+
 		if at == s.enqueueAt {
 			s.enqueueArrival()
 			continue
 		}
+
 		s.handleEvent(s.events.pop())
 	}
 }
@@ -224,11 +236,13 @@ func (s *simulation) computeTotals() {
 		r.End = s.now
 		r.Left = r.Offered - r.Applied - r.Refused - r.TotalParked()
 	}
+
 	o.Busy = float64(s.busyTime) / (float64(len(s.slots)) * float64(max(s.now, 1)))
 	o.MostWaiting = map[time.Duration]int64{}
 	for to, i := range s.routes {
 		o.MostWaiting[to.delay] += int64(s.tiers[i].mostWaiting)
 	}
+
 	for _, bulkhead := range s.bulkheads {
 		if b := bulkhead.gate.breaker; b != nil {
 			o.BreakerOpens += int64(b.Opens())

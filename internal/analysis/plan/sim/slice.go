@@ -178,6 +178,7 @@ func (q *Queue) divide(parts float64) {
 	left := parts * float64(count) / float64(q.Count) // the divisor for each remaining queue
 	q.Partitions = q.Partitions * count / q.Count
 	q.Count = count
+
 	if share := float64(q.Workers) / left; share >= 1-roundingError { // the slice as a number of workers
 		q.Workers = partOf(q.Workers, left)
 	} else {
@@ -186,9 +187,11 @@ func (q *Queue) divide(parts float64) {
 		q.Prefetch = max(q.Concurrency, int(math.Round(float64(q.Prefetch)*share)))
 		q.AckBatch = max(1, int(float64(q.AckBatch)*share))
 	}
+
 	if rest := parts*float64(q.Handlers())/float64(handlers) - 1; rest > roundingError {
 		q.rest = rest
 	}
+
 	if q.Breaker != nil {
 		q.Breaker = new(*q.Breaker)
 		q.Breaker.MinSamples = partOf(q.Breaker.MinSamples, parts)
@@ -217,15 +220,18 @@ func (c *Config) divideRates(parts float64) {
 		c.Load = scaledShape{c.Load, parts}
 	}
 	c.Backlog = int64(math.Ceil(float64(c.Backlog) / parts))
+
 	if classOf := c.ClassOf; classOf != nil {
 		c.ClassOf = func(seq int64) int { return classOf(int64(float64(seq) * parts)) }
 	}
+
 	c.Capacity /= parts
 	c.RateLimit /= parts
 	c.Queues = slices.Clone(c.Queues)
 	for i := range c.Queues {
 		c.Queues[i].RateLimit /= parts
 	}
+
 	c.divideProbes(parts)
 	c.DeadLetterGap = time.Duration(float64(c.DeadLetterGap) * parts)
 	c.Tokens.Floor /= parts
@@ -251,19 +257,23 @@ func (o *Result) scaleUp(parts float64) {
 			*n = int64(math.Round(float64(*n) * parts))
 		}
 	}
+
 	scale(&o.Offered, &o.Applied, &o.Refused, &o.Left, &o.Deliveries, &o.Retries, &o.Timeouts, &o.OverQuota, &o.Overdue, &o.Backlog)
 	for reason, n := range o.Parked {
 		scale(&n)
 		o.Parked[reason] = n
 	}
+
 	for delay, n := range o.MostWaiting {
 		scale(&n)
 		o.MostWaiting[delay] = n
 	}
+
 	for i := range o.Steps {
 		s := &o.Steps[i]
 		scale(&s.Arrived, &s.Applied, &s.Ready, &s.Unacked, &s.Waiting)
 	}
+
 	o.Arrived.multiply(parts)
 	o.Returned.multiply(parts)
 	for _, class := range o.Classes {

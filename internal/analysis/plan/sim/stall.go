@@ -53,11 +53,13 @@ func (s *servers) readyAt(now, at time.Duration) time.Duration {
 	for len(s.stalls) > 0 && s.stalls[0].until <= now {
 		s.stalls = s.stalls[1:]
 	}
+
 	for s.nextStallAt <= at {
 		until := s.nextStallAt + s.settings.Lengths.draw(s.rng)
 		s.stalls = append(s.stalls, stall{s.nextStallAt, until})
 		s.nextStallAt = until + s.drawGap()
 	}
+
 	for _, pause := range s.stalls {
 		if pause.from <= at && at < pause.until {
 			return pause.until

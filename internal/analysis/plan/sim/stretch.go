@@ -94,9 +94,11 @@ func runWithStretch(c Config, k float64, steady []bool) (*Result, error) {
 	} {
 		*d = c.stretched(*d)
 	}
+
 	c.Database = c.Database.Scaled(k)
 	c.FailedAttempt = c.FailedAttempt.Scaled(k)
 	c.Stalls = Stalls{c.Stalls.Lengths.Scaled(k), c.stretched(c.Stalls.Between)}
+
 	for i := range c.Queues {
 		if q := &c.Queues[i]; q.Breaker != nil {
 			q.Breaker = new(*q.Breaker)

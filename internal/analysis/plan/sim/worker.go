@@ -34,6 +34,7 @@ func (s *simulation) deliverReady(q *workQueue) {
 		i := q.roundRobin.pop()
 		w := &s.workers[i]
 		s.deliver(w, s.broker.dequeue(q))
+
 		switch {
 		case s.config.Rounds.Enabled:
 			s.beginPoll(i)
@@ -43,8 +44,10 @@ func (s *simulation) deliverReady(q *workQueue) {
 		default:
 			w.inRoundRobin = false
 		}
+
 		s.startBuffered(i)
 	}
+
 	isDeliveringBacklog := s.deliveriesToEmpty == 0 && s.config.Backlog > 0
 	if isDeliveringBacklog && s.broker.ready == 0 {
 		s.deliveriesToEmpty = s.out.Deliveries // the queue is empty for the first time; see watchBacklog
@@ -59,8 +62,10 @@ func (s *simulation) deliver(w *worker, m queued) {
 			r.Returned.increment(s.now / r.Bin)
 		}
 	}
+
 	w.credit--
 	s.unacked++
+
 	if s.config.Batch.Size > 0 {
 		w.collect(c, delivery{m, s.now}, len(s.classes))
 	} else {
@@ -82,22 +87,26 @@ func (s *simulation) startBuffered(workerIndex int32) {
 				return
 			}
 		}
+
 		ticket, ok := s.askBreaker(w.bulkhead)
 		if !ok {
 			return
 		}
+
 		w.busy++
 		slotIndex := s.freeSlots[len(s.freeSlots)-1]
 		s.freeSlots = s.freeSlots[:len(s.freeSlots)-1]
 		handler := &s.slots[slotIndex]
 		handler.worker = workerIndex
 		handler.ticket = ticket
+
 		handler.messages = handler.messages[:0]
 		if batch != nil {
 			batch.take(handler, s.config.Batch.Size, s.now)
 		} else {
 			handler.messages = append(handler.messages, w.buffered.pop())
 		}
+
 		s.startHandler(slotIndex)
 	}
 }
@@ -126,15 +135,18 @@ func (s *simulation) watchBacklog(attempts int32) {
 	if s.config.Backlog == 0 {
 		return
 	}
+
 	s.attempts += int64(attempts)
 	if s.out.Emptied == 0 && s.deliveriesToEmpty > 0 && s.attempts >= s.deliveriesToEmpty {
 		s.out.Emptied = s.now
 	}
+
 	alreadyRecorded := s.out.Drained > 0
 	backlogRemains := s.unfinished.first < s.config.Backlog // the backlog's messages have the lowest sequence numbers
 	if alreadyRecorded || backlogRemains {
 		return
 	}
+
 	ready := float64(s.broker.ready - s.broker.repeats)
 	hasOnlyNewArrivals := ready > 0 && s.config.Load != nil && ready <= caughtUpWithin*s.config.Load.Rate(s.now)
 	if ready == 0 || hasOnlyNewArrivals {
@@ -161,6 +173,7 @@ func (s *simulation) freeSlot(slotIndex int32) {
 	s.freeSlots = append(s.freeSlots, slotIndex)
 	w := &s.workers[workerIndex]
 	w.busy--
+
 	w.finished += s.slots[slotIndex].size
 	switch {
 	case s.config.Rounds.Enabled: // continueRound acks
@@ -171,6 +184,7 @@ func (s *simulation) freeSlot(slotIndex int32) {
 		next := s.now - s.now%s.config.AckInterval + s.config.AckInterval // timers of all workers tick together
 		s.events.add(event{next, tagOf(acksDue, int(workerIndex), 0)})
 	}
+
 	s.startBuffered(workerIndex)
 }
 

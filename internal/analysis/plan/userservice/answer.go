@@ -42,18 +42,22 @@ func Build(req plan.Request, p *profile.Profile, runs []plan.Run) (*Answer, erro
 	if err := cmp.Or(CheckRequest(&req, p), checkQueues(runs)); err != nil {
 		return nil, err
 	}
+
 	m, err := Calibrate(&req, p, runs)
 	if err != nil {
 		return nil, err
 	}
+
 	a, err := planWith(req, m)
 	if err != nil || len(a.Misses) == 0 {
 		return a, err
 	}
+
 	for _, weak := range m.weakPoints(givenCount(&req, p)) {
 		if weak.cannotChangeMiss(req) {
 			continue
 		}
+
 		undecided := newAnswer(req, m)
 		if a.Fleet != nil {
 			undecided.addFleet()
@@ -76,9 +80,11 @@ func planWith(req plan.Request, m *Model) (_ *Answer, err error) {
 	default:
 		err = a.planInstances()
 	}
+
 	if err != nil {
 		return nil, err
 	}
+
 	a.decideVerdict()
 	if err := a.addBaseline(); err != nil {
 		return nil, err
@@ -91,6 +97,7 @@ func newAnswer(req plan.Request, m *Model) *Answer {
 	a.req.Arrivals = a.Asked.Arrivals
 	a.Asked.SizeBytes = 0 // the profile's message template determines the size
 	a.Instances = slices.Clone(m.curve.measured)
+
 	a.Certainty = plan.Certainty{
 		Margin:      m.curve.margin,
 		Reasons:     []string{},
@@ -99,6 +106,7 @@ func newAnswer(req plan.Request, m *Model) *Answer {
 		Bottlenecks: plan.Bottlenecks(m.runs),
 		Ignored:     append([]string{}, m.unmeasured...),
 	}
+
 	for _, t := range m.runs {
 		a.Certainty.Calibration = append(a.Certainty.Calibration, t.Result.Run.ID)
 	}
@@ -111,15 +119,18 @@ func (a *Answer) decideVerdict() {
 	a.addQueueDoubts()
 	a.addCapacityDoubts()
 	a.Certainty.AddCPUCaveat(a.model.runs)
+
 	if a.model.runs[0].Profile.Topology.MemoryLimit > 0 {
 		a.Certainty.AddCaveat("the plan does not model topology.memory_limit")
 	}
 	a.Certainty.SetLevel()
+
 	if asksForRun := len(a.MissingRunSets) > 0; asksForRun {
 		a.lastingDoubt = "" // it would hide a.doubt, which says why that run is needed
 	} else if unmeasuredKeys := a.Certainty.Ignored; len(unmeasuredKeys) > 0 {
 		a.distrustModel("no run had " + strings.Join(unmeasuredKeys, ", ") + ", which the plan cannot simulate")
 	}
+
 	if doubt := cmp.Or(a.lastingDoubt, a.doubt); doubt != "" && len(a.Misses) == 0 {
 		a.MarkUndecided(doubt)
 	}

@@ -27,6 +27,7 @@ func (a *Answer) addBaseline() (err error) {
 	w := &workload{plan.WorkloadOf(&a.req), &a.req}
 	keepsUp := curve.capacityOf(n) > w.RateAfter
 	b.FallsBehind = !keepsUp && curve.anySaturated()
+
 	switch {
 	case len(a.Retries) > 0 && n == a.Retries[0].Instances:
 		b.RetryRow = a.Retries[0]
@@ -40,6 +41,7 @@ func (a *Answer) addBaseline() (err error) {
 			b.Objectives = result.Evaluate(a.req.SLOs, tests[len(tests)-1].Result)
 		}
 	}
+
 	return err
 }
 

@@ -22,6 +22,7 @@ func (a *Answer) planRetries() error {
 		a.requestOutage(whyRetriesAreUnknown(m))
 		return nil
 	}
+
 	best, err := searchCountsAndRetries(m, &a.req)
 	if err != nil {
 		return err
@@ -29,17 +30,21 @@ func (a *Answer) planRetries() error {
 	if err := a.addCurrentRow(); err != nil {
 		return err
 	}
+
 	if best.mayMeetObjectives() {
 		err = a.recommendRetries(&best)
 	} else {
 		err = a.explainMissedRetries(&best.Median)
 	}
+
 	if err != nil {
 		return err
 	}
+
 	if !m.curve.anySaturated() {
 		a.Certainty.AddCaveat("no run saturated the service, so it may drain sooner, with a larger storm; add a run with load.backlog")
 	}
+
 	difference, err := a.compareWithOutageRuns()
 	if difference != "" {
 		a.distrustModel(difference)
@@ -83,6 +88,7 @@ func retriesToTry(m *Model, req *plan.Request) (settings []plan.Retries) {
 	} else {
 		settings = append(settings, current)
 	}
+
 	// A service that retries by rejecting has one dead-letter route, and so cannot add a delay.
 	oneDelay := m.queues.onlyRejects && len(plan.DistinctDelays(current.Delays)) == 1
 	for _, delays := range lists {
@@ -107,10 +113,12 @@ func searchRetries(m *Model, req *plan.Request, scenario Scenario) (best candida
 		if tried.verdict == metThroughout {
 			return tried, nil
 		}
+
 		if i == 0 || tried.isBetterThan(&best) {
 			best = tried
 		}
 	}
+
 	return best, nil
 }
 
@@ -213,22 +221,26 @@ func (a *Answer) recommendRetries(best *candidate) error {
 	current := m.retries.currentWithKnownAttempts()
 	moreInstances := scenario.Instances != m.profile.Service.Count
 	a.setPrediction(&best.Range)
+
 	if scenario.Retries.Equal(current) {
 		a.doubtUnseenDelays()
 	}
 	if moreInstances || !scenario.Retries.Equal(current) {
 		a.Retries = append(a.Retries, a.model.retryRow("recommended", scenario, &best.Range))
 	}
+
 	reason := func(changed bool, why string) string {
 		if changed {
 			return why
 		}
 		return "unchanged"
 	}
+
 	if len(scenario.Retries.Delays) > 0 {
 		a.addSetting(tiersKey, scenario.Retries.TiersValue(),
 			reason(!slices.Equal(scenario.Retries.Delays, current.Delays), "the closest to the current delays that meet every objective"))
 	}
+
 	a.addSetting(attemptsKey, strconv.Itoa(scenario.Retries.Attempts),
 		reason(scenario.Retries.Attempts != current.Attempts, "with fewer, the outage or a chance failure after it parks messages"))
 	if moreInstances {
@@ -236,9 +248,11 @@ func (a *Answer) recommendRetries(best *candidate) error {
 	}
 	a.addDemand(scenario.Instances, a.req.Rate)
 	a.noteStorm(&best.Median)
+
 	if a.doubt == "" && m.curve.isUntested(scenario.Instances) {
 		a.noteExtrapolation(scenario.Instances)
 	}
+
 	predict := func(n int, speed, outage float64) (Prediction, error) {
 		other := outageScenario(m, &a.req, n, seconds(outage))
 		other.Retries = scenario.Retries
@@ -268,16 +282,19 @@ func (a *Answer) explainMissedRetries(closest *Prediction) error {
 		if err != nil {
 			return err
 		}
+
 		if best.mayMeetObjectives() {
 			a.requestCapacityRun()
 			return nil
 		}
 	}
+
 	scenario := closest.Scenario
 	if scenario.Instances == 0 { // the zero candidate: no count keeps up with the rate
 		a.Misses = []string{m.curve.whyTooFew(slices.Max(countsToTry(m, &a.req)), a.req.Rate)}
 		return nil
 	}
+
 	a.Objectives = judgeObjectives(&a.req, closest)
 	a.Misses = []string{fmt.Sprintf("no %s help; at best, with %s and service.count=%d, %s",
 		plan.TriedDelaysText(), scenario.Retries, scenario.Instances, strings.Join(findMisses(&a.req, closest), ", and "))}

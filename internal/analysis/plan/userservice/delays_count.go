@@ -17,6 +17,7 @@ func searchCountsAndRetries(m *Model, req *plan.Request) (first candidate, err e
 	if len(counts) == 0 {
 		return candidate{}, nil
 	}
+
 	search := func(n int) (candidate, error) { return searchRetries(m, req, outageScenario(m, req, n, req.Outage)) }
 	keepsUp := counts[0] == m.profile.Service.Count
 	if keepsUp {
@@ -24,9 +25,11 @@ func searchCountsAndRetries(m *Model, req *plan.Request) (first candidate, err e
 			return first, err
 		}
 	}
+
 	if best, err := searchWithMargin(m, req); err != nil || best.hasMargin {
 		return best, err
 	}
+
 	if !keepsUp {
 		if first, err = search(counts[0]); err != nil {
 			return candidate{}, err
@@ -52,6 +55,7 @@ func searchWithMargin(m *Model, req *plan.Request) (best candidate, err error) {
 		if !size.hasMargin {
 			continue
 		}
+
 		scenario := outageScenario(m, req, size.count, req.Outage)
 		scenario.Retries = retries
 		tried, err := judgeCandidate(m, req, scenario)
@@ -61,12 +65,14 @@ func searchWithMargin(m *Model, req *plan.Request) (best candidate, err error) {
 		if tried.verdict != metThroughout {
 			continue
 		}
+
 		toBeat = size.neededCapacity / (1 + plan.MinMargin)
 		if !best.hasMargin || size.count < best.Median.Scenario.Instances {
 			best = tried
 			best.hasMargin = true
 		}
 	}
+
 	return best, nil
 }
 
@@ -89,6 +95,7 @@ func searchWithoutMargin(first candidate, counts []int, search func(instances in
 	if first.verdict == metThroughout || len(counts) == 1 {
 		return first, nil
 	}
+
 	most := slices.Max(counts)
 	best, err := search(most)
 	switch {
@@ -99,6 +106,7 @@ func searchWithoutMargin(first candidate, counts []int, search func(instances in
 	case !best.mayMeetObjectives():
 		return best, nil
 	}
+
 	doesAsWell := func(n int) (bool, error) {
 		tried, err := search(n)
 		if err != nil || tried.verdict < best.verdict {
@@ -107,6 +115,7 @@ func searchWithoutMargin(first candidate, counts []int, search func(instances in
 		best = tried
 		return true, nil
 	}
+
 	for i, n := range counts[1:] {
 		ok, err := doesAsWell(n)
 		if ok {
@@ -158,6 +167,7 @@ func countsToTry(m *Model, req *plan.Request) []int {
 	if needed := req.Rate / plan.MaxUtilisation; mayAdd && m.curve.capacityOf(n) < needed {
 		n = max(n, m.curve.sizeFor(needed).count)
 	}
+
 	counts := []int{n}
 	for mayAdd && m.curve.capacityOf(min(maxInstances, 2*n)) > m.curve.capacityOf(n) {
 		n = min(maxInstances, 2*n)

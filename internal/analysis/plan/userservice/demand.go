@@ -36,13 +36,16 @@ func (a *Answer) addDemand(n int, rate float64) {
 		AtPeak:     usageOf(fastest, rate),
 		AtCapacity: usageOf(fastest, a.model.curve.capacityOf(n)),
 	}
+
 	if limit, err := strconv.Atoi(fastest.Environment.Postgres.Settings["max_connections"]); err == nil {
 		demand.ConnectionLimit = &limit
 	}
+
 	if a.req.MaxConnections > 0 {
 		demand.LimitIsGiven = true
 		demand.ConnectionLimit = &a.req.MaxConnections
 	}
+
 	a.Demand = demand
 	a.Connections = a.model.databaseConnections(n)
 	switch {
@@ -76,10 +79,12 @@ func usageOf(r *result.Result, messages float64) plan.Usage {
 			usage.Messages = result.Number(1 + *w.PublishesPerMessage) // the message itself, and what it causes
 		}
 	}
+
 	// The service acks before it commits, so Work also counts messages that were never applied.
 	if c := r.Commits(); c != nil && r.AcksEarly() && r.Messages.Applied > 0 {
 		usage.Commits = result.Number(float64(c.Count) / float64(r.Messages.Applied))
 	}
+
 	for _, figure := range []**float64{&usage.Messages, &usage.Commits, &usage.WALBytes} {
 		if *figure != nil {
 			*figure = result.Number(**figure * messages)

@@ -27,6 +27,7 @@ func (d *deployment) fill(w *workload, size sizing, misses []string) (err error)
 	if d.req.Peak > 0 { // show some of the normal load after it
 		end = min(scenario.Traffic.End(), end+scenario.Until/8)
 	}
+
 	width := end / plan.TimelineMoments
 	for i, state := range timelineOf(d.chosen, width) {
 		from := float64(i) * width
@@ -36,16 +37,19 @@ func (d *deployment) fill(w *workload, size sizing, misses []string) (err error)
 			Fixed:         state,
 		})
 	}
+
 	if scenario.Outage.For > 0 {
 		d.fleet.OutageFromSeconds = &scenario.Outage.From
 	}
 	d.fleet.Queues = queuesOf(d.model, &scenario)
+
 	if d.fleet.ObjectiveSeconds > 0 {
 		d.addPrefetch(scenario.Instances)
 		if d.model.profile.Broker == profile.BrokerRabbitMQ && len(misses) == 0 {
 			err = d.addScaler(w, size, width)
 		}
 	}
+
 	d.addAssumptions(size)
 	return err
 }
@@ -58,6 +62,7 @@ func (d *deployment) addScaler(w *workload, size sizing, width float64) error {
 	if err != nil {
 		return err
 	}
+
 	scenario := d.chosen.Scenario
 	scenario.Scaler = &rule
 	const measuredSpeed = 1
@@ -66,6 +71,7 @@ func (d *deployment) addScaler(w *workload, size sizing, width float64) error {
 		d.fleet.Timeline[i].Scaled = &state
 		rule.MeanInstances += float64(state.Instances) / plan.TimelineMoments
 	}
+
 	rule.OldestSeconds = max(*rule.EverydaySeconds, result.OrZero(figuresAtRank(predictions, len(predictions)-1).OldestAgeMaxSeconds))
 	d.fleet.Scaler = &rule
 	return err
@@ -90,6 +96,7 @@ func (d *deployment) addPrefetch(n int) {
 	if consumer == nil {
 		return
 	}
+
 	// An instance may prefetch as many messages as it handles in a tenth of the wait that the objective allows, or in
 	// twice a message's latency if that is longer.
 	const divisor = 10
@@ -107,6 +114,7 @@ func (d *deployment) addPrefetch(n int) {
 		prefetch = consumer.Prefetch
 		d.fleet.PrefetchReason = "as measured"
 	}
+
 	d.fleet.Prefetch = &prefetch
 }
 
@@ -131,6 +139,7 @@ func (d *deployment) addAssumptions(size sizing) {
 	fleet := d.fleet
 	aboutOutage := fleet.Assumptions
 	fleet.Assumptions = nil
+
 	margin := ""
 	if size.hasMargin {
 		margin = ", and the plan still holds if it is " + format.Percent(d.model.curve.margin) + " slower"
@@ -138,16 +147,19 @@ func (d *deployment) addAssumptions(size sizing) {
 	fleet.AddAssumption("An instance handles %s in production, as on the test machine%s.",
 		format.Rate(d.model.curve.busiestInstanceRate(size.count)), margin)
 	fleet.AddAssumption("The production broker and database can take the demand below, and the messages cost as much as those of the runs.")
+
 	if from := fleet.OutageFromSeconds; from != nil {
 		fleet.AddAssumption("The outage comes at the worst moment, %s.", cmp.Or(d.req.TrafficFile.DateText(*from), result.DurationText(*from)+" into the chart"))
 	}
 	fleet.Assumptions = append(fleet.Assumptions, aboutOutage...)
+
 	if margin := d.chosen.Scenario.AgeMargin; margin > 0 {
 		fleet.AddAssumption("The arrivals are counted per second, so the oldest age includes %s for shorter bursts.", plan.RoundText(margin))
 	}
 	if d.model.hasPartitions() {
 		fleet.AddAssumption("Each instance is one consumer, and the keys are spread over the partitions as in the runs.")
 	}
+
 	if fleet.Scaler != nil {
 		fleet.AddAssumption("A new instance consumes %s after the autoscaler adds it (--start-time), and none starts during an outage.",
 			plan.RoundText(fleet.Scaler.StartSeconds))

@@ -36,10 +36,12 @@ func (a *Answer) compareWithOutageRuns() (difference string, err error) {
 	if len(outages) > 0 {
 		lacking = "an outage in production time"
 	}
+
 	outages = slices.DeleteFunc(outages, func(run plan.Throughput) bool { return isPartlyShortened(run.Result) })
 	if len(outages) == 0 {
 		a.Certainty.AddCaveat("no run had %s, so the plan assumes that the service retries each failed message through the broker", lacking)
 	}
+
 	for _, run := range outages {
 		// The run had the settings that its profile passed to the service, or else the observed or the current ones.
 		retries := passedRetries(run.Profile).WithDefaults(m.retries.observed).WithDefaults(m.outage.retries)
@@ -47,6 +49,7 @@ func (a *Answer) compareWithOutageRuns() (difference string, err error) {
 		if refused := run.Profile.Service.Dependency.Refused(); refused != m.profile.Service.Dependency.Refused() {
 			scenario.FailShare = refused // this run's dependency was set to fail another share of its calls
 		}
+
 		predicted, err := predictRealRun(m, scenario)
 		if err != nil {
 			return "", err
@@ -55,6 +58,7 @@ func (a *Answer) compareWithOutageRuns() (difference string, err error) {
 			return fmt.Sprintf("with %s, the simulation does not explain run %s: %s", retries, run.Result.Run.ID, difference), nil
 		}
 	}
+
 	return "", nil
 }
 
@@ -83,6 +87,7 @@ func predictRealRun(m *Model, s Scenario) (Range, error) {
 	worst := s
 	worst.Outage.For += outageSlackSeconds
 	worst.FailShare = min(1, moreFailures*s.FailShare)
+
 	r, err := PredictRange(m, s)
 	if err == nil {
 		err = r.widenTo(m, best, worst)
@@ -99,11 +104,13 @@ func (r *Range) differenceFrom(run *result.Result) string {
 		tooHigh := x > *greatest*(1+plan.PredictionTolerance)+noise
 		return tooLow || tooHigh
 	}
+
 	// The parked count may be off by one message, plus a tenth of those that arrive within the outage's slack.
 	parkedNoise := r.Median.Scenario.Peak*outageSlackSeconds/10 + 1
 	if parked := plan.ParkedValid(run); outside(float64(parked), r.Least.Parked, r.Greatest.Parked, parkedNoise) {
 		return fmt.Sprintf("it parked %s messages, not %s", format.Count(parked), format.Count(*r.Median.Parked))
 	}
+
 	age := plan.NumberAt(run, plan.OldestPath)
 	if age != nil && outside(*age, r.Least.OldestAgeMaxSeconds, r.Greatest.OldestAgeMaxSeconds, outageSlackSeconds) {
 		return fmt.Sprintf("its oldest age was %s, not %s", result.DurationText(*age), result.DurationText(*r.Median.OldestAgeMaxSeconds))
@@ -130,12 +137,14 @@ func doubtWithoutOutage(m *Model, req *plan.Request) string {
 func (a *Answer) doubtUnseenDelays() {
 	model := &a.model.retries
 	scenario := a.model.worstCaseOf(a.chosenPrediction.Scenario)
+
 	// Delays lists its last value once: with [1s 5s] and 4 retries seen, the runs have shown 5s three times.
 	timesLastDelaySeen := model.maxRetriesSeen - len(model.current.Delays) + 1
 	delaysStoppedGrowing := timesLastDelaySeen >= plateauLength
 	if !model.hasDelaysFromRuns() || delaysStoppedGrowing {
 		return
 	}
+
 	if retries := mostRetriesIn(scenario); retries > model.maxRetriesSeen {
 		a.addLastingDoubt(fmt.Sprintf("a message may have %d retries, and the runs show the delays of only %d; %s",
 			retries, model.maxRetriesSeen, stateRetriesAdvice))
@@ -167,9 +176,11 @@ func (a *Answer) assessDelays() (doubt string, err error) {
 			"state the attempts with --set %s=N, or %d if it never gives up",
 			failures, m.retries.maxRetriesSeen, attemptsKey, plan.MaxAttempts), nil
 	}
+
 	if len(retries.Delays) > 0 {
 		a.Fleet.AddAssumption("In the outage, the service retries through the broker, with delays of %s.", plan.DelayNames(retries.Delays))
 	}
+
 	if !m.attempts.wereTimed() {
 		return "no run timed the service's attempts", nil
 	}
@@ -196,17 +207,21 @@ func (a *Answer) assessOutageRun() (doubt string) {
 	case !recoveredFromOutage(*outage.run):
 		return fmt.Sprintf("the service did not recover from an outage of %s within run %s", length, id)
 	}
+
 	behaviour := "keeps its messages in order"
 	if outage.behaviour == returnsAtOnce {
 		behaviour = "publishes its messages again at once"
 	}
 	a.Fleet.AddAssumption("In the outage, the service %s, gives none up, and continues within %s after it. A run shows that for an outage of %s only.",
 		behaviour, result.DurationText(max(1, outage.resumeSeconds)), length)
+
 	if wasLongEnough := (1+plan.MinMargin)*outage.runSeconds >= a.req.Outage.Seconds(); wasLongEnough {
 		return ""
 	}
+
 	a.assessHeldDeliveries()
 	a.Certainty.AddCaveat("the longest outage in a run was %s, too short to show every timeout or backoff", length)
+
 	switch asked := plan.RoundText(a.req.Outage.Seconds()); {
 	case outage.backsOff():
 		return fmt.Sprintf("the service backs off in its own process, and no run shows how long it waits in an outage of %s; "+

@@ -22,6 +22,7 @@ func (a *Answer) addQueueDoubts() {
 	if m.profile.Broker != profile.BrokerRabbitMQ || !queuesMayGrow {
 		return
 	}
+
 	hasRetries := a.req.Outage > 0 || m.attempts.failShare > 0
 	keepsDelays := a.Fleet != nil // a plan of retry settings replaces delays that block each other
 	if delays := m.retries.current.Delays; keepsDelays && m.queues.blocksDelays(delays) && hasRetries {
@@ -33,6 +34,7 @@ func (a *Answer) addQueueDoubts() {
 	if m.queues.limits.consumerTimeout == 0 && a.req.Outage >= result.DefaultConsumerTimeout {
 		a.Certainty.AddCaveat("the work queue has no consumer timeout, but would have one before RabbitMQ 4.3")
 	}
+
 	for _, t := range m.runs {
 		a.addWarningsOf(t.Run)
 	}
@@ -53,6 +55,7 @@ func (a *Answer) addWarningsOf(r plan.Run) {
 		if !concernsOutage || a.req.Outage == 0 {
 			continue
 		}
+
 		warning := fmt.Sprintf("run %s warns: %s", r.Result.Run.ID, f.Headline())
 		wasLonger := outageOf(r) != "" && r.Profile.Faults[0].For.Seconds()/scale > (1+plan.MinMargin)*a.req.Outage.Seconds()
 		mayNotApply := wasLonger && a.model.queues.limitsKnown
@@ -98,6 +101,7 @@ func (m *Model) longestHeldOutage() float64 {
 	if m.outage.run == nil || m.outage.behaviour != keepsOrder {
 		return math.Inf(1)
 	}
+
 	limits := m.queues.limits
 	switch requeues := m.outage.mostRequeues(); {
 	case requeues == 0 && m.outage.runSeconds < limits.consumerTimeout:

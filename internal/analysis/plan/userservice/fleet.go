@@ -19,6 +19,7 @@ func (a *Answer) planFleet() (err error) {
 	m := a.model
 	w := a.addFleet()
 	a.addRetryCaveats()
+
 	var doubt string
 	switch {
 	case !m.curve.showsScaling():
@@ -37,9 +38,11 @@ func (a *Answer) planFleet() (err error) {
 	default:
 		doubt = a.assessOutageRun()
 	}
+
 	if err == nil && len(a.Misses) == 0 {
 		err = a.sizeFleet(w)
 	}
+
 	// The doubt comes last, so that it also drops the misses of sizeFleet. A request for a run keeps its own reason.
 	if doubt != "" && len(a.MissingRunSets) == 0 {
 		a.distrustModel(doubt)
@@ -66,6 +69,7 @@ func (a *Answer) sizeFleet(w *workload) error {
 	if a.req.Outage != 0 {
 		outages = append(outages, a.req.Outage.Seconds())
 	}
+
 	var size sizing
 	var predicted Range
 	for _, outage := range outages {
@@ -73,13 +77,16 @@ func (a *Answer) sizeFleet(w *workload) error {
 		if size, err = searchFleet(m, w, outage); err != nil {
 			return err
 		}
+
 		if size.needsRun() || size.fallsShort() {
 			a.explainNoFleet(size)
 			return nil
 		}
+
 		if predicted, err = predictFleet(m, w, size.count, outage); err != nil {
 			return err
 		}
+
 		a.Fleet.Sizes = append(a.Fleet.Sizes, plan.FleetSize{
 			Outage:       outage > 0,
 			Instances:    size.count,
@@ -90,6 +97,7 @@ func (a *Answer) sizeFleet(w *workload) error {
 			Greatest:     predicted.Greatest.Figures,
 		})
 	}
+
 	a.recommendFleet(size, &predicted)
 	err := a.addHeadroom(size.count, w.predictor(m), w.predictor(m))
 	d := deployment{model: m, req: &a.req, chosen: &a.chosenPrediction, fleet: a.Fleet}
@@ -116,9 +124,11 @@ func (a *Answer) recommendFleet(size sizing, r *Range) {
 	if size.wasSearched() {
 		reason = a.model.curve.sizingReason(size, "meets every objective")
 	}
+
 	a.recommendSize(size, reason)
 	a.addDemand(size.count, r.Median.Scenario.Peak)
 	a.model.addDiskDemand(a.Demand, &r.Median)
+
 	if len(a.Misses) == 0 && a.Fleet.Size().Extrapolated {
 		a.noteExtrapolation(size.count)
 	}
@@ -137,6 +147,7 @@ func searchFleet(m *Model, w *workload, outage float64) (sizing, error) {
 		hasMargin, err := allMeet(m, w.req, w.worstCaseScenarios(m, curve.capacityOf(n)/(1+curve.margin), outage))
 		return sizing{count: n, hasMargin: hasMargin}, err
 	}
+
 	highest := w.plentyCapacity()
 	// Bad luck, such as a message that fails several times, may miss an objective at any capacity. So size the fleet
 	// for the worst case if plenty of capacity is enough there, or else for the usual case, or else for the best.
@@ -149,14 +160,17 @@ func searchFleet(m *Model, w *workload, outage float64) (sizing, error) {
 		if !meetsObjectives(w.req, &closest) {
 			continue
 		}
+
 		needed, err := plan.SearchCapacity(w.RateAfter/plan.MaxUtilisation, highest, func(capacity float64) (bool, error) {
 			return allMeet(m, w.req, scenarios(m, capacity, outage))
 		})
+
 		if err != nil {
 			return sizing{}, err
 		}
 		return sizeForWorkload(m, w, needed)
 	}
+
 	shortfall := "more instances do not help: even with plenty, " + format.Clauses(findMisses(w.req, &closest)...)
 	if r := m.outage.retries; len(r.Delays) > 0 && m.outage.behaviour == returnsAfterDelays {
 		shortfall += fmt.Sprintf(". The service has delays of %s; plan finds better ones for --rate %s and --outage alone",
@@ -172,6 +186,7 @@ func sizeForWorkload(m *Model, w *workload, enough float64) (size sizing, err er
 	if size.fallsShort() {
 		size.shortfall = fmt.Sprintf("it takes %s, and %s", format.Rate(enough), size.shortfall)
 	}
+
 	if size.hasMargin {
 		size.count, err = narrowCount(0, size.count, func(n int) (bool, error) {
 			miss, err := findMarginMiss(m, w.req, n, w.predictor(m))
@@ -189,10 +204,12 @@ func predictFleet(m *Model, w *workload, n int, outage float64) (Range, error) {
 	if err != nil {
 		return Range{}, err
 	}
+
 	goodEnd, err := predictWorst(m, w.req, w.bestCaseScenarios(m, (1+m.curve.noise)*capacity, outage))
 	if err != nil {
 		return Range{}, err
 	}
+
 	usual.Scenario.Instances = n
 	// The first rank has the minimum of each figure, and the last rank its maximum.
 	predicted := Range{Median: usual, Least: figuresAtRank([]Prediction{usual, goodEnd}, 0)}
@@ -218,6 +235,7 @@ func predictWorst(m *Model, req *plan.Request, scenarios []Scenario) (Prediction
 	if err != nil {
 		return Prediction{}, err
 	}
+
 	worst := all[0]
 	for _, p := range all[1:] {
 		moreMisses := len(findMisses(req, &p)) - len(findMisses(req, &worst))

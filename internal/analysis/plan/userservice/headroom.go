@@ -28,20 +28,24 @@ func (a *Answer) addHeadroom(n int, predict, predictMargin worstCasePredictor) e
 	if err := a.addLostInstance(n, predict, predictMargin); err != nil {
 		return err
 	}
+
 	// The search goes up to the age objective or, without one, as far as the retries last.
 	limit := a.req.AgeObjective()
 	if r := a.chosenPrediction.Scenario.Retries; limit == 0 && r.Attempts < plan.MaxAttempts {
 		limit = r.LongestSurvivedOutage().Seconds()
 	}
+
 	limit = min(limit, a.model.longestHeldOutage())
 	showsOutage := func(t plan.Throughput) bool { return hadOutage(&a.req, t.Run) && !isPartlyShortened(t.Result) }
 	wasRun := a.model.outage.run != nil || slices.ContainsFunc(a.model.runs, showsOutage)
 	if a.req.Outage == 0 || !wasRun || limit <= a.req.Outage.Seconds() {
 		return nil
 	}
+
 	longest, err := longestOutage(&a.req, min(limit, plan.Day.Seconds()), func(outage float64) (Prediction, error) {
 		return predict(n, 1-a.model.curve.noise, outage)
 	})
+
 	a.LongestOutageSeconds = &longest
 	return err
 }
@@ -60,6 +64,7 @@ func (a *Answer) addLostInstance(n int, predict, predictMargin worstCasePredicto
 		variant.Figures = p.Figures
 		variant.Outcome = fmt.Sprintf("at the bad end (%s slower), %s", format.Percent(noise), cmp.Or(missText(&a.req, &p), mainFigureText(&p)))
 	}
+
 	if variant.Met {
 		miss, err := findMarginMiss(a.model, &a.req, n-1, predictMargin)
 		if err != nil {
@@ -69,6 +74,7 @@ func (a *Answer) addLostInstance(n int, predict, predictMargin worstCasePredicto
 			variant.Outcome += fmt.Sprintf(", but at the margin (%s slower), %s", format.Percent(a.model.curve.margin), miss)
 		}
 	}
+
 	a.Variants = append(a.Variants, variant)
 	return nil
 }
@@ -120,8 +126,10 @@ func (a *Answer) qualifyLostInstance(n int) {
 	if !oneFewerSeemsEnough || !needsLoadTest || fewerHavePassed {
 		return
 	}
+
 	variant := &a.Variants[0]
 	variant.Met = false
+
 	if tried := a.loadTests.withCount(n - 1); len(tried) > 0 {
 		variant.Outcome = tried[0].describe(&a.req)
 	} else {
@@ -145,6 +153,7 @@ func longestOutage(req *plan.Request, high float64, predict func(outage float64)
 			high = next
 		}
 	}
+
 	// Round down, but not below the requested outage if that has passed.
 	return max(roundedDown(seconds(low), seconds(precision*low)).Seconds(), min(low, asked)), nil
 }

@@ -16,13 +16,16 @@ func (a *Answer) planInstances() error {
 		a.requestSecondCount()
 		return nil
 	}
+
 	a.loadTests = loadTestsOf(m, &a.req)
 	size, reason := chooseCount(m, &a.req)
 	a.fewestToTry = size.count
+
 	if size.needsRun() {
 		a.requestPlateauRun(size)
 		return nil
 	}
+
 	// Load tests may show that the objectives need more instances than the capacity alone does.
 	isSizedByCapacity := size.wasSearched() && !size.fallsShort()
 	testedCount, why := a.loadTests.bestFrom(size.count)
@@ -30,24 +33,29 @@ func (a *Answer) planInstances() error {
 		size = sizing{count: m.curve.busyInstances(testedCount)}
 		reason = why
 	}
+
 	n := size.count
 	a.recommendSize(size, reason)
 	predicted, err := PredictRange(m, steadyScenario(m, &a.req, n))
 	if err != nil {
 		return err
 	}
+
 	a.setPrediction(&predicted)
 	a.Pessimistic = predictSteady(m, &a.req, n, 1/(1+m.curve.margin)).Figures
 	a.Objectives = a.loadTests.measuredOutcomes(&a.req, n)
+
 	if a.req.Backlog > 0 {
 		a.Drain = a.model.drainTable(&a.req, n)
 	} else if tried := a.loadTests.withCount(n); len(tried) > 0 {
 		a.RunOfSettings = cmp.Or(tried.passing(), &tried[0]).Result.Run.ID
 	}
+
 	a.qualifySteadyVerdict(size, &predicted)
 	if len(a.Misses) == 0 {
 		a.addDemand(n, a.req.Rate)
 	}
+
 	a.addCapacityCaveats()
 	predict := func(n int, speed, _ float64) (Prediction, error) { return predictSteady(m, &a.req, n, speed), nil }
 	err = a.addHeadroom(n, predict, predict)
@@ -61,6 +69,7 @@ func (a *Answer) qualifySteadyVerdict(size sizing, r *Range) {
 	m := a.model
 	n := size.count
 	passing := a.loadTests.passing()
+
 	passedLoadTest := passing != nil && passing.count <= n
 	capacityIsLowerBound := !m.curve.largestRow().Saturated && !m.curve.ceiling.wasMeasured()
 	hasImpossibleObjective := objectiveBelow(&a.req, m.attempts.latency) != "" // even the fastest message misses it
@@ -128,10 +137,12 @@ func chooseCount(m *Model, req *plan.Request) (size sizing, reason string) {
 	if n := givenCount(req, m.profile); n > 0 {
 		return sizing{count: n}, givenReason
 	}
+
 	drainsWithoutDeadline := req.Backlog > 0 && req.Within == 0
 	if n := m.profile.Service.Count; drainsWithoutDeadline && curve.capacityOf(n) >= (1+curve.margin)*needed {
 		return sizing{count: n}, "as measured; use --within to size the instances for a drain time"
 	}
+
 	size = curve.sizeFor(needed)
 	return size, curve.sizingReason(size, "keeps up at no more than "+format.Percent(plan.MaxUtilisation)+" utilization")
 }

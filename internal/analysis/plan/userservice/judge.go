@@ -30,6 +30,7 @@ func findMisses(req *plan.Request, p *Prediction) []string {
 	if p.fallsBehind() {
 		return []string{"the instances do not keep up with " + format.Rate(p.Scenario.Traffic.FinalRate())}
 	}
+
 	scenario := &p.Scenario
 	misses := append(p.limits.exceededBy(p), plan.MissedObjectives(judgeObjectives(req, p), "expected")...)
 	parked := result.OrZero(p.Parked)
@@ -39,6 +40,7 @@ func findMisses(req *plan.Request, p *Prediction) []string {
 	if parked > 0 && !req.LimitsParked() {
 		misses = append(misses, format.Count(parked)+" messages are parked after their last retry")
 	}
+
 	hasBacklog := scenario.Outage.For > 0 || scenario.Backlog > 0
 	if req.Within > 0 && hasBacklog {
 		misses = append(misses, plan.MissedDrain(p.DrainSeconds, req.Within)...)
@@ -79,9 +81,11 @@ func (a *Answer) setPrediction(r *Range) {
 	a.Least = r.Least.Figures
 	a.Greatest = r.Greatest.Figures
 	a.Objectives = judgeObjectives(&a.req, &r.Median)
+
 	if limit := r.Greatest.unsimulatedLimit; limit != "" {
 		a.addLastingDoubt(limit + ", which the plan does not simulate; raise that limit")
 	}
+
 	switch judgeRange(&a.req, r) {
 	case missedThroughout:
 		a.Misses = append(a.Misses, findMisses(&a.req, &r.Median)...)

@@ -47,16 +47,19 @@ func loadTestsOf(m *Model, req *plan.Request) (all loadTests) {
 		load := &t.Profile.Load
 		isRandomEnough := load.Arrivals == arrival.Poisson || req.Arrivals != arrival.Poisson
 		isAsAsked := isConstantLoad(t.Run) && load.Rate == req.Rate && t.Result.Messages.Shed == 0
+
 		test := loadTest{Throughput: t, Sampled: sampleAll(m, req, t.Run), count: t.Profile.Service.Count}
 		if t.Backlogged {
 			test.Sampled = plan.Sampled{Fails: true}
 		}
+
 		passedAtRateOrAbove := test.Holds && plan.RateTolerance*t.Rate >= req.Rate
 		isEvidence := isAsAsked || passedAtRateOrAbove
 		if isEvidence && isRandomEnough {
 			all = append(all, test)
 		}
 	}
+
 	slices.SortStableFunc(all, func(a, b loadTest) int { return a.count - b.count })
 	return all
 }
@@ -71,6 +74,7 @@ func sampleAll(m *Model, req *plan.Request, r plan.Run) plan.Sampled {
 		all.Fails = all.Fails || one.Fails
 		all.Needs = max(all.Needs, one.Needs)
 	}
+
 	if !plan.AllMet(result.Evaluate(req.SLOs, r.Result)) {
 		all.Needs = 0
 	}
@@ -104,6 +108,7 @@ func (all loadTests) bestFrom(fewest int) (count int, reason string) {
 	if passing := all.passing(); passing != nil {
 		return passing.count, "the minimum with which a run met every objective at this rate"
 	}
+
 	count = fewest
 	for _, t := range all.between(fewest, maxInstances) {
 		if t.wasTooShort() {
@@ -131,6 +136,7 @@ func (all loadTests) next(fewest, most int) (count int, length time.Duration) {
 	if passing != nil {
 		most = passing.count - 1
 	}
+
 	failed := all.between(fewest, most) // none of these has passed, since most is below the first that did
 	for _, t := range slices.Backward(failed) {
 		hadLongEnoughRun := slices.ContainsFunc(all.withCount(t.count), func(other loadTest) bool { return other.Profile.Load.Duration >= t.Needs })
@@ -138,12 +144,14 @@ func (all loadTests) next(fewest, most int) (count int, length time.Duration) {
 			return t.count, t.Needs
 		}
 	}
+
 	switch {
 	case passing != nil:
 		return middleOfUntried(failed, fewest, most), passing.Profile.Load.Duration // fewer instances need at least as long a run
 	case len(failed) == 0:
 		return fewest, 0
 	}
+
 	if last := failed[len(failed)-1].count; last < most {
 		return min(most, last+max(1, last-fewest)), 0
 	}
@@ -156,12 +164,14 @@ func middleOfUntried(failed loadTests, low, high int) int {
 	if len(failed) > 1 {
 		low = failed[len(failed)-2].count
 	}
+
 	var untried []int
 	for n := low; n <= high; n++ {
 		if len(failed.withCount(n)) == 0 {
 			untried = append(untried, n)
 		}
 	}
+
 	if len(untried) == 0 {
 		return 0
 	}

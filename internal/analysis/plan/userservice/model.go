@@ -44,6 +44,7 @@ func Calibrate(req *plan.Request, p *profile.Profile, runs []plan.Run) (*Model, 
 	if req.Outage > 0 || req.HasTraffic() {
 		mayDiffer = slices.Concat(loadKeys, failureKeys)
 	}
+
 	m := &Model{profile: p}
 	for _, r := range runs {
 		throughput := throughputOf(r)
@@ -53,17 +54,21 @@ func Calibrate(req *plan.Request, p *profile.Profile, runs []plan.Run) (*Model, 
 		}
 		m.runs = append(m.runs, throughput)
 	}
+
 	if len(m.runs) == 0 {
 		return nil, fmt.Errorf("%w: %s", plan.ErrNoRun, format.TruncatedList(m.excluded))
 	}
+
 	m.unmeasured = plan.DifferingKeys(p, m.runs[0].Profile, mayDiffer...)
 	m.curve = calibrateCurve(p, m.runs, max(req.Rate, req.Peak))
 	m.queues = calibrateQueues(m.runs)
 	m.attempts = calibrateAttempts(req, p, m.runs)
+
 	var err error
 	if m.retries, err = calibrateRetries(req, p, m.runs); err != nil {
 		return nil, err
 	}
+
 	m.outage, err = calibrateOutage(req, *m)
 	return m, err
 }
@@ -96,6 +101,7 @@ func whyIncomparable(t plan.Throughput, used []plan.Throughput, mayDiffer []stri
 	case hardware != plan.HardwareOf(used[0].Result):
 		return fmt.Sprintf("it ran on other hardware or servers (%s)", hardware)
 	}
+
 	if keys := plan.DifferingKeys(t.Profile, used[0].Profile, mayDiffer...); len(keys) > 0 {
 		return "it differs from the first run in " + format.TruncatedList(keys)
 	}

@@ -30,14 +30,17 @@ func calibrateAttempts(req *plan.Request, p *profile.Profile, runs []plan.Throug
 		m.successTime = shorterTime(m.successTime, attemptsOf(t.Run).SuccessSeconds)
 		m.failureTime = shorterTime(m.failureTime, attemptsOf(t.Run).FailureSeconds)
 	}
+
 	m.failureTime = cmp.Or(m.failureTime, m.successTime)
 	fastest := m.successTime
 	for _, t := range runs {
 		fastest = shorterTime(fastest, fastestSuccess(t.Run))
 	}
+
 	m.latency = fastest.Seconds()
 	m.failShare = p.Service.Dependency.Refused() // the share of calls that the profile makes the stand-in fail
 	m.failShareKnown = m.failShare > 0 || slices.ContainsFunc(runs, showsFailShare)
+
 	if counts := countFailures(runs); counts.contradictProfile() && !req.SetByUser("service.dependency") {
 		const deviations = 2 // a count of n random failures has a relative standard deviation of 1/√n
 		m.failShare = counts.failed / counts.messages
@@ -58,6 +61,7 @@ func fastestSuccess(r plan.Run) *float64 {
 			return res.Utilization.FastestAckSeconds
 		}
 	}
+
 	wasPrefilled := res.Backlog != nil && !res.Backlog.ToppedUp // each message has waited for the service to start
 	if res.Latency.Sojourn == nil || res.Latency.Sojourn.Min == 0 || wasPrefilled {
 		return nil
@@ -121,26 +125,32 @@ func countFailures(runs []plan.Throughput) (counts failureCounts) {
 		if !showsFailShare(run) || consumer == nil {
 			continue
 		}
+
 		failed := failedAttempts(run.Run, consumer)
 		returned := retryCountOf(run.Run)
 		settled := consumer.Acked + consumer.Rejected + consumer.Requeued
+
 		// Released were unacked when their channel closed.
 		attempts := max(settled, consumer.Deliveries-consumer.Released)
 		messages := float64(attempts - returned)
 		counts.messages += messages
 		counts.expected += messages * run.Profile.Service.Dependency.Refused()
+
 		counts.failed += float64(failed)
 		if seen := attemptsOf(run.Run).Retries; len(seen) > 0 {
 			counts.failed -= float64(returned - seen[0].Messages) // leave out the failures of later attempts
 		}
+
 		var published int64
 		for _, p := range run.Result.Service.Publishes {
 			published += p.Published
 		}
+
 		// What the service published beyond the known failures may be retries that still wait in the backlog.
 		mayHideRetries := run.Result.Messages.QueuedAtEnd > 0 && published > failed
 		counts.mayBeMore = counts.mayBeMore || mayHideRetries
 	}
+
 	counts.failed = min(counts.failed, counts.messages)
 	return counts
 }

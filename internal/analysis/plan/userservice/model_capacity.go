@@ -49,6 +49,7 @@ func calibrateCurve(p *profile.Profile, runs []plan.Throughput, wanted float64) 
 	if p.IsConsumerGroup() {
 		c.partitions = p.Kafka.Partitions
 	}
+
 	for _, t := range runs {
 		row := plan.InstanceRow{Count: t.Profile.Service.Count, RatePerSecond: t.Rate, Saturated: t.Backlogged, Run: t.Result.Run.ID}
 		c.measured = withRow(c.measured, row)
@@ -60,9 +61,11 @@ func calibrateCurve(p *profile.Profile, runs []plan.Throughput, wanted float64) 
 		row.Count = c.busyInstances(row.Count)
 		c.rows = withRow(c.rows, row)
 	}
+
 	c.ceiling = c.findCeiling(runs)
 	c.rows = c.withLowerBounds(c.classifyRows(runs))
 	c.timeVariance = timeVariance(runs, c.rows)
+
 	nearest := c.largestRow()
 	if i := slices.IndexFunc(c.rows, func(r plan.InstanceRow) bool { return r.RatePerSecond >= wanted }); i >= 0 {
 		nearest = c.rows[i]
@@ -84,21 +87,25 @@ func (c *capacityCurve) classifyRows(runs []plan.Throughput) (capacities, bounds
 		isSlowerThan := func(other plan.InstanceRow) bool { return ratePerInstance(row) < outlierShare*ratePerInstance(other) }
 		slowerThanSmaller := row.Saturated && len(capacities) > 0 && isSlowerThan(capacities[len(capacities)-1])
 		slowerThanLarger := row.Saturated && slices.ContainsFunc(c.rows[i+1:], isSlowerThan)
+
 		runsAtCount := c.saturatedRuns(runs, row.Count, row.Count)
 		isOutlier := slowerThanSmaller || slowerThanLarger
 		if isOutlier && len(runsAtCount) < 2 {
 			c.outliers = append(c.outliers, row)
 		}
+
 		if slowerThanSmaller && !c.ceiling.isReachedBy(row) && allLackedCPU(runsAtCount, runOf(runs, row).Rate) {
 			c.outOfCPU = cmp.Or(c.outOfCPU, row) // keeps the first
 			row.Saturated = false
 		}
+
 		if row.Saturated {
 			capacities = append(capacities, row)
 		} else {
 			bounds = append(bounds, row)
 		}
 	}
+
 	return capacities, bounds
 }
 
@@ -144,11 +151,13 @@ func withRow(rows []plan.InstanceRow, row plan.InstanceRow) []plan.InstanceRow {
 	if !found {
 		return slices.Insert(rows, i, row)
 	}
+
 	faster := rows[i]
 	slower := row
 	if slower.RatePerSecond > faster.RatePerSecond {
 		faster, slower = slower, faster
 	}
+
 	isNearSaturation := slower.Saturated && faster.RatePerSecond < (1+plan.MinMargin)*slower.RatePerSecond
 	faster.Saturated = faster.Saturated || isNearSaturation
 	rows[i] = faster
@@ -181,11 +190,13 @@ func (c *capacityCurve) busyThroughput(n int) float64 {
 	if c.ceiling.wasMeasured() && n >= c.ceiling.count {
 		return c.ceiling.rate
 	}
+
 	last := c.largestRow()
 	if n <= last.Count {
 		i := c.rowAtOrAbove(n)
 		return c.rows[i].RatePerSecond + c.slopeUpTo(i)*float64(n-c.rows[i].Count)
 	}
+
 	rate := last.RatePerSecond + c.extrapolatedGain()*float64(n-last.Count)
 	if hasCeiling := c.ceiling.rate != 0; hasCeiling {
 		return min(rate, c.ceiling.rate)

@@ -29,6 +29,7 @@ func (c *capacityCurve) findCeiling(runs []plan.Throughput) ceiling {
 	if dependency.isReachedBy(c.fastestRow()) {
 		return dependency
 	}
+
 	for _, row := range c.rows {
 		for _, t := range runs {
 			limit := t.Result.SharedLimit()
@@ -55,12 +56,14 @@ func (c *capacityCurve) dependencyCeiling(runs []plan.Throughput) ceiling {
 	if dependency.Slots == 0 || dependency.Time == 0 || !service.Has(profile.SourceHTTP) {
 		return ceiling{}
 	}
+
 	callsPerSecond := float64(dependency.Slots) / dependency.Time.Seconds()
 	fastest := c.fastestRow().RatePerSecond
 	var rate, measured float64 // any measured rate replaces the estimate of one call per message
 	if fastest > near*callsPerSecond && near*fastest < callsPerSecond {
 		rate = callsPerSecond * (1 - dependency.Refused())
 	}
+
 	for _, t := range runs {
 		if u := t.Result.Utilization; u != nil && len(t.Result.Faults) == 0 && result.OrZero(u.DependencySlots) > 0 {
 			// 100 msg/s with half of the slots in use give 200 msg/s. The highest counts, as noise holds slots longer.
@@ -68,9 +71,11 @@ func (c *capacityCurve) dependencyCeiling(runs []plan.Throughput) ceiling {
 			rate = measured
 		}
 	}
+
 	if rate == 0 {
 		return ceiling{}
 	}
+
 	rate = max(rate, fastest)
 	return ceiling{rate: rate, text: fmt.Sprintf("the dependency takes %s calls/s (%s of %s), which allows %s",
 		result.NumberText(callsPerSecond), result.Plural(dependency.Slots, "slot"), result.DurationText(dependency.Time.Seconds()), format.Rate(rate))}

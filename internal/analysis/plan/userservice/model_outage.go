@@ -38,6 +38,7 @@ func calibrateOutage(req *plan.Request, m Model) (outageModel, error) {
 	if current := m.retries.current; len(current.Delays) > 0 || current.Attempts == 1 {
 		return outageModel{behaviour: returnsAfterDelays, retries: current.WithDefaults(plan.Retries{Attempts: plan.MaxAttempts})}, nil
 	}
+
 	outages := slices.DeleteFunc(slices.Clone(m.runs), func(t plan.Throughput) bool { return !hadOutage(req, t.Run) })
 	if req.Outage <= 0 || len(outages) == 0 {
 		// Even without an outage, the simulation needs to know where a message goes after a chance failure.
@@ -46,6 +47,7 @@ func calibrateOutage(req *plan.Request, m Model) (outageModel, error) {
 		}
 		return outageModel{behaviour: keepsOrder}, nil
 	}
+
 	longestRun := slices.MaxFunc(outages, func(a, b plan.Throughput) int { return cmp.Compare(a.Profile.Faults[0].For, b.Profile.Faults[0].For) }).Run
 	return outageFromRun(m, longestRun)
 }
@@ -58,10 +60,12 @@ func outageFromRun(m Model, longestRun plan.Run) (outageModel, error) {
 	if plan.ParkedValid(longestRun.Result) > 0 || retriesWaitedAtBroker(longestRun) || !recoveredFromOutage(longestRun) {
 		return m.outage, nil // the run shows no time to resume; the plan reports it as a miss or a doubt
 	}
+
 	if retriesByRepublishing(longestRun) {
 		m.outage.behaviour = returnsAtOnce
 		m.outage.retries = immediateRetries()
 	}
+
 	scenario.Retries = m.outage.retries
 	scenario.Arrivals = arrival.Constant
 	scenario.Capacity = max(scenario.Capacity, scenario.Peak/plan.MaxUtilisation) // it recovered, so it kept up
@@ -96,6 +100,7 @@ func outageOf(r plan.Run) string {
 	if !hasOneFault || isUnsteady {
 		return ""
 	}
+
 	switch f := r.Profile.Faults[0]; {
 	case f.Kind == profile.FaultDependencyDown:
 		return plan.OfDependency

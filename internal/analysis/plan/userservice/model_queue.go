@@ -52,30 +52,37 @@ func calibrateQueues(runs []plan.Throughput) queueModel {
 	service := &runs[0].Profile.Service
 	q := queueModel{retry: append([]string{}, service.Retry...), parking: service.Parking}
 	q.limits.consumerTimeout = result.DefaultConsumerTimeout.Seconds()
+
 	var rejected, retried int64
 	for _, t := range runs {
 		observed := t.Result.Service
 		if observed == nil {
 			continue
 		}
+
 		if observed.Path != nil {
 			q.addPath(observed.Path, expiringRoutes(observed) > 0)
 		}
+
 		if observed.Shortened != nil { // these include the queues that a service declares on its first retry
 			for _, delay := range observed.Shortened.Queues {
 				q.retry = append(q.retry, delay.Name)
 			}
 		}
+
 		if consumer := consumerOf(t.Run); consumer != nil {
 			q.autoAck = q.autoAck || consumer.AutoAck
 			rejected += consumer.Rejected
 		}
+
 		retried += retryCountOf(t.Run)
 		q.expiringQueues = max(q.expiringQueues, expiringRoutes(observed))
 	}
+
 	slices.Sort(q.retry)
 	q.retry = slices.Compact(q.retry)
 	q.onlyRejects = retried > 0 && rejected >= retried
+
 	if q.expiringQueues > 0 { // the runs may not have published to every retry queue
 		q.expiringQueues = max(q.expiringQueues, len(q.retry))
 	}
@@ -88,6 +95,7 @@ func (q *queueModel) addPath(path *result.MessagePath, expiring bool) {
 	q.retry = append(q.retry, path.Retry...)
 	q.parking = cmp.Or(q.parking, path.Parking)
 	q.parkingLength = cmp.Or(q.parkingLength, path.ParkingLimits.MaxMessages(path.BodyBytes))
+
 	for _, listed := range path.RetryQueues {
 		queue := retryQueue{name: listed.Name, length: listed.Limits.MaxMessages(path.BodyBytes)}
 		if !expiring {
@@ -99,10 +107,12 @@ func (q *queueModel) addPath(path *result.MessagePath, expiring bool) {
 		}
 		q.retryLimits = append(q.retryLimits, queue)
 	}
+
 	limits := path.Limits
 	if limits == nil {
 		return
 	}
+
 	q.limitsKnown = true
 	q.limits = queueLimits{ttl: limits.TTLSeconds, length: limits.MaxMessages(path.BodyBytes)}
 	if !limits.NoConsumerTimeout {
@@ -158,10 +168,12 @@ func (q *queueModel) findUnsimulatedLimit(p *Prediction) string {
 				return fmt.Sprintf("the TTL of queue %q ends a delay of %s after %s", queue.name, plan.RoundText(delay.Seconds()), plan.RoundText(queue.cutsAt.Seconds()))
 			}
 		}
+
 		if messages := q.mostWaitingIn(queue, delays, p); queue.length > 0 && messages > queue.length {
 			return fmt.Sprintf("%s retries would wait in queue %q, whose maximum length is %s", format.Count(math.Ceil(messages)), queue.name, format.Count(queue.length))
 		}
 	}
+
 	if parked := result.OrZero(p.Parked); q.parkingLength > 0 && parked > q.parkingLength {
 		return fmt.Sprintf("%s messages would be parked in queue %q, whose maximum length is %s", format.Count(parked), q.parking, format.Count(q.parkingLength))
 	}

@@ -47,6 +47,7 @@ func statedRetries(sets []string) (r plan.Retries, err error) {
 	if err != nil {
 		return r, fmt.Errorf("%w: %w", plan.ErrRequest, err)
 	}
+
 	for _, set := range sets {
 		if strings.HasPrefix(set, tiersKey) {
 			r.Delays = p.Topology.Tiers
@@ -89,14 +90,17 @@ func observedRetries(runs []plan.Throughput) (observed plan.Retries, mostRetries
 		if usedUpAttempts(t.Run) {
 			observed.Attempts = max(observed.Attempts, retryCount+1)
 		}
+
 		for i, w := range observedWaits(t.Run) {
 			if i == len(waits) {
 				waits = append(waits, w)
 			}
 			waits[i] = retryWait{min(waits[i].length, w.length), waits[i].isDelay || w.isDelay}
 		}
+
 		mostRetries = max(mostRetries, retryCount)
 	}
+
 	if observed.Attempts <= mostRetries { // another run retried more often, so something else parked those messages
 		observed.Attempts = 0
 	}
@@ -136,6 +140,7 @@ func observedWaits(r plan.Run) (waits []retryWait) {
 	for _, retry := range attemptsOf(r).Retries {
 		declared := declaredDelay(r.Result.Service, retry, previous)
 		previous = declared
+
 		showsWait := isScaleKnown && retry.MinWaitSeconds >= returnTime.Seconds()
 		showsDelayAlone := showsWait && retry.QueueEmpty // no backlog in the work queue added to the wait
 		switch {
@@ -150,6 +155,7 @@ func observedWaits(r plan.Run) (waits []retryWait) {
 			return nil
 		}
 	}
+
 	return waits
 }
 
@@ -164,9 +170,11 @@ func declaredDelay(s *result.UserService, retry result.ServiceRetry, previous fl
 	fitting := slices.DeleteFunc(s.RetryTTLs(), func(q result.ShortenedQueue) bool {
 		return (1-tolerance)*q.TTLSeconds > retry.MinWaitSeconds || q.ProductionTTLSeconds < previous
 	})
+
 	if len(fitting) == 0 {
 		return 0
 	}
+
 	longest := fitting[len(fitting)-1]
 	isOnlyChoice := !retry.QueueEmpty && fitting[0].TTLSeconds == longest.TTLSeconds
 	explainsWait := isOnlyChoice || retry.MinWaitSeconds <= (1+tolerance)*longest.TTLSeconds+returnTime.Seconds()
@@ -197,6 +205,7 @@ func delaysOf(waits []retryWait) (delays []time.Duration) {
 	for i := len(waits) - 2; i >= 0; i-- {
 		waits[i].length = min(waits[i].length, waits[i+1].length)
 	}
+
 	for i, w := range waits {
 		switch {
 		case i > 0 && w.length-delays[i-1] <= delays[i-1]/10: // within 10 %, it is the same delay
@@ -210,6 +219,7 @@ func delaysOf(waits []retryWait) (delays []time.Duration) {
 			return nil
 		}
 	}
+
 	for n := len(delays); n > 1 && delays[n-1] == delays[n-2]; n-- {
 		delays = delays[:n-1]
 	}

@@ -29,15 +29,18 @@ func throughputOf(r plan.Run) plan.Throughput {
 	series := r.ReadSeries()
 	t := plan.Throughput{Run: r, Rate: result.OrZero(r.Result.Handled())}
 	waits := waitsUnderLoad(r, series)
+
 	growing, hasGrowingWait := growingWait(r, series, waits)
 	fellBehind := isBehind(t) || hasGrowingWait
 	if !fellBehind && isConstantLoad(r) {
 		t.FollowsSlowest = true
 		return t
 	}
+
 	t.Backlogged = fellBehind
 	drained := drainedRate(r.Result)
 	rates := saturatedRates(r, series, fellBehind)
+
 	// A drain ends only with the slowest partition, so it is the better measure for a consumer group.
 	prefersDrain := r.Profile.IsConsumerGroup() || len(rates) < minSaturatedSeconds
 	switch {
@@ -149,10 +152,12 @@ func saturatedRates(r plan.Run, series *result.Series, fellBehind bool) []float6
 		if !isUsable {
 			continue
 		}
+
 		phase := series.TextAt("phase", i)
 		if phase == phaseLoad {
 			underLoad = append(underLoad, applied[i]/length)
 		}
+
 		// A run that fell behind may end with a backlog, so messages still wait while the service is being stopped.
 		isStopping := fellBehind && phase == "drain" && i >= len(applied)-minSaturatedSeconds
 		everyInstanceHadWork := i < len(ready) && min(ready[i-1], ready[i]) > float64(r.Profile.Service.Count) // false for NaN
@@ -160,6 +165,7 @@ func saturatedRates(r plan.Run, series *result.Series, fellBehind bool) []float6
 			queued = append(queued, applied[i]/length)
 		}
 	}
+
 	if fellBehind && 2*len(queued) < len(underLoad) {
 		return underLoad
 	}
@@ -186,6 +192,7 @@ func timeVariance(runs []plan.Throughput, rows []plan.InstanceRow) float64 {
 			variances = append(variances, beyondMachine*level.Rate)
 		}
 	}
+
 	if len(variances) == 0 {
 		return 0
 	}

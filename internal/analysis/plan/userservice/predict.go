@@ -96,13 +96,16 @@ func Predict(m *Model, s Scenario) (p Prediction, err error) {
 	default:
 		p, err = simulateBundles(m, s)
 	}
+
 	p.Scenario = s
 	p.Utilisation = result.Number(s.Peak / s.Capacity)
 	p.finalUtilisation = result.Number(s.Traffic.FinalRate() / s.Capacity)
 	p.limits = m.queues.limits
+
 	if m.outage.behaviour == returnsAfterDelays {
 		p.unsimulatedLimit = m.queues.findUnsimulatedLimit(&p)
 	}
+
 	givesUp := s.Retries.Attempts < plan.MaxAttempts || m.retries.current.Attempts > 0
 	if m.attempts.failShareKnown && givesUp && s.Retries.Attempts > 0 {
 		p.ParkedPerDay = result.Number(plan.ParkedIn(plan.Day, s.Traffic.FinalRate(), s.FailShare, s.Retries.Attempts))

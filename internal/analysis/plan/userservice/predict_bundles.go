@@ -33,10 +33,12 @@ func simulateBundles(m *Model, s Scenario) (p Prediction, err error) {
 			return m.curve.capacityOf(scaler.readyInstances(now.Seconds(), float64(queued)*p.bundleSize)) / m.curve.capacityOf(s.Instances)
 		}
 	}
+
 	simulated, err := sim.Run(config)
 	if err != nil {
 		return p, err
 	}
+
 	p.samples = slices.DeleteFunc(simulated.Steps, isUnsampled)
 	p.replicas = scaler.replicas
 	p.retrying = simulated.MostWaiting
@@ -87,6 +89,7 @@ func bundleConfig(m *Model, s Scenario, bundleSize float64) sim.Config {
 		DrainTimeout:  plan.DrainTimeout,
 		Step:          seconds(s.Step),
 	}
+
 	if s.Outage.For > 0 {
 		config.Outages = []sim.Outage{outageUntilResumed(m, s)}
 	}
@@ -102,10 +105,12 @@ func (p *Prediction) measureBundles(m *Model, s Scenario, simulated *sim.Result)
 	p.measureQueue(p.samples) // sets queueWait and queueLength
 	ageByChance, parkedByChance := outcomeByChance(s, p.samples)
 	age := max(sim.OldestAge(p.samples).Seconds(), ageByChance)
+
 	// An age up to the time of one bundle is an artefact of bundling: no real message waited.
 	if age <= bundleSeconds {
 		age = 0
 	}
+
 	backlog := p.largestBacklog()
 	if s.hasShortBursts() { // the samples may miss a burst, and the bundles may blur it
 		calculated := s.Traffic.BacklogAt(s.Capacity)
@@ -114,12 +119,14 @@ func (p *Prediction) measureBundles(m *Model, s Scenario, simulated *sim.Result)
 		age = max(age, simulated.LongestSojourn.Seconds()-bundleSeconds, *p.queueWait)
 		backlog = max(backlog, calculated.Largest)
 	}
+
 	age += m.attempts.latency + waitBySlowMessages(m, s, backlog)
 	randomWait := waitByRandomArrivals(m, s)
 	*p.queueWait += randomWait + s.AgeMargin
 	*p.queueLength += randomWait * s.Capacity
 	p.OldestAgeMaxSeconds = result.Number(age + randomWait + s.AgeMargin)
 	p.BacklogMessages = result.Number(math.Round(backlog))
+
 	if s.Outage.For > 0 {
 		// Without a backlog, the oldest age stays below the time of this many bundles.
 		const idleBundles = 3
@@ -127,6 +134,7 @@ func (p *Prediction) measureBundles(m *Model, s Scenario, simulated *sim.Result)
 	} else {
 		p.DrainSeconds = plan.DrainOfLongestQueue(p.samples)
 	}
+
 	if retriesInOutage(s) {
 		p.Parked = result.Number(math.Round(float64(simulated.TotalParked())*p.bundleSize) + parkedByChance)
 	}

@@ -22,17 +22,20 @@ func outcomeByChance(s Scenario, samples []sim.Step) (age, parked float64) {
 	if s.FailShare == 0 || len(s.Retries.Delays) == 0 {
 		return 0, 0
 	}
+
 	var outcomes []cohortOutcome
 	times := cohortTimes(s)
 	for i, due := range times[:len(times)-1] {
 		outcomes = followCohort(outcomes, s, samples, due, s.Traffic.Before(times[i+1])-s.Traffic.Before(due))
 	}
+
 	// The oldest age is the highest that one message is expected to reach or, in the worst case, 0.01 messages.
 	threshold := 1.0
 	if s.WorstCase {
 		threshold = plan.BadLuck
 	}
 	slices.SortFunc(outcomes, func(a, b cohortOutcome) int { return cmp.Compare(b.age, a.age) })
+
 	older := 0.0
 	for _, outcome := range outcomes {
 		if older < threshold {
@@ -43,6 +46,7 @@ func outcomeByChance(s Scenario, samples []sim.Step) (age, parked float64) {
 			parked += outcome.messages
 		}
 	}
+
 	if parked < threshold {
 		return age, 0
 	}
@@ -85,11 +89,14 @@ func followCohort(outcomes []cohortOutcome, s Scenario, samples []sim.Step, due,
 			messages *= s.FailShare
 			failedByChance = true
 		}
+
 		if attempt >= s.Retries.Attempts {
 			return append(outcomes, cohortOutcome{at - due, messages, failedInOutage && failedByChance})
 		}
+
 		at += s.Retries.DelayAfter(attempt).Seconds()
 	}
+
 	return outcomes
 }
 
@@ -147,11 +154,13 @@ func waitByRandomArrivals(m *Model, s Scenario) float64 {
 	if s.Arrivals != arrival.Poisson && !m.hasPartitions() { // keys make even arrivals random in each partition
 		return 0
 	}
+
 	const deviations = 3
 	queues := 1.0
 	if m.hasPartitions() { // each instance has a queue of its own
 		queues = max(1, s.Capacity/ratePerInstance(m.curve.rows[0]))
 	}
+
 	messages := s.Traffic.Before(s.Until)
 	wait := deviations * math.Sqrt(messages*queues) / s.Capacity
 	if s.Peak < s.Capacity {

@@ -39,12 +39,14 @@ func simulateMessages(m *Model, s Scenario) (p Prediction, err error) {
 	failuresPerMessage := min(s.Retries.Attempts, s.Retries.FailuresIn(outage.For))
 	failedAttempts := s.Peak * s.Outage.For * float64(failuresPerMessage)
 	estimatedEvents := plan.EventsPerMessage * (s.Traffic.Messages() + failedAttempts)
+
 	run := sim.RunSlice
 	eventBudget := plan.SearchEvents
 	if outage.For >= plan.LongOutage {
 		run = sim.RunCoarse
 		eventBudget /= 8 // a chosen factor; all attempts take equally long, so bundles lose little
 	}
+
 	longestDelay := slices.Max(append([]time.Duration{0}, s.Retries.Delays...))
 	// The number of samples is bounded, also if a retry delay far outlasts the load.
 	shortestStep := max(s.Traffic.Span(), longestDelay/2) / plan.MaxSteps
@@ -66,21 +68,26 @@ func simulateMessages(m *Model, s Scenario) (p Prediction, err error) {
 		Step:              max(seconds(s.Step), shortestStep),
 		Bin:               time.Second,
 	}, estimatedEvents/eventBudget)
+
 	if err != nil {
 		return p, err
 	}
+
 	samples := slices.DeleteFunc(simulated.Steps, isUnsampled)
 	var ageByChance, parkedByChance float64
+
 	// The simulation shows only typical luck, so calculate the worst case.
 	if s.WorstCase {
 		ageByChance, parkedByChance = outcomeByChance(s, samples)
 	}
+
 	p.bundleSize = 1
 	p.retrying = simulated.MostWaiting
 	p.measureQueue(samples)
 	p.Parked = result.Number(max(float64(simulated.TotalParked()), parkedByChance))
 	p.OldestAgeMaxSeconds = result.Number(max(sim.OldestAge(samples).Seconds(), ageByChance))
 	p.PeakReturnsPerSecond = result.Number(float64(slices.Max(append(simulated.Returned, 0))) / simulated.Bin.Seconds())
+
 	// The outage has drained once the oldest message is one that arrived after its end.
 	end := outage.From + outage.For
 	if i := slices.IndexFunc(samples, func(x sim.Step) bool { return x.At-x.Age > end }); i >= 0 {

@@ -26,10 +26,12 @@ func PredictRange(m *Model, s Scenario) (Range, error) {
 		}
 		goodEnd.Capacity = max(goodEnd.Capacity, m.bestCapacity(s.Instances))
 	}
+
 	all, err := predictAll(m, scenarios...)
 	if err != nil {
 		return Range{}, err
 	}
+
 	r := Range{figuresAtRank(all, len(all)/2), figuresAtRank(all, 0), figuresAtRank(all, len(all)-1)}
 	if usual := r.Median.PeakReturnsPerSecond; usual != nil && s.Arrivals == arrival.Poisson {
 		r.Greatest.PeakReturnsPerSecond = new(max(*r.Greatest.PeakReturnsPerSecond, worstCasePeak(*usual)))
@@ -87,6 +89,7 @@ func figuresAtRank(all []Prediction, rank int) Prediction {
 	for i := range all {
 		out.unsimulatedLimit = cmp.Or(out.unsimulatedLimit, all[i].unsimulatedLimit)
 	}
+
 	never := new(math.Inf(1))
 	for field, target := range out.judgedFields() {
 		values := make([]*float64, len(all))

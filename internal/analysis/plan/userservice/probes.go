@@ -38,12 +38,14 @@ func NextProbe(p *profile.Profile, runs []plan.Run, answer *Answer) *plan.Probe 
 	if len(runs) == 0 {
 		return saturatingProbe(p, p.Service.Count, probeMessages)
 	}
+
 	m := answer.model
 	if outliers := m.curve.outliers; len(outliers) > 0 {
 		probe := capacityProbe(m, outliers[0].Count)
 		probe.Purpose += " again"
 		return probe
 	}
+
 	count := answer.nextCount()
 	fleetLacksSecondCount := answer.Fleet != nil && !m.curve.showsScaling() // it cannot be planned at all until then
 	if count > 0 && fleetLacksSecondCount {
@@ -55,6 +57,7 @@ func NextProbe(p *profile.Profile, runs []plan.Run, answer *Answer) *plan.Probe 
 	if count > 0 { // after the outage, which may change the planned count
 		return capacityProbe(m, count)
 	}
+
 	// If the plan still asks for a count here, nextCount has found it too large for this machine.
 	if asksForOtherRun := len(answer.MissingRunSets) > 0 && answer.countToMeasure == 0; asksForOtherRun {
 		sets := slices.Concat(answer.MissingRunSets, []string{"thresholds=[]", "load.shape=[]", "expect.queued=any"})
@@ -95,10 +98,12 @@ func (a *Answer) nextLoadTest() *plan.Probe {
 	if !hasCountToTest || isVerdictFinal {
 		return nil
 	}
+
 	isGiven := givenCount(&a.req, a.model.profile) > 0
 	if isGiven {
 		most = a.plannedCount
 	}
+
 	n, length := a.loadTests.next(a.fewestToTry, a.model.curve.busyInstances(min(most, maxOversize*a.fewestToTry)))
 	purpose := " at " + format.Rate(a.req.Rate)
 	switch tried := a.loadTests.withCount(a.plannedCount); {
@@ -111,9 +116,11 @@ func (a *Answer) nextLoadTest() *plan.Probe {
 	default:
 		return nil
 	}
+
 	enough := min(maxLoadTestLength, seconds(plan.MinCheckMessages/a.req.Rate)).Round(time.Second)
 	load := plan.Load{Rate: a.req.Rate, Arrivals: a.req.Arrivals, Warmup: a.model.warmupOf(n, a.req.Rate), Duration: max(length, enough, plan.CheckDuration)}
 	load.DrainTimeout = probeLength
+
 	if length > max(enough, plan.CheckDuration) {
 		purpose += " for " + length.String() + ", to confirm a percentile"
 	}
@@ -133,9 +140,11 @@ func (m *Model) warmupOf(n int, rate float64) time.Duration {
 			losses = append(losses, run.Level.Lost)
 		}
 	}
+
 	if len(losses) == 0 || slices.Min(losses) < 1 {
 		return plan.CheckWarmup
 	}
+
 	spare := 1 - min(plan.MaxUtilisation, rate/m.curve.capacityOf(n))
 	return min(maxWarmup, plan.CheckWarmup+seconds(reserve*slices.Min(losses)/spare).Round(time.Second))
 }
@@ -151,6 +160,7 @@ func probedOutage(m *Model, req plan.Request) *plan.Request {
 	if !needsDelaysFromRun || !simulatesRetries {
 		return &req
 	}
+
 	// The probe can stop only what the service uses: the HTTP stand-in, or the database.
 	if req.Outage == 0 && m.profile.Service.Has(profile.SourceHTTP) {
 		req.OutageOf = plan.OfDependency
@@ -172,6 +182,7 @@ func runSets(n int, load plan.Load, more ...string) []string {
 func (a *Answer) nextCount() int {
 	curve := &a.model.curve
 	n := curve.busyInstances(min(a.plannedCount, a.model.mostToRun()))
+
 	// A curve needs a second count, even on a small machine.
 	limit := max(a.model.mostToRun(), 2*curve.rows[0].Count)
 	isExtrapolatedFromCapacity := a.extrapolated && a.plannedCount == a.fewestToTry // load tests have not raised the count

@@ -13,6 +13,7 @@ import (
 func outageProbeSets(m *Model, req *plan.Request) []string {
 	const capacityShare, maxRate = 0.1, 50
 	smallest := m.curve.rows[0]
+
 	outage, scale := shortenedOutage(m, req.Outage)
 	load := plan.Load{
 		Arrivals: arrival.Constant,
@@ -20,6 +21,7 @@ func outageProbeSets(m *Model, req *plan.Request) []string {
 		Duration: max(probeOutage, outage) + probeLength,
 		Fault:    outageFault(req, plan.CheckWarmup, outage),
 	}
+
 	rate := max(plan.MinCheckMessages/load.Duration.Seconds(), min(maxRate, capacityShare*smallest.RatePerSecond))
 	load.Rate = plan.RoundedUp(min(rate, smallest.RatePerSecond/2))
 	sets := runSets(smallest.Count, load, "expect.queued=any")
@@ -38,20 +40,24 @@ func shortenedOutage(m *Model, full time.Duration) (outage time.Duration, scale 
 		minScale  = 0.02 // with less, a delay of 30 s is hardly longer than an attempt
 		maxOutage = time.Minute
 	)
+
 	known := plan.Retries{Delays: slices.Clone(m.retries.current.Delays)}
 	for _, queue := range m.queues.retryLimits {
 		if queue.delay > 0 {
 			known.Delays = append(known.Delays, queue.delay)
 		}
 	}
+
 	lowest := plan.RoundedUp(max(minScale, minTimeScale(m, known)))
 	if full <= probeOutage || m.workQueueConsumer() == nil || lowest >= 1 {
 		return min(full, probeOutage), 1
 	}
+
 	scale = plan.RoundedUp(probeOutage.Seconds() / (reserve * full.Seconds()))
 	if mayHaveDelays := len(known.Delays) > 0 || m.retriesAtBroker(); scale >= lowest || !mayHaveDelays {
 		return probeOutage, scale
 	}
+
 	// The delays cannot be shortened that much, so the probe gets a longer outage instead.
 	return min(full, maxOutage, seconds(lowest*reserve*full.Seconds()).Round(time.Second)), lowest
 }

@@ -86,6 +86,7 @@ func checkFleetRequest(r *plan.Request) error {
 	if err := r.CheckTrafficObjectives(); err != nil {
 		return err
 	}
+
 	switch objective := r.AgeObjective(); {
 	case objective <= 0:
 		return fmt.Errorf("%w: say how long a message may wait, as in --slo 'age<15m'", plan.ErrRequest)
@@ -103,6 +104,7 @@ func checkOutageRequest(r *plan.Request, p *profile.Profile) error {
 	if r.Outage == 0 {
 		return nil
 	}
+
 	predicted := []string{plan.OldestPath, plan.StormPath, plan.ParkedPath}
 	for _, t := range r.SLOs {
 		if !slices.Contains(predicted, t.Path) {
@@ -110,6 +112,7 @@ func checkOutageRequest(r *plan.Request, p *profile.Profile) error {
 				profile.ShortPath(t.Path), plan.ErrNoMetric)
 		}
 	}
+
 	switch {
 	case p.Broker != profile.BrokerRabbitMQ:
 		return fmt.Errorf("an outage %w: the runs were on %w", plan.ErrRequest, plan.ErrOtherBroker)

@@ -30,10 +30,12 @@ func (a *autoscaler) readyInstances(now, queued float64) int {
 	for len(a.replicas) <= int(now/plan.ScalerPeriod) {
 		a.scale(queued)
 	}
+
 	addedBy := now - rule.StartSeconds // an instance consumes if it was added by then
 	if a.outage.For > 0 && now >= a.outage.From && addedBy <= a.outage.end() {
 		addedBy = a.outage.From - rule.StartSeconds
 	}
+
 	if addedBy < 0 {
 		return rule.Min
 	}
@@ -48,15 +50,18 @@ func (a *autoscaler) scale(queued float64) {
 	if n := len(a.replicas); n > 0 {
 		current = a.replicas[n-1]
 	}
+
 	wanted := int(min(float64(rule.Max), math.Ceil(queued/float64(rule.Target))))
 	if ratio := queued / float64(rule.Target*current); math.Abs(ratio-1) <= plan.ScalerTolerance {
 		wanted = current
 	}
+
 	a.wanted = append(a.wanted, max(rule.Min, wanted))
 	if wanted > current {
 		a.replicas = append(a.replicas, min(wanted, plan.MostInstancesAfter(current)))
 		return
 	}
+
 	windowStart := max(0, len(a.wanted)-int(plan.ScalerWindow/plan.ScalerPeriod))
 	a.replicas = append(a.replicas, min(current, slices.Max(a.wanted[windowStart:])))
 }
@@ -75,19 +80,23 @@ func searchScaler(m *Model, w *workload, size sizing) (best plan.Scaler, err err
 		slowdown = m.curve.margin
 		speed = 1 / (1 + slowdown)
 	}
+
 	fewest := fewestInstances(func(k int) bool {
 		return k == n || plan.MaxUtilisation*m.curve.capacityOf(k) >= (1+m.curve.margin)*w.LowestRate
 	})
+
 	rule := plan.Scaler{Max: n, StartSeconds: cmp.Or(w.req.StartTime, defaultStartTime).Seconds()}
 	scenarios := scalerScenarios(m, w, &rule, fewest, speed) // they point to rule, which chooseTarget changes
 	everyday, err := newEverydayWaitPredictor(m, w, scenarios[0], speed)
 	if err != nil {
 		return rule, err
 	}
+
 	reason := "the plan never scales to zero"
 	if fewest > 1 {
 		reason = oneFewerText(m.curve.margin, "the quietest traffic exceeds "+format.Percent(plan.MaxUtilisation)+" utilization")
 	}
+
 	isEnough := func(minimum int) (bool, error) {
 		rule.Min = minimum
 		miss, err := chooseTarget(w.req, &rule, everyday, scenarios)
@@ -98,6 +107,7 @@ func searchScaler(m *Model, w *workload, size sizing) (best plan.Scaler, err err
 		}
 		return miss == "", err
 	}
+
 	ok, err := isEnough(fewest)
 	if !ok && err == nil {
 		_, err = isEnough(n)
@@ -124,18 +134,23 @@ func chooseTarget(req *plan.Request, rule *plan.Scaler, everyday *everydayWaitPr
 		rule.TargetSeconds = float64(target) / instanceRate
 		wait, err := everyday.predictFor(rule)
 		rule.EverydaySeconds = &wait
+
 		if err != nil || rule.Min == rule.Max {
 			return "", err
 		}
+
 		if wait >= limit {
 			miss = fmt.Sprintf("the everyday wait exceeds %s, a tenth of the objective", result.DurationText(limit))
 			continue
 		}
+
 		if met, err := allMeet(m, req, scenarios); met || err != nil {
 			return "", err
 		}
+
 		miss = "an objective is missed while more instances start"
 	}
+
 	return miss, nil
 }
 
@@ -166,6 +181,7 @@ func scalerScenarios(m *Model, w *workload, rule *plan.Scaler, fewest int, speed
 		beforeScaling := atWorstMoments(worst[0], max(m.curve.capacityOf(fewest), w.RateAfter))
 		scenarios = slices.CompactFunc(slices.Concat(scenarios, worst, beforeScaling), func(a, b Scenario) bool { return a.Outage == b.Outage })
 	}
+
 	for i := range scenarios {
 		scenarios[i].Instances = rule.Max
 		scenarios[i].Scaler = rule
@@ -190,6 +206,7 @@ func newEverydayWaitPredictor(m *Model, w *workload, noOutage Scenario, speed fl
 	if w.req.Day == nil && w.req.Traffic == nil {
 		return e, nil
 	}
+
 	fixed, err := Predict(m, noOutage)
 	for i, sample := range fixed.samples {
 		if sample.At.Seconds() <= w.Traffic.End() && sample.Age.Seconds() < everydayShare*w.req.AgeObjective()/2 {
@@ -208,6 +225,7 @@ func (e *everydayWaitPredictor) predictFor(rule *plan.Scaler) (wait float64, err
 	if rule.Min < rule.Max {
 		wait = (1 + plan.ScalerTolerance) * rule.TargetSeconds / e.speed
 	}
+
 	if len(e.everydaySamples) > 0 {
 		s := e.noOutage
 		s.Scaler = rule
@@ -215,12 +233,15 @@ func (e *everydayWaitPredictor) predictFor(rule *plan.Scaler) (wait float64, err
 		if err != nil {
 			return 0, err
 		}
+
 		ages := make([]float64, len(e.everydaySamples))
 		for i, sample := range e.everydaySamples {
 			ages[i] = p.samples[min(sample, len(p.samples)-1)].Age.Seconds()
 		}
+
 		slices.Sort(ages)
 		wait = max(wait, ages[int(quantile*float64(len(ages)-1))])
 	}
+
 	return wait + e.model.attempts.latency, nil
 }

@@ -32,9 +32,11 @@ func (c *capacityCurve) sizeFor(needed float64) sizing {
 		size.hasMargin = true
 		return size
 	}
+
 	most := max(c.capacityOf(maxInstances), c.capacityOf(c.fastestRow().Count)) // more instances may be slower
 	// A gain within the noise is worth no further instance.
 	size.count = c.fewestWith((1 - minNoise/2) * most)
+
 	if belowCeiling := c.ceiling.rate == 0 || needed < c.ceiling.rate; belowCeiling {
 		size.countToMeasure = c.countToConfirmPlateau()
 	}
@@ -85,11 +87,13 @@ func (c *capacityCurve) countToConfirmPlateau() int {
 	if !c.hasFlattened() || hasKnownLimit {
 		return 0
 	}
+
 	last := c.largestRow()
 	half := last.Count / 2
 	if isConfirmed := last.RatePerSecond < (1+plan.MinMargin)*c.busyThroughput(max(c.rows[0].Count, half)); isConfirmed {
 		return 0
 	}
+
 	// If the last two counts are far apart, the curve may level off between them. Try a little above that point: if 2
 	// instances handled 100 msg/s and 16 handled 300, then 6 may reach 300 too, so try 8.
 	before := c.rows[len(c.rows)-2]
@@ -97,6 +101,7 @@ func (c *capacityCurve) countToConfirmPlateau() int {
 	if n := int(math.Ceil(reserve * last.RatePerSecond / ratePerInstance(before))); areFarApart && n < last.Count {
 		return n
 	}
+
 	isOnPlateau := func(rate float64) bool { return (1+plan.MinMargin)*rate >= last.RatePerSecond }
 	// Try half the largest count, if it is unmeasured and may be nearly as fast.
 	i := c.rowAtOrAbove(half)
@@ -104,6 +109,7 @@ func (c *capacityCurve) countToConfirmPlateau() int {
 	if isBetweenRows && isOnPlateau(ratePerInstance(c.rows[i-1])*float64(half)) {
 		return half
 	}
+
 	// Try twice the first count on the plateau.
 	first := c.rows[slices.IndexFunc(c.rows, func(r plan.InstanceRow) bool { return isOnPlateau(r.RatePerSecond) })]
 	if n := c.busyInstances(min(2*first.Count, MaxRunInstances())); n > last.Count {
@@ -121,6 +127,7 @@ func (c *capacityCurve) smallerCountToMeasure(size sizing) int {
 	if !hasRowsAround || !size.hasMargin || size.neededCapacity == 0 {
 		return 0
 	}
+
 	below := c.rows[i-1]
 	for n := below.Count + 1; n < size.count; n++ {
 		if ratePerInstance(below)*c.effectiveInstances(n) >= (1+c.margin)*size.neededCapacity {

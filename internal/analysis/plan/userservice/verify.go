@@ -33,6 +33,7 @@ func (a *Answer) WhyNotRun() string {
 	const needs = "the %s would not reach the service without {{%s}} in service.env or service.files"
 	chosen := a.chosenPrediction.Scenario.Retries
 	current := a.model.retries.current
+
 	// This has only the settings that reach the service through a placeholder.
 	passed := passedRetries(a.model.profile)
 	changesAttempts := current.Attempts > 0 && chosen.Attempts != current.Attempts // 0 is an unknown limit
@@ -60,6 +61,7 @@ func (a *Answer) NewCheck(length time.Duration) (*plan.Check, error) {
 	if why := a.WhyNotRun(); why != "" {
 		return nil, fmt.Errorf("%w: %s", plan.ErrRequest, why)
 	}
+
 	check := &plan.Check{Plan: a.Plan, Request: a.req, TimeScale: 1, StaysUndecided: a.lastingDoubt}
 	v := verifier{model: a.model, req: &a.req, chosen: &a.chosenPrediction}
 	var sets []string
@@ -74,6 +76,7 @@ func (a *Answer) NewCheck(length time.Duration) (*plan.Check, error) {
 			load.Warmup = a.model.warmupOf(a.plannedCount, a.req.Rate)
 		}
 		sets = append(a.Sets(), a.req.WithoutUserKeys(load.Sets())...)
+
 		check.Compare = func(r *result.Result) (string, []plan.Comparison, error) {
 			// A percentile must also hold with its confidence interval, in this run or in an earlier load test.
 			sampled := sampleAll(a.model, &a.req, plan.Run{Result: r, Profile: check.Profile})
@@ -83,6 +86,7 @@ func (a *Answer) NewCheck(length time.Duration) (*plan.Check, error) {
 			return check.DescribeLoad(), steadyRows(check, r), nil
 		}
 	}
+
 	if err := check.Prepare(a.model.profile, sets); err != nil {
 		return nil, err
 	}
@@ -118,12 +122,14 @@ func (v *verifier) shortenOutage(check *plan.Check, after time.Duration) []strin
 	if v.chosen.DrainSeconds != nil {
 		drain = *v.chosen.DrainSeconds
 	}
+
 	wantedScale := outageCheckLength / (scenario.Outage.For + drain)
 	lowestScale := max(minCheckOutage/scenario.Outage.For, minTimeScale(m, scenario.Retries))
 	scale := min(1, plan.RoundedUp(max(wantedScale, lowestScale)))
 	if v.req.SetByUser("topology.time_scale") {
 		scale = m.profile.Topology.TimeScale
 	}
+
 	outage := seconds(scale * scenario.Outage.For)
 	load := plan.Load{
 		Rate:         v.req.Rate,
@@ -133,6 +139,7 @@ func (v *verifier) shortenOutage(check *plan.Check, after time.Duration) []strin
 		Duration:     (plan.CheckWarmup + outage + cmp.Or(after, seconds(scale*drain)+plan.CheckWarmup)).Round(time.Second),
 		DrainTimeout: max(m.profile.Drain.Timeout, seconds(scale*scenario.Retries.LongestSurvivedOutage().Seconds())+plan.CheckDuration).Round(time.Second),
 	}
+
 	check.TimeScale = scale
 	check.Compare = func(r *result.Result) (string, []plan.Comparison, error) {
 		return v.compareOutage(plan.Run{Result: r, Profile: check.Profile}, scale)
@@ -158,11 +165,13 @@ func (v *verifier) compareOutage(run plan.Run, scale float64) (description strin
 	if ranAt, _ := r.TimeScale(); outageOf(run) == "" || ranAt != scale {
 		return "", nil, errors.New("the verification run could not shorten the service's delays; add --set topology.time_scale=1")
 	}
+
 	scenario := v.model.scenarioOfRun(run, v.chosen.Scenario.Retries)
 	description = fmt.Sprintf("%s with an outage of %s", format.Rate(scenario.Peak), result.DurationText(scenario.Outage.For/scale))
 	if scale < 1 {
 		description += fmt.Sprintf(", shortened to %s; in production time", result.DurationText(scenario.Outage.For))
 	}
+
 	rows = []plan.Comparison{
 		{Name: "oldest message", Path: plan.OldestPath, Measured: plan.NumberAt(r, plan.OldestPath)},
 		{Name: "storm peak", Path: plan.StormPath, Measured: plan.NumberAt(r, plan.StormPath)},
@@ -179,6 +188,7 @@ func predictRows(m *Model, s Scenario, rows []plan.Comparison) error {
 	if m.followsEachMessage(s) {
 		unsure = "it varies from run to run"
 	}
+
 	for i := range rows {
 		row := &rows[i]
 		figure := func(p *Prediction) *float64 {
@@ -186,12 +196,14 @@ func predictRows(m *Model, s Scenario, rows []plan.Comparison) error {
 				plan.OldestPath: p.OldestAgeMaxSeconds, plan.StormPath: p.PeakReturnsPerSecond, plan.ParkedPath: p.Parked, plan.DrainPath: p.DrainSeconds,
 			}[row.Path]
 		}
+
 		row.Predicted = figure(&predicted.Median)
 		row.Greatest = figure(&predicted.Greatest)
 		if from, to := plan.ReportedRange(result.OrZero(row.Predicted), figure(&predicted.Least), figure(&predicted.Greatest)); from != to {
 			row.Unsure = unsure
 		}
 	}
+
 	return err
 }
 
@@ -210,15 +222,18 @@ func (v *verifier) scaleDownFleet(check *plan.Check, length time.Duration) []str
 		Duration:     seconds(scale * (to - from)).Round(time.Millisecond),
 		DrainTimeout: max(m.profile.Drain.Timeout, plan.CheckDuration),
 	}
+
 	load.Levels = full.Traffic.Levels(from, to, full.Peak)
 	if full.Outage.For > 0 {
 		load.Fault = outageFault(v.req, seconds(scale*(full.Outage.From-from)), seconds(scale*full.Outage.For))
 	}
+
 	sets := runSets(n, load, "expect.queued=any")
 	if m.outage.behaviour == returnsAfterDelays && len(full.Retries.Delays) > 0 {
 		sets = append(sets, timeScaleSet(min(1, plan.RoundedUp(max(scale, minTimeScale(m, full.Retries))))))
 	}
 	check.OnlyRefutes = true // a smaller fleet cannot prove that the full one works
+
 	check.Compare = func(r *result.Result) (string, []plan.Comparison, error) {
 		return compareFleet(m, plan.Run{Result: r, Profile: check.Profile}, load)
 	}
@@ -261,19 +276,23 @@ func backlogSpan(p *Prediction) (from, to float64) {
 	if !hasBacklog(first) {
 		return 0, scenario.Until
 	}
+
 	last := first
 	for first > 0 && hasBacklog(first) {
 		first--
 	}
+
 	for last < len(p.samples)-1 && hasBacklog(last) {
 		last++
 	}
+
 	from = p.samples[first].At.Seconds()
 	to = p.samples[last].At.Seconds()
 	if scenario.Outage.For > 0 {
 		from = min(from, scenario.Outage.From)
 		to = max(to, scenario.Outage.end())
 	}
+
 	const shareBefore, shareAfter = 0.03, 0.25
 	return max(0, from-shareBefore*(to-from)), min(scenario.Traffic.End(), to+shareAfter*(to-from))
 }
@@ -289,11 +308,13 @@ func compareFleet(m *Model, run plan.Run, load plan.Load) (description string, r
 	for _, level := range load.Levels {
 		traffic.Add(level*load.Rate, load.Duration.Seconds()/float64(len(load.Levels)))
 	}
+
 	scenario := m.newScenario(run.Profile.Service.Count, traffic, load.Arrivals)
 	scenario.DrainedShare = drainedShare
 	if scale, _ := r.TimeScale(); m.outage.behaviour == returnsAfterDelays {
 		scenario.Retries = scenario.Retries.ScaledBy(scale)
 	}
+
 	oldest := plan.NumberAt(r, plan.OldestPath)
 	rows = []plan.Comparison{{Name: "oldest age", Path: plan.OldestPath, Measured: oldest}}
 	if len(r.Faults) == 1 {
@@ -306,6 +327,7 @@ func compareFleet(m *Model, run plan.Run, load plan.Load) (description string, r
 			Measured: measuredDrain(r, drainedAge),
 		})
 	}
+
 	description = fmt.Sprintf("the scenario scaled down to %s, %s and %s",
 		plan.InstancesText(scenario.Instances), format.Rate(load.Rate), result.DurationText(load.Duration.Seconds()))
 	return description, rows, predictRows(m, scenario, rows)
@@ -318,6 +340,7 @@ func measuredDrain(r *result.Result, maxAge float64) *float64 {
 	if err != nil {
 		return nil
 	}
+
 	end := r.Faults[0].EndSeconds
 	times := series.Numbers[result.ElapsedColumn]
 	ages := series.Numbers["oldest_unsettled_seconds"]

@@ -36,11 +36,13 @@ func (m *Model) weakPoints(given int) (all []weakPoint) {
 		last := c.outliers[len(c.outliers)-1]
 		all = append(all, weakPoint{outlierText(last) + mayBeNoise, last.Count, m.withoutRateOf(runOf(m.runs, last))})
 	}
+
 	if atLimit := c.saturatedRuns(m.runs, c.ceiling.count, maxInstances); len(atLimit) == 1 {
 		count := atLimit[0].Profile.Service.Count
 		why := cmp.Or(c.ceiling.text, "the service reached "+format.Rate(atLimit[0].Rate)+" with "+plan.InstancesText(count))
 		all = append(all, weakPoint{why + mayBeNoise, c.busyInstances(secondCount(count)), m.withoutRateOf(&atLimit[0])})
 	}
+
 	if given > 0 && given <= MaxRunInstances() && !m.triedToSaturate(given) {
 		all = append(all, weakPoint{"no run shows the capacity of " + plan.InstancesText(given), c.busyInstances(given), m.withLinearGainUpTo(given)})
 	}
@@ -69,6 +71,7 @@ func (m *Model) withLinearGainUpTo(n int) *Model {
 			row = smaller
 		}
 	}
+
 	row.RatePerSecond = ratePerInstance(row) * float64(c.busyInstances(n))
 	row.RatePerSecond = min(row.RatePerSecond, cmp.Or(c.ceiling.rate, row.RatePerSecond))
 	row.Count = c.busyInstances(n)

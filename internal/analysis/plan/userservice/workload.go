@@ -30,11 +30,13 @@ func (w *workload) usualScenarios(m *Model, capacity, outage float64) []Scenario
 	if delays := m.outage.retries.Delays; outage > 0 && len(delays) > 0 {
 		drain += 2 * slices.Max(delays).Seconds()
 	}
+
 	s := m.newScenario(0, w.Traffic.Then(w.RateAfter, outage+drain+w.SpareSeconds()), w.Arrivals)
 	s.Capacity = capacity
 	s.Peak = w.PeakRate
 	s.Until = w.LatestOutageStart
 	s.Outage.For = outage
+
 	if recorded := w.req.Traffic; recorded != nil && !recorded.Averaged {
 		s.AgeMargin = 1 // arrivals are counted per second, and those of a second may all come at its start
 	}

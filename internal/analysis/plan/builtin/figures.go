@@ -47,7 +47,8 @@ func (pl *planner) fillPlan() error {
 	return errors.Join(pl.addScenario(), pl.addLimits(), pl.addDay(), pl.addDrainTable(), pl.addOffer(), pl.search.judge.err)
 }
 
-// writeMissedThresholds leaves out what varying traffic does not predict, since only its hardest part is simulated.
+// writeMissedThresholds notes in the plan which of the profile's thresholds the forecast misses. It skips those that
+// cannot be predicted for varying traffic, of which only the hardest part is simulated.
 func (pl *planner) writeMissedThresholds() {
 	var thresholds []profile.Threshold
 	for _, t := range pl.req.Thresholds {
@@ -140,7 +141,7 @@ func (m *model) outageDrain(f *Forecast) *float64 {
 func (m *model) simulatedFigures(f *Forecast) plan.Figures {
 	figures := totalFigures(m, f)
 	figures.Classes = classFigures(m, f.Result)
-	if m.hasCampaign() { // it uses all that new messages leave
+	if m.hasCampaign() { // a campaign takes all spare capacity, so the utilisation says nothing
 		figures.Utilisation = nil
 	}
 	return figures
@@ -176,7 +177,7 @@ func totalFigures(m *model, f *Forecast) plan.Figures {
 	}
 
 	figures.Parked = result.Number(m.parkedByOutage(f))
-	if !m.hasCampaign() { // the workers do not recover before its end, which its class has
+	if !m.hasCampaign() { // beside a campaign, the drain time is a figure of its class instead
 		figures.DrainSeconds = m.outageDrain(f)
 	}
 

@@ -224,7 +224,7 @@ func requestAllowsShortening(req *plan.Request) bool {
 	case req.SetByUser("topology.time_scale"), req.SetByUser("load.duration"):
 		return false // shortening would change these keys
 	case slices.ContainsFunc(req.SLOs, func(t profile.Threshold) bool { return needsFullLength(t) && !plan.IsOfClass(t.Path) }):
-		return false // the model says how the figure of a class scales
+		return false // only a full run can judge it; a class's figure is exempt, since the model converts that
 	default:
 		return req.Outage > 0 || trafficVaries(req) // a steady load has nothing to shorten
 	}
@@ -291,7 +291,8 @@ func setsForUserScale(check *plan.Check, planned *profile.Profile) (sets []strin
 }
 
 // outageTimers returns the timers that can expire during the outage, and so must be shortened with it. scale is the
-// run's topology.time_scale, whether the check or the user chose it.
+// run's topology.time_scale, whether the check or the user chose it. check.TimeScale is only the check's own part. If
+// the check shortens ten minutes to one, both are 0.1; if the user has set 0.1 instead, check.TimeScale is 1.
 func outageTimers(check *plan.Check, planned *profile.Profile, scale float64) (timers []profile.Timer) {
 	longestDelayInRun := seconds(check.TimeScale * planned.Topology.LongestDelay().Seconds())
 

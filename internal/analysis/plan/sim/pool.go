@@ -94,11 +94,15 @@ func (s *simulation) passLock(row int) {
 	s.scheduleEnd(r, end)
 }
 
-// waitersRace is false if the oldest waiter goes first. It does if it has timed out. It also does if a stretch would
-// multiply the waits of the race, unless they come close to the timeout.
+// waitersRace reports whether a free lock goes to a random waiter, as in PostgreSQL, and not to the oldest one.
+//
+// The oldest goes first if it has timed out. It also does in a stretched simulation (see stretch.go), where every call
+// takes k times as long: the loser of many races would wait k times too long, and only the ages of a steady class are
+// divided by k afterwards. A wait that comes close to the timeout races all the same, since it may fail the attempt.
 func (c *Config) waitersRace(oldest *slot, now time.Duration) bool {
 	waited := now - oldest.startedAt
 	timeout := cmp.Or(c.Timeout, never)
 	isStretched := c.stretch > 1 && !oldest.class.isSteady
-	return waited < timeout && (!isStretched || waited > timeout/5)
+	isNearTimeout := waited > timeout/5 // a chosen share
+	return waited < timeout && (!isStretched || isNearTimeout)
 }

@@ -165,13 +165,15 @@ func (c *Config) simulatedDelay(decision retry.Decision) time.Duration {
 	return min(decision.Delay, time.Duration(jitter*float64(c.MaxDelay)))
 }
 
+// enqueueRetry puts a failed message into the tier of its delay. It stays there for the simulated delay, which
+// Config.MaxDelay may shorten, but ages by the whole one.
 func (s *simulation) enqueueRetry(c *class, m message, decision retry.Decision) {
 	delay := s.config.simulatedDelay(decision)
-	if c.isSteady { // ageOf divides its age by the stretch
-		s.unfinished.addDelay(m, s.config.stretched(decision.Delay), delay)
-	} else {
-		s.unfinished.addDelay(m, decision.Delay, delay)
+	ageAdded := decision.Delay
+	if c.isSteady { // ageOf will divide its age by the stretch (see stretch.go), which must leave the real delay
+		ageAdded = s.config.stretched(decision.Delay)
 	}
+	s.unfinished.addDelay(m, ageAdded, delay)
 
 	to := route{decision.Key, decision.Delay}
 	if s.config.Return == BySharedQueue {
@@ -195,7 +197,8 @@ func (s *simulation) enqueueRetry(c *class, m message, decision retry.Decision) 
 	}
 }
 
-// scheduleExpiry schedules the expiry of the message at the head of a tier.
+// scheduleExpiry schedules the expiry of the message at the head of a tier. On some brokers, one timer returns the due
+// retries of all tiers and then pauses for Broker.TimerGap. A retry that falls due meanwhile waits for its next run.
 func (s *simulation) scheduleExpiry(tierIndex int32) {
 	t := &s.tiers[tierIndex]
 	at := max(t.messages.first().at, t.freeAt, s.now)

@@ -7,7 +7,15 @@ import (
 	"spillway/internal/profile"
 )
 
-// This file finds the instances for an outage at a constant rate, together with their retry settings.
+// This file finds the instances for an outage at a constant rate, together with their retry settings. The first of
+// three stages that succeeds gives the answer:
+//
+//  1. The profile's own count, if some retry settings meet the objectives with it.
+//  2. The fewest instances that meet them with the margin, which is spare capacity in case they are slower than measured.
+//  3. The fewest instances that do as well as the highest count, without a margin.
+//
+// Candidates are compared by their verdict. From worst to best, the objectives are missed throughout the predicted
+// range, met at its good end, met usually, or met throughout.
 
 // searchCountsAndRetries keeps the profile's instances if some retry settings meet the objectives with them. Otherwise
 // it adds the fewest that do so with the margin or, failing that, come closest. It returns the zero candidate if no
@@ -38,8 +46,9 @@ func searchCountsAndRetries(m *Model, req *plan.Request) (first candidate, err e
 	return searchWithoutMargin(first, counts, search)
 }
 
-// searchWithMargin sizes a fleet for each of retriesToTry, as for --day 1, so that both questions get the same count.
-// It returns the smallest that also meets the objectives message by message, or the zero candidate.
+// searchWithMargin sizes a fleet for each of retriesToTry. It uses the search for varying traffic, on a day of constant
+// load, so that a user gets the same count with and without `--day 1`. That search simulates only flows. So the result
+// is the smallest fleet that also meets the objectives in a simulation of each message, or the zero candidate.
 //
 // Later settings are further from the current ones, and often cause a far larger storm for a few instances less. So
 // they win only if they save more capacity than two runs differ by.
@@ -107,6 +116,7 @@ func searchWithoutMargin(first candidate, counts []int, search func(instances in
 		return best, nil
 	}
 
+	// doesAsWell also keeps the candidate in best. Counts only fall from the first success, so best ends as the lowest.
 	doesAsWell := func(n int) (bool, error) {
 		tried, err := search(n)
 		if err != nil || tried.verdict < best.verdict {

@@ -34,18 +34,20 @@ func simulateMessages(m *Model, s Scenario) (p Prediction, err error) {
 	// The overhead is negative if H was rounded down. Half the measured time is a chosen floor.
 	failureTime := max(measured.failureTime+overhead, measured.failureTime/2, plan.MinCallTime)
 
-	// The simulator scales the system down by the ratio of its events to the budget. The estimate
-	// lets every message of the outage fail as often as the first.
+	// Simulating every event could take hours. So the simulator gets only a share of the messages and handlers, which
+	// fits a budget of events. The estimate lets every message of the outage fail as often as the first.
 	failuresPerMessage := min(s.Retries.Attempts, s.Retries.FailuresIn(outage.For))
 	failedAttempts := s.Peak * s.Outage.For * float64(failuresPerMessage)
 	estimatedEvents := plan.EventsPerMessage * (s.Traffic.Messages() + failedAttempts)
 
+	// A slice keeps at least one real handler. A coarse run may go further, at the price of the short latencies.
 	run := sim.RunSlice
 	eventBudget := plan.SearchEvents
 	if outage.For >= plan.LongOutage {
 		run = sim.RunCoarse
-		eventBudget /= 8 // a chosen factor; all attempts take equally long, so bundles lose little
+		eventBudget /= 8 // a chosen factor; all attempts take equally long, so fewer messages lose little
 	}
+	realPerSimulated := estimatedEvents / eventBudget
 
 	longestDelay := slices.Max(append([]time.Duration{0}, s.Retries.Delays...))
 	// The number of samples is bounded, also if a retry delay far outlasts the load.
@@ -67,8 +69,7 @@ func simulateMessages(m *Model, s Scenario) (p Prediction, err error) {
 		DrainTimeout:      plan.DrainTimeoutFor(longestDelay),
 		Step:              max(seconds(s.Step), shortestStep),
 		Bin:               time.Second,
-	}, estimatedEvents/eventBudget)
-
+	}, realPerSimulated)
 	if err != nil {
 		return p, err
 	}

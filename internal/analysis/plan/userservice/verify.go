@@ -78,9 +78,11 @@ func (a *Answer) NewCheck(length time.Duration) (*plan.Check, error) {
 		sets = append(a.Sets(), a.req.WithoutUserKeys(load.Sets())...)
 
 		check.Compare = func(r *result.Result) (string, []plan.Comparison, error) {
-			// A percentile must also hold with its confidence interval, in this run or in an earlier load test.
+			// A percentile is proven only if its whole confidence interval meets the objective. Without that proof
+			// from this run or an earlier load test, the plan stays undecided even if the figures agree.
 			sampled := sampleAll(a.model, &a.req, plan.Run{Result: r, Profile: check.Profile})
-			if isProven := sampled.Holds || plan.AllMet(a.Objectives); !isProven {
+			wasProvenEarlier := plan.AllMet(a.Objectives)
+			if !sampled.Holds && !wasProvenEarlier {
 				check.StaysUndecided = cmp.Or(check.StaysUndecided, "in the verification run, "+tooCloseText(sampled.Needs))
 			}
 			return check.DescribeLoad(), steadyRows(check, r), nil

@@ -65,7 +65,6 @@ func (srv *servers) createSchema(ctx context.Context) error {
 		SKUs: srv.Profile.Load.SKUs, InitialStock: inbox.InitialStock, InboxPartition: partitionSpan(&inbox.Retention),
 		Intents: srv.Profile.Effect.Via == profile.ViaIntent,
 	})
-
 	if err != nil {
 		return sut.Errorf("database: %w", err)
 	}

@@ -87,7 +87,6 @@ func (r *run) takeSteps(ctx context.Context) (*result.Result, error) {
 
 	res, err := r.measure(ctx)
 	r.steps.Next(ctx, walltime.CleanUp)
-
 	if err != nil {
 		r.discardDir()
 		_ = r.clean(r.nothingOffered()) // the original error matters more

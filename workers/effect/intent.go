@@ -99,7 +99,6 @@ returning message_id::text, payload::text::bytea, tries`
 	claimed, err := pgx.CollectRows(rows, func(row pgx.CollectableRow) (i intent, err error) {
 		return i, row.Scan(&i.messageID, &i.payload, &i.tries)
 	})
-
 	if err != nil {
 		return 0, fmt.Errorf("claim intents: %w", err)
 	}

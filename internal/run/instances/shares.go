@@ -26,7 +26,6 @@ func newLoadShare(_ context.Context, i *instance, s *start) (share, error) {
 		Unobserved: true, // the load's own observers run on the lead, which receives all events
 		Links:      i.events, TraceEvery: i.task.TraceEvery,
 	})
-
 	if err != nil {
 		return nil, err
 	}

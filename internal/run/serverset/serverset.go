@@ -67,7 +67,6 @@ func (s *Spec) Acquire(ctx context.Context, p *profile.Profile, log io.Writer) (
 		Services: needed, Nodes: p.Topology.Nodes, Source: s.Source, Root: s.Root, Progress: log, NoDecoding: !p.Service.Configured(),
 		OptionalPrometheus: true, ForService: p.Hosted(), NoLogin: p.Hosted() && !p.Service.UsesBrokerLogin(),
 	})
-
 	if err != nil {
 		return external, stopNothing, exit.Environment(err)
 	}

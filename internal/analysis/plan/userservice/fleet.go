@@ -164,7 +164,6 @@ func searchFleet(m *Model, w *workload, outage float64) (sizing, error) {
 		needed, err := plan.SearchCapacity(w.RateAfter/plan.MaxUtilisation, highest, func(capacity float64) (bool, error) {
 			return allMeet(m, w.req, scenarios(m, capacity, outage))
 		})
-
 		if err != nil {
 			return sizing{}, err
 		}

@@ -47,8 +47,8 @@ func searchCountsAndRetries(m *Model, req *plan.Request) (first candidate, err e
 }
 
 // searchWithMargin sizes a fleet for each of retriesToTry. It uses the search for varying traffic, on a day of constant
-// load, so that a user gets the same count with and without `--day 1`. That search simulates only flows. So the result
-// is the smallest fleet that also meets the objectives in a simulation of each message, or the zero candidate.
+// load, so that a user gets the same count with and without `--day 1`. That search simulates messages in bundles. So the
+// result is the smallest fleet that also meets the objectives in a simulation of each message, or the zero candidate.
 //
 // Later settings are further from the current ones, and often cause a far larger storm for a few instances less. So
 // they win only if they save more capacity than two runs differ by.

@@ -28,9 +28,9 @@ var defects = []defect{
 	},
 	{ // a worker that acks first and is killed before it has published the copy, for one message in five
 		"ack-before-retry",
-		"workers/settle.go", "	confirmedAt, ok := s.publishCopy(ctx, &m)\n	if !ok {\n		return release\n	}\n	s.cfg.Observer.Retried(",
+		"workers/settle.go", "	confirmedAt, ok := s.publishCopy(ctx, &m)\n	if !ok {\n		return release\n	}\n\n	s.cfg.Observer.Retried(",
 		"	if defect.Is(\"ack-before-retry\") && d.Headers.Seq%5 == 0 {\n		return ack\n	}\n" +
-			"	confirmedAt, ok := s.publishCopy(ctx, &m)\n	if !ok {\n		return release\n	}\n	s.cfg.Observer.Retried(",
+			"	confirmedAt, ok := s.publishCopy(ctx, &m)\n	if !ok {\n		return release\n	}\n\n	s.cfg.Observer.Retried(",
 	},
 	{ // claims the id and commits without the effect, for one message in five
 		"no-effect", "workers/inbox/transaction.go", "	pipeline.Queue(sqlLogEffect,",

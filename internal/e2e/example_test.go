@@ -31,8 +31,8 @@ var variants = []defect{
 	{"tells-all", "reserve.go", "`INSERT INTO reservations (", "told()+`INSERT INTO reservations ("},
 	{"goes-by-header", "reserve.go", "order{messageID: d.MessageId}", "order{messageID: idOf(d)}"},
 	{
-		"goes-by-header", "reserve.go", "	if o.messageID == \"\"",
-		"	if n, given := d.Headers[\"tries\"]; is(\"goes-by-header\") && given && n != int64(3) {\n		return o, errBadMessage\n	}\n	if o.messageID == \"\"",
+		"goes-by-header", "reserve.go", "	hasIDs := ",
+		"	if n, given := d.Headers[\"tries\"]; is(\"goes-by-header\") && given && n != int64(3) {\n		return o, errBadMessage\n	}\n	hasIDs := ",
 	},
 }
 

@@ -16,7 +16,7 @@ const badProfile = `name: bad
 load:
   rate: 0
   duration: tomorrow
-  size: 100
+  size: 10
   sise: 5
 workers:
   prefetch: 0
@@ -48,7 +48,7 @@ func TestRun_rejectsInvalidProfile(t *testing.T) {
 	for _, want := range []string{
 		":3:9: load.rate: is required, above 0",
 		`:4:13: load.duration: "tomorrow"`,
-		":5:9: load.size: 100 is out of range",
+		":5:9: load.size: 10 is out of range",
 		`:6:3: load.sise: unknown key; did you mean "size"?`,
 		":8:13: workers.prefetch: 0 is out of range",
 		`:9:14: workers.ack_batch: "many"`,

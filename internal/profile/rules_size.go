@@ -29,8 +29,8 @@ func checkCompactBodies(v *validator) {
 }
 
 const (
-	// smallWindow is the confirm window up to which any size is allowed, as it was when that was the largest window.
-	smallWindow = 1000
+	// SmallWindow is the confirm window up to which any size is allowed, as it was when that was the largest window.
+	SmallWindow = 1000
 	// maxBytesInFlight bounds what a client library or the broker has to buffer for a larger window.
 	maxBytesInFlight = 1 << 30
 )
@@ -47,14 +47,21 @@ func (p *Profile) TotalConfirmWindow() int {
 	}
 }
 
+// AllowsLargeWindows reports whether windows above SmallWindow are known to be valid, if they hold a number of messages
+// in all. The profile of a user's service does not state the size of its bodies.
+func (p *Profile) AllowsLargeWindows(messages float64) bool {
+	_, bodyBytes := p.Load.LargestBody()
+	return !p.Service.Configured() && messages*float64(bodyBytes) <= maxBytesInFlight
+}
+
 // CheckBytesInFlight returns an error if the confirm windows could hold too many bodies of that size.
 func (p *Profile) CheckBytesInFlight(bodyBytes int) error {
 	messages := p.TotalConfirmWindow()
-	if p.Load.ConfirmWindow <= smallWindow || messages*bodyBytes <= maxBytesInFlight {
+	if p.Load.ConfirmWindow <= SmallWindow || messages*bodyBytes <= maxBytesInFlight {
 		return nil
 	}
 	fitting := maxBytesInFlight / bodyBytes / (messages / p.Load.ConfirmWindow)
-	return fmt.Errorf("%d unconfirmed bodies of %d bytes exceed the limit of 1 GiB in flight; want at most %d", messages, bodyBytes, max(smallWindow, fitting))
+	return fmt.Errorf("%d unconfirmed bodies of %d bytes exceed the limit of 1 GiB in flight; want at most %d", messages, bodyBytes, max(SmallWindow, fitting))
 }
 
 // checkConfirmWindow applies CheckBytesInFlight to the largest built-in body.

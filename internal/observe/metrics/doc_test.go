@@ -11,6 +11,7 @@ import (
 	dto "github.com/prometheus/client_model/go"
 
 	"spillway/internal/observe/storm"
+	"spillway/internal/result"
 	"spillway/internal/testutil/must"
 )
 
@@ -60,6 +61,7 @@ func table(t *testing.T) string {
 	m.SetWorkQueueAge("bulk", 0, 0)
 	m.SetWorkQueueDepth("bulk", 0)
 	m.SetDepth("work", 0)
+	m.SetServers(result.ServerUsage{BrokerCores: new(0.0), DatabaseCores: new(0.0), BrokerResident: new(0.0)})
 	var b strings.Builder
 	b.WriteString("| metric | type | labels | description |\n|---|---|---|---|\n")
 	used := 0

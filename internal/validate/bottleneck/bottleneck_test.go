@@ -224,7 +224,10 @@ func TestFind(t *testing.T) {
 		},
 		"confirm window": {"load.confirm_window=1", []change{unpublished, windowFull, confirms(0.019, 0.02)}, "confirm-window", "load.confirm_window=3", ""},
 		"a large window to a distant broker": {
-			"", []change{unpublished, windowFull, confirms(9, 10)}, "confirm-window", "load.confirm_window=1000 load.publishers=2", "",
+			"", []change{unpublished, windowFull, confirms(9, 10)}, "confirm-window", "load.confirm_window=1429", "",
+		},
+		"bodies too large for that window": {
+			"load.size=1MiB", []change{unpublished, windowFull, confirms(9, 10)}, "confirm-window", "load.confirm_window=1000 load.publishers=2", "",
 		},
 		"saturated broker": {"", []change{unpublished, windowFull, confirms(0.01, 5)}, "broker", "", "the fastest took 10.0 ms"},
 		"flow control":     {"", []change{unpublished, func(r *result.Result) { r.Utilization.BrokerFlow = new(0.9) }}, "broker", "", "flow control"},

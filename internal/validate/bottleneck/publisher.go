@@ -51,8 +51,13 @@ func confirmWindow(r *run) *finding {
 		key, connections := r.publisherConnections()
 		var a advice
 		need := r.targetRate() * r.roundTripMean // messages in flight (Little's law)
+		perConnection := need / float64(connections)
+		if !r.profile.AllowsLargeWindows(2 * need) { // rounding up to whole connections may double it
+			perConnection = min(perConnection, profile.SmallWindow)
+		}
+
 		// raiseSetting stops at the key's maximum, and more connections make up the rest.
-		window := a.raiseSetting("load.confirm_window", l.ConfirmWindow, need/float64(connections))
+		window := a.raiseSetting("load.confirm_window", l.ConfirmWindow, perConnection)
 		a.raiseSetting(key, connections, need/float64(window))
 		return r.windowOrBroker(float64(l.ConfirmWindow*connections), &finding{
 			names: []string{result.BottleneckConfirmWindow}, advice: a, causedByProfile: r.injectedDelay(profile.TargetBroker) >= dominant*r.roundTrip,

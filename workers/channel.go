@@ -17,6 +17,9 @@ import (
 // broker.Consumer. The goroutine that calls run (the session goroutine) owns the channel and every
 // field. Handlers receive deliveries from jobs and report to results. At most Prefetch deliveries
 // are dispatched at once, which is the capacity of jobs, so neither side ever blocks on a handover.
+//
+// A handler takes one message, or a batch that the collector has gathered (collector.go). A result is settled when its
+// handler ends, unless the worker polls in rounds (rounds.go): all are then settled when the last one ends.
 type session struct {
 	service      *Service
 	consumer     broker.Consumer

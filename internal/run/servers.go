@@ -31,7 +31,7 @@ func serversOf(o *Options) servers { return servers{Env: envOf(o), opts: o} }
 // envOf returns the settings of a sut.Env.
 func envOf(o *Options) sut.Env {
 	address := o.Servers.Broker
-	address.Dedicated = address.Dedicated && o.Profile.Service.Configured()
+	address.Dedicated = address.Dedicated && o.Profile.Service.Configured() // only a service needs fixed names
 	return sut.Env{
 		Profile: o.Profile, RunID: o.RunID, Version: o.Version, Files: o.Files, AllowHosts: o.AllowHosts, Unobserved: o.Unobserved, Log: o.Log,
 		BrokerAddress: address, PostgresURI: o.Servers.Postgres, Temporary: !o.Servers.Persistent, WritePairing: o.Pairing, Reference: o.Reference, EventPairing: o.FollowUps,
@@ -69,7 +69,7 @@ func (srv *servers) controlOf(service string) stack.Control {
 const cleanTimeout = 30 * time.Second
 
 // keeps reports whether the run's resources stay on the servers. That requires servers that outlive
-// the run.
+// the run. Queues that other clients use (Plan.InUse) are not the run's, so there is nothing to keep, nor to remove.
 func (srv *servers) keeps(passed bool) bool {
 	isWanted := srv.opts.Keep == KeepAll || (srv.opts.Keep == KeepFailed && !passed)
 	return !srv.Plan.InUse && srv.opts.Servers.Persistent && isWanted

@@ -164,7 +164,7 @@ func (c *Calibration) forNetwork(p *profile.Profile) *Calibration {
 	out := *c
 	out.databaseDelay = c.databaseDelay + databaseChange
 	out.brokerDelay = c.brokerDelay + brokerChange
-	out.Curve = nil
+	out.Curve = nil // it was measured with the other delays
 	out.Database = shiftTimes(c.Database, databaseChange)
 	out.unstalled = shiftTimes(c.unstalled, databaseChange)
 	out.Confirm = max(plan.MinCallTime, c.Confirm+brokerChange)
@@ -217,11 +217,15 @@ func (c *Calibration) untriedDesignReason(p *profile.Profile) string {
 
 	var major, minor int
 	_, err := fmt.Sscanf(version, "%d.%d", &major, &minor)
-	hasFewPriorities := err == nil && p.Topology.QueueType == profile.QueueQuorum && slices.Compare([]int{major, minor}, []int{4, 3}) < 0
-	switch queues := p.Topology.TotalQueues(); {
+	strictPrioritiesSince := []int{4, 3}
+	hasFewPriorities := err == nil && p.Topology.QueueType == profile.QueueQuorum && slices.Compare([]int{major, minor}, strictPrioritiesSince) < 0
+
+	queues := p.Topology.TotalQueues()
+	hasRepeatedQueues := queues > len(p.Topology.Queues) // an item has a count above 1
+	switch {
 	case !hasSameClasses && len(p.Load.Classes) > 0:
 		return "no run had the classes " + strings.Join(p.Load.ClassNames(), ", ")
-	case queues > len(p.Topology.Queues) && queues > mostQueues:
+	case hasRepeatedQueues && queues > mostQueues:
 		return fmt.Sprintf("the plan has %d queues, and no run had more than %d", queues, mostQueues)
 	case p.Load.HasPriorities() && hasFewPriorities:
 		return "the plan assumes strict priorities, which a quorum queue of RabbitMQ " + version + " does not have"

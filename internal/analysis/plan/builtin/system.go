@@ -95,6 +95,7 @@ func systemOf(p *profile.Profile, c *Calibration) (*system, error) {
 		s.DrainTimeout += p.Load.Duration
 	}
 
+	// A long load is sampled less often, to bound the memory. With faults, the storm needs finer samples; see below.
 	if step := p.Load.Duration / plan.MaxSteps; step > plan.SamplingInterval && len(p.Faults) == 0 {
 		s.Step = step
 		s.Bin = step
@@ -102,7 +103,7 @@ func systemOf(p *profile.Profile, c *Calibration) (*system, error) {
 
 	s.maxRate = s.maxAttemptRate(p)
 	s.addFaults(p)
-	if len(s.Outages) > 0 || p.WorstFail().Transient > 0 {
+	if len(s.Outages) > 0 || p.WorstFail().Transient > 0 { // retries may go on long after the load
 		const maxSteps = 50_000 // 83 minutes at the usual interval
 		s.Step = max(s.Step, (p.Load.Duration+min(p.Drain.Timeout, p.Topology.LongestDelay()))/maxSteps)
 	}
@@ -121,8 +122,8 @@ func queuesOf(p *profile.Profile) (queues []sim.Queue) {
 	return queues
 }
 
-// limitingWindow returns how many unconfirmed messages all publishers may have, or 0 if that is no limit. The default
-// window is none beside a broker that is near: confirms then slow down only when the broker is saturated.
+// limitingWindow returns how many unconfirmed messages all publishers may have, or 0 if that is no limit. Without a
+// network delay, the default window or a larger one is no limit: it fills only when the broker is saturated anyway.
 func limitingWindow(p *profile.Profile) float64 {
 	const defaultWindow = 256
 	if p.Network.BrokerDelay == 0 && p.Load.ConfirmWindow >= defaultWindow {

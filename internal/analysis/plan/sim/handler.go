@@ -10,9 +10,10 @@ import (
 )
 
 // This file follows one call of a handler. startHandler waits for the rate limits, and beginAttempt draws the result and
-// schedules the end. endHandler applies, retries or parks the messages.
+// schedules the end. A call that needs a connection or a row's lock waits for it in pool.go. endHandler applies, retries
+// or parks the messages. Every time passes through Config.stretched, which changes it only in a long simulation.
 
-// slot holds the state of one running handler.
+// slot holds the state of one running handler. It is unrelated to workSlots, which limit a dependency's concurrent calls.
 type slot struct {
 	messages []delivery // one, or a batch; after the call, those whose retry it sleeps for
 	size     int32      // number of messages in the call
@@ -174,7 +175,7 @@ func (s *simulation) endHandler(slotIndex int32) {
 
 	failure := failureOf(handler.result, handler.databaseDown || s.outages.isDatabaseDown(s.now))
 	forBreaker := failure
-	if s.config.Batch.Size > 0 && failure == noFailure && s.isPoisoned(handler) {
+	if s.config.Batch.Size > 0 && failure == noFailure && s.isPoisoned(handler) { // the batch is retried, but the dependency is well
 		failure = retry.Transient
 		forBreaker = retry.Permanent
 	}
@@ -204,7 +205,7 @@ func (s *simulation) endHandler(slotIndex int32) {
 func (s *simulation) settle(handler *slot, ofCall retry.Class) (sleep time.Duration) {
 	sleepers := handler.messages[:0]
 	for _, d := range handler.messages {
-		if d.isRepeat() {
+		if d.isRepeat() { // a second delivery of a message, which takes time but is not counted again
 			continue
 		}
 

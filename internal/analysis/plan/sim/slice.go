@@ -51,7 +51,8 @@ func runScaledDown(c Config, n float64) (o *Result, err error) {
 // that the whole one accepts.
 const minSlicedQuota = 200
 
-// divisor returns into how many equal slices, up to about n, the system can be cut.
+// divisor returns into how many equal slices, up to about n, the system can be cut. Each must get a whole number of
+// units, such as workers or connections. So 12 workers that share 8 connections can be cut into 4 slices, but not into 3.
 func (c *Config) divisor(n float64) float64 {
 	if c.Quota > 0 {
 		n = min(n, c.Quota/minSlicedQuota)
@@ -87,7 +88,7 @@ func (c *Config) wholeUnits() (counts []float64) {
 
 	for _, q := range c.Queues {
 		switch {
-		case q.Partitions%q.Count != 0: // a slice keeps the share of the queues that have one more
+		case q.Partitions%q.Count != 0: // some queues have one partition more, and a slice keeps their share
 			counts = append(counts, float64(greatestCommonDivisor(q.Partitions, q.Count)))
 		case c.Batch.Size == 0 && !c.Rounds.Enabled: // otherwise a part of a worker would have smaller batches or rounds
 		case q.Count > 1:

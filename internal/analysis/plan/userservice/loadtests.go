@@ -53,7 +53,8 @@ func loadTestsOf(m *Model, req *plan.Request) (all loadTests) {
 			test.Sampled = plan.Sampled{Fails: true}
 		}
 
-		passedAtRateOrAbove := test.Holds && plan.RateTolerance*t.Rate >= req.Rate
+		highestRateShown := plan.RateTolerance * t.Rate // slightly above the run's own
+		passedAtRateOrAbove := test.Holds && req.Rate <= highestRateShown
 		isEvidence := isAsAsked || passedAtRateOrAbove
 		if isEvidence && isRandomEnough {
 			all = append(all, test)
@@ -137,8 +138,8 @@ func (all loadTests) next(fewest, most int) (count int, length time.Duration) {
 		most = passing.count - 1
 	}
 
-	failed := all.between(fewest, most) // none of these has passed, since most is below the first that did
-	for _, t := range slices.Backward(failed) {
+	notPassed := all.between(fewest, most) // most is below the first count that has passed
+	for _, t := range slices.Backward(notPassed) {
 		hadLongEnoughRun := slices.ContainsFunc(all.withCount(t.count), func(other loadTest) bool { return other.Profile.Load.Duration >= t.Needs })
 		if t.wasTooShort() && t.Needs <= maxRepeatLength && !hadLongEnoughRun {
 			return t.count, t.Needs
@@ -147,12 +148,12 @@ func (all loadTests) next(fewest, most int) (count int, length time.Duration) {
 
 	switch {
 	case passing != nil:
-		return middleOfUntried(failed, fewest, most), passing.Profile.Load.Duration // fewer instances need at least as long a run
-	case len(failed) == 0:
+		return middleOfUntried(notPassed, fewest, most), passing.Profile.Load.Duration // fewer instances need at least as long a run
+	case len(notPassed) == 0:
 		return fewest, 0
 	}
 
-	if last := failed[len(failed)-1].count; last < most {
+	if last := notPassed[len(notPassed)-1].count; last < most {
 		return min(most, last+max(1, last-fewest)), 0
 	}
 	return 0, 0
@@ -160,14 +161,14 @@ func (all loadTests) next(fewest, most int) (count int, length time.Duration) {
 
 // middleOfUntried returns the middle one of the untested counts from low to high, or 0.
 // One failure may be noise, so only the second highest failure rules out the counts below it.
-func middleOfUntried(failed loadTests, low, high int) int {
-	if len(failed) > 1 {
-		low = failed[len(failed)-2].count
+func middleOfUntried(notPassed loadTests, low, high int) int {
+	if len(notPassed) > 1 {
+		low = notPassed[len(notPassed)-2].count
 	}
 
 	var untried []int
 	for n := low; n <= high; n++ {
-		if len(failed.withCount(n)) == 0 {
+		if len(notPassed.withCount(n)) == 0 {
 			untried = append(untried, n)
 		}
 	}
@@ -184,9 +185,10 @@ func (a *Answer) judgeLoadTests() {
 	tried := a.loadTests.between(a.fewestToTry, maxInstances)
 	failures := slices.DeleteFunc(slices.Clone(tried), func(t loadTest) bool { return !t.Fails })
 	isGiven := givenCount(&a.req, a.model.profile) > 0
-	switch impossible := objectiveBelow(&a.req, a.model.attempts.latency); {
+	fastestMessage := a.model.attempts.latency
+	switch impossible := objectiveBelow(&a.req, fastestMessage); {
 	case impossible != "":
-		a.Misses = []string{fmt.Sprintf("the fastest message took %s, which misses %s", result.DurationText(a.model.attempts.latency), impossible)}
+		a.Misses = []string{fmt.Sprintf("the fastest message took %s, which misses %s", result.DurationText(fastestMessage), impossible)}
 	case isGiven && len(failures) > 1:
 		a.Misses = []string{failures[0].describe(&a.req) + ", as in a second run"}
 	case len(tried) > 0:

@@ -27,6 +27,12 @@ func TestCalibrationProfilesSuitTheObserver(t *testing.T) {
 			}
 			continue
 		}
+		if c.measure != nil { // its own observer reads a shorter time than the run, which needs a steady load
+			if !p.HasConstantLoad() || p.Load.Warmup == 0 {
+				t.Errorf("%s: load %+v, faults %v", c.name, p.Load, p.Faults)
+			}
+			continue
+		}
 		if p.Load.Warmup != 0 || len(p.Topology.Tiers) != 1 || (p.Topology.Tiers[0] < 5*time.Second) != c.narrow || p.Load.Closed() != (c.name == "closed") {
 			t.Errorf("%s: load %+v, tiers %v", c.name, p.Load, p.Topology.Tiers)
 		}

@@ -143,8 +143,10 @@ func TestDashboardsAndAlerts(t *testing.T) {
 	t.Run("open panels have data", func(t *testing.T) {
 		s.checkOpenPanels(t, s.runs[0], "Settings that differ")
 		// This service retries nothing, its workers' settings are its own, and its run may have only one sample of the database.
+		// It also shares the servers, so their usage is unknown.
 		receiver.checkOpenPanels(t, services[0], "Retries per message", "Parked, by reason", "Workers", "Prefetch", "Concurrency", "Breaker",
-			"Rows per commit", "Write-ahead log", "Commits", "Sessions waiting for a lock", "Dead tuples", "Settings that differ")
+			"Rows per commit", "Write-ahead log", "Commits", "Sessions waiting for a lock", "Dead tuples", "Settings that differ",
+			"CPU usage of the servers", "Resident size of the broker")
 	})
 	t.Run("a run of an earlier release", checkEarlierRelease)
 	t.Run("sent by remote write", func(t *testing.T) {

@@ -49,7 +49,9 @@ func TestRetention_replayAfterPurgeDuplicatesEffects(t *testing.T) {
 			t.Parallel()
 			r := runWithRetention(t, s, policy, "2200ms", "15s", 4)
 			m := r.Messages
-			if m.Republished < 20 || m.DuplicateEffects != m.Republished || m.DuplicateDeliveries != 0 || m.Lost+m.MissingEffects != 0 {
+			// On a busy machine, the original or its replay may exceed retry.max_age, which leaves a single effect.
+			expiredCopies := m.ParkedByReason["age-exhausted"] - m.Expired
+			if m.Republished < 20 || m.DuplicateEffects != m.Republished-expiredCopies || m.DuplicateDeliveries != 0 || m.Lost+m.MissingEffects != 0 {
 				t.Errorf("%+v, want each replay applied again", m)
 			}
 			r.finding(t, "duplicate-effects")

@@ -1,4 +1,4 @@
-//go:build servers
+//go:build linux && servers
 
 package e2e
 

@@ -3,6 +3,7 @@
 // before any load. The package contains only tests.
 //
 // A new feature is a row of features. Which combinations are refused is learnt from spillway.
+// topology.memory_limit is none, since it needs a broker of its own, and the trials share one.
 package pairs
 
 // A feature is a part of a profile, in YAML. The parts of a profile are merged in the order of the
@@ -86,7 +87,6 @@ setup: {sql: [schema.sql, slow.sql]}`,
 	{name: "compact", keys: `load: {size: 12}`},
 	{name: "no-workers", keys: `workers: {count: 0}`},
 	{name: "subscribers", keys: `topology: {subscribers: 2}`},
-	{name: "memory-limit", keys: `topology: {memory_limit: 4GB}`},
 }
 
 const userService = "service"

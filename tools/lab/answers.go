@@ -26,7 +26,12 @@ type score struct {
 
 // checkAnswers runs the code of gate, sweep, search and plan on simulated runs with a known truth.
 // It logs each question and returns one row per command.
-func checkAnswers(context.Context, options) (table string, complete bool, err error) {
+func checkAnswers(ctx context.Context, _ options) (table string, complete bool, err error) {
+	caption, err := simulatedCaption(ctx)
+	if err != nil {
+		return "", false, err
+	}
+
 	var scores []*score
 	for _, q := range simulated.Questions() {
 		t, err := ask(&q, max(1, trials/q.Cost))
@@ -44,7 +49,7 @@ func checkAnswers(context.Context, options) (table string, complete bool, err er
 	for _, s := range scores {
 		rows = append(rows, s.row())
 	}
-	return evidence.Table("Simulated, so every machine gives the same figures. *Right* and *wrong* are the shares for the hardest question.", rows), true, nil
+	return evidence.Table(caption+" *Right* and *wrong* are the shares for the hardest question.", rows), true, nil
 }
 
 // ask runs a question the given number of times.

@@ -177,9 +177,8 @@ func bottleneckTable(injected []caseRuns, controls []*result.Result) string {
 		}
 		rows = append(rows, []string{"nothing: " + controlRuns[i].name, r.Bottleneck.Name, "", result.DurationText(r.Latency.Sojourn.P95), "", ""})
 	}
-	e := all[0].Environment
 	total := len(all) - len(controls)
-	return evidence.Table(measuredOn(all[0].Run.StartedAt, e.Host.CPUs, e.Broker.Version, e.Postgres.Version)+".", rows) + fmt.Sprintf(
+	return evidence.Table(measuredAs(all[0]), rows) + fmt.Sprintf(
 		"\nNamed correctly: %d of %d. Named wrongly: %d. Named in a run without a bottleneck: %d of %d.\n"+
 			evidence.TargetLine+"at least %g %% correct: %s; none wrong: %s; no false alarm: %s.\n",
 		named, total, wrong, alarms, len(controls),

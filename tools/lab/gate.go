@@ -133,9 +133,8 @@ func gateTable(samples []gateSample, gates int) (string, error) {
 			caption += fmt.Sprintf(" With %s: %d and %d runs.", s.dir, len(s.baseline), len(s.candidate))
 			continue
 		}
-		e := s.baseline[0].Environment
-		caption = fmt.Sprintf("%s: %d unchanged runs and %d with the slower handler. A gate's noise was %s in goodput and %s in handler time (median).",
-			measuredOn(s.baseline[0].Run.StartedAt, e.Host.CPUs, e.Broker.Version, e.Postgres.Version), len(s.baseline), len(s.candidate),
+		caption = fmt.Sprintf("%s The samples are %d unchanged runs and %d with the slower handler. A gate's noise was %s in goodput and %s in handler time (median).",
+			measuredAs(s.baseline[0]), len(s.baseline), len(s.candidate),
 			format.Magnitude(medianNoise(same, "rates.applied_per_second")), format.Magnitude(medianNoise(same, "latency_seconds.service.p50")))
 	}
 	return evidence.Table(caption, rows), nil

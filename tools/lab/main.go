@@ -20,7 +20,6 @@ import (
 	"regexp"
 	"runtime"
 	"strings"
-	"time"
 
 	"golang.org/x/sync/errgroup"
 
@@ -135,11 +134,6 @@ func grade(met bool) string {
 		return "met"
 	}
 	return missed
-}
-
-// measuredOn returns the caption that names the date, machine and servers.
-func measuredOn(at time.Time, cpus int, broker, postgres string) string {
-	return fmt.Sprintf("Measured on %s with %d CPUs, RabbitMQ %s and PostgreSQL %s", at.Format(time.DateOnly), cpus, broker, postgres)
 }
 
 // inParallel calls f for 0 to n-1 on all CPUs, and returns the results in order.

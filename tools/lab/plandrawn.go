@@ -25,6 +25,8 @@ const (
 	drawnOtherProfiles = 10
 )
 
+const drawnDetails = "results/baselines/plan-drawn.md" // has the figures of every profile
+
 // checkRandomPlans generates random profiles from a seed, predicts their results, and runs each once.
 func checkRandomPlans(ctx context.Context, o options) (table string, complete bool, err error) {
 	seed := cmp.Or(o.seed, uint64(time.Now().Unix()))
@@ -38,7 +40,7 @@ func checkRandomPlans(ctx context.Context, o options) (table string, complete bo
 	fmt.Fprintln(os.Stderr, "seed", seed)
 	dir := cmp.Or(o.dir, filepath.Join(planDir, fmt.Sprint("drawn-", seed)))
 
-	var tables []string
+	var studies []drawnStudy
 	for _, broker := range append([]string{profile.BrokerRabbitMQ}, otherBrokers...) {
 		own := slices.DeleteFunc(slices.Clone(all), func(s setting) bool { return s.broker() != broker })
 		if len(own) == 0 {
@@ -47,14 +49,23 @@ func checkRandomPlans(ctx context.Context, o options) (table string, complete bo
 
 		results, err := predictAndRun(ctx, filepath.Join(dir, broker), own)
 		if err != nil {
-			return strings.Join(tables, "\n"), false, err
+			return "", false, err
 		}
-		e := &results[0].Environment
-		caption := fmt.Sprintf("Measured on %s with %d CPUs, %s %s and PostgreSQL %s, with seed %d.",
-			results[0].Run.StartedAt.Format(time.DateOnly), e.Host.CPUs, e.Broker.Product, e.Broker.Version, e.Postgres.Version, seed)
-		tables = append(tables, drawnTable(os.Stderr, caption, own, results))
+		study := compareAllDrawn(os.Stderr, own, results)
+		fmt.Fprintln(os.Stdout, study.details)
+		studies = append(studies, study)
 	}
-	return strings.Join(tables, "\n"), o.only == nil, nil
+
+	table = drawnSummary(seed, studies)
+	if o.only != nil {
+		return table, false, nil
+	}
+
+	var details []string
+	for _, study := range studies {
+		details = append(details, study.details)
+	}
+	return table, true, evidence.WritePart(drawnDetails, "details", strings.Join(details, "\n"))
 }
 
 // predictAndRun takes random profiles of one broker.
@@ -147,9 +158,18 @@ func (o *drawnOutcome) compare(s *setting, r *result.Result, figure *planFigure)
 	return cell
 }
 
-// drawnTable returns the table, followed by the targets. It prints the profile of each disagreement to log.
-func drawnTable(log io.Writer, caption string, all []setting, results []*result.Result) string {
-	var agreeing, optimistic int
+// A drawnStudy is how well the random profiles of one broker were predicted.
+type drawnStudy struct {
+	broker  string
+	anyRun  *result.Result
+	details string // a table with a row for each profile
+
+	profiles, agreeing, optimistic int
+}
+
+// compareAllDrawn prints the profile of each disagreement to log.
+func compareAllDrawn(log io.Writer, all []setting, results []*result.Result) drawnStudy {
+	study := drawnStudy{broker: all[0].broker(), anyRun: results[0], profiles: len(all)}
 	lines := [][]string{{"profile", "p99", "oldest age", "drain time", "parked", "disagrees in"}}
 	for i := range all {
 		s := &all[i]
@@ -158,21 +178,30 @@ func drawnTable(log io.Writer, caption string, all []setting, results []*result.
 		lines = append(lines, slices.Concat([]string{s.name + ": " + s.description}, outcome.cells, []string{cmp.Or(disagreements, "-")}))
 
 		if outcome.isOptimistic {
-			optimistic++
+			study.optimistic++
 		}
 		if disagreements == "" {
-			agreeing++
+			study.agreeing++
 		} else if p, err := s.profile(); err == nil { // it has been run, so it is valid
 			fmt.Fprintf(log, "# Profile %s disagrees in %s.\n%s\n", s.name, disagreements, profile.Marshal(p))
 		}
 	}
 
-	caption += fmt.Sprintf(" Cells are predicted / measured, for all messages.\nAgree: %d of %d. Far too optimistic, and not marked as uncertain: %d.",
-		agreeing, len(all), optimistic)
-	target, inTen := "nine", 9
-	if all[0].broker() != profile.BrokerRabbitMQ {
-		target, inTen = "eight", 8
+	study.details = evidence.Table(measuredAs(study.anyRun), lines)
+	return study
+}
+
+// drawnSummary returns a table with a row for each broker.
+func drawnSummary(seed uint64, studies []drawnStudy) string {
+	rows := [][]string{{"broker", "profiles", "agree", "far too optimistic, and not marked as uncertain", evidence.TargetColumn}}
+	for _, s := range studies {
+		inTen := 8
+		if s.broker == profile.BrokerRabbitMQ {
+			inTen = 9
+		}
+		isMet := 10*s.agreeing >= inTen*s.profiles && s.optimistic == 0
+		target := fmt.Sprintf("%d in 10 agree, none is far too optimistic: %s", inTen, grade(isMet))
+		rows = append(rows, []string{s.broker, fmt.Sprint(s.profiles), fmt.Sprint(s.agreeing), fmt.Sprint(s.optimistic), target})
 	}
-	return evidence.Table(caption, lines) + fmt.Sprintf("%s%s in ten agree: %s. None is far too optimistic: %s.\n",
-		evidence.TargetLine, target, grade(10*agreeing >= inTen*len(all)), grade(optimistic == 0))
+	return evidence.Table(fmt.Sprintf("%s The seed was %d.", measuredAs(studies[0].anyRun), seed), rows)
 }

@@ -91,23 +91,23 @@ func TestDrawnTable_judgesEachFigureOfEachClass(t *testing.T) {
 		measure plan.Measure
 		want    string
 	}{
-		"within a quarter":       {plan.P99Path, plan.Measure{Value: 3.1}, "Agree: 1 of 1. Far too optimistic, and not marked as uncertain: 0."},
-		"beyond a quarter":       {plan.P99Path, plan.Measure{Value: 2.9}, "Agree: 0 of 1. Far too optimistic, and not marked as uncertain: 0."},
-		"far too optimistic":     {plan.P99Path, plan.Measure{Value: 1.9}, "Agree: 0 of 1. Far too optimistic, and not marked as uncertain: 1."},
-		"marked as uncertain":    {plan.P99Path, plan.Measure{Value: 1.9, Unsure: "chance"}, "Agree: 0 of 1. Far too optimistic, and not marked as uncertain: 0."},
-		"a class within 0.1 s":   {classP99, plan.Measure{Value: 0.19}, "Agree: 1 of 1."},
-		"a class beyond 0.1 s":   {classP99, plan.Measure{Value: 0.21}, "Agree: 0 of 1."},
-		"five parked messages":   {plan.ParkedPath, plan.Measure{Value: 5}, "Agree: 1 of 1."},
-		"six parked messages":    {plan.ParkedPath, plan.Measure{Value: 6}, "Agree: 0 of 1."},
-		"a drain that never was": {plan.DrainPath, plan.Measure{Value: 1}, "Agree: 0 of 1. Far too optimistic, and not marked as uncertain: 1."},
+		"within a quarter":       {plan.P99Path, plan.Measure{Value: 3.1}, "| rabbitmq | 1 | 1 | 0 |"},
+		"beyond a quarter":       {plan.P99Path, plan.Measure{Value: 2.9}, "| rabbitmq | 1 | 0 | 0 |"},
+		"far too optimistic":     {plan.P99Path, plan.Measure{Value: 1.9}, "| rabbitmq | 1 | 0 | 1 |"},
+		"marked as uncertain":    {plan.P99Path, plan.Measure{Value: 1.9, Unsure: "chance"}, "| rabbitmq | 1 | 0 | 0 |"},
+		"a class within 0.1 s":   {classP99, plan.Measure{Value: 0.19}, "| rabbitmq | 1 | 1 | 0 |"},
+		"a class beyond 0.1 s":   {classP99, plan.Measure{Value: 0.21}, "| rabbitmq | 1 | 0 | 0 |"},
+		"five parked messages":   {plan.ParkedPath, plan.Measure{Value: 5}, "| rabbitmq | 1 | 1 | 0 |"},
+		"six parked messages":    {plan.ParkedPath, plan.Measure{Value: 6}, "| rabbitmq | 1 | 0 | 0 |"},
+		"a drain that never was": {plan.DrainPath, plan.Measure{Value: 1}, "| rabbitmq | 1 | 0 | 1 |"},
 	} {
 		s := drawnCalibrations(profile.BrokerRabbitMQ)[0]
 		s.predicted = map[string]plan.Measure{plan.P99Path: {Value: 4}, classP99: {Value: 0.1}, plan.ParkedPath: {}}
 		s.predicted[row.path] = row.measure
 		var log strings.Builder
-		table := drawnTable(&log, "", []setting{s}, []*result.Result{r})
+		table := drawnSummary(1, []drawnStudy{compareAllDrawn(&log, []setting{s}, []*result.Result{r})})
 
-		disagrees := strings.HasPrefix(row.want, "Agree: 0")
+		disagrees := strings.HasPrefix(row.want, "| rabbitmq | 1 | 0 |")
 		if !strings.Contains(table, row.want) || strings.Contains(table, missed) != disagrees || strings.Contains(log.String(), "rate: 83") != disagrees {
 			t.Errorf("%s: no %q in\n%s\nand the log is\n%s", name, row.want, table, &log)
 		}

@@ -26,7 +26,12 @@ import (
 const serviceTrials = 1000
 
 // checkServicePlans returns a row for each kind of drawn service, and one for all.
-func checkServicePlans(context.Context, options) (table string, complete bool, err error) {
+func checkServicePlans(ctx context.Context, _ options) (table string, complete bool, err error) {
+	caption, err := simulatedCaption(ctx)
+	if err != nil {
+		return "", false, err
+	}
+
 	all, err := inParallel(serviceTrials, serviceplans.Run)
 	if err != nil {
 		return "", false, err
@@ -36,7 +41,7 @@ func checkServicePlans(context.Context, options) (table string, complete bool, e
 		rows = append(rows, serviceRow(kind, slices.DeleteFunc(slices.Clone(all), func(t *serviceplans.Trial) bool { return t.Kind != kind })))
 	}
 	rows = append(rows, serviceRow("all", all))
-	table = evidence.Table("Simulated, so every machine gives the same figures.", rows)
+	table = evidence.Table(caption, rows)
 	return table + "\n" + evidence.TargetLine + grade(serviceplans.Count(all).MeetsTargets()) + "\n", true, nil
 }
 
@@ -83,6 +88,11 @@ func checkVerifiedPlans(ctx context.Context, o options) (table string, complete 
 	if err != nil {
 		return "", false, err
 	}
+	build, err := currentBuild(ctx)
+	if err != nil {
+		return "", false, err
+	}
+
 	rows := [][]string{{"the service", "verdict", "figure", "predicted", "bad end", "measured", "error"}}
 	var hardware string
 	for _, v := range all {
@@ -96,7 +106,7 @@ func checkVerifiedPlans(ctx context.Context, o options) (table string, complete 
 			rows = append(rows, []string{v.name, p.Verdict(), cells[0], cells[1], result.ValueText(c.Path, result.OrZero(c.Greatest)), cells[2], cells[3]})
 		}
 	}
-	return evidence.Table("Measured on "+time.Now().Format(time.DateOnly)+": "+hardware+".", rows), o.only == nil, nil
+	return evidence.Table("Measured on "+time.Now().Format(time.DateOnly)+" with "+build+": "+hardware+".", rows), o.only == nil, nil
 }
 
 var errNotVerified = errors.New("no run verified the plan")

@@ -127,8 +127,7 @@ func searchTable(all []*searchCheck) string {
 	for _, s := range all {
 		rows = append(rows, s.row())
 	}
-	r := all[0].anyRun
-	return evidence.Table(measuredOn(r.Run.StartedAt, r.Environment.Host.CPUs, r.Environment.Broker.Version, r.Environment.Postgres.Version)+".", rows)
+	return evidence.Table(measuredAs(all[0].anyRun), rows)
 }
 
 func (s *searchCheck) row() []string {

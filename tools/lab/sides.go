@@ -29,7 +29,7 @@ const (
 
 // newRecord returns a record without rounds, which describes the build, the machine and the servers.
 func newRecord(ctx context.Context) (r record, err error) {
-	version, err := exec.CommandContext(ctx, runs.Program, "version").Output()
+	r.Program, err = currentBuild(ctx)
 	if err != nil {
 		return r, err
 	}
@@ -43,8 +43,7 @@ func newRecord(ctx context.Context) (r record, err error) {
 	}
 	defer db.Close()
 	database, err := db.Version(ctx)
-	r.Program = strings.TrimSpace(string(version))
-	r.Measured = measuredOn(time.Now().UTC(), runtime.NumCPU(), broker, database) + ": " + r.Program + "."
+	r.Measured = measuredOn(time.Now().UTC(), runtime.NumCPU(), "RabbitMQ "+broker, database, r.Program)
 	return r, err
 }
 

@@ -38,7 +38,7 @@ func measureAll(ctx context.Context, o options, all []benchmark, pairs int) (rec
 	return measured, nil
 }
 
-// tableOf returns the rows of the benchmarks. The caption names the dates and the machine; rows
+// tableOf returns the rows of the benchmarks. The caption names the dates, machine and builds; rows
 // from another machine or other server versions get a footnote.
 func tableOf(all []benchmark, measured records) (string, error) {
 	setup := measured.commonSetup()
@@ -98,21 +98,23 @@ func (rs records) commonSetup() (common string) {
 	return common
 }
 
-// caption says when the records with a setup were measured.
+// caption says when, and with which builds, the records with a setup were measured.
 func (rs records) caption(setup string) string {
-	var dates []string
+	var dates, builds []string
 	for _, r := range rs {
 		if date, recordSetup := r.dateAndSetup(); recordSetup == setup {
 			dates = append(dates, date)
+			builds = append(builds, r.Program)
 		}
 	}
 	if len(dates) == 0 {
 		return ""
 	}
-	first := slices.Min(dates)
-	last := slices.Max(dates)
-	if first == last {
-		return fmt.Sprintf("Measured on %s with %s.", first, setup)
+
+	when := "on " + dates[0]
+	if first, last := slices.Min(dates), slices.Max(dates); first != last {
+		when = "from " + first + " to " + last
 	}
-	return fmt.Sprintf("Measured from %s to %s with %s.", first, last, setup)
+	slices.Sort(builds)
+	return fmt.Sprintf("Measured %s with %s: %s.", when, setup, enumerate(slices.Compact(builds)))
 }

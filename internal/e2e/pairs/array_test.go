@@ -135,28 +135,38 @@ func (r row) cover(isRefused func(profile set) bool) (refused []pair) {
 		return nil
 	}
 
-	with, without := r.split()
-	if len(without) == 0 {
+	splits := r.splits()
+	if len(splits) == 0 {
 		return r
 	}
-	return append(with.cover(isRefused), without.cover(isRefused)...)
-}
 
-// split divides the pairs by the first feature that only some of them need. If there is none, all
-// have the same smallest profile, and without is empty.
-func (r row) split() (with, without row) {
-	for i := range features {
-		with, without = nil, nil
-		for _, p := range r {
-			if smallestProfile(p).has(1 << i) {
-				with = append(with, p)
-			} else {
-				without = append(without, p)
-			}
-		}
-		if len(with) > 0 && len(without) > 0 {
-			return with, without
+	// A refusal takes no time, and an answer does. If one feature is the cause, a single answer covers all pairs without it.
+	for _, s := range splits {
+		if !isRefused(s.without.profile()) {
+			return s.with.cover(isRefused)
 		}
 	}
-	return r, nil
+	return append(splits[0].with.cover(isRefused), splits[0].without.cover(isRefused)...)
+}
+
+// A split divides the pairs of a row by whether they need a feature.
+type split struct{ with, without row }
+
+// splits has a split for each feature that only some of the pairs need. If there is none, all have
+// the same smallest profile.
+func (r row) splits() (all []split) {
+	for i := range features {
+		var s split
+		for _, p := range r {
+			if smallestProfile(p).has(1 << i) {
+				s.with = append(s.with, p)
+			} else {
+				s.without = append(s.without, p)
+			}
+		}
+		if len(s.with) > 0 && len(s.without) > 0 {
+			all = append(all, s)
+		}
+	}
+	return all
 }

@@ -83,3 +83,21 @@ func TestCover_answersEveryPairThatIsNotItselfRefused(t *testing.T) {
 		}
 	}
 }
+
+func TestCover_needsFewAnswersIfOneFeatureIsRefused(t *testing.T) {
+	t.Parallel()
+	for _, r := range coveringArray(splitByValidity(t)) {
+		answered := map[set]bool{}
+		r.cover(func(profile set) bool {
+			isRefused := profile.has(named("no-workers"))
+			if !isRefused {
+				answered[profile] = true
+			}
+			return isRefused
+		})
+
+		if len(answered) > 1 {
+			t.Errorf("%s takes %d answers, want one at most", r.profile(), len(answered))
+		}
+	}
+}

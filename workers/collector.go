@@ -13,7 +13,7 @@ import (
 type collector struct {
 	service *Service
 	classes []collecting
-	free    int                     // handlers without a batch
+	free    int                     // handlers without a batch; the session adds one when a call ends
 	batches chan []*broker.Delivery // to the handlers; never full
 	ended   chan struct{}           // a handler has finished a batch; never full
 	linger  *time.Timer

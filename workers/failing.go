@@ -22,6 +22,10 @@ var (
 // Failing is the failure model, which makes handlers fail with given probabilities (shares). A
 // fault can override the default shares for a time, from Open until Close. It is safe for
 // concurrent use.
+//
+// Shares also has two times. Delay lengthens every attempt, and Time replaces the service time of
+// an attempt that fails. So a failure with a Time is decided at the start of the attempt (begin),
+// and any other at its end (draw).
 type Failing struct {
 	defaults  classShares
 	byClass   *[]classShares // replaces defaults; nil without classes. A slice would make Failing incomparable
@@ -56,8 +60,8 @@ func (f *Failing) setClasses(classes []Class) {
 	}
 }
 
-// Open overrides the default shares until Close is called. With classes, shares that have a Delay only add that
-// to those of each class.
+// Open overrides the default shares until Close is called. If s names a class, the others keep their shares. If s has
+// a Delay, each class that it hits takes that Delay, and keeps its own probabilities.
 func (f *Failing) Open(s service.Shares) {
 	if f.byClass == nil {
 		f.override.Store(&[]classShares{{Shares: s}})
@@ -97,7 +101,7 @@ func (f *Failing) current(class int) *classShares {
 	return &f.defaults
 }
 
-// draw returns the simulated result of one attempt.
+// draw returns the simulated result of an attempt that has taken its service time.
 func (f *Failing) draw(shares *classShares, seq int64, attempt int) service.SimulatedResult {
 	result := service.Draw(shares.Shares, f.seed, seq, attempt)
 	if result != service.None && shares.Delay == 0 && !shares.isSpared { // begin has counted a delayed one
@@ -130,7 +134,8 @@ type call struct {
 	batch  int          // messages in the call; 0 unless handlers take batches
 }
 
-// sharesOfCall returns the shares that decide the result of the whole call.
+// sharesOfCall returns the shares that decide the result of the whole call. For a batch, they lack the failures that
+// belong to a message, such as permanent ones. batch.go draws those for each message.
 func (c call) sharesOfCall(shares *classShares) *classShares {
 	if c.batch == 0 {
 		return shares

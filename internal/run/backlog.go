@@ -153,12 +153,12 @@ func (b *backlog) poll(ctx context.Context, patience time.Duration) {
 
 // caughtUp reports whether the work queues are known to be empty, within caughtUpWithin.
 func (b *backlog) caughtUp(ctx context.Context) bool {
-	ready, err := b.run.readyLoad(ctx)
+	ready, err := b.run.readyMessages(ctx)
 	return err == nil && float64(ready) <= b.run.Profile.Load.Rate*caughtUpWithin.Seconds()
 }
 
-// readyLoad returns the number of ready messages in the queues of the load.
-func (r *run) readyLoad(ctx context.Context) (ready int64, err error) {
+// readyMessages returns the number of ready messages in the queues of the load.
+func (r *run) readyMessages(ctx context.Context) (ready int64, err error) {
 	counts, err := admin.ReadyCounts(ctx, r.Namespace, r.Plan.LoadQueues())
 	for _, n := range counts {
 		ready += int64(n)

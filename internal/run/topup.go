@@ -23,7 +23,8 @@ const (
 // topUp is the part for Options.Saturate. It keeps messages waiting for consumers that are running, and ends the
 // load once their rate is level.
 //
-// The backlog is bounded, so it gathers at the partition or the queue that falls behind first, and that sets the rate.
+// The backlog is bounded. With several partitions or queues, all of it therefore ends up in the slowest, and the load
+// slows to the rate at which that one keeps up. This is intended, since no higher rate could be sustained.
 type topUp struct {
 	lifecycle.None
 
@@ -53,7 +54,8 @@ func (t *topUp) awaitRoom(ctx context.Context, seq int64) bool {
 	return true
 }
 
-// mostWaiting leaves half of a queue's maximum length for retries, and for what a poll has not counted yet.
+// mostWaiting returns the largest backlog to aim for. It leaves half of a queue's maximum length for retries, and for
+// what a poll has not counted yet.
 func (t *topUp) mostWaiting(ctx context.Context) int64 {
 	if t.run.consumers.MaxQueued == nil {
 		return maxUnfinished
@@ -64,18 +66,24 @@ func (t *topUp) mostWaiting(ctx context.Context) int64 {
 	return maxUnfinished
 }
 
-// missing returns how many messages the backlog lacks. It doubles the target if half of it has gone since the last poll.
+// missing returns how many messages the backlog lacks, which is negative if it has too many. It doubles the target if
+// half of it has gone since the last poll.
 func (t *topUp) missing(ctx context.Context, offered int64) int64 {
-	ready, err := t.run.readyLoad(ctx)
+	ready, err := t.run.readyMessages(ctx)
 	if err != nil {
 		return 0 // the next poll tries again
 	}
+
 	finished := t.finished()
-	waiting := min(ready, offered-finished) // Kafka counts a record until its offset is committed
+	unfinished := offered - finished
+	waiting := min(ready, unfinished) // Kafka counts a record until its offset is committed
 	if waiting < t.target/2 {
 		t.target = min(2*t.target, t.maxTarget)
 	}
-	return min(t.target-waiting, maxUnfinished+unfinishedPerFinished*finished-(offered-finished))
+
+	belowTarget := t.target - waiting
+	roomForUnfinished := maxUnfinished + unfinishedPerFinished*finished - unfinished
+	return min(belowTarget, roomForUnfinished)
 }
 
 // finished returns the messages that were seen to end, or else those that were acked.
@@ -91,9 +99,9 @@ func (t *topUp) Start(hardStopCtx context.Context) error {
 }
 
 func (t *topUp) stopWhenLevel(ctx context.Context) {
-	var rates, waits []float64
+	var rates, oldestAges []float64
 	var before int64
-	for !stats.HasLevelled(rates, waits, t.run.opts.ExpectedRate) {
+	for !stats.HasLevelled(rates, oldestAges, t.run.opts.ExpectedRate) {
 		from := time.Now()
 		if !broker.Wait(ctx, time.Second) {
 			return
@@ -103,8 +111,10 @@ func (t *topUp) stopWhenLevel(ctx context.Context) {
 		rates = append(rates, float64(max(0, finished-before))/time.Since(from).Seconds())
 		before = finished
 
-		if t.run.Profile.IsConsumerGroup() || len(t.run.Plan.ClassQueues) > 0 { // until the backlog has gathered, the others add to the rate
-			waits = append(waits, t.run.ledger.View(t.run.clock.Now()).Work.Seconds())
+		// While the backlog moves to the slowest partition or queue, the faster ones make the rate too high. The oldest
+		// age in the work queues grows until then.
+		if t.run.Profile.IsConsumerGroup() || len(t.run.Plan.ClassQueues) > 0 {
+			oldestAges = append(oldestAges, t.run.ledger.View(t.run.clock.Now()).Work.Seconds())
 		}
 	}
 

@@ -12,8 +12,8 @@ import (
 
 // Templates builds messages for the user's own service. The embedded Factory supplies the order
 // number, version and SKU, but all text comes from the user's templates. The message id encodes the
-// run and the sequence number, so spillway adds nothing else, except for the trace context if
-// Traced is above 0.
+// run and the sequence number, so spillway adds nothing else, except for a trace context if Traced
+// is above 0. One in Traced messages is then sampled.
 type Templates struct {
 	*Factory
 
@@ -24,8 +24,10 @@ type Templates struct {
 	Headers      []Named            // names must differ from the headers of captured messages
 	TypedHeaders []Named            // the same, with values in JSON
 	ID           envelope.IDPlace   // where the id goes in addition to the message id property; an id in the body is left to the body's template
-	Reversed     int64              // the first Reversed messages keep their ids, but have their contents in reverse order
-	Contents     []int64            // message i keeps its id, but has the content of message Contents[i]; it replaces Reversed
+
+	// These send the same messages in another order, which shows whether a service's result depends on the order.
+	Reversed int64   // the first Reversed messages keep their ids, but the first has the content of the last, and so on
+	Contents []int64 // message i keeps its id, but has the content of message Contents[i]; it replaces Reversed
 
 	// ByVersion has the bodies, keys, properties and headers for each of the Factory's versions, which then replace
 	// those above. The other fields of its items are not used. It may be empty.
@@ -49,11 +51,16 @@ type Named struct {
 // Make implements Messages.
 func (t *Templates) Make(m *broker.Message, body []byte, seq int64, scheduled, _ time.Duration) []byte {
 	inputs, bad := t.head(m, seq, scheduled)
+	text := t.textsOf(inputs.Version).bodyOf(inputs.Seq).Text
+	valid := text.Append(body[:0], inputs)
+
+	// One kind of invalid message has a NUL character in one of the body's strings. The strings take turns, so that
+	// the service meets it in each.
 	var turn int64
 	if bad.spoilsTextsInTurn() {
 		turn = t.turnOf(inputs.Seq, bad)
 	}
-	m.Body = bad.spoilOrTruncate(t.textsOf(inputs.Version).bodyOf(inputs.Seq).Text.Append(body[:0], inputs), turn)
+	m.Body = bad.spoilOrTruncate(valid, turn) // a message that is not to be invalid stays as it is
 	return m.Body
 }
 
@@ -78,19 +85,14 @@ func (t *Templates) head(m *broker.Message, seq int64, scheduled time.Duration) 
 	due := t.Base.Wall(scheduled)
 	uuid := envelope.Identity{Run: t.Run, Instance: t.Instance, Seq: seq}.UUID(due)
 
-	if seq < int64(len(t.Contents)) {
-		seq = t.Contents[seq]
-	} else if seq < t.Reversed {
-		seq = t.Reversed - 1 - seq
-	}
-
-	d := t.draw(seq)
+	contentSeq := t.contentOf(seq)
+	d := t.draw(contentSeq)
 	var buf [64]byte
 	id := uuid.Append(buf[:0])
 	idAndSKU := string(envelope.AppendSKU(id, d.sku)) // one string for both, to need only one allocation
-	inputs = &template.Message{Seed: t.Seed, Seq: seq, ID: idAndSKU[:len(id)], Due: due, SKU: idAndSKU[len(id):]}
-	inputs.Order, inputs.Version = t.aggregate(seq)
-	class := t.class(seq)
+	inputs = &template.Message{Seed: t.Seed, Seq: contentSeq, ID: idAndSKU[:len(id)], Due: due, SKU: idAndSKU[len(id):]}
+	inputs.Order, inputs.Version = t.aggregate(contentSeq)
+	class := t.class(contentSeq)
 	inputs.Class = class.Name
 
 	extras := &broker.Own{}
@@ -112,9 +114,21 @@ func (t *Templates) head(m *broker.Message, seq int64, scheduled time.Duration) 
 	}
 
 	if t.Traced > 0 && !slices.ContainsFunc(texts.Headers, func(h Named) bool { return h.Name == "traceparent" }) {
-		m.Headers.TraceParent = uuid.Trace().Parent(seq%t.Traced == 0)
+		m.Headers.TraceParent = uuid.Trace().Parent(contentSeq%t.Traced == 0)
 	}
 	return inputs, d.bad
+}
+
+// contentOf returns the number of the message whose content a message has.
+func (t *Templates) contentOf(seq int64) int64 {
+	switch {
+	case seq < int64(len(t.Contents)):
+		return t.Contents[seq]
+	case seq < t.Reversed:
+		return t.Reversed - 1 - seq
+	default:
+		return seq
+	}
 }
 
 // fillHead sets the keys, properties and headers. m.Extras must not be nil.

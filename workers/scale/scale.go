@@ -8,7 +8,7 @@ import "time"
 // Settings configures a Scale. Min and Max limit the number of workers.
 type Settings struct {
 	Min, Max int
-	Depth    int           // target number of ready messages per worker
+	Depth    int           // target number of ready messages per worker; at least 1
 	Hold     time.Duration // how long there must be too many workers before one is removed
 
 	// Deprecated: Use Min and Max, which take precedence unless they are 0.

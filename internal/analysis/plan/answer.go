@@ -61,8 +61,8 @@ type Plan struct {
 	Verification   *Verification `json:"verification"`         // null if no run has verified the plan
 	Next           []series.Next `json:"next"`
 
-	// Given has each --set that is a setting of the system, and no condition of the test. Before is the profile without them.
-	// Both are missing in plans of earlier releases.
+	// Given has each --set that changes the system, such as a priority, rather than the test, such as a backlog.
+	// Before is the prediction for the profile without them. Both are missing in plans of earlier releases.
 	Given  []Setting `json:"given,omitempty"`
 	Before *Baseline `json:"before,omitempty"`
 
@@ -157,14 +157,17 @@ func (p *Plan) Sets() (sets []string) {
 	return sets
 }
 
+// isForWorkers reports whether the plan is for the built-in workers, rather than for a user's service.
+func (p *Plan) isForWorkers() bool { return p.Scenario != nil }
+
 // ChoosesServiceRetries reports whether the plan is one for the retry settings of a user's service.
-func (p *Plan) ChoosesServiceRetries() bool { return len(p.Retries) > 0 && p.Scenario == nil }
+func (p *Plan) ChoosesServiceRetries() bool { return len(p.Retries) > 0 && !p.isForWorkers() }
 
 // HasOutageTable reports whether Retries has the figures of an outage.
 func (p *Plan) HasOutageTable() bool { return len(p.Retries) > 0 && p.Asked.OutageSeconds > 0 }
 
 // HasVaryingTraffic reports whether the built-in workers were planned for a peak or for recorded traffic.
-func (p *Plan) HasVaryingTraffic() bool { return p.Scenario != nil && p.Scenario.Traffic != "" }
+func (p *Plan) HasVaryingTraffic() bool { return p.isForWorkers() && p.Scenario.Traffic != "" }
 
 // Implied is a requirement of a plan that no --slo has stated.
 type Implied struct {
@@ -178,8 +181,8 @@ const (
 	KeepUpWithPeak = "keep up with the busiest minute; an --slo on age allows a backlog"
 )
 
-// ImpliedObjectives returns Implied. A plan for a user's service, or of an earlier release, has at most one that follows
-// from its other fields.
+// ImpliedObjectives returns Implied. A plan for a user's service, or of an earlier release, does not store it, so it is
+// derived here: without an objective, such a plan must keep up. A backlog and a fleet have objectives of their own.
 func (p *Plan) ImpliedObjectives() []Implied {
 	switch {
 	case len(p.Implied) > 0:
@@ -238,7 +241,7 @@ type TrafficFile struct {
 
 	Start *time.Time `json:"start,omitempty"` // of its first row; null if its times are no dates
 	IsUTC bool       `json:"utc,omitempty"`   // otherwise the file has no zone, and Start is as written
-	Days  []int      `json:"days,omitempty"`  // those of a long file that the plan has joined, from 1
+	Days  []int      `json:"days,omitempty"`  // the days of a long file, from 1, that the plan has kept and laid end to end
 }
 
 // DateAt returns the date of a second of the planned traffic. It returns false if f is nil, or has no dates.
@@ -268,14 +271,15 @@ func (f *TrafficFile) DateText(second float64) string {
 	}
 }
 
-// Setting is a profile key with its recommended value and the reason for it.
+// Setting is a profile key with its recommended value and the reason for it. If the profile has 50, --set gives 20 and
+// the plan recommends 7, then Before is 50, Current 20 and Value 7.
 type Setting struct {
-	Path    string `json:"path"`
+	Path    string `json:"path"` // "" if no key can apply it, as for more brokers
 	Value   string `json:"value"`
 	Reason  string `json:"reason"`
 	Current string `json:"current,omitempty"` // the value before the plan, but after --set, for the built-in workers
 	Queue   string `json:"queue,omitempty"`   // the item of topology.queues whose workers it is for
-	// Before is the value in Plan.Before, if that is not Current. It is "" if there is none, or if it is unknown.
+	// Before is the value without any --set. It is nil if that equals Current, and "" if there is none or it is unknown.
 	Before *string `json:"before,omitempty"`
 }
 
@@ -351,7 +355,7 @@ type InstanceRow struct {
 }
 
 // DrainTableCounts returns the worker counts for a drain table: the measured count with four doublings,
-// and the planned count with its half and its double.
+// and the planned count with its half and its double. The half is no lower than the measured count.
 func DrainTableCounts(measured, planned, limit int) []int {
 	counts := []int{measured, 2 * measured, 4 * measured, 8 * measured, 16 * measured, planned, 2 * planned, max(planned/2, min(measured, planned))}
 	counts = slices.DeleteFunc(counts, func(n int) bool { return n > limit })

@@ -66,7 +66,7 @@ func newRunQuestion(run plan.Run, objectives []profile.Threshold, c *Calibration
 }
 
 // simulateAsRun simulates the run with a model's settings. With the margin, it goes on with other seeds until one has a miss.
-func simulateAsRun(m *model, how speed) (f *Forecast, err error) {
+func simulateAsRun(m *model, how simulationMode) (f *Forecast, err error) {
 	seeds := 1
 	if how == withMargin {
 		seeds = adviceSeeds
@@ -107,7 +107,7 @@ func (s *search) addRunDesigns(first design) {
 	for i := range q.items() {
 		sizes = append(sizes, workersOf(q.original, i).Count)
 		if !q.isNewQueue(i) {
-			concurrent.sizesConcurrency = append(concurrent.sizesConcurrency, i)
+			concurrent.sizedByConcurrency = append(concurrent.sizedByConcurrency, i)
 		}
 	}
 

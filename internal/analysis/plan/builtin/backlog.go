@@ -105,7 +105,7 @@ func (pl *planner) addDrainTable() error {
 	}
 
 	d := pl.chosen.candidate.design
-	d.sizesConcurrency = nil
+	d.sizedByConcurrency = nil
 	d.concurrency = []int{m.profile.Workers.Concurrency}
 
 	for _, workers := range plan.DrainTableCounts(pl.original.Workers.Count, m.profile.Workers.Count, plan.MaximumOf("workers.count")) {

@@ -122,7 +122,7 @@ func (c *candidate) applyBroker() {
 	}
 
 	workers := p.Workers.Count
-	followsWorkers := p.IsConsumerGroup() && p.Kafka.Partitions == 0 && !c.question.fixes(anyItem, partitionsKey)
+	followsWorkers := p.IsConsumerGroup() && p.Kafka.Partitions == 0 && !c.question.isFixed(anyItem, partitionsKey)
 	switch {
 	case c.design.addsPartitions: // a topic cannot lose any
 		p.Kafka.Partitions = min(plan.MaximumOf(partitionsKey), (p.Kafka.Partitions+workers-1)/workers*workers)
@@ -151,7 +151,7 @@ func morePartitions(a *attempt) []design {
 	}
 
 	areUneven := p.Kafka.Partitions%p.Workers.Count != 0
-	limitWorkers := p.Kafka.Partitions == p.Workers.Count && !a.question.fixes(anyItem, countKey)
+	limitWorkers := p.Kafka.Partitions == p.Workers.Count && !a.question.isFixed(anyItem, countKey)
 	if !areUneven && !limitWorkers {
 		return nil
 	}

@@ -185,7 +185,7 @@ func missesBeyondHandlers(v *verdict) []miss {
 
 // sizeRange returns the sizes that the formulas need at least, and those from which more handlers are not the fix.
 // isCutShort has the items for which the maximum of workers.count is below that.
-func (q *question) sizeRange(d design, how speed) (least, most, isCutShort []int) {
+func (q *question) sizeRange(d design, how simulationMode) (least, most, isCutShort []int) {
 	m := q.configure(d, q.sizesOfOne()).model
 	if how == withMargin {
 		m = m.pessimisticCase()
@@ -211,9 +211,9 @@ func (q *question) sizeRange(d design, how speed) (least, most, isCutShort []int
 func (q *question) sizeLimits(d *design, item int) (lowest, highest int) {
 	original := workersOf(q.original, item)
 	switch {
-	case slices.Contains(d.sizesConcurrency, item):
+	case slices.Contains(d.sizedByConcurrency, item):
 		return original.Concurrency, q.maxConcurrency(item)
-	case q.fixes(item, countKey):
+	case q.isFixed(item, countKey):
 		return original.Count, original.Count
 	case q.keepsWorkers() && !q.isNewQueue(item):
 		lowest = max(original.Count, q.minWorkers())

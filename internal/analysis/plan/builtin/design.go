@@ -41,8 +41,8 @@ type design struct {
 	maxAckPending  int
 
 	concurrency []int // by item
-	// sizesConcurrency has the items whose size is their concurrency instead. They have as few workers as they may.
-	sizesConcurrency []int
+	// sizedByConcurrency has the indexes of the items whose size is their concurrency instead. They have as few workers as they may.
+	sizedByConcurrency []int
 	// prefetchHeadroom is the prefetch beyond one message per handler. Its unit is the number of
 	// messages that a worker finishes during the round trip of an ack. If 8 handlers finish 3 messages in that time, a
 	// headroom of 2 gives a prefetch of 8 + 2*3.
@@ -74,7 +74,7 @@ func (q *question) firstDesign() design {
 	limitsAQueue := slices.ContainsFunc(p.Topology.Queues, func(item profile.Queue) bool { return item.Workers.RateLimit > 0 })
 	return q.withFittedPrefetch(design{
 		outlastsOutage: q.req.Outage > 0 && !attemptsMaySuffice,
-		sharedLimit:    mayExceedQuota(&p.Workers) && !limitsAQueue && !q.fixes(anyItem, rateLimitKey),
+		sharedLimit:    mayExceedQuota(&p.Workers) && !limitsAQueue && !q.isFixed(anyItem, rateLimitKey),
 	})
 }
 
@@ -87,7 +87,7 @@ func (q *question) withFittedPrefetch(d design) design {
 
 	d.keepsPrefetch = false
 	for i, item := range q.configure(d, q.sizesOfOne()).byQueue() {
-		if !q.fixes(i, prefetchKey) && item.refillSeconds() > idleShare*item.handlerSeconds() {
+		if !q.isFixed(i, prefetchKey) && item.refillSeconds() > idleShare*item.handlerSeconds() {
 			d.prefetchHeadroom = 2
 		}
 	}

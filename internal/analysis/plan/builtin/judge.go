@@ -11,7 +11,7 @@ import (
 // judge says whether settings answer a question. The search and the verdict both ask it, so they have the same
 // criteria and the same seeds. It simulates each candidate once in each way.
 type judge struct {
-	verdicts map[hearing]*verdict
+	verdicts map[verdictKey]*verdict
 	err      error // the first error of a simulation; every later verdict is then a miss that no remedy is for
 
 	// The last forecast of a long simulation, for the figures of the plan. The others would take too much memory.
@@ -19,18 +19,18 @@ type judge struct {
 	forecastOf string
 }
 
-// speed is how a candidate is simulated.
-type speed uint8
+// simulationMode is how a candidate is simulated: at which speed, and for how long.
+type simulationMode uint8
 
 const (
-	withMargin   speed = iota // briefly, with handlers and servers slowed by the safety margin
-	asMeasured                // briefly
-	atFullLength              // as measured, with more events and runs; this decides the verdict
+	withMargin   simulationMode = iota // briefly, with handlers and servers slowed by the safety margin
+	asMeasured                         // briefly
+	atFullLength                       // as measured, with more events and runs; this decides the verdict
 )
 
-type hearing struct {
+type verdictKey struct {
 	candidate string
-	speed     speed
+	mode      simulationMode
 }
 
 // verdict is what the judge has found.
@@ -62,13 +62,13 @@ func (v *verdict) without(tolerated tolerance) *verdict {
 	return &other
 }
 
-func newJudge() *judge { return &judge{verdicts: map[hearing]*verdict{}} }
+func newJudge() *judge { return &judge{verdicts: map[verdictKey]*verdict{}} }
 
-// judge returns the verdict on a candidate.
-func (j *judge) judge(c *candidate, how speed) *verdict {
-	key := hearing{c.key(), how}
+// judge is evaluate with a cache. Its key has the candidate's settings, but not its load.
+func (j *judge) judge(c *candidate, how simulationMode) *verdict {
+	key := verdictKey{c.key(), how}
 	if j.verdicts[key] == nil {
-		j.verdicts[key] = j.hear(c, how)
+		j.verdicts[key] = j.evaluate(c, how)
 	}
 	return j.verdicts[key]
 }
@@ -76,12 +76,13 @@ func (j *judge) judge(c *candidate, how speed) *verdict {
 // forecastFor returns the simulation behind the verdict atFullLength.
 func (j *judge) forecastFor(c *candidate) (*Forecast, error) {
 	if j.forecastOf != c.key() {
-		j.verdicts[hearing{c.key(), atFullLength}] = j.hear(c, atFullLength)
+		j.verdicts[verdictKey{c.key(), atFullLength}] = j.evaluate(c, atFullLength)
 	}
 	return j.forecast, j.err
 }
 
-func (j *judge) hear(c *candidate, how speed) *verdict {
+// evaluate simulates a candidate, unless a formula rules it out, and returns the verdict.
+func (j *judge) evaluate(c *candidate, how simulationMode) *verdict {
 	m := c.model
 	if how == withMargin {
 		m = m.pessimisticCase()
@@ -108,7 +109,7 @@ func (j *judge) hear(c *candidate, how speed) *verdict {
 // median of several runs is used.
 const fewEvents = 30_000
 
-func simulateFor(m *model, how speed) (*Forecast, error) {
+func simulateFor(m *model, how simulationMode) (*Forecast, error) {
 	if m.run != nil {
 		return simulateAsRun(m, how)
 	}

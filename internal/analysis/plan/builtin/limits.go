@@ -2,16 +2,14 @@ package builtin
 
 import (
 	"cmp"
-	"fmt"
 	"math"
 	"slices"
-	"time"
 
-	"spillway/internal/analysis/format"
 	"spillway/internal/analysis/plan"
-	"spillway/internal/profile"
 	"spillway/internal/result"
 )
+
+// This file says what breaks first, with the recommended settings, if the load rises or a backlog grows.
 
 // addLimits lists the rates above which a component no longer keeps up, in ascending order. The rates are new
 // messages per second over all queues, whereas the model's bounds are attempts per second of one queue.
@@ -69,13 +67,8 @@ const bisections = 5
 // chosen settings meet the objectives.
 func (pl *planner) highestMetRate() (float64, error) {
 	j := newJudge()
-	isMetAt := func(rate float64, how speed) bool {
-		faster := *pl.chosen.candidate
-		faster.model = pl.model.clone()
-		faster.req.Rate = rate
-		faster.profile.Load.Rate = rate / faster.totalQueues()
-		faster.fitLoad()
-		return j.hear(&faster, how).isMet()
+	isMetAt := func(rate float64, how simulationMode) bool {
+		return j.evaluate(pl.chosenAt(rate, pl.model.stacks), how).isMet()
 	}
 
 	met := []float64{pl.req.Rate}
@@ -91,11 +84,24 @@ func (pl *planner) highestMetRate() (float64, error) {
 		}
 	}
 
-	// A plan for that rate would have the verdict of the long simulation.
+	// The bisection has used brief simulations. A plan takes its verdict from a long one, so that must agree.
 	for len(met) > 1 && !isMetAt(met[len(met)-1], atFullLength) {
 		met = met[:len(met)-1]
 	}
 	return met[len(met)-1], j.err
+}
+
+// chosenAt returns a copy of the chosen settings, under another total rate or on another number of brokers.
+func (pl *planner) chosenAt(rate float64, stacks int) *candidate {
+	m := pl.model.clone()
+	m.stacks = stacks
+	m.req.Rate = rate
+	m.profile.Load.Rate = rate / m.totalQueues()
+	m.fitLoad()
+
+	other := *pl.chosen.candidate
+	other.model = m
+	return &other
 }
 
 // roundedDown rounds a rate down to three significant digits, as it is printed.
@@ -120,120 +126,4 @@ func (pl *planner) addAlarms() {
 	if pl.req.Memory > 0 {
 		pl.plan.Alarms.MemorySeconds = result.Number(pl.req.Memory / (rate * metadataBytes))
 	}
-}
-
-// addVariants simulates the plan with one worker fewer, with a breaker, and, if there are several
-// brokers, with one fewer.
-func (pl *planner) addVariants() {
-	if onlyAsksDrainTime := pl.req.Backlog > 0 && pl.req.Within == 0; !pl.plan.Met || onlyAsksDrainTime {
-		return
-	}
-
-	m := pl.model
-	chosen := pl.chosen.candidate
-	for i, size := range chosen.sizes {
-		pl.addSmallerSize(i, size-1)
-	}
-
-	if m.outageUsesTiers() && !pl.fixes(anyItem, breakerKey) {
-		d := chosen.design
-		d.addsBreaker = true
-		pl.addVariant("with "+breakerKey+"=true", pl.configure(d, chosen.sizes), pl.search.judge)
-	}
-
-	// The other brokers take over the load. That needs a constant rate to raise, and a known limit to judge it by.
-	if n := m.stacks; n > 1 && !trafficVaries(&pl.req) && m.calibration.hasMeasuredCeiling() {
-		higherRate := *chosen
-		higherRate.model = m.clone()
-		higherRate.profile.Load.Rate *= float64(n) / float64(n-1)
-		pl.addVariant("with one broker fewer", &higherRate, newJudge())
-	}
-}
-
-// maxItemVariants is the most items of topology.queues that get a variant each, since each costs a simulation of all.
-const maxItemVariants = 4
-
-// addSmallerSize adds a variant with one worker, or one handler, fewer in an item.
-func (pl *planner) addSmallerSize(item, size int) {
-	chosen := pl.chosen.candidate
-	name := "with one worker fewer"
-	lowest := pl.minWorkers()
-	if slices.Contains(chosen.design.sizesConcurrency, item) {
-		name = "with one handler fewer"
-		lowest = 1
-	}
-	if size < lowest || len(chosen.sizes) > maxItemVariants {
-		return
-	}
-
-	if hasQueues(pl.original) {
-		name += " for " + pl.original.Topology.Queues[item].Name
-	}
-	sizes := slices.Clone(chosen.sizes)
-	sizes[item] = size
-	pl.addVariant(name, pl.configure(chosen.design, sizes), pl.search.judge)
-}
-
-// addVariant says what other settings meet, at the measured speed and with the margin.
-func (pl *planner) addVariant(name string, c *candidate, j *judge) {
-	f, err := simulateFor(c.model, asMeasured)
-	if err != nil {
-		pl.search.judge.err = err
-		return
-	}
-
-	misses := findMisses(c.model, f)
-	variant := plan.Variant{Name: name, Met: len(misses) == 0, Figures: c.simulatedFigures(f), Outcome: "every objective is met"}
-	if !variant.Met {
-		variant.Outcome = misses[0].text
-	} else if slow := j.judge(c, withMargin); !slow.isMet() {
-		variant.Outcome += fmt.Sprintf(" at the measured speed, but if %s slower, %s", format.Percent(c.calibration.safetyMargin()), slow.misses[0].text)
-	}
-	pl.plan.Variants = append(pl.plan.Variants, variant)
-}
-
-// addDay simulates the daily load curve, without an outage.
-func (pl *planner) addDay() error {
-	m := pl.model
-	if pl.req.Day == nil {
-		return nil
-	}
-
-	p := *m.profile
-	p.Faults = nil
-	p.Load.Duration = 24 * time.Hour
-	p.Load.Shape = []profile.ShapePart{{Kind: "steps", Share: 1, Levels: pl.req.Day}}
-
-	f, err := Simulate(&p, m.calibration, 0, plan.FinalEvents)
-	if err != nil {
-		return err
-	}
-
-	interval := p.Load.Duration / time.Duration(len(pl.req.Day))
-	for i, shareOfRate := range pl.req.Day {
-		from := time.Duration(i) * interval
-		oldest := time.Duration(0)
-		for at := from + f.FirstRun.Step; at <= from+interval; at += f.FirstRun.Step {
-			oldest = max(oldest, levelsAt(f.FirstRun, at).Age)
-		}
-
-		rate := shareOfRate * m.profile.Load.Rate
-		pl.plan.Day = append(pl.plan.Day, plan.DayInterval{
-			FromSeconds:   from.Seconds(),
-			RatePerSecond: rate * m.totalQueues(),
-			Utilisation:   m.utilisationAt(rate),
-			OldestSeconds: oldest.Seconds(),
-			Workers:       totalWorkersFor(m.pessimisticCase(), rate),
-		})
-	}
-
-	return nil
-}
-
-// totalWorkersFor is workersFor, summed over the items of topology.queues.
-func totalWorkersFor(m *model, rate float64) (sum int) {
-	for i, q := range m.byQueue() {
-		sum += max(queueCount(m.profile, i), workersFor(q, shareOfQueue(m.profile, i)*rate))
-	}
-	return sum
 }

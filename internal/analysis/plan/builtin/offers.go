@@ -16,16 +16,16 @@ import (
 
 // offer changes the question. A search of the changed question shows whether it helps.
 type offer struct {
-	sets             []string // arguments of --set
-	words            []string // what each of them does, as an imperative
-	freed            []string // keys whose values that search chooses
-	alsoStates       string   // a key that the search chooses anyway, but a further plan would choose differently
-	sizesConcurrency []int    // as in a design
-	rank             int      // the index of its last remedy in the table
+	sets               []string // arguments of --set
+	words              []string // what each of them does, as an imperative
+	freed              []string // keys whose values that search chooses
+	alsoStates         string   // a key that the search chooses anyway, but a further plan would choose differently
+	sizedByConcurrency []int    // as in a design
+	rank               int      // the index of its last remedy in the table
 }
 
 func (o *offer) key() string {
-	return fmt.Sprint(slices.Sorted(slices.Values(o.sets)), slices.Sorted(slices.Values(o.freed)), o.sizesConcurrency)
+	return fmt.Sprint(slices.Sorted(slices.Values(o.sets)), slices.Sorted(slices.Values(o.freed)), o.sizedByConcurrency)
 }
 
 // and returns two offers as one. A later value of a key replaces an earlier one.
@@ -39,11 +39,11 @@ func (o *offer) and(next *offer) offer {
 	}
 
 	return offer{
-		sets:             append(sets, next.sets...),
-		words:            append(words, next.words...),
-		alsoStates:       cmp.Or(o.alsoStates, next.alsoStates),
-		freed:            slices.Compact(slices.Sorted(slices.Values(slices.Concat(o.freed, next.freed)))),
-		sizesConcurrency: slices.Compact(slices.Sorted(slices.Values(slices.Concat(o.sizesConcurrency, next.sizesConcurrency)))),
+		sets:               append(sets, next.sets...),
+		words:              append(words, next.words...),
+		alsoStates:         cmp.Or(o.alsoStates, next.alsoStates),
+		freed:              slices.Compact(slices.Sorted(slices.Values(slices.Concat(o.freed, next.freed)))),
+		sizedByConcurrency: slices.Compact(slices.Sorted(slices.Values(slices.Concat(o.sizedByConcurrency, next.sizedByConcurrency)))),
 	}
 }
 
@@ -105,7 +105,7 @@ func searchOffers(first *search, visit func(offer, *search) (isDone bool)) error
 		q := asked.withProfile(p)
 		q.freed = o.freed
 		d := q.firstDesign()
-		d.sizesConcurrency = o.sizesConcurrency
+		d.sizedByConcurrency = o.sizedByConcurrency
 		s := solve(q, d)
 		if s.judge.err != nil || visit(o, s) {
 			return s.judge.err
@@ -124,7 +124,7 @@ func setsOf(o *offer, solution *candidate) []string {
 	next.freed = nil
 	next.req.KeysSetByUser = slices.Concat(next.req.KeysSetByUser, keysOf(o.sets))
 	return append(slices.Clone(o.sets), solution.changes(func(s *setting) bool {
-		return slices.Contains(o.freed, s.key) || s.key == o.alsoStates || next.fixes(s.item, s.key)
+		return slices.Contains(o.freed, s.key) || s.key == o.alsoStates || next.isFixed(s.item, s.key)
 	})...)
 }
 
@@ -228,10 +228,10 @@ func offerLargerBatch(a *attempt) []offer {
 }
 
 func offerConcurrency(a *attempt) []offer {
-	if !a.question.fixes(a.item, countKey) || a.question.fixes(a.item, concurrencyKey) {
+	if !a.question.isFixed(a.item, countKey) || a.question.isFixed(a.item, concurrencyKey) {
 		return nil
 	}
-	return []offer{{freed: []string{concurrencyKey}, sizesConcurrency: []int{a.item}}}
+	return []offer{{freed: []string{concurrencyKey}, sizedByConcurrency: []int{a.item}}}
 }
 
 // offerShorterOutage lets the retries give up a part of the outage that they survive today.

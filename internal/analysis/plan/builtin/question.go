@@ -116,9 +116,9 @@ func loadDuration(m *model) time.Duration {
 // anyItem stands for the item of topology.queues where a key belongs to none.
 const anyItem = -1
 
-// fixes reports whether the search must keep a key, since the user has set it. An item of topology.queues may have a
+// isFixed reports whether the search must keep a key, since the user has set it. An item of topology.queues may have a
 // value of its own in place of workers.count, concurrency or prefetch.
-func (q *question) fixes(item int, key string) bool {
+func (q *question) isFixed(item int, key string) bool {
 	if slices.Contains(q.freed, key) {
 		return false
 	}
@@ -169,7 +169,7 @@ func (q *question) maxConcurrency(item int) int {
 	switch {
 	case q.original.Sharded(): // more handlers would reorder a shard's messages
 		return original.Concurrency
-	case q.fixes(item, original.PrefetchKey()): // further handlers would never get a message
+	case q.isFixed(item, original.PrefetchKey()): // further handlers would never get a message
 		return original.Prefetch
 	default:
 		return min(plan.MaximumOf(concurrencyKey), q.original.MaxPrefetch())

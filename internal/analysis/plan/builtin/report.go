@@ -53,7 +53,7 @@ func (pl *planner) writeSettings() {
 	}
 
 	for _, s := range pl.chosen.candidate.settings {
-		if s.key == countKey && !pl.fixes(s.item, countKey) {
+		if s.key == countKey && !pl.isFixed(s.item, countKey) {
 			s.Reason = pl.countReason(&s)
 		}
 		pl.plan.Settings = append(pl.plan.Settings, s.Setting)

@@ -52,7 +52,7 @@ func (c *candidate) applyRetries() {
 		p.Workers.Breaker.Enabled = true
 		c.set(breakerKey, "true", "it holds messages back in the outage, so that they use up no attempts and wait for no delay")
 	}
-	if c.question.fixes(anyItem, attemptsKey) {
+	if c.question.isFixed(anyItem, attemptsKey) {
 		return
 	}
 

@@ -105,7 +105,7 @@ func (s *search) run(first design) {
 func (s *search) compareBreaker(first design) {
 	q := s.question
 	raisesAttempts := q.configure(first, q.sizesOfOne()).profile.Retry.Attempts > q.original.Retry.Attempts
-	if !first.outlastsOutage || !raisesAttempts || q.fixes(anyItem, breakerKey) {
+	if !first.outlastsOutage || !raisesAttempts || q.isFixed(anyItem, breakerKey) {
 		return
 	}
 
@@ -179,7 +179,7 @@ func (s *search) apply(r *remedy, a *attempt) (designs []design) {
 	if r.values != nil {
 		designs = r.values(a)
 	}
-	if s.question.fixes(a.item, r.keys[0]) {
+	if s.question.isFixed(a.item, r.keys[0]) {
 		if r.values == nil || len(designs) > 0 {
 			s.noteOffers(r, offer{freed: r.keys})
 		}

@@ -37,6 +37,24 @@ func TestMake_onlyASaturatedServerIsALimit(t *testing.T) {
 	}
 }
 
+func TestMake_oneBrokerFewerHasTheSameLoad(t *testing.T) {
+	t.Parallel()
+	r, p := plantest.Measured("far"), single(t)
+	r.Rates.Applied, r.Bottleneck = result.Number(33), &result.Bottleneck{Name: result.BottleneckBroker}
+	r.Dir = plantest.SeriesDir(t, "1,33,0,30,closed,", "2,33,0,60,closed,", "3,33,0,90,closed,", "4,33,0,120,closed,")
+	const rate, outage = 40, time.Minute
+	made := planned(t, plan.Request{Rate: rate, Outage: outage}, p, calibrated(t, plan.Run{Result: r, Profile: p}))
+
+	i := slices.IndexFunc(made.Variants, func(v plan.Variant) bool { return v.Name == "with one broker fewer" })
+	if i < 0 {
+		t.Fatalf("%s on %d brokers, with the variants %+v", made.Verdict(), made.Asked.Stacks, made.Variants)
+	}
+	want := rate * outage.Seconds()
+	if got := result.OrZero(made.Variants[i].Figures.BacklogMessages); got < 0.9*want || got > 1.2*want {
+		t.Errorf("the outage leaves %v messages, want about %v", got, want)
+	}
+}
+
 func TestMake_advisesOnlyWhatRuns(t *testing.T) {
 	t.Parallel()
 	r := plantest.Measured("one")

@@ -69,11 +69,11 @@ func limitWords(workers *profile.Workers) string {
 // workersAt returns the workers of each queue of an item at a size, and their concurrency.
 func (q *question) workersAt(d *design, item, size int) (count, concurrency int) {
 	original := workersOf(q.original, item)
-	sizesConcurrency := slices.Contains(d.sizesConcurrency, item)
+	sizedByConcurrency := slices.Contains(d.sizedByConcurrency, item)
 	switch {
-	case sizesConcurrency && (q.fixes(item, countKey) || q.keepsWorkers()):
+	case sizedByConcurrency && (q.isFixed(item, countKey) || q.keepsWorkers()):
 		return original.Count, size
-	case sizesConcurrency:
+	case sizedByConcurrency:
 		return q.minWorkers(), size
 	case d.concurrency != nil:
 		return size, d.concurrency[item]
@@ -87,7 +87,7 @@ func (c *candidate) prefetchOf(item, concurrency int) int {
 	if c.profile.Workers.Polls() {
 		return c.profile.Workers.Poll.Size
 	}
-	if c.question.fixes(item, prefetchKey) {
+	if c.question.isFixed(item, prefetchKey) {
 		return workersOf(c.question.original, item).Prefetch
 	}
 
@@ -121,7 +121,7 @@ func (c *candidate) listWorkers(item int) {
 
 	reason := ""
 	switch statesConcurrency := !hasQueues(given) || c.profile.Topology.Queues[item].Workers.Concurrency != given.Topology.Queues[item].Workers.Concurrency; {
-	case workers.Concurrency != original.Concurrency && slices.Contains(c.design.sizesConcurrency, item):
+	case workers.Concurrency != original.Concurrency && slices.Contains(c.design.sizedByConcurrency, item):
 		reason = "in place of more workers, in which messages would wait while others are idle"
 	case workers.Concurrency != original.Concurrency && c.question.mostUsefulWorkers(&c.design) < c.question.maxWorkers():
 		reason = fmt.Sprintf("raised from %d, since further workers would have no partition", original.Concurrency)
@@ -152,7 +152,7 @@ func (c *candidate) setOfItem(item int, key string, value, current float64, reas
 }
 
 func (c *candidate) reasonUnlessGiven(item int, key, reason string) string {
-	if c.question.fixes(item, key) {
+	if c.question.isFixed(item, key) {
 		return plan.GivenReason
 	}
 	return reason
@@ -185,7 +185,7 @@ func (c *candidate) fitPool() {
 		c.set(poolKey, strconv.Itoa(workers.PoolSize), "enough connections for the handlers, within the database's limit")
 		return
 	}
-	if hasPool := workers.PoolSize != 0; hasPool || c.question.fixes(anyItem, poolKey) {
+	if hasPool := workers.PoolSize != 0; hasPool || c.question.isFixed(anyItem, poolKey) {
 		return
 	}
 

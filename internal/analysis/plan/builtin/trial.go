@@ -129,7 +129,7 @@ func hasSameObstacle(measured, slow *verdict) bool {
 	return needsAnotherRemedy(measured) || (wereLargest && len(shortItems(measured)) > 0)
 }
 
-func (s *search) sizerFor(d design, how speed, tolerated tolerance) (z *sizer, isCutShort []int) {
+func (s *search) sizerFor(d design, how simulationMode, tolerated tolerance) (z *sizer, isCutShort []int) {
 	z = &sizer{judge: func(sizes []int) *verdict {
 		c := s.question.configure(d, sizes)
 		v := s.judge.judge(c, how).without(tolerated)
@@ -169,7 +169,7 @@ func (s *search) closest() *outcome {
 
 	z, _ := s.sizerFor(d, withMargin, tolerated)
 	for i := range z.least {
-		if !slices.Contains(d.sizesConcurrency, i) {
+		if !slices.Contains(d.sizedByConcurrency, i) {
 			z.least[i] = min(z.most[i], max(z.least[i], workersOf(s.question.original, i).Count))
 		}
 	}

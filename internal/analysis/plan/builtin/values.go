@@ -193,7 +193,7 @@ func higherConcurrency(a *attempt) []design {
 	item := a.item
 	workers := workersOf(a.profile, item)
 	switch {
-	case q.fixes(item, countKey), slices.Contains(a.design.sizesConcurrency, item), 2*workers.Concurrency > q.maxConcurrency(item):
+	case q.isFixed(item, countKey), slices.Contains(a.design.sizedByConcurrency, item), 2*workers.Concurrency > q.maxConcurrency(item):
 		return nil
 	case a.isCutShort && workers.Count == q.mostUsefulWorkers(&a.design):
 		return a.with(func(d *design) {
@@ -205,7 +205,7 @@ func higherConcurrency(a *attempt) []design {
 			d.concurrency[item] *= 2
 		})
 	case a.waitsIn(sim.InWorker) && workers.Count > q.minWorkers():
-		return a.with(func(d *design) { d.sizesConcurrency = append(slices.Clone(d.sizesConcurrency), item) })
+		return a.with(func(d *design) { d.sizedByConcurrency = append(slices.Clone(d.sizedByConcurrency), item) })
 	default:
 		return nil
 	}

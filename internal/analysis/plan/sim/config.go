@@ -11,6 +11,11 @@
 // Formulas cannot show how retries and a breaker interact, and a separate model would drift from
 // the code. In exchange, the decision code must use no clock and no I/O.
 //
+// Terms:
+//   - A slice is a part of the workers with its share of the load. It stands for a system that is too large to simulate.
+//   - A stretched simulation has 1/k of the messages, and calls that take k times as long; see stretch.go.
+//   - A wave is many retries that return together, since they failed together and had the same delay.
+//
 // Invariant: every message that arrives is counted exactly once, as applied, refused, parked or
 // still unfinished at the end (Result.Left).
 package sim

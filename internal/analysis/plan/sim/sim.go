@@ -32,15 +32,15 @@ type simulation struct {
 	bulkheads  []*bulkhead
 	broker     broker
 	workers    []worker
-	slots      []slot
+	slots      []slot  // one for each handler
 	freeSlots  []int32 // indexes of the unused slots
 	tiers      []tier
-	routes     map[route]int32
-	workSlots  *service.SharedCapacity
-	quota      *service.Quota
-	waveQuota  *service.Quota // see quotaAccepts; nil without a stretch
-	limiter    limiter
-	window     limiter // Config.ConfirmWindow
+	routes     map[route]int32         // the index in tiers for each way that a retry can take
+	workSlots  *service.SharedCapacity // the calls that the dependency takes at once
+	quota      *service.Quota          // the calls that it takes in a second
+	waveQuota  *service.Quota          // in a stretched simulation, the quota for waves of retries; otherwise nil
+	limiter    limiter                 // the workers' rate limit
+	window     limiter                 // the rate that Config.ConfirmWindow allows the publishers
 
 	measuredFrom, measuredUntil int64 // the sequence numbers that count in Result.Sojourn
 
@@ -49,7 +49,7 @@ type simulation struct {
 	outages           outages
 	commitGap         time.Duration // minimum gap between commits, from Config.Capacity
 	nextCommitAt      time.Duration // earliest time of the next commit
-	pool              pool
+	pool              pool          // connections to the database
 	unacked           int
 	deliveriesToEmpty int64   // number of deliveries made when the work queue was first empty; see Result.Emptied
 	attempts          int64   // finished attempts
@@ -91,22 +91,37 @@ func Run(c Config) (*Result, error) {
 
 func newSimulation(c *Config, arrivals arrival.Process) *simulation {
 	rng := rand.NewPCG(c.Seed, rngStream+c.Replicate)
+	servers := newServers(&c.Stalls, rng)
+	jitterSeed := rng.Uint64()
+	firstSample := 1 + time.Duration(rng.Uint64()%uint64(c.Step)) // real sampling is not in phase with the load
+
 	s := &simulation{
-		config: c, arrivals: dueTimes{process: arrivals}, rng: rng,
-		servers: newServers(&c.Stalls, rng), jitterSeed: rng.Uint64(),
-		sampleAt: 1 + time.Duration(rng.Uint64()%uint64(c.Step)), // real sampling is not in phase with the load
-		out:      newResult(c, c.Step), slots: make([]slot, c.handlers()), routes: make(map[route]int32), lingered: -1,
-		workSlots: service.NewSharedCapacity(c.WorkSlots), quota: service.NewQuota(c.Quota), limiter: newRateLimit(c.RateLimit),
-		measuredUntil: math.MaxInt64, outages: c.Outages, broker: broker{queueOf: c.QueueOf},
-		pool: pool{free: cmp.Or(c.Pool, c.handlers()), locks: map[int][]connectionRequest{}},
+		config:        c,
+		out:           newResult(c, c.Step),
+		arrivals:      dueTimes{process: arrivals},
+		servers:       servers,
+		rng:           rng,
+		jitterSeed:    jitterSeed,
+		broker:        broker{queueOf: c.QueueOf},
+		slots:         make([]slot, c.handlers()),
+		routes:        make(map[route]int32),
+		workSlots:     service.NewSharedCapacity(c.WorkSlots),
+		quota:         service.NewQuota(c.Quota),
+		limiter:       newRateLimit(c.RateLimit),
+		measuredUntil: math.MaxInt64,
+		lingered:      -1,
+		outages:       c.Outages,
+		pool:          pool{free: cmp.Or(c.Pool, c.handlers()), locks: map[int][]connectionRequest{}},
+		sampleAt:      firstSample,
 	}
 
 	if c.Capacity > 0 {
 		s.commitGap = time.Duration(float64(time.Second) / c.Capacity)
 	}
 
+	// With a breaker, waves follow its pauses. Those are stretched like the calls, so the plain quota is right for them.
 	hasBreaker := slices.ContainsFunc(c.Queues, func(q Queue) bool { return q.Breaker != nil })
-	if c.stretch > 1 && !hasBreaker { // a breaker makes the waves, and is stretched too
+	if c.stretch > 1 && !hasBreaker {
 		s.waveQuota = service.NewQuota(c.Quota / c.stretch)
 	}
 	if c.ConfirmWindow > 0 && c.PublishDelay > 0 {
@@ -120,8 +135,10 @@ func newSimulation(c *Config, arrivals arrival.Process) *simulation {
 	s.addClasses()
 	s.addBacklog()
 
+	// As in a run, workers are connected before the load starts, but connect only after a backlog has been published.
 	if c.Backlog > 0 && c.ConnectTime > 0 {
-		s.events.add(event{c.ConnectTime/2 + time.Duration(rng.Uint64()%uint64(c.ConnectTime)), tagOf(workersStart, 0, 0)})
+		connectedAt := c.ConnectTime/2 + time.Duration(rng.Uint64()%uint64(c.ConnectTime)) // 0.5 to 1.5 times the mean
+		s.events.add(event{connectedAt, tagOf(workersStart, 0, 0)})
 	} else {
 		s.subscribeWorkers()
 	}
@@ -214,7 +231,9 @@ func (s *simulation) scheduleNextArrival() {
 	s.enqueueAt = never
 	if due, ok := s.arrivals.next(); ok {
 		s.nextDue = due
-		s.enqueueAt = s.servers.readyAt(s.now, max(s.now, s.window.take(due)+s.config.PublishDelay)) // a message cannot overtake the previous one
+		sentAt := s.window.take(due)
+		atBroker := max(s.now, sentAt+s.config.PublishDelay) // a message cannot overtake the previous one
+		s.enqueueAt = s.servers.readyAt(s.now, atBroker)     // later if the servers stall
 	}
 }
 

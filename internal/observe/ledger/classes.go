@@ -101,7 +101,8 @@ func (s *pageSummary) class(i int) *classSummary {
 
 // add adds the record of an unsettled message.
 func (c *classSummary) add(r *record, now time.Duration) {
-	c.oldestDue = min(c.oldestDue, r.scheduled)
+	due, _ := r.ageStarts()
+	c.oldestDue = min(c.oldestDue, due)
 
 	awaitsRetry := r.place == inTier && now < r.readyAt
 	if r.place == held {

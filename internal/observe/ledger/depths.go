@@ -74,7 +74,7 @@ func (l *Ledger) Keep(n int, now time.Duration) {
 		l.update(l.keepNext, func(r *record) {
 			switch r.place {
 			case ready:
-				r.finish(1, reportedDone)
+				r.finish(1, reportedDone, now)
 				if r.readyAt >= goneBefore { // otherwise it is already gone, and was not counted in backlog
 					backlog--
 				}

@@ -84,7 +84,13 @@ func New(tiers []string, retention, maxUncounted time.Duration) *Ledger {
 // Arrived records that a message became due.
 func (l *Ledger) Arrived(e event.Arrival) {
 	l.counts.offered.Add(1)
-	l.update(e.Seq, func(r *record) { r.arrive(e.Scheduled) })
+	l.update(e.Seq, func(r *record) {
+		isAlreadyFinished := !r.has(hasDueTime) && r.reportedResult != reportedNone
+		r.arrive(e.Scheduled)
+		if isAlreadyFinished {
+			l.recordEnded(e.Seq, r.entered-r.scheduled)
+		}
+	})
 }
 
 // Shed records that the producer dropped a message without sending it.
@@ -207,13 +213,13 @@ func (l *Ledger) finish(seq int64, attempt int, reported reportedResult, at time
 	retries := 0
 	first := false
 	l.update(seq, func(r *record) {
-		if r.place != unseen && r.place != finished {
+		if r.has(hasDueTime) && r.place != finished { // without a due time, Arrived records the age
 			l.recordEnded(seq, at-r.scheduled)
 		}
 		if r.reportedResult == reportedNone {
 			l.classes.finishedAt(seq, at)
 		}
-		retries, first = r.finish(attempt, reported)
+		retries, first = r.finish(attempt, reported, at)
 	})
 	if first {
 		l.counts.retries[min(retries, maxRetriesCounted)].Add(1)

@@ -29,6 +29,10 @@ type page struct {
 	dirty    bool            // records changed since the last scan
 	cached   pageSummary     // result of the last scan
 	late     lateness        // what that scan knew of late returns
+
+	// After compaction: the earliest due time of the messages that were closed without a result. One that is
+	// delivered after all ages from this time, so its age is never too low.
+	givenUpDue time.Duration
 }
 
 // pageSummary is a snapshot of the ages and counts of one page.
@@ -89,7 +93,7 @@ func (p *page) update(i int, change func(*record)) (reopened bool) {
 func (p *page) reopen(i int, change func(*record)) (reopened bool) {
 	r, open := p.reopened[i]
 	if !open {
-		closed := p.compactState(i).record()
+		closed := p.compactState(i).record(p.givenUpDue)
 		r = &closed
 	}
 	change(r)
@@ -140,7 +144,20 @@ func (p *page) countClosed(closed bool) {
 		return
 	}
 	p.compact = statesOf(p.records)
+	p.givenUpDue = earliestDueWithoutResult(p.records)
 	p.records = nil
+}
+
+// earliestDueWithoutResult returns never if there is no such message, apart from those that were shed.
+func earliestDueWithoutResult(records []record) time.Duration {
+	earliest := never
+	for i := range records {
+		if r := &records[i]; r.reportedResult == reportedNone && !r.has(wasShed) {
+			due, _ := r.ageStarts()
+			earliest = min(earliest, due)
+		}
+	}
+	return earliest
 }
 
 // statesOf returns the states of records, or a single state if all are equal.
@@ -231,13 +248,15 @@ func (p *page) summarise(now, goneBefore time.Duration) pageSummary {
 
 // add adds the record of an unsettled message to the summary.
 func (s *pageSummary) add(r *record, now time.Duration) {
-	s.oldestDue = min(s.oldestDue, r.scheduled)
+	due, entered := r.ageStarts()
+	s.oldestDue = min(s.oldestDue, due)
+
 	switch r.place {
 	case pending:
 		s.pending++
 	case ready:
 		s.backlog++
-		s.oldestEntered = min(s.oldestEntered, r.entered)
+		s.oldestEntered = min(s.oldestEntered, entered)
 		s.readySince = min(s.readySince, r.readyAt)
 	case held:
 		s.held++

@@ -34,7 +34,7 @@ const (
 // and redelivered after it finished. No transition undoes a final result, except redrive, which
 // restarts the message's life cycle.
 type record struct {
-	scheduled      time.Duration // when it was due, or last redriven
+	scheduled      time.Duration // when it was due, or last redriven; see hasDueTime
 	entered        time.Duration // when it entered its place; for ready, the work queue
 	readyAt        time.Duration // in a tier: when the delay expires; in the work queue: since when it has been there continuously
 	tier           uint16
@@ -55,6 +55,10 @@ const (
 	retriesCounted                   // its retries have been counted
 	ackedEarly                       // acked before its work is done: lost if the worker dies
 	awaitingResult                   // settled by a user's service; a result or redelivery may follow
+
+	// hasDueTime is set once scheduled is known. On several machines, the events of a worker may reach the
+	// lead before those of the publisher. The message has no age until then.
+	hasDueTime
 )
 
 func (r *record) has(m marks) bool { return r.marks&m != 0 }
@@ -67,11 +71,22 @@ func (r *record) set(m marks, on bool) {
 	}
 }
 
+// ageStarts returns the times from which the message's age and its stay in its place count, or never.
+func (r *record) ageStarts() (due, entered time.Duration) {
+	if !r.has(hasDueTime) {
+		return never, never
+	}
+	return r.scheduled, r.entered
+}
+
+// arrive records the due time. It also stands in for the entry time, unless a worker has reported a later one.
 func (r *record) arrive(scheduled time.Duration) {
 	r.scheduled = scheduled
+	r.set(hasDueTime, true)
+	r.entered = max(r.entered, scheduled)
+
 	if r.place == unseen {
 		r.place = pending
-		r.entered = scheduled
 	}
 }
 
@@ -166,12 +181,13 @@ func (r *record) settleByService(moreExpected bool) {
 // finish records the final result of a message at the given attempt. That attempt need not have had
 // its own delivery, because a handler can retry in place. It returns the number of retries; first
 // is false if they were already counted, as for a message that finishes again after a redrive.
-func (r *record) finish(attempt int, reported reportedResult) (retries int, first bool) {
+func (r *record) finish(attempt int, reported reportedResult, at time.Duration) (retries int, first bool) {
 	if r.reportedResult != reportedNone {
 		return 0, false
 	}
 	r.reportedResult = reported
 	r.place = finished
+	r.entered = at
 	r.set(awaitingResult, false)
 	r.attempt = uint8(min(max(attempt, int(r.attempt)), 255))
 	first = !r.has(retriesCounted)
@@ -189,6 +205,7 @@ func (r *record) redrive(at time.Duration) {
 	r.place = ready
 	r.attempt = 0
 	r.scheduled = at
+	r.set(hasDueTime, true)
 	r.entered = at
 	r.readyAt = at
 }
@@ -239,9 +256,13 @@ func (s state) outcome() broker.Outcome { return broker.Outcome(s & stateOutcome
 
 func (s state) reportedResult() reportedResult { return reportedResult(s >> stateReportedShift) }
 
-// record expands the state into a closed record with everything that a later event needs.
-func (s state) record() record {
-	r := record{place: finished, outcome: s.outcome(), reportedResult: s.reportedResult(), marks: lastPublish}
+// record expands the state into a closed record with everything that a later event needs. A state has no times, so
+// the caller supplies the due time.
+func (s state) record(due time.Duration) record {
+	r := record{
+		scheduled: due, entered: due, place: finished,
+		outcome: s.outcome(), reportedResult: s.reportedResult(), marks: lastPublish | hasDueTime,
+	}
 	r.set(wasShed, s&stateShed != 0)
 	r.set(delivered, s&stateDelivered != 0)
 	r.set(retriesCounted, r.reportedResult != reportedNone)

@@ -15,7 +15,7 @@ func TestPythonExample_twoCommitsLoseEffect(t *testing.T) {
 	for defect, want := range map[string]struct {
 		code int
 		text string
-	}{"none": {0, "no second effect in"}, "two-commits": {4, "did not take effect"}} {
+	}{"none": {0, "nothing lost, equal rows in processed_messages, stock"}, "two-commits": {4, "did not take effect"}} {
 		args := []string{"drill", "examples/inventory-python/spillway.yaml", "--only", "crash-after-commit", "--quiet", "-o", t.TempDir()}
 		end := spillway(t, call{dir: suite.repository, env: env, args: append(args, set("service.count=1", "service.env.DEFECT="+defect)...)})
 		if t.Log(end.stdout); end.code != want.code || !strings.Contains(strings.Join(strings.Fields(end.stdout), " "), want.text) {

@@ -36,7 +36,9 @@ func TestTheManifestsGiveARunItsVerdict(t *testing.T) {
 		"# - {name: profiles, files: [own.yaml]}": "- {name: profiles, files: [own.yaml]}",
 	})
 	c.kubectl("wait", "job", "--all", "--for=condition=complete", "--timeout=1m")
-	passed.expect(t, "0", "PASS  own: every one of 600 messages is accounted for", "with 3 load instances and 2 work instances")
+	passed.expect(t, "0", "PASS  own: every one of 600 messages is accounted for",
+		"spillway-load-0 (load) joined", "spillway-load-1 (load) joined", "spillway-load-2 (load) joined",
+		"spillway-work-0 (work) joined", "spillway-work-1 (work) joined")
 	c.checkService()
 	if files, err := filepath.Glob(filepath.Join(n.claim("results"), "*", "result.json")); len(files) != 1 {
 		t.Errorf("the claim has the results %q, want one (%v)", files, err)
@@ -48,7 +50,7 @@ func TestTheManifestsGiveARunItsVerdict(t *testing.T) {
       - SPILLWAY_SET=thresholds=[messages.applied==1], expect.busy_machine=true`})
 	// A failed Job is never retried. One that will be retried is not marked as failed yet.
 	c.kubectl("wait", "job/spillway", "--for=condition=failed", "--timeout=30s")
-	missed.expect(t, "3", "FAIL  steady: threshold messages.applied==1 does not hold; every one of 600 messages is accounted for", "messages.applied==1, observed 600")
+	missed.expect(t, "3", "FAIL  steady: threshold messages.applied==1 was missed: 600", "600 offered, 600 applied; 0 lost, 0 duplicated, 0 parked")
 }
 
 // startServers starts RabbitMQ and PostgreSQL, and returns the access.env lines with their

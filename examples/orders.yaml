@@ -7,4 +7,5 @@ workers:
   service: {p50: 40ms, p99: 900ms, max: 2s}
 retry: {attempts: 4}
 topology: {tiers: [5s, 30s, 5m]}
+network: {broker_delay: 2ms}
 expect: {busy_machine: true}

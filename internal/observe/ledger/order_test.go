@@ -81,20 +81,24 @@ func TestAges_holdInAnyOrderOfMachines(t *testing.T) {
 	}
 }
 
-// The producer gives up on a message that the broker has got after all.
+// The producer gives up on a message that the broker has got after all. An earlier one is shed: it is never
+// delivered, so its due time must not count.
 func TestAges_survivePageCompaction(t *testing.T) {
 	t.Parallel()
-	const givenUp, due = 7, time.Minute + 7*ms
+	const shed, givenUp, due = 2, 7, time.Minute + 7*ms
 	b := setup(t)
 	for seq := range int64(ledger.PageMessages) {
 		at := time.Minute + time.Duration(seq)*ms
 		b.arrive(seq, at)
-		if seq == givenUp {
+		switch seq {
+		case shed:
+			b.Shed(seq, at)
+		case givenUp:
 			b.Settled(event.Settled{Seq: seq, Sent: at, At: at, Outcome: broker.Unknown, Final: true})
-			continue
+		default:
+			b.publish(seq, at, broker.Confirmed)
+			b.apply(seq)
 		}
-		b.publish(seq, at, broker.Confirmed)
-		b.apply(seq)
 	}
 	if b.LivePages() != 0 {
 		t.Fatal("the page is not compacted")

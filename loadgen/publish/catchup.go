@@ -37,7 +37,7 @@ type CatchUp struct {
 
 // NewCatchUp returns a CatchUp for a publisher whose scheduled rate is given by perSecond.
 func NewCatchUp(policy string, perSecond func(due time.Duration) float64) *CatchUp {
-	return &CatchUp{policy: policy, rate: perSecond, epoch: time.Now(), limiter: newLimiter()}
+	return &CatchUp{policy: policy, rate: perSecond, epoch: time.Now()}
 }
 
 // Wait delays an arrival that is late by lag for as long as the policy requires. The bound covers

@@ -17,15 +17,17 @@ const maxShortPause = time.Duration((CatchUpBound - 1) * float64(time.Second))
 
 // limiter decides when the arrivals of the Bounded policy are sent. It applies two rules:
 //
-//   - Late arrivals get evenly spaced turns, at pacingRatio times the scheduled rate. Turns that
-//     pass during a short pause remain valid, and those of a longer pause expire.
+//   - A long pause starts a catch-up, which ends with the first punctual arrival. Its arrivals get
+//     evenly spaced turns, at pacingRatio times the scheduled rate. Turns that pass during a short
+//     pause remain valid, and those of a longer pause expire.
 //   - The lag shrinks by at most maxGain in any second. This keeps the bound when short pauses
 //     interrupt the catch-up after a long one.
 //
 // It has no clock: times are offsets from any fixed instant. It is not safe for concurrent use.
 type limiter struct {
-	turn     time.Duration // of the previous arrival
-	position time.Duration // sum of the intervals of all arrivals: how much of the schedule was sent
+	isCatchingUp bool
+	turn         time.Duration // of the previous arrival of the catch-up
+	position     time.Duration // sum of the intervals of all arrivals: how much of the schedule was sent
 	// peaks are the sends of the last second that lagged by more than maxGain, and by more than
 	// every later send. The oldest is first. A second of sends limits their number.
 	peaks []lagPeak
@@ -34,22 +36,27 @@ type limiter struct {
 // lagPeak is a send, with the limiter's position at that time.
 type lagPeak struct{ at, position time.Duration }
 
-// newLimiter returns a limiter whose first arrival, at time 0 or later, does not wait.
-func newLimiter() limiter { return limiter{turn: -time.Hour} }
-
 // reserve returns when to send an arrival that is late by lag at now. interval is the mean time
 // between arrivals at its due time. The caller reports the send to sent.
 func (l *limiter) reserve(now, lag, interval time.Duration) time.Duration {
 	l.position += interval
 	earliest := l.earliestWithinGain(now)
-	l.turn = max(l.turn+time.Duration(float64(interval)/pacingRatio), now-lag, earliest)
-	if now-l.turn > maxShortPause {
-		l.turn = now
-	}
-	if lag < LateAfter { // it takes a turn without waiting for it; the next late arrival waits for both
+
+	switch {
+	case l.isCatchingUp && lag >= LateAfter:
+		l.turn = max(l.turn+time.Duration(float64(interval)/pacingRatio), now-lag, earliest)
+		if now-l.turn > maxShortPause {
+			l.turn = now
+		}
+		return l.turn
+	case lag > maxShortPause:
+		l.isCatchingUp = true
+		l.turn = max(now, earliest)
+		return l.turn
+	default: // even turns would delay the bursts that random arrivals have by themselves
+		l.isCatchingUp = false
 		return earliest
 	}
-	return l.turn
 }
 
 // earliestWithinGain returns the time from which a send at the current position gains at most

@@ -29,6 +29,15 @@ func constantSchedule(rate int, length time.Duration) (due []time.Duration) {
 	return due
 }
 
+func poissonSchedule(random *rand.Rand, rate int, length time.Duration) []time.Duration {
+	due := make([]time.Duration, rate*int(length/time.Second))
+	for i := range due {
+		due[i] = time.Duration(random.Int64N(int64(length)))
+	}
+	slices.Sort(due)
+	return due
+}
+
 // sendTimes returns when a publisher sends each arrival of a schedule with this mean rate, if it
 // does not run during the pauses.
 func sendTimes(rate int, due []time.Duration, pauses []pause) (sent []time.Duration) {
@@ -40,7 +49,7 @@ func sendTimes(rate int, due []time.Duration, pauses []pause) (sent []time.Durat
 			pauses = pauses[1:]
 		}
 	}
-	l := newLimiter()
+	var l limiter
 	for _, at := range due {
 		sleepUntil(at)
 		sleepUntil(l.reserve(now, now-at, time.Second/time.Duration(rate)))
@@ -134,12 +143,7 @@ func TestLimiter_keepsTheBoundWhateverThePauses(t *testing.T) {
 func TestLimiter_poissonArrivals(t *testing.T) {
 	t.Parallel()
 	for _, rate := range []int{2, 10, 100} {
-		random := rand.New(rand.NewPCG(1, 0))
-		due := make([]time.Duration, 600*rate)
-		for i := range due {
-			due[i] = time.Duration(random.Int64N(int64(10 * time.Minute)))
-		}
-		slices.Sort(due)
+		due := poissonSchedule(rand.New(rand.NewPCG(1, 0)), rate, 10*time.Minute)
 		if lag := maxLag(due, sendTimes(rate, due, nil)); lag != 0 {
 			t.Errorf("at %d msg/s, the schedule's own bursts were delayed by %v", rate, lag)
 		}
@@ -147,6 +151,22 @@ func TestLimiter_poissonArrivals(t *testing.T) {
 		sent := sendTimes(rate, due, append([]pause{{0, 10 * time.Second}}, quota(150*ms, 200*ms, time.Hour)...))
 		if lag := sent[len(due)-1] - due[len(due)-1]; lag > 5*time.Second {
 			t.Errorf("at %d msg/s, the last message was sent %v late", rate, lag)
+		}
+	}
+}
+
+// Random arrivals come in bursts above CatchUpBound, which are no catch-up.
+func TestLimiter_shortPausesDelayPoissonArrivalsNoFurther(t *testing.T) {
+	t.Parallel()
+	for seed := range uint64(100) {
+		random := rand.New(rand.NewPCG(seed, 0))
+		rate := 1 + random.IntN([]int{10, 100, 1000}[seed%3])
+		due := poissonSchedule(random, rate, 20*time.Second)
+
+		stopped := LateAfter + time.Duration(random.Int64N(int64(maxGain-LateAfter)))
+		period := stopped + 1 + time.Duration(random.Int64N(int64(time.Second)))
+		if lag := maxLag(due, sendTimes(rate, due, quota(stopped, period, time.Minute))); lag > stopped {
+			t.Fatalf("seed %d: at %d msg/s with pauses of %v, a message was sent %v late", seed, rate, stopped, lag)
 		}
 	}
 }

@@ -181,6 +181,10 @@ type ConsumerOptions struct {
 // EmptyPollPause is how long a polled consumer waits after an empty answer on RabbitMQ, which has no long poll.
 const EmptyPollPause = 50 * time.Millisecond
 
+// PullExpiry is how long the request of a polled consumer lasts at most on JetStream, before it is repeated. It is short,
+// because the server keeps a request that has some messages open until it expires, if MaxAckPending withholds the others.
+const PullExpiry = 50 * time.Millisecond
+
 // Check returns an error if Prefetch is out of range.
 func (o *ConsumerOptions) Check() error {
 	if o.Prefetch < 1 || o.Prefetch > MaxPrefetch {

@@ -10,6 +10,9 @@ import (
 // EmptyPollPause is the pause of a worker that polls an empty queue of RabbitMQ.
 const EmptyPollPause = broker.EmptyPollPause
 
+// PullExpiry is how long the request of a worker that polls JetStream lasts at most.
+const PullExpiry = broker.PullExpiry
+
 // WorkQueues returns a name for each queue of topology.queues. The plan has its work queues in this order.
 func WorkQueues(t *profile.Topology) (names []string) {
 	for _, q := range t.Queues {

@@ -13,10 +13,6 @@ type round struct {
 	gathered []*broker.Delivery // owned by consumer.run
 }
 
-// roundWait is how long a pull request lasts at most, before it is repeated. It is short, because the server keeps a
-// request that has some messages open until it expires, if MaxAckPending withholds the others.
-const roundWait = 50 * time.Millisecond
-
 // requestsPending describes the immediate refusal of a request, when earlier requests want every available message.
 const requestsPending = "Requests Pending"
 
@@ -33,7 +29,7 @@ func (c *consumer) pullRound() {
 		return
 	}
 	if n := c.reserve(); n > 0 {
-		request := fmt.Appendf(nil, `{"batch":%d,"no_wait":true,"expires":%d}`, n, roundWait)
+		request := fmt.Appendf(nil, `{"batch":%d,"no_wait":true,"expires":%d}`, n, broker.PullExpiry)
 		_ = c.conn.PublishRequest(c.pullSubject, c.inbox, request) // run notices a failed connection
 	}
 }
@@ -42,7 +38,7 @@ func (c *consumer) pullRound() {
 func (c *consumer) endRequest(description string) {
 	c.unreserve(c.prefetch)
 	if description == requestsPending {
-		time.AfterFunc(roundWait, c.wake)
+		time.AfterFunc(broker.PullExpiry, c.wake)
 		return
 	}
 	c.wake()

@@ -17,7 +17,7 @@ import (
 // attemptsPerMessage returns the mean number of attempts of a message, with full batches.
 func (m *model) attemptsPerMessage(class *profile.Workers) float64 {
 	attempts := m.profile.Retry.Attempts
-	_, timeoutShare := m.calls.of(class, batchWorkTime(m.profile))
+	_, timeoutShare := m.usualCall(class)
 	callFails := class.Fail.Transient + (1-class.Fail.Transient)*timeoutShare
 	if !poisonsBatches(class) {
 		return queueing.Amplification(callFails, attempts)
@@ -80,8 +80,7 @@ func innocentParkedPerDay(m *model, f *Forecast) float64 {
 
 // callSeconds is handlerSeconds for one class.
 func (m *model) callSeconds(class *profile.Workers) float64 {
-	work, _ := m.calls.of(class, batchWorkTime(m.profile))
-	usual := work + m.calibration.Database.Mean().Seconds()
+	usual, _ := m.usualCall(class)
 	fail := &class.Fail
 	if fail.Time == 0 {
 		return usual
@@ -89,6 +88,11 @@ func (m *model) callSeconds(class *profile.Workers) float64 {
 
 	share := fail.Transient + fail.Unknown + fail.Permanent
 	return (1-share)*usual + share*min(fail.Time, class.HandlerTimeout).Seconds()
+}
+
+// usualCall returns the mean seconds of a call with its commit, and the fraction of the calls that time out.
+func (m *model) usualCall(class *profile.Workers) (mean, timeoutShare float64) {
+	return m.calls.of(class, batchWorkTime(m.profile)+m.calibration.Database.Mean().Seconds())
 }
 
 // callTimes remembers the results of workWithinTimeout, which integrates a distribution, and which every formula needs.

@@ -60,6 +60,8 @@ func TestSimulate_hasEachBrokersLimit(t *testing.T) {
 		{profile.BrokerKafka, []string{"kafka.partitions=2"}, 20},
 		{profile.BrokerKafka, []string{"kafka.partitions=6", "load.rate=36", "load.duration=10m"}, 32}, // two workers get 12 msg/s and do 10
 		{profile.BrokerJetStream, []string{"jetstream.max_ack_pending=2", "workers.prefetch=1"}, 19.6},
+		// A poll for 4 messages gets 2, and stays open for 50 ms. One handler then takes 0.2 s for them.
+		{profile.BrokerJetStream, []string{"jetstream.max_ack_pending=2", "workers.count=1", "workers.poll.size=4"}, 8},
 		// An attempt is unacked for 0.1 s, and a fifth for a further 2 s: 10 / 0.5 s attempts, of which 80 % succeed.
 		{profile.BrokerJetStream, []string{
 			"jetstream.max_ack_pending=10", "workers.prefetch=1", "workers.fail.transient=0.2", "topology.strategy=delayed-retry", "topology.tiers=[2s]", "load.duration=10m",
@@ -188,4 +190,17 @@ func TestSimulate_accountsForEveryMessageOnEveryBroker(t *testing.T) {
 			t.Errorf("%s %q: %d left of %d, after %d deliveries, %d retries and %d overdue", broker, sets, o.Left, o.Offered, o.Deliveries, o.Retries, o.Overdue)
 		}
 	}
+}
+
+// A transaction has three round trips of 20 ms. It holds its row from the middle of the second to that of the third.
+func TestRowLock_isHeldForOneRoundTrip(t *testing.T) {
+	t.Parallel()
+	near := onBroker(t, profile.BrokerRabbitMQ, "inbox.strategy=transaction", "workers.service.in_transaction=true", "load.skus=1", "workers.handler_timeout=1h")
+	far := must.Get(plan.WithSets(near, []string{"network.database_delay=20ms", "load.rate=20"}))(t)
+	c := calibrated(t, plantest.FastRun(near))
+	const want = 1 / 0.12
+
+	simulated := must.Get(builtin.Simulate(far, c, 0, plan.SearchEvents))(t).Result
+	plantest.Near(t, "simulated", *simulated.Rates.Applied, want, 0.05)
+	plantest.Near(t, "by formula", planned(t, plan.Request{Rate: 5}, far, c).Scenario.CapacityPerSecond, want, 0.05)
 }

@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"spillway/internal/analysis/format"
+	"spillway/internal/analysis/plan"
 	"spillway/internal/analysis/plan/sim"
 	"spillway/internal/profile"
 )
@@ -74,7 +75,8 @@ func (m *model) sharedBounds() (bounds []bound) {
 	}
 
 	if workers.Service.InTransaction {
-		rate := 1 / (busiestRowShare(&p.Load) * m.transactionSeconds())
+		lockSeconds := m.transactionSeconds() - delayOutsideLock(p).Seconds()
+		rate := 1 / (busiestRowShare(&p.Load) * max(lockSeconds, plan.MinCallTime.Seconds()))
 		bounds = append(bounds, bound{name: "the busiest stock row", whenReached: "the busiest stock row is always locked", rate: rate, stage: sim.AtRowLock})
 	}
 	switch servers := m.calibration.ceilingFor(p); {

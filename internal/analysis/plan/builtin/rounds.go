@@ -15,9 +15,12 @@ import (
 
 func roundsOf(p *profile.Profile, c *Calibration) sim.Rounds {
 	rounds := sim.Rounds{Enabled: p.Workers.Polls()}
-	if p.Broker == profile.BrokerRabbitMQ { // basic.get takes one message
+	switch p.Broker {
+	case profile.BrokerRabbitMQ: // basic.get takes one message
 		rounds.PerMessage = c.Confirm
 		rounds.EmptyPause = settings.EmptyPollPause
+	case profile.BrokerJetStream:
+		rounds.Expiry = settings.PullExpiry
 	}
 	return rounds
 }
@@ -91,7 +94,7 @@ func (m *model) callDrawer() func() float64 {
 			class = classOf(seq)
 		}
 
-		call := min(times[class].Draw(seq, 1), classes[class].HandlerTimeout) + database
+		call := min(times[class].Draw(seq, 1)+database, classes[class].HandlerTimeout)
 		if sleeps && service.Draw(settings.Shares(classes[class].Fail), seed, seq, 1) == service.Transient {
 			call += m.retryDelay(1)
 		}

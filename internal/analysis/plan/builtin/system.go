@@ -162,6 +162,7 @@ func (s *system) addRowLocks(p *profile.Profile) error {
 	}
 	keys, err := settings.SKUKeys(&p.Load)
 	s.RowOf = func(seq int64) int { return keys.Index(p.Seed, seq) }
+	s.OutsideLock = delayOutsideLock(p)
 	return err
 }
 

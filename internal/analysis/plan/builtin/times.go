@@ -257,6 +257,12 @@ func databaseDelayOf(p *profile.Profile) time.Duration {
 	return time.Duration(roundTrips(p)) * effectiveDelay(p.Network.DatabaseDelay)
 }
 
+// delayOutsideLock returns the part of databaseDelayOf for which a transaction does not hold its stock row. It holds it
+// from its update's arrival at the database to that of its commit, which is one round trip.
+func delayOutsideLock(p *profile.Profile) time.Duration {
+	return max(0, databaseDelayOf(p)-effectiveDelay(p.Network.DatabaseDelay))
+}
+
 // shiftTimes returns the distribution with by added to every value. by may be negative, but no value
 // falls below MinCallTime.
 func shiftTimes(t sim.Times, by time.Duration) sim.Times {

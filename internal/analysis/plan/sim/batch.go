@@ -42,12 +42,21 @@ func (s *simulation) nextBatch(workerIndex int32) (next *collecting) {
 
 		// A batch without a linger waits for its event too, so that it gets all deliveries of this instant.
 		isReady := isFull || s.lingered >= b.dueAt
-		if isReady && (next == nil || b.deliveries.first().deliveredAt < next.deliveries.first().deliveredAt) {
+		if isReady && (next == nil || b.isOlderThan(next)) {
 			next = b
 		}
 	}
 
 	return next
+}
+
+// isOlderThan compares the first deliveries. Those of one instant are in the order of their messages.
+func (b *collecting) isOlderThan(other *collecting) bool {
+	own, others := b.deliveries.first(), other.deliveries.first()
+	if own.deliveredAt != others.deliveredAt {
+		return own.deliveredAt < others.deliveredAt
+	}
+	return own.seq() < others.seq()
 }
 
 // take moves up to size deliveries to a handler.

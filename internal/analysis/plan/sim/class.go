@@ -65,7 +65,7 @@ func (s *simulation) admit(due time.Duration) (message, *class) {
 	for _, r := range c.results {
 		r.Offered++
 	}
-	if due < s.config.Warmup {
+	if max(0, due) < s.config.Warmup { // a backlog is due before the start
 		s.measuredFrom++
 	}
 	return s.unfinished.add(due, c.index), c

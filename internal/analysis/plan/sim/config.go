@@ -60,7 +60,7 @@ type Config struct {
 	Load      arrival.Shape // nil means no arrivals
 	Arrivals  string        // arrival.Constant or arrival.Poisson
 	Warmup    time.Duration // messages due before it are excluded from Result.Sojourn
-	Backlog   int64         // messages in the work queue at the start, due at 0
+	Backlog   int64         // messages in the work queue at the start; due at 0, or earlier with a ConfirmWindow
 
 	// ConnectTime is the mean time that the workers need to subscribe, if they start with a backlog. It varies, so that
 	// evenly spaced arrivals are not in step with the tokens of a quota that the backlog has emptied.
@@ -95,10 +95,12 @@ type Config struct {
 	Quota  float64 // calls per second that the dependency accepts; 0 means no limit
 	// RowOf, if set, puts Work inside the transaction, which holds a connection and the lock of that row meanwhile.
 	RowOf func(seq int64) int
+	// OutsideLock is the part of Database for which such a transaction does not hold the lock.
+	OutsideLock time.Duration
 
 	Work          service.Time  // handler work before the transaction
 	WorkSlots     int           // handlers that may do Work at the same time, as when it calls a shared dependency; 0 means no limit
-	Timeout       time.Duration // limit for Work; 0 means none
+	Timeout       time.Duration // limit for an attempt that has Work, its commit included; 0 means none
 	Database      Times         // database time after Work
 	FailedAttempt Times         // time that a failed attempt takes after Work, until the broker confirms its retry copy
 	Capacity      float64       // total commits per second; 0 means no limit

@@ -53,9 +53,17 @@ func (l *limiter) take(now time.Duration) time.Duration {
 	if l.rate == 0 {
 		return now
 	}
-	interval := time.Duration(float64(time.Second) / l.rate)
+	interval := l.interval()
 	l.fullAt = max(l.fullAt, now) + interval
 	return max(now, l.fullAt-time.Duration(l.burst)*interval)
+}
+
+// interval returns the time between two tokens, or 0 without a limit.
+func (l *limiter) interval() time.Duration {
+	if l.rate == 0 {
+		return 0
+	}
+	return time.Duration(float64(time.Second) / l.rate)
 }
 
 // startHandler starts a handler that has its messages.
@@ -102,7 +110,7 @@ func (s *simulation) beginAttempt(slotIndex int32) {
 	case s.config.Pool > 0:
 		next = workEnds // the commit must wait for a connection, so the pool schedules handlerEnds
 	default:
-		end += s.simulateCommit(handler, end)
+		end = s.commitWithinTimeout(handler, end)
 	}
 
 	if s.speed > 0 { // an autoscaler is modelled by faster or slower handlers, instead of more or fewer
@@ -115,7 +123,7 @@ func (s *simulation) beginAttempt(slotIndex int32) {
 	s.schedule(next, slotIndex, end)
 }
 
-// simulateWork draws the result of a call that begins now, and returns when it ends. A handler that times out has failed.
+// simulateWork draws the result of a call that begins now, and returns when it ends.
 func (s *simulation) simulateWork(handler *slot) time.Duration {
 	c := s.config
 	if s.quota != nil && !s.quotaAccepts() {
@@ -145,12 +153,28 @@ func (s *simulation) simulateWork(handler *slot) time.Duration {
 		end += withWait
 	}
 
-	if deadline := handler.startedAt + c.Timeout; c.Timeout > 0 && end > deadline {
+	return s.cutAtTimeout(handler, end)
+}
+
+// cutAtTimeout returns when an attempt ends that would last until end. One that times out has failed.
+func (s *simulation) cutAtTimeout(handler *slot, end time.Duration) time.Duration {
+	timeout := s.config.Timeout
+	if deadline := handler.startedAt + timeout; timeout > 0 && end > deadline {
 		handler.result = service.Transient
 		s.out.Timeouts++
 		return max(s.now, deadline)
 	}
 	return end
+}
+
+// commitWithinTimeout returns when a commit ends that is requested at the given time. As in the real workers, a handler
+// without work has no timeout.
+func (s *simulation) commitWithinTimeout(handler *slot, at time.Duration) time.Duration {
+	end := at + s.simulateCommit(handler, at)
+	if !handler.class.hasWork {
+		return end
+	}
+	return s.cutAtTimeout(handler, end)
 }
 
 // simulateCommit draws the database time of a request made at the given time, including any stall. If

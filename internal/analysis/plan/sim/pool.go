@@ -47,7 +47,7 @@ func (s *simulation) startTransaction(r connectionRequest) {
 	handler.waits.pool = s.now - r.since
 	switch {
 	case s.config.RowOf == nil:
-		s.scheduleEnd(r, s.now+s.simulateCommit(handler, s.now))
+		s.scheduleEnd(r, s.commitWithinTimeout(handler, s.now))
 	case handler.databaseDown:
 		handler.result = service.None
 		s.scheduleEnd(r, s.now+s.config.FailedAttempt.draw(s.rng))
@@ -86,8 +86,8 @@ func (s *simulation) passLock(row int) {
 	unlockAt := s.simulateWork(handler)
 	end := unlockAt + s.config.FailedAttempt.draw(s.rng)
 	if failureOf(handler.result, false) == noFailure {
-		unlockAt += s.simulateCommit(handler, unlockAt)
-		end = unlockAt
+		end = s.commitWithinTimeout(handler, unlockAt)
+		unlockAt = max(unlockAt, end-s.config.OutsideLock)
 	}
 	s.out.LongestAttempt = max(s.out.LongestAttempt, end-handler.startedAt)
 	s.events.add(event{unlockAt, tagOf(rowUnlocks, 0, row)})

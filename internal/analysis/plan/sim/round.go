@@ -10,6 +10,9 @@ type Rounds struct {
 	PerMessage time.Duration
 	// EmptyPause is how long such a poll waits after it has found no message.
 	EmptyPause time.Duration
+	// Expiry, if not 0, is how long a request lasts before it is repeated. One that Broker.MaxUnacked keeps from filling
+	// stays open until then.
+	Expiry time.Duration
 }
 
 // roundPhase is what a worker with rounds does.
@@ -18,6 +21,7 @@ type roundPhase uint8
 const (
 	awaitsMessages roundPhase = iota
 	takesMessages
+	awaitsExpiry
 	handlesRound
 )
 
@@ -48,6 +52,14 @@ func (s *simulation) continuePoll(workerIndex int32) {
 			s.events.add(event{s.now + perMessage, tagOf(pollReturns, int(workerIndex), 0)})
 			return
 		}
+	}
+
+	isWithheld := w.credit > 0 && w.queue.ready > 0
+	if expiry := s.config.Rounds.Expiry; expiry > 0 && isWithheld && w.phase == takesMessages {
+		w.phase = awaitsExpiry
+		sinceRequest := (s.now - w.creditAt) % expiry
+		s.events.add(event{s.now + expiry - sinceRequest, tagOf(pollReturns, int(workerIndex), 0)})
+		return
 	}
 
 	w.phase = handlesRound

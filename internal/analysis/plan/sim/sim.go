@@ -147,10 +147,12 @@ func newSimulation(c *Config, arrivals arrival.Process) *simulation {
 	return s
 }
 
+// addBacklog adds the messages that were published before the start, as fast as the confirm window allowed.
 func (s *simulation) addBacklog() {
-	for range s.config.Backlog {
-		m, c := s.admit(0)
-		s.broker.enqueue(c, m, c.level, s.now)
+	for left := s.config.Backlog; left > 0; left-- {
+		publishedAt := -time.Duration(left) * s.window.interval()
+		m, c := s.admit(publishedAt)
+		s.broker.enqueue(c, m, c.level, publishedAt)
 		c.backlogLeft++
 		for _, r := range c.results {
 			r.Backlog++

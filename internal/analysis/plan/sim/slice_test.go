@@ -257,6 +257,54 @@ func TestConfirmWindow_limitsADistantPublisher(t *testing.T) {
 	}
 }
 
+// The backlog takes 20 s to publish, and 2.5 s to drain.
+func TestConfirmWindow_agesABacklogWhileItIsPublished(t *testing.T) {
+	t.Parallel()
+	c := backlogOf(t, 10*time.Millisecond)
+	c.PublishDelay, c.ConfirmWindow = 10*time.Millisecond, 1
+	o := run(t, c)
+
+	within(t, "the drain time", o.Drained.Seconds(), 2.5, 0.02)
+	within(t, "the longest sojourn", o.LongestSojourn.Seconds(), 20, 0.02)
+	within(t, "the mean sojourn", meanSeconds(o), (20+2.5)/2, 0.02)
+}
+
+func TestBatches_takeTheClassesInTheirOrderOfDelivery(t *testing.T) {
+	t.Parallel()
+	call := work(t, service.Fixed, 10*time.Millisecond)
+	c := backlogOf(t, time.Millisecond)
+	c.Classes = []sim.Class{{Name: "even", Work: call}, {Name: "odd", Work: call}}
+	c.ClassOf = func(seq int64) int { return int(seq % 2) }
+	c.Batch = sim.Batch{Size: 10}
+	c.Workers, c.Concurrency, c.Prefetch, c.AckBatch = 1, 1, 2000, 1
+	c.ConnectTime = time.Millisecond
+
+	for _, class := range run(t, c).Classes {
+		within(t, "the drain time of a class", class.Drained.Seconds(), 2, 0.02)
+	}
+}
+
+func TestTimeout_coversTheDatabase(t *testing.T) {
+	t.Parallel()
+	for name, change := range map[string]func(*sim.Config){
+		"after the call":     func(*sim.Config) {},
+		"with a pool":        func(c *sim.Config) { c.Pool = 8 },
+		"in the transaction": func(c *sim.Config) { c.RowOf = func(seq int64) int { return int(seq) } },
+	} {
+		for timeout, want := range map[time.Duration]int64{120 * time.Millisecond: 2000, 140 * time.Millisecond: 0} {
+			c := backlogOf(t, 100*time.Millisecond)
+			c.Database = sim.Constant(30 * time.Millisecond)
+			c.Timeout = timeout
+			c.Budget.Attempts = 1
+			change(&c)
+
+			if o := run(t, c); o.Timeouts != want || o.Applied != 2000-want {
+				t.Errorf("%s, within %s: %d timed out and %d were applied, want %d timeouts", name, timeout, o.Timeouts, o.Applied, want)
+			}
+		}
+	}
+}
+
 func TestBatches_areAckedWhenTheyEnd(t *testing.T) {
 	t.Parallel()
 	c := backlogOf(t, 10*time.Millisecond)

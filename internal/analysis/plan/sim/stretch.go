@@ -90,7 +90,8 @@ func runWithStretch(c Config, k float64, steady []bool) (*Result, error) {
 
 	c.Bin = cmp.Or(c.Bin, c.Step)
 	for _, d := range []*time.Duration{
-		&c.Timeout, &c.AckInterval, &c.AckRoundTrip, &c.PublishDelay, &c.MaxDelay, &c.Bin, &c.Broker.HoldLimit, &c.Rounds.PerMessage, &c.Rounds.EmptyPause,
+		&c.Timeout, &c.OutsideLock, &c.AckInterval, &c.AckRoundTrip, &c.PublishDelay, &c.MaxDelay, &c.Bin, &c.Broker.HoldLimit,
+		&c.Rounds.PerMessage, &c.Rounds.EmptyPause, &c.Rounds.Expiry,
 	} {
 		*d = c.stretched(*d)
 	}

@@ -113,7 +113,7 @@ func (d *drawnAdvice) measure(ctx context.Context, dir, broker string, i int) er
 
 	trial.advice = trial.before.BottleneckToMend().Set
 	if len(trial.advice) > 0 {
-		if trial.after, err = runSetting(ctx, dir+"-advised", trial.setting.with(trial.advice...)); err != nil {
+		if trial.after, err = runSetting(ctx, dir+"-advised", trial.setting.followedBy(trial.advice)); err != nil {
 			return err
 		}
 	}
@@ -136,7 +136,7 @@ func (t *adviceTrial) runHalved(ctx context.Context, dir string) (err error) {
 		return nil
 	}
 
-	t.halved, err = runSetting(ctx, dir, t.setting.with(t.advice...).with(changes...))
+	t.halved, err = runSetting(ctx, dir, t.setting.followedBy(slices.Concat(t.advice, changes)))
 	return err
 }
 
@@ -185,6 +185,12 @@ func runSetting(ctx context.Context, dir string, s setting) (*result.Result, err
 
 func (s setting) with(changes ...string) setting {
 	s.changes = slices.Concat(s.changes, changes)
+	return s
+}
+
+// followedBy differs from with in that a key of the setting gives way, such as the prefetch to the size of a round.
+func (s setting) followedBy(next []string) setting {
+	s.next = next
 	return s
 }
 

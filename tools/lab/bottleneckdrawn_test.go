@@ -28,6 +28,26 @@ func TestWithAmpleSettings_isValidForEveryDrawnProfile(t *testing.T) {
 	}
 }
 
+func TestFollowedBy_changesTheSizeOfADrawnRound(t *testing.T) {
+	t.Parallel()
+	polling := 0
+	for _, s := range drawSettings(profile.BrokerJetStream, 1, 20) {
+		if !must.Get(s.profile())(t).Workers.Polls() {
+			continue
+		}
+
+		polling++
+		advised := s.followedBy([]string{"workers.poll.size=64"})
+		if got := must.Get(advised.profile())(t).Workers.Prefetch; got != 64 {
+			t.Errorf("%s: a prefetch of %d, want 64", s.description, got)
+		}
+	}
+
+	if polling == 0 {
+		t.Error("no drawn profile has rounds")
+	}
+}
+
 func TestThresholdsBetween(t *testing.T) {
 	t.Parallel()
 	predicted := func(p99, parked float64) map[string]plan.Measure {

@@ -26,6 +26,7 @@ type setting struct {
 	name        string
 	description string // describes the setting in tables
 	changes     []string
+	next        []string // changes to the profile that a run has saved, as in its line Next
 
 	predicted map[string]plan.Measure // by the figure's path in result.json
 	rounds    []round
@@ -45,7 +46,11 @@ func (s *setting) broker() string {
 }
 
 func (s *setting) profile() (*profile.Profile, error) {
-	return runs.Profile(plannedProfile, slices.Concat(plannedChanges, s.changes)...)
+	p, err := runs.Profile(plannedProfile, slices.Concat(plannedChanges, s.changes)...)
+	if err != nil || len(s.next) == 0 {
+		return p, err
+	}
+	return plan.WithSets(p, s.next)
 }
 
 // planCalibrations are a light load and an overload.

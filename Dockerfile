@@ -1,5 +1,5 @@
 # spillway alone, for servers that are somewhere else: `docker compose run --rm spillway run steady`. It starts no servers.
-FROM golang:1.26-bookworm AS build
+FROM golang:1.27-bookworm AS build
 ENV GOCACHE=/cache
 WORKDIR /src
 COPY go.mod go.sum ./

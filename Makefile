@@ -11,7 +11,7 @@ WEB := internal/report/web/node_modules/.package-lock.json
 # build also raises the compiler's GOGC. The flags of `go env -w` stay.
 export GOFLAGS := $(shell cd / && go env GOFLAGS 2>/dev/null) -gcflags=all=-dwarf=false
 
-LINT := go run github.com/golangci/golangci-lint/v2/cmd/golangci-lint@v2.15.0 run ./...
+LINT := go run github.com/golangci/golangci-lint/v2/cmd/golangci-lint@v2.16.0 run ./...
 
 .DEFAULT_GOAL := help
 .PHONY: help build needs install uninstall package web setup demo bench calibrate bench-self peers bench-memory growth gate-builds answers gate-power check-bottlenecks check-search validate-plan validate-plan-drawn validate-plan-service study study-brokers test test-needs test-all test-share test-java test-again verify schema reference released metrics dashboards screenshots lint lint-main lint-generator lint-examples vuln fmt fmt-check tidy-check tiers api api-data smoke drills drills-random drills-nightly drills-jetstream matrix matrix-commits matrix-generated matrix-pairs frameworks-nightly compose-nightly workflows-nightly readme-nightly disturbed-nightly machines-nightly kube clean
@@ -163,7 +163,7 @@ screenshots: setup ## retake the pictures in docs from real runs; needs Chromium
 	@tools/test-needs.sh chromium && go run -tags servers,full ./tools/screenshots
 
 $(WEB): internal/report/web/package-lock.json
-	@command -v npm >/dev/null || { echo "Node.js and npm are missing, which bundle and test the pages: install Debian's package npm" >&2; exit 1; }
+	@command -v npm >/dev/null || { echo "Node.js and npm are missing, which bundle and test the pages: install Node.js 26 from https://nodejs.org" >&2; exit 1; }
 	cd internal/report/web && npm ci --silent --prefer-offline
 	@touch $@
 

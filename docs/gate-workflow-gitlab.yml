@@ -2,7 +2,7 @@
 workflow:
   auto_cancel: {on_new_commit: interruptible} # by default, nothing is cancelled once a job that is not interruptible has started
 gate:
-  image: golang:1.26-bookworm # install your toolchain in a before_script
+  image: golang:1.27-bookworm # install your toolchain in a before_script
   timeout: 45m # the installation, 15 minutes of pairs, and the drills
   interruptible: true
   rules:

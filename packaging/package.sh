@@ -11,7 +11,7 @@ mkdir -p "$to"
 staged=$(mktemp -d)
 trap 'rm -rf "$staged"' EXIT
 
-# The binary says what it is: "spillway 1.2.3 c28a8cf00c0f go1.26.8 linux/amd64". To dpkg, a version with ~ comes before the one without.
+# The binary says what it is: "spillway 1.2.3 c28a8cf00c0f go1.27.5 linux/amd64". To dpkg, a version with ~ comes before the one without.
 read -r _ version revision _ system < <(bin/spillway version)
 SOURCE_DATE_EPOCH=$(git log -1 --format=%ct) # for the manual pages and dpkg-deb, too
 export SOURCE_DATE_EPOCH

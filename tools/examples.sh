@@ -42,7 +42,7 @@ build() (
 lint() {
 	build celery
 	build dramatiq
-	pip_install ruff==0.17.5 mypy==2.4.1
+	pip_install ruff==0.17.9 mypy==2.5.0
 	"$copy/venv/bin/ruff" check --quiet --no-cache examples
 	"$copy/venv/bin/ruff" format --quiet --no-cache --diff examples/{celery,dramatiq}
 	"$copy/venv/bin/mypy" --no-error-summary --config-file examples/pyproject.toml --cache-dir "$copy/mypy" examples/{celery,dramatiq}/*.py

@@ -7,7 +7,7 @@ oldest=21
 
 # The package golang-go of Debian 12 is Go 1.19, and that of Ubuntu 22.04 is 1.18.
 lacking() {
-	printf '%s\n' "$1 spillway needs Go 1.$oldest or later. Install it from https://go.dev/dl/, or as root:" \
+	printf '%s\n' "$1 spillway needs Go 1.$oldest or later, which downloads the version in go.mod. Install it from https://go.dev/dl/, or as root:" \
 		"  Debian 12:" \
 		"    echo 'deb http://deb.debian.org/debian bookworm-backports main' >/etc/apt/sources.list.d/bookworm-backports.list" \
 		"    apt update && apt install -t bookworm-backports golang-go" \
@@ -17,7 +17,7 @@ lacking() {
 }
 
 command -v go >/dev/null || lacking "Go is missing."
-version=$(GOTOOLCHAIN=local go version) # "go version go1.26.8 linux/amd64"
+version=$(GOTOOLCHAIN=local go version) # "go version go1.27.5 linux/amd64"
 if [[ $version =~ go1\.([0-9]+) ]] && [ "${BASH_REMATCH[1]}" -lt "$oldest" ]; then
 	lacking "This Go is too old: ${version#go version }."
 fi

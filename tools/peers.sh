@@ -24,7 +24,7 @@ say() {
 	if "$@"; then echo "installed: $what"; else echo "left out: $what"; fi
 }
 
-say "nats bench" env GOBIN="$to" go install github.com/nats-io/natscli/nats@v0.5.0
+say "nats bench" env GOBIN="$to" go install github.com/nats-io/natscli/nats@v0.5.1
 if command -v java >/dev/null && command -v mvn >/dev/null; then
 	say PerfTest jars perf-test com.rabbitmq:perf-test:2.22.1
 	say kafka-producer-perf-test jars kafka org.apache.kafka:kafka-tools:4.4.0

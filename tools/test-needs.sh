@@ -28,15 +28,31 @@ has_compiler() {
 	echo '#include <stdlib.h>' | $(go env CC) -E -
 }
 
+# is_at_least VERSION COMMAND... compares the first version that a command prints.
+is_at_least() {
+	local found
+	found=$("${@:2}" 2>&1 | grep -Eo '[0-9]+(\.[0-9]+)*' | head -n 1) || true
+	[ -n "$found" ] && printf '%s\n' "$1" "$found" | sort --version-sort --check=quiet
+}
+
+has_node() {
+	command -v npm && is_at_least 26 node --version
+}
+
+has_python() {
+	python3 -m pip --version && is_at_least 3.15 python3 --version
+}
+
+# Debian's packages of Node.js, Python, Maven and the JDK may be too old, so none is named.
 check gcc "for the race detector" "gcc libc6-dev" has_compiler
 check chromium "for the tests of pages" "chromium fonts-dejavu-core" command -v chromium
-check npm "for the bundle of the pages and the schema of the dashboards" npm command -v npm
-check pip "for the example services in Python" python3-pip python3 -m pip --version
+check npm "Node.js 26, for the bundle of the pages, the schema of the dashboards and the NestJS example" "" has_node
+check pip "with Python 3.15, for the example services in Python" "" has_python
 check git "for gate --base and the example workflows" git command -v git
 check curl "for the GitHub Action" curl command -v curl
 check jq "for the GitHub Action" jq command -v jq
-check mvn "to download Kafka and the SQS server, and to build the Spring example" maven command -v mvn
-check javac "for the Spring example, version 17 or later" default-jdk-headless command -v javac
+check mvn "Maven 3.10, to download Kafka and the SQS server, and to build the Spring examples" "" is_at_least 3.10 mvn --batch-mode --version
+check javac "JDK 25, for the Spring examples" "" is_at_least 25 javac --version
 check micromamba "for the servers of environment.yml; Debian has no package: see https://mamba.readthedocs.io" "" command -v micromamba
 
 if [ "$list" = yes ]; then

@@ -4,7 +4,7 @@
 set -euo pipefail
 cd "$(dirname "$0")/.."
 
-version=1.9.0
+version=1.11.0
 folder=$PWD/bin/tools
 
 # Built, not `go run`: that turns every exit code into 1, and 3 means findings.

@@ -46,6 +46,7 @@ class Service:
 
     def consume(self):
         """Handle messages until the service is to stop. Those that it still holds go back."""
+        # Pika 1.5 deprecates this class, but the publish of its successor cannot wait for a confirm.
         with pika.BlockingConnection(pika.URLParameters(self.broker)) as connection:
             channel = connection.channel()
             channel.confirm_delivery()

@@ -103,7 +103,7 @@ var frameworks = map[string]Framework{
 }`,
 	},
 	// An event for NestJS's ServerRMQ. A field "id" beside "pattern" and "data" would make it a
-	// request that expects a reply. NestJS 11 has no default queue.
+	// request that expects a reply. NestJS 12 has no default queue.
 	"nestjs": {
 		QueueHint: "options.queue of its microservice", Properties: jsonProperties,
 		Build: `[sh, -c, "npm ci && npm run build"]`, Command: "[node, dist/main.js]", DoneHint: "context.getMessage().properties.messageId",

@@ -33,7 +33,7 @@ func tempFile(t *testing.T, text string) string {
 func TestJetStream_serverSettings(t *testing.T) {
 	t.Parallel()
 	const token = "s3cr3t-T0ken"
-	user := must.Get(nkeys.CreateUser())(t)
+	user := must.Get(nkeys.CreateUser(nkeys.AlgEd25519))(t)
 	seed, public := string(must.Get(user.Seed())(t)), must.Get(user.PublicKey())(t)
 	authority := tlstest.New(t)
 	cert, key := authority.Issue(t, "127.0.0.1")

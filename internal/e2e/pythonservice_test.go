@@ -15,7 +15,7 @@ func pythonPackages(t *testing.T) string {
 	needed := filepath.Join(suite.repository, "examples", "inventory-python", "requirements.txt")
 	install := exec.Command("python3", "-m", "pip", "install", "--quiet", "--disable-pip-version-check", "--target", dir, "-r", needed)
 	if output, err := install.CombinedOutput(); err != nil {
-		t.Fatalf("this test needs Python 3.10 with pip (Debian's python3-pip), and PyPI: %v\n%s", err, output)
+		t.Fatalf("this test needs Python 3.15 with pip, and PyPI: %v\n%s", err, output)
 	}
 	return dir
 }

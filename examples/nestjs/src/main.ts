@@ -3,7 +3,7 @@ import { Module } from '@nestjs/common';
 import { NestFactory } from '@nestjs/core';
 import { MicroserviceOptions, Transport } from '@nestjs/microservices';
 import { connect } from 'amqplib';
-import { DEFECT, OrdersController, RETRY_DELAYS_MS, retryQueue } from './orders.controller';
+import { DEFECT, OrdersController, RETRY_DELAYS_MS, retryQueue } from './orders.controller.js';
 
 const QUEUE = 'orders';
 const PARKING_QUEUE = 'orders.parking';
@@ -38,4 +38,4 @@ async function bootstrap(url: string): Promise<void> {
   await app.listen();
 }
 
-void bootstrap(process.env.AMQP_URL ?? 'amqp://localhost');
+await bootstrap(process.env.AMQP_URL ?? 'amqp://localhost');

@@ -24,7 +24,7 @@ const token = "aGVhZA.Ym9keQ.c2lnbmVk" // opaque to the client
 // credentials returns a file as nsc writes it, and the public key of its user.
 func credentials(t *testing.T) (file, public string) {
 	t.Helper()
-	user := must.Get(nkeys.CreateUser())(t)
+	user := must.Get(nkeys.CreateUser(nkeys.AlgEd25519))(t)
 	seed := must.Get(user.Seed())(t)
 	public = must.Get(user.PublicKey())(t)
 	text := "-----BEGIN NATS USER JWT-----\n" + token + "\n------END NATS USER JWT------\n\n" +
@@ -89,7 +89,7 @@ func TestCredentials_invalidFile(t *testing.T) {
 		"a user without key": writeCreds(t, user+"\n"),
 		"a damaged JWT":      writeCreds(t, strings.Replace(string(text), token, "x", 1)),
 		"a damaged seed":     writeCreds(t, seed[:len(seed)-4]+"\n"),
-		"an account's seed":  writeCreds(t, string(must.Get(must.Get(nkeys.CreateAccount())(t).Seed())(t))),
+		"an account's seed":  writeCreds(t, string(must.Get(must.Get(nkeys.CreateAccount(nkeys.AlgEd25519))(t).Seed())(t))),
 	} {
 		_, err := jetstream.New(jetstream.Config{URIs: []string{"nats://127.0.0.1"}, CredentialsFile: file})
 		if !errors.Is(err, jetstream.ErrCredentials) || strings.Contains(err.Error(), seed) {

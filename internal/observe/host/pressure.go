@@ -13,7 +13,7 @@ import (
 	"spillway/internal/validate"
 )
 
-// Names in runtime/metrics (Go 1.26). All are cumulative since the process started.
+// Names in runtime/metrics (Go 1.27). All are cumulative since the process started.
 const (
 	gcPausesMetric       = "/sched/pauses/total/gc:seconds" // stop-the-world GC pauses
 	schedLatenciesMetric = "/sched/latencies:seconds"       // time that goroutines spent runnable

@@ -30,7 +30,7 @@ const leftoverTimeout = 10 * time.Second
 // a signal killed it, and ErrCrashed after a panic in any goroutine or a fatal error of the runtime.
 // What the runtime prints goes to runtimeOutput.
 //
-// Only a parent can do that. Go 1.26 ends a crashed process with exit code 2 or SIGABRT, and runs no
+// Only a parent can do that. Go 1.27 ends a crashed process with exit code 2 or SIGABRT, and runs no
 // hook (runtime/panic.go). Monitor keeps its signal handlers, so the caller must exit afterwards.
 func Monitor(runtimeOutput io.Writer) (code int, err error) {
 	runtime.LockOSThread()      // Linux sends the parent-death signal when the thread that started the copy exits

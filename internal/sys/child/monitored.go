@@ -17,7 +17,7 @@ const (
 	// monitor's standard error.
 	monitoredRole Role = "command"
 	// failureOffset is added to the exit code of a failed command, since the runtime exits with 2, or
-	// with 4 or 5 if it fails again while it crashes (startpanic_m in Go 1.26).
+	// with 4 or 5 if it fails again while it crashes (startpanic_m in Go 1.27).
 	failureOffset = 100
 	// triggerSignal passes interrupt.Trigger to the monitor, which counts the interrupts.
 	triggerSignal = syscall.SIGUSR1

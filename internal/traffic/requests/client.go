@@ -186,7 +186,7 @@ func (c *client) keyOf(r *http.Response) string {
 	return key
 }
 
-// request builds a request that net/http does not consider replayable (Request.isReplayable, Go 1.26).
+// request builds a request that net/http does not consider replayable (Request.isReplayable, Go 1.27).
 // It would silently send such a request again after a broken connection.
 func (c *client) request(ctx context.Context, m *broker.Message) (*http.Request, error) {
 	r, err := http.NewRequestWithContext(ctx, c.profile.Method, m.RoutingKey, bytes.NewReader(m.Body))

@@ -21,7 +21,7 @@ case $1 in
 python) python3 -m pip install --quiet --disable-pip-version-check --no-compile --target . -r requirements.txt ;;
 java) mvn --quiet --batch-mode compile dependency:copy-dependencies ;;
 node)
-	npm install --silent --prefer-offline --ignore-scripts --no-audit --no-fund --before=2026-12-27 # the date pins the indirect dependencies
+	npm install --silent --prefer-offline --ignore-scripts --no-audit --no-fund --before=2027-01-08 # the date pins the indirect dependencies
 	# Prisma would report its use, and download its program for migrations, which generate does not run.
 	CHECKPOINT_DISABLE=1 PRISMA_SCHEMA_ENGINE_BINARY=$(type -P false) node_modules/.bin/prisma generate --no-hints
 	;;

@@ -1,18 +1,18 @@
 package example;
 
-import com.fasterxml.jackson.core.JsonProcessingException;
-import com.fasterxml.jackson.databind.ObjectMapper;
 import java.time.Instant;
 import org.apache.kafka.clients.consumer.Consumer;
 import org.springframework.core.env.Environment;
 import org.springframework.dao.DataIntegrityViolationException;
 import org.springframework.jdbc.core.JdbcTemplate;
+import org.springframework.kafka.annotation.BackOff;
 import org.springframework.kafka.annotation.KafkaListener;
 import org.springframework.kafka.annotation.RetryableTopic;
 import org.springframework.kafka.retrytopic.TopicSuffixingStrategy;
 import org.springframework.messaging.handler.annotation.Header;
-import org.springframework.retry.annotation.Backoff;
 import org.springframework.stereotype.Component;
+import tools.jackson.core.JacksonException;
+import tools.jackson.databind.json.JsonMapper;
 
 /** Makes one reservation for each order, however often its record is delivered. */
 @Component
@@ -25,10 +25,10 @@ class OrderListener {
       INSERT INTO reservations (message_id, order_id, sku, count) SELECT message_id, ?, ?, ? FROM claim""";
 
   private final JdbcTemplate jdbc;
-  private final ObjectMapper json;
+  private final JsonMapper json;
   private final boolean commitFirst;
 
-  OrderListener(JdbcTemplate jdbc, ObjectMapper json, Environment defects) {
+  OrderListener(JdbcTemplate jdbc, JsonMapper json, Environment defects) {
     this.jdbc = jdbc;
     this.json = json;
     jdbc.execute("SELECT FROM reservations LIMIT 0"); // fail at startup if the database is not set up
@@ -37,13 +37,13 @@ class OrderListener {
 
   @RetryableTopic(
       attempts = "3",
-      backoff = @Backoff(delay = 1000, multiplier = 4),
+      backOff = @BackOff(delay = 1000, multiplier = 4),
       topicSuffixingStrategy = TopicSuffixingStrategy.SUFFIX_WITH_INDEX_VALUE,
       autoCreateTopics = "false",
-      exclude = {JsonProcessingException.class, DataIntegrityViolationException.class},
+      exclude = {JacksonException.class, DataIntegrityViolationException.class},
       traversingCauses = "true")
   @KafkaListener(topics = "${TOPIC}", groupId = "${spring.kafka.consumer.group-id}")
-  void created(String body, @Header("message-id") String id, Consumer<?, ?> consumer) throws JsonProcessingException {
+  void created(String body, @Header("message-id") String id, Consumer<?, ?> consumer) {
     log("delivered", id);
     if (commitFirst) {
       consumer.commitSync(); // everything that the last poll returned

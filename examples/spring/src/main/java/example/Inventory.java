@@ -1,7 +1,6 @@
 package example;
 
-import com.fasterxml.jackson.databind.ObjectMapper;
-import java.util.Map;
+import java.util.List;
 import org.springframework.amqp.core.BindingBuilder;
 import org.springframework.amqp.core.Declarables;
 import org.springframework.amqp.core.DirectExchange;
@@ -14,23 +13,21 @@ import org.springframework.amqp.rabbit.listener.SimpleMessageListenerContainer;
 import org.springframework.amqp.rabbit.retry.MessageRecoverer;
 import org.springframework.amqp.rabbit.retry.RepublishMessageRecoverer;
 import org.springframework.amqp.rabbit.retry.RepublishMessageRecovererWithConfirms;
-import org.springframework.amqp.support.converter.Jackson2JsonMessageConverter;
+import org.springframework.amqp.support.converter.JacksonJsonMessageConverter;
 import org.springframework.amqp.support.converter.MessageConversionException;
 import org.springframework.amqp.support.converter.MessageConverter;
 import org.springframework.boot.SpringApplication;
 import org.springframework.boot.autoconfigure.SpringBootApplication;
-import org.springframework.boot.autoconfigure.amqp.RabbitRetryTemplateCustomizer;
+import org.springframework.boot.rabbitmq.autoconfigure.RabbitListenerRetrySettingsCustomizer;
 import org.springframework.context.annotation.Bean;
 import org.springframework.core.env.Environment;
 import org.springframework.dao.DataIntegrityViolationException;
 import org.springframework.messaging.MessageHandlingException;
-import org.springframework.retry.policy.SimpleRetryPolicy;
+import tools.jackson.databind.json.JsonMapper;
 
 /** Reserves stock for orders: the queues, retries and error handling of {@link OrderListener}. */
 @SpringBootApplication
 public class Inventory {
-  private static final int MAX_ATTEMPTS = 10;
-
   public static void main(String[] args) {
     SpringApplication.run(Inventory.class, args);
   }
@@ -47,18 +44,15 @@ public class Inventory {
   }
 
   @Bean
-  MessageConverter converter(ObjectMapper mapper) {
-    return new Jackson2JsonMessageConverter(mapper);
+  MessageConverter converter(JsonMapper mapper) {
+    return new JacksonJsonMessageConverter(mapper);
   }
 
   /** Retries every error except those of an invalid message. */
   @Bean
-  RabbitRetryTemplateCustomizer retryPolicy() {
-    Map<Class<? extends Throwable>, Boolean> retryable = Map.of(
-        MessageConversionException.class, false,
-        MessageHandlingException.class, false,
-        DataIntegrityViolationException.class, false);
-    return (target, template) -> template.setRetryPolicy(new SimpleRetryPolicy(MAX_ATTEMPTS, retryable, true, true));
+  RabbitListenerRetrySettingsCustomizer retryPolicy() {
+    return settings -> settings.setExceptionExcludes(List.of(
+        MessageConversionException.class, MessageHandlingException.class, DataIntegrityViolationException.class));
   }
 
   /** Parks a message after its last attempt. The original is acked only once the copy is confirmed. */

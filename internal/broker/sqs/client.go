@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"net"
 	"net/http"
 	"time"
@@ -65,27 +64,9 @@ func (d *Driver) client(name string, timeout time.Duration) *client {
 
 func newHTTPClient(transport http.RoundTripper) *http.Client {
 	return &http.Client{
-		Transport:     plainBody{transport},
+		Transport:     transport,
 		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
 	}
-}
-
-// plainBody is a transport that hides the WriteTo method of each request's body.
-//
-// The SDK closes the body as soon as the response header arrives, after which its WriteTo fails
-// with io.EOF (smithy-go 1.29, transport/http/internal/io). If net/http checks the body for
-// trailing bytes after that, it sees the failure and closes the connection while the response is
-// still being read. The messages in such a response would stay hidden for a whole visibility
-// timeout.
-type plainBody struct{ http.RoundTripper }
-
-// RoundTrip implements http.RoundTripper.
-func (t plainBody) RoundTrip(r *http.Request) (*http.Response, error) {
-	if r.Body != nil {
-		r = r.WithContext(r.Context()) // a shallow copy: the caller's request must not change
-		r.Body = struct{ io.ReadCloser }{r.Body}
-	}
-	return t.RoundTripper.RoundTrip(r)
 }
 
 func (c *client) close() { c.transport.CloseIdleConnections() }

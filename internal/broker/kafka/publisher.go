@@ -118,10 +118,19 @@ func (p *publisher) acquireSlot(ctx context.Context, token uint64) (s *slot) {
 	return s
 }
 
+// prepare opens the connections and gets the producer id. franz-go would leave these round trips to the first message,
+// whose age would then measure the client's start. After an error, that message repeats them, and reports it.
+func (p *publisher) prepare() {
+	if p.conn.EnsureProduceConnectionIsOpen(p.conn.ctx) == nil {
+		_, _, _ = p.conn.ProducerID(p.conn.ctx)
+	}
+}
+
 // run settles publishes until the connection ends, then settles the rest as unknown.
 func (p *publisher) run() {
 	var watching sync.WaitGroup
 	watching.Go(p.watch)
+	watching.Go(p.prepare)
 	for !p.conn.ended() {
 		select {
 		case result := <-p.results:

@@ -6,6 +6,7 @@ import (
 	"context"
 	"net"
 	"strconv"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -60,5 +61,29 @@ func TestPublish_doesNotLinger(t *testing.T) {
 				t.Errorf("the fastest of %d was sent after %v", tries, fastest)
 			}
 		})
+	}
+}
+
+func TestOpenPublisher_connectsBeforeTheFirstMessage(t *testing.T) {
+	t.Parallel()
+	var dials atomic.Int32
+	b := openBroker(t, brokertest.Options{Dial: func(ctx context.Context, network, address string) (net.Conn, error) {
+		dials.Add(1)
+		return new(net.Dialer).DialContext(ctx, network, address)
+	}})
+	t.Cleanup(b.Close)
+	f := provision(t, b)
+	f.fill(1) // so that the driver has read the topics
+
+	const connections = 3 // to the seed, for the producer id, and for produce requests
+	want := dials.Load() + connections
+	var got brokertest.Settlements
+	p := f.publisher(&got, nil)
+	eventually(t, "the connections of an idle publisher", func() bool { return dials.Load() >= want })
+
+	f.publish(p, 0, 1, 1)
+	must.Do(t, p.Close(t.Context()))
+	if further := dials.Load() - want; further != 0 || len(got.Of(broker.Confirmed)) != 1 {
+		t.Errorf("%d further connections for %d confirmed messages, want none for one", further, len(got.Of(broker.Confirmed)))
 	}
 }

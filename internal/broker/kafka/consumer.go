@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -20,6 +21,7 @@ type consumer struct {
 	committing chan struct{} // held during a commit, so that an older commit cannot overwrite a newer one; capacity 1
 	pauseMu    sync.Mutex    // held while partitions are paused or resumed
 	instanceID *string       // group.instance.id; nil for a dynamic member
+	hasFetched atomic.Bool   // it has sent a fetch request
 
 	state      *groupState        // guarded by mu
 	assignment map[string][]int32 // partitions by topic; nil while a rebalance is incomplete (see onSynced); guarded by mu

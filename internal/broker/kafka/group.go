@@ -41,7 +41,8 @@ func (c *consumer) groupOptions(lease time.Duration) []kgo.Opt {
 		kgo.RetryTimeout(max(lease, retryTimeout)), // retry heartbeats even beyond the session timeout, because a new coordinator restarts that timeout
 		kgo.RequestRetries(math.MaxInt32),          // the default of 20 retries can run out after 17 s, before the RetryTimeout
 		kgo.ConsumeResetOffset(kgo.NewOffset().AtStart()), kgo.FetchMaxWait(fetchMaxWait), kgo.FetchMaxBytes(fetchMaxBytes),
-		kgo.OnOffsetsFetched(c.onAssigned), kgo.OnPartitionsRevoked(c.onRevoked), kgo.WithHooks(groupErrorHook{c.conn}, fetchThrottle{c.conn.driver.observed}),
+		kgo.OnOffsetsFetched(c.onAssigned), kgo.OnPartitionsRevoked(c.onRevoked),
+		kgo.WithHooks(groupErrorHook{c.conn}, fetchHook{c}, fetchThrottle{c.conn.driver.observed}),
 	}
 	if c.instanceID != nil {
 		options = append(options, kgo.InstanceID(*c.instanceID))
@@ -57,6 +58,21 @@ func (e groupErrorHook) OnGroupManageError(err error) { e.conn.end(groupError(er
 
 func groupError(err error) error { return apiError("consumer rejected by its group", err) }
 
+// fetchHook notices a member's first fetch. That follows its assignment by several round trips, to list the offsets and
+// to connect, which would count in the age of the first messages.
+type fetchHook struct{ *consumer }
+
+// OnBrokerWrite implements kgo.HookBrokerWrite.
+func (h fetchHook) OnBrokerWrite(_ kgo.BrokerMetadata, key int16, _ int, _, _ time.Duration, err error) {
+	if key != kmsg.Fetch.Int16() || err != nil || h.hasFetched.Swap(true) {
+		return
+	}
+
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	h.checkJoined()
+}
+
 // onSynced receives the assignment of each rebalance. complete is false while partitions are moving
 // between members, in which case another rebalance follows.
 func (c *consumer) onSynced(assignment map[string][]int32, complete bool) {
@@ -69,14 +85,16 @@ func (c *consumer) onSynced(assignment map[string][]int32, complete bool) {
 	c.checkJoined()
 }
 
-// checkJoined unblocks OpenConsumer once the consumer has fetched the offsets of a complete
-// assignment. The caller holds mu.
+// checkJoined unblocks OpenConsumer once the consumer has the offsets of a complete
+// assignment, and fetches from any partitions in it. The caller holds mu.
 func (c *consumer) checkJoined() {
 	if c.assignment == nil {
 		return
 	}
 	for topic, numbers := range c.assignment {
-		if slices.ContainsFunc(numbers, func(n int32) bool { return c.state.find(topic, n) == nil }) {
+		lacksOffset := slices.ContainsFunc(numbers, func(n int32) bool { return c.state.find(topic, n) == nil })
+		awaitsFetch := len(numbers) > 0 && !c.hasFetched.Load()
+		if lacksOffset || awaitsFetch {
 			return
 		}
 	}

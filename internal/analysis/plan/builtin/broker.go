@@ -106,7 +106,7 @@ func holdsRetriesUnacked(p *profile.Profile) bool {
 
 // unackedSeconds returns the least mean time for which an attempt counts against jetstream.max_ack_pending.
 func (m *model) unackedSeconds() float64 {
-	seconds := m.handlerSeconds() + m.sleepSeconds()
+	seconds := m.handlerSeconds() + m.sleepSeconds() + m.calibration.ackRoundTrip(m.profile).Seconds()
 	if holdsRetriesUnacked(m.profile) {
 		seconds += m.retryDelaySeconds()
 	}

@@ -204,3 +204,17 @@ func TestRowLock_isHeldForOneRoundTrip(t *testing.T) {
 	plantest.Near(t, "simulated", *simulated.Rates.Applied, want, 0.05)
 	plantest.Near(t, "by formula", planned(t, plan.Request{Rate: 5}, far, c).Scenario.CapacityPerSecond, want, 0.05)
 }
+
+// The server counts a message from its sending to the arrival of its ack: a call of 0.1 s, and a round trip of 0.1 s.
+func TestMaxAckPending_countsTheRoundTrip(t *testing.T) {
+	t.Parallel()
+	near := onBroker(t, profile.BrokerJetStream, "jetstream.max_ack_pending=2", "workers.ack_batch=1")
+	far := must.Get(plan.WithSets(near, []string{"network.broker_delay=100ms", "load.rate=40"}))(t)
+	c := calibrated(t, plantest.FastRun(near))
+	const want = 2 / 0.2
+
+	simulated := must.Get(builtin.Simulate(far, c, 0, plan.SearchEvents))(t).Result
+	plantest.Near(t, "simulated", *simulated.Rates.Applied, want, 0.05)
+	fixed := plan.Request{Rate: 2, KeysSetByUser: []string{"jetstream.max_ack_pending"}}
+	plantest.Near(t, "by formula", planned(t, fixed, far, c).Scenario.CapacityPerSecond, want, 0.05)
+}

@@ -27,7 +27,7 @@ func (s *simulation) canDeliver(q *workQueue) bool {
 		return q.ready > 0
 	}
 
-	unacked := float64(s.unacked)
+	unacked := float64(s.unacked + s.acksInTransit)
 	if s.config.Return == ByBroker { // a stretch lengthens calls but not delays, so each retry stands for more
 		unacked += float64(s.inTiers) * s.config.stretch
 	}

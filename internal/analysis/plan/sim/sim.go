@@ -51,6 +51,7 @@ type simulation struct {
 	nextCommitAt      time.Duration // earliest time of the next commit
 	pool              pool          // connections to the database
 	unacked           int
+	acksInTransit     int     // acked, but still counted by the broker
 	deliveriesToEmpty int64   // number of deliveries made when the work queue was first empty; see Result.Emptied
 	attempts          int64   // finished attempts
 	inTiers           int     // messages in retry tiers
@@ -200,6 +201,7 @@ func (s *simulation) handleEvent(e event) {
 	case handlerEnds:
 		s.endHandler(int32(e.target()))
 	case creditBack:
+		s.acksInTransit -= e.amount()
 		s.giveCredit(int32(e.target()), int32(e.amount()))
 	case acksDue:
 		s.onAckTimer(int32(e.target()))

@@ -203,6 +203,7 @@ func (s *simulation) flushAcks(workerIndex int32) {
 	s.unacked -= int(n)
 	s.repeatOverdue(w)
 	if s.config.AckRoundTrip > 0 {
+		s.acksInTransit += int(n)
 		s.events.add(event{s.now + s.config.AckRoundTrip, tagOf(creditBack, int(workerIndex), int(n))})
 		return
 	}

@@ -128,7 +128,10 @@ concurrent_tests() {
 	else
 		# Most of the command line's tests wait for plans. They compute in one goroutine, as does the parser of migrations.
 		# For these packages, the flags replace those of the Makefile.
-		CGO_ENABLED=1 tests -race -gcflags=spillway/internal/{analysis/plan/...,postgres/migration}='-race=false -dwarf=false' "$@"
+		# Go 1.27 would compile them with allocators that do not inform the race detector, which then reports reused memory.
+		# What the tests build themselves keeps the default, and so the build cache.
+		CGO_ENABLED=1 GOEXPERIMENT=nosizespecializedmalloc tests -race -exec='env -u GOEXPERIMENT' \
+			-gcflags=spillway/internal/{analysis/plan/...,postgres/migration}='-race=false -dwarf=false' "$@"
 	fi
 }
 

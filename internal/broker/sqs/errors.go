@@ -65,7 +65,7 @@ func (c *client) responseError(err error) error {
 		return fmt.Errorf("%w: %s: %s", errOverLimit, code, message)
 	case strings.HasPrefix(code, "AccessDenied"):
 		return fmt.Errorf("%w: %s", broker.ErrPermissionDenied, message)
-	case strings.HasPrefix(code, "ExpiredToken"):
+	case isExpiredToken(code):
 		return fmt.Errorf("%w at %s (%s: %s): write new credentials to the --credentials file", broker.ErrLoginRefused, c.endpoint, code, message)
 	case status == http.StatusUnauthorized || status == http.StatusForbidden:
 		return fmt.Errorf("%w at %s (%s: %s): check key id, secret and region; a temporary key needs its session token, so pass it with --credentials",
@@ -97,3 +97,5 @@ func statusOf(err error) int {
 func unreachable(e endpoint, err error) error {
 	return fmt.Errorf("%w at %s (%w): check the address, the firewall, and that an SQS service is running there", broker.ErrUnreachable, e, err)
 }
+
+func isExpiredToken(code string) bool { return strings.HasPrefix(code, "ExpiredToken") }

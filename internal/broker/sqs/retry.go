@@ -72,9 +72,14 @@ type requestRetryer struct {
 }
 
 // IsErrorRetryable implements aws.Retryer. It restricts the SDK's retries of requests that got no
-// response.
+// response. It retries no expired token, since a client never gets a new one.
 func (r *requestRetryer) IsErrorRetryable(err error) bool {
-	if _, responded := errors.AsType[smithy.APIError](err); !responded {
+	response, responded := errors.AsType[smithy.APIError](err)
+	if responded && isExpiredToken(codeOf(response)) {
+		return false
+	}
+
+	if !responded {
 		if r.connectionErrors++; r.publishes || r.connectionErrors > maxConnectionRetries {
 			return false
 		}

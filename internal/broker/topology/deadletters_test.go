@@ -67,8 +67,8 @@ func TestFromDefinitions_invalidText(t *testing.T) {
 		"{\n\"queues\": [\n{},\n]}": "line 4: invalid JSON: invalid character ']'",
 		"{\n\"queues\": [":          "line 2: invalid JSON: unexpected end",
 		"{\n\"queues\": 1}":         "line 2: invalid JSON: unexpected number for queues",
-		"{\"queues\": [{\"name\": \"q\"}],\n\n\"policies\": [{\"priority\": \"1\"}]}": "line 3: invalid JSON: unexpected string for policies.priority",
-		"{\"queues\": [{\"name\": \"q\",\n\"vhost\": {}}]}":                           "line 2: invalid JSON: unexpected object for queues.vhost",
+		"{\"queues\": [{\"name\": \"q\"}],\n\n\"policies\": [{\"priority\": \"1\"}]}": "line 3: invalid JSON: unexpected string for policies.0.priority",
+		"{\"queues\": [{\"name\": \"q\",\n\"vhost\": {}}]}":                           "line 2: invalid JSON: unexpected object for queues.0.vhost",
 		`{"queues": [` + strings.Repeat("{},", maxObjects) + "{}]}":                   "export only the virtual host",
 		`{"queues": [` + strings.Repeat("0,", maxValues) + "0]}":                      "export only the virtual host",
 	} {

@@ -41,7 +41,7 @@ type Panels = {
 `
 
 // TestDashboardsMatchGrafanaSchema type-checks the JSON against Grafana's npm package, which has
-// TypeScript types and no validator.
+// TypeScript types and no validator. Its version is that of Grafana in docker-compose.yml.
 func TestDashboardsMatchGrafanaSchema(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()

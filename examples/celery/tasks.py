@@ -1,7 +1,7 @@
 """Reserve stock for orders, once for each task id. The switches are in examples/README.md."""
 
 import os
-from datetime import datetime, timezone
+from datetime import UTC, datetime
 from typing import Any
 
 import psycopg
@@ -106,4 +106,4 @@ def log_delivery(request: Request, **_: Any) -> None:
 
 def log(event: str, detail: str) -> None:
     """Write a line at once, so that those of several processes do not mix."""
-    os.write(1, f"{datetime.now(timezone.utc).isoformat()} {event} {detail}\n".encode())
+    os.write(1, f"{datetime.now(UTC).isoformat()} {event} {detail}\n".encode())

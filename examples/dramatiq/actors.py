@@ -2,7 +2,7 @@
 
 import os
 import threading
-from datetime import datetime, timezone
+from datetime import UTC, datetime
 from typing import Any
 
 import dramatiq
@@ -71,4 +71,4 @@ def reserve(order_id: str, sku: str, count: int) -> None:
 
 def log(event: str, detail: str) -> None:
     """Write a line at once, so that those of several threads do not mix."""
-    os.write(1, f"{datetime.now(timezone.utc).isoformat()} {event} {detail}\n".encode())
+    os.write(1, f"{datetime.now(UTC).isoformat()} {event} {detail}\n".encode())

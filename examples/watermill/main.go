@@ -64,7 +64,7 @@ func run(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	router.AddNoPublisherHandler("reserve", queue, subscriber, func(m *message.Message) error { return reserve(db, m) })
+	router.AddConsumerHandler("reserve", queue, subscriber, func(m *message.Message) error { return reserve(db, m) })
 	return router.Run(ctx)
 }
 

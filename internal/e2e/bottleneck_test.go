@@ -10,15 +10,10 @@ import (
 	"spillway/internal/result"
 )
 
-// injectedRun runs a profile with extra settings. The injected delays are long enough to dominate on
+// injectedCall runs a profile with extra settings. The injected delays are long enough to dominate on
 // a busy machine.
-func injectedRun(t *testing.T, yaml string, set ...string) run {
-	t.Helper()
-	args := []string{"run", "-", "--quiet"}
-	for _, s := range set {
-		args = append(args, "--set", s)
-	}
-	return runProfile(t, call{args: args, stdin: "name: injected\n" + yaml}, result.ExitPass)
+func injectedCall(yaml string, settings ...string) call {
+	return call{args: append([]string{"run", "-", "--quiet"}, set(settings...)...), stdin: "name: injected\n" + yaml}
 }
 
 func TestBottleneck_identifiesPlantedCause(t *testing.T) {
@@ -34,7 +29,7 @@ workers: {rate_limit: 25}`,
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			r := injectedRun(t, yaml)
+			r := runOverloaded(t, injectedCall(yaml), result.ExitPass, ofWholeRun)
 			if r.Bottleneck.Name != name || len(r.Bottleneck.Set) == 0 || !strings.Contains(r.stdout, "Bottleneck: "+name+".") {
 				t.Errorf("want %s with a setting, got %+v\n%s", name, r.Bottleneck, r.output())
 			}
@@ -45,7 +40,7 @@ workers: {rate_limit: 25}`,
 func TestBottleneck_adviceRemovesIt(t *testing.T) {
 	t.Parallel()
 	const yaml = "load: {rate: 40, duration: 4s}\nworkers: {concurrency: 4, service: {mean: 800ms}}"
-	before := injectedRun(t, yaml)
+	before := runOverloaded(t, injectedCall(yaml), result.ExitPass, ofWholeRun)
 	behind, _ := before.FindingMessage(result.CodeFellBehind)
 	if before.Bottleneck.Name != result.BottleneckConcurrency || !strings.Contains(behind, "in a prefetch buffer") {
 		t.Fatalf("want concurrency and a warning that says where messages waited:\n%s", before.output())
@@ -54,7 +49,7 @@ func TestBottleneck_adviceRemovesIt(t *testing.T) {
 		t.Errorf("want a simulated change, or the reason for none, got %+v", a)
 	}
 
-	after := injectedRun(t, yaml, before.Bottleneck.Set...)
+	after := runProfile(t, injectedCall(yaml, before.Bottleneck.Set...), result.ExitPass)
 	if was, is := before.Latency.Sojourn.P95, after.Latency.Sojourn.P95; is > was/2 {
 		t.Errorf("with %v the sojourn p95 went from %.2f s to %.2f s, want half at most", before.Bottleneck.Set, was, is)
 	}
@@ -62,7 +57,8 @@ func TestBottleneck_adviceRemovesIt(t *testing.T) {
 
 func TestBottleneck_ignoresSlowHandlers(t *testing.T) {
 	t.Parallel()
-	r := injectedRun(t, "load: {rate: 40, duration: 4s}\nworkers: {concurrency: 100, prefetch: 100, pool_size: 10, service: {mean: 3s}}")
+	const yaml = "load: {rate: 40, duration: 4s}\nworkers: {concurrency: 100, prefetch: 100, pool_size: 10, service: {mean: 3s}}"
+	r := runProfile(t, injectedCall(yaml), result.ExitPass)
 	if _, behind := r.FindingMessage(result.CodeFellBehind); behind || r.Bottleneck.Identified() {
 		t.Errorf("want no bottleneck and no backlog:\n%s", r.output())
 	}

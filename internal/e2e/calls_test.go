@@ -72,8 +72,8 @@ func TestInTransaction_holdsTheConnectionAndRollsBack(t *testing.T) {
 	t.Parallel()
 	args := short(set("load.warmup=0s", "load.backlog=60", "inbox.strategy=transaction", "expect.parked=any", "workers.pool_size=2",
 		"workers.service={mean: 30ms, in_transaction: true}", "workers.fail={transient: 0.2, permanent: 0.1, refused: 0.1}")...)
-	r := runProfile(t, sharedServers(t).call(args...), 0) // the audit finds any effect of a failed attempt
-	took := r.Run.FinishedAt.Sub(r.Run.StartedAt)         // the backlog alone may drain before the later messages are delivered
+	r := runOverloaded(t, sharedServers(t).call(args...), 0, ofWholeRun) // the audit finds any effect of a failed attempt
+	took := r.Run.FinishedAt.Sub(r.Run.StartedAt)                        // the backlog alone may drain before the later messages are delivered
 	if m := r.Messages; m.Parked == 0 || m.Refused == 0 || took.Seconds() < 0.015*float64(m.Delivered) {
 		t.Errorf("two connections cannot be so fast:\n%s", r.stdout)
 	}

@@ -104,7 +104,8 @@ func TestClasses_adviceLetsAClassOvertake(t *testing.T) {
 			t.Parallel()
 			s := sharedServers(t)
 			// With this threshold, the advice is for the resets, whether it is simulated or not.
-			before := runProfile(t, s.call(behindNewsletter(append(c.settings, "thresholds=[reset.p50<400ms]")...)...), result.ExitMissed)
+			args := behindNewsletter(append(c.settings, "thresholds=[reset.p50<400ms]")...)
+			before := runOverloaded(t, s.call(args...), result.ExitMissed, func(r run) *result.Bottleneck { return r.Classes["reset"].Bottleneck })
 			before.checkClassesAddUp(t)
 			reset, newsletter := before.Classes["reset"], before.Classes["newsletter"]
 			if reset.Bottleneck.Name != c.cause || !strings.Contains(before.stdout, "reset waited a mean") || len(reset.Bottleneck.Set) == 0 {

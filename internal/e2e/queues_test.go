@@ -80,8 +80,9 @@ func TestQueues_adviceNamesTheItem(t *testing.T) {
 	t.Parallel()
 	args := short(set("load.duration=3s", "load.rate=100", "load.classes=[{name: fast}, {name: slow, service: {mean: 40ms}}]",
 		"topology.queues=[{name: fast, classes: [fast]}, {name: slow, workers: {count: 1, concurrency: 1}}]")...)
-	r := runProfile(t, sharedServers(t).call(args...), 0)
-	b := r.Queues["slow"].Bottleneck
+	ofSlowQueue := func(r run) *result.Bottleneck { return r.Queues["slow"].Bottleneck }
+	r := runOverloaded(t, sharedServers(t).call(args...), 0, ofSlowQueue)
+	b := ofSlowQueue(r)
 	isNamed := b.Name == result.BottleneckConcurrency || slices.Contains(b.Candidates, result.BottleneckConcurrency)
 	if !isNamed || !strings.HasPrefix(fmt.Sprint(b.Set), "[topology.queues.1.workers.") || !strings.Contains(r.stdout, "Queue slow: ") {
 		t.Errorf("got %+v:\n%s", b, r.stdout)

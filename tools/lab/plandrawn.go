@@ -5,15 +5,12 @@ import (
 	"context"
 	"fmt"
 	"io"
-	"maps"
-	"math"
 	"os"
 	"path/filepath"
 	"slices"
 	"strings"
 	"time"
 
-	"spillway/internal/analysis/plan"
 	"spillway/internal/profile"
 	"spillway/internal/result"
 	"spillway/tools/lab/evidence"
@@ -27,7 +24,7 @@ const (
 
 const drawnDetails = "results/baselines/plan-drawn.md" // has the figures of every profile
 
-// checkRandomPlans generates random profiles from a seed, predicts their results, and runs each once.
+// checkRandomPlans generates random profiles from a seed, predicts their results, and runs them.
 func checkRandomPlans(ctx context.Context, o options) (table string, complete bool, err error) {
 	seed := cmp.Or(o.seed, uint64(time.Now().Unix()))
 	all := drawSettings(profile.BrokerRabbitMQ, seed, drawnProfiles)
@@ -68,8 +65,8 @@ func checkRandomPlans(ctx context.Context, o options) (table string, complete bo
 	return table, true, evidence.WritePart(drawnDetails, "details", strings.Join(details, "\n"))
 }
 
-// predictAndRun takes random profiles of one broker.
-func predictAndRun(ctx context.Context, dir string, all []setting) (results []*result.Result, err error) {
+// predictAndRun takes random profiles of one broker, and returns the runs of each.
+func predictAndRun(ctx context.Context, dir string, all []setting) ([][]*result.Result, error) {
 	c, err := calibratePlans(ctx, dir, drawnCalibrations(all[0].broker()))
 	if err != nil {
 		return nil, err
@@ -78,84 +75,17 @@ func predictAndRun(ctx context.Context, dir string, all []setting) (results []*r
 		return nil, err
 	}
 
-	for _, s := range all {
-		r, err := runSetting(ctx, filepath.Join(dir, s.name), s)
-		if err != nil {
-			return nil, err
+	results := make([][]*result.Result, len(all))
+	for i, s := range all {
+		for n := range s.runsNeeded() {
+			r, err := runSetting(ctx, filepath.Join(dir, fmt.Sprint(s.name, "-", n+1)), s)
+			if err != nil {
+				return nil, err
+			}
+			results[i] = append(results[i], r)
 		}
-		results = append(results, r)
 	}
 	return results, nil
-}
-
-// A figure agrees with the run within drawnTolerance, or within an absolute difference.
-const (
-	drawnTolerance = 0.25
-	drawnSeconds   = 0.1
-	drawnMessages  = 5
-)
-
-// drawnFigures are compared for the total and for each class.
-var drawnFigures = []planFigure{
-	{name: "p99", path: plan.P99Path},
-	{name: "oldest age", path: plan.OldestPath},
-	{name: "drain time", path: plan.DrainPath},
-	{name: "parked", path: plan.ParkedPath},
-}
-
-// drawnOutcome is how well a random profile was predicted.
-type drawnOutcome struct {
-	cells         []string // the figures of the total
-	disagreements []string
-	isOptimistic  bool // some time is too short by both a factor of 2 and a second, and is not marked as uncertain
-}
-
-func compareDrawn(s *setting, r *result.Result) (outcome drawnOutcome) {
-	for _, class := range append([]string{""}, slices.Sorted(maps.Keys(r.Classes))...) {
-		for _, figure := range drawnFigures {
-			if class != "" {
-				figure = planFigure{name: figure.name + " of " + class, path: result.ClassPath(class, figure.path)}
-			}
-			cell := outcome.compare(s, r, &figure)
-			if class == "" {
-				outcome.cells = append(outcome.cells, cell)
-			}
-		}
-	}
-	return outcome
-}
-
-// compare records whether a figure disagrees, and returns its cell.
-func (o *drawnOutcome) compare(s *setting, r *result.Result, figure *planFigure) string {
-	m, isPredicted := s.predicted[figure.path]
-	row := plan.Comparison{Path: figure.path, Measured: plan.NumberAt(r, figure.path)}
-	if isPredicted {
-		row.Predicted = &m.Value
-	} else if row.Measured == nil {
-		return "-"
-	}
-	cell := strings.Join(row.Cells()[1:3], " / ")
-
-	// What did not happen, such as a drain, would have taken infinitely long.
-	never := new(math.Inf(1))
-	predicted, measured := *cmp.Or(row.Predicted, never), *cmp.Or(row.Measured, never)
-	isTime := !strings.HasSuffix(figure.path, plan.ParkedPath)
-	allowed := max(drawnTolerance*measured, drawnMessages)
-	if isTime {
-		allowed = max(drawnTolerance*measured, drawnSeconds)
-	}
-	if row.Measured != nil && math.Abs(predicted-measured) <= allowed {
-		return cell
-	}
-
-	text := figure.name + " " + cell
-	if m.Unsure != "" {
-		text += " (uncertain)"
-	}
-	o.disagreements = append(o.disagreements, text)
-	isFarTooShort := isTime && measured > max(2*predicted, predicted+1)
-	o.isOptimistic = o.isOptimistic || (isFarTooShort && m.Unsure == "")
-	return cell
 }
 
 // A drawnStudy is how well the random profiles of one broker were predicted.
@@ -168,14 +98,15 @@ type drawnStudy struct {
 }
 
 // compareAllDrawn prints the profile of each disagreement to log.
-func compareAllDrawn(log io.Writer, all []setting, results []*result.Result) drawnStudy {
-	study := drawnStudy{broker: all[0].broker(), anyRun: results[0], profiles: len(all)}
-	lines := [][]string{{"profile", "p99", "oldest age", "drain time", "parked", "disagrees in"}}
+func compareAllDrawn(log io.Writer, all []setting, results [][]*result.Result) drawnStudy {
+	study := drawnStudy{broker: all[0].broker(), anyRun: results[0][0], profiles: len(all)}
+	lines := [][]string{{"profile", "runs", "p99", "oldest age", "drain time", "parked", "disagrees in"}}
 	for i := range all {
 		s := &all[i]
 		outcome := compareDrawn(s, results[i])
 		disagreements := strings.Join(outcome.disagreements, "; ")
-		lines = append(lines, slices.Concat([]string{s.name + ": " + s.description}, outcome.cells, []string{cmp.Or(disagreements, "-")}))
+		label := []string{s.name + ": " + s.description, fmt.Sprint(len(results[i]))}
+		lines = append(lines, slices.Concat(label, outcome.cells, []string{cmp.Or(disagreements, "-")}))
 
 		if outcome.isOptimistic {
 			study.optimistic++

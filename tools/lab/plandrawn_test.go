@@ -3,6 +3,7 @@
 package main
 
 import (
+	"io"
 	"regexp"
 	"strings"
 	"testing"
@@ -105,11 +106,67 @@ func TestDrawnTable_judgesEachFigureOfEachClass(t *testing.T) {
 		s.predicted = map[string]plan.Measure{plan.P99Path: {Value: 4}, classP99: {Value: 0.1}, plan.ParkedPath: {}}
 		s.predicted[row.path] = row.measure
 		var log strings.Builder
-		table := drawnSummary(1, []drawnStudy{compareAllDrawn(&log, []setting{s}, []*result.Result{r})})
+		table := drawnSummary(1, []drawnStudy{compareAllDrawn(&log, []setting{s}, [][]*result.Result{{r}})})
 
 		disagrees := strings.HasPrefix(row.want, "| rabbitmq | 1 | 0 |")
 		if !strings.Contains(table, row.want) || strings.Contains(table, missed) != disagrees || strings.Contains(log.String(), "rate: 83") != disagrees {
 			t.Errorf("%s: no %q in\n%s\nand the log is\n%s", name, row.want, table, &log)
+		}
+	}
+}
+
+func TestDrawnTable_judgesTheMedianButTheOptimismOfEachRun(t *testing.T) {
+	t.Parallel()
+	for name, row := range map[string]struct {
+		p99s []float64 // 0 for a run that applied nothing
+		want string
+	}{
+		"one run is far off":     {[]float64{7, 4.1, 3.9}, "| rabbitmq | 1 | 1 | 0 |"},
+		"only one run agrees":    {[]float64{4, 6, 7}, "| rabbitmq | 1 | 0 | 0 |"},
+		"one run is far slower":  {[]float64{4, 9, 4}, "| rabbitmq | 1 | 1 | 1 |"},
+		"one run has no figure":  {[]float64{0, 4, 4}, "| rabbitmq | 1 | 1 | 1 |"},
+		"two runs lack a figure": {[]float64{0, 4, 0}, "| rabbitmq | 1 | 0 | 1 |"},
+	} {
+		var runs []*result.Result
+		for _, p99 := range row.p99s {
+			r := &result.Result{}
+			if p99 > 0 {
+				r.Latency.Sojourn = &result.Latency{Count: 1000, P99: p99}
+			}
+			runs = append(runs, r)
+		}
+		s := drawnCalibrations(profile.BrokerRabbitMQ)[0]
+		s.predicted = map[string]plan.Measure{plan.P99Path: {Value: 4}, plan.ParkedPath: {}}
+
+		table := drawnSummary(1, []drawnStudy{compareAllDrawn(io.Discard, []setting{s}, [][]*result.Result{runs})})
+		if !strings.Contains(table, row.want) {
+			t.Errorf("%s: no %q in\n%s", name, row.want, table)
+		}
+	}
+}
+
+func TestRunsNeeded_followsTheSpreadOfTheSimulatedRuns(t *testing.T) {
+	t.Parallel()
+	between := func(least, greatest float64) plan.Measure {
+		return plan.Measure{Value: (least + greatest) / 2, Least: &least, Greatest: &greatest}
+	}
+	for name, row := range map[string]struct {
+		path    string
+		measure plan.Measure
+		want    int
+	}{
+		"one simulated run":          {plan.P99Path, plan.Measure{Value: 4}, 1},
+		"within a quarter":           {plan.P99Path, between(3.6, 4.4), 1},
+		"beyond a quarter":           {plan.P99Path, between(3.4, 4.6), 3},
+		"within 0.1 s":               {plan.P99Path, between(0.01, 0.09), 1},
+		"within five messages":       {plan.ParkedPath, between(0, 5), 1},
+		"a class":                    {result.ClassPath("a", plan.ParkedPath), between(0, 6), 3},
+		"a drain that may never end": {plan.DrainPath, plan.Measure{Value: 4, Least: new(4.0)}, 3},
+		"a figure that is not shown": {"messages.delivered", between(100, 900), 1},
+	} {
+		s := setting{predicted: map[string]plan.Measure{row.path: row.measure}}
+		if got := s.runsNeeded(); got != row.want {
+			t.Errorf("%s: %d runs, want %d", name, got, row.want)
 		}
 	}
 }

@@ -136,12 +136,12 @@ func grade(met bool) string {
 	return missed
 }
 
-// inParallel calls f for 0 to n-1 on all CPUs, and returns the results in order.
+// inParallel calls f for 0 to n-1 on all CPUs, and returns the results in order. It stops at the first error.
 func inParallel[T any](n int, f func(i int) (T, error)) ([]T, error) {
 	all := make([]T, n)
-	var g errgroup.Group
+	g, ctx := errgroup.WithContext(context.Background())
 	g.SetLimit(runtime.GOMAXPROCS(0))
-	for i := range all {
+	for i := 0; i < n && ctx.Err() == nil; i++ {
 		g.Go(func() (err error) {
 			all[i], err = f(i)
 			return err

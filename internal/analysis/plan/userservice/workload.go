@@ -22,6 +22,9 @@ const (
 	maxSamples          = 50_000 // limits the memory, and overrides the other two
 )
 
+// maxScenarioLength is below arrival.MaxSpan. It cuts short the normal load after a backlog that drains in months, or never.
+const maxScenarioLength = 100 * plan.Day
+
 // usualScenarios returns one scenario for each of the worst moments of an outage, or a single one
 // without an outage. The traffic is followed by enough normal load to drain the backlog. The
 // scenarios have the given capacity, and leave Instances at 0.
@@ -31,7 +34,8 @@ func (w *workload) usualScenarios(m *Model, capacity, outage float64) []Scenario
 		drain += 2 * slices.Max(delays).Seconds()
 	}
 
-	s := m.newScenario(0, w.Traffic.Then(w.RateAfter, outage+drain+w.SpareSeconds()), w.Arrivals)
+	loadAfter := min(outage+drain+w.SpareSeconds(), maxScenarioLength.Seconds()-w.Traffic.End())
+	s := m.newScenario(0, w.Traffic.Then(w.RateAfter, loadAfter), w.Arrivals)
 	s.Capacity = capacity
 	s.Peak = w.PeakRate
 	s.Until = w.LatestOutageStart

@@ -28,3 +28,11 @@ func TestRecordedArrivals_haveAMarginOfOneSecond(t *testing.T) {
 		"means of intervals": {ask(averaged, "500ms"), runs, []string{"MET"}},
 	})
 }
+
+// The one instance handles 100 msg/s, so the backlog of the peak would take 16 years to drain.
+func TestEndlessBacklog_isMissed(t *testing.T) {
+	t.Parallel()
+	req := plan.Request{Rate: 99, Peak: 300, PeakFor: 30 * plan.Day, Instances: 1, SLOs: plantest.SLO(t, plan.OldestPath+"<1m")}
+	runs := []plan.Run{fleetRun(t, 1, 100), fleetRun(t, 2, 200)}
+	checkCases(t, map[string]planCase{"a long peak": {req, runs, []string{"MISSED"}}})
+}

@@ -143,26 +143,33 @@ func (t *adviceTrial) runHalved(ctx context.Context, dir string) (err error) {
 // belowHalfOfHandlers returns settings with just under half of a profile's handlers. It takes them from the workers that
 // have the most, one at a time. It returns nil if a queue would be left without any.
 func belowHalfOfHandlers(p *profile.Profile) (changes []string) {
-	pools := p.WorkersByQueue()
-	handlers := func(w profile.Workers) int { return w.Count * w.Concurrency }
+	var pools []queuesWorkers
+	for i, w := range p.WorkersByQueue() {
+		queues := 1
+		if len(p.Topology.Queues) > 0 {
+			queues = max(1, p.Topology.Queues[i].Count)
+		}
+		pools = append(pools, queuesWorkers{queues: queues, count: w.Count / queues, concurrency: w.Concurrency})
+	}
+
 	for left := p.TotalHandlers(); 2*left >= p.TotalHandlers(); {
 		largest := &pools[0]
 		for i := range pools {
-			if handlers(pools[i]) > handlers(*largest) {
+			if pools[i].handlers() > largest.handlers() {
 				largest = &pools[i]
 			}
 		}
 
-		left -= handlers(*largest)
+		left -= largest.handlers()
 		switch {
-		case largest.Concurrency > 1:
-			largest.Concurrency--
-		case largest.Count > 1:
-			largest.Count--
+		case largest.concurrency > 1:
+			largest.concurrency--
+		case largest.count > 1:
+			largest.count--
 		default:
 			return nil
 		}
-		left += handlers(*largest)
+		left += largest.handlers()
 	}
 
 	for i, w := range pools {
@@ -170,10 +177,15 @@ func belowHalfOfHandlers(p *profile.Profile) (changes []string) {
 		if len(p.Topology.Queues) > 0 {
 			path = profile.QueuePath(i) + ".workers"
 		}
-		changes = append(changes, fmt.Sprint(path, ".count=", w.Count), fmt.Sprint(path, ".concurrency=", w.Concurrency))
+		changes = append(changes, fmt.Sprint(path, ".count=", w.count), fmt.Sprint(path, ".concurrency=", w.concurrency))
 	}
 	return changes
 }
+
+// queuesWorkers are the workers of several like queues. count is that of each queue, as in a profile.
+type queuesWorkers struct{ queues, count, concurrency int }
+
+func (w queuesWorkers) handlers() int { return w.queues * w.count * w.concurrency }
 
 func runSetting(ctx context.Context, dir string, s setting) (*result.Result, error) {
 	p, err := s.profile()

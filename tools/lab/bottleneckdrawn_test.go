@@ -72,9 +72,10 @@ func TestThresholdsBetween(t *testing.T) {
 func TestBelowHalfOfHandlers(t *testing.T) {
 	t.Parallel()
 	for changes, want := range map[string]int{
-		"workers.count=2 workers.concurrency=10": 8,
-		"workers.count=5 workers.concurrency=1":  2,
-		"workers.count=2 workers.concurrency=1":  0,
+		"workers.count=2 workers.concurrency=10":                                        8,
+		"workers.count=5 workers.concurrency=1":                                         2,
+		"workers.count=2 workers.concurrency=1":                                         0,
+		"workers.count=1 workers.concurrency=19 topology.queues=[{name:\tq,count:\t3}]": 27,
 		"workers.count=1 workers.concurrency=1 load.classes=[{name:\ta},{name:\tb}] topology.queues=[{name:\ta,classes:\t[a]},{name:\tb}] topology.queues.1.workers.concurrency=9": 4,
 	} {
 		sets := strings.Split(changes, " ")

@@ -25,6 +25,9 @@ const (
 // scheduleTimerGap is how often JetStream looks for scheduled messages that are due, at most (NATS 2.15, scheduler.go).
 const scheduleTimerGap = 250 * time.Millisecond
 
+// sqsPollWait is the duration of a worker's long poll, as in package sqs.
+const sqsPollWait = time.Second
+
 // checkBroker refuses a profile for another broker than that of the runs.
 func (c *Calibration) checkBroker(p *profile.Profile) error {
 	if c.measuredProfile == nil || c.measuredProfile.Broker == p.Broker {
@@ -56,7 +59,8 @@ func (s *system) addBroker(p *profile.Profile, c *Calibration) {
 			s.Broker.TimerGap = scheduleTimerGap
 		}
 	case profile.BrokerSQS:
-		s.Broker = sim.Broker{RequeuesLast: true}
+		// After a delivery, a worker makes a short poll, and then a long one.
+		s.Broker = sim.Broker{RequeuesLast: true, LongPolls: sim.LongPolls{Wait: sqsPollWait, Gap: 2 * c.Confirm}}
 	case profile.BrokerKafka:
 		s.Broker = sim.Broker{EndsRound: true}
 	}

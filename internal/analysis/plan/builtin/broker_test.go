@@ -218,3 +218,26 @@ func TestMaxAckPending_countsTheRoundTrip(t *testing.T) {
 	fixed := plan.Request{Rate: 2, KeysSetByUser: []string{"jetstream.max_ack_pending"}}
 	plantest.Near(t, "by formula", planned(t, fixed, far, c).Scenario.CapacityPerSecond, want, 0.05)
 }
+
+// Four workers are half loaded, and would never have two messages if they took turns.
+func TestLongPolls_fillTheBufferOfOneWorker(t *testing.T) {
+	t.Parallel()
+	onFourWorkers := func(broker string, rate int) *profile.Profile {
+		return onBroker(t, broker, fmt.Sprint("load.rate=", rate), "load.arrivals=constant",
+			"workers.count=4", "workers.concurrency=1", "workers.prefetch=20", "workers.ack_batch=1")
+	}
+	simulated := func(broker string, rate int) *result.Result {
+		return plantest.SimulatedRun(t, onFourWorkers(broker, rate)).Result
+	}
+
+	plantest.Near(t, "p99 in turns", simulated(profile.BrokerRabbitMQ, 20).Latency.Sojourn.P99, 0.1, 0.1)
+	if p99 := simulated(profile.BrokerSQS, 20).Latency.Sojourn.P99; p99 < 0.4 {
+		t.Errorf("a p99 of %v s on SQS, want a wait behind several messages", p99)
+	}
+	plantest.Near(t, "capacity", *simulated(profile.BrokerSQS, 80).Rates.Applied, *simulated(profile.BrokerRabbitMQ, 80).Rates.Applied, 0.01)
+
+	req := plan.Request{Rate: 20, Arrivals: "constant", SLOs: plantest.SLO(t, plan.P99Path+"<250ms")}
+	if made := planOn(t, req, onFourWorkers(profile.BrokerSQS, 20)); !made.Met || !strings.Contains(made.Headline(), "prefetch 1:") {
+		t.Errorf("want a lower prefetch:\n%s", plantest.Text(t, made))
+	}
+}

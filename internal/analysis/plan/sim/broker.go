@@ -7,6 +7,7 @@ import "time"
 type Broker struct {
 	RedeliversFirst bool // a retry that the broker has delayed goes before new messages
 	RequeuesLast    bool // a requeued message goes to the end of its queue
+	LongPolls       LongPolls
 	// TimerGap is the least time between two runs of the timer that returns retries from their tiers.
 	TimerGap time.Duration
 	// MaxUnacked stops new deliveries while this many are unacked or wait for their redelivery. 0 means no limit. It needs
@@ -75,7 +76,7 @@ func (s *simulation) repeatOverdue(w *worker) {
 		}
 
 		s.out.Overdue++
-		if s.config.Broker.EndsRound || w.queue.roundRobin.len() > 0 {
+		if s.config.Broker.EndsRound || w.queue.hasWaitingWorker() {
 			s.requeue(w, d.repeated(s.classOf(d.message).index))
 			s.broker.repeats++
 		}

@@ -26,6 +26,7 @@ type workQueue struct {
 	levels     []ring[queued] // by priority, the highest first
 	ready      int            // messages in all levels
 	roundRobin ring[int32]    // indexes of the workers with credit (unused prefetch), in round-robin order
+	polls      openPolls      // those that have left roundRobin for a long poll
 }
 
 // addBulkhead adds the queues of a Queue, and their workers.

@@ -19,19 +19,20 @@ type worker struct {
 	busy          int32          // running handlers
 	credit        int32          // deliveries that the broker may still send
 	finished      int32          // messages that are handled but not yet acked
-	inRoundRobin  bool           // the worker is in workQueue.roundRobin
+	inRoundRobin  bool           // the worker is in workQueue.roundRobin, or has a long poll open
 	ackTimerArmed bool           // an acksDue event is pending
 	handled       []delivery     // not yet acked; kept only for Broker.HoldLimit
+	pollOpensAt   time.Duration  // when its next long poll reaches the broker
 
 	phase          roundPhase
 	creditAt       time.Duration // when it last got credit
 	roundStartedAt time.Duration
 }
 
-// deliverReady distributes messages round-robin among the workers with credit, as RabbitMQ does.
+// deliverReady distributes messages among the workers with credit.
 func (s *simulation) deliverReady(q *workQueue) {
-	for q.roundRobin.len() > 0 && s.canDeliver(q) {
-		i := q.roundRobin.pop()
+	for q.hasWaitingWorker() && s.canDeliver(q) {
+		i := s.nextWorker(q)
 		w := &s.workers[i]
 		s.deliver(w, s.broker.dequeue(q))
 

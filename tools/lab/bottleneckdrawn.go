@@ -31,6 +31,8 @@ const (
 	thresholdMargin = 2
 )
 
+const drawnAdviceDetails = "results/baselines/advice-drawn.md" // has the advice and the outcome of every profile
+
 var errTooFewDrawn = errors.New("too few random profiles have a threshold that other settings meet; try another seed")
 
 // drawnAdvice draws the profiles of a seed as they are needed, and collects their runs.
@@ -325,12 +327,19 @@ func (t *adviceTrial) cells() []string {
 	}
 }
 
-// table tabulates and grades the trials. A profile that passed at once tests no advice, and so is not counted.
-func (d *drawnAdvice) table() string {
+// details returns a table with a row for each trial.
+func (d *drawnAdvice) details() string {
 	rows := [][]string{{"profile", "threshold", "named", "advice", "before", "after", "below half the handlers"}}
-	var failed, passed, broken, oversized int
 	for _, t := range d.trials {
 		rows = append(rows, t.cells())
+	}
+	return evidence.Table(fmt.Sprintf("%s The seed was %d.", measuredAs(d.trials[0].before), d.seed), rows)
+}
+
+// summary counts and grades the trials. A profile that passed at once tests no advice, and so is not counted.
+func (d *drawnAdvice) summary() string {
+	var failed, passed, broken, oversized int
+	for _, t := range d.trials {
 		if t.before.Verdict == result.Fail {
 			failed++
 		}
@@ -346,8 +355,8 @@ func (d *drawnAdvice) table() string {
 	}
 
 	enoughPass := failed > 0 && float64(passed)/float64(failed) >= minAdvicePassShare
-	return evidence.Table(fmt.Sprintf("Random profiles that miss a threshold, with seed %d:", d.seed), rows) + fmt.Sprintf(
-		"\nPass after one `Next`: %d of %d. Miss a threshold that they had met: %d. Pass with fewer than half of the advised handlers: %d.\n"+
+	return fmt.Sprintf(
+		"Random profiles that pass after one `Next`: %d of %d. Miss a threshold that they had met: %d. Pass with fewer than half of the advised handlers: %d.\n"+
 			evidence.TargetLine+"26 in 30 pass: %s; none misses another: %s; at most twice the fewest handlers: %s.\n",
 		passed, failed, broken, oversized, grade(enoughPass), grade(broken == 0), grade(oversized == 0))
 }

@@ -61,9 +61,15 @@ func checkBottlenecks(ctx context.Context, o options) (table string, complete bo
 		tables = append(tables, serviceTable(all.services))
 	}
 	if len(all.drawn.trials) > 0 {
-		tables = append(tables, all.drawn.table())
+		fmt.Fprintln(os.Stdout, all.drawn.details())
+		tables = append(tables, all.drawn.summary())
 	}
-	return strings.Join(tables, "\n"), o.only == nil, nil
+
+	table = strings.Join(tables, "\n")
+	if o.only != nil {
+		return table, false, nil
+	}
+	return table, true, evidence.WritePart(drawnAdviceDetails, "details", all.drawn.details())
 }
 
 // bottleneckRuns collects what the steps measure.

@@ -202,11 +202,11 @@ check-bottlenecks: setup ## inject sixteen bottlenecks and overload ten services
 check-search: setup ## compare searches with a grid of runs around their results: 200 runs (ONLY=outage)
 	@tools/lab.sh search $(if $(ONLY),-only '$(ONLY)')
 
-validate-plan: setup ## compare plans with runs: 50 minutes (ONLY=random,stopped SEED=1)
+validate-plan: setup ## compare plans with runs: 70 minutes (ONLY=random,stopped SEED=1)
 	@tools/lab.sh plan $(if $(ONLY),-only '$(ONLY)')
 	@$(if $(ONLY),true,tools/lab.sh plan-drawn $(if $(SEED),-seed $(SEED)))
 
-validate-plan-drawn: setup ## compare plans with runs of 70 random profiles on all brokers, from a new seed: 30 minutes (SEED=1)
+validate-plan-drawn: setup ## compare plans with runs of 70 random profiles on all brokers, from a new seed: 40 minutes (SEED=1)
 	@tools/lab.sh plan-drawn $(if $(SEED),-seed $(SEED))
 
 validate-plan-service: setup ## compare a service's plans with 1,000 simulations and with runs: half an hour, needs Node.js

@@ -213,10 +213,15 @@ func (s *simulation) endHandler(slotIndex int32) {
 		w.handled = append(w.handled, handler.messages...)
 	}
 
-	if sleep := s.settle(handler, failure); len(handler.messages) > 0 {
-		handler.class.timing.Handlers[InRetryDelay] += float64(sleep)
-		s.schedule(sleeperWakes, slotIndex, s.now+sleep)
-	} else {
+	wait := s.settle(handler, failure)
+	switch sleeps := len(handler.messages) > 0; {
+	case sleeps:
+		handler.class.timing.Handlers[InRetryDelay] += float64(wait)
+		s.schedule(sleeperWakes, slotIndex, s.now+wait)
+	case wait > 0: // it parks a message
+		handler.class.timing.Handlers[InCall] += float64(wait)
+		s.schedule(sleeperWakes, slotIndex, s.now+wait)
+	default:
 		s.restOrFree(slotIndex)
 		s.deliverReady(queue) // a message may have been requeued immediately
 	}
@@ -225,8 +230,8 @@ func (s *simulation) endHandler(slotIndex int32) {
 }
 
 // settle applies, retries or parks the messages of a call. It leaves those in the handler that it must sleep for, and
-// returns for how long.
-func (s *simulation) settle(handler *slot, ofCall retry.Class) (sleep time.Duration) {
+// returns for how long the handler must still wait.
+func (s *simulation) settle(handler *slot, ofCall retry.Class) (longestWait time.Duration) {
 	sleepers := handler.messages[:0]
 	for _, d := range handler.messages {
 		if d.isRepeat() { // a second delivery of a message, which takes time but is not counted again
@@ -242,14 +247,18 @@ func (s *simulation) settle(handler *slot, ofCall retry.Class) (sleep time.Durat
 
 		if failure == noFailure {
 			s.finishApplied(handler, d, result)
-		} else if delay, sleeps := s.retryOrPark(handler, d, failure); sleeps {
+			continue
+		}
+
+		wait, sleeps := s.retryOrPark(handler, d, failure)
+		longestWait = max(longestWait, wait)
+		if sleeps {
 			sleepers = append(sleepers, d)
-			sleep = max(sleep, delay)
 		}
 	}
 
 	handler.messages = sleepers
-	return sleep
+	return longestWait
 }
 
 // finishApplied finishes a message whose effect, or refusal, is in the database.

@@ -11,7 +11,6 @@ import (
 	"spillway/internal/analysis/plan"
 	"spillway/internal/analysis/plan/queueing"
 	"spillway/internal/analysis/plan/sim"
-	"spillway/internal/broker/topology"
 	"spillway/internal/profile"
 	"spillway/internal/settings"
 )
@@ -84,23 +83,6 @@ func (c *Calibration) ackRoundTrip(p *profile.Profile) time.Duration {
 		return 0
 	}
 	return c.Confirm
-}
-
-// retryTime returns for how long a failed attempt keeps its handler after the call. The handler waits for the confirm of
-// a copy, but not for a reject.
-func (c *Calibration) retryTime(p *profile.Profile) time.Duration {
-	if !p.Topology.RetriesByCopy() {
-		return plan.MinCallTime
-	}
-	return max(plan.MinCallTime, c.Confirm)
-}
-
-// parkingTime returns how much longer than retryTime a handler needs to park a message.
-func (c *Calibration) parkingTime(p *profile.Profile) time.Duration {
-	if p.Topology.ParkVia == topology.ViaReject {
-		return 0
-	}
-	return max(0, c.Confirm-c.retryTime(p))
 }
 
 // partitionsOf returns the partitions of a Kafka consumer group, and otherwise 0.
@@ -191,9 +173,9 @@ func higherMaxAckPending(a *attempt) []design {
 
 // acceptsDelays reports whether the broker can delay retries so: SQS only by whole seconds, and not for long.
 func (q *question) acceptsDelays(delays []time.Duration) bool {
-	changed := q.current.profile.Topology
-	changed.Tiers = delays
-	return q.original.Broker != profile.BrokerSQS || changed.HasSQSDelays()
+	topology := q.current.profile.Topology
+	topology.Tiers = delays
+	return q.original.Broker != profile.BrokerSQS || topology.HasSQSDelays()
 }
 
 // noteOwnQueue gives in words what only RabbitMQ can simulate.

@@ -241,25 +241,3 @@ func TestLongPolls_fillTheBufferOfOneWorker(t *testing.T) {
 		t.Errorf("want a lower prefetch:\n%s", plantest.Text(t, made))
 	}
 }
-
-// The one handler needs 100 ms for a success, and 95 ms for a failure. A confirm takes another 100 ms.
-func TestFailedAttempt_waitsOnlyForACopy(t *testing.T) {
-	t.Parallel()
-	const halfAreRetried, halfAreParked = "workers.fail.transient=0.5", "workers.fail.permanent=0.5"
-	withoutDelay := calibrated(t, plantest.FastRun(onBroker(t, profile.BrokerRabbitMQ)))
-	for _, tt := range []struct {
-		sets              []string
-		secondsPerApplied float64
-	}{
-		{[]string{halfAreRetried, "topology.strategy=requeue"}, 0.195},
-		{[]string{halfAreRetried, "topology.strategy=delayed-retry"}, 0.195},
-		{[]string{halfAreRetried, "topology.strategy=ttl-tiers"}, 0.295},
-		{[]string{halfAreParked, "topology.strategy=requeue"}, 0.295},
-		{[]string{halfAreParked, "topology.strategy=requeue", "topology.park_via=reject"}, 0.195},
-	} {
-		overload := []string{"load.rate=20", "load.duration=10m", "network.broker_delay=100ms", "retry.attempts=10", "workers.count=1", "workers.concurrency=1", "workers.prefetch=50"}
-		p := onBroker(t, profile.BrokerRabbitMQ, slices.Concat(overload, tt.sets)...)
-		simulated := must.Get(builtin.Simulate(p, withoutDelay, 0, plan.SearchEvents))(t).Result
-		plantest.Near(t, fmt.Sprint(tt.sets), *simulated.Rates.Applied, 1/tt.secondsPerApplied, 0.06)
-	}
-}

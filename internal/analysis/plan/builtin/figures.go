@@ -284,10 +284,10 @@ func formulasApply(m *model, f *Forecast) bool {
 	return m.req.Outage == 0 || outageOnlyDelays
 }
 
-// maxFailureRate returns the maximum failed attempts per second of one queue in the outage.
+// maxFailureRate returns the maximum failed attempts per second of one queue in the outage. A failure occupies a
+// handler for the call, and then until the broker has confirmed the message's copy in the retry tier.
 func (m *model) maxFailureRate() float64 {
-	failureSeconds := m.callSecondsInOutage() + m.calibration.retryTime(m.profile).Seconds()
-	return float64(m.profile.TotalHandlers()) * messagesPerCall(m.profile) / failureSeconds
+	return float64(m.profile.TotalHandlers()) * messagesPerCall(m.profile) / (m.callSecondsInOutage() + max(plan.MinCallTime, m.calibration.Confirm).Seconds())
 }
 
 // maxDeadLetterRate returns the maximum messages per second that one retry tier can dead-letter. Only at-least-once

@@ -81,7 +81,7 @@ type Config struct {
 	Concurrency  int           // handlers per worker
 	AckBatch     int           // acks that a worker batches
 	AckInterval  time.Duration // maximum delay of an incomplete batch; 0 means none
-	AckRoundTrip time.Duration // from an ack, or a reject, to the next delivery
+	AckRoundTrip time.Duration // from an ack to the next delivery
 	PublishDelay time.Duration // from when a message is due until it is in the work queue
 	// ConfirmWindow is the number of messages that may be within their PublishDelay at once; 0 means no limit.
 	ConfirmWindow float64
@@ -102,8 +102,7 @@ type Config struct {
 	WorkSlots     int           // handlers that may do Work at the same time, as when it calls a shared dependency; 0 means no limit
 	Timeout       time.Duration // limit for an attempt that has Work, its commit included; 0 means none
 	Database      Times         // database time after Work
-	FailedAttempt Times         // time that a failed attempt takes after Work, such as for the confirm of its retry copy
-	Parking       time.Duration // further time that it takes if it parks a message
+	FailedAttempt Times         // time that a failed attempt takes after Work, until the broker confirms its retry copy
 	Capacity      float64       // total commits per second; 0 means no limit
 	Stalls        Stalls        // pauses of broker and database together
 	// Fail holds the failure probabilities. Handler crashes (Dies) are not simulated, since the

@@ -16,20 +16,19 @@ type event struct {
 type eventKind uint64
 
 const (
-	handlerEnds    eventKind = iota // target is a slot, which is a running handler
-	requeueArrives                  // the first of simulation.requeued is back in its queue; it precedes the credit that it frees
-	creditBack                      // an ack reaches the broker; target is a worker, and amount is the deliveries that it may receive again
-	acksDue                         // target is a worker
-	tierExpires                     // target is a tier
-	gateOpens                       // the breaker may admit handlers again; target is a bulkhead
-	sleeperWakes                    // target is a slot
-	workEnds                        // target is a slot, which then needs a connection
-	handlerStarts                   // target is a slot, which has waited for a rate limit
-	restEnds                        // target is a slot; see Queue.rest
-	lingerEnds                      // target is a worker
-	rowUnlocks                      // amount is a row
-	workersStart                    // see Config.ConnectTime
-	pollReturns                     // target is a worker; see Rounds.PerMessage
+	handlerEnds   eventKind = iota // target is a slot, which is a running handler
+	creditBack                     // an ack reaches the broker; target is a worker, and amount is the deliveries that it may receive again
+	acksDue                        // target is a worker
+	tierExpires                    // target is a tier
+	gateOpens                      // the breaker may admit handlers again; target is a bulkhead
+	sleeperWakes                   // target is a slot
+	workEnds                       // target is a slot, which then needs a connection
+	handlerStarts                  // target is a slot, which has waited for a rate limit
+	restEnds                       // target is a slot; see Queue.rest
+	lingerEnds                     // target is a worker
+	rowUnlocks                     // amount is a row
+	workersStart                   // see Config.ConnectTime
+	pollReturns                    // target is a worker; see Rounds.PerMessage
 )
 
 // Layout of a tag, from the high bits: kind, target, amount.

@@ -213,15 +213,10 @@ func (s *simulation) endHandler(slotIndex int32) {
 		w.handled = append(w.handled, handler.messages...)
 	}
 
-	wait := s.settle(handler, failure)
-	switch sleeps := len(handler.messages) > 0; {
-	case sleeps:
-		handler.class.timing.Handlers[InRetryDelay] += float64(wait)
-		s.schedule(sleeperWakes, slotIndex, s.now+wait)
-	case wait > 0: // it parks a message
-		handler.class.timing.Handlers[InCall] += float64(wait)
-		s.schedule(sleeperWakes, slotIndex, s.now+wait)
-	default:
+	if sleep := s.settle(handler, failure); len(handler.messages) > 0 {
+		handler.class.timing.Handlers[InRetryDelay] += float64(sleep)
+		s.schedule(sleeperWakes, slotIndex, s.now+sleep)
+	} else {
 		s.restOrFree(slotIndex)
 		s.deliverReady(queue) // a message may have been requeued immediately
 	}
@@ -230,8 +225,8 @@ func (s *simulation) endHandler(slotIndex int32) {
 }
 
 // settle applies, retries or parks the messages of a call. It leaves those in the handler that it must sleep for, and
-// returns for how long the handler must still wait.
-func (s *simulation) settle(handler *slot, ofCall retry.Class) (longestWait time.Duration) {
+// returns for how long.
+func (s *simulation) settle(handler *slot, ofCall retry.Class) (sleep time.Duration) {
 	sleepers := handler.messages[:0]
 	for _, d := range handler.messages {
 		if d.isRepeat() { // a second delivery of a message, which takes time but is not counted again
@@ -247,18 +242,14 @@ func (s *simulation) settle(handler *slot, ofCall retry.Class) (longestWait time
 
 		if failure == noFailure {
 			s.finishApplied(handler, d, result)
-			continue
-		}
-
-		wait, sleeps := s.retryOrPark(handler, d, failure)
-		longestWait = max(longestWait, wait)
-		if sleeps {
+		} else if delay, sleeps := s.retryOrPark(handler, d, failure); sleeps {
 			sleepers = append(sleepers, d)
+			sleep = max(sleep, delay)
 		}
 	}
 
 	handler.messages = sleepers
-	return longestWait
+	return sleep
 }
 
 // finishApplied finishes a message whose effect, or refusal, is in the database.

@@ -77,9 +77,8 @@ func failureOf(result service.SimulatedResult, databaseDown bool) retry.Class {
 	}
 }
 
-// retryOrPark applies the retry budget to a failed attempt. It returns for how long the handler must still wait, and
-// whether that is a sleep before it requeues the message.
-func (s *simulation) retryOrPark(handler *slot, d delivery, failure retry.Class) (wait time.Duration, sleeps bool) {
+// retryOrPark applies the retry budget to a failed attempt. It reports whether the handler must sleep for the retry delay.
+func (s *simulation) retryOrPark(handler *slot, d delivery, failure retry.Class) (delay time.Duration, sleeps bool) {
 	c := handler.class
 	m := d.message
 	age := s.config.ageOf(c, s.now-s.unfinished.dueTime(m))
@@ -104,7 +103,7 @@ func (s *simulation) retryOrPark(handler *slot, d delivery, failure retry.Class)
 		}
 		c.timing.record(s, handler, d, age, false)
 		s.finish(c, m)
-		return s.config.Parking, false
+		return 0, false
 	}
 
 	for _, r := range c.results {
@@ -116,49 +115,26 @@ func (s *simulation) retryOrPark(handler *slot, d delivery, failure retry.Class)
 
 	switch s.config.Return {
 	case AfterSleep:
-		delay := s.config.stretched(decision.Delay)
+		delay = s.config.stretched(decision.Delay)
 		s.unfinished.addDelay(m, delay, delay)
 		return delay, true
 	case Immediately:
-		s.beginRequeue(&s.workers[handler.worker], m.retried())
+		s.requeue(&s.workers[handler.worker], m.retried())
 	default:
 		s.enqueueRetry(c, m.retried(), decision)
 	}
 	return 0, false
 }
 
-// endRetrySleep ends a handler's wait after a failed attempt, and requeues the messages that it has slept for.
+// endRetrySleep ends a handler's sleep and requeues its messages.
 func (s *simulation) endRetrySleep(slotIndex int32) {
 	handler := &s.slots[slotIndex]
 	queue := s.workers[handler.worker].queue
 	for _, d := range handler.messages {
-		s.beginRequeue(&s.workers[handler.worker], d.retried())
+		s.requeue(&s.workers[handler.worker], d.retried())
 	}
 	s.restOrFree(slotIndex)
 	s.deliverReady(queue)
-}
-
-// requeued is a retry that its worker has rejected.
-type requeued struct {
-	message
-	worker *worker
-}
-
-// beginRequeue rejects a message. Its handler does not wait for the broker, but its next delivery does.
-func (s *simulation) beginRequeue(w *worker, m message) {
-	if s.config.AckRoundTrip == 0 {
-		s.requeue(w, m)
-		return
-	}
-
-	s.requeued.push(requeued{m, w})
-	s.events.add(event{s.now + s.config.AckRoundTrip, tagOf(requeueArrives, 0, 0)})
-}
-
-func (s *simulation) endRequeue() {
-	r := s.requeued.pop()
-	s.requeue(r.worker, r.message)
-	s.deliverReady(r.worker.queue)
 }
 
 // route identifies a tier queue.
@@ -211,13 +187,8 @@ func (s *simulation) enqueueRetry(c *class, m message, decision retry.Decision) 
 		s.tiers = append(s.tiers, tier{})
 	}
 
-	returnsAt := s.now + delay
-	if s.config.Return == ByBroker { // for a copy, that round trip is a part of Config.FailedAttempt
-		returnsAt += s.config.AckRoundTrip
-	}
-
 	t := &s.tiers[tierIndex]
-	t.messages.push(queued{returnsAt, m})
+	t.messages.push(queued{s.now + delay, m})
 	t.mostWaiting = max(t.mostWaiting, t.messages.len())
 	s.inTiers++
 

@@ -35,7 +35,6 @@ type simulation struct {
 	slots      []slot  // one for each handler
 	freeSlots  []int32 // indexes of the unused slots
 	tiers      []tier
-	requeued   ring[requeued]          // retries on their way back to the broker
 	routes     map[route]int32         // the index in tiers for each way that a retry can take
 	workSlots  *service.SharedCapacity // the calls that the dependency takes at once
 	quota      *service.Quota          // the calls that it takes in a second
@@ -201,8 +200,6 @@ func (s *simulation) handleEvent(e event) {
 	switch e.kind() {
 	case handlerEnds:
 		s.endHandler(int32(e.target()))
-	case requeueArrives:
-		s.endRequeue()
 	case creditBack:
 		s.acksInTransit -= e.amount()
 		s.giveCredit(int32(e.target()), int32(e.amount()))

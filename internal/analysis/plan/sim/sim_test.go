@@ -327,18 +327,3 @@ func TestImpatientHandlersKeepAnOverloadAlive(t *testing.T) {
 		t.Errorf("%d messages applied in the last 2 s, 40 s after the trouble; want an overload that outlasts it", applied)
 	}
 }
-
-// Every attempt fails after 2 ms, so the one message is parked after three of them, two delays and two round trips.
-func TestARejectedMessageReturnsAfterARoundTrip(t *testing.T) {
-	t.Parallel()
-	const delay, roundTrip = 50 * time.Millisecond, 100 * time.Millisecond
-	for mode, delays := range map[sim.ReturnMode]time.Duration{sim.Immediately: 0, sim.AfterSleep: 2 * delay, sim.ByBroker: 2 * delay} {
-		c := halfLoaded(t)
-		c.Load, c.Backlog, c.Return, c.AckRoundTrip = nil, 1, mode, roundTrip
-		c.Fail = service.Shares{Transient: 1}
-		c.Budget = retry.Budget{Attempts: 3, Tiers: []retry.Tier{{Name: "short", Routes: []retry.Route{{Key: "short", Delay: delay}}}}}
-		if got, want := run(t, c).Drained, 3*2*time.Millisecond+delays+2*roundTrip; got != want {
-			t.Errorf("mode %d: parked after %s, want %s", mode, got, want)
-		}
-	}
-}

@@ -90,7 +90,7 @@ func runWithStretch(c Config, k float64, steady []bool) (*Result, error) {
 
 	c.Bin = cmp.Or(c.Bin, c.Step)
 	for _, d := range []*time.Duration{
-		&c.Timeout, &c.OutsideLock, &c.Parking, &c.AckInterval, &c.AckRoundTrip, &c.PublishDelay, &c.MaxDelay, &c.Bin, &c.Broker.HoldLimit,
+		&c.Timeout, &c.OutsideLock, &c.AckInterval, &c.AckRoundTrip, &c.PublishDelay, &c.MaxDelay, &c.Bin, &c.Broker.HoldLimit,
 		&c.Broker.LongPolls.Wait, &c.Broker.LongPolls.Gap,
 		&c.Rounds.PerMessage, &c.Rounds.EmptyPause, &c.Rounds.Expiry,
 	} {

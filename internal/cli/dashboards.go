@@ -53,7 +53,9 @@ func (a *app) newDashboards() *cobra.Command {
 Prometheus alert rules (alerts.yml) into DIR, creating it if needed. Files with the same names are
 replaced; other files are kept.
 
-Start Grafana with GF_PATHS_PROVISIONING=DIR/provisioning, or import the dashboards. The provisioned
+Import the dashboards, or copy the two files below DIR/provisioning to the same places in Grafana's
+existing provisioning directory, such as /etc/grafana/provisioning, and restart Grafana. The files
+name DIR and the data source's URL as this machine sees them, so edit both for a container. The
 data source is $SPILLWAY_PROMETHEUS, which "spillway stack env" sets, or else ` + defaultPrometheus + `.
 For alerts, add alerts.yml to rule_files in Prometheus.
 

@@ -12,7 +12,8 @@ umask 022 # the servers of root run as nobody
 work=$(mktemp -d)
 chmod 755 "$work"
 export MAMBA_ROOT_PREFIX=$work/mamba
-trap 'micromamba env remove --yes --prefix "$work/servers" >/dev/null 2>&1 || true; rm -rf "$work"' EXIT # conda keeps a list of them
+stack() { env -i PATH="$work/servers/bin:/usr/bin:/bin" XDG_CACHE_HOME="$work/cache" bin/spillway stack "$@"; }
+trap 'stack down >/dev/null 2>&1 || true; micromamba env remove --yes --prefix "$work/servers" >/dev/null 2>&1 || true; rm -rf "$work"' EXIT # conda keeps a list of them
 micromamba create --yes --prefix "$work/servers" --file environment.yml >"$work/log" 2>&1 ||
 	{ tail "$work/log" >&2; exit 1; }
 
@@ -34,6 +35,12 @@ spillway run steady --rate 60 --duration 8s --busy-machine --out "$work/late" --
 	--set 'load.classes=[{name: reset, share: 1, priority: 9}, {name: bulk, share: 5, priority: 1}]'
 jq -e 'any(.findings[]; .code == "late-retries") and .stages_seconds.retry_delay > 4 * .stages_seconds.ready' "$work/late/result.json" >/dev/null ||
 	{ echo "FAIL: late retries were not reported as such" >&2; exit 1; }
+
+# Before RabbitMQ 4.3, reading a quorum queue counts towards its delivery limit.
+stack up --detach --source host --services rabbitmq,postgres >"$work/log" 2>&1 || { tail "$work/log" >&2; exit 1; }
+eval "$(stack env --prefix SPILLWAY_TEST_)"
+SPILLWAY_TEST_EXECUTABLE=$PWD/bin/spillway go test -tags servers,full,long -vet=off -count=1 ./internal/e2e \
+	-run '^TestRedrive_(losesNoMessage|phaseAppliesParkedMessages|movesSelectedMessages)$'
 
 [ ! -e "$work/cache/spillway/root" ] || { echo "FAIL: servers were installed" >&2; exit 1; }
 echo "ok: --source host with environment.yml"

@@ -24,8 +24,10 @@ var (
 	// ErrTooLarge is returned for a message that exceeds a limit of the broker.
 	ErrTooLarge = errors.New("too large")
 	// ErrUnsafeCopy is returned for a message whose copy would lose a property, reach other queues,
-	// or be dropped when it is dead-lettered.
+	// or be discarded.
 	ErrUnsafeCopy = errors.New("cannot be redriven safely")
+	// ErrUnsafeRead is returned for a queue that may give up a message because it was read.
+	ErrUnsafeRead = errors.New("cannot be read safely")
 	// ErrTooOld is returned for a broker older than the minimum version that the topology needs.
 	ErrTooOld = errors.New("the broker is too old")
 )

@@ -16,6 +16,7 @@ import (
 	"spillway/internal/analysis/stored"
 	"spillway/internal/broker"
 	"spillway/internal/broker/redrive"
+	"spillway/internal/broker/topology"
 	"spillway/internal/envelope"
 	"spillway/internal/experiment"
 	"spillway/internal/input/idfile"
@@ -30,24 +31,25 @@ import (
 )
 
 type redriveFlags struct {
-	servers    serverFlags
-	from, to   string
-	vhost      string
-	filter     redrive.Filter
-	ids        []string
-	idsFile    string
-	idAt       string
-	idPlace    envelope.IDPlace // parsed from idAt
-	routingKey string
-	dropUserID bool
-	rate       float64
-	limit      int64
-	stopShare  float64
-	dryRun     bool
-	remove     bool
-	work       bool
-	showBody   bool
-	json       bool
+	servers      serverFlags
+	from, to     string
+	vhost        string
+	filter       redrive.Filter
+	ids          []string
+	idsFile      string
+	idAt         string
+	idPlace      envelope.IDPlace // parsed from idAt
+	routingKey   string
+	dropUserID   bool
+	allowDiscard bool
+	rate         float64
+	limit        int64
+	stopShare    float64
+	dryRun       bool
+	remove       bool
+	work         bool
+	showBody     bool
+	json         bool
 }
 
 func (a *app) newRedrive() *cobra.Command {
@@ -66,7 +68,11 @@ results.
 
 Messages from other producers keep their body, properties, headers and original routing key, and
 reach only the --to queue. If the broker cannot guarantee that, nothing is moved. A message that is
-too large for the broker is skipped and reported. See docs/reference/redrive.md.
+too large for the broker is skipped and reported.
+
+Nothing is read from a queue that counts a read towards a delivery limit. On RabbitMQ, nothing is
+moved into a queue that would discard it, or that cannot be checked through the management API. See
+docs/reference/redrive.md.
 
 --remove deletes the selected messages instead, for example those that a run left in the parking
 queue of your own service.
@@ -75,7 +81,7 @@ Exit codes:
   0    the messages were moved
   2    invalid flags or arguments
   3    stopped because too many messages were parked again
-  6    environment error, the broker cannot copy safely, or messages were skipped
+  6    environment error, the broker cannot read or copy safely, or messages were skipped
   130  interrupted`,
 		Example: `  spillway drill db-outage-long --keep
   spillway redrive --dry-run
@@ -101,6 +107,8 @@ Exit codes:
 	durationVar(flags, &f.filter.YoungerThan, "younger-than", 0, "select messages that first failed more recently than this")
 	flags.StringVar(&f.routingKey, "routing-key", "", "publish with this routing `key` instead of the original one (RabbitMQ)")
 	flags.BoolVar(&f.dropUserID, "drop-user-id", false, "remove the user_id property, which RabbitMQ accepts only from that user or an impersonator")
+	flags.BoolVar(&f.allowDiscard, "allow-discard", false,
+		"accept a work queue that cannot be checked, or has a TTL without a dead-letter route; it may discard messages (RabbitMQ)")
 	flags.Float64Var(&f.rate, "rate", 100, "maximum rate, in messages per second")
 	flags.Int64Var(&f.limit, "limit", 0, "maximum number of messages to move; 0 is unlimited")
 	flags.Float64Var(&f.stopShare, "stop-share", 0.5, "stop when more than this fraction of the moved messages is parked again; 0 never stops")
@@ -118,6 +126,11 @@ Exit codes:
 }
 
 func (a *app) runRedrive(cmd *cobra.Command, args []string, f *redriveFlags) error {
+	for _, name := range []string{"ids", "run"} {
+		if flag := cmd.Flag(name); flag.Changed && flag.Value.String() == "" {
+			return exit.InvalidUsagef("--%s is empty, which would select every message; give a value, or omit the flag", name)
+		}
+	}
 	if len(args) == 0 && f.from == "" && f.to == "" {
 		dir, err := newestKeptRun("results")
 		if err != nil {
@@ -139,6 +152,7 @@ func (a *app) runRedrive(cmd *cobra.Command, args []string, f *redriveFlags) err
 	defer func() { _ = stop() }() // a server started for this command exits with the process anyway
 	parking.RoutingKey = f.routingKey
 	parking.DropUserID = f.dropUserID
+	parking.AllowDiscard = f.allowDiscard
 	parking.Warn = func(text string) { fmt.Fprintf(a.stderr, "warning: %s\n", text) }
 	var selected []parkedMessage
 	sum, processed, err := parking.Redrive(cmd.Context(), a.redriveOptions(f, &selected), f.work)
@@ -266,6 +280,7 @@ func (a *app) findParking(ctx context.Context, args []string, f *redriveFlags) (
 		}
 	}
 	needs := *effective
+	needs.Topology.Management = topology.ManagementRead // the checks of the queues need it, even if the run did not
 	if !f.work {
 		needs.Inbox.Strategy = profile.InboxNone // moving messages needs no database
 	}
@@ -337,6 +352,9 @@ func (f *redriveFlags) readIDs() (err error) {
 		if len(more) == 0 {
 			return exit.InvalidUsagef("--ids %s: the file has no ids, which would select every message", f.idsFile)
 		}
+	}
+	if slices.Contains(ids, "") {
+		return exit.InvalidUsagef("an id of --id or --ids is empty, which would select every message without an id; give the id, or leave it out")
 	}
 	if len(ids) > 0 {
 		f.filter.IDs = make(map[string]struct{}, len(ids))

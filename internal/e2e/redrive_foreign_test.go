@@ -165,26 +165,14 @@ func TestRedriveForeign_RefusesKeyWithoutDeadLetterRoute(t *testing.T) {
 	s.reject(t, 1)
 }
 
-func TestRedriveForeign_WarnsOfQueueThatDropsHead(t *testing.T) {
+func TestRedriveForeign_RefusesAutoDeleteQueue(t *testing.T) {
 	t.Parallel()
 	s := newShop(t, "classic", "dead", false)
-	s.park(t, 1, amqp.Publishing{})
-	for queue, row := range map[string]struct {
-		arguments amqp.Table
-		warned    bool
-	}{
-		"length":       {amqp.Table{"x-max-length": 10}, true},
-		"bytes":        {amqp.Table{"x-max-length-bytes": 10, "x-overflow": "drop-head"}, true},
-		"rejects":      {amqp.Table{"x-max-length": 10, "x-overflow": "reject-publish"}, false},
-		"dead-letters": {amqp.Table{"x-max-length": 10, "x-dead-letter-exchange": "", "x-dead-letter-routing-key": "dlq"}, false},
-		"unlimited":    {nil, false},
-	} {
-		must.Get(s.QueueDeclare(queue, true, false, false, false, row.arguments))(t)
-		end := spillway(t, call{args: []string{"redrive", "--vhost", s.name, "--from", "dlq", "--to", queue, "--dry-run"}, env: s.env()})
-		if end.code != 0 || strings.Contains(end.stderr, "discards its oldest messages") != row.warned {
-			t.Errorf("%s: exit %d, want a warning: %t\n%s", queue, end.code, row.warned, end.output())
-		}
-	}
+	must.Get(s.QueueDeclare("brief", true, true, false, false, nil))(t)
+	must.Do(t, s.Publish("", "brief", false, false, amqp.Publishing{}))
+	awaitReady(t, s.Channel, "brief", 1)
+	s.redrive(t, s.shared, 6, "it is auto-delete", 0, "--from", "brief", "--dry-run")
+	awaitReady(t, s.Channel, "brief", 1)
 }
 
 func TestRedriveForeign_RefusesToOverfillQueueThatDropsHead(t *testing.T) {
@@ -197,7 +185,7 @@ func TestRedriveForeign_RefusesToOverfillQueueThatDropsHead(t *testing.T) {
 	for n := range 3 {
 		s.park(t, n+1, amqp.Publishing{})
 	}
-	s.redrive(t, s.shared, 6, "it has capacity for 2 of up to 3", 3, "--to", "small")
+	s.redrive(t, s.shared, 6, "has room for 2 of the selected", 3, "--to", "small")
 	s.redrive(t, s.shared, 0, "2 of 3", 1, "--to", "small", "--limit", "2")
 	awaitReady(t, s.Channel, "small", 3)
 }
@@ -209,14 +197,15 @@ func TestRedriveForeign_NeedsPermissions(t *testing.T) {
 	s.reject(t, 1)
 	const own = `^spillway\.redrive\.`
 	documented, narrow := permissions{own, own + `|^amq\.default$|^work$`, own + "|^dlq$"}, s.user(t, "", permissions{"^$", `^amq\.default$`, "^dlq$"})
-	s.redrive(t, narrow, 6, "needs a temporary exchange", 1)
-	s.redrive(t, s.user(t, "", permissions{own, "^work$", documented.Read}), 6, "needs a temporary exchange", 1)
-	s.redrive(t, s.user(t, "", documented), 6, "impersonator tag", 1)
-	s.redrive(t, s.user(t, "impersonator", documented), 0, "1 of 1", 0)
+	s.redrive(t, narrow, 6, "a user with the management tag", 1)
+	s.redrive(t, narrow, 6, "needs a temporary exchange", 1, "--allow-discard")
+	s.redrive(t, s.user(t, "management", permissions{own, "^work$", documented.Read}), 6, "needs a temporary exchange", 1)
+	s.redrive(t, s.user(t, "management", documented), 6, "impersonator tag", 1)
+	s.redrive(t, s.user(t, "management,impersonator", documented), 0, "1 of 1", 0)
 	if d := s.reject(t, 1); d.UserId != s.login(t) {
 		t.Errorf("user_id %q", d.UserId)
 	}
-	s.redrive(t, narrow, 0, "warning: could not check whether", 0, "--routing-key", "work", "--drop-user-id")
+	s.redrive(t, narrow, 0, "warning: could not check whether", 0, "--routing-key", "work", "--drop-user-id", "--allow-discard")
 	if d := s.reject(t, 1); d.UserId != "" {
 		t.Errorf("user_id %q", d.UserId)
 	}

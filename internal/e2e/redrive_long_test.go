@@ -32,7 +32,7 @@ func TestRedrive_preservesForeignProperties(t *testing.T) {
 	if end := redrive("no-such", "work"); end.code != 6 || !strings.Contains(end.stderr, "no-such") {
 		t.Errorf("from a queue that is not there: exit %d\n%s", end.code, end.output())
 	}
-	if end := redrive("lot", "elsewhere"); end.code != 6 || !strings.Contains(end.output(), "refused the message") {
+	if end := redrive("lot", "elsewhere"); end.code != 6 || !strings.Contains(end.output(), "no queue 'elsewhere'") {
 		t.Errorf("to a queue that is not there: exit %d\n%s", end.code, end.output())
 	}
 	if end := redrive("lot", "work"); end.code != 0 || !strings.Contains(end.output(), "1 of 1") {

@@ -87,8 +87,7 @@ func separateUsers(t *testing.T, s shared, vhost string, allAreBack func(t *test
 		"a mover moves to the work": {`^amq\.default$`, []string{"--limit", "10"}, 0, "10 of "},
 	} {
 		t.Run(name, func(t *testing.T) { // in any order; each leaves enough messages for the others
-			user, _ := s.brokerUser(t, "", permissions{"^$", "^$", "^$"})
-			user.management = ""
+			user, _ := s.brokerUser(t, "management", permissions{"^$", "^$", "^$"})
 			at := must.Get(url.Parse(user.uri))(t)
 			s.request(t, http.MethodPut, "/api/permissions/"+vhost+"/"+at.User.Username(), permissions{"^$", row.write, "parking$"})
 			allAreBack(t)

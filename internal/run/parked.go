@@ -39,9 +39,10 @@ type Parking struct {
 
 	ToOwnQueue bool // each message returns to its own queue of topology.queues, of which To is the first
 
-	RoutingKey string            // replaces the original key of every message; "" keeps the original
-	DropUserID bool              // removes the property user_id
-	Warn       func(text string) // receives warnings; nil discards them
+	RoutingKey   string            // replaces the original key of every message; "" keeps the original
+	DropUserID   bool              // removes the property user_id
+	AllowDiscard bool              // see admin.RouteOptions
+	Warn         func(text string) // receives warnings; nil discards them
 
 	// Set only for a kept run.
 	Profile *profile.Profile
@@ -141,6 +142,10 @@ func (p *Parking) Redrive(ctx context.Context, o redrive.Options, withWorkers bo
 		return redrive.Summary{}, Processed{}, sut.Errorf("broker: %w", err)
 	}
 
+	if err := namespace.CheckRead(ctx, p.From); err != nil {
+		return redrive.Summary{}, Processed{}, sut.Errorf("nothing was read: %w", err)
+	}
+
 	defer func() {
 		sum.OtherConsumers = parking.Consumers
 		receivedTooFew := o.CountByReceiving != nil && int64(parking.Ready) > sum.Parked
@@ -207,31 +212,47 @@ func (p *Parking) route(ctx context.Context, o *redrive.Options, namespace admin
 		return func() error { return nil }, nil
 	}
 
+	var toOwn func(context.Context, *broker.Delivery, *broker.Message) error
 	if p.ToOwnQueue {
 		if p.RoutingKey != "" || p.DropUserID {
 			return nil, sut.Errorf("the run has several work queues, so --routing-key and --drop-user-id need --to")
 		}
-		o.Prepare = toOwnQueue(p.Profile, p.plan, p.RunID, p.Seed)
-		return func() error { return nil }, nil
+		toOwn = toOwnQueue(p.Profile, p.plan, p.RunID, p.Seed)
 	}
 
-	key := p.RoutingKey
-	if p.plan != nil && slices.Contains(p.plan.WorkQueues(), p.To) { // the plan's dead-letter-routing-key has replaced the original key
-		key = cmp.Or(key, p.To)
+	routes := map[string]admin.Route{} // by queue; owned by the goroutine of the redrive
+	o.Prepare = func(ctx context.Context, d *broker.Delivery, m *broker.Message) error {
+		if toOwn != nil {
+			_ = toOwn(ctx, d, m) // it only sets the routing key
+		}
+		queue := m.RoutingKey
+		if routes[queue] == nil {
+			routes[queue] = redriver.RedriveRoute(p.routeOptions(queue, o.DryRun))
+		}
+		return routes[queue].Prepare(ctx, d, m)
+	}
+	o.Rewind = func() {
+		for _, route := range routes {
+			route.Rewind()
+		}
 	}
 
-	parked, _ := o.Ready(ctx) // the redrive polls again and reports any error
-	if o.Limit > 0 {
-		parked = min(parked, int(o.Limit))
-	}
-	route := redriver.RedriveRoute(admin.RouteOptions{To: p.To, RoutingKey: key, Messages: parked, DropUserID: p.DropUserID, DryRun: o.DryRun, Warn: p.Warn})
-	o.Prepare = route.Prepare
-
-	return func() error {
+	return func() (err error) {
 		closing, cancel := context.WithTimeout(context.WithoutCancel(ctx), routeCloseTimeout)
 		defer cancel()
-		return route.Close(closing)
+		for _, route := range routes {
+			err = errors.Join(err, route.Close(closing))
+		}
+		return err
 	}, nil
+}
+
+func (p *Parking) routeOptions(queue string, dryRun bool) admin.RouteOptions {
+	key := p.RoutingKey
+	if p.plan != nil && slices.Contains(p.plan.WorkQueues(), queue) { // the plan's dead-letter-routing-key has replaced the original key
+		key = cmp.Or(key, queue)
+	}
+	return admin.RouteOptions{To: queue, RoutingKey: key, DropUserID: p.DropUserID, AllowDiscard: p.AllowDiscard, DryRun: dryRun, Warn: p.Warn}
 }
 
 func (p *Parking) redriveAndWork(ctx context.Context, o redrive.Options, namespace admin.Namespace) (sum redrive.Summary, done Processed, err error) {

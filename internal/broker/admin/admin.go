@@ -91,6 +91,9 @@ type Namespace interface {
 	// learn whether they matter: missing reports whether the caller expects more messages than were
 	// found.
 	Read(ctx context.Context, queues []string, missing func(found map[string][]Stored) bool) (Contents, error)
+	// CheckRead returns nil if a consumer can receive and nack the messages of a queue any number of
+	// times. The error wraps broker.ErrUnsafeRead if that counts towards a delivery limit, or may.
+	CheckRead(ctx context.Context, queue string) error
 	// NotAudited returns one sentence for each thing that the audit, which accounts for every
 	// message after a run, cannot verify with the broker user's permissions.
 	NotAudited() []string

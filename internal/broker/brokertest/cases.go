@@ -56,6 +56,7 @@ var groups = []caseGroup{
 		{"an ack on a closed connection settles nothing", testStaleAck},
 		{"a reject without requeue parks the message", testReject},
 		{"exceeding the delivery limit parks the message", testDeliveryLimit},
+		{"only a queue that counts no read is safe to read", testCheckRead},
 	}},
 	{name: "consumer failures", shortLease: true, cases: []testCase{
 		{"unacked messages are requeued when the consumer dies", testRequeueOnAbort},

@@ -177,6 +177,21 @@ func testDeliveryLimit(t testing.TB, r *run) {
 	r.checkParked(t, m)
 }
 
+func testCheckRead(t testing.TB, r *run) {
+	must.Do(t, r.CheckRead(r.ctx, r.plan.Parking))
+
+	r.publishConfirmed(t, r.order())
+	c := r.consume(t, r.plan.Work, 1)
+	must.Do(t, c.Nack(c.receive(t, 1)[0].Tag))
+	again := c.receive(t, 1)[0]
+	must.Do(t, c.Ack(again.Tag, false))
+
+	isCounted := again.DeliveryCount > 0
+	if err := r.CheckRead(r.ctx, r.plan.Work); errors.Is(err, broker.ErrUnsafeRead) != isCounted {
+		t.Errorf("the delivery count after a nack is %d, but the check returns %v", again.DeliveryCount, err)
+	}
+}
+
 // checkParked waits for a message in the parking queue, and checks its contents and its dead-letter
 // time.
 func (r *run) checkParked(t testing.TB, m *broker.Message) {

@@ -36,6 +36,20 @@ func (ns *namespace) Limits(ctx context.Context, name string) (broker.Limits, er
 	return l, err
 }
 
+// CheckRead implements admin.Namespace.
+func (ns *namespace) CheckRead(ctx context.Context, name string) error {
+	q, info, err := ns.ownConsumerInfo(ctx, name)
+	if err != nil {
+		return err
+	}
+
+	limit := ""
+	if info.Config.MaxDeliver > 0 {
+		limit = fmt.Sprintf("MaxDeliver %d of consumer %q", info.Config.MaxDeliver, info.Name)
+	}
+	return admin.CheckUnlimited(&q.Queue, limit)
+}
+
 // dropsOf returns the limits at which a stream removes messages. With DiscardNew it refuses the publish instead, except
 // at its age and, unless DiscardNewPerSubject is set, at its limit for one subject.
 func dropsOf(c *jetstream.StreamConfig) (drops []broker.Drop) {

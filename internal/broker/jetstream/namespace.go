@@ -63,6 +63,11 @@ func (ns *namespace) consumerInfo(ctx context.Context, name string) (*queue, *je
 		}
 		return l.queues[l.plan.Work], consumers[0], nil
 	}
+	return ns.ownConsumerInfo(ctx, name)
+}
+
+// ownConsumerInfo returns the state of the consumer through which the driver reads a queue.
+func (ns *namespace) ownConsumerInfo(ctx context.Context, name string) (*queue, *jetstream.ConsumerInfo, error) {
 	c, api, err := ns.client.open(ctx)
 	if err != nil {
 		return nil, nil, err

@@ -143,3 +143,17 @@ func (s *shareConsumer) ready(_ string, b *backlog, unfinished int64) int64 {
 	defer s.mu.Unlock()
 	return max(0, unfinished-s.state.held(b.partition))
 }
+
+// CheckRead implements admin.Namespace.
+func (ns *namespace) CheckRead(ctx context.Context, name string) error {
+	_, q, err := ns.driver.scope.queue(ctx, ns.driver, name)
+	if err != nil {
+		return err
+	}
+
+	limit := ""
+	if q.shareGroup {
+		limit = "the share.delivery.count.limit of its share group"
+	}
+	return admin.CheckUnlimited(&q.Queue, limit)
+}

@@ -7,31 +7,24 @@ import (
 	"fmt"
 	"net/http"
 	"slices"
-	"time"
 
 	"spillway/internal/broker"
 	"spillway/internal/broker/admin"
 	"spillway/internal/broker/topology"
 )
 
-// deadLetterCheckTimeout limits the management API requests of a deadLetterCheck. A firewall may drop
-// them, and a redrive can go ahead without the check.
-const deadLetterCheckTimeout = 10 * time.Second
+// defaultExchange is the management API's name of the exchange "".
+const defaultExchange = "amq.default"
 
 // deadLetterCheck determines whether a message that a queue dead-letters reaches any queue, so that
-// a redrive does not move a message to where it would be lost if it failed again. It queries the
-// management API once and caches the result.
+// a redrive does not move a message to where it would be lost if it failed again or expired.
 type deadLetterCheck struct {
-	management   *Management // nil without the management API
+	management   *Management
 	vhost, queue string
 
-	loaded    bool
-	loadErr   error
-	exchange  string                   // the queue's dead-letter exchange; "" for none, or the default exchange
+	loadErr   error                    // why the routes are unknown
+	exchange  string                   // the queue's dead-letter exchange; "" for none
 	key       *string                  // the queue's dead-letter-routing-key; nil for none
-	dropsHead bool                     // the queue discards its oldest messages at its length limit
-	maxLength int                      // length limit in messages; 0 if the limit is only in bytes
-	ignored   []string                 // see topology.Effective
 	exchanges map[string]exchangeRoute // existing exchanges reachable from the dead-letter exchange
 }
 
@@ -49,68 +42,44 @@ type sourceBinding struct {
 	Type        string `json:"destination_type"` // queue or exchange
 }
 
-// check returns an error that wraps broker.ErrUnsafeCopy if the broker would drop a dead letter
-// with these routing keys. Any other error means that the check could not be made. A queue without
-// a dead-letter exchange passes: its owner chose to discard every rejected message.
-func (c *deadLetterCheck) check(ctx context.Context, keys []string) error {
-	if !c.loaded {
-		c.loaded, c.loadErr = true, c.load(ctx)
+// load reads the routes of the queue's dead letters.
+func (c *deadLetterCheck) load(ctx context.Context, e *topology.Effective) {
+	c.key = e.DeadLetterKey
+	c.exchanges = map[string]exchangeRoute{}
+	if e.DeadLetterExchange != nil {
+		c.exchange = *e.DeadLetterExchange
 	}
-	if c.loadErr != nil || c.exchange == "" {
-		return c.loadErr
+	if e.DeadLetterExchange != nil && e.MessageTTL != nil { // only then read the default exchange, which has a binding for each queue
+		c.exchange = cmp.Or(c.exchange, defaultExchange)
+	}
+	c.loadErr = c.loadExchange(ctx, c.exchange)
+}
+
+// keepsExpired reports whether an expired message with these routing keys reaches another queue. The
+// broker drops one that would return to its own, as a cycle.
+func (c *deadLetterCheck) keepsExpired(keys []string) bool {
+	if c.key != nil {
+		keys = []string{*c.key}
+	}
+	return c.reachesQueue(c.exchange, keys, c.queue, map[string]bool{})
+}
+
+// check returns an error that wraps broker.ErrUnsafeCopy if the broker would drop a dead letter
+// with these routing keys. A queue without a dead-letter exchange passes: its owner chose to discard
+// every rejected message.
+func (c *deadLetterCheck) check(keys []string) error {
+	if c.exchange == "" || c.exchange == defaultExchange {
+		return nil
 	}
 	remedy := "bind the parking queue to that exchange with this key, set a dead-letter-routing-key on the queue, or give a bound key with --routing-key"
 	if c.key != nil {
 		keys, remedy = []string{*c.key}, "bind the parking queue to that exchange with this key, which is the queue's dead-letter-routing-key"
 	}
-	if c.reachesQueue(c.exchange, keys, map[string]bool{}) {
+	if c.reachesQueue(c.exchange, keys, "", map[string]bool{}) {
 		return nil
 	}
 	return fmt.Errorf("%w: it would be lost if it failed again, since queue %q dead-letters to exchange %q, which routes key %q to no queue; %s",
 		broker.ErrUnsafeCopy, c.queue, c.exchange, keys[0], remedy)
-}
-
-func (c *deadLetterCheck) load(ctx context.Context) error {
-	if c.management == nil {
-		return errNoManagement
-	}
-	ctx, cancel := context.WithTimeout(ctx, deadLetterCheckTimeout)
-	defer cancel()
-	q, err := c.readQueue(ctx)
-	if errors.Is(err, admin.ErrNotFound) {
-		return nil // the publish will report the missing queue
-	}
-	if err != nil {
-		return err
-	}
-
-	e := q.effective("")
-	c.key = e.DeadLetterKey
-	c.ignored = e.Ignored
-	if e.DeadLetterExchange != nil {
-		c.exchange = *e.DeadLetterExchange
-	}
-	if e.MaxLength != nil {
-		c.maxLength = int(e.MaxLength.Value)
-	}
-	isLimited := e.MaxLength != nil || e.MaxLengthBytes != nil
-	c.dropsHead = isLimited && e.DropsHead && e.DeadLetterExchange == nil
-
-	c.exchanges = map[string]exchangeRoute{}
-	return c.loadExchange(ctx, c.exchange)
-}
-
-// readQueue returns the queue's arguments and policy. It asks without statistics first, because
-// only then does RabbitMQ 4.3 report the policy of a classic queue immediately (totals must be
-// disabled too). It then asks with them, because 3.10 reports the policy only in statistics, which
-// a new queue lacks.
-func (c *deadLetterCheck) readQueue(ctx context.Context) (e declared, err error) {
-	for _, query := range []string{"?disable_stats=true", ""} {
-		if err = c.management.do(ctx, http.MethodGet, apiPath(KindQueues, c.vhost, c.queue)+query, nil, &e); err != nil || e.Policy != nil {
-			return e, err
-		}
-	}
-	return e, fmt.Errorf("%w: the queue's policy is not reported yet", ErrManagement)
 }
 
 // loadExchange reads an exchange and, recursively, the exchanges that it routes to.
@@ -151,7 +120,8 @@ func (c *deadLetterCheck) loadExchange(ctx context.Context, name string) error {
 	return errors.Join(err, c.loadExchange(ctx, route.alternate))
 }
 
-func (c *deadLetterCheck) reachesQueue(name string, keys []string, visited map[string]bool) bool {
+// reachesQueue reports whether an exchange routes one of the keys to a queue other than except.
+func (c *deadLetterCheck) reachesQueue(name string, keys []string, except string, visited map[string]bool) bool {
 	e, exists := c.exchanges[name]
 	if !exists || visited[name] {
 		return false
@@ -162,11 +132,15 @@ func (c *deadLetterCheck) reachesQueue(name string, keys []string, visited map[s
 		if !slices.ContainsFunc(keys, func(key string) bool { return e.matches(b.Key, key) }) {
 			continue
 		}
-		if matched = true; b.Type == "queue" || c.reachesQueue(b.Destination, keys, visited) {
+		matched = true
+		if b.Type == "queue" && b.Destination != except {
+			return true
+		}
+		if b.Type == "exchange" && c.reachesQueue(b.Destination, keys, except, visited) {
 			return true
 		}
 	}
-	return !matched && c.reachesQueue(e.alternate, keys, visited)
+	return !matched && c.reachesQueue(e.alternate, keys, except, visited)
 }
 
 // matches reports whether a binding matches a key. Exchange types other than direct and topic

@@ -56,11 +56,12 @@ func (s *settings) UnmarshalJSON(b []byte) error {
 
 // declared is a queue as the management API describes it.
 type declared struct {
-	Type      string   `json:"type"`
-	Policy    settings `json:"effective_policy_definition"` // with the operator policy merged in
-	Operator  string   `json:"operator_policy"`             // the name of that policy, or ""
-	Arguments settings `json:"arguments"`
-	stale     bool     // the policy came from statistics, which lag, or is absent
+	Type       string   `json:"type"`
+	AutoDelete bool     `json:"auto_delete"`
+	Policy     settings `json:"effective_policy_definition"` // with the operator policy merged in
+	Operator   string   `json:"operator_policy"`             // the name of that policy, or ""
+	Arguments  settings `json:"arguments"`
+	stale      bool     // the policy came from statistics, which lag, or is absent
 }
 
 // effective returns the settings in effect. brokerVersion decides the defaults, and may be "".

@@ -21,9 +21,8 @@ var _ admin.Lister = (*namespace)(nil)
 type listedQueue struct {
 	declared
 
-	Name       string `json:"name"`
-	Exclusive  bool   `json:"exclusive"`
-	AutoDelete bool   `json:"auto_delete"`
+	Name      string `json:"name"`
+	Exclusive bool   `json:"exclusive"`
 
 	brokerVersion string // decides the defaults; "" if it is unknown
 }

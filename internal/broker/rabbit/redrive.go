@@ -39,7 +39,7 @@ type redriveRoute struct {
 
 	frameMax    int // in bytes; 0 until readLimits has run
 	major       int // the broker's major version; 0 if unknown
-	deadLetters deadLetterCheck
+	destination destination
 	checked     map[string]error // cached results of the method once, by check name
 }
 
@@ -52,12 +52,11 @@ func (ns *namespace) RedriveRoute(o admin.RouteOptions) admin.Route {
 	}
 	return &redriveRoute{
 		ns: ns, options: o, exchange: RedrivePrefix + strings.ToLower(rand.Text()), checked: map[string]error{},
-		deadLetters: deadLetterCheck{management: ns.Management, vhost: ns.Scope(), queue: o.To},
 	}
 }
 
 // Prepare sets the exchange and routing key of m, the copy of d, and checks that the broker will
-// accept m and can dead-letter it again. It implements admin.Route.
+// accept m, keep it, and can dead-letter it again. It implements admin.Route.
 func (r *redriveRoute) Prepare(ctx context.Context, d *broker.Delivery, m *broker.Message) error {
 	if err := r.once("limits", func() error { return r.readLimits(ctx) }); err != nil {
 		return err
@@ -81,9 +80,12 @@ func (r *redriveRoute) Prepare(ctx context.Context, d *broker.Delivery, m *broke
 		return fmt.Errorf("%w: its properties and headers need a frame of %d bytes, and frame_max is %d", broker.ErrTooLarge, size, r.frameMax)
 	}
 	if m.Verbatim || key != r.options.To {
-		if err := r.checkDeadLettering(ctx, keys, knownSafe); err != nil {
+		if err := r.checkDeadLettering(keys, knownSafe); err != nil {
 			return err
 		}
+	}
+	if err := r.checkKept(keys, len(m.Body)); err != nil {
+		return err
 	}
 	return r.checkPermissions(ctx, m, &content)
 }
@@ -98,14 +100,25 @@ func (r *redriveRoute) once(name string, check func() error) error {
 	return err
 }
 
+// readLimits reads the limits of the broker and of the destination queue.
 func (r *redriveRoute) readLimits(ctx context.Context) error {
-	a := r.ns.admin
-	return a.withConnection(ctx, "read the broker's limits", func() error {
-		version, _ := a.conn.Properties["version"].(string)
-		r.frameMax = a.conn.Config.FrameSize
-		r.major, _, _ = MajorMinor(version)
+	version, frameMax, err := r.ns.admin.serverLimits(ctx)
+	if err != nil {
+		return err
+	}
+	r.frameMax = frameMax
+	r.major, _, _ = MajorMinor(version)
+	return r.readDestination(ctx)
+}
+
+// serverLimits returns the broker's version, and its largest frame in bytes.
+func (a *Admin) serverLimits(ctx context.Context) (version string, frameMax int, err error) {
+	err = a.withConnection(ctx, "read the broker's limits", func() error {
+		version, _ = a.conn.Properties["version"].(string)
+		frameMax = a.conn.Config.FrameSize
 		return nil
 	})
+	return version, frameMax, err
 }
 
 // routingKey returns the routing key for the copy of d. knownSafe means that dead-lettering is
@@ -165,44 +178,18 @@ const renamedDeathHeader = "x-redriven-death"
 
 // checkDeadLettering returns an error if the destination queue could lose a copy with these routing
 // keys. If that cannot be checked, it warns once, unless the key is known to be safe.
-func (r *redriveRoute) checkDeadLettering(ctx context.Context, keys []string, knownSafe bool) error {
-	err := r.deadLetters.check(ctx, keys)
-	for _, ignored := range r.deadLetters.ignored {
-		r.options.Warn(fmt.Sprintf("queue %q: %s", r.options.To, ignored))
-	}
-	r.deadLetters.ignored = nil // warn once
-
-	if r.deadLetters.dropsHead {
-		return r.once("overflow", func() error { return r.checkCapacity(ctx) })
-	}
-	if err == nil || errors.Is(err, broker.ErrUnsafeCopy) {
-		return err
+func (r *redriveRoute) checkDeadLettering(keys []string, knownSafe bool) error {
+	unknown := r.destination.deadLetters.loadErr
+	if unknown == nil {
+		return r.destination.deadLetters.check(keys)
 	}
 	if knownSafe {
 		return nil
 	}
 	return r.once("warning", func() error {
-		r.options.Warn(fmt.Sprintf("could not check whether queue %q can dead-letter routing key %q: %v", r.options.To, keys[0], err))
+		r.options.Warn(fmt.Sprintf("could not check whether queue %q can dead-letter routing key %q: %v", r.options.To, keys[0], unknown))
 		return nil
 	})
-}
-
-// checkCapacity is for a destination queue that discards messages when it is full. It rejects a
-// redrive that would overfill the queue. Otherwise it still warns, because other publishers may
-// fill the queue and message sizes are unknown.
-func (r *redriveRoute) checkCapacity(ctx context.Context) error {
-	const risk = "queue %q has a length limit and no dead-letter exchange, so it discards its oldest messages when it is full"
-	depth, err := r.ns.Depth(ctx, r.options.To)
-	if err != nil {
-		return err
-	}
-	limit := r.deadLetters.maxLength
-	if free := max(0, limit-depth.Ready); limit > 0 && r.options.Messages > free {
-		return fmt.Errorf("%w: "+risk+", and it has capacity for %d of up to %d messages; set its overflow to reject-publish, or move fewer at a time with --limit",
-			broker.ErrUnsafeCopy, r.options.To, free, r.options.Messages)
-	}
-	r.options.Warn(fmt.Sprintf(risk+"; set its overflow to reject-publish, or use --limit and --rate to stay below the limit", r.options.To))
-	return nil
 }
 
 // checkPermissions checks that the user may publish m. It declares the fanout exchange when the

@@ -74,8 +74,26 @@ func TestDeadLetterCheck_followsExchanges(t *testing.T) {
 		"direct": {kind: "direct", bindings: []sourceBinding{{"order.paid", "dlq", "queue"}, {"order.*", "dlq", "queue"}}},
 	}}
 	for key, want := range map[string]bool{"order.paid": true, "order.new": false, "gone": false} {
-		if got := c.reachesQueue("dlx", []string{key}, map[string]bool{}); got != want {
+		if got := c.reachesQueue("dlx", []string{key}, "", map[string]bool{}); got != want {
 			t.Errorf("%s: %v", key, got)
+		}
+	}
+}
+
+func TestHowToLiftLimit(t *testing.T) {
+	t.Parallel()
+	for name, row := range map[string]struct {
+		queue         declared
+		version, want string
+	}{
+		"the default":        {declared{}, "4.2.5", `set_policy -p / --apply-to queues --priority 1000 a.dlq-unlimited '^a\.dlq$' '{"delivery-limit":-1}'`},
+		"a policy's keys":    {declared{Policy: settings{"delivery-limit": "5", "max-length": "9", "overflow": "reject-publish"}}, "4.0.0", `'{"delivery-limit":-1,"max-length":9,"overflow":"reject-publish"}'`},
+		"an operator policy": {declared{Policy: settings{"delivery-limit": "5"}, Operator: "caps"}, "4.2.5", `from operator policy "caps"`},
+		"an argument":        {declared{Arguments: settings{"x-delivery-limit": "0"}}, "4.2.5", "no policy lifts"},
+		"no -1 before 4.0":   {declared{Policy: settings{"delivery-limit": "5"}}, "3.13.7", "remove delivery-limit"},
+	} {
+		if got := row.queue.howToLiftLimit("/", "a.dlq", row.version); !strings.Contains(got, row.want) {
+			t.Errorf("%s: %s, want %s", name, got, row.want)
 		}
 	}
 }

@@ -77,7 +77,7 @@ func (ns *namespace) operatorPolicy(ctx context.Context, queue string) (*operato
 	if err != nil || len(all) == 0 {
 		return nil, err
 	}
-	q, err := ns.awaitPolicies(ctx, queue, func(*declared) bool { return true })
+	q, err := ns.readQueue(ctx, queue)
 	if i := slices.IndexFunc(all, func(p operatorPolicy) bool { return p.Name == q.Operator }); i >= 0 {
 		return &all[i], err
 	}

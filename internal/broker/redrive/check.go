@@ -18,6 +18,9 @@ var ErrSkipped = errors.New("selected messages remain parked")
 func checkAll(ctx context.Context, o Options) error {
 	o.DryRun, o.OnSelect, o.OnSkip, o.Progress = true, nil, nil, nil
 	_, err := Run(ctx, o)
+	if o.Rewind != nil {
+		o.Rewind()
+	}
 	if errors.Is(err, ErrSkipped) {
 		return nil
 	}
@@ -28,7 +31,7 @@ func checkAll(ctx context.Context, o Options) error {
 // until it ends.
 func (r *redriver) checking() bool {
 	needsCheck := r.o.Prepare != nil && !r.checked
-	return needsCheck && !r.summary.Complete() && !r.limitReached()
+	return needsCheck && !r.doneReading()
 }
 
 // prepare returns the copy of a selected message, or nil if it stays parked.

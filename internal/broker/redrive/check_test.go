@@ -18,7 +18,8 @@ import (
 // messages.
 type queue struct {
 	lot
-	waiting []int
+	waiting   []int
+	delivered int
 }
 
 func newQueue(n int) *queue {
@@ -65,6 +66,7 @@ func (c *holder) deliver() {
 	if len(c.q.waiting) > 0 && !c.cancelled {
 		i := c.q.waiting[0]
 		c.q.waiting, c.held[i] = c.q.waiting[1:], true
+		c.q.delivered++
 		c.out <- []*broker.Delivery{{Tag: uint64(i), MessageID: strconv.Itoa(i)}}
 	}
 }
@@ -126,14 +128,16 @@ func TestRun_readsLongQueueTwice(t *testing.T) {
 	t.Parallel()
 	for n, want := range map[int]int{prefetch: 1, prefetch + 1: 2} {
 		synctest.Test(t, func(t *testing.T) {
-			reads := 0
-			sum, err := Run(t.Context(), newQueue(n).options(func(id string) error {
+			reads, rewinds := 0, 0
+			o := newQueue(n).options(func(id string) error {
 				if id == "0" {
 					reads++
 				}
 				return nil
-			}))
-			if err != nil || sum.Moved != int64(n) || reads != want {
+			})
+			o.Rewind = func() { rewinds++ }
+			sum, err := Run(t.Context(), o)
+			if err != nil || sum.Moved != int64(n) || reads != want || rewinds != want-1 {
 				t.Errorf("%d messages: %+v, %d reads, want %d; error %v", n, sum, reads, want, err)
 			}
 		})
@@ -166,6 +170,53 @@ func TestRun_limitReadsPastHeldMessages(t *testing.T) {
 			t.Errorf("%+v, error %v", sum, err)
 		}
 	})
+}
+
+func TestRun_limitBoundsDeliveries(t *testing.T) {
+	t.Parallel()
+	for name, row := range map[string]struct {
+		limit        int64
+		change       func(*Options)
+		maxDelivered int
+	}{
+		"with a check":         {10, func(*Options) {}, 10},
+		"without a check":      {10, func(o *Options) { o.Prepare = nil }, 10},
+		"a dry run":            {10, func(o *Options) { o.DryRun = true }, 10},
+		"a removal":            {2, func(o *Options) { o.Prepare, o.Remove, o.Filter.IDs = nil, true, ids("0", "1", "2") }, 2},
+		"above the prefetch":   {prefetch + 10, func(o *Options) { o.Prepare = nil }, prefetch + 10},
+		"twice a filter's way": {2, func(o *Options) { o.Filter.IDs = ids("5", "99", "500") }, 200},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			q := newQueue(prefetch + 500)
+			o := q.options(failing(-1, nil))
+			o.Limit = row.limit
+			row.change(&o)
+			if sum, err := Run(t.Context(), o); err != nil || sum.Selected != row.limit || q.delivered > row.maxDelivered {
+				t.Errorf("%s: %d deliveries, want at most %d; %+v, error %v", name, q.delivered, row.maxDelivered, sum, err)
+			}
+		})
+	}
+}
+
+// Counting would receive every message, so it waits until the queue runs dry.
+func TestRun_limitDistrustsEstimate(t *testing.T) {
+	t.Parallel()
+	for _, row := range []struct{ estimate, parked, moved, counts int }{{0, 30, 10, 0}, {500, 30, 10, 0}, {500, 4, 4, 1}, {500, 0, 0, 1}} {
+		synctest.Test(t, func(t *testing.T) {
+			q, counts := newQueue(row.parked), 0
+			o := q.options(nil)
+			exact := o.Ready
+			o.Prepare, o.Limit = nil, 10
+			o.Ready = func(context.Context) (int, error) { return row.estimate, nil }
+			o.CountByReceiving = func(ctx context.Context) (int, error) {
+				counts++
+				return exact(ctx)
+			}
+			if sum, err := Run(t.Context(), o); err != nil || sum.Moved != int64(row.moved) || counts != row.counts {
+				t.Errorf("%+v: %+v after %d counts, error %v", row, sum, counts, err)
+			}
+		})
+	}
 }
 
 func TestFailedAt_ignoresForeignUnits(t *testing.T) {

@@ -14,8 +14,8 @@ import (
 
 // ReadState is the state of a redrive after the parking queue has delivered nothing for a while.
 type ReadState struct {
-	Complete     bool // every message that was parked at the start has been seen
-	PrefetchFull bool // the reader (a consumer of the parking queue) has reached its prefetch
+	Complete     bool // every message that was parked at the start has been seen, or the limit is reached
+	PrefetchFull bool // the reader (a consumer of the parking queue) has reached its prefetch, and no move frees it
 	Cancelling   bool // the reader's cancel was requested
 	Cancelled    bool // the cancel is complete, and all deliveries in transit have arrived
 	Ready        int  // ready messages in the queue
@@ -54,17 +54,32 @@ func (r ReadState) Next() Step {
 
 // openReader opens a reader, or raises the prefetch of the current one if the broker allows only one.
 func (r *redriver) openReader(ctx context.Context) error {
+	r.credit = r.nextPrefetch()
 	if sole := r.soleReader(); sole != nil {
-		r.kept = 0
-		sole.RaisePrefetch(prefetch)
+		sole.RaisePrefetch(r.credit)
 		return nil
 	}
-	c, err := r.o.Driver.OpenConsumer(ctx, "spillway-redrive", broker.ConsumerOptions{Queue: r.o.From, Tag: fmt.Sprintf("redrive-%d", len(r.readers)), Prefetch: prefetch})
+
+	r.cancelReader(ctx) // otherwise its acks would bring it deliveries that nobody reads
+	c, err := r.o.Driver.OpenConsumer(ctx, "spillway-redrive", broker.ConsumerOptions{Queue: r.o.From, Tag: fmt.Sprintf("redrive-%d", len(r.readers)), Prefetch: r.credit})
 	if err != nil {
 		return err
 	}
-	r.readers, r.incoming, r.kept, r.cancelling, r.lastDelivery = append(r.readers, c), c.Deliveries(), 0, false, time.Now()
+	r.readers, r.incoming, r.cancelling, r.lastDelivery = append(r.readers, c), c.Deliveries(), false, time.Now()
 	return nil
+}
+
+// cancelReader stops the deliveries to the current reader, if there is one.
+func (r *redriver) cancelReader(ctx context.Context) {
+	if len(r.readers) == 0 || r.cancelling {
+		return
+	}
+	r.cancelling = true
+	reader := r.readers[len(r.readers)-1]
+	graceCtx, release := broker.WithGracePeriod(ctx, closeTimeout) // an abort would count as a failed delivery
+	defer release()
+	defer context.AfterFunc(graceCtx, reader.Abort)()
+	_ = reader.Cancel() // the next ack reports a lost connection
 }
 
 // soleReader returns the current reader if the broker allows only one, and otherwise nil.
@@ -82,7 +97,12 @@ func (r *redriver) handleIdle(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	state := ReadState{Complete: r.summary.Complete(), PrefetchFull: r.kept == prefetch, Cancelling: r.cancelling, Cancelled: r.cancelling && r.incoming == nil, Ready: ready, SoleReader: r.soleReader() != nil}
+	if r.estimated { // only an empty read shows the end of the queue
+		ready = r.pendingMoves()
+	}
+	r.starved = true
+
+	state := ReadState{Complete: r.doneReading(), PrefetchFull: r.isPrefetchFull(), Cancelling: r.cancelling, Cancelled: r.cancelling && r.incoming == nil, Ready: ready, SoleReader: r.soleReader() != nil}
 	switch state.Next() {
 	case OpenReader:
 		return r.openReader(ctx)
@@ -90,14 +110,30 @@ func (r *redriver) handleIdle(ctx context.Context) error {
 		r.cancelling = true
 		go r.readers[len(r.readers)-1].Cancel() //nolint:errcheck // the end of the deliveries tells
 	case Done:
-		r.summary.Parked = r.summary.Seen
+		return r.countRest(ctx)
 	case Wait:
-		expectsDeliveries := r.checking() || (len(r.selected) == 0 && len(r.freeSlots) == window) // otherwise the reader may be silent because pending moves fill its prefetch
+		expectsDeliveries := r.checking() || r.pendingMoves() == 0 // otherwise the reader may be silent because pending moves fill its prefetch
 		if expectsDeliveries && !state.Cancelling && time.Since(r.lastDelivery) > stallTimeout {
 			return fmt.Errorf("%w for %v, although %d messages are ready: another consumer holds the queue; stop it and try again", errStalled, stallTimeout, ready)
 		}
 	}
 	return nil
+}
+
+// countRest corrects the number of parked messages after the queue has run dry.
+func (r *redriver) countRest(ctx context.Context) error {
+	r.summary.Parked = r.summary.Seen
+	if !r.estimated {
+		return nil
+	}
+
+	r.estimated = false
+	if err := r.flushAcks(ctx); err != nil { // a FIFO queue hides what is behind an unacked message
+		return err
+	}
+	rest, err := r.o.CountByReceiving(ctx)
+	r.summary.Parked += int64(rest)
+	return err
 }
 
 // stallTimeout is how long a reader may receive nothing while messages are ready. It is twice the
@@ -112,7 +148,10 @@ func (r *redriver) receive(ctx context.Context, batch []*broker.Delivery, open b
 	r.lastDelivery = time.Now()
 	switch {
 	case open:
-		return r.handleBatch(ctx, reader, batch)
+		if err := r.handleBatch(ctx, reader, batch); err != nil {
+			return err
+		}
+		return r.adjustReader(ctx)
 	case !r.cancelling || reader.Err() != nil:
 		return fmt.Errorf("%w: %w", errConnectionLost, reader.Err())
 	default:
@@ -125,11 +164,12 @@ func (r *redriver) receive(ctx context.Context, batch []*broker.Delivery, open b
 func (r *redriver) handleBatch(ctx context.Context, from broker.Consumer, batch []*broker.Delivery) error {
 	for _, d := range batch {
 		r.received++
-		if r.summary.Seen >= r.summary.Parked || r.limitReached() {
-			r.kept++
+		r.credit--
+		if r.doneReading() {
 			continue
 		}
 		r.summary.Seen++
+		r.summary.Parked = max(r.summary.Parked, r.summary.Seen) // an estimate may be too low
 		id, failedAt := r.o.idOf(d), r.o.failedAt(d)
 		delete(r.absent, id)
 		if d.Headers.Failure.Class == "" {
@@ -138,7 +178,6 @@ func (r *redriver) handleBatch(ctx context.Context, from broker.Consumer, batch 
 			r.summary.ClassMatches++
 		}
 		if !r.o.Filter.Matches(d, id, failedAt, time.Now()) {
-			r.kept++
 			continue
 		}
 		if err := r.handleMatch(ctx, from, d, id, failedAt); err != nil {
@@ -148,28 +187,29 @@ func (r *redriver) handleBatch(ctx context.Context, from broker.Consumer, batch 
 	return nil
 }
 
-// handleMatch removes a message that the filter selected, or queues its copy.
+// handleMatch queues a message that the filter selected for its move.
 func (r *redriver) handleMatch(ctx context.Context, from broker.Consumer, d *broker.Delivery, id string, failedAt time.Time) error {
 	r.summary.Selected++
 	if r.o.OnSelect != nil {
 		r.o.OnSelect(d, id, failedAt)
 	}
-	if r.o.Remove && !r.o.DryRun {
-		if err := from.Ack(d.Tag, false); err != nil {
-			return fmt.Errorf("%w: %w", errConnectionLost, err)
-		}
-		r.summary.Moved++
-		return nil
-	}
 	m, err := r.prepare(ctx, d, id)
-	stays := m == nil || r.o.DryRun
-	if stays || r.checking() {
-		r.kept++
-	}
-	if !stays {
+	if m != nil && !r.o.DryRun {
 		r.selected = append(r.selected, selection{from, d, nameOf(id, r.summary.Seen), m})
 	}
 	return err
+}
+
+// ack removes a message from the parking queue.
+func (r *redriver) ack(from broker.Consumer, tag uint64) error {
+	if err := from.Ack(tag, false); err != nil {
+		return fmt.Errorf("%w: %w", errConnectionLost, err)
+	}
+	if from == r.readers[len(r.readers)-1] {
+		r.credit++
+	}
+	r.summary.Moved++
+	return nil
 }
 
 // requeueRest requeues the messages that were not moved. It nacks them, because on RabbitMQ 4.3

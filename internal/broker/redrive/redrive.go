@@ -6,9 +6,9 @@
 // A foreign message, one that spillway did not publish, is copied verbatim. With Options.Prepare,
 // all selected messages are checked before the first one moves.
 //
-// Messages that are not selected stay unacked until the end and are then requeued. RabbitMQ before
-// 4.3 counts that as a failed delivery, so there the parking queue must have no delivery limit, as
-// in spillway's own topology.
+// Messages that are not selected stay unacked until the end and are then requeued. That must not count
+// towards a delivery limit. It does not in the parking queue that a run declares; for any other, call
+// admin.Namespace.CheckRead first.
 package redrive
 
 import (
@@ -35,7 +35,7 @@ type Options struct {
 	To     string                                 // the work queue; no other queue receives the copies
 	Ready  func(ctx context.Context) (int, error) // number of ready messages in From
 	// CountByReceiving counts the messages of From by receiving them. Set it only if the broker's counts are
-	// approximate. It is called once, and Ready is then never called.
+	// approximate. With a Limit, it is called only if the queue runs dry before the limit is reached.
 	CountByReceiving func(ctx context.Context) (int, error)
 	Filter           Filter
 	Rate             float64 // messages per second, above 0
@@ -60,6 +60,8 @@ type Options struct {
 	// Prepare sets the exchange and routing key of each selected message's copy, and checks the
 	// copy; see admin.Route. If nil, To is the routing key.
 	Prepare func(ctx context.Context, d *broker.Delivery, m *broker.Message) error
+	// Rewind, if set, is called before Prepare sees the messages of a long queue for the second time.
+	Rewind func()
 	// OnSkip, if set, is called for each selected message that stays parked, with an error that
 	// names the message and the reason.
 	OnSkip func(why error)
@@ -113,16 +115,16 @@ const (
 // confirms them. The summary is valid even with an error.
 func Run(ctx context.Context, o Options) (Summary, error) {
 	r := &redriver{o: o, limiter: rate.NewLimiter(rate.Limit(o.Rate), 1), settlements: make(chan broker.Settlement, window), absent: maps.Clone(o.Filter.IDs)}
-	count := o.Ready
-	if o.CountByReceiving != nil {
-		count, r.o.Ready = o.CountByReceiving, r.notReceived
+	if o.Remove {
+		r.limiter.SetLimit(rate.Inf)
 	}
-	ready, err := count(ctx)
+
+	ready, err := r.count(ctx)
 	if err != nil {
 		return r.summary, fmt.Errorf("redrive: %w", err)
 	}
 	r.summary.Parked = int64(ready)
-	if ready == 0 {
+	if r.sawAll() {
 		r.recordAbsent()
 		return r.summary, nil
 	}
@@ -189,6 +191,20 @@ func (r *redriver) flushAcks(ctx context.Context) error {
 	return nil
 }
 
+// count returns the number of parked messages. If counting means receiving them all, a redrive with a
+// limit starts with the broker's estimate.
+func (r *redriver) count(ctx context.Context) (int, error) {
+	count := r.o.Ready
+	if r.o.CountByReceiving != nil {
+		r.o.Ready = r.notReceived
+		r.estimated = r.o.Limit > 0
+		if !r.estimated {
+			count = r.o.CountByReceiving
+		}
+	}
+	return count(ctx)
+}
+
 // notReceived stands in for Options.Ready when the broker's counts are approximate. It returns the
 // number of messages counted at the start that have not arrived yet.
 func (r *redriver) notReceived(context.Context) (int, error) {
@@ -197,7 +213,7 @@ func (r *redriver) notReceived(context.Context) (int, error) {
 
 // recordAbsent lists the requested ids that were not found, if all messages were seen.
 func (r *redriver) recordAbsent() {
-	if r.summary.Complete() && !r.limitReached() {
+	if r.sawAll() && !r.limitReached() {
 		r.summary.AbsentIDs = slices.Sorted(maps.Keys(r.absent))
 	}
 }
@@ -214,8 +230,10 @@ type redriver struct {
 	settlements  chan broker.Settlement
 	readers      []broker.Consumer // consumers of the parking queue; the last is active, the others only keep their deliveries unacked
 	incoming     <-chan []*broker.Delivery
-	kept         int                 // deliveries that the active reader keeps unacked
-	cancelling   bool                // the active reader was cancelled, because nothing was ready
+	credit       int                 // deliveries that the active reader may still receive
+	cancelling   bool                // the active reader was cancelled, because nothing was ready or the limit was reached
+	starved      bool                // the queue once delivered nothing, perhaps because it waits for acks
+	estimated    bool                // summary.Parked is only the broker's estimate
 	lastDelivery time.Time           // time of the active reader's last delivery
 	absent       map[string]struct{} // requested ids not seen yet
 	selected     []selection         // selected and not yet published
@@ -295,7 +313,7 @@ func (r *redriver) run(ctx, graceCtx context.Context) error {
 // reports whether the timer is armed.
 func (r *redriver) schedule(moveTimer *time.Timer, armed bool) bool {
 	canMove := len(r.selected) > 0 && len(r.freeSlots) > 0
-	if armed || !canMove || r.checking() {
+	if armed || !canMove || r.holdsMoves() {
 		return armed
 	}
 	moveTimer.Reset(r.limiter.Reserve().Delay())
@@ -304,18 +322,26 @@ func (r *redriver) schedule(moveTimer *time.Timer, armed bool) bool {
 
 // done reports whether all messages were seen or the limit was reached, and all selected messages
 // were moved.
-func (r *redriver) done() bool {
-	hasMovedAll := len(r.selected) == 0 && len(r.freeSlots) == window
-	return (r.summary.Complete() || r.limitReached()) && hasMovedAll
-}
+func (r *redriver) done() bool { return r.doneReading() && r.pendingMoves() == 0 }
+
+func (r *redriver) doneReading() bool { return r.sawAll() || r.limitReached() }
+
+func (r *redriver) sawAll() bool { return r.summary.Complete() && !r.estimated }
+
+// pendingMoves returns the number of selected messages that wait or are in flight.
+func (r *redriver) pendingMoves() int { return len(r.selected) + window - len(r.freeSlots) }
 
 func (r *redriver) limitReached() bool { return r.o.Limit > 0 && r.summary.Selected >= r.o.Limit }
 
-// move publishes the next selected message.
+// move publishes the next selected message, or removes it.
 func (r *redriver) move(ctx context.Context) error {
 	next := r.selected[0]
 	r.selected[0] = selection{} // lets the body be garbage collected after the move
 	r.selected = r.selected[1:]
+	if r.o.Remove {
+		return r.ack(next.from, next.Tag)
+	}
+
 	i := r.freeSlots[len(r.freeSlots)-1]
 	r.freeSlots = r.freeSlots[:len(r.freeSlots)-1]
 	if r.o.BeforeMove != nil {
@@ -339,11 +365,7 @@ func (r *redriver) settle(ctx context.Context, s broker.Settlement) error {
 	m := &r.inFlight[i]
 	if s.Outcome == broker.Confirmed {
 		r.freeSlots = append(r.freeSlots, i)
-		if err := m.from.Ack(m.tag, false); err != nil {
-			return fmt.Errorf("%w: %w", errConnectionLost, err)
-		}
-		r.summary.Moved++
-		return nil
+		return r.ack(m.from, m.tag)
 	}
 	if r.stopping || m.attempts >= maxAttempts || !broker.Wait(ctx, retryBackoff.Delay(m.attempts-1, rand.Float64())) {
 		r.freeSlots = append(r.freeSlots, i) // no further settlement will arrive

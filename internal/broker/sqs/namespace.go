@@ -111,6 +111,24 @@ func (ns *namespace) Depth(ctx context.Context, name string) (admin.Depth, error
 	}
 }
 
+// CheckRead implements admin.Namespace.
+func (ns *namespace) CheckRead(ctx context.Context, name string) error {
+	_, q, err := ns.driver.scope.queue(ctx, ns.client, name)
+	if err != nil {
+		return err
+	}
+	current, err := ns.client.fetchAttributes(ctx, q.target)
+	if err != nil {
+		return fmt.Errorf("queue %q %w: its redrive policy is unknown without sqs:GetQueueAttributes: %w", name, broker.ErrUnsafeRead, err)
+	}
+
+	limit := ""
+	if current.redrivePolicy != "" {
+		limit = "its redrive policy " + current.redrivePolicy
+	}
+	return admin.CheckUnlimited(&q.target.Queue, limit)
+}
+
 // Unbind implements admin.Breakable. It is unsupported.
 func (ns *namespace) Unbind(admin.Target) admin.Disruption {
 	return ns.UnsupportedDisruption("unbind a queue")

@@ -109,7 +109,8 @@ func (d *Declaration) dropsHead() (dropsHead bool, ignored []string) {
 	return !overflow.is("reject-publish"), ignored
 }
 
-// deliveryLimit returns the limit of a quorum queue. A negative value lifts the default.
+// deliveryLimit returns the limit of a quorum queue. A negative value lifts the default. Before RabbitMQ
+// 4.0 it acts as 0 (return_one in rabbit_fifo.erl, 3.13).
 func (d *Declaration) deliveryLimit() *int64 {
 	if d.Type != Quorum {
 		return nil
@@ -120,7 +121,12 @@ func (d *Declaration) deliveryLimit() *int64 {
 	if !isSet && hasDefault {
 		return new(int64(defaultDeliveryLimit))
 	}
-	return d.lowest(keyDeliveryLimit).Number()
+
+	limit := d.lowest(keyDeliveryLimit).Number()
+	if isSet && !hasDefault && limit == nil {
+		return new(int64(0))
+	}
+	return limit
 }
 
 // lowest returns the lower of an argument and a policy, leaving out negative values.

@@ -98,3 +98,12 @@ func TestEffective_consumerTimeout(t *testing.T) {
 		t.Errorf("on 4.3: %+v, want no timeout", e)
 	}
 }
+
+func TestEffective_negativeDeliveryLimitBeforeRabbitMQ4(t *testing.T) {
+	t.Parallel()
+	d := declare("quorum", "delivery-limit", "-1", "")
+	d.Major = 3
+	if limit := d.Effective().DeliveryLimit; limit == nil || *limit != 0 {
+		t.Errorf("the limit is %v, want 0", limit)
+	}
+}

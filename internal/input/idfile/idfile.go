@@ -149,7 +149,7 @@ var endOfDryRun = regexp.MustCompile(`^dry run(: |, ended after )\d+ of \d+ park
 func plainIDs(text string) (ids []string, ok bool) {
 	for line := range strings.Lines(text) {
 		line = strings.TrimSpace(line)
-		if endOfDryRun.MatchString(line) {
+		if line == "" || endOfDryRun.MatchString(line) {
 			continue
 		}
 		if quoted, err := strconv.QuotedPrefix(line); err == nil && quoted[0] == '"' {
@@ -160,7 +160,7 @@ func plainIDs(text string) (ids []string, ok bool) {
 		} else if strings.ContainsAny(line, ",;\t|\"") {
 			return nil, false
 		}
-		if line != "" && (len(ids) > 0 || !isIDName(line)) {
+		if len(ids) > 0 || !isIDName(line) {
 			ids = append(ids, line)
 		}
 	}

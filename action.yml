@@ -133,7 +133,10 @@ runs:
       uses: actions/upload-artifact@v7
       with:
         name: ${{ steps.prepare.outputs.name }}
-        path: ${{ steps.prepare.outputs.out }}
+        # Without the copies of captured messages and seeds.
+        path: |
+          ${{ steps.prepare.outputs.out }}
+          !${{ steps.prepare.outputs.out }}/**/private/**
         overwrite: true
 
     # After the command, which may have installed another broker.

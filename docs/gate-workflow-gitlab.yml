@@ -35,4 +35,9 @@ gate:
         set -- "$@" --base "$base" --max-time 15m
       fi
     - test "$SPILLWAY_JOB" = setup || .cache/bin/spillway "$SPILLWAY_JOB" load/spillway.yaml "$@"
-  artifacts: {when: always, expose_as: spillway gate, paths: [gate.md, gate-runs/], reports: {junit: gate.xml}}
+  artifacts:
+    when: always
+    expose_as: spillway gate
+    paths: [gate.md, gate-runs/]
+    exclude: ["gate-runs/**/private/**/*"] # copies of captured messages and seeds
+    reports: {junit: gate.xml}

@@ -22,6 +22,7 @@ import (
 
 	"github.com/goccy/go-yaml"
 
+	"spillway/internal/result/upload"
 	"spillway/internal/testutil/gittest"
 	"spillway/internal/testutil/must"
 )
@@ -42,6 +43,7 @@ type runner struct {
 	summary   string // path
 	junit     string // path
 	artifacts string // directory of the runs that are kept
+	excluded  string // pattern of the files in it that are not
 	started   bool   // the event has started a job
 	saved     bool   // the Action has saved its cache
 }
@@ -138,7 +140,7 @@ func (r *runner) gitHub() {
 		case strings.HasPrefix(step.Uses, "actions/cache/save@"):
 			r.saved = true
 		case strings.HasPrefix(step.Uses, "actions/upload-artifact@"):
-			r.artifacts = expand(step.With["path"])
+			r.artifacts, r.excluded, _ = strings.Cut(strings.TrimSpace(expand(step.With["path"])), "\n!")
 			r.junit = filepath.Join(r.artifacts, values["inputs.command"]+".xml")
 		case step.Uses == "":
 			var env []string
@@ -180,8 +182,8 @@ func (r *runner) gitLab() {
 			Variables map[string]string
 			Script    []string
 			Artifacts struct {
-				Paths   []string
-				Reports struct{ JUnit string }
+				Paths, Exclude []string
+				Reports        struct{ JUnit string }
 			}
 		}
 	}
@@ -193,6 +195,7 @@ func (r *runner) gitLab() {
 	}
 	r.origin.Git(r.t, "clone", "--quiet", "--single-branch", "file://"+string(r.origin), r.workspace)
 	r.summary, r.artifacts = filepath.Join(r.workspace, job.Artifacts.Paths[0]), filepath.Join(r.workspace, job.Artifacts.Paths[1])
+	r.excluded = filepath.Join(r.workspace, job.Artifacts.Exclude[0])
 	r.junit = filepath.Join(r.workspace, job.Artifacts.Reports.JUnit)
 	env := []string{"CI_PROJECT_DIR=" + r.workspace, "CI_DEFAULT_BRANCH=main", "CI_COMMIT_BEFORE_SHA=" + cmp.Or(r.before, noCommit)}
 	if r.before == "" {
@@ -299,6 +302,9 @@ func TestWorkflows_runDrillsAlone(t *testing.T) {
 			t.Errorf("%s: the JUnit file lacks the drill:\n%s", service, junit)
 		}
 		must.Get(os.Stat(filepath.Join(r.artifacts, "drills.html")))(t)
+		if private := filepath.Join(r.artifacts, "**", upload.DirPrivate, "**"); strings.TrimSuffix(r.excluded, "/*") != private {
+			t.Errorf("%s: the artifact excludes %q, want %s", service, r.excluded, private)
+		}
 		if service != "GitHub" {
 			continue
 		}

@@ -95,14 +95,18 @@ func maskFlags(secrets *secret.Set, name string, values []string) []string {
 var flowEntry = regexp.MustCompile(`([\w.-]+)("?:\s*)("[^"]*"|'[^']*'|[^,{}\[\]]+)`)
 
 func maskFlag(name, value string) string {
+	if key, setting, ok := strings.Cut(value, "="); ok && (name == "set" || name == "vary") {
+		values := []string{setting}
+		if name == "vary" {
+			values = splitList(setting)
+		}
+		value = key + "=" + strings.Join(profile.RedactedAxes([]profile.Axis{{Key: key, Values: values}})[0].Values, ",")
+	}
 	if strings.Contains(value, "={") || strings.Contains(value, "=[{") {
 		value = flowEntry.ReplaceAllStringFunc(value, func(entry string) string {
 			parts := flowEntry.FindStringSubmatch(entry)
 			return parts[1] + parts[2] + secret.Mask(parts[1], parts[3])
 		})
-	}
-	if key, setting, ok := strings.Cut(value, "="); ok && (name == "set" || name == "vary") {
-		value = key + "=" + profile.RedactedAxes([]profile.Axis{{Key: key, Values: []string{setting}}})[0].Values[0]
 	}
 	return secret.Mask(name, value)
 }

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io/fs"
 	"slices"
+	"strings"
 
 	"github.com/spf13/cobra"
 
@@ -171,7 +172,10 @@ func (a *app) comparePairs(cmd *cobra.Command, args []string, f *compareFlags, m
 			return nil, err
 		}
 	}
-	profiles[compare.A] = profiles[compare.A].WithSecretsOf(profiles[compare.B])
+	var unknownKeys []string
+	if profiles[compare.A], unknownKeys = profiles[compare.A].CompletedBy(profiles[compare.B]); len(unknownKeys) > 0 {
+		a.warn("%s: masked in %s, so it is unknown whether the profiles differ there", result.Plain(strings.Join(unknownKeys, ", ")), args[0])
+	}
 	if need := compare.MinPairs(metrics); f.pairs.pairs > 0 && f.pairs.pairs < need {
 		a.warn("--pairs %d is too few for a significant result; use %d, or choose fewer metrics with --metric", f.pairs.pairs, need)
 	}

@@ -128,7 +128,7 @@ Exit codes:
 func (a *app) withoutSecrets(source profile.Source) []byte {
 	p, err := profile.Parse(source, nil)
 	if err != nil {
-		return source.Data // secrets cannot be identified without parsing
+		return []byte(profile.RedactDocument(string(source.Data)))
 	}
 	if masked := profile.Marshal(p); !bytes.Equal(masked, profile.MarshalWithSecrets(p)) {
 		a.warn("the profile contains a secret, so it is shown masked, as with --effective")

@@ -29,7 +29,7 @@ type planted struct {
 // exits with a secret as its last output.
 const leakyWrapper = `#!/bin/sh
 env; echo "$@"; cat "$0.encoded"
-case "$LITERAL_DB$SECRET_KEY_BASE$STRIPE_KEY$SENTRY_DSN" in *xxxxx*) exit 9 ;; esac
+case "$LITERAL_DB$SECRET_KEY_BASE$STRIPE_KEY$SENTRY_DSN$GITHUB_PAT$HOOK" in *xxxxx*) exit 9 ;; esac
 if [ "$1" = migrate ]; then exit 0; fi
 if [ -n "$CRASH" ] && mkdir "$CRASH.taken" 2>/dev/null; then
 	until [ -e "$CRASH" ]; do sleep 0.1; done
@@ -66,6 +66,7 @@ func plantSecrets(t *testing.T, s shared) *planted {
 			"AMQP_URL": "{{amqp}}", "DATABASE_URL": "{{postgres}}", "JDBC": "{{jdbc}}", "MQ": "{{amqp_password}}", "DB": "{{postgres_password}}",
 			"LICENCE": `{{env "LICENCE"}}`, "CRASH": `{{env "CRASH"}}`, "LITERAL_DB": "mysql://app:" + inURL("address") + "@db", "DB_PASSWORD": plant("variable"),
 			"SECRET_KEY_BASE": plant("base"), "STRIPE_KEY": plant("key"), "SENTRY_DSN": "http://" + inURL("dsn") + "@host/1",
+			"GITHUB_PAT": plant("unnamed"), "HOOK": "http://host/services/" + inURL("path"),
 		})))
 	p.env = append(s.env(), "LICENCE="+p.secrets["env"], "CRASH=")
 	return p

@@ -48,8 +48,8 @@ func TestSetup_seedsRowForEachMessage(t *testing.T) {
 		change{"schema.sql", "order_id   text NOT NULL", "order_id text NOT NULL REFERENCES orders"})
 	seed := withSeed(t, dir, "INSERT INTO orders (id, status)\nSELECT 'order-' || n, 'open' FROM generate_series(0, 149) AS n;")
 	r := runProfile(t, sharedServers(t).call(slices.Concat(args, seed)...), 0)
-	if _, err := os.Stat(filepath.Join(r.dir, "seed.sql")); err != nil || r.Messages.Applied != 150 {
-		t.Errorf("%d of 150 messages applied; the kept seed: %v", r.Messages.Applied, err)
+	if kept, _ := filepath.Glob(filepath.Join(r.dir, "private", "seed-*.sql")); len(kept) != 1 || r.Messages.Applied != 150 {
+		t.Errorf("%d of 150 messages applied; the kept seeds: %q", r.Messages.Applied, kept)
 	}
 }
 

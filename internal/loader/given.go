@@ -18,8 +18,7 @@ func GivenSettings(after *profile.Profile, sets []string, read func(sets []strin
 	after.AddSecrets(&secrets)
 	isGiven := func(set string) bool {
 		key, value, _ := strings.Cut(set, "=")
-		masked := profile.RedactedAxes([]profile.Axis{{Key: key, Values: []string{value}}})[0].Values[0]
-		return IsWorthSaving(profile.CanonicalPath(key) + "=" + secrets.Redact(masked))
+		return IsWorthSaving(profile.CanonicalPath(key) + "=" + secrets.Redact(profile.RedactedValue(key, value)))
 	}
 
 	before, err := read(slices.DeleteFunc(slices.Clone(sets), isGiven))

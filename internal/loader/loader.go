@@ -50,6 +50,10 @@ func (l *Loader) ToRun(source profile.Source, o Overrides, extraChecks ...profil
 	if err != nil {
 		return nil, err
 	}
+	if err := checkMaskedOverrides(p, o); err != nil {
+		return nil, err
+	}
+
 	for _, line := range Notices(l.Files, source, p) {
 		l.Notify(line)
 	}
@@ -110,7 +114,11 @@ func applyOverrides(source profile.Source, o Overrides, extraChecks ...profile.C
 	if o.URI.Broker != "" && !slices.Contains(profile.ExplicitKeys(source), "broker") {
 		settings = append([]profile.Set{{Path: "broker", Value: o.URI.Broker, Origin: o.URI.Origin}}, settings...) // lowest precedence
 	}
-	return profiles.Parse(source, settings, append(extraChecks, result.CheckThresholds)...)
+	p, err := profiles.Parse(source, settings, append(extraChecks, result.CheckThresholds)...)
+	if err != nil {
+		return nil, err
+	}
+	return withOwnSecrets(p, source), nil
 }
 
 // Read parses a profile file or built-in profile with --set applied, without reading the

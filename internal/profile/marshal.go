@@ -19,6 +19,9 @@ func Marshal(p *Profile) []byte { return MarshalWithSecrets(p.Redacted()) }
 // MarshalWithSecrets is Marshal without masking. The result must not be stored or printed.
 func MarshalWithSecrets(p *Profile) []byte {
 	w := &yamlWriter{}
+	if p.Origin != "" {
+		w.WriteString(originComment + Printable(p.Origin) + "\n")
+	}
 	w.section(reflect.ValueOf(p).Elem(), 0)
 	return w.Bytes()
 }

@@ -49,6 +49,8 @@ type Profile struct {
 	Sweep       Sweep             `yaml:"sweep"` // for the sweep subcommand; a run ignores it
 	Plan        *Plan             `yaml:"plan"`  // for the plan subcommand; nil without the section
 
+	// Origin is the user's file, if that has values that are masked when the profile is saved. It is saved as a comment.
+	Origin string `yaml:"-"`
 	// Adjusted lists the keys that Parse has changed to fit a choice or an override. It is no key, and is not stored.
 	Adjusted []Adjustment `yaml:"-"`
 	// Warnings name the valid values that probably mean something else, with their positions. They are not stored either.

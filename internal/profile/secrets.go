@@ -11,20 +11,45 @@ import (
 	"spillway/internal/input/secret"
 )
 
-// Redacted returns a copy of the profile whose literal passwords and tokens are masked.
-func (p *Profile) Redacted() *Profile {
-	return p.mapTexts(func(_, name, text string) string { return secret.Mask(name, text) })
+// Redacted returns a copy of the profile whose secrets are masked; see secret.Conceal.
+func (p *Profile) Redacted() *Profile { return p.mapTexts(mask) }
+
+// mask is the textMapper that masks secrets.
+func mask(path, name, text string) string {
+	isSection := (name == "service" || name == "service.env") && strings.HasPrefix(text, "{")
+	if isSection { // as after --set
+		return RedactDocument(text)
+	}
+	return secret.Conceal(roleOf(path, name), name, text)
 }
+
+// commandKey matches the keys of commands, and of their arguments.
+var commandKey = regexp.MustCompile(`^(?:service\.(?:command|build|also|done\.command)|setup\.command|effect\.command)(?:\.|$)`)
+
+// roleOf returns the role of a text. For a value of a sweep or of plan.set, name is its key.
+func roleOf(path, name string) secret.Role {
+	switch {
+	case strings.HasPrefix(path, "service.env."), strings.HasPrefix(name, "service.env."):
+		return secret.Variable
+	case commandKey.MatchString(path), commandKey.MatchString(name):
+		return secret.Argument
+	default:
+		return secret.Text
+	}
+}
+
+// RedactedValue returns the value of a --set with its secrets masked.
+func RedactedValue(key, value string) string { return mask("", key, value) }
 
 // RedactedAxes returns a copy of the axes of a sweep whose values have their secrets masked.
 func RedactedAxes(axes []Axis) []Axis {
 	return (&Profile{Sweep: Sweep{Vary: axes}}).Redacted().Sweep.Vary
 }
 
-// AddSecrets adds the literal passwords and tokens of the profile to a set.
+// AddSecrets adds the values that Redacted masks to a set.
 func (p *Profile) AddSecrets(to *secret.Set) {
-	p.mapTexts(func(_, name, text string) string {
-		to.Scan(name, text)
+	p.mapTexts(func(path, name, text string) string {
+		to.ScanConcealed(roleOf(path, name), name, text)
 		return text
 	})
 }
@@ -46,13 +71,13 @@ func (p *Profile) MaskedKeys() (paths []string) {
 }
 
 func isMasked(name, text string) bool {
-	return slices.ContainsFunc(secret.Find(name, text), func(found string) bool {
+	return secret.HasTag(text) || slices.ContainsFunc(secret.Find(name, text), func(found string) bool {
 		return found == secret.Placeholder || slices.Contains(secret.Find("", found), secret.Placeholder) // an earlier release masked a part of it
 	})
 }
 
-// WithSecretsOf returns a copy of a saved profile with its secrets restored from other. It restores
-// a value only if it was masked, and equals other's apart from the secrets.
+// WithSecretsOf returns a copy of a saved profile that borrows other's value for each masked one, if
+// they are equal apart from the secrets. Unlike with Recovered, the value may not be the saved one.
 func (p *Profile) WithSecretsOf(other *Profile) *Profile {
 	texts := map[string]string{}
 	other.mapTexts(func(path, _, text string) string {
@@ -60,7 +85,8 @@ func (p *Profile) WithSecretsOf(other *Profile) *Profile {
 		return text
 	})
 	return p.mapTexts(func(path, name, text string) string {
-		if unmasked, found := texts[path]; found && isMasked(name, text) && secret.Mask(name, unmasked) == secret.Mask(name, text) {
+		unmasked, found := texts[path]
+		if found && isMasked(name, text) && secret.Untagged(mask(path, name, unmasked)) == secret.Untagged(mask(path, name, text)) {
 			return unmasked
 		}
 		return text
@@ -76,9 +102,10 @@ func RedactRecorded(document []byte) []byte {
 	}
 	p := new(Profile)
 	newDecoder(&node{}).value(treeOf(written), reflect.ValueOf(p).Elem(), "") // ignore problems, as RecordedSettings does
-	p.mapTexts(func(_, name, text string) string {
-		if masked := secret.Mask(name, text); masked != text {
-			if secret.Mask("", text) == masked { // a secret under any name, so replace it everywhere
+	p.mapTexts(func(path, name, text string) string {
+		if masked := mask(path, name, text); masked != text {
+			isSecretUnderAnyName := secret.Mask("", text) == secret.Untagged(masked)
+			if isSecretUnderAnyName || strings.HasPrefix(path, "sweep.") { // replace it everywhere
 				name = ""
 			}
 			name, _ = secret.HeaderName(name)

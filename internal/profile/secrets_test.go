@@ -2,6 +2,7 @@ package profile_test
 
 import (
 	"encoding/json"
+	"fmt"
 	"reflect"
 	"slices"
 	"strings"
@@ -77,8 +78,11 @@ func TestSecretsThatAnEarlierReleaseSaved(t *testing.T) {
 	if want := parseText(t, strings.Replace(now, "today", "earlier", 1)); !reflect.DeepEqual(restored, want) {
 		t.Errorf("the baseline runs with %v, want %v", restored.Service.Env, want.Service.Env)
 	}
-	if !profile.Equivalent([]byte(saved), profile.Marshal(parseText(t, now))) {
+	if !profile.Equivalent([]byte(saved), profile.Marshal(restored)) {
 		t.Error("its directory cannot be resumed")
+	}
+	if profile.Equivalent([]byte(saved), profile.Marshal(parseText(t, now))) {
+		t.Error("its directory can be resumed with another SECRET_KEY_BASE")
 	}
 }
 
@@ -94,9 +98,9 @@ func TestNoProfileKeyCountsAsSecret(t *testing.T) {
 
 func TestRecordedSecretsAreMaskedAndNothingElse(t *testing.T) {
 	t.Parallel()
-	const recorded = `{"broker": "rabbitmq", "later": 1, "service": {"command": ["s", "--password", "a"], "env": {"DB": "p://u:b@h?x\u0026y", "MQ_PASSWORD": "rabbitmq"}}}`
-	const want = `{"broker": "rabbitmq", "later": 1, "service": {"command": ["s", "--password", "xxxxx"], "env": {"DB": "p://u:xxxxx@h?x\u0026y", "MQ_PASSWORD": "xxxxx"}}}`
-	if got := string(profile.RedactRecorded([]byte(recorded))); got != want {
+	const recorded = `{"broker": "rabbitmq", "later": 1, "service": {"command": ["s", "--password", "a"], "env": {"DB": "p://u:b@h?x\u0026y", "MQ_PASSWORD": "rabbitmq", "PAT": "Zq81"}}}`
+	const want = `{"broker": "rabbitmq", "later": 1, "service": {"command": ["s", "--password", "xxxxx"], "env": {"DB": "p://u:xxxxx@h?xxxxx", "MQ_PASSWORD": "xxxxx", "PAT": "xxxxx"}}}`
+	if got := secret.Untagged(string(profile.RedactRecorded([]byte(recorded)))); got != want {
 		t.Errorf("got  %s\nwant %s", got, want)
 	}
 }
@@ -124,7 +128,7 @@ service: {queue: events, command: [./api]}
 `)
 	want := map[string]string{"Cookie": "session=xxxxx; cart={{seq}}", "X-Auth": "xxxxx", "Accept": "text/csv", "Idempotency-Key": "{{id}}"}
 	masked := p.Redacted()
-	if !reflect.DeepEqual(masked.Request.Headers, want) || len(masked.MaskedKeys()) != 3 || !reflect.DeepEqual(masked.WithSecretsOf(p), p) {
+	if secret.Untagged(fmt.Sprint(masked.Request.Headers)) != fmt.Sprint(want) || len(masked.MaskedKeys()) != 3 || !reflect.DeepEqual(masked.WithSecretsOf(p), p) {
 		t.Errorf("headers %v, masked keys %v", masked.Request.Headers, masked.MaskedKeys())
 	}
 	var known secret.Set
@@ -135,6 +139,78 @@ service: {queue: events, command: [./api]}
 	} {
 		if strings.Contains(text, "hunter2") {
 			t.Errorf("a login is in %s", text)
+		}
+	}
+}
+
+// withUnnamedSecrets has "Zq81" in values whose names do not show that they are secrets.
+const withUnnamedSecrets = `name: unnamed
+load: {rate: 1, duration: 1s}
+message: {routing_key: work, body: m.json}
+setup: {command: [sh, -c, "A=Zq81a B=2 migrate"]}
+service:
+  queue: work
+  command: [env, PAT=Zq81b, ./service, "https://host/Zq81c"]
+  env:
+    AMQP_URL: "{{amqp}}"
+    HOOK: https://host/T0/Zq81d?a=b # see HOOK
+    PAT: Zq81e
+    PEM: |
+      Zq81f
+      Zq81g
+sweep: {vary: [{key: service.env.PAT, values: [Zq81h, Zq81i]}, {key: service.env, values: ["{A: Zq81j}", "{A: b}"]}]}
+`
+
+func TestUnnamedSecrets_areMaskedAndRecovered(t *testing.T) {
+	t.Parallel()
+	p := parseText(t, withUnnamedSecrets)
+	saved := string(profile.Marshal(p))
+	if document := saved + string(must.Get(json.Marshal(p))(t)); strings.Contains(document, "Zq81") {
+		t.Errorf("a secret is in %s", document)
+	}
+
+	incomplete := strings.Replace(withUnnamedSecrets, "load:", "unknown:", 1)
+	if got := parseText(t, saved).Recovered(profile.Source{Data: []byte(incomplete)}); !reflect.DeepEqual(got, p) {
+		t.Errorf("recovered as\n%s", profile.MarshalWithSecrets(got))
+	}
+}
+
+func TestDifferentMaskedValues_areNeverEqual(t *testing.T) {
+	t.Parallel()
+	saved := profile.Marshal(parseText(t, withUnnamedSecrets))
+	for value, key := range map[string]string{"Zq81a": "setup.command.2", "Zq81b": "service.command.1", "Zq81d": "service.env.HOOK", "Zq81e": "service.env.PAT"} {
+		other := parseText(t, strings.Replace(withUnnamedSecrets, value, "Other99", 1))
+		if profile.Equivalent(saved, profile.Marshal(other)) || profile.Equivalent([]byte(withUnnamedSecrets), profile.Marshal(other)) {
+			t.Errorf("a directory can be resumed with another %s", key)
+		}
+
+		completed, unknown := parseText(t, string(saved)).CompletedBy(other)
+		if !slices.Equal(unknown, []string{key}) || !reflect.DeepEqual(completed, other) {
+			t.Errorf("another %s: unknown keys %q, and the baseline runs with\n%s", key, unknown, profile.MarshalWithSecrets(completed))
+		}
+		if completed, unknown = parseText(t, withUnnamedSecrets).CompletedBy(other); len(unknown) > 0 || reflect.DeepEqual(completed, other) {
+			t.Errorf("a baseline with an unmasked %s has lost it", key)
+		}
+	}
+}
+
+func TestRedactDocument(t *testing.T) {
+	t.Parallel()
+	for text, want := range map[string]string{
+		"rate: 40 # per second\r\nenv: {A: '{{amqp}}', PAT: Zq81}\r\n": "rate: 40 # per second\r\nenv: {A: '{{amqp}}', PAT: xxxxx}\r\n",
+		"\"DB_PASSWORD\": \"two words\"\n# OLD_PASSWORD: word\n":       "\"DB_PASSWORD\": \"xxxxx\"\n# OLD_PASSWORD: xxxxx\n",
+		"PAT: Zq81: a\n": "PAT: xxxxx\n",
+		"command:\n  - --password\n  - word\n  - up\n":    "command:\n  - --password\n  - xxxxx\n  - up\n",
+		"\tDB_PASSWORD: \"word\nHOOK: http://host/word\n": "\tDB_PASSWORD: \"xxxxx\nHOOK: http://host/xxxxx\n",
+	} {
+		if got := secret.Untagged(profile.RedactDocument(text)); got != want {
+			t.Errorf("got %q, want %q", got, want)
+		}
+	}
+
+	for end := range len(withUnnamedSecrets) { // most of these are invalid
+		if got := profile.RedactDocument(withUnnamedSecrets[:end] + "\n" + withSecrets); strings.Contains(got, "Zq81") || strings.Contains(got, "hunter2") {
+			t.Fatalf("a secret is in\n%s", got)
 		}
 	}
 }

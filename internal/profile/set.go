@@ -32,7 +32,7 @@ func (s Set) label() string {
 	if s.Origin != "" {
 		return s.Origin
 	}
-	return "--set " + s.Path + "=" + s.Value
+	return "--set " + s.Path + "=" + RedactedValue(s.Path, s.Value)
 }
 
 // apply writes an override into the tree before decoding, so that it is validated like any other

@@ -10,6 +10,8 @@ import (
 	"strconv"
 	"strings"
 	"unicode/utf8"
+
+	"spillway/internal/input/secret"
 )
 
 // Source is the text of a profile and the name that problems are reported under.
@@ -40,6 +42,7 @@ func Parse(source Source, sets []Set, checks ...Check) (*Profile, error) {
 	d.adjustDefaults(p)
 	p.Service.Dir = resolveDir(p.Service.Dir, source)
 	p.Name = cmp.Or(p.Name, nameOfFile(source.Name))
+	p.Origin = originOf(source)
 	p.indexAxes()
 	d.expandThresholds(p.Thresholds, "thresholds")
 	d.warnOfSplitRateLimit(p)
@@ -192,8 +195,8 @@ func overlay(complete, written any, path string, unknown map[string]any) any {
 }
 
 // Equivalent reports whether two documents describe the same profile, ignoring formatting, explicit
-// defaults, the values of secrets, the section plan, and the free-text fields Description and Adapted, which can
-// differ between builds.
+// defaults, the section plan, and the free-text fields Description and Adapted, which can differ between
+// builds. Masked values are compared by their tags, but one that an earlier release has masked in a has none.
 func Equivalent(a, b []byte) bool {
 	if bytes.Equal(a, b) {
 		return true
@@ -203,6 +206,11 @@ func Equivalent(a, b []byte) bool {
 	if errA != nil || errB != nil {
 		return false
 	}
+
+	if !secret.HasTag(string(a)) {
+		first = first.WithSecretsOf(second)
+	}
+	second.Origin = first.Origin
 	second.Description = first.Description
 	second.Adapted = first.Adapted
 	second.Plan = first.Plan

@@ -12,6 +12,7 @@ import (
 	"testing"
 	"time"
 
+	"spillway/internal/input/secret"
 	"spillway/internal/profile"
 	"spillway/internal/testutil/golden"
 	"spillway/internal/testutil/must"
@@ -291,7 +292,7 @@ func TestRead_masksStoredSecrets(t *testing.T) {
 	r.Profile = []byte(`{"service": {"env": {"DB": "` + address + `"}}}`)
 	r.Run.Labels["db"], r.Findings[0].What = address, "the service said "+address
 	must.Do(t, Write(dir, r))
-	if read := string(must.Get(json.Marshal(must.Get(ReadWith(dir, noChecks))(t)))(t)); strings.Count(read, "app:xxxxx@db") != 3 {
+	if read := string(must.Get(json.Marshal(must.Get(ReadWith(dir, noChecks))(t)))(t)); strings.Count(secret.Untagged(read), "app:xxxxx@db") != 3 {
 		t.Errorf("want three masked addresses in %s", read)
 	}
 }

@@ -14,14 +14,16 @@ import (
 
 	"spillway/internal/profile"
 	"spillway/internal/result"
+	"spillway/internal/result/upload"
+	"spillway/loadgen/captured"
 )
 
 var errChanged = errors.New("has changed since it was read")
 
 // Keep copies a profile's files into dir, and returns a profile that refers to the copies; the
 // caller writes that profile to dir too. A file inside the profile's directory keeps its name. Any
-// other name would point outside dir, so the copy gets a new one. Existing files are never
-// overwritten. On error, p is returned unchanged.
+// other name would point outside dir, so the copy gets a new one. So do captured messages and
+// seeds, which go to upload.DirPrivate. Existing files are never overwritten. On error, p is returned unchanged.
 func (fs Files) Keep(dir string, p *profile.Profile) (*profile.Profile, error) {
 	kept := renamable(p)
 	for _, f := range filesOf(kept) {
@@ -29,7 +31,8 @@ func (fs Files) Keep(dir string, p *profile.Profile) (*profile.Profile, error) {
 		if !wasRead || file.SHA256 == "" {
 			continue
 		}
-		name, err := file.keep(dir, *f.name, p.Service.Queue)
+		isPrivate := strings.HasPrefix(f.key, "setup.seed.") || (f.key == "message.body" && captured.IsFile(*f.name))
+		name, err := file.keep(dir, *f.name, p.Service.Queue, isPrivate)
 		if err != nil {
 			return p, fmt.Errorf("copy %s: %w", profile.Printable(*f.name), err)
 		}
@@ -70,7 +73,7 @@ func FileNames(p *profile.Profile) (names []string) {
 
 // keep copies the file into dir unless it is already there, and returns its name in dir. queue is
 // the service's queue, which selects what is kept of a definitions file.
-func (f *File) keep(dir, name, queue string) (string, error) {
+func (f *File) keep(dir, name, queue string, isPrivate bool) (string, error) {
 	ext := filepath.Ext(name)
 	unique := strings.TrimSuffix(filepath.Base(name), ext) + "-" + f.SHA256[:8] + ext
 	if f.isDir() {
@@ -84,6 +87,10 @@ func (f *File) keep(dir, name, queue string) (string, error) {
 	if _, err := os.Lstat(filepath.Join(dir, name)); (err == nil || f.isDir()) && !f.isAt(filepath.Join(dir, name)) {
 		name = unique
 	}
+	if isPrivate && filepath.Dir(name) != upload.DirPrivate && !f.isAt(filepath.Join(dir, name)) {
+		name = filepath.Join(upload.DirPrivate, unique)
+	}
+
 	path := filepath.Join(dir, name)
 	switch {
 	case f.isAt(path):

@@ -5,6 +5,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 
@@ -125,5 +126,23 @@ func TestReader_scriptProblems(t *testing.T) {
 		if err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("got %v, want %s", err, want)
 		}
+	}
+}
+
+func TestKeep_putsCapturesAndSeedsApart(t *testing.T) {
+	t.Parallel()
+	files := map[string]string{"captured.jsonl": "{}", "rows.sql": "SELECT 1;"}
+	p, all, _ := checkExample(t, files, map[string]string{"message.body": "captured.jsonl", "setup.seed": "[rows.sql]"})
+	dir := t.TempDir()
+	for range 2 {
+		kept := must.Get(all.Keep(dir, p))(t)
+		if got := []string{kept.Message.Body, kept.Setup.Seed[0], kept.Setup.SQL[0]}; !slices.Equal(got, []string{"private/captured-44136fa3.jsonl", "private/rows-17db4fd3.sql", "schema.sql"}) {
+			t.Errorf("the copies are %q", got)
+		}
+	}
+
+	earlier := serviceFiles(t, files) // as an earlier release has left it
+	if kept := must.Get(all.Keep(earlier, p))(t); kept.Message.Body != "captured.jsonl" || kept.Setup.Seed[0] != "rows.sql" {
+		t.Errorf("existing copies became %s and %s, so the directory cannot be resumed", kept.Message.Body, kept.Setup.Seed[0])
 	}
 }

@@ -10,6 +10,7 @@ import (
 
 	"spillway/internal/analysis/compare"
 	"spillway/internal/analysis/stats"
+	"spillway/internal/input/secret"
 	"spillway/internal/profile"
 	"spillway/internal/result"
 )
@@ -96,7 +97,8 @@ func WorkloadDifference(settings []compare.Difference) *compare.Difference {
 		path := settings[i].Path
 		isFault := path == "faults" || strings.HasPrefix(path, "faults.")
 		isLoad := strings.HasPrefix(path, "load.") && !profile.IsClassSetting(path)
-		if isLoad || strings.HasPrefix(path, "message.") || isFault {
+		isMessage := strings.HasPrefix(path, "message.") && secret.Untagged(settings[i].A) != secret.Untagged(settings[i].B) // tags differ between machines
+		if isLoad || isMessage || isFault {
 			return &settings[i]
 		}
 	}

@@ -57,6 +57,17 @@ func idleKeyChecks(c *compare.Comparison) (checks []Check) {
 	return checks
 }
 
+// NoteMasked names the keys whose values in a stored baseline are unknown. They come first, since a
+// screen shortens the headline.
+func (r *Report) NoteMasked(keys []string) {
+	for i, key := range keys {
+		r.Checks = slices.Insert(r.Checks, i, notChecked(key, `its value in the baseline is masked, so a change of it does not show; use --base, or {{env "NAME"}}`))
+	}
+	if !r.Status.mayBeMerged() { // the headline then names no other check
+		r.Caveat = result.Joined("; ", result.NotCheckedClause(keys), r.Caveat)
+	}
+}
+
 // withDrillCoverage updates the list of what was not checked. It drops each Unknown check that a
 // drill of the candidate has made, and adds each check that a passed drill could not make.
 func withDrillCoverage(checks []Check, outcomes []DrillOutcome) []Check {

@@ -44,3 +44,15 @@ func TestGate_namesChangedKeysThatNeverActed(t *testing.T) {
 		}
 	}
 }
+
+func TestGate_namesMaskedValuesInFirstLine(t *testing.T) {
+	t.Parallel()
+	for _, status := range []gate.Status{gate.Pass, gate.Undecided, gate.Fail} {
+		r := gatetest.Judged(t, resulttest.Runs(10, 40, 1), resulttest.Runs(10, 40, 2), true)
+		r.Status = status
+		r.NoteMasked([]string{"service.env.A", "service.env.B"})
+		if first, _, _ := strings.Cut(terminal.GateScreen(r, 0).Text(0), "\n"); !strings.HasSuffix(first, "; service.env.A and service.env.B not checked") {
+			t.Errorf("%s: %s", status, first)
+		}
+	}
+}

@@ -68,6 +68,8 @@ type BaselineGate struct {
 	Dir      string    // of the baseline
 	Out      string    // the gate's output directory; "" for a new one
 	Log      io.Writer // receives remarks
+
+	unknownKeys []string // whose values in the baseline are masked, and could not be recovered
 }
 
 // ReadProfiles reads the profiles of baseline and candidate, and checks that a gate can compare them.
@@ -82,7 +84,7 @@ func (g *BaselineGate) ReadProfiles() error {
 	if err != nil {
 		return err
 	}
-	baseline = baseline.WithSecretsOf(candidate)
+	baseline, g.unknownKeys = baseline.CompletedBy(candidate)
 	// The baseline may be from a release in which the built-in profile had a different duration.
 	if earlier := experiment.EarlierBuiltIn(candidate); earlier != nil && g.loadDifference(baseline, earlier) == nil {
 		candidate = earlier
@@ -109,6 +111,7 @@ func (g *BaselineGate) CheckLoadSize() error {
 func (g *BaselineGate) Annotate(report *gate.Report) {
 	c := report.Comparison
 	report.Caveat = sameProgram(g.Profiles[compare.A], g.Profiles[compare.B])
+	report.NoteMasked(g.unknownKeys)
 	c.Warnings = append(adviseBaseFlag(c.Settings, g.Profiles[compare.B]), c.Warnings...)
 }
 

@@ -1,9 +1,10 @@
 // Package secret keeps passwords and tokens out of everything that spillway stores, prints or
 // uploads.
 //
-// It finds a secret in two ways. Mask recognises one by its position, such as the password of a
-// URL, and needs no state. A Set knows the values that a command was given, and finds them
-// anywhere, also URL-encoded or escaped.
+// It finds a secret in three ways. Mask recognises one by its position, such as the password of a
+// URL, and needs no state. Conceal is for the texts of a profile, and also masks variables and URLs
+// unless they are known to be harmless. A Set knows the values that a command was given, and finds
+// them anywhere, also URL-encoded or escaped.
 package secret
 
 import (
@@ -69,7 +70,12 @@ var namedValues = []namedValue{
 // Mask replaces the secrets in text that are recognisable by position. name is the variable, header
 // or flag whose value text is, or "". Templates such as {{postgres_password}} are kept.
 func Mask(name, text string) string {
-	return replace(name, text, func(string) string { return Placeholder })
+	return replace(name, text, func(value string) string {
+		if HasTag(value) && strings.Trim(tag.ReplaceAllString(value, ""), ",") == "" { // masked already, also as a list of --vary
+			return value
+		}
+		return Placeholder
+	})
 }
 
 // Find returns the secrets that Mask would replace.

@@ -97,7 +97,7 @@ func (s *Set) add(text string, credential bool) {
 	defer s.mu.Unlock()
 	for _, line := range strings.FieldsFunc(text, func(r rune) bool { return r == '\n' || r == '\r' }) {
 		v := value{text: line, everywhere: credential && isDistinctive(line)}
-		if len(line) < minLength || line == Placeholder || slices.Contains(s.values, v) {
+		if len(line) < minLength || Untagged(line) == Placeholder || slices.Contains(s.values, v) {
 			continue
 		}
 		s.values = append(slices.Clone(s.values), v)

@@ -11,9 +11,13 @@ import (
 	"path/filepath"
 )
 
-// createArchive packs dir into a temporary .tar.gz, in which the top-level directory is called
-// topDir. The file is created in dir, which is known to be writable, and unlinked first, so it is
-// not packed itself and disappears on Close.
+// DirPrivate, in the directory of a run, has the copies of captured messages and seeds. Uploads leave it
+// out, also those of action.yml and docs/gate-workflow-gitlab.yml.
+const DirPrivate = "private"
+
+// createArchive packs dir, without DirPrivate, into a temporary .tar.gz, in which the top-level
+// directory is called topDir. The file is created in dir, which is known to be writable, and unlinked
+// first, so it is not packed itself and disappears on Close.
 func createArchive(dir, topDir string) (*os.File, error) {
 	file, err := os.CreateTemp(dir, ".archive-")
 	if err != nil {
@@ -29,6 +33,9 @@ func pack(to io.Writer, dir, topDir string) error {
 	zipped := gzip.NewWriter(to)
 	archive := tar.NewWriter(zipped)
 	err := filepath.WalkDir(dir, func(from string, entry fs.DirEntry, err error) error {
+		if from == filepath.Join(dir, DirPrivate) {
+			return fs.SkipDir
+		}
 		if err != nil || !entry.Type().IsRegular() {
 			return err
 		}

@@ -99,6 +99,8 @@ func TestSend_uploadsDirectoryAsArchive(t *testing.T) {
 	var s *storage
 	s = newStorage(t, func(w http.ResponseWriter, r *http.Request, try int64) { s.take(w, r, try) })
 	dir := folder(t)
+	must.Do(t, os.Mkdir(filepath.Join(dir, DirPrivate), 0o755))
+	must.Do(t, os.WriteFile(filepath.Join(dir, DirPrivate, "seed.sql"), nil, 0o600))
 	must.Do(t, s.target(t).Send(t.Context(), dir, "run-1"))
 	want := map[string]string{}
 	for name, text := range files {
@@ -107,7 +109,7 @@ func TestSend_uploadsDirectoryAsArchive(t *testing.T) {
 	if got := unpack(t, *s.last.Load()); !maps.Equal(got, want) {
 		t.Errorf("the archive holds %q", slices.Sorted(maps.Keys(got)))
 	}
-	if left := must.Get(os.ReadDir(dir))(t); len(left) != len(files) {
+	if left := must.Get(os.ReadDir(dir))(t); len(left) != len(files)+1 {
 		t.Errorf("the folder has %v, want what was there before", left)
 	}
 }

@@ -24,7 +24,7 @@ func TestSearch_rejectsInvalidFlagsBeforeAnyRun(t *testing.T) {
 		"a maximum of nothing":          {[]string{"--max-rate", "0"}, "--max-rate 0: want a number above 0"},
 		"a maximum that is no number":   {[]string{"--max-rate", "NaN"}, "want a number above 0"},
 		"a maximum below every run":     {[]string{"--max-rate", "5", "--set", "load.duration=10s"}, "a run needs at least 20"},
-		"an outage above the maximum":   {[]string{"--for", "outage", "--rates", "50,200", "--max-rate", "100"}, "at 200 msg/s, above --max-rate 100"},
+		"an outage above the maximum":   {[]string{"--for", "outage", "--rates", "50,200", "--max-rate", "100"}, "up to 200 msg/s, above --max-rate 100"},
 		"a load without a rate to vary": {[]string{"--set", "load.mode=closed"}, "has no rate to vary"},
 	} {
 		if code, _, errs := runCommand(t, "", append([]string{"search", "steady"}, row.args...)...); code != result.ExitUsage || !strings.Contains(errs, row.says) {

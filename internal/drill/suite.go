@@ -36,6 +36,9 @@ type Suite struct {
 	SeeksFailures bool
 	// SharedSeed, unless it is 0, gives all drills the same messages as those of other suites with that value.
 	SharedSeed uint64
+	// HighestRate, unless it is 0, limits the rate of every drill. One that needs more is skipped, for LimitReason.
+	HighestRate float64
+	LimitReason string
 	// TemplatePaths are the files of the bodies. If they do not work, the samples beside them are sent.
 	TemplatePaths []string
 
@@ -57,6 +60,7 @@ type Suite struct {
 type plan struct {
 	skip     string
 	duration time.Duration
+	rate     float64 // 0 fits the rate to the service
 	faults   []string
 	sets     []profile.Set
 }
@@ -72,7 +76,11 @@ func (s *Suite) Settings(d *ServiceDrill) (sets []profile.Set, skip string) {
 	if len(p.faults) > 0 {
 		warmup = sizer.warmupDuration()
 	}
-	rate := sizer.drillRate(p.duration)
+	rate := cmp.Or(p.rate, sizer.drillRate(p.duration))
+	if needed := max(rate, sizer.drillRate(steadyDuration)); needed > sizer.highestRate { // every drill builds on steady-load
+		return nil, fmt.Sprintf("it needs %v msg/s, and %s", needed, s.LimitReason)
+	}
+
 	sets = append(resetSettings(),
 		drillSetting("description", d.Doc), drillSetting("load.warmup", warmup.String()), drillSetting("load.rate", strconv.FormatFloat(rate, 'f', -1, 64)),
 		drillSetting("load.duration", p.duration.String()),

@@ -66,8 +66,7 @@ func (s *Suite) planReordering() plan {
 	versions := cmp.Or(len(types), 3)
 	open := openOrdersFor(versions)
 	messages := usualMessages - usualMessages%(open*versions)
-	p := plan{duration: steadyDuration, sets: []profile.Set{
-		drillSetting("load.rate", fmt.Sprint(float64(messages)/steadyDuration.Seconds())),
+	p := plan{duration: steadyDuration, rate: float64(messages) / steadyDuration.Seconds(), sets: []profile.Set{
 		drillSetting("load.aggregates", fmt.Sprintf("{versions: %d, open: %d, reorder: true}", versions, open)),
 	}}
 	switch done := &s.Profile.Service.Done; {

@@ -38,6 +38,7 @@ type Options struct {
 	Acquire    AcquireFunc
 	AllowHosts []string
 	Files      traffic.Files
+	Ceiling    Ceiling
 }
 
 // Runner executes a series of comparable runs on one set of servers. Its command holds the machine's
@@ -45,6 +46,7 @@ type Options struct {
 type Runner struct {
 	Servers  run.Servers
 	Files    traffic.Files
+	Ceiling  Ceiling
 	Checkout *process.Checkout // where the service runs; nil is the working directory
 	Base     *Base             // side A of a series, if that is another revision
 	Panel    *console.Panel
@@ -70,7 +72,9 @@ type Runner struct {
 // Start acquires the machine's lock, builds the service, and acquires servers that suit all profiles.
 // The caller must close the runner.
 func Start(ctx context.Context, o Options, profiles ...*profile.Profile) (*Runner, error) {
-	rn := &Runner{Files: o.Files, Panel: o.Panel, Exporter: o.Exporter, Execute: run.Run, allowHosts: o.AllowHosts, ignoring: &completion.Ignoring{}}
+	rn := &Runner{
+		Files: o.Files, Ceiling: o.Ceiling, Panel: o.Panel, Exporter: o.Exporter, Execute: run.Run, allowHosts: o.AllowHosts, ignoring: &completion.Ignoring{},
+	}
 	rn.release = append(rn.release, func() error {
 		o.Panel.Close()
 		o.Exporter.Close()
@@ -148,11 +152,15 @@ func (rn *Runner) Adapt(p *profile.Profile) (*profile.Profile, error) {
 // Run executes one run and leaves nothing on the servers. An interrupted run returns both a result
 // and an error. settingsLabel distinguishes the run from the others.
 func (rn *Runner) Run(ctx context.Context, p *profile.Profile, settingsLabel, dir string, early EarlyEnd) (*result.Result, error) {
+	if err := rn.Ceiling.Check(rn.Files, p); err != nil {
+		return nil, err
+	}
+
 	options := run.Options{
 		Profile: p, Servers: rn.Servers, RunID: NewRunID(time.Now()), Dir: dir, Version: buildinfo.Version(), Revision: buildinfo.Revision(),
 		Keep: run.KeepNone, AllowHosts: rn.allowHosts, Files: rn.Files, Log: rn.Panel, Progress: rn.Panel.Show,
 		Instances: rn.instances, Counts: rn.counts, PairSeed: rn.PairSeed, IsGatePair: rn.isGatePair,
-		Ignoring: rn.ignoring, Checkout: rn.Checkout, KeepValues: rn.KeepValues,
+		Ignoring: rn.ignoring, Checkout: rn.Checkout, KeepValues: rn.KeepValues, BacklogRate: rn.Ceiling.MaxRate,
 	}
 	options.AwaitProgress = rn.AwaitsProgress != nil && rn.AwaitsProgress(p)
 	options.AwaitInstances = rn.AwaitInstances

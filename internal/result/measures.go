@@ -294,4 +294,11 @@ type Backlog struct {
 	LevelPerSecond     *float64 `json:"level_per_second,omitempty"` // the same, without the start and the end of the drain
 	ToppedUp           bool     `json:"topped_up,omitempty"`        // a plan published it while the consumers ran; Messages then counts all, and it has no times
 	OutlastedLoad      bool     `json:"outlasted_load"`             // the load ended first, so DrainSeconds is optimistic
+	// RateLimited means that --max-rate slowed the publishing. A backlog that was topped up then has not saturated the consumers.
+	RateLimited bool `json:"rate_limited,omitempty"`
+}
+
+// IsFillingAt reports whether consumers may still have waited for a slowed backlog at a second of the time series. b may be nil.
+func (b *Backlog) IsFillingAt(elapsed float64) bool {
+	return b != nil && b.RateLimited && elapsed < b.FillSeconds
 }

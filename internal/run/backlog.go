@@ -191,6 +191,7 @@ func (b *backlog) stopWatching(ctx context.Context) {
 func (b *backlog) Report(facts *lifecycle.Facts, res *result.Result, f *validate.Findings) {
 	l := &b.run.Profile.Load
 	res.Backlog = &result.Backlog{Messages: b.confirmed, FillSeconds: max(0, b.filledAt-lifecycle.LeadTime).Seconds()}
+	res.Backlog.RateLimited = b.run.opts.BacklogRate > 0
 	if took := (b.drainedAt - time.Duration(b.start.Load())).Seconds(); took > 0 {
 		res.Backlog.DrainSeconds = result.Number(took)
 		res.Backlog.DrainPerSecond = result.Number(float64(b.confirmed) / took)

@@ -106,6 +106,8 @@ type Options struct {
 	// ends once the consumers' rate is level, which takes longer below ExpectedRate. It needs a load.rate of 0.
 	Saturate     bool
 	ExpectedRate float64
+	// BacklogRate limits how fast load.backlog is published, in messages per second; 0 is no limit.
+	BacklogRate float64
 	// Drill marks the run of a service's drill, which does not wait for a whole second to start, and whose faults
 	// last until they have hit.
 	Drill bool

@@ -35,6 +35,7 @@ type topUp struct {
 	target    int64 // messages that should wait
 	maxTarget int64
 	allowed   int64 // the first sequence number that needs another poll
+	keptUp    bool  // the last poll found at least half of the target waiting
 }
 
 // awaitRoom implements traffic.Config.AwaitRoom.
@@ -77,7 +78,8 @@ func (t *topUp) missing(ctx context.Context, offered int64) int64 {
 	finished := t.finished()
 	unfinished := offered - finished
 	waiting := min(ready, unfinished) // Kafka counts a record until its offset is committed
-	if waiting < t.target/2 {
+	t.keptUp = waiting >= t.target/2
+	if !t.keptUp {
 		t.target = min(2*t.target, t.maxTarget)
 	}
 
@@ -126,7 +128,7 @@ func (t *topUp) Finish(context.Context) { t.watching.Stop() }
 
 // Report implements lifecycle.Part.
 func (t *topUp) Report(facts *lifecycle.Facts, res *result.Result, _ *validate.Findings) {
-	res.Backlog = &result.Backlog{Messages: facts.Account.Confirmed, ToppedUp: true}
+	res.Backlog = &result.Backlog{Messages: facts.Account.Confirmed, ToppedUp: true, RateLimited: t.run.opts.BacklogRate > 0 && !t.keptUp}
 }
 
 // Close implements lifecycle.Part.

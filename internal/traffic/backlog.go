@@ -1,11 +1,14 @@
 package traffic
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"math"
 	"sync/atomic"
 	"time"
+
+	"golang.org/x/time/rate"
 
 	"spillway/internal/broker"
 	"spillway/internal/event"
@@ -15,10 +18,10 @@ import (
 	"spillway/loadgen/publish"
 )
 
-// Fill publishes load.backlog as fast as the broker confirms it, on separate connections, and
-// returns how many messages were offered and confirmed. It gives up when offerCtx is done, or when
-// nothing is confirmed for load.shed_after. In-flight publishes then continue until sendCtx is
-// done, and Run waits for them. Call it once, before Begin.
+// Fill publishes load.backlog as fast as the broker confirms it and Config.BacklogRate allows, on separate
+// connections, and returns how many messages were offered and confirmed. It gives up when offerCtx is
+// done, or when nothing is confirmed for load.shed_after. In-flight publishes then continue until
+// sendCtx is done, and Run waits for them. Call it once, before Begin.
 func (ld *Load) Fill(offerCtx, sendCtx context.Context) (offered, confirmed int64) {
 	backlog := ld.cfg.Profile.Load.TotalBacklog()
 	return ld.publishBacklog(offerCtx, sendCtx, func(_ context.Context, seq int64) bool { return seq < backlog })
@@ -43,8 +46,11 @@ func (ld *Load) publishBacklog(offerCtx, sendCtx context.Context, isNeeded func(
 		}
 	}()
 	broker.Wait(offerCtx, lifecycle.LeadTime-ld.cfg.Base.Now())
+
+	// A burst makes up for a late timer, and adds at most 1 % and one message to a second.
+	pace := rate.NewLimiter(cmp.Or(rate.Limit(ld.cfg.BacklogRate), rate.Inf), 1+int(min(ld.cfg.BacklogRate, 1e9)/100))
 	for ; isNeeded(offerCtx, offered); offered++ {
-		if offerCtx.Err() != nil || !window.acquire(offerCtx) {
+		if pace.Wait(offerCtx) != nil || !window.acquire(offerCtx) {
 			return offered, window.confirmed.Load()
 		}
 		publishers[offered%int64(len(publishers))].Offer(publish.Arrival{Seq: offered, Scheduled: ld.cfg.Base.Now()})

@@ -77,6 +77,8 @@ type Config struct {
 	Metrics    *metrics.Metrics
 	TraceEvery int64   // one in this many messages is marked as sampled; 0 means all
 	Contents   []int64 // see publish.Templates
+	// BacklogRate limits how fast a backlog is published, in messages per second. With 0, only the broker does.
+	BacklogRate float64
 	// AwaitFinished makes the load serial, and needs one publisher. It returns once the service has finished a
 	// message, and reports whether the load goes on. It may be nil.
 	AwaitFinished func(ctx context.Context, seq int64) bool

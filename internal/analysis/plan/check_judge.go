@@ -43,6 +43,7 @@ func (check *Check) Judge(r *result.Result, directory string) {
 
 	if len(check.Plan.Misses) > 0 {
 		check.doubtDisturbedRun(r)
+		check.doubtSlowedBacklog(r, rows)
 		return // a missed plan stays missed, however good or bad its prediction was
 	}
 
@@ -54,6 +55,16 @@ func (check *Check) Judge(r *result.Result, directory string) {
 func (check *Check) doubtDisturbedRun(r *result.Result) {
 	if noise := r.Noise(); noise != "" && check.Plan.Scenario != nil && !check.Profile.Expect.BusyMachine {
 		why := "in the verification run, " + format.Clauses(check.Plan.Misses...) + ", but " + noise + "; repeat it on a quiet machine"
+		check.Plan.Misses = []string{}
+		check.Plan.MarkUndecided(why)
+	}
+}
+
+// doubtSlowedBacklog makes a plan undecided if its run missed only objectives that a slowly published backlog may have spoiled.
+func (check *Check) doubtSlowedBacklog(r *result.Result, rows []Comparison) {
+	wasSlowed := r.Backlog != nil && r.Backlog.RateLimited
+	if wasSlowed && len(check.Plan.Misses) > 0 && len(check.implicitMisses(r, rows)) == 0 {
+		why := "in the verification run, " + format.Clauses(check.Plan.Misses...) + ", but its backlog aged while it was published at --max-rate"
 		check.Plan.Misses = []string{}
 		check.Plan.MarkUndecided(why)
 	}

@@ -125,7 +125,7 @@ func backloggedRate(r Run) float64 {
 	duration := 0.0
 	for i := 1; i < series.Len(); i++ {
 		backlogged := ready[i-1] > handlers && ready[i] > handlers // false for NaN, which is unknown
-		if !backlogged || hasFaultOrOpenBreaker(series, i) || math.IsNaN(applied[i]) {
+		if !backlogged || r.Result.Backlog.IsFillingAt(elapsed[i-1]) || hasFaultOrOpenBreaker(series, i) || math.IsNaN(applied[i]) {
 			continue
 		}
 

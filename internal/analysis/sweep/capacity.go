@@ -40,6 +40,8 @@ type Capacity struct {
 	PerSecond *float64 `json:"per_second"` // null if it was not measured
 	AtLeast   bool     `json:"at_least"`   // the run kept up or was noisy, so PerSecond is a lower bound
 	Rate      *float64 `json:"rate"`       // the cell's load; null for a closed loop or a backlog, which saturate the cell
+	// NotChecked says why no run could exceed the cell's load, or is "".
+	NotChecked string `json:"not_checked,omitempty"`
 }
 
 // headroom returns the capacity as a multiple of the rate, or 0 if it is unknown.
@@ -120,6 +122,14 @@ func (s *Series) measureCapacity(ctx context.Context, report *Report, cell int) 
 	}
 	c := Capacity{Cell: cell, Rate: &rate}
 	overloaded := overloadProfile(p, rate, overloadWarmup(p, earlier))
+	if s.HighestRate != nil {
+		overloaded.Load.Rate = min(overloaded.Load.Rate, s.HighestRate(rate))
+		if rate > 0 && overloaded.Load.Rate <= rate {
+			c.NotChecked = s.LimitReason
+			return c, nil
+		}
+	}
+
 	duration := s.pace.Estimate(cell) + overloaded.Load.Warmup - p.Load.Warmup + overloaded.Drain.Timeout
 	if rate == 0 || !s.hasTime(duration) {
 		return c, nil

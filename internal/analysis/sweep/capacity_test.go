@@ -141,3 +141,23 @@ func TestOverload_warmsUpForSlowHandlersAndDropsOutage(t *testing.T) {
 		t.Errorf("load %+v with faults %+v, want 60 msg/s after 4 s, with only the delay", last.Load, last.Faults)
 	}
 }
+
+func TestTie_staysBelowTheCeiling(t *testing.T) {
+	t.Parallel()
+	for highest, tt := range map[float64]struct{ want, says string }{
+		20: {"2", "workers.prefetch=1: not checked; workers.prefetch=2: not checked; no more is allowed"},
+		25: {"2", "workers.prefetch=1: at least 25 msg/s, 1.25 times the rate"},
+		30: {"1", "workers.prefetch=1: at least 30 msg/s, 1.50 times the rate"},
+	} {
+		s := tiedSeries(t, []profile.Axis{twoValues("workers.prefetch")}, 900, 900)
+		s.HighestRate = func(float64) float64 { return highest }
+		s.LimitReason = "no more is allowed"
+		var offered float64
+		changeRuns(s, func(job sweep.Job, _ *result.Result) { offered = max(offered, job.Profile.Load.Rate) })
+
+		r := must.Get(s.Go(t.Context()))(t)
+		if got := recommendedInJSON(t, r)["workers.prefetch"]; offered != highest || got != tt.want || !strings.Contains(screenText(r), tt.says) {
+			t.Errorf("up to %v: offered %v and recommended %q, want %q and %q in\n%s", highest, offered, got, tt.want, tt.says, screenText(r))
+		}
+	}
+}

@@ -1,6 +1,7 @@
 package sweep
 
 import (
+	"cmp"
 	"fmt"
 	"math"
 	"slices"
@@ -144,13 +145,18 @@ func (a Answer) CapacityText() string {
 		return ""
 	}
 	var clauses []string
+	var whyNotChecked string
 	for _, c := range r.Choice.Capacities {
 		clauses = append(clauses, result.Joined(" at ", r.settingsText(c.Cell), r.conditionsText(c.Cell))+": "+c.text())
+		whyNotChecked = cmp.Or(whyNotChecked, c.NotChecked)
 	}
-	return strings.Join(clauses, "; ")
+	return result.Joined("; ", strings.Join(clauses, "; "), whyNotChecked)
 }
 
 func (c Capacity) text() string {
+	if c.NotChecked != "" {
+		return "not checked"
+	}
 	if c.PerSecond == nil {
 		return "not measured"
 	}

@@ -30,6 +30,9 @@ type Series struct {
 	Budget    time.Duration          // time limit for all runs; 0 means no limit
 	StopEarly bool                   // skip or shorten runs that are unlikely to change the result
 	Dir       string
+	// HighestRate returns the highest rate that a run may offer to a cell with some rate, and LimitReason says why. It may be nil.
+	HighestRate func(rate float64) float64
+	LimitReason string
 	// Run performs a run, or reads its stored result.
 	Run func(ctx context.Context, job Job) (*result.Result, error)
 	series.Reporter

@@ -8,6 +8,7 @@ import (
 
 	"spillway/internal/analysis/search"
 	"spillway/internal/broker/topology"
+	"spillway/internal/experiment"
 	"spillway/internal/profile"
 	"spillway/internal/result"
 	"spillway/internal/result/exit"
@@ -50,8 +51,8 @@ func (r *Request) Searches() ([]*search.Search, error) {
 		if err != nil {
 			return nil, err
 		}
-		if r.MaxRate > 0 && p.Load.Rate > r.MaxRate {
-			return nil, exit.InvalidUsagef("the outage would be tested at %v msg/s, above --max-rate %v; give a lower --rate or --rates", p.Load.Rate, r.MaxRate)
+		if err := (experiment.Ceiling{MaxRate: r.MaxRate}).Check(r.Files, p); err != nil {
+			return nil, err
 		}
 		fault, err := r.outageFault(p)
 		if err != nil {
@@ -78,12 +79,17 @@ func (r *Request) rateSearch() (*search.Search, error) {
 	if r.MaxRate == 0 {
 		return s, nil
 	}
-	if r.MaxRate < s.Min {
-		return nil, exit.InvalidUsagef("--max-rate %v: a run needs at least %s to have enough messages; raise it, or set a longer load.duration",
-			r.MaxRate, s.ValueText(s.Min))
+
+	level := 1.0 // the peaks of a shape must stay below the limit, too
+	for _, part := range p.Load.Shape {
+		level = max(level, part.HighestLevel())
 	}
-	s.LimitRate(r.MaxRate)
-	return s, nil
+	if r.MaxRate < level*s.Min {
+		return nil, exit.InvalidUsagef("--max-rate %v: a run needs at least %s to have enough messages; raise it, or set a longer load.duration",
+			r.MaxRate, s.ValueText(level*s.Min))
+	}
+	s.LimitRate(r.MaxRate / level)
+	return s, experiment.Ceiling{MaxRate: r.MaxRate}.Check(r.Files, s.ProfileFor(s.First)) // a replay does not follow the rate
 }
 
 // fixedLengths reports whether --set fixes the duration or the warm-up.

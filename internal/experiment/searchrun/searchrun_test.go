@@ -77,3 +77,16 @@ func TestProbeSettings(t *testing.T) {
 		t.Errorf("outage: %q", got)
 	}
 }
+
+func TestSearch_keepsThePeakOfAShapeBelowMaxRate(t *testing.T) {
+	t.Parallel()
+	for shape, want := range map[string]float64{
+		"[]": 400, "[{kind: flat, level: 0.5}]": 400, "[{kind: spike, peak: 4}]": 100, "[{kind: ramp, from: 2, to: 1}]": 200,
+		"[{kind: flat}, {kind: steps, levels: [1, 8]}]": 50, "[{kind: sine, amplitude: 0.25}]": 320,
+	} {
+		all := must.Get(searchesOf("steady", Request{Goal: search.ForRates, MaxRate: 400, Sets: []string{"load.shape=" + shape}}))(t)
+		if all[0].Max != want {
+			t.Errorf("%s: tests up to %v, want %v", shape, all[0].Max, want)
+		}
+	}
+}

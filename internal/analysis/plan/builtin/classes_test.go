@@ -234,6 +234,7 @@ func TestCampaign_isVerifiedInPart(t *testing.T) {
 		"slow mails":   {1.5, 0.1, true, "MISSED"},
 		"slow resets":  {1, 2.5, true, "MISSED"},
 		"disturbed":    {1.5, 2.5, true, "UNDECIDED"},
+		"aged backlog": {1, 2.5, true, "UNDECIDED"},
 		"no reset":     {1, 0, false, "UNDECIDED"},
 	} {
 		p := mail(t, sets...)
@@ -245,6 +246,9 @@ func TestCampaign_isVerifiedInPart(t *testing.T) {
 		r.Classes["reset"].OldestAge.Unsettled.Max = row.resetAge
 		if name == "disturbed" {
 			r.Process.OthersShareOfMachine = new(0.9)
+		}
+		if name == "aged backlog" {
+			r.Backlog = &result.Backlog{RateLimited: true}
 		}
 		if !row.hasResets {
 			r.Classes["reset"] = nil

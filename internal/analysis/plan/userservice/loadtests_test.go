@@ -304,3 +304,22 @@ func TestLoadTests_lengthenRunForSlowHandler(t *testing.T) {
 		t.Errorf("got  %s\nwant %s", got, want)
 	}
 }
+
+func TestThroughput_limitedBacklogIsNoCapacity(t *testing.T) {
+	t.Parallel()
+	limited := func(count int) plan.Run {
+		r := withSeries(serviceRun(t, count, 100, 100, profile.Set{Path: "load.backlog", Value: "55"}), 0, level(100)...)
+		r.Result.Backlog = &result.Backlog{ToppedUp: true, RateLimited: true}
+		r.Result.Messages.Queues = []result.QueueAtEnd{{Role: result.RoleWork}} // slow handlers leave their messages behind
+		return r
+	}
+	filled := withSeries(serviceRun(t, 1, 100, 20, profile.Set{Path: "load.backlog", Value: "2000"}), 0, slices.Concat(level(0), level(0), level(100)[:6])...)
+	filled.Series.Numbers["ready"] = slices.Repeat([]float64{500}, 46)
+	filled.Result.Backlog = &result.Backlog{FillSeconds: 40, RateLimited: true}
+
+	checkCases(t, map[string]planCase{
+		"below the limit":      {plan.Request{Rate: 50}, []plan.Run{limited(1), limited(2)}, []string{"MET", "service.count=1 "}},
+		"above the limit":      {plan.Request{Rate: 300}, []plan.Run{limited(1), limited(2)}, []string{"UNDECIDED", "the highest rate that any run reached"}},
+		"the time of its fill": {plan.Request{Rate: 50}, []plan.Run{filled, serviceRun(t, 2, 400, 200)}, []string{"MET", "service.count=1 ", "100   saturated"}},
+	})
+}

@@ -28,8 +28,11 @@ const (
 func throughputOf(r plan.Run) plan.Throughput {
 	series := r.ReadSeries()
 	t := plan.Throughput{Run: r, Rate: result.OrZero(r.Result.Handled())}
-	waits := waitsUnderLoad(r, series)
+	if b := r.Result.Backlog; b != nil && b.ToppedUp && b.RateLimited { // the service had time to spare
+		return t
+	}
 
+	waits := waitsUnderLoad(r, series)
 	growing, hasGrowingWait := growingWait(r, series, waits)
 	fellBehind := isBehind(t) || hasGrowingWait
 	if !fellBehind && isConstantLoad(r) {
@@ -149,7 +152,7 @@ func saturatedRates(r plan.Run, series *result.Series, fellBehind bool) []float6
 	for i := 1; i < len(applied); i++ {
 		length := elapsed[i] - elapsed[i-1]
 		isUsable := !math.IsNaN(applied[i]) && length > 0 && series.TextAt("fault", i) == ""
-		if !isUsable {
+		if !isUsable || r.Result.Backlog.IsFillingAt(elapsed[i-1]) {
 			continue
 		}
 

@@ -261,13 +261,16 @@ linters:
             - spillway/internal/analysis
             - spillway/internal/broker/ackbatch$
             - spillway/internal/broker/topology$
-            - spillway/internal/sys/wholefile$
+            - spillway/internal/sys/fspath$
             - spillway/internal/sys/interrupt$
+            - spillway/internal/sys/owned$
+            - spillway/internal/sys/wholefile$
             - spillway/internal/input
             - spillway/internal/observe/latency$
             - spillway/internal/observe/storm$
             - spillway/internal/profile$
             - spillway/internal/result$
+            - spillway/internal/result/exit$
             - spillway/internal/settings$
             - spillway/internal/validate$ # stored repeats the checks that early releases did not save
             - spillway/internal/validate/rows$

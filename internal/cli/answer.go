@@ -16,8 +16,10 @@ import (
 	"spillway/internal/report"
 	"spillway/internal/result"
 	"spillway/internal/result/exit"
+	"spillway/internal/run"
 	"spillway/internal/sys/fspath"
 	"spillway/internal/sys/interrupt"
+	"spillway/internal/sys/owned"
 	"spillway/internal/sys/wholefile"
 )
 
@@ -25,9 +27,8 @@ import (
 // gate. It writes answer.json with its secrets masked, and renders report.html from that file. It
 // returns the path of report.html, or "" if none was written.
 func saveAnswer(ctx context.Context, dir string, answer any) (page string, err error) {
-	path := filepath.Join(dir, report.FileAnswer)
-	if _, err := report.ReadAnswer(dir); errors.Is(err, report.ErrNotAnswer) && !isEmptyFile(path) {
-		return "", foreignFileError(path)
+	if err := checkAnswerFile(owned.In(ctx, dir)); err != nil {
+		return "", err
 	}
 	if err := writeAnswerFile(ctx, dir, answer); err != nil {
 		return "", err
@@ -36,15 +37,30 @@ func saveAnswer(ctx context.Context, dir string, answer any) (page string, err e
 	if err != nil {
 		return "", err
 	}
-	page = filepath.Join(dir, result.FileReport)
-	err = savePage(saved, page, false)
+	err = savePage(saved, owned.In(ctx, dir))
 	switch {
 	case errors.Is(err, report.ErrNoPage):
 		return "", nil
 	case err != nil:
 		return "", err
 	}
-	return page, nil
+	return filepath.Join(dir, result.FileReport), nil
+}
+
+// checkAnswerFiles returns, before any run, the error that saveAnswer would.
+func (a *app) checkAnswerFiles(dir string) error {
+	if err := run.CheckDir(dir); err != nil {
+		return exit.Environment(err)
+	}
+	return cmp.Or(checkAnswerFile(a.ownedDir(dir)), checkOwned(a.ownedDir(dir), report.PageMarker, result.FileReport))
+}
+
+func checkAnswerFile(dir owned.Dir) error {
+	path := filepath.Join(dir.Path, report.FileAnswer)
+	if _, err := report.ReadAnswer(dir.Path); errors.Is(err, report.ErrNotAnswer) && !isEmptyFile(path) {
+		return foreignFileError(path)
+	}
+	return checkOwned(dir, owned.NoMarker, report.FileAnswer)
 }
 
 // saveDrills saves the answer of drill. Scripts may share its directory with other commands, so it keeps an
@@ -65,33 +81,27 @@ func hasDrillAnswer(dir string) bool {
 
 // writeAnswerFile writes answer.json with its secrets masked.
 func writeAnswerFile(ctx context.Context, dir string, answer any) error {
-	var text bytes.Buffer
-	if err := printJSON(secret.From(ctx).Documents(&text), answer); err != nil {
-		return err
-	}
-	if err := os.MkdirAll(dir, 0o755); err != nil {
-		return exit.Environment(err)
-	}
-	if err := wholefile.Write(filepath.Join(dir, report.FileAnswer), text.Bytes()); err != nil {
-		return exit.Environment(err)
-	}
-	return nil
+	return writeOwned(owned.In(ctx, dir), report.FileAnswer, func(w io.Writer) error {
+		return printJSON(secret.From(ctx).Documents(w), answer)
+	})
 }
 
-// savePage writes an answer as an HTML page. Unless overwrite is set, it replaces an existing file
-// only if that is empty or is also the page of an answer.
-func savePage(answer *report.Answer, path string, overwrite bool) error {
-	var html bytes.Buffer
-	if _, err := answer.HTML(&html, filepath.Dir(path)); err != nil {
-		return err
-	}
-	if !overwrite && !report.IsReplaceable(path) {
+// savePage writes the page of an answer into its directory. It replaces only the page of an answer.
+func savePage(answer *report.Answer, dir owned.Dir) error {
+	return writeOwned(dir, result.FileReport, func(w io.Writer) error {
+		if _, err := answer.HTML(w, dir.Path); err != nil {
+			return err
+		}
+		return checkPage(dir, result.FileReport)
+	})
+}
+
+// checkPage refuses to replace a file that is not the page of an answer, or was edited.
+func checkPage(dir owned.Dir, name string) error {
+	if path := filepath.Join(dir.Path, name); !report.IsReplaceable(path) {
 		return foreignFileError(path)
 	}
-	return writeFile(path, func(w io.Writer) error {
-		_, err := html.WriteTo(w)
-		return err
-	})
+	return checkOwned(dir, owned.NoMarker, name)
 }
 
 // isEmptyFile reports whether path is an empty file. A killed command may leave one, and it is
@@ -150,7 +160,7 @@ func (a *app) writeAnswer(answer *report.Answer, dir string, f *reportFlags) err
 	}
 
 	page := cmp.Or(f.out, filepath.Join(dir, result.FileReport))
-	err := savePage(answer, page, f.out != "")
+	err := a.writePage(answer, dir, f.out)
 	if errors.Is(err, report.ErrNoPage) && f.out == "" && f.format == "text" { // a sweep has a text, and keeps the page that it wrote
 		err = nil
 	}
@@ -206,4 +216,17 @@ func notARunError(path string) error {
 		return fmt.Errorf("%s holds runs but no %s. Name one run, such as %s. If it is from an interrupted search, compare or gate, or from an earlier release, %s",
 			name, report.FileAnswer, profile.Printable(run), repeatAdvice(path))
 	}
+}
+
+// writePage writes the page of an answer to out, or else into its directory.
+func (a *app) writePage(answer *report.Answer, dir, out string) error {
+	if out == "" {
+		return savePage(answer, a.ownedDir(dir))
+	}
+
+	var html bytes.Buffer
+	if _, err := answer.HTML(&html, filepath.Dir(out)); err != nil {
+		return err
+	}
+	return writeFile(out, wholefile.Bytes(html.Bytes()))
 }

@@ -19,6 +19,7 @@ import (
 	"spillway/internal/result"
 	"spillway/internal/result/exit"
 	"spillway/internal/sys/interrupt"
+	"spillway/internal/sys/owned"
 	"spillway/internal/sys/walltime"
 	"spillway/internal/traffic"
 )
@@ -47,6 +48,7 @@ func Run(ctx context.Context, args []string, stdout, stderr io.Writer) int {
 	ctx = secret.NewContext(ctx, secrets)
 	stderr = secrets.Messages(status.Above(stderr))
 	a := &app{stdout: secrets.Documents(out), stderr: stderr, getenv: os.Getenv, args: args, status: status, interrupted: ctx.Done(), files: traffic.Files{}}
+	ctx = owned.NewContext(ctx, a.reportBackup)
 	root := a.newRoot()
 	root.SetArgs(withJSONSwitch(root, args))
 	err := out.Finish(root.ExecuteContext(ctx))

@@ -17,7 +17,7 @@ import (
 	"spillway/grafana/dashboards"
 	"spillway/internal/result/exit"
 	"spillway/internal/stack"
-	"spillway/internal/sys/wholefile"
+	"spillway/internal/sys/owned"
 )
 
 const defaultPrometheus = "http://127.0.0.1:9090"
@@ -50,8 +50,8 @@ func (a *app) newDashboards() *cobra.Command {
 		Use:   "dashboards DIR",
 		Short: "Write the Grafana dashboards, their provisioning and alert rules",
 		Long: `Write this version's Grafana dashboards (*.json), the files that provision them (provisioning/), and
-Prometheus alert rules (alerts.yml) into DIR, creating it if needed. Files with the same names are
-replaced; other files are kept.
+Prometheus alert rules (alerts.yml) into DIR, creating it if needed. Files that spillway wrote there
+are replaced, unless you have edited them; then nothing is written.
 
 Import the dashboards, or copy the two files below DIR/provisioning to the same places in Grafana's
 existing provisioning directory, such as /etc/grafana/provisioning, and restart Grafana. The files
@@ -73,8 +73,8 @@ Exit codes:
 				return exit.Usage(errors.New("DIR is empty: name a directory, such as spillway-grafana"))
 			}
 			prometheus := cmp.Or(os.Getenv("SPILLWAY_PROMETHEUS"), defaultPrometheus)
-			if err := writeDashboards(args[0], prometheus, cmd.OutOrStdout()); err != nil {
-				return exit.Environment(fmt.Errorf("write dashboards: %w; name a directory that you can write to", err))
+			if err := writeDashboards(a.ownedDir(args[0]), prometheus, cmd.OutOrStdout()); err != nil {
+				return exit.Environment(err)
 			}
 			return nil
 		},
@@ -82,50 +82,51 @@ Exit codes:
 }
 
 // writeDashboards writes the files and prints their paths.
-func writeDashboards(dir, prometheus string, out io.Writer) error {
-	names, err := fs.Glob(dashboards.Files, "*.json")
+func writeDashboards(dir owned.Dir, prometheus string, out io.Writer) error {
+	files, err := dashboardFiles(dir.Path, prometheus)
 	if err != nil {
 		return err
 	}
-	write := func(name string, content []byte) error {
-		path := filepath.Join(dir, name)
-		if err := os.MkdirAll(filepath.Dir(path), 0o755); err != nil {
+	for _, f := range files {
+		if err := dir.Check("spillway", f.Name); err != nil {
 			return err
 		}
-		if err := wholefile.Write(path, content); err != nil {
-			return err
-		}
-		fmt.Fprintln(out, path)
-		return nil
 	}
+
+	if err := dir.Write(files...); err != nil {
+		return fmt.Errorf("write dashboards: %w; name a directory that you can write to", err)
+	}
+	for _, f := range files {
+		fmt.Fprintln(out, filepath.Join(dir.Path, f.Name))
+	}
+	return nil
+}
+
+func dashboardFiles(dir, prometheus string) (files []owned.File, err error) {
+	names, globErr := fs.Glob(dashboards.Files, "*.json")
+	rules, rulesErr := stack.AlertRules()
+	absolute, pathErr := filepath.Abs(dir)
+	if err := errors.Join(globErr, rulesErr, pathErr); err != nil {
+		return nil, err
+	}
+
 	for _, name := range names {
 		content, err := dashboards.Files.ReadFile(name)
 		if err != nil {
-			return err
+			return nil, err
 		}
-		if err := write(name, content); err != nil {
-			return err
-		}
+		files = append(files, owned.File{Name: name, Data: content})
 	}
-	rules, err := stack.AlertRules()
-	if err != nil {
-		return err
-	}
-	if err := write("alerts.yml", rules); err != nil {
-		return err
-	}
-	absolute, err := filepath.Abs(dir)
-	if err != nil {
-		return err
-	}
-	if err := write("provisioning/dashboards/spillway.yml", fmt.Appendf(nil, dashboardProvider, quoteForProvisioning(absolute))); err != nil {
-		return err
-	}
+
 	if u, err := url.Parse(prometheus); err == nil && u.User != nil { // the file is readable by all
 		u.User = nil
 		prometheus = u.String()
 	}
-	return write("provisioning/datasources/spillway.yml", fmt.Appendf(nil, dataSource, quoteForProvisioning(prometheus)))
+	return append(files,
+		owned.File{Name: "alerts.yml", Data: rules},
+		owned.File{Name: "provisioning/dashboards/spillway.yml", Data: fmt.Appendf(nil, dashboardProvider, quoteForProvisioning(absolute))},
+		owned.File{Name: "provisioning/datasources/spillway.yml", Data: fmt.Appendf(nil, dataSource, quoteForProvisioning(prometheus))},
+	), nil
 }
 
 // quoteForProvisioning quotes a value of a provisioning file, in which Grafana would expand a single $.

@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"spillway/internal/result/exit"
+	"spillway/internal/sys/owned"
 	"spillway/internal/testutil/must"
 )
 
@@ -44,7 +45,7 @@ func TestDashboards_writesProvisioning(t *testing.T) {
 	t.Parallel()
 	parent := t.TempDir()
 	dir := filepath.Join(parent, "a: $b")
-	must.Do(t, writeDashboards(dir, "http://user:secret@127.0.0.1:9191", io.Discard))
+	must.Do(t, writeDashboards(owned.Dir{Path: dir}, "http://user:secret@127.0.0.1:9191", io.Discard))
 	for name, want := range map[string]string{"dashboards": `path: "` + parent + `/a: $$b"`, "datasources": `url: "http://127.0.0.1:9191"`} {
 		if got := must.Get(os.ReadFile(filepath.Join(dir, "provisioning", name, "spillway.yml")))(t); !strings.Contains(string(got), want+"\n") {
 			t.Errorf("%s lacks %s:\n%s", name, want, got)

@@ -150,10 +150,10 @@ func (a *app) drillBuiltIn(cmd *cobra.Command, drills []drill.Job, f *drillFlags
 	if err := a.checkParallel(cmd.Context(), f.parallel, f.servers, &f.export, slices.Concat(singleNode, drills)[0].Profile); err != nil {
 		return err
 	}
-	if err := checkWritable(f.outputFiles()...); err != nil {
+	dir := f.outputDir()
+	if err := f.checkOutput(dir); err != nil {
 		return err
 	}
-	dir := f.outputDir()
 	lock, err := run.LockDir(dir)
 	if err != nil {
 		return exit.Environment(err)
@@ -300,6 +300,14 @@ func (a *app) finishDrills(ctx context.Context, dir string, answer *drill.Answer
 	return errors.Join(err,
 		writeFile(f.junit, bindRenderer(report.DrillsJUnit, answer.Drills)),
 		writeFile(f.markdown, bindRenderer(report.DrillsMarkdown, answer)))
+}
+
+// checkOutput verifies that the directory and the files of the flags can be written.
+func (f *drillFlags) checkOutput(dir string) error {
+	if err := run.CheckDir(dir); err != nil {
+		return exit.Environment(err)
+	}
+	return checkWritable(f.outputFiles()...)
 }
 
 // outputFiles returns the names of the files that are written at the end.

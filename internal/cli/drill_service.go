@@ -60,11 +60,7 @@ func (a *app) drillService(cmd *cobra.Command, args []string, f *drillFlags) err
 	if err := a.checkParallel(ctx, f.parallel, f.servers, &f.export, r.suite.Profile); err != nil {
 		return err
 	}
-	page := filepath.Join(dir, report.FileSuite)
-	if err := run.CheckDir(dir); err != nil {
-		return exit.Environment(err)
-	}
-	if err := checkWritable(f.outputFiles()...); err != nil {
+	if err := cmp.Or(f.checkOutput(dir), checkOwned(a.ownedDir(dir), report.PageMarker, report.FileSuite)); err != nil {
 		return err
 	}
 	lock, err := run.LockDir(dir)
@@ -83,9 +79,9 @@ func (a *app) drillService(cmd *cobra.Command, args []string, f *drillFlags) err
 		return err
 	}
 	suite := &drill.Report{Name: r.suite.Profile.Name, Drills: outcomes}
-	pageErr := cmp.Or(checkWritable(page), writeFile(page, bindRenderer(report.Suite, suite)))
+	pageErr := writeOwned(a.ownedDir(dir), report.FileSuite, bindRenderer(report.Suite, suite))
 	if pageErr == nil {
-		suite.Page = page
+		suite.Page = filepath.Join(dir, report.FileSuite)
 	}
 	return exit.WithWriteError(f.exitStatus(ctx, outcomes), errors.Join(err, pageErr, a.finishDrills(ctx, dir, &drill.Answer{Report: *suite}, f)))
 }

@@ -12,6 +12,7 @@ import (
 	"spillway/internal/loader"
 	"spillway/internal/profile"
 	"spillway/internal/run"
+	"spillway/internal/sys/owned"
 	"spillway/internal/testutil/must"
 )
 
@@ -34,7 +35,7 @@ func TestGate_baselineOfRunsOnAGivenDatabase(t *testing.T) {
 	recorded := must.Get(must.Get(loader.Read("outage", nil))(t).ForExternalDatabase())(t)
 	dir := t.TempDir()
 	now := time.Now()
-	must.Do(t, gate.Accept(dir, profile.Marshal(recorded), nil, gate.Acceptance{At: now, Until: now.AddDate(0, 0, 1), Reason: "first"}))
+	must.Do(t, gate.Accept(owned.Dir{Path: dir}, gate.Content{Profile: profile.Marshal(recorded)}, gate.Acceptance{At: now, Until: now.AddDate(0, 0, 1), Reason: "first"}))
 	a := &app{stderr: io.Discard, getenv: func(string) string { return "" }}
 	cmd := a.newGate()
 	f := &gateFlags{baseline: dir}

@@ -102,6 +102,9 @@ func (a *app) gateInput(cmd *cobra.Command, candidate string, f *gateFlags) gate
 func (a *app) gateBase(cmd *cobra.Command, arg string, f *gateFlags, g gate.Gate) (*gate.Report, error) {
 	ctx := cmd.Context()
 	f.pairs.out = outputDir(f.pairs.out, "gate")
+	if err := a.checkAnswerFiles(f.pairs.out); err != nil { // before the builds
+		return nil, err
+	}
 	change, err := gaterun.OpenChange(ctx, gaterun.ChangeOptions{
 		Input: a.gateInput(cmd, arg, f), Ref: f.base, Getenv: a.getenv, Warnf: a.warn,
 		Outputs: []string{"results", f.pairs.out, f.markdown, f.junit, f.bench, f.csv},
@@ -113,7 +116,7 @@ func (a *app) gateBase(cmd *cobra.Command, arg string, f *gateFlags, g gate.Gate
 	if err := a.checkChange(ctx, change, f); err != nil {
 		return nil, err
 	}
-	if err := change.ClaimOutput(f.pairs.out); err != nil {
+	if err := change.ClaimOutput(a.ownedDir(f.pairs.out)); err != nil {
 		return nil, err
 	}
 	if err := a.buildChange(ctx, change, f); err != nil {
@@ -199,7 +202,7 @@ func (a *app) acceptBaseline(cmd *cobra.Command, args []string, f *gateFlags) er
 	if err != nil {
 		return err
 	}
-	notes, err := gaterun.Accept(f.baseline, gaterun.NewBaseline{Profile: p, Files: a.files, Sets: f.sets, Runs: side.Runs, Acceptance: acceptance})
+	notes, err := gaterun.Accept(a.ownedDir(f.baseline), gaterun.NewBaseline{Profile: p, Files: a.files, Sets: f.sets, Runs: side.Runs, Acceptance: acceptance})
 	if err != nil {
 		return err
 	}

@@ -11,6 +11,7 @@ import (
 	"spillway/internal/analysis/gate"
 	"spillway/internal/result"
 	"spillway/internal/result/resulttest"
+	"spillway/internal/sys/owned"
 	"spillway/internal/testutil/must"
 	"spillway/internal/traffic"
 )
@@ -31,7 +32,7 @@ func newGateFixture(t *testing.T) gateFixture {
 
 func (g gateFixture) accept(t *testing.T, at time.Time, runs []*result.Result) {
 	t.Helper()
-	err := gate.Accept(g.baseline, []byte("name: busy\nload: {rate: 900, duration: 6s}\n"), runs, gate.Acceptance{At: at, Until: at.AddDate(0, 0, 90), Reason: "first"})
+	err := gate.Accept(owned.Dir{Path: g.baseline}, gate.Content{Profile: []byte("name: busy\nload: {rate: 900, duration: 6s}\n"), Runs: runs}, gate.Acceptance{At: at, Until: at.AddDate(0, 0, 90), Reason: "first"})
 	must.Do(t, err)
 }
 

@@ -1,6 +1,8 @@
 package cli
 
 import (
+	"fmt"
+	"io/fs"
 	"os"
 	"strings"
 
@@ -21,6 +23,9 @@ func (a *app) newMan() *cobra.Command {
 		Args:    cobra.ExactArgs(1),
 		Hidden:  true,
 		RunE: func(cmd *cobra.Command, args []string) error {
+			if pages, _ := fs.Glob(os.DirFS(args[0]), "spillway*.1"); len(pages) > 0 { // the pattern is valid
+				return exit.Environment(fmt.Errorf("%s already has %s; remove the old pages, or name another directory", args[0], pages[0]))
+			}
 			if err := os.MkdirAll(args[0], 0o755); err != nil {
 				return exit.Environment(err)
 			}

@@ -1,15 +1,20 @@
 package cli
 
 import (
+	"bytes"
+	"cmp"
 	"encoding/json"
 	"errors"
+	"fmt"
 	"io"
-	"io/fs"
 	"os"
 	"path/filepath"
+	"strings"
 
+	"spillway/internal/profile"
 	"spillway/internal/result"
 	"spillway/internal/result/exit"
+	"spillway/internal/sys/owned"
 	"spillway/internal/sys/wholefile"
 )
 
@@ -17,48 +22,59 @@ import (
 // change the files, and skips "".
 func checkWritable(paths ...string) error {
 	for _, path := range paths {
-		info, err := os.Stat(path)
-		isSpecialFile := err == nil && !info.IsDir() && !info.Mode().IsRegular()
-		if path == "" || isSpecialFile { // opening a pipe twice would send EOF to its reader
+		if path == "" {
 			continue
 		}
-		missing := errors.Is(err, fs.ErrNotExist)
-		if missing {
-			if err := os.MkdirAll(filepath.Dir(path), 0o755); err != nil {
-				return exit.Environment(err)
-			}
-		}
-		file, err := os.OpenFile(path, os.O_WRONLY|os.O_CREATE, 0o644)
-		if err != nil {
-			return exit.Environment(err)
-		}
-		err = file.Close()
-		if missing {
-			err = errors.Join(err, removeCreated(path))
-		}
-		if err != nil {
+		if err := cmp.Or(os.MkdirAll(filepath.Dir(path), 0o755), wholefile.Check(path)); err != nil {
 			return exit.Environment(err)
 		}
 	}
 	return nil
 }
 
-// removeCreated removes the file that opening path has created. If path is a symbolic link, the link stays.
-func removeCreated(path string) error {
-	target, err := filepath.EvalSymlinks(path)
-	if err != nil {
-		return err
-	}
-	return os.Remove(target)
-}
-
-// writeFile writes a file. It does nothing if path is "".
+// writeFile writes a file that the user has named, whatever it holds. It does nothing if path is "".
 func writeFile(path string, write func(w io.Writer) error) error {
 	if path == "" {
 		return nil
 	}
-	if err := wholefile.Stream(path, write); err != nil {
+	if err := wholefile.Replace(path, wholefile.Public, write); err != nil {
 		return exit.Environment(err)
+	}
+	owned.Dir{Path: filepath.Dir(path)}.Refresh(filepath.Base(path)) // such as a run's page, which this does not edit
+	return nil
+}
+
+// ownedDir returns a directory in which spillway chooses the names of the files.
+func (a *app) ownedDir(path string) owned.Dir {
+	return owned.Dir{Path: path, OnBackup: a.reportBackup}
+}
+
+// reportBackup is safe for concurrent use.
+func (a *app) reportBackup(b owned.Backup) {
+	const maxNamed = 5
+	names := strings.Join(b.Names[:min(len(b.Names), maxNamed)], ", ")
+	if more := len(b.Names) - maxNamed; more > 0 {
+		names += fmt.Sprintf(" and %d more", more)
+	}
+	fmt.Fprintf(a.stderr, "spillway: warning: you may have written or edited %s, so there is a backup in %s\n", result.Plain(names), profile.Printable(b.Dir))
+}
+
+// writeOwned renders a file whose name spillway has chosen, and writes it.
+func writeOwned(dir owned.Dir, name string, render func(w io.Writer) error) error {
+	var text bytes.Buffer
+	if err := render(&text); err != nil {
+		return err
+	}
+	if err := dir.Write(owned.File{Name: name, Data: text.Bytes()}); err != nil {
+		return exit.Environment(err)
+	}
+	return nil
+}
+
+// checkOwned refuses to replace a user's work. See owned.Dir.Check.
+func checkOwned(dir owned.Dir, marker string, names ...string) error {
+	if err := dir.Check(marker, names...); err != nil {
+		return exit.Environment(fmt.Errorf("%w with -o", err))
 	}
 	return nil
 }

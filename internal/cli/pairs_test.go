@@ -12,6 +12,7 @@ import (
 	"spillway/internal/analysis/gate"
 	"spillway/internal/result"
 	"spillway/internal/stack"
+	"spillway/internal/sys/owned"
 	"spillway/internal/testutil/must"
 )
 
@@ -61,7 +62,7 @@ func TestAccept_removesOnlyItsOwnOldCopies(t *testing.T) {
 			t.Fatalf("exit %d\n%s%s", code, out, errs)
 		}
 		for _, entry := range must.Get(os.ReadDir(baseline))(t) {
-			if name := entry.Name(); name != "baseline.json" && name != "profile.yaml" {
+			if name := entry.Name(); name != "baseline.json" && name != "profile.yaml" && !owned.IsBookkeeping(name) {
 				files = append(files, name)
 			}
 		}

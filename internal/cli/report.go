@@ -143,10 +143,7 @@ func (a *app) writeReport(text []byte, out string) error {
 		_, err := a.stdout.Write(text)
 		return err
 	}
-	if err := wholefile.Write(out, text); err != nil {
-		return exit.Environment(fmt.Errorf("--out: %w", err))
-	}
-	return nil
+	return writeFile(out, wholefile.Bytes(text))
 }
 
 // reportOpenMetrics streams its output, which is too large for memory after a long run.
@@ -165,13 +162,16 @@ func (a *app) reportOpenMetrics(args []string, path string) error {
 	if path == "" {
 		return remotewrite.WriteOpenMetrics(a.stdout, runs...)
 	}
-	return interrupt.Do(a.interrupted, func() error {
-		err := wholefile.Stream(path, func(w io.Writer) error { return remotewrite.WriteOpenMetrics(w, runs...) })
-		if err != nil {
-			return exit.Environment(fmt.Errorf("--out: %w", err))
-		}
-		return nil
-	})
+
+	save := func() error {
+		return writeFile(path, func(w io.Writer) error {
+			return remotewrite.WriteOpenMetrics(interrupt.Writer(a.interrupted, w), runs...)
+		})
+	}
+	if wholefile.IsStream(path) { // it may block, but has no temporary file to remove
+		return interrupt.Do(a.interrupted, save)
+	}
+	return save()
 }
 
 // renderRuns reads the runs and formats them.

@@ -75,11 +75,16 @@ func (a *app) listResults(entries []report.Entry, dir, out string) error {
 	if _, err := io.WriteString(a.stdout, text.String()); err != nil {
 		return err
 	}
+
 	page := cmp.Or(out, filepath.Join(dir, report.FileIndex))
-	if out == "" && !report.IsReplaceable(page) {
-		return foreignFileError(page)
+	render := func(w io.Writer) error { return report.Index(w, entries, dir, filepath.Dir(page)) }
+	var err error
+	if out != "" {
+		err = writeFile(out, render)
+	} else if err = checkPage(a.ownedDir(dir), report.FileIndex); err == nil {
+		err = writeOwned(a.ownedDir(dir), report.FileIndex, render)
 	}
-	if err := writeFile(page, func(w io.Writer) error { return report.Index(w, entries, dir, filepath.Dir(page)) }); err != nil {
+	if err != nil {
 		return err
 	}
 	return terminal.Links(a.stdout, nil, page)

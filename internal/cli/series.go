@@ -44,6 +44,9 @@ func outputDir(out, command string) string {
 
 // newRunner starts the runner of a command with several runs. The caller must close it.
 func (a *app) newRunner(ctx context.Context, f *seriesFlags, command string, profiles ...*profile.Profile) (*experiment.Runner, error) {
+	if err := a.checkAnswerFiles(outputDir(f.out, command)); err != nil {
+		return nil, err
+	}
 	export, err := a.newExporter(ctx, &f.export, command)
 	if err != nil {
 		return nil, err

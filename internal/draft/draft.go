@@ -20,6 +20,7 @@ import (
 	"spillway/internal/profile"
 	"spillway/internal/result/exit"
 	"spillway/internal/sys/fspath"
+	"spillway/internal/sys/wholefile"
 	"spillway/internal/traffic/sample"
 )
 
@@ -307,8 +308,11 @@ func (d *Draft) Write(dir string) (others []string, err error) {
 	if err := os.MkdirAll(dir, 0o755); err != nil {
 		return nil, exit.Environment(err)
 	}
-	for _, f := range files {
-		if err := os.WriteFile(filepath.Join(dir, f.name), f.text, 0o644&^f.withheld); err != nil {
+	for i, f := range files {
+		if err := wholefile.Replace(filepath.Join(dir, f.name), wholefile.Public&^f.withheld, wholefile.Bytes(f.text)); err != nil {
+			for _, written := range files[:i] { // they would make the next attempt fail
+				err = errors.Join(err, os.Remove(filepath.Join(dir, written.name)))
+			}
 			return nil, exit.Environment(err)
 		}
 	}

@@ -3,7 +3,6 @@ package drill
 import (
 	"context"
 	"fmt"
-	"os"
 	"path/filepath"
 	"slices"
 	"time"
@@ -11,6 +10,8 @@ import (
 	"spillway/internal/observe/commits"
 	"spillway/internal/profile"
 	"spillway/internal/result"
+	"spillway/internal/sys/owned"
+	"spillway/internal/sys/wholefile"
 	"spillway/internal/traffic/sample"
 	"spillway/internal/validate/rows"
 	"spillway/internal/validate/writes"
@@ -286,7 +287,7 @@ func (s *sampleSearch) hasWorked(probe *sample.Probe, run *sampleRun) bool {
 // runBodies offers some orders to one instance, each with one message of each body. It changes p.
 func (s *sampleSearch) runBodies(ctx context.Context, name string, p *profile.Profile, bodies []string, orders int) (run sampleRun) {
 	dir := filepath.Join(s.series.Dir, DirReferences, name)
-	templates, err := writeTemplates(dir, bodies)
+	templates, err := writeTemplates(ctx, dir, bodies)
 	if err != nil {
 		return sampleRun{Result: NewResult(name, nil, err, 0)}
 	}
@@ -319,21 +320,17 @@ func (s *sampleSearch) runBodies(ctx context.Context, name string, p *profile.Pr
 
 // writeTemplates writes the bodies of a run beside its directory, and returns their paths. Only the owner can read the
 // files, since a sample may hold private data.
-func writeTemplates(dir string, bodies []string) (paths []string, err error) {
-	if err := os.MkdirAll(filepath.Dir(dir), 0o755); err != nil {
-		return nil, err
-	}
+func writeTemplates(ctx context.Context, dir string, bodies []string) (paths []string, err error) {
+	var files []owned.File
 	for i, body := range bodies {
 		path := dir + ".json"
 		if len(bodies) > 1 {
 			path = fmt.Sprintf("%s-%d.json", dir, i+1)
 		}
-		if err := os.WriteFile(path, []byte(body), 0o600); err != nil {
-			return nil, err
-		}
 		paths = append(paths, path)
+		files = append(files, owned.File{Name: filepath.Base(path), Data: []byte(body), Mode: wholefile.Private})
 	}
-	return paths, nil
+	return paths, owned.In(ctx, filepath.Dir(dir)).Write(files...)
 }
 
 // setCause makes a drill inconclusive because of its messages.

@@ -22,6 +22,14 @@ import (
 
 // Save writes settings into the file of a profile, if the result is valid. It reports whether the file has changed.
 func (l *Loader) Save(file string, sets []profile.Set) (isChanged bool, err error) {
+	if IsEditable(file) {
+		unlock, err := wholefile.Lock(file) // another command may be changing it, too
+		if err != nil {
+			return false, exit.Usage(err)
+		}
+		defer unlock()
+	}
+
 	source, err := editableSource(file)
 	if err != nil {
 		return false, err
@@ -57,7 +65,7 @@ func (l *Loader) Save(file string, sets []profile.Set) (isChanged bool, err erro
 	if bytes.Equal(text, source.Data) {
 		return false, nil
 	}
-	if err := wholefile.Replace(file, encode(text)); err != nil {
+	if err := wholefile.Write(file, encode(text)); err != nil {
 		return false, exit.Environment(fmt.Errorf("%s was not changed: %w", profile.Printable(file), err))
 	}
 	return true, nil

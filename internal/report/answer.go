@@ -220,6 +220,9 @@ func (l linker) runLinksCell(dirs ...string) cell {
 	return c
 }
 
+// PageMarker is near the start of every page.
+const PageMarker = `<meta name="generator" content="spillway">`
+
 // IsReplaceable reports whether an answer page may be written to path: the file is missing, empty,
 // or an answer page.
 func IsReplaceable(path string) bool {

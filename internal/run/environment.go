@@ -10,6 +10,7 @@ import (
 	"spillway/internal/input/address"
 	"spillway/internal/observe/host"
 	"spillway/internal/result"
+	"spillway/internal/sys/owned"
 )
 
 // environment describes the machine and servers of the run. Values that cannot be read stay unset,
@@ -70,7 +71,7 @@ func (r *run) files() []string {
 	var names []string
 	_ = filepath.WalkDir(r.opts.Dir, func(path string, entry os.DirEntry, err error) error {
 		if err == nil && !entry.IsDir() {
-			if name, err := filepath.Rel(r.opts.Dir, path); err == nil {
+			if name, err := filepath.Rel(r.opts.Dir, path); err == nil && !owned.IsBookkeeping(name) {
 				names = append(names, name)
 			}
 		}

@@ -1,28 +1,24 @@
 package run
 
 import (
-	"bytes"
-	"encoding/json"
+	"context"
 	"errors"
 	"fmt"
-	"io"
 	"io/fs"
 	"os"
 	"path/filepath"
-	"reflect"
 	"slices"
 	"strings"
 	"syscall"
 
 	"spillway/internal/analysis/stored"
-	"spillway/internal/input/textfile"
 	"spillway/internal/profile"
 	"spillway/internal/result"
 	"spillway/internal/result/journal"
-	"spillway/internal/stack"
 	"spillway/internal/sut"
 	"spillway/internal/sut/process"
-	"spillway/internal/traffic"
+	"spillway/internal/sys/owned"
+	"spillway/internal/sys/wholefile"
 )
 
 // unfinishedPrefix is the name prefix of the staging directory, which holds a run's files until
@@ -31,32 +27,54 @@ const unfinishedPrefix = ".unfinished-"
 
 // outputDir is where a run writes its files.
 type outputDir struct {
-	createdDir bool     // this run created the directory
-	dir        string   // the results directory, or the staging directory inside it
-	lock       *DirLock // nil until makeDir
+	createdDir bool      // this run created the directory
+	dir        string    // the results directory, or the staging directory inside it
+	lock       *DirLock  // nil until makeDir
+	owned      owned.Dir // the results directory
 }
 
 // makeDir creates the results directory and checks that it is writable. An earlier run's files stay
-// until this run has a result (see replaceEarlier). Files that no run wrote are never overwritten:
-// makeDir fails if the run would need one of their names.
-func (r *run) makeDir() (err error) {
+// until this run has a result (see replaceEarlier). It fails if the run would replace a user's work.
+func (r *run) makeDir(ctx context.Context) (err error) {
 	if r.lock, err = LockDir(r.opts.Dir); err != nil {
 		return err
 	}
 
 	r.createdDir = r.lock.created
-	if err := checkWritable(r.opts.Dir); err != nil {
-		return sut.Errorf("cannot write to results directory %s: %w; %s", r.opts.Dir, err, remedy(r.opts.Dir, err))
+	r.owned = owned.In(ctx, r.opts.Dir)
+	if err := CheckDir(r.opts.Dir); err != nil {
+		return err
 	}
-	if name := foreignFile(r.opts.Dir, profile.Marshal(r.opts.Profile)); name != "" {
-		return sut.Errorf("results directory %s: %s was not written by a run, or was edited since, and will not be overwritten; choose another directory with -o", r.opts.Dir, name)
+	if err := checkReplaceable(r.owned, profile.Marshal(r.opts.Profile)); err != nil {
+		return sut.Errorf("%w with -o", err)
 	}
 
-	r.dir = r.opts.Dir
 	if isResult(filepath.Join(r.opts.Dir, result.FileResult)) {
 		r.dir = filepath.Join(r.opts.Dir, unfinishedPrefix+r.opts.RunID)
+		return nil
 	}
+	if err := r.takeOver(); err != nil {
+		return sut.Errorf("%w", err)
+	}
+	r.dir = r.opts.Dir
 	return nil
+}
+
+// takeOver backs up what may be a user's work, before the run writes into the results directory itself.
+func (r *run) takeOver() error {
+	names := runFiles(r.opts.Dir)
+	if err := r.owned.BackUp(names...); err != nil {
+		return err
+	}
+	r.owned.Forget(names...)
+	return nil
+}
+
+// recordFiles notes the run's files, once they are complete, so that a later run can tell whether they were edited.
+func (r *run) recordFiles() {
+	if r.dir != "" && r.dir == r.opts.Dir {
+		r.owned.Record(runFiles(r.dir)...)
+	}
 }
 
 // DirLock keeps other commands out of a results directory, until Unlock or the end of this process.
@@ -103,7 +121,7 @@ func (l *DirLock) Unlock() {
 // CheckDir checks that a run could write its files to dir, so that a caller can fail before it
 // starts servers. It creates nothing. The error wraps ErrEnvironment.
 func CheckDir(dir string) error {
-	if err := checkWritable(existingAncestor(dir)); err != nil {
+	if err := wholefile.Check(filepath.Join(existingAncestor(dir), ".write-test")); err != nil {
 		return sut.Errorf("cannot write to results directory %s: %w; %s", dir, err, remedy(dir, err))
 	}
 	return nil
@@ -146,126 +164,6 @@ func remedy(dir string, err error) string {
 	return fmt.Sprintf("set SPILLWAY_USER=%d:%d, the owner of the directory, and restart the container", owner.Uid, owner.Gid)
 }
 
-// checkWritable writes a page to a temporary file, because an empty file can be created even on a
-// full disk.
-func checkWritable(dir string) error {
-	file, err := os.CreateTemp(dir, ".write-test-")
-	if err != nil {
-		return err
-	}
-	_, err = file.Write(make([]byte, os.Getpagesize()))
-	return errors.Join(err, file.Close(), os.Remove(file.Name()))
-}
-
-// foreignFile returns the first file in dir that a run might overwrite but that no run wrote, or ""
-// if there is none. profileText is the run's profile; an identical copy of it may be overwritten.
-func foreignFile(dir string, profileText []byte) string {
-	names := []string{result.FileResult, result.FileProfile, result.FileSeries, result.FileReport, journal.FileMessages, journal.FileTimelines}
-	for _, pattern := range []string{filepath.Join(result.DirLatency, "*.hlog"), filepath.Join(result.DirStackLogs, "*.log")} {
-		paths, _ := fs.Glob(os.DirFS(dir), filepath.ToSlash(pattern)) // the patterns are valid
-		names = append(names, paths...)
-	}
-
-	hasEarlierResult := isResult(filepath.Join(dir, result.FileResult))
-	for _, name := range names {
-		path := filepath.Join(dir, name)
-		info, err := os.Lstat(path)
-		if errors.Is(err, fs.ErrNotExist) {
-			continue
-		}
-
-		isEmptyFile := err == nil && info.Mode().IsRegular() && info.Size() == 0
-		var writtenByRun bool
-		switch {
-		case isEmptyFile && filepath.Ext(name) == ".hlog": // left unflushed by a killed run
-			writtenByRun = true
-		case name == result.FileProfile:
-			writtenByRun = mayOverwriteProfile(path, profileText, dir)
-		case name == journal.FileMessages:
-			writtenByRun = hasMarker(path, messagesMarker)
-		case filepath.Ext(name) == ".log": // a copied log has no marker
-			writtenByRun = hasEarlierResult || !isServerLog(name)
-		default:
-			writtenByRun = hasMarker(path, markers[filepath.Ext(name)])
-		}
-
-		if !writtenByRun {
-			return name
-		}
-	}
-
-	return ""
-}
-
-// markers maps a file extension to the text that a run writes near the start of such a file.
-var markers = map[string]string{
-	".json":  `"schema": "spillway.result/`,
-	".csv":   "elapsed_seconds,phase,",
-	".html":  `<meta name="generator" content="spillway">`,
-	".hlog":  "#[spillway ",
-	".jsonl": `"spillway.timelines/`,
-}
-
-// messagesMarker is the start of the header of messages.csv.
-const messagesMarker = "id,problem,seq,"
-
-// headBytes is how much of a file is searched for a marker.
-const headBytes = 4096
-
-// hasMarker reports whether a file contains marker near its start.
-func hasMarker(path, marker string) bool {
-	file, err := os.Open(path)
-	if err != nil {
-		return false
-	}
-	defer func() { _ = file.Close() }() // read-only
-	head, err := io.ReadAll(io.LimitReader(file, headBytes))
-	return err == nil && bytes.Contains(head, []byte(marker))
-}
-
-// isResult reports whether a file is the result of a run, in any schema version.
-func isResult(path string) bool { return hasMarker(path, markers[".json"]) }
-
-// maxKeptProfile limits how many bytes of a saved profile are read. No profile that a run saves is
-// this large.
-const maxKeptProfile = 16 << 20
-
-// mayOverwriteProfile reports whether the profile at path may be overwritten: it equals profileText, or it
-// is the profile of the earlier result in dir.
-func mayOverwriteProfile(path string, profileText []byte, dir string) bool {
-	existing, err := textfile.ReadFile(path, maxKeptProfile)
-	if err != nil || bytes.Equal(existing, profileText) {
-		return err == nil
-	}
-
-	earlier, err := stored.Read(dir)
-	if err != nil {
-		return false
-	}
-
-	p, err := profile.Parse(profile.Source{Data: existing}, nil)
-	if err != nil {
-		return false
-	}
-
-	document, err := json.Marshal(p)
-	if err != nil {
-		return false
-	}
-
-	// The copies that are saved with a result may have other names than the files that it records.
-	onDisk := profile.Recorded(document)
-	inResult := profile.Recorded(earlier.Profile)
-	return reflect.DeepEqual(traffic.WithoutFileNames(onDisk), traffic.WithoutFileNames(inResult))
-}
-
-// isServerLog reports whether name belongs to a log that a run copies from a server or one of its
-// nodes.
-func isServerLog(name string) bool {
-	service, _, _ := strings.Cut(strings.TrimSuffix(filepath.Base(name), ".log"), "-")
-	return slices.Contains(stack.AllServices(), service)
-}
-
 // replaceEarlier moves this run's files from the staging directory over those of the earlier
 // result. It does nothing if there was no earlier result.
 func (r *run) replaceEarlier() error {
@@ -273,13 +171,13 @@ func (r *run) replaceEarlier() error {
 		return nil
 	}
 
-	logs, _ := fs.Glob(os.DirFS(r.opts.Dir), result.DirStackLogs+"/*.log") // the pattern is valid
-	old, _ := fs.Glob(os.DirFS(r.opts.Dir), process.Logs)                  // the pattern is valid
+	if err := r.takeOver(); err != nil {
+		return err
+	}
 
 	// Remove the earlier run's files that the move might leave in place: this run writes its report
 	// later, and may have no journal.
-	old = append(old, result.FileReport, journal.FileMessages, journal.FileTimelines)
-	for _, name := range append(old, slices.DeleteFunc(logs, func(name string) bool { return !isServerLog(name) })...) {
+	for _, name := range append(logFiles(r.opts.Dir), result.FileReport, journal.FileMessages, journal.FileTimelines) {
 		if err := os.Remove(filepath.Join(r.opts.Dir, name)); err != nil && !errors.Is(err, fs.ErrNotExist) {
 			return err
 		}

@@ -14,6 +14,7 @@ import (
 	"spillway/internal/profile"
 	"spillway/internal/result"
 	"spillway/internal/result/journal"
+	"spillway/internal/sys/owned"
 	"spillway/internal/testutil/must"
 	"spillway/profiles"
 )
@@ -34,12 +35,12 @@ func fill(t *testing.T, dir string, files map[string]string) {
 	}
 }
 
-// filesOf returns the contents of the files in dir, by relative path.
+// filesOf returns the contents of the files in dir, by relative path, without the record and the backups.
 func filesOf(t *testing.T, dir string) map[string]string {
 	t.Helper()
 	files := map[string]string{}
 	err := filepath.WalkDir(dir, func(path string, entry fs.DirEntry, err error) error {
-		if err != nil || entry.IsDir() {
+		if err != nil || entry.IsDir() || owned.IsBookkeeping(path) {
 			return err
 		}
 		text, err := os.ReadFile(path)
@@ -60,24 +61,10 @@ func resultOf(t *testing.T, p *profile.Profile) string {
 	return filesOf(t, dir)[result.FileResult]
 }
 
-// withFilesIn returns a profile of HTTP load whose file names start with prefix.
-func withFilesIn(t *testing.T, prefix string) *profile.Profile {
-	t.Helper()
-	text := strings.ReplaceAll(`
-name: shop
-load: {rate: 10, duration: 5s, shape: [{kind: replay, file: DIRday.csv}]}
-request: {url: "http://127.0.0.1:{{port}}/", body: DIRorder.json}
-service: {command: [shop], queue: orders, env: {PORT: "{{port}}", PAYMENTS: "{{dependency}}"}, dependency: {response: DIRpaid.json}}
-setup: {definitions: DIRdefinitions.json, sql: [DIRschema.sql]}
-`, "DIR", prefix)
-	return must.Get(profile.Parse(profile.Source{Data: []byte(text)}, nil))(t)
-}
-
 func TestOutputDir_refusesToOverwriteForeignFiles(t *testing.T) {
 	t.Parallel()
 	now, before := steady(t, "100"), steady(t, "200")
 	earlier := resultOf(t, before)
-	original, kept := withFilesIn(t, "/home/"), withFilesIn(t, "copy-")
 	for name, row := range map[string]struct {
 		files   map[string]string
 		foreign string // the file that the error names; "" for no error
@@ -88,11 +75,10 @@ func TestOutputDir_refusesToOverwriteForeignFiles(t *testing.T) {
 		"the very profile of the run":       {map[string]string{"profile.yaml": string(profile.Marshal(now))}, ""},
 		"a complete profile without result": {map[string]string{"profile.yaml": string(profile.Marshal(before))}, "profile.yaml"},
 		"an earlier run":                    {map[string]string{"profile.yaml": string(profile.Marshal(before)), "result.json": earlier, "stack-logs/rabbitmq-2.log": "x"}, ""},
-		"its profile, changed since":        {map[string]string{"profile.yaml": string(profile.Marshal(steady(t, "300"))), "result.json": earlier}, "profile.yaml"},
-		"one with copies of its files":      {map[string]string{"profile.yaml": string(profile.Marshal(kept)), "result.json": resultOf(t, original)}, ""},
 		"a result of another program":       {map[string]string{"result.json": "{}"}, "result.json"},
 		"a table of the user":               {map[string]string{"series.csv": "a,b\n"}, "series.csv"},
 		"what a killed run has left":        {map[string]string{"series.csv": "elapsed_seconds,phase,offered\n", "latency/confirm.hlog": "#[spillway confirm latency]\n"}, ""},
+		"an empty log of a killed run":      {map[string]string{"latency/sojourn.hlog": ""}, ""},
 		"messages of the user":              {map[string]string{"messages.csv": "id,body\n"}, "messages.csv"},
 		"timelines of the user":             {map[string]string{"timelines.jsonl": "{}"}, "timelines.jsonl"},
 		"a page of the user":                {map[string]string{"report.html": "<html>"}, "report.html"},
@@ -104,8 +90,8 @@ func TestOutputDir_refusesToOverwriteForeignFiles(t *testing.T) {
 			dir := t.TempDir()
 			fill(t, dir, row.files)
 			r := &run{servers: serversOf(&Options{Profile: now, Dir: dir, RunID: "id"})}
-			err := r.makeDir()
-			if refused := errors.Is(err, ErrEnvironment); refused != (row.foreign != "") || (refused && !strings.Contains(err.Error(), ": "+row.foreign+" ")) {
+			err := r.makeDir(t.Context())
+			if refused := errors.Is(err, ErrEnvironment); refused != (row.foreign != "") || (refused && !strings.Contains(err.Error(), row.foreign+`" was not`)) {
 				t.Errorf("refused with %v, want it to name %q", err, row.foreign)
 			}
 			if there := filesOf(t, dir); len(there) != len(row.files) {
@@ -119,7 +105,7 @@ func TestOutputDir_replacesEarlierRunOnlyWithResult(t *testing.T) {
 	t.Parallel()
 	before, now := steady(t, "200"), steady(t, "100")
 	old := map[string]string{
-		"profile.yaml": string(profile.Marshal(before)), "result.json": resultOf(t, before), "report.html": markers[".html"], "series.csv": markers[".csv"] + "old",
+		"profile.yaml": string(profile.Marshal(before)), "result.json": resultOf(t, before), "report.html": markers[result.FileReport], "series.csv": markers[result.FileSeries] + "old",
 		"messages.csv": journal.MessagesHeader, "timelines.jsonl": `{"schema":"` + journal.Schema + `"}`,
 		"stack-logs/postgres.log": "old", "stack-logs/mine.txt": "mine", "notes.txt": "mine",
 	}
@@ -129,7 +115,7 @@ func TestOutputDir_replacesEarlierRunOnlyWithResult(t *testing.T) {
 			dir := t.TempDir()
 			fill(t, dir, old)
 			r := &run{servers: serversOf(&Options{Profile: now, Dir: dir, RunID: "id"})}
-			must.Do(t, r.makeDir())
+			must.Do(t, r.makeDir(t.Context()))
 			fill(t, r.dir, map[string]string{"series.csv": "new", "latency/confirm.hlog": "new"})
 			want := old
 			if saved {
@@ -153,10 +139,50 @@ func TestOutputDir_replacesEarlierRunOnlyWithResult(t *testing.T) {
 	}
 }
 
+func TestOutputDir_destroysNoEdit(t *testing.T) {
+	t.Parallel()
+	for _, name := range []string{result.FileProfile, result.FileResult, result.FileSeries, "latency/confirm.hlog"} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			dir := t.TempDir()
+			var backups []owned.Backup
+			ctx := owned.NewContext(t.Context(), func(b owned.Backup) { backups = append(backups, b) })
+			runInDir := func() error {
+				r := &run{servers: serversOf(&Options{Profile: steady(t, "100"), Dir: dir, RunID: "id"})}
+				defer func() { r.lock.Unlock() }()
+				if err := r.makeDir(ctx); err != nil {
+					return err
+				}
+				fill(t, r.dir, map[string]string{result.FileSeries: markers[result.FileSeries], "latency/confirm.hlog": "#[spillway confirm]"})
+				defer r.recordFiles()
+				return r.saveResult(&result.Result{})
+			}
+
+			if err := errors.Join(runInDir(), runInDir()); err != nil || len(backups) > 0 {
+				t.Fatalf("without an edit: %v, and the backups %v", err, backups)
+			}
+
+			edited := filesOf(t, dir)[name] + "\n"
+			fill(t, dir, map[string]string{name: edited})
+			if err := runInDir(); !errors.Is(err, owned.ErrEdited) || filesOf(t, dir)[name] != edited {
+				t.Fatalf("after an edit: %v, want a refusal", err)
+			}
+
+			must.Do(t, os.Remove(filepath.Join(dir, owned.FileRecord))) // earlier releases wrote none
+			if err := runInDir(); err != nil || len(backups) != 1 {
+				t.Fatalf("without a record: %v, and the backups %v", err, backups)
+			}
+			if got := must.Get(os.ReadFile(filepath.Join(backups[0].Dir, name+".bak")))(t); string(got) != edited {
+				t.Errorf("the backup has %q, want %q", got, edited)
+			}
+		})
+	}
+}
+
 func TestOutputDir_isRemovedWithoutResult(t *testing.T) {
 	t.Parallel()
 	r := &run{servers: serversOf(&Options{Profile: steady(t, "100"), Dir: filepath.Join(t.TempDir(), "out"), RunID: "id"})}
-	must.Do(t, r.makeDir())
+	must.Do(t, r.makeDir(t.Context()))
 	fill(t, r.dir, map[string]string{"series.csv": "new", "latency/confirm.hlog": "new"})
 	r.discardDir()
 	if _, err := os.Stat(r.opts.Dir); !errors.Is(err, fs.ErrNotExist) {
@@ -170,7 +196,7 @@ func TestOutputDir_keepsLogOfFailedService(t *testing.T) {
 	fill(t, dir, map[string]string{"profile.yaml": string(profile.Marshal(p)), "result.json": resultOf(t, p)})
 	begin := func(id string) *run {
 		r := &run{servers: serversOf(&Options{Profile: p, Dir: dir, RunID: id})}
-		must.Do(t, r.makeDir())
+		must.Do(t, r.makeDir(t.Context()))
 		return r
 	}
 	failed := begin("1")
@@ -231,12 +257,12 @@ func TestMakeDir_refusesDirectoryInUse(t *testing.T) {
 	dir := filepath.Join(t.TempDir(), "out")
 	lock := must.Get(LockDir(dir))(t)
 	r := &run{servers: servers{opts: &Options{Profile: steady(t, "100"), Dir: dir, RunID: "id"}}}
-	if err := r.makeDir(); !errors.Is(err, ErrEnvironment) || !strings.Contains(err.Error(), dir+" is in use") {
+	if err := r.makeDir(t.Context()); !errors.Is(err, ErrEnvironment) || !strings.Contains(err.Error(), dir+" is in use") {
 		t.Errorf("got %v, want a refusal", err)
 	}
 	lock.Unlock()
 	if _, err := os.Stat(dir); !errors.Is(err, fs.ErrNotExist) {
 		t.Errorf("the empty directory still exists: %v", err)
 	}
-	must.Do(t, r.makeDir())
+	must.Do(t, r.makeDir(t.Context()))
 }

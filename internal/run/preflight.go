@@ -28,7 +28,7 @@ func (r *run) preflight(ctx context.Context) error {
 	if err := r.checkMemoryLimit(ctx); err != nil {
 		return err
 	}
-	if err := r.makeDir(); err != nil {
+	if err := r.makeDir(ctx); err != nil {
 		return err
 	}
 

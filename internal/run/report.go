@@ -7,7 +7,6 @@ import (
 	"errors"
 	"fmt"
 	"maps"
-	"os"
 	"path/filepath"
 	"strconv"
 	"time"
@@ -20,6 +19,7 @@ import (
 	"spillway/internal/report"
 	"spillway/internal/result"
 	"spillway/internal/sut"
+	"spillway/internal/sys/wholefile"
 	"spillway/workers/retry"
 )
 
@@ -234,7 +234,7 @@ func (r *run) saveResult(res *result.Result) error {
 		r.Logf("%v; the saved %s can only be rerun where that file exists", err, result.FileProfile) // not fatal, because the result matters more
 	}
 
-	if err := os.WriteFile(filepath.Join(r.dir, result.FileProfile), profile.Marshal(kept), 0o644); err != nil {
+	if err := wholefile.Write(filepath.Join(r.dir, result.FileProfile), profile.Marshal(kept)); err != nil {
 		return err
 	}
 

@@ -174,5 +174,6 @@ func (r *run) close() {
 		r.system.Close()
 	}
 	r.servers.close()
+	r.recordFiles()
 	r.lock.Unlock()
 }

@@ -99,3 +99,21 @@ func TestKeep_privateFileStaysPrivate(t *testing.T) {
 		}
 	}
 }
+
+func TestKeep_replacesNoEditedCopy(t *testing.T) {
+	t.Parallel()
+	day, dir := filepath.Join(t.TempDir(), "day.csv"), t.TempDir()
+	must.Do(t, os.WriteFile(day, []byte("1\n2\n"), 0o600))
+	all := Files{}
+	text := "name: a\nload: {duration: 10s, shape: [{kind: replay, file: " + day + "}]}\n"
+	p := must.Get(profile.Parse(profile.Source{Data: []byte(text)}, nil, all.Reader(dir)))(t)
+	keep := func() string { return filepath.Join(dir, must.Get(all.Keep(dir, p))(t).Load.Shape[0].File) }
+
+	first := keep()
+	must.Do(t, os.WriteFile(first, []byte("1\n3\n"), 0o600))
+	second := keep()
+
+	if edited, copied := must.Get(os.ReadFile(first))(t), must.Get(os.ReadFile(second))(t); string(edited) != "1\n3\n" || string(copied) != "1\n2\n" {
+		t.Errorf("the edited copy has %q, and the new one %q", edited, copied)
+	}
+}

@@ -15,6 +15,7 @@ import (
 	"spillway/internal/profile"
 	"spillway/internal/result"
 	"spillway/internal/result/upload"
+	"spillway/internal/sys/wholefile"
 	"spillway/loadgen/captured"
 )
 
@@ -74,21 +75,9 @@ func FileNames(p *profile.Profile) (names []string) {
 // keep copies the file into dir unless it is already there, and returns its name in dir. queue is
 // the service's queue, which selects what is kept of a definitions file.
 func (f *File) keep(dir, name, queue string, isPrivate bool) (string, error) {
-	ext := filepath.Ext(name)
-	unique := strings.TrimSuffix(filepath.Base(name), ext) + "-" + f.SHA256[:8] + ext
-	if f.isDir() {
-		unique = "migrations-" + f.SHA256[:8]
-	}
-	if !filepath.IsLocal(name) || filepath.Clean(name) == "." || isReserved(name) {
-		name = unique
-	}
-	// The name may be taken by another file. A directory of migrations is always renamed: the
-	// original gains files over time, and a gate reads both the original and the baseline's copy.
-	if _, err := os.Lstat(filepath.Join(dir, name)); (err == nil || f.isDir()) && !f.isAt(filepath.Join(dir, name)) {
-		name = unique
-	}
-	if isPrivate && filepath.Dir(name) != upload.DirPrivate && !f.isAt(filepath.Join(dir, name)) {
-		name = filepath.Join(upload.DirPrivate, unique)
+	name, err := f.nameIn(dir, name, isPrivate)
+	if err != nil {
+		return "", err
 	}
 
 	path := filepath.Join(dir, name)
@@ -108,6 +97,39 @@ func (f *File) keep(dir, name, queue string, isPrivate bool) (string, error) {
 	default:
 		return name, f.copyTo(path)
 	}
+}
+
+// nameIn returns a name that is free in dir, or has this file already. If it cannot be the original name, it ends in the
+// first digits of the checksum. More digits follow if such a copy was edited.
+func (f *File) nameIn(dir, name string, isPrivate bool) (string, error) {
+	isFree := func(name string) bool {
+		_, err := os.Lstat(filepath.Join(dir, name))
+		return err != nil
+	}
+
+	// A directory of migrations is always renamed: the original gains files over time, and a gate reads both it and the baseline's copy.
+	mustMove := f.isDir() || (isPrivate && filepath.Dir(name) != upload.DirPrivate)
+	isUsable := filepath.IsLocal(name) && filepath.Clean(name) != "." && !isReserved(name)
+	if isUsable && (f.isAt(filepath.Join(dir, name)) || (isFree(name) && !mustMove)) {
+		return name, nil
+	}
+
+	ext := filepath.Ext(name)
+	stem := strings.TrimSuffix(filepath.Base(name), ext)
+	if f.isDir() {
+		stem = "migrations"
+		ext = ""
+	}
+	if isPrivate {
+		stem = filepath.Join(upload.DirPrivate, stem)
+	}
+	for digits := 8; digits <= len(f.SHA256); digits++ {
+		name = stem + "-" + f.SHA256[:digits] + ext
+		if isFree(name) || f.isAt(filepath.Join(dir, name)) {
+			return name, nil
+		}
+	}
+	return "", &os.PathError{Op: "create", Path: filepath.Join(dir, name), Err: os.ErrExist}
 }
 
 func (f *File) isDir() bool { return f.script != nil && f.script.IsDir }
@@ -161,39 +183,28 @@ func (f *File) copyTo(path string) error {
 	return f.writeFile(path, from, f.SHA256)
 }
 
-// writeFile writes a file atomically, through a temporary file. Unless wantSum is empty, the
-// content must have that checksum.
-func (f *File) writeFile(path string, from io.Reader, wantSum string) (err error) {
+// writeFile writes a file and its directory. Unless wantSum is empty, the content must have that checksum.
+func (f *File) writeFile(path string, from io.Reader, wantSum string) error {
 	if err := os.MkdirAll(filepath.Dir(path), 0o755); err != nil {
 		return err
 	}
-	to, err := os.CreateTemp(filepath.Dir(path), filepath.Base(path)+".*")
-	if err != nil {
-		return err
-	}
-	defer func() {
-		if err != nil {
-			err = errors.Join(err, os.Remove(to.Name()))
+	return wholefile.Replace(path, f.modeOfCopy(), func(to io.Writer) error {
+		sum := sha256.New()
+		_, err := io.Copy(io.MultiWriter(to, sum), from)
+		if err == nil && wantSum != "" && hex.EncodeToString(sum.Sum(nil)) != wantSum {
+			return errChanged
 		}
-	}()
-	sum := sha256.New()
-	_, err = io.Copy(io.MultiWriter(to, sum), from)
-	if err == nil && wantSum != "" && hex.EncodeToString(sum.Sum(nil)) != wantSum {
-		err = errChanged
-	}
-	if err = errors.Join(err, to.Chmod(f.modeOfCopy()), to.Close()); err != nil {
 		return err
-	}
-	return os.Rename(to.Name(), path)
+	})
 }
 
 // modeOfCopy keeps the copy of a private file private, since a sample or a seed may have secrets.
 func (f *File) modeOfCopy() os.FileMode {
 	const readableByAll = 0o004
 	if info, err := os.Stat(f.path); err == nil && info.Mode()&readableByAll == 0 {
-		return 0o600
+		return wholefile.Private
 	}
-	return 0o644
+	return wholefile.Public
 }
 
 // writeDir writes a directory atomically. It fails if the directory exists.

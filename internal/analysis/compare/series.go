@@ -1,6 +1,7 @@
 package compare
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -14,6 +15,7 @@ import (
 	"spillway/internal/analysis/stored"
 	"spillway/internal/profile"
 	"spillway/internal/result"
+	"spillway/internal/result/exit"
 	"spillway/internal/sys/wholefile"
 )
 
@@ -134,12 +136,12 @@ func ClaimDir(dir string, text []byte) error {
 	case err == nil:
 		return nil
 	case !errors.Is(err, fs.ErrNotExist):
-		return err
+		return exit.Environment(err)
 	}
-	if err := os.MkdirAll(dir, 0o755); err != nil {
-		return err
+	if err := cmp.Or(os.MkdirAll(dir, 0o755), wholefile.Write(file, text)); err != nil {
+		return exit.Environment(err)
 	}
-	return wholefile.Write(file, text)
+	return nil
 }
 
 // Maximum attempts at a run that turns out invalid. Most causes persist, but CPU steal gets more

@@ -1,14 +1,11 @@
 package gate
 
 import (
-	"cmp"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"io/fs"
 	"os"
 	"path/filepath"
-	"slices"
 	"time"
 
 	"spillway/internal/analysis/compare"
@@ -33,13 +30,6 @@ var (
 	ErrSchema = errors.New("is a baseline that this build cannot read")
 	// ErrExpired is returned by Baseline.Check after the expiry date.
 	ErrExpired = errors.New("has expired; accept a new one with --accept REASON")
-	// ErrNoReason is returned by Accept if no reason is given.
-	ErrNoReason = errors.New("accepting a baseline requires a reason")
-	// ErrInvalidBaseline is returned by Accept for runs that cannot serve as a baseline.
-	ErrInvalidBaseline = errors.New("cannot serve as a baseline")
-	// ErrNotBaselineDir is returned by Accept for a directory with runs that do not belong to a
-	// baseline.
-	ErrNotBaselineDir = errors.New("already exists and is not part of a baseline: choose another directory")
 )
 
 // Baseline is the reference for candidates: a profile and, optionally, results recorded with it.
@@ -67,6 +57,13 @@ type Acceptance struct {
 
 // Open reads the baseline in dir. It returns ErrNoBaseline, ErrSchema or a file system error.
 func Open(dir string) (*Baseline, error) {
+	if err := completeAccept(dir); err != nil {
+		return nil, err
+	}
+	return read(dir)
+}
+
+func read(dir string) (*Baseline, error) {
 	data, err := os.ReadFile(filepath.Join(dir, fileBaseline))
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil, fmt.Errorf("%s %w", dir, ErrNoBaseline)
@@ -101,80 +98,6 @@ func (b *Baseline) Runs() (compare.Side, error) {
 		return compare.Side{}, fmt.Errorf("%s %w, only a profile to run in pairs with the candidate: omit --results", b.Dir, compare.ErrNoRuns)
 	}
 	return compare.Load(filepath.Join(b.Dir, dirRuns))
-}
-
-// Accept writes a new baseline to dir and moves the previous acceptance to its history. It fills in
-// Medians and Runs from runs, which may be empty. It returns ErrNoReason, ErrInvalidBaseline,
-// ErrNotBaselineDir, ErrSchema or a file system error.
-func Accept(dir string, profile []byte, runs []*result.Result, acceptance Acceptance) error {
-	if acceptance.Reason == "" {
-		return ErrNoReason
-	}
-	for i, r := range runs {
-		why := unusableReason(r)
-		if slices.ContainsFunc(runs[:i], func(other *result.Result) bool { return other.Run.ID == r.Run.ID }) {
-			why = "it is a duplicate"
-		}
-		if why != "" {
-			return fmt.Errorf("run %s %w: %s", r.Run.ID, ErrInvalidBaseline, why)
-		}
-	}
-	next, err := prepareDir(dir)
-	if err != nil {
-		return err
-	}
-	acceptance.Runs = len(runs)
-	acceptance.Medians = gatedMedians(runs)
-	next.Accepted = acceptance
-	for i, r := range runs {
-		run := filepath.Join(dir, dirRuns, fmt.Sprintf("%02d", i+1))
-		if err := os.MkdirAll(run, 0o755); err != nil {
-			return err
-		}
-		if err := result.Write(run, r); err != nil {
-			return err
-		}
-	}
-	return errors.Join(os.WriteFile(next.Profile(), profile, 0o644), next.write())
-}
-
-func (b *Baseline) write() error {
-	data, err := json.MarshalIndent(b, "", "  ")
-	if err != nil {
-		return err
-	}
-	return os.WriteFile(filepath.Join(b.Dir, fileBaseline), append(data, '\n'), 0o644)
-}
-
-// unusableReason returns why a run cannot be part of a baseline, or "" if it can.
-func unusableReason(r *result.Result) string {
-	switch {
-	case r.BrokeGuarantee():
-		return "it broke a guarantee: " + cmp.Or(r.FirstError(), "see its exit code")
-	case !r.Measured():
-		return "it is invalid or was interrupted"
-	default:
-		return ""
-	}
-}
-
-// prepareDir prepares dir for a new baseline and returns that baseline with the inherited history. It
-// removes only the previous baseline's runs.
-func prepareDir(dir string) (*Baseline, error) {
-	runs := filepath.Join(dir, dirRuns)
-	previous, err := Open(dir)
-	switch {
-	case errors.Is(err, ErrNoBaseline):
-		if _, err := os.Lstat(runs); err == nil {
-			return nil, fmt.Errorf("%s %w", runs, ErrNotBaselineDir)
-		}
-		return &Baseline{Schema: Schema, History: []Acceptance{}, Dir: dir}, os.MkdirAll(dir, 0o755)
-	case err != nil:
-		return nil, err
-	default:
-		previous.History = append([]Acceptance{previous.Accepted}, previous.History...)
-		return previous, os.RemoveAll(runs)
-	}
 }
 
 // gatedMedians returns the medians of the gated metrics that every run has.

@@ -3,6 +3,7 @@ package gate
 import "spillway/internal/analysis/compare"
 
 const (
+	DirAccepted     = dirAccepted
 	FileBaseline    = fileBaseline
 	MinPairsToJudge = minPairsToJudge
 	PathLowLatency  = pathLowLatency

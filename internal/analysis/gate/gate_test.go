@@ -19,6 +19,7 @@ import (
 	"spillway/internal/report/terminal"
 	"spillway/internal/result"
 	"spillway/internal/result/resulttest"
+	"spillway/internal/sys/owned"
 	"spillway/internal/testutil/golden"
 	"spillway/internal/testutil/must"
 )
@@ -402,12 +403,12 @@ func TestABaselineIsAcceptedWithAReasonExpiresAndRemembers(t *testing.T) {
 	if _, err := gate.Open(dir); !errors.Is(err, gate.ErrNoBaseline) {
 		t.Errorf("nothing there: %v", err)
 	}
-	if err := gate.Accept(dir, nil, nil, gate.Acceptance{}); !errors.Is(err, gate.ErrNoReason) {
+	if err := gate.Accept(owned.Dir{Path: dir}, gate.Content{}, gate.Acceptance{}); !errors.Is(err, gate.ErrNoReason) {
 		t.Errorf("without a reason: %v", err)
 	}
 	first := gate.Acceptance{At: gatetest.Noon, Until: gatetest.Noon.AddDate(0, 0, 90), Reason: "first", Name: "busy"}
 	second := gate.Acceptance{At: gatetest.Noon.AddDate(0, 1, 0), Until: gatetest.Noon.AddDate(0, 4, 0), Reason: "safer, and slower", Name: "busy"}
-	must.Do(t, errors.Join(gate.Accept(dir, []byte("name: busy\n"), resulttest.Runs(10, 40, 1), first), gate.Accept(dir, []byte("name: busy\n"), resulttest.Runs(3, 44, 1), second)))
+	must.Do(t, errors.Join(gate.Accept(owned.Dir{Path: dir}, gate.Content{Profile: []byte("name: busy\n"), Runs: resulttest.Runs(10, 40, 1)}, first), gate.Accept(owned.Dir{Path: dir}, gate.Content{Profile: []byte("name: busy\n"), Runs: resulttest.Runs(3, 44, 1)}, second)))
 	b := must.Get(gate.Open(dir))(t)
 	if b.Accepted.Reason != "safer, and slower" || b.Accepted.Runs != 3 || len(b.History) != 1 || b.History[0].Reason != "first" || b.History[0].Runs != 10 {
 		t.Errorf("%+v", b)
@@ -431,7 +432,7 @@ func TestABaselineIsAcceptedWithAReasonExpiresAndRemembers(t *testing.T) {
 func TestAProfileAloneHasNoRuns(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
-	must.Do(t, gate.Accept(dir, []byte("name: busy\n"), nil, gate.Acceptance{At: gatetest.Noon, Until: gatetest.Noon, Reason: "a reference"}))
+	must.Do(t, gate.Accept(owned.Dir{Path: dir}, gate.Content{Profile: []byte("name: busy\n")}, gate.Acceptance{At: gatetest.Noon, Until: gatetest.Noon, Reason: "a reference"}))
 	b := must.Get(gate.Open(dir))(t)
 	if _, err := b.Runs(); !errors.Is(err, compare.ErrNoRuns) {
 		t.Errorf("got %v", err)

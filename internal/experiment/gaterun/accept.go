@@ -3,7 +3,6 @@ package gaterun
 import (
 	"errors"
 	"fmt"
-	"os"
 	"path/filepath"
 	"slices"
 
@@ -12,6 +11,7 @@ import (
 	"spillway/internal/result"
 	"spillway/internal/result/exit"
 	"spillway/internal/sys/fspath"
+	"spillway/internal/sys/owned"
 	"spillway/internal/traffic"
 )
 
@@ -26,22 +26,21 @@ type NewBaseline struct {
 
 // Accept writes a baseline into dir. It gives the profile the commands of the previous baseline there, and
 // returns a line about each.
-func Accept(dir string, b NewBaseline) (notes []string, err error) {
-	p := b.Profile
-	b.Acceptance.Name = p.Name
-	previous := BaselineProfile(dir)
-	notes = keepCommands(p, previous, b.Sets)
-	unlisted := unlistedCopies(previous)
-	switch err := gate.Accept(dir, profile.Marshal(p), b.Runs, b.Acceptance); {
+func Accept(dir owned.Dir, b NewBaseline) (notes []string, err error) {
+	b.Acceptance.Name = b.Profile.Name
+	switch err := gate.CheckAccept(dir.Path, b.Runs, b.Acceptance); {
 	case errors.Is(err, gate.ErrSchema):
-		return nil, exit.Invalid(fmt.Errorf("%w; to start a new baseline without its history, remove that directory", err))
+		return nil, exit.Invalid(fmt.Errorf("%w; restore its baseline.json from version control, or choose another directory", err))
 	case errors.Is(err, gate.ErrInvalidBaseline), errors.Is(err, gate.ErrNotBaselineDir):
 		return nil, exit.Usage(err)
 	case err != nil:
 		return nil, exit.Environment(err)
 	}
-	if err := copyFiles(b.Files, dir, p, unlisted); err != nil {
-		return nil, exit.Environment(err)
+
+	previous := BaselineProfile(dir.Path)
+	notes = keepCommands(b.Profile, previous, b.Sets)
+	if err := save(dir, b, unlistedCopies(previous)); err != nil {
+		return nil, exit.Environment(fmt.Errorf("the baseline was not accepted: %w; make %s writable or free some space, and try again", err, dir.Path))
 	}
 	return notes, nil
 }
@@ -53,27 +52,18 @@ func unlistedCopies(p *profile.Profile) []string {
 	return slices.DeleteFunc(traffic.FileNames(p), func(name string) bool { return !gate.IsCopyName(name) })
 }
 
-// copyFiles copies the files that a profile refers to into the baseline in dir, which needs them to
-// run, and removes obsolete copies. copies names the earlier copies that the baseline does not
-// list.
-func copyFiles(files traffic.Files, dir string, p *profile.Profile, copies []string) error {
+// save copies the files that the profile refers to, which a baseline needs to run, and then writes the baseline. The
+// copies replace nothing, so they do not change the previous one.
+func save(dir owned.Dir, b NewBaseline, unlisted []string) error {
 	// Files that are in dir already may be the user's own, so they are not listed as copies.
-	existing := slices.DeleteFunc(traffic.FileNames(p), func(name string) bool { return !fspath.Exists(filepath.Join(dir, name)) })
-	kept, err := files.Keep(dir, p)
+	existing := slices.DeleteFunc(traffic.FileNames(b.Profile), func(name string) bool { return !fspath.Exists(filepath.Join(dir.Path, name)) })
+	kept, err := b.Files.Keep(dir.Path, b.Profile)
 	if err != nil {
 		return err
 	}
-	if err := os.WriteFile(filepath.Join(dir, result.FileProfile), profile.Marshal(kept), 0o644); err != nil {
-		return err
-	}
-	b, err := gate.Open(dir)
-	if err != nil {
-		return err
-	}
-	for _, name := range traffic.FileNames(kept) {
-		if !slices.Contains(existing, name) {
-			copies = append(copies, name)
-		}
-	}
-	return b.UpdateCopies(copies, traffic.FileNames(kept))
+
+	used := traffic.FileNames(kept)
+	copied := slices.DeleteFunc(slices.Clone(used), func(name string) bool { return slices.Contains(existing, name) })
+	content := gate.Content{Profile: profile.Marshal(kept), Runs: b.Runs, Used: used, Copied: copied, Unlisted: unlisted}
+	return gate.Accept(dir, content, b.Acceptance)
 }

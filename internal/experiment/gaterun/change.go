@@ -30,6 +30,7 @@ import (
 	"spillway/internal/sys/child"
 	"spillway/internal/sys/fspath"
 	"spillway/internal/sys/git"
+	"spillway/internal/sys/owned"
 )
 
 // ChangeOptions say what OpenChange compares.
@@ -234,7 +235,8 @@ func (c *Change) checkOut(ctx context.Context, dir string) error {
 const fileState = "revisions.json"
 
 // ClaimOutput ties the output directory to the code of both sides, since its runs are reused.
-func (c *Change) ClaimOutput(dir string) error {
+func (c *Change) ClaimOutput(out owned.Dir) error {
+	dir := out.Path
 	file := filepath.Join(dir, fileState)
 	if _, err := compare.Load(filepath.Join(dir, compare.A)); err == nil {
 		var earlier git.State
@@ -248,7 +250,7 @@ func (c *Change) ClaimOutput(dir string) error {
 		return nil
 	}
 	text, err := json.MarshalIndent(c.state, "", "  ")
-	if err = cmp.Or(err, os.MkdirAll(dir, 0o755), os.WriteFile(file, text, 0o644)); err != nil {
+	if err = cmp.Or(err, out.Write(owned.File{Name: fileState, Data: text})); err != nil {
 		return exit.Environment(err)
 	}
 	return nil

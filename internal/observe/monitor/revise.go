@@ -1,15 +1,15 @@
 package monitor
 
 import (
-	"errors"
+	"io"
 	"math"
-	"os"
 	"slices"
 	"time"
 
 	"spillway/internal/lifecycle"
 	"spillway/internal/observe/metrics"
 	"spillway/internal/result"
+	"spillway/internal/sys/wholefile"
 )
 
 // revised returns the ages, corrected by the messages' actual completion times in h. A user's
@@ -115,19 +115,12 @@ func durationOf(seconds float64) time.Duration {
 	return time.Duration(math.Round(seconds * float64(time.Second)))
 }
 
-// replaceSeries writes a series to a temporary file and renames it, so that a failure leaves the
-// old file intact.
 func replaceSeries(path string, rows []result.Row, empty []string, partColumns ...string) error {
-	file, err := os.Create(path + ".new")
-	if err != nil {
+	return wholefile.Replace(path, wholefile.Public, func(w io.Writer) error {
+		series, err := result.NewSeriesWriter(w, partColumns...)
+		for i := 0; err == nil && i < len(rows); i++ {
+			err = series.Write(rows[i], empty...)
+		}
 		return err
-	}
-	series, err := result.NewSeriesWriter(file, partColumns...)
-	for i := 0; err == nil && i < len(rows); i++ {
-		err = series.Write(rows[i], empty...)
-	}
-	if err = errors.Join(err, file.Close()); err != nil {
-		return errors.Join(err, os.Remove(file.Name()))
-	}
-	return os.Rename(file.Name(), path)
+	})
 }

@@ -9,6 +9,8 @@ import (
 	"os"
 	"path"
 	"path/filepath"
+
+	"spillway/internal/sys/owned"
 )
 
 // DirPrivate, in the directory of a run, has the copies of captured messages and seeds. Uploads leave it
@@ -40,7 +42,7 @@ func pack(to io.Writer, dir, topDir string) error {
 			return err
 		}
 		rel, err := filepath.Rel(dir, from)
-		if err != nil {
+		if err != nil || owned.IsBookkeeping(rel) { // a backup may have a secret that an earlier release stored
 			return err
 		}
 		return addFile(archive, from, path.Join(topDir, filepath.ToSlash(rel)))

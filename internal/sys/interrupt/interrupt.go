@@ -4,6 +4,7 @@ package interrupt
 import (
 	"context"
 	"errors"
+	"io"
 	"os"
 	"os/signal"
 	"syscall"
@@ -81,6 +82,25 @@ func Call[T any](interrupted <-chan struct{}, f func() (T, error)) (T, error) {
 func Do(interrupted <-chan struct{}, f func() error) error {
 	_, err := Call(interrupted, func() (struct{}, error) { return struct{}{}, f() })
 	return err
+}
+
+// Writer returns a writer that fails with ErrAborted once interrupted is closed.
+func Writer(interrupted <-chan struct{}, to io.Writer) io.Writer {
+	return abortingWriter{interrupted: interrupted, to: to}
+}
+
+type abortingWriter struct {
+	interrupted <-chan struct{}
+	to          io.Writer
+}
+
+func (w abortingWriter) Write(data []byte) (int, error) {
+	select {
+	case <-w.interrupted:
+		return 0, ErrAborted
+	default:
+		return w.to.Write(data)
+	}
 }
 
 // interruptKey is the context key of the function that Trigger calls.

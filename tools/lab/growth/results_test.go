@@ -20,6 +20,7 @@ import (
 	"spillway/internal/report/terminal"
 	"spillway/internal/result"
 	"spillway/internal/result/resulttest"
+	"spillway/internal/sys/owned"
 	"spillway/internal/testutil/must"
 )
 
@@ -67,7 +68,7 @@ func baseline(t *testing.T, n int) func() any {
 	t.Helper()
 	dir, runs := t.TempDir(), runsOf(n, 1)
 	return func() any {
-		check(t, gate.Accept(dir, []byte("name: busy\n"), runs, gate.Acceptance{Reason: "measured"}))
+		check(t, gate.Accept(owned.Dir{Path: dir}, gate.Content{Profile: []byte("name: busy\n"), Runs: runs}, gate.Acceptance{Reason: "measured"}))
 		b := must.Get(gate.Open(dir))(t)
 		return must.Get(b.Runs())(t)
 	}

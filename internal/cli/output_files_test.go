@@ -22,9 +22,9 @@ func TestCommands_refuseUnwritableDirectory(t *testing.T) {
 
 	for _, line := range []string{
 		"run steady URI -o DIR", "search steady URI -o DIR", "sweep steady --vary workers.count=1,2 URI -o DIR", "plan steady --rate 10 URI -o DIR",
-		"plan --from " + storedRun + " --rate 10 -o DIR", "compare --run steady outage URI -o DIR", "gate --baseline " + baseline + " URI -o DIR",
+		"plan --from testdata/releases/c2ce80c7/run --rate 10 -o DIR", "compare --run steady outage URI -o DIR", "gate --baseline " + baseline + " URI -o DIR",
 		"gate --baseline DIR --accept first steady", "drill poison URI -o DIR", "report " + storedRun + " -o DIR/page", "dashboards DIR",
-		"init DIR", "man DIR", "run steady URI --cpuprofile DIR/cpu -o " + t.TempDir(),
+		"init --queue orders DIR", "man DIR", "run steady URI --cpuprofile DIR/cpu -o " + t.TempDir(),
 	} {
 		args := strings.Fields(strings.NewReplacer("DIR", unwritable, "URI", closed).Replace(line))
 		if code, _, errs := runCommand(t, "", args...); code != result.ExitEnvironment || !strings.Contains(errs, "baseline.json") {

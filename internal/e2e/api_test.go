@@ -32,6 +32,7 @@ func (s shared) request(t *testing.T, method, path string, body any) []byte {
 	request := must.Get(http.NewRequestWithContext(ctx, method, s.management+path, bytes.NewReader(content)))(t)
 	password, _ := broker.User.Password()
 	request.SetBasicAuth(broker.User.Username(), password)
+	request.Header.Set("Content-Type", "application/json")
 	// RabbitMQ closes idle connections, and net/http does not retry a PUT that races with that.
 	client := http.Client{Transport: &http.Transport{DisableKeepAlives: true}}
 	response, err := client.Do(request)

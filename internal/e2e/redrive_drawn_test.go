@@ -37,16 +37,20 @@ func TestRedrive_losesNoMessage(t *testing.T) {
 		s.request(t, http.MethodPut, "/api/permissions/"+vhost+"/"+must.Get(url.Parse(users[tag].uri))(t).User.Username(), allPermissions)
 	}
 
+	running := make(chan struct{}, 6) // more logins at once time out on a busy machine
 	for seed := range *redriveSeeds {
 		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
 			t.Parallel()
+			running <- struct{}{}
+			defer func() { <-running }()
+
 			random := rand.New(rand.NewPCG(seed, 1))
 			c := drawRedriveCase(random, fmt.Sprint("q", seed), countsReads)
 			t.Logf("%+v", *c)
 			channel := s.channel(t, vhost)
 			c.declare(t, s, vhost, channel)
 
-			for range 1 + random.IntN(4) {
+			for range c.commands {
 				step := c.drawStep(random)
 				code, text := c.apply(step)
 				end := spillway(t, call{args: c.args(step), env: users[step.tag].env()})
@@ -61,8 +65,8 @@ func TestRedrive_losesNoMessage(t *testing.T) {
 }
 
 const (
-	drawnMessages = 30 // parked at the start; every third is of the type "rare"
-	drawnBodySize = 100
+	drawnMessages = 30   // parked at the start; every third is of the type "rare"
+	drawnBytes    = 5000 // of a body, and of a header; the other properties of all messages have fewer together
 )
 
 // drawnQueue is a queue with its settings by their source: argument, policies or operator-policies.
@@ -88,6 +92,7 @@ type redriveCase struct {
 	losesExpired bool
 	onlyRare     bool // the commands have a filter
 
+	commands         int
 	backlog, inWork  int
 	selectable       int // parked messages that match the filter
 	mayBeRedelivered int // deliveries that the commands may have taken and returned
@@ -100,7 +105,7 @@ func drawRedriveCase(random *rand.Rand, prefix string, countsReads bool) *redriv
 	c.parking = drawnQueue{prefix + ".parking", drawOne(random, "classic", "quorum", "quorum"), map[string]map[string]any{}}
 	c.work = drawnQueue{prefix + ".work", drawOne(random, "classic", "quorum"), map[string]map[string]any{}}
 	c.backlog = drawOne(random, 0, 0, 4)
-	c.inWork = c.backlog
+	c.commands = 1 + random.IntN(4)
 	if c.onlyRare = random.IntN(3) == 0; c.onlyRare {
 		c.selectable /= 3
 	}
@@ -115,6 +120,7 @@ func drawRedriveCase(random *rand.Rand, prefix string, countsReads bool) *redriv
 	if random.IntN(3) == 0 {
 		c.drawTTL(random)
 	}
+	c.inWork = c.backlog
 	return c
 }
 
@@ -133,12 +139,18 @@ func (c *redriveCase) drawDeliveryLimit(random *rand.Rand) {
 func (c *redriveCase) drawLengthLimit(random *rand.Rand) {
 	source := drawOne(random, "argument", "policies", "operator-policies")
 	capacity := drawOne(random, 10, 14, drawnMessages)
+	size := drawnBytes
+	if c.work.kind == "quorum" && !c.countsReads { // since 4.3, it counts headers
+		size *= 2
+	}
+
 	switch random.IntN(4) {
 	case 0:
 		c.work.set(source, "max-length", capacity)
 		c.capacity = capacity
 	case 1:
-		c.work.set(source, "max-length-bytes", capacity*drawnBodySize)
+		c.work.set(source, "max-length-bytes", capacity*size+drawnBytes-1)
+		c.backlog, c.commands = 0, 2 // each command waits for statistics if the queue is not empty
 		c.capacity = capacity
 	case 2: // room for all, since a refused publish is retried for seconds
 		c.work.set(source, "max-length", c.capacity)
@@ -174,7 +186,8 @@ func (c *redriveCase) declare(t *testing.T, s shared, vhost string, channel *amq
 	}
 
 	for i := range drawnMessages + c.backlog {
-		queue, m := c.parking.name, amqp.Publishing{MessageId: strconv.Itoa(i), Body: make([]byte, drawnBodySize)}
+		queue := c.parking.name
+		m := amqp.Publishing{MessageId: strconv.Itoa(i), Headers: amqp.Table{"trace": make([]byte, drawnBytes)}, Body: make([]byte, drawnBytes)}
 		if i >= drawnMessages {
 			queue = c.work.name
 		} else if i%3 == 2 {

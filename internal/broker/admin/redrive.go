@@ -12,10 +12,10 @@ import (
 // names the limit that the server enforces, or is "". The plan's limit is enforced by the driver.
 func CheckUnlimited(q *topology.Queue, serverLimit string) error {
 	switch {
-	case q.DeliveryLimit() != topology.Unlimited:
-		return fmt.Errorf("queue %q %w: each read counts towards its delivery limit of %d; name the parking queue with --from", q.Name, broker.ErrUnsafeRead, q.DeliveryLimit())
 	case serverLimit != "":
 		return fmt.Errorf("queue %q %w: each read counts towards %s; remove that limit, or name another queue with --from", q.Name, broker.ErrUnsafeRead, serverLimit)
+	case q.DeliveryLimit() != topology.Unlimited:
+		return fmt.Errorf("queue %q %w: each read counts towards its delivery limit of %d; name the parking queue with --from", q.Name, broker.ErrUnsafeRead, q.DeliveryLimit())
 	default:
 		return nil
 	}

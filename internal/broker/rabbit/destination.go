@@ -22,11 +22,11 @@ type destination struct {
 	fitting     int    // number of the added messages that fit
 }
 
-// amount is what counts towards the length limits of a queue: ready messages, and their bodies.
+// amount is what counts towards the length limits of a queue: ready messages, and their size.
 type amount struct{ messages, bytes int64 }
 
 // readDestination reads the settings and the backlog of the queue. It fails only if the queue does not exist.
-func (r *redriveRoute) readDestination(ctx context.Context) error {
+func (r *redriveRoute) readDestination(ctx context.Context, version string) error {
 	queue, d := r.options.To, &r.destination
 	q, err := r.ns.readQueue(ctx, queue)
 	if err != nil {
@@ -38,7 +38,7 @@ func (r *redriveRoute) readDestination(ctx context.Context) error {
 		return nil
 	}
 
-	d.Effective = q.effective("")
+	d.Effective = q.effective(version)
 	for _, ignored := range d.Ignored {
 		r.options.Warn(fmt.Sprintf("queue %q: %s", queue, ignored))
 	}
@@ -55,10 +55,10 @@ func (r *redriveRoute) readDestination(ctx context.Context) error {
 }
 
 // checkKept returns an error if the queue would or might discard a copy with these routing keys and
-// this size of its body, or another message in its place.
-func (r *redriveRoute) checkKept(keys []string, size int) error {
+// sizes, or another message in its place.
+func (r *redriveRoute) checkKept(keys []string, headerBytes, bodyBytes int) error {
 	queue, d := r.options.To, &r.destination
-	switch limit := d.add(size); {
+	switch limit := d.add(headerBytes, bodyBytes); {
 	case limit != nil:
 		return fmt.Errorf("%w: queue %q drops its oldest messages at %s, and has room for %d of the selected ones; "+
 			"set its overflow to reject-publish, or move fewer at a time with --limit", broker.ErrUnsafeCopy, queue, limit.Setting, d.fitting)
@@ -75,9 +75,12 @@ func (r *redriveRoute) checkKept(keys []string, size int) error {
 }
 
 // add counts a message, and returns the limit at which the queue would drop one for it, or nil.
-func (d *destination) add(size int) *topology.Limit {
+func (d *destination) add(headerBytes, bodyBytes int) *topology.Limit {
 	d.added.messages++
-	d.added.bytes += int64(size)
+	d.added.bytes += int64(bodyBytes)
+	if d.CountsProperties {
+		d.added.bytes += int64(headerBytes)
+	}
 
 	switch {
 	case d.DropsHead && d.MaxLength != nil && d.held.messages+d.added.messages > d.MaxLength.Value:
@@ -96,14 +99,17 @@ func (r *redriveRoute) Rewind() {
 	r.destination.fitting = 0
 }
 
-// backlogPoll separates two readings of a queue's statistics. The broker collects messages and bytes
-// one after the other, so a single reading may have one from each round.
-const backlogPoll = 250 * time.Millisecond
+const (
+	backlogPoll = 250 * time.Millisecond
+	// steadyFor is how long a change takes to reach the statistics: the queue reports it, and then
+	// the API collects it. A matching number of messages proves nothing, since bytes are collected apart.
+	steadyFor = 2 * statisticsAge
+)
 
-var errStaleBytes = errors.New("the statistics with its bytes lag behind its length; try again when the queue is steady or empty")
+var errStaleBytes = errors.New("its length keeps changing, so its size in bytes is unknown; try again when it is steady or empty")
 
-// backlog returns what a queue holds. Only the statistics have its bytes, and they are seconds old, so
-// with needsBytes it waits until they show the current number of messages.
+// backlog returns what a queue holds. Only the statistics have its bytes, so with needsBytes it waits
+// until the queue is empty, or has been steady for long enough.
 func (ns *namespace) backlog(ctx context.Context, queue string, needsBytes bool) (held amount, err error) {
 	type counts struct {
 		Ready   int64 `json:"messages_ready"`
@@ -111,8 +117,9 @@ func (ns *namespace) backlog(ctx context.Context, queue string, needsBytes bool)
 		Bytes   int64 `json:"message_bytes_ready"`
 	}
 
-	var previous counts
-	for started := time.Now(); time.Since(started) < policyStatsTimeout; {
+	var previous int
+	changedAt := time.Now()
+	for started := changedAt; time.Since(started) < policyStatsTimeout; {
 		depth, depthErr := ns.Depth(ctx, queue)
 		stats, statsErr := getResource[counts](ctx, ns.Management, inspecting(queue), KindQueues, ns.Scope(), queue)
 		held = amount{messages: int64(depth.Ready) + stats.Delayed}
@@ -120,10 +127,13 @@ func (ns *namespace) backlog(ctx context.Context, queue string, needsBytes bool)
 			return held, err
 		}
 
-		if stats == previous && stats.Ready == int64(depth.Ready) {
+		if depth.Ready != previous {
+			previous = depth.Ready
+			changedAt = time.Now()
+		}
+		if stats.Ready == int64(depth.Ready) && time.Since(changedAt) > steadyFor {
 			return amount{held.messages, stats.Bytes}, nil
 		}
-		previous = stats
 		if !broker.Wait(ctx, backlogPoll) {
 			return held, context.Cause(ctx)
 		}

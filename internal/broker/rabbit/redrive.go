@@ -76,7 +76,8 @@ func (r *redriveRoute) Prepare(ctx context.Context, d *broker.Delivery, m *broke
 	if len(keys) > 1 || key != r.options.To {
 		m.Exchange = r.exchange
 	}
-	if size := headerFrameSize(m); size > r.frameMax {
+	size := headerFrameSize(m)
+	if size > r.frameMax {
 		return fmt.Errorf("%w: its properties and headers need a frame of %d bytes, and frame_max is %d", broker.ErrTooLarge, size, r.frameMax)
 	}
 	if m.Verbatim || key != r.options.To {
@@ -84,7 +85,7 @@ func (r *redriveRoute) Prepare(ctx context.Context, d *broker.Delivery, m *broke
 			return err
 		}
 	}
-	if err := r.checkKept(keys, len(m.Body)); err != nil {
+	if err := r.checkKept(keys, size, len(m.Body)); err != nil {
 		return err
 	}
 	return r.checkPermissions(ctx, m, &content)
@@ -108,7 +109,7 @@ func (r *redriveRoute) readLimits(ctx context.Context) error {
 	}
 	r.frameMax = frameMax
 	r.major, _, _ = MajorMinor(version)
-	return r.readDestination(ctx)
+	return r.readDestination(ctx, version)
 }
 
 // serverLimits returns the broker's version, and its largest frame in bytes.

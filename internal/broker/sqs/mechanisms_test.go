@@ -3,9 +3,12 @@
 package sqs_test
 
 import (
+	"errors"
+	"strings"
 	"testing"
 	"time"
 
+	"spillway/internal/broker"
 	"spillway/internal/broker/sqs/sqstest"
 	"spillway/internal/broker/topology"
 	"spillway/internal/testutil/must"
@@ -15,6 +18,10 @@ func TestRedrivePolicy_parksAtDeliveryLimit(t *testing.T) {
 	t.Parallel()
 	const limit = 2
 	p := setup{lease: time.Minute, policy: true, change: func(s *topology.Settings) { s.DeliveryLimit = limit }}.provision(t)
+	if err := p.CheckRead(t.Context(), p.plan.Work); !errors.Is(err, broker.ErrUnsafeRead) || !strings.Contains(err.Error(), "maxReceiveCount") {
+		t.Errorf("the check of a read returns %v, want the redrive policy", err)
+	}
+
 	p.publish(t, p.plan.Work, 1, nil)
 	p.proxy.Set(sqstest.Faults{Deny: []string{"SendMessageBatch", "DeleteMessageBatch"}}) // so no consumer can have moved it
 	c, _ := p.consume(t, p.plan.Work, 1, 0)

@@ -27,6 +27,9 @@ type Effective struct {
 	MaxLength, MaxLengthBytes *Limit
 	MessageTTL                *Limit // in milliseconds
 	DropsHead                 bool   // at a length limit, it removes its oldest message instead of rejecting a publish
+	// CountsProperties means that MaxLengthBytes counts properties and headers as well as bodies, as a
+	// quorum queue does since 4.3 (maybe_enqueue in rabbit_fifo.erl).
+	CountsProperties bool
 
 	DeadLetterExchange, DeadLetterKey *string
 
@@ -75,6 +78,8 @@ func (d *Declaration) Effective() Effective {
 		DeliveryLimit:      d.deliveryLimit(),
 	}
 	e.DropsHead, e.Ignored = d.dropsHead()
+	isSince43 := slices.Compare([]int{d.Major, d.Minor}, []int{4, 3}) >= 0
+	e.CountsProperties = d.Type == Quorum && isSince43
 
 	strategy := d.argumentOrPolicy(keyDeadLetterStrategy)
 	if d.Type == Quorum && strategy.is("at-least-once") && e.DropsHead {
@@ -82,7 +87,7 @@ func (d *Declaration) Effective() Effective {
 	}
 
 	timeout := d.lowest(keyConsumerTimeout)
-	e.NoConsumerTimeout = d.Type != Quorum && slices.Compare([]int{d.Major, d.Minor}, []int{4, 3}) >= 0
+	e.NoConsumerTimeout = d.Type != Quorum && isSince43
 	if !e.NoConsumerTimeout {
 		e.ConsumerTimeout = timeout.Duration()
 	} else if timeout != nil {

@@ -27,7 +27,7 @@ func TestDashboards_writesAndReplacesFiles(t *testing.T) {
 	t.Parallel()
 	dir := filepath.Join(t.TempDir(), "new", "grafana")
 	must.Get(runDashboards(dir))(t)
-	must.Do(t, os.WriteFile(filepath.Join(dir, "runs.json"), []byte("outdated"), 0o644))
+	must.Do(t, owned.Dir{Path: dir}.Write(owned.File{Name: "runs.json", Data: []byte("outdated")}))
 	out := must.Get(runDashboards(dir))(t)
 	sources := append(must.Get(filepath.Glob("../../grafana/dashboards/*.json"))(t), "../stack/compose/alerts.yml")
 	for _, source := range sources {

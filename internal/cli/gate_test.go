@@ -183,7 +183,7 @@ func TestGate_neverPassesWithoutData(t *testing.T) {
 			result.ExitUsage, "holds no result of a run; specify the directory of a run, or of several runs"},
 		"accepting over a baseline of another version": {func(t *testing.T, g gateFixture) {
 			writeTestFile(t, filepath.Join(g.baseline, "baseline.json"), `{"schema":"spillway.baseline/7"}`)
-		}, "gate --baseline BASELINE gate --accept first", result.ExitInvalid, "remove that directory"},
+		}, "gate --baseline BASELINE gate --accept first", result.ExitInvalid, "or choose another directory"},
 		"comparing with a folder that has no runs": {nil, "compare SAME ALL", result.ExitUsage, "holds no result of a run"},
 		"comparing by what no run has": {nil, "compare SAME SLOWED --metric oldest_age_seconds.parking.p99",
 			result.ExitInvalid, "oldest_age_seconds.parking.p99 cannot be compared: no samples in 10 of 10 runs"},

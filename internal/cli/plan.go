@@ -1,13 +1,11 @@
 package cli
 
 import (
-	"bytes"
 	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"io"
-	"os"
 	"path/filepath"
 	"time"
 
@@ -28,7 +26,7 @@ import (
 	"spillway/internal/result/exit"
 	"spillway/internal/sys/fspath"
 	"spillway/internal/sys/interrupt"
-	"spillway/internal/sys/wholefile"
+	"spillway/internal/sys/owned"
 )
 
 type planFlags struct {
@@ -203,7 +201,7 @@ func (a *app) runPlan(ctx context.Context, f *planFlags) error {
 	}
 	pl := &planrun.Planner{Request: *req, Dir: outputDir(f.out, "plan"), Progress: a.simulationProgress(f)}
 	pl.Question = planrun.Question{Section: f.section, OutageClass: f.outageClass, OutageCalls: f.outageCalls}
-	if err := checkAnswerDir(pl.Dir, "plan"); err != nil {
+	if err := a.checkPlanFiles(pl.Dir); err != nil {
 		return err
 	}
 	if f.profile != "" {
@@ -245,6 +243,11 @@ func (a *app) planRunOptions(f *planFlags) planrun.RunOptions {
 	return planrun.RunOptions{Loader: a.profileLoader(), URI: f.servers.brokerURI(), StartRunner: startRunner}
 }
 
+// checkPlanFiles returns, before any run or simulation, the error that saving the plan would.
+func (a *app) checkPlanFiles(dir string) error {
+	return cmp.Or(checkAnswerDir(dir, "plan"), a.checkAnswerFiles(dir), checkOwned(a.ownedDir(dir), owned.NoMarker, deploy.FileScaler, deploy.FileAlerts))
+}
+
 // checkAnswerDir refuses a directory in which a command would replace the results of another.
 func checkAnswerDir(dir, command string) error {
 	answer, err := report.ReadAnswer(dir)
@@ -264,16 +267,11 @@ func (a *app) simulationProgress(f *planFlags) io.Writer {
 	return a.stderr
 }
 
-// printPlan saves and prints the answer. Without -o, a directory that cannot be written is only a
-// warning.
+// printPlan saves and prints the answer.
 func (a *app) printPlan(ctx context.Context, f *planFlags, pl *planrun.Planner) error {
 	filesErr := saveDeployment(ctx, pl)
 	page, saveErr := saveAnswer(ctx, pl.Dir, pl.Plan)
 	saveErr = cmp.Or(saveErr, filesErr)
-	if saveErr != nil && f.out == "" {
-		a.warn("the plan was not saved: %v", saveErr)
-		saveErr = nil
-	}
 	if f.json {
 		return errors.Join(saveErr, printJSON(a.stdout, pl.Plan))
 	}
@@ -297,26 +295,23 @@ func (f *planFlags) suggestSaving(pl *planrun.Planner) string {
 }
 
 // saveDeployment writes the files that deploy a plan, and lists them in the plan. It removes such files
-// of an earlier plan, but never replaces a file that the user wrote.
+// of an earlier plan, but leaves the user's own.
 func saveDeployment(ctx context.Context, pl *planrun.Planner) error {
 	files, err := deploy.Files(pl.Plan)
 	if err != nil {
 		return err
 	}
+
+	dir := owned.In(ctx, pl.Dir)
 	for _, name := range []string{deploy.FileScaler, deploy.FileAlerts} {
-		path := filepath.Join(pl.Dir, name)
-		old, _ := os.ReadFile(path) // if it cannot be read, neither can it be written
-		switch ours := bytes.HasPrefix(old, []byte(deploy.Header)); {
-		case files[name] == nil && ours:
-			err = os.Remove(path)
-		case files[name] == nil:
-		case len(old) > 0 && !ours:
-			return foreignFileError(path)
-		default:
-			if err = os.MkdirAll(pl.Dir, 0o755); err == nil {
-				err = wholefile.Write(path, []byte(secret.From(ctx).Redact(string(files[name]))))
+		if files[name] != nil {
+			if err := checkOwned(dir, deploy.Header, name); err != nil {
+				return err
 			}
+			err = dir.Write(owned.File{Name: name, Data: []byte(secret.From(ctx).Redact(string(files[name])))})
 			pl.Plan.Fleet.Files = append(pl.Plan.Fleet.Files, name)
+		} else if dir.Check(deploy.Header, name) == nil {
+			err = dir.Remove(name)
 		}
 		if err != nil {
 			return exit.Environment(err)

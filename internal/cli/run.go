@@ -290,7 +290,7 @@ func profileCPU(path string) (stop func(), err error) {
 	}
 	file, err := os.Create(path)
 	if err != nil {
-		return nil, exit.Usage(fmt.Errorf("--cpuprofile: %w", err))
+		return nil, exit.Environment(fmt.Errorf("--cpuprofile: %w", err))
 	}
 	if err := pprof.StartCPUProfile(file); err != nil {
 		_ = file.Close() // report the profiler's error instead

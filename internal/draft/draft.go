@@ -301,7 +301,7 @@ func (d *Draft) Write(dir string) (others []string, err error) {
 	// The schema of an earlier draft may stay.
 	files = slices.DeleteFunc(files, func(f draftFile) bool { return f.name == FileSchema && fspath.Exists(filepath.Join(dir, f.name)) })
 	for _, f := range files {
-		if _, err := os.Lstat(filepath.Join(dir, f.name)); !errors.Is(err, fs.ErrNotExist) {
+		if _, err := os.Lstat(filepath.Join(dir, f.name)); err == nil {
 			return nil, exit.InvalidUsagef("%s already exists; name another directory", filepath.Join(dir, f.name))
 		}
 	}

@@ -19,6 +19,7 @@ import (
 	"spillway/internal/profile"
 	"spillway/internal/result"
 	"spillway/internal/sut/process"
+	"spillway/internal/sys/owned"
 	"spillway/internal/validate/trial"
 	"spillway/internal/validate/values"
 )
@@ -46,6 +47,7 @@ func RunSeries(ctx context.Context, g gate.Gate, rn *experiment.Runner, s *compa
 	}
 	if rn.Base != nil && o.Profiles[compare.B].Service.Configured() {
 		kept := &keptValues{runs: map[string]*values.Run{}, redact: secret.From(ctx).Redact}
+		kept.dirAt = func(path string) owned.Dir { return owned.In(ctx, path) }
 		rn.KeepValues = kept.keep
 		g.CompareValues = kept.comparePair
 	}

@@ -7,7 +7,7 @@ import (
 	"slices"
 
 	"spillway/internal/result"
-	"spillway/internal/sys/wholefile"
+	"spillway/internal/sys/owned"
 	"spillway/internal/validate/values"
 )
 
@@ -19,6 +19,7 @@ type keptValues struct {
 	series values.Series
 	runs   map[string]*values.Run // by the id of the run
 	redact func(string) string
+	dirAt  func(path string) owned.Dir
 }
 
 func (k *keptValues) keep(runID string, run *values.Run) { k.runs[runID] = run }
@@ -42,7 +43,7 @@ func (k *keptValues) comparePair(baseline, candidate *result.Result, successors 
 	if err != nil {
 		return found, err
 	}
-	return found, wholefile.Write(file, text)
+	return found, k.dirAt(candidate.Dir).Write(owned.File{Name: fileValues, Data: text})
 }
 
 // redacted returns the findings without secrets. The name of a path has the keys of a document.

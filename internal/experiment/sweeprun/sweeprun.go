@@ -6,7 +6,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"os"
 	"path/filepath"
 	"slices"
 
@@ -18,6 +17,8 @@ import (
 	"spillway/internal/report"
 	"spillway/internal/result"
 	"spillway/internal/result/exit"
+	"spillway/internal/sys/fspath"
+	"spillway/internal/sys/owned"
 )
 
 // Names of the machine-readable reports in a sweep's directory.
@@ -26,17 +27,19 @@ const (
 	FileCSV  = "sweep.csv"
 )
 
-// CheckDir rejects a directory in which the reports would overwrite foreign files. A sweep's
-// own directory has a cells subdirectory.
+// CheckDir rejects a directory in which the reports would replace a user's work, or the answer of another command.
 func CheckDir(dir string) error {
-	if _, err := os.Stat(filepath.Join(dir, "cells")); err == nil {
-		return nil
-	}
-	for _, name := range []string{report.FileAnswer, FileJSON, FileCSV, result.FileReport} {
-		if _, err := os.Lstat(filepath.Join(dir, name)); err == nil {
+	reports := []string{report.FileAnswer, FileJSON, FileCSV, result.FileReport}
+	isOfSweep := fspath.Exists(filepath.Join(dir, "cells"))
+	for _, name := range reports {
+		if !isOfSweep && fspath.Exists(filepath.Join(dir, name)) {
 			return exit.Environment(fmt.Errorf("results directory %s: its %s is not from a sweep and was not replaced; choose another directory with -o",
 				dir, name))
 		}
+	}
+
+	if err := (owned.Dir{Path: dir}).Check(owned.NoMarker, reports...); err != nil {
+		return exit.Environment(fmt.Errorf("%w with -o", err))
 	}
 	return nil
 }

@@ -26,7 +26,7 @@ const (
 	FileAlerts = "alerts.yaml"
 )
 
-// Header is the start of each file, by which a later plan knows that it may replace it.
+// Header is the start of each file, by which a later plan tells it from a user's own.
 const Header = "# Written by spillway plan."
 
 //go:embed *.tmpl

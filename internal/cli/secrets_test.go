@@ -5,6 +5,7 @@ import (
 	"strings"
 	"testing"
 
+	"spillway/internal/input/secret"
 	"spillway/internal/profile"
 	"spillway/internal/testutil/must"
 )
@@ -31,5 +32,19 @@ func TestRunner_warnsOfMaskedSecretEvenIfQuiet(t *testing.T) {
 	}
 	if strings.Count(errs.String(), "warning: effect.url: a secret was masked") != 1 {
 		t.Errorf("want one warning, got %q", errs.String())
+	}
+}
+
+func TestInvalidProfile_showsNoSecret(t *testing.T) {
+	t.Parallel()
+	const text = "unknown: 1\nload: {rate: 1, duration: 1s}\nservice: {env: {DB_PASSWORD: hunter, PAT: Zq81}}\n"
+	if _, out, _ := runCommand(t, text, "profile", "show", "-"); secret.Untagged(out) != strings.NewReplacer("hunter", "xxxxx", "Zq81", "xxxxx").Replace(text) {
+		t.Errorf("profile show prints\n%s", out)
+	}
+
+	for _, args := range [][]string{{"run", "steady", "--set", "service.envv.A=http://host/Zq81"}, {"sweep", "steady", "--vary", "service.env.A=Zq81,Zq81"}} {
+		if _, _, errs := runCommand(t, "", args...); strings.Contains(errs, "Zq81") || !strings.Contains(errs, "xxxxx") {
+			t.Errorf("%s prints %s", args[0], errs)
+		}
 	}
 }

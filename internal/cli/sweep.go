@@ -206,7 +206,7 @@ func (f *sweepFlags) axisSettings() (sets []profile.Set, err error) {
 		if err != nil {
 			return nil, err
 		}
-		sets = append(sets, profile.Set{Path: "sweep.vary." + strconv.Itoa(i), Value: string(value), Origin: "--vary " + text})
+		sets = append(sets, profile.Set{Path: "sweep.vary." + strconv.Itoa(i), Value: string(value), Origin: "--vary " + maskFlag("vary", text)})
 	}
 	if f.repeat > 0 {
 		sets = append(sets, profile.Set{Path: "sweep.repeat", Value: strconv.Itoa(f.repeat), Origin: "--repeat " + strconv.Itoa(f.repeat)})

@@ -48,7 +48,7 @@ func (v *validator) checkAxisValues(axis Axis, path string) {
 	for k, value := range axis.Values {
 		valuePath := fmt.Sprintf("%s.values.%d", path, k)
 		if seen[value] && !strings.Contains(value, secret.Placeholder) { // two different secrets look the same once masked
-			v.report(valuePath, "%s is listed twice", quoteShort(value))
+			v.report(valuePath, "%s is listed twice", quoteShort(RedactedValue(axis.Key, value)))
 		}
 		seen[value] = true
 		problem := v.d.try(Set{Path: axis.Key, Value: value, Origin: trialSource})

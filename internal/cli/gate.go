@@ -71,7 +71,8 @@ trailers that accept it, such as "Spillway-Allow: work.rows_per_message by 1.5; 
 
 Both runs of a pair get the same messages. The gate fails if more of them are parked or vanish, or
 if some no longer write a table, have an effect or publish an event. With --base, it also fails if a
-value in a row or an event changes, or if a backlog drains a third slower.
+value in a row or an event changes, or if a backlog drains a third slower. On a host that needs
+--allow-host, that backlog needs --max-rate, and so does a drill above the profile's rate.
 
 A service is then drilled with duplicates, a crash and failed commits. A consumer whose queue has a
 dead-letter route also gets invalid messages, and a producer meets an unreachable broker. A drill
@@ -156,6 +157,7 @@ func (a *app) addGateFlags(cmd *cobra.Command, f *gateFlags) {
 	addSetFlag(cmd, &f.sets)
 	addBusyMachineFlag(cmd, &f.sets)
 	addRateFlag(cmd, &f.sets, "total offered `rate`")
+	f.pairs.addMaxRateFlag(cmd, "capacity is not checked without it")
 	flags.StringArrayVar(&f.metrics, "metric", nil,
 		"judge this `measure`, a short name such as p99 or a path in result.json; repeatable (default: goodput, service time, cost per message and the four tail metrics)")
 	flags.Var((*ratioFlag)(&f.policy.MinEffect), "min-effect", "tolerated regression of a time or a rate")

@@ -91,7 +91,7 @@ func (a *app) openBaselineGate(cmd *cobra.Command, args []string, f *gateFlags) 
 	if err := sides.ReadProfiles(); err != nil {
 		return nil, err
 	}
-	return sides, checkDoneSignal(f, sides.Profiles)
+	return sides, a.checkSides(f, sides.Profiles)
 }
 
 func (a *app) gateInput(cmd *cobra.Command, candidate string, f *gateFlags) gaterun.Input {
@@ -133,7 +133,7 @@ func (a *app) gateBase(cmd *cobra.Command, arg string, f *gateFlags, g gate.Gate
 
 // checkChange refuses what would otherwise fail only after the builds, or the pairs.
 func (a *app) checkChange(ctx context.Context, change *gaterun.Change, f *gateFlags) error {
-	if err := checkDoneSignal(f, change.Profiles); err != nil {
+	if err := a.checkSides(f, change.Profiles); err != nil {
 		return err
 	}
 	if err := change.CheckLoadSize(); err != nil {
@@ -170,15 +170,15 @@ func (a *app) judgePairs(ctx context.Context, f *gateFlags, g gate.Gate, sides g
 	return report, cmp.Or(err, notComparable)
 }
 
-// checkDoneSignal returns an error if the runs would have none of the default metrics.
-func checkDoneSignal(f *gateFlags, profiles map[string]*profile.Profile) error {
+// checkSides returns an error if the runs would have none of the default metrics, or would exceed --max-rate.
+func (a *app) checkSides(f *gateFlags, profiles map[string]*profile.Profile) error {
 	blind := func(p *profile.Profile) bool {
 		return p.Unchecked() && !p.ReadsCommits() && !p.Service.HasSources()
 	}
 	if len(f.metrics) == 0 && (blind(profiles[compare.A]) || blind(profiles[compare.B])) {
 		return exit.Invalid(fmt.Errorf("%w, or choose the metrics to judge with --metric", gate.ErrNoDoneSignal))
 	}
-	return nil
+	return experiment.Ceiling{MaxRate: f.pairs.maxRate}.Check(a.files, profiles[compare.A], profiles[compare.B])
 }
 
 // acceptBaseline writes a new baseline from the named profile, or from the runs of --results.

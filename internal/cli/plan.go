@@ -164,6 +164,7 @@ func (f *planFlags) addFlags(cmd *cobra.Command, getenv func(string) string) {
 	acceptSuffixes(flags, profile.Rate, "rate", "peak")
 	acceptSuffixes(flags, profile.Count, "backlog", "max-connections")
 	acceptSuffixes(flags, profile.Fraction, "day")
+	f.addMaxRateFlag(cmd, "measuring your service or verifying a backlog needs it")
 	addVerboseFlag(cmd, &f.verbose)
 	addSetFlag(cmd, &f.sets)
 	addBusyMachineFlag(cmd, &f.sets)
@@ -200,6 +201,7 @@ func (a *app) runPlan(ctx context.Context, f *planFlags) error {
 		fmt.Fprintln(a.stderr, f.trafficDescription)
 	}
 	pl := &planrun.Planner{Request: *req, Dir: outputDir(f.out, "plan"), Progress: a.simulationProgress(f)}
+	pl.Ceiling = func(p *profile.Profile) experiment.Ceiling { return a.ceiling(&f.seriesFlags, p) }
 	pl.Question = planrun.Question{Section: f.section, OutageClass: f.outageClass, OutageCalls: f.outageCalls}
 	if err := a.checkPlanFiles(pl.Dir); err != nil {
 		return err
@@ -240,7 +242,7 @@ func (a *app) planRunOptions(f *planFlags) planrun.RunOptions {
 	startRunner := func(ctx context.Context, p *profile.Profile) (*experiment.Runner, error) {
 		return a.newRunner(ctx, &f.seriesFlags, "plan", p)
 	}
-	return planrun.RunOptions{Loader: a.profileLoader(), URI: f.servers.brokerURI(), StartRunner: startRunner}
+	return planrun.RunOptions{Loader: a.profileLoader(), URI: f.servers.brokerURI(), StartRunner: startRunner, WillVerify: f.verify}
 }
 
 // checkPlanFiles returns, before any run or simulation, the error that saving the plan would.

@@ -68,7 +68,7 @@ func (f *planFlags) suggestNext(pl *planrun.Planner) []series.Next {
 		return suggestOne("Inspect the run", shellCommand("report", run.Dir))
 	case verification == nil:
 		return f.suggestWithoutRun(pl, forPlan, forRun)
-	case verification.Met && f.plansSteadyRate(pl.Plan):
+	case verification.Met && f.plansSteadyRate(pl.Plan) && !pl.Ceiling(pl.Base.Profile).NeedsMaxRate():
 		forRun.profile = filepath.Join(pl.Dir, verification.Directory, result.FileProfile)
 		return suggestOne("Find the highest rate that these settings sustain", forRun.formatAs("search"))
 	default:
@@ -87,19 +87,27 @@ func (f *planFlags) suggestWithoutRun(pl *planrun.Planner, forPlan, forRun comma
 	if pl.Plan.Offer != nil {
 		return suggestOne("Plan with the offer", f.offerCommand(pl, forPlan))
 	}
+	ceiling := pl.Ceiling(pl.Base.Profile)
+	if len(pl.Plan.MissingRunSets) > 0 && !pl.AllowsMissingRun() {
+		return suggestOne("See every figure and reason; the missing run has more load, and "+ceiling.Reason(), shellCommand("report", pl.Dir))
+	}
 	if len(pl.Plan.MissingRunSets) > 0 {
 		return f.suggestMissingRun(pl, forPlan, forRun)
 	}
 
+	var length time.Duration
 	canVerify := pl.WhyNotRun() == ""
+	if canVerify {
+		length, canVerify = pl.VerificationLength(f.verifyFor)
+	}
 	isFleet := pl.Plan.Fleet != nil
 	isConfirmed := pl.Plan.Met && pl.Plan.RunOfSettings != "" // an earlier run had these settings
 	switch {
 	case canVerify && isFleet:
-		return suggestOne("Run the scenario scaled down, and compare"+f.lengthText(pl), planCommand(forPlan, f.from, true))
+		return suggestOne("Run the scenario scaled down, and compare"+lengthText(length), planCommand(forPlan, f.from, true))
 	case canVerify && !isConfirmed:
-		return suggestOne("Run these settings and compare"+f.lengthText(pl), planCommand(forPlan, f.from, true))
-	case isConfirmed || isBeyondSearch(pl):
+		return suggestOne("Run these settings and compare"+lengthText(length), planCommand(forPlan, f.from, true))
+	case isConfirmed || isBeyondSearch(pl) || ceiling.NeedsMaxRate():
 		return suggestOne("See every figure and reason", shellCommand("report", pl.Dir))
 	default:
 		return suggestOne("Measure what these settings sustain", f.searchCommand(forRun, pl))
@@ -124,7 +132,7 @@ func (f *planFlags) offerCommand(pl *planrun.Planner, forPlan commandLine) strin
 // suggestMissingRun returns a run that measures what the plan lacks, and the same plan with that run added.
 func (f *planFlags) suggestMissingRun(pl *planrun.Planner, forPlan, forRun commandLine) []series.Next {
 	out := filepath.Join(pl.Dir, "run")
-	run := forRun.withoutFlags("slo").withoutSets(pl.UnmeasuredKeys()...).withoutSets(userservice.RetryKeys...)
+	run := forRun.withoutFlags("slo", "max-rate").withoutSets(pl.UnmeasuredKeys()...).withoutSets(userservice.RetryKeys...)
 	run = run.withSets(pl.Plan.MissingRunSets...).withFlag("out", out)
 
 	return []series.Next{
@@ -138,9 +146,8 @@ func suggestOne(why, command string) []series.Next {
 }
 
 // lengthText says how long the verification takes, unless it is short.
-func (f *planFlags) lengthText(pl *planrun.Planner) string {
+func lengthText(length time.Duration) string {
 	const short = 3 * time.Minute
-	length := pl.VerificationLength(f.verifyFor)
 	if length <= short {
 		return ""
 	}

@@ -249,7 +249,8 @@ func (a *app) runProfile(cmd *cobra.Command, arg string, f *runFlags) error {
 	if res == nil {
 		return err
 	}
-	err = errors.Join(err, a.printRun(res, f, suggestSaving(cmd, arg, p, res), suggestAfterRun(cmd, arg, p, res), export.Link([]string{id}, time.Now())))
+	next := suggestAfterRun(cmd, arg, p, res, a.remoteHost(f.servers, p) != "")
+	err = errors.Join(err, a.printRun(res, f, suggestSaving(cmd, arg, p, res), next, export.Link([]string{id}, time.Now())))
 	return runExit(res, errors.Join(err, f.upload.sendRun(cmd.Context(), res, a.remarkWriter(f.json))))
 }
 

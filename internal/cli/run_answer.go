@@ -57,7 +57,7 @@ func suggestSaving(cmd *cobra.Command, arg string, p *profile.Profile, res *resu
 }
 
 // suggestAfterRun returns the command to suggest after the run that cmd made, or "" if there is none.
-func suggestAfterRun(cmd *cobra.Command, arg string, p *profile.Profile, res *result.Result) string {
+func suggestAfterRun(cmd *cobra.Command, arg string, p *profile.Profile, res *result.Result, isRemote bool) string {
 	again := captureCommandLine(arg, cmd.Flags(), p).withoutFlags("upload", "cpuprofile")
 	if again.profile == loader.Stdin { // standard input cannot be read again, but the run has a copy of the profile
 		again.profile = filepath.Join(res.Dir, result.FileProfile)
@@ -75,6 +75,8 @@ func suggestAfterRun(cmd *cobra.Command, arg string, p *profile.Profile, res *re
 		return again.asSettings().withSets("load.duration=" + res.DurationToRecover()).formatAs("run")
 	case !isSound:
 		return "" // the answer has the fix, or the details do
+	case isRemote:
+		return "" // a search and the drills choose rates of their own, and only the user knows what the host may take
 	default:
 		return suggestDrillOrSearch(cmd.Root(), again.asSettings(), p, res)
 	}

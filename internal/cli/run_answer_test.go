@@ -45,8 +45,13 @@ func TestSuggestAfterRun(t *testing.T) {
 		cmd, _, err := (&app{stdout: io.Discard, stderr: io.Discard, getenv: func(string) string { return "" }}).newRoot().Find([]string{"run"})
 		must.Do(t, err)
 		must.Do(t, cmd.ParseFlags([]string{"-r", "50", "--keep", "-o", "out", "--upload", "https://bucket.test/?signature=x"}))
-		if got := suggestAfterRun(cmd, "my.yaml", &tt.p, &tt.res); got != want {
+		if got := suggestAfterRun(cmd, "my.yaml", &tt.p, &tt.res, false); got != want {
 			t.Errorf("got  %s\nwant %s", got, want)
+		}
+
+		choosesRate := strings.HasPrefix(want, "spillway search") || strings.HasPrefix(want, "spillway drill")
+		if got := suggestAfterRun(cmd, "my.yaml", &tt.p, &tt.res, true); (got == "") != (choosesRate || want == "") {
+			t.Errorf("on a remote host: got %q for %q", got, want)
 		}
 	}
 }

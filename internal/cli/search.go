@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"math"
 	"strconv"
 	"time"
 
@@ -28,7 +27,6 @@ type searchFlags struct {
 	fault   string
 	longest time.Duration
 	rates   []float64
-	maxRate float64
 	slos    []string
 	sets    []string
 	verbose bool
@@ -58,8 +56,8 @@ The profile's thresholds are ignored; state objectives with --slo, in the same s
 sustained if no backlog grows, in any class or inside the service, every objective is met, every
 message is sent, none is parked after exhausting its retries, and the message counts match the
 profile's expectations. Runs at low rates, with slow handlers or with a rare class are extended to
-at most 5 minutes, unless you give --set load.duration. The rate doubles until one fails, so give
---max-rate on a shared broker.
+at most 5 minutes, unless you give --set load.duration. The rate doubles until one fails, up to
+--max-rate. A host that needs --allow-host needs that flag too.
 
 --for outage finds the longest survivable outage at the profile's rate, or at each of --rates. An
 outage is survived if its retries subside under load (or at least the backlog shrinks), no message
@@ -92,11 +90,11 @@ Exit codes:
 	flags.StringVar(&f.fault, "fault", "", "fault `kind` of the outage (default: the profile's first fault, or "+profile.FaultPostgresStop+")")
 	durationVar(flags, &f.longest, "longest", 30*time.Second, "longest outage to test")
 	flags.Float64SliceVar(&f.rates, "rates", nil, "comma-separated `rates` at which to search for the outage, in messages per second")
-	flags.Float64Var(&f.maxRate, "max-rate", 0, "highest `rate` to test, as load.rate in messages per second (default: no limit)")
+	f.addMaxRateFlag(cmd, "a search for a rate needs it")
 	flags.StringArrayVar(&f.slos, "slo", nil, "`objective` to meet, such as 'p99<1s'; repeatable")
 	flags.BoolVar(&f.stopEarly, "stop-early", true, "end a run once its rate is clearly too high; plan does not use such a run")
 	addVerboseFlag(cmd, &f.verbose)
-	acceptSuffixes(flags, profile.Rate, "rates", "max-rate")
+	acceptSuffixes(flags, profile.Rate, "rates")
 	addSetFlag(cmd, &f.sets)
 	addBusyMachineFlag(cmd, &f.sets)
 	addRateFlag(cmd, &f.sets, "`rate` to start at, or that of an outage")
@@ -107,10 +105,6 @@ Exit codes:
 
 // check rejects invalid flag combinations.
 func (f *searchFlags) check(flags *pflag.FlagSet) error {
-	if isRate := f.maxRate > 0 && !math.IsInf(f.maxRate, 1); flags.Changed("max-rate") && !isRate {
-		return exit.InvalidUsagef("--max-rate %v: want a number above 0", f.maxRate)
-	}
-
 	switch f.goal {
 	case forRate:
 		for _, name := range []string{"fault", "longest", "rates"} {
@@ -157,6 +151,10 @@ func (a *app) runSearch(cmd *cobra.Command, arg string, f *searchFlags) error {
 	}
 	s := &search.Series{Searches: searches, SLOs: slos, StopEarly: f.stopEarly, Dir: outputDir(f.out, "search")}
 	first := searches[0].ProfileFor(searches[0].First)
+	if err := a.ceiling(&f.seriesFlags, first).Require("a search doubles the rate until one fails"); err != nil && f.goal == forRate {
+		return err
+	}
+
 	rn, err := a.newRunner(cmd.Context(), &f.seriesFlags, "search", first)
 	if err != nil {
 		return err

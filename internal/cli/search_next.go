@@ -64,7 +64,7 @@ func suggestFurtherSearch(finished *search.Search, typed commandLine, f *searchF
 	case unbounded && f.goal == forOutage:
 		why = "Test longer outages"
 		typed = typed.withFlag("longest", (2 * f.longest).String())
-	case unbounded && low == f.maxRate: // only the user knows whether the broker may take more
+	case unbounded && low == finished.Max: // only the user knows whether the broker may take more
 		return nil
 	case unbounded:
 		why = "Test higher rates"

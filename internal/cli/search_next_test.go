@@ -7,6 +7,7 @@ import (
 
 	"spillway/internal/analysis/search"
 	"spillway/internal/analysis/sweep"
+	"spillway/internal/experiment"
 	"spillway/internal/profile"
 	"spillway/internal/result"
 	"spillway/internal/testutil/must"
@@ -83,8 +84,13 @@ func TestSuggestAfterSweep(t *testing.T) {
 			Choice: &sweep.Choice{RunnerUp: &second, Final: &tt.final},
 		}
 		typed := commandLine{profile: "mine.yaml"}.withFlag("pairs", "2").withSets("load.rate=90", "load.duration=4s")
-		if got := suggestAfterSweep(s, report, typed)[0].Command; got != tt.want {
+		if got := suggestAfterSweep(s, report, typed, experiment.Ceiling{})[0].Command; got != tt.want {
 			t.Errorf("%s: %s\nwant %s", name, got, tt.want)
+		}
+
+		want := strings.Replace(tt.want, "search mine.yaml --set load.rate=90", "run mine.yaml --set load.rate=90 --set load.duration=4s", 1)
+		if got := suggestAfterSweep(s, report, typed, experiment.Ceiling{RemoteHost: "far.test"})[0].Command; got != want {
+			t.Errorf("%s, on a remote host: %s\nwant %s", name, got, want)
 		}
 	}
 }

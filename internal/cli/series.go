@@ -25,6 +25,7 @@ type seriesFlags struct {
 	out     string
 	json    bool
 	quiet   bool
+	maxRate float64 // 0 without --max-rate, which compare lacks
 }
 
 func (f *seriesFlags) addSharedFlags(flags *pflag.FlagSet, getenv func(string) string, outUsage string) {
@@ -67,7 +68,7 @@ func (a *app) newRunner(ctx context.Context, f *seriesFlags, command string, pro
 	}
 	return experiment.Start(ctx, experiment.Options{
 		Command: command, Panel: a.newPanel(f.hidesProgress()), Exporter: export, Lock: &a.machineLock, Builder: &a.builder,
-		Acquire: a.serversFrom(f.servers), AllowHosts: f.servers.allowHosts, Files: a.files,
+		Acquire: a.serversFrom(f.servers), AllowHosts: f.servers.allowHosts, Files: a.files, Ceiling: a.ceiling(f, profiles...),
 	}, profiles...)
 }
 

@@ -70,8 +70,9 @@ load.catch_up are not conditions: they are tuned like any other setting.
 In a final round, the best combination runs in pairs against the second best, or against the
 cheapest one with an equal score. A tie goes to the cheaper one: fewer workers, handlers or
 prefetched messages, or else fewer deliveries, fewer commits or less memory. A tie in prefetch or
-concurrency is followed by a run of each finalist at 3 times the rate. The cheaper one wins only if
-its capacity is at least 1.5 times the rate.
+concurrency is followed by a run of each finalist at 3 times the rate, up to --max-rate. The cheaper
+one wins only if its capacity is at least 1.5 times the rate. On a host that needs --allow-host,
+those runs need --max-rate.
 
 A key whose feature is off in every combination is refused. No value is recommended for a key that
 never acted in the runs, such as retry delays without a failure.
@@ -103,6 +104,7 @@ Exit codes:
 	flags.Uint64Var(&f.seed, "seed", 1, "seed for the run order and the sample")
 	flags.BoolVar(&f.stopEarly, "stop-early", true, "shorten or skip the runs of combinations that are far behind, and stop the final once it is decided")
 	durationVar(flags, &f.budget, "budget", 0, "time limit for all runs; those that would exceed it are skipped and reported")
+	f.addMaxRateFlag(cmd, "capacity is not checked without it")
 	addVerboseFlag(cmd, &f.verbose)
 	addSetFlag(cmd, &f.sets)
 	addBusyMachineFlag(cmd, &f.sets)
@@ -121,6 +123,9 @@ func (a *app) runSweep(cmd *cobra.Command, arg string, f *sweepFlags) error {
 	if err != nil {
 		return err
 	}
+	if err := a.ceiling(&f.seriesFlags, s.Profiles...).Check(a.files, s.Profiles...); err != nil {
+		return err
+	}
 	rn, err := a.newRunner(cmd.Context(), &f.seriesFlags, "sweep", s.Profiles...)
 	if err != nil {
 		return err
@@ -131,7 +136,7 @@ func (a *app) runSweep(cmd *cobra.Command, arg string, f *sweepFlags) error {
 		return err
 	}
 	typed := captureCommandLine(arg, cmd.Flags(), s.Profiles...)
-	r.Next = suggestAfterSweep(s, r, typed)
+	r.Next = suggestAfterSweep(s, r, typed, rn.Ceiling)
 	return exit.WithWriteError(sweepExit(r), a.printSweep(r, s.Dir, typed, f))
 }
 

@@ -8,13 +8,14 @@ import (
 	"spillway/internal/analysis/compare"
 	"spillway/internal/analysis/series"
 	"spillway/internal/analysis/sweep"
+	"spillway/internal/experiment"
 	"spillway/internal/experiment/sweeprun"
 	"spillway/internal/loader"
 	"spillway/internal/result"
 )
 
 // suggestAfterSweep returns the command that follows a sweep.
-func suggestAfterSweep(s *sweep.Series, report *sweep.Report, typed commandLine) []series.Next {
+func suggestAfterSweep(s *sweep.Series, report *sweep.Report, typed commandLine, ceiling experiment.Ceiling) []series.Next {
 	decision, cell := report.Decision()
 	again := typed.withFlag("out", s.Dir).withoutFlags("budget")
 	needsMorePairs := decision == sweep.Undecided && !report.Broken()
@@ -22,7 +23,7 @@ func suggestAfterSweep(s *sweep.Series, report *sweep.Report, typed commandLine)
 	moreRunsAreFutile := report.NothingActed() || report.BothLackHeadroom()
 	switch {
 	case decision == sweep.Recommended:
-		return []series.Next{suggestAfterRecommendation(s, report, cell, typed)}
+		return []series.Next{suggestAfterRecommendation(s, report, cell, typed, ceiling)}
 	case decision == sweep.Undecided && moreRunsAreFutile:
 	case report.TooBusy():
 		return []series.Next{
@@ -46,14 +47,14 @@ func suggestCellReport(s *sweep.Series, report *sweep.Report) []series.Next {
 }
 
 // suggestAfterRecommendation returns the command that finds the limit of the recommended setting.
-func suggestAfterRecommendation(s *sweep.Series, report *sweep.Report, cell int, typed commandLine) series.Next {
+func suggestAfterRecommendation(s *sweep.Series, report *sweep.Report, cell int, typed commandLine, ceiling experiment.Ceiling) series.Next {
 	if typed.profile == loader.Stdin { // standard input cannot be read again, but each run has a copy of the profile
 		typed.profile = filepath.Join(sweeprun.CellDir(s.Dir, cell), result.FileProfile)
 	}
 	typed = typed.withoutFlags("vary", "repeat", "sample", "pairs", "seed", "stop-early", "budget").withSets(report.Settings(cell)...)
 	switch p := s.Profiles[cell]; {
-	case p.Load.Closed() || p.Load.ReplaysOnly():
-		return series.Next{Why: "Run the recommended setting", Command: typed.formatAs("run")}
+	case p.Load.Closed() || p.Load.ReplaysOnly(), ceiling.NeedsMaxRate() && len(p.Faults) == 0:
+		return series.Next{Why: "Run the recommended setting", Command: typed.withoutFlags("max-rate").formatAs("run")}
 	case len(p.Faults) > 0:
 		return series.Next{Why: "Find the longest outage that the recommended setting survives", Command: typed.withFlag("for", forOutage).formatAs("search")}
 	default: // a search chooses the length of its runs

@@ -11,6 +11,7 @@ import (
 	"testing"
 
 	"spillway/internal/analysis/plan"
+	"spillway/internal/result"
 	"spillway/internal/testutil/must"
 )
 
@@ -42,6 +43,25 @@ func TestPlan_verify(t *testing.T) {
 				t.Errorf("answer.json has met %v and the verification %+v", answer.Met, v)
 			}
 		})
+	}
+}
+
+func TestPlan_publishesNoFasterThanMaxRate(t *testing.T) {
+	t.Parallel()
+	file := filepath.Join(t.TempDir(), "backlog.yaml")
+	must.Do(t, os.WriteFile(file, []byte(`load: {rate: 0, backlog: 200, duration: 1m}
+workers: {count: 1, concurrency: 4, service: {mean: 20ms}}
+expect: {busy_machine: true}
+`), 0o600))
+	out := t.TempDir()
+	c := sharedServers(t).call("plan", file, "--rate", "20", "--max-rate", "50", "-o", out)
+	c.env = append(c.env, "TMPDIR="+t.TempDir()) // for a machine lock of its own
+	end := spillway(t, c)
+
+	var r result.Result
+	must.Do(t, json.Unmarshal(must.Get(os.ReadFile(filepath.Join(out, "run-01", result.FileResult)))(t), &r))
+	if b := r.Backlog; end.code != 0 || b.Messages != 200 || b.FillSeconds < 3.9 || !b.RateLimited {
+		t.Errorf("200 messages take 4 s, but the backlog is %+v\n%s", b, end.output())
 	}
 }
 

@@ -178,7 +178,7 @@ func (r *run) addLoad() (err error) {
 		Postgres:  func(conns int) postgres.Config { return r.DatabaseConfig(r.DB.Schema(), conns, "spillway-orders") },
 		Observers: r.loadObserver, Unobserved: r.Unobserved, Links: r.monitor.Links(), Latencies: r.monitor.Latencies, Metrics: r.monitor.Metrics,
 		TraceEvery: r.opts.Traces.sampleInterval(), Requests: r.startedSystem.Requests, Contents: r.WritePairing.MessageOrder(),
-		AwaitFinished: r.startedSystem.AwaitFinished,
+		AwaitFinished: r.startedSystem.AwaitFinished, BacklogRate: r.opts.BacklogRate,
 	}
 
 	if r.opts.Saturate {

@@ -43,6 +43,9 @@ func (pl *Planner) Measure(ctx context.Context, source profile.Source, sets []st
 	if err != nil {
 		return err
 	}
+	if err := pr.checkCeiling(p); err != nil {
+		return err
+	}
 	if pr.runner, err = o.StartRunner(ctx, p); err != nil {
 		return err
 	}
@@ -51,7 +54,7 @@ func (pl *Planner) Measure(ctx context.Context, source profile.Source, sets []st
 	pr.runner.AwaitInstances = true
 	defer func() { err = exit.WithWriteError(err, pr.runner.Close()) }()
 	for probe := pr.nextProbe(p); probe != nil; probe = pr.nextProbe(p) {
-		if len(pr.made) >= userservice.MaxProbes || slices.Contains(pr.made, probe.Key()) {
+		if len(pr.made) >= userservice.MaxProbes || slices.Contains(pr.made, probe.Key()) || pr.leavesOut(probe) {
 			if pl.service != nil {
 				pl.service.MarkUnfinished(probe)
 			}

@@ -26,6 +26,8 @@ type Planner struct {
 	Question Question
 	Dir      string    // output directory
 	Progress io.Writer // gets a line now and then while a simulation takes long
+	// Ceiling returns the limit on the load of a profile's runs. A planner that makes none needs none.
+	Ceiling func(*profile.Profile) experiment.Ceiling
 
 	Plan            *plan.Plan
 	Base            *Base
@@ -45,6 +47,8 @@ type Planner struct {
 type RunOptions struct {
 	Loader *loader.Loader
 	URI    loader.BrokerURI
+	// WillVerify lets Measure refuse, before its runs, a verification that the ceiling does not allow.
+	WillVerify bool
 	// StartRunner returns a runner with the servers for a profile. The planner closes it.
 	StartRunner func(context.Context, *profile.Profile) (*experiment.Runner, error)
 }

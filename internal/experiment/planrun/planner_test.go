@@ -50,7 +50,8 @@ func fakeRuns(t *testing.T, verdict result.Verdict, made *[]string) RunOptions {
 
 func newPlanner(t *testing.T) *Planner {
 	t.Helper()
-	return &Planner{Request: plan.Request{Rate: 50, OutageOf: plan.OfDatabase, Stacks: 1, Queues: 1}, Dir: t.TempDir()}
+	noCeiling := func(*profile.Profile) experiment.Ceiling { return experiment.Ceiling{} }
+	return &Planner{Request: plan.Request{Rate: 50, OutageOf: plan.OfDatabase, Stacks: 1, Queues: 1}, Dir: t.TempDir(), Ceiling: noCeiling}
 }
 
 func TestMeasure_plansAPeakWithAPercentileAsAConstantRate(t *testing.T) {

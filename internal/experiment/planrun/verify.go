@@ -50,6 +50,9 @@ func (pl *Planner) Verify(ctx context.Context, o VerifyOptions) error {
 	if err != nil {
 		return err
 	}
+	if err := pl.checkVerification(p); err != nil {
+		return err
+	}
 	runner, err := o.StartRunner(ctx, p)
 	if err != nil {
 		return err
@@ -84,7 +87,8 @@ func (pl *Planner) Verify(ctx context.Context, o VerifyOptions) error {
 }
 
 // VerificationLength returns about how long Verify takes with a VerifyOptions.Length, or 0 if it would fail.
-func (pl *Planner) VerificationLength(length time.Duration) time.Duration {
+// isAllowed is false if the ceiling does not allow that run.
+func (pl *Planner) VerificationLength(length time.Duration) (_ time.Duration, isAllowed bool) {
 	var check *plan.Check
 	var err error
 	if pl.service != nil {
@@ -94,9 +98,9 @@ func (pl *Planner) VerificationLength(length time.Duration) time.Duration {
 	}
 
 	if err != nil {
-		return 0
+		return 0, true
 	}
-	return check.Length() + runOverhead
+	return check.Length() + runOverhead, pl.checkVerification(check.Profile) == nil
 }
 
 // choosesDrain reports whether the user has left the drain.timeout of the plan's runs to the planner.

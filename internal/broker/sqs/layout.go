@@ -72,6 +72,21 @@ func newLayout(scope, base string, plan *topology.Plan) *layout {
 	return l
 }
 
+// scopedURLs returns the URLs of the queues with the run's prefix, or none for a nil layout. The queue with the
+// plan is the last, since the others are found through it.
+func (l *layout) scopedURLs() (urls []string) {
+	if l == nil {
+		return nil
+	}
+
+	for _, q := range l.queues {
+		if l.plan.Literal == nil && !q.isTier() && q != l.planQueue {
+			urls = append(urls, q.url)
+		}
+	}
+	return append(urls, l.planQueue.url)
+}
+
 // route returns the queue that a message is routed to, or nil.
 func (l *layout) route(exchange, key string) *queue {
 	for _, name := range l.plan.Route(exchange, key) {

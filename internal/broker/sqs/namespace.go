@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strconv"
 	"strings"
 	"sync/atomic"
@@ -151,13 +152,21 @@ func (ns *namespace) Remove(ctx context.Context) error {
 	if !strings.HasPrefix(ns.Scope(), admin.ScopePrefix) { // a guard, since every queue with the prefix would be deleted
 		return fmt.Errorf("%q is not the scope of a run: %w", ns.Scope(), admin.ErrNotFound)
 	}
-	return ns.deleteQueues(ctx, ns.Scope()+separator)
+
+	// Amazon may take a minute to list a new queue, so the plan names them too.
+	l, err := ns.driver.scope.loadLayout(ctx, ns.client)
+	if errors.Is(err, admin.ErrNotFound) || errors.Is(err, admin.ErrNoPlan) {
+		err = nil
+	}
+	return errors.Join(err, ns.deleteQueues(ctx, ns.Scope()+separator, l.scopedURLs()...))
 }
 
-// deleteQueues deletes the queues whose names have the prefix.
-func (ns *namespace) deleteQueues(ctx context.Context, prefix string) error {
-	urls, problems := ns.client.list(ctx, prefix)
-	for _, url := range urls {
+// deleteQueues deletes the listed queues whose names have the prefix, and then the known ones.
+func (ns *namespace) deleteQueues(ctx context.Context, prefix string, known ...string) error {
+	listed, problems := ns.client.list(ctx, prefix)
+	others := slices.DeleteFunc(listed, func(url string) bool { return slices.Contains(known, url) })
+
+	for _, url := range append(others, known...) {
 		_, err := call(ctx, ns.client, 0, ns.client.DeleteQueue, &api.DeleteQueueInput{QueueUrl: &url})
 		if err != nil && !errors.Is(err, admin.ErrNotFound) {
 			problems = errors.Join(problems, fmt.Errorf("delete queue %q: %w", url, err))

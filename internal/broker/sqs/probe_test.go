@@ -44,3 +44,20 @@ func TestProvision_awaitsQueuesAndLeavesThemEmpty(t *testing.T) {
 		}
 	}
 }
+
+func TestRemove_deletesQueuesThatAreNotListedYet(t *testing.T) {
+	t.Parallel()
+	for name, remove := range map[string]func(*proxied) error{
+		"by the run":      func(p *proxied) error { return p.Remove(t.Context()) },
+		"by its watchdog": func(p *proxied) error { return p.broker.Delete(t.Context(), p.broker.Planned(p.id)[0]) },
+	} {
+		p := setup{faults: sqstest.Faults{Unlisted: time.Hour}}.provision(t)
+		must.Do(t, remove(p))
+
+		for _, queue := range []string{p.plan.Work, p.plan.Parking} {
+			if _, err := p.Depth(t.Context(), queue); !errors.Is(err, admin.ErrNotFound) || p.proxy.Injected()["Unlisted"] == 0 {
+				t.Errorf("%s: queue %s is left, or was listed: %v", name, queue, err)
+			}
+		}
+	}
+}

@@ -62,7 +62,6 @@ func (b *Broker) Provision(ctx context.Context, runID string, plan *topology.Pla
 			return ns.Remove(ctx)
 		})
 	}
-	ns.driver.scope.layout = l
 	return ns, nil
 }
 
@@ -108,10 +107,13 @@ func (ns *namespace) createAll(ctx context.Context, l *layout) ([]*queue, error)
 	if err := ns.create(ctx, l.planQueue, l.planQueue.attributes(ns.options.Lease), tags); err != nil {
 		return nil, err
 	}
+
+	for _, q := range l.queues {
+		q.url = strings.TrimSuffix(l.planQueue.url, l.planQueue.sqsName) + q.sqsName
+	}
+	ns.driver.scope.layout = l // from now on, Remove finds every queue, also one whose creation gets no response
+
 	if literal := l.plan.Literal; literal != nil && literal.Provided == topology.ProvideNothing {
-		for _, q := range l.queues {
-			q.url = strings.TrimSuffix(l.planQueue.url, l.planQueue.sqsName) + q.sqsName
-		}
 		return []*queue{l.planQueue}, nil
 	}
 	created, err := ns.createQueues(ctx, l, []string{l.planQueue.sqsName})

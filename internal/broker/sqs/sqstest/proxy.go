@@ -27,6 +27,7 @@ import (
 type Faults struct {
 	Lag         time.Duration // age of the approximate counts of a queue
 	Fresh       time.Duration // how long a new queue is reported as not existing
+	Unlisted    time.Duration // how long a new queue is missing from ListQueues
 	InFlight    int           // maximum in-flight messages per queue; 0 is no limit
 	Duplicate   float64       // share of messages that a standard queue stores twice
 	Drop        int           // number of messages sent with a delay that are confirmed but not stored
@@ -197,6 +198,9 @@ func (p *Proxy) handle(ctx context.Context, f *Faults, action string, request ob
 		p.trackQueue(urlOf(out.body))
 	case "DeleteQueue":
 		p.untrackQueue(urlOf(request))
+	case "ListQueues":
+		urls, _ := out.body["QueueUrls"].([]any)
+		out.body["QueueUrls"] = slices.DeleteFunc(urls, func(url any) bool { return p.inject("Unlisted", p.isYoungerThan(fmt.Sprint(url), f.Unlisted)) })
 	case "GetQueueAttributes":
 		p.delayCounts(urlOf(request), f.Lag, out.body)
 	}

@@ -23,31 +23,38 @@ import (
 
 func (a *app) newPush() *cobra.Command {
 	var receiver remoteWriteFlag
+	var resend bool
 	cmd := &cobra.Command{
 		Use:   "push RESULT...",
 		Short: "Send finished runs to Prometheus by remote write",
 		Long: `Send the series, latency histograms and final values of finished runs by Prometheus remote write,
 with their original timestamps, oldest first. RESULT is a run directory, or a directory with runs
-below it, such as that of a sweep. Of a run that the receiver has in part, the rest is sent.
+below it, such as that of a sweep.
+
+push queries the receiver, and sends only the times that it lacks. If the receiver answers no query,
+push skips what that receiver accepted while the run was live.
 
 Credentials come from $SPILLWAY_REMOTE_WRITE_USERNAME and _PASSWORD, or _TOKEN, and a tenant from
 _TENANT. Append _FILE to any of these variables to read the value from a file.
 
 Exit codes:
-  0    the samples were sent, or the receiver has later ones, whatever the runs' verdicts
+  0    the samples were sent, or the receiver has them or later ones, whatever the runs' verdicts
   2    invalid flags, or no run was found
   6    the receiver failed, or a file is unreadable`,
 		Example: `  spillway push results/20261201t101500-1a2b --remote-write http://localhost:9090/api/v1/write
   SPILLWAY_REMOTE_WRITE=https://mimir.example.com/api/v1/push spillway push results`,
 		Args:              cobra.MinimumNArgs(1),
 		ValidArgsFunction: completeRuns,
-		RunE:              func(cmd *cobra.Command, args []string) error { return a.runPush(cmd.Context(), args, &receiver) },
+		RunE: func(cmd *cobra.Command, args []string) error {
+			return a.runPush(cmd.Context(), args, &receiver, resend)
+		},
 	}
 	receiver.addFlags(cmd.Flags())
+	cmd.Flags().BoolVar(&resend, "resend", false, "if the receiver answers no query, also send what it accepted live; its rates double unless it has lost that")
 	return cmd
 }
 
-func (a *app) runPush(ctx context.Context, args []string, receiver *remoteWriteFlag) error {
+func (a *app) runPush(ctx context.Context, args []string, receiver *remoteWriteFlag, resend bool) error {
 	client, err := receiver.openClient(ctx, a.getenv)
 	if err != nil {
 		return err
@@ -63,7 +70,7 @@ func (a *app) runPush(ctx context.Context, args []string, receiver *remoteWriteF
 	var failure error
 	pushed := 0
 	for _, res := range results {
-		err := a.pushRun(ctx, client, res)
+		err := a.pushRun(ctx, client, res, resend)
 		if err == nil {
 			pushed++
 			continue
@@ -82,22 +89,33 @@ func (a *app) runPush(ctx context.Context, args []string, receiver *remoteWriteF
 	return nil
 }
 
-func (a *app) pushRun(ctx context.Context, client *remotewrite.Client, res *result.Result) error {
+func (a *app) pushRun(ctx context.Context, client *remotewrite.Client, res *result.Result, resend bool) error {
 	run, err := a.loadSamples(res)
 	if err != nil {
 		return err
 	}
+
+	held := client.Held(ctx, run)
+	if resend && held.QueryErr != nil {
+		held = remotewrite.Held{}
+	}
+
 	id := profile.Printable(res.Run.ID)
-	sent, err := client.Push(ctx, run)
-	if err != nil {
-		if ctx.Err() != nil {
-			return interrupt.ErrAborted
-		}
+	sent, err := client.Push(ctx, run, held)
+	switch {
+	case ctx.Err() != nil:
+		return interrupt.ErrAborted
+	case err != nil:
 		fmt.Fprintf(a.stdout, "%s: failed after %d samples\n", id, sent.Accepted)
 		return err
+	case sent != remotewrite.Pushed{}:
+		fmt.Fprintf(a.stdout, "%s: pushed %d samples, %s to %s\n", id, sent.Accepted,
+			res.Run.StartedAt.UTC().Format(time.RFC3339), res.Run.FinishedAt.UTC().Format(time.RFC3339))
+	case held.QueryErr == nil:
+		fmt.Fprintf(a.stdout, "%s: skipped: the receiver has this run\n", id)
+	default:
+		fmt.Fprintf(a.stdout, "%s: skipped: it was sent there live and in full, and the receiver cannot be asked (%v); --resend sends it anyway\n", id, held.QueryErr)
 	}
-	fmt.Fprintf(a.stdout, "%s: pushed %d samples, %s to %s\n", id, sent.Accepted,
-		res.Run.StartedAt.UTC().Format(time.RFC3339), res.Run.FinishedAt.UTC().Format(time.RFC3339))
 	if sent.Skipped > 0 {
 		fmt.Fprintf(a.stdout, "%s: skipped %d samples: the receiver has later ones of this run from an earlier request, and does not say whether it has these\n",
 			id, sent.Skipped)

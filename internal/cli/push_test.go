@@ -25,7 +25,7 @@ func pushTo(t *testing.T, url string, env map[string]string, paths ...string) (i
 	var out strings.Builder
 	secrets := &secret.Set{}
 	a := &app{stdout: &out, stderr: &out, getenv: func(name string) string { return env[strings.TrimPrefix(name, remoteWritePrefix)] }}
-	err := a.runPush(secret.NewContext(t.Context(), secrets), paths, &remoteWriteFlag{url, time.Second})
+	err := a.runPush(secret.NewContext(t.Context(), secrets), paths, &remoteWriteFlag{url, time.Second}, false)
 	return exit.Code(err), secrets.Redact(fmt.Sprint(out.String(), err))
 }
 
@@ -45,8 +45,8 @@ func runsToPush(t *testing.T) string {
 func TestPush_sendsOldestFirstAndContinuesPastTooOldRun(t *testing.T) {
 	t.Parallel()
 	var requests atomic.Int32
-	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
-		if requests.Add(1) == 1 {
+	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if r.Method == http.MethodPost && requests.Add(1) == 1 {
 			w.WriteHeader(http.StatusBadRequest)
 			io.WriteString(w, "out of bounds")
 		}

@@ -9,6 +9,9 @@ import (
 	"net/http/httptest"
 	"net/http/httputil"
 	"net/url"
+	"os"
+	"path/filepath"
+	"strings"
 	"sync/atomic"
 	"testing"
 
@@ -70,9 +73,66 @@ func gateway(t *testing.T, p prometheus, answer func(*http.Request) (status int,
 	})
 }
 
+// startShippedReceiver starts a Prometheus with the configuration of the stack and of Compose, which accepts past
+// samples. It scrapes nothing.
+func startShippedReceiver(t *testing.T) prometheus {
+	t.Helper()
+	shipped := must.Get(os.ReadFile(filepath.Join(suite.repository, "internal/stack/compose/prometheus.yml")))(t)
+	config, _, _ := strings.Cut(string(shipped), "rule_files:")
+	return startReceiver(t, config, t.TempDir(), receiverFlag)
+}
+
+func pushRun(t *testing.T, r run, url string, flags ...string) exitResult {
+	t.Helper()
+	return spillway(t, call{args: append([]string{"push", r.dir, "--remote-write", url}, flags...)})
+}
+
+// infoSamples returns the number of times at which a receiver has samples of its only run.
+func (p prometheus) infoSamples(t *testing.T) float64 {
+	t.Helper()
+	return p.now(t, "sum(count_over_time(spillway_run_info[1h]))")[0].last()
+}
+
+func TestRemoteWrite_pushDoublesNothing(t *testing.T) {
+	t.Parallel()
+	live := startShippedReceiver(t)
+	var refusesQueries atomic.Bool
+	address := gateway(t, live, func(r *http.Request) (int, bool) {
+		if r.Method == http.MethodGet && refusesQueries.Load() {
+			return http.StatusForbidden, false
+		}
+		return 0, true
+	})
+	r := shortRunTo(t, address)
+	before := live.infoSamples(t)
+
+	wantExit(t, pushRun(t, r, address), 0, "the receiver has this run")
+	refusesQueries.Store(true)
+	wantExit(t, pushRun(t, r, address), 0, "--resend sends it anyway")
+	if after := live.infoSamples(t); after != before {
+		t.Errorf("samples at %v times, and then at %v", before, after)
+	}
+
+	wantExit(t, pushRun(t, r, address, "--resend"), 0, "pushed")
+	if after := live.infoSamples(t); after <= before {
+		t.Errorf("samples at %v times, and after --resend at %v", before, after)
+	}
+
+	other := startShippedReceiver(t)
+	writeOnly := gateway(t, other, func(r *http.Request) (int, bool) {
+		if r.Method == http.MethodGet {
+			return http.StatusNotFound, false
+		}
+		return 0, true
+	})
+	wantExit(t, pushRun(t, r, writeOnly), 0, "pushed")
+	wantExit(t, pushRun(t, r, other.address), 0, "the receiver has this run")
+	checkStoredRun(t, other, r)
+}
+
 func TestRemoteWrite_pushCompletesARun(t *testing.T) {
 	t.Parallel()
-	p := startReceiver(t, "", t.TempDir(), receiverFlag)
+	p := startShippedReceiver(t)
 	var requests atomic.Int32
 	r := shortRunTo(t, gateway(t, p, func(*http.Request) (int, bool) {
 		if requests.Add(1) > 3 {
@@ -80,8 +140,11 @@ func TestRemoteWrite_pushCompletesARun(t *testing.T) {
 		}
 		return 0, true
 	}))
-	for range 2 {
-		wantExit(t, spillway(t, call{args: []string{"push", r.dir, "--remote-write", p.address}}), 0, "skipped")
-		checkStoredRun(t, p, r)
+
+	wantExit(t, pushRun(t, r, p.address), 0, "pushed")
+	wantExit(t, pushRun(t, r, p.address), 0, "the receiver has this run")
+	checkStoredRun(t, p, r)
+	if found := p.now(t, `{run_id!=""} or resets(spillway_confirm_latency_seconds_count[1h]) > 0`); len(found) > 0 {
+		t.Errorf("%d series are not stale, or have fallen, such as %v", len(found), found[0])
 	}
 }

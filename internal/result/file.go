@@ -25,6 +25,7 @@ const (
 	FileProfile  = "profile.yaml"
 	FileSeries   = "series.csv"
 	FileReport   = "report.html"
+	FileReceipts = "remote-write.log" // what receivers have accepted of the live run
 	DirLatency   = "latency"
 	DirStackLogs = "stack-logs" // server logs
 )

@@ -111,7 +111,7 @@ func reportOrder(p lifecycle.Part) int {
 
 func (r *run) addMonitor() (err error) {
 	c := monitor.Config{
-		Run: r.id, Profile: r.Profile, Plan: r.Plan, Base: r.clock, Messages: r.ledger, Classes: r.classes, Observed: r.observed, ReviseSeries: r.startedSystem.Polled,
+		Run: r.id, Dir: r.opts.Dir, Profile: r.Profile, Plan: r.Plan, Base: r.clock, Messages: r.ledger, Classes: r.classes, Observed: r.observed, ReviseSeries: r.startedSystem.Polled,
 		Endpoint: r.opts.Metrics, Prometheus: r.opts.Servers.Prometheus, Persistent: r.opts.Servers.Persistent, Progress: r.opts.Progress,
 		Logf: (&sut.Env{Log: r.Log}).Logf, // the endpoint keeps it, and r.Logf would keep the whole run
 	}

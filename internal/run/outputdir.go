@@ -247,7 +247,7 @@ func (r *run) discardDir() {
 	}
 
 	if r.createdDir {
-		for _, name := range []string{result.FileSeries, result.DirLatency} {
+		for _, name := range []string{result.FileSeries, result.FileReceipts, result.DirLatency} {
 			_ = os.RemoveAll(filepath.Join(r.opts.Dir, name)) // best effort
 		}
 		_ = os.Remove(r.opts.Dir) // fails unless empty

@@ -68,8 +68,8 @@ func (e *Endpoint) export(c *Config, newReader func() prometheus.Gatherer) (end 
 	if err := e.connectToStack(c.Prometheus); err != nil {
 		return nil, err
 	}
-	stopRemote := e.Remote.Watch(newReader())
-	stopStack := e.stack.Watch(newReader())
+	stopRemote := e.Remote.Watch(newReader(), c.Dir, c.Run.ID)
+	stopStack := e.stack.Watch(newReader(), c.Dir, c.Run.ID)
 	return func(res *result.Result) {
 		stopRemote()
 		stopStack()

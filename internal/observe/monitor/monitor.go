@@ -49,6 +49,7 @@ type Monitor struct {
 // Config configures a Monitor.
 type Config struct {
 	Run          result.Run // the run's identity
+	Dir          string     // the results directory
 	Profile      *profile.Profile
 	Plan         *topology.Plan
 	Base         *event.Clock

@@ -64,7 +64,7 @@ type Options struct {
 type Client struct {
 	api       *remote.API
 	transport *transport
-	host      string
+	url       *url.URL
 	interval  time.Duration
 	limits    limits
 
@@ -106,18 +106,21 @@ func newClient(o Options, l limits) (*Client, error) {
 		return nil, err
 	}
 	return &Client{
-		api: api, transport: t, host: u.Host, interval: max(o.Interval, MinInterval), limits: l,
+		api: api, transport: t, url: u, interval: max(o.Interval, MinInterval), limits: l,
 		wake: make(chan struct{}, 1), closing: make(chan struct{}), done: make(chan struct{}),
 	}, nil
 }
 
 // Host returns the receiver's host and port.
-func (c *Client) Host() string { return c.host }
+func (c *Client) Host() string { return c.url.Host }
 
 // SameReceiver reports whether both clients send to the same host and port. other may be nil.
 func (c *Client) SameReceiver(other *Client) bool {
-	numeric := strings.NewReplacer("localhost:", "127.0.0.1:")
-	return other != nil && numeric.Replace(c.host) == numeric.Replace(other.host)
+	return other != nil && c.numericHost() == other.numericHost()
+}
+
+func (c *Client) numericHost() string {
+	return strings.Replace(c.Host(), "localhost:", "127.0.0.1:", 1)
 }
 
 // write sends one request. It retries network errors, 5xx and 429 until ctx ends. The error's text
@@ -194,6 +197,13 @@ func (c *Client) drain(ctx context.Context) {
 		alreadyStored := retried && errors.Is(err, errOutOfOrder)
 		if err != nil && !alreadyStored {
 			c.recordFailure(len(batch), err)
+			continue
+		}
+
+		for _, s := range batch {
+			if s.receipts != nil {
+				s.receipts.add(s.at)
+			}
 		}
 	}
 }
@@ -229,9 +239,5 @@ func (c *Client) lossError() error {
 		return nil
 	}
 	cause := cmp.Or(c.cause, errSlow)
-	err := fmt.Errorf("remote write to %s dropped %d of %d samples: %w", c.host, dropped, c.totalQueued, cause)
-	if dropped == c.totalQueued { // a push cannot fill the gaps between samples that arrived
-		return fmt.Errorf(`%w; "spillway push RESULT" sends the run later`, err)
-	}
-	return err
+	return fmt.Errorf(`remote write to %s dropped %d of %d samples: %w; "spillway push RESULT" sends what is missing`, c.Host(), dropped, c.totalQueued, cause)
 }

@@ -5,6 +5,7 @@ import (
 	"math"
 	"net/http"
 	"net/http/httptest"
+	"os"
 	"slices"
 	"strings"
 	"sync"
@@ -43,7 +44,7 @@ func oneGauge() (prometheus.Gatherer, prometheus.Gauge) {
 // shortRun queues a first sample, a last one and a stale marker.
 func shortRun(c *Client) {
 	g, _ := oneGauge()
-	c.Watch(g)()
+	c.Watch(g, os.DevNull, "r")()
 }
 
 func wantError(t *testing.T, err error, parts ...string) {
@@ -67,7 +68,7 @@ func TestWatchEndsWithLastSampleAndStaleMarker(t *testing.T) {
 	c := must.Get(New(Options{URL: "http://" + porttest.Closed(t)}))(t)
 	c.startOnce.Do(func() {}) // without a sender, the samples stay in the queue
 	g, gauge := oneGauge()
-	stop := c.Watch(g)
+	stop := c.Watch(g, os.DevNull, "r")
 	gauge.Set(7)
 	stop()
 	stop()
@@ -153,7 +154,7 @@ func TestWatchSamplesAtItsInterval(t *testing.T) {
 		c := must.Get(New(Options{URL: "http://127.0.0.1:1", Interval: 15 * time.Second}))(t)
 		c.startOnce.Do(func() {}) // without a sender, the samples stay in the queue
 		g, _ := oneGauge()
-		stop := c.Watch(g)
+		stop := c.Watch(g, os.DevNull, "r")
 		time.Sleep(40 * time.Second)
 		stop()
 		var offsets []int64
@@ -172,7 +173,7 @@ func TestReceiverDown(t *testing.T) {
 	l.flushTimeout, l.retryTimeout = time.Second, time.Second
 	c := must.Get(newClient(Options{URL: "http://" + porttest.Closed(t)}, l))(t)
 	shortRun(c)
-	_, err := c.Push(t.Context(), load(t, storedRun(t, table)))
+	_, err := c.Push(t.Context(), load(t, storedRun(t, table)), Held{})
 	wantError(t, err, "connection refused")
 	wantError(t, c.Close(), "dropped", "connection refused", "receiver is running")
 	must.Do(t, c.Close()) // one warning only

@@ -3,6 +3,7 @@ package remotewrite
 import (
 	"context"
 	"errors"
+	"fmt"
 	"iter"
 	"math"
 	"slices"
@@ -17,13 +18,22 @@ type Pushed struct {
 	Skipped int
 }
 
-// Push sends a finished run, oldest samples first, and so completes one that was sent in part. It
+// Push sends the parts of a finished run that the receiver does not hold, oldest samples first. It
 // stops at the first request that is rejected for another reason than its order, or that still fails
 // after 15 s of retries.
-func (c *Client) Push(ctx context.Context, r *Run) (p Pushed, err error) {
-	for batch := range batches(r.thinned(c.interval).samples(), c.limits.batchSize) {
-		if err := c.pushBatch(ctx, batch, &p); err != nil {
-			return p, err
+func (c *Client) Push(ctx context.Context, r *Run, held Held) (p Pushed, err error) {
+	for _, gap := range r.gaps(held.times, c.interval) {
+		var markers []Sample
+		if len(held.times) > 0 && held.QueryErr == nil {
+			if markers, err = c.endOpenSeries(ctx, r, gap.times[0]-1); err != nil {
+				return p, fmt.Errorf("query the receiver: %w; push again", err)
+			}
+		}
+
+		for batch := range batches(gap.samples(markers...), c.limits.batchSize) {
+			if err := c.pushBatch(ctx, batch, &p); err != nil {
+				return p, err
+			}
 		}
 	}
 	return p, nil
@@ -54,10 +64,16 @@ func (c *Client) pushBatch(ctx context.Context, batch []Sample, p *Pushed) error
 }
 
 // samples yields the samples in order of time. Where a series has no value, or the run is over, a
-// stale marker ends it.
-func (r *Run) samples() iter.Seq[Sample] {
+// stale marker ends it. It starts with first.
+func (r *Run) samples(first ...Sample) iter.Seq[Sample] {
 	return func(yield func(Sample) bool) {
-		afterEnd := r.times[len(r.times)-1] + 1 // no series has a value here
+		for _, s := range first {
+			if !yield(s) {
+				return
+			}
+		}
+
+		afterEnd := r.end() + 1 // no series has a value here
 		for i, at := range append(slices.Clone(r.times), afterEnd) {
 			for _, t := range r.tracks {
 				s := Sample{series: t.series, at: at, value: math.Float64frombits(staleBits)}
@@ -78,8 +94,8 @@ func (t track) has(i int) bool { return i >= 0 && i < len(t.values) && !math.IsN
 
 // batches yields slices of at most size samples, or of one timestamp if that has more. A slice is valid until the next.
 //
-// It never splits the samples of a timestamp, so every batch includes the run's info series. A receiver that already
-// got the run live then rejects the whole batch, instead of adding the totals that only a stored run has.
+// It never splits the samples of a timestamp, so every batch includes the run's info series. A receiver that cannot be asked,
+// got the run live and takes samples only in order then rejects the whole batch, instead of adding the totals that only a stored run has.
 func batches(samples iter.Seq[Sample], size int) iter.Seq[[]Sample] {
 	return func(yield func([]Sample) bool) {
 		var batch []Sample

@@ -14,6 +14,8 @@ type Sample struct {
 	at     int64 // Unix milliseconds
 	value  float64
 	native *dto.Histogram // if set, the sample is this native histogram, and not value
+
+	receipts *receipts // set in the last live sample of a time
 }
 
 type label struct{ name, value string }

@@ -19,6 +19,8 @@ type Run struct {
 	// Missing names the files that were not found, and whose series are therefore absent.
 	Missing []string
 
+	id     string
+	dir    string
 	labels []*dto.LabelPair // labels of every series
 	times  []int64          // Unix milliseconds, ascending: the start, each row of series.csv, and the end
 	tracks []track
@@ -35,7 +37,7 @@ func Load(res *result.Result) (*Run, error) {
 	if res.Run.StartedAt.IsZero() || res.Run.FinishedAt.IsZero() {
 		return nil, fmt.Errorf("%s: %s lacks run.started_at or run.finished_at; restore the file as the run wrote it", res.Dir, result.FileResult)
 	}
-	r := &Run{}
+	r := &Run{id: res.Run.ID, dir: res.Dir}
 	for name, value := range metrics.Labels(res) {
 		r.labels = append(r.labels, &dto.LabelPair{Name: &name, Value: &value})
 	}

@@ -2,6 +2,7 @@ package remotewrite
 
 import (
 	"math"
+	"os"
 	"sync"
 	"time"
 
@@ -9,13 +10,15 @@ import (
 )
 
 // Watch samples g now and at every interval. stop takes a last sample and marks the series stale,
-// without waiting for the network; call it before Close. Watch does nothing on a nil client.
-func (c *Client) Watch(g prometheus.Gatherer) (stop func()) {
+// without waiting for the network; call it before Close. Watch does nothing on a nil client. It logs in dir,
+// the run's directory, what the receiver accepts.
+func (c *Client) Watch(g prometheus.Gatherer, dir, runID string) (stop func()) {
 	if c == nil {
 		return func() {}
 	}
 	c.startOnce.Do(c.startSender)
-	w := &watcher{client: c, gatherer: g, index: index{}}
+	w := &watcher{client: c, gatherer: g, index: index{}, receipts: c.receiptsOf(dir, runID)}
+	w.receipts.write("", os.O_CREATE)
 	stopping := make(chan struct{})
 	done := make(chan struct{})
 	go func() {
@@ -34,6 +37,7 @@ type watcher struct {
 	gatherer prometheus.Gatherer
 	index    index
 	previous []Sample
+	receipts *receipts
 }
 
 func (w *watcher) run(stopping <-chan struct{}) {
@@ -58,6 +62,9 @@ func (w *watcher) sample() {
 	samples := w.index.flatten(families, at)
 	if w.client.transport.options.NativeHistograms {
 		samples = append(samples, w.index.nativeHistograms(families, at)...)
+	}
+	if len(samples) > 0 {
+		samples[len(samples)-1].receipts = w.receipts
 	}
 	w.client.enqueue(append(staleMarkers(w.previous, samples, at), samples...))
 	w.previous = samples

@@ -20,6 +20,10 @@ func Monitor(args []string, stderr io.Writer) (code int, monitored bool) {
 	code, err := child.Monitor(trace)
 	_ = trace.Flush() // an unwritable stderr does not change the exit code
 
+	if aborted, ok := errors.AsType[child.AbortError](err); ok {
+		fmt.Fprintln(stderr, "spillway: aborted")
+		return exitSignalBase + int(aborted), true
+	}
 	if killed, ok := errors.AsType[child.ExitError](err); ok {
 		fmt.Fprintf(stderr, "spillway: %v\n", killed)
 		return exitSignalBase + int(killed.Signal()), true
@@ -35,5 +39,4 @@ const crashMessage = `
 spillway: crashed. This is a bug of spillway, not of your profile or service.
   Please report it with your command, the stack trace above, and this version:
   %s
-  If a run used servers that keep running, "spillway doctor --clean" removes what it left there.
 `

@@ -144,8 +144,9 @@ func TestMonitor_signals(t *testing.T) {
 	}{
 		"SIGTERM drains":                      {"wait", syscall.SIGTERM, none, false, "exit status 130"},
 		"Ctrl-C drains":                       {"wait", syscall.SIGINT, none, true, "exit status 130"},
-		"a second Ctrl-C aborts":              {"wait", syscall.SIGINT, syscall.SIGINT, false, "signal: interrupt"},
-		"Ctrl-C aborts after the stop button": {"trigger", none, syscall.SIGINT, true, "signal: interrupt"},
+		"a second Ctrl-C aborts":              {"wait", syscall.SIGINT, syscall.SIGINT, false, "exit status 130"},
+		"a second SIGTERM aborts":             {"wait", syscall.SIGTERM, syscall.SIGTERM, false, "exit status 143"},
+		"Ctrl-C aborts after the stop button": {"trigger", none, syscall.SIGINT, true, "exit status 130"},
 		"SIGKILL ends the command too":        {"trigger", none, syscall.SIGKILL, false, "signal: killed"},
 		"SIGQUIT is a crash":                  {"trigger", none, syscall.SIGQUIT, false, "exit status 1"},
 	} {

@@ -23,6 +23,7 @@ type doctorFlags struct {
 	profile string
 	sets    []string
 	clean   bool
+	run     string
 	asJSON  bool
 }
 
@@ -60,6 +61,8 @@ Exit codes:
 	addSetFlag(cmd, &f.sets)
 	useCommandVariable(flags, cmd.Name(), "set")
 	flags.BoolVar(&f.clean, "clean", false, "remove what finished or killed runs left on the servers")
+	flags.StringVar(&f.run, "run", "", "with --clean, remove only what the run with this `id` left, even if that was used a moment ago")
+	useCommandVariable(flags, cmd.Name(), "run")
 	flags.BoolVar(&f.asJSON, "json", false, "print the checks as JSON")
 	f.servers.addFlags(flags, a.getenv)
 	_ = cmd.RegisterFlagCompletionFunc("profile", completeProfiles) // fails only for an unknown flag
@@ -79,7 +82,7 @@ func (a *app) runDoctor(ctx context.Context, f *doctorFlags) error {
 	if err != nil {
 		return err
 	}
-	checks, err := doctor.Examine(ctx, doctor.Options{Profile: p, Servers: servers, RunID: experiment.NewRunID(time.Now()), Clean: f.clean})
+	checks, err := doctor.Examine(ctx, doctor.Options{Profile: p, Servers: servers, RunID: experiment.NewRunID(time.Now()), Clean: f.clean, OnlyRun: f.run})
 	if checks == nil {
 		return err
 	}

@@ -69,7 +69,7 @@ var commandFlagGroups = map[string][]flagGroup{
 		{"Criteria", "metric min-effect min-counted-effect min-tail-effect min-wait-effect max-noise own-cost undecided"},
 		{"Output", "out json markdown junit bench csv quiet verbose"},
 	},
-	"spillway doctor": {{"Checks", "profile set clean json"}},
+	"spillway doctor": {{"Checks", "profile set clean run json"}},
 	"spillway redrive": {
 		{"Queues", "from to vhost"},
 		{"Filters", "type error-class id ids id-at run older-than younger-than"},

@@ -109,7 +109,10 @@ func (a *app) acquireServers(ctx context.Context, f serverFlags, p *profile.Prof
 	if err != nil {
 		return run.Servers{}, func() error { return nil }, err
 	}
-	return spec.Acquire(ctx, p, log)
+
+	servers, stop, err := spec.Acquire(ctx, p, log)
+	servers.Flags = f.explicitFlags()
+	return servers, stop, err
 }
 
 // serversFrom returns acquireServers for one set of flags.

@@ -49,17 +49,22 @@ type Options struct {
 	Servers *serverset.Spec
 	RunID   string // names the virtual host that the check of the limits creates
 	Clean   bool   // remove the leftovers of finished runs
+	OnlyRun string // the id of the run whose leftovers Clean removes, however recent; "" is all
 }
 
 // Examine runs all checks. If it only fails to remove a leftover, it returns the checks with the error.
 // Errors have an exit code.
 func Examine(ctx context.Context, o Options) ([]Check, error) {
+	if o.OnlyRun != "" && (!o.Clean || !runIDPattern.MatchString(o.OnlyRun)) {
+		return nil, exit.InvalidUsagef("--run needs --clean and the id of a run, such as 20261201t101500-1a2b")
+	}
+
 	d := &diagnosis{spec: o.Servers, profile: o.Profile, servers: o.Servers.External}
 	defer d.close()
 	if err := d.runChecks(ctx); err != nil {
 		return nil, err
 	}
-	found, err := d.findLeftovers(ctx, o.Clean)
+	found, err := d.findLeftovers(ctx, o.Clean, o.OnlyRun)
 	if err != nil {
 		return nil, exit.Environment(err)
 	}
@@ -67,7 +72,11 @@ func Examine(ctx context.Context, o Options) ([]Check, error) {
 		err = found.remove(ctx, d)
 	}
 	d.checkBrokerLimits(ctx, o.RunID) // after the removal, which may make room
-	d.addChecks(found.asCheck(o.Clean && err == nil))
+	check := found.asCheck(o.Clean && err == nil)
+	if o.OnlyRun != "" && err == nil && Ready(d.checks) { // its scope is deleted without a look whether it exists
+		check.Detail = "none of run " + o.OnlyRun + " remain on these servers"
+	}
+	d.addChecks(check)
 	if err != nil {
 		return d.checks, exit.Environment(err)
 	}

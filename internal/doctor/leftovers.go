@@ -34,32 +34,37 @@ type leftovers struct {
 
 // findLeftovers lists the leftovers on the reachable servers. Set forRemoval if they will be deleted:
 // it then waits until the broker has reported all its clients, so that nothing in use is listed.
-func (d *diagnosis) findLeftovers(ctx context.Context, forRemoval bool) (leftovers, error) {
+// With onlyRun, the user says that this run has ended, which the broker may not show for minutes.
+func (d *diagnosis) findLeftovers(ctx context.Context, forRemoval bool, onlyRun string) (leftovers, error) {
+	old := func(id string) bool { return isOldRun(id, time.Now()) }
+	if onlyRun != "" {
+		old = func(id string) bool { return strings.ReplaceAll(id, "_", "-") == onlyRun }
+	}
+
 	var found leftovers
 	var err error
-	if d.broker != nil && !d.hasFailed("broker") {
-		old := func(id string) bool { return isOldRun(id, time.Now()) }
-		if found.atBroker, err = d.broker.Leftovers(ctx, old, forRemoval); err != nil {
-			return found, err
-		}
+	switch {
+	case d.broker == nil:
+	case onlyRun != "" && len(d.broker.Planned(onlyRun)) > 0:
+		found.atBroker = []admin.Leftover{{Resource: d.broker.Planned(onlyRun)[0], Label: "scope"}}
+	case onlyRun != "" || !d.hasFailed("broker"):
+		found.atBroker, err = d.broker.Leftovers(ctx, old, forRemoval && onlyRun == "")
 	}
-	if d.db != nil {
-		if found.schemas, err = filterOldRuns(d.db.Leftovers(ctx, runSchemaPrefix)); err != nil {
-			return found, err
-		}
-		found.databases, err = filterOldRuns(d.db.LeftoverDatabases(ctx, runSchemaPrefix))
+	if err != nil || d.db == nil {
+		return found, err
 	}
-	return found, err
+
+	schemas, schemasErr := d.db.Leftovers(ctx, runSchemaPrefix)
+	databases, databasesErr := d.db.LeftoverDatabases(ctx, runSchemaPrefix)
+	isSpared := func(name string) bool { return !old(strings.TrimPrefix(name, runSchemaPrefix)) }
+	found.schemas = slices.DeleteFunc(schemas, isSpared)
+	found.databases = slices.DeleteFunc(databases, isSpared)
+	return found, errors.Join(schemasErr, databasesErr)
 }
 
 // hasFailed reports whether a required check of the area has failed.
 func (d *diagnosis) hasFailed(area string) bool {
 	return slices.ContainsFunc(d.checks, func(c Check) bool { return c.Area == area && c.Condition == Missing })
-}
-
-// filterOldRuns keeps the schema or database names of runs that are at least minLeftoverAge old.
-func filterOldRuns(names []string, err error) ([]string, error) {
-	return slices.DeleteFunc(names, func(name string) bool { return !isOldRun(strings.TrimPrefix(name, runSchemaPrefix), time.Now()) }), err
 }
 
 // isOldRun reports whether name is the id of a run that started at least minLeftoverAge ago.

@@ -48,6 +48,7 @@ type Servers struct {
 	Shared     *stack.Remote // the running stack, which other commands may use too; nil for other servers
 	Prometheus string        // URL of the Prometheus that spillway started, to which runs are sent; otherwise ""
 	Persistent bool          // the servers outlive the run
+	Flags      string        // the flags that select these servers, each after a space
 }
 
 // Keep selects the runs whose queues and schema stay on persistent servers for inspection.

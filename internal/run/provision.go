@@ -84,12 +84,10 @@ func (srv *servers) describeQueues() string {
 	return srv.Broker.Attach(scope).Location()
 }
 
-// startWatchdog starts the watchdog (see package cleanup) if the run must leave nothing on
-// persistent servers even when it is killed. That applies with KeepNone, and to queues added to the
-// virtual host of a running service. Call it before creating anything.
+// startWatchdog starts the watchdog (see package cleanup) if the servers outlive the run. Call it
+// before creating anything.
 func (srv *servers) startWatchdog() error {
-	addsToSharedVhost := srv.Plan.InUse && srv.Plan.Extra != nil
-	if (srv.opts.Keep != KeepNone && !addsToSharedVhost) || !srv.opts.Servers.Persistent {
+	if !srv.opts.Servers.Persistent {
 		return nil
 	}
 
@@ -103,7 +101,7 @@ func (srv *servers) startWatchdog() error {
 	if srv.databaseResource != (cleanup.Resource{}) {
 		resources = append(resources, srv.databaseResource)
 	}
-	return srv.watchdog.Track(resources...)
+	return errors.Join(srv.watchdog.SetNotice(srv.abortNotice()), srv.watchdog.Track(resources...))
 }
 
 // trackCreated registers with the watchdog the resources that the run created in a shared
@@ -130,6 +128,7 @@ func (srv *servers) stopWatchdog() {
 	if err := srv.watchdog.Stop(); err != nil {
 		srv.Logf("%v", err)
 	}
+	srv.watchdog = nil
 }
 
 // partitionSpan returns the time span of an inbox partition, or 0 if the inbox is not partitioned.

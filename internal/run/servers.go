@@ -20,7 +20,7 @@ type servers struct {
 	opts *Options
 
 	databaseResource cleanup.Resource  // the run's own schema or database; zero if it has neither
-	watchdog         *cleanup.Watchdog // nil if a killed run may leave its resources
+	watchdog         *cleanup.Watchdog // nil while the run has nothing on persistent servers
 	serverExits      serverExits
 	logEnds          map[string]string // end positions of the server logs at the start of the run
 }
@@ -110,6 +110,10 @@ func (srv *servers) remove() error {
 	dropping.Go(func() { databaseErr = srv.DB.Drop(ctx) })
 	queuesErr := srv.Namespace.Remove(ctx)
 	dropping.Wait()
+
+	if queuesErr == nil && databaseErr == nil {
+		srv.stopWatchdog()
+	}
 	return errors.Join(queuesErr, databaseErr)
 }
 

@@ -74,6 +74,9 @@ func (b *Broker) unusedVhosts(ctx context.Context, isOld func(runID string) bool
 // a consumer.
 func (b *Broker) unusedNames(ctx context.Context, isOld func(runID string) bool) (all []admin.Leftover, err error) {
 	busy, vhost := map[string]bool{}, b.driver.Vhost() // busy is keyed by run id
+	ns := b.Attach("")
+	defer ns.Close()
+
 	for _, kind := range [...]string{KindQueues, KindExchanges, KindPolicies} {
 		prefix := VhostPrefix
 		if kind == KindPolicies {
@@ -90,7 +93,7 @@ func (b *Broker) unusedNames(ctx context.Context, isOld func(runID string) bool)
 			}
 			all = append(all, admin.Leftover{Resource: admin.Resource{Scope: vhost, Kind: kind, Name: name}, Label: "name"})
 			if kind == KindQueues {
-				q, err := b.management.Queue(ctx, vhost, name)
+				q, err := ns.Depth(ctx, name) // the statistics would show dead consumers for seconds
 				busy[id] = busy[id] || err != nil || q.Consumers > 0
 			}
 		}

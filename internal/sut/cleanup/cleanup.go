@@ -1,8 +1,8 @@
 // Package cleanup removes a run's resources from persistent servers if the run is killed before it
-// can do so itself.
+// can do so itself, or tells the user what is left.
 //
 // The watchdog is a child process of the same binary that reads the resources to track from a pipe.
-// A stop message makes it exit. EOF without that message makes it remove the resources; the kernel
+// A stop message makes it exit. EOF without that message makes it act; the kernel
 // closes the pipe no matter how the parent dies. Cleaning up at the next start instead could remove
 // resources that another run is using.
 package cleanup
@@ -39,9 +39,17 @@ type Resource struct {
 	Database string // a database created for the run
 }
 
+// Notice holds the watchdog's last words, which go to the parent's standard error.
+type Notice struct {
+	Keep    bool   // the resources stay, for inspection
+	Left    string // printed if any stay
+	Removed string // printed otherwise
+}
+
 // message is what the parent sends through the pipe after the Access.
 type message struct {
 	Resource Resource
+	Notice   *Notice
 	Stopped  bool
 }
 
@@ -61,6 +69,7 @@ func Start(a Access) (*Watchdog, error) {
 		return nil, fmt.Errorf("watchdog: %w", err)
 	}
 	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true} // so that Ctrl-C reaches only the parent
+	cmd.Stderr = os.Stderr
 	// The pipe is close-on-exec: a copy in another child would keep it open after this process died.
 	in, err := cmd.StdinPipe()
 	if err != nil {
@@ -86,6 +95,9 @@ func (w *Watchdog) Track(resources ...Resource) error {
 	return nil
 }
 
+// SetNotice replaces the notice.
+func (w *Watchdog) SetNotice(n Notice) error { return w.encoder.Encode(message{Notice: &n}) }
+
 // Stop makes the watchdog exit without removing anything.
 func (w *Watchdog) Stop() error {
 	err := w.encoder.Encode(message{Stopped: true})
@@ -98,8 +110,7 @@ func (w *Watchdog) Stop() error {
 // IsChild reports whether this process was started as a watchdog.
 func IsChild() bool { return role.IsCurrent() }
 
-// RunChild is the main function of the watchdog process, and returns its exit code. It prints no
-// errors, because the parent is gone; `spillway doctor` finds what it could not remove.
+// RunChild is the main function of the watchdog process, and returns its exit code.
 func RunChild() int {
 	if err := serve(os.Stdin); err != nil {
 		return 1
@@ -111,7 +122,7 @@ func RunChild() int {
 // server may still be healing a fault that the killed run injected.
 const removeTimeout = time.Minute
 
-// serve reads messages until EOF, and then removes the resources unless it was told to stop.
+// serve reads messages until EOF, and then follows the notice unless it was told to stop.
 func serve(in io.Reader) error {
 	decoder := json.NewDecoder(in)
 	var access Access
@@ -119,21 +130,37 @@ func serve(in io.Reader) error {
 		return fmt.Errorf("read server addresses: %w", err)
 	}
 	var resources []Resource
+	var notice Notice
 	for {
 		var msg message
 		if decoder.Decode(&msg) != nil { // the parent died, possibly mid-message
 			break
 		}
-		if msg.Stopped {
+		switch {
+		case msg.Stopped:
 			return nil
+		case msg.Notice != nil:
+			notice = *msg.Notice
+		case !notice.Keep:
+			resources = append(resources, msg.Resource)
 		}
-		resources = append(resources, msg.Resource)
 	}
+
+	err := access.removeAll(resources)
+	if notice.Keep || err != nil {
+		fmt.Fprint(os.Stderr, notice.Left)
+		return err
+	}
+	fmt.Fprint(os.Stderr, notice.Removed)
+	return nil
+}
+
+func (a *Access) removeAll(resources []Resource) error {
 	ctx, cancel := context.WithTimeout(context.Background(), removeTimeout)
 	defer cancel()
 	var problems []error
 	for _, resource := range resources {
-		problems = append(problems, retry(ctx, func(ctx context.Context) error { return access.remove(ctx, resource) }))
+		problems = append(problems, retry(ctx, func(ctx context.Context) error { return a.remove(ctx, resource) }))
 	}
 	return errors.Join(problems...)
 }

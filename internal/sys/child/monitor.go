@@ -21,7 +21,12 @@ var (
 	ErrNotMonitored = errors.New("cannot start the monitored process")
 )
 
-// leftoverTimeout bounds the wait for the processes that clean up after a crash. They need less than
+// AbortError is returned by Monitor after a second interrupt. It is that signal.
+type AbortError syscall.Signal
+
+func (AbortError) Error() string { return "aborted" }
+
+// leftoverTimeout bounds the wait for the processes that clean up after a crash or an abort. They need less than
 // a second, unless a server is unreachable.
 const leftoverTimeout = 10 * time.Second
 
@@ -39,7 +44,7 @@ func Monitor(runtimeOutput io.Writer) (code int, err error) {
 	if err != nil {
 		return 0, fmt.Errorf("%w: %w", ErrNotMonitored, err)
 	}
-	forwardSignals(pid)
+	aborted := forwardSignals(pid)
 
 	copied := make(chan struct{})
 	go func() {
@@ -52,6 +57,9 @@ func Monitor(runtimeOutput io.Writer) (code int, err error) {
 
 	if code, err = commandCode(status); err != nil {
 		poll(leftoverTimeout, reapLeftovers)
+	}
+	if err != nil && len(aborted) > 0 {
+		return 0, <-aborted
 	}
 	return code, err
 }
@@ -86,8 +94,9 @@ func startMonitored() (pid int, output *os.File, err error) {
 }
 
 // forwardSignals starts to pass on the first interrupt, and the signals that ask for a stack trace.
-// A second interrupt kills this process, and so the copy.
-func forwardSignals(pid int) {
+// A second interrupt kills the copy, and is reported on the channel. A third kills this process.
+func forwardSignals(pid int) <-chan AbortError {
+	aborted := make(chan AbortError, 1)
 	process, _ := os.FindProcess(pid)                   // it cannot fail on Unix; on Linux, it guards against a reused pid
 	send := func(s os.Signal) { _ = process.Signal(s) } // the copy may have exited
 
@@ -95,9 +104,7 @@ func forwardSignals(pid int) {
 	signals := make(chan os.Signal, 1)                // a second signal before the first is forwarded adds nothing
 	signal.Notify(signals, syscall.SIGQUIT, syscall.SIGABRT, triggerSignal)
 	context.AfterFunc(ctx, func() {
-		if os.Getpid() == 1 { // no signal kills a container's first process, and Go would then exit with 2
-			signal.Notify(signals, syscall.SIGINT, syscall.SIGTERM)
-		}
+		signal.Notify(signals, syscall.SIGINT, syscall.SIGTERM)
 		send(syscall.SIGTERM)
 	})
 
@@ -107,12 +114,16 @@ func forwardSignals(pid int) {
 			case triggerSignal:
 				interrupt.Trigger(ctx)
 			case syscall.SIGINT, syscall.SIGTERM:
+				aborted <- AbortError(received.(syscall.Signal))
 				send(syscall.SIGKILL)
+				signal.Stop(signals)
+				return
 			default:
 				send(received)
 			}
 		}
 	}()
+	return aborted
 }
 
 // reapUntil returns the status of a child. Meanwhile it reaps the orphans that this process adopts.

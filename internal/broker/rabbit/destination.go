@@ -25,7 +25,8 @@ type destination struct {
 // amount is what counts towards the length limits of a queue: ready messages, and their size.
 type amount struct{ messages, bytes int64 }
 
-// readDestination reads the settings and the backlog of the queue. It fails only if the queue does not exist.
+// readDestination reads the settings and the backlog of the queue. It fails only if the queue does not
+// exist, or ctx is cancelled.
 func (r *redriveRoute) readDestination(ctx context.Context, version string) error {
 	queue, d := r.options.To, &r.destination
 	q, err := r.ns.readQueue(ctx, queue)
@@ -35,7 +36,7 @@ func (r *redriveRoute) readDestination(ctx context.Context, version string) erro
 		if _, err := r.ns.Depth(ctx, queue); errors.Is(err, admin.ErrNotFound) {
 			return fmt.Errorf("nothing was moved: %w", err)
 		}
-		return nil
+		return context.Cause(ctx)
 	}
 
 	d.Effective = q.effective(version)
@@ -51,7 +52,7 @@ func (r *redriveRoute) readDestination(ctx context.Context, version string) erro
 	if d.MessageTTL != nil {
 		d.unknown = cmp.Or(d.unknown, d.deadLetters.loadErr)
 	}
-	return nil
+	return context.Cause(ctx)
 }
 
 // checkKept returns an error if the queue would or might discard a copy with these routing keys and

@@ -73,7 +73,7 @@ var commandFlagGroups = map[string][]flagGroup{
 	"spillway redrive": {
 		{"Queues", "from to vhost"},
 		{"Filters", "type error-class id ids id-at run older-than younger-than"},
-		{"Redrive", "rate limit stop-share routing-key drop-user-id work remove dry-run show-body json"},
+		{"Redrive", "rate limit stop-share routing-key drop-user-id allow-discard work remove dry-run show-body json"},
 	},
 }
 

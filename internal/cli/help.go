@@ -48,14 +48,14 @@ var commandFlagGroups = map[string][]flagGroup{
 		{"Output", "out json quiet verbose"},
 	},
 	"spillway sweep": {
-		{"Sweep", "vary rate set slo busy-machine repeat sample seed pairs stop-early budget"},
+		{"Sweep", "vary rate max-rate set slo busy-machine repeat sample seed pairs stop-early budget"},
 		{"Output", "out json quiet verbose"},
 	},
 	"spillway plan": {
 		{"Input", "from set busy-machine predict"},
 		{"Load and objectives", "rate size peak peak-for day traffic outage outage-of outage-class outage-calls backlog within slo"},
 		{"Capacity", "max-connections start-time brokers queues disk memory"},
-		{"Verification", "verify verify-for"},
+		{"Runs", "verify verify-for max-rate"},
 		{"Output", "out json quiet verbose"},
 	},
 	"spillway compare": {
@@ -65,7 +65,7 @@ var commandFlagGroups = map[string][]flagGroup{
 	},
 	"spillway gate": {
 		{"Baseline", "base baseline accept valid-days"},
-		{"Run", "rate set busy-machine drills parallel pairs max-time stop-early results against more-to-come"},
+		{"Run", "rate max-rate set busy-machine drills parallel pairs max-time stop-early results against more-to-come"},
 		{"Criteria", "metric min-effect min-counted-effect min-tail-effect min-wait-effect max-noise own-cost undecided"},
 		{"Output", "out json markdown junit bench csv quiet verbose"},
 	},

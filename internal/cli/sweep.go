@@ -4,7 +4,6 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"io"
 	"path/filepath"
 	"slices"
 	"strconv"
@@ -221,11 +220,12 @@ func (f *sweepFlags) axisSettings() (sets []profile.Set, err error) {
 
 // printSweep prints the report and writes it to dir as JSON, CSV and HTML.
 func (a *app) printSweep(r *sweep.Report, dir string, typed commandLine, f *sweepFlags) error {
+	out := a.ownedDir(dir)
 	writeErr := errors.Join(
-		writeFile(filepath.Join(dir, report.FileAnswer), r.JSON),
-		writeFile(filepath.Join(dir, sweeprun.FileJSON), r.JSON),
-		writeFile(filepath.Join(dir, sweeprun.FileCSV), bindRenderer(report.SweepCSV, r)),
-		writeFile(filepath.Join(dir, result.FileReport), func(w io.Writer) error { return report.Sweep(w, r) }))
+		writeOwned(out, report.FileAnswer, r.JSON),
+		writeOwned(out, sweeprun.FileJSON, r.JSON),
+		writeOwned(out, sweeprun.FileCSV, bindRenderer(report.SweepCSV, r)),
+		writeOwned(out, result.FileReport, bindRenderer(report.Sweep, r)))
 	if f.json {
 		return errors.Join(r.JSON(a.stdout), writeErr)
 	}

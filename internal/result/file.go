@@ -17,6 +17,7 @@ import (
 	"spillway/internal/input/secret"
 	"spillway/internal/input/textfile"
 	"spillway/internal/profile"
+	"spillway/internal/sys/wholefile"
 )
 
 // Names of the files in a run's directory.
@@ -50,7 +51,7 @@ func Write(dir string, r *Result) error {
 		return fmt.Errorf("write %s: %w", filepath.Join(dir, FileResult), err)
 	}
 	r.Dir = dir
-	return writeAtomically(filepath.Join(dir, FileResult), text.Bytes())
+	return wholefile.Write(filepath.Join(dir, FileResult), text.Bytes())
 }
 
 // buffers pools JSON buffers, because some commands read and write hundreds of results.
@@ -137,24 +138,6 @@ func normaliseElements(v reflect.Value, path []string) error {
 		}
 	}
 	return nil
-}
-
-// writeAtomically writes a temporary file in the same directory and renames it.
-func writeAtomically(path string, data []byte) (err error) {
-	f, err := os.CreateTemp(filepath.Dir(path), filepath.Base(path)+".*")
-	if err != nil {
-		return err
-	}
-	defer func() {
-		if err != nil {
-			err = errors.Join(err, os.Remove(f.Name()))
-		}
-	}()
-	_, err = f.Write(data)
-	if err = errors.Join(err, f.Chmod(0o644), f.Close()); err != nil {
-		return err
-	}
-	return os.Rename(f.Name(), path)
 }
 
 // Checker makes the checks of a result of a release that stored none.

@@ -32,7 +32,7 @@ func TestRemoteHost(t *testing.T) {
 		p.Effect.URL = tt.effect
 
 		a := &app{stderr: io.Discard, getenv: func(string) string { return "" }}
-		if got := a.remoteHost(f, p); (got == "far.test") != tt.isRemote || (got == "") == tt.isRemote {
+		if got := a.ceiling(&seriesFlags{servers: f}, p).RemoteHost; (got == "far.test") != tt.isRemote || (got == "") == tt.isRemote {
 			t.Errorf("%s: %q", name, got)
 		}
 	}
@@ -42,21 +42,21 @@ func TestCeiling_refusesBeforeAnyRun(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
 	replay := filepath.Join(dir, "replay.yaml")
-	writeTestFile(t, filepath.Join(dir, "times.csv"), "time\n0\n1.5\n1.6\n1.7\n2.4\n2.6\n")
+	writeTestFile(t, filepath.Join(dir, "times.csv"), "time\n0\n1.5\n")
 	writeTestFile(t, replay, "load: {duration: 3s, shape: [{kind: replay, file: times.csv}]}\n")
 	baseline := filepath.Join(dir, "baseline")
 	runCommand(t, "", "gate", "--baseline", baseline, "--accept", "first", "steady", "--set", "load.rate=100")
 
-	const vary, needsFlag = " --vary workers.prefetch=64,128", ", so the remote host 0.0.0.0 needs --max-rate"
+	const vary, needsFlag = " --vary workers.prefetch=64,128", "; give --max-rate with the most messages per second that the remote host 0.0.0.0 may get"
 	for command, want := range map[string]string{
 		"search steady": "until one fails" + needsFlag,
-		"plan ../../examples/inventory/spillway.yaml":              "to measure its capacity" + needsFlag,
+		"plan ../../examples/inventory/spillway.yaml":              "publishes a backlog" + needsFlag,
 		"plan steady --backlog 1000 --verify":                      "publishes a backlog" + needsFlag,
 		"plan steady --max-rate 99":                                "msg/s, above --max-rate 99",
 		"plan steady --max-rate 5k --rate 6k --verify":             "up to 6000 msg/s, above --max-rate 5000",
 		"sweep steady --max-rate 99 --vary load.rate=50,100":       "up to 100 msg/s, above --max-rate 99",
-		"sweep steady --max-rate 1M --set load.mode=closed" + vary: "as much as the broker takes",
-		"sweep " + replay + " --max-rate 3" + vary:                 "up to 4 msg/s, above --max-rate 3",
+		"sweep steady --max-rate 1M --set load.mode=closed" + vary: "cannot limit a closed loop",
+		"sweep " + replay + " --max-rate 3" + vary:                 "or a replay",
 		"sweep steady --max-rate -1" + vary:                        "want a number above 0",
 		"gate --baseline " + baseline + " --max-rate 99":           "up to 100 msg/s, above --max-rate 99",
 	} {

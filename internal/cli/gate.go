@@ -71,8 +71,7 @@ trailers that accept it, such as "Spillway-Allow: work.rows_per_message by 1.5; 
 
 Both runs of a pair get the same messages. The gate fails if more of them are parked or vanish, or
 if some no longer write a table, have an effect or publish an event. With --base, it also fails if a
-value in a row or an event changes, or if a backlog drains a third slower. On a host that needs
---allow-host, that backlog needs --max-rate, and so does a drill above the profile's rate.
+value in a row or an event changes, or if a backlog drains a third slower.
 
 A service is then drilled with duplicates, a crash and failed commits. A consumer whose queue has a
 dead-letter route also gets invalid messages, and a producer meets an unreachable broker. A drill

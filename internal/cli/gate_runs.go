@@ -178,7 +178,7 @@ func (a *app) checkSides(f *gateFlags, profiles map[string]*profile.Profile) err
 	if len(f.metrics) == 0 && (blind(profiles[compare.A]) || blind(profiles[compare.B])) {
 		return exit.Invalid(fmt.Errorf("%w, or choose the metrics to judge with --metric", gate.ErrNoDoneSignal))
 	}
-	return experiment.Ceiling{MaxRate: f.pairs.maxRate}.Check(a.files, profiles[compare.A], profiles[compare.B])
+	return experiment.Ceiling{MaxRate: f.pairs.maxRate}.Check(profiles[compare.A], profiles[compare.B])
 }
 
 // acceptBaseline writes a new baseline from the named profile, or from the runs of --results.

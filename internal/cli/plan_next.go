@@ -12,6 +12,7 @@ import (
 	"spillway/internal/analysis/plan/builtin"
 	"spillway/internal/analysis/plan/userservice"
 	"spillway/internal/analysis/series"
+	"spillway/internal/experiment"
 	"spillway/internal/experiment/planrun"
 	"spillway/internal/input/secret"
 	"spillway/internal/loader"
@@ -88,10 +89,7 @@ func (f *planFlags) suggestWithoutRun(pl *planrun.Planner, forPlan, forRun comma
 		return suggestOne("Plan with the offer", f.offerCommand(pl, forPlan))
 	}
 	ceiling := pl.Ceiling(pl.Base.Profile)
-	if len(pl.Plan.MissingRunSets) > 0 && !pl.AllowsMissingRun() {
-		return suggestOne("See every figure and reason; the missing run has more load, and "+ceiling.Reason(), shellCommand("report", pl.Dir))
-	}
-	if len(pl.Plan.MissingRunSets) > 0 {
+	if len(pl.Plan.MissingRunSets) > 0 && ceiling == (experiment.Ceiling{}) { // the command run has no ceiling
 		return f.suggestMissingRun(pl, forPlan, forRun)
 	}
 
@@ -103,6 +101,8 @@ func (f *planFlags) suggestWithoutRun(pl *planrun.Planner, forPlan, forRun comma
 	isFleet := pl.Plan.Fleet != nil
 	isConfirmed := pl.Plan.Met && pl.Plan.RunOfSettings != "" // an earlier run had these settings
 	switch {
+	case len(pl.Plan.MissingRunSets) > 0:
+		return suggestOne("See every figure; a plan of your profile makes the missing run, within --max-rate", shellCommand("report", pl.Dir))
 	case canVerify && isFleet:
 		return suggestOne("Run the scenario scaled down, and compare"+lengthText(length), planCommand(forPlan, f.from, true))
 	case canVerify && !isConfirmed:
@@ -132,7 +132,7 @@ func (f *planFlags) offerCommand(pl *planrun.Planner, forPlan commandLine) strin
 // suggestMissingRun returns a run that measures what the plan lacks, and the same plan with that run added.
 func (f *planFlags) suggestMissingRun(pl *planrun.Planner, forPlan, forRun commandLine) []series.Next {
 	out := filepath.Join(pl.Dir, "run")
-	run := forRun.withoutFlags("slo", "max-rate").withoutSets(pl.UnmeasuredKeys()...).withoutSets(userservice.RetryKeys...)
+	run := forRun.withoutFlags("slo").withoutSets(pl.UnmeasuredKeys()...).withoutSets(userservice.RetryKeys...)
 	run = run.withSets(pl.Plan.MissingRunSets...).withFlag("out", out)
 
 	return []series.Next{

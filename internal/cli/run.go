@@ -249,7 +249,7 @@ func (a *app) runProfile(cmd *cobra.Command, arg string, f *runFlags) error {
 	if res == nil {
 		return err
 	}
-	next := suggestAfterRun(cmd, arg, p, res, a.remoteHost(f.servers, p) != "")
+	next := suggestAfterRun(cmd, arg, p, res, a.ceiling(&seriesFlags{servers: f.servers}, p).NeedsMaxRate())
 	err = errors.Join(err, a.printRun(res, f, suggestSaving(cmd, arg, p, res), next, export.Link([]string{id}, time.Now())))
 	return runExit(res, errors.Join(err, f.upload.sendRun(cmd.Context(), res, a.remarkWriter(f.json))))
 }

@@ -4,14 +4,19 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"fmt"
+	"math"
 	"path/filepath"
 	"strings"
 	"time"
 
+	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
 	"spillway/internal/analysis/compare"
 	"spillway/internal/experiment"
+	"spillway/internal/input/address"
+	"spillway/internal/postgres"
 	"spillway/internal/profile"
 	"spillway/internal/result"
 	"spillway/internal/result/exit"
@@ -37,6 +42,34 @@ func (f *seriesFlags) addSharedFlags(flags *pflag.FlagSet, getenv func(string) s
 }
 
 func (f *seriesFlags) hidesProgress() bool { return f.quiet || f.json }
+
+// addMaxRateFlag adds --max-rate to a command that chooses loads of its own. cmd must have its RunE.
+func (f *seriesFlags) addMaxRateFlag(cmd *cobra.Command, onRemoteHost string) {
+	cmd.Flags().Float64Var(&f.maxRate, "max-rate", 0, "highest `rate` of any run or backlog, in messages per second; on a remote host, "+onRemoteHost)
+	acceptSuffixes(cmd.Flags(), profile.Rate, "max-rate")
+
+	run := cmd.RunE
+	cmd.RunE = func(cmd *cobra.Command, args []string) error {
+		if isRate := f.maxRate > 0 && !math.IsInf(f.maxRate, 1); cmd.Flags().Changed("max-rate") && !isRate {
+			return exit.InvalidUsagef("--max-rate %v: want a number above 0", f.maxRate)
+		}
+		return run(cmd, args)
+	}
+}
+
+// ceiling returns the limit on the load of a profile's runs. An invalid address, or a host that is not allowed, is refused later.
+func (a *app) ceiling(f *seriesFlags, p *profile.Profile) experiment.Ceiling {
+	servers, _ := a.addressesForBroker(f.servers, p.Broker)
+	databases, _ := postgres.Hosts(servers.postgres)
+	addresses := fmt.Sprint(servers.uris, databases, p.Request.URL, p.Effect.URL)
+	for _, host := range servers.allowHosts {
+		getsLoad := strings.Contains(addresses, host) || servers.uriBroker() == profile.BrokerKafka // a cluster may advertise any host
+		if getsLoad && !address.IsLoopback(host) {
+			return experiment.Ceiling{MaxRate: f.maxRate, RemoteHost: host}
+		}
+	}
+	return experiment.Ceiling{MaxRate: f.maxRate}
+}
 
 // outputDir returns the value of --out, or else a new directory that is named after the command.
 func outputDir(out, command string) string {
@@ -68,7 +101,7 @@ func (a *app) newRunner(ctx context.Context, f *seriesFlags, command string, pro
 	}
 	return experiment.Start(ctx, experiment.Options{
 		Command: command, Panel: a.newPanel(f.hidesProgress()), Exporter: export, Lock: &a.machineLock, Builder: &a.builder,
-		Acquire: a.serversFrom(f.servers), AllowHosts: f.servers.allowHosts, Files: a.files, Ceiling: a.ceiling(f, profiles...),
+		Acquire: a.serversFrom(f.servers), AllowHosts: f.servers.allowHosts, Files: a.files, Ceiling: a.ceiling(f, profiles[0]),
 	}, profiles...)
 }
 

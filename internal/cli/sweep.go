@@ -69,9 +69,8 @@ load.catch_up are not conditions: they are tuned like any other setting.
 In a final round, the best combination runs in pairs against the second best, or against the
 cheapest one with an equal score. A tie goes to the cheaper one: fewer workers, handlers or
 prefetched messages, or else fewer deliveries, fewer commits or less memory. A tie in prefetch or
-concurrency is followed by a run of each finalist at 3 times the rate, up to --max-rate. The cheaper
-one wins only if its capacity is at least 1.5 times the rate. On a host that needs --allow-host,
-those runs need --max-rate.
+concurrency is followed by a run of each finalist at 3 times the rate, or at --max-rate, which a
+remote host needs. The cheaper one wins only if its capacity is at least 1.5 times the rate.
 
 A key whose feature is off in every combination is refused. No value is recommended for a key that
 never acted in the runs, such as retry delays without a failure.
@@ -122,7 +121,7 @@ func (a *app) runSweep(cmd *cobra.Command, arg string, f *sweepFlags) error {
 	if err != nil {
 		return err
 	}
-	if err := a.ceiling(&f.seriesFlags, s.Profiles...).Check(a.files, s.Profiles...); err != nil {
+	if err := a.ceiling(&f.seriesFlags, s.Profiles[0]).Check(s.Profiles...); err != nil {
 		return err
 	}
 	rn, err := a.newRunner(cmd.Context(), &f.seriesFlags, "sweep", s.Profiles...)

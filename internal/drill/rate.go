@@ -2,7 +2,6 @@ package drill
 
 import (
 	"cmp"
-	"math"
 	"time"
 
 	"spillway/internal/profile"
@@ -35,14 +34,12 @@ type loadSizer struct {
 	steady      *result.Result // of steady-load; nil until that has run
 	startup     time.Duration  // see Suite.startup
 	hasJSONText bool           // see Suite.HasJSONText
-	highestRate float64        // see Suite.HighestRate; infinite without a limit
+	maxRate     float64        // see Suite.MaxRate
 }
 
 // sizer returns a loadSizer with what the suite has learned so far.
 func (s *Suite) sizer() loadSizer {
-	return loadSizer{
-		profile: s.Profile, steady: s.results[trial.SteadyLoad], startup: s.startup, hasJSONText: s.HasJSONText, highestRate: cmp.Or(s.HighestRate, math.Inf(1)),
-	}
+	return loadSizer{profile: s.Profile, steady: s.results[trial.SteadyLoad], startup: s.startup, hasJSONText: s.HasJSONText, maxRate: s.MaxRate}
 }
 
 // sustainedRate returns a rate that the service can keep up with. That is the profile's rate, up to
@@ -64,7 +61,7 @@ func (l loadSizer) sustainedRate() float64 {
 
 // drillRate returns the rate of a drill whose load lasts for the duration, rounded down to two decimals.
 func (l loadSizer) drillRate(duration time.Duration) float64 {
-	return float64(int(100*max(min(l.sustainedRate(), l.highestRate), l.lowestRate(duration)))) / 100
+	return float64(int(100*max(min(l.sustainedRate(), cmp.Or(l.maxRate, maxRate)), l.lowestRate(duration)))) / 100
 }
 
 // referencesFitAnyLength reports whether a reference run also serves drills with fewer messages, as it does if every

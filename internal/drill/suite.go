@@ -36,9 +36,8 @@ type Suite struct {
 	SeeksFailures bool
 	// SharedSeed, unless it is 0, gives all drills the same messages as those of other suites with that value.
 	SharedSeed uint64
-	// HighestRate, unless it is 0, limits the rate of every drill. One that needs more is skipped, for LimitReason.
-	HighestRate float64
-	LimitReason string
+	// MaxRate, unless it is 0, limits the rate of every drill. One that needs more is skipped.
+	MaxRate float64
 	// TemplatePaths are the files of the bodies. If they do not work, the samples beside them are sent.
 	TemplatePaths []string
 
@@ -77,8 +76,8 @@ func (s *Suite) Settings(d *ServiceDrill) (sets []profile.Set, skip string) {
 		warmup = sizer.warmupDuration()
 	}
 	rate := cmp.Or(p.rate, sizer.drillRate(p.duration))
-	if needed := max(rate, sizer.drillRate(steadyDuration)); needed > sizer.highestRate { // every drill builds on steady-load
-		return nil, fmt.Sprintf("it needs %v msg/s, and %s", needed, s.LimitReason)
+	if needed := max(rate, sizer.drillRate(steadyDuration)); s.MaxRate > 0 && needed > s.MaxRate { // every drill builds on steady-load
+		return nil, fmt.Sprintf("it needs a --max-rate of %v or more", needed)
 	}
 
 	sets = append(resetSettings(),

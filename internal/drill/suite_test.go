@@ -331,8 +331,7 @@ func TestSuite_staysBelowTheHighestRate(t *testing.T) {
 	t.Parallel()
 	for highest, wantsSteady := range map[float64]bool{2: false, 4.99: false, 5: true, 12.345: true, 29: true} {
 		s := newSuite(t, "service.done.versions=select 1, 1")
-		s.HighestRate = highest
-		s.LimitReason = "no more is allowed"
+		s.MaxRate = highest
 		s.results = map[string]*result.Result{trial.SteadyLoad: {Latency: result.Latencies{Sojourn: &result.Latency{P50: 0.001}}}} // raises the rate
 
 		var ran []string
@@ -344,8 +343,8 @@ func TestSuite_staysBelowTheHighestRate(t *testing.T) {
 				}
 			}
 		}
-		if slices.Contains(ran, trial.SteadyLoad) != wantsSteady || (len(ran) > 0) != wantsSteady || len(s.skipped(s.LimitReason)) == 0 {
-			t.Errorf("up to %v msg/s: ran %q, and skipped %q for the limit", highest, ran, s.skipped(s.LimitReason))
+		if slices.Contains(ran, trial.SteadyLoad) != wantsSteady || (len(ran) > 0) != wantsSteady || len(s.skipped("--max-rate")) == 0 {
+			t.Errorf("up to %v msg/s: ran %q, and skipped %q for the limit", highest, ran, s.skipped("--max-rate"))
 		}
 	}
 }

@@ -72,9 +72,8 @@ type Runner struct {
 // Start acquires the machine's lock, builds the service, and acquires servers that suit all profiles.
 // The caller must close the runner.
 func Start(ctx context.Context, o Options, profiles ...*profile.Profile) (*Runner, error) {
-	rn := &Runner{
-		Files: o.Files, Ceiling: o.Ceiling, Panel: o.Panel, Exporter: o.Exporter, Execute: run.Run, allowHosts: o.AllowHosts, ignoring: &completion.Ignoring{},
-	}
+	rn := &Runner{Files: o.Files, Panel: o.Panel, Exporter: o.Exporter, Execute: run.Run, allowHosts: o.AllowHosts, ignoring: &completion.Ignoring{}}
+	rn.Ceiling = o.Ceiling
 	rn.release = append(rn.release, func() error {
 		o.Panel.Close()
 		o.Exporter.Close()
@@ -152,7 +151,7 @@ func (rn *Runner) Adapt(p *profile.Profile) (*profile.Profile, error) {
 // Run executes one run and leaves nothing on the servers. An interrupted run returns both a result
 // and an error. settingsLabel distinguishes the run from the others.
 func (rn *Runner) Run(ctx context.Context, p *profile.Profile, settingsLabel, dir string, early EarlyEnd) (*result.Result, error) {
-	if err := rn.Ceiling.Check(rn.Files, p); err != nil {
+	if err := rn.Ceiling.Check(p); err != nil {
 		return nil, err
 	}
 

@@ -87,12 +87,14 @@ type ShapePart struct {
 // PartReplay is the kind of part that takes its arrivals from a file.
 const PartReplay = "replay"
 
-// HighestLevel returns the part's highest rate, as a multiple of load.rate. It is 0 for a replay.
-func (p *ShapePart) HighestLevel() float64 {
-	return map[string]float64{
-		"flat": p.Level, "ramp": max(p.From, p.To), "steps": slices.Max(append([]float64{0}, p.Levels...)),
-		"spike": max(p.Level, p.Peak), "sine": p.Level + p.Amplitude,
-	}[p.Kind]
+// PeakLevel returns the highest rate of the shape as a multiple of load.rate, and at least 1. Replays do not count.
+func (l *Load) PeakLevel() float64 {
+	levels := []float64{1}
+	for _, p := range l.Shape {
+		byKind := map[string]float64{"flat": p.Level, "ramp": max(p.From, p.To), "spike": max(p.Level, p.Peak), "sine": p.Level + p.Amplitude}
+		levels = append(append(levels, byKind[p.Kind]), p.Levels...)
+	}
+	return slices.Max(levels)
 }
 
 // ReplaysOnly reports whether all measured arrivals come from files, so that load.rate is not

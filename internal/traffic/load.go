@@ -59,26 +59,25 @@ type Load struct {
 
 // Config configures a Load.
 type Config struct {
-	Profile    *profile.Profile
-	Run        string
-	Seed       uint64
-	Share      Share    // selects this instance's publishers
-	Remote     Remote   // publishers in other processes, used instead of local ones; optional
-	Requests   Requests // replaces the publishers; nil unless the profile has a request
-	Files      Files
-	Base       *event.Clock // the run's clock
-	Driver     broker.Driver
-	Plan       *topology.Plan
-	Postgres   func(conns int) postgres.Config                    // configures a separate pool on the run's schema
-	Observers  func(own ...event.LoadObserver) event.LoadObserver // combines the run's observers with the load's own
-	Unobserved bool                                               // disables the load's own observers
-	Links      event.LinkObserver
-	Latencies  *latency.Set
-	Metrics    *metrics.Metrics
-	TraceEvery int64   // one in this many messages is marked as sampled; 0 means all
-	Contents   []int64 // see publish.Templates
-	// BacklogRate limits how fast a backlog is published, in messages per second. With 0, only the broker does.
-	BacklogRate float64
+	Profile     *profile.Profile
+	Run         string
+	Seed        uint64
+	Share       Share    // selects this instance's publishers
+	Remote      Remote   // publishers in other processes, used instead of local ones; optional
+	Requests    Requests // replaces the publishers; nil unless the profile has a request
+	Files       Files
+	Base        *event.Clock // the run's clock
+	Driver      broker.Driver
+	Plan        *topology.Plan
+	Postgres    func(conns int) postgres.Config                    // configures a separate pool on the run's schema
+	Observers   func(own ...event.LoadObserver) event.LoadObserver // combines the run's observers with the load's own
+	Unobserved  bool                                               // disables the load's own observers
+	Links       event.LinkObserver
+	Latencies   *latency.Set
+	Metrics     *metrics.Metrics
+	TraceEvery  int64   // one in this many messages is marked as sampled; 0 means all
+	Contents    []int64 // see publish.Templates
+	BacklogRate float64 // the most messages of a backlog that are published per second; 0 is no limit
 	// AwaitFinished makes the load serial, and needs one publisher. It returns once the service has finished a
 	// message, and reports whether the load goes on. It may be nil.
 	AwaitFinished func(ctx context.Context, seq int64) bool

@@ -42,8 +42,7 @@ func (check *Check) Judge(r *result.Result, directory string) {
 	}
 
 	if len(check.Plan.Misses) > 0 {
-		check.doubtDisturbedRun(r)
-		check.doubtSlowedBacklog(r, rows)
+		check.doubtDisturbedRun(r, rows)
 		return // a missed plan stays missed, however good or bad its prediction was
 	}
 
@@ -51,23 +50,21 @@ func (check *Check) Judge(r *result.Result, directory string) {
 }
 
 // doubtDisturbedRun makes a plan for the built-in workers undecided if the run that missed it was on a busy machine,
-// unless the user has accepted that.
-func (check *Check) doubtDisturbedRun(r *result.Result) {
-	if noise := r.Noise(); noise != "" && check.Plan.Scenario != nil && !check.Profile.Expect.BusyMachine {
-		why := "in the verification run, " + format.Clauses(check.Plan.Misses...) + ", but " + noise + "; repeat it on a quiet machine"
-		check.Plan.Misses = []string{}
-		check.Plan.MarkUndecided(why)
+// unless the user has accepted that. So it does if a slowly published backlog may explain every miss.
+func (check *Check) doubtDisturbedRun(r *result.Result, rows []Comparison) {
+	var doubt string
+	switch noise := r.Noise(); {
+	case noise != "" && check.Plan.Scenario != nil && !check.Profile.Expect.BusyMachine:
+		doubt = noise + "; repeat it on a quiet machine"
+	case r.Backlog != nil && r.Backlog.RateLimited && len(check.implicitMisses(r, rows)) == 0:
+		doubt = "its backlog aged while it was published at --max-rate"
+	default:
+		return
 	}
-}
 
-// doubtSlowedBacklog makes a plan undecided if its run missed only objectives that a slowly published backlog may have spoiled.
-func (check *Check) doubtSlowedBacklog(r *result.Result, rows []Comparison) {
-	wasSlowed := r.Backlog != nil && r.Backlog.RateLimited
-	if wasSlowed && len(check.Plan.Misses) > 0 && len(check.implicitMisses(r, rows)) == 0 {
-		why := "in the verification run, " + format.Clauses(check.Plan.Misses...) + ", but its backlog aged while it was published at --max-rate"
-		check.Plan.Misses = []string{}
-		check.Plan.MarkUndecided(why)
-	}
+	why := "in the verification run, " + format.Clauses(check.Plan.Misses...) + ", but " + doubt
+	check.Plan.Misses = []string{}
+	check.Plan.MarkUndecided(why)
 }
 
 // judgePrediction makes the plan undecided if the run was worse than predicted, or could not confirm it.

@@ -1,6 +1,7 @@
 package sweep
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"math"
@@ -36,12 +37,11 @@ const (
 // Capacity is the throughput of a finalist under overload, in the condition that leaves it the
 // least headroom.
 type Capacity struct {
-	Cell      int      `json:"cell"`       // index of the cell
-	PerSecond *float64 `json:"per_second"` // null if it was not measured
-	AtLeast   bool     `json:"at_least"`   // the run kept up or was noisy, so PerSecond is a lower bound
-	Rate      *float64 `json:"rate"`       // the cell's load; null for a closed loop or a backlog, which saturate the cell
-	// NotChecked says why no run could exceed the cell's load, or is "".
-	NotChecked string `json:"not_checked,omitempty"`
+	Cell       int      `json:"cell"`                  // index of the cell
+	PerSecond  *float64 `json:"per_second"`            // null if it was not measured
+	AtLeast    bool     `json:"at_least"`              // the run kept up or was noisy, so PerSecond is a lower bound
+	Rate       *float64 `json:"rate"`                  // the cell's load; null for a closed loop or a backlog, which saturate the cell
+	NotChecked bool     `json:"not_checked,omitempty"` // a remote host got no overload
 }
 
 // headroom returns the capacity as a multiple of the rate, or 0 if it is unknown.
@@ -120,18 +120,11 @@ func (s *Series) measureCapacity(ctx context.Context, report *Report, cell int) 
 	if len(p.Load.Shape) > 0 {
 		rate = max(rate, math.Round(result.OrZero(earlier.Rates.Offered)))
 	}
-	c := Capacity{Cell: cell, Rate: &rate}
+	c := Capacity{Cell: cell, Rate: &rate, NotChecked: s.NoOverload}
 	overloaded := overloadProfile(p, rate, overloadWarmup(p, earlier))
-	if s.HighestRate != nil {
-		overloaded.Load.Rate = min(overloaded.Load.Rate, s.HighestRate(rate))
-		if rate > 0 && overloaded.Load.Rate <= rate {
-			c.NotChecked = s.LimitReason
-			return c, nil
-		}
-	}
-
+	overloaded.Load.Rate = min(overloaded.Load.Rate, cmp.Or(s.MaxRate, math.Inf(1)))
 	duration := s.pace.Estimate(cell) + overloaded.Load.Warmup - p.Load.Warmup + overloaded.Drain.Timeout
-	if rate == 0 || !s.hasTime(duration) {
+	if rate == 0 || c.NotChecked || !s.hasTime(duration) {
 		return c, nil
 	}
 	text := fmt.Sprintf("measuring the capacity at %s: %s", format.Rate(overloaded.Load.Rate), s.Cells[cell].Name(s.Axes))

@@ -145,13 +145,15 @@ func TestOverload_warmsUpForSlowHandlersAndDropsOutage(t *testing.T) {
 func TestTie_staysBelowTheCeiling(t *testing.T) {
 	t.Parallel()
 	for highest, tt := range map[float64]struct{ want, says string }{
-		20: {"2", "workers.prefetch=1: not checked; workers.prefetch=2: not checked; no more is allowed"},
+		20: {"2", "workers.prefetch=1: not checked without --max-rate"},
 		25: {"2", "workers.prefetch=1: at least 25 msg/s, 1.25 times the rate"},
 		30: {"1", "workers.prefetch=1: at least 30 msg/s, 1.50 times the rate"},
 	} {
 		s := tiedSeries(t, []profile.Axis{twoValues("workers.prefetch")}, 900, 900)
-		s.HighestRate = func(float64) float64 { return highest }
-		s.LimitReason = "no more is allowed"
+		s.NoOverload = highest == 20
+		if !s.NoOverload {
+			s.MaxRate = highest
+		}
 		var offered float64
 		changeRuns(s, func(job sweep.Job, _ *result.Result) { offered = max(offered, job.Profile.Load.Rate) })
 

@@ -1,7 +1,6 @@
 package sweep
 
 import (
-	"cmp"
 	"fmt"
 	"math"
 	"slices"
@@ -145,17 +144,15 @@ func (a Answer) CapacityText() string {
 		return ""
 	}
 	var clauses []string
-	var whyNotChecked string
 	for _, c := range r.Choice.Capacities {
 		clauses = append(clauses, result.Joined(" at ", r.settingsText(c.Cell), r.conditionsText(c.Cell))+": "+c.text())
-		whyNotChecked = cmp.Or(whyNotChecked, c.NotChecked)
 	}
-	return result.Joined("; ", strings.Join(clauses, "; "), whyNotChecked)
+	return strings.Join(clauses, "; ")
 }
 
 func (c Capacity) text() string {
-	if c.NotChecked != "" {
-		return "not checked"
+	if c.NotChecked {
+		return "not checked without --max-rate"
 	}
 	if c.PerSecond == nil {
 		return "not measured"

@@ -18,21 +18,20 @@ import (
 // Series runs a sweep: rounds over all cells, followed by a final, which compares two of them in
 // pairs of runs.
 type Series struct {
-	Name      string // name of the profile
-	Axes      []profile.Axis
-	Cells     []Cell
-	Profiles  []*profile.Profile     // profile of each cell
-	Base      *profile.Profile       // the profile without the varied values; may be nil
-	Given     []format.SettingChange // see Report.Given
-	Repeat    int                    // number of rounds
-	Pairs     int                    // maximum number of pairs in the final
-	Seed      uint64                 // seed of the run order
-	Budget    time.Duration          // time limit for all runs; 0 means no limit
-	StopEarly bool                   // skip or shorten runs that are unlikely to change the result
-	Dir       string
-	// HighestRate returns the highest rate that a run may offer to a cell with some rate, and LimitReason says why. It may be nil.
-	HighestRate func(rate float64) float64
-	LimitReason string
+	Name       string // name of the profile
+	Axes       []profile.Axis
+	Cells      []Cell
+	Profiles   []*profile.Profile     // profile of each cell
+	Base       *profile.Profile       // the profile without the varied values; may be nil
+	Given      []format.SettingChange // see Report.Given
+	Repeat     int                    // number of rounds
+	Pairs      int                    // maximum number of pairs in the final
+	Seed       uint64                 // seed of the run order
+	Budget     time.Duration          // time limit for all runs; 0 means no limit
+	StopEarly  bool                   // skip or shorten runs that are unlikely to change the result
+	Dir        string
+	MaxRate    float64 // limits the runs that measure a capacity; 0 means no limit
+	NoOverload bool    // no run may exceed the rate of its cell
 	// Run performs a run, or reads its stored result.
 	Run func(ctx context.Context, job Job) (*result.Result, error)
 	series.Reporter

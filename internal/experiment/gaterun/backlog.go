@@ -31,8 +31,8 @@ func (b *backlogs) drain(ctx context.Context, step compare.Step, messages int64)
 	if b.options.Profiles[step.Side].SendsRequests() {
 		return nil, fmt.Errorf("%w for a producer", gate.ErrNoBacklog)
 	}
-	if c := b.runner.Ceiling; c.NeedsMaxRate() {
-		return nil, fmt.Errorf("%w, since %s", gate.ErrNoBacklog, c.Reason())
+	if b.runner.Ceiling.NeedsMaxRate() {
+		return nil, fmt.Errorf("%w on a remote host without --max-rate", gate.ErrNoBacklog)
 	}
 
 	rn := *b.runner.ForSide(step.Side)

@@ -127,8 +127,10 @@ func (g *gateDrills) newSuite(p *profile.Profile) *drill.Suite {
 	rn := g.runner
 	s := &drill.Suite{Profile: p, DefaultDrain: g.options.hasDefaultDrain(p), HasJSONText: rn.Files.HasJSONText(p), SeeksFailures: true}
 	s.UnspoiledTexts = rn.Files.UnspoiledTexts
-	s.HighestRate = rn.Ceiling.Highest(rn.Files.PeakRate(&p.Load)) // 0 for only a backlog, which is at full speed anyway
-	s.LimitReason = rn.Ceiling.Reason()
+	s.MaxRate = rn.Ceiling.MaxRate
+	if rn.Ceiling.NeedsMaxRate() {
+		s.MaxRate = cmp.Or(p.Load.Rate, 1) // a profile without a rate allows no drill, since each needs more
+	}
 	s.OwnBroker, s.OwnDatabase = drillrun.OwnServers(rn.Servers, p)
 	return s
 }

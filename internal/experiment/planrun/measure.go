@@ -43,9 +43,21 @@ func (pl *Planner) Measure(ctx context.Context, source profile.Source, sets []st
 	if err != nil {
 		return err
 	}
-	if err := pr.checkCeiling(p); err != nil {
+
+	hasCampaign := p.Load.TotalBacklog() > p.Load.Backlog
+	publishesBacklog := p.Service.Configured() || hasCampaign || (o.WillVerify && pl.Request.Backlog > 0)
+	if err := pl.Ceiling(p).Require("this plan publishes a backlog"); err != nil && publishesBacklog {
 		return err
 	}
+
+	var verification profile.Profile
+	if o.WillVerify {
+		verification.Load.Rate = plan.WorkloadOf(&pl.Request).PeakRate / float64(pl.Request.Stacks*pl.Request.Queues)
+	}
+	if err := pl.Ceiling(p).Check(p, &verification); err != nil && !p.Service.Configured() { // a service's runs have other loads
+		return err
+	}
+
 	if pr.runner, err = o.StartRunner(ctx, p); err != nil {
 		return err
 	}
@@ -54,7 +66,9 @@ func (pl *Planner) Measure(ctx context.Context, source profile.Source, sets []st
 	pr.runner.AwaitInstances = true
 	defer func() { err = exit.WithWriteError(err, pr.runner.Close()) }()
 	for probe := pr.nextProbe(p); probe != nil; probe = pr.nextProbe(p) {
-		if len(pr.made) >= userservice.MaxProbes || slices.Contains(pr.made, probe.Key()) || pr.leavesOut(probe) {
+		next, err := pr.profileOf(probe.Sets) // runProbe reports an error
+		exceedsCeiling := err == nil && pr.runner.Ceiling.Check(next) != nil
+		if len(pr.made) >= userservice.MaxProbes || slices.Contains(pr.made, probe.Key()) || exceedsCeiling {
 			if pl.service != nil {
 				pl.service.MarkUnfinished(probe)
 			}

@@ -24,10 +24,9 @@ import (
 type Planner struct {
 	Request  plan.Request
 	Question Question
-	Dir      string    // output directory
-	Progress io.Writer // gets a line now and then while a simulation takes long
-	// Ceiling returns the limit on the load of a profile's runs. A planner that makes none needs none.
-	Ceiling func(*profile.Profile) experiment.Ceiling
+	Dir      string                                    // output directory
+	Progress io.Writer                                 // gets a line now and then while a simulation takes long
+	Ceiling  func(*profile.Profile) experiment.Ceiling // limits the runs of a profile
 
 	Plan            *plan.Plan
 	Base            *Base
@@ -45,10 +44,9 @@ type Planner struct {
 
 // RunOptions are what a planner needs to make runs.
 type RunOptions struct {
-	Loader *loader.Loader
-	URI    loader.BrokerURI
-	// WillVerify lets Measure refuse, before its runs, a verification that the ceiling does not allow.
-	WillVerify bool
+	Loader     *loader.Loader
+	URI        loader.BrokerURI
+	WillVerify bool // lets Measure refuse, before its runs, what Verify would refuse
 	// StartRunner returns a runner with the servers for a profile. The planner closes it.
 	StartRunner func(context.Context, *profile.Profile) (*experiment.Runner, error)
 }

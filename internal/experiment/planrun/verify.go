@@ -86,6 +86,16 @@ func (pl *Planner) Verify(ctx context.Context, o VerifyOptions) error {
 	return exit.WithWriteError(err, closeErr)
 }
 
+// checkVerification refuses a verification run above the ceiling.
+func (pl *Planner) checkVerification(p *profile.Profile) error {
+	hasBacklog := pl.Request.Backlog > 0 || p.Load.TotalBacklog() > int64(len(p.Load.Classes)) // an idle class gets one message
+	stated := max(pl.Request.Rate, plan.WorkloadOf(&pl.Request).PeakRate)
+	if err := pl.Ceiling(p).Require("--verify exceeds the planned rate, or publishes a backlog"); err != nil && (hasBacklog || p.Load.Rate > 1.001*stated) {
+		return err
+	}
+	return pl.Ceiling(p).Check(p)
+}
+
 // VerificationLength returns about how long Verify takes with a VerifyOptions.Length, or 0 if it would fail.
 // isAllowed is false if the ceiling does not allow that run.
 func (pl *Planner) VerificationLength(length time.Duration) (_ time.Duration, isAllowed bool) {

@@ -51,7 +51,7 @@ func (r *Request) Searches() ([]*search.Search, error) {
 		if err != nil {
 			return nil, err
 		}
-		if err := (experiment.Ceiling{MaxRate: r.MaxRate}).Check(r.Files, p); err != nil {
+		if err := (experiment.Ceiling{MaxRate: r.MaxRate}).Check(p); err != nil {
 			return nil, err
 		}
 		fault, err := r.outageFault(p)
@@ -80,16 +80,13 @@ func (r *Request) rateSearch() (*search.Search, error) {
 		return s, nil
 	}
 
-	level := 1.0 // the peaks of a shape must stay below the limit, too
-	for _, part := range p.Load.Shape {
-		level = max(level, part.HighestLevel())
-	}
+	level := p.Load.PeakLevel() // the peaks of a shape must stay below the limit, too
 	if r.MaxRate < level*s.Min {
 		return nil, exit.InvalidUsagef("--max-rate %v: a run needs at least %s to have enough messages; raise it, or set a longer load.duration",
 			r.MaxRate, s.ValueText(level*s.Min))
 	}
 	s.LimitRate(r.MaxRate / level)
-	return s, experiment.Ceiling{MaxRate: r.MaxRate}.Check(r.Files, s.ProfileFor(s.First)) // a replay does not follow the rate
+	return s, nil
 }
 
 // fixedLengths reports whether --set fixes the duration or the warm-up.

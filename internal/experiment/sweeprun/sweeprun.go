@@ -92,8 +92,8 @@ func Run(ctx context.Context, rn *experiment.Runner, s *sweep.Series) (*sweep.Re
 		}
 	}
 	rn.ReadBrokerMemory = slices.ContainsFunc(s.Axes, sweep.IsCondition)
-	s.HighestRate = rn.Ceiling.Highest
-	s.LimitReason = rn.Ceiling.Reason()
+	s.MaxRate = rn.Ceiling.MaxRate
+	s.NoOverload = rn.Ceiling.NeedsMaxRate()
 	s.Reporter = rn.Panel.Reporter()
 	s.Run = func(ctx context.Context, job sweep.Job) (*result.Result, error) {
 		rn.PairSeed = job.PairSeed

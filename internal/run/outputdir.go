@@ -1,6 +1,7 @@
 package run
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -122,7 +123,8 @@ func (l *DirLock) Unlock() {
 // starts servers. It creates nothing. The error wraps ErrEnvironment.
 func CheckDir(dir string) error {
 	if err := wholefile.Check(filepath.Join(existingAncestor(dir), ".write-test")); err != nil {
-		return sut.Errorf("cannot write to results directory %s: %w; %s", dir, err, remedy(dir, err))
+		cause := cmp.Or(errors.Unwrap(err), err) // without the name of that file
+		return sut.Errorf("cannot write to results directory %s: %w; %s", dir, cause, remedy(dir, err))
 	}
 	return nil
 }

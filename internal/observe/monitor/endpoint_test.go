@@ -22,7 +22,7 @@ func beginRun(t *testing.T, e *Endpoint, id, stackURL string) (pass func()) {
 	m := must.Get(metrics.New(registry, metrics.Options{
 		RunID: id, Labels: res.Run.Labels, Latencies: latency.NewSet(), Counts: ledger.New(nil, 0, 0).Counts,
 	}))(t)
-	end := must.Get(e.export(&Config{Run: res.Run, Prometheus: stackURL, Logf: func(string, ...any) {}}, func() prometheus.Gatherer { return registry }))(t)
+	end := must.Get(e.export(&Config{Run: res.Run, Dir: t.TempDir(), Prometheus: stackURL, Logf: func(string, ...any) {}}, func() prometheus.Gatherer { return registry }))(t)
 	return func() {
 		m.SetResult(res)
 		end(res)

@@ -75,18 +75,18 @@ func suggestAfterRun(cmd *cobra.Command, arg string, p *profile.Profile, res *re
 		return again.asSettings().withSets("load.duration=" + res.DurationToRecover()).formatAs("run")
 	case !isSound:
 		return "" // the answer has the fix, or the details do
-	case isRemote:
-		return "" // a search and the drills choose rates of their own, and only the user knows what the host may take
 	default:
-		return suggestDrillOrSearch(cmd.Root(), again.asSettings(), p, res)
+		return suggestDrillOrSearch(cmd.Root(), again.asSettings(), p, res, isRemote)
 	}
 }
 
 // suggestDrillOrSearch suggests the drills for a service that kept up, and otherwise the search for the
 // highest rate, with a missed threshold as its objective.
-func suggestDrillOrSearch(root *cobra.Command, again commandLine, p *profile.Profile, res *result.Result) string {
+func suggestDrillOrSearch(root *cobra.Command, again commandLine, p *profile.Profile, res *result.Result, isRemote bool) string {
 	missed := slices.IndexFunc(res.Thresholds, func(t result.ThresholdOutcome) bool { return !t.OK && t.Observed != nil })
 	switch {
+	case isRemote: // both choose rates of their own, and only the user knows what the host may take
+		return ""
 	case p.Load.Closed() || p.Load.TotalBacklog() > 0: // such a run has measured the limit
 		return ""
 	case p.PublishesOnly(): // a search needs workers

@@ -43,21 +43,6 @@ func (pl *Planner) Measure(ctx context.Context, source profile.Source, sets []st
 	if err != nil {
 		return err
 	}
-
-	hasCampaign := p.Load.TotalBacklog() > p.Load.Backlog
-	publishesBacklog := p.Service.Configured() || hasCampaign || (o.WillVerify && pl.Request.Backlog > 0)
-	if err := pl.Ceiling(p).Require("this plan publishes a backlog"); err != nil && publishesBacklog {
-		return err
-	}
-
-	var verification profile.Profile
-	if o.WillVerify {
-		verification.Load.Rate = plan.WorkloadOf(&pl.Request).PeakRate / float64(pl.Request.Stacks*pl.Request.Queues)
-	}
-	if err := pl.Ceiling(p).Check(p, &verification); err != nil && !p.Service.Configured() { // a service's runs have other loads
-		return err
-	}
-
 	if pr.runner, err = o.StartRunner(ctx, p); err != nil {
 		return err
 	}
@@ -119,7 +104,22 @@ func (pr *prober) readProfile(ctx context.Context, sets []string) (*profile.Prof
 		return nil, exit.Usage(fmt.Errorf("%w: a plan sizes consumers, and this profile sends requests; `spillway search` finds the rate that it sustains",
 			plan.ErrRequest))
 	}
-	return p, nil
+	return p, pl.checkCeiling(p, pr.options.WillVerify)
+}
+
+// checkCeiling refuses a plan that cannot do without a run above the ceiling. The runs of a service do not have its profile's load.
+func (pl *Planner) checkCeiling(p *profile.Profile, willVerify bool) error {
+	hasCampaign := p.Load.TotalBacklog() > p.Load.Backlog
+	needsBacklog := hasCampaign || (willVerify && pl.Request.Backlog > 0)
+	if p.Service.Configured() || (needsBacklog && pl.Ceiling(p).NeedsMaxRate()) {
+		return pl.Ceiling(p).Require("this plan publishes a backlog")
+	}
+
+	var verification profile.Profile
+	if willVerify {
+		verification.Load.Rate = plan.WorkloadOf(&pl.Request).PeakRate / float64(pl.Request.Stacks*pl.Request.Queues)
+	}
+	return pl.Ceiling(p).Check(p, &verification)
 }
 
 // profileOf returns the user's profile with the settings of a probe.

@@ -32,7 +32,7 @@ func TestRemoteHost(t *testing.T) {
 		p.Effect.URL = tt.effect
 
 		a := &app{stderr: io.Discard, getenv: func(string) string { return "" }}
-		if got := a.ceiling(&seriesFlags{servers: f}, p).RemoteHost; (got == "far.test") != tt.isRemote || (got == "") == tt.isRemote {
+		if got := a.ceiling(&seriesFlags{servers: f}, &profile.Profile{Broker: p.Broker}, p).RemoteHost; (got == "far.test") != tt.isRemote || (got == "") == tt.isRemote {
 			t.Errorf("%s: %q", name, got)
 		}
 	}

@@ -57,11 +57,15 @@ func (f *seriesFlags) addMaxRateFlag(cmd *cobra.Command, onRemoteHost string) {
 	}
 }
 
-// ceiling returns the limit on the load of a profile's runs. An invalid address, or a host that is not allowed, is refused later.
-func (a *app) ceiling(f *seriesFlags, p *profile.Profile) experiment.Ceiling {
-	servers, _ := a.addressesForBroker(f.servers, p.Broker)
+// ceiling returns the limit on the load of the profiles' runs. An invalid address, or a host that is not allowed, is refused later.
+func (a *app) ceiling(f *seriesFlags, profiles ...*profile.Profile) experiment.Ceiling {
+	servers, _ := a.addressesForBroker(f.servers, profiles[0].Broker)
 	databases, _ := postgres.Hosts(servers.postgres)
-	addresses := fmt.Sprint(servers.uris, databases, p.Request.URL, p.Effect.URL)
+	addresses := fmt.Sprint(servers.uris, databases)
+	for _, p := range profiles {
+		addresses += " " + p.Request.URL + " " + p.Effect.URL
+	}
+
 	for _, host := range servers.allowHosts {
 		getsLoad := strings.Contains(addresses, host) || servers.uriBroker() == profile.BrokerKafka // a cluster may advertise any host
 		if getsLoad && !address.IsLoopback(host) {
@@ -101,7 +105,7 @@ func (a *app) newRunner(ctx context.Context, f *seriesFlags, command string, pro
 	}
 	return experiment.Start(ctx, experiment.Options{
 		Command: command, Panel: a.newPanel(f.hidesProgress()), Exporter: export, Lock: &a.machineLock, Builder: &a.builder,
-		Acquire: a.serversFrom(f.servers), AllowHosts: f.servers.allowHosts, Files: a.files, Ceiling: a.ceiling(f, profiles[0]),
+		Acquire: a.serversFrom(f.servers), AllowHosts: f.servers.allowHosts, Files: a.files, Ceiling: a.ceiling(f, profiles...),
 	}, profiles...)
 }
 

@@ -1,11 +1,11 @@
-# golangci-lint, version 2.15.0 (pinned in the Makefile). Every linter is listed by name, so that a new release of the
+# golangci-lint, at the version of tools/lint.sh. Every linter is listed by name, so that a new release of the
 # tool cannot change the rules. Every deviation from the defaults has a reason.
 version: "2"
 
 run:
   timeout: 1h # a cold build with the CPU time that the tests of .ci/run leave
   tests: true
-  build-tags: [servers, full, long, nightly] # every tier of tests
+  build-tags: [servers, all]
   modules-download-mode: readonly # linting never changes go.mod
 
 linters:
@@ -342,14 +342,15 @@ linters:
             - "**/internal/{analysis/plan/queueing,broker/rabbit/frame,broker/topology,envelope,input/secret,sys/sparse}/*.go"
             - "**/loadgen/random/*.go"
             - "**/workers/{breaker,retry,scale}/*.go"
-            - "**/tools/lab/tap/*.go" # the independent observer of make calibrate
+            - "**/tools/lab/tap/*.go" # the independent observer of make lab STUDY=calibrate
             - "!$test"
           allow: [$gostd]
-        single-goroutine: # tools/test.sh compiles plans and migrations without the race detector
+        single-goroutine: # tools/test.sh compiles these without the race detector
           list-mode: lax
           files:
             - "**/internal/analysis/**"
-            - "**/internal/postgres/migration/*.go"
+            - "**/internal/{input/recording,postgres/migration}/*.go"
+            - "**/tools/lab/{simulated,serviceplans}/*.go"
           deny:
             - { pkg: sync, desc: first remove the package from -race=false in tools/test.sh }
             - { pkg: golang.org/x/sync, desc: first remove the package from -race=false in tools/test.sh }

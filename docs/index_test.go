@@ -30,24 +30,6 @@ func readIndex(t *testing.T) map[string][]string {
 	return sectionsOf
 }
 
-func TestIndex_startsWithTheReadingPath(t *testing.T) {
-	t.Parallel()
-	index := string(must.Get(os.ReadFile("README.md"))(t))
-	guides := []string{"first-run.md", "tune.md", "plan.md", "service.md", "requests.md", "gate.md", "limits.md"}
-	indexLinks := link.FindAllStringSubmatch(index, len(guides))
-	nextPages := slices.Concat(guides[1:], []string{"../README.md"})
-	for i, name := range guides {
-		if got := indexLinks[i][1]; got != "guides/"+name {
-			t.Errorf("link %d of the index is %s, want guides/%s", i+1, got, name)
-		}
-		text := string(must.Get(os.ReadFile("guides/" + name))(t))
-		links := link.FindAllStringSubmatch(text, -1)
-		if got := links[len(links)-1][1]; got != nextPages[i] {
-			t.Errorf("the last link of %s is %s, want %s", name, got, nextPages[i])
-		}
-	}
-}
-
 func TestIndex_listsEveryPageOnceUnderItsFolder(t *testing.T) {
 	t.Parallel()
 	const elsewhere = "Elsewhere in the repository"

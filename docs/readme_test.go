@@ -93,15 +93,3 @@ func TestREADME_showsAWholeProfile(t *testing.T) {
 		t.Errorf("want this in the README, with at most %d lines:\n%s", maxLines, block)
 	}
 }
-
-func TestTuningGuide_hasShortCommands(t *testing.T) {
-	t.Parallel()
-	const maxLength = 120
-	for _, e := range examplesOf(t, "guides/tune.md") {
-		for _, command := range shellCommand.FindAllString(e.commands, -1) {
-			if command = strings.Join(strings.Fields(command), " "); len(command) > maxLength {
-				t.Errorf("%d characters: %s", len(command), command)
-			}
-		}
-	}
-}

@@ -1,4 +1,4 @@
-# Sourced by the scripts of CI and of the nightly targets. Nothing else installs packages on the host.
+# Sourced by the scripts of CI and of the studies. Nothing else installs packages on the host.
 
 # need COMMAND WHAT_FOR PACKAGES... installs Debian packages, when the machine lacks the command that they bring.
 need() {

@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Installs what `make bench-self` compares spillway with, where it looks for it. What cannot be had is left out, here and there.
+# Installs what `make lab STUDY=speed` compares spillway with, where it looks for it. What cannot be had is left out, here and there.
 set -euo pipefail
 cd "$(dirname "$0")/.."
 . tools/pom.sh

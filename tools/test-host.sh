@@ -39,7 +39,7 @@ jq -e 'any(.findings[]; .code == "late-retries") and .stages_seconds.retry_delay
 # Before RabbitMQ 4.3, reading a quorum queue counts towards its delivery limit.
 stack up --detach --source host --services rabbitmq,postgres >"$work/log" 2>&1 || { tail "$work/log" >&2; exit 1; }
 eval "$(stack env --prefix SPILLWAY_TEST_)"
-SPILLWAY_TEST_EXECUTABLE=$PWD/bin/spillway go test -tags servers,full,long -vet=off -count=1 ./internal/e2e \
+SPILLWAY_TEST_EXECUTABLE=$PWD/bin/spillway go test -tags servers,all -vet=off -count=1 ./internal/e2e \
 	-run '^TestRedrive_(losesNoMessage|phaseAppliesParkedMessages|movesSelectedMessages)$'
 
 [ ! -e "$work/cache/spillway/root" ] || { echo "FAIL: servers were installed" >&2; exit 1; }

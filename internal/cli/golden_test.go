@@ -159,7 +159,7 @@ const childVariable = "GOLDEN_TEST_CHILD"
 // TestGolden pins every output that the command line renders from stored files. To record the
 // output of another build:
 //
-//	go test -tags servers,full ./internal/cli -run 'TestGolden(_long.*)?$' -update -binary /path/to/spillway
+//	go test -tags servers,all ./internal/cli -run 'TestGolden(_long.*)?$' -update -binary /path/to/spillway
 func TestGolden(t *testing.T) {
 	if os.Getenv(childVariable) != "" {
 		os.Exit(Run(t.Context(), flag.Args(), os.Stdout, os.Stderr)) //nolint:forbidigo // this process is the command

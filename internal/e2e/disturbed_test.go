@@ -1,4 +1,4 @@
-//go:build nightly
+//go:build all
 
 package e2e
 
@@ -10,9 +10,10 @@ import (
 	"time"
 
 	"spillway/internal/result"
+	"spillway/internal/testutil/programtest"
 )
 
-// These tests are meant to run under tools/disturb: make disturbed-nightly. A gate may then be
+// These tests are meant to run under tools/disturb: make lab STUDY=disturbed. A gate may then be
 // undecided, but it must neither fail a sound change nor pass a defective one.
 
 const (
@@ -27,7 +28,7 @@ var (
 	failOrUndecided = []int{result.ExitMissed, result.ExitBroken, result.ExitInvalid}
 )
 
-// checkGateExit runs a gate. A verdict on times is statistical, and make gate-power tolerates 2.5 %
+// checkGateExit runs a gate. A verdict on times is statistical, and make lab STUDY=gate tolerates 2.5 %
 // of false alarms. So a regression in a sound change counts only if a second gate reports it too.
 // Any other wrong verdict counts at once.
 func checkGateExit(t *testing.T, c call, allowed []int) {
@@ -47,6 +48,7 @@ func checkGateExit(t *testing.T, c call, allowed []int) {
 }
 
 func TestDisturbedGate_ofAService(t *testing.T) {
+	programtest.Study(t, "disturbed")
 	t.Parallel()
 	for name, row := range map[string]struct {
 		edit    func(schema string) string
@@ -66,6 +68,7 @@ func TestDisturbedGate_ofAService(t *testing.T) {
 }
 
 func TestDisturbedGate_ofTheBuiltInWorkers(t *testing.T) {
+	programtest.Study(t, "disturbed")
 	t.Parallel()
 	for name, row := range map[string]struct {
 		handler string

@@ -1,4 +1,4 @@
-//go:build linux && nightly
+//go:build linux && all
 
 package e2e
 
@@ -11,6 +11,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"spillway/internal/testutil/programtest"
 )
 
 // leadAddress is this machine's address on the veth links.
@@ -70,6 +72,7 @@ func (s shared) overVeth(t *testing.T) shared {
 }
 
 func TestMachines_skewedClocksMatchSingleProcess(t *testing.T) {
+	programtest.Study(t, "machines")
 	t.Parallel()
 	s := sharedServers(t)
 	one := runProfile(t, call{args: fiveInstanceArgs(), env: s.env()}, 0)
@@ -86,6 +89,7 @@ func TestMachines_skewedClocksMatchSingleProcess(t *testing.T) {
 }
 
 func TestMachines_partitionEndsRunWithoutLoss(t *testing.T) {
+	programtest.Study(t, "machines")
 	t.Parallel()
 	s := sharedServers(t)
 	cutOff, other := newMachine(t, 6), newMachine(t, 7)

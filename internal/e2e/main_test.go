@@ -7,8 +7,7 @@
 // SPILLWAY_TEST_POSTGRES, each with its own virtual host and schema. Tests that stop or kill
 // servers lease an exclusive stack (see takeStack), or let `spillway run` start one.
 //
-// The main paths have the build tag servers. With full, each command, fault and broker is run. The
-// other scenarios have the tag long.
+// The main paths have the build tag servers, and the other scenarios the tag all.
 package e2e
 
 import (

@@ -1,4 +1,4 @@
-//go:build linux && full
+//go:build linux && all
 
 package e2e
 

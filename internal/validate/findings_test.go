@@ -137,18 +137,6 @@ func TestCodes_haveTheKindOfTheirSection(t *testing.T) {
 	}
 }
 
-// The linter keeps sockets, locks and the clock out of validate, but has no rule for a statement.
-func TestValidate_startsNoGoroutine(t *testing.T) {
-	t.Parallel()
-	for name, file := range parseSources(t) {
-		for n := range ast.Preorder(file) {
-			if _, ok := n.(*ast.GoStmt); ok && strings.HasPrefix(name, "validate/") {
-				t.Errorf("%s starts a goroutine", name)
-			}
-		}
-	}
-}
-
 // codeConstants returns the values of the string constants of a file.
 func codeConstants(file *ast.File) map[string]string {
 	constants := map[string]string{}

@@ -27,7 +27,7 @@ func benchFactory(base *event.Clock, exchange string) *publish.Factory {
 	}
 }
 
-// BenchmarkDirect publishes messages of 512 bytes as the direct mode does: `make bench-self`
+// BenchmarkDirect publishes messages of 512 bytes as the direct mode does: `make lab STUDY=speed`
 // compares BenchmarkRelay with it.
 func BenchmarkDirect(b *testing.B) {
 	rabbit, base := rabbittest.New(b, nil), event.NewClock()

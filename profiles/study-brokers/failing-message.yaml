@@ -1,4 +1,4 @@
-# What happens to a message that fails five times? (make study-brokers)
+# What happens to a message that fails five times? (make lab STUDY=brokers)
 name: study-failing-message
 description: >-
   For 10% of the messages, the handler ends without a result on every delivery, so the message is

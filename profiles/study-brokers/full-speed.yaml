@@ -1,4 +1,4 @@
-# What is the maximum publish rate of one publisher? (make study-brokers)
+# What is the maximum publish rate of one publisher? (make lab STUDY=brokers)
 name: study-full-speed
 description: >-
   One publisher sends as fast as the broker confirms, while the workers consume. Any backlog that

@@ -1,4 +1,4 @@
-# What does a broker crash cost? (make study-brokers)
+# What does a broker crash cost? (make lab STUDY=brokers)
 name: study-killed-broker
 description: >-
   The broker is killed (SIGKILL) under load and restarted after 1 s. Messages that are due during

@@ -1,4 +1,4 @@
-# What happens to the messages of a killed worker? (make study-brokers)
+# What happens to the messages of a killed worker? (make lab STUDY=brokers)
 name: study-killed-worker
 description: >-
   One of two worker processes is killed (SIGKILL) under load, just before a COMMIT, while it is

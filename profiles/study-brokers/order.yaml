@@ -1,4 +1,4 @@
-# Are the events of one order processed in sequence? (make study-brokers)
+# Are the events of one order processed in sequence? (make lab STUDY=brokers)
 name: study-order
 description: >-
   Each order has ten events, 20 ms apart. Four workers each handle one event at a time. Service

@@ -1,4 +1,4 @@
-# Do messages that wait for a retry hold up the others? (make study-brokers)
+# Do messages that wait for a retry hold up the others? (make lab STUDY=brokers)
 name: study-retries
 description: >-
   One attempt in five fails, and is retried after 2 s. Most messages succeed at their first attempt, so the median shows whether they had to

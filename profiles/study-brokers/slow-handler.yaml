@@ -1,4 +1,4 @@
-# What happens when a handler outlasts SQS's visibility timeout? (make study-brokers)
+# What happens when a handler outlasts SQS's visibility timeout? (make lab STUDY=brokers)
 name: study-slow-handler
 description: >-
   Each handler takes 7 s and never extends the visibility timeout, which is three times workers.heartbeat: 30 s by default.

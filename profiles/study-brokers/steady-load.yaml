@@ -1,4 +1,4 @@
-# What is the latency without faults? (make study-brokers)
+# What is the latency without faults? (make lab STUDY=brokers)
 name: study-steady-load
 description: >-
   The load is 1,200 msg/s, far below the capacity of a small machine. No fault is injected.

@@ -1,4 +1,4 @@
-# What does a database outage cost? (make study-brokers)
+# What does a database outage cost? (make lab STUDY=brokers)
 name: study-stopped-database
 description: >-
   PostgreSQL is stopped for 3 s under load. Every attempt fails during the outage, and the message

@@ -1,4 +1,4 @@
-# The study's outage: how does each retry strategy cope with it? (make study, docs/design/evidence.md)
+# The study's outage: how does each retry strategy cope with it? (make lab STUDY=retries, docs/design/evidence.md)
 name: study-outage
 description: >-
   PostgreSQL is stopped for 4 s under load. Handlers call a service with a capacity of 300 calls/s

@@ -1,4 +1,4 @@
-# 20,000 simultaneous failures: how are their retries spread? (make study, docs/design/evidence.md)
+# 20,000 simultaneous failures: how are their retries spread? (make lab STUDY=retries, docs/design/evidence.md)
 name: study-simultaneous
 description: >-
   20,000 messages arrive within 4 s and all fail on their first attempt, as when a database goes

@@ -2,7 +2,7 @@
 // cluster is small enough for any Linux machine and needs no container engine: etcd, the API server
 // and the controllers are real, and a fake node starts each container as a process.
 //
-// `make kube` runs it. It is a separate module, so that spillway has none of its dependencies.
+// `make lab STUDY=kube` runs it. It is a separate module, so that spillway has none of its dependencies.
 package kube
 
 import (
@@ -86,7 +86,7 @@ func findPrograms() error {
 	})
 	if len(missing) > 0 {
 		return fmt.Errorf("not found: %s. Install kubernetes-server, kubernetes-client and etcd from conda-forge, or unpack the releases of Kubernetes and etcd, "+
-			"and name their folder: make kube KUBERNETES=/path/to/bin", strings.Join(missing, ", "))
+			"and name their folder: make lab STUDY=kube KUBERNETES=/path/to/bin", strings.Join(missing, ", "))
 	}
 	if os.Geteuid() != 0 {
 		return errors.New("containers need root rights: sudo KUBERNETES=/path/to/bin bin/kube.test")

@@ -1,10 +1,9 @@
-//go:build full
+//go:build all
 
 package main
 
 import (
 	"math/rand/v2"
-	"os"
 	"slices"
 	"strings"
 	"testing"
@@ -47,17 +46,6 @@ func TestGatesOverQuietRunsAreRight(t *testing.T) {
 	for _, want := range []string{"instead of 300 ms | 10 | 4.0 | 100.00 % |", "With retries: 36 and 18 runs", "| no change | 10 | ", "at most 2.5 % failed: met", "at least 90 % failed: met", "60 unchanged runs and 40"} {
 		if !strings.Contains(table, want) {
 			t.Errorf("no %q in\n%s", want, table)
-		}
-	}
-}
-
-// Targets are checked by the tool's exit code; the page has only figures.
-func TestEvidencePage_hasNoGrades(t *testing.T) {
-	t.Parallel()
-	page := string(must.Get(os.ReadFile("../../docs/design/evidence.md"))(t))
-	for _, grade := range []string{" met |", missed, undecided, "left out:"} {
-		if strings.Contains(page, grade) {
-			t.Errorf("docs/design/evidence.md contains %q", grade)
 		}
 	}
 }

@@ -45,7 +45,7 @@ func (b *benchmark) noiseWarnings(rounds []round, planned int, perRound time.Dur
 		}
 		takes := fmt.Sprintf("a quieter machine, or over %d pairs", maxRounds)
 		if needed <= maxRounds {
-			takes = fmt.Sprintf("a quieter machine, or about %d pairs, %.0f min in all: make bench-self ONLY=%s PAIRS=%.0f",
+			takes = fmt.Sprintf("a quieter machine, or about %d pairs, %.0f min in all: make lab STUDY=speed ONLY=%s PAIRS=%.0f",
 				needed, math.Ceil(perRound.Minutes()*float64(needed)), b.name, math.Ceil(float64(needed)/cmp.Or(b.roundsPerPair, 1)))
 		}
 		sentences = append(sentences, fmt.Sprintf("%s: %s after %d pairs. This is too noisy for %d pairs to decide %q. It takes %s",

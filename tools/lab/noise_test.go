@@ -1,4 +1,4 @@
-//go:build full
+//go:build all
 
 package main
 
@@ -23,8 +23,8 @@ func TestANoisyMachineIsToldWhatItWouldTake(t *testing.T) {
 	}{
 		"an interval twice too wide takes four times the pairs": {row{wanted: atMost, bound: 3}, six, 10,
 			`speed: 2x (1 to 4) after 6 pairs. This is too noisy for 10 pairs to decide "at most 3x". ` +
-				"It takes a quieter machine, or about 24 pairs, 12 min in all: make bench-self ONLY=test PAIRS=12"},
-		"the end on the side of the bound counts": {row{wanted: atMost, bound: 1.75}, six, 10, "96 pairs, 48 min in all: make bench-self ONLY=test PAIRS=48"},
+				"It takes a quieter machine, or about 24 pairs, 12 min in all: make lab STUDY=speed ONLY=test PAIRS=12"},
+		"the end on the side of the bound counts": {row{wanted: atMost, bound: 1.75}, six, 10, "96 pairs, 48 min in all: make lab STUDY=speed ONLY=test PAIRS=48"},
 		"a median on the bound has no hope":       {row{wanted: atLeast, bound: 2}, six, 10, "a quieter machine, or over 200 pairs"},
 		"enough pairs are planned":                {row{wanted: atMost, bound: 3}, six, 24, ""},
 		"it is met":                               {row{wanted: atMost, bound: 4}, six, 6, ""},

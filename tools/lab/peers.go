@@ -10,7 +10,7 @@ import (
 	"spillway/internal/profile"
 )
 
-// peersDir is where `make peers` installs the peers. PATH is not searched, since other versions of
+// peersDir is where `make lab STUDY=peers` installs the peers. PATH is not searched, since other versions of
 // them take other arguments.
 const peersDir = "bin/peers"
 
@@ -63,7 +63,7 @@ func (b *benchmark) skipReason() string {
 	case b.leftOut != "":
 		return b.leftOut
 	case !b.peer.installed():
-		return b.peer.name + " is not installed (`make peers`)"
+		return b.peer.name + " is not installed (`make lab STUDY=peers`)"
 	case b.peer.server() == "":
 		return b.peer.broker + " is not in the running stack (stop it with `bin/spillway stack down`, and try again)"
 	default:

@@ -1,4 +1,4 @@
-//go:build full
+//go:build all
 
 package main
 
@@ -34,7 +34,7 @@ func TestAPeerThatIsMissingIsNamedAndNoWin(t *testing.T) {
 			t.Errorf("%s: it takes the servers %q, want %q", step, more, servers)
 		}
 	}
-	expect("nothing is there", "nats bench is not installed (`make peers`)", "")
+	expect("nothing is there", "nats bench is not installed (`make lab STUDY=peers`)", "")
 	if lines := b.skippedRows("gone"); len(lines) != 1 || !slices.Equal(lines[0], []string{"confirmed messages/s against `nats bench`", "left out: gone", "-", "", "0", "nats-bench"}) {
 		t.Errorf("left out as %q", lines)
 	}

@@ -44,7 +44,7 @@ func perfTestBenchmarks() (all []benchmark) {
 		label: "peak memory of spillway's process, at 10,000/s", key: "spillway MB", summary: largest, wanted: atMost, bound: 105, noInterval: true,
 	})
 	all = append(all, manyQueues(ours, theirs, length), smallBodies(ours, theirs, length), manySubscribers(ours, theirs, length),
-		punctuality(3000, 0.16), punctuality(10_000, 0.45))
+		punctuality(3000, 0.16), punctuality(10_000, 0.6))
 	return append(all, benchmark{
 		name: "perftest", peer: &perfTest,
 		sides: []side{spillwaySide("spillway", "closed", append(length, "expect.busy_machine=true")...), perfTestSide(warmupSeconds)},

@@ -18,7 +18,7 @@ import (
 
 const defaultPairs = 10
 
-// benchmarks lists everything that `make bench-self` measures. A bound guards against regressions, and is
+// benchmarks lists everything that `make lab STUDY=speed` measures. A bound guards against regressions, and is
 // no goal: it lies about 10 to 20 % beyond the worst end of the row's intervals on fast and slow machines with 2 CPUs.
 func benchmarks() []benchmark {
 	strategies := func(sideFor func(strategy string) side) []side {

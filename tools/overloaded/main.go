@@ -1,5 +1,5 @@
 // Command overloaded is a consumer that meets the limits of its broker. It handles one message at a time, and uses no
-// package of spillway. The profiles beside it start it for `make matrix` and `make check-bottlenecks`.
+// package of spillway. The profiles beside it start it for `make lab STUDY=overload` and `make lab STUDY=bottlenecks`.
 //
 // Its environment chooses the behaviour:
 //

@@ -1,4 +1,4 @@
-//go:build full
+//go:build all
 
 // Command screenshots retakes docs/live.png and docs/report.png from one run of the profile outage, and
 // docs/plan.png and docs/drill.png from the plan and the drills of the README. `make screenshots` runs it

@@ -17,7 +17,7 @@ import (
 
 // BenchmarkPlainLoop publishes to a quorum queue and consumes from it as common Go tools do: one
 // connection per side, NotifyPublish for confirms, and one ack per delivery. It has no measurement
-// overhead. `make bench-self` compares spillway with it.
+// overhead. `make lab STUDY=speed` compares spillway with it.
 func BenchmarkPlainLoop(b *testing.B) {
 	const window, warmup = 200, time.Second // window limits both unconfirmed and unacked messages
 	producer, consumer := plainChannel(b), plainChannel(b)

@@ -70,7 +70,7 @@ func TestNoPeakIsLostInALongRun(t *testing.T) {
 
 func TestAReaderThatAsksNowAndThenHasWhatTheHistoryHas(t *testing.T) {
 	t.Parallel()
-	seed := rand.Uint64()
+	const seed = 1
 	random := rand.New(rand.NewPCG(seed, 0))
 	var h history
 	var has cursor

@@ -1,4 +1,4 @@
-//go:build full
+//go:build all
 
 package web
 
@@ -18,7 +18,7 @@ func TestTheBundleIsTheCommittedOne(t *testing.T) {
 	t.Parallel()
 	made := t.TempDir()
 	if out, err := exec.Command("node", "build.mjs", made).CombinedOutput(); err != nil {
-		t.Fatalf("bundle the pages: %v\n%s\n`make verify` gets what this needs", err, out)
+		t.Fatalf("bundle the pages: %v\n%s\n`make test-all` gets what this needs", err, out)
 	}
 	committed := must.Get(os.ReadDir("dist"))(t)
 	fresh, err := os.ReadDir(made)

@@ -1,8 +1,8 @@
-// Package programtest builds the programs that tests run, and gives them the seed of their sample.
+// Package programtest builds the programs that tests run, and tells them which sample or study to run.
 package programtest
 
 import (
-	"hash/fnv"
+	"cmp"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -33,17 +33,16 @@ func Build(t *testing.T, program string) string {
 	return binary
 }
 
-// Seed returns SPILLWAY_TEST_SEED, or else a number that depends on the commit.
-func Seed(t *testing.T) (n uint64) {
+// Seed returns the seed of a test's sample. It is fixed, unless a study sets SPILLWAY_TEST_SEED.
+func Seed(t *testing.T) uint64 {
 	t.Helper()
-	if text := os.Getenv("SPILLWAY_TEST_SEED"); text != "" {
-		n = must.Get(strconv.ParseUint(text, 10, 64))(t)
-	} else {
-		commit, _ := exec.CommandContext(t.Context(), "git", "rev-parse", "HEAD").Output() // outside a clone, any seed will do
-		hash := fnv.New32()
-		hash.Write(commit)
-		n = uint64(hash.Sum32())
+	return must.Get(strconv.ParseUint(cmp.Or(os.Getenv("SPILLWAY_TEST_SEED"), "1"), 10, 64))(t)
+}
+
+// Study skips a test unless the study of that name runs it.
+func Study(t *testing.T, name string) {
+	t.Helper()
+	if os.Getenv("SPILLWAY_TEST_STUDY") != name {
+		t.Skipf("part of make lab STUDY=%s", name)
 	}
-	t.Logf("this sample is SPILLWAY_TEST_SEED=%d", n)
-	return n
 }

@@ -1,4 +1,4 @@
-//go:build full
+//go:build all
 
 // Package growth gives the parts of spillway ten times their typical input, and checks limits on
 // the cost: CPU time, allocated memory and retained memory. It needs no server, and contains only
@@ -19,7 +19,7 @@ import (
 	"spillway/internal/testutil/must"
 )
 
-// full is for `make growth`. Otherwise the inputs are smaller and only memory is checked, because
+// full is for `make lab STUDY=growth`. Otherwise the inputs are smaller and only memory is checked, because
 // the machine is shared.
 var full = flag.Bool("full", false, "take inputs as long as usual, and hold them to their processor time, too")
 

@@ -1,4 +1,4 @@
-# A run without a bottleneck, into which make check-bottlenecks injects one bottleneck at a time.
+# A run without a bottleneck, into which make lab STUDY=bottlenecks injects one bottleneck at a time.
 name: bottleneck
 load: {rate: 100, duration: 4s, arrivals: poisson}
 topology: {tiers: [100ms], jitter: false}

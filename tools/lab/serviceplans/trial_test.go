@@ -1,4 +1,4 @@
-//go:build full
+//go:build all
 
 package serviceplans
 
@@ -10,7 +10,7 @@ import (
 	"spillway/internal/testutil/must"
 )
 
-// `make validate-plan-service` runs a thousand trials. These are its first, and those that were once wrong.
+// `make lab STUDY=plan-service` runs a thousand trials. These are its first, and those that were once wrong.
 func TestRun_noneIsWrong(t *testing.T) {
 	t.Parallel()
 	for _, n := range []int{0, 2, 3, 4, 5, 6, 7, 8, 26, 55, 149, 159, 165, 472, 810} {

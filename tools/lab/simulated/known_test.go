@@ -1,4 +1,4 @@
-//go:build full
+//go:build all
 
 package simulated
 
@@ -8,7 +8,7 @@ import (
 	"spillway/internal/testutil/must"
 )
 
-// asked is the number of repetitions per question. `make answers` uses more.
+// asked is the number of repetitions per question. `make lab STUDY=answers` uses more.
 const asked = 60
 
 func TestAnswersAreRightAsOftenAsTheyHaveToBe(t *testing.T) {

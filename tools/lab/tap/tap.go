@@ -1,5 +1,5 @@
 // Package tap is a TCP proxy that times AMQP 0-9-1 traffic on the wire. It is the independent
-// observer of `make calibrate`, so it imports only the standard library and parses frames itself.
+// observer of `make lab STUDY=calibrate`, so it imports only the standard library and parses frames itself.
 package tap
 
 import (

@@ -1,4 +1,4 @@
-//go:build full
+//go:build all
 
 // Package jetstreamtest starts NATS servers with custom settings for tests.
 package jetstreamtest

@@ -1,4 +1,4 @@
-//go:build full
+//go:build all
 
 // Package webtest opens pages in headless Chromium for tests. It checks for problems that any page
 // can have: console errors, failed requests, low contrast and unlabelled controls. It needs

@@ -1,4 +1,4 @@
-//go:build full
+//go:build all
 
 package webtest
 
@@ -167,7 +167,7 @@ func (p *Page) Violations() []string {
 	if !Eval[bool](p, `'axe' in window`) {
 		code, err := os.ReadFile(filepath.Join(moduleRoot(p.tb), "internal/report/web/node_modules/axe-core/axe.min.js"))
 		if err != nil {
-			p.tb.Fatalf("axe-core is needed: %v; `make verify` gets it", err)
+			p.tb.Fatalf("axe-core is needed: %v; `make test-all` gets it", err)
 		}
 		p.do(chromedp.Evaluate[chromedp.Void](string(code)))
 	}

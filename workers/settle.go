@@ -8,6 +8,7 @@ import (
 	"spillway/internal/broker"
 	"spillway/internal/envelope"
 	"spillway/internal/event"
+	"spillway/internal/sys/defect"
 	"spillway/workers/inbox"
 	"spillway/workers/retry"
 )
@@ -89,7 +90,7 @@ func (s *Service) returnToBroker(ctx context.Context, d *broker.Delivery, h hand
 	if s.cfg.Sleep && !broker.Wait(ctx, decision.Delay) {
 		return release
 	}
-	if s.cfg.InPlace {
+	if s.cfg.InPlace && !defect.ShardLeft.IsOn() {
 		return inPlace
 	}
 	return requeueRetry
@@ -176,6 +177,9 @@ func (s *Service) retry(ctx context.Context, d *broker.Delivery, h handled, deci
 		m.Expiration = decision.Delay
 	}
 
+	if defect.AckBeforeRetry.IsOn() && d.Headers.Seq%5 == 0 {
+		return ack
+	}
 	confirmedAt, ok := s.publishCopy(ctx, &m)
 	if !ok {
 		return release

@@ -8,6 +8,7 @@ import (
 	"syscall"
 	"testing"
 
+	"spillway/internal/sys/defect"
 	"spillway/internal/testutil/must"
 )
 
@@ -18,12 +19,12 @@ func TestCrash_onSharedServers(t *testing.T) {
 	created := func() int { return len(s.vhosts(t)) + len(s.schemas(t, "spillway_")) }
 
 	drill := slices.Concat([]string{"drill", "poison", "-o", t.TempDir()}, set("load.duration=1s"), busy)
-	wantBugReport(t, spillway(t, s.withDefect(t, "panic-in-audit").call(drill...)), "panic: defect", ".ReadDatabase(")
+	wantBugReport(t, spillway(t, s.withDefect(t, defect.PanicInAudit).call(drill...)), "panic: defect", ".ReadDatabase(")
 	if n := created(); n != 0 {
 		t.Errorf("the drill has left %d virtual hosts and schemas", n)
 	}
 
-	wantBugReport(t, spillway(t, s.withDefect(t, "panic-in-handler").call(inProcesses("--set", "workers.processes=0")...)), "panic: defect", "spillway/workers/inbox.")
+	wantBugReport(t, spillway(t, s.withDefect(t, defect.PanicInHandler).call(inProcesses("--set", "workers.processes=0")...)), "panic: defect", "spillway/workers/inbox.")
 	if n := created(); n != 2 {
 		t.Errorf("the run has left %d virtual hosts and schemas, want one of each", n)
 	}

@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"spillway/internal/result"
+	"spillway/internal/sys/defect"
 )
 
 // runWithRefusals performs a short run in which 30 % of the messages are refused and produce
@@ -114,17 +115,17 @@ func TestEvents_auditDetectsMissingEvent(t *testing.T) {
 	t.Parallel()
 	s := sharedServers(t)
 	for name, row := range map[string]struct {
-		defect   string
+		defect   defect.Defect
 		strategy string
 		off      func(e *result.Events) bool // what the audit must have seen
 	}{
-		"a row marked sent without being published": {"marked-unpublished", "batch", func(e *result.Events) bool {
+		"a row marked sent without being published": {defect.MarkedUnpublished, "batch", func(e *result.Events) bool {
 			return e.Rows == e.Refused && e.Unsent == 0 && e.Distinct > 0 && e.Distinct < e.Rows
 		}},
-		"a refusal without its row": {"refused-untold", "statement", func(e *result.Events) bool {
+		"a refusal without its row": {defect.RefusedUntold, "transaction", func(e *result.Events) bool {
 			return e.Rows > 0 && e.Rows < e.Refused && e.Distinct == e.Rows
 		}},
-		"events that the audit did not read": {"events-not-read", "batch", func(e *result.Events) bool {
+		"events that the audit did not read": {defect.EventsNotRead, "batch", func(e *result.Events) bool {
 			return e.Rows == e.Refused && e.Unsent == 0 && e.Distinct == 0
 		}},
 	} {

@@ -3,6 +3,8 @@
 package e2e
 
 import (
+	"encoding/json"
+	"fmt"
 	"os"
 	"path/filepath"
 	"strings"
@@ -14,9 +16,12 @@ import (
 
 const exampleDir = "examples/inventory"
 
+// variant is a patch of the example, which users copy, and which therefore has no switches.
+type variant struct{ name, file, from, to string }
+
 // variants are alternative behaviours of the example service, selected by its first argument:
 // defects seen in production, and other ways to report finished work. One build contains all.
-var variants = []defect{
+var variants = []variant{
 	{"acks-early", "consume.go", "	ctx = context.WithoutCancel(ctx)", "	if is(\"acks-early\") {\n		ackFirst(d)\n	}\n	ctx = context.WithoutCancel(ctx)"},
 	{"never-acks", "consume.go", "	order, err := readOrder(d)\n", "	if is(\"never-acks\") {\n		d.Acknowledger = quiet{}\n	}\n	order, err := readOrder(d)\n"},
 	{"acks-late", "consume.go", "		return d.Ack(false)\n", "		if is(\"acks-late\") {\n			return ackLate(*d)\n		}\n		return d.Ack(false)\n"},
@@ -99,12 +104,56 @@ var exampleBinary = sync.OnceValues(func() (binary string, err error) {
 	files := map[string]string{exampleDir + "/habits.go": variantsCode}
 	for _, h := range variants {
 		h.file = exampleDir + "/" + h.file
-		if err := h.apply(files, ""); err != nil {
+		if err := h.apply(files); err != nil {
 			return "", err
 		}
 	}
 	return buildChanged("service", exampleDir, ".", files)
 })
+
+// buildChanged builds a program with some source files replaced by an overlay (go help build,
+// -overlay), so the tree is not modified.
+func buildChanged(name, tree, program string, files map[string]string) (binary string, err error) {
+	binary = filepath.Join(suite.scratch, name)
+	dir := binary + "-files"
+	if err := os.Mkdir(dir, 0o700); err != nil {
+		return "", err
+	}
+	replaced := map[string]string{}
+	for file, text := range files {
+		changed := filepath.Join(dir, strings.ReplaceAll(file, "/", "-"))
+		if err := os.WriteFile(changed, []byte(text), 0o600); err != nil {
+			return "", err
+		}
+		replaced[filepath.Join(suite.repository, file)] = changed
+	}
+	overlay, err := json.Marshal(map[string]any{"Replace": replaced})
+	if err != nil {
+		return "", err
+	}
+	list := filepath.Join(dir, "overlay.json")
+	if err := os.WriteFile(list, overlay, 0o600); err != nil {
+		return "", err
+	}
+	return binary, build(filepath.Join(suite.repository, tree), program, binary, "-overlay="+list)
+}
+
+// apply patches the variant into its file.
+func (v variant) apply(files map[string]string) error {
+	text, changed := files[v.file]
+	if !changed {
+		data, err := os.ReadFile(filepath.Join(suite.repository, v.file))
+		if err != nil {
+			return err
+		}
+		text = string(data)
+	}
+	if n := strings.Count(text, v.from); n != 1 {
+		return fmt.Errorf("%s holds %q %d times, want once: adapt the variant %s to the code", v.file, v.from, n, v.name)
+	}
+	files[v.file] = strings.Replace(text, v.from, v.to, 1)
+	return nil
+}
 
 // change is a text replacement in a file of the example.
 type change struct{ file, from, to string }
@@ -143,9 +192,9 @@ func inventoryExample(t *testing.T, changes ...change) []string {
 }
 
 // withVariant returns args with the service's variant selected.
-func withVariant(variant string, args []string) []string {
+func withVariant(name string, args []string) []string {
 	service := filepath.Join(filepath.Dir(args[1]), "service")
-	return append(args, set("service.command=["+service+", "+variant+"]")...)
+	return append(args, set("service.command=["+service+", "+name+"]")...)
 }
 
 // badOrders makes one order in four invalid, with a count of 0.

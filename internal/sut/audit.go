@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"spillway/internal/broker/admin"
+	"spillway/internal/sys/defect"
 	"spillway/internal/validate/account"
 )
 
@@ -53,7 +54,7 @@ type queueAudit struct {
 // record adds the messages found since the previous call.
 func (a *queueAudit) record(found map[string][]admin.Stored) {
 	for queue, messages := range found {
-		if queue == a.Plan.EventsQueue {
+		if queue == a.Plan.EventsQueue || (defect.ParkingNotRead.IsOn() && queue == a.Plan.Parking) {
 			continue
 		}
 		where := a.placeOf(queue)

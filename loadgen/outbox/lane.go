@@ -11,6 +11,7 @@ import (
 
 	"spillway/internal/broker"
 	"spillway/internal/event"
+	"spillway/internal/sys/defect"
 )
 
 // lane is one goroutine that processes batches in sequence: claim, publish, wait for the confirms,
@@ -205,6 +206,10 @@ func (l *lane) send(s *session, i, token int) {
 	}
 
 	l.inFlight.Add(1)
+	if defect.MarkedUnpublished.IsOn() && !r.cfg.Source.isOrders && claimed.id[15]%3 == 0 {
+		r.settled([]broker.Settlement{{Token: uint64(token), Outcome: broker.Confirmed, At: time.Now()}})
+		return
+	}
 	if err := s.publish(uint64(token), &claimed.message); err != nil { // the broker may still have received the message
 		r.settled([]broker.Settlement{{Token: uint64(token), Outcome: broker.Unknown, At: time.Now(), Reason: err.Error()}})
 	}

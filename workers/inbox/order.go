@@ -8,6 +8,7 @@ import (
 	"github.com/jackc/pgx/v5/pgtype"
 
 	"spillway/internal/postgres"
+	"spillway/internal/sys/defect"
 )
 
 // Order is the inbox's policy for out-of-order events of one aggregate (the entity that events are
@@ -62,9 +63,9 @@ func (o Order) classify(version, currentVersion int64) timing {
 	switch {
 	case o == Unwatched || o == AsTheyCome:
 		return inOrder
-	case version <= currentVersion:
+	case version <= currentVersion && !defect.OvertakenApplied.IsOn():
 		return stale
-	case o == Gapless && version > currentVersion+1:
+	case o == Gapless && version > currentVersion+1 && !defect.EarlyApplied.IsOn():
 		return early
 	default:
 		return inOrder

@@ -11,6 +11,7 @@ import (
 
 	"spillway/internal/event"
 	"spillway/internal/postgres"
+	"spillway/internal/sys/defect"
 )
 
 // rollbackTimeout limits the ROLLBACK of a failed attempt. After that, the connection is discarded.
@@ -71,7 +72,7 @@ func (t transaction) apply(ctx context.Context, conn *pgx.Conn, c Claim, k key) 
 		return 0, fmt.Errorf("claim: %w", err)
 	}
 
-	if !claimed {
+	if !claimed && !defect.NoClaim.IsOn() {
 		rollback(ctx, conn)
 		return event.Duplicate, nil
 	}
@@ -125,11 +126,19 @@ func reserve(ctx context.Context, conn *pgx.Conn, c *Claim) (event.Result, error
 // logAndCommit logs the effect, writes the event of a refusal, and commits. The result is valid
 // only once the COMMIT has been acknowledged.
 func (t transaction) logAndCommit(ctx context.Context, conn *pgx.Conn, c *Claim, k key, result event.Result) (event.Result, error) {
+	if defect.PanicInHandler.IsOn() {
+		panic("defect")
+	}
+	omitsEvent := defect.RefusedUntold.IsOn() && c.Seq%3 == 0
+	omitsEffect := defect.NoEffect.IsOn() && c.Seq%5 == 0
+
 	var pipeline pgx.Batch
-	if result == event.Refused {
+	if result == event.Refused && !omitsEvent {
 		pipeline.Queue(sqlRefuse, k.refusal, k.message, TypeStockRefused, c.OrderID, c.CorrelationID, c.SKU, c.Count, c.reason())
 	}
-	pipeline.Queue(sqlLogEffect, c.Seq, c.Instance, k.message, effectKinds[result], c.SKU, c.Count)
+	if !omitsEffect {
+		pipeline.Queue(sqlLogEffect, c.Seq, c.Instance, k.message, effectKinds[result], c.SKU, c.Count)
+	}
 
 	if t.order != Unwatched && result != event.Ignored {
 		pipeline.Queue(sqlLogOrder, c.OrderID, c.Version, c.Seq)

@@ -9,6 +9,7 @@ import (
 
 	"spillway/internal/broker"
 	"spillway/internal/broker/rabbit/frame"
+	"spillway/internal/sys/defect"
 )
 
 // confirms is the state of a publisher's reading goroutine: the settlements of the current socket
@@ -58,7 +59,7 @@ func (p *publisher) handleConfirm(f *frame.Frame, outcome broker.Outcome) error 
 // addSettlement appends a settlement to the batch. Returned takes precedence over any other
 // outcome.
 func (p *publisher) addSettlement(s slot, outcome broker.Outcome, reason string) {
-	if replyText, ok := p.confirms.takeReturn(s.id); ok && !p.confirms.ignoresReturns {
+	if replyText, ok := p.confirms.takeReturn(s.id); ok && !p.confirms.ignoresReturns && !defect.ReturnedIsConfirmed.IsOn() {
 		outcome, reason = broker.Returned, replyText
 	}
 	p.confirms.batch = append(p.confirms.batch, broker.Settlement{Token: s.token, Outcome: outcome, Reason: reason})

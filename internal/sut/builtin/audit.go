@@ -9,6 +9,7 @@ import (
 	"spillway/internal/lifecycle"
 	"spillway/internal/postgres"
 	"spillway/internal/sut"
+	"spillway/internal/sys/defect"
 	"spillway/internal/validate/account"
 )
 
@@ -16,6 +17,9 @@ import (
 func (s *System) ReadDatabase(ctx context.Context, facts *lifecycle.Facts, truth *account.Truth) {
 	if facts.Drained {
 		s.markQuiescent(ctx)
+	}
+	if defect.PanicInAudit.IsOn() {
+		panic("defect")
 	}
 	s.readInbox(ctx, facts, truth)
 }
@@ -59,7 +63,9 @@ func (s *System) readInbox(ctx context.Context, facts *lifecycle.Facts, truth *a
 	}
 	if err == nil {
 		err = s.DB.Effects(ctx, func(e postgres.EffectRow) error {
-			truth.Effects(e.Seq, int64(e.Applied), int64(e.Refused))
+			if !defect.EffectsNotRead.IsOn() {
+				truth.Effects(e.Seq, int64(e.Applied), int64(e.Refused))
+			}
 			truth.Ignored(e.Seq, int64(e.Ignored))
 			for _, reader := range readers {
 				reader.Effect(e)
@@ -85,6 +91,9 @@ func (s *System) ReadQueues(ctx context.Context, _ *lifecycle.Facts, truth *acco
 	stored, read := s.ReadPlanQueues(ctx, &s.wiring, truth)
 	if !read || s.events == nil {
 		return
+	}
+	if defect.EventsNotRead.IsOn() {
+		delete(stored, s.Plan.EventsQueue)
 	}
 	for _, m := range stored[s.Plan.EventsQueue] {
 		s.events.Stored(m.Run, m.MessageID, truth)

@@ -349,8 +349,7 @@ linters:
           list-mode: lax
           files:
             - "**/internal/analysis/**"
-            - "**/internal/{input/recording,postgres/migration}/*.go"
-            - "**/tools/lab/{simulated,serviceplans}/*.go"
+            - "**/internal/postgres/migration/*.go"
           deny:
             - { pkg: sync, desc: first remove the package from -race=false in tools/test.sh }
             - { pkg: golang.org/x/sync, desc: first remove the package from -race=false in tools/test.sh }

@@ -33,7 +33,8 @@ esac
 
 work=$(mktemp -d)
 log=$(realpath "${TESTLOG:-$work/tests.json}")
-trap 'rm -rf "$work"; stack_down' EXIT
+background= # a process group
+trap '[ -z "$background" ] || kill -- "-$background" 2>/dev/null || true; rm -rf "$work"; stack_down' EXIT
 
 # The tests run without cgo, as `make build` does, so that the two share the build cache.
 export CGO_ENABLED=0 SPILLWAY_TEST_EXECUTABLE=$PWD/bin/spillway
@@ -86,11 +87,11 @@ racing_tests() {
 		tests -p=3 "$@"
 		return
 	fi
-	# These packages compute in one goroutine, and would be ten times slower. For them, the flags replace those of the Makefile.
+	# Many tests wait for plans, verdicts or migrations, which compute in one goroutine. For those, the flags replace the Makefile's.
 	# Go 1.27 would compile them with allocators that do not inform the race detector, which then reports reused memory.
 	# What the tests build themselves keeps the default, and so the build cache.
 	CGO_ENABLED=1 GOEXPERIMENT=nosizespecializedmalloc tests -p=3 -race -exec='env -u GOEXPERIMENT' \
-		-gcflags=spillway/{internal/{analysis/...,validate/...,input/recording,postgres/migration},tools/lab/{simulated,serviceplans}}='-race=false -dwarf=false' "$@"
+		-gcflags=spillway/internal/{analysis/...,validate/...,postgres/migration}='-race=false -dwarf=false' "$@"
 }
 
 # program_tests is tests for internal/e2e. They run the binary, which has no race detector and keeps the default GOGC.
@@ -138,13 +139,33 @@ run_sample() {
 	done <"$work/sample"
 }
 
-run_every_test() {
-	local packages
-	mapfile -t packages < <(go list -tags "$tags" -f '{{if or .TestGoFiles .XTestGoFiles}}{{.ImportPath}}{{end}}' ./... |
-		grep -vE '^spillway/internal/(validate|e2e(/matrix|/pairs)?$)')
+# These packages only compute, in one goroutine. The race detector would find nothing, and make their tests ten times slower.
+computing='^spillway/(internal/(analysis|profile|input/recording|report/terminal|observe/ledger/simulation)|profiles|tools/lab/(growth|serviceplans|simulated))(/|$)'
 
-	step "packages" racing_tests "${packages[@]}" || failed=1
-	step "judges, with coverage" check_coverage || failed=1
+compute() {
+	local code=0
+	tests "$@" || code=1
+	check_coverage || code=1
+	return "$code"
+}
+
+run_every_test() {
+	local sequential concurrent
+	go list -tags "$tags" -f '{{if or .TestGoFiles .XTestGoFiles}}{{.ImportPath}}{{end}}' ./... |
+		grep -vE '^spillway/internal/(validate|e2e(/matrix|/pairs)?$)' >"$work/packages"
+	mapfile -t sequential < <(grep -E "$computing" "$work/packages")
+	mapfile -t concurrent < <(grep -vE "$computing" "$work/packages")
+
+	# The concurrent tests wait much of the time, and the others take what they leave of the machine.
+	set -m # a process group of its own, so that the trap ends all of it
+	step "sequential packages" compute "${sequential[@]}" >"$work/computed" 2>&1 &
+	background=$!
+	set +m
+	step "concurrent packages" racing_tests "${concurrent[@]}" || failed=1
+	wait "$background" || failed=1
+	background=
+	cat "$work/computed"
+
 	step "whole program" program_tests ./internal/e2e || failed=1
 	[ "$mode" = all ] || return 0
 

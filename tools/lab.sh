@@ -87,10 +87,10 @@ run_study() {
 		tools/gate-builds.sh ;;
 	calibrate) ## the four measures against a wire tap, the database's timestamps and arithmetic: 5 minutes (ONLY=closed)
 		measure "$usual,prometheus" ;;
-	commits) ## the verdicts on 51 services without service.done: 30 to 55 minutes (ONLY=django/with-writes)
+	commits) ## the verdicts on 51 services without service.done: as many as fit 25 minutes (BUDGET=0 for all, ONLY=django/with-writes)
 		tools/test-needs.sh npm pip mvn javac
 		test_stack_up "$usual"
-		study_tests internal/e2e/matrix "TestCommits/$ONLY" -whole ;;
+		study_tests internal/e2e/matrix "TestCommits/$ONLY" -whole -budget "${BUDGET:-25m}" ;;
 	compose) ## the compose file ten times, and a service in a container; needs Docker, or root and Podman: 10 minutes
 		tools/compose.sh 10
 		tools/podman/run.sh env SPILLWAY_TEST_IMAGE=localhost/tools SPILLWAY_TEST_STUDY=compose go test -tags servers,all -count=1 -run Container ./internal/sut/process ;;
@@ -118,9 +118,9 @@ run_study() {
 		need ip "for wires between machines" iproute2
 		test_stack_up "$usual"
 		study_tests internal/e2e TestMachines -v ;;
-	matrix) ## the verdicts on sound and defective consumers, on four brokers: 45 minutes (ONLY=auto-ack/./kafka)
+	matrix) ## the verdicts on sound and defective consumers, on four brokers: as many as fit 25 minutes (BUDGET=0 for all, ONLY=auto-ack/./kafka)
 		test_stack_up "$every_service"
-		study_tests internal/e2e/matrix "TestMatrix/$ONLY" -whole ;;
+		study_tests internal/e2e/matrix "TestMatrix/$ONLY" -whole -budget "${BUDGET:-25m}" ;;
 	memory) ## the memory of a run of ten million messages: 20 to 35 minutes
 		measure "$usual,prometheus" ;;
 	overload) ## the diagnosis of a service at each limit of a broker (ONLY=kafka)

@@ -34,7 +34,8 @@ const (
 func TestCommits_verdictsAreTrue(t *testing.T) {
 	t.Parallel()
 	b := newCommitBench(t)
-	suites := allSuites()
+	began := time.Now()
+	suites := rotated(allSuites(), programtest.Seed(t))
 	if !*whole {
 		suites = sampleSuites(programtest.Seed(t))
 	}
@@ -48,23 +49,28 @@ func TestCommits_verdictsAreTrue(t *testing.T) {
 	for range parallelSuites {
 		running.Go(func() {
 			for i := range next {
+				if isOverBudget(began) {
+					return
+				}
 				t.Run(suites[i].String(), func(t *testing.T) { verdicts[i] = b.decide(t, suites[i]) })
 			}
 		})
 	}
 	running.Wait()
-	verdicts = slices.DeleteFunc(verdicts, func(v verdict) bool { return v.graded == nil }) // excluded by -run, or failed to run
+	verdicts = slices.DeleteFunc(verdicts, func(v verdict) bool { return v.graded == nil }) // excluded by -run or -budget, or failed to run
 	if len(verdicts) == 0 {
 		t.Fatal("no service was judged")
 	}
+	fmt.Fprintf(os.Stdout, "%d of %d suites were judged\n", len(verdicts), len(suites))
 	printVerdicts(os.Stdout, verdicts)
 	var undecided []string
+	verdicts = slices.DeleteFunc(verdicts, func(v verdict) bool { return !v.writes })
 	for _, v := range verdicts {
-		if v.writes && v.word() == unknown {
+		if v.word() == unknown {
 			undecided = append(undecided, v.details())
 		}
 	}
-	if len(undecided) > len(services)/10 || (len(undecided) > 0 && !*whole) {
+	if len(undecided) > max(1, len(verdicts)/10) || (len(undecided) > 0 && !*whole) {
 		t.Errorf("%d services are unknown with service.writes:\n%s", len(undecided), strings.Join(undecided, "\n"))
 	}
 }

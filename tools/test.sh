@@ -139,8 +139,8 @@ run_sample() {
 	done <"$work/sample"
 }
 
-# These packages only compute, in one goroutine. The race detector would find nothing, and make their tests ten times slower.
-computing='^spillway/(internal/(analysis|profile|input/recording|report/terminal|observe/ledger/simulation)|profiles|tools/lab/(growth|serviceplans|simulated))(/|$)'
+# These packages start no goroutine, and mostly compute. The race detector would find nothing, and make their tests ten times slower.
+computing='^spillway/(internal/(analysis|cli|profile|input/recording|report/terminal|observe/ledger/simulation)|profiles|tools/lab/(growth|serviceplans|simulated))(/|$)'
 
 compute() {
 	local code=0
@@ -161,7 +161,8 @@ run_every_test() {
 	step "sequential packages" compute "${sequential[@]}" >"$work/computed" 2>&1 &
 	background=$!
 	set +m
-	step "concurrent packages" racing_tests "${concurrent[@]}" || failed=1
+	# check_coverage runs these two of internal/drill, which only compute.
+	step "concurrent packages" racing_tests -skip='^Test(PoisonMessage_spoilsEveryTextOrNamesIt|Random_validAndDeterministic)$' "${concurrent[@]}" || failed=1
 	wait "$background" || failed=1
 	background=
 	cat "$work/computed"

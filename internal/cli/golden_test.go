@@ -13,6 +13,8 @@ import (
 	"strings"
 	"testing"
 
+	"spillway/internal/report"
+	"spillway/internal/sys/owned"
 	"spillway/internal/testutil/must"
 )
 
@@ -231,6 +233,7 @@ func copyGoldenInputs(t *testing.T, args []string) string {
 			stored := filepath.Join(release, arg)
 			if _, err := os.Stat(stored); err == nil {
 				must.Do(t, os.CopyFS(filepath.Join(dir, arg), os.DirFS(stored)))
+				owned.Dir{Path: filepath.Join(dir, arg)}.Record(report.FileAnswer) // so that replacing it needs no backup
 				break
 			}
 		}

@@ -135,12 +135,8 @@ func (a *app) runSearch(cmd *cobra.Command, arg string, f *searchFlags) error {
 	if err != nil {
 		return err
 	}
-	if f.servers.overriddenBySet("rates", f.sets, "load.rate=") || (f.servers.onCommandLine("rate") && !f.servers.onCommandLine("rates")) {
-		f.rates = nil
-	}
-	if f.servers.overriddenBySet("fault", f.sets, "faults") {
-		f.fault = ""
-	}
+
+	f.dropOverridden()
 	request := searchrun.Request{Goal: f.goal, Fault: f.fault, Longest: f.longest, Rates: f.rates, MaxRate: f.maxRate, Sets: f.sets, SLOs: slos, Files: a.files}
 	request.Load = func(sets ...profile.Set) (*profile.Profile, error) {
 		return a.profileForSeries(source, f.servers.overridesWith(f.sets).WithFlags(sets...), &f.servers, &f.instances)
@@ -169,6 +165,16 @@ func (a *app) runSearch(cmd *cobra.Command, arg string, f *searchFlags) error {
 		verdict = exit.Silent(result.ExitInvalid)
 	}
 	return exit.WithWriteError(verdict, errors.Join(rn.Close(), a.printSearch(cmd.Context(), s, next, f)))
+}
+
+// dropOverridden clears the flags whose values come from the environment, if the command line sets the same thing.
+func (f *searchFlags) dropOverridden() {
+	if f.servers.overriddenBySet("rates", f.sets, "load.rate=") || (f.servers.onCommandLine("rate") && !f.servers.onCommandLine("rates")) {
+		f.rates = nil
+	}
+	if f.servers.overriddenBySet("fault", f.sets, "faults") {
+		f.fault = ""
+	}
 }
 
 func plainNumber(x float64) string { return strconv.FormatFloat(x, 'f', -1, 64) }

@@ -10,6 +10,7 @@ import (
 
 	"spillway/internal/result"
 	"spillway/internal/sys/fspath"
+	"spillway/internal/sys/owned"
 	"spillway/internal/testutil/must"
 )
 
@@ -38,6 +39,7 @@ func TestPlan_fleetWritesItsFilesAndKeepsOthers(t *testing.T) {
 	if code, _, stderr = runCommand(t, "", args...); code == result.ExitPass || string(must.Get(os.ReadFile(alerts))(t)) != "mine" {
 		t.Errorf("exit %d over a user's own file: %s", code, stderr)
 	}
+	owned.Dir{Path: out}.Forget("alerts.yaml") // it is now the user's own file, and no edit of the plan's
 	runCommand(t, "", "plan", "--from", from, "--rate", "100", "-o", out)
 	if fspath.Exists(filepath.Join(out, "scaledobject.yaml")) || !fspath.Exists(alerts) {
 		t.Error("a plan without a fleet must remove the scaler of the last one, and only that")

@@ -78,11 +78,8 @@ func TestSecretsThatAnEarlierReleaseSaved(t *testing.T) {
 	if want := parseText(t, strings.Replace(now, "today", "earlier", 1)); !reflect.DeepEqual(restored, want) {
 		t.Errorf("the baseline runs with %v, want %v", restored.Service.Env, want.Service.Env)
 	}
-	if !profile.Equivalent([]byte(saved), profile.Marshal(restored)) {
-		t.Error("its directory cannot be resumed")
-	}
-	if profile.Equivalent([]byte(saved), profile.Marshal(parseText(t, now))) {
-		t.Error("its directory can be resumed with another SECRET_KEY_BASE")
+	if profile.Equivalent([]byte(saved), profile.Marshal(restored)) {
+		t.Error("its directory can be resumed, although its masked values are unknown")
 	}
 }
 

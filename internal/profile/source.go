@@ -10,8 +10,6 @@ import (
 	"strconv"
 	"strings"
 	"unicode/utf8"
-
-	"spillway/internal/input/secret"
 )
 
 // Source is the text of a profile and the name that problems are reported under.
@@ -196,7 +194,7 @@ func overlay(complete, written any, path string, unknown map[string]any) any {
 
 // Equivalent reports whether two documents describe the same profile, ignoring formatting, explicit
 // defaults, the section plan, and the free-text fields Description and Adapted, which can differ between
-// builds. Masked values are compared by their tags, but one that an earlier release has masked in a has none.
+// builds. Masked values are compared by their tags, so one that an earlier release has masked equals no known value.
 func Equivalent(a, b []byte) bool {
 	if bytes.Equal(a, b) {
 		return true
@@ -207,9 +205,6 @@ func Equivalent(a, b []byte) bool {
 		return false
 	}
 
-	if !secret.HasTag(string(a)) {
-		first = first.WithSecretsOf(second)
-	}
 	second.Origin = first.Origin
 	second.Description = first.Description
 	second.Adapted = first.Adapted

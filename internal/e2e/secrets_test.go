@@ -50,8 +50,8 @@ func TestPasswords_absentFromAllOutputs(t *testing.T) {
 			t.Errorf("%s was uploaded, and is not in the folder", name)
 		}
 	}
-	if len(uploaded) != len(outputs)-1 { // the console output is not a file
-		t.Errorf("%d files were uploaded, want %d", len(uploaded), len(outputs)-1)
+	if want := len(outputs) - 2; len(uploaded) != want { // without the console output, and the record of checksums
+		t.Errorf("%d files were uploaded, want %d", len(uploaded), want)
 	}
 	admin.discard(t, r.Run.ID)
 }

@@ -182,3 +182,16 @@ func keepTimes(t *testing.T, r *result.Result, name string, usual time.Duration)
 	}
 	must.Do(t, log.Close(times))
 }
+
+func TestPredict_givesNoRangeForAScaledDownSystem(t *testing.T) {
+	t.Parallel()
+	p := settings(t, "load.rate=1000", "load.duration=5s", "workers.count=8")
+	c := calibrated(t, plantest.FastRun(p))
+
+	for events, wantsRange := range map[float64]bool{plan.FinalEvents: true, 10_000: false} {
+		f := must.Get(builtin.Predict(p, c, events))(t)
+		if hasRange := f.Min != nil; hasRange != wantsRange {
+			t.Errorf("%v events, in %v slices: has a range: %t, want %t", events, f.FirstRun.Slices, hasRange, wantsRange)
+		}
+	}
+}

@@ -185,17 +185,19 @@ linters:
       rules:
         # The order of imports: a directory may be imported only by itself and by those after it, which its rule lists.
         # A new directory needs a rule, and its name in each rule above that one.
-        order-sys: { deny: [{ pkg: spillway/internal/sys }], files: [&internal "**/internal/**", "!$test", "!**/internal/{sys,stack,input,envelope,profile,broker,event,postgres,result,settings,validate,lifecycle,observe,fault,traffic,sut,analysis,drill,report,run,console,loader,draft,doctor,experiment,cli}/**"] }
-        order-stack: { deny: [{ pkg: spillway/internal/stack }], files: [*internal, "!$test", "!**/internal/{stack,input,envelope,profile,broker,event,postgres,result,settings,validate,lifecycle,observe,fault,traffic,sut,analysis,drill,report,run,console,loader,draft,doctor,experiment,cli}/**"] }
-        order-input: { deny: [{ pkg: spillway/internal/input }], files: [*internal, "!$test", "!**/internal/{input,envelope,profile,broker,event,postgres,result,settings,validate,lifecycle,observe,fault,traffic,sut,analysis,drill,report,run,console,loader,draft,doctor,experiment,cli}/**"] }
-        order-envelope: { deny: [{ pkg: spillway/internal/envelope }], files: [*internal, "!$test", "!**/internal/{envelope,profile,broker,event,postgres,result,settings,validate,lifecycle,observe,fault,traffic,sut,analysis,drill,report,run,console,loader,draft,doctor,experiment,cli}/**"] }
-        order-profile: { deny: [{ pkg: spillway/internal/profile }], files: [*internal, "!$test", "!**/internal/{profile,broker,event,postgres,result,settings,validate,lifecycle,observe,fault,traffic,sut,analysis,drill,report,run,console,loader,draft,doctor,experiment,cli}/**"] }
-        order-broker: { deny: [{ pkg: spillway/internal/broker }], files: [*internal, "!$test", "!**/internal/{broker,event,postgres,result,settings,validate,lifecycle,observe,fault,traffic,sut,analysis,drill,report,run,console,loader,draft,doctor,experiment,cli}/**"] }
-        order-event: { deny: [{ pkg: spillway/internal/event }], files: [*internal, "!$test", "!**/internal/{event,postgres,result,settings,validate,lifecycle,observe,fault,traffic,sut,analysis,drill,report,run,console,loader,draft,doctor,experiment,cli}/**"] }
-        order-postgres: { deny: [{ pkg: spillway/internal/postgres }], files: [*internal, "!$test", "!**/internal/{postgres,result,settings,validate,lifecycle,observe,fault,traffic,sut,analysis,drill,report,run,console,loader,draft,doctor,experiment,cli}/**"] }
-        order-result: { deny: [{ pkg: spillway/internal/result }], files: [*internal, "!$test", "!**/internal/{result,settings,validate,lifecycle,observe,fault,traffic,sut,analysis,drill,report,run,console,loader,draft,doctor,experiment,cli}/**"] }
-        order-settings: { deny: [{ pkg: spillway/internal/settings }], files: [*internal, "!$test", "!**/internal/{settings,validate,lifecycle,observe,fault,traffic,sut,analysis,drill,report,run,console,loader,draft,doctor,experiment,cli}/**"] }
-        order-validate: { deny: [{ pkg: spillway/internal/validate }], files: [*internal, "!$test", "!**/internal/{validate,lifecycle,observe,fault,traffic,sut,analysis,drill,report,run,console,loader,draft,doctor,experiment,cli}/**"] }
+        order-sys: { deny: [{ pkg: spillway/internal/sys }], files: [&internal "**/internal/**", "!$test", "!**/internal/{sys,secret,stack,input,envelope,profile,broker,event,postgres,result,settings,validate,upgrade,lifecycle,observe,fault,traffic,sut,analysis,drill,report,run,console,loader,draft,doctor,experiment,cli}/**"] }
+        order-secret: { deny: [{ pkg: spillway/internal/secret }], files: [*internal, "!$test", "!**/internal/{secret,stack,input,envelope,profile,broker,event,postgres,result,settings,validate,upgrade,lifecycle,observe,fault,traffic,sut,analysis,drill,report,run,console,loader,draft,doctor,experiment,cli}/**"] }
+        order-stack: { deny: [{ pkg: spillway/internal/stack }], files: [*internal, "!$test", "!**/internal/{stack,input,envelope,profile,broker,event,postgres,result,settings,validate,upgrade,lifecycle,observe,fault,traffic,sut,analysis,drill,report,run,console,loader,draft,doctor,experiment,cli}/**"] }
+        order-input: { deny: [{ pkg: spillway/internal/input }], files: [*internal, "!$test", "!**/internal/{input,envelope,profile,broker,event,postgres,result,settings,validate,upgrade,lifecycle,observe,fault,traffic,sut,analysis,drill,report,run,console,loader,draft,doctor,experiment,cli}/**"] }
+        order-envelope: { deny: [{ pkg: spillway/internal/envelope }], files: [*internal, "!$test", "!**/internal/{envelope,profile,broker,event,postgres,result,settings,validate,upgrade,lifecycle,observe,fault,traffic,sut,analysis,drill,report,run,console,loader,draft,doctor,experiment,cli}/**"] }
+        order-profile: { deny: [{ pkg: spillway/internal/profile }], files: [*internal, "!$test", "!**/internal/{profile,broker,event,postgres,result,settings,validate,upgrade,lifecycle,observe,fault,traffic,sut,analysis,drill,report,run,console,loader,draft,doctor,experiment,cli}/**"] }
+        order-broker: { deny: [{ pkg: spillway/internal/broker }], files: [*internal, "!$test", "!**/internal/{broker,event,postgres,result,settings,validate,upgrade,lifecycle,observe,fault,traffic,sut,analysis,drill,report,run,console,loader,draft,doctor,experiment,cli}/**"] }
+        order-event: { deny: [{ pkg: spillway/internal/event }], files: [*internal, "!$test", "!**/internal/{event,postgres,result,settings,validate,upgrade,lifecycle,observe,fault,traffic,sut,analysis,drill,report,run,console,loader,draft,doctor,experiment,cli}/**"] }
+        order-postgres: { deny: [{ pkg: spillway/internal/postgres }], files: [*internal, "!$test", "!**/internal/{postgres,result,settings,validate,upgrade,lifecycle,observe,fault,traffic,sut,analysis,drill,report,run,console,loader,draft,doctor,experiment,cli}/**"] }
+        order-result: { deny: [{ pkg: spillway/internal/result }], files: [*internal, "!$test", "!**/internal/{result,settings,validate,upgrade,lifecycle,observe,fault,traffic,sut,analysis,drill,report,run,console,loader,draft,doctor,experiment,cli}/**"] }
+        order-settings: { deny: [{ pkg: spillway/internal/settings }], files: [*internal, "!$test", "!**/internal/{settings,validate,upgrade,lifecycle,observe,fault,traffic,sut,analysis,drill,report,run,console,loader,draft,doctor,experiment,cli}/**"] }
+        order-validate: { deny: [{ pkg: spillway/internal/validate }], files: [*internal, "!$test", "!**/internal/{validate,upgrade,lifecycle,observe,fault,traffic,sut,analysis,drill,report,run,console,loader,draft,doctor,experiment,cli}/**"] }
+        order-upgrade: { deny: [{ pkg: spillway/internal/upgrade$ }], files: [*internal, "!$test", "!**/internal/{upgrade,lifecycle,observe,fault,traffic,sut,analysis,drill,report,run,console,loader,draft,doctor,experiment,cli}/**"] }
         order-lifecycle: { deny: [{ pkg: spillway/internal/lifecycle }], files: [*internal, "!$test", "!**/internal/{lifecycle,observe,fault,traffic,sut,analysis,drill,report,run,console,loader,draft,doctor,experiment,cli}/**"] }
         order-observe: { deny: [{ pkg: spillway/internal/observe }], files: [*internal, "!$test", "!**/internal/{observe,fault,traffic,sut,analysis,drill,report,run,console,loader,draft,doctor,experiment,cli}/**"] }
         order-fault: { deny: [{ pkg: spillway/internal/fault }], files: [*internal, "!$test", "!**/internal/{fault,traffic,sut,analysis,drill,report,run,console,loader,draft,doctor,experiment,cli}/**"] }
@@ -266,6 +268,8 @@ linters:
             - spillway/internal/sys/owned$
             - spillway/internal/sys/wholefile$
             - spillway/internal/input
+            - spillway/internal/secret$
+            - spillway/internal/upgrade
             - spillway/internal/observe/latency$
             - spillway/internal/observe/storm$
             - spillway/internal/profile$
@@ -304,14 +308,14 @@ linters:
           deny: [{ pkg: spillway/loadgen, desc: producer and workers meet only at the broker }]
         order-loadgen-and-workers: # they come after result
           list-mode: lax
-          files: ["**/internal/{sys,stack,input,envelope,profile,broker,event,postgres,result}/**", "!$test"]
+          files: ["**/internal/{sys,secret,stack,input,envelope,profile,broker,event,postgres,result}/**", "!$test"]
           deny:
             - { pkg: spillway/loadgen, desc: higher layer }
             - { pkg: spillway/workers, desc: higher layer }
         loadgen-and-workers-import-lower-layers:
           list-mode: lax
           files: ["**/{loadgen,workers}/**", "!$test"]
-          allow: [spillway/internal/broker, spillway/internal/envelope, spillway/internal/event, spillway/internal/input, spillway/internal/postgres, spillway/internal/sys]
+          allow: [spillway/internal/broker, spillway/internal/envelope, spillway/internal/event, spillway/internal/input, spillway/internal/postgres, spillway/internal/secret, spillway/internal/sys]
           deny: [{ pkg: spillway/internal, desc: higher layer }]
         drivers-are-opened-in-one-place:
           list-mode: lax
@@ -339,7 +343,7 @@ linters:
         standard-library-only:
           list-mode: strict
           files:
-            - "**/internal/{analysis/plan/queueing,broker/rabbit/frame,broker/topology,envelope,input/secret,sys/sparse}/*.go"
+            - "**/internal/{analysis/plan/queueing,broker/rabbit/frame,broker/topology,envelope,secret,sys/sparse,upgrade/retired}/*.go"
             - "**/loadgen/random/*.go"
             - "**/workers/{breaker,retry,scale}/*.go"
             - "**/tools/lab/tap/*.go" # the independent observer of make lab STUDY=calibrate

@@ -11,12 +11,12 @@ import (
 	"path/filepath"
 
 	"spillway/internal/drill"
-	"spillway/internal/input/secret"
 	"spillway/internal/profile"
 	"spillway/internal/report"
 	"spillway/internal/result"
 	"spillway/internal/result/exit"
 	"spillway/internal/run"
+	"spillway/internal/secret"
 	"spillway/internal/sys/fspath"
 	"spillway/internal/sys/interrupt"
 	"spillway/internal/sys/owned"

@@ -7,11 +7,11 @@ import (
 	"testing"
 
 	"spillway/internal/analysis/gate"
-	"spillway/internal/input/secret"
 	"spillway/internal/report"
 	"spillway/internal/result"
 	"spillway/internal/result/exit"
 	"spillway/internal/result/resulttest"
+	"spillway/internal/secret"
 	"spillway/internal/testutil/must"
 )
 

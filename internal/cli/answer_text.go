@@ -17,11 +17,11 @@ import (
 	"spillway/internal/analysis/series"
 	"spillway/internal/analysis/sweep"
 	"spillway/internal/console"
-	"spillway/internal/input/secret"
 	"spillway/internal/input/textfile"
 	"spillway/internal/profile"
 	"spillway/internal/report"
 	"spillway/internal/report/terminal"
+	"spillway/internal/secret"
 )
 
 // acceptNoise is the reason for repeating a command with compare.SetBusyMachine.

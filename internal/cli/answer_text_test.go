@@ -19,11 +19,11 @@ import (
 	"spillway/internal/analysis/search"
 	"spillway/internal/analysis/series"
 	"spillway/internal/analysis/sweep"
-	"spillway/internal/input/secret"
 	"spillway/internal/profile"
 	"spillway/internal/report/terminal"
 	"spillway/internal/result"
 	"spillway/internal/result/resulttest"
+	"spillway/internal/secret"
 	"spillway/internal/testutil/must"
 )
 

@@ -13,11 +13,11 @@ import (
 
 	"spillway/internal/console"
 	"spillway/internal/experiment"
-	"spillway/internal/input/secret"
 	"spillway/internal/loader"
 	"spillway/internal/profile"
 	"spillway/internal/result"
 	"spillway/internal/result/exit"
+	"spillway/internal/secret"
 	"spillway/internal/sys/interrupt"
 	"spillway/internal/sys/owned"
 	"spillway/internal/sys/walltime"

@@ -9,8 +9,8 @@ import (
 	"github.com/spf13/pflag"
 
 	"spillway/internal/analysis/compare"
-	"spillway/internal/input/secret"
 	"spillway/internal/profile"
+	"spillway/internal/secret"
 )
 
 // commandLine is a command line that can be varied and printed. Flags from the environment are not part

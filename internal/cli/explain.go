@@ -7,13 +7,13 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"spillway/internal/analysis/stored"
 	"spillway/internal/report"
 	"spillway/internal/report/terminal"
 	"spillway/internal/result"
 	"spillway/internal/result/exit"
 	"spillway/internal/result/journal"
 	"spillway/internal/sys/interrupt"
+	"spillway/internal/upgrade"
 )
 
 func (a *app) newExplain() *cobra.Command {
@@ -91,7 +91,7 @@ func completeExplain(cmd *cobra.Command, args []string, prefix string) ([]string
 	if len(args) == 0 {
 		return completeRuns(cmd, args, prefix)
 	}
-	res, err := stored.Read(args[0])
+	res, err := upgrade.ReadResult(args[0])
 	if err != nil || len(args) > 1 {
 		return nil, cobra.ShellCompDirectiveNoFileComp
 	}

@@ -13,12 +13,12 @@ import (
 	"spillway/internal/analysis/gate"
 	"spillway/internal/analysis/series"
 	"spillway/internal/experiment/gaterun"
-	"spillway/internal/input/secret"
 	"spillway/internal/loader"
 	"spillway/internal/report"
 	"spillway/internal/report/terminal"
 	"spillway/internal/result"
 	"spillway/internal/result/exit"
+	"spillway/internal/secret"
 	"spillway/internal/sut/process"
 	"spillway/internal/sys/interrupt"
 )

@@ -5,16 +5,16 @@ import (
 	"strings"
 	"testing"
 
-	"spillway/internal/analysis/stored"
 	"spillway/internal/result"
 	"spillway/internal/testutil/must"
+	"spillway/internal/upgrade"
 )
 
 // No command prints the screen of a stored run, so TestGolden cannot pin it.
 func TestGolden_runScreens(t *testing.T) {
 	t.Parallel()
 	for _, name := range []string{"run", "fault", "service", "duplicates", "requests"} {
-		res := must.Get(stored.Read(filepath.Join(goldenInputs, name)))(t)
+		res := must.Get(upgrade.ReadResult(filepath.Join(goldenInputs, name)))(t)
 		res.Dir = name
 		res.Files = []string{result.FileReport}
 		var screen strings.Builder

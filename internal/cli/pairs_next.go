@@ -9,7 +9,7 @@ import (
 
 	"spillway/internal/analysis/compare"
 	"spillway/internal/analysis/series"
-	"spillway/internal/input/secret"
+	"spillway/internal/secret"
 )
 
 func newFollowUp(why string, words ...string) series.Next {

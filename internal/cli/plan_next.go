@@ -14,10 +14,10 @@ import (
 	"spillway/internal/analysis/series"
 	"spillway/internal/experiment"
 	"spillway/internal/experiment/planrun"
-	"spillway/internal/input/secret"
 	"spillway/internal/loader"
 	"spillway/internal/profile"
 	"spillway/internal/result"
+	"spillway/internal/secret"
 )
 
 // questionFlags are the flags of a plan that no command with runs of its own takes with the same meaning.

@@ -10,11 +10,11 @@ import (
 
 	"spillway/internal/analysis/plan"
 	"spillway/internal/experiment/planrun"
-	"spillway/internal/input/secret"
 	"spillway/internal/loader"
 	"spillway/internal/profile"
 	"spillway/internal/result"
 	"spillway/internal/result/exit"
+	"spillway/internal/secret"
 )
 
 // This file merges the section plan of a profile with the flags. A flag overrides its key, and a key a variable.

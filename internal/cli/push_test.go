@@ -12,11 +12,11 @@ import (
 	"testing"
 	"time"
 
-	"spillway/internal/analysis/stored"
-	"spillway/internal/input/secret"
 	"spillway/internal/result"
 	"spillway/internal/result/exit"
+	"spillway/internal/secret"
 	"spillway/internal/testutil/must"
+	"spillway/internal/upgrade"
 )
 
 // pushTo runs push, and returns its exit code and all that it printed.
@@ -34,7 +34,7 @@ func runsToPush(t *testing.T) string {
 	t.Helper()
 	dir := t.TempDir()
 	for i, id := range []string{"old", "new"} {
-		res := must.Get(stored.Read("../result/testdata"))(t)
+		res := must.Get(upgrade.ReadResult("../result/testdata"))(t)
 		res.Run.ID, res.Run.StartedAt = id, res.Run.StartedAt.Add(time.Duration(i)*time.Second)
 		must.Do(t, os.MkdirAll(filepath.Join(dir, "runs", id), 0o755))
 		must.Do(t, result.Write(filepath.Join(dir, "runs", id), res))

@@ -13,7 +13,6 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"spillway/internal/analysis/stored"
 	"spillway/internal/broker"
 	"spillway/internal/broker/redrive"
 	"spillway/internal/broker/topology"
@@ -27,6 +26,7 @@ import (
 	"spillway/internal/run"
 	"spillway/internal/sys/buildinfo"
 	"spillway/internal/sys/interrupt"
+	"spillway/internal/upgrade"
 	"spillway/workers/retry"
 )
 
@@ -308,7 +308,7 @@ func (a *app) findParking(ctx context.Context, args []string, f *redriveFlags) (
 
 // keptRun reads the result and profile in a run directory.
 func keptRun(dir string) (*result.Result, *profile.Profile, error) {
-	kept, err := stored.Read(dir)
+	kept, err := upgrade.ReadResult(dir)
 	if err != nil {
 		return nil, nil, exit.Usage(err)
 	}
@@ -323,7 +323,7 @@ func newestKeptRun(dir string) (string, error) {
 	for _, depth := range []string{"*", "*/*"} { // a run, or a drill in a subdirectory
 		found, _ := filepath.Glob(filepath.Join(dir, depth, result.FileResult)) // the pattern is valid
 		for _, path := range found {
-			r, err := stored.Read(path)
+			r, err := upgrade.ReadResult(path)
 			keepsParked := err == nil && r.Run.Kept && r.Messages.Parked > 0
 			if keepsParked && (newest == nil || r.Run.StartedAt.After(newest.Run.StartedAt)) {
 				newest = r

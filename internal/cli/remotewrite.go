@@ -14,10 +14,10 @@ import (
 
 	"github.com/spf13/pflag"
 
-	"spillway/internal/input/secret"
 	"spillway/internal/input/textfile"
 	"spillway/internal/observe/metrics/remotewrite"
 	"spillway/internal/result/exit"
+	"spillway/internal/secret"
 )
 
 // remoteWritePrefix starts the names of the variables with the receiver's credentials. They have no

@@ -6,11 +6,11 @@ import (
 	"strings"
 	"testing"
 
-	"spillway/internal/analysis/stored"
-	"spillway/internal/input/secret"
 	"spillway/internal/report"
 	"spillway/internal/result"
+	"spillway/internal/secret"
 	"spillway/internal/testutil/must"
+	"spillway/internal/upgrade"
 )
 
 // skippedDrills are drill commands that need no servers.
@@ -78,7 +78,7 @@ func TestSaveDrills_masksSecrets(t *testing.T) {
 func TestReport_omitsReferenceRuns(t *testing.T) {
 	t.Parallel()
 	dir := releasedDrills(t)
-	twin := must.Get(stored.Read(filepath.Join(dir, "twins", "calm-200-reversed")))(t)
+	twin := must.Get(upgrade.ReadResult(filepath.Join(dir, "twins", "calm-200-reversed")))(t)
 	for path, want := range map[string]bool{dir: false, twin.Dir: true} {
 		if code, out, errs := runCommand(t, "", "report", path, "--format", "openmetrics"); code != result.ExitPass || strings.Contains(out, twin.Run.ID) != want {
 			t.Errorf("%s: exit %d, %s; want the reference run: %t", path, code, errs, want)

@@ -13,7 +13,6 @@ import (
 
 	"spillway/internal/analysis/compare"
 	"spillway/internal/analysis/search"
-	"spillway/internal/analysis/stored"
 	"spillway/internal/experiment"
 	"spillway/internal/experiment/gaterun"
 	"spillway/internal/loader"
@@ -21,6 +20,7 @@ import (
 	"spillway/internal/result"
 	"spillway/internal/testutil/must"
 	"spillway/internal/traffic"
+	"spillway/internal/upgrade"
 )
 
 // forEachRelease runs a test on a copy of what each release wrote for the built-in profile metastable:
@@ -174,7 +174,7 @@ func TestRead_checksOfReleasedResults(t *testing.T) {
 		"5b187662/service": {result.CheckEffects, result.CheckDuplicates},
 	} {
 		dir = filepath.Join("testdata", "releases", dir)
-		r := must.Get(stored.Read(dir))(t)
+		r := must.Get(upgrade.ReadResult(dir))(t)
 		if got := r.Unchecked(); !slices.Equal(got, unchecked) || r.Checks.Named(result.CheckLoss).Status != result.CheckPass {
 			t.Errorf("%s: %v not checked, want %v; %v", dir, got, unchecked, r.Checks)
 		}
@@ -188,7 +188,7 @@ func TestRead_checksOfReleasedResults(t *testing.T) {
 // drained/ is a run whose backlog needed 60 s under load. Its load ended 3 s after the fault.
 func TestRead_releasedRecoveryAfterTheLoadIsUnknown(t *testing.T) {
 	t.Parallel()
-	r := must.Get(stored.Read("testdata/releases/17cc3199/drained"))(t)
+	r := must.Get(upgrade.ReadResult("testdata/releases/17cc3199/drained"))(t)
 	for _, s := range []*result.Storm{&r.RetryStorm, r.Faults[0].Storm} {
 		if s.RecoverySeconds != nil || s.Outcome != result.StormUndecided || math.Round(result.OrZero(s.RecoveryAtLeastSeconds)) != 3 {
 			t.Errorf("storm %+v, want no recovery in 3 s", s)

@@ -8,12 +8,12 @@ import (
 	"testing"
 	"time"
 
-	"spillway/internal/analysis/stored"
 	"spillway/internal/profile"
 	"spillway/internal/report/terminal"
 	"spillway/internal/result"
 	"spillway/internal/result/journal"
 	"spillway/internal/testutil/must"
+	"spillway/internal/upgrade"
 )
 
 func TestSuggestAfterRun(t *testing.T) {
@@ -72,7 +72,7 @@ func TestAnswer_ofReleasedResults(t *testing.T) {
 		if err != nil || entry.Name() != result.FileResult {
 			return err
 		}
-		res, err := stored.Read(path)
+		res, err := upgrade.ReadResult(path)
 		must.Do(t, err)
 		seen++
 		got := terminal.RunScreen(res).Text(80)

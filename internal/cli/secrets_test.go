@@ -5,8 +5,8 @@ import (
 	"strings"
 	"testing"
 
-	"spillway/internal/input/secret"
 	"spillway/internal/profile"
+	"spillway/internal/secret"
 	"spillway/internal/testutil/must"
 )
 

@@ -15,12 +15,12 @@ import (
 
 	"spillway/internal/analysis/compare"
 	"spillway/internal/experiment"
-	"spillway/internal/input/address"
 	"spillway/internal/postgres"
 	"spillway/internal/profile"
 	"spillway/internal/result"
 	"spillway/internal/result/exit"
 	"spillway/internal/run/serverset"
+	"spillway/internal/sys/address"
 )
 
 // seriesFlags are the flags that search, sweep, plan, compare and gate share.

@@ -8,11 +8,11 @@ import (
 	"time"
 
 	"spillway/internal/console"
-	"spillway/internal/input/secret"
 	"spillway/internal/report/live"
 	"spillway/internal/report/web"
 	"spillway/internal/result"
 	"spillway/internal/result/exit"
+	"spillway/internal/secret"
 	"spillway/internal/sys/fspath"
 	"spillway/internal/sys/interrupt"
 )

@@ -7,9 +7,9 @@ import (
 	"strings"
 	"testing"
 
-	"spillway/internal/input/secret"
 	"spillway/internal/report/live"
 	"spillway/internal/report/web"
+	"spillway/internal/secret"
 	"spillway/internal/testutil/must"
 )
 

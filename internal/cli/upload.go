@@ -10,11 +10,11 @@ import (
 
 	"github.com/spf13/pflag"
 
-	"spillway/internal/input/address"
 	"spillway/internal/profile"
 	"spillway/internal/result"
 	"spillway/internal/result/exit"
 	"spillway/internal/result/upload"
+	"spillway/internal/sys/address"
 )
 
 // uploadFlag is --upload.

@@ -12,9 +12,9 @@ import (
 
 	"golang.org/x/term"
 
-	"spillway/internal/input/secret"
 	"spillway/internal/result"
 	"spillway/internal/result/exit"
+	"spillway/internal/secret"
 )
 
 // Output wraps standard output. After EPIPE (`| head`), it discards further writes and leaves the

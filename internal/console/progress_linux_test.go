@@ -13,8 +13,8 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"spillway/internal/input/secret"
 	"spillway/internal/run"
+	"spillway/internal/secret"
 	"spillway/internal/testutil/must"
 )
 

@@ -10,9 +10,9 @@ import (
 	"strings"
 	"time"
 
-	"spillway/internal/analysis/stored"
 	"spillway/internal/profile"
 	"spillway/internal/result"
+	"spillway/internal/upgrade"
 )
 
 // Random returns the YAML profile of a random drill, drawn from nearly all profile settings, with
@@ -347,7 +347,7 @@ func (s *Series) passedBefore(job Job) (Result, bool) {
 	if s.Resume == nil || !IsRandom(job.Name) {
 		return Result{}, false
 	}
-	res, err := stored.Read(filepath.Join(s.Dir, job.Name))
+	res, err := upgrade.ReadResult(filepath.Join(s.Dir, job.Name))
 	if err != nil {
 		return Result{}, false
 	}

@@ -12,8 +12,8 @@ import (
 	"strconv"
 	"strings"
 
-	"spillway/internal/analysis/stored"
 	"spillway/internal/result"
+	"spillway/internal/upgrade"
 	"spillway/profiles"
 )
 
@@ -66,7 +66,7 @@ func recoverResult(dir, section, pageText string) (Result, error) {
 		return o, err
 	}
 	if runID := about[2]; runID != "" {
-		res, err := stored.Read(filepath.Join(dir, o.Name))
+		res, err := upgrade.ReadResult(filepath.Join(dir, o.Name))
 		if err != nil {
 			return o, fmt.Errorf("drill %s: %w", o.Name, err)
 		}
@@ -140,7 +140,7 @@ func RecoverBuiltIn(dir string) (*Answer, error) {
 	}
 	var results []Result
 	for _, file := range files {
-		res, err := stored.Read(filepath.Join(dir, file))
+		res, err := upgrade.ReadResult(filepath.Join(dir, file))
 		if err != nil {
 			return nil, err
 		}

@@ -5,9 +5,9 @@ import (
 	"strings"
 	"testing"
 
-	"spillway/internal/analysis/stored"
 	"spillway/internal/profile"
 	"spillway/internal/testutil/must"
+	"spillway/internal/upgrade"
 	"spillway/internal/validate/trial"
 )
 
@@ -25,7 +25,7 @@ func TestJudge_savedRuns(t *testing.T) {
 		"sqs-poison-hidden":            {trial.PoisonMessage, Pass, "2 still queued; loops not checked"},
 		"jetstream-duplicates-unacked": {"duplicate-delivery", Fail, "applied messages were never acked"},
 	} {
-		res := must.Get(stored.Read(filepath.Join("testdata", file+".json")))(t)
+		res := must.Get(upgrade.ReadResult(filepath.Join("testdata", file+".json")))(t)
 		trial := Trial{Drill: serviceDrill(row.drill), Profile: profile.Recorded(res.Profile), Result: res}
 		if j := trial.Judge(); j.Status != row.status || !strings.Contains(j.Summary, row.summary) {
 			t.Errorf("%s: %s with %q, want %s with %q", file, j.Status, j.Summary, row.status, row.summary)

@@ -11,9 +11,9 @@ import (
 	"testing"
 	"time"
 
-	"spillway/internal/analysis/stored"
 	"spillway/internal/result"
 	"spillway/internal/testutil/must"
+	"spillway/internal/upgrade"
 )
 
 // checkWhileRunning asks for the tiles of the profile disturbed at the last sample of its load.
@@ -99,7 +99,7 @@ func checkEarlierRelease(t *testing.T) {
 	dir := filepath.Join(suite.repository, "internal", "cli", "testdata", "releases", "16933ef2", "fault")
 	receiver := startReceiver(t, "", t.TempDir(), receiverFlag)
 	wantExit(t, spillway(t, call{args: []string{"push", dir, "--remote-write", receiver.address}}), 0, "pushed")
-	r := run{Result: must.Get(stored.Read(dir))(t)}
+	r := run{Result: must.Get(upgrade.ReadResult(dir))(t)}
 	queries := 0
 	for _, b := range boards(t) {
 		for _, panel := range b.Panels {

@@ -17,9 +17,9 @@ import (
 	"testing"
 	"time"
 
-	"spillway/internal/analysis/stored"
 	"spillway/internal/result"
 	"spillway/internal/testutil/must"
+	"spillway/internal/upgrade"
 )
 
 // opened is a dashboard as Grafana opens it in a window of 1,920 pixels.
@@ -178,7 +178,7 @@ func TestDashboards_earlierRunKeepsItsCaveats(t *testing.T) {
 	must.Do(t, os.CopyFS(dir, os.DirFS(filepath.Join(suite.repository, "internal", "cli", "testdata", "releases", "16933ef2", "limit", "120", "01"))))
 	file := filepath.Join(dir, "result.json")
 	must.Do(t, os.WriteFile(file, bytes.Replace(must.Get(os.ReadFile(file))(t), []byte(`"parked_valid"`), []byte(`"unknown_key"`), 1), 0o644))
-	r := run{Result: must.Get(stored.Read(dir))(t)}
+	r := run{Result: must.Get(upgrade.ReadResult(dir))(t)}
 	p := startReceiver(t, "", t.TempDir(), receiverFlag)
 	wantExit(t, spillway(t, call{args: []string{"push", dir, "--remote-write", p.address}}), 0, "pushed")
 	o := opened{p, boards(t)["Runs side by side"], r.Run.FinishedAt.Add(time.Hour), []run{r}}

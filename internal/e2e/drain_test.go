@@ -9,8 +9,8 @@ import (
 	"testing"
 	"time"
 
-	"spillway/internal/analysis/stored"
 	"spillway/internal/testutil/must"
+	"spillway/internal/upgrade"
 )
 
 // idleShare is the share of a short drain.timeout for which no message must have been finished.
@@ -39,7 +39,7 @@ func runUntilIdle(t *testing.T, c call, dir string) exitResult {
 // whole timeout unless the drain has left a backlog that the profile does not allow.
 func readDrain(t *testing.T, dir string) (timeout, idle time.Duration) {
 	t.Helper()
-	res, err := stored.Read(filepath.Join(dir, "result.json"))
+	res, err := upgrade.ReadResult(filepath.Join(dir, "result.json"))
 	if err != nil { // readRun reports that
 		return 0, 0
 	}

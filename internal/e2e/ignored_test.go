@@ -6,9 +6,9 @@ import (
 	"path/filepath"
 	"testing"
 
-	"spillway/internal/analysis/stored"
 	"spillway/internal/result"
 	"spillway/internal/testutil/must"
+	"spillway/internal/upgrade"
 )
 
 // Both services ack every tenth message without a write. The second makes up for that 5 s later.
@@ -32,7 +32,7 @@ func TestGate_waitsLessOnlyForIgnoredMessages(t *testing.T) {
 			}
 			end := gate("--pairs", "2", "-o", filepath.Join(dir, "out"))
 			for _, run := range []string{"a/01", "b/01", "a/02", "b/02"} {
-				r := must.Get(stored.Read(filepath.Join(dir, "out", run)))(t)
+				r := must.Get(upgrade.ReadResult(filepath.Join(dir, "out", run)))(t)
 				if r.Verdict != result.Pass || r.Messages.Applied != row.applied {
 					t.Errorf("%s: %s with %+v, want %d applied\n%s", run, r.Verdict, r.Messages, row.applied, end.output())
 				}

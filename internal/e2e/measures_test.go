@@ -19,12 +19,12 @@ import (
 	"testing"
 
 	"spillway/internal/analysis/compare"
-	"spillway/internal/analysis/stored"
 	"spillway/internal/analysis/sweep"
 	"spillway/internal/observe/livefeed"
 	"spillway/internal/report/terminal"
 	"spillway/internal/result"
 	"spillway/internal/testutil/must"
+	"spillway/internal/upgrade"
 )
 
 // retrying is a load with retries and without a fault. Its storm is counted in bins of a millisecond, so
@@ -206,7 +206,7 @@ func copyRuns(t *testing.T, to string, patterns ...string) (runs []*result.Resul
 	t.Helper()
 	for _, pattern := range patterns {
 		for _, file := range must.Get(filepath.Glob(filepath.Join(pattern, "*", result.FileResult)))(t) {
-			runs = append(runs, must.Get(stored.Read(file))(t))
+			runs = append(runs, must.Get(upgrade.ReadResult(file))(t))
 			must.Do(t, os.CopyFS(filepath.Join(to, fmt.Sprintf("%02d", len(runs))), os.DirFS(filepath.Dir(file))))
 		}
 	}

@@ -16,9 +16,9 @@ import (
 	"syscall"
 	"testing"
 
-	"spillway/internal/analysis/stored"
 	"spillway/internal/result"
 	"spillway/internal/testutil/must"
+	"spillway/internal/upgrade"
 )
 
 // TestCompare_reusesFinishedPairs has both sides replay a recording.
@@ -38,7 +38,7 @@ func TestCompare_reusesFinishedPairs(t *testing.T) {
 	if first.code != 5 || !strings.Contains(first.stdout, "1 pair is too few for statistical significance") || !strings.Contains(first.stdout, "workers.service.mean: 0s vs 60ms") {
 		t.Fatalf("exit %d\n%s", first.code, first.output())
 	}
-	before, err := stored.Read(filepath.Join(dir, "b", "01"))
+	before, err := upgrade.ReadResult(filepath.Join(dir, "b", "01"))
 	if err != nil || before.Messages.Applied != 200 {
 		t.Fatalf("%v, account %+v", err, before)
 	}
@@ -46,7 +46,7 @@ func TestCompare_reusesFinishedPairs(t *testing.T) {
 	if _, table, found := strings.Cut(again.stdout, "A  "); again.code != 5 || !found || !strings.Contains(first.stdout, table) {
 		t.Errorf("the same runs compare differently: exit %d\n%s\nbefore\n%s", again.code, again.output(), first.stdout)
 	}
-	if after, err := stored.Read(filepath.Join(dir, "b", "01")); err != nil || after.Run.ID != before.Run.ID {
+	if after, err := upgrade.ReadResult(filepath.Join(dir, "b", "01")); err != nil || after.Run.ID != before.Run.ID {
 		t.Errorf("a run that was there was made again: %v", err)
 	}
 	other := spillway(t, call{args: append(args, "--set", "workers.prefetch=300"), env: s.env()})
@@ -112,7 +112,7 @@ func TestSweep_resumesAfterInterrupt(t *testing.T) {
 	}
 	before := map[string]string{}
 	for _, path := range created {
-		if r, err := stored.Read(path); err == nil && r.Measured() {
+		if r, err := upgrade.ReadResult(path); err == nil && r.Measured() {
 			before[path] = r.Run.ID
 		}
 	}
@@ -128,7 +128,7 @@ func TestSweep_resumesAfterInterrupt(t *testing.T) {
 		t.Fatalf("one pair decides nothing: exit %d, %v\n%s", again.code, err, again.output())
 	}
 	for path, id := range before {
-		r, err := stored.Read(path)
+		r, err := upgrade.ReadResult(path)
 		if err != nil || r.Run.ID != id {
 			t.Errorf("a run that was there was made again: %v", err)
 		} else if r.Latency.Confirm.Min < 0.008 || r.Latency.Service.Min < 0.004 {

@@ -8,8 +8,8 @@ import (
 	"strings"
 	"testing"
 
-	"spillway/internal/analysis/stored"
 	"spillway/internal/testutil/must"
+	"spillway/internal/upgrade"
 )
 
 // The candidate's transient failures reorder the events about one order.
@@ -34,7 +34,7 @@ expect: {order_violations: 0, busy_machine: true}
 		t.Errorf("exit %d\n%s", end.code, end.output())
 	}
 	for side, want := range map[string]int{"a": 0, "b": 4} {
-		if r, err := stored.Read(filepath.Join(runs, side, "01")); err != nil || r.Run.ExitCode != want {
+		if r, err := upgrade.ReadResult(filepath.Join(runs, side, "01")); err != nil || r.Run.ExitCode != want {
 			t.Errorf("%s: %v, want a run with exit code %d", side, err, want)
 		}
 		if _, err := os.Stat(filepath.Join(runs, side, "02")); err == nil {

@@ -11,8 +11,8 @@ import (
 	"time"
 
 	"spillway/internal/analysis/plan"
-	"spillway/internal/analysis/stored"
 	"spillway/internal/testutil/must"
+	"spillway/internal/upgrade"
 )
 
 // The peak is so low that one instance is enough on any machine. A second instance starts only after the first could
@@ -37,14 +37,14 @@ func TestPlan_measuresAProfile(t *testing.T) {
 	if q := answer.Fleet.Queues; q.Work != "inventory.orders" || q.Parking == "" || *answer.Fleet.Prefetch != 16 || answer.Connections == nil || answer.Demand.PerMessage.Commits == nil {
 		t.Errorf("the runs did not show the queues, the prefetch or the demand:\n%s", end.stdout)
 	}
-	first := must.Get(stored.Read(filepath.Join(out, "run-01")))(t)
+	first := must.Get(upgrade.ReadResult(filepath.Join(out, "run-01")))(t)
 	if first.Service.Path.Limits == nil {
 		t.Error("the run did not record the limits of the work queue")
 	}
 	if b := first.Backlog; !b.ToppedUp || b.Messages <= 55 {
 		t.Errorf("its backlog of 55 messages was not topped up: %+v", b)
 	}
-	if second := must.Get(stored.Read(filepath.Join(out, "run-02")))(t); *second.Service.Connections <= *first.Service.Connections {
+	if second := must.Get(upgrade.ReadResult(filepath.Join(out, "run-02")))(t); *second.Service.Connections <= *first.Service.Connections {
 		t.Error("the run of two instances did not wait for the second")
 	}
 	for _, name := range []string{"run-01/result.json", "scaledobject.yaml", "alerts.yaml", "report.html"} {

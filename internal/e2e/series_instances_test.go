@@ -9,9 +9,9 @@ import (
 	"syscall"
 	"testing"
 
-	"spillway/internal/analysis/stored"
 	"spillway/internal/result"
 	"spillway/internal/testutil/must"
+	"spillway/internal/upgrade"
 )
 
 // startSeries starts a search or sweep with one instance of each role. Its own TMPDIR keeps it from
@@ -48,7 +48,7 @@ func TestSweep_usesInstances(t *testing.T) {
 		t.Fatalf("runs %v and %v, want two of each", cells, final)
 	}
 	for _, dir := range append(cells, final...) {
-		if r := must.Get(stored.Read(dir))(t); len(r.Run.Instances) != 2 || r.Messages.Applied != 150 {
+		if r := must.Get(upgrade.ReadResult(dir))(t); len(r.Run.Instances) != 2 || r.Messages.Applied != 150 {
 			t.Errorf("%s: %d messages applied by %+v, want 150 by two instances", dir, r.Messages.Applied, r.Run.Instances)
 		}
 	}
@@ -63,7 +63,7 @@ func TestSearch_releasesInstancesOnInterrupt(t *testing.T) {
 		t.Errorf("exit %d, want 130, the answer so far, and the command that continues:\n%s", end.code, end.output())
 	}
 	x.checkMembersExit(1)
-	if r := must.Get(stored.Read(filepath.Join(x.dir, "40", "01")))(t); len(r.Run.Instances) != 2 {
+	if r := must.Get(upgrade.ReadResult(filepath.Join(x.dir, "40", "01")))(t); len(r.Run.Instances) != 2 {
 		t.Errorf("instances %+v, want two", r.Run.Instances)
 	}
 }

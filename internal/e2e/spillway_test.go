@@ -18,11 +18,11 @@ import (
 	"testing"
 	"time"
 
-	"spillway/internal/analysis/stored"
 	"spillway/internal/report/terminal"
 	"spillway/internal/result"
 	"spillway/internal/sys/child"
 	"spillway/internal/testutil/must"
+	"spillway/internal/upgrade"
 )
 
 // waitTimeout bounds the waits of these tests by default. None takes half of it on two busy cores.
@@ -214,7 +214,7 @@ func runProfile(t *testing.T, c call, want int) run {
 // stalledThroughAFault reports whether a run is rightly invalid because the machine stood still for
 // seconds, so that a fault met no traffic.
 func stalledThroughAFault(dir string) bool {
-	res, err := stored.Read(filepath.Join(dir, "result.json"))
+	res, err := upgrade.ReadResult(filepath.Join(dir, "result.json"))
 	if err != nil { // readRun reports that
 		return false
 	}
@@ -244,7 +244,7 @@ func readRun(t *testing.T, end exitResult, dir string, want int) run {
 	if end.code != want {
 		t.Fatalf("exit %d, want %d\n%s", end.code, want, end.output())
 	}
-	res, err := stored.Read(filepath.Join(dir, "result.json"))
+	res, err := upgrade.ReadResult(filepath.Join(dir, "result.json"))
 	if err != nil {
 		t.Fatalf("%v\n%s", err, end.output())
 	}

@@ -12,9 +12,9 @@ import (
 	"syscall"
 	"testing"
 
-	"spillway/internal/analysis/stored"
 	"spillway/internal/result"
 	"spillway/internal/testutil/must"
+	"spillway/internal/upgrade"
 )
 
 func TestSearch_endsAnOverloadEarly(t *testing.T) {
@@ -25,7 +25,7 @@ func TestSearch_endsAnOverloadEarly(t *testing.T) {
 	p.awaitOutput("run 2 of about ")
 	p.signal(syscall.SIGINT)
 	end := p.wait()
-	r := must.Get(stored.Read(filepath.Join(dir, "300", "01")))(t)
+	r := must.Get(upgrade.ReadResult(filepath.Join(dir, "300", "01")))(t)
 	if m := r.Messages; r.Run.Shortened == nil || m.Offered >= 300*31 || m.QueuedAtEnd == 0 || m.Lost != 0 || !strings.Contains(end.stdout, "early") {
 		t.Errorf("shortened %+v with the account %+v, want a part of the load, and its backlog counted:\n%s", r.Run.Shortened, m, end.output())
 	}
@@ -71,13 +71,13 @@ func abort(t *testing.T, env, flags []string) {
 	started := servers(t, p.cmd.Process.Pid)
 	p.signal(syscall.SIGINT)
 	p.awaitOutput("s drain ")
-	eventually(t, "what is known at the first one", func() bool { _, err := stored.Read(dir); return err == nil })
+	eventually(t, "what is known at the first one", func() bool { _, err := upgrade.ReadResult(dir); return err == nil })
 	p.signal(syscall.SIGINT)
 	if end := p.wait(); end.code != 130 {
 		t.Errorf("exit %d, want 130\n%s", end.code, end.output())
 	}
 	eventually(t, "the end of all servers", func() bool { return len(alive(t, started)) == 0 })
-	known := must.Get(stored.Read(dir))(t) // saved before the drain, in case the run is killed
+	known := must.Get(upgrade.ReadResult(dir))(t) // saved before the drain, in case the run is killed
 	// After a drain the queues would have been read.
 	if m := known.Messages; known.Verdict != result.Invalid || !known.Interrupted() || m.Offered < 100 || m.Applied == 0 || m.Lost != 0 || m.NotAudited == 0 {
 		t.Errorf("saved: %s, account %+v; want what was known of an interrupted run", known.Verdict, m)

@@ -10,8 +10,8 @@ import (
 	"sync"
 	"testing"
 
-	"spillway/internal/analysis/stored"
 	"spillway/internal/testutil/must"
+	"spillway/internal/upgrade"
 )
 
 var fixedBinary = sync.OnceValues(func() (string, error) {
@@ -59,7 +59,7 @@ func TestOwnServers_belongToService(t *testing.T) {
 	if end := p.wait(); end.code != 4 || !strings.Contains(end.stdout, "Fix:        consume from a durable queue") {
 		t.Fatalf("exit %d, want 4 and the remedy\n%s", end.code, end.output())
 	}
-	m := must.Get(stored.Read(filepath.Join(c.dir, "out", "rolling-restart")))(t).Messages
+	m := must.Get(upgrade.ReadResult(filepath.Join(c.dir, "out", "rolling-restart")))(t).Messages
 	if m.Applied == 0 || m.Lost == 0 || m.Applied+m.Lost != m.Offered {
 		t.Errorf("account %+v, want each message applied or lost with the queue", m)
 	}

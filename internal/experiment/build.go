@@ -7,9 +7,9 @@ import (
 	"io"
 	"slices"
 
-	"spillway/internal/input/secret"
 	"spillway/internal/profile"
 	"spillway/internal/result/exit"
+	"spillway/internal/secret"
 	"spillway/internal/sut/process"
 )
 

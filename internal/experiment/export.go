@@ -9,10 +9,10 @@ import (
 	"strings"
 	"time"
 
-	"spillway/internal/input/address"
 	"spillway/internal/observe/metrics/remotewrite"
 	"spillway/internal/result/exit"
 	"spillway/internal/run"
+	"spillway/internal/sys/address"
 )
 
 // ExportOptions configure an Exporter.

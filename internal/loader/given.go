@@ -5,8 +5,8 @@ import (
 	"strings"
 
 	"spillway/internal/analysis/format"
-	"spillway/internal/input/secret"
 	"spillway/internal/profile"
+	"spillway/internal/secret"
 )
 
 // GivenSettings returns the arguments of --set that are worth saving, as changes, and the profile without them. after has

@@ -10,11 +10,11 @@ import (
 	"strings"
 
 	"spillway/internal/analysis/sweep"
-	"spillway/internal/input/secret"
 	"spillway/internal/input/textfile"
 	"spillway/internal/profile"
 	"spillway/internal/result"
 	"spillway/internal/result/exit"
+	"spillway/internal/secret"
 	"spillway/internal/sut/process"
 	"spillway/internal/sys/wholefile"
 	"spillway/profiles"

@@ -3,9 +3,9 @@ package loader
 import (
 	"slices"
 
-	"spillway/internal/input/secret"
 	"spillway/internal/profile"
 	"spillway/internal/result/exit"
+	"spillway/internal/secret"
 	"spillway/internal/sys/fspath"
 	"spillway/profiles"
 )

@@ -11,7 +11,7 @@ import (
 
 	"github.com/jackc/pgx/v5/pgconn"
 
-	"spillway/internal/input/address"
+	"spillway/internal/sys/address"
 )
 
 // maskedSecret replaces a secret, as in net/url.

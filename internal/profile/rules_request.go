@@ -8,7 +8,7 @@ import (
 	"slices"
 
 	"spillway/internal/envelope"
-	"spillway/internal/input/address"
+	"spillway/internal/sys/address"
 )
 
 // checkRequest checks a profile whose load is HTTP requests, and rejects their keys in any other.

@@ -6,7 +6,7 @@ import (
 	"strings"
 	"time"
 
-	"spillway/internal/input/secret"
+	"spillway/internal/secret"
 )
 
 // CanonicalPath returns a dotted key with each alias replaced by the name that it stands for.

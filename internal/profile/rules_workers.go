@@ -5,7 +5,7 @@ import (
 	"net/url"
 	"strings"
 
-	"spillway/internal/input/address"
+	"spillway/internal/sys/address"
 )
 
 // Values of workers.ack.

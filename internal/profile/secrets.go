@@ -8,7 +8,7 @@ import (
 	"strconv"
 	"strings"
 
-	"spillway/internal/input/secret"
+	"spillway/internal/secret"
 )
 
 // Redacted returns a copy of the profile whose secrets are masked; see secret.Conceal.

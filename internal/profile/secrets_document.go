@@ -5,7 +5,7 @@ import (
 	"regexp"
 	"strings"
 
-	"spillway/internal/input/secret"
+	"spillway/internal/secret"
 )
 
 // yamlScalar matches a quoted text, or a plain one up to a comment, a comma or a bracket.

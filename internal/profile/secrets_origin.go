@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	"spillway/internal/input/secret"
+	"spillway/internal/secret"
 )
 
 // originComment precedes Profile.Origin in the first line of a saved profile.

@@ -7,9 +7,9 @@ import (
 	"os"
 	"path/filepath"
 
-	"spillway/internal/analysis/stored"
 	"spillway/internal/drill"
 	"spillway/internal/input/textfile"
+	"spillway/internal/upgrade"
 )
 
 // ErrNoDrills is returned for a directory that is not the output of a drill command.
@@ -28,7 +28,7 @@ func ReadDrills(dir string) (*drill.Answer, error) {
 	}
 	for i := range a.Drills {
 		o := &a.Drills[i]
-		if res, err := stored.Read(filepath.Join(dir, o.Name)); err == nil && o.RunID != "" && res.Run.ID != o.RunID {
+		if res, err := upgrade.ReadResult(filepath.Join(dir, o.Name)); err == nil && o.RunID != "" && res.Run.ID != o.RunID {
 			return nil, fmt.Errorf("%s: %w: a later command has replaced the run of %s, and saved no answer", dir, ErrNotAnswer, o.Name)
 		}
 	}

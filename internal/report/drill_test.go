@@ -12,7 +12,6 @@ import (
 	"strings"
 	"testing"
 
-	"spillway/internal/analysis/stored"
 	"spillway/internal/drill"
 	"spillway/internal/profile"
 	"spillway/internal/report"
@@ -20,6 +19,7 @@ import (
 	"spillway/internal/result"
 	"spillway/internal/testutil/golden"
 	"spillway/internal/testutil/must"
+	"spillway/internal/upgrade"
 )
 
 // recordedDrill is an entry of recorded.json: the part of an outcome that is not in the run's result.
@@ -116,7 +116,7 @@ func recordedDrills(t *testing.T, dir string) (drills []recordedDrill) {
 
 func recordedResult(t *testing.T, dir, name string) *result.Result {
 	t.Helper()
-	res := must.Get(stored.Read(filepath.Join("testdata", "16933ef2", dir, name+".json")))(t)
+	res := must.Get(upgrade.ReadResult(filepath.Join("testdata", "16933ef2", dir, name+".json")))(t)
 	res.Dir = filepath.Join(dir, name)
 	return res
 }

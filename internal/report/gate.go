@@ -6,8 +6,8 @@ import (
 
 	"spillway/internal/analysis/compare"
 	"spillway/internal/analysis/gate"
-	"spillway/internal/analysis/stored"
 	"spillway/internal/result"
+	"spillway/internal/upgrade"
 )
 
 // gatePage shows why the gate decided as it did and what to do, then each metric's change against
@@ -45,7 +45,7 @@ func gatePage(a *gate.Answer, links linker) *answerPage {
 // guarantee, since the answer has only the violation. Without that run, the page stays as it is.
 func explainBreach(p *answerPage, a *gate.Answer, links linker) {
 	for _, dir := range a.Candidate.Dirs {
-		r, err := stored.Read(links.runPath(dir))
+		r, err := upgrade.ReadResult(links.runPath(dir))
 		if err != nil || !r.BrokeGuarantee() {
 			continue
 		}

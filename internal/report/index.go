@@ -14,10 +14,10 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
-	"spillway/internal/analysis/stored"
 	"spillway/internal/analysis/sweep"
 	"spillway/internal/drill"
 	"spillway/internal/result"
+	"spillway/internal/upgrade"
 )
 
 // FileIndex is the page that lists a directory of results.
@@ -110,7 +110,7 @@ func hasFile(dir, name string) bool {
 
 func (e *Entry) readRun() error {
 	e.Command = "run"
-	res, settings, err := stored.ReadWithoutProfile(e.Dir)
+	res, settings, err := upgrade.ReadWithoutProfile(e.Dir)
 	if err != nil {
 		return err
 	}
@@ -137,7 +137,7 @@ func measuresText(r *result.Result) string {
 func (e *Entry) readAnswer() error {
 	run := FirstRunBelow(e.Dir)
 	if run != "" && hasFile(run, result.FileResult) {
-		if res, _, err := stored.ReadWithoutProfile(run); err == nil {
+		if res, _, err := upgrade.ReadWithoutProfile(run); err == nil {
 			e.StartedAt = res.Run.StartedAt
 		}
 	}

@@ -20,10 +20,10 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
-	"spillway/internal/analysis/stored"
 	"spillway/internal/observe/latency"
 	"spillway/internal/result"
 	"spillway/internal/result/journal"
+	"spillway/internal/upgrade"
 )
 
 // Run is the saved output of one run.
@@ -58,7 +58,7 @@ var intervalQuantiles = []float64{0.5, 0.99, 1}
 // since the latency logs of one run are larger than the results of a hundred. Errors come from
 // result.Read.
 func Read(path string) (*Run, error) {
-	res, err := stored.Read(path)
+	res, err := upgrade.ReadResult(path)
 	if err != nil {
 		return nil, err
 	}

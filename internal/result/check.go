@@ -7,7 +7,7 @@ import (
 	"strings"
 	"time"
 
-	"spillway/internal/input/secret"
+	"spillway/internal/secret"
 )
 
 // Check is one thing that a verdict rests on. A check that could not be made is listed as unknown,

@@ -14,9 +14,9 @@ import (
 	"strings"
 	"sync"
 
-	"spillway/internal/input/secret"
 	"spillway/internal/input/textfile"
 	"spillway/internal/profile"
+	"spillway/internal/secret"
 	"spillway/internal/sys/wholefile"
 )
 
@@ -143,7 +143,7 @@ func normaliseElements(v reflect.Value, path []string) error {
 // Checker makes the checks of a result of a release that stored none.
 type Checker func(*Result, *profile.Profile) Checks
 
-// ReadWith reads a result.json for stored.Read, given its path or its directory. It returns ErrSchema for another
+// ReadWith reads a result.json for upgrade.ReadResult, given its path or its directory. It returns ErrSchema for another
 // schema version. Unknown keys are ignored, since a later build may add keys to the same version.
 func ReadWith(path string, check Checker) (*Result, error) {
 	r, err := readUnmasked(path, check)

@@ -7,7 +7,7 @@ import (
 	"slices"
 	"strings"
 
-	"spillway/internal/input/secret"
+	"spillway/internal/secret"
 )
 
 // Finding is an error, warning or note about a run. Its texts are clauses without a full stop, and

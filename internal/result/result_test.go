@@ -12,8 +12,8 @@ import (
 	"testing"
 	"time"
 
-	"spillway/internal/input/secret"
 	"spillway/internal/profile"
+	"spillway/internal/secret"
 	"spillway/internal/testutil/golden"
 	"spillway/internal/testutil/must"
 )

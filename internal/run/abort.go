@@ -5,8 +5,8 @@ import (
 	"strings"
 
 	"spillway/internal/broker/topology"
-	"spillway/internal/input/secret"
 	"spillway/internal/profile"
+	"spillway/internal/secret"
 	"spillway/internal/sut/cleanup"
 )
 

@@ -7,9 +7,9 @@ import (
 	"runtime"
 	"slices"
 
-	"spillway/internal/input/address"
 	"spillway/internal/observe/host"
 	"spillway/internal/result"
+	"spillway/internal/sys/address"
 	"spillway/internal/sys/owned"
 )
 

@@ -7,10 +7,10 @@ import (
 	"testing"
 
 	"spillway/internal/event"
-	"spillway/internal/input/secret"
 	"spillway/internal/lifecycle"
 	"spillway/internal/result"
 	"spillway/internal/result/journal"
+	"spillway/internal/secret"
 	"spillway/internal/testutil/must"
 	"spillway/internal/validate"
 	"spillway/internal/validate/account"

@@ -12,7 +12,6 @@ import (
 	"strings"
 	"syscall"
 
-	"spillway/internal/analysis/stored"
 	"spillway/internal/profile"
 	"spillway/internal/result"
 	"spillway/internal/result/journal"
@@ -20,6 +19,7 @@ import (
 	"spillway/internal/sut/process"
 	"spillway/internal/sys/owned"
 	"spillway/internal/sys/wholefile"
+	"spillway/internal/upgrade"
 )
 
 // unfinishedPrefix is the name prefix of the staging directory, which holds a run's files until
@@ -134,7 +134,7 @@ func FinishedRunIn(dir string) string {
 	if !isResult(filepath.Join(dir, result.FileResult)) {
 		return ""
 	}
-	r, err := stored.Read(dir)
+	r, err := upgrade.ReadResult(dir)
 	if err != nil {
 		return "a run whose result cannot be read"
 	}

@@ -7,10 +7,10 @@ import (
 	"sync"
 
 	"spillway/internal/event"
-	"spillway/internal/input/secret"
 	"spillway/internal/lifecycle"
 	"spillway/internal/observe/host"
 	"spillway/internal/result"
+	"spillway/internal/secret"
 	"spillway/internal/stack"
 	"spillway/internal/sut"
 	"spillway/internal/sys/walltime"

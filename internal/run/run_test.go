@@ -16,7 +16,6 @@ import (
 	"weak"
 
 	"spillway/internal/analysis/plan"
-	"spillway/internal/analysis/stored"
 	"spillway/internal/broker/drivers"
 	"spillway/internal/broker/rabbit/rabbittest"
 	"spillway/internal/event"
@@ -24,6 +23,7 @@ import (
 	"spillway/internal/profile"
 	"spillway/internal/result"
 	"spillway/internal/testutil/must"
+	"spillway/internal/upgrade"
 )
 
 func runOnTestServers(t *testing.T, o Options) *result.Result {
@@ -81,13 +81,13 @@ func TestRun_savesItsResultBeforeTheSimulation(t *testing.T) {
 		profile.Set{Path: "topology.tiers", Value: "[5s]"}, profile.Set{Path: "topology.jitter", Value: "false"})
 	var before *result.Result
 	crash := func(run plan.Run) *result.Advice {
-		before, _ = stored.Read(run.Result.Dir) // nil fails below
+		before, _ = upgrade.ReadResult(run.Result.Dir) // nil fails below
 		panic("no queue")
 	}
 
 	res := runOnTestServers(t, Options{Profile: p, Simulate: crash})
 
-	after := must.Get(stored.Read(res.Dir))(t)
+	after := must.Get(upgrade.ReadResult(res.Dir))(t)
 	if before == nil || before.Run.ExitCode != result.ExitMissed || after.Run.ExitCode != result.ExitMissed {
 		t.Fatalf("want a missed threshold before and after the simulation, got %+v and %+v", before, after)
 	}

@@ -10,9 +10,9 @@ import (
 	"slices"
 	"strings"
 
-	"spillway/internal/input/secret"
 	"spillway/internal/postgres"
 	"spillway/internal/result"
+	"spillway/internal/secret"
 	"spillway/internal/stack"
 	"spillway/internal/sut/process"
 )

@@ -11,9 +11,9 @@ import (
 	"syscall"
 	"time"
 
-	"spillway/internal/analysis/stored"
 	"spillway/internal/profile"
 	"spillway/internal/result"
+	"spillway/internal/upgrade"
 	"spillway/tools/lab/runs"
 )
 
@@ -77,7 +77,7 @@ func runOnce(ctx context.Context, p *profile.Profile, watch func(*os.Process, st
 		watch(cmd.Process, dir)
 	}
 	waitErr := cmd.Wait() // a run without an audit exits with a non-zero code
-	r, err := stored.Read(dir)
+	r, err := upgrade.ReadResult(dir)
 	if err != nil {
 		return nil, usage{}, fmt.Errorf("%w\n%s", errors.Join(err, waitErr), output.Bytes())
 	}

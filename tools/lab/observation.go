@@ -11,10 +11,10 @@ import (
 	"slices"
 	"time"
 
-	"spillway/internal/analysis/stored"
 	"spillway/internal/postgres"
 	"spillway/internal/profile"
 	"spillway/internal/result"
+	"spillway/internal/upgrade"
 	"spillway/tools/lab/runs"
 	"spillway/tools/lab/tap"
 )
@@ -101,7 +101,7 @@ func runTapped(ctx context.Context, p *profile.Profile) (r *result.Result, log t
 		cmd.Env = append(os.Environ(), // not arguments, since the addresses have passwords
 			"SPILLWAY_URI="+address.String(), "SPILLWAY_MANAGEMENT="+os.Getenv(variableManagement), "SPILLWAY_POSTGRES="+os.Getenv(variablePostgres))
 		output, runErr := cmd.CombinedOutput()
-		if r, err = stored.Read(dir); err != nil {
+		if r, err = upgrade.ReadResult(dir); err != nil {
 			return fmt.Errorf("%w\n%s", errors.Join(err, runErr), output)
 		}
 		return nil

@@ -10,8 +10,8 @@ import (
 	"slices"
 	"strconv"
 
-	"spillway/internal/analysis/stored"
 	"spillway/internal/result"
+	"spillway/internal/upgrade"
 	"spillway/tools/lab/runs"
 )
 
@@ -120,7 +120,7 @@ func unobservedSide(name string, changes []string) side {
 		}
 		defer os.RemoveAll(dir)
 		output, runErr := runs.Command(ctx, dir, p, "--observers", "off", "--keep=false").CombinedOutput() // without timings, the exit code is not 0
-		r, err := stored.Read(dir)
+		r, err := upgrade.ReadResult(dir)
 		if err != nil {
 			return nil, fmt.Errorf("%w\n%s", errors.Join(err, runErr), output)
 		}

@@ -12,11 +12,11 @@ import (
 	"time"
 
 	"spillway/internal/analysis/series"
-	"spillway/internal/analysis/stored"
 	"spillway/internal/profile"
 	"spillway/internal/result"
 	"spillway/internal/result/exit"
 	"spillway/internal/sys/wholefile"
+	"spillway/internal/upgrade"
 )
 
 // Names of the sides, which are also their directory names.
@@ -168,7 +168,7 @@ const noObjective = ""
 // objective is the goal that the caller will judge the run by. A load may be ended early once it is certain to miss
 // that goal. Such a shortened run says nothing about any other goal, so it is reused only for the same objective.
 func ReadOrRun(ctx context.Context, dir, objective string, run func(ctx context.Context, dir string) (*result.Result, error)) (r *result.Result, err error) {
-	if r, err := stored.Read(dir); err == nil {
+	if r, err := upgrade.ReadResult(dir); err == nil {
 		fitsObjective := r.Run.Shortened == nil || r.Run.Shortened.Objective == objective
 		isReusable := r.Measured() && fitsObjective
 		if isReusable || r.BrokeGuarantee() {
@@ -207,7 +207,7 @@ type Side struct {
 
 // Load reads a result.json, a run directory, or a directory of run directories. Those are read in
 // name order, since run ids sort by time. It returns ErrNoRuns, or an error from the file system or
-// stored.Read.
+// upgrade.ReadResult.
 func Load(path string) (Side, error) {
 	side := Side{Name: path}
 	info, err := os.Stat(path)
@@ -215,7 +215,7 @@ func Load(path string) (Side, error) {
 		return side, err
 	}
 	if !info.IsDir() || fileExists(filepath.Join(path, result.FileResult)) {
-		r, err := stored.Read(path)
+		r, err := upgrade.ReadResult(path)
 		side.Runs = []*result.Result{r}
 		return side, err
 	}
@@ -228,7 +228,7 @@ func Load(path string) (Side, error) {
 		if !fileExists(file) { // not a run, or an aborted one
 			continue
 		}
-		r, err := stored.Read(file)
+		r, err := upgrade.ReadResult(file)
 		if err != nil {
 			return side, err
 		}

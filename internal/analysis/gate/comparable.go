@@ -10,9 +10,9 @@ import (
 
 	"spillway/internal/analysis/compare"
 	"spillway/internal/analysis/stats"
-	"spillway/internal/input/secret"
 	"spillway/internal/profile"
 	"spillway/internal/result"
+	"spillway/internal/secret"
 )
 
 // This file decides whether the runs of the two sides can be compared.

@@ -7,7 +7,7 @@ import (
 	"net"
 	"net/url"
 
-	"spillway/internal/input/address"
+	"spillway/internal/sys/address"
 )
 
 // ErrBadURI is returned for an invalid NATS address. The error never quotes the address, because a

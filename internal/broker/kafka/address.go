@@ -11,7 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/sasl/plain"
 	"github.com/twmb/franz-go/pkg/sasl/scram"
 
-	"spillway/internal/input/address"
+	"spillway/internal/sys/address"
 )
 
 // ErrBadURI is returned for an invalid Kafka address. The error never quotes the address, because a

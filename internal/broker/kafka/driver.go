@@ -41,7 +41,7 @@ import (
 	"spillway/internal/broker"
 	"spillway/internal/broker/admin"
 	"spillway/internal/envelope"
-	"spillway/internal/input/address"
+	"spillway/internal/sys/address"
 	"spillway/internal/sys/rawio"
 )
 

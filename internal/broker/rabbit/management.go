@@ -18,7 +18,7 @@ import (
 
 	"spillway/internal/broker"
 	"spillway/internal/broker/admin"
-	"spillway/internal/input/address"
+	"spillway/internal/sys/address"
 )
 
 const (

@@ -13,7 +13,7 @@ import (
 	amqp "github.com/rabbitmq/amqp091-go"
 
 	"spillway/internal/broker/admin"
-	"spillway/internal/input/address"
+	"spillway/internal/sys/address"
 )
 
 // ErrBadURI is returned for a string that is not an AMQP URI. The error never quotes the string,

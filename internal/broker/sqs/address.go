@@ -9,7 +9,7 @@ import (
 	"slices"
 	"strings"
 
-	"spillway/internal/input/address"
+	"spillway/internal/sys/address"
 )
 
 // ErrBadURI is returned for an invalid SQS address. The error never includes the address, because a

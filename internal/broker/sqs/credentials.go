@@ -6,8 +6,8 @@ import (
 	"fmt"
 	"strings"
 
-	"spillway/internal/input/secret"
 	"spillway/internal/input/textfile"
+	"spillway/internal/secret"
 )
 
 // ErrBadCredentials is returned for a file without an access key. The error never includes the

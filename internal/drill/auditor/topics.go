@@ -19,7 +19,7 @@ import (
 	"github.com/twmb/franz-go/pkg/sasl/plain"
 	"github.com/twmb/franz-go/pkg/sasl/scram"
 
-	"spillway/internal/input/address"
+	"spillway/internal/sys/address"
 )
 
 // This file reads the queues of a run on Kafka. Each queue is a topic, whose consumers form a group of the same name.

@@ -14,11 +14,11 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
-	"spillway/internal/analysis/stored"
 	"spillway/internal/result"
 	"spillway/internal/stack"
 	"spillway/internal/testutil/must"
 	"spillway/internal/testutil/programtest"
+	"spillway/internal/upgrade"
 )
 
 // An overload is tools/overloaded at one row of the tables "Under overload" in docs/reference.
@@ -121,7 +121,7 @@ func (b *bench) overload(t *testing.T, o *overload, service string) {
 		useOwnServers(t, cmd)
 	}
 	output, _ := cmd.CombinedOutput() // the verdict is in the result
-	r, err := stored.Read(filepath.Join(dir, "out"))
+	r, err := upgrade.ReadResult(filepath.Join(dir, "out"))
 	if err != nil {
 		t.Fatalf("%v\n%s", err, output)
 	}

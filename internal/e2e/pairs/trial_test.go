@@ -16,11 +16,11 @@ import (
 	"testing"
 	"time"
 
-	"spillway/internal/analysis/stored"
 	"spillway/internal/report"
 	"spillway/internal/result"
 	"spillway/internal/sys/fspath"
 	"spillway/internal/testutil/must"
+	"spillway/internal/upgrade"
 )
 
 const (
@@ -140,7 +140,7 @@ func (tr *trial) findRuns(t *testing.T) (runs []string) {
 func hasInvalidRun(t *testing.T, runs []string) bool {
 	t.Helper()
 	return slices.ContainsFunc(runs, func(dir string) bool {
-		res := must.Get(stored.Read(dir))(t)
+		res := must.Get(upgrade.ReadResult(dir))(t)
 		return !res.Measured() || res.Crashed()
 	})
 }

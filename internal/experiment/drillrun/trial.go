@@ -5,11 +5,11 @@ import (
 	"path/filepath"
 
 	"spillway/internal/drill"
-	"spillway/internal/input/secret"
 	"spillway/internal/profile"
 	"spillway/internal/result"
 	"spillway/internal/result/journal"
 	"spillway/internal/run"
+	"spillway/internal/secret"
 )
 
 // serviceTrial judges the run of a service drill before its result is saved.

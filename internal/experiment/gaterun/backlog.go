@@ -10,10 +10,10 @@ import (
 	"spillway/internal/analysis/compare"
 	"spillway/internal/analysis/gate"
 	"spillway/internal/experiment"
-	"spillway/internal/input/secret"
 	"spillway/internal/loader"
 	"spillway/internal/profile"
 	"spillway/internal/result"
+	"spillway/internal/secret"
 	"spillway/internal/sut/process"
 )
 

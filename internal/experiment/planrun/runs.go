@@ -15,7 +15,6 @@ import (
 	"spillway/internal/analysis/plan"
 	"spillway/internal/analysis/plan/builtin"
 	"spillway/internal/analysis/plan/userservice"
-	"spillway/internal/analysis/stored"
 	"spillway/internal/analysis/sweep"
 	"spillway/internal/experiment/sweeprun"
 	"spillway/internal/loader"
@@ -23,6 +22,7 @@ import (
 	"spillway/internal/result"
 	"spillway/internal/result/exit"
 	"spillway/internal/sut/process"
+	"spillway/internal/upgrade"
 )
 
 // FromRuns computes the plan from the runs below some directories, with --set arguments.
@@ -145,7 +145,7 @@ func readRuns(paths []string) (runs []plan.Run, shortened int, err error) {
 			return nil, 0, exit.Usage(fmt.Errorf("--from %w", err))
 		}
 		for _, dir := range dirs {
-			r, err := stored.Read(dir)
+			r, err := upgrade.ReadResult(dir)
 			if err != nil {
 				return nil, 0, exit.Invalid(err)
 			}

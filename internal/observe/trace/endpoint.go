@@ -8,7 +8,7 @@ import (
 	"strconv"
 	"strings"
 
-	"spillway/internal/input/address"
+	"spillway/internal/sys/address"
 )
 
 // Endpoint is the address of an OTLP receiver. The zero value means none.

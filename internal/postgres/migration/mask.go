@@ -4,7 +4,7 @@ import (
 	"regexp"
 	"strings"
 
-	"spillway/internal/input/secret"
+	"spillway/internal/secret"
 )
 
 const maskedPassword = secret.Placeholder

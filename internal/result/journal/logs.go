@@ -8,8 +8,8 @@ import (
 	"path/filepath"
 	"strings"
 
-	"spillway/internal/input/secret"
 	"spillway/internal/input/textfile"
+	"spillway/internal/secret"
 )
 
 // Limits of the search in a service's logs.

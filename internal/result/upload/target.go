@@ -8,7 +8,7 @@ import (
 	"strconv"
 	"time"
 
-	"spillway/internal/input/address"
+	"spillway/internal/sys/address"
 )
 
 // Target is a presigned URL. It grants write access, so messages and errors show only its host.

@@ -6,8 +6,8 @@ import (
 	"net/url"
 	"regexp"
 
-	"spillway/internal/input/address"
 	"spillway/internal/profile"
+	"spillway/internal/sys/address"
 )
 
 // validName matches host names, which are also safe as metric labels.

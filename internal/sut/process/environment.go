@@ -9,8 +9,8 @@ import (
 	"strings"
 	"text/template"
 
-	"spillway/internal/input/secret"
 	"spillway/internal/profile"
+	"spillway/internal/secret"
 )
 
 // Environment returns the service's environment: a few inherited variables such as PATH, followed

@@ -9,8 +9,8 @@ import (
 	"sync"
 	"time"
 
-	"spillway/internal/input/secret"
 	"spillway/internal/postgres/migration"
+	"spillway/internal/secret"
 	"spillway/internal/sys/child"
 )
 

@@ -27,8 +27,8 @@ import (
 	"time"
 
 	"spillway/internal/broker"
-	"spillway/internal/input/secret"
 	"spillway/internal/profile"
+	"spillway/internal/secret"
 )
 
 // Config configures a Service.

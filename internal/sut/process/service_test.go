@@ -14,7 +14,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"spillway/internal/input/secret"
+	"spillway/internal/secret"
 	"spillway/internal/testutil/must"
 )
 

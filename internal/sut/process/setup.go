@@ -8,7 +8,7 @@ import (
 	"strings"
 	"time"
 
-	"spillway/internal/input/secret"
+	"spillway/internal/secret"
 	"spillway/internal/sys/child"
 	"spillway/internal/sys/walltime"
 )

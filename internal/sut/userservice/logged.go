@@ -10,8 +10,8 @@ import (
 	"regexp"
 	"strings"
 
-	"spillway/internal/input/secret"
 	"spillway/internal/result"
+	"spillway/internal/secret"
 	"spillway/internal/sut"
 	"spillway/internal/sut/process"
 	"spillway/internal/validate"

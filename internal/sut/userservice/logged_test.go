@@ -7,8 +7,8 @@ import (
 	"strings"
 	"testing"
 
-	"spillway/internal/input/secret"
 	"spillway/internal/profile"
+	"spillway/internal/secret"
 	"spillway/internal/sut"
 	"spillway/internal/sut/process"
 	"spillway/internal/testutil/must"

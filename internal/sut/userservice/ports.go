@@ -9,11 +9,11 @@ import (
 	"strconv"
 	"syscall"
 
-	"spillway/internal/input/address"
 	"spillway/internal/observe/wiretap"
 	"spillway/internal/profile"
 	"spillway/internal/sut"
 	"spillway/internal/sut/process"
+	"spillway/internal/sys/address"
 )
 
 // This file implements service.standard_ports.

@@ -12,7 +12,6 @@ import (
 	"spillway/internal/broker/admin"
 	"spillway/internal/fault"
 	"spillway/internal/fault/injector"
-	"spillway/internal/input/address"
 	"spillway/internal/observe/wiretap"
 	"spillway/internal/postgres"
 	"spillway/internal/profile"
@@ -20,6 +19,7 @@ import (
 	"spillway/internal/sut"
 	"spillway/internal/sut/delays"
 	"spillway/internal/sut/process"
+	"spillway/internal/sys/address"
 )
 
 // proxies owns what stands between a service that the run starts and its servers. A connection passes

@@ -6,9 +6,9 @@ import (
 	"time"
 
 	"spillway/internal/broker/admin"
-	"spillway/internal/input/secret"
 	"spillway/internal/profile"
 	"spillway/internal/result"
+	"spillway/internal/secret"
 	"spillway/internal/stack"
 	"spillway/internal/sut"
 	"spillway/internal/sut/process"

@@ -31,11 +31,11 @@ import (
 	"strings"
 
 	"spillway/internal/fault/injector"
-	"spillway/internal/input/secret"
 	"spillway/internal/lifecycle"
 	"spillway/internal/observe/completion"
 	"spillway/internal/observe/stages"
 	"spillway/internal/result"
+	"spillway/internal/secret"
 	"spillway/internal/sut"
 	"spillway/internal/sut/cleanup"
 	"spillway/internal/sut/workergroup"

@@ -19,8 +19,8 @@ import (
 
 	"spillway/internal/broker"
 	"spillway/internal/envelope"
-	"spillway/internal/input/secret"
 	"spillway/internal/profile"
+	"spillway/internal/secret"
 	"spillway/internal/validate/orders"
 )
 

@@ -13,8 +13,8 @@ import (
 	"spillway/internal/broker"
 	"spillway/internal/broker/admin"
 	"spillway/internal/envelope"
-	"spillway/internal/input/secret"
 	"spillway/internal/observe/wiretap"
+	"spillway/internal/secret"
 	"spillway/internal/validate/orders"
 	"spillway/loadgen/publish"
 )

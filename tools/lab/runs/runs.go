@@ -15,9 +15,9 @@ import (
 	"syscall"
 	"time"
 
-	"spillway/internal/analysis/stored"
 	"spillway/internal/profile"
 	"spillway/internal/result"
+	"spillway/internal/upgrade"
 	"spillway/profiles"
 )
 
@@ -82,13 +82,13 @@ func Command(ctx context.Context, dir string, p *profile.Profile, flags ...strin
 
 // isInvalid reports whether a run ended with an invalid measurement.
 func isInvalid(dir string) bool {
-	r, err := stored.Read(dir)
+	r, err := upgrade.ReadResult(dir)
 	return err == nil && r.Verdict == result.Invalid
 }
 
 // cached returns the result in a directory if it is a valid run of this profile, or nil.
 func cached(dir string, p *profile.Profile) *result.Result {
-	r, err := stored.Read(dir)
+	r, err := upgrade.ReadResult(dir)
 	if err != nil || !r.Measured() {
 		return nil
 	}

@@ -11,7 +11,7 @@ import (
 	"strings"
 	"testing"
 
-	"spillway/internal/input/secret"
+	"spillway/internal/secret"
 	"spillway/internal/testutil/must"
 )
 

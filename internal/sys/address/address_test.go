@@ -3,7 +3,7 @@ package address_test
 import (
 	"testing"
 
-	"spillway/internal/input/address"
+	"spillway/internal/sys/address"
 )
 
 func TestTorn(t *testing.T) {

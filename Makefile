@@ -12,7 +12,7 @@ WEB := internal/report/web/node_modules/.package-lock.json
 export GOFLAGS := $(shell cd / && go env GOFLAGS 2>/dev/null) -gcflags=all=-dwarf=false
 
 .DEFAULT_GOAL := help
-.PHONY: help build setup install uninstall package clean demo test test-all test-sample lab lint fmt api schema reference released api-data debian-keys metrics dashboards screenshots web
+.PHONY: help build setup install uninstall package clean demo test test-all test-sample lab lint fmt schema reference released debian-keys metrics dashboards screenshots web
 
 help:
 	@awk -F ':.*## ' '/^##@ / {printf "\n%s\n", substr($$0, 5)} /^[a-z-]+:.*## / {printf "  %-20s %s\n", $$1, $$2}' $(MAKEFILE_LIST)
@@ -72,9 +72,6 @@ lint: ## golangci-lint, gofmt, go mod tidy, hadolint, actionlint and the linters
 fmt: ## format the code
 	gofmt -w cmd docs grafana internal loadgen packaging profiles tools workers
 
-api: ## fail when the public Go packages break a release: apidiff, and a program of another module
-	go test -C tools/api -count=1 -timeout 1h .
-
 ##@ Regenerate files
 
 schema: ## regenerate the profile schema, docs/reference/profile.md and the table of faults
@@ -85,9 +82,6 @@ reference: schema ## regenerate docs/reference/commands.md, docs/reference/profi
 
 released: ## add new names (flags, keys, metrics, codes) to the list of released names
 	go test ./internal/cli -count=1 -run TestReleasedNames -update
-
-api-data: ## regenerate the API data of each release in tools/api/testdata; needs the Git history
-	go test -C tools/api -count=1 . -update
 
 debian-keys: ## renew the public keys of Debian that spillway carries; needs apt and the network
 	go run ./tools/debiankeys

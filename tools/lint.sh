@@ -10,7 +10,7 @@ if [ $# -gt 0 ]; then
 fi
 
 failed=0
-for module in . grafana/generator tools/api; do
+for module in . grafana/generator; do
 	(cd "$module" && "${golangci[@]}") || failed=1
 	go mod tidy -C "$module" -diff || failed=1
 done

@@ -42,7 +42,7 @@ const (
 )
 
 // callKillHook calls the AtPoint hook, if there is one. A fault uses it to kill the worker at p.
-func (s *Service) callKillHook(p Point, seq int64) {
+func (s *Pool) callKillHook(p Point, seq int64) {
 	if s.cfg.AtPoint != nil {
 		s.cfg.AtPoint(p, seq)
 	}
@@ -76,7 +76,7 @@ func (s *session) requestEarlyAck(channelCtx context.Context, tag uint64, seq in
 // (Risked), because the broker forgets it before its work is committed.
 func (s *session) serveEarlyAck(req earlyAck) {
 	if s.acks.remove(req.tag) {
-		s.service.cfg.Observer.Risked(req.seq, s.service.cfg.Base.Now())
+		s.pool.cfg.Observer.Risked(req.seq, s.pool.cfg.Base.Now())
 		s.ack(req.tag, false, 1)
 	}
 	close(req.done)

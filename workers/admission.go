@@ -54,9 +54,6 @@ type permits struct {
 // current value (Now).
 type Concurrency struct {
 	Min, Max, Now int
-
-	// Deprecated: Use Min and Max, which have the same values.
-	Least, Most int
 }
 
 // full reports whether the limit is reached. It is false for a nil receiver.
@@ -213,7 +210,7 @@ func (a *admission) concurrency() Concurrency {
 	if a.permits == nil {
 		return Concurrency{}
 	}
-	return a.permits.observedRange.withDeprecated()
+	return a.permits.observedRange
 }
 
 // reportState notifies the observer if the breaker's state has changed. The caller holds the lock.

@@ -168,7 +168,7 @@ func TestNoMoreHandlersWorkThanTheLimitAllows(t *testing.T) {
 			}
 			(<-started).release(succeeded)
 		}
-		if got := g.concurrency(); got != (Concurrency{Min: 1, Max: 3, Now: 3, Least: 1, Most: 3}) {
+		if got := g.concurrency(); got != (Concurrency{Min: 1, Max: 3, Now: 3}) {
 			t.Errorf("the limit has been %+v, want from 1 to 3", got)
 		}
 		for range 5 {

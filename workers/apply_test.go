@@ -166,7 +166,7 @@ func TestPrefetchBoundsWhatIsHeldAndTheStopFinishesIt(t *testing.T) {
 	b.publish(b.messages(n)...)
 	b.eventually("the worker holds its prefetch", delivered, prefetch)
 	b.wantReady(b.Plan.Work, n-prefetch)
-	b.service.Stop()
+	b.pool.Stop()
 	goOn()
 	b.awaitEnd()
 	if len(b.log.delivered) != prefetch || b.log.acked != prefetch || b.log.released != 0 {
@@ -184,7 +184,7 @@ func TestAStopBeforeTheBrokerAnswersEndsRun(t *testing.T) {
 		return err
 	})
 	b.run()
-	b.service.Stop()
-	b.service.Stop() // a second call is harmless
+	b.pool.Stop()
+	b.pool.Stop() // a second call is harmless
 	b.awaitEnd()
 }

@@ -18,7 +18,7 @@ import (
 // attempt runs one delivery through admission and the handler, and returns its settlement. With
 // in-place retries it makes several attempts. hardStopCtx is cancelled by a hard stop, and
 // channelCtx when the delivery's channel ends. beforeCommit may be nil.
-func (s *Service) attempt(hardStopCtx, channelCtx context.Context, d *broker.Delivery, beforeCommit func()) settlement {
+func (s *Pool) attempt(hardStopCtx, channelCtx context.Context, d *broker.Delivery, beforeCommit func()) settlement {
 	for {
 		if settleAs := s.attemptOnce(hardStopCtx, channelCtx, d, beforeCommit); settleAs != inPlace {
 			return settleAs
@@ -27,7 +27,7 @@ func (s *Service) attempt(hardStopCtx, channelCtx context.Context, d *broker.Del
 	}
 }
 
-func (s *Service) attemptOnce(hardStopCtx, channelCtx context.Context, d *broker.Delivery, beforeCommit func()) settlement {
+func (s *Pool) attemptOnce(hardStopCtx, channelCtx context.Context, d *broker.Delivery, beforeCommit func()) settlement {
 	dequeuedAt := s.cfg.Base.Now()
 	permit, err := s.admission.acquire(channelCtx)
 	if err != nil {
@@ -49,7 +49,7 @@ func (s *Service) attemptOnce(hardStopCtx, channelCtx context.Context, d *broker
 }
 
 // earnTokens adds a first attempt to the retry budget that all messages share.
-func (s *Service) earnTokens(d *broker.Delivery, at time.Duration) {
+func (s *Pool) earnTokens(d *broker.Delivery, at time.Duration) {
 	if d.Headers.Retries == 0 && d.Headers.WaitingSince == 0 {
 		s.tokens.First(at)
 	}
@@ -59,7 +59,7 @@ func (s *Service) earnTokens(d *broker.Delivery, at time.Duration) {
 type callTimes struct{ dequeued, started, finished time.Duration }
 
 // conclude reports a finished attempt, and returns its settlement.
-func (s *Service) conclude(hardStopCtx, channelCtx context.Context, d *broker.Delivery, h *handled, t callTimes) settlement {
+func (s *Pool) conclude(hardStopCtx, channelCtx context.Context, d *broker.Delivery, h *handled, t callTimes) settlement {
 	if h.crashed {
 		return requeue
 	}
@@ -86,12 +86,12 @@ func (s *Service) conclude(hardStopCtx, channelCtx context.Context, d *broker.De
 
 // notAdmitted releases a delivery whose channel ended before admission let it start, and reports
 // how long it waited for admission.
-func (s *Service) notAdmitted(d *broker.Delivery, dequeuedAt time.Duration) settlement {
+func (s *Pool) notAdmitted(d *broker.Delivery, dequeuedAt time.Duration) settlement {
 	if !s.admission.canBlock() {
 		return release
 	}
 	now := s.cfg.Base.Now()
-	owner := session{service: s}
+	owner := session{pool: s}
 	event.Release(s.cfg.Observer, event.Released{
 		Seq: d.Headers.Seq, Attempt: d.Headers.Attempt(), Delivered: s.cfg.Base.Offset(d.ReceivedAt), At: now, Admission: now - dequeuedAt,
 	}, owner.brokerParkReason(d))
@@ -127,7 +127,7 @@ func (h *handled) databaseTime(finished time.Duration) time.Duration {
 
 // handle is a worker's business logic: within the handler timeout, it turns one delivery into a
 // database effect or a classified failure. It does not settle the delivery.
-func (s *Service) handle(ctx context.Context, d *broker.Delivery) handled {
+func (s *Pool) handle(ctx context.Context, d *broker.Delivery) handled {
 	order, err := d.Order()
 	c := s.callFor(d.Headers.Seq)
 	var out handled
@@ -156,13 +156,13 @@ func (s *Service) handle(ctx context.Context, d *broker.Delivery) handled {
 }
 
 // canTimeOut is false for a handler that never blocks, whose cost the timer would dominate.
-func (s *Service) canTimeOut(shares *service.Shares) bool {
+func (s *Pool) canTimeOut(shares *service.Shares) bool {
 	canBlock := s.hasWork || shares.Time > 0 || shares.Delay > 0
 	return canBlock && s.cfg.HandlerTimeout != 0
 }
 
 // work calls the simulated dependency (see Failing), and then applies the message.
-func (s *Service) work(ctx context.Context, d *broker.Delivery, o *envelope.Order, c call) handled {
+func (s *Pool) work(ctx context.Context, d *broker.Delivery, o *envelope.Order, c call) handled {
 	attempt := d.Headers.Attempt()
 	var result service.SimulatedResult
 	if s.cfg.InTransaction { // the call comes later, but the stock update needs to know of a refusal
@@ -214,7 +214,7 @@ func dependencyFailure(result service.SimulatedResult, err error) (handled, bool
 }
 
 // applyAroundCall is apply with a call of the dependency inside the transaction.
-func (s *Service) applyAroundCall(ctx context.Context, d *broker.Delivery, o *envelope.Order, c call, claim inbox.Claim) handled {
+func (s *Pool) applyAroundCall(ctx context.Context, d *broker.Delivery, o *envelope.Order, c call, claim inbox.Claim) handled {
 	var failure handled
 	var wasCalled, hasFailed bool
 	h := s.apply(inbox.AfterUpdate(ctx, func() error {
@@ -237,7 +237,7 @@ func (s *Service) applyAroundCall(ctx context.Context, d *broker.Delivery, o *en
 }
 
 // apply passes a message to the inbox, which applies it to the database. c has what the message does not say.
-func (s *Service) apply(ctx context.Context, d *broker.Delivery, o *envelope.Order, c inbox.Claim) handled {
+func (s *Pool) apply(ctx context.Context, d *broker.Delivery, o *envelope.Order, c inbox.Claim) handled {
 	fillClaim(&c, d, o)
 	calledAt := s.inboxCallTime()
 	result, poolWait, err := inbox.ApplyTimed(ctx, s.cfg.Inbox, c)
@@ -262,7 +262,7 @@ func fillClaim(c *inbox.Claim, d *broker.Delivery, o *envelope.Order) {
 }
 
 // inboxCallTime returns handled.inboxCalledAt for a call that starts now.
-func (s *Service) inboxCallTime() time.Duration {
+func (s *Pool) inboxCallTime() time.Duration {
 	if _, none := s.cfg.Inbox.(inbox.None); none {
 		return 0
 	}

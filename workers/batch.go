@@ -35,7 +35,7 @@ type member struct {
 }
 
 // attemptBatch is attempt for a batch. It passes each settlement to done, which must be safe for concurrent use.
-func (s *Service) attemptBatch(hardStopCtx, channelCtx context.Context, batch []*broker.Delivery, done func(handlerResult)) {
+func (s *Pool) attemptBatch(hardStopCtx, channelCtx context.Context, batch []*broker.Delivery, done func(handlerResult)) {
 	members := s.decodeBatch(hardStopCtx, channelCtx, batch, done)
 	if len(members) == 0 {
 		return
@@ -78,7 +78,7 @@ func (s *Service) attemptBatch(hardStopCtx, channelCtx context.Context, batch []
 }
 
 // decodeBatch returns the messages for the call. Each of the others, such as one that cannot be decoded, gets an attempt of its own.
-func (s *Service) decodeBatch(hardStopCtx, channelCtx context.Context, batch []*broker.Delivery, done func(handlerResult)) (members []*member) {
+func (s *Pool) decodeBatch(hardStopCtx, channelCtx context.Context, batch []*broker.Delivery, done func(handlerResult)) (members []*member) {
 	for _, d := range batch {
 		order, err := d.Order()
 		switch {
@@ -95,7 +95,7 @@ func (s *Service) decodeBatch(hardStopCtx, channelCtx context.Context, batch []*
 
 // handleBatch is handle for a batch. It sets the outcome of each member, and returns what the call says about the
 // dependencies.
-func (s *Service) handleBatch(ctx context.Context, members []*member) health {
+func (s *Pool) handleBatch(ctx context.Context, members []*member) health {
 	first := &members[0].delivery.Headers
 	c := s.callFor(first.Seq)
 	c.batch = len(members)
@@ -128,7 +128,7 @@ func (s *Service) handleBatch(ctx context.Context, members []*member) health {
 }
 
 // drawMembers sets the simulated failures of single messages, and returns the other members with their claims.
-func (s *Service) drawMembers(members []*member, class int) (sound []*member, claims []inbox.Claim) {
+func (s *Pool) drawMembers(members []*member, class int) (sound []*member, claims []inbox.Claim) {
 	shares := *s.cfg.Failing.current(class)
 	shares.Shares = shares.OfMessage()
 
@@ -146,7 +146,7 @@ func (s *Service) drawMembers(members []*member, class int) (sound []*member, cl
 	return sound, claims
 }
 
-func (s *Service) applyBatch(ctx context.Context, members []*member, claims []inbox.Claim) {
+func (s *Pool) applyBatch(ctx context.Context, members []*member, claims []inbox.Claim) {
 	calledAt := s.inboxCallTime()
 	outcomes, poolWait := inbox.ApplyTogether(ctx, s.cfg.Inbox, claims, s.cfg.Batch.Isolate)
 	for i, m := range members {

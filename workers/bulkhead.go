@@ -23,9 +23,9 @@ type Bulkhead struct {
 }
 
 // newBulkheads returns a pool for each of Config.Bulkheads, or else s alone.
-func (s *Service) newBulkheads() (pools []*Service) {
+func (s *Pool) newBulkheads() (pools []*Pool) {
 	if len(s.cfg.Bulkheads) == 0 {
-		return []*Service{s}
+		return []*Pool{s}
 	}
 
 	states := &breakerStates{observer: s.cfg.Breakers, current: make([]string, len(s.cfg.Bulkheads)), worst: breaker.Closed.String()}

@@ -21,7 +21,7 @@ import (
 // A handler takes one message, or a batch that the collector has gathered (collector.go). A result is settled when its
 // handler ends, unless the worker polls in rounds (rounds.go): all are then settled when the last one ends.
 type session struct {
-	service      *Service
+	pool         *Pool
 	consumer     broker.Consumer
 	stopping     <-chan struct{} // closed when the worker is to stop
 	acks         acks
@@ -36,9 +36,9 @@ type session struct {
 	roundIsOverdue <-chan time.Time // nil outside a round, and without Poll.MaxInterval
 }
 
-func newSession(s *Service, c broker.Consumer, stopping <-chan struct{}) *session {
+func newSession(s *Pool, c broker.Consumer, stopping <-chan struct{}) *session {
 	return &session{
-		service: s, consumer: c, stopping: stopping, jobs: make(chan *broker.Delivery, s.cfg.Prefetch), results: newResults(s.cfg.AckBatch),
+		pool: s, consumer: c, stopping: stopping, jobs: make(chan *broker.Delivery, s.cfg.Prefetch), results: newResults(s.cfg.AckBatch),
 		earlyAcks: make(chan earlyAck),
 	}
 }
@@ -53,11 +53,11 @@ func (s *session) run(ctx context.Context) {
 	defer cancelChannel()
 	var handlers sync.WaitGroup
 	runHandler := s.runHandler
-	if s.service.cfg.Batch.Size > 0 {
-		s.collector = newCollector(s.service)
+	if s.pool.cfg.Batch.Size > 0 {
+		s.collector = newCollector(s.pool)
 		runHandler = s.runBatchHandler
 	}
-	for range s.service.cfg.Concurrency {
+	for range s.pool.cfg.Concurrency {
 		handlers.Go(func() { runHandler(ctx, channelCtx) })
 	}
 	unwatch := context.AfterFunc(ctx, s.consumer.Abort) // a blocked socket must not outlive the hard stop
@@ -82,14 +82,14 @@ func (s *session) run(ctx context.Context) {
 // still in jobs are not started.
 func (s *session) runHandler(hardStopCtx, channelCtx context.Context) {
 	for d := range s.jobs {
-		settleAs := s.service.attempt(hardStopCtx, channelCtx, d, s.beforeCommit(channelCtx, d))
+		settleAs := s.pool.attempt(hardStopCtx, channelCtx, d, s.beforeCommit(channelCtx, d))
 		s.results.add(handlerResult{d, settleAs}, s.jobs)
 	}
 }
 
 // beforeCommit returns the callback to run before a delivery's COMMIT, or nil.
 func (s *session) beforeCommit(channelCtx context.Context, d *broker.Delivery) func() {
-	cfg := &s.service.cfg
+	cfg := &s.pool.cfg
 	if cfg.Ack != AckBeforeCommit && cfg.AtPoint == nil {
 		return nil
 	}
@@ -99,14 +99,14 @@ func (s *session) beforeCommit(channelCtx context.Context, d *broker.Delivery) f
 		if cfg.Ack == AckBeforeCommit {
 			s.requestEarlyAck(channelCtx, tag, seq)
 		}
-		s.service.callKillHook(BeforeCommit, seq)
+		s.pool.callKillHook(BeforeCommit, seq)
 	}
 }
 
 // loop receives deliveries, dispatches them to handlers and batches acks. It returns when the
 // channel has ended or, after a stop, when every delivery is settled.
 func (s *session) loop() {
-	ticker := newAckTicker(s.service.cfg.AckInterval)
+	ticker := newAckTicker(s.pool.cfg.AckInterval)
 	defer ticker.Stop()
 
 	deliveries := s.consumer.Deliveries()
@@ -142,7 +142,7 @@ func (s *session) loop() {
 			s.dispatch()
 			_ = s.consumer.Cancel() // an error ends the channel, which Done reports
 		case <-s.roundIsOverdue:
-			s.service.cfg.Links.ConsumerCancelled(s.service.cfg.Base.Now())
+			s.pool.cfg.Links.ConsumerCancelled(s.pool.cfg.Base.Now())
 			return
 		case <-s.consumer.Done():
 			s.reportEnd()
@@ -166,14 +166,14 @@ func (s *session) hasFinishedStopping() bool {
 func (s *session) endBatchCall() {
 	s.collector.free++
 	s.settleAll()
-	if ackbatch.IsDue(s.acks.finished, s.service.cfg.AckBatch, true) {
+	if ackbatch.IsDue(s.acks.finished, s.pool.cfg.AckBatch, true) {
 		s.ackAllFinished()
 	}
 }
 
 // armIfUnsettled keeps the ticker running while a delivery is with a handler or awaits its ack.
 func (s *session) armIfUnsettled(ticker *ackTicker) {
-	if s.dispatched+s.acks.finished > 0 && !s.service.cfg.Poll.Enabled {
+	if s.dispatched+s.acks.finished > 0 && !s.pool.cfg.Poll.Enabled {
 		ticker.arm()
 	}
 }
@@ -184,7 +184,7 @@ func (s *session) receive(batch []*broker.Delivery) {
 		s.recordDelivery(d)
 	}
 	s.undispatched = append(s.undispatched, batch...)
-	if n := len(batch); n > 0 && s.service.cfg.Ack == AckOnDelivery {
+	if n := len(batch); n > 0 && s.pool.cfg.Ack == AckOnDelivery {
 		s.ack(batch[n-1].Tag, true, n)
 		s.awaitAcksSent()
 	}
@@ -213,13 +213,13 @@ func (s *session) dispatch() {
 // AckAuto, it reports the message as at risk of loss (Risked) instead of tracking it, because the
 // broker forgets the message before it is handled.
 func (s *session) recordDelivery(d *broker.Delivery) {
-	if runID := s.service.cfg.Run; runID != "" { // a message of another run gets no sequence number, so that it is not mistaken for one of ours
+	if runID := s.pool.cfg.Run; runID != "" { // a message of another run gets no sequence number, so that it is not mistaken for one of ours
 		d.Headers.Seq = envelope.Sequence(runID, &d.Headers, d.MessageID)
 	}
 
-	receivedAt := s.service.cfg.Base.Offset(d.ReceivedAt)
+	receivedAt := s.pool.cfg.Base.Offset(d.ReceivedAt)
 	e := event.Delivered{Seq: d.Headers.Seq, Redelivered: d.Redelivered, At: receivedAt, ParkedFor: s.brokerParkReason(d)}
-	if s.service.cfg.RetryBy != RetryByCopy { // the broker requeues the original, so the attempt number comes from its count, not from the headers
+	if s.pool.cfg.RetryBy != RetryByCopy { // the broker requeues the original, so the attempt number comes from its count, not from the headers
 		d.Headers.Retries = max(d.Headers.Retries, d.Redeliveries())
 		e.DeliveryCount = d.DeliveryCount
 		e.AcquiredCount = d.AcquiredCount
@@ -227,20 +227,20 @@ func (s *session) recordDelivery(d *broker.Delivery) {
 
 	e.Attempt = d.Headers.Attempt()
 	if h := &d.Headers; h.RetriedAt != 0 && !d.Redelivered {
-		retryDue := s.service.cfg.Base.FromMicros(h.RetriedAt) + time.Duration(h.RetryDelay)*time.Microsecond
+		retryDue := s.pool.cfg.Base.FromMicros(h.RetriedAt) + time.Duration(h.RetryDelay)*time.Microsecond
 		e.DelayError = receivedAt - retryDue
 		e.HasDelayError = true
 	}
 
-	s.service.cfg.Observer.Delivered(e)
-	switch s.service.cfg.Ack {
+	s.pool.cfg.Observer.Delivered(e)
+	switch s.pool.cfg.Ack {
 	case AckAfterCommit, AckBeforeCommit:
 		s.acks.deliver(d.Tag)
 	case AckOnDelivery:
-		s.service.cfg.Observer.Risked(e.Seq, receivedAt)
+		s.pool.cfg.Observer.Risked(e.Seq, receivedAt)
 	case AckAuto:
-		s.service.cfg.Observer.Risked(e.Seq, receivedAt)
-		s.service.cfg.Observer.Acked(1, receivedAt)
+		s.pool.cfg.Observer.Risked(e.Seq, receivedAt)
+		s.pool.cfg.Observer.Acked(1, receivedAt)
 	}
 }
 
@@ -257,7 +257,7 @@ func (s *session) settleAll() {
 	}
 	s.endRound()
 
-	s.results.wakeWhenPending(s.service.cfg.AckBatch - s.acks.finished)
+	s.results.wakeWhenPending(s.pool.cfg.AckBatch - s.acks.finished)
 	s.dispatch()
 }
 
@@ -266,7 +266,7 @@ func (s *session) settle(result handlerResult) {
 	switch result.settlement {
 	case ack:
 		s.acks.finish(result.delivery.Tag)
-		if ackbatch.IsDue(s.acks.finished, s.service.cfg.AckBatch, false) {
+		if ackbatch.IsDue(s.acks.finished, s.pool.cfg.AckBatch, false) {
 			s.ackFinishedPrefix()
 		}
 	case reject:
@@ -294,7 +294,7 @@ func (s *session) settle(result handlerResult) {
 // The limit does not apply with an early ack (any Ack but AckAfterCommit), after which the broker
 // has nothing to requeue, or with RetryByNack, because the broker does not count nacks.
 func (s *session) brokerParkReason(d *broker.Delivery) string {
-	cfg := &s.service.cfg
+	cfg := &s.pool.cfg
 	limitApplies := cfg.DeliveryLimit != 0 && cfg.Ack == AckAfterCommit && cfg.RetryBy != RetryByNack
 	if !limitApplies || d.DeliveryCount < cfg.DeliveryLimit {
 		return ""
@@ -305,20 +305,20 @@ func (s *session) brokerParkReason(d *broker.Delivery) string {
 // reportParkedByBroker corrects the report of a retry if the broker will park the message instead.
 func (s *session) reportParkedByBroker(d *broker.Delivery) {
 	if reason := s.brokerParkReason(d); reason != "" {
-		s.service.cfg.Observer.Parked(event.Parked{Seq: d.Headers.Seq, Reason: reason, At: s.service.cfg.Base.Now(), ByBroker: true})
+		s.pool.cfg.Observer.Parked(event.Parked{Seq: d.Headers.Seq, Reason: reason, At: s.pool.cfg.Base.Now(), ByBroker: true})
 	}
 }
 
 func (s *session) reportReleased(d *broker.Delivery) {
-	base := s.service.cfg.Base
-	event.Release(s.service.cfg.Observer, event.Released{
+	base := s.pool.cfg.Base
+	event.Release(s.pool.cfg.Observer, event.Released{
 		Seq: d.Headers.Seq, Attempt: d.Headers.Attempt(), Delivered: base.Offset(d.ReceivedAt), At: base.Now(),
 	}, s.brokerParkReason(d))
 }
 
 // requeueForRetry returns one delivery to its queue. An error ends the channel, which Done reports.
 func (s *session) requeueForRetry(tag uint64) {
-	if s.service.cfg.RetryBy == RetryByNack {
+	if s.pool.cfg.RetryBy == RetryByNack {
 		_ = s.consumer.Nack(tag)
 		return
 	}
@@ -341,18 +341,18 @@ func (s *session) ackAllFinished() {
 	for _, tag := range s.acks.takeFinished() {
 		s.ack(tag, false, 1)
 	}
-	s.results.wakeWhenPending(s.service.cfg.AckBatch)
+	s.results.wakeWhenPending(s.pool.cfg.AckBatch)
 }
 
 func (s *session) ack(tag uint64, multiple bool, n int) {
 	if s.consumer.Ack(tag, multiple) == nil {
-		s.service.cfg.Observer.Acked(n, s.service.cfg.Base.Now())
+		s.pool.cfg.Observer.Acked(n, s.pool.cfg.Base.Now())
 	}
 }
 
 func (s *session) reportEnd() {
 	if errors.Is(s.consumer.Err(), broker.ErrConsumerCancelled) {
-		s.service.cfg.Links.ConsumerCancelled(s.service.cfg.Base.Now())
+		s.pool.cfg.Links.ConsumerCancelled(s.pool.cfg.Base.Now())
 	}
 }
 

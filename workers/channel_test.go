@@ -24,7 +24,7 @@ func TestSession_reportsPendingResultsWhenChannelEnds(t *testing.T) {
 	released := []int64{int64(requeue), int64(release)}
 	for deliveryCount, parked := range map[int][]int64{limit - 1: nil, limit: {int64(requeue), int64(requeueRetry), int64(release)}} {
 		got := &endRecorder{}
-		s := newSession(&Service{cfg: Config{Base: event.NewClock(), Observer: got, DeliveryLimit: limit}}, nil, nil)
+		s := newSession(&Pool{cfg: Config{Base: event.NewClock(), Observer: got, DeliveryLimit: limit}}, nil, nil)
 		for _, pending := range []settlement{ack, reject, requeue, requeueRetry, release, releaseReported} {
 			d := &broker.Delivery{DeliveryCount: deliveryCount}
 			d.Headers.Seq = int64(pending)

@@ -11,7 +11,7 @@ import (
 // collector gathers a session's deliveries into batches, for each class apart. A batch starts to linger when it has a
 // delivery and a handler is free, and it grows until a handler takes it. The session goroutine owns the collector.
 type collector struct {
-	service *Service
+	pool    *Pool
 	classes []collecting
 	free    int                     // handlers without a batch; the session adds one when a call ends
 	batches chan []*broker.Delivery // to the handlers; never full
@@ -25,17 +25,17 @@ type collecting struct {
 	dueAt      time.Time // zero until the batch lingers
 }
 
-func newCollector(s *Service) *collector {
+func newCollector(s *Pool) *collector {
 	handlers := s.cfg.Concurrency
 	return &collector{
-		service: s, classes: make([]collecting, len(s.serviceTimes)), free: handlers,
+		pool: s, classes: make([]collecting, len(s.serviceTimes)), free: handlers,
 		batches: make(chan []*broker.Delivery, handlers), ended: make(chan struct{}, handlers), linger: time.NewTimer(0),
 	}
 }
 
 func (c *collector) add(deliveries []*broker.Delivery) {
 	for _, d := range deliveries {
-		class := &c.classes[c.service.callFor(d.Headers.Seq).class]
+		class := &c.classes[c.pool.callFor(d.Headers.Seq).class]
 		class.deliveries = append(class.deliveries, d)
 	}
 }
@@ -51,7 +51,7 @@ func (c *collector) dispatch(flush bool) {
 			return
 		}
 
-		n := min(len(next.deliveries), c.service.cfg.Batch.Size)
+		n := min(len(next.deliveries), c.pool.cfg.Batch.Size)
 		c.batches <- slices.Clone(next.deliveries[:n])
 		*next = collecting{deliveries: slices.Delete(next.deliveries, 0, n)}
 		c.free--
@@ -61,7 +61,7 @@ func (c *collector) dispatch(flush bool) {
 // next returns the class whose batch goes next, or else when the first becomes due.
 func (c *collector) next(flush bool) (next *collecting, wakeAt time.Time) {
 	now := time.Now()
-	batch := &c.service.cfg.Batch
+	batch := &c.pool.cfg.Batch
 	for i := range c.classes {
 		class := &c.classes[i]
 		if len(class.deliveries) == 0 {
@@ -106,7 +106,7 @@ func (c *collector) close() (waiting []*broker.Delivery) {
 // runBatchHandler is runHandler for batches.
 func (s *session) runBatchHandler(hardStopCtx, channelCtx context.Context) {
 	for batch := range s.collector.batches {
-		s.service.attemptBatch(hardStopCtx, channelCtx, batch, func(r handlerResult) { s.results.add(r, s.jobs) })
+		s.pool.attemptBatch(hardStopCtx, channelCtx, batch, func(r handlerResult) { s.results.add(r, s.jobs) })
 		s.collector.ended <- struct{}{}
 	}
 }

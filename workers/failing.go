@@ -146,7 +146,7 @@ func (c call) sharesOfCall(shares *classShares) *classShares {
 }
 
 // callFor returns the call of an attempt that starts now.
-func (s *Service) callFor(seq int64) (c call) {
+func (s *Pool) callFor(seq int64) (c call) {
 	if s.cfg.ClassOf != nil {
 		c.class = s.cfg.ClassOf(seq)
 	}
@@ -156,7 +156,7 @@ func (s *Service) callFor(seq int64) (c call) {
 
 // callDependency waits as long as the simulated dependency takes, and returns its result. The error is
 // errOverQuota, or the cause of ctx.
-func (s *Service) callDependency(ctx context.Context, c call, seq int64, attempt int) (service.SimulatedResult, error) {
+func (s *Pool) callDependency(ctx context.Context, c call, seq int64, attempt int) (service.SimulatedResult, error) {
 	if s.quota != nil && !s.quota.Accept(s.cfg.Base.Now()) {
 		return service.None, errOverQuota
 	}

@@ -128,7 +128,7 @@ func TestAHardStopIsBoundedWhileTheSocketIsBlocked(t *testing.T) {
 	b.publish(b.messages(10)...)
 	b.eventually("all are acked", acked, 10)
 	proxy.Stall(true)
-	b.service.Stop()
+	b.pool.Stop()
 	select {
 	case <-b.ended:
 		t.Fatal("the orderly stop went through a connection that is not read")

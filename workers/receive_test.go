@@ -36,7 +36,7 @@ func TestADelayErrorIsKnownForTheFirstDeliveryOfACopyOnly(t *testing.T) {
 		"a copy, redelivered": {copied, true, 0, false},
 	} {
 		heard := &deliveries{}
-		s := newSession(&Service{cfg: Config{Base: base, Observer: heard, Prefetch: 1}}, nil, nil)
+		s := newSession(&Pool{cfg: Config{Base: base, Observer: heard, Prefetch: 1}}, nil, nil)
 		s.receive([]*broker.Delivery{{
 			Tag: 1, Redelivered: row.redelivered, Headers: row.headers, ReceivedAt: base.Start().Add(6020 * time.Millisecond),
 		}})
@@ -49,7 +49,7 @@ func TestADelayErrorIsKnownForTheFirstDeliveryOfACopyOnly(t *testing.T) {
 
 func TestALateCommitAcksItsOwnDeliveryAfterThatWasRecycled(t *testing.T) {
 	t.Parallel()
-	s := newSession(&Service{cfg: Config{Ack: AckBeforeCommit, Prefetch: 1}}, nil, nil)
+	s := newSession(&Pool{cfg: Config{Ack: AckBeforeCommit, Prefetch: 1}}, nil, nil)
 	d := &broker.Delivery{Tag: 1, Headers: envelope.Headers{Seq: 10}}
 	commit := s.beforeCommit(t.Context(), d)
 	d.Tag, d.Headers.Seq = 2, 20

@@ -98,7 +98,7 @@ func (r *republisher) removeWaiter(token uint64) chan broker.Settlement {
 
 // copyOf returns the copy to publish for a failed delivery, with the failure's metadata. It keeps
 // the properties that a run's producer sets, except for the expiration.
-func (s *Service) copyOf(d *broker.Delivery, h handled) broker.Message {
+func (s *Pool) copyOf(d *broker.Delivery, h handled) broker.Message {
 	m := broker.Message{
 		MessageID: d.MessageID, CorrelationID: d.CorrelationID, Type: d.Type, ContentType: d.ContentType,
 		Timestamp: d.Timestamp, Priority: d.Priority, Headers: d.Headers, Body: d.Body,
@@ -125,7 +125,7 @@ var republishBackoff = broker.Backoff{Min: 50 * time.Millisecond, Max: 5 * time.
 
 // publishCopy publishes a copy until the broker confirms it, and returns the time of the confirm.
 // It returns false if the original's channel ends first.
-func (s *Service) publishCopy(ctx context.Context, m *broker.Message) (confirmedAt time.Duration, ok bool) {
+func (s *Pool) publishCopy(ctx context.Context, m *broker.Message) (confirmedAt time.Duration, ok bool) {
 	for tries := 0; ; tries++ {
 		m.Headers.RetriedAt = s.cfg.Base.Micros(s.cfg.Base.Now())
 		if result := s.republisher.publish(ctx, s.cfg.RetryPublishTimeout, m); result.Outcome == broker.Confirmed {
@@ -139,7 +139,7 @@ func (s *Service) publishCopy(ctx context.Context, m *broker.Message) (confirmed
 
 // countRetry records another failure in a copy's headers. A NotYet failure (an event that waits for
 // its predecessors) uses no attempt, and only records when the wait started.
-func (s *Service) countRetry(h *envelope.Headers, class retry.Class) {
+func (s *Pool) countRetry(h *envelope.Headers, class retry.Class) {
 	switch {
 	case class != retry.NotYet:
 		h.Retries++

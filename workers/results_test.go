@@ -37,7 +37,7 @@ func TestTheOwnerIsWokenWhenThereIsSomethingToDo(t *testing.T) {
 
 func TestAWholeBatchIsAwaitedAfterAFlush(t *testing.T) {
 	t.Parallel()
-	s := newSession(&Service{cfg: Config{Base: event.NewClock(), Prefetch: 4, AckBatch: 3, Observer: event.NopWork{}}}, given{}, nil)
+	s := newSession(&Pool{cfg: Config{Base: event.NewClock(), Prefetch: 4, AckBatch: 3, Observer: event.NopWork{}}}, given{}, nil)
 	s.jobs <- nil // so a handler that finishes has another job waiting
 	result := func(tag uint64) {
 		s.acks.deliver(tag)
@@ -61,7 +61,7 @@ func TestAStopDoesNotWaitForAWholeBatch(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
 			consumer, stopping, ended := given{out: make(chan []*broker.Delivery, 1)}, make(chan struct{}), make(chan struct{})
 			cfg := Config{Base: event.NewClock(), Prefetch: 4, AckBatch: 4, AckInterval: time.Hour, Observer: event.NopWork{}}
-			s := newSession(&Service{cfg: cfg}, consumer, stopping)
+			s := newSession(&Pool{cfg: cfg}, consumer, stopping)
 			began := time.Now()
 			go func() {
 				defer close(ended)

@@ -12,14 +12,14 @@ type Poll struct {
 
 // poll asks for the next round, if the worker has rounds.
 func (s *session) poll() {
-	if s.service.cfg.Poll.Enabled && !s.ending {
+	if s.pool.cfg.Poll.Enabled && !s.ending {
 		s.consumer.Poll()
 	}
 }
 
 // watchRound is called when deliveries were dispatched. It waits for the last of their results, or for MaxInterval.
 func (s *session) watchRound() {
-	poll := &s.service.cfg.Poll
+	poll := &s.pool.cfg.Poll
 	if !poll.Enabled || s.dispatched == 0 {
 		return
 	}
@@ -32,12 +32,12 @@ func (s *session) watchRound() {
 
 // isInRound reports whether results must wait, since other messages of their round are unfinished.
 func (s *session) isInRound() bool {
-	return s.service.cfg.Poll.Enabled && (s.dispatched == 0 || s.results.count() < s.dispatched)
+	return s.pool.cfg.Poll.Enabled && (s.dispatched == 0 || s.results.count() < s.dispatched)
 }
 
 // endRound acks a round whose results are settled, and asks for the next.
 func (s *session) endRound() {
-	if !s.service.cfg.Poll.Enabled {
+	if !s.pool.cfg.Poll.Enabled {
 		return
 	}
 

@@ -64,7 +64,7 @@ const (
 // settle decides how to settle a delivery after a failed attempt. It first publishes the
 // copy and waits for the confirm. The original is acked only afterwards, so a crash in between
 // leaves two copies, never none. ctx ends with the delivery's channel.
-func (s *Service) settle(ctx context.Context, d *broker.Delivery, h handled) settlement {
+func (s *Pool) settle(ctx context.Context, d *broker.Delivery, h handled) settlement {
 	decision := s.cfg.Budget.Decide(s.failure(d, h))
 	if !decision.Park && h.class != retry.NotYet && !s.tokens.Spend(s.cfg.Base.Now()) {
 		// The shared retry budget is exhausted: park the message, or defer it to the longest tier.
@@ -83,7 +83,7 @@ func (s *Service) settle(ctx context.Context, d *broker.Delivery, h handled) set
 // returnToBroker leaves the retry to the broker, which redelivers immediately or after its own
 // delay. With Sleep, the handler first waits for the delay; with InPlace, it then retries the
 // message itself.
-func (s *Service) returnToBroker(ctx context.Context, d *broker.Delivery, h handled, decision retry.Decision) settlement {
+func (s *Pool) returnToBroker(ctx context.Context, d *broker.Delivery, h handled, decision retry.Decision) settlement {
 	s.cfg.Observer.Retried(event.Retried{
 		Seq: d.Headers.Seq, Attempt: d.Headers.Attempt(), Tier: decision.Tier, Delay: decision.Delay, Class: h.class.String(), At: s.cfg.Base.Now(),
 	})
@@ -96,7 +96,7 @@ func (s *Service) returnToBroker(ctx context.Context, d *broker.Delivery, h hand
 	return requeueRetry
 }
 
-func (s *Service) failure(d *broker.Delivery, h handled) retry.Failure {
+func (s *Pool) failure(d *broker.Delivery, h handled) retry.Failure {
 	attempt := d.Headers.Attempt()
 	f := retry.Failure{
 		Class: h.class, Reason: h.reason, Attempt: attempt, Born: s.budgetStart(d, h.order), Now: s.cfg.Base.Now(),
@@ -115,7 +115,7 @@ func (s *Service) failure(d *broker.Delivery, h handled) retry.Failure {
 // waitLimits returns the deadline until which an out-of-order event may wait for its predecessors,
 // counted from its first wait, and how long it has waited so far. An event that lacks more than
 // WaitLimits.Ahead predecessors may not wait at all.
-func (s *Service) waitLimits(d *broker.Delivery, err error, now time.Duration) (until, waited time.Duration) {
+func (s *Pool) waitLimits(d *broker.Delivery, err error, now time.Duration) (until, waited time.Duration) {
 	limits := s.cfg.WaitLimits
 	if gap, ok := errors.AsType[*inbox.GapError](err); ok && gap.Missing() > limits.Ahead {
 		return now, 0
@@ -130,7 +130,7 @@ func (s *Service) waitLimits(d *broker.Delivery, err error, now time.Duration) (
 // budgetStart returns the time from which a message's age counts towards retry.Budget.MaxAge: when
 // it was redriven from the parking queue, or else when its event occurred, or else when it was
 // scheduled to be sent.
-func (s *Service) budgetStart(d *broker.Delivery, o *envelope.Order) time.Duration {
+func (s *Pool) budgetStart(d *broker.Delivery, o *envelope.Order) time.Duration {
 	switch {
 	case d.Headers.RedrivenAt != 0:
 		return s.cfg.Base.FromMicros(d.Headers.RedrivenAt)
@@ -162,7 +162,7 @@ func deadlineOf(d *broker.Delivery) int64 {
 	}
 }
 
-func (s *Service) retry(ctx context.Context, d *broker.Delivery, h handled, decision retry.Decision) settlement {
+func (s *Pool) retry(ctx context.Context, d *broker.Delivery, h handled, decision retry.Decision) settlement {
 	m := s.copyOf(d, h)
 	m.Exchange = s.cfg.Routes.RetryExchange
 	m.RoutingKey = decision.Key
@@ -192,7 +192,7 @@ func (s *Service) retry(ctx context.Context, d *broker.Delivery, h handled, deci
 	return ack
 }
 
-func (s *Service) park(ctx context.Context, d *broker.Delivery, h handled, decision retry.Decision) settlement {
+func (s *Pool) park(ctx context.Context, d *broker.Delivery, h handled, decision retry.Decision) settlement {
 	settleAs := reject
 	parkedAt := s.cfg.Base.Now()
 	if s.cfg.Park == ParkByPublish {

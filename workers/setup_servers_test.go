@@ -73,7 +73,7 @@ type bench struct {
 	db      *postgres.DB
 	base    *event.Clock
 	failing *workers.Failing
-	service *workers.Service
+	pool    *workers.Pool
 	log     *log
 	ended   chan error
 	abort   context.CancelFunc
@@ -109,7 +109,7 @@ func prepare(t *testing.T, change func(*options)) *bench {
 	}
 	b.db = postgrestest.NewSized(t, postgres.Settings{SKUs: 1, InitialStock: o.initial}, 10)
 	b.complete(&o)
-	b.service = workers.New(o.Config)
+	b.pool = workers.New(o.Config)
 	return b
 }
 
@@ -148,7 +148,7 @@ func (b *bench) run() {
 	over := make(chan struct{})
 	go func() {
 		defer close(over)
-		b.ended <- b.service.Run(ctx)
+		b.ended <- b.pool.Run(ctx)
 	}()
 	b.Cleanup(func() { // before the servers are cleaned up
 		abort()
@@ -159,7 +159,7 @@ func (b *bench) run() {
 // stop shuts the service down gracefully.
 func (b *bench) stop() {
 	b.Helper()
-	b.service.Stop()
+	b.pool.Stop()
 	b.awaitEnd()
 }
 

@@ -1,7 +1,6 @@
-// Package workers provides the worker pool, [Pool] (also named [Service]), and is not to be
-// confused with package workers/service, which simulates a handler's service time. Workers receive
-// deliveries, handle each in a transaction, and settle it. By default, a delivery is acked only
-// after the COMMIT, or after the broker has confirmed the copy that replaces it.
+// Package workers provides the worker pool, [Pool]. Workers receive deliveries, handle each in a
+// transaction, and settle it. By default, a delivery is acked only after the COMMIT, or after the
+// broker has confirmed the copy that replaces it.
 //
 // A worker has one connection, one channel, one goroutine that owns both (see session), and a fixed
 // set of handler goroutines. All workers, or those of one [Bulkhead], share one admission control (rate limit, concurrency
@@ -103,11 +102,8 @@ type WaitLimits struct {
 	Ahead int64         // an event waits only if at most this many versions are missing
 }
 
-// Pool is the worker pool of one process. It is the preferred name for [Service].
-type Pool = Service
-
-// Service is the worker pool of one process. Prefer its alias, [Pool].
-type Service struct {
+// Pool is the worker pool of one process.
+type Pool struct {
 	cfg          Config
 	hasWork      bool           // a handler can block even without a fault
 	serviceTimes []service.Time // one for each class, or one for all messages
@@ -124,9 +120,9 @@ type Service struct {
 }
 
 // New returns a worker pool. It does not connect until Run is called.
-func New(cfg Config) *Service {
+func New(cfg Config) *Pool {
 	_, withoutInbox := cfg.Inbox.(inbox.None)
-	s := &Service{
+	s := &Pool{
 		cfg: cfg, admission: newAdmission(&cfg), capacity: service.NewSharedCapacity(cfg.Slots), republisher: newRepublisher(&cfg),
 		tokens: retry.NewTokens(cfg.Tokens), targetSize: make(chan int, 1),
 		serviceTimes: []service.Time{cfg.ServiceTime}, quota: service.NewQuota(cfg.Quota),
@@ -147,7 +143,7 @@ func New(cfg Config) *Service {
 
 // Run runs the workers until Stop has been called and all deliveries are settled. Cancelling ctx is
 // a hard stop: sockets are closed, and unsettled deliveries return to the queue.
-func (s *Service) Run(ctx context.Context) error {
+func (s *Pool) Run(ctx context.Context) error {
 	republisherCtx, stopRepublisher := context.WithCancel(ctx)
 	defer stopRepublisher()
 	var republishing errgroup.Group
@@ -177,15 +173,15 @@ func (c *Config) queueOf(worker int) string {
 
 // Stop starts a graceful stop: the workers stop consuming, finish their deliveries and flush their
 // acks, and then Run returns. It may be called at any time, and more than once.
-func (s *Service) Stop() { s.stop() }
+func (s *Pool) Stop() { s.stop() }
 
 // worker returns the i-th worker, which runs until stopping is done.
-func (s *Service) worker(stopping context.Context, i int) *worker {
+func (s *Pool) worker(stopping context.Context, i int) *worker {
 	i += s.cfg.First
-	w := &worker{service: s, name: Name(i), queue: s.cfg.queueOf(i - s.firstShard), stopping: stopping}
+	w := &worker{pool: s, name: Name(i), queue: s.cfg.queueOf(i - s.firstShard), stopping: stopping}
 	if key := s.cfg.ReturnKeys[w.queue]; key != "" {
-		w.service = new(*s)
-		w.service.returnKey = key
+		w.pool = new(*s)
+		w.pool.returnKey = key
 	}
 	return w
 }
@@ -196,7 +192,7 @@ func Name(i int) string { return fmt.Sprintf("spillway-worker-%d", i) }
 // Scale sets the number of workers to n, clamped to the range from Config.Workers to
 // Config.MaxWorkers. Removed workers finish their deliveries. Scale does not block, and may be
 // called at any time, but not concurrently.
-func (s *Service) Scale(n int) {
+func (s *Pool) Scale(n int) {
 	select {
 	case <-s.targetSize: // discard a stale target
 	default:
@@ -205,7 +201,7 @@ func (s *Service) Scale(n int) {
 }
 
 // resize starts and stops the workers beyond Config.Workers, as requested by Scale.
-func (s *Service) resize(ctx context.Context, group *errgroup.Group) {
+func (s *Pool) resize(ctx context.Context, group *errgroup.Group) {
 	var stopExtra []context.CancelFunc // stops each extra worker; Stop also stops them
 	for {
 		select {
@@ -232,11 +228,11 @@ func (s *Service) resize(ctx context.Context, group *errgroup.Group) {
 
 // Concurrency returns the lowest, highest and current value of the adaptive concurrency limit, or
 // the zero value if Config.Limit is nil.
-func (s *Service) Concurrency() Concurrency { return s.admission.concurrency() }
+func (s *Pool) Concurrency() Concurrency { return s.admission.concurrency() }
 
 // worker runs one session after another, each on a new channel.
 type worker struct {
-	service  *Service
+	pool     *Pool
 	name     string
 	queue    string
 	stopping context.Context // done when the worker is to stop gracefully
@@ -244,7 +240,7 @@ type worker struct {
 
 // run consumes until Stop, reconnecting with backoff when the channel ends.
 func (w *worker) run(ctx context.Context) error {
-	s := w.service
+	s := w.pool
 	backoffCtx, cancel := context.WithCancel(ctx) // ends on a graceful or hard stop
 	defer cancel()
 	defer context.AfterFunc(w.stopping, cancel)()
@@ -286,7 +282,7 @@ func (w *worker) run(ctx context.Context) error {
 // reportLink reports the worker as connected if err is nil, and otherwise as disconnected. It
 // reports nothing after a hard stop.
 func (w *worker) reportLink(ctx context.Context, err error) {
-	if cfg := &w.service.cfg; ctx.Err() == nil {
+	if cfg := &w.pool.cfg; ctx.Err() == nil {
 		cfg.Links.ConnChanged(event.ConnStateOf("worker", w.name, cfg.Base.Now(), err))
 	}
 }

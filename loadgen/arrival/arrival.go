@@ -50,6 +50,16 @@ type Process interface {
 	Total() int64
 }
 
+// New returns a process of the given kind, with rate arrivals per second for all of span. It is
+// short for NewFlat and FromShape, and returns their errors.
+func New(kind string, rate float64, span time.Duration, seed uint64) (Process, error) {
+	shape, err := NewFlat(rate, span)
+	if err != nil {
+		return nil, err
+	}
+	return FromShape(shape, kind, seed)
+}
+
 // FromShape returns a process with the rate of shape.
 //
 //	Constant   due(k) = shape.Invert(k)                       k = 0, 1, ... N-1

@@ -18,3 +18,6 @@ func NewRelay(cfg RelayConfig) (*Relay, func()) {
 
 // MarkWithin sets the timeout for writing outcomes after a hard stop.
 func (r *Relay) MarkWithin(d time.Duration) { r.markTimeout = d }
+
+// Sent returns the number of notifications sent.
+func (n *Notifier) Sent() int64 { return n.sent.Load() }

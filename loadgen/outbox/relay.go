@@ -54,9 +54,6 @@ type RelayConfig struct {
 	// Kill, if not nil, is called at every Point. Returning true crashes the relay there: its
 	// broker and database connections are cut without cleanup. It must be safe for concurrent use.
 	Kill func(Point) bool
-
-	// Deprecated: Use RelayTracker, which takes precedence.
-	Book *RelayTracker
 }
 
 // Relayed is one row that the broker confirmed.

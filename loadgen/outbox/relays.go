@@ -23,7 +23,6 @@ type Relays struct {
 // NewRelays returns n relays that share a configuration, with their index appended to its Name. Run
 // starts them.
 func NewRelays(cfg RelayConfig, n int) *Relays {
-	cfg.RelayTracker = cfg.tracker()
 	r := &Relays{cfg: cfg, n: n}
 	r.stoppedCtx, r.stop = context.WithCancel(context.Background())
 	return r

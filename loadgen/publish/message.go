@@ -60,12 +60,6 @@ type Factory struct {
 	// header.
 	Traced int64
 
-	// SKUs are the names that the method Order returns, indexed by SKU number. Messages do not use
-	// them.
-	//
-	// Deprecated: Leave it nil, and SKUs are named by their numbers.
-	SKUs []string
-
 	// SpoilsOrders applies Bad to whole orders, so that no valid event follows an invalid one that it may need. The
 	// first orders are not drawn: for each kind and version, one of them is invalid from that version on.
 	SpoilsOrders bool
@@ -175,9 +169,6 @@ func (f *Factory) BadKind(seq int64) string {
 // deliberately invalid.
 func (f *Factory) Order(seq int64) (sku string, count int) {
 	d := f.draw(seq)
-	if f.SKUs != nil {
-		return f.SKUs[d.sku], d.count
-	}
 	return envelope.SKU(d.sku), d.count
 }
 

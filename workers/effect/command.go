@@ -76,7 +76,7 @@ func (c *Command) Do(ctx context.Context, call Call) Answer {
 	if !responded {
 		c.lastErr.Store(&answer.Err)
 	}
-	return answer.normalised()
+	return answer
 }
 
 // do makes one call. responded is false if the command gave no valid response.

@@ -43,9 +43,6 @@ const (
 type Answer struct {
 	Outcome Outcome
 	Err     error
-
-	// Deprecated: Use Outcome. The effects of this package set both, and a Relay accepts either.
-	Verdict Outcome
 }
 
 // Effect performs a side effect. It is safe for concurrent use.

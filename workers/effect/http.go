@@ -58,9 +58,7 @@ func (h *HTTP) Trace() { h.traced = true }
 // Do implements Effect. 2xx is Done. 408, 425, 429, 5xx and connection errors are Transient. 409 is
 // Refused without an idempotency key; with one it is Transient, because an earlier request with
 // that key is still in progress (section 2.7 of the draft). Any other status is Permanent.
-func (h *HTTP) Do(ctx context.Context, c Call) Answer { return h.post(ctx, c).normalised() }
-
-func (h *HTTP) post(ctx context.Context, c Call) Answer {
+func (h *HTTP) Do(ctx context.Context, c Call) Answer {
 	request, err := http.NewRequestWithContext(ctx, http.MethodPost, h.url, bytes.NewReader(c.Body))
 	if err != nil {
 		return Answer{Outcome: Permanent, Err: fmt.Errorf("call %s: %w", h.url, err)}

@@ -22,8 +22,8 @@ import (
 type Relay struct {
 	pool   *pgxpool.Pool
 	effect Effect
-	lease  time.Duration      // how long a claim lasts; another caller may then claim a row that is still pending
-	onFail *[]func(why error) // behind a pointer, so that a Relay stays comparable
+	lease  time.Duration // how long a claim lasts; another caller may then claim a row that is still pending
+	onFail func(why error)
 }
 
 const (
@@ -39,19 +39,13 @@ const (
 const RelayConnections = relayCallers + 1
 
 // NewRelay returns a relay for the intents in the pool's search_path, which must be the run's
-// schema. Nothing happens until Run. The optional callbacks receive, from many goroutines, the
+// schema. Nothing happens until Run. onFail receives, from many goroutines, the
 // error of each call or claim that fails; the relay retries these regardless.
-func NewRelay(pool *pgxpool.Pool, e Effect, failed ...func(why error)) *Relay {
-	return &Relay{pool: pool, effect: e, lease: relayLease, onFail: &failed}
+func NewRelay(pool *pgxpool.Pool, e Effect, onFail func(why error)) *Relay {
+	return &Relay{pool: pool, effect: e, lease: relayLease, onFail: onFail}
 }
 
 func (r *Relay) callTimeout() time.Duration { return r.lease / 4 }
-
-func (r *Relay) reportFailure(err error) {
-	for _, callback := range *r.onFail {
-		callback(err)
-	}
-}
 
 // Run performs pending effects until ctx is done.
 func (r *Relay) Run(ctx context.Context) {
@@ -61,7 +55,7 @@ func (r *Relay) Run(ctx context.Context) {
 			for ctx.Err() == nil {
 				n, err := r.round(ctx)
 				if err != nil && ctx.Err() == nil {
-					r.reportFailure(err)
+					r.onFail(err)
 				}
 				if err != nil || n == 0 {
 					broker.Wait(ctx, time.Duration(float64(relayPoll)*(0.5+rand.Float64()))) // also the pause after an error, such as an unreachable database
@@ -111,7 +105,7 @@ returning message_id::text, payload::text::bytea, tries`
 
 		err := handle(ctx, i)
 		if _, isServerError := errors.AsType[*pgconn.PgError](err); isServerError { // the row is retried after its lease, and does not block the others
-			r.reportFailure(err)
+			r.onFail(err)
 		} else if err != nil {
 			return 0, err
 		}
@@ -134,13 +128,13 @@ func (r *Relay) perform(ctx context.Context, i intent) error {
 	callCtx, cancel := context.WithTimeout(ctx, r.callTimeout())
 	defer cancel()
 
-	answer := r.effect.Do(callCtx, Call{MessageID: i.messageID, Attempt: i.tries, Body: i.payload}).normalised()
+	answer := r.effect.Do(callCtx, Call{MessageID: i.messageID, Attempt: i.tries, Body: i.payload})
 	var err error
 	if answer.Outcome == Done {
 		_, err = r.pool.Exec(ctx, `update effect_intent set had_at = clock_timestamp() where message_id = $1`, i.messageID)
 	} else {
 		if ctx.Err() == nil {
-			r.reportFailure(fmt.Errorf("call the service: %w", answer.Err))
+			r.onFail(fmt.Errorf("call the service: %w", answer.Err))
 		}
 		wait := min(maxRelayBackoff, minRelayBackoff<<min(i.tries-1, 10))
 		_, err = r.pool.Exec(ctx, `update effect_intent set due = clock_timestamp() + $2 where message_id = $1`, i.messageID, wait)

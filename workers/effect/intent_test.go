@@ -29,7 +29,7 @@ func TestRelay_callsOnlyWithinLease(t *testing.T) {
 	pool := postgrestest.New(t, postgres.Settings{SKUs: 1, InitialStock: 1, Intents: true}).Pool()
 	must.Get(pool.Exec(t.Context(), `insert into effect_intent (message_id, payload) select gen_random_uuid(), '{}' from generate_series(1, $1)`, relayBatch))(t)
 	service := &hangingEffect{}
-	relay := NewRelay(pool, service)
+	relay := NewRelay(pool, service, func(error) {})
 	relay.lease = 400 * time.Millisecond
 	claimed := must.Get(relay.round(t.Context()))(t)
 	if whole := int(relay.lease / relay.callTimeout()); claimed != relayBatch || service.calls >= whole {

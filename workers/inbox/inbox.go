@@ -88,21 +88,11 @@ func ApplyTimed(ctx context.Context, i Inbox, c Claim) (result event.Result, wai
 	}
 }
 
-// Option configures New. A BatchOptions value is an Option, and overrides all options before it.
-type Option interface{ apply(*BatchOptions) }
-
-func (o BatchOptions) apply(to *BatchOptions) { *to = o }
-
 // New returns an inbox with the named strategy. Pass it to Close after the last Apply has returned.
 // The pool's connections must have the run's schema as their search_path; with StrategyNone, the
-// pool may be nil. Strategies other than batch use only the Order option, and New returns an error
+// pool may be nil. Strategies other than batch use only o.Order, and New returns an error
 // if the strategy does not support it.
-func New(strategy string, pool *pgxpool.Pool, options ...Option) (Inbox, error) {
-	var o BatchOptions
-	for _, option := range options {
-		option.apply(&o)
-	}
-
+func New(strategy string, pool *pgxpool.Pool, o BatchOptions) (Inbox, error) {
 	if o.Order != Unwatched && strategy != StrategyTransaction && strategy != StrategyBatch {
 		return nil, fmt.Errorf("%w: %q; %q and %q do", ErrOrderUnsupported, strategy, StrategyTransaction, StrategyBatch)
 	}

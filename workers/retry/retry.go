@@ -13,7 +13,6 @@
 package retry
 
 import (
-	"cmp"
 	"slices"
 	"time"
 )
@@ -94,18 +93,14 @@ type Route struct {
 	Key   string        // routing key at the retry exchange
 	Delay time.Duration // TTL of the queue
 	Max   time.Duration // if not 0, attempt n waits min(n x Delay, Max); otherwise each waits Delay
-
-	// Deprecated: Use Max, which takes precedence unless it is 0.
-	Most time.Duration
 }
 
 // delay returns how long a message waits after an attempt.
 func (r Route) delay(attempt int) time.Duration {
-	limit := cmp.Or(r.Max, r.Most)
-	if limit == 0 {
+	if r.Max == 0 {
 		return r.Delay
 	}
-	return min(r.Delay*time.Duration(max(1, attempt)), limit)
+	return min(r.Delay*time.Duration(max(1, attempt)), r.Max)
 }
 
 // Tier is one step of the backoff. Its routes (sub-tiers) have slightly different delays, and

@@ -10,9 +10,6 @@ type Settings struct {
 	Min, Max int
 	Depth    int           // target number of ready messages per worker; at least 1
 	Hold     time.Duration // how long there must be too many workers before one is removed
-
-	// Deprecated: Use Min and Max, which take precedence unless they are 0.
-	Least, Most int
 }
 
 // Scale derives a number of workers from queue depth, like a typical autoscaler: one worker per
@@ -25,7 +22,7 @@ type Scale struct {
 }
 
 // New returns an autoscaler.
-func New(s Settings) *Scale { return &Scale{settings: s.resolveDeprecated()} }
+func New(s Settings) *Scale { return &Scale{settings: s} }
 
 // Want returns the desired number of workers, given the current number and the number of ready
 // messages. It scales up immediately, and down by one worker each time that fewer would have

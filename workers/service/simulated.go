@@ -37,6 +37,14 @@ const (
 	Unknown
 )
 
+// String returns the name of r in lower case, or "invalid".
+func (r SimulatedResult) String() string {
+	if r > Unknown {
+		return "invalid"
+	}
+	return [...]string{"none", "transient", "permanent", "refused", "dies", "unknown"}[r]
+}
+
 // Draw returns the simulated result of one attempt at one message.
 //
 // Permanent, Refused and Dies are properties of the message and depend only on its sequence number.

@@ -1,5 +1,4 @@
-// Package service simulates a handler's service time and failures, and is not to be confused with
-// workers.Service (workers.Pool), which is the worker pool.
+// Package service simulates a handler's service time and failures.
 //
 // Samples are hashes of the message's sequence number, the attempt and the run's seed, rather than
 // values from a random stream. They are therefore independent of the order in which workers receive

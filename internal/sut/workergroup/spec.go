@@ -86,15 +86,15 @@ type Deps struct {
 // Service is the workers of one process, with the model that simulates their failures. Its Open,
 // Close and Simulated methods belong to that model; see runner.
 type Service struct {
-	*workers.Service
+	*workers.Pool
 	*workers.Failing
 	inbox  inbox.Inbox
 	effect effect.Effect // nil without an external effect
 }
 
-// Run runs the workers like workers.Service.Run, and then closes the effect and the inbox.
+// Run runs the workers like workers.Pool.Run, and then closes the effect and the inbox.
 func (s *Service) Run(ctx context.Context) error {
-	err := s.Service.Run(ctx)
+	err := s.Pool.Run(ctx)
 	closeCtx, cancel := context.WithTimeout(context.WithoutCancel(ctx), closeTimeout)
 	defer cancel()
 	if s.effect != nil {
@@ -127,7 +127,7 @@ func NewService(cfg *WorkerConfig, deps Deps) (*Service, error) {
 		return nil, err
 	}
 	out := &Service{Failing: workers.NewFailing(settings.Shares(w.Fail), cfg.Seed), inbox: box, effect: effectOf(&cfg.Effect, cfg.Traced)}
-	out.Service = workers.New(workers.Config{
+	out.Pool = workers.New(workers.Config{
 		Base: deps.Base, Driver: deps.Driver, Version: cfg.Version, MeasureFrom: cfg.MeasureFrom, Seed: cfg.Seed, Run: cfg.RunID, Queue: cfg.Queue, Shards: cfg.Shards,
 		Workers: w.Count, MaxWorkers: w.Scale.Max, First: cfg.First, Prefetch: w.Prefetch, Concurrency: w.Concurrency, AckBatch: w.AckBatch, AckInterval: w.AckInterval,
 		Ack: ackOf(w.Ack), HandlerTimeout: w.HandlerTimeout, RetryPublishTimeout: w.RetryPublishTimeout, RateLimit: w.RateLimit,

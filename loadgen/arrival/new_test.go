@@ -3,7 +3,6 @@ package arrival_test
 import (
 	"errors"
 	"slices"
-	"strings"
 	"testing"
 	"time"
 
@@ -12,7 +11,7 @@ import (
 
 func TestNew(t *testing.T) {
 	t.Parallel()
-	for kind, want := range map[string][]time.Duration{ // as in release fa378d8
+	for kind, want := range map[string][]time.Duration{
 		arrival.Constant: {0, 10 * time.Millisecond, 20 * time.Millisecond},
 		arrival.Poisson:  {4501 * time.Microsecond, 15502 * time.Microsecond, 24010 * time.Microsecond},
 	} {
@@ -36,21 +35,14 @@ func TestNewErrors(t *testing.T) {
 		rate float64
 		span time.Duration
 	}{
-		arrival.ErrBadRate:     {0, time.Second},
-		arrival.ErrBadSpan:     {1, 0},
-		arrival.ErrTooMany:     {arrival.MaxTotal + 1, time.Second},
-		arrival.ErrUnknownKind: {arrival.MaxTotal, time.Second},
+		arrival.ErrNothingOffered: {0, time.Second},
+		arrival.ErrNegativeRate:   {-1, time.Second},
+		arrival.ErrBadSpan:        {1, 0},
+		arrival.ErrTooMany:        {arrival.MaxTotal + 1, time.Second},
+		arrival.ErrUnknownKind:    {arrival.MaxTotal, time.Second},
 	} {
 		if _, err := arrival.New("bursty", args.rate, args.span, 0); !errors.Is(err, want) {
 			t.Errorf("New(%+v) = %v, want %v", args, err, want)
 		}
-	}
-}
-
-func TestReadReplayTimes(t *testing.T) {
-	t.Parallel()
-	got, err := arrival.ReadReplayTimes(strings.NewReader("1\n1.25\n"))
-	if want := []time.Duration{0, 250 * time.Millisecond}; err != nil || !slices.Equal(got, want) {
-		t.Errorf("ReadReplayTimes = %v, %v, want %v", got, err, want)
 	}
 }

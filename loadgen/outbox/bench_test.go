@@ -1,6 +1,6 @@
 //go:build servers
 
-package outbox_test
+package outbox
 
 import (
 	"context"
@@ -13,7 +13,6 @@ import (
 	"spillway/internal/postgres"
 	"spillway/internal/postgres/postgrestest"
 	"spillway/internal/testutil/must"
-	"spillway/loadgen/outbox"
 	"spillway/loadgen/publish"
 	"spillway/loadgen/random"
 )
@@ -49,12 +48,12 @@ func BenchmarkDirect(b *testing.B) {
 // BenchmarkRelay relays the rows of a filled outbox, until all are confirmed and marked as sent.
 func BenchmarkRelay(b *testing.B) {
 	rabbit, base := rabbittest.New(b, nil), event.NewClock()
-	db := postgrestest.NewSized(b, postgres.Settings{}, outbox.RelayConnections(1, outbox.DefaultLanes))
+	db := postgrestest.NewSized(b, postgres.Settings{}, RelayConnections(1, DefaultLanes))
 	fill(b, db, benchFactory(base, rabbit.Plan.Orders), base.Now())
-	tracker := outbox.NewRelayTracker()
-	relays := outbox.NewRelays(outbox.RelayConfig{
-		Name: "bench", Driver: rabbit.Driver, Pool: db.Pool(), Source: outbox.Orders(rabbit.Plan.Orders, run), RelayTracker: tracker, Base: base,
-		Window: benchWindow, Batch: outbox.DefaultBatch, Lanes: outbox.DefaultLanes, Poll: outbox.DefaultPoll, Hold: outbox.DefaultHold,
+	tracker := NewRelayTracker()
+	relays := NewRelays(RelayConfig{
+		Name: "bench", Driver: rabbit.Driver, Pool: db.Pool(), Source: Orders(rabbit.Plan.Orders, run), RelayTracker: tracker, Base: base,
+		Window: benchWindow, Batch: 512, Lanes: DefaultLanes, Poll: DefaultPoll, Hold: DefaultHold,
 		Load: event.NopLoad{}, Links: event.NopConnObserver{},
 	}, 1)
 	b.ResetTimer()
@@ -66,7 +65,7 @@ func BenchmarkRelay(b *testing.B) {
 	b.StopTimer()
 	relays.Stop()
 	must.Do(b, <-ended)
-	if c := tracker.Counts(); c.Confirmed != int64(b.N) || c.Marked != int64(b.N) {
+	if c := tracker.Counts(); c.confirmed != int64(b.N) || c.marked != int64(b.N) {
 		b.Fatalf("counted %+v", c)
 	}
 	b.ReportMetric(float64(b.N)/b.Elapsed().Seconds(), "rows/s")

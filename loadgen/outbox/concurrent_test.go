@@ -1,6 +1,6 @@
 //go:build servers
 
-package outbox_test
+package outbox
 
 import (
 	"context"
@@ -14,7 +14,6 @@ import (
 	"spillway/internal/broker"
 	"spillway/internal/broker/topology"
 	"spillway/internal/testutil/must"
-	"spillway/loadgen/outbox"
 )
 
 func TestRelaysSideBySideNeverPublishARowTwice(t *testing.T) {
@@ -29,7 +28,7 @@ func TestRelaysSideBySideNeverPublishARowTwice(t *testing.T) {
 	for _, r := range relays {
 		r.stop(s)
 	}
-	if c := s.tracker.Counts(); c.Published != n || c.Overlaps != 0 || c.Republished != 0 || c.Marked != n {
+	if c := s.tracker.Counts(); c.Published != n || c.overlaps != 0 || c.republished != 0 || c.marked != n {
 		t.Errorf("counted %+v", c)
 	}
 	s.wantLying(n, n)
@@ -61,14 +60,14 @@ func TestAReturnedRowIsNeverMarkedAndGoesOutOnceItIsRoutable(t *testing.T) {
 	const n = 20
 	s.write(0, n)
 	cfg := s.relayConfig()
-	cfg.Source = outbox.Orders(s.broker.Plan.DeadLetter, run) // nothing is bound there for order.created
+	cfg.Source = Orders(s.broker.Plan.DeadLetter, run) // nothing is bound there for order.created
 	r := s.start(cfg)
-	s.await("every row was returned three times", func() bool { return s.tracker.Counts().Returned >= 3*n })
+	s.await("every row was returned three times", func() bool { return s.tracker.Counts().returned >= 3*n })
 	c := s.tracker.Counts()
-	if c.Confirmed != 0 || c.Marked != 0 || s.unsent() != n {
+	if c.confirmed != 0 || c.marked != 0 || s.unsent() != n {
 		t.Errorf("counted %+v with %d unsent", c, s.unsent())
 	}
-	if got := s.tracker.Unroutable(); got != n {
+	if got := s.tracker.unroutableCount(); got != n {
 		t.Errorf("%d rows are called unroutable, want %d", got, n)
 	}
 	s.broker.Tamper(t, func(ch *amqp.Channel) error {
@@ -78,7 +77,7 @@ func TestAReturnedRowIsNeverMarkedAndGoesOutOnceItIsRoutable(t *testing.T) {
 	r.stop(s)
 	s.wantLying(n, n)
 	c = s.tracker.Counts()
-	if c.Confirmed != n || c.Marked != n || c.Duplicates != 0 || c.Republished != c.Returned || s.tracker.Unroutable() != 0 {
+	if c.confirmed != n || c.marked != n || c.Duplicates != 0 || c.republished != c.returned || s.tracker.unroutableCount() != 0 {
 		t.Errorf("counted %+v", c)
 	}
 	for seq := range int64(n) {
@@ -97,11 +96,11 @@ func TestANackedRowIsPublishedAgainUnderTheSameID(t *testing.T) {
 	cfg := s.relayConfig()
 	cfg.Batch, cfg.Window = 5, 2 // slow enough to hit the queue's limit
 	r := s.start(cfg)
-	s.await("the queue refuses", func() bool { return s.tracker.Counts().Nacked > 0 })
+	s.await("the queue refuses", func() bool { return s.tracker.Counts().nacked > 0 })
 	s.take(n)
 	s.await("every row is marked sent", func() bool { return s.unsent() == 0 })
 	r.stop(s)
-	if c := s.tracker.Counts(); c.Marked != n || c.Confirmed != n || c.Republished != c.Nacked {
+	if c := s.tracker.Counts(); c.marked != n || c.confirmed != n || c.republished != c.nacked {
 		t.Errorf("counted %+v", c)
 	}
 }
@@ -115,7 +114,7 @@ func TestAConnectionCutAgainAndAgainSkipsNothing(t *testing.T) {
 	cfg := s.relayConfig()
 	cfg.Driver = proxy.Driver
 	var first sync.Once
-	cfg.Kill = func(outbox.Point) bool { // stall before any publish, so the first cut hits unconfirmed messages
+	cfg.Kill = func(Point) bool { // stall before any publish, so the first cut hits unconfirmed messages
 		first.Do(func() { proxy.Stall(true) })
 		return false
 	}
@@ -124,14 +123,14 @@ func TestAConnectionCutAgainAndAgainSkipsNothing(t *testing.T) {
 	proxy.Cut()
 	proxy.Stall(false)
 	for cut := int64(1); cut <= 4; cut++ {
-		s.await("some more are confirmed", func() bool { return s.tracker.Counts().Confirmed > cut*200 })
+		s.await("some more are confirmed", func() bool { return s.tracker.Counts().confirmed > cut*200 })
 		proxy.Cut()
 	}
 	s.await("every row is marked sent", func() bool { return s.unsent() == 0 })
 	r.stop(s)
 	c := s.tracker.Counts()
 	t.Logf("%+v", c)
-	if c.Unknown == 0 || c.Overlaps != 0 || c.Marked != n || c.Confirmed != n || c.Republished != c.Unknown {
+	if c.unknown == 0 || c.overlaps != 0 || c.marked != n || c.confirmed != n || c.republished != c.unknown {
 		t.Errorf("counted %+v", c)
 	}
 	found := s.lying()
@@ -151,8 +150,8 @@ func TestAClaimIsLetGoWhenTheBrokerDoesNotRead(t *testing.T) {
 	cfg := s.relayConfig()
 	cfg.Driver, cfg.Hold, cfg.Batch = proxy.Driver, 300*time.Millisecond, n
 	var claimed atomic.Bool
-	cfg.Kill = func(at outbox.Point) bool { // rows are claimed but not published: the broker stops reading here
-		if at == outbox.AfterClaim {
+	cfg.Kill = func(at Point) bool { // rows are claimed but not published: the broker stops reading here
+		if at == AfterClaim {
 			proxy.Stall(true)
 			claimed.Store(true)
 		}
@@ -172,7 +171,7 @@ func TestAClaimIsLetGoWhenTheBrokerDoesNotRead(t *testing.T) {
 	}
 	proxy.Stall(false)
 	s.relayUntilSent()
-	if c := s.tracker.Counts(); c.Marked != n || c.Overlaps != 0 {
+	if c := s.tracker.Counts(); c.marked != n || c.overlaps != 0 {
 		t.Errorf("counted %+v", c)
 	}
 }
@@ -185,8 +184,8 @@ func TestMarksAreWrittenAlsoWhenTheClaimsTransactionIsGone(t *testing.T) {
 	cfg := s.relayConfig()
 	cfg.Lanes, cfg.Batch = 1, n
 	terminated := false
-	cfg.Kill = func(at outbox.Point) bool { // one lane, one goroutine
-		if at == outbox.AfterConfirm && !terminated {
+	cfg.Kill = func(at Point) bool { // one lane, one goroutine
+		if at == AfterConfirm && !terminated {
 			terminated = true
 			s.exec(`select pg_terminate_backend(pid) from pg_stat_activity where starts_with(application_name, $1) and state = 'idle in transaction'`,
 				s.db.Schema()+" ")
@@ -196,7 +195,7 @@ func TestMarksAreWrittenAlsoWhenTheClaimsTransactionIsGone(t *testing.T) {
 	r := s.start(cfg)
 	s.await("every row is marked sent", func() bool { return s.unsent() == 0 })
 	r.stop(s)
-	if c := s.tracker.Counts(); c.LostClaims != 1 || c.Published != n || c.Marked != n {
+	if c := s.tracker.Counts(); c.LostClaims != 1 || c.Published != n || c.marked != n {
 		t.Errorf("counted %+v, want one lost claim and no second publish", c)
 	}
 	s.wantLying(n, n)
@@ -213,16 +212,16 @@ func TestAClaimIsKeptWhileTheDatabaseStandsStill(t *testing.T) {
 	defer still.Rollback(context.Background()) // already finished, unless the test failed
 	cfg, stands := s.relayConfig(), false
 	cfg.Lanes, cfg.Batch = 1, n
-	cfg.Kill = func(at outbox.Point) bool { // one lane, one goroutine
-		if at == outbox.AfterConfirm && !stands {
+	cfg.Kill = func(at Point) bool { // one lane, one goroutine
+		if at == AfterConfirm && !stands {
 			_, err := still.Exec(s.context(), `lock table outbox in share mode`)
 			stands = true
 			return err != nil
 		}
 		return false
 	}
-	relay, stop := outbox.NewRelay(cfg)
-	relay.MarkWithin(100 * time.Millisecond)
+	relay, stop := newTestRelay(cfg)
+	relay.markTimeout = 100 * time.Millisecond
 	ctx, cancel := context.WithCancel(context.Background())
 	defer cancel()
 	ended := make(chan error, 1)
@@ -251,19 +250,19 @@ func TestWhatIsConfirmedIsMarkedAlsoAfterAHardStop(t *testing.T) {
 	ctx, cancel := context.WithCancel(context.Background())
 	defer cancel()
 	cfg := s.relayConfig()
-	cfg.Kill = func(at outbox.Point) bool { // the first confirms have arrived, and nothing is marked
-		if at == outbox.AfterConfirm {
+	cfg.Kill = func(at Point) bool { // the first confirms have arrived, and nothing is marked
+		if at == AfterConfirm {
 			cancel()
 		}
 		return false
 	}
 	ended := make(chan error, 1)
-	relay, _ := outbox.NewRelay(cfg)
+	relay, _ := newTestRelay(cfg)
 	go func() { ended <- relay.Run(ctx) }()
 	if err := s.endOf(ended); err != nil {
 		t.Errorf("the relay ended with %v", err)
 	}
-	if c := s.tracker.Counts(); c.Marked != c.Confirmed || c.Confirmed == 0 || c.Confirmed == n {
+	if c := s.tracker.Counts(); c.marked != c.confirmed || c.confirmed == 0 || c.confirmed == n {
 		t.Errorf("counted %+v", c)
 	}
 }

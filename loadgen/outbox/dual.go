@@ -23,14 +23,14 @@ type DualConfig struct {
 	Kill func(seq int64) bool
 }
 
-// Dual writes an order and publishes its event in two steps that are not atomic. One goroutine
+// dualWriter writes an order and publishes its event in two steps that are not atomic. One goroutine
 // calls Offer and Finish, and another calls Run.
-type Dual struct{ first, second loadgen.Sink }
+type dualWriter struct{ first, second loadgen.Sink }
 
 // NewDBFirst returns the dual write that commits the order and then publishes, which is what most
 // services start with. A crash in between leaves an order without an event, and nothing in the
 // database shows it. That event counts as shed: it was due, but not sent.
-func NewDBFirst(cfg DualConfig) *Dual {
+func NewDBFirst(cfg DualConfig) *dualWriter {
 	load := cfg.Writer.Load
 	written := cfg.Writer.Written
 	publisher := cfg.Publisher(withoutArrivals{load})
@@ -42,18 +42,18 @@ func NewDBFirst(cfg DualConfig) *Dual {
 		}
 		publisher.Offer(a)
 	}
-	return &Dual{NewWriter(cfg.Writer), publisher}
+	return &dualWriter{newWriter(cfg.Writer), publisher}
 }
 
 // NewPublishFirst returns the dual write that publishes, waits for the confirm, and then writes the
 // order. A crash in between leaves an event for an order that does not exist, and other services
 // act on it.
-func NewPublishFirst(cfg DualConfig) *Dual {
+func NewPublishFirst(cfg DualConfig) *dualWriter {
 	load := cfg.Writer.Load
 	cfg.Writer.Load = event.NopLoad{} // the publisher reports the arrivals
 	cfg.Writer.CatchUp = nil          // the publisher also applies the catch-up policy
-	writer := NewWriter(cfg.Writer)
-	return &Dual{cfg.Publisher(onConfirm{load, func(a publish.Arrival) {
+	writer := newWriter(cfg.Writer)
+	return &dualWriter{cfg.Publisher(onConfirm{load, func(a publish.Arrival) {
 		if !cfg.Kill(a.Seq) {
 			writer.Offer(a)
 		}
@@ -61,14 +61,14 @@ func NewPublishFirst(cfg DualConfig) *Dual {
 }
 
 // Offer submits one arrival. It never blocks.
-func (d *Dual) Offer(a publish.Arrival) { d.first.Offer(a) }
+func (d *dualWriter) Offer(a publish.Arrival) { d.first.Offer(a) }
 
 // Finish signals that there are no more arrivals.
-func (d *Dual) Finish() { d.first.Finish() }
+func (d *dualWriter) Finish() { d.first.Finish() }
 
 // Run returns when every arrival has its final outcome and every order is written or abandoned, or
 // when ctx is done (a hard stop).
-func (d *Dual) Run(ctx context.Context) error {
+func (d *dualWriter) Run(ctx context.Context) error {
 	group, ctx := errgroup.WithContext(ctx)
 	group.Go(func() error {
 		defer d.second.Finish()

@@ -1,6 +1,6 @@
 //go:build servers
 
-package outbox_test
+package outbox
 
 import (
 	"maps"
@@ -8,14 +8,13 @@ import (
 	"time"
 
 	"spillway/internal/event"
-	"spillway/loadgen/outbox"
 	"spillway/loadgen/publish"
 )
 
-func (s *stage) dualConfig(kill func(int64) bool) outbox.DualConfig {
+func (s *stage) dualConfig(kill func(int64) bool) DualConfig {
 	writer := s.writerConfig()
-	writer.Event = false
-	return outbox.DualConfig{Writer: writer, Kill: kill, Publisher: func(o event.LoadObserver) *publish.Publisher {
+	writer.event = false
+	return DualConfig{Writer: writer, Kill: kill, Publisher: func(o event.LoadObserver) *publish.Publisher {
 		return publish.New(publish.Config{
 			Name: "dual", Driver: s.broker.Driver, Base: s.base, Factory: s.factory, Window: 100, ShedAfter: time.Hour,
 			Observer: o, Links: event.NopConnObserver{},
@@ -50,11 +49,11 @@ func TestADualWriteLosesWhatDiesBetweenItsSteps(t *testing.T) {
 	t.Parallel()
 	const n = 200
 	for name, row := range map[string]struct {
-		build                func(outbox.DualConfig) *outbox.Dual
+		build                func(DualConfig) *dualWriter
 		orders, events, shed int // orders without an event, events without an order
 	}{
-		"the order first": {outbox.NewDBFirst, n / 10, 0, n / 10},
-		"the event first": {outbox.NewPublishFirst, 0, n / 10, 0},
+		"the order first": {NewDBFirst, n / 10, 0, n / 10},
+		"the event first": {NewPublishFirst, 0, n / 10, 0},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()

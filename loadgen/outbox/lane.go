@@ -17,7 +17,7 @@ import (
 // lane is one goroutine that processes batches in sequence: claim, publish, wait for the confirms,
 // mark.
 type lane struct {
-	relay           *Relay
+	relay           *relay
 	rows            []row          // sized for a full batch; a claim fills a prefix
 	claimedAt       time.Duration  // when the current batch was claimed
 	inFlight        sync.WaitGroup // in-flight publishes
@@ -25,7 +25,7 @@ type lane struct {
 	outcomesPending bool // outcomes have not been written yet
 }
 
-func newLane(r *Relay) *lane { return &lane{relay: r, rows: make([]row, r.cfg.Batch)} }
+func newLane(r *relay) *lane { return &lane{relay: r, rows: make([]row, r.cfg.Batch)} }
 
 // run processes batches until the session's publisher closes or the relay stops.
 func (l *lane) run(ctx context.Context, s *session) {
@@ -43,7 +43,7 @@ func (l *lane) run(ctx context.Context, s *session) {
 			l.sleep(ctx, s, idle, databaseBackoff.Delay(failures-1, rand.Float64()), nil)
 		case n < len(l.rows): // no more rows are due; wait for several to gather, since one claim per new row would dominate the cost
 			failures = 0
-			l.sleep(ctx, s, idle, l.relay.cfg.Poll, l.relay.cfg.Wake)
+			l.sleep(ctx, s, idle, l.relay.cfg.Poll, l.relay.cfg.wake)
 		default:
 			failures = 0
 		}
@@ -168,7 +168,7 @@ func (l *lane) crash(s *session, conn *pgxpool.Conn) error {
 	s.publisher.Abort()
 	l.inFlight.Wait()
 	_ = conn.Hijack().PgConn().Conn().Close() // removes the connection from the pool, and closes it without a Terminate message
-	return ErrKilled
+	return errKilled
 }
 
 // publish publishes the rows through the confirm window. If the publisher closes, the remaining

@@ -28,12 +28,12 @@ func channelName(schema, table string) string {
 // publishes and a commit.
 const minNotifyInterval = 20 * time.Millisecond
 
-// Notifier notifies relays in any process that rows were written. NOTIFY takes a database-wide lock
+// notifier notifies relays in any process that rows were written. NOTIFY takes a database-wide lock
 // when its transaction commits, so it stays out of the writers' transactions. Writers call Hint;
 // one dedicated connection sends rate-limited notifications, and another listens. They carry no
 // data: a hint that is lost with a connection or the process only delays the relays by their poll
 // interval.
-type Notifier struct {
+type notifier struct {
 	pool    *pgxpool.Pool
 	channel string
 	hints   chan struct{} // capacity 1
@@ -41,18 +41,18 @@ type Notifier struct {
 	sent    atomic.Int64
 }
 
-// NewNotifier returns a notifier for a table of a schema. Call Run to start it.
-func NewNotifier(pool *pgxpool.Pool, schema, table string) *Notifier {
-	return &Notifier{pool: pool, channel: channelName(schema, table), hints: make(chan struct{}, 1), wake: make(chan struct{}, 1)}
+// newNotifier returns a notifier for a table of a schema. Call Run to start it.
+func newNotifier(pool *pgxpool.Pool, schema, table string) *notifier {
+	return &notifier{pool: pool, channel: channelName(schema, table), hints: make(chan struct{}, 1), wake: make(chan struct{}, 1)}
 }
 
 // Hint signals that rows were committed. It never blocks, and is safe for concurrent use.
-func (n *Notifier) Hint() { trySignal(n.hints) } // a pending hint still causes a notification after this commit
+func (n *notifier) Hint() { trySignal(n.hints) } // a pending hint still causes a notification after this commit
 
 // Wake returns a channel that receives a value after notifications, which may be coalesced. All
 // relays of a process may wait on it. A value wakes only one lane, but a lane that claims a full
 // batch wakes the next lane of its relay.
-func (n *Notifier) Wake() <-chan struct{} { return n.wake }
+func (n *notifier) Wake() <-chan struct{} { return n.wake }
 
 // trySignal sends on a channel of capacity 1, unless a signal is already pending.
 func trySignal(c chan<- struct{}) {
@@ -64,7 +64,7 @@ func trySignal(c chan<- struct{}) {
 
 // Run sends and receives notifications on two connections from the pool, and reconnects as needed.
 // It returns nil when ctx is done.
-func (n *Notifier) Run(ctx context.Context) error {
+func (n *notifier) Run(ctx context.Context) error {
 	var both sync.WaitGroup
 	both.Go(func() { keepConnected(ctx, n.pool, func(conn *pgx.Conn) error { return n.send(ctx, conn) }) })
 	both.Go(func() { keepConnected(ctx, n.pool, func(conn *pgx.Conn) error { return n.listen(ctx, conn) }) })
@@ -72,7 +72,7 @@ func (n *Notifier) Run(ctx context.Context) error {
 	return nil
 }
 
-func (n *Notifier) send(ctx context.Context, conn *pgx.Conn) error {
+func (n *notifier) send(ctx context.Context, conn *pgx.Conn) error {
 	// A NOTIFY writes nothing that needs to be durable.
 	if _, err := conn.Exec(ctx, `set synchronous_commit = off`); err != nil {
 		return err
@@ -98,7 +98,7 @@ func (n *Notifier) send(ctx context.Context, conn *pgx.Conn) error {
 
 // listen signals wake after each notification. It also signals once at the start, to cover
 // notifications that were sent while it was not listening.
-func (n *Notifier) listen(ctx context.Context, conn *pgx.Conn) error {
+func (n *notifier) listen(ctx context.Context, conn *pgx.Conn) error {
 	if _, err := conn.Exec(ctx, `listen `+pgx.Identifier{n.channel}.Sanitize()); err != nil {
 		return err
 	}

@@ -3,7 +3,7 @@
 // comparison it also implements the two dual writes (commit then publish, and publish then commit),
 // to show what they lose.
 //
-//	arrival -> Writer: one transaction { orders, outbox } -> Relay: claim, publish, confirm, mark sent -> broker
+//	arrival -> writer: one transaction { orders, outbox } -> relay: claim, publish, confirm, mark sent -> broker
 //
 // A [Sink] combines the writer and the relays of one run, and replaces a publish.Publisher. The
 // package uses only the broker interface, and never reads the tables to decide what to write.
@@ -43,7 +43,7 @@ import (
 type Config struct {
 	Schema string       // the schema in the search_path of Writer.Pool; see Connections for that pool's size
 	Writer WriterConfig // writes orders with their events
-	Relay  RelayConfig  // the sink sets RelayTracker and Wake
+	Relay  RelayConfig  // the sink sets RelayTracker and wake
 	Relays int          // number of relays, each with its own broker connection
 }
 
@@ -60,25 +60,25 @@ func RelayConnections(relays, lanes int) int { return relays*lanes + 1 }
 // and another calls Run.
 type Sink struct {
 	tracker  *RelayTracker
-	writer   *Writer
+	writer   *writer
 	relays   *Relays
-	notifier *Notifier
+	notifier *notifier
 }
 
 // New returns a sink; Run must be called for anything to be written.
 func New(cfg Config) *Sink {
 	pool := cfg.Writer.Pool
 	written := cfg.Writer.Written
-	s := &Sink{tracker: NewRelayTracker(), notifier: NewNotifier(pool, cfg.Schema, postgres.OutboxOrders)}
-	cfg.Writer.Event = true
+	s := &Sink{tracker: NewRelayTracker(), notifier: newNotifier(pool, cfg.Schema, postgres.OutboxOrders)}
+	cfg.Writer.event = true
 
 	cfg.Writer.Written = func(a publish.Arrival, started time.Duration) {
 		written(a, started)
 		s.notifier.Hint()
 	}
 
-	s.writer = NewWriter(cfg.Writer)
-	cfg.Relay.RelayTracker, cfg.Relay.Wake = s.tracker, s.notifier.Wake()
+	s.writer = newWriter(cfg.Writer)
+	cfg.Relay.RelayTracker, cfg.Relay.wake = s.tracker, s.notifier.Wake()
 	s.relays = NewRelays(cfg.Relay, cfg.Relays)
 	return s
 }
@@ -118,5 +118,5 @@ func (s *Sink) BusyLanes() int { return int(s.tracker.busyLanes.Load()) }
 func (s *Sink) Kills() int64 { return s.relays.Kills() }
 
 // Unresolved returns the number of orders whose write has an unknown outcome; see
-// Writer.Unresolved. It is 0 after a graceful stop.
+// writer.Unresolved. It is 0 after a graceful stop.
 func (s *Sink) Unresolved() int64 { return s.writer.Unresolved() }

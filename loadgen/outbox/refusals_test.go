@@ -1,6 +1,6 @@
 //go:build servers
 
-package outbox_test
+package outbox
 
 import (
 	"maps"
@@ -12,7 +12,6 @@ import (
 	"spillway/internal/broker"
 	"spillway/internal/envelope"
 	"spillway/internal/testutil/must"
-	"spillway/loadgen/outbox"
 )
 
 func TestRefusalsAreRelayedAsEventsOfTheirOwn(t *testing.T) {
@@ -31,9 +30,9 @@ select gen_random_uuid(), m, 'stock.refused',
        jsonb_build_object('order_id', 'order-' || i, 'correlation_id', 'req-' || i, 'causation_id', m, 'sku', 'SKU-000001', 'count', 2, 'reason', 'no-stock')
   from (select i, gen_random_uuid() as m from generate_series(1, $1::int) i) s`, n)
 	cfg := s.relayConfig()
-	cfg.Source, cfg.Load = outbox.Refusals(s.broker.Plan.Orders, key, run), nil
-	cfg.Kill = countdown(outbox.AfterConfirm, 2)
-	relays := outbox.NewRelays(cfg, 1)
+	cfg.Source, cfg.Load = Refusals(s.broker.Plan.Orders, key, run), nil
+	cfg.Kill = countdown(AfterConfirm, 2)
+	relays := NewRelays(cfg, 1)
 	ended := make(chan error, 1)
 	go func() { ended <- relays.Run(s.context()) }()
 	if !relays.Drain(s.context()) {
@@ -45,7 +44,7 @@ select gen_random_uuid(), m, 'stock.refused',
 	for _, m := range s.broker.Messages(t, queue) {
 		ids[m.MessageID]++
 	}
-	if len(ids) != n || relays.Kills() != 1 || s.tracker.Counts().Marked != n || s.tracker.Counts().Duplicates == 0 {
+	if len(ids) != n || relays.Kills() != 1 || s.tracker.Counts().marked != n || s.tracker.Counts().Duplicates == 0 {
 		t.Errorf("%d distinct events, %d deaths, %+v; want %d events, 1 death and its duplicates", len(ids), relays.Kills(), s.tracker.Counts(), n)
 	}
 	published := slices.Collect(maps.Keys(ids))

@@ -14,8 +14,8 @@ import (
 	"spillway/internal/event"
 )
 
-// ErrKilled is returned by Relay.Run after RelayConfig.Kill has crashed the relay.
-var ErrKilled = errors.New("the relay was killed")
+// errKilled is returned by relay.Run after RelayConfig.Kill has crashed the relay.
+var errKilled = errors.New("the relay was killed")
 
 // Point is a point between two steps of a relay at which it can be killed.
 type Point uint8
@@ -32,7 +32,7 @@ const (
 	AfterMark
 )
 
-// RelayConfig configures a Relay.
+// RelayConfig configures a relay.
 type RelayConfig struct {
 	Name         string // name of the broker connection
 	Driver       broker.Driver
@@ -47,7 +47,7 @@ type RelayConfig struct {
 	Lanes       int                // number of concurrent claims; a lane publishes its rows while another waits for confirms and marks
 	Poll        time.Duration      // poll interval of an idle lane that is not woken
 	Hold        time.Duration      // how long a claim may wait for its confirms, and again for its marks; the connection is then closed
-	Wake        <-chan struct{}    // wakes an idle lane before its next poll; see Notifier.Wake
+	wake        <-chan struct{}    // wakes an idle lane before its next poll; see notifier.Wake
 	Load        event.LoadObserver // receives Sent and Settled for the run's own messages
 	Relayed     func(Relayed)      // called concurrently for each confirmed row; must not block
 	Links       event.LinkObserver // receives connection events
@@ -64,17 +64,10 @@ type Relayed struct {
 	Lag       time.Duration
 	Warmup    bool
 	Duplicate bool // the row was confirmed before; Lag refers to the later confirm
-
-	Table string
-	Seq   int64         // -1 for an event that is not one of the run's messages
-	At    time.Duration // time of the confirm
 }
 
 // Suggested values for RelayConfig.
 const (
-	// DefaultBatch is twice the default confirm window: large enough to amortise the cost of a
-	// claim, and small enough to finish in tens of milliseconds.
-	DefaultBatch = 512
 	DefaultLanes = 2
 	DefaultPoll  = 100 * time.Millisecond
 	DefaultHold  = 30 * time.Second
@@ -84,9 +77,9 @@ const (
 // the relays. It allows for concurrent relays that overtake each other.
 const SkipGrace = 5 * time.Second
 
-// Relay publishes the unsent rows of its source's table. Run it only once. Several relays, in one
+// relay publishes the unsent rows of its source's table. Run it only once. Several relays, in one
 // process or many, may share a table.
-type Relay struct {
+type relay struct {
 	cfg       RelayConfig
 	scanStart scanStart
 	slots     []rowRef // the in-flight publishes, indexed by their tokens
@@ -105,8 +98,8 @@ type rowRef struct {
 	row  int
 }
 
-func newRelay(stoppedCtx context.Context, cfg RelayConfig) *Relay {
-	r := &Relay{
+func newRelay(stoppedCtx context.Context, cfg RelayConfig) *relay {
+	r := &relay{
 		cfg: cfg, slots: make([]rowRef, cfg.Window), freeSlots: make(chan int, cfg.Window), stoppedCtx: stoppedCtx, moreRows: make(chan struct{}, 1),
 		markTimeout: defaultMarkTimeout,
 	}
@@ -123,8 +116,8 @@ func newRelay(stoppedCtx context.Context, cfg RelayConfig) *Relay {
 
 // Run relays rows until it is stopped or ctx is done (a hard stop). In-flight publishes then become
 // Unknown, and confirmed rows are still marked. It waits for an unreachable broker or database, and
-// returns nil or ErrKilled.
-func (r *Relay) Run(ctx context.Context) error {
+// returns nil or errKilled.
+func (r *relay) Run(ctx context.Context) error {
 	for isReconnect := false; ; isReconnect = true {
 		publisher := r.open(ctx)
 		if publisher == nil {
@@ -142,7 +135,7 @@ func (r *Relay) Run(ctx context.Context) error {
 
 		switch {
 		case r.killed.Load():
-			return ErrKilled
+			return errKilled
 		case r.stopping(ctx):
 			return nil
 		}
@@ -151,19 +144,19 @@ func (r *Relay) Run(ctx context.Context) error {
 
 // reportConnState reports the state of the broker connection: up if err is nil, and otherwise down. It
 // omits errors caused by a stop.
-func (r *Relay) reportConnState(ctx context.Context, err error) {
+func (r *relay) reportConnState(ctx context.Context, err error) {
 	if err == nil || (ctx.Err() == nil && !r.stopping(ctx)) {
 		r.cfg.Links.ConnChanged(event.ConnStateOf("relay", r.cfg.Name, r.cfg.Base.Now(), err))
 	}
 }
 
 // stopping reports whether a graceful or hard stop was requested.
-func (r *Relay) stopping(ctx context.Context) bool {
+func (r *relay) stopping(ctx context.Context) bool {
 	return r.stoppedCtx.Err() != nil || ctx.Err() != nil
 }
 
 // open opens a publisher, retrying until it succeeds. It returns nil if the relay stops first.
-func (r *Relay) open(ctx context.Context) broker.Publisher {
+func (r *relay) open(ctx context.Context) broker.Publisher {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	defer context.AfterFunc(r.stoppedCtx, cancel)()
@@ -184,7 +177,7 @@ func (r *Relay) open(ctx context.Context) broker.Publisher {
 const closeTimeout = 5 * time.Second
 
 // serve runs the lanes on one publisher, until it closes or the relay stops.
-func (r *Relay) serve(ctx context.Context, publisher broker.Publisher) {
+func (r *relay) serve(ctx context.Context, publisher broker.Publisher) {
 	defer context.AfterFunc(ctx, publisher.Abort)()
 
 	s := &session{publisher: publisher}
@@ -221,7 +214,7 @@ func (s *session) publish(token uint64, m *broker.Message) error {
 }
 
 // shouldCrash reports whether the relay is to crash at this point.
-func (r *Relay) shouldCrash(point Point) bool {
+func (r *relay) shouldCrash(point Point) bool {
 	if !r.killed.Load() && r.cfg.Kill != nil && r.cfg.Kill(point) {
 		r.killed.Store(true)
 	}
@@ -230,13 +223,13 @@ func (r *Relay) shouldCrash(point Point) bool {
 
 // settled receives the outcomes of publishes, on the driver's goroutine or, after a failed publish,
 // on a lane's.
-func (r *Relay) settled(settlements []broker.Settlement) {
+func (r *relay) settled(settlements []broker.Settlement) {
 	for i := range settlements {
 		r.settle(&settlements[i])
 	}
 }
 
-func (r *Relay) settle(e *broker.Settlement) {
+func (r *relay) settle(e *broker.Settlement) {
 	ref := r.slots[e.Token]
 	l := ref.lane
 	claimed := &ref.lane.rows[ref.row]
@@ -254,7 +247,7 @@ func (r *Relay) settle(e *broker.Settlement) {
 
 // reportOutcome reports an outcome to the observers. Returned is not a final outcome: the row stays
 // unsent and is retried.
-func (r *Relay) reportOutcome(l *lane, claimed *row, at time.Duration) {
+func (r *relay) reportOutcome(l *lane, claimed *row, at time.Duration) {
 	scheduled, warmup := r.dueTime(claimed)
 	confirmed := claimed.outcome == broker.Confirmed
 	if r.cfg.Source.isOrders {
@@ -265,15 +258,13 @@ func (r *Relay) reportOutcome(l *lane, claimed *row, at time.Duration) {
 	}
 
 	if confirmed && r.cfg.Relayed != nil {
-		r.cfg.Relayed(Relayed{
-			Lag: claimed.age + at - l.claimedAt, Warmup: warmup, Duplicate: claimed.duplicate, Table: r.cfg.Source.table, Seq: claimed.seq, At: at,
-		})
+		r.cfg.Relayed(Relayed{Lag: claimed.age + at - l.claimedAt, Warmup: warmup, Duplicate: claimed.duplicate})
 	}
 }
 
 // dueTime returns when the row's message was due. An event that is not one of the run's messages
 // is due at its send time.
-func (r *Relay) dueTime(claimed *row) (due time.Duration, warmup bool) {
+func (r *relay) dueTime(claimed *row) (due time.Duration, warmup bool) {
 	if due = claimed.sent; r.cfg.Source.isOrders {
 		due = r.cfg.Base.FromMicros(claimed.scheduledMicros)
 	}

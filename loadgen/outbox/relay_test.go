@@ -1,13 +1,12 @@
 //go:build servers
 
-package outbox_test
+package outbox
 
 import (
 	"errors"
 	"testing"
 
 	"spillway/internal/broker"
-	"spillway/loadgen/outbox"
 )
 
 func TestEveryRowEndsConfirmedAndMarked(t *testing.T) {
@@ -18,7 +17,7 @@ func TestEveryRowEndsConfirmedAndMarked(t *testing.T) {
 	s.relayUntilSent()
 	s.wantLying(n, n)
 	c := s.tracker.Counts()
-	if c.Published != n || c.Confirmed != n || c.Marked != n || c.Republished != 0 || c.Claims < n/50 {
+	if c.Published != n || c.confirmed != n || c.marked != n || c.republished != 0 || c.Claims < n/50 {
 		t.Errorf("counted %+v", c)
 	}
 	for seq := range int64(n) {
@@ -38,7 +37,7 @@ func TestEveryRowEndsConfirmedAndMarked(t *testing.T) {
 
 func TestARelayThatDiesAtAnyPointSkipsNothing(t *testing.T) {
 	t.Parallel()
-	for _, at := range []outbox.Point{outbox.AfterClaim, outbox.AfterPublish, outbox.AfterConfirm, outbox.AfterMark} {
+	for _, at := range []Point{AfterClaim, AfterPublish, AfterConfirm, AfterMark} {
 		t.Run(name(at), func(t *testing.T) {
 			t.Parallel()
 			s := newStage(t)
@@ -47,7 +46,7 @@ func TestARelayThatDiesAtAnyPointSkipsNothing(t *testing.T) {
 			for i := range int64(deaths) {
 				cfg := s.relayConfig()
 				cfg.Batch, cfg.Kill = 20, countdown(at, 1+i%3)
-				if err := s.start(cfg).end(s); !errors.Is(err, outbox.ErrKilled) {
+				if err := s.start(cfg).end(s); !errors.Is(err, errKilled) {
 					t.Fatalf("death %d: the relay ended with %v", i, err)
 				}
 			}
@@ -66,16 +65,16 @@ func TestARelayThatDiesAtAnyPointSkipsNothing(t *testing.T) {
 				}
 				copies += int64(found[seq])
 			}
-			if copies < c.Confirmed || copies > c.Published {
-				t.Errorf("the queue holds %d copies; %d publishes, %d of them confirmed", copies, c.Published, c.Confirmed)
+			if copies < c.confirmed || copies > c.Published {
+				t.Errorf("the queue holds %d copies; %d publishes, %d of them confirmed", copies, c.Published, c.confirmed)
 			}
-			if c.Overlaps != 0 {
-				t.Errorf("%d rows were published by two relays at a time", c.Overlaps)
+			if c.overlaps != 0 {
+				t.Errorf("%d rows were published by two relays at a time", c.overlaps)
 			}
-			if c.Confirmed < n || c.Confirmed > n+c.Duplicates {
-				t.Errorf("%d confirms of %d rows, with %d duplicates", c.Confirmed, n, c.Duplicates)
+			if c.confirmed < n || c.confirmed > n+c.Duplicates {
+				t.Errorf("%d confirms of %d rows, with %d duplicates", c.confirmed, n, c.Duplicates)
 			}
-			if at == outbox.AfterConfirm && (c.Duplicates == 0 || (before.Marked == 0 && before.Confirmed == 0)) {
+			if at == AfterConfirm && (c.Duplicates == 0 || (before.marked == 0 && before.confirmed == 0)) {
 				t.Errorf("no duplicate after deaths between confirm and mark: %+v", c)
 			}
 		})

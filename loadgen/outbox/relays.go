@@ -42,7 +42,7 @@ func (r *Relays) Run(ctx context.Context) error {
 		cfg := r.cfg
 		cfg.Name = fmt.Sprintf("%s-%d", cfg.Name, i)
 		goroutines.Go(func() {
-			for errors.Is(newRelay(r.stoppedCtx, cfg).Run(ctx), ErrKilled) {
+			for errors.Is(newRelay(r.stoppedCtx, cfg).Run(ctx), errKilled) {
 				r.kills.Add(1)
 			}
 		})
@@ -76,11 +76,11 @@ func (r *Relays) Drain(ctx context.Context) bool {
 }
 
 func (r *Relays) drained(ctx context.Context) (bool, error) {
-	unroutable := r.cfg.RelayTracker.Unroutable()
+	unroutable := r.cfg.RelayTracker.unroutableCount()
 	var unsent int64
 	query := `select count(*) from ` + r.cfg.Source.table + ` where sent_at is null`
 	if err := r.cfg.Pool.QueryRow(ctx, query).Scan(&unsent); err != nil {
 		return false, err
 	}
-	return unsent == unroutable && unroutable == r.cfg.RelayTracker.Unroutable(), nil
+	return unsent == unroutable && unroutable == r.cfg.RelayTracker.unroutableCount(), nil
 }

@@ -1,6 +1,6 @@
 //go:build servers
 
-package outbox_test
+package outbox
 
 import (
 	"context"
@@ -17,7 +17,6 @@ import (
 	"spillway/internal/postgres"
 	"spillway/internal/postgres/postgrestest"
 	"spillway/internal/testutil/must"
-	"spillway/loadgen/outbox"
 	"spillway/loadgen/publish"
 	"spillway/loadgen/random"
 )
@@ -34,7 +33,7 @@ type stage struct {
 	db      *postgres.DB
 	base    *event.Clock
 	factory *publish.Factory
-	tracker *outbox.RelayTracker
+	tracker *RelayTracker
 	seen    *seen
 }
 
@@ -58,7 +57,7 @@ func newTables(t *testing.T) *stage {
 	t.Helper()
 	s := &stage{
 		T: t, db: postgrestest.NewSized(t, postgres.Settings{SKUs: 3, InitialStock: 100}, 24),
-		base: event.NewClock(), tracker: outbox.NewRelayTracker(), seen: newSeen(),
+		base: event.NewClock(), tracker: NewRelayTracker(), seen: newSeen(),
 	}
 	s.factory = &publish.Factory{
 		Base: s.base, Run: run, Seed: 1, Size: random.Fixed(512), CountMin: 1, CountMax: 3,
@@ -67,17 +66,17 @@ func newTables(t *testing.T) *stage {
 }
 
 // relayConfig configures a relay on the orders' outbox, without wake-ups.
-func (s *stage) relayConfig() outbox.RelayConfig {
-	return outbox.RelayConfig{
-		Name: "relay", Driver: s.broker.Driver, Pool: s.db.Pool(), Source: outbox.Orders(s.broker.Plan.Orders, run), RelayTracker: s.tracker,
+func (s *stage) relayConfig() RelayConfig {
+	return RelayConfig{
+		Name: "relay", Driver: s.broker.Driver, Pool: s.db.Pool(), Source: Orders(s.broker.Plan.Orders, run), RelayTracker: s.tracker,
 		Base: s.base, Window: 256, Batch: 50, Lanes: 2, Poll: 10 * time.Millisecond, Hold: time.Hour,
 		Load: s.seen, Relayed: s.seen.relayed, Links: event.NopConnObserver{},
 	}
 }
 
-func (s *stage) writerConfig() outbox.WriterConfig {
-	return outbox.WriterConfig{
-		Pool: s.db.Pool(), Base: s.base, Factory: s.factory, Writers: 8, ShedAfter: time.Hour, Event: true, Load: s.seen,
+func (s *stage) writerConfig() WriterConfig {
+	return WriterConfig{
+		Pool: s.db.Pool(), Base: s.base, Factory: s.factory, Writers: 8, ShedAfter: time.Hour, event: true, Load: s.seen,
 		Written: s.seen.wrote, Refused: s.seen.refuse,
 	}
 }
@@ -88,7 +87,7 @@ func (s *stage) write(first, n int64) {
 	s.Helper()
 	cfg := s.writerConfig()
 	cfg.Gather = 100
-	w := outbox.NewWriter(cfg)
+	w := newWriter(cfg)
 	for seq := first; seq < first+n; seq++ {
 		w.Offer(publish.Arrival{Seq: seq, Scheduled: time.Duration(seq) * time.Microsecond})
 	}
@@ -104,8 +103,8 @@ type relaying struct {
 	done      chan error
 }
 
-func (s *stage) start(cfg outbox.RelayConfig) *relaying {
-	relay, stop := outbox.NewRelay(cfg)
+func (s *stage) start(cfg RelayConfig) *relaying {
+	relay, stop := newTestRelay(cfg)
 	r := &relaying{stop, make(chan error, 1)}
 	ctx, cancel := context.WithCancel(context.Background())
 	finished := make(chan struct{})
@@ -271,7 +270,7 @@ func (s *seen) Settled(e event.Settled) {
 	})
 }
 
-func (s *seen) relayed(e outbox.Relayed) {
+func (s *seen) relayed(e Relayed) {
 	s.note(func() {
 		s.lags = append(s.lags, e.Lag)
 		if e.Duplicate {
@@ -281,12 +280,21 @@ func (s *seen) relayed(e outbox.Relayed) {
 }
 
 // countdown kills a relay the n-th time it reaches a point.
-func countdown(at outbox.Point, n int64) func(outbox.Point) bool {
+func countdown(at Point, n int64) func(Point) bool {
 	var left atomic.Int64
 	left.Store(n)
-	return func(p outbox.Point) bool { return p == at && left.Add(-1) == 0 }
+	return func(p Point) bool { return p == at && left.Add(-1) == 0 }
 }
 
-func name(p outbox.Point) string {
+func name(p Point) string {
 	return fmt.Sprintf("point %d", p)
+}
+
+// newTestRelay returns a relay that is not restarted when it dies, and a function that stops it. It
+// does not lose a claim just because the database is slow.
+func newTestRelay(cfg RelayConfig) (*relay, func()) {
+	stopped, stop := context.WithCancel(context.Background())
+	r := newRelay(stopped, cfg)
+	r.markTimeout = time.Minute
+	return r, stop
 }

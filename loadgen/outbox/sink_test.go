@@ -1,6 +1,6 @@
 //go:build servers
 
-package outbox_test
+package outbox
 
 import (
 	"context"
@@ -11,13 +11,12 @@ import (
 	"spillway/internal/broker"
 	"spillway/internal/postgres"
 	"spillway/loadgen"
-	"spillway/loadgen/outbox"
 	"spillway/loadgen/publish"
 )
 
-func (s *stage) sinkConfig() outbox.Config {
-	cfg := outbox.Config{Schema: s.db.Schema(), Writer: s.writerConfig(), Relay: s.relayConfig(), Relays: 2}
-	cfg.Relay.Window, cfg.Relay.Poll = 100, outbox.DefaultPoll
+func (s *stage) sinkConfig() Config {
+	cfg := Config{Schema: s.db.Schema(), Writer: s.writerConfig(), Relay: s.relayConfig(), Relays: 2}
+	cfg.Relay.Window, cfg.Relay.Poll = 100, DefaultPoll
 	return cfg
 }
 
@@ -43,13 +42,13 @@ func TestEveryArrivalGoesThroughTheOutboxWhileRelaysDie(t *testing.T) {
 	s := newStage(t)
 	cfg := s.sinkConfig()
 	var steps, deaths atomic.Int64
-	cfg.Relay.Kill = func(outbox.Point) bool { return steps.Add(1)%7 == 0 && deaths.Add(1) <= 25 } // a batch has four steps, so each is hit
-	k := outbox.New(cfg)
+	cfg.Relay.Kill = func(Point) bool { return steps.Add(1)%7 == 0 && deaths.Add(1) <= 25 } // a batch has four steps, so each is hit
+	k := New(cfg)
 	const n = 1000
 	s.offer(k, n)
 	c := k.Counts()
 	t.Logf("%d deaths, %+v", k.Kills(), c)
-	if k.Kills() == 0 || c.Overlaps != 0 || c.Confirmed < n || s.unsent() != 0 || k.Unresolved() != 0 || s.seen.sheds() != 0 {
+	if k.Kills() == 0 || c.overlaps != 0 || c.confirmed < n || s.unsent() != 0 || k.Unresolved() != 0 || s.seen.sheds() != 0 {
 		t.Errorf("%d deaths, %+v, %d unsent, %d unresolved, %d shed", k.Kills(), c, s.unsent(), k.Unresolved(), s.seen.sheds())
 	}
 	if skipped, err := s.db.Skipped(s.context(), postgres.OutboxOrders, time.Second); err != nil || skipped != 0 || s.rows("true") != n {
@@ -62,8 +61,8 @@ func TestEveryArrivalGoesThroughTheOutboxWhileRelaysDie(t *testing.T) {
 				s.seen.arrived[seq], s.seen.first[seq], s.seen.finals[seq])
 		}
 	}
-	if again := total(s.seen.again); again != c.Republished {
-		t.Errorf("%d sends were announced as republished, %d counted", again, c.Republished)
+	if again := total(s.seen.again); again != c.republished {
+		t.Errorf("%d sends were announced as republished, %d counted", again, c.republished)
 	}
 }
 
@@ -78,11 +77,11 @@ func TestASinkEndsWhenWhatIsLeftWasReturned(t *testing.T) {
 	t.Parallel()
 	s := newStage(t)
 	cfg := s.sinkConfig()
-	cfg.Relay.Source = outbox.Orders(s.broker.Plan.DeadLetter, run) // nothing is bound there for order.created
-	k := outbox.New(cfg)
+	cfg.Relay.Source = Orders(s.broker.Plan.DeadLetter, run) // nothing is bound there for order.created
+	k := New(cfg)
 	const n = 100
 	s.offer(k, n)
-	if s.unsent() != n || k.Counts().Marked != 0 || len(s.seen.finals) != 0 {
+	if s.unsent() != n || k.Counts().marked != 0 || len(s.seen.finals) != 0 {
 		t.Errorf("%d unsent, %+v, %d final", s.unsent(), k.Counts(), len(s.seen.finals))
 	}
 	for seq := range int64(n) {
@@ -100,7 +99,7 @@ func TestAHardStopShedsWhatIsNotWrittenAndLeavesTheRestInTheTable(t *testing.T) 
 	cfg := s.sinkConfig()
 	cfg.Relay.Driver = proxy.Driver
 	proxy.Stall(true) // no relay gets through
-	k := outbox.New(cfg)
+	k := New(cfg)
 	const n = 300
 	ctx, cancel := context.WithCancel(context.Background())
 	ended := make(chan error, 1)

@@ -35,28 +35,29 @@ func NewRelayTracker() *RelayTracker { return &RelayTracker{rows: make(map[id]en
 
 // Counts holds the counters of one table's relays.
 type Counts struct {
-	Claims      int64 // batches with at least one row
-	Claimed     int64 // rows in those batches
-	Published   int64 // all publishes, including repeated ones
-	Republished int64 // publishes of a row that had been published before
-	Duplicates  int64 // publishes of a row that was already confirmed, so the broker has it twice
-	Overlaps    int64 // publishes of a row that another relay had in flight; only after a lost claim
-	Confirmed   int64
-	Returned    int64
-	Nacked      int64
-	Unknown     int64
-	Marked      int64 // rows marked sent
-	LostClaims  int64 // claims whose transaction was lost before the marks were written
+	Claims     int64 // batches with at least one row
+	Published  int64 // all publishes, including repeated ones
+	Duplicates int64 // publishes of a row that was already confirmed, so the broker has it twice
+	LostClaims int64 // claims whose transaction was lost before the marks were written
+
+	claimed     int64 // rows in the claims
+	republished int64 // publishes of a row that had been published before
+	overlaps    int64 // publishes of a row that another relay had in flight; only after a lost claim
+	confirmed   int64
+	returned    int64
+	nacked      int64
+	unknown     int64
+	marked      int64 // rows marked sent
 }
 
 // Counts returns the counters. They are not read atomically, so they may disagree by the work in
 // flight.
 func (t *RelayTracker) Counts() Counts {
 	return Counts{
-		Claims: t.claims.Load(), Claimed: t.claimed.Load(), Published: t.published.Load(), Republished: t.republished.Load(),
-		Duplicates: t.duplicates.Load(), Overlaps: t.overlaps.Load(), Confirmed: t.outcomes[broker.Confirmed].Load(),
-		Returned: t.outcomes[broker.Returned].Load(), Nacked: t.outcomes[broker.Nacked].Load(),
-		Unknown: t.outcomes[broker.Unknown].Load(), Marked: t.marked.Load(), LostClaims: t.lostClaims.Load(),
+		Claims: t.claims.Load(), claimed: t.claimed.Load(), Published: t.published.Load(), republished: t.republished.Load(),
+		Duplicates: t.duplicates.Load(), overlaps: t.overlaps.Load(), confirmed: t.outcomes[broker.Confirmed].Load(),
+		returned: t.outcomes[broker.Returned].Load(), nacked: t.outcomes[broker.Nacked].Load(),
+		unknown: t.outcomes[broker.Unknown].Load(), marked: t.marked.Load(), LostClaims: t.lostClaims.Load(),
 	}
 }
 
@@ -119,9 +120,9 @@ func (t *RelayTracker) store(row id, e entry) {
 	t.rows[row] = e
 }
 
-// Unroutable returns the number of rows that are unsent because their last publish was returned.
+// unroutableCount returns the number of rows that are unsent because their last publish was returned.
 // They are retried, but may never succeed, so Drain does not wait for them.
-func (t *RelayTracker) Unroutable() (n int64) {
+func (t *RelayTracker) unroutableCount() (n int64) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	for _, e := range t.rows {

@@ -1,6 +1,6 @@
 //go:build servers
 
-package outbox_test
+package outbox
 
 import (
 	"context"
@@ -10,13 +10,12 @@ import (
 
 	"spillway/internal/postgres"
 	"spillway/internal/testutil/must"
-	"spillway/loadgen/outbox"
 )
 
 // wakes runs a notifier for the test.
-func (s *stage) wakes() *outbox.Notifier {
+func (s *stage) wakes() *notifier {
 	s.Helper()
-	n := outbox.NewNotifier(s.db.Pool(), s.db.Schema(), postgres.OutboxOrders)
+	n := newNotifier(s.db.Pool(), s.db.Schema(), postgres.OutboxOrders)
 	ctx, cancel := context.WithCancel(context.Background())
 	var running sync.WaitGroup
 	running.Go(func() { _ = n.Run(ctx) })
@@ -34,10 +33,10 @@ const neverPoll = time.Hour
 
 // startResting starts a relay that polls only on wake-ups, and waits for its first empty poll. It
 // has one lane, because another that started later would find a row without a wake-up.
-func (s *stage) startResting(n *outbox.Notifier) *relaying {
+func (s *stage) startResting(n *notifier) *relaying {
 	s.Helper()
 	cfg := s.relayConfig()
-	cfg.Lanes, cfg.Poll, cfg.Wake = 1, neverPoll, n.Wake()
+	cfg.Lanes, cfg.Poll, cfg.wake = 1, neverPoll, n.Wake()
 	watch, err := s.db.Pool().Acquire(s.context()) // before the lane starts: a query on its connection would hide its last statement
 	must.Do(s, err)
 	defer watch.Release()
@@ -70,7 +69,7 @@ func TestPollingFindsARowWhoseWakeUpWasLost(t *testing.T) {
 	s := newStage(t)
 	n := s.wakes()
 	cfg := s.relayConfig()
-	cfg.Wake = n.Wake() // without a hint
+	cfg.wake = n.Wake() // without a hint
 	r := s.start(cfg)
 	s.write(0, 20)
 	s.await("every row is sent", func() bool { return s.unsent() == 0 })
@@ -100,9 +99,9 @@ func TestManyHintsMakeFewWakeUps(t *testing.T) {
 		n.Hint()
 	}
 	<-n.Wake()
-	s.await("the last hint is sent", func() bool { return n.Sent() > 0 })
-	if most := int64(time.Since(started)/(5*time.Millisecond)) + 2; n.Sent() > most {
-		t.Errorf("%d wake-ups in %v, want at most %d", n.Sent(), time.Since(started), most)
+	s.await("the last hint is sent", func() bool { return n.sent.Load() > 0 })
+	if most := int64(time.Since(started)/(5*time.Millisecond)) + 2; n.sent.Load() > most {
+		t.Errorf("%d wake-ups in %v, want at most %d", n.sent.Load(), time.Since(started), most)
 	}
 }
 

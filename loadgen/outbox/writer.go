@@ -18,7 +18,7 @@ import (
 	"spillway/loadgen/publish"
 )
 
-// WriterConfig configures a Writer.
+// WriterConfig configures a writer.
 type WriterConfig struct {
 	Pool      *pgxpool.Pool // one connection for each writer
 	Base      *event.Clock  // the run's clock; all times are offsets on it
@@ -27,7 +27,7 @@ type WriterConfig struct {
 	Gather    int              // maximum number of orders per transaction, at least 1
 	ShedAfter time.Duration    // an arrival that is not written within this time is shed
 	CatchUp   *publish.CatchUp // nil sends late arrivals at once
-	Event     bool             // also write each order's event to the outbox
+	event     bool             // also write each order's event to the outbox
 	// Load receives each arrival, and a Shed event for those that are not written: after ShedAfter,
 	// at a hard stop, or because the database rejects them.
 	Load event.LoadObserver
@@ -42,22 +42,22 @@ type WriterConfig struct {
 // immediately. It equals the limit of publish.Publisher, so that all modes shed alike.
 const maxBacklog = 1 << 18
 
-// Writer writes orders as they arrive. An order gets its own transaction if a writer is free;
+// writer writes orders as they arrive. An order gets its own transaction if a writer is free;
 // orders that have to wait are batched. Offer never blocks. Run must be called for anything to be
 // written.
-type Writer struct {
+type writer struct {
 	cfg        WriterConfig
 	backlog    chan publish.Arrival
 	unresolved atomic.Int64
 }
 
-// NewWriter returns a writer.
-func NewWriter(cfg WriterConfig) *Writer {
-	return &Writer{cfg: cfg, backlog: make(chan publish.Arrival, maxBacklog)}
+// newWriter returns a writer.
+func newWriter(cfg WriterConfig) *writer {
+	return &writer{cfg: cfg, backlog: make(chan publish.Arrival, maxBacklog)}
 }
 
 // Offer submits one arrival, or sheds it if the backlog is full. It is safe for concurrent use.
-func (w *Writer) Offer(a publish.Arrival) {
+func (w *writer) Offer(a publish.Arrival) {
 	w.cfg.Load.Arrived(event.Arrival(a))
 	select {
 	case w.backlog <- a:
@@ -66,20 +66,20 @@ func (w *Writer) Offer(a publish.Arrival) {
 	}
 }
 
-func (w *Writer) shed(a publish.Arrival) { w.cfg.Load.Shed(a.Seq, w.cfg.Base.Now()) }
+func (w *writer) shed(a publish.Arrival) { w.cfg.Load.Shed(a.Seq, w.cfg.Base.Now()) }
 
 // Finish signals that there are no more arrivals. Offer must not be called afterwards.
-func (w *Writer) Finish() { close(w.backlog) }
+func (w *writer) Finish() { close(w.backlog) }
 
 // Unresolved returns the number of orders whose write has an unknown outcome: their COMMIT got no
 // response, and a hard stop came before another attempt could succeed. Only the tables show whether
 // they were written.
-func (w *Writer) Unresolved() int64 { return w.unresolved.Load() }
+func (w *writer) Unresolved() int64 { return w.unresolved.Load() }
 
 // Run writes until Finish has been called and the backlog is empty. If ctx is done (a hard stop),
 // it stops writing, but still waits for Finish. It returns nil: an order that the database rejects
 // is shed, and the others are written.
-func (w *Writer) Run(ctx context.Context) error {
+func (w *writer) Run(ctx context.Context) error {
 	var goroutines sync.WaitGroup
 	batches := make(chan []publish.Arrival) // unbuffered: a send succeeds only when a writer is free
 	for range w.cfg.Writers {
@@ -106,7 +106,7 @@ func (w *Writer) Run(ctx context.Context) error {
 }
 
 // pace forwards arrivals at the pace of the catch-up policy, and sheds the rest.
-func (w *Writer) pace(ctx context.Context, admitted chan<- publish.Arrival) {
+func (w *writer) pace(ctx context.Context, admitted chan<- publish.Arrival) {
 	for a := range w.backlog {
 		if ctx.Err() == nil && w.cfg.CatchUp.Wait(ctx, a.Scheduled, w.cfg.Base.Now()-a.Scheduled) {
 			admitted <- a // never blocks forever: dispatch receives until the channel is closed
@@ -118,7 +118,7 @@ func (w *Writer) pace(ctx context.Context, admitted chan<- publish.Arrival) {
 
 // dispatch passes admitted arrivals to the next free writer, or sheds them if none is free in time.
 // It is a separate goroutine, so arrivals are shed on time even while every writer hangs.
-func (w *Writer) dispatch(ctx context.Context, admitted <-chan publish.Arrival, batches chan<- []publish.Arrival) {
+func (w *writer) dispatch(ctx context.Context, admitted <-chan publish.Arrival, batches chan<- []publish.Arrival) {
 	timer := time.NewTimer(0)
 	defer timer.Stop()
 
@@ -150,7 +150,7 @@ const tryTimeout = 10 * time.Second
 // write retries until the orders are committed, shed or permanently rejected. maybeWritten means
 // that an earlier COMMIT got no response. Such orders are not shed, because they may exist already;
 // the next attempt skips those that do.
-func (w *Writer) write(ctx context.Context, batch []publish.Arrival, maybeWritten bool) {
+func (w *writer) write(ctx context.Context, batch []publish.Arrival, maybeWritten bool) {
 	started := w.cfg.Base.Now()
 	for tries := 1; ; tries++ {
 		err := postgres.CommitError(w.send(ctx, batch))
@@ -180,7 +180,7 @@ func (w *Writer) write(ctx context.Context, batch []publish.Arrival, maybeWritte
 
 // handleRefusal handles a permanent error. It may be caused by a single order, so the batch is bisected
 // to isolate that order and write the others.
-func (w *Writer) handleRefusal(ctx context.Context, batch []publish.Arrival, maybeWritten bool, err error) {
+func (w *writer) handleRefusal(ctx context.Context, batch []publish.Arrival, maybeWritten bool, err error) {
 	if half := len(batch) / 2; half > 0 {
 		w.write(ctx, batch[:half], maybeWritten)
 		w.write(ctx, batch[half:], maybeWritten)
@@ -191,7 +191,7 @@ func (w *Writer) handleRefusal(ctx context.Context, batch []publish.Arrival, may
 }
 
 // send writes the orders atomically.
-func (w *Writer) send(ctx context.Context, batch []publish.Arrival) error {
+func (w *writer) send(ctx context.Context, batch []publish.Arrival) error {
 	ctx, cancel := context.WithTimeout(ctx, tryTimeout)
 	defer cancel()
 	conn, err := postgres.Acquire(ctx, w.cfg.Pool)
@@ -204,14 +204,14 @@ func (w *Writer) send(ctx context.Context, batch []publish.Arrival) error {
 
 // shedExpired sheds the arrivals that have exceeded ShedAfter, and returns the rest. The batch is
 // sorted by due time.
-func (w *Writer) shedExpired(batch []publish.Arrival) []publish.Arrival {
+func (w *writer) shedExpired(batch []publish.Arrival) []publish.Arrival {
 	for now := w.cfg.Base.Now(); len(batch) > 0 && now >= batch[0].Scheduled+w.cfg.ShedAfter; batch = batch[1:] {
 		w.shed(batch[0])
 	}
 	return batch
 }
 
-func (w *Writer) giveUp(batch []publish.Arrival, maybeWritten bool) {
+func (w *writer) giveUp(batch []publish.Arrival, maybeWritten bool) {
 	if maybeWritten {
 		w.unresolved.Add(int64(len(batch)))
 		return
@@ -259,13 +259,13 @@ func (c *WriterConfig) statements(batch []publish.Arrival) *pgx.Batch {
 
 	for _, a := range batch {
 		columns.addOrder(c, a)
-		if c.Event {
+		if c.event {
 			columns.addEvent(c, a)
 		}
 	}
 
 	statements.Queue(sqlWriteOrders, c.Factory.Instance, columns.ids, columns.seqs, columns.placed, columns.skus, columns.counts)
-	if c.Event {
+	if c.event {
 		statements.Queue(sqlWriteEvents, c.Factory.Instance, columns.ids, columns.seqs, columns.placed, columns.messageIDs, columns.types, columns.keys, columns.correlations, columns.traces, columns.bodies)
 	}
 	return &statements

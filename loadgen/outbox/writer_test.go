@@ -1,6 +1,6 @@
 //go:build servers
 
-package outbox_test
+package outbox
 
 import (
 	"bytes"
@@ -15,20 +15,19 @@ import (
 	"spillway/internal/postgres"
 	"spillway/internal/postgres/postgrestest"
 	"spillway/internal/testutil/must"
-	"spillway/loadgen/outbox"
 	"spillway/loadgen/publish"
 	"spillway/loadgen/random"
 )
 
 // writing is a writer that runs in the background.
 type writing struct {
-	*outbox.Writer
+	*writer
 	done chan error
 }
 
 // startWriter offers n orders, due now, to a writer, and leaves it running.
-func (s *stage) startWriter(cfg outbox.WriterConfig, n int64) *writing {
-	w := &writing{outbox.NewWriter(cfg), make(chan error, 1)}
+func (s *stage) startWriter(cfg WriterConfig, n int64) *writing {
+	w := &writing{newWriter(cfg), make(chan error, 1)}
 	go func() { w.done <- w.Run(s.context()) }()
 	for seq := range n {
 		w.Offer(publish.Arrival{Seq: seq, Scheduled: s.base.Now()})
@@ -221,7 +220,7 @@ func TestTheRelayedMessageIsTheOneOfADirectPublish(t *testing.T) {
 	const n = 100
 	var at atomic.Int64 // the same due time for all, so that the test can rebuild the message
 	at.Store(int64(s.base.Now()))
-	w := outbox.NewWriter(s.writerConfig())
+	w := newWriter(s.writerConfig())
 	for seq := range int64(n) {
 		w.Offer(publish.Arrival{Seq: seq, Scheduled: time.Duration(at.Load())})
 	}
@@ -272,8 +271,8 @@ func BenchmarkWriter(b *testing.B) {
 	const writers = 16
 	db := postgrestest.NewSized(b, postgres.Settings{}, writers)
 	base := event.NewClock()
-	w := outbox.NewWriter(outbox.WriterConfig{
-		Pool: db.Pool(), Base: base, Writers: writers, Gather: 1, ShedAfter: time.Hour, Event: true, Load: event.NopLoad{},
+	w := newWriter(WriterConfig{
+		Pool: db.Pool(), Base: base, Writers: writers, Gather: 1, ShedAfter: time.Hour, event: true, Load: event.NopLoad{},
 		Factory: &publish.Factory{Base: base, Run: run, Size: random.Fixed(512), CountMin: 1, CountMax: 3},
 		Written: func(publish.Arrival, time.Duration) {}, Refused: func(seq int64, why error) { b.Errorf("order %d: %v", seq, why) },
 	})

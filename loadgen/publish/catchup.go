@@ -8,17 +8,17 @@ import (
 	"spillway/internal/broker"
 )
 
-// CatchUpBound is the maximum ratio of the send rate to the scheduled rate while a publisher
+// catchUpBound is the maximum ratio of the send rate to the scheduled rate while a publisher
 // catches up after a pause. A larger burst would measure the pause, not the broker.
-const CatchUpBound = 1.25
+const catchUpBound = 1.25
 
-// LateAfter is the lag from which an arrival counts as late: well above timer error, and well below
+// lateAfter is the lag from which an arrival counts as late: well above timer error, and well below
 // a noticeable pause.
-const LateAfter = 10 * time.Millisecond
+const lateAfter = 10 * time.Millisecond
 
 // Catch-up policies.
 const (
-	Bounded = "bounded" // late arrivals are sent at up to CatchUpBound times the rate that was scheduled for their due time
+	Bounded = "bounded" // late arrivals are sent at up to catchUpBound times the rate that was scheduled for their due time
 	Shed    = "shed"    // late arrivals are never sent
 	Burst   = "burst"   // late arrivals are sent immediately, regardless of the rate
 )
@@ -53,7 +53,7 @@ func (c *CatchUp) admit(ctx context.Context, due, lag time.Duration, beforeDelay
 		return ctx.Err() == nil
 	}
 
-	late := lag >= LateAfter
+	late := lag >= lateAfter
 	if late {
 		c.late.Add(1)
 	}
@@ -120,7 +120,7 @@ type selfDelay struct {
 
 // ownLag returns the part of an arrival's lag that the publisher caused.
 func (d *selfDelay) ownLag(lag time.Duration) time.Duration {
-	if lag < LateAfter {
+	if lag < lateAfter {
 		d.waited = 0
 	}
 	return lag - d.waited
@@ -134,9 +134,9 @@ func (d *selfDelay) sent(took time.Duration) {
 }
 
 // record counts an arrival as slow if the publisher's own share of its lag is at least SlowAfter,
-// or at least LateAfter if the catch-up policy shed it.
+// or at least lateAfter if the catch-up policy shed it.
 func (d *selfDelay) record(ownLag time.Duration, shed bool) {
-	if ownLag >= SlowAfter || (shed && ownLag >= LateAfter) {
+	if ownLag >= SlowAfter || (shed && ownLag >= lateAfter) {
 		d.slow.Add(1)
 	}
 }

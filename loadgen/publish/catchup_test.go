@@ -16,7 +16,7 @@ func TestArrivalsOnTimePassAtOnce(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c, started := newCatchUp(1000), time.Now()
 		for range 5000 {
-			if !c.Wait(t.Context(), 0, LateAfter-1) {
+			if !c.Wait(t.Context(), 0, lateAfter-1) {
 				t.Fatal("an arrival on time was refused")
 			}
 		}
@@ -43,10 +43,10 @@ func TestAfterAPauseTheRateStaysUnderTheBound(t *testing.T) {
 				t.Fatal("refused")
 			}
 			sent++
-			if allowed := int(time.Since(resumed).Seconds()*rate*CatchUpBound) + 11; sent > allowed { // a burst of 10 ms, plus the first message
+			if allowed := int(time.Since(resumed).Seconds()*rate*catchUpBound) + 11; sent > allowed { // a burst of 10 ms, plus the first message
 				t.Fatalf("%d sent within %v of the pause's end, want at most %d", sent, time.Since(resumed), allowed)
 			}
-			if time.Since(due) < LateAfter {
+			if time.Since(due) < lateAfter {
 				break
 			}
 		}

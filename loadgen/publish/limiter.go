@@ -3,8 +3,8 @@ package publish
 import "time"
 
 // pacingRatio is the ratio of send rate to scheduled rate that the limiter enforces. It is slightly
-// below CatchUpBound, so that no second exceeds the bound, wherever it starts.
-const pacingRatio = CatchUpBound - 0.01
+// below catchUpBound, so that no second exceeds the bound, wherever it starts.
+const pacingRatio = catchUpBound - 0.01
 
 // maxGain is the lag that a publisher may make up for in one second.
 const maxGain = time.Duration((pacingRatio - 1) * float64(time.Second))
@@ -12,8 +12,8 @@ const maxGain = time.Duration((pacingRatio - 1) * float64(time.Second))
 // maxShortPause is the longest pause whose messages are sent at once when it ends. A CPU quota
 // stops a process for part of each period, which is 100 ms by default. If such pauses cost their
 // share of the rate, a publisher that runs half of the time could never send more than 62 % of its
-// load. The messages of a longer pause would not fit under CatchUpBound.
-const maxShortPause = time.Duration((CatchUpBound - 1) * float64(time.Second))
+// load. The messages of a longer pause would not fit under catchUpBound.
+const maxShortPause = time.Duration((catchUpBound - 1) * float64(time.Second))
 
 // limiter decides when the arrivals of the Bounded policy are sent. It applies two rules:
 //
@@ -43,7 +43,7 @@ func (l *limiter) reserve(now, lag, interval time.Duration) time.Duration {
 	earliest := l.earliestWithinGain(now)
 
 	switch {
-	case l.isCatchingUp && lag >= LateAfter:
+	case l.isCatchingUp && lag >= lateAfter:
 		l.turn = max(l.turn+time.Duration(float64(interval)/pacingRatio), now-lag, earliest)
 		if now-l.turn > maxShortPause {
 			l.turn = now

@@ -77,7 +77,7 @@ func maxLag(due, sent []time.Duration) (lag time.Duration) {
 
 func checkBound(t *testing.T, rate int, sent []time.Duration) {
 	t.Helper()
-	if most, bound := mostWithin(sent, time.Second), int(math.Ceil(CatchUpBound*float64(rate))); most > bound {
+	if most, bound := mostWithin(sent, time.Second), int(math.Ceil(catchUpBound*float64(rate))); most > bound {
 		t.Errorf("at %d msg/s, %d were sent in one second, want at most %d", rate, most, bound)
 	}
 }
@@ -113,7 +113,7 @@ func TestLimiter_sendsNoBurstAfterALongPause(t *testing.T) {
 		due := constantSchedule(rate, time.Minute)
 		sent := sendTimes(rate, due, []pause{{time.Second, 11 * time.Second}})
 		checkBound(t, rate, sent)
-		if most, want := mostWithin(sent, 100*ms), int(math.Ceil(CatchUpBound*float64(rate)/10)); most > want {
+		if most, want := mostWithin(sent, 100*ms), int(math.Ceil(catchUpBound*float64(rate)/10)); most > want {
 			t.Errorf("at %d msg/s, %d were sent within 100 ms, want at most %d", rate, most, want)
 		}
 		if caughtUp := 54 * rate; sent[caughtUp] != due[caughtUp] { // 10 s at 24 % above the rate take 42 s
@@ -155,7 +155,7 @@ func TestLimiter_poissonArrivals(t *testing.T) {
 	}
 }
 
-// Random arrivals come in bursts above CatchUpBound, which are no catch-up.
+// Random arrivals come in bursts above catchUpBound, which are no catch-up.
 func TestLimiter_shortPausesDelayPoissonArrivalsNoFurther(t *testing.T) {
 	t.Parallel()
 	for seed := range uint64(100) {
@@ -163,7 +163,7 @@ func TestLimiter_shortPausesDelayPoissonArrivalsNoFurther(t *testing.T) {
 		rate := 1 + random.IntN([]int{10, 100, 1000}[seed%3])
 		due := poissonSchedule(random, rate, 20*time.Second)
 
-		stopped := LateAfter + time.Duration(random.Int64N(int64(maxGain-LateAfter)))
+		stopped := lateAfter + time.Duration(random.Int64N(int64(maxGain-lateAfter)))
 		period := stopped + 1 + time.Duration(random.Int64N(int64(time.Second)))
 		if lag := maxLag(due, sendTimes(rate, due, quota(stopped, period, time.Minute))); lag > stopped {
 			t.Fatalf("seed %d: at %d msg/s with pauses of %v, a message was sent %v late", seed, rate, stopped, lag)

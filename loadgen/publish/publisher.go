@@ -212,7 +212,7 @@ func (p *Publisher) sendOrShed(ctx context.Context, a Arrival) {
 func (p *Publisher) catchUp(ctx context.Context, due, lag time.Duration) bool {
 	ownLag := p.selfDelay.ownLag(lag)
 	shouldSend := p.cfg.CatchUp.admit(ctx, due, lag, p.flush)
-	if lag >= LateAfter {
+	if lag >= lateAfter {
 		p.selfDelay.record(ownLag, !shouldSend)
 		p.selfDelay.waited += p.cfg.Base.Now() - due - lag
 	}

@@ -26,8 +26,7 @@ type Templates struct {
 	ID           envelope.IDPlace   // where the id goes in addition to the message id property; an id in the body is left to the body's template
 
 	// These send the same messages in another order, which shows whether a service's result depends on the order.
-	Reversed int64   // the first Reversed messages keep their ids, but the first has the content of the last, and so on
-	Contents []int64 // message i keeps its id, but has the content of message Contents[i]; it replaces Reversed
+	Contents []int64 // message i keeps its id, but has the content of message Contents[i]
 
 	// ByVersion has the bodies, keys, properties and headers for each of the Factory's versions, which then replace
 	// those above. The other fields of its items are not used. It may be empty.
@@ -121,14 +120,10 @@ func (t *Templates) head(m *broker.Message, seq int64, scheduled time.Duration) 
 
 // contentOf returns the number of the message whose content a message has.
 func (t *Templates) contentOf(seq int64) int64 {
-	switch {
-	case seq < int64(len(t.Contents)):
+	if seq < int64(len(t.Contents)) {
 		return t.Contents[seq]
-	case seq < t.Reversed:
-		return t.Reversed - 1 - seq
-	default:
-		return seq
 	}
+	return seq
 }
 
 // fillHead sets the keys, properties and headers. m.Extras must not be nil.

@@ -57,7 +57,7 @@ func TestAMessageOfTheUsersHasNothingOfOurs(t *testing.T) {
 func TestTemplates_contentsKeepTheID(t *testing.T) {
 	t.Parallel()
 	f := templates(t)
-	f.Contents, f.Reversed = []int64{7, 3}, 2
+	f.Contents = []int64{7, 3}
 	for seq, content := range []string{"c-7", "c-3", "c-2"} {
 		var m broker.Message
 		f.Make(&m, nil, int64(seq), time.Second, time.Second)

@@ -16,28 +16,28 @@ import (
 
 // Defaults and limits of BatchOptions.
 const (
-	// DefaultBatchSize is large enough that a statement's fixed cost is small compared with that of
+	// defaultBatchSize is large enough that a statement's fixed cost is small compared with that of
 	// its rows.
-	DefaultBatchSize = 256
-	// MaxBatchSize limits one commit's locks, its memory on the server, and the number of messages
+	defaultBatchSize = 256
+	// maxBatchSize limits one commit's locks, its memory on the server, and the number of messages
 	// that a failure affects.
-	MaxBatchSize = 10_000
-	// DefaultBatchLanes is the default number of concurrent batches (lanes). It lets one batch be
+	maxBatchSize = 10_000
+	// defaultBatchLanes is the default number of concurrent batches (lanes). It lets one batch be
 	// collected and sent while another waits for its commit.
-	DefaultBatchLanes = 2
+	defaultBatchLanes = 2
 )
 
-// BatchOptions tunes NewBatch. The zero value is ready to use.
+// BatchOptions tunes the batch strategy. The zero value is ready to use.
 type BatchOptions struct {
-	// Size is the maximum number of messages per commit, capped at MaxBatchSize. 0 or less means
-	// DefaultBatchSize. The number of concurrent callers also limits a batch.
+	// Size is the maximum number of messages per commit, capped at maxBatchSize. 0 or less means
+	// defaultBatchSize. The number of concurrent callers also limits a batch.
 	Size int
 	// Linger is how long the oldest message waits for others before a partial batch is sent. With 0
 	// or less, a batch is sent as soon as a lane is free, and consists of the messages that arrived
 	// while all lanes were busy.
 	Linger time.Duration
 	// Lanes is the number of concurrent batches. Each needs its own connection from the pool. 0 or
-	// less means DefaultBatchLanes.
+	// less means defaultBatchLanes.
 	Lanes int
 	// Order is the policy for out-of-order events. Within a batch, events are applied in version
 	// order, except with AsTheyCome.
@@ -46,33 +46,33 @@ type BatchOptions struct {
 
 func (o BatchOptions) withDefaults() BatchOptions {
 	if o.Size < 1 {
-		o.Size = DefaultBatchSize
+		o.Size = defaultBatchSize
 	}
 	if o.Lanes < 1 {
-		o.Lanes = DefaultBatchLanes
+		o.Lanes = defaultBatchLanes
 	}
-	o.Size = min(o.Size, MaxBatchSize)
+	o.Size = min(o.Size, maxBatchSize)
 	o.Linger = max(o.Linger, 0)
 	return o
 }
 
 // Reasons why a call ends without a result.
 var (
-	// ErrClosed is returned by Apply after Close; nothing was sent. It is wrapped together with
+	// errClosed is returned by Apply after Close; nothing was sent. It is wrapped together with
 	// postgres.ErrNoConnection, so it is transient.
-	ErrClosed = errors.New("the inbox is closed")
+	errClosed = errors.New("the inbox is closed")
 	// errAborted cancels the in-flight batches when Close times out.
 	errAborted = errors.New("the inbox was closed while the batch was in flight")
 	// errAbandoned cancels a batch whose callers have all stopped waiting.
 	errAbandoned = errors.New("every caller of the batch has stopped waiting")
 )
 
-// Batch is an inbox that combines the messages of many callers into one statement and one commit.
+// batchInbox is an inbox that combines the messages of many callers into one statement and one commit.
 // Apply blocks until its message's batch is committed, so filling a batch takes many concurrent
-// callers. Batch is safe for concurrent use; its owner must close it.
+// callers. batchInbox is safe for concurrent use; its owner must close it.
 //
 // It runs no goroutines while idle: a lane starts when a batch is due, and ends when none is.
-type Batch struct {
+type batchInbox struct {
 	pool    *pgxpool.Pool
 	options BatchOptions
 	ctx     context.Context // context of all lanes; only Close cancels it
@@ -92,7 +92,7 @@ type call struct {
 	claim   Claim
 	key     key
 	arrived time.Time
-	flight  *flight // the call's batch; nil while the call is queued; guarded by Batch.mu
+	flight  *flight // the call's batch; nil while the call is queued; guarded by batchInbox.mu
 	// finished is set by whichever ends the call first: the lane when it has an outcome, or the
 	// caller when its context is done.
 	finished atomic.Bool
@@ -108,28 +108,28 @@ type outcome struct {
 	err    error
 }
 
-// NewBatch returns an inbox that applies many messages in one commit and one round trip. A message
+// newBatchInbox returns an inbox that applies many messages in one commit and one round trip. A message
 // that the database rejects is isolated by bisection, so only it gets the permanent error and the
 // others are applied. A transient failure or postgres.ErrCommitUnknown affects every message of the
 // batch.
 //
 // Within a batch, stock is allocated in order of arrival. A message that exceeds the remaining
 // stock is refused, and a later, smaller one may still fit, as if they had been applied one by one.
-func NewBatch(pool *pgxpool.Pool, o BatchOptions) *Batch {
+func newBatchInbox(pool *pgxpool.Pool, o BatchOptions) *batchInbox {
 	ctx, abort := context.WithCancelCause(context.Background())
-	return &Batch{pool: pool, options: o.withDefaults(), ctx: ctx, abort: abort, idle: make(chan struct{})}
+	return &batchInbox{pool: pool, options: o.withDefaults(), ctx: ctx, abort: abort, idle: make(chan struct{})}
 }
 
 // Apply implements Inbox. If ctx is done while the message is queued, it is removed and nothing is
 // sent. If ctx is done while its batch is in flight, Apply returns postgres.ErrCommitUnknown
 // immediately, unless the result is ready. The batch continues as long as any of its callers is
 // waiting.
-func (b *Batch) Apply(ctx context.Context, c Claim) (event.Result, error) {
+func (b *batchInbox) Apply(ctx context.Context, c Claim) (event.Result, error) {
 	result, _, err := b.applyTimed(ctx, c)
 	return result, err
 }
 
-func (b *Batch) applyTimed(ctx context.Context, c Claim) (event.Result, time.Duration, error) {
+func (b *batchInbox) applyTimed(ctx context.Context, c Claim) (event.Result, time.Duration, error) {
 	if c.Ignore {
 		return (&perMessageInbox{pool: b.pool, apply: ignore}).applyTimed(ctx, c)
 	}
@@ -161,7 +161,7 @@ func (c *call) waited() time.Duration {
 }
 
 // enqueue adds the call to the queue.
-func (b *Batch) enqueue(ctx context.Context, c *call) error {
+func (b *batchInbox) enqueue(ctx context.Context, c *call) error {
 	if ctx.Err() != nil {
 		return notSent(context.Cause(ctx))
 	}
@@ -170,7 +170,7 @@ func (b *Batch) enqueue(ctx context.Context, c *call) error {
 	defer b.mu.Unlock()
 
 	if b.closed {
-		return notSent(ErrClosed)
+		return notSent(errClosed)
 	}
 
 	b.waiting = append(b.waiting, c)
@@ -179,7 +179,7 @@ func (b *Batch) enqueue(ctx context.Context, c *call) error {
 }
 
 // await returns the call's outcome, or the appropriate error if ctx is done first.
-func (b *Batch) await(ctx context.Context, c *call) outcome {
+func (b *batchInbox) await(ctx context.Context, c *call) outcome {
 	select {
 	case o := <-c.done:
 		outcomeChannels.Put(c.done) // the channel is empty, since a lane completes a call only once
@@ -206,9 +206,9 @@ func notSent(err error) error { return fmt.Errorf("%w: %w", postgres.ErrNoConnec
 // batch has finished. If ctx is done first, in-flight batches are aborted and their callers get
 // postgres.ErrCommitUnknown, queued callers get postgres.ErrNoConnection, and Close returns ctx's
 // cause. It may be called more than once.
-func (b *Batch) Close(ctx context.Context) error {
+func (b *batchInbox) Close(ctx context.Context) error {
 	b.closeQueue()
-	defer b.abort(ErrClosed)
+	defer b.abort(errClosed)
 	select {
 	case <-b.idle:
 		return nil

@@ -12,7 +12,7 @@ import (
 // dispatch starts a lane (a goroutine that sends batches) if a batch is due and fewer than
 // BatchOptions.Lanes are running. If no batch is due, it arms the linger timer. The caller holds
 // mu.
-func (b *Batch) dispatch() {
+func (b *batchInbox) dispatch() {
 	if !b.due() {
 		b.armTimer()
 		return
@@ -24,7 +24,7 @@ func (b *Batch) dispatch() {
 }
 
 // due reports whether a batch should be sent. The caller holds mu.
-func (b *Batch) due() bool {
+func (b *batchInbox) due() bool {
 	switch n := len(b.waiting); {
 	case n == 0:
 		return false
@@ -37,7 +37,7 @@ func (b *Batch) due() bool {
 
 // armTimer sets the linger timer for the oldest call, unless it is already set. If that call leaves
 // the queue, the timer fires early and is set again. The caller holds mu.
-func (b *Batch) armTimer() {
+func (b *batchInbox) armTimer() {
 	if len(b.waiting) == 0 || b.timerSet {
 		return
 	}
@@ -51,7 +51,7 @@ func (b *Batch) armTimer() {
 }
 
 // onLingerExpired runs when the timer fires.
-func (b *Batch) onLingerExpired() {
+func (b *batchInbox) onLingerExpired() {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	b.timerSet = false
@@ -59,7 +59,7 @@ func (b *Batch) onLingerExpired() {
 }
 
 // withdraw removes a call from the queue. If the call is already in a batch, it returns that batch.
-func (b *Batch) withdraw(c *call) *flight {
+func (b *batchInbox) withdraw(c *call) *flight {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	if c.flight != nil {
@@ -72,7 +72,7 @@ func (b *Batch) withdraw(c *call) *flight {
 }
 
 // closeQueue closes the queue to new calls and sends the queued ones.
-func (b *Batch) closeQueue() {
+func (b *batchInbox) closeQueue() {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	b.closed = true
@@ -84,7 +84,7 @@ func (b *Batch) closeQueue() {
 }
 
 // signalIdle unblocks Close once the last lane has ended. The caller holds mu.
-func (b *Batch) signalIdle() {
+func (b *batchInbox) signalIdle() {
 	if !b.closed || b.lanes > 0 { // after Close, a lane ends only when the queue is empty
 		return
 	}
@@ -97,7 +97,7 @@ func (b *Batch) signalIdle() {
 
 // lane sends batches until none is due. It acquires the connection before it dequeues the messages,
 // so until then they can still be withdrawn, and more can join.
-func (b *Batch) lane() {
+func (b *batchInbox) lane() {
 	for {
 		conn, err := postgres.Acquire(b.ctx, b.pool)
 		f := b.nextBatch()
@@ -115,7 +115,7 @@ func (b *Batch) lane() {
 }
 
 // nextBatch dequeues the next batch. If none is due, it returns nil, and the lane must end.
-func (b *Batch) nextBatch() *flight {
+func (b *batchInbox) nextBatch() *flight {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 

@@ -1,6 +1,6 @@
 //go:build servers
 
-package inbox_test
+package inbox
 
 import (
 	"context"
@@ -19,7 +19,6 @@ import (
 	"spillway/internal/postgres"
 	"spillway/internal/postgres/postgrestest"
 	"spillway/internal/testutil/must"
-	"spillway/workers/inbox"
 )
 
 // The benchmark load. Every strategy gets the same number of callers and connections.
@@ -30,7 +29,7 @@ const (
 	benchLinger  = time.Millisecond
 	// benchWarmup is the number of warm-up messages. The server replans a statement for its first
 	// five executions on a connection, which would dominate a short benchmark.
-	benchWarmup = 12 * inbox.DefaultBatchSize
+	benchWarmup = 12 * defaultBatchSize
 	// benchGCPercent makes the garbage collector run less often, because the prepared messages form
 	// a heap that no real service has.
 	benchGCPercent = 400
@@ -41,7 +40,7 @@ const (
 func BenchmarkApply(b *testing.B) {
 	for _, skus := range []int{1000, 1} {
 		for _, callers := range []int{256, 1024} {
-			for _, name := range []string{inbox.StrategyTransaction, inbox.StrategyStatement, inbox.StrategyBatch} {
+			for _, name := range []string{StrategyTransaction, StrategyStatement, StrategyBatch} {
 				b.Run(fmt.Sprintf("skus=%d/callers=%d/%s", skus, callers, name), func(b *testing.B) {
 					db := benchDB(b, skus)
 					benchmarkApply(b, benchInbox(b, name, db.Pool()), skus, callers)
@@ -59,7 +58,7 @@ func BenchmarkBatchAndItsSQL(b *testing.B) {
 	const skus, turns = 1000, 4 // per side, after one warm-up turn
 	defer debug.SetGCPercent(debug.SetGCPercent(benchGCPercent))
 	pool := benchDB(b, skus).Pool()
-	batch := newBatch(b, pool, inbox.BatchOptions{Lanes: benchLanes, Linger: benchLinger})
+	batch := newBatch(b, pool, BatchOptions{Lanes: benchLanes, Linger: benchLinger})
 	var took [2]time.Duration
 	for i := range 2 + 2*turns {
 		from, bare := i*b.N, (i+1)/2%2 // A B, then B A A B
@@ -83,7 +82,7 @@ func BenchmarkBatchAndItsSQL(b *testing.B) {
 
 // BenchmarkRetention measures what a claim retention of one second costs the batch strategy.
 func BenchmarkRetention(b *testing.B) {
-	for _, policy := range []string{inbox.RetainAll, inbox.RetainDelete, inbox.RetainPartitions} {
+	for _, policy := range []string{RetainAll, RetainDelete, RetainPartitions} {
 		b.Run(policy, func(b *testing.B) { benchmarkRetention(b, policy) })
 	}
 }
@@ -92,12 +91,12 @@ func benchmarkRetention(b *testing.B, policy string) {
 	b.Helper()
 	const skus, every = 1000, 250 * time.Millisecond
 	settings := postgres.Settings{SKUs: skus, InitialStock: 1 << 40}
-	if policy == inbox.RetainPartitions {
+	if policy == RetainPartitions {
 		settings.InboxPartition = every
 	}
 	db := postgrestest.NewSized(b, settings, benchConns+1)
-	purges := inbox.NewRetention(inbox.RetentionConfig{DB: db, Policy: policy, Keep: time.Second, Every: every, Gone: func([]int64) {}})
-	if policy != inbox.RetainAll {
+	purges := NewRetention(RetentionConfig{DB: db, Policy: policy, Keep: time.Second, Every: every, Gone: func([]int64) {}})
+	if policy != RetainAll {
 		ctx, stop := context.WithCancel(b.Context())
 		var purging sync.WaitGroup
 		purging.Go(func() { purges.Run(ctx) })
@@ -105,20 +104,20 @@ func benchmarkRetention(b *testing.B, policy string) {
 		defer stop()
 	}
 	before := must.Get(db.Stats(b.Context()))(b)
-	benchmarkApply(b, dueNow{benchInbox(b, inbox.StrategyBatch, db.Pool())}, skus, benchCallers)
+	benchmarkApply(b, dueNow{benchInbox(b, StrategyBatch, db.Pool())}, skus, benchCallers)
 	after := must.Get(db.Stats(b.Context()))(b)
 	b.ReportMetric(float64(after.Since(before).WALBytes)/float64(benchWarmup+b.N), "WAL-B/msg")
 	b.ReportMetric(purges.Counts().Longest.Seconds(), "longest-purge-sec")
-	if b.Elapsed() > 2*time.Second && policy != inbox.RetainAll && purges.Counts().Claims == 0 {
+	if b.Elapsed() > 2*time.Second && policy != RetainAll && purges.Counts().Claims == 0 {
 		b.Error("no claim was forgotten")
 	}
 }
 
 // dueNow gives each message an id whose due time is when it is applied, because a claim's age is
 // derived from its id.
-type dueNow struct{ inbox.Inbox }
+type dueNow struct{ Inbox }
 
-func (d dueNow) Apply(ctx context.Context, c inbox.Claim) (event.Result, error) {
+func (d dueNow) Apply(ctx context.Context, c Claim) (event.Result, error) {
 	c.MessageID = envelope.Identity{Run: "test", Seq: c.Seq}.MessageID(time.Now())
 	return d.Inbox.Apply(ctx, c)
 }
@@ -128,29 +127,29 @@ func benchDB(b *testing.B, skus int) *postgres.DB {
 	return postgrestest.NewSized(b, postgres.Settings{SKUs: skus, InitialStock: 1 << 40}, benchConns)
 }
 
-func benchInbox(b *testing.B, strategy string, pool *pgxpool.Pool) inbox.Inbox {
+func benchInbox(b *testing.B, strategy string, pool *pgxpool.Pool) Inbox {
 	b.Helper()
-	if strategy == inbox.StrategyBatch {
-		return newBatch(b, pool, inbox.BatchOptions{Lanes: benchLanes, Linger: benchLinger})
+	if strategy == StrategyBatch {
+		return newBatch(b, pool, BatchOptions{Lanes: benchLanes, Linger: benchLinger})
 	}
 	return strategies[strategy](b, pool)
 }
 
-func benchClaim(seq int64, skus int) inbox.Claim {
+func benchClaim(seq int64, skus int) Claim {
 	c := claim(seq)
 	c.SKU = postgres.SKU(int(seq*7919) % skus)
 	return c
 }
 
-func benchClaims(from, n, skus int) []inbox.Claim {
-	claims := make([]inbox.Claim, n)
+func benchClaims(from, n, skus int) []Claim {
+	claims := make([]Claim, n)
 	for i := range claims {
 		claims[i] = benchClaim(int64(from+i), skus)
 	}
 	return claims
 }
 
-func benchmarkApply(b *testing.B, apply inbox.Inbox, skus, callers int) {
+func benchmarkApply(b *testing.B, apply Inbox, skus, callers int) {
 	b.Helper()
 	defer debug.SetGCPercent(debug.SetGCPercent(benchGCPercent))
 	claims := benchClaims(0, benchWarmup+b.N, skus)
@@ -162,7 +161,7 @@ func benchmarkApply(b *testing.B, apply inbox.Inbox, skus, callers int) {
 }
 
 // feed applies the claims. Each caller works sequentially.
-func feed(b *testing.B, apply inbox.Inbox, callers int, claims []inbox.Claim) {
+func feed(b *testing.B, apply Inbox, callers int, claims []Claim) {
 	b.Helper()
 	var next atomic.Int64
 	var all sync.WaitGroup
@@ -205,8 +204,8 @@ func benchArrays(tb testing.TB, from, n, skus int) (a arrays) {
 // allArrays returns n messages in full batches.
 func allArrays(tb testing.TB, from, n, skus int) (all []arrays) {
 	tb.Helper()
-	for i := 0; i < n; i += inbox.DefaultBatchSize {
-		all = append(all, benchArrays(tb, from+i, min(inbox.DefaultBatchSize, n-i), skus))
+	for i := 0; i < n; i += defaultBatchSize {
+		all = append(all, benchArrays(tb, from+i, min(defaultBatchSize, n-i), skus))
 	}
 	return all
 }
@@ -220,8 +219,8 @@ func loop(b *testing.B, pool *pgxpool.Pool, ready []arrays) {
 			for i := int(next.Add(1)) - 1; i < len(ready); i = int(next.Add(1)) - 1 {
 				a := &ready[i]
 				var applied, refused []int64
-				err := pool.QueryRow(b.Context(), inbox.SQLApplyBatch, a.ids, a.seqs, a.instances, a.skus, a.counts, a.refuse,
-					a.refusals, a.orders, a.causes, inbox.TypeStockRefused).Scan(&applied, &refused)
+				err := pool.QueryRow(b.Context(), sqlApplyBatch, a.ids, a.seqs, a.instances, a.skus, a.counts, a.refuse,
+					a.refusals, a.orders, a.causes, TypeStockRefused).Scan(&applied, &refused)
 				if err != nil || len(applied) != len(a.ids) {
 					b.Errorf("%d of %d applied, %v", len(applied), len(a.ids), err)
 					return

@@ -1,6 +1,6 @@
 //go:build servers
 
-package inbox_test
+package inbox
 
 import (
 	"context"
@@ -14,7 +14,6 @@ import (
 	"spillway/internal/event"
 	"spillway/internal/postgres"
 	"spillway/internal/testutil/must"
-	"spillway/workers/inbox"
 )
 
 var plenty = postgres.Settings{SKUs: 2, InitialStock: 1000}
@@ -43,7 +42,7 @@ func TestTheIdDecidesNotTheRest(t *testing.T) {
 }
 
 // count applies n claims concurrently and counts the results.
-func (b *bench) count(n int, c func(i int) inbox.Claim) map[event.Result]int {
+func (b *bench) count(n int, c func(i int) Claim) map[event.Result]int {
 	b.Helper()
 	var mu sync.Mutex
 	counts := make(map[event.Result]int)
@@ -66,7 +65,7 @@ func (b *bench) count(n int, c func(i int) inbox.Claim) map[event.Result]int {
 func TestOfFiftyAtOnceExactlyOneApplies(t *testing.T) {
 	t.Parallel()
 	conform(t, plenty, func(b *bench) {
-		got := b.count(50, func(int) inbox.Claim { return claim(1) })
+		got := b.count(50, func(int) Claim { return claim(1) })
 		if got[event.Applied] != 1 || got[event.Duplicate] != 49 {
 			b.Errorf("results are %v, want 1 applied and 49 duplicate", got)
 		}
@@ -77,7 +76,7 @@ func TestOfFiftyAtOnceExactlyOneApplies(t *testing.T) {
 func TestOneSKUUnderContentionIsNeverOversold(t *testing.T) {
 	t.Parallel()
 	conform(t, postgres.Settings{SKUs: 1, InitialStock: 41}, func(b *bench) {
-		got := b.count(50, func(i int) inbox.Claim { return claim(int64(i)) })
+		got := b.count(50, func(i int) Claim { return claim(int64(i)) })
 		if got[event.Applied] != 20 || got[event.Refused] != 30 {
 			b.Errorf("results are %v, want 20 applied and 30 refused", got)
 		}
@@ -105,7 +104,7 @@ func (b *bench) refusalEvent() (e refusalEvent) {
 
 // wantRefusal checks that the claim is refused, with one event that gives the reason and whose id
 // is the same on a second attempt.
-func (b *bench) wantRefusal(c inbox.Claim, reason string) {
+func (b *bench) wantRefusal(c Claim, reason string) {
 	b.Helper()
 	b.want(c, event.Refused)
 	b.want(c, event.Duplicate)
@@ -189,17 +188,17 @@ func TestTheEffectLogTellsEachMessage(t *testing.T) {
 
 func TestWhatTheTablesCannotHoldIsPermanent(t *testing.T) {
 	t.Parallel()
-	rows := map[string]func(*inbox.Claim){
-		"an empty id":               func(c *inbox.Claim) { c.MessageID = "" },
-		"an id that is no UUID":     func(c *inbox.Claim) { c.MessageID = "order-17" },
-		"no units":                  func(c *inbox.Claim) { c.Count = 0 },
-		"units that would return":   func(c *inbox.Claim) { c.Count = -2 },
-		"more units than fit":       func(c *inbox.Claim) { c.Count = 1 << 31 },
-		"a SKU with a zero byte":    func(c *inbox.Claim) { c.SKU = "SKU\x00" },
-		"an instance below 0":       func(c *inbox.Claim) { c.Instance = -1 },
-		"an instance too large":     func(c *inbox.Claim) { c.Instance = 1 << 31 },
-		"an order that is no UTF-8": func(c *inbox.Claim) { c.OrderID = "order-\xff" },
-		"a SKU that is no UTF-8":    func(c *inbox.Claim) { c.SKU = "SKU\xff" },
+	rows := map[string]func(*Claim){
+		"an empty id":               func(c *Claim) { c.MessageID = "" },
+		"an id that is no UUID":     func(c *Claim) { c.MessageID = "order-17" },
+		"no units":                  func(c *Claim) { c.Count = 0 },
+		"units that would return":   func(c *Claim) { c.Count = -2 },
+		"more units than fit":       func(c *Claim) { c.Count = 1 << 31 },
+		"a SKU with a zero byte":    func(c *Claim) { c.SKU = "SKU\x00" },
+		"an instance below 0":       func(c *Claim) { c.Instance = -1 },
+		"an instance too large":     func(c *Claim) { c.Instance = 1 << 31 },
+		"an order that is no UTF-8": func(c *Claim) { c.OrderID = "order-\xff" },
+		"a SKU that is no UTF-8":    func(c *Claim) { c.SKU = "SKU\xff" },
 	}
 	conform(t, plenty, func(b *bench) {
 		for name, spoil := range rows {

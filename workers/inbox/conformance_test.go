@@ -1,4 +1,4 @@
-package inbox_test
+package inbox
 
 import (
 	"errors"
@@ -6,32 +6,31 @@ import (
 
 	"spillway/internal/event"
 	"spillway/internal/testutil/must"
-	"spillway/workers/inbox"
 )
 
 func TestNewKnowsItsStrategies(t *testing.T) {
 	t.Parallel()
 	for name := range strategies {
-		got, err := inbox.New(name, nil, inbox.BatchOptions{Size: 7})
+		got, err := New(name, nil, BatchOptions{Size: 7})
 		if err != nil || got == nil {
 			t.Errorf("New(%q) = %v, %v", name, got, err)
 		}
-		if err := inbox.Close(t.Context(), got); err != nil {
+		if err := Close(t.Context(), got); err != nil {
 			t.Errorf("close %q: %v", name, err)
 		}
 	}
-	if _, err := inbox.New("hope", nil, inbox.BatchOptions{}); !errors.Is(err, inbox.ErrUnknownStrategy) {
+	if _, err := New("hope", nil, BatchOptions{}); !errors.Is(err, errUnknownStrategy) {
 		t.Errorf("error is %v, want ErrUnknownStrategy", err)
 	}
 }
 
 func TestNoneAppliesNothingAndNeedsNoPool(t *testing.T) {
 	t.Parallel()
-	box := must.Get(inbox.New(inbox.StrategyNone, nil, inbox.BatchOptions{}))(t)
+	box := must.Get(New(StrategyNone, nil, BatchOptions{}))(t)
 	for range 2 { // the second is not a duplicate: nothing was claimed
-		if got, err := box.Apply(t.Context(), inbox.Claim{MessageID: "no uuid", Refuse: true}); got != event.Applied || err != nil {
+		if got, err := box.Apply(t.Context(), Claim{MessageID: "no uuid", Refuse: true}); got != event.Applied || err != nil {
 			t.Errorf("Apply answered %v, %v; want applied", got, err)
 		}
 	}
-	must.Do(t, inbox.Close(t.Context(), box))
+	must.Do(t, Close(t.Context(), box))
 }

@@ -1,6 +1,6 @@
 //go:build servers
 
-package inbox_test
+package inbox
 
 import (
 	"context"

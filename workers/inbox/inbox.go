@@ -4,7 +4,7 @@
 //
 // Three strategies have the same semantics and pass the same conformance tests, but differ in round
 // trips. [NewTransaction] uses the plain transaction that most services use, [NewStatement] uses a
-// single SQL statement, and [NewBatch] applies many messages in one statement. [None] does nothing,
+// single SQL statement, and the batch strategy applies many messages in one statement. [None] does nothing,
 // for runs without a database. The package knows nothing of brokers, retries or acks: the worker
 // acks after Apply has returned a result, and passes errors to postgres.Classify.
 //
@@ -46,8 +46,8 @@ const (
 	StrategyNone        = "none"
 )
 
-// ErrUnknownStrategy is returned by New for an unknown strategy name.
-var ErrUnknownStrategy = errors.New("unknown inbox strategy")
+// errUnknownStrategy is returned by New for an unknown strategy name.
+var errUnknownStrategy = errors.New("unknown inbox strategy")
 
 // Claim is one message to apply. To claim a message is to insert its id into the inbox table, which
 // succeeds only once.
@@ -75,12 +75,12 @@ type Inbox interface {
 }
 
 // ApplyTimed is like i.Apply, but also returns how long the message waited for a connection or,
-// with NewBatch, for its batch to start. The wait is 0 for an Inbox from another package.
+// with the batch strategy, for its batch to start. The wait is 0 for an Inbox from another package.
 func ApplyTimed(ctx context.Context, i Inbox, c Claim) (result event.Result, wait time.Duration, err error) {
 	switch i := i.(type) {
 	case *perMessageInbox:
 		return i.applyTimed(ctx, c)
-	case *Batch:
+	case *batchInbox:
 		return i.applyTimed(ctx, c)
 	default:
 		result, err = i.Apply(ctx, c)
@@ -94,7 +94,7 @@ func ApplyTimed(ctx context.Context, i Inbox, c Claim) (result event.Result, wai
 // if the strategy does not support it.
 func New(strategy string, pool *pgxpool.Pool, o BatchOptions) (Inbox, error) {
 	if o.Order != Unwatched && strategy != StrategyTransaction && strategy != StrategyBatch {
-		return nil, fmt.Errorf("%w: %q; %q and %q do", ErrOrderUnsupported, strategy, StrategyTransaction, StrategyBatch)
+		return nil, fmt.Errorf("%w: %q; %q and %q do", errOrderUnsupported, strategy, StrategyTransaction, StrategyBatch)
 	}
 
 	switch strategy {
@@ -103,16 +103,16 @@ func New(strategy string, pool *pgxpool.Pool, o BatchOptions) (Inbox, error) {
 	case StrategyStatement:
 		return NewStatement(pool), nil
 	case StrategyBatch:
-		return NewBatch(pool, o), nil
+		return newBatchInbox(pool, o), nil
 	case StrategyNone:
 		return None{}, nil
 	default:
 		return nil, fmt.Errorf("%w: %q; want %q, %q, %q or %q",
-			ErrUnknownStrategy, strategy, StrategyTransaction, StrategyStatement, StrategyBatch, StrategyNone)
+			errUnknownStrategy, strategy, StrategyTransaction, StrategyStatement, StrategyBatch, StrategyNone)
 	}
 }
 
-// Close stops the background work of an inbox, if it has any, within ctx; see Batch.Close. Close
+// Close stops the background work of an inbox, if it has any, within ctx; see batchInbox.Close. Close
 // the pool afterwards.
 func Close(ctx context.Context, i Inbox) error {
 	if c, ok := i.(interface {

@@ -31,8 +31,8 @@ const (
 	Gapless
 )
 
-// ErrOrderUnsupported is returned by New for a strategy that does not track versions.
-var ErrOrderUnsupported = errors.New("this inbox strategy does not track the order of events")
+// errOrderUnsupported is returned by New for a strategy that does not track versions.
+var errOrderUnsupported = errors.New("this inbox strategy does not track the order of events")
 
 // GapError is returned by Apply for an event that arrived too early. Nothing was changed.
 type GapError struct {

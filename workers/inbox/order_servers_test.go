@@ -1,6 +1,6 @@
 //go:build servers
 
-package inbox_test
+package inbox
 
 import (
 	"errors"
@@ -15,18 +15,17 @@ import (
 	"spillway/internal/postgres"
 	"spillway/internal/postgres/postgrestest"
 	"spillway/internal/testutil/must"
-	"spillway/workers/inbox"
 )
 
 // conformInOrder runs a test once for each strategy that checks the order of events.
-func conformInOrder(t *testing.T, o inbox.Order, test func(*bench)) {
+func conformInOrder(t *testing.T, o Order, test func(*bench)) {
 	t.Helper()
-	for _, name := range []string{inbox.StrategyTransaction, inbox.StrategyBatch} {
+	for _, name := range []string{StrategyTransaction, StrategyBatch} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			db := postgrestest.NewSized(t, plenty, 10)
-			box := must.Get(inbox.New(name, db.Pool(), inbox.BatchOptions{Order: o}))(t)
-			t.Cleanup(func() { _ = inbox.Close(t.Context(), box) }) // nothing waits by now
+			box := must.Get(New(name, db.Pool(), BatchOptions{Order: o}))(t)
+			t.Cleanup(func() { _ = Close(t.Context(), box) }) // nothing waits by now
 			test(&bench{T: t, db: db, inbox: box})
 		})
 	}
@@ -34,7 +33,7 @@ func conformInOrder(t *testing.T, o inbox.Order, test func(*bench)) {
 
 // version returns the claim of an order's event. Its sequence is 100 times the order's number, plus
 // the version.
-func version(order, v int64) inbox.Claim {
+func version(order, v int64) Claim {
 	c := claim(100*order + v)
 	c.OrderID, c.Version = fmt.Sprint("order-", order), v
 	return c
@@ -56,7 +55,7 @@ func (b *bench) wantBreaches(want ...postgres.OrderBreach) {
 
 func TestAsTheyComeLetsAStateGoBackAndTheLogShowsIt(t *testing.T) {
 	t.Parallel()
-	conformInOrder(t, inbox.AsTheyCome, func(b *bench) {
+	conformInOrder(t, AsTheyCome, func(b *bench) {
 		b.want(version(1, 1), event.Applied)
 		b.want(version(1, 3), event.Applied)
 		b.want(version(1, 2), event.Applied)
@@ -68,7 +67,7 @@ func TestAsTheyComeLetsAStateGoBackAndTheLogShowsIt(t *testing.T) {
 
 func TestNewestOnlyIgnoresWhatWasOvertaken(t *testing.T) {
 	t.Parallel()
-	conformInOrder(t, inbox.NewestOnly, func(b *bench) {
+	conformInOrder(t, NewestOnly, func(b *bench) {
 		b.want(version(1, 1), event.Applied)
 		b.want(version(1, 3), event.Applied)
 		b.want(version(1, 2), event.Ignored)
@@ -81,10 +80,10 @@ func TestNewestOnlyIgnoresWhatWasOvertaken(t *testing.T) {
 
 func TestGaplessPutsOffWhatIsEarlyAndChangesNothing(t *testing.T) {
 	t.Parallel()
-	conformInOrder(t, inbox.Gapless, func(b *bench) {
+	conformInOrder(t, Gapless, func(b *bench) {
 		b.want(version(1, 1), event.Applied)
 		_, err := b.inbox.Apply(b.Context(), version(1, 4))
-		gap, early := errors.AsType[*inbox.GapError](err)
+		gap, early := errors.AsType[*GapError](err)
 		if !early || gap.Reached != 1 || gap.Missing() != 2 {
 			b.Fatalf("version 4 after 1 gave %v", err)
 		}
@@ -99,7 +98,7 @@ func TestGaplessPutsOffWhatIsEarlyAndChangesNothing(t *testing.T) {
 
 func TestARefusalTakesItsTurnToo(t *testing.T) {
 	t.Parallel()
-	conformInOrder(t, inbox.Gapless, func(b *bench) {
+	conformInOrder(t, Gapless, func(b *bench) {
 		refused := version(1, 1)
 		refused.Refuse = true
 		b.want(refused, event.Refused)
@@ -111,15 +110,15 @@ func TestARefusalTakesItsTurnToo(t *testing.T) {
 func TestVersionsOfOneBatchFollowEachOther(t *testing.T) {
 	t.Parallel()
 	for name, row := range map[string]struct {
-		order inbox.Order
+		order Order
 		want  []event.Result
 	}{
-		"gapless": {inbox.Gapless, []event.Result{event.Applied, event.Applied, event.Applied}},
-		"newest":  {inbox.NewestOnly, []event.Result{event.Applied, event.Applied, event.Applied}},
+		"gapless": {Gapless, []event.Result{event.Applied, event.Applied, event.Applied}},
+		"newest":  {NewestOnly, []event.Result{event.Applied, event.Applied, event.Applied}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			b, _ := setupBatch(t, plenty, inbox.BatchOptions{Size: 3, Linger: long, Lanes: 1, Order: row.order})
+			b, _ := setupBatch(t, plenty, BatchOptions{Size: 3, Linger: long, Lanes: 1, Order: row.order})
 			b.wantResults(b.together(version(1, 3), version(1, 1), version(1, 2)), row.want...)
 			b.wantBreaches()
 		})
@@ -132,9 +131,9 @@ func TestVersionsOfOneBatchFollowEachOther(t *testing.T) {
 func TestOrderHoldsUnderContention(t *testing.T) {
 	t.Parallel()
 	const orders, versions = 5, 10
-	for _, o := range []inbox.Order{inbox.NewestOnly, inbox.Gapless} {
+	for _, o := range []Order{NewestOnly, Gapless} {
 		conformInOrder(t, o, func(b *bench) {
-			var events []inbox.Claim
+			var events []Claim
 			for i := range int64(orders * versions) {
 				c := version(i%orders, 1+i/orders)
 				c.SKU = postgres.SKU(int(i % 2))
@@ -145,11 +144,11 @@ func TestOrderHoldsUnderContention(t *testing.T) {
 			if counts[event.Applied]+counts[event.Ignored] != orders*versions || counts[event.Duplicate] != orders*versions {
 				b.Errorf("results %v of %d events, each twice", counts, orders*versions)
 			}
-			if o == inbox.Gapless && counts[event.Ignored] > 0 {
+			if o == Gapless && counts[event.Ignored] > 0 {
 				b.Errorf("%d events were left out", counts[event.Ignored])
 			}
 			for _, breach := range b.breaches() {
-				if o == inbox.Gapless || breach.Backwards() {
+				if o == Gapless || breach.Backwards() {
 					b.Errorf("%+v", breach)
 				}
 			}
@@ -159,9 +158,9 @@ func TestOrderHoldsUnderContention(t *testing.T) {
 
 // drive applies all events from 16 callers, retrying early ones until their turn, and counts the
 // results.
-func (b *bench) drive(events []inbox.Claim) map[event.Result]int {
+func (b *bench) drive(events []Claim) map[event.Result]int {
 	b.Helper()
-	queue := make(chan inbox.Claim, len(events)) // capacity for all, so that requeueing never blocks
+	queue := make(chan Claim, len(events)) // capacity for all, so that requeueing never blocks
 	for _, e := range events {
 		queue <- e
 	}
@@ -173,7 +172,7 @@ func (b *bench) drive(events []inbox.Claim) map[event.Result]int {
 		callers.Go(func() {
 			for c := range queue {
 				result, err := b.inbox.Apply(b.Context(), c)
-				if _, early := errors.AsType[*inbox.GapError](err); early && time.Now().Before(deadline) {
+				if _, early := errors.AsType[*GapError](err); early && time.Now().Before(deadline) {
 					queue <- c
 					continue
 				}

@@ -1,16 +1,14 @@
-package inbox_test
+package inbox
 
 import (
 	"errors"
 	"testing"
-
-	"spillway/workers/inbox"
 )
 
 func TestOrderIsRefusedWhereItIsNotWatched(t *testing.T) {
 	t.Parallel()
-	for _, name := range []string{inbox.StrategyStatement, inbox.StrategyNone} {
-		if _, err := inbox.New(name, nil, inbox.BatchOptions{Order: inbox.NewestOnly}); !errors.Is(err, inbox.ErrOrderUnsupported) {
+	for _, name := range []string{StrategyStatement, StrategyNone} {
+		if _, err := New(name, nil, BatchOptions{Order: NewestOnly}); !errors.Is(err, errOrderUnsupported) {
 			t.Errorf("%s gave %v, want ErrOrderUnsupported", name, err)
 		}
 	}

@@ -1,6 +1,6 @@
 //go:build servers
 
-package inbox_test
+package inbox
 
 import (
 	"context"
@@ -14,14 +14,13 @@ import (
 	"spillway/internal/postgres"
 	"spillway/internal/postgres/postgrestest"
 	"spillway/internal/testutil/must"
-	"spillway/workers/inbox"
 )
 
 // bench is one test's inbox and database.
 type bench struct {
 	*testing.T
 	db    *postgres.DB
-	inbox inbox.Inbox
+	inbox Inbox
 }
 
 // conform runs a test once per strategy, each in its own schema.
@@ -37,16 +36,16 @@ func conform(t *testing.T, s postgres.Settings, test func(*bench)) {
 }
 
 // claim returns the claim of the seq-th message: 2 units of SKU 0.
-func claim(seq int64) inbox.Claim {
+func claim(seq int64) Claim {
 	id := envelope.Identity{Run: "test", Seq: seq}
-	return inbox.Claim{
+	return Claim{
 		MessageID: id.MessageID(time.UnixMilli(1)), Seq: seq, SKU: postgres.SKU(0), Count: 2,
 		OrderID: "order-1", CorrelationID: "correlation-1",
 	}
 }
 
 // want applies a claim and checks its result.
-func (b *bench) want(c inbox.Claim, want event.Result) {
+func (b *bench) want(c Claim, want event.Result) {
 	b.Helper()
 	got, err := b.inbox.Apply(b.Context(), c)
 	if err != nil || got != want {
@@ -110,18 +109,18 @@ func (b *bench) await(what string, condition func() bool) {
 	postgrestest.Eventually(b, what, condition)
 }
 
-// outcome is what a call of Apply returned.
-type outcome struct {
+// applyOutcome is what a call of Apply returned.
+type applyOutcome struct {
 	result event.Result
 	err    error
 }
 
 // start calls Apply in the background.
-func (b *bench) start(ctx context.Context, c inbox.Claim) <-chan outcome {
-	done := make(chan outcome, 1)
+func (b *bench) start(ctx context.Context, c Claim) <-chan applyOutcome {
+	done := make(chan applyOutcome, 1)
 	go func() {
 		result, err := b.inbox.Apply(ctx, c)
-		done <- outcome{result, err}
+		done <- applyOutcome{result, err}
 	}()
 	return done
 }

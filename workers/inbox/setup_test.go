@@ -1,4 +1,4 @@
-package inbox_test
+package inbox
 
 import (
 	"context"
@@ -8,23 +8,22 @@ import (
 
 	"spillway/internal/postgres/postgrestest"
 	"spillway/internal/testutil/must"
-	"spillway/workers/inbox"
 )
 
 // strategies are all that must pass the conformance tests.
-var strategies = map[string]func(testing.TB, *pgxpool.Pool) inbox.Inbox{
-	inbox.StrategyTransaction: func(_ testing.TB, pool *pgxpool.Pool) inbox.Inbox { return inbox.NewTransaction(pool, inbox.Unwatched) },
-	inbox.StrategyStatement:   func(_ testing.TB, pool *pgxpool.Pool) inbox.Inbox { return inbox.NewStatement(pool) },
-	inbox.StrategyBatch: func(tb testing.TB, pool *pgxpool.Pool) inbox.Inbox {
+var strategies = map[string]func(testing.TB, *pgxpool.Pool) Inbox{
+	StrategyTransaction: func(_ testing.TB, pool *pgxpool.Pool) Inbox { return NewTransaction(pool, Unwatched) },
+	StrategyStatement:   func(_ testing.TB, pool *pgxpool.Pool) Inbox { return NewStatement(pool) },
+	StrategyBatch: func(tb testing.TB, pool *pgxpool.Pool) Inbox {
 		tb.Helper()
-		return newBatch(tb, pool, inbox.BatchOptions{})
+		return newBatch(tb, pool, BatchOptions{})
 	},
 }
 
 // newBatch returns a batch inbox that is closed when the test ends.
-func newBatch(tb testing.TB, pool *pgxpool.Pool, o inbox.BatchOptions) *inbox.Batch {
+func newBatch(tb testing.TB, pool *pgxpool.Pool, o BatchOptions) *batchInbox {
 	tb.Helper()
-	b := inbox.NewBatch(pool, o)
+	b := newBatchInbox(pool, o)
 	tb.Cleanup(func() {
 		ctx, cancel := context.WithTimeout(context.Background(), postgrestest.Timeout) // the test's context is cancelled by now
 		defer cancel()

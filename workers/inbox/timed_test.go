@@ -1,6 +1,6 @@
 //go:build servers
 
-package inbox_test
+package inbox
 
 import (
 	"context"
@@ -11,7 +11,6 @@ import (
 	"spillway/internal/postgres"
 	"spillway/internal/postgres/postgrestest"
 	"spillway/internal/testutil/must"
-	"spillway/workers/inbox"
 )
 
 func TestApplyTimedSeparatesPoolWaitFromDatabaseTime(t *testing.T) {
@@ -30,14 +29,14 @@ create trigger slow after insert on inbox execute function slow()`))(t)
 			started := time.Now()
 			short, cancel := context.WithTimeout(t.Context(), 4*delay)
 			defer cancel()
-			_, wait, err := inbox.ApplyTimed(short, box, claim(1))
+			_, wait, err := ApplyTimed(short, box, claim(1))
 			if took := time.Since(started); err == nil || wait < took/4 || wait > took {
 				t.Errorf("without a free connection: waited %v of %v, %v; want nearly all of it, and an error", wait, took, err)
 			}
 			held.Release()
 
 			started = time.Now()
-			result, wait, err := inbox.ApplyTimed(t.Context(), box, claim(1))
+			result, wait, err := ApplyTimed(t.Context(), box, claim(1))
 			if took := time.Since(started); result != event.Applied || wait <= 0 || wait > took-delay {
 				t.Errorf("with a slow statement: %v, %v; waited %v of %v, want at least %v at the database", result, err, wait, took, delay)
 			}

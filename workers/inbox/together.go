@@ -22,7 +22,7 @@ type Outcome struct {
 // ErrOtherClaim is the error of a claim that was not applied because the database rejected another.
 var ErrOtherClaim = errors.New("another message of the batch was rejected")
 
-// ApplyTogether applies the claims of one caller in one commit, with the statement of [NewBatch], and returns how long it
+// ApplyTogether applies the claims of one caller in one commit, with the statement of the batch strategy, and returns how long it
 // waited for a connection. None may have Claim.Ignore. If the database rejects one claim, the others are applied with
 // isolate, and otherwise get ErrOtherClaim. An inbox that is not from [NewTransaction] or [NewStatement] applies them one
 // by one.

@@ -36,7 +36,7 @@ func (a *app) printKeys(word string) error {
 		return err
 	}
 	fields := slices.DeleteFunc(profile.Fields(), func(f profile.Field) bool {
-		return !strings.Contains(strings.ToLower(f.Path+" "+f.Alias+" "+f.Doc), strings.ToLower(word))
+		return !strings.Contains(strings.ToLower(f.Path+" "+f.Doc), strings.ToLower(word))
 	})
 	if len(fields) == 0 {
 		return exit.Usage(fmt.Errorf("no key has %q in its path or description; `spillway profile keys` lists all keys", word))
@@ -68,9 +68,6 @@ func usedKeys() (map[string]bool, error) {
 
 func (a *app) printKey(f *profile.Field) {
 	head := f.Path
-	if f.Alias != "" {
-		head += " (or " + f.Alias + ")"
-	}
 	switch {
 	case f.Required:
 		head += ", required"

@@ -112,9 +112,6 @@ func commandLines(t *testing.T) (lines []string) {
 func profileLines() (lines []string) {
 	for _, f := range profile.Fields() {
 		lines = append(lines, "key "+f.Path)
-		if f.Alias != "" {
-			lines = append(lines, "key "+f.Path[:strings.LastIndexByte(f.Path, '.')+1]+f.Alias)
-		}
 		for _, choice := range f.Choices {
 			lines = append(lines, "choice "+f.Path+" "+choice)
 		}

@@ -7,6 +7,7 @@ import (
 	"spillway/internal/analysis/format"
 	"spillway/internal/profile"
 	"spillway/internal/secret"
+	"spillway/internal/upgrade/retired"
 )
 
 // GivenSettings returns the arguments of --set that are worth saving, as changes, and the profile without them. after has
@@ -18,7 +19,7 @@ func GivenSettings(after *profile.Profile, sets []string, read func(sets []strin
 	after.AddSecrets(&secrets)
 	isGiven := func(set string) bool {
 		key, value, _ := strings.Cut(set, "=")
-		return IsWorthSaving(profile.CanonicalPath(key) + "=" + secrets.Redact(profile.RedactedValue(key, value)))
+		return IsWorthSaving(retired.Key(key) + "=" + secrets.Redact(profile.RedactedValue(key, value)))
 	}
 
 	before, err := read(slices.DeleteFunc(slices.Clone(sets), isGiven))
@@ -38,7 +39,7 @@ func GivenSettings(after *profile.Profile, sets []string, read func(sets []strin
 // changeOf describes an argument of --set. before may be nil.
 func changeOf(set string, before, after *profile.Profile) format.SettingChange {
 	key, value, _ := strings.Cut(set, "=")
-	change := format.SettingChange{Key: profile.CanonicalPath(key), To: value}
+	change := format.SettingChange{Key: retired.Key(key), To: value}
 	if !profile.MayRenameItems(change.Key) {
 		change.Key = after.WithItemNames(change.Key)
 	}

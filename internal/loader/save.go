@@ -97,7 +97,7 @@ func IsWorthSaving(setting string) bool {
 }
 
 var testKeys = []string{
-	"name", "description", "labels", "seed", "fault_order", "thresholds", "expect", "sweep", "plan", "drain", "topology.time_scale",
+	"name", "description", "labels", "seed", "thresholds", "expect", "sweep", "plan", "drain", "topology.time_scale",
 }
 
 // NeededSettings returns those of the key=value settings that change the file of a profile, and the changed profile. It

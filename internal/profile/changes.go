@@ -15,7 +15,7 @@ type Change struct {
 }
 
 // notSettings are the top-level keys that only vary or judge a run.
-var notSettings = []string{"seed", "fault_order", "thresholds", "expect", "sweep", "plan"}
+var notSettings = []string{"seed", "thresholds", "expect", "sweep", "plan"}
 
 // Changes returns the settings that are not at their defaults, in the order of the keys. It covers
 // numbers, durations, booleans and enumerations. Free text is left out, since it can hold a secret that
@@ -31,7 +31,7 @@ func (p *Profile) ValueText(path string) string { return changeText(path, struct
 // lacks or leaves null, and for a section or a list of sections that is not empty.
 func (p *Profile) TextAt(path string) string {
 	v := reflect.ValueOf(p.Redacted())
-	for part := range strings.SplitSeq(p.IndexedPath(CanonicalPath(path)), ".") {
+	for part := range strings.SplitSeq(p.IndexedPath(path), ".") {
 		v = childOf(reflect.Indirect(v), part)
 		if !v.IsValid() || (v.Kind() == reflect.Pointer && v.IsNil()) {
 			return ""

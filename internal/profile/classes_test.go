@@ -54,7 +54,7 @@ func TestClasses_badInputHasOneProblem(t *testing.T) {
 
 func TestClasses_surviveSaving(t *testing.T) {
 	t.Parallel()
-	source := withClasses("[{name: a, priority: 0, fail: {}}, {name: b, service: {median: 40ms, p99: 300ms}}, {name: c}]", "workers: {fail: {transient: 0.5}}\n")
+	source := withClasses("[{name: a, priority: 0, fail: {}}, {name: b, service: {p50: 40ms, p99: 300ms}}, {name: c}]", "workers: {fail: {transient: 0.5}}\n")
 	p := must.Get(Parse(source, []Set{{Path: "load.classes.2.service.mean", Value: "5ms"}}))(t)
 	for name, saved := range map[string][]byte{"YAML": Marshal(p), "JSON": must.Get(json.Marshal(p))(t)} {
 		if again := must.Get(Parse(Source{Data: saved}, nil))(t); !reflect.DeepEqual(again.Load, p.Load) {

@@ -5,6 +5,8 @@ import (
 	"reflect"
 	"strconv"
 	"strings"
+
+	"spillway/internal/upgrade/retired"
 )
 
 // decoder decodes a YAML tree into a struct. It applies defaults, records the position of each key,
@@ -74,10 +76,13 @@ func (d *decoder) section(n *node, v reflect.Value, path string) {
 
 // members returns the values of a mapping by key, and reports unknown and duplicate keys.
 func (d *decoder) members(n *node, t reflect.Type, path string) map[string]*node {
-	n.resolveAliases(path)
+	n.renameRetiredKeys(path)
 	values := make(map[string]*node, len(n.entries))
 	for _, e := range n.entries {
 		keyPath := join(path, e.key)
+		if keyPath == retired.FaultOrder {
+			continue
+		}
 		if _, known := fieldIndex(t, e.key); !known {
 			d.fail(e.at, keyPath, "%s", unknownKeyMessage(path, e.key, yamlKeys(t)))
 			continue

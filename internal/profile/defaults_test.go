@@ -100,14 +100,6 @@ func TestChoices_neverChangeBrokerOrExpectations(t *testing.T) {
 	}
 }
 
-func TestMedian_isAnAliasOfP50(t *testing.T) {
-	t.Parallel()
-	got := parseText(t, minimalProfile+"workers: {service: {median: 40ms, p99: 900ms}}").Workers.Service
-	if want := parseText(t, minimalProfile+"workers: {service: {p50: 40ms, p99: 900ms}}").Workers.Service; got != want {
-		t.Errorf("got %+v, want %+v", got, want)
-	}
-}
-
 func TestSurvivedOutage(t *testing.T) {
 	t.Parallel()
 	for text, want := range map[string]string{

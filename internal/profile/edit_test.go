@@ -37,7 +37,7 @@ func TestEdit_changesOnlyItsValues(t *testing.T) {
 		{"an item goes by its name", "topology:\n  queues:\n    - name: a\n      count: 1\n", "topology.queues.a.workers.count=3",
 			"topology:\n  queues:\n    - name: a\n      count: 1\n      workers:\n        count: 3\n"},
 		{"a stated key is lowered", "workers: {prefetch: 64, concurrency: 8}\n", "workers.prefetch=4", "workers: {prefetch: 4, concurrency: 4}\n"},
-		{"an alias stays", "workers: {fail: {crashes: 0.1}}\n", "workers.fail.dies=5%", "workers: {fail: {crashes: 5%}}\n"},
+		{"a retired key stays", "workers: {fail: {crashes: 0.1}}\n", "workers.fail.dies=5%", "workers: {fail: {crashes: 5%}}\n"},
 		{"a block of text is no YAML", "description: |\n  'tis # not: [a\n\n  comment\n", "seed=1", "description: |\n  'tis # not: [a\n\n  comment\nseed: 1\n"},
 	} {
 		got, err := Edit(Source{Name: "p.yaml", Data: []byte("---\n" + load + c.before)}, setsOfText(t, strings.Split(c.sets, ";")...))

@@ -12,7 +12,6 @@ import (
 // several keys are in rules.go.
 type Field struct {
 	Path     string // dotted; "[]" marks the items of a list: "faults[].from"
-	Alias    string // alternative name for the last element of Path; "" for none
 	Doc      string // meaning and special values, shown to users
 	Unit     string // such as "messages/s"; "" for durations and unitless values
 	Default  string // in YAML syntax; "" if the key is required or stays empty
@@ -102,20 +101,15 @@ func FieldAt(path string) (f Field, found bool) {
 // tableRow returns the key table's row for a path such as "faults.0.from", or nil.
 func tableRow(path string) *Field { return rowsByPath[tablePath(path)] }
 
-// Indexes of the key table, which is consulted for every key of every profile.
-var rowsByPath, rowsByAlias = indexKeyTable()
+// rowsByPath indexes the key table, which is consulted for every key of every profile.
+var rowsByPath = indexKeyTable()
 
-func indexKeyTable() (byPath map[string]*Field, byAlias map[string][]*Field) {
-	byPath = make(map[string]*Field, len(keyTable))
-	byAlias = map[string][]*Field{}
+func indexKeyTable() map[string]*Field {
+	byPath := make(map[string]*Field, len(keyTable))
 	for i := range keyTable {
-		f := &keyTable[i]
-		byPath[f.Path] = f
-		if f.Alias != "" {
-			byAlias[f.Alias] = append(byAlias[f.Alias], f)
-		}
+		byPath[keyTable[i].Path] = &keyTable[i]
 	}
-	return byPath, byAlias
+	return byPath
 }
 
 // defaultList returns the default of a list key as a tree located at the given position.
@@ -199,34 +193,6 @@ func fieldIndex(t reflect.Type, name string) (int, bool) {
 		}
 	}
 	return 0, false
-}
-
-// canonicalKey resolves an alias: if name is the alias of a key in section, it returns that key.
-// Otherwise it returns name.
-func canonicalKey(section, name string) string {
-	for _, f := range rowsByAlias[name] {
-		if key, below := strings.CutPrefix(f.Path, tablePath(section)+"."); below && !strings.Contains(key, ".") {
-			return key
-		}
-	}
-	return name
-}
-
-// resolveAliases replaces the aliases in a section by their canonical keys, so that later steps see
-// only those.
-func (n *node) resolveAliases(path string) {
-	for i := range n.entries {
-		n.entries[i].key = canonicalKey(path, n.entries[i].key)
-	}
-}
-
-// canonicalPath resolves the aliases in every element of a dotted path.
-func canonicalPath(path string) string {
-	out := ""
-	for part := range strings.SplitSeq(path, ".") {
-		out = join(out, canonicalKey(out, part))
-	}
-	return out
 }
 
 // sortedKeys returns the keys of a map with string keys.

@@ -4,6 +4,8 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+
+	"spillway/internal/upgrade/retired"
 )
 
 // This file finds what an unknown word stands for. A wrong hint is worse than none, so an ambiguous word gets none.
@@ -89,7 +91,7 @@ func DottedIndexes(path string) string { return bracketIndex.ReplaceAllString(pa
 // lacks its first sections, as breaker.enabled does. Otherwise it returns "".
 func suggestPath(path string) string {
 	dotted := DottedIndexes(path)
-	if dotted != path && tableRow(canonicalPath(dotted)) != nil {
+	if dotted != path && tableRow(retired.Key(dotted)) != nil {
 		return dotted
 	}
 	for list := range itemNouns {

@@ -7,6 +7,8 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+
+	"spillway/internal/upgrade/retired"
 )
 
 // This file addresses the items of load.classes and topology.queues by their names, and names a profile after its file.
@@ -90,6 +92,10 @@ func (n *node) indexOfItem(path, element string) (int, error) {
 
 // indexAxes gives the keys of a sweep the indexes of their classes and queues, unless the sweep varies those names.
 func (p *Profile) indexAxes() {
+	for i, axis := range p.Sweep.Vary {
+		p.Sweep.Vary[i].Key = retired.Key(axis.Key)
+	}
+
 	if slices.ContainsFunc(p.Sweep.Vary, func(axis Axis) bool { return MayRenameItems(axis.Key) }) {
 		return
 	}

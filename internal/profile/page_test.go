@@ -114,9 +114,6 @@ func rowsBelow(section string) string {
 func pageRow(f Field) string {
 	t := typeAt(f.Path)
 	name, meaning := code(f.Path), f.Doc
-	if f.Alias != "" {
-		name += " (alias " + code(f.Alias) + ")"
-	}
 	if isOptional(t) {
 		t = t.Elem()
 	}

@@ -43,8 +43,7 @@ type Profile struct {
 	Drain       Drain             `yaml:"drain"`
 	Redrive     Redrive           `yaml:"redrive"`
 	Faults      []Fault           `yaml:"faults"`
-	FaultOrder  string            `yaml:"fault_order"` // numbering in the result: FaultOrderProfile or FaultOrderEnd
-	Thresholds  []string          `yaml:"thresholds"`  // with full paths, such as "messages.lost==0"; see ParseThreshold
+	Thresholds  []string          `yaml:"thresholds"` // with full paths, such as "messages.lost==0"; see ParseThreshold
 	Expect      Expect            `yaml:"expect"`
 	Sweep       Sweep             `yaml:"sweep"` // for the sweep subcommand; a run ignores it
 	Plan        *Plan             `yaml:"plan"`  // for the plan subcommand; nil without the section

@@ -9,9 +9,6 @@ import (
 	"spillway/internal/secret"
 )
 
-// CanonicalPath returns a dotted key with each alias replaced by the name that it stands for.
-func CanonicalPath(key string) string { return canonicalPath(key) }
-
 // checkSweep decodes each value of each axis separately, as --set would apply it. Combinations of
 // values (the sweep's cells) are validated later, when each is parsed.
 func checkSweep(v *validator) {
@@ -21,12 +18,11 @@ func checkSweep(v *validator) {
 		if !v.valid(path) {
 			continue
 		}
-		key := canonicalPath(axis.Key)
-		if earlier, duplicate := indexOf[key]; duplicate {
+		if earlier, duplicate := indexOf[axis.Key]; duplicate {
 			v.report(path+".key", "%q duplicates item %d", axis.Key, earlier)
 			continue
 		}
-		indexOf[key] = i
+		indexOf[axis.Key] = i
 		if section, _, _ := strings.Cut(axis.Key, "."); section == "sweep" {
 			v.report(path+".key", "%q cannot be varied: it configures the sweep itself", axis.Key)
 			continue
@@ -54,7 +50,7 @@ func (v *validator) checkAxisValues(axis Axis, path string) {
 		problem := v.d.try(Set{Path: axis.Key, Value: value, Origin: trialSource})
 		switch {
 		case problem == nil:
-		case tableRow(canonicalPath(axis.Key)) == nil: // the key is unknown, so report it only once
+		case tableRow(axis.Key) == nil: // the key is unknown, so report it only once
 			v.report(path+".key", "%s: %s", axis.Key, problem.Message)
 			return
 		default:

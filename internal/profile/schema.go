@@ -90,9 +90,6 @@ func sectionSchema(t reflect.Type, path string) orderedObject {
 		child := join(path, name)
 		schema := schemaOf(t.Field(i).Type, child)
 		properties = append(properties, property{name, schema})
-		if alias := tableRow(child).Alias; alias != "" {
-			properties = append(properties, property{alias, schema})
-		}
 		if required(t.Field(i).Type, child) {
 			requiredKeys = append(requiredKeys, name)
 		}

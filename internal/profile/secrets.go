@@ -93,8 +93,7 @@ func (p *Profile) WithSecretsOf(other *Profile) *Profile {
 	})
 }
 
-// RedactRecorded masks the secrets in the JSON profile of a result, since earlier releases saved
-// them unmasked. The rest of the document is unchanged.
+// RedactRecorded masks the secrets in the JSON profile of a result. The rest of the document is unchanged.
 func RedactRecorded(document []byte) []byte {
 	var written map[string]any
 	if json.Unmarshal(document, &written) != nil {

@@ -7,6 +7,8 @@ import (
 	"strconv"
 	"strings"
 	"unicode/utf8"
+
+	"spillway/internal/upgrade/retired"
 )
 
 // Set is one command-line override of a key, as given with --set. It takes precedence over the file
@@ -25,7 +27,7 @@ func ParseSet(text string) (Set, error) {
 	if !ok || path == "" {
 		return Set{}, fmt.Errorf("--set %s: want path=value, such as load.rate=500", quoteShort(text))
 	}
-	return Set{Path: path, Value: value}, nil
+	return Set{Path: retired.Key(path), Value: value}, nil
 }
 
 func (s Set) label() string {
@@ -43,7 +45,13 @@ func (d *decoder) apply(root *node, s Set) {
 		d.fail(a.at, "", "is not valid UTF-8")
 		return
 	}
-	a.applyBelow(root, reflect.TypeFor[Profile](), strings.Split(s.Path, "."), "")
+	if s.Path == retired.FaultOrder {
+		if child := a.child(root, s.Path, ""); child != nil {
+			a.replace(child, reflect.TypeFor[string](), s.Path)
+		}
+		return
+	}
+	a.applyBelow(root, reflect.TypeFor[Profile](), strings.Split(retired.Key(s.Path), "."), "")
 }
 
 // setter applies one override to the tree.
@@ -82,13 +90,13 @@ func (s *setter) applyBelow(n *node, t reflect.Type, rest []string, path string)
 }
 
 func (s *setter) applyToSection(n *node, t reflect.Type, rest []string, path string) {
-	name := canonicalKey(path, rest[0])
+	name := rest[0]
 	i, known := fieldIndex(t, name)
 	if !known {
 		s.rejectKey(path, name, yamlKeys(t))
 		return
 	}
-	n.resolveAliases(path)
+	n.renameRetiredKeys(path)
 	if s.set.Unset && len(rest) == 1 {
 		n.entries = slices.DeleteFunc(n.entries, func(e entry) bool { return e.key == name })
 		return

@@ -4,6 +4,8 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+
+	"spillway/internal/upgrade/retired"
 )
 
 // ShortName stands for a path of result.json that people often limit.
@@ -40,7 +42,7 @@ func isPathLikeAClass(path string) bool {
 }
 
 // ExpandPath returns the path of result.json that a short name stands for, also below a class or a queue: reset.p99,
-// classes.reset.p99, queues.bulk.age. It returns any other path unchanged.
+// classes.reset.p99, queues.bulk.age. It returns any other path unchanged, unless that is retired.
 func ExpandPath(path string) string {
 	if full := fullPathOf(path); full != "" {
 		return full
@@ -55,7 +57,7 @@ func ExpandPath(path string) string {
 	if full := fullPathOf(rest); full != "" && !isPathLikeAClass(path) {
 		return "classes." + class + "." + full
 	}
-	return path
+	return retired.Measure(path)
 }
 
 func fullPathOf(name string) string {

@@ -51,6 +51,8 @@ func Parse(source Source, sets []Set, checks ...Check) (*Profile, error) {
 		d.problems.sort()
 		return nil, d.problems
 	}
+
+	d.orderFaults(p)
 	return p, nil
 }
 
@@ -125,10 +127,11 @@ func RecordedSettings(document []byte) (settings, unknown map[string]any) {
 func Recorded(document []byte) *Profile {
 	var written map[string]any
 	_ = json.Unmarshal(document, &written) // anything but an object has no keys
-	d := newDecoder(&node{})
+	d := newDecoder(treeOf(written))
 	p := new(Profile)
-	d.value(treeOf(written), reflect.ValueOf(p).Elem(), "")
+	d.value(d.tree, reflect.ValueOf(p).Elem(), "")
 	d.adjustDefaults(p)
+	d.orderFaults(p)
 	return p
 }
 

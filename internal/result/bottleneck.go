@@ -61,17 +61,6 @@ type Bottleneck struct {
 	Batches string `json:"batches,omitempty"`
 }
 
-// deriveBatches completes a bottleneck of release 5b187662, which has that sentence only in its evidence. It need not
-// follow the wording of later ones. b may be nil.
-func (b *Bottleneck) deriveBatches() {
-	if b == nil || b.Batches != "" {
-		return
-	}
-	if i := strings.Index(b.Evidence, " Batches have "); i >= 0 {
-		b.Batches = b.Evidence[i+1:]
-	}
-}
-
 // Caps is how far the broker lets the consumers of the work queue work in parallel.
 type Caps struct {
 	MaxUnacked  int     // 0 is no limit
@@ -113,8 +102,7 @@ func (b *Bottleneck) EvidenceInQueue() string {
 	return strings.TrimPrefix(b.Evidence, QueuePrefix(b.Queue))
 }
 
-// Identified reports whether there is a bottleneck and it is known. It is false for nil, as in a result
-// of an earlier release.
+// Identified reports whether there is a bottleneck and it is known. It is false for nil.
 func (b *Bottleneck) Identified() bool {
 	return b != nil && b.Name != BottleneckNone && b.Name != BottleneckUnclear
 }

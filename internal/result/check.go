@@ -6,8 +6,6 @@ import (
 	"slices"
 	"strings"
 	"time"
-
-	"spillway/internal/secret"
 )
 
 // Check is one thing that a verdict rests on. A check that could not be made is listed as unknown,
@@ -144,18 +142,6 @@ func (c Check) WithFinding(status CheckStatus, f Finding) Check {
 // FailedBy returns the check as failed for a finding of the run. It takes that finding's headline and code.
 func (c Check) FailedBy(f Finding) Check {
 	return c.WithFinding(CheckFail, Finding{Code: f.Code, What: f.Headline()})
-}
-
-// deriveFindingChecks restores Finding.Check, of which a file has only the equal texts.
-func (r *Result) deriveFindingChecks() {
-	for i, f := range r.Findings {
-		if f.Code != CodeExpectation && f.Code != CodeDrainTooShort {
-			continue
-		}
-		if j := slices.IndexFunc(r.Checks, func(c Check) bool { return secret.Mask("", c.Evidence) == f.Message() }); j >= 0 {
-			r.Findings[i].Check = r.Checks[j].Name
-		}
-	}
 }
 
 // WithFix returns the check with a fix at the end of its evidence.

@@ -59,7 +59,7 @@ var Codes = map[Kind][]string{
 	},
 	KindRemark: {
 		CodeAdapted, CodeBrokerRetries, CodeBrokerThrottled, CodeClosedLoad, CodeCommandFailed, CodeDisconnected, CodeEffectConflict,
-		CodeEffectKeyFormat, CodeEffectsFailed, CodeEventsNotRelayed, CodeFaultOrder, CodeFellBehind, CodeForeign, CodeForgotten,
+		CodeEffectKeyFormat, CodeEffectsFailed, CodeEventsNotRelayed, CodeFellBehind, CodeForeign, CodeForgotten,
 		CodeHeldByBroker, CodeLiteralValues, CodeMaskedSecret, CodeMembersRemoved, CodeMetastable, CodeNegativeDurations,
 		CodeNotDrained, CodeOrder, CodeOrdersRefused, CodePublishesFailed, CodeQuota, CodeRemoteNotAudited,
 		CodePriorityIgnored, CodeSerializationFailures, CodeStandIn, CodeStaticMembers, CodeTimelinesUnsaved, CodeTracesUnsent, CodeUnscaledTimer,
@@ -129,7 +129,6 @@ const (
 	CodeExpectation               = "expectation"
 	CodeFaultFailed               = "fault-failed"
 	CodeFaultMissing              = "fault-missing"
-	CodeFaultOrder                = "fault-order"
 	CodeFaultUnseen               = "fault-unseen"
 	CodeFaultWithoutEvidence      = "fault-without-mark"
 	CodeFellBehind                = "fell-behind"

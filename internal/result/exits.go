@@ -1,9 +1,7 @@
 package result
 
 import (
-	"regexp"
 	"slices"
-	"strconv"
 )
 
 // ServiceExit is an exit of a process of a user's service that no fault caused.
@@ -45,28 +43,4 @@ func (r *Result) FirstCrash() Finding {
 		}
 	}
 	return Finding{}
-}
-
-// storedExit matches the findings with CodeServiceEnded of the releases up to 6a0c850c. It need not
-// follow the wording of later ones.
-var storedExit = regexp.MustCompile(`^process (\S+) of the service (?:exited unexpectedly: exit status (\d+))?`)
-
-// deriveExits completes a result from before service.exits, which has only a finding for each exit.
-func (r *Result) deriveExits() {
-	if r.Service == nil || len(r.Service.Exits) > 0 {
-		return
-	}
-	for _, f := range r.Findings {
-		if f.Code != CodeServiceEnded {
-			continue
-		}
-		var exit ServiceExit
-		if match := storedExit.FindStringSubmatch(f.Message()); match != nil {
-			exit.Process = match[1]
-			if status, err := strconv.Atoi(match[2]); err == nil {
-				exit.Status = &status
-			}
-		}
-		r.Service.Exits = append(r.Service.Exits, exit)
-	}
 }

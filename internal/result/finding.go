@@ -5,24 +5,21 @@ import (
 	"encoding/json"
 	"fmt"
 	"slices"
-	"strings"
-
-	"spillway/internal/secret"
 )
 
 // Finding is an error, warning or note about a run. Its texts are clauses without a full stop, and
-// may quote untrusted text. Only What is always set. In JSON they are joined to one message.
+// may quote untrusted text. Only What is always set. JSON also has them joined, as message.
 type Finding struct {
 	Severity Severity `json:"severity"`
 	Code     string   `json:"code"` // one of Codes
 
-	What   string `json:"message"` // what happened
-	Why    string `json:"-"`       // the cause that a diagnosis has found
-	Fix    string `json:"-"`       // what to do
-	OrFix  string `json:"-"`       // the other fix, if only the user knows which of two applies
-	Detail string `json:"-"`       // further evidence, such as the first messages concerned
+	What   string `json:"what"`             // what happened
+	Why    string `json:"why,omitempty"`    // the cause that a diagnosis has found
+	Fix    string `json:"fix,omitempty"`    // what to do
+	OrFix  string `json:"or_fix,omitempty"` // the other fix, if only the user knows which of two applies
+	Detail string `json:"detail,omitempty"` // further evidence, such as the first messages concerned
 
-	Check string `json:"-"` // the name of the check whose evidence it states, or ""
+	Check string `json:"check,omitempty"` // the name of the check whose evidence it states, or ""
 }
 
 // WithWhy sets the cause, and returns f.
@@ -44,13 +41,7 @@ func (f *Finding) WithDetail(format string, args ...any) *Finding {
 }
 
 // Headline returns what happened, and why.
-func (f Finding) Headline() string {
-	headline := Joined(": ", f.What, f.Why)
-	if f.Fix == "" {
-		return headline
-	}
-	return strings.ReplaceAll(headline, "; ", ", ") // in a stored message, the first "; " starts the fix
-}
+func (f Finding) Headline() string { return Joined(": ", f.What, f.Why) }
 
 // Remedy returns the fixes with the evidence that they refer to, or "" if there is no fix.
 func (f Finding) Remedy() string {
@@ -82,45 +73,21 @@ func (f Finding) IsHostIssue() bool { return f.IsOwnLimit() || KindOf(f.Code) ==
 // of the built-in producer or workers.
 func IsDiagnosis(code string) bool { return KindOf(code) == KindDiagnosis }
 
-// storedFinding is a finding in a file, where What has the whole message.
-type storedFinding Finding
-
-// MarshalJSON joins the texts.
+// MarshalJSON adds the key message.
 func (f Finding) MarshalJSON() ([]byte, error) {
+	type fields Finding // without this method
+	stored := struct {
+		Severity Severity `json:"severity"`
+		Code     string   `json:"code"`
+		Message  string   `json:"message"`
+		fields
+	}{f.Severity, f.Code, f.Message(), fields(f)}
+
 	var text bytes.Buffer
 	e := json.NewEncoder(&text)
 	e.SetEscapeHTML(false) // the caller's encoder decides
-	err := e.Encode(storedFinding{Severity: f.Severity, Code: f.Code, What: f.Message()})
+	err := e.Encode(stored)
 	return text.Bytes(), err
-}
-
-// UnmarshalJSON splits a stored message, which has the form "what: why; fix". It is the only place that
-// parses the text of a finding. It masks the secrets that earlier versions stored.
-func (f *Finding) UnmarshalJSON(data []byte) error {
-	var stored storedFinding
-	if err := json.Unmarshal(data, &stored); err != nil {
-		return err
-	}
-	*f = Finding(stored)
-	f.What, f.Fix = splitClauses(secret.Mask("", stored.What), "; ")
-	switch {
-	case IsDiagnosis(f.Code):
-		f.What, f.Why = splitClauses(f.What, ": ")
-	case f.Code == CodeWritesDiffer:
-		f.Fix, f.OrFix = splitClauses(f.Fix, "; ")
-	case strings.HasPrefix(f.Fix, "x-seq "):
-		f.Fix, f.Detail = "", f.Fix
-	}
-	return nil
-}
-
-// splitClauses splits a text at the first separator, unless a side would be empty.
-func splitClauses(text, separator string) (before, after string) {
-	before, after, _ = strings.Cut(text, separator)
-	if before == "" || after == "" {
-		return text, ""
-	}
-	return before, after
 }
 
 // Finding returns the first finding with a code, and whether there is one.

@@ -2,8 +2,6 @@ package result
 
 import (
 	"regexp"
-
-	"spillway/internal/profile"
 )
 
 // LatencyEnd returns what ends the run's end-to-end latencies: EndCommit or one of the others, or ""
@@ -60,23 +58,5 @@ func (r *Result) LatencyEndClauses() []string {
 		return []string{"Latency ends when the first call or mail of a message arrives."}
 	default:
 		return nil
-	}
-}
-
-// deriveLatencyEnd completes a result from before service.latency_end. Releases without the service
-// section observed every service from outside.
-func (r *Result) deriveLatencyEnd() {
-	s := &profile.Recorded(r.Profile).Service
-	if !s.Configured() {
-		return
-	}
-	if r.Service == nil {
-		r.Service = &UserService{Observed: ObservedOutside}
-	}
-	switch {
-	case s.Done.SQL != "":
-		r.Service.LatencyEnd = EndRow
-	case s.Done.Configured():
-		r.Service.LatencyEnd = EndEvent
 	}
 }

@@ -18,7 +18,8 @@ func TestResult_unmeasuredCountsAreNull(t *testing.T) {
 	if delivered, present := stored.Messages["delivered"]; !present || delivered != nil || stored.Messages["offered"] != 7.0 || stored.Messages["redelivered"] != 0.0 {
 		t.Errorf("messages = %v, want only delivered null", stored.Messages)
 	}
-	r := must.Get(ReadWith(dir, noChecks))(t)
+	r, _, err := Read(dir)
+	must.Do(t, err)
 	if r.Threshold("messages.delivered<5").OK || !r.Threshold("messages.redelivered<5").OK {
 		t.Error("want only the threshold on the null count to fail")
 	}

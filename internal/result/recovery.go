@@ -120,27 +120,3 @@ func (r *Result) OnlyUndecided() bool {
 // Unmet reports whether the run failed, or left a threshold undecided. Such a run must not rank above
 // one that was long enough to fail.
 func (r *Result) Unmet() bool { return r.Verdict == Fail || r.OnlyUndecided() }
-
-// discountLateRecoveries corrects a result of 17cc3199 or earlier, which counted a recovery after the
-// load. It does not say whether only retry delays remained, so every such time becomes unknown. The
-// stored verdict and thresholds stay.
-func (r *Result) discountLateRecoveries() {
-	i := slices.IndexFunc(r.Phases, func(p Phase) bool { return p.Name == "load" })
-	if i < 0 || OrZero(r.Rates.Offered) == 0 {
-		return
-	}
-	loadEnd := r.Phases[i].EndSeconds
-	for _, f := range r.Faults {
-		s := f.Storm
-		if s == nil || s.Outcome != StormRecovered || f.EndSeconds+OrZero(s.RecoverySeconds) <= loadEnd {
-			continue
-		}
-		for _, late := range []*Storm{s, &r.RetryStorm} {
-			if late.Outcome != StormMetastable {
-				late.Outcome = StormUndecided
-				late.RecoverySeconds = nil
-				late.RecoveryAtLeastSeconds = Number(max(0, loadEnd-f.EndSeconds, OrZero(late.RecoveryAtLeastSeconds)))
-			}
-		}
-	}
-}

@@ -13,7 +13,6 @@ import (
 	"time"
 
 	"spillway/internal/profile"
-	"spillway/internal/secret"
 	"spillway/internal/testutil/golden"
 	"spillway/internal/testutil/must"
 )
@@ -34,7 +33,8 @@ func TestRead_roundTrip(t *testing.T) {
 	dir, want := t.TempDir(), sample()
 	must.Do(t, Write(dir, want))
 	for _, path := range []string{dir, filepath.Join(dir, FileResult)} {
-		got := must.Get(ReadWith(path, noChecks))(t)
+		got, _, err := Read(path)
+		must.Do(t, err)
 		if got.Profile = compact(t, got.Profile); !reflect.DeepEqual(got, want) {
 			t.Errorf("read %+v\nwrote %+v", got, want)
 		}
@@ -102,18 +102,20 @@ func TestRead_rejectsOtherSchema(t *testing.T) {
 	} {
 		path := filepath.Join(t.TempDir(), FileResult)
 		must.Do(t, os.WriteFile(path, []byte(c.text), 0o600))
-		if _, err := ReadWith(path, noChecks); !errors.Is(err, ErrSchema) || !strings.Contains(err.Error(), c.want) || !strings.Contains(err.Error(), path) {
+		if _, _, err := Read(path); !errors.Is(err, ErrSchema) || !strings.Contains(err.Error(), c.want) || !strings.Contains(err.Error(), path) {
 			t.Errorf("%s: got %v, want ErrSchema with %q and the path", name, err, c.want)
 		}
 	}
-	if _, err := ReadWith(filepath.Join(t.TempDir(), "none"), noChecks); !errors.Is(err, os.ErrNotExist) {
+	if _, _, err := Read(filepath.Join(t.TempDir(), "none")); !errors.Is(err, os.ErrNotExist) {
 		t.Errorf("an absent file gave %v", err)
 	}
 }
 
 func TestRead_ignoresUnknownKeys(t *testing.T) {
 	t.Parallel()
-	r, err := decode(strings.NewReader(`{"schema":"spillway.result/1","new":1,"messages":{"offered":5,"newer":2}}`), noChecks)
+	path := filepath.Join(t.TempDir(), FileResult)
+	must.Do(t, os.WriteFile(path, []byte(`{"schema":"spillway.result/1","new":1,"messages":{"offered":5,"newer":2}}`), 0o600))
+	r, _, err := Read(path)
 	if err != nil || r.Messages.Offered != 5 {
 		t.Errorf("got %+v and %v, want 5 offered", r, err)
 	}
@@ -258,21 +260,6 @@ func sampleStorm() *Storm {
 		DebtMax: Number(5210), RecoverySeconds: Number(6.25), Outcome: StormRecovered}
 }
 
-func TestRead_doesNotAliasBuffer(t *testing.T) {
-	t.Parallel()
-	read := func(name string) *Result {
-		return must.Get(decode(strings.NewReader(`{"schema":"spillway.result/1","run":{"name":"`+name+`"},"profile":{"name":"`+name+`"}}`), noChecks))(t)
-	}
-	first := read("one")
-	read("two")
-	if first.Run.Name != "one" || string(first.Profile) != `{"name":"one"}` {
-		t.Errorf("the first is %q with the profile %s now", first.Run.Name, first.Profile)
-	}
-}
-
-// noChecks is a Checker for tests that read no checks.
-func noChecks(*Result, *profile.Profile) Checks { return nil }
-
 func TestThreshold_takesSizeForBytes(t *testing.T) {
 	t.Parallel()
 	for text, want := range map[string]float64{"service.memory_peak_bytes<200MiB": 200 << 20, "service.memory_growth_bytes_per_message<100kB": 1e5} {
@@ -282,17 +269,5 @@ func TestThreshold_takesSizeForBytes(t *testing.T) {
 	}
 	if _, err := profile.ParseThreshold("messages.parked<1kB"); err == nil {
 		t.Error("a count accepts a size")
-	}
-}
-
-func TestRead_masksStoredSecrets(t *testing.T) {
-	t.Parallel()
-	r, dir := sample(), t.TempDir()
-	const address = "mysql://app:hunter2@db"
-	r.Profile = []byte(`{"service": {"env": {"DB": "` + address + `"}}}`)
-	r.Run.Labels["db"], r.Findings[0].What = address, "the service said "+address
-	must.Do(t, Write(dir, r))
-	if read := string(must.Get(json.Marshal(must.Get(ReadWith(dir, noChecks))(t)))(t)); strings.Count(secret.Untagged(read), "app:xxxxx@db") != 3 {
-		t.Errorf("want three masked addresses in %s", read)
 	}
 }

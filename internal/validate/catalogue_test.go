@@ -754,12 +754,6 @@ var catalogue = []section{
 				"To publish them, change `inbox.events.relay`.",
 			},
 			{
-				"fault-order", "warning, info",
-				"The faults ended in a different order than the profile lists them. It is a warning if a threshold refers " +
-					"to `faults`.",
-				"To number them by end time, set `fault_order: end`.",
-			},
-			{
 				"fell-behind", "warning",
 				"Less than 90 % of the offered messages were processed during the load, and more than 1 s of load was left" +
 					" as a backlog or, of requests, was not taken. `signals.fell_behind` says whether the producer, the consumers or both were too slow.",

@@ -9,6 +9,7 @@ import (
 	"spillway/internal/profile"
 	"spillway/internal/result"
 	"spillway/internal/testutil/must"
+	"spillway/internal/upgrade"
 	"spillway/internal/validate"
 	"spillway/profiles"
 )
@@ -78,7 +79,7 @@ func TestMistakes_leadTheAnswer(t *testing.T) {
 		res := concluded(t, name, "", nil)
 		dir := t.TempDir()
 		must.Do(t, result.Write(dir, res.Clone()))
-		stored := must.Get(result.ReadWith(dir, validate.CheckRun))(t)
+		stored := must.Get(upgrade.ReadResult(dir))(t)
 		problems := res.Problems()
 		if res.Run.ExitCode != result.ExitMissed || len(problems) != want.problems || problems[0].What != want.what || problems[0].Fix != want.fix {
 			t.Errorf("%s: exit code %d, problems %q", name, res.Run.ExitCode, problems)

@@ -59,7 +59,7 @@ var classIndex = regexp.MustCompile(`^(load\.classes)\.\d+`)
 // triggerOf returns nil for a key that acts on every message.
 func triggerOf(key string) *trigger {
 	for _, t := range triggers() {
-		if coversKey(t.keys, classIndex.ReplaceAllString(profile.CanonicalPath(key), "$1[]")) {
+		if coversKey(t.keys, classIndex.ReplaceAllString(key, "$1[]")) {
 			return &t
 		}
 	}

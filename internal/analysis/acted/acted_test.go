@@ -35,7 +35,7 @@ func TestTriggers_needWhatExists(t *testing.T) {
 			t.Errorf("%q names no profile, fault or key", trigger.idle.Needs)
 		}
 		for _, found := range names {
-			_, exists := profile.FieldAt(profile.CanonicalPath(found[2]))
+			_, exists := profile.FieldAt(found[2])
 			if found[1] == "fault " {
 				exists = slices.ContainsFunc(profile.FaultKinds(), func(k profile.FaultKind) bool { return k.Name == found[2] })
 			} else if found[3] != "" {

@@ -123,7 +123,7 @@ func coversKey(keys, key string) bool {
 // if it needs none.
 func SetsToEnable(p *profile.Profile, key string) (sets []string) {
 	for _, f := range featuresOf(p) {
-		if !f.on && coversKey(f.keys, profile.CanonicalPath(key)) && !slices.Contains(sets, f.enable[0]) {
+		if !f.on && coversKey(f.keys, key) && !slices.Contains(sets, f.enable[0]) {
 			sets = append(sets, f.enable...)
 		}
 	}

@@ -84,7 +84,7 @@ func triggers() []trigger {
 		},
 		{
 			"topology.delivery_limit topology.delivery_limit_to",
-			Idle{"no message was redelivered", "workers.fail.crashes"},
+			Idle{"no message was redelivered", "workers.fail.dies"},
 			func(r *result.Result) bool { return isZero(r, "messages.redelivered") && noneParked(r) },
 		},
 		{

@@ -47,7 +47,7 @@ func SettingDifferences(a, b []*result.Result) []Difference {
 	}
 	settingsA, unknownA := settingsOf(a)
 	settingsB, unknownB := settingsOf(b)
-	out := differingPaths(settingsA, settingsB, "name", "description", "adapted", "labels", "seed", "fault_order", "thresholds", "expect", "sweep", "plan")
+	out := differingPaths(settingsA, settingsB, "name", "description", "adapted", "labels", "seed", "thresholds", "expect", "sweep", "plan")
 	return append(withUnits(out), differingPaths(intersectPaths(unknownA, unknownB), intersectPaths(unknownB, unknownA))...)
 }
 

@@ -38,7 +38,7 @@ var treatments = map[treatment][]string{
 		"workers.poll", "kafka.partitions", "jetstream.max_ack_pending", "sqs.fixed_visibility",
 	},
 	irrelevant: {
-		"name", "description", "labels", "adapted", "fault_order", "thresholds", "expect", "sweep", "plan",
+		"name", "description", "labels", "adapted", "thresholds", "expect", "sweep", "plan",
 		"kafka.commit", "kafka.membership", // they matter after a crash
 		"sqs.redrive_policy", "jetstream.max_deliver", // they say who parks a message
 		"redrive", // happens after everything that is predicted

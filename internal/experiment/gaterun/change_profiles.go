@@ -102,7 +102,6 @@ func (c *Change) withWorkloadOf(base, candidate *profile.Profile) (*profile.Prof
 	p := *candidate
 	p.Expect.BusyMachine = base.Expect.BusyMachine
 	p.Seed = base.Seed
-	p.FaultOrder = base.FaultOrder
 	var edited []string
 	load := base.Load.WithClassSettingsOf(&candidate.Load)
 	for _, key := range []struct {

@@ -72,7 +72,7 @@ func loadCell(sets []profile.Set, load func([]profile.Set) (*profile.Profile, er
 	}
 	isRejected := func(s profile.Set) bool {
 		return slices.ContainsFunc(problems, func(problem profile.Problem) bool {
-			return loader.IsAtOrBelow(profile.CanonicalPath(s.Path), problem.Path)
+			return loader.IsAtOrBelow(s.Path, problem.Path)
 		})
 	}
 	p, withoutErr := load(slices.DeleteFunc(slices.Clone(sets), isRejected))

@@ -68,7 +68,7 @@ func TestAddCellProfiles_refusesFeatureThatIsOff(t *testing.T) {
 		"workers.adaptive.target=50ms,80ms":      nil,
 		"workers.scale.depth=10,20":              nil,
 		"workers.ack_batch=2,4":                  {"workers.ack=auto"},
-		"publish.outbox.claims=1,2":              nil,
+		"publish.outbox.lanes=1,2":               nil,
 		"publish.outbox.poll=10ms,20ms":          {"publish.mode=db-first"},
 		"publish.replay.after=1s,2s":             nil,
 		"load.rate=10,20":                        {"load.mode=closed"},

@@ -18,7 +18,6 @@ import (
 	"spillway/internal/profile"
 	"spillway/internal/result"
 	"spillway/internal/run"
-	"spillway/internal/validate/trial"
 )
 
 // publishLog is the file in a random drill's directory that lists its publishes.
@@ -33,7 +32,6 @@ func Attach(o *run.Options) {
 	o.Publishes = log
 
 	o.Judged = func(ctx context.Context, res *result.Result, left run.Leftovers) {
-		trial.DropFaultOrder(res)
 		err := log.Close()
 		where, addressErr := auditedRun(servers, left)
 		if err == nil {

@@ -8,13 +8,14 @@ import (
 	"spillway/internal/profile"
 	"spillway/internal/result"
 	"spillway/internal/testutil/must"
+	"spillway/internal/upgrade"
 	"spillway/internal/validate/bottleneck"
 )
 
 // diagnoseSaved diagnoses a real run in testdata. Each file has the run's profile, and the keys that the rules read.
 func diagnoseSaved(t *testing.T, name string, changes ...change) *result.Result {
 	t.Helper()
-	r := must.Get(result.ReadWith(filepath.Join("testdata", name+".json"), nil))(t)
+	r := must.Get(upgrade.ReadResult(filepath.Join("testdata", name+".json")))(t)
 	if r.Batches != nil {
 		withBatches(r, *r.Batches.MeanSize) // no file has the sizes by class
 	}

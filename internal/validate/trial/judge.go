@@ -312,7 +312,6 @@ func (t *Trial) invalidatesRun(f result.Finding) bool {
 
 // AlignResult gives the run the verdict of the drill, so that its report does not contradict the suite.
 func (j *Judgement) AlignResult(res *result.Result) {
-	DropFaultOrder(res)
 	if j.Status == Pass || j.Status == Fail {
 		res.Checks = slices.Clone(j.Checks)
 	}
@@ -333,12 +332,6 @@ func (j *Judgement) AlignResult(res *result.Result) {
 		res.Verdict = result.Fail
 		res.Run.ExitCode = result.ExitMissed
 	}
-}
-
-// DropFaultOrder removes the advice on how to number faults from the result of a drill that wrote
-// the faults itself.
-func DropFaultOrder(res *result.Result) {
-	res.Findings = slices.DeleteFunc(res.Findings, func(f result.Finding) bool { return f.Code == result.CodeFaultOrder })
 }
 
 // Status is the result of one drill.

@@ -265,7 +265,6 @@ redrive:
   rate: 0
   stop_share: 0.5
 faults: []
-fault_order: profile
 thresholds:
   - "messages.retries_scheduled==0"
 expect:

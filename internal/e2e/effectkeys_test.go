@@ -53,15 +53,3 @@ func TestConflictNamesSetting(t *testing.T) {
 		t.Errorf("%d refused, want %d", r.Messages.Refused, shortOffers)
 	}
 }
-
-// TestFaultOrder lists the later fault first, with a threshold that is meant for the earlier one.
-func TestFaultOrder(t *testing.T) {
-	t.Parallel()
-	const fail = "kind: workers.fail, for: 4s, fail: {transient: 0.3}"
-	sets := []string{"faults=[{from: 5s, " + fail + "}, {from: 0s, " + fail + "}]", "thresholds=[faults.0.start_seconds<5]", "retry.attempts=50"}
-	runWith := func(code int, more ...string) run {
-		return runProfile(t, sharedServers(t).call(short(append(set(append(more, sets...)...), "-r", "50", "-z", "10s")...)...), code)
-	}
-	runWith(3).finding(t, "fault-order")
-	runWith(0, "fault_order=end")
-}

@@ -1,13 +1,9 @@
 package profile
 
-// Values of effect.key_format and fault_order. These keys let a profile keep the behaviour of an
-// earlier release; their defaults select the newer behaviour.
+// Values of effect.key_format.
 const (
 	KeyQuoted = "quoted"
 	KeyBare   = "bare"
-
-	FaultOrderProfile = "profile"
-	FaultOrderEnd     = "end"
 )
 
 // checkKeyFormat rejects a key format when no idempotency key is sent.

@@ -12,6 +12,7 @@ import (
 	"spillway/internal/result"
 	"spillway/internal/sys/owned"
 	"spillway/internal/sys/wholefile"
+	"spillway/internal/traffic"
 	"spillway/internal/traffic/sample"
 	"spillway/internal/validate/rows"
 	"spillway/internal/validate/writes"
@@ -293,10 +294,10 @@ func (s *sampleSearch) runBodies(ctx context.Context, name string, p *profile.Pr
 	}
 	run.templates = templates
 	p.Description = "A run that looks for a template whose messages take effect."
-	p.Message.Body = filepath.Base(templates[0])
+	p.Message.Body = traffic.PrivateName(templates[0])
 	p.Message.Versions = slices.Clone(p.Message.Versions)
 	for i := range p.Message.Versions {
-		p.Message.Versions[i].Body = filepath.Base(templates[i])
+		p.Message.Versions[i].Body = traffic.PrivateName(templates[i])
 	}
 	if len(p.Message.Versions) > 0 {
 		p.Load.Aggregates.Open = 1 // send all messages of an order before the next order starts
@@ -318,17 +319,17 @@ func (s *sampleSearch) runBodies(ctx context.Context, name string, p *profile.Pr
 	return run
 }
 
-// writeTemplates writes the bodies of a run beside its directory, and returns their paths. Only the owner can read the
-// files, since a sample may hold private data.
+// writeTemplates writes the bodies of the run in dir, and returns their paths. A sample may hold private data, so only the
+// owner can read the files, and uploads leave them out.
 func writeTemplates(ctx context.Context, dir string, bodies []string) (paths []string, err error) {
 	var files []owned.File
 	for i, body := range bodies {
-		path := dir + ".json"
+		name := traffic.PrivateName(dir + ".json")
 		if len(bodies) > 1 {
-			path = fmt.Sprintf("%s-%d.json", dir, i+1)
+			name = traffic.PrivateName(fmt.Sprintf("%s-%d.json", dir, i+1))
 		}
-		paths = append(paths, path)
-		files = append(files, owned.File{Name: filepath.Base(path), Data: []byte(body), Mode: wholefile.Private})
+		paths = append(paths, filepath.Join(filepath.Dir(dir), name))
+		files = append(files, owned.File{Name: name, Data: []byte(body), Mode: wholefile.Private})
 	}
 	return paths, owned.In(ctx, filepath.Dir(dir)).Write(files...)
 }

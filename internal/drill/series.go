@@ -44,7 +44,7 @@ type Job struct {
 	// IsReference marks a run that only serves other drills, such as an unnamed drill. Unlike a Nested run, it has the
 	// servers to itself. Nothing of it is kept or exported.
 	IsReference bool
-	// Templates are the paths of bodies that were not read with the user's profile. Profile has their base names.
+	// Templates are the paths of bodies that were not read with the user's profile. Profile has the traffic.PrivateName of each.
 	Templates []string
 
 	timeAfterLoad time.Duration // see Series.timeAfterLoad

@@ -5,6 +5,7 @@ import (
 	"path/filepath"
 
 	"spillway/internal/profile"
+	"spillway/internal/result/upload"
 )
 
 // BodyPaths returns where the bodies of a profile's messages were read from.
@@ -15,7 +16,7 @@ func (fs Files) BodyPaths(p *profile.Profile) (paths []string) {
 	return paths
 }
 
-// With returns a copy of the files with further text files, each under its base name.
+// With returns a copy of the files with further text files, each under its PrivateName.
 func (fs Files) With(paths []string) (Files, error) {
 	all := maps.Clone(fs)
 	for _, path := range paths {
@@ -23,7 +24,10 @@ func (fs Files) With(paths []string) (Files, error) {
 		if err != nil {
 			return nil, err
 		}
-		all[filepath.Base(path)] = file
+		all[PrivateName(path)] = file
 	}
 	return all, nil
 }
+
+// PrivateName returns a name for a file in a profile, under which no upload has the copy that a run keeps.
+func PrivateName(path string) string { return filepath.Join(upload.DirPrivate, filepath.Base(path)) }

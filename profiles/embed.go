@@ -4,6 +4,7 @@
 package profiles
 
 import (
+	"cmp"
 	"embed"
 	"errors"
 	"fmt"
@@ -29,9 +30,9 @@ var ErrNotFound = errors.New("is neither a file nor a built-in profile")
 
 const extension = ".yaml"
 
-// maxBytes limits how much of a file is read. It is one byte more than profile.Parse accepts, so
-// that Parse rejects a longer file.
-const maxBytes = 1<<20 + 1
+// maxBytes limits how much of a file is read. A line ending in UTF-16 shrinks to a quarter, so a file
+// that is cut here is still longer than the 1 MiB that profile.Parse accepts.
+const maxBytes = 5 << 20
 
 // List returns the names of the built-in profiles, sorted.
 func List() []string {
@@ -128,9 +129,10 @@ func readFile(path string) (profile.Source, error) {
 // Read reads a profile from a reader and converts its text encoding if necessary. Validation errors
 // refer to the profile by name.
 func Read(name string, from io.Reader) (profile.Source, error) {
-	data, err := io.ReadAll(io.LimitReader(textfile.Text(from), maxBytes))
-	if err != nil {
+	data, err := io.ReadAll(io.LimitReader(from, maxBytes))
+	text := textfile.Bytes(data)
+	if err := cmp.Or(err, textfile.Check(text)); err != nil {
 		return profile.Source{}, fmt.Errorf("read profile %s: %w", name, err)
 	}
-	return profile.Source{Name: name, Data: data}, nil
+	return profile.Source{Name: name, Data: text}, nil
 }

@@ -140,7 +140,7 @@ func TestExplain_readsResavedAndRejectsCorruptTimelines(t *testing.T) {
 	path := filepath.Join(dir, journal.FileTimelines)
 	clean, want := string(must.Get(os.ReadFile(path))(t)), wantExplained(t, []string{dir, "4"}, 0, "acked")
 	wide := "\xff\xfe" + strings.Join(strings.Split(clean, ""), "\x00") + "\x00"
-	for _, text := range []string{"\ufeff" + strings.ReplaceAll(clean, "\n", "\r\n\r\n"), wide, strings.ReplaceAll(clean, `"seq":4`, "\n  \"seq\": 4.0")} {
+	for _, text := range []string{"\ufeff" + strings.ReplaceAll(clean, "\n", "\r\n\r\n"), wide, strings.ReplaceAll(clean, `"seq":4`, "\n  \"seq\": 4")} {
 		must.Do(t, os.WriteFile(path, []byte(text), 0o600))
 		if got := wantExplained(t, []string{dir, "4"}, 0, "acked"); got != want {
 			t.Errorf("%.40q gives\n%s", text, got)

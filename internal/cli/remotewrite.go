@@ -104,10 +104,7 @@ func readCredential(getenv func(string) string, name string) (string, error) {
 			return "", exit.Usage(fmt.Errorf("both $%[1]s and $%[1]s_FILE are set; unset one", name))
 		}
 		name += "_FILE"
-		data, err := textfile.ReadFile(path, maxCredentialBytes)
-		if err == nil {
-			data, err = textfile.Bytes(data)
-		}
+		data, err := textfile.ReadText(path, maxCredentialBytes)
 		if err != nil {
 			return "", exit.Usage(fmt.Errorf("$%s: %w; name a text file with the value alone", name, err))
 		}

@@ -226,8 +226,8 @@ var (
 // surrounding whitespace, which is rarely intended and which a broker would report only as a failed
 // login.
 func parsePassword(data []byte) (string, error) {
-	text, err := textfile.Bytes(data)
-	if err != nil {
+	text := textfile.Bytes(data)
+	if err := textfile.Check(text); err != nil {
 		return "", err
 	}
 	password, rest, _ := strings.Cut(string(text), "\n")

@@ -36,7 +36,7 @@ func readDefinitions(path string) (File, error) {
 	r, err := readText(path)
 	r.isDefinitions = true
 	r.reread = readDefinitions
-	text, _ := textfile.Bytes(r.text) // encoding errors are reported when it is parsed
+	text := textfile.Bytes(r.text)
 	if err != nil || !bytes.Contains(text, []byte("original_sha256")) {
 		return r, err
 	}
@@ -58,11 +58,7 @@ func readDefinitions(path string) (File, error) {
 
 // keptDefinitions returns the copy to store for the service that consumes queue.
 func (f *File) keptDefinitions(queue string) ([]byte, error) {
-	text, err := textfile.Bytes(f.text)
-	if err != nil {
-		return nil, err
-	}
-	parts, err := topology.UsedParts(text, queue)
+	parts, err := topology.UsedParts(textfile.Bytes(f.text), queue)
 	if err != nil {
 		return nil, err
 	}
@@ -70,6 +66,6 @@ func (f *File) keptDefinitions(queue string) ([]byte, error) {
 	if err := json.Unmarshal(parts, &kept); err != nil {
 		return nil, err
 	}
-	text, err = json.MarshalIndent(kept, "", "  ")
+	text, err := json.MarshalIndent(kept, "", "  ")
 	return append(text, '\n'), err
 }

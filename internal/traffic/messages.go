@@ -202,9 +202,9 @@ var (
 // for byte.
 func (p templateParser) parseBody(m *profile.Message, raw []byte, env func(name string) string) *template.Template {
 	contentType := m.Properties["content_type"]
-	text, err := textfile.Bytes(raw)
+	text := textfile.Bytes(raw)
 	format := template.FormatOf(contentType, string(text))
-	if err != nil || format == template.Plain {
+	if format == template.Plain {
 		text = raw
 		format = template.FormatOf(contentType, string(raw))
 	}

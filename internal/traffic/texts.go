@@ -117,10 +117,4 @@ func (fs Files) BodyBytes(p *profile.Profile) (mean int) {
 }
 
 // Text returns the content of a text file, normalised to UTF-8.
-func (fs Files) Text(name string) []byte {
-	text, err := textfile.Bytes(fs[name].text)
-	if err != nil { // the caller's parser reports the error
-		return fs[name].text
-	}
-	return text
-}
+func (fs Files) Text(name string) []byte { return textfile.Bytes(fs[name].text) }

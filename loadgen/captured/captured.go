@@ -65,11 +65,10 @@ func IsFile(name string) bool {
 	return extension == ".jsonl" || extension == ".ndjson"
 }
 
-// Read parses the contents of a capture file. The bodies may alias file. An error about a line is a
-// *textfile.PositionError.
+// Read parses the contents of a capture file. An error about a line is a *textfile.PositionError.
 func Read(file []byte) ([]Message, error) {
-	text, err := textfile.Bytes(file)
-	if err != nil {
+	text := textfile.Bytes(file)
+	if err := textfile.Check(text); err != nil {
 		return nil, err
 	}
 

@@ -121,7 +121,7 @@ func TestWhatIsNoMessageIsNamedByItsLine(t *testing.T) {
 		}
 	}
 	for text, want := range map[string]error{
-		"\n \n": captured.ErrNone, "": captured.ErrNone, strings.Repeat("1\n", captured.MaxMessages+1): captured.ErrTooMany, "PK\x03\x04zip": textfile.ErrNotText,
+		"\n \n": captured.ErrNone, "": captured.ErrNone, strings.Repeat("1\n", captured.MaxMessages+1): captured.ErrTooMany, "PK\x03\x04\x14\x00": textfile.ErrNotText,
 	} {
 		if _, err := captured.Read([]byte(text)); !errors.Is(err, want) {
 			t.Errorf("%.10q: %v, want %v", text, err, want)

@@ -24,10 +24,7 @@ func (d *Driver) readCredentials() error {
 	if d.config.CredentialsFile == "" {
 		return nil
 	}
-	text, err := textfile.ReadFile(d.config.CredentialsFile, maxCredentialsBytes)
-	if err == nil {
-		text, err = textfile.Bytes(text)
-	}
+	text, err := textfile.ReadText(d.config.CredentialsFile, maxCredentialsBytes)
 	if err != nil {
 		return fmt.Errorf("%w: %w", ErrCredentials, err)
 	}

@@ -3,6 +3,7 @@
 package idfile
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io"
@@ -49,15 +50,16 @@ var (
 // accepts the output of a dry run. Lines above a header are a title, and lines that start with "# "
 // are comments.
 func parseIDs(from io.Reader) ([]string, error) {
-	var content strings.Builder
-	n, err := io.Copy(&content, io.LimitReader(textfile.Text(from), maxIDsBytes+1))
-	switch {
-	case err != nil:
-		return nil, err
-	case n > maxIDsBytes:
+	data, err := io.ReadAll(io.LimitReader(from, maxIDsBytes+1))
+	if len(data) > maxIDsBytes {
 		return nil, errIDsSize
 	}
-	text, err := blankComments(content.String())
+	data = textfile.Bytes(data)
+	if err := cmp.Or(err, textfile.Check(data)); err != nil {
+		return nil, err
+	}
+
+	text, err := blankComments(string(data))
 	if err != nil {
 		return nil, err
 	}

@@ -118,6 +118,12 @@ func openFile(r io.Reader, maxBytes int64) *file {
 		f.layoutErr = errJSONReplay
 		return f
 	}
+	start, _ := text.Peek(text.Size()) // Read returns the error again
+	if err := textfile.Check(start); err != nil {
+		f.layoutErr = fmt.Errorf("%w, and a workbook as CSV", err)
+		return f
+	}
+
 	f.table = textfile.NewTable(textfile.WithoutComments(text))
 	f.table.DescribeColumn = f.describeColumn
 	for len(f.head) < headRows && f.headErr == nil {

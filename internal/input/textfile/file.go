@@ -1,6 +1,8 @@
 package textfile
 
 import (
+	"cmp"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
@@ -27,6 +29,22 @@ func ReadFile(path string, limit int64) ([]byte, error) {
 		return nil, tooLarge(limit)
 	}
 	return data, err
+}
+
+// ReadText is ReadFile for text, which it converts as Bytes does. It returns the error of Check.
+func ReadText(path string, limit int64) ([]byte, error) {
+	data, err := ReadFile(path, limit)
+	text := Bytes(data)
+	return text, cmp.Or(err, Check(text))
+}
+
+// JSON is json.Unmarshal for a file in any form that Bytes converts.
+func JSON(data []byte, into any) error {
+	text := Bytes(data)
+	if err := json.Unmarshal(text, into); err != nil {
+		return cmp.Or(Check(text), err)
+	}
+	return nil
 }
 
 func tooLarge(limit int64) error {

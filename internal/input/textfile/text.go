@@ -1,7 +1,7 @@
 // Package textfile reads all user-supplied files: profiles, arrival times, lists of ids, passwords
 // and re-saved results. Editors, spreadsheets and shells save the same text in many ways; this
-// package normalises it to UTF-8 without a byte order mark and with LF line endings. For tables it
-// also handles separators, quotes and thousands separators. TableWriter writes tables.
+// package reads UTF-8, and UTF-16 with a byte order mark. For tables it also handles separators,
+// quotes and thousands separators. TableWriter writes tables.
 //
 // Ambiguous input is never guessed at: it is an error that explains how to write each meaning.
 package textfile
@@ -14,14 +14,12 @@ import (
 	"io"
 	"regexp"
 
-	"golang.org/x/text/encoding"
 	"golang.org/x/text/encoding/unicode"
-	"golang.org/x/text/encoding/unicode/utf32"
 	"golang.org/x/text/transform"
 )
 
-// ErrNotText is returned for a known binary format.
-var ErrNotText = errors.New("is not plain text")
+// ErrNotText is returned by Check. It says which forms are read.
+var ErrNotText = errors.New("is not plain text in UTF-8, or in UTF-16 with a byte order mark, with LF or CRLF line endings; save it so")
 
 // PositionError is an error at a position in a file.
 type PositionError struct {
@@ -47,34 +45,28 @@ func (e *PositionError) Error() string {
 // Unwrap returns the underlying error.
 func (e *PositionError) Unwrap() error { return e.Err }
 
-// Text returns a reader that converts UTF-8, UTF-16 or UTF-32 to UTF-8 without a byte order mark,
-// and CRLF or CR line endings to LF. Invalid UTF-8 is passed through for the caller to handle.
-// Reading a workbook or a compressed file returns ErrNotText.
+// Text returns a reader that removes a byte order mark, and converts the UTF-16 that one announces
+// to UTF-8. All else passes through, also invalid UTF-8 and CRLF.
 func Text(from io.Reader) io.Reader {
-	in := bufio.NewReader(from)
-	head, _ := in.Peek(magicBytes) // Read returns the error again
-	if kind := binaryFormat(head); kind != "" {
-		return errReader{fmt.Errorf("%w but %s", ErrNotText, kind)}
-	}
-	if bytes.HasPrefix(head, []byte(bomUTF8)) {
-		_, _ = in.Discard(len(bomUTF8)) // cannot fail: already peeked
-		return &lineEnds{from: in}
-	}
-	if wide := wideEncoding(head); wide != nil {
-		return &lineEnds{from: transform.NewReader(in, wide.NewDecoder())}
-	}
-	return &lineEnds{from: in}
+	return transform.NewReader(from, unicode.BOMOverride(transform.Nop))
 }
 
-// Bytes is Text for a byte slice. It does not copy data that needs no conversion.
-func Bytes(data []byte) ([]byte, error) {
-	if binaryFormat(data) == "" && wideEncoding(data) == nil && bytes.IndexByte(data, '\r') < 0 {
-		return bytes.TrimPrefix(data, []byte(bomUTF8)), nil
+var lineEnding = regexp.MustCompile(`\r\n?`)
+
+// Bytes is Text for a whole file, whose line endings it converts to LF.
+func Bytes(data []byte) []byte {
+	text, _, _ := transform.Bytes(unicode.BOMOverride(transform.Nop), data) // cannot fail: invalid UTF-16 becomes U+FFFD
+	return lineEnding.ReplaceAllLiteral(text, []byte("\n"))
+}
+
+// Check returns ErrNotText if the output of Text or Bytes has a zero byte, or lines that end in
+// CR alone. No parser of spillway takes those.
+func Check(text []byte) error {
+	_, afterCR, _ := bytes.Cut(text, []byte("\r"))
+	if bytes.IndexByte(text, 0) >= 0 || (len(afterCR) > 0 && !bytes.Contains(afterCR, []byte("\n"))) {
+		return ErrNotText
 	}
-	var text bytes.Buffer
-	text.Grow(len(data) + bytes.MinRead) // avoids repeated copying of large input
-	_, err := text.ReadFrom(Text(bytes.NewReader(data)))
-	return text.Bytes(), err
+	return nil
 }
 
 // EncoderLike returns the inverse of Bytes for a file in UTF-8: a function that gives a text the byte order mark and the
@@ -91,88 +83,7 @@ func EncoderLike(original []byte) func(text []byte) []byte {
 	}
 }
 
-const (
-	bomUTF8    = "\xef\xbb\xbf"
-	magicBytes = 4
-)
-
-// binaryFormat describes the format that head's magic number identifies, or returns "".
-func binaryFormat(head []byte) string {
-	for _, format := range []struct{ magic, description string }{
-		{"PK\x03\x04", "a workbook or a zip archive; save the sheet as CSV, or unpack the archive"},
-		{"\xd0\xcf\x11\xe0", "an Excel workbook; save the sheet as CSV"},
-		{"\x1f\x8b", "compressed with gzip; decompress it first"},
-		{"\x28\xb5\x2f\xfd", "compressed with zstd; decompress it first"},
-	} {
-		if bytes.HasPrefix(head, []byte(format.magic)) {
-			return format.description
-		}
-	}
-	return ""
-}
-
-// wideEncoding detects UTF-16 and UTF-32, and returns nil for anything else. Some tools omit the
-// byte order mark; then the zero bytes in the first two characters decide, since no other text has
-// any.
-func wideEncoding(head []byte) encoding.Encoding {
-	zero := func(i int) bool { return i >= len(head) || head[i] == 0 }
-	switch {
-	case bytes.HasPrefix(head, []byte("\xff\xfe\x00\x00")), bytes.HasPrefix(head, []byte("\x00\x00\xfe\xff")):
-		return utf32.UTF32(utf32.LittleEndian, utf32.ExpectBOM)
-	case bytes.HasPrefix(head, []byte("\xff\xfe")), bytes.HasPrefix(head, []byte("\xfe\xff")):
-		return unicode.UTF16(unicode.LittleEndian, unicode.ExpectBOM)
-	case len(head) < 2:
-		return nil
-	case head[0] != 0 && zero(1) && zero(3):
-		return unicode.UTF16(unicode.LittleEndian, unicode.IgnoreBOM)
-	case head[0] == 0 && head[1] != 0 && zero(2):
-		return unicode.UTF16(unicode.BigEndian, unicode.IgnoreBOM)
-	default:
-		return nil
-	}
-}
-
-// lineEnds converts CRLF and CR to LF.
-type lineEnds struct {
-	from    io.Reader
-	afterCR bool // the last byte was a CR, already emitted as LF
-}
-
-// Read implements io.Reader.
-func (l *lineEnds) Read(p []byte) (int, error) {
-	for {
-		n, err := l.from.Read(p)
-		if n = l.convert(p[:n]); n > 0 || err != nil || len(p) == 0 {
-			return n, err
-		}
-	}
-}
-
-// convert rewrites the line endings in place and returns the new length.
-func (l *lineEnds) convert(text []byte) int {
-	if !l.afterCR && bytes.IndexByte(text, '\r') < 0 {
-		return len(text)
-	}
-	kept := text[:0]
-	for _, c := range text {
-		endsCRLF := l.afterCR && c == '\n'
-		l.afterCR = c == '\r'
-		switch {
-		case endsCRLF:
-		case l.afterCR:
-			kept = append(kept, '\n')
-		default:
-			kept = append(kept, c)
-		}
-	}
-	return len(kept)
-}
-
-// errReader is a reader that always fails.
-type errReader struct{ err error }
-
-// Read implements io.Reader.
-func (r errReader) Read([]byte) (int, error) { return 0, r.err }
+const bomUTF8 = "\xef\xbb\xbf"
 
 // maxLine limits a line that has to be buffered, in bytes.
 const maxLine = 64 << 10

@@ -10,6 +10,7 @@ import (
 	"sync"
 
 	"spillway/internal/envelope"
+	"spillway/internal/input/textfile"
 	"spillway/internal/validate/rows"
 	"spillway/internal/validate/writes"
 )
@@ -31,7 +32,7 @@ func NewBodies(names *Names) *Bodies { return &Bodies{names: names, unseen: map[
 func (b *Bodies) Add(c *envelope.Content) {
 	plain := *c
 	plain.Body, _ = Decompress(c.Body, MaxExpanded) // a body that is cut at the limit fails json.Valid below
-	body := bytes.TrimSpace(bytes.TrimPrefix(plain.Body, []byte("\uFEFF")))
+	body := bytes.TrimSpace(textfile.Bytes(plain.Body))
 	event := rows.Change{Table: RouteName(c.Exchange, c.RoutingKey), Owner: rows.Unowned}
 	event.New = rows.Row{}
 	if json.Valid(body) {

@@ -168,8 +168,7 @@ func (d *directory) toolOf(name string) (tool, error) {
 	if err != nil {
 		return "", err
 	}
-	text, _ := textfile.Bytes(data) // the error is reported when the file is parsed
-	for s := newScanner(string(text)); ; {
+	for s := newScanner(decode(data)); ; {
 		it, _ := s.next() // the error is reported when the file is parsed
 		if it.kind != itemAnnotation {
 			return byName, nil

@@ -25,10 +25,7 @@ var (
 // or nil if it has none. Comments and Down parts are masked, too. Rows of COPY, INSERT and UPDATE
 // never change.
 func MaskPasswords(data []byte) []byte {
-	text, err := decode(data)
-	if err != nil {
-		return nil
-	}
+	text := decode(data)
 	var out strings.Builder
 	copied := 0
 	for s := newScanner(text); ; {

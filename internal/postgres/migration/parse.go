@@ -37,7 +37,7 @@ type parser struct {
 }
 
 var (
-	errArchive           = errors.New("is a pg_dump archive or another binary file; convert it to SQL with pg_restore --file schema.sql")
+	errArchive           = fmt.Errorf("%w, or convert a pg_dump archive to SQL with pg_restore --file schema.sql", textfile.ErrNotText)
 	errTooManyStatements = fmt.Errorf("more than %d statements; load the rows with COPY, which pg_dump writes by default", maxStatements)
 	errAnnotation        = errors.New("unknown goose annotation; want Up, Down, StatementBegin, StatementEnd, NO TRANSACTION or ENVSUB")
 	errNoUp              = errors.New("has no Up part; add -- +goose Up or -- migrate:up, or move the file out of the directory")
@@ -60,12 +60,9 @@ const (
 
 // parse appends the units of a file to the script, and returns its problems.
 func (s *Script) parse(f File) []error {
-	text, err := decode(f.Data)
-	if err == nil && (strings.HasPrefix(text, "PGDMP") || strings.Contains(text, "\x00")) {
-		err = errArchive
-	}
-	if err != nil {
-		return []error{inFile(f.Name, err)}
+	text := decode(f.Data)
+	if strings.HasPrefix(text, "PGDMP") || strings.Contains(text, "\x00") {
+		return []error{inFile(f.Name, errArchive)}
 	}
 	if s.tool == flyway {
 		text = strings.ReplaceAll(text, flywayDefaultSchema, "public")
@@ -79,12 +76,11 @@ func (s *Script) parse(f File) []error {
 
 // decode returns a file as UTF-8, with its line ends converted to line feeds. A dump whose header
 // is intact is returned unchanged: any carriage returns in it are part of its data.
-func decode(data []byte) (string, error) {
+func decode(data []byte) string {
 	if bytes.HasPrefix(data, []byte(dumpHeader)) {
-		return string(data), nil
+		return string(data)
 	}
-	text, err := textfile.Bytes(data)
-	return string(text), err
+	return string(textfile.Bytes(data))
 }
 
 func inFile(name string, err error) error {

@@ -80,10 +80,7 @@ func readLog(path string) ([]byte, error) {
 		return nil, fs.ErrInvalid
 	}
 	data, err := textfile.ReadFile(path, maxLogSize)
-	if err != nil {
-		return nil, err
-	}
-	return textfile.Bytes(data)
+	return textfile.Bytes(data), err
 }
 
 func (l *Log) search(name string, text []byte, spellings [][]byte) {

@@ -123,15 +123,11 @@ func (r *reader) next() (*Message, error) {
 
 func (r *reader) decode(into any) error {
 	r.limit.bytesLeft = maxRecordSize
-	var record json.RawMessage
-	err := r.decoder.Decode(&record)
+	err := r.decoder.Decode(into)
 	if errors.Is(err, io.EOF) {
 		return io.EOF
 	}
 	r.records++
-	if err == nil {
-		err = textfile.JSON(record, into)
-	}
 	if err != nil {
 		return r.invalid(fmt.Errorf("record %d: %w", r.records, err))
 	}

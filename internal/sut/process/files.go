@@ -1,7 +1,6 @@
 package process
 
 import (
-	"bytes"
 	"cmp"
 	"errors"
 	"fmt"
@@ -27,17 +26,12 @@ func readTemplates(s *profile.UserService, in *Checkout, report func(path, messa
 		s.Templates = map[string]string{}
 	}
 	for _, path := range slices.Sorted(maps.Keys(s.Files)) {
-		text, err := textfile.ReadFile(in.Path(s.Files[path]), maxTemplate)
-		if err == nil {
-			text, err = textfile.Bytes(text)
-		}
+		text, err := textfile.ReadText(in.Path(s.Files[path]), maxTemplate)
 		switch name := profile.Printable(s.Files[path]); {
 		case errors.Is(err, fs.ErrNotExist):
 			report("service.files."+path, "there is no template "+name+"; write PATH: TEMPLATE, with the template's path from the directory in which you start spillway")
 		case err != nil:
 			report("service.files."+path, name+": "+err.Error())
-		case bytes.IndexByte(text, 0) >= 0:
-			report("service.files."+path, name+" "+textfile.ErrNotText.Error())
 		default:
 			s.Templates[path] = string(text)
 		}

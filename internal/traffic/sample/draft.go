@@ -61,10 +61,7 @@ func Read(path string, service Service) (Draft, error) {
 }
 
 func readText(path string) ([]byte, error) {
-	text, err := textfile.ReadFile(path, maxSample)
-	if err == nil {
-		text, err = textfile.Bytes(text)
-	}
+	text, err := textfile.ReadText(path, maxSample)
 	if err == nil && !utf8.Valid(text) {
 		err = errors.New("it is not valid UTF-8; save it as UTF-8")
 	}

@@ -27,8 +27,7 @@ const variableAnnotation = "spillway_variable"
 const commandVariableAnnotation = "spillway_own_variable"
 
 // useCommandVariable gives a flag a command-specific variable, such as SPILLWAY_REPORT_OUT. The shared
-// SPILLWAY_OUT is a directory for "run", so "report" must not write a file there. The shared
-// variable remains a fallback; see sharedValueFits.
+// SPILLWAY_OUT is a directory for "run", so "report" must not write a file there.
 func useCommandVariable(flags *pflag.FlagSet, command, name string) {
 	_ = flags.SetAnnotation(name, commandVariableAnnotation, []string{command}) // fails only for an unknown flag
 	f := flags.Lookup(name)
@@ -79,7 +78,8 @@ func (a *app) applyEnvironment(cmd *cobra.Command) error {
 		if f.Changed || f.Hidden || f.Name == "help" {
 			return
 		}
-		variable, text := a.lookupVariable(f)
+		variable := variableOf(f)
+		text := a.getenv(variable)
 		if text == "" {
 			return
 		}

@@ -165,7 +165,7 @@ func writeVariables(b *strings.Builder, commands []*cobra.Command) {
 	for _, cmd := range commands {
 		cmd.Flags().VisitAll(func(f *pflag.Flag) {
 			if len(f.Annotations[commandVariableAnnotation]) > 0 {
-				fmt.Fprintf(b, "| `%s` | `%s --%s`, instead of `%s` (see the [fallbacks](compatibility.md#environment-variables)) |\n", variableOf(f), cmd.Name(), f.Name, toVariableName(f.Name))
+				fmt.Fprintf(b, "| `%s` | `%s --%s`, instead of `%s` |\n", variableOf(f), cmd.Name(), f.Name, toVariableName(f.Name))
 			}
 		})
 	}

@@ -15,40 +15,26 @@ import (
 	"spillway/internal/traffic"
 )
 
-func TestEnvironment_sharedVariableIsFallback(t *testing.T) {
+func TestEnvironment_commandVariableReplacesSharedOne(t *testing.T) {
 	t.Parallel()
-	dir := t.TempDir()
-	existing, report, later := filepath.Join(dir, "step_summary"), filepath.Join(dir, "rep.md"), filepath.Join(dir, "next-run")
-	writeTestFile(t, existing, "")
-	for name, tt := range map[string]struct {
-		env           map[string]string
-		flag          string
-		want, warning string
-	}{
-		"report to a new file":       {map[string]string{"SPILLWAY_OUT": report}, "report out", report, ""},
-		"report to an existing file": {map[string]string{"SPILLWAY_OUT": existing}, "report out", existing, ""},
-		"the directory of a run":     {map[string]string{"SPILLWAY_OUT": dir}, "report out", "", ""},
-		"that of a later run":        {map[string]string{"SPILLWAY_OUT": later}, "report out", "", "set $SPILLWAY_REPORT_OUT"},
-		"the own variable wins":      {map[string]string{"SPILLWAY_OUT": report, "SPILLWAY_REPORT_OUT": "own"}, "report out", "own", ""},
-		"plan from a directory":      {map[string]string{"SPILLWAY_FROM": dir}, "plan from", "[" + dir + "]", ""},
-		"the queue of redrive":       {map[string]string{"SPILLWAY_FROM": "orders.parked"}, "plan from", "[]", ""},
-		"drill to a file":            {map[string]string{"SPILLWAY_JSON": "drills.json"}, "drill json", "drills.json", ""},
-		"drill to standard output":   {map[string]string{"SPILLWAY_JSON": "-"}, "drill json", "-", ""},
-		"the summary of gate":        {map[string]string{"SPILLWAY_MARKDOWN": "gate.md"}, "drill markdown", "", ""},
-		"the summary of drill":       {map[string]string{"SPILLWAY_DRILL_MARKDOWN": "drills.md"}, "drill markdown", "drills.md", ""},
-		"the boolean of search":      {map[string]string{"SPILLWAY_JSON": "1"}, "drill json", "", ""},
+	for _, tt := range []struct{ variable, value, command, flag, want string }{
+		{"SPILLWAY_OUT", "report.md", "report", "out", ""},
+		{"SPILLWAY_REPORT_OUT", "report.md", "report", "out", "report.md"},
+		{"SPILLWAY_FROM", "testdata", "plan", "from", "[]"},
+		{"SPILLWAY_PLAN_FROM", "testdata", "plan", "from", "[testdata]"},
+		{"SPILLWAY_JSON", "drills.json", "drill", "json", ""},
+		{"SPILLWAY_DRILL_JSON", "drills.json", "drill", "json", "drills.json"},
+		{"SPILLWAY_MARKDOWN", "drills.md", "drill", "markdown", ""},
+		{"SPILLWAY_DRILL_MARKDOWN", "drills.md", "drill", "markdown", "drills.md"},
 	} {
-		var stderr strings.Builder
-		a := &app{stderr: &stderr, getenv: func(name string) string { return tt.env[name] }}
-		command, flag, _ := strings.Cut(tt.flag, " ")
-		cmd, _, err := a.newRoot().Find([]string{command})
+		env := map[string]string{tt.variable: tt.value}
+		a := &app{getenv: func(name string) string { return env[name] }}
+		cmd, _, err := a.newRoot().Find([]string{tt.command})
 		must.Do(t, err)
+
 		must.Do(t, a.applyEnvironment(cmd))
-		if got := cmd.Flags().Lookup(flag).Value.String(); got != tt.want {
-			t.Errorf("%s: --%s = %q, want %q", name, flag, got, tt.want)
-		}
-		if got := stderr.String(); !strings.Contains(got, tt.warning) || (tt.warning == "" && got != "") {
-			t.Errorf("%s: standard error %q, want %q", name, got, tt.warning)
+		if got := cmd.Flags().Lookup(tt.flag).Value.String(); got != tt.want {
+			t.Errorf("with %s, %s --%s = %q, want %q", tt.variable, tt.command, tt.flag, got, tt.want)
 		}
 	}
 }

@@ -16,8 +16,7 @@ import (
 const runSchemaPrefix = "spillway_"
 
 // runIDPattern matches the run id (see experiment.NewRunID) after the prefix of a virtual host or schema. Other
-// names with the same prefix are not leftovers. A database has an underscore for the hyphen, except
-// one of an earlier release.
+// names with the same prefix are not leftovers. A database has an underscore for the hyphen.
 var runIDPattern = regexp.MustCompile(`^(\d{8}t\d{6})[-_][0-9a-f]{4}$`)
 
 // minLeftoverAge is the age from which a run without connections counts as finished. A younger run

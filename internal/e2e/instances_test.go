@@ -82,7 +82,7 @@ func (p *process) capture(words string) string {
 func samples(r run) map[string]int64 {
 	all := map[string]int64{}
 	for name, l := range map[string]*result.Latency{
-		"confirm": r.Latency.Confirm, "acceptance": r.Latency.Acceptance, "acceptance_uncorrected": r.Latency.AcceptanceUncorrected,
+		"confirm": r.Latency.Confirm, "acceptance": r.Latency.Acceptance,
 		"sojourn": r.Latency.Sojourn, "sojourn_uncorrected": r.Latency.SojournUncorrected, "service": r.Latency.Service,
 		"schedule_lag": r.Latency.ScheduleLag, "delay_error": r.Latency.DelayError,
 	} {

@@ -27,9 +27,8 @@ func sqlCreateDatabase(name string) string {
 }
 
 // sqlCreatedByRun is an SQL condition that tests whether a run created the database with the alias
-// d. Earlier releases marked their databases with schemaComment. An interrupted DROP DATABASE
-// replaces the marker with -2, and such a database can only be dropped.
-var sqlCreatedByRun = fmt.Sprintf("(d.datconnlimit in (%d, -2) or shobj_description(d.oid, 'pg_database') = '%s')", markerConnLimit, schemaComment)
+// d. An interrupted DROP DATABASE replaces the marker with -2, and such a database can only be dropped.
+var sqlCreatedByRun = fmt.Sprintf("d.datconnlimit in (%d, -2)", markerConnLimit)
 
 // createTimeout bounds CREATE DATABASE, for which CreateDatabase ignores the caller's cancellation.
 const createTimeout = 30 * time.Second

@@ -87,11 +87,11 @@ func padWithNaN(ys []float64, n int) []float64 {
 // latencyLines holds the style of each latency: solid if measured from the due time, dashed in the
 // same colour if measured from the send time.
 var latencyLines = map[string]line{
-	"sojourn":                {Label: "end-to-end, from due time", Colour: "teal"},
-	"sojourn_uncorrected":    {Label: "end-to-end, from send time", Colour: "teal", Dash: true},
-	"acceptance":             {Label: "acceptance, from due time", Colour: "blue"},
-	"acceptance_uncorrected": {Label: "confirm, from send time", Colour: "blue", Dash: true},
-	"response":               {Label: "response time, from due time", Colour: "orange"},
+	"sojourn":             {Label: "end-to-end, from due time", Colour: "teal"},
+	"sojourn_uncorrected": {Label: "end-to-end, from send time", Colour: "teal", Dash: true},
+	"acceptance":          {Label: "acceptance, from due time", Colour: "blue"},
+	"confirm":             {Label: "confirm, from send time", Colour: "blue", Dash: true},
+	"response":            {Label: "response time, from due time", Colour: "orange"},
 }
 
 // Resolution of a percentile curve, which is logarithmic in 1 - quantile and ends at p99.9999.

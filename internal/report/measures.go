@@ -133,8 +133,7 @@ func addLatencyCharts(charts []chart, r *Run) []chart {
 	after := func(title string) int {
 		return 1 + slices.IndexFunc(charts, func(c chart) bool { return c.Title == title })
 	}
-	// acceptance_uncorrected is another name for the confirm latency.
-	if c, ok := latencyOverTime(result.ConfirmLatencyName, r.Latency["acceptance_uncorrected"]); ok && after(c.Title) == 0 {
+	if c, ok := latencyOverTime(result.ConfirmLatencyName, r.Latency["confirm"]); ok && after(c.Title) == 0 {
 		c.Place = placeFirst
 		charts = slices.Insert(charts, after(result.OldestAgeName), c)
 	}

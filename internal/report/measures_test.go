@@ -22,7 +22,7 @@ func TestChartsLeadWithTheFourMeasures(t *testing.T) {
 	t.Parallel()
 	columns := map[string][]float64{result.ElapsedColumn: {1}, "oldest_unsettled_seconds": {2}, "applied": {3}}
 	r := &Run{Result: &result.Result{}, Series: &result.Series{Numbers: columns}, Latency: map[string]*History{
-		"acceptance_uncorrected": {All: latency.NewRecorder("confirm")},
+		"confirm": {All: latency.NewRecorder("confirm")},
 	}}
 	if got, want := chartTitles(r), []string{result.OldestAgeName, result.ConfirmLatencyName, result.InboxThroughputName}; !slices.Equal(got, want) {
 		t.Errorf("charts of an older series = %q, want %q", got, want)

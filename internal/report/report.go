@@ -48,8 +48,8 @@ type History struct {
 
 // latencyLogs names the latency logs (.hlog files) that a report plots. Sojourn lasts until a message
 // is processed, and acceptance until the broker confirms it. Both start when the message was due,
-// or, if uncorrected, when it was sent. Response is that of an HTTP request.
-var latencyLogs = []string{"sojourn", "sojourn_uncorrected", "acceptance", "acceptance_uncorrected", "response"}
+// and their counterparts sojourn_uncorrected and confirm when it was sent. Response is that of an HTTP request.
+var latencyLogs = []string{"sojourn", "sojourn_uncorrected", "acceptance", "confirm", "response"}
 
 // intervalQuantiles are drawn over time: p50, p99 and the maximum.
 var intervalQuantiles = []float64{0.5, 0.99, 1}

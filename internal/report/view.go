@@ -178,7 +178,7 @@ func latencyRows(l *result.Latencies) []row {
 		name, key string
 		l         *result.Latency
 	}{
-		{"confirm", "confirm, acceptance_uncorrected", l.Confirm},
+		{"confirm", "confirm", l.Confirm},
 		{"end-to-end, from due time", "sojourn", l.Sojourn},
 		{"end-to-end, from send time", "sojourn_uncorrected", l.SojournUncorrected},
 		{"acceptance, from due time", "acceptance", l.Acceptance},

@@ -12,20 +12,19 @@ type Rates struct {
 }
 
 // Latencies are the distributions of a run, in seconds, without the warm-up. One without samples is
-// null. A message is due when the schedule says that it should be sent. The uncorrected latencies
+// null. A message is due when the schedule says that it should be sent. Confirm and SojournUncorrected
 // start when it was sent instead, so they omit its wait for a stalled broker (coordinated
 // omission).
 type Latencies struct {
-	Confirm               *Latency `json:"confirm"`                // from sent to confirmed
-	Acceptance            *Latency `json:"acceptance"`             // from due to confirmed
-	AcceptanceUncorrected *Latency `json:"acceptance_uncorrected"` // from sent to confirmed, the same as Confirm
-	Sojourn               *Latency `json:"sojourn"`                // from due to the commit of the effect
-	SojournUncorrected    *Latency `json:"sojourn_uncorrected"`    // from sent to the commit of the effect
-	Service               *Latency `json:"service"`                // from the handler's start to the commit
-	ScheduleLag           *Latency `json:"schedule_lag"`           // from due to sent; high if the generator fell behind
-	RelayLag              *Latency `json:"relay_lag"`              // from the commit of the outbox row to the confirm
-	DelayError            *Latency `json:"delay_error"`            // from sent to a retry tier until delivered again, minus the tier's delay
-	Response              *Latency `json:"response"`               // from due to the end of an HTTP response
+	Confirm            *Latency `json:"confirm"`             // from sent to confirmed
+	Acceptance         *Latency `json:"acceptance"`          // from due to confirmed
+	Sojourn            *Latency `json:"sojourn"`             // from due to the commit of the effect
+	SojournUncorrected *Latency `json:"sojourn_uncorrected"` // from sent to the commit of the effect
+	Service            *Latency `json:"service"`             // from the handler's start to the commit
+	ScheduleLag        *Latency `json:"schedule_lag"`        // from due to sent; high if the generator fell behind
+	RelayLag           *Latency `json:"relay_lag"`           // from the commit of the outbox row to the confirm
+	DelayError         *Latency `json:"delay_error"`         // from sent to a retry tier until delivered again, minus the tier's delay
+	Response           *Latency `json:"response"`            // from due to the end of an HTTP response
 }
 
 // Latency is one distribution in seconds, from a full histogram.

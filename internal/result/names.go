@@ -12,16 +12,15 @@ import (
 // pathNames names the paths of result.json, and prefixes of them, whose own words would mislead or
 // read badly. See NameOf.
 var pathNames = map[string]string{
-	"latency_seconds.confirm":                ConfirmLatencyName,
-	"latency_seconds.acceptance":             "Acceptance latency",
-	"latency_seconds.acceptance_uncorrected": "Acceptance latency from send time",
-	"latency_seconds.sojourn":                "End-to-end latency",
-	"latency_seconds.sojourn_uncorrected":    "End-to-end latency from send time",
-	"latency_seconds.service":                "Service time",
-	"latency_seconds.schedule_lag":           "Schedule lag",
-	"latency_seconds.relay_lag":              "Relay lag",
-	"latency_seconds.response":               "Response time",
-	"latency_seconds.delay_error":            "Retry delay error",
+	"latency_seconds.confirm":             ConfirmLatencyName,
+	"latency_seconds.acceptance":          "Acceptance latency",
+	"latency_seconds.sojourn":             "End-to-end latency",
+	"latency_seconds.sojourn_uncorrected": "End-to-end latency from send time",
+	"latency_seconds.service":             "Service time",
+	"latency_seconds.schedule_lag":        "Schedule lag",
+	"latency_seconds.relay_lag":           "Relay lag",
+	"latency_seconds.response":            "Response time",
+	"latency_seconds.delay_error":         "Retry delay error",
 
 	"oldest_age_seconds.unsettled":     OldestAgeName,
 	"oldest_age_seconds.unsettled.max": OldestAgeName,

@@ -2,7 +2,6 @@ package run
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"os"
 	"slices"
@@ -22,17 +21,10 @@ func leaseServers(ctx context.Context, o *Options) (release func(), err error) {
 
 	user := stack.User{Name: fmt.Sprintf("%s (run %s, pid %d)", profile.Printable(o.Profile.Name), o.RunID, os.Getpid()), Exclusive: disruptsServer(o.Profile)}
 	release, err = o.Servers.Shared.Lease(ctx, user, func(ahead []stack.User) { fmt.Fprintln(o.Log, describeWait(user, ahead)) })
-	switch {
-	case errors.Is(err, stack.ErrNoLeases) && !user.Exclusive:
-		return func() {}, nil
-	case errors.Is(err, stack.ErrNoLeases):
-		fmt.Fprintf(o.Log, "warning: %v, so this run's faults also hit its other users; restart the stack\n", err)
-		return func() {}, nil
-	case err != nil:
+	if err != nil {
 		return nil, sut.Errorf("wait for the running stack: %w", err)
-	default:
-		return release, nil
 	}
+	return release, nil
 }
 
 // disruptsServer reports whether the memory limit or a fault of the profile affects all clients of a server.

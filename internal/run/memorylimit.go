@@ -2,7 +2,6 @@ package run
 
 import (
 	"context"
-	"errors"
 	"time"
 
 	"spillway/internal/broker"
@@ -62,9 +61,6 @@ func (r *run) addMemoryLimit(ctx context.Context) error {
 	r.parts = append(r.parts, m)
 	for _, node := range m.control.Addresses().ServicesOf(stack.RabbitMQ) {
 		release, err := m.control.Hold(ctx, node, stack.MemoryLimit(bytes))
-		if errors.Is(err, stack.ErrUnknownDisruption) {
-			return sut.Errorf("topology.memory_limit: %w; restart it with `spillway stack down` and `spillway stack up`", stack.ErrNoLeases)
-		}
 		if err != nil {
 			return sut.Errorf("set topology.memory_limit: %w", err)
 		}

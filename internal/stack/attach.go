@@ -194,8 +194,7 @@ func (r *Remote) Log(ctx context.Context, service, after string) (io.ReadCloser,
 	return r.request(ctx, http.MethodGet, "/services/"+service+"/log?"+url.Values{"after": {after}}.Encode())
 }
 
-// LogEnd returns the current end position of a service's log. It implements logSource. The request
-// fails on a supervisor of an earlier spillway version.
+// LogEnd returns the current end position of a service's log. It implements logSource.
 func (r *Remote) LogEnd(ctx context.Context, service string) (string, error) {
 	response, err := r.request(ctx, http.MethodGet, "/services/"+service+"/log/end")
 	if err != nil {

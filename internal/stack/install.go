@@ -168,11 +168,7 @@ func (in *installer) prepare() error {
 
 func (in *installer) addMissing(ctx context.Context, l *location) error {
 	var err error
-	if l.debootstrapRoot != "" {
-		in.progress.printf("copying the servers of %s, once, so that they run without privileges", l.debootstrapRoot)
-		err = in.add(pathOfCopy(l.debootstrapRoot, in.root), func(tree string) error { return debian.Copy(ctx, l.debootstrapRoot, tree) })
-	}
-	if err == nil && len(l.missingPackages) > 0 {
+	if len(l.missingPackages) > 0 {
 		err = in.addPackages(ctx, l.missingPackages)
 	}
 	for _, service := range l.missingJars {
@@ -229,11 +225,7 @@ func (in *installer) openArchive(ctx context.Context, services []string) (*debia
 		err = archive.Check(ctx, dependsOf(services))
 	}
 	if err != nil && ctx.Err() == nil {
-		others := "--source host, --source compose"
-		if older := debootstrapRoots("trixie"); len(older) > 0 {
-			others += ", --root " + older[0]
-		}
-		err = fmt.Errorf("%w.\nOr use other servers: %s, or --uri and --postgres", err, others)
+		err = fmt.Errorf("%w.\nOr use other servers: --source host, --source compose, or --uri and --postgres", err)
 	}
 	return archive, err
 }

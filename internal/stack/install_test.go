@@ -105,10 +105,8 @@ func TestInstall_rejectsOlderServer(t *testing.T) {
 	t.Parallel()
 	m := newMachine(t)
 	m.offer("2.53.3")
-	debiantest.Write(t, filepath.Join(m.cache, "spillway/root-trixie"), stubFiles) // an earlier version's fallback
-	must.Do(t, exec.Command("chmod", "-R", "a+rX", m.cache).Run())
 	for _, argument := range []string{"try", "install"} {
-		m.expect(argument, false, "does not offer prometheus (>= 3)", "--root "+filepath.Join(m.cache, "spillway/root-trixie"))
+		m.expect(argument, false, "does not offer prometheus (>= 3)", "Or use other servers: --source host")
 		m.has()
 	}
 }
@@ -186,28 +184,5 @@ func TestInstall_unusableCache(t *testing.T) {
 	m.expect("install", false, "cannot write to "+m.root(), "XDG_CACHE_HOME")
 	if err := checkSpace(t.TempDir(), 1<<40); err == nil || !strings.Contains(err.Error(), "MB free, and 1099511627776 MB are needed") {
 		t.Errorf("a disk that is too small gives %v", err)
-	}
-}
-
-// TestInstall_copiesDebootstrapRootOnce uses the real Prometheus, laid out as in its package, and
-// starts the copy.
-func TestInstall_copiesDebootstrapRootOnce(t *testing.T) {
-	t.Parallel()
-	m := newMachine(t)
-	system := filepath.Join(m.shared, "root-forky")
-	program := must.Get(locate(Options{Services: []string{Prometheus}, Root: installed(t, Prometheus).Root}))(t).programs["prometheus"]
-	tree := strings.TrimSuffix(program, "/usr/bin/prometheus")
-	debiantest.Write(t, system, map[string]string{"etc/os-release": "VERSION_CODENAME=forky\n", "usr/bin/prometheus": string(must.Get(os.ReadFile(program + ".elf"))(t))})
-	for _, library := range slices.Concat(debian.Glob(tree, "usr/lib/*/ld*.so.[0-9]"), debian.Glob(tree, "usr/lib/*/libc.so.6"), debian.Glob(tree, "usr/lib/*/libresolv.so.2")) {
-		debiantest.Write(t, system, map[string]string{strings.TrimPrefix(library, tree): string(must.Get(os.ReadFile(library))(t))})
-	}
-	m.expect("install", true, "copying the servers of "+system, "root: Debian forky in "+system)
-	if output := must.Get(m.command(system).Output())(t); strings.Contains(string(output), "copying") || m.mirror.Downloads.Load() > 0 {
-		t.Errorf("with --root, after %d downloads: %s; want the same copy, and no download", m.mirror.Downloads.Load(), output)
-	}
-	s := newShell(t)
-	s.cache, s.root = m.cache, system
-	if _, state := s.hold(nil, "--services", "prometheus"); state.Suite != "forky" || !atLeast(state.Services[0].Version, 3, 0) {
-		t.Errorf("the copy runs %+v of %q", state.Services, state.Suite)
 	}
 }

@@ -26,14 +26,11 @@ func installMain() int {
 	defer stop()
 	o, do := Options{Services: []string{Prometheus}, Source: SourceRoot, Progress: os.Stdout}, Install
 	switch os.Args[1] {
-	case "install":
 	case "try":
 		do = TryInstall
 	case "optional":
 		o.Services = []string{JetStream, Prometheus}
 		o.OptionalPrometheus = true
-	default:
-		o.Root = os.Args[1]
 	}
 	if err := do(ctx, o); err != nil {
 		fmt.Fprintln(o.Progress, err)

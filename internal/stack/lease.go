@@ -3,7 +3,6 @@ package stack
 import (
 	"context"
 	"encoding/json"
-	"errors"
 	"fmt"
 	"net/http"
 	"net/url"
@@ -28,10 +27,6 @@ func (r *Remote) Lease(ctx context.Context, user User, onWait func(ahead []User)
 	defer context.AfterFunc(ctx, cancel)()
 	query := url.Values{"user": {user.Name}, "exclusive": {strconv.FormatBool(user.Exclusive)}}
 	response, err := r.request(leaseCtx, http.MethodPost, "/lease?"+query.Encode())
-	if errors.Is(err, ErrUnknownService) {
-		cancel()
-		return nil, ErrNoLeases
-	}
 	for lines := json.NewDecoder(response); err == nil; {
 		var ahead []User
 		if err = lines.Decode(&ahead); err != nil {
@@ -48,9 +43,6 @@ func (r *Remote) Lease(ctx context.Context, user User, onWait func(ahead []User)
 	}
 	return nil, fmt.Errorf("%w (%w)", errSupervisorGone, err)
 }
-
-// ErrNoLeases is returned by Lease if the supervisor is of an earlier spillway version.
-var ErrNoLeases = errors.New("the running stack was started by an earlier version of spillway")
 
 // lease keeps a user in the queue until its client disconnects. It streams the users that it waits
 // for, one list per line. The empty list grants the lease.

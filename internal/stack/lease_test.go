@@ -4,7 +4,6 @@ package stack
 
 import (
 	"context"
-	"errors"
 	"net/http"
 	"path/filepath"
 	"strings"
@@ -84,11 +83,4 @@ func TestLease_endsWithSupervisor(t *testing.T) {
 	waiting := apply(t.Context(), r, "steady", false).expect(t, "outage")
 	close(sup.closed)
 	waiting.expect(t, errSupervisorGone.Error()+" (EOF)")
-}
-
-func TestLease_earlierSupervisor(t *testing.T) {
-	t.Parallel()
-	if _, err := serveSocket(t, http.NotFoundHandler()).Lease(t.Context(), User{}, nil); !errors.Is(err, ErrNoLeases) {
-		t.Errorf("got %v, want %v", err, ErrNoLeases)
-	}
 }

@@ -1,12 +1,10 @@
 package stack
 
 import (
-	"crypto/sha256"
 	"fmt"
 	"os"
 	"path/filepath"
 	"slices"
-	"strings"
 
 	"spillway/internal/stack/debian"
 )
@@ -24,13 +22,12 @@ type location struct {
 
 	omitsPrometheus bool // the source lacks it, and it is optional
 
-	debootstrapRoot string   // a root made by debootstrap that has to be copied; "" for none
 	missingPackages []string // services whose packages have to be downloaded
 	missingJars     []string // services whose jars have to be downloaded
 }
 
 func (l *location) needsInstall() bool {
-	return l.debootstrapRoot != "" || len(l.missingPackages)+len(l.missingJars) > 0
+	return len(l.missingPackages)+len(l.missingJars) > 0
 }
 
 func (l *location) String() string {
@@ -73,7 +70,7 @@ func locateAll(o Options) (*location, error) {
 	case o.Source == SourceHost:
 		err = l.findOnPath(o.services(), ownRoot)
 	case o.Root != "":
-		err = l.findInNamedRoot(o.Root, o.services(), ownRoot)
+		err = l.findInNamedRoot(o.Root, o.services())
 	default:
 		err = l.findInDefaultRoots(o.services(), ownRoot)
 	}
@@ -97,7 +94,7 @@ func (l *location) findOnPath(services []string, ownRoot string) error {
 }
 
 // findInNamedRoot searches only the specified root, and never installs into it.
-func (l *location) findInNamedRoot(root string, services []string, ownRoot string) error {
+func (l *location) findInNamedRoot(root string, services []string) error {
 	root, err := filepath.Abs(root)
 	if err != nil {
 		return fmt.Errorf("%w: %w", ErrNoRoot, err)
@@ -108,23 +105,16 @@ func (l *location) findInNamedRoot(root string, services []string, ownRoot strin
 	if info, err := os.Stat(root); err != nil || !info.IsDir() {
 		return fmt.Errorf("%w: %s is not a directory", ErrNoRoot, root)
 	}
-	l.findInRoots(services, ownRoot, root)
+	l.findInRoots(services, root)
 	if missing := slices.Concat(l.missingPackages, l.missingJars); len(missing) > 0 {
 		return fmt.Errorf("%w: %s has no %s", ErrNoRoot, root, missing[0])
 	}
 	return nil
 }
 
-// findInDefaultRoots searches the user's root, the shared one, and one that an earlier spillway version
-// created with debootstrap.
+// findInDefaultRoots searches the user's root, and then the shared one.
 func (l *location) findInDefaultRoots(services []string, ownRoot string) error {
-	roots := []string{ownRoot, filepath.Join(sharedDir, rootName)}
-	if systems := debootstrapRoots(debian.Suite); len(systems) > 0 {
-		roots = append(roots, systems[0])
-	}
-	l.root = ownRoot
-	l.suite = debian.Suite
-	l.findInRoots(services, ownRoot, roots...)
+	l.findInRoots(services, ownRoot, filepath.Join(sharedDir, rootName))
 	if len(l.missingPackages) > 0 {
 		l.root = ownRoot
 		return debian.Supported()
@@ -132,67 +122,33 @@ func (l *location) findInDefaultRoots(services []string, ownRoot string) error {
 	return nil
 }
 
-// debootstrapRoots returns the roots of a Debian release that earlier spillway versions created with
-// debootstrap, with or without sudo.
-func debootstrapRoots(suite string) (found []string) {
-	cache, _ := CacheDir()       // "" without a home directory
-	ownCache, _ := ownCacheDir() // as above
-	for _, dir := range []string{sharedDir, cache, ownCache} {
-		if root := filepath.Join(dir, "root-"+suite); dir != "" && exists(filepath.Join(root, "usr")) {
-			found = append(found, root)
-		}
-	}
-	return found
-}
+// findInRoots takes each service from the first tree of the roots that has it. l.root becomes the
+// root of the first service.
+func (l *location) findInRoots(services []string, roots ...string) {
+	l.root = roots[0]
+	l.suite = debian.Suite
 
-// findInRoots takes each service from the first tree of the roots that has it. l.root and l.suite are
-// set from the tree of the first service.
-func (l *location) findInRoots(services []string, ownRoot string, roots ...string) {
-	var trees, rootOfTree []string
+	var trees []string
 	for _, root := range roots {
-		found := treesOf(root)
-		if copied := pathOfCopy(root, ownRoot); len(found) == 1 && debian.IsTree(copied) {
-			found[0] = copied
-		}
-		trees = append(trees, found...)
-		rootOfTree = append(rootOfTree, slices.Repeat([]string{root}, len(found))...)
+		trees = append(trees, treesOf(root)...)
 	}
+
 	for n, service := range services {
 		l.findJars(service, trees)
 		i := slices.IndexFunc(trees, func(tree string) bool {
 			return l.programs.find(service, []string{filepath.Join(tree, "usr/bin")}) == ""
 		})
-		if i < 0 {
+		switch {
+		case i < 0:
 			l.missingPackages = append(l.missingPackages, service)
-			continue
-		}
-		if n == 0 {
-			l.root = rootOfTree[i]
-			l.suite = debian.SuiteOf(trees[i])
-		}
-		if !debian.IsTree(trees[i]) {
-			l.debootstrapRoot = trees[i]
+		case n == 0:
+			l.root = filepath.Dir(trees[i])
 		}
 	}
 }
 
-// treesOf returns the trees of a root, one per installation. A root made by debootstrap counts as a
-// single tree.
-func treesOf(root string) []string {
-	if exists(filepath.Join(root, "usr")) {
-		return []string{root}
-	}
-	return debian.Glob(root, debian.Suite+"-*")
-}
-
-// pathOfCopy returns where a debootstrap root is copied to, as a tree in the user's own root. The
-// copy is needed because the original's programs run only in a chroot. Its name changes when
-// servers are added to the original.
-func pathOfCopy(original, ownRoot string) string {
-	packages, _ := os.ReadFile(filepath.Join(original, "var/lib/dpkg/status")) // if the file is missing, the name does not depend on it
-	jars := strings.Join(debian.Glob(original, jarsParent+"/*"), "\n")
-	return filepath.Join(ownRoot, fmt.Sprintf("copy-%.4x", sha256.Sum256(slices.Concat([]byte(original+jars), packages))))
-}
+// treesOf returns the trees of a root, one per installation.
+func treesOf(root string) []string { return debian.Glob(root, debian.Suite+"-*") }
 
 // jarsParent is the directory in a tree that contains the jar directories (see jarDirName).
 const jarsParent = "opt/spillway"

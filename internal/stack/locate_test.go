@@ -12,6 +12,7 @@ import (
 	"syscall"
 	"testing"
 
+	"spillway/internal/stack/debian"
 	"spillway/internal/testutil/must"
 )
 
@@ -27,6 +28,17 @@ func tree(t *testing.T, files ...string) string {
 	return dir
 }
 
+// serversTree is the tree of a root that rootWith returns.
+const serversTree = debian.Suite + "-servers"
+
+// rootWith returns a root with one tree, which has empty files.
+func rootWith(t *testing.T, files ...string) string {
+	t.Helper()
+	root := t.TempDir()
+	must.Do(t, os.Rename(tree(t, files...), filepath.Join(root, serversTree)))
+	return root
+}
+
 const (
 	rabbitScript = "usr/lib/rabbitmq/bin/rabbitmq-server"
 	erlang       = "usr/lib/erlang/erts-17.1/bin/"
@@ -35,7 +47,7 @@ const (
 
 func TestLocate_namedRootNeedsServers(t *testing.T) {
 	t.Parallel()
-	dir := tree(t, rabbitScript, erlang+"erl", erlang+"epmd", "usr/bin/prometheus")
+	dir := rootWith(t, rabbitScript, erlang+"erl", erlang+"epmd", "usr/bin/prometheus")
 	jar := jarsParent + "/" + jarDirName(Kafka) + "/kafka.jar"
 	for _, row := range []struct {
 		root     string
@@ -46,13 +58,14 @@ func TestLocate_namedRootNeedsServers(t *testing.T) {
 		{dir, []string{RabbitMQ, Prometheus}, ""},
 		{dir, []string{RabbitMQ, JetStream}, "has no jetstream"},
 		{filepath.Join(dir, "absent"), nil, "is not a directory"},
-		{filepath.Join(dir, "usr/bin/prometheus"), nil, "is not a directory"},
+		{filepath.Join(dir, serversTree, "usr/bin/prometheus"), nil, "is not a directory"},
 		{"/", nil, "--source host"},
-		{tree(t, "usr/sbin/nats-server"), []string{JetStream}, ""},
-		{tree(t, jvm, jar), []string{Kafka}, ""},
-		{tree(t, "forky-kafka/"+jvm, "forky-kafka/suite", "forky-kafka-4/"+jar), []string{Kafka}, ""},
-		{tree(t, jvm), []string{Kafka}, "has no kafka"},
-		{tree(t, "usr/bin/sh", jar), []string{Kafka}, "has no kafka"},
+		{rootWith(t, "usr/sbin/nats-server"), []string{JetStream}, ""},
+		{tree(t, "usr/sbin/nats-server"), []string{JetStream}, "has no jetstream"}, // an installed system is no root
+		{rootWith(t, jvm, jar), []string{Kafka}, ""},
+		{tree(t, "forky-kafka/"+jvm, "forky-kafka-4/"+jar), []string{Kafka}, ""},
+		{rootWith(t, jvm), []string{Kafka}, "has no kafka"},
+		{rootWith(t, "usr/bin/sh", jar), []string{Kafka}, "has no kafka"},
 	} {
 		err := Options{Root: row.root, Services: row.services}.CheckRoot()
 		if (err == nil) != (row.want == "") || (err != nil && (!errors.Is(err, ErrNoRoot) || !strings.HasSuffix(err.Error(), row.want))) {
@@ -217,8 +230,8 @@ func TestWarningsAboutVersions(t *testing.T) {
 }
 
 func TestLocate_withoutPrometheus(t *testing.T) {
-	root := tree(t, rabbitScript, erlang+"erl", erlang+"epmd", "usr/bin/postgres", "usr/bin/initdb")
-	t.Setenv("PATH", filepath.Join(root, "usr/bin"))
+	root := rootWith(t, rabbitScript, erlang+"erl", erlang+"epmd", "usr/bin/postgres", "usr/bin/initdb")
+	t.Setenv("PATH", filepath.Join(root, serversTree, "usr/bin"))
 	for _, row := range []struct {
 		name   string
 		o      Options

@@ -32,7 +32,7 @@ type MachineUser struct {
 
 // MachineWait is the state of a command that waits for the machine's lock.
 type MachineWait struct {
-	Holder MachineUser // zero if the holder has no ticket, like an earlier release or a script
+	Holder MachineUser // zero if the holder has no ticket, like a script
 	Place  int         // in the queue; 1 is next
 }
 

@@ -136,18 +136,18 @@ func TestLockMachine_passesSuspendedWaiter(t *testing.T) {
 	contend(t, dir, "plan").awaitPlace(t, "gate", 2)
 }
 
-// Earlier releases take only the flock.
-func TestLockMachine_excludesEarlierReleases(t *testing.T) {
+// A script takes only the flock.
+func TestLockMachine_excludesScripts(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
 	path := filepath.Join(dir, "spillway-machine.lock")
-	earlier := must.Get(tryLock(path))(t)
+	script := must.Get(tryLock(path))(t)
 	waiter := contend(t, dir, "gate")
 	waiter.awaitPlace(t, "", 1)
-	must.Do(t, earlier.Close())
+	must.Do(t, script.Close())
 	waiter.awaitLock(t)
 	if _, err := tryLock(path); !errors.Is(err, errLocked) {
-		t.Errorf("an earlier release gets %v, want %v", err, errLocked)
+		t.Errorf("a script gets %v, want %v", err, errLocked)
 	}
 }
 

@@ -10,7 +10,7 @@ type Occupancy struct {
 	// PIDs has, by service, the supervisor of each running server (see child.Tree). Containers have none.
 	PIDs map[string]int
 	// Runs is the number of runs that have their turn, and Turns the number that have ever had one. Both are
-	// 0 if they are unknown, as with a supervisor of an earlier version.
+	// 0 for containers.
 	Runs, Turns int
 }
 
@@ -34,8 +34,6 @@ func WatchAlone(read func(context.Context) (Occupancy, error)) func(context.Cont
 			return nil, errSupervisorGone
 		case len(first.PIDs) == 0:
 			return nil, errInContainers
-		case first.Turns == 0:
-			return nil, ErrNoLeases
 		case first.Runs != 1 || now.Turns != first.Turns:
 			return nil, errShared
 		default:

@@ -16,7 +16,6 @@ func TestWatchAlone(t *testing.T) {
 		"alone":                  {[2]Occupancy{{pids, 1, 4}, {pids, 1, 4}}, nil},
 		"a run was there before": {[2]Occupancy{{pids, 2, 2}, {pids, 1, 2}}, errShared},
 		"a run came and went":    {[2]Occupancy{{pids, 1, 1}, {pids, 1, 2}}, errShared},
-		"runs are not counted":   {[2]Occupancy{{PIDs: pids}, {PIDs: pids}}, ErrNoLeases},
 		"containers":             {want: errInContainers},
 	} {
 		n := 0

@@ -84,22 +84,9 @@ func (r *Report) Answer(dir string) *Answer {
 	return a
 }
 
-// ShownMetrics returns the metrics to display. It omits the unsmoothed storm size if the smoothed
-// one is there, unless the unsmoothed one is judged or has a remark.
-func (a *Answer) ShownMetrics() []MetricAnswer {
-	hasSmoothed := slices.ContainsFunc(a.Metrics, func(m MetricAnswer) bool { return m.Metric == result.StormPath })
-	return slices.DeleteFunc(slices.Clone(a.Metrics), func(m MetricAnswer) bool {
-		isUnremarkable := m.Outcome == string(Info) && m.Reason == ""
-		return hasSmoothed && m.Metric == result.UnsmoothedStormPath && isUnremarkable
-	})
-}
-
-// JudgedMetrics returns ShownMetrics. If the runs cannot be compared, it returns all metrics with
-// their values, but without outcomes or limits.
+// JudgedMetrics returns the metrics. If the runs cannot be compared, they have their values, but no
+// outcomes or limits.
 func (a *Answer) JudgedMetrics() []MetricAnswer {
-	if a.isComparable() {
-		return a.ShownMetrics()
-	}
 	return a.withdrawOutcomesIfIncomparable(slices.Clone(a.Metrics))
 }
 
@@ -124,7 +111,7 @@ func (a *Answer) isComparable() bool {
 // MetricsToReview returns the metrics that a reviewer must see, and the others that were measured.
 // It leaves out spillway's own costs, unless they are judged.
 func (a *Answer) MetricsToReview() (open, rest []MetricAnswer) {
-	measured := slices.DeleteFunc(a.ShownMetrics(), func(m MetricAnswer) bool {
+	measured := slices.DeleteFunc(slices.Clone(a.Metrics), func(m MetricAnswer) bool {
 		isUnmeasured := m.A == nil && m.B == nil
 		return isUnmeasured || isUnjudgedOwnCost(m.Metric, Status(m.Outcome))
 	})

@@ -103,7 +103,7 @@ func (b *Baseline) Runs() (compare.Side, error) {
 // gatedMedians returns the medians of the gated metrics that every run has.
 func gatedMedians(runs []*result.Result) map[string]float64 {
 	out := map[string]float64{}
-	metrics := append(GatedMetrics(IsUserService(runs)), compare.Metric{Path: result.UnsmoothedStormPath})
+	metrics := GatedMetrics(IsUserService(runs))
 	for _, t := range tailMetrics(runs) {
 		metrics = append(metrics, compare.Metric{Path: t.path})
 	}

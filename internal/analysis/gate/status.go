@@ -52,7 +52,6 @@ type Check struct {
 	LimitIsMinWait bool         // Allowed is Policy.MinWaitEffect, as a fraction of the baseline's value
 	Final          bool         // more runs are unlikely to change Status
 	IsTailMetric   bool         // the metric is a worst case, such as a p99 or a maximum
-	Superseded     bool         // the metric is the unsmoothed storm size, beside the smoothed one; see checkUnsmoothedStorm
 
 	difference *difference    // nil unless the sides differ; statusOf then gives the Status
 	outcome    *outcomeChange // nil unless the check is that of an outcome

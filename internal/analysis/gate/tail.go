@@ -99,34 +99,11 @@ func (p Policy) checkTails(c *compare.Comparison) (checks []Check) {
 		}
 		checks = append(checks, check)
 	}
-	return append(checks, p.checkUnsmoothedStorm(c, checks)...)
+	return checks
 }
 
 func hasRow(c *compare.Comparison, path string) bool {
 	return slices.ContainsFunc(c.Rows, func(r compare.Row) bool { return r.Metric.Path == path })
-}
-
-// checkUnsmoothedStorm returns an Info check of the unsmoothed storm size, unless that metric is checked already.
-// The gate judges the smoothed size, but scripts may read the unsmoothed one from its files, since releases up to
-// 6a0c850c judged that.
-func (p Policy) checkUnsmoothedStorm(c *compare.Comparison, tails []Check) []Check {
-	const path = result.UnsmoothedStormPath
-	if hasRow(c, path) || slices.ContainsFunc(tails, func(tail Check) bool { return tail.Name == path }) {
-		return nil
-	}
-	check := p.checkTail(c, tailMetric{path: path, floor: stormFloor})
-	if check.Row.NoData != "" {
-		return nil
-	}
-	check.markInfo("it is judged only with --metric " + path + ", or by a threshold")
-	smoothedSizeGrew := slices.ContainsFunc(tails, func(tail Check) bool {
-		return tail.Name == result.StormPath && tail.Significant && tail.Worse > tail.Allowed
-	})
-	if smoothedSizeGrew {
-		check.Reason = "" // report the increase only once
-	}
-	check.Superseded = true
-	return []Check{check}
 }
 
 // checkTail judges one tail. The statistical tests work on ratios, so it turns the limit "share plus floor" into a

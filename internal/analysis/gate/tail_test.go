@@ -108,7 +108,7 @@ func TestTails_stormSize(t *testing.T) {
 	}{
 		"unchanged":               {side(50, 400, 1), side(50, 400, 2), nil, gate.Pass, "no worse", 1},
 		"both sizes grow":         {side(50, 400, 1), side(150, 900, 2), nil, gate.Fail, "Retry storm size: 150, up from 50 (limit +25.0)", 1},
-		"only the peak bin":       {side(50, 400, 1), side(50, 900, 2), nil, gate.Pass, "900, up from 400 (limit +130); it is judged only with --metric retry_storm.size_per_second", 2},
+		"only the peak bin":       {side(50, 400, 1), side(50, 900, 2), nil, gate.Pass, "no worse", 1},
 		"the peak bin, by name":   {side(50, 400, 1), side(50, 900, 2), []compare.Metric{{Path: result.UnsmoothedStormPath}}, gate.Fail, "Unsmoothed retry storm size: worse by 125.0 %", 2},
 		"an older baseline":       {side(0, 400, 1), side(150, 900, 2), nil, gate.Fail, "Unsmoothed retry storm size: 900, up from 400", 1},
 		"an older candidate":      {side(50, 400, 1), side(0, 400, 2), nil, gate.Pass, "no worse", 1},
@@ -120,9 +120,6 @@ func TestTails_stormSize(t *testing.T) {
 		metricsTable, _, _ := strings.Cut(text, "\nNotes")
 		if r.Status != c.want || !strings.Contains(text, c.says) || strings.Count(metricsTable, "storm size  ") != c.sizes {
 			t.Errorf("%s: want %s, %q and %d sizes in\n%s", name, c.want, c.says, c.sizes, text)
-		}
-		if !slices.ContainsFunc(answer.Metrics, func(m gate.MetricAnswer) bool { return m.Metric == result.UnsmoothedStormPath }) {
-			t.Errorf("%s: the JSON has lost %s", name, result.UnsmoothedStormPath)
 		}
 	}
 }

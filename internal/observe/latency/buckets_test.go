@@ -19,7 +19,7 @@ func TestBuckets_cumulative(t *testing.T) {
 	for _, d := range []time.Duration{500 * time.Microsecond, 2 * time.Millisecond, 3 * time.Millisecond, 20 * time.Millisecond} {
 		r.Record(d)
 	}
-	must.Do(t, r.WriteInterval(time.Now(), time.Now())) // samples of finished intervals count too
+	must.Do(t, r.WriteInterval(time.Now(), time.Now(), openLog(t, r))) // samples of finished intervals count too
 	r.Record(2 * time.Second)
 	atMost, count, sum := r.Buckets(bounds)
 	if !slices.Equal(atMost, []uint64{1, 3, 4}) || count != 5 {

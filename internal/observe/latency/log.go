@@ -97,27 +97,13 @@ func (l *Logs) Rotate(now time.Duration) error {
 	from := l.start.Add(l.rotatedAt)
 	to := l.start.Add(now)
 	l.rotatedAt = now
+
 	var err error
-	all := l.set.All()
-	for i, r := range all {
-		if !r.isAliasOf(all[:i]) { // aliases share one interval, which is closed once and written to all their logs
-			err = errors.Join(err, r.WriteInterval(from, to, l.logsOf(r)...))
-		}
-	}
-	for _, log := range l.logs { // so that a killed process leaves complete lines
-		err = errors.Join(err, log.buffer.Flush())
+	for i, r := range l.set.All() {
+		log := l.logs[i]
+		err = errors.Join(err, r.WriteInterval(from, to, log), log.buffer.Flush()) // flushed, so that a killed process leaves complete lines
 	}
 	return err
-}
-
-// logsOf returns the logs of a recorder, one for each of its names.
-func (l *Logs) logsOf(r *Recorder) (logs []*Log) {
-	for i, other := range l.set.All() {
-		if other.samples == r.samples {
-			logs = append(logs, l.logs[i])
-		}
-	}
-	return logs
 }
 
 // Close writes the last interval, ending at now, and closes every file. Call it once.

@@ -9,7 +9,6 @@
 package latency
 
 import (
-	"errors"
 	"fmt"
 	"slices"
 	"sync"
@@ -42,11 +41,7 @@ const (
 // operations work on a histogram that has been swapped out.
 type Recorder struct {
 	name string
-	*samples
-}
 
-// samples is a recorder's data, which its aliases share.
-type samples struct {
 	mu        *sync.Mutex     // guards the next five fields; acquired after rotateMu; shared by the recorders of one event
 	buffered  []time.Duration // samples that are not in the histogram yet
 	active    *hdrhistogram.Histogram
@@ -74,15 +69,13 @@ func newMutex() *sync.Mutex {
 }
 
 func newRecorder(name string, mu *sync.Mutex) *Recorder {
-	return &Recorder{name, &samples{
-		mu: mu, buffered: make([]time.Duration, 0, batchSize), active: newHistogram(), total: newHistogram().Export(), spare: newHistogram(),
-	}}
+	return &Recorder{
+		name: name, mu: mu,
+		buffered: make([]time.Duration, 0, batchSize), active: newHistogram(), total: newHistogram().Export(), spare: newHistogram(),
+	}
 }
 
 func newHistogram() *hdrhistogram.Histogram { return hdrhistogram.New(lowest, int64(Max), digits) }
-
-// Alias returns an alias of the recorder, so that a duration with two names is recorded once.
-func (r *Recorder) Alias(name string) *Recorder { return &Recorder{name, r.samples} }
 
 // Name returns the recorder's name.
 func (r *Recorder) Name() string { return r.name }
@@ -145,22 +138,20 @@ func (r *Recorder) Overflows() int64 {
 }
 
 // WriteInterval closes the interval between the wall times start and end, and writes it as one line to
-// each log, even if it is empty. Samples recorded meanwhile belong to the next interval.
-func (r *Recorder) WriteInterval(start, end time.Time, logs ...*Log) error {
+// the log, even if it is empty. Samples recorded meanwhile belong to the next interval.
+func (r *Recorder) WriteInterval(start, end time.Time, log *Log) error {
 	r.rotateMu.Lock()
 	defer r.rotateMu.Unlock()
 	ended := r.swap()
 	if ended.TotalCount() > 0 {
 		defer ended.Reset()
 	}
-	if len(logs) == 0 {
-		return nil
-	}
+
 	line, err := r.line(ended, start, end)
-	for _, log := range logs {
-		err = errors.Join(err, log.write(line))
+	if err != nil {
+		return err
 	}
-	return err
+	return log.write(line)
 }
 
 // line formats an interval as a log line. Empty histograms are common and cost as much to encode as

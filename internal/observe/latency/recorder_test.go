@@ -38,6 +38,13 @@ func near(t *testing.T, what string, got, want float64) {
 	}
 }
 
+func openLog(t *testing.T, r *latency.Recorder) *latency.Log {
+	t.Helper()
+	log := must.Get(latency.OpenLog(t.TempDir(), r.Name(), time.Time{}))(t)
+	t.Cleanup(func() { must.Do(t, log.Close(r)) })
+	return log
+}
+
 func TestSummary_noSamples(t *testing.T) {
 	t.Parallel()
 	r := filled(-1, latency.Max+1)
@@ -52,7 +59,7 @@ func TestSummary_noSamples(t *testing.T) {
 func TestRecent_sinceLastInterval(t *testing.T) {
 	t.Parallel()
 	r := filled(time.Second, time.Second)
-	must.Do(t, r.WriteInterval(time.Unix(0, 0), time.Unix(5, 0)))
+	must.Do(t, r.WriteInterval(time.Unix(0, 0), time.Unix(5, 0), openLog(t, r)))
 	if q := r.Recent(0.5); q != nil {
 		t.Errorf("%v right after an interval, want none", q)
 	}
@@ -131,8 +138,9 @@ func TestSummary_matchesSamples(t *testing.T) {
 func TestSummary_includesActiveInterval(t *testing.T) {
 	t.Parallel()
 	r := filled(time.Millisecond)
+	log := openLog(t, r)
 	for range 3 {
-		must.Do(t, r.WriteInterval(time.Time{}, time.Time{}))
+		must.Do(t, r.WriteInterval(time.Time{}, time.Time{}, log))
 		r.Record(time.Second)
 	}
 	s := summary(t, r)
@@ -149,13 +157,14 @@ func TestInterval_losesNoSamples(t *testing.T) {
 	r := latency.NewRecorder("confirm")
 	var recording, rotating sync.WaitGroup
 	stop := make(chan struct{})
+	log := openLog(t, r)
 	rotating.Go(func() {
 		for {
 			select {
 			case <-stop:
 				return
 			default:
-				_ = r.WriteInterval(time.Time{}, time.Time{})
+				_ = r.WriteInterval(time.Time{}, time.Time{}, log)
 				r.Summary()
 			}
 		}

@@ -1,7 +1,6 @@
 package latency
 
 import (
-	"slices"
 	"sync"
 	"time"
 
@@ -14,22 +13,21 @@ import (
 // recorded.
 //
 // A duration measured from the due time is free of coordinated omission: when the generator or the
-// broker stalls, the messages that should have been sent meanwhile count as waiting. Each has an
-// uncorrected counterpart, measured from the send time, for comparison.
+// broker stalls, the messages that should have been sent meanwhile count as waiting. For comparison,
+// Confirm and SojournUncorrected are measured from the send time.
 type Set struct {
 	event.NopLoad // arrivals and shed messages have no duration
 	event.NopWork
 
-	Confirm               *Recorder // from sent to confirm seen, of the publish that was confirmed
-	Acceptance            *Recorder // from due to confirm seen
-	AcceptanceUncorrected *Recorder // alias of Confirm
-	Sojourn               *Recorder // from due to the commit of the effect or refusal
-	SojournUncorrected    *Recorder // from sent by the producer to the same commit
-	Service               *Recorder // from handler start to the same commit
-	ScheduleLag           *Recorder // from due to sent, of first publishes: how late the generator itself is
-	RelayLag              *Recorder // from outbox row written to confirm seen
-	DelayError            *Recorder // from written to a retry tier to delivered again, minus the tier's TTL; warm-up included
-	Response              *Recorder // from due to the end of an HTTP response; nil unless the load is requests
+	Confirm            *Recorder // from sent to confirm seen, of the publish that was confirmed
+	Acceptance         *Recorder // from due to confirm seen
+	Sojourn            *Recorder // from due to the commit of the effect or refusal
+	SojournUncorrected *Recorder // from sent by the producer to the same commit
+	Service            *Recorder // from handler start to the same commit
+	ScheduleLag        *Recorder // from due to sent, of first publishes: how late the generator itself is
+	RelayLag           *Recorder // from outbox row written to confirm seen
+	DelayError         *Recorder // from written to a retry tier to delivered again, minus the tier's TTL; warm-up included
+	Response           *Recorder // from due to the end of an HTTP response; nil unless the load is requests
 
 	confirmMu *sync.Mutex // shared by Confirm and Acceptance, because one event updates both
 	handleMu  *sync.Mutex // shared by Service and both sojourns
@@ -39,26 +37,24 @@ type Set struct {
 func NewSet() *Set {
 	confirmMu := newMutex()
 	handleMu := newMutex()
-	confirm := newRecorder("confirm", confirmMu)
 	return &Set{
-		Confirm:               confirm,
-		Acceptance:            newRecorder("acceptance", confirmMu),
-		AcceptanceUncorrected: confirm.Alias("acceptance_uncorrected"),
-		Service:               newRecorder("service", handleMu),
-		Sojourn:               newRecorder("sojourn", handleMu),
-		SojournUncorrected:    newRecorder("sojourn_uncorrected", handleMu),
-		confirmMu:             confirmMu,
-		handleMu:              handleMu,
-		ScheduleLag:           NewRecorder("schedule_lag"),
-		RelayLag:              NewRecorder("relay_lag"),
-		DelayError:            NewRecorder("delay_error"),
+		Confirm:            newRecorder("confirm", confirmMu),
+		Acceptance:         newRecorder("acceptance", confirmMu),
+		Service:            newRecorder("service", handleMu),
+		Sojourn:            newRecorder("sojourn", handleMu),
+		SojournUncorrected: newRecorder("sojourn_uncorrected", handleMu),
+		confirmMu:          confirmMu,
+		handleMu:           handleMu,
+		ScheduleLag:        NewRecorder("schedule_lag"),
+		RelayLag:           NewRecorder("relay_lag"),
+		DelayError:         NewRecorder("delay_error"),
 	}
 }
 
 // All returns the recorders in the order in which they are reported.
 func (s *Set) All() []*Recorder {
 	all := []*Recorder{
-		s.Confirm, s.Acceptance, s.AcceptanceUncorrected, s.Sojourn, s.SojournUncorrected, s.Service, s.ScheduleLag,
+		s.Confirm, s.Acceptance, s.Sojourn, s.SojournUncorrected, s.Service, s.ScheduleLag,
 		s.RelayLag, s.DelayError,
 	}
 	if s.Response != nil {
@@ -71,11 +67,6 @@ func (s *Set) All() []*Recorder {
 func (s *Set) WithResponses() *Set {
 	s.Response = NewRecorder("response")
 	return s
-}
-
-// isAliasOf reports whether r is an alias of one of the others.
-func (r *Recorder) isAliasOf(others []*Recorder) bool {
-	return slices.ContainsFunc(others, func(o *Recorder) bool { return o.samples == r.samples })
 }
 
 // Sent records ScheduleLag.

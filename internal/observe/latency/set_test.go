@@ -33,7 +33,7 @@ func TestSet_durations(t *testing.T) {
 			func(s *latency.Set) {
 				s.Settled(event.Settled{Scheduled: 100 * ms, Sent: 150 * ms, At: 160 * ms, Outcome: broker.Confirmed})
 			},
-			map[string]float64{"confirm": 10, "acceptance": 60, "acceptance_uncorrected": 10}},
+			map[string]float64{"confirm": 10, "acceptance": 60}},
 		{"a nack has no latency",
 			func(s *latency.Set) { s.Settled(event.Settled{At: 160 * ms, Outcome: broker.Nacked}) }, nil},
 		{"nor has a return",

@@ -109,10 +109,10 @@ type Ages struct {
 // Latency holds the latencies of recent messages, from their due time and, uncorrected, from their
 // send time. A latency without samples is null.
 type Latency struct {
-	Acceptance            *Quantiles `json:"acceptance"` // until the confirm
-	AcceptanceUncorrected *Quantiles `json:"acceptance_uncorrected"`
-	Sojourn               *Quantiles `json:"sojourn"` // until the effect was committed
-	SojournUncorrected    *Quantiles `json:"sojourn_uncorrected"`
+	Acceptance         *Quantiles `json:"acceptance"` // until the confirm
+	Confirm            *Quantiles `json:"confirm"`    // the same, uncorrected
+	Sojourn            *Quantiles `json:"sojourn"`    // until the effect was committed
+	SojournUncorrected *Quantiles `json:"sojourn_uncorrected"`
 }
 
 // Quantiles are in seconds.

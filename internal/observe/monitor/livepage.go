@@ -62,7 +62,7 @@ func (w *seriesWriter) stepAt(v ledger.View) livefeed.Step {
 			Work: highest.work.Seconds(), Retry: secondsOf(highest.retry), Parking: highest.parking.Seconds(), Unsettled: highest.unsettled.Seconds(),
 		},
 		Latency: livefeed.Latency{
-			Acceptance: recentQuantiles(s.Acceptance), AcceptanceUncorrected: recentQuantiles(s.AcceptanceUncorrected),
+			Acceptance: recentQuantiles(s.Acceptance), Confirm: recentQuantiles(s.Confirm),
 			Sojourn: recentQuantiles(s.Sojourn), SojournUncorrected: recentQuantiles(s.SojournUncorrected),
 		},
 		Breaker: w.breakerStateOr(result.NotMeasured), StormReturns: w.nilIfUnmeasured(result.SeeDeliveries, w.stormOrNil(highest.storm.Smoothed)),

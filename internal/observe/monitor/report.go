@@ -96,7 +96,7 @@ func (m *Monitor) readLatencies(read func(*latency.Recorder) *result.Latency) re
 
 	s := m.Latencies
 	return result.Latencies{
-		Confirm: summary(s.Confirm), Acceptance: summary(s.Acceptance), AcceptanceUncorrected: summary(s.AcceptanceUncorrected),
+		Confirm: summary(s.Confirm), Acceptance: summary(s.Acceptance),
 		Sojourn: summary(s.Sojourn), SojournUncorrected: summary(s.SojournUncorrected), Service: summary(s.Service),
 		ScheduleLag: summary(s.ScheduleLag), RelayLag: summary(s.RelayLag), DelayError: summary(s.DelayError), Response: summary(s.Response),
 	}

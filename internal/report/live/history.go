@@ -83,10 +83,10 @@ func mergeSteps(a, b livefeed.Step) livefeed.Step {
 		Parking: max(a.Oldest.Parking, b.Oldest.Parking), Unsettled: max(a.Oldest.Unsettled, b.Oldest.Unsettled),
 	}
 	b.Latency = livefeed.Latency{
-		Acceptance:            maxQuantiles(a.Latency.Acceptance, b.Latency.Acceptance),
-		AcceptanceUncorrected: maxQuantiles(a.Latency.AcceptanceUncorrected, b.Latency.AcceptanceUncorrected),
-		Sojourn:               maxQuantiles(a.Latency.Sojourn, b.Latency.Sojourn),
-		SojournUncorrected:    maxQuantiles(a.Latency.SojournUncorrected, b.Latency.SojournUncorrected),
+		Acceptance:         maxQuantiles(a.Latency.Acceptance, b.Latency.Acceptance),
+		Confirm:            maxQuantiles(a.Latency.Confirm, b.Latency.Confirm),
+		Sojourn:            maxQuantiles(a.Latency.Sojourn, b.Latency.Sojourn),
+		SojournUncorrected: maxQuantiles(a.Latency.SojournUncorrected, b.Latency.SojournUncorrected),
 	}
 	if b.Breaker == breakerClosed {
 		b.Breaker = a.Breaker

@@ -51,7 +51,7 @@ func Gate(a *gate.Answer) [][]string {
 		return nil
 	}
 	rows := [][]string{{"metric", "baseline", "candidate", "change", a.Interval, "noise", "worse by", "allowed", "outcome"}}
-	for _, m := range a.ShownMetrics() {
+	for _, m := range a.Metrics {
 		rows = append(rows, append(MetricCells(m.RowSummary), m.WorseBy, m.Allowed, m.Outcome))
 	}
 	return rows

@@ -132,8 +132,7 @@ func isOmittedFromGateTable(c gate.Check) bool {
 
 	isHarmless := c.Status == gate.Pass || c.Status == gate.Info
 	isZero := c.Row.A == 0 && c.Row.B == 0
-	isShownTail := c.IsTailMetric && !c.Superseded
-	isUnremarkable := c.Status == gate.Info && !isShownTail && c.Reason == ""
+	isUnremarkable := c.Status == gate.Info && !c.IsTailMetric && c.Reason == ""
 	return (isHarmless && isZero) || isUnremarkable
 }
 

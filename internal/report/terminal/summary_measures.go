@@ -42,7 +42,6 @@ func (s *summary) writeLatencies() {
 		{"response (from due time)", l.Response},
 		{"confirm (from send time)", l.Confirm},
 		{"acceptance (from due time)", l.Acceptance},
-		{"acceptance (from send time)", l.AcceptanceUncorrected},
 		{"sojourn (from due time)", l.Sojourn},
 		{"sojourn (from send time)", l.SojournUncorrected},
 		{"service time", l.Service},

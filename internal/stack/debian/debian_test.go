@@ -24,7 +24,7 @@ var system = map[string]string{
 	"usr/share/doc/perl/README":        "text",
 }
 
-func checkTree(t *testing.T, made, suite string) {
+func checkTree(t *testing.T, made string) {
 	t.Helper()
 	tree := filepath.Join(t.TempDir(), "moved [1]")
 	must.Do(t, os.Rename(made, tree))
@@ -44,9 +44,6 @@ func checkTree(t *testing.T, made, suite string) {
 	if others := append(Glob(tree, "usr/bin/perl*"), Glob(tree, "usr/share/doc")...); len(others) > 0 || len(Glob(tree, "usr/bin/promtool")) != 1 {
 		t.Errorf("the tree has %v, want servers and libraries only", others)
 	}
-	if !IsTree(tree) || SuiteOf(tree) != suite {
-		t.Errorf("IsTree = %v, SuiteOf = %q; want a tree of %s", IsTree(tree), SuiteOf(tree), suite)
-	}
 }
 
 func TestUnpack(t *testing.T) {
@@ -57,23 +54,11 @@ func TestUnpack(t *testing.T) {
 	dir := t.TempDir()
 	deb := debiantest.Build(t, filepath.Join(dir, "a.deb"), "Package: a\nVersion: 1\nArchitecture: all\nMaintainer: a\nDescription: a\n", system)
 	must.Do(t, Unpack(t.Context(), []string{deb}, filepath.Join(dir, "tree")))
-	checkTree(t, filepath.Join(dir, "tree"), Suite)
+	checkTree(t, filepath.Join(dir, "tree"))
 
 	must.Do(t, os.Truncate(deb, 2000))
 	if err := Unpack(t.Context(), []string{deb}, filepath.Join(dir, "cut")); err == nil || !strings.Contains(err.Error(), "unpack a.deb") {
 		t.Errorf("a truncated package gives %v, want an error with its name", err)
-	}
-}
-
-func TestCopy(t *testing.T) {
-	t.Parallel()
-	from, tree := t.TempDir(), filepath.Join(t.TempDir(), "tree")
-	debiantest.Write(t, from, system)
-	debiantest.Write(t, from, map[string]string{"etc/os-release": "ID=debian\nVERSION_CODENAME=trixie\n"})
-	must.Do(t, Copy(t.Context(), from, tree))
-	checkTree(t, tree, "trixie")
-	if got := must.Get(os.ReadFile(filepath.Join(from, "usr/bin/promtool")))(t); IsTree(from) || string(got) != system["usr/bin/promtool"] {
-		t.Errorf("the original was changed: its program is %q", got)
 	}
 }
 

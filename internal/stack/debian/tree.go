@@ -10,31 +10,8 @@ import (
 	"os"
 	"path"
 	"path/filepath"
-	"regexp"
 	"strings"
 )
-
-// markerFile is the file that distinguishes a tree (a directory of unpacked packages) from an installed
-// system. It holds the name of the suite.
-const markerFile = "suite"
-
-// IsTree reports whether Unpack or Copy made dir.
-func IsTree(dir string) bool {
-	_, err := os.Stat(filepath.Join(dir, markerFile))
-	return err == nil
-}
-
-// SuiteOf returns the Debian release of a tree or of an installed system; "" if it is unknown.
-func SuiteOf(dir string) string {
-	if suite, err := os.ReadFile(filepath.Join(dir, markerFile)); err == nil {
-		return strings.TrimSpace(string(suite))
-	}
-	release, _ := os.ReadFile(filepath.Join(dir, "etc/os-release")) // nothing matches in a file that is missing
-	if match := regexp.MustCompile(`(?m)^VERSION_CODENAME="?(\w+)`).FindSubmatch(release); match != nil {
-		return string(match[1])
-	}
-	return ""
-}
 
 // Glob returns the paths below dir that match a pattern. Unlike with filepath.Glob, dir may contain
 // any character.
@@ -51,7 +28,7 @@ func Glob(dir, pattern string) []string {
 type tree struct{ *os.Root }
 
 // build creates dir, calls fill to add the files, and makes them runnable by every user.
-func build(dir, suite string, fill func(tree) error) error {
+func build(dir string, fill func(tree) error) error {
 	if err := os.Mkdir(dir, 0o755); err != nil {
 		return err
 	}
@@ -65,9 +42,6 @@ func build(dir, suite string, fill func(tree) error) error {
 		return err
 	}
 	if err := t.wrapPrograms(); err != nil {
-		return err
-	}
-	if err := t.addFile(markerFile, 0, strings.NewReader(suite+"\n")); err != nil {
 		return err
 	}
 	return fs.WalkDir(t.FS(), ".", func(name string, entry fs.DirEntry, err error) error {

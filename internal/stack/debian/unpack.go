@@ -6,8 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"io/fs"
-	"os"
 	"os/exec"
 	"path"
 	"path/filepath"
@@ -32,7 +30,7 @@ var keptFiles = regexp.MustCompile(`^(` + strings.Join([]string{
 
 // Unpack builds a tree of packages in dir.
 func Unpack(ctx context.Context, debs []string, dir string) error {
-	return build(dir, Suite, func(t tree) error {
+	return build(dir, func(t tree) error {
 		group, ctx := errgroup.WithContext(ctx)
 		group.SetLimit(runtime.NumCPU()) // decompression takes most of the time
 		for _, deb := range debs {
@@ -88,47 +86,4 @@ func (t tree) addArchive(archive *tar.Reader) error {
 			return err
 		}
 	}
-}
-
-// Copy builds a tree in dir from an installed Debian system, such as one from debootstrap. The
-// system is only read.
-func Copy(ctx context.Context, system, dir string) error {
-	return build(dir, SuiteOf(system), func(t tree) error {
-		for _, top := range []string{"usr/lib", "usr/share", "usr/bin", "usr/sbin", "etc", "opt"} {
-			err := fs.WalkDir(os.DirFS(system), top, func(name string, entry fs.DirEntry, err error) error {
-				switch {
-				case !keptFiles.MatchString(name): // checked before err, so that an unreadable directory such as /etc/ssl/private is ignored
-					return ctx.Err()
-				case err != nil || entry.IsDir():
-					return err
-				default:
-					return t.copyEntry(filepath.Join(system, name), name, entry)
-				}
-			})
-			if err != nil {
-				return err
-			}
-		}
-		return nil
-	})
-}
-
-func (t tree) copyEntry(from, name string, entry fs.DirEntry) error {
-	info, err := entry.Info()
-	if err != nil {
-		return err
-	}
-	if !info.Mode().IsRegular() {
-		target, err := os.Readlink(from)
-		if err != nil {
-			return err
-		}
-		return t.addSymlink(name, target)
-	}
-	file, err := os.Open(from)
-	if err != nil {
-		return err
-	}
-	defer file.Close()
-	return t.addFile(name, info.Mode(), file)
 }

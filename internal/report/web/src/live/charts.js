@@ -47,8 +47,8 @@ const definitions = ({ run, measures: [age, confirm, storm, inbox] }, classes, q
     log: true,
     classLines: classes.lines(value, 'confirm_p99'),
     series: [
-      latency('p99', 'orange', 'acceptance_uncorrected', 'p99'),
-      latency('p50', 'blue', 'acceptance_uncorrected', 'p50'),
+      latency('p99', 'orange', 'confirm', 'p99'),
+      latency('p50', 'blue', 'confirm', 'p50'),
       latency('p99 from due time', 'orange', 'acceptance', 'p99', { dash: true }),
     ],
   },

@@ -24,7 +24,7 @@ function running(record) {
   const peak = Math.max(...record.column((step) => step.storm_returns_per_second));
   return [
     measure(age, s.oldest_seconds.unsettled, 'now, of all unsettled'),
-    measure(confirm, s.latency_seconds.acceptance_uncorrected?.p99, 'recent p99'),
+    measure(confirm, s.latency_seconds.confirm?.p99, 'recent p99'),
     measure(storm, known(s.storm_returns_per_second) ? peak : null, `peak so far; now ${perSecond(s.storm_returns_per_second)}`),
     measure(inbox, record.rate((step) => step.applied), `now; ${quantity(s.unacked)} unacked`),
     ['Offered', perSecond(record.rate((step) => step.offered)), asked === null ? 'no target rate' : `target ${perSecond(asked)}`],

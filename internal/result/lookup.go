@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"reflect"
+	"slices"
 	"strconv"
 	"strings"
 	"sync"
@@ -36,6 +37,10 @@ func (r *Result) Lookup(path string) (value float64, ok bool, err error) {
 	}
 	return number(v)
 }
+
+// Known reports whether the count at a path was measured. It is for integer fields, which cannot be
+// nil.
+func (r *Result) Known(path string) bool { return !slices.Contains(r.NotMeasured, path) }
 
 // Outcome returns the storm outcome at a dotted path, or "" if there was no such storm. The error
 // wraps ErrNoOutcome for any other path.
@@ -215,10 +220,9 @@ func join(path, part string) string {
 
 // key is a struct field that is encoded in JSON.
 type key struct {
-	name     string
-	index    int
-	typ      reflect.Type
-	nullable bool // tagged result:"nullable": a nil list or map is unknown, and written as null
+	name  string
+	index int
+	typ   reflect.Type
 }
 
 // knownKeys caches the keys by type, so that struct tags are parsed once.
@@ -234,7 +238,7 @@ func keysOf(t reflect.Type) []key {
 	for i := range t.NumField() {
 		f := t.Field(i)
 		if name, _, _ := strings.Cut(f.Tag.Get("json"), ","); name != "" && name != "-" {
-			keys = append(keys, key{name, i, f.Type, f.Tag.Get("result") == "nullable"})
+			keys = append(keys, key{name, i, f.Type})
 		}
 	}
 	knownKeys.Store(t, keys)

@@ -41,26 +41,26 @@ type Messages struct {
 	Parked              int64            `json:"parked"`
 	ParkedValid         *int64           `json:"parked_valid"` // parked messages other than those that the profile made invalid on purpose; null in older results
 	ParkedByReason      map[string]int64 `json:"parked_by_reason"`
-	DroppedParked       *int64           `json:"dropped_parked"`           // of the parked, those that a limit of the work queue dead-lettered before their delivery; null if unknown
-	GivenUp             *int64           `json:"given_up"`                 // kept by the broker, which will not deliver them again; null in older results
-	QueuedAtEnd         int64            `json:"queued_at_end"`            // in the work queue or a tier, to be delivered
-	OnlyCounted         *int64           `json:"only_counted"`             // parked or queued, known by queue depth and not by id; null in older results
-	Queues              []QueueAtEnd     `json:"queues" result:"nullable"` // where parked and queued messages are; null if the queues were not read
-	Expired             int64            `json:"expired"`                  // removed by the parking queue's TTL
-	ExpiredValid        *int64           `json:"expired_valid"`            // as ParkedValid, among the expired
-	Settled             int64            `json:"settled"`                  // left the queues of a service whose effects are not checked
-	Lost                int64            `json:"lost"`                     // confirmed, but not found by the audit
-	Dropped             *int64           `json:"dropped"`                  // of the lost, those that a limit of the work queue dropped; null if unknown
-	NotAudited          int64            `json:"not_audited"`              // not found by an incomplete audit; possibly lost
-	DuplicateEffects    int64            `json:"duplicate_effects"`        // effects beyond the first of each message
-	MissingEffects      int64            `json:"missing_effects"`          // recorded as handled in the inbox, but without an effect
-	Overlaps            int64            `json:"overlaps"`                 // in two states, such as applied and parked
-	Unacked             *int64           `json:"unacked"`                  // applied by a user's service, and back in the work queue after it stopped; null if spillway did not stop one
-	NeverAcked          *int64           `json:"never_acked"`              // of the unacked, those that the service had and did not ack; null without proof
-	InvalidApplied      *int64           `json:"invalid_applied"`          // deliberately invalid messages that took effect; null without load.bad, or if unknown
-	WithoutEffect       *int64           `json:"without_effect"`           // of those applied, handled without an effect; null without service.done.effects
-	OrderViolations     *int64           `json:"order_violations"`         // null when no event could overtake another
-	RetriesPerMessage   map[string]int64 `json:"retries_per_message"`      // messages by number of retries
+	DroppedParked       *int64           `json:"dropped_parked"`      // of the parked, those that a limit of the work queue dead-lettered before their delivery; null if unknown
+	GivenUp             *int64           `json:"given_up"`            // kept by the broker, which will not deliver them again; null in older results
+	QueuedAtEnd         int64            `json:"queued_at_end"`       // in the work queue or a tier, to be delivered
+	OnlyCounted         *int64           `json:"only_counted"`        // parked or queued, known by queue depth and not by id; null in older results
+	Queues              []QueueAtEnd     `json:"queues"`              // where parked and queued messages are; null if the queues were not read
+	Expired             int64            `json:"expired"`             // removed by the parking queue's TTL
+	ExpiredValid        *int64           `json:"expired_valid"`       // as ParkedValid, among the expired
+	Settled             int64            `json:"settled"`             // left the queues of a service whose effects are not checked
+	Lost                int64            `json:"lost"`                // confirmed, but not found by the audit
+	Dropped             *int64           `json:"dropped"`             // of the lost, those that a limit of the work queue dropped; null if unknown
+	NotAudited          int64            `json:"not_audited"`         // not found by an incomplete audit; possibly lost
+	DuplicateEffects    int64            `json:"duplicate_effects"`   // effects beyond the first of each message
+	MissingEffects      int64            `json:"missing_effects"`     // recorded as handled in the inbox, but without an effect
+	Overlaps            int64            `json:"overlaps"`            // in two states, such as applied and parked
+	Unacked             *int64           `json:"unacked"`             // applied by a user's service, and back in the work queue after it stopped; null if spillway did not stop one
+	NeverAcked          *int64           `json:"never_acked"`         // of the unacked, those that the service had and did not ack; null without proof
+	InvalidApplied      *int64           `json:"invalid_applied"`     // deliberately invalid messages that took effect; null without load.bad, or if unknown
+	WithoutEffect       *int64           `json:"without_effect"`      // of those applied, handled without an effect; null without service.done.effects
+	OrderViolations     *int64           `json:"order_violations"`    // null when no event could overtake another
+	RetriesPerMessage   map[string]int64 `json:"retries_per_message"` // messages by number of retries
 	// These count deliveries by the value of a counter that the broker keeps on the message. They
 	// are null if a retry publishes a copy.
 	ByDeliveryCount map[string]int64 `json:"deliveries_by_delivery_count"` // by the number of earlier failed deliveries

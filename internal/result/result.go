@@ -43,13 +43,13 @@ type Result struct {
 	OldestAge   OldestAges         `json:"oldest_age_seconds"`
 	Backlog     *Backlog           `json:"backlog"` // null without load.backlog
 	RetryStorm  Storm              `json:"retry_storm"`
-	Classes     map[string]*Class  `json:"classes" result:"nullable"` // by name; null without load.classes, as is a class that got no message
-	Queues      map[string]*Queue  `json:"queues" result:"nullable"`  // by name; null without topology.queues
-	Batches     *Batches           `json:"batches"`                   // null without workers.batch
-	Quota       *Quota             `json:"quota"`                     // null without workers.service.quota
-	Errors      *Errors            `json:"errors"`                    // null if the handlers cannot be observed
-	Service     *UserService       `json:"service"`                   // null without a user's service
-	Work        *Work              `json:"work"`                      // null unless the run started a service, and saw it finish messages
+	Classes     map[string]*Class  `json:"classes"` // by name; null without load.classes, as is a class that got no message
+	Queues      map[string]*Queue  `json:"queues"`  // by name; null without topology.queues
+	Batches     *Batches           `json:"batches"` // null without workers.batch
+	Quota       *Quota             `json:"quota"`   // null without workers.service.quota
+	Errors      *Errors            `json:"errors"`  // null if the handlers cannot be observed
+	Service     *UserService       `json:"service"` // null without a user's service
+	Work        *Work              `json:"work"`    // null unless the run started a service, and saw it finish messages
 	Inbox       Inbox              `json:"inbox"`
 	Order       *Order             `json:"order"`        // null if the profile's events cannot overtake one another
 	Redrive     *Redrive           `json:"redrive"`      // null unless the run moved parked messages back to the work queue
@@ -63,7 +63,7 @@ type Result struct {
 	Traces      *Traces            `json:"traces"` // null unless tracing was on
 
 	Observed    Observed `json:"observed"`
-	NotMeasured []string `json:"not_measured,omitempty" result:"nullable"` // paths of counts that are null in JSON, and 0 here; see OmitUnobserved
+	NotMeasured []string `json:"not_measured,omitempty"` // paths of counts that are null in JSON, and 0 here; see OmitUnobserved
 
 	Dir   string   `json:"-"` // directory that the result was read from or written to
 	Files []string `json:"-"` // the run's files in Dir, for the summary
@@ -172,7 +172,7 @@ type Fault struct {
 	Class string `json:"class,omitempty"`
 
 	// NotMet names the types of message, and their writes, that a fault of the database was not seen to meet.
-	NotMet []string `json:"not_met,omitempty" result:"nullable"`
+	NotMet []string `json:"not_met,omitempty"`
 
 	// OldestAgeSeconds is the highest age of a message that waited for this fault, more than for
 	// any other. It is null if ages were not measured, and in older results.

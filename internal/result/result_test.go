@@ -59,13 +59,46 @@ func compact(t *testing.T, data json.RawMessage) json.RawMessage {
 	return b.Bytes()
 }
 
+// written returns the result.json of r.
+func written(t *testing.T, r *Result) string {
+	t.Helper()
+	dir := t.TempDir()
+	must.Do(t, Write(dir, r))
+	return string(must.Get(os.ReadFile(filepath.Join(dir, FileResult)))(t))
+}
+
+func TestWrite_replacesInvalidUTF8(t *testing.T) {
+	t.Parallel()
+	r := &Result{
+		Run:        Run{Labels: map[string]string{"a\xfe": "<1>", "a\xff": "2"}},
+		Findings:   []Finding{{What: "b\xff"}},
+		Bottleneck: &Bottleneck{Evidence: "c\xff"},
+	}
+	data := strings.ReplaceAll(written(t, r), `\ufffd`, "\ufffd")
+	for _, want := range []string{"\"a\ufffd\": \"<1>\"", "b\ufffd", "c\ufffd"} {
+		if !strings.Contains(data, want) {
+			t.Errorf("%s is not in\n%s", want, data)
+		}
+	}
+}
+
+func TestMarshalJSON_needsNoWrite(t *testing.T) {
+	t.Parallel()
+	for want, value := range map[string]any{`"findings":[]`: &Result{}, `"set":[]`: &Bottleneck{}, `"figures":[]`: &Advice{Change: &Change{}}} {
+		if data := must.Get(json.Marshal(value))(t); !strings.Contains(string(data), want) {
+			t.Errorf("%s is not in %s", want, data)
+		}
+	}
+}
+
 func TestWrite_emptyResult(t *testing.T) {
 	t.Parallel()
-	var text bytes.Buffer
-	must.Do(t, encode(&text, &Result{}))
-	data := text.Bytes()
-	for _, want := range []string{`"findings": []`, `"labels": {}`, `"parked_by_reason": {}`, `"tiers": {}`, `"confirm": null`, `"recovery_seconds": null`, `"profile": null`, `"queues": null`} {
-		if !strings.Contains(string(data), want) {
+	data := written(t, &Result{Service: &UserService{}, Utilization: &Utilization{}, Work: &Work{}})
+	for _, want := range []string{
+		`"findings": []`, `"labels": {}`, `"parked_by_reason": {}`, `"tiers": {}`, `"confirm": null`, `"recovery_seconds": null`, `"profile": null`, `"queues": null`,
+		`"classes": null`, `"effects": null`, `"consumers": null`, `"publishes": null`, `"database_waits": null`, `"statements": null`, `"tables": null`,
+	} {
+		if !strings.Contains(data, want) {
 			t.Errorf("%s is not in\n%s", want, data)
 		}
 	}
@@ -75,14 +108,12 @@ func TestWrite_rejectsNonFiniteNumbers(t *testing.T) {
 	t.Parallel()
 	nan, inf := math.NaN(), math.Inf(1)
 	r := &Result{Rates: Rates{Applied: &nan}, RetryStorm: Storm{DebtMax: &inf}}
-	var text bytes.Buffer
-	err := encode(&text, r)
-	if err != nil || strings.Contains(text.String(), "NaN") || r.Rates.Applied != nil || r.RetryStorm.DebtMax != nil {
-		t.Errorf("measures that may be null were not: %v", err)
+	if got, want := written(t, r), written(t, &Result{}); got != want {
+		t.Errorf("measures that may be null were not:\n%s", got)
 	}
 	r = &Result{Latency: Latencies{Confirm: &Latency{Count: 1, P99: nan}}}
-	if err := Write(t.TempDir(), r); !errors.Is(err, ErrNotFinite) || !strings.Contains(err.Error(), "latency_seconds.confirm.p99") {
-		t.Errorf("got %v, want ErrNotFinite naming the path", err)
+	if err := Write(t.TempDir(), r); err == nil || !strings.Contains(err.Error(), "latency_seconds/confirm/p99") {
+		t.Errorf("got %v, want an error naming the path", err)
 	}
 	if Number(nan) != nil || Number(inf) != nil || *Number(1.5) != 1.5 {
 		t.Error("Number does not hold back what is not finite")

@@ -15,8 +15,8 @@ type UserService struct {
 	// LatencyEnd is what ends the latency of most messages: EndCommit or one of the others. It is "" if
 	// none has a latency.
 	LatencyEnd string    `json:"latency_end"`
-	Commits    *Commits  `json:"commits"`                   // null if they were not read
-	Effects    []Effects `json:"effects" result:"nullable"` // those outside PostgreSQL; null if the run has no source for them
+	Commits    *Commits  `json:"commits"` // null if they were not read
+	Effects    []Effects `json:"effects"` // those outside PostgreSQL; null if the run has no source for them
 
 	// Outcomes is nil in drills, after an incomplete audit, and in results of earlier releases. It has events only if
 	// EventsCounted is set.
@@ -27,7 +27,7 @@ type UserService struct {
 	Shortened *ShortenedDelays `json:"shortened,omitempty"`  // nil without topology.time_scale
 	Path      *MessagePath     `json:"path,omitempty"`       // nil if the service is the producer, and in results of earlier releases
 
-	Exits []ServiceExit `json:"exits,omitempty" result:"nullable"` // in their order; nil if there was none
+	Exits []ServiceExit `json:"exits,omitempty"` // in their order; nil if there was none
 
 	// These cover all processes of all instances. They are null if the processes could not be seen,
 	// and in results of earlier releases. Only the peak includes start-ups.
@@ -40,8 +40,8 @@ type UserService struct {
 	// if it is set, or if the service was observed from outside.
 	Incomplete  string             `json:"incomplete"`
 	Connections *int64             `json:"connections"`
-	Consumers   []ServiceConsumer  `json:"consumers" result:"nullable"`
-	Publishes   []ServicePublishes `json:"publishes" result:"nullable"`
+	Consumers   []ServiceConsumer  `json:"consumers"`
+	Publishes   []ServicePublishes `json:"publishes"`
 	Attempts    *ServiceAttempts   `json:"attempts,omitempty"`
 	// ChannelErrors counts the channels that the broker closed while they had unsettled deliveries, or for a wrong ack.
 	ChannelErrors *int64 `json:"channel_errors,omitempty"`
@@ -65,7 +65,7 @@ type MessagePath struct {
 	Limits *QueueLimits `json:"limits,omitempty"` // of the work queue; nil except on RabbitMQ, and in results of earlier releases
 	// RetryQueues has the retry queues at the end of the run, also those that the service declared during it.
 	// Like ParkingLimits, it is nil except on RabbitMQ, and in results of earlier releases.
-	RetryQueues   []RetryQueue `json:"retry_queues,omitempty" result:"nullable"`
+	RetryQueues   []RetryQueue `json:"retry_queues,omitempty"`
 	ParkingLimits *QueueLimits `json:"parking_limits,omitempty"`
 }
 
@@ -192,8 +192,8 @@ type ServiceConsumer struct {
 	Polled     bool   `json:"polled"`   // the last delivery was by basic.get, which has no prefetch
 
 	// These are nil unless the service has service.also, or {{class}} in its routing key.
-	Classes   []string `json:"classes,omitempty" result:"nullable"`   // those whose messages were first delivered from this queue
-	Processes []string `json:"processes,omitempty" result:"nullable"` // those seen to consume it, named as in faults[].process
+	Classes   []string `json:"classes,omitempty"`   // those whose messages were first delivered from this queue
+	Processes []string `json:"processes,omitempty"` // those seen to consume it, named as in faults[].process
 }
 
 // ServicePublishes counts what a service published to one route with the id of one of the run's

@@ -138,7 +138,7 @@ type Utilization struct {
 	DatabaseRoundTripSeconds *float64 `json:"database_round_trip_seconds"` // median of a statement that does no work
 	// DatabaseWaits are the sampled states of the handlers' sessions in pg_stat_activity, largest
 	// first; null if they could not be read.
-	DatabaseWaits []DatabaseWait `json:"database_waits" result:"nullable"`
+	DatabaseWaits []DatabaseWait `json:"database_waits"`
 	// Unknown gives the reasons for unexpected nulls, such as a missing privilege.
 	Unknown []string `json:"unknown"`
 }

@@ -24,10 +24,10 @@ type Work struct {
 	ActiveSecondsPerMessage            *float64 `json:"active_seconds_per_message"` // in statements, with their waits and commits
 	IdleInTransactionSecondsPerMessage *float64 `json:"idle_in_transaction_seconds_per_message"`
 	// Statements has those with the largest share of the calls, blocks or time, largest first.
-	Statements []Statement `json:"statements" result:"nullable"`
+	Statements []Statement `json:"statements"`
 	// Tables has those that were scanned sequentially or changed their size, the most scanned first. It is null
 	// unless a gate made the run.
-	Tables []Table `json:"tables" result:"nullable"`
+	Tables []Table `json:"tables"`
 }
 
 // MaxTables is the number of tables in a result.

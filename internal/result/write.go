@@ -1,117 +1,98 @@
 package result
 
 import (
-	"bytes"
-	"encoding/json"
+	jsonv1 "encoding/json"
+	"encoding/json/jsontext"
+	"encoding/json/v2"
 	"errors"
 	"fmt"
-	"math"
 	"path/filepath"
-	"reflect"
+	"slices"
 	"strings"
-	"sync"
 
 	"spillway/internal/sys/wholefile"
 )
 
-// ErrNotFinite is returned by Write for a NaN or an infinity in a field that cannot be null.
-var ErrNotFinite = errors.New("is not a finite number")
-
-// Write writes dir/result.json atomically. It sets r.Schema and r.Dir, replaces nil slices and maps
-// with empty ones, and replaces NaN and infinity with null in nullable fields. Errors wrap
-// ErrNotFinite or come from the file system.
+// Write writes dir/result.json atomically, and sets r.Schema and r.Dir. It changes nothing else in
+// r. A NaN or an infinity in a field that cannot be null is an error.
 func Write(dir string, r *Result) error {
-	text := getBuffer()
-	defer buffers.Put(text)
-	if err := encode(text, r); err != nil {
-		return fmt.Errorf("write %s: %w", filepath.Join(dir, FileResult), err)
+	path := filepath.Join(dir, FileResult)
+	r.Schema = Schema
+	text, err := json.Marshal(r, jsonOptions, jsontext.WithIndent("  "))
+	if err != nil {
+		return fmt.Errorf("write %s: %w", path, err)
 	}
+
 	r.Dir = dir
-	return wholefile.Write(filepath.Join(dir, FileResult), text.Bytes())
+	return wholefile.Write(path, append(text, '\n'))
 }
 
-// buffers pools JSON buffers, because some commands read and write hundreds of results.
-var buffers sync.Pool
+// jsonOptions are those of encoding/json, which sorts map keys and replaces invalid UTF-8, except
+// that a nil list or map is written as an empty one.
+var jsonOptions = json.JoinOptions(
+	jsonv1.DefaultOptionsV1(),
+	json.FormatNilSliceAsNull(false),
+	json.FormatNilMapAsNull(false),
+	jsonv1.ReportErrorsWithLegacySemantics(false), // errors name the path
+	jsontext.EscapeForHTML(false),                 // the caller's encoder decides
+)
 
-func getBuffer() *bytes.Buffer {
-	text, ok := buffers.Get().(*bytes.Buffer)
-	if !ok {
-		return new(bytes.Buffer)
-	}
-	text.Reset()
+// unknownValues writes null for a measure that is not finite, and for the lists and maps in which
+// nil means unknown.
+var unknownValues = json.JoinMarshalers(
+	nullIf(func(_ *jsontext.Encoder, x *float64) bool { return x != nil && Number(*x) == nil }),
+	nullIf(isNilMap[*Class]),
+	nullIf(isNilMap[*Queue]),
+	nullIf(isNilList[QueueAtEnd]),
+	nullIf(isNilList[Effects]),
+	nullIf(isNilList[ServiceConsumer]),
+	nullIf(isNilList[ServicePublishes]),
+	nullIf(isNilList[DatabaseWait]),
+	nullIf(isNilList[Statement]),
+	nullIf(isNilList[Table]),
+)
+
+func isNilMap[E any](_ *jsontext.Encoder, m map[string]E) bool { return m == nil }
+
+func isNilList[E any](_ *jsontext.Encoder, list []E) bool { return list == nil }
+
+func nullIf[T any](isUnknown func(*jsontext.Encoder, T) bool) *json.Marshalers {
+	return json.MarshalToFunc(func(e *jsontext.Encoder, value *T) error {
+		if isUnknown(e, *value) {
+			return e.WriteToken(jsontext.Null)
+		}
+		return errors.ErrUnsupported // selects the default form
+	})
+}
+
+// MarshalJSON writes the form of result.json, also of a result that was never saved.
+func (r *Result) MarshalJSON() ([]byte, error) {
+	type plain Result // the same fields without this method, to avoid recursion
+	return r.marshalAt("", (*plain)(r))
+}
+
+// MessagesJSON returns the key "messages" of result.json.
+func (r *Result) MessagesJSON() jsonv1.RawMessage {
+	text, _ := r.marshalAt("messages.", &r.Messages) // counts always encode
 	return text
 }
 
-func encode(to *bytes.Buffer, r *Result) error {
-	r.Schema = Schema
-	const typicalDepth = 8 // path depth to preallocate
-	if err := normalise(reflect.ValueOf(r).Elem(), make([]string, 0, typicalDepth)); err != nil {
-		return err
-	}
-	line := getBuffer()
-	defer buffers.Put(line)
-	e := json.NewEncoder(line)
-	e.SetEscapeHTML(false)
-	if err := e.Encode(r); err != nil {
-		return err
-	}
-	return json.Indent(to, line.Bytes(), "", "  ")
+// marshalAt encodes the part of r whose paths have a prefix, with null for the counts that were not measured.
+func (r *Result) marshalAt(prefix string, part any) ([]byte, error) {
+	notMeasured := nullIf(func(e *jsontext.Encoder, _ int64) bool {
+		return len(r.NotMeasured) > 0 && !r.Known(prefix+strings.Join(slices.Collect(e.StackPointer().Tokens()), "."))
+	})
+	return json.Marshal(part, jsonOptions, json.WithMarshalers(json.JoinMarshalers(notMeasured, unknownValues)))
 }
 
-// normalise prepares a value for encoding, as described at Write.
-func normalise(v reflect.Value, path []string) error {
-	switch v.Kind() {
-	case reflect.Float64:
-		if x := v.Float(); math.IsNaN(x) || math.IsInf(x, 0) {
-			return fmt.Errorf("%s %w", strings.Join(path, "."), ErrNotFinite)
-		}
-	case reflect.Pointer:
-		return normalisePointer(v, path)
-	case reflect.Struct:
-		return normaliseFields(v, path)
-	case reflect.Slice, reflect.Map:
-		return normaliseElements(v, path)
-	}
-	return nil
+// MarshalJSON writes the form of result.json, also in the answer of a search or a sweep.
+func (b *Bottleneck) MarshalJSON() ([]byte, error) {
+	type plain Bottleneck
+	return json.Marshal((*plain)(b), jsonOptions, json.WithMarshalers(unknownValues))
 }
 
-func normalisePointer(v reflect.Value, path []string) error {
-	if v.IsNil() {
-		return nil
-	}
-	err := normalise(v.Elem(), path)
-	if errors.Is(err, ErrNotFinite) && v.Elem().Kind() == reflect.Float64 {
-		v.SetZero()
-		return nil
-	}
-	return err
-}
-
-func normaliseFields(v reflect.Value, path []string) error {
-	for _, k := range keysOf(v.Type()) {
-		if k.nullable && v.Field(k.index).IsNil() {
-			continue
-		}
-		if err := normalise(v.Field(k.index), append(path, k.name)); err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
-func normaliseElements(v reflect.Value, path []string) error {
-	switch {
-	case v.Type() == reflect.TypeFor[json.RawMessage]():
-		return nil
-	case v.IsNil() && v.Kind() == reflect.Slice:
-		v.Set(reflect.MakeSlice(v.Type(), 0, 0))
-	case v.IsNil():
-		v.Set(reflect.MakeMap(v.Type()))
-	}
-	for key, part := range v.Seq2() {
-		if err := normalise(part, append(path, fmt.Sprint(key))); err != nil {
-			return err
-		}
-	}
-	return nil
+// MarshalJSON writes the form of result.json, also in the answer of a search.
+func (a *Advice) MarshalJSON() ([]byte, error) {
+	type plain Advice
+	return json.Marshal((*plain)(a), jsonOptions, json.WithMarshalers(unknownValues))
 }

@@ -8,6 +8,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strings"
 	"testing"
 
 	"spillway/internal/analysis/gate"
@@ -42,7 +43,7 @@ func TestAccept_changesNothingIfAWriteFails(t *testing.T) {
 
 	runs := resulttest.Runs(3, 80, 2)
 	runs[2].Phases = []result.Phase{{EndSeconds: math.NaN()}}
-	if err := acceptRuns(dir, "second", runs); !errors.Is(err, result.ErrNotFinite) {
+	if err := acceptRuns(dir, "second", runs); err == nil || !strings.Contains(err.Error(), "03/result.json") {
 		t.Fatalf("got %v, want the error of the last run's file", err)
 	}
 

@@ -116,7 +116,7 @@ func memoryGrowth(all []steadyInterval) *float64 {
 	middle := longest[n/3 : n-n/3].median()
 	late := longest[n-n/3:].median()
 	slope := func(a, b sample) float64 { return float64(b.memory-a.memory) / float64(b.finished-a.finished) }
-	return new(max(0, min(slope(early, middle), slope(middle, late))))
+	return result.Number(max(0, min(slope(early, middle), slope(middle, late))))
 }
 
 // median returns the median memory at the median message count.

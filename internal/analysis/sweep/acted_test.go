@@ -32,7 +32,7 @@ func TestNeverActed(t *testing.T) {
 		"workers.breaker.open_for":  func(r *result.Result) { r.Signals.BreakerOpens = 1 },
 		"topology.tiers":            func(r *result.Result) { r.Messages.RetriesScheduled = 1 },
 		"topology.jitter":           func(r *result.Result) { r.Order = &result.Order{Waits: 1} },
-		"retry.budget.ratio":        func(r *result.Result) { r.Messages.ParkedByReason = map[string]int64{"budget-exhausted": 1} },
+		"retry.tokens.ratio":        func(r *result.Result) { r.Messages.ParkedByReason = map[string]int64{"budget-exhausted": 1} },
 		"retry.attempts":            func(r *result.Result) { r.Messages.Parked = 1 },
 		"redrive.rate":              func(r *result.Result) { r.Redrive = &result.Redrive{Parked: 1} },
 		"topology.delivery_limit":   func(r *result.Result) { r.Messages.Redelivered = 1 },

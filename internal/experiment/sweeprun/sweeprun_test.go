@@ -78,7 +78,7 @@ func TestAddCellProfiles_refusesFeatureThatIsOff(t *testing.T) {
 		"inbox.events.relays=1,2":                nil,
 		"inbox.retention.every=1m,2m":            nil,
 		"workers.pool_size=2,4":                  {"inbox.strategy=none"},
-		"retry.budget.floor=1,2":                 nil,
+		"retry.tokens.floor=1,2":                 nil,
 		"redrive.stop_share=0.1,0.2":             nil,
 		"order.wait=1s,2s":                       nil,
 		"order.shards=1,2":                       nil,

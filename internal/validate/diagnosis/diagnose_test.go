@@ -211,7 +211,7 @@ func TestDiagnose(t *testing.T) {
 		"the queue was deleted": {script: "consume deliver revoke cancel ack"},
 		"cancelled by a fault":  {script: "consume deliver revoke cancel consume redeliver ack", change: faulted},
 
-		"refused":                {script: "refuse refuse", want: "warning broker-refused: the broker refused the service 2 times: no exchange 'a, b'; .* setup.definitions$"},
+		"refused":                {script: "refuse refuse", want: "warning broker-refused: the broker refused the service 2 times: no exchange 'a; b'; .* setup.definitions$"},
 		"refused variously":      {script: "deny refuse", want: "warning broker-refused: .* 2 times, at first with: no access; .*login"},
 		"refused during a fault": {script: "refuse", change: faulted},
 		"refused after a fault":  {script: "wait refuse", change: faulted, want: "warning broker-refused: the broker refused the service once"},

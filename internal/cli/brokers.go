@@ -140,19 +140,13 @@ func (f *serverFlags) tlsOrigins() string {
 }
 
 // brokerLogin returns the login that overrides the one in the broker's addresses. A login in a
-// --uri on the command line overrides the environment, with a warning if they differ. With
-// --prefer-env-login the environment wins, as it did in release fa378d8.
+// --uri on the command line overrides the environment, with a warning if they differ.
 func (a *app) brokerLogin(f *serverFlags) (username, password, credentialsFile string, err error) {
-	if f.preferEnvLogin && f.uriVariable == "" {
-		password, err = a.brokerPassword(f)
-		return f.username, password, f.credentialsFile, err
-	}
 	if username, password, credentialsFile, err = a.loginByPrecedence(f); err != nil {
 		return "", "", "", err
 	}
 	if f.onCommandLine("uri") && a.loginIgnored(f, username, password) {
-		a.warn("the login in --uri is used, not the one in the environment; " +
-			"to use that, pass --prefer-env-login or set SPILLWAY_PREFER_ENV_LOGIN=true")
+		a.warn("the login in --uri is used, not the one in the environment; to use that, remove the login from --uri")
 	}
 	return username, password, credentialsFile, nil
 }

@@ -80,7 +80,7 @@ var commandFlagGroups = map[string][]flagGroup{
 // sharedFlagGroups have the same meaning in every command that has them.
 var sharedFlagGroups = []flagGroup{
 	{"Server", "uri postgres management allow-host source root"},
-	{"Login and TLS", "username password-file credentials prefer-env-login tls-ca tls-cert tls-key tls-server-name"},
+	{"Login and TLS", "username password-file credentials tls-ca tls-cert tls-key tls-server-name"},
 	{"Metrics", "label metrics-addr remote-write remote-write-interval grafana"},
 	{"Multi-instance", "load-instances work-instances listen join-timeout"},
 }

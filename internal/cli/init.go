@@ -34,7 +34,7 @@ type initFlags struct {
 
 // brokerFlagNames are the server flags that init uses.
 var brokerFlagNames = []string{
-	"uri", "management", "username", "password-file", "prefer-env-login", "tls-ca", "tls-cert", "tls-key", "tls-server-name", "allow-host",
+	"uri", "management", "username", "password-file", "tls-ca", "tls-cert", "tls-key", "tls-server-name", "allow-host",
 }
 
 func (a *app) newInit() *cobra.Command {

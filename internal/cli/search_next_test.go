@@ -18,7 +18,7 @@ func TestCommandLine_quotesAndMasks(t *testing.T) {
 	a := &app{getenv: func(name string) string { return map[string]string{"SPILLWAY_FAULT": "broker.kill"}[name] }}
 	cmd := a.newSearch()
 	must.Do(t, cmd.ParseFlags([]string{
-		"--slo", "messages.parked<1", "--set", "description=it's $HOME", "--set", "workers.count=2", "--rates", "20,30.5", "--prefer-env-login",
+		"--slo", "messages.parked<1", "--set", "description=it's $HOME", "--set", "workers.count=2", "--rates", "20,30.5", "--busy-machine",
 		"--uri", "amqp://app:correct-horse@broker.test/", "--set", "service.env={DB_PASSWORD: battery-staple, API_TOKEN: hunter}", "-o", "out", "--json", "--label", "a=b",
 	}))
 	must.Do(t, a.applyEnvironment(cmd))
@@ -27,7 +27,7 @@ func TestCommandLine_quotesAndMasks(t *testing.T) {
 	got := captureCommandLine("my profile.yaml", cmd.Flags(), p).withSets("workers.count=4").formatAs("search")
 	for _, want := range []string{
 		"spillway search 'my profile.yaml' ", " --slo 'parked<1'", ` --set 'description=it'\''s $HOME'`, " --rates 20 --rates 30.5",
-		" --prefer-env-login ", " --uri amqp://app:xxxxx@broker.test/", " --set workers.count=4",
+		" --busy-machine ", " --uri amqp://app:xxxxx@broker.test/", " --set workers.count=4",
 	} {
 		if !strings.Contains(got, want) {
 			t.Errorf("%s\nlacks %q", got, want)

@@ -32,7 +32,6 @@ type serverFlags struct {
 	username        string
 	passwordFile    string
 	credentialsFile string
-	preferEnvLogin  bool
 	tls             admin.TLS
 	allowHosts      []string
 	source          string
@@ -59,7 +58,6 @@ func (f *serverFlags) addExternalFlags(flags *pflag.FlagSet) {
 	flags.StringVar(&f.postgres, "postgres", "", "PostgreSQL `URI`; the password may come from $PGPASSWORD or a password file (default: a local server)")
 	flags.StringVar(&f.username, "username", "", "broker user `name`, overriding the one in --uri")
 	flags.StringVar(&f.passwordFile, "password-file", "", "`file` with the broker password; alternatively set $SPILLWAY_PASSWORD")
-	flags.BoolVar(&f.preferEnvLogin, "prefer-env-login", false, "use $SPILLWAY_USERNAME and $SPILLWAY_PASSWORD even if --uri has a login")
 	flags.StringVar(&f.credentialsFile, "credentials", "",
 		"`file` with NATS credentials (.creds or nkey seed), or an AWS key and session token as JSON; replaces user name and password")
 	flags.StringVar(&f.tls.CAFile, "tls-ca", "", "PEM `file` with the broker's CA certificate")
@@ -148,9 +146,6 @@ func (f *serverFlags) explicitFlags() string {
 				b.WriteString(" --" + flag.name + " " + profile.ShellWord(value))
 			}
 		}
-	}
-	if f.onCommandLine("prefer-env-login") && f.preferEnvLogin {
-		b.WriteString(" --prefer-env-login")
 	}
 	return b.String()
 }

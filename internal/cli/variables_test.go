@@ -93,13 +93,12 @@ func TestBrokerLogin(t *testing.T) {
 		"over a user name alone": {map[string]string{"SPILLWAY_USERNAME": "name"}, "--uri amqp://v:q@h", ":", true},
 		"both have one login":    {both, "--uri amqp://name:word@h", ":", false},
 		"--uri has no login":     {both, "--uri amqp://h", "name:word", false},
-		"the environment wins":   {both, "--uri amqp://v:q@h --prefer-env-login", "name:word", false},
 	} {
 		a, f := parseServerFlags(t, tt.env, strings.Fields(tt.args)...)
 		var stderr strings.Builder
 		a.stderr = &stderr
 		s := must.Get(a.externalServers(*f, &profile.Profile{Broker: profile.BrokerRabbitMQ}))(t)
-		got, warned := s.Broker.Username+":"+s.Broker.Password, strings.Contains(stderr.String(), "--prefer-env-login")
+		got, warned := s.Broker.Username+":"+s.Broker.Password, strings.Contains(stderr.String(), "remove the login from --uri")
 		if got != tt.want || warned != tt.warns {
 			t.Errorf("%s: login %q, warning %q, want %q, %t", name, got, &stderr, tt.want, tt.warns)
 		}

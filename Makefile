@@ -12,7 +12,7 @@ WEB := internal/report/web/node_modules/.package-lock.json
 export GOFLAGS := $(shell cd / && go env GOFLAGS 2>/dev/null) -gcflags=all=-dwarf=false
 
 .DEFAULT_GOAL := help
-.PHONY: help build setup install uninstall package clean demo test test-all test-sample lab lint fmt schema reference released debian-keys metrics dashboards screenshots web
+.PHONY: help build setup install uninstall package clean demo test test-all test-sample lab lint fmt schema reference debian-keys metrics dashboards screenshots web
 
 help:
 	@awk -F ':.*## ' '/^##@ / {printf "\n%s\n", substr($$0, 5)} /^[a-z-]+:.*## / {printf "  %-20s %s\n", $$1, $$2}' $(MAKEFILE_LIST)
@@ -77,11 +77,9 @@ fmt: ## format the code
 schema: ## regenerate the profile schema, docs/reference/profile.md and the table of faults
 	go test ./internal/profile -count=1 -update
 
-reference: schema ## regenerate docs/reference/commands.md, docs/reference/profile.md and docs/reference/findings.md
+reference: schema ## regenerate commands.md, profile.md and findings.md in docs/reference, and the snapshot of names
 	go test ./internal/cli ./internal/validate -count=1 -run PageIsTheCommittedOne -update
-
-released: ## add new names (flags, keys, metrics, codes) to the list of released names
-	go test ./internal/cli -count=1 -run TestReleasedNames -update
+	go test ./internal/cli -count=1 -run TestNamesSnapshot -update
 
 debian-keys: ## renew the public keys of Debian that spillway carries; needs apt and the network
 	go run ./tools/debiankeys

@@ -77,7 +77,7 @@ func KindOf(code string) Kind {
 	return 0
 }
 
-// The finding codes. Their values are released names.
+// The finding codes. Users' scripts match their values.
 const (
 	CodeAcceptedWithoutCommit     = "accepted-without-commit"
 	CodeAcceptedWithoutOrder      = "accepted-without-order"

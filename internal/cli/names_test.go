@@ -13,6 +13,7 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
+	"spillway/internal/analysis/compare"
 	"spillway/internal/analysis/gate"
 	"spillway/internal/analysis/plan"
 	"spillway/internal/analysis/search"
@@ -27,38 +28,30 @@ import (
 	"spillway/workers/retry"
 )
 
-var update = flag.Bool("update", false, "add new names to testdata/released.txt, and write docs/reference/commands.md")
+var update = flag.Bool("update", false, "rewrite testdata/names.txt, the golden files and docs/reference/commands.md")
 
-// TestReleasedNames compares the names that users write into scripts, profiles, queries and
-// thresholds with testdata/released.txt. Lines of that file are added, never changed or removed.
-func TestReleasedNames(t *testing.T) {
+// TestNamesSnapshot compares the names that users write into scripts, profiles, queries and
+// thresholds with testdata/names.txt, so that a change to them shows in review.
+func TestNamesSnapshot(t *testing.T) {
 	t.Parallel()
-	offered := slices.Concat(
-		commandLines(t), profileLines(), resultLines(), metricLines(t), findingLines(t), exitLines(),
-	)
-	const file = "testdata/released.txt"
-	data := must.Get(os.ReadFile(file))(t)
-	released := strings.Split(strings.TrimSpace(string(data)), "\n")
-	for _, line := range missingFrom(released, offered) {
-		t.Errorf("released, and gone: %s\nUsers rely on it. Keep it; a better name can be added beside it.", line)
-	}
-	added := missingFrom(offered, released)
+	const file = "testdata/names.txt"
+	names := slices.Concat(commandLines(t), profileLines(), resultLines(), metricLines(t), findingLines(t), exitLines())
+	slices.Sort(names)
+	names = slices.Compact(names)
+
 	if *update {
-		slices.Sort(added)
-		merged := slices.Concat(released, added)
-		slices.SortStableFunc(merged, func(a, b string) int { return strings.Compare(kindOf(a), kindOf(b)) })
-		must.Do(t, os.WriteFile(file, []byte(strings.Join(merged, "\n")+"\n"), 0o644))
+		must.Do(t, os.WriteFile(file, []byte(strings.Join(names, "\n")+"\n"), 0o644))
 		return
 	}
-	for _, line := range added {
-		t.Errorf("new: %s\nIf its name is final, add it to %s with `make released`.", line, file)
-	}
-}
 
-// kindOf returns the first word of a line, by which the file is grouped.
-func kindOf(line string) string {
-	kind, _, _ := strings.Cut(line, " ")
-	return kind
+	data := must.Get(os.ReadFile(file))(t)
+	snapshot := strings.Split(strings.TrimSpace(string(data)), "\n")
+	for _, line := range missingFrom(snapshot, names) {
+		t.Errorf("removed: %s\nUsers may rely on it. Add an upgrade step to CHANGELOG.md, and then run `make reference`.", line)
+	}
+	for _, line := range missingFrom(names, snapshot) {
+		t.Errorf("new: %s\nIf its name is final, run `make reference`.", line)
+	}
 }
 
 // missingFrom returns the lines that others does not have.
@@ -152,9 +145,11 @@ func resultLines() (lines []string) {
 	}
 	for name, document := range map[string]reflect.Type{
 		"baseline":  reflect.TypeFor[gate.Baseline](),
+		"compare":   reflect.TypeFor[compare.Answer](),
 		"doctor":    reflect.TypeFor[doctor.Check](),
 		"drills":    reflect.TypeFor[drill.Result](),
 		"explain":   reflect.TypeFor[journal.Explanation](),
+		"gate":      reflect.TypeFor[gate.Answer](),
 		"timelines": reflect.TypeFor[journal.Summary](),
 		"outages":   reflect.TypeFor[search.OutageReport](),
 		"plan":      reflect.TypeFor[plan.Plan](),
@@ -192,8 +187,7 @@ func findingLines(t *testing.T) (lines []string) {
 	for _, row := range findingRow.FindAllSubmatch(page, -1) {
 		lines = append(lines, "finding "+string(row[1]))
 	}
-	slices.Sort(lines)
-	return slices.Compact(lines)
+	return lines
 }
 
 // exitLines lists the exit codes with their meanings.

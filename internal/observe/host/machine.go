@@ -1,14 +1,17 @@
 package host
 
 import (
+	"math"
 	"os"
 	"runtime"
 	"slices"
-	"strconv"
 	"strings"
 	"time"
 
+	"github.com/prometheus/procfs"
+
 	"spillway/internal/result"
+	"spillway/internal/sys/child"
 )
 
 // Host describes the machine, including its steal time since NewUsage. It does not block. Values
@@ -36,30 +39,17 @@ type cpuTimes struct {
 	known              bool
 }
 
-// Indexes of the numbers that follow "cpu" in the first line of /proc/stat (proc(5)).
-const idleField, iowaitField, stealField = 3, 4, 7
-
 func readCPU() cpuTimes {
-	fields := strings.Fields(firstLine("/proc/stat"))
-	if len(fields) <= stealField+1 || fields[0] != "cpu" {
+	proc, err := procfs.NewDefaultFS()
+	if err != nil {
 		return cpuTimes{}
 	}
-	t := cpuTimes{known: true}
-	for i, field := range fields[1 : stealField+2] {
-		n, err := strconv.ParseUint(field, 10, 64)
-		if err != nil {
-			return cpuTimes{}
-		}
-		t.total += n
-		switch i {
-		case idleField, iowaitField:
-		case stealField:
-			t.steal = n
-		default:
-			t.busy += n
-		}
-	}
-	return t
+
+	stat, err := proc.Stat()
+	all := stat.CPUTotal
+	ticks := func(seconds float64) uint64 { return uint64(math.Round(seconds / child.ClockTick.Seconds())) }
+	busy := all.User + all.Nice + all.System + all.IRQ + all.SoftIRQ
+	return cpuTimes{total: ticks(busy + all.Idle + all.Iowait + all.Steal), busy: ticks(busy), steal: ticks(all.Steal), known: err == nil}
 }
 
 // stolenSince returns the share of steal time between two readings, or nil if it is unknown.

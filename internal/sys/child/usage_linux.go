@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/prometheus/procfs"
 	"golang.org/x/sys/unix"
 )
 
@@ -23,9 +24,23 @@ func CPUTime(pid int) time.Duration {
 }
 
 // reapedCPU returns the CPU time of the children that a process has waited for.
-func reapedCPU(pid int) time.Duration { return parseStat(procFile(pid, "stat")).reapedCPU }
+func reapedCPU(pid int) time.Duration {
+	stat := statOf(pid)
+	return time.Duration(stat.CUTime+stat.CSTime) * ClockTick
+}
 
-func isFork(pid int) bool { return parseStat(procFile(pid, "stat")).isFork }
+// isFork reports whether a process has not called exec, and so shares pages with its parent.
+func isFork(pid int) bool {
+	const forkNoExec = 0x40 // PF_FORKNOEXEC in linux/sched.h
+	return statOf(pid).Flags&forkNoExec != 0
+}
+
+func statOf(pid int) (stat procfs.ProcStat) {
+	if p, err := procfs.NewProc(pid); err == nil {
+		stat, _ = p.Stat() // zero if the process is gone
+	}
+	return stat
+}
 
 // memoryOf returns the memory of a process. If it may share pages with others, it gets its part of
 // them (PSS), which costs a walk of its page tables. Linux reports that part since 5.3.

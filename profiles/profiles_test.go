@@ -190,7 +190,7 @@ func TestResolveSaysWhatThereIs(t *testing.T) {
 
 func TestALongFileIsNotReadWhole(t *testing.T) {
 	t.Parallel()
-	source, err := Read("long", strings.NewReader(strings.Repeat("#", 3<<20)))
+	source, err := Read("long", strings.NewReader(strings.Repeat("#", 2*maxBytes)))
 	if err != nil || len(source.Data) != maxBytes {
 		t.Fatalf("read %d bytes with %v, want %d", len(source.Data), err, maxBytes)
 	}

@@ -299,7 +299,7 @@ var mistakes = []struct{ name, yaml, want string }{
 	{"a directive", "%YAML 1.2\n---\nname: a\n", "directives are not supported"},
 	{"a second document", sound + "---\nname: b\n", "p.yaml:3:1: a profile must be a single YAML document"},
 	{"text that is no YAML", "name: [a\n", "is not valid YAML"},
-	{"bytes that are no text", "name: a\nx: \xff\n", "p.yaml:2:4: is not valid UTF-8"},
+	{"bytes that are no text", "name: a\nx: \xff\n", "p.yaml:2:4: is not valid UTF-8; save the file as UTF-8"},
 	{"a file above 1 MiB", strings.Repeat("#", maxBytes+1), "is longer than the limit of 1048576 bytes"},
 	{"brackets without end", strings.Repeat("[", 1000), "is nested too deep"},
 	{"dashes without end", strings.Repeat("- ", 1000), "is nested too deep"},

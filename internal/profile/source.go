@@ -79,7 +79,7 @@ func parseSource(source Source) (*node, Problems) {
 		}
 		problem.Line = 1 + bytes.Count(source.Data[:bad], []byte("\n"))
 		problem.Column = bad - bytes.LastIndexByte(source.Data[:bad], '\n')
-		problem.Message = "is not valid UTF-8"
+		problem.Message = "is not valid UTF-8; save the file as UTF-8"
 		return nil, Problems{problem}
 	}
 	return parseTree(source.Name, source.Data)

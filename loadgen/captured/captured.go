@@ -52,7 +52,7 @@ var (
 
 // Errors about one line.
 var (
-	errInvalidUTF8   = errors.New("is not valid UTF-8")
+	errInvalidUTF8   = errors.New("is not valid UTF-8; save the file as UTF-8")
 	errEmptyResponse = errors.New("is RabbitMQ's response for an empty queue, not a message")
 	errComment       = errors.New("is a comment, which JSON does not allow; remove the line")
 	errHeaderValues  = fmt.Errorf("brings the file to more than %d header values; capture fewer messages", maxHeaderValues)

@@ -34,7 +34,7 @@ func panelLines(s run.Progress) []string {
 		fmt.Sprintf("  oldest: unsettled %8s  in queue %8s  in tiers %8s",
 			shortDuration(s.View.Unsettled), shortDuration(s.View.Work), shortDuration(s.View.Retry)),
 		fmt.Sprintf("  backlog %8d  unacked   %8d  retrying  %8d  parked  %8d", s.View.Backlog, s.View.Held, s.View.RetryDebt, s.Counts.Parked),
-		fmt.Sprintf("  breaker %8s  fault     %s", cmp.Or(s.Breaker, "-"), orNone(strings.Join(s.Faults, "+"))),
+		fmt.Sprintf("  breaker %8s  fault     %s", cmp.Or(s.Breaker, "-"), cmp.Or(strings.Join(s.Faults, "+"), "none")),
 	}
 }
 
@@ -88,11 +88,4 @@ func shortDuration(d time.Duration) string {
 	default:
 		return d.Round(time.Second).String()
 	}
-}
-
-func orNone(s string) string {
-	if s == "" {
-		return "none"
-	}
-	return s
 }

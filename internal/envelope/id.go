@@ -2,13 +2,13 @@ package envelope
 
 import (
 	"encoding/binary"
-	"encoding/hex"
 	"encoding/json"
 	"errors"
 	"hash/fnv"
 	"strconv"
 	"strings"
 	"time"
+	"uuid"
 )
 
 // Identity identifies one message by run, instance and sequence number. It is the key on which the
@@ -86,12 +86,9 @@ type UUID [16]byte
 
 // ParseUUID parses an id in canonical lowercase form. It reports false for any other text.
 func ParseUUID(s string) (id UUID, ok bool) {
-	if len(s) != 36 {
-		return UUID{}, false
-	}
-	_, err := hex.Decode(id[:], []byte(s[:8]+s[9:13]+s[14:18]+s[19:23]+s[24:]))
-	text := id.text() // compared with s, because hex.Decode accepts uppercase and the dashes are unchecked
-	return id, err == nil && string(text[:]) == s
+	parsed, err := uuid.Parse(s)
+	text := UUID(parsed).text() // compared with s, because Parse accepts other forms too
+	return UUID(parsed), err == nil && string(text[:]) == s
 }
 
 // Derived returns the id of an event caused by this message, which is the same on every attempt: a
@@ -109,27 +106,16 @@ func (id UUID) Derived(eventType string) (derived UUID) {
 }
 
 // String returns the canonical form.
-func (id UUID) String() string {
-	text := id.text()
-	return string(text[:])
-}
+func (id UUID) String() string { return uuid.UUID(id).String() }
 
 // Append appends the canonical form.
 func (id UUID) Append(dst []byte) []byte {
-	text := id.text()
-	return append(dst, text[:]...)
+	dst, _ = uuid.UUID(id).AppendText(dst) // never fails
+	return dst
 }
 
 func (id UUID) text() (out [36]byte) {
-	hex.Encode(out[0:8], id[0:4])
-	out[8] = '-'
-	hex.Encode(out[9:13], id[4:6])
-	out[13] = '-'
-	hex.Encode(out[14:18], id[6:8])
-	out[18] = '-'
-	hex.Encode(out[19:23], id[8:10])
-	out[23] = '-'
-	hex.Encode(out[24:36], id[10:16])
+	id.Append(out[:0])
 	return out
 }
 

@@ -13,10 +13,7 @@ func appendText(dst []byte, value string) []byte {
 		dst = append(dst, value...)
 		return append(dst, '"')
 	}
-	quoted, err := json.Marshal(value)
-	if err != nil { // unreachable for a string; keeps the body valid if the type changes
-		return append(dst, `""`...)
-	}
+	quoted, _ := json.Marshal(value) // a string always encodes
 	return append(dst, quoted...)
 }
 

@@ -142,12 +142,7 @@ func tablePath(path string) string {
 }
 
 func isIndex(part string) bool {
-	for _, c := range part {
-		if c < '0' || c > '9' {
-			return false
-		}
-	}
-	return part != ""
+	return part != "" && strings.Trim(part, "0123456789") == ""
 }
 
 // join extends a dotted path.

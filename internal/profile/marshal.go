@@ -145,12 +145,7 @@ func canFold(s string) bool {
 	if len(s) < foldWidth || s != strings.Join(strings.Fields(s), " ") {
 		return false
 	}
-	for _, r := range s {
-		if !unicode.IsPrint(r) {
-			return false
-		}
-	}
-	return true
+	return !strings.ContainsFunc(s, func(r rune) bool { return !unicode.IsPrint(r) })
 }
 
 func (w *yamlWriter) folded(s string, indent int) {

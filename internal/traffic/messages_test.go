@@ -12,6 +12,7 @@ import (
 	"spillway/internal/broker"
 	"spillway/internal/envelope"
 	"spillway/internal/event"
+	"spillway/internal/input/textfile"
 	"spillway/internal/profile"
 	"spillway/internal/testutil/must"
 	"spillway/loadgen/publish"
@@ -164,24 +165,12 @@ func TestReadText_sizeLimit(t *testing.T) {
 	t.Parallel()
 	name := filepath.Join(t.TempDir(), "rows.sql")
 	must.Do(t, errors.Join(os.WriteFile(name, nil, 0o600), os.Truncate(name, 10*maxTextFile)))
-	if r, err := readText(name); !errors.Is(err, errTooLong) || len(r.text) > 0 {
+	if r, err := readText(name); !errors.Is(err, textfile.ErrTooLarge) || len(r.text) > 0 {
 		t.Errorf("%d bytes, %v", len(r.text), err)
 	}
-	endless := &zeros{}
-	if text, err := readLimited(endless, 1000); !errors.Is(err, errTooLong) || len(text) > 0 || endless.read != 1001 {
-		t.Errorf("%d bytes, %v, after %d were read of a file without end", len(text), err, endless.read)
+	if r, err := readText("/dev/zero"); !errors.Is(err, textfile.ErrTooLarge) || len(r.text) > 0 {
+		t.Errorf("%d bytes, %v, of a file without end", len(r.text), err)
 	}
-	if text, err := readLimited(strings.NewReader("12345"), 5); err != nil || string(text) != "12345" {
-		t.Errorf("%q, %v, of as much as is allowed", text, err)
-	}
-}
-
-// zeros is an endless file of unknown size.
-type zeros struct{ read int }
-
-func (z *zeros) Read(p []byte) (int, error) {
-	z.read += len(p)
-	return len(p), nil
 }
 
 func TestCheckKey(t *testing.T) {

@@ -2,9 +2,7 @@ package traffic
 
 import (
 	"fmt"
-	"io"
 	"maps"
-	"os"
 	"slices"
 	"strings"
 
@@ -62,32 +60,12 @@ func (fs Files) readTexts(p *profile.Profile, dir string, report func(path, mess
 // maxTextFile is the size limit of a text file, in bytes. Files of captured messages can be large.
 const maxTextFile = 64 << 20
 
-var errTooLong = fmt.Errorf("is larger than %d MiB", maxTextFile>>20)
-
 func readText(path string) (r File, err error) {
 	r.path = path
-	file, err := os.Open(path)
-	if err != nil {
-		return r, err
+	if r.text, err = textfile.ReadFile(path, maxTextFile); err == nil {
+		r.SHA256 = checksum(r.text)
 	}
-	defer func() { _ = file.Close() }() // read only: nothing to lose
-	if info, err := file.Stat(); err == nil && info.Size() > maxTextFile {
-		return r, errTooLong
-	}
-	if r.text, err = readLimited(file, maxTextFile); err != nil { // Stat has no size for a pipe or a device
-		return r, err
-	}
-	r.SHA256 = checksum(r.text)
-	return r, nil
-}
-
-// readLimited reads to EOF, and returns errTooLong if there are more than limit bytes.
-func readLimited(from io.Reader, limit int64) ([]byte, error) {
-	text, err := io.ReadAll(io.LimitReader(from, limit+1))
-	if err == nil && int64(len(text)) > limit {
-		return nil, errTooLong
-	}
-	return text, err
+	return r, err
 }
 
 // readCaptured reads a file of captured messages.

@@ -15,6 +15,7 @@ import (
 	"spillway/internal/profile"
 	"spillway/internal/result"
 	"spillway/internal/result/exit"
+	"spillway/internal/sys/fspath"
 	"spillway/internal/sys/wholefile"
 	"spillway/internal/upgrade"
 )
@@ -214,7 +215,7 @@ func Load(path string) (Side, error) {
 	if err != nil {
 		return side, err
 	}
-	if !info.IsDir() || fileExists(filepath.Join(path, result.FileResult)) {
+	if !info.IsDir() || fspath.Exists(filepath.Join(path, result.FileResult)) {
 		r, err := upgrade.ReadResult(path)
 		side.Runs = []*result.Result{r}
 		return side, err
@@ -225,7 +226,7 @@ func Load(path string) (Side, error) {
 	}
 	for _, e := range entries {
 		file := filepath.Join(path, e.Name(), result.FileResult)
-		if !fileExists(file) { // not a run, or an aborted one
+		if !fspath.Exists(file) { // not a run, or an aborted one
 			continue
 		}
 		r, err := upgrade.ReadResult(file)
@@ -238,9 +239,4 @@ func Load(path string) (Side, error) {
 		return side, fmt.Errorf("%s %w; specify the directory of a run, or of several runs", path, ErrNoRuns)
 	}
 	return side, nil
-}
-
-func fileExists(path string) bool {
-	_, err := os.Stat(path)
-	return err == nil
 }

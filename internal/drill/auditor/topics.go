@@ -19,6 +19,7 @@ import (
 	"github.com/twmb/franz-go/pkg/sasl/plain"
 	"github.com/twmb/franz-go/pkg/sasl/scram"
 
+	"spillway/internal/broker"
 	"spillway/internal/sys/address"
 )
 
@@ -127,13 +128,8 @@ const retryInterval = 50 * time.Millisecond
 func withRetry[T any](ctx context.Context, request func() (T, error)) (T, error) {
 	for {
 		response, err := request()
-		if !kerr.IsRetriable(err) {
+		if !kerr.IsRetriable(err) || !broker.Wait(ctx, retryInterval) {
 			return response, err
-		}
-		select {
-		case <-ctx.Done():
-			return response, err
-		case <-time.After(retryInterval):
 		}
 	}
 }

@@ -41,7 +41,7 @@ var withoutMarks = strings.NewReplacer(",", "", ".", "")
 // Plain returns the number with a decimal point and without thousands separators. Text that is not
 // a number is passed through for the caller to reject.
 func (n *Numbers) Plain(text string) (string, error) {
-	if onlyDigitsAndPoints(text) && (n.Mark == '.' || !strings.Contains(text, ".")) {
+	if strings.Trim(text, "0123456789.") == "" && (n.Mark == '.' || !strings.Contains(text, ".")) {
 		return text, nil
 	}
 	digits := ungrouped(text)
@@ -69,16 +69,6 @@ func (n *Numbers) Plain(text string) (string, error) {
 		return whole, nil
 	}
 	return whole + "." + fraction, nil
-}
-
-// onlyDigitsAndPoints reports whether text has only digits and points, which is the common case.
-func onlyDigitsAndPoints(text string) bool {
-	for i := range len(text) {
-		if c := text[i]; c != '.' && (c < '0' || c > '9') {
-			return false
-		}
-	}
-	return true
 }
 
 // ungrouped removes thousands separators other than point and comma: the narrow and no-break spaces

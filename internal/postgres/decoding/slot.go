@@ -11,6 +11,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/jackc/pglogrepl"
@@ -82,12 +83,7 @@ func Open(ctx context.Context, c Config) (*Reader, error) {
 // hasState reports whether err is the server's, with one of the SQLSTATEs.
 func hasState(err error, states ...string) bool {
 	refused, ok := errors.AsType[*pgconn.PgError](err)
-	for _, state := range states {
-		if ok && refused.Code == state {
-			return true
-		}
-	}
-	return false
+	return ok && slices.Contains(states, refused.Code)
 }
 
 func (r *Reader) connect(ctx context.Context) (err error) {

@@ -3,10 +3,11 @@ package git
 import (
 	"context"
 	"fmt"
-	"os"
 	"path/filepath"
 	"slices"
 	"strings"
+
+	"spillway/internal/sys/fspath"
 )
 
 // copySubmodules copies the submodules of a commit into dir, and returns the paths of the missing ones.
@@ -75,12 +76,7 @@ func (r *Repository) submodulePaths(ctx context.Context) (paths []string, err er
 	return paths, err
 }
 
-func (r *Repository) isCheckedOut() bool { return exists(filepath.Join(r.Root, ".git")) }
-
-func exists(path string) bool {
-	_, err := os.Stat(path)
-	return err == nil
-}
+func (r *Repository) isCheckedOut() bool { return fspath.Exists(filepath.Join(r.Root, ".git")) }
 
 func (r *Repository) has(ctx context.Context, commit string) bool {
 	_, err := r.run(ctx, "cat-file", "-e", commit+"^{commit}")
@@ -99,7 +95,7 @@ func (r *Repository) otherSources(ctx context.Context, s submodule, current []st
 	name := r.nameOf(ctx, s)
 	gitDirs, _ := r.run(ctx, "rev-parse", "--path-format=absolute", "--git-dir", "--git-common-dir") // initCopy has reported a failure
 	for gitDir := range strings.Lines(gitDirs) {
-		if dir := filepath.Join(strings.TrimSuffix(gitDir, "\n"), "modules", name); filepath.IsLocal(name) && exists(dir) {
+		if dir := filepath.Join(strings.TrimSuffix(gitDir, "\n"), "modules", name); filepath.IsLocal(name) && fspath.Exists(dir) {
 			sources = append(sources, &Repository{Root: dir, bare: true})
 		}
 	}

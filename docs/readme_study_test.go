@@ -22,14 +22,24 @@ import (
 // TestREADME_commands runs the commands of each page as a reader would, in the root of a fresh clone.
 func TestREADME_commands(t *testing.T) { //nolint:paralleltest // each command needs the machine to itself
 	programtest.Study(t, "readme")
-	for _, page := range testedPages(t) {
+	isOverBudget := programtest.Budget(t)
+	skipIfOverBudget := func(t *testing.T) {
+		t.Helper()
+		if isOverBudget() {
+			t.Skip("the rest of this page is left out for lack of time; BUDGET=0 runs all")
+		}
+	}
+
+	for _, page := range programtest.Rotated(t, testedPages(t)) {
 		t.Run(path.Base(page), func(t *testing.T) {
+			skipIfOverBudget(t)
 			sh := newShell(t)
 			examples := examplesOf(t, page)
 			if !strings.Contains(examples[0].commands, "make demo") { // the reader comes from the first guide
 				sh.checkExample(t, example{commands: "make setup\nexport PATH=$PWD/bin:$PATH\n"})
 			}
 			for i, e := range examples {
+				skipIfOverBudget(t)
 				if strings.Contains(e.commands, "docker compose") {
 					t.Run("compose", func(t *testing.T) { sh.checkCompose(t, e.commands) })
 				} else {

@@ -2,6 +2,7 @@
 # Runs one study: `make lab STUDY=name`. Without a name, it lists them. Each is a branch of run_study.
 #
 #   SEED      chooses what is drawn; by default, it is new
+#   BUDGET    is the time after which a long study leaves out its remaining cases, and writes no page; by default 25m, and 0 is no limit
 #   ONLY      selects cases by regular expressions
 #   N         is the number of drawn cases, and PAIRS that of a comparison's pairs
 #   AGAIN=1   discards what an interrupted study has measured, and OUT is the directory of its runs
@@ -24,6 +25,7 @@ export SEED=${SEED:-$(date +%s)} ONLY=${ONLY:-}
 . tools/stack.sh
 trap stack_down EXIT
 export CGO_ENABLED=0 SPILLWAY_TEST_EXECUTABLE=$PWD/bin/spillway SPILLWAY_TEST_STUDY=$study SPILLWAY_TEST_SEED=$SEED
+export SPILLWAY_TEST_BUDGET=${BUDGET:-25m}
 usual=rabbitmq,postgres
 
 # measure SERVICES runs the command of tools/lab that has the name of the study.
@@ -34,7 +36,7 @@ measure() {
 		test_stack_up "$1"
 	fi
 	go build -o bin/lab ./tools/lab
-	disturbed bin/lab "$study" -seed "$SEED" -only "$ONLY" -pairs "${PAIRS:-0}" -o "${OUT:-}" ${AGAIN:+-again}
+	disturbed bin/lab "$study" -seed "$SEED" -budget "$SPILLWAY_TEST_BUDGET" -only "$ONLY" -pairs "${PAIRS:-0}" -o "${OUT:-}" ${AGAIN:+-again}
 }
 
 # study_tests PACKAGE PATTERN FLAG... runs tests. Without a package argument, go test prints the counts of a test that passes, too.
@@ -79,18 +81,18 @@ run_study() {
 	case $study in
 	answers) ## how often gate, sweep, search and plan are right in simulations: a minute
 		measure '' ;;
-	bottlenecks) ## how often a limit is named, and its advice works: 180 runs; raises broker alarms (ONLY=pool,calm,drawn)
+	bottlenecks) ## how often a limit is named, and its advice works: 180 runs, within BUDGET; raises broker alarms (ONLY=pool,calm,drawn)
 		measure "$every_service" ;;
-	brokers) ## the installed brokers side by side (ONLY=order PAIRS=1)
+	brokers) ## the installed brokers side by side: within BUDGET (ONLY=order PAIRS=1)
 		measure "$(go run ./tools/lab installed)" ;;
 	builds) ## this tree against another revision, in a gate: 2 to 6 minutes (FROM=revision PAIRS=15)
 		tools/gate-builds.sh ;;
 	calibrate) ## the four measures against a wire tap, the database's timestamps and arithmetic: 5 minutes (ONLY=closed)
 		measure "$usual,prometheus" ;;
-	commits) ## the verdicts on 51 services without service.done: as many as fit 25 minutes (BUDGET=0 for all, ONLY=django/with-writes)
+	commits) ## the verdicts on 51 services without service.done: within BUDGET (ONLY=django/with-writes)
 		tools/test-needs.sh npm pip mvn javac
 		test_stack_up "$usual"
-		study_tests internal/e2e/matrix "TestCommits/$ONLY" -whole -budget "${BUDGET:-25m}" ;;
+		study_tests internal/e2e/matrix "TestCommits/$ONLY" -whole ;;
 	compose) ## the compose file ten times, and a service in a container; needs Docker, or root and Podman: 10 minutes
 		tools/compose.sh 10
 		tools/podman/run.sh env SPILLWAY_TEST_IMAGE=localhost/tools SPILLWAY_TEST_STUDY=compose go test -tags servers,all -count=1 -run Container ./internal/sut/process ;;
@@ -104,7 +106,7 @@ run_study() {
 		drill_jetstream ;;
 	frameworks) ## the framework examples against their own logs, and their drills: 12 minutes
 		frameworks ;;
-	gate) ## the gate's false alarms and power, from 154 runs: 20 to 45 minutes
+	gate) ## the gate's false alarms and power, from 154 runs: 20 to 45 minutes, within BUDGET
 		measure "$usual,prometheus" ;;
 	generated) ## the verdicts on generated consumers and producers: 18 minutes (N=2000)
 		test_stack_up "$usual"
@@ -118,10 +120,10 @@ run_study() {
 		need ip "for wires between machines" iproute2
 		test_stack_up "$usual"
 		study_tests internal/e2e TestMachines -v ;;
-	matrix) ## the verdicts on sound and defective consumers, on four brokers: as many as fit 25 minutes (BUDGET=0 for all, ONLY=auto-ack/./kafka)
+	matrix) ## the verdicts on sound and defective consumers, on four brokers: within BUDGET (ONLY=auto-ack/./kafka)
 		test_stack_up "$every_service"
-		study_tests internal/e2e/matrix "TestMatrix/$ONLY" -whole -budget "${BUDGET:-25m}" ;;
-	memory) ## the memory of a run of ten million messages: 20 to 35 minutes
+		study_tests internal/e2e/matrix "TestMatrix/$ONLY" -whole ;;
+	memory) ## the memory of a run of ten million messages: 20 to 35 minutes, within BUDGET
 		measure "$usual,prometheus" ;;
 	overload) ## the diagnosis of a service at each limit of a broker (ONLY=kafka)
 		test_stack_up "$every_service"
@@ -131,9 +133,9 @@ run_study() {
 		study_tests internal/e2e/pairs "TestPairs/$ONLY" -whole ;;
 	peers) ## installs the tools that speed compares with: PerfTest, nats bench, kafka-producer-perf-test
 		tools/peers.sh ;;
-	plan) ## plans against runs of ten settings: 30 minutes (ONLY=random,stopped)
+	plan) ## plans against runs of ten settings: 30 minutes, within BUDGET (ONLY=random,stopped)
 		measure "$usual,prometheus" ;;
-	plan-drawn) ## plans against runs of 70 random profiles, on all brokers: 35 minutes
+	plan-drawn) ## plans against runs of 70 random profiles, on all brokers: 35 minutes, within BUDGET
 		measure "$every_service" ;;
 	plan-laws) ## related questions about drawn profiles, such as a looser limit: 25 minutes (N=60)
 		study_tests tools/lab TestPlanLaws -law-seed "$SEED" -law-seeds "${N:-60}" ;;
@@ -146,13 +148,13 @@ run_study() {
 	producers) ## the verdicts on the sound and defective variants of examples/shop
 		test_stack_up "$usual"
 		study_tests internal/e2e/matrix "TestRequests/$ONLY" -whole ;;
-	readme) ## the commands of the README and three guides, in fresh clones; needs Docker or root: 30 minutes (ONLY=plan.md)
-		study_tests docs "TestREADME_commands/$ONLY" -v ;;
-	retries) ## the retry strategies side by side: 100 runs (ONLY=strategies)
+	readme) ## the commands of the README and three guides, in fresh clones; needs Docker or root: 30 minutes, within a BUDGET of 20m (ONLY=plan.md)
+		SPILLWAY_TEST_BUDGET=${BUDGET:-20m} study_tests docs "TestREADME_commands/$ONLY" -v ;; # a command under way is finished, and make test takes minutes
+	retries) ## the retry strategies side by side: 100 runs, within BUDGET (ONLY=strategies)
 		measure "$usual,prometheus" ;;
-	search) ## searches against a grid of runs around their results: 200 runs (ONLY=outage)
+	search) ## searches against a grid of runs around their results: 200 runs, within BUDGET (ONLY=outage)
 		measure "$usual,prometheus" ;;
-	speed) ## spillway against simple baselines: 60 minutes, and 40 more after peers (ONLY=plain-loop PAIRS=10)
+	speed) ## spillway against simple baselines: 60 minutes, and 40 more after peers, within BUDGET (ONLY=plain-loop PAIRS=10)
 		speed ;;
 	vulnerabilities) ## the known vulnerabilities that the code reaches
 		tools/vuln.sh ;;

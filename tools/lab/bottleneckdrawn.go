@@ -68,7 +68,10 @@ func drawnAdviceName(broker string, i int) string {
 func (d *drawnAdvice) steps(dir string) (all []bottleneckStep) {
 	add := func(broker string, profiles int) {
 		for i := range profiles {
-			all = append(all, bottleneckStep{drawnAdviceName(broker, i), func(ctx context.Context) error { return d.measure(ctx, dir, broker, i) }})
+			all = append(all, bottleneckStep{drawnAdviceName(broker, i), trialCounts{drawn: 1}, func(ctx context.Context) (bottleneckRuns, error) {
+				trial, err := d.measure(ctx, dir, broker, i)
+				return bottleneckRuns{trials: []adviceTrial{trial}}, err
+			}})
 		}
 	}
 
@@ -97,36 +100,32 @@ func (d *drawnAdvice) drawsOn(ctx context.Context, dir, broker string) (*adviceD
 }
 
 // measure runs profile i of a broker, and follows its advice once.
-func (d *drawnAdvice) measure(ctx context.Context, dir, broker string, i int) error {
+func (d *drawnAdvice) measure(ctx context.Context, dir, broker string, i int) (trial adviceTrial, err error) {
 	dir = filepath.Join(dir, fmt.Sprint("drawn-", d.seed), broker)
 	draws, err := d.drawsOn(ctx, dir, broker)
 	if err != nil {
-		return err
+		return trial, err
 	}
 	if err := draws.drawUpTo(i); err != nil {
-		return err
+		return trial, err
 	}
 
-	trial := adviceTrial{setting: draws.missing[i]}
+	trial.setting = draws.missing[i]
 	dir = filepath.Join(dir, trial.setting.name)
 	if trial.before, err = runSetting(ctx, dir, trial.setting); err != nil {
-		return err
+		return trial, err
 	}
 
 	trial.advice = trial.before.BottleneckToMend().Set
 	if len(trial.advice) > 0 {
 		if trial.after, err = runSetting(ctx, dir+"-advised", trial.setting.followedBy(trial.advice)); err != nil {
-			return err
+			return trial, err
 		}
 	}
 	if trial.passes() {
-		if err := trial.runHalved(ctx, dir+"-halved"); err != nil {
-			return err
-		}
+		err = trial.runHalved(ctx, dir+"-halved")
 	}
-
-	d.trials = append(d.trials, trial)
-	return nil
+	return trial, err
 }
 
 // runHalved tests whether the advised handlers are more than twice the fewest that pass.
@@ -337,7 +336,7 @@ func (d *drawnAdvice) details() string {
 }
 
 // summary counts and grades the trials. A profile that passed at once tests no advice, and so is not counted.
-func (d *drawnAdvice) summary() string {
+func (d *drawnAdvice) summary(leftOut int) string {
 	var failed, passed, broken, oversized int
 	for _, t := range d.trials {
 		if t.before.Verdict == result.Fail {
@@ -354,9 +353,8 @@ func (d *drawnAdvice) summary() string {
 		}
 	}
 
-	enoughPass := failed > 0 && float64(passed)/float64(failed) >= minAdvicePassShare
 	return fmt.Sprintf(
 		"Random profiles that pass after one `Next`: %d of %d. Miss a threshold that they had met: %d. Pass with fewer than half of the advised handlers: %d.\n"+
 			evidence.TargetLine+"26 in 30 pass: %s; none misses another: %s; at most twice the fewest handlers: %s.\n",
-		passed, failed, broken, oversized, grade(enoughPass), grade(broken == 0), grade(oversized == 0))
+		passed, failed, broken, oversized, gradeShare(passed, failed, leftOut, minAdvicePassShare), grade(broken == 0), grade(oversized == 0))
 }

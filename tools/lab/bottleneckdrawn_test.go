@@ -112,7 +112,7 @@ func TestDrawnAdviceTable(t *testing.T) {
 		"too many handlers": {adviceTrial{before: run(false, true), after: run(true, true), halved: run(true, true)}, "advised handlers: 1.", 1},
 		"nothing to mend":   {adviceTrial{before: run(true, true), after: run(true, true)}, "0 of 0.", 1},
 	} {
-		table := (&drawnAdvice{trials: []adviceTrial{tt.trial}}).summary()
+		table := (&drawnAdvice{trials: []adviceTrial{tt.trial}}).summary(0)
 		if !strings.Contains(table, tt.want) || strings.Count(table, missed) != tt.misses {
 			t.Errorf("%s: want %q and %d misses in\n%s", name, tt.want, tt.misses, table)
 		}

@@ -1,7 +1,6 @@
 package main
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -9,7 +8,6 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
-	"time"
 
 	"spillway/internal/result"
 	"spillway/tools/lab/evidence"
@@ -43,69 +41,96 @@ func checkBottlenecks(ctx context.Context, o options) (table string, complete bo
 		}
 		defer os.RemoveAll(dir)
 	}
-	all := bottleneckRuns{drawn: drawnAdvice{seed: cmp.Or(o.seed, uint64(time.Now().Unix()))}}
-	picked, err := pick(o, all.steps(dir), func(s bottleneckStep) string { return s.name })
+
+	name := func(s bottleneckStep) string { return s.name }
+	picked, err := pick(o, bottleneckSteps(dir, o.seed), name)
 	if err != nil {
 		return "", false, err
 	}
-	for _, step := range picked {
-		if err := step.measure(ctx); err != nil {
-			return "", false, err
-		}
-	}
-	var tables []string
-	if len(all.injected)+len(all.controls) > 0 {
-		tables = append(tables, bottleneckTable(all.injected, all.controls))
-	}
-	if len(all.services) > 0 {
-		tables = append(tables, serviceTable(all.services))
-	}
-	if len(all.drawn.trials) > 0 {
-		fmt.Fprintln(os.Stdout, all.drawn.details())
-		tables = append(tables, all.drawn.summary())
+	parts, err := withinBudget(ctx, o, picked, name, func(ctx context.Context, s bottleneckStep) (bottleneckRuns, error) { return s.measure(ctx) })
+	if err != nil {
+		return "", false, err
 	}
 
-	table = strings.Join(tables, "\n")
-	if o.only != nil {
+	all := bottleneckRuns{}
+	for _, part := range parts {
+		all.injected = append(all.injected, part.injected...)
+		all.controls = append(all.controls, part.controls...)
+		all.services = append(all.services, part.services...)
+		all.trials = append(all.trials, part.trials...)
+	}
+	drawn := drawnAdvice{seed: o.seed, trials: all.trials}
+	table = all.tables(&drawn, trialsLeftOut(picked, o.budget.leftOut))
+	if !o.isWhole() {
 		return table, false, nil
 	}
-	return table, true, evidence.WritePart(drawnAdviceDetails, "details", all.drawn.details())
+	return table, true, evidence.WritePart(drawnAdviceDetails, "details", drawn.details())
 }
 
-// bottleneckRuns collects what the steps measure.
+// bottleneckRuns is what steps have measured.
 type bottleneckRuns struct {
 	injected []caseRuns
 	controls []*result.Result
 	services []serviceRuns
-	drawn    drawnAdvice
+	trials   []adviceTrial
+}
+
+// tables returns the tables of what was measured, and prints the details of the random profiles.
+func (b *bottleneckRuns) tables(drawn *drawnAdvice, leftOut trialCounts) string {
+	var tables []string
+	if len(b.injected)+len(b.controls) > 0 {
+		tables = append(tables, bottleneckTable(b.injected, b.controls, leftOut.injected))
+	}
+	if len(b.services) > 0 {
+		tables = append(tables, serviceTable(b.services, leftOut.services))
+	}
+	if len(b.trials) > 0 {
+		fmt.Fprintln(os.Stdout, drawn.details())
+		tables = append(tables, drawn.summary(leftOut.drawn))
+	}
+	return strings.Join(tables, "\n")
 }
 
 // bottleneckStep is what -only selects.
 type bottleneckStep struct {
 	name    string
-	measure func(context.Context) error
+	trials  trialCounts
+	measure func(context.Context) (bottleneckRuns, error)
 }
 
-func (b *bottleneckRuns) steps(dir string) (all []bottleneckStep) {
+// trialCounts has a number of trials for each target that is a share.
+type trialCounts struct{ injected, services, drawn int }
+
+func trialsLeftOut(steps []bottleneckStep, names []string) (sum trialCounts) {
+	for _, s := range steps {
+		if slices.Contains(names, s.name) {
+			sum.injected += s.trials.injected
+			sum.services += s.trials.services
+			sum.drawn += s.trials.drawn
+		}
+	}
+	return sum
+}
+
+func bottleneckSteps(dir string, seed uint64) (all []bottleneckStep) {
 	for _, p := range injectedBottlenecks {
-		all = append(all, bottleneckStep{p.label(), func(ctx context.Context) error {
-			b.injected = append(b.injected, caseRuns{name: p.name, variant: p.variant})
-			return b.injected[len(b.injected)-1].measure(ctx, dir, p)
+		all = append(all, bottleneckStep{p.label(), trialCounts{injected: len(p.sizes)}, func(ctx context.Context) (bottleneckRuns, error) {
+			measured := caseRuns{name: p.name, variant: p.variant}
+			err := measured.measure(ctx, dir, p)
+			return bottleneckRuns{injected: []caseRuns{measured}}, err
 		}})
 	}
-	all = append(all, bottleneckStep{"calm", func(ctx context.Context) (err error) {
-		b.controls, err = runControls(ctx, dir)
-		return err
+	all = append(all, bottleneckStep{"calm", trialCounts{}, func(ctx context.Context) (bottleneckRuns, error) {
+		controls, err := runControls(ctx, dir)
+		return bottleneckRuns{controls: controls}, err
 	}})
 	for i, s := range overloadedServices {
-		all = append(all, bottleneckStep{s.name(), func(ctx context.Context) error {
+		all = append(all, bottleneckStep{s.name(), trialCounts{services: 1}, func(ctx context.Context) (bottleneckRuns, error) {
 			measured, err := s.measure(ctx, filepath.Join(dir, fmt.Sprintf("service-%d", i+1)))
-			b.services = append(b.services, measured)
-			return err
+			return bottleneckRuns{services: []serviceRuns{measured}}, err
 		}})
 	}
-	all = append(all, b.drawn.steps(dir)...)
-	return all
+	return append(all, (&drawnAdvice{seed: seed}).steps(dir)...)
 }
 
 func (pr *caseRuns) measure(ctx context.Context, dir string, p injectedBottleneck) error {
@@ -151,7 +176,7 @@ func runBottleneck(ctx context.Context, dir, file string, seed int, changes []st
 
 // bottleneckTable tabulates and grades the bottlenecks that the runs named. It needs at least one
 // run.
-func bottleneckTable(injected []caseRuns, controls []*result.Result) string {
+func bottleneckTable(injected []caseRuns, controls []*result.Result, leftOut int) string {
 	rows := [][]string{{"injected", "named", "advice", "sojourn p95 before", "after", evidence.TargetColumn}}
 	all := slices.Clone(controls)
 	named := 0
@@ -184,9 +209,13 @@ func bottleneckTable(injected []caseRuns, controls []*result.Result) string {
 		rows = append(rows, []string{"nothing: " + controlRuns[i].name, r.Bottleneck.Name, "", result.DurationText(r.Latency.Sojourn.P95), "", ""})
 	}
 	total := len(all) - len(controls)
+	enoughNamed := gradeShare(named, total, leftOut, minNamedShare)
+	if total == 0 { // only runs without a bottleneck were measured
+		enoughNamed = tooFewCases
+	}
 	return evidence.Table(measuredAs(all[0]), rows) + fmt.Sprintf(
 		"\nNamed correctly: %d of %d. Named wrongly: %d. Named in a run without a bottleneck: %d of %d.\n"+
 			evidence.TargetLine+"at least %g %% correct: %s; none wrong: %s; no false alarm: %s.\n",
 		named, total, wrong, alarms, len(controls),
-		100*minNamedShare, grade(float64(named) >= minNamedShare*float64(total)), grade(wrong == 0), grade(alarms == 0))
+		100*minNamedShare, enoughNamed, grade(wrong == 0), grade(alarms == 0))
 }

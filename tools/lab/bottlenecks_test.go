@@ -49,7 +49,7 @@ func TestBottleneckTable(t *testing.T) {
 		"the advice is too weak": {"pool", "none", 1.1, "1.10 s | " + missed, 1},
 	} {
 		injected := caseRuns{name: "pool", runs: []*result.Result{run("pool", 2), run(tt.second, 2)}, advice: []string{"a=1"}, advised: run("none", tt.after)}
-		table := bottleneckTable([]caseRuns{injected}, []*result.Result{run(tt.calm, 1)})
+		table := bottleneckTable([]caseRuns{injected}, []*result.Result{run(tt.calm, 1)}, 0)
 		if !strings.Contains(table, tt.want) || strings.Count(table, missed) != tt.misses {
 			t.Errorf("%s: want %q and %d misses in\n%s", name, tt.want, tt.misses, table)
 		}

@@ -24,7 +24,9 @@ type overloadedService struct {
 	remedy              string // what the advice says in words, for when it names no profile key
 }
 
-func (s overloadedService) name() string { return "service-" + s.broker + "-" + s.limit }
+func (s overloadedService) name() string {
+	return slug("service " + s.broker + " " + s.limit + " " + s.what)
+}
 
 var overloadedServices = []overloadedService{
 	{broker: "rabbitmq", what: "one handler", limit: result.BottleneckConcurrency},
@@ -83,7 +85,7 @@ func (s overloadedService) changes() []string {
 }
 
 // serviceTable tabulates and grades the limits that the runs of services named.
-func serviceTable(all []serviceRuns) string {
+func serviceTable(all []serviceRuns, leftOut int) string {
 	rows := [][]string{{"service", "named", "advice", "msg/s before", "after", evidence.TargetColumn}}
 	named := 0
 	wrong := 0
@@ -106,5 +108,5 @@ func serviceTable(all []serviceRuns) string {
 	}
 	return evidence.Table("Services that are offered 30 msg/s:", rows) + fmt.Sprintf(
 		"\nNamed correctly: %d of %d. Named wrongly: %d.\n"+evidence.TargetLine+"at least %g %% correct: %s; none wrong: %s.\n",
-		named, len(all), wrong, 100*minNamedServices, grade(float64(named) >= minNamedServices*float64(len(all))), grade(wrong == 0))
+		named, len(all), wrong, 100*minNamedServices, gradeShare(named, len(all), leftOut, minNamedServices), grade(wrong == 0))
 }

@@ -73,16 +73,14 @@ type cell struct {
 
 const brokersDir = "results/study-brokers"
 
-var (
-	errOneBroker = errors.New("a comparison needs two brokers: install the server of another one with `bin/spillway stack setup --with jetstream,kafka`, " +
-		"stop a running stack that lacks it (bin/spillway stack down), and unset SPILLWAY_URI")
-	errStopped = errors.New("interrupted: run the same command to resume")
-)
+var errOneBroker = errors.New("a comparison needs two brokers: install the server of another one with `bin/spillway stack setup --with jetstream,kafka`, " +
+	"stop a running stack that lacks it (bin/spillway stack down), and unset SPILLWAY_URI")
 
 // brokers compares the brokers under the same load and faults. It writes its page once everything
 // is measured.
 func brokers(ctx context.Context, o options) (page string, complete bool, err error) {
-	picked, err := pick(o, scenarios(), func(c *scenario) string { return c.name })
+	name := func(c *scenario) string { return c.name }
+	picked, err := pick(o, scenarios(), name)
 	if err != nil {
 		return "", false, err
 	}
@@ -98,12 +96,25 @@ func brokers(ctx context.Context, o options) (page string, complete bool, err er
 	if len(s.brokers) < 2 {
 		return "", false, errOneBroker
 	}
-	if err := s.addCells(picked); err != nil {
-		return "", false, err
+
+	var failed error // a failed run does not end the study
+	measured, err := withinBudget(ctx, o, picked, name, func(ctx context.Context, c *scenario) ([]*cell, error) {
+		part := &study{dir: s.dir, brokers: s.brokers, rounds: s.rounds}
+		if err := part.addCells([]*scenario{c}); err != nil {
+			return nil, err
+		}
+		if err := part.measure(ctx, runs.Make); !errors.Is(err, errStopped) {
+			failed = errors.Join(failed, err)
+		}
+		return part.cells, nil
+	})
+	if err != nil {
+		return "", false, errors.Join(failed, err)
 	}
-	failed := s.measure(ctx, runs.Make)
+
+	s.cells = slices.Concat(measured...)
 	page, err = s.page()
-	isPartial := o.only != nil || s.rounds < comparisonRounds
+	isPartial := !o.isWhole() || s.rounds < comparisonRounds
 	if err != nil || failed != nil || isPartial {
 		return page, false, errors.Join(failed, err)
 	}

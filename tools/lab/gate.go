@@ -56,16 +56,19 @@ type gateSample struct {
 
 // checkGates measures how often a gate is wrong. It performs real runs of each case, unchanged and
 // changed, and feeds many samples of them to the gate's own loop.
-func checkGates(ctx context.Context, _ options) (table string, complete bool, err error) {
-	samples := make([]gateSample, len(gateCases))
-	for i, c := range gateCases {
-		samples[i].gateCase = c
-		if samples[i].baseline, samples[i].candidate, err = c.runs(ctx); err != nil {
-			return "", false, err
-		}
+func checkGates(ctx context.Context, o options) (table string, complete bool, err error) {
+	name := func(c gateCase) string { return c.changedName }
+	samples, err := withinBudget(ctx, o, gateCases, name, func(ctx context.Context, c gateCase) (s gateSample, err error) {
+		s.gateCase = c
+		s.baseline, s.candidate, err = c.runs(ctx)
+		return s, err
+	})
+	if err != nil {
+		return "", false, err
 	}
+
 	table, err = gateTable(samples, gatesPerRow)
-	return table, true, err
+	return table, len(samples) == len(gateCases), err
 }
 
 func (c gateCase) runs(ctx context.Context) (unchanged, slowed []*result.Result, err error) {
@@ -111,8 +114,8 @@ func interleave(unchanged, slowed int) []bool {
 // gateTable runs gates over the samples, and tabulates their outcomes.
 func gateTable(samples []gateSample, gates int) (string, error) {
 	rows := [][]string{{"", "gates", "mean pairs", "failed", "undecided", "passed", evidence.TargetColumn}}
-	var caption string
-	for i, s := range samples {
+	caption := measuredAs(samples[0].baseline[0])
+	for _, s := range samples {
 		same, err := runGates(gates, func(source *rand.Rand) (baseline, candidate []*result.Result) {
 			return assignSides(neighbours(source, s.baseline, 2*gatePairs))
 		})
@@ -129,12 +132,12 @@ func gateTable(samples []gateSample, gates int) (string, error) {
 		rows = append(rows,
 			gateRow(s.unchangedName, same, wantedAlarms(), float64(countStatus(same, gate.Fail)) <= maxFalseAlarms*float64(gates)),
 			gateRow(s.changedName, changed, wantedDetections(), float64(countStatus(changed, gate.Fail)) >= minDetections*float64(gates)))
-		if i > 0 {
+		if s.dir != "" {
 			caption += fmt.Sprintf(" With %s: %d and %d runs.", s.dir, len(s.baseline), len(s.candidate))
 			continue
 		}
-		caption = fmt.Sprintf("%s The samples are %d unchanged runs and %d with the slower handler. A gate's noise was %s in goodput and %s in handler time (median).",
-			measuredAs(s.baseline[0]), len(s.baseline), len(s.candidate),
+		caption += fmt.Sprintf(" The samples are %d unchanged runs and %d with the slower handler. A gate's noise was %s in goodput and %s in handler time (median).",
+			len(s.baseline), len(s.candidate),
 			format.Magnitude(medianNoise(same, "rates.applied_per_second")), format.Magnitude(medianNoise(same, "latency_seconds.service.p50")))
 	}
 	return evidence.Table(caption, rows), nil

@@ -3,7 +3,8 @@
 //
 // Each command writes a table to docs/design/evidence.md, except brokers, which writes its own page, and
 // calibrate and installed, which only print. Lab starts no server: it uses a running stack. An
-// interrupted command resumes when it is called again.
+// interrupted command resumes when it is called again. One that leaves out cases, for -only or
+// -budget, writes no page, except that speed with -only replaces its rows.
 //
 // A benchmark compares sides, such as spillway and another tool. A round measures each side once,
 // and yields figures: named numbers, such as "spillway msg/s". Flags and tables call a round a
@@ -11,6 +12,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"flag"
@@ -20,6 +22,8 @@ import (
 	"regexp"
 	"runtime"
 	"strings"
+	"syscall"
+	"time"
 
 	"golang.org/x/sync/errgroup"
 
@@ -31,17 +35,21 @@ type options struct {
 	remeasure bool           // discard saved measurements of speed, memory and retries
 	pairs     int            // rounds per comparison of speed or brokers; 0 means the default
 
-	seed         uint64 // random seed for the profiles that bottlenecks and plan-drawn generate
+	budget       *budget
+	seed         uint64 // draws the order of cases within a budget, and the profiles of bottlenecks and plan-drawn
 	printServers bool   // only print the extra servers that speed needs
 	dir          string // where bottlenecks, brokers and plan-drawn keep their runs; "" means the command's default
 }
+
+// isWhole reports whether no case was left out.
+func (o options) isWhole() bool { return o.only == nil && len(o.budget.leftOut) == 0 }
 
 // command is a subcommand. It returns a table, which is printed. If complete is true, run also
 // writes the table to docs/design/evidence.md; a command that writes its own page returns false.
 type command func(ctx context.Context, o options) (table string, complete bool, err error)
 
 func main() {
-	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt)
+	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM, syscall.SIGHUP)
 	err := run(ctx, os.Args[1:])
 	stop()
 	if err != nil {
@@ -51,8 +59,9 @@ func main() {
 }
 
 var (
-	errUsage   = errors.New("usage: lab answers|bottlenecks|brokers|calibrate|gate|installed|memory|plan|plan-drawn|plan-service|plan-verified|retries|search|speed [-only NAME,NAME] [-again] [-pairs N] [-o DIR] [-seed N] [-servers]")
+	errUsage   = errors.New("usage: lab answers|bottlenecks|brokers|calibrate|gate|installed|memory|plan|plan-drawn|plan-service|plan-verified|retries|search|speed [-only NAME,NAME] [-budget TIME] [-again] [-pairs N] [-o DIR] [-seed N] [-servers]")
 	errNoMatch = errors.New("-only matches none of these names")
+	errStopped = errors.New("interrupted: run the same command to resume")
 	errMissed  = errors.New("a target was missed or is undecided: see the table")
 )
 
@@ -73,7 +82,7 @@ func run(ctx context.Context, args []string) error {
 		return nil
 	}
 	table, complete, err := commands[args[0]](ctx, o)
-	fmt.Fprint(os.Stdout, table) // print the table even if it is incomplete
+	fmt.Fprint(os.Stdout, table, o.budget.note()) // print the table even if it is incomplete
 	if err != nil {
 		return err
 	}
@@ -92,12 +101,21 @@ func parse(args []string) (o options, err error) {
 	flags.BoolVar(&o.remeasure, "again", false, "speed, memory, retries: discard saved measurements")
 	flags.IntVar(&o.pairs, "pairs", 0, "speed, brokers: number of measurements of each side")
 	flags.StringVar(&o.dir, "o", "", "bottlenecks, brokers: directory of the runs; existing runs are reused")
-	flags.Uint64Var(&o.seed, "seed", 0, "bottlenecks, plan-drawn: seed of the random profiles; 0 takes one from the clock")
+	flags.Uint64Var(&o.seed, "seed", 0, "seed of the order of cases, and of random profiles; 0 takes one from the clock")
+	limit := flags.Duration("budget", 0, "time after which the remaining cases are left out; 0 is no limit")
 	flags.BoolVar(&o.printServers, "servers", false, "speed: only print the servers needed besides RabbitMQ, PostgreSQL and Prometheus")
-	if err := flags.Parse(args); err != nil || *only == "" {
+	if err := flags.Parse(args); err != nil {
 		return o, err
 	}
-	o.only, err = regexp.Compile(strings.ReplaceAll(*only, ",", "|"))
+
+	o.seed = cmp.Or(o.seed, uint64(time.Now().Unix()))
+	o.budget = &budget{}
+	if *limit > 0 {
+		o.budget.deadline = time.Now().Add(*limit)
+	}
+	if *only != "" {
+		o.only, err = regexp.Compile(strings.ReplaceAll(*only, ",", "|"))
+	}
 	return o, err
 }
 

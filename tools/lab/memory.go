@@ -46,7 +46,10 @@ func memory(ctx context.Context, o options) (table string, complete bool, err er
 		return "", false, err
 	}
 	table, err = tableOf(all, measured)
-	return table, err == nil, errors.Join(err, runs.Save("results/baselines/memory.json", measured))
+	if err != nil || len(o.budget.leftOut) > 0 {
+		return table, false, err
+	}
+	return table, true, runs.Save("results/baselines/memory.json", measured)
 }
 
 var errNoMemory = errors.New("this system does not report process memory, or the run ended early")

@@ -6,6 +6,7 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
+	"strings"
 
 	"github.com/google/pprof/profile"
 )
@@ -50,9 +51,16 @@ func measureProfiled(ctx context.Context, functions *regexp.Regexp, flags ...str
 	return figures, err
 }
 
-// observerFuncs matches the observers' functions, and the libraries that they call.
-var observerFuncs = regexp.MustCompile(`^(spillway/internal/(event\.(Load|Work|Links)\.|observe/(ledger|latency|storm|metrics)\.|observe/monitor\.|` +
-	`traffic\.\(\*sentPerSecond\)|fault/injector\.\(\*(evidence|slowResponses)\))|github\.com/(HdrHistogram|prometheus)/)`)
+// observerPrefixes are the starts of the names of the observers' functions, and of the libraries that they call.
+var observerPrefixes = []string{
+	"spillway/internal/event.Load.", "spillway/internal/event.Work.", "spillway/internal/event.Links.",
+	"spillway/internal/observe/ledger.", "spillway/internal/observe/latency.", "spillway/internal/observe/storm.",
+	"spillway/internal/observe/metrics.", "spillway/internal/observe/monitor.", "spillway/internal/traffic.(*sentPerSecond)",
+	"spillway/internal/fault/injector.(*evidence)", "spillway/internal/fault/injector.(*slowResponses)",
+	"github.com/HdrHistogram/", "github.com/prometheus/",
+}
+
+var observerFuncs = regexp.MustCompile(`^(` + strings.ReplaceAll(regexp.QuoteMeta(strings.Join(observerPrefixes, " ")), " ", "|") + `)`)
 
 // cpuPercent returns the percentage of a CPU profile's samples whose stacks include a matching function.
 // It matches names because setting pprof labels would cost more than an observer does.

@@ -42,7 +42,7 @@ type planFigure struct {
 // checkPlans compares plans with runs. It performs two calibration runs, predicts other settings
 // from them, and then runs every setting.
 func checkPlans(ctx context.Context, o options) (table string, complete bool, err error) {
-	all, err := pick(o, planSettings(), func(s setting) string { return s.name })
+	all, err := pick(o, planSettings(), settingName)
 	if err != nil {
 		return "", false, err
 	}
@@ -57,20 +57,25 @@ func checkPlans(ctx context.Context, o options) (table string, complete bool, er
 	if err := predict(all, c); err != nil { // predict first, so that the runs cannot influence the predictions
 		return "", false, err
 	}
-	for i := range all {
-		s := &all[i]
+
+	all, err = withinBudget(ctx, o, all, settingName, func(ctx context.Context, s setting) (setting, error) {
 		b := benchmark{name: "plan-" + s.name, sides: []side{resultSide("run", plannedProfile, planPaths(), slices.Concat(plannedChanges, s.changes)...)}}
 		measured, err := b.measure(ctx, o, current, planRounds)
-		if err != nil {
-			return "", false, err
+		if err == nil {
+			s.rounds = measured.Rounds
 		}
-		s.rounds = measured.Rounds
+		return s, err
+	})
+	if err != nil {
+		return "", false, err
 	}
-	if o.only != nil {
+	if !o.isWhole() { // the limits are for the median of all settings
 		return detailsOf(all), false, nil
 	}
 	return summaryOf(current.Measured, all), true, evidence.WritePart(planDetails, "details", detailsOf(all))
 }
+
+func settingName(s setting) string { return s.name }
 
 func planPaths() (paths []string) {
 	for _, f := range planFigures {

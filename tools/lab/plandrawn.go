@@ -9,7 +9,6 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
-	"time"
 
 	"spillway/internal/profile"
 	"spillway/internal/result"
@@ -26,35 +25,26 @@ const drawnDetails = "results/baselines/plan-drawn.md" // has the figures of eve
 
 // checkRandomPlans generates random profiles from a seed, predicts their results, and runs them.
 func checkRandomPlans(ctx context.Context, o options) (table string, complete bool, err error) {
-	seed := cmp.Or(o.seed, uint64(time.Now().Unix()))
-	all := drawSettings(profile.BrokerRabbitMQ, seed, drawnProfiles)
+	all := drawSettings(profile.BrokerRabbitMQ, o.seed, drawnProfiles)
 	for _, broker := range otherBrokers {
-		all = append(all, drawSettings(broker, seed, drawnOtherProfiles)...)
+		all = append(all, drawSettings(broker, o.seed, drawnOtherProfiles)...)
 	}
-	if all, err = pick(o, all, func(s setting) string { return s.name }); err != nil {
+	if all, err = pick(o, all, settingName); err != nil {
 		return "", false, err
 	}
-	fmt.Fprintln(os.Stderr, "seed", seed)
-	dir := cmp.Or(o.dir, filepath.Join(planDir, fmt.Sprint("drawn-", seed)))
+	fmt.Fprintln(os.Stderr, "seed", o.seed)
+	dir := cmp.Or(o.dir, filepath.Join(planDir, fmt.Sprint("drawn-", o.seed)))
 
-	var studies []drawnStudy
-	for _, broker := range append([]string{profile.BrokerRabbitMQ}, otherBrokers...) {
-		own := slices.DeleteFunc(slices.Clone(all), func(s setting) bool { return s.broker() != broker })
-		if len(own) == 0 {
-			continue
-		}
-
-		results, err := predictAndRun(ctx, filepath.Join(dir, broker), own)
-		if err != nil {
-			return "", false, err
-		}
-		study := compareAllDrawn(os.Stderr, own, results)
-		fmt.Fprintln(os.Stdout, study.details)
-		studies = append(studies, study)
+	measured, err := withinBudget(ctx, o, all, settingName, func(ctx context.Context, s setting) (drawnRuns, error) {
+		return predictAndRun(ctx, filepath.Join(dir, s.broker()), s)
+	})
+	if err != nil {
+		return "", false, err
 	}
 
-	table = drawnSummary(seed, studies)
-	if o.only != nil {
+	studies := compareByBroker(all, measured)
+	table = drawnSummary(o.seed, studies)
+	if !o.isWhole() {
 		return table, false, nil
 	}
 
@@ -65,27 +55,48 @@ func checkRandomPlans(ctx context.Context, o options) (table string, complete bo
 	return table, true, evidence.WritePart(drawnDetails, "details", strings.Join(details, "\n"))
 }
 
-// predictAndRun takes random profiles of one broker, and returns the runs of each.
-func predictAndRun(ctx context.Context, dir string, all []setting) ([][]*result.Result, error) {
-	c, err := calibratePlans(ctx, dir, drawnCalibrations(all[0].broker()))
+// drawnRuns is a random profile with its prediction and its runs.
+type drawnRuns struct {
+	setting setting
+	results []*result.Result
+}
+
+// predictAndRun predicts a random profile, and runs it. The profiles in one directory share their calibration runs.
+func predictAndRun(ctx context.Context, dir string, s setting) (drawnRuns, error) {
+	c, err := calibratePlans(ctx, dir, drawnCalibrations(s.broker()))
 	if err != nil {
-		return nil, err
+		return drawnRuns{}, err
 	}
-	if err := predict(all, c); err != nil { // predict first, so that the runs cannot influence the predictions
-		return nil, err
+	predicted := []setting{s}
+	if err := predict(predicted, c); err != nil { // predict first, so that the runs cannot influence the prediction
+		return drawnRuns{}, err
 	}
 
-	results := make([][]*result.Result, len(all))
-	for i, s := range all {
-		for n := range s.runsNeeded() {
-			r, err := runSetting(ctx, filepath.Join(dir, fmt.Sprint(s.name, "-", n+1)), s)
-			if err != nil {
-				return nil, err
-			}
-			results[i] = append(results[i], r)
+	measured := drawnRuns{setting: predicted[0]}
+	for n := range measured.setting.runsNeeded() {
+		r, err := runSetting(ctx, filepath.Join(dir, fmt.Sprint(s.name, "-", n+1)), measured.setting)
+		if err != nil {
+			return drawnRuns{}, err
 		}
+		measured.results = append(measured.results, r)
 	}
-	return results, nil
+	return measured, nil
+}
+
+// compareByBroker returns a study for each broker with a measured profile, and prints its details.
+func compareByBroker(wanted []setting, measured []drawnRuns) (studies []drawnStudy) {
+	for _, broker := range append([]string{profile.BrokerRabbitMQ}, otherBrokers...) {
+		own := slices.DeleteFunc(slices.Clone(measured), func(m drawnRuns) bool { return m.setting.broker() != broker })
+		if len(own) == 0 {
+			continue
+		}
+
+		study := compareAllDrawn(os.Stderr, own)
+		study.leftOut = len(slices.DeleteFunc(slices.Clone(wanted), func(s setting) bool { return s.broker() != broker })) - len(own)
+		fmt.Fprintln(os.Stdout, study.details)
+		studies = append(studies, study)
+	}
+	return studies
 }
 
 // A drawnStudy is how well the random profiles of one broker were predicted.
@@ -95,17 +106,18 @@ type drawnStudy struct {
 	details string // a table with a row for each profile
 
 	profiles, agreeing, optimistic int
+	leftOut                        int // profiles that did not fit the budget
 }
 
 // compareAllDrawn prints the profile of each disagreement to log.
-func compareAllDrawn(log io.Writer, all []setting, results [][]*result.Result) drawnStudy {
-	study := drawnStudy{broker: all[0].broker(), anyRun: results[0][0], profiles: len(all)}
+func compareAllDrawn(log io.Writer, all []drawnRuns) drawnStudy {
+	study := drawnStudy{broker: all[0].setting.broker(), anyRun: all[0].results[0], profiles: len(all)}
 	lines := [][]string{{"profile", "runs", "p99", "oldest age", "drain time", "parked", "disagrees in"}}
-	for i := range all {
-		s := &all[i]
-		outcome := compareDrawn(s, results[i])
+	for _, measured := range all {
+		s := &measured.setting
+		outcome := compareDrawn(s, measured.results)
 		disagreements := strings.Join(outcome.disagreements, "; ")
-		label := []string{s.name + ": " + s.description, fmt.Sprint(len(results[i]))}
+		label := []string{s.name + ": " + s.description, fmt.Sprint(len(measured.results))}
 		lines = append(lines, slices.Concat(label, outcome.cells, []string{cmp.Or(disagreements, "-")}))
 
 		if outcome.isOptimistic {
@@ -130,8 +142,11 @@ func drawnSummary(seed uint64, studies []drawnStudy) string {
 		if s.broker == profile.BrokerRabbitMQ {
 			inTen = 9
 		}
-		isMet := 10*s.agreeing >= inTen*s.profiles && s.optimistic == 0
-		target := fmt.Sprintf("%d in 10 agree, none is far too optimistic: %s", inTen, grade(isMet))
+		outcome := gradeShare(s.agreeing, s.profiles, s.leftOut, float64(inTen)/10)
+		if s.optimistic > 0 {
+			outcome = missed
+		}
+		target := fmt.Sprintf("%d in 10 agree, none is far too optimistic: %s", inTen, outcome)
 		rows = append(rows, []string{s.broker, fmt.Sprint(s.profiles), fmt.Sprint(s.agreeing), fmt.Sprint(s.optimistic), target})
 	}
 	return evidence.Table(fmt.Sprintf("%s The seed was %d.", measuredAs(studies[0].anyRun), seed), rows)

@@ -106,7 +106,7 @@ func TestDrawnTable_judgesEachFigureOfEachClass(t *testing.T) {
 		s.predicted = map[string]plan.Measure{plan.P99Path: {Value: 4}, classP99: {Value: 0.1}, plan.ParkedPath: {}}
 		s.predicted[row.path] = row.measure
 		var log strings.Builder
-		table := drawnSummary(1, []drawnStudy{compareAllDrawn(&log, []setting{s}, [][]*result.Result{{r}})})
+		table := drawnSummary(1, []drawnStudy{compareAllDrawn(&log, []drawnRuns{{s, []*result.Result{r}}})})
 
 		disagrees := strings.HasPrefix(row.want, "| rabbitmq | 1 | 0 |")
 		if !strings.Contains(table, row.want) || strings.Contains(table, missed) != disagrees || strings.Contains(log.String(), "rate: 83") != disagrees {
@@ -138,7 +138,7 @@ func TestDrawnTable_judgesTheMedianButTheOptimismOfEachRun(t *testing.T) {
 		s := drawnCalibrations(profile.BrokerRabbitMQ)[0]
 		s.predicted = map[string]plan.Measure{plan.P99Path: {Value: 4}, plan.ParkedPath: {}}
 
-		table := drawnSummary(1, []drawnStudy{compareAllDrawn(io.Discard, []setting{s}, [][]*result.Result{runs})})
+		table := drawnSummary(1, []drawnStudy{compareAllDrawn(io.Discard, []drawnRuns{{s, runs}})})
 		if !strings.Contains(table, row.want) {
 			t.Errorf("%s: no %q in\n%s", name, row.want, table)
 		}

@@ -84,7 +84,7 @@ func (q *question) ask(ctx context.Context, start float64) (a answer, err error)
 	for _, change := range changes {
 		args = append(args, "--set", change)
 	}
-	output, err := exec.CommandContext(ctx, runs.Program, args...).Output()
+	output, err := runs.Interruptible(ctx, runs.Program, args...).Output()
 	if exit, ok := errors.AsType[*exec.ExitError](err); ok {
 		return a, fmt.Errorf("%w\n%s", err, exit.Stderr)
 	}

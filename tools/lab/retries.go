@@ -93,22 +93,23 @@ func retries(ctx context.Context, o options) (table string, complete bool, err e
 	if err != nil {
 		return "", false, err
 	}
-	var tables []string
-	details := []string{retryCaption(current.Measured, comparisonRounds)}
-	for i, b := range studies {
-		measured, err := b.measure(ctx, o, current, comparisonRounds)
-		if err != nil {
-			return "", false, err
+
+	measured := records{}
+	tables, err := withinBudget(ctx, o, studies, benchmark.String, func(ctx context.Context, b benchmark) (table string, err error) {
+		if measured[b.name], err = b.measure(ctx, o, current, comparisonRounds); err != nil {
+			return "", err
 		}
-		tables = append(tables, retryTable(b.sides, measured))
-		if i > 0 { // the first table goes to the evidence
-			details = append(details, evidence.Table("", retryRows(b.sides, measured)))
-		}
+		return retryTable(b.sides, measured[b.name]), nil
+	})
+	if err != nil || !o.isWhole() {
+		return strings.Join(tables, "\n"), false, err
 	}
-	if o.only != nil {
-		return strings.Join(tables, "\n"), false, nil
+
+	details := retryCaption(current.Measured, comparisonRounds)
+	for _, b := range studies[1:] { // the first table goes to the evidence
+		details += evidence.Table("", retryRows(b.sides, measured[b.name]))
 	}
-	return tables[0], true, evidence.WritePart(retryDetails, "details", strings.Join(details, ""))
+	return tables[0], true, evidence.WritePart(retryDetails, "details", details)
 }
 
 func retryTable(sides []side, measured *record) string {

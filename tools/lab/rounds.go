@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"os"
@@ -94,7 +95,7 @@ func (b *benchmark) measureRound(ctx context.Context, n int) (round, error) {
 	}
 	for _, s := range sides {
 		figures, err := s.measure(ctx)
-		if err != nil {
+		if err := cmp.Or(err, ctx.Err()); err != nil { // an interrupted run has figures, but of a shorter load
 			return nil, fmt.Errorf("%s: %w", s.name, err)
 		}
 		for unit, x := range figures {

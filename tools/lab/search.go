@@ -28,20 +28,24 @@ const (
 
 // checkSearches compares the answers of `spillway search` with a grid of runs around them.
 func checkSearches(ctx context.Context, o options) (table string, complete bool, err error) {
-	wanted, err := pick(o, questions(), func(q question) string { return q.name })
+	name := func(q question) string { return q.name }
+	wanted, err := pick(o, questions(), name)
 	if err != nil {
 		return "", false, err
 	}
-	var all []*searchCheck
-	for _, q := range wanted {
+
+	all, err := withinBudget(ctx, o, wanted, name, func(ctx context.Context, q question) (*searchCheck, error) {
 		s, err := compareSearch(ctx, &q)
 		if err != nil {
-			return "", false, fmt.Errorf("%s: %w", q.name, err)
+			return nil, fmt.Errorf("%s: %w", q.name, err)
 		}
 		fmt.Fprintln(os.Stderr, strings.Join(s.row(), ", "))
-		all = append(all, s)
+		return s, nil
+	})
+	if err != nil {
+		return "", false, err
 	}
-	return searchTable(all), o.only == nil, nil
+	return searchTable(all), o.isWhole(), nil
 }
 
 // searchCheck is a question with the answers of several searches, and the grid of runs around them.

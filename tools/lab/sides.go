@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"os"
-	"os/exec"
 	"runtime"
 	"strings"
 	"time"
@@ -52,7 +51,7 @@ func newRecord(ctx context.Context) (r record, err error) {
 func goBenchmark(name, dir, benchmark, length string) side {
 	pattern := "^Benchmark" + strings.ReplaceAll(benchmark, "/", "$/^") + "$"
 	return side{name, func(ctx context.Context) (round, error) {
-		output, err := exec.CommandContext(ctx, "go", "test", "-tags=servers,all", "-run=^$", "-bench="+pattern, "-benchtime="+length, dir).CombinedOutput()
+		output, err := runs.Interruptible(ctx, "go", "test", "-tags=servers,all", "-run=^$", "-bench="+pattern, "-benchtime="+length, dir).CombinedOutput()
 		figures := parseBenchmarkOutput(output)
 		if err != nil || len(figures) == 0 {
 			return nil, fmt.Errorf("%s in %s: %w\n%s", pattern, dir, errors.Join(errNoFigure, err), output)

@@ -141,7 +141,7 @@ func speed(ctx context.Context, o options) (table string, complete bool, err err
 	if err != nil {
 		return "", false, err
 	}
-	if pairs >= defaultPairs {
+	if pairs >= defaultPairs && len(o.budget.leftOut) == 0 {
 		err = writeSpeed(measured, o.only == nil)
 	}
 	table, tableErr := tableOf(wanted, measured)

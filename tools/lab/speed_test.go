@@ -3,6 +3,7 @@
 package main
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"maps"
@@ -10,7 +11,6 @@ import (
 	"os"
 	"path/filepath"
 	"reflect"
-	"regexp"
 	"runtime"
 	"slices"
 	"strings"
@@ -23,6 +23,7 @@ import (
 	"spillway/internal/observe/traceexport"
 	"spillway/internal/result"
 	"spillway/internal/testutil/must"
+	"spillway/internal/testutil/programtest"
 	"spillway/tools/lab/runs"
 )
 
@@ -173,31 +174,6 @@ func TestASampleBelongsToTheObserverOnItsStack(t *testing.T) {
 	}
 }
 
-// TestEveryObserverIsInTheCode keeps a renamed observer from being counted as zero.
-func TestEveryObserverIsInTheCode(t *testing.T) {
-	t.Parallel()
-	for _, observed := range []string{
-		"event Load", "event Work", "event Links", "observe/monitor Monitor",
-		"observe/ledger Ledger", "observe/latency Set", "observe/storm Storm", "observe/metrics Metrics",
-		"traffic sentPerSecond", "fault/injector evidence", "fault/injector slowResponses",
-	} {
-		dir, name, _ := strings.Cut(observed, " ")
-		if !observerFuncs.MatchString("spillway/internal/"+dir+"."+name+".F") && !observerFuncs.MatchString("spillway/internal/"+dir+".(*"+name+").F") {
-			t.Errorf("%s is not observing", observed)
-		}
-		files := must.Get(filepath.Glob("../../internal/" + dir + "/*.go"))(t)
-		declared := regexp.MustCompile(`(?m)^(type |\t)` + name + ` `)
-		found := false
-		for _, file := range files {
-			text := must.Get(os.ReadFile(file))(t)
-			found = found || declared.Match(text)
-		}
-		if !found {
-			t.Errorf("there is no %s", observed)
-		}
-	}
-}
-
 func TestTracesCountWhereverTheyAreMade(t *testing.T) {
 	t.Parallel()
 	for _, part := range []any{(*trace.Recorder).Settled, (*traceexport.Traces).Report, (*http.Transport).RoundTrip} {
@@ -228,6 +204,17 @@ func TestAnUnknownNameGetsThoseThatThereAre(t *testing.T) {
 		picked, err := pick(o, benchmarks(), benchmark.String)
 		if len(picked) != want || (want == 0 && (!errors.Is(err, errNoMatch) || !strings.Contains(err.Error(), "plain-loop"))) {
 			t.Errorf("%q: %v, %v; want %d", only, picked, err, want)
+		}
+	}
+}
+
+// A renamed observer must not be counted as zero. A Go program has the names that its CPU profiles use, even if it is stripped.
+func TestObserverPrefixes_nameFunctionsOfTheProgram(t *testing.T) {
+	t.Parallel()
+	program := must.Get(os.ReadFile(programtest.Spillway(t)))(t)
+	for _, prefix := range observerPrefixes {
+		if !bytes.Contains(program, []byte("\x00"+prefix)) { // the table of function names separates them by zeros
+			t.Errorf("no function's name starts with %s", prefix)
 		}
 	}
 }

@@ -22,20 +22,27 @@ func measureAll(ctx context.Context, o options, all []benchmark, pairs int) (rec
 	if err != nil {
 		return nil, err
 	}
-	measured := records{}
+	var available []*benchmark
 	for i := range all {
-		b := &all[i]
-		if b.skipReason() != "" {
-			continue
+		if all[i].skipReason() == "" {
+			available = append(available, &all[i])
 		}
+	}
+	measured := records{}
+	if len(available) == 0 {
+		return measured, nil
+	}
+
+	_, err = withinBudget(ctx, o, available, (*benchmark).String, func(ctx context.Context, b *benchmark) (*record, error) {
 		r, err := b.measure(ctx, o, current, max(1, int(cmp.Or(b.roundsPerPair, 1)*float64(pairs))))
 		if err == nil {
 			measured[b.name] = r
 		} else if b.leftOut = b.tooFast(ctx, err); b.leftOut == "" {
 			return nil, err
 		}
-	}
-	return measured, nil
+		return r, nil
+	})
+	return measured, err
 }
 
 // tableOf returns the rows of the benchmarks. The caption names the dates, machine and builds; rows

@@ -34,8 +34,8 @@ const (
 func TestCommits_verdictsAreTrue(t *testing.T) {
 	t.Parallel()
 	b := newCommitBench(t)
-	began := time.Now()
-	suites := rotated(allSuites(), programtest.Seed(t))
+	isOverBudget := programtest.Budget(t)
+	suites := programtest.Rotated(t, allSuites())
 	if !*whole {
 		suites = sampleSuites(programtest.Seed(t))
 	}
@@ -49,7 +49,7 @@ func TestCommits_verdictsAreTrue(t *testing.T) {
 	for range parallelSuites {
 		running.Go(func() {
 			for i := range next {
-				if isOverBudget(began) {
+				if isOverBudget() {
 					return
 				}
 				t.Run(suites[i].String(), func(t *testing.T) { verdicts[i] = b.decide(t, suites[i]) })
@@ -57,7 +57,7 @@ func TestCommits_verdictsAreTrue(t *testing.T) {
 		})
 	}
 	running.Wait()
-	verdicts = slices.DeleteFunc(verdicts, func(v verdict) bool { return v.graded == nil }) // excluded by -run or -budget, or failed to run
+	verdicts = slices.DeleteFunc(verdicts, func(v verdict) bool { return v.graded == nil }) // excluded by -run or the budget, or failed to run
 	if len(verdicts) == 0 {
 		t.Fatal("no service was judged")
 	}

@@ -9,7 +9,6 @@ import (
 	"fmt"
 	"io"
 	"maps"
-	"math/rand/v2"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -26,19 +25,7 @@ import (
 	"spillway/internal/testutil/programtest"
 )
 
-var (
-	whole  = flag.Bool("whole", false, "run every cell of the matrix instead of a sample")
-	budget = flag.Duration("budget", 0, "time after which no further cell or service is started; 0 is no limit")
-)
-
-// isOverBudget reports whether a study that began then has used its time.
-func isOverBudget(began time.Time) bool { return *budget > 0 && time.Since(began) > *budget }
-
-// rotated returns the cases from a drawn one on, so that studies with a budget reach all in turn. Related cases stay neighbours.
-func rotated[T any](cases []T, seed uint64) []T {
-	first := rand.New(rand.NewPCG(seed, 0)).IntN(len(cases))
-	return slices.Concat(cases[first:], cases[:first])
-}
+var whole = flag.Bool("whole", false, "run every cell of the matrix instead of a sample")
 
 // parallel is the number of cells at a time on each broker. A cell mostly waits, so together they
 // just keep two CPUs busy.
@@ -57,8 +44,8 @@ const (
 func TestMatrix_verdictsAreTrue(t *testing.T) {
 	t.Parallel()
 	b := newBench(t)
-	began := time.Now()
-	cells := rotated(allCells(), programtest.Seed(t))
+	isOverBudget := programtest.Budget(t)
+	cells := programtest.Rotated(t, allCells())
 	if !*whole {
 		cells = sample(programtest.Seed(t))
 	}
@@ -75,7 +62,7 @@ func TestMatrix_verdictsAreTrue(t *testing.T) {
 		for range n {
 			running.Go(func() {
 				for i := range next {
-					if isOverBudget(began) {
+					if isOverBudget() {
 						return
 					}
 					t.Run(cells[i].String(), func(t *testing.T) { outcomes[i] = b.decide(t, cells[i]) })
@@ -84,7 +71,7 @@ func TestMatrix_verdictsAreTrue(t *testing.T) {
 		}
 	}
 	running.Wait()
-	outcomes = slices.DeleteFunc(outcomes, func(o outcome) bool { return o.mark == "" }) // excluded by -run or -budget, or failed to run
+	outcomes = slices.DeleteFunc(outcomes, func(o outcome) bool { return o.mark == "" }) // excluded by -run or the budget, or failed to run
 	if len(outcomes) == 0 {
 		t.Fatal("no cell was judged")
 	}

@@ -3,11 +3,14 @@ package programtest
 
 import (
 	"cmp"
+	"math/rand/v2"
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"testing"
+	"time"
 
 	"spillway/internal/testutil/must"
 )
@@ -45,4 +48,20 @@ func Study(t *testing.T, name string) {
 	if os.Getenv("SPILLWAY_TEST_STUDY") != name {
 		t.Skipf("part of make lab STUDY=%s", name)
 	}
+}
+
+// Budget returns a function that reports whether the time of a study, SPILLWAY_TEST_BUDGET from now, is over.
+// Outside a study, it never is.
+func Budget(t *testing.T) (isOver func() bool) {
+	t.Helper()
+	budget := must.Get(time.ParseDuration(cmp.Or(os.Getenv("SPILLWAY_TEST_BUDGET"), "0")))(t)
+	began := time.Now()
+	return func() bool { return budget > 0 && time.Since(began) > budget }
+}
+
+// Rotated returns the cases from a drawn one on, so that studies with a budget reach all in turn. Related cases stay neighbours.
+func Rotated[T any](t *testing.T, cases []T) []T {
+	t.Helper()
+	first := rand.New(rand.NewPCG(Seed(t), 0)).IntN(len(cases))
+	return slices.Concat(cases[first:], cases[:first])
 }

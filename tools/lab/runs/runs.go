@@ -70,12 +70,19 @@ func Make(ctx context.Context, dir string, p *profile.Profile) (*result.Result, 
 	return nil, fmt.Errorf("%s: %w\n%s", dir, errors.Join(errNoRun, err), output)
 }
 
-// Command returns the command that runs a profile. If ctx ends, the run is interrupted, and has
-// time to clean up.
+// Command returns the command that runs a profile.
 func Command(ctx context.Context, dir string, p *profile.Profile, flags ...string) *exec.Cmd {
-	cmd := exec.CommandContext(ctx, Program, append([]string{"run", "-", "-o", dir, "--quiet"}, flags...)...)
+	cmd := Interruptible(ctx, Program, append([]string{"run", "-", "-o", dir, "--quiet"}, flags...)...)
 	cmd.Stdin = bytes.NewReader(profile.Marshal(p))
-	cmd.Cancel = func() error { return cmd.Process.Signal(syscall.SIGINT) }
+	return cmd
+}
+
+// Interruptible returns a command that has time to clean up if ctx ends. Its process group is interrupted, as by
+// Ctrl-C, since go test does not pass a signal on to its test binary.
+func Interruptible(ctx context.Context, program string, args ...string) *exec.Cmd {
+	cmd := exec.CommandContext(ctx, program, args...)
+	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
+	cmd.Cancel = func() error { return syscall.Kill(-cmd.Process.Pid, syscall.SIGINT) }
 	cmd.WaitDelay = stopGrace
 	return cmd
 }

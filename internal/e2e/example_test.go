@@ -4,7 +4,10 @@ package e2e
 
 import (
 	"encoding/json"
-	"fmt"
+	"go/ast"
+	"go/format"
+	"go/parser"
+	"go/token"
 	"os"
 	"path/filepath"
 	"strings"
@@ -16,97 +19,37 @@ import (
 
 const exampleDir = "examples/inventory"
 
-// variant is a patch of the example, which users copy, and which therefore has no switches.
-type variant struct{ name, file, from, to string }
+// variantsFile has alternative behaviours of the example service, selected by its first argument: defects seen in
+// production, and other ways to report finished work. Users copy the example, so it has no switches itself.
+const variantsFile = "internal/e2e/testdata/inventory/variants.go"
 
-// variants are alternative behaviours of the example service, selected by its first argument:
-// defects seen in production, and other ways to report finished work. One build contains all.
-var variants = []variant{
-	{"acks-early", "consume.go", "	ctx = context.WithoutCancel(ctx)", "	if is(\"acks-early\") {\n		ackFirst(d)\n	}\n	ctx = context.WithoutCancel(ctx)"},
-	{"never-acks", "consume.go", "	order, err := readOrder(d)\n", "	if is(\"never-acks\") {\n		d.Acknowledger = quiet{}\n	}\n	order, err := readOrder(d)\n"},
-	{"acks-late", "consume.go", "		return d.Ack(false)\n", "		if is(\"acks-late\") {\n			return ackLate(*d)\n		}\n		return d.Ack(false)\n"},
-	{"logs", "consume.go", "	order, err := readOrder(d)\n", "	logTry(d)\n	order, err := readOrder(d)\n"},
-	{"discards", "consume.go", "	tier := nextTier(d)\n", "	if is(\"discards\") {\n		return d.Ack(false)\n	}\n	tier := nextTier(d)\n"},
-	{"requeues", "consume.go", "	tier := nextTier(d)\n", "	if is(\"requeues\") {\n		return d.Nack(false, true)\n	}\n	tier := nextTier(d)\n"},
-	{
-		"parks-nothing", "consume.go", "	case errors.Is(err, errBadMessage):\n",
-		"	case !is(\"parks-nothing\") && errors.Is(err, errBadMessage):\n",
-	},
-	{"parks-nothing", "retry.go", "	return \"\"\n", "	if is(\"parks-nothing\") {\n		return tiers[0]\n	}\n	return \"\"\n"},
-	{"tells-all", "reserve.go", "`INSERT INTO reservations (", "told()+`INSERT INTO reservations ("},
-	{"goes-by-header", "reserve.go", "order{messageID: d.MessageId}", "order{messageID: idOf(d)}"},
-	{
-		"goes-by-header", "reserve.go", "	hasIDs := ",
-		"	if n, given := d.Headers[\"tries\"]; is(\"goes-by-header\") && given && n != int64(3) {\n		return o, errBadMessage\n	}\n	hasIDs := ",
-	},
-}
-
-const variantsCode = `package main
-
-import (
-	"fmt"
-	"os"
-	"time"
-
-	amqp "github.com/rabbitmq/amqp091-go"
-)
-
-func is(habit string) bool { return len(os.Args) > 1 && os.Args[1] == habit }
-
-// logTry prints the time and the message of each delivery, if LOG_TRIES is set.
-func logTry(d *amqp.Delivery) {
-	if os.Getenv("LOG_TRIES") != "" {
-		fmt.Println("try", time.Now().Unix(), d.MessageId)
-	}
-}
-
-// ackFirst acks a delivery before anything is done, and once only. The handler that creates the
-// directory HOLD_ONCE then keeps its message until the process is killed.
-func ackFirst(d *amqp.Delivery) {
-	_ = d.Ack(false)
-	d.Acknowledger = quiet{}
-	if os.Mkdir(os.Getenv("HOLD_ONCE"), 0o700) == nil {
-		select {}
-	}
-}
-
-// ackLate acks after a delay, as a service does that batches its acks. SIGTERM does not wait for it.
-func ackLate(d amqp.Delivery) error {
-	time.AfterFunc(400*time.Millisecond, func() { _ = d.Ack(false) })
-	return nil
-}
-
-type quiet struct{}
-
-func (quiet) Ack(uint64, bool) error        { return nil }
-func (quiet) Nack(uint64, bool, bool) error { return nil }
-func (quiet) Reject(uint64, bool) error     { return nil }
-
-// told publishes an event about each reservation, as the service does about each refusal.
-func told() string {
-	if !is("tells-all") {
-		return ""
-	}
-	return "WITH told AS (INSERT INTO outbox (message_id, type, payload) VALUES ($1, 'inventory.reserved', '{}')) "
-}
-
-func idOf(d *amqp.Delivery) string {
-	if !is("goes-by-header") {
-		return d.MessageId
-	}
-	id, _ := d.Headers["x-event-id"].(string)
-	return id
-}
-`
-
-// exampleBinary builds the example service with its variants, once for all tests.
+// exampleBinary builds the example service with its variants, once for all tests. A function that variantsFile
+// also declares gets the suffix AsShipped, so the compiler checks that the two still fit.
 var exampleBinary = sync.OnceValues(func() (binary string, err error) {
-	files := map[string]string{exampleDir + "/habits.go": variantsCode}
-	for _, h := range variants {
-		h.file = exampleDir + "/" + h.file
-		if err := h.apply(files); err != nil {
+	positions := token.NewFileSet()
+	sources, _ := filepath.Glob(filepath.Join(suite.repository, exampleDir, "*.go")) // the pattern is valid
+	files := map[string]string{}
+	isDeclared := map[string]bool{}
+	for _, source := range append([]string{filepath.Join(suite.repository, variantsFile)}, sources...) {
+		file, err := parser.ParseFile(positions, source, nil, parser.SkipObjectResolution)
+		if err != nil {
 			return "", err
 		}
+
+		for _, declaration := range file.Decls {
+			if f, isFunc := declaration.(*ast.FuncDecl); isFunc && f.Recv == nil {
+				if isDeclared[f.Name.Name] {
+					f.Name.Name += "AsShipped"
+				}
+				isDeclared[f.Name.Name] = true
+			}
+		}
+
+		var text strings.Builder
+		if err := format.Node(&text, positions, file); err != nil {
+			return "", err
+		}
+		files[exampleDir+"/"+filepath.Base(source)] = text.String()
 	}
 	return buildChanged("service", exampleDir, ".", files)
 })
@@ -136,23 +79,6 @@ func buildChanged(name, tree, program string, files map[string]string) (binary s
 		return "", err
 	}
 	return binary, build(filepath.Join(suite.repository, tree), program, binary, "-overlay="+list)
-}
-
-// apply patches the variant into its file.
-func (v variant) apply(files map[string]string) error {
-	text, changed := files[v.file]
-	if !changed {
-		data, err := os.ReadFile(filepath.Join(suite.repository, v.file))
-		if err != nil {
-			return err
-		}
-		text = string(data)
-	}
-	if n := strings.Count(text, v.from); n != 1 {
-		return fmt.Errorf("%s holds %q %d times, want once: adapt the variant %s to the code", v.file, v.from, n, v.name)
-	}
-	files[v.file] = strings.Replace(text, v.from, v.to, 1)
-	return nil
 }
 
 // change is a text replacement in a file of the example.

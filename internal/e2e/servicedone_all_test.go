@@ -20,7 +20,9 @@ func TestService_doneByEvents(t *testing.T) {
 	env := takeStack(t).env()
 	args := append(inventoryExample(t), "-z", "3s", "--set", "service.done={event: {exchange: inventory}}", "--set", "load.shed_after=3m",
 		"--set", "faults=[{kind: broker.restart, from: 1s, for: 1s}]")
-	r := runProfile(t, call{args: withVariant("tells-all", args), env: env}, 0)
+	schema := filepath.Join(suite.repository, exampleDir, "schema.sql")
+	events := filepath.Join(suite.repository, "internal/e2e/testdata/inventory/reserved-events.sql")
+	r := runProfile(t, call{args: append(args, set("setup.sql=["+schema+", "+events+"]")...), env: env}, 0)
 	r.noErrors(t)
 	if m := r.Messages; m.Offered != 300 || m.Applied != 300 || m.DuplicateEffects != 0 || r.Latency.Sojourn == nil || r.Latency.Sojourn.Count != 300 {
 		t.Errorf("account %+v, sojourn %+v; want 300 applied", m, r.Latency.Sojourn)

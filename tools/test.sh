@@ -140,7 +140,7 @@ run_sample() {
 }
 
 # These packages start no goroutine, and mostly compute. The race detector would find nothing, and make their tests ten times slower.
-computing='^spillway/(internal/(analysis|cli|profile|input/recording|report/terminal|observe/ledger/simulation)|profiles|tools/lab/(growth|serviceplans|simulated))(/|$)'
+computing='^spillway/(internal/(analysis|cli|profile|input/recording|report/terminal|observe/ledger/simulation)|docs|profiles|tools/lab/(growth|serviceplans|simulated))(/|$)'
 
 compute() {
 	local code=0

@@ -20,14 +20,15 @@ type Idle struct {
 
 // Never returns why the runs show that a key acted in none of them.
 func Never(key string, runs []*result.Result) Idle {
-	on := slices.DeleteFunc(slices.Clone(runs), func(r *result.Result) bool { return IsFeatureOff(key, r) })
+	isOn := func(r *result.Result) bool { return !isFeatureOff(key, r) } // slow, since it decodes the run's profile
 	t := triggerOf(key)
+	mayHaveActed := func(r *result.Result) bool { return (!showsHandlers(r) || !t.absent(r)) && isOn(r) }
 	switch {
 	case len(runs) == 0:
 		return Idle{}
-	case len(on) == 0:
+	case !slices.ContainsFunc(runs, isOn):
 		return Idle{"the feature is off", strings.Join(SetsToEnable(profile.Recorded(runs[0].Profile), key), " and ")}
-	case t == nil, slices.ContainsFunc(on, func(r *result.Result) bool { return !showsHandlers(r) || !t.absent(r) }):
+	case t == nil, slices.ContainsFunc(runs, mayHaveActed):
 		return Idle{}
 	default:
 		return t.idle
@@ -48,9 +49,9 @@ func Unseen(key string, runs []*result.Result) Idle {
 	return Idle{"no retry was seen", "a fault postgres.stop, or failures of service.dependency"}
 }
 
-// IsFeatureOff reports whether a run had the feature of a key turned off, as workers.breaker.enabled=false does for
+// isFeatureOff reports whether a run had the feature of a key turned off, as workers.breaker.enabled=false does for
 // workers.breaker.window.
-func IsFeatureOff(key string, r *result.Result) bool {
+func isFeatureOff(key string, r *result.Result) bool {
 	return len(r.Profile) > 0 && len(SetsToEnable(profile.Recorded(r.Profile), key)) > 0
 }
 

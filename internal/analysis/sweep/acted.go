@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"spillway/internal/analysis/acted"
+	"spillway/internal/profile"
 )
 
 // No value is recommended for a key that never acted (see package acted), and cells that differ only in such keys
@@ -28,9 +29,14 @@ func (r *Report) whyNeverActed(key string) string {
 func (r *Report) findUnusedKeys() {
 	r.NeverActed = []IdleKey{}
 	settings := r.grid().groupRows(isSetting)
+	profiles := make([]*profile.Profile, len(r.Rows)) // nil if unknown
 	for i := range r.Rows {
 		r.Rows[i].Unused = nil
+		if runs := r.runs[i]; len(runs) > 0 && len(runs[0].Profile) > 0 {
+			profiles[i] = profile.Recorded(runs[0].Profile)
+		}
 	}
+
 	for _, key := range r.settingKeys() {
 		reason := r.whyNeverActed(key)
 		mayHaveActed := reason == ""
@@ -38,7 +44,7 @@ func (r *Report) findUnusedKeys() {
 			r.NeverActed = append(r.NeverActed, IdleKey{key, reason})
 		}
 		for _, rows := range settings {
-			isOn := slices.ContainsFunc(rows, func(cell int) bool { return len(r.runs[cell]) == 0 || !acted.IsFeatureOff(key, r.runs[cell][0]) })
+			isOn := slices.ContainsFunc(rows, func(cell int) bool { return profiles[cell] == nil || len(acted.SetsToEnable(profiles[cell], key)) == 0 })
 			if isOn && mayHaveActed {
 				continue
 			}

@@ -28,8 +28,12 @@ const (
 	AssumedStepBytes = stepBytes
 	AssumedSlotBytes = slotBytes
 	Shards           = shards
+	QueueSize        = queueSize
 	MaxSteps         = maxSteps
 )
+
+// Dropped returns what End would report as dropped so far.
+func Dropped(r *Recorder) int64 { return r.dropped.Load() }
 
 // Exported reports whether any export has succeeded or failed.
 func Exported(r *Recorder) bool {

@@ -37,10 +37,13 @@ func TestExporter_sendsHeaders(t *testing.T) {
 	}
 }
 
-// events emits far more sampled messages than the queues hold, and returns how long that took.
+// flood is more messages than the queue and a batch under way hold together.
+const flood = 3 * trace.QueueSize
+
+// events emits a flood of sampled messages, and returns how long that took.
 func events(r *trace.Recorder) time.Duration {
 	startedAt := time.Now()
-	for seq := int64(0); seq < 1_000_000; seq += 100 {
+	for seq := int64(0); seq < 100*flood; seq += 100 {
 		publish(r, seq, time.Second)
 		clampAttempt(r, seq, 1, 2*time.Second, event.Applied)
 	}
@@ -95,8 +98,8 @@ func TestExporter_failingReceiverDoesNotBlock(t *testing.T) {
 			if sum.Sent < 0 || sum.Unsent == 0 || sum.Err == nil || !strings.Contains(sum.Err.Error(), c.why) {
 				t.Errorf("%d spans sent, %d unsent: %v; want %q", sum.Sent, sum.Unsent, sum.Err, c.why)
 			}
-			if sum.Traced+sum.Dropped != 10_000 {
-				t.Errorf("%d traces and %d left out of 10,000", sum.Traced, sum.Dropped)
+			if sum.Traced+sum.Dropped != flood {
+				t.Errorf("%d traces and %d left out of %d", sum.Traced, sum.Dropped, flood)
 			}
 		})
 	}
@@ -165,8 +168,8 @@ func TestRecorder_memoryBound(t *testing.T) { //nolint:paralleltest // see above
 	if took, limit := heap()-before, int64(trace.MaxMemory/trace.Shards*filled); took > limit {
 		t.Errorf("the steps take %d KiB, want at most %d", took>>10, limit>>10)
 	}
-	if sum := r.End(asReported); sum.Dropped < more {
-		t.Errorf("%d messages reported as dropped, want at least %d", sum.Dropped, more)
+	if dropped := trace.Dropped(r); dropped < more-filled { // each slot holds one more; End would take seconds to trace all
+		t.Errorf("%d messages are counted as dropped, want at least %d", dropped, more-filled)
 	}
 }
 

@@ -42,12 +42,15 @@ const (
 
 // LoggedError returns the most frequent of the worst errors in the logs of the service's processes in a run's directory. The logs have
 // their secrets masked.
-func LoggedError(dir string) Logged { return countErrors(dir).mostFrequent() }
+func LoggedError(dir string) Logged { return countErrors(dir, maxErrors).mostFrequent() }
 
 // LastException returns the last exception in the logs of the service's processes, or "" if LoggedError returns the
 // same error. If several logs have exceptions, the last log by name counts.
-func LastException(dir string) string {
-	c := countErrors(dir)
+func LastException(dir string) string { return lastException(dir, maxErrors) }
+
+// lastException counts up to limit errors from the start of the logs.
+func lastException(dir string, limit int) string {
+	c := countErrors(dir, limit)
 	frequent := c.mostFrequent()
 	if c.incomplete { // the count stopped early, so its last exception is not the last of the logs
 		c = countLastErrors(dir)
@@ -61,9 +64,9 @@ func LastException(dir string) string {
 	return ""
 }
 
-func countErrors(dir string) *errorCounter {
+func countErrors(dir string, limit int) *errorCounter {
 	var c errorCounter
-	eachLog(dir, func(log *os.File) { c.read(log, new(errorFinder).find) })
+	eachLog(dir, func(log *os.File) { c.read(log, limit, new(errorFinder).find) })
 	return &c
 }
 
@@ -75,7 +78,7 @@ func countLastErrors(dir string) *errorCounter {
 		size, err := log.Seek(0, io.SeekEnd)
 		c.incomplete = c.incomplete || err != nil || size >= maxLog
 		start := max(0, size-logEndBytes)
-		c.read(io.NewSectionReader(log, start, size-start), new(errorFinder).find)
+		c.read(io.NewSectionReader(log, start, size-start), maxErrors, new(errorFinder).find)
 	})
 	return &c
 }
@@ -102,7 +105,7 @@ var consequence = regexp.MustCompile(`^(?:current transaction is aborted|termina
 // application, user and database. It leaves out spillway's own sessions. mask masks the secrets of a line.
 func DatabaseError(log io.Reader, database string, mask func(string) string) Logged {
 	var c errorCounter
-	c.read(log, func(line string) (string, bool) {
+	c.read(log, maxErrors, func(line string) (string, bool) {
 		// A line ends like this: [pid] [application] user@database ERROR:  text
 		session, rest, _ := strings.Cut(line, "@"+database+" ")
 		level, text, _ := strings.Cut(rest, ":  ")
@@ -153,12 +156,12 @@ func cleanError(original string) cleanedError {
 	return cleanedError{original: original, text: text, key: key}
 }
 
-// read counts the errors that find returns for the lines of a log. find returns "" for a line without an error.
-func (c *errorCounter) read(log io.Reader, find func(line string) (text string, isException bool)) {
+// read counts the errors that find returns for the lines of a log, up to a total of limit. find returns "" for a line without an error.
+func (c *errorCounter) read(log io.Reader, limit int, find func(line string) (text string, isException bool)) {
 	limited := &io.LimitedReader{R: log, N: maxLog}
 	lines := bufio.NewReaderSize(limited, maxLineBytes)
 	inLongLine := false // ReadLine returns a long line in pieces, of which only the first is searched
-	for c.total < maxErrors {
+	for c.total < limit {
 		line, more, err := lines.ReadLine()
 		if err != nil {
 			break
@@ -168,7 +171,7 @@ func (c *errorCounter) read(log io.Reader, find func(line string) (text string, 
 		}
 		inLongLine = more
 	}
-	c.incomplete = c.incomplete || limited.N == 0 || c.total == maxErrors
+	c.incomplete = c.incomplete || limited.N == 0 || c.total == limit
 }
 
 // addLine counts the error of a line, unless there has been a worse one.

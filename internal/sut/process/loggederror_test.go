@@ -62,15 +62,16 @@ func dirWithLog(t *testing.T, log string) string {
 
 func TestLastException(t *testing.T) {
 	t.Parallel()
+	const limit = 10
 	const harmless, fatal = "OSError: connection refused\n", "ValueError: Expected connected socket"
 	for log, want := range map[string]string{
 		harmless + harmless + fatal + "\nERROR stopping\n": fatal,
-		strings.Repeat(harmless, maxErrors+1) + fatal:      fatal,
-		strings.Repeat(harmless, maxErrors+1):              "",
+		strings.Repeat(harmless, limit+1) + fatal:          fatal,
+		strings.Repeat(harmless, limit+1):                  "",
 		fatal + "\n" + harmless + harmless:                 "",
 		"idle\n":                                           "",
 	} {
-		if got := LastException(dirWithLog(t, log)); got != want {
+		if got := lastException(dirWithLog(t, log), limit); got != want {
 			t.Errorf("%.80q: %q, want %q", log, got, want)
 		}
 	}

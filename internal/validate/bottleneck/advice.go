@@ -135,17 +135,26 @@ func (r *run) validOrNone(set []string) []string {
 	return set
 }
 
-// withoutPresentValues drops the settings that would change nothing.
-func (r *run) withoutPresentValues(set []string) []string {
+// validChanges returns the settings that change a value, or none if they fail the profile's validation.
+func (r *run) validChanges(set []string) []string {
 	if len(set) == 0 {
-		return set
+		return []string{}
 	}
-	present := r.profileWith()
-	return slices.DeleteFunc(slices.Clone(set), func(one string) bool { return slices.Equal(r.profileWith(one), present) })
+	changed := r.profileWith(set...)
+	if changed == nil {
+		return []string{}
+	}
+
+	present := cmp.Or(r.whole, r).profile
+	return slices.DeleteFunc(slices.Clone(set), func(one string) bool {
+		key, _, _ := strings.Cut(one, "=")
+		value := changed.TextAt(key)
+		return value != "" && value == present.TextAt(key) // a section has no text
+	})
 }
 
-// profileWith returns the text of the whole run's profile with these settings, or nil if it is invalid.
-func (r *run) profileWith(set ...string) []byte {
+// profileWith returns the whole run's profile with these settings, or nil if it is invalid.
+func (r *run) profileWith(set ...string) *profile.Profile {
 	var sets []profile.Set
 	for _, text := range set {
 		key, value, _ := strings.Cut(text, "=")
@@ -156,7 +165,7 @@ func (r *run) profileWith(set ...string) []byte {
 	if err != nil {
 		return nil
 	}
-	return profile.MarshalWithSecrets(p)
+	return p
 }
 
 // profileDuration formats seconds as in a profile, rounded up to a millisecond.

@@ -234,7 +234,7 @@ func (r *run) weigh(f *finding, unexplained string) *result.Bottleneck {
 	if f.isChosen && r.meetsItsAim() {
 		advised = advice{}
 	}
-	set := r.withoutPresentValues(r.validOrNone(advised.set))
+	set := r.validChanges(advised.set)
 	b := &result.Bottleneck{Advice: advised.textWithSettings(set), Set: set, Candidates: []string{}, Faults: []string{}}
 	if len(f.names) == 1 && !f.unsure && len(doubts) == 0 {
 		b.Name = f.names[0]

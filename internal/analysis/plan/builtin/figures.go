@@ -14,7 +14,7 @@ import (
 )
 
 // fillPlan fills in the predictions for the chosen settings.
-func (pl *planner) fillPlan() error {
+func (pl *planner) fillPlan(bisections int) error {
 	m := pl.model
 	pl.req.ReportStep("the limits of the chosen settings")
 	answer := pl.plan
@@ -44,7 +44,7 @@ func (pl *planner) fillPlan() error {
 	pl.noteOwnQueue()
 	pl.addAlternative()
 	pl.addVariants()
-	return errors.Join(pl.addScenario(), pl.addLimits(), pl.addDay(), pl.addDrainTable(), pl.addOffer(), pl.search.judge.err)
+	return errors.Join(pl.addScenario(), pl.addLimits(bisections), pl.addDay(), pl.addDrainTable(), pl.addOffer(), pl.search.judge.err)
 }
 
 // writeMissedThresholds notes in the plan which of the profile's thresholds the forecast misses. It skips those that

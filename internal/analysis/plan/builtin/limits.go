@@ -13,7 +13,7 @@ import (
 
 // addLimits lists the rates above which a component no longer keeps up, in ascending order. The rates are new
 // messages per second over all queues, whereas the model's bounds are attempts per second of one queue.
-func (pl *planner) addLimits() error {
+func (pl *planner) addLimits(bisections int) error {
 	m := pl.model
 	queues := m.totalQueues()
 	attemptsPerMessage := m.attemptRate(1)
@@ -44,7 +44,7 @@ func (pl *planner) addLimits() error {
 
 	meetsObjectives := pl.plan.Met && len(pl.req.SLOs) > 0
 	if meetsObjectives && !trafficVaries(&pl.req) { // varying traffic has no single rate to raise
-		rate, err := pl.highestMetRate()
+		rate, err := pl.highestMetRate(bisections)
 		if err != nil {
 			return err
 		}
@@ -59,13 +59,13 @@ func (pl *planner) addLimits() error {
 	return nil
 }
 
-// bisections is the number of times that highestMetRate halves the gap between the planned rate
+// rateBisections is the number of times that highestMetRate halves the gap between the planned rate
 // and the capacity. Five leave a 32nd of it.
-const bisections = 5
+const rateBisections = 5
 
 // highestMetRate returns the highest tested rate of all queues, between the planned rate and the capacity, at which the
 // chosen settings meet the objectives.
-func (pl *planner) highestMetRate() (float64, error) {
+func (pl *planner) highestMetRate(bisections int) (float64, error) {
 	j := newJudge()
 	isMetAt := func(rate float64, how simulationMode) bool {
 		return j.evaluate(pl.chosenAt(rate, pl.model.stacks), how).isMet()

@@ -55,6 +55,10 @@ type planner struct {
 // run. Errors wrap ErrRequest, ErrNoMetric or a simulation error. Objectives that cannot be met are
 // not an error.
 func Build(req plan.Request, p *profile.Profile, c *Calibration) (*plan.Plan, error) {
+	return build(req, p, c, rateBisections)
+}
+
+func build(req plan.Request, p *profile.Profile, c *Calibration, bisections int) (*plan.Plan, error) {
 	if err := cmp.Or(CheckRequest(&req, p), c.checkBroker(p)); err != nil {
 		return nil, err
 	}
@@ -72,7 +76,7 @@ func Build(req plan.Request, p *profile.Profile, c *Calibration) (*plan.Plan, er
 			pl = other
 		}
 	}
-	if err := pl.fillPlan(); err != nil {
+	if err := pl.fillPlan(bisections); err != nil {
 		return nil, err
 	}
 

@@ -15,9 +15,11 @@ import (
 	"time"
 
 	"spillway/internal/analysis/plan"
+	"spillway/internal/analysis/plan/builtin"
 	"spillway/internal/report/plantest"
 	"spillway/internal/result"
 	"spillway/internal/testutil/golden"
+	"spillway/internal/testutil/must"
 )
 
 // Package terminal renders the golden file of this plan.
@@ -26,9 +28,9 @@ func TestAPlanForAnOutage(t *testing.T) {
 	p := settings(t, "workers.concurrency=8", "workers.prefetch=50", "workers.ack_batch=16")
 	c := from(t, p, "one", "two")
 	c.Ceiling = 25_000
-	made := planned(t, plan.Request{
-		Rate: 8000, Size: 2000, Outage: 10 * time.Minute, SLOs: plantest.SLO(t, "oldest_age_seconds.unsettled.max<15m"), Disk: 50e9,
-	}, p, c)
+	made := must.Get(builtin.Build(plan.Request{
+		Rate: 8000, Size: 2000, Outage: 10 * time.Minute, SLOs: plantest.SLO(t, "oldest_age_seconds.unsettled.max<15m"), Disk: 50e9, Stacks: 1, Queues: 1,
+	}, p, c))(t)
 	made.Scenario.Timeline = nil   // TestPlan_peak has one
 	if runtime.GOARCH == "amd64" { // the same seed gives the same result on one architecture
 		golden.Equal(t, "outage.json", golden.Written(t, func(w io.Writer) error {

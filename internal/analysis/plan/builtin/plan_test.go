@@ -47,7 +47,7 @@ func from(t *testing.T, p *profile.Profile, ids ...string) *builtin.Calibration 
 func planned(t *testing.T, req plan.Request, p *profile.Profile, c *builtin.Calibration) *plan.Plan {
 	t.Helper()
 	req.Stacks, req.Queues = max(1, req.Stacks), max(1, req.Queues)
-	return must.Get(builtin.Build(req, p, c))(t)
+	return must.Get(builtin.BuildAtTheAskedRate(req, p, c))(t)
 }
 
 func number(t *testing.T, p *plan.Plan, path string) float64 {

@@ -39,18 +39,19 @@ func TestRetryQueueLimits_inAnOutage(t *testing.T) {
 	lowered := retryQueue("5m", 5*time.Minute, 0)
 	lowered.Limits.TTLSeconds = 30
 	inBytes := retryQueue("5m", 5*time.Minute, 0)
-	inBytes.Limits.MaxLengthBytes = new(int64(700))
+	inBytes.Limits.MaxLengthBytes = new(int64(140))
 	expiring := changed(withRetryQueues([]plan.Run{saturated(t)}, retryQueue("wait", time.Minute, 0)), func(r *result.Result) {
 		r.Service.Publishes = []result.ServicePublishes{{Expiring: true}, {Expiring: true}, {Expiring: true}}
 	})
 	outage := statedOutage(t)
+	outage.Rate = 4 // 2,400 messages, of which 40 at a time wait for 10 s
 	checkCases(t, map[string]planCase{
-		"a full queue":             {outage, tiers(0, retryQueue("5m", 5*time.Minute, 500)), []string{"UNDECIDED", `retries would wait in queue "5m", whose maximum length is 500`}},
-		"a length in bytes":        {outage, tiers(0, inBytes), []string{"UNDECIDED", "whose maximum length is 700"}},
-		"room for all":             {outage, tiers(0, retryQueue("5m", 5*time.Minute, 13_000)), []string{"MET"}},
-		"room for its own delay":   {outage, tiers(500, retryQueue("5m", 5*time.Minute, 0)), []string{"MET"}},
-		"no room for its own":      {outage, tiers(150, retryQueue("5m", 5*time.Minute, 0)), []string{"UNDECIDED", `queue "10s", whose maximum length is 150`}},
-		"a queue of another delay": {outage, tiers(0, retryQueue("1m", time.Minute, 500)), []string{"UNDECIDED", `queue "1m", whose maximum length is 500`}},
+		"a full queue":             {outage, tiers(0, retryQueue("5m", 5*time.Minute, 100)), []string{"UNDECIDED", `retries would wait in queue "5m", whose maximum length is 100`}},
+		"a length in bytes":        {outage, tiers(0, inBytes), []string{"UNDECIDED", "whose maximum length is 140"}},
+		"room for all":             {outage, tiers(0, retryQueue("5m", 5*time.Minute, 2600)), []string{"MET"}},
+		"room for its own delay":   {outage, tiers(100, retryQueue("5m", 5*time.Minute, 0)), []string{"MET"}},
+		"no room for its own":      {outage, tiers(30, retryQueue("5m", 5*time.Minute, 0)), []string{"UNDECIDED", `queue "10s", whose maximum length is 30`}},
+		"a queue of another delay": {outage, tiers(0, retryQueue("1m", time.Minute, 100)), []string{"UNDECIDED", `queue "1m", whose maximum length is 100`}},
 		"a policy lowers the TTL":  {outage, tiers(0, lowered), []string{"UNDECIDED", `the TTL of queue "5m" ends a delay of 5 min after 30 s`}},
 		"a TTL below an expiry":    {outage, expiring, []string{"UNDECIDED", `the TTL of queue "wait" ends a delay of 5 min after 1 min`}},
 	})

@@ -160,6 +160,17 @@ func resultLines() (lines []string) {
 			lines = append(lines, name+" "+path)
 		}
 	}
+	return append(lines, findingMessageLines(lines)...)
+}
+
+// findingMessageLines lists the key message of each finding among the lines of JSON keys. It has no
+// field: result.Finding.MarshalJSON adds it.
+func findingMessageLines(keys []string) (lines []string) {
+	for _, key := range keys {
+		if finding, isFinding := strings.CutSuffix(key, ".or_fix"); isFinding {
+			lines = append(lines, finding+".message")
+		}
+	}
 	return lines
 }
 

@@ -204,7 +204,7 @@ func (p templateParser) parseBody(m *profile.Message, raw []byte, env func(name 
 	contentType := m.Properties["content_type"]
 	text := textfile.Bytes(raw)
 	format := template.FormatOf(contentType, string(text))
-	if format == template.Plain {
+	if format == template.Plain || textfile.Check(text) != nil { // such as compressed XML
 		text = raw
 		format = template.FormatOf(contentType, string(raw))
 	}

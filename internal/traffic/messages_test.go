@@ -155,6 +155,11 @@ func TestReader_normalisesEncodings(t *testing.T) {
 	if m := firstMessages(t, p, all, 1)[0]; string(m.Body) != `{"id": "`+m.MessageID+`"}`+"\n" {
 		t.Errorf("the body is %q", m.Body)
 	}
+	const compressed = "\x1f\x8b\x08\x00\r\n"
+	p, all, _ = checkExample(t, map[string]string{"order.json": compressed}, map[string]string{"message.properties": "{content_type: application/xml}"})
+	if m := firstMessages(t, p, all, 1)[0]; string(m.Body) != compressed {
+		t.Errorf("compressed XML became %q", m.Body)
+	}
 	p, all, _ = checkExample(t, map[string]string{"order.json": "MSH|1\rPID|2\r"}, map[string]string{"message.properties": "{content_type: x-application/hl7-v2+er7}"})
 	if m := firstMessages(t, p, all, 1)[0]; string(m.Body) != "MSH|1\rPID|2\r" {
 		t.Errorf("a text that is no JSON has become %q", m.Body)

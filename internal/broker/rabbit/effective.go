@@ -73,11 +73,11 @@ func (e *declared) effective(brokerVersion string) topology.Effective {
 
 // declaredSettings returns the arguments and the policy of a queue. It queries without statistics first, since a
 // new queue has none for some seconds. Newer brokers (4.3.6) include the policy in that response;
-// older ones (3.10.8) report it only in statistics.
+// older ones (3.10.8) report it only in statistics. With queueTotalsQuery, 4.3.6 omits it for a classic queue.
 func (m *Management) declaredSettings(ctx context.Context, vhost, queue string) (declared, error) {
 	queuePath := apiPath(KindQueues, vhost, queue)
 	var e declared
-	err := m.do(ctx, http.MethodGet, queuePath+queueTotalsQuery, nil, &e)
+	err := m.do(ctx, http.MethodGet, queuePath+"?disable_stats=true", nil, &e)
 	if err == nil && e.Policy == nil {
 		e = declared{stale: true}
 		err = m.do(ctx, http.MethodGet, queuePath, nil, &e)

@@ -140,7 +140,8 @@ run_sample() {
 }
 
 # These packages start no goroutine, and mostly compute. The race detector would find nothing, and make their tests ten times slower.
-computing='^spillway/(internal/(analysis|cli|profile|input/recording|report/terminal|observe/ledger/simulation)|docs|profiles|tools/lab/(growth|serviceplans|simulated))(/|$)'
+# The exception is e2e/generated, whose reader of commits has the race detector in its own tests.
+computing='^spillway/(internal/(analysis|cli|profile|input/recording|report/terminal|observe/ledger/simulation|e2e/generated)|docs|profiles|tools/lab/(growth|serviceplans|simulated))(/|$)'
 
 compute() {
 	local code=0

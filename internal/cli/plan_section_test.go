@@ -44,13 +44,13 @@ func objectivesOf(p *plan.Plan) string {
 func TestPlanSection_holdsTheQuestion(t *testing.T) {
 	t.Parallel()
 	const section = "plan: {set: [load.classes.news.backlog=2k], outage: 1min, outage_class: news, outage_calls: hang, slo: [reset.age<1h, news.drain<2h]}"
-	answer, _, _ := planFrom(t, section, "--slo", "news.drain<3h", "--set", "load.classes.news.backlog=1k")
+	answer, _, _ := planFrom(t, section, "--slo", "news.drain<3s", "--set", "load.classes.news.backlog=1k")
 
 	asked := answer.Asked
 	if asked.RatePerSecond != 5 || asked.OutageSeconds != 60 || asked.OutageOf != plan.OfDependency || asked.Campaigns[0].Messages != 1000 {
 		t.Errorf("the question is %+v", asked)
 	}
-	if got := objectivesOf(answer); got != "reset.age<1h news.drain<3h" {
+	if got := objectivesOf(answer); got != "reset.age<1h news.drain<3s" {
 		t.Errorf("the objectives are %s", got)
 	}
 	if got := answer.Scenario.Outage; !strings.Contains(got, "hangs") || !strings.Contains(got, "only for news") {

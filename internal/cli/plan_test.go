@@ -93,7 +93,7 @@ func TestPlan_exitCodes(t *testing.T) {
 		code int
 		says string
 	}{
-		"an objective that is met":           {[]string{good, "--rate", "100", "--slo", "oldest_age_seconds.work.p99<1s"}, result.ExitPass, ""},
+		"an objective that is met":           {[]string{good, "--backlog", "1000", "--set", "workers.service.mean=1s", "--slo", "age<1h"}, result.ExitPass, ""},
 		"an objective that cannot be met":    {[]string{good, "--rate", "100", "--slo", "latency_seconds.sojourn.p99<1ms"}, result.ExitMissed, ""},
 		"a result of another schema version": {[]string{old, "--rate", "100"}, result.ExitInvalid, `schema is "spillway.result/0"`},
 		"a result without a measure":         {[]string{empty, "--rate", "100"}, result.ExitInvalid, "latency_seconds.service"},
@@ -115,7 +115,7 @@ func TestPlan_exitCodes(t *testing.T) {
 		"a profile for a service":            {[]string{good, "--predict", exampleService}, result.ExitUsage, "profile inventory cannot be planned: it is for a service of your own"},
 		"an objective without samples":       {[]string{good, "--rate", "100", "--slo", "messages.lost==0"}, result.ExitInvalid, `"lost"`},
 		"a storm without an outage":          {[]string{good, "--rate", "100", "--slo", "retry_storm.recovery_seconds<60s"}, result.ExitInvalid, "there is no retry storm without --outage"},
-		"more than was measured":             {[]string{slow, "--rate", "90", "--outage", "1m", "--slo", "retry_storm.recovery_seconds<45s", "--set", "workers.breaker.enabled=true"}, result.ExitInvalid, ""},
+		"more than was measured":             {[]string{slow, "--rate", "90", "--outage", "20s", "--slo", "retry_storm.recovery_seconds<15s", "--set", "workers.breaker.enabled=true"}, result.ExitInvalid, ""},
 		"an objective that is none":          {[]string{good, "--rate", "100", "--slo", "messages.lots==0"}, result.ExitUsage, "did you mean"},
 		"no folder of a run":                 {[]string{filepath.Join(good, "x"), "--rate", "100"}, result.ExitUsage, "no result.json found"},
 		"no rate":                            {[]string{good}, result.ExitUsage, "--rate"},

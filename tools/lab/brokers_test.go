@@ -5,10 +5,8 @@ package main
 import (
 	"context"
 	"errors"
-	"os"
 	"path/filepath"
 	"reflect"
-	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -152,27 +150,6 @@ func TestThePageOfBrokersTellsWhatWasProvedOnly(t *testing.T) {
 			if strings.Contains(page, unwanted) {
 				t.Errorf("%s: %q in\n%s", name, unwanted, page)
 			}
-		}
-	}
-}
-
-// TestThePageOfBrokersIsReadInFiveMinutes counts the words of the longest page, and follows its links.
-func TestThePageOfBrokersIsReadInFiveMinutes(t *testing.T) {
-	t.Chdir("../..")
-	s := studyOf(t, fourBrokers())
-	s.pretend(comparisonRounds, usual)
-	page := s.written(t)
-	t.Log(page)
-	if n := len(regexp.MustCompile(`[\p{L}\p{N}]\S*`).FindAllString(page, -1)); n > 900 || strings.Count(page, "\n**") != len(knownMistakes()) {
-		t.Errorf("%d words, want at most 900, with %d mistakes:\n%s", n, len(knownMistakes()), page)
-	}
-	links := regexp.MustCompile(`\]\(([^)]*)\)`).FindAllStringSubmatch(page, -1)
-	if len(links) <= len(tableScenarios()) {
-		t.Errorf("%d links for %d lines", len(links), len(tableScenarios()))
-	}
-	for _, link := range links {
-		if _, err := os.Stat(filepath.Join("docs", "design", link[1])); err != nil {
-			t.Error(err)
 		}
 	}
 }

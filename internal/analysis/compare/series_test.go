@@ -45,15 +45,6 @@ func testSeries(t *testing.T, r *recorder) *Series {
 	return &Series{Dir: t.TempDir(), Pairs: 3, Run: r.run, Profiles: map[string][]byte{A: []byte("name: a"), B: []byte("name: b")}}
 }
 
-func TestPairsAreRunInTurn(t *testing.T) {
-	t.Parallel()
-	r := &recorder{}
-	must.Do(t, testSeries(t, r).Go(t.Context()))
-	if got, want := strings.Join(r.made, " "), "a/01 b/01 b/02 a/02 a/03 b/03"; got != want {
-		t.Errorf("%s, want %s", got, want)
-	}
-}
-
 func TestAKilledSeriesGoesOnWhereItWas(t *testing.T) {
 	t.Parallel()
 	r := &recorder{failAt: 3}

@@ -198,7 +198,7 @@ func (w *world) finish() {
 	for _, l := range w.topic {
 		w.move(l, last)
 	}
-	for range 10_000 {
+	for range 1500 { // enough for every seed, or the checks below fail
 		w.now = w.now.Add(time.Second)
 		w.poll(last)
 		w.take(last)

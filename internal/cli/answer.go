@@ -149,7 +149,7 @@ func (a *app) reportAnswer(dir string, f *reportFlags) error {
 func (a *app) writeAnswer(answer *report.Answer, dir string, f *reportFlags) error {
 	switch {
 	case f.format == "json":
-		return a.writeReport(answer.JSON, f.out)
+		return a.writeReport(answer.Stored, f.out)
 	case f.format == "html" && f.out == "":
 		_, err := answer.HTML(a.stdout, ".")
 		return err
@@ -213,7 +213,7 @@ func notARunError(path string) error {
 	case fspath.Exists(page):
 		return fmt.Errorf("%s holds several runs; open %s, or name one run, such as %s", name, profile.Printable(page), profile.Printable(run))
 	default:
-		return fmt.Errorf("%s holds runs but no %s. Name one run, such as %s. If it is from an interrupted search, compare or gate, or from an earlier release, %s",
+		return fmt.Errorf("%s holds runs but no %s. Name one run, such as %s. If it is from an interrupted search, compare or gate, %s",
 			name, report.FileAnswer, profile.Printable(run), repeatAdvice(path))
 	}
 }

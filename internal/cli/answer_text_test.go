@@ -211,16 +211,14 @@ func TestBusyMachine_answerHasCauseAndRemedy(t *testing.T) {
 
 func TestGate_busyMachineAppliesToBothSides(t *testing.T) {
 	t.Parallel()
-	g, earlier := newGateFixture(t), t.TempDir()
-	must.Do(t, compare.ClaimDir(filepath.Join(earlier, compare.A), []byte("name: busy\nload: {rate: 900, duration: 6s}\n")))
-	for out, want := range map[string]bool{"": true, t.TempDir(): true, earlier: false} {
-		a := &app{stderr: io.Discard, getenv: func(string) string { return "" }}
-		cmd, f := a.newGate(), &gateFlags{baseline: g.baseline, sets: []string{"workers.count=7", compare.SetBusyMachine}, pairs: pairFlags{seriesFlags: seriesFlags{out: out}}}
-		f.pairs.servers.flags = cmd.Flags()
-		profiles := must.Get(a.openBaselineGate(cmd, nil, f))(t).Profiles
-		if baseline := profiles[compare.A]; baseline.Expect.BusyMachine != want || baseline.Workers.Count == 7 || !profiles[compare.B].Expect.BusyMachine {
-			t.Errorf("-o %q: the baseline has busy_machine %t and %d workers", out, baseline.Expect.BusyMachine, baseline.Workers.Count)
-		}
+	a := &app{stderr: io.Discard, getenv: func(string) string { return "" }}
+	cmd := a.newGate()
+	f := &gateFlags{baseline: newGateFixture(t).baseline, sets: []string{"workers.count=7", compare.SetBusyMachine}}
+	f.pairs.servers.flags = cmd.Flags()
+
+	profiles := must.Get(a.openBaselineGate(cmd, nil, f))(t).Profiles
+	if baseline := profiles[compare.A]; !baseline.Expect.BusyMachine || baseline.Workers.Count == 7 || !profiles[compare.B].Expect.BusyMachine {
+		t.Errorf("the baseline has busy_machine %t and %d workers", baseline.Expect.BusyMachine, baseline.Workers.Count)
 	}
 }
 

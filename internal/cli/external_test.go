@@ -23,9 +23,9 @@ func TestClaim_keepsStopsApartFromResets(t *testing.T) {
 	dir := t.TempDir()
 	rn := &experiment.Runner{Panel: a.newPanel(true), Servers: run.Servers{Postgres: "postgres://127.0.0.1/given"}}
 	defer rn.Panel.Close()
-	must.Get(rn.Claim(dir, outage))(t)
-	must.Get(rn.Claim(dir, outage))(t) // the same command continues
-	if _, err := claim(a, dir, outage); !errors.Is(err, compare.ErrOtherProfile) {
+	must.Do(t, rn.Claim(dir, outage))
+	must.Do(t, rn.Claim(dir, outage)) // the same command continues
+	if err := claim(a, dir, outage); !errors.Is(err, compare.ErrOtherProfile) {
 		t.Errorf("runs that stop the database get the error %v", err)
 	}
 }

@@ -87,7 +87,7 @@ func (a *app) openBaselineGate(cmd *cobra.Command, args []string, f *gateFlags) 
 	if len(args) > 0 {
 		candidate = args[0]
 	}
-	sides := &gaterun.BaselineGate{Input: a.gateInput(cmd, candidate, f), Baseline: baseline, Dir: f.baseline, Out: f.pairs.out, Log: a.stderr}
+	sides := &gaterun.BaselineGate{Input: a.gateInput(cmd, candidate, f), Baseline: baseline, Log: a.stderr}
 	if err := sides.ReadProfiles(); err != nil {
 		return nil, err
 	}

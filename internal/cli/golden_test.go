@@ -109,6 +109,7 @@ var goldenCases = []goldenCase{
 	{"gate-json", storedGate + " --json", ""},
 	{"gate-pass", "gate --against gate/b --results gate/a -o out --undecided pass --markdown gate.md --junit gate.xml", "gate.md gate.xml"},
 	{"gate-broken", "gate --against service --results duplicates -o out --markdown gate.md --junit gate.xml", "gate.md gate.xml"},
+	{"compare-other-release", "compare --run steady steady --quiet --pairs 6 -o gate", ""},
 	{"gate-report", "report gate", "gate/report.html"},
 
 	{"search-screen", storedSearch, ""},
@@ -120,6 +121,7 @@ var goldenCases = []goldenCase{
 	{"sweep-screen", storedSweep, "tuning/report.html tuning/sweep.csv"},
 	{"sweep-verbose", storedSweep + " --verbose", ""},
 	{"sweep-json", storedSweep + " --json", ""},
+	{"sweep-other-release", storedSweep + " --pairs 3", ""},
 	{"sweep-report", "report tuning", ""},
 	{"sweep-markdown", "report tuning --format markdown", ""},
 

@@ -14,6 +14,7 @@ import (
 	"spillway/internal/stack"
 	"spillway/internal/sys/owned"
 	"spillway/internal/testutil/must"
+	"spillway/internal/upgrade"
 )
 
 func TestGate_savesWhatJSONPrints(t *testing.T) {
@@ -70,7 +71,7 @@ func TestAccept_removesOnlyItsOwnOldCopies(t *testing.T) {
 	}
 	accept(home, "data/day.csv", "1\n2\n")
 	second := accept(home, "data/day.csv", "1\n1.5\n")
-	if len(second) != 1 || !gate.IsCopyName(second[0]) {
+	if len(second) != 1 || len(upgrade.UnlistedCopies(second)) != 1 {
 		t.Errorf("after a change of the file: %v", second)
 	}
 	list := filepath.Join(baseline, "baseline.json") // as an earlier release wrote it

@@ -12,7 +12,6 @@ import (
 	"time"
 
 	"spillway/internal/analysis/compare"
-	"spillway/internal/analysis/search"
 	"spillway/internal/experiment"
 	"spillway/internal/experiment/gaterun"
 	"spillway/internal/loader"
@@ -26,9 +25,7 @@ import (
 // forEachRelease runs a test on a copy of what each release wrote for the built-in profile metastable:
 //
 //	baseline/     gate --accept
-//	search/       the directory of the first value of a rate search
-//	sweep/        the directory of the first cell of sweep --vary workers.ack_batch=4,8
-//	profile.json  the profile in the result.json of a run of that cell
+//	profile.json  the profile in the result.json of a run with workers.ack_batch=4
 //
 // run/ holds a result of the profile steady: 120 messages, and the threshold messages.lost==0. From
 // 9b83f011 on, service/ holds one of a user's service with done.sql and without done.effects.
@@ -59,60 +56,11 @@ func metastable(t *testing.T, a *app, sets ...string) *profile.Profile {
 	return must.Get(a.profileLoader().Load("metastable", nil, loader.Overrides{Sets: sets}))(t)
 }
 
-// claim returns the profile for further runs in dir, and whether the directory accepts it.
-func claim(a *app, dir string, variants ...*profile.Profile) (*profile.Profile, error) {
+// claim reports whether dir accepts further runs of a profile.
+func claim(a *app, dir string, p *profile.Profile) error {
 	rn := &experiment.Runner{Files: a.files, Panel: a.newPanel(true)}
 	defer rn.Panel.Close()
-	return rn.Claim(dir, variants[0], variants[1:]...)
-}
-
-func TestSearch_resumesReleasedDirectory(t *testing.T) {
-	t.Parallel()
-	forEachRelease(t, func(t *testing.T, a *app, dir string, duration time.Duration) {
-		t.Helper()
-		forms := func(sets ...string) []*profile.Profile {
-			p := metastable(t, a, append(sets, "drain.timeout=20s")...)
-			p.Thresholds = nil
-			return search.ForRate(p, search.Fixed{}).ProfileVariants(30)
-		}
-		dir = filepath.Join(dir, "search")
-		if p, err := claim(a, dir, forms()...); err != nil || p.Load.Duration != duration {
-			t.Errorf("load.duration = %v, %v, want %v", p.Load.Duration, err, duration)
-		}
-		if _, err := claim(a, dir, forms("workers.count=3")...); !errors.Is(err, compare.ErrOtherProfile) {
-			t.Errorf("another profile: %v, want ErrOther", err)
-		}
-	})
-}
-
-func TestSweep_resumesReleasedDirectory(t *testing.T) {
-	t.Parallel()
-	forEachRelease(t, func(t *testing.T, a *app, dir string, duration time.Duration) {
-		t.Helper()
-		cmd := a.newSweep()
-		s := must.Get(a.prepareSweep(cmd, "metastable", &sweepFlags{vary: []string{"workers.ack_batch=4,8"}, pairs: 1}))(t)
-		if p, err := claim(a, filepath.Join(dir, "sweep"), s.Profiles[0]); err != nil || p.Load.Duration != duration {
-			t.Errorf("load.duration = %v, %v, want %v", p.Load.Duration, err, duration)
-		}
-		if _, err := claim(a, filepath.Join(dir, "sweep"), s.Profiles[1]); !errors.Is(err, compare.ErrOtherProfile) {
-			t.Errorf("another cell: %v, want ErrOther", err)
-		}
-	})
-}
-
-// Releases up to 6a0c850c kept the thresholds that expect a retry storm, also with a breaker.
-func TestSweep_resumesReleasedDirectoryWithBreaker(t *testing.T) {
-	t.Parallel()
-	a := &app{stdout: t.Output(), stderr: t.Output(), getenv: func(string) string { return "" }, files: traffic.Files{}}
-	dir := t.TempDir()
-	must.Do(t, os.CopyFS(dir, os.DirFS("testdata/releases/6a0c850c/breaker")))
-	s := must.Get(a.prepareSweep(a.newSweep(), "outage", &sweepFlags{vary: []string{"workers.breaker.enabled=true,false"}, pairs: 1}))(t)
-	if p, err := claim(a, dir, s.Profiles[0]); err != nil || len(p.Thresholds) != 4 {
-		t.Errorf("thresholds = %q, %v, want the four of the stored profile", p.Thresholds, err)
-	}
-	if _, err := claim(a, dir, s.Profiles[1]); !errors.Is(err, compare.ErrOtherProfile) {
-		t.Errorf("another cell: %v, want ErrOther", err)
-	}
+	return rn.Claim(dir, p)
 }
 
 func TestGate_acceptsReleasedBaseline(t *testing.T) {
@@ -149,7 +97,7 @@ func TestResume_acceptsUnmaskedSecret(t *testing.T) {
 	a := &app{stdout: t.Output(), stderr: t.Output(), getenv: func(string) string { return "" }, files: traffic.Files{}}
 	p, dir := metastable(t, a, "effect={kind: command, command: [./handler, 'mysql://app:correct-horse@db/orders']}"), t.TempDir()
 	writeTestFile(t, filepath.Join(dir, result.FileProfile), string(profile.MarshalWithSecrets(p)))
-	if _, err := claim(a, dir, p); err != nil {
+	if err := claim(a, dir, p); err != nil {
 		t.Error(err)
 	}
 }

@@ -65,21 +65,12 @@ type savedAnswer struct {
 
 // savedContext has the fields of a Result that its own JSON omits.
 type savedContext struct {
-	StartedAt   time.Time      `json:"started_at,omitzero"`
-	Problems    []savedProblem `json:"problems,omitempty"`
-	NotMeasured []string       `json:"not_measured,omitempty"`
-	Counted     []string       `json:"counted,omitempty"`
-	StopReason  string         `json:"stop_reason,omitempty"`
-
-	AwaitsAnswer *bool `json:"awaits_answer"` // nil up to release 5b187662
-}
-
-// awaitsAnswer reads the field or, if the release had none, the summary in the wording of that release.
-func (c *savedContext) awaitsAnswer(summary string) bool {
-	if c.AwaitsAnswer != nil {
-		return *c.AwaitsAnswer
-	}
-	return summary == "nothing else was found; the verdict needs the same answer"
+	StartedAt    time.Time      `json:"started_at,omitzero"`
+	Problems     []savedProblem `json:"problems,omitempty"`
+	NotMeasured  []string       `json:"not_measured,omitempty"`
+	Counted      []string       `json:"counted,omitempty"`
+	StopReason   string         `json:"stop_reason,omitempty"`
+	AwaitsAnswer bool           `json:"awaits_answer"`
 }
 
 type savedProblem struct {
@@ -94,7 +85,7 @@ func (a *Answer) MarshalJSON() ([]byte, error) {
 	for i := range a.Drills {
 		o := &a.Drills[i]
 		c := savedContext{StartedAt: o.StartedAt, NotMeasured: o.NotMeasured, Counted: o.counted, StopReason: cmp.Or(o.messageProblem, o.stopReason)}
-		c.AwaitsAnswer = &o.awaitsAnswer
+		c.AwaitsAnswer = o.awaitsAnswer
 		for _, p := range o.Problems {
 			c.Problems = append(c.Problems, savedProblem(p))
 		}
@@ -128,7 +119,7 @@ func ReadAnswer(data []byte) (*Answer, error) {
 		o.NotMeasured = c.NotMeasured
 		o.counted = c.Counted
 		o.stopReason = c.StopReason
-		o.awaitsAnswer = c.awaitsAnswer(o.Summary)
+		o.awaitsAnswer = c.AwaitsAnswer
 		for _, p := range c.Problems {
 			o.Problems = append(o.Problems, result.Problem(p))
 		}

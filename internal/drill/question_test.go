@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"spillway/internal/testutil/must"
+	"spillway/internal/upgrade"
 )
 
 func TestRows_drillsThatAwaitAnAnswerShareOne(t *testing.T) {
@@ -26,7 +27,7 @@ func TestRows_drillsThatAwaitAnAnswerShareOne(t *testing.T) {
 		"not for their words":   {saveTwo(released, false), 2},
 		"as a release saved it": {bytes.ReplaceAll(saveTwo(released, false), []byte("awaits_answer"), []byte("other")), 1},
 	} {
-		if rows := must.Get(ReadAnswer(tt.saved))(t).Rows(); len(rows) != tt.rows {
+		if rows := must.Get(ReadAnswer(upgrade.Answer(tt.saved)))(t).Rows(); len(rows) != tt.rows {
 			t.Errorf("%s: %d rows, want %d", name, len(rows), tt.rows)
 		}
 	}

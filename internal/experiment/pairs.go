@@ -27,8 +27,8 @@ type Base struct {
 func (rn *Runner) Pairs(dir string, n int, profiles map[string]*profile.Profile, settingsLabels map[string]string) *compare.Series {
 	s := &compare.Series{Dir: dir, Pairs: n, Profiles: map[string][]byte{}}
 	for side, p := range profiles {
-		profiles[side] = rn.ForSide(side).profileForDir(s.SideDir(side), p)
-		s.Profiles[side] = rn.ForSide(side).storedProfile(s.SideDir(side), profiles[side])
+		rn.findOtherRelease(s.SideDir(side))
+		s.Profiles[side] = rn.ForSide(side).storedProfile(s.SideDir(side), p)
 		s.Expected = max(s.Expected, series.LoadTime(p)+time.Second)
 	}
 	s.Run = func(ctx context.Context, step compare.Step, dir string) (*result.Result, error) {

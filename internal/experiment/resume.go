@@ -1,28 +1,25 @@
 package experiment
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
-	"os"
 	"path/filepath"
 
 	"spillway/internal/analysis/compare"
 	"spillway/internal/profile"
 	"spillway/internal/result"
 	"spillway/internal/result/exit"
+	"spillway/internal/sys/buildinfo"
 )
 
 // This file lets an experiment continue in a directory that already has some of its runs. All runs in a directory
-// must use one profile, and come from one machine.
+// must use one profile, and come from one machine and one release.
 
-// RunOnce returns the run stored in dir, executing it first if there is none. See Claim for current and earlier, and
-// Runner.Run for settingsLabel.
-func (rn *Runner) RunOnce(
-	ctx context.Context, dir, settingsLabel string, early EarlyEnd, current *profile.Profile, earlier ...*profile.Profile,
-) (*result.Result, error) {
-	p, err := rn.Claim(filepath.Dir(dir), current, earlier...)
-	if err != nil {
+// RunOnce returns the run stored in dir, executing it first if there is none. See Runner.Run for settingsLabel.
+func (rn *Runner) RunOnce(ctx context.Context, dir, settingsLabel string, early EarlyEnd, p *profile.Profile) (*result.Result, error) {
+	if err := rn.Claim(filepath.Dir(dir), p); err != nil {
 		return nil, err
 	}
 
@@ -35,34 +32,32 @@ func (rn *Runner) RunOnce(
 	return res, rn.checkSameMachine(res)
 }
 
-// Claim reserves a directory for the runs of one profile, and returns that profile. That is current, unless an earlier
-// release has started the directory. earlier has the profiles that such releases used for the same run, as far as the
-// caller knows them.
-func (rn *Runner) Claim(dir string, current *profile.Profile, earlier ...*profile.Profile) (*profile.Profile, error) {
-	p := rn.profileForDir(dir, current, earlier...)
-	return p, compare.ClaimDir(dir, rn.storedProfile(dir, p))
+// Claim reserves a directory for the runs of one profile.
+func (rn *Runner) Claim(dir string, p *profile.Profile) error {
+	rn.findOtherRelease(dir)
+	if err := compare.ClaimDir(dir, rn.storedProfile(dir, p)); err != nil {
+		return cmp.Or(rn.otherRelease, err)
+	}
+	return nil
 }
 
-// profileForDir returns the profile for further runs in dir: the one that matches the profile stored there, or else
-// current.
-func (rn *Runner) profileForDir(dir string, current *profile.Profile, earlier ...*profile.Profile) *profile.Profile {
-	stored, err := os.ReadFile(filepath.Join(dir, result.FileProfile))
+// ErrOtherRelease is returned for a series that lacks runs, if another release has begun it.
+var ErrOtherRelease = errors.New("this build cannot continue its series; finish it with that release, or start again with another -o")
+
+// findOtherRelease makes the runner refuse further runs if dir has one of another release, which may have measured
+// differently. A series that lacks no run is still judged.
+func (rn *Runner) findOtherRelease(dir string) {
+	stored, err := compare.Load(dir)
 	if err != nil {
-		return current // a new directory: compare.ClaimDir writes the file, or reports the error
+		return // there is no run, or one that will be made again
 	}
 
-	for _, p := range profilesOfAllReleases(current, earlier, stored) {
-		if !profile.Equivalent(stored, rn.storedProfile(dir, p)) {
-			continue
+	for _, r := range stored.Runs {
+		if r.Run.Version != buildinfo.Version() || r.Run.Revision != buildinfo.Revision() {
+			release := profile.Printable(result.Joined(" ", r.Run.Version, r.Run.Revision))
+			rn.otherRelease = exit.Usage(fmt.Errorf("%s has runs of spillway %s, so %w", dir, release, ErrOtherRelease))
 		}
-
-		if p != current && !rn.notedEarlierRelease {
-			rn.notedEarlierRelease = true
-			rn.Panel.Logf("%s is from an earlier release: its runs and their profile are reused", dir)
-		}
-		return p
 	}
-	return current // compare.ClaimDir reports the mismatch
 }
 
 // storedProfile copies the files that a profile refers to into dir, and returns the profile as it

@@ -5,6 +5,7 @@
 package experiment
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"io"
@@ -59,14 +60,14 @@ type Runner struct {
 	ReadBrokerMemory bool                                // see run.Options
 	KeepValues       func(runID string, run *values.Run) // see run.Options
 
-	allowHosts          []string
-	release             []func() error       // in order of acquisition
-	instances           instances.Config     // the zero value means this machine only
-	counts              bool                 // see run.Options
-	isGatePair          bool                 // see run.Options
-	ignoring            *completion.Ignoring // see run.Options
-	firstResult         *result.Result       // of the first run that was executed or loaded
-	notedEarlierRelease bool                 // the user was told that a directory is from an earlier release
+	allowHosts   []string
+	release      []func() error       // in order of acquisition
+	instances    instances.Config     // the zero value means this machine only
+	counts       bool                 // see run.Options
+	isGatePair   bool                 // see run.Options
+	ignoring     *completion.Ignoring // see run.Options
+	firstResult  *result.Result       // of the first run that was executed or loaded
+	otherRelease error                // why no run may be added; see findOtherRelease
 }
 
 // Start acquires the machine's lock, builds the service, and acquires servers that suit all profiles.
@@ -151,7 +152,7 @@ func (rn *Runner) Adapt(p *profile.Profile) (*profile.Profile, error) {
 // Run executes one run and leaves nothing on the servers. An interrupted run returns both a result
 // and an error. settingsLabel distinguishes the run from the others.
 func (rn *Runner) Run(ctx context.Context, p *profile.Profile, settingsLabel, dir string, early EarlyEnd) (*result.Result, error) {
-	if err := rn.Ceiling.Check(p); err != nil {
+	if err := cmp.Or(rn.otherRelease, rn.Ceiling.Check(p)); err != nil {
 		return nil, err
 	}
 

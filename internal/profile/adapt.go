@@ -145,33 +145,14 @@ func expectNoStormWithBreaker(a *adapter) {
 		return
 	}
 	if kept := withoutStormThresholds(a.Thresholds); len(kept) < len(a.Thresholds) {
-		a.change(noStormReason, setTo("thresholds", "["+strings.Join(kept, ", ")+"]"))
+		a.change("a circuit breaker may prevent the retry storm that the profile expects", setTo("thresholds", "["+strings.Join(kept, ", ")+"]"))
 	}
 }
-
-const noStormReason = "a circuit breaker may prevent the retry storm that the profile expects"
 
 func withoutStormThresholds(thresholds []string) []string {
 	return slices.DeleteFunc(slices.Clone(thresholds), func(threshold string) bool {
 		return strings.HasPrefix(threshold, "retry_storm.amplification>") || threshold == "retry_storm.outcome==metastable"
 	})
-}
-
-// ExpectingStorm undoes the adaptation to a circuit breaker, which releases up to 6a0c850c lack. stored is the
-// profile that such a release saved. It returns nil if p was not adapted so, or stored has other thresholds.
-func (p *Profile) ExpectingStorm(stored []byte) *Profile {
-	last := len(p.Adapted) - 1
-	if last < 0 || !strings.HasSuffix(p.Adapted[last], noStormReason) {
-		return nil
-	}
-	saved, err := Parse(Source{Data: stored}, nil)
-	if err != nil || !slices.Equal(withoutStormThresholds(saved.Thresholds), p.Thresholds) {
-		return nil
-	}
-	earlier := *p
-	earlier.Adapted = p.Adapted[:last]
-	earlier.Thresholds = saved.Thresholds
-	return &earlier
 }
 
 // AdaptedTo returns the words "adapted to BROKER", or "adapted" for the broker that built-in profiles are written for.

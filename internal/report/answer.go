@@ -18,6 +18,7 @@ import (
 	"spillway/internal/analysis/series"
 	"spillway/internal/input/textfile"
 	"spillway/internal/result"
+	"spillway/internal/upgrade"
 )
 
 // FileAnswer is the file in which a command that makes or compares several runs saves its answer,
@@ -37,7 +38,8 @@ var (
 // Answer is the saved --json output of search, plan, compare, gate or drill.
 type Answer struct {
 	Command string
-	JSON    []byte
+	Stored  []byte // the file as it is
+	JSON    []byte // the same in today's form
 	goal    string // for a search, what it looked for: rate or outage
 	dir     string
 }
@@ -62,7 +64,7 @@ func ReadAnswer(dir string) (*Answer, error) {
 	case head.Command == "":
 		return nil, fmt.Errorf(`%s: %w: it has no key "command"`, path, ErrNotAnswer)
 	}
-	return &Answer{Command: head.Command, JSON: data, goal: head.For, dir: dir}, nil
+	return &Answer{Command: head.Command, Stored: data, JSON: upgrade.Answer(data), goal: head.For, dir: dir}, nil
 }
 
 // HTML renders the answer as a self-contained page without scripts, and returns its headline. Links

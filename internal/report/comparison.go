@@ -42,7 +42,7 @@ func comparePage(a *compare.Answer, links linker) *answerPage {
 		others := c.OtherRows()
 		all := slices.Concat(c.Measures, others)
 		othersTitle := "Other metrics"
-		if len(c.Measures) == 0 { // an answer of an earlier release
+		if len(c.Measures) == 0 {
 			othersTitle = "Changes"
 		}
 		p.addSections(

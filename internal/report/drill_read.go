@@ -47,11 +47,7 @@ func readSavedDrills(dir string) (*drill.Answer, error) {
 	if saved.Command != drill.Command {
 		return nil, ErrNoDrills
 	}
-	a, err := drill.ReadAnswer(saved.JSON)
-	if err != nil {
-		return nil, fmt.Errorf("%s: %w: %w", filepath.Join(dir, FileAnswer), ErrNotAnswer, err)
-	}
-	return a, nil
+	return decodeDrills(filepath.Join(dir, FileAnswer), saved.JSON)
 }
 
 func recoverDrills(dir string) (*drill.Answer, error) {
@@ -67,7 +63,16 @@ func recoverDrills(dir string) (*drill.Answer, error) {
 	if err != nil {
 		return nil, err
 	}
-	a, err := drill.RecoverSuite(dir, string(page))
+
+	saved, err := upgrade.DrillsPage(dir, string(page), drill.AnswerOfRun)
+	if err != nil {
+		return nil, fmt.Errorf("%s: %w: %w", path, ErrNotAnswer, err)
+	}
+	return decodeDrills(path, saved)
+}
+
+func decodeDrills(path string, saved []byte) (*drill.Answer, error) {
+	a, err := drill.ReadAnswer(saved)
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w: %w", path, ErrNotAnswer, err)
 	}

@@ -66,8 +66,8 @@ func settingsOf(r *result.Result) map[string]string {
 	return out
 }
 
-// addDefaults adds the defaults of the settings that did not exist in the release that recorded the
-// run, so that they do not show as differences.
+// addDefaults adds the defaults of the settings that the profile of a run lacks,
+// so that they do not show as differences.
 func addDefaults(settings map[string]string, r *result.Result) {
 	withDefaults, _ := profile.RecordedSettings(r.Profile)
 	text, _ := json.Marshal(withDefaults) // cannot fail: the value was decoded from JSON

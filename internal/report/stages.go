@@ -33,7 +33,7 @@ func bottleneckOf(b *result.Bottleneck) *bottleneckView {
 	}
 }
 
-const noStagesText = "This result has no stages: it is from an earlier release, or its run was aborted. Run the profile again to get them."
+const noStagesText = "This result has no stages: its run did not time them, or was aborted. Run the profile again to get them."
 
 // stagesView is the latency breakdown of a run.
 type stagesView struct {

@@ -24,7 +24,7 @@ type Summary struct {
 	A         SideSummary  `json:"a"`
 	B         SideSummary  `json:"b"`
 	Interval  string       `json:"interval"` // label of the rows' bounds, such as "98 % interval"
-	Measures  []RowSummary `json:"measures"` // see MeasureUse; absent in the answers of 6a0c850c and earlier
+	Measures  []RowSummary `json:"measures"` // see MeasureUse; may be null
 	Rows      []RowSummary `json:"rows"`
 	Settings  []string     `json:"settings"` // differing settings, as text
 	Warnings  []string     `json:"warnings"`

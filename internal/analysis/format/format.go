@@ -96,7 +96,7 @@ var pathInText = regexp.MustCompile("`[^`]*`|" + `(--[a-z]+[ =])?\b(classes\.[\w
 
 // Names replaces the paths of result.json in a text by their names; see result.NameOf. A path stays
 // where the user types it: as the value of a flag, and in a threshold. The JSON of an answer keeps
-// its paths, so this also serves the answers that earlier releases saved.
+// its paths.
 func Names(text string) string {
 	return pathInText.ReplaceAllStringFunc(text, func(path string) string {
 		if strings.ContainsAny(path, " <>=!") || result.CheckPath(path) != nil {

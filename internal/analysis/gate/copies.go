@@ -3,17 +3,8 @@ package gate
 import (
 	"os"
 	"path/filepath"
-	"regexp"
 	"slices"
 )
-
-// copyName matches the name that a file gets when it is copied into a baseline's directory and its
-// original name is taken: the name ends in the first digits of a checksum.
-var copyName = regexp.MustCompile(`^[^/]*-[0-9a-f]{8}(\.[^./]+)?$`)
-
-// IsCopyName reports whether name has the form that spillway gives only to its copies. Baselines of
-// earlier releases do not list their copies.
-func IsCopyName(name string) bool { return copyName.MatchString(name) }
 
 // updateCopies adds copied to b.Copies. It then takes off that list, and returns, the copies that are not in used.
 func (b *Baseline) updateCopies(copied, used []string) (obsolete []string) {

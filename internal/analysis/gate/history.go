@@ -163,7 +163,7 @@ func (h *history) detectDecimalMark(cells []string) {
 }
 
 // containsRow reports whether the file has the measurements of row: the same numbers, at the same
-// time or later. A later time counts because older releases wrote when the gate ended, which is after its last run.
+// time or later. A row's time is never before the end of its last run, so an earlier row is of other runs.
 func (h *history) containsRow(head, row []string) bool {
 	want, err := h.inColumnOrder(head, row)
 	if err != nil {

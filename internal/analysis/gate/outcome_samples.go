@@ -111,7 +111,7 @@ func recordedOutcomes(r *result.Result) []result.Outcome {
 }
 
 // outcomesOfTotals derives outcomes from a run's message counts. It is the fallback for runs
-// without recorded outcomes: those of the built-in workers and of earlier releases.
+// without recorded outcomes, such as those of the built-in workers.
 func outcomesOfTotals(r *result.Result) []result.Outcome {
 	m := &r.Messages
 	if !r.Known("messages.parked") || m.NotAudited > 0 {
@@ -119,7 +119,7 @@ func outcomesOfTotals(r *result.Result) []result.Outcome {
 	}
 	finished := m.Applied + m.Refused + m.Ignored + m.Parked + m.Expired + m.Settled + m.Lost
 	// Expired messages were parked until the queue's TTL removed them. The Valid counts leave out the messages that
-	// the profile made invalid on purpose, but older results lack them.
+	// the profile made invalid on purpose, but may be null.
 	parked := *cmp.Or(m.ParkedValid, &m.Parked) + *cmp.Or(m.ExpiredValid, &m.Expired)
 	all := []result.Outcome{{Kind: result.OutcomeParked, Messages: parked, Of: finished}}
 	if m.Applied == 0 { // the run has not seen which messages were handled

@@ -62,7 +62,7 @@ type Plan struct {
 	Next           []series.Next `json:"next"`
 
 	// Given has each --set that changes the system, such as a priority, rather than the test, such as a backlog.
-	// Before is the prediction for the profile without them. Both are missing in plans of earlier releases.
+	// Before is the prediction for the profile without them.
 	Given  []Setting `json:"given,omitempty"`
 	Before *Baseline `json:"before,omitempty"`
 
@@ -175,20 +175,15 @@ type Implied struct {
 	OK   bool   `json:"ok"`
 }
 
-// What a plan requires in place of an objective that was not given.
-const (
-	KeepUpWithLoad = "keep up with the load"
-	KeepUpWithPeak = "keep up with the busiest minute; an --slo on age allows a backlog"
-)
+// KeepUpWithLoad is what a plan for a constant rate requires if no objective was given.
+const KeepUpWithLoad = "keep up with the load"
 
-// ImpliedObjectives returns Implied. A plan for a user's service, or of an earlier release, does not store it, so it is
+// ImpliedObjectives returns Implied. A plan for a user's service does not store it, so it is
 // derived here: without an objective, such a plan must keep up. A backlog and a fleet have objectives of their own.
 func (p *Plan) ImpliedObjectives() []Implied {
 	switch {
 	case len(p.Implied) > 0:
 		return p.Implied
-	case p.HasVaryingTraffic() && len(p.Objectives) == 0:
-		return []Implied{{KeepUpWithPeak, true}}
 	case len(p.Objectives) == 0 && p.Asked.Backlog == 0 && p.Fleet == nil:
 		return []Implied{{KeepUpWithLoad, true}}
 	default:
@@ -198,7 +193,7 @@ func (p *Plan) ImpliedObjectives() []Implied {
 
 // Option is settings other than the plan's.
 type Option struct {
-	Name      string   `json:"name,omitempty"` // its remedies in words; "" for an offer of an earlier release
+	Name      string   `json:"name,omitempty"` // its remedies in words; may be ""
 	Sets      []string `json:"sets"`           // as arguments of --set
 	Outcome   string   `json:"outcome"`        // their main figures in words, and what they give up
 	Simulated Figures  `json:"simulated"`
@@ -228,7 +223,7 @@ type Asked struct {
 	WithinSeconds float64 `json:"within_seconds"` // maximum drain time; 0 means no objective
 
 	Campaigns   []Campaign   `json:"campaigns,omitempty"`
-	TrafficFile *TrafficFile `json:"traffic_file,omitempty"` // null without --traffic, and in plans of earlier releases
+	TrafficFile *TrafficFile `json:"traffic_file,omitempty"` // null without --traffic
 	// ConstantPeakSeconds is the length of a peak that was planned as the constant RatePerSecond; otherwise 0.
 	ConstantPeakSeconds float64 `json:"constant_peak_seconds,omitempty"`
 }

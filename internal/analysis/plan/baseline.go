@@ -1,6 +1,7 @@
 package plan
 
 import (
+	"cmp"
 	"slices"
 	"strconv"
 	"strings"
@@ -23,23 +24,8 @@ type Baseline struct {
 	Timeline    []State                   `json:"timeline,omitempty"` // at the moments of the plan's timeline
 }
 
-// Baseline returns Before. A plan of an earlier release has at most the row and the line of its current settings.
-func (p *Plan) Baseline() *Baseline {
-	if p.Before != nil {
-		return p.Before
-	}
-
-	b := &Baseline{}
-	if len(p.Retries) > 0 {
-		b.RetryRow = p.Retries[0]
-	}
-	for _, moment := range p.Moments() {
-		if moment.Current != nil {
-			b.Timeline = append(b.Timeline, *moment.Current)
-		}
-	}
-	return b
-}
+// Baseline returns Before, or an unknown baseline if that is null.
+func (p *Plan) Baseline() *Baseline { return cmp.Or(p.Before, &Baseline{}) }
 
 // Moments returns the timeline of the plan, which may be empty.
 func (p *Plan) Moments() []Moment {

@@ -58,12 +58,11 @@ type Scaler struct {
 	TargetSeconds float64 `json:"target_seconds"` // time that one instance needs for Target messages
 	StartSeconds  float64 `json:"start_seconds"`  // until a new instance consumes
 	OldestSeconds float64 `json:"oldest_age_max_seconds"`
-	// EverydaySeconds is how long messages wait while nothing is wrong; null in plans of earlier
-	// releases.
+	// EverydaySeconds is how long messages wait while nothing is wrong; null if that is unknown.
 	EverydaySeconds *float64 `json:"everyday_wait_seconds,omitempty"`
 	MeanInstances   float64  `json:"mean_instances"` // over the timeline
 
-	MinReason string `json:"min_reason,omitempty"` // why Min is no lower; "" in plans of earlier releases
+	MinReason string `json:"min_reason,omitempty"` // why Min is no lower; may be ""
 }
 
 // Queues are the queues of a service on RabbitMQ.

@@ -156,7 +156,7 @@ const RateTolerance = 1.05
 // BottleneckText describes a run's bottleneck, and whether it was a client's or a server's.
 func BottleneckText(b *result.Bottleneck) string {
 	switch {
-	case b == nil: // earlier releases did not time the stages of a message, from which the bottleneck follows
+	case b == nil: // the bottleneck follows from the stages of a message
 		return "bottleneck unknown: a result without stages"
 	case b.Name == result.BottleneckNone:
 		return "nothing was saturated at that rate"

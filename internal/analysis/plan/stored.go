@@ -7,7 +7,7 @@ import (
 	"spillway/internal/result"
 )
 
-// The released format of answer.json has a plan's misses and caveats only as sentences, and every format can be
+// answer.json has a plan's misses and caveats only as sentences, and every format can be
 // rendered from that file. This file alone tells those sentences apart.
 
 // OtherMisses returns the misses that Plan.Objectives does not already show.

@@ -16,7 +16,7 @@ type Scenario struct {
 	Outage            string   `json:"outage"`              // what happens to a call in the outage; "" without one
 	ObjectiveSeconds  float64  `json:"objective_seconds"`   // limit on the oldest age; 0 if there is none
 	CapacityPerSecond float64  `json:"capacity_per_second"` // of the planned workers of all queues
-	Workers           int      `json:"workers,omitempty"`   // of all items of topology.queues; 0 in plans of earlier releases
+	Workers           int      `json:"workers,omitempty"`   // of all items of topology.queues; 0 if unknown
 	OutageFromSeconds *float64 `json:"outage_from_seconds"`
 	Timeline          []Moment `json:"timeline"` // of long traffic, only the hardest part
 }

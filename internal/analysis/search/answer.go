@@ -1,7 +1,6 @@
 package search
 
 import (
-	"encoding/json"
 	"fmt"
 	"math"
 	"slices"
@@ -175,21 +174,6 @@ func (s *Search) bottleneckLine() string {
 // RateReport.Bottleneck.
 func (s *Summary) DetailsWithoutBottleneck() []string {
 	return slices.DeleteFunc(slices.Clone(s.Details), func(line string) bool { return line == s.BottleneckDetail })
-}
-
-// UnmarshalJSON reads the summary of any release. Those up to 5b187662 have no BottleneckDetail, so it is found by their wording.
-func (s *Summary) UnmarshalJSON(data []byte) error {
-	type plain Summary // the same fields without this method, to avoid recursion
-	if err := json.Unmarshal(data, (*plain)(s)); err != nil {
-		return err
-	}
-
-	for _, line := range s.Details {
-		if s.BottleneckDetail == "" && strings.HasPrefix(line, "Bottleneck at ") {
-			s.BottleneckDetail = line
-		}
-	}
-	return nil
 }
 
 // Caveats returns sentences on why the system's limit may differ from the result.

@@ -86,7 +86,7 @@ func (s *Search) lengthenForSlowHandlers(r *result.Result, samples *result.Serie
 	}
 	firstDuration := goal.loadDuration(rate)
 	handler = measuredHandlerTime(r, goal.Profile)
-	if unfinished.IsCounted(samples) { // the stored runs of earlier releases keep their length
+	if unfinished.IsCounted(samples) { // only the counts can judge a class
 		handler = max(handler, slowestClassTime(r, goal.Profile))
 	}
 

@@ -55,38 +55,15 @@ const rateResolution = 1.05
 // tier at the end. The load phase alone shows whether handlers keep up, so the drain is short and
 // there is no redrive.
 func (rt Rate) ProfileFor(rate float64) *profile.Profile {
-	p := rt.unlengthenedProfile(rate)
-	p.Load.Duration = rt.loadDuration(rate)
-	p.Load.Warmup = max(p.Load.Warmup, rt.warmupDuration())
-	p.Drain.Timeout = min(rt.Profile.Drain.Timeout, max(maxDrain, warmupHandlerTimes*rt.handlerTime()))
-	return p
-}
-
-// unlengthenedProfile is like ProfileFor but does not lengthen runs for slow consumers.
-func (rt Rate) unlengthenedProfile(rate float64) *profile.Profile {
 	p := *rt.Profile
 	p.Load.Rate = rate
+	p.Load.Warmup = max(p.Load.Warmup, retryWarmup(&p), rt.warmupDuration())
+	p.Load.Duration = rt.loadDuration(rate)
 	p.Expect.Parked = nil
 	p.Expect.Queued = nil
-	p.Load.Warmup = max(p.Load.Warmup, retryWarmup(&p))
-	p.Drain.Timeout = min(p.Drain.Timeout, maxDrain)
+	p.Drain.Timeout = min(p.Drain.Timeout, max(maxDrain, warmupHandlerTimes*rt.handlerTime()))
 	p.Redrive.Rate = 0
 	return &p
-}
-
-// ProfileVariants returns the profile that tests a value, followed by those that earlier releases
-// used for it, so that a resumed search recognises their stored runs. Release 9b83f011 did not
-// lengthen runs. Release fa378d8 also left warm-up, drain, redrive and expect.queued as the profile
-// had them.
-func (s *Search) ProfileVariants(value float64) []*profile.Profile {
-	variants := []*profile.Profile{s.ProfileFor(value)}
-	if goal, ok := s.Goal.(Rate); ok {
-		earlier := *goal.Profile
-		earlier.Load.Rate = value
-		earlier.Expect.Parked = nil
-		variants = append(variants, goal.unlengthenedProfile(value), &earlier)
-	}
-	return variants
 }
 
 // Limits on warm-up and drain. The warm-up lasts until the retries caused by the load reach a

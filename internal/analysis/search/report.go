@@ -42,7 +42,7 @@ type RateReport struct {
 	// Sustained. It is null with fewer than two sustained rates.
 	Knee *float64 `json:"knee_per_second"`
 	// Bottleneck is that of the lowest failed rate that names one, and BottleneckRate is that rate.
-	// Both are null if no rate failed, or if the runs are from an earlier release.
+	// Both are null if no rate failed, or if no run names one.
 	Bottleneck     *result.Bottleneck `json:"bottleneck"`
 	BottleneckRate *float64           `json:"bottleneck_rate_per_second"`
 	Advice         *result.Advice     `json:"advice"` // the simulation of the run at that rate, or null

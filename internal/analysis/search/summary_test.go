@@ -7,6 +7,7 @@ import (
 
 	"spillway/internal/analysis/search"
 	"spillway/internal/testutil/must"
+	"spillway/internal/upgrade"
 )
 
 func TestSummary_DetailsWithoutBottleneck(t *testing.T) {
@@ -15,9 +16,9 @@ func TestSummary_DetailsWithoutBottleneck(t *testing.T) {
 		"in any words":          `{"details": ["Based on 3 runs.", "Limited by the pool."], "bottleneck_detail": "Limited by the pool."}`,
 		"as a release saved it": `{"details": ["Based on 3 runs.", "Bottleneck at 52 msg/s: pool."]}`,
 	} {
-		var s search.Summary
-		must.Do(t, json.Unmarshal([]byte(saved), &s))
-		if got := s.DetailsWithoutBottleneck(); !slices.Equal(got, []string{"Based on 3 runs."}) {
+		var r search.RateReport
+		must.Do(t, json.Unmarshal(upgrade.Answer([]byte(`{"command": "search", "summary": `+saved+`}`)), &r))
+		if got := r.Summary.DetailsWithoutBottleneck(); !slices.Equal(got, []string{"Based on 3 runs."}) {
 			t.Errorf("%s: %q", name, got)
 		}
 	}

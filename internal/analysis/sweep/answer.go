@@ -175,10 +175,6 @@ func (a Answer) comparisonLines() []string {
 	if len(matching) > 0 {
 		lines = slices.Insert(lines, 0, name+" matches the best setting in "+strings.Join(matching, ", ")+everywhere+".")
 	}
-	// A stored report of an earlier release may have chosen a setting that gave up.
-	if r.lacksGivenUp && slices.ContainsFunc(chosen.rows, func(i int) bool { return r.Rows[i].Retries.parkedAny() }) {
-		lines = append(lines, name+" parked messages, and the release that ran this sweep did not check whether they were valid.")
-	}
 	return lines
 }
 

@@ -17,7 +17,7 @@ func messagesGivenUp(r *result.Result) (n int64, known bool) {
 	// Two counts leave out the messages that nobody could handle: one by the reason for parking, and the run's own by
 	// what its profile made invalid on purpose. Each may miss some of them, so the lower one is used.
 	parked := max(0, m.Parked+m.Expired-acted.PoisonMessages(r))
-	if m.ParkedValid != nil && m.ExpiredValid != nil { // older results have only the reasons
+	if m.ParkedValid != nil && m.ExpiredValid != nil {
 		parked = min(parked, *m.ParkedValid+*m.ExpiredValid)
 	}
 	n = m.Lost + m.MissingEffects + parked

@@ -16,7 +16,7 @@ var ErrNotReport = errors.New("not the report of a sweep")
 // Read decodes what Report.JSON wrote. The report can be printed again, but has no runs. Read checks the lengths
 // and indices that printing relies on, and returns ErrNotReport or an error of the decoder.
 func Read(data []byte) (*Report, error) {
-	r := &Report{lacksGivenUp: !recordsGivenUp(data)}
+	r := &Report{}
 	if err := textfile.JSON(data, r); err != nil {
 		return nil, err
 	}
@@ -30,7 +30,6 @@ func Read(data []byte) (*Report, error) {
 		return nil, ErrNotReport
 	}
 
-	r.deriveFailures()
 	r.markCosts()
 	// How far each cell is behind the best is not stored, since it follows from the medians.
 	for _, group := range r.grid().groupRows(IsCondition) {
@@ -48,32 +47,6 @@ func (r *Report) markCosts() {
 		o := &r.Objectives[k]
 		o.cost = slices.ContainsFunc(Objectives(), func(known Objective) bool { return known.Path == o.Path && known.cost })
 	}
-}
-
-// deriveFailures completes a report of the releases up to 5b187662, which have the failures only among the notes. It need
-// not follow the wording of later ones.
-func (r *Report) deriveFailures() {
-	if slices.ContainsFunc(r.Rows, func(row Row) bool { return row.Failures != nil }) {
-		return
-	}
-	for i := range r.Rows {
-		row := &r.Rows[i]
-		for _, note := range row.Notes {
-			if failure, found := strings.CutPrefix(note, "fail: "); found {
-				row.Failures = append(row.Failures, failure)
-			}
-		}
-	}
-}
-
-// recordsGivenUp reports whether the cells have the key given_up, which earlier releases did not
-// write. Row.GivenUp cannot show that, because it is also nil if the value is null.
-func recordsGivenUp(data []byte) bool {
-	var report struct {
-		Cells []map[string]json.RawMessage `json:"cells"`
-	}
-	err := textfile.JSON(data, &report)
-	return err == nil && len(report.Cells) > 0 && report.Cells[0]["given_up"] != nil
 }
 
 // isMalformedRow reports whether a row does not match the axes, the objectives or the first row.

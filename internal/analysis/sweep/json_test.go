@@ -10,6 +10,7 @@ import (
 	"spillway/internal/profile"
 	"spillway/internal/result"
 	"spillway/internal/testutil/must"
+	"spillway/internal/upgrade"
 )
 
 func TestRead_keepsTheFailureOfEverySetting(t *testing.T) {
@@ -22,7 +23,7 @@ func TestRead_keepsTheFailureOfEverySetting(t *testing.T) {
 		"with reworded notes":   strings.ReplaceAll(saved.String(), "fail: it", "any words: it"),
 		"as a release saved it": strings.ReplaceAll(saved.String(), `"failures"`, `"other"`),
 	} {
-		if got := must.Get(sweep.Read([]byte(text)))(t).Answer().Headline(); !strings.Contains(got, "with every setting it is late") {
+		if got := must.Get(sweep.Read(upgrade.Answer([]byte(text))))(t).Answer().Headline(); !strings.Contains(got, "with every setting it is late") {
 			t.Errorf("%s: %s", name, got)
 		}
 	}

@@ -81,7 +81,7 @@ func objectivesOf(runs [][]*result.Result) (out []Objective) {
 		case o.Path == ownMemoryPath && slices.ContainsFunc(all, func(r *result.Result) bool { return r.Service != nil }):
 			o.Weight = 0 // it says nothing about the service
 		case strings.HasPrefix(o.Path, "service.") && slices.ContainsFunc(runs, o.missingIn):
-			continue // a cost that a short or an older run lacks must not rule out its cell
+			continue // a cost that a run, such as a short one, lacks must not rule out its cell
 		}
 		if o.measuredIn(all) {
 			out = append(out, o)

@@ -24,9 +24,9 @@ type Report struct {
 	Name       string           `json:"name"`      // name of the profile
 	Axes       []profile.Axis   `json:"axes"`
 	Adjusted   []Adjusted       `json:"adjusted"`
-	NeverActed []IdleKey        `json:"never_acted"` // null in reports of earlier releases
+	NeverActed []IdleKey        `json:"never_acted"`
 	Repeat     int              `json:"repeat"`
-	Measures   []result.Measure `json:"measures"`   // the four main metrics, such as oldest age; null in older reports
+	Measures   []result.Measure `json:"measures"`   // the four main metrics, such as oldest age; may be fewer, or null
 	Objectives ObjectiveList    `json:"objectives"` // only those with samples in some run
 	Rows       []Row            `json:"cells"`
 	LeftOut    int              `json:"runs_left_out"` // runs skipped for lack of budget
@@ -36,17 +36,15 @@ type Report struct {
 	// CurrentOutage is like Row.Outage, for the profile without the varied values.
 	CurrentOutage *SurvivedOutage `json:"current_outage,omitempty"`
 
-	// These are missing in reports of earlier releases.
 	Limited []LimitedMetric        `json:"limited,omitempty"` // the metrics that the profile's thresholds limit
 	Given   []format.SettingChange `json:"given,omitempty"`   // each --set that is a setting of the system
 	Current []Current              `json:"current,omitempty"`
 	Loads   []string               `json:"loads,omitempty"`  // the distinct loads of the runs, in words
 	Faults  []string               `json:"faults,omitempty"` // the same for their faults
 
-	Results      []*result.Result   `json:"-"` // of all runs, the final's too; nil in a report that was read
-	runs         [][]*result.Result // the same, by cell
-	finalDirs    map[int][]string   // directories of the final's runs, by cell
-	lacksGivenUp bool               // it is from a release without Row.GivenUp
+	Results   []*result.Result   `json:"-"` // of all runs, the final's too; nil in a report that was read
+	runs      [][]*result.Result // the same, by cell
+	finalDirs map[int][]string   // directories of the final's runs, by cell
 }
 
 // Row holds the results of one cell.
@@ -59,7 +57,7 @@ type Row struct {
 	Eligible  bool       `json:"eligible"`   // the cell may be recommended
 	Broken    bool       `json:"guarantee_broken"`
 	// GivenUp is the most valid messages that one run lost or parked, the final included. It is null
-	// if none is known and loss was not checked, and in reports of earlier releases.
+	// if none is known and loss was not checked.
 	GivenUp *int64 `json:"given_up"`
 	// Outvoted means that only an outvoted run gave up, so that GivenUp does not count against the
 	// cell.
@@ -78,7 +76,7 @@ type Row struct {
 	Dir           string             `json:"directory"`        // directory of its runs, relative to that of the sweep
 	Retries       *Retries           `json:"retries"`          // null unless the sweep varies retries, or has a fault
 	Outage        *SurvivedOutage    `json:"outage,omitempty"` // only if the settings change the retries or the breaker
-	Bottleneck    *result.Bottleneck `json:"bottleneck"`       // from the first run that names a bottleneck; null for runs of an earlier release
+	Bottleneck    *result.Bottleneck `json:"bottleneck"`       // from the first run that names a bottleneck; null if none does
 
 	servicePrefetch int       // as a user's service set it; 0 if it is unknown or unlimited
 	failed          bool      // a run failed the profile's checks or broke a guarantee

@@ -21,13 +21,10 @@ type Retries struct {
 	PeakReturns *float64 `json:"peak_returns_per_second"` // peak rate of messages that come back from the retry queues
 	Parked      *float64 `json:"parked"`                  // number of parked messages
 
-	// These are null in reports of earlier releases.
 	Smoothed   *float64           `json:"smoothed_per_second"` // like PeakReturns, but averaged over a longer interval
 	OldestAge  *float64           `json:"oldest_age_seconds"`
 	Production *result.Production `json:"production"` // the figures in production time; null without a time scale
 }
-
-func (r *Retries) parkedAny() bool { return r != nil && r.Parked != nil && *r.Parked > 0 }
 
 // OldestAgeText formats the oldest age for a table.
 func (r *Retries) OldestAgeText() string {
@@ -37,11 +34,6 @@ func (r *Retries) OldestAgeText() string {
 // RecoveryText formats the recovery time for a table.
 func (r *Retries) RecoveryText() string {
 	return withProduction(r.Recovery, r.productionValues().Recovery, result.DurationText)
-}
-
-// PeakText formats the peak rate of returns for a table.
-func (r *Retries) PeakText() string {
-	return withProduction(cmp.Or(r.Smoothed, r.PeakReturns), nil, result.NumberText)
 }
 
 // ParkedText formats the parked messages for a table.

@@ -58,7 +58,7 @@ func (t Trend) String() string {
 const MinSamples = 5
 
 // GrowthOf returns the growth during the measured load of a run of p at a rate, from the given second on. The series
-// may be that of a run that is under way. That of an earlier release shows only the queue and the publishers.
+// may be that of a run that is under way. One without counts shows only the queue and the publishers.
 func GrowthOf(p *profile.Profile, s *result.Series, rate, from float64) Growth {
 	l := load{profile: p, series: s, rate: rate, from: from}
 	ages := l.samples("oldest_work_seconds")
@@ -147,8 +147,8 @@ func (g Growth) IsClearlyBelow(limit float64) bool {
 	return g.Steepest().High < limit && !slices.ContainsFunc(g.Trends, mayGrow)
 }
 
-// IsCounted reports whether a series has counts of the unfinished messages. It has none if it is from an earlier
-// release, or if the run could not see when messages ended.
+// IsCounted reports whether a series has counts of the unfinished messages. It has none if the run did not see when
+// messages ended.
 func IsCounted(s *result.Series) bool {
 	return slices.ContainsFunc(s.Numbers[result.UnfinishedColumn], func(n float64) bool { return !math.IsNaN(n) })
 }

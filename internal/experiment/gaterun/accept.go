@@ -13,6 +13,7 @@ import (
 	"spillway/internal/sys/fspath"
 	"spillway/internal/sys/owned"
 	"spillway/internal/traffic"
+	"spillway/internal/upgrade"
 )
 
 // NewBaseline is what Accept writes.
@@ -39,17 +40,10 @@ func Accept(dir owned.Dir, b NewBaseline) (notes []string, err error) {
 
 	previous := BaselineProfile(dir.Path)
 	notes = keepCommands(b.Profile, previous, b.Sets)
-	if err := save(dir, b, unlistedCopies(previous)); err != nil {
+	if err := save(dir, b, upgrade.UnlistedCopies(traffic.FileNames(previous))); err != nil {
 		return nil, exit.Environment(fmt.Errorf("the baseline was not accepted: %w; make %s writable or free some space, and try again", err, dir.Path))
 	}
 	return notes, nil
-}
-
-// unlistedCopies returns the files of a baseline's profile whose names show that spillway copied
-// them there. A baseline lists such copies so that obsolete ones can be removed, but those of
-// earlier releases have no list.
-func unlistedCopies(p *profile.Profile) []string {
-	return slices.DeleteFunc(traffic.FileNames(p), func(name string) bool { return !gate.IsCopyName(name) })
 }
 
 // save copies the files that the profile refers to, which a baseline needs to run, and then writes the baseline. The

@@ -5,18 +5,17 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"path/filepath"
 	"slices"
 	"time"
 
 	"spillway/internal/analysis/compare"
 	"spillway/internal/analysis/gate"
-	"spillway/internal/experiment"
 	"spillway/internal/loader"
 	"spillway/internal/profile"
 	"spillway/internal/result"
 	"spillway/internal/result/exit"
 	"spillway/internal/sut/process"
+	"spillway/internal/upgrade"
 )
 
 // OpenBaseline opens a baseline. A missing one is a usage error; an expired or incompatible one is
@@ -65,8 +64,6 @@ type BaselineGate struct {
 	Sides // set by ReadProfiles
 
 	Baseline *gate.Baseline
-	Dir      string    // of the baseline
-	Out      string    // the gate's output directory; "" for a new one
 	Log      io.Writer // receives remarks
 
 	unknownKeys []string // whose values in the baseline are masked, and could not be recovered
@@ -85,12 +82,11 @@ func (g *BaselineGate) ReadProfiles() error {
 		return err
 	}
 	baseline, g.unknownKeys = baseline.CompletedBy(candidate)
-	// The baseline may be from a release in which the built-in profile had a different duration.
-	if earlier := experiment.EarlierBuiltIn(candidate); earlier != nil && g.loadDifference(baseline, earlier) == nil {
-		candidate = earlier
-		fmt.Fprintf(g.Log, "the baseline is from an earlier release: both sides run with its load.duration, %v\n", earlier.Load.Duration)
+	if upgraded := upgrade.CandidateFor(baseline, candidate); upgraded != candidate && g.loadDifference(baseline, upgraded) == nil {
+		candidate = upgraded
+		fmt.Fprintf(g.Log, "both sides run with the baseline's load.duration, %v\n", candidate.Load.Duration)
 	}
-	// It may also be from runs on a PostgreSQL that was given by address.
+	// The baseline may be from runs on a PostgreSQL that was given by address.
 	if reset, err := candidate.ForExternalDatabase(process.CheckTemplates); err == nil && reset != candidate && g.loadDifference(baseline, reset) == nil {
 		candidate = reset
 		fmt.Fprintf(g.Log, "the baseline has %s in place of %s: both sides run with it\n", profile.FaultReset, profile.FaultPostgresStop)
@@ -116,15 +112,8 @@ func (g *BaselineGate) Annotate(report *gate.Report) {
 }
 
 // baselineSets returns the --set flags that apply to the baseline too: those of expect.busy_machine,
-// which describes the machine that both sides share. Earlier releases gave it only to the
-// candidate, and a directory that they began continues that way.
+// which describes the machine that both sides share.
 func (g *BaselineGate) baselineSets() []string {
-	if g.Out != "" {
-		if stored, err := loader.Read(filepath.Join(g.Out, compare.A, result.FileProfile), nil); err == nil &&
-			stored.Expect.BusyMachine == BaselineProfile(g.Dir).Expect.BusyMachine {
-			return nil
-		}
-	}
 	return slices.DeleteFunc(slices.Clone(g.Overrides.Sets), func(set string) bool { return !loader.SetsKey(set, "expect.busy_machine") })
 }
 

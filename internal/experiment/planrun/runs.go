@@ -94,7 +94,7 @@ func (pl *Planner) computePlan(runs []plan.Run, sets []string) (err error) {
 	if err != nil {
 		return planError(err)
 	}
-	pl.Plan.Before = cmp.Or(pl.Plan.Before, &plan.Baseline{}) // only a plan of an earlier release has none
+	pl.Plan.Before = pl.Plan.Baseline() // the JSON states an unknown baseline too
 	pl.noteUnpredicted()
 	return nil
 }

@@ -58,10 +58,9 @@ func runProbe(ctx context.Context, rn *experiment.Runner, job search.Job) (*resu
 		series, err := result.ReadSeries(dir)
 		return err == nil && job.Search.FailsEarly(series, job.Value)
 	}
-	variants := job.Search.ProfileVariants(job.Value)
-	current, earlier := variants[0], variants[1:]
+	p := job.Search.ProfileFor(job.Value)
 	early := experiment.EarlyEnd{SkipDrain: failsEarly, Objective: job.Objective}
-	res, err := rn.RunOnce(ctx, job.Dir, probeSettings(job.Search, current, job.Value), early, current, earlier...)
+	res, err := rn.RunOnce(ctx, job.Dir, probeSettings(job.Search, p, job.Value), early, p)
 	if err != nil {
 		return res, nil, err
 	}

@@ -12,10 +12,7 @@ import (
 
 // SweepLegend explains the table and the marks that occur in it.
 func SweepLegend(r *sweep.Report) []string {
-	lines := []string{"Each value is the median of a cell's valid runs, those of the final included."}
-	if r.Measures == nil { // from a release whose table left out the final
-		lines[0] = "Each value is the median of a cell's valid runs before the final."
-	}
+	lines := []string{"Each value is the median of a cell's valid runs."}
 	if slices.ContainsFunc(r.Rows, func(row sweep.Row) bool { return sweepMark(&row) == "*" }) {
 		lines = append(lines, "* Pareto-optimal: under the same conditions, no other cell is better in one metric without being worse in another.")
 	}
@@ -115,10 +112,6 @@ func SweepMeasures(r *sweep.Report) (columns []SweepColumn) {
 	}
 	retries := func(title, short string, text func(*sweep.Retries) string) SweepColumn {
 		return SweepColumnOf(r, title, short, func(cell int) string { return text(r.Rows[cell].Retries) })
-	}
-	if r.Measures == nil { // earlier releases stored two of the measures with the retries
-		columns = append(columns, retries(result.OldestAgeName, "", (*sweep.Retries).OldestAgeText),
-			retries(result.RetryStormName, "", (*sweep.Retries).PeakText))
 	}
 	recovery := retries("Recovery time", "recovery", (*sweep.Retries).RecoveryText)
 	recovery.Path = plan.RecoveryPath

@@ -15,6 +15,7 @@ import (
 	"spillway/internal/result"
 	"spillway/internal/testutil/golden"
 	"spillway/internal/testutil/must"
+	"spillway/internal/upgrade"
 )
 
 func TestReportsForPeopleAndPrograms(t *testing.T) {
@@ -53,13 +54,19 @@ func TestGivingUp_underOneCondition(t *testing.T) {
 	}
 }
 
-func TestGivingUp_inReportOfEarlierRelease(t *testing.T) {
+func TestSweep_ofEarlierReleaseKeepsRetryFiguresAndWarnsOfParking(t *testing.T) {
 	t.Parallel()
-	r := must.Get(sweep.Read([]byte(`{"name": "mine", "axes": [{"key": "retry.attempts", "values": ["1", "9"]}], "choice": {"best": 0},
+	r := must.Get(sweep.Read(upgrade.Answer([]byte(`{"command": "sweep", "name": "mine", "choice": {"best": 0},
+		"axes": [{"key": "retry.attempts", "values": ["1", "9"]}],
 		"objectives": [{"path": "rates.applied_per_second", "alike": 0.03, "weight": 1}],
-		"cells": [{"values": [0], "runs": 2, "medians": [40], "eligible": true, "retries": {"parked": 1.5}}]}`)))(t)
-	if text := golden.Rendered(t, terminal.Sweep, r); !strings.HasPrefix(text, "RECOMMENDED") || !strings.Contains(text, "retry.attempts=1 parked messages, and the release") {
-		t.Errorf("want the stored answer with a warning:\n%s", text)
+		"cells": [{"values": [0], "runs": 2, "medians": [40], "eligible": true,
+			"retries": {"parked": 1.5, "peak_returns_per_second": 731, "oldest_age_seconds": 12.5}}]}`))))(t)
+
+	text := golden.Rendered(t, terminal.Sweep, r)
+	for _, want := range []string{"RECOMMENDED", " 731 ", " 12.5 s ", "it parked messages, and the release"} {
+		if !strings.Contains(text, want) {
+			t.Errorf("want %q in\n%s", want, text)
+		}
 	}
 }
 

@@ -89,7 +89,7 @@ func addRunCaveats(c *plan.Certainty, runs []plan.Throughput) {
 	}
 
 	if anyRun(func(b *result.Bottleneck) bool { return b == nil }) {
-		c.AddCaveat("results of an earlier release have no stages, so it is unknown whether a client or a server limited them")
+		c.AddCaveat("the results have no stages, so it is unknown whether a client or a server limited them")
 	}
 	if anyRun(func(b *result.Bottleneck) bool { return b != nil && b.Name == result.BottleneckUnclear }) {
 		c.AddCaveat("the bottleneck of a run is unclear, so the model may miss it")

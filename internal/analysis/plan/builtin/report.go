@@ -194,7 +194,7 @@ func (pl *planner) keepUpText() (text string, standsIn bool) {
 	case !trafficVaries(req):
 		return plan.KeepUpWithLoad, len(req.SLOs) == 0 && req.Backlog == 0
 	case age == 0:
-		return plan.KeepUpWithPeak, true
+		return "keep up with the busiest minute; an --slo on age allows a backlog", true
 	case req.AgeObjective() == 0 && unlimited >= 0:
 		path := result.ClassPath(pl.model.profile.Load.Classes[unlimited].Name, plan.OldestPath)
 		return "keep the backlog below " + plan.RoundText(age) + " of work, the highest limit of a class; an --slo on " + path + " allows more", true

@@ -47,7 +47,7 @@ func (c *capacityCurve) findCeiling(runs []plan.Throughput) ceiling {
 // dependencyCeiling returns the rate at which the service would fill all slots of its dependency,
 // or the zero ceiling if there are none.
 //
-// Results of earlier releases do not record how full the slots were. For them, it assumes one call
+// If no run records how full the slots were, it assumes one call
 // per message, and returns a ceiling only if the fastest run came near that rate.
 func (c *capacityCurve) dependencyCeiling(runs []plan.Throughput) ceiling {
 	const near = 0.8

@@ -130,7 +130,7 @@ func expiringRoutes(s *result.UserService) (routes int) {
 			routes++
 		}
 	}
-	if s.Shortened != nil && s.Shortened.Expirations > 0 { // results of earlier releases have only this
+	if s.Shortened != nil && s.Shortened.Expirations > 0 { // a result may list no such publish
 		return max(1, routes)
 	}
 	return routes

@@ -1,0 +1,114 @@
+package upgrade
+
+import (
+	"encoding/json"
+	"maps"
+	"strings"
+
+	"spillway/internal/input/textfile"
+)
+
+// Answer rewrites the answer.json of any release as today's. What is no JSON object stays as it is, and so does a
+// value of the wrong type, so that the decoder of the answer reports it.
+//
+// The steps read the sentences of the releases that lacked a key. That wording cannot change any more, and need not
+// follow today's.
+func Answer(stored []byte) []byte {
+	var answer node
+	if textfile.JSON(stored, &answer) != nil {
+		return stored
+	}
+
+	switch textAt(answer, "command") {
+	case "gate":
+		addGateParts(answer)
+	case "search":
+		addBottleneckDetail(nodeAt(answer, "summary"))
+	case "sweep":
+		upgradeSweep(answer)
+	case "plan":
+		addPlanBaseline(answer)
+		addImpliedPeak(answer)
+	case "drill":
+		addAwaitsAnswer(answer)
+	}
+
+	upgraded, err := json.Marshal(answer)
+	if err != nil {
+		return stored
+	}
+	return upgraded
+}
+
+// addBottleneckDetail names the line about the bottleneck in the summary of a search up to 5b187662.
+func addBottleneckDetail(summary node) {
+	for _, line := range listAt[string](summary, "details") {
+		if textAt(summary, "bottleneck_detail") == "" && strings.HasPrefix(line, "Bottleneck at ") {
+			summary["bottleneck_detail"] = line
+		}
+	}
+}
+
+// addPlanBaseline completes a plan up to 5b187662, which has at most the row and the line of its current settings.
+func addPlanBaseline(plan node) {
+	if plan["before"] != nil {
+		return
+	}
+
+	before := node{}
+	if rows := listAt[node](plan, "retries"); len(rows) > 0 {
+		before = maps.Clone(rows[0])
+	}
+
+	var timeline []any
+	for _, moment := range listAt[node](nodeAt(plan, "scenario"), "timeline") {
+		if state := moment["current"]; state != nil {
+			timeline = append(timeline, state)
+		}
+	}
+
+	before["timeline"] = timeline
+	plan["before"] = before
+}
+
+// addImpliedPeak states what a plan for varying traffic up to 5b187662 has met in place of an objective.
+func addImpliedPeak(plan node) {
+	trafficVaries := textAt(nodeAt(plan, "scenario"), "traffic") != ""
+	if trafficVaries && plan["implied"] == nil && len(listAt[any](plan, "objectives")) == 0 {
+		plan["implied"] = []node{{"text": "keep up with the busiest minute; an --slo on age allows a backlog", "ok": true}}
+	}
+}
+
+// addAwaitsAnswer marks the drills up to 5b187662 whose summary says that they wait for the answer to another's question.
+func addAwaitsAnswer(answer node) {
+	for _, drill := range listAt[node](answer, "drills") {
+		context := nodeAt(nodeAt(answer, "context"), textAt(drill, "name"))
+		if context != nil && context["awaits_answer"] == nil {
+			context["awaits_answer"] = textAt(drill, "summary") == "nothing else was found; the verdict needs the same answer"
+		}
+	}
+}
+
+// node is a decoded JSON object. The functions that read one return the zero value for a key that is missing, or
+// has another type.
+type node = map[string]any
+
+func nodeAt(n node, key string) node {
+	value, _ := n[key].(node)
+	return value
+}
+
+func textAt(n node, key string) string {
+	value, _ := n[key].(string)
+	return value
+}
+
+func listAt[T any](n node, key string) (list []T) {
+	items, _ := n[key].([]any)
+	for _, item := range items {
+		if value, ok := item.(T); ok {
+			list = append(list, value)
+		}
+	}
+	return list
+}

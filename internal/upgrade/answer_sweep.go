@@ -1,0 +1,66 @@
+package upgrade
+
+import (
+	"slices"
+	"strings"
+
+	"spillway/internal/result"
+)
+
+func upgradeSweep(sweep node) {
+	cells := listAt[node](sweep, "cells")
+	if !slices.ContainsFunc(cells, func(cell node) bool { return cell["failures"] != nil }) {
+		addFailures(cells)
+	}
+
+	hasRetries := len(cells) > 0 && cells[0]["retries"] != nil
+	if sweep["measures"] == nil && hasRetries {
+		addRetryMeasures(sweep, cells)
+	}
+
+	noteUncheckedParking(cells)
+}
+
+// addFailures completes the cells of a sweep up to 5b187662, which have their failures only among the notes.
+func addFailures(cells []node) {
+	for _, cell := range cells {
+		var failures []string
+		for _, note := range listAt[string](cell, "notes") {
+			if failure, found := strings.CutPrefix(note, "fail: "); found {
+				failures = append(failures, failure)
+			}
+		}
+		cell["failures"] = failures
+	}
+}
+
+// addRetryMeasures lists the two measures that a sweep without the key "measures" has stored with the retries.
+func addRetryMeasures(sweep node, cells []node) {
+	stormKey := "peak_returns_per_second"
+	stormPath := result.UnsmoothedStormPath
+	if slices.ContainsFunc(cells, func(cell node) bool { return nodeAt(cell, "retries")["smoothed_per_second"] != nil }) {
+		stormKey = "smoothed_per_second"
+		stormPath = result.StormPath
+	}
+
+	sweep["measures"] = []result.Measure{
+		{Name: result.OldestAgeName, Path: result.OldestAgePath, Statistic: "maximum"},
+		{Name: result.RetryStormName, Path: stormPath, Unit: "returns/s", Statistic: "peak"},
+	}
+	for _, cell := range cells {
+		retries := nodeAt(cell, "retries")
+		cell["measures"] = []any{retries["oldest_age_seconds"], retries[stormKey]}
+	}
+}
+
+// noteUncheckedParking warns of the cells without the key "given_up" that parked messages, since their release may have
+// recommended a setting that gave up.
+func noteUncheckedParking(cells []node) {
+	for _, cell := range cells {
+		_, isChecked := cell["given_up"]
+		parked, _ := nodeAt(cell, "retries")["parked"].(float64)
+		if !isChecked && parked > 0 {
+			cell["notes"] = append(listAt[string](cell, "notes"), "it parked messages, and the release that ran this sweep did not check whether they were valid")
+		}
+	}
+}

@@ -7,7 +7,7 @@ import (
 	"spillway/internal/result"
 )
 
-// Columns of series.csv that results of older versions lack.
+// Columns of series.csv that a result may lack.
 const (
 	stormColumn           = "storm_smoothed_per_second"
 	unsmoothedStormColumn = "storm_returns_per_second"
@@ -113,7 +113,7 @@ func measureCharts(s *result.Series) []timeChart {
 }
 
 // stormChartOf returns the title and the column of a chart of the retry storm in these series. If
-// one is of a release without the smoothed column, the title says that the chart has another figure.
+// one lacks the smoothed column, the title says that the chart has another figure.
 func stormChartOf(all ...*result.Series) (title, column string) {
 	onlyUnsmoothed := func(s *result.Series) bool {
 		return s != nil && s.Numbers[stormColumn] == nil && anyKnown(s.Numbers[unsmoothedStormColumn])
@@ -124,8 +124,7 @@ func stormChartOf(all ...*result.Series) (title, column string) {
 	return result.RetryStormName, stormColumn
 }
 
-// addLatencyCharts draws from their logs the latencies for which series.csv has no values, as in the
-// results of earlier releases.
+// addLatencyCharts draws from their logs the latencies for which series.csv has no values.
 func addLatencyCharts(charts []chart, r *Run) []chart {
 	if len(charts) == 0 {
 		return charts

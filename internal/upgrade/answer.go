@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"spillway/internal/input/textfile"
+	"spillway/internal/result"
 )
 
 // Answer rewrites the answer.json of any release as today's. What is no JSON object stays as it is, and so does a
@@ -22,6 +23,7 @@ func Answer(stored []byte) []byte {
 	switch textAt(answer, "command") {
 	case "gate":
 		addGateParts(answer)
+		dropHiddenStorm(answer)
 	case "search":
 		addBottleneckDetail(nodeAt(answer, "summary"))
 	case "sweep":
@@ -31,6 +33,7 @@ func Answer(stored []byte) []byte {
 		addImpliedPeak(answer)
 	case "drill":
 		addAwaitsAnswer(answer)
+		completeWarnings(answer)
 	}
 
 	upgraded, err := json.Marshal(answer)
@@ -85,6 +88,20 @@ func addAwaitsAnswer(answer node) {
 		context := nodeAt(nodeAt(answer, "context"), textAt(drill, "name"))
 		if context != nil && context["awaits_answer"] == nil {
 			context["awaits_answer"] = textAt(drill, "summary") == "nothing else was found; the verdict needs the same answer"
+		}
+	}
+}
+
+// completeWarnings gives the warnings of drills up to c2ce80c7 their parts.
+func completeWarnings(answer node) {
+	for _, drill := range listAt[node](answer, "drills") {
+		warnings, _ := drill["warnings"].([]any)
+		for i, item := range warnings {
+			if stored, ok := item.(node); ok && stored["what"] == nil {
+				f := result.Finding{Severity: result.Severity(textAt(stored, "severity")), Code: textAt(stored, "code")}
+				completeFinding(&f, textAt(stored, "message"), nil)
+				warnings[i] = f
+			}
 		}
 	}
 }

@@ -4,6 +4,8 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+
+	"spillway/internal/result"
 )
 
 // addGateParts recovers the parts of a gate's answer up to 5b187662, which has only a finished headline and notes.
@@ -62,5 +64,18 @@ func notesOnJudgedMetrics(gate node) []string {
 
 	return slices.DeleteFunc(listAt[string](gate, "notes"), func(note string) bool {
 		return slices.ContainsFunc(names, func(name string) bool { return strings.HasPrefix(note, name+" (") })
+	})
+}
+
+// dropHiddenStorm removes the unsmoothed storm size that a gate up to c2ce80c7 stored beside the smoothed one, but neither
+// judged nor showed.
+func dropHiddenStorm(gate node) {
+	metrics := listAt[node](gate, "metrics")
+	if !slices.ContainsFunc(metrics, func(m node) bool { return textAt(m, "metric") == result.StormPath }) {
+		return
+	}
+
+	gate["metrics"] = slices.DeleteFunc(metrics, func(m node) bool {
+		return textAt(m, "metric") == result.UnsmoothedStormPath && textAt(m, "outcome") == "info" && textAt(m, "reason") == ""
 	})
 }

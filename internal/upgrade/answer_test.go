@@ -2,10 +2,14 @@ package upgrade_test
 
 import (
 	"encoding/json"
+	"fmt"
 	"reflect"
 	"testing"
 
+	"spillway/internal/analysis/gate"
 	"spillway/internal/analysis/plan"
+	"spillway/internal/drill"
+	"spillway/internal/result"
 	"spillway/internal/testutil/must"
 	"spillway/internal/upgrade"
 )
@@ -28,6 +32,31 @@ func TestAnswer_completesOnlyThePlanOfAnEarlierRelease(t *testing.T) {
 	today := read(`{"before": {}, "implied": [{"text": "keep up", "ok": false}], ` + stored + `}`)
 	if !reflect.DeepEqual(today.Before, &plan.Baseline{}) || today.Implied[0].OK {
 		t.Errorf("before %+v, implied %+v; want them as stored", today.Before, today.Implied)
+	}
+}
+
+func TestAnswer_splitsTheWarningOfADrill(t *testing.T) {
+	t.Parallel()
+	a := must.Get(drill.ReadAnswer(upgrade.Answer([]byte(`{"schema": "spillway.drills/1", "command": "drill", "context": {"a": {}},
+		"drills": [{"name": "a", "status": "pass", "warnings": [{"severity": "warning", "code": "load", "message": "it is slow; wait"}]}]}`))))(t)
+
+	want := []result.Finding{{Severity: result.Warning, Code: "load", What: "it is slow", Fix: "wait"}}
+	if got := a.Drills[0].Warnings; !reflect.DeepEqual(got, want) {
+		t.Errorf("got %+v, want %+v", got, want)
+	}
+}
+
+func TestAnswer_dropsOnlyTheStormRowThatAGateHid(t *testing.T) {
+	t.Parallel()
+	for outcome, rows := range map[gate.Status]int{gate.Info: 1, gate.Fail: 2} {
+		stored := fmt.Appendf(nil, `{"command": "gate", "metrics": [{"metric": %q}, {"metric": %q, "outcome": %q}]}`,
+			result.StormPath, result.UnsmoothedStormPath, outcome)
+
+		var a gate.Answer
+		must.Do(t, json.Unmarshal(upgrade.Answer(stored), &a))
+		if len(a.Metrics) != rows {
+			t.Errorf("%s: %+v, want %d rows", outcome, a.Metrics, rows)
+		}
 	}
 }
 

@@ -36,9 +36,8 @@ const absent = "nothing"
 // SettingDifferences returns the differences between the profiles of two sides, ignoring keys that
 // only label or judge a run.
 //
-// The profiles may come from any version of spillway. A key that an older version lacked has its
-// default. A key that this build does not know is compared only if both sides have it, because its
-// default is unknown. Referenced files are compared by content.
+// A key that a profile lacks has its default. A key that this build does not know is compared only if both sides
+// have it, because its default is unknown. Referenced files are compared by content.
 func SettingDifferences(a, b []*result.Result) []Difference {
 	differs := func(r *result.Result) bool { return !sameProfile(r, a[0]) }
 	bothHaveRuns := len(a) > 0 && len(b) > 0

@@ -62,6 +62,22 @@ func near(t *testing.T, what string, got, want, tolerance float64) {
 	}
 }
 
+// square has the quantiles of a time whose mean is 10 ms.
+type square struct{}
+
+func (square) Quantile(share float64) time.Duration { return time.Duration(30e6 * share * share) }
+
+func TestDrawsFollowGivenQuantiles(t *testing.T) {
+	t.Parallel()
+	d, ms := service.NewQuantileTime(square{}, 42), make([]float64, samples)
+	for i := range ms {
+		ms[i] = d.Draw(int64(i), 1).Seconds() * 1e3
+	}
+	if got := mean(ms); math.Abs(got-10) > 0.1 {
+		t.Errorf("the mean is %.2f ms, want 10", got)
+	}
+}
+
 func TestADrawIsDecidedBySeedSequenceAndAttempt(t *testing.T) {
 	t.Parallel()
 	draw := func(seed uint64, seq int64, attempt int) time.Duration {

@@ -74,6 +74,7 @@ func TestJudge_producer(t *testing.T) {
 			r.Findings = []result.Finding{{Severity: result.Error, Code: result.CodeFaultWithoutEvidence, What: "the reset missed"}}
 		}, trial.Inconclusive, "the reset missed"},
 		{"repeated-request", func(r *result.Result) { r.Faults[0].Evidence["requests_repeated"] = 0 }, trial.Skipped, "set request.idempotent"},
+		{"repeated-request", func(*result.Result) {}, trial.Pass, "2 failed requests repeated (request.idempotent repeats the others too)"},
 		{"broker-restart", silent(10), trial.Fail, "no request was published in the 6 s after the fault"},
 		{"broker-restart", silent(6), trial.Pass, "recovery not checked"},
 		{"broker-restart", func(r *result.Result) { r.Requests.Pending = 1 }, trial.Inconclusive, "events not checked"},

@@ -27,6 +27,16 @@ func TestIsBurst(t *testing.T) {
 	}
 }
 
+func TestBlamedText_isALowerBoundIfRowsNameNoMessage(t *testing.T) {
+	t.Parallel()
+	for want, tally := range map[string]*Tally{"2 messages": {}, "at least 2 messages": {UnnamedTypes: []int{1}}} {
+		j := Judgement{evidence: Evidence{Tally: tally}}
+		if got := j.blamedText([]int64{4, 7, 4}); got != want {
+			t.Errorf("%s, want %s", got, want)
+		}
+	}
+}
+
 func TestWritesLine_quotesOddNames(t *testing.T) {
 	t.Parallel()
 	const want = `writes: {effects: [stock.reserved], ignore: ["a, b]\x3b c"]}`

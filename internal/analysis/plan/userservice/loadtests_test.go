@@ -81,7 +81,11 @@ func TestLatency_isThatOfASuccess(t *testing.T) {
 	runs := []plan.Run{fleetRun(t, 1, 100), fleetRun(t, 2, 200), failing}
 	barely := retrying(t, "barely", 50, 50)
 	barely.Result.Latency.Sojourn = &result.Latency{Count: 1e6, Min: 0.02, P50: 0.05, P90: 0.09, P95: 0.095, P99: 0.1, P999: 0.101, Max: 0.101}
+	quick := fleetRun(t, 1, 100)
+	quick.Result.Utilization.FastestAckSeconds = new(0.015)
 	checkCases(t, map[string]planCase{
+		"an ack without failures": {plan.Request{Rate: 1, SLOs: plantest.SLO(t, "latency_seconds.sojourn.p99<10ms")}, []plan.Run{quick, runs[1]},
+			[]string{"MISSED", "the fastest message took 15.0 ms"}},
 		"an age": {peak(t, 1, "10ms"), runs, []string{"MISSED"}},
 		"one within the noise": {plan.Request{Rate: 50, SLOs: plantest.SLO(t, "latency_seconds.sojourn.p99<102ms")}, append(runs[:2:2], barely),
 			[]string{"UNDECIDED", "not if the times are 4 % longer"}},

@@ -20,7 +20,7 @@ const (
 	finishedAt           = "spillway_result_finished_timestamp_seconds"
 )
 
-// Gauges of the retry storm over time. Runs of 6a0c850c and earlier have only the unsmoothed one.
+// Gauges of the retry storm over time. A run that Prometheus has stored may have only the unsmoothed one.
 const (
 	stormGauge           = "spillway_retry_storm_smoothed_per_second"
 	unsmoothedStormGauge = "spillway_retry_storm_per_second"

@@ -24,7 +24,7 @@ const (
 	InboxThroughputName = "Inbox throughput"
 )
 
-// The paths of the retry storm size. Results of 16933ef2 and earlier have only the unsmoothed one.
+// The paths of the retry storm size. A stored result may have only the unsmoothed one.
 const (
 	StormPath           = "retry_storm.smoothed_per_second"
 	UnsmoothedStormPath = "retry_storm.size_per_second"

@@ -35,7 +35,6 @@ func TestRead_namesTheFormsThatAreRead(t *testing.T) {
 	for name, text := range map[string]string{
 		"a workbook":            "PK\x03\x04\x14\x00",
 		"UTF-16 without a mark": "1\x00\n\x002\x00\n\x00",
-		"CR alone":              "1,a\r2,b\r3,c\r",
 	} {
 		if _, err := Read(strings.NewReader(text)); !errors.Is(err, textfile.ErrNotText) {
 			t.Errorf("%s: error %v, want %v", name, err, textfile.ErrNotText)

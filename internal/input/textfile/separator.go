@@ -154,7 +154,7 @@ func separatorLine(text string) (separator rune, length int) {
 		length++
 	}
 	const key = "sep="
-	line = strings.Trim(line, "\" \r")
+	line = strings.Trim(line, "\" ")
 	if len(line) <= len(key) || !strings.EqualFold(line[:len(key)], key) || !strings.ContainsRune(separators, rune(line[len(key)])) {
 		return 0, 0
 	}

@@ -80,7 +80,7 @@ func NewTable(from io.Reader) *Table {
 		t.skipped = 1
 		_, _ = in.Discard(length) // cannot fail: already peeked
 	} else {
-		t.separator, t.err = separatorOf(lineEnding.ReplaceAllLiteralString(sample, "\n"))
+		t.separator, t.err = separatorOf(sample)
 	}
 	if strings.Contains(sample, `" `) {
 		t.limit.from = &lineReader{from: in, rewrite: trimAfterQuotes}

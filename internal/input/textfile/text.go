@@ -19,7 +19,7 @@ import (
 )
 
 // ErrNotText is returned by Check. It says which forms are read.
-var ErrNotText = errors.New("is not plain text in UTF-8, or in UTF-16 with a byte order mark, with LF or CRLF line endings; save it so")
+var ErrNotText = errors.New("is not plain text in UTF-8, or in UTF-16 with a byte order mark; save it so")
 
 // PositionError is an error at a position in a file.
 type PositionError struct {
@@ -45,25 +45,44 @@ func (e *PositionError) Error() string {
 // Unwrap returns the underlying error.
 func (e *PositionError) Unwrap() error { return e.Err }
 
-// Text returns a reader that removes a byte order mark, and converts the UTF-16 that one announces
-// to UTF-8. All else passes through, also invalid UTF-8 and CRLF.
+// Text returns a reader that removes a byte order mark, converts the UTF-16 that one announces to
+// UTF-8, and ends each line with LF. All else passes through, also invalid UTF-8.
 func Text(from io.Reader) io.Reader {
-	return transform.NewReader(from, unicode.BOMOverride(transform.Nop))
+	return &lfReader{from: transform.NewReader(from, unicode.BOMOverride(transform.Nop))}
 }
 
-var lineEnding = regexp.MustCompile(`\r\n?`)
+// lfReader replaces CRLF, and CR alone, by LF.
+type lfReader struct {
+	from    io.Reader
+	afterCR bool
+}
 
-// Bytes is Text for a whole file, whose line endings it converts to LF.
+func (r *lfReader) Read(p []byte) (int, error) {
+	n, err := r.from.Read(p)
+	if !r.afterCR && bytes.IndexByte(p[:n], '\r') < 0 {
+		return n, err
+	}
+	text := p[:0]
+	for _, c := range p[:n] {
+		if c == '\r' {
+			text = append(text, '\n')
+		} else if c != '\n' || !r.afterCR {
+			text = append(text, c)
+		}
+		r.afterCR = c == '\r'
+	}
+	return len(text), err
+}
+
+// Bytes is Text for a whole file.
 func Bytes(data []byte) []byte {
-	text, _, _ := transform.Bytes(unicode.BOMOverride(transform.Nop), data) // cannot fail: invalid UTF-16 becomes U+FFFD
-	return lineEnding.ReplaceAllLiteral(text, []byte("\n"))
+	text, _ := io.ReadAll(Text(bytes.NewReader(data))) // cannot fail: invalid UTF-16 becomes U+FFFD
+	return text
 }
 
-// Check returns ErrNotText if the output of Text or Bytes has a zero byte, or lines that end in
-// CR alone. No parser of spillway takes those.
+// Check returns ErrNotText if the output of Text or Bytes has a zero byte, which no parser of spillway takes.
 func Check(text []byte) error {
-	_, afterCR, _ := bytes.Cut(text, []byte("\r"))
-	if bytes.IndexByte(text, 0) >= 0 || (len(afterCR) > 0 && !bytes.Contains(afterCR, []byte("\n"))) {
+	if bytes.IndexByte(text, 0) >= 0 {
 		return ErrNotText
 	}
 	return nil

@@ -2,8 +2,10 @@ package textfile_test
 
 import (
 	"errors"
+	"io"
 	"strings"
 	"testing"
+	"testing/iotest"
 
 	"spillway/internal/input/textfile"
 )
@@ -23,6 +25,9 @@ func TestBytes_encodings(t *testing.T) {
 	} {
 		if got := textfile.Bytes([]byte(saved)); string(got) != want {
 			t.Errorf("%s: %q", name, got)
+		}
+		if got, err := io.ReadAll(textfile.Text(iotest.OneByteReader(strings.NewReader(saved)))); err != nil || string(got) != want {
+			t.Errorf("%s, byte by byte: %q, error %v", name, got, err)
 		}
 	}
 }

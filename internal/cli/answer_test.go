@@ -84,7 +84,7 @@ func TestReport_advisesOnDirectoryWithoutPage(t *testing.T) {
 	}
 	released, gated := directory(), directory(report.FileAnswer, `{"command":"gate"}`)
 	for want, args := range map[string][]string{
-		"earlier release, repeat the command with -o " + released: {released},
+		"compare or gate, repeat the command with -o " + released: {released},
 		"holds several runs; open ":                               {directory(result.FileReport, "")},
 		"cannot be rendered again; open ":                         {directory(report.FileAnswer, `{"command":"sweep"}`, result.FileReport, ""), "--format", "html"},
 		"not the report of a sweep":                               {directory(report.FileAnswer, `{"command":"sweep","cells":[{"values":[3]}],"axes":[{"key":"a"}]}`)},

@@ -41,7 +41,7 @@ func (l *MachineLock) Release() {
 }
 
 func describeMachineWait(wait stack.MachineWait, now time.Time) string {
-	holder := "an earlier version of spillway or a script holds this machine's lock"
+	holder := "another program holds this machine's lock"
 	if h := wait.Holder; h.PID != 0 {
 		since := h.HeldSince.In(now.Location()).Format(time.TimeOnly)
 		holder = fmt.Sprintf("spillway %s (pid %d, in %s) has held this machine's lock since %s (%s)",

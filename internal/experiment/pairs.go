@@ -26,7 +26,8 @@ type Base struct {
 // the sides, compare.A and compare.B.
 func (rn *Runner) Pairs(dir string, n int, profiles map[string]*profile.Profile, settingsLabels map[string]string) *compare.Series {
 	s := &compare.Series{Dir: dir, Pairs: n, Profiles: map[string][]byte{}}
-	for side, p := range profiles {
+	for _, side := range []string{compare.A, compare.B} {
+		p := profiles[side]
 		rn.findOtherRelease(s.SideDir(side))
 		s.Profiles[side] = rn.ForSide(side).storedProfile(s.SideDir(side), p)
 		s.Expected = max(s.Expected, series.LoadTime(p)+time.Second)

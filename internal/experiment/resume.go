@@ -41,12 +41,16 @@ func (rn *Runner) Claim(dir string, p *profile.Profile) error {
 	return nil
 }
 
-// ErrOtherRelease is returned for a series that lacks runs, if another release has begun it.
-var ErrOtherRelease = errors.New("this build cannot continue its series; finish it with that release, or start again with another -o")
+// errOtherRelease is returned for a series that lacks runs, if another release has begun it.
+var errOtherRelease = errors.New("this build cannot continue its series; finish it with that release, or start again with another -o")
 
 // findOtherRelease makes the runner refuse further runs if dir has one of another release, which may have measured
 // differently. A series that lacks no run is still judged.
 func (rn *Runner) findOtherRelease(dir string) {
+	if rn.otherRelease != nil {
+		return
+	}
+
 	stored, err := compare.Load(dir)
 	if err != nil {
 		return // there is no run, or one that will be made again
@@ -55,7 +59,7 @@ func (rn *Runner) findOtherRelease(dir string) {
 	for _, r := range stored.Runs {
 		if r.Run.Version != buildinfo.Version() || r.Run.Revision != buildinfo.Revision() {
 			release := profile.Printable(result.Joined(" ", r.Run.Version, r.Run.Revision))
-			rn.otherRelease = exit.Usage(fmt.Errorf("%s has runs of spillway %s, so %w", dir, release, ErrOtherRelease))
+			rn.otherRelease = exit.Usage(fmt.Errorf("%s has runs of spillway %s, so %w", dir, release, errOtherRelease))
 		}
 	}
 }

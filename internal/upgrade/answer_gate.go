@@ -10,7 +10,7 @@ import (
 
 // addGateParts recovers the parts of a gate's answer up to 5b187662, which has only a finished headline and notes.
 func addGateParts(gate node) {
-	if gate["parts"] != nil {
+	if textAt(nodeAt(gate, "parts"), "verdict") != "" {
 		return
 	}
 

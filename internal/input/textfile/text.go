@@ -77,6 +77,9 @@ func (r *lfReader) Read(p []byte) (int, error) {
 // Bytes is Text for a whole file.
 func Bytes(data []byte) []byte {
 	text, _ := io.ReadAll(Text(bytes.NewReader(data))) // cannot fail: invalid UTF-16 becomes U+FFFD
+	if bytes.Equal(text, data) {
+		return data // callers keep both, and a capture may be large
+	}
 	return text
 }
 

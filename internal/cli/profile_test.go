@@ -145,7 +145,7 @@ func TestProfileKeys_listsKeysOfBuiltInProfilesFirst(t *testing.T) {
 		t.Errorf("load.rate, which every profile has, is at %d, and load.catch_up, which none has, at %d", rate, mode)
 	}
 	code, out, _ = runCommand(t, "", "profile", "keys", "Shared RETRY budget")
-	if code != result.ExitPass || !strings.HasPrefix(out, "retry.tokens (or budget)\n    Shared retry budget across all messages") {
+	if code != result.ExitPass || !strings.HasPrefix(out, "retry.tokens\n    Shared retry budget across all messages") {
 		t.Errorf("exit %d with\n%s", code, out)
 	}
 	if code, _, errs := runCommand(t, "", "profile", "keys", "nonsense"); code != result.ExitUsage || !strings.Contains(errs, "`spillway profile keys` lists all") {

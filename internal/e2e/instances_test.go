@@ -126,7 +126,7 @@ func (x *instanceRun) checkMatches(s shared, one run, clockError time.Duration) 
 		got.RetriesScheduled != want.RetriesScheduled || !maps.Equal(got.RetriesPerMessage, want.RetriesPerMessage) {
 		t.Errorf("account %+v, want that of one process: %+v", got, want)
 	}
-	if n := samples(r); !maps.Equal(n, samples(one)) || len(n) != 8 {
+	if n := samples(r); !maps.Equal(n, samples(one)) || len(n) != 7 {
 		t.Errorf("the histograms have %v samples, want %v", n, samples(one))
 	}
 	if p := r.Latency.Sojourn; p.Min <= 0 || p.Max > r.Phases[len(r.Phases)-1].EndSeconds {

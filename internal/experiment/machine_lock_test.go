@@ -17,7 +17,7 @@ func TestDescribeMachineWait(t *testing.T) {
 	holder := stack.MachineUser{Command: "gate", PID: 41, Dir: "/src/a\x1b[2J", HeldSince: now.Add(-90 * time.Second).UTC()}
 	for want, wait := range map[string]stack.MachineWait{
 		`waiting: spillway gate (pid 41, in /src/a\x1b[2J) has held this machine's lock since 11:58:30 (1m30s); this command is number 2 in the queue`: {Holder: holder, Place: 2},
-		"waiting: another program holds this machine's lock; this command is number 1 in the queue":                         {Place: 1},
+		"waiting: another program holds this machine's lock; this command is number 1 in the queue":                                                    {Place: 1},
 	} {
 		if got := describeMachineWait(wait, now); got != want {
 			t.Errorf("got %q, want %q", got, want)

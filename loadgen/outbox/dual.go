@@ -30,7 +30,7 @@ type dualWriter struct{ first, second loadgen.Sink }
 // NewDBFirst returns the dual write that commits the order and then publishes, which is what most
 // services start with. A crash in between leaves an order without an event, and nothing in the
 // database shows it. That event counts as shed: it was due, but not sent.
-func NewDBFirst(cfg DualConfig) *dualWriter {
+func NewDBFirst(cfg DualConfig) loadgen.Sink {
 	load := cfg.Writer.Load
 	written := cfg.Writer.Written
 	publisher := cfg.Publisher(withoutArrivals{load})
@@ -48,7 +48,7 @@ func NewDBFirst(cfg DualConfig) *dualWriter {
 // NewPublishFirst returns the dual write that publishes, waits for the confirm, and then writes the
 // order. A crash in between leaves an event for an order that does not exist, and other services
 // act on it.
-func NewPublishFirst(cfg DualConfig) *dualWriter {
+func NewPublishFirst(cfg DualConfig) loadgen.Sink {
 	load := cfg.Writer.Load
 	cfg.Writer.Load = event.NopLoad{} // the publisher reports the arrivals
 	cfg.Writer.CatchUp = nil          // the publisher also applies the catch-up policy

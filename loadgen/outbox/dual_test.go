@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"spillway/internal/event"
+	"spillway/loadgen"
 	"spillway/loadgen/publish"
 )
 
@@ -49,7 +50,7 @@ func TestADualWriteLosesWhatDiesBetweenItsSteps(t *testing.T) {
 	t.Parallel()
 	const n = 200
 	for name, row := range map[string]struct {
-		build                func(DualConfig) *dualWriter
+		build                func(DualConfig) loadgen.Sink
 		orders, events, shed int // orders without an event, events without an order
 	}{
 		"the order first": {NewDBFirst, n / 10, 0, n / 10},

@@ -181,7 +181,7 @@ func TestDiagnose(t *testing.T) {
 		"slow consumer":      {script: "consume-1 deliver wait requeue redeliver wait stop release", problem: stuck, next: stuck},
 		"a delayed retry":    {script: "consume-1 deliver publish-safe confirm ack deliver wait stop release", problem: stuck},
 
-		"no reconnect":        {script: "consume cancel disconnect wait stop", next: stuck, want: `error no-reconnect: 1 message was left in orders without a consumer for 5.00 s: .* \(forced, bye\); reconnect`},
+		"no reconnect":        {script: "consume cancel disconnect wait stop", next: stuck, want: `error no-reconnect: 1 message was left in orders without a consumer for 5.00 s: .* \(forced; bye\); reconnect`},
 		"reconnected":         {script: "consume cancel disconnect consume wait stop cancel", next: stuck},
 		"just disconnected":   {script: "consume wait cancel disconnect stop", next: stuck},
 		"polls by basic.get":  {script: "deliver ack wait stop", next: stuck},

@@ -76,11 +76,12 @@ func (r *lfReader) Read(p []byte) (int, error) {
 
 // Bytes is Text for a whole file.
 func Bytes(data []byte) []byte {
-	text, _ := io.ReadAll(Text(bytes.NewReader(data))) // cannot fail: invalid UTF-16 becomes U+FFFD
-	if bytes.Equal(text, data) {
+	text := bytes.NewBuffer(make([]byte, 0, len(data)+bytes.MinRead))
+	_, _ = text.ReadFrom(Text(bytes.NewReader(data))) // cannot fail: invalid UTF-16 becomes U+FFFD
+	if bytes.Equal(text.Bytes(), data) {
 		return data // callers keep both, and a capture may be large
 	}
-	return text
+	return text.Bytes()
 }
 
 // Check returns ErrNotText if the output of Text or Bytes has a zero byte, which no parser of spillway takes.

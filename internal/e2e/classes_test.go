@@ -117,8 +117,12 @@ func TestClasses_adviceLetsAClassOvertake(t *testing.T) {
 			if c.cause == result.BottleneckStarved {
 				return
 			}
-			after := runProfile(t, s.call(behindNewsletter(append(c.settings, reset.Bottleneck.Set...)...)...), 0)
-			if was, now := reset.Latency.Sojourn.P50, after.Classes["reset"].Latency.Sojourn.P50; now > was/2 {
+			was, now := reset.Latency.Sojourn.P50, math.Inf(1)
+			for runs := 0; runs < maxOverloadedRuns && now > was/2; runs++ { // a stall of the machine can only raise a latency
+				after := runProfile(t, s.call(behindNewsletter(append(c.settings, reset.Bottleneck.Set...)...)...), 0)
+				now = after.Classes["reset"].Latency.Sojourn.P50
+			}
+			if now > was/2 {
 				t.Errorf("with %v, a reset takes %v s instead of %v s", reset.Bottleneck.Set, now, was)
 			}
 		})

@@ -195,7 +195,7 @@ func unsupportedFormatError(format, dir string, answer *report.Answer) error {
 }
 
 func repeatAdvice(dir string) string {
-	return "repeat the command with -o " + profile.ShellWord(dir) + ", which reuses the finished runs and writes the report"
+	return "repeat the command with -o " + profile.ShellWord(dir) + ", which continues it, or with a new directory"
 }
 
 // notARunError explains what a directory without a result.json holds, and what to do instead.

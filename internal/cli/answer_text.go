@@ -33,6 +33,7 @@ type answerText struct {
 	full   func(w io.Writer) error           // without links
 	save   string                            // the command that writes the recommendation into the profile; may be ""
 	next   []series.Next
+	reused series.Reused
 	page   string // path of report.html, beside answer.json; "" if the answer was not saved
 
 	profile *profile.Profile // has the names of the classes and queues for the screen; may be nil
@@ -48,6 +49,7 @@ func (a *app) finishAnswer(ctx context.Context, dir string, answer any, text ans
 	if dir != "" {
 		text.page, err = saveAnswer(ctx, dir, answer)
 	}
+	text.reused = a.reuse.Reused()
 	if asJSON {
 		return errors.Join(printJSON(a.stdout, answer), err)
 	}
@@ -57,10 +59,11 @@ func (a *app) finishAnswer(ctx context.Context, dir string, answer any, text ans
 // printAnswer prints an answer on one screen, or in full.
 func (a *app) printAnswer(t answerText, verbose bool) error {
 	if verbose || t.screen == nil {
-		return errors.Join(t.full(a.stdout), terminal.SaveLink(a.stdout, t.save), terminal.Links(a.stdout, t.next, t.page))
+		return errors.Join(t.full(a.stdout), terminal.Reused(a.stdout, t.reused), terminal.SaveLink(a.stdout, t.save), terminal.Links(a.stdout, t.next, t.page))
 	}
 
 	screen := t.screen(a.terminalColumns())
+	screen.Fields = append(screen.Fields, terminal.Field{Label: "Reused", Text: t.reused.Text(), Lines: 1, Whole: true})
 	screen.Links = []terminal.Field{terminal.SaveField(t.save)}
 	if t.profile != nil {
 		screen = screen.Reworded(t.profile.WithItemNames)
@@ -107,6 +110,7 @@ func savedText(answer *report.Answer) (t answerText, err error) {
 	if err != nil {
 		return t, fmt.Errorf("%w: %w", report.ErrNotAnswer, err)
 	}
+	t.reused = answer.Reused
 	return t, nil
 }
 

@@ -35,6 +35,7 @@ type app struct {
 	interrupted    <-chan struct{} // closed when the command's context is done; may be nil
 	files          traffic.Files   // files that this command's profiles refer to
 	builder        experiment.Builder
+	reuse          experiment.Reuse
 	printedNotices []string // notices and warnings, so that each is printed once
 	machineLock    experiment.MachineLock
 }
@@ -162,7 +163,9 @@ func (a *app) configureCommand(cmd *cobra.Command) {
 		}
 		defer a.machineLock.Release()
 		defer a.accountForWallTime(cmd)()
-		return mentionVariables(cmd, run(cmd, args))
+		err := run(cmd, args)
+		a.reuse.Finish(exit.Code(err))
+		return mentionVariables(cmd, err)
 	}
 }
 

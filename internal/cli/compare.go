@@ -144,7 +144,9 @@ func (a *app) printComparisons(ctx context.Context, comparisons []*compare.Compa
 	answer := &compare.Answer{Command: "compare", Next: next.Command, NextWhy: next.Why}
 	for _, c := range comparisons {
 		answer.Comparisons = append(answer.Comparisons, c.Summary(f.out))
+		a.reuse.Count(slices.Concat(c.AllA, c.AllB)...)
 	}
+	answer.Reused = a.reuse.Reused()
 	return a.finishAnswer(ctx, f.out, answer, answerText{full: bindRenderer(terminal.Comparisons, answer), next: []series.Next{next}}, f.json, true)
 }
 

@@ -70,7 +70,7 @@ with "spillway run profiles/drills/NAME.yaml".
 Random drills: --random N generates N profiles from consecutive seeds, starting at --seed, so each
 can be reproduced from its own seed. After each drill, an independent auditor recounts every message
 and must agree with the run. With -o, drills that the same build has already passed in that
-directory are not repeated.
+directory, on the same kind and version of servers, are not repeated.
 
 Exit codes:
   0    all drills passed

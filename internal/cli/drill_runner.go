@@ -11,7 +11,6 @@ import (
 	"spillway/internal/result/exit"
 	"spillway/internal/stack"
 	"spillway/internal/sut/process"
-	"spillway/internal/sys/buildinfo"
 )
 
 // newDrillRunner sets up the export of metrics, and opens the progress panel. The caller must close
@@ -32,9 +31,6 @@ func (f *drillFlags) newSeries(runner *drillrun.Runner, dir string) *drill.Serie
 	s.MaxRepeats = f.maxReruns
 	s.RepeatMissed = !f.maxRerunsGiven
 	s.ReplayFlags = f.replayFlags()
-	if f.out != "" {
-		s.Resume = &drill.Build{Version: buildinfo.Version(), Revision: buildinfo.Revision()}
-	}
 	return s
 }
 

@@ -8,7 +8,6 @@ import (
 
 	"spillway/internal/analysis/compare"
 	"spillway/internal/analysis/gate"
-	"spillway/internal/experiment"
 	"spillway/internal/loader"
 	"spillway/internal/profile"
 	"spillway/internal/run"
@@ -21,11 +20,10 @@ func TestClaim_keepsStopsApartFromResets(t *testing.T) {
 	a := &app{stdout: io.Discard, stderr: io.Discard, getenv: func(string) string { return "" }}
 	outage := must.Get(loader.Read("outage", nil))(t)
 	dir := t.TempDir()
-	rn := &experiment.Runner{Panel: a.newPanel(true), Servers: run.Servers{Postgres: "postgres://127.0.0.1/given"}}
-	defer rn.Panel.Close()
-	must.Do(t, rn.Claim(dir, outage))
-	must.Do(t, rn.Claim(dir, outage)) // the same command continues
-	if err := claim(a, dir, outage); !errors.Is(err, compare.ErrOtherProfile) {
+	given := run.Servers{Postgres: "postgres://127.0.0.1/given"}
+	must.Do(t, claim(t.Context(), a, given, dir, outage))
+	must.Do(t, claim(t.Context(), a, given, dir, outage)) // the same command continues
+	if err := claim(t.Context(), a, run.Servers{}, dir, outage); !errors.Is(err, compare.ErrOtherProfile) {
 		t.Errorf("runs that stop the database get the error %v", err)
 	}
 }

@@ -359,6 +359,7 @@ func (a *app) printGate(ctx context.Context, r *gate.Report, next series.Next, f
 	answer := r.Answer(f.pairs.out)
 	answer.Next = next.Command
 	answer.NextWhy = next.Why
+	answer.Reused = a.reuse.Reused()
 	text := answerText{
 		screen: func(columns int) terminal.Screen { return terminal.GateScreen(r, columns) },
 		full:   bindRenderer(terminal.Gate, answer),

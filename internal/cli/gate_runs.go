@@ -116,9 +116,6 @@ func (a *app) gateBase(cmd *cobra.Command, arg string, f *gateFlags, g gate.Gate
 	if err := a.checkChange(ctx, change, f); err != nil {
 		return nil, err
 	}
-	if err := change.ClaimOutput(a.ownedDir(f.pairs.out)); err != nil {
-		return nil, err
-	}
 	if err := a.buildChange(ctx, change, f); err != nil {
 		return nil, err
 	}
@@ -158,6 +155,7 @@ func (a *app) judgePairs(ctx context.Context, f *gateFlags, g gate.Gate, sides g
 		return nil, err
 	}
 	g.Drills.AddsPoison = len(f.drills) == 0
+	a.reuse.Outputs = []string{f.markdown, f.junit, f.bench, f.csv}
 	var notComparable error // kept from runPairs, which would report it as an interrupt after Ctrl-C
 	err = a.runPairs(ctx, &f.pairs, "gate", sides.Profiles, gaterun.SideNames, func(rn *experiment.Runner, s *compare.Series) (err error) {
 		drills := gaterun.DrillOptions{Sides: sides, Dir: f.pairs.out, MaxLanes: f.parallel, Servers: a.serverAccess(f.pairs.servers), Warnf: a.warn}
@@ -167,6 +165,10 @@ func (a *app) judgePairs(ctx context.Context, f *gateFlags, g gate.Gate, sides g
 		}
 		return err
 	})
+	if report != nil {
+		a.reuse.Count(slices.Concat(report.Comparison.AllA, report.Comparison.AllB)...)
+		a.reuse.IsUndecided = needsMorePairs(report)
+	}
 	return report, cmp.Or(err, notComparable)
 }
 

@@ -4,6 +4,8 @@ import (
 	"cmp"
 	"flag"
 	"fmt"
+	"io/fs"
+	"net"
 	"net/http"
 	"net/http/httptest"
 	"os"
@@ -13,7 +15,10 @@ import (
 	"strings"
 	"testing"
 
+	"spillway/internal/experiment/origin"
 	"spillway/internal/report"
+	"spillway/internal/result"
+	"spillway/internal/sys/buildinfo"
 	"spillway/internal/sys/owned"
 	"spillway/internal/testutil/must"
 )
@@ -45,7 +50,7 @@ const goldenInputs = "testdata/releases/16933ef2"
 //	retry-plan/  the answer of storedRetries
 const goldenPlanInputs = "testdata/releases/6a0c850c"
 
-// These commands find all their runs in those directories, so they only judge and render.
+// These commands find all their runs in those directories, so they only judge and render. See adoptRuns.
 const (
 	storedLoad   = " steady --quiet --set load.warmup=0s --set load.rate=60 --set expect.busy_machine=true"
 	storedSearch = "search" + storedLoad + " --set load.duration=8s --set workers.count=1 --set workers.concurrency=4 --set workers.service.mean=40ms -o limit"
@@ -115,13 +120,14 @@ var goldenCases = []goldenCase{
 	{"search-screen", storedSearch, ""},
 	{"search-verbose", storedSearch + " --verbose", ""},
 	{"search-json", storedSearch + " --json", ""},
+	{"search-other-release", storedSearch, ""},
 	{"search-report", "report limit", "limit/report.html"},
 	{"search-markdown", "report limit --format markdown", ""},
 
 	{"sweep-screen", storedSweep, "tuning/report.html tuning/sweep.csv"},
 	{"sweep-verbose", storedSweep + " --verbose", ""},
 	{"sweep-json", storedSweep + " --json", ""},
-	{"sweep-other-release", storedSweep + " --pairs 3", ""},
+	{"sweep-other-release", storedSweep, ""},
 	{"sweep-report", "report tuning", ""},
 	{"sweep-markdown", "report tuning --format markdown", ""},
 
@@ -161,7 +167,7 @@ var goldenCases = []goldenCase{
 const childVariable = "GOLDEN_TEST_CHILD"
 
 // TestGolden pins every output that the command line renders from stored files. To record the
-// output of another build:
+// output of another build, except that of search and sweep:
 //
 //	go test -tags servers,all ./internal/cli -run 'TestGolden(_long.*)?$' -update -binary /path/to/spillway
 func TestGolden(t *testing.T) {
@@ -175,7 +181,9 @@ func TestGolden(t *testing.T) {
 func checkGolden(t *testing.T, cases []goldenCase) {
 	t.Helper()
 	// A search or a sweep starts servers unless it is given addresses, even if it has nothing to run.
-	server := httptest.NewServer(http.NotFoundHandler())
+	server := httptest.NewUnstartedServer(http.NotFoundHandler())
+	server.Config.ConnState = func(conn net.Conn, _ http.ConnState) { _ = conn.Close() } // or a client would wait for its timeout
+	server.Start()
 	t.Cleanup(server.Close)
 	for _, c := range cases {
 		t.Run(c.name, func(t *testing.T) {
@@ -191,6 +199,9 @@ func (c goldenCase) run(t *testing.T, serverAddress string) string {
 	t.Helper()
 	args := strings.Fields(c.args)
 	dir := copyGoldenInputs(t, args)
+	if !strings.HasSuffix(c.name, "-other-release") && (args[0] == "search" || args[0] == "sweep") {
+		adoptRuns(t, dir)
+	}
 	if *goldenBinary == "" {
 		args = append([]string{"-test.run=^TestGolden$", "--"}, args...)
 	}
@@ -219,6 +230,18 @@ func (c goldenCase) run(t *testing.T, serverAddress string) string {
 		fmt.Fprintf(&output, "-- %s --\n%s", name, text)
 	}
 	return output.String()
+}
+
+// adoptRuns records the runs below dir as those of an interrupted command of this build, on servers that did not say their version.
+func adoptRuns(t *testing.T, dir string) {
+	t.Helper()
+	adopted := origin.Origin{Build: buildinfo.ID(), Code: origin.Code{IsKnown: true}, Unfinished: true}
+	must.Do(t, filepath.WalkDir(dir, func(path string, entry fs.DirEntry, err error) error {
+		if err != nil || entry.Name() != result.FileResult {
+			return err
+		}
+		return adopted.Write(filepath.Dir(filepath.Dir(path)))
+	}))
 }
 
 // withoutProgress removes the lines that a simulation prints on a slow machine.

@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"context"
 	"encoding/json"
 	"errors"
 	"math"
@@ -17,6 +18,7 @@ import (
 	"spillway/internal/loader"
 	"spillway/internal/profile"
 	"spillway/internal/result"
+	"spillway/internal/run"
 	"spillway/internal/testutil/must"
 	"spillway/internal/traffic"
 	"spillway/internal/upgrade"
@@ -57,10 +59,11 @@ func metastable(t *testing.T, a *app, sets ...string) *profile.Profile {
 }
 
 // claim reports whether dir accepts further runs of a profile.
-func claim(a *app, dir string, p *profile.Profile) error {
-	rn := &experiment.Runner{Files: a.files, Panel: a.newPanel(true)}
+func claim(ctx context.Context, a *app, servers run.Servers, dir string, p *profile.Profile) error {
+	rn := &experiment.Runner{Files: a.files, Panel: a.newPanel(true), Servers: servers, Reuse: &experiment.Reuse{}}
 	defer rn.Panel.Close()
-	return rn.Claim(dir, p)
+	rn.DescribeServers = func(context.Context, *profile.Profile) (string, error) { return "RabbitMQ", nil }
+	return rn.Claim(ctx, dir, p)
 }
 
 func TestGate_acceptsReleasedBaseline(t *testing.T) {
@@ -97,7 +100,7 @@ func TestResume_acceptsUnmaskedSecret(t *testing.T) {
 	a := &app{stdout: t.Output(), stderr: t.Output(), getenv: func(string) string { return "" }, files: traffic.Files{}}
 	p, dir := metastable(t, a, "effect={kind: command, command: [./handler, 'mysql://app:correct-horse@db/orders']}"), t.TempDir()
 	writeTestFile(t, filepath.Join(dir, result.FileProfile), string(profile.MarshalWithSecrets(p)))
-	if err := claim(a, dir, p); err != nil {
+	if err := claim(t.Context(), a, run.Servers{}, dir, p); err != nil {
 		t.Error(err)
 	}
 }

@@ -99,7 +99,7 @@ Exit codes:
 	addBusyMachineFlag(cmd, &f.sets)
 	addRateFlag(cmd, &f.sets, "`rate` to start at, or that of an outage")
 	f.instances.addFlags(flags)
-	f.addSharedFlags(flags, a.getenv, "`directory` for the runs; finished runs in it are reused (default results/search-<id>)")
+	f.addSharedFlags(flags, a.getenv, "`directory` for the runs; its runs are reused if nothing has changed (default results/search-<id>)")
 	return cmd
 }
 

@@ -103,8 +103,9 @@ func (a *app) newRunner(ctx context.Context, f *seriesFlags, command string, pro
 				result.Plain(strings.Join(keys, ", ")))
 		}
 	}
+	a.reuse.Outputs = append(a.reuse.Outputs, "results", f.out)
 	return experiment.Start(ctx, experiment.Options{
-		Command: command, Panel: a.newPanel(f.hidesProgress()), Exporter: export, Lock: &a.machineLock, Builder: &a.builder,
+		Command: command, Panel: a.newPanel(f.hidesProgress()), Exporter: export, Lock: &a.machineLock, Builder: &a.builder, Reuse: &a.reuse,
 		Acquire: a.serversFrom(f.servers), AllowHosts: f.servers.allowHosts, Files: a.files, Ceiling: a.ceiling(f, profiles...),
 	}, profiles...)
 }
@@ -122,7 +123,7 @@ type pairFlags struct {
 func (f *pairFlags) addFlags(flags *pflag.FlagSet, getenv func(string) string, defaultPairs int, pairsUsage string) {
 	flags.IntVar(&f.pairs, "pairs", defaultPairs, pairsUsage)
 	durationVar(flags, &f.maxTime, "max-time", 0, "time limit; a pair that would exceed it is not started")
-	f.addSharedFlags(flags, getenv, "`directory` for the runs, answer.json and report.html; finished runs in it are reused (default results/<command>-<id>)")
+	f.addSharedFlags(flags, getenv, "`directory` for the runs, answer.json and report.html; its runs are reused if nothing has changed (default results/<command>-<id>)")
 }
 
 func (f *pairFlags) check() error {
@@ -148,7 +149,10 @@ func (a *app) runPairs(
 	defer func() { err = errors.Join(err, rn.Close()) }()
 	f.out = outputDir(f.out, command)
 	rn.Base = f.base
-	s := rn.Pairs(f.out, f.pairs, profiles, settingsLabels)
+	s, err := rn.Pairs(ctx, f.out, f.pairs, profiles, settingsLabels)
+	if err != nil {
+		return experiment.SeriesError(ctx, err, f.out)
+	}
 	s.Budget = f.maxTime
 	return experiment.SeriesError(ctx, run(rn, s), f.out)
 }

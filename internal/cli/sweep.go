@@ -109,7 +109,7 @@ Exit codes:
 	addThresholdFlag(cmd, &f.slos)
 	addRateFlag(cmd, &f.sets, "total offered `rate`")
 	f.instances.addFlags(flags)
-	f.addSharedFlags(flags, a.getenv, "`directory` for the runs; finished runs in it are reused (default results/sweep-<id>)")
+	f.addSharedFlags(flags, a.getenv, "`directory` for the runs; its runs are reused if nothing has changed (default results/sweep-<id>)")
 	return cmd
 }
 
@@ -134,6 +134,7 @@ func (a *app) runSweep(cmd *cobra.Command, arg string, f *sweepFlags) error {
 		return err
 	}
 	typed := captureCommandLine(arg, cmd.Flags(), s.Profiles...)
+	r.Reused = a.reuse.Reused()
 	r.Next = suggestAfterSweep(s, r, typed, rn.Ceiling)
 	return exit.WithWriteError(sweepExit(r), a.printSweep(r, s.Dir, typed, f))
 }
@@ -242,6 +243,7 @@ func sweepText(r *sweep.Report) answerText {
 		screen: func(columns int) terminal.Screen { return terminal.SweepScreen(r, columns) },
 		full:   bindRenderer(terminal.Sweep, r),
 		next:   r.Next,
+		reused: r.Reused,
 	}
 }
 

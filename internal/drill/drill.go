@@ -59,7 +59,8 @@ type Result struct {
 	Checks   result.Checks    `json:"checks"`
 	Messages *result.Messages `json:"messages"` // null without a result
 	RunID    string           `json:"run_id"`
-	Folder   string           `json:"folder"` // directory of the run's files
+	Folder   string           `json:"folder"`           // directory of the run's files
+	Reused   bool             `json:"reused,omitempty"` // an earlier command has made the run
 
 	// Set only for the drills of a user's service.
 	Title       string            `json:"title,omitempty"`

@@ -5,7 +5,6 @@ import (
 	"encoding/json"
 	"fmt"
 	"math/rand/v2"
-	"path/filepath"
 	"strconv"
 	"strings"
 	"time"
@@ -338,27 +337,15 @@ func replayCommand(name string) string {
 	return "spillway drill --random 1 --seed " + strings.TrimPrefix(name, randomPrefix)
 }
 
-// Build identifies a build of spillway, as results record it.
-type Build struct{ Version, Revision string }
-
-// passedBefore returns the earlier result of a random drill if s.Dir holds a pass by the build
-// s.Resume, with the same profile.
-func (s *Series) passedBefore(job Job) (Result, bool) {
-	if s.Resume == nil || !IsRandom(job.Name) {
-		return Result{}, false
-	}
-	res, err := upgrade.ReadResult(filepath.Join(s.Dir, job.Name))
-	if err != nil {
-		return Result{}, false
-	}
-	passed := res.Verdict == result.Pass && res.Run.ExitCode == result.ExitPass
-	isSameBuild := *s.Resume == Build{res.Run.Version, res.Run.Revision}
-	isReusable := passed && isSameBuild && ranWithProfile(res, job.Profile)
-	if !isReusable {
+// PassedBefore returns the result of a drill if dir holds its pass, with the same profile.
+func PassedBefore(job Job, dir string) (Result, bool) {
+	res, err := upgrade.ReadResult(dir)
+	if err != nil || res.Verdict != result.Pass || res.Run.ExitCode != result.ExitPass || !ranWithProfile(res, job.Profile) {
 		return Result{}, false
 	}
 	o := resultOfRun(job.Name, res)
-	o.Notes = append(o.Notes, "not repeated: it already passed with the same build and settings")
+	o.Reused = true
+	o.Notes = append(o.Notes, "not repeated: it already passed with the same build, servers and settings")
 	return o, true
 }
 

@@ -72,7 +72,6 @@ type Series struct {
 	MaxRepeats   int      // how often an inconclusive drill may be repeated
 	RepeatMissed bool     // a drill whose fault missed is repeated once, even if MaxRepeats is 0
 	Keep         bool     // the runs leave their queues and schemas for inspection
-	Resume       *Build   // random drills that this build has passed in Dir are not run again; nil runs all
 	ReplayFlags  string   // appended to the command that replays a random drill; starts with a space
 
 	series.Reporter
@@ -130,15 +129,11 @@ func (s *Series) mustRunAlone(job Job) bool {
 	return len(s.Lanes) == 0 || job.Profile.Topology.Nodes > 1
 }
 
-// runJob runs a built-in drill, unless its result is known. It fails if the servers do not start.
+// runJob runs a built-in drill, unless the broker does not support it. It fails if the servers do not start.
 func (s *Series) runJob(ctx context.Context, t *task, job Job, announce func()) (err error) {
 	if job.Unsupported != nil {
 		t.result = new(NewResult(job.Name, nil, job.Unsupported, 0))
 		return nil //nolint:nilerr // the drill is skipped
-	}
-	if before, ok := s.passedBefore(job); ok && !t.awaitsRepeat {
-		t.result = &before
-		return nil
 	}
 	announce()
 	s.persistent, err = t.lane.Prepare(ctx, job.Profile)
@@ -231,7 +226,7 @@ func (s *Series) runOnce(ctx context.Context, lane Runner, job Job) Result {
 	s.referToQuestion(&o, job)
 	// The time spent outside the load goes into the estimate of the time left.
 	loadTimeIsKnown := job.isBuiltIn() || !job.Trial.Drill.UntilHealed
-	if loadTimeIsKnown {
+	if loadTimeIsKnown && !o.Reused {
 		s.overheads.Add(series.LoadTime(job.Profile)+job.timeAfterLoad, time.Duration(o.Seconds*float64(time.Second)))
 	}
 	if errors.Is(context.Cause(ctx), errTimeout) {

@@ -4,8 +4,6 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
-	"os"
-	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
@@ -101,26 +99,21 @@ func TestSeries_keepSkipsRedrive(t *testing.T) {
 	}
 }
 
-func TestSeries_resume(t *testing.T) {
+func TestPassedBefore(t *testing.T) {
 	t.Parallel()
 	job := drill.Job{Name: drill.RandomName(5), Profile: must.Get(profile.Parse(drill.Random(5, profile.BrokerRabbitMQ), nil))(t)}
 	for name, change := range map[string]func(*result.Result){
 		"passed":          func(*result.Result) {},
 		"failed":          func(r *result.Result) { r.Verdict, r.Run.ExitCode = result.Fail, result.ExitInternal },
 		"invalid":         func(r *result.Result) { r.Verdict, r.Run.ExitCode = result.Invalid, result.ExitInvalid },
-		"another build":   func(r *result.Result) { r.Run.Revision = "other" },
 		"another profile": func(r *result.Result) { r.Profile = json.RawMessage(`{}`) },
 	} {
-		runner := &fakeRunner{}
-		s := runner.series()
-		s.Dir, s.Resume = t.TempDir(), &drill.Build{Version: "1", Revision: "a"}
-		res := &result.Result{Verdict: result.Pass, Profile: must.Get(json.Marshal(job.Profile))(t), Run: result.Run{ID: "r", Version: "1", Revision: "a"}}
+		dir := t.TempDir()
+		res := &result.Result{Verdict: result.Pass, Profile: must.Get(json.Marshal(job.Profile))(t), Run: result.Run{ID: "r"}}
 		change(res)
-		must.Do(t, os.Mkdir(filepath.Join(s.Dir, job.Name), 0o755))
-		must.Do(t, result.Write(filepath.Join(s.Dir, job.Name), res))
-		must.Do(t, s.Run(t.Context(), []drill.Job{job}))
-		if resumed := len(runner.jobs) == 0; resumed != (name == "passed") {
-			t.Errorf("%s: resumed = %v", name, resumed)
+		must.Do(t, result.Write(dir, res))
+		if o, passed := drill.PassedBefore(job, dir); passed != (name == "passed") || o.Reused != passed {
+			t.Errorf("%s: passed = %v, reused = %v", name, passed, o.Reused)
 		}
 	}
 }

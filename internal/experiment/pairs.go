@@ -11,6 +11,7 @@ import (
 	"spillway/internal/profile"
 	"spillway/internal/result"
 	"spillway/internal/sut/process"
+	"spillway/internal/sys/git"
 	"spillway/internal/traffic"
 )
 
@@ -18,17 +19,20 @@ import (
 type Base struct {
 	Files    traffic.Files
 	Checkout *process.Checkout
+	Change   *git.State // how the working tree differs from it
 	// Watch makes a run of the base by calling run, and may reject it.
 	Watch func(p *profile.Profile, run func() (*result.Result, error)) (*result.Result, error)
 }
 
 // Pairs returns a series that runs two profiles in n pairs below dir. The keys of both maps are
 // the sides, compare.A and compare.B.
-func (rn *Runner) Pairs(dir string, n int, profiles map[string]*profile.Profile, settingsLabels map[string]string) *compare.Series {
+func (rn *Runner) Pairs(ctx context.Context, dir string, n int, profiles map[string]*profile.Profile, settingsLabels map[string]string) (*compare.Series, error) {
 	s := &compare.Series{Dir: dir, Pairs: n, Profiles: map[string][]byte{}}
 	for _, side := range []string{compare.A, compare.B} {
 		p := profiles[side]
-		rn.findOtherRelease(s.SideDir(side))
+		if err := rn.ForSide(side).Claim(ctx, s.SideDir(side), p); err != nil {
+			return nil, err
+		}
 		s.Profiles[side] = rn.ForSide(side).storedProfile(s.SideDir(side), p)
 		s.Expected = max(s.Expected, series.LoadTime(p)+time.Second)
 	}
@@ -52,7 +56,7 @@ func (rn *Runner) Pairs(dir string, n int, profiles map[string]*profile.Profile,
 		}
 		rn.Panel.BeginStep(fmt.Sprintf("pair %d %s %d: %s", step.Pair, of, n, cmp.Or(settingsLabels[step.Side], step.Side)), done, 2*n, timeLeft)
 	}
-	return s
+	return s, nil
 }
 
 // ForSide returns the runner for one side of a series. That of a Base has the files and the checkout of its revision.

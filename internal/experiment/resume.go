@@ -1,7 +1,6 @@
 package experiment
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -11,15 +10,14 @@ import (
 	"spillway/internal/profile"
 	"spillway/internal/result"
 	"spillway/internal/result/exit"
-	"spillway/internal/sys/buildinfo"
 )
 
 // This file lets an experiment continue in a directory that already has some of its runs. All runs in a directory
-// must use one profile, and come from one machine and one release.
+// must use one profile, and come from one machine and one origin.
 
 // RunOnce returns the run stored in dir, executing it first if there is none. See Runner.Run for settingsLabel.
 func (rn *Runner) RunOnce(ctx context.Context, dir, settingsLabel string, early EarlyEnd, p *profile.Profile) (*result.Result, error) {
-	if err := rn.Claim(filepath.Dir(dir), p); err != nil {
+	if err := rn.Claim(ctx, filepath.Dir(dir), p); err != nil {
 		return nil, err
 	}
 
@@ -29,39 +27,13 @@ func (rn *Runner) RunOnce(ctx context.Context, dir, settingsLabel string, early 
 	if err != nil {
 		return nil, err
 	}
+	rn.Reuse.Count(res)
 	return res, rn.checkSameMachine(res)
 }
 
-// Claim reserves a directory for the runs of one profile.
-func (rn *Runner) Claim(dir string, p *profile.Profile) error {
-	rn.findOtherRelease(dir)
-	if err := compare.ClaimDir(dir, rn.storedProfile(dir, p)); err != nil {
-		return cmp.Or(rn.otherRelease, err)
-	}
-	return nil
-}
-
-// errOtherRelease is returned for a series that lacks runs, if another release has begun it.
-var errOtherRelease = errors.New("this build cannot continue its series; finish it with that release, or start again with another -o")
-
-// findOtherRelease makes the runner refuse further runs if dir has one of another release, which may have measured
-// differently. A series that lacks no run is still judged.
-func (rn *Runner) findOtherRelease(dir string) {
-	if rn.otherRelease != nil {
-		return
-	}
-
-	stored, err := compare.Load(dir)
-	if err != nil {
-		return // there is no run, or one that will be made again
-	}
-
-	for _, r := range stored.Runs {
-		if r.Run.Version != buildinfo.Version() || r.Run.Revision != buildinfo.Revision() {
-			release := profile.Printable(result.Joined(" ", r.Run.Version, r.Run.Revision))
-			rn.otherRelease = exit.Usage(fmt.Errorf("%s has runs of spillway %s, so %w", dir, release, errOtherRelease))
-		}
-	}
+// Claim reserves a directory for the runs of one profile and one origin. Call it before a run there is reused.
+func (rn *Runner) Claim(ctx context.Context, dir string, p *profile.Profile) error {
+	return rn.claimOrigin(ctx, dir, p, func() error { return compare.ClaimDir(dir, rn.storedProfile(dir, p)) })
 }
 
 // storedProfile copies the files that a profile refers to into dir, and returns the profile as it

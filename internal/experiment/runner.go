@@ -5,7 +5,6 @@
 package experiment
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"io"
@@ -36,6 +35,7 @@ type Options struct {
 	Exporter   *Exporter      // the runner closes it
 	Lock       *MachineLock   // the command releases it
 	Builder    *Builder
+	Reuse      *Reuse // the command finishes it
 	Acquire    AcquireFunc
 	AllowHosts []string
 	Files      traffic.Files
@@ -52,7 +52,10 @@ type Runner struct {
 	Base     *Base             // side A of a series, if that is another revision
 	Panel    *console.Panel
 	Exporter *Exporter
+	Reuse    *Reuse
 	Execute  func(context.Context, run.Options) (*result.Result, error) // run.Run, except in tests
+	// DescribeServers is Servers.Describe, except in tests.
+	DescribeServers func(context.Context, *profile.Profile) (string, error)
 	// AwaitsProgress gives run.Options.AwaitProgress for a profile. If it is nil, that is false.
 	AwaitsProgress   func(p *profile.Profile) bool
 	PairSeed         uint64                              // of the next runs; see run.Options
@@ -60,14 +63,13 @@ type Runner struct {
 	ReadBrokerMemory bool                                // see run.Options
 	KeepValues       func(runID string, run *values.Run) // see run.Options
 
-	allowHosts   []string
-	release      []func() error       // in order of acquisition
-	instances    instances.Config     // the zero value means this machine only
-	counts       bool                 // see run.Options
-	isGatePair   bool                 // see run.Options
-	ignoring     *completion.Ignoring // see run.Options
-	firstResult  *result.Result       // of the first run that was executed or loaded
-	otherRelease error                // why no run may be added; see findOtherRelease
+	allowHosts  []string
+	release     []func() error       // in order of acquisition
+	instances   instances.Config     // the zero value means this machine only
+	counts      bool                 // see run.Options
+	isGatePair  bool                 // see run.Options
+	ignoring    *completion.Ignoring // see run.Options
+	firstResult *result.Result       // of the first run that was executed or loaded
 }
 
 // Start acquires the machine's lock, builds the service, and acquires servers that suit all profiles.
@@ -75,6 +77,10 @@ type Runner struct {
 func Start(ctx context.Context, o Options, profiles ...*profile.Profile) (*Runner, error) {
 	rn := &Runner{Files: o.Files, Panel: o.Panel, Exporter: o.Exporter, Execute: run.Run, allowHosts: o.AllowHosts, ignoring: &completion.Ignoring{}}
 	rn.Ceiling = o.Ceiling
+	rn.Reuse = o.Reuse
+	rn.DescribeServers = func(ctx context.Context, p *profile.Profile) (string, error) {
+		return rn.Servers.Describe(ctx, p, o.AllowHosts)
+	}
 	rn.release = append(rn.release, func() error {
 		o.Panel.Close()
 		o.Exporter.Close()
@@ -152,7 +158,7 @@ func (rn *Runner) Adapt(p *profile.Profile) (*profile.Profile, error) {
 // Run executes one run and leaves nothing on the servers. An interrupted run returns both a result
 // and an error. settingsLabel distinguishes the run from the others.
 func (rn *Runner) Run(ctx context.Context, p *profile.Profile, settingsLabel, dir string, early EarlyEnd) (*result.Result, error) {
-	if err := cmp.Or(rn.otherRelease, rn.Ceiling.Check(p)); err != nil {
+	if err := rn.Ceiling.Check(p); err != nil {
 		return nil, err
 	}
 

@@ -40,6 +40,7 @@ type Answer struct {
 	Command string
 	Stored  []byte // the file as it is
 	JSON    []byte // the same in today's form
+	Reused  series.Reused
 	goal    string // for a search, what it looked for: rate or outage
 	dir     string
 }
@@ -52,8 +53,9 @@ func ReadAnswer(dir string) (*Answer, error) {
 		return nil, err
 	}
 	var head struct {
-		Command string `json:"command"`
-		For     string `json:"for"`
+		Command string        `json:"command"`
+		For     string        `json:"for"`
+		Reused  series.Reused `json:"reused"`
 	}
 	if err == nil {
 		err = textfile.JSON(data, &head)
@@ -64,7 +66,7 @@ func ReadAnswer(dir string) (*Answer, error) {
 	case head.Command == "":
 		return nil, fmt.Errorf(`%s: %w: it has no key "command"`, path, ErrNotAnswer)
 	}
-	return &Answer{Command: head.Command, Stored: data, JSON: upgrade.Answer(data), goal: head.For, dir: dir}, nil
+	return &Answer{Command: head.Command, Stored: data, JSON: upgrade.Answer(data), Reused: head.Reused, goal: head.For, dir: dir}, nil
 }
 
 // HTML renders the answer as a self-contained page without scripts, and returns its headline. Links
@@ -77,6 +79,7 @@ func (a *Answer) HTML(w io.Writer, pageDir string) (headline string, err error) 
 	}
 	p.useNames()
 	p.Command = a.Command
+	p.Lead.add("Reused", a.Reused.Text())
 	return p.Verdict + "  " + p.Headline, renderPage(w, "answer.html", p, nil)
 }
 

@@ -39,6 +39,7 @@ func (a *Answer) Markdown(w io.Writer) error {
 	}
 
 	p.useNames()
+	p.Lead.add("Reused", a.Reused.Text())
 	blocks := slices.Concat(p.markdownBlocks(), p.foldedBlocks())
 	_, err = io.WriteString(w, strings.Join(slices.DeleteFunc(blocks, func(block string) bool { return block == "" }), "\n"))
 	return err

@@ -80,6 +80,7 @@ func newSweepView(r *sweep.Report) *sweepView {
 		Notes:      answer.Notes(),
 		Next:       r.Next,
 	}
+	v.Lead.add("Reused", r.Reused.Text())
 	v.addHeatMaps(r, heat)
 	return v
 }

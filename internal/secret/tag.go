@@ -23,8 +23,8 @@ func HasTag(text string) bool { return tag.MatchString(text) }
 // Untagged returns a text in which all masked values look the same.
 func Untagged(text string) string { return tag.ReplaceAllString(text, Placeholder) }
 
-// tagged returns the placeholder for a value.
-func tagged(value string) string {
+// Tag returns the placeholder for a value. It tells values apart, but nobody can guess one from it.
+func Tag(value string) string {
 	if value == Placeholder { // an earlier release has masked it, so it is unknown
 		return value
 	}

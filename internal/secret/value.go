@@ -39,7 +39,7 @@ var (
 
 // Conceal returns a text of a profile as it may be stored. It masks what Mask does, and each variable or
 // URL that is not known to be harmless. Placeholders such as {{amqp}} are kept, and each mask has a tag.
-func Conceal(role Role, name, text string) string { return conceal(role, name, text, tagged) }
+func Conceal(role Role, name, text string) string { return conceal(role, name, text, Tag) }
 
 // ScanConcealed adds the secrets that Conceal masks.
 func (s *Set) ScanConcealed(role Role, name, text string) {
@@ -60,7 +60,7 @@ func conceal(role Role, name, text string, hide hider) string {
 		return text
 	}
 
-	text = replace(name, text, tagged)
+	text = replace(name, text, Tag)
 	switch role {
 	case Variable:
 		return hide.variable(text)

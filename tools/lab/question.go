@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"spillway/internal/analysis/search"
+	"spillway/internal/sys/fspath"
 	"spillway/tools/lab/runs"
 )
 
@@ -70,9 +71,9 @@ func databaseStopped(seconds float64) string {
 	return fmt.Sprintf("faults=[{kind: postgres.stop, from: 1s, for: %gs}]", seconds)
 }
 
-// ask runs `spillway search` from a starting value. It reuses runs that are in the directory.
+// ask runs `spillway search` from a starting value. It reuses the runs of the same build, since -o refuses those of another.
 func (q *question) ask(ctx context.Context, start float64) (a answer, err error) {
-	args := []string{"search", searchedProfile, "--json", "-o", filepath.Join(q.dir(), fmt.Sprintf("from-%g", start))}
+	args := []string{"search", searchedProfile, "--json", "-o", filepath.Join(q.dir(), fmt.Sprintf("from-%g-%.8s", start, fspath.Checksum(runs.Program)))}
 	changes := slices.Concat(commonChanges, q.changes)
 	if q.outage {
 		args = append(args, "--for", "outage", "--longest", longestOutage.String())

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"path/filepath"
 
+	"spillway/internal/analysis/series"
 	"spillway/internal/result"
 )
 
@@ -13,6 +14,8 @@ type Answer struct {
 	Comparisons []Summary `json:"comparisons"` // the first side compared with each of the others
 	Next        string    `json:"next"`        // suggested command; may be empty
 	NextWhy     string    `json:"next_why"`    // when or why to run Next
+
+	Reused series.Reused `json:"reused,omitzero"`
 }
 
 // Summary is the JSON form of a Comparison.

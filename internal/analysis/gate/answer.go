@@ -6,6 +6,7 @@ import (
 
 	"spillway/internal/analysis/compare"
 	"spillway/internal/analysis/format"
+	"spillway/internal/analysis/series"
 	"spillway/internal/result"
 )
 
@@ -27,6 +28,8 @@ type Answer struct {
 	Next      string              `json:"next"`     // suggested command; may be empty
 	NextWhy   string              `json:"next_why"` // when or why to run Next
 	Examples  []string            `json:"-"`        // see Report.ChangedRows
+
+	Reused series.Reused `json:"reused,omitzero"`
 }
 
 // MetricAnswer is one metric: A is the baseline, B the candidate, and Outcome a Status.

@@ -49,6 +49,7 @@ type RateReport struct {
 	Summary        Summary            `json:"summary"`
 	Rates          []RatePoint        `json:"rates"`  // ascending
 	Probes         []RateProbe        `json:"probes"` // in the order of the runs
+	Reused         series.Reused      `json:"reused,omitzero"`
 }
 
 // RatePoint is one offered rate, with the medians of its valid runs. A value without samples is null.
@@ -83,6 +84,8 @@ type OutageReport struct {
 	Fault   string       `json:"fault"`
 	Summary Summary      `json:"summary"`
 	Loads   []LoadReport `json:"loads"`
+
+	Reused series.Reused `json:"reused,omitzero"`
 }
 
 // LoadReport is the result of an outage search at one load.
@@ -130,12 +133,14 @@ func (s *Series) Report(next []series.Next) Report {
 			Fault:   goal.Fault.Kind,
 			Summary: s.buildSummary(next),
 			Loads:   loads,
+			Reused:  s.Reused,
 		}
 	}
 	low, high := first.Answer()
 	out := RateReport{
 		Command:   Command,
 		For:       ForRates,
+		Reused:    s.Reused,
 		Sustained: low,
 		Missed:    result.Number(high),
 		OwnLimit:  first.HitOwnLimit(high),

@@ -29,6 +29,8 @@ type Series struct {
 	Run func(ctx context.Context, job Job) (*result.Result, *result.Series, error)
 	series.Reporter
 
+	Reused series.Reused // for the Report
+
 	// Set by Series.Go.
 	BrokenDir string           // directory of the run that broke a guarantee
 	Results   []*result.Result // of all runs so far

@@ -8,12 +8,31 @@ import (
 	"time"
 
 	"spillway/internal/profile"
+	"spillway/internal/result"
 )
 
 // Next is a command to run after an answer, and the reason. The zero value is none.
 type Next struct {
 	Why     string `json:"why"`
 	Command string `json:"command"` // quoted for a POSIX shell
+}
+
+// Reused counts the runs of an answer that an earlier command has made. The zero value is none.
+type Reused struct {
+	Runs    int    `json:"runs"`
+	Unknown string `json:"unknown,omitempty"` // "code" or "servers", if spillway could not tell whether that is the same
+}
+
+// Text returns the words that follow "Reused", or "".
+func (r Reused) Text() string {
+	if r.Runs == 0 {
+		return ""
+	}
+	text := result.RunsText(r.Runs) + " of an earlier command"
+	if r.Unknown != "" {
+		text += ", whose " + r.Unknown + " may differ"
+	}
+	return text
 }
 
 // Reporter receives the progress of a series. Its zero value discards it.

@@ -33,6 +33,7 @@ type Report struct {
 	Choice     *Choice          `json:"choice"`        // null if no cell is eligible
 	RealTime   string           `json:"real_time"`     // the retry delays in production, as a sentence; "" unless the profile scales time
 	Next       []series.Next    `json:"next"`
+	Reused     series.Reused    `json:"reused,omitzero"`
 	// CurrentOutage is like Row.Outage, for the profile without the varied values.
 	CurrentOutage *SurvivedOutage `json:"current_outage,omitempty"`
 

@@ -5,11 +5,14 @@ import (
 	"context"
 	"errors"
 	"io"
+	"os"
+	"path/filepath"
 	"time"
 
 	"spillway/internal/console"
 	"spillway/internal/drill"
 	"spillway/internal/experiment"
+	"spillway/internal/experiment/origin"
 	"spillway/internal/fault"
 	"spillway/internal/loader"
 	"spillway/internal/profile"
@@ -93,8 +96,28 @@ func (r *Runner) Prepare(ctx context.Context, p *profile.Profile) (persistent bo
 // ExitCode implements drill.Runner.
 func (r *Runner) ExitCode(err error) int { return exit.Code(err) }
 
-// Run implements drill.Runner.
+// Run implements drill.Runner. It does not repeat a random drill that has passed in dir, if that has the same origin.
 func (r *Runner) Run(ctx context.Context, job drill.Job, dir string) drill.Result {
+	if !drill.IsRandom(job.Name) {
+		return r.runAnew(ctx, job, dir)
+	}
+	servers, _ := r.servers.current.Describe(ctx, job.Profile, r.options.Servers.AllowHosts) // the run reports an error
+	now := origin.Origin{Build: buildinfo.ID(), Servers: servers, Code: origin.ReadCode(ctx, job.Profile, []string{filepath.Dir(dir)})}
+	if _, err := now.MayReuse(origin.Read(dir)); err == nil {
+		if before, ok := drill.PassedBefore(job, dir); ok {
+			return before
+		}
+	}
+
+	_ = os.Remove(filepath.Join(dir, origin.File)) // there may be none
+	o := r.runAnew(ctx, job, dir)
+	if o.Status == drill.Pass && ctx.Err() == nil {
+		_ = now.Write(dir) // without a record, the drill is repeated
+	}
+	return o
+}
+
+func (r *Runner) runAnew(ctx context.Context, job drill.Job, dir string) drill.Result {
 	started := time.Now()
 	files, err := r.options.Files.With(job.Templates)
 	if err != nil {

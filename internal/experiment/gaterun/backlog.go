@@ -39,6 +39,9 @@ func (b *backlogs) drain(ctx context.Context, step compare.Step, messages int64)
 	rn.KeepValues = nil
 	name := SideNames[step.Side]
 	dir := filepath.Join(b.options.Dir, "backlog-"+step.Side, fmt.Sprintf("%02d", step.Pair))
+	if err := rn.Claim(ctx, filepath.Dir(dir), b.options.Profiles[step.Side]); err != nil {
+		return nil, err
+	}
 	r, err := compare.ReadOrRun(ctx, dir, "", func(ctx context.Context, dir string) (*result.Result, error) {
 		source := profile.Source{Name: "the profile of the " + name, Data: profile.MarshalWithSecrets(b.options.Profiles[step.Side])}
 		sets := append(backlogSettings(messages), b.options.Profiles[step.Side].Load.MixingSets()...)
@@ -53,6 +56,7 @@ func (b *backlogs) drain(ctx context.Context, step compare.Step, messages int64)
 	if err != nil && ctx.Err() == nil { // as when the queue vanishes with its consumer
 		return nil, fmt.Errorf("%w: %s", gate.ErrNoBacklog, secret.From(ctx).Redact(err.Error()))
 	}
+	rn.Reuse.Count(r)
 	return r, err
 }
 

@@ -42,7 +42,7 @@ func (s *baseSide) checkNotInWorkingTree(path string) error {
 
 // checkFilesExist returns an error if a command names a file of the working tree that the base lacks.
 func (s *baseSide) checkFilesExist(command []string, dir string) error {
-	for _, file := range commandFiles(command, process.InDir(dir)) {
+	for _, file := range process.InDir(dir).CommandFiles(command) {
 		if fspath.IsWithin(fspath.Real(filepath.Dir(file)), s.workingTree) && !fspath.Exists(s.checkout.Path(file)) {
 			return fmt.Errorf("its checkout has no %s, which Git does not track; let service.build create it", profile.Printable(file))
 		}
@@ -53,7 +53,7 @@ func (s *baseSide) checkFilesExist(command []string, dir string) error {
 // sharedFiles returns the modification times of the files outside the base that service.command names.
 func (s *baseSide) sharedFiles(service *profile.UserService) map[string]time.Time {
 	times := map[string]time.Time{}
-	for _, file := range commandFiles(service.Command, s.checkout.In(service.Dir)) {
+	for _, file := range s.checkout.In(service.Dir).CommandFiles(service.Command) {
 		if info, err := os.Stat(file); err == nil && info.Mode().IsRegular() && !fspath.IsWithin(fspath.Real(file), s.checkout.Root) {
 			times[file] = info.ModTime()
 		}
@@ -73,7 +73,7 @@ func (s *baseSide) checkCommands(p *profile.Profile, before map[string]time.Time
 		if err := s.checkFilesExist(command[:min(1, len(command))], p.Service.Dir); err != nil { // an argument may name an output
 			return err
 		}
-		for _, file := range commandFiles(command, s.checkout.In(p.Service.Dir)) {
+		for _, file := range s.checkout.In(p.Service.Dir).CommandFiles(command) {
 			if err := s.checkNotInWorkingTree(file); err != nil {
 				return err
 			}
@@ -106,7 +106,7 @@ func (s *baseSide) watchRun(p *profile.Profile, run func() (*result.Result, erro
 		}
 	case !wasRead(probe):
 		// The file system records no reads. The run is trusted only if its command names a file of the checkout.
-		named := commandFiles(p.Service.Command, s.checkout.In(p.Service.Dir))
+		named := s.checkout.In(p.Service.Dir).CommandFiles(p.Service.Command)
 		s.unverified = !slices.ContainsFunc(named, func(path string) bool { return slices.Contains(files, path) })
 	case !slices.ContainsFunc(files, wasRead):
 		_ = os.Remove(filepath.Join(r.Dir, result.FileResult)) // so that it is not reused

@@ -8,9 +8,7 @@
 package gaterun
 
 import (
-	"cmp"
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
@@ -30,7 +28,6 @@ import (
 	"spillway/internal/sys/child"
 	"spillway/internal/sys/fspath"
 	"spillway/internal/sys/git"
-	"spillway/internal/sys/owned"
 )
 
 // ChangeOptions say what OpenChange compares.
@@ -99,7 +96,7 @@ func (c *Change) CheckLoadSize() error {
 
 // Base returns what a runner needs to run side A.
 func (c *Change) Base() *experiment.Base {
-	return &experiment.Base{Files: c.base.files, Checkout: c.base.checkout, Watch: c.base.watchRun}
+	return &experiment.Base{Files: c.base.files, Checkout: c.base.checkout, Change: c.state, Watch: c.base.watchRun}
 }
 
 // Annotate adds the description of the sides and the caveats to the report. Call it after the runs, also
@@ -152,7 +149,7 @@ func (c *Change) readRepository(ctx context.Context) (description string, err er
 	if err := c.readTrailers(ctx); err != nil {
 		return "", err
 	}
-	if c.state, err = c.repo.State(ctx, commit, withinAny(c.options.Outputs)); err != nil {
+	if c.state, err = c.repo.State(ctx, commit, fspath.WithinAny(c.options.Outputs)); err != nil {
 		return "", err
 	}
 	if c.requirements, err = editedRequirements(ctx, c.repo, c.state); err != nil {
@@ -194,19 +191,6 @@ func (c *Change) readTrailers(ctx context.Context) error {
 	return nil
 }
 
-// withinAny returns a function that reports whether a path is one of the named ones, or below one.
-func withinAny(names []string) func(path string) bool {
-	var outputs []string
-	for _, name := range names {
-		if name != "" {
-			outputs = append(outputs, fspath.Real(name))
-		}
-	}
-	return func(path string) bool {
-		return slices.ContainsFunc(outputs, func(output string) bool { return fspath.IsWithin(path, output) })
-	}
-}
-
 // checkOut copies the base into dir.
 func (c *Change) checkOut(ctx context.Context, dir string) error {
 	root := filepath.Join(dir, filepath.Base(c.repo.Root)) // some builds name their output after the directory
@@ -229,31 +213,6 @@ func (c *Change) checkOut(ctx context.Context, dir string) error {
 	c.base.checkout = process.NewCheckout(root, c.repo.Prefix, originals...)
 	c.base.workingTree = c.repo.Root
 	return os.MkdirAll(c.base.checkout.Dir, 0o755)
-}
-
-// fileState, in the output directory, identifies the code that the runs there have measured.
-const fileState = "revisions.json"
-
-// ClaimOutput ties the output directory to the code of both sides, since its runs are reused.
-func (c *Change) ClaimOutput(out owned.Dir) error {
-	dir := out.Path
-	file := filepath.Join(dir, fileState)
-	if _, err := compare.Load(filepath.Join(dir, compare.A)); err == nil {
-		var earlier git.State
-		if text, err := os.ReadFile(file); err == nil {
-			_ = json.Unmarshal(text, &earlier) // a missing or damaged file counts as another base
-		}
-		if changed := c.state.ChangedSince(&earlier); changed != "" {
-			return exit.Usage(fmt.Errorf("%s holds runs of other code, since %s has changed; use another directory, or remove this one",
-				dir, result.Plain(changed)))
-		}
-		return nil
-	}
-	text, err := json.MarshalIndent(c.state, "", "  ")
-	if err = cmp.Or(err, out.Write(owned.File{Name: fileState, Data: text})); err != nil {
-		return exit.Environment(err)
-	}
-	return nil
 }
 
 // Build builds both sides. The caller should hold the machine's lock, so that it disturbs no other comparison.

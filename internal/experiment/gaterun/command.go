@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"slices"
 	"strings"
-	"unicode"
 
 	"spillway/internal/analysis/compare"
 	"spillway/internal/loader"
@@ -82,8 +81,8 @@ func sameProgram(baseline, candidate *profile.Profile) string {
 	for i := range commandKeys {
 		a := *commandsOf(baseline)[i]
 		b := *commandsOf(candidate)[i]
-		filesA := commandFiles(a, process.InDir(baseline.Service.Dir))
-		filesB := commandFiles(b, process.InDir(candidate.Service.Dir))
+		filesA := process.InDir(baseline.Service.Dir).CommandFiles(a)
+		filesB := process.InDir(candidate.Service.Dir).CommandFiles(b)
 		if len(filesB) == 0 || !slices.EqualFunc(filesA, filesB, fspath.SameFile) {
 			continue
 		}
@@ -94,29 +93,4 @@ func sameProgram(baseline, candidate *profile.Profile) string {
 		return text
 	}
 	return ""
-}
-
-// commandFiles returns the program of a command, and the files and directories that its arguments name:
-// the code may be the script of an interpreter, or be on a class path.
-func commandFiles(command []string, in *process.Checkout) []string {
-	if len(command) == 0 {
-		return nil
-	}
-	program, err := in.LookPath(command[0])
-	if err != nil {
-		return nil // the run reports it
-	}
-	files := []string{program}
-	for _, argument := range command[1:] {
-		names := []string{argument}
-		if !fspath.Exists(in.Path(argument)) {
-			names = strings.FieldsFunc(argument, func(r rune) bool { return r == '=' || r == ':' || unicode.IsSpace(r) })
-		}
-		for _, name := range names {
-			if name != "" && fspath.Exists(in.Path(name)) {
-				files = append(files, in.Path(name))
-			}
-		}
-	}
-	return files
 }

@@ -24,7 +24,9 @@ func Run(ctx context.Context, rn *experiment.Runner, s *search.Series) error {
 		return runProbe(ctx, rn, job)
 	}
 	s.Reporter = rn.Panel.Reporter()
-	if err := experiment.SeriesError(ctx, searchError(s.Go(ctx)), s.Dir); err != nil {
+	err := experiment.SeriesError(ctx, searchError(s.Go(ctx)), s.Dir)
+	s.Reused = rn.Reuse.Reused()
+	if err != nil {
 		return err
 	}
 

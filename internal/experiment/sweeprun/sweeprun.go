@@ -86,7 +86,7 @@ func loadCell(sets []profile.Set, load func([]profile.Set) (*profile.Profile, er
 // profile before any run.
 func Run(ctx context.Context, rn *experiment.Runner, s *sweep.Series) (*sweep.Report, error) {
 	for i, p := range s.Profiles {
-		if err := rn.Claim(CellDir(s.Dir, i), p); err != nil {
+		if err := rn.Claim(ctx, CellDir(s.Dir, i), p); err != nil {
 			return nil, err
 		}
 	}

@@ -1,6 +1,7 @@
 package sweeprun
 
 import (
+	"context"
 	"errors"
 	"slices"
 	"strings"
@@ -42,7 +43,8 @@ func TestRun_rejectsAnotherProfileBeforeAnyRun(t *testing.T) {
 	t.Parallel()
 	s := must.Get(newSweep(t, t.TempDir()))(t)
 	must.Do(t, compare.ClaimDir(CellDir(s.Dir, 1), profile.Marshal(s.Profiles[0])))
-	if _, err := Run(t.Context(), &experiment.Runner{}, s); !errors.Is(err, compare.ErrOtherProfile) { // this runner cannot make a run
+	rn := &experiment.Runner{Reuse: &experiment.Reuse{}, DescribeServers: func(context.Context, *profile.Profile) (string, error) { return "RabbitMQ", nil }}
+	if _, err := Run(t.Context(), rn, s); !errors.Is(err, compare.ErrOtherProfile) { // this runner cannot make a run
 		t.Errorf("got %v, want %v", err, compare.ErrOtherProfile)
 	}
 }

@@ -1,12 +1,14 @@
 package terminal
 
 import (
+	"errors"
 	"fmt"
 	"io"
 	"slices"
 	"strings"
 	"text/tabwriter"
 
+	"spillway/internal/analysis/series"
 	"spillway/internal/drill"
 	"spillway/internal/report/table"
 	"spillway/internal/result"
@@ -84,14 +86,18 @@ func suiteFooter(r *drill.Report) (lines []string) {
 func Drills(w io.Writer, all []drill.Result) error {
 	t := tabwriter.NewWriter(w, 0, 0, 2, ' ', 0)
 	fmt.Fprintln(t, "drill\toutcome\tseconds\tevidence")
+	var reused series.Reused
 	for i := range all {
 		o := &all[i]
+		if o.Reused {
+			reused.Runs++
+		}
 		fmt.Fprintf(t, "%s\t%s\t%.1f\t%s\n", o.Name, statusText(o), o.Seconds, table.DrillEvidence(o))
 		for _, line := range slices.Concat(o.Reasons, table.DrillNotes(o)) {
 			fmt.Fprintf(t, "\t\t\t  %s\n", table.OneLine(line))
 		}
 	}
-	return t.Flush()
+	return errors.Join(t.Flush(), Reused(w, reused))
 }
 
 // statusText returns the status, with the attempt number if it was not the first.

@@ -82,3 +82,11 @@ func Links(w io.Writer, next []series.Next, page string) error {
 	_, err := io.WriteString(w, b.String())
 	return err
 }
+
+// Reused writes how many runs an earlier command has made, if any.
+func Reused(w io.Writer, reused series.Reused) (err error) {
+	if reused.Runs > 0 {
+		_, err = fmt.Fprintf(w, "\nReused %s.\n", result.Plain(reused.Text()))
+	}
+	return err
+}

@@ -7,9 +7,11 @@ import (
 	"path/filepath"
 	"regexp"
 	"strings"
+	"unicode"
 
 	"spillway/internal/profile"
 	"spillway/internal/sys/child"
+	"spillway/internal/sys/fspath"
 )
 
 // Checkout is a copy of the user's working tree at another revision. Commands run in the copy, and
@@ -103,6 +105,31 @@ func (c *Checkout) LookPath(name string) (string, error) {
 		}
 	}
 	return "", fmt.Errorf("%q: %w", name, exec.ErrNotFound)
+}
+
+// CommandFiles returns the program of a command, and the files and directories that its arguments name:
+// the code may be the script of an interpreter, or be on a class path.
+func (c *Checkout) CommandFiles(command []string) []string {
+	if len(command) == 0 {
+		return nil
+	}
+	program, err := c.LookPath(command[0])
+	if err != nil {
+		return nil // the run reports it
+	}
+	files := []string{program}
+	for _, argument := range command[1:] {
+		names := []string{argument}
+		if !fspath.Exists(c.Path(argument)) {
+			names = strings.FieldsFunc(argument, func(r rune) bool { return r == '=' || r == ':' || unicode.IsSpace(r) })
+		}
+		for _, name := range names {
+			if name != "" && fspath.Exists(c.Path(name)) {
+				files = append(files, c.Path(name))
+			}
+		}
+	}
+	return files
 }
 
 // program returns p as it runs in the copy.

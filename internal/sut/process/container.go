@@ -38,14 +38,15 @@ var engineVariables = strings.Fields(`DOCKER_HOST DOCKER_CONTEXT DOCKER_CONFIG D
 	DOCKER_API_VERSION DOCKER_DEFAULT_PLATFORM CONTAINER_HOST CONTAINER_CONNECTION CONTAINER_SSHKEY CONTAINERS_CONF
 	CONTAINERS_REGISTRIES_CONF CONTAINERS_STORAGE_CONF STORAGE_DRIVER STORAGE_OPTS XDG_CONFIG_HOME XDG_DATA_HOME XDG_RUNTIME_DIR`)
 
-func isEngine(program string) bool {
+// IsEngine reports whether a program runs containers.
+func IsEngine(program string) bool {
 	return filepath.Base(program) == "docker" || filepath.Base(program) == "podman"
 }
 
 // withEngine returns p with engineVariables, if it is the client of an engine.
 func withEngine(p child.Program) child.Program {
 	for _, name := range engineVariables {
-		if value, set := os.LookupEnv(name); set && isEngine(p.Args[0]) {
+		if value, set := os.LookupEnv(name); set && IsEngine(p.Args[0]) {
 			p.Env = append([]string{name + "=" + value}, p.Env...)
 		}
 	}

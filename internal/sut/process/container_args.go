@@ -27,7 +27,7 @@ var longSwitches = strings.Fields(`--debug --noout --remote --syslog --tls --tls
 
 // parseRun reads a command, and reports whether it runs a container.
 func parseRun(args []string) (line runLine, ok bool) {
-	if len(args) == 0 || !isEngine(args[0]) {
+	if len(args) == 0 || !IsEngine(args[0]) {
 		return line, false
 	}
 	_, at := readOptions(args, 1)

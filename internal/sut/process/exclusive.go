@@ -45,7 +45,7 @@ func exclusiveContainer(command []string) string {
 	line, isRun := parseRun(command)
 	_, verb := readOptions(command, 1)
 	switch program := filepath.Base(command[0]); {
-	case program == "docker-compose", program == "podman-compose", isEngine(program) && verb < len(command) && command[verb] == "compose":
+	case program == "docker-compose", program == "podman-compose", IsEngine(program) && verb < len(command) && command[verb] == "compose":
 		return "starts the same Compose project in every run"
 	case isRun && line.has("--name"):
 		return "gives its container a fixed name"

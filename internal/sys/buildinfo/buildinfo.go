@@ -2,11 +2,15 @@
 package buildinfo
 
 import (
+	"os"
 	"runtime/debug"
 	"strings"
+	"sync"
 
 	"golang.org/x/mod/module"
 	"golang.org/x/mod/semver"
+
+	"spillway/internal/sys/fspath"
 )
 
 // nextVersion is the version of untagged builds.
@@ -22,6 +26,14 @@ func Version() string { return thisVersion }
 // Revision returns the commit that the binary was built from, with "+dirty" for uncommitted
 // changes. It falls back to the tag, and then to "unknown".
 func Revision() string { return thisRevision }
+
+// ID identifies this build by the checksum of its program, since builds may share a Revision such as "unknown".
+func ID() string { return thisID() }
+
+var thisID = sync.OnceValue(func() string {
+	program, _ := os.Executable() // without it, version and revision remain
+	return thisVersion + " " + thisRevision + " " + fspath.Checksum(program)
+})
 
 // versionAndRevision extracts version and revision from Go's build info. The main module's version is a tag,
 // a pseudo-version or "(devel)". A build in a checkout also records the commit.

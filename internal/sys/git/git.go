@@ -34,8 +34,11 @@ type Repository struct {
 }
 
 // Open returns the repository of the current directory.
-func Open(ctx context.Context) (*Repository, error) {
-	out, err := (&Repository{}).run(ctx, "rev-parse", "--show-toplevel", "--show-prefix")
+func Open(ctx context.Context) (*Repository, error) { return OpenIn(ctx, "") }
+
+// OpenIn returns the repository of a directory.
+func OpenIn(ctx context.Context, dir string) (*Repository, error) {
+	out, err := (&Repository{Root: dir}).run(ctx, "rev-parse", "--show-toplevel", "--show-prefix")
 	if err != nil {
 		return nil, fmt.Errorf("%w: %w", ErrNoRepository, err)
 	}

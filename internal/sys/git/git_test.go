@@ -12,6 +12,7 @@ import (
 	"testing"
 	"time"
 
+	"spillway/internal/sys/fspath"
 	"spillway/internal/testutil/gittest"
 	"spillway/internal/testutil/must"
 )
@@ -79,7 +80,7 @@ func checksums(t *testing.T, root string) files {
 	t.Helper()
 	sums := files{}
 	must.Do(t, filepath.WalkDir(root, func(path string, _ fs.DirEntry, err error) error {
-		sums[path] = fileChecksum(path)
+		sums[path] = fspath.Checksum(path)
 		return err
 	}))
 	return sums
@@ -99,7 +100,7 @@ func TestState_ChangedSince(t *testing.T) {
 		{func() { origin.Commit(t, "change", nil) }, ""},
 		{func() { origin.Write(t, files{"more": "1"}) }, ""},
 		{func() { origin.Write(t, files{"more": "2"}) }, "the untracked file more"},
-		{func() { base = origin.Git(t, "rev-parse", "HEAD") }, "the base"},
+		{func() { base = origin.Git(t, "rev-parse", "HEAD") }, "the Git revision"},
 	} {
 		earlier := state()
 		step.change()

@@ -3,13 +3,13 @@ package git
 import (
 	"context"
 	"crypto/sha256"
-	"encoding/hex"
-	"io"
+	"fmt"
 	"maps"
-	"os"
 	"path/filepath"
 	"slices"
 	"strings"
+
+	"spillway/internal/sys/fspath"
 )
 
 // State identifies the content of a working tree by how it differs from a commit. Committing a
@@ -29,15 +29,30 @@ func (r *Repository) State(ctx context.Context, commit string, skip func(path st
 	}
 	s := &State{Commit: commit, Untracked: map[string]string{}}
 	if patch != "" {
-		s.Patch = checksum(strings.NewReader(patch))
+		s.Patch = fmt.Sprintf("%x", sha256.Sum256([]byte(patch)))
 	}
 	names, err := r.run(ctx, "ls-files", "-z", "--others", "--exclude-standard")
 	for name := range strings.SplitSeq(names, "\x00") {
 		if path := filepath.Join(r.Root, name); name != "" && !skip(path) {
-			s.Untracked[name] = fileChecksum(path)
+			s.Untracked[name] = fspath.Checksum(path)
 		}
 	}
 	return s, err
+}
+
+// TreeState is the State relative to the content of HEAD, which a new commit message does not change.
+func (r *Repository) TreeState(ctx context.Context, skip func(path string) bool) (*State, error) {
+	tree, err := r.run(ctx, "rev-parse", "HEAD^{tree}")
+	if err != nil {
+		return nil, err
+	}
+	return r.State(ctx, tree, skip)
+}
+
+// Has reports whether a path is a file of the working tree that is not ignored, or a directory with one.
+func (r *Repository) Has(ctx context.Context, path string) bool {
+	names, _ := r.run(ctx, "ls-files", "--cached", "--others", "--exclude-standard", "--", ":(literal)"+fspath.Real(path)) // fails outside the tree
+	return names != ""
 }
 
 // Modified reports whether tracked files have uncommitted changes.
@@ -74,7 +89,7 @@ func (r *Repository) patch(ctx context.Context, commit string, pathspecs ...stri
 func (s *State) ChangedSince(earlier *State) string {
 	switch {
 	case s.Commit != earlier.Commit:
-		return "the base"
+		return "the Git revision"
 	case s.Patch != earlier.Patch:
 		return "the working tree"
 	}
@@ -84,23 +99,4 @@ func (s *State) ChangedSince(earlier *State) string {
 		}
 	}
 	return ""
-}
-
-// fileChecksum returns "" for what is not a readable file.
-func fileChecksum(path string) string {
-	if info, err := os.Stat(path); err != nil || !info.Mode().IsRegular() {
-		return ""
-	}
-	file, err := os.Open(path)
-	if err != nil {
-		return ""
-	}
-	defer file.Close()
-	return checksum(file)
-}
-
-func checksum(from io.Reader) string {
-	sum := sha256.New()
-	_, _ = io.Copy(sum, from) // a partial read gives another checksum
-	return hex.EncodeToString(sum.Sum(nil))
 }

@@ -14,7 +14,7 @@ gate:
     SPILLWAY_REPOSITORY: ""
     SPILLWAY_COMMIT: ""
     SPILLWAY_JOB: gate # or drill, which needs no base
-    SPILLWAY_UNDECIDED: pass # a time that a shared runner leaves undecided is named, and blocks no merge
+    SPILLWAY_UNDECIDED: pass # a time that a shared runner leaves undecided is named, and blocks a merge only if it measured clearly worse
     GIT_DEPTH: "0" # only gate needs the history
     XDG_CACHE_HOME: $CI_PROJECT_DIR/.cache
   cache: {key: spillway-$SPILLWAY_COMMIT, paths: [.cache/bin, .cache/spillway/root], when: always}

@@ -12,7 +12,7 @@ jobs:
     runs-on: ubuntu-24.04
     timeout-minutes: 45 # the installation, 15 minutes of pairs, and the drills
     env:
-      SPILLWAY_UNDECIDED: pass # a time that a shared runner leaves undecided is named, and blocks no merge
+      SPILLWAY_UNDECIDED: pass # a time that a shared runner leaves undecided is named, and blocks a merge only if it measured clearly worse
     steps:
       - uses: actions/checkout@v7
         with: {persist-credentials: false}

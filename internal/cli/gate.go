@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -14,6 +15,7 @@ import (
 	"spillway/internal/analysis/series"
 	"spillway/internal/experiment/gaterun"
 	"spillway/internal/loader"
+	"spillway/internal/profile"
 	"spillway/internal/report"
 	"spillway/internal/report/terminal"
 	"spillway/internal/result"
@@ -71,7 +73,7 @@ trailers that accept it, such as "Spillway-Allow: work.rows_per_message by 1.5; 
 
 Both runs of a pair get the same messages. The gate fails if more of them are parked or vanish, or
 if some no longer write a table, have an effect or publish an event. With --base, it also fails if a
-value in a row or an event changes, or if a backlog drains a third slower.
+value in a row or an event changes, or if a backlog drains more than a tenth slower.
 
 A service is then drilled with duplicates, a crash and failed commits. A consumer whose queue has a
 dead-letter route also gets invalid messages, and a producer meets an unreachable broker. A drill
@@ -86,8 +88,9 @@ is quiet enough for a gate.
 The gate fails if the candidate breaks a guarantee, or if a metric is worse by more than
 --min-effect, by more than twice its noise, and in nearly all pairs. The median sojourn time (from
 due to done) never fails for an increase below --min-wait-effect. Too few or too noisy pairs leave
-the gate undecided, which fails unless you give --undecided pass. The gate stops when more pairs are
-unlikely to change the result.
+the gate undecided, which fails unless you give --undecided pass. Even that accepts no metric or
+capacity that was beyond its limit in each of three or more pairs, or whose median is beyond twice
+its limit. The gate stops when more pairs are unlikely to change the result.
 
 There are also four tail metrics. Each fails the gate if it is worse by more than
 --min-tail-effect plus a fixed margin:
@@ -167,7 +170,7 @@ func (a *app) addGateFlags(cmd *cobra.Command, f *gateFlags) {
 	durationVar(flags, &f.policy.MinWaitEffect, "min-wait-effect", f.policy.MinWaitEffect,
 		"tolerated absolute increase of the median sojourn time, whatever the percentage")
 	flags.Var((*ratioFlag)(&f.policy.MaxNoise), "max-noise", "run-to-run noise above which a metric is undecided")
-	flags.StringVar(&f.undecided, "undecided", undecidedFails, "`outcome` of an undecided gate: fail (exit code 5) or pass")
+	flags.StringVar(&f.undecided, "undecided", undecidedFails, "`outcome` of an undecided gate: fail (exit code 5), or pass unless it measured a clear loss")
 	flags.BoolVar(&f.stopEarly, "stop-early", true, "stop when more pairs are unlikely to change the result")
 	flags.BoolVar(&f.moreToCome, "more-to-come", false,
 		"exit with code 5 while more pairs could change the result; for scripts that produce the runs of --against and --results")
@@ -248,6 +251,9 @@ func (a *app) runGate(cmd *cobra.Command, args []string, f *gateFlags) error {
 	report, err := a.judgeSides(cmd, args, f, g)
 	if err != nil {
 		return err
+	}
+	if runs := report.Comparison.B.Runs; len(runs) > 0 {
+		report.NoteOutOfScope(allDrillNames(profile.Recorded(runs[0].Profile)))
 	}
 	report.UndecidedPasses = f.undecided == undecidedPasses
 	return exit.WithWriteError(gateExit(report), a.printGate(cmd.Context(), report, f.suggestNext(cmd, args, report), f))
@@ -352,6 +358,17 @@ func gatedMetrics(paths []string, userService bool) ([]compare.Metric, error) {
 		}
 	}
 	return metrics, nil
+}
+
+// checkMetricNames returns an error if a value of --metric names a class or a queue that a side lacks.
+func (f *gateFlags) checkMetricNames(profiles map[string]*profile.Profile) error {
+	for _, name := range f.metrics {
+		path := profile.ExpandPath(name)
+		if err := cmp.Or(result.CheckNamesIn(path, profiles[compare.B]), result.CheckNamesIn(path, profiles[compare.A])); err != nil {
+			return exit.Usage(fmt.Errorf("--metric %s: %w", name, err))
+		}
+	}
+	return nil
 }
 
 // printGate prints the report and writes the requested files.

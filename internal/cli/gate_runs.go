@@ -172,8 +172,11 @@ func (a *app) judgePairs(ctx context.Context, f *gateFlags, g gate.Gate, sides g
 	return report, cmp.Or(err, notComparable)
 }
 
-// checkSides returns an error if the runs would have none of the default metrics, or would exceed --max-rate.
+// checkSides returns an error if the runs would lack a chosen metric or all default ones, or would exceed --max-rate.
 func (a *app) checkSides(f *gateFlags, profiles map[string]*profile.Profile) error {
+	if err := f.checkMetricNames(profiles); err != nil {
+		return err
+	}
 	blind := func(p *profile.Profile) bool {
 		return p.Unchecked() && !p.ReadsCommits() && !p.Service.HasSources()
 	}
@@ -227,10 +230,7 @@ const (
 
 // drillNames returns the drills that a gate with --base runs on the candidate p.
 func (f *gateFlags) drillNames(p *profile.Profile) ([]string, error) {
-	var known []string
-	for _, d := range drill.DrillsOf(p) {
-		known = append(known, d.Name)
-	}
+	known := allDrillNames(p)
 	switch {
 	case f.base == "", slices.Equal(f.drills, []string{drillsNone}):
 		return nil, nil
@@ -249,4 +249,11 @@ func (f *gateFlags) drillNames(p *profile.Profile) ([]string, error) {
 		}
 	}
 	return f.drills, nil
+}
+
+func allDrillNames(p *profile.Profile) (names []string) {
+	for _, d := range drill.DrillsOf(p) {
+		names = append(names, d.Name)
+	}
+	return names
 }

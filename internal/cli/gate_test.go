@@ -302,3 +302,16 @@ func TestGate_acceptsServiceWhoseCommitsAreRead(t *testing.T) {
 	a := &app{stdout: t.Output(), stderr: t.Output(), getenv: func(string) string { return "" }, files: traffic.Files{}}
 	must.Get(a.openBaselineGate(a.newRoot(), nil, &gateFlags{baseline: baseline}))(t)
 }
+
+func TestGate_refusesAMisspeltClassBeforeAnyRun(t *testing.T) {
+	t.Parallel()
+	dir := t.TempDir()
+	baseline, out := filepath.Join(dir, "baseline"), filepath.Join(dir, "out")
+	if code, _, errs := runCommand(t, "", "gate", "--baseline", baseline, "--accept", "first", "priority"); code != result.ExitPass {
+		t.Fatalf("exit %d\n%s", code, errs)
+	}
+	code, _, errs := runCommand(t, "", "gate", "--baseline", baseline, "--metric", "rest.p99", "-o", out)
+	if _, err := os.Stat(out); code != result.ExitUsage || !strings.Contains(errs, `--metric rest.p99: "rest" is no class; load.classes has `) || err == nil {
+		t.Errorf("exit %d, output directory: %v\n%s", code, err, errs)
+	}
+}

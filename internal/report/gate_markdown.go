@@ -95,7 +95,7 @@ func (c *gateComment) addAcceptance() {
 func (c *gateComment) addFolded(rest []gate.MetricAnswer) {
 	r := c.report
 	list := labelledBullets("Metric", r.MetricReasons()...) + labelledBullets("Confidence", format.Names(r.Certainty())) + labelledBullets("Base", r.Base) +
-		labelledBullets("Not checked", r.NotJudgedInFull()...) + labelledBullets("Changed", r.Comparison.Summary("").Settings...) +
+		labelledBullets("Not checked", r.NotJudgedInFull()...) + labelledBullets("Changed", r.Comparison.ChangedKeys()...) +
 		labelledBullets("Covered", r.Covered()...) + labelledBullets("Note", r.Reservations()...)
 	if busy := r.Comparison.Busy(); busy.Noisy > 0 && !r.LacksQuiet() {
 		list += labelledBullets("Machine", "timings are "+busy.Text())

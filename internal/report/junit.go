@@ -14,21 +14,21 @@ import (
 	"spillway/internal/result"
 )
 
-// GateJUnit writes a test case for each check. Undecided checks are failures.
+// GateJUnit writes a test case for each check. It has a failure exactly if the change may not be merged.
 func GateJUnit(w io.Writer, r *gate.Report) error {
 	s := junitSuite{Name: "spillway gate " + result.Plain(r.Name)}
 	for _, c := range r.Checks {
 		testCase := junitCase{Name: result.Plain(c.Name), Class: "spillway.gate"}
-		switch why := result.Plain(fmt.Sprintf("%s: %s", c.Status, cmp.Or(c.Reason, "not judged"))); c.Status {
-		case gate.Pass:
-		case gate.Noisy, gate.Unknown, gate.Info, gate.Accepted, gate.Known:
+		switch why := result.Plain(fmt.Sprintf("%s: %s", c.Status, cmp.Or(c.Reason, "not judged"))); {
+		case c.Status == gate.Pass:
+		case r.AllowsMerge(), slices.Contains([]gate.Status{gate.Noisy, gate.Unknown, gate.Info, gate.Accepted, gate.Known}, c.Status):
 			testCase.Skipped = &junitReason{Message: why}
 		default:
 			testCase.Failure = &junitReason{Message: why}
 		}
 		if c.Row != nil && c.Row.NoData == "" {
-			testCase.Output = fmt.Sprintf("baseline %g, candidate %g, worse by %s, allowed %s",
-				c.Row.A, c.Row.B, c.Change(), c.FormatShare(c.Allowed))
+			worseBy, allowed := c.Margins()
+			testCase.Output = fmt.Sprintf("baseline %g, candidate %g, worse by %s, allowed %s", c.Row.A, c.Row.B, worseBy, allowed)
 		}
 		s.Cases = append(s.Cases, testCase)
 	}

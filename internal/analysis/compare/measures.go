@@ -45,7 +45,7 @@ func (c *Comparison) addMeasures(use MeasureUse) {
 			c.Measures[i] = c.Rows[k]
 			continue
 		}
-		c.Measures[i] = c.measureRow(Metric{Path: path})
+		c.Measures[i] = c.MeasureRow(Metric{Path: path})
 		if c.Measures[i].NoData == "" {
 			family = append(family, &c.Measures[i])
 		}
@@ -70,8 +70,8 @@ func (c *Comparison) rowIndex(path string) int {
 	return slices.IndexFunc(c.Rows, func(r Row) bool { return r.Metric.Path == path })
 }
 
-// measureRow is like compareMetric, but says why a side has no recovery time.
-func (c *Comparison) measureRow(m Metric) Row {
+// MeasureRow is like compareMetric, but says why a side has no recovery time.
+func (c *Comparison) MeasureRow(m Metric) Row {
 	row, _ := c.compareMetric(m)
 	if row.NoData == "" || m.Path != pathRecovery {
 		return row

@@ -18,10 +18,11 @@ import (
 
 const (
 	checkCapacity   = "capacity"
-	capacityPairs   = 3       // the number of pairs that a failure needs
-	maxCapacityLoss = 1.0 / 3 // losing this share of the capacity fails the gate
-	// maxNoisyLoss applies instead if other programs have slowed the run of the candidate, since they can take
-	// half of a machine.
+	capacityPairs   = 3   // the number of pairs that a failure needs
+	maxCapacityLoss = 0.1 // a larger loss fails the gate, if the pairs prove it
+	// A pair with a loss of maxQuietLoss counts however much the others vary. maxNoisyLoss applies instead if other
+	// programs have slowed the run of the candidate, since they can take half of a machine.
+	maxQuietLoss = 1.0 / 3
 	maxNoisyLoss = 2.0 / 3
 )
 
@@ -103,13 +104,36 @@ type drainedPair struct {
 	isBaseNoisy, isChangeNoisy bool
 }
 
-func (p drainedPair) loss() float64   { return 1 - p.now/p.was }
-func (p drainedPair) isNoisy() bool   { return p.isBaseNoisy || p.isChangeNoisy }
-func (p drainedPair) showsLoss() bool { return p.loss() >= maxCapacityLoss }
+func (p drainedPair) loss() float64 { return 1 - p.now/p.was }
+func (p drainedPair) isNoisy() bool { return p.isBaseNoisy || p.isChangeNoisy }
 
-// provesLoss reports whether noise cannot explain the loss. It can only slow a run down.
-func (p drainedPair) provesLoss() bool {
-	return p.loss() >= maxNoisyLoss || (p.showsLoss() && !p.isChangeNoisy)
+// provesLoss reports whether a loss has repeated. Noise can only slow a run down, so that takes few pairs in which it
+// cannot explain the loss, or more in which it has not hit the candidate alone.
+func provesLoss(pairs []drainedPair) bool {
+	repeats := func(minPairs int, counts func(drainedPair) bool) bool {
+		counted := filter(pairs, counts)
+		if len(counted) < minPairs {
+			return false
+		}
+		drop := dropOf(counted)
+		return judgeRepeatedIncrease(&drop, maxCapacityLoss*drop.B, minPairs) == Fail
+	}
+	isGross := func(p drainedPair) bool {
+		return p.loss() >= maxNoisyLoss || (p.loss() >= maxQuietLoss && !p.isChangeNoisy)
+	}
+	return len(filter(pairs, isGross)) >= capacityPairs ||
+		repeats(capacityPairs, func(p drainedPair) bool { return !p.isChangeNoisy }) ||
+		repeats(minBusyPairs, func(p drainedPair) bool { return !p.isChangeNoisy || p.isBaseNoisy })
+}
+
+// dropOf compares the rates with the candidate as side A, so that a loss is an increase.
+func dropOf(pairs []drainedPair) compare.Row {
+	var was, now []float64
+	for _, pair := range pairs {
+		was = append(was, pair.was)
+		now = append(now, pair.now)
+	}
+	return compare.PairedRow(compare.Metric{Path: pathDrainRate}, now, was)
 }
 
 const pathDrainRate = "backlog.level_per_second"
@@ -132,28 +156,31 @@ func (p pairedRuns) capacityCheck() Check {
 	if len(pairs) == 0 {
 		return notChecked(checkCapacity, "a drain could not be timed, as when it ends before all instances work")
 	}
-	var was, now, losses []float64
+	var losses []float64
 	for _, pair := range pairs {
-		was = append(was, pair.was)
-		now = append(now, pair.now)
 		losses = append(losses, pair.loss())
 	}
+	drop := dropOf(pairs)
+	was, now := drop.ValuesB, drop.ValuesA
+	median := stats.Median(losses)
 	fastestLoss := 1 - slices.Max(now)/slices.Max(was)
 	allNoisy := len(filter(pairs, drainedPair.isNoisy)) == len(pairs)
-	mostShowLoss := 2*len(filter(pairs, drainedPair.showsLoss)) > len(pairs)
-	mayHideLoss := allNoisy && slices.Min(losses) >= maxCapacityLoss/2
-	d := &difference{harm: slowdown, label: checkCapacity, share: stats.Median(losses)}
-	check := Check{Name: checkCapacity, Status: Pass, Final: !pairs[len(pairs)-1].isNoisy()}
-	check.Reason = fmt.Sprintf("a backlog drains at %s msg/s, and in the base at %s", rangeText(pathDrainRate, now), rangeText(pathDrainRate, was))
+	mayHideLoss := allNoisy && slices.Min(losses) > maxCapacityLoss/2
+	isNearLimit := len(pairs) < capacityPairs && median > maxCapacityLoss/2 // so few pairs may understate it
+	d := &difference{harm: slowdown, label: checkCapacity, share: median, noise: noiseOf(&drop)}
+	check := Check{Name: checkCapacity, Status: Pass, Final: !pairs[len(pairs)-1].isNoisy() && !isNearLimit}
+	check.Reason = fmt.Sprintf("a backlog drains at %s msg/s, and in the base at %s (limit %s)",
+		rangeText(pathDrainRate, now), rangeText(pathDrainRate, was), percentText(maxCapacityLoss))
 	switch {
-	case mostShowLoss && fastestLoss >= maxCapacityLoss && len(filter(pairs, drainedPair.provesLoss)) >= capacityPairs:
+	case min(median, fastestLoss) > maxCapacityLoss && provesLoss(pairs):
 		d.evidence = proven
 		check.Reason = percentText(d.share) + " lower, as " + check.Reason
-	case mostShowLoss, fastestLoss >= maxCapacityLoss, mayHideLoss:
+	case max(median, fastestLoss) > maxCapacityLoss, mayHideLoss:
 		d.evidence = suspected
 		d.isMeasured = true    // a quieter machine would decide it
 		d.amount = math.Inf(1) // it has no unit, so only a trailer with a percentage covers it
-		d.share = max(d.share, fastestLoss)
+		d.isClearLoss = isMeasuredLoss(median, slices.Min(losses), maxCapacityLoss, len(pairs))
+		d.share = max(median, fastestLoss)
 		check.Reason = "may be " + percentText(d.share) + " lower, as " + check.Reason
 	case !slices.ContainsFunc(pairs, func(p drainedPair) bool { return !p.isBaseNoisy }):
 		check.Status = Unknown

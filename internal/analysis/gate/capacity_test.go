@@ -12,6 +12,7 @@ import (
 	"spillway/internal/analysis/compare"
 	"spillway/internal/analysis/gate"
 	"spillway/internal/analysis/gate/gatetest"
+	"spillway/internal/report/terminal"
 	"spillway/internal/result"
 	"spillway/internal/testutil/must"
 )
@@ -48,17 +49,21 @@ func TestCapacity(t *testing.T) {
 		status   gate.Status
 		says     string
 	}{
-		"a little lower":        {[]float64{300}, []float64{210}, gate.Gate{}, gate.Pass, "duplicates and crashes not checked"},
+		"a little lower":        {[]float64{300}, []float64{290}, gate.Gate{}, gate.Pass, "duplicates and crashes not checked"},
+		"near the limit":        {thrice(300), thrice(275), gate.Gate{}, gate.Pass, "duplicates and crashes not checked"},
+		"just beyond it":        {thrice(300), thrice(264), gate.Gate{}, gate.Fail, "capacity: 12 % lower"},
+		"fewer handlers":        {[]float64{112, 123, 118}, []float64{81.9, 86.4, 85}, gate.Gate{}, gate.Fail, "capacity: 28 % lower"},
 		"a third lower":         {thrice(300), thrice(195), gate.Gate{}, gate.Fail, "capacity: 35 % lower"},
-		"one slow run":          {[]float64{300, 300}, []float64{100, 290}, gate.Gate{}, gate.Pass, "duplicates and crashes not checked"},
+		"one slow run":          {thrice(300), []float64{100, 290, 295}, gate.Gate{}, gate.Pass, "duplicates and crashes not checked"},
 		"a base that varies":    {[]float64{300, 120, 300, 300}, []float64{100, 100, 100, 100}, gate.Gate{}, gate.Fail, "capacity: 67 % lower"},
-		"a disturbed candidate": {always(300), always(-150), gate.Gate{}, gate.Undecided, "quieter machine; capacity: may be 50 % lower"},
+		"a disturbed candidate": {always(300), always(-150), gate.Gate{}, gate.Undecided, "clearly worse; capacity: may be 50 % lower"},
 		"until it is quiet":     {[]float64{300, 300, 300, 300}, []float64{-150, 150, 150, 150}, gate.Gate{}, gate.Fail, "capacity: 50 % lower"},
-		"noise hides a part":    {always(-100), always(-74), gate.Gate{}, gate.Undecided, "capacity: may be 26 % lower"},
-		"most pairs":            {always(-135), append(always(-69)[1:], -130), gate.Gate{}, gate.Undecided, "capacity: may be 49 % lower"},
+		"noise hides a part":    {always(-100), always(-92), gate.Gate{}, gate.Undecided, "quieter machine; capacity: may be 8 % lower"},
+		"both are disturbed":    {always(-100)[:6], always(-74)[:6], gate.Gate{}, gate.Fail, "capacity: 26 % lower"},
+		"most pairs":            {always(-135), append([]float64{-130}, always(-69)[1:]...), gate.Gate{}, gate.Undecided, "capacity: may be 49 % lower"},
 		"a bound without unit":  {always(300), always(-150), allows("capacity by 60"), gate.Undecided, "capacity: may be 50 % lower"},
 		"a noisy pair":          {[]float64{-150, 300}, []float64{150, 290}, gate.Gate{}, gate.Pass, "duplicates and crashes not checked"},
-		"far beyond that":       {thrice(-300), thrice(-50), gate.Gate{}, gate.Fail, "capacity by 88%"},
+		"far beyond that":       {thrice(-300), thrice(-50), gate.Gate{}, gate.Fail, "capacity by 84%"},
 		"a disturbed base":      {always(-150), always(150), gate.Gate{}, gate.Pass, "capacity not checked"},
 		"no backlog":            {nil, nil, gate.Gate{}, gate.Pass, "capacity not checked"},
 		"none for the change":   {[]float64{300}, nil, gate.Gate{}, gate.Undecided, "capacity by 100%"},
@@ -77,15 +82,27 @@ func TestCapacity(t *testing.T) {
 	}
 }
 
-func TestCapacity_undecidedPassLetsASuspectedLossThroughAndNamesIt(t *testing.T) {
+func TestCapacity_undecidedPassAcceptsNoMeasuredLoss(t *testing.T) {
 	t.Parallel()
-	r := must.Get(gated(t, gate.Gate{Drain: drains(slices.Repeat([]float64{300}, 15), slices.Repeat([]float64{-150}, 15), new(0))}, nil))(t)
-	if r.AllowsMerge() {
-		t.Errorf("by default: %s", r.Headline())
-	}
-	r.UndecidedPasses = true
-	if !r.AllowsMerge() || !strings.HasPrefix(r.Cause().What, "capacity: may be 50 % lower") {
-		t.Errorf("with --undecided pass: %s", r.Headline())
+	for name, row := range map[string]struct {
+		now    []float64 // disturbed runs, against 300 in the base
+		merges bool
+		says   string
+	}{
+		"beyond the limit in most pairs": {[]float64{-255, -255, -290}, true, "capacity: may be 15 % lower"},
+		"in every pair":                  {[]float64{-255, -255, -265}, false, "capacity: may be 15 % lower"},
+		"beyond twice the limit":         {[]float64{-225, -225, -290}, false, "capacity: may be 25 % lower"},
+	} {
+		r := must.Get(gated(t, gate.Gate{Drain: drains(slices.Repeat([]float64{300}, 15), slices.Repeat(row.now, 5), new(0))}, nil))(t)
+		if r.AllowsMerge() {
+			t.Errorf("%s, by default: %s", name, r.Headline())
+		}
+		r.UndecidedPasses = true
+		r.Base = "main"
+		offersTrailer := len(printedTrailers(r)) > 0
+		if headline := terminal.GateScreen(r, 0).Headline; r.AllowsMerge() != row.merges || offersTrailer == row.merges || !strings.Contains(headline, row.says) {
+			t.Errorf("%s, with --undecided pass: %s; trailers %q", name, headline, printedTrailers(r))
+		}
 	}
 }
 

@@ -200,10 +200,15 @@ func (p Policy) allowForNoise(c *compare.Comparison, check *Check) {
 	}
 }
 
+// markNoisy leaves a time unjudged, unless it has measured a loss. That stays undecided, and gets more pairs.
 func (c *Check) markNoisy(pairs int) {
 	c.Status = Noisy
 	c.Reason = fmt.Sprintf("too noisy in %d pairs", pairs)
-	c.Final = true
+	c.Final = !c.hasMeasuredLoss()
+	if !c.Final {
+		c.Status = Undecided
+		c.Reason = c.regressionText() + ", but " + c.Reason
+	}
 }
 
 // bestRunsAgree reports whether the candidate's best run is within the policy's limit of the

@@ -75,8 +75,8 @@ func TestCounts_passAndNameWhatIsOpen(t *testing.T) {
 		"a plan that flips": {
 			nil, func(s *gatetest.Service) { s.Statements[0].Blocks *= int64(1 + 20*(s.Pair%3)) }, "work.blocks_per_message", gate.Unknown, "11 to 131, was 11, which has not repeated",
 		},
-		"slow tails, but for one run": {
-			nil, func(s *gatetest.Service) { s.Tail = float64(min(1, s.Pair-1)) }, "latency_seconds.sojourn.p99", gate.Noisy, "too noisy",
+		"slow tails in one run": {
+			nil, func(s *gatetest.Service) { s.Tail = float64(max(0, 2-s.Pair)) }, "latency_seconds.sojourn.p99", gate.Noisy, "too noisy",
 		},
 		"no pg_stat_statements": {func(s *gatetest.Service) { s.Unread = "not loaded" }, gatetest.NPlusOne, "work.statements_per_message", gate.Unknown, "not loaded"},
 		"no drain":              {func(s *gatetest.Service) { s.Stuck = true }, gatetest.NPlusOne, "work.statements_per_message", gate.Unknown, "did not drain"},
@@ -118,7 +118,7 @@ func TestCounts_aSlowdownFailsWithinFourPairsOnAQuietMachine(t *testing.T) {
 
 func TestCounts_undecidedPassNamesTheTimes(t *testing.T) {
 	t.Parallel()
-	r := gatedWithLows(t, refactoring)
+	r := gatedWithLows(t, map[string][]float64{compare.A: {100, 100, 100, 100, 104}, compare.B: {108, 108, 108, 108, 108}})
 	if r.Status != gate.Undecided || r.AllowsMerge() {
 		t.Fatalf("%s", r.Headline())
 	}

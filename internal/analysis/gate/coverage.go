@@ -3,6 +3,7 @@ package gate
 import (
 	"cmp"
 	"slices"
+	"strings"
 
 	"spillway/internal/analysis/acted"
 	"spillway/internal/analysis/compare"
@@ -66,6 +67,40 @@ func (r *Report) NoteMasked(keys []string) {
 	if !r.Status.mayBeMerged() { // the headline then names no other check
 		r.Caveat = result.Joined("; ", result.NotCheckedClause(keys), r.Caveat)
 	}
+}
+
+// NoteOutOfScope names what a gate of a user's service has not tried, unless it has failed anyway. drills are all
+// that the service could have been given.
+func (r *Report) NoteOutOfScope(drills []string) {
+	runs := r.Comparison.B.Runs
+	if !r.Status.mayBeMerged() || !IsUserService(runs) {
+		return
+	}
+	note := func(name, why string) {
+		r.Checks = append(r.Checks, Check{Name: name, Status: Unknown, Reason: why, Final: true, isOutOfScope: true})
+	}
+	omitted := filter(drills, func(name string) bool { // the pairs are a steady load
+		return name != trial.SteadyLoad && !slices.ContainsFunc(r.Checks, func(c Check) bool { return c.Name == drillPrefix+name })
+	})
+	if len(omitted) > 0 {
+		note("omitted drills", strings.Join(omitted, ", "))
+	}
+	if slices.ContainsFunc(profile.Recorded(runs[0].Profile).Message.Types(), mayAskForReply) {
+		note("RPC replies", "what is sent to reply_to is not compared")
+	}
+	if !slices.ContainsFunc(collectOutcomes(r.Comparison.AllA, r.Comparison.AllB), func(s *outcomeSamples) bool { return s.name != "" }) {
+		note("tables and events", "only the totals of the messages are compared")
+	}
+}
+
+// OutOfScope returns what NoteOutOfScope has added.
+func (r *Report) OutOfScope() []string {
+	return byReason(filter(unmadeChecks(r.Checks), func(c Check) bool { return c.isOutOfScope }))
+}
+
+// mayAskForReply reports whether messages have the property reply_to, or are captured ones with their own properties.
+func mayAskForReply(m profile.Message) bool {
+	return m.Properties["reply_to"] != "" || strings.HasSuffix(m.Body, ".jsonl")
 }
 
 // withDrillCoverage updates the list of what was not checked. It drops each Unknown check that a

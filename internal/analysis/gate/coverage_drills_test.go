@@ -8,6 +8,7 @@ import (
 
 	"spillway/internal/analysis/compare"
 	"spillway/internal/analysis/gate"
+	"spillway/internal/report/terminal"
 	"spillway/internal/result"
 	"spillway/internal/testutil/must"
 	"spillway/internal/validate/trial"
@@ -60,5 +61,25 @@ func TestDrills_compareTheIDsOfRepeatedEvents(t *testing.T) {
 		if r.Status != row.status || !strings.Contains(r.Headline(), row.says) {
 			t.Errorf("%s: %s", name, r.Headline())
 		}
+	}
+}
+
+func TestGate_namesWhatIsOutOfScope(t *testing.T) {
+	t.Parallel()
+	notChecked := func(r *gate.Report) string {
+		r.NoteOutOfScope([]string{trial.SteadyLoad, trial.DuplicateDelivery, trial.DatabaseOutage, "broker-restart"})
+		full := terminal.GateScreen(r, 0)
+		full.Fields = append(full.Fields, terminal.Field{Label: "Fix", Text: strings.Repeat("word ", 280), Lines: 3, Whole: true})
+		return strings.Join(strings.Fields(full.Text(0)), " ")
+	}
+	r, _ := gatedPublisher(t, false, nil)
+	if text := notChecked(r); !strings.Contains(text, "omitted drills (database-outage, broker-restart); tables and events (only the totals") || strings.Contains(text, "RPC") {
+		t.Errorf("without outcomes: %s", text)
+	}
+
+	r = gatedHandlers(t, 1, bills, bills, nil)
+	r.Comparison.B.Runs[0].Profile = []byte(`{"service": {"queue": "orders"}, "message": {"properties": {"reply_to": "answers"}}}`)
+	if text := notChecked(r); !strings.Contains(text, "RPC replies") || strings.Contains(text, "totals") {
+		t.Errorf("with outcomes and replies: %s", text)
 	}
 }

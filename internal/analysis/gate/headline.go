@@ -24,6 +24,7 @@ const noVerdict = "NO VERDICT"
 // Verdict returns the first word of an answer, and a phrase that explains it. The phrase is "" for an unset
 // status.
 func (r *Report) Verdict() (word, outcome string) {
+	loss := slices.IndexFunc(r.Checks, isUnprovenLoss)
 	switch {
 	case r.LacksData():
 		return "UNDECIDED", "too many runs of the candidate are invalid"
@@ -31,6 +32,8 @@ func (r *Report) Verdict() (word, outcome string) {
 		return "UNDECIDED", "the change may be unsafe"
 	case r.passesUndecided():
 		return "UNDECIDED", "OK to merge with --undecided pass"
+	case r.Status == Undecided && loss >= 0:
+		return "UNDECIDED", "do not merge, since " + format.Names(r.Checks[loss].Name) + " measured clearly worse"
 	case r.Status == Undecided:
 		return "UNDECIDED", "rerun with more pairs, longer runs or a quieter machine"
 	case r.Status == Pass:
@@ -107,10 +110,12 @@ func (r *Report) editedRulesClause() string {
 	return "; the drills used the change's edits of " + strings.Join(edited, ", ")
 }
 
-// Unchecked returns the names of the checks that runs of the candidate could not make.
+// Unchecked returns the names of the checks that runs of the candidate could not make, for the headline.
 func (r *Report) Unchecked() (names []string) {
 	for _, c := range unmadeChecks(r.Checks) {
-		names = append(names, c.Name)
+		if !c.isOutOfScope {
+			names = append(names, c.Name)
+		}
 	}
 	return names
 }
@@ -134,7 +139,7 @@ func (r *Report) unjudgedMetrics() (names []string) {
 	}
 	for _, c := range r.Checks {
 		isUnmeasuredTail := c.IsTailMetric && !c.hasData()
-		if c.isUnjudgedMetric() && !isUnmeasuredTail {
+		if c.isUnjudgedMetric() && !isUnmeasuredTail && !c.isOutOfScope {
 			names = append(names, result.NameOf(c.Name))
 		}
 	}
@@ -274,7 +279,7 @@ func (r *Report) failureEvidence(sample string) string {
 // maxTimingNoise returns the largest noise among the timed metrics.
 func maxTimingNoise(checks []Check) (noise float64) {
 	for _, c := range checks {
-		if c.isMetric() && !c.Row.Metric.Counted && !c.IsTailMetric {
+		if c.isMetric() && !c.Row.Metric.Counted && !c.IsTailMetric && !c.isOutOfScope {
 			noise = max(noise, c.Row.Noise)
 		}
 	}
@@ -329,8 +334,8 @@ func (r *Report) notesOn(isSelected func(*Check) bool) (out []string) {
 	if busy := r.Comparison.Busy(); r.Status == Undecided && busy.Invalid == 0 {
 		out = append(out, busy.Notes()...)
 	}
-	for _, d := range r.Comparison.Settings {
-		out = append(out, "setting "+d.String())
+	for _, text := range r.Comparison.ChangedKeys() {
+		out = append(out, "changed "+text)
 	}
 	out = append(out, r.Comparison.Warnings.TextsWithout(compare.OfTooFewRuns)...) // a check reports too few runs
 	if len(r.Comparison.Absent) > 0 {

@@ -84,11 +84,34 @@ func (p Policy) metricChecks(c *compare.Comparison) (checks []Check) {
 		}
 		ownCosts = append(ownCosts, check)
 	}
-	checks = slices.Concat(checks, p.checkTails(c), ownCosts)
+	checks = slices.Concat(checks, p.checkTails(c))
+	checks = slices.Concat(checks, otherMeasures(c, checks), ownCosts)
 	if p.judgesCosts {
 		return p.withCounts(c, checks)
 	}
 	return checks
+}
+
+// otherMeasures shows those of the four measures that have no check. The end-to-end latency includes the time to a
+// confirm, and the goodput follows the inbox, so judging them too would only add false alarms.
+func otherMeasures(c *compare.Comparison, checks []Check) (shown []Check) {
+	runs := slices.Concat(c.A.Runs, c.B.Runs)
+	for _, m := range result.MeasuresOf(runs...) {
+		if len(c.Rows) == 0 || slices.ContainsFunc(checks, func(check Check) bool { return check.Name == m.Path }) {
+			continue
+		}
+		row := c.MeasureRow(compare.Metric{Path: m.Path})
+		check := Check{Name: m.Path, Row: &row, Status: Info, Worse: relativeRegression(&row), Final: true, isOutOfScope: true}
+		if row.NoData != "" {
+			check.Status = Unknown
+			check.Reason = row.NoData
+		}
+		if values, _ := row.Metric.Values(runs); len(values) == 0 {
+			check.Reason = notMeasured
+		}
+		shown = append(shown, check)
+	}
+	return shown
 }
 
 // checkRow tests a metric, unless it is the WAL volume and the sides differ in wal_level. A run raises that level in

@@ -84,14 +84,16 @@ func (c *Cause) Includes(check *Check) bool {
 // WorstFirst returns the checks by decreasing severity. A defect ranks above Invalid, since it fails the gate even if
 // the runs are invalid. Evidence of harm ranks above a metric that noise leaves open. Checks that were not judged come last.
 func WorstFirst(checks []Check) []Check {
-	const failedByDefect, suspectedHarm Status = "defect", "suspected" // only ranks; no check has them
-	order := []Status{Pass, Accepted, Undecided, suspectedHarm, Fail, Invalid, failedByDefect, Broken}
+	const failedByDefect, suspectedHarm, unprovenLoss Status = "defect", "suspected", "loss" // only ranks; no check has them
+	order := []Status{Pass, Accepted, Undecided, unprovenLoss, suspectedHarm, Fail, Invalid, failedByDefect, Broken}
 	rank := func(c *Check) int {
 		switch {
 		case isDefect(*c) && c.Status == Fail:
 			return slices.Index(order, failedByDefect)
 		case c.Status == Undecided && (c.isBehaviour() || c.Name == checkCapacity):
 			return slices.Index(order, suspectedHarm)
+		case isUnprovenLoss(*c):
+			return slices.Index(order, unprovenLoss)
 		default:
 			return slices.Index(order, c.Status)
 		}
@@ -155,13 +157,14 @@ func (r *Report) NewDiagnoses() (out []string) {
 	return out
 }
 
-// NotJudged returns what the verdict does not cover, apart from the checks that the headline names.
+// NotJudged returns what the verdict does not cover, apart from OutOfScope and the checks that the headline names.
 // It gives a reason only where the name does not imply one.
 func (r *Report) NotJudged() []string {
 	var names, explained []string
 	var keys []Check
 	for _, c := range unmadeChecks(r.Checks) {
 		switch {
+		case c.isOutOfScope:
 		case c.isKey:
 			keys = append(keys, c)
 		case c.IsDrill(), c.isValue(), c.Name == checkCapacity, c.Name == result.CheckOtherPaths:
@@ -228,7 +231,7 @@ func byReason(checks []Check) (out []string) {
 	names := map[string][]string{}
 	for _, c := range checks {
 		name := c.Name
-		if !c.isKey {
+		if c.isMetric() {
 			name = result.NameOf(name)
 		}
 		names[c.Reason] = append(names[c.Reason], name)

@@ -18,7 +18,8 @@ type Report struct {
 	Base        string              // set by the caller: describes the revision that is the baseline; "" if it is none
 	Revision    string              // set by the caller: the commit of the candidate, if it is one of a service
 	AcceptedFor []string            // why the checks with the status Accepted were accepted
-	// UndecidedPasses is set by the caller if a valid measurement with an unclear result may be merged.
+	// UndecidedPasses is set by the caller if a valid measurement with an unclear result may be merged. It never
+	// lets a measured loss through; see isMeasuredLoss.
 	UndecidedPasses bool
 
 	judgesCosts         bool // see Gate.Counts
@@ -42,7 +43,7 @@ func (r *Report) HasDefect() bool { return slices.ContainsFunc(r.Checks, isDefec
 func (r *Report) AllowsMerge() bool { return r.Status == Pass || r.passesUndecided() }
 
 func (r *Report) passesUndecided() bool {
-	if r.LacksData() || r.MayBeUnsafe() {
+	if r.LacksData() || r.MayBeUnsafe() || slices.ContainsFunc(r.Checks, isUnprovenLoss) {
 		return false
 	}
 	return r.Status == Undecided && r.UndecidedPasses

@@ -13,7 +13,9 @@ type difference struct {
 	share    float64 // its size, as a share of the messages or of the base's value
 	amount   float64 // for a metric, its size in the metric's unit
 	// isMeasured is set for a metric or a threshold, which needs valid runs. Other differences count in any run.
-	isMeasured bool
+	isMeasured  bool
+	isClearLoss bool    // see isMeasuredLoss
+	noise       float64 // for the capacity, see noiseOf
 }
 
 // harm is what a difference means, if it is real.
@@ -106,6 +108,7 @@ func withDifferences(checks []Check, skipped float64) []Check {
 		if hasData {
 			d.share = c.relativeAmount(c.Worse)
 			d.amount = c.absoluteAmount(c.Worse)
+			d.isClearLoss = c.hasMeasuredLoss()
 		}
 		switch {
 		case hasData && c.isExplainedBy(skipped):

@@ -56,11 +56,12 @@ type Check struct {
 	difference *difference    // nil unless the sides differ; statusOf then gives the Status
 	outcome    *outcomeChange // nil unless the check is that of an outcome
 
-	scale       float64 // for a cost or a tail, the factor that converts Worse and Allowed to the metric's unit; else 0
-	standsAlone bool    // Reason needs no name before it
-	isDiagnosis bool    // Name is the code of a diagnosis that only the candidate has
-	isKey       bool    // Name is a changed profile key that never acted
-	newFinding  string  // its name in the headline's "new:" clause, or ""; see NewFindingsClause
+	scale        float64 // for a cost or a tail, the factor that converts Worse and Allowed to the metric's unit; else 0
+	standsAlone  bool    // Reason needs no name before it
+	isDiagnosis  bool    // Name is the code of a diagnosis that only the candidate has
+	isKey        bool    // Name is a changed profile key that never acted
+	isOutOfScope bool    // the gate does not judge it, so the headline does not name it
+	newFinding   string  // its name in the headline's "new:" clause, or ""; see NewFindingsClause
 
 	problem    result.Problem // the cause and the fix of a failure, if known
 	exampleRow string         // an example of a changed value

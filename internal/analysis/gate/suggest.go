@@ -46,11 +46,8 @@ func (c *Check) absoluteAmount(share float64) float64 {
 	}
 }
 
-// Margins of a suggested bound, which must hold in the next gate too.
-const (
-	timeMargin    = 0.25 // of the candidate's value, for what depends on the machine
-	outcomeMargin = 2.5  // standard errors, since the next gate has other messages
-)
+// outcomeMargin is the margin of a suggested bound in standard errors, since the next gate has other messages.
+const outcomeMargin = 2.5
 
 // suggestedTrailer returns a trailer that accepts the change of a check, and little more.
 func (c *Check) suggestedTrailer() string {
@@ -61,30 +58,27 @@ func (c *Check) suggestedTrailer() string {
 	return fmt.Sprintf("%s: %s by %s; REASON", AllowTrailer, c.trailerName(), boundText(roundedUp(bound), relative))
 }
 
-// suggestedBound returns the measured change plus a margin. The bound is a share if relative is true, and
+// suggestedBound returns the measured change plus its noise. The bound is a share if relative is true, and
 // otherwise in the metric's unit.
 func (c *Check) suggestedBound() (bound float64, relative bool) {
 	switch {
 	case c.outcome != nil:
 		return c.outcome.shareBound(outcomeMargin), true
 	case c.Name == checkCapacity:
-		lost := c.difference.share
-		remaining := 1 - lost
-		return lost + timeMargin*remaining, true
+		return 1 - (1-c.difference.share)/(1+c.difference.noise), true
 	}
 	// A count, such as statements per message, depends little on the machine, so its bound is in its own unit. So is
-	// that of a metric whose baseline is 0. In either form, the margin is at least the metric's usual limit.
+	// that of a metric whose baseline is 0. Its usual limit stands in for the noise, which two pairs cannot show.
 	countsWork := strings.HasPrefix(c.Name, "work.") && !strings.Contains(c.Name, "seconds")
 	isCount := countsWork || c.Name == pathDeliveries
 	if isCount || c.Row.A <= 0 {
 		return c.absoluteAmount(c.Worse) + c.absoluteAmount(c.Allowed), false
 	}
 	change := c.relativeAmount(c.Worse)
-	margin := c.relativeAmount(c.Allowed)
-	if !c.Row.Metric.HigherIsBetter() {
-		margin = max(margin, timeMargin*(1+change)) // a time that has doubled gets a bound of 100 % + 50 %
+	if c.Row.Metric.HigherIsBetter() {
+		return 1 - (1-change)/(1+noiseOf(c.Row)), true
 	}
-	return change + margin, true
+	return (1+change)*(1+noiseOf(c.Row)) - 1, true // a time that has doubled, with a noise of 5 %, gets 110 %
 }
 
 // roundedUp rounds x up to two significant digits, but ignores a small excess: 1.53 becomes 1.6, and 1.51 becomes 1.5.
@@ -112,7 +106,7 @@ func boundText(bound float64, relative bool) string {
 // remain. It also suggests a trailer for each cost that has not failed yet but exceeded its limit
 // in every pair, since a longer gate would fail it.
 func (r *Report) boundedTrailers() (lines []string) {
-	if r.Status != Fail && !r.StaysUndecided() {
+	if r.Status != Fail && !r.StaysUndecided() && !slices.ContainsFunc(r.Checks, isUnprovenLoss) {
 		return nil
 	}
 	for _, c := range r.Checks {
@@ -129,24 +123,11 @@ func (r *Report) boundedTrailers() (lines []string) {
 // needsTrailer reports whether the check blocks the change, or would do so after more pairs.
 func (c *Check) needsTrailer() bool {
 	switch {
-	case c.Status == Fail:
+	case c.Status == Fail, isUnprovenLoss(*c):
 		return true
 	case !c.isMetric():
 		return c.Status == Undecided && c.Final // more pairs would leave it undecided
 	default:
-		return c.Status != Accepted && c.Status != Info && c.isAlwaysBeyondLimit()
+		return c.Status != Accepted && c.Status != Info && c.hasData() && c.leastWorse() > c.Allowed
 	}
-}
-
-// isAlwaysBeyondLimit reports whether every pair has exceeded the limit of a metric.
-func (c *Check) isAlwaysBeyondLimit() bool {
-	if c.Row.NoData != "" || c.Worse <= c.Allowed || len(c.Row.Ratios) == 0 {
-		return false
-	}
-	increases := pairIncreases(c.Row)
-	if c.Row.Metric.HigherIsBetter() {
-		smallestDrop := -slices.Max(increases)
-		return smallestDrop > c.absoluteAmount(c.Allowed)
-	}
-	return slices.Min(increases) > c.absoluteAmount(c.Allowed)
 }

@@ -17,7 +17,7 @@ import (
 // maxName limits the profile's name in the headline of a screen.
 const maxName = 40
 
-// minMetricsShown is the number of metrics that a full screen keeps: as many as a gate has tails.
+// minMetricsShown is the table's share of a full screen.
 const minMetricsShown = 4
 
 // maxFailuresKept is the number of failed metrics that a full screen keeps. All 32 classes of a run may fail at once.
@@ -66,11 +66,19 @@ func GateScreen(r *gate.Report, columns int) Screen {
 	}
 	s.Fields = slices.Concat(s.Fields, revisions, busyFields(r.Comparison.Busy(), r.LacksQuiet()), []Field{
 		listField("Confidence", 2, format.Names(r.Certainty())),
-		wholeField("Not checked", 2, unjudged...),
-		listField("Changed", 1, r.Comparison.Summary("").Settings...).mapTexts(shortenChecksums),
+	}, notCheckedFields(r.OutOfScope(), unjudged), []Field{
+		wholeField("Changed", 2, r.Comparison.ChangedKeys()...).mapTexts(shortenChecksums),
 		listField("Notes", 1, r.Reservations()...),
 	})
 	return s
+}
+
+// notCheckedFields keeps what is out of scope on a full screen, since the headline does not name it.
+func notCheckedFields(outOfScope, unjudged []string) []Field {
+	if len(outOfScope) == 0 {
+		return []Field{wholeField("Not checked", 2, unjudged...)}
+	}
+	return []Field{{Label: "Not checked", Text: format.Clauses(outOfScope...), Lines: 2, Whole: true}, listField("", 2, unjudged...)}
 }
 
 // trailerField has each trailer on a line of its own, so that it can be copied.
@@ -99,41 +107,45 @@ func gateCause(r *gate.Report) (reason string, fields []Field) {
 	return reason, slices.Concat(whatFields(cause.What, false), fields, []Field{listField("Also", 3, cause.Others...)})
 }
 
-// metricFields returns the table of a gate. A full screen keeps the rows that have failed.
+// metricFields returns the table of a gate: the metrics that need a look, worst first, the four measures, and then the
+// rest. A full screen keeps the first two groups. The rest leaves out metrics that are 0 on both sides, and spillway's
+// own cost unless that is judged or would have failed.
 func metricFields(r *gate.Report, columns int) []Field {
-	rows := gateTable(r)
-	fields := tableFields(rows, minMetricsShown, columns, 4, 1, 2, 3)
-	for i, row := range rows[:min(len(rows), 1+maxFailuresKept)] {
-		if outcome := row[len(row)-1]; outcome == string(gate.Fail) {
-			fields[0].keptRows = max(1+i, minMetricsShown)
+	var open, measures, rest []gate.Check
+	for _, c := range gate.WorstFirst(r.Checks) {
+		switch {
+		case c.Row == nil || c.Row.NoData != "":
+		case slices.Contains([]gate.Status{gate.Fail, gate.Invalid, gate.Undecided, gate.Accepted}, c.Status):
+			open = append(open, c)
+		case isMeasure(c.Name):
+			measures = append(measures, c)
+		case !isOmittedFromGateTable(c):
+			rest = append(rest, c)
 		}
+	}
+	rows := [][]string{{"metric", "baseline", "candidate", "worse by", "allowed", "outcome"}}
+	shown := min(len(open), maxFailuresKept)
+	for _, c := range slices.Concat(open[:shown], measures, open[shown:], rest) {
+		by, allowed := c.Margins()
+		rows = append(rows, append(table.MetricCells(c.Row.Summary())[:3], by, allowed, string(c.Status)))
+	}
+	fields := tableFields(rows, minMetricsShown, columns, 4, 1, 2, 3)
+	if len(fields) > 0 {
+		fields[0].keptRows = 1 + shown + len(measures)
 	}
 	return fields
 }
 
-// gateTable returns the judged metrics and the tails, worst first. It leaves out those that are 0
-// on both sides, and spillway's own cost unless that is judged or would have failed.
-func gateTable(r *gate.Report) [][]string {
-	checks := slices.DeleteFunc(gate.WorstFirst(r.Checks), isOmittedFromGateTable)
-	rows := [][]string{{"metric", "baseline", "candidate", "worse by", "allowed", "outcome"}}
-	for _, c := range checks {
-		by, allowed := c.Margins()
-		rows = append(rows, append(table.MetricCells(c.Row.Summary())[:3], by, allowed, string(c.Status)))
-	}
-	return rows
+func isMeasure(path string) bool {
+	return path == result.UnsmoothedStormPath || slices.ContainsFunc(result.Measures(), func(m result.Measure) bool { return m.Path == path })
 }
 
 func isOmittedFromGateTable(c gate.Check) bool {
-	hasData := c.Row != nil && c.Row.NoData == ""
 	isUnjudged := c.Status == gate.Noisy || c.Status == gate.Unknown
-	if !hasData || isUnjudged {
-		return true
-	}
-
 	isHarmless := c.Status == gate.Pass || c.Status == gate.Info
 	isZero := c.Row.A == 0 && c.Row.B == 0
 	isUnremarkable := c.Status == gate.Info && !c.IsTailMetric && c.Reason == ""
-	return (isHarmless && isZero) || isUnremarkable
+	return isUnjudged || (isHarmless && isZero) || isUnremarkable
 }
 
 // Gate writes the whole answer as text, without the next command.

@@ -36,7 +36,7 @@ func TestASlowedHandlerFailsInEveryFormat(t *testing.T) {
 	if err != nil || len(suites) != 1 {
 		t.Fatalf("%d suites, %v", len(suites), err)
 	}
-	if got, want := suites[0].Totals, (junit.Totals{Tests: len(r.Checks), Passed: len(r.Checks) - 6, Failed: 2, Skipped: 4}); got != want {
+	if got, want := suites[0].Totals, (junit.Totals{Tests: len(r.Checks), Passed: len(r.Checks) - 8, Failed: 2, Skipped: 6}); got != want {
 		t.Errorf("a JUnit reader sees %+v, want %+v", got, want)
 	}
 }
@@ -171,7 +171,7 @@ func TestAccept_showsWhatAndWhy(t *testing.T) {
 		{terminal.GateScreen(accepted, 0).Text(0), reason},
 		{terminal.GateScreen(accepted, 0).Fields[0].Table[1], "accepted"},
 		{golden.Rendered(t, report.GateMarkdown, accepted), "&#60;b&#62;needed&#60;/b&#62; &#64;&#8203;all"},
-		{terminal.GateScreen(judge(44), 0).Text(0), "\n    Spillway-Allow: rates.applied_per_second by 14%; REASON\n"},
+		{terminal.GateScreen(judge(44), 0).Text(0), "\n    Spillway-Allow: rates.applied_per_second by 13%; REASON\n"},
 		{judge(40, reason).Headline(), "OK to merge; "},
 	} {
 		if !strings.Contains(c.got, c.want) {
@@ -207,5 +207,30 @@ func TestScreen_keepsTheRowsThatFail(t *testing.T) {
 	}
 	if strings.Contains(text, " pass\n") {
 		t.Errorf("a row that passes has stayed on a full screen:\n%s", text)
+	}
+}
+
+func TestScreen_keepsTheFourMeasuresAndTheChangedKeys(t *testing.T) {
+	t.Parallel()
+	was, now := gatetest.StormRuns(10, gatetest.MildStorm, 0.02, 1), gatetest.StormRuns(10, gatetest.MildStorm, 0.02, 2)
+	for i, r := range slices.Concat(was, now) {
+		r.Latency.Confirm = &result.Latency{Count: 100, P99: 0.004}
+		r.Inbox.AppliedPerSecond = r.Rates.Applied
+		r.RetryStorm.SmoothedPerSecond = new(0.0)
+		r.Profile = []byte(`{}`)
+		if i >= len(was) {
+			r.Profile = []byte(`{"workers": {"prefetch": 77, "count": 7, "ack_batch": 7}}`)
+		}
+	}
+	screen := terminal.GateScreen(gatetest.Judged(t, was, now, true), 80)
+	screen.Fields = append(screen.Fields, terminal.Field{Label: "Fix", Text: strings.Repeat("word ", 280), Lines: 3, Whole: true})
+	text := screen.Text(80)
+	for _, m := range result.Measures() {
+		if !strings.Contains(text, "\n  "+m.Name) {
+			t.Errorf("no row %q in\n%s", m.Name, text)
+		}
+	}
+	if !strings.Contains(text, "workers.prefetch:") {
+		t.Errorf("a changed key is missing:\n%s", text)
 	}
 }

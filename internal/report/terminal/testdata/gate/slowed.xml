@@ -1,5 +1,5 @@
 <?xml version="1.0" encoding="UTF-8"?>
-<testsuite name="spillway gate busy" tests="13" failures="2" skipped="4" time="0">
+<testsuite name="spillway gate busy" tests="15" failures="2" skipped="6" time="0">
   <testcase name="guarantees" classname="spillway.gate" time="0"></testcase>
   <testcase name="comparable" classname="spillway.gate" time="0"></testcase>
   <testcase name="rates.applied_per_second" classname="spillway.gate" time="0">
@@ -28,9 +28,15 @@
   <testcase name="retry_storm.recovery_seconds" classname="spillway.gate" time="0">
     <skipped message="unknown: the profile has no fault"></skipped>
   </testcase>
+  <testcase name="latency_seconds.confirm.p99" classname="spillway.gate" time="0">
+    <skipped message="unknown: not measured in any run"></skipped>
+  </testcase>
+  <testcase name="inbox.applied_per_second" classname="spillway.gate" time="0">
+    <skipped message="unknown: not measured in any run"></skipped>
+  </testcase>
   <testcase name="process.cpu_microseconds_per_message" classname="spillway.gate" time="0">
     <skipped message="info: not judged"></skipped>
-    <system-out>baseline 309.15538623466534, candidate 313.07698606034535, worse by +1.0 %, allowed 2.1 %</system-out>
+    <system-out>baseline 309.15538623466534, candidate 313.07698606034535, worse by +1.0 %, allowed -</system-out>
   </testcase>
   <testcase name="messages.retries_scheduled==0" classname="spillway.gate" time="0"></testcase>
   <testcase name="outcomes" classname="spillway.gate" time="0"></testcase>

@@ -7,6 +7,7 @@ import (
 	"os"
 
 	"spillway/internal/cli"
+	"spillway/internal/console"
 	"spillway/internal/stack"
 	"spillway/internal/sut/builtin/workload"
 	"spillway/internal/sut/cleanup"
@@ -45,5 +46,6 @@ func main() {
 
 func runCommand(ctx context.Context) int {
 	child.CloseInheritedOnExec()
+	defer console.AcknowledgeInterrupt(ctx, os.Stderr)()
 	return cli.Run(ctx, os.Args[1:], os.Stdout, os.Stderr)
 }

@@ -1,8 +1,11 @@
 package main
 
-import "fmt"
+import (
+	"fmt"
+	"strings"
+)
 
-// The queries encode a verdict as a number: 1 to 3 for pass, fail and invalid, plus caveatUnit times a
+// The queries encode a verdict as a number: 1 to 3 for pass, fail and invalid, and 0 for none, plus caveatUnit times a
 // bit for each of its caveats.
 const (
 	runningValue = 4
@@ -48,6 +51,9 @@ func verdictNames() []valueName {
 				suffix += ", " + c.text
 				passColour = "yellow"
 			}
+		}
+		if strings.Contains(suffix, "interrupted") { // such a run may have no verdict
+			names[caveatUnit*bits] = valueName{"interrupted" + strings.Replace(suffix, ", interrupted", "", 1), "orange"}
 		}
 		copy(names[caveatUnit*bits+1:], []valueName{{"pass" + suffix, passColour}, {"fail" + suffix, "red"}, {"invalid" + suffix, "orange"}})
 	}

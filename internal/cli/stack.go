@@ -124,7 +124,7 @@ is removed when they stop.
 Exit codes:
   0    the servers were started (--detach), or stopped normally
   2    invalid flags or arguments
-  6    environment error
+  6    environment error, or a server of the running stack has died
   130  interrupted during startup`,
 		Example: `  spillway stack up
   spillway stack up --detach --ttl 4h
@@ -310,7 +310,7 @@ give --show-secrets.
 
 Exit codes:
   0    success
-  6    no stack is running, or it is unreachable`,
+  6    no stack is running, it is unreachable, or one of its servers has died`,
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			remote, err := attachStack(cmd.Context())
@@ -344,8 +344,14 @@ func (a *app) stackShow(ctx context.Context, remote *stack.Remote, asJSON, showS
 	if err != nil {
 		return exit.Environment(err)
 	}
-	return printState(a.stdout, state, asJSON, showSecrets)
+	err = printState(a.stdout, state, asJSON, showSecrets)
+	if deaths := stack.Deaths(state.Services); len(deaths) > 0 {
+		return exit.Environment(fmt.Errorf("%w: %v; %s", errServerDied, deaths[0], stack.DeathRemedy(deaths[0].Service)))
+	}
+	return err
 }
+
+var errServerDied = errors.New("the stack is broken")
 
 func printState(w io.Writer, s stack.State, asJSON, showSecrets bool) error {
 	if !showSecrets {

@@ -49,6 +49,8 @@ func serviceState(s stack.State, server stack.Status) string {
 	switch {
 	case s.Problem != "":
 		return "unknown"
+	case server.Died != "":
+		return "died: " + server.Died
 	case !server.Running:
 		return "stopped"
 	case server.PID == 0:

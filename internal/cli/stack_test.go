@@ -61,10 +61,11 @@ func normalise(text string) string {
 func TestServiceState(t *testing.T) {
 	t.Parallel()
 	for want, row := range map[string]stack.State{
-		"stopped": {Services: []stack.Status{{}}},
-		"pid 9":   {Services: []stack.Status{{Running: true, PID: 9}}},
-		"running": {Services: []stack.Status{{Running: true}}},
-		"unknown": {Services: []stack.Status{{}}, Problem: "the engine does not answer"},
+		"stopped":             {Services: []stack.Status{{}}},
+		"died: exit status 1": {Services: []stack.Status{{Died: "exit status 1"}}},
+		"pid 9":               {Services: []stack.Status{{Running: true, PID: 9}}},
+		"running":             {Services: []stack.Status{{Running: true}}},
+		"unknown":             {Services: []stack.Status{{}}, Problem: "the engine does not answer"},
 	} {
 		if got := serviceState(row, row.Services[0]); got != want {
 			t.Errorf("%+v is %q, want %q", row, got, want)

@@ -15,7 +15,7 @@ func useColour(out io.Writer, getenv func(string) string) bool {
 var verdictColours = func() map[string]string {
 	colours := map[string]string{}
 	for colour, words := range map[string]string{
-		"1;31": "FAIL MISSED NONE fail", "1;32": "PASS MET RECOMMENDED pass", "1;33": "INVALID UNDECIDED ???? inconclusive",
+		"1;31": "FAIL MISSED NONE fail", "1;32": "PASS MET RECOMMENDED pass", "1;33": "INVALID INTERRUPTED UNDECIDED ???? inconclusive",
 	} {
 		for word := range strings.FieldsSeq(words) {
 			colours[word] = colour

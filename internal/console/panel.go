@@ -157,6 +157,10 @@ func (p *Panel) Close() {
 
 func (p *Panel) run() {
 	defer close(p.done)
+	if p.status != nil {
+		redrawingPanels.Add(1)
+		defer redrawingPanels.Add(-1)
+	}
 	ticker := time.NewTicker(time.Second)
 	defer ticker.Stop()
 	for {
@@ -188,14 +192,14 @@ func (p *Panel) drawBar() {
 	p.status.setText(s.barText(time.Now(), Width(p.out)))
 }
 
-// showInterrupt erases the progress bar at the first Ctrl-C, since the second one ends the process
-// without cleanup.
+// showInterrupt acknowledges the first Ctrl-C on a terminal. It erases the progress bar, since the second one
+// ends the process without cleanup.
 func (p *Panel) showInterrupt() {
 	p.interrupted = nil
 	p.stopping = true
-	if p.status != nil && p.step.Load() != nil {
+	if p.status != nil {
 		p.status.setText("")
-		p.writeAbove("stopping after the current run is saved; press Ctrl-C again to abort\n")
+		p.writeAbove(acknowledgement)
 	}
 }
 

@@ -139,7 +139,7 @@ func TestProgressBar_erasedAtFirstInterrupt(t *testing.T) {
 	terminal.master.WriteString("\x03")
 	terminal.await(t, `25%  run 2 of 4: workers.pr\^C`) // the terminal discards pending output before it echoes
 	close(interrupted)
-	terminal.await(t, "stopping after.*", ".*", ".*abort", "")
+	terminal.await(t, "interrupted: stopping.*", ".*", ".*abort", "")
 	p.BeginStep("run 3 of 4", 2, 4, -1)
 	p.Close()
 	if strings.Contains(terminal.output(), "run 3") {

@@ -206,6 +206,9 @@ func (o *Result) fillFromResult(res *result.Result) {
 		o.Status = Pass
 	case result.Invalid:
 		o.Status = Inconclusive
+	case result.Interrupted:
+		o.Status = Inconclusive
+		o.Reasons = append(o.Reasons, interrupted)
 	default:
 		o.Status = Fail
 	}

@@ -50,9 +50,9 @@ func (l loadSizer) sustainedRate() float64 {
 	switch steady := l.steady; {
 	case steady == nil || steady.Latency.Sojourn == nil:
 		return rate
-	case steady.Latency.Sojourn.P50 > steadyDuration.Seconds():
+	case steady.Latency.Sojourn.RoughMedian() > steadyDuration.Seconds():
 		return min(rate, float64(steady.Messages.Offered)/(steadyDuration.Seconds()+steady.Latency.Sojourn.Max))
-	case steady.Latency.Sojourn.P50 < 1/usualRate:
+	case steady.Latency.Sojourn.RoughMedian() < 1/usualRate:
 		return max(rate, usualRate)
 	default:
 		return rate

@@ -111,9 +111,9 @@ func TestStarvedGenerator_invalidatesRun(t *testing.T) {
 	must.Do(t, syscall.Kill(p.commandPID(), syscall.SIGCONT))
 	eventually(t, "the load to go on", func() bool { return strings.Count(p.out.String(), second) > before+1 })
 	p.signal(syscall.SIGINT)
-	r := readRun(t, p.wait(), dir, 5)
-	if why := r.finding(t, "generator-lagged"); r.Verdict != result.Invalid || !strings.Contains(why, "it had too little CPU") {
-		t.Errorf("verdict %q, finding %q", r.Verdict, why)
+	r := readRun(t, p.wait(), dir, result.ExitInterrupted)
+	if why := r.finding(t, "generator-lagged"); !r.NoiseIsProblem() || !strings.Contains(why, "it had too little CPU") {
+		t.Errorf("want an error, got the finding %q", why)
 	}
 	if m := r.Messages; m.Applied != m.Offered || m.Lost != 0 {
 		t.Errorf("account %+v, want all applied", m)

@@ -107,7 +107,7 @@ func TestDashboards_asTheyAreOpened(t *testing.T) {
 	const short = "name: short\nload: {rate: 150, warmup: 0s, duration: 1s}\ntopology: {tiers: [1s], jitter: false}\n"
 	oneSecond := runWith(short, 0)
 	p.openAll(t, oneSecond)
-	invalid := runWith(short, result.ExitInvalid, "--rate", "10")
+	invalid := runWith(short, result.ExitInvalid, "--rate", "10", "--set", "thresholds=[p99<1h]")
 	probe := runWith(short, 0, "--rate", "200", "--label", "command=search")
 	baseline := runWith(short, 0, "--label", "command=gate", "--label", "settings=baseline")
 	parks := runWith(parksValid, 0)

@@ -23,14 +23,13 @@ func predeclared(prefix string) []string {
 	}
 }
 
-// predeclare creates a topology by a run with --keep, and returns its prefix. That run has one
-// message, so it is invalid.
+// predeclare creates a topology by a run with --keep, and returns its prefix.
 func (s shared) predeclare(t *testing.T, vhost string, more ...string) string {
 	t.Helper()
 	const prefix = "theirs"
 	args := append(byPrefix("policy", "full"), "--set", "topology.prefix="+prefix, "--keep", "-r", "10", "-z", "100ms", "--set", "load.warmup=0s")
 	args = append(args, more...)
-	r := runProfile(t, call{args: short(args...), env: s.env()}, 5)
+	r := runProfile(t, call{args: short(args...), env: s.env()}, 0)
 	s.discard(t, r.Run.ID)
 	if len(s.queues(t, vhost)) < 4 {
 		t.Fatalf("queues are %v, want work, tiers and parking kept", s.queues(t, vhost))

@@ -115,7 +115,7 @@ func checkPageMatchesResult(t *testing.T, p *webtest.Page, r run) {
 	if len(keys) < 10 {
 		t.Errorf("the account has %q only", keys)
 	}
-	if got := webtest.Eval[string](p, `document.getElementById('verdict-title').textContent`); got != "PASS: "+r.Sentence() {
+	if got := webtest.Eval[string](p, `document.getElementById('verdict-title').textContent`); got != r.Verdict.Word()+": "+r.Sentence() {
 		t.Errorf("the verdict is %q", got)
 	}
 	if got := webtest.Eval[string](p, `document.getElementById('files').textContent`); !strings.Contains(got, r.dir) {

@@ -81,7 +81,7 @@ func checkSeriesAndScreen(t *testing.T, r run) {
 		t.Errorf("highest sojourn p99 in series.csv is %v, want one within %+v", got, l)
 	}
 
-	_, screen, _ := strings.Cut(r.stdout, "\n\nPASS  ")
+	_, screen, _ := strings.Cut(r.stdout, "\n\nINTERRUPTED  ")
 	report := filepath.Join(r.dir, result.FileReport)
 	wants := []string{"accounted for", report}
 	for _, m := range result.Measures() {

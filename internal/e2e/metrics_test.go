@@ -54,7 +54,7 @@ func metricSum(t *testing.T, page, name, label string) (sum float64) {
 }
 
 // awaitValidSample returns when the run has recorded the 100 confirm latencies without which its
-// result is invalid.
+// percentiles are unknown.
 func (p *process) awaitValidSample() {
 	p.t.Helper()
 	p.awaitMetric("spillway_confirm_latency_seconds_count", "", 100)

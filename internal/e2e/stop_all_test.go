@@ -70,6 +70,7 @@ func abort(t *testing.T, env, flags []string) {
 	p.awaitSecond(3)
 	started := servers(t, p.cmd.Process.Pid)
 	p.signal(syscall.SIGINT)
+	p.awaitOutput("press Ctrl-C again to abort")
 	p.awaitOutput("s drain ")
 	eventually(t, "what is known at the first one", func() bool { _, err := upgrade.ReadResult(dir); return err == nil })
 	p.signal(syscall.SIGINT)
@@ -79,7 +80,7 @@ func abort(t *testing.T, env, flags []string) {
 	eventually(t, "the end of all servers", func() bool { return len(alive(t, started)) == 0 })
 	known := must.Get(upgrade.ReadResult(dir))(t) // saved before the drain, in case the run is killed
 	// After a drain the queues would have been read.
-	if m := known.Messages; known.Verdict != result.Invalid || !known.Interrupted() || m.Offered < 100 || m.Applied == 0 || m.Lost != 0 || m.NotAudited == 0 {
+	if m := known.Messages; known.Verdict != result.Interrupted || !known.Interrupted() || m.Offered < 100 || m.Applied == 0 || m.Lost != 0 || m.NotAudited == 0 {
 		t.Errorf("saved: %s, account %+v; want what was known of an interrupted run", known.Verdict, m)
 	}
 }

@@ -11,6 +11,7 @@ import (
 	"strings"
 	"testing"
 
+	"spillway/internal/result"
 	"spillway/internal/testutil/must"
 )
 
@@ -94,17 +95,19 @@ func TestService_requeueLoopMissesAmplificationThreshold(t *testing.T) {
 	t.Parallel()
 	env, dir := takeStack(t).env(), filepath.Join(t.TempDir(), "out")
 	args := slices.Concat(inventoryExample(t), []string{"-r", "15", "-z", endless, "-o", dir}, busy,
-		set("faults=[{kind: postgres.stop, from: 1s, for: 9m}]", "thresholds=[retry_storm.amplification<2]"))
+		set("faults=[{kind: postgres.stop, from: 1s, for: 9m}]", "thresholds=[retry_storm.amplification<2, messages.redelivered<300]"))
 	p := start(t, call{args: withVariant("requeues", args), env: env})
 	p.await(metricsLine)
 	eventually(t, "three redeliveries for each message", func() bool {
 		page := metricsPage(t, p)
 		offered := metricSum(t, page, "spillway_arrivals_total", "")
-		return offered > 100 && metricSum(t, page, "spillway_deliveries_total", `redelivered="true"`) > 3*offered // fewer messages make a run invalid
+		return offered > 100 && metricSum(t, page, "spillway_deliveries_total", `redelivered="true"`) > 3*offered
 	})
 	p.signal(os.Interrupt)
 	r := readRun(t, p.wait(), dir, 3)
-	t.Log(r.finding(t, "threshold"))
+	if ratio, count := r.Thresholds[0], r.Thresholds[1]; result.OrZero(ratio.Observed) < 2 || !ratio.Undecided || count.Status() != "missed" {
+		t.Errorf("thresholds %+v; want both beyond their limits, and only the count final", r.Thresholds)
+	}
 	stackServers(t, env).discard(t, r.Run.ID)
 }
 

@@ -34,6 +34,15 @@ const (
 	shortMeasures = 125 // those after the warm-up
 )
 
+func TestVerdict_tooFewConfirmsLeaveTheCountsValid(t *testing.T) {
+	t.Parallel()
+	r := runProfile(t, sharedServers(t).call(short("-r", "20", "--set", "thresholds=[messages.parked==0]")...), result.ExitPass)
+	r.finding(t, result.CodeTooFewSamples)
+	if line := firstVerdictLine(r); !strings.Contains(line, "percentiles are unknown") || !r.IsUnknownPercentile("latency_seconds.confirm.p99") {
+		t.Errorf("the first line is %q, and the confirms are %+v; want unknown percentiles in both", line, r.Latency.Confirm)
+	}
+}
+
 func TestVerdictsAndExitCodes(t *testing.T) {
 	t.Parallel()
 	s := sharedServers(t)
@@ -57,8 +66,11 @@ func TestVerdictsAndExitCodes(t *testing.T) {
 			short("-r", "100", "-z", "20s", "--max-time", "2s"), 5, result.Invalid, map[string]string{"--max-time 2s": "out-of-time"},
 		},
 		"an invalid measurement comes before a missed threshold": {
-			short("-r", "20", "--set", "thresholds=[messages.offered==1]"), 5, result.Invalid,
-			map[string]string{"confirm latencies were recorded": "too-few-samples", "messages.offered==1": "threshold"},
+			short("-r", "100", "-z", "20s", "--max-time", "2s", "--set", "thresholds=[messages.offered==1]"), 5, result.Invalid,
+			map[string]string{"--max-time 2s": "out-of-time", "messages.offered==1": "threshold"},
+		},
+		"too few confirms leave a threshold on a percentile undecided": {
+			short("-r", "20", "--set", "thresholds=[p99<1h]"), 5, result.Invalid, map[string]string{"too few samples for a percentile": "threshold"},
 		},
 	} {
 		t.Run(name, func(t *testing.T) {

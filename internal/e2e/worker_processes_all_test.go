@@ -79,8 +79,9 @@ func TestWorkerProcesses_unexpectedExitInvalidatesRun(t *testing.T) {
 		return len(now) == 2 && !slices.ContainsFunc(now, func(one proc) bool { return one.pid == killed })
 	})
 	p.signal(syscall.SIGINT)
-	r := readRun(t, p.wait(), dir, 5)
-	if message := r.finding(t, "worker-died"); !strings.Contains(message, "killed") {
+	r := readRun(t, p.wait(), dir, 130)
+	died, _ := r.Finding("worker-died")
+	if message := r.finding(t, "worker-died"); !strings.Contains(message, "killed") || died.Severity != "error" {
 		t.Errorf("finding %q", message)
 	}
 	if m := r.Messages; m.Applied != m.Offered {

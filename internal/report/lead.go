@@ -52,7 +52,7 @@ func problemsLead(r *result.Result, problems []result.Problem) Lead {
 		return Lead{Headline: r.Sentence()}
 	}
 	l := leadOfProblems(problems, maxLeadProblems)
-	l.Headline += r.ProducerBehindSuffix()
+	l.Headline += r.ProducerBehindSuffix() + r.MissingEvidenceSuffix()
 	return l
 }
 
@@ -139,7 +139,7 @@ func retryNotes(r *result.Result, a *result.Answer) []Note {
 func checkNotes(r *result.Result, a *result.Answer) []Note {
 	var notes noteList
 	if r.Interrupted() {
-		notes.add("Interrupted", "the verdict covers only the part of the run before that")
+		notes.add("Interrupted", "the figures cover only the part of the run before that")
 	}
 	switch n := len(r.Thresholds); {
 	case r.Verdict != result.Pass || slices.ContainsFunc(r.Thresholds, func(t result.ThresholdOutcome) bool { return !t.OK }):

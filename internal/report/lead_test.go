@@ -35,8 +35,8 @@ func TestLeadOf(t *testing.T) {
 		"a diagnosed loss": {lostRun(), []string{"7 messages were acked and lost from orders", "Why: The service acks before its commit.", "Fix: Ack after the commit."}},
 		"no thresholds":    {&result.Result{Verdict: result.Pass}, []string{accounted + "; 0 parked", noThresholds}},
 		"an interrupted run": {
-			&result.Result{Verdict: result.Pass, Run: result.Run{ExitCode: result.ExitInterrupted}, Findings: []result.Finding{{Severity: result.Warning, Code: "interrupted"}}},
-			[]string{accounted + "; 0 parked", "Interrupted: The verdict covers only the part of the run before that.", noThresholds},
+			&result.Result{Verdict: result.Interrupted, Run: result.Run{ExitCode: result.ExitInterrupted}, Findings: []result.Finding{{Severity: result.Warning, Code: "interrupted"}}},
+			[]string{accounted + "; 0 parked", "Interrupted: The figures cover only the part of the run before that."},
 		},
 		"a pass that fell behind": {
 			&result.Result{Verdict: result.Pass, Findings: []result.Finding{behind}, Thresholds: []result.ThresholdOutcome{met, met}},

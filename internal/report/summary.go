@@ -12,7 +12,7 @@ import (
 // the four measures.
 func summarySentences(r *result.Result) []string {
 	var out []string
-	if r.Latency.Sojourn != nil {
+	if l := r.Latency.Sojourn; l != nil && !l.LacksPercentiles() {
 		out = append(out, strings.TrimSpace(sojournSentence(r)+" "+strings.Join(r.LatencyEndClauses(), "; ")))
 	}
 	if s := retryCostSentence(r); s != "" {

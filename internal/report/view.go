@@ -17,7 +17,7 @@ import (
 // or bdi element isolates their text direction.
 type view struct {
 	ID, Name            string
-	Verdict             string // PASS, FAIL, INVALID or NO VERDICT
+	Verdict             string // PASS, FAIL, INVALID, INTERRUPTED or NO VERDICT
 	Class               string // good, bad or warn
 	Lead                Lead
 	Summary             []string

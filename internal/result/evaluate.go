@@ -11,7 +11,8 @@ import (
 )
 
 // Evaluate checks thresholds against a result, in order. A threshold whose path is unknown or has
-// no samples fails: missing data is never a pass. One on a recovery that outlasted the load may be undecided.
+// no samples fails: missing data is never a pass. One on a recovery that outlasted the load may be undecided,
+// and one on a percentile of too few samples is.
 func Evaluate(thresholds []profile.Threshold, r *Result) []ThresholdOutcome {
 	out := make([]ThresholdOutcome, len(thresholds))
 	for i, t := range thresholds {
@@ -23,6 +24,11 @@ func Evaluate(thresholds []profile.Threshold, r *Result) []ThresholdOutcome {
 		if t.Word != "" {
 			out[i].Word, _ = r.Outcome(t.Path)
 			out[i].OK = out[i].Word == t.Word
+			continue
+		}
+		if r.IsUnknownPercentile(t.Path) {
+			out[i].Undecided = true
+			out[i].UndecidedBy = CodeTooFewSamples
 			continue
 		}
 		value, ok, err := r.Lookup(t.Path)

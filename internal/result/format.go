@@ -44,6 +44,8 @@ func NumberText(x float64) string {
 // DurationText formats seconds in a readable unit: 850 µs, 12.3 ms, 4.56 s, 2 min 5 s.
 func DurationText(seconds float64) string {
 	switch size := math.Abs(seconds); {
+	case math.IsNaN(seconds):
+		return "unknown"
 	case seconds == 0:
 		return "0 s"
 	case size < 0.0009995:

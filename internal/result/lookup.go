@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"math"
 	"reflect"
 	"slices"
 	"strconv"
@@ -99,6 +100,8 @@ func number(v reflect.Value) (value float64, ok bool, err error) {
 		return float64(v.Int()), true, nil
 	case v.CanUint():
 		return float64(v.Uint()), true, nil
+	case math.IsNaN(v.Float()):
+		return 0, false, nil
 	default:
 		return v.Float(), true, nil
 	}

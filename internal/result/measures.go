@@ -27,7 +27,7 @@ type Latencies struct {
 	Response           *Latency `json:"response"`            // from due to the end of an HTTP response
 }
 
-// Latency is one distribution in seconds, from a full histogram.
+// Latency is one distribution in seconds, from a full histogram. Its percentiles may be unknown; see OmitPercentiles.
 type Latency struct {
 	Count int64   `json:"count"` // samples, above 0
 	Min   float64 `json:"min"`
@@ -40,6 +40,8 @@ type Latency struct {
 	Max   float64 `json:"max"`
 
 	P1 *float64 `json:"p1"` // null in results of earlier releases
+
+	roughMedian float64 // see RoughMedian
 }
 
 // OldestAges are the ages of the oldest message by location, sampled ten times a second.

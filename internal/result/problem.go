@@ -71,12 +71,13 @@ func (r *Result) violations() map[string]violation {
 	}
 }
 
-// Problems returns the reasons for a verdict other than a pass, most important first. A diagnosis
-// replaces the violation that it explains, and all interference by the machine is one problem.
+// Problems returns the reasons for a verdict other than a pass, most important first. A server that died
+// leads, since it may have caused the others. A diagnosis replaces the violation that it explains, and all
+// interference by the machine is one problem.
 func (r *Result) Problems() []Problem { return withoutTopics(r.rankedProblems()) }
 
 func (r *Result) rankedProblems() []topicProblem {
-	var diagnoses, others []topicProblem
+	var deaths, diagnoses, others []topicProblem
 	hostShown := false
 	for _, f := range r.Findings {
 		if f.Severity != Error || f.Code == CodeThreshold {
@@ -85,6 +86,8 @@ func (r *Result) rankedProblems() []topicProblem {
 		isExplained := r.diagnosed(r.violations()[f.Code].diagnoses) || r.countsOnlyDiagnosed(f)
 		switch {
 		case isExplained, f.IsHostIssue() && hostShown:
+		case f.Code == CodeServerDied:
+			deaths = append(deaths, topicProblem{Problem{f.What, f.Why, f.Remedy()}, topicOther})
 		case IsDiagnosis(f.Code):
 			diagnoses = append(diagnoses, topicProblem{Problem{f.What, f.Why, f.Remedy()}, topicOther})
 		case f.Check == "expect.parked":
@@ -98,9 +101,9 @@ func (r *Result) rankedProblems() []topicProblem {
 	}
 	others = append(others, r.missedThresholds()...)
 	if r.Verdict == Fail {
-		return append(diagnoses, others...)
+		return slices.Concat(deaths, diagnoses, others)
 	}
-	return append(others, diagnoses...)
+	return slices.Concat(deaths, others, diagnoses)
 }
 
 func (r *Result) diagnosed(codes []string) bool {
@@ -149,10 +152,10 @@ func (r *Result) missedThresholds() (all []topicProblem) {
 	if _, decides := r.FindingMessage(CodeThreshold); !decides || r.Verdict == Pass {
 		return nil
 	}
-	undecided := 0
+	undecided := map[string]int{} // by ThresholdOutcome.UndecidedBy
 	for _, t := range r.Thresholds {
 		if t.Undecided {
-			undecided++
+			undecided[t.UndecidedBy]++
 		}
 		if t.OK || t.Undecided {
 			continue
@@ -164,16 +167,35 @@ func (r *Result) missedThresholds() (all []topicProblem) {
 		p.What = "threshold " + t.Expression + " was missed: " + cmp.Or(t.Text(), NotMeasured)
 		all = append(all, p)
 	}
-	if undecided > 0 { // the checks name them
-		what := "the load ended before the recovery, which leaves " + Plural(undecided, "threshold") + " undecided"
-		all = append(all, topicProblem{Problem{What: what, Fix: r.RecoveryFix()}, topicRecovery})
+	for _, kind := range []struct {
+		by    string
+		topic topic
+	}{{"", topicRecovery}, {CodeTooFewSamples, topicOther}} { // the checks name the thresholds
+		if t := (ThresholdOutcome{UndecidedBy: kind.by}); undecided[kind.by] > 0 {
+			what := t.WhyUndecided() + ", which leaves " + Plural(undecided[kind.by], "threshold") + " undecided"
+			all = append(all, topicProblem{Problem{What: what, Fix: r.UndecidedFix(t)}, kind.topic})
+		}
 	}
 	return all
 }
 
 // UndecidedText says why a threshold is undecided.
 func (t ThresholdOutcome) UndecidedText() string {
-	return "threshold " + t.Expression + " is undecided: the load ended before the recovery"
+	return "threshold " + t.Expression + " is undecided: " + t.WhyUndecided()
+}
+
+// WhyUndecided returns the reason alone.
+func (t ThresholdOutcome) WhyUndecided() string {
+	reasons := map[string]string{CodeTooFewSamples: "there were too few samples for a percentile", CodeInterrupted: "the run was interrupted"}
+	return cmp.Or(reasons[t.UndecidedBy], "the load ended before the recovery")
+}
+
+// UndecidedFix says how a further run can decide a threshold.
+func (r *Result) UndecidedFix(t ThresholdOutcome) string {
+	if f, found := r.Finding(t.UndecidedBy); found {
+		return f.Fix
+	}
+	return r.RecoveryFix()
 }
 
 // MessagesWere starts a sentence, as in "3 messages were".

@@ -207,10 +207,13 @@ const (
 	Pass    Verdict = "pass"
 	Fail    Verdict = "fail"    // a guarantee broken, or a threshold missed
 	Invalid Verdict = "invalid" // the measurement cannot be trusted
+
+	// Interrupted stands in place of a verdict if an interrupt has left the run without one.
+	Interrupted Verdict = "interrupted"
 )
 
 // Exit codes of every command, also recorded in a result. If several apply to a run, the precedence is
-// 4, 5, 3, 130. For a series of drills, see drill.ExitCode.
+// 4, 5, 3; an interrupt turns all but 4 and a final miss into 130. For a series of drills, see drill.ExitCode.
 const (
 	ExitPass        = 0
 	ExitInternal    = 1
@@ -222,9 +225,9 @@ const (
 	ExitInterrupted = 130
 )
 
-// Word returns the verdict for display: PASS, FAIL, INVALID or NO VERDICT.
+// Word returns the verdict for display: PASS, FAIL, INVALID, INTERRUPTED or NO VERDICT.
 func (v Verdict) Word() string {
-	return cmp.Or(map[Verdict]string{Pass: "PASS", Fail: "FAIL", Invalid: "INVALID"}[v], "NO VERDICT")
+	return cmp.Or(map[Verdict]string{Pass: "PASS", Fail: "FAIL", Invalid: "INVALID", Interrupted: "INTERRUPTED"}[v], "NO VERDICT")
 }
 
 // Measured reports whether the numbers of a run are usable: it was not interrupted, and is invalid for
@@ -233,8 +236,8 @@ func (r *Result) Measured() bool {
 	return (r.Verdict == Pass || r.Unmet()) && !r.Interrupted()
 }
 
-// Interrupted reports whether the run was interrupted. It checks the findings too, because other
-// failures take precedence in the exit code.
+// Interrupted reports whether the run was interrupted. It checks the findings too, because a broken
+// guarantee or a final miss takes precedence in the exit code.
 func (r *Result) Interrupted() bool {
 	_, found := r.FindingMessage(CodeInterrupted)
 	return found || r.Run.ExitCode == ExitInterrupted
@@ -298,9 +301,9 @@ type ThresholdOutcome struct {
 	OK         bool     `json:"ok"`
 	Word       string   `json:"observed_word"` // for a threshold on a retry storm's outcome, that outcome; "" without one, which fails the threshold
 
-	// These are set only for a recovery that outlasted the load.
-	AtLeast   *float64 `json:"at_least,omitempty"`  // the time under load; Observed is then null
-	Undecided bool     `json:"undecided,omitempty"` // neither met nor missed; OK is then false
+	AtLeast     *float64 `json:"at_least,omitempty"`     // of a recovery that outlasted the load, the time under load; Observed is then null
+	Undecided   bool     `json:"undecided,omitempty"`    // neither met nor missed; OK is then false
+	UndecidedBy string   `json:"undecided_by,omitempty"` // CodeTooFewSamples or CodeInterrupted; "" for such a recovery
 }
 
 // Status returns "met", "missed" or "undecided".

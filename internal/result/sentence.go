@@ -17,12 +17,24 @@ func (r *Result) OutcomeSentence() string {
 	case reason == "":
 	case r.failsForDualWriteGap(): // the reason starts with the account
 		account = reason
-	case r.Verdict == Fail:
+	case r.Verdict == Fail, r.HasFinding(CodeServerDied):
 		account = reason + "; " + account
 	default:
 		account += ": " + reason
 	}
-	return account + r.ProducerBehindSuffix() + "; " + r.ParkedSentence()
+	return account + r.ProducerBehindSuffix() + "; " + r.ParkedSentence() + r.MissingEvidenceSuffix()
+}
+
+// MissingEvidenceSuffix ends the headline of a run that has a verdict despite an interrupt or too few samples. It may be "".
+func (r *Result) MissingEvidenceSuffix() string {
+	switch {
+	case r.Interrupted() && r.Verdict != Interrupted:
+		return "; interrupted"
+	case r.Verdict == Pass && r.LacksPercentiles():
+		return "; percentiles are unknown"
+	default:
+		return ""
+	}
 }
 
 // ParkedSentence counts the parked messages. With a fault, valid messages (those not made invalid
@@ -50,7 +62,7 @@ func (r *Result) AccountSentence() string {
 		return accounted + ", but " + r.behindClause()
 	case r.Verdict == Pass && len(r.ClassesBehind()) > 0:
 		return accounted + ", but " + r.ClassesBehindText() + " fell behind"
-	case r.Verdict == Pass || r.Unmet():
+	case r.Verdict == Pass || r.Verdict == Interrupted || r.Unmet():
 		return accounted
 	case r.InvalidOnlyByHost():
 		return accounted + ", but timings and rates cannot be trusted"
@@ -141,6 +153,9 @@ func (r *Result) reason() string {
 		default:
 			errs = append(errs, f)
 		}
+	}
+	if died, found := r.Finding(CodeServerDied); found {
+		return Plain(died.Headline()) + andMore(len(errs)-1)
 	}
 	if r.Verdict == Fail && len(diagnoses) > 0 {
 		return Plain(diagnoses[0].Headline()) + andMore(max(len(errs), len(diagnoses))-1)

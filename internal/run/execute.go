@@ -79,6 +79,7 @@ func (r *run) execute(ctx context.Context) error {
 	background.Go(func() error { return r.stopWhenRefused(offerCtx, cancelAlive) })
 
 	r.offer(offerCtx, sendCtx, abandonUnconfirmed, &loadGroup)
+	r.cutShort = ctx.Err() != nil
 	r.steps.Next(ctx, walltime.Drain)
 
 	if !r.serverExits.anyExited() && !r.refused.Load() && r.drain(hardStopCtx) { // the queues cannot drain once a server has died
@@ -88,6 +89,7 @@ func (r *run) execute(ctx context.Context) error {
 	r.backlog.stopWatching(hardStopCtx)
 	r.system.Stopping(hardStopCtx, &r.Facts)
 	r.Interrupted = ctx.Err() != nil // checked this late because an interrupt may also arrive during the drain
+	r.cutShort = r.cutShort || (r.Interrupted && r.Profile.Redrive.Rate > 0)
 	r.stopWorkers(hardStopCtx, hardStop, &workersGroup)
 	finishParts()
 	stopWatching()

@@ -12,7 +12,7 @@ import (
 
 // judge passes the evidence of the run and of its parts to package validate, which sets the verdict of res.
 func (r *run) judge(res *result.Result) {
-	f := &validate.Findings{BusyMachine: r.Profile.Expect.BusyMachine || (r.Counts && r.Profile.Service.Configured())}
+	f := &validate.Findings{BusyMachine: r.Profile.Expect.BusyMachine || (r.Counts && r.Profile.Service.Configured()), CutShort: r.cutShort}
 	res.Messages.Queues = r.queuesAtEnd()
 	r.findErrors(f)
 	r.judgeBroker(res, f)
@@ -30,7 +30,7 @@ func (r *run) judge(res *result.Result) {
 	f.LateRetries(res, r.Profile, r.Plan.HasQuorumTier())
 	r.addWarnings(res, f)
 	f.Conclude(res, r.Profile, r.Interrupted, r.opts.Strict)
-	res.Run.Kept = r.keeps(res.Verdict == result.Pass)
+	res.Run.Kept = r.keeps(isUnremarkable(res))
 }
 
 // addUnfinishedGrowth judges the series, which the parts have completed. Without it, the growth stays unknown.
@@ -42,13 +42,13 @@ func (r *run) addUnfinishedGrowth(res *result.Result) {
 
 // findErrors has the account judged, and records what went wrong with the run itself.
 func (r *run) findErrors(f *validate.Findings) {
+	for _, d := range r.serverExits.seen() { // first, since it may explain the others
+		f.Invalid(result.CodeServerDied, "%v", d).WithFix("%s", r.deathRemedy(d.Service))
+	}
 	f.Account(&r.Account, r.Expect)
 	if r.OutOfTime {
 		f.Invalid(result.CodeOutOfTime, "--max-time %v expired before the end of the schedule", r.opts.MaxTime).
 			WithFix("raise it, or shorten load.duration")
-	}
-	for _, d := range r.serverExits.seen() {
-		f.Invalid(result.CodeServerDied, "%s exited unexpectedly: %v", d.Service, d.Err)
 	}
 }
 

@@ -74,7 +74,5 @@ func (r *run) partialResult() *result.Result {
 		}
 		res.Checks = append(res.Checks, c)
 	}
-
-	res.Run.ExitCode = result.ExitInterrupted // overrides the code for an invalid run
 	return res
 }

@@ -195,7 +195,7 @@ func (r *run) save(ctx context.Context, res *result.Result) error {
 	if err := r.saveResult(res); err != nil {
 		return fmt.Errorf("the result was %w in %s: %w", ErrUnsaved, r.opts.Dir, err)
 	}
-	if res.Verdict != result.Pass && r.opts.Servers.Control != nil {
+	if !isUnremarkable(res) && r.opts.Servers.Control != nil {
 		r.copyServerLogs()
 	}
 	r.advise(ctx, res)

@@ -1,6 +1,7 @@
 package run
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"os"
@@ -33,6 +34,7 @@ type run struct {
 	measured      measured
 	backlog       *backlog           // nil without load.backlog
 	memoryLimit   *memoryLimit       // nil without topology.memory_limit
+	cutShort      bool               // see validate.Findings.CutShort
 	env           result.Environment // set by the audit
 	steps         walltime.Sequence
 
@@ -80,9 +82,12 @@ func (r *run) takeSteps(ctx context.Context) (*result.Result, error) {
 		r.logEnds = control.LogEnds(ctx)
 	}
 
+	if err := r.deadServerError(ctx); err != nil {
+		return nil, err
+	}
 	if err := r.prepare(ctx); err != nil {
 		r.discardDir()
-		return nil, err
+		return nil, cmp.Or(r.deadServerError(ctx), err)
 	}
 
 	res, err := r.measure(ctx)
@@ -90,7 +95,7 @@ func (r *run) takeSteps(ctx context.Context) (*result.Result, error) {
 	if err != nil {
 		r.discardDir()
 		_ = r.clean(r.nothingOffered()) // the original error matters more
-		return nil, err
+		return nil, cmp.Or(r.deadServerError(ctx), err)
 	}
 	return res, r.finish(ctx, res)
 }
@@ -140,6 +145,7 @@ func (r *run) measure(ctx context.Context) (*result.Result, error) {
 	r.steps.Next(ctx, walltime.Audit)
 	r.audit()
 	r.memoryLimit.restore()
+	r.serverExits.poll(ctx, &r.servers)
 	r.History = r.system.History(&r.Facts)
 
 	res, err := r.result()
@@ -152,10 +158,9 @@ func (r *run) measure(ctx context.Context) (*result.Result, error) {
 // finish saves the result while it cleans up the servers.
 func (r *run) finish(ctx context.Context, res *result.Result) error {
 	r.monitor.ShowVerdict(res)
-	passed := res.Verdict == result.Pass
 	var background sync.WaitGroup
 	background.Go(func() {
-		if err := r.clean(passed); err != nil {
+		if err := r.clean(isUnremarkable(res)); err != nil {
 			r.Logf("clean up: %v", err)
 		}
 	})
@@ -163,6 +168,11 @@ func (r *run) finish(ctx context.Context, res *result.Result) error {
 	err := r.save(ctx, res)
 	background.Wait()
 	return err
+}
+
+// isUnremarkable reports whether a run has left nothing on the servers that is worth a look.
+func isUnremarkable(res *result.Result) bool {
+	return res.Verdict == result.Pass || (res.Verdict == result.Interrupted && res.FirstError() == "")
 }
 
 // close releases the run's resources in this process. It is safe to call at any step.

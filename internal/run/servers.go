@@ -117,42 +117,6 @@ func (srv *servers) remove() error {
 	return errors.Join(queuesErr, databaseErr)
 }
 
-// serverExits records which of the servers that spillway started have exited unexpectedly. Such an
-// exit invalidates the run.
-type serverExits struct {
-	mu   sync.Mutex // guards list
-	list []stack.Exit
-}
-
-// follow watches the servers until ctx is done. It calls onExit when a server that the run depends
-// on exits, because further load would measure nothing. Prometheus and external servers do not
-// count.
-func (e *serverExits) follow(ctx context.Context, srv *servers, onExit func()) {
-	if srv.opts.Servers.Control == nil {
-		return
-	}
-
-	for exit := range srv.opts.Servers.Control.Exits(ctx) {
-		srv.Logf("%s exited unexpectedly: %v", exit.Service, exit.Err)
-		if exit.Service == stack.Prometheus || srv.controlOf(exit.Service) == nil {
-			continue
-		}
-		e.mu.Lock()
-		e.list = append(e.list, exit)
-		e.mu.Unlock()
-		onExit()
-	}
-}
-
-func (e *serverExits) seen() []stack.Exit {
-	e.mu.Lock()
-	defer e.mu.Unlock()
-	return e.list
-}
-
-// anyExited reports whether a server has exited unexpectedly.
-func (e *serverExits) anyExited() bool { return len(e.seen()) > 0 }
-
 // openDatabase connects to the run's database, if the profile needs one.
 func (srv *servers) openDatabase(ctx context.Context, sys sut.System) (err error) {
 	srv.DB, srv.OwnDatabase = sut.NoDatabase(), srv.controlOf(stack.PostgreSQL) != nil

@@ -68,6 +68,12 @@ func (r *Remote) State(ctx context.Context) (State, error) {
 	return s, err
 }
 
+// Status implements Control.
+func (r *Remote) Status(ctx context.Context) ([]Status, error) {
+	state, err := r.State(ctx)
+	return state.Services, err
+}
+
 // Services lists the stack's services in display order.
 func (r *Remote) Services() []string {
 	var names []string

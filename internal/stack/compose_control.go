@@ -110,9 +110,14 @@ func (c *Compose) Status(ctx context.Context) ([]Status, error) {
 	running := strings.Fields(string(text))
 	var statuses []Status
 	for _, name := range AllServices() {
-		if c.checkService(name) == nil {
-			statuses = append(statuses, Status{Service: name, Running: slices.Contains(running, name), Version: c.versions[name]})
+		if c.checkService(name) != nil {
+			continue
 		}
+		s := Status{Service: name, Running: slices.Contains(running, name), Version: c.versions[name]}
+		if err == nil && !s.Running && !c.exitExpected(name) {
+			s.Died = errContainerExited.Error()
+		}
+		statuses = append(statuses, s)
 	}
 	return statuses, err
 }

@@ -208,6 +208,8 @@ type Control interface {
 	CopyLogs(dir string, after map[string]string) error
 	// Versions returns what each server reports as its version, by service name.
 	Versions() map[string]string
+	// Status returns the state of each service. With an error, the result may be partial.
+	Status(ctx context.Context) ([]Status, error)
 	// Occupancy returns the servers' processes, and how many runs use them.
 	Occupancy(ctx context.Context) (Occupancy, error)
 	// Exits reports servers that exit unexpectedly after the call. The channel is closed when ctx
@@ -222,6 +224,7 @@ type Status struct {
 	Running bool   `json:"running"`
 	PID     int    `json:"pid,omitempty"` // process id of the server's supervisor (see child.Tree); 0 when stopped, and for containers
 	Version string `json:"version,omitempty"`
+	Died    string `json:"died,omitempty"` // how it exited, if nobody had stopped it
 }
 
 func (o Options) services() []string {

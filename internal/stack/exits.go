@@ -12,6 +12,24 @@ type Exit struct {
 	Err     error // how it exited; never nil
 }
 
+// String says what happened.
+func (e Exit) String() string { return e.Service + " exited unexpectedly: " + e.Err.Error() }
+
+// Deaths returns the exits of the servers that have died.
+func Deaths(statuses []Status) (all []Exit) {
+	for _, s := range statuses {
+		if s.Died != "" {
+			all = append(all, Exit{s.Service, &remoteError{Text: s.Died}})
+		}
+	}
+	return all
+}
+
+// DeathRemedy is the advice for a server of the registered stack that has died.
+func DeathRemedy(service string) string {
+	return "read `spillway stack logs " + service + "`, then run `spillway stack down` and start the stack again"
+}
+
 // exitBuffer is the capacity of a subscriber's channel. A run aborts after fewer exits than this,
 // so further ones are dropped without blocking.
 const exitBuffer = 16

@@ -5,6 +5,7 @@ package stack
 import (
 	"context"
 	"errors"
+	"fmt"
 	"os"
 	"path/filepath"
 	"syscall"
@@ -55,6 +56,9 @@ func TestExits_onlyUnexpected(t *testing.T) {
 			t.Fatalf("%s: %v", name, err)
 		}
 		<-p.Done()
+		if died := s.services[PostgreSQL].status().Died; died != "" {
+			t.Errorf("%s counts as a death: %s", name, died)
+		}
 		if err := s.Start(ctx, PostgreSQL); err != nil {
 			t.Fatalf("after %s: %v", name, err)
 		}
@@ -83,6 +87,9 @@ func TestExits_detachedStack(t *testing.T) {
 	killServer(t, state.Services[1].PID)
 	if one := nextExit(t, events); one.Service != Prometheus || one.Err.Error() != "exit status 137 (killed)" {
 		t.Errorf("told of %q, %q; want the death of prometheus", one.Service, one.Err)
+	}
+	if got := fmt.Sprint(Deaths(must.Get(remote.Status(ctx))(t))); got != "[prometheus exited unexpectedly: exit status 137 (killed)]" {
+		t.Errorf("the status has the deaths %s, want that of prometheus", got)
 	}
 	must.Do(t, cmd.Process.Signal(os.Kill))
 	_ = cmd.Wait()

@@ -264,5 +264,8 @@ func (s *service) status() Status {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	st.Version = s.version
+	if p := s.process; !st.Running && p != nil && !p.alive() && !p.stopRequested.Load() {
+		st.Died = exitError(p).Error()
+	}
 	return st
 }

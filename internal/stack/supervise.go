@@ -58,8 +58,6 @@ type managed interface {
 	logSource
 	// Suite returns the Debian release of the servers; "" where it is not known.
 	Suite() string
-	// Status returns the state of each service. With an error, the result may be partial.
-	Status(ctx context.Context) ([]Status, error)
 	// Close stops the servers and removes their data.
 	Close(ctx context.Context) error
 }
@@ -171,6 +169,9 @@ func (s *supervisor) serve(ctx context.Context, socket string, o SuperviseOption
 	}
 	failed := make(chan error, 1)
 	go func() { failed <- s.server.Serve(listener) }()
+	watchCtx, stopWatching := context.WithCancel(ctx)
+	defer stopWatching()
+	go printExits(o.Stack.progress(), s.stack.Exits(watchCtx))
 	if o.Ready != nil {
 		o.Ready(s.state(ctx))
 	}
@@ -187,6 +188,12 @@ func (s *supervisor) serve(ctx context.Context, socket string, o SuperviseOption
 		return fmt.Errorf("control socket: %w", err)
 	}
 	return nil
+}
+
+func printExits(w io.Writer, exits <-chan Exit) {
+	for exit := range exits {
+		fmt.Fprintf(w, "%v; %s\n", exit, DeathRemedy(exit.Service))
+	}
 }
 
 // finish sends the shutdown result to waiting clients, and closes the socket.

@@ -11,7 +11,7 @@ import (
 )
 
 // ReadResult reads a result.json, given its path or its directory. It returns result.ErrSchema for a file
-// that is no result, or has another schema version. The stored verdict stays.
+// that is no result, or has another schema version. The stored verdict stays, unless the run exited as interrupted.
 func ReadResult(path string) (*result.Result, error) {
 	r, err := readUnmasked(path)
 	if err == nil {
@@ -73,6 +73,9 @@ func readUnmasked(path string) (*result.Result, error) {
 	}
 	if stored.Service.LatencyEnd == nil {
 		deriveLatencyEnd(r)
+	}
+	if r.Run.ExitCode == result.ExitInterrupted { // c2ce80c7 and earlier called that a pass, or invalid
+		r.Verdict = result.Interrupted
 	}
 	deriveBatches(r.Bottleneck)
 	deriveExits(r)

@@ -109,7 +109,7 @@ var catalogue = []section{
 		entries: []entry{
 			{
 				"threshold", "error",
-				"One of the profile's `thresholds` does not hold, or is undecided because the load ended before a recovery.",
+				"One of the profile's `thresholds` does not hold, or is undecided because the load ended before a recovery, or its percentile is unknown.",
 				"Compare it with the observed value under `thresholds` in `result.json`, and see the run's bottleneck.",
 			},
 			{
@@ -164,7 +164,7 @@ var catalogue = []section{
 			{
 				"interrupted", "error, warning",
 				"The run was interrupted, and then drained and audited (warning), or killed before its audit finished " +
-					"(error). The exit code is 130 unless another error decides it.",
+					"(error). It has no verdict and exits with 130, unless a guarantee is broken or a miss is final.",
 				"Repeat the run. After Ctrl-C, let the drain and the audit finish.",
 			},
 			{
@@ -218,11 +218,11 @@ var catalogue = []section{
 			{
 				"server-died", "error",
 				"A server that spillway started exited unexpectedly.",
-				"Read its log, and check free memory and disk space.",
+				"Read its log, and check free memory and disk space. If it is of a running stack, take that down and start it again.",
 			},
 			{
-				"too-few-samples", "error",
-				"Fewer than 100 confirm latencies were recorded, so the p99 is just the maximum.",
+				"too-few-samples", "error, warning",
+				"Fewer than 100 confirm latencies were recorded, so percentiles are unknown (warning), or none was (error).",
 				"Raise `load.rate` or `load.duration`.",
 			},
 			{

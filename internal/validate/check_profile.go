@@ -14,7 +14,7 @@ func (j checker) checkThresholds() (all result.Checks) {
 		case t.OK:
 			all = append(all, c.With(result.CheckPass, "observed %s", t.Text()))
 		case t.Undecided:
-			all = append(all, c.With(result.CheckUnknown, "the load ended before the recovery"))
+			all = append(all, c.With(result.CheckUnknown, "%s", t.WhyUndecided()))
 		case t.Text() == "":
 			all = append(all, c.With(result.CheckUnknown, "%s", result.NotMeasured))
 		default:

@@ -56,7 +56,8 @@ func TestFindings_ofEvidence(t *testing.T) {
 		"a whole backlog": {func(f *Findings) { f.Backlog(9, &profile.Load{Backlog: 9}) }, 0, ""},
 		"a short backlog": {func(f *Findings) { f.Backlog(8, &profile.Load{Backlog: 9}) }, 5, "backlog-incomplete"},
 		"enough samples":  {func(f *Findings) { f.Samples("confirm", 100, &profile.Load{Rate: 1}) }, 0, ""},
-		"too few samples": {func(f *Findings) { f.Samples("confirm", 99, &profile.Load{Rate: 1}) }, 5, "too-few-samples"},
+		"too few samples": {func(f *Findings) { f.Samples("confirm", 99, &profile.Load{Rate: 1}) }, 0, "too-few-samples"},
+		"no sample":       {func(f *Findings) { f.Samples("confirm", 0, &profile.Load{Rate: 1}) }, 5, "too-few-samples"},
 
 		"a fault that hit":              {fault(Fault{HadEffect: true, Unobserved: true}), 0, ""},
 		"a fault that failed":           {fault(Fault{HadEffect: true, Err: errors.New("no")}), 5, "fault-failed"},

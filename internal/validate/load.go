@@ -152,18 +152,24 @@ func (f *Findings) Backlog(confirmed int64, l *profile.Load) {
 	}
 }
 
-// MinSamples is the number of latencies that a run needs. With fewer, the p99 is the maximum.
+// MinSamples is the number of latencies that a run needs for its percentiles. With fewer, the p99 is the maximum.
 const MinSamples = 100
 
-// Samples invalidates a run with too few samples of its main latency. latency names it, and n is their number.
+// Samples warns of too few samples of the main latency, for which Conclude makes percentiles unknown. A run without any
+// has measured nothing, and is invalid. latency names it, and n is their number.
 func (f *Findings) Samples(latency string, n int64, l *profile.Load) {
-	if n >= MinSamples {
-		return
-	}
-
 	fix := "raise load.rate or load.duration"
-	if l.BacklogOnly() {
+	switch {
+	case n >= MinSamples:
+		return
+	case f.CutShort:
+		fix = ""
+	case l.BacklogOnly():
 		fix = fmt.Sprintf("use a backlog of at least %d messages", MinSamples)
 	}
-	f.Invalid(result.CodeTooFewSamples, "only %d %s latencies were recorded, and %d are needed", n, latency, MinSamples).WithFix("%s", fix)
+	if n == 0 && !f.CutShort {
+		f.Invalid(result.CodeTooFewSamples, "no %s latency was recorded", latency).WithFix("%s", fix)
+		return
+	}
+	f.Warn(result.CodeTooFewSamples, "percentiles are unknown: only %d %s latencies were recorded, and %d are needed", n, latency, MinSamples).WithFix("%s", fix)
 }

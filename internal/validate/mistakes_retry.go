@@ -195,7 +195,7 @@ func outageSeconds(p *profile.Profile) (seconds float64) {
 // queue (RabbitMQ, "Time-To-Live and Expiration").
 func sharedRetryQueue(res *result.Result, p *profile.Profile) *mistake {
 	late := res.Latency.DelayError // how long after the end of its delay a retry was delivered
-	if p.Topology.Strategy != profile.StrategyMessageTTL || late == nil || !lateBeforeWorkQueue(res, p) {
+	if p.Topology.Strategy != profile.StrategyMessageTTL || late == nil || late.LacksPercentiles() || !lateBeforeWorkQueue(res, p) {
 		return nil
 	}
 	shortest := p.Topology.Delays(0)[0].Seconds()

@@ -66,10 +66,10 @@ func TestCheck_undecidedThresholdKeepsAnInvalidRunUnusable(t *testing.T) {
 	t.Parallel()
 	res := unrecovered()
 	var f validate.Findings
-	f.Samples("confirm", 1, &profile.Load{Rate: 1})
+	f.Samples("confirm", 0, &profile.Load{Rate: 1})
 	f.Check(res, &profile.Profile{Thresholds: []string{"retry_storm.recovery_seconds<15s"}})
 	f.Decide(res, false)
 	if res.Measured() {
-		t.Error("a run with too few samples counts as measured")
+		t.Error("a run without samples counts as measured")
 	}
 }

@@ -9,8 +9,8 @@
 //
 // The most severe kind of finding decides: a violated guarantee outranks an invalid measurement,
 // which outranks a missed threshold, which outranks an undecided one. In any other order, a slow load
-// generator could hide a lost message. An interrupted run without errors passes, but has its own exit
-// code so that a script does not mistake it for a complete run.
+// generator could hide a lost message. An interrupted run has no verdict, unless a guarantee is
+// broken or a miss is final.
 //
 // docs/reference/findings.md lists every finding code.
 //
@@ -35,7 +35,7 @@ const (
 	broken    weight = iota // a violated guarantee
 	invalid                 // the measurement cannot be trusted
 	missed                  // a missed threshold or expectation
-	undecided               // a threshold that a longer load would decide
+	undecided               // a threshold that a longer or a complete load would decide
 	cause                   // the diagnosis of another error
 	remark                  // a warning or a note
 	weightCount
@@ -47,6 +47,8 @@ const (
 type Findings struct {
 	// BusyMachine downgrades the findings of HostIssue to warnings (expect.busy_machine).
 	BusyMachine bool
+	// CutShort says that an interrupt has cut off a part of the load, a fault or the redrive.
+	CutShort bool
 
 	byWeight [weightCount][]*result.Finding
 }
@@ -149,6 +151,9 @@ func (f *Findings) Conclude(res *result.Result, p *profile.Profile, interrupted,
 		bottleneck.FindForClasses(res, p)
 	}
 	adviseOnErrors(res)
+	if res.HasFinding(result.CodeTooFewSamples) {
+		res.OmitPercentiles(MinSamples)
+	}
 	f.Check(res, p)
 	f.diagnoseMistakes(res, p)
 	f.Decide(res, interrupted)
@@ -157,14 +162,18 @@ func (f *Findings) Conclude(res *result.Result, p *profile.Profile, interrupted,
 	}
 }
 
-// Decide sets the findings, verdict and exit code of res. An interrupted run that otherwise passes
-// gets result.ExitInterrupted.
+// Decide sets the findings, verdict and exit code of res. Check has left an interrupted run
+// only the misses that are final.
 func (f *Findings) Decide(res *result.Result, interrupted bool) {
 	res.Findings = f.All()
+	hasValidMiss := len(f.byWeight[missed]) > 0 && len(f.byWeight[invalid]) == 0
 	switch {
 	case len(f.byWeight[broken]) > 0:
 		res.Verdict = result.Fail
 		res.Run.ExitCode = result.ExitBroken
+	case interrupted && !hasValidMiss:
+		res.Verdict = result.Interrupted
+		res.Run.ExitCode = result.ExitInterrupted
 	case len(f.byWeight[invalid]) > 0:
 		res.Verdict = result.Invalid
 		res.Run.ExitCode = result.ExitInvalid
@@ -174,9 +183,6 @@ func (f *Findings) Decide(res *result.Result, interrupted bool) {
 	case len(f.byWeight[undecided]) > 0:
 		res.Verdict = result.Invalid
 		res.Run.ExitCode = result.ExitInvalid
-	case interrupted:
-		res.Verdict = result.Pass
-		res.Run.ExitCode = result.ExitInterrupted
 	default:
 		res.Verdict = result.Pass
 		res.Run.ExitCode = result.ExitPass
@@ -188,14 +194,19 @@ func (f *Findings) Decide(res *result.Result, interrupted bool) {
 func (f *Findings) Check(res *result.Result, p *profile.Profile) {
 	res.Thresholds = result.Evaluate(p.ParsedThresholds(), res)
 	res.Findings = f.All() // CheckRun reads the violations from the result
+	if res.Interrupted() {
+		f.reopenThresholds(res, p)
+	}
 	res.Checks = CheckRun(res, p)
+	f.reopenExpectations(res, p)
 	for _, c := range res.Checks {
 		isThreshold := slices.ContainsFunc(res.Thresholds, func(t result.ThresholdOutcome) bool { return t.Expression == c.Name })
 		isExpectation := slices.Contains([]string{result.CheckAcks, result.CheckParking, result.CheckResponses}, c.Name) ||
 			strings.HasPrefix(c.Name, "expect.")
-		switch {
-		case isThreshold && res.Threshold(c.Name).Undecided:
-			f.record(undecided, result.Error, result.CodeThreshold, result.Finding{What: c.Name + " is undecided: " + c.Evidence, Fix: res.RecoveryFix()})
+		switch t := res.Threshold(c.Name); {
+		case isThreshold && t.UndecidedBy == result.CodeInterrupted: // the interrupt has its own finding
+		case isThreshold && t.Undecided:
+			f.record(undecided, result.Error, result.CodeThreshold, result.Finding{What: c.Name + " is undecided: " + c.Evidence, Fix: res.UndecidedFix(t)})
 		case isThreshold && c.Status != result.CheckPass: // what is unknown meets no threshold
 			f.Missed(result.CodeThreshold, "%s does not hold", c.Name)
 		case c.Status == result.CheckFail && isExpectation:

@@ -23,7 +23,8 @@ func TestDecide_mostSevereFindingWins(t *testing.T) {
 			f.Warn("a", "")
 			f.Info("b", "")
 		}, false, result.Pass, result.ExitPass, []string{"a", "b"}},
-		"a good run was interrupted":          {func(f *Findings) { f.Warn("a", "") }, true, result.Pass, result.ExitInterrupted, []string{"a"}},
+		"a good run was interrupted":          {func(f *Findings) { f.Warn("a", "") }, true, result.Interrupted, result.ExitInterrupted, []string{"a"}},
+		"an invalid run was interrupted":      {func(f *Findings) { f.Missed("a", ""); f.Invalid("b", "") }, true, result.Interrupted, result.ExitInterrupted, []string{"b", "a"}},
 		"a threshold is missed":               {func(f *Findings) { f.Missed("a", "") }, true, result.Fail, result.ExitMissed, []string{"a"}},
 		"invalid outranks a missed threshold": {func(f *Findings) { f.Missed("a", ""); f.Invalid("b", "") }, false, result.Invalid, result.ExitInvalid, []string{"b", "a"}},
 		"a lost message outranks everything":  {func(f *Findings) { f.Warn("a", ""); f.Invalid("b", ""); f.Broken("c", "") }, true, result.Fail, result.ExitBroken, []string{"c", "b", "a"}},

@@ -240,6 +240,9 @@ func (c *Comparison) CheckUsable() error {
 		if slices.ContainsFunc(s.Runs, (*result.Result).Measured) {
 			continue
 		}
+		if len(s.Runs) > 0 && s.Runs[0].Verdict == result.Interrupted {
+			return fmt.Errorf("%s %w: run %s was interrupted", s.Name, ErrNoUsableRuns, s.Runs[0].Run.ID)
+		}
 		if len(s.Runs) > 0 && s.Runs[0].FirstError() != "" {
 			return fmt.Errorf("%s %w: %s", s.Name, ErrNoUsableRuns, s.Runs[0].FirstError())
 		}
@@ -251,7 +254,7 @@ func (c *Comparison) CheckUsable() error {
 	return nil
 }
 
-// compareMetric compares one metric, and reports whether any run has it.
+// compareMetric compares one metric, and reports whether any run has it, or had too few samples for it.
 func (c *Comparison) compareMetric(m Metric) (row Row, present bool) {
 	row.Metric = m
 	a, missingA := m.Values(c.A.Runs)
@@ -266,7 +269,8 @@ func (c *Comparison) compareMetric(m Metric) (row Row, present bool) {
 	default:
 		row = c.RowOf(m, a, b)
 	}
-	return row, len(a)+len(b) > 0
+	isUnknown := slices.ContainsFunc(c.B.Runs, func(r *result.Result) bool { return r.IsUnknownPercentile(m.Path) })
+	return row, len(a)+len(b) > 0 || isUnknown
 }
 
 // RowOf compares the per-run values of both sides. Its P is not adjusted for multiple comparisons.

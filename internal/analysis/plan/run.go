@@ -205,3 +205,6 @@ func Bottlenecks(runsUsed []Throughput) []string {
 // ParkedValid returns how many messages a run parked that were not poison messages. If the result does not tell them
 // apart, it returns all parked messages.
 func ParkedValid(r *result.Result) int64 { return *cmp.Or(r.Messages.ParkedValid, &r.Messages.Parked) }
+
+// TooFewSamples is why a run cannot calibrate a plan if it lacks its percentiles.
+const TooFewSamples = "it has too few samples for its percentiles"

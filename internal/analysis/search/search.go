@@ -329,7 +329,7 @@ var ErrUndecided = errors.New("is inconclusive")
 // message was shed or parked after retries. Errors wrap ErrUndecided.
 func judgeCommon(r *result.Result, slos []profile.Threshold, value float64) (Probe, error) {
 	probe := Probe{Value: value, Holds: true, Run: r.Run.ID}
-	if r.Verdict == result.Invalid {
+	if r.Verdict == result.Invalid || r.Interrupted() {
 		return probe, fmt.Errorf("run %s %w: %s", r.Run.ID, ErrUndecided, cmp.Or(r.FirstError(), "its measurement is invalid"))
 	}
 	probe.Goodput = r.Handled()

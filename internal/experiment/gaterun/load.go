@@ -25,8 +25,8 @@ const (
 // ampleMessages is the size of a suggested load. It leaves room for messages that are shed or not confirmed.
 const ampleMessages = validate.MinSamples * 6 / 5
 
-// checkLoadSize returns an error if every run would be invalid for too few samples, so that the gate
-// could not pass. remedy is one of the constants above.
+// checkLoadSize returns an error if every run would have too few samples for its percentiles, so that the
+// gate could not pass. remedy is one of the constants above.
 func checkLoadSize(load *profile.Load, files traffic.Files, remedy string) error {
 	setting := fmt.Sprintf("load.backlog=%d", ampleMessages)
 	maxMessages := load.TotalBacklog()

@@ -165,6 +165,8 @@ func (pr *prober) runProbe(ctx context.Context, probe *plan.Probe) error {
 			probe.Purpose, result.Plain(res.FirstError()), dir))
 	case res.CrashedUnderLoad():
 		return exit.Invalid(fmt.Errorf("no plan: in the run of %s, %s; see %s", probe.Purpose, result.Plain(res.FirstCrash().Message()), dir))
+	case res.Measured() && res.LacksPercentiles():
+		return exit.Invalid(fmt.Errorf("no plan: the run of %s is unusable: %s; see %s", probe.Purpose, plan.TooFewSamples, dir))
 	case !res.Measured():
 		err := fmt.Errorf("no plan: the run of %s is invalid: %s; see %s", probe.Purpose, result.Plain(res.FirstError()), dir)
 		return exit.Invalid(compare.BusyOf(res).Explain(err))

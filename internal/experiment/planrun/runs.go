@@ -27,13 +27,12 @@ import (
 
 // FromRuns computes the plan from the runs below some directories, with --set arguments.
 func (pl *Planner) FromRuns(from, sets []string) error {
-	runs, shortened, err := readRuns(from)
+	runs, notes, err := readRuns(from)
 	if err == nil {
 		err = pl.computePlan(runs, pl.moveSetsToRequest(runs[0].Profile, sets))
 	}
-	if err == nil && shortened > 0 {
-		note := result.RunsText(shortened) + " ended early, and did not count; repeat the search or the sweep with --stop-early=false to use overloads"
-		pl.Plan.Notes = append(pl.Plan.Notes, note)
+	if err == nil {
+		pl.Plan.Notes = append(pl.Plan.Notes, notes...)
 	}
 	return err
 }
@@ -137,17 +136,22 @@ func busyOf(runs []plan.Run) compare.Busy {
 	return compare.BusyOf(results...)
 }
 
-// readRuns reads the results with their profiles. Runs that ended early are left out, and counted.
-func readRuns(paths []string) (runs []plan.Run, shortened int, err error) {
+// readRuns reads the results with their profiles. Runs that ended early or were interrupted are left out, with a note.
+func readRuns(paths []string) (runs []plan.Run, notes []string, err error) {
+	shortened := 0
 	for _, from := range paths {
 		dirs, err := runsBelow(from)
 		if err != nil {
-			return nil, 0, exit.Usage(fmt.Errorf("--from %w", err))
+			return nil, nil, exit.Usage(fmt.Errorf("--from %w", err))
 		}
 		for _, dir := range dirs {
 			r, err := upgrade.ReadResult(dir)
 			if err != nil {
-				return nil, 0, exit.Invalid(err)
+				return nil, nil, exit.Invalid(err)
+			}
+			if r.Interrupted() {
+				notes = append(notes, "run "+result.Plain(r.Run.ID)+" was interrupted, and did not count")
+				continue
 			}
 			if r.Run.Shortened != nil {
 				shortened++
@@ -155,16 +159,23 @@ func readRuns(paths []string) (runs []plan.Run, shortened int, err error) {
 			}
 			measured, err := loader.Read(filepath.Join(dir, result.FileProfile), nil)
 			if err != nil {
-				return nil, 0, err
+				return nil, nil, err
 			}
 			runs = append(runs, plan.Run{Result: r, Profile: measured})
 		}
 	}
-	if len(runs) == 0 {
-		return nil, 0, exit.Invalid(errShortened)
+	switch {
+	case len(runs) == 0 && shortened == 0:
+		return nil, nil, exit.Invalid(errInterrupted)
+	case len(runs) == 0:
+		return nil, nil, exit.Invalid(errShortened)
+	case shortened > 0:
+		notes = append(notes, result.RunsText(shortened)+" ended early, and did not count; repeat the search or the sweep with --stop-early=false to use overloads")
 	}
-	return runs, shortened, nil
+	return runs, notes, nil
 }
+
+var errInterrupted = errors.New("every run was interrupted, so none can calibrate a plan; let a run finish")
 
 var errShortened = errors.New("every run was ended early, so none can calibrate a plan; repeat the search or the sweep with --stop-early=false")
 

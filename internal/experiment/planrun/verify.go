@@ -75,8 +75,8 @@ func (pl *Planner) Verify(ctx context.Context, o VerifyOptions) error {
 		err = exit.New(result.ExitBroken, fmt.Errorf("the verification run broke a guarantee; see %s", dir))
 	case res.InvalidOnlyByHost() && o.ExplainsBusyMachine:
 		err = exit.Silent(result.ExitInvalid)
-	case !res.Measured():
-		err = exit.Invalid(fmt.Errorf("the verification run is invalid, so the plan is not verified; see %s", dir))
+	case !res.Measured() || res.LacksPercentiles():
+		err = exit.Invalid(fmt.Errorf("the verification run is invalid or too short, so the plan is not verified; see %s", dir))
 	default:
 		check.Judge(res, name)
 	}

@@ -13,7 +13,7 @@ import (
 
 // Verdicts returns the values of the verdict label, as a new slice.
 func Verdicts() []string {
-	return []string{string(result.Pass), string(result.Fail), string(result.Invalid)}
+	return []string{string(result.Pass), string(result.Fail), string(result.Invalid), string(result.Interrupted)}
 }
 
 // AccountEntries returns, as a new slice, the values of the entry label: the keys under "messages" in

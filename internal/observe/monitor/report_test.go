@@ -100,7 +100,7 @@ func TestMetrics_accountMatchesResult(t *testing.T) {
 	}
 	for _, verdict := range metrics.Verdicts() {
 		switch result.Verdict(verdict) {
-		case result.Pass, result.Fail, result.Invalid:
+		case result.Pass, result.Fail, result.Invalid, result.Interrupted:
 		default:
 			t.Errorf("%q is no verdict", verdict)
 		}

@@ -44,19 +44,17 @@ func runHeadline(r *result.Result, problems []result.Problem) string {
 	switch {
 	case len(problems) > 0:
 		text = leadingClauses(problems[0].What, maxClause)
-		if counts, _ := r.CountSentence(); r.Verdict == result.Invalid && r.CountsValid() {
+		if counts, _ := r.CountSentence(); r.Verdict != result.Fail && r.CountsValid() {
 			text += "; " + counts
 		}
 	case r.ConsumersFellBehind() && len(r.Thresholds) == 0:
 		text += "; no threshold is set"
 	}
 	text += r.ProducerBehindSuffix()
-	if r.Verdict == result.Pass && r.Messages.Parked > 0 {
+	if (r.Verdict == result.Pass || r.Verdict == result.Interrupted) && r.Messages.Parked > 0 {
 		text += "; " + r.ParkedSentence()
 	}
-	if r.Interrupted() {
-		text += "; interrupted"
-	}
+	text += r.MissingEvidenceSuffix()
 	if hasNoisyTimings(r) {
 		text += "; timings are noisy"
 	}
@@ -172,7 +170,8 @@ func warningFields(r *result.Result, a *result.Answer) []Field {
 // hasNoisyTimings reports whether a verdict stands although the timings are distorted. For an
 // invalid run, the noise is among the problems.
 func hasNoisyTimings(r *result.Result) bool {
-	return (r.Verdict != result.Invalid || r.OnlyUndecided()) && r.Noise() != ""
+	isProblem := (r.Verdict == result.Invalid && !r.OnlyUndecided()) || (r.Verdict == result.Interrupted && r.NoiseIsProblem())
+	return !isProblem && r.Noise() != ""
 }
 
 func machineField(r *result.Result) Field {

@@ -66,6 +66,9 @@ func subscribersField(r *result.Result, timing func(label, text string) Field) F
 
 // withStatistic returns a measure with its statistic, such as "p99 144 ms".
 func withStatistic(m result.Measure, r *result.Result) string {
+	if r.IsUnknownPercentile(m.Path) {
+		return m.Statistic + " unknown"
+	}
 	if x, ok := m.Value(r); !ok || x == 0 {
 		return m.Text(r)
 	}
@@ -324,7 +327,7 @@ func faultText(r *result.Result, f *result.Fault) string {
 // thresholdsText counts the thresholds that were met. Those that were missed are problems.
 func thresholdsText(r *result.Result) string {
 	met := slices.DeleteFunc(slices.Clone(r.Thresholds), func(t result.ThresholdOutcome) bool { return !t.OK })
-	if len(met) == 0 {
+	if len(met) == 0 || r.Verdict == result.Interrupted { // the rest of the load might have missed them
 		return ""
 	}
 	return result.CountText(int64(len(met))) + " of " + result.CountText(int64(len(r.Thresholds))) + " met"

@@ -104,6 +104,8 @@ func (c *Calibration) exclusionReason(r plan.Run) string {
 		return "it is a duplicate, and counts once"
 	case r.Result.Verdict == result.Invalid:
 		return "its measurement is invalid"
+	case r.Result.LacksPercentiles():
+		return plan.TooFewSamples
 	case len(c.Used) == 0:
 		return ""
 	case hardware != c.Hardware:

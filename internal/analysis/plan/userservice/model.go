@@ -80,6 +80,8 @@ func whyUnusable(t plan.Throughput) string {
 		return "it measured the built-in workers"
 	case !t.Result.Measured() || t.Result.BrokeGuarantee():
 		return "it is invalid, was interrupted, or broke a guarantee"
+	case t.Result.LacksPercentiles():
+		return plan.TooFewSamples
 	case t.Result.CrashedUnderLoad():
 		return "an instance crashed"
 	case t.Result.HasFinding(result.CodeAutoAck) && result.OrZero(t.Result.Rates.Applied) == 0:

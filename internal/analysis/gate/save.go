@@ -75,6 +75,8 @@ func unusableReason(r *result.Result) string {
 		return "it broke a guarantee: " + cmp.Or(r.FirstError(), "see its exit code")
 	case !r.Measured():
 		return "it is invalid or was interrupted"
+	case r.LacksPercentiles():
+		return "it has too few samples for its percentiles"
 	default:
 		return ""
 	}

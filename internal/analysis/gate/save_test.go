@@ -12,6 +12,7 @@ import (
 	"testing"
 
 	"spillway/internal/analysis/gate"
+	"spillway/internal/analysis/gate/gatetest"
 	"spillway/internal/result"
 	"spillway/internal/result/resulttest"
 	"spillway/internal/sys/owned"
@@ -33,6 +34,15 @@ func filesIn(t *testing.T, dir string) map[string]string {
 		return err
 	}))
 	return files
+}
+
+func TestAccept_refusesRunsWithoutPercentiles(t *testing.T) {
+	t.Parallel()
+	runs := gatetest.StormRuns(5, gatetest.MildStorm, 0, 1)
+	runs[2].OmitPercentiles(math.MaxInt64)
+	if err := gate.CheckAccept(t.TempDir(), runs, gate.Acceptance{Reason: "new"}); !errors.Is(err, gate.ErrInvalidBaseline) {
+		t.Errorf("error %v, want %v", err, gate.ErrInvalidBaseline)
+	}
 }
 
 func TestAccept_changesNothingIfAWriteFails(t *testing.T) {

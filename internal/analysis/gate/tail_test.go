@@ -202,6 +202,18 @@ func TestTails_onePairIsNoPass(t *testing.T) {
 	}
 }
 
+func TestThreshold_unknownPercentileIsNoPass(t *testing.T) {
+	t.Parallel()
+	now := gatetest.StormRuns(10, gatetest.MildStorm, 0, 2)
+	for _, r := range now {
+		r.Thresholds = []result.ThresholdOutcome{{Expression: "latency_seconds.sojourn.p99<1s", Undecided: true, UndecidedBy: result.CodeTooFewSamples}}
+	}
+	r := gatetest.Judged(t, gatetest.StormRuns(10, gatetest.MildStorm, 0, 1), now, true)
+	if r.Status != gate.Invalid || !strings.Contains(r.Headline(), "no samples in 10 of 10 runs") {
+		t.Error(r.Headline())
+	}
+}
+
 func TestThreshold_undecidedRecoveryIsNoPass(t *testing.T) {
 	t.Parallel()
 	const expression = "retry_storm.recovery_seconds<20s"

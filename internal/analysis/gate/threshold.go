@@ -57,10 +57,10 @@ func countThresholdMisses(runs []*result.Result, expression string) missCounts {
 	counts := missCounts{runs: len(runs)}
 	for _, r := range runs {
 		switch t := r.Threshold(expression); {
-		case t.Undecided:
+		case t.Undecided && t.UndecidedBy == "":
 			counts.endedEarly++
 			counts.noSamples++
-		case t.Text() == "": // the run has observed no value
+		case t.Undecided, t.Text() == "": // the run has observed too few values, or none
 			counts.noSamples++
 		case !t.OK:
 			counts.missed++

@@ -92,8 +92,10 @@ func TestLivePage_showsAMissedThresholdOfAClass(t *testing.T) {
 	p.Await(names + ` === 'fast,slow,own,rest'`)
 	p.Await(painted + ` === 8`)
 
+	// With 100 samples, the percentiles are known. A stop still leaves them open.
+	p.Await(`[...document.querySelectorAll('#account > div')].some((e) => e.dataset.key === 'applied' && Number(e.textContent.replace(/\D/g, '')) > 100)`)
 	p.Press("#stop", kb.Enter)
-	p.Await(outcomes + ` === 'missed,met,met,met'`)
+	p.Await(outcomes + ` === 'met so far,met so far,met so far,undecided'`)
 	run.wait()
 	if problems := p.Problems(); len(problems) > 0 {
 		t.Errorf("problems: %q", problems)

@@ -32,7 +32,7 @@ func tablesOf(r *result.Result) *tables {
 
 	var missed, others [][]string
 	for _, outcome := range r.Thresholds {
-		row := thresholdRow(outcome, r.Verdict == "")
+		row := thresholdRow(outcome, r.Verdict)
 		if outcome.OK || outcome.Undecided {
 			others = append(others, row)
 		} else {
@@ -44,8 +44,9 @@ func tablesOf(r *result.Result) *tables {
 	return t
 }
 
-func thresholdRow(t result.ThresholdOutcome, isInterim bool) []string {
+func thresholdRow(t result.ThresholdOutcome, verdict result.Verdict) []string {
 	name := report.ThresholdName(t.Expression)
+	isInterim := verdict == "" || (verdict == result.Interrupted && t.OK) // the rest of the load might have missed it
 	switch {
 	case !isInterim:
 		return []string{name, t.Status(), cmp.Or(t.Text(), result.NotMeasured)}

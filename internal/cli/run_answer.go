@@ -83,7 +83,7 @@ func suggestAfterRun(cmd *cobra.Command, arg string, p *profile.Profile, res *re
 // suggestDrillOrSearch suggests the drills for a service that kept up, and otherwise the search for the
 // highest rate, with a missed threshold as its objective.
 func suggestDrillOrSearch(root *cobra.Command, again commandLine, p *profile.Profile, res *result.Result, isRemote bool) string {
-	missed := slices.IndexFunc(res.Thresholds, func(t result.ThresholdOutcome) bool { return !t.OK && t.Observed != nil })
+	missed := slices.IndexFunc(res.Thresholds, result.ThresholdOutcome.IsMissed)
 	switch {
 	case isRemote: // both choose rates of their own, and only the user knows what the host may take
 		return ""

@@ -389,7 +389,7 @@ var keyTable = withQueueBreakerKeys(withClassKeys([]Field{
 	{Path: "faults[].bandwidth", Doc: "For network.bandwidth: the bandwidth limit per connection and direction.", Unit: "bytes/s", Default: "65536", Range: from(1024, 1<<40)},
 
 	{Path: "thresholds", Doc: "Conditions that the result must meet."},
-	{Path: "thresholds[]", Doc: "A short name or a path in result.json, an operator (<, <=, >, >=, = or ==), and a number or duration, such as p99<1s, reset.age<2s or lost=0. A threshold without samples fails.", Required: true},
+	{Path: "thresholds[]", Doc: "A short name or a path in result.json, an operator (<, <=, >, >=, = or ==), and a number or duration, such as p99<1s, reset.age<2s or lost=0. A threshold without samples is undecided.", Required: true},
 
 	{Path: "expect", Doc: "Expected outcome of the audit. Exceeding lost, duplicate_effects or missing_effects breaks a guarantee; the other counts are checked as thresholds."},
 	{Path: "expect.lost", Doc: "Maximum number of lost messages. Set it above 0 only for settings that cannot avoid loss, or for a queue whose limit sheds load by design. A drill keeps it for such drops alone.", Unit: "messages", Default: "0", Range: from(0, maxCount)},

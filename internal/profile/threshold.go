@@ -132,7 +132,10 @@ func (d *decoder) expandThresholds(texts []string, path string) {
 	}
 }
 
-// Holds reports whether an observed number meets the threshold. NaN meets none.
+// IsUpperLimit reports whether the operator is < or <=.
+func (t Threshold) IsUpperLimit() bool { return strings.HasPrefix(t.Op, "<") }
+
+// Holds applies the operator to a number. NaN meets none. Only result.Judge decides an objective.
 func (t Threshold) Holds(observed float64) bool {
 	switch t.Op {
 	case "<":

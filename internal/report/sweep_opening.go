@@ -72,10 +72,7 @@ func sweepTiles(r *sweep.Report, best int) (tiles []tile) {
 
 		if limit, err := profile.ParseThreshold(f.Limit); err == nil && f.Medians[best] != nil {
 			t.Limit = limitText(limit)
-			t.Status = "missed"
-			if limit.Holds(*f.Medians[best]) {
-				t.Status = "met"
-			}
+			t.Status = result.Judge(limit, result.Exactly(f.Medians[best])).Status()
 		}
 		tiles = append(tiles, t)
 	}

@@ -116,7 +116,7 @@ func ClassMissed(class string, thresholds []ThresholdOutcome) bool {
 // missedBelow reports whether a measured value whose path has this prefix misses a threshold.
 func missedBelow(prefix string, thresholds []ThresholdOutcome) bool {
 	return slices.ContainsFunc(thresholds, func(t ThresholdOutcome) bool {
-		return strings.HasPrefix(strings.TrimSpace(t.Expression), prefix) && !t.OK && t.Observed != nil
+		return strings.HasPrefix(strings.TrimSpace(t.Expression), prefix) && t.IsMissed()
 	})
 }
 

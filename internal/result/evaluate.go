@@ -10,37 +10,6 @@ import (
 	"spillway/internal/profile"
 )
 
-// Evaluate checks thresholds against a result, in order. A threshold whose path is unknown or has
-// no samples fails: missing data is never a pass. One on a recovery that outlasted the load may be undecided,
-// and one on a percentile of too few samples is.
-func Evaluate(thresholds []profile.Threshold, r *Result) []ThresholdOutcome {
-	out := make([]ThresholdOutcome, len(thresholds))
-	for i, t := range thresholds {
-		if storm := r.unknownRecoveryAt(t.Path); storm != nil {
-			out[i] = judgeUnknownRecovery(t, storm)
-			continue
-		}
-		out[i].Expression = t.Text
-		if t.Word != "" {
-			out[i].Word, _ = r.Outcome(t.Path)
-			out[i].OK = out[i].Word == t.Word
-			continue
-		}
-		if r.IsUnknownPercentile(t.Path) {
-			out[i].Undecided = true
-			out[i].UndecidedBy = CodeTooFewSamples
-			continue
-		}
-		value, ok, err := r.Lookup(t.Path)
-		if err != nil || !ok {
-			continue
-		}
-		out[i].Observed = Number(value)
-		out[i].OK = t.Holds(value)
-	}
-	return out
-}
-
 // Threshold returns the recorded outcome of a threshold, or evaluates it if the run's profile did
 // not have it. It returns the zero value for an expression that does not parse.
 func (r *Result) Threshold(expression string) ThresholdOutcome {
@@ -53,7 +22,7 @@ func (r *Result) Threshold(expression string) ThresholdOutcome {
 	if err != nil {
 		return ThresholdOutcome{}
 	}
-	return Evaluate([]profile.Threshold{t}, r)[0]
+	return r.Judge(t)
 }
 
 // CheckThresholds is a profile.Check that reports thresholds with invalid paths before the run

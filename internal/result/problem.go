@@ -157,7 +157,7 @@ func (r *Result) missedThresholds() (all []topicProblem) {
 		if t.Undecided {
 			undecided[t.UndecidedBy]++
 		}
-		if t.OK || t.Undecided {
+		if !t.IsMissed() {
 			continue
 		}
 		var p topicProblem
@@ -170,7 +170,7 @@ func (r *Result) missedThresholds() (all []topicProblem) {
 	for _, kind := range []struct {
 		by    string
 		topic topic
-	}{{"", topicRecovery}, {CodeTooFewSamples, topicOther}} { // the checks name the thresholds
+	}{{ByRecovery, topicRecovery}, {CodeTooFewSamples, topicOther}, {ByNotMeasured, topicOther}, {ByUnfinished, topicOther}} { // the checks name the thresholds
 		if t := (ThresholdOutcome{UndecidedBy: kind.by}); undecided[kind.by] > 0 {
 			what := t.WhyUndecided() + ", which leaves " + Plural(undecided[kind.by], "threshold") + " undecided"
 			all = append(all, topicProblem{Problem{What: what, Fix: r.UndecidedFix(t)}, kind.topic})
@@ -179,23 +179,12 @@ func (r *Result) missedThresholds() (all []topicProblem) {
 	return all
 }
 
-// UndecidedText says why a threshold is undecided.
-func (t ThresholdOutcome) UndecidedText() string {
-	return "threshold " + t.Expression + " is undecided: " + t.WhyUndecided()
-}
-
-// WhyUndecided returns the reason alone.
-func (t ThresholdOutcome) WhyUndecided() string {
-	reasons := map[string]string{CodeTooFewSamples: "there were too few samples for a percentile", CodeInterrupted: "the run was interrupted"}
-	return cmp.Or(reasons[t.UndecidedBy], "the load ended before the recovery")
-}
-
 // UndecidedFix says how a further run can decide a threshold.
 func (r *Result) UndecidedFix(t ThresholdOutcome) string {
 	if f, found := r.Finding(t.UndecidedBy); found {
 		return f.Fix
 	}
-	return r.RecoveryFix()
+	return map[string]string{ByRecovery: r.RecoveryFix(), ByUnfinished: "raise drain.timeout"}[t.UndecidedBy]
 }
 
 // MessagesWere starts a sentence, as in "3 messages were".

@@ -7,8 +7,6 @@ import (
 	"slices"
 	"strings"
 	"time"
-
-	"spillway/internal/profile"
 )
 
 // This file has what follows from a recovery that was not measured, because the load ended first.
@@ -75,13 +73,12 @@ func IsRecoveryPath(path string) bool {
 	return strings.HasSuffix(path, "storm.recovery_seconds") || strings.HasSuffix(path, "storm.outcome")
 }
 
-// unknownRecoveryAt returns the storm whose recovery time or outcome is at a path, if its load ended
-// first. Otherwise it returns nil.
-func (r *Result) unknownRecoveryAt(path string) *Storm {
+// stormAt returns the storm whose recovery time or outcome is at a path, or nil.
+func (r *Result) stormAt(path string) *Storm {
 	if !IsRecoveryPath(path) {
 		return nil
 	}
-	owner := path[:strings.LastIndex(path, ".")]
+	owner, _, _ := strings.CutLast(path, ".")
 	if typeAt(owner) != reflect.TypeFor[Storm]() {
 		return nil
 	}
@@ -89,26 +86,8 @@ func (r *Result) unknownRecoveryAt(path string) *Storm {
 	if !v.IsValid() {
 		return nil
 	}
-	if s, _ := v.Interface().(Storm); s.LoadEndedFirst() {
-		return &s
-	}
-	return nil
-}
-
-// judgeUnknownRecovery evaluates a threshold on a storm whose load ended first. The recovery takes
-// longer than the time under load, which decides some thresholds. The others are undecided.
-func judgeUnknownRecovery(t profile.Threshold, s *Storm) ThresholdOutcome {
-	out := ThresholdOutcome{Expression: t.Text}
-	if t.Word != "" {
-		out.Word = s.Outcome
-		out.OK = t.Word == s.Outcome
-		out.Undecided = t.Word == StormRecovered || t.Word == StormMetastable
-		return out
-	}
-	out.AtLeast = s.RecoveryAtLeastSeconds
-	out.Undecided = *out.AtLeast < t.Value
-	out.OK = !out.Undecided && strings.HasPrefix(t.Op, ">")
-	return out
+	s, _ := v.Interface().(Storm)
+	return &s
 }
 
 // OnlyUndecided reports whether the run is invalid for nothing but an undecided threshold. Its other

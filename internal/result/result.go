@@ -294,41 +294,6 @@ func (r *Result) InvalidOnlyByCPUSteal() bool {
 	return r.invalidOnlyBy(func(f Finding) bool { return f.Code == CodeStolenCPU })
 }
 
-// ThresholdOutcome is one threshold and what was observed.
-type ThresholdOutcome struct {
-	Expression string   `json:"expression"`
-	Observed   *float64 `json:"observed"` // null without samples, which fails the threshold; also null if Word applies
-	OK         bool     `json:"ok"`
-	Word       string   `json:"observed_word"` // for a threshold on a retry storm's outcome, that outcome; "" without one, which fails the threshold
-
-	AtLeast     *float64 `json:"at_least,omitempty"`     // of a recovery that outlasted the load, the time under load; Observed is then null
-	Undecided   bool     `json:"undecided,omitempty"`    // neither met nor missed; OK is then false
-	UndecidedBy string   `json:"undecided_by,omitempty"` // CodeTooFewSamples or CodeInterrupted; "" for such a recovery
-}
-
-// Status returns "met", "missed" or "undecided".
-func (t ThresholdOutcome) Status() string {
-	switch {
-	case t.OK:
-		return "met"
-	case t.Undecided:
-		return "undecided"
-	default:
-		return "missed"
-	}
-}
-
-// Text returns what was observed, in the unit of the threshold; "" when there were no samples.
-func (t ThresholdOutcome) Text() string {
-	if t.AtLeast != nil {
-		return "more than " + DurationText(*t.AtLeast)
-	}
-	if t.Observed == nil {
-		return t.Word
-	}
-	return ValueText(t.Expression, *t.Observed)
-}
-
 // Number converts x for a nullable field. It returns nil for NaN and infinity, which mean "no
 // samples".
 func Number(x float64) *float64 {

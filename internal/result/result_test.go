@@ -212,7 +212,7 @@ func TestLookup_distinguishesNoSamplesFromInvalidPath(t *testing.T) {
 	}
 }
 
-func TestEvaluate_failsWithoutSamples(t *testing.T) {
+func TestEvaluate_isUnknownWithoutSamples(t *testing.T) {
 	t.Parallel()
 	var thresholds []profile.Threshold
 	for _, text := range []string{"latency_seconds.confirm.p99<50ms", "messages.parked==3", "latency_seconds.relay_lag.p99<1h", "messages.lots>=0", "messages.parked_by_reason.bad-json==0",
@@ -223,12 +223,12 @@ func TestEvaluate_failsWithoutSamples(t *testing.T) {
 	want := []ThresholdOutcome{
 		{Expression: "latency_seconds.confirm.p99<50ms", Observed: Number(0.0123), OK: true},
 		{Expression: "messages.parked==3", Observed: Number(2)},
-		{Expression: "latency_seconds.relay_lag.p99<1h"},
-		{Expression: "messages.lots>=0"},
-		{Expression: "messages.parked_by_reason.bad-json==0"},
+		{Expression: "latency_seconds.relay_lag.p99<1h", Undecided: true, UndecidedBy: ByNotMeasured},
+		{Expression: "messages.lots>=0", Undecided: true, UndecidedBy: ByNotMeasured},
+		{Expression: "messages.parked_by_reason.bad-json==0", Undecided: true, UndecidedBy: ByNotMeasured},
 		{Expression: "retry_storm.outcome==recovered", OK: true, Word: "recovered"},
 		{Expression: "faults.0.storm.outcome==metastable", Word: "recovered"},
-		{Expression: "faults.7.storm.outcome==recovered"},
+		{Expression: "faults.7.storm.outcome==recovered", Undecided: true, UndecidedBy: ByNotMeasured},
 	}
 	if got := Evaluate(thresholds, sample()); !reflect.DeepEqual(got, want) {
 		t.Errorf("got %+v, want %+v", got, want)

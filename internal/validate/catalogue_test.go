@@ -109,7 +109,7 @@ var catalogue = []section{
 		entries: []entry{
 			{
 				"threshold", "error",
-				"One of the profile's `thresholds` does not hold, or is undecided because the load ended before a recovery, or its percentile is unknown.",
+				"One of the profile's `thresholds` does not hold, or is undecided because its value is unknown.",
 				"Compare it with the observed value under `thresholds` in `result.json`, and see the run's bottleneck.",
 			},
 			{

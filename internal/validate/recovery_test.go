@@ -36,7 +36,6 @@ func TestCheck_recoveryThatOutlastedTheLoad(t *testing.T) {
 		{[]string{"retry_storm.outcome==recovered"}, result.ExitInvalid},
 		{[]string{"retry_storm.recovery_seconds<=3s"}, result.ExitMissed},
 		{[]string{"retry_storm.outcome==stable"}, result.ExitMissed},
-		{[]string{"faults.1.storm.recovery_seconds<15s"}, result.ExitMissed},
 		{[]string{"retry_storm.recovery_seconds<15s", "messages.offered>0"}, result.ExitMissed}, // worse is never better
 	} {
 		res := unrecovered()

@@ -195,7 +195,7 @@ func (f *Findings) Check(res *result.Result, p *profile.Profile) {
 	res.Thresholds = result.Evaluate(p.ParsedThresholds(), res)
 	res.Findings = f.All() // CheckRun reads the violations from the result
 	if res.Interrupted() {
-		f.reopenThresholds(res, p)
+		res.Thresholds = result.EvaluateInterrupted(p, res, f.CutShort)
 	}
 	res.Checks = CheckRun(res, p)
 	f.reopenExpectations(res, p)
@@ -207,7 +207,7 @@ func (f *Findings) Check(res *result.Result, p *profile.Profile) {
 		case isThreshold && t.UndecidedBy == result.CodeInterrupted: // the interrupt has its own finding
 		case isThreshold && t.Undecided:
 			f.record(undecided, result.Error, result.CodeThreshold, result.Finding{What: c.Name + " is undecided: " + c.Evidence, Fix: res.UndecidedFix(t)})
-		case isThreshold && c.Status != result.CheckPass: // what is unknown meets no threshold
+		case isThreshold && t.IsMissed():
 			f.Missed(result.CodeThreshold, "%s does not hold", c.Name)
 		case c.Status == result.CheckFail && isExpectation:
 			f.record(missed, result.Error, result.CodeExpectation, c.Finding) // other failures already have a finding

@@ -107,7 +107,7 @@ func TestCheck_unknownDecidesOnlyWhatWasAskedFor(t *testing.T) {
 		want       int
 	}{
 		"duplicates are unknown":         {want: result.ExitPass},
-		"and meet no threshold":          {thresholds: []string{"messages.duplicate_effects==0"}, want: result.ExitMissed},
+		"and decide no threshold":        {thresholds: []string{"messages.duplicate_effects==0"}, want: result.ExitInvalid},
 		"messages are left":              {queued: 3, drain: &result.Drain{}, want: result.ExitMissed},
 		"the broker still withheld them": {queued: 3, drain: &result.Drain{Timer: "the ack wait", NeededSeconds: new(47.0)}, want: result.ExitInvalid},
 	} {
@@ -115,7 +115,7 @@ func TestCheck_unknownDecidesOnlyWhatWasAskedFor(t *testing.T) {
 		res := &result.Result{Observed: result.SeeEffects, Drain: row.drain, Messages: result.Messages{QueuedAtEnd: row.queued}}
 		res.OmitUnobserved()
 		f.Check(res, &profile.Profile{Service: service, Thresholds: row.thresholds, Expect: profile.Expect{Queued: new(int64)}})
-		if f.Decide(res, false); res.Run.ExitCode != row.want || (row.want == result.ExitInvalid && !strings.Contains(res.FirstError(), "47s or more")) {
+		if f.Decide(res, false); res.Run.ExitCode != row.want || (row.drain.TooShort() && !strings.Contains(res.FirstError(), "47s or more")) {
 			t.Errorf("%s: exit %d with %v, want %d", name, res.Run.ExitCode, res.Findings, row.want)
 		}
 	}

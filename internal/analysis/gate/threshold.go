@@ -57,7 +57,7 @@ func countThresholdMisses(runs []*result.Result, expression string) missCounts {
 	counts := missCounts{runs: len(runs)}
 	for _, r := range runs {
 		switch t := r.Threshold(expression); {
-		case t.Undecided && t.UndecidedBy == "":
+		case t.Undecided && t.UndecidedBy == result.ByRecovery:
 			counts.endedEarly++
 			counts.noSamples++
 		case t.Undecided, t.Text() == "": // the run has observed too few values, or none

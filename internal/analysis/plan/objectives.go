@@ -37,7 +37,7 @@ func AllMet(outcomes []result.ThresholdOutcome) bool {
 // MissedObjectives describes the objectives that are missed. source is "expected" or "measured".
 func MissedObjectives(outcomes []result.ThresholdOutcome, source string) (out []string) {
 	for _, o := range outcomes {
-		if !o.OK && !o.Undecided {
+		if o.IsMissed() {
 			out = append(out, fmt.Sprintf("%s is missed: %s %s", o.Expression, source, cmp.Or(o.Text(), "no value")))
 		}
 	}
@@ -46,7 +46,7 @@ func MissedObjectives(outcomes []result.ThresholdOutcome, source string) (out []
 
 // NoteMissedThresholds records the thresholds among some outcomes whose values are known and miss them.
 func (p *Plan) NoteMissedThresholds(outcomes []result.ThresholdOutcome) {
-	p.MissedThresholds = slices.DeleteFunc(outcomes, func(o result.ThresholdOutcome) bool { return o.OK || o.Observed == nil })
+	p.MissedThresholds = slices.DeleteFunc(outcomes, func(o result.ThresholdOutcome) bool { return !o.IsMissed() || o.Text() == "" })
 }
 
 // MissedDrain describes a drain time that exceeds within. A nil drain means that the backlog never

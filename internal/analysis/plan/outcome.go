@@ -99,7 +99,7 @@ func (p *Plan) Outcomes() []Outcome {
 			continue
 		}
 
-		isWithinLimit := o.HasLimit() && limit.Holds(*cmp.Or(o.Measured, o.After.Observed))
+		isWithinLimit := o.HasLimit() && result.Judge(limit, result.Exactly(cmp.Or(o.Measured, o.After.Observed))).OK
 		o.IsMet = p.Met || (p.Undecided == "" && isWithinLimit)
 		outcomes = append(outcomes, o)
 	}

@@ -35,7 +35,7 @@ const confidenceZ = 2.576
 // allowed share is outside Wilson's confidence interval for the observed share. Slow messages come in groups, since
 // each delays the messages that reach its instance meanwhile. So a group counts as one sample.
 func JudgeSample(t profile.Threshold, r Run, instances int, noise float64) Sampled {
-	holds := AllMet(result.Evaluate([]profile.Threshold{t}, r.Result))
+	holds := r.Result.Judge(t).OK
 	prefix, allowed := percentileOf(t)
 	count, known, _ := r.Result.Lookup(prefix + "count")
 	if allowed == 0 || !known {
@@ -78,7 +78,7 @@ func JudgeSample(t profile.Threshold, r Run, instances int, noise float64) Sampl
 // percentileOf parses an upper limit on a latency percentile. For latency_seconds.sojourn.p99, prefix is
 // "latency_seconds.sojourn.", and the share that is allowed to take longer is 0.01. Other objectives give 0.
 func percentileOf(t profile.Threshold) (prefix string, allowed float64) {
-	if !strings.HasPrefix(t.Path, "latency_seconds.") || !strings.HasPrefix(t.Op, "<") {
+	if !strings.HasPrefix(t.Path, "latency_seconds.") || !t.IsUpperLimit() {
 		return "", 0
 	}
 	for _, p := range percentiles[1:] {

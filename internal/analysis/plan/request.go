@@ -183,8 +183,7 @@ func (r *Request) LimitsParked() bool {
 // LimitOn returns the lowest upper limit that an objective sets on a path, or 0 if there is none.
 func (r *Request) LimitOn(path string) (limit float64) {
 	for _, t := range r.SLOs {
-		isUpperLimit := t.Op == "<" || t.Op == "<="
-		if t.Path == path && isUpperLimit {
+		if t.Path == path && t.IsUpperLimit() {
 			limit = min(cmp.Or(limit, t.Value), t.Value)
 		}
 	}
@@ -245,9 +244,8 @@ func (r *Request) LimitAgeForPercentiles() {
 	for i := range r.SLOs {
 		t := &r.SLOs[i]
 		class, path := result.SplitClass(t.Path)
-		isUpperLimit := t.Op == "<" || t.Op == "<="
 		isOfLatency := limitsPercentile(*t) && strings.HasPrefix(path, "latency_seconds.sojourn.")
-		if !isOfLatency || !isUpperLimit || t.Value <= SamplingInterval.Seconds() {
+		if !isOfLatency || !t.IsUpperLimit() || t.Value <= SamplingInterval.Seconds() {
 			continue
 		}
 

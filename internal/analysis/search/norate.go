@@ -31,7 +31,7 @@ const minNoiseSeconds = 1
 func worstMiss(r *result.Result, p *profile.Profile, slos []profile.Threshold) (worst *miss) {
 	for i, o := range result.Evaluate(slos, r) {
 		slo := slos[i]
-		exceedsLimit := !o.OK && o.Observed != nil && isUpperLimit(slo)
+		exceedsLimit := !o.OK && o.Observed != nil && slo.IsUpperLimit()
 		if !exceedsLimit {
 			continue
 		}
@@ -46,8 +46,6 @@ func worstMiss(r *result.Result, p *profile.Profile, slos []profile.Threshold) (
 	}
 	return worst
 }
-
-func isUpperLimit(slo profile.Threshold) bool { return slo.Op == "<" || slo.Op == "<=" }
 
 // measuredCause names the stage in which messages spent most of their time, and the key that governs it.
 func measuredCause(r *result.Result, p *profile.Profile, slo profile.Threshold) string {
@@ -117,7 +115,7 @@ func whyRuledOut(p *profile.Profile, slos []profile.Threshold) string {
 	for _, slo := range slos {
 		class, path := result.SplitClass(slo.Path)
 		share, isEndToEnd := endToEndShares[path]
-		if !isEndToEnd || !isUpperLimit(slo) || p.Service.Configured() {
+		if !isEndToEnd || !slo.IsUpperLimit() || p.Service.Configured() {
 			continue
 		}
 		if isOfMixture := class == "" && len(p.Load.Classes) > 0; isOfMixture {

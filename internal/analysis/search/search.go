@@ -348,8 +348,6 @@ func judgeCommon(r *result.Result, slos []profile.Threshold, value float64) (Pro
 		switch {
 		case o.Undecided:
 			return probe, fmt.Errorf("run %s %w: %s", r.Run.ID, ErrUndecided, o.UndecidedText())
-		case o.Text() == "":
-			return probe, fmt.Errorf("run %s %w: %s has no samples", r.Run.ID, ErrUndecided, o.Expression)
 		case !o.OK:
 			probe.markFailed("%s does not hold (observed %s)%s", o.Expression, o.Text(), whyParked(r, o.Expression))
 		}

@@ -206,8 +206,7 @@ func (pl *Planner) noteMissedThresholds(runs []plan.Run) {
 
 	var outcomes []result.ThresholdOutcome
 	for _, t := range pl.Request.Thresholds {
-		figure := pl.Plan.Simulated.At(t.Path)
-		outcomes = append(outcomes, result.ThresholdOutcome{Expression: t.Text, Observed: figure, OK: t.Holds(result.OrZero(figure))})
+		outcomes = append(outcomes, result.Judge(t, result.Exactly(pl.Plan.Simulated.At(t.Path))))
 	}
 	pl.Plan.NoteMissedThresholds(outcomes)
 }

@@ -80,10 +80,7 @@ func (w *seriesWriter) interimAge(s *samples) *result.Age {
 func interimOutcome(text string, r *result.Result) result.ThresholdOutcome {
 	t, _ := profile.ParseThreshold(text) // the profile is valid
 	if !interimPath.MatchString(t.Path) {
-		return result.ThresholdOutcome{Expression: t.Text, Undecided: true}
+		return result.Judge(t, result.Figure{})
 	}
-
-	outcome := result.Evaluate([]profile.Threshold{t}, r)[0]
-	outcome.Undecided = outcome.Observed == nil
-	return outcome
+	return r.Judge(t)
 }

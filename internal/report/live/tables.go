@@ -33,7 +33,7 @@ func tablesOf(r *result.Result) *tables {
 	var missed, others [][]string
 	for _, outcome := range r.Thresholds {
 		row := thresholdRow(outcome, r.Verdict)
-		if outcome.OK || outcome.Undecided {
+		if !outcome.IsMissed() {
 			others = append(others, row)
 		} else {
 			missed = append(missed, row)

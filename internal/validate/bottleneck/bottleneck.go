@@ -252,7 +252,7 @@ func (r *run) weigh(f *finding, unexplained string) *result.Bottleneck {
 func (r *run) meetsItsAim() bool {
 	thresholds := result.Evaluate(r.profile.ParsedThresholds(), r.result)
 	hasAim := r.profile.Workers.Service.Quota > 0 || r.profile.Load.TotalBacklog() > 0 || len(thresholds) > 0
-	hasMissed := slices.ContainsFunc(thresholds, func(t result.ThresholdOutcome) bool { return !t.OK && t.Observed != nil })
+	hasMissed := slices.ContainsFunc(thresholds, result.ThresholdOutcome.IsMissed)
 	hasPassed := !hasMissed && !r.behind && r.result.ValidEverParked() == 0
 	return hasAim && hasPassed
 }

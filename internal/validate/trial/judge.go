@@ -144,8 +144,7 @@ func (t *Trial) decideStatus(checks result.Checks, doubt *Judgement) Judgement {
 
 // missesThreshold reports whether a threshold does not hold. One that the run could not decide is no miss.
 func (t *Trial) missesThreshold() bool {
-	isMissed := func(o result.ThresholdOutcome) bool { return !o.OK && !o.Undecided }
-	return len(t.thresholdErrors()) > 0 && slices.ContainsFunc(t.Result.Thresholds, isMissed)
+	return len(t.thresholdErrors()) > 0 && slices.ContainsFunc(t.Result.Thresholds, result.ThresholdOutcome.IsMissed)
 }
 
 // thresholdErrors returns the findings of the thresholds that are missed or undecided.

@@ -47,7 +47,7 @@ func objectivesOf(run plan.Run) (objectives []profile.Threshold, missed, unpredi
 		}
 
 		switch {
-		case outcome.OK || outcome.Undecided:
+		case !outcome.IsMissed():
 		case isPredicted:
 			missed = append(missed, t.Path)
 		default:

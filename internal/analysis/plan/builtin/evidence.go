@@ -82,7 +82,7 @@ func lateClasses(m *model, f *Forecast, miss *miss) (late []int) {
 	names := m.profile.Load.ClassNames()
 	for i, name := range names {
 		own := plan.NumberAt(f.Result, result.ClassPath(name, miss.objective.Path))
-		exceedsLimit := miss.concern() == aboutAge && own != nil && !miss.objective.Holds(*own)
+		exceedsLimit := miss.concern() == aboutAge && result.Judge(miss.objective, result.Exactly(own)).IsMissed()
 		if name == miss.class || (miss.class == "" && exceedsLimit) {
 			late = append(late, i)
 		}

@@ -197,14 +197,14 @@ func (f *Forecast) Measures() []plan.Measure {
 	return out
 }
 
-// evaluatePredicted evaluates thresholds against a predicted result. A threshold on a metric that
-// is not predicted has no samples and therefore fails.
+// evaluatePredicted judges thresholds by a predicted result. One whose metric has no value is missed: the simulation
+// runs to its end, so what it has not seen, such as a recovery, does not happen.
 func evaluatePredicted(slos []profile.Threshold, r *result.Result) []result.ThresholdOutcome {
 	out := result.Evaluate(slos, r)
 	for i, t := range slos {
-		if !Predicts(t.Path) {
-			out[i].Observed = nil
-			out[i].OK = false
+		lacksValue := out[i].Undecided && out[i].UndecidedBy != result.ByRecovery
+		if lacksValue || !Predicts(t.Path) {
+			out[i] = result.ThresholdOutcome{Expression: t.Text, Word: out[i].Word}
 		}
 	}
 	return out

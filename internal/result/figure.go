@@ -1,0 +1,98 @@
+package result
+
+import (
+	"math"
+	"regexp"
+	"strings"
+
+	"spillway/internal/profile"
+)
+
+// This file says what a result proves of each measure, for Judge.
+
+// Evaluate judges thresholds by a result, in order.
+func Evaluate(thresholds []profile.Threshold, r *Result) []ThresholdOutcome {
+	out := make([]ThresholdOutcome, len(thresholds))
+	for i, t := range thresholds {
+		out[i] = r.Judge(t)
+	}
+	return out
+}
+
+// Judge judges one threshold by what the result proves of its measure.
+func (r *Result) Judge(t profile.Threshold) ThresholdOutcome {
+	if t.Word != "" {
+		return r.judgeWord(t)
+	}
+
+	out := Judge(t, r.measured(t.Path))
+	if s := r.stormAt(t.Path); s.LoadEndedFirst() && out.AtLeast != nil {
+		out.AtLeast = s.RecoveryAtLeastSeconds
+	}
+	return out
+}
+
+// judgeWord judges a threshold on the outcome of a storm. Under further load, it might have recovered or not.
+func (r *Result) judgeWord(t profile.Threshold) ThresholdOutcome {
+	out := ThresholdOutcome{Expression: t.Text}
+	out.Word, _ = r.Outcome(t.Path)
+	out.OK = out.Word == t.Word
+	switch needsLoad := t.Word == StormRecovered || t.Word == StormMetastable; {
+	case out.Word == "":
+		return out.leftOpen(ByNotMeasured)
+	case needsLoad && !out.OK && r.stormAt(t.Path).LoadEndedFirst():
+		return out.leftOpen(ByRecovery)
+	default:
+		return out
+	}
+}
+
+// measured returns the figure that is stored at a path.
+func (r *Result) measured(path string) Figure {
+	if s := r.stormAt(path); s.LoadEndedFirst() { // the recovery takes longer than that, not as long
+		return AtLeast(math.Nextafter(*s.RecoveryAtLeastSeconds, math.Inf(1)), ByRecovery)
+	}
+	if r.IsUnknownPercentile(path) {
+		return Figure{OpenBy: CodeTooFewSamples}
+	}
+	if value, ok, _ := r.Lookup(path); ok {
+		return Exactly(&value)
+	}
+	if strings.HasSuffix(path, "backlog.drain_seconds") && r.Backlog != nil && !r.Backlog.ToppedUp && r.Messages.QueuedAtEnd > 0 {
+		return AtLeast(r.consumedFor(), ByUnfinished)
+	}
+	return Figure{}
+}
+
+// consumedFor returns for how many seconds the consumers of a backlog have run.
+func (r *Result) consumedFor() (seconds float64) {
+	for _, p := range r.Phases {
+		if p.Name == "load" || p.Name == "drain" {
+			seconds += p.EndSeconds - p.StartSeconds
+		}
+	}
+	return seconds
+}
+
+// onlyGrows matches the paths of the maxima and counts that further load cannot lower, and of a recovery under load.
+var onlyGrows = regexp.MustCompile(`(\.max|_peak_bytes|storm\.(size_per_second|smoothed_per_second|recovery_seconds))$|` +
+	`^signals\.(blocked_\w+|held_back|reconnects|consumer_cancels|nacks|unknowns|breaker_\w+|pool_wait_seconds)$|` +
+	`(^|\.)messages\.(offered|shed|confirmed|returned|republished|delivered|redelivered|duplicate_\w+|retries_scheduled|` +
+	`applied|refused|parked.*|given_up|expired|lost|missing_effects|order_violations)$`)
+
+// EvaluateInterrupted judges the thresholds of an interrupted run of p. A threshold is met only so far, and missed only if
+// the rest of the run could not have undone that. cutShort says that a part of the load, a fault or the redrive was cut off.
+func EvaluateInterrupted(p *profile.Profile, r *Result, cutShort bool) []ThresholdOutcome {
+	thresholds := p.ParsedThresholds()
+	outcomes := Evaluate(thresholds, r)
+	for i, t := range thresholds {
+		o := outcomes[i]
+		awaitsRedrive := p.Redrive.Rate > 0 && strings.Contains(t.Path, "messages.parked")
+		isTooHigh := t.IsUpperLimit() || OrZero(o.Observed) > t.Value
+		staysMissed := !cutShort || (isTooHigh && onlyGrows.MatchString(t.Path) && !awaitsRedrive)
+		if o.Undecided || (o.IsMissed() && !staysMissed) {
+			outcomes[i] = o.leftOpen(CodeInterrupted)
+		}
+	}
+	return outcomes
+}

@@ -53,8 +53,8 @@ const goldenPlanInputs = "testdata/releases/6a0c850c"
 // These commands find all their runs in those directories, so they only judge and render. See adoptRuns.
 const (
 	storedLoad   = " steady --quiet --set load.warmup=0s --set load.rate=60 --set expect.busy_machine=true"
-	storedSearch = "search" + storedLoad + " --set load.duration=8s --set workers.count=1 --set workers.concurrency=4 --set workers.service.mean=40ms -o limit"
-	storedSweep  = "sweep" + storedLoad + " --set load.duration=2s --vary inbox.batch.linger=1ms,300ms --repeat 1 --pairs 2 -o tuning"
+	storedSearch = "search" + storedLoad + " --set thresholds=[] --set load.duration=8s --set workers.count=1 --set workers.concurrency=4 --set workers.service.mean=40ms -o limit"
+	storedSweep  = "sweep" + storedLoad + " --set load.arrivals=constant --set load.duration=2s --vary inbox.batch.linger=1ms,300ms --repeat 1 --pairs 2 -o tuning"
 	storedGate   = "gate --against gate/a --results gate/b -o out"
 	storedPlan   = "plan --from limit --rate 50 --outage 1m --slo latency_seconds.sojourn.p99<10m -o out"
 

@@ -14,6 +14,7 @@ import (
 	"spillway/internal/analysis/search"
 	"spillway/internal/analysis/series"
 	"spillway/internal/experiment/searchrun"
+	"spillway/internal/loader"
 	"spillway/internal/profile"
 	"spillway/internal/report/terminal"
 	"spillway/internal/result"
@@ -50,7 +51,10 @@ func (a *app) newSearch() *cobra.Command {
 		Long: fmt.Sprintf(`Run a profile up to %d times to find two values that bracket its limit. Each of the two is run twice
 unless the first result is far from borderline, and a third time if the runs disagree. One run on a
 noisy machine rules out no value: it is repeated, and the search may then take twice as many runs.
-The profile's thresholds are ignored; state objectives with --slo, in the same syntax.
+
+State objectives with --slo. A search for a rate also takes the profile's upper limits on latency,
+age, storm and parking, unless --slo replaces one. With an objective on latency or age, arrivals are
+random unless load.arrivals is stated.
 
 --for rate (the default) finds the highest sustained rate, starting at the profile's own. A rate is
 sustained if no backlog grows, in any class or inside the service, every objective is met, every
@@ -72,7 +76,7 @@ Exit codes:
   2    invalid flags or profile
   3    no tested value passed
   4    a guarantee was broken
-  5    a run was inconclusive
+  5    a run was inconclusive, or left an objective unknown
   6    environment error
   130  interrupted`, search.MaxProbes),
 		Example: `  spillway search steady --slo 'age<1s'
@@ -137,16 +141,23 @@ func (a *app) runSearch(cmd *cobra.Command, arg string, f *searchFlags) error {
 	}
 
 	f.dropOverridden()
-	request := searchrun.Request{Goal: f.goal, Fault: f.fault, Longest: f.longest, Rates: f.rates, MaxRate: f.maxRate, Sets: f.sets, SLOs: slos, Files: a.files}
+	sets, err := loader.ParseSets(f.sets)
+	if err != nil {
+		return exit.Usage(err)
+	}
+	request := searchrun.Request{
+		Goal: f.goal, Fault: f.fault, Longest: f.longest, Rates: f.rates, MaxRate: f.maxRate, Sets: sets, SLOs: slos, Source: source, Files: a.files,
+	}
 	request.Load = func(sets ...profile.Set) (*profile.Profile, error) {
 		return a.profileForSeries(source, f.servers.overridesWith(f.sets).WithFlags(sets...), &f.servers, &f.instances)
 	}
-	searches, err := request.Searches()
+	s, err := request.Series()
 	if err != nil {
 		return err
 	}
-	s := &search.Series{Searches: searches, SLOs: slos, StopEarly: f.stopEarly, Dir: outputDir(f.out, "search")}
-	first := searches[0].ProfileFor(searches[0].First)
+	s.StopEarly = f.stopEarly
+	s.Dir = outputDir(f.out, "search")
+	first := s.Searches[0].ProfileFor(s.Searches[0].First)
 	if err := a.ceiling(&f.seriesFlags, first).Require("a search doubles the rate until one fails"); err != nil && f.goal == forRate {
 		return err
 	}

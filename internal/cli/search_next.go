@@ -36,8 +36,8 @@ func suggestAfterSearch(s *search.Series, typed commandLine, f *searchFlags, com
 	canPlan := p.Broker == profile.BrokerRabbitMQ && !p.Service.Configured()
 	if low, _ := last.Answer(); low > 0 && f.goal == forRate && canPlan {
 		args := []string{"plan", "--from", s.Dir, "--rate", plainNumber(last.Clamp(2 * low))}
-		for _, slo := range f.slos {
-			args = append(args, "--slo", profile.WithShortNames(slo))
+		for _, slo := range s.SLOs {
+			args = append(args, "--slo", profile.WithShortNames(slo.Text))
 		}
 		next = append(next, series.Next{Why: "Size the system for twice this rate, or for your own", Command: shellCommand(args...)})
 	}

@@ -72,6 +72,8 @@ prefetched messages, or else fewer deliveries, fewer commits or less memory. A t
 concurrency is followed by a run of each finalist at 3 times the rate, or at --max-rate, which a
 remote host needs. The cheaper one wins only if its capacity is at least 1.5 times the rate.
 
+With a threshold on latency or age, arrivals are random unless load.arrivals is stated.
+
 A key whose feature is off in every combination is refused. No value is recommended for a key that
 never acted in the runs, such as retry delays without a failure.
 

@@ -69,6 +69,14 @@ func SetsServiceCount(source profile.Source, sets []profile.Set) bool {
 	return slices.Contains(profile.ExplicitKeys(source), key) || slices.ContainsFunc(sets, func(s profile.Set) bool { return IsAtOrBelow(key, s.Path) })
 }
 
+// States reports whether a setting gives a key, by its own path or in the value of its section.
+func States(sets []profile.Set, key string) bool {
+	section, name, _ := strings.Cut(key, ".")
+	return slices.ContainsFunc(sets, func(s profile.Set) bool {
+		return s.Path == key || (s.Path == section && strings.Contains(s.Value, name))
+	})
+}
+
 // SetsKey reports whether the value of a --set flag sets a key, or an item of it.
 func SetsKey(set, key string) bool {
 	return strings.HasPrefix(set, key+"=") || strings.HasPrefix(set, key+".")

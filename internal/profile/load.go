@@ -87,6 +87,24 @@ type ShapePart struct {
 // PartReplay is the kind of part that takes its arrivals from a file.
 const PartReplay = "replay"
 
+// Values of load.arrivals.
+const (
+	ArrivalsConstant = "constant"
+	ArrivalsPoisson  = "poisson"
+)
+
+// ArrivalProcess returns load.arrivals, or PartReplay if a file has the times. It is "" for a load without a schedule.
+func (l *Load) ArrivalProcess() string {
+	switch {
+	case l.Closed() || l.BacklogOnly():
+		return ""
+	case slices.ContainsFunc(l.Shape, func(part ShapePart) bool { return part.Kind == PartReplay }):
+		return PartReplay
+	default:
+		return l.Arrivals
+	}
+}
+
 // PeakLevel returns the highest rate of the shape as a multiple of load.rate, and at least 1. Replays do not count.
 func (l *Load) PeakLevel() float64 {
 	levels := []float64{1}

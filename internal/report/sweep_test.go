@@ -65,7 +65,7 @@ func TestSweepPage_showsLoadFaultAndStorm(t *testing.T) {
 	}
 	chart := "<strong>" + result.RetryStormName + "</strong>"
 	contains(t, golden.Rendered(t, report.Sweep, sweeptest.Report(axes, runs...)),
-		"; 20 msg/s for 6.00 s<", "workers.fail for 3.00 s, 500 ms into the load.", chart, `width: 25%"></span></span><span class="value">175/s`)
+		"; 20 msg/s for 6.00 s, evenly spaced<", "workers.fail for 3.00 s, 500 ms into the load.", chart, `width: 25%"></span></span><span class="value">175/s`)
 	if strings.Contains(pageOfAxes(t, axes...), chart) {
 		t.Error("a sweep without retries has a chart of the storm")
 	}

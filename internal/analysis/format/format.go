@@ -10,11 +10,21 @@ import (
 	"strconv"
 	"strings"
 
+	"spillway/internal/profile"
 	"spillway/internal/result"
 )
 
 // Percent formats a fraction without decimals, such as "95 %".
 func Percent(x float64) string { return fmt.Sprintf("%.0f %%", 100*x) }
+
+// Arrivals describes the messages of a profile.Load.ArrivalProcess.
+func Arrivals(process string) string {
+	return map[string]string{
+		profile.ArrivalsConstant: "evenly spaced",
+		profile.ArrivalsPoisson:  "arriving at random",
+		profile.PartReplay:       "arriving as recorded",
+	}[process]
+}
 
 // Share formats a part of a total, such as "12.5 %". It shows 0 % or 100 % only for exactly 0 or 1.
 func Share(x float64) string {

@@ -7,7 +7,9 @@ import (
 	"strings"
 
 	"spillway/internal/analysis/compare"
+	"spillway/internal/analysis/format"
 	"spillway/internal/analysis/series"
+	"spillway/internal/profile"
 	"spillway/internal/result"
 )
 
@@ -40,13 +42,34 @@ func (s *Series) buildSummary(next []series.Next) Summary {
 		}
 		out.Details = append(out.Details, search.detailLines()...)
 	}
+	if len(s.Started()) > 0 {
+		out.Details = append(out.Details, "Tested "+s.Conditions().Question()+".")
+	}
 	return out
+}
+
+// Question names the arrivals and the objectives, as in "for messages arriving at random, with p99<1s".
+func (c Conditions) Question() string {
+	return result.Joined(", ", "for messages "+format.Arrivals(c.Arrivals), listAfter("with ", c.Objectives))
+}
+
+// IgnoredText names the thresholds that were not judged, or is "".
+func (c Conditions) IgnoredText() string { return listAfter("the profile's ", c.Ignored) }
+
+func listAfter(prefix string, thresholds []string) string {
+	if len(thresholds) == 0 {
+		return ""
+	}
+	return prefix + profile.WithShortNames(format.List(thresholds))
 }
 
 func (s *Series) summaryNotes() []string {
 	notes := append([]string{}, s.LengthNotes()...)
 	if text := s.TimeScaleText(); text != "" {
 		notes = append(notes, "Time scale "+text+".")
+	}
+	if text := s.Conditions().IgnoredText(); text != "" {
+		notes = append(notes, "Not checked: "+text+".")
 	}
 	if s.TooBusy() {
 		notes = append(notes, s.Busy().Notes()...)

@@ -16,7 +16,8 @@ import (
 type Rate struct {
 	Profile *profile.Profile
 	Fixed   Fixed
-	MaxRate float64 // the highest rate to test; 0 means none
+	MaxRate float64             // the highest rate to test; 0 means none
+	SLOs    []profile.Threshold // the objectives; a limit on latency or age lengthens the drain
 
 	firstRunHandlerTime time.Duration // measured in the first run; 0 unless it made the search lengthen its runs
 	messagesForClasses  float64       // the messages that a run needs for its rare classes; 0 until one was too rare
@@ -24,8 +25,8 @@ type Rate struct {
 
 // ForRate returns a search for the maximum rate in messages per second, starting at the profile's
 // rate. It tries no rate at which even the longest run would have too few messages.
-func ForRate(p *profile.Profile, fixed Fixed) *Search {
-	goal := Rate{Profile: p, Fixed: fixed}
+func ForRate(p *profile.Profile, fixed Fixed, slos ...profile.Threshold) *Search {
+	goal := Rate{Profile: p, Fixed: fixed, SLOs: slos}
 	minRate := new(Search).Clamp(minMessages / goal.longestDuration().Seconds()) // without bounds, this only rounds
 	return &Search{
 		Goal:       goal,
@@ -52,8 +53,8 @@ const rateResolution = 1.05
 
 // ProfileFor returns the profile that tests a rate. It clears expect.parked, because the number of bad
 // messages depends on the rate, and expect.queued, because messages may still be in a long retry
-// tier at the end. The load phase alone shows whether handlers keep up, so the drain is short and
-// there is no redrive.
+// tier at the end. The load phase alone shows whether handlers keep up, so there is no redrive,
+// and the drain is only as long as the objectives need.
 func (rt Rate) ProfileFor(rate float64) *profile.Profile {
 	p := *rt.Profile
 	p.Load.Rate = rate
@@ -61,7 +62,7 @@ func (rt Rate) ProfileFor(rate float64) *profile.Profile {
 	p.Load.Duration = rt.loadDuration(rate)
 	p.Expect.Parked = nil
 	p.Expect.Queued = nil
-	p.Drain.Timeout = min(p.Drain.Timeout, max(maxDrain, warmupHandlerTimes*rt.handlerTime()))
+	p.Drain.Timeout = min(p.Drain.Timeout, max(maxDrain, warmupHandlerTimes*rt.handlerTime(), DrainToDecide(rt.SLOs)))
 	p.Redrive.Rate = 0
 	return &p
 }

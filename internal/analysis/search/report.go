@@ -7,6 +7,7 @@ import (
 
 	"spillway/internal/analysis/series"
 	"spillway/internal/analysis/stats"
+	"spillway/internal/profile"
 	"spillway/internal/result"
 )
 
@@ -29,8 +30,17 @@ type Summary struct {
 	BottleneckDetail string `json:"bottleneck_detail,omitempty"` // the line of Details that repeats RateReport.Bottleneck
 }
 
+// Conditions are what the runs of a search were given, and judged by. An answer of an earlier release has none.
+type Conditions struct {
+	Arrivals   string   `json:"arrivals,omitempty"` // see profile.Load.ArrivalProcess
+	Objectives []string `json:"objectives,omitempty"`
+	Ignored    []string `json:"ignored_thresholds,omitempty"` // see Series.Ignored
+}
+
 // RateReport is the result of a rate search.
 type RateReport struct {
+	Conditions
+
 	Command   string   `json:"command"`
 	For       string   `json:"for"`
 	Sustained float64  `json:"sustained_per_second"` // 0 if no rate was sustained
@@ -79,6 +89,8 @@ type RateProbe struct {
 
 // OutageReport is the result of an outage search.
 type OutageReport struct {
+	Conditions
+
 	Command string       `json:"command"`
 	For     string       `json:"for"`
 	Fault   string       `json:"fault"`
@@ -128,27 +140,29 @@ func (s *Series) Report(next []series.Next) Report {
 			loads[i] = search.Load()
 		}
 		return OutageReport{
-			Command: Command,
-			For:     ForOutages,
-			Fault:   goal.Fault.Kind,
-			Summary: s.buildSummary(next),
-			Loads:   loads,
-			Reused:  s.Reused,
+			Command:    Command,
+			For:        ForOutages,
+			Fault:      goal.Fault.Kind,
+			Conditions: s.Conditions(),
+			Summary:    s.buildSummary(next),
+			Loads:      loads,
+			Reused:     s.Reused,
 		}
 	}
 	low, high := first.Answer()
 	out := RateReport{
-		Command:   Command,
-		For:       ForRates,
-		Reused:    s.Reused,
-		Sustained: low,
-		Missed:    result.Number(high),
-		OwnLimit:  first.HitOwnLimit(high),
-		NotJudged: first.NotJudged(),
-		Knee:      first.Knee(),
-		Summary:   s.buildSummary(next),
-		Rates:     first.Points(),
-		Probes:    make([]RateProbe, len(first.Probes)),
+		Command:    Command,
+		For:        ForRates,
+		Conditions: s.Conditions(),
+		Reused:     s.Reused,
+		Sustained:  low,
+		Missed:     result.Number(high),
+		OwnLimit:   first.HitOwnLimit(high),
+		NotJudged:  first.NotJudged(),
+		Knee:       first.Knee(),
+		Summary:    s.buildSummary(next),
+		Rates:      first.Points(),
+		Probes:     make([]RateProbe, len(first.Probes)),
 	}
 	if b, at := first.Bottleneck(); b != nil {
 		out.Bottleneck = b
@@ -159,6 +173,23 @@ func (s *Series) Report(next []series.Next) Report {
 		out.Probes[i] = RateProbe{p.Value, p.Holds, p.Growth, p.Because, p.Run}
 	}
 	return out
+}
+
+// Conditions returns those of all runs.
+func (s *Series) Conditions() Conditions {
+	first := s.Searches[0]
+	return Conditions{
+		Arrivals:   first.ProfileFor(first.First).Load.ArrivalProcess(),
+		Objectives: textsOf(s.SLOs),
+		Ignored:    textsOf(s.Ignored),
+	}
+}
+
+func textsOf(thresholds []profile.Threshold) (texts []string) {
+	for _, t := range thresholds {
+		texts = append(texts, t.Text)
+	}
+	return texts
 }
 
 // Load returns the result of an outage search at its load.

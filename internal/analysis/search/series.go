@@ -21,10 +21,11 @@ var ErrBroken = errors.New("a guarantee was broken")
 
 // Series runs one search, or one search for each of several loads.
 type Series struct {
-	Searches  []*Search // at least one
-	SLOs      []profile.Threshold
-	StopEarly bool   // end a run of a rate search once it is certain to fail
-	Dir       string // directory of all runs, with subdirectories [load/]value/number; load only if there are several
+	Searches  []*Search           // at least one
+	SLOs      []profile.Threshold // the objectives
+	Ignored   []profile.Threshold // the thresholds of the profile that a search for a rate does not judge
+	StopEarly bool                // end a run of a rate search once it is certain to fail
+	Dir       string              // directory of all runs, with subdirectories [load/]value/number; load only if there are several
 	// Run performs a run, or reads its stored result.
 	Run func(ctx context.Context, job Job) (*result.Result, *result.Series, error)
 	series.Reporter

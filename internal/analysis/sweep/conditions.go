@@ -9,10 +9,10 @@ import (
 	"spillway/internal/result"
 )
 
-// addConditions sets Report.Loads and Report.Faults from the runs.
+// addConditions sets Report.Loads, Report.Faults and Report.Arrivals from the runs.
 func (r *Report) addConditions() {
 	withText := func(texts []string, text string) []string {
-		if slices.Contains(texts, text) {
+		if text == "" || slices.Contains(texts, text) {
 			return texts
 		}
 		return append(texts, text)
@@ -23,6 +23,7 @@ func (r *Report) addConditions() {
 			p := profile.Recorded(run.Profile)
 			r.Loads = withText(r.Loads, plannedLoadText(p))
 			r.Faults = withText(r.Faults, plannedFaultsText(p))
+			r.Arrivals = withText(r.Arrivals, p.Load.ArrivalProcess())
 		}
 	}
 }

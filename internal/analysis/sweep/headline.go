@@ -242,5 +242,10 @@ func (a Answer) Question() string {
 	if len(r.Loads) == 1 {
 		question += "; " + r.Loads[0]
 	}
-	return question
+
+	var arrivals []string
+	for _, process := range r.Arrivals {
+		arrivals = append(arrivals, format.Arrivals(process))
+	}
+	return result.Joined(", ", question, strings.Join(arrivals, " or "))
 }

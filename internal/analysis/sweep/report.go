@@ -42,6 +42,8 @@ type Report struct {
 	Current []Current              `json:"current,omitempty"`
 	Loads   []string               `json:"loads,omitempty"`  // the distinct loads of the runs, in words
 	Faults  []string               `json:"faults,omitempty"` // the same for their faults
+	// Arrivals has the distinct values of profile.Load.ArrivalProcess of the runs with a schedule.
+	Arrivals []string `json:"arrivals,omitempty"`
 
 	Results   []*result.Result   `json:"-"` // of all runs, the final's too; nil in a report that was read
 	runs      [][]*result.Result // the same, by cell

@@ -3,12 +3,12 @@ package searchrun
 import (
 	"cmp"
 	"strconv"
-	"strings"
 	"time"
 
 	"spillway/internal/analysis/search"
 	"spillway/internal/broker/topology"
 	"spillway/internal/experiment"
+	"spillway/internal/loader"
 	"spillway/internal/profile"
 	"spillway/internal/result"
 	"spillway/internal/result/exit"
@@ -23,20 +23,21 @@ type Request struct {
 	Longest time.Duration // the longest outage to test
 	Rates   []float64     // at which to search for the outage; nil is the profile's own
 	MaxRate float64       // the highest rate to test; 0 means none
-	Sets    []string      // the --set arguments, which may fix the length of the runs
+	Sets    []profile.Set // of --set; a search keeps the lengths and the arrivals that they state
 	SLOs    []profile.Threshold
+	Source  profile.Source
 
 	// Load returns the user's profile with further settings, and adds its files to Files.
 	Load  func(sets ...profile.Set) (*profile.Profile, error)
 	Files traffic.Files
 }
 
-// Searches returns the requested searches: one, or one per value of --rates.
-func (r *Request) Searches() ([]*search.Search, error) {
+// Series returns the requested searches with their objectives: one search, or one per value of --rates.
+func (r *Request) Series() (*search.Series, error) {
 	if r.Goal == search.ForRates {
-		s, err := r.rateSearch()
-		return []*search.Search{s}, err
+		return r.rateSeries()
 	}
+
 	loads := [][]profile.Set{nil} // one search, at the profile's own rate
 	if len(r.Rates) > 0 {
 		loads = nil
@@ -58,24 +59,41 @@ func (r *Request) Searches() ([]*search.Search, error) {
 		if err != nil {
 			return nil, err
 		}
+		r.fitToObjectives(p, r.SLOs)
 		searches = append(searches, search.ForOutage(search.Outage{Profile: p, Fault: fault, Delays: r.retryDelays(p), SLOs: r.SLOs}, r.Longest))
 	}
-	return searches, nil
+	return &search.Series{Searches: searches, SLOs: r.SLOs}, nil
 }
 
-func (r *Request) rateSearch() (*search.Search, error) {
+func (r *Request) rateSeries() (*search.Series, error) {
 	p, err := r.searchProfile()
 	if err != nil {
 		return nil, err
 	}
 
-	fixed := fixedLengths(r.Sets)
+	objectives, ignored := search.Objectives(p.ParsedThresholds(), r.SLOs)
+	r.fitToObjectives(p, objectives)
+	s, err := r.rateSearch(p, objectives)
+	if err != nil {
+		return nil, err
+	}
+	return &search.Series{Searches: []*search.Search{s}, SLOs: objectives, Ignored: ignored}, nil
+}
+
+// fitToObjectives also drops the thresholds of a profile, since the search judges its runs itself.
+func (r *Request) fitToObjectives(p *profile.Profile, objectives []profile.Threshold) {
+	experiment.FitToObjectives(p, objectives, r.Source, r.Sets)
+	p.Thresholds = nil
+}
+
+func (r *Request) rateSearch(p *profile.Profile, objectives []profile.Threshold) (*search.Search, error) {
+	fixed := search.Fixed{Duration: loader.States(r.Sets, "load.duration"), Warmup: loader.States(r.Sets, "load.warmup")}
 	if fixed.Duration && p.Load.Duration < search.MinDuration {
 		return nil, exit.InvalidUsagef("--set load.duration=%v: a search needs %v or more to detect a growing backlog; omit it to let the search choose",
 			p.Load.Duration, search.MinDuration)
 	}
 
-	s := search.ForRate(p, fixed)
+	s := search.ForRate(p, fixed, objectives...)
 	if r.MaxRate == 0 {
 		return s, nil
 	}
@@ -89,19 +107,7 @@ func (r *Request) rateSearch() (*search.Search, error) {
 	return s, nil
 }
 
-// fixedLengths reports whether --set fixes the duration or the warm-up.
-func fixedLengths(sets []string) (fixed search.Fixed) {
-	for _, set := range sets {
-		key, value, _ := strings.Cut(set, "=")
-		setsLoad := func(name string) bool { return key == "load."+name || (key == "load" && strings.Contains(value, name)) }
-		fixed.Duration = fixed.Duration || setsLoad("duration")
-		fixed.Warmup = fixed.Warmup || setsLoad("warmup")
-	}
-	return fixed
-}
-
-// searchProfile returns the profile to search with. Its thresholds are dropped, since --slo
-// replaces them.
+// searchProfile returns the profile to search with.
 func (r *Request) searchProfile(sets ...profile.Set) (*profile.Profile, error) {
 	p, err := r.Load(sets...)
 	if err != nil {
@@ -118,7 +124,6 @@ func (r *Request) searchProfile(sets ...profile.Set) (*profile.Profile, error) {
 			return nil, exit.InvalidUsagef("--slo %s: %v", slo.Text, err)
 		}
 	}
-	p.Thresholds = nil
 	return p, nil
 }
 

@@ -47,12 +47,18 @@ func CheckDir(dir string) error {
 // AddCellProfiles gives a series the profile of each cell (a combination of settings), and then
 // validates the series. o has the overrides that the cells share, and load applies overrides to source.
 func AddCellProfiles(s *sweep.Series, source profile.Source, o loader.Overrides, load func(loader.Overrides) (*profile.Profile, error)) error {
+	sets, err := o.Settings()
+	if err != nil {
+		return exit.Usage(err)
+	}
+
 	for _, c := range s.Cells {
 		p, err := loadCell(c.Sets(s.Axes), func(sets []profile.Set) (*profile.Profile, error) { return load(o.WithFlags(sets...)) })
 		if err != nil {
 			loader.FixAllCells(err, s, source, o)
 			return exit.Usage(fmt.Errorf("nothing was run, because the combination %s is invalid: %w", c.Name(s.Axes), err))
 		}
+		experiment.FitToObjectives(p, p.ParsedThresholds(), source, slices.Concat(sets, c.Sets(s.Axes)))
 		p.Sweep = profile.Sweep{Repeat: 1} // a cell's stored profile must not depend on the other cells
 		s.Profiles = append(s.Profiles, p)
 	}

@@ -125,3 +125,23 @@ func TestAddCellProfiles_advisesValueForVariedSwitch(t *testing.T) {
 		t.Errorf("%v, want %s", err, want)
 	}
 }
+
+func TestAddCellProfiles_fitsThemToTheObjectives(t *testing.T) {
+	t.Parallel()
+	for _, row := range []struct{ threshold, vary, want string }{
+		{"p99<1s", "workers.count=1,2", "poisson 1m0s, poisson 1m0s"},
+		{"age<2m", "workers.count=1,2", "poisson 2m1s, poisson 2m1s"},
+		{"parked=0", "workers.count=1,2", "constant 1m0s, constant 1m0s"},
+		{"p99<1s", "load.arrivals=constant,poisson", "constant 1m0s, poisson 1m0s"},
+		{"p99<1s", "load.mode=open,closed", "poisson 1m0s, constant 1m0s"},
+		{"age<2m", "drain.timeout=5s,9s", "poisson 5s, poisson 9s"},
+	} {
+		var cells []string
+		for _, p := range must.Get(cellProfiles(t, []string{"thresholds=[" + row.threshold + "]"}, row.vary))(t) {
+			cells = append(cells, p.Load.Arrivals+" "+p.Drain.Timeout.String())
+		}
+		if got := strings.Join(cells, ", "); got != row.want {
+			t.Errorf("%s with --vary %s: %s, want %s", row.threshold, row.vary, got, row.want)
+		}
+	}
+}

@@ -32,10 +32,12 @@ func SearchScreen(s *search.Series, columns int) Screen {
 	screen.Fields = append(screen.Fields, listField("Time scale", 3, s.TimeScaleText()), listField("Incomplete", 2, s.Stopped))
 	screen.Fields = append(screen.Fields, busyFields(s.Busy(), s.TooBusy())...)
 	if len(started) > 0 {
+		screen.Question = s.Conditions().Question()
 		unchecked := compare.Unchecked(s.Results...)
-		if len(s.SLOs) == 0 {
-			unchecked = append(unchecked, "latency, since there is no --slo")
+		if !slices.ContainsFunc(s.SLOs, search.LimitsWait) {
+			unchecked = append(unchecked, "latency, since no objective limits it")
 		}
+		unchecked = append(unchecked, s.Conditions().IgnoredText())
 		screen.Fields = append(screen.Fields, wholeField("Not checked", 2, unchecked...), listField("Notes", 0, s.LengthNotes()...))
 	}
 	return screen

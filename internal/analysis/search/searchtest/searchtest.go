@@ -11,7 +11,7 @@ import (
 
 // Rates is a finished rate search.
 func Rates() []*search.Search {
-	s := search.ForRate(&profile.Profile{Name: "mine", Load: profile.Load{Rate: 1200, Duration: 10 * time.Second}}, search.Fixed{})
+	s := search.ForRate(&profile.Profile{Name: "mine", Load: profile.Load{Rate: 1200, Arrivals: profile.ArrivalsConstant, Duration: 10 * time.Second}}, search.Fixed{})
 	probe := func(at, goodput, p99 float64, dir, bottleneck string) search.Probe {
 		p := search.Probe{
 			Value:      at,
@@ -43,7 +43,7 @@ func Rates() []*search.Search {
 func Outages() []*search.Search {
 	all := make([]*search.Search, 3)
 	for i, rate := range []float64{500, 1000, 2000} {
-		p := &profile.Profile{Load: profile.Load{Rate: rate}}
+		p := &profile.Profile{Load: profile.Load{Rate: rate, Arrivals: profile.ArrivalsConstant}}
 		all[i] = search.ForOutage(search.Outage{Profile: p, Fault: profile.Fault{Kind: profile.FaultPostgresStop}}, 30*time.Second)
 	}
 	all[0].Probes = []search.Probe{{

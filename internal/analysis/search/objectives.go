@@ -1,0 +1,54 @@
+package search
+
+import (
+	"regexp"
+	"slices"
+	"time"
+
+	"spillway/internal/profile"
+)
+
+// Objectives returns what a rate must meet: the values of --slo, and those upper limits on latency, age, storm and parking
+// among a profile's thresholds that no such value replaces. ignored has the thresholds on other things.
+func Objectives(thresholds, slos []profile.Threshold) (objectives, ignored []profile.Threshold) {
+	objectives = slices.Clone(slos)
+	for _, t := range thresholds {
+		replaces := func(slo profile.Threshold) bool { return slo.Path == t.Path && isUpperLimit(slo) == isUpperLimit(t) }
+		switch {
+		case slices.ContainsFunc(slos, replaces):
+		case LimitsWait(t), isUpperLimit(t) && stormOrParkingPath.MatchString(t.Path):
+			objectives = append(objectives, t)
+		default:
+			ignored = append(ignored, t)
+		}
+	}
+	return objectives, ignored
+}
+
+// These match paths of result.json, also below a class or a queue.
+var (
+	waitPath           = regexp.MustCompile(`(^|\.)(latency|oldest_age)_seconds\.`)
+	stormOrParkingPath = regexp.MustCompile(`(^|\.)(retry_storm\.\w*size_per_second|messages\.parked)`)
+)
+
+func isUpperLimit(t profile.Threshold) bool {
+	isZero := t.Op == "==" && t.Word == "" && t.Value == 0
+	return t.Op == "<" || t.Op == "<=" || isZero
+}
+
+// LimitsWait reports whether a threshold is an upper limit on a latency or an age.
+func LimitsWait(t profile.Threshold) bool {
+	return isUpperLimit(t) && waitPath.MatchString(t.Path) && profile.IsTime(t.Path)
+}
+
+// DrainToDecide returns a drain after which every unfinished message is older than each limit on latency or age, so
+// that it leaves none of them open. It is 0 without such a limit.
+func DrainToDecide(objectives []profile.Threshold) (drain time.Duration) {
+	const margin = time.Second
+	for _, t := range objectives {
+		if LimitsWait(t) {
+			drain = max(drain, time.Duration(t.Value*float64(time.Second))+margin)
+		}
+	}
+	return drain
+}

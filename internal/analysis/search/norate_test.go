@@ -13,11 +13,11 @@ import (
 	"spillway/internal/testutil/must"
 )
 
-// searchLatency searches from 100 msg/s. No backlog grows, and a run has the p99 of its rate.
-func searchLatency(t *testing.T, text, slo string, isNoisy bool, p99 func(rate float64) float64) (s *search.Series, screen string) {
+// searchLatency searches from 100 msg/s for a p99 below 1 s. No backlog grows, and a run has the p99 of its rate.
+func searchLatency(t *testing.T, isNoisy bool, p99 func(rate float64) float64) (s *search.Series, screen string) {
 	t.Helper()
-	p := must.Get(profile.Parse(profile.Source{Data: []byte("name: a\nload: {rate: 100, duration: 10s}\n" + text)}, nil))(t)
-	s = &search.Series{Searches: []*search.Search{search.ForRate(p, search.Fixed{})}, SLOs: objective(t, "latency_seconds.sojourn."+slo)}
+	p := must.Get(profile.Parse(profile.Source{Data: []byte("name: a\nload: {rate: 100, duration: 10s}\n")}, nil))(t)
+	s = &search.Series{Searches: []*search.Search{search.ForRate(p, search.Fixed{})}, SLOs: objective(t, "latency_seconds.sojourn.p99<1s")}
 	s.Run = func(_ context.Context, job search.Job) (*result.Result, *result.Series, error) {
 		r := &result.Result{Verdict: result.Pass, Latency: result.Latencies{Sojourn: &result.Latency{Count: 200, P99: p99(job.Value)}}}
 		r.Stages = &result.Stages{Total: new(0.1), Handler: new(0.02), Database: new(0.08)}
@@ -34,51 +34,34 @@ func always(p99 float64) func(float64) float64 { return func(float64) float64 { 
 
 func TestSearch_namesWhyNoRateWillDo(t *testing.T) {
 	t.Parallel()
-	const flaky = "workers: {fail: {transient: 0.03}}"
 	for name, tt := range map[string]struct {
-		profile string
 		isNoisy bool
 		p99     float64
-		runs    int
 		want    string
 	}{
-		"retry delays":                 {flaky, true, 5, 1, "their retries wait at least 4.00 s. Shorten topology.tiers"},
-		"retry delays, in a lucky run": {flaky, false, 0.5, 1, "Shorten topology.tiers"},
-		"handler times":                {"workers: {service: {p50: 40ms, p99: 2s}}", true, 2, 1, "Shorten workers.service"},
-		"a miss that persists":         {"", false, 1.2, 3, "it is still 1.20 s at 25 msg/s, without a backlog. Messages spent 80 % of their time in the database"},
-		"a miss beyond any noise":      {"", true, 5, 3, "network.database_delay"},
+		"a miss that persists":    {false, 1.2, "it is still 1.20 s at 25 msg/s, without a backlog. Messages spent 80 % of their time in the database"},
+		"a miss beyond any noise": {true, 5, "network.database_delay"},
 	} {
-		s, screen := searchLatency(t, tt.profile, "p99<1s", tt.isNoisy, always(tt.p99))
+		s, screen := searchLatency(t, tt.isNoisy, always(tt.p99))
 		hasLimit := strings.Contains(screen, "Limit no rate will do for latency_seconds.sojourn.p99<1s: ") && strings.Contains(screen, tt.want)
-		if s.Found() || len(s.Results) != tt.runs || !hasLimit || strings.Contains(screen, "may be higher") {
-			t.Errorf("%s: after %d runs, want %d and %q: %s", name, len(s.Results), tt.runs, tt.want, screen)
+		if s.Found() || len(s.Results) != 3 || !hasLimit || strings.Contains(screen, "may be higher") {
+			t.Errorf("%s: after %d runs, want 3 and %q: %s", name, len(s.Results), tt.want, screen)
 		}
 	}
 }
 
-func TestSearch_rulesOutNoRateOfASoundSystem(t *testing.T) {
+func TestSearch_goesOnWhileWaitsFallWithTheRate(t *testing.T) {
 	t.Parallel()
-	for name, tt := range map[string]struct {
-		profile string
-		p99     func(rate float64) float64
-	}{
-		"failures beyond the percentile": {"workers: {fail: {transient: 0.01}}", always(0.5)},
-		"short delays":                   {"workers: {fail: {transient: 0.03}}\ntopology: {tiers: [500ms, 1m]}", always(0.7)},
-		"failures that are not retried":  {"workers: {fail: {transient: 0.03}}\nretry: {attempts: 1}", always(0.5)},
-		"a tail just within the limit":   {"workers: {service: {p50: 40ms, p99: 990ms}}", always(0.99)},
-		// The p99 of an M/M/1 queue with a capacity of 110 msg/s, scaled so that only rates below 11 msg/s meet the objective.
-		"waits that fall with the rate": {"", func(rate float64) float64 { return 0.9 / (1 - rate/110) }},
-	} {
-		s, screen := searchLatency(t, tt.profile+"\n", "p99<1s", false, tt.p99)
-		if strings.Contains(screen, "no rate will do") || (!s.Found() && s.Searches[0].Values()[0] > 25) {
-			t.Errorf("%s: %s", name, screen)
-		}
+	// The p99 of an M/M/1 queue with a capacity of 110 msg/s, scaled so that only rates below 11 msg/s meet the objective.
+	s, screen := searchLatency(t, false, func(rate float64) float64 { return 0.9 / (1 - rate/110) })
+	if strings.Contains(screen, "no rate will do") || (!s.Found() && s.Searches[0].Values()[0] > 25) {
+		t.Error(screen)
 	}
 }
 
 func TestSearch_blamesNoiseForASmallMiss(t *testing.T) {
 	t.Parallel()
-	if _, screen := searchLatency(t, "", "p99<1s", true, always(1.2)); strings.Contains(screen, "no rate will do") || !strings.Contains(screen, "failed only in noisy runs") {
+	if _, screen := searchLatency(t, true, always(1.2)); strings.Contains(screen, "no rate will do") || !strings.Contains(screen, "failed only in noisy runs") {
 		t.Error(screen)
 	}
 }

@@ -28,12 +28,13 @@ func Objectives(thresholds, slos []profile.Threshold) (objectives, ignored []pro
 // These match paths of result.json, also below a class or a queue.
 var (
 	waitPath           = regexp.MustCompile(`(^|\.)(latency|oldest_age)_seconds\.`)
-	stormOrParkingPath = regexp.MustCompile(`(^|\.)(retry_storm\.\w*size_per_second|messages\.parked)`)
+	stormOrParkingPath = regexp.MustCompile(`(^|\.)(retry_storm\.(size|smoothed)_per_second|messages\.parked)`)
 )
 
+// isUpperLimit also accepts the form parked=0.
 func isUpperLimit(t profile.Threshold) bool {
 	isZero := t.Op == "==" && t.Word == "" && t.Value == 0
-	return t.Op == "<" || t.Op == "<=" || isZero
+	return t.IsUpperLimit() || isZero
 }
 
 // LimitsWait reports whether a threshold is an upper limit on a latency or an age.

@@ -120,7 +120,6 @@ func (rt Rate) Judge(r *result.Result, s *result.Series, slos []profile.Threshol
 			r.Run.ID, ErrUndecided, growth.Seconds, minTrendSeconds)
 	}
 	probe.judgeGrowth(r, rt.Profile, growth)
-	probe.rareClasses = unfinished.RareClasses(rt.Profile, s, rate)
 	if err := probe.judgeCoverage(r, rt.Profile, s); err != nil {
 		return probe, err
 	}
@@ -128,15 +127,13 @@ func (rt Rate) Judge(r *result.Result, s *result.Series, slos []profile.Threshol
 	if message, found := r.FindingMessage(result.CodeExpectation); found {
 		probe.markFailed("%s", message)
 	}
+	probe.rareClasses = unfinished.RareClasses(rt.Profile, s, rate)
 	probe.miss = worstMiss(r, rt.Profile, slos)
-	if probe.ruledOut = whyRuledOut(rt.Profile, slos); probe.ruledOut != "" {
-		probe.markFailed("the profile cannot meet an objective, although this run had too few slow messages to show it")
-	}
 
 	clearlyFails := r.Run.Shortened != nil || growth.Steepest().Low > decisiveGrowth
 	clearlyHolds := probe.Holds && len(slos) == 0 && growth.IsClearlyBelow(maxGrowth)
 	probe.Decisive = clearlyFails || clearlyHolds
-	return probe, nil
+	return probe, probe.checkDecided()
 }
 
 // judgeGrowth fails a probe whose run fell behind, and says whether spillway itself was the limit.

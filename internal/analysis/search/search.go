@@ -71,9 +71,9 @@ type Probe struct {
 	Bottleneck    *result.Bottleneck
 	OfClasses     map[string]*float64 // the metrics of classes that have an objective, by path
 
-	result   *result.Result // as it was judged
-	miss     *miss          // rate: the worst missed objective, or nil
-	ruledOut string         // rate: why the profile cannot meet an objective, or ""
+	result  *result.Result // as it was judged
+	miss    *miss          // rate: the worst missed objective, or nil
+	unknown string         // which objective the run left open, why, and what would decide it; or ""
 
 	fewFellBehind bool                   // rate: a wait grew, but not that of most messages
 	classCapacity *float64               // rate: the highest rate for the class that alone fell behind, or nil
@@ -325,7 +325,7 @@ func (s *Search) guessLimit() float64 {
 // ErrUndecided is returned for a run that neither confirms nor refutes its value.
 var ErrUndecided = errors.New("is inconclusive")
 
-// judgeCommon performs the checks common to all goals: the run is valid, every objective holds, and no
+// judgeCommon performs the checks common to all goals: the run is valid, no objective is missed, and no
 // message was shed or parked after retries. Errors wrap ErrUndecided.
 func judgeCommon(r *result.Result, slos []profile.Threshold, value float64) (Probe, error) {
 	probe := Probe{Value: value, Holds: true, Run: r.Run.ID}
@@ -347,7 +347,7 @@ func judgeCommon(r *result.Result, slos []profile.Threshold, value float64) (Pro
 	for _, o := range result.Evaluate(slos, r) {
 		switch {
 		case o.Undecided:
-			return probe, fmt.Errorf("run %s %w: %s", r.Run.ID, ErrUndecided, o.UndecidedText())
+			probe.unknown = result.Joined("; ", o.UndecidedText(), r.UndecidedFix(o))
 		case !o.OK:
 			probe.markFailed("%s does not hold (observed %s)%s", o.Expression, o.Text(), whyParked(r, o.Expression))
 		}
@@ -362,6 +362,14 @@ func judgeCommon(r *result.Result, slos []profile.Threshold, value float64) (Pro
 		probe.markFailed("%d messages were parked%s", parked, whyParked(r, parkedPath))
 	}
 	return probe, nil
+}
+
+// checkDecided returns an error that wraps ErrUndecided if an objective is unknown, and nothing else fails the probe.
+func (p *Probe) checkDecided() error {
+	if p.Holds && p.unknown != "" {
+		return fmt.Errorf("run %s %w: %s", p.Run, ErrUndecided, p.unknown)
+	}
+	return nil
 }
 
 const parkedPath = "messages.parked"

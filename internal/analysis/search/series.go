@@ -154,12 +154,12 @@ func (s *Series) runProbe(ctx context.Context, search *Search, value float64) er
 		return nil
 	}
 	p, err := search.Judge(r, samples, s.SLOs, value)
-	if err != nil {
-		return fmt.Errorf("at %s: %w", search.ValueText(value), err)
-	}
-	if rare := search.lengthenForRareClasses(p); len(rare) > 0 {
+	if rare := search.lengthenForRareClasses(p); len(rare) > 0 { // a longer run may also decide their objectives
 		s.Logf("%s: too few messages of %s to judge, so the runs get longer", search.ValueText(value), strings.Join(rare, ", "))
 		return nil
+	}
+	if err != nil {
+		return fmt.Errorf("at %s: %w", search.ValueText(value), err)
 	}
 
 	p.result = r

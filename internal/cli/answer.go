@@ -167,6 +167,9 @@ func (a *app) writeAnswer(answer *report.Answer, dir string, f *reportFlags) err
 	if err != nil || f.format != "text" {
 		return err
 	}
+	if d, err := answer.Document(dir); err == nil {
+		return printDocument(a.stdout, d, true, page)
+	}
 	text, err := savedText(answer)
 	if err != nil {
 		return fmt.Errorf("%s: %w", filepath.Join(dir, report.FileAnswer), err)

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"io"
 	"os"
-	"path/filepath"
 	"slices"
 	"strings"
 
@@ -16,7 +15,6 @@ import (
 	"spillway/internal/analysis/search"
 	"spillway/internal/analysis/series"
 	"spillway/internal/analysis/sweep"
-	"spillway/internal/console"
 	"spillway/internal/input/textfile"
 	"spillway/internal/profile"
 	"spillway/internal/report"
@@ -62,7 +60,7 @@ func (a *app) printAnswer(t answerText, verbose bool) error {
 		return errors.Join(t.full(a.stdout), terminal.Reused(a.stdout, t.reused), terminal.SaveLink(a.stdout, t.save), terminal.Links(a.stdout, t.next, t.page))
 	}
 
-	screen := t.screen(a.terminalColumns())
+	screen := t.screen(columnsOf(a.stdout))
 	screen.Fields = append(screen.Fields, terminal.Field{Label: "Reused", Text: t.reused.Text(), Lines: 1, Whole: true})
 	screen.Links = []terminal.Field{terminal.SaveField(t.save)}
 	if t.profile != nil {
@@ -128,21 +126,6 @@ func (a *app) printScreen(s terminal.Screen) error {
 			s.Links[i].Text = programName(os.Args[0]) + " " + args
 		}
 	}
-	_, err := io.WriteString(a.stdout, s.Text(a.terminalColumns()))
+	_, err := io.WriteString(a.stdout, s.Text(columnsOf(a.stdout)))
 	return err
-}
-
-func programName(invoked string) string {
-	if filepath.IsAbs(invoked) || filepath.Base(invoked) != "spillway" {
-		return "spillway"
-	}
-	return profile.ShellWord(invoked)
-}
-
-// terminalColumns returns the width of the terminal, or 0 if the output is not one.
-func (a *app) terminalColumns() int {
-	if !console.IsTerminal(a.stdout) {
-		return 0
-	}
-	return console.Width(a.stdout)
 }

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"spillway/internal/analysis/compare"
+	"spillway/internal/analysis/format"
 	"spillway/internal/analysis/plan"
 	"spillway/internal/analysis/plan/builtin"
 	"spillway/internal/analysis/plan/userservice"
@@ -151,7 +152,7 @@ func lengthText(length time.Duration) string {
 	if length <= short {
 		return ""
 	}
-	return " (about " + plan.RoundText(length.Round(time.Minute).Seconds()) + ")"
+	return " (about " + format.RoundDuration(length.Round(time.Minute).Seconds()) + ")"
 }
 
 // planCommand formats a plan with the given flags.

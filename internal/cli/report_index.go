@@ -59,7 +59,7 @@ func (a *app) listResults(entries []report.Entry, dir, out string) error {
 	var text strings.Builder
 	fmt.Fprintf(&text, "%s: %s\n\n", profile.Printable(filepath.Clean(dir)), result.Plain(report.IndexCount(entries)))
 	const indent, pipeColumns, minColumns = "    ", 100, 40
-	width := max(cmp.Or(a.terminalColumns(), pipeColumns), minColumns)
+	width := max(cmp.Or(columnsOf(a.stdout), pipeColumns), minColumns)
 	for _, e := range entries[:min(len(entries), maxListed)] {
 		fmt.Fprintf(&text, "%s UTC  %s\n", e.When(), profile.Printable(e.Dir))
 		for _, line := range terminal.Wrap(result.Plain(e.Verdict)+"  "+e.Summary, width-len(indent), 0) {

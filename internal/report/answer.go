@@ -17,6 +17,7 @@ import (
 	"spillway/internal/analysis/search"
 	"spillway/internal/analysis/series"
 	"spillway/internal/input/textfile"
+	"spillway/internal/report/document"
 	"spillway/internal/result"
 	"spillway/internal/upgrade"
 )
@@ -49,18 +50,23 @@ type Answer struct {
 func ReadAnswer(dir string) (*Answer, error) {
 	path := filepath.Join(dir, FileAnswer)
 	data, err := textfile.ReadFile(path, maxAnswerBytes)
-	if err != nil && !errors.Is(err, textfile.ErrTooLarge) {
+	switch {
+	case errors.Is(err, textfile.ErrTooLarge):
+		return nil, fmt.Errorf("%s: %w: %w", path, ErrNotAnswer, err)
+	case err != nil:
 		return nil, err
 	}
+	return parseAnswer(data, dir)
+}
+
+func parseAnswer(data []byte, dir string) (*Answer, error) {
+	path := filepath.Join(dir, FileAnswer)
 	var head struct {
 		Command string        `json:"command"`
 		For     string        `json:"for"`
 		Reused  series.Reused `json:"reused"`
 	}
-	if err == nil {
-		err = textfile.JSON(data, &head)
-	}
-	switch {
+	switch err := textfile.JSON(data, &head); {
 	case err != nil:
 		return nil, fmt.Errorf("%s: %w: %w", path, ErrNotAnswer, err)
 	case head.Command == "":
@@ -73,6 +79,11 @@ func ReadAnswer(dir string) (*Answer, error) {
 // to runs are relative to pageDir, where the page will be saved. Errors wrap ErrNotAnswer or
 // ErrNoPage, or come from w.
 func (a *Answer) HTML(w io.Writer, pageDir string) (headline string, err error) {
+	if d, err := a.Document(pageDir); err == nil {
+		return d.Verdict + "  " + d.Headline, document.HTML(w, d)
+	} else if !errors.Is(err, ErrNoDocument) {
+		return "", err
+	}
 	p, err := a.buildPage(linker{a.dir, pageDir})
 	if err != nil {
 		return "", fmt.Errorf("%s: %w", filepath.Join(a.dir, FileAnswer), err)

@@ -12,6 +12,7 @@ import (
 	"spillway/internal/analysis/plan"
 	"spillway/internal/analysis/search"
 	"spillway/internal/analysis/sweep"
+	"spillway/internal/report/document"
 	"spillway/internal/result"
 )
 
@@ -24,8 +25,14 @@ const maxMarkdownRows = 12
 // Markdown writes the first screen of the answer's page, and folds its main sections. Errors wrap ErrNotAnswer or
 // ErrNoMarkdown, or come from w.
 func (a *Answer) Markdown(w io.Writer) error {
+	d, err := a.Document(a.dir)
+	if err == nil {
+		_, err = io.WriteString(w, document.Markdown(d))
+	}
+	if !errors.Is(err, ErrNoDocument) {
+		return err
+	}
 	var p *answerPage
-	var err error
 	switch a.Command {
 	case "plan", plan.PredictCommand, search.Command:
 		p, err = a.buildPage(linker{a.dir, a.dir})

@@ -3,7 +3,7 @@ package report
 import (
 	"cmp"
 
-	"spillway/internal/analysis/plan"
+	"spillway/internal/analysis/format"
 	"spillway/internal/profile"
 	"spillway/internal/result"
 )
@@ -66,5 +66,5 @@ func limitText(t profile.Threshold) string {
 	if t.Op == "" {
 		return ""
 	}
-	return operatorSigns.Replace(t.Op) + " " + plan.LimitText(t)
+	return operatorSigns.Replace(t.Op) + " " + format.Limit(t)
 }

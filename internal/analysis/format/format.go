@@ -3,6 +3,7 @@
 package format
 
 import (
+	"cmp"
 	"fmt"
 	"math"
 	"regexp"
@@ -135,4 +136,26 @@ func SurvivedOutage(seconds float64, hasBreaker bool) string {
 		return "at least " + result.DurationText(seconds)
 	}
 	return "about " + result.DurationText(seconds)
+}
+
+// RoundDuration formats seconds as a whole number of hours, minutes or seconds if it can, such as "2
+// h". It suits durations that a user has given.
+func RoundDuration(s float64) string {
+	for _, unit := range []struct {
+		seconds float64
+		name    string
+	}{{3600, " h"}, {60, " min"}, {1, " s"}} {
+		if n := s / unit.seconds; n >= 1 && n == float64(int64(n)) {
+			return Count(n) + unit.name
+		}
+	}
+	return result.DurationText(s)
+}
+
+// Limit formats the limit of a threshold without its operator.
+func Limit(t profile.Threshold) string {
+	if profile.IsTime(t.Path) {
+		return RoundDuration(t.Value)
+	}
+	return cmp.Or(t.Word, result.ValueText(t.Path, t.Value))
 }

@@ -194,7 +194,7 @@ func (p *Plan) worstObjectiveText() string {
 	}
 
 	worst := &missed[0]
-	text := format.ShortName(worst.Path) + " " + worst.briefText() + " misses its limit of " + LimitText(worst.Threshold)
+	text := format.ShortName(worst.Path) + " " + worst.briefText() + " misses its limit of " + format.Limit(worst.Threshold)
 	if n, noun := p.TotalWorkers(); n > 0 {
 		text += " with " + result.Plural(n, noun)
 	}

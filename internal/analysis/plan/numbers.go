@@ -8,7 +8,6 @@ import (
 
 	"spillway/internal/analysis/format"
 	"spillway/internal/broker/topology"
-	"spillway/internal/result"
 )
 
 func seconds(x float64) time.Duration { return time.Duration(x * float64(time.Second)) }
@@ -28,20 +27,6 @@ func InstancesText(n int) string {
 		return "1 instance"
 	}
 	return format.Count(n) + " instances"
-}
-
-// RoundText formats seconds as a whole number of hours, minutes or seconds if it can, such as "2
-// h". It suits durations that a user has given.
-func RoundText(s float64) string {
-	for _, unit := range []struct {
-		seconds float64
-		name    string
-	}{{3600, " h"}, {60, " min"}, {1, " s"}} {
-		if n := s / unit.seconds; n >= 1 && n == float64(int64(n)) {
-			return format.Count(n) + unit.name
-		}
-	}
-	return result.DurationText(s)
 }
 
 // DelayNames formats delays as "30s, 5m".

@@ -22,14 +22,6 @@ type Outcome struct {
 // HasLimit reports whether an objective limits the figure, be it a stated or an implied one.
 func (o *Outcome) HasLimit() bool { return o.Op != "" }
 
-// LimitText formats the limit of a threshold without its operator.
-func LimitText(t profile.Threshold) string {
-	if profile.IsTime(t.Path) {
-		return RoundText(t.Value)
-	}
-	return cmp.Or(t.Word, result.ValueText(t.Path, t.Value))
-}
-
 // strain returns the factor by which the figure exceeds its limit, which is below 1 within the limit.
 func (o *Outcome) strain() float64 {
 	figure := cmp.Or(o.Measured, o.After.Observed)

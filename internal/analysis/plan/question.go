@@ -26,7 +26,7 @@ func (p *Plan) Question() string {
 	}
 
 	if asked.OutageSeconds > 0 {
-		question += ", with a " + cmp.Or(asked.OutageOf, OfDatabase) + " outage of " + RoundText(asked.OutageSeconds)
+		question += ", with a " + cmp.Or(asked.OutageOf, OfDatabase) + " outage of " + format.RoundDuration(asked.OutageSeconds)
 	}
 	if queues := len(p.QueueNames()); queues > format.MaxQueuesNamed {
 		question += ", in " + result.Plural(queues, "queue")

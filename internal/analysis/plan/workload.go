@@ -56,7 +56,7 @@ func WorkloadOf(req *Request) *Workload {
 	default:
 		w.RateAfter = req.Rate
 		w.PeakRate = req.Peak
-		w.Description = fmt.Sprintf("a peak of %s for %s", format.Rate(req.Peak), RoundText(req.PeakFor.Seconds()))
+		w.Description = fmt.Sprintf("a peak of %s for %s", format.Rate(req.Peak), format.RoundDuration(req.PeakFor.Seconds()))
 	}
 
 	return w
@@ -66,10 +66,10 @@ func WorkloadOf(req *Request) *Workload {
 func recordingLength(s float64) string {
 	for _, unit := range []float64{time.Hour.Seconds(), time.Minute.Seconds()} {
 		if s >= 10*unit {
-			return RoundText(math.Round(s/unit) * unit)
+			return format.RoundDuration(math.Round(s/unit) * unit)
 		}
 	}
-	return RoundText(s)
+	return format.RoundDuration(s)
 }
 
 // DrainSeconds returns how long a backlog can outlast the traffic, if an outage of the given seconds hits the peak

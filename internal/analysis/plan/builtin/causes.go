@@ -85,7 +85,7 @@ func explanationOf(m *model, f *Forecast, e evidence) string {
 	switch e.concern() {
 	case aboutAge:
 		if e.isBelowOutage() {
-			return "a message that arrives as the outage begins waits " + plan.RoundText(e.outage) + " with any settings"
+			return "a message that arrives as the outage begins waits " + format.RoundDuration(e.outage) + " with any settings"
 		}
 		return timeText(m, f, e)
 	case aboutProgress:

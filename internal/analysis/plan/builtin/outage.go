@@ -99,9 +99,9 @@ func outageText(m *model) string {
 	case fault.HitsHandlers() && m.req.Dependency == nil:
 		return "every call fails at once (assumed; for a hang, add --outage-calls hang)"
 	case fault.Kind == profile.FaultWorkersSlow && m.outageFailsEveryCall():
-		return "every call hangs until its timeout of " + plan.RoundText(m.profile.Workers.HandlerTimeout.Seconds()) + source
+		return "every call hangs until its timeout of " + format.RoundDuration(m.profile.Workers.HandlerTimeout.Seconds()) + source
 	case fault.Kind == profile.FaultWorkersSlow:
-		return "every call takes " + plan.RoundText(fault.Delay.Seconds()) + " longer" + source
+		return "every call takes " + format.RoundDuration(fault.Delay.Seconds()) + " longer" + source
 	case fault.Fail.Time > 0 && fault.Fail.Time <= time.Millisecond:
 		return calls + " at once" + source
 	case fault.Fail.Time > 0:

@@ -158,7 +158,7 @@ func (pl *planner) impliedObjectives() []plan.Implied {
 	keepUp, decidesWorkers := pl.keepUpText()
 	drain := "drain the backlog"
 	if req.Within > 0 {
-		drain += " within " + plan.RoundText(req.Within.Seconds())
+		drain += " within " + format.RoundDuration(req.Within.Seconds())
 	}
 
 	implied := []plan.Implied{}
@@ -197,9 +197,9 @@ func (pl *planner) keepUpText() (text string, standsIn bool) {
 		return "keep up with the busiest minute; an --slo on age allows a backlog", true
 	case req.AgeObjective() == 0 && unlimited >= 0:
 		path := result.ClassPath(pl.model.profile.Load.Classes[unlimited].Name, plan.OldestPath)
-		return "keep the backlog below " + plan.RoundText(age) + " of work, the highest limit of a class; an --slo on " + path + " allows more", true
+		return "keep the backlog below " + format.RoundDuration(age) + " of work, the highest limit of a class; an --slo on " + path + " allows more", true
 	default:
-		return "keep the backlog below " + plan.RoundText(age) + " of work", false
+		return "keep the backlog below " + format.RoundDuration(age) + " of work", false
 	}
 }
 

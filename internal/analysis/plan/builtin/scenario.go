@@ -163,13 +163,13 @@ func (f *Forecast) outageEnd() time.Duration {
 
 // Prediction returns the forecast of a profile as an answer.
 func (f *Forecast) Prediction(p *profile.Profile) *plan.Prediction {
-	headline := fmt.Sprintf("%s: %s for %s", p.Name, format.Rate(result.OrZero(f.Result.Rates.Offered)), plan.RoundText(p.Load.Duration.Seconds()))
+	headline := fmt.Sprintf("%s: %s for %s", p.Name, format.Rate(result.OrZero(f.Result.Rates.Offered)), format.RoundDuration(p.Load.Duration.Seconds()))
 	if backlog := p.Load.TotalBacklog(); backlog > 0 {
 		headline += ", after a backlog of " + format.Count(backlog)
 	}
 
 	for _, fault := range p.Faults {
-		headline += ", " + fault.Kind + " for " + plan.RoundText(fault.For.Seconds())
+		headline += ", " + fault.Kind + " for " + format.RoundDuration(fault.For.Seconds())
 	}
 
 	if scale := p.Topology.TimeScale; scale != 1 {

@@ -154,7 +154,7 @@ func (d *deployment) addAssumptions(size sizing) {
 	fleet.Assumptions = append(fleet.Assumptions, aboutOutage...)
 
 	if margin := d.chosen.Scenario.AgeMargin; margin > 0 {
-		fleet.AddAssumption("The arrivals are counted per second, so the oldest age includes %s for shorter bursts.", plan.RoundText(margin))
+		fleet.AddAssumption("The arrivals are counted per second, so the oldest age includes %s for shorter bursts.", format.RoundDuration(margin))
 	}
 	if d.model.hasPartitions() {
 		fleet.AddAssumption("Each instance is one consumer, and the keys are spread over the partitions as in the runs.")
@@ -162,6 +162,6 @@ func (d *deployment) addAssumptions(size sizing) {
 
 	if fleet.Scaler != nil {
 		fleet.AddAssumption("A new instance consumes %s after the autoscaler adds it (--start-time), and none starts during an outage.",
-			plan.RoundText(fleet.Scaler.StartSeconds))
+			format.RoundDuration(fleet.Scaler.StartSeconds))
 	}
 }

@@ -193,7 +193,7 @@ func (a *Answer) assessDelays() (doubt string, err error) {
 func (a *Answer) assessOutageRun() (doubt string) {
 	outage := &a.model.outage
 	id := outage.run.Result.Run.ID
-	length := plan.RoundText(math.Round(outage.runSeconds))
+	length := format.RoundDuration(math.Round(outage.runSeconds))
 	wasClearlyLonger := outage.runSeconds > (1+plan.MinMargin)*a.req.Outage.Seconds()+outageSlackSeconds
 	switch parked := plan.ParkedValid(outage.run.Result); {
 	case parked > 0 && wasClearlyLonger:
@@ -222,7 +222,7 @@ func (a *Answer) assessOutageRun() (doubt string) {
 	a.assessHeldDeliveries()
 	a.Certainty.AddCaveat("the longest outage in a run was %s, too short to show every timeout or backoff", length)
 
-	switch asked := plan.RoundText(a.req.Outage.Seconds()); {
+	switch asked := format.RoundDuration(a.req.Outage.Seconds()); {
 	case outage.backsOff():
 		return fmt.Sprintf("the service backs off in its own process, and no run shows how long it waits in an outage of %s; "+
 			"add a run with that outage, or state its delays with --set '%s=[1s, 2s, 4s]' --set %s=N", asked, tiersKey, attemptsKey)

@@ -78,7 +78,7 @@ func (a *Answer) assessHeldDeliveries() {
 	case outage < m.longestHeldOutage(): // neither limit is reached
 	case requeues == 0:
 		a.addLastingDoubt(fmt.Sprintf("the service holds its deliveries in an outage, and no run shows what it does when the broker takes them back after %s; "+
-			"raise the queue's x-consumer-timeout", plan.RoundText(limits.consumerTimeout)))
+			"raise the queue's x-consumer-timeout", format.RoundDuration(limits.consumerTimeout)))
 	default:
 		why := fmt.Sprintf("the service would requeue a message about %s times in the outage, and the work queue gives it up at its delivery limit of %s",
 			format.Count(math.Round(float64(requeues)*outage/m.outage.runSeconds)), format.Count(limits.deliveries))

@@ -146,7 +146,7 @@ func (q *queueModel) blocksDelays(delays []time.Duration) bool {
 func (l queueLimits) exceededBy(p *Prediction) (out []string) {
 	if wait := result.OrZero(p.queueWait); l.ttl > 0 && wait > l.ttl {
 		out = append(out, fmt.Sprintf("messages expire at the work queue's TTL of %s, since they would wait there for %s",
-			plan.RoundText(l.ttl), result.DurationText(wait)))
+			format.RoundDuration(l.ttl), result.DurationText(wait)))
 	}
 	if length := result.OrZero(p.queueLength); l.length > 0 && length > l.length {
 		out = append(out, fmt.Sprintf("the work queue drops or refuses messages beyond its maximum length of %s, since it would have %s",
@@ -165,7 +165,7 @@ func (q *queueModel) findUnsimulatedLimit(p *Prediction) string {
 			isCut := queue.cutsAt > 0 && delay > queue.cutsAt
 			// Fewer messages are too unlikely.
 			if isCut && !q.hasQueueFor(delay) && p.mostRetrying(delay) >= plan.BadLuck {
-				return fmt.Sprintf("the TTL of queue %q ends a delay of %s after %s", queue.name, plan.RoundText(delay.Seconds()), plan.RoundText(queue.cutsAt.Seconds()))
+				return fmt.Sprintf("the TTL of queue %q ends a delay of %s after %s", queue.name, format.RoundDuration(delay.Seconds()), format.RoundDuration(queue.cutsAt.Seconds()))
 			}
 		}
 

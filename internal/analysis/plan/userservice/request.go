@@ -92,7 +92,7 @@ func checkFleetRequest(r *plan.Request) error {
 		return fmt.Errorf("%w: say how long a message may wait, as in --slo 'age<15m'", plan.ErrRequest)
 	case objective <= r.Outage.Seconds():
 		return fmt.Errorf("%w: a message that arrives as the outage begins waits %s with any number of instances, so the objective of %s must be longer",
-			plan.ErrRequest, plan.RoundText(r.Outage.Seconds()), plan.RoundText(objective))
+			plan.ErrRequest, format.RoundDuration(r.Outage.Seconds()), format.RoundDuration(objective))
 	case r.Day != nil && slices.Max(r.Day) == 0:
 		return fmt.Errorf("%w: --day has no interval above 0", plan.ErrRequest)
 	default:

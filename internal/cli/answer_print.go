@@ -1,0 +1,81 @@
+package cli
+
+import (
+	"context"
+	"errors"
+	"io"
+	"os"
+	"path/filepath"
+
+	"spillway/internal/console"
+	"spillway/internal/profile"
+	"spillway/internal/report"
+	"spillway/internal/report/document"
+	"spillway/internal/secret"
+)
+
+// answerOutput says where and how a command gives its answer.
+type answerOutput struct {
+	dir     string // for answer.json and report.html; "" to save neither
+	json    bool
+	verbose bool
+	save    string // the command that writes the recommendation into the profile; may be ""
+}
+
+// giveAnswer saves an answer, and prints it.
+func (a *app) giveAnswer(ctx context.Context, value any, out answerOutput) error {
+	var page string
+	var saveErr error
+	if out.dir != "" {
+		page, saveErr = saveAnswer(ctx, out.dir, value)
+	}
+	if out.json {
+		return errors.Join(printJSON(a.stdout, value), saveErr)
+	}
+
+	d, err := documentOf(value, out.dir)
+	if err != nil {
+		return errors.Join(err, saveErr)
+	}
+	d.Save = out.save
+	return errors.Join(printDocument(a.stdout, d, out.verbose, page), saveErr)
+}
+
+func documentOf(value any, dir string) (*document.Document, error) {
+	answer, err := report.AnswerOf(value, dir)
+	if err != nil {
+		return nil, err
+	}
+	return answer.Document(dir)
+}
+
+// printDocument prints an answer on one screen, or in full. page is the path of its report.html, or "".
+func printDocument(w io.Writer, d *document.Document, verbose bool, page string, links ...document.Link) error {
+	terminal := document.Terminal{Columns: columnsOf(w), Program: programName(os.Args[0]), Page: page, Links: links}
+	if masking, ok := w.(*secret.Writer); ok {
+		terminal.Redact = masking.Redact
+	}
+
+	render := terminal.Screen
+	if verbose {
+		render = terminal.Full
+	}
+	_, err := io.WriteString(w, render(d))
+	return err
+}
+
+// programName returns the start of a suggested command. It is the path by which the user has started spillway, if that is relative.
+func programName(invoked string) string {
+	if filepath.IsAbs(invoked) || filepath.Base(invoked) != "spillway" {
+		return "spillway"
+	}
+	return profile.ShellWord(invoked)
+}
+
+// columnsOf returns the width of the terminal, or 0 if the output is not one.
+func columnsOf(w io.Writer) int {
+	if !console.IsTerminal(w) {
+		return 0
+	}
+	return console.Width(w)
+}

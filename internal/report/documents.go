@@ -1,0 +1,52 @@
+package report
+
+import (
+	"encoding/json"
+	"errors"
+	"fmt"
+	"path/filepath"
+
+	"spillway/internal/input/textfile"
+	"spillway/internal/report/document"
+)
+
+// ErrNoDocument is returned for the answer of a command that has no builder.
+var ErrNoDocument = errors.New("has no document")
+
+// AnswerOf returns an answer as it is read from answer.json in dir, so that a command shows just what `report` will.
+func AnswerOf(value any, dir string) (*Answer, error) {
+	data, err := json.Marshal(value)
+	if err != nil {
+		return nil, err
+	}
+	return parseAnswer(data, dir)
+}
+
+// Document builds the answer's document. Its links are relative to pageDir, where its page will be saved. Errors wrap
+// ErrNotAnswer.
+func (a *Answer) Document(pageDir string) (*document.Document, error) {
+	d, err := a.build(document.Folder{Dir: a.dir, PageDir: pageDir})
+	if err != nil {
+		return nil, fmt.Errorf("%s: %w", filepath.Join(a.dir, FileAnswer), err)
+	}
+
+	d.Command = a.Command
+	d.Sections[0].Note(document.Essential, "Reused", a.Reused.Text())
+	return d, nil
+}
+
+func (a *Answer) build(folder document.Folder) (*document.Document, error) {
+	switch a.Command {
+	default:
+		return nil, ErrNoDocument
+	}
+}
+
+// decodeAndBuild passes an answer of type T to its builder.
+func decodeAndBuild[T any](data []byte, folder document.Folder, build func(*T, document.Folder) *document.Document) (*document.Document, error) {
+	answer := new(T)
+	if err := textfile.JSON(data, answer); err != nil {
+		return nil, fmt.Errorf("%w: %w", ErrNotAnswer, err)
+	}
+	return build(answer, folder), nil
+}

@@ -23,6 +23,8 @@ type Document struct {
 	Subject  string // the profile's name, the date or the run's id; not on the screen
 	Parent   *Link  // the page that lists this one; may be nil
 
+	IsVerdictImplied bool // the headline says the same, so the text starts with it
+
 	Sections []*Section
 	Save     string // the command that writes the recommendation into the profile; may be empty
 	Next     []series.Next

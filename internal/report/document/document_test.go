@@ -222,3 +222,14 @@ func TestMarkdown_fitsAComment(t *testing.T) {
 		t.Errorf("%d bytes, which end with %q", len(comment), comment[len(comment)-200:])
 	}
 }
+
+func TestMarkdown_foldsOnlyTheRowsThatAreNotKept(t *testing.T) {
+	t.Parallel()
+	d := &document.Document{}
+	d.Section("").Add(document.Table{Importance: document.Useful, KeptRows: 1, Rows: [][]document.Cell{document.Cells("missed"), document.Cells("fine")}})
+
+	open, folded, _ := strings.Cut(document.Markdown(d), "<details>")
+	if !strings.Contains(open, "missed") || strings.Contains(open, "fine") || !strings.Contains(folded, "fine") {
+		t.Errorf("open:\n%s\nfolded:\n%s", open, folded)
+	}
+}

@@ -17,6 +17,7 @@ const (
 // Markdown returns a document as a comment for a pull request. What is less than Important is folded, and the rest beyond
 // the size limit is left to the page.
 func Markdown(d *Document) string {
+	d = withKeptRowsUnfolded(d)
 	verdict := strings.TrimPrefix("**"+escapeMarkdown(d.Verdict)+"** ", "**** ")
 	open := []string{verdict + markdownSentence(d.Headline) + "\n", markdownParagraph(result.Joined(" · ", result.Capitalised(d.Question), d.Subject))}
 	open = append(open, markdownSections(d, Important, Essential)...)
@@ -32,6 +33,28 @@ func Markdown(d *Document) string {
 		open = append(open, "The report has the rest, which does not fit a comment.\n")
 	}
 	return strings.Join(open, "\n")
+}
+
+// withKeptRowsUnfolded returns a copy of a document in which the kept rows of a Useful table are an Important table.
+func withKeptRowsUnfolded(d *Document) *Document {
+	split := *d
+	split.Sections = nil
+	for _, s := range d.Sections {
+		section := split.Section(s.Title)
+		section.IsAppendix = s.IsAppendix
+		for _, block := range s.Blocks {
+			t, isTable := block.(Table)
+			if !isTable || t.Importance != Useful || t.KeptRows == 0 {
+				section.Add(block)
+				continue
+			}
+
+			kept := min(t.KeptRows, len(t.Rows))
+			section.Add(Table{Importance: Important, Head: t.Head, Rows: t.Rows[:kept], KeptRows: kept, Hint: t.Hint})
+			section.Add(Table{Importance: Useful, Head: t.Head, Rows: t.Rows[kept:]})
+		}
+	}
+	return &split
 }
 
 // withinBytes returns the chunks that are not empty, except those that no longer fit.

@@ -16,7 +16,7 @@ type Table struct {
 	Rows       [][]Cell // the most important first, since a full screen drops the last
 	Hint       string   // explains the table; not on the screen
 
-	KeptRows int   // the number of first rows that decide the answer, which no screen drops
+	KeptRows int   // the number of first rows that decide the answer, which no screen drops, and Markdown does not fold
 	Optional []int // the columns that a narrow screen drops, in this order
 }
 

@@ -103,6 +103,10 @@ func (t Terminal) escape(text string) string {
 // headLines keeps the headline of a pipe on one line, for scripts that read only the first.
 func (t Terminal) headLines(d *Document) []string {
 	verdict := strings.TrimLeft(t.escape(d.Verdict)+"  ", " ")
+	if d.IsVerdictImplied {
+		verdict = ""
+	}
+
 	lines := []string{verdict + t.escape(d.Headline)}
 	if t.Columns > 0 {
 		lines = wrapBeside(verdict, t.escape(d.Headline), t.width())

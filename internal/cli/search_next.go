@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"spillway/internal/analysis/compare"
+	"spillway/internal/analysis/plan/builtin"
 	"spillway/internal/analysis/search"
 	"spillway/internal/analysis/series"
 	"spillway/internal/loader"
@@ -37,7 +38,9 @@ func suggestAfterSearch(s *search.Series, typed commandLine, f *searchFlags, com
 	if low, _ := last.Answer(); low > 0 && f.goal == forRate && canPlan {
 		args := []string{"plan", "--from", s.Dir, "--rate", plainNumber(last.Clamp(2 * low))}
 		for _, slo := range s.SLOs {
-			args = append(args, "--slo", profile.WithShortNames(slo.Text))
+			if builtin.Predicts(slo.Path) { // a plan refuses the others
+				args = append(args, "--slo", profile.WithShortNames(slo.Text))
+			}
 		}
 		next = append(next, series.Next{Why: "Size the system for twice this rate, or for your own", Command: shellCommand(args...)})
 	}

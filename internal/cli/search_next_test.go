@@ -43,13 +43,14 @@ func TestCommandLine_quotesAndMasks(t *testing.T) {
 func TestSuggestAfterSearch(t *testing.T) {
 	t.Parallel()
 	prefetch := &result.Bottleneck{Name: result.BottleneckPrefetch, Set: []string{"workers.prefetch=20"}}
+	slos := must.Get(parseSLOs([]string{"latency_seconds.acceptance.p99<1s", "p99<1s"}))(t) // a plan predicts only the second
 	for name, tt := range map[string]struct {
 		probes   []search.Probe
 		complete bool
 		want     string
 	}{
 		"a bottleneck": {[]search.Probe{{Value: 50, Holds: true}, {Value: 52, Bottleneck: prefetch}}, true,
-			"spillway search mine.yaml --set workers.prefetch=20 --set load.rate=52\nspillway plan --from out --rate 100\n"},
+			"spillway search mine.yaml --set workers.prefetch=20 --set load.rate=52\nspillway plan --from out --rate 100 --slo 'p99<1s'\n"},
 		"runs too short": {[]search.Probe{{Value: 20, FellBehind: true}}, true, "spillway search mine.yaml --set load.duration=40s\n"},
 		"nothing holds":  {[]search.Probe{{Value: 40, Dir: "40/01"}, {Value: 20, Dir: "20/01"}}, true, "spillway report out/20/01\n"},
 		"interrupted":    {[]search.Probe{{Value: 50, Holds: true}}, false, "spillway search mine.yaml --out out\n"},
@@ -58,7 +59,7 @@ func TestSuggestAfterSearch(t *testing.T) {
 		one := search.ForRate(p, search.Fixed{Duration: true})
 		one.Probes = tt.probes
 		var got strings.Builder
-		for _, n := range suggestAfterSearch(&search.Series{Searches: []*search.Search{one}, Dir: "out"}, commandLine{profile: "mine.yaml"}, &searchFlags{goal: forRate}, tt.complete) {
+		for _, n := range suggestAfterSearch(&search.Series{Searches: []*search.Search{one}, SLOs: slos, Dir: "out"}, commandLine{profile: "mine.yaml"}, &searchFlags{goal: forRate}, tt.complete) {
 			got.WriteString(n.Command + "\n")
 		}
 		if got.String() != tt.want {

@@ -16,7 +16,7 @@ import (
 func TestSearch_reusesNoFinishedSearchOfUnknownCode(t *testing.T) {
 	t.Parallel()
 	c := sharedServers(t).call(slices.Concat([]string{"search", "steady", "--max-rate", "40", "-o", "out"}, busy,
-		set("load.rate=40", "load.duration=8s", "load.warmup=0s", "effect={kind: command, command: [./handler]}"))...)
+		set("thresholds=[]", "load.rate=40", "load.duration=8s", "load.warmup=0s", "effect={kind: command, command: [./handler]}"))...)
 	c.dir = t.TempDir()
 	gittest.Repository(c.dir).Write(t, map[string]string{"handler": acceptingHandler})
 	if end := spillway(t, c); end.code != 0 {

@@ -52,7 +52,7 @@ func (a *adapter) decode() bool {
 	a.Profile = new(Profile)
 	d.value(root, reflect.ValueOf(a.Profile).Elem(), "")
 	d.adjustDefaults(a.Profile)
-	d.expandThresholds(a.Thresholds, "thresholds")
+	d.expandThresholds(a.Thresholds, "thresholds", a.Profile)
 	return len(d.problems) == 0
 }
 

@@ -65,14 +65,14 @@ workers:
 
 ## Short names
 
-'thresholds', '--slo' and '--metric' take any path of ['result.json'](measurement.md), or one of these names. Results and stored profiles have the path.
+'thresholds', '--slo' and '--metric' take any path of ['result.json'](measurement.md), or one of these names. Results and stored profiles have the path. In a [shortened run](measurement.md#shortened-runs), a short name means the time in production.
 
 | name | path |
 |---|---|
 | 'p50', 'p90', 'p95', 'p99', 'p999', or 'latency.p99' and so on | 'latency_seconds.sojourn.*': from when a message is due until it is handled |
 | 'confirm.p99' and so on | 'latency_seconds.confirm.*' |
 | 'age' | 'oldest_age_seconds.unsettled.max' |
-| 'storm', 'recovery' | 'retry_storm.size_per_second', 'retry_storm.recovery_seconds' |
+| 'storm', 'recovery' | 'retry_storm.smoothed_per_second', 'retry_storm.recovery_seconds' |
 | 'throughput' | 'rates.applied_per_second' |
 | 'drain' | 'backlog.drain_seconds' |
 | 'lost', 'parked', 'duplicates' | 'messages.lost', 'messages.parked', 'messages.duplicate_effects' |

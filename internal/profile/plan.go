@@ -45,7 +45,7 @@ func (d *decoder) completePlan(plan *Plan, source Source) {
 	if plan == nil {
 		return
 	}
-	d.expandThresholds(plan.SLO, "plan.slo")
+	d.expandThresholds(plan.SLO, "plan.slo", &Profile{}) // a plan shortens nothing that it predicts
 
 	if plan.Traffic != "" && !filepath.IsAbs(plan.Traffic) {
 		plan.Traffic = filepath.Join(filepath.Dir(source.Name), plan.Traffic)
@@ -76,7 +76,7 @@ func ParsePlan(source Source, sets []Set, checkObjective func(Threshold, *Profil
 
 	v.Profile = newDecoder(root).decodeWith(slices.Concat(planSets, sets))
 	v.Plan = plan
-	d.expandThresholds(v.Thresholds, "thresholds")
+	d.expandThresholds(v.Thresholds, "thresholds", v.Profile)
 	d.completePlan(plan, source)
 	v.checkPlanNames(checkObjective)
 

@@ -26,13 +26,13 @@ func TestWritingIsShownAndWhatDisturbsATerminalIsEscaped(t *testing.T) {
 func TestThresholdsParse(t *testing.T) {
 	t.Parallel()
 	for _, want := range []Threshold{
-		{"latency_seconds.confirm.p99", "<", 0.05, "", "latency_seconds.confirm.p99<50ms"},
-		{"messages.parked", "==", 12, "", "messages.parked==12"},
-		{"rates.applied_per_second", ">=", 1000, "", "rates.applied_per_second >= 1e3"},
-		{"oldest_age_seconds.work.p99", "<=", 90, "", "oldest_age_seconds.work.p99<=1m30s"},
-		{"faults.0.storm.amplification", ">", -0.5, "", "faults.0.storm.amplification>-0.5"},
-		{"messages.parked_by_reason.bad-json", "==", 0, "", "messages.parked_by_reason.bad-json==0"},
-		{"retry_storm.outcome", "==", 0, "recovered", "retry_storm.outcome == recovered"},
+		{"latency_seconds.confirm.p99", "<", 0.05, "", "latency_seconds.confirm.p99<50ms", false},
+		{"messages.parked", "==", 12, "", "messages.parked==12", false},
+		{"rates.applied_per_second", ">=", 1000, "", "rates.applied_per_second >= 1e3", false},
+		{"oldest_age_seconds.work.p99", "<=", 90, "", "oldest_age_seconds.work.p99<=1m30s", false},
+		{"faults.0.storm.amplification", ">", -0.5, "", "faults.0.storm.amplification>-0.5", false},
+		{"messages.parked_by_reason.bad-json", "==", 0, "", "messages.parked_by_reason.bad-json==0", false},
+		{"retry_storm.outcome", "==", 0, "recovered", "retry_storm.outcome == recovered", false},
 	} {
 		got, err := ParseThreshold(want.Text)
 		if err != nil || got != want {

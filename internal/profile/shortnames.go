@@ -14,7 +14,7 @@ type ShortName struct{ Name, Path string }
 // shortNames is read-only. Of two names for one path, the first is printed.
 var shortNames = withPercentileNames([]ShortName{
 	{"age", "oldest_age_seconds.unsettled.max"},
-	{"storm", "retry_storm.size_per_second"},
+	{"storm", "retry_storm.smoothed_per_second"},
 	{"recovery", "retry_storm.recovery_seconds"},
 	{"throughput", "rates.applied_per_second"},
 	{"drain", "backlog.drain_seconds"},
@@ -35,9 +35,15 @@ func withPercentileNames(names []ShortName) []ShortName {
 // ShortNames returns every short name.
 func ShortNames() []ShortName { return slices.Clone(shortNames) }
 
+// inProduction ends the path of a time that is judged as it would be without topology.time_scale.
+const inProduction = "_in_production"
+
+// scaledPath matches the paths that have such a time: those of age, recovery and the percentiles.
+var scaledPath = regexp.MustCompile(`(unsettled\.max|^retry_storm\.recovery_seconds|latency_seconds\.(sojourn|confirm)\.p\d+)$`)
+
 // isPathLikeAClass reports whether a path of result.json has the form CLASS.SHORT. A test in package result holds the list.
 func isPathLikeAClass(path string) bool {
-	return slices.Contains([]string{"messages.lost", "messages.parked", "redrive.parked", "redrive.duplicates"}, path) ||
+	return slices.Contains([]string{"messages.lost", "messages.parked", "redrive.parked", "redrive.duplicates", "unhandled.lost", "unhandled.parked"}, path) ||
 		strings.HasPrefix(path, "latency_seconds.confirm.") || strings.HasPrefix(path, "not_measured.")
 }
 
@@ -98,6 +104,6 @@ var limitedPath = regexp.MustCompile("`[^`]*`|" + `[\w.-]+ *(?:[<>]|==)`)
 func WithShortNames(text string) string {
 	return limitedPath.ReplaceAllStringFunc(text, func(match string) string {
 		path := strings.TrimRight(match, " <>=")
-		return ShortPath(path) + match[len(path):]
+		return ShortPath(strings.TrimSuffix(path, inProduction)) + match[len(path):]
 	})
 }

@@ -42,7 +42,7 @@ func Parse(source Source, sets []Set, checks ...Check) (*Profile, error) {
 	p.Name = cmp.Or(p.Name, nameOfFile(source.Name))
 	p.Origin = originOf(source)
 	p.indexAxes()
-	d.expandThresholds(p.Thresholds, "thresholds")
+	d.expandThresholds(p.Thresholds, "thresholds", p)
 	d.warnOfSplitRateLimit(p)
 	p.Warnings = d.warnings
 	d.completePlan(p.Plan, source)

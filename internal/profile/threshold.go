@@ -21,6 +21,9 @@ type Threshold struct {
 	Value float64 // durations are in seconds
 	Word  string  // expected string, with "=="; "" for a numeric threshold
 	Text  string  // as written, but with the full path, and == for =
+
+	// InProduction means that an upper limit holds for the time with the full retry delays. A short name implies it.
+	InProduction bool
 }
 
 var (
@@ -44,6 +47,10 @@ func ParseThreshold(text string) (Threshold, error) {
 		t.Op = "=="
 	}
 	t.Text = strings.Replace(parts[1], name, t.Path, 1) + t.Op + parts[3]
+	if measured := strings.TrimSuffix(t.Path, inProduction); t.IsUpperLimit() && scaledPath.MatchString(measured) {
+		t.InProduction = measured != name
+		t.Path = measured
+	}
 
 	limit := t.limitText()
 	if t.Op == "==" && wordShape.MatchString(limit) {
@@ -55,6 +62,21 @@ func ParseThreshold(text string) (Threshold, error) {
 		return Threshold{}, fmt.Errorf("%s %w: %w", quoteShort(text), ErrThreshold, err)
 	}
 	return t, nil
+}
+
+// AsMeasured returns the threshold for the measured time, also in a shortened run.
+func (t Threshold) AsMeasured() Threshold {
+	t.InProduction = false
+	t.Text = strings.Replace(t.Text, t.Path+inProduction, t.Path, 1)
+	return t
+}
+
+// TextIn returns the text for the thresholds of p. If that is shortened, it has the path of a time in production.
+func (t Threshold) TextIn(p *Profile) string {
+	if isShortened := p.Topology.TimeScale > 0 && p.Topology.TimeScale < 1; !isShortened || !t.InProduction {
+		return t.Text
+	}
+	return strings.Replace(t.AsMeasured().Text, t.Path, t.Path+inProduction, 1)
 }
 
 // limitText returns the limit as it is written.
@@ -119,13 +141,13 @@ func (t Threshold) Warning() string {
 }
 
 // expandThresholds gives the valid thresholds in the list at path their full paths, and notes their warnings.
-func (d *decoder) expandThresholds(texts []string, path string) {
+func (d *decoder) expandThresholds(texts []string, path string, p *Profile) {
 	for i, text := range texts {
 		t, err := ParseThreshold(text)
 		if err != nil {
 			continue
 		}
-		texts[i] = t.Text
+		texts[i] = t.TextIn(p)
 		if itemPath := join(path, strconv.Itoa(i)); t.Warning() != "" {
 			d.warnings = append(d.warnings, d.positions[itemPath].problem(itemPath, t.Warning()).String())
 		}

@@ -22,7 +22,8 @@ type Class struct {
 	RetryStorm  ClassStorm       `json:"retry_storm"`
 	Inbox       ClassInbox       `json:"inbox"`
 
-	UnfinishedGrowth *float64 `json:"unfinished_growth"` // see Signals; a share of this class's rate
+	Unhandled        *Unhandled `json:"unhandled,omitempty"`
+	UnfinishedGrowth *float64   `json:"unfinished_growth"` // see Signals; a share of this class's rate
 }
 
 // ClassMessages are the counts of a class. Each adds up to the total over the classes. It is null if the total has

@@ -25,8 +25,25 @@ func (r *Result) Judge(t profile.Threshold) ThresholdOutcome {
 		return r.judgeWord(t)
 	}
 
-	out := Judge(t, r.measured(t.Path))
-	if s := r.stormAt(t.Path); s.LoadEndedFirst() && out.AtLeast != nil {
+	if !t.IsUpperLimit() {
+		return r.judgeFigure(t, r.measured(t.Path))
+	}
+
+	figure := r.ofValidMessages(t.Path)
+	if t.InProduction {
+		figure = r.inProduction(t.Path, figure)
+	}
+	out := r.judgeFigure(t, figure)
+	if u := r.UnhandledAt(t.Path); u != nil {
+		out.LeftOut = u.Allowed
+	}
+	return out
+}
+
+// judgeFigure is Judge, but gives a recovery its bound as it is stored.
+func (r *Result) judgeFigure(t profile.Threshold, f Figure) ThresholdOutcome {
+	out := Judge(t, f)
+	if s := r.stormAt(t.Path); s.LoadEndedFirst() && f == r.measured(t.Path) {
 		out.AtLeast = s.RecoveryAtLeastSeconds
 	}
 	return out
@@ -87,7 +104,7 @@ func EvaluateInterrupted(p *profile.Profile, r *Result, cutShort bool) []Thresho
 	outcomes := Evaluate(thresholds, r)
 	for i, t := range thresholds {
 		o := outcomes[i]
-		awaitsRedrive := p.Redrive.Rate > 0 && strings.Contains(t.Path, "messages.parked")
+		awaitsRedrive := p.Redrive.Rate > 0 && (o.Never || strings.Contains(t.Path, "messages.parked"))
 		isTooHigh := t.IsUpperLimit() || OrZero(o.Observed) > t.Value
 		staysMissed := !cutShort || (isTooHigh && onlyGrows.MatchString(t.Path) && !awaitsRedrive)
 		if o.Undecided || (o.IsMissed() && !staysMissed) {

@@ -36,6 +36,7 @@ func AtLeast(low float64, openBy string) Figure { return Between(low, math.Inf(1
 // The reasons for an unknown outcome, besides CodeTooFewSamples and CodeInterrupted.
 const (
 	ByRecovery    = ""             // the load ended before the recovery
+	ByShortening  = "shortened"    // the full retry delays and faults might give either outcome
 	ByNotMeasured = "not-measured" // there is no value
 	ByUnfinished  = "unfinished"   // messages were unfinished when the run ended
 )
@@ -53,6 +54,7 @@ func Judge(t profile.Threshold, f Figure) ThresholdOutcome {
 		out.Observed = &f.High
 	} else {
 		out.AtLeast = Number(f.Low)
+		out.Never = out.AtLeast == nil
 	}
 
 	limitIsWithin := f.Low < t.Value && t.Value < f.High
@@ -70,6 +72,8 @@ type ThresholdOutcome struct {
 	Word       string   `json:"observed_word"` // for a threshold on a retry storm's outcome, that outcome; "" without one
 
 	AtLeast     *float64 `json:"at_least,omitempty"`     // the lower bound, if Observed is null
+	Never       bool     `json:"never,omitempty"`        // messages that were parked, shed or lost reach it; both values are then null
+	LeftOut     int64    `json:"left_out,omitempty"`     // see Unhandled.Allowed
 	Undecided   bool     `json:"undecided,omitempty"`    // unknown: neither met nor missed; OK is then false
 	UndecidedBy string   `json:"undecided_by,omitempty"` // CodeTooFewSamples, CodeInterrupted or a By* constant
 }
@@ -96,9 +100,13 @@ func (t ThresholdOutcome) Status() string {
 	}
 }
 
+const beyondAnyLimit = "beyond any limit"
+
 // Text returns what was observed, in the unit of the threshold; "" when there were no samples.
 func (t ThresholdOutcome) Text() string {
 	switch {
+	case t.Never:
+		return beyondAnyLimit
 	case t.AtLeast != nil:
 		return "more than " + DurationText(*t.AtLeast)
 	case t.Observed != nil:
@@ -113,6 +121,7 @@ func (t ThresholdOutcome) WhyUndecided() string {
 	return map[string]string{
 		ByRecovery:        "the load ended before the recovery",
 		ByNotMeasured:     "a value was " + NotMeasured,
+		ByShortening:      "the shortened run does not show the time in production",
 		ByUnfinished:      "messages were still unfinished",
 		CodeTooFewSamples: "there were too few samples for a percentile",
 		CodeInterrupted:   "the run was interrupted",

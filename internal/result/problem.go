@@ -4,6 +4,8 @@ import (
 	"cmp"
 	"slices"
 	"strings"
+
+	"spillway/internal/profile"
 )
 
 // Problem is one reason that a run did not pass, for a reader. Its parts are clauses without a full
@@ -161,16 +163,26 @@ func (r *Result) missedThresholds() (all []topicProblem) {
 			continue
 		}
 		var p topicProblem
-		if strings.HasPrefix(t.Expression, "messages.parked") && !strings.Contains(t.Expression, ">") {
+		limit, _ := profile.ParseThreshold(t.Expression)
+		limitsParked := strings.HasPrefix(limit.Path, "messages.parked") && !strings.Contains(limit.Op, ">")
+		unhandled := r.UnhandledAt(limit.Path)
+		if limitsParked || (t.Never && unhandled != nil && unhandled.Parked > 0) {
 			p = topicProblem{r.ParkedProblem(), topicParking}
 		}
-		p.What = "threshold " + t.Expression + " was missed: " + cmp.Or(t.Text(), NotMeasured)
+
+		observed := cmp.Or(t.Text(), NotMeasured)
+		if unhandled != nil && t.Observed == nil {
+			observed = Joined(", as ", observed, unhandled.Text())
+		} else if _, isShortened := r.TimeScale(); isShortened && limit.InProduction {
+			observed += " in production"
+		}
+		p.What = "threshold " + t.Expression + " was missed: " + observed
 		all = append(all, p)
 	}
 	for _, kind := range []struct {
 		by    string
 		topic topic
-	}{{ByRecovery, topicRecovery}, {CodeTooFewSamples, topicOther}, {ByNotMeasured, topicOther}, {ByUnfinished, topicOther}} { // the checks name the thresholds
+	}{{ByRecovery, topicRecovery}, {CodeTooFewSamples, topicOther}, {ByNotMeasured, topicOther}, {ByUnfinished, topicOther}, {ByShortening, topicOther}} { // the checks name the thresholds
 		if t := (ThresholdOutcome{UndecidedBy: kind.by}); undecided[kind.by] > 0 {
 			what := t.WhyUndecided() + ", which leaves " + Plural(undecided[kind.by], "threshold") + " undecided"
 			all = append(all, topicProblem{Problem{What: what, Fix: r.UndecidedFix(t)}, kind.topic})
@@ -184,7 +196,7 @@ func (r *Result) UndecidedFix(t ThresholdOutcome) string {
 	if f, found := r.Finding(t.UndecidedBy); found {
 		return f.Fix
 	}
-	return map[string]string{ByRecovery: r.RecoveryFix(), ByUnfinished: "raise drain.timeout"}[t.UndecidedBy]
+	return map[string]string{ByRecovery: r.RecoveryFix(), ByUnfinished: "raise drain.timeout", ByShortening: "set topology.time_scale=1, and give the faults their full length"}[t.UndecidedBy]
 }
 
 // MessagesWere starts a sentence, as in "3 messages were".

@@ -3,8 +3,10 @@ package result
 import (
 	"cmp"
 	"fmt"
+	"math"
 	"slices"
 	"strconv"
+	"strings"
 
 	"spillway/internal/profile"
 )
@@ -40,6 +42,48 @@ func (r *Result) Production() (p Production) {
 		p.Parked = Number(float64(r.Messages.Parked) / scale)
 	}
 	return p
+}
+
+// inProduction returns what the figure at a path would be with the full delays and faults. Those make no time
+// shorter, and none longer than by the scale, unless a timer that was not shortened comes into play.
+func (r *Result) inProduction(path string, f Figure) Figure {
+	scale := r.statedScale()
+	mayBeRetried := r.Messages.RetriesScheduled > 0 || !r.Known("messages.retries_scheduled")
+	isAffected := len(r.Faults) > 0 || (mayBeRetried && !strings.HasPrefix(totalOf(path), "latency_seconds.confirm."))
+	if scale == 1 || !isAffected || !f.isKnown {
+		return f
+	}
+
+	_, isShortened := r.TimeScale()
+	switch {
+	case r.HasFinding(CodeUnscaledTimer):
+		return AtLeast(f.Low, ByShortening)
+	case IsRecoveryPath(path) && r.scaledRecovery(f.Low) != nil, totalOf(path) == OldestAgePath && isShortened && r.ageScales(f.Low):
+		return Between(f.Low/scale, f.High/scale, f.OpenBy)
+	case math.IsInf(f.High, 1):
+		return f
+	default:
+		return Between(f.Low, min(f.High/scale, r.withRetriesLast(path)), ByShortening)
+	}
+}
+
+// withRetriesLast returns an upper bound of the percentile at a path, however long the retried messages wait. It is
+// infinite if they may reach that percentile, or delay other messages.
+func (r *Result) withRetriesLast(path string) float64 {
+	owner, key, _ := strings.CutLast(path, ".")
+	own := slices.IndexFunc(percentileKeys, func(k percentileKey) bool { return k.name == key })
+	count, isLatency, _ := r.Lookup(owner + ".count")
+	delaysOthers := len(r.Faults) > 0 || r.Order != nil || profile.Recorded(r.Profile).Topology.Strategy == profile.StrategySleep
+	if own < 0 || !isLatency || delaysOthers || !r.Known("messages.retries_scheduled") {
+		return math.Inf(1)
+	}
+
+	for _, higher := range percentileKeys[own:] {
+		if higher.share >= percentileKeys[own].share+float64(r.Messages.RetriesScheduled)/count {
+			return r.ofValidMessages(owner + "." + higher.name).High
+		}
+	}
+	return math.Inf(1)
 }
 
 // fastest returns the latency of a message that met no fault, delay or backlog.

@@ -16,7 +16,8 @@ type Queue struct {
 	OldestAge   ClassAges        `json:"oldest_age_seconds"` // of any of its messages, also in a retry tier
 	Depth       *QueueDepth      `json:"depth"`              // null if no poll succeeded during the load
 	Utilization QueueUtilization `json:"utilization"`
-	Bottleneck  *Bottleneck      `json:"bottleneck"` // why its messages waited for its workers
+	Bottleneck  *Bottleneck      `json:"bottleneck"`          // why its messages waited for its workers
+	Unhandled   *Unhandled       `json:"unhandled,omitempty"` // without latencies
 }
 
 // QueueMessages are the counts of an item, as ClassMessages are those of a class.

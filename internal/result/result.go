@@ -31,8 +31,9 @@ type Result struct {
 	Findings    []Finding          `json:"findings"`
 	Thresholds  []ThresholdOutcome `json:"thresholds"`
 	Messages    Messages           `json:"messages"`
-	Requests    *Requests          `json:"requests"` // null unless the load was HTTP requests
-	Drain       *Drain             `json:"drain"`    // null if there was no drain, and in results of earlier releases
+	Unhandled   *Unhandled         `json:"unhandled,omitempty"` // absent if every valid message was handled, and in results of earlier releases
+	Requests    *Requests          `json:"requests"`            // null unless the load was HTTP requests
+	Drain       *Drain             `json:"drain"`               // null if there was no drain, and in results of earlier releases
 	Rates       Rates              `json:"rates"`
 	Latency     Latencies          `json:"latency_seconds"`
 	Stages      *Stages            `json:"stages_seconds"` // null in results of earlier releases, as are Utilization and Bottleneck

@@ -18,7 +18,7 @@ var usualWords = []struct{ words, path string }{
 	{"confirm confirms confirm_latency", "latency_seconds.confirm.p99"},
 	{"lag consumer_lag wait oldest oldest_age oldest_age_seconds max_age message_age", "oldest_age_seconds.unsettled.max"},
 	{"rate rps tps goodput", "rates.applied_per_second"},
-	{"retry_storm storm_size", "retry_storm.size_per_second"},
+	{"retry_storm storm_size", StormPath},
 	{"recovery_time", "retry_storm.recovery_seconds"},
 	{"drain_time", "backlog.drain_seconds"},
 	{"loss dropped", "messages.lost"},

@@ -50,6 +50,7 @@ func (r *run) audit() {
 
 	r.parts = append(r.parts, &brokerReport{broker: r.Broker, profile: r.Profile})
 	r.Exceptions = r.ledger.Exceptions(truth, r.Account)
+	r.unhandled = validate.Unhandled{Messages: r.findUnhandled(truth), Quantile: r.handledQuantile}
 	r.phases = append(r.phases, phase(lifecycle.PhaseAudit, start, r.clock.Now()))
 }
 

@@ -25,6 +25,7 @@ func (r *run) judge(res *result.Result) {
 	res.CountByQueue(r.Profile)
 	r.addUnfinishedGrowth(res)
 	validate.CountValidParked(r.Profile, &res.Messages, r.load.InvalidParked(res.Messages.Offered))
+	r.unhandled.Count(res, r.Profile)
 	f.UnscaledTimers(res, r.Profile)
 	f.Priorities(res, r.Profile, r.Limits)
 	f.LateRetries(res, r.Profile, r.Plan.HasQuorumTier())

@@ -15,6 +15,7 @@ import (
 	"spillway/internal/stack"
 	"spillway/internal/sut"
 	"spillway/internal/sys/walltime"
+	"spillway/internal/validate"
 )
 
 // run is one experiment in progress. A single goroutine fills in its fields as the steps proceed.
@@ -34,6 +35,7 @@ type run struct {
 	measured      measured
 	backlog       *backlog           // nil without load.backlog
 	memoryLimit   *memoryLimit       // nil without topology.memory_limit
+	unhandled     validate.Unhandled // found by the audit
 	cutShort      bool               // see validate.Findings.CutShort
 	env           result.Environment // set by the audit
 	steps         walltime.Sequence

@@ -147,7 +147,7 @@ func (check *Check) judgeObjectives(verification *Verification, r *result.Result
 	case firstUndecided >= 0:
 		verification.Met = false
 		text := outcomes[firstUndecided].UndecidedText()
-		if class, _ := result.SplitClass(outcomes[firstUndecided].Expression); class != "" {
+		if class, _ := result.SplitClass(outcomes[firstUndecided].Expression); class != "" && r.Classes[class] == nil {
 			text = class + " got no message; lengthen it with --verify-for"
 		}
 		verification.Misses = []string{text}
@@ -293,6 +293,7 @@ func GrowsWithOutage(path string) bool {
 func (check *Check) scaledObjectives() []profile.Threshold {
 	all := slices.Clone(check.Request.SLOs)
 	for i := range all {
+		all[i] = all[i].AsMeasured()
 		if t := &all[i]; check.factorOf(t.Path) < 1 {
 			t.Value = math.Round(t.Value*check.factorOf(t.Path)*1e6) / 1e6 // keeps floating-point noise out of the text
 			t.Text = t.Path + t.Op + format.Exact(t.Value)

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"math"
 	"slices"
+	"strings"
 	"time"
 
 	"spillway/internal/profile"
@@ -116,4 +117,24 @@ func WithParkedOfADay(r *result.Result, perDay float64) *result.Result {
 	copied := *r
 	copied.Messages.Parked = max(r.Messages.Parked, int64(math.Round(perDay)))
 	return &copied
+}
+
+// WithAllowedParked returns a predicted result whose parked messages count against no limit on latency or age, if an
+// objective limits their number. That objective then decides.
+func WithAllowedParked(r *result.Result, slos []profile.Threshold) *result.Result {
+	limitsParked := func(t profile.Threshold) bool {
+		return strings.HasSuffix(t.Path, ParkedPath) && !strings.Contains(t.Op, ">")
+	}
+	if !slices.ContainsFunc(slos, limitsParked) {
+		return r
+	}
+
+	allowed := r.Clone()
+	allowed.Unhandled = nil
+	for _, class := range allowed.Classes {
+		if class != nil {
+			class.Unhandled = nil
+		}
+	}
+	return allowed
 }

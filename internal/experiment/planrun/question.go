@@ -154,7 +154,7 @@ func (pl *Planner) takeObjectives(p *profile.Profile) {
 func withPlannedStorm(limits []profile.Threshold) []profile.Threshold {
 	limits = slices.Clone(limits)
 	for i, t := range limits {
-		if t.Path == result.UnsmoothedStormPath {
+		if t.Path == result.StormPath || t.Path == result.UnsmoothedStormPath {
 			limits[i].Path = plan.StormPath
 		}
 	}

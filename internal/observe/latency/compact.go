@@ -85,6 +85,12 @@ func (c *Compact) Percentiles() (l *result.Latency) {
 	return l
 }
 
+// Quantiles is Recorder.Quantiles.
+func (c *Compact) Quantiles(qs []float64) (values []time.Duration) {
+	c.read(&c.total, func(counts []int64) { values = quantilesOf(counts, qs) })
+	return values
+}
+
 // Buckets is Recorder.Buckets.
 func (c *Compact) Buckets(bounds []time.Duration) (cumulative []uint64, count uint64, sum time.Duration) {
 	c.read(&c.total, func(counts []int64) { cumulative, count, sum = bucketsOf(counts, bounds) })

@@ -21,6 +21,7 @@ import (
 
 	"spillway/internal/broker"
 	"spillway/internal/event"
+	"spillway/internal/validate"
 	"spillway/internal/validate/account"
 )
 
@@ -56,6 +57,7 @@ type Ledger struct {
 	scanned int        // number of pages scanned at least once
 
 	keepNext   int64        // first sequence number that Keep has not visited
+	warmup     atomic.Int64 // messages of the warm-up, which have the lowest sequence numbers
 	ended      atomic.Int64 // in ns; see TakeEnded
 	finishedAt atomic.Int64 // offset in ns; see LastFinishedAt
 	goneBefore atomic.Int64 // offset in ns; a message that was ready before this time is considered gone; see Emptied
@@ -84,6 +86,9 @@ func New(tiers []string, retention, maxUncounted time.Duration) *Ledger {
 // Arrived records that a message became due.
 func (l *Ledger) Arrived(e event.Arrival) {
 	l.counts.offered.Add(1)
+	if e.Warmup {
+		l.warmup.Add(1)
+	}
 	l.update(e.Seq, func(r *record) {
 		isAlreadyFinished := !r.has(hasDueTime) && r.reportedResult != reportedNone
 		r.arrive(e.Scheduled)
@@ -300,4 +305,20 @@ func (l *Ledger) Account(t *account.Truth) account.Account {
 // Exceptions implements account.Messages.
 func (l *Ledger) Exceptions(t *account.Truth, a account.Account) iter.Seq[account.Exception] {
 	return l.log().Exceptions(t, a)
+}
+
+// Unhandled returns the messages that were not handled, in order and with their ages at a time in seconds.
+func (l *Ledger) Unhandled(t *account.Truth, a *account.Account, at float64) iter.Seq2[int64, validate.UnhandledMessage] {
+	return func(yield func(int64, validate.UnhandledMessage) bool) {
+		log := l.log()
+		for seq := range l.Span() {
+			m := validate.UnhandledMessage{Fate: log.Fate(seq, t, a), IsWarmup: seq < l.warmup.Load()}
+			if m.Fate == account.FateQueued {
+				m.Age = max(0, at-l.table()[seq>>pageBits].due(int(seq&(pageSize-1))).Seconds())
+			}
+			if m.Fate != 0 && !yield(seq, m) {
+				return
+			}
+		}
+	}
 }

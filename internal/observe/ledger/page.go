@@ -190,6 +190,17 @@ func (p *page) state(i int) state {
 	}
 }
 
+// due returns when the i-th message was due, or never if the page no longer knows.
+func (p *page) due(i int) time.Duration {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if p.records == nil {
+		return never
+	}
+	due, _ := p.records[i].ageStarts()
+	return due
+}
+
 // summary returns the page's summary at the given time. done is true for a compacted page without reopened messages.
 //
 // The broker has reported an empty work queue since goneBefore. A message that should have been waiting there from an

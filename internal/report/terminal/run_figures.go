@@ -220,11 +220,10 @@ func accountText(r *result.Result) string {
 
 // latencyText returns the end-to-end latency, and the stage that took most of it.
 func latencyText(r *result.Result) string {
-	l := r.Latency.Sojourn
-	if l == nil {
+	if r.Latency.Sojourn == nil {
 		return result.NotMeasured
 	}
-	text := "p50 " + result.DurationText(l.P50) + ", p99 " + result.DurationText(l.P99)
+	text := "p50 " + r.PercentileText("latency_seconds.sojourn.p50") + ", p99 " + r.PercentileText("latency_seconds.sojourn.p99")
 	switch end := r.LatencyEnd(); {
 	case end == result.EndRow:
 		text += " to " + result.EndText(end) + " (now() omits the time inside the transaction)"
@@ -330,7 +329,7 @@ func thresholdsText(r *result.Result) string {
 	if len(met) == 0 || r.Verdict == result.Interrupted { // the rest of the load might have missed them
 		return ""
 	}
-	return result.CountText(int64(len(met))) + " of " + result.CountText(int64(len(r.Thresholds))) + " met"
+	return result.CountText(int64(len(met))) + " of " + result.CountText(int64(len(r.Thresholds))) + " met" + r.LeftOutSuffix()
 }
 
 // backlogText describes the drain in one clause. It is "" for nil.

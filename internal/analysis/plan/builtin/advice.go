@@ -41,7 +41,10 @@ func objectivesOf(run plan.Run) (objectives []profile.Threshold, missed, unpredi
 	unpredicted = []string{}
 	for _, outcome := range r.Thresholds {
 		t, err := profile.ParseThreshold(outcome.Expression)
-		isPredicted := err == nil && Predicts(t.Path) && t.Path != "retry_storm.size_per_second"
+		isPredicted := err == nil && Predicts(t.Path) && t.Path != result.StormPath && t.Path != result.UnsmoothedStormPath
+		if scale, _ := r.TimeScale(); t.InProduction && !outcome.OK { // the simulation is as short as the run
+			t.Value *= scale
+		}
 		if isPredicted {
 			objectives = append(objectives, t)
 		}

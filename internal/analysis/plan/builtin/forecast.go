@@ -172,6 +172,7 @@ func (how simulator) once(p *profile.Profile, c *Calibration, replicate int, eve
 
 	r := s.resultOf(p, o)
 	s.addClassResults(r, p, o)
+	s.addUnhandled(r, p, o)
 	return &Forecast{Result: r, FirstRun: o, Missing: s.ignoredFaults, system: s, timings: o.Timings, start: how.start, how: how, profile: p}, nil
 }
 
@@ -200,7 +201,7 @@ func (f *Forecast) Measures() []plan.Measure {
 // evaluatePredicted judges thresholds by a predicted result. One whose metric has no value is missed: the simulation
 // runs to its end, so what it has not seen, such as a recovery, does not happen.
 func evaluatePredicted(slos []profile.Threshold, r *result.Result) []result.ThresholdOutcome {
-	out := result.Evaluate(slos, r)
+	out := result.Evaluate(slos, plan.WithAllowedParked(r, slos))
 	for i, t := range slos {
 		lacksValue := out[i].Undecided && out[i].UndecidedBy != result.ByRecovery
 		if lacksValue || !Predicts(t.Path) {

@@ -10,6 +10,7 @@ import (
 	"spillway/internal/observe/storm"
 	"spillway/internal/profile"
 	"spillway/internal/result"
+	"spillway/workers/retry"
 )
 
 // This file turns the outcome of a simulation into a result, with the keys of a real run.
@@ -49,6 +50,42 @@ func (s *system) resultOf(p *profile.Profile, o *sim.Result) *result.Result {
 		r.RetryStorm = s.worstStorm(o, loadEnd)
 	}
 	return r
+}
+
+// addUnhandled counts the valid messages that were parked, in total and by class. It does so even if there are none, so
+// that simulated runs can be aggregated.
+func (s *system) addUnhandled(r *result.Result, p *profile.Profile, o *sim.Result) {
+	excess := max(0, o.TotalParked()-result.OrZero(p.Expect.Parked))
+	workers := p.WorkersByClass()
+	var total int64
+	for i, class := range o.ByClass() {
+		valid := class.TotalParked()
+		for _, reason := range retry.PermanentReasons() {
+			valid -= class.Parked[reason]
+		}
+		if workers[i].Fail.Transient >= 1 {
+			valid = 0
+		}
+		total += valid
+
+		if len(o.Classes) > 0 && class.Offered > 0 {
+			c := r.Classes[s.Classes[i].Name]
+			c.Unhandled = unhandledOf(class, c.Latency.Sojourn, min(valid, excess))
+		}
+	}
+	r.Unhandled = unhandledOf(o, r.Latency.Sojourn, min(total, excess))
+}
+
+func unhandledOf(o *sim.Result, handled *result.Latency, parked int64) *result.Unhandled {
+	// The counts are scaled up and include the warm-up, unlike the samples.
+	samples := result.ValidMessages{Handled: handled, Failed: parked}
+	if handled != nil {
+		samples.Failed = parked * handled.Count / max(1, o.Applied+o.Refused)
+	}
+	samples.Quantile = func(q float64) float64 {
+		return min(time.Duration(o.Sojourn.ValueAtPercentile(100*q)), o.LongestSojourn).Seconds()
+	}
+	return &result.Unhandled{Parked: parked, Latency: samples.Latency()}
 }
 
 func parkedByReason(o *sim.Result) map[string]int64 {

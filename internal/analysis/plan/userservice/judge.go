@@ -20,7 +20,8 @@ func judgeObjectives(req *plan.Request, p *Prediction) []result.ThresholdOutcome
 	r.OldestAge.Unsettled = &result.Age{Max: *p.OldestAgeMaxSeconds}
 	r.RetryStorm.PeakReturnsPerSecond = p.PeakReturnsPerSecond
 	r.Messages.Parked = int64(math.Round(result.OrZero(p.Parked)))
-	return result.Evaluate(req.SLOs, plan.WithParkedOfADay(r, result.OrZero(p.ParkedPerDay)))
+	r.Unhandled = &result.Unhandled{Parked: r.Messages.Parked}
+	return result.Evaluate(req.SLOs, plan.WithAllowedParked(plan.WithParkedOfADay(r, result.OrZero(p.ParkedPerDay)), req.SLOs))
 }
 
 // findMisses returns the reasons why a prediction is not good enough. Unless an objective limits

@@ -264,7 +264,7 @@ func (o *Result) noteParked(res *result.Result) {
 }
 
 func missedThresholdText(t result.ThresholdOutcome) string {
-	isWord := t.Word != ""           // the outcome of a retry storm is a word, not a number
+	isWord := t.Word != "" // the outcome of a retry storm is a word, not a number
 	isLowerBound := t.AtLeast != nil || t.Never
 	switch {
 	case t.Undecided:

@@ -149,7 +149,11 @@ func markdownTable(t Table) string {
 
 func markdownRow(cells []Cell) (line string) {
 	for _, cell := range cells {
-		line += "| " + escapeMarkdown(Clip(strings.ReplaceAll(cell.plainText(), "\n", " "), maxMarkdownText)) + " "
+		texts := append([]string{cell.plainText()}, cell.Below...)
+		for i, text := range texts {
+			texts[i] = escapeMarkdown(Clip(strings.ReplaceAll(text, "\n", " "), maxMarkdownText))
+		}
+		line += "| " + strings.Join(texts, "<br>") + " "
 	}
 	return line + "|\n"
 }

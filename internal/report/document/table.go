@@ -18,6 +18,7 @@ type Table struct {
 
 	KeptRows int   // the number of first rows that decide the answer, which no screen drops, and Markdown does not fold
 	Optional []int // the columns that a narrow screen drops, in this order
+	IsList   bool  // the last column has sentences, which a terminal wraps and nothing cuts
 }
 
 // Cell is a part of a table.
@@ -28,6 +29,8 @@ type Cell struct {
 	Code    string // shown below the text on the page, such as a threshold as it is typed
 	Anchor  string // the id of the text's definition on the page
 	Links   []Link // follow the text
+
+	Below []string // further lines of the last cell in a list's row
 }
 
 // Link is a text that the page links, unless Href is empty.

@@ -153,6 +153,10 @@ func (t Terminal) noteLines(n Note, paragraphs []string, labelWidth, width int) 
 
 // tableLines cuts each cell to maxCell runes.
 func (t Terminal) tableLines(table Table, maxCell int) []string {
+	if table.IsList {
+		return t.listLines(table)
+	}
+
 	clip := func(text string) string { return Wrap(t.escape(strings.ReplaceAll(text, "\n", " ")), maxCell, 1)[0] }
 	isLeft := make([]bool, len(table.Rows[0]))
 
@@ -168,6 +172,34 @@ func (t Terminal) tableLines(table Table, maxCell int) []string {
 		}
 	}
 	return align(rows, isLeft)
+}
+
+// listLines aligns the first columns of a list, and wraps the last. A pipe gets each sentence on one line.
+func (t Terminal) listLines(table Table) (lines []string) {
+	width := math.MaxInt
+	if t.Columns > 0 {
+		width = t.width()
+	}
+
+	last := len(table.Rows[0]) - 1
+	widths := make([]int, last)
+	for _, row := range table.Rows {
+		for i, cell := range row[:last] {
+			widths[i] = max(widths[i], runes(t.escape(cell.plainText())))
+		}
+	}
+
+	for _, row := range table.Rows {
+		prefix := "  "
+		for i, cell := range row[:last] {
+			prefix += padLabel(t.escape(cell.plainText()), widths[i])
+		}
+		for _, text := range append([]string{row[last].plainText()}, row[last].Below...) {
+			lines = append(lines, wrapBeside(prefix, t.escape(strings.ReplaceAll(text, "\n", " ")), width)...)
+			prefix = strings.Repeat(" ", runes(prefix))
+		}
+	}
+	return lines
 }
 
 // command escapes a line to copy. If it calls spillway, it does so as the user has.

@@ -1,11 +1,11 @@
 package cli
 
 import (
-	"bytes"
 	"cmp"
 	"context"
 	"errors"
 	"fmt"
+	"path/filepath"
 	"slices"
 	"strings"
 
@@ -17,11 +17,13 @@ import (
 	"spillway/internal/loader"
 	"spillway/internal/profile"
 	"spillway/internal/report"
-	"spillway/internal/report/terminal"
+	"spillway/internal/report/document"
+	"spillway/internal/report/drilldoc"
 	"spillway/internal/result"
 	"spillway/internal/result/exit"
 	"spillway/internal/run"
 	"spillway/internal/sys/interrupt"
+	"spillway/internal/sys/wholefile"
 	"spillway/profiles"
 )
 
@@ -44,6 +46,7 @@ type drillFlags struct {
 	junit          string
 	markdown       string
 	keep           bool
+	verbose        bool
 	quiet          bool
 }
 
@@ -110,14 +113,14 @@ Exit codes:
 	addRateFlag(cmd, &f.sets, "`rate` of every drill")
 	flags.StringVar(&f.broker, "broker", "", "broker `name`: rabbitmq, jetstream, kafka or sqs; drills that it does not support are skipped")
 	flags.StringVarP(&f.out, "out", "o", "", "output `directory`, with answer.json and a subdirectory per drill (default results/drill-<id>)")
-	flags.StringVar(&f.json, "json", "", "write the outcomes as JSON to this `file`; with - or without a file, print them instead of the table")
+	flags.StringVar(&f.json, "json", "", "write the outcomes as JSON to this `file`; with - or without a file, print them instead of the answer")
 	useCommandVariable(flags, "drill", "json")
 	flags.StringVar(&f.junit, "junit", "", "write the outcomes as JUnit XML to this `file`")
 	flags.StringVar(&f.markdown, "markdown", "", "write a summary for a pull request as Markdown to this `file`")
 	useCommandVariable(flags, "drill", "markdown") // SPILLWAY_MARKDOWN is the file of gate
 	flags.BoolVar(&f.keep, "keep", false, "leave each drill's queues and schema on the servers for inspection")
-	flags.BoolVar(&f.quiet, "quiet", false, "print only the table, without progress")
-	flags.Bool("verbose", false, "also print where the wall time went")
+	flags.BoolVar(&f.quiet, "quiet", false, "print only the answer, without progress")
+	addVerboseFlag(cmd, &f.verbose)
 	f.export.addFlags(flags)
 	f.servers.addFlags(flags, a.getenv)
 	return cmd
@@ -173,11 +176,11 @@ func (a *app) drillBuiltIn(cmd *cobra.Command, drills []drill.Job, f *drillFlags
 	if len(series.Results) == 0 && err != nil {
 		return err // no outcomes to print
 	}
-	err = errors.Join(err, a.finishDrills(cmd.Context(), dir, drill.BuiltInAnswer(series.Results, drills), f))
-	if f.random > 0 && f.json != "-" {
-		fmt.Fprintln(a.stdout)
-		err = errors.Join(err, series.Coverage.Table(a.stdout))
+	answer := drill.BuiltInAnswer(series.Results, drills)
+	if f.random > 0 {
+		answer.Coverage = series.Coverage.Table()
 	}
+	err = errors.Join(err, a.finishDrills(cmd.Context(), dir, answer, f))
 	return exit.WithWriteError(f.exitStatus(cmd.Context(), series.Results), err)
 }
 
@@ -288,18 +291,30 @@ func (a *app) appendDrill(jobs []drill.Job, name string, source profile.Source, 
 
 // finishDrills saves the answer in dir, prints it, and writes the files that the flags name.
 func (a *app) finishDrills(ctx context.Context, dir string, answer *drill.Answer, f *drillFlags) error {
-	err := a.saveDrills(ctx, dir, answer)
+	stored, err := documentOf(answer, dir) // without the values of rows, which only the terminal shows
+	if err != nil {
+		return err
+	}
+
+	err = a.saveDrills(ctx, dir, answer)
+	page := ""
+	if !answer.BuiltIn {
+		pageErr := writeOwned(a.ownedDir(dir), report.FileSuite, bindRenderer(document.HTML, stored))
+		if pageErr == nil {
+			page = filepath.Join(dir, report.FileSuite)
+		}
+		err = errors.Join(err, pageErr)
+	}
+
 	if f.json == "-" {
 		err = errors.Join(err, drill.JSON(a.stdout, answer.Drills))
 	} else {
-		var text bytes.Buffer // whole lines, in which the verdicts can be found and coloured
-		err = errors.Join(err, terminal.DrillAnswer(&text, answer))
-		_, printErr := text.WriteTo(a.stdout)
-		err = errors.Join(err, printErr, writeFile(f.json, bindRenderer(drill.JSON, answer.Drills)))
+		shown := drilldoc.Build(answer, document.Folder{Dir: dir, PageDir: dir})
+		err = errors.Join(err, printDocument(a.stdout, shown, f.verbose, page), writeFile(f.json, bindRenderer(drill.JSON, answer.Drills)))
 	}
 	return errors.Join(err,
 		writeFile(f.junit, bindRenderer(report.DrillsJUnit, answer.Drills)),
-		writeFile(f.markdown, bindRenderer(report.DrillsMarkdown, answer)))
+		writeFile(f.markdown, wholefile.Bytes([]byte(document.Markdown(stored)))))
 }
 
 // checkOutput verifies that the directory and the files of the flags can be written.

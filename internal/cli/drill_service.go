@@ -6,7 +6,6 @@ import (
 	"errors"
 	"io"
 	"os"
-	"path/filepath"
 	"slices"
 	"strings"
 
@@ -78,12 +77,8 @@ func (a *app) drillService(cmd *cobra.Command, args []string, f *drillFlags) err
 	if len(outcomes) == 0 {
 		return err
 	}
-	suite := &drill.Report{Name: r.suite.Profile.Name, Drills: outcomes}
-	pageErr := writeOwned(a.ownedDir(dir), report.FileSuite, bindRenderer(report.Suite, suite))
-	if pageErr == nil {
-		suite.Page = filepath.Join(dir, report.FileSuite)
-	}
-	return exit.WithWriteError(f.exitStatus(ctx, outcomes), errors.Join(err, pageErr, a.finishDrills(ctx, dir, &drill.Answer{Report: *suite}, f)))
+	answer := &drill.Answer{Report: drill.Report{Name: r.suite.Profile.Name, Drills: outcomes}}
+	return exit.WithWriteError(f.exitStatus(ctx, outcomes), errors.Join(err, a.finishDrills(ctx, dir, answer, f)))
 }
 
 // chooseDrills reads the profile, and returns the drills of --only, or all, in the order of its suite.

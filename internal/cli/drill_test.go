@@ -30,7 +30,7 @@ func TestDrill_skipsClusterDrillWithContainers(t *testing.T) {
 	t.Setenv("XDG_CACHE_HOME", t.TempDir())
 	must.Do(t, os.WriteFile(filepath.Join(path, "docker"), []byte("#!/bin/sh\n"), 0o755)) // a working container engine
 	code, out, errs := runCommand(t, "", "drill", "leader-loss", "partition", "--source", "compose", "-o", t.TempDir())
-	if code != result.ExitInvalid || strings.Count(out, "skipped") != 2 || !strings.Contains(out, "containers run a single node only") {
+	if code != result.ExitInvalid || strings.Count(out, "  skip  ") != 2 || !strings.Contains(out, "containers run a single node only") {
 		t.Errorf("exit %d, want %d and both skipped\n%s\n%s", code, result.ExitInvalid, out, errs)
 	}
 }
@@ -70,9 +70,10 @@ func TestDrill_keepsOutcomesIfServersFailToStart(t *testing.T) {
 	if code := exit.Code(drillExit(t.Context(), run.Results)); code != result.ExitEnvironment {
 		t.Errorf("exit %d, want %d", code, result.ExitEnvironment)
 	}
-	var covered strings.Builder
-	if err := run.Coverage.Table(&covered); err != nil || strings.ContainsAny(covered.String(), "123456789") {
-		t.Errorf("%v: what proved nothing is covered\n%s", err, covered.String())
+	for _, fault := range run.Coverage.Table().Faults {
+		if len(fault.Counts) > 0 {
+			t.Errorf("what proved nothing is covered: %v", fault)
+		}
 	}
 }
 

@@ -2,13 +2,13 @@ package cli
 
 import (
 	"errors"
-	"io"
 	"strings"
 
 	"github.com/spf13/cobra"
 
 	"spillway/internal/report"
-	"spillway/internal/report/terminal"
+	"spillway/internal/report/document"
+	"spillway/internal/report/explaindoc"
 	"spillway/internal/result"
 	"spillway/internal/result/exit"
 	"spillway/internal/result/journal"
@@ -54,36 +54,33 @@ func (a *app) runExplain(args []string, asJSON bool) error {
 	if err != nil {
 		return err
 	}
-	document, text, err := explanationOf(run.Result, args[1:])
+	value, d, err := explanationOf(run.Result, args[1:])
 	switch {
 	case errors.Is(err, journal.ErrID):
 		return exit.Usage(err)
 	case err != nil:
 		return exit.Environment(err)
 	case asJSON:
-		return printJSON(a.stdout, document)
+		return printJSON(a.stdout, value)
 	}
-	_, err = io.WriteString(a.stdout, text)
-	return err
+	return printDocument(a.stdout, d, true, "")
 }
 
-// explanationOf returns the summary of a run, or the explanation of the message in ids, as a
-// document and as text.
-func explanationOf(res *result.Result, ids []string) (document any, text string, err error) {
+// explanationOf returns the summary of a run, or the explanation of the message in ids, with its document.
+func explanationOf(res *result.Result, ids []string) (any, *document.Document, error) {
 	if len(ids) == 0 {
 		s, err := journal.Summarise(res)
 		if err != nil {
-			return nil, "", err
+			return nil, nil, err
 		}
-		text = terminal.Journal(s, res.Dir)
-		return s, text, nil
+		return s, explaindoc.Run(s, res.Dir), nil
 	}
+
 	e, err := journal.Explain(res, ids[0])
 	if err != nil {
-		return nil, "", err
+		return nil, nil, err
 	}
-	text = terminal.Explanation(e)
-	return e, text, nil
+	return e, explaindoc.Message(e), nil
 }
 
 // completeExplain completes the directory of a run, and then the first ids of each problem.

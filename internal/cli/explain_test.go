@@ -93,7 +93,7 @@ func TestExplain_printsTimelineFaultAndLog(t *testing.T) {
      3.1250  10:15:03.125  confirmed
      3.2500  10:15:03.250  acked      from \x1b[2Jorders
      5.0000  10:15:05.000  FAULT      postgres.stop ends
-`, `service-1.log:2: dropped \x1b]0;title\a`+id+"\n", "service-1.log:4: …xxx", "and 12 more lines", "service-1.log was truncated", "service-2.log was not searched")
+`, `service-1.log:2: dropped \x1b]0;title\a`+id+"\n", "service-1.log:4: …xxx", "and 12 more\n", "service-1.log was truncated", "service-2.log was not searched")
 	if strings.ContainsAny(out, "\x1b\a\r") || strings.Contains(out, "service.kill") || strings.Contains(out, explainedID(4)) || len(out) > 8<<10 {
 		t.Errorf("control characters, another fault, another message, or too much in %q", out)
 	}

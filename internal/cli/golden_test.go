@@ -102,12 +102,9 @@ var goldenCases = []goldenCase{
 	{"runs-html", "report run fault --format html -o runs.html", "runs.html"},
 
 	{"drills-text", "report drills", ""},
-	{"drills-markdown", "report drills --format markdown", ""},
 	{"drills-csv", "report drills --format csv", ""},
-	{"drills-html", "report drills --format html", ""},
 	{"drills-json", "report drills --format json", ""},
 	{"builtin-text", "report builtin", ""},
-	{"builtin-markdown", "report builtin --format markdown", ""},
 
 	{"gate-screen", storedGate + " --markdown gate.md --junit gate.xml --bench gate.bench --csv gate.csv", "gate.md gate.xml gate.bench gate.csv"},
 	{"gate-verbose", storedGate + " --verbose", ""},

@@ -6,10 +6,10 @@ import (
 	"slices"
 	"strings"
 
+	"spillway/internal/report/document"
+
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
-
-	"spillway/internal/report/terminal"
 )
 
 // Layout of the help, in columns.
@@ -183,7 +183,7 @@ func writeFlags(b *strings.Builder, cmd *cobra.Command) {
 				fmt.Fprintf(b, "  %s\n", syntax)
 				syntax = ""
 			}
-			for _, line := range terminal.Wrap(flagDescription(f), helpWidth-flagColumn, 0) {
+			for _, line := range document.Wrap(flagDescription(f), helpWidth-flagColumn, 0) {
 				fmt.Fprintf(b, "  %-*s %s\n", flagColumn-3, syntax, line)
 				syntax = ""
 			}

@@ -8,7 +8,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"spillway/internal/profile"
-	"spillway/internal/report/terminal"
+	"spillway/internal/report/document"
 	"spillway/internal/result/exit"
 	"spillway/profiles"
 )
@@ -82,7 +82,7 @@ func (a *app) printKey(f *profile.Field) {
 	if len(f.Choices) > 0 {
 		text += " One of: " + strings.Join(f.Choices, ", ") + "."
 	}
-	for _, line := range terminal.Wrap(text, keyTextWidth, 0) {
+	for _, line := range document.Wrap(text, keyTextWidth, 0) {
 		fmt.Fprintln(a.stdout, "    "+line)
 	}
 }

@@ -12,7 +12,8 @@ import (
 	"spillway/internal/drill"
 	"spillway/internal/profile"
 	"spillway/internal/report"
-	"spillway/internal/report/terminal"
+	"spillway/internal/report/document"
+	"spillway/internal/report/drilldoc"
 	"spillway/internal/result"
 	"spillway/internal/result/exit"
 	"spillway/internal/sys/fspath"
@@ -30,6 +31,10 @@ func (a *app) reportDrills(path string, f *reportFlags) error {
 	if err != nil {
 		return drillsError(dir, err)
 	}
+	if f.format == "text" && f.out == "" { // as wide as the terminal
+		return writeDrills(a.stdout, answer, dir, f)
+	}
+
 	var text bytes.Buffer
 	if err := writeDrills(&text, answer, dir, f); err != nil {
 		return reportError(err)
@@ -57,19 +62,25 @@ func hasDrillRuns(dir string) bool {
 }
 
 func writeDrills(w io.Writer, answer *drill.Answer, dir string, f *reportFlags) error {
+	d := drilldoc.Build(answer, document.Folder{Dir: dir, PageDir: filepath.Dir(f.out)})
 	switch f.format {
 	case "json":
 		return printJSON(w, answer)
 	case "csv":
 		return report.DrillsCSV(w, answer)
 	case "markdown":
-		return report.DrillsMarkdown(w, answer)
+		_, err := io.WriteString(w, document.Markdown(d))
+		return err
 	case "html":
-		return report.DrillsHTML(w, answer, dir, filepath.Dir(f.out))
+		return document.HTML(w, d)
 	case "hdr":
 		return writeLatency(w, f.latency, drillDirs(answer, dir))
 	default:
-		return terminal.DrillAnswer(w, answer)
+		page := filepath.Join(dir, report.FileSuite)
+		if answer.BuiltIn || !fspath.Exists(page) {
+			page = ""
+		}
+		return printDocument(w, d, true, page)
 	}
 }
 

@@ -6,6 +6,7 @@ import (
 	"strings"
 	"testing"
 
+	"spillway/internal/drill"
 	"spillway/internal/report"
 	"spillway/internal/result"
 	"spillway/internal/secret"
@@ -36,7 +37,7 @@ func TestReport_repeatsTheAnswerOfDrill(t *testing.T) {
 	t.Parallel()
 	for kind, args := range skippedDrills {
 		dir, summary := t.TempDir(), filepath.Join(t.TempDir(), "drills.md")
-		code, printed, errs := runCommand(t, "", append(args, "-o", dir, "--markdown", summary)...)
+		code, printed, errs := runCommand(t, "", append(args, "-o", dir, "--markdown", summary, "--verbose")...)
 		if code != result.ExitInvalid || !strings.Contains(readText(t, summary), "1 of 1 drill skipped") {
 			t.Fatalf("%s: exit %d, %s", kind, code, errs)
 		}
@@ -109,6 +110,25 @@ func TestReport_explainsDamagedDrills(t *testing.T) {
 		code, out, errs := runCommand(t, "", "report", dir, "--format", "markdown")
 		if code != result.ExitUsage || out != "" || !strings.Contains(errs, want) || !strings.Contains(errs, "run the drills again") {
 			t.Errorf("exit %d, %q, want %q", code, errs, want)
+		}
+	}
+}
+
+func TestFinishDrills_showsRowsOnlyOnTheTerminal(t *testing.T) {
+	t.Parallel()
+	const row = "card 4111"
+	dir := t.TempDir()
+	var screen strings.Builder
+	f := &drillFlags{json: filepath.Join(dir, "d.json"), junit: filepath.Join(dir, "d.xml"), markdown: filepath.Join(dir, "d.md")}
+	answer := &drill.Answer{Report: drill.Report{Drills: []drill.Result{{Name: "deadlock", Status: drill.Fail, Summary: "rows differ", Diff: []string{row}}}}}
+	must.Do(t, (&app{stdout: &screen}).finishDrills(t.Context(), dir, answer, f))
+
+	if !strings.Contains(screen.String(), row) {
+		t.Errorf("the screen lacks the row:\n%s", &screen)
+	}
+	for _, name := range []string{"d.json", "d.xml", "d.md", report.FileSuite, report.FileAnswer} {
+		if text := readText(t, dir, name); strings.Contains(text, row) || !strings.Contains(text, "rows differ") {
+			t.Errorf("%s has the row, or lacks the summary", name)
 		}
 	}
 }

@@ -7,6 +7,7 @@ import (
 	"regexp"
 	"strings"
 	"testing"
+	"time"
 
 	"spillway/internal/report"
 	"spillway/internal/result"
@@ -88,5 +89,34 @@ func TestReport_writesIndexPage(t *testing.T) {
 	}
 	if code, _, errs := runCommand(t, "", "report", dir, "--format", "hdr"); code != result.ExitUsage || !strings.Contains(errs, "use text, html or json") {
 		t.Errorf("--format hdr: exit %d, %s", code, errs)
+	}
+}
+
+func TestReport_listsEachGateOfADirectory(t *testing.T) {
+	t.Parallel()
+	dir := t.TempDir()
+	for _, service := range []string{"billing", "mail"} {
+		must.Do(t, os.CopyFS(filepath.Join(dir, "gates", service), os.DirFS(filepath.Join(goldenInputs, "gate"))))
+		writeTestFile(t, filepath.Join(dir, "gates", service, result.FileReport), "")
+	}
+
+	_, _, errs := runCommand(t, "", "report", dir, "--format", "html", "-o", filepath.Join(dir, "list.html"))
+	page := readText(t, dir, "list.html")
+	if !strings.Contains(page, ": 2 FAIL<") || !strings.Contains(page, `href="./gates/mail/report.html"`) {
+		t.Errorf("want two failed gates with their links in\n%s%s", page[strings.Index(page, "<body"):], errs)
+	}
+}
+
+func TestReport_listsAPlanWithItsQuestionAndDate(t *testing.T) {
+	t.Parallel()
+	dir := t.TempDir()
+	path := filepath.Join(dir, "plan", report.FileAnswer)
+	saved := time.Date(2026, 3, 1, 12, 0, 0, 0, time.UTC)
+	must.Do(t, os.Mkdir(filepath.Dir(path), 0o755))
+	writeTestFile(t, path, readText(t, goldenInputs, "plan", report.FileAnswer))
+	must.Do(t, os.Chtimes(path, saved, saved))
+
+	if _, out, errs := runCommand(t, "", "report", dir); !strings.Contains(out, "2026-03-01 12:00 UTC") || !strings.Contains(out, "with a database outage of 1 min") {
+		t.Errorf("want the time of answer.json, and the question, in\n%s%s", out, errs)
 	}
 }

@@ -15,7 +15,7 @@ func useColour(out io.Writer, getenv func(string) string) bool {
 var verdictColours = func() map[string]string {
 	colours := map[string]string{}
 	for colour, words := range map[string]string{
-		"1;31": "FAIL MISSED NONE fail", "1;32": "PASS MET RECOMMENDED pass", "1;33": "INVALID INTERRUPTED UNDECIDED ???? inconclusive",
+		"1;31": "FAIL MISSED NONE", "1;32": "PASS MET RECOMMENDED pass", "1;33": "INVALID INTERRUPTED UNDECIDED ????",
 	} {
 		for word := range strings.FieldsSeq(words) {
 			colours[word] = colour
@@ -24,18 +24,17 @@ var verdictColours = func() map[string]string {
 	return colours
 }()
 
-// verdictPlace matches the three places of a verdict: the start of a headline, the start of the row of a
-// service's drill, and the column before the seconds in the row of a built-in drill.
-var verdictPlace = regexp.MustCompile(`(?m)^([A-Z]+)(?:  |$)|^  (pass|FAIL|\?{4})  |^[\w-]+  +([a-z]+)(?: \(attempt \d+\))?  +\d+\.\d  `)
+// verdictPlace matches the two places of a verdict: the start of a headline, and the start of a drill's row.
+var verdictPlace = regexp.MustCompile(`(?m)^([A-Z]+)(?:  |$)|^  (pass|FAIL|\?{4})  `)
 
 // colourVerdicts colours the verdicts in a text, which must begin at the start of a line. Colours are
 // added after the layout, because the layout would count their escape sequences as columns.
 func colourVerdicts(text []byte) (coloured []byte) {
 	done := 0
 	for _, match := range verdictPlace.FindAllSubmatchIndex(text, -1) {
-		// Only one of the three groups has matched, and the others have the index -1.
-		start := max(match[2], match[4], match[6])
-		end := max(match[3], match[5], match[7])
+		// Only one of the two groups has matched, and the other has the index -1.
+		start := max(match[2], match[4])
+		end := max(match[3], match[5])
 		if colour, ok := verdictColours[string(text[start:end])]; ok {
 			coloured = append(coloured, text[done:start]...)
 			coloured = append(coloured, "\x1b["+colour+"m"+string(text[start:end])+"\x1b[0m"...)

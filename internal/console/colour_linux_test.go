@@ -20,7 +20,7 @@ func TestUseColour_onlyOnTerminal(t *testing.T) {
 func TestOutput_coloursOnlyVerdicts(t *testing.T) {
 	t.Parallel()
 	const want = "<1;31mFAIL<0m  PASS: 1 drill\n  <1;32mpass<0m  steady load  FAIL  x\n  <1;33m????<0m  outage\n  skip  parking\n" +
-		"db-outage  <1;33minconclusive<0m (attempt 2)  1.5  x\n<1;32mPASS<0m\nWAL  3\n  Fix  pass  the id\n"
+		"<1;32mPASS<0m\nWAL  3\n  Fix  pass  the id\n"
 	plain := strings.NewReplacer("<1;31m", "", "<1;32m", "", "<1;33m", "", "<0m", "").Replace(want)
 	var out strings.Builder
 	n, err := (&Output{to: &out, colour: true}).Write([]byte(plain))

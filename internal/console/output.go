@@ -1,6 +1,6 @@
 // Package console writes to the user's terminal or pipe while a command works: standard output with
 // coloured verdicts, the progress panel, and the status line. The text of answers comes from
-// package report/terminal.
+// package report/document.
 package console
 
 import (

@@ -25,8 +25,9 @@ const answerSchema = "spillway.drills/1"
 // in Result.Diff.
 type Answer struct {
 	Report
-	BuiltIn    bool   // the drills are those of the built-in workers
-	Incomplete string // why some drills may have no result; "" if all have one
+	BuiltIn    bool           // the drills are those of the built-in workers
+	Incomplete string         // why some drills may have no result; "" if all have one
+	Coverage   *CoverageTable // nil unless the drills are random
 }
 
 // BuiltInAnswer returns the answer of built-in drills. The jobs without a result were not reached.
@@ -61,6 +62,7 @@ type savedAnswer struct {
 	Incomplete string                  `json:"incomplete,omitempty"`
 	Drills     []Result                `json:"drills"`
 	Context    map[string]savedContext `json:"context"` // by the name of the drill
+	Coverage   *CoverageTable          `json:"coverage,omitempty"`
 }
 
 // savedContext has the fields of a Result that its own JSON omits.
@@ -81,10 +83,10 @@ type savedProblem struct {
 
 // MarshalJSON writes the form that ReadAnswer reads.
 func (a *Answer) MarshalJSON() ([]byte, error) {
-	saved := savedAnswer{answerSchema, Command, a.Name, a.BuiltIn, a.Incomplete, a.Drills, map[string]savedContext{}}
+	saved := savedAnswer{answerSchema, Command, a.Name, a.BuiltIn, a.Incomplete, a.Drills, map[string]savedContext{}, a.Coverage}
 	for i := range a.Drills {
 		o := &a.Drills[i]
-		c := savedContext{StartedAt: o.StartedAt, NotMeasured: o.NotMeasured, Counted: o.counted, StopReason: cmp.Or(o.messageProblem, o.stopReason)}
+		c := savedContext{StartedAt: o.StartedAt, NotMeasured: o.NotMeasured, Counted: o.Counted, StopReason: cmp.Or(o.messageProblem, o.stopReason)}
 		c.AwaitsAnswer = o.awaitsAnswer
 		for _, p := range o.Problems {
 			c.Problems = append(c.Problems, savedProblem(p))
@@ -117,14 +119,14 @@ func ReadAnswer(data []byte) (*Answer, error) {
 		}
 		o.StartedAt = c.StartedAt
 		o.NotMeasured = c.NotMeasured
-		o.counted = c.Counted
+		o.Counted = c.Counted
 		o.stopReason = c.StopReason
 		o.awaitsAnswer = c.AwaitsAnswer
 		for _, p := range c.Problems {
 			o.Problems = append(o.Problems, result.Problem(p))
 		}
 	}
-	return &Answer{Report: Report{Name: saved.Name, Drills: saved.Drills}, BuiltIn: saved.BuiltIn, Incomplete: saved.Incomplete}, nil
+	return &Answer{Report: Report{Name: saved.Name, Drills: saved.Drills}, BuiltIn: saved.BuiltIn, Incomplete: saved.Incomplete, Coverage: saved.Coverage}, nil
 }
 
 // checkSaved validates a result that was read from a file. Its status must be known, and its name

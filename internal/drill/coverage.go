@@ -1,11 +1,7 @@
 package drill
 
 import (
-	"fmt"
-	"io"
 	"slices"
-	"strings"
-	"text/tabwriter"
 
 	"spillway/internal/profile"
 )
@@ -94,23 +90,26 @@ func (c *Coverage) Cover(p *profile.Profile) {
 	}
 }
 
-// Table writes the coverage table, with a row for every kind of fault that could have been drawn.
-func (c *Coverage) Table(w io.Writer) error {
-	columns := coverageColumns()
-	t := tabwriter.NewWriter(w, 0, 0, 2, ' ', tabwriter.AlignRight)
-	fmt.Fprintf(t, "fault\t%s\t\n", strings.Join(columns, "\t"))
-	var kinds []string
+// CoverageTable is the saved form of a Coverage.
+type CoverageTable struct {
+	Settings []string        `json:"settings"`
+	Faults   []FaultCoverage `json:"faults"` // every kind that could have been drawn
+}
+
+// FaultCoverage counts how often a kind of fault was combined with each setting.
+type FaultCoverage struct {
+	Kind   string         `json:"kind"`
+	Counts map[string]int `json:"counts"` // by setting; one that is missing was never combined with it
+}
+
+// Table returns the counts so far.
+func (c *Coverage) Table() *CoverageTable {
+	t := &CoverageTable{Settings: coverageColumns()}
 	for _, drawable := range candidatesOn(c.broker) {
-		if kind := drawable.faultKind(); !slices.Contains(kinds, kind) {
-			kinds = append(kinds, kind)
+		kind := drawable.faultKind()
+		if !slices.ContainsFunc(t.Faults, func(f FaultCoverage) bool { return f.Kind == kind }) {
+			t.Faults = append(t.Faults, FaultCoverage{kind, c.cells[kind]})
 		}
 	}
-	for _, kind := range kinds {
-		fmt.Fprintf(t, "%s\t", kind)
-		for _, column := range columns {
-			fmt.Fprintf(t, "%d\t", c.cells[kind][column])
-		}
-		fmt.Fprintln(t)
-	}
-	return t.Flush()
+	return t
 }

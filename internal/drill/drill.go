@@ -78,6 +78,7 @@ type Result struct {
 	Problems      []result.Problem `json:"-"` // why a service failed the drill
 	Diff          []string         `json:"-"` // rows that differ from a reference run; their values stay out of files
 	NotMeasured   []string         `json:"-"` // the values of the run's result that were not measured
+	Counted       []string         `json:"-"` // the effects outside PostgreSQL and the events that the run counted, as text
 	Stimuli       result.Stimuli   `json:"-"`
 	ChannelErrors *int64           `json:"-"` // see result.UserService
 	EventIDs      *result.EventIDs `json:"-"` // the same
@@ -85,13 +86,12 @@ type Result struct {
 	// drill was run again alone.
 	RepeatedAlone bool `json:"-"`
 
-	counted              []string // the effects outside PostgreSQL and the events that the run counted, as text
-	asksAboutWrites      bool     // the drill is inconclusive until service.writes lists what differs
-	awaitsAnswer         bool     // the same, but an earlier drill has asked for that
-	faultMissed          bool     // the fault did not hit
-	messageProblem       string   // what is wrong with the messages of steady-load, or ""
-	stopReason           string   // of a drill that was not run: why the series stopped before it, or ""
-	constraintViolations string   // the finding that most messages violate a constraint, or ""
+	asksAboutWrites      bool   // the drill is inconclusive until service.writes lists what differs
+	awaitsAnswer         bool   // the same, but an earlier drill has asked for that
+	faultMissed          bool   // the fault did not hit
+	messageProblem       string // what is wrong with the messages of steady-load, or ""
+	stopReason           string // of a drill that was not run: why the series stopped before it, or ""
+	constraintViolations string // the finding that most messages violate a constraint, or ""
 
 	summaryHasCause bool // Summary is a diagnosis, and so includes the Why of Problems[0]
 }
@@ -190,7 +190,7 @@ func (o *Result) fillFromResult(res *result.Result) {
 		o.Tables = c.Tables
 		o.Equal = c.Equal
 	}
-	o.counted = append(res.CountedText(), res.FollowUpsText()...)
+	o.Counted = append(res.CountedText(), res.FollowUpsText()...)
 	o.constraintViolations, _ = res.FindingMessage(result.CodeConstraintViolations)
 	o.Checks = res.Checks
 	o.NotMeasured = res.NotMeasured

@@ -3,7 +3,6 @@ package drill
 import (
 	"context"
 
-	"spillway/internal/result"
 	"spillway/internal/validate/trial"
 )
 
@@ -21,15 +20,5 @@ func (s *Series) checkRaces(ctx context.Context, t *task, job Job) {
 	o := t.result
 	o.Seconds += withTwo.Seconds
 	o.Checks = append(o.Checks, check)
-	o.Warnings = append(warnings, o.Warnings...) // raceClause looks only at the first warning
-}
-
-// raceClause returns the end of a headline if only two instances have shown a defect, or "".
-func (r *Report) raceClause() string {
-	for i := range r.Drills {
-		if warnings := r.Drills[i].Warnings; len(warnings) > 0 && warnings[0].Code == result.CodeInstancesRace {
-			return "; warning: " + r.Drills[i].Title + " fails with service.count: 2"
-		}
-	}
-	return ""
+	o.Warnings = append(warnings, o.Warnings...)
 }

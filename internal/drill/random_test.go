@@ -3,14 +3,12 @@ package drill
 import (
 	"bytes"
 	"slices"
-	"strings"
 	"testing"
 
 	"spillway/internal/broker/topology"
 	"spillway/internal/profile"
 	"spillway/internal/result"
 	"spillway/internal/settings"
-	"spillway/internal/testutil/golden"
 )
 
 func TestRandom_validAndDeterministic(t *testing.T) {
@@ -87,13 +85,13 @@ func drawn(t *testing.T, seed uint64, broker string) *profile.Profile {
 // omits.
 func (c *Coverage) check(t *testing.T) {
 	t.Helper()
-	table := golden.Written(t, c.Table)
+	table := c.Table().Faults
 	for kind, row := range c.cells {
 		if kind == profile.FaultPolicyRemoved {
 			t.Error("a fault that loses messages was drawn")
 		}
-		if !strings.Contains(table, kind) || len(row) < 3 {
-			t.Errorf("%s met %v\n%s", kind, row, table)
+		if !slices.ContainsFunc(table, func(f FaultCoverage) bool { return f.Kind == kind }) || len(row) < 3 {
+			t.Errorf("%s met %v\n%v", kind, row, table)
 		}
 	}
 }

@@ -25,7 +25,7 @@ func (r *Report) StopReason() (reason string) {
 }
 
 // Rows returns the rows of the table of drills. If the series stopped early, the drills that did not run share the
-// last row, and no row repeats the reason, which is in the Headline.
+// last row, and no row repeats the reason, which is in the headline.
 func (r *Report) Rows() (rows []Result) {
 	reason := r.StopReason()
 	if reason == "" {

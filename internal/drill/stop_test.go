@@ -24,7 +24,7 @@ func TestReport_ofASeriesThatStopsEarly(t *testing.T) {
 		want      string
 	}{
 		"no stop": {
-			want: "4 of 4 drills passed | pass steady load:  | pass duplicate delivery:  | pass poison message:  | pass database outage: ",
+			want: " | pass steady load:  | pass duplicate delivery:  | pass poison message:  | pass database outage: ",
 		},
 		"an error in the set-up": {
 			ends: map[string]Result{trial.SteadyLoad: broken},
@@ -36,7 +36,7 @@ func TestReport_ofASeriesThatStopsEarly(t *testing.T) {
 		},
 		"an interrupt after a failure": {
 			ends: map[string]Result{trial.DuplicateDelivery: lost}, interrupt: trial.DuplicateDelivery,
-			want: "interrupted; 1 of 4 drills failed, 1 passed | pass steady load:  | fail duplicate delivery: 3 were lost | inconclusive 2 drills: not run",
+			want: "interrupted | pass steady load:  | fail duplicate delivery: 3 were lost | inconclusive 2 drills: not run",
 		},
 	} {
 		synctest.Test(t, func(t *testing.T) {
@@ -54,7 +54,7 @@ func TestReport_ofASeriesThatStopsEarly(t *testing.T) {
 			answer := &Answer{Report: Report{Drills: m.drill(ctx, t, 1, newSuite(t), names...)}}
 			saved := must.Get(ReadAnswer(must.Get(json.Marshal(answer))(t)))(t)
 			for _, a := range []*Answer{answer, saved} {
-				lines := []string{a.Headline()}
+				lines := []string{a.StopReason()}
 				for _, o := range a.Rows() {
 					lines = append(lines, fmt.Sprintf("%s %s: %s", o.Status, o.Title, o.Line()))
 				}
@@ -63,16 +63,5 @@ func TestReport_ofASeriesThatStopsEarly(t *testing.T) {
 				}
 			}
 		})
-	}
-}
-
-func TestHeadline_countsTheOnlyDrillThatRanDespiteAStop(t *testing.T) {
-	t.Parallel()
-	r := Report{Drills: []Result{
-		{Name: trial.DuplicateDelivery, Status: Inconclusive, stopReason: "too many rows"},
-		{Name: trial.Reordering, Status: Fail, Attempts: 1},
-	}}
-	if got, want := r.Headline(), "too many rows; 1 of 2 drills failed"; got != want {
-		t.Errorf("%q, want %q", got, want)
 	}
 }

@@ -20,7 +20,7 @@ type Trial struct {
 // Judgement is the verdict on a trial.
 type Judgement struct {
 	trial.Judgement
-	counted []string // further kinds of effect that the run has counted; Apply adds them to Result.counted
+	counted []string // further kinds of effect that the run has counted; Apply adds them to Result.Counted
 }
 
 // Judge returns the verdict on the run, by the rules of package trial.
@@ -70,7 +70,7 @@ func (j *Judgement) Apply(o *Result) {
 	}
 	o.summaryHasCause = j.SummaryIsFirstFailure && result.IsDiagnosis(j.Failures[0].Code)
 	o.Notes = append(o.Notes, j.Notes...)
-	o.counted = append(o.counted, j.counted...)
+	o.Counted = append(o.Counted, j.counted...)
 	o.Warnings = j.Warnings
 	o.Checks = j.Checks
 	o.faultMissed = j.Missed

@@ -33,7 +33,7 @@ func TestDrill_judgesAllEffectsAlike(t *testing.T) {
 		code         int
 		want         string
 	}{
-		"a sound fan-out":                       {"fan-out", "dependency-outage", []string{api, "service.env.DATABASE_URL=host=127.0.0.1"}, 0, "1 of 1 drill passed\n"},
+		"a sound fan-out":                       {"fan-out", "dependency-outage", []string{api, "service.env.DATABASE_URL=host=127.0.0.1"}, 0, "1 of 1 drill passed pass"},
 		"a lease":                               {"lease", "dependency-outage", []string{api, listed}, 5, "set drain.timeout"},
 		"a lease beyond the user's limit":       {"lease", "dependency-outage", []string{api, query, "drain.timeout=20s"}, 4, "outlasted drain.timeout"},
 		"the last type is dropped":              {"columns", "deadlock", []string{types, listed, "service.env.DROP=shipped"}, 4, "at least"},
@@ -55,7 +55,7 @@ func TestDrill_judgesAllEffectsAlike(t *testing.T) {
 				must.Do(t, os.WriteFile(filepath.Join(filepath.Dir(c.args[1]), word), []byte("order-{{order}} "+word), 0o600))
 			}
 			c.args = slices.Concat([]string{"drill"}, c.args[1:], []string{"--only", test.drill, "-o", t.TempDir()})
-			if end := spillway(t, c); end.code != test.code || !strings.Contains(end.stdout, test.want) {
+			if end := spillway(t, c); end.code != test.code || !strings.Contains(strings.Join(strings.Fields(end.stdout), " "), test.want) {
 				t.Errorf("exit %d, want %d and %q\n%s", end.code, test.code, test.want, end.output())
 			}
 		})

@@ -33,7 +33,7 @@ func TestDrill_repeatsARandomDrillOfOtherServers(t *testing.T) {
 	c := sharedServers(t).call(slices.Concat([]string{"drill", "--random", "1", "--seed", "1", "-o", dir}, busy)...)
 	check := func(isReused bool) {
 		t.Helper()
-		if end := spillway(t, c); end.code != 0 || strings.Contains(end.stdout, "Reused 1 run of an earlier command.") != isReused {
+		if end := spillway(t, c); end.code != 0 || strings.Contains(end.stdout, "1 run of an earlier command") != isReused {
 			t.Fatalf("exit %d, want 0 and a reused run = %t\n%s", end.code, isReused, end.output())
 		}
 	}

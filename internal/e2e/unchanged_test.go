@@ -5,6 +5,7 @@ package e2e
 import (
 	"os"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"sync"
@@ -56,7 +57,7 @@ func TestOwnServers_belongToService(t *testing.T) {
 	c.env, c.args = env, slices.Concat([]string{"drill"}, c.args[1:], flags, []string{"--only", "steady-load,rolling-restart", "-o", "out"})
 	p := start(t, c)
 	<-p.done // each of its steps has a timeout
-	if end := p.wait(); end.code != 4 || !strings.Contains(end.stdout, "Fix:        consume from a durable queue") {
+	if end := p.wait(); end.code != 4 || !regexp.MustCompile(`Fix +consume from a durable queue`).MatchString(end.stdout) {
 		t.Fatalf("exit %d, want 4 and the remedy\n%s", end.code, end.output())
 	}
 	m := must.Get(upgrade.ReadResult(filepath.Join(c.dir, "out", "rolling-restart")))(t).Messages

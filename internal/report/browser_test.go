@@ -10,6 +10,8 @@ import (
 	"testing"
 
 	"spillway/internal/report"
+	"spillway/internal/report/document"
+	"spillway/internal/report/indexdoc"
 	"spillway/internal/report/web/webtest"
 	"spillway/internal/result"
 	"spillway/internal/result/resulttest"
@@ -92,7 +94,7 @@ func TestPagesInABrowser(t *testing.T) {
 		t.Parallel()
 		const dir = "../cli/testdata/releases/16933ef2"
 		var page strings.Builder
-		must.Do(t, report.Index(&page, must.Get(report.ReadIndex(dir))(t), dir, dir))
+		must.Do(t, document.HTML(&page, indexdoc.Build(report.ReadIndex(dir), dir, dir, 100)))
 		isForEverybody(t, browser.Open(t, file(t, page.String()), webtest.Display{Dark: true, Width: 360}), "index")
 	})
 	t.Run("the tables of a sweep fit 1,200 pixels", func(t *testing.T) {

@@ -6,8 +6,10 @@ import (
 	"fmt"
 	"path/filepath"
 
+	"spillway/internal/drill"
 	"spillway/internal/input/textfile"
 	"spillway/internal/report/document"
+	"spillway/internal/report/drilldoc"
 )
 
 // ErrNoDocument is returned for the answer of a command that has no builder.
@@ -37,6 +39,12 @@ func (a *Answer) Document(pageDir string) (*document.Document, error) {
 
 func (a *Answer) build(folder document.Folder) (*document.Document, error) {
 	switch a.Command {
+	case drill.Command:
+		drills, err := drill.ReadAnswer(a.JSON)
+		if err != nil {
+			return nil, fmt.Errorf("%w: %w", ErrNotAnswer, err)
+		}
+		return drilldoc.Build(drills, folder), nil
 	default:
 		return nil, ErrNoDocument
 	}

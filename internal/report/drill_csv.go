@@ -1,6 +1,7 @@
 package report
 
 import (
+	"cmp"
 	"fmt"
 	"io"
 	"slices"
@@ -9,7 +10,7 @@ import (
 
 	"spillway/internal/drill"
 	"spillway/internal/input/textfile"
-	"spillway/internal/report/table"
+	"spillway/internal/report/drilldoc"
 	"spillway/internal/result"
 )
 
@@ -19,10 +20,15 @@ var drillCounts = []string{"offered", "applied", "parked", "lost", "duplicate_ef
 // DrillsCSV writes one line per drill. A count that was not measured is an empty cell.
 func DrillsCSV(w io.Writer, a *drill.Answer) error {
 	lines := [][]string{slices.Concat([]string{"drill", "status", "summary", "not_checked", "run_id", "attempts", "seconds"}, drillCounts)}
-	for _, o := range withTitles(a).Drills {
+	for _, o := range a.Drills {
+		summary := o.Line()
+		if a.BuiltIn {
+			summary = cmp.Or(summary, drilldoc.Evidence(&o))
+		}
+
 		line := []string{
-			table.OneLine(o.Name), string(o.Status), table.OneLine(o.Line()), table.OneLine(strings.Join(o.Checks.Unchecked(), ", ")),
-			table.OneLine(o.RunID), strconv.Itoa(o.Attempts), strconv.FormatFloat(o.Seconds, 'f', 1, 64),
+			oneLine(o.Name), string(o.Status), oneLine(summary), oneLine(strings.Join(o.Checks.Unchecked(), ", ")),
+			oneLine(o.RunID), strconv.Itoa(o.Attempts), strconv.FormatFloat(o.Seconds, 'f', 1, 64),
 		}
 		lines = append(lines, append(line, measuredCounts(&o)...))
 	}
@@ -41,3 +47,6 @@ func measuredCounts(o *drill.Result) []string {
 	})
 	return counts
 }
+
+// oneLine puts a server's text on one line, and removes terminal control characters.
+func oneLine(text string) string { return result.Plain(strings.ReplaceAll(text, "\n", " ")) }

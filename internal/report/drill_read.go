@@ -4,13 +4,15 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
-	"os"
 	"path/filepath"
 
 	"spillway/internal/drill"
 	"spillway/internal/input/textfile"
 	"spillway/internal/upgrade"
 )
+
+// FileSuite is the name of the page of a service's drills, next to their directories.
+const FileSuite = "drills.html"
 
 // ErrNoDrills is returned for a directory that is not the output of a drill command.
 var ErrNoDrills = errors.New("not a directory of drills")
@@ -31,10 +33,6 @@ func ReadDrills(dir string) (*drill.Answer, error) {
 		if res, err := upgrade.ReadResult(filepath.Join(dir, o.Name)); err == nil && o.RunID != "" && res.Run.ID != o.RunID {
 			return nil, fmt.Errorf("%s: %w: a later command has replaced the run of %s, and saved no answer", dir, ErrNotAnswer, o.Name)
 		}
-	}
-	page := filepath.Join(dir, FileSuite)
-	if _, err := os.Stat(page); err == nil && !a.BuiltIn {
-		a.Page = page
 	}
 	return a, nil
 }

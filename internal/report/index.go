@@ -3,7 +3,6 @@ package report
 import (
 	"cmp"
 	"errors"
-	"io"
 	"io/fs"
 	"os"
 	"path/filepath"
@@ -15,7 +14,8 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"spillway/internal/analysis/sweep"
-	"spillway/internal/drill"
+	"spillway/internal/report/document"
+	"spillway/internal/report/drilldoc"
 	"spillway/internal/result"
 	"spillway/internal/upgrade"
 )
@@ -23,11 +23,8 @@ import (
 // FileIndex is the page that lists a directory of results.
 const FileIndex = "index.html"
 
-// Limits of an index, which keep its page below maxAnswerBytes, so that IsReplaceable can read it.
-const (
-	maxIndexRows    = 10_000
-	maxSummaryRunes = 240
-)
+// maxSummaryRunes keeps the page of an index below maxAnswerBytes, so that IsReplaceable can read it.
+const maxSummaryRunes = 240
 
 // Words for an entry that has no verdict of its own.
 const (
@@ -39,41 +36,58 @@ const (
 type Entry struct {
 	Dir       string    `json:"directory"`
 	Command   string    `json:"command"`    // run, drill, search and so on; "" if that is unknown
-	StartedAt time.Time `json:"started_at"` // of a run in it; without one, when the directory last changed
+	StartedAt time.Time `json:"started_at"` // of a run in it; without one, when its answer was saved
 	Verdict   string    `json:"verdict"`    // the first word of its answer
 	Summary   string    `json:"summary"`
 	Page      string    `json:"page"` // path of its HTML page; "" if it has none
 
-	Settings string `json:"-"` // of a run; "" for an answer
-	Measures string `json:"-"` // likewise, the four measures
-
-	class string // good, bad or warn
+	Details []string      `json:"-"` // the settings and the measures of a run, or the question of an answer
+	Tone    document.Tone `json:"-"` // of the verdict
 }
 
 // ReadIndex lists the runs and answers in the subdirectories of dir, newest first. One that cannot be
 // read is listed as damaged. It returns nil if no subdirectory has a result or an answer of its own.
-func ReadIndex(dir string) ([]Entry, error) {
-	children, err := os.ReadDir(dir)
-	if err != nil {
-		return nil, err
+func ReadIndex(dir string) []Entry {
+	var dirs []string
+	for _, child := range subdirectories(dir) {
+		if nested := subdirectories(child); !hasAnswer(child) && slices.ContainsFunc(nested, hasAnswer) {
+			dirs = append(dirs, nested...) // a directory of several commands, such as a gate for each service
+		} else {
+			dirs = append(dirs, child)
+		}
 	}
-	entries := make([]Entry, len(children))
+
+	entries := make([]Entry, len(dirs))
 	var readers errgroup.Group
 	readers.SetLimit(runtime.GOMAXPROCS(0)) // decoding takes most of the time
-	for i, child := range children {
+	for i, dir := range dirs {
 		readers.Go(func() error {
-			entries[i] = readEntry(filepath.Join(dir, child.Name()))
+			entries[i] = readEntry(dir)
 			return nil
 		})
 	}
 	_ = readers.Wait() // the errors are in the entries
+
 	entries = slices.DeleteFunc(entries, func(e Entry) bool { return e.Verdict == "" })
 	if !slices.ContainsFunc(entries, func(e Entry) bool { return e.Verdict != verdictNoAnswer }) {
-		return nil, nil
+		return nil
 	}
 	slices.SortFunc(entries, func(a, b Entry) int { return cmp.Or(b.StartedAt.Compare(a.StartedAt), strings.Compare(b.Dir, a.Dir)) })
-	return entries, nil
+	return entries
 }
+
+// subdirectories returns the paths in dir that may be directories. It returns none if dir cannot be read.
+func subdirectories(dir string) (paths []string) {
+	children, _ := os.ReadDir(dir)
+	for _, child := range children {
+		if !child.Type().IsRegular() {
+			paths = append(paths, filepath.Join(dir, child.Name()))
+		}
+	}
+	return paths
+}
+
+func hasAnswer(dir string) bool { return hasFile(dir, FileAnswer) || hasFile(dir, FileSuite) }
 
 // readEntry returns an entry without a verdict for a path that spillway has not written.
 func readEntry(dir string) Entry {
@@ -81,7 +95,7 @@ func readEntry(dir string) Entry {
 	if err != nil || !info.IsDir() {
 		return Entry{}
 	}
-	e := Entry{Dir: dir, StartedAt: info.ModTime(), class: "warn"}
+	e := Entry{Dir: dir, StartedAt: info.ModTime(), Tone: document.Warn}
 	for _, name := range []string{FileSuite, result.FileReport} {
 		if hasFile(dir, name) {
 			e.Page = filepath.Join(dir, name)
@@ -95,7 +109,7 @@ func readEntry(dir string) Entry {
 	if err != nil {
 		e.Verdict = verdictDamaged
 		e.Summary = err.Error()
-		e.class = "warn"
+		e.Tone = document.Warn
 	}
 	e.StartedAt = e.StartedAt.UTC()
 	e.Summary = result.Abridged(result.Plain(e.Summary), maxSummaryRunes)
@@ -116,10 +130,9 @@ func (e *Entry) readRun() error {
 	}
 	e.StartedAt = res.Run.StartedAt
 	e.Verdict = res.Verdict.Word()
-	e.class = verdictClass(e.Verdict)
+	e.Tone = document.Tone(verdictClass(e.Verdict))
 	e.Summary = res.Run.Name + ": " + problemsLead(res, res.Problems()).Headline
-	e.Settings = settings.Text
-	e.Measures = measuresText(res)
+	e.Details = []string{settings.Text, measuresText(res)}
 	return nil
 }
 
@@ -135,13 +148,17 @@ func measuresText(r *result.Result) string {
 }
 
 func (e *Entry) readAnswer() error {
+	if saved, err := os.Stat(filepath.Join(e.Dir, FileAnswer)); err == nil { // rendering its page again changes the directory
+		e.StartedAt = saved.ModTime()
+	}
+
 	run := FirstRunBelow(e.Dir)
 	if run != "" && hasFile(run, result.FileResult) {
 		if res, _, err := upgrade.ReadWithoutProfile(run); err == nil {
 			e.StartedAt = res.Run.StartedAt
 		}
 	}
-	if run == "" && !hasFile(e.Dir, FileAnswer) && !hasFile(e.Dir, FileSuite) {
+	if run == "" && !hasAnswer(e.Dir) {
 		if hasFile(e.Dir, result.FileSeries) {
 			e.Command = "run"
 			e.Verdict = verdictNoAnswer
@@ -151,10 +168,8 @@ func (e *Entry) readAnswer() error {
 	}
 	drills, err := ReadDrills(e.Dir)
 	if err == nil {
-		e.Command = drill.Command
-		e.Verdict = drills.Verdict().Word()
-		e.class = verdictClass(e.Verdict)
-		e.Summary = result.Joined("; ", drills.Name+": "+drills.Headline(), drills.Incomplete)
+		e.summarise(drilldoc.Build(drills, document.Folder{Dir: e.Dir}))
+		e.Summary = result.Joined("; ", e.Summary, drills.Incomplete)
 		return nil
 	}
 	if !errors.Is(err, ErrNoDrills) {
@@ -172,8 +187,22 @@ func (e *Entry) readAnswer() error {
 	return e.summariseAnswer(answer)
 }
 
+func (e *Entry) summarise(d *document.Document) {
+	e.Command = d.Command
+	e.Verdict = cmp.Or(d.Verdict, verdictNoAnswer)
+	e.Tone = d.Tone
+	e.Summary = d.Headline
+	e.Details = []string{d.Question}
+}
+
 func (e *Entry) summariseAnswer(answer *Answer) error {
 	e.Command = result.Abridged(result.Plain(answer.Command), maxSummaryRunes)
+	if d, err := answer.Document(e.Dir); err == nil {
+		e.summarise(d)
+		return nil
+	} else if !errors.Is(err, ErrNoDocument) {
+		return err
+	}
 	if answer.Command == "sweep" {
 		r, err := sweep.Read(answer.JSON)
 		if err != nil {
@@ -181,14 +210,15 @@ func (e *Entry) summariseAnswer(answer *Answer) error {
 		}
 		e.Verdict = r.Answer().Verdict()
 		e.Summary = r.Name + ": " + inWords(r.Answer().Conclusion())
-		e.class = verdictClass(e.Verdict)
+		e.Tone = document.Tone(verdictClass(e.Verdict))
 		return nil
 	}
 	p, err := answer.buildPage(linker{e.Dir, e.Dir})
 	if err == nil {
 		e.Verdict = cmp.Or(p.Verdict, verdictNoAnswer)
 		e.Summary = inWords(p.Headline)
-		e.class = p.Class
+		e.Tone = document.Tone(p.Class)
+		e.Details = []string{p.Question}
 		if p.Name != "" {
 			e.Summary = p.Name + ": " + e.Summary
 		}
@@ -204,55 +234,4 @@ func FirstRunBelow(dir string) string {
 		}
 	}
 	return ""
-}
-
-// indexPage is the data of index.html. Its strings are raw; html/template escapes them.
-type indexPage struct {
-	Name   string // of the directory
-	Count  string
-	Rows   []indexRow
-	Others int // entries beyond maxIndexRows
-}
-
-type indexRow struct {
-	Entry
-	Name, When, Class, Href string
-}
-
-// Index renders the entries of dir as a page without scripts. Its links are relative to pageDir,
-// where it will be saved.
-func Index(w io.Writer, entries []Entry, dir, pageDir string) error {
-	shown := entries[:min(len(entries), maxIndexRows)]
-	p := indexPage{
-		Name:   filepath.Clean(dir),
-		Count:  IndexCount(entries),
-		Others: len(entries) - len(shown),
-	}
-	for _, e := range shown {
-		row := indexRow{Entry: e, Name: filepath.Base(e.Dir), When: e.When(), Class: e.class}
-		if e.Page != "" {
-			row.Href = relativeURL(e.Page, pageDir)
-		}
-		p.Rows = append(p.Rows, row)
-	}
-	return renderPage(w, FileIndex, p, nil)
-}
-
-// When returns the start to the minute, in UTC.
-func (e *Entry) When() string { return e.StartedAt.Format("2006-01-02 15:04") }
-
-// IndexCount counts the entries by their verdicts, such as "2 PASS, 1 FAIL".
-func IndexCount(entries []Entry) string {
-	var verdicts []string
-	counts := map[string]int64{}
-	for _, e := range entries {
-		if counts[e.Verdict]++; counts[e.Verdict] == 1 {
-			verdicts = append(verdicts, e.Verdict)
-		}
-	}
-	slices.SortStableFunc(verdicts, func(a, b string) int { return cmp.Compare(counts[b], counts[a]) })
-	for i, verdict := range verdicts {
-		verdicts[i] = result.CountText(counts[verdict]) + " " + verdict
-	}
-	return strings.Join(verdicts, ", ")
 }

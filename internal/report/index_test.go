@@ -11,7 +11,7 @@ import (
 // The index reads a run without its profile.
 func TestIndex_hasTheHeadlineOfEachPage(t *testing.T) {
 	t.Parallel()
-	entries := must.Get(ReadIndex("../cli/testdata/releases/16933ef2"))(t)
+	entries := ReadIndex("../cli/testdata/releases/16933ef2")
 	runs := 0
 	for _, e := range entries {
 		if e.Verdict == verdictDamaged {
@@ -22,8 +22,8 @@ func TestIndex_hasTheHeadlineOfEachPage(t *testing.T) {
 		}
 		runs++
 		res := must.Get(Read(e.Dir))(t).Result
-		if want := res.Settings().Text; e.Settings != want || want == "" {
-			t.Errorf("%s: settings %q, want %q", filepath.Base(e.Dir), e.Settings, want)
+		if want := res.Settings().Text; e.Details[0] != want || want == "" {
+			t.Errorf("%s: settings %q, want %q", filepath.Base(e.Dir), e.Details[0], want)
 		}
 		if want := result.Abridged(res.Run.Name+": "+LeadOf(res).Headline, maxSummaryRunes); e.Summary != want {
 			t.Errorf("%s: %q, want %q", filepath.Base(e.Dir), e.Summary, want)

@@ -10,7 +10,7 @@ import (
 
 	"spillway/internal/analysis/gate"
 	"spillway/internal/drill"
-	"spillway/internal/report/table"
+	"spillway/internal/report/drilldoc"
 	"spillway/internal/result"
 )
 
@@ -82,25 +82,20 @@ func writeJUnit(w io.Writer, s junitSuite) error {
 	return err
 }
 
-// drillCommands returns the follow-up commands of a drill.
-func drillCommands(o *drill.Result) []string {
-	return slices.DeleteFunc([]string{o.Details, o.Reproduce}, func(command string) bool { return command == "" })
-}
-
 // DrillsJUnit writes the outcomes as JUnit XML.
 func DrillsJUnit(w io.Writer, all []drill.Result) error {
 	s := junitSuite{Name: "spillway drill"}
 	for i := range all {
 		o := &all[i]
-		summary := cmp.Or(o.Summary, table.DrillEvidence(o))
-		output := slices.Concat(table.EarlierAttempts(o), []string{summary}, o.Notes, drillCommands(o))
+		summary := cmp.Or(o.Summary, drilldoc.Evidence(o))
+		output := slices.Concat(drilldoc.EarlierAttempts(o), []string{summary}, o.Notes, []string{o.Details, o.Reproduce})
 		c := junitCase{
 			Name:    o.Name,
 			Class:   "spillway.drill",
 			Seconds: o.Seconds,
-			Output:  table.OneLine(strings.Join(output, "; ")),
+			Output:  oneLine(result.Joined("; ", output...)),
 		}
-		why := cmp.Or(table.OneLine(strings.Join(o.Reasons, "; ")), string(o.Status))
+		why := cmp.Or(oneLine(strings.Join(o.Reasons, "; ")), string(o.Status))
 		switch o.Status {
 		case drill.Skipped:
 			c.Skipped = &junitReason{Message: why}

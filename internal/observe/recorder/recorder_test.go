@@ -15,7 +15,7 @@ import (
 	"spillway/internal/envelope"
 	"spillway/internal/event"
 	"spillway/internal/observe/wiretap"
-	"spillway/internal/report/terminal"
+	"spillway/internal/report/explaindoc"
 	"spillway/internal/result"
 	"spillway/internal/result/journal"
 	"spillway/internal/testutil/must"
@@ -340,7 +340,7 @@ func TestProblemNames_areExplained(t *testing.T) {
 	t.Parallel()
 	for _, name := range problemNames {
 		s := journal.Summary{Messages: 1, Problems: []journal.Problem{{Name: name, Count: 1}}}
-		if text := terminal.Journal(&s, "out"); !strings.Contains(text, "\n"+name+": ") {
+		if text := explaindoc.Run(&s, "out").Sections[0].Title; strings.HasSuffix(text, ": ") {
 			t.Errorf("%s has no meaning in\n%s", name, text)
 		}
 	}

@@ -95,6 +95,8 @@ type Note struct {
 	Texts      []string // the most important first, since a full screen drops the last; empty ones are skipped
 	Code       []string // lines to copy, which are never wrapped or cut
 	Tone       Tone     // any other than Neutral sets the note in a box
+
+	IsUnwrapped bool // a terminal does not break its texts, since they may end in a line to copy
 }
 
 func (n Note) isEmpty() bool  { return len(n.texts()) == 0 && len(n.code()) == 0 }

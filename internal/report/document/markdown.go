@@ -129,7 +129,7 @@ func markdownTable(t Table) string {
 
 	rule := "|---"
 	for column := 1; column < len(t.Rows[0]); column++ {
-		if slices.ContainsFunc(t.Rows, func(row []Cell) bool { return row[column].IsProse }) {
+		if t.IsList || slices.ContainsFunc(t.Rows, func(row []Cell) bool { return row[column].IsProse }) {
 			rule += "|---"
 		} else {
 			rule += "|--:"

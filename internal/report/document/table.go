@@ -18,7 +18,7 @@ type Table struct {
 
 	KeptRows int   // the number of first rows that decide the answer, which no screen drops, and Markdown does not fold
 	Optional []int // the columns that a narrow screen drops, in this order
-	IsList   bool  // the last column has sentences, which a terminal wraps and nothing cuts
+	IsList   bool  // the last column has sentences, which a terminal wraps and nothing cuts; a terminal shows no Head
 }
 
 // Cell is a part of a table.

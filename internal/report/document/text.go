@@ -30,11 +30,7 @@ type Terminal struct {
 
 // Full returns all of a document but its charts.
 func (t Terminal) Full(d *Document) string {
-	width := math.MaxInt
-	if t.Columns > 0 {
-		width = t.width()
-	}
-
+	width := t.fullWidth()
 	lines := t.headLines(d)
 	if d.Subject != "" {
 		lines = append(lines, wrapBeside("  ", t.escape(d.Subject), width)...)
@@ -93,6 +89,14 @@ func joinBlocks(blocks []Block, linesOf func(i int) []string) (lines []string) {
 
 func (t Terminal) width() int { return min(cmp.Or(t.Columns, usualColumns), maxColumns) }
 
+// fullWidth is the width of a text that only a terminal wraps, and not a pipe.
+func (t Terminal) fullWidth() int {
+	if t.Columns == 0 {
+		return math.MaxInt
+	}
+	return t.width()
+}
+
 func (t Terminal) escape(text string) string {
 	if t.Redact != nil {
 		text = t.Redact(text)
@@ -137,6 +141,10 @@ func padLabel(label string, width int) string {
 
 // noteLines starts a line for each of the paragraphs, and for each line of code.
 func (t Terminal) noteLines(n Note, paragraphs []string, labelWidth, width int) (lines []string) {
+	if n.IsUnwrapped {
+		width = math.MaxInt
+	}
+
 	prefix := "  " + padLabel(t.escape(n.Label), labelWidth)
 	indent := "  " + padLabel("", labelWidth)
 	for _, text := range paragraphs {
@@ -176,11 +184,6 @@ func (t Terminal) tableLines(table Table, maxCell int) []string {
 
 // listLines aligns the first columns of a list, and wraps the last. A pipe gets each sentence on one line.
 func (t Terminal) listLines(table Table) (lines []string) {
-	width := math.MaxInt
-	if t.Columns > 0 {
-		width = t.width()
-	}
-
 	last := len(table.Rows[0]) - 1
 	widths := make([]int, last)
 	for _, row := range table.Rows {
@@ -195,9 +198,13 @@ func (t Terminal) listLines(table Table) (lines []string) {
 			prefix += padLabel(t.escape(cell.plainText()), widths[i])
 		}
 		for _, text := range append([]string{row[last].plainText()}, row[last].Below...) {
-			lines = append(lines, wrapBeside(prefix, t.escape(strings.ReplaceAll(text, "\n", " ")), width)...)
+			lines = append(lines, wrapBeside(prefix, t.escape(strings.ReplaceAll(text, "\n", " ")), t.fullWidth())...)
 			prefix = strings.Repeat(" ", runes(prefix))
 		}
+	}
+
+	for i, line := range lines { // a row may lack its sentence
+		lines[i] = strings.TrimRight(line, " ")
 	}
 	return lines
 }

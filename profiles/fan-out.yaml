@@ -7,6 +7,7 @@ description: >-
 
 load:
   rate: 20   # 100 subscribers then get 2,000 deliveries/s
+  arrivals: constant   # bursts would blur the cost of a copy
   warmup: 2s
   duration: 15s
 

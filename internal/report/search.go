@@ -48,7 +48,7 @@ func rateTiles(r *search.RateReport) []tile {
 		}
 		t := tile{Name: name, Value: result.NumberText(*rate), Unit: "msg/s"}
 		if i := slices.IndexFunc(r.Rates, func(p search.RatePoint) bool { return p.Rate == *rate }); i >= 0 {
-			t.Statistic = "p99 " + table.Or(result.NotMeasured, r.Rates[i].P99, result.DurationText)
+			t.Statistic = "p99 " + r.Rates[i].PercentileText("p99", result.NotMeasured)
 		}
 		tiles = append(tiles, t)
 	}

@@ -173,8 +173,13 @@ func (r *Result) ofValidMessages(path string) Figure {
 }
 
 // PercentileText returns the end-to-end latency at a path. If messages that were not handled reach it, it says so.
-func (r *Result) PercentileText(path string) string {
-	switch f := r.ofValidMessages(path); {
+func (r *Result) PercentileText(path string) string { return r.ofValidMessages(path).latencyText() }
+
+// Text returns the time as PercentileText does.
+func (b Bounds) Text() string { return b.figure().latencyText() }
+
+func (f Figure) latencyText() string {
+	switch {
 	case !f.isKnown:
 		return NotMeasured
 	case math.IsInf(f.Low, 1):

@@ -76,6 +76,21 @@ type RatePoint struct {
 	Dirs       []string           `json:"directories"` // directories of its runs, relative to that of the search
 
 	OfClasses map[string]*float64 `json:"class_objectives,omitempty"` // see Probe
+	// Unhandled is that of the last run with this outcome. The percentiles above leave its messages out.
+	Unhandled *result.Unhandled `json:"unhandled,omitempty"`
+}
+
+// PercentileText returns the p50, p95 or p99 of all valid messages, as in "over 19.0 s", or missing without samples.
+func (p RatePoint) PercentileText(key, missing string) string {
+	handled := map[string]*float64{"p50": p.P50, "p95": p.P95, "p99": p.P99}[key]
+	switch {
+	case p.Unhandled != nil && p.Unhandled.Latency != nil:
+		return p.Unhandled.Latency[key].Text()
+	case handled != nil:
+		return result.DurationText(*handled)
+	default:
+		return missing
+	}
 }
 
 // RateProbe is one run.
@@ -232,6 +247,9 @@ func (s *Search) Points() []RatePoint {
 		}
 		for _, p := range probes {
 			point.Dirs = append(point.Dirs, p.Dir)
+			if p.Holds == point.Holds {
+				point.Unhandled = p.unhandled
+			}
 			if p.Holds == point.Holds && !point.Bottleneck.Identified() {
 				point.Bottleneck = cmp.Or(p.Bottleneck, point.Bottleneck)
 			}

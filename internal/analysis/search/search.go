@@ -71,9 +71,10 @@ type Probe struct {
 	Bottleneck    *result.Bottleneck
 	OfClasses     map[string]*float64 // the metrics of classes that have an objective, by path
 
-	result  *result.Result // as it was judged
-	miss    *miss          // rate: the worst missed objective, or nil
-	unknown string         // which objective the run left open, why, and what would decide it; or ""
+	result    *result.Result // as it was judged
+	miss      *miss          // rate: the worst missed objective, or nil
+	unhandled *result.Unhandled
+	unknown   string // which objective the run left open, why, and what would decide it; or ""
 
 	fewFellBehind bool                   // rate: a wait grew, but not that of most messages
 	classCapacity *float64               // rate: the highest rate for the class that alone fell behind, or nil
@@ -343,13 +344,14 @@ func judgeCommon(r *result.Result, slos []profile.Threshold, value float64) (Pro
 		probe.P95 = result.Number(l.P95)
 		probe.P99 = result.Number(l.P99)
 	}
+	probe.unhandled = r.Unhandled
 	probe.OfClasses = classObjectives(r, slos)
-	for _, o := range result.Evaluate(slos, r) {
+	for i, o := range result.Evaluate(slos, r) {
 		switch {
 		case o.Undecided:
 			probe.unknown = result.Joined("; ", o.UndecidedText(), r.UndecidedFix(o))
 		case !o.OK:
-			probe.markFailed("%s does not hold (observed %s)%s", o.Expression, o.Text(), whyParked(r, o.Expression))
+			probe.markFailed("%s does not hold (observed %s)%s", o.Expression, o.Text(), whyMissed(r, slos[i].Path, o))
 		}
 	}
 	if r.Messages.Shed > 0 {
@@ -359,7 +361,7 @@ func judgeCommon(r *result.Result, slos []profile.Threshold, value float64) (Pro
 		probe.markFailed("%s", r.DropText())
 	}
 	if parked := parkedByLoad(r); parked > 0 {
-		probe.markFailed("%d messages were parked%s", parked, whyParked(r, parkedPath))
+		probe.markFailed("%d messages were parked%s", parked, whyParked(r))
 	}
 	return probe, nil
 }
@@ -372,11 +374,23 @@ func (p *Probe) checkDecided() error {
 	return nil
 }
 
-const parkedPath = "messages.parked"
+// whyMissed returns the end of a sentence on a missed objective, if messages that were not handled are the cause.
+func whyMissed(r *result.Result, path string, o result.ThresholdOutcome) string {
+	switch u := r.UnhandledAt(path); {
+	case strings.HasPrefix(path, "messages.parked"):
+		return whyParked(r)
+	case u == nil || u.Failed()+u.Unfinished == 0 || o.Observed != nil:
+		return ""
+	case u.Parked > 0:
+		return ", as " + u.Text() + whyParked(r)
+	default:
+		return ", as " + u.Text()
+	}
+}
 
-// whyParked returns the cause and the fix after a colon, if an objective is about parked messages.
-func whyParked(r *result.Result, objective string) string {
-	if text := r.ParkedProblem().Text(); text != "" && strings.HasPrefix(objective, parkedPath) {
+// whyParked returns the cause and the fix after a colon, or "".
+func whyParked(r *result.Result) string {
+	if text := r.ParkedProblem().Text(); text != "" {
 		return ": " + text
 	}
 	return ""

@@ -24,8 +24,8 @@ func OrDash(x *float64, text func(float64) string) string { return Or("-", x, te
 // RateCells returns the goodput and the p50, p95 and p99 of a rate that a search has tested.
 func RateCells(p search.RatePoint, missing string) []string {
 	cells := []string{Or(missing, p.Goodput, result.NumberText)}
-	for _, latency := range []*float64{p.P50, p.P95, p.P99} {
-		cells = append(cells, Or(missing, latency, result.DurationText))
+	for _, key := range []string{"p50", "p95", "p99"} {
+		cells = append(cells, p.PercentileText(key, missing))
 	}
 	return cells
 }

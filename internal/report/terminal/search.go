@@ -102,15 +102,12 @@ func searchTable(s *search.Search) [][]string {
 	limit, _ := slices.BinarySearch(s.Values(), high)
 	for _, p := range points[max(0, limit-valuesBeside):min(len(points), limit+valuesBeside)] {
 		value := result.NumberText(p.Rate)
-		p50OrRecovery := p.P50
+		p50OrRecovery := p.PercentileText("p50", "-")
 		if !s.IsRate() { // p.Rate then holds the length of the outage
 			value = s.ValueText(p.Rate)
-			p50OrRecovery = s.RecoveryAt(p.Rate)
+			p50OrRecovery = table.OrDash(s.RecoveryAt(p.Rate), result.DurationText)
 		}
-		figures := []string{
-			value, table.OrDash(p.Goodput, result.NumberText), table.OrDash(p50OrRecovery, result.DurationText),
-			table.OrDash(p.P99, result.DurationText),
-		}
+		figures := []string{value, table.OrDash(p.Goodput, result.NumberText), p50OrRecovery, p.PercentileText("p99", "-")}
 		rows = append(rows, slices.Concat(figures, table.ClassCells(points, p, "-"), []string{valueOutcome(s, p.Rate)}))
 	}
 	return rows

@@ -6,6 +6,7 @@ import (
 	"io"
 	"os"
 	"path/filepath"
+	"slices"
 
 	"spillway/internal/console"
 	"spillway/internal/profile"
@@ -20,6 +21,8 @@ type answerOutput struct {
 	json    bool
 	verbose bool
 	save    string // the command that writes the recommendation into the profile; may be ""
+
+	private document.Note // leads the text, but is in no file, since it may hold private data
 }
 
 // giveAnswer saves an answer, and prints it.
@@ -38,6 +41,8 @@ func (a *app) giveAnswer(ctx context.Context, value any, out answerOutput) error
 		return errors.Join(err, saveErr)
 	}
 	d.Save = out.save
+	d.Sections = slices.Insert(d.Sections, 0, &document.Section{})
+	d.Sections[0].Add(out.private)
 	return errors.Join(printDocument(a.stdout, d, out.verbose, page), saveErr)
 }
 

@@ -24,7 +24,8 @@ func TestSaveAnswer_masksSecrets(t *testing.T) {
 	const password = `hunter2<&>"hunter2`
 	secrets, answer, dir := &secret.Set{}, passedGate(), filepath.Join(t.TempDir(), "new")
 	secrets.Add(password)
-	answer.Notes = []string{"connect with " + password}
+	answer.Parts.Notes = []string{"workers connect with " + password}
+	answer.Parts.Verdict = "PASS"
 	page := must.Get(saveAnswer(secret.NewContext(t.Context(), secrets), dir, answer))(t)
 	for _, path := range []string{page, filepath.Join(dir, report.FileAnswer)} {
 		if text := string(must.Get(os.ReadFile(path))(t)); strings.Contains(text, "hunter2") || !strings.Contains(text, "connect with ") {
@@ -58,7 +59,7 @@ func TestReport_rendersAnswer(t *testing.T) {
 		args       []string
 		out, saved string
 	}{
-		{[]string{dir}, "PASS  mine: no regression\n\nReport: " + page + "\n", page},
+		{[]string{dir}, "PASS  mine: no regression\n\nReport  " + page + "\n", page},
 		{[]string{dir, "--format", "html"}, want, ""},
 		{[]string{filepath.Join(dir, report.FileAnswer), "--format", "html", "-o", elsewhere}, "", elsewhere},
 		{[]string{dir, "--format", "json"}, string(must.Get(os.ReadFile(filepath.Join(dir, report.FileAnswer)))(t)), ""},
@@ -90,7 +91,6 @@ func TestReport_advisesOnDirectoryWithoutPage(t *testing.T) {
 		"not the report of a sweep":                               {directory(report.FileAnswer, `{"command":"sweep","cells":[{"values":[3]}],"axes":[{"key":"a"}]}`)},
 		"not an answer that this build reads":                     {directory(report.FileAnswer, `{"command":"gate","metrics":3}`)},
 		"of a gate, which has no --format csv":                    {gated, "--format", "csv"},
-		"of a gate, which has no --format markdown":               {gated, "--format", "markdown"},
 		"pass it as the only argument":                            {gated, gated},
 		"is not a run directory":                                  {t.TempDir()},
 	} {

@@ -9,8 +9,6 @@ import (
 	"slices"
 	"strings"
 
-	"spillway/internal/analysis/compare"
-	"spillway/internal/analysis/gate"
 	"spillway/internal/analysis/plan"
 	"spillway/internal/analysis/search"
 	"spillway/internal/analysis/series"
@@ -72,14 +70,6 @@ func (a *app) printAnswer(t answerText, verbose bool) error {
 // savedText returns the full form of a saved answer. Errors wrap report.ErrNotAnswer.
 func savedText(answer *report.Answer) (t answerText, err error) {
 	switch answer.Command {
-	case "gate":
-		var g gate.Answer
-		err = textfile.JSON(answer.JSON, &g)
-		t = answerText{full: bindRenderer(terminal.Gate, &g), next: []series.Next{{Why: g.NextWhy, Command: g.Next}}}
-	case "compare":
-		var c compare.Answer
-		err = textfile.JSON(answer.JSON, &c)
-		t = answerText{full: bindRenderer(terminal.Comparisons, &c), next: []series.Next{{Why: c.NextWhy, Command: c.Next}}}
 	case "plan":
 		var p plan.Plan
 		err = textfile.JSON(answer.JSON, &p)

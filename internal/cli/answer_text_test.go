@@ -14,7 +14,6 @@ import (
 	"unicode/utf8"
 
 	"spillway/internal/analysis/compare"
-	"spillway/internal/analysis/gate"
 	"spillway/internal/analysis/plan"
 	"spillway/internal/analysis/search"
 	"spillway/internal/analysis/series"
@@ -51,29 +50,6 @@ func troubledRuns(n int, handler float64, seed uint64) []*result.Result {
 		}
 	}
 	return runs
-}
-
-func worstGates(t *testing.T) map[string]answerText {
-	t.Helper()
-	var paths []string
-	for _, latency := range []string{"service", "sojourn"} {
-		for _, statistic := range []string{"min", "mean", "p50", "p90", "p95", "p99", "p999", "max"} {
-			paths = append(paths, "latency_seconds."+latency+"."+statistic)
-		}
-	}
-	broken, busy := troubledRuns(10, 80, 2), troubledRuns(10, 40, 2)
-	broken[0].Verdict, broken[0].Run.ExitCode, broken[0].Findings = result.Fail, result.ExitBroken, []result.Finding{{Severity: result.Error, What: longText}}
-	for _, r := range busy[3:] {
-		steal(r)
-	}
-	texts := map[string]answerText{}
-	for name, runs := range map[string][]*result.Result{"PASS": troubledRuns(10, 40, 2), "FAIL": troubledRuns(10, 80, 2), "FAIL/broken": broken, "INVALID": busy} {
-		g := gate.Gate{Policy: gate.Default(), Metrics: must.Get(compare.Parse(paths))(t)}
-		r := must.Get(g.Judge(compare.Side{Runs: troubledRuns(10, 40, 1)}, compare.Side{Runs: runs}, true))(t)
-		r.Caveat = longText
-		texts[name] = answerText{screen: func(columns int) terminal.Screen { return terminal.GateScreen(r, columns) }}
-	}
-	return texts
 }
 
 // worstSearch tests many values at each load, and ends on an invalid run.
@@ -154,7 +130,7 @@ func worstPlan() answerText {
 
 func TestAnswer_fitsAScreen(t *testing.T) {
 	t.Parallel()
-	texts := worstGates(t)
+	texts := map[string]answerText{}
 	texts["Maximum"], texts["Longest"], texts["RECOMMENDED"], texts["UNDECIDED"] = worstSearch(t, 1), worstSearch(t, 40), worstSweep(t), worstPlan()
 	for name, text := range texts {
 		word, _, _ := strings.Cut(name, "/")
@@ -203,7 +179,7 @@ func TestBusyMachine_answerHasCauseAndRemedy(t *testing.T) {
 		if !strings.Contains(words, stolen) || !strings.Contains(words, "--busy-machine") {
 			t.Errorf("%s lacks cause or remedy:\n%s", name, answer)
 		}
-		if name != "search" && strings.Contains(words, "outcome") {
+		if name != "search" && strings.Contains(words, "worse by") {
 			t.Errorf("%s has a table without values:\n%s", name, answer)
 		}
 	}

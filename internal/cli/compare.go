@@ -15,7 +15,7 @@ import (
 	"spillway/internal/analysis/series"
 	"spillway/internal/experiment"
 	"spillway/internal/profile"
-	"spillway/internal/report/terminal"
+	"spillway/internal/report/gatedoc"
 	"spillway/internal/result"
 	"spillway/internal/result/exit"
 	"spillway/internal/sys/interrupt"
@@ -43,7 +43,7 @@ With --metric, only the metrics that you name are tested, and the others are sho
 
 A change is reported as better or worse only if it is statistically significant after correcting for
 the number of metrics in its group: those measures, times, counts, or a service's resources. Any
-other change is shown as ~ (undecided). One or two runs per side are too few to decide; the output
+other change is shown as undecided. One or two runs per side are too few to decide; the output
 says how many are needed.
 
 With --run, spillway first runs two profiles in pairs on the same servers. The order alternates (A
@@ -143,11 +143,11 @@ func compareDirs(dirs, metrics []string, o compare.Options) (comparisons []*comp
 func (a *app) printComparisons(ctx context.Context, comparisons []*compare.Comparison, next series.Next, f *pairFlags) error {
 	answer := &compare.Answer{Command: "compare", Next: next.Command, NextWhy: next.Why}
 	for _, c := range comparisons {
-		answer.Comparisons = append(answer.Comparisons, c.Summary(f.out))
+		answer.Comparisons = append(answer.Comparisons, gatedoc.ComparisonSummary(c, f.out))
 		a.reuse.Count(slices.Concat(c.AllA, c.AllB)...)
 	}
 	answer.Reused = a.reuse.Reused()
-	return a.finishAnswer(ctx, f.out, answer, answerText{full: bindRenderer(terminal.Comparisons, answer), next: []series.Next{next}}, f.json, true)
+	return a.giveAnswer(ctx, answer, answerOutput{dir: f.out, json: f.json, verbose: true})
 }
 
 // compareExit attaches the exit code to the error of a comparison. A broken guarantee takes

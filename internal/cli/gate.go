@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"path/filepath"
 	"strings"
 
@@ -17,7 +18,8 @@ import (
 	"spillway/internal/loader"
 	"spillway/internal/profile"
 	"spillway/internal/report"
-	"spillway/internal/report/terminal"
+	"spillway/internal/report/document"
+	"spillway/internal/report/gatedoc"
 	"spillway/internal/result"
 	"spillway/internal/result/exit"
 	"spillway/internal/secret"
@@ -86,7 +88,7 @@ profile with --set. With neither, the baseline runs against itself, which shows 
 is quiet enough for a gate.
 
 The gate fails if the candidate breaks a guarantee, or if a metric is worse by more than
---min-effect, by more than twice its noise, and in nearly all pairs. The median sojourn time (from
+--min-effect, by more than twice its noise, and in nearly all pairs. The median latency (from
 due to done) never fails for an increase below --min-wait-effect. Too few or too noisy pairs leave
 the gate undecided, which fails unless you give --undecided pass. Even that accepts no metric or
 capacity that was beyond its limit in each of three or more pairs, or whose median is beyond twice
@@ -161,14 +163,14 @@ func (a *app) addGateFlags(cmd *cobra.Command, f *gateFlags) {
 	addRateFlag(cmd, &f.sets, "total offered `rate`")
 	f.pairs.addMaxRateFlag(cmd, "capacity is not checked without it")
 	flags.StringArrayVar(&f.metrics, "metric", nil,
-		"judge this `measure`, a short name such as p99 or a path in result.json; repeatable (default: goodput, service time, cost per message and the four tail metrics)")
+		"judge this `measure`, a short name such as p99 or a path in result.json; repeatable (default: throughput, service time, cost per message and the four tail metrics)")
 	flags.Var((*ratioFlag)(&f.policy.MinEffect), "min-effect", "tolerated regression of a time or a rate")
 	flags.Var((*ratioFlag)(&f.policy.MinCountedEffect), "min-counted-effect",
 		"tolerated regression of a per-message count: WAL bytes, commits, deliveries and, with --own-cost, CPU time and allocations")
 	flags.Var((*ratioFlag)(&f.policy.MinTailEffect), "min-tail-effect", "tolerated regression of the tail metrics, on top of their fixed margins")
 	flags.BoolVar(&f.policy.OwnCost, "own-cost", false, "also judge spillway's own CPU time and allocations, to compare two builds of it")
 	durationVar(flags, &f.policy.MinWaitEffect, "min-wait-effect", f.policy.MinWaitEffect,
-		"tolerated absolute increase of the median sojourn time, whatever the percentage")
+		"tolerated absolute increase of the median latency, whatever the percentage")
 	flags.Var((*ratioFlag)(&f.policy.MaxNoise), "max-noise", "run-to-run noise above which a metric is undecided")
 	flags.StringVar(&f.undecided, "undecided", undecidedFails, "`outcome` of an undecided gate: fail (exit code 5), or pass unless it measured a clear loss")
 	flags.BoolVar(&f.stopEarly, "stop-early", true, "stop when more pairs are unlikely to change the result")
@@ -277,7 +279,7 @@ func (a *app) judgeSides(cmd *cobra.Command, args []string, f *gateFlags, g gate
 // suggestNext returns the follow-up command to suggest.
 func (f *gateFlags) suggestNext(cmd *cobra.Command, args []string, r *gate.Report) series.Next {
 	const extraPairs = 10
-	switch _, _, explain := r.Advice(); {
+	switch explain := r.ExplainCommand(); {
 	case explain != "":
 		return series.Next{Why: "to see an affected message", Command: explain}
 	case r.StaysUndecided(), r.HasDefect() && r.Status == gate.Fail:
@@ -373,18 +375,22 @@ func (f *gateFlags) checkMetricNames(profiles map[string]*profile.Profile) error
 
 // printGate prints the report and writes the requested files.
 func (a *app) printGate(ctx context.Context, r *gate.Report, next series.Next, f *gateFlags) error {
-	answer := r.Answer(f.pairs.out)
+	answer := gatedoc.GateAnswer(r, f.pairs.out)
 	answer.Next = next.Command
 	answer.NextWhy = next.Why
 	answer.Reused = a.reuse.Reused()
-	text := answerText{
-		screen: func(columns int) terminal.Screen { return terminal.GateScreen(r, columns) },
-		full:   bindRenderer(terminal.Gate, answer),
-		next:   []series.Next{next},
+
+	examples := document.Note{Importance: document.Important, Label: "Example", Texts: r.ChangedRows()}
+	writeMarkdown := func(w io.Writer) error {
+		d, err := documentOf(answer, f.pairs.out)
+		if err == nil {
+			_, err = io.WriteString(w, document.Markdown(d))
+		}
+		return err
 	}
 	err := errors.Join(
-		a.finishAnswer(ctx, f.pairs.out, answer, text, f.pairs.json, f.verbose),
-		writeFile(f.markdown, bindRenderer(report.GateMarkdown, r)),
+		a.giveAnswer(ctx, answer, answerOutput{dir: f.pairs.out, json: f.pairs.json, verbose: f.verbose, private: examples}),
+		writeFile(f.markdown, writeMarkdown),
 		writeFile(f.junit, bindRenderer(report.GateJUnit, r)),
 		writeFile(f.bench, bindRenderer(report.GateBenchmarks, r)),
 	)

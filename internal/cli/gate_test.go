@@ -140,7 +140,7 @@ func TestGate_neverPassesWithoutData(t *testing.T) {
 				r.Thresholds = []result.ThresholdOutcome{{Expression: "latency_seconds.relay_lag.p99<1s"}}
 			}
 			resulttest.Write(t, g.same, runs)
-		}, "", result.ExitInvalid, "latency_seconds.relay_lag.p99<1s: no samples in 10 of 10 runs"},
+		}, "", result.ExitInvalid, "Relay lag p99 < 1 s: no samples in 10 of 10 runs"},
 		"a baseline from other settings": {func(t *testing.T, g gateFixture) {
 			runs := resulttest.Runs(10, 40, 1)
 			for _, r := range runs {
@@ -285,7 +285,7 @@ func TestCompare_comparesFirstDirectoryWithEachOther(t *testing.T) {
 	t.Parallel()
 	g := newGateFixture(t)
 	code, out, errs := runCommand(t, "", "compare", g.same, g.slowed, filepath.Join(g.slowed, "03"))
-	if code != result.ExitInvalid || strings.Count(out, "\nB  ") != 2 || !strings.Contains(out, "  worse\n") || !strings.Contains(out, "10 and 1 runs are too few") {
+	if code != result.ExitInvalid || strings.Count(out, "\n  B  ") != 2 || !strings.Contains(out, "  worse\n") || !strings.Contains(out, "10 and 1 runs are too few") {
 		t.Errorf("exit %d\n%s%s", code, out, errs)
 	}
 }

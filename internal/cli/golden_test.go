@@ -107,12 +107,11 @@ var goldenCases = []goldenCase{
 	{"builtin-text", "report builtin", ""},
 
 	{"gate-screen", storedGate + " --markdown gate.md --junit gate.xml --bench gate.bench --csv gate.csv", "gate.md gate.xml gate.bench gate.csv"},
-	{"gate-verbose", storedGate + " --verbose", ""},
 	{"gate-json", storedGate + " --json", ""},
-	{"gate-pass", "gate --against gate/b --results gate/a -o out --undecided pass --markdown gate.md --junit gate.xml", "gate.md gate.xml"},
-	{"gate-broken", "gate --against service --results duplicates -o out --markdown gate.md --junit gate.xml", "gate.md gate.xml"},
+	{"gate-pass", "gate --against gate/b --results gate/a -o out --undecided pass --junit gate.xml", "gate.xml"},
+	{"gate-broken", "gate --against service --results duplicates -o out --junit gate.xml", "gate.xml"},
 	{"compare-other-release", "compare --run steady steady --quiet --pairs 6 -o gate", ""},
-	{"gate-report", "report gate", "gate/report.html"},
+	{"gate-report", "report gate", ""},
 
 	{"search-screen", storedSearch, ""},
 	{"search-verbose", storedSearch + " --verbose", ""},
@@ -152,11 +151,9 @@ var goldenCases = []goldenCase{
 	{"retries-markdown", "report retry-plan --format markdown", ""},
 
 	{"compare-paired", "compare --paired gate/a gate/b -o out", ""},
-	{"compare-unpaired", "compare gate/a gate/b -o out", ""},
-	{"compare-significant", "compare gate/a gate/b --metric latency_seconds.service.p50 -o out", ""},
 	{"compare-single", "compare run fault -o out", ""},
 	{"compare-json", "compare --paired gate/a gate/b -o out --json", ""},
-	{"compare-report", "report comparison", "comparison/report.html"},
+	{"compare-report", "report comparison", ""},
 }
 
 // childVariable makes the test binary act as spillway. A process of its own gives each command its

@@ -105,10 +105,6 @@ func (a *Answer) buildPage(links linker) (*answerPage, error) {
 		return decodePage(a.JSON, links, planPage)
 	case plan.PredictCommand:
 		return decodePage(a.JSON, links, predictionPage)
-	case "compare":
-		return decodePage(a.JSON, links, comparePage)
-	case "gate":
-		return decodePage(a.JSON, links, gatePage)
 	default:
 		return nil, fmt.Errorf("the answer of %q %w", a.Command, ErrNoPage)
 	}
@@ -130,7 +126,6 @@ type answerPage struct {
 	opening
 
 	Details   []string
-	Problems  []Note // cause and fix of a broken guarantee
 	Timeline  *timeline
 	Sections  []section
 	Next      []series.Next
@@ -139,15 +134,14 @@ type answerPage struct {
 
 // section is a heading followed by its non-empty parts, in field order.
 type section struct {
-	Title   string
-	Text    []string
-	Plots   []plotView
-	Changes *changesView
-	Table   *grid
-	Hint    string // what the table leaves out
-	Code    string
-	List    []string
-	IsMain  bool // Markdown has its table and its list
+	Title  string
+	Text   []string
+	Plots  []plotView
+	Table  *grid
+	Hint   string // what the table leaves out
+	Code   string
+	List   []string
+	IsMain bool // Markdown has its table and its list
 }
 
 // addSections appends the sections, leaving out those that have nothing but Title and Text.
@@ -156,7 +150,7 @@ func (p *answerPage) addSections(sections ...section) {
 		if s.Table != nil && len(s.Table.Rows) == 0 {
 			s.Table = nil
 		}
-		hasFigures := len(s.Plots) > 0 || s.Changes != nil || s.Table != nil
+		hasFigures := len(s.Plots) > 0 || s.Table != nil
 		hasDetails := s.Hint != "" || s.Code != "" || len(s.List) > 0
 		if hasFigures || hasDetails {
 			p.Sections = append(p.Sections, s)

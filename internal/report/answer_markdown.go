@@ -177,3 +177,13 @@ func omittedRowsText(rows int) string {
 	}
 	return "\nThe page has " + result.Plural(rows-maxMarkdownRows, "more row") + ".\n"
 }
+
+// labelledBullets returns a list item for each text that is not empty.
+func labelledBullets(label string, texts ...string) (list string) {
+	for _, text := range texts {
+		if text != "" {
+			list += "- **" + label + ":** " + markdownSentence(text) + "\n"
+		}
+	}
+	return list
+}

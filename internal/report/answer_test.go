@@ -197,7 +197,7 @@ func TestOutagePage(t *testing.T) {
 func TestGatePageDrawsEachChangeAgainstItsLimit(t *testing.T) {
 	t.Parallel()
 	page := pageOf(t, gateAnswer())
-	contains(t, page, `<p class="verdict bad">FAIL</p>`, "change from baseline to candidate (%", "&#43;300.0 % to &#43;500.0 %", "from 0", "<h1><bdi>mine: regression</bdi></h1>", "If the change is intended:</p>", "the bar its 98 % interval", "<bdi>End-to-end latency p99</bdi> <small>1.00 s → 5.00 s</small>", "Not measured: Commits per message.", `href="./b/01/report.html"`)
+	contains(t, page, `<p class="verdict bad">FAIL</p>`, "change from baseline to candidate (%", "&#43;300.0 % to &#43;500.0 %", "from 0", "<h1><bdi>mine: regression; ", "the bar its 98 % interval", "<bdi>End-to-end latency p99</bdi> <small>1.00 s → 5.00 s</small>", `href="./b/01/report.html"`)
 	positions := func(pattern string) (found []string) {
 		for _, match := range regexp.MustCompile(pattern).FindAllStringSubmatch(page, -1) {
 			found = append(found, match[1])
@@ -208,33 +208,11 @@ func TestGatePageDrawsEachChangeAgainstItsLimit(t *testing.T) {
 	if limits := positions(`class="limit" x1="([\d.]+)%"`); len(ticks) != 3 || !slices.Equal(limits, []string{ticks[2], ticks[0]}) {
 		t.Fatalf("limits at %v, want them at the ticks for +20 %% and -5 %% among %v", limits, ticks)
 	}
-	if medians := positions(`<circle cx="([\d.]+)%"`); !slices.Equal(medians, []string{"94.59", "98", "50"}) { // failures first
+	if medians := positions(`<circle cx="([\d.]+)%"`); !slices.Equal(medians, []string{"94.59", "50", "98"}) {
 		t.Errorf("medians at %v", medians)
 	}
 	if shaded := positions(`class="shade" x="([\d.]+)%"`); !slices.Equal(shaded, []string{ticks[2], "0"}) {
 		t.Errorf("shaded from %v, want more latency and less goodput", shaded)
-	}
-}
-
-func TestGatePageKeepsAStatementAsItIs(t *testing.T) {
-	t.Parallel()
-	a := gateAnswer()
-	a.Headline = "FAIL  mine: regression; `select messages.lost from messages where orders.id > $1` now runs once per message, was 0"
-	contains(t, pageOf(t, a), "`select messages.lost from messages where orders.id &gt; $1` now runs once")
-}
-
-func TestGatePageNamesMetricsInWords(t *testing.T) {
-	t.Parallel()
-	a := gateAnswer()
-	a.Headline = "FAIL  mine: regression; latency_seconds.sojourn.p99: worse by 400 %; messages.parked==0: missed in 3 runs"
-	a.Notes = []string{"inbox.commits_per_message (unknown): too few pairs"}
-	a.Checks = []gate.CheckAnswer{{Name: "comparable", Status: gate.Pass}, {Name: "messages.parked==0", Status: gate.Fail, Reason: "missed in 3 runs"}}
-	page := pageOf(t, a)
-	lead, _, _ := strings.Cut(page, "<h2>")
-	contains(t, lead, ">End-to-end latency p99: worse by 400 %.<", ">Messages parked = 0: missed in 3 runs.<", "<pre>spillway gate --accept</pre>")
-	text := regexp.MustCompile(`<code class="expression">.*?</code>|<[^>]*>`).ReplaceAllString(page, "")
-	if found := regexp.MustCompile(`(latency_seconds|rates|inbox|messages)\.\w+|comparable|not measured`).FindString(text); found != "" {
-		t.Errorf("the page says %q", found)
 	}
 }
 
@@ -247,24 +225,6 @@ func TestGatePageJudgesNoMetricOfRunsThatCannotBeCompared(t *testing.T) {
 	contains(t, page, "<b>not judged</b>", "100/s → 100/s", "3 pairs are too few")
 	if found := regexp.MustCompile(`>pass<|>fail<|noisy|limit|comparable`).FindString(page); found != "" {
 		t.Errorf("the page says %q", found)
-	}
-}
-
-func TestGatePageExplainsABrokenGuarantee(t *testing.T) {
-	t.Parallel()
-	a := gateAnswer()
-	a.Status, a.Headline = gate.Broken, "FAIL  mine: broken guarantee; lost: 7, allowed 0; x-seq [19 39]; first ids 01a2; run `spillway explain b/01` (run r1)"
-	dir := answerDir(t, a)
-	withoutRun := render(t, dir, dir)
-	contains(t, withoutRun, ">Lost: 7, allowed 0.<")
-	must.Do(t, result.Write(filepath.Join(dir, "b/01"), &result.Result{
-		Run: result.Run{ID: "r1", ExitCode: result.ExitBroken}, Verdict: result.Fail, Profile: []byte("{}"),
-		Findings: []result.Finding{{Severity: result.Error, Code: result.CodeAutoAck, What: "7 messages were lost", Why: "auto-ack", Fix: "ack after the commit"}},
-	}))
-	withRun := render(t, dir, dir)
-	contains(t, withRun, ">In run r1, 7 messages were lost.<", ">Auto-ack.<", ">Ack after the commit.<")
-	if found := regexp.MustCompile(`\[19 39\]|01a2`).FindString(withoutRun + withRun); found != "" {
-		t.Errorf("the page lists messages: %s", found)
 	}
 }
 
@@ -293,10 +253,10 @@ func TestPlanPage(t *testing.T) {
 func TestComparePage(t *testing.T) {
 	t.Parallel()
 	a := compareAnswer()
-	contains(t, pageOf(t, a), ">B IS WORSE<", "<h2>Pairs</h2>", "&#43;400.0 %")
+	contains(t, pageOf(t, a), ">B IS WORSE<", "run of A", "&#43;400.0 %")
 	c := &a.Comparisons[0]
 	c.Rows[0].Outcome, c.Rows[2].Outcome, c.Paired = "better", "better", false
-	contains(t, pageOf(t, a), ">B IS BETTER<", "<h2>Runs</h2>", `href="./a/01/report.html"`)
+	contains(t, pageOf(t, a), ">B IS BETTER<", `href="./a/01/report.html"`)
 	c.Broken = true
 	contains(t, pageOf(t, a), ">GUARANTEE BROKEN<")
 }
@@ -331,10 +291,5 @@ func TestAnswerMarkdown_keepsTextAsText(t *testing.T) {
 		if found := regexp.MustCompile(`<|@|\*\*x|[^\\]\[a|\n#|\n\d|` + "[^\\\\]`").FindString(prose); found != "" || !strings.Contains(text, "&#60;script&#62;") {
 			t.Errorf("%s: %q in\n%s", name, found, text)
 		}
-	}
-
-	err := must.Get(report.ReadAnswer(answerDir(t, gateAnswer())))(t).Markdown(io.Discard)
-	if !errors.Is(err, report.ErrNoMarkdown) {
-		t.Errorf("for a gate: %v", err)
 	}
 }

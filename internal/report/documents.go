@@ -10,6 +10,7 @@ import (
 	"spillway/internal/input/textfile"
 	"spillway/internal/report/document"
 	"spillway/internal/report/drilldoc"
+	"spillway/internal/report/gatedoc"
 )
 
 // ErrNoDocument is returned for the answer of a command that has no builder.
@@ -45,6 +46,10 @@ func (a *Answer) build(folder document.Folder) (*document.Document, error) {
 			return nil, fmt.Errorf("%w: %w", ErrNotAnswer, err)
 		}
 		return drilldoc.Build(drills, folder), nil
+	case "gate":
+		return decodeAndBuild(a.JSON, folder, gatedoc.Gate)
+	case "compare":
+		return decodeAndBuild(a.JSON, folder, gatedoc.Compare)
 	default:
 		return nil, ErrNoDocument
 	}

@@ -23,6 +23,7 @@ func Answer(stored []byte) []byte {
 	switch textAt(answer, "command") {
 	case "gate":
 		addGateParts(answer)
+		markUnrecorded(answer)
 		dropHiddenStorm(answer)
 	case "search":
 		addBottleneckDetail(nodeAt(answer, "summary"))

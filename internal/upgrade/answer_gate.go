@@ -79,3 +79,32 @@ func dropHiddenStorm(gate node) {
 		return textAt(m, "metric") == result.UnsmoothedStormPath && textAt(m, "outcome") == "info" && textAt(m, "reason") == ""
 	})
 }
+
+// markUnrecorded marks a gate up to c2ce80c7, whose opening is only sentences. Those name a metric by its path.
+func markUnrecorded(gate node) {
+	if textAt(gate, "conclusion") != "" {
+		return
+	}
+
+	var names []string
+	for _, metric := range listAt[node](gate, "metrics") {
+		if path := textAt(metric, "metric"); path != "" {
+			names = append(names, path+":", result.NameOf(path)+":", path+" ", result.NameOf(path)+" ")
+		}
+	}
+	inWords := strings.NewReplacer(names...).Replace
+
+	gate["conclusion"] = "unrecorded"
+	gate["certainty"] = inWords(textAt(gate, "certainty"))
+	parts := nodeAt(gate, "parts")
+	for _, key := range []string{"reasons", "notes"} {
+		texts, isAdded := parts[key].([]string) // by addGateParts
+		if !isAdded {
+			texts = listAt[string](parts, key)
+		}
+		for i := range texts {
+			texts[i] = inWords(texts[i])
+		}
+		parts[key] = texts
+	}
+}

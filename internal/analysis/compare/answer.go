@@ -3,7 +3,9 @@ package compare
 import (
 	"cmp"
 	"path/filepath"
+	"slices"
 
+	"spillway/internal/analysis/format"
 	"spillway/internal/analysis/series"
 	"spillway/internal/result"
 )
@@ -18,7 +20,7 @@ type Answer struct {
 	Reused series.Reused `json:"reused,omitzero"`
 }
 
-// Summary is the JSON form of a Comparison.
+// Summary is the JSON form of a Comparison. Package gatedoc writes Headline and Certainty from the other fields.
 type Summary struct {
 	Headline  string       `json:"headline"`
 	Certainty string       `json:"certainty"`
@@ -31,8 +33,18 @@ type Summary struct {
 	Rows      []RowSummary `json:"rows"`
 	Settings  []string     `json:"settings"` // differing settings, as text
 	Warnings  []string     `json:"warnings"`
+	Absent    []string     `json:"absent,omitempty"` // see Comparison.Absent
+	Doubts    Doubts       `json:"doubts,omitzero"`
+}
 
-	Absent []string `json:"-"` // see Comparison.Absent
+// Doubts are what overrides or qualifies the rows of a comparison. Each is zero if it does not apply.
+type Doubts struct {
+	BrokenRun    string     `json:"broken_run,omitempty"` // the id of the first run that broke a guarantee
+	BrokenSide   string     `json:"broken_side,omitempty"`
+	TooFewRuns   string     `json:"too_few_runs,omitempty"` // see Comparison.TooFewRunsText
+	TwoGroups    string     `json:"two_groups,omitempty"`   // the first warning about a bimodal metric
+	OtherMachine Difference `json:"other_machine,omitzero"`
+	OmitsTimes   bool       `json:"omits_times,omitzero"` // see Comparison.OmitsTimes
 }
 
 // SideSummary lists the runs used for one side.
@@ -63,18 +75,24 @@ type RowSummary struct {
 // it is empty.
 func (c *Comparison) Summary(dir string) Summary {
 	s := Summary{
-		Headline:  c.headlineText(),
-		Certainty: c.certaintyText(),
-		Paired:    c.Paired,
-		Broken:    len(c.Broken) > 0,
-		A:         c.A.summarise(dir),
-		B:         c.B.summarise(dir),
-		Interval:  c.IntervalLabel(),
-		Rows:      make([]RowSummary, len(c.Rows)),
-		Settings:  differenceTexts(c.Settings),
-		Warnings:  c.Warnings.TextsWithout(),
-		Measures:  c.measureSummaries(),
-		Absent:    c.Absent,
+		Paired:   c.Paired,
+		Broken:   len(c.Broken) > 0,
+		A:        c.A.Summary(dir),
+		B:        c.B.Summary(dir),
+		Interval: "interval",
+		Rows:     make([]RowSummary, len(c.Rows)),
+		Settings: []string{},
+		Warnings: c.Warnings.TextsWithout(),
+		Measures: c.measureSummaries(),
+		Absent:   c.Absent,
+		Doubts:   c.doubts(),
+	}
+
+	if level := c.ConfidenceLevel(); level > 0 {
+		s.Interval = format.Percent(level) + " interval"
+	}
+	for _, d := range c.Settings {
+		s.Settings = append(s.Settings, d.String())
 	}
 	for i := range c.Rows {
 		s.Rows[i] = c.Rows[i].Summary()
@@ -82,7 +100,23 @@ func (c *Comparison) Summary(dir string) Summary {
 	return s
 }
 
-func (s Side) summarise(dir string) SideSummary {
+func (c *Comparison) doubts() Doubts {
+	d := Doubts{TooFewRuns: c.TooFewRunsText(), OmitsTimes: c.OmitsTimes()}
+	if len(c.Broken) > 0 {
+		d.BrokenRun = c.Broken[0].Run.Run.ID
+		d.BrokenSide = c.Broken[0].Side
+	}
+	if warnings := c.bimodalWarnings(); len(warnings) > 0 {
+		d.TwoGroups = warnings[0].Text
+	}
+	if i := slices.IndexFunc(c.Environments, Difference.OtherMachine); i >= 0 {
+		d.OtherMachine = c.Environments[i]
+	}
+	return d
+}
+
+// Summary lists the side's runs, relative to dir unless that is empty.
+func (s Side) Summary(dir string) SideSummary {
 	out := SideSummary{Name: s.Name, Dirs: make([]string, len(s.Runs))}
 	for i, r := range s.Runs {
 		out.Dirs[i] = relativeRunDir(dir, r)

@@ -17,10 +17,10 @@ const minSteal = 0.02
 
 // Busy describes the runs whose timings are noisy because of other work on the machine.
 type Busy struct {
-	Runs    int    // all runs
-	Noisy   int    // runs with a sign of other work on the machine
-	Invalid int    // runs that are invalid only because of the machine
-	Cause   string // what disturbed the first invalid run, or else the first noisy one; may be ""
+	Runs    int    `json:"runs"`    // all runs
+	Noisy   int    `json:"noisy"`   // runs with a sign of other work on the machine
+	Invalid int    `json:"invalid"` // runs that are invalid only because of the machine
+	Cause   string `json:"cause"`   // what disturbed the first invalid run, or else the first noisy one; may be ""
 }
 
 // BusyOf returns what the runs show of a busy machine.

@@ -8,21 +8,14 @@ import (
 	"spillway/internal/result"
 )
 
-// ChangedKeys describes each setting that B has changed, without those that only follow from another.
-func (c *Comparison) ChangedKeys() (texts []string) {
+// ChangedKeys returns each setting that B has changed, without those that only follow from another.
+func (c *Comparison) ChangedKeys() (changed []Difference) {
 	for _, d := range c.Settings {
 		if len(c.AllA) == 0 || len(c.AllB) == 0 || !isImplied(c.AllA[0], d.Path) || !isImplied(c.AllB[0], d.Path) {
-			texts = append(texts, d.Path+": now "+d.withUnit(d.B)+", was "+d.withUnit(d.A))
+			changed = append(changed, d)
 		}
 	}
-	return texts
-}
-
-func (d Difference) withUnit(value string) string {
-	if value == absent || value == "" {
-		return absent
-	}
-	return result.Joined(" ", value, d.Unit)
+	return changed
 }
 
 // isImplied reports whether a run's profile would have the same value without stating the key. A stored profile

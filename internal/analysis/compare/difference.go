@@ -17,21 +17,22 @@ import (
 
 // Difference is a setting or a property of the environment in which two sides differ.
 type Difference struct {
-	Path string // dotted path in the environment or the profile
-	A, B string // multiple values are joined with " or "
-	Unit string // set if the values are plain numbers
+	Path string `json:"path"` // dotted path in the environment or the profile
+	A    string `json:"a"`    // multiple values are joined with " or "
+	B    string `json:"b"`
+	Unit string `json:"unit,omitempty"` // set if the values are plain numbers
 }
 
 // String formats the difference as "path: A vs B".
 func (d Difference) String() string {
-	if d.Unit != "" && d.B != absent {
+	if d.Unit != "" && d.B != Absent {
 		return fmt.Sprintf("%s: %s vs %s %s", d.Path, d.A, d.B, d.Unit)
 	}
 	return fmt.Sprintf("%s: %s vs %s", d.Path, d.A, d.B)
 }
 
-// absent is the value of a path that a side lacks.
-const absent = "nothing"
+// Absent is the value of a path that a side lacks.
+const Absent = "nothing"
 
 // SettingDifferences returns the differences between the profiles of two sides, ignoring keys that
 // only label or judge a run.
@@ -255,7 +256,7 @@ func differingPaths(a, b pathValues, ignored ...string) []Difference {
 
 func (v pathValues) textAt(path string) string {
 	if len(v[path]) == 0 {
-		return absent
+		return Absent
 	}
 	return strings.Join(slices.Sorted(slices.Values(v[path])), " or ")
 }

@@ -90,15 +90,6 @@ func (c *Comparison) MeasureRow(m Metric) Row {
 	return row
 }
 
-// testedRows returns the rows that decide the verdict, the measures first.
-func (c *Comparison) testedRows() []Row {
-	if !c.measuresTested {
-		return c.Rows
-	}
-	others := slices.DeleteFunc(slices.Clone(c.Measures), func(r Row) bool { return c.rowIndex(r.Metric.Path) >= 0 })
-	return append(others, c.Rows...)
-}
-
 // measureSummaries returns the JSON form of the measures. Unlike in a row, a side's median is given
 // even if the other side has none.
 func (c *Comparison) measureSummaries() []RowSummary {

@@ -74,7 +74,7 @@ func withUnits(all []Difference) (out []Difference) {
 		path := listIndex.ReplaceAllString(d.Path, "[]$1")
 		if field, found := profile.FieldAt(path); found {
 			isInList := path != d.Path
-			isOneSided := d.A == absent || d.B == absent
+			isOneSided := d.A == Absent || d.B == Absent
 			isStatedForClass := profile.IsClassSetting(d.Path) && !slices.Contains([]string{d.A, d.B}, cmp.Or(field.Default, "null"))
 			if isInList && isOneSided && !field.Required && !isStatedForClass {
 				continue

@@ -22,8 +22,15 @@ func TestSettings_unitsAndFaultFields(t *testing.T) {
 		"a fault more": {`{"faults": []}`, `{"faults": [` + kill + `]}`,
 			[]string{"faults.0.for: nothing vs 2s", "faults.0.from: nothing vs 1s", "faults.0.kind: nothing vs broker.kill"}},
 	} {
-		if got := differenceTexts(SettingDifferences(of(c.a), of(c.b))); !slices.Equal(got, c.want) {
+		if got := textsOf(SettingDifferences(of(c.a), of(c.b))); !slices.Equal(got, c.want) {
 			t.Errorf("%s: %q, want %q", name, got, c.want)
 		}
 	}
+}
+
+func textsOf(differences []Difference) (texts []string) {
+	for _, d := range differences {
+		texts = append(texts, d.String())
+	}
+	return texts
 }

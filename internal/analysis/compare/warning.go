@@ -14,19 +14,19 @@ import (
 
 // Warning qualifies the results of a comparison.
 type Warning struct {
-	Topic Topic
-	Text  string
+	Topic Topic  `json:"topic,omitempty"`
+	Text  string `json:"text"`
 }
 
 // Topic is what a warning is about. An answer leaves out the topics that it covers elsewhere.
-type Topic int
+type Topic string
 
 // Topics of warnings.
 const (
-	OfResults     Topic = iota // anything but the following
-	OfTooFewRuns               // for the rank-based test, on which only the compare command relies
-	OfBusyMachine              // a screen has a field of its own for this
-	OfOwnCost                  // a metric of spillway's own resource use
+	OfResults     Topic = ""             // anything but the following
+	OfTooFewRuns  Topic = "too_few_runs" // for the rank-based test, on which only the compare command relies
+	OfBusyMachine Topic = "busy_machine" // a screen has a field of its own for this
+	OfOwnCost     Topic = "own_cost"     // a metric of spillway's own resource use
 )
 
 // Warnings is a list of warnings, in the order in which they are shown.
@@ -107,7 +107,7 @@ func (m Metric) Topic() Topic {
 func (c *Comparison) bimodalWarnings() (warnings Warnings) {
 	warn := func(m Metric, side Side, modes *stats.Modes) {
 		if modes != nil && !c.isIncidental(m) {
-			warnings.Addf(m.Topic(), "%s of %s: %s", m.Path, side.Name, BimodalText(*modes))
+			warnings.Addf(m.Topic(), "%s of %s: %s", result.NameOf(m.Path), side.Name, BimodalText(*modes))
 		}
 	}
 	for _, row := range c.Rows {
@@ -188,7 +188,7 @@ func (c *Comparison) warnOfDrift() {
 		// x runs from 0 to 1 and y is a logarithm, so e^slope - 1 is the relative change over the whole series.
 		if trend := stats.Slope(x, y); trend.Excludes(0) && math.Abs(math.Expm1(trend.Mid)) > maxDrift {
 			c.Warnings.Addf(row.Metric.Topic(), "%s of %s drifted by %s from the first pair to the last: the machine's performance was not stable",
-				row.Metric.Path, c.A.Name, format.Change(math.Expm1(trend.Mid)))
+				result.NameOf(row.Metric.Path), c.A.Name, format.Change(math.Expm1(trend.Mid)))
 		}
 	}
 }

@@ -1,17 +1,15 @@
 package gate
 
 import (
-	"fmt"
 	"regexp"
 	"slices"
 	"strings"
 
-	"spillway/internal/analysis/format"
 	"spillway/internal/profile"
 	"spillway/internal/result"
 )
 
-// This file says which differences are slowdowns, and puts into words what the trailers have accepted.
+// This file says which differences are slowdowns, and what the trailers have accepted.
 
 // isSlowdown reports whether a check is about time or cost, rather than about what became of the
 // messages.
@@ -48,46 +46,17 @@ func (r *Report) canAccept() bool {
 	return r.Status == Fail && !slices.ContainsFunc(r.Checks, func(c Check) bool { return c.Status == Fail && !c.isSlowdown() })
 }
 
-// acceptedText describes the accepted outcomes or, if there are none, the first accepted slowdown.
-// It only counts the other slowdowns, which are often side effects, such as the rows and blocks of
-// an added query. named has the texts of the checks that it describes.
-func (r *Report) acceptedText() (text string, named []string) {
-	all := slices.DeleteFunc(slices.Clone(r.Checks), func(c Check) bool { return c.Status != Accepted })
-	named = r.acceptedOutcomes()
-	if len(named) == 0 {
-		firstSignificant := slices.IndexFunc(all, func(c Check) bool { return c.Significant })
-		named = []string{all[max(0, firstSignificant)].Text()}
+// SuggestedTrailers returns the lines that would make the gate pass, if there are any.
+func (r *Report) SuggestedTrailers() []string {
+	if r.Base == "" { // only a gate against a git revision reads trailers
+		return nil
 	}
-	text = strings.Join(named, "; ")
-	if more := len(all) - len(named); more > 0 {
-		text += fmt.Sprintf(" (and %d more)", more)
-	}
-	return text, named
-}
 
-func (r *Report) acceptedOutcomes() (reasons []string) {
-	for _, c := range r.Checks {
-		if c.Status == Accepted && !c.isSlowdown() {
-			reasons = append(reasons, c.Reason)
-		}
+	bounded := r.boundedTrailers()
+	if len(bounded) == 0 && r.canAccept() { // a missed threshold can be accepted only by AcceptTrailer
+		return []string{AcceptTrailer + ": REASON"}
 	}
-	return reasons
-}
-
-// HowToAccept returns the trailers that would make the gate pass, one a line, and a sentence that
-// introduces them. Without such trailers, both are empty.
-func (r *Report) HowToAccept() (introduction string, trailers []string) {
-	trailers = r.boundedTrailers()
-	switch {
-	case r.Base == "": // only a gate against a git revision reads trailers
-		return "", nil
-	case len(trailers) > 0:
-		return "if this is intended, end a commit message with", trailers
-	case r.canAccept(): // a missed threshold can be accepted only by AcceptTrailer
-		return "if the slowdown is intended, end a commit message with", []string{AcceptTrailer + ": REASON"}
-	default:
-		return "", nil
-	}
+	return bounded
 }
 
 // IgnoredTrailers returns why some trailers of the change have no effect.
@@ -142,18 +111,4 @@ func (c *Check) noteExcess(a *allowance) {
 	if lowestLikelyShare := c.outcome.shareBound(-standardErrors); lowestLikelyShare <= a.bound {
 		c.Final = false
 	}
-}
-
-// changeNotes returns the notes about the revisions that were compared.
-func (r *Report) changeNotes() (out []string) {
-	if len(r.AcceptedFor) > 0 {
-		out = append(out, "accepted: "+format.Clauses(r.AcceptedFor...))
-	}
-	if introduction, trailers := r.HowToAccept(); len(trailers) > 0 {
-		out = append(out, "to accept: "+introduction+` "`+strings.Join(trailers, `" and "`)+`"`)
-	}
-	if r.Base != "" {
-		out = append(out, "base: "+format.Clauses(r.Base))
-	}
-	return append(out, r.IgnoredTrailers()...)
 }

@@ -10,7 +10,6 @@ import (
 	"spillway/internal/analysis/compare"
 	"spillway/internal/analysis/gate"
 	"spillway/internal/analysis/gate/gatetest"
-	"spillway/internal/report/terminal"
 	"spillway/internal/result"
 	"spillway/internal/result/resulttest"
 	"spillway/internal/testutil/must"
@@ -45,7 +44,7 @@ func TestAccept_onlySlowdowns(t *testing.T) {
 		}
 		r := must.Get(gate.Gate{Policy: gate.Default(), AcceptFor: []string{"why"}}.Judge(compare.Side{Runs: was}, compare.Side{Runs: now}, true))(t)
 		if r.Status != c.want {
-			t.Errorf("%s: %s, want %s", name, r.Headline(), c.want)
+			t.Errorf("%s: %s, want %s", name, headlineOf(r), c.want)
 		}
 	}
 }
@@ -73,7 +72,7 @@ func TestAccept_chosenMetrics(t *testing.T) {
 		g := gate.Gate{Policy: gate.Default(), Metrics: must.Get(compare.Parse(c.metrics))(t), AcceptFor: c.reasons}
 		r := must.Get(g.Judge(compare.Side{Runs: was}, compare.Side{Runs: now}, true))(t)
 		if r.Base = "main"; r.Status != c.want || (c.reasons == nil && len(printedTrailers(r)) == 0) {
-			t.Errorf("%s: %s (%s), want %s", name, r.Headline(), printedTrailers(r), c.want)
+			t.Errorf("%s: %s (%s), want %s", name, headlineOf(r), printedTrailers(r), c.want)
 		}
 	}
 }
@@ -115,10 +114,10 @@ func TestAccept_needsThePairsOfAPass(t *testing.T) {
 	for pairs, want := range map[int]gate.Status{2: gate.Invalid, 15: gate.Pass} {
 		r := must.Get(gate.Gate{Policy: gate.Default(), Counts: true, StopEarly: true, AcceptFor: []string{"why"}}.Run(t.Context(), compare.Loop{Pairs: pairs, Run: run}))(t)
 		if r.Status != want || len(r.AcceptedFor) != 1 {
-			t.Errorf("%d pairs: %s, want %s", pairs, r.Headline(), want)
+			t.Errorf("%d pairs: %s, want %s", pairs, headlineOf(r), want)
 		}
-		if says := "now runs 11 times per message, was 1 (and 2 more)"; want == gate.Pass && !strings.Contains(terminal.GateScreen(r, 0).Headline, says) {
-			t.Errorf("%s, want %q", terminal.GateScreen(r, 0).Headline, says)
+		if says := "now runs 11 times per message, was 1 (and 2 more)"; want == gate.Pass && !strings.Contains(documentOf(r).Headline, says) {
+			t.Errorf("%s, want %q", documentOf(r).Headline, says)
 		}
 	}
 }

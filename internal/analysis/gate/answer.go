@@ -5,12 +5,12 @@ import (
 	"strings"
 
 	"spillway/internal/analysis/compare"
-	"spillway/internal/analysis/format"
 	"spillway/internal/analysis/series"
 	"spillway/internal/result"
 )
 
-// Answer is the output of `gate --json` and the content of answer.json.
+// Answer is the output of `gate --json` and the content of answer.json. Package gatedoc writes Headline, Certainty, Notes
+// and Parts from the other fields.
 type Answer struct {
 	Command   string              `json:"command"` // "gate"
 	Name      string              `json:"name"`    // name of the profile
@@ -27,14 +27,40 @@ type Answer struct {
 	Parts     Parts               `json:"parts"`
 	Next      string              `json:"next"`     // suggested command; may be empty
 	NextWhy   string              `json:"next_why"` // when or why to run Next
-	Examples  []string            `json:"-"`        // see Report.ChangedRows
 
-	Reused series.Reused `json:"reused,omitzero"`
+	Conclusion Conclusion           `json:"conclusion"`
+	Confidence Confidence           `json:"confidence,omitzero"`
+	Scope      Scope                `json:"scope,omitzero"`
+	Capacity   *Capacity            `json:"capacity,omitempty"` // nil unless backlogs were drained and timed
+	Base       string               `json:"base,omitempty"`     // see Report.Base
+	Changed    []compare.Difference `json:"changed,omitempty"`  // the settings
+	Trailers   TrailersAnswer       `json:"trailers,omitzero"`
+	Machine    compare.Busy         `json:"machine"`
+	LacksQuiet bool                 `json:"lacks_quiet,omitzero"` // see Report.LacksQuiet
+	Warnings   compare.Warnings     `json:"warnings,omitempty"`
+	Reused     series.Reused        `json:"reused,omitzero"`
+}
+
+// Parts has the headline of an Answer in parts, and the notes that do not repeat a check.
+type Parts struct {
+	Verdict string   `json:"verdict"`       // the first word of the headline
+	Outcome string   `json:"outcome"`       // the profile's name, and what the verdict means
+	Reasons []string `json:"reasons"`       // the rest of the headline
+	Stated  []string `json:"stated_checks"` // the names of the checks whose reason is among them
+	Notes   []string `json:"notes"`
+}
+
+// TrailersAnswer is what the commit trailers have done, or could do.
+type TrailersAnswer struct {
+	Accepted  []string `json:"accepted,omitempty"`  // see Report.AcceptedFor
+	Ignored   []string `json:"ignored,omitempty"`   // why each has no effect
+	Suggested []string `json:"suggested,omitempty"` // the lines that would make the gate pass
 }
 
 // MetricAnswer is one metric: A is the baseline, B the candidate, and Outcome a Status.
 type MetricAnswer struct {
 	compare.RowSummary
+	Traits
 
 	WorseBy string   `json:"worse_by"` // as in the table, such as "+4.50 s" or "-0.2 %"
 	Allowed string   `json:"allowed"`  // the limit for WorseBy, in the same format
@@ -47,89 +73,56 @@ type CheckAnswer struct {
 	Name   string `json:"name"`
 	Status Status `json:"status"`
 	Reason string `json:"reason"`
+
+	Traits
 }
 
-// Answer returns the JSON form of the report. Run directories are made relative to dir, unless it
-// is empty.
+// Answer returns the records of the report. Run directories are made relative to dir, unless it is empty.
 func (r *Report) Answer(dir string) *Answer {
 	c := r.Comparison.Summary(dir)
 	a := &Answer{
-		Command:   "gate",
-		Name:      r.Name,
-		Status:    r.Status,
-		Headline:  r.Headline(),
-		Paired:    c.Paired,
-		Baseline:  c.A,
-		Candidate: c.B,
-		Interval:  c.Interval,
-		Examples:  r.ChangedRows(),
-		Metrics:   []MetricAnswer{},
-		Notes:     append([]string{}, r.notesOn(func(*Check) bool { return true })...),
-		Parts:     r.parts(),
+		Command:    "gate",
+		Name:       r.Name,
+		Status:     r.Status,
+		Paired:     c.Paired,
+		Baseline:   c.A,
+		Candidate:  c.B,
+		Interval:   c.Interval,
+		Metrics:    []MetricAnswer{},
+		Conclusion: r.conclusion(),
+		Confidence: r.confidence(),
+		Scope:      r.scope(),
+		Base:       r.Base,
+		Changed:    r.Comparison.ChangedKeys(),
+		Trailers:   TrailersAnswer{Accepted: r.AcceptedFor, Ignored: r.IgnoredTrailers(), Suggested: r.SuggestedTrailers()},
+		Machine:    r.Comparison.Busy(),
+		LacksQuiet: r.LacksQuiet(),
+		Warnings:   r.Comparison.Warnings,
 	}
-	if certainty := r.Certainty(); certainty != "" {
-		a.Certainty = "Confidence: " + certainty
-	}
-	for _, check := range r.Checks {
-		if check.Row == nil {
-			a.Checks = append(a.Checks, CheckAnswer{check.Name, check.Status, check.Reason})
-			continue
+
+	for i, traits := range r.traits() {
+		check := &r.Checks[i]
+		if check.isMetric() {
+			a.Metrics = append(a.Metrics, check.metricAnswer(traits))
+		} else {
+			a.Checks = append(a.Checks, CheckAnswer{check.Name, check.Status, check.Reason, traits})
 		}
-		m := MetricAnswer{RowSummary: check.Row.Summary(), Limit: check.worstAllowedValue()}
-		m.Outcome = string(check.Status)
-		m.Reason = check.Reason
-		m.WorseBy, m.Allowed = check.Margins()
-		if check.scale > 0 {
-			m.Judged = result.Number(check.Row.A + check.Worse*check.scale)
+		if check.drains != nil {
+			a.Capacity = check.drains.capacity(dir)
 		}
-		a.Metrics = append(a.Metrics, m)
 	}
 	return a
 }
 
-// JudgedMetrics returns the metrics. If the runs cannot be compared, they have their values, but no
-// outcomes or limits.
-func (a *Answer) JudgedMetrics() []MetricAnswer {
-	return a.withdrawOutcomesIfIncomparable(slices.Clone(a.Metrics))
-}
-
-func (a *Answer) withdrawOutcomesIfIncomparable(metrics []MetricAnswer) []MetricAnswer {
-	if a.isComparable() {
-		return metrics
+func (c *Check) metricAnswer(traits Traits) MetricAnswer {
+	m := MetricAnswer{RowSummary: c.Row.Summary(), Traits: traits, Limit: c.worstAllowedValue()}
+	m.Outcome = string(c.Status)
+	m.Reason = c.Reason
+	m.WorseBy, m.Allowed = c.Margins()
+	if c.scale > 0 {
+		m.Judged = result.Number(c.Row.A + c.Worse*c.scale)
 	}
-	for i := range metrics {
-		m := &metrics[i]
-		m.Outcome = "not judged"
-		m.Limit = nil
-		m.WorseBy = format.NoValue
-		m.Allowed = format.NoValue
-	}
-	return metrics
-}
-
-func (a *Answer) isComparable() bool {
-	return !slices.ContainsFunc(a.Checks, func(c CheckAnswer) bool { return c.Name == checkComparable && c.Status != Pass })
-}
-
-// MetricsToReview returns the metrics that a reviewer must see, and the others that were measured.
-// It leaves out spillway's own costs, unless they are judged.
-func (a *Answer) MetricsToReview() (open, rest []MetricAnswer) {
-	measured := slices.DeleteFunc(slices.Clone(a.Metrics), func(m MetricAnswer) bool {
-		isUnmeasured := m.A == nil && m.B == nil
-		return isUnmeasured || isUnjudgedOwnCost(m.Metric, Status(m.Outcome))
-	})
-	for _, m := range a.withdrawOutcomesIfIncomparable(measured) {
-		if slices.Contains([]Status{Accepted, Undecided, Fail, Invalid}, Status(m.Outcome)) {
-			open = append(open, m)
-		} else {
-			rest = append(rest, m)
-		}
-	}
-	return open, rest
-}
-
-func isUnjudgedOwnCost(path string, status Status) bool {
-	return strings.HasPrefix(path, compare.OwnCostPrefix) && status == Info
+	return m
 }
 
 func (c *Check) worstAllowedValue() *float64 {
@@ -144,3 +137,11 @@ func (c *Check) worstAllowedValue() *float64 {
 		return result.Number(c.Row.A * (1 + c.Allowed))
 	}
 }
+
+// IsComparable reports whether the runs of the sides can be compared. If not, the outcomes of the metrics mean nothing.
+func (a *Answer) IsComparable() bool {
+	return !slices.ContainsFunc(a.Checks, func(c CheckAnswer) bool { return c.Name == checkComparable && c.Status != Pass })
+}
+
+// DrillName returns the name of the drill, for a check of KindDrill.
+func (c *CheckAnswer) DrillName() string { return strings.TrimPrefix(c.Name, drillPrefix) }

@@ -6,7 +6,6 @@ import (
 	"testing"
 
 	"spillway/internal/analysis/compare"
-	"spillway/internal/analysis/format"
 	"spillway/internal/analysis/gate"
 	"spillway/internal/result/resulttest"
 	"spillway/internal/testutil/must"
@@ -37,7 +36,7 @@ func TestJudge_otherBatchesAreJudgedEndToEnd(t *testing.T) {
 	} {
 		r := must.Get(gate.Gate{Policy: gate.Default()}.Judge(batchSide(20, 220, 1000), row.candidate, true))(t)
 		if r.Status != row.want {
-			t.Errorf("%s: %s, want %s", name, r.Headline(), row.want)
+			t.Errorf("%s: %s, want %s", name, headlineOf(r), row.want)
 		}
 
 		history := filepath.Join(t.TempDir(), "history.csv")
@@ -49,11 +48,11 @@ func TestJudge_otherBatchesAreJudgedEndToEnd(t *testing.T) {
 func TestJudge_acceptsTrailerWithDisplayName(t *testing.T) {
 	t.Parallel()
 	const trailer = "latency_seconds.service.p50 by 38%; why"
-	for value, want := range map[string]gate.Status{trailer: gate.Pass, format.Names(trailer): gate.Pass, "Service time p99 by 38%; why": gate.Fail} {
+	for value, want := range map[string]gate.Status{trailer: gate.Pass, "Service time p50 by 38%; why": gate.Pass, "Service time p99 by 38%; why": gate.Fail} {
 		g := gate.Gate{Policy: gate.Default(), Allowances: []gate.Trailer{{Value: value}}}
 		r := must.Get(g.Judge(batchSide(20, 220, 1000), batchSide(20, 250, 1000), true))(t)
 		if r.Status != want || (len(r.IgnoredTrailers()) == 0) != (want == gate.Pass) {
-			t.Errorf("%s: %s, and %q; want %s", value, r.Headline(), r.IgnoredTrailers(), want)
+			t.Errorf("%s: %s, and %q; want %s", value, headlineOf(r), r.IgnoredTrailers(), want)
 		}
 	}
 }
@@ -63,6 +62,6 @@ func TestJudge_newestTrailerCountsByEitherName(t *testing.T) {
 	newestFirst := []gate.Trailer{{Value: "Service time p50 by 6%; why", Commit: "b"}, {Value: "latency_seconds.service.p50 by 38%; why", Commit: "a"}}
 	g := gate.Gate{Policy: gate.Default(), Allowances: newestFirst}
 	if r := must.Get(g.Judge(batchSide(20, 220, 1000), batchSide(20, 250, 1000), true))(t); r.Status != gate.Fail {
-		t.Errorf("%s, want a failure", r.Headline())
+		t.Errorf("%s, want a failure", headlineOf(r))
 	}
 }

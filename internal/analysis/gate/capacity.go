@@ -156,10 +156,7 @@ func (p pairedRuns) capacityCheck() Check {
 	if len(pairs) == 0 {
 		return notChecked(checkCapacity, "a drain could not be timed, as when it ends before all instances work")
 	}
-	var losses []float64
-	for _, pair := range pairs {
-		losses = append(losses, pair.loss())
-	}
+	losses := lossesOf(pairs)
 	drop := dropOf(pairs)
 	was, now := drop.ValuesB, drop.ValuesA
 	median := stats.Median(losses)
@@ -168,7 +165,7 @@ func (p pairedRuns) capacityCheck() Check {
 	mayHideLoss := allNoisy && slices.Min(losses) > maxCapacityLoss/2
 	isNearLimit := len(pairs) < capacityPairs && median > maxCapacityLoss/2 // so few pairs may understate it
 	d := &difference{harm: slowdown, label: checkCapacity, share: median, noise: noiseOf(&drop)}
-	check := Check{Name: checkCapacity, Status: Pass, Final: !pairs[len(pairs)-1].isNoisy() && !isNearLimit}
+	check := Check{Name: checkCapacity, Status: Pass, Final: !pairs[len(pairs)-1].isNoisy() && !isNearLimit, drains: &p}
 	check.Reason = fmt.Sprintf("a backlog drains at %s msg/s, and in the base at %s (limit %s)",
 		rangeText(pathDrainRate, now), rangeText(pathDrainRate, was), percentText(maxCapacityLoss))
 	switch {
@@ -193,4 +190,33 @@ func (p pairedRuns) capacityCheck() Check {
 	check.Final = d.evidence == proven
 	check.problem.Fix = "look for fewer handlers, a lower prefetch, a smaller pool or a new lock"
 	return check
+}
+
+// Capacity is how fast the sides drained a backlog, in messages per second. The check of KindCapacity has its status.
+type Capacity struct {
+	A         float64             `json:"a"` // medians
+	B         float64             `json:"b"`
+	Loss      float64             `json:"loss"` // the median of the pairs, as a share of the baseline's rate
+	MaxLoss   float64             `json:"max_loss"`
+	Baseline  compare.SideSummary `json:"baseline"`
+	Candidate compare.SideSummary `json:"candidate"`
+}
+
+func (p pairedRuns) capacity(dir string) *Capacity {
+	drop := dropOf(p.drainedPairs())
+	return &Capacity{
+		A:         drop.B,
+		B:         drop.A,
+		Loss:      stats.Median(lossesOf(p.drainedPairs())),
+		MaxLoss:   maxCapacityLoss,
+		Baseline:  compare.Side{Name: nameBaseline, Runs: p.baseline}.Summary(dir),
+		Candidate: compare.Side{Name: nameCandidate, Runs: p.candidate}.Summary(dir),
+	}
+}
+
+func lossesOf(pairs []drainedPair) (losses []float64) {
+	for _, pair := range pairs {
+		losses = append(losses, pair.loss())
+	}
+	return losses
 }

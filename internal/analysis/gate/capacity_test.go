@@ -12,7 +12,6 @@ import (
 	"spillway/internal/analysis/compare"
 	"spillway/internal/analysis/gate"
 	"spillway/internal/analysis/gate/gatetest"
-	"spillway/internal/report/terminal"
 	"spillway/internal/result"
 	"spillway/internal/testutil/must"
 )
@@ -76,7 +75,7 @@ func TestCapacity(t *testing.T) {
 		row.g.Drain = drains(row.was, row.now, &runs)
 		r := must.Get(gated(t, row.g, nil))(t)
 		r.Base = "main"
-		if text := fmt.Sprint(r.Headline(), printedTrailers(r)); r.Status != row.status || runs != len(row.was)+len(row.now) || !strings.Contains(text, row.says) {
+		if text := fmt.Sprint(headlineOf(r), printedTrailers(r)); r.Status != row.status || runs != len(row.was)+len(row.now) || !strings.Contains(text, row.says) {
 			t.Errorf("%s, after %d runs: %s", name, runs, text)
 		}
 	}
@@ -95,12 +94,12 @@ func TestCapacity_undecidedPassAcceptsNoMeasuredLoss(t *testing.T) {
 	} {
 		r := must.Get(gated(t, gate.Gate{Drain: drains(slices.Repeat([]float64{300}, 15), slices.Repeat(row.now, 5), new(0))}, nil))(t)
 		if r.AllowsMerge() {
-			t.Errorf("%s, by default: %s", name, r.Headline())
+			t.Errorf("%s, by default: %s", name, headlineOf(r))
 		}
 		r.UndecidedPasses = true
 		r.Base = "main"
 		offersTrailer := len(printedTrailers(r)) > 0
-		if headline := terminal.GateScreen(r, 0).Headline; r.AllowsMerge() != row.merges || offersTrailer == row.merges || !strings.Contains(headline, row.says) {
+		if headline := documentOf(r).Headline; r.AllowsMerge() != row.merges || offersTrailer == row.merges || !strings.Contains(headline, row.says) {
 			t.Errorf("%s, with --undecided pass: %s; trailers %q", name, headline, printedTrailers(r))
 		}
 	}
@@ -124,10 +123,10 @@ func TestLaws_noiseNeitherFailsEqualCapacityNorPassesHalfOfIt(t *testing.T) {
 		}
 		base := draw(200)
 		if r := must.Get(gated(t, gate.Gate{Drain: drains(base, draw(200), new(0))}, nil))(t); r.Status == gate.Fail {
-			t.Errorf("seed %d, the same capacity: %s", seed, r.Headline())
+			t.Errorf("seed %d, the same capacity: %s", seed, headlineOf(r))
 		}
 		if r := must.Get(gated(t, gate.Gate{Drain: drains(base, draw(100), new(0))}, nil))(t); r.Status == gate.Pass {
-			t.Errorf("seed %d, half of it: %s", seed, r.Headline())
+			t.Errorf("seed %d, half of it: %s", seed, headlineOf(r))
 		}
 	}
 }

@@ -197,3 +197,28 @@ func (r *Report) mayYetFail(c Check) bool {
 	wouldBeAccepted := len(r.trailers.acceptReasons) > 0 && c.isSlowdown()
 	return !c.Final && !wouldBeAccepted
 }
+
+// Margins formats a metric's regression and its limit.
+func (c *Check) Margins() (worseBy, allowed string) {
+	switch {
+	case c.Row.NoData != "":
+		return "-", "-"
+	case c.Status == Info:
+		return c.change(), "-"
+	default:
+		return c.change(), c.FormatShare(c.Allowed)
+	}
+}
+
+// change formats a metric's regression with its sign.
+func (c *Check) change() string {
+	isInMetricUnit := c.LimitIsMinWait || c.isCostOrTail()
+	switch {
+	case !isInMetricUnit:
+		return format.Change(c.shareOfBaseline(c.Worse))
+	case c.Worse > 0:
+		return "+" + c.FormatShare(c.Worse)
+	default:
+		return c.FormatShare(c.Worse)
+	}
+}

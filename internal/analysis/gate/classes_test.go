@@ -40,8 +40,8 @@ func TestClasses_aSmallOneTwiceAsSlowFails(t *testing.T) {
 	t.Parallel()
 	for _, n := range []int{2, 32} {
 		was, now := classRuns(n, 1, 0.03, 1), classRuns(n, 2, 0.03, 2)
-		if r := gatetest.Judged(t, was, now, true); r.Status != gate.Fail || !strings.Contains(r.Headline(), "class-0") {
-			t.Errorf("%d classes: %s", n, r.Headline())
+		if r := gatetest.Judged(t, was, now, true); r.Status != gate.Fail || !strings.Contains(headlineOf(r), "class-0") {
+			t.Errorf("%d classes: %s", n, headlineOf(r))
 		}
 	}
 }

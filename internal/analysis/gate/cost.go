@@ -114,7 +114,7 @@ func (k *cost) valueIn(r *result.Result) (float64, bool) {
 // whyUnmeasured returns why no pair has the cost.
 func (k *cost) whyUnmeasured(c *compare.Comparison) string {
 	if !k.sumsStatements() {
-		return notMeasured
+		return NotMeasured
 	}
 	for _, r := range slices.Concat(c.AllB, c.AllA) {
 		if why, found := r.FindingMessage(result.CodeStatementsUnread); found {
@@ -124,7 +124,7 @@ func (k *cost) whyUnmeasured(c *compare.Comparison) string {
 			return "the service did not drain, so the work of its timers is unknown"
 		}
 	}
-	return notMeasured
+	return NotMeasured
 }
 
 // attributeFailure names the statement behind a failed cost. If the service's timers or its batch

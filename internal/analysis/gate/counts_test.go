@@ -12,9 +12,7 @@ import (
 	"spillway/internal/analysis/compare"
 	"spillway/internal/analysis/gate"
 	"spillway/internal/analysis/gate/gatetest"
-	"spillway/internal/report/terminal"
 	"spillway/internal/result"
-	"spillway/internal/testutil/golden"
 	"spillway/internal/testutil/must"
 )
 
@@ -43,7 +41,7 @@ func TestCounts_failAndNameTheCause(t *testing.T) {
 		"on a quiet machine":    {quietMachine, slowerHandler, 3, "End-to-end latency p1: worse by 2"},
 	} {
 		r := gatetest.Gated(t, 1, c.both, c.change)
-		if headline := terminal.GateScreen(r, 0).Headline; r.Status != gate.Fail || len(r.Comparison.AllA) != c.pairs || !strings.Contains(headline, c.says) {
+		if headline := documentOf(r).Headline; r.Status != gate.Fail || len(r.Comparison.AllA) != c.pairs || !strings.Contains(headline, c.says) {
 			t.Errorf("%s: %s after %d pairs, want %q after %d", name, headline, len(r.Comparison.AllA), c.says, c.pairs)
 		}
 	}
@@ -83,9 +81,9 @@ func TestCounts_passAndNameWhatIsOpen(t *testing.T) {
 	} {
 		r := gatetest.Gated(t, 1, c.both, c.change)
 		for _, check := range r.Checks {
-			named := strings.Contains(terminal.GateScreen(r, 0).Headline, result.NameOf(c.path))
+			named := strings.Contains(documentOf(r).Headline, result.NameOf(c.path))
 			if check.Name == c.path && (r.Status != gate.Pass || check.Status != c.want || !strings.Contains(check.Reason, c.reason) || named == (c.want == gate.Pass)) {
-				t.Errorf("%s: %s is %s (%s), want %s (%s), in %s", name, c.path, check.Status, check.Reason, c.want, c.reason, terminal.GateScreen(r, 0).Headline)
+				t.Errorf("%s: %s is %s (%s), want %s (%s), in %s", name, c.path, check.Status, check.Reason, c.want, c.reason, documentOf(r).Headline)
 			}
 		}
 	}
@@ -120,10 +118,10 @@ func TestCounts_undecidedPassNamesTheTimes(t *testing.T) {
 	t.Parallel()
 	r := gatedWithLows(t, map[string][]float64{compare.A: {100, 100, 100, 100, 104}, compare.B: {108, 108, 108, 108, 108}})
 	if r.Status != gate.Undecided || r.AllowsMerge() {
-		t.Fatalf("%s", r.Headline())
+		t.Fatalf("%s", headlineOf(r))
 	}
 	r.UndecidedPasses = true
-	headline := terminal.GateScreen(r, 0).Headline
+	headline := documentOf(r).Headline
 	_, limits, _ := strings.Cut(headline, "busy machine")
 	if !r.AllowsMerge() || !strings.Contains(headline, "OK to merge") || !strings.Contains(limits, "End-to-end latency p1") || !strings.Contains(limits, "not checked") {
 		t.Errorf("the first line is %q", headline)
@@ -139,7 +137,7 @@ func TestCounts_keepTheColumnsOfAHistory(t *testing.T) {
 
 	released := must.Get(gate.Gate{Policy: gate.Default()}.Judge(compare.Side{Runs: r.Comparison.AllA}, compare.Side{Runs: r.Comparison.AllB}, true))(t)
 	must.Do(t, released.AppendHistory(path))
-	if text := golden.Rendered(t, terminal.Gate, released.Answer("")); released.Status != gate.Invalid || strings.Contains(text, "Statements") {
+	if text := fullTextOf(released); released.Status != gate.Invalid || strings.Contains(text, "Statements") {
 		t.Errorf("without counts, two pairs give:\n%s", text)
 	}
 }

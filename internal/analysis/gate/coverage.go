@@ -59,7 +59,7 @@ func idleKeyChecks(c *compare.Comparison) (checks []Check) {
 }
 
 // NoteMasked names the keys whose values in a stored baseline are unknown. They come first, since a
-// screen shortens the headline.
+// headline names only so many.
 func (r *Report) NoteMasked(keys []string) {
 	for i, key := range keys {
 		r.Checks = slices.Insert(r.Checks, i, notChecked(key, `its value in the baseline is masked, so a change of it does not show; use --base, or {{env "NAME"}}`))
@@ -91,11 +91,6 @@ func (r *Report) NoteOutOfScope(drills []string) {
 	if !slices.ContainsFunc(collectOutcomes(r.Comparison.AllA, r.Comparison.AllB), func(s *outcomeSamples) bool { return s.name != "" }) {
 		note("tables and events", "only the totals of the messages are compared")
 	}
-}
-
-// OutOfScope returns what NoteOutOfScope has added.
-func (r *Report) OutOfScope() []string {
-	return byReason(filter(unmadeChecks(r.Checks), func(c Check) bool { return c.isOutOfScope }))
 }
 
 // mayAskForReply reports whether messages have the property reply_to, or are captured ones with their own properties.

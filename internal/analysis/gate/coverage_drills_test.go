@@ -8,7 +8,7 @@ import (
 
 	"spillway/internal/analysis/compare"
 	"spillway/internal/analysis/gate"
-	"spillway/internal/report/terminal"
+	"spillway/internal/report/document"
 	"spillway/internal/result"
 	"spillway/internal/testutil/must"
 	"spillway/internal/validate/trial"
@@ -39,7 +39,7 @@ func TestDrills_sendInvalidMessagesOrNameThem(t *testing.T) {
 	for _, hasDeadLetters := range []bool{false, true} {
 		r, drilled := gatedPublisher(t, hasDeadLetters, nil)
 		if slices.Contains(drilled, trial.PoisonMessage) != hasDeadLetters || slices.Contains(r.Unchecked(), "invalid messages") == hasDeadLetters {
-			t.Errorf("dead letters: %t; after %v: %s", hasDeadLetters, drilled, r.Headline())
+			t.Errorf("dead letters: %t; after %v: %s", hasDeadLetters, drilled, headlineOf(r))
 		}
 	}
 }
@@ -58,8 +58,8 @@ func TestDrills_compareTheIDsOfRepeatedEvents(t *testing.T) {
 		"without a repeat": {nil, nil, gate.Pass, "and event ids not checked"},
 	} {
 		r, _ := gatedPublisher(t, false, map[string]*result.EventIDs{compare.A: row.was, compare.B: row.now})
-		if r.Status != row.status || !strings.Contains(r.Headline(), row.says) {
-			t.Errorf("%s: %s", name, r.Headline())
+		if r.Status != row.status || !strings.Contains(headlineOf(r), row.says) {
+			t.Errorf("%s: %s", name, headlineOf(r))
 		}
 	}
 }
@@ -68,9 +68,9 @@ func TestGate_namesWhatIsOutOfScope(t *testing.T) {
 	t.Parallel()
 	notChecked := func(r *gate.Report) string {
 		r.NoteOutOfScope([]string{trial.SteadyLoad, trial.DuplicateDelivery, trial.DatabaseOutage, "broker-restart"})
-		full := terminal.GateScreen(r, 0)
-		full.Fields = append(full.Fields, terminal.Field{Label: "Fix", Text: strings.Repeat("word ", 280), Lines: 3, Whole: true})
-		return strings.Join(strings.Fields(full.Text(0)), " ")
+		crowded := documentOf(r)
+		crowded.Section("").Note(document.Essential, "Fix", strings.Repeat("word ", 280))
+		return strings.Join(strings.Fields(document.Terminal{}.Screen(crowded)), " ")
 	}
 	r, _ := gatedPublisher(t, false, nil)
 	if text := notChecked(r); !strings.Contains(text, "omitted drills (database-outage, broker-restart); tables and events (only the totals") || strings.Contains(text, "RPC") {

@@ -6,7 +6,6 @@ import (
 
 	"spillway/internal/analysis/gate"
 	"spillway/internal/analysis/gate/gatetest"
-	"spillway/internal/report/terminal"
 	"spillway/internal/result"
 	"spillway/internal/result/resulttest"
 )
@@ -35,7 +34,7 @@ func TestGate_namesChangedKeysThatNeverActed(t *testing.T) {
 			was[i].Messages.RetriesScheduled = tt.baselineRetries
 		}
 		r := gatetest.Judged(t, was, now, true)
-		first, rest, _ := strings.Cut(terminal.GateScreen(r, 0).Text(0), "\n")
+		first, rest, _ := strings.Cut(screenOf(r), "\n")
 		if r.Status != gate.Pass || strings.Join(r.Unchecked(), " ") != tt.key || !strings.Contains(strings.Join(strings.Fields(rest), " "), tt.explained) {
 			t.Errorf("%s: %s\n%s", name, first, rest)
 		}
@@ -51,7 +50,7 @@ func TestGate_namesMaskedValuesInFirstLine(t *testing.T) {
 		r := gatetest.Judged(t, resulttest.Runs(10, 40, 1), resulttest.Runs(10, 40, 2), true)
 		r.Status = status
 		r.NoteMasked([]string{"service.env.A", "service.env.B"})
-		if first, _, _ := strings.Cut(terminal.GateScreen(r, 0).Text(0), "\n"); !strings.HasSuffix(first, "; service.env.A and service.env.B not checked") {
+		if first, _, _ := strings.Cut(screenOf(r), "\n"); !strings.HasSuffix(first, "; service.env.A and service.env.B not checked") {
 			t.Errorf("%s: %s", status, first)
 		}
 	}

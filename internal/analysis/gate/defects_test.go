@@ -9,7 +9,6 @@ import (
 	"spillway/internal/analysis/compare"
 	"spillway/internal/analysis/gate"
 	"spillway/internal/report"
-	"spillway/internal/report/terminal"
 	"spillway/internal/result"
 	"spillway/internal/testutil/golden"
 	"spillway/internal/testutil/must"
@@ -23,7 +22,7 @@ func warn(r *result.Result, code, text string) {
 func inEveryFormat(t *testing.T, r *gate.Report, want string) {
 	t.Helper()
 	for _, text := range []string{
-		terminal.GateScreen(r, 0).Text(0), golden.Rendered(t, terminal.Gate, r.Answer("")), golden.Rendered(t, report.GateMarkdown, r), golden.Rendered(t, report.GateJUnit, r),
+		screenOf(r), fullTextOf(r), markdownOf(r), golden.Rendered(t, report.GateJUnit, r),
 	} {
 		if !strings.Contains(strings.Join(strings.Fields(text), " "), want) {
 			t.Errorf("no %q in\n%s", want, text)
@@ -67,7 +66,7 @@ func TestGate_judgesNewDiagnoses(t *testing.T) {
 				return nil
 			}))(t)
 			if r.Status != row.status || len(r.Comparison.AllB) != 4 {
-				t.Errorf("%s after %d pairs, want %s: %s", r.Status, len(r.Comparison.AllB), row.status, r.Headline())
+				t.Errorf("%s after %d pairs, want %s: %s", r.Status, len(r.Comparison.AllB), row.status, headlineOf(r))
 			}
 			if row.shown {
 				inEveryFormat(t, r, "the evidence (in ")
@@ -117,8 +116,8 @@ func TestGate_failsACandidateThatDoesNotWork(t *testing.T) {
 				}
 				return row.change(s, r)
 			}))(t)
-			if r.Status != row.status || len(r.Comparison.AllB) != row.pairs || !strings.Contains(r.Headline(), row.text) {
-				t.Errorf("%s after %d pairs, want %s after %d: %s", r.Status, len(r.Comparison.AllB), row.status, row.pairs, r.Headline())
+			if r.Status != row.status || len(r.Comparison.AllB) != row.pairs || !strings.Contains(headlineOf(r), row.text) {
+				t.Errorf("%s after %d pairs, want %s after %d: %s", r.Status, len(r.Comparison.AllB), row.status, row.pairs, headlineOf(r))
 			}
 			if row.status == gate.Fail {
 				inEveryFormat(t, r, "no tax rate")
@@ -134,7 +133,7 @@ func TestGate_blamesNoCandidateForABrokenBaseline(t *testing.T) {
 	}
 	r := must.Get(gated(t, gate.Gate{}, func(_ compare.Step, r *result.Result) error { r.Messages.Applied = 0; return nil }))(t)
 	if r.HasDefect() {
-		t.Errorf("neither side works: %s", r.Headline())
+		t.Errorf("neither side works: %s", headlineOf(r))
 	}
 }
 
@@ -146,7 +145,7 @@ func TestGate_stopsAtOnceIfNoMessageReachesTheCandidate(t *testing.T) {
 		}
 		return nil
 	}))(t)
-	if r.Status != gate.Invalid || len(r.Comparison.AllB) != 1 || !strings.Contains(r.Headline(), gate.Unreached) {
-		t.Errorf("after %d pairs: %s", len(r.Comparison.AllB), r.Headline())
+	if r.Status != gate.Invalid || len(r.Comparison.AllB) != 1 || !strings.Contains(headlineOf(r), gate.Unreached) {
+		t.Errorf("after %d pairs: %s", len(r.Comparison.AllB), headlineOf(r))
 	}
 }

@@ -30,7 +30,7 @@
 // broken guarantee overrides everything else.
 //
 // A new outcome needs a kind in internal/result/outcome.go, a count in package outcomes, and words
-// in outcome_text.go. A new cost is a row in cost.go and in docs/reference/gate.md. new_findings.go
+// in outcome_text.go. A new cost is a row in cost.go and in docs/reference/gate.md. diagnoses.go
 // and scans.go decide what the first line calls new, from the counters in
-// internal/postgres/tables.go.
+// internal/postgres/tables.go. Report.Answer returns records, which package gatedoc puts into words.
 package gate

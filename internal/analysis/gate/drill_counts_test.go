@@ -61,8 +61,8 @@ func TestDrills_compareTheirCounts(t *testing.T) {
 		}}
 		g := gate.Gate{Drills: drills, AcceptFor: []string{"a trailer"}, Allowances: []gate.Trailer{{Value: "parked by 50%"}}}
 		r := must.Get(gated(t, g, nil))(t)
-		if r.Status != row.status || !strings.Contains(r.Headline(), row.headline) || len(left[compare.A])+len(left[compare.B]) > 0 {
-			t.Errorf("%s: %s with %v left, want %s and %q", name, r.Headline(), left, row.status, row.headline)
+		if r.Status != row.status || !strings.Contains(headlineOf(r), row.headline) || len(left[compare.A])+len(left[compare.B]) > 0 {
+			t.Errorf("%s: %s with %v left, want %s and %q", name, headlineOf(r), left, row.status, row.headline)
 		}
 	}
 }
@@ -91,8 +91,8 @@ func TestDrills_fewKnownCountsOfTheBaselineExcuseNothing(t *testing.T) {
 			return []gate.DrillOutcome{o}, nil
 		}}
 		r := must.Get(gated(t, gate.Gate{Drills: drills}, nil))(t)
-		if r.Status != row.status || !strings.Contains(r.Headline(), row.headline) {
-			t.Errorf("%s: %s, want %s and %q", name, r.Headline(), row.status, row.headline)
+		if r.Status != row.status || !strings.Contains(headlineOf(r), row.headline) {
+			t.Errorf("%s: %s, want %s and %q", name, headlineOf(r), row.status, row.headline)
 		}
 	}
 }

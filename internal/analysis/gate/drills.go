@@ -22,8 +22,8 @@ type Drills struct {
 	// Run runs some of them on one side, compare.A or compare.B. It returns an outcome for each, in
 	// any order.
 	Run func(ctx context.Context, side string, names []string) ([]DrillOutcome, error)
-	// Logf reports a verdict that is certain before the drills. It may be nil.
-	Logf func(format string, args ...any)
+	// OnFailedPairs is called if the gate has failed before the drills. It may be nil.
+	OnFailedPairs func(*Report)
 }
 
 // drillPrefix starts the name of a drill's check.
@@ -31,8 +31,8 @@ const drillPrefix = "drill "
 
 // addTo runs the drills, and adds their checks to a report.
 func (d Drills) addTo(ctx context.Context, r *Report) error {
-	if r.Status == Fail && d.Logf != nil {
-		d.Logf("the pairs have failed the gate: %s; the drills can only add to that, and --drills none skips them", result.Plain(r.Reason()))
+	if r.Status == Fail && d.OnFailedPairs != nil {
+		d.OnFailedPairs(r)
 	}
 	if d.AddsPoison && slices.ContainsFunc(r.Comparison.A.Runs, hasDeadLetterRoute) {
 		d.Names = append(slices.Clone(d.Names), trial.PoisonMessage)

@@ -12,6 +12,7 @@ import (
 	"spillway/internal/analysis/compare"
 	"spillway/internal/analysis/gate"
 	"spillway/internal/analysis/gate/gatetest"
+	"spillway/internal/report/gatedoc"
 	"spillway/internal/result"
 	"spillway/internal/testutil/must"
 	"spillway/internal/validate/trial"
@@ -122,11 +123,11 @@ func TestDrills_blameOnlyWhatTheChangeDoes(t *testing.T) {
 			t.Parallel()
 			drills := scripted(t, map[string]string{"b crash-before-ack": row.candidate, "a crash-before-ack": row.baseline}, "crash-before-ack")
 			r := must.Get(gated(t, gate.Gate{Drills: drills, AcceptFor: []string{"a trailer"}}, nil))(t)
-			if r.Status != row.status || !strings.Contains(r.Headline(), row.headline) {
-				t.Errorf("%s, want %s and %q in %s", r.Status, row.status, row.headline, r.Headline())
+			if r.Status != row.status || !strings.Contains(headlineOf(r), row.headline) {
+				t.Errorf("%s, want %s and %q in %s", r.Status, row.status, row.headline, headlineOf(r))
 			}
-			if strings.Contains(r.Headline(), "not checked") && !strings.Contains(row.headline, "not checked") && r.Status == gate.Pass {
-				t.Errorf("the drill has provoked everything: %s", r.Headline())
+			if strings.Contains(headlineOf(r), "not checked") && !strings.Contains(row.headline, "not checked") && r.Status == gate.Pass {
+				t.Errorf("the drill has provoked everything: %s", headlineOf(r))
 			}
 		})
 	}
@@ -136,18 +137,18 @@ func TestDrills_theWorstIsRepeatedFirstAndAlone(t *testing.T) {
 	t.Parallel()
 	drills := scripted(t, map[string]string{"b one": "s", "b two": "lll", "a two": "ppp"}, "one", "two")
 	r := must.Get(gated(t, gate.Gate{Drills: drills}, nil))(t)
-	notes := strings.Join(r.Answer("").Notes, "\n")
-	if _, _, command := r.Advice(); r.Status != gate.Broken || command != "spillway explain run 7" ||
+	notes := notesOf(r)
+	if command := r.ExplainCommand(); r.Status != gate.Broken || command != "spillway explain run 7" ||
 		!strings.Contains(notes, "fix: ack after the commit") || !strings.Contains(notes, "drill one (unknown): fail, and not compared with the baseline") {
-		t.Errorf("%s, next %q, notes\n%s", r.Headline(), command, notes)
+		t.Errorf("%s, next %q, notes\n%s", headlineOf(r), command, notes)
 	}
 }
 
 func TestDrills_aReliableFailureIsRepeatedBeforeARace(t *testing.T) {
 	t.Parallel()
 	drills := scripted(t, map[string]string{"b race": "lp", "a race": "pp", "b sure": "lll", "a sure": "ppp"}, "race", "sure")
-	if r := must.Get(gated(t, gate.Gate{Drills: drills}, nil))(t); r.Status != gate.Broken || !strings.Contains(r.Headline(), "drill sure") {
-		t.Error(r.Headline())
+	if r := must.Get(gated(t, gate.Gate{Drills: drills}, nil))(t); r.Status != gate.Broken || !strings.Contains(headlineOf(r), "drill sure") {
+		t.Error(headlineOf(r))
 	}
 }
 
@@ -179,8 +180,8 @@ func TestDrills_nameAnEditOfTheirRules(t *testing.T) {
 		}
 		return nil
 	}))(t)
-	if !strings.HasSuffix(r.Headline(), "the drills used the change's edits of service.writes") {
-		t.Error(r.Headline())
+	if !strings.HasSuffix(headlineOf(r), "the drills used the change's edits of service.writes") {
+		t.Error(headlineOf(r))
 	}
 }
 
@@ -195,22 +196,22 @@ func TestDrills_errorEndsTheGate(t *testing.T) {
 func TestGate_namesWhatNothingHasProvoked(t *testing.T) {
 	t.Parallel()
 	if r := must.Get(gated(t, gate.Gate{}, nil))(t); !slices.Equal(r.Unchecked(), []string{"duplicates", "crashes"}) {
-		t.Errorf("without faults: %s", r.Headline())
+		t.Errorf("without faults: %s", headlineOf(r))
 	}
 	r := must.Get(gated(t, gate.Gate{}, func(_ compare.Step, r *result.Result) error {
 		r.Faults = []result.Fault{{Evidence: result.Evidence{"acks_dropped": 1, "messages_in_hand": 4}}}
 		return nil
 	}))(t)
 	if len(r.Unchecked()) > 0 {
-		t.Errorf("with faults: %s", r.Headline())
+		t.Errorf("with faults: %s", headlineOf(r))
 	}
 }
 
 func TestDrills_followTheNewsOfAFailure(t *testing.T) {
 	t.Parallel()
-	for commits, want := range map[float64]string{1: "drilled", 2: "the pairs have failed the gate: work.commits_per_message"} {
+	for commits, want := range map[float64]string{1: "drilled", 2: "Writing commits per message: "} {
 		var log []string
-		drills := gate.Drills{Names: []string{"a"}, Logf: func(format string, args ...any) { log = append(log, fmt.Sprintf(format, args...)) }}
+		drills := gate.Drills{Names: []string{"a"}, OnFailedPairs: func(r *gate.Report) { log = append(log, gatedoc.Reason(r)) }}
 		drills.Run = func(context.Context, string, []string) ([]gate.DrillOutcome, error) {
 			log = append(log, "drilled")
 			return []gate.DrillOutcome{outcomeOf("a", 'p')}, nil

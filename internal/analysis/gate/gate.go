@@ -53,5 +53,11 @@ func guaranteesCheck(c *compare.Comparison) Check {
 	if more := len(broken) - 1; more > 0 {
 		reason += fmt.Sprintf(", and %d more", more)
 	}
-	return Check{Name: checkGuarantees, Status: Broken, Reason: reason + ")"}
+
+	check := Check{Name: checkGuarantees, Status: Broken, Reason: reason + ")"}
+	if problems := first.Problems(); len(problems) > 0 {
+		check.breach = problems[0].What
+		check.problem = problems[0]
+	}
+	return check
 }

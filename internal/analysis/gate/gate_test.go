@@ -16,7 +16,6 @@ import (
 	"spillway/internal/analysis/gate"
 	"spillway/internal/analysis/gate/gatetest"
 	"spillway/internal/input/textfile"
-	"spillway/internal/report/terminal"
 	"spillway/internal/result"
 	"spillway/internal/result/resulttest"
 	"spillway/internal/sys/owned"
@@ -38,8 +37,8 @@ func TestAGateOfAServiceThatTellsNothingSaysWhatToSet(t *testing.T) {
 		r.Observed = result.SeeAll &^ result.SeeEffects
 		r.OmitUnobserved()
 	}
-	if r := gatetest.Judged(t, both[0], both[1], true); r.Status != gate.Invalid || !strings.Contains(r.Headline(), "set service.done.sql, event or command") {
-		t.Errorf("%s: %s", r.Status, r.Headline())
+	if r := gatetest.Judged(t, both[0], both[1], true); r.Status != gate.Invalid || !strings.Contains(headlineOf(r), "set service.done.sql, event or command") {
+		t.Errorf("%s: %s", r.Status, headlineOf(r))
 	}
 }
 
@@ -100,7 +99,7 @@ func TestWhatTheGateSays(t *testing.T) {
 		"a noisy count that doubles does": {func(was, now *result.Result, i int) {
 			x := 700 * (1 + 0.3*float64(i%4/2))
 			was.Inbox.WALBytesPerMessage, now.Inbox.WALBytesPerMessage = result.Number(x), result.Number(2.5*x)
-		}, false, gate.Fail, "inbox.wal_bytes_per_message: worse by 150.0 %"},
+		}, false, gate.Fail, "WAL bytes per message: worse by 150.0 %"},
 		"a metric that some runs lack is no pass": {func(_, now *result.Result, i int) {
 			if i == 0 {
 				now.Latency.Service = nil
@@ -116,14 +115,14 @@ func TestWhatTheGateSays(t *testing.T) {
 			if i == 3 {
 				slower(was, 1.3)
 			}
-		}, false, gate.Fail, "latency_seconds.service.p50: worse by 10.0 %"},
+		}, false, gate.Fail, "Service time p50: worse by 10.0 %"},
 		"what is four times slower fails however noisy": {func(was, now *result.Result, i int) {
 			slower(was, 1+0.2*float64(i%4/2))
 			slower(now, 4+0.8*float64(i%4/2))
 		}, false, gate.Fail, "worse by 3"},
 		"a count from nothing to thousands fails": {func(was, now *result.Result, i int) {
 			was.Inbox.WALBytesPerMessage, now.Inbox.WALBytesPerMessage = result.Number(float64(i%2)), result.Number(5005)
-		}, false, gate.Fail, "inbox.wal_bytes_per_message: worse by"},
+		}, false, gate.Fail, "WAL bytes per message: worse by"},
 		"what only the baseline broke is what the change may repair": {func(was, _ *result.Result, i int) {
 			if i < 6 {
 				gatetest.Loses(was)
@@ -131,7 +130,7 @@ func TestWhatTheGateSays(t *testing.T) {
 		}, false, gate.Pass, "OK to merge"},
 		"worse, and allowed": {func(_, now *result.Result, _ int) {
 			slower(now, 1.042)
-		}, false, gate.Pass, "latency_seconds.service.p50 is worse by 4.2 %, within the 5.0 % allowed"},
+		}, false, gate.Pass, "Service time p50 is worse by 4.2 %, within the 5.0 % allowed"},
 		"four of ten runs are three times slower": {func(_, now *result.Result, i int) {
 			if i < 4 {
 				slower(now, 3)
@@ -144,7 +143,7 @@ func TestWhatTheGateSays(t *testing.T) {
 		}, false, gate.Pass, "is worse by"},
 		"a threshold that the candidate misses now and then": {func(_, now *result.Result, i int) {
 			now.Thresholds[0].OK = i >= 4
-		}, false, gate.Pass, "merge; messages.retries_scheduled==0: missed in 4 of 10 runs, and in 0 of 10 of the baseline, which is not significant"},
+		}, false, gate.Pass, "merge; Retries = 0: missed in 4 of 10 runs, and in 0 of 10 of the baseline, which is not significant"},
 		"another load cannot be compared": {func(was, _ *result.Result, _ int) {
 			was.Profile = json.RawMessage(`{"load":{"rate":400}}`)
 		}, false, gate.Invalid, "has different settings (load.rate: 400 vs 900 messages/s): accept a new one, or run with --set load.rate=400"},
@@ -207,7 +206,7 @@ func TestWhatTheGateSays(t *testing.T) {
 		}, false, gate.Pass, "no worse"},
 		"no handler time in any run": {func(was, now *result.Result, _ int) {
 			was.Latency.Service, now.Latency.Service = nil, nil
-		}, false, gate.Invalid, "latency_seconds.service.p50: no run of either side has it"},
+		}, false, gate.Invalid, "Service time p50: no run of either side has it"},
 		"a threshold that both miss": {func(was, now *result.Result, _ int) {
 			was.Thresholds[0].OK, now.Thresholds[0].OK = false, false
 		}, false, gate.Pass, "no worse"},
@@ -218,8 +217,8 @@ func TestWhatTheGateSays(t *testing.T) {
 			for i := range was {
 				row.change(was[i], now[i], i)
 			}
-			if r := gatetest.Judged(t, was, now, !row.apart); r.Status != row.want || !strings.Contains(r.Headline(), row.says) {
-				t.Errorf("%s: %s\nwant %s: ...%s", r.Status, r.Headline(), row.want, row.says)
+			if r := gatetest.Judged(t, was, now, !row.apart); r.Status != row.want || !strings.Contains(headlineOf(r), row.says) {
+				t.Errorf("%s: %s\nwant %s: ...%s", r.Status, headlineOf(r), row.want, row.says)
 			}
 		})
 	}
@@ -232,7 +231,7 @@ func TestWhatNeitherSideMeetsIsSaidToDecideNothing(t *testing.T) {
 		was[i].Thresholds[0].OK, now[i].Thresholds[0].OK = false, false
 	}
 	const want = "missed in 10 of 10 runs, and in 10 of 10 of the baseline, so it cannot detect a regression: set a threshold that the baseline meets"
-	if said := golden.Rendered(t, terminal.Gate, gatetest.Judged(t, was, now, true).Answer("")); !strings.Contains(said, want) {
+	if said := fullTextOf(gatetest.Judged(t, was, now, true)); !strings.Contains(said, want) {
 		t.Errorf("no %q in\n%s", want, said)
 	}
 }
@@ -260,9 +259,9 @@ func TestAWaitIsWorseByAShareAndByATime(t *testing.T) {
 		want           gate.Status
 		says           string
 	}{
-		"the same":                        {500 * time.Microsecond, 1.6, 1.6, apart, gate.Pass, "no worse than its baseline in 5 metrics (latency_seconds.sojourn.p50 may increase by 500 µs)"},
+		"the same":                        {500 * time.Microsecond, 1.6, 1.6, apart, gate.Pass, "no worse than its baseline in 5 metrics (" + result.NameOf("latency_seconds.sojourn.p50") + " may increase by 500 µs)"},
 		"the same, by shares alone":       {0, 1.6, 1.6, apart, gate.Undecided, "run-to-run noise is 9.2 %, above the 4.0 %"},
-		"0.4 ms longer":                   {500 * time.Microsecond, 1.6, 2, steady, gate.Pass, "latency_seconds.sojourn.p50 is worse by 400 µs, within the 500 µs allowed"},
+		"0.4 ms longer":                   {500 * time.Microsecond, 1.6, 2, steady, gate.Pass, "p50 is worse by 400 µs, within the 500 µs allowed"},
 		"0.4 ms longer, and as far apart": {500 * time.Microsecond, 1.6, 2, apart, gate.Pass, "is worse by 400 µs, within the 500 µs allowed"},
 		"0.4 ms longer, by shares alone":  {0, 1.6, 2, steady, gate.Fail, "worse by 25.0 % (limit 5.0 %)"},
 		"1 ms longer":                     {500 * time.Microsecond, 1.6, 2.6, apart, gate.Fail, "worse by 1.00 ms (limit 500 µs)"},
@@ -275,8 +274,8 @@ func TestAWaitIsWorseByAShareAndByATime(t *testing.T) {
 			policy := gate.Default()
 			policy.MinWaitEffect = row.least
 			was, now := ownService(resulttest.Runs(10, 40, 1), row.was, row.runs, "+-+-+-+-+-"), ownService(resulttest.Runs(10, 40, 2), row.now, row.runs, "-++--++--+")
-			if r := gatetest.JudgedBy(t, policy, was, now, true); r.Status != row.want || !strings.Contains(r.Headline(), row.says) {
-				t.Errorf("%s: %s\nwant %s: ...%s", r.Status, r.Headline(), row.want, row.says)
+			if r := gatetest.JudgedBy(t, policy, was, now, true); r.Status != row.want || !strings.Contains(headlineOf(r), row.says) {
+				t.Errorf("%s: %s\nwant %s: ...%s", r.Status, headlineOf(r), row.want, row.says)
 			}
 		})
 	}
@@ -294,7 +293,7 @@ func TestWhatSpillwayItselfTakesDecidesNothingAboutAService(t *testing.T) {
 		}
 		r := gatetest.Judged(t, was, now, true)
 		if r.Status != gate.Pass || !r.CanStop() {
-			t.Errorf("%s: %s, decided %v after %d pairs: %s\n%s", name, r.Status, r.CanStop(), pairs, r.Headline(), strings.Join(r.Answer("").Notes, "\n"))
+			t.Errorf("%s: %s, decided %v after %d pairs: %s\n%s", name, r.Status, r.CanStop(), pairs, headlineOf(r), notesOf(r))
 		}
 		policy := gate.Default()
 		policy.MetricsChosen = true
@@ -465,9 +464,9 @@ func TestAGateEndsWhenMorePairsWouldHardlyChangeIt(t *testing.T) {
 		}
 		r := gatetest.Judged(t, was, now, true)
 		if r.CanStop() != row.decided || r.Status != row.want {
-			t.Errorf("%s: decided %v, %s\n%s", name, r.CanStop(), r.Status, r.Headline())
+			t.Errorf("%s: decided %v, %s\n%s", name, r.CanStop(), r.Status, headlineOf(r))
 		}
-		if notes := strings.Join(r.Answer("").Notes, "\n"); r.CanStop() && r.Status != gate.Broken && strings.Contains(notes, "too few") {
+		if notes := notesOf(r); r.CanStop() && r.Status != gate.Broken && strings.Contains(notes, "too few") {
 			t.Errorf("%s: decided, and too few: %s", name, notes)
 		}
 	}
@@ -503,8 +502,8 @@ func TestValidity_countsInvalidRunsOfBothSides(t *testing.T) {
 			}
 		}
 		r := gatetest.Judged(t, was, now, true)
-		if r.Status != c.want || r.CanStop() != c.stops || r.LacksData() != (c.want == gate.Undecided) || !strings.Contains(r.Headline(), c.says) {
-			t.Errorf("%s against %s: stops %t, %s\nwant %s: ...%s", c.now, c.was, r.CanStop(), r.Headline(), c.want, c.says)
+		if r.Status != c.want || r.CanStop() != c.stops || r.LacksData() != (c.want == gate.Undecided) || !strings.Contains(headlineOf(r), c.says) {
+			t.Errorf("%s against %s: stops %t, %s\nwant %s: ...%s", c.now, c.was, r.CanStop(), headlineOf(r), c.want, c.says)
 		}
 	}
 }
@@ -519,10 +518,10 @@ func TestCheck_dividesFailRiskAmongMetrics(t *testing.T) {
 	}
 	one := gate.Gate{Policy: gate.Default(), Metrics: []compare.Metric{{Path: "latency_seconds.service.p50"}}}
 	if r := must.Get(one.Judge(compare.Side{Runs: was}, compare.Side{Runs: now}, true))(t); r.Status != gate.Fail {
-		t.Errorf("as the only metric: %s", r.Headline())
+		t.Errorf("as the only metric: %s", headlineOf(r))
 	}
 	if r := gatetest.Judged(t, was, now, true); r.Status != gate.Undecided {
-		t.Errorf("among five: %s", r.Headline())
+		t.Errorf("among five: %s", headlineOf(r))
 	}
 }
 
@@ -553,8 +552,8 @@ func TestChecks_areJudgedOneByOne(t *testing.T) {
 				{Name: result.CheckParking, Status: statuses[(c.was + c.now)[i]], Evidence: "why"},
 			}
 		}
-		if r := gatetest.Judged(t, was, now, true); r.Status != c.want || !strings.HasSuffix(r.Headline(), c.ends) {
-			t.Errorf("%s against %s: %s\nwant %s: ...%s", c.now, c.was, r.Headline(), c.want, c.ends)
+		if r := gatetest.Judged(t, was, now, true); r.Status != c.want || !strings.HasSuffix(headlineOf(r), c.ends) {
+			t.Errorf("%s against %s: %s\nwant %s: ...%s", c.now, c.was, headlineOf(r), c.want, c.ends)
 		}
 	}
 }
@@ -567,8 +566,8 @@ func TestTooFewPairsAreNotNoise(t *testing.T) {
 	if c := r.Checks[i]; c.Row.Noise != 0 || c.Status != gate.Unknown {
 		t.Errorf("noise %v, status %s; want 0 and %s", c.Row.Noise, c.Status, gate.Unknown)
 	}
-	if want := "INVALID  busy: cannot be judged; 3 pairs are too few: "; !strings.HasPrefix(r.Headline(), want) || !r.LacksPairs() || r.TooBusy() {
-		t.Errorf("%s\nwant %s", r.Headline(), want)
+	if want := "INVALID  busy: cannot be judged; 3 pairs are too few: "; !strings.HasPrefix(headlineOf(r), want) || !r.LacksPairs() || r.TooBusy() {
+		t.Errorf("%s\nwant %s", headlineOf(r), want)
 	}
 }
 

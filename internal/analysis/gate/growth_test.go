@@ -8,7 +8,7 @@ import (
 
 	"spillway/internal/analysis/gate"
 	"spillway/internal/analysis/gate/gatetest"
-	"spillway/internal/report/terminal"
+	"spillway/internal/report/gatedoc"
 )
 
 // callsBy holds the calls per message of each statement.
@@ -76,7 +76,7 @@ func TestCause_namesTheStatementsThatGrew(t *testing.T) {
 		},
 	} {
 		r := gatetest.Gated(t, 1, c.was.runOnly, c.now.runOnly)
-		if headline := terminal.GateScreen(r, 0).Headline; r.Status != gate.Fail || r.Reason() != c.want || !strings.Contains(headline, c.want) {
+		if headline := documentOf(r).Headline; r.Status != gate.Fail || gatedoc.Reason(r) != c.want || !strings.Contains(headline, c.want) {
 			t.Errorf("%s: %s\nwant %s", name, headline, c.want)
 		}
 	}
@@ -87,8 +87,8 @@ func TestCause_givesNoEarlierFigureForAnEditedStatement(t *testing.T) {
 	r := gatetest.Gated(t, 1, nil, func(s *gatetest.Service) {
 		s.Statements[0].Text, s.Statements[0].Blocks = "select id, cents from prices where lower(name) = $1", 45*gatetest.Messages
 	})
-	if want := "`select … from prices where lower(name) = $1` is new or edited, and touches 45 blocks per message"; r.Reason() != want {
-		t.Errorf("%s, want %s", r.Reason(), want)
+	if want := "`select … from prices where lower(name) = $1` is new or edited, and touches 45 blocks per message"; gatedoc.Reason(r) != want {
+		t.Errorf("%s, want %s", gatedoc.Reason(r), want)
 	}
 	if got := r.Comparison.AllA[0].Work.Statements[0].Text; got != gatetest.SQLPrice {
 		t.Errorf("the baseline's result now has %q", got)
@@ -104,6 +104,6 @@ func TestCause_editsDoNotChangeTheVerdict(t *testing.T) {
 		s.Runs("select * from outbox where id = $1", 1, 1, 0)
 	})
 	if r.Status != gate.Fail {
-		t.Error(r.Headline())
+		t.Error(headlineOf(r))
 	}
 }

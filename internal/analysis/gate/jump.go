@@ -31,7 +31,7 @@ func explainLatencyByStatement(c *compare.Comparison, checks []Check) {
 		return
 	}
 	latency := &checks[failed]
-	latency.Reason = fmt.Sprintf("%s, and %s is worse by %s", jump, latency.Name, latency.FormatShare(latency.Worse))
+	latency.Reason = fmt.Sprintf("%s, and %s is worse by %s", jump, result.NameOf(latency.Name), latency.FormatShare(latency.Worse))
 	latency.standsAlone = true
 	if blocksCheck.Status == Unknown {
 		blocksCheck.Status = Info

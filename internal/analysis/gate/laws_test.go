@@ -85,7 +85,7 @@ func TestLaws_generatedOutcomes(t *testing.T) {
 		expect := func(what string, want gate.Status, trailers []string, defects ...edit) *gate.Report {
 			report := gatedHandlers(t, seed, edited(), edited(append(defects, harmless...)...), keepsInbox, trailers...)
 			if report.Status != want {
-				t.Errorf("seed %d, %s, trailers %q: %s", seed, what, trailers, report.Headline())
+				t.Errorf("seed %d, %s, trailers %q: %s", seed, what, trailers, headlineOf(report))
 			}
 			return report
 		}
@@ -166,7 +166,7 @@ func TestChannels_threeRunsOfTheCandidateFail(t *testing.T) {
 			return nil
 		}))(t)
 		if r.Status != want {
-			t.Errorf("%s: %s", closedIn, r.Headline())
+			t.Errorf("%s: %s", closedIn, headlineOf(r))
 		}
 	}
 }

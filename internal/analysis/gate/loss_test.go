@@ -8,7 +8,6 @@ import (
 	"spillway/internal/analysis/gate"
 	"spillway/internal/analysis/gate/gatetest"
 	"spillway/internal/report"
-	"spillway/internal/report/terminal"
 	"spillway/internal/result/resulttest"
 	"spillway/internal/testutil/golden"
 	"spillway/internal/testutil/must"
@@ -28,7 +27,7 @@ func TestUndecidedPass_acceptsNoMeasuredLoss(t *testing.T) {
 		lows := map[string][]float64{compare.A: {100, 100, 100, 100, 104}, compare.B: row.now}
 		r := gatedWithLows(t, lows)
 		r.UndecidedPasses = true
-		headline := terminal.GateScreen(r, 0).Headline
+		headline := documentOf(r).Headline
 		if r.Status != gate.Undecided || r.AllowsMerge() != row.merges || strings.Contains(headline, "End-to-end latency p1 measured clearly worse") == row.merges {
 			t.Errorf("%s: %s", name, headline)
 		}
@@ -41,8 +40,8 @@ func TestUndecidedPass_acceptsNoMeasuredLoss(t *testing.T) {
 func TestUndecidedPass_oneGoodRunHidesNoSlowTail(t *testing.T) {
 	t.Parallel()
 	r := gatetest.Gated(t, 1, nil, func(s *gatetest.Service) { s.Tail = float64(min(1, s.Pair-1)) })
-	if r.UndecidedPasses = true; r.AllowsMerge() || !strings.Contains(r.Headline(), "End-to-end latency p99 measured clearly worse") {
-		t.Errorf("%s", r.Headline())
+	if r.UndecidedPasses = true; r.AllowsMerge() || !strings.Contains(headlineOf(r), "End-to-end latency p99 measured clearly worse") {
+		t.Errorf("%s", headlineOf(r))
 	}
 }
 
@@ -60,10 +59,10 @@ func TestTrailer_allowsTheLossAndItsNoise(t *testing.T) {
 	trailers := printedTrailers(judge(47, 1))
 	for seed := range uint64(10) {
 		if r := judge(47, 10+2*seed, trailers...); r.Status != gate.Pass {
-			t.Errorf("the same loss, with %q: %s", trailers, r.Headline())
+			t.Errorf("the same loss, with %q: %s", trailers, headlineOf(r))
 		}
 	}
-	if r := judge(52, 1, trailers...); r.Status != gate.Fail || !strings.Contains(r.Headline(), "latency_seconds.service.p50") {
-		t.Errorf("30 %% instead of 17.5 %%, with %q: %s", trailers, r.Headline())
+	if r := judge(52, 1, trailers...); r.Status != gate.Fail || !strings.Contains(headlineOf(r), "Service time p50") {
+		t.Errorf("30 %% instead of 17.5 %%, with %q: %s", trailers, headlineOf(r))
 	}
 }

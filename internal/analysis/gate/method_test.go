@@ -31,19 +31,19 @@ func TestAnotherWayOfMeasuringIsNoRegression(t *testing.T) {
 	t.Parallel()
 	was, now := serviceRuns(1, result.EndRow, "replica", 1), serviceRuns(2, result.EndCommit, "logical", 3)
 	r := gatetest.Judged(t, was, now, false)
-	if r.Status != gate.Pass || !strings.Contains(r.Headline(), "; latency and ") {
-		t.Errorf("against recorded runs: %s", r.Headline())
+	if r.Status != gate.Pass || !strings.Contains(headlineOf(r), "; latency and ") {
+		t.Errorf("against recorded runs: %s", headlineOf(r))
 	}
 	for _, c := range r.Checks {
 		if (strings.Contains(c.Name, "sojourn") || strings.Contains(c.Name, "wal_bytes")) && c.Status != gate.Unknown {
 			t.Errorf("%s is %s", c.Name, c.Status)
 		}
 	}
-	if r := gatetest.Judged(t, was, now, true); r.Status != gate.Invalid || !strings.Contains(r.Headline(), "at the row's time in the baseline, and at the commit in the candidate") {
-		t.Errorf("in pairs: %s", r.Headline())
+	if r := gatetest.Judged(t, was, now, true); r.Status != gate.Invalid || !strings.Contains(headlineOf(r), "at the row's time in the baseline, and at the commit in the candidate") {
+		t.Errorf("in pairs: %s", headlineOf(r))
 	}
 	if r := gatetest.Judged(t, serviceRuns(1, result.EndCommit, "logical", 1), now, false); r.Status != gate.Fail {
-		t.Errorf("measured in the same way: %s", r.Headline())
+		t.Errorf("measured in the same way: %s", headlineOf(r))
 	}
 }
 

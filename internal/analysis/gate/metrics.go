@@ -71,7 +71,7 @@ func (p Policy) metricChecks(c *compare.Comparison) (checks []Check) {
 	for i := range c.Rows {
 		check := p.checkRow(c, &c.Rows[i])
 		if p.replacesServiceTime && check.Name == pathServiceP50 {
-			check.markInfo("the sides differ in workers.batch, so the median end-to-end latency is judged instead")
+			check.markInfo("the sides differ in workers.batch, so the median latency is judged instead")
 		}
 		isOwnCost := strings.HasPrefix(check.Name, compare.OwnCostPrefix)
 		if !isOwnCost || judgesOwnCosts {
@@ -107,7 +107,7 @@ func otherMeasures(c *compare.Comparison, checks []Check) (shown []Check) {
 			check.Reason = row.NoData
 		}
 		if values, _ := row.Metric.Values(runs); len(values) == 0 {
-			check.Reason = notMeasured
+			check.Reason = NotMeasured
 		}
 		shown = append(shown, check)
 	}

@@ -92,10 +92,10 @@ func TestNoise_hidesNoClearLoss(t *testing.T) {
 	t.Parallel()
 	for seed := range uint64(20) {
 		if r := lightNoise.gated(t, seed, 5, 0.75, nil); r.AllowsMerge() {
-			t.Errorf("seed %d, a quarter of the capacity: %s", seed, r.Headline())
+			t.Errorf("seed %d, a quarter of the capacity: %s", seed, headlineOf(r))
 		}
 		if r := heavyNoise.gated(t, seed, 5, 1, func(s *gatetest.Service) { s.Handler += 0.2 }); r.AllowsMerge() {
-			t.Errorf("seed %d, 200 ms slower: %s", seed, r.Headline())
+			t.Errorf("seed %d, 200 ms slower: %s", seed, headlineOf(r))
 		}
 	}
 }

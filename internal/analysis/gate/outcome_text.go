@@ -3,7 +3,6 @@ package gate
 import (
 	"fmt"
 	"math"
-	"strings"
 
 	"spillway/internal/result"
 )
@@ -119,30 +118,4 @@ func percentText(share float64) string {
 		digits++
 	}
 	return fmt.Sprintf("%.*f %%", digits, 100*share)
-}
-
-// OutcomeNotes returns the changes of outcomes and values that do not affect the verdict.
-func (r *Report) OutcomeNotes() (notes []string) {
-	for _, c := range r.Checks {
-		isOutcomeOrValue := c.outcome != nil || c.Name == checkNewValues
-		if c.Status == Info && isOutcomeOrValue {
-			notes = append(notes, c.Reason)
-		}
-	}
-	return notes
-}
-
-// removedTablesClause returns a clause with the tables that are no longer written, and have no
-// successor. It may be "".
-func (r *Report) removedTablesClause() string {
-	var names []string
-	for _, c := range r.Checks {
-		if c.outcome != nil && c.outcome.how == dropped {
-			names = append(names, c.outcome.name)
-		}
-	}
-	if len(names) == 0 {
-		return ""
-	}
-	return "; no longer written: " + strings.Join(names, ", ")
 }

@@ -177,7 +177,7 @@ func TestOutcomes(t *testing.T) {
 		"ignores them and others": {ignoresSome, base.unless(everyTwentieth, "vanished").unless(func(m message) bool { return m.seq == 3 }, "vanished"), nil, gate.Fail, 2, "without a trace"},
 	} {
 		r := gatedHandlers(t, 1, row.was, row.now, row.edit)
-		text := r.Headline() + "\n" + strings.Join(r.OutcomeNotes(), "\n")
+		text := headlineOf(r) + "\n" + notesOf(r)
 		if r.Status != row.status || len(r.Comparison.AllA) != row.pairs || !strings.Contains(text, row.says) {
 			t.Errorf("%s: %s after %d pairs, want %s after %d with %q:\n%s", name, r.Status, len(r.Comparison.AllA), row.status, row.pairs, row.says, text)
 		}
@@ -253,8 +253,8 @@ func TestOutcomes_storedRunsNeedASignificantDifference(t *testing.T) {
 		"an earlier release":      {stored(ignoresSome, true), stored(ignoresSome, false), "PASS"},
 		"a new loss against that": {stored(bills, true), stored(ignoresSome, false), "no longer have an effect"},
 	} {
-		if r := must.Get(gate.Gate{Policy: gate.Default()}.Judge(row.was, row.now, false))(t); !strings.Contains(r.Headline(), row.says) {
-			t.Errorf("%s: %s, want %q", name, r.Headline(), row.says)
+		if r := must.Get(gate.Gate{Policy: gate.Default()}.Judge(row.was, row.now, false))(t); !strings.Contains(headlineOf(r), row.says) {
+			t.Errorf("%s: %s, want %q", name, headlineOf(r), row.says)
 		}
 	}
 }
@@ -265,7 +265,7 @@ func TestOutcomes_ofOtherMessagesAreNotCompared(t *testing.T) {
 		r.Profile = json.RawMessage(`{"service":{"queue":"orders"},"message":{"body":"other.json"}}`)
 	})
 	if r.Status != gate.Invalid || r.HasDefect() {
-		t.Error(r.Headline())
+		t.Error(headlineOf(r))
 	}
 }
 
@@ -274,8 +274,8 @@ func TestAllow_hidesNoSmallerLossOfOtherMessages(t *testing.T) {
 	isReviewed := func(m message) bool { return m.seq%20 == 1 || m.seq == 2 }
 	was := handler(bills).unless(isReviewed, inbox, invoices, "effect", billed, "table reviews")
 	now := was.unless(everyTwentieth, "vanished").unless(func(m message) bool { return m.seq == 2 }, bills(message{})...)
-	if r := gatedHandlers(t, 1, was, now, nil, "vanished by 10%"); r.Status != gate.Fail || !strings.Contains(r.Headline(), "no longer write reviews") {
-		t.Error(r.Headline())
+	if r := gatedHandlers(t, 1, was, now, nil, "vanished by 10%"); r.Status != gate.Fail || !strings.Contains(headlineOf(r), "no longer write reviews") {
+		t.Error(headlineOf(r))
 	}
 }
 
@@ -286,14 +286,14 @@ func TestOutcomes_aServiceThatStopsIsUndecided(t *testing.T) {
 		o.Messages, o.Of, o.Open = 50, 50, gatetest.Messages-50
 		o.Each = o.Each[:50]
 	})
-	if r.Status != gate.Undecided || !strings.Contains(r.Headline(), "the last 75 % of the messages did not publish to shop/billed") {
-		t.Error(r.Headline())
+	if r.Status != gate.Undecided || !strings.Contains(headlineOf(r), "the last 75 % of the messages did not publish to shop/billed") {
+		t.Error(headlineOf(r))
 	}
 }
 
 // printedTrailers returns the values of the trailers that a report suggests.
 func printedTrailers(r *gate.Report) (values []string) {
-	_, trailers := r.HowToAccept()
+	trailers := r.SuggestedTrailers()
 	for _, line := range trailers {
 		values = append(values, strings.TrimPrefix(line, gate.AllowTrailer+": "))
 	}
@@ -309,8 +309,8 @@ func TestAllow_acceptsOneOutcomeUpToItsBound(t *testing.T) {
 	}
 	for seed := range uint64(10) {
 		r := gatedHandlers(t, seed+2, bills, skips, nil, trailers...)
-		if r.Status != gate.Pass || !strings.Contains(r.Headline(), "with an accepted outcome; ") || !strings.Contains(r.Headline(), "now leave the queue") {
-			t.Errorf("with %q: %s", trailers, r.Headline())
+		if r.Status != gate.Pass || !strings.Contains(headlineOf(r), "with an accepted outcome; ") || !strings.Contains(headlineOf(r), "now leave the queue") {
+			t.Errorf("with %q: %s", trailers, headlineOf(r))
 		}
 	}
 	for name, now := range map[string]handler{
@@ -319,7 +319,7 @@ func TestAllow_acceptsOneOutcomeUpToItsBound(t *testing.T) {
 		"a table": skips.unless(everyTwentieth, inbox, "effect", billed),
 	} {
 		if r := gatedHandlers(t, 1, bills, now, nil, trailers...); r.Status != gate.Fail {
-			t.Errorf("%s: %s", name, r.Headline())
+			t.Errorf("%s: %s", name, headlineOf(r))
 		}
 	}
 }
@@ -330,8 +330,8 @@ func TestAllow_failsJustBeyondItsBound(t *testing.T) {
 	r := gatedHandlers(t, 1, bills, handler(bills).unless(everyTwentieth, "vanished"), func(r *result.Result) {
 		r.Checks = result.Checks{{Name: result.CheckLoss, Status: result.CheckUnknown}}
 	}, "vanished by 4.9%")
-	if r.Status != gate.Fail || !strings.Contains(r.Headline(), "more than the trailer's 4.9%") {
-		t.Error(r.Headline())
+	if r.Status != gate.Fail || !strings.Contains(headlineOf(r), "more than the trailer's 4.9%") {
+		t.Error(headlineOf(r))
 	}
 }
 
@@ -351,7 +351,7 @@ func TestAllow_saysWhyATrailerHasNoEffect(t *testing.T) {
 		}
 	}
 	if r := gatedHandlers(t, 1, bills, skips, nil, "vanished by 1%; newer", "vanished by 50%; older"); r.Status != gate.Fail {
-		t.Errorf("the older trailer has counted: %s", r.Headline())
+		t.Errorf("the older trailer has counted: %s", headlineOf(r))
 	}
 }
 
@@ -366,7 +366,7 @@ func TestAllow_isPrintedBesideAnInconclusiveDrill(t *testing.T) {
 	}))(t)
 	r.Base = "main"
 	if got := printedTrailers(r); !slices.Equal(got, []string{"work.commits_per_message by 1.5; REASON"}) {
-		t.Errorf("trailers %q for %s", got, r.Headline())
+		t.Errorf("trailers %q for %s", got, headlineOf(r))
 	}
 }
 
@@ -399,11 +399,11 @@ func TestAllow_aLaterLoopStillFails(t *testing.T) {
 		t.Fatalf("trailers %q, want those of statements, rows and CPU time", trailers)
 	}
 	if r := gated(audits, trailers); r.Status != gate.Pass || len(r.Comparison.AllA) < 4 || len(r.AcceptedFor) != 3 {
-		t.Errorf("with the trailers: %s", r.Headline())
+		t.Errorf("with the trailers: %s", headlineOf(r))
 	}
 	r := gated(func(s *gatetest.Service) { audits(s); gatetest.NPlusOne(s) }, trailers)
-	if r.Status != gate.Fail || !strings.Contains(r.Headline(), "now runs 11 times per message") || !strings.Contains(r.Headline(), "more than the trailer's 1.5") {
-		t.Errorf("with a loop: %s", r.Headline())
+	if r.Status != gate.Fail || !strings.Contains(headlineOf(r), "now runs 11 times per message") || !strings.Contains(headlineOf(r), "more than the trailer's 1.5") {
+		t.Errorf("with a loop: %s", headlineOf(r))
 	}
 }
 
@@ -431,7 +431,7 @@ func TestAllow_anyTrailerOfASquashedCommitCounts(t *testing.T) {
 		return nil
 	}))(t)
 	if r.Status != gate.Pass {
-		t.Error(r.Headline())
+		t.Error(headlineOf(r))
 	}
 }
 
@@ -441,7 +441,7 @@ func TestOutcomes_vanishingFailsIfTheEffectsAreUnknown(t *testing.T) {
 		r.Service.Outcomes = slices.DeleteFunc(r.Service.Outcomes, func(o result.Outcome) bool { return o.Kind == result.OutcomeEffect })
 	})
 	if r.Status != gate.Fail {
-		t.Error(r.Headline())
+		t.Error(headlineOf(r))
 	}
 }
 
@@ -456,7 +456,7 @@ func TestOutcomes_needFivePairsWithAFault(t *testing.T) {
 			sides[i].Runs = append(sides[i].Runs, r)
 		}
 		if r := must.Get(gate.Gate{Policy: gate.Default()}.Judge(sides[0], sides[1], true))(t); r.HasDefect() != (pairs == 5) {
-			t.Errorf("after %d pairs: %s", pairs, r.Headline())
+			t.Errorf("after %d pairs: %s", pairs, headlineOf(r))
 		}
 	}
 }
@@ -465,7 +465,7 @@ func TestOutcomes_vanishingFailsIfItLosesEvents(t *testing.T) {
 	t.Parallel()
 	publishesWithoutEffect := handler(bills).unless(everyTwentieth, inbox, billed)
 	r := gatedHandlers(t, 1, publishesWithoutEffect, handler(bills).unless(everyTwentieth, "vanished"), nil)
-	if r.Status != gate.Fail || !strings.Contains(r.Headline(), "without a trace") {
-		t.Error(r.Headline())
+	if r.Status != gate.Fail || !strings.Contains(headlineOf(r), "without a trace") {
+		t.Error(headlineOf(r))
 	}
 }

@@ -1,6 +1,7 @@
 package gate
 
 import (
+	"cmp"
 	"slices"
 	"time"
 
@@ -96,4 +97,37 @@ func (r *Report) TooBusy() bool {
 func (r *Report) LacksQuiet() bool {
 	needsMorePairs := r.Status == Undecided && !r.StaysUndecided()
 	return needsMorePairs || r.TooBusy()
+}
+
+// Comparable reports whether the runs of the sides can be compared. If not, the checks of the metrics mean nothing.
+func (r *Report) Comparable() bool {
+	return !slices.ContainsFunc(r.Checks, func(c Check) bool { return c.Name == checkComparable && c.Status != Pass })
+}
+
+// ExplainCommand returns the command that shows a message affected by what has decided the gate, or "".
+func (r *Report) ExplainCommand() string {
+	for _, i := range r.worstFirst() {
+		if c := &r.Checks[i]; c.Status == r.Status && c.details != "" {
+			return c.details
+		}
+	}
+	return ""
+}
+
+func (r *Report) checksWith(match func(*Check) bool) (found []*Check) {
+	for i := range r.Checks {
+		if c := &r.Checks[i]; match(c) {
+			found = append(found, c)
+		}
+	}
+	return found
+}
+
+// worstMetric returns the matching metric with the largest regression, or nil.
+func (r *Report) worstMetric(match func(*Check) bool) *Check {
+	found := r.checksWith(func(c *Check) bool { return c.isMetric() && match(c) })
+	if len(found) == 0 {
+		return nil
+	}
+	return slices.MaxFunc(found, func(a, b *Check) int { return cmp.Compare(a.Worse, b.Worse) })
 }

@@ -3,6 +3,7 @@ package gate_test
 import (
 	"fmt"
 	"html"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -10,10 +11,7 @@ import (
 	"spillway/internal/analysis/compare"
 	"spillway/internal/analysis/gate"
 	"spillway/internal/analysis/gate/gatetest"
-	"spillway/internal/report"
-	"spillway/internal/report/terminal"
 	"spillway/internal/result"
-	"spillway/internal/testutil/golden"
 	"spillway/internal/testutil/must"
 )
 
@@ -49,12 +47,9 @@ func wantNew(t *testing.T, r *gate.Report, want string) {
 	if want != "" {
 		want = "; new: " + want
 	}
-	if got := r.NewFindingsClause(); got != want {
-		t.Errorf("got %q, want %q", got, want)
-	}
-	comment, _, _ := strings.Cut(golden.Rendered(t, report.GateMarkdown, r), "\n")
-	for _, line := range []string{r.Answer("").Headline, terminal.GateScreen(r, 80).Headline, html.UnescapeString(comment)} {
-		if !strings.Contains(line, want) {
+	comment, _, _ := strings.Cut(markdownOf(r), "\n")
+	for _, line := range []string{headlineOf(r), documentOf(r).Headline, html.UnescapeString(comment)} {
+		if regexp.MustCompile(`; new: [^;]*`).FindString(line) != want {
 			t.Errorf("no %q in %q", want, line)
 		}
 	}
@@ -103,9 +98,9 @@ func TestScans(t *testing.T) {
 			t.Parallel()
 			r := gatetest.Gated(t, 1, c.base, c.candidate)
 			wantNew(t, r, c.want)
-			notes := strings.Join(r.Answer("").Notes, "\n")
+			notes := notesOf(r)
 			if r.Status != gate.Pass || strings.Contains(notes, "may have ignored an index") != c.isNote {
-				t.Errorf("%s, with the notes\n%s", r.Headline(), notes)
+				t.Errorf("%s, with the notes\n%s", headlineOf(r), notes)
 			}
 		})
 	}
@@ -140,7 +135,7 @@ func TestNewFindings(t *testing.T) {
 			r := gatetest.Gated(t, 1, c.both, c.change)
 			wantNew(t, r, c.want)
 			if r.Status != c.status {
-				t.Errorf("%s, want %s", r.Headline(), c.status)
+				t.Errorf("%s, want %s", headlineOf(r), c.status)
 			}
 		})
 	}
@@ -171,7 +166,7 @@ func TestNewFindings_leaveOutTheReason(t *testing.T) {
 			}))(t)
 			wantNew(t, r, c.want)
 			if r.Status != c.status {
-				t.Errorf("%s, want %s", r.Headline(), c.status)
+				t.Errorf("%s, want %s", headlineOf(r), c.status)
 			}
 		})
 	}
@@ -200,11 +195,11 @@ func TestJump(t *testing.T) {
 		"larger batches":   {polls(0.04, 0.05, 50), gate.Fail, false},
 	} {
 		r := gatetest.Gated(t, 1, polls(0.02, 0.5, 5), c.change)
-		headline := terminal.GateScreen(r, 0).Headline
+		headline := documentOf(r).Headline
 		if r.Status != c.status || strings.Contains(headline, "outbox") != c.isCause {
 			t.Errorf("%s: %s", name, headline)
 		}
-		if unchecked := strings.Join(r.NotJudged(), "; "); c.isCause && (!strings.HasPrefix(headline, cause) || strings.Contains(unchecked, "Blocks")) {
+		if unchecked := regexp.MustCompile(`not checked: .*Blocks.*`).FindString(notesOf(r)); c.isCause && (!strings.HasPrefix(headline, cause) || unchecked != "") {
 			t.Errorf("%s: %s; not checked: %s", name, headline, unchecked)
 		}
 	}

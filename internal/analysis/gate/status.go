@@ -55,15 +55,17 @@ type Check struct {
 
 	difference *difference    // nil unless the sides differ; statusOf then gives the Status
 	outcome    *outcomeChange // nil unless the check is that of an outcome
+	drains     *pairedRuns    // nil unless the check is the capacity, and a drain was timed
 
 	scale        float64 // for a cost or a tail, the factor that converts Worse and Allowed to the metric's unit; else 0
 	standsAlone  bool    // Reason needs no name before it
 	isDiagnosis  bool    // Name is the code of a diagnosis that only the candidate has
 	isKey        bool    // Name is a changed profile key that never acted
 	isOutOfScope bool    // the gate does not judge it, so the headline does not name it
-	newFinding   string  // its name in the headline's "new:" clause, or ""; see NewFindingsClause
+	newFinding   string  // see Traits.NewFinding
 
 	problem    result.Problem // the cause and the fix of a failure, if known
+	breach     string         // see Traits.What
 	exampleRow string         // an example of a changed value
 	details    string         // the command that shows an affected message, or ""
 }
@@ -85,11 +87,7 @@ func (c *Check) isUnjudgedMetric() bool {
 	return c.isMetric() && isUnjudged
 }
 
-// IsDrill reports whether the check is one of Gate.Drills.
-func (c *Check) IsDrill() bool { return strings.HasPrefix(c.Name, drillPrefix) }
-
-// DrillName returns the name of the drill, for a check for which IsDrill is true.
-func (c *Check) DrillName() string { return strings.TrimPrefix(c.Name, drillPrefix) }
+func (c *Check) isDrill() bool { return strings.HasPrefix(c.Name, drillPrefix) }
 
 // markInfo keeps a check's numbers but removes its verdict. If the check would have failed,
 // whyNotJudged is appended to its reason.

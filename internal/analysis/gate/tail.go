@@ -200,10 +200,10 @@ func recoveryTimes(runs []*result.Result) (out []float64) {
 	return out
 }
 
-// Reasons why a tail is unknown.
+// Reasons why a metric is unknown.
 const (
 	noFault     = "the profile has no fault"
-	notMeasured = "not measured in any run"
+	NotMeasured = "not measured in any run"
 )
 
 // checkWithMissingValues returns the check for a tail that some runs lack. It affects the verdict
@@ -217,7 +217,7 @@ func (t tailMetric) checkWithMissingValues(c *compare.Comparison, missingA, miss
 	case everywhere && t.path == pathRecovery:
 		check.Reason = "no recovery was seen in any run; leave more load after the last fault"
 	case everywhere:
-		check.Reason = notMeasured
+		check.Reason = NotMeasured
 	case missingA > 0:
 		check.Reason = fmt.Sprintf("not measured in %d of %d runs of the baseline; if an earlier release recorded them, accept new runs",
 			missingA, len(c.A.Runs))

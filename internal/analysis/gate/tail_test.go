@@ -9,10 +9,8 @@ import (
 	"spillway/internal/analysis/compare"
 	"spillway/internal/analysis/gate"
 	"spillway/internal/analysis/gate/gatetest"
-	"spillway/internal/report/terminal"
 	"spillway/internal/result"
 	"spillway/internal/result/resulttest"
-	"spillway/internal/testutil/golden"
 	"spillway/internal/testutil/must"
 )
 
@@ -24,10 +22,10 @@ func TestTails(t *testing.T) {
 		says     string
 	}{
 		"unchanged":                   {gatetest.MildStorm, gatetest.MildStorm, gate.Pass, "no worse than its baseline in 8 metrics"},
-		"fivefold p99":                {gatetest.MildStorm, gatetest.Storm{P99: 5.6, Age: 1.2, Size: 50, Recovery: 0.9}, gate.Fail, "latency_seconds.sojourn.p99: 5.60 s, up from 1.10 s (limit +380 ms)"},
-		"fivefold age":                {gatetest.MildStorm, gatetest.Storm{P99: 1.1, Age: 6, Size: 50, Recovery: 0.9}, gate.Fail, "oldest_age_seconds.unsettled.max: 6.00 s"},
-		"twice the storm":             {gatetest.MildStorm, gatetest.Storm{P99: 1.1, Age: 1.2, Size: 100, Recovery: 0.9}, gate.Fail, "retry_storm.smoothed_per_second: 100"},
-		"slow recovery":               {gatetest.MildStorm, gatetest.Storm{P99: 1.1, Age: 1.2, Size: 50, Recovery: 5.4}, gate.Fail, "retry_storm.recovery_seconds: 5.40 s"},
+		"fivefold p99":                {gatetest.MildStorm, gatetest.Storm{P99: 5.6, Age: 1.2, Size: 50, Recovery: 0.9}, gate.Fail, result.NameOf("latency_seconds.sojourn.p99") + ": 5.60 s, up from 1.10 s (limit +380 ms)"},
+		"fivefold age":                {gatetest.MildStorm, gatetest.Storm{P99: 1.1, Age: 6, Size: 50, Recovery: 0.9}, gate.Fail, "Oldest-message age: 6.00 s"},
+		"twice the storm":             {gatetest.MildStorm, gatetest.Storm{P99: 1.1, Age: 1.2, Size: 100, Recovery: 0.9}, gate.Fail, "Retry storm size: 100"},
+		"slow recovery":               {gatetest.MildStorm, gatetest.Storm{P99: 1.1, Age: 1.2, Size: 50, Recovery: 5.4}, gate.Fail, "Recovery time: 5.40 s"},
 		"no recovery":                 {gatetest.MildStorm, gatetest.Storm{P99: 1.1, Age: 1.2, Size: 50, Recovery: -1}, gate.Fail, "7.00 s, up from 900 ms"},
 		"no recovery in a short run":  {gatetest.Storm{P99: 1.1, Age: 1.2, Size: 50, Recovery: 7.5}, gatetest.Storm{P99: 1.1, Age: 1.2, Size: 50, Recovery: -1}, gate.Undecided, "no recovery was seen in 10 runs"},
 		"recovery where none was":     {gatetest.Storm{P99: 1.1, Age: 1.2, Size: 50, Recovery: -1}, gatetest.MildStorm, gate.Pass, "no worse"},
@@ -37,8 +35,8 @@ func TestTails(t *testing.T) {
 		"better in each of the tails": {gatetest.MildStorm, gatetest.Storm{P99: 0.1, Age: 0.1, Size: 0, Recovery: 0}, gate.Pass, "no worse"},
 	} {
 		r := gatetest.Judged(t, gatetest.StormRuns(10, c.was, 0, 1), gatetest.StormRuns(10, c.now, 0, 2), true)
-		if r.Status != c.want || !strings.Contains(r.Headline(), c.says) {
-			t.Errorf("%s: %s\nwant %s: ...%s", name, r.Headline(), c.want, c.says)
+		if r.Status != c.want || !strings.Contains(headlineOf(r), c.says) {
+			t.Errorf("%s: %s\nwant %s: ...%s", name, headlineOf(r), c.want, c.says)
 		}
 		must.Get(json.Marshal(r.Answer("")))(t) // fails on an infinite number
 	}
@@ -49,7 +47,7 @@ func TestTails_millisecondNoiseIsAPass(t *testing.T) {
 	quick := gatetest.Storm{P99: 0.004, Age: 0.01}
 	for seed := range uint64(20) {
 		if r := gatetest.Judged(t, gatetest.StormRuns(10, quick, 0.7, 2*seed), gatetest.StormRuns(10, quick, 0.7, 2*seed+1), true); r.Status != gate.Pass {
-			t.Errorf("seed %d: %s", seed, r.Headline())
+			t.Errorf("seed %d: %s", seed, headlineOf(r))
 		}
 	}
 }
@@ -63,24 +61,23 @@ func TestTails_wideBoundsPreventEarlyPass(t *testing.T) {
 		}
 		now[0].Latency.Sojourn.P99 = worst
 		if r := gatetest.Judged(t, was, now, true); r.Status != gate.Pass || r.CanStop() != stops {
-			t.Errorf("one p99 of %v s: stops %t, %s", worst, r.CanStop(), r.Headline())
+			t.Errorf("one p99 of %v s: stops %t, %s", worst, r.CanStop(), headlineOf(r))
 		}
 	}
 }
 
 func TestTails_missingValues(t *testing.T) {
 	t.Parallel()
-	const path = "retry_storm.smoothed_per_second"
 	released, current := gatetest.StormRuns(10, gatetest.MildStorm, 0, 1), gatetest.StormRuns(10, gatetest.MildStorm, 0, 2)
 	for _, r := range released {
 		r.RetryStorm.SizePerSecond, r.RetryStorm.SmoothedPerSecond = nil, nil
 	}
 	r := gatetest.Judged(t, released, current, false)
-	if want := "Retry storm size (unknown): not measured in 10 of 10 runs of the baseline"; r.Status != gate.Pass || !strings.Contains(golden.Rendered(t, terminal.Gate, r.Answer("")), want) {
-		t.Errorf("a baseline of an earlier release: want a pass and %q in\n%s", want, golden.Rendered(t, terminal.Gate, r.Answer("")))
+	if want := "Retry storm size (not measured in 10 of 10 runs of the baseline"; r.Status != gate.Pass || !strings.Contains(fullTextOf(r), want) {
+		t.Errorf("a baseline of an earlier release: want a pass and %q in\n%s", want, fullTextOf(r))
 	}
-	if r := gatetest.Judged(t, current, released, false); r.Status != gate.Invalid || !strings.Contains(r.Headline(), path) {
-		t.Errorf("a candidate without it: %s", r.Headline())
+	if r := gatetest.Judged(t, current, released, false); r.Status != gate.Invalid || !strings.Contains(headlineOf(r), "Retry storm size: no samples") {
+		t.Errorf("a candidate without it: %s", headlineOf(r))
 	}
 }
 
@@ -115,9 +112,8 @@ func TestTails_stormSize(t *testing.T) {
 		"one older run of a side": {oneOldRun, side(50, 900, 2), nil, gate.Fail, "Unsmoothed retry storm size: 900, up from 400", 1},
 	} {
 		r := must.Get(gate.Gate{Policy: gate.Default(), Metrics: c.metrics}.Judge(c.was, c.now, true))(t)
-		answer := r.Answer("")
-		text := golden.Rendered(t, terminal.Gate, answer)
-		metricsTable, _, _ := strings.Cut(text, "\nNotes")
+		text := fullTextOf(r)
+		_, metricsTable, _ := strings.Cut(text, "\nChanges of all metrics")
 		if r.Status != c.want || !strings.Contains(text, c.says) || strings.Count(metricsTable, "storm size  ") != c.sizes {
 			t.Errorf("%s: want %s, %q and %d sizes in\n%s", name, c.want, c.says, c.sizes, text)
 		}
@@ -141,7 +137,7 @@ func TestThroughput_isShownAsAShareOfTheBaseline(t *testing.T) {
 			was[i].Rates.Applied, now[i].Rates.Applied = new(100.0), &rate
 		}
 		g := gate.Gate{Policy: gate.Default(), Metrics: []compare.Metric{{Path: "rates.applied_per_second"}}}
-		a := must.Get(g.Judge(compare.Side{Runs: was}, compare.Side{Runs: now}, true))(t).Answer("")
+		a := answerOf(must.Get(g.Judge(compare.Side{Runs: was}, compare.Side{Runs: now}, true))(t))
 		if m := a.Metrics[0]; a.Status != want.status || !strings.Contains(a.Headline, want.says) || m.WorseBy != want.worseBy || m.Allowed != "4.8 %" {
 			t.Errorf("%v/s: %s; worse by %s, allowed %s; want %v", rate, a.Headline, m.WorseBy, m.Allowed, want)
 		}
@@ -153,8 +149,8 @@ func TestTails_decideNothingBesideChosenMetrics(t *testing.T) {
 	g := gate.Gate{Policy: gate.Default(), Metrics: []compare.Metric{{Path: "rates.applied_per_second"}}}
 	was, now := compare.Side{Runs: gatetest.StormRuns(10, gatetest.MildStorm, 0, 1)}, compare.Side{Runs: gatetest.StormRuns(10, gatetest.Storm{P99: 5.6, Age: 5.7, Size: 50, Recovery: 5.4}, 0, 2)}
 	r := must.Get(g.Judge(was, now, true))(t)
-	if want := "End-to-end latency p99 (info): 5.60 s, up from"; r.Status != gate.Pass || !strings.Contains(golden.Rendered(t, terminal.Gate, r.Answer("")), want) {
-		t.Errorf("want a pass and %q in\n%s", want, golden.Rendered(t, terminal.Gate, r.Answer("")))
+	if want := "info  5.60 s, up from"; r.Status != gate.Pass || !strings.Contains(fullTextOf(r), want) {
+		t.Errorf("want a pass and %q in\n%s", want, fullTextOf(r))
 	}
 }
 
@@ -168,7 +164,7 @@ func TestOwnCost_decidesOnlyIfAskedFor(t *testing.T) {
 		policy := gate.Default()
 		policy.OwnCost = own
 		if r := gatetest.JudgedBy(t, policy, was, now, true); r.Status != want {
-			t.Errorf("own cost %v: %s", own, r.Headline())
+			t.Errorf("own cost %v: %s", own, headlineOf(r))
 		}
 	}
 }
@@ -187,7 +183,7 @@ func TestThresholds_correctedForTheirNumber(t *testing.T) {
 			}
 		}
 		if r := gatetest.Judged(t, was, now, true); r.Status != want {
-			t.Errorf("%d thresholds: %s, want %s", n, r.Headline(), want)
+			t.Errorf("%d thresholds: %s, want %s", n, headlineOf(r), want)
 		}
 	}
 }
@@ -209,8 +205,8 @@ func TestThreshold_unknownPercentileIsNoPass(t *testing.T) {
 		r.Thresholds = []result.ThresholdOutcome{{Expression: "latency_seconds.sojourn.p99<1s", Undecided: true, UndecidedBy: result.CodeTooFewSamples}}
 	}
 	r := gatetest.Judged(t, gatetest.StormRuns(10, gatetest.MildStorm, 0, 1), now, true)
-	if r.Status != gate.Invalid || !strings.Contains(r.Headline(), "no samples in 10 of 10 runs") {
-		t.Error(r.Headline())
+	if r.Status != gate.Invalid || !strings.Contains(headlineOf(r), "no samples in 10 of 10 runs") {
+		t.Error(headlineOf(r))
 	}
 }
 
@@ -222,7 +218,7 @@ func TestThreshold_undecidedRecoveryIsNoPass(t *testing.T) {
 	for _, r := range now {
 		r.Thresholds = []result.ThresholdOutcome{{Expression: expression, AtLeast: new(0.5), Undecided: true}}
 	}
-	if r := gatetest.Judged(t, was, now, true); r.Status != gate.Invalid || !strings.Contains(r.Headline(), "the load ended before the recovery in 10 of 10 runs") {
-		t.Error(r.Headline())
+	if r := gatetest.Judged(t, was, now, true); r.Status != gate.Invalid || !strings.Contains(headlineOf(r), "the load ended before the recovery in 10 of 10 runs") {
+		t.Error(headlineOf(r))
 	}
 }

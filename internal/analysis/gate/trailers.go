@@ -7,7 +7,7 @@ import (
 	"strconv"
 	"strings"
 
-	"spillway/internal/analysis/format"
+	"spillway/internal/result"
 )
 
 // The keys of the commit trailers.
@@ -105,16 +105,39 @@ func (t *trailers) allowanceFor(d *difference) (found *allowance) {
 
 // names reports whether the allowance is for the difference with this label. An allowance for a column also
 // applies to the paths in its documents: "value outbox.payload" names "value outbox.payload/price". A metric may
-// have the name under which reports show it.
+// have a name under which the reports of any release show it.
 func (a *allowance) names(label string) bool {
 	isColumn := strings.HasPrefix(a.name, valuePrefix) && strings.Contains(a.name, ".")
 	isPathInColumn := isColumn && strings.HasPrefix(label, a.name+"/")
-	return a.name == label || a.name == format.Names(label) || isPathInColumn
+	return currentName(a.name) == currentName(label) || isPathInColumn
 }
 
-// supersedes reports whether an allowance of an older commit is for the same difference, by either of its names.
+// supersedes reports whether an allowance of an older commit is for the same difference, by any of its names.
 func (a *allowance) supersedes(older *allowance) bool {
-	return a.Commit != older.Commit && format.Names(a.name) == format.Names(older.name)
+	return a.Commit != older.Commit && currentName(a.name) == currentName(older.name)
+}
+
+// formerNames are the names that a release has shown for a path of result.json, or for a prefix of one. Commit messages keep
+// them. A name stands before those that it starts with.
+var formerNames = []struct{ name, path string }{
+	{"End-to-end latency from send time", "latency_seconds.sojourn_uncorrected"},
+	{"End-to-end latency", sojournPrefix},
+	{"Goodput", pathGoodput},
+	{"Inbox throughput", "inbox.applied_per_second"},
+}
+
+// currentName returns what today's reports call a metric that is given by its path or a former name. Any other name stays.
+func currentName(name string) string {
+	if strings.Contains(name, ".") && result.CheckPath(name) == nil {
+		return result.NameOf(name)
+	}
+
+	for _, former := range formerNames {
+		if rest, found := strings.CutPrefix(name, former.name); found {
+			return result.NameOf(former.path) + rest
+		}
+	}
+	return name
 }
 
 // covers reports whether a difference is within the bound. The allowance may be nil.

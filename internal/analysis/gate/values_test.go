@@ -9,7 +9,6 @@ import (
 	"spillway/internal/analysis/compare"
 	"spillway/internal/analysis/gate"
 	"spillway/internal/report"
-	"spillway/internal/report/terminal"
 	"spillway/internal/result"
 	"spillway/internal/testutil/must"
 	"spillway/internal/validate/values"
@@ -42,10 +41,10 @@ func TestValues_onlyTheTerminalShowsARow(t *testing.T) {
 		t.Errorf("%d pairs, want 3 with one seed", len(runs))
 	}
 	var files strings.Builder
-	must.Do(t, report.GateMarkdown(&files, r))
+	files.WriteString(markdownOf(r))
 	must.Do(t, report.GateJUnit(&files, r))
-	must.Do(t, json.NewEncoder(&files).Encode(r.Answer("")))
-	screen := fmt.Sprint(terminal.GateScreen(r, 0))
+	must.Do(t, json.NewEncoder(&files).Encode(answerOf(r)))
+	screen := fmt.Sprint(fullTextOf(r), r.ChangedRows())
 	for _, want := range []string{"changed values; scans.data/depot has changed in 5 of 55 rows", "Spillway-Allow: value scans.data/depot; REASON", "service.writes.ignore"} {
 		if !strings.Contains(screen, want) || !strings.Contains(files.String(), want) {
 			t.Errorf("%q is missing:\n%s\n%s", want, screen, files.String())
@@ -67,19 +66,19 @@ func TestValues_aTrailerAcceptsOnlyItsOwn(t *testing.T) {
 		{Value: "value scans.data", Malformed: true}:   gate.Fail,
 	} {
 		if r := gatedValue(t, values.Proven, trailer); r.Status != want || (len(r.IgnoredTrailers()) == 1) != (want == gate.Fail) {
-			t.Errorf("%v: %s, ignored %q", trailer, r.Headline(), r.IgnoredTrailers())
+			t.Errorf("%v: %s, ignored %q", trailer, headlineOf(r), r.IgnoredTrailers())
 		}
 	}
 }
 
 func TestValues_withoutProof(t *testing.T) {
 	t.Parallel()
-	if r := gatedValue(t, values.Reordered); r.Status != gate.Pass || !strings.Contains(r.Headline(), "value scans.data/depot not checked") {
-		t.Error(r.Headline())
+	if r := gatedValue(t, values.Reordered); r.Status != gate.Pass || !strings.Contains(headlineOf(r), "value scans.data/depot not checked") {
+		t.Error(headlineOf(r))
 	}
 	r := gatedValue(t, values.Suspected)
 	if r.UndecidedPasses = true; r.Status != gate.Undecided || r.AllowsMerge() {
-		t.Error(r.Headline())
+		t.Error(headlineOf(r))
 	}
 }
 
@@ -110,7 +109,7 @@ func TestValues_neverOfferToIgnoreAnEffect(t *testing.T) {
 		g := gate.Gate{CompareValues: func(_, _ *result.Result, _ map[string]string) (values.Findings, error) {
 			return values.Findings{Changed: []values.Change{change}}, nil
 		}}
-		fix := must.Get(gated(t, g, nil))(t).Cause().Fix
+		_, fix, _ := strings.Cut(notesOf(must.Get(gated(t, g, nil))(t)), "fix: ")
 		if !strings.HasPrefix(fix, "restore it") || strings.Contains(fix, "service.writes.ignore") != offersIgnore {
 			t.Errorf("%+v: %s", change, fix)
 		}

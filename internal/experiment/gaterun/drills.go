@@ -16,6 +16,7 @@ import (
 	"spillway/internal/experiment/drillrun"
 	"spillway/internal/loader"
 	"spillway/internal/profile"
+	"spillway/internal/report/gatedoc"
 	"spillway/internal/result"
 	"spillway/internal/secret"
 	"spillway/internal/sut/process"
@@ -39,7 +40,9 @@ type DrillOptions struct {
 func RunSeries(ctx context.Context, g gate.Gate, rn *experiment.Runner, s *compare.Series, o DrillOptions) (*gate.Report, error) {
 	drills := &gateDrills{options: o, runner: rn, seed: uint64(time.Now().UnixMicro()), suites: map[string]*drill.Suite{}, seriesCount: map[string]int{}}
 	g.Drills.Run = drills.runOnSide
-	g.Drills.Logf = rn.Panel.Logf
+	g.Drills.OnFailedPairs = func(r *gate.Report) {
+		rn.Panel.Logf("the pairs have failed the gate: %s; the drills can only add to that, and --drills none skips them", result.Plain(gatedoc.Reason(r)))
+	}
 	rn.AwaitsProgress = o.hasDefaultDrain
 	if rn.Base != nil {
 		blameFailedStarts(s)

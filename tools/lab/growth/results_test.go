@@ -17,6 +17,8 @@ import (
 	"spillway/internal/analysis/sweep"
 	"spillway/internal/profile"
 	"spillway/internal/report"
+	"spillway/internal/report/document"
+	"spillway/internal/report/gatedoc"
 	"spillway/internal/report/terminal"
 	"spillway/internal/result"
 	"spillway/internal/result/resulttest"
@@ -53,7 +55,7 @@ func comparison(t *testing.T, n int) func() any {
 		a := must.Get(compare.Load(before))(t)
 		b := must.Get(compare.Load(after))(t)
 		c, judged := judgedOf(t, a, b)
-		check(t, terminal.Comparison(io.Discard, c.Summary("")), report.GateBenchmarks(io.Discard, judged))
+		check(t, document.HTML(io.Discard, gatedoc.Compare(&compare.Answer{Comparisons: []compare.Summary{gatedoc.ComparisonSummary(c, "")}}, document.Folder{})), report.GateBenchmarks(io.Discard, judged))
 		return judged
 	}
 }

@@ -9,7 +9,6 @@ import (
 	"slices"
 	"strings"
 
-	"spillway/internal/analysis/plan"
 	"spillway/internal/analysis/search"
 	"spillway/internal/analysis/series"
 	"spillway/internal/analysis/sweep"
@@ -70,14 +69,6 @@ func (a *app) printAnswer(t answerText, verbose bool) error {
 // savedText returns the full form of a saved answer. Errors wrap report.ErrNotAnswer.
 func savedText(answer *report.Answer) (t answerText, err error) {
 	switch answer.Command {
-	case "plan":
-		var p plan.Plan
-		err = textfile.JSON(answer.JSON, &p)
-		t = planText(&p, nil)
-	case plan.PredictCommand:
-		var p plan.Prediction
-		err = textfile.JSON(answer.JSON, &p)
-		t = predictionText(&p)
 	case "sweep":
 		var r *sweep.Report
 		if r, err = sweep.Read(answer.JSON); err == nil {

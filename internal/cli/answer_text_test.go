@@ -14,7 +14,6 @@ import (
 	"unicode/utf8"
 
 	"spillway/internal/analysis/compare"
-	"spillway/internal/analysis/plan"
 	"spillway/internal/analysis/search"
 	"spillway/internal/analysis/series"
 	"spillway/internal/analysis/sweep"
@@ -110,28 +109,9 @@ func worstSweep(t *testing.T) answerText {
 	return sweepText(r)
 }
 
-func worstPlan() answerText {
-	many, x := slices.Repeat([]string{longText}, 4), result.Number(1e6)
-	p := &plan.Plan{
-		Asked: plan.Asked{RatePerSecond: 1e6, SizeBytes: 1e6, OutageSeconds: 1e4}, Undecided: longText, Misses: many, Notes: many,
-		Certainty:  plan.Certainty{Level: plan.Poor, Reasons: append(many, "another"), Excluded: many},
-		Simulated:  plan.Figures{Utilisation: x, OldestAgeMaxSeconds: x, BacklogMessages: x, DiskBytes: x, DrainSeconds: x, SojournP99Seconds: x, Parked: x},
-		Alarms:     plan.Alarms{DiskSeconds: x, MemorySeconds: x},
-		Objectives: slices.Repeat([]result.ThresholdOutcome{{Expression: longText}}, 4),
-		Settings:   slices.Repeat([]plan.Setting{{Path: "workers.count", Value: "1000"}}, 20),
-		Limits:     []plan.Limit{{What: longText}},
-		Day:        make([]plan.DayInterval, 24), Drain: make([]plan.DrainRow, 20), Instances: make([]plan.InstanceRow, 20),
-	}
-	run := troubledRuns(1, 40, 1)[0]
-	steal(run)
-	p.NoteUnusable(run)
-	return planText(p, run)
-}
-
 func TestAnswer_fitsAScreen(t *testing.T) {
 	t.Parallel()
-	texts := map[string]answerText{}
-	texts["Maximum"], texts["Longest"], texts["RECOMMENDED"], texts["UNDECIDED"] = worstSearch(t, 1), worstSearch(t, 40), worstSweep(t), worstPlan()
+	texts := map[string]answerText{"Maximum": worstSearch(t, 1), "Longest": worstSearch(t, 40), "RECOMMENDED": worstSweep(t)}
 	for name, text := range texts {
 		word, _, _ := strings.Cut(name, "/")
 		s := text.screen(80)
@@ -173,7 +153,7 @@ func TestBusyMachine_answerHasCauseAndRemedy(t *testing.T) {
 	}
 	answers["markdown"] = strings.ReplaceAll(string(must.Get(os.ReadFile(markdown))(t)), `\`, "")
 	answers["sweep"] = terminal.SweepScreen(sweepOf(t, 1, "2", func(_ int, r *result.Result) { steal(r) }), 0).Text(0)
-	answers["search"], answers["plan --verify"] = worstSearch(t, 1).screen(0).Text(0), worstPlan().screen(0).Text(0)
+	answers["search"] = worstSearch(t, 1).screen(0).Text(0)
 	for name, answer := range answers {
 		words := strings.Join(strings.Fields(answer), " ")
 		if !strings.Contains(words, stolen) || !strings.Contains(words, "--busy-machine") {

@@ -20,7 +20,6 @@ import (
 	"spillway/internal/profile"
 	"spillway/internal/report"
 	"spillway/internal/report/deploy"
-	"spillway/internal/report/terminal"
 	"spillway/internal/result"
 	"spillway/internal/result/exit"
 	"spillway/internal/secret"
@@ -272,16 +271,8 @@ func (a *app) simulationProgress(f *planFlags) io.Writer {
 // printPlan saves and prints the answer.
 func (a *app) printPlan(ctx context.Context, f *planFlags, pl *planrun.Planner) error {
 	filesErr := saveDeployment(ctx, pl)
-	page, saveErr := saveAnswer(ctx, pl.Dir, pl.Plan)
-	saveErr = cmp.Or(saveErr, filesErr)
-	if f.json {
-		return errors.Join(saveErr, printJSON(a.stdout, pl.Plan))
-	}
-	text := planText(pl.Plan, pl.VerificationRun)
-	text.page = page
-	text.profile = pl.Base.Profile
-	text.save = f.suggestSaving(pl)
-	return errors.Join(saveErr, a.printAnswer(text, f.verbose))
+	out := answerOutput{dir: pl.Dir, json: f.json, verbose: f.verbose, save: f.suggestSaving(pl)}
+	return cmp.Or(a.giveAnswer(ctx, pl.Plan, out), filesErr)
 }
 
 // suggestSaving returns the command that writes the plan's settings into its profile, or "".
@@ -320,13 +311,4 @@ func saveDeployment(ctx context.Context, pl *planrun.Planner) error {
 		}
 	}
 	return nil
-}
-
-// planText returns the forms of a plan. See terminal.PlanScreen for run.
-func planText(p *plan.Plan, run *result.Result) answerText {
-	return answerText{
-		screen: func(columns int) terminal.Screen { return terminal.PlanScreen(p, run, columns) },
-		full:   func(w io.Writer) error { return terminal.Plan(w, p) },
-		next:   p.Next,
-	}
 }

@@ -6,7 +6,6 @@ import (
 
 	"spillway/internal/analysis/plan"
 	"spillway/internal/experiment/planrun"
-	"spillway/internal/report/terminal"
 	"spillway/internal/sys/interrupt"
 )
 
@@ -22,19 +21,17 @@ func (a *app) runPrediction(ctx context.Context, f *planFlags) error {
 	if err != nil {
 		return err
 	}
-	text := predictionText(prediction)
-	if saves {
-		text.page, err = saveAnswer(ctx, f.out, prediction)
-	}
-	if f.json {
-		return errors.Join(err, printJSON(a.stdout, prediction.Measures))
-	}
-	return errors.Join(err, a.printAnswer(text, f.verbose))
-}
 
-func predictionText(p *plan.Prediction) answerText {
-	return answerText{
-		screen: func(int) terminal.Screen { return terminal.PredictionScreen(p) },
-		full:   bindRenderer(terminal.Prediction, p),
+	out := answerOutput{verbose: f.verbose}
+	if saves {
+		out.dir = f.out
 	}
+	if !f.json {
+		return a.giveAnswer(ctx, prediction, out)
+	}
+
+	if saves {
+		_, err = saveAnswer(ctx, f.out, prediction)
+	}
+	return errors.Join(err, printJSON(a.stdout, prediction.Measures))
 }

@@ -16,6 +16,7 @@ import (
 	"spillway/internal/analysis/plan"
 	"spillway/internal/loader"
 	"spillway/internal/profile"
+	"spillway/internal/report/plandoc"
 	"spillway/internal/result"
 	"spillway/internal/testutil/must"
 )
@@ -75,9 +76,9 @@ func TestPlanSection_takesThresholdsAsObjectives(t *testing.T) {
 	}
 
 	answer, code, _ = planFrom(t, thresholds, "--rate", "5")
-	_, said, _ := strings.Cut(answer.Headline(), "; the threshold p99<1ms would be missed: expected ")
-	if code != result.ExitPass || len(answer.Objectives) > 0 || said == "" || len(answer.MissedThresholds) != 1 {
-		t.Errorf("without the section, exit %d with %s", code, answer.Headline())
+	isSaid := strings.HasSuffix(plandoc.Headline(answer), "; 1 threshold of the profile would be missed")
+	if code != result.ExitPass || len(answer.Objectives) > 0 || !isSaid || len(answer.MissedThresholds) != 1 {
+		t.Errorf("without the section, exit %d with %s", code, plandoc.Headline(answer))
 	}
 }
 

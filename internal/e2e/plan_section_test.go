@@ -36,7 +36,7 @@ plan: {set: [load.classes.news.backlog=2k]}
 
 	answer := run("plan", "mail.yaml", "--busy-machine", "--set", "load.classes.pass_reset.priority=9", "-o", "out")
 	for _, text := range []string{answer, run("plan", "--from", "out")} {
-		if !strings.Contains(text, "60 msg/s of") || !strings.Contains(text, "2,000 of news waiting") || !strings.Contains(text, "met: news.drain<1h") {
+		if !strings.Contains(text, "60 msg/s of") || !strings.Contains(text, "2,000 of news waiting") || !strings.Contains(text, "< 1 h met") {
 			t.Errorf("the question is not that of the profile: %s", text)
 		}
 	}

@@ -26,7 +26,7 @@ func TestPlan_verify(t *testing.T) {
 		code int
 		says string
 	}{
-		"a backlog drains": {[]string{"--backlog", "180000"}, 0, "Verified by a run: a backlog of "},
+		"a backlog drains": {[]string{"--backlog", "180000"}, 0, "verified by a run of a backlog of "},
 		"the run misses":   {append([]string{"--rate", "40", "--slo", "latency_seconds.sojourn.p50<2s"}, slowCall...), 3, "p50<2s is missed: measured "},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -80,7 +80,7 @@ expect: {busy_machine: true}
 		"--slo", "classes.newsletter.backlog.drain_seconds<1h", "--slo", "classes.reset.messages.parked==0"},
 		set("load.classes.1.backlog=1600"))...)
 	c.env = append(c.env, "TMPDIR="+t.TempDir()) // for a machine lock of its own
-	if end := spillway(t, c); end.code != 0 || !strings.Contains(end.stdout, "newsletter drained") {
+	if end := spillway(t, c); end.code != 0 || !strings.Contains(end.stdout, "drain time of newsletter") {
 		t.Fatalf("exit %d:\n%s", end.code, end.output())
 	}
 	var answer plan.Plan

@@ -13,7 +13,6 @@ import (
 	"slices"
 
 	"spillway/internal/analysis/format"
-	"spillway/internal/analysis/plan"
 	"spillway/internal/analysis/search"
 	"spillway/internal/analysis/series"
 	"spillway/internal/input/textfile"
@@ -101,10 +100,6 @@ func (a *Answer) buildPage(links linker) (*answerPage, error) {
 			return decodePage(a.JSON, links, outagePage)
 		}
 		return decodePage(a.JSON, links, ratePage)
-	case "plan":
-		return decodePage(a.JSON, links, planPage)
-	case plan.PredictCommand:
-		return decodePage(a.JSON, links, predictionPage)
 	default:
 		return nil, fmt.Errorf("the answer of %q %w", a.Command, ErrNoPage)
 	}
@@ -126,7 +121,6 @@ type answerPage struct {
 	opening
 
 	Details   []string
-	Timeline  *timeline
 	Sections  []section
 	Next      []series.Next
 	NextFirst bool // Next is a remedy, so it precedes the sections

@@ -9,7 +9,6 @@ import (
 	"slices"
 	"strings"
 
-	"spillway/internal/analysis/plan"
 	"spillway/internal/analysis/search"
 	"spillway/internal/analysis/sweep"
 	"spillway/internal/report/document"
@@ -34,7 +33,7 @@ func (a *Answer) Markdown(w io.Writer) error {
 	}
 	var p *answerPage
 	switch a.Command {
-	case "plan", plan.PredictCommand, search.Command:
+	case search.Command:
 		p, err = a.buildPage(linker{a.dir, a.dir})
 	case "sweep":
 		p, err = storedSweepPage(a.JSON)

@@ -236,20 +236,6 @@ func TestGatePageDrawsATailWhereItWasJudged(t *testing.T) {
 	contains(t, pageOf(t, a), `<circle cx="50%"`)
 }
 
-func TestPlanPage(t *testing.T) {
-	t.Parallel()
-	a := planAnswer()
-	contains(t, pageOf(t, a), `<p class="verdict good">MET</p>`, "<pre>--set service.count=2</pre>", "verified by a run of 200 msg/s", "<bdi>Ignored by the model</bdi>", "workers.limit",
-		"<bdi>220 ms</bdi></td><td><bdi>200 ms</bdi></td><td><bdi>&#43;10 %</bdi>", "not measured", `href="./a/01/report.html"`,
-		"<h2>Draining 180,000 messages</h2>", ">drain time (s)<", "<bdi>never</bdi>", "<h2>Your service</h2>", ">instances</text>")
-	a.Verification, a.Certainty.Ignored, a.Drain = nil, nil, nil
-	page := pageOf(t, a)
-	contains(t, page, "not verified")
-	if found := regexp.MustCompile("Ignored|Predicted and measured|Draining").FindString(page); found != "" {
-		t.Errorf("an empty section is shown: %s", found)
-	}
-}
-
 func TestComparePage(t *testing.T) {
 	t.Parallel()
 	a := compareAnswer()

@@ -6,11 +6,13 @@ import (
 	"fmt"
 	"path/filepath"
 
+	"spillway/internal/analysis/plan"
 	"spillway/internal/drill"
 	"spillway/internal/input/textfile"
 	"spillway/internal/report/document"
 	"spillway/internal/report/drilldoc"
 	"spillway/internal/report/gatedoc"
+	"spillway/internal/report/plandoc"
 )
 
 // ErrNoDocument is returned for the answer of a command that has no builder.
@@ -50,6 +52,10 @@ func (a *Answer) build(folder document.Folder) (*document.Document, error) {
 		return decodeAndBuild(a.JSON, folder, gatedoc.Gate)
 	case "compare":
 		return decodeAndBuild(a.JSON, folder, gatedoc.Compare)
+	case plan.Command:
+		return decodeAndBuild(a.JSON, folder, plandoc.Plan)
+	case plan.PredictCommand:
+		return decodeAndBuild(a.JSON, folder, plandoc.Prediction)
 	default:
 		return nil, ErrNoDocument
 	}

@@ -60,7 +60,7 @@ var pathNames = map[string]string{
 
 	"retry_storm.amplification":           "Deliveries per message",
 	"retry_storm.baseline_per_second":     "Arrival rate before the fault",
-	"retry_storm.peak_returns_per_second": "Peak retry rate in the fault",
+	"retry_storm.peak_returns_per_second": "Peak retry rate",
 	StormPath:                             RetryStormName,
 	UnsmoothedStormPath:                   "Unsmoothed retry storm size",
 	"retry_storm.synchronisation":         "Peak to mean retry rate",

@@ -17,6 +17,7 @@ import (
 	"spillway/internal/analysis/plan"
 	"spillway/internal/analysis/plan/builtin"
 	"spillway/internal/profile"
+	"spillway/internal/report/plandoc"
 	"spillway/internal/report/plantest"
 	"spillway/internal/result"
 	"spillway/internal/testutil/must"
@@ -185,7 +186,7 @@ func (q planQuestion) ask(t *testing.T) *planAnswer {
 }
 
 func (a *planAnswer) String() string {
-	return fmt.Sprintf("%s, %s, expected %s: %q %q", a.Headline(), a.Objectives[0].Expression, a.Objectives[0].Text(), a.Sets(), a.Misses)
+	return fmt.Sprintf("%s, %s, expected %s: %q %q", plandoc.Headline(a.Plan), a.Objectives[0].Expression, a.Objectives[0].Text(), a.Sets(), a.Misses)
 }
 
 // remedies returns the keys that a plan changes, besides the workers and what follows from them.

@@ -31,6 +31,9 @@ import (
 // Schema is the version of a plan's JSON format. Keys may be added but are never renamed.
 const Schema = "spillway.plan/1"
 
+// Command is the Command of a Plan.
+const Command = "plan"
+
 // Plan is the result of capacity planning. Rates are total messages per second; null means unknown.
 type Plan struct {
 	Schema      string                    `json:"schema"`
@@ -59,6 +62,7 @@ type Plan struct {
 	Instances      []InstanceRow `json:"instances"`            // measured throughput of a user's service
 	MissingRunSets []string      `json:"measure"`              // --set arguments of the run of a user's service that the plan still needs
 	Verification   *Verification `json:"verification"`         // null if no run has verified the plan
+	Unverified     *Unverified   `json:"unverified,omitempty"`
 	Next           []series.Next `json:"next"`
 
 	// Given has each --set that changes the system, such as a priority, rather than the test, such as a backlog.
@@ -104,7 +108,7 @@ func New(req Request) *Plan {
 	}
 	return &Plan{
 		Schema:  Schema,
-		Command: "plan",
+		Command: Command,
 		Asked: Asked{
 			RatePerSecond: req.Rate,
 			SizeBytes:     req.Size,

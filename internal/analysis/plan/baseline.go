@@ -27,6 +27,14 @@ type Baseline struct {
 // Baseline returns Before, or an unknown baseline if that is null.
 func (p *Plan) Baseline() *Baseline { return cmp.Or(p.Before, &Baseline{}) }
 
+// Current returns what the user's own settings do. All that is unknown is zero or null.
+func (p *Plan) Current() *RetryRow {
+	if len(p.Retries) > 0 && !slices.ContainsFunc(p.Given, p.Changes) {
+		return &p.Retries[0]
+	}
+	return &p.Baseline().RetryRow
+}
+
 // Moments returns the timeline of the plan, which may be empty.
 func (p *Plan) Moments() []Moment {
 	switch {
@@ -45,11 +53,7 @@ func (p *Plan) ComparedRetries() []RetryRow {
 		return p.Retries
 	}
 
-	planned := p.Retries[len(p.Retries)-1]
-	if len(p.Retries) == 1 {
-		planned.Name = "as given"
-	}
-	return []RetryRow{p.Baseline().RetryRow, planned}
+	return []RetryRow{p.Baseline().RetryRow, p.Retries[len(p.Retries)-1]}
 }
 
 // ChangesRetries reports whether the plan has other delays or attempts than the baseline, or another breaker.
@@ -118,12 +122,22 @@ func (p *Plan) Changes(s Setting) bool { return s.Value != p.ValueBefore(s) }
 // ChangedSettings returns those of AllSettings that differ from the baseline, the changes of design first.
 func (p *Plan) ChangedSettings() []Setting {
 	changed := slices.DeleteFunc(p.AllSettings(), func(s Setting) bool { return !p.Changes(s) })
-	slices.SortStableFunc(changed, func(a, b Setting) int { return format.CompareChanges(p.changeOf(a), p.changeOf(b)) })
+	slices.SortStableFunc(changed, func(a, b Setting) int { return format.CompareChanges(p.ChangeOf(a), p.ChangeOf(b)) })
 	return changed
 }
 
-func (p *Plan) changeOf(s Setting) format.SettingChange {
-	return format.SettingChange{Key: s.Key(), From: p.ValueBefore(s), To: s.Value}
+// ChangeOf returns a setting beside its value in the baseline.
+func (p *Plan) ChangeOf(s Setting) format.SettingChange {
+	change := format.SettingChange{Key: s.Key(), From: p.ValueBefore(s), To: s.Value}
+	if s.Path == attemptsKey && p.ChoosesServiceRetries() {
+		change.To = p.Retries[len(p.Retries)-1].AttemptsText()
+	}
+	return change
+}
+
+// IsCount reports whether the setting is a number of workers or instances.
+func (s Setting) IsCount() bool {
+	return s.Path == serviceCountKey || strings.HasSuffix(s.Path, workersCountKey)
 }
 
 // TotalWorkers returns the planned number of workers or instances, with its noun. It is 0 if there is none.
@@ -137,6 +151,9 @@ func (p *Plan) TotalWorkers() (n int, noun string) {
 		}
 	}
 
+	if len(p.Instances) > 0 {
+		return 0, "instance"
+	}
 	if p.Scenario != nil && p.Scenario.Workers > 0 {
 		return p.Scenario.Workers, "worker"
 	}

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"spillway/internal/analysis/compare"
 	"spillway/internal/result"
 )
 
@@ -13,11 +14,12 @@ type Certainty struct {
 	Level       string   `json:"level"`  // good, fair or poor
 	Margin      float64  `json:"margin"` // fraction by which handlers and servers may be slower than measured
 	Reasons     []string `json:"reasons"`
-	Calibration []string `json:"calibration"` // ids of the runs used
-	Excluded    []string `json:"left_out"`    // excluded runs, with the reasons
-	Hardware    string   `json:"hardware"`    // machine and servers that the plan applies to
-	Bottlenecks []string `json:"bottlenecks"` // bottlenecks of the runs used
-	Ignored     []string `json:"ignored"`     // settings that are not modelled
+	Calibration []string `json:"calibration"`          // ids of the runs used
+	Excluded    []string `json:"left_out"`             // excluded runs, with the reasons
+	Hardware    string   `json:"hardware"`             // machine and servers that the plan applies to
+	Bottlenecks []string `json:"bottlenecks"`          // bottlenecks of the runs used
+	Ignored     []string `json:"ignored"`              // settings that are not modelled
+	NoisyRuns   int      `json:"noisy_runs,omitempty"` // how many of the runs used had noisy timings
 }
 
 // Confidence levels.
@@ -32,14 +34,12 @@ func (c *Certainty) AddCaveat(format string, args ...any) {
 	c.Reasons = append(c.Reasons, fmt.Sprintf(format, args...))
 }
 
-const ignoresPrefix = "the plan ignores "
-
 // SetLevel sets the confidence level. An ignored setting can invalidate every figure, so it always
 // gives Poor.
 func (c *Certainty) SetLevel() {
 	switch {
 	case len(c.Ignored) > 0:
-		c.AddCaveat(ignoresPrefix+"%s", strings.Join(c.Ignored, ", "))
+		c.Reasons = slices.Insert(c.Reasons, 0, "the plan ignores "+strings.Join(c.Ignored, ", "))
 		c.Level = Poor
 	case len(c.Reasons) > 0:
 		c.Level = Fair
@@ -48,10 +48,12 @@ func (c *Certainty) SetLevel() {
 	}
 }
 
-// AddCPUCaveat adds a caveat if spillway itself was short of CPU in any run.
-func (c *Certainty) AddCPUCaveat(runs []Throughput) {
+// NoteMachine counts the runs with noisy timings, and adds a caveat if spillway itself was short of CPU in any.
+func (c *Certainty) NoteMachine(runs []Throughput) {
+	c.NoisyRuns = 0
 	starved := 0
 	for _, t := range runs {
+		c.NoisyRuns += compare.BusyOf(t.Result).Noisy
 		if slices.ContainsFunc(t.Result.Findings, result.Finding.IsOwnLimit) {
 			starved++
 		}

@@ -2,8 +2,6 @@ package plan
 
 import (
 	"fmt"
-
-	"spillway/internal/analysis/format"
 )
 
 // Fleet is the plan for the instances of a user's service under varying traffic, or in an outage.
@@ -93,18 +91,4 @@ type Usage struct {
 	Messages *float64 `json:"messages"` // deliveries, and the service's publishes
 	Commits  *float64 `json:"commits"`
 	WALBytes *float64 `json:"wal_bytes"`
-}
-
-// ConnectionsText returns the database connections beside their limit, or "" if they are unknown.
-func (p *Plan) ConnectionsText() string {
-	switch demand := p.Demand; {
-	case p.Connections == nil:
-		return ""
-	case demand == nil || demand.ConnectionLimit == nil:
-		return format.Count(*p.Connections)
-	case demand.LimitIsGiven:
-		return format.Count(*p.Connections) + " of at most " + format.Count(*demand.ConnectionLimit)
-	default:
-		return format.Count(*p.Connections) + "; the test server allows " + format.Count(*demand.ConnectionLimit)
-	}
 }

@@ -39,10 +39,16 @@ func AllMet(outcomes []result.ThresholdOutcome) bool {
 func MissedObjectives(outcomes []result.ThresholdOutcome, source string) (out []string) {
 	for _, o := range outcomes {
 		if o.IsMissed() {
-			out = append(out, fmt.Sprintf("%s is missed: %s %s", o.Expression, source, cmp.Or(o.Text(), "no value")))
+			out = append(out, fmt.Sprintf("%s is missed: %s %s", profile.WithShortNames(o.Expression), source, cmp.Or(o.Text(), "no value")))
 		}
 	}
 	return out
+}
+
+// OtherMisses returns the misses that Plan.Objectives does not already show. Those of a verification have measured values.
+func (p *Plan) OtherMisses() []string {
+	shown := MissedObjectives(p.Objectives, "expected")
+	return slices.DeleteFunc(slices.Clone(p.Misses), func(miss string) bool { return slices.Contains(shown, miss) })
 }
 
 // NoteMissedThresholds records the thresholds among some outcomes whose values are known and miss them.

@@ -22,6 +22,11 @@ type Outcome struct {
 // HasLimit reports whether an objective limits the figure, be it a stated or an implied one.
 func (o *Outcome) HasLimit() bool { return o.Op != "" }
 
+// IsWithinLimit reports whether Before or After meets the limit.
+func (o *Outcome) IsWithinLimit(side result.ThresholdOutcome) bool {
+	return o.HasLimit() && (side.OK || result.Judge(o.Threshold, result.Exactly(side.Observed)).OK)
+}
+
 // strain returns the factor by which the figure exceeds its limit, which is below 1 within the limit.
 func (o *Outcome) strain() float64 {
 	figure := cmp.Or(o.Measured, o.After.Observed)
@@ -61,7 +66,7 @@ func (p *Plan) ObjectiveOutcomes() []Outcome {
 		}
 		limit.Text = objective.Expression
 
-		o := p.outcomeAt(limit.Path, baseline)
+		o := p.outcomeAt(limit.Path)
 		o.Threshold = limit
 		o.IsMet = objective.OK
 		o.After = objective
@@ -82,11 +87,11 @@ func (p *Plan) ObjectiveOutcomes() []Outcome {
 func (p *Plan) Outcomes() []Outcome {
 	outcomes := p.ObjectiveOutcomes()
 	for _, limit := range p.mainFigures() {
-		o := p.outcomeAt(limit.Path, p.Baseline())
+		o := p.outcomeAt(limit.Path)
 		o.Threshold = limit
 
 		isListed := slices.ContainsFunc(outcomes, func(other Outcome) bool { return other.Path == o.Path })
-		isOfAllClasses := !o.HasLimit() && len(p.ClassesWithObjective()) > 0 // it would hide the class that matters
+		isOfAllClasses := !o.HasLimit() && o.Path != ParkedPath && len(p.ClassesWithObjective()) > 0 // it would hide the class that matters
 		if o.After.Observed == nil || isListed || isOfAllClasses {
 			continue
 		}
@@ -106,26 +111,37 @@ func (p *Plan) mainFigures() []profile.Threshold {
 		drain = profile.Threshold{Path: DrainPath, Op: "<=", Value: within}
 	}
 
-	parked := profile.Threshold{Path: ParkedPath, Op: "=="}
-	if slices.ContainsFunc(p.Objectives, func(o result.ThresholdOutcome) bool { return strings.Contains(o.Expression, ParkedPath) }) {
-		parked.Op = "" // that objective replaces the implied one
-	}
-
+	var figures []profile.Threshold
 	switch {
 	case p.Asked.Backlog > 0:
-		return []profile.Threshold{drain}
+		figures = append(figures, drain)
 	case p.Asked.OutageSeconds > 0:
-		return []profile.Threshold{age, drain, parked}
+		figures = append(figures, age, drain, profile.Threshold{Path: StormPath})
 	case p.Fleet != nil || p.HasVaryingTraffic():
-		return []profile.Threshold{age}
+		figures = append(figures, age)
 	default:
-		return []profile.Threshold{{Path: P99Path}}
+		figures = append(figures, profile.Threshold{Path: P99Path})
 	}
+
+	eitherParks := result.OrZero(p.Current().Simulated.Parked) > 0 || result.OrZero(p.Simulated.Parked) > 0
+	if p.Asked.OutageSeconds > 0 || eitherParks {
+		figures = append(figures, p.impliedLimitOnParked())
+	}
+	return figures
 }
 
-func (p *Plan) outcomeAt(path string, baseline *Baseline) Outcome {
+// impliedLimitOnParked has no operator if an objective replaces it, or if the plan parks messages that can never succeed.
+func (p *Plan) impliedLimitOnParked() profile.Threshold {
+	isStated := slices.ContainsFunc(p.Objectives, func(o result.ThresholdOutcome) bool { return strings.Contains(o.Expression, ParkedPath) })
+	if isStated || (len(p.Misses) == 0 && result.OrZero(p.Simulated.Parked) > 0) {
+		return profile.Threshold{Path: ParkedPath}
+	}
+	return profile.Threshold{Path: ParkedPath, Op: "=="}
+}
+
+func (p *Plan) outcomeAt(path string) Outcome {
 	o := Outcome{
-		Before: result.ThresholdOutcome{Expression: path, Observed: baseline.Simulated.At(path)},
+		Before: result.ThresholdOutcome{Expression: path, Observed: p.Current().Simulated.At(path)},
 		After:  result.ThresholdOutcome{Expression: path, Observed: p.Simulated.At(path)},
 	}
 	if v := p.Verification; v != nil && p.Fleet == nil { // the run of a fleet has a smaller scenario

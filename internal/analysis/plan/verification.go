@@ -72,20 +72,16 @@ func (p *Plan) WhyNotRun() string {
 	return ""
 }
 
-// NoteUnusable adds a note that the run which was to verify the plan is invalid or broke a
-// guarantee, and why.
-func (p *Plan) NoteUnusable(r *result.Result) {
-	why := r.FirstError()
-	if r.InvalidOnlyByHost() {
-		why = compare.BusyOf(r).Notes()[0] // the one note says what kept the machine busy, and what to do about it
-	}
-	p.Notes = append(p.Notes, NotVerified(r)+": "+why)
+// Unverified says why the run that was to verify a plan could not.
+type Unverified struct {
+	BrokeGuarantee bool   `json:"broke_guarantee"` // otherwise it is invalid
+	Why            string `json:"why"`             // the run's first error, or what kept the machine busy
 }
 
-// NotVerified says why a run could not verify the plan.
-func NotVerified(r *result.Result) string {
-	if r.BrokeGuarantee() {
-		return "NOT VERIFIED, the run broke a guarantee"
+// NoteUnusable records that the run which was to verify the plan is invalid or broke a guarantee.
+func (p *Plan) NoteUnusable(r *result.Result) {
+	p.Unverified = &Unverified{BrokeGuarantee: r.BrokeGuarantee(), Why: r.FirstError()}
+	if r.InvalidOnlyByHost() {
+		p.Unverified.Why = compare.BusyOf(r).Notes()[0] // the one note also says what to do about it
 	}
-	return "NOT VERIFIED, the run is invalid"
 }

@@ -11,7 +11,7 @@ import (
 
 // Timeline is a chart of panels that share their time axis. All its series have a value for each step.
 type Timeline struct {
-	Description string  // for a screen reader
+	Description string  // in the legend, and for a screen reader
 	Seconds     float64 // the time that it spans
 	Start       string  // says where it begins; may be empty
 

@@ -2,19 +2,19 @@
 package plantest
 
 import (
-	"io"
 	"math"
 	"os"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"testing"
 
 	"spillway/internal/analysis/plan"
 	"spillway/internal/analysis/plan/builtin"
 	"spillway/internal/profile"
-	"spillway/internal/report/terminal"
+	"spillway/internal/report/document"
+	"spillway/internal/report/plandoc"
 	"spillway/internal/result"
-	"spillway/internal/testutil/golden"
 	"spillway/internal/testutil/must"
 )
 
@@ -77,9 +77,11 @@ func SimulatedRun(t *testing.T, p *profile.Profile) plan.Run {
 }
 
 // Text returns the full text of a plan.
-func Text(t *testing.T, p *plan.Plan) string {
-	t.Helper()
-	return golden.Written(t, func(w io.Writer) error { return terminal.Plan(w, p) })
+func Text(p *plan.Plan) string { return document.Terminal{}.Full(plandoc.Plan(p, document.Folder{})) }
+
+// Screen returns what a plan prints without --verbose.
+func Screen(p *plan.Plan, columns int) string {
+	return document.Terminal{Columns: columns}.Screen(plandoc.Plan(p, document.Folder{}))
 }
 
 // SLO returns one objective.
@@ -106,12 +108,14 @@ func SeriesDir(t *testing.T, rows ...string) string {
 	return dir
 }
 
-// WantText checks that the full text of a plan contains each text.
+var spaces = regexp.MustCompile(`\s+`)
+
+// WantText checks that the full text of a plan contains each text. Any run of spaces and line ends counts as one space.
 func WantText(t *testing.T, made *plan.Plan, wants ...string) {
 	t.Helper()
-	said := Text(t, made)
+	said := Text(made)
 	for _, want := range wants {
-		if !strings.Contains(said, want) {
+		if !strings.Contains(spaces.ReplaceAllString(said, " "), spaces.ReplaceAllString(want, " ")) {
 			t.Errorf("no %q in\n%s", want, said)
 		}
 	}

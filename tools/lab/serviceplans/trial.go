@@ -14,6 +14,7 @@ import (
 	"spillway/internal/analysis/plan"
 	"spillway/internal/analysis/plan/userservice"
 	"spillway/internal/profile"
+	"spillway/internal/report/plandoc"
 )
 
 // Trial is the plan for a drawn service and question, beside the truth.
@@ -149,7 +150,7 @@ func (s *service) brokenLaw(q *question, p *profile.Profile, made *plan.Plan, ru
 	further.Result.Run.ID = "further"
 	again, err := userservice.Build(q.Request, p, append(runs, further))
 	if err == nil && (!again.Met || countOf(again.Plan) > count) {
-		return fmt.Sprintf("after a good run of %d instances, it is %s %s", n, again.Verdict(), again.Headline()), nil
+		return fmt.Sprintf("after a good run of %d instances, it is %s %s", n, again.Verdict(), plandoc.Headline(again.Plan)), nil
 	}
 	return "", err
 }

@@ -7,6 +7,7 @@ import (
 	"strconv"
 	"testing"
 
+	"spillway/internal/report/plandoc"
 	"spillway/internal/testutil/must"
 )
 
@@ -18,7 +19,7 @@ func TestRun_noneIsWrong(t *testing.T) {
 			t.Parallel()
 			trial := must.Get(Run(n))(t)
 			if v := trial.Verdict(); v == Wrong || v == Withheld {
-				t.Errorf("%s %s, and the true oldest age is %.0f s; %s", trial.Plan.Verdict(), trial.Plan.Headline(), trial.Oldest, trial.BrokenLaw)
+				t.Errorf("%s %s, and the true oldest age is %.0f s; %s", trial.Plan.Verdict(), plandoc.Headline(trial.Plan), trial.Oldest, trial.BrokenLaw)
 			}
 		})
 	}

@@ -12,6 +12,7 @@ import (
 	"spillway/internal/analysis/plan"
 	"spillway/internal/analysis/plan/builtin"
 	"spillway/internal/profile"
+	"spillway/internal/report/plandoc"
 	"spillway/internal/report/plantest"
 	"spillway/internal/result"
 	"spillway/internal/testutil/must"
@@ -98,7 +99,7 @@ func TestBuild_choosesEachBrokersRemedy(t *testing.T) {
 		t.Run(want, func(t *testing.T) {
 			t.Parallel()
 			if made := planOn(t, tt.req, onBroker(t, tt.broker, tt.sets...)); !made.Met || !slices.Contains(made.Sets(), want) {
-				t.Errorf("%s: %q %q", made.Headline(), made.Sets(), made.Misses)
+				t.Errorf("%s: %q %q", plandoc.Headline(made), made.Sets(), made.Misses)
 			}
 		})
 	}
@@ -110,7 +111,7 @@ func TestBuild_onSQSChoosesOnlyDelaysThatItHas(t *testing.T) {
 	made := planOn(t, plan.Request{Rate: 10, SLOs: plantest.SLO(t, "p99<900ms")}, p)
 
 	if _, err := plan.WithSets(p, made.Sets()); err != nil || made.Met || made.Offer != nil {
-		t.Errorf("%s: %q %q, offer %+v: %v", made.Headline(), made.Sets(), made.Misses, made.Offer, err)
+		t.Errorf("%s: %q %q, offer %+v: %v", plandoc.Headline(made), made.Sets(), made.Misses, made.Offer, err)
 	}
 }
 
@@ -237,7 +238,7 @@ func TestLongPolls_fillTheBufferOfOneWorker(t *testing.T) {
 	plantest.Near(t, "capacity", *simulated(profile.BrokerSQS, 80).Rates.Applied, *simulated(profile.BrokerRabbitMQ, 80).Rates.Applied, 0.01)
 
 	req := plan.Request{Rate: 20, Arrivals: "constant", SLOs: plantest.SLO(t, plan.P99Path+"<250ms")}
-	if made := planOn(t, req, onFourWorkers(profile.BrokerSQS, 20)); !made.Met || !strings.Contains(made.Headline(), "prefetch 1:") {
-		t.Errorf("want a lower prefetch:\n%s", plantest.Text(t, made))
+	if made := planOn(t, req, onFourWorkers(profile.BrokerSQS, 20)); !made.Met || !strings.Contains(plandoc.Headline(made), "prefetch 1:") {
+		t.Errorf("want a lower prefetch:\n%s", plantest.Text(made))
 	}
 }

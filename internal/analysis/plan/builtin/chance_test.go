@@ -106,7 +106,7 @@ func TestChanceIsNamed(t *testing.T) {
 	c.Stalls = sim.Stalls{Lengths: sim.Constant(200 * time.Millisecond), Between: 30 * time.Second}
 	for bound, left := range map[string]bool{"170ms": true, "5s": false} {
 		made := planned(t, plan.Request{Rate: 200, Size: p.Load.Size, SLOs: plantest.SLO(t, "oldest_age_seconds.unsettled.max<"+bound)}, p, c)
-		said := plantest.Text(t, made)
+		said := plantest.Text(made)
 		if got := strings.Contains(said, "oldest_age_seconds.unsettled.max<"+bound+" holds in some simulated runs"); got != left || left == (made.Certainty.Level == plan.Good) {
 			t.Errorf("chance is named: %v, want %v, in\n%s", got, left, said)
 		}

@@ -69,10 +69,10 @@ func planMail(t *testing.T, sets []string, slos ...string) *plan.Plan {
 
 func says(t *testing.T, made *plan.Plan, verdict string, texts ...string) {
 	t.Helper()
-	all := strings.Join(strings.Fields(plantest.Text(t, made)), " ")
+	all := strings.Join(strings.Fields(plantest.Text(made)), " ")
 	for _, text := range append(texts, "") {
 		if made.Verdict() != verdict || !strings.Contains(all, text) {
-			t.Fatalf("got %s, want %s and %q in\n%s", made.Verdict(), verdict, text, plantest.Text(t, made))
+			t.Fatalf("got %s, want %s and %q in\n%s", made.Verdict(), verdict, text, plantest.Text(made))
 		}
 	}
 }
@@ -118,7 +118,7 @@ func TestQuota_givesTheRateLimitAndTheEarliestTime(t *testing.T) {
 	t.Parallel()
 	sets := []string{campaign, ownQueues, "workers.service.quota=105"}
 	if made := planMail(t, sets, mailDrain+"<5m"); !made.Met || number(t, made, "workers.rate_limit") != 105 {
-		t.Errorf("below the quota:\n%s", plantest.Text(t, made))
+		t.Errorf("below the quota:\n%s", plantest.Text(made))
 	}
 	says(t, planMail(t, sets, mailDrain+"<2m"), "MISSED", "the limit of workers.service.quota=105 is 105 msg/s with any number of workers, so mail drains in 3 min")
 }
@@ -175,7 +175,7 @@ func TestClasses_haveObjectivesInEveryQuestion(t *testing.T) {
 			made := planned(t, req, mail(t, sets...), fastServers(t))
 			says(t, made, "MET", "reset oldest age", "mail parked")
 			if c := made.Simulated.Classes; req.Outage == 0 && !(*c["reset"].OldestAgeMaxSeconds < *c["mail"].OldestAgeMaxSeconds) {
-				t.Errorf("the priority does not act:\n%s", plantest.Text(t, made))
+				t.Errorf("the priority does not act:\n%s", plantest.Text(made))
 			}
 		})
 	}
@@ -254,7 +254,7 @@ func TestCampaign_isVerifiedInPart(t *testing.T) {
 			r.Classes["reset"] = nil
 		}
 		if check.Judge(r, "verify-01"); made.Verdict() != row.verdict {
-			t.Errorf("%s: got\n%s", name, plantest.Text(t, made))
+			t.Errorf("%s: got\n%s", name, plantest.Text(made))
 		}
 	}
 }
@@ -301,7 +301,7 @@ func TestLaw_aDisturbedRunNeverTurnsMetIntoMissed(t *testing.T) {
 		disturbed := mailRun(t, "disturbed", 2+50*source.Float64())
 		disturbed.Result.Verdict = []result.Verdict{result.Pass, result.Invalid}[seed%2]
 		if made := planned(t, req, p, fastServers(t, disturbed)); made.Verdict() == "MISSED" {
-			t.Errorf("seed %d:\n%s", seed, plantest.Text(t, made))
+			t.Errorf("seed %d:\n%s", seed, plantest.Text(made))
 		}
 	}
 }

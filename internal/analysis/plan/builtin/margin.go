@@ -94,7 +94,7 @@ func addRunCaveats(c *plan.Certainty, runs []plan.Throughput) {
 	if anyRun(func(b *result.Bottleneck) bool { return b != nil && b.Name == result.BottleneckUnclear }) {
 		c.AddCaveat("the bottleneck of a run is unclear, so the model may miss it")
 	}
-	c.AddCPUCaveat(runs)
+	c.NoteMachine(runs)
 
 	if slices.ContainsFunc(runs, func(t plan.Throughput) bool {
 		b := t.Result.Bottleneck

@@ -31,7 +31,7 @@ func TestPlan_triesShorterTiersAfterItsFirstGuess(t *testing.T) {
 	t.Parallel()
 	made := question{rate: 20, outage: time.Minute, maxAge: 102 * time.Second, setByUser: []string{"workers.breaker.enabled"}}.plan(t)
 	if !made.Met || !slices.Contains(made.Sets(), "topology.tiers=[3s, 10s]") {
-		t.Errorf("met: %t, with %v\n%s", made.Met, made.Sets(), plantest.Text(t, made))
+		t.Errorf("met: %t, with %v\n%s", made.Met, made.Sets(), plantest.Text(made))
 	}
 }
 
@@ -50,13 +50,13 @@ func checkEasierQuestions(t *testing.T, seed uint64) {
 	q := question{rate: float64(5 + source.IntN(10)), outage: times(time.Minute, 0.3, 1)}
 	q.maxAge = q.outage + times(time.Minute, 0.3, 0.8)
 	if made := q.plan(t); !made.Met {
-		t.Fatalf("%+v leaves time for several of the shortest delays:\n%s", q, plantest.Text(t, made))
+		t.Fatalf("%+v leaves time for several of the shortest delays:\n%s", q, plantest.Text(made))
 	}
 	for _, easier := range []question{
 		{q.rate, q.outage, times(q.maxAge, 1, 3), nil}, {q.rate, times(q.outage, 0, 1), q.maxAge, nil}, {q.rate * (0.2 + 0.8*source.Float64()), q.outage, q.maxAge, nil},
 	} {
 		if made := easier.plan(t); !made.Met {
-			t.Errorf("%+v is met, but not %+v:\n%s", q, easier, plantest.Text(t, made))
+			t.Errorf("%+v is met, but not %+v:\n%s", q, easier, plantest.Text(made))
 		}
 	}
 }

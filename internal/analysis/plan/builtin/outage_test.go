@@ -42,14 +42,14 @@ func TestPlan_refusingDependencyNeedsMoreAttempts(t *testing.T) {
 	made := planFour(t, dependencyDown(0))
 	plantest.Near(t, "parked today", *made.Retries[0].Simulated.Parked, 10*(120-35), 0.01)
 	plantest.Near(t, "parked as planned", *made.Retries[1].Simulated.Parked, 0, 0)
-	plantest.WantText(t, made, "MET", "MET  8 attempts and prefetch 1 with the same 4 workers: ", "every call fails at once")
+	plantest.WantText(t, made, "MET", "MET  The current 4 workers are enough with 8 attempts and prefetch 1: ", "every call fails at once")
 }
 
 func TestPlan_hangingDependencyParksNothing(t *testing.T) {
 	t.Parallel()
 	made := planFour(t, dependencyDown(time.Minute))
 	if last := made.Retries[len(made.Retries)-1]; !made.Met || *made.Retries[0].Simulated.Parked != 0 || last.Attempts != 3 {
-		t.Errorf("want the current attempts, and nothing parked:\n%s", plantest.Text(t, made))
+		t.Errorf("want the current attempts, and nothing parked:\n%s", plantest.Text(made))
 	}
 	plantest.Near(t, "backlog", *made.Simulated.BacklogMessages, 10*120, 0.01)
 	plantest.WantText(t, planFour(t, dependencyDown(time.Minute), "workers.breaker.enabled=true"), "the breaker never opens", "window=1m41s")
@@ -67,7 +67,7 @@ func TestPlan_slowDependencyNeedsMoreHandlers(t *testing.T) {
 func TestPlan_recommendsBreakerIfNoRetriesHelp(t *testing.T) {
 	t.Parallel()
 	made := planFour(t, dependencyDown(0), "retry.attempts=3", "topology.tiers=[5s, 30s]", "workers.breaker.open_for=5s")
-	plantest.WantText(t, made, "MET", "MET  The breaker", "--set workers.breaker.enabled=true")
+	plantest.WantText(t, made, "MET", " enough with the breaker", "--set workers.breaker.enabled=true")
 }
 
 func TestPlan_missedSaysWhy(t *testing.T) {
@@ -111,7 +111,7 @@ func TestPlan_untestedDrainIsUndecidedOnlyIfItMatters(t *testing.T) {
 		req.SLOs = plantest.SLO(t, plan.OldestPath+"<"+age)
 		made := planned(t, *req, single(t, fourHandlers...), c)
 		if made.Verdict() != want {
-			t.Errorf("want %s:\n%s", want, plantest.Text(t, made))
+			t.Errorf("want %s:\n%s", want, plantest.Text(made))
 		}
 		plantest.Near(t, "oldest age", *made.Simulated.OldestAgeMaxSeconds, 120+30, 0.1)
 	}
@@ -155,6 +155,6 @@ func TestCheck_doesNotConfirmWithinOfAnOutage(t *testing.T) {
 	check := must.Get(builtin.NewCheck(made, *req, single(t, fourHandlers...), c, 0))(t)
 	check.Judge(must.Get(builtin.Simulate(check.Profile, c, 0, plan.FinalEvents))(t).Result, "verify-01")
 	if made.Met || !strings.Contains(made.Undecided, "does not judge --within") {
-		t.Errorf("want it undecided:\n%s", plantest.Text(t, made))
+		t.Errorf("want it undecided:\n%s", plantest.Text(made))
 	}
 }

@@ -123,8 +123,8 @@ func TestWhatWasNotMeasuredDecidesNothing(t *testing.T) {
 	if made.Met || made.Objectives[0].OK || made.Certainty.Level != plan.Poor {
 		t.Errorf("met %v, objectives %+v, %s", made.Met, made.Objectives, made.Certainty.Level)
 	}
-	said := plantest.Text(t, made)
-	for _, want := range []string{"UNDECIDED  ", "for 90 msg/s", "needs more than 120 msg/s from one broker", "open    retry_storm.recovery_seconds<45s"} {
+	said := plantest.Text(made)
+	for _, want := range []string{"UNDECIDED  ", "for 90 msg/s", "needs more than 120 msg/s from one broker", "< 45 s  undecided"} {
 		if !strings.Contains(said, want) {
 			t.Errorf("no %q in\n%s", want, said)
 		}
@@ -194,7 +194,7 @@ func TestNothingIsMadeWorseForWhatNothingMeets(t *testing.T) {
 		if made.Met || len(made.OtherMisses()) != 1 || !strings.Contains(made.OtherMisses()[0], why[bound]) {
 			t.Errorf("%s: met %v, misses %q", bound, made.Met, made.Misses)
 		}
-		if got, said := number(t, made, "workers.count"), plantest.Text(t, made); got < float64(p.Workers.Count) || !strings.Contains(said, "more workers do not help") || !strings.Contains(said, "MISSED  age 6 min 29 s misses its limit") {
+		if got, said := number(t, made, "workers.count"), plantest.Text(made); got < float64(p.Workers.Count) || !strings.Contains(said, "more workers do not help") || !strings.Contains(said, "would be 6 min 29 s, which misses its limit") {
 			t.Errorf("%s: %v workers in place of %d, in\n%s", bound, got, p.Workers.Count, said)
 		}
 	}

@@ -183,11 +183,11 @@ func TestRunsThatAreFarApartAreADoubt(t *testing.T) {
 	p, slow := settings(t), plantest.Measured("slow")
 	slow.Latency.Service = &result.Latency{Count: 36000, Min: 0.006, Mean: 0.015, P50: 0.0135, P90: 0.024, P95: 0.027, P99: 0.036, P999: 0.06, Max: 0.12}
 	alone := planned(t, plan.Request{Rate: 100, Size: p.Load.Size}, p, from(t, p, "one"))
-	if said := plantest.Text(t, alone); alone.Certainty.Margin != 0.2 || !strings.Contains(said, "Confidence: fair\n  - there is only one run") {
+	if said := plantest.Text(alone); alone.Certainty.Margin != 0.2 || !strings.Contains(said, "there is only one run") {
 		t.Errorf("one run: planned for %v more, in\n%s", alone.Certainty.Margin, said)
 	}
 	made := planned(t, plan.Request{Rate: 100, Size: p.Load.Size}, p, calibrated(t, plan.Run{Result: plantest.Measured("one"), Profile: p}, plan.Run{Result: slow, Profile: p}))
-	if said := plantest.Text(t, made); made.Certainty.Margin != 0.5 || !strings.Contains(said, "Confidence: fair\n  - database time differs by 200 %") {
+	if said := plantest.Text(made); made.Certainty.Margin != 0.5 || !strings.Contains(said, "database time differs by 200 %") {
 		t.Errorf("planned for %v more, in\n%s", made.Certainty.Margin, said)
 	}
 }

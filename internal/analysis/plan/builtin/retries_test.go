@@ -8,7 +8,6 @@ import (
 
 	"spillway/internal/analysis/plan"
 	"spillway/internal/report/plantest"
-	"spillway/internal/report/terminal"
 )
 
 // planLatency plans for workers whose calls fail at times, with retries that outlast 35 min 35 s.
@@ -32,7 +31,7 @@ func TestPlan_forALatencyKeepsTheOutage(t *testing.T) {
 		made := planLatency(t, "latency_seconds.sojourn."+tt.objective, nil, tt.sets...)
 		got := slices.DeleteFunc(made.Sets(), func(set string) bool { return strings.HasPrefix(set, "workers.") })
 		if !made.Met || !slices.Equal(got, tt.want) || len(made.Retries) != 2 || made.Retries[1].SurvivesSeconds < made.Retries[0].SurvivesSeconds {
-			t.Errorf("%s: want %q, and as long an outage:\n%s", name, tt.want, plantest.Text(t, made))
+			t.Errorf("%s: want %q, and as long an outage:\n%s", name, tt.want, plantest.Text(made))
 		}
 	}
 }
@@ -40,14 +39,14 @@ func TestPlan_forALatencyKeepsTheOutage(t *testing.T) {
 func TestPlan_showsWhatItChangesInTheRetries(t *testing.T) {
 	t.Parallel()
 	made := planLatency(t, "latency_seconds.sojourn.p99<2s", nil)
-	screen := strings.Join(strings.Fields(terminal.PlanScreen(made, nil, 80).Text(80)), " ")
+	screen := strings.Join(strings.Fields(plantest.Screen(made, 80)), " ")
 	for _, want := range []string{"Delays of 1s, 30s, 5m, 11 attempts", "outage survived about 35 min 35 s about 40 min 31 s", "'topology.tiers=[1s, 30s, 5m]'"} {
 		if !strings.Contains(screen, want) {
 			t.Errorf("no %q in %s", want, screen)
 		}
 	}
 	if made := planLatency(t, "latency_seconds.sojourn.p99<10s", nil); !made.Met || made.Retries != nil {
-		t.Errorf("the current retries meet the objective:\n%s", plantest.Text(t, made))
+		t.Errorf("the current retries meet the objective:\n%s", plantest.Text(made))
 	}
 }
 
@@ -66,13 +65,13 @@ func TestPlan_forAPeakGivesTheBacklog(t *testing.T) {
 	backlog := (60 - capacity) * 600
 	plantest.Near(t, "backlog", *made.Simulated.BacklogMessages, backlog, 0.08)
 	plantest.Near(t, "drain time", *made.Simulated.DrainSeconds, backlog/(capacity-20), 0.15)
-	screen := strings.Join(strings.Fields(terminal.PlanScreen(made, nil, 80).Text(80)), " ")
+	screen := strings.Join(strings.Fields(plantest.Screen(made, 80)), " ")
 	for _, want := range []string{"MISSED", "implied: keep up with the busiest minute", " messages at its largest, drained "} {
 		if !strings.Contains(screen, want) {
 			t.Errorf("no %q in %s", want, screen)
 		}
 	}
 	if never := planSingle(t, plan.Request{Rate: 45, Peak: 60, PeakFor: time.Minute}, "workers.count=4", "workers.service.mean=95ms"); never.Simulated.DrainSeconds != nil {
-		t.Errorf("workers that are slower than the load drain its backlog:\n%s", plantest.Text(t, never))
+		t.Errorf("workers that are slower than the load drain its backlog:\n%s", plantest.Text(never))
 	}
 }

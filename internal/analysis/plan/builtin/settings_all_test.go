@@ -62,7 +62,7 @@ func TestMake_advisesOnlyWhatRuns(t *testing.T) {
 	p := single(t, "workers.service.mean=8s")
 	made := planned(t, plan.Request{Rate: 50}, p, calibrated(t, plan.Run{Result: r, Profile: single(t)}))
 	if workers := number(t, made, "workers.count"); !made.Met || workers > 256 || *made.Connections > 80 || number(t, made, "workers.concurrency") != 2 {
-		t.Errorf("want at most 256 workers of 2 handlers, on a pool:\n%s", plantest.Text(t, made))
+		t.Errorf("want at most 256 workers of 2 handlers, on a pool:\n%s", plantest.Text(made))
 	}
 	single(t, made.Sets()...) // fails if a run would reject them
 }
@@ -83,7 +83,7 @@ func TestMake_missedHasAReason(t *testing.T) {
 	} {
 		plantest.WantText(t, planSingle(t, plan.Request{Rate: row.rate}, row.sets...), "MISSED", want)
 	}
-	plantest.WantText(t, planSingle(t, plan.Request{Rate: 0.05}, slow...), "MET  ", "for 0.05 msg/s", "implied keep up with the load", "workers.prefetch=1 ")
+	plantest.WantText(t, planSingle(t, plan.Request{Rate: 0.05}, slow...), "MET  ", "for 0.05 msg/s", "Implied keep up with the load", "workers.prefetch=1 ")
 	plantest.WantText(t, planSingle(t, plan.Request{Rate: 0.05, Outage: 2 * time.Minute}), "MET  ", "for 0.05 msg/s")
 }
 
@@ -92,7 +92,7 @@ func TestMake_backlog(t *testing.T) {
 	const work = "workers.service.mean=195ms" // five messages per second per worker
 	now := planSingle(t, plan.Request{Backlog: 180_000}, work)
 	if len(now.Drain) != 5 || now.Drain[0].Workers != 4 || number(t, now, "workers.count") != 4 {
-		t.Fatalf("want the measured workers and four doublings:\n%s", plantest.Text(t, now))
+		t.Fatalf("want the measured workers and four doublings:\n%s", plantest.Text(now))
 	}
 	for _, row := range now.Drain {
 		plantest.Near(t, "drain seconds", *row.Seconds, 180_000/(5*float64(row.Workers)), 0.03)
@@ -101,7 +101,7 @@ func TestMake_backlog(t *testing.T) {
 	within := planSingle(t, plan.Request{Backlog: 180_000, Rate: 50, Within: 15 * time.Minute}, work)
 	plantest.Near(t, "workers", number(t, within, "workers.count"), 56, 0.03)
 	if !within.Met || within.Drain[0].Seconds != nil || *within.Pessimistic.DrainSeconds > 920 {
-		t.Errorf("want it met, and never with four workers:\n%s", plantest.Text(t, within))
+		t.Errorf("want it met, and never with four workers:\n%s", plantest.Text(within))
 	}
 	plantest.WantText(t, planSingle(t, plan.Request{Backlog: 180_000, Within: time.Minute}, work, "workers.rate_limit=100"), "MISSED", "not within 60.0 s", "workers.rate_limit=100")
 	plantest.WantText(t, planSingle(t, plan.Request{Backlog: 180_000, Within: time.Minute}, "workers.service.mean=20ms"), "UNDECIDED", "untested rate")

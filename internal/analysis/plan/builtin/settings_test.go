@@ -56,7 +56,7 @@ func TestMake_ignoredKeyIsNeverGood(t *testing.T) {
 	if made := planSingle(t, plan.Request{Rate: 20}); made.Certainty.Level != plan.Good {
 		t.Errorf("%+v, want good", made.Certainty)
 	}
-	plantest.WantText(t, planSingle(t, plan.Request{Rate: 20}, "load.sku_draw.hot_share=0.5"), "Confidence: poor", "the plan ignores load.sku_draw.hot_share=0.5")
+	plantest.WantText(t, planSingle(t, plan.Request{Rate: 20}, "load.sku_draw.hot_share=0.5"), "Confidence poor: ", "the plan ignores load.sku_draw.hot_share=0.5")
 }
 
 func TestMake_starvedRunIsADoubt(t *testing.T) {
@@ -64,7 +64,7 @@ func TestMake_starvedRunIsADoubt(t *testing.T) {
 	r, p := plantest.Measured("starved"), single(t)
 	r.Findings = []result.Finding{{Severity: result.Warning, Code: "generator-lagged"}}
 	c := calibrated(t, plan.Run{Result: plantest.Measured("light"), Profile: p}, plan.Run{Result: r, Profile: p})
-	plantest.WantText(t, planned(t, plan.Request{Rate: 20}, p, c), "Confidence: fair", "short of CPU in 1 run")
+	plantest.WantText(t, planned(t, plan.Request{Rate: 20}, p, c), "Confidence fair: ", "short of CPU in 1 run")
 }
 
 func TestMake_unevenHandlersGetASmallPrefetch(t *testing.T) {
@@ -73,10 +73,10 @@ func TestMake_unevenHandlersGetASmallPrefetch(t *testing.T) {
 	req := plan.Request{Rate: 35, SLOs: plantest.SLO(t, "latency_seconds.sojourn.p99<3500ms")}
 	small, large := planSingle(t, req, uneven...), planSingle(t, req, append(uneven, "workers.prefetch=10")...)
 	if workers := number(t, small, "workers.count"); !small.Met || number(t, small, "workers.prefetch") != 1 || workers > 20 {
-		t.Errorf("want prefetch 1 and at most 20 workers:\n%s", plantest.Text(t, small))
+		t.Errorf("want prefetch 1 and at most 20 workers:\n%s", plantest.Text(small))
 	}
 	if number(t, large, "workers.prefetch") != 10 || number(t, large, "workers.count") < 1.5*number(t, small, "workers.count") {
-		t.Errorf("want the prefetch that was set, and far more workers for the wait behind slow jobs:\n%s", plantest.Text(t, large))
+		t.Errorf("want the prefetch that was set, and far more workers for the wait behind slow jobs:\n%s", plantest.Text(large))
 	}
 }
 
@@ -109,8 +109,8 @@ func TestCheck_theRunDecides(t *testing.T) {
 	c := calibrated(t, plan.Run{Result: r, Profile: single(t)})
 	req := plan.Request{Rate: 40, SLOs: plantest.SLO(t, "latency_seconds.sojourn.p99<1s"), Stacks: 1, Queues: 1}
 	for want, row := range map[string]struct{ goodput, p99 float64 }{
-		"MET  3 workers and prefetch 1: p99 ":                               {42, 0.2},
-		"because latency_seconds.sojourn.p99<1s is missed: measured 12.0 s": {42, 12},
+		"MET  3 workers are enough with prefetch 1: ":                               {42, 0.2},
+		"p99<1s is missed: measured 12.0 s": {42, 12},
 		"because the run did not keep up":                                   {18, 0.2},
 	} {
 		made := planned(t, req, p, c)
@@ -119,7 +119,7 @@ func TestCheck_theRunDecides(t *testing.T) {
 		run.Rates.Applied, run.Latency.Sojourn = &row.goodput, &result.Latency{Count: 1200, P50: 0.05, P99: row.p99}
 		must.Get(builtin.NewCheck(made, req, p, c, 0))(t).Judge(run, "verify-01")
 		plantest.WantText(t, made, want, " by a run: 40 msg/s for 30.0 s", "predicted")
-		if said := plantest.Text(t, made); strings.Contains(said, run.Bottleneck.Advice) == made.Met {
+		if said := plantest.Text(made); strings.Contains(said, run.Bottleneck.Advice) == made.Met {
 			t.Errorf("want the run's advice only if the plan failed:\n%s", said)
 		}
 		if row.p99 == 12 {
@@ -128,7 +128,7 @@ func TestCheck_theRunDecides(t *testing.T) {
 		if made.Undecided != "" || made.Met != strings.HasPrefix(want, "MET") {
 			t.Errorf("%s: %s", want, made.Verdict())
 		}
-		if said := plantest.Text(t, made); made.Met && strings.Contains(said, "untested") {
+		if said := plantest.Text(made); made.Met && strings.Contains(said, "untested") {
 			t.Errorf("the rate that was run is called untested:\n%s", said)
 		}
 	}

@@ -68,6 +68,6 @@ func checkOneWorkerFewer(t *testing.T, made *plan.Plan, counts int) {
 		}
 	}
 	if counts != 0 {
-		t.Errorf("%d counts have no reason for their last worker in\n%s", counts, plantest.Text(t, made))
+		t.Errorf("%d counts have no reason for their last worker in\n%s", counts, plantest.Text(made))
 	}
 }

@@ -118,7 +118,7 @@ func (a *Answer) decideVerdict() {
 	a.Met = len(a.Settings) > 0 && len(a.Misses) == 0
 	a.addQueueDoubts()
 	a.addCapacityDoubts()
-	a.Certainty.AddCPUCaveat(a.model.runs)
+	a.Certainty.NoteMachine(a.model.runs)
 
 	if a.model.runs[0].Profile.Topology.MemoryLimit > 0 {
 		a.Certainty.AddCaveat("the plan does not model topology.memory_limit")

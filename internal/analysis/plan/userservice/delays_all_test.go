@@ -41,7 +41,7 @@ func TestServiceOutage_verifiesShortened(t *testing.T) {
 		plantest.Near(t, "predicted, in production time", *age.Predicted, 250, 0.01)
 		plantest.WantText(t, made.Plan, "in a run", result.DurationText(measuredAge/0.18))
 		if made.Verdict() != want {
-			t.Errorf("want %s:\n%s", want, plantest.Text(t, made.Plan))
+			t.Errorf("want %s:\n%s", want, plantest.Text(made.Plan))
 		}
 	}
 }
@@ -65,7 +65,7 @@ func TestServiceOutage_anEasierQuestionIsNotMissed(t *testing.T) {
 		met++
 		for _, easier := range [][3]float64{{rate, outage, age * between(1, 3)}, {rate, outage * between(0.1, 1), age}, {rate * between(0.2, 1), outage, age}} {
 			if made := ask(easier[0], easier[1], easier[2]); !made.Met {
-				t.Errorf("%v is met, but not %v:\n%s", [3]float64{rate, outage, age}, easier, plantest.Text(t, made.Plan))
+				t.Errorf("%v is met, but not %v:\n%s", [3]float64{rate, outage, age}, easier, plantest.Text(made.Plan))
 			}
 		}
 	}

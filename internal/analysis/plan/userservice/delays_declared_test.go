@@ -52,7 +52,7 @@ func TestDeclaredDelay_isKnown(t *testing.T) {
 				got = made.Retries[0].DelaysSeconds
 			}
 			if !slices.Equal(got, row.want) {
-				t.Errorf("want delays of %v s:\n%s", row.want, plantest.Text(t, made.Plan))
+				t.Errorf("want delays of %v s:\n%s", row.want, plantest.Text(made.Plan))
 			}
 		})
 	}

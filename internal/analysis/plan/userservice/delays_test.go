@@ -11,7 +11,6 @@ import (
 	"spillway/internal/analysis/plan/userservice"
 	"spillway/internal/profile"
 	"spillway/internal/report/plantest"
-	"spillway/internal/report/terminal"
 	"spillway/internal/result"
 	"spillway/internal/testutil/must"
 )
@@ -61,7 +60,7 @@ func planOutage(t *testing.T, req plan.Request, runs ...plan.Run) *userservice.A
 func TestServiceOutage_takesTheRetriesFromAShortenedRun(t *testing.T) {
 	t.Parallel()
 	made := planOutage(t, plan.Request{Rate: 20, Outage: 200 * time.Second}, saturated(t), shortOutage(t))
-	plantest.WantText(t, made.Plan, "MET", "MET  6 attempts with the same instance: ", "dependency outage of 200 s", "'topology.tiers=[10s, 1m]'", "Confidence: good")
+	plantest.WantText(t, made.Plan, "MET", "MET  The current instance is enough with 6 attempts: ", "dependency outage of 200 s", "'topology.tiers=[10s, 1m]'", "Confidence good: ")
 	current, recommended := made.Retries[0], made.Retries[1]
 	if !slices.Equal(current.DelaysSeconds, []float64{10, 60}) || current.Attempts != 4 || current.SurvivesSeconds != 130 || *recommended.Simulated.Parked != 0 {
 		t.Errorf("current %+v, recommended %+v", current, recommended)
@@ -71,7 +70,7 @@ func TestServiceOutage_takesTheRetriesFromAShortenedRun(t *testing.T) {
 	plantest.Near(t, "oldest age, at the first attempt after the outage", *recommended.Simulated.OldestAgeMaxSeconds, 250, 0.01)
 	plantest.Near(t, "drain, one delay", *recommended.Simulated.DrainSeconds, 60, 0.02)
 	plantest.Near(t, "storm, four retries of each message, and chance", *recommended.Simulated.PeakReturnsPerSecond, 4*20+15, 0.12)
-	if screen := terminal.PlanScreen(made.Plan, nil, 80).Text(80); !strings.Contains(screen, "parked per day") {
+	if screen := plantest.Screen(made.Plan, 80); !strings.Contains(screen, "1,420, missed") {
 		t.Errorf("the table is cut:\n%s", screen)
 	}
 }
@@ -89,12 +88,12 @@ func TestServiceOutage_verdicts(t *testing.T) {
 		runs []plan.Run
 		says []string
 	}{
-		"an outage that they survive": {plan.Request{}, []plan.Run{saturated(t), shortOutage(t)}, []string{"MET", "The current instance: ", "'topology.tiers=[10s, 1m]' unchanged", "retry.attempts=4 unchanged"}},
-		"a shorter last delay":        {plan.Request{Outage: 95 * time.Second, SLOs: within("115s")}, []plan.Run{saturated(t), shortOutage(t)}, []string{"MET", "Delays of 10s, 30s and 5 attempts with"}},
+		"an outage that they survive": {plan.Request{}, []plan.Run{saturated(t), shortOutage(t)}, []string{"MET", "The current instance is enough: ", "topology.tiers [10s, 1m] [10s, 1m] unchanged", "retry.attempts 4 4 unchanged"}},
+		"a shorter last delay":        {plan.Request{Outage: 95 * time.Second, SLOs: within("115s")}, []plan.Run{saturated(t), shortOutage(t)}, []string{"MET", "with delays of 10s, 30s and 5 attempts"}},
 		"an age below the outage":     {plan.Request{SLOs: within("90s"), KeysSetByUser: []string{"service.count"}}, []plan.Run{saturated(t), shortOutage(t)}, []string{"MISSED", "no delays from 1s to 1h help"}},
-		"stated by the user":          {plan.Request{StatedRetries: stated}, []plan.Run{saturated(t)}, []string{"MET", "The current instance: ", "'topology.tiers=[10s, 1m]' unchanged", "no run had an outage"}},
+		"stated by the user":          {plan.Request{StatedRetries: stated}, []plan.Run{saturated(t)}, []string{"MET", "The current instance is enough: ", "topology.tiers [10s, 1m] [10s, 1m] unchanged", "no run had an outage"}},
 		"passed by the profile": {plan.Request{}, []plan.Run{saturated(t, append(stated, "service.env.R='{{retry_delays_ms}} {{retry_attempts}}'")...)},
-			[]string{"MET", "The current instance: ", "'topology.tiers=[10s, 1m]' unchanged", "retry.attempts=4 unchanged"}},
+			[]string{"MET", "The current instance is enough: ", "topology.tiers [10s, 1m] [10s, 1m] unchanged", "retry.attempts 4 4 unchanged"}},
 		"no retry seen":                {plan.Request{}, []plan.Run{saturated(t)}, []string{"UNDECIDED", "no run shows the service's retry delays"}},
 		"a template that was not read": {plan.Request{}, []plan.Run{saturated(t, "service.files={app.yml: app.tmpl}")}, []string{"UNDECIDED", "no run shows the service's retry delays"}},
 		"none parked": {plan.Request{}, []plan.Run{with(shortOutage(t), func(r *result.Result) { r.Messages.ParkedValid = new(int64(0)) })},
@@ -105,12 +104,12 @@ func TestServiceOutage_verdicts(t *testing.T) {
 			[]string{"UNDECIDED", "the retries show no delays"}},
 		"a service that the model does not fit": {plan.Request{}, []plan.Run{saturated(t), with(shortOutage(t), func(r *result.Result) { r.OldestAge.Unsettled.Max = 25 })},
 			[]string{"UNDECIDED", "does not explain run outage: its oldest age was 25.0 s"}},
-		"no run without a fault":        {plan.Request{Rate: 5}, []plan.Run{shortOutage(t)}, []string{"MET", "parked per day -", "unknown how often attempts fail"}},
+		"no run without a fault":        {plan.Request{Rate: 5}, []plan.Run{shortOutage(t)}, []string{"MET", "unknown how often attempts fail"}},
 		"a capacity that no run showed": {plan.Request{}, []plan.Run{shortOutage(t)}, []string{"UNDECIDED", "no run saturated the service"}},
 		"more than one instance handles": {plan.Request{Rate: 250, Outage: 20 * time.Second}, []plan.Run{saturated(t), shortOutage(t)},
 			[]string{"UNDECIDED", "2 instances may be enough"}},
 		"failures by chance": {plan.Request{StatedRetries: []string{stated[0], "retry.attempts=3"}, Outage: 5 * time.Second}, []plan.Run{saturated(t, "service.dependency.down=0.01")},
-			[]string{"MET", "MET 5 attempts with", "'topology.tiers=[10s, 1m]' unchanged", "parked per day 1.73"}},
+			[]string{"MET", "is enough with 5 attempts", "topology.tiers [10s, 1m] [10s, 1m] unchanged", "parked per day: below 0.01, and currently 1.73"}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -121,10 +120,10 @@ func TestServiceOutage_verdicts(t *testing.T) {
 				row.ask.Outage = 100 * time.Second
 			}
 			made := planOutage(t, row.ask, row.runs...)
-			if said := strings.Join(strings.Fields(plantest.Text(t, made.Plan)), " "); made.Verdict() != row.says[0] || slices.ContainsFunc(row.says, func(want string) bool {
+			if said := strings.Join(strings.Fields(plantest.Text(made.Plan)), " "); made.Verdict() != row.says[0] || slices.ContainsFunc(row.says, func(want string) bool {
 				return !strings.Contains(said, strings.Join(strings.Fields(want), " "))
 			}) {
-				t.Errorf("want %q in\n%s", row.says, plantest.Text(t, made.Plan))
+				t.Errorf("want %q in\n%s", row.says, plantest.Text(made.Plan))
 			}
 		})
 	}

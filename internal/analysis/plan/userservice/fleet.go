@@ -113,7 +113,7 @@ func (a *Answer) explainNoFleet(size sizing) {
 	if size.needsRun() {
 		a.requestPlateauRun(size)
 	} else {
-		a.Misses = []string{size.shortfall}
+		a.Misses = slices.DeleteFunc([]string{size.shortfall, size.wayOut}, func(text string) bool { return text == "" })
 	}
 }
 
@@ -170,12 +170,12 @@ func searchFleet(m *Model, w *workload, outage float64) (sizing, error) {
 		return sizeForWorkload(m, w, needed)
 	}
 
-	shortfall := "more instances do not help: even with plenty, " + format.Clauses(findMisses(w.req, &closest)...)
+	none := sizing{shortfall: "more instances do not help: even with plenty, " + format.Clauses(findMisses(w.req, &closest)...)}
 	if r := m.outage.retries; len(r.Delays) > 0 && m.outage.behaviour == returnsAfterDelays {
-		shortfall += fmt.Sprintf(". The service has delays of %s; plan finds better ones for --rate %s and --outage alone",
+		none.wayOut = fmt.Sprintf("the service has delays of %s, and plan finds better ones for --rate %s and --outage alone",
 			plan.DelayNames(r.Delays), format.Exact(math.Ceil(w.PeakRate)))
 	}
-	return sizing{shortfall: shortfall}, nil
+	return none, nil
 }
 
 // sizeForWorkload turns a capacity that is enough into the fewest instances. The search for that capacity stops

@@ -14,6 +14,7 @@ import (
 
 	"spillway/internal/analysis/plan"
 	"spillway/internal/analysis/plan/userservice"
+	"spillway/internal/report/plandoc"
 	"spillway/internal/report/plantest"
 	"spillway/internal/result"
 	"spillway/internal/testutil/must"
@@ -38,9 +39,9 @@ func TestFleet_verdicts(t *testing.T) {
 		runs   []plan.Run
 		says   []string
 	}{
-		"a fleet between the runs": {nil, usual(blocked(t, 20)), []string{"MET", "MET  6 instances: ", "6, interpolated", "the longest outage in a run was 20 s"}},
-		"a drain time":             {func(r *plan.Request) { r.Within = 30 * time.Minute }, usual(blocked(t, 20)), []string{"MET", "MET  8 instances: "}},
-		"a slow recovery":          {nil, usual(blocked(t, 25)), []string{"MET", "expected 10 min 5"}},
+		"a fleet between the runs": {nil, usual(blocked(t, 20)), []string{"MET", "MET  6 instances are enough: ", "6 instances with the outage (interpolated)", "the longest outage in a run was 20 s"}},
+		"a drain time":             {func(r *plan.Request) { r.Within = 30 * time.Minute }, usual(blocked(t, 20)), []string{"MET", "MET  8 instances are enough: "}},
+		"a slow recovery":          {nil, usual(blocked(t, 25)), []string{"MET", "would be 10 min 5"}},
 		"a recovery that may grow": {nil, usual(blocked(t, 31)), []string{"UNDECIDED", "backs off in its own process"}},
 		"waits that grow": {nil, usual(with(blocked(t, 21), func(r *result.Result) {
 			r.Service.Attempts.Retries = []result.ServiceRetry{{MinHeldSeconds: 1}, {MinHeldSeconds: 2}, {MinHeldSeconds: 4}, {MinHeldSeconds: 8}}
@@ -48,9 +49,9 @@ func TestFleet_verdicts(t *testing.T) {
 		"instances that clash": {nil, []plan.Run{fleetRun(t, 1, 100), with(fleetRun(t, 2, 90), func(r *result.Result) { r.Service.Exits = []result.ServiceExit{{Status: new(1)}} })},
 			[]string{"UNDECIDED", "excluded: at-2: an instance crashed"}},
 		"retries at the end of the queue": {nil, usual(republished), []string{"UNDECIDED", "11 instances may", "publishes its messages again at once"}},
-		"a day":                           {func(r *plan.Request) { r.Peak, r.PeakFor, r.Outage, r.Day = 0, 0, 0, []float64{1, 6, 2} }, usual(), []string{"MET", "MET  7 instances: ", "a day of up to 600 msg/s"}},
-		"a recording":                     {func(r *plan.Request) { r.Peak, r.PeakFor, r.Outage, r.Traffic = 0, 0, 0, recorded }, usual(), []string{"MET", "MET  2 instances: ", "recorded traffic of 2 min"}},
-		"too few as given":                {func(r *plan.Request) { r.KeysSetByUser, r.Rate = []string{"service.count"}, 50 }, usual(blocked(t, 20)), []string{"MISSED", " min with 1 instance"}},
+		"a day":                           {func(r *plan.Request) { r.Peak, r.PeakFor, r.Outage, r.Day = 0, 0, 0, []float64{1, 6, 2} }, usual(), []string{"MET", "MET  7 instances are enough: ", "a day of up to 600 msg/s"}},
+		"a recording":                     {func(r *plan.Request) { r.Peak, r.PeakFor, r.Outage, r.Traffic = 0, 0, 0, recorded }, usual(), []string{"MET", "MET  2 instances are enough: ", "recorded traffic of 2 min"}},
+		"too few as given":                {func(r *plan.Request) { r.KeysSetByUser, r.Rate = []string{"service.count"}, 50 }, usual(blocked(t, 20)), []string{"MISSED", "With 1 instance"}},
 		"more than a run can start":       {func(r *plan.Request) { r.Instances = 100 }, usual(blocked(t, 20)), []string{"UNDECIDED", "100 instances may", plan.GivenReason}},
 		"too many connections":            {func(r *plan.Request) { r.MaxConnections = 17 }, usual(blocked(t, 20)), []string{"MISSED", "open 18 database connections, and the limit is 17"}},
 		"no run with an outage":           {nil, usual(), []string{"UNDECIDED", "no run shows what the service does in an outage"}},
@@ -63,9 +64,9 @@ func TestFleet_verdicts(t *testing.T) {
 		"its delays are unknown": {nil, usual(with(blocked(t, 40), func(r *result.Result) { r.Messages.Queues = []result.QueueAtEnd{{Role: result.RoleRetry}} })),
 			[]string{"UNDECIDED", "do not show the service's retry delays"}},
 		"too few attempts":      {func(r *plan.Request) { r.StatedRetries = []string{"topology.tiers=[1m]", "retry.attempts=5"} }, usual(), []string{"MISSED", "more instances do not help", "are parked"}},
-		"a long delay":          {func(r *plan.Request) { r.StatedRetries = []string{"topology.tiers=[5m, 30m]", "retry.attempts=5"} }, usual(), []string{"MISSED", "expected 35 min"}},
+		"a long delay":          {func(r *plan.Request) { r.StatedRetries = []string{"topology.tiers=[5m, 30m]", "retry.attempts=5"} }, usual(), []string{"MISSED", "would be 35 min"}},
 		"a lock":                {nil, []plan.Run{locked(1, 300), locked(2, 300), blocked(t, 20)}, []string{"MISSED", "would share the same limit"}},
-		"a lock above the peak": {nil, []plan.Run{locked(1, 700), blocked(t, 20)}, []string{"MET", "MET  1 instance: "}},
+		"a lock above the peak": {nil, []plan.Run{locked(1, 700), blocked(t, 20)}, []string{"MET", "MET  1 instance is enough: "}},
 		"other programs that take its CPUs": {nil, []plan.Run{fleetRun(t, 1, 100), with(fleetRun(t, 2, 112), func(r *result.Result) {
 			r.Process.OthersShareOfMachine = new(0.6)
 			r.Service.CPUCores = new(0.5)
@@ -165,7 +166,7 @@ func TestFleet_longRecordingKeepsItsBurst(t *testing.T) {
 		req := plan.Request{Rate: traffic.Mean(), Traffic: traffic, Outage: outage, SLOs: plantest.SLO(t, plan.OldestPath+objective), Stacks: 1, Queues: 1}
 		made := planFleet(t, req, fleetRun(t, 1, 100), fleetRun(t, 8, 800), blocked(t, 20))
 		if !made.Met || made.Fleet.Size().Instances != 7 || made.Fleet.Scaler.Min != 7 {
-			t.Errorf("want 7 instances, since no scaler is that quick: %s, with %+v", made.Headline(), made.Fleet.Scaler)
+			t.Errorf("want 7 instances, since no scaler is that quick: %s, with %+v", plandoc.Headline(made.Plan), made.Fleet.Scaler)
 		}
 		plantest.Near(t, "oldest age", *made.Simulated.OldestAgeMaxSeconds, outage.Seconds()+3000.0/700, 0.02)
 	}

@@ -13,7 +13,6 @@ import (
 	"spillway/internal/analysis/plan/userservice"
 	"spillway/internal/profile"
 	"spillway/internal/report/plantest"
-	"spillway/internal/report/terminal"
 	"spillway/internal/result"
 	"spillway/internal/testutil/must"
 )
@@ -60,9 +59,9 @@ func planFleet(t *testing.T, req plan.Request, runs ...plan.Run) *userservice.An
 func TestFleet_agreesWithArithmetic(t *testing.T) {
 	t.Parallel()
 	made := planFleet(t, blackFriday(t, func(r *plan.Request) { r.Arrivals = "constant" }), fleetRun(t, 1, 10), fleetRun(t, 2, 20), blocked(t, 20))
-	plantest.WantText(t, made.Plan, "UNDECIDED  53 instances may be enough: age 10 min 0 s, if each beyond the 2 that ran adds 10 msg/s",
+	plantest.WantText(t, made.Plan, "UNDECIDED  53 instances may be enough: the oldest-message age would be 10 min 0 s, within its limit of 15 min, if each beyond the 2 that ran adds 10 msg/s",
 		"for a peak of 500 msg/s for 2 h, with a database outage of 10 min",
-		"49, extrapolated", "159; the test server allows 100", "keeps its messages in order")
+		"49 instances without an outage (extrapolated)", "159 per database; the test server allows 100", "keeps its messages in order")
 	f, d := made.Fleet, made.Demand
 	plantest.Near(t, "oldest age", *made.Simulated.OldestAgeMaxSeconds, 600, 0.01)
 	plantest.Near(t, "backlog", *made.Simulated.BacklogMessages, 500*600, 0.01)
@@ -78,7 +77,7 @@ func TestFleet_agreesWithArithmetic(t *testing.T) {
 	if q := f.Queues; q.Work != "orders" || !slices.Equal(q.Retry, []string{"wait"}) || q.Parking != "parked" {
 		t.Errorf("queues %+v", q)
 	}
-	if screen := terminal.PlanScreen(made.Plan, nil, 80).Text(80); strings.Contains(screen, "…") {
+	if screen := plantest.Screen(made.Plan, 80); strings.Contains(screen, "…") {
 		t.Errorf("the screen is cut:\n%s", screen)
 	}
 }
@@ -91,7 +90,7 @@ func TestFleet_countsRareFailures(t *testing.T) {
 	})
 	req.KeysSetByUser = []string{"service.dependency"}
 	const fails = "service.dependency.down=0.01"
-	plantest.WantText(t, planFleet(t, req, fleetRun(t, 1, 100, fails), fleetRun(t, 8, 800, fails)).Plan, "MISSED", "expected 35 min 30 s")
+	plantest.WantText(t, planFleet(t, req, fleetRun(t, 1, 100, fails), fleetRun(t, 8, 800, fails)).Plan, "MISSED", "would be 35 min 30 s")
 }
 
 func TestFleet_refusesWhatNoRunCanAnswer(t *testing.T) {

@@ -17,7 +17,6 @@ import (
 	"spillway/internal/analysis/plan/userservice"
 	"spillway/internal/profile"
 	"spillway/internal/report/plantest"
-	"spillway/internal/report/terminal"
 	"spillway/internal/result"
 	"spillway/internal/testutil/golden"
 	"spillway/internal/testutil/must"
@@ -112,7 +111,7 @@ func transcript(t *testing.T, c goldenCase) string {
 	var out strings.Builder
 	base := c.runs[0].Profile
 	made := must.Get(userservice.Build(c.req, base, c.runs))(t)
-	fmt.Fprintf(&out, "%s\n%s", terminal.PlanScreen(made.Plan, nil, 100).Text(100), jsonLines(t, made))
+	fmt.Fprintf(&out, "%s\n%s", plantest.Screen(made.Plan, 100), jsonLines(t, made))
 	if probe := userservice.NextProbe(base, c.runs, made); probe != nil {
 		fmt.Fprintf(&out, "\nNext probe: %s\n%s\n", probe.Purpose, strings.Join(probe.Sets, "\n"))
 	}
@@ -127,7 +126,7 @@ func transcript(t *testing.T, c goldenCase) string {
 	c.verified(r)
 	check.Judge(r, "verify-01")
 	fmt.Fprintf(&out, "\nVerification:\n%s\n\n", strings.Join(check.Sets, "\n"))
-	fmt.Fprintf(&out, "%s\n%s", terminal.PlanScreen(made.Plan, r, 100).Text(100), jsonLines(t, made, "met", "undecided", "objectives", "certainty", "misses", "drain", "verification", "assumption"))
+	fmt.Fprintf(&out, "%s\n%s", plantest.Screen(made.Plan, 100), jsonLines(t, made, "met", "undecided", "objectives", "certainty", "misses", "drain", "verification", "assumption"))
 	return out.String()
 }
 

@@ -99,11 +99,15 @@ func missText(req *plan.Request, p *Prediction) string {
 		return ""
 	case p.fallsBehind():
 		return "the others do not keep up"
-	case strings.HasPrefix(misses[0], plan.OldestPath):
+	case slices.ContainsFunc(judgeObjectives(req, p), isMissedAge):
 		return mainFigureText(p) + ", which misses"
 	default:
 		return misses[0]
 	}
+}
+
+func isMissedAge(o result.ThresholdOutcome) bool {
+	return o.IsMissed() && strings.HasPrefix(o.Expression, plan.OldestPath)
 }
 
 func mainFigureText(p *Prediction) string {

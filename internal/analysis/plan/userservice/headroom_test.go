@@ -25,7 +25,7 @@ func TestLongestOutage_needsARunWithAnOutage(t *testing.T) {
 		"stated delays":                planOutage(t, statedOutage(t), saturated(t)).Plan,
 	} {
 		if !made.Met || made.LongestOutageSeconds != nil {
-			t.Errorf("%s:\n%s", name, plantest.Text(t, made))
+			t.Errorf("%s:\n%s", name, plantest.Text(made))
 		}
 	}
 }

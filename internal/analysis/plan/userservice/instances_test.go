@@ -55,10 +55,10 @@ func TestMakeInstances(t *testing.T) {
 		runs []plan.Run
 		says []string
 	}{
-		"between the counts":                 {plan.Request{Rate: 200}, []plan.Run{one, four}, []string{"MET", "service.count=3 ", "Confidence: fair", "the capacity of 3 instances is interpolated"}},
-		"a rate from the series":             {plan.Request{Rate: 60}, []plan.Run{drained, four}, []string{"MET", "76.7   saturated"}},
+		"between the counts":                 {plan.Request{Rate: 200}, []plan.Run{one, four}, []string{"MET", "service.count=3 ", "Confidence fair: ", "the capacity of 3 instances is interpolated"}},
+		"a rate from the series":             {plan.Request{Rate: 60}, []plan.Run{drained, four}, []string{"MET", "reached 76.7 msg/s"}},
 		"beyond them":                        {plan.Request{Rate: 800}, []plan.Run{one, four}, []string{"UNDECIDED", "service.count=10 ", "more than 400 msg/s"}},
-		"more than a run can start":          {plan.Request{Rate: 25_000}, []plan.Run{one, four}, []string{"UNDECIDED", "290 instances may be enough: utilization 86 %, if each beyond the 4 that ran adds 100 msg/s"}},
+		"more than a run can start":          {plan.Request{Rate: 25_000}, []plan.Run{one, four}, []string{"UNDECIDED", "290 instances may be enough: the utilization would be 86 %, if each beyond the 4 that ran adds 100 msg/s"}},
 		"under auto-ack":                     {plan.Request{Rate: 200}, []plan.Run{early(1, 100), early(4, 400)}, []string{"MET", "service.count=3 "}},
 		"no gain":                            {plan.Request{Rate: 200}, []plan.Run{one, serviceRun(t, 4, 500, 103), serviceRun(t, 4, 600, 101)}, []string{"MISSED", "more instances do not help"}},
 		"no gain in one run":                 {plan.Request{Rate: 200}, []plan.Run{one, serviceRun(t, 4, 500, 103)}, []string{"UNDECIDED", "the only run of 4 instances was clearly slower"}},
@@ -74,9 +74,9 @@ func TestMakeInstances(t *testing.T) {
 		"one count":                          {plan.Request{Rate: 50}, []plan.Run{one}, []string{"UNDECIDED", "all runs have service.count=1"}},
 		"another configuration":              {plan.Request{Rate: 50}, []plan.Run{one, other}, []string{"UNDECIDED", "differs from the first run in service.env"}},
 		"never saturated":                    {plan.Request{Rate: 60}, []plan.Run{serviceRun(t, 1, 50, 50), serviceRun(t, 2, 100, 100)}, []string{"MET", "fewer instances may be enough"}},
-		"an unmeasured objective":            {plan.Request{Rate: 200, SLOs: quick}, []plan.Run{one, four}, []string{"UNDECIDED", "open    latency"}},
+		"an unmeasured objective":            {plan.Request{Rate: 200, SLOs: quick}, []plan.Run{one, four}, []string{"UNDECIDED", "not known < 1 s undecided"}},
 		"an objective a run meets":           {plan.Request{Rate: 200, SLOs: quick}, []plan.Run{one, four, serviceRun(t, 4, 200, 200)}, []string{"MET", "service.count=4 "}},
-		"a backlog":                          {plan.Request{Backlog: 180_000, Within: 15 * time.Minute}, []plan.Run{one, four}, []string{"MET", "3 instances: drain 10 min"}},
+		"a backlog":                          {plan.Request{Backlog: 180_000, Within: 15 * time.Minute}, []plan.Run{one, four}, []string{"MET", "3 instances are enough: the backlog drain time would be 10 min"}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()

@@ -64,11 +64,11 @@ func TestRetryStyles(t *testing.T) {
 		"no delay ends with the outage": {ask(10*time.Minute, "15m", "topology.tiers=[10m]", "retry.attempts=5"), rejecting, []string{"MET", "A delay of 2m"}},
 		"a storm is named":              {ask(10*time.Minute, "20m", "topology.tiers=[30s]", "retry.attempts=5"), rejecting, []string{"MET", "multiply the load on the dependency by 1"}},
 		"delays in one queue":           {ask(100*time.Second, "10m"), expiring(1), []string{"UNDECIDED", "the delays of 10s, 1m wait in one queue", "A delay of 5m with"}},
-		"a queue for each":              {ask(100*time.Second, "10m"), expiring(2), []string{"MET", "The current instance: ", "'topology.tiers=[10s, 1m]'   unchanged"}},
+		"a queue for each":              {ask(100*time.Second, "10m"), expiring(2), []string{"MET", "The current instance is enough: ", "topology.tiers [10s, 1m] [10s, 1m] unchanged"}},
 		"a TTL that they reach":         {ask(100*time.Second, "10m"), shortTTL, []string{"UNDECIDED", "with the current settings, messages expire at the work queue's TTL of 1 s"}},
-		"it never gave up":              {ask(100*time.Second, "10m"), neverParks, []string{"MET", "The current instance: ", "'topology.tiers=[10s, 1m]'   unchanged", " at least 4\n"}},
-		"in a longer outage":            {ask(10*time.Minute, "20m"), neverParks, []string{"MET", "MET  At least 13 attempts with", "'topology.tiers=[10s, 1m]'   unchanged"}},
-		"it waits":                      {steady, []plan.Run{fleetRun(t, 1, 100), fleetRun(t, 2, 200), blocked(t, 20)}, []string{"MET", "MET  2 instances: ", "for a load of 150 msg/s", "10 min 0 s"}},
+		"it never gave up":              {ask(100*time.Second, "10m"), neverParks, []string{"MET", "The current instance is enough: ", "topology.tiers [10s, 1m] [10s, 1m] unchanged", " at least 4 attempts"}},
+		"in a longer outage":            {ask(10*time.Minute, "20m"), neverParks, []string{"MET", "with at least 13 attempts", "topology.tiers [10s, 1m] [10s, 1m] unchanged"}},
+		"it waits":                      {steady, []plan.Run{fleetRun(t, 1, 100), fleetRun(t, 2, 200), blocked(t, 20)}, []string{"MET", "MET  2 instances are enough: ", "for a load of 150 msg/s", "10 min 0 s"}},
 	})
 }
 

@@ -70,10 +70,10 @@ func cutOff(t *testing.T, waiting int64, sets ...string) []plan.Run {
 func TestFailures_comeFromHandledMessagesAndWaitingRetries(t *testing.T) {
 	t.Parallel()
 	checkCases(t, map[string]planCase{
-		"as the profile says": {peak(t, 30, "2m"), cutOff(t, 4, "service.dependency.down=0.01"), []string{"MISSED", "expected 5 min 30 s"}},
-		"of its own":          {peak(t, 30, "2m"), cutOff(t, 3), []string{"MISSED", "1.0 % of the attempts failed", "expected 5 min 30 s"}},
-		"none":                {peak(t, 30, "2m"), cutOff(t, 0), []string{"MET", "MET  2 instances: "}},
-		"a third by bad luck": {peak(t, 30, "10m"), cutOff(t, 3, "service.dependency.down=0.01"), []string{"UNDECIDED", "at the bad end of the range", "expected 35 min 3"}},
+		"as the profile says": {peak(t, 30, "2m"), cutOff(t, 4, "service.dependency.down=0.01"), []string{"MISSED", "would be 5 min 30 s"}},
+		"of its own":          {peak(t, 30, "2m"), cutOff(t, 3), []string{"MISSED", "1.0 % of the attempts failed", "would be 5 min 30 s"}},
+		"none":                {peak(t, 30, "2m"), cutOff(t, 0), []string{"MET", "MET  2 instances are enough: "}},
+		"a third by bad luck": {peak(t, 30, "10m"), cutOff(t, 3, "service.dependency.down=0.01"), []string{"UNDECIDED", "at the bad end of the range", "would be 35 min 3"}},
 	})
 }
 
@@ -88,8 +88,8 @@ func TestFailures_waitInTheBacklogAgain(t *testing.T) {
 		})
 	}
 	checkCases(t, map[string]planCase{
-		"retried in its process": {peak(t, 100, "15m"), failing(), []string{"MET", "MET  1 instance: "}},
-		"published again":        {peak(t, 100, "15m"), failing(result.ServicePublishes{RoutingKey: "orders", Published: 3}), []string{"MET", "MET  2 instances: "}},
+		"retried in its process": {peak(t, 100, "15m"), failing(), []string{"MET", "MET  1 instance is enough: "}},
+		"published again":        {peak(t, 100, "15m"), failing(result.ServicePublishes{RoutingKey: "orders", Published: 3}), []string{"MET", "MET  2 instances are enough: "}},
 	})
 }
 
@@ -118,8 +118,8 @@ func TestQueueLimits(t *testing.T) {
 	ttl := result.QueueLimits{TTLSeconds: 300}
 	checkCases(t, map[string]planCase{
 		"a TTL below the outage":    {blackFriday(t, nil), limited(ttl, blocked(t, 20)), []string{"MISSED", "messages expire at the work queue's TTL of 5 min"}},
-		"a TTL below the objective": {peak(t, 540, "30m"), limited(ttl, blocked(t, 20)), []string{"MET", "MET  6 instances: "}},
-		"no TTL":                    {peak(t, 540, "30m"), limited(result.QueueLimits{}, blocked(t, 20)), []string{"MET", "MET  5 instances: "}},
+		"a TTL below the objective": {peak(t, 540, "30m"), limited(ttl, blocked(t, 20)), []string{"MET", "MET  6 instances are enough: "}},
+		"no TTL":                    {peak(t, 540, "30m"), limited(result.QueueLimits{}, blocked(t, 20)), []string{"MET", "MET  5 instances are enough: "}},
 		"a TTL and a backlog":       {plan.Request{Backlog: 90_000}, limited(ttl, blocked(t, 20)), []string{"MET", "service.count=4 "}},
 		"a length":                  {blackFriday(t, nil), limited(result.QueueLimits{MaxLength: new(int64(100_000))}, blocked(t, 20)), []string{"MISSED", "maximum length of 100,000"}},
 		"a length in bytes":         {blackFriday(t, nil), limited(result.QueueLimits{MaxLengthBytes: new(int64(6e6))}, blocked(t, 20)), []string{"MISSED", "maximum length of 10,000"}},
@@ -163,9 +163,9 @@ func TestCeilings(t *testing.T) {
 		"in an earlier release":               {peak(t, 200, "15m"), []plan.Run{capped(1, 8, 0), capped(2, 16, 0), capped(16, 36, 0), again(capped(16, 36, 0))}, []string{"MISSED", "the dependency takes 40 calls/s"}},
 		"a limit without a name":              {peak(t, 200, "15m"), flat, []string{"UNDECIDED", "Another run is needed", "has flattened at 36 msg/s with 16 instances"}},
 		"and a run between":                   {peak(t, 200, "15m"), append(slices.Clone(flat), fleetRun(t, 6, 35.5), again(fleetRun(t, 6, 35))), []string{"MISSED", "6 handled 35.5 msg/s, and 16 handled 36 msg/s"}},
-		"below it":                            {peak(t, 30, "15m"), flat, []string{"MET", "12, interpolated", "a run with service.count=4 may show that to be enough"}},
-		"the busiest consumer":                {peak(t, 35, "15m"), kafka(6, 1, 2, 6), []string{"MET", "MET  6 instances: ", "each of the 6 partitions has an instance"}},
-		"four for six partitions":             {given, kafka(6, 1, 2, 6), []string{"MISSED", " min with 4 instances"}},
+		"below it":                            {peak(t, 30, "15m"), flat, []string{"MET", "12 instances without an outage (interpolated)", "a run with service.count=4 may show that to be enough"}},
+		"the busiest consumer":                {peak(t, 35, "15m"), kafka(6, 1, 2, 6), []string{"MET", "MET  6 instances are enough: ", "each of the 6 partitions has an instance"}},
+		"four for six partitions":             {given, kafka(6, 1, 2, 6), []string{"MISSED", "With 4 instances"}},
 		"too few partitions":                  {peak(t, 1000, "15m"), kafka(6, 1, 2, 12), []string{"MISSED", "kafka.partitions=6", "needs 110 partitions and instances"}},
 		"idle consumers":                      {plan.Request{Rate: 45}, kafka(6, 1, 2, 12), []string{"MET", "service.count=6 ", "83 %"}},
 		"a partition for each":                {peak(t, 35, "15m"), kafka(0, 1, 2, 5), []string{"MET", "a multiple of 4 partitions"}},
@@ -205,10 +205,10 @@ func TestFleet_rangeDecides(t *testing.T) {
 		return []plan.Run{fleetRun(t, 1, each), fleetRun(t, 5, 5*each), blocked(t, 20)}
 	}
 	checkCases(t, map[string]planCase{
-		"throughout":      {five, runs(102), []string{"MET", "5, measured", "utilization at the peak", "98 %", "one instance fewer: at the bad end (4 % slower), oldest age 4"}},
+		"throughout":      {five, runs(102), []string{"MET", "5 instances with the outage (measured)", "Utilization", "98 %", "one instance fewer: at the bad end (4 % slower), oldest age 4"}},
 		"in the middle":   {five, runs(97), []string{"UNDECIDED", "5 instances may be enough", "at the bad end of the range"}},
 		"at the good end": {five, runs(94), []string{"UNDECIDED", "at the bad end of the range"}},
-		"nowhere":         {five, runs(90), []string{"MISSED", " min with 5 instances"}},
+		"nowhere":         {five, runs(90), []string{"MISSED", "With 5 instances"}},
 	})
 }
 

@@ -56,7 +56,7 @@ func TestThroughput(t *testing.T) {
 	checkCases(t, map[string]planCase{
 		"a partition that lags a little":  {plan.Request{Rate: 17}, aging("kafka"), []string{"UNDECIDED", "they fell behind"}},
 		"a retry that waits in its queue": {plan.Request{Rate: 17}, aging("jetstream"), []string{"MET", "service.count=2 "}},
-		"a slow start":                    {plan.Request{Rate: 30}, thirteen(append([]float64{0, 3, 4, 5, 11, 20, 31}, level(65)...)...), []string{"MET", "service.count=7 ", "65   saturated"}},
+		"a slow start":                    {plan.Request{Rate: 30}, thirteen(append([]float64{0, 3, 4, 5, 11, 20, 31}, level(65)...)...), []string{"MET", "service.count=7 ", "reached 65 msg/s"}},
 		"a rate that still rises":         {plan.Request{Rate: 90}, thirteen(0, 3, 4, 5, 11, 15, 20, 26, 31, 35, 40, 44, 48), []string{"UNDECIDED", "21 instances may be enough"}},
 		"a rate that still falls":         {plan.Request{Rate: 30}, thirteen(falling...), []string{"UNDECIDED", "did not reach a level rate"}},
 		"but far above the rate":          {plan.Request{Rate: 0.2}, thirteen(falling...), []string{"MET", "service.count=1 ", "did not reach a level rate"}},
@@ -142,7 +142,7 @@ func TestLoadTests(t *testing.T) {
 		"enough as given":   {given, 6, 1, "MET service.count=6: 6 for 30s, 6 for 30s, 6 for 1m18s"},
 	} {
 		made, tried := search(t, row.req, math.Inf(1), row.enough, row.noisy)
-		if text := plantest.Text(t, made.Plan); made.Met && strings.Contains(text, "have not been run") {
+		if text := plantest.Text(made.Plan); made.Met && strings.Contains(text, "have not been run") {
 			t.Errorf("%s: it denies its runs:\n%s", name, text)
 		}
 		if got := made.Verdict() + " " + made.Sets()[0] + ": " + strings.Join(tried, ", "); got != row.want {
@@ -324,6 +324,6 @@ func TestThroughput_limitedBacklogIsNoCapacity(t *testing.T) {
 	checkCases(t, map[string]planCase{
 		"below the limit":      {plan.Request{Rate: 50}, []plan.Run{limited(1), limited(2)}, []string{"MET", "service.count=1 "}},
 		"above the limit":      {plan.Request{Rate: 300}, []plan.Run{limited(1), limited(2)}, []string{"UNDECIDED", "the highest rate that any run reached"}},
-		"the time of its fill": {plan.Request{Rate: 50}, []plan.Run{filled, serviceRun(t, 2, 400, 200)}, []string{"MET", "service.count=1 ", "100   saturated"}},
+		"the time of its fill": {plan.Request{Rate: 50}, []plan.Run{filled, serviceRun(t, 2, 400, 200)}, []string{"MET", "service.count=1 ", "reached 100 msg/s"}},
 	})
 }

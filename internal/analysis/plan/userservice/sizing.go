@@ -17,6 +17,7 @@ type sizing struct {
 	neededCapacity float64 // without a margin; 0 if the count was given and not searched for
 	hasMargin      bool    // count is enough even if the instances are slower by the margin
 	shortfall      string  // why count is not enough; "" if it may be
+	wayOut         string  // what may help instead; may be ""
 	countToMeasure int     // a count that must be run before the search can decide, or 0
 }
 

@@ -85,7 +85,7 @@ func recommendedCount(t *testing.T, made *userservice.Answer) int {
 			return n
 		}
 	}
-	t.Fatalf("no count in\n%s", plantest.Text(t, made.Plan))
+	t.Fatalf("no count in\n%s", plantest.Text(made.Plan))
 	return 0
 }
 
@@ -102,12 +102,12 @@ func checkOneInstanceFewer(t *testing.T, seed uint64) {
 			req := draw(drawnQuestion{t, rand.New(rand.NewPCG(seed, 8))})
 			made := planDrawn(t, req)
 			if recommendedCount(t, made) < 2 || len(made.Variants) == 0 {
-				t.Fatalf("no instance can be spared in\n%s", plantest.Text(t, made.Plan))
+				t.Fatalf("no instance can be spared in\n%s", plantest.Text(made.Plan))
 			}
 			fewer := made.Variants[0]
 			missesMargin := strings.Contains(fewer.Outcome, "but at the margin (10 % slower), ")
 			if fewer.Met != missesMargin || !strings.HasPrefix(fewer.Outcome, "at the bad end (4 % slower), ") {
-				t.Errorf("the last instance has no reason in\n%s", plantest.Text(t, made.Plan))
+				t.Errorf("the last instance has no reason in\n%s", plantest.Text(made.Plan))
 			}
 			if made.ChoosesServiceRetries() {
 				checkConstantDay(t, req, made)
@@ -148,7 +148,7 @@ func TestHeadroom_followsTheLoadTests(t *testing.T) {
 		"no run has met the objectives with so few":                  onlyRun,
 	} {
 		if fewer := made.Variants[0]; recommendedCount(t, made) != 8 || fewer.Met || !strings.Contains(fewer.Outcome, want) {
-			t.Errorf("want %q in\n%s", want, plantest.Text(t, made.Plan))
+			t.Errorf("want %q in\n%s", want, plantest.Text(made.Plan))
 		}
 	}
 }

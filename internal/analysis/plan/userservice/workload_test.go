@@ -22,7 +22,7 @@ func TestRecordedArrivals_haveAMarginOfOneSecond(t *testing.T) {
 	averaged := plan.IntervalTraffic([]float64{8, 9}, time.Minute, 0)
 	runs := []plan.Run{fleetRun(t, 1, 100), fleetRun(t, 2, 200)}
 	checkCases(t, map[string]planCase{
-		"above the margin":   {ask(bursts, "2s"), runs, []string{"MET", "expected 1.02 s", "includes 1 s for shorter bursts"}},
+		"above the margin":   {ask(bursts, "2s"), runs, []string{"MET", "would be 1.02 s", "includes 1 s for shorter bursts"}},
 		"within the margin":  {ask(bursts, "500ms"), runs, []string{"UNDECIDED", "it depends on bursts within a second"}},
 		"below the handler":  {ask(bursts, "10ms"), runs, []string{"MISSED", "more instances do not help"}},
 		"means of intervals": {ask(averaged, "500ms"), runs, []string{"MET"}},

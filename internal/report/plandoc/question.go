@@ -1,32 +1,33 @@
-package plan
+package plandoc
 
 import (
 	"cmp"
 	"fmt"
 
 	"spillway/internal/analysis/format"
+	"spillway/internal/analysis/plan"
 	"spillway/internal/result"
 )
 
 // Question describes the requested load and outage.
-func (p *Plan) Question() string {
+func Question(p *plan.Plan) string {
 	asked := &p.Asked
-	question := p.loadText()
+	question := loadText(p)
 
 	campaigns := asked.Campaigns
 	if len(campaigns) > format.MaxQueuesNamed {
-		total := Campaign{Class: format.Count(len(campaigns)) + " classes"}
+		total := plan.Campaign{Class: format.Count(len(campaigns)) + " classes"}
 		for _, c := range campaigns {
 			total.Messages += c.Messages
 		}
-		campaigns = []Campaign{total}
+		campaigns = []plan.Campaign{total}
 	}
 	for _, c := range campaigns {
 		question += ", " + format.Count(c.Messages) + " of " + c.Class + " waiting"
 	}
 
 	if asked.OutageSeconds > 0 {
-		question += ", with a " + cmp.Or(asked.OutageOf, OfDatabase) + " outage of " + format.RoundDuration(asked.OutageSeconds)
+		question += ", with a " + cmp.Or(asked.OutageOf, plan.OfDatabase) + " outage of " + format.RoundDuration(asked.OutageSeconds)
 	}
 	if queues := len(p.QueueNames()); queues > format.MaxQueuesNamed {
 		question += ", in " + result.Plural(queues, "queue")
@@ -34,7 +35,7 @@ func (p *Plan) Question() string {
 	return "for " + question
 }
 
-func (p *Plan) loadText() string {
+func loadText(p *plan.Plan) string {
 	asked := &p.Asked
 	rate := format.Rate(asked.RatePerSecond)
 	if asked.SizeBytes > 0 {
@@ -44,9 +45,8 @@ func (p *Plan) loadText() string {
 		rate = "a peak of " + rate + ", planned as a constant rate"
 	}
 
-	isForService := p.Fleet != nil
 	switch {
-	case isForService:
+	case p.Fleet != nil:
 		return p.Fleet.Traffic
 	case p.HasVaryingTraffic():
 		return p.Scenario.Traffic

@@ -1,15 +1,38 @@
-package table
+package plandoc
 
 import (
 	"cmp"
 	"slices"
 
 	"spillway/internal/analysis/plan"
+	"spillway/internal/report/document"
 	"spillway/internal/result"
 )
 
-// Prediction returns the main figures of a prediction as labels and texts, the four measures first.
-func Prediction(p *plan.Prediction) [][]string {
+// Prediction returns the document of plan --predict: what a run of a profile would measure.
+func Prediction(p *plan.Prediction, _ document.Folder) *document.Document {
+	d := &document.Document{Verdict: "PREDICTED", Tone: document.Warn, Headline: p.Headline}
+
+	opening := d.Section("")
+	for _, row := range predictedRows(p) {
+		opening.Note(document.Important, row[0], row[1])
+	}
+	opening.Note(document.Important, "Ignored", p.Ignored...)
+	if len(p.Timeline) > 1 {
+		courses := []course{plannedCourse("", p.Timeline)}
+		opening.Add(timelineOf(p.Timeline, []document.Panel{agePanel("", courses), backlogPanel(courses)}))
+	}
+
+	table := document.Table{Head: []string{"path in result.json", "predicted", "uncertain"}}
+	for _, m := range p.Measures {
+		table.Rows = append(table.Rows, append(document.Cells(m.Path, m.Text()), document.Prose(m.Unsure)))
+	}
+	d.Section("All figures").Add(table.WithoutEmptyColumns())
+	return d
+}
+
+// predictedRows returns the main figures of a prediction as labels and texts, the four measures first.
+func predictedRows(p *plan.Prediction) [][]string {
 	var caveats []string
 	figure := func(before, path, after string) string {
 		m, has := p.Measure(path)

@@ -1,0 +1,152 @@
+package plandoc
+
+import (
+	"slices"
+	"strings"
+
+	"spillway/internal/analysis/format"
+	"spillway/internal/analysis/plan"
+	"spillway/internal/report/words"
+	"spillway/internal/result"
+)
+
+// maxChanges is the number of changes that a headline names.
+const maxChanges = 2
+
+// Headline says what to change and what that brings, or else what is missed.
+func Headline(p *plan.Plan) string {
+	switch {
+	case len(p.MissingRunSets) > 0:
+		return "Another run is needed" + reservations(p)
+	case isMissed(p):
+		return result.Capitalised(missedHeadline(p)) + reservations(p)
+	case len(p.Settings) == 0:
+		return "The runs do not show which settings are enough" + reservations(p)
+	}
+
+	suffix := reservations(p)
+	if p.Undecided != "" && p.Assumption != "" {
+		suffix = ", if " + p.Assumption + suffix
+	}
+	return result.Capitalised(words.FirstThatFits(
+		proposal(p, maxChanges)+outcomeClause(p)+suffix,
+		proposal(p, 1)+outcomeClause(p)+suffix,
+		proposal(p, 1)+suffix,
+	))
+}
+
+// reservations returns the clauses that a reader of only the first line must know of, each after a semicolon.
+func reservations(p *plan.Plan) (text string) {
+	if n := len(p.MissedThresholds); n > 0 && !isMissed(p) {
+		text += "; " + result.Plural(n, "threshold") + " of the profile would be missed"
+	}
+
+	switch {
+	case p.Unverified == nil:
+		return text
+	case p.Unverified.BrokeGuarantee:
+		return text + "; NOT VERIFIED, the run broke a guarantee"
+	default:
+		return text + "; NOT VERIFIED, the run is invalid"
+	}
+}
+
+// proposal names the number of workers and other changes, n changes in all: "12 workers are enough with the breaker".
+func proposal(p *plan.Plan, n int) string {
+	count, noun := p.TotalWorkers()
+	subject := result.Plural(count, noun)
+	if slices.ContainsFunc(p.ChangedSettings(), plan.Setting.IsCount) {
+		n--
+	} else {
+		subject = "the current " + strings.TrimPrefix(subject, "1 ")
+	}
+
+	verb := " are enough"
+	switch {
+	case p.Undecided != "":
+		verb = " may be enough"
+	case count == 1:
+		verb = " is enough"
+	}
+
+	return result.Joined(" with ", subject+verb, words.Changes(otherChanges(p), n))
+}
+
+// otherChanges names the changes besides the number of workers, the most important first.
+func otherChanges(p *plan.Plan) (texts []string) {
+	hasManyQueues := len(p.QueueNames()) > format.MaxQueuesNamed
+	changesQueues := false
+
+	var changes []format.SettingChange
+	for _, s := range p.ChangedSettings() {
+		switch {
+		case s.IsCount():
+		case s.Path == "": // more brokers
+			texts = append(texts, s.Value)
+		case s.Queue != "" && hasManyQueues:
+			changesQueues = true
+		default:
+			changes = append(changes, p.ChangeOf(s))
+		}
+	}
+
+	texts = append(texts, format.ChangesInWords(changes)...)
+	if changesQueues {
+		texts = append(texts, "other settings for the queues")
+	}
+	return texts
+}
+
+// outcomeClause gives the first figure that has a value, which is that of an objective if there is any.
+func outcomeClause(p *plan.Plan) string {
+	for _, o := range p.Outcomes() {
+		if o.After.Text() == "" {
+			continue
+		}
+
+		text := ": " + words.Figure(o.Path) + " would be " + valueText(o.Path, o.After)
+		if p.Met || o.IsWithinLimit(o.After) {
+			text += words.AgainstLimit(o.Threshold, true)
+		}
+		return text
+	}
+
+	if u := p.Simulated.Utilisation; u != nil {
+		return ": the utilization would be " + format.Percent(*u)
+	}
+	return ""
+}
+
+// missedHeadline leads with the worst miss, and ends with the way out if that fits.
+func missedHeadline(p *plan.Plan) string {
+	var first string
+	switch {
+	case len(p.Misses) == 0:
+	case p.Verification != nil:
+		first = "in the verification run, " + p.Misses[0]
+	default:
+		first = p.Misses[0]
+	}
+
+	miss := words.FirstThatFits(worstObjectiveText(p), first, "no settings were found that meet every objective")
+	if p.Offer == nil || p.Offer.Name == "" {
+		return miss
+	}
+	return words.FirstThatFits(miss+"; "+p.Offer.Name+" would meet every objective", miss)
+}
+
+// worstObjectiveText returns "" if no predicted figure explains the verdict. That of an overload only shows how long it was simulated.
+func worstObjectiveText(p *plan.Plan) string {
+	missed := slices.DeleteFunc(p.ObjectiveOutcomes(), func(o plan.Outcome) bool { return o.IsMet || o.After.Text() == "" })
+	isOverloaded := result.OrZero(p.Simulated.Utilisation) >= 1 && !p.HasVaryingTraffic() && p.Fleet == nil
+	if len(missed) == 0 || isOverloaded || p.Verification != nil {
+		return ""
+	}
+
+	worst := &missed[0]
+	text := words.Figure(worst.Path) + " would be " + valueText(worst.Path, worst.After) + words.AgainstLimit(worst.Threshold, false)
+	if n, noun := p.TotalWorkers(); n > 0 {
+		text = "with " + result.Plural(n, noun) + ", " + text
+	}
+	return text
+}

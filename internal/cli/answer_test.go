@@ -73,6 +73,16 @@ func TestReport_rendersAnswer(t *testing.T) {
 	}
 }
 
+func TestReport_countsReusedRunsInMarkdown(t *testing.T) {
+	t.Parallel()
+	dir, answer := t.TempDir(), passedGate()
+	answer.Reused.Runs = 2
+	must.Get(saveAnswer(t.Context(), dir, answer))(t)
+	if _, out, errs := runCommand(t, "", "report", dir, "--format", "markdown"); !strings.Contains(out, "- **Reused:** 2 runs") {
+		t.Errorf("%s%s", out, errs)
+	}
+}
+
 func TestReport_advisesOnDirectoryWithoutPage(t *testing.T) {
 	t.Parallel()
 	directory := func(files ...string) string {

@@ -237,18 +237,6 @@ func IsReplaceable(path string) bool {
 	return len(page) == 0 || bytes.Contains(page, []byte(`<body class="answer">`))
 }
 
-// nextOf returns the suggested next command of an answer that has at most one, with the reason for
-// it.
-func nextOf(why, command string) []series.Next {
-	if command == "" {
-		return nil
-	}
-	if why != "" {
-		why = result.Capitalised(why) + ":"
-	}
-	return []series.Next{{Why: why, Command: command}}
-}
-
 // grid is a table; parts.html has its template.
 type grid struct {
 	Head []string

@@ -12,7 +12,9 @@ import (
 	"spillway/internal/analysis/compare"
 	"spillway/internal/analysis/gate"
 	"spillway/internal/analysis/gate/gatetest"
+	"spillway/internal/report/document"
 	"spillway/internal/result"
+	"spillway/internal/testutil/golden"
 	"spillway/internal/testutil/must"
 )
 
@@ -78,6 +80,20 @@ func TestCapacity(t *testing.T) {
 		if text := fmt.Sprint(headlineOf(r), printedTrailers(r)); r.Status != row.status || runs != len(row.was)+len(row.now) || !strings.Contains(text, row.says) {
 			t.Errorf("%s, after %d runs: %s", name, runs, text)
 		}
+	}
+}
+
+func TestCapacity_isARowWithItsLossAndItsLimit(t *testing.T) {
+	t.Parallel()
+	runs := 0
+	r := must.Get(gated(t, gate.Gate{Drain: drains([]float64{300, 300, 300}, []float64{210, 210, 210}, &runs)}, nil))(t)
+	if want := "Capacity 300 210 +30.0 % 10.0 % fail"; !strings.Contains(strings.Join(strings.Fields(screenOf(r)), " "), want) {
+		t.Errorf("no %q in\n%s", want, screenOf(r))
+	}
+
+	page := golden.Rendered(t, document.HTML, documentOf(r))
+	if _, table, _ := strings.Cut(page, "Runs with a backlog"); !strings.Contains(table, `<th scope="col"><bdi>3</bdi></th>`) {
+		t.Errorf("the page lacks the three pairs of drains:\n%s", table)
 	}
 }
 

@@ -38,7 +38,7 @@ func TestGate_namesChangedKeysThatNeverActed(t *testing.T) {
 		if r.Status != gate.Pass || strings.Join(r.Unchecked(), " ") != tt.key || !strings.Contains(strings.Join(strings.Fields(rest), " "), tt.explained) {
 			t.Errorf("%s: %s\n%s", name, first, rest)
 		}
-		if tt.key != "" && !strings.HasSuffix(first, tt.key+" not checked") {
+		if tt.key != "" && !strings.HasSuffix(first, "the changed "+tt.key+" not checked") {
 			t.Errorf("%s: %s", name, first)
 		}
 	}

@@ -25,6 +25,7 @@ func (b *builder) limitsTable() document.Table {
 		switch row := b.limitRow(c); {
 		case row == nil:
 		case slices.Contains([]gate.Status{gate.Fail, gate.Invalid, gate.Undecided, gate.Accepted}, c.Status):
+			row[0].Tone = toneOf(string(c.Status)) // a phone shows the outcome only after scrolling
 			open = append(open, row)
 		case c.metric == nil, isMeasure(c.Name):
 			main = append(main, row)

@@ -6,9 +6,9 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"spillway/internal/report"
 	"spillway/internal/report/document"
 	"spillway/internal/report/explaindoc"
+	"spillway/internal/report/rundoc"
 	"spillway/internal/result"
 	"spillway/internal/result/exit"
 	"spillway/internal/result/journal"
@@ -50,7 +50,7 @@ Exit codes:
 }
 
 func (a *app) runExplain(args []string, asJSON bool) error {
-	run, err := openRun(args[0], report.Read)
+	run, err := openRun(args[0], rundoc.Read)
 	if err != nil {
 		return err
 	}

@@ -15,7 +15,7 @@ import (
 
 	"spillway/internal/observe/metrics/remotewrite"
 	"spillway/internal/profile"
-	"spillway/internal/report"
+	"spillway/internal/report/rundoc"
 	"spillway/internal/result"
 	"spillway/internal/result/exit"
 	"spillway/internal/sys/interrupt"
@@ -147,7 +147,7 @@ func findResults(paths []string) (results []*result.Result, err error) {
 			return nil, err
 		}
 		for _, file := range files {
-			run, err := openRun(file, report.Read)
+			run, err := openRun(file, rundoc.Read)
 			if err != nil {
 				return nil, err
 			}

@@ -18,7 +18,8 @@ import (
 	"spillway/internal/observe/metrics/remotewrite"
 	"spillway/internal/profile"
 	"spillway/internal/report"
-	"spillway/internal/report/terminal"
+	"spillway/internal/report/document"
+	"spillway/internal/report/rundoc"
 	"spillway/internal/result"
 	"spillway/internal/result/exit"
 	"spillway/internal/sys/interrupt"
@@ -34,18 +35,18 @@ type reportFlags struct {
 // reportFormat is one value of --format.
 type reportFormat struct {
 	// write formats the runs. The first is the reference for the others.
-	write         func(w io.Writer, f *reportFlags, runs []*report.Run) error
-	read          func(path string) (*report.Run, error) // loads the parts of a run that write needs
+	write         func(w io.Writer, f *reportFlags, runs []*rundoc.Run) error
+	read          func(path string) (*rundoc.Run, error) // loads the parts of a run that write needs
 	checkRunCount func(runs int) error                   // checks the number of runs before reading; nil accepts any
 }
 
 var reportFormats = map[string]reportFormat{
-	"text":     {write: writeText, read: report.Read},
-	"json":     {write: writeJSON, read: report.Read},
-	"csv":      {write: func(w io.Writer, _ *reportFlags, runs []*report.Run) error { return report.CSV(w, runs...) }, read: report.Read},
-	"markdown": {write: func(w io.Writer, _ *reportFlags, runs []*report.Run) error { return report.Markdown(w, runs...) }, read: report.Read},
-	"html":     {func(w io.Writer, _ *reportFlags, runs []*report.Run) error { return report.HTML(w, runs...) }, report.Open, report.CheckRunCount},
-	"hdr":      {writeDistribution, report.Read, requireOneRun},
+	"text":     {write: writeText, read: rundoc.Open},
+	"json":     {write: writeJSON, read: rundoc.Read},
+	"csv":      {write: func(w io.Writer, _ *reportFlags, runs []*rundoc.Run) error { return report.CSV(w, runs...) }, read: rundoc.Read},
+	"markdown": {write: writeMarkdown, read: rundoc.Open},
+	"html":     {func(w io.Writer, _ *reportFlags, runs []*rundoc.Run) error { return rundoc.HTML(w, runs...) }, rundoc.OpenForPage, rundoc.CheckRunCount},
+	"hdr":      {writeDistribution, rundoc.Read, requireOneRun},
 }
 
 func formatNames() []string {
@@ -181,7 +182,7 @@ func renderRuns(args []string, f *reportFlags, format reportFormat) ([]byte, err
 			return nil, reportError(err)
 		}
 	}
-	var runs []*report.Run
+	var runs []*rundoc.Run
 	for _, path := range args {
 		run, err := openRun(path, format.read)
 		if err != nil {
@@ -197,14 +198,14 @@ func renderRuns(args []string, f *reportFlags, format reportFormat) ([]byte, err
 }
 
 // openRun reads a run. For a directory without one, the error explains what it holds.
-func openRun(path string, read func(path string) (*report.Run, error)) (*report.Run, error) {
+func openRun(path string, read func(path string) (*rundoc.Run, error)) (*rundoc.Run, error) {
 	run, err := read(path)
 	switch {
 	case err == nil:
 		return run, nil
 	case errors.Is(err, fs.ErrNotExist):
 		return nil, exit.Usage(notARunError(path))
-	case errors.Is(err, result.ErrSchema):
+	case errors.Is(err, result.ErrSchema), errors.Is(err, result.ErrDamaged):
 		return nil, exit.Usage(err)
 	default:
 		return nil, exit.Environment(err)
@@ -215,25 +216,22 @@ func openRun(path string, read func(path string) (*report.Run, error)) (*report.
 var errNoLatency = errors.New("no such latency")
 
 func reportError(err error) error {
-	if errors.Is(err, report.ErrTooMany) || errors.Is(err, errNoLatency) {
+	if errors.Is(err, rundoc.ErrTooMany) || errors.Is(err, errNoLatency) {
 		return exit.Usage(err)
 	}
 	return err
 }
 
-func writeText(w io.Writer, _ *reportFlags, runs []*report.Run) error {
-	for i, r := range runs {
-		if i > 0 {
-			fmt.Fprint(w, "\n\n")
-		}
-		if err := terminal.Summary(w, r.Result); err != nil {
-			return err
-		}
-	}
-	return nil
+func writeText(w io.Writer, _ *reportFlags, runs []*rundoc.Run) error {
+	return printDocument(w, rundoc.Document(runs...), true, "")
 }
 
-func writeJSON(w io.Writer, _ *reportFlags, runs []*report.Run) error {
+func writeMarkdown(w io.Writer, _ *reportFlags, runs []*rundoc.Run) error {
+	_, err := io.WriteString(w, document.Markdown(rundoc.Document(runs...)))
+	return err
+}
+
+func writeJSON(w io.Writer, _ *reportFlags, runs []*rundoc.Run) error {
 	if len(runs) == 1 {
 		return printJSON(w, runs[0].Result)
 	}
@@ -253,7 +251,7 @@ func requireOneRun(runs int) error {
 }
 
 // writeDistribution writes one latency of one run.
-func writeDistribution(w io.Writer, f *reportFlags, runs []*report.Run) error {
+func writeDistribution(w io.Writer, f *reportFlags, runs []*rundoc.Run) error {
 	return writeLatency(w, f.latency, []string{runs[0].Result.Dir})
 }
 

@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"spillway/internal/report"
+	"spillway/internal/report/rundoc"
 	"spillway/internal/result"
 	"spillway/internal/result/resulttest"
 	"spillway/internal/testutil/must"
@@ -21,8 +21,8 @@ func TestReport_readsLatencyLogsOnlyForCharts(t *testing.T) {
 	must.Do(t, os.MkdirAll(filepath.Join(run, result.DirLatency, "sojourn.hlog"), 0o755)) // a directory cannot be read as a log
 	for format, f := range reportFormats {
 		read, err := f.read(run)
-		if err != nil || (len(read.Notes) > 0) != (format == "html") {
-			t.Errorf("%s: notes %q, %v", format, read.Notes, err)
+		if err != nil || (len(read.Damage) > 0) != (format == "html") {
+			t.Errorf("%s: notes %q, %v", format, read.Damage, err)
 		}
 	}
 }
@@ -33,7 +33,7 @@ func TestReport_rejectsTooManyRunsBeforeReading(t *testing.T) {
 	for format, row := range map[string]struct {
 		runs int
 		says string
-	}{"html": {report.MaxRuns + 1, "too many runs for one page: 7, want 1 to 6"}, "hdr": {2, "writes one run, not 2"}} {
+	}{"html": {rundoc.MaxRuns + 1, "too many runs for one page: 7, want 1 to 6"}, "hdr": {2, "writes one run, not 2"}} {
 		args := []string{"report", "--format", format}
 		for range row.runs {
 			args = append(args, filepath.Join(t.TempDir(), "nothing"))

@@ -9,14 +9,16 @@ import (
 	"github.com/spf13/cobra"
 
 	"spillway/internal/analysis/compare"
+	"spillway/internal/analysis/series"
 	"spillway/internal/loader"
 	"spillway/internal/profile"
-	"spillway/internal/report/terminal"
+	"spillway/internal/report/document"
+	"spillway/internal/report/rundoc"
 	"spillway/internal/result"
 	"spillway/internal/result/journal"
 )
 
-// printRun prints the answer of a run, with --verbose its summary, or with --json its result.
+// printRun prints the answer of a run, with --verbose all of it, or with --json its result.
 // save, next and dashboard may be "".
 func (a *app) printRun(res *result.Result, f *runFlags, save, next, dashboard string) error {
 	if f.json {
@@ -25,17 +27,20 @@ func (a *app) printRun(res *result.Result, f *runFlags, save, next, dashboard st
 	if !f.quiet {
 		fmt.Fprintln(a.stdout) // below the progress
 	}
+
+	run := &rundoc.Run{Result: res}
 	if f.verbose {
-		err := terminal.Summary(a.stdout, res)
-		if dashboard != "" {
-			fmt.Fprintln(a.stdout, "Grafana:", dashboard)
-		}
-		return err
+		run.ReadFiles()
 	}
-	s := terminal.RunScreen(res)
-	s.Links = slices.Insert(s.Links, min(1, len(s.Links)), terminal.Field{Label: "Save", Text: save}, terminal.Field{Label: "Next", Text: next})
-	s.Links = append(s.Links, terminal.Field{Label: "Grafana", Text: dashboard})
-	return a.printScreen(s.Reworded(profile.Recorded(res.Profile).WithItemNames))
+	d := rundoc.Document(run)
+	d.Save = save
+	d.Next = []series.Next{{Command: next}}
+
+	page := ""
+	if slices.Contains(res.Files, result.FileReport) {
+		page = filepath.Join(res.Dir, result.FileReport)
+	}
+	return printDocument(a.stdout, d, f.verbose, page, document.Link{Text: "Grafana", Href: dashboard})
 }
 
 // remarkWriter returns the stream for remarks after the answer. With --json, standard output must hold only JSON.

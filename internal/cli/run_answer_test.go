@@ -9,7 +9,8 @@ import (
 	"time"
 
 	"spillway/internal/profile"
-	"spillway/internal/report/terminal"
+	"spillway/internal/report/document"
+	"spillway/internal/report/rundoc"
 	"spillway/internal/result"
 	"spillway/internal/result/journal"
 	"spillway/internal/testutil/must"
@@ -75,8 +76,8 @@ func TestAnswer_ofReleasedResults(t *testing.T) {
 		res, err := upgrade.ReadResult(path)
 		must.Do(t, err)
 		seen++
-		got := terminal.RunScreen(res).Text(80)
-		if !strings.HasPrefix(got, res.Verdict.Word()+"  ") || strings.Count(got, "\n") > terminal.ScreenLines || !strings.Contains(got, " offered") || strings.Contains(got, "NaN") {
+		got := document.Terminal{Columns: 80}.Screen(rundoc.Document(&rundoc.Run{Result: res}))
+		if !strings.HasPrefix(got, res.Verdict.Word()+"  ") || strings.Count(got, "\n") > document.ScreenLines || !strings.Contains(got, " offered") || strings.Contains(got, "NaN") {
 			t.Errorf("%s:\n%s", path, got)
 		}
 		return nil

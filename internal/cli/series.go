@@ -105,7 +105,7 @@ func (a *app) newRunner(ctx context.Context, f *seriesFlags, command string, pro
 	}
 	a.reuse.Outputs = append(a.reuse.Outputs, "results", f.out)
 	return experiment.Start(ctx, experiment.Options{
-		Command: command, Panel: a.newPanel(f.hidesProgress()), Exporter: export, Lock: &a.machineLock, Builder: &a.builder, Reuse: &a.reuse,
+		Command: command, Out: f.out, Panel: a.newPanel(f.hidesProgress()), Exporter: export, Lock: &a.machineLock, Builder: &a.builder, Reuse: &a.reuse,
 		Acquire: a.serversFrom(f.servers), AllowHosts: f.servers.allowHosts, Files: a.files, Ceiling: a.ceiling(f, profiles...),
 	}, profiles...)
 }

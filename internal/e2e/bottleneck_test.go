@@ -30,7 +30,7 @@ workers: {rate_limit: 25}`,
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			r := runOverloaded(t, injectedCall(yaml), result.ExitPass, ofWholeRun)
-			if r.Bottleneck.Name != name || len(r.Bottleneck.Set) == 0 || !strings.Contains(r.stdout, "Bottleneck: "+name+".") {
+			if r.Bottleneck.Name != name || len(r.Bottleneck.Set) == 0 || !strings.Contains(r.stdout, "  "+name+". ") {
 				t.Errorf("want %s with a setting, got %+v\n%s", name, r.Bottleneck, r.output())
 			}
 		})

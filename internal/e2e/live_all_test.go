@@ -13,6 +13,7 @@ import (
 
 	"github.com/chromedp/chromedp/kb"
 
+	"spillway/internal/report/rundoc"
 	"spillway/internal/report/web/webtest"
 	"spillway/internal/testutil/must"
 )
@@ -117,7 +118,7 @@ func checkPageMatchesResult(t *testing.T, p *webtest.Page, r run) {
 	if len(keys) < 10 {
 		t.Errorf("the account has %q only", keys)
 	}
-	if got := webtest.Eval[string](p, `document.getElementById('verdict-title').textContent`); got != r.Verdict.Word()+": "+r.Sentence() {
+	if got := webtest.Eval[string](p, `document.getElementById('verdict-title').textContent`); got != r.Verdict.Word()+": "+rundoc.Headline(r.Result) {
 		t.Errorf("the verdict is %q", got)
 	}
 	if got := webtest.Eval[string](p, `document.getElementById('files').textContent`); !strings.Contains(got, r.dir) {

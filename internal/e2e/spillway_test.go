@@ -18,7 +18,8 @@ import (
 	"testing"
 	"time"
 
-	"spillway/internal/report/terminal"
+	"spillway/internal/report/document"
+	"spillway/internal/report/rundoc"
 	"spillway/internal/result"
 	"spillway/internal/sys/child"
 	"spillway/internal/testutil/must"
@@ -254,7 +255,7 @@ func readRun(t *testing.T, end exitResult, dir string, want int) run {
 	if strings.Contains(end.output(), "starting the load with ") {
 		t.Errorf("the load waited for connections that nobody makes:\n%s", end.output())
 	}
-	if answer := terminal.RunScreen(res).Text(80); strings.Count(answer, "\n") > terminal.ScreenLines || !strings.HasPrefix(answer, res.Verdict.Word()+"  ") {
+	if answer := (document.Terminal{Columns: 80}).Screen(rundoc.Document(&rundoc.Run{Result: res})); strings.Count(answer, "\n") > document.ScreenLines || !strings.HasPrefix(answer, res.Verdict.Word()+"  ") {
 		t.Errorf("the answer does not start with the verdict, or does not fit a screen:\n%s", answer)
 	}
 	return run{end, dir, res}

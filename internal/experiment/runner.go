@@ -8,6 +8,7 @@ import (
 	"context"
 	"errors"
 	"io"
+	"path/filepath"
 	"slices"
 	"time"
 
@@ -31,6 +32,7 @@ type AcquireFunc func(ctx context.Context, p *profile.Profile, log io.Writer) (s
 // Options are what Start needs of a command.
 type Options struct {
 	Command    string         // its name, for those who wait for the machine
+	Out        string         // its --out; "" for a new directory in results
 	Panel      *console.Panel // the runner closes it
 	Exporter   *Exporter      // the runner closes it
 	Lock       *MachineLock   // the command releases it
@@ -63,6 +65,7 @@ type Runner struct {
 	ReadBrokerMemory bool                                // see run.Options
 	KeepValues       func(runID string, run *values.Run) // see run.Options
 
+	out         string // see Options
 	allowHosts  []string
 	release     []func() error       // in order of acquisition
 	instances   instances.Config     // the zero value means this machine only
@@ -76,6 +79,7 @@ type Runner struct {
 // The caller must close the runner.
 func Start(ctx context.Context, o Options, profiles ...*profile.Profile) (*Runner, error) {
 	rn := &Runner{Files: o.Files, Panel: o.Panel, Exporter: o.Exporter, Execute: run.Run, allowHosts: o.AllowHosts, ignoring: &completion.Ignoring{}}
+	rn.out = o.Out
 	rn.Ceiling = o.Ceiling
 	rn.Reuse = o.Reuse
 	rn.DescribeServers = func(ctx context.Context, p *profile.Profile) (string, error) {
@@ -169,6 +173,7 @@ func (rn *Runner) Run(ctx context.Context, p *profile.Profile, settingsLabel, di
 		Ignoring: rn.ignoring, Checkout: rn.Checkout, KeepValues: rn.KeepValues, BacklogRate: rn.Ceiling.MaxRate,
 	}
 	options.AwaitProgress = rn.AwaitsProgress != nil && rn.AwaitsProgress(p)
+	options.ParentHref = parentHref(dir, rn.out)
 	options.AwaitInstances = rn.AwaitInstances
 	options.ReadBrokerMemory = rn.ReadBrokerMemory
 	early.applyTo(&options)
@@ -178,4 +183,18 @@ func (rn *Runner) Run(ctx context.Context, p *profile.Profile, settingsLabel, di
 		err = context.Cause(ctx)
 	}
 	return res, err
+}
+
+// parentHref returns the URL from a run's directory to the page of its command, or "" if the run is kept elsewhere. For out,
+// see Options.
+func parentHref(dir, out string) string {
+	href := result.FileReport
+	for dir = filepath.Clean(dir); dir != filepath.Dir(dir); {
+		dir = filepath.Dir(dir)
+		href = "../" + href
+		if (out != "" && dir == filepath.Clean(out)) || (out == "" && filepath.Dir(dir) == "results") {
+			return href
+		}
+	}
+	return ""
 }

@@ -97,6 +97,15 @@ func ShortPath(path string) string {
 	return short
 }
 
+// ShortThreshold returns a threshold with the ShortPath of its path. Any other text stays as it is.
+func ShortThreshold(expression string) string {
+	t, err := ParseThreshold(expression)
+	if rest, hasPath := strings.CutPrefix(t.Text, t.Path); err == nil && hasPath {
+		return ShortPath(t.Path) + rest
+	}
+	return expression
+}
+
 // limitedPath matches a path before an operator, or else a quotation between backticks, such as a user's SQL.
 var limitedPath = regexp.MustCompile("`[^`]*`|" + `[\w.-]+ *(?:[<>]|==)`)
 

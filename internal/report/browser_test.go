@@ -12,6 +12,7 @@ import (
 	"spillway/internal/report"
 	"spillway/internal/report/document"
 	"spillway/internal/report/indexdoc"
+	"spillway/internal/report/rundoc"
 	"spillway/internal/report/web/webtest"
 	"spillway/internal/result"
 	"spillway/internal/result/resulttest"
@@ -62,7 +63,7 @@ func TestPagesInABrowser(t *testing.T) {
 		t.Parallel()
 		res := resulttest.ManyParts()
 		dir := partsFolder(t, res, res.QueueNames())
-		must.Do(t, report.Save(dir))
+		must.Do(t, rundoc.Save(dir, ""))
 		isForEverybody(t, browser.Open(t, "file://"+filepath.Join(dir, result.FileReport), webtest.Display{Width: 400}), "report-parts")
 	})
 	t.Run("a report whose log has one interval, which makes no line", func(t *testing.T) {
@@ -122,7 +123,7 @@ func TestPagesInABrowser(t *testing.T) {
 func saved(t *testing.T, steps int) string {
 	t.Helper()
 	dir := folder(t, steps, 0)
-	must.Do(t, report.Save(dir))
+	must.Do(t, rundoc.Save(dir, ""))
 	return "file://" + filepath.Join(dir, result.FileReport)
 }
 

@@ -7,10 +7,9 @@ import (
 	"path/filepath"
 	"regexp"
 	"slices"
-	"strings"
 	"testing"
 
-	"spillway/internal/report"
+	"spillway/internal/report/rundoc"
 	"spillway/internal/result"
 	"spillway/internal/result/resulttest"
 	"spillway/internal/testutil/must"
@@ -49,7 +48,7 @@ type shownLine struct {
 // shownLines returns those of each chart of a run's page, by its title.
 func shownLines(t *testing.T, dir string) map[string][]shownLine {
 	t.Helper()
-	page := written(t, report.HTML, open(t, dir))
+	page := written(t, rundoc.HTML, open(t, dir))
 	var data struct {
 		Charts []struct {
 			Title  string
@@ -83,7 +82,7 @@ func TestCharts_showTheTenWorst(t *testing.T) {
 	for title, want := range map[string][]shownLine{
 		"Oldest-message age":          append([]shownLine{{"all unsettled", 32}}, classes...),
 		"Unfinished messages":         append([]shownLine{{"outside handlers and retry tiers", 9}}, classes...),
-		"End-to-end latency":          classes,
+		"Latency":                     classes,
 		"Oldest-message age by queue": queues,
 		"Depth by queue":              queues,
 		"Other series":                nil,
@@ -99,24 +98,5 @@ func TestCharts_ofASeriesWithoutQueueColumns(t *testing.T) {
 	charts := shownLines(t, partsFolder(t, resulttest.ManyParts(), nil))
 	if len(charts["Oldest-message age"]) != 11 || charts["Depth by queue"] != nil {
 		t.Errorf("got %v, want the classes and no queues", charts)
-	}
-}
-
-func TestMarkdown_hasClassesAndQueuesAsText(t *testing.T) {
-	t.Parallel()
-	res := resulttest.ManyParts()
-	res.Classes["<b>|@all"] = &result.Class{Bottleneck: &result.Bottleneck{Evidence: "<img src=x> waited\n# long."}}
-	got := written(t, report.Markdown, &report.Run{Result: res})
-
-	for _, want := range []string{
-		"- **Fault:** workers.slow of class c07 lasted 2.00 s.\n",
-		"| Class in run-1-1 | offered | latency p50 | latency p99 | oldest |\n|---|--:|--:|--:|--:|\n| c07 | 100 | 1.00 ms | 7.00 s | 7.00 s |\n| c31 |",
-		"| Queue in run-1-1 | workers | busy | applied | oldest | max depth | limit |\n|---|--:|--:|--:|--:|--:|--:|\n| q19 |",
-		`| &#60;b&#62;\|&#64;&#8203;all | - | - | - |`,
-		`- &#60;img src=x&#62; waited\\n&#35; long.`,
-	} {
-		if !strings.Contains(got, want) {
-			t.Errorf("no %q in\n%s", want, got)
-		}
 	}
 }

@@ -10,6 +10,8 @@ import (
 
 	"spillway/internal/analysis/sweep"
 	"spillway/internal/input/textfile"
+	"spillway/internal/report/rundoc"
+	"spillway/internal/report/words"
 	"spillway/internal/result"
 )
 
@@ -82,7 +84,7 @@ func exactTexts(numbers []*float64) []string {
 
 // CSV writes every number of the runs, with a row per path in result.json and a column per run. A
 // value that was not measured is an empty cell.
-func CSV(w io.Writer, runs ...*Run) error {
+func CSV(w io.Writer, runs ...*rundoc.Run) error {
 	head := []string{"path"}
 	byPath := map[string][]string{}
 	for i, r := range runs {
@@ -109,7 +111,7 @@ func eachNumber(r *result.Result, visit func(path, number string)) error {
 	bare := *r
 	bare.Profile = nil
 	text, err := json.Marshal(&bare)
-	flattenJSON(text, func(path string, value any) {
+	words.FlattenJSON(text, func(path string, value any) {
 		if n, ok := value.(json.Number); ok {
 			visit(path, n.String())
 		}

@@ -11,6 +11,7 @@ import (
 	"spillway/internal/drill"
 	"spillway/internal/input/textfile"
 	"spillway/internal/report/drilldoc"
+	"spillway/internal/report/words"
 	"spillway/internal/result"
 )
 
@@ -40,7 +41,7 @@ func measuredCounts(o *drill.Result) []string {
 	if o.Messages == nil {
 		return counts
 	}
-	flattenJSON((&result.Result{Messages: *o.Messages, NotMeasured: o.NotMeasured}).MessagesJSON(), func(key string, value any) {
+	words.FlattenJSON((&result.Result{Messages: *o.Messages, NotMeasured: o.NotMeasured}).MessagesJSON(), func(key string, value any) {
 		if i := slices.Index(drillCounts, key); i >= 0 {
 			counts[i] = fmt.Sprint(value)
 		}

@@ -16,6 +16,7 @@ import (
 	"spillway/internal/analysis/sweep"
 	"spillway/internal/report/document"
 	"spillway/internal/report/drilldoc"
+	"spillway/internal/report/rundoc"
 	"spillway/internal/result"
 	"spillway/internal/upgrade"
 )
@@ -130,8 +131,8 @@ func (e *Entry) readRun() error {
 	}
 	e.StartedAt = res.Run.StartedAt
 	e.Verdict = res.Verdict.Word()
-	e.Tone = document.Tone(verdictClass(e.Verdict))
-	e.Summary = res.Run.Name + ": " + problemsLead(res, res.Problems()).Headline
+	e.Tone = rundoc.ToneOf(res.Verdict)
+	e.Summary = res.Run.Name + ": " + rundoc.Headline(res)
 	e.Details = []string{settings.Text, measuresText(res)}
 	return nil
 }

@@ -4,6 +4,7 @@ import (
 	"path/filepath"
 	"testing"
 
+	"spillway/internal/report/rundoc"
 	"spillway/internal/result"
 	"spillway/internal/testutil/must"
 )
@@ -21,11 +22,11 @@ func TestIndex_hasTheHeadlineOfEachPage(t *testing.T) {
 			continue
 		}
 		runs++
-		res := must.Get(Read(e.Dir))(t).Result
+		res := must.Get(rundoc.Read(e.Dir))(t).Result
 		if want := res.Settings().Text; e.Details[0] != want || want == "" {
 			t.Errorf("%s: settings %q, want %q", filepath.Base(e.Dir), e.Details[0], want)
 		}
-		if want := result.Abridged(res.Run.Name+": "+LeadOf(res).Headline, maxSummaryRunes); e.Summary != want {
+		if want := result.Abridged(res.Run.Name+": "+rundoc.Headline(res), maxSummaryRunes); e.Summary != want {
 			t.Errorf("%s: %q, want %q", filepath.Base(e.Dir), e.Summary, want)
 		}
 	}

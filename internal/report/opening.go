@@ -2,9 +2,11 @@ package report
 
 import (
 	"cmp"
+	"strings"
 
 	"spillway/internal/analysis/format"
 	"spillway/internal/profile"
+	"spillway/internal/report/table"
 	"spillway/internal/result"
 )
 
@@ -68,3 +70,58 @@ func limitText(t profile.Threshold) string {
 	}
 	return operatorSigns.Replace(t.Op) + " " + format.Limit(t)
 }
+
+// tile is a box that shows one headline number. Anchor links to its definition, and Statistic is
+// the line that qualifies the value, such as "p99".
+type tile struct {
+	Name, Anchor, Value, Unit, Statistic string
+
+	// These are set for the figure of a plan or a sweep.
+	Before string // with the settings of the user's profile
+	Limit  string // with its operator; may be ""
+	Status string // of the limit: met, missed or open
+}
+
+// Class returns the class of the tile's Status.
+func (t tile) Class() string { return statusClass(t.Status) }
+
+func statusClass(status string) string {
+	return map[string]string{"met": "good", "open": "warn", "missed": "bad"}[status]
+}
+
+// verdictClass returns the CSS class that colours the first word of any answer.
+func verdictClass(word string) string {
+	switch word {
+	case "PASS", "MET", "RECOMMENDED", "LIMIT FOUND", "B IS BETTER":
+		return "good"
+	case "FAIL", "MISSED", "NONE", "ALL FAILED", "B IS WORSE", "GUARANTEE BROKEN":
+		return "bad"
+	case "MEASURED", "COMPARED": // these judge nothing
+		return ""
+	default:
+		return "warn"
+	}
+}
+
+// bottleneckView is the box that names the bottleneck.
+type bottleneckView struct {
+	Name       string
+	Where      string // such as " at 400 msg/s"
+	Text       string // evidence and advice
+	Try        string // the advice as --set flags; "" if no profile key helps
+	Identified bool
+}
+
+func bottleneckOf(b *result.Bottleneck) *bottleneckView {
+	if b == nil {
+		return &bottleneckView{Name: "unknown", Text: noStagesText}
+	}
+	return &bottleneckView{
+		Name:       b.Label(),
+		Text:       strings.TrimSpace(b.Evidence + " " + b.Advice),
+		Try:        table.SetFlags(b.Set),
+		Identified: b.Identified(),
+	}
+}
+
+const noStagesText = "This result has no stages: its run did not time them, or was aborted. Run the profile again to get them."

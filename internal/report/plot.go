@@ -219,3 +219,7 @@ func (s scale) position(x float64) float64 {
 	}
 	return x / high
 }
+
+// percentOf converts a share from 0 to 1 into a percentage for a position or length in a page. It
+// clamps the share, and rounds to two decimals.
+func percentOf(share float64) float64 { return math.Round(10000*max(0, min(1, share))) / 100 }

@@ -19,6 +19,8 @@ import (
 	"spillway/internal/observe/latency"
 	"spillway/internal/profile"
 	"spillway/internal/report"
+	"spillway/internal/report/document"
+	"spillway/internal/report/rundoc"
 	"spillway/internal/result"
 	"spillway/internal/testutil/golden"
 	"spillway/internal/testutil/must"
@@ -103,12 +105,12 @@ func writeLatencies(tb testing.TB, dir string, started time.Time, steps, each in
 	must.Do(tb, logs.Close(time.Duration(steps)*time.Second))
 }
 
-func open(tb testing.TB, dir string) *report.Run {
+func open(tb testing.TB, dir string) *rundoc.Run {
 	tb.Helper()
-	return must.Get(report.Open(dir))(tb)
+	return must.Get(rundoc.OpenForPage(dir))(tb)
 }
 
-func written(tb testing.TB, write func(io.Writer, ...*report.Run) error, runs ...*report.Run) string {
+func written(tb testing.TB, write func(io.Writer, ...*rundoc.Run) error, runs ...*rundoc.Run) string {
 	tb.Helper()
 	return golden.Written(tb, func(w io.Writer) error { return write(w, runs...) })
 }
@@ -118,12 +120,12 @@ var ownTags = strings.NewReplacer("<details><summary>", "", "</summary>", "", "<
 func TestHostileTextsAreTextInEveryFormat(t *testing.T) {
 	t.Parallel()
 	run := open(t, folder(t, 10, 0))
-	for name, page := range map[string]string{"one run": written(t, report.HTML, run), "two runs": written(t, report.HTML, run, run)} {
+	for name, page := range map[string]string{"one run": written(t, rundoc.HTML, run), "two runs": written(t, rundoc.HTML, run, run)} {
 		if strings.Contains(page, "<script>alert") || !strings.Contains(page, "&lt;script&gt;alert(&#34;1&#34;)") {
 			t.Errorf("HTML of %s: the script is not text", name)
 		}
 	}
-	if md := written(t, report.Markdown, run, run); strings.ContainsAny(ownTags.Replace(md), "<@") || strings.Contains(md, "'|") {
+	if md := document.Markdown(rundoc.Document(run, run)) + document.Markdown(rundoc.Document(run)); strings.ContainsAny(ownTags.Replace(md), "<@") || strings.Contains(md, "'|") {
 		t.Errorf("markdown holds markup:\n%s", md)
 	}
 	rows := must.Get(csv.NewReader(strings.NewReader(written(t, report.CSV, run, run))).ReadAll())(t)
@@ -136,7 +138,7 @@ var link = regexp.MustCompile(`href="#([^"]+)"`)
 
 func TestEveryFigureLeadsToItsDefinition(t *testing.T) {
 	t.Parallel()
-	page := written(t, report.HTML, open(t, folder(t, 10, 0)))
+	page := written(t, rundoc.HTML, open(t, folder(t, 10, 0)))
 	links := link.FindAllStringSubmatch(page, -1)
 	for _, l := range links {
 		if !strings.Contains(page, ` id="`+l[1]+`"`) {
@@ -151,40 +153,9 @@ func TestEveryFigureLeadsToItsDefinition(t *testing.T) {
 	}
 }
 
-func TestOnlyLongPagesHaveContents(t *testing.T) {
-	t.Parallel()
-	contains(t, written(t, report.HTML, open(t, folder(t, 10, 0))), `<li><a href="#section-1">Thresholds</a></li>`, `id="section-1"></div><h2>Thresholds</h2>`)
-	if strings.Contains(sweepPage(t), "<nav") {
-		t.Error("a page of four sections has a table of contents")
-	}
-}
-
-func TestRunsOnTwoBrokersSayWhichTheyWereOn(t *testing.T) {
-	t.Parallel()
-	dir := folder(t, 10, 0)
-	rabbit, nats := open(t, dir), open(t, dir)
-	rabbit.Result.Environment.Broker = result.Broker{Product: "RabbitMQ", Version: "4.3.1", Synced: new(true)}
-	nats.Result.Environment.Broker = result.Broker{Product: "NATS JetStream", Version: "2.15.1", Synced: new(false)}
-	row := `<tr><th scope="row"><code>broker</code></th><td>RabbitMQ 4.3.1</td><td>NATS JetStream 2.15.1</td></tr>`
-	if page := written(t, report.HTML, rabbit, nats); !strings.Contains(page, row) {
-		t.Error("the page does not say it")
-	}
-	if md := written(t, report.Markdown, rabbit, nats); !strings.Contains(md, "\n| broker | RabbitMQ 4.3.1 | NATS JetStream 2.15.1 |  |\n") {
-		t.Errorf("the comment does not say it:\n%s", md)
-	}
-	for run, want := range map[*report.Run]string{rabbit: "is on disk<", nats: "may not be on disk yet: a power cut can lose it<"} {
-		if !strings.Contains(written(t, report.HTML, run), want) {
-			t.Errorf("a page does not say that a confirmed message %s", want)
-		}
-	}
-	if page := written(t, report.HTML, rabbit, rabbit); strings.Contains(page, "machines that differ") {
-		t.Error("a run differs from itself")
-	}
-}
-
 func TestARunWithoutFaultsHasNoEmptyChart(t *testing.T) {
 	t.Parallel()
-	if page := written(t, report.HTML, open(t, folder(t, 10, 0))); strings.Contains(page, "Other series") {
+	if page := written(t, rundoc.HTML, open(t, folder(t, 10, 0))); strings.Contains(page, "Other series") {
 		t.Error("every column of this build has its place, yet there is a chart of other series")
 	}
 }
@@ -204,8 +175,8 @@ func TestARunWithoutSeriesAndADamagedOneStillHaveAReport(t *testing.T) {
 	dir := folder(t, 10, 0)
 	must.Do(t, os.WriteFile(filepath.Join(dir, result.DirLatency, "sojourn.hlog"), []byte("0.1,1.0,2.0,HISTFnonsense\n"), 0o600))
 	must.Do(t, os.Remove(filepath.Join(dir, result.FileSeries)))
-	page := written(t, report.HTML, open(t, dir))
-	for _, want := range []string{"A file could not be read: read latency log sojourn", "17,899"} {
+	page := written(t, rundoc.HTML, open(t, dir))
+	for _, want := range []string{"Read latency log sojourn", "17,899"} {
 		if !strings.Contains(page, want) {
 			t.Errorf("lacks %q", want)
 		}
@@ -222,7 +193,7 @@ const (
 func TestTheReportOfAnHourIsUnderAMegabyte(t *testing.T) {
 	t.Parallel()
 	dir := folder(t, hour, 40-len(result.SeriesColumns()))
-	must.Do(t, report.Save(dir))
+	must.Do(t, rundoc.Save(dir, ""))
 	info, err := os.Stat(filepath.Join(dir, result.FileReport))
 	if err != nil || info.Size() >= maxBytes {
 		t.Errorf("%d bytes and %v, want fewer than %d", info.Size(), err, maxBytes)
@@ -234,7 +205,7 @@ func BenchmarkReportOfAnHour(b *testing.B) {
 	dir := folder(b, hour, 40-len(result.SeriesColumns()))
 	writeLatencies(b, dir, time.Now(), hour, 5)
 	for b.Loop() {
-		must.Do(b, report.Save(dir))
+		must.Do(b, rundoc.Save(dir, ""))
 	}
 	if each := b.Elapsed() / time.Duration(b.N); each >= time.Second {
 		b.Errorf("a report took %v, want less than a second", each)
@@ -290,4 +261,28 @@ func TestThePageOfASweepEscapesWhatComesFromOutside(t *testing.T) {
 	if strings.Contains(page, "<script") || !strings.Contains(page, "&lt;script&gt;alert(") {
 		t.Error("a hostile text is there as it was")
 	}
+}
+
+// addStages adds a bottleneck, stages (one of them null) and hostile texts to a result.
+func addStages(r *result.Result) {
+	x := result.Number
+	r.Bottleneck = &result.Bottleneck{Name: "prefetch", Evidence: "Handlers are idle. " + hostile, Advice: "Try more.", Set: []string{"workers.prefetch=20"}}
+	r.Stages = &result.Stages{Messages: 1200, Total: x(2), BeforePublish: x(0), Broker: x(0.001), Ready: x(1.5), Handler: x(0.499)}
+	r.Utilization = &result.Utilization{Handlers: x(0.19), Prefetch: x(1), ReadyMean: x(2400), Unknown: []string{hostile},
+		DatabaseWaits: []result.DatabaseWait{{Type: "Lock", Event: "transactionid", Sessions: 3.5}, {Type: "CPU", Sessions: 0.25}}}
+}
+
+func contains(t *testing.T, text string, wants ...string) {
+	t.Helper()
+	for _, want := range wants {
+		if !strings.Contains(text, want) {
+			t.Errorf("missing %q", want)
+		}
+	}
+}
+
+func TestPageDrawsStagesAndOutcomes(t *testing.T) {
+	t.Parallel()
+	contains(t, written(t, rundoc.HTML, open(t, folder(t, 10, 0))), `class="stage-ready" style="flex-grow: 75"`, ">--set workers.prefetch=20</pre>",
+		`aria-label="18,000 messages offered, 17,899 applied to the database, 50 refused by the business, 40 parked, 1 lost, 10 not accepted by the broker"`)
 }

@@ -212,3 +212,28 @@ func outageTable(probes []search.OutageProbe, links linker) *grid {
 	}
 	return g
 }
+
+// predictionTable has the predicted figures beside the measured ones. It returns nil without a simulated change.
+func predictionTable(a *result.Advice) *grid {
+	if a == nil || a.Change == nil {
+		return nil
+	}
+
+	g := &grid{Head: []string{"change", "figure", "measured", "predicted"}}
+	for _, change := range []*result.Change{a.Change, a.Alternative} {
+		if change == nil {
+			continue
+		}
+		name := cell{Text: change.Text, Code: table.SetFlags(change.Set)}
+		for _, f := range change.Figures {
+			measured := table.Or(result.NotMeasured, f.Measured, func(x float64) string { return result.ValueText(f.Path, x) })
+			predicted := cell{Text: f.PredictedText()}
+			if f.IsWorse {
+				predicted = cell{Text: predicted.Text + ", worse", Class: "bad"}
+			}
+			g.Rows = append(g.Rows, []cell{name, {Text: result.NameOf(f.Path)}, {Text: measured}, predicted})
+			name = cell{}
+		}
+	}
+	return g
+}

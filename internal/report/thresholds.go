@@ -1,32 +1,12 @@
 package report
 
 import (
-	"cmp"
 	"regexp"
-	"slices"
 	"strings"
 
 	"spillway/internal/profile"
 	"spillway/internal/result"
 )
-
-// thresholdsTable lists a run's thresholds, the missed ones first. It returns nil without any.
-func thresholdsTable(r *result.Result) *grid {
-	var missed, met [][]cell
-	for _, t := range r.Thresholds {
-		name := thresholdCell(t.Expression)
-		observed := cell{Text: cmp.Or(t.Text(), result.NotMeasured)}
-		if t.OK {
-			met = append(met, []cell{name, {Text: "met", Class: "good"}, observed})
-		} else {
-			missed = append(missed, []cell{name, {Text: t.Status(), Class: "bad"}, observed})
-		}
-	}
-	if len(r.Thresholds) == 0 {
-		return nil
-	}
-	return &grid{Head: []string{"threshold", "outcome", "observed"}, Rows: slices.Concat(missed, met)}
-}
 
 // thresholdCell names a threshold in words, above the expression that the user wrote. Any other
 // text is its own name.

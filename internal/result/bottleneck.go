@@ -123,9 +123,3 @@ func (b *Bottleneck) String() string {
 
 // Description returns the label, the evidence and the advice, as sentences.
 func (b *Bottleneck) Description() string { return Joined(" ", b.Label()+".", b.Evidence, b.Advice) }
-
-// MainEvidence returns the first sentence of the evidence, which result.json stores as one text.
-func (b *Bottleneck) MainEvidence() string {
-	first, _, _ := strings.Cut(b.Evidence, ". ")
-	return first + "."
-}

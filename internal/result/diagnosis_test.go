@@ -72,7 +72,7 @@ func TestProblems(t *testing.T) {
 		{What: "3 events were out of sequence"},
 		{"timings and rates cannot be trusted", "threads waited (and 1 more)", ""},
 		{"--max-time expired", "", "raise it"},
-		{What: "threshold latency_seconds.confirm.p99<50ms was missed: 12.3 ms"},
+		{What: "threshold confirm.p99<50ms was missed: 12.3 ms"},
 	}
 	if got := r.Problems(); !reflect.DeepEqual(got, want) {
 		t.Errorf("got  %q\nwant %q", got, want)

@@ -1,8 +1,11 @@
 package result
 
 import (
+	"bytes"
+	"encoding/json/jsontext"
 	"errors"
 	"fmt"
+	"io"
 	"os"
 	"path/filepath"
 
@@ -23,6 +26,9 @@ const (
 // ErrSchema is returned by Read for a file that is not a result or has another schema version.
 var ErrSchema = errors.New("not a supported result file")
 
+// ErrDamaged is returned for a file of a run that ends too early, as after a full disk or an incomplete copy.
+var ErrDamaged = errors.New("is damaged")
+
 // maxBytes limits the size of a result.json that is read. A typical one has tens of kilobytes.
 const maxBytes = 64 << 20
 
@@ -36,6 +42,10 @@ func Read(path string) (r *Result, text []byte, err error) {
 		return nil, nil, err
 	}
 
+	if isTruncated(text) {
+		return nil, nil, fmt.Errorf("%s %w: it ends too early; restore the file, or run the profile again", path, ErrDamaged)
+	}
+
 	r = &Result{}
 	err = textfile.JSON(text, r)
 	if isOfThisVersion := r.Schema == Schema; !isOfThisVersion && (err == nil || r.Schema != "") { // another may use other types
@@ -47,4 +57,10 @@ func Read(path string) (r *Result, text []byte, err error) {
 
 	r.Dir = filepath.Dir(path)
 	return r, text, nil
+}
+
+// isTruncated reports whether a text is empty, or only the start of a JSON value.
+func isTruncated(text []byte) bool {
+	err := jsontext.NewDecoder(bytes.NewReader(textfile.Bytes(text))).SkipValue()
+	return errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF)
 }

@@ -37,26 +37,3 @@ func EndText(end string) string {
 		return "an unknown point"
 	}
 }
-
-// LatencyEndClauses says where the latencies of a user's service end. It returns nil if they end at
-// the commit, as they are defined to, or if there are none.
-func (r *Result) LatencyEndClauses() []string {
-	if r.Latency.Sojourn == nil {
-		return nil
-	}
-	switch r.LatencyEnd() {
-	case EndRow:
-		return []string{"Latency ends at the time from service.done.sql", "now() is the start of the transaction, and omits the time inside it."}
-	case EndAck:
-		return []string{"Latency ends at the service's ack, which may come before or after its commit."}
-	case EndEvent:
-		if r.EndsAtQueue() {
-			return []string{"Latency ends when the broker confirms the event, or without confirms when it is published."}
-		}
-		return []string{"Latency ends when the event of service.done.event arrives."}
-	case EndEffect:
-		return []string{"Latency ends when the first call or mail of a message arrives."}
-	default:
-		return nil
-	}
-}

@@ -176,7 +176,7 @@ func (r *Result) missedThresholds() (all []topicProblem) {
 		} else if _, isShortened := r.TimeScale(); isShortened && limit.InProduction {
 			observed += " in production"
 		}
-		p.What = "threshold " + t.Expression + " was missed: " + observed
+		p.What = "threshold " + profile.ShortThreshold(t.Expression) + " was missed: " + observed
 		all = append(all, p)
 	}
 	for _, kind := range []struct {

@@ -127,7 +127,6 @@ func TestRead_rejectsOtherSchema(t *testing.T) {
 		"no version":              {`{}`, `schema is "", want "spillway.result/1"`},
 		"no JSON":                 {`<html>`, "not a supported result file"},
 		"a wrong type":            {`{"schema":"spillway.result/1","run":7}`, "not a supported result file"},
-		"an empty file":           {``, "not a supported result file"},
 		"a list":                  {`[]`, "not a supported result file"},
 		"a version of wrong type": {`{"schema":1}`, "not a supported result file"},
 	} {

@@ -23,7 +23,7 @@ const (
 )
 
 // ErrSeries is returned by ReadSeries for an invalid file.
-var ErrSeries = errors.New("invalid series file")
+var ErrSeries = errors.New("damaged series file")
 
 // Series holds the columns of series.csv by name, all of the same length. Unknown columns from
 // later builds are kept.
@@ -77,6 +77,26 @@ func ReadSeries(dir string) (*Series, error) {
 	s, err := decodeSeries(io.LimitReader(f, maxSeriesBytes))
 	if err != nil {
 		return nil, fmt.Errorf("read %s: %w", path, err)
+	}
+	return s, nil
+}
+
+// ReadWholeSeries reads the series.csv of a finished run. If that ends before the run did, it returns the rows that it has, and
+// an error that wraps ErrDamaged.
+func ReadWholeSeries(r *Result) (*Series, error) {
+	const slackSeconds = 2 // a row covers about one
+
+	s, err := ReadSeries(r.Dir)
+	if err != nil || len(r.Phases) == 0 {
+		return s, err
+	}
+
+	seriesEnd := 0.0
+	if s.Len() > 0 {
+		seriesEnd = s.Numbers[ElapsedColumn][s.Len()-1]
+	}
+	if runEnd := r.Phases[len(r.Phases)-1].EndSeconds; seriesEnd < runEnd-slackSeconds {
+		return s, fmt.Errorf("%s %w: it ends at %s, and the run at %s", FileSeries, ErrDamaged, DurationText(seriesEnd), DurationText(runEnd))
 	}
 	return s, nil
 }

@@ -67,6 +67,7 @@ type Options struct {
 	Servers    Servers
 	RunID      string
 	Dir        string // results directory; Run creates it
+	ParentHref string // from Dir to the page of the command that makes this run among others; may be ""
 	Labels     map[string]string
 	Version    string
 	Revision   string

@@ -15,7 +15,7 @@ import (
 	"spillway/internal/analysis/plan"
 	"spillway/internal/event"
 	"spillway/internal/profile"
-	"spillway/internal/report"
+	"spillway/internal/report/rundoc"
 	"spillway/internal/result"
 	"spillway/internal/secret"
 	"spillway/internal/sut"
@@ -201,7 +201,7 @@ func (r *run) save(ctx context.Context, res *result.Result) error {
 	r.advise(ctx, res)
 
 	var err error
-	if pageErr := report.Save(r.dir); pageErr != nil {
+	if pageErr := rundoc.Save(r.dir, r.opts.ParentHref); pageErr != nil {
 		err = fmt.Errorf("%s was %w in %s (`spillway report` regenerates it): %w", result.FileReport, ErrUnsaved, r.opts.Dir, pageErr)
 	}
 	if filesErr := r.monitor.FilesErr(); filesErr != nil {

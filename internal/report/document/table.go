@@ -1,6 +1,7 @@
 package document
 
 import (
+	"cmp"
 	"slices"
 
 	"spillway/internal/result"
@@ -114,6 +115,11 @@ type Figure struct {
 	Value  string // with its unit
 	Detail string // qualifies the value, such as "p99, in a run"
 
+	// These may be set unless the figure is compared.
+	Label     string // a shorter name for text
+	Statistic string // precedes the value in text, such as "p99"
+	Remark    string // a clause that follows the value and its detail
+
 	// These are set if the figure is compared.
 	Current     string // with the settings that the user has now
 	CurrentTone Tone
@@ -132,7 +138,8 @@ func (f Figures) asText() (blocks []Block) {
 	}
 
 	for _, item := range f.Items {
-		blocks = append(blocks, Note{Importance: f.Importance, Label: item.Name, Texts: []string{result.Joined(", ", item.Value, item.Detail)}})
+		value := result.Joined(", ", result.Joined(" ", item.Statistic, item.Value), item.Detail)
+		blocks = append(blocks, Note{Importance: f.Importance, Label: cmp.Or(item.Label, item.Name), Texts: []string{result.Joined("; ", value, item.Remark)}})
 	}
 	return blocks
 }

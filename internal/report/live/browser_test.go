@@ -134,7 +134,7 @@ var shown = map[string]func(t *testing.T, b *webtest.Browser){
 		p := b.Open(t, s.URL(), webtest.Display{})
 		p.Await(`!document.getElementById('verdict').hidden`)
 		got := strings.Join(strings.Fields(webtest.Eval[string](p, `document.getElementById('verdict').innerText`)), " ")
-		if want := "FAIL: 2 messages were lost Why Auto-ack. Fix Ack after the commit."; got != want {
+		if want := "FAIL: 2 messages were lost Why Auto-ack Fix Ack after the commit Messages 0 offered, 0 applied; 2 lost, 0 duplicated, 0 parked"; got != want {
 			t.Errorf("the verdict is %q, want %q", got, want)
 		}
 	},

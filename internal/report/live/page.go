@@ -20,7 +20,6 @@ import (
 	"time"
 
 	"spillway/internal/observe/livefeed"
-	"spillway/internal/report"
 	"spillway/internal/result"
 )
 
@@ -43,7 +42,7 @@ type Fault struct {
 // End is the outcome of a run.
 type End struct {
 	Result *result.Result `json:"result"` // null if the run has no result
-	Lead   report.Lead    `json:"lead"`   // what the page says of Result; Finish sets it
+	Lead   Lead           `json:"lead"`   // what the page says of Result; Finish sets it
 	Error  string         `json:"error"`  // why there is no result
 	Dir    string         `json:"folder"` // absolute path of the run's directory
 	Report string         `json:"report"` // absolute path of the report; "" if there is no report
@@ -97,7 +96,7 @@ func (p *Page) SetStopping() { p.updateState(func(s *state) { s.Stopping = true 
 func (p *Page) Finish(e End) {
 	measures := result.Measures()
 	if r := e.Result; r != nil {
-		e.Lead = report.LeadOf(r)
+		e.Lead = leadOf(r)
 		measures = result.MeasuresOf(r)
 		for i, m := range measures {
 			measures[i].Statistic += m.InProduction(r)

@@ -93,7 +93,7 @@ func (s *Server) Close(ctx context.Context) error {
 // routes returns the handler for the paths after the /TOKEN prefix, which guardRequests removes.
 func (c Config) routes() http.Handler {
 	mux := http.NewServeMux()
-	mux.HandleFunc("GET /{$}", serveText("text/html", document))
+	mux.HandleFunc("GET /{$}", serveText("text/html", indexPage))
 	mux.HandleFunc("GET /icon.svg", serveText("image/svg+xml", icon))
 	mux.HandleFunc("GET /style.css", serveText("text/css", c.Assets.Style))
 	mux.HandleFunc("GET /live.js", serveText("text/javascript", c.Assets.Script))
@@ -106,7 +106,7 @@ func (c Config) routes() http.Handler {
 }
 
 //go:embed page/index.html
-var document string
+var indexPage string
 
 //go:embed page/icon.svg
 var icon string

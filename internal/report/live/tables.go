@@ -4,8 +4,10 @@ import (
 	"cmp"
 	"slices"
 
-	"spillway/internal/report"
-	"spillway/internal/report/table"
+	"spillway/internal/analysis/format"
+	"spillway/internal/report/document"
+	"spillway/internal/report/rundoc"
+	"spillway/internal/report/words"
 	"spillway/internal/result"
 )
 
@@ -23,7 +25,7 @@ type tables struct {
 // tablesOf returns the tables of an interim or a final result.
 func tablesOf(r *result.Result) *tables {
 	t := &tables{
-		Classes: table.Classes(r, false), Queues: table.Queues(r),
+		Classes: textsOf(rundoc.ClassesTable(r)), Queues: textsOf(rundoc.QueuesTable(r)),
 		WorstClasses: r.ClassesWorstFirst(), WorstQueues: r.QueuesWorstFirst(),
 	}
 	if len(r.Thresholds) == 0 {
@@ -45,7 +47,7 @@ func tablesOf(r *result.Result) *tables {
 }
 
 func thresholdRow(t result.ThresholdOutcome, verdict result.Verdict) []string {
-	name := report.ThresholdName(t.Expression)
+	name := words.Threshold(t.Expression)
 	isInterim := verdict == "" || (verdict == result.Interrupted && t.OK) // the rest of the load might have missed it
 	switch {
 	case !isInterim:
@@ -55,4 +57,35 @@ func thresholdRow(t result.ThresholdOutcome, verdict result.Verdict) []string {
 	default:
 		return []string{name, t.Status() + " so far", t.Text()}
 	}
+}
+
+// textsOf returns the header and the rows of a table, or nil without rows.
+func textsOf(t document.Table) [][]string {
+	if len(t.Rows) == 0 {
+		return nil
+	}
+
+	rows := [][]string{t.Head}
+	for _, cells := range t.Rows {
+		var row []string
+		for _, cell := range cells {
+			row = append(row, cell.Text)
+		}
+		rows = append(rows, row)
+	}
+	return rows
+}
+
+// Lead is what the page says of a finished run. Its texts are untrusted.
+type Lead struct {
+	Headline string     `json:"headline"`
+	Notes    [][]string `json:"notes"` // each is a label and a text
+}
+
+func leadOf(r *result.Result) Lead {
+	lead := Lead{Headline: rundoc.Headline(r)}
+	for _, note := range rundoc.Notes(r) {
+		lead.Notes = append(lead.Notes, []string{note.Label, result.Capitalised(format.Clauses(note.Texts...))})
+	}
+	return lead
 }

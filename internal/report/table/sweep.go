@@ -7,6 +7,7 @@ import (
 
 	"spillway/internal/analysis/plan"
 	"spillway/internal/analysis/sweep"
+	"spillway/internal/report/words"
 	"spillway/internal/result"
 )
 
@@ -160,7 +161,7 @@ func SweepObjectives(r *sweep.Report) (columns []SweepColumn) {
 func SweepThresholds(r *sweep.Report, others []SweepColumn) (columns []SweepColumn) {
 	for _, m := range r.Limited {
 		text := func(x float64) string { return result.ValueText(m.Path, x) }
-		c := SweepColumnOf(r, ClassColumnName(m.Path), "", func(cell int) string { return OrDash(m.Medians[cell], text) })
+		c := SweepColumnOf(r, words.ClassColumnName(m.Path), "", func(cell int) string { return OrDash(m.Medians[cell], text) })
 		c.Path = m.Path
 		differs := len(slices.Compact(slices.Clone(c.Texts))) > 1
 		class, _ := result.SplitClass(m.Path) // no other column tells about a class

@@ -36,11 +36,11 @@ func (a *advice) raiseSetting(key string, current int, need float64) int {
 }
 
 // textWithSettings returns the advice text, followed by the given settings.
-func (a *advice) textWithSettings(set []string) string {
+func (a *advice) textWithSettings(p *profile.Profile, set []string) string {
 	if len(set) == 0 {
 		return a.text
 	}
-	return joinSentences(a.text, "Try "+strings.Join(set, " ")+".")
+	return joinSentences(a.text, "Try "+p.WithItemNames(strings.Join(set, " "))+".")
 }
 
 // targetRate returns the message rate that advice is sized for: the offered rate with headroom. A

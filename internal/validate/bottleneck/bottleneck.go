@@ -235,7 +235,7 @@ func (r *run) weigh(f *finding, unexplained string) *result.Bottleneck {
 		advised = advice{}
 	}
 	set := r.validChanges(advised.set)
-	b := &result.Bottleneck{Advice: advised.textWithSettings(set), Set: set, Candidates: []string{}, Faults: []string{}}
+	b := &result.Bottleneck{Advice: advised.textWithSettings(r.profile, set), Set: set, Candidates: []string{}, Faults: []string{}}
 	if len(f.names) == 1 && !f.unsure && len(doubts) == 0 {
 		b.Name = f.names[0]
 		b.Evidence = joinSentences(append([]string{f.evidence}, r.caveatsFor(b)...)...)

@@ -133,7 +133,7 @@ func (c *classRun) explain() *result.Bottleneck {
 		return b
 	}
 	b.Set = c.validOrNone(f.advice.set)
-	b.Advice = f.advice.textWithSettings(b.Set)
+	b.Advice = f.advice.textWithSettings(c.profile, b.Set)
 	return b
 }
 

@@ -15,7 +15,7 @@ import (
 	"spillway/internal/analysis/search"
 	"spillway/internal/observe/latency"
 	"spillway/internal/profile"
-	"spillway/internal/report"
+	"spillway/internal/report/rundoc"
 	"spillway/internal/result"
 	"spillway/internal/testutil/must"
 	"spillway/loadgen/arrival"
@@ -71,8 +71,8 @@ func page(t *testing.T, n int) func() any {
 	check(t, result.Write(dir, runsOf(1, 1)[0]), os.WriteFile(filepath.Join(dir, result.FileSeries), rows.Bytes(), 0o600))
 	writeLogs(t, filepath.Join(dir, result.DirLatency), n)
 	return func() any {
-		run := must.Get(report.Open(dir))(t)
-		check(t, report.HTML(io.Discard, run))
+		run := must.Get(rundoc.OpenForPage(dir))(t)
+		check(t, rundoc.HTML(io.Discard, run))
 		return run
 	}
 }

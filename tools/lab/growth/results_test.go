@@ -19,6 +19,7 @@ import (
 	"spillway/internal/report"
 	"spillway/internal/report/document"
 	"spillway/internal/report/gatedoc"
+	"spillway/internal/report/rundoc"
 	"spillway/internal/report/terminal"
 	"spillway/internal/result"
 	"spillway/internal/result/resulttest"
@@ -98,13 +99,14 @@ func reports(t *testing.T, n int) func() any {
 	return func() any {
 		folders, err := os.ReadDir(dir)
 		check(t, err)
-		runs := make([]*report.Run, len(folders))
+		runs := make([]*rundoc.Run, len(folders))
 		for i, folder := range folders {
-			runs[i], err = report.Read(filepath.Join(dir, folder.Name()))
+			runs[i], err = rundoc.Read(filepath.Join(dir, folder.Name()))
 			check(t, err)
-			check(t, terminal.Summary(io.Discard, runs[i].Result))
+			_ = document.Terminal{}.Full(rundoc.Document(runs[i]))
 		}
-		check(t, report.CSV(io.Discard, runs...), report.Markdown(io.Discard, runs...))
+		check(t, report.CSV(io.Discard, runs...))
+		_ = document.Markdown(rundoc.Document(runs...))
 		return runs
 	}
 }

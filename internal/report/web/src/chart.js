@@ -85,6 +85,7 @@ export class Chart {
   /** zoom shows a part of the x axis. Charts of a timeline are zoomed by Timeline.show. */
   zoom(min, max) {
     this.#plot.setScale('x', { min, max });
+    this.#values();
   }
 
   // frame makes the elements around the plot and returns the box for it.
@@ -185,7 +186,7 @@ export class Chart {
     return data.map((column, i) => (i === 0 ? column : column.map((v) => (v > 0 ? v : null))));
   }
 
-  // values fills the legend: with what is under the cursor, else with each series' peak or last value.
+  // values fills the legend: with what is under the cursor, else with each series' peak in what is shown, or its last value.
   #values() {
     if (!this.#plot) return; // uPlot calls before its constructor has returned
     const [xs, ...columns] = this.#data;
@@ -195,9 +196,10 @@ export class Chart {
       this.#at.textContent = this.#spec.x ? this.#spec.x.text(xs[idx]) : `at ${duration(xs[idx])}`;
       return;
     }
+    const [from, to] = this.#spec.timeline.range ?? [-Infinity, Infinity];
     this.#at.textContent = '';
     if (this.#spec.idle === 'last') this.#legend.show(columns.map((c) => c[c.length - 1]));
-    else if (this.#spec.idle === 'peak') this.#legend.show(columns.map(peak), 'max ');
+    else if (this.#spec.idle === 'peak') this.#legend.show(columns.map((c) => peak(c.filter((_, i) => xs[i] >= from && xs[i] <= to))), 'max ');
     else this.#legend.clear();
   }
 

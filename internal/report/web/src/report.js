@@ -19,7 +19,8 @@ function toolbar(parent, timeline) {
     const length = w.end - w.start;
     button(w.label, () => timeline.show(w.start - length, w.end + 2 * length));
   }
-  parent.append(element('span', 'hint', 'Drag over a chart to zoom in, double-click to see everything. Click a legend entry to hide or show its line.'));
+  parent.append(element('span', 'hint needs-mouse', 'Drag over a chart to zoom in, double-click to see everything.'));
+  parent.append(element('span', 'hint', 'Select a legend entry to hide or show its line.'));
 }
 
 const timeline = new Timeline();

@@ -60,8 +60,7 @@ export class Progress {
     this.at.verdict.className = result ? result.verdict : 'none';
     this.at.verdict.hidden = false;
     text(this.at['verdict-title'], `${verdict}: ${result ? lead.headline : error}`);
-    const notes = [...(lead.problems ?? []), ...(lead.notes ?? [])];
-    definitions(this.at.lead, notes.map((n) => ({ texts: [n.label, n.text] })));
+    definitions(this.at.lead, (lead.notes ?? []).map((texts) => ({ texts })));
     const places = [['Report', report], ['Files', folder]]; // as text: a page of a server may not link to files
     definitions(this.at.files, places.filter(([, path]) => path).map((texts) => ({ texts })));
     document.title = `${verdict}: ${this.at.name.textContent}`;

@@ -1,0 +1,202 @@
+package rundoc
+
+import (
+	"cmp"
+	"slices"
+
+	"spillway/internal/profile"
+	"spillway/internal/report/document"
+	"spillway/internal/report/words"
+	"spillway/internal/result"
+)
+
+// maxKeptProblems is the number of problems, after that of the headline, that no screen drops.
+const maxKeptProblems = 3
+
+// addOpening adds what the screen shows of a run, other than its tables.
+func addOpening(s *document.Section, run *Run) {
+	r := run.Result
+	a := r.Answer()
+
+	addProblems(s, r, a)
+	s.Add(document.Note{Importance: document.Essential, Label: "Damaged", Texts: run.Damage, Tone: document.Warn})
+	addCaveats(s, r, a)
+	addFigures(s, r, profile.Recorded(r.Profile))
+	addWorstFaults(s, r, a)
+	addThresholdCount(s, r)
+	addLimit(s, r)
+	addAdvice(s, r)
+	addRanked(s, document.Note{Label: "Warning", Texts: warningTexts(r, a)}, 1)
+	addMachine(s, r)
+}
+
+// addRanked adds a note of which no screen drops the first texts, and any may drop the others.
+func addRanked(s *document.Section, note document.Note, kept int) {
+	kept = min(kept, len(note.Texts))
+	first := note
+	first.Importance = document.Essential
+	first.Texts = note.Texts[:kept]
+
+	others := note
+	others.Importance = document.Important
+	others.Texts = note.Texts[kept:]
+	s.Add(first, others)
+}
+
+// addProblems explains the problem in the headline, quotes the errors that the service logged, and names the other problems.
+// If no message took effect, it advises on the set-up instead.
+func addProblems(s *document.Section, r *result.Result, a *result.Answer) {
+	var first result.Problem
+	var others []string
+	tone := document.Neutral
+	for i, p := range a.Problems {
+		if i == 0 {
+			first = p
+			tone = ToneOf(r.Verdict)
+		} else {
+			others = append(others, result.Joined(": ", p.What, p.Why))
+		}
+	}
+
+	add := func(importance document.Importance, label string, texts ...string) {
+		s.Add(document.Note{Importance: importance, Label: label, Texts: texts, Tone: tone})
+	}
+	add(document.Important, "Why", first.Why)
+	for _, quote := range a.Errors {
+		add(document.Essential, "Error", quote)
+	}
+	if a.Setup != nil {
+		add(document.Essential, "Set-up", a.Setup.Headline())
+		first.Fix = a.Setup.Remedy()
+	}
+	add(document.Essential, "Fix", first.Fix)
+	addRanked(s, document.Note{Label: "Also", Texts: others, Tone: tone}, maxKeptProblems)
+}
+
+// addCaveats says what the verdict does not cover.
+func addCaveats(s *document.Section, r *result.Result, a *result.Answer) {
+	if command := parentCommand(r); command != "" {
+		text := "this is one run of a " + command + ", which judges it by further objectives; only the " + command + "'s answer says whether it met them"
+		s.Add(document.Note{Importance: document.Important, Label: "Scope", Texts: []string{text}, Tone: document.Warn})
+	}
+	if early := r.Run.Shortened; early != nil {
+		s.Add(document.Note{Importance: document.Essential, Label: "Ended early", Texts: []string{early.Reason}, Tone: document.Bad})
+	}
+	if r.Interrupted() {
+		s.Note(document.Detail, "Interrupted", "the figures cover only the part of the run before that")
+	}
+
+	bypassed, _ := r.FindingMessage(result.CodeRowSecurityBypassed)
+	s.Note(document.Essential, "Parked", a.Parked)
+	s.Note(document.Essential, "Policies", bypassed)
+	s.Note(document.Detail, "Time scale", r.TimeScaleText())
+	addRanked(s, document.Note{Label: "Time scale", Texts: a.Timers}, 1)
+	addRanked(s, document.Note{Label: "Not checked", Texts: a.Unchecked}, 1)
+	if !r.Known("messages.lost") && r.Checks.Named(result.CheckLoss).Name == "" { // a result without checks
+		s.Note(document.Essential, "Not checked", "it is unknown whether messages were lost")
+	}
+}
+
+// addLimit names the bottleneck. If there was none, it says so only for a run that passed.
+func addLimit(s *document.Section, r *result.Result) {
+	b := r.Bottleneck
+	switch {
+	case b == nil, r.HasFinding(result.CodeSetupSuspect):
+	case b.Name == result.BottleneckNone && r.Verdict != result.Pass:
+	case b.Name == result.BottleneckNone:
+		s.Note(document.Important, "Limit", result.Joined("; ", "none was reached", spareText(r)))
+		s.Note(document.Essential, "Batches", b.Batches)
+	case len(b.Faults) > 0: // the evidence names them
+		s.Note(document.Important, "Limit", b.Evidence)
+	default:
+		s.Note(document.Essential, "Limit", b.Name+". "+b.Evidence)
+	}
+}
+
+// spareText says how far the consumers were from a limit, or returns "" if that is unknown.
+func spareText(r *result.Result) string {
+	switch u := r.Utilization; {
+	case u != nil && u.Handlers != nil:
+		return "handlers were busy " + result.PercentText(*u.Handlers) + " of the time"
+	case u != nil && u.UnackedMean != nil:
+		return "the service held a mean of " + result.NumberText(*u.UnackedMean) + " unacked deliveries"
+	default:
+		return ""
+	}
+}
+
+// addAdvice adds the run's one piece of advice.
+func addAdvice(s *document.Section, r *result.Result) {
+	b := r.BottleneckToMend()
+	if b == nil || r.HasFinding(result.CodeSetupSuspect) {
+		return
+	}
+
+	importance := document.Essential
+	if len(b.Faults) > 0 && len(b.Set) == 0 { // the figures of the fault matter more than this
+		importance = document.Useful
+	}
+	s.Note(importance, "Advice", b.Advice)
+	s.Add(document.Note{Label: "Try", Code: []string{words.SetFlags(b.Set)}}) // the screen has them in the next command
+}
+
+// predictionTable has the predicted figures beside the measured ones. a may be nil.
+func predictionTable(a *result.Advice) document.Table {
+	t := document.Table{Head: []string{"change", "figure", "measured", "predicted"}}
+	if a == nil || a.Change == nil {
+		return t
+	}
+
+	for _, change := range []*result.Change{a.Change, a.Alternative} {
+		if change == nil {
+			continue
+		}
+
+		name := document.Cell{Text: change.Text, Code: words.SetFlags(change.Set), IsProse: true}
+		for _, f := range change.Figures {
+			measured := words.Or(result.NotMeasured, f.Measured, func(x float64) string { return result.ValueText(f.Path, x) })
+			predicted := document.Cell{Text: f.PredictedText()}
+			if f.IsWorse {
+				predicted = document.Cell{Text: predicted.Text + ", worse", Tone: document.Bad}
+			}
+			t.Rows = append(t.Rows, []document.Cell{name, {Text: result.NameOf(f.Path)}, {Text: measured}, predicted})
+			name = document.Cell{}
+		}
+	}
+	return t
+}
+
+// warningTexts returns the warnings that no other note covers.
+func warningTexts(r *result.Result, a *result.Answer) (texts []string) {
+	covered := []string{
+		result.CodeFellBehind, result.CodeInterrupted, result.CodeEffectsNotChecked, result.CodeMetastable,
+		result.CodeUnscaledTimer, result.CodeLoggedError, result.CodeRowSecurityBypassed,
+	}
+	for _, f := range r.Findings {
+		isSetup := a.Setup != nil && f == *a.Setup
+		isCovered := f.IsHostIssue() || slices.Contains(covered, f.Code) || isSetup
+		if f.Severity == result.Warning && !isCovered {
+			texts = append(texts, f.Message())
+		}
+	}
+	return texts
+}
+
+// hasNoisyTimings reports whether a verdict stands although the timings are distorted. For an
+// invalid run, the noise is among the problems.
+func hasNoisyTimings(r *result.Result) bool {
+	isProblem := (r.Verdict == result.Invalid && !r.OnlyUndecided()) || (r.Verdict == result.Interrupted && r.NoiseIsProblem())
+	return !isProblem && r.Noise() != ""
+}
+
+func addMachine(s *document.Section, r *result.Result) {
+	switch {
+	case hasNoisyTimings(r):
+		s.Note(document.Essential, "Machine", "* noisy: "+r.Noise())
+	case r.Noise() != "", r.Process.GOMAXPROCS == 0: // 0 if the run ended before its load
+	case r.Process.OthersShareOfMachine == nil:
+		s.Note(document.Useful, "Machine", "the load of other programs was "+result.NotMeasured)
+	default:
+		s.Note(document.Useful, "Machine", cmp.Or(r.OthersText(result.MinOthersShare), "no interference was detected"))
+	}
+}

@@ -1,8 +1,8 @@
-# For regression gates: a change in performance shows up as a change in goodput, the rate of
+# For regression gates: a change in performance shows up as a change in throughput, the rate of
 # completed messages.
 name: gate
 description: >-
-  The offered load slightly exceeds the workers' capacity, so they are always busy. Goodput then
+  The offered load slightly exceeds the workers' capacity, so they are always busy. Throughput then
   depends on handler time and database latency, and on little else, which keeps the noise between
   runs low even on a shared machine. Use it as the reference profile of a gate.
 

@@ -5,7 +5,7 @@ description: >-
   calls a service with a capacity of 50 calls/s, 30 msg/s are offered, and for 8 s every call fails.
   Each message is retried until it succeeds, so calls queue up. Handlers time out after 2 s, but the
   service still processes their abandoned calls. After the fault, retries alone exceed its capacity,
-  and goodput stays at 0 for as long as load is offered: the outcome is metastable. Nothing is lost;
+  and throughput stays at 0 for as long as load is offered: the outcome is metastable. Nothing is lost;
   the unprocessed messages are still queued at the end.
 
 load:

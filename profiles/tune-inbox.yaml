@@ -5,7 +5,7 @@ description: >-
   Compares three inbox strategies with handlers that only insert the message id and update one row.
   The strategies are a transaction of several statements, a single statement, and batches of several
   messages per COMMIT. Each runs against a local database and with 2 ms of added latency, where
-  every round trip counts. The rate is fixed, so a slow strategy raises the sojourn time, and one
+  every round trip counts. The rate is fixed, so a slow strategy raises the latency, and one
   that cannot keep up applies fewer messages per second.
 
 load:

@@ -6,7 +6,7 @@ import (
 	"github.com/grafana/grafana-foundation-sdk/go/units"
 )
 
-// byMessageClass shows the four measures and the end-to-end latency of each message class.
+// byMessageClass shows the four measures and the latency of each message class.
 func byMessageClass() []panel {
 	const label = "message_class"
 	classGraph := func(title, axis, unit, description, expr string, emptyIf ...string) panel {
@@ -18,7 +18,7 @@ func byMessageClass() []panel {
 	}
 	highest := func(gauge string) string { return "max by (" + label + ") (" + peak(gauge+"{@}") + ")" }
 	return []panel{
-		classGraph("End-to-end latency by class", "latency, seconds", units.Seconds,
+		classGraph("Latency by class", "latency, seconds", units.Seconds,
 			"The p99 of each step, from the due time to the commit. A class that rises with another is waiting behind it.",
 			quantile(0.99, "spillway_class_sojourn_seconds", label), "no message has finished since the warm-up", effectsUnchecked, notPushed),
 		classGraph("Oldest-message age by class", "age, seconds", units.Seconds,

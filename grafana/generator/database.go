@@ -39,7 +39,7 @@ func handlers() []panel {
 		graph{
 			title: "Service time", axis: "handler start to COMMIT, seconds", unit: units.Seconds,
 			emptyIf:     "no message has finished since the warm-up; the run tests your own service; " + observersOff + "; " + notPushed,
-			description: "Handler time of applied and refused messages. The rest of the sojourn time is waiting.",
+			description: "Handler time of applied and refused messages. The rest of the latency is waiting.",
 			series: []series{
 				{"p50", quantile(0.5, "spillway_service_seconds")},
 				{"p99", quantile(0.99, "spillway_service_seconds")},

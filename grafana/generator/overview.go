@@ -42,12 +42,12 @@ func amplification(read func(selector string) string) string {
 func latencies() panel {
 	return graph{
 		title: "Confirm latency over time", axis: "latency, seconds", unit: units.Seconds,
-		description: "Percentiles of each step, which lie above and below the dashed p99 of the entire run. Confirm latency starts at the send time; acceptance and sojourn start at the due time. If only confirm latency is low, messages waited before they were sent.",
+		description: "Percentiles of each step, which lie above and below the dashed p99 of the entire run. Confirm latency starts at the send time, and the others at the due time. If only confirm latency is low, messages waited before they were sent.",
 		series: []series{
 			{"confirm p50 of each step", quantile(0.5, "spillway_confirm_latency_seconds")},
 			{"confirm p99 of each step", quantile(0.99, "spillway_confirm_latency_seconds")},
 			{"acceptance p99 of each step", quantile(0.99, "spillway_acceptance_latency_seconds")},
-			{"sojourn p99 of each step", quantile(0.99, "spillway_sojourn_seconds")},
+			{"latency p99 of each step", quantile(0.99, "spillway_sojourn_seconds")},
 		},
 		result: resultLine("confirm p99 of the run", finalConfirm),
 	}
@@ -63,13 +63,13 @@ const (
 
 func throughput() panel {
 	return graph{
-		title: "Offered, confirmed and goodput", axis: "messages per second", unit: units.Short,
-		description: "Target is the rate of the load shape, and offered is the rate of messages that became due. Goodput counts first-time effects; if it is lower, messages are queueing or being retried.",
+		title: "Offered, confirmed and throughput", axis: "messages per second", unit: units.Short,
+		description: "Target is the rate of the load shape, and offered is the rate of messages that became due. Throughput counts first-time effects; if it is lower, messages are queueing or being retried.",
 		series: []series{
 			{"target", "sum(max_over_time(spillway_offered_messages_per_second{@}[$__interval]))"},
 			{"offered", peakRate("spillway_arrivals_total{@}")},
 			{"confirmed", peakRate(`spillway_publish_outcomes_total{@,outcome="confirmed"}`)},
-			{"goodput", peakRate(`spillway_handled_total{@,result="applied"}`)},
+			{"throughput", peakRate(`spillway_handled_total{@,result="applied"}`)},
 			{"shed", peakRate("spillway_shed_total{@}")},
 		},
 	}
@@ -83,7 +83,7 @@ const (
 func stageMeans() panel {
 	return graph{
 		title: "Time from due to done by stage", axis: "mean time, seconds", unit: units.Seconds, stacked: true, emptyIf: noStages,
-		description: "Mean time per stage of the messages applied in each step. The stages add up to the mean sojourn time. Time inside your own service is shown as unseen.",
+		description: "Mean time per stage of the messages applied in each step. The stages add up to the mean latency. Time inside your own service is shown as unseen.",
 		series:      []series{{"{{stage}}", meanRate(stageSeconds, "stage") + " / on () group_left () (" + countRate("spillway_sojourn_seconds") + " > 0)"}},
 	}
 }
@@ -215,7 +215,7 @@ func byInstance() []panel {
 		},
 		graph{
 			title: "Clock error and event delay", axis: "time, seconds", unit: units.Seconds,
-			description: "The upper bound of each instance's clock error, and the age of its events when the lead counted them. A run is invalid if the clock error exceeds both 1 ms and a tenth of the median sojourn time, or the delay exceeds 100 ms.",
+			description: "The upper bound of each instance's clock error, and the age of its events when the lead counted them. A run is invalid if the clock error exceeds both 1 ms and a tenth of the median latency, or the delay exceeds 100 ms.",
 			series: []series{
 				{"{{instance}}, clock", `max by (instance) (max_over_time(spillway_instance_clock_error_seconds{@,instance=~"$instance"}[$__interval]))`},
 				{"{{instance}}, events", `max by (instance) (max_over_time(spillway_instance_event_delay_seconds{@,instance=~"$instance"}[$__interval]))`},

@@ -23,12 +23,12 @@ func sideBySide() board {
 			{"Results", []panel{results(), differingSettings()}},
 			{"Trend over commits", trend()},
 			{"Speed", []panel{
-				perRunGraph("Goodput", "messages per second", units.Short,
-					"First-time effects, as the mean of each step. If goodput is below the offered rate, messages are queueing or being retried.",
+				perRunGraph("Throughput", "messages per second", units.Short,
+					"First-time effects, as the mean of each step. If throughput is below the offered rate, messages are queueing or being retried.",
 					slope("spillway_handled_total"+selectedRuns+`,result="applied"}`, runLabels)),
 				p99SoFar("Confirm p99", "The time from a publish to its confirm", "spillway_confirm_latency_seconds", finalConfirm),
 				p99SoFar("Acceptance p99", "The time from when a message was due until its confirm", "spillway_acceptance_latency_seconds", finalAcceptance),
-				p99SoFar("Sojourn p99", "The time from when a message was due until its effect", "spillway_sojourn_seconds", finalSojourn),
+				p99SoFar("Latency p99", "The time from when a message was due until its effect", "spillway_sojourn_seconds", finalSojourn),
 			}},
 			{"Queues and retries", []panel{
 				perRunGraph("Ready in the work queue", "messages", units.Short,

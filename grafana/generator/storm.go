@@ -27,7 +27,7 @@ func stormSizes() []panel {
 			description: "A return rate above the arrival rate is a retry storm. If it persists after the fault, it is self-sustaining.",
 			series: append(stormSeries("returns"),
 				series{"arrivals", peakRate("spillway_arrivals_total{@}")},
-				series{"goodput", peakRate(`spillway_handled_total{@,result="applied"}`)},
+				series{"throughput", peakRate(`spillway_handled_total{@,result="applied"}`)},
 			),
 		},
 		graph{

@@ -74,7 +74,7 @@ func (r *run) addWarnings(res *result.Result, f *validate.Findings) {
 	}
 
 	if r.Profile.Load.Closed() {
-		f.Warn(result.CodeClosedLoad, "the load was closed-loop, with no schedule: acceptance and sojourn latencies start when a message is sent, "+
+		f.Warn(result.CodeClosedLoad, "the load was closed-loop, with no schedule: latency and acceptance latency start when a message is sent, "+
 			"so they omit the time for which a slow broker delayed the sending (coordinated omission)").
 			WithFix("rely on the rates")
 	}

@@ -249,7 +249,7 @@ var catalogue = []section{
 			},
 			{
 				"clocks-apart", "error, warning",
-				"The clock of an instance may have been off by more than 1 ms and by more than 10 % of the median sojourn " +
+				"The clock of an instance may have been off by more than 1 ms and by more than 10 % of the median latency " +
 					"time.",
 				"Connect the instances through a network with a shorter round trip.",
 			},
@@ -799,7 +799,7 @@ var catalogue = []section{
 			},
 			{
 				"metastable", "warning",
-				"Goodput did not recover after a fault for as long as the load lasted.",
+				"Throughput did not recover after a fault for as long as the load lasted.",
 				"Limit retries with a budget or a circuit breaker, or leave more spare capacity.",
 			},
 			{

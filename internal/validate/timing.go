@@ -72,7 +72,7 @@ func (f *Findings) Clock(drift, gap time.Duration) {
 // Validity limits of a distributed run.
 const (
 	// Clock error distorts latencies that start on one machine and end on another. It is reported
-	// when it exceeds both maxClockError and maxClockErrorShare of the median sojourn, the time
+	// when it exceeds both maxClockError and maxClockErrorShare of the median latency, the time
 	// from when a message is due until it is done.
 	maxClockError      = time.Millisecond
 	maxClockErrorShare = 0.1
@@ -85,7 +85,7 @@ const (
 func (f *Findings) Instance(name string, clockError, eventDelay time.Duration, sojourn *result.Latency) {
 	distortsSojourn := sojourn != nil && clockError.Seconds() > maxClockErrorShare*sojourn.P50
 	if clockError > maxClockError && distortsSojourn {
-		f.HostIssue(result.CodeClocksApart, "the clock of %s may have been off by %v (limit %v, or %s of the median sojourn): latencies that start on one machine "+
+		f.HostIssue(result.CodeClocksApart, "the clock of %s may have been off by %v (limit %v, or %s of the median latency): latencies that start on one machine "+
 			"and end on another are unreliable", name, clockError.Round(time.Microsecond), maxClockError, percentText(maxClockErrorShare))
 	}
 	if eventDelay > maxEventDelay {

@@ -2,7 +2,7 @@
 name: study-killed-broker
 description: >-
   The broker is killed (SIGKILL) under load and restarted after 1 s. Messages that are due during
-  the outage are sent after the restart. Every confirmed message must survive. The maximum sojourn
+  the outage are sent after the restart. Every confirmed message must survive. The maximum latency
   shows how long the outage lasted for clients.
 
 load: {rate: 300, duration: 6s, shed_after: 1m}   # spillway delays the kill until the queues are 5 s old: RabbitMQ can lose a newer queue

@@ -2,7 +2,7 @@
 name: study-killed-worker
 description: >-
   One of two worker processes is killed (SIGKILL) under load, just before a COMMIT, while it is
-  handling about 20 messages that take 200 ms each. The maximum sojourn shows how long the broker
+  handling about 20 messages that take 200 ms each. The maximum latency shows how long the broker
   takes to redeliver them to another worker.
 
 load: {rate: 200, warmup: 500ms, duration: 2s}

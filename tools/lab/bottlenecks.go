@@ -16,10 +16,10 @@ import (
 
 const (
 	minNamedShare   = 0.9 // required share of runs that name the injected bottleneck
-	maxSojournShare = 0.5 // advice helps if it lowers the sojourn p95 to this share of what it was
+	maxSojournShare = 0.5 // advice helps if it lowers the latency p95 to this share of what it was
 )
 
-var errNoBottleneck = errors.New("the result has no bottleneck or no sojourn times")
+var errNoBottleneck = errors.New("the result has no bottleneck or no latencies")
 
 // caseRuns are the runs of one injected bottleneck: one for each size, and one that follows the
 // advice.
@@ -177,7 +177,7 @@ func runBottleneck(ctx context.Context, dir, file string, seed int, changes []st
 // bottleneckTable tabulates and grades the bottlenecks that the runs named. It needs at least one
 // run.
 func bottleneckTable(injected []caseRuns, controls []*result.Result, leftOut int) string {
-	rows := [][]string{{"injected", "named", "advice", "sojourn p95 before", "after", evidence.TargetColumn}}
+	rows := [][]string{{"injected", "named", "advice", "latency p95 before", "after", evidence.TargetColumn}}
 	all := slices.Clone(controls)
 	named := 0
 	wrong := 0

@@ -107,7 +107,7 @@ var (
 	}
 	retrying = scenario{
 		name: "retries", file: "retries", native: nativeDelay, figure: figureAt("latency_seconds.sojourn.p99", lowerIsBetter),
-		event: "Retry after 2 s", label: "sojourn p99",
+		event: "Retry after 2 s", label: "latency p99",
 	}
 	workerKilled = scenario{
 		name: "killed-worker", file: "killed-worker", native: nativeAck, figure: maxSojourn,
@@ -127,7 +127,7 @@ var (
 	}
 	steadyLoad = scenario{
 		name: "steady-load", file: "steady-load", native: nativeAck, figure: figureAt("latency_seconds.sojourn.p99", lowerIsBetter), measuresSpeed: true,
-		event: "Steady load", label: "sojourn p99",
+		event: "Steady load", label: "latency p99",
 	}
 	fullSpeed = scenario{
 		name: "full-speed", file: "full-speed", native: nativeAck, figure: figureAt("rates.confirmed_per_second", higherIsBetter), measuresSpeed: true,

@@ -95,9 +95,9 @@ func TestThePageOfBrokersTellsWhatWasProvedOnly(t *testing.T) {
 			"RabbitMQ, NATS JetStream, Kafka and Pigeons ran the same load, workers, database and faults, alternating, with 5 runs each. No run of the table lost a message",
 			"Measured on 2026-12-24 with 2 CPUs, RabbitMQ 4.4, NATS JetStream 4.4, Kafka 4.4, PigeonMQ, PostgreSQL 18.6 and spillway 1.2.3 (0123456789ab).",
 			"parked after | 5 deliveries | 5 deliveries | 5 deliveries | 5 deliveries |\n",
-			"[Worker killed](../../profiles/study-brokers/killed-worker.yaml): maximum sojourn | **1.20 s (1.00 s to 1.40 s)** | 6.20 s (6.00 s to 6.40 s) | 6.20 s",
+			"[Worker killed](../../profiles/study-brokers/killed-worker.yaml): maximum latency | **1.20 s (1.00 s to 1.40 s)** | 6.20 s (6.00 s to 6.40 s) | 6.20 s",
 			"out of order | 8.2 % (8.0 % to 8.4 %) | 8.2 % (8.0 % to 8.4 %) | **0.0 %** | 8.2 % (8.0 % to 8.4 %) |\n",
-			"killed-broker.yaml): maximum sojourn | 1.20 s (1.00 s to 1.40 s) | 1.20 s (1.00 s to 1.40 s) | 1.20 s (1.00 s to 1.40 s) | - |\n",
+			"killed-broker.yaml): maximum latency | 1.20 s (1.00 s to 1.40 s) | 1.20 s (1.00 s to 1.40 s) | 1.20 s (1.00 s to 1.40 s) | - |\n",
 			"confirmed msg/s | 10,002 (10,000 to 10,004) | **11,502 (10,500 to 12,504)** | **11,502 (10,500 to 12,504)** | - |\n",
 			"\nNATS JetStream, Kafka and Pigeons detect a killed worker after three heartbeats",
 			"\nNATS JetStream and Kafka confirmed messages before they were on disk",
@@ -107,7 +107,7 @@ func TestThePageOfBrokersTellsWhatWasProvedOnly(t *testing.T) {
 				"With an ack after the commit: 0.\n\n    spillway run profiles/study-brokers/killed-worker.yaml --broker kafka --set kafka.commit=plain --set workers.ack=auto --set expect.lost=500\n" +
 				"    spillway run profiles/study-brokers/killed-worker.yaml --broker kafka --set kafka.commit=plain\n",
 			"**Each message waits for its own TTL.** Retry delay error (p99): RabbitMQ 2.50 s. With a queue for each delay: 4.00 ms.\n",
-			"Median sojourn with MaxAckPending 50: NATS JetStream 1.50 s. Without that limit: 10.0 ms.\n",
+			"Median latency with MaxAckPending 50: NATS JetStream 1.50 s. Without that limit: 10.0 ms.\n",
 			"visibility timeout: Pigeons 100. With 30 s: 0.\n",
 			"\nDoves had no server here.\n",
 		}, nil},
@@ -117,13 +117,13 @@ func TestThePageOfBrokersTellsWhatWasProvedOnly(t *testing.T) {
 			if scenario == "killed-worker" && broker == "Kafka" && round == 3 {
 				r.Latency.Sojourn = nil
 			}
-		}, []string{"killed-worker.yaml): maximum sojourn | 1.20 s (1.00 s to 1.40 s) | 6.20 s"}, []string{"killed-worker.yaml): maximum sojourn | **"}},
+		}, []string{"killed-worker.yaml): maximum latency | 1.20 s (1.00 s to 1.40 s) | 6.20 s"}, []string{"killed-worker.yaml): maximum latency | **"}},
 		"runs that overlap": {5, func(r *result.Result, scenario, broker string, round int) {
 			usual(r, scenario, broker, round)
 			if scenario == "killed-worker" && broker == "RabbitMQ" && round == 3 {
 				r.Latency.Sojourn.Max = 6
 			}
-		}, []string{"killed-worker.yaml): maximum sojourn | 1.20 s (1.00 s to 6.00 s) | 6.20 s"}, []string{"killed-worker.yaml): maximum sojourn | **"}},
+		}, []string{"killed-worker.yaml): maximum latency | 1.20 s (1.00 s to 6.00 s) | 6.20 s"}, []string{"killed-worker.yaml): maximum latency | **"}},
 		"a load that changes no order": {5, func(*result.Result, string, string, int) {}, nil, []string{"ten events per order", "keep the order", "heartbeats", "on disk"}},
 		"a loss": {5, func(r *result.Result, scenario, broker string, round int) {
 			if scenario == "killed-broker" && broker == "Kafka" && round == 4 {

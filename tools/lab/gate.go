@@ -136,7 +136,7 @@ func gateTable(samples []gateSample, gates int) (string, error) {
 			caption += fmt.Sprintf(" With %s: %d and %d runs.", s.dir, len(s.baseline), len(s.candidate))
 			continue
 		}
-		caption += fmt.Sprintf(" The samples are %d unchanged runs and %d with the slower handler. A gate's noise was %s in goodput and %s in handler time (median).",
+		caption += fmt.Sprintf(" The samples are %d unchanged runs and %d with the slower handler. A gate's noise was %s in throughput and %s in handler time (median).",
 			len(s.baseline), len(s.candidate),
 			format.Magnitude(medianNoise(same, "rates.applied_per_second")), format.Magnitude(medianNoise(same, "latency_seconds.service.p50")))
 	}

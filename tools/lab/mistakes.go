@@ -22,7 +22,7 @@ func knownMistakes() []mistake {
 		{"Automatic acks are safe", &autoAck, "Messages lost with one killed worker", lostMessages, &workerKilled, "With an ack after the commit"},
 		{"Retries keep the order", &orderWithRetries, "Out of order when one attempt in ten fails", outOfOrder, &orderWithShards, "With `order.policy=sharded`"},
 		{"Each message waits for its own TTL", &ownTTL, "Retry delay error (p99)", delayError, &databaseDown, "With a queue for each delay"},
-		{"A waiting retry blocks no other message", &fewPending, "Median sojourn with MaxAckPending 50", medianSojourn, &retrying, "Without that limit"},
+		{"A waiting retry blocks no other message", &fewPending, "Median latency with MaxAckPending 50", medianSojourn, &retrying, "Without that limit"},
 		{"A message has one handler at a time", &lowVisibility, "Duplicates of 100 with a 7 s handler and a 6 s visibility timeout", duplicateDeliveries, &longVisibility, "With 30 s"},
 	}
 }

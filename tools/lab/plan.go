@@ -24,7 +24,7 @@ const (
 
 // planFigures are the predicted figures that are validated.
 var planFigures = []planFigure{
-	{"goodput", "rates.applied_per_second", false},
+	{"throughput", "rates.applied_per_second", false},
 	{"drain time", "retry_storm.recovery_seconds", true},
 	{"oldest age", "oldest_age_seconds.unsettled.max", false},
 	{"storm peak", "retry_storm.peak_returns_per_second", true},

@@ -64,7 +64,7 @@ func TestTheTableTellsEveryMiss(t *testing.T) {
 		want []string
 	}{
 		{[]setting{compared("near", goodput, 101, 100, 90, 120), compared("far", goodput, 50, 100), compared("exact", goodput, 100, 100)}, []string{
-			"| near (a) | goodput | 101 | 100 (90 to 120) | +1 % |", "| goodput | 3 | 0 | 1 % | 15 %: met | 50 % (far) |",
+			"| near (a) | throughput | 101 | 100 (90 to 120) | +1 % |", "| throughput | 3 | 0 | 1 % | 15 %: met | 50 % (far) |",
 			"| drain time | 0 | 0 | not measured |",
 		}},
 		// A predicted recovery that never happened is the worst miss, and has no numeric error.
@@ -75,8 +75,8 @@ func TestTheTableTellsEveryMiss(t *testing.T) {
 			"| drain time | 3 | 0 | missed | 15 %: **missed** | missed (feared) |",
 		}},
 		{[]setting{left(compared("noisy", goodput, 100, 130)), left(compared("beyond", goodput, 100, 200))}, []string{
-			"| noisy (a) | goodput | 80 to 150 | 130 | +0 % |", "| beyond (a) | goodput | 80 to 150 | 200 | -25 % |",
-			"| goodput | 2 | 2 | 12 % | 15 %: met | 25 % (beyond) |",
+			"| noisy (a) | throughput | 80 to 150 | 130 | +0 % |", "| beyond (a) | throughput | 80 to 150 | 200 | -25 % |",
+			"| throughput | 2 | 2 | 12 % | 15 %: met | 25 % (beyond) |",
 		}},
 	} {
 		text := detailsOf(row.all) + summaryOf("Measured today.", row.all)

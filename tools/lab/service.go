@@ -40,7 +40,7 @@ func serviceBenchmarks() []benchmark {
 				sojournSide("own workers", "tools/lab/profiles/service.yaml"),
 			},
 			rows: []row{
-				{label: "sojourn p50, a service against built-in workers", key: "service ms", baseKey: "own workers ms", digits: 3},
+				{label: "latency p50, a service against built-in workers", key: "service ms", baseKey: "own workers ms", digits: 3},
 			},
 		},
 		{
@@ -70,7 +70,7 @@ func serviceBenchmarks() []benchmark {
 				sojournSide("outside", exampleService, with(steady, outside)...),
 			},
 			rows: []row{
-				{label: "sojourn p50 of a service, added by the proxy", key: "wire ms", baseKey: "outside ms", minus: true, wanted: atMost, bound: 0.55, digits: 2, noInterval: true, needRounds: 5},
+				{label: "latency p50 of a service, added by the proxy", key: "wire ms", baseKey: "outside ms", minus: true, wanted: atMost, bound: 0.55, digits: 2, noInterval: true, needRounds: 5},
 			},
 		},
 		{
@@ -93,7 +93,7 @@ func serviceBenchmarks() []benchmark {
 	}
 }
 
-// sojournSide returns a side that measures a run's median sojourn (from due to done), in
+// sojournSide returns a side that measures a run's median latency (from due to done), in
 // milliseconds.
 func sojournSide(name, profile string, changes ...string) side {
 	const path = "latency_seconds.sojourn.p50"

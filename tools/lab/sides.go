@@ -81,7 +81,7 @@ func spillwaySide(name, profile string, changes ...string) side {
 	return side{name, func(ctx context.Context) (round, error) { return measureRun(ctx, profile, changes) }}
 }
 
-// effectsInTime is the key of the figure goodput divided by offered rate, both measured while load
+// effectsInTime is the key of the figure throughput divided by offered rate, both measured while load
 // was offered. 1 means that the workers kept up.
 const effectsInTime = "effects in time"
 

@@ -50,6 +50,7 @@ func thresholdChecks(c *compare.Comparison) []Check {
 type missCounts struct {
 	missed, noSamples, runs int
 	endedEarly              int    // of noSamples, the runs whose load ended before the system had recovered
+	unfinished              int    // of noSamples, the runs whose unfinished messages left the threshold open
 	example                 string // message of one miss, if the check's name does not describe it
 }
 
@@ -59,6 +60,9 @@ func countThresholdMisses(runs []*result.Result, expression string) missCounts {
 		switch t := r.Threshold(expression); {
 		case t.Undecided && t.UndecidedBy == result.ByRecovery:
 			counts.endedEarly++
+			counts.noSamples++
+		case t.Undecided && t.UndecidedBy == result.ByUnfinished:
+			counts.unfinished++
 			counts.noSamples++
 		case t.Undecided, t.Text() == "": // the run has observed too few values, or none
 			counts.noSamples++
@@ -164,6 +168,9 @@ func (c thresholdCounts) judgeThreshold(p float64) Check {
 	case c.candidate.endedEarly > 0:
 		check.Status = Invalid
 		check.Reason = fmt.Sprintf("the load ended before the recovery in %d of %d runs; raise load.duration", c.candidate.endedEarly, c.candidate.runs)
+	case c.candidate.unfinished > 0:
+		check.Status = Invalid
+		check.Reason = fmt.Sprintf("unfinished messages left it open in %d of %d runs; raise drain.timeout", c.candidate.unfinished, c.candidate.runs)
 	case c.candidate.noSamples > 0:
 		check.Status = Invalid
 		check.Reason = fmt.Sprintf("no samples in %d of %d runs", c.candidate.noSamples, c.candidate.runs)

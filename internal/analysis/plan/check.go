@@ -118,17 +118,17 @@ func (check *Check) DescribeLoad() string {
 }
 
 // MeasuredRows returns the figures to compare for a run with a SteadyLoad, without predictions. The
-// first is the drain time of a backlog, or else the goodput.
+// first is the drain time of a backlog, or else the throughput.
 func (check *Check) MeasuredRows(r *result.Result) []Comparison {
-	rows := []Comparison{{Name: "goodput/s", Path: goodputPath}}
+	rows := []Comparison{{Name: "throughput/s", Path: goodputPath}}
 	switch {
 	case check.Request.Backlog > 0:
 		rows = []Comparison{{Name: "drain time", Path: DrainPath}}
 	case check.TimeScale == 1 && check.BacklogShare == 0:
 		// The percentiles of a shortened run would mix shortened waits with handler times that are not.
 		rows = append(rows,
-			Comparison{Name: "sojourn p50", Path: "latency_seconds.sojourn.p50"},
-			Comparison{Name: "sojourn p99", Path: P99Path})
+			Comparison{Name: "latency p50", Path: "latency_seconds.sojourn.p50"},
+			Comparison{Name: "latency p99", Path: P99Path})
 	}
 
 	if !check.Profile.Service.Configured() {

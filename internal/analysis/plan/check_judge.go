@@ -159,7 +159,7 @@ func (check *Check) judgeObjectives(verification *Verification, r *result.Result
 	}
 }
 
-// minGoodputRatio is the fraction of the predicted goodput below which the run did not keep up.
+// minGoodputRatio is the fraction of the predicted throughput below which the run did not keep up.
 const minGoodputRatio = 0.95
 
 // implicitMisses returns the objectives of every plan that the run missed. The run must drain its
@@ -167,14 +167,14 @@ const minGoodputRatio = 0.95
 // parked after its last retry.
 func (check *Check) implicitMisses(r *result.Result, rows []Comparison) []string {
 	misses := []string{}
-	first := rows[0] // MeasuredRows starts with the drain time of a backlog, or else with the goodput
+	first := rows[0] // MeasuredRows starts with the drain time of a backlog, or else with the throughput
 	switch {
 	case check.Request.Backlog > 0:
 		misses = append(misses, MissedDrain(check.fullDrain(r, first), check.Request.Within)...)
 	case first.Path == goodputPath && first.Predicted != nil:
 		minGoodput := *first.Predicted * minGoodputRatio
 		if first.Measured == nil || *first.Measured < minGoodput {
-			misses = append(misses, fmt.Sprintf("the run did not keep up: goodput was %s/s, not %s/s", first.valueText(first.Measured), first.valueText(first.Predicted)))
+			misses = append(misses, fmt.Sprintf("the run did not keep up: throughput was %s/s, not %s/s", first.valueText(first.Measured), first.valueText(first.Predicted)))
 		} else if r.UnfinishedGrew() {
 			misses = append(misses, "the run did not keep up: "+r.UnfinishedGrowthText())
 		}

@@ -22,7 +22,7 @@ func (r *Runner) Report(facts *lifecycle.Facts, res *result.Result, f *validate.
 	r.findIneffective(facts, f)
 	noteKafka(r.Profile, f)
 	if res.RetryStorm.Outcome == string(storm.Metastable) {
-		f.Warn(result.CodeMetastable, "goodput did not recover after the fault for as long as the load lasted")
+		f.Warn(result.CodeMetastable, "throughput did not recover after the fault for as long as the load lasted")
 	}
 }
 

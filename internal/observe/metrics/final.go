@@ -55,7 +55,7 @@ func (b *builder) registerResult() *resultCollector {
 	}
 	add(stormGauge, result.NameOf(result.UnsmoothedStormPath), result.UnsmoothedStormPath)
 	add("acceptance_latency_seconds", "Acceptance latency", "latency_seconds.acceptance.p99")
-	add("sojourn_seconds", "Sojourn time", "latency_seconds.sojourn.p99")
+	add("sojourn_seconds", "Latency", "latency_seconds.sojourn.p99")
 	add("amplification_ratio", "Amplification", "retry_storm.amplification")
 	add("response_seconds", "Response time", "latency_seconds.response.p99")
 	add("orders_without_event", "Orders without an event", "publish.orders_without_event")

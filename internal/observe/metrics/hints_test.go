@@ -11,7 +11,7 @@ var hints = map[string]string{
 	"deliveries_total":                    "Divided by `distinct_deliveries_total`, it is the amplification.",
 	"retry_storm_per_second":              "In a narrow bin, a few returns make a high rate.",
 	"retry_storm_smoothed_per_second":     "Its maximum is the retry storm size of the run.",
-	"handled_total":                       "The rate of `applied` is the goodput. `transient` and `unknown` return as retries; `permanent` is parked.",
+	"handled_total":                       "The rate of `applied` is the throughput. `transient` and `unknown` return as retries; `permanent` is parked.",
 	"instance_clock_error_seconds":        "Latencies between machines may be off by this much.",
 	"instance_event_delay_seconds":        "Above 0.1 s, the network or the lead cannot keep up.",
 	"instance_messages_total":             "If the rates of one role differ widely, an instance is short of resources.",

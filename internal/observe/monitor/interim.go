@@ -26,8 +26,9 @@ func (w *seriesWriter) sendInterim() {
 
 	pprof.Do(context.Background(), livefeed.PprofLabels, func(context.Context) {
 		r := w.interimResult()
+		counts := w.cfg.Messages.Counts()
 		for _, text := range w.cfg.Profile.Thresholds {
-			r.Thresholds = append(r.Thresholds, interimOutcome(text, r))
+			r.Thresholds = append(r.Thresholds, interimOutcome(text, r, counts.Parked+counts.Shed))
 		}
 		w.cfg.Page.SetInterim(r)
 	})
@@ -76,11 +77,17 @@ func (w *seriesWriter) interimAge(s *samples) *result.Age {
 	return &result.Age{Max: s.longest.Seconds()}
 }
 
-// interimOutcome judges a threshold by the values so far.
-func interimOutcome(text string, r *result.Result) result.ThresholdOutcome {
+// coversUnhandled matches the paths against which a valid message counts if it was parked or shed.
+var coversUnhandled = regexp.MustCompile(`latency_seconds\.sojourn\.|oldest_age_seconds\.unsettled\.`)
+
+// interimOutcome judges a threshold by the values so far. Only the audit can tell which of the unhandled messages are valid.
+func interimOutcome(text string, r *result.Result, unhandled int64) result.ThresholdOutcome {
 	t, _ := profile.ParseThreshold(text) // the profile is valid
-	if !interimPath.MatchString(t.Path) {
+	outcome := r.Judge(t)
+
+	mayBeMissed := outcome.OK && unhandled > 0 && t.IsUpperLimit() && coversUnhandled.MatchString(t.Path)
+	if mayBeMissed || !interimPath.MatchString(t.Path) {
 		return result.Judge(t, result.Figure{})
 	}
-	return r.Judge(t)
+	return outcome
 }

@@ -60,3 +60,15 @@ func TestInterim_judgesOnlyWhatItHasMeasured(t *testing.T) {
 		t.Errorf("an age that is not observed is %s", got.Status())
 	}
 }
+
+func TestInterim_parkedMessagesLeaveALimitOnLatencyOpen(t *testing.T) {
+	t.Parallel()
+	r := &result.Result{}
+	r.OldestAge.Unsettled = &result.Age{Max: 2}
+	r.Latency.Confirm = &result.Latency{Count: 1000, Max: 2}
+	for threshold, want := range map[string]string{"age<3s": "undecided", "age<1s": "missed", "latency_seconds.confirm.max<3s": "met"} {
+		if got := interimOutcome(threshold, r, 1).Status(); got != want {
+			t.Errorf("%s is %s, want %s", threshold, got, want)
+		}
+	}
+}

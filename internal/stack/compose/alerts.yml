@@ -35,7 +35,7 @@ groups:
           description: >-
             Run {{ $labels.run_id }} has a message that was due that long ago and is neither applied, refused nor parked. The dashboard
             "Run overview" shows where the oldest messages are.
-      # The fault is gone, load is offered, and goodput does not recover: retries alone keep the workers busy.
+      # The fault is gone, load is offered, and throughput does not recover: retries alone keep the workers busy.
       - alert: SpillwayMetastable
         expr: |
           sum by (run_id, profile, broker) (rate(spillway_handled_total{result=~"applied|refused|ignored|permanent"}[10s]))
@@ -47,7 +47,7 @@ groups:
         labels:
           severity: critical
         annotations:
-          summary: Goodput has not recovered after a fault ({{ $value | humanizePercentage }} of the offered rate)
+          summary: Throughput has not recovered after a fault ({{ $value | humanizePercentage }} of the offered rate)
           description: >-
             No fault is active in run {{ $labels.run_id }}, but messages still fail and retry faster than they are applied. The retry storm
             size is {{ with printf "max(max_over_time(spillway_retry_storm_smoothed_per_second{run_id=%q}[1d]))" $labels.run_id | query }}{{ . | first | value | printf "%.1f" }} returns/s{{ else }}unknown{{ end }} so far.

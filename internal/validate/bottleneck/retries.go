@@ -27,7 +27,7 @@ func metastableRetries(r *run) *finding {
 	}
 	return &finding{
 		names: []string{result.BottleneckRetries}, advice: a, causedByProfile: true,
-		evidence: fmt.Sprintf("%s of the attempts fail and are retried, and goodput did not recover after the fault.", percentText(r.retriedShare)),
+		evidence: fmt.Sprintf("%s of the attempts fail and are retried, and throughput did not recover after the fault.", percentText(r.retriedShare)),
 	}
 }
 

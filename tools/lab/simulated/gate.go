@@ -123,13 +123,13 @@ func Decide(baseline, candidate []*result.Result) (r *gate.Report, pairs int, er
 }
 
 // Standard deviations of 30 runs of examples/inventory at 300 messages/s, on two CPUs shared with
-// the servers. The sojourn was 1.6 ms.
+// the servers. The latency was 1.6 ms.
 const (
 	noiseServiceSojourn = 0.0002 // seconds
-	noiseServiceGoodput = 0.01   // share of the goodput
+	noiseServiceGoodput = 0.01   // share of the throughput
 )
 
-// service is a simulated service of a user. Its fields are the true sojourn, in seconds, of a
+// service is a simulated service of a user. Its fields are the true latency, in seconds, of a
 // gate's baseline and candidate.
 type service struct{ baseline, candidate float64 }
 

@@ -12,12 +12,12 @@ import (
 	"spillway/internal/result"
 )
 
-// cell is a setting of a sweep, with its true goodput and sojourn.
+// cell is a setting of a sweep, with its true throughput and latency.
 type cell struct{ goodput, sojourn float64 }
 
 const (
 	settings          = 16
-	noiseSweepSojourn = 0.10 // standard deviation of the logarithm of the sojourn p99
+	noiseSweepSojourn = 0.10 // standard deviation of the logarithm of the latency p99
 	repeats           = 2
 	maxFinalPairs     = 8 // maximum number of pairs of runs in the final, where the sweep compares its best settings
 	noiseSweepGoodput = 0.015

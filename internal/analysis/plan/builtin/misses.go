@@ -125,9 +125,9 @@ func missesBySimulation(m *model, f *Forecast) []miss {
 	case queued > 0:
 		text := fmt.Sprintf("messages are still queued %s after the load has ended", result.DurationText(m.profile.Drain.Timeout.Seconds()))
 		misses = append(misses, impliedMiss(leavesQueued, float64(queued), 0, text))
-	// With few messages, a low goodput may be noise, so there must be a backlog too.
+	// With few messages, a low throughput may be noise, so there must be a backlog too.
 	case f.Result.RetryStorm.Outcome == result.StormMetastable && end.Ready+end.Unacked > int64(m.profile.TotalHandlers()):
-		misses = append(misses, impliedMiss(neverRecovers, math.Inf(1), 0, "goodput does not recover after the outage while the load lasts"))
+		misses = append(misses, impliedMiss(neverRecovers, math.Inf(1), 0, "throughput does not recover after the outage while the load lasts"))
 	}
 	return misses
 }

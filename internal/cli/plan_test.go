@@ -59,9 +59,9 @@ func TestPlan_startsFromSweepRecommendation(t *testing.T) {
 	link := filepath.Join(t.TempDir(), "latest")
 	must.Do(t, os.Symlink(sweeprun.CellDir(dir, 0), link))
 	for from, says := range map[string][]string{
-		link:                     {"workers.concurrency=1 ", "runs run-1-01, run-1-02"},
-		dir:                      {"workers.concurrency=8 ", "runs run-8-01, run-8-02, run-1-01, run-1-02"},
-		sweeprun.CellDir(dir, 0): {"workers.concurrency=1 ", "runs run-1-01, run-1-02"},
+		link:                     {"workers.concurrency=1 ", "  run-1-01, run-1-02\n"},
+		dir:                      {"workers.concurrency=8 ", "  run-8-01, run-8-02, run-1-01, run-1-02"},
+		sweeprun.CellDir(dir, 0): {"workers.concurrency=1 ", "  run-1-01, run-1-02\n"},
 	} {
 		var stdout, stderr bytes.Buffer
 		if code := Run(t.Context(), []string{"plan", "--from", from, "--rate", "50", "--verbose", "-o", t.TempDir()}, &stdout, &stderr); code != result.ExitPass {
@@ -150,7 +150,7 @@ func TestPlan_keepsSetPrefetchAndSavesAnswer(t *testing.T) {
 		t.Fatalf("exit %d: %s", code, &stderr)
 	}
 	next := "spillway plan --from " + profile.ShellWord(from) + " --rate 20 --set " + profile.ShellWord("workers.prefetch=1") + " --verify"
-	for _, want := range []string{"--set workers.prefetch=1 ", "--set workers.ack_batch=1 ", "Not verified", next + "\n"} {
+	for _, want := range []string{"--set workers.prefetch=1 ", "--set workers.ack_batch=1\n", "these settings have not been run", next + "\n"} {
 		if !strings.Contains(stdout.String(), want) {
 			t.Errorf("no %q in\n%s", want, &stdout)
 		}

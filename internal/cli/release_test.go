@@ -32,7 +32,7 @@ func TestReport_ofRelease(t *testing.T) {
 	dir := copyOfRelease(t)
 	for name, want := range map[string]string{
 		"run":    "every one of 180 messages",
-		"plan":   "p99 18.0 ms",
+		"plan":   "p99 would be 18.0 ms",
 		"search": "at least 140 msg/s",
 		"sweep":  "139 msg/s or 36.7 msg/s",
 		"gate":   "Goodput: 50.7 % lower",

@@ -189,7 +189,7 @@ func TestPlan_fromReleasedRunWithClasses(t *testing.T) {
 	code, out, errs := runCommand(t, "", "plan", "--from", "testdata/releases/5b187662/campaign", "--rate", "5", "-o", t.TempDir(),
 		"--set", "load.classes.0.priority=9", "--set", "load.classes.1.backlog=50000",
 		"--slo", "classes.reset.oldest_age_seconds.unsettled.max<2s", "--slo", "classes.newsletter.backlog.drain_seconds<10m")
-	if code != result.ExitPass || !strings.Contains(out, "Priority for reset, 2 workers and ") {
+	if code != result.ExitPass || !strings.Contains(out, "2 workers are enough with priority for reset ") {
 		t.Errorf("exit %d, want the two workers of campaign-plan/\n%s%s", code, out, errs)
 	}
 }

@@ -70,7 +70,7 @@ func addVerification(s *document.Section, v *plan.Verification, folder document.
 // addAssumptions has all that the plan takes for granted.
 func addAssumptions(s *document.Section, p *plan.Plan) {
 	if scenario := p.Scenario; scenario != nil {
-		s.Note(document.Important, "Outage", scenario.Outage, outageDateText(p))
+		s.Note(document.Essential, "Outage", scenario.Outage, outageDateText(p))
 		s.Note(document.Detail, "Handler", scenario.Handler)
 	}
 

@@ -89,10 +89,10 @@ func valueText(path string, o result.ThresholdOutcome) string {
 	return o.Text()
 }
 
-// rangeTexts gives the range of each main figure that varies widely between simulations.
+// rangeTexts gives the range of the age and of each objective, if that varies widely between simulations.
 func rangeTexts(p *plan.Plan) (texts []string) {
 	for _, o := range p.Outcomes() {
-		if middle := p.Simulated.At(o.Path); middle != nil {
+		if middle := p.Simulated.At(o.Path); middle != nil && (o.HasLimit() || o.Path == plan.OldestPath) {
 			if from, to := plan.ReportedRange(*middle, p.Least.At(o.Path), p.Greatest.At(o.Path)); from != to {
 				show := func(x float64) string { return result.ValueText(o.Path, x) }
 				texts = append(texts, words.Figure(o.Path)+" may be "+plan.RangeText(from, to, show))

@@ -28,9 +28,12 @@ func Headline(p *plan.Plan) string {
 	if p.Undecided != "" && p.Assumption != "" {
 		suffix = ", if " + p.Assumption + suffix
 	}
+
+	outcome, limit := outcomeClauses(p)
 	return result.Capitalised(words.FirstThatFits(
-		proposal(p, maxChanges)+outcomeClause(p)+suffix,
-		proposal(p, 1)+outcomeClause(p)+suffix,
+		proposal(p, maxChanges)+outcome+limit+suffix,
+		proposal(p, maxChanges)+outcome+suffix,
+		proposal(p, maxChanges)+suffix,
 		proposal(p, 1)+suffix,
 	))
 }
@@ -97,24 +100,23 @@ func otherChanges(p *plan.Plan) (texts []string) {
 	return texts
 }
 
-// outcomeClause gives the first figure that has a value, which is that of an objective if there is any.
-func outcomeClause(p *plan.Plan) string {
+// outcomeClauses gives the first figure that has a value, which is that of an objective if there is any, and its limit.
+func outcomeClauses(p *plan.Plan) (outcome, limit string) {
 	for _, o := range p.Outcomes() {
 		if o.After.Text() == "" {
 			continue
 		}
 
-		text := ": " + words.Figure(o.Path) + " would be " + valueText(o.Path, o.After)
 		if p.Met || o.IsWithinLimit(o.After) {
-			text += words.AgainstLimit(o.Threshold, true)
+			limit = words.AgainstLimit(o.Threshold, true)
 		}
-		return text
+		return ": " + words.Figure(o.Path) + " would be " + valueText(o.Path, o.After), limit
 	}
 
 	if u := p.Simulated.Utilisation; u != nil {
-		return ": the utilization would be " + format.Percent(*u)
+		outcome = ": the utilization would be " + format.Percent(*u)
 	}
-	return ""
+	return outcome, ""
 }
 
 // missedHeadline leads with the worst miss, and ends with the way out if that fits.

@@ -109,9 +109,9 @@ func TestCheck_theRunDecides(t *testing.T) {
 	c := calibrated(t, plan.Run{Result: r, Profile: single(t)})
 	req := plan.Request{Rate: 40, SLOs: plantest.SLO(t, "latency_seconds.sojourn.p99<1s"), Stacks: 1, Queues: 1}
 	for want, row := range map[string]struct{ goodput, p99 float64 }{
-		"MET  3 workers are enough with prefetch 1: ":                               {42, 0.2},
-		"p99<1s is missed: measured 12.0 s": {42, 12},
-		"because the run did not keep up":                                   {18, 0.2},
+		"MET  3 workers are enough with prefetch 1: ": {42, 0.2},
+		"p99<1s is missed: measured 12.0 s":           {42, 12},
+		"because the run did not keep up":             {18, 0.2},
 	} {
 		made := planned(t, req, p, c)
 		plantest.WantText(t, made, "UNDECIDED", "Not verified")

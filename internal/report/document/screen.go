@@ -203,7 +203,7 @@ func (t Terminal) partLines(p *part) []string {
 	return t.narrowTableLines(table)
 }
 
-// narrowTableLines drops the optional columns of a table that is too wide, and then cuts its longest cells.
+// narrowTableLines drops the optional columns of a table that is too wide, and then wraps its longest cells.
 func (t Terminal) narrowTableLines(table Table) []string {
 	const minCell = 8
 	width := min(t.width(), usualColumns)

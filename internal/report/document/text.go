@@ -159,25 +159,29 @@ func (t Terminal) noteLines(n Note, paragraphs []string, labelWidth, width int) 
 	return lines
 }
 
-// tableLines cuts each cell to maxCell runes.
+// maxCellLines is the number of lines from which a cell is cut.
+const maxCellLines = 2
+
+// tableLines wraps each cell at maxCell runes.
 func (t Terminal) tableLines(table Table, maxCell int) []string {
 	if table.IsList {
 		return t.listLines(table)
 	}
 
-	clip := func(text string) string { return Wrap(t.escape(strings.ReplaceAll(text, "\n", " ")), maxCell, 1)[0] }
 	isLeft := make([]bool, len(table.Rows[0]))
-
 	var rows [][]string
 	for _, cells := range slices.Concat([][]Cell{Cells(table.Head...)}, table.Rows) {
-		var row []string
+		var lines [][]string
 		for i, cell := range cells {
-			row = append(row, clip(cell.plainText()))
 			isLeft[i] = isLeft[i] || cell.IsProse
+			for k, text := range Wrap(t.escape(strings.ReplaceAll(cell.plainText(), "\n", " ")), maxCell, maxCellLines) {
+				if k == len(lines) {
+					lines = append(lines, make([]string, len(cells)))
+				}
+				lines[k][i] = text
+			}
 		}
-		if row != nil {
-			rows = append(rows, row)
-		}
+		rows = append(rows, lines...)
 	}
 	return align(rows, isLeft)
 }

@@ -121,6 +121,14 @@ func outcomeClauses(p *plan.Plan) (outcome, limit string) {
 
 // missedHeadline leads with the worst miss, and ends with the way out if that fits.
 func missedHeadline(p *plan.Plan) string {
+	miss := leadingMiss(p)
+	if p.Offer == nil || p.Offer.Name == "" {
+		return miss
+	}
+	return words.FirstThatFits(miss+"; "+p.Offer.Name+" would meet every objective", miss)
+}
+
+func leadingMiss(p *plan.Plan) string {
 	var first string
 	switch {
 	case len(p.Misses) == 0:
@@ -130,11 +138,7 @@ func missedHeadline(p *plan.Plan) string {
 		first = p.Misses[0]
 	}
 
-	miss := words.FirstThatFits(worstObjectiveText(p), first, "no settings were found that meet every objective")
-	if p.Offer == nil || p.Offer.Name == "" {
-		return miss
-	}
-	return words.FirstThatFits(miss+"; "+p.Offer.Name+" would meet every objective", miss)
+	return words.FirstThatFits(worstObjectiveText(p), first, "no settings were found that meet every objective")
 }
 
 // worstObjectiveText returns "" if no predicted figure explains the verdict. That of an overload only shows how long it was simulated.

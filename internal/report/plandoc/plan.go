@@ -64,7 +64,8 @@ func addReasons(s *document.Section, p *plan.Plan) {
 	}
 	s.Note(document.Essential, "Missed", implied...)
 
-	reasons := append(p.OtherMisses(), p.Undecided)
+	isHeadline := func(reason string) bool { return isMissed(p) && reason == leadingMiss(p) }
+	reasons := append(slices.DeleteFunc(p.OtherMisses(), isHeadline), p.Undecided)
 	kept := min(len(reasons), maxReasons)
 	s.Add(document.Note{Importance: document.Essential, Label: "Why", Texts: reasons[:kept], Tone: toneOf(p)})
 	s.Note(document.Important, "Also", reasons[kept:]...)

@@ -110,12 +110,13 @@ func SeriesDir(t *testing.T, rows ...string) string {
 
 var spaces = regexp.MustCompile(`\s+`)
 
-// WantText checks that the full text of a plan contains each text. Any run of spaces and line ends counts as one space.
+// WantText checks that the full text of a plan contains each text, which may start its headline. Any run of spaces and line ends counts as one space.
 func WantText(t *testing.T, made *plan.Plan, wants ...string) {
 	t.Helper()
 	said := Text(made)
 	for _, want := range wants {
-		if !strings.Contains(spaces.ReplaceAllString(said, " "), spaces.ReplaceAllString(want, " ")) {
+		want = spaces.ReplaceAllString(want, " ")
+		if words := spaces.ReplaceAllString(said, " "); !strings.Contains(words, want) && !strings.Contains(words, made.Verdict()+" "+result.Capitalised(want)) {
 			t.Errorf("no %q in\n%s", want, said)
 		}
 	}

@@ -112,7 +112,7 @@ func TestCheck_shortensLongOutageWithItsTimers(t *testing.T) {
 	p := single(t, "workers.service.mean=5ms", "topology.tiers=[30s, 2m]", "workers.breaker.enabled=true", "workers.breaker.open_for=10s", "retry.max_age=12m")
 	c := calibrated(t, plan.Run{Result: plantest.Measured("fast"), Profile: p})
 	req := plan.Request{Rate: 20, Outage: 10 * time.Minute, SLOs: plantest.SLO(t, "oldest_age_seconds.unsettled.max<20m"), Stacks: 1, Queues: 1}
-	for age, want := range map[float64]string{21: "MET", 90: "max<20m is missed: measured 30 min 0 s"} {
+	for age, want := range map[float64]string{21: "MET", 90: "age<20m is missed: measured 30 min 0 s"} {
 		made := planned(t, req, p, c)
 		check := must.Get(builtin.NewCheck(made, req, p, c, 0))(t)
 		for _, set := range []string{

@@ -64,7 +64,7 @@ func TestFleet_verdicts(t *testing.T) {
 		"its delays are unknown": {nil, usual(with(blocked(t, 40), func(r *result.Result) { r.Messages.Queues = []result.QueueAtEnd{{Role: result.RoleRetry}} })),
 			[]string{"UNDECIDED", "do not show the service's retry delays"}},
 		"too few attempts":      {func(r *plan.Request) { r.StatedRetries = []string{"topology.tiers=[1m]", "retry.attempts=5"} }, usual(), []string{"MISSED", "more instances do not help", "are parked"}},
-		"a long delay":          {func(r *plan.Request) { r.StatedRetries = []string{"topology.tiers=[5m, 30m]", "retry.attempts=5"} }, usual(), []string{"MISSED", "would be 35 min"}},
+		"a long delay":          {func(r *plan.Request) { r.StatedRetries = []string{"topology.tiers=[5m, 30m]", "retry.attempts=5"} }, usual(), []string{"MISSED", "expected 35 min"}},
 		"a lock":                {nil, []plan.Run{locked(1, 300), locked(2, 300), blocked(t, 20)}, []string{"MISSED", "would share the same limit"}},
 		"a lock above the peak": {nil, []plan.Run{locked(1, 700), blocked(t, 20)}, []string{"MET", "MET  1 instance is enough: "}},
 		"other programs that take its CPUs": {nil, []plan.Run{fleetRun(t, 1, 100), with(fleetRun(t, 2, 112), func(r *result.Result) {

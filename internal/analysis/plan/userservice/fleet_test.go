@@ -90,7 +90,7 @@ func TestFleet_countsRareFailures(t *testing.T) {
 	})
 	req.KeysSetByUser = []string{"service.dependency"}
 	const fails = "service.dependency.down=0.01"
-	plantest.WantText(t, planFleet(t, req, fleetRun(t, 1, 100, fails), fleetRun(t, 8, 800, fails)).Plan, "MISSED", "would be 35 min 30 s")
+	plantest.WantText(t, planFleet(t, req, fleetRun(t, 1, 100, fails), fleetRun(t, 8, 800, fails)).Plan, "MISSED", "expected 35 min 30 s")
 }
 
 func TestFleet_refusesWhatNoRunCanAnswer(t *testing.T) {

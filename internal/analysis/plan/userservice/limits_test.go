@@ -70,10 +70,10 @@ func cutOff(t *testing.T, waiting int64, sets ...string) []plan.Run {
 func TestFailures_comeFromHandledMessagesAndWaitingRetries(t *testing.T) {
 	t.Parallel()
 	checkCases(t, map[string]planCase{
-		"as the profile says": {peak(t, 30, "2m"), cutOff(t, 4, "service.dependency.down=0.01"), []string{"MISSED", "would be 5 min 30 s"}},
-		"of its own":          {peak(t, 30, "2m"), cutOff(t, 3), []string{"MISSED", "1.0 % of the attempts failed", "would be 5 min 30 s"}},
+		"as the profile says": {peak(t, 30, "2m"), cutOff(t, 4, "service.dependency.down=0.01"), []string{"MISSED", "expected 5 min 30 s"}},
+		"of its own":          {peak(t, 30, "2m"), cutOff(t, 3), []string{"MISSED", "1.0 % of the attempts failed", "expected 5 min 30 s"}},
 		"none":                {peak(t, 30, "2m"), cutOff(t, 0), []string{"MET", "MET  2 instances are enough: "}},
-		"a third by bad luck": {peak(t, 30, "10m"), cutOff(t, 3, "service.dependency.down=0.01"), []string{"UNDECIDED", "at the bad end of the range", "would be 35 min 3"}},
+		"a third by bad luck": {peak(t, 30, "10m"), cutOff(t, 3, "service.dependency.down=0.01"), []string{"UNDECIDED", "at the bad end of the range", "expected 35 min 3"}},
 	})
 }
 

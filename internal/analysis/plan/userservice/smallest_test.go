@@ -144,8 +144,8 @@ func TestHeadroom_followsTheLoadTests(t *testing.T) {
 	searched, _ := search(t, req, 1000, 8, 0)
 	onlyRun := planFleet(t, req, serviceRun(t, 1, 500, 10), serviceRun(t, 8, 500, 80), serviceRun(t, 8, 40, 40))
 	for want, made := range map[string]*userservice.Answer{
-		"in a run of 7 instances, " + plan.P99Path + "<2s is missed": searched,
-		"no run has met the objectives with so few":                  onlyRun,
+		"in a run of 7 instances, p99<2s is missed": searched,
+		"no run has met the objectives with so few": onlyRun,
 	} {
 		if fewer := made.Variants[0]; recommendedCount(t, made) != 8 || fewer.Met || !strings.Contains(fewer.Outcome, want) {
 			t.Errorf("want %q in\n%s", want, plantest.Text(made.Plan))

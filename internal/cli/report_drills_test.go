@@ -103,7 +103,7 @@ func TestReport_explainsDamagedDrills(t *testing.T) {
 		`is missing in "context"`:                 {report.FileAnswer, strings.Replace(answer, `"context"`, `"other"`, 1)},
 		"a later command has replaced the run of": {report.FileAnswer, strings.Replace(answer, `"run_id": "2`, `"run_id": "1`, 1)},
 		"it is not a complete page of drills":     {report.FileSuite, page[:len(page)/2]},
-		"drill steady-load: read ":                {filepath.Join("steady-load", result.FileResult), "{"},
+		"steady-load/result.json is damaged":      {filepath.Join("steady-load", result.FileResult), "{"},
 	} {
 		dir := releasedDrills(t)
 		writeTestFile(t, filepath.Join(dir, file.name), file.text)

@@ -37,11 +37,7 @@ func saveAnswer(ctx context.Context, dir string, answer any) (page string, err e
 	if err != nil {
 		return "", err
 	}
-	err = savePage(saved, owned.In(ctx, dir))
-	switch {
-	case errors.Is(err, report.ErrNoPage):
-		return "", nil
-	case err != nil:
+	if err := savePage(saved, owned.In(ctx, dir)); err != nil {
 		return "", err
 	}
 	return filepath.Join(dir, result.FileReport), nil
@@ -89,7 +85,7 @@ func writeAnswerFile(ctx context.Context, dir string, answer any) error {
 // savePage writes the page of an answer into its directory. It replaces only the page of an answer.
 func savePage(answer *report.Answer, dir owned.Dir) error {
 	return writeOwned(dir, result.FileReport, func(w io.Writer) error {
-		if _, err := answer.HTML(w, dir.Path); err != nil {
+		if err := answer.HTML(w, dir.Path); err != nil {
 			return err
 		}
 		return checkPage(dir, result.FileReport)
@@ -134,12 +130,10 @@ func (a *app) reportAnswer(dir string, f *reportFlags) error {
 		err = a.writeAnswer(answer, dir, f)
 	}
 	_, hasCode := errors.AsType[*exit.Error](err)
-	switch page := filepath.Join(dir, result.FileReport); {
+	switch {
 	case err == nil || hasCode:
 		return err
-	case errors.Is(err, report.ErrNoPage) && fspath.Exists(page):
-		return exit.Usage(fmt.Errorf("the report of this %s cannot be rendered again; open %s", profile.Printable(answer.Command), profile.Printable(page)))
-	case errors.Is(err, report.ErrNoPage) || errors.Is(err, report.ErrNotAnswer):
+	case errors.Is(err, report.ErrNotAnswer):
 		return exit.Usage(fmt.Errorf("%w; %s", err, repeatAdvice(dir)))
 	default:
 		return exit.Environment(err)
@@ -151,49 +145,33 @@ func (a *app) writeAnswer(answer *report.Answer, dir string, f *reportFlags) err
 	case f.format == "json":
 		return a.writeReport(answer.Stored, f.out)
 	case f.format == "html" && f.out == "":
-		_, err := answer.HTML(a.stdout, ".")
-		return err
+		return answer.HTML(a.stdout, ".")
 	case f.format == "markdown":
-		return a.writeMarkdown(answer, dir, f)
+		return a.writeMarkdown(answer, f.out)
 	case f.format != "html" && f.format != "text":
 		return unsupportedFormatError(f.format, dir, answer)
 	}
 
-	page := cmp.Or(f.out, filepath.Join(dir, result.FileReport))
-	err := a.writePage(answer, dir, f.out)
-	if errors.Is(err, report.ErrNoPage) && f.out == "" && f.format == "text" { // a sweep has a text, and keeps the page that it wrote
-		err = nil
-	}
-	if err != nil || f.format != "text" {
+	if err := a.writePage(answer, dir, f.out); err != nil || f.format != "text" {
 		return err
 	}
-	if d, err := answer.Document(dir); err == nil {
-		return printDocument(a.stdout, d, true, page)
-	}
-	text, err := savedText(answer)
+	d, err := answer.Document(dir)
 	if err != nil {
-		return fmt.Errorf("%s: %w", filepath.Join(dir, report.FileAnswer), err)
+		return err
 	}
-	if fspath.Exists(page) {
-		text.page = page
-	}
-	return a.printAnswer(text, true)
+	return printDocument(a.stdout, d, true, cmp.Or(f.out, filepath.Join(dir, result.FileReport)))
 }
 
-func (a *app) writeMarkdown(answer *report.Answer, dir string, f *reportFlags) error {
+func (a *app) writeMarkdown(answer *report.Answer, out string) error {
 	var text bytes.Buffer
-	err := answer.Markdown(&text)
-	if errors.Is(err, report.ErrNoMarkdown) {
-		return unsupportedFormatError(f.format, dir, answer)
-	}
-	if err != nil {
+	if err := answer.Markdown(&text); err != nil {
 		return err
 	}
-	return a.writeReport(text.Bytes(), f.out)
+	return a.writeReport(text.Bytes(), out)
 }
 
 func unsupportedFormatError(format, dir string, answer *report.Answer) error {
-	return exit.InvalidUsagef("%s holds the result of a %s, which has no --format %s; use html or json, or name one of its runs",
+	return exit.InvalidUsagef("%s holds the result of a %s, which has no --format %s; use html, markdown or json, or name one of its runs",
 		profile.Printable(dir), profile.Printable(answer.Command), format)
 }
 
@@ -228,7 +206,7 @@ func (a *app) writePage(answer *report.Answer, dir, out string) error {
 	}
 
 	var html bytes.Buffer
-	if _, err := answer.HTML(&html, filepath.Dir(out)); err != nil {
+	if err := answer.HTML(&html, filepath.Dir(out)); err != nil {
 		return err
 	}
 	return writeFile(out, wholefile.Bytes(html.Bytes()))

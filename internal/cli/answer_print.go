@@ -15,6 +15,9 @@ import (
 	"spillway/internal/secret"
 )
 
+// acceptNoise is the reason for repeating a command with compare.SetBusyMachine.
+const acceptNoise = "Accept noisy timings"
+
 // answerOutput says where and how a command gives its answer.
 type answerOutput struct {
 	dir     string // for answer.json and report.html; "" to save neither
@@ -44,6 +47,11 @@ func (a *app) giveAnswer(ctx context.Context, value any, out answerOutput) error
 	d.Sections = slices.Insert(d.Sections, 0, &document.Section{})
 	d.Sections[0].Add(out.private)
 	return errors.Join(printDocument(a.stdout, d, out.verbose, page), saveErr)
+}
+
+// bindRenderer returns a function that calls render with value.
+func bindRenderer[T any](render func(io.Writer, T) error, value T) func(io.Writer) error {
+	return func(w io.Writer) error { return render(w, value) }
 }
 
 func documentOf(value any, dir string) (*document.Document, error) {

@@ -97,7 +97,6 @@ func TestReport_advisesOnDirectoryWithoutPage(t *testing.T) {
 	for want, args := range map[string][]string{
 		"compare or gate, repeat the command with -o " + released: {released},
 		"holds several runs; open ":                               {directory(result.FileReport, "")},
-		"cannot be rendered again; open ":                         {directory(report.FileAnswer, `{"command":"sweep"}`, result.FileReport, ""), "--format", "html"},
 		"not the report of a sweep":                               {directory(report.FileAnswer, `{"command":"sweep","cells":[{"values":[3]}],"axes":[{"key":"a"}]}`)},
 		"not an answer that this build reads":                     {directory(report.FileAnswer, `{"command":"gate","metrics":3}`)},
 		"of a gate, which has no --format csv":                    {gated, "--format", "csv"},

@@ -101,19 +101,13 @@ var goldenCases = []goldenCase{
 	{"compare-other-release", "compare --run steady steady --quiet --pairs 6 -o gate", ""},
 	{"gate-report", "report gate", ""},
 
-	{"search-screen", storedSearch, ""},
-	{"search-verbose", storedSearch + " --verbose", ""},
 	{"search-json", storedSearch + " --json", ""},
 	{"search-other-release", storedSearch, ""},
-	{"search-report", "report limit", "limit/report.html"},
-	{"search-markdown", "report limit --format markdown", ""},
+	{"search-report", "report limit", ""},
 
-	{"sweep-screen", storedSweep, "tuning/report.html tuning/sweep.csv"},
-	{"sweep-verbose", storedSweep + " --verbose", ""},
-	{"sweep-json", storedSweep + " --json", ""},
+	{"sweep-json", storedSweep + " --json", "tuning/sweep.csv"},
 	{"sweep-other-release", storedSweep, ""},
 	{"sweep-report", "report tuning", ""},
-	{"sweep-markdown", "report tuning --format markdown", ""},
 
 	{"plan-screen", storedPlan, ""},
 	{"plan-verbose", storedPlan + " --verbose", ""},

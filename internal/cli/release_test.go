@@ -34,7 +34,7 @@ func TestReport_ofRelease(t *testing.T) {
 		"run":    "every one of 180 messages",
 		"plan":   "p99 would be 18.0 ms",
 		"search": "at least 140 msg/s",
-		"sweep":  "139 msg/s or 36.7 msg/s",
+		"sweep":  "The runs do not show which is better",
 		"gate":   "Goodput: 50.7 % lower",
 		"drills": "4962 applied, 438 parked",
 	} {

@@ -70,9 +70,8 @@ Several runs are compared with the first. The formats are:
   openmetrics   the samples of "spillway push", for "promtool tsdb create-blocks-from openmetrics"
 
 For the directory of a search, sweep, plan, compare or gate, report prints the answer in full.
-Except for a sweep, it also renders answer.json to report.html in that directory, or to --out.
---format html prints that page, and --format json prints answer.json. For a search, sweep or plan,
---format markdown prints the page's first screen, which fits a pull request comment.
+It also renders answer.json to report.html in that directory, or to --out. --format html prints that
+page, --format markdown a summary that fits a pull request comment, and --format json answer.json.
 
 The directory of a drill command works in every format, with the outcomes that the command gave.
 There, csv has one line per drill, and hdr has the latencies of all drills together.

@@ -16,7 +16,7 @@ import (
 	"spillway/internal/experiment/searchrun"
 	"spillway/internal/loader"
 	"spillway/internal/profile"
-	"spillway/internal/report/terminal"
+	"spillway/internal/report/searchdoc"
 	"spillway/internal/result"
 	"spillway/internal/result/exit"
 )
@@ -58,10 +58,11 @@ random unless load.arrivals is stated.
 
 --for rate (the default) finds the highest sustained rate, starting at the profile's own. A rate is
 sustained if no backlog grows, in any class or inside the service, every objective is met, every
-message is sent, none is parked after exhausting its retries, and the message counts match the
-profile's expectations. Runs at low rates, with slow handlers or with a rare class are extended to
-at most 5 minutes, unless you give --set load.duration. The rate doubles until one fails, up to
---max-rate. A host that needs --allow-host needs that flag too.
+message is sent, none is parked after exhausting its retries unless an objective such as parked<=10
+allows it, and the message counts match the profile's expectations. Runs at low rates, with slow
+handlers or with a rare class are extended to at most 5 minutes, unless you give --set
+load.duration. The rate doubles until one fails, up to --max-rate. A host that needs --allow-host
+needs that flag too.
 
 --for outage finds the longest survivable outage at the profile's rate, or at each of --rates. An
 outage is survived if its retries subside under load (or at least the backlog shrinks), no message
@@ -193,15 +194,11 @@ func plainNumber(x float64) string { return strconv.FormatFloat(x, 'f', -1, 64) 
 // printSearch prints the findings so far, also after an error, and saves them if there are any
 // runs.
 func (a *app) printSearch(ctx context.Context, s *search.Series, next []series.Next, f *searchFlags) error {
-	answer := s.Report(next)
-	dir := ""
-	text := answerText{screen: func(columns int) terminal.Screen { return terminal.SearchScreen(s, columns) }, full: bindRenderer(terminal.Search, answer)}
+	out := answerOutput{json: f.json, verbose: f.verbose}
 	if len(s.Searches[0].Probes) > 0 {
-		dir = s.Dir
-		text.profile = s.Searches[0].ProfileFor(s.Searches[0].First)
+		out.dir = s.Dir
+	} else if !f.json && !s.TooBusy() && s.BrokenDir == "" { // there is nothing to continue
+		next = nil
 	}
-	if dir != "" || s.TooBusy() || s.BrokenDir != "" {
-		text.next = next
-	}
-	return a.finishAnswer(ctx, dir, answer, text, f.json, f.verbose)
+	return a.giveAnswer(ctx, searchdoc.Answer(s, next), out)
 }

@@ -36,7 +36,8 @@ func suggestAfterSearch(s *search.Series, typed commandLine, f *searchFlags, com
 	p := last.ProfileFor(last.First)
 	canPlan := p.Broker == profile.BrokerRabbitMQ && !p.Service.Configured()
 	if low, _ := last.Answer(); low > 0 && f.goal == forRate && canPlan {
-		args := []string{"plan", "--from", s.Dir, "--rate", plainNumber(last.Clamp(2 * low))}
+		twice := new(search.Search).Clamp(2 * low) // only rounded, since --max-rate does not limit a plan
+		args := []string{"plan", "--from", s.Dir, "--rate", plainNumber(twice)}
 		for _, slo := range s.SLOs {
 			if builtin.Predicts(slo.Path) { // a plan refuses the others
 				args = append(args, "--slo", profile.WithShortNames(slo.Text))
@@ -59,7 +60,7 @@ func suggestFurtherSearch(finished *search.Search, typed commandLine, f *searchF
 	bottleneck, _ := finished.Bottleneck()
 	var why string
 	switch unbounded := result.Number(high) == nil; {
-	case finished.WhyNoRate() != "": // the answer names the key, whose value only the user can choose
+	case finished.NoRate() != nil: // the answer names the key, whose value only the user can choose
 		return nil
 	case finished.LongerRuns() > 0:
 		why = "Test lower rates with longer runs"

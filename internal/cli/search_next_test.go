@@ -57,6 +57,7 @@ func TestSuggestAfterSearch(t *testing.T) {
 	} {
 		p := &profile.Profile{Broker: profile.BrokerRabbitMQ, Load: profile.Load{Rate: 50, Duration: 10 * time.Second}}
 		one := search.ForRate(p, search.Fixed{Duration: true})
+		one.LimitRate(80) // it does not limit a plan
 		one.Probes = tt.probes
 		var got strings.Builder
 		for _, n := range suggestAfterSearch(&search.Series{Searches: []*search.Search{one}, SLOs: slos, Dir: "out"}, commandLine{profile: "mine.yaml"}, &searchFlags{goal: forRate}, tt.complete) {

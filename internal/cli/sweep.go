@@ -1,10 +1,10 @@
 package cli
 
 import (
+	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
-	"path/filepath"
 	"slices"
 	"strconv"
 	"strings"
@@ -19,7 +19,6 @@ import (
 	"spillway/internal/loader"
 	"spillway/internal/profile"
 	"spillway/internal/report"
-	"spillway/internal/report/terminal"
 	"spillway/internal/result"
 	"spillway/internal/result/exit"
 )
@@ -56,9 +55,9 @@ func (a *app) newSweep() *cobra.Command {
 		Long: `Run a profile with every combination of some settings, in random order, and recommend one. The
 settings come from --vary, or from the profile's sweep section.
 
-Each combination is scored by goodput, p99 sojourn time, deliveries and commits per message, and
-memory; your own service also by its CPU time. Goodput has the most weight: losing 3 % of it costs
-as much as tripling the sojourn time. A combination that loses or parks a valid message in any run
+Each combination is scored by throughput, p99 latency, deliveries and commits per message, and
+memory; your own service also by its CPU time. Throughput has the most weight: losing 3 % of it
+costs as much as tripling the latency. A combination that loses or parks a valid message in any run
 ranks last, and is never recommended. One run on a noisy machine rules out no combination, unless
 it loses a message: the combination runs up to two more times, and the majority decides.
 
@@ -138,7 +137,7 @@ func (a *app) runSweep(cmd *cobra.Command, arg string, f *sweepFlags) error {
 	typed := captureCommandLine(arg, cmd.Flags(), s.Profiles...)
 	r.Reused = a.reuse.Reused()
 	r.Next = suggestAfterSweep(s, r, typed, rn.Ceiling)
-	return exit.WithWriteError(sweepExit(r), a.printSweep(r, s.Dir, typed, f))
+	return exit.WithWriteError(sweepExit(r), a.printSweep(cmd.Context(), r, s.Dir, typed, f))
 }
 
 // prepareSweep builds the series and validates everything before the first run.
@@ -220,33 +219,17 @@ func (f *sweepFlags) axisSettings() (sets []profile.Set, err error) {
 	return sets, nil
 }
 
-// printSweep prints the report and writes it to dir as JSON, CSV and HTML.
-func (a *app) printSweep(r *sweep.Report, dir string, typed commandLine, f *sweepFlags) error {
-	out := a.ownedDir(dir)
+// printSweep prints the answer, and writes it to dir as JSON, CSV and HTML.
+func (a *app) printSweep(ctx context.Context, r *sweep.Report, dir string, typed commandLine, f *sweepFlags) error {
 	writeErr := errors.Join(
-		writeOwned(out, report.FileAnswer, r.JSON),
-		writeOwned(out, sweeprun.FileJSON, r.JSON),
-		writeOwned(out, sweeprun.FileCSV, bindRenderer(report.SweepCSV, r)),
-		writeOwned(out, result.FileReport, bindRenderer(report.Sweep, r)))
-	if f.json {
-		return errors.Join(r.JSON(a.stdout), writeErr)
-	}
-	text := sweepText(r)
-	text.profile = typed.names
-	if decision, cell := r.Decision(); decision == sweep.Recommended {
-		text.save = typed.formatAsSave(r.Settings(cell))
-	}
-	text.page = filepath.Join(dir, result.FileReport)
-	return errors.Join(a.printAnswer(text, f.verbose), writeErr)
-}
+		writeOwned(a.ownedDir(dir), sweeprun.FileJSON, r.JSON),
+		writeOwned(a.ownedDir(dir), sweeprun.FileCSV, bindRenderer(report.SweepCSV, r)))
 
-func sweepText(r *sweep.Report) answerText {
-	return answerText{
-		screen: func(columns int) terminal.Screen { return terminal.SweepScreen(r, columns) },
-		full:   bindRenderer(terminal.Sweep, r),
-		next:   r.Next,
-		reused: r.Reused,
+	out := answerOutput{dir: dir, json: f.json, verbose: f.verbose}
+	if decision, cell := r.Decision(); decision == sweep.Recommended {
+		out.save = typed.formatAsSave(r.Settings(cell))
 	}
+	return errors.Join(a.giveAnswer(ctx, r.Stored(), out), writeErr)
 }
 
 func sweepExit(r *sweep.Report) error {

@@ -21,7 +21,7 @@ import (
 	"spillway/internal/analysis/compare"
 	"spillway/internal/analysis/sweep"
 	"spillway/internal/observe/livefeed"
-	"spillway/internal/report/terminal"
+	"spillway/internal/report/document"
 	"spillway/internal/result"
 	"spillway/internal/testutil/must"
 	"spillway/internal/upgrade"
@@ -87,7 +87,7 @@ func checkSeriesAndScreen(t *testing.T, r run) {
 	for _, m := range result.Measures() {
 		wants = append(wants, strings.Replace(m.Text(r.Result), "messages/s", "msg/s", 1))
 	}
-	if strings.Count(screen, "\n") > terminal.ScreenLines {
+	if strings.Count(screen, "\n") > document.ScreenLines {
 		t.Errorf("the answer does not fit a screen:\n%s", screen)
 	}
 	for _, want := range wants {

@@ -121,7 +121,7 @@ func TestSearch_printsPartialAnswerOnInterrupt(t *testing.T) {
 	p.signal(syscall.SIGINT)
 	end := p.wait()
 	// On a busy machine messages may wait longer and longer even at this rate.
-	if answer := regexp.MustCompile(`(?s)sustained.*Confidence +1 run: .*Incomplete +stopped at .*Continue the search`); end.code != 130 || !answer.MatchString(end.stdout) {
+	if answer := regexp.MustCompile(`(?s)sustained.*Incomplete +stopped at .*Confidence +1 run: .*Continue the search`); end.code != 130 || !answer.MatchString(end.stdout) {
 		t.Errorf("exit %d, want 130 and %v in\n%s", end.code, answer, end.output())
 	}
 }

@@ -40,8 +40,7 @@ func answerDir(t *testing.T, answer any) string {
 func render(t *testing.T, dir, pageDir string) string {
 	t.Helper()
 	return golden.Written(t, func(w io.Writer) error {
-		_, err := must.Get(report.ReadAnswer(dir))(t).HTML(w, pageDir)
-		return err
+		return must.Get(report.ReadAnswer(dir))(t).HTML(w, pageDir)
 	})
 }
 
@@ -168,12 +167,11 @@ func TestEmptyAnswersHaveAPage(t *testing.T) {
 func TestSearchPage(t *testing.T) {
 	t.Parallel()
 	page := pageOf(t, rateAnswer())
-	header, _, _ := strings.Cut(page, "</header>")
-	contains(t, header, ">LIMIT FOUND<", "Bottleneck at 400 msg/s: <bdi>concurrency</bdi>", "--set workers.concurrency=8")
-	contains(t, page, ">offered rate (msg/s)<", ">latency (log scale)<", ">processed (msg/s)<", ">knee: 100<", ">sustained: 300<", ">bottleneck: concurrency<",
+	contains(t, page, ">LIMIT FOUND<", "Concurrency, at 400 msg/s", "--set workers.concurrency=8")
+	contains(t, page, ">offered rate (msg/s)<", ">latency (log scale)<", ">handled (msg/s)<", ">knee: 100<", ">sustained: 300<",
 		`<circle cx="25%" cy="75%" r="4"><title>p99 at 100: 10.0 ms`, `<circle cx="100%" cy="0%" r="4" class="hollow"><title>p99 at 400: 10.0 s`,
-		`<circle cx="100%" cy="20%" r="4" class="hollow"><title>goodput at 400: 320`,
-		"not measured", `href="./a/01/report.html"`, `href="./javascript:a%20%23%22b/report.html"`, "<bdi>removed</bdi>")
+		`<circle cx="100%" cy="20%" r="4" class="hollow"><title>throughput at 400: 320`,
+		`href="./a/01/report.html"`, `href="./javascript:a%20%23%22b/report.html"`, "<bdi>removed</bdi>")
 	unbounded := rateAnswer()
 	unbounded.Missed = nil
 	contains(t, pageOf(t, unbounded), ">LOWER BOUND<")
@@ -188,7 +186,7 @@ func TestSearchPage(t *testing.T) {
 func TestOutagePage(t *testing.T) {
 	t.Parallel()
 	page := pageOf(t, outageAnswer())
-	contains(t, page, ">length of the outage (s)<", ">recovery (s)<", ">survived: 4.00 s<", "not seen", "Bottleneck with an outage of 8.00 s at 100 msg/s: <bdi>retries", "longest survived at 100: 4<", "<dd>none</dd>")
+	contains(t, page, ">length of the outage (s)<", ">recovery (s)<", ">survived: 4.00 s<", "not seen", "Retries, at 8.00 s", "longest survived at 100: 4<")
 	if strings.Index(page, "./a/01/") > strings.Index(page, "./b/01/") {
 		t.Error("the outages are not in ascending order")
 	}

@@ -100,21 +100,16 @@ func TestPagesInABrowser(t *testing.T) {
 	})
 	t.Run("the tables of a sweep fit 1,200 pixels", func(t *testing.T) {
 		t.Parallel()
-		p := browser.Open(t, file(t, wideSweepPage(t)), webtest.Display{Width: 1200})
+		p := browser.Open(t, file(t, sweepPage(t)), webtest.Display{Width: 1200})
 		p.Screenshot("sweep-wide")
 		if hidden := webtest.Eval[int](p, `Math.max(...Array.from(document.querySelectorAll('.wide'), e => e.scrollWidth - e.clientWidth))`); hidden > 0 {
 			t.Errorf("%d pixels of a table are cut off", hidden)
 		}
 	})
 	for name, look := range map[string]webtest.Display{"sweep": {}, "sweep-phone": {Width: 360, Dark: true}} {
-		t.Run("the heat map of a "+name, func(t *testing.T) {
+		t.Run("the page of a "+name, func(t *testing.T) {
 			t.Parallel()
-			p := browser.Open(t, file(t, sweepPage(t)), look)
-			isForEverybody(t, p, name)
-			shades := webtest.Eval[string](p, `Array.from(document.querySelectorAll('.map')[0].querySelectorAll('td[class]'), c => c.className).join(' ')`)
-			if want := "h0 out h4 h2 h4 h4"; shades != want {
-				t.Errorf("the sojourns have the shades %q, want %q", shades, want)
-			}
+			isForEverybody(t, browser.Open(t, file(t, sweepPage(t)), look), name)
 		})
 	}
 }

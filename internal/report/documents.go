@@ -2,21 +2,21 @@ package report
 
 import (
 	"encoding/json"
-	"errors"
 	"fmt"
 	"path/filepath"
 
 	"spillway/internal/analysis/plan"
+	"spillway/internal/analysis/search"
+	"spillway/internal/analysis/sweep"
 	"spillway/internal/drill"
 	"spillway/internal/input/textfile"
 	"spillway/internal/report/document"
 	"spillway/internal/report/drilldoc"
 	"spillway/internal/report/gatedoc"
 	"spillway/internal/report/plandoc"
+	"spillway/internal/report/searchdoc"
+	"spillway/internal/report/sweepdoc"
 )
-
-// ErrNoDocument is returned for the answer of a command that has no builder.
-var ErrNoDocument = errors.New("has no document")
 
 // AnswerOf returns an answer as it is read from answer.json in dir, so that a command shows just what `report` will.
 func AnswerOf(value any, dir string) (*Answer, error) {
@@ -56,8 +56,19 @@ func (a *Answer) build(folder document.Folder) (*document.Document, error) {
 		return decodeAndBuild(a.JSON, folder, plandoc.Plan)
 	case plan.PredictCommand:
 		return decodeAndBuild(a.JSON, folder, plandoc.Prediction)
+	case "sweep":
+		r, err := sweep.Read(a.JSON)
+		if err != nil {
+			return nil, fmt.Errorf("%w: %w", ErrNotAnswer, err)
+		}
+		return sweepdoc.Build(r, folder), nil
+	case search.Command:
+		if a.goal == search.ForOutages {
+			return decodeAndBuild(a.JSON, folder, searchdoc.Outage)
+		}
+		return decodeAndBuild(a.JSON, folder, searchdoc.Rate)
 	default:
-		return nil, ErrNoDocument
+		return nil, fmt.Errorf("%w: unknown command %q", ErrNotAnswer, a.Command)
 	}
 }
 

@@ -13,7 +13,6 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
-	"spillway/internal/analysis/sweep"
 	"spillway/internal/report/document"
 	"spillway/internal/report/drilldoc"
 	"spillway/internal/report/rundoc"
@@ -198,31 +197,9 @@ func (e *Entry) summarise(d *document.Document) {
 
 func (e *Entry) summariseAnswer(answer *Answer) error {
 	e.Command = result.Abridged(result.Plain(answer.Command), maxSummaryRunes)
-	if d, err := answer.Document(e.Dir); err == nil {
-		e.summarise(d)
-		return nil
-	} else if !errors.Is(err, ErrNoDocument) {
-		return err
-	}
-	if answer.Command == "sweep" {
-		r, err := sweep.Read(answer.JSON)
-		if err != nil {
-			return err
-		}
-		e.Verdict = r.Answer().Verdict()
-		e.Summary = r.Name + ": " + inWords(r.Answer().Conclusion())
-		e.Tone = document.Tone(verdictClass(e.Verdict))
-		return nil
-	}
-	p, err := answer.buildPage(linker{e.Dir, e.Dir})
+	d, err := answer.Document(e.Dir)
 	if err == nil {
-		e.Verdict = cmp.Or(p.Verdict, verdictNoAnswer)
-		e.Summary = inWords(p.Headline)
-		e.Tone = document.Tone(p.Class)
-		e.Details = []string{p.Question}
-		if p.Name != "" {
-			e.Summary = p.Name + ": " + e.Summary
-		}
+		e.summarise(d)
 	}
 	return err
 }

@@ -233,26 +233,12 @@ func sweepPage(t *testing.T) string {
 	first := filepath.Join(r.Dir, r.Rows[0].Dir, "01")
 	must.Do(t, os.MkdirAll(first, 0o755))
 	must.Do(t, os.WriteFile(filepath.Join(first, result.FileReport), nil, 0o600))
-	return golden.Written(t, func(w io.Writer) error { return report.Sweep(w, r) })
+	return golden.Written(t, func(w io.Writer) error { return must.Get(report.AnswerOf(r, r.Dir))(t).HTML(w, r.Dir) })
 }
 
-func TestSweepPageNamesItsAxesAndLinksToRuns(t *testing.T) {
+func TestSweepPageLinksToRuns(t *testing.T) {
 	t.Parallel()
-	contains(t, sweepPage(t), `colspan="3">workers.prefetch</th>`, `class="axis" scope="col">effect.<wbr>url</th>`, `<th scope="col">bottleneck</th>`,
-		`<a href="./cells/01/01/report.html">20.0 ms</a>`, `<a href="./cells/01/01/report.html">1</a>`, "<h2>Next</h2>")
-}
-
-func TestSweepPageRanksCellsInBars(t *testing.T) {
-	t.Parallel()
-	_, body, _ := strings.Cut(sweepPage(t), `<figure class="ranking">`)
-	chart, _, _ := strings.Cut(body, "</figure>")
-	if strings.Count(chart, "<li") != 6 {
-		t.Fatalf("the page does not have a bar for each cell: %s", chart)
-	}
-	_, bars, _ := strings.Cut(chart, "<ol>")
-	best := strings.SplitAfter(bars, "</li>")[1] // after the cell that broke a guarantee
-	contains(t, best, "<small>cell 1</small> <bdi>prefetch=1 url=", "20.0 ms", `width: 3.85%`)
-	contains(t, chart, "lower is better", `<li class="ineligible"><span><small>cell 3</small>`)
+	contains(t, sweepPage(t), `<a href="./cells/01/01/report.html">1</a>`, "Confirm it")
 }
 
 func TestThePageOfASweepEscapesWhatComesFromOutside(t *testing.T) {

@@ -3,6 +3,7 @@ package upgrade
 import (
 	"encoding/json"
 	"maps"
+	"slices"
 	"strings"
 
 	"spillway/internal/input/textfile"
@@ -26,7 +27,7 @@ func Answer(stored []byte) []byte {
 		markUnrecorded(answer)
 		dropHiddenStorm(answer)
 	case "search":
-		addBottleneckDetail(nodeAt(answer, "summary"))
+		addRunNotes(answer)
 	case "sweep":
 		upgradeSweep(answer)
 	case "plan":
@@ -44,13 +45,18 @@ func Answer(stored []byte) []byte {
 	return upgraded
 }
 
-// addBottleneckDetail names the line about the bottleneck in the summary of a search up to 5b187662.
-func addBottleneckDetail(summary node) {
-	for _, line := range listAt[string](summary, "details") {
-		if textAt(summary, "bottleneck_detail") == "" && strings.HasPrefix(line, "Bottleneck at ") {
-			summary["bottleneck_detail"] = line
-		}
+// addRunNotes keeps those sentences of a search up to c2ce80c7 that its numbers do not repeat.
+func addRunNotes(search node) {
+	if search["run_notes"] != nil {
+		return
 	}
+
+	repeats := []string{"Based on ", "At ", "Knee: ", "Bottleneck at ", "Not judged: ", "Longest survived ", "No tested "}
+	summary := nodeAt(search, "summary")
+	details := slices.DeleteFunc(listAt[string](summary, "details"), func(line string) bool {
+		return slices.ContainsFunc(repeats, func(start string) bool { return strings.HasPrefix(line, start) })
+	})
+	search["run_notes"] = append(details, listAt[string](summary, "notes")...)
 }
 
 // addPlanBaseline completes a plan up to 5b187662, which has at most the row and the line of its current settings.

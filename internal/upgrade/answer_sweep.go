@@ -19,6 +19,20 @@ func upgradeSweep(sweep node) {
 	}
 
 	noteUncheckedParking(cells)
+	if sweep["machine"] == nil {
+		addSweepOutcomes(sweep, cells)
+	}
+}
+
+// addSweepOutcomes completes a sweep up to c2ce80c7, which did not store all that its screen and page had.
+func addSweepOutcomes(sweep node, cells []node) {
+	for _, cell := range cells {
+		cell["failed"] = slices.ContainsFunc(listAt[string](cell, "notes"), func(note string) bool { return strings.HasPrefix(note, "fail: ") })
+		cell["run_directories"] = []string{textAt(cell, "directory") + "/01"}
+	}
+	if final := nodeAt(nodeAt(sweep, "choice"), "final"); final != nil {
+		final["main_warnings"] = final["warnings"]
+	}
 }
 
 // addFailures completes the cells of a sweep up to 5b187662, which have their failures only among the notes.

@@ -6,7 +6,6 @@ import (
 	"cmp"
 	"fmt"
 	"math"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -100,34 +99,8 @@ func TruncatedList(ids []string) string {
 	return fmt.Sprintf("%s and %d more", strings.Join(ids[:maxListed], ", "), len(ids)-maxListed)
 }
 
-// pathInText matches a dotted word that may be a path. The match includes a flag before the word and a comparison
-// operator after it, so that Names can recognise those uses and leave them alone. For the same reason it matches a
-// whole quotation between backticks, such as a user's SQL.
-var pathInText = regexp.MustCompile("`[^`]*`|" + `(--[a-z]+[ =])?\b(classes\.[\w-]+|[a-z_]+)(\.\w+)+( ?[<>=!])?`)
-
-// Names replaces the paths of result.json in a text by their names; see result.NameOf. A path stays
-// where the user types it: as the value of a flag, and in a threshold. The JSON of an answer keeps
-// its paths.
-func Names(text string) string {
-	return pathInText.ReplaceAllStringFunc(text, func(path string) string {
-		if strings.ContainsAny(path, " <>=!") || result.CheckPath(path) != nil {
-			return path
-		}
-		return result.NameOf(path)
-	})
-}
-
 // NoValue fills a cell without a value on a page or in Markdown.
 const NoValue = "–"
-
-// AllNames applies Names to each text.
-func AllNames(texts []string) []string {
-	out := make([]string, len(texts))
-	for i, text := range texts {
-		out[i] = Names(text)
-	}
-	return out
-}
 
 // SurvivedOutage formats the seconds of profile.Profile.SurvivedOutage. Jitter and slow calls change them a little. A
 // circuit breaker holds messages back, so that they survive longer.

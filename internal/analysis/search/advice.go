@@ -16,14 +16,14 @@ func (s *Series) Advise(ctx context.Context, simulate advice.Simulator) {
 	b, rate := search.Bottleneck()
 	i := slices.IndexFunc(search.Probes, func(p Probe) bool { return p.Bottleneck == b && p.result != nil })
 	hasBottleneckRun := b != nil && i >= 0
-	if !hasBottleneckRun || !search.IsRate() || search.WhyNoRate() != "" {
+	if !hasBottleneckRun || !search.IsRate() || search.NoRate() != nil {
 		return
 	}
 
 	p := *search.ProfileFor(rate)
 	p.Thresholds = nil
 	for _, slo := range s.SLOs {
-		p.Thresholds = append(p.Thresholds, slo.Text)
+		p.Thresholds = append(p.Thresholds, slo.TextIn(&p))
 	}
 	res := search.Probes[i].result.Clone()
 	res.Thresholds = result.Evaluate(s.SLOs, res)

@@ -10,7 +10,8 @@ import (
 	"spillway/internal/analysis/plan"
 	"spillway/internal/analysis/search"
 	"spillway/internal/profile"
-	"spillway/internal/report/terminal"
+	"spillway/internal/report/doctest"
+	"spillway/internal/report/searchdoc"
 	"spillway/internal/result"
 	"spillway/internal/testutil/must"
 )
@@ -45,8 +46,8 @@ func TestAdvise_simulatesOneRunAtTheLimit(t *testing.T) {
 		if len(simulated) != 1 || simulated[0].Profile.Load.Rate != limit || !slices.Equal(simulated[0].Profile.Thresholds, []string{objective}) {
 			t.Fatalf("want one run at %v/s with the objective, got %+v", limit, simulated)
 		}
-		report := s.Report(nil).(search.RateReport)
-		screen := strings.Join(strings.Fields(terminal.SearchScreen(&s, 0).Text(0)), " ")
+		report := s.RateReport(nil)
+		screen := strings.Join(strings.Fields(doctest.Screen(t, searchdoc.Answer(&s, nil))), " ")
 		if report.Bottleneck.Advice != want || !strings.Contains(screen, want) || (report.Advice == found) != (want != "Try more. Not simulated.") {
 			t.Errorf("want %q, got %+v and %+v:\n%s", want, report.Bottleneck, report.Advice, screen)
 		}

@@ -1,8 +1,6 @@
 package search
 
 import (
-	"slices"
-
 	"spillway/internal/profile"
 	"spillway/internal/result"
 )
@@ -32,15 +30,4 @@ func medianOfClasses(probes []Probe) (medians map[string]*float64) {
 		}
 	}
 	return medians
-}
-
-// ClassPaths returns the keys of RatePoint.OfClasses, in order.
-func ClassPaths(points []RatePoint) (paths []string) {
-	for _, p := range points {
-		for path := range p.OfClasses {
-			paths = append(paths, path)
-		}
-	}
-	slices.Sort(paths)
-	return slices.Compact(paths)
 }

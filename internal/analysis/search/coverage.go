@@ -57,6 +57,3 @@ func (s *Search) NotJudged() (parts []string) {
 	}
 	return parts
 }
-
-// NotJudgedText returns NotJudged as one clause, or "".
-func (s *Search) NotJudgedText() string { return result.Joined("; ", s.NotJudged()...) }

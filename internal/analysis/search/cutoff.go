@@ -22,9 +22,10 @@ func (s *Search) withoutCutOffBacklog(r *result.Result, samples *result.Series, 
 		return r
 	}
 
+	// The search judges the thresholds itself.
 	isOtherError := func(f result.Finding) bool {
 		isAboutBacklog := f.Code == result.CodeAccount || (f.Code == result.CodeLost && acksEarly(r, goal.Profile))
-		return f.Severity == result.Error && !isAboutBacklog && !result.IsDiagnosis(f.Code)
+		return f.Severity == result.Error && !isAboutBacklog && f.Code != result.CodeThreshold && !result.IsDiagnosis(f.Code)
 	}
 	_, grows := unfinished.GrowthOf(goal.Profile, samples, rate, 0).Beyond(maxGrowth)
 	if !grows || slices.ContainsFunc(r.Findings, isOtherError) {

@@ -10,6 +10,8 @@ import (
 	"time"
 
 	"spillway/internal/analysis/search"
+	"spillway/internal/report/doctest"
+	"spillway/internal/report/searchdoc"
 	"spillway/internal/result"
 )
 
@@ -118,9 +120,9 @@ func TestSearch_findsTheRateOfWorkFromMemory(t *testing.T) {
 		y := queueingSystem{Place: inMemory, IsService: true, Share: 1, Handlers: 1, Capacity: 200, Ignored: row.ignored}
 		s := y.search(t, rand.New(rand.NewPCG(1, 1)), 2000, 0)
 		if low, _ := s.Answer(); low < 190 || low > 210 {
-			t.Errorf("%s: %s, want about 200", name, s.Headline())
+			t.Errorf("%s: %s, want about 200", name, headlineOf(t, s))
 		}
-		if got := s.NotJudgedText(); !strings.HasSuffix(got, row.notJudged) || (got == "") != (row.notJudged == "") {
+		if got := strings.Join(s.NotJudged(), "; "); !strings.HasSuffix(got, row.notJudged) || (got == "") != (row.notJudged == "") {
 			t.Errorf("%s: not judged: %q, want %q", name, got, row.notJudged)
 		}
 	}
@@ -133,7 +135,7 @@ func TestSearch_namesAClassThatItsRunsCannotJudge(t *testing.T) {
 	s.LimitRate(50)
 	y.runSearch(t, rand.New(rand.NewPCG(1, 1)), s)
 
-	if got, want := s.NotJudgedText(), "the class slow, which needs --set load.duration=40s"; got != want {
+	if got, want := strings.Join(s.NotJudged(), "; "), "the class slow, which needs --set load.duration=40s"; got != want {
 		t.Errorf("not judged: %q, want %q", got, want)
 	}
 	if got := s.ProfileFor(50).Load.Duration; got != 10*time.Second {
@@ -149,7 +151,7 @@ func TestSearch_testsNoRateAboveItsMaximum(t *testing.T) {
 		if got := s.Values(); !slices.Equal(got, want) {
 			t.Errorf("from %v: tested %v, want %v", first, got, want)
 		}
-		if got, want := s.Headline(), "Maximum sustained rate: at least 100 msg/s (--max-rate allows no more)"; got != want {
+		if got, want := headlineOf(t, s), "Maximum sustained rate: at least 100 msg/s (--max-rate allows no more)"; got != want {
 			t.Errorf("from %v: %q, want %q", first, got, want)
 		}
 	}
@@ -208,7 +210,12 @@ func TestSearch_goesOnAfterItHasCutOffABacklog(t *testing.T) {
 		}}
 
 		if err := all.Go(t.Context()); !errors.Is(err, row.want) || all.Found() {
-			t.Errorf("%s: %v, %s; want %v, and no rate", name, err, s.Headline(), row.want)
+			t.Errorf("%s: %v, %s; want %v, and no rate", name, err, headlineOf(t, s), row.want)
 		}
 	}
+}
+
+func headlineOf(t *testing.T, s *search.Search) string {
+	t.Helper()
+	return doctest.Headline(t, searchdoc.Answer(&search.Series{Searches: []*search.Search{s}}, nil))
 }

@@ -103,7 +103,7 @@ func TestAnOutageIsSurvivedWhenTheLoadGoesOnWithoutIt(t *testing.T) {
 		"messages that were parked for what is in them": {"recovered", 12, 100, func(r *result.Result) {
 			r.Messages.Parked, r.Messages.ParkedByReason = 7, map[string]int64{"bad-json": 7}
 		}, "", nil},
-		"an objective":                                   {"recovered", 12, 100, func(r *result.Result) { r.RetryStorm.RecoverySeconds = result.Number(21) }, "retry_storm.recovery_seconds<20s does not hold", nil},
+		"an objective":                                   {"recovered", 12, 100, func(r *result.Result) { r.RetryStorm.RecoverySeconds = result.Number(21) }, "recovery<20s does not hold", nil},
 		"messages that were never sent":                  {"recovered", 12, 100, func(r *result.Result) { r.Messages.Shed = 1 }, "never sent", nil},
 		"a run in which nothing broke":                   {"", -1, 100, func(r *result.Result) { r.RetryStorm.RecoverySeconds = result.Number(0) }, "", search.ErrUndecided},
 		"a fault that nobody felt makes the run invalid": {"stable", 0, 100, func(r *result.Result) { r.Verdict = result.Invalid }, "", search.ErrUndecided},

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"math"
 	"math/rand/v2"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -13,6 +14,8 @@ import (
 
 	"spillway/internal/analysis/search"
 	"spillway/internal/profile"
+	"spillway/internal/report/doctest"
+	"spillway/internal/report/searchdoc"
 	"spillway/internal/result"
 	"spillway/internal/testutil/must"
 	"spillway/internal/validate"
@@ -200,8 +203,7 @@ func TestSearch_saysThatUnfinishedMessagesReachAPercentile(t *testing.T) {
 	s, err := retryingSystem{Objective: "p50<1s", Fails: 0.1, Delay: 45, Attempts: 50, Drain: time.Hour}.search(t)
 	must.Do(t, err)
 
-	point := s.Searches[0].Points()[0]
-	if p50, p99 := point.PercentileText("p50", "-"), point.PercentileText("p99", "-"); p50 != "20.0 ms" || !strings.HasPrefix(p99, "over 1") {
-		t.Errorf("p50 %s and p99 %s, want 20.0 ms and over 10 s", p50, p99)
+	if text := doctest.Text(t, searchdoc.Answer(s, nil)); !regexp.MustCompile(` 20\.0 ms .* over 1\d`).MatchString(text) {
+		t.Errorf("want a p50 of 20.0 ms and a p99 over 10 s:\n%s", text)
 	}
 }

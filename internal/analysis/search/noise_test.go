@@ -10,9 +10,9 @@ import (
 
 	"spillway/internal/analysis/search"
 	"spillway/internal/profile"
-	"spillway/internal/report/terminal"
+	"spillway/internal/report/doctest"
+	"spillway/internal/report/searchdoc"
 	"spillway/internal/result"
-	"spillway/internal/testutil/golden"
 	"spillway/internal/testutil/must"
 )
 
@@ -51,7 +51,7 @@ func TestSearch_repeatsNoisyFailure(t *testing.T) {
 		if low > 1.01*capacity || high < capacity || high > 1.05*low || len(dirs) > tt.mostRuns || (tt.disturbed != "" && !slices.Contains(dirs, tt.disturbed)) {
 			t.Errorf("%s: %v to %v after %v, want about %d after at most %d runs", name, low, high, dirs, capacity, tt.mostRuns)
 		}
-		text := golden.Rendered(t, terminal.Search, s.Report(nil))
+		text := doctest.Text(t, searchdoc.Answer(&s, nil))
 		if strings.Contains(text, "failed only in noisy runs, so the limit may be higher") != tt.alwaysNoisy {
 			t.Errorf("%s:\n%s", name, text)
 		}

@@ -113,7 +113,7 @@ func keyOfStage(stage string, p *profile.Profile) string {
 // serviceKeyOf returns the section that has the handler time of a class.
 func serviceKeyOf(p *profile.Profile, class string) string {
 	if i := slices.Index(p.Load.ClassNames(), class); i >= 0 && p.Load.Classes[i].Service != nil {
-		return fmt.Sprintf("load.classes.%d.service", i)
+		return "load.classes." + class + ".service"
 	}
 	return "workers.service"
 }
@@ -121,28 +121,33 @@ func serviceKeyOf(p *profile.Profile, class string) string {
 // minRateSpan is how far a search lowers the rate before it finds that a miss persists: to a quarter, less rounding.
 const minRateSpan = 3.9
 
-// WhyNoRate returns sentences on why no rate can meet an objective, with the key to change. It is "" if one may.
-func (s *Search) WhyNoRate() string {
+// NoRate is an objective that is missed even without a backlog.
+type NoRate struct {
+	Objective string  `json:"objective"`
+	Rate      float64 `json:"rate_per_second"` // the lowest that was tested
+	Observed  string  `json:"observed"`        // at that rate, with its unit
+	OnlyLower bool    `json:"only_lower"`      // the miss shrinks with the load, as the wait for a batch does, so a higher rate may do
+	Cause     string  `json:"cause"`           // where the messages spent their time, and what to change
+}
+
+// NoRate returns the objective that no rate can meet, or nil if one may.
+func (s *Search) NoRate() *NoRate {
 	rates := s.Values()
 	if low, _ := s.Answer(); low > 0 || len(rates) < 2 || rates[len(rates)-1] < minRateSpan*rates[0] {
-		return ""
+		return nil
 	}
 	lowest := s.missWithoutLoad(rates[0])
 	next := s.missWithoutLoad(rates[1])
 	if lowest == nil || next == nil || lowest.objective != next.objective {
-		return ""
+		return nil
 	}
+
 	// Waits in a queue fall with the rate, so a miss that shrinks fast enough may end at a lower one.
 	atRateZero := lowest.observed - (next.observed-lowest.observed)*rates[0]/(rates[1]-rates[0])
 	if atRateZero <= lowest.objective.Value {
-		return ""
+		return nil
 	}
-	which := "no rate"
-	if fallsWithLoad := 2*next.observed < lowest.observed; fallsWithLoad { // as the wait for a batch does
-		which = "no lower rate"
-	}
-	return fmt.Sprintf("%s will do for %s: it is still %s at %s, without a backlog. %s.", which, lowest.objective.Text,
-		lowest.text, s.ValueText(rates[0]), lowest.cause)
+	return &NoRate{Objective: lowest.objective.Text, Rate: rates[0], Observed: lowest.text, OnlyLower: 2*next.observed < lowest.observed, Cause: lowest.cause}
 }
 
 // missWithoutLoad returns the last miss at a rate if all its runs have one that neither a backlog nor noise explains.

@@ -8,7 +8,8 @@ import (
 
 	"spillway/internal/analysis/search"
 	"spillway/internal/profile"
-	"spillway/internal/report/terminal"
+	"spillway/internal/report/doctest"
+	"spillway/internal/report/searchdoc"
 	"spillway/internal/result"
 	"spillway/internal/testutil/must"
 )
@@ -27,7 +28,7 @@ func searchLatency(t *testing.T, isNoisy bool, p99 func(rate float64) float64) (
 		return r, backlogSeries(0), nil
 	}
 	must.Do(t, s.Go(t.Context()))
-	return s, strings.Join(strings.Fields(terminal.SearchScreen(s, 0).Text(0)), " ")
+	return s, strings.Join(strings.Fields(doctest.Screen(t, searchdoc.Answer(s, nil))), " ")
 }
 
 func always(p99 float64) func(float64) float64 { return func(float64) float64 { return p99 } }
@@ -43,7 +44,7 @@ func TestSearch_namesWhyNoRateWillDo(t *testing.T) {
 		"a miss beyond any noise": {true, 5, "network.database_delay"},
 	} {
 		s, screen := searchLatency(t, tt.isNoisy, always(tt.p99))
-		hasLimit := strings.Contains(screen, "Limit no rate will do for latency_seconds.sojourn.p99<1s: ") && strings.Contains(screen, tt.want)
+		hasLimit := strings.Contains(screen, "Limit no rate will do for p99<1s: ") && strings.Contains(screen, tt.want)
 		if s.Found() || len(s.Results) != 3 || !hasLimit || strings.Contains(screen, "may be higher") {
 			t.Errorf("%s: after %d runs, want 3 and %q: %s", name, len(s.Results), tt.want, screen)
 		}
@@ -79,6 +80,17 @@ func TestKnee_needsEveryHigherRate(t *testing.T) {
 		}
 		if got := s.Knee(); got == nil || *got != want {
 			t.Errorf("p99s %v: knee %v, want %v", p99s, got, want)
+		}
+	}
+}
+
+func TestJudge_acceptsTheParkedMessagesThatAnObjectiveAllows(t *testing.T) {
+	t.Parallel()
+	s := search.ForRate(consumers(20, 10*time.Second, 0), search.Fixed{})
+	for parked, want := range map[int64]bool{10: true, 11: false} {
+		r := &result.Result{Verdict: result.Pass, Messages: result.Messages{Parked: parked}}
+		if p := must.Get(s.Judge(r, backlogSeries(0), objective(t, "parked<=10"), 20))(t); p.Holds != want {
+			t.Errorf("with %d parked messages: holds %t, %s", parked, p.Holds, p.Because)
 		}
 	}
 }

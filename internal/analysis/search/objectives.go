@@ -3,9 +3,11 @@ package search
 import (
 	"regexp"
 	"slices"
+	"strings"
 	"time"
 
 	"spillway/internal/profile"
+	"spillway/internal/result"
 )
 
 // Objectives returns what a rate must meet: the values of --slo, and those upper limits on latency, age, storm and parking
@@ -52,4 +54,23 @@ func DrainToDecide(objectives []profile.Threshold) (drain time.Duration) {
 		}
 	}
 	return drain
+}
+
+// Allowances returns the objectives that limit a number of messages, as thresholds of p. A run needs them, since it leaves
+// the messages that they allow out of its latencies and ages.
+func Allowances(objectives []profile.Threshold, p *profile.Profile) (thresholds []string) {
+	for _, t := range objectives {
+		if _, path := result.SplitClass(t.Path); strings.HasPrefix(path, "messages.") && t.IsUpperLimit() && t.Holds(1) {
+			thresholds = append(thresholds, t.TextIn(p))
+		}
+	}
+	return thresholds
+}
+
+// allowsParked reports whether an objective on all parked messages allows n of them.
+func allowsParked(objectives []profile.Threshold, n int64) bool {
+	return slices.ContainsFunc(objectives, func(t profile.Threshold) bool {
+		isOfParked := t.Path == "messages.parked" || t.Path == "messages.parked_valid"
+		return isOfParked && t.IsUpperLimit() && t.Holds(float64(n))
+	})
 }

@@ -108,7 +108,7 @@ func (o Outage) Judge(r *result.Result, s *result.Series, slos []profile.Thresho
 	probe.RecoverySeconds = r.RetryStorm.RecoverySeconds
 	switch {
 	case r.RetryStorm.Outcome == result.StormMetastable:
-		probe.markFailed("metastable: retries kept goodput low after the outage")
+		probe.markFailed("metastable: retries kept the throughput low after the outage")
 	case probe.RecoverySeconds == nil:
 		probe.RemainingDrainSeconds = remainingDrain(s, r.Faults[0].EndSeconds)
 		if probe.RemainingDrainSeconds == nil {
@@ -174,18 +174,5 @@ func (Outage) VerdictText(p Probe) string {
 		return "survived"
 	default:
 		return "survived, recovered after " + result.DurationText(*p.RecoverySeconds)
-	}
-}
-
-// AnswerText states the longest survived outage, or what is known about it.
-func (o Outage) AnswerText(low, high float64, _ bool) string {
-	what := fmt.Sprintf("%s at %s", o.Fault.Kind, Rate{}.ValueText(o.Profile.Load.Rate))
-	switch {
-	case low == 0:
-		return fmt.Sprintf("No tested outage was survived (%s; the shortest was %s)", what, o.ValueText(high))
-	case math.IsInf(high, 1):
-		return fmt.Sprintf("Longest survived outage: at least %s (%s; no tested outage failed)", o.ValueText(low), what)
-	default:
-		return fmt.Sprintf("Longest survived outage: %s (%s; %s failed)", o.ValueText(low), what, o.ValueText(high))
 	}
 }

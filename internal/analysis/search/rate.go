@@ -2,7 +2,6 @@ package search
 
 import (
 	"fmt"
-	"math"
 	"time"
 
 	"spillway/internal/analysis/format"
@@ -16,7 +15,6 @@ import (
 type Rate struct {
 	Profile *profile.Profile
 	Fixed   Fixed
-	MaxRate float64             // the highest rate to test; 0 means none
 	SLOs    []profile.Threshold // the objectives; a limit on latency or age lengthens the drain
 
 	firstRunHandlerTime time.Duration // measured in the first run; 0 unless it made the search lengthen its runs
@@ -39,12 +37,8 @@ func ForRate(p *profile.Profile, fixed Fixed, slos ...profile.Threshold) *Search
 
 // LimitRate makes a search for a rate test none above maxRate, which must be at least s.Min.
 func (s *Search) LimitRate(maxRate float64) {
-	if goal, ok := s.Goal.(Rate); ok {
-		goal.MaxRate = maxRate
-		s.Goal = goal
-		s.Max = maxRate
-		s.First = min(s.First, maxRate)
-	}
+	s.Max = maxRate
+	s.First = min(s.First, maxRate)
 }
 
 // rateResolution is the typical ratio between the rates that two runs with the same settings reach,
@@ -180,23 +174,4 @@ func (Rate) VerdictText(p Probe) string {
 		return "sustained"
 	}
 	return p.Because
-}
-
-// AnswerText states the maximum sustained rate, or what is known about it.
-func (rt Rate) AnswerText(low, high float64, ownLimit bool) string {
-	switch {
-	case low == 0 && ownLimit:
-		return fmt.Sprintf("Maximum sustained rate: unknown (spillway cannot offer %s on this machine; give it more CPUs, or a machine of its own)", rt.ValueText(high))
-	case low == 0:
-		return fmt.Sprintf("No tested rate was sustained (the lowest was %s)", rt.ValueText(high))
-	case math.IsInf(high, 1) && low == rt.MaxRate:
-		return fmt.Sprintf("Maximum sustained rate: at least %s (--max-rate allows no more)", rt.ValueText(low))
-	case math.IsInf(high, 1):
-		return fmt.Sprintf("Maximum sustained rate: at least %s (no tested rate failed)", rt.ValueText(low))
-	case ownLimit:
-		return fmt.Sprintf("Maximum sustained rate: at least %s (spillway cannot offer %s on this machine; the system's limit is unknown)",
-			rt.ValueText(low), rt.ValueText(high))
-	default:
-		return fmt.Sprintf("Maximum sustained rate: %s (%s failed)", rt.ValueText(low), rt.ValueText(high))
-	}
 }

@@ -7,7 +7,6 @@ import (
 
 	"spillway/internal/analysis/series"
 	"spillway/internal/analysis/stats"
-	"spillway/internal/profile"
 	"spillway/internal/result"
 )
 
@@ -18,7 +17,7 @@ const (
 	ForOutages = "outage"
 )
 
-// Summary is the text of a result.
+// Summary is the text of a result. Package searchdoc writes its sentences.
 type Summary struct {
 	Name     string        `json:"name"`      // name of the profile
 	Dir      string        `json:"directory"` // directory of all runs
@@ -30,22 +29,19 @@ type Summary struct {
 	BottleneckDetail string `json:"bottleneck_detail,omitempty"` // the line of Details that repeats RateReport.Bottleneck
 }
 
-// Conditions are what the runs of a search were given, and judged by. An answer of an earlier release has none.
-type Conditions struct {
-	Arrivals   string   `json:"arrivals,omitempty"` // see profile.Load.ArrivalProcess
-	Objectives []string `json:"objectives,omitempty"`
-	Ignored    []string `json:"ignored_thresholds,omitempty"` // see Series.Ignored
-}
-
 // RateReport is the result of a rate search.
 type RateReport struct {
 	Conditions
+	Scope
 
 	Command   string   `json:"command"`
 	For       string   `json:"for"`
-	Sustained float64  `json:"sustained_per_second"` // 0 if no rate was sustained
-	Missed    *float64 `json:"missed_per_second"`    // lowest rate that failed; null when every rate was sustained
-	OwnLimit  bool     `json:"own_limit"`            // the failed rate exceeded spillway's own limit on its machine
+	Sustained float64  `json:"sustained_per_second"`  // 0 if no rate was sustained
+	Missed    *float64 `json:"missed_per_second"`     // lowest rate that failed; null when every rate was sustained
+	OwnLimit  bool     `json:"own_limit"`             // the failed rate exceeded spillway's own limit on its machine
+	AtMaxRate bool     `json:"at_max_rate,omitempty"` // --max-rate allows no more than Sustained
+	Doubts    Doubts   `json:"doubts,omitzero"`
+	NoRate    *NoRate  `json:"no_rate,omitempty"`
 	// NotJudged names the messages that Sustained does not cover. It is nil if there are none.
 	NotJudged []string `json:"not_judged,omitempty"`
 	// Knee is the rate above which every tested one has more than twice the sojourn p99 of the lowest, or else
@@ -62,35 +58,28 @@ type RateReport struct {
 	Reused         series.Reused      `json:"reused,omitzero"`
 }
 
-// RatePoint is one offered rate, with the medians of its valid runs. A value without samples is null.
-type RatePoint struct {
-	Rate       float64            `json:"rate_per_second"`
-	Holds      bool               `json:"holds"`     // most of its runs passed
-	OwnLimit   bool               `json:"own_limit"` // spillway could not offer this rate
-	Because    string             `json:"because"`   // why it failed; "" if it holds
-	Goodput    *float64           `json:"goodput_per_second"`
-	P50        *float64           `json:"sojourn_p50_seconds"`
-	P95        *float64           `json:"sojourn_p95_seconds"`
-	P99        *float64           `json:"sojourn_p99_seconds"`
-	Bottleneck *result.Bottleneck `json:"bottleneck"`
-	Dirs       []string           `json:"directories"` // directories of its runs, relative to that of the search
+// Figures are what one run has measured, or the medians of several. A value without samples is null.
+type Figures struct {
+	Goodput *float64 `json:"goodput_per_second"`
+	P50     *float64 `json:"sojourn_p50_seconds"`
+	P95     *float64 `json:"sojourn_p95_seconds"`
+	P99     *float64 `json:"sojourn_p99_seconds"`
 
-	OfClasses map[string]*float64 `json:"class_objectives,omitempty"` // see Probe
-	// Unhandled is that of the last run with this outcome. The percentiles above leave its messages out.
+	OfClasses map[string]*float64 `json:"class_objectives,omitempty"` // the metrics of classes that have an objective, by path
+	// Unhandled has the messages that the percentiles leave out. For a rate, it is that of the last run with its outcome.
 	Unhandled *result.Unhandled `json:"unhandled,omitempty"`
 }
 
-// PercentileText returns the p50, p95 or p99 of all valid messages, as in "over 19.0 s", or missing without samples.
-func (p RatePoint) PercentileText(key, missing string) string {
-	handled := map[string]*float64{"p50": p.P50, "p95": p.P95, "p99": p.P99}[key]
-	switch {
-	case p.Unhandled != nil && p.Unhandled.Latency != nil:
-		return p.Unhandled.Latency[key].Text()
-	case handled != nil:
-		return result.DurationText(*handled)
-	default:
-		return missing
-	}
+// RatePoint is one offered rate, with the medians of its valid runs.
+type RatePoint struct {
+	Rate     float64 `json:"rate_per_second"`
+	Holds    bool    `json:"holds"`     // most of its runs passed
+	OwnLimit bool    `json:"own_limit"` // spillway could not offer this rate
+	Because  string  `json:"because"`   // why it failed; "" if it holds
+	Figures
+
+	Bottleneck *result.Bottleneck `json:"bottleneck"`
+	Dirs       []string           `json:"directories"` // directories of its runs, relative to that of the search
 }
 
 // RateProbe is one run.
@@ -105,6 +94,7 @@ type RateProbe struct {
 // OutageReport is the result of an outage search.
 type OutageReport struct {
 	Conditions
+	Scope
 
 	Command string       `json:"command"`
 	For     string       `json:"for"`
@@ -121,15 +111,15 @@ type LoadReport struct {
 	Survived float64       `json:"survived_seconds"` // 0 if no outage was survived
 	Missed   *float64      `json:"missed_seconds"`   // shortest outage that failed; null when every outage was survived
 	Probes   []OutageProbe `json:"probes"`
-}
 
-// ShortestFirst returns the probes by the length of their outage.
-func (l LoadReport) ShortestFirst() []OutageProbe {
-	return slices.SortedStableFunc(slices.Values(l.Probes), func(a, b OutageProbe) int { return cmp.Compare(a.Outage, b.Outage) })
+	Doubts     Doubts      `json:"doubts,omitzero"`
+	Shortening *Shortening `json:"shortening,omitempty"`
 }
 
 // OutageProbe is one run of an outage search.
 type OutageProbe struct {
+	Figures
+
 	Outage                float64            `json:"outage_seconds"`
 	Holds                 bool               `json:"holds"`
 	RecoverySeconds       *float64           `json:"recovery_seconds"` // from the end of the outage; null if not observed
@@ -140,79 +130,60 @@ type OutageProbe struct {
 	Bottleneck            *result.Bottleneck `json:"bottleneck"`
 }
 
-// Report is a RateReport or an OutageReport.
-type Report interface{ isReport() }
-
-func (RateReport) isReport()   {}
-func (OutageReport) isReport() {}
-
-// Report returns the result: a RateReport, or an OutageReport with every load.
-func (s *Series) Report(next []series.Next) Report {
-	first := s.Searches[0]
-	if goal, ok := first.Goal.(Outage); ok {
-		loads := make([]LoadReport, len(s.Searches))
-		for i, search := range s.Searches {
-			loads[i] = search.Load()
-		}
-		return OutageReport{
-			Command:    Command,
-			For:        ForOutages,
-			Fault:      goal.Fault.Kind,
-			Conditions: s.Conditions(),
-			Summary:    s.buildSummary(next),
-			Loads:      loads,
-			Reused:     s.Reused,
-		}
-	}
-	low, high := first.Answer()
-	out := RateReport{
+// RateReport returns the result of a search for a rate. Its summary lacks the sentences.
+func (s *Series) RateReport(next []series.Next) *RateReport {
+	search := s.Searches[0]
+	low, high := search.Answer()
+	out := &RateReport{
 		Command:    Command,
 		For:        ForRates,
 		Conditions: s.Conditions(),
+		Scope:      s.scope(),
 		Reused:     s.Reused,
 		Sustained:  low,
 		Missed:     result.Number(high),
-		OwnLimit:   first.HitOwnLimit(high),
-		NotJudged:  first.NotJudged(),
-		Knee:       first.Knee(),
-		Summary:    s.buildSummary(next),
-		Rates:      first.Points(),
-		Probes:     make([]RateProbe, len(first.Probes)),
+		OwnLimit:   search.HitOwnLimit(high),
+		AtMaxRate:  low > 0 && low == search.Max,
+		Doubts:     search.doubts(),
+		NoRate:     search.NoRate(),
+		NotJudged:  search.NotJudged(),
+		Knee:       search.Knee(),
+		Summary:    s.summary(next),
+		Rates:      search.Points(),
+		Probes:     make([]RateProbe, len(search.Probes)),
 	}
-	if b, at := first.Bottleneck(); b != nil {
+
+	if b, at := search.Bottleneck(); b != nil {
 		out.Bottleneck = b
 		out.BottleneckRate = &at
-		out.Advice = first.advice
+		out.Advice = search.advice
 	}
-	for i, p := range first.Probes {
+	for i, p := range search.Probes {
 		out.Probes[i] = RateProbe{p.Value, p.Holds, p.Growth, p.Because, p.Run}
 	}
 	return out
 }
 
-// Conditions returns those of all runs.
-func (s *Series) Conditions() Conditions {
+// OutageReport returns the result of a search for an outage, with every load. Its summary lacks the sentences.
+func (s *Series) OutageReport(next []series.Next) *OutageReport {
+	goal, _ := s.Searches[0].Goal.(Outage)
+	out := &OutageReport{Command: Command, For: ForOutages, Fault: goal.Fault.Kind, Conditions: s.Conditions(), Scope: s.scope(), Summary: s.summary(next), Reused: s.Reused}
+	for _, search := range s.Searches {
+		out.Loads = append(out.Loads, search.loadReport())
+	}
+	return out
+}
+
+func (s *Series) summary(next []series.Next) Summary {
 	first := s.Searches[0]
-	return Conditions{
-		Arrivals:   first.ProfileFor(first.First).Load.ArrivalProcess(),
-		Objectives: textsOf(s.SLOs),
-		Ignored:    textsOf(s.Ignored),
-	}
+	return Summary{Name: first.ProfileFor(first.First).Name, Dir: s.Dir, Next: append([]series.Next{}, next...)}
 }
 
-func textsOf(thresholds []profile.Threshold) (texts []string) {
-	for _, t := range thresholds {
-		texts = append(texts, t.Text)
-	}
-	return texts
-}
-
-// Load returns the result of an outage search at its load.
-func (s *Search) Load() LoadReport {
+func (s *Search) loadReport() LoadReport {
 	low, high := s.Answer()
-	load := LoadReport{s.ProfileFor(s.First).Load.Rate, low, result.Number(high), make([]OutageProbe, len(s.Probes))}
+	load := LoadReport{s.ProfileFor(s.First).Load.Rate, low, result.Number(high), make([]OutageProbe, len(s.Probes)), s.doubts(), s.shortening()}
 	for k, p := range s.Probes {
-		load.Probes[k] = OutageProbe{p.Value, p.Holds, p.RecoverySeconds, p.RemainingDrainSeconds, p.Because, p.Run, p.Dir, p.Bottleneck}
+		load.Probes[k] = OutageProbe{p.Figures, p.Value, p.Holds, p.RecoverySeconds, p.RemainingDrainSeconds, p.Because, p.Run, p.Dir, p.Bottleneck}
 	}
 	return load
 }
@@ -248,7 +219,7 @@ func (s *Search) Points() []RatePoint {
 		for _, p := range probes {
 			point.Dirs = append(point.Dirs, p.Dir)
 			if p.Holds == point.Holds {
-				point.Unhandled = p.unhandled
+				point.Unhandled = p.Unhandled
 			}
 			if p.Holds == point.Holds && !point.Bottleneck.Identified() {
 				point.Bottleneck = cmp.Or(p.Bottleneck, point.Bottleneck)
@@ -261,12 +232,6 @@ func (s *Search) Points() []RatePoint {
 
 func (s *Search) probesAt(value float64) []Probe {
 	return slices.DeleteFunc(slices.Clone(s.Probes), func(p Probe) bool { return p.Value != value })
-}
-
-// RecoveryAt returns the median time to recover from an outage of this length, or nil if no run
-// recovered.
-func (s *Search) RecoveryAt(value float64) *float64 {
-	return medianOfProbes(s.probesAt(value), func(p Probe) *float64 { return p.RecoverySeconds })
 }
 
 func medianOfProbes(probes []Probe, value func(Probe) *float64) *float64 {
@@ -300,15 +265,6 @@ func (s *Search) Knee() *float64 {
 		}
 	}
 	return &knee
-}
-
-// KneeBelow returns the knee that an answer shows: nil unless latency rose at a rate that was still
-// sustained.
-func KneeBelow(knee *float64, sustained float64) *float64 {
-	if knee != nil && *knee < sustained {
-		return knee
-	}
-	return nil
 }
 
 // Bottleneck returns the bottleneck at the limit, and the value at which it was seen. Just above

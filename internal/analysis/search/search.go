@@ -33,7 +33,7 @@ const (
 	significantDigits = 3   // significant digits of tested values, so that they print exactly
 )
 
-// Goal defines what a search tests, and how its results are worded.
+// Goal defines what a search tests.
 type Goal interface {
 	// ProfileFor returns the profile that tests a value.
 	ProfileFor(value float64) *profile.Profile
@@ -42,16 +42,15 @@ type Goal interface {
 	// FailsEarly reports whether the load phase alone shows that the value fails, so that the drain
 	// can be skipped.
 	FailsEarly(s *result.Series, value float64) bool
-	// ValueText formats a value with its unit, VerdictText the outcome of a probe, and AnswerText the
-	// final result, whose low and high are those of Search.Answer. ownLimit means that spillway
-	// itself could not reach high. A low of 0 means that no value held.
+	// ValueText formats a value with its unit, and VerdictText the outcome of a probe.
 	ValueText(value float64) string
 	VerdictText(p Probe) string
-	AnswerText(low, high float64, ownLimit bool) string
 }
 
 // Probe is the outcome of one run. Fields marked "rate" or "outage" are set only by that Goal.
 type Probe struct {
+	Figures
+
 	Value                 float64 // the tested value
 	Holds                 bool
 	Because               string   // why it failed; "" if it holds
@@ -65,16 +64,12 @@ type Probe struct {
 	FellBehind            bool     // rate: the backlog grew
 	Noisy                 bool     // other work on the machine affected its timings; see compare.Busy
 
-	Dir           string   // directory of the run, relative to Series.Dir
-	Goodput       *float64 // messages per second; nil without samples, as are the percentiles
-	P50, P95, P99 *float64 // sojourn time in seconds
-	Bottleneck    *result.Bottleneck
-	OfClasses     map[string]*float64 // the metrics of classes that have an objective, by path
+	Dir        string // directory of the run, relative to Series.Dir
+	Bottleneck *result.Bottleneck
 
-	result    *result.Result // as it was judged
-	miss      *miss          // rate: the worst missed objective, or nil
-	unhandled *result.Unhandled
-	unknown   string // which objective the run left open, why, and what would decide it; or ""
+	result  *result.Result // as it was judged
+	miss    *miss          // rate: the worst missed objective, or nil
+	unknown string         // which objective the run left open, why, and what would decide it; or ""
 
 	fewFellBehind bool                   // rate: a wait grew, but not that of most messages
 	classCapacity *float64               // rate: the highest rate for the class that alone fell behind, or nil
@@ -96,10 +91,16 @@ type Search struct {
 	advice *result.Advice // set by Series.Advise
 }
 
+// IsRate reports whether the search is for a rate, and not for an outage.
+func (s *Search) IsRate() bool {
+	_, ok := s.Goal.(Rate)
+	return ok
+}
+
 // Next returns the next value to test, or false when the interval is narrow enough, the runs are
 // used up, or no rate will do. Otherwise it never ends a search whose lowest failed value rests on one noisy run.
 func (s *Search) Next() (value float64, more bool) {
-	if s.WhyNoRate() != "" {
+	if s.NoRate() != nil {
 		return 0, false
 	}
 	low, high := s.Answer()
@@ -180,7 +181,7 @@ const futileAfter = 3
 
 // isLowerValueFutile reports whether the next lower value would need a long run and still fail,
 // because load is not the cause of the failures. It covers the failures whose cause
-// WhyNoRate cannot prove, such as parked messages. It is called only while every value has failed.
+// NoRate cannot prove, such as parked messages. It is called only while every value has failed.
 func (s *Search) isLowerValueFutile(high float64) bool {
 	needsLongRun := high/stepFactor < s.SlowBelow
 	failedWithoutBacklog := slices.DeleteFunc(s.Values(), s.fellBehind)
@@ -327,7 +328,7 @@ func (s *Search) guessLimit() float64 {
 var ErrUndecided = errors.New("is inconclusive")
 
 // judgeCommon performs the checks common to all goals: the run is valid, no objective is missed, and no
-// message was shed or parked after retries. Errors wrap ErrUndecided.
+// message was shed or, unless an objective allows it, parked after retries. Errors wrap ErrUndecided.
 func judgeCommon(r *result.Result, slos []profile.Threshold, value float64) (Probe, error) {
 	probe := Probe{Value: value, Holds: true, Run: r.Run.ID}
 	if r.Verdict == result.Invalid || r.Interrupted() {
@@ -344,14 +345,14 @@ func judgeCommon(r *result.Result, slos []profile.Threshold, value float64) (Pro
 		probe.P95 = result.Number(l.P95)
 		probe.P99 = result.Number(l.P99)
 	}
-	probe.unhandled = r.Unhandled
+	probe.Unhandled = r.Unhandled
 	probe.OfClasses = classObjectives(r, slos)
 	for i, o := range result.Evaluate(slos, r) {
 		switch {
 		case o.Undecided:
 			probe.unknown = result.Joined("; ", o.UndecidedText(), r.UndecidedFix(o))
 		case !o.OK:
-			probe.markFailed("%s does not hold (observed %s)%s", o.Expression, o.Text(), whyMissed(r, slos[i].Path, o))
+			probe.markFailed("%s does not hold (observed %s)%s", profile.WithShortNames(o.Expression), o.Text(), whyMissed(r, slos[i].Path, o))
 		}
 	}
 	if r.Messages.Shed > 0 {
@@ -360,7 +361,7 @@ func judgeCommon(r *result.Result, slos []profile.Threshold, value float64) (Pro
 	if r.DroppedByBroker() > 0 {
 		probe.markFailed("%s", r.DropText())
 	}
-	if parked := parkedByLoad(r); parked > 0 {
+	if parked := parkedByLoad(r); parked > 0 && !allowsParked(slos, parked) {
 		probe.markFailed("%d messages were parked%s", parked, whyParked(r))
 	}
 	return probe, nil

@@ -35,7 +35,7 @@ type Series struct {
 	// Set by Series.Go.
 	BrokenDir string           // directory of the run that broke a guarantee
 	Results   []*result.Result // of all runs so far
-	Stopped   string           // why Go ended early, or ""
+	Stopped   *Stop            // nil unless Go ended early
 
 	overheads series.Overheads // of the runs that broke no guarantee
 }
@@ -59,7 +59,7 @@ func (s *Series) Go(ctx context.Context) error {
 		for value, more := search.Next(); more; value, more = search.Next() {
 			s.announceRun(s.Searches[i:], value)
 			if err := s.runProbe(ctx, search, value); err != nil {
-				s.Stopped = "stopped at " + search.ValueText(value) + stopReason(err)
+				s.Stopped = stopAt(value, err)
 				return err
 			}
 		}
@@ -67,27 +67,13 @@ func (s *Series) Go(ctx context.Context) error {
 	return nil
 }
 
-func stopReason(err error) string {
-	switch {
-	case errors.Is(err, ErrBroken):
-		return ", where a run BROKE A GUARANTEE"
-	case errors.Is(err, ErrUndecided):
-		return ", where a run was inconclusive"
-	default:
-		return ""
-	}
-}
-
-// Busy returns what the runs show of a busy machine.
-func (s *Series) Busy() compare.Busy { return compare.BusyOf(s.Results...) }
-
 // TooBusy reports whether the search ended on a run that the machine invalidated, before it was
 // complete or had found a value that holds.
 func (s *Series) TooBusy() bool {
 	if len(s.Results) == 0 || !s.Results[len(s.Results)-1].InvalidOnlyByHost() {
 		return false
 	}
-	return s.Stopped != "" || !s.Found()
+	return s.Stopped != nil || !s.Found()
 }
 
 // Found reports whether any search found a value that holds.

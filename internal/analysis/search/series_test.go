@@ -12,9 +12,9 @@ import (
 	"spillway/internal/analysis/search"
 	"spillway/internal/analysis/search/searchtest"
 	"spillway/internal/profile"
-	"spillway/internal/report/terminal"
+	"spillway/internal/report/doctest"
+	"spillway/internal/report/searchdoc"
 	"spillway/internal/result"
-	"spillway/internal/testutil/golden"
 	"spillway/internal/testutil/must"
 )
 
@@ -38,7 +38,7 @@ func (y *system) search(t *testing.T, p *profile.Profile, fixed search.Fixed, sl
 	t.Helper()
 	s := search.Series{Searches: []*search.Search{search.ForRate(p, fixed)}, SLOs: slos, Run: y.run}
 	must.Do(t, s.Go(t.Context()))
-	return s.Searches[0], golden.Rendered(t, terminal.Search, s.Report(nil))
+	return s.Searches[0], doctest.Text(t, searchdoc.Answer(&s, nil))
 }
 
 func consumers(rate float64, duration, handler time.Duration) *profile.Profile {
@@ -105,7 +105,7 @@ func TestFixedDurationIsNotTheSystemsLimit(t *testing.T) {
 	if len(y.loads) != 1 || y.loads[0].Duration != 10*time.Second || s.LongerRuns() != 40*time.Second {
 		t.Errorf("runs %+v, advice %v; want one run of 10 s, and 40 s", y.loads, s.LongerRuns())
 	}
-	if !strings.Contains(text, "The system's limit is unknown. spillway cannot test a lower rate in runs of 10s") {
+	if !strings.Contains(text, "the system's limit is unknown, since runs of 10.0 s have too few messages") {
 		t.Errorf("the answer does not name spillway's limit:\n%s", text)
 	}
 }
@@ -146,7 +146,7 @@ func TestBusyMachineIsNotTheSystemsLimit(t *testing.T) {
 			return &result.Result{Verdict: result.Pass, Findings: []result.Finding{{Severity: result.Warning, Code: "generator-lagged"}}}, behind, nil
 		}
 		must.Do(t, s.Go(t.Context()))
-		if got := golden.Rendered(t, terminal.Search, s.Report(nil)); !strings.Contains(got, want) {
+		if got := doctest.Text(t, searchdoc.Answer(&s, nil)); !strings.Contains(got, want) {
 			t.Errorf("%s\nwant %q", got, want)
 		}
 	}
@@ -161,8 +161,8 @@ func TestAnswerShowsTheValueThatWasJudged(t *testing.T) {
 		r := &result.Result{Verdict: result.Pass, Latency: result.Latencies{Sojourn: &result.Latency{Count: 200, P99: p99}}}
 		one.Probes = append(one.Probes, must.Get(one.Judge(r, backlogSeries(0), slos, 20))(t))
 	}
-	const why = "in 1 of 2 runs, latency_seconds.sojourn.p99<1s does not hold (observed 1.02 s)"
-	for want, text := range map[string]string{"890 ms 2 - " + why: golden.Rendered(t, terminal.Search, s.Report(nil)), "890 ms failed 1 of 2 Failed at 20 msg/s: " + why: terminal.SearchScreen(&s, 0).Text(0)} {
+	const why = "in 1 of 2 runs, p99<1s does not hold (observed 1.02 s)"
+	for want, text := range map[string]string{why: doctest.Text(t, searchdoc.Answer(&s, nil)), "20 failed 1 of 2 ": doctest.Screen(t, searchdoc.Answer(&s, nil))} {
 		if !strings.Contains(strings.Join(strings.Fields(text), " "), want) {
 			t.Errorf("no %q in\n%s", want, text)
 		}

@@ -10,7 +10,7 @@ import (
 // No value is recommended for a key that never acted (see package acted), and cells that differ only in such keys
 // count as one setting.
 
-// IdleKey is a varied key that acted in no run.
+// IdleKey is a varied key that acted in no run, or may not have.
 type IdleKey struct {
 	Key    string `json:"key"`
 	Reason string `json:"reason"`
@@ -24,9 +24,16 @@ func (r *Report) whyNeverActed(key string) string {
 	return acted.Never(key, slices.Concat(r.runs...)).Reason
 }
 
-// findUnusedKeys fills two lists. Report.NeverActed has the varied keys that were idle in the whole sweep. Row.Unused
+// findUnusedKeys fills Report.MayBeIdle and two more lists. Report.NeverActed has the varied keys that were idle in the whole sweep. Row.Unused
 // has the keys that make no difference to one cell: the idle ones, and those whose feature its setting turns off.
 func (r *Report) findUnusedKeys() {
+	r.MayBeIdle = nil
+	for _, axis := range r.Axes {
+		if reason := acted.Unseen(axis.Key, r.Results).Reason; reason != "" {
+			r.MayBeIdle = append(r.MayBeIdle, IdleKey{axis.Key, reason})
+		}
+	}
+
 	r.NeverActed = []IdleKey{}
 	settings := r.grid().groupRows(isSetting)
 	profiles := make([]*profile.Profile, len(r.Rows)) // nil if unknown

@@ -11,6 +11,7 @@ import (
 	"spillway/internal/analysis/sweep"
 	"spillway/internal/analysis/sweep/sweeptest"
 	"spillway/internal/profile"
+	"spillway/internal/report/doctest"
 	"spillway/internal/result"
 	"spillway/internal/testutil/must"
 )
@@ -44,13 +45,13 @@ func TestNeverActed(t *testing.T) {
 	} {
 		axes := []profile.Axis{twoValues(key)}
 		r := sweeptest.Report(axes, uneventful(500), uneventful(400))
-		if decision, _ := r.Decision(); decision != sweep.Undecided || !strings.Contains(r.Answer().Headline(), key+" never acted, since") {
-			t.Errorf("without the event: %s", r.Answer().Headline())
+		if decision, _ := r.Decision(); decision != sweep.Undecided || !strings.Contains(doctest.Headline(t, r), key+" never acted, since") {
+			t.Errorf("without the event: %s", doctest.Headline(t, r))
 		}
 		eventful := uneventful(400)
 		act(eventful)
 		if r := sweeptest.Report(axes, uneventful(500), eventful); !slices.Equal(r.Settings(0), []string{key + "=1"}) {
-			t.Errorf("%s with the event in another cell: %s", key, r.Answer().Headline())
+			t.Errorf("%s with the event in another cell: %s", key, doctest.Headline(t, r))
 		}
 	}
 }
@@ -65,7 +66,7 @@ func TestNeverActed_needsMeasurement(t *testing.T) {
 		unknown := uneventful(400)
 		hide(unknown)
 		if r := sweeptest.Report([]profile.Axis{twoValues("topology.tiers")}, uneventful(500), unknown); len(r.NeverActed) > 0 {
-			t.Errorf("%s: %s", name, r.Answer().Headline())
+			t.Errorf("%s: %s", name, doctest.Headline(t, r))
 		}
 	}
 }
@@ -75,8 +76,8 @@ func recommendedInJSON(t *testing.T, r *sweep.Report) map[string]string {
 	t.Helper()
 	var saved bytes.Buffer
 	must.Do(t, r.JSON(&saved))
-	if got := must.Get(sweep.Read(saved.Bytes()))(t).Answer().Headline(); got != r.Answer().Headline() {
-		t.Errorf("the saved report says %q, want %q", got, r.Answer().Headline())
+	if got := doctest.Headline(t, json.RawMessage(saved.Bytes())); got != doctest.Headline(t, r) {
+		t.Errorf("the saved report says %q, want %q", got, doctest.Headline(t, r))
 	}
 	var answer struct{ Recommended map[string]string }
 	must.Do(t, json.Unmarshal(saved.Bytes(), &answer))
@@ -91,14 +92,14 @@ func TestNeverActed_otherKeyIsStillChosen(t *testing.T) {
 		t.Fatalf("cells %d and %d meet in the final, but are the same setting", r.Choice.Best+1, *r.Choice.RunnerUp+1)
 	}
 	r.Choice.Final = &sweep.Final{Pairs: 6, Verdict: "worse"}
-	if got, want := r.Answer().Headline(), "RECOMMENDED  2 workers: 500 msg/s, p99 20.0 ms"; got != want {
+	if got, want := doctest.Headline(t, r), "RECOMMENDED  Use 2 workers, for 500 msg/s at a p99 latency of 20.0 ms"; got != want {
 		t.Errorf("Headline = %q, want %q", got, want)
 	}
 	if got := recommendedInJSON(t, r); !maps.Equal(got, map[string]string{"workers.count": "2"}) {
 		t.Errorf("recommended %v, want only workers.count", got)
 	}
-	if want := "topology.tiers never acted, since no message was retried; no value is recommended for it."; !slices.Contains(r.Answer().Reasons(), want) {
-		t.Errorf("Reasons = %q, want %q", r.Answer().Reasons(), want)
+	if want := "topology.tiers never acted, since no message was retried; no value is recommended for it"; !strings.Contains(doctest.Text(t, r), want) {
+		t.Errorf("Reasons = %q, want %q", doctest.Text(t, r), want)
 	}
 }
 

@@ -21,9 +21,9 @@ import (
 // could not see into a user's service.
 
 const (
-	// minHeadroom is the capacity, as a multiple of the rate, that the cheaper finalist needs to win
+	// MinHeadroom is the capacity, as a multiple of the rate, that the cheaper finalist needs to win
 	// a tie.
-	minHeadroom = 1.5
+	MinHeadroom = 1.5
 	// overloadFactor is the load of a run that measures capacity, as a multiple of the rate. A run
 	// that keeps up with it proves twice the headroom that is needed.
 	overloadFactor = 3
@@ -44,8 +44,8 @@ type Capacity struct {
 	NotChecked bool     `json:"not_checked,omitempty"` // a remote host got no overload
 }
 
-// headroom returns the capacity as a multiple of the rate, or 0 if it is unknown.
-func (c Capacity) headroom() float64 {
+// Headroom returns the capacity as a multiple of the rate, or 0 if it is unknown.
+func (c Capacity) Headroom() float64 {
 	switch {
 	case c.PerSecond == nil:
 		return 0
@@ -58,13 +58,13 @@ func (c Capacity) headroom() float64 {
 
 // isClearlyBelow reports whether both capacities are known well enough to say that c is lower.
 func (c Capacity) isClearlyBelow(other Capacity) bool {
-	return c.PerSecond != nil && !c.AtLeast && c.headroom() < (1-capacityTolerance)*other.headroom()
+	return c.PerSecond != nil && !c.AtLeast && c.Headroom() < (1-capacityTolerance)*other.Headroom()
 }
 
-// capacityOf returns the capacity of a finalist's setting, which may be unknown.
-func (r *Report) capacityOf(finalist int) Capacity {
+// CapacityOf returns the capacity of a finalist's setting, which may be unknown.
+func (r *Report) CapacityOf(finalist int) Capacity {
 	for _, c := range r.Choice.Capacities {
-		if r.settingsText(c.Cell) == r.settingsText(finalist) {
+		if r.SettingsText(c.Cell) == r.SettingsText(finalist) {
 			return c
 		}
 	}
@@ -90,14 +90,14 @@ func (r *Report) finalistsDifferInCapacity() bool {
 // measureCapacities sets the capacities of the finalists.
 func (s *Series) measureCapacities(ctx context.Context, report *Report) error {
 	choice := report.Choice
-	for _, finalist := range choice.finalists() {
+	for _, finalist := range choice.Finalists() {
 		var lowest Capacity
 		for i, cell := range report.grid().optionOf(finalist).rows {
 			c, err := s.measureCapacity(ctx, report, cell)
 			if err != nil {
 				return err
 			}
-			if i == 0 || c.headroom() < lowest.headroom() {
+			if i == 0 || c.Headroom() < lowest.Headroom() {
 				lowest = c
 			}
 		}

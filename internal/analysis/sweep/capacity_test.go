@@ -9,7 +9,7 @@ import (
 	"spillway/internal/analysis/sweep"
 	"spillway/internal/analysis/sweep/sweeptest"
 	"spillway/internal/profile"
-	"spillway/internal/report/terminal"
+	"spillway/internal/report/doctest"
 	"spillway/internal/result"
 	"spillway/internal/testutil/must"
 )
@@ -40,8 +40,9 @@ func tiedSeries(t *testing.T, axes []profile.Axis, capacities ...float64) *sweep
 	return s
 }
 
-func screenText(r *sweep.Report) string {
-	return strings.Join(strings.Fields(terminal.SweepScreen(r, 0).Text(0)), " ")
+func screenText(t *testing.T, r *sweep.Report) string {
+	t.Helper()
+	return doctest.Words(doctest.Screen(t, r))
 }
 
 func TestTie_needsHeadroom(t *testing.T) {
@@ -62,8 +63,8 @@ func TestTie_needsHeadroom(t *testing.T) {
 		"another key":        {"workers.ack_batch", 21, 40, "1", "the cheaper one wins"},
 	} {
 		r := must.Get(tiedSeries(t, []profile.Axis{twoValues(tt.key)}, tt.cheaper, tt.other).Go(t.Context()))(t)
-		if got := recommendedInJSON(t, r)[tt.key]; got != tt.want || !strings.Contains(screenText(r), tt.says) {
-			t.Errorf("%s: recommended %q, want %q and %q in\n%s", name, got, tt.want, tt.says, screenText(r))
+		if got := recommendedInJSON(t, r)[tt.key]; got != tt.want || !strings.Contains(screenText(t, r), tt.says) {
+			t.Errorf("%s: recommended %q, want %q and %q in\n%s", name, got, tt.want, tt.says, screenText(t, r))
 		}
 	}
 }
@@ -72,8 +73,8 @@ func TestTie_needsHeadroomUnderEveryCondition(t *testing.T) {
 	t.Parallel()
 	axes := []profile.Axis{twoValues("workers.prefetch"), twoValues("network.broker_delay")}
 	r := must.Get(tiedSeries(t, axes, 40, 25, 40, 40).Go(t.Context()))(t)
-	if !r.IsRecommended(2) || !strings.Contains(screenText(r), "workers.prefetch=1 at network.broker_delay=2: 25 msg/s") {
-		t.Error(screenText(r))
+	if !r.IsRecommended(2) || !strings.Contains(screenText(t, r), "workers.prefetch=1 at network.broker_delay=2: 25 msg/s") {
+		t.Error(screenText(t, r))
 	}
 }
 
@@ -83,8 +84,8 @@ func TestTie_closedLoopNeedsNoOverload(t *testing.T) {
 	for _, p := range s.Profiles {
 		p.Load = profile.Load{Mode: "closed"}
 	}
-	if r := must.Get(s.Go(t.Context()))(t); !r.IsRecommended(0) || !strings.Contains(screenText(r), "workers.prefetch=1: 20 msg/s; workers.prefetch=2: 20 msg/s") {
-		t.Error(screenText(r))
+	if r := must.Get(s.Go(t.Context()))(t); !r.IsRecommended(0) || !strings.Contains(screenText(t, r), "workers.prefetch=1: 20 msg/s; workers.prefetch=2: 20 msg/s") {
+		t.Error(screenText(t, r))
 	}
 }
 
@@ -96,7 +97,7 @@ func TestTie_servicePrefetch(t *testing.T) {
 			r.Service = &result.UserService{Consumers: []result.ServiceConsumer{{Prefetch: []int{8, 2}[job.Cell]}}}
 		})
 		if r := must.Get(s.Go(t.Context()))(t); !r.IsRecommended(want) {
-			t.Errorf("capacity %v: want cell %d in\n%s", capacity, want+1, screenText(r))
+			t.Errorf("capacity %v: want cell %d in\n%s", capacity, want+1, screenText(t, r))
 		}
 	}
 }
@@ -110,8 +111,8 @@ func TestTie_guaranteeBrokenUnderOverload(t *testing.T) {
 			r.Run.ExitCode = result.ExitBroken
 		}
 	})
-	if r := must.Get(s.Go(t.Context()))(t); !r.Broken() || r.Answer().Verdict() != "UNDECIDED" {
-		t.Error(screenText(r))
+	if r := must.Get(s.Go(t.Context()))(t); !r.Broken() || doctest.Document(t, r).Verdict != "UNDECIDED" {
+		t.Error(screenText(t, r))
 	}
 }
 
@@ -158,8 +159,8 @@ func TestTie_staysBelowTheCeiling(t *testing.T) {
 		changeRuns(s, func(job sweep.Job, _ *result.Result) { offered = max(offered, job.Profile.Load.Rate) })
 
 		r := must.Get(s.Go(t.Context()))(t)
-		if got := recommendedInJSON(t, r)["workers.prefetch"]; offered != highest || got != tt.want || !strings.Contains(screenText(r), tt.says) {
-			t.Errorf("up to %v: offered %v and recommended %q, want %q and %q in\n%s", highest, offered, got, tt.want, tt.says, screenText(r))
+		if got := recommendedInJSON(t, r)["workers.prefetch"]; offered != highest || got != tt.want || !strings.Contains(screenText(t, r), tt.says) {
+			t.Errorf("up to %v: offered %v and recommended %q, want %q and %q in\n%s", highest, offered, got, tt.want, tt.says, screenText(t, r))
 		}
 	}
 }

@@ -27,16 +27,16 @@ func (c *Choice) HasRunnerUp() bool { return c != nil && c.RunnerUp != nil }
 // HasFinalPairs reports whether the final has run, and had a valid pair of runs.
 func (c *Choice) HasFinalPairs() bool { return c.Final != nil && c.Final.Pairs > 0 }
 
-// finalists returns the best cell, followed by the runner-up if there is one.
-func (c *Choice) finalists() []int {
+// Finalists returns the best cell, followed by the runner-up if there is one.
+func (c *Choice) Finalists() []int {
 	if c.RunnerUp == nil {
 		return []int{c.Best}
 	}
 	return []int{c.Best, *c.RunnerUp}
 }
 
-// tie returns nil unless a final has ended in a tie. c may be nil.
-func (c *Choice) tie() *Tie {
+// Tie returns nil unless a final has ended in a tie. c may be nil.
+func (c *Choice) Tie() *Tie {
 	if c == nil || c.Final == nil {
 		return nil
 	}
@@ -97,7 +97,7 @@ func (g grid) computeRegrets(group []int) {
 	for k, o := range g.objectives {
 		var values []float64
 		for _, i := range group {
-			values = append(values, *g.rows[i].Medians[k])
+			values = append(values, g.rankedValue(i, k))
 		}
 		best := o.bestValue(values)
 		for n, i := range group {

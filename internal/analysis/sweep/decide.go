@@ -7,7 +7,6 @@ import (
 	"strings"
 
 	"spillway/internal/analysis/compare"
-	"spillway/internal/analysis/format"
 	"spillway/internal/analysis/stats"
 	"spillway/internal/profile"
 	"spillway/internal/result"
@@ -16,24 +15,24 @@ import (
 // Final is the result of running the two finalists in pairs, with seeds that played no part in
 // selecting them.
 type Final struct {
-	Pairs    int            `json:"pairs"`
-	Ratio    stats.Interval `json:"ratio"`   // the runner-up's value of objective Choice.By divided by the best's, with its interval
-	P        float64        `json:"p"`       // p-value
-	Verdict  compare.Change `json:"verdict"` // verdict on the runner-up: "worse", "better", or "" for undecided
-	Broken   bool           `json:"guarantee_broken"`
-	Missed   []int          `json:"missed"` // indices of the cells with a run that failed the profile's checks
-	Warnings []string       `json:"warnings"`
-	Tie      *Tie           `json:"tie"` // null unless the final found no difference
+	Pairs        int            `json:"pairs"`
+	Ratio        stats.Interval `json:"ratio"`   // the runner-up's value of objective Choice.By divided by the best's, with its interval
+	P            float64        `json:"p"`       // p-value
+	Verdict      compare.Change `json:"verdict"` // verdict on the runner-up: "worse", "better", or "" for undecided
+	Broken       bool           `json:"guarantee_broken"`
+	Missed       []int          `json:"missed"` // indices of the cells with a run that failed the profile's checks
+	Warnings     []string       `json:"warnings"`
+	MainWarnings []string       `json:"main_warnings,omitempty"` // the Warnings for a screen
+	Tie          *Tie           `json:"tie"`                     // null unless the final found no difference
 
-	equivalent   bool                // every difference is shown to be within tolerance
-	comparison   *compare.Comparison // nil in a report that was read
-	mainWarnings []string            // the Warnings for the short answer; nil in a report that was read
+	equivalent bool                // every difference is shown to be within tolerance
+	comparison *compare.Comparison // nil in a report that was read
 }
 
 func (f *Final) warn(topic compare.Topic, text string) {
 	f.Warnings = append(f.Warnings, text)
 	if topic == compare.OfResults {
-		f.mainWarnings = append(f.mainWarnings, text)
+		f.MainWarnings = append(f.MainWarnings, text)
 	}
 }
 
@@ -63,10 +62,10 @@ func (r *Report) Decide(c *compare.Comparison) {
 		Missed:   []int{},
 		Warnings: c.Warnings.TextsWithout(compare.OfTooFewRuns), // a sweep has its own advice on --pairs, below
 
-		mainWarnings: c.Warnings.Main(),
+		MainWarnings: c.Warnings.Main(),
 	}
 	r.Choice.Final = final
-	cells := r.Choice.finalists()
+	cells := r.Choice.Finalists()
 	for i, side := range []compare.Side{c.A, c.B} {
 		if missed := countFailed(side.Runs); missed > 0 {
 			final.Missed = append(final.Missed, cells[i])
@@ -77,7 +76,7 @@ func (r *Report) Decide(c *compare.Comparison) {
 		return
 	}
 	row, verdict := r.Objectives.finalVerdict(c)
-	bounded := func(x float64) float64 { return min(max(x, 0), maxRegret) } // JSON has no infinity
+	bounded := func(x float64) float64 { return min(max(x, 0), MaxRegret) } // JSON has no infinity
 	final.Pairs = len(c.A.Runs)
 	final.P = row.P
 	final.Verdict = verdict
@@ -97,29 +96,7 @@ func (r *Report) Decide(c *compare.Comparison) {
 	}
 	r.Choice.By = r.Objectives.indexOf(row.Metric)
 	if row.NoData != "" {
-		final.warn(row.Metric.Topic(), row.Metric.Path+": "+row.NoData)
-	}
-}
-
-// boundsText formats the interval of Ratio. It returns "" if there were too few pairs for one.
-func (f *Final) boundsText() string {
-	level := stats.MedianLevel(f.Pairs)
-	bounds := f.Ratio
-	if level == 0 || bounds.Low == bounds.High {
-		return ""
-	}
-	return format.Percent(level) + " interval " + ratioText(bounds.Low) + " to " + ratioText(bounds.High)
-}
-
-// ratioText formats a ratio of the final, such as "1.02".
-func ratioText(ratio float64) string {
-	switch {
-	case ratio >= maxRegret: // Decide has stored infinity as this
-		return "∞"
-	case ratio >= 10 || ratio < 0.1:
-		return result.NumberText(ratio)
-	default:
-		return fmt.Sprintf("%.2f", ratio)
+		final.warn(row.Metric.Topic(), result.NameOf(row.Metric.Path)+": "+row.NoData)
 	}
 }
 
@@ -143,7 +120,7 @@ func (l ObjectiveList) finalVerdict(c *compare.Comparison) (compare.Row, compare
 			continue
 		}
 		o := l[l.indexOf(row.Metric)]
-		ratio := min(maxRegret, max(1/maxRegret, row.Ratio.Mid)) // 0 or infinity would give an infinite penalty
+		ratio := min(MaxRegret, max(1/MaxRegret, row.Ratio.Mid)) // 0 or infinity would give an infinite penalty
 		penalties[i] = o.Weight * o.inTolerances(ratio)
 		if o.Metric().HigherIsBetter() {
 			penalties[i] = -penalties[i]
@@ -243,7 +220,7 @@ func (c *Choice) hasValidWinner() bool {
 // Winner returns the index of the cell that won the final, or Best if there was no winner.
 func (c *Choice) Winner() int {
 	switch {
-	case c.tie() != nil:
+	case c.Tie() != nil:
 		return c.Final.Tie.Winner
 	case c.Final != nil && c.Final.Verdict == compare.Better:
 		return *c.RunnerUp
@@ -269,7 +246,7 @@ func (r *Report) Unmeasured() int { return r.countRows(func(row Row) bool { retu
 
 // UndecidedCells returns the number of cells that missed no threshold, but left one undecided.
 func (r *Report) UndecidedCells() int {
-	return r.countRows(func(row Row) bool { return row.undecided && !row.gaveUp() })
+	return r.countRows(func(row Row) bool { return row.Undecided && !row.GaveUp() })
 }
 
 // Ineligible returns the number of cells that cannot be recommended, for any reason.
@@ -284,13 +261,13 @@ func (r *Report) countRows(match func(Row) bool) (n int) {
 	return n
 }
 
-// settingsText formats a cell's settings without its unused keys. It may be empty.
-func (r *Report) settingsText(cell int) string {
+// SettingsText formats a cell's settings without its unused keys. It may be empty.
+func (r *Report) SettingsText(cell int) string {
 	return strings.Join(r.Rows[cell].usedSettings(r.Axes), " ")
 }
 
-// conditionsText formats a cell's conditions. It may be empty.
-func (r *Report) conditionsText(cell int) string {
+// ConditionsText formats a cell's conditions. It may be empty.
+func (r *Report) ConditionsText(cell int) string {
 	return strings.Join(r.Rows[cell].Cell.assignments(r.Axes, IsCondition), " ")
 }
 

@@ -15,11 +15,17 @@ func (r *Report) computeFigures() {
 	if slices.ContainsFunc(r.Axes, IsCondition) {
 		r.addIfMeasured(result.BrokerMemory, result.BrokerCPU) // not the resident size, which includes what earlier runs have left
 	}
+	r.Machine = compare.BusyOf(r.Results...)
+	r.Unchecked = compare.Unchecked(r.Results...)
+	r.EarlyNotes = compare.ShortenedNotes(r.Results)
+
 	retries := aboutRetries(r.Axes, r.Results)
 	for cell := range r.Rows {
 		row := &r.Rows[cell]
 		runs := validRuns(r.runs[cell])
 		row.Runs = len(runs)
+		row.RunDirs = r.runDirs(cell)
+		row.LatencyOfAll = latencyOfAll(runs)
 		row.servicePrefetch = servicePrefetchOf(runs)
 		row.NoisyRuns = compare.BusyOf(runs...).Noisy
 		row.Medians = make([]*float64, len(r.Objectives))
@@ -48,7 +54,7 @@ func (r *Report) addIfMeasured(measures ...result.Measure) {
 // addFinalRun records a run of the final, whose directory is relative to that of the sweep. The
 // figures leave it out until countFinal. The run of a repeated pair replaces the earlier one.
 func (r *Report) addFinalRun(cell int, dir string, run *result.Result) {
-	if i := slices.Index(r.RunDirs(cell), dir); i >= 0 {
+	if i := slices.Index(r.runDirs(cell), dir); i >= 0 {
 		r.Results[slices.Index(r.Results, r.runs[cell][i])] = run
 		r.runs[cell][i] = run
 		return
@@ -59,12 +65,8 @@ func (r *Report) addFinalRun(cell int, dir string, run *result.Result) {
 	r.Results = append(r.Results, run)
 }
 
-// RunDirs returns the directories of a cell's runs, the final's last, relative to that of the sweep.
-// It returns none for a report that was read.
-func (r *Report) RunDirs(cell int) (dirs []string) {
-	if r.runs == nil {
-		return nil
-	}
+// runDirs returns the directories of a cell's runs, the final's last, relative to that of the sweep.
+func (r *Report) runDirs(cell int) (dirs []string) {
 	for i := range len(r.runs[cell]) - len(r.finalDirs[cell]) {
 		dirs = append(dirs, runDir(Step{cell, i + 1}))
 	}
@@ -83,9 +85,30 @@ func (r *Report) countFinal() {
 
 // LimitedMetric is a metric that has a threshold, with its median in each cell.
 type LimitedMetric struct {
-	Path      string     `json:"path"`
-	Threshold string     `json:"threshold"` // the first on this path
-	Medians   []*float64 `json:"medians"`
+	Path      string         `json:"path"`
+	Threshold string         `json:"threshold"` // the first on this path
+	Medians   []*float64     `json:"medians"`
+	Outcomes  []LimitOutcome `json:"outcomes,omitempty"` // by cell; an answer of an earlier release has none
+}
+
+// LimitOutcome is what the valid runs of a cell have shown of a threshold.
+type LimitOutcome struct {
+	Worst result.ThresholdOutcome `json:"worst"` // a miss, or else an unknown outcome, or else that of the first run
+	Unmet int                     `json:"unmet_runs"`
+}
+
+func limitOutcomeOf(t profile.Threshold, runs []*result.Result) LimitOutcome {
+	outcome := LimitOutcome{Worst: result.Judge(t, result.Figure{})}
+	for i, run := range runs {
+		o := run.Judge(t)
+		if !o.OK {
+			outcome.Unmet++
+		}
+		if i == 0 || (!o.OK && !outcome.Worst.IsMissed()) {
+			outcome.Worst = o
+		}
+	}
+	return outcome
 }
 
 // addThresholdMetrics fills Report.Limited from the thresholds of the cells' profiles.
@@ -93,20 +116,20 @@ func (r *Report) addThresholdMetrics(profiles []*profile.Profile) {
 	for _, p := range profiles {
 		for _, text := range p.Thresholds {
 			t, err := profile.ParseThreshold(text)
-			if err != nil || r.HasThreshold(t.Path) {
+			if err != nil || r.hasThreshold(t.Path) {
 				continue
 			}
 			metric := LimitedMetric{Path: t.Path, Threshold: t.Text}
 			for _, runs := range r.runs {
 				metric.Medians = append(metric.Medians, medianMeasure(result.Measure{Path: t.Path}, validRuns(runs)))
+				metric.Outcomes = append(metric.Outcomes, limitOutcomeOf(t, validRuns(runs)))
 			}
 			r.Limited = append(r.Limited, metric)
 		}
 	}
 }
 
-// HasThreshold reports whether a threshold of the profile limits the metric at a path of result.json.
-func (r *Report) HasThreshold(path string) bool {
+func (r *Report) hasThreshold(path string) bool {
 	return slices.ContainsFunc(r.Limited, func(m LimitedMetric) bool { return m.Path == path })
 }
 
@@ -156,6 +179,26 @@ func (r *Report) Shown(cell, k int) *float64 {
 		return r.Rows[cell].Measures[i]
 	}
 	return r.Rows[cell].Medians[k]
+}
+
+// TradeOff is an objective in which a setting is behind the best, under the condition in which it is furthest behind.
+type TradeOff struct {
+	Objective  int // its index
+	Cell, Best int
+}
+
+// TradeOffs returns those of an eligible cell's setting.
+func (r *Report) TradeOffs(cell int) (tradeOffs []TradeOff) {
+	chosen := r.grid().optionOf(cell)
+	for k, o := range r.Scored() {
+		if o.WithinTolerance(chosen.regrets[k]) {
+			continue
+		}
+		// The setting's regret is that of its worst cell, so this finds that cell.
+		worst := chosen.rows[slices.IndexFunc(chosen.rows, func(i int) bool { return r.Rows[i].Regrets[k] == chosen.regrets[k] })]
+		tradeOffs = append(tradeOffs, TradeOff{k, worst, r.grid().bestUnderSameConditions(worst, k)})
+	}
+	return tradeOffs
 }
 
 // bestUnderSameConditions returns the cell that is best in the k-th objective, under the conditions

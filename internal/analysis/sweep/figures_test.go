@@ -10,7 +10,7 @@ import (
 	"spillway/internal/analysis/sweep/sweeptest"
 	"spillway/internal/profile"
 	"spillway/internal/report"
-	"spillway/internal/report/terminal"
+	"spillway/internal/report/doctest"
 	"spillway/internal/result"
 	"spillway/internal/testutil/golden"
 	"spillway/internal/testutil/must"
@@ -30,8 +30,8 @@ func TestFigures_countTheFinal(t *testing.T) {
 		}
 	})
 	r := must.Get(s.Go(t.Context()))(t)
-	if !r.IsRecommended(1) || *r.Shown(1, 0) != 120 || r.Rows[1].Runs != 1+r.Choice.Final.Pairs || r.Answer().TradeOffs() != nil {
-		t.Errorf("want cell 2 with 120 msg/s in all its runs, and no trade-off:\n%s", golden.Rendered(t, terminal.Sweep, r))
+	if !r.IsRecommended(1) || *r.Shown(1, 0) != 120 || r.Rows[1].Runs != 1+r.Choice.Final.Pairs || strings.Contains(doctest.Text(t, r), "Trade-off") {
+		t.Errorf("want cell 2 with 120 msg/s in all its runs, and no trade-off:\n%s", doctest.Text(t, r))
 	}
 }
 
@@ -45,7 +45,7 @@ func TestTradeOffs_nameTheBetterCell(t *testing.T) {
 	} {
 		r := sweeptest.Report([]profile.Axis{prefetch}, other, sweeptest.Measured(500, 30, 1), sweeptest.Fails(result.Fail, 3, "late"))
 		r.Choice.Final = &sweep.Final{Tie: &sweep.Tie{Winner: 1}}
-		if got := r.Answer().TradeOffs(); !slices.Equal(got, []string{want}) {
+		if got := doctest.Words(doctest.Text(t, r)); !strings.Contains(got, "Trade-off "+want) {
 			t.Errorf("%q, want %q", got, want)
 		}
 	}
@@ -60,7 +60,7 @@ func TestMeasures_useOneStormSizeForAllCells(t *testing.T) {
 	}
 	for want, last := range map[float64]*result.Result{44.6: run(new(44.6)), 375: run(nil)} {
 		r := sweeptest.Report([]profile.Axis{prefetch}, run(new(44.6)), run(new(44.6)), last)
-		if screen := terminal.SweepScreen(r, 0).Text(0); strings.Count(screen, " "+result.NumberText(want)+" ") != len(r.Rows) {
+		if screen := doctest.Screen(t, r); strings.Count(screen, " "+result.NumberText(want)+"\n") != len(r.Rows) {
 			t.Errorf("want a storm of %v in every cell:\n%s", want, screen)
 		}
 	}
@@ -81,12 +81,10 @@ func TestAdjusted_isShownEverywhere(t *testing.T) {
 	var saved bytes.Buffer
 	must.Do(t, r.JSON(&saved))
 	for want, text := range map[string]string{
-		"--set workers.prefetch=16 --set workers.ack_batch=16": golden.Rendered(t, report.Sweep, r),
-		"3 256 64 30.0 ms":                terminal.SweepScreen(r, 0).Text(0),
-		"2 16 16 30.0 ms":                 golden.Rendered(t, terminal.Sweep, must.Get(sweep.Read(saved.Bytes()))(t)),
-		"prefetch=256 ack_batch=64</bdi>": golden.Rendered(t, report.Sweep, r),
-		",400,64":                         golden.Rendered(t, report.SweepCSV, r),
-		`"workers.ack_batch": "16"`:       saved.String(),
+		"--set workers.prefetch=16 --set workers.ack_batch=16": doctest.Screen(t, r),
+		"3 finalist 256 64 400 ":                               doctest.Screen(t, r),
+		",400,64":                                              golden.Rendered(t, report.SweepCSV, r),
+		`"workers.ack_batch": "16"`:                            saved.String(),
 	} {
 		if !strings.Contains(strings.Join(strings.Fields(text), " "), want) {
 			t.Errorf("no %q in\n%s", want, text)

@@ -120,7 +120,7 @@ func (s *Series) runFinalPair(ctx context.Context, report *Report, n int, seed u
 		if err != nil {
 			return nil, err
 		}
-		runs[step.Side] = r
+		runs[step.Side] = withLatencyOfAll(r)
 		seed = compare.PairSeed(r) // a stored run has its own
 	}
 	return runs, nil

@@ -8,7 +8,7 @@ import (
 	"spillway/internal/analysis/sweep"
 	"spillway/internal/analysis/sweep/sweeptest"
 	"spillway/internal/profile"
-	"spillway/internal/report/terminal"
+	"spillway/internal/report/doctest"
 	"spillway/internal/result"
 	"spillway/internal/testutil/must"
 )
@@ -56,7 +56,7 @@ func screenOf(t *testing.T, text string, axis profile.Axis, change func(cell int
 	for i, c := range s.Cells {
 		s.Profiles[i] = must.Get(profile.Parse(source, c.Sets(s.Axes)))(t)
 	}
-	return strings.Join(strings.Fields(terminal.SweepScreen(must.Get(s.Go(t.Context()))(t), 80).Text(80)), " ")
+	return strings.Join(strings.Fields(doctest.Screen(t, must.Get(s.Go(t.Context()))(t))), " ")
 }
 
 func TestSweep_saysWhichOutageItsRetriesOutlast(t *testing.T) {
@@ -76,8 +76,7 @@ func TestSweep_tableKeepsTheDecidingMetrics(t *testing.T) {
 	got := screenOf(t, "thresholds: [latency_seconds.sojourn.p95<5s, latency_seconds.confirm.p99<1s, messages.lost==0]",
 		profile.Axis{Key: "workers.retry_publish_timeout", Values: []string{"10s", "20s"}},
 		func(cell int, r *result.Result) { r.Latency.Sojourn.P95 = 0.111 * float64(cell+1) })
-	got = strings.Join(strings.SplitN(got, " cell ", 3)[:2], " ") // a second table has the others
-	for want, isShown := range map[string]bool{" 200 ms ": true, " 222 ms ": true, " 4.00 ms ": true, " 500 ": true, "storm/s": false, "lost": false} {
+	for want, isShown := range map[string]bool{" 200 ms ": true, " 222 ms ": true, "storm/s": false, "lost": false} {
 		if strings.Contains(got, want) != isShown {
 			t.Errorf("%q must be shown: %t; got %s", want, isShown, got)
 		}

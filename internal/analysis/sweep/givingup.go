@@ -46,13 +46,13 @@ func (r *Row) recordGivenUp(run *result.Result) {
 	}
 }
 
-// gaveUp reports whether a run of the cell lost or parked a valid message, and was not outvoted.
-func (r *Row) gaveUp() bool { return result.OrZero(r.GivenUp) > 0 && !r.Outvoted }
+// GaveUp reports whether a run of the cell lost or parked a valid message, and was not outvoted.
+func (r *Row) GaveUp() bool { return result.OrZero(r.GivenUp) > 0 && !r.Outvoted }
 
 // keptAll reports whether the runs that count for the cell are known to have given up on no message.
 func (r *Row) keptAll() bool {
 	isCountComplete := r.GivenUp != nil && !r.lossUnknown
-	return isCountComplete && !r.gaveUp()
+	return isCountComplete && !r.GaveUp()
 }
 
 // excludeGivingUp takes the row indices of one condition, and makes the cells that gave up
@@ -62,7 +62,7 @@ func (g grid) excludeGivingUp(group []int) {
 	anySafe := slices.ContainsFunc(group, func(i int) bool { return g.rows[i].Eligible && g.rows[i].keptAll() })
 	for _, i := range group {
 		switch row := &g.rows[i]; {
-		case row.gaveUp():
+		case row.GaveUp():
 			row.Eligible = false
 		case row.Eligible && !row.keptAll() && anySafe:
 			row.Eligible = false
@@ -78,14 +78,14 @@ func (r *Report) withdrawIneligibleFinalists(best, runnerUp *result.Result) bool
 	before := r.Ineligible()
 	r.Rows[choice.Best].recordGivenUp(best)
 	r.Rows[*choice.RunnerUp].recordGivenUp(runnerUp)
-	r.grid().excludeGivingUp(choice.finalists())
+	r.grid().excludeGivingUp(choice.Finalists())
 	if r.Ineligible() == before {
 		return false
 	}
 	for _, cell := range choice.Final.Missed { // rankCells replaces the choice, so the rows must keep these failures
 		row := &r.Rows[cell]
 		row.Eligible = false
-		row.failed = true
+		row.Failed = true
 		row.addNote("failed the profile's checks in the final")
 	}
 	r.rankCells()
@@ -98,7 +98,7 @@ func (g grid) mostGivenUp() []int64 {
 	for _, setting := range g.groupRows(isSetting) {
 		var n int64
 		for _, i := range setting {
-			if g.rows[i].gaveUp() {
+			if g.rows[i].GaveUp() {
 				n = max(n, *g.rows[i].GivenUp)
 			}
 		}

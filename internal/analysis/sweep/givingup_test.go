@@ -9,8 +9,7 @@ import (
 	"spillway/internal/analysis/sweep/sweeptest"
 	"spillway/internal/profile"
 	"spillway/internal/report"
-	"spillway/internal/report/table"
-	"spillway/internal/report/terminal"
+	"spillway/internal/report/doctest"
 	"spillway/internal/result"
 	"spillway/internal/testutil/golden"
 	"spillway/internal/testutil/must"
@@ -61,7 +60,7 @@ func TestGivingUp_ranksLast(t *testing.T) {
 func TestGivingUp_everySetting(t *testing.T) {
 	t.Parallel()
 	r := sweeptest.Report([]profile.Axis{sweeptest.Delay}, sweeptest.Parks(9), sweeptest.Parks(1), sweeptest.Parks(4))
-	if got := r.Answer().Headline(); !strings.HasPrefix(got, "NONE  every setting lost or parked valid messages") || !slices.Equal(r.Ranked(), []int{1, 2, 0}) {
+	if got := doctest.Headline(t, r); !strings.HasPrefix(got, "NONE  every setting lost or parked valid messages") || !slices.Equal(r.Ranked(), []int{1, 2, 0}) {
 		t.Errorf("%s; order %v", got, r.Ranked())
 	}
 	if r := sweeptest.Report([]profile.Axis{sweeptest.Delay}, sweeptest.With(lossUnchecked), sweeptest.With(lossUnchecked), sweeptest.With(lossUnchecked)); r.Ineligible() > 0 || r.Rows[0].GivenUp != nil {
@@ -81,7 +80,7 @@ func TestGivingUp_inTheFinal(t *testing.T) {
 		return sweeptest.Measured(500, float64(20+10*job.Cell), 1)
 	})
 	r := must.Get(s.Go(t.Context()))(t)
-	if got := r.Answer().Headline(); got != "RECOMMENDED  RETRY_MS=3000: 500 msg/s, p99 30.0 ms" || r.Standing(0) != "gave up" || !slices.Contains(*dirs, "final/02-03/b/04") {
+	if got := doctest.Headline(t, r); got != "RECOMMENDED  Use RETRY_MS=3000, for 500 msg/s at a p99 latency of 30.0 ms" || r.Standing(0) != "gave up" || !slices.Contains(*dirs, "final/02-03/b/04") {
 		t.Errorf("%s, with cell 1 %q, after %v; want a second final without cell 1", got, r.Standing(0), *dirs)
 	}
 }
@@ -104,13 +103,13 @@ func TestObjectives_ofService(t *testing.T) {
 		if c := r.Choice; c.Best != 1 || r.Objectives[c.By].Name != want {
 			t.Errorf("cell %d wins by %s, want cell 2 by %s", c.Best+1, r.Objectives[c.By].Name, want)
 		}
-		if text, table := golden.Rendered(t, terminal.Sweep, r), golden.Rendered(t, report.SweepCSV, r); strings.Contains(text, "spillway's") || !strings.Contains(table, sweep.OwnMemory) {
+		if text, table := doctest.Text(t, r), golden.Rendered(t, report.SweepCSV, r); strings.Contains(text, "spillway's") || !strings.Contains(table, sweep.OwnMemory) {
 			t.Errorf("spillway's memory must be only in the files:\n%s%s", text, table)
 		}
 	}
 	older := sweeptest.With(func(r *result.Result, _ *result.Messages) { r.Service = &result.UserService{} })
 	if r := sweeptest.Report([]profile.Axis{sweeptest.Delay}, older, ofService(10, 20, 1), ofService(10, 20, 1)); r.Ineligible() > 0 {
-		t.Errorf("a run without the service's figures: %q", r.Answer().Notes())
+		t.Errorf("a run without the service's figures: %q", doctest.Text(t, r))
 	}
 }
 
@@ -136,6 +135,6 @@ func TestObjectives_backlogDoesNotCapGoodput(t *testing.T) {
 		})
 	}
 	if r := sweeptest.Report([]profile.Axis{sweeptest.Delay}, run(100), run(300), run(200)); r.Choice.Best != 1 || *r.Rows[1].Medians[0] != 300 {
-		t.Errorf("cell %d wins, want cell 2 with 300 msg/s: %q", r.Choice.Best+1, table.Sweep(r))
+		t.Errorf("cell %d wins, want cell 2 with 300 msg/s: %q", r.Choice.Best+1, doctest.Text(t, r))
 	}
 }

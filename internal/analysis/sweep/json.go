@@ -20,13 +20,15 @@ func Read(data []byte) (*Report, error) {
 	if err := textfile.JSON(data, r); err != nil {
 		return nil, err
 	}
-	if len(r.Rows) == 0 || len(r.Rows) > MaxCells || slices.ContainsFunc(r.Rows, r.isMalformedRow) {
+	if len(r.Axes) == 0 || len(r.Rows) == 0 || len(r.Rows) > MaxCells || slices.ContainsFunc(r.Rows, r.isMalformedRow) {
 		return nil, ErrNotReport
 	}
 	if slices.ContainsFunc(r.Adjusted, func(a Adjusted) bool { return len(a.Values) != len(r.Rows) }) {
 		return nil, ErrNotReport
 	}
-	if slices.ContainsFunc(r.Limited, func(m LimitedMetric) bool { return len(m.Medians) != len(r.Rows) }) {
+	if slices.ContainsFunc(r.Limited, func(m LimitedMetric) bool {
+		return len(m.Medians) != len(r.Rows) || (m.Outcomes != nil && len(m.Outcomes) != len(r.Rows))
+	}) {
 		return nil, ErrNotReport
 	}
 
@@ -69,7 +71,7 @@ func (r *Report) isMalformedRow(row Row) bool {
 // result of their final, refer to eligible settings and to an objective.
 func (r *Report) hasValidFinalists() bool {
 	choice := r.Choice
-	cells := choice.finalists()
+	cells := choice.Finalists()
 	for _, capacity := range choice.Capacities {
 		cells = append(cells, capacity.Cell)
 	}
@@ -80,7 +82,7 @@ func (r *Report) hasValidFinalists() bool {
 	if choice.RunnerUp == nil { // a single setting has no final
 		return choice.Final == nil && choice.Capacities == nil
 	}
-	if tie := choice.tie(); tie != nil && !slices.Contains(choice.finalists(), tie.Winner) {
+	if tie := choice.Tie(); tie != nil && !slices.Contains(choice.Finalists(), tie.Winner) {
 		return false
 	}
 	return choice.By >= 0 && choice.By < len(r.Objectives)
@@ -93,8 +95,8 @@ type storedReport struct {
 	Recommended map[string]string `json:"recommended"` // settings; null when there is nothing to recommend
 }
 
-// JSON writes the report as JSON.
-func (r *Report) JSON(w io.Writer) error {
+// Stored returns the value of answer.json.
+func (r *Report) Stored() any {
 	decision, cell := r.Decision()
 	stored := storedReport{Report: r, Decision: decision}
 	if decision == Recommended {
@@ -104,7 +106,12 @@ func (r *Report) JSON(w io.Writer) error {
 			stored.Recommended[key] = value
 		}
 	}
+	return stored
+}
+
+// JSON writes the report as JSON.
+func (r *Report) JSON(w io.Writer) error {
 	e := json.NewEncoder(w)
 	e.SetIndent("", "  ")
-	return e.Encode(stored)
+	return e.Encode(r.Stored())
 }

@@ -2,15 +2,15 @@ package sweep_test
 
 import (
 	"bytes"
+	"encoding/json"
 	"strings"
 	"testing"
 
-	"spillway/internal/analysis/sweep"
 	"spillway/internal/analysis/sweep/sweeptest"
 	"spillway/internal/profile"
+	"spillway/internal/report/doctest"
 	"spillway/internal/result"
 	"spillway/internal/testutil/must"
-	"spillway/internal/upgrade"
 )
 
 func TestRead_keepsTheFailureOfEverySetting(t *testing.T) {
@@ -23,7 +23,7 @@ func TestRead_keepsTheFailureOfEverySetting(t *testing.T) {
 		"with reworded notes":   strings.ReplaceAll(saved.String(), "fail: it", "any words: it"),
 		"as a release saved it": strings.ReplaceAll(saved.String(), `"failures"`, `"other"`),
 	} {
-		if got := must.Get(sweep.Read(upgrade.Answer([]byte(text))))(t).Answer().Headline(); !strings.Contains(got, "with every setting it is late") {
+		if got := doctest.Headline(t, json.RawMessage(text)); !strings.Contains(got, "with every setting it is late") {
 			t.Errorf("%s: %s", name, got)
 		}
 	}

@@ -166,6 +166,6 @@ func (r *Report) skipRepeats(cells []int) {
 
 // hasChosenSetting reports whether a cell has the setting of the best cell or of the runner-up.
 func (r *Report) hasChosenSetting(cell int) bool {
-	same := func(other int) bool { return r.settingsText(cell) == r.settingsText(other) }
-	return r.Choice != nil && slices.ContainsFunc(r.Choice.finalists(), same)
+	same := func(other int) bool { return r.SettingsText(cell) == r.SettingsText(other) }
+	return r.Choice != nil && slices.ContainsFunc(r.Choice.Finalists(), same)
 }

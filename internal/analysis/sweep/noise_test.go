@@ -11,6 +11,7 @@ import (
 	"spillway/internal/analysis/sweep"
 	"spillway/internal/analysis/sweep/sweeptest"
 	"spillway/internal/profile"
+	"spillway/internal/report/doctest"
 	"spillway/internal/result"
 	"spillway/internal/testutil/must"
 )
@@ -55,8 +56,8 @@ func TestNoise_oneRunRulesOutNoSetting(t *testing.T) {
 					s, dirs := disturbedSeries(t, alwaysNoisy, run, dir)
 					s.Repeat = repeat
 					r := must.Get(s.Go(t.Context()))(t)
-					if r.Answer().Headline() != "RECOMMENDED  Concurrency 12: 200 msg/s, p99 20.0 ms" || *r.Shown(3, 0) != 200 || r.Answer().TradeOffs() != nil {
-						t.Errorf("%s in %s, %d rounds, always noisy %t: %s, with %v msg/s and %q, after %v", name, dir, repeat, alwaysNoisy, r.Answer().Headline(), *r.Shown(3, 0), r.Answer().TradeOffs(), *dirs)
+					if doctest.Headline(t, r) != "RECOMMENDED  Use concurrency 12, for 200 msg/s at a p99 latency of 20.0 ms" || *r.Shown(3, 0) != 200 || strings.Contains(doctest.Text(t, r), "Trade-off") {
+						t.Errorf("%s in %s, %d rounds, always noisy %t: %s, with %v msg/s and %q, after %v", name, dir, repeat, alwaysNoisy, doctest.Headline(t, r), *r.Shown(3, 0), doctest.Text(t, r), *dirs)
 					}
 				}
 			}
@@ -71,8 +72,8 @@ func TestNoise_outvotedRunCountsInGivenUp(t *testing.T) {
 		var saved bytes.Buffer
 		must.Do(t, must.Get(s.Go(t.Context()))(t).JSON(&saved))
 		r := must.Get(sweep.Read(saved.Bytes()))(t)
-		if n := result.OrZero(r.Rows[3].GivenUp); n != 3 || r.Standing(3) != "recommended" || r.Ranked()[0] != 3 || r.Answer().GivingUpText() != "" {
-			t.Errorf("%s: given_up is %d, the standing %q, and the order %v; %s", dir, n, r.Standing(3), r.Ranked(), r.Answer().GivingUpText())
+		if n := result.OrZero(r.Rows[3].GivenUp); n != 3 || r.Standing(3) != "recommended" || r.Ranked()[0] != 3 || strings.Contains(doctest.Text(t, r), "Gave up") {
+			t.Errorf("%s: given_up is %d, the standing %q, and the order %v; %s", dir, n, r.Standing(3), r.Ranked(), doctest.Text(t, r))
 		}
 	}
 }
@@ -108,8 +109,8 @@ func TestNoise_costsOneRepeatOnNoisyMachine(t *testing.T) {
 	} {
 		s, _ := disturbedSeries(t, alwaysNoisy, nil)
 		s.Repeat = 3
-		if r := must.Get(s.Go(t.Context()))(t); r.Rows[0].Runs != want.runs || r.Answer().NoiseText() != want.text {
-			t.Errorf("always noisy %t: %d runs of the worst cell and %q, want %+v", alwaysNoisy, r.Rows[0].Runs, r.Answer().NoiseText(), want)
+		if r := must.Get(s.Go(t.Context()))(t); r.Rows[0].Runs != want.runs || (r.HurtByNoise() != nil) != (want.text != "") || !strings.Contains(doctest.Text(t, r), want.text) {
+			t.Errorf("always noisy %t: %d runs of the worst cell and %q, want %+v", alwaysNoisy, r.Rows[0].Runs, doctest.Text(t, r), want)
 		}
 	}
 }
@@ -123,7 +124,7 @@ func TestNoise_repeatKeepsToBudget(t *testing.T) {
 	s.Repeat = 1
 	s.Budget = time.Hour
 	r := must.Get(s.Go(t.Context()))(t)
-	if r.Rows[last].Runs != 1 || r.LeftOut != 1 || !strings.Contains(strings.Join(r.Answer().Notes(), "\n"), "rests on one noisy run") {
-		t.Errorf("%d runs, %d left out, notes %q; want the repeat skipped and reported", r.Rows[last].Runs, r.LeftOut, r.Answer().Notes())
+	if r.Rows[last].Runs != 1 || r.LeftOut != 1 || !strings.Contains(doctest.Text(t, r), "rests on one noisy run") {
+		t.Errorf("%d runs, %d left out, notes %q; want the repeat skipped and reported", r.Rows[last].Runs, r.LeftOut, doctest.Text(t, r))
 	}
 }

@@ -22,9 +22,6 @@ type Objective struct {
 	Weight float64 `json:"weight"`
 
 	cost bool // a resource cost, which can break a tie
-	// Column is the objective's header on a screen, where a space breaks it into two lines. It is
-	// "" if only the full table shows the objective.
-	Column string `json:"-"`
 }
 
 // ObjectiveList holds the objectives of a sweep, and weighs differences between two settings.
@@ -45,27 +42,13 @@ const SojournPath = "latency_seconds.sojourn.p99"
 // the latency.
 func Objectives() []Objective {
 	return []Objective{
-		{Name: "goodput/s", Path: goodputPath, Tolerance: 0.03, Weight: 1, Column: "goodput/s"},
-		{Name: "sojourn p99", Path: SojournPath, Tolerance: 0.15, Weight: 1. / 8, Column: "end-to-end p99"},
+		{Name: "goodput/s", Path: goodputPath, Tolerance: 0.03, Weight: 1},
+		{Name: "sojourn p99", Path: SojournPath, Tolerance: 0.15, Weight: 1. / 8},
 		{Name: "deliveries/message", Path: "retry_storm.amplification", Tolerance: 0.05, Weight: 1. / 16, cost: true},
 		{Name: "commits/message", Path: "inbox.commits_per_message", Tolerance: 0.05, Weight: 1. / 32, cost: true},
 		{Name: "memory", Path: ownMemoryPath, Tolerance: 0.15, Weight: 1. / 64, cost: true},
-		{
-			Name:      "service memory",
-			Path:      "service.memory_peak_bytes",
-			Tolerance: 0.15,
-			Weight:    1. / 64,
-			cost:      true,
-			Column:    "peak memory",
-		},
-		{
-			Name:      "service CPU/message",
-			Path:      "service.cpu_seconds_per_message",
-			Tolerance: 0.25,
-			Weight:    1. / 64,
-			cost:      true,
-			Column:    "CPU/msg",
-		},
+		{Name: "service memory", Path: "service.memory_peak_bytes", Tolerance: 0.15, Weight: 1. / 64, cost: true},
+		{Name: "service CPU/message", Path: "service.cpu_seconds_per_message", Tolerance: 0.25, Weight: 1. / 64, cost: true},
 	}
 }
 
@@ -77,7 +60,6 @@ func objectivesOf(runs [][]*result.Result) (out []Objective) {
 		case o.Path == goodputPath && appliedOmitsMessages(all):
 			o.Name = "settled/s"
 			o.Path = settledPath
-			o.Column = "settled/s"
 		case o.Path == ownMemoryPath && slices.ContainsFunc(all, func(r *result.Result) bool { return r.Service != nil }):
 			o.Weight = 0 // it says nothing about the service
 		case strings.HasPrefix(o.Path, "service.") && slices.ContainsFunc(runs, o.missingIn):
@@ -138,8 +120,8 @@ func (o Objective) Text(x float64) string {
 	return result.ValueText(o.Path, x)
 }
 
-// maxRegret stands in for an infinite regret.
-const maxRegret = 1e9
+// MaxRegret stands in for an infinite regret.
+const MaxRegret = 1e9
 
 // regretOf returns the factor, at least 1, by which x is worse than best. Two zeros are equal, and so
 // are all values of an objective without weight.
@@ -151,7 +133,7 @@ func (o Objective) regretOf(x, best float64) float64 {
 	if o.Metric().HigherIsBetter() {
 		ratio = stats.Ratio(x, best)
 	}
-	return min(maxRegret, max(1, ratio))
+	return min(MaxRegret, max(1, ratio))
 }
 
 // inTolerances expresses a ratio in multiples of the tolerance, on a log scale: 1 + Tolerance gives

@@ -1,11 +1,9 @@
 package sweep
 
 import (
-	"fmt"
 	"slices"
 	"strings"
 
-	"spillway/internal/analysis/format"
 	"spillway/internal/profile"
 )
 
@@ -20,8 +18,6 @@ type SurvivedOutage struct {
 func survivedOutageOf(p *profile.Profile) *SurvivedOutage {
 	return &SurvivedOutage{Seconds: p.SurvivedOutage().Seconds() / p.Topology.TimeScale, Breaker: p.HasBreaker()}
 }
-
-func (o *SurvivedOutage) text() string { return format.SurvivedOutage(o.Seconds, o.Breaker) }
 
 // outageKeys are the keys on which a SurvivedOutage depends.
 var outageKeys = []string{keyTiers, "topology.strategy", "retry.attempts", "retry.max_age", "workers.breaker.enabled"}
@@ -47,29 +43,7 @@ func (r *Report) addSurvivedOutages(base *profile.Profile, cells []*profile.Prof
 	}
 }
 
-// OutageText gives the outage that the recommended retries outlast, or those of each finalist, beside the current ones. It
-// is "" if no such setting is proposed.
-func (a Answer) OutageText() string {
-	r := a.report
-	cells := []int{a.cell}
-	switch a.decision {
-	case Recommended:
-	case Undecided:
-		cells = r.Choice.finalists()
-	default:
-		return ""
-	}
-	var parts []string
-	for _, cell := range cells {
-		if outage := r.Rows[cell].Outage; outage != nil && slices.ContainsFunc(r.Settings(cell), setsOutageKey) {
-			parts = append(parts, fmt.Sprintf("%s in cell %d", outage.text(), cell+1))
-		}
-	}
-	if len(parts) == 0 {
-		return ""
-	}
-	if r.CurrentOutage != nil {
-		parts = append(parts, "and "+r.CurrentOutage.text()+" with the profile's own settings")
-	}
-	return "the retries outlast an outage of " + strings.Join(parts, ", ")
+// ChangesOutage reports whether a cell's settings decide its Row.Outage.
+func (r *Report) ChangesOutage(cell int) bool {
+	return r.Rows[cell].Outage != nil && slices.ContainsFunc(r.Settings(cell), setsOutageKey)
 }

@@ -45,6 +45,11 @@ type Report struct {
 	// Arrivals has the distinct values of profile.Load.ArrivalProcess of the runs with a schedule.
 	Arrivals []string `json:"arrivals,omitempty"`
 
+	Machine    compare.Busy `json:"machine"`
+	Unchecked  []string     `json:"unchecked,omitempty"`   // the checks that a run could not make
+	MayBeIdle  []IdleKey    `json:"may_be_idle,omitempty"` // the varied keys of which the runs cannot show whether they acted
+	EarlyNotes []string     `json:"ended_early,omitempty"` // see compare.ShortenedNotes
+
 	Results   []*result.Result   `json:"-"` // of all runs, the final's too; nil in a report that was read
 	runs      [][]*result.Result // the same, by cell
 	finalDirs map[int][]string   // directories of the final's runs, by cell
@@ -81,11 +86,16 @@ type Row struct {
 	Outage        *SurvivedOutage    `json:"outage,omitempty"` // only if the settings change the retries or the breaker
 	Bottleneck    *result.Bottleneck `json:"bottleneck"`       // from the first run that names a bottleneck; null if none does
 
+	// LatencyOfAll is the p99 of all valid messages. It is null if all were handled, so that Medians has it.
+	LatencyOfAll *result.Bounds `json:"latency_p99_of_all_seconds,omitempty"`
+	RunDirs      []string       `json:"run_directories,omitempty"` // relative to that of the sweep, the final's last
+
+	Failed    bool `json:"failed,omitempty"`    // a run failed the profile's checks or broke a guarantee
+	Undecided bool `json:"undecided,omitempty"` // it counts as failed only because a threshold is undecided
+	TooBusy   bool `json:"too_busy,omitempty"`  // the machine invalidated all its runs
+
 	servicePrefetch int       // as a user's service set it; 0 if it is unknown or unlimited
-	failed          bool      // a run failed the profile's checks or broke a guarantee
-	undecided       bool      // it counts as failed only because a threshold is undecided
 	lossUnknown     bool      // a run could not check for loss
-	tooBusy         bool      // the machine invalidated all its runs
 	Regrets         []float64 `json:"-"` // per objective, the factor by which the cell is worse than the best of the same condition
 }
 
@@ -169,8 +179,8 @@ func (r *Report) Behind() []bool {
 
 // isRuledOut reports whether a cell is ineligible because of what a run showed, not for lack of data.
 func (r *Row) isRuledOut() bool {
-	excludedForGivingUp := r.gaveUp() && !r.Eligible // it stays eligible if only conditions are varied
-	return r.failed || excludedForGivingUp
+	excludedForGivingUp := r.GaveUp() && !r.Eligible // it stays eligible if only conditions are varied
+	return r.Failed || excludedForGivingUp
 }
 
 // lowestPenalty returns the penalty of the best setting, or infinity if none is eligible.
@@ -193,15 +203,15 @@ func (r *Report) judgeEligibility(row *Row, runs []*result.Result) {
 		}
 		row.addRun(run)
 	}
-	// addRun also sets row.failed for a run that only left a threshold undecided.
-	row.undecided = row.failed && !hasFailVerdict(runs, outvoted)
-	row.tooBusy = len(runs) > 0 && compare.BusyOf(runs...).Invalid == len(runs)
+	// addRun also sets row.Failed for a run that only left a threshold undecided.
+	row.Undecided = row.Failed && !hasFailVerdict(runs, outvoted)
+	row.TooBusy = len(runs) > 0 && compare.BusyOf(runs...).Invalid == len(runs)
 	for i, o := range r.Objectives {
 		if row.Medians[i] == nil && row.Runs > 0 {
-			row.addNote("no samples of %s", o.Path)
+			row.addNote("no samples of %s", o.Title())
 		}
 	}
-	row.Eligible = !row.failed && !slices.Contains(row.Medians, nil) && row.Runs > 0
+	row.Eligible = !row.Failed && !slices.Contains(row.Medians, nil) && row.Runs > 0
 }
 
 // addRun records the bottleneck and the problems of a run.
@@ -210,7 +220,7 @@ func (r *Row) addRun(run *result.Result) {
 		r.Bottleneck = cmp.Or(run.Bottleneck, r.Bottleneck)
 	}
 	if run.Verdict != result.Pass {
-		reason := cmp.Or(run.FirstError(), run.Sentence())
+		reason := whyNotPassed(run)
 		r.addNote("%s: %s", run.Verdict, reason)
 		if run.Verdict == result.Fail && !slices.Contains(r.Failures, reason) {
 			r.Failures = append(r.Failures, reason)
@@ -221,7 +231,17 @@ func (r *Row) addRun(run *result.Result) {
 	}
 	r.recordGivenUp(run)
 	r.Broken = r.Broken || run.BrokeGuarantee()
-	r.failed = r.failed || run.Unmet()
+	r.Failed = r.Failed || run.Unmet()
+}
+
+// whyNotPassed returns the first error of a run. It names a missed threshold as a user types it.
+func whyNotPassed(run *result.Result) string {
+	first := slices.IndexFunc(run.Findings, func(f result.Finding) bool { return f.Severity == result.Error })
+	missed := slices.IndexFunc(run.Thresholds, result.ThresholdOutcome.IsMissed)
+	if first >= 0 && missed >= 0 && run.Findings[first].Code == result.CodeThreshold {
+		return profile.WithShortNames(run.Thresholds[missed].Expression) + " does not hold"
+	}
+	return cmp.Or(run.FirstError(), run.Sentence())
 }
 
 // hasFailVerdict reports whether a run other than the outvoted one has the verdict Fail.
@@ -231,7 +251,7 @@ func hasFailVerdict(runs []*result.Result, outvoted *result.Result) bool {
 
 // addOutvoted records a noisy run that would have ruled out its cell, had the cell's other runs not passed.
 func (r *Row) addOutvoted(run *result.Result) {
-	anotherRunGaveUp := r.gaveUp()
+	anotherRunGaveUp := r.GaveUp()
 	r.recordGivenUp(run)
 	r.Outvoted = !anotherRunGaveUp && result.OrZero(r.GivenUp) > 0
 	what := run.FirstError()

@@ -1,6 +1,7 @@
 package sweep_test
 
 import (
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -9,7 +10,7 @@ import (
 	"spillway/internal/analysis/sweep"
 	"spillway/internal/analysis/sweep/sweeptest"
 	"spillway/internal/profile"
-	"spillway/internal/report/table"
+	"spillway/internal/report/doctest"
 	"spillway/internal/result"
 )
 
@@ -50,10 +51,10 @@ func TestWhatMayNotBeTakenIsNeverRecommendedAndAlwaysSaid(t *testing.T) {
 		"a run without samples": {&result.Result{Verdict: result.Pass, Rates: sweeptest.Measured(900, 1, 1).Rates}, "cell 1: no samples of End-to-end latency p99"},
 	} {
 		r := sweeptest.Report([]profile.Axis{prefetch}, row.bad, good, sweeptest.Measured(300, 30, 1))
-		if r.Choice.Best != 1 || *r.Choice.RunnerUp != 2 || r.Rows[0].ParetoOptimal || table.Sweep(r)[1][len(table.Sweep(r)[0])-1] != "!" {
+		if r.Choice.Best != 1 || *r.Choice.RunnerUp != 2 || r.Rows[0].ParetoOptimal || r.Rows[0].Eligible {
 			t.Errorf("%s: chosen %+v of %+v", name, r.Choice, r.Rows)
 		}
-		if notes := strings.Join(r.Answer().Notes(), "\n"); !strings.Contains(notes, row.note) {
+		if notes := doctest.Text(t, r); !strings.Contains(notes, row.note) {
 			t.Errorf("%s: notes %q", name, notes)
 		}
 	}
@@ -81,8 +82,8 @@ func TestWhatIsRecommendedIsGoodUnderEveryCircumstance(t *testing.T) {
 			t.Errorf("cell %d: unbeaten %v", i+1, r.Rows[i].ParetoOptimal)
 		}
 	}
-	if r := sweeptest.Report([]profile.Axis{delay}, sweeptest.Measured(500, 10, 1), sweeptest.Measured(500, 20, 1)); r.Answer().Headline() != "MEASURED  only conditions were varied, so there is no setting to recommend" {
-		t.Error(r.Answer().Headline())
+	if r := sweeptest.Report([]profile.Axis{delay}, sweeptest.Measured(500, 10, 1), sweeptest.Measured(500, 20, 1)); doctest.Headline(t, r) != "MEASURED  only conditions were varied, so there is no setting to recommend" {
+		t.Error(doctest.Headline(t, r))
 	}
 }
 
@@ -105,7 +106,7 @@ func TestAFinalWhoseRunBrokeAGuaranteeRecommendsNothing(t *testing.T) {
 		if decision, _ := r.Decision(); !r.Broken() || decision != sweep.Undecided || r.Choice.Final.Pairs != usable {
 			t.Errorf("%s: broken %v, %q after %d pairs", name, r.Broken(), decision, r.Choice.Final.Pairs)
 		}
-		if said := strings.Join(r.Answer().FinalLines(), "\n"); !strings.Contains(said, "broke a guarantee") {
+		if said := doctest.Text(t, r); !strings.Contains(said, "broke a guarantee") {
 			t.Errorf("%s: %s", name, said)
 		}
 	}
@@ -130,7 +131,7 @@ func TestAFinalistThatMissesWhatIsAskedForIsNotTaken(t *testing.T) {
 		if decision, cell := r.Decision(); decision != row.want || cell != 1 {
 			t.Errorf("%s: %q, cell %d", name, decision, cell+1)
 		}
-		if said := strings.Join(r.Answer().FinalLines(), "\n"); !strings.Contains(said, "failed the profile's checks in 1 of 6 runs") {
+		if said := doctest.Text(t, r); !strings.Contains(said, "failed the profile's checks in 1 of 6 runs") {
 			t.Errorf("%s: %s", name, said)
 		}
 	}
@@ -191,8 +192,8 @@ func TestPairsThatDecidedWereNotTooFew(t *testing.T) {
 	} {
 		r := closeRace()
 		sweeptest.Final(t, r, row.times...)
-		if said := strings.Contains(strings.Join(r.Answer().FinalLines(), "\n"), "Too few"); said != row.few {
-			t.Errorf("%s: %q", name, r.Answer().FinalLines())
+		if said := strings.Contains(doctest.Text(t, r), "Too few"); said != row.few {
+			t.Errorf("%s: %q", name, doctest.Text(t, r))
 		}
 	}
 }
@@ -208,7 +209,7 @@ func TestWhatIsFarBehindIsNotRunAgain(t *testing.T) {
 		t.Errorf("behind: %v, want the one that failed alone", got)
 	}
 	again := sweep.NewReport("mine", r.Axes, 2, []sweep.Cell{{0}, {1}}, [][]*result.Result{{sweeptest.Measured(200, 20, 1)}, {sweeptest.Measured(500, 20, 1), sweeptest.Measured(500, 20, 1)}}, []bool{true, false})
-	if notes := strings.Join(again.Answer().Notes(), "\n"); again.LeftOut != 0 || !strings.Contains(notes, "cell 1: not repeated: under some condition, its setting failed or was far behind") {
+	if notes := doctest.Text(t, again); again.LeftOut != 0 || !strings.Contains(notes, "cell 1: not repeated: under some condition, its setting failed or was far behind") {
 		t.Errorf("%d left out, notes %q", again.LeftOut, notes)
 	}
 }
@@ -217,14 +218,14 @@ func TestWhatIsFarBehindIsNotRunAgain(t *testing.T) {
 func TestWhatIsLeftToDoIsSaid(t *testing.T) {
 	t.Parallel()
 	late := func() *result.Result {
-		return sweeptest.Fails(result.Fail, 3, "latency_seconds.sojourn.p99<1ms does not hold")
+		return sweeptest.Fails(result.Fail, 3, "p99<1ms does not hold")
 	}
 	for want, runs := range map[string][]*result.Result{
 		"NONE  with every setting p99<1ms does not hold; relax the requirement, or vary another key":   {late(), late(), late()},
 		"NONE  no setting passed under every tested condition; see the notes; a run BROKE A GUARANTEE": {late(), late(), sweeptest.Fails(result.Fail, 4, "2 messages were lost")},
 		"NONE  no run is valid; see the notes":                                                         {sweeptest.Fails(result.Invalid, 5, ""), nil, nil},
 	} {
-		if got := sweeptest.Report([]profile.Axis{prefetch}, runs...).Answer().Headline(); got != want {
+		if got := doctest.Headline(t, sweeptest.Report([]profile.Axis{prefetch}, runs...)); got != want {
 			t.Errorf("%s\nwant %s", got, want)
 		}
 	}
@@ -239,7 +240,7 @@ func TestWhatIsLeftToDoIsSaid(t *testing.T) {
 		}
 		change(a.Runs[0], b.Runs[0])
 		sweeptest.Decide(t, r, a, b, r.Objectives[r.Choice.By])
-		if got := r.Answer().Headline(); got != "UNDECIDED  Prefetch 16 or prefetch 256: 500 msg/s, p99 20.0 ms or 30.0 ms"+want {
+		if got := doctest.Headline(t, r); got != "UNDECIDED  The runs do not show which is better, prefetch 16 or prefetch 256"+want {
 			t.Errorf("%s\nwant ...%s", got, want)
 		}
 	}
@@ -250,7 +251,7 @@ func TestUndecidedThreshold_neitherWinsNorFails(t *testing.T) {
 	undecided := sweeptest.Fails(result.Invalid, result.ExitInvalid, "the load ended before the recovery")
 	undecided.Findings[1].Code = result.CodeThreshold
 	r := sweeptest.Report([]profile.Axis{prefetch}, undecided, sweeptest.Fails(result.Fail, 3, "late"), sweeptest.Measured(400, 90, 1))
-	if got := r.Answer().StandingTexts(); !slices.Equal(got, []string{"recommended: cell 3", "undecided: cell 1", "failed: cell 2"}) || r.UndecidedCells() != 1 {
+	if got := doctest.Words(doctest.Screen(t, r)); !regexp.MustCompile("3 recommended .* 1 undecided .* 2 failed ").MatchString(got) || r.UndecidedCells() != 1 {
 		t.Errorf("standings %q, and %d undecided cells", got, r.UndecidedCells())
 	}
 }

@@ -1,7 +1,6 @@
 package sweep
 
 import (
-	"cmp"
 	"fmt"
 	"math"
 	"slices"
@@ -24,37 +23,10 @@ type Retries struct {
 	Smoothed   *float64           `json:"smoothed_per_second"` // like PeakReturns, but averaged over a longer interval
 	OldestAge  *float64           `json:"oldest_age_seconds"`
 	Production *result.Production `json:"production"` // the figures in production time; null without a time scale
-}
+	// Scale is the time scale, if a time without a production value is at most this much too short.
+	Scale *float64 `json:"time_scale,omitempty"`
 
-// OldestAgeText formats the oldest age for a table.
-func (r *Retries) OldestAgeText() string {
-	return withProduction(r.OldestAge, r.productionValues().OldestAge, result.DurationText)
-}
-
-// RecoveryText formats the recovery time for a table.
-func (r *Retries) RecoveryText() string {
-	return withProduction(r.Recovery, r.productionValues().Recovery, result.DurationText)
-}
-
-// ParkedText formats the parked messages for a table.
-func (r *Retries) ParkedText() string {
-	return withProduction(r.Parked, r.productionValues().Parked, result.NumberText)
-}
-
-func (r *Retries) productionValues() *result.Production {
-	return cmp.Or(r.Production, &result.Production{})
-}
-
-// withProduction formats a measured value, followed by its production value in parentheses.
-func withProduction(measured, production *float64, format func(float64) string) string {
-	switch {
-	case measured == nil:
-		return "-"
-	case production == nil:
-		return format(*measured)
-	default:
-		return format(*measured) + " (" + format(*production) + ")"
-	}
+	NotRecovered bool `json:"not_recovered,omitempty"` // Recovery is null because the load ended first
 }
 
 // Shortened reports whether some cell ran with topology.time_scale, and has production values.
@@ -100,11 +72,13 @@ func retriesOf(runs []*result.Result) *Retries {
 		}
 	}
 	return &Retries{
-		Recovery:    medianOf(recovery),
-		PeakReturns: medianOf(peak),
-		Parked:      medianOf(parked),
-		Production:  productionOf(runs),
-		Smoothed:    medianIfAll(runs, func(r *result.Result) *float64 { return r.RetryStorm.SmoothedPerSecond }),
+		Recovery:     medianOf(recovery),
+		PeakReturns:  medianOf(peak),
+		Parked:       medianOf(parked),
+		Production:   productionOf(runs),
+		Scale:        medianIfAll(runs, boundingScale),
+		NotRecovered: len(recovery) > 0 && medianOf(recovery) == nil,
+		Smoothed:     medianIfAll(runs, func(r *result.Result) *float64 { return r.RetryStorm.SmoothedPerSecond }),
 		OldestAge: medianIfAll(runs, func(r *result.Result) *float64 {
 			if age := r.OldestAge.Unsettled; age != nil {
 				return &age.Max
@@ -117,6 +91,14 @@ func retriesOf(runs []*result.Result) *Retries {
 func isShortened(r *result.Result) bool {
 	_, shortened := r.TimeScale()
 	return shortened
+}
+
+func boundingScale(r *result.Result) *float64 {
+	scale, shortened := r.TimeScale()
+	if !shortened || r.HasFinding(result.CodeUnscaledTimer) || r.HasFinding(result.CodeNotDrained) {
+		return nil
+	}
+	return &scale
 }
 
 func productionOf(runs []*result.Result) *result.Production {

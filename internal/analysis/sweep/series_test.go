@@ -9,7 +9,7 @@ import (
 	"spillway/internal/analysis/sweep"
 	"spillway/internal/analysis/sweep/sweeptest"
 	"spillway/internal/profile"
-	"spillway/internal/report/terminal"
+	"spillway/internal/report/doctest"
 	"spillway/internal/result"
 	"spillway/internal/testutil/must"
 )
@@ -35,10 +35,10 @@ func TestTieTakesTheCheapestLevelSetting(t *testing.T) {
 		p.Load.Rate = 500
 	}
 	r := must.Get(s.Go(t.Context()))(t)
-	if got, want := r.Answer().Headline(), "RECOMMENDED  Prefetch 8: 500 msg/s, p99 20.0 ms; a tie with prefetch 256"; got != want {
+	if got, want := doctest.Headline(t, r), "RECOMMENDED  Use prefetch 8, for 500 msg/s at a p99 latency of 20.0 ms; prefetch 256 does as well"; got != want {
 		t.Errorf("Headline = %q, want %q", got, want)
 	}
-	if got := r.Answer().FinalLines()[0]; !strings.Contains(got, "a lower workers.prefetch means fewer unacked messages") {
+	if got := doctest.Text(t, r); !strings.Contains(got, "a lower workers.prefetch means fewer unacked messages") {
 		t.Errorf("Margin = %q, want the reason", got)
 	}
 	if len(*dirs) != 7+8+2 || slices.Contains(*dirs, "cells/04/02") || !slices.Equal((*dirs)[7:11], []string{"final/01-03/a/01", "final/01-03/b/01", "final/01-03/b/02", "final/01-03/a/02"}) {
@@ -56,7 +56,7 @@ func TestCheaper(t *testing.T) {
 	}{
 		"by number, not by text": {"workers.count", "10", "9", 1, 1, "fewer workers"},
 		"a key before a cost":    {"workers.count", "2", "4", 0.5, 0, "fewer workers"},
-		"a measured cost":        {"inbox.strategy", "statement", "batch", 0.5, 1, "lower in commits/message"},
+		"a measured cost":        {"inbox.strategy", "statement", "batch", 0.5, 1, "lower in Commits per message"},
 		"fewer tiers":            {sweep.KeyTiers, "[1s, 5s]", "[5s]", 1, 1, "fewer retry tiers"},
 		"no tiers":               {sweep.KeyTiers, "[1s]", "[]", 1, 1, "fewer retry tiers"},
 		"a pool of 0 is no size": {"workers.pool_size", "4", "0", 1, 0, ""},
@@ -107,9 +107,9 @@ func TestRunsAreShortenedOnlyBehindAnEligibleSetting(t *testing.T) {
 		})
 		r := must.Get(s.Go(t.Context()))(t)
 		decision, cell := r.Decision()
-		noted := strings.Contains(terminal.SweepScreen(r, 0).Text(0), "1 run ended early")
+		noted := strings.Contains(doctest.Screen(t, r), "1 run ended early")
 		if decision != sweep.Recommended || (cell == first) == failsLater || shortened != 1 || noted == failsLater {
-			t.Errorf("the first cell fails later: %t; %s cell %d after %d shortened runs:\n%s", failsLater, decision, cell, shortened, terminal.SweepScreen(r, 0).Text(0))
+			t.Errorf("the first cell fails later: %t; %s cell %d after %d shortened runs:\n%s", failsLater, decision, cell, shortened, doctest.Screen(t, r))
 		}
 	}
 }

@@ -3,17 +3,12 @@ package sweep
 import (
 	"cmp"
 	"slices"
-
-	"spillway/internal/analysis/compare"
 )
-
-// Busy returns what the runs show of a busy machine.
-func (r *Report) Busy() compare.Busy { return compare.BusyOf(r.Results...) }
 
 // TooBusy reports whether runs that the machine invalidated may be why nothing is recommended.
 func (r *Report) TooBusy() bool {
 	decision, _ := r.Decision()
-	return r.Busy().Invalid > 0 && decision != Recommended && !r.Broken()
+	return r.Machine.Invalid > 0 && decision != Recommended && !r.Broken()
 }
 
 // Ranked returns the indices of the cells in display order: the finalists, the other eligible
@@ -58,11 +53,11 @@ func (r *Report) Standing(cell int) string {
 	switch {
 	case row.Broken:
 		return brokeGuarantee
-	case row.gaveUp():
+	case row.GaveUp():
 		return "gave up"
-	case row.undecided:
+	case row.Undecided:
 		return "undecided"
-	case row.failed:
+	case row.Failed:
 		return "failed"
 	case row.Runs == 0:
 		return "no valid run"
@@ -74,7 +69,7 @@ func (r *Report) Standing(cell int) string {
 		return ""
 	case r.IsRecommended(cell):
 		return recommended
-	case choice.RunnerUp != nil && slices.Contains(choice.finalists(), cell):
+	case choice.RunnerUp != nil && slices.Contains(choice.Finalists(), cell):
 		return finalist
 	default:
 		return ""
@@ -84,5 +79,23 @@ func (r *Report) Standing(cell int) string {
 // IsRecommended reports whether a cell has the recommended settings.
 func (r *Report) IsRecommended(cell int) bool {
 	decision, best := r.Decision()
-	return decision == Recommended && r.settingsText(cell) == r.settingsText(best)
+	return decision == Recommended && r.SettingsText(cell) == r.SettingsText(best)
 }
+
+// HurtByNoise returns the cells that missed the final without a single quiet run.
+func (r *Report) HurtByNoise() (cells []int) {
+	for cell := range r.Rows {
+		row := &r.Rows[cell]
+		allNoisy := row.Runs > 0 && row.NoisyRuns == row.Runs
+		if !allNoisy || row.Broken { // noise excuses no broken guarantee
+			continue
+		}
+		if !r.hasChosenSetting(cell) && r.Objectives.couldImprove(row) {
+			cells = append(cells, cell)
+		}
+	}
+	return cells
+}
+
+// EverySettingGaveUp reports whether each setting has lost or parked valid messages under some condition.
+func (r *Report) EverySettingGaveUp() bool { return !slices.Contains(r.grid().mostGivenUp(), 0) }

@@ -102,7 +102,7 @@ func (l ObjectiveList) byMeasuredCost(a, b *Row) (order int, why string) {
 		x := a.Regrets[k]
 		y := b.Regrets[k]
 		if o.cost && !o.WithinTolerance(max(x, y)/min(x, y)) {
-			return cmp.Compare(x, y), "it measured lower in " + o.Name
+			return cmp.Compare(x, y), "it measured lower in " + o.Title()
 		}
 	}
 	return 0, ""
@@ -173,12 +173,12 @@ func (f *Final) foundNoDifference() bool {
 func (r *Report) breakTie() *Tie {
 	choice := r.Choice
 	tie := r.grid().cheaperCell(choice.Best, *choice.RunnerUp)
-	cheaper := r.capacityOf(tie.Winner)
-	other := choice.otherFinalist(tie.Winner)
+	cheaper := r.CapacityOf(tie.Winner)
+	other := choice.OtherFinalist(tie.Winner)
 	switch {
-	case !r.finalistsDifferInCapacity() || cheaper.headroom() >= minHeadroom:
+	case !r.finalistsDifferInCapacity() || cheaper.Headroom() >= MinHeadroom:
 		return &tie
-	case r.capacityOf(other).isClearlyBelow(cheaper):
+	case r.CapacityOf(other).isClearlyBelow(cheaper):
 		return nil
 	default:
 		return &Tie{Winner: other, LacksHeadroom: true}
@@ -191,11 +191,12 @@ func (r *Report) BothLackHeadroom() bool {
 	if r.Choice == nil || r.Choice.Final == nil || r.Choice.Final.Tie != nil {
 		return false
 	}
-	mayBeEnough := func(c Capacity) bool { return c.PerSecond == nil || c.AtLeast || c.headroom() >= minHeadroom }
+	mayBeEnough := func(c Capacity) bool { return c.PerSecond == nil || c.AtLeast || c.Headroom() >= MinHeadroom }
 	return len(r.Choice.Capacities) == 2 && !slices.ContainsFunc(r.Choice.Capacities, mayBeEnough)
 }
 
-func (c *Choice) otherFinalist(cell int) int {
+// OtherFinalist returns the rival of a finalist.
+func (c *Choice) OtherFinalist(cell int) int {
 	if cell == c.Best {
 		return *c.RunnerUp
 	}

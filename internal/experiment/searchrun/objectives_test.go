@@ -3,6 +3,7 @@ package searchrun
 import (
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -93,5 +94,13 @@ func TestSeries_fitsItsRunsToTheObjectives(t *testing.T) {
 		if got := s.Conditions().Arrivals; got != row.arrivals || p.Drain.Timeout != row.drain {
 			t.Errorf("%s: %s arrivals and a drain of %v, want %s and %v", name, got, p.Drain.Timeout, row.arrivals, row.drain)
 		}
+	}
+}
+
+func TestSeries_passesAllowancesToItsRuns(t *testing.T) {
+	t.Parallel()
+	s := question{profile: plainLoad + "thresholds: [throughput>1]", goal: search.ForRates, slos: []string{"p99<1s", "parked<=10"}}.series(t)
+	if got := s.Searches[0].ProfileFor(50).Thresholds; !slices.Equal(got, []string{"messages.parked<=10"}) {
+		t.Errorf("thresholds %q", got)
 	}
 }

@@ -80,10 +80,10 @@ func (r *Request) rateSeries() (*search.Series, error) {
 	return &search.Series{Searches: []*search.Search{s}, SLOs: objectives, Ignored: ignored}, nil
 }
 
-// fitToObjectives also drops the thresholds of a profile, since the search judges its runs itself.
+// fitToObjectives keeps no other thresholds than the allowances, since the search judges its runs itself.
 func (r *Request) fitToObjectives(p *profile.Profile, objectives []profile.Threshold) {
 	experiment.FitToObjectives(p, objectives, r.Source, r.Sets)
-	p.Thresholds = nil
+	p.Thresholds = search.Allowances(objectives, p)
 }
 
 func (r *Request) rateSearch(p *profile.Profile, objectives []profile.Threshold) (*search.Search, error) {

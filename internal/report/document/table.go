@@ -13,7 +13,7 @@ const NoValue = "-"
 // Table has rows of equal length, whose first cell names the row. One without rows is not shown.
 type Table struct {
 	Importance Importance
-	Head       []string // may be nil
+	Head       []string // may be nil; a terminal breaks a head at its first line feed
 	Rows       [][]Cell // the most important first, since a full screen drops the last
 	Hint       string   // explains the table; not on the screen
 

@@ -170,7 +170,7 @@ func (t Terminal) tableLines(table Table, maxCell int) []string {
 
 	isLeft := make([]bool, len(table.Rows[0]))
 	var rows [][]string
-	for _, cells := range slices.Concat([][]Cell{Cells(table.Head...)}, table.Rows) {
+	for _, cells := range slices.Concat(headRows(table.Head), table.Rows) {
 		var lines [][]string
 		for i, cell := range cells {
 			isLeft[i] = isLeft[i] || cell.IsProse
@@ -184,6 +184,25 @@ func (t Terminal) tableLines(table Table, maxCell int) []string {
 		rows = append(rows, lines...)
 	}
 	return align(rows, isLeft)
+}
+
+// headRows returns the head of a table, on two rows if one of its texts has a line feed.
+func headRows(head []string) [][]Cell {
+	above := make([]Cell, len(head))
+	below := Cells(head...)
+	isBroken := false
+	for i, text := range head {
+		if first, rest, found := strings.Cut(text, "\n"); found {
+			above[i].Text = first
+			below[i].Text = rest
+			isBroken = true
+		}
+	}
+
+	if !isBroken {
+		return [][]Cell{below}
+	}
+	return [][]Cell{above, below}
 }
 
 // listLines aligns the first columns of a list, and wraps the last. A pipe gets each sentence on one line.

@@ -140,32 +140,6 @@ func addAdvice(s *document.Section, r *result.Result) {
 	s.Add(document.Note{Label: "Try", Code: []string{words.SetFlags(b.Set)}}) // the screen has them in the next command
 }
 
-// predictionTable has the predicted figures beside the measured ones. a may be nil.
-func predictionTable(a *result.Advice) document.Table {
-	t := document.Table{Head: []string{"change", "figure", "measured", "predicted"}}
-	if a == nil || a.Change == nil {
-		return t
-	}
-
-	for _, change := range []*result.Change{a.Change, a.Alternative} {
-		if change == nil {
-			continue
-		}
-
-		name := document.Cell{Text: change.Text, Code: words.SetFlags(change.Set), IsProse: true}
-		for _, f := range change.Figures {
-			measured := words.Or(result.NotMeasured, f.Measured, func(x float64) string { return result.ValueText(f.Path, x) })
-			predicted := document.Cell{Text: f.PredictedText()}
-			if f.IsWorse {
-				predicted = document.Cell{Text: predicted.Text + ", worse", Tone: document.Bad}
-			}
-			t.Rows = append(t.Rows, []document.Cell{name, {Text: result.NameOf(f.Path)}, {Text: measured}, predicted})
-			name = document.Cell{}
-		}
-	}
-	return t
-}
-
 // warningTexts returns the warnings that no other note covers.
 func warningTexts(r *result.Result, a *result.Answer) (texts []string) {
 	covered := []string{

@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"spillway/internal/report/document"
+	"spillway/internal/report/words"
 	"spillway/internal/result"
 )
 
@@ -115,7 +116,7 @@ func TestAdvice_isInEveryFormatOnce(t *testing.T) {
 		}
 	}
 
-	if row := predictionTable(r.Advice).Rows[0]; row[2].Text != "3.11 s" || row[3].Text != "about 50 ms" {
+	if row := words.Prediction(r.Advice).Rows[0]; row[2].Text != "3.11 s" || row[3].Text != "about 50 ms" {
 		t.Errorf("the page has %+v", row)
 	}
 }

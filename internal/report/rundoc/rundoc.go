@@ -9,6 +9,7 @@ import (
 	"spillway/internal/profile"
 	"spillway/internal/report/document"
 	"spillway/internal/report/web"
+	"spillway/internal/report/words"
 	"spillway/internal/result"
 )
 
@@ -37,7 +38,7 @@ func build(runs []*Run, charts *chartSet) *document.Document {
 	addOpening(opening, run)
 	opening.Add(charts.mainPlaces())
 
-	d.Section("Predicted effect of the advice").Add(predictionTable(r.Advice))
+	d.Section("Predicted effect of the advice").Add(words.Prediction(r.Advice))
 	addClasses(d.Section("Message classes"), r)
 	addQueues(d.Section("Work queues"), r)
 	d.Section("Thresholds").Add(thresholdsTable(r))

@@ -249,7 +249,7 @@ func (r *workerRun) capacitySentence() string {
 	if r.profile.Workers.Batch.Size > 0 {
 		unit = "call of " + numberText(r.perCall()) + " messages"
 	}
-	return fmt.Sprintf("With %s per worker, %s in total, and %s per %s, they complete at most %s attempts/s.",
+	return fmt.Sprintf("With %s per worker, %s in total, and %s per %s, they complete about %s attempts/s.",
 		result.Plural(r.profile.Workers.Concurrency, "handler"), numberText(r.totalHandlers()), formatSeconds(r.serviceTime), unit,
 		numberText(r.totalHandlers()*r.perCall()/r.serviceTime))
 }

@@ -20,7 +20,7 @@ import (
 	"spillway/internal/report/document"
 	"spillway/internal/report/gatedoc"
 	"spillway/internal/report/rundoc"
-	"spillway/internal/report/terminal"
+	"spillway/internal/report/sweepdoc"
 	"spillway/internal/result"
 	"spillway/internal/result/resulttest"
 	"spillway/internal/sys/owned"
@@ -134,7 +134,9 @@ func sweeping(t *testing.T, n int) func() any {
 		pace.Left(sweep.Order(len(cells), 1, 1), 1)
 		r := sweep.NewReport("busy", axes, 1, cells, runs, nil)
 		r.Behind()
-		check(t, terminal.Sweep(io.Discard, r), report.Sweep(io.Discard, r))
+		d := sweepdoc.Build(r, document.Folder{})
+		document.Terminal{}.Full(d)
+		check(t, document.HTML(io.Discard, d))
 		return r
 	}
 }

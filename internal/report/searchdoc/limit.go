@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"slices"
 
+	"spillway/internal/analysis/format"
 	"spillway/internal/analysis/search"
 	"spillway/internal/report/document"
 	"spillway/internal/report/words"
@@ -19,8 +20,8 @@ type limit struct {
 	doubts search.Doubts
 }
 
-// confidenceTexts say how many runs support each end of the result, and why the limit may be higher.
-func (l *limit) confidenceTexts() []string {
+// confidenceText says how many runs support each end of the result, and why the limit may be higher.
+func (l *limit) confidenceText() string {
 	var held, failed string
 	if l.low > 0 {
 		passes, _ := l.Votes(l.low)
@@ -30,7 +31,7 @@ func (l *limit) confidenceTexts() []string {
 		_, failures := l.Votes(*l.high)
 		failed = l.ValueText(*l.high) + " failed " + timesText(failures, l.RunsAt(*l.high))
 	}
-	return append([]string{result.RunsText(len(l.Probes)) + ": " + result.Joined(", ", held, failed)}, l.doubtTexts()...)
+	return result.Joined("; ", result.RunsText(len(l.Probes))+": "+result.Joined(", ", held, failed), format.Clauses(l.doubtTexts()...))
 }
 
 func timesText(n, total int) string {

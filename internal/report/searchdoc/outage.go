@@ -89,11 +89,12 @@ func addLoad(s *document.Section, load *search.LoadReport, importance document.I
 
 	l := limitOf(load)
 	l.noteFailure(s, importance)
+	s.Note(importance, "Confidence", l.confidenceText())
+
 	probes := shortestFirst(load)
 	if i := slices.IndexFunc(probes, func(p search.OutageProbe) bool { return !p.Holds && p.Bottleneck.Identified() }); i >= 0 {
 		noteBottleneck(s, probes[i].Bottleneck, result.DurationText(probes[i].Outage), importance)
 	}
-	s.Note(importance, "Confidence", l.confidenceTexts()...)
 }
 
 // outagesTable has a row for each run, and keeps those up to the shortest failed outage on every screen.

@@ -31,8 +31,8 @@ func Rate(r *search.RateReport, folder document.Folder) *document.Document {
 		l.noteFailure(opening, document.Important)
 	}
 	opening.Note(document.Essential, "Not judged", r.NotJudged...)
+	opening.Note(document.Important, "Confidence", l.confidenceText())
 	noteCause(opening, r)
-	opening.Note(document.Important, "Confidence", l.confidenceTexts()...)
 	if knee := kneeOf(r); knee != nil {
 		opening.Note(document.Useful, "Knee", fmt.Sprintf("above %s, the p99 is more than twice that at %s", format.Rate(*knee), format.Rate(r.Rates[0].Rate)))
 	}
@@ -102,7 +102,7 @@ func ratesTable(r *search.RateReport, l *limit) document.Table {
 		Importance: document.Useful,
 		Head:       []string{"offered/s", "outcome", "throughput/s", "latency p50", "p95", "p99"},
 		Optional:   []int{4, 2, 3},
-		Hint:       "Each value is the median of the runs at that rate. A backlog that grows too slowly to measure fails no rate, so a sustained one may be 1 or 2 % above the throughput.",
+		Hint:       "Each value is the median of the runs at that rate. A backlog that grows too slowly to measure fails no rate, so a sustained one may be a little above the throughput.",
 	}
 
 	var figures []search.Figures

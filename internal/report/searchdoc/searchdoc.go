@@ -144,7 +144,13 @@ func noteBottleneck(s *document.Section, b *result.Bottleneck, where string, imp
 	if len(b.Faults) > 0 {
 		name = b.Label()
 	}
-	s.Note(importance, labelLimit, result.Joined(" ", name+", at "+where+".", b.EvidenceInQueue()))
-	s.Add(document.Note{Importance: importance, Label: "Advice", Texts: []string{b.Advice}})
+
+	if isMendedByKey := len(b.Set) > 0; isMendedByKey {
+		s.Note(importance, labelLimit, name+", at "+where+".")
+		s.Note(document.Detail, "Evidence", b.EvidenceInQueue())
+	} else { // the advice may refer to a lock or a statement that only the evidence names
+		s.Note(importance, labelLimit, result.Joined(" ", name+", at "+where+".", b.EvidenceInQueue()))
+	}
+	s.Note(importance, "Advice", b.Advice)
 	s.Add(document.Note{Label: "Try", Code: []string{words.SetFlags(b.Set)}})
 }

@@ -250,6 +250,7 @@ linters:
             - spillway/internal/event$
             - spillway/internal/profile$
             - spillway/internal/result$
+            - spillway/internal/result/describe$
             - spillway/internal/sys/sparse$
             - spillway/internal/validate
             - spillway/workers/retry$
@@ -274,6 +275,7 @@ linters:
             - spillway/internal/observe/storm$
             - spillway/internal/profile$
             - spillway/internal/result$
+            - spillway/internal/result/describe$
             - spillway/internal/result/exit$
             - spillway/internal/settings$
             - spillway/internal/validate$ # stored repeats the checks that early releases did not save

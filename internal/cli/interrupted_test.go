@@ -35,7 +35,7 @@ func TestInterruptedRun_isListedAsSuchAndNeverUsed(t *testing.T) {
 
 func TestRunWithoutPercentiles_calibratesNoPlan(t *testing.T) {
 	t.Parallel()
-	dir := writeSteadyRun(t, func(r *result.Result) { r.OmitPercentiles(r.Latency.Confirm.Count + 1) })
+	dir := writeSteadyRun(t, func(r *result.Result) { result.OmitPercentiles(r, r.Latency.Confirm.Count+1) })
 	code, _, stderr := runCommand(t, "", "plan", "--from", dir, "--rate", "50", "-o", t.TempDir())
 	if code != result.ExitInvalid || !strings.Contains(stderr, "too few samples") {
 		t.Errorf("exit %d, want 5 for too few samples: %s", code, stderr)

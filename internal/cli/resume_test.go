@@ -126,7 +126,7 @@ func TestRead_checksOfReleasedResults(t *testing.T) {
 	} {
 		dir = filepath.Join("testdata", "releases", dir)
 		r := must.Get(upgrade.ReadResult(dir))(t)
-		if got := r.Unchecked(); !slices.Equal(got, unchecked) || r.Checks.Named(result.CheckLoss).Status != result.CheckPass {
+		if got := r.Checks.Unchecked(); !slices.Equal(got, unchecked) || r.Checks.Named(result.CheckLoss).Status != result.CheckPass {
 			t.Errorf("%s: %v not checked, want %v; %v", dir, got, unchecked, r.Checks)
 		}
 		want := "is accounted for; 0 parked" + result.NotChecked(unchecked) + "\n"

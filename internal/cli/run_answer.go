@@ -15,6 +15,7 @@ import (
 	"spillway/internal/report/document"
 	"spillway/internal/report/rundoc"
 	"spillway/internal/result"
+	"spillway/internal/result/describe"
 	"spillway/internal/result/journal"
 )
 
@@ -53,7 +54,7 @@ func (a *app) remarkWriter(asJSON bool) io.Writer {
 
 // suggestSaving returns the command that saves the advice of a sound run, or "".
 func suggestSaving(cmd *cobra.Command, arg string, p *profile.Profile, res *result.Result) string {
-	bottleneck := res.BottleneckToMend()
+	bottleneck := describe.BottleneckToMend(res)
 	isSound := res.Verdict != result.Invalid && !res.BrokeGuarantee() && !res.Interrupted()
 	if bottleneck == nil || !isSound {
 		return ""
@@ -67,7 +68,7 @@ func suggestAfterRun(cmd *cobra.Command, arg string, p *profile.Profile, res *re
 	if again.profile == loader.Stdin { // standard input cannot be read again, but the run has a copy of the profile
 		again.profile = filepath.Join(res.Dir, result.FileProfile)
 	}
-	bottleneck := res.BottleneckToMend()
+	bottleneck := describe.BottleneckToMend(res)
 	isSound := res.Verdict != result.Invalid && !res.BrokeGuarantee() && !res.Interrupted()
 	switch {
 	case isSound && bottleneck != nil && len(bottleneck.Set) > 0:
@@ -76,8 +77,8 @@ func suggestAfterRun(cmd *cobra.Command, arg string, p *profile.Profile, res *re
 		return journal.Command(res.Dir)
 	case res.InvalidOnlyByHost():
 		return again.withSets(compare.SetBusyMachine).formatAs("run")
-	case res.Measured() && !res.BrokeGuarantee() && res.DurationToRecover() != "":
-		return again.asSettings().withSets("load.duration=" + res.DurationToRecover()).formatAs("run")
+	case res.Measured() && !res.BrokeGuarantee() && describe.DurationToRecover(res) != "":
+		return again.asSettings().withSets("load.duration=" + describe.DurationToRecover(res)).formatAs("run")
 	case !isSound:
 		return "" // the answer has the fix, or the details do
 	default:

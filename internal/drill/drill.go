@@ -30,6 +30,7 @@ import (
 	"spillway/internal/fault"
 	"spillway/internal/profile"
 	"spillway/internal/result"
+	"spillway/internal/result/describe"
 	"spillway/internal/validate/trial"
 	"spillway/profiles"
 )
@@ -101,7 +102,7 @@ func (o Result) MarshalJSON() ([]byte, error) {
 	type plain Result // the same fields without this method, to avoid recursion
 	var messages json.RawMessage
 	if o.Messages != nil {
-		messages = (&result.Result{Messages: *o.Messages, NotMeasured: o.NotMeasured}).MessagesJSON()
+		messages = result.MessagesJSON((&result.Result{Messages: *o.Messages, NotMeasured: o.NotMeasured}))
 	}
 	return json.Marshal(struct {
 		plain
@@ -190,7 +191,7 @@ func (o *Result) fillFromResult(res *result.Result) {
 		o.Tables = c.Tables
 		o.Equal = c.Equal
 	}
-	o.Counted = append(res.CountedText(), res.FollowUpsText()...)
+	o.Counted = append(describe.EffectSources(res), describe.FollowUps(res)...)
 	o.constraintViolations, _ = res.FindingMessage(result.CodeConstraintViolations)
 	o.Checks = res.Checks
 	o.NotMeasured = res.NotMeasured
@@ -258,7 +259,7 @@ func tooWeak(name string, res *result.Result) bool {
 
 // noteParked adds a note on why valid messages were parked, if a setting explains it.
 func (o *Result) noteParked(res *result.Result) {
-	if parked := res.ParkedProblem(); parked.Fix != "" {
+	if parked := describe.ParkedProblem(res); parked.Fix != "" {
 		o.Notes = append(o.Notes, "parked: "+parked.Text())
 	}
 }

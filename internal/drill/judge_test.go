@@ -25,7 +25,7 @@ func trialOf(t *testing.T, name string, change func(*Trial, *result.Messages, *v
 	res.Faults = []result.Fault{{Kind: profile.FaultServiceLostAck, StartSeconds: 1, EndSeconds: 4, Evidence: result.Evidence{"acks_dropped": 2, "processes_ended": 1, "messages_in_hand": 8, "copies_refused": 4}}}
 	tr, f := &Trial{Drill: serviceDrill(name), Profile: p, Result: res}, &validate.Findings{}
 	change(tr, &res.Messages, f)
-	res.OmitUnobserved()
+	result.OmitUnobserved(res)
 	f.Check(res, p)
 	f.Decide(res, false)
 	return tr

@@ -10,6 +10,7 @@ import (
 	"spillway/internal/observe/commits"
 	"spillway/internal/profile"
 	"spillway/internal/result"
+	"spillway/internal/result/describe"
 	"spillway/internal/sys/owned"
 	"spillway/internal/sys/wholefile"
 	"spillway/internal/traffic"
@@ -116,7 +117,7 @@ func (s *sampleSearch) tryOwnTemplate(ctx context.Context, p *profile.Profile) *
 		finding = probe.Unproven() // advice without a working template
 	}
 	o := notRun(s.steady.Drill.Name, "", result.ExitInvalid)
-	o.setCause(finding, slices.Concat([]string{probe.Stored()}, own.result.LoggedErrors()))
+	o.setCause(finding, slices.Concat([]string{probe.Stored()}, describe.Findings(own.result, result.CodeLoggedError)))
 	return &o
 }
 
@@ -164,7 +165,7 @@ func (t *Trial) uselessMessages() (cause result.Finding, found bool) {
 // committed nor logged an error, their effects may just be late.
 func (t *Trial) provesMessagesUseless() bool {
 	_, isUseless := t.uselessMessages()
-	hasResponded := t.Result.Commits().Count > 0 || len(t.Result.LoggedErrors()) > 0
+	hasResponded := t.Result.Commits().Count > 0 || len(describe.Findings(t.Result, result.CodeLoggedError)) > 0
 	if !hasResponded {
 		return false
 	}
@@ -220,12 +221,12 @@ func (s *sampleSearch) explainFailure(ctx context.Context, steady *Result) {
 	if !unchanged.hasRows() {
 		// If steady-load has written nothing either, the template is not to blame.
 		if steady.hasMessageProblem() && s.steady.Result.Commits().Count == 0 {
-			steady.setCause(s.withoutEffect(unchanged), unchanged.result.LoggedErrors())
+			steady.setCause(s.withoutEffect(unchanged), describe.Findings(unchanged.result, result.CodeLoggedError))
 		}
 		return
 	}
 	probe := sample.NewProbe(s.kept, &unchanged.tally.Run, s.steady.Result.Commits().Tables)
-	notes := slices.Concat([]string{probe.Stored()}, s.steady.Result.LoggedErrors())
+	notes := slices.Concat([]string{probe.Stored()}, describe.Findings(s.steady.Result, result.CodeLoggedError))
 	if finding, found := s.tryCandidates(ctx, probe); found {
 		steady.setCause(finding, notes)
 		return

@@ -11,7 +11,9 @@ import (
 	"testing"
 	"time"
 
+	"spillway/internal/report/rundoc"
 	"spillway/internal/result"
+	"spillway/internal/result/describe"
 	"spillway/internal/testutil/must"
 )
 
@@ -41,7 +43,7 @@ func TestBoundedQueue_appliesBackpressure(t *testing.T) {
 	}
 	answer := strings.Join(strings.Fields(r.stdout), " ")
 	page := string(must.Get(os.ReadFile(filepath.Join(r.dir, result.FileReport)))(t))
-	for _, want := range []string{"Backpressure", "publishes nacked by a full queue (topology.max_length 20)", "held back", "shed", r.BackpressureText()} {
+	for _, want := range []string{"Backpressure", "publishes nacked by a full queue (topology.max_length 20)", "held back", "shed", rundoc.BackpressureText(r.Result)} {
 		if !strings.Contains(answer, want) || !strings.Contains(page, want) {
 			t.Errorf("the answer or the page lacks %q:\n%s", want, r.stdout)
 		}
@@ -61,7 +63,7 @@ func TestRecovery_afterTheLoadIsUndecided(t *testing.T) {
 	if s := r.RetryStorm; s.RecoverySeconds != nil || !s.LoadEndedFirst() || !r.Thresholds[0].OK || !r.Thresholds[1].Undecided {
 		t.Errorf("storm %+v, thresholds %+v", s, r.Thresholds)
 	}
-	if want := "--set load.duration=" + r.DurationToRecover(); !strings.Contains(r.stdout, want) || r.Messages.Applied != 125 {
+	if want := "--set load.duration=" + describe.DurationToRecover(r.Result); !strings.Contains(r.stdout, want) || r.Messages.Applied != 125 {
 		t.Errorf("want %q, and 125 messages applied:\n%s", want, r.stdout)
 	}
 }
@@ -112,7 +114,7 @@ func TestStarvedGenerator_invalidatesRun(t *testing.T) {
 	eventually(t, "the load to go on", func() bool { return strings.Count(p.out.String(), second) > before+1 })
 	p.signal(syscall.SIGINT)
 	r := readRun(t, p.wait(), dir, result.ExitInterrupted)
-	if why := r.finding(t, "generator-lagged"); !r.NoiseIsProblem() || !strings.Contains(why, "it had too little CPU") {
+	if why := r.finding(t, "generator-lagged"); !describe.NoiseIsProblem(r.Result) || !strings.Contains(why, "it had too little CPU") {
 		t.Errorf("want an error, got the finding %q", why)
 	}
 	if m := r.Messages; m.Applied != m.Offered || m.Lost != 0 {

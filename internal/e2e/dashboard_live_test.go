@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"spillway/internal/result"
+	"spillway/internal/result/describe"
 	"spillway/internal/testutil/must"
 	"spillway/internal/upgrade"
 )
@@ -34,7 +35,7 @@ func (p prometheus) checkWhileRunning(t *testing.T, r run) {
 		return got[0].last()
 	}
 	const running = 4
-	settings := r.Settings().Values
+	settings := describe.RunSettings(r.Result).Values
 	for title, want := range map[string]float64{
 		"Verdict": running, "Rate": 100, "Breaker": 1,
 		"Workers": settings["workers.count"], "Prefetch": settings["workers.prefetch"], "Concurrency": settings["workers.concurrency"],

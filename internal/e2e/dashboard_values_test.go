@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"spillway/internal/result"
+	"spillway/internal/result/describe"
 	"spillway/internal/testutil/must"
 )
 
@@ -88,7 +89,7 @@ func checkPage(t *testing.T, r run) {
 		}
 	}
 	for _, path := range result.ResourcePaths() {
-		if row := result.NameOf(path) + " " + r.TextAt(path); strings.Contains(text, row) != (r.Service != nil) {
+		if row := result.NameOf(path) + " " + describe.ValueAt(r.Result, path); strings.Contains(text, row) != (r.Service != nil) {
 			t.Errorf("run %s: the page must have the row %q only for a service", r.Run.Labels["commit"], row)
 		}
 	}
@@ -209,7 +210,7 @@ func (b runOnBoards) checkBackpressure() {
 // verdictValue returns the number by which the dashboards choose the text of a verdict.
 func verdictValue(r *result.Result) float64 {
 	value := 1 + slices.Index([]result.Verdict{result.Pass, result.Fail, result.Invalid}, r.Verdict)
-	for bit, applies := range []bool{r.FellBehind(), r.Noise() != "", r.Interrupted(), len(r.Unchecked()) > 0, result.OrZero(r.Messages.ParkedValid) > 0} {
+	for bit, applies := range []bool{r.FellBehind(), describe.Noise(r) != "", r.Interrupted(), len(r.Checks.Unchecked()) > 0, result.OrZero(r.Messages.ParkedValid) > 0} {
 		if applies {
 			value += 10 << bit
 		}

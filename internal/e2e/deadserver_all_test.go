@@ -11,6 +11,7 @@ import (
 	"testing"
 
 	"spillway/internal/result"
+	"spillway/internal/result/describe"
 	"spillway/internal/stack"
 	"spillway/internal/sys/child"
 	"spillway/internal/testutil/must"
@@ -31,7 +32,7 @@ func TestDeadServer_isNamedByEveryCommand(t *testing.T) {
 	p.awaitValidSample()
 	must.Do(t, syscall.Kill(child.Descendants(broker.PID)[0], syscall.SIGKILL))
 	const died = "rabbitmq exited unexpectedly: exit status 137"
-	if r := readRun(t, p.wait(), dir, result.ExitInvalid); !strings.HasPrefix(r.Problems()[0].What, died) {
+	if r := readRun(t, p.wait(), dir, result.ExitInvalid); !strings.HasPrefix(describe.Problems(r.Result)[0].What, died) {
 		t.Errorf("the first problem is not the server:\n%s", r.output())
 	}
 

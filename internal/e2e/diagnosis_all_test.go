@@ -11,6 +11,8 @@ import (
 	"testing"
 
 	"spillway/internal/result"
+	"spillway/internal/result/describe"
+	"spillway/internal/result/resulttest"
 	"spillway/internal/testutil/must"
 )
 
@@ -76,7 +78,7 @@ func TestDiagnoses_noneForHealthyService(t *testing.T) {
 		"faults=[{kind: network.reset, target: database, from: 500ms, for: 1s}, {kind: service.kill, from: 2s, for: 1s}]",
 	))
 	r := runProfile(t, call{args: args, env: sharedServers(t).env()}, 0)
-	if found := r.Diagnoses(); len(found) > 0 {
+	if found := resulttest.Diagnoses(r.Result); len(found) > 0 {
 		t.Errorf("diagnoses of a sound service: %v", found)
 	}
 	s := r.Service
@@ -106,7 +108,7 @@ func TestVerdict_quotesDatabaseWhenNothingTakesEffect(t *testing.T) {
 		"service.command=["+must.Get(defectiveBinary())(t)+", auto-ack]", "setup.sql=[schema.sql, "+renameEffects(t)+"]", "service.done.effects="))
 	r := runProfile(t, call{args: args, env: env}, result.ExitInvalid)
 	stackServers(t, env).discard(t, r.Run.ID)
-	if got := strings.Join(r.ErrorsToShow(), "\n"); !regexp.MustCompile(`PostgreSQL logged .*: relation "effects" does not exist`).MatchString(got) ||
+	if got := strings.Join(describe.ErrorsToShow(r.Result), "\n"); !regexp.MustCompile(`PostgreSQL logged .*: relation "effects" does not exist`).MatchString(got) ||
 		!strings.Contains(r.finding(t, result.CodeSetupSuspect), "it committed nothing") || r.Known("messages.lost") {
 		t.Errorf("got %s, and %d lost", got, r.Messages.Lost)
 	}

@@ -10,6 +10,8 @@ import (
 	"sync"
 	"testing"
 
+	"spillway/internal/result/describe"
+	"spillway/internal/result/resulttest"
 	"spillway/internal/testutil/must"
 )
 
@@ -42,7 +44,7 @@ type diagnosisCase struct {
 func (row diagnosisCase) check(t *testing.T) {
 	t.Helper()
 	r := runDefective(t, row.defects, row.exit, row.sets...)
-	found := r.Diagnoses()
+	found := resulttest.Diagnoses(r.Result)
 	if len(found) != len(row.want) {
 		t.Fatalf("%d diagnoses, want %d:\n%s", len(found), len(row.want), r.stdout)
 	}
@@ -54,7 +56,7 @@ func (row diagnosisCase) check(t *testing.T) {
 	if want := "FAIL  defective: " + found[0].Headline(); row.exit != 0 && !strings.Contains(r.stdout, want) {
 		t.Errorf("the first line lacks %q:\n%s", want, r.stdout)
 	}
-	t.Log(r.Sentence())
+	t.Log(describe.Sentence(r.Result))
 }
 
 func TestDiagnoses_eachAffectedMessageHasItsOwnCause(t *testing.T) {

@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"spillway/internal/profile"
+	"spillway/internal/report/rundoc"
 	"spillway/internal/result"
 )
 
@@ -113,8 +114,8 @@ func TestFaults_alarmBlocksAndLosesNothing(t *testing.T) {
 			t.Errorf("%s: blocked for %v s of %v s, want about 3", kind, blocked, f.EndSeconds-f.StartSeconds)
 		}
 	}
-	if blocked := r.Signals.BlockedMessages; blocked == nil || *blocked == 0 || *blocked >= r.Messages.Offered || !strings.Contains(r.BackpressureText(), "messages blocked for") {
-		t.Errorf("of %d messages: %s", r.Messages.Offered, r.BackpressureText())
+	if blocked := r.Signals.BlockedMessages; blocked == nil || *blocked == 0 || *blocked >= r.Messages.Offered || !strings.Contains(rundoc.BackpressureText(r.Result), "messages blocked for") {
+		t.Errorf("of %d messages: %s", r.Messages.Offered, rundoc.BackpressureText(r.Result))
 	}
 }
 

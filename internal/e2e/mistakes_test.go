@@ -7,6 +7,8 @@ import (
 	"testing"
 
 	"spillway/internal/result"
+	"spillway/internal/result/describe"
+	"spillway/internal/result/resulttest"
 )
 
 // TestMistakes_areNamedAndMended runs the built-in profile of each mistake, and then again with the flags
@@ -28,8 +30,8 @@ func TestMistakes_areNamedAndMended(t *testing.T) {
 			args := append([]string{"run", name}, row.slower...)
 			r := runProfile(t, s.call(args...), result.ExitMissed)
 			s.discard(t, r.Run.ID)
-			found := r.Diagnoses()
-			if len(found) != 1 || found[0].Code != row.code || r.Problems()[0].What != found[0].What {
+			found := resulttest.Diagnoses(r.Result)
+			if len(found) != 1 || found[0].Code != row.code || describe.Problems(r.Result)[0].What != found[0].What {
 				t.Fatalf("diagnoses %+v, want %s as the first problem\n%s", found, row.code, r.output())
 			}
 			if want := result.CountText(r.Messages.Shed) + " orders have no event"; name == "dual-write" && found[0].What != want {
@@ -55,7 +57,7 @@ func TestMistakes_areNamedAndMended(t *testing.T) {
 
 func wantMended(t *testing.T, r run) {
 	t.Helper()
-	if m := r.Messages; m.Applied != m.Offered || len(r.Diagnoses()) > 0 {
-		t.Errorf("%d of %d applied, with the diagnoses %+v", m.Applied, m.Offered, r.Diagnoses())
+	if m := r.Messages; m.Applied != m.Offered || len(resulttest.Diagnoses(r.Result)) > 0 {
+		t.Errorf("%d of %d applied, with the diagnoses %+v", m.Applied, m.Offered, resulttest.Diagnoses(r.Result))
 	}
 }

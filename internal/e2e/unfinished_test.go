@@ -49,7 +49,7 @@ func TestService_namesTheQueueThatFallsBehind(t *testing.T) {
 	if b := r.Bottleneck; b.Queue != "reports" || len(b.Set) > 0 || len(r.Classes["reports"].Bottleneck.Set) > 0 {
 		t.Errorf("the run has %+v, and the class %+v", b, r.Classes["reports"].Bottleneck)
 	}
-	if queue := r.QueueBeyondCount("orders"); queue == nil || queue.Queue != "reports" || queue.ProcessesText() != "service.also.reporter" {
+	if queue := r.Service.QueueBeyondCount("orders"); queue == nil || queue.Queue != "reports" || queue.ProcessesText() != "service.also.reporter" {
 		t.Errorf("consumers: %+v", r.Service.Consumers)
 	}
 }

@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"spillway/internal/observe/trace/tracetest"
+	"spillway/internal/result/describe"
 )
 
 // The database outage outlasts the first retry queue's delay. SPILLWAY_PASSWORD is set for another
@@ -36,7 +37,7 @@ func TestService_accountsForEveryMessage(t *testing.T) {
 		t.Errorf("retries: age %+v, want none, and at most %v at once, want some", r.OldestAge.Retry, r.RetryStorm.DebtMax)
 	}
 	if s := r.Service; s.MemoryPeakBytes == nil || *s.MemoryPeakBytes < 1<<20 || (s.CPUSecondsPerMessage != nil && *s.CPUSecondsPerMessage <= 0) { // a stall can leave too few samples for the latter
-		t.Errorf("peak memory %s, CPU time %s", r.TextAt("service.memory_peak_bytes"), r.TextAt("service.cpu_seconds_per_message"))
+		t.Errorf("peak memory %s, CPU time %s", describe.ValueAt(r.Result, "service.memory_peak_bytes"), describe.ValueAt(r.Result, "service.cpu_seconds_per_message"))
 	}
 	traces, consumed, parked := to.Traces(), int64(0), int64(0)
 	for _, spans := range traces {

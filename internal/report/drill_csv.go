@@ -41,7 +41,7 @@ func measuredCounts(o *drill.Result) []string {
 	if o.Messages == nil {
 		return counts
 	}
-	words.FlattenJSON((&result.Result{Messages: *o.Messages, NotMeasured: o.NotMeasured}).MessagesJSON(), func(key string, value any) {
+	words.FlattenJSON(result.MessagesJSON((&result.Result{Messages: *o.Messages, NotMeasured: o.NotMeasured})), func(key string, value any) {
 		if i := slices.Index(drillCounts, key); i >= 0 {
 			counts[i] = fmt.Sprint(value)
 		}

@@ -6,6 +6,7 @@ import (
 
 	"spillway/internal/report/rundoc"
 	"spillway/internal/result"
+	"spillway/internal/result/describe"
 	"spillway/internal/testutil/must"
 )
 
@@ -23,7 +24,7 @@ func TestIndex_hasTheHeadlineOfEachPage(t *testing.T) {
 		}
 		runs++
 		res := must.Get(rundoc.Read(e.Dir))(t).Result
-		if want := res.Settings().Text; e.Details[0] != want || want == "" {
+		if want := describe.RunSettings(res).Text; e.Details[0] != want || want == "" {
 			t.Errorf("%s: settings %q, want %q", filepath.Base(e.Dir), e.Details[0], want)
 		}
 		if want := result.Abridged(res.Run.Name+": "+rundoc.Headline(res), maxSummaryRunes); e.Summary != want {

@@ -1,5 +1,7 @@
 package result
 
+import "slices"
+
 // Advice is what the simulation of a run says about a change. Without a Change, the rules of Bottleneck advise.
 type Advice struct {
 	Change      *Change `json:"change"`      // the smallest that was found; null if there is none, or if none is needed
@@ -27,4 +29,20 @@ type AdvisedFigure struct {
 	Measured  *float64 `json:"measured"`
 	Predicted *float64 `json:"predicted"`
 	IsWorse   bool     `json:"worse"`
+}
+
+// HasKnownMistake reports whether a finding has diagnosed a mistake, whose fix comes before any other advice.
+func (r *Result) HasKnownMistake() bool {
+	return slices.ContainsFunc(r.Findings, func(f Finding) bool {
+		isSimulated := f.Code == CodeConsumerTimeout && r.Service == nil
+		return IsDiagnosis(f.Code) && !isSimulated
+	})
+}
+
+// SimulatedChange returns the change that a simulation has found, or nil.
+func (r *Result) SimulatedChange() *Change {
+	if r.Advice == nil {
+		return nil
+	}
+	return r.Advice.Change
 }

@@ -1,11 +1,6 @@
 package result
 
-import (
-	"fmt"
-	"slices"
-
-	"spillway/internal/profile"
-)
+import "spillway/internal/profile"
 
 // Backpressure is how the broker has slowed or refused the producer, over the whole run. The terminal,
 // the page and Grafana all show these figures. A message can count for several of them.
@@ -46,27 +41,9 @@ func (r *Result) ShedUnderLoad(p *profile.Profile) int64 {
 	return max(0, r.Messages.Shed-OrZero(r.Publish.OrdersWithoutEvent))
 }
 
-// BackpressureText says what the broker has dropped, and how it has held back the producer. It is "" if it did neither.
-func (r *Result) BackpressureText() string { return Joined("; ", r.DropText(), r.producerText()) }
-
 // DroppedByBroker returns how many messages a limit of the work queue is known to have dropped or dead-lettered.
 func (r *Result) DroppedByBroker() int64 {
 	return OrZero(r.Messages.Dropped) + OrZero(r.Messages.DroppedParked)
-}
-
-// DropText says how many messages a limit of the work queue has dropped, or that it may have. Otherwise it is "".
-func (r *Result) DropText() string {
-	setting := Plain(r.Signals.DropSetting)
-	switch parked := OrZero(r.Messages.DroppedParked); {
-	case setting == "":
-		return ""
-	case r.Messages.Dropped == nil:
-		return setting + " may have dropped messages, so only those with an effect count as handled"
-	case parked > 0:
-		return Plural(int(r.DroppedByBroker()), "message") + " dropped by " + setting + ", " + CountText(parked) + " of them to a dead-letter queue"
-	default:
-		return Plural(int(r.DroppedByBroker()), "message") + " dropped by " + setting
-	}
 }
 
 // ParkedByConsumers returns the share of the parked messages that are known to have been delivered, and so were work.
@@ -81,92 +58,68 @@ func (r *Result) ParkedByConsumers() float64 {
 	}
 }
 
-// producerText says how many publishes were nacked, blocked, held back or shed, why, and how long
-// messages waited to be accepted. It is "" if none was.
-func (r *Result) producerText() string {
-	b := r.Backpressure()
-	p := profile.Recorded(r.Profile)
-	causes := Joined("; ", r.nackedText(&b, p), r.blockedText(&b, p), b.heldBackText(p), b.shedText(p))
-	if causes == "" {
-		return ""
-	}
-	if b.Acceptance == nil {
-		return causes + "; the wait to be accepted was " + NotMeasured
-	}
-	wait := fmt.Sprintf("waited up to %s to be accepted (p99 %s)", DurationText(b.Acceptance.Max), DurationText(b.Acceptance.P99))
-	if b.NotAccepted > 0 {
-		return fmt.Sprintf("%s; %s never confirmed, and the others %s", causes, Plural(int(b.NotAccepted), "message"), wait)
-	}
-	return causes + "; messages " + wait
+// Values of Signals.FellBehind.
+const (
+	BehindProducer  = "producer"  // the broker did not get the offered load
+	BehindConsumers = "consumers" // the workers or the service did not finish what the broker got
+	BehindBoth      = "both"
+)
+
+// FellBehind reports whether messages were processed more slowly than they were offered, whoever
+// was too slow. Such a run is no evidence that its rate can be sustained.
+func (r *Result) FellBehind() bool { return r.HasFinding(CodeFellBehind) }
+
+// ProducerFellBehind reports whether the broker got less than the offered load. The run's
+// throughput is then only a lower bound of what the consumers can do, unless they fell behind too.
+func (r *Result) ProducerFellBehind() bool {
+	return r.Signals.FellBehind == BehindProducer || r.Signals.FellBehind == BehindBoth
 }
 
-func (r *Result) nackedText(b *Backpressure, p *profile.Profile) string {
-	if b.Nacked == 0 {
-		return ""
-	}
-	text := CountText(b.Nacked) + " of " + CountText(max(b.Nacked, b.Publishes)) + " publishes nacked"
-	switch {
-	case r.hadFault(profile.FaultQueueFull):
-		return text + " by a full queue (" + profile.FaultQueueFull + ")"
-	case p.Topology.MaxLength > 0:
-		return fmt.Sprintf("%s by a full queue (topology.max_length %d)", text, p.Topology.MaxLength)
-	default:
-		return text + ", as when a queue is full or unavailable"
-	}
+// ConsumersFellBehind reports whether the workers or the service finished less than the broker got.
+func (r *Result) ConsumersFellBehind() bool {
+	return r.FellBehind() && r.Signals.FellBehind != BehindProducer
 }
 
-func (r *Result) blockedText(b *Backpressure, p *profile.Profile) string {
-	if OrZero(b.BlockedSeconds) == 0 {
-		return ""
+// ClassesBehind returns the classes whose unfinished work grew, in the order of the profile.
+func (r *Result) ClassesBehind() (names []string) {
+	for _, name := range r.ClassNames() {
+		if c := r.Classes[name]; c != nil && OrZero(c.UnfinishedGrowth) > 0 {
+			names = append(names, name)
+		}
 	}
-	who := "publishers"
-	if OrZero(b.Blocked) > 0 {
-		who = Plural(int(*b.Blocked), "message")
-	}
-	cause := "a memory or disk alarm"
-	switch memory, disk := r.hadFault(profile.FaultMemoryAlarm) || r.MemoryLimit != nil, r.hadFault(profile.FaultDiskAlarm); {
-	case p.Broker != profile.BrokerRabbitMQ:
-		cause = "the broker's quota"
-	case memory && !disk:
-		cause = "a memory alarm"
-	case disk && !memory:
-		cause = "a disk alarm"
-	}
-	return who + " blocked for " + DurationText(*b.BlockedSeconds) + " by " + cause
+	return names
 }
 
-func (b *Backpressure) heldBackText(p *profile.Profile) string {
-	if OrZero(b.HeldBack) == 0 {
-		return ""
-	}
-	return fmt.Sprintf("%s held back by a full confirm window (load.confirm_window %d)", Plural(int(*b.HeldBack), "message"), p.Load.ConfirmWindow)
+// UnfinishedGrew reports whether the unfinished work grew, in total or in a class. Unlike FellBehind, that includes a
+// backlog that grew slowly, or in a small part of the load.
+func (r *Result) UnfinishedGrew() bool {
+	return OrZero(r.Signals.UnfinishedGrowth) > 0 || len(r.ClassesBehind()) > 0
 }
 
-func (b *Backpressure) shedText(p *profile.Profile) string {
-	switch {
-	case b.Shed == 0:
-		return ""
-	case p.Load.CatchUp == "shed":
-		return Plural(int(b.Shed), "message") + " shed for being late (load.catch_up shed)"
-	default:
-		return fmt.Sprintf("%s shed, not sent in time (load.shed_after %v)", Plural(int(b.Shed), "message"), p.Load.ShedAfter)
+// HeldTooLong reports whether Kafka or SQS has taken deliveries back from the built-in workers, because they were unacked
+// at profile.Profile.HoldLimit.
+func (r *Result) HeldTooLong(p *profile.Profile) bool {
+	if p.Workers.Poll.MaxInterval > 0 {
+		return r.Signals.ConsumerCancels > 0
 	}
+	if !p.SQS.FixedVisibility || p.Service.Configured() || r.Latency.Sojourn == nil {
+		return false
+	}
+
+	// SQS does not say why it delivers again, so nothing else may explain that.
+	unexplained := r.Messages.Redelivered
+	if !p.Topology.RetriesByCopy() {
+		unexplained -= r.Messages.RetriesScheduled
+	}
+	hasOtherCause := len(p.Faults) > 0 || p.WorstFail().Dies > 0
+	limit, _ := p.HoldLimit()
+	return unexplained > 0 && !hasOtherCause && r.Latency.Sojourn.Max >= limit.Seconds()
 }
 
-func (r *Result) hadFault(kind string) bool {
-	return slices.ContainsFunc(r.Faults, func(f Fault) bool { return f.Kind == kind })
-}
-
-// OutboxText gives the peak depth of the outbox if the relay fell behind: it limited the run, or more than a second of
-// the load waited for it. Otherwise it is "".
-func (r *Result) OutboxText() string {
-	if r.Publish.Relay == nil || r.Publish.Relay.PendingMax == nil {
-		return ""
-	}
-	depth := *r.Publish.Relay.PendingMax
-	isLimit := r.Bottleneck != nil && r.Bottleneck.Name == BottleneckOutboxRelay
-	if !isLimit && float64(depth) <= max(1, OrZero(r.Rates.Offered)) {
-		return ""
-	}
-	return "up to " + Plural(int(depth), "row") + " waited for the relay"
+// MemoryLimit is what topology.memory_limit did. Signals has the time for which publishers were blocked.
+type MemoryLimit struct {
+	Bytes int64 `json:"bytes"`
+	// BlockedAtBacklog is the number of confirmed and unfinished messages when a publisher was first blocked; null if none was.
+	BlockedAtBacklog *int64 `json:"blocked_at_backlog"`
+	AlarmAtEnd       *bool  `json:"alarm_at_end"` // after the drain; null if the broker did not say
 }

@@ -118,8 +118,5 @@ func (b *Bottleneck) String() string {
 	if b == nil {
 		return "Bottleneck: unknown. This result has no stages; run the profile again."
 	}
-	return "Bottleneck: " + b.Description()
+	return "Bottleneck: " + Joined(" ", b.Label()+".", b.Evidence, b.Advice)
 }
-
-// Description returns the label, the evidence and the advice, as sentences.
-func (b *Bottleneck) Description() string { return Joined(" ", b.Label()+".", b.Evidence, b.Advice) }

@@ -30,20 +30,3 @@ type Quota struct {
 	Calls   int64 `json:"calls"`
 	Refused int64 `json:"refused"`
 }
-
-// Text says how many messages suffered from another's failure, or is "". It is "" for nil too.
-func (b *Batches) Text() string {
-	if b == nil || b.InnocentRetried+b.InnocentParked == 0 {
-		return ""
-	}
-	return Plural(int(b.InnocentRetried), "valid message") + " retried, and " + CountText(b.InnocentParked) +
-		" parked, for the failure of another in their batch"
-}
-
-// Text counts the refused calls, or is "" for nil.
-func (q *Quota) Text() string {
-	if q == nil {
-		return ""
-	}
-	return CountText(q.Refused) + " of " + Plural(int(q.Calls), "call") + " refused"
-}

@@ -74,24 +74,6 @@ func (all Checks) Unchecked() (names []string) {
 	return names
 }
 
-// Reasons returns the names and the evidence of the checks. Those with the same evidence share a
-// text.
-func (all Checks) Reasons() (texts []string) {
-	names := map[string][]string{}
-	for _, c := range all {
-		names[c.Evidence] = append(names[c.Evidence], CheckWords(c.Name))
-	}
-	for _, c := range all {
-		if names[c.Evidence][0] == CheckWords(c.Name) {
-			texts = append(texts, strings.Join(names[c.Evidence], ", ")+": "+c.Evidence)
-		}
-	}
-	return texts
-}
-
-// Unchecked returns the names of the run's checks that could not be made.
-func (r *Result) Unchecked() []string { return r.Checks.Unchecked() }
-
 // NotChecked returns the end of a verdict's first line, such as "; acks and order not checked", or ""
 // without names.
 func NotChecked(names []string) string {

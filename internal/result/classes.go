@@ -1,7 +1,6 @@
 package result
 
 import (
-	"cmp"
 	"slices"
 	"strings"
 
@@ -111,50 +110,12 @@ func (r *Result) RateOfClassLimit(p *profile.Profile, class string) *float64 {
 
 // ClassMissed reports whether a class has a measured value that misses a threshold.
 func ClassMissed(class string, thresholds []ThresholdOutcome) bool {
-	return missedBelow(ClassPath(class, ""), thresholds)
+	return MissedBelow(ClassPath(class, ""), thresholds)
 }
 
-// missedBelow reports whether a measured value whose path has this prefix misses a threshold.
-func missedBelow(prefix string, thresholds []ThresholdOutcome) bool {
+// MissedBelow reports whether a measured value whose path has this prefix misses a threshold.
+func MissedBelow(prefix string, thresholds []ThresholdOutcome) bool {
 	return slices.ContainsFunc(thresholds, func(t ThresholdOutcome) bool {
 		return strings.HasPrefix(strings.TrimSpace(t.Expression), prefix) && t.IsMissed()
 	})
-}
-
-// DelayedClasses returns the classes whose wait needs an explanation: those that missed a threshold, and then those that
-// waited for other classes.
-func (r *Result) DelayedClasses() []string {
-	var missed, others []string
-	for _, name := range r.ClassNames() {
-		switch c := r.Classes[name]; {
-		case c == nil || c.Bottleneck == nil || c.Bottleneck.Name == BottleneckNone:
-		case ClassMissed(name, r.Thresholds):
-			missed = append(missed, name)
-		case c.Bottleneck.Name != BottleneckOwnClass:
-			others = append(others, name)
-		}
-	}
-	return append(missed, others...)
-}
-
-// ClassesWorstFirst returns the names of the classes; see worstFirst.
-func (r *Result) ClassesWorstFirst() []string { return r.worstFirst(r.ClassNames(), ClassPath) }
-
-// worstFirst sorts classes or queues: those that missed a threshold come first, and then those with the highest age.
-func (r *Result) worstFirst(names []string, pathOf func(name, path string) string) []string {
-	var missed, others []string
-	ages := map[string]float64{}
-	for _, name := range names {
-		ages[name], _, _ = r.Lookup(pathOf(name, OldestAgePath))
-		if missedBelow(pathOf(name, ""), r.Thresholds) {
-			missed = append(missed, name)
-		} else {
-			others = append(others, name)
-		}
-	}
-
-	oldestFirst := func(a, b string) int { return cmp.Compare(ages[b], ages[a]) }
-	slices.SortStableFunc(missed, oldestFirst)
-	slices.SortStableFunc(others, oldestFirst)
-	return append(missed, others...)
 }

@@ -49,49 +49,24 @@ func (r *Result) Counted() []Effects {
 	return slices.DeleteFunc(slices.Clone(r.Service.Effects), func(e Effects) bool { return e.Total == 0 })
 }
 
-// CountedText names each of Counted.
-func (r *Result) CountedText() (texts []string) {
-	for _, e := range r.Counted() {
-		text := SourceText(e.Source)
-		if e.Unnamed > 0 {
-			text += " that name a message"
-		}
-		if e.NotCompared != "" {
-			text += " (only identical repeats)"
-		}
-		if e.Source == profile.SourceMail && e.Absorbed > 0 { // the recipient may still see them
-			text += " (" + CountText(e.Absorbed) + " sent again with the same Message-ID)"
-		}
-		texts = append(texts, text)
-	}
-	return texts
-}
-
-// EffectsText returns the number of effects in each source, such as "120 mails", or "".
-func (r *Result) EffectsText() (text string) {
-	for _, e := range r.Counted() {
-		noun := map[string]string{
-			profile.SourceEvent: "events", profile.SourceCommand: "effects of service.done.command", profile.SourceHTTP: "HTTP calls", profile.SourceMail: "mails",
-		}[e.Source]
-		if e.Unnamed > 0 {
-			noun += " (and " + CountText(e.Unnamed) + " about no message)"
-		}
-		text = Joined(", ", text, CountText(e.Total)+" "+noun)
-	}
-	return text
-}
-
-// MessagesText returns a number of messages, such as "1 message".
-func MessagesText(n int) string {
-	if n == 1 {
-		return "1 message"
-	}
-	return CountText(int64(n)) + " messages"
-}
-
 // The question about late events, and its two answers.
 const (
 	DoubtSkipped = "the service may mean to skip events that come after a newer one of their order"
 	FixSkipLate  = "if only the newest event counts, put under service: late_events: skip"
 	FixApplyLate = "if every event must take effect as in the published order, put under service: late_events: apply"
 )
+
+// CheckFollowUps is the check that a consumer has published the same events as without a fault. Only a drill
+// of a consumer that publishes events has it.
+const CheckFollowUps = "follow-ups"
+
+// UseOutbox is the fix for a consumer that loses the event of a message which it has committed.
+const UseOutbox = "write the event to an outbox in the transaction of the effect, and let a relay publish it with confirms"
+
+// FollowUps is what a drill has concluded about the events that a consumer publishes. A route is an exchange and
+// a routing key, as "shop/order.reserved".
+type FollowUps struct {
+	Checked    []string `json:"checked"`     // the routes on which no event is missing
+	Lost       int64    `json:"lost"`        // the messages that are proven to lack one
+	NotChecked string   `json:"not_checked"` // why some route is undecided, or ""
+}

@@ -1,8 +1,6 @@
 package result
 
-import (
-	"slices"
-)
+import "slices"
 
 // ServiceExit is an exit of a process of a user's service that no fault caused.
 type ServiceExit struct {

@@ -22,18 +22,18 @@ func Evaluate(thresholds []profile.Threshold, r *Result) []ThresholdOutcome {
 // Judge judges one threshold by what the result proves of its measure.
 func (r *Result) Judge(t profile.Threshold) ThresholdOutcome {
 	if t.Word != "" {
-		return r.judgeWord(t)
+		return judgeWord(r, t)
 	}
 
 	if !t.IsUpperLimit() {
-		return r.judgeFigure(t, r.measured(t.Path))
+		return judgeFigure(r, t, storedFigure(r, t.Path))
 	}
 
-	figure := r.ofValidMessages(t.Path)
+	figure := OfValidMessages(r, t.Path)
 	if t.InProduction {
-		figure = r.inProduction(t.Path, figure)
+		figure = figureInProduction(r, t.Path, figure)
 	}
-	out := r.judgeFigure(t, figure)
+	out := judgeFigure(r, t, figure)
 	if u := r.UnhandledAt(t.Path); u != nil {
 		out.LeftOut = u.Allowed
 	}
@@ -41,32 +41,32 @@ func (r *Result) Judge(t profile.Threshold) ThresholdOutcome {
 }
 
 // judgeFigure is Judge, but gives a recovery its bound as it is stored.
-func (r *Result) judgeFigure(t profile.Threshold, f Figure) ThresholdOutcome {
+func judgeFigure(r *Result, t profile.Threshold, f Figure) ThresholdOutcome {
 	out := Judge(t, f)
-	if s := r.stormAt(t.Path); s.LoadEndedFirst() && f == r.measured(t.Path) {
+	if s := stormAt(r, t.Path); s.LoadEndedFirst() && f == storedFigure(r, t.Path) {
 		out.AtLeast = s.RecoveryAtLeastSeconds
 	}
 	return out
 }
 
 // judgeWord judges a threshold on the outcome of a storm. Under further load, it might have recovered or not.
-func (r *Result) judgeWord(t profile.Threshold) ThresholdOutcome {
+func judgeWord(r *Result, t profile.Threshold) ThresholdOutcome {
 	out := ThresholdOutcome{Expression: t.Text}
 	out.Word, _ = r.Outcome(t.Path)
 	out.OK = out.Word == t.Word
 	switch needsLoad := t.Word == StormRecovered || t.Word == StormMetastable; {
 	case out.Word == "":
 		return out.leftOpen(ByNotMeasured)
-	case needsLoad && !out.OK && r.stormAt(t.Path).LoadEndedFirst():
+	case needsLoad && !out.OK && stormAt(r, t.Path).LoadEndedFirst():
 		return out.leftOpen(ByRecovery)
 	default:
 		return out
 	}
 }
 
-// measured returns the figure that is stored at a path.
-func (r *Result) measured(path string) Figure {
-	if s := r.stormAt(path); s.LoadEndedFirst() { // the recovery takes longer than that, not as long
+// storedFigure returns the figure that is stored at a path.
+func storedFigure(r *Result, path string) Figure {
+	if s := stormAt(r, path); s.LoadEndedFirst() { // the recovery takes longer than that, not as long
 		return AtLeast(math.Nextafter(*s.RecoveryAtLeastSeconds, math.Inf(1)), ByRecovery)
 	}
 	if r.IsUnknownPercentile(path) {
@@ -76,13 +76,13 @@ func (r *Result) measured(path string) Figure {
 		return Exactly(&value)
 	}
 	if strings.HasSuffix(path, "backlog.drain_seconds") && r.Backlog != nil && !r.Backlog.ToppedUp && r.Messages.QueuedAtEnd > 0 {
-		return AtLeast(r.consumedFor(), ByUnfinished)
+		return AtLeast(consumedFor(r), ByUnfinished)
 	}
 	return Figure{}
 }
 
 // consumedFor returns for how many seconds the consumers of a backlog have run.
-func (r *Result) consumedFor() (seconds float64) {
+func consumedFor(r *Result) (seconds float64) {
 	for _, p := range r.Phases {
 		if p.Name == "load" || p.Name == "drain" {
 			seconds += p.EndSeconds - p.StartSeconds

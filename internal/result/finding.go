@@ -109,11 +109,6 @@ func (r *Result) FindingMessage(code string) (message string, found bool) {
 	return f.Message(), found
 }
 
-// Diagnoses returns the findings for which IsDiagnosis holds, errors first.
-func (r *Result) Diagnoses() []Finding {
-	return slices.DeleteFunc(slices.Clone(r.Findings), func(f Finding) bool { return !IsDiagnosis(f.Code) })
-}
-
 // Severity is the importance of a finding.
 type Severity string
 
@@ -131,4 +126,27 @@ func ErrorIf(failing bool) Severity {
 		return Error
 	}
 	return Warning
+}
+
+// Problem is one reason that a run did not pass, for a reader. Its parts are clauses without a full
+// stop, and are untrusted text. Why and Fix are "" if they are not known.
+type Problem struct{ What, Why, Fix string }
+
+// Text joins the cause and the fix.
+func (p Problem) Text() string { return Joined("; ", p.Why, p.Fix) }
+
+// LogsManyErrors reports whether such an error concerns most messages, although nothing was broken on purpose.
+func (r *Result) LogsManyErrors() bool {
+	return slices.ContainsFunc(r.Findings, func(f Finding) bool { return f.Code == CodeLoggedError && f.Severity == Warning })
+}
+
+// FirstMessages returns what happened to the first messages, if none was seen to take effect.
+func (r *Result) FirstMessages() (f Finding, found bool) {
+	if f, found = r.Finding(CodeSetupSuspect); found {
+		return f, true
+	}
+	if c := r.Commits(); c != nil && c.Count > 0 && r.Observed.Lacks(SeeEffects) {
+		return r.Finding(CodeNoKnownID)
+	}
+	return f, false
 }

@@ -20,3 +20,11 @@ func TestFinding_isStoredWithItsPartsAndOneMessage(t *testing.T) {
 		t.Errorf("%+v is stored as %s, and read as %+v", f, data, read)
 	}
 }
+
+func TestFinding_headlineAndRemedy(t *testing.T) {
+	t.Parallel()
+	loop := Finding{Severity: Error, Code: CodeRequeueLoop, What: "3 looped", Why: "no limit", Fix: "add one; or two"}
+	if loop.Headline() != "3 looped: no limit" || loop.Remedy() != "add one; or two" {
+		t.Errorf("headline %q, remedy %q", loop.Headline(), loop.Remedy())
+	}
+}

@@ -150,3 +150,11 @@ func Joined(separator string, parts ...string) string {
 
 // Plain escapes untrusted text for a terminal and keeps it on one line.
 func Plain(text string) string { return profile.Printable(text) }
+
+// MessagesWere starts a sentence, as in "3 messages were".
+func MessagesWere(n int64) string {
+	if n == 1 {
+		return "1 message was"
+	}
+	return CountText(n) + " messages were"
+}

@@ -1,8 +1,9 @@
 package result
 
 import (
-	"cmp"
 	"slices"
+
+	"spillway/internal/profile"
 )
 
 // NotMeasured is shown in place of a measure that is null.
@@ -30,11 +31,8 @@ const (
 	UnsmoothedStormPath = "retry_storm.size_per_second"
 )
 
-// Measures returns the four measures in display order.
-func Measures() []Measure { return MeasuresOf() }
-
-// MeasuresOf returns the four measures, with the paths by which these runs can be compared.
-func MeasuresOf(runs ...*Result) []Measure {
+// Measures returns the four measures in display order, with the paths by which these runs can be compared.
+func Measures(runs ...*Result) []Measure {
 	return []Measure{
 		{Name: OldestAgeName, Path: OldestAgePath, Statistic: "maximum"},
 		{Name: ConfirmLatencyName, Path: "latency_seconds.confirm.p99", Statistic: "p99"},
@@ -48,6 +46,14 @@ const OldestAgePath = "oldest_age_seconds.unsettled.max"
 
 // BrokerMemory is the measure that joins the four where a sweep varies a condition.
 var BrokerMemory = Measure{Name: "Broker's peak memory", Path: "utilization.broker_memory_peak_bytes", Unit: "bytes", Statistic: "maximum"}
+
+// BrokerCPU is the measure that joins BrokerMemory where a sweep varies a condition.
+var BrokerCPU = Measure{Name: "Broker's CPU time per message", Path: "utilization.broker_cpu_seconds_per_message", Statistic: "mean"}
+
+// NamesBrokerMemory reports whether a threshold of the profile needs BrokerMemory.
+func NamesBrokerMemory(p *profile.Profile) bool {
+	return slices.ContainsFunc(p.ParsedThresholds(), func(t profile.Threshold) bool { return t.Path == BrokerMemory.Path })
+}
 
 // StormSizePath returns StormPath, or UnsmoothedStormPath if one of the runs has only that. The two
 // differ severalfold, so all runs of a comparison must be read by the same one.
@@ -68,11 +74,6 @@ func (m Measure) Value(r *Result) (float64, bool) {
 	}
 	x, ok, err := r.Lookup(m.Path)
 	return x, ok && err == nil
-}
-
-// ShownPeak returns the peak rate of returns for a reader, or nil if it was not measured.
-func (s *Storm) ShownPeak() *float64 {
-	return cmp.Or(s.SmoothedPerSecond, s.PeakReturnsPerSecond, s.SizePerSecond)
 }
 
 // InProduction returns the production time that follows the measure's text, or "".

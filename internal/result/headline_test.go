@@ -1,8 +1,6 @@
 package result
 
-import (
-	"testing"
-)
+import "testing"
 
 func TestMeasures_haveValidPaths(t *testing.T) {
 	t.Parallel()
@@ -28,7 +26,7 @@ func TestStormSizePath(t *testing.T) {
 		"beside an earlier release":    {[]*Result{current, earlier}, "375 returns/s"},
 		"beside a run without a storm": {[]*Result{current, {}}, "44.6 returns/s"},
 	} {
-		if got := MeasuresOf(row.runs...)[2].Text(current); got != row.want {
+		if got := Measures(row.runs...)[2].Text(current); got != row.want {
 			t.Errorf("%s: %s, want %s", name, got, row.want)
 		}
 	}

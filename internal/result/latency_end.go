@@ -1,8 +1,6 @@
 package result
 
-import (
-	"regexp"
-)
+import "regexp"
 
 // LatencyEnd returns what ends the run's end-to-end latencies: EndCommit or one of the others, or ""
 // if that is unknown. Those of the built-in workers end at their commit.

@@ -32,7 +32,7 @@ func (r *Result) Lookup(path string) (value float64, ok bool, err error) {
 	if err := CheckPath(path); err != nil {
 		return 0, false, err
 	}
-	v := r.find(path)
+	v := valueAt(r, path)
 	if !v.IsValid() || !r.Known(path) {
 		return 0, false, nil
 	}
@@ -49,14 +49,14 @@ func (r *Result) Outcome(path string) (string, error) {
 	if owner, isOutcome := strings.CutSuffix(path, ".outcome"); !isOutcome || typeAt(owner) != reflect.TypeFor[Storm]() {
 		return "", fmt.Errorf("%q %w", path, ErrNoOutcome)
 	}
-	if v := r.find(path); v.IsValid() {
+	if v := valueAt(r, path); v.IsValid() {
 		return v.String(), nil
 	}
 	return "", nil
 }
 
-// find returns the value at a valid path, or the zero Value if r has none there.
-func (r *Result) find(path string) reflect.Value {
+// valueAt returns the value at a valid path, or the zero Value if r has none there.
+func valueAt(r *Result, path string) reflect.Value {
 	v := reflect.ValueOf(r).Elem()
 	for part := range strings.SplitSeq(path, ".") {
 		v = step(v, part)

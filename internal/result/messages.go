@@ -106,11 +106,29 @@ func (m *Messages) where(parked bool) string {
 		}
 		parts = append(parts, part)
 	}
-	switch more := len(queues) - maxQueuesNamed; {
-	case more == 1:
-		parts = append(parts, "and 1 more queue")
-	case more > 1:
-		parts = append(parts, "and "+CountText(int64(more))+" more queues")
+	if more := len(queues) - maxQueuesNamed; more > 0 {
+		parts = append(parts, "and "+Plural(more, "more queue"))
 	}
 	return strings.Join(parts, ", ")
+}
+
+// ValidEverParked returns the number of valid messages that were parked, including those that a redrive has
+// recovered. Unlike Messages.ParkedByReason, it counts the copies of a message once.
+func (r *Result) ValidEverParked() int64 {
+	m := &r.Messages
+	return OrZero(m.ParkedValid) + OrZero(m.ExpiredValid) + r.UnparkedByRedrive()
+}
+
+// UnparkedByRedrive returns the number of messages that a redrive moved, and that were not parked again
+// by the end of the run. They were applied, or are still queued.
+func (r *Result) UnparkedByRedrive() int64 {
+	if r.Redrive == nil {
+		return 0
+	}
+	return max(0, r.Redrive.Parked-r.Redrive.Duplicates-r.Messages.Parked)
+}
+
+// CountsValid reports whether messages were offered and no finding disputes their counts.
+func (r *Result) CountsValid() bool {
+	return r.Messages.Offered > 0 && !r.HasFinding(CodeAccount)
 }

@@ -67,12 +67,12 @@ func (o *Observed) UnmarshalJSON(text []byte) error {
 }
 
 // OmitUnobserved sets to null what depends on something outside r.Observed.
-func (r *Result) OmitUnobserved() {
+func OmitUnobserved(r *Result) {
 	o := r.Observed
 	m := &r.Messages
 	rates := &r.Rates
 	if o.Lacks(SeeDeliveries) {
-		r.omit("messages.delivered", "messages.redelivered", "messages.retries_scheduled")
+		omit(r, "messages.delivered", "messages.redelivered", "messages.retries_scheduled")
 		m.Delivered, m.Redelivered, m.RetriesScheduled, rates.Delivered = 0, 0, 0, nil
 	}
 	if o.Lacks(SeeEachDelivery | SeeEffects) {
@@ -82,16 +82,16 @@ func (r *Result) OmitUnobserved() {
 		rates.Acked = nil
 	}
 	if o.Lacks(SeeEffects) {
-		r.omit("messages.applied")
+		omit(r, "messages.applied")
 	}
 	if o.Lacks(SeeEffects) || m.Settled > 0 { // only the messages that the broker dropped are known to be lost
-		r.omitIfZero("messages.lost")
+		omitIfZero(r, "messages.lost")
 	}
 	if o.Lacks(SeeDuplicates) {
-		r.omitIfZero("messages.duplicate_effects", "messages.missing_effects")
+		omitIfZero(r, "messages.duplicate_effects", "messages.missing_effects")
 	}
 	if m.NotAudited > 0 { // a violation may be in the place that was not read
-		r.omitIfZero("messages.lost", "messages.duplicate_effects", "messages.missing_effects")
+		omitIfZero(r, "messages.lost", "messages.duplicate_effects", "messages.missing_effects")
 	}
 	if o.Lacks(SeeEffects | SeeMessages) {
 		rates.Applied = nil
@@ -101,10 +101,10 @@ func (r *Result) OmitUnobserved() {
 		r.Inbox.WALBytesPerMessage = nil
 	}
 	if o.Lacks(SeeHandlers) {
-		r.omit("messages.duplicate_deliveries", "inbox.duplicates_absorbed")
+		omit(r, "messages.duplicate_deliveries", "inbox.duplicates_absorbed")
 	}
 	if o.Lacks(SeeInternals) {
-		r.omit("signals.breaker_opens", "signals.consumer_cancels")
+		omit(r, "signals.breaker_opens", "signals.consumer_cancels")
 	}
 	if o.Lacks(SeeMessages) {
 		rates.Parked = nil
@@ -112,7 +112,7 @@ func (r *Result) OmitUnobserved() {
 }
 
 // omit makes the counts at the paths null.
-func (r *Result) omit(paths ...string) {
+func omit(r *Result, paths ...string) {
 	for _, path := range paths {
 		if r.Known(path) {
 			r.NotMeasured = append(r.NotMeasured, path)
@@ -122,10 +122,10 @@ func (r *Result) omit(paths ...string) {
 
 // omitIfZero makes the counts at the paths null unless they are positive. An incomplete observation
 // proves what it found, but not that there was nothing to find.
-func (r *Result) omitIfZero(paths ...string) {
+func omitIfZero(r *Result, paths ...string) {
 	for _, path := range paths {
 		if n, _, _ := r.Lookup(path); n == 0 {
-			r.omit(path)
+			omit(r, path)
 		}
 	}
 }

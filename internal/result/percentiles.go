@@ -14,8 +14,8 @@ import (
 // This file has the percentiles that are unknown for lack of samples. They are NaN here, and null in JSON.
 
 // OmitPercentiles makes the percentiles unknown of each latency that has fewer than minSamples.
-func (r *Result) OmitPercentiles(minSamples int64) {
-	for _, l := range r.latencies() {
+func OmitPercentiles(r *Result, minSamples int64) {
+	for _, l := range latenciesOf(r) {
 		if l.Count < minSamples {
 			l.omitPercentiles()
 		}
@@ -24,7 +24,7 @@ func (r *Result) OmitPercentiles(minSamples int64) {
 
 // LacksPercentiles reports whether OmitPercentiles has made any unknown.
 func (r *Result) LacksPercentiles() bool {
-	return slices.ContainsFunc(r.latencies(), (*Latency).LacksPercentiles)
+	return slices.ContainsFunc(latenciesOf(r), (*Latency).LacksPercentiles)
 }
 
 // IsUnknownPercentile reports whether a path names such a percentile.
@@ -33,12 +33,12 @@ func (r *Result) IsUnknownPercentile(path string) bool {
 	if !isPercentile || typeAt(owner) != reflect.TypeFor[Latency]() {
 		return false
 	}
-	median := r.find(owner + ".p50")
+	median := valueAt(r, owner+".p50")
 	return median.IsValid() && math.IsNaN(median.Float())
 }
 
-// latencies returns all that were measured.
-func (r *Result) latencies() []*Latency {
+// latenciesOf returns all that were measured.
+func latenciesOf(r *Result) []*Latency {
 	l := &r.Latency
 	all := []*Latency{l.Confirm, l.Acceptance, l.Sojourn, l.SojournUncorrected, l.Service, l.ScheduleLag, l.RelayLag, l.DelayError, l.Response}
 	for _, c := range r.Classes {

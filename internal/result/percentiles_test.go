@@ -12,7 +12,7 @@ import (
 func TestOmitPercentiles_staysUnknownWhenSaved(t *testing.T) {
 	t.Parallel()
 	r := &Result{Latency: Latencies{Confirm: &Latency{Count: 40, P1: new(1.0), P50: 2, P99: 3, Max: 4}}}
-	r.OmitPercentiles(100)
+	OmitPercentiles(r, 100)
 	if median := r.Clone().Latency.Confirm.RoughMedian(); median != 2 {
 		t.Errorf("the rough median is %v, want 2", median)
 	}
@@ -38,28 +38,13 @@ func TestOmitPercentiles_reachesEveryLatency(t *testing.T) {
 	for _, path := range Paths() {
 		if owner, isLatency := strings.CutSuffix(strings.ReplaceAll(path, "*", "a"), ".p999"); isLatency {
 			all = append(all, &Latency{Count: 1})
-			r.find(owner).Set(reflect.ValueOf(all[len(all)-1]))
+			valueAt(r, owner).Set(reflect.ValueOf(all[len(all)-1]))
 		}
 	}
-	r.OmitPercentiles(2)
+	OmitPercentiles(r, 2)
 	for i, l := range all {
 		if !math.IsNaN(l.P99) {
 			t.Errorf("latency %d of %d keeps its p99", i+1, len(all))
-		}
-	}
-}
-
-func TestAnswer_startsWithAServerThatDied(t *testing.T) {
-	t.Parallel()
-	const died = "postgres exited unexpectedly"
-	r := &Result{Verdict: Fail, Run: Run{ExitCode: ExitBroken}, Messages: Messages{Offered: 9, Lost: 1}, Findings: []Finding{
-		{Severity: Error, Code: CodeLost, What: "lost: 1"},
-		{Severity: Error, Code: CodeServerDied, What: died},
-		{Severity: Error, Code: CodeAutoAck, What: "the workers ack early"},
-	}}
-	for _, text := range []string{r.Problems()[0].What, r.FirstError(), r.Sentence()} {
-		if !strings.HasPrefix(text, died) {
-			t.Errorf("%q does not start with the server", text)
 		}
 	}
 }

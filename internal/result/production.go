@@ -2,7 +2,7 @@ package result
 
 import (
 	"cmp"
-	"fmt"
+	"encoding/json"
 	"math"
 	"slices"
 	"strconv"
@@ -23,8 +23,8 @@ const (
 	// minScaledRatio is the lowest ratio of a time to its part that is not shortened, such as the
 	// handler's time. That part then adds at most a fifth to the production time.
 	minScaledRatio = 5
-	// ageSampleSeconds is the interval at which ages are sampled.
-	ageSampleSeconds = 0.1
+	// AgeSampleSeconds is the interval at which ages are sampled.
+	AgeSampleSeconds = 0.1
 )
 
 // Production returns the production values of a run. All are null if it was not shortened, or if a
@@ -34,20 +34,20 @@ func (r *Result) Production() (p Production) {
 	if !shortened || r.HasFinding(CodeUnscaledTimer) {
 		return p
 	}
-	if age := r.OldestAge.Unsettled; age != nil && r.ageScales(age.Max) {
+	if age := r.OldestAge.Unsettled; age != nil && ageScales(r, age.Max) {
 		p.OldestAge = Number(age.Max / scale)
 	}
-	p.Recovery = r.productionRecovery(&r.RetryStorm)
-	if r.parkedByFault() {
+	p.Recovery = ProductionRecovery(r, &r.RetryStorm)
+	if parkedByFault(r) {
 		p.Parked = Number(float64(r.Messages.Parked) / scale)
 	}
 	return p
 }
 
-// inProduction returns what the figure at a path would be with the full delays and faults. Those make no time
+// figureInProduction returns what the figure at a path would be with the full delays and faults. Those make no time
 // shorter, and none longer than by the scale, unless a timer that was not shortened comes into play.
-func (r *Result) inProduction(path string, f Figure) Figure {
-	scale := r.statedScale()
+func figureInProduction(r *Result, path string, f Figure) Figure {
+	scale := statedScale(r)
 	mayBeRetried := r.Messages.RetriesScheduled > 0 || !r.Known("messages.retries_scheduled")
 	isAffected := len(r.Faults) > 0 || (mayBeRetried && !strings.HasPrefix(totalOf(path), "latency_seconds.confirm."))
 	if scale == 1 || !isAffected || !f.isKnown {
@@ -58,18 +58,18 @@ func (r *Result) inProduction(path string, f Figure) Figure {
 	switch {
 	case r.HasFinding(CodeUnscaledTimer):
 		return AtLeast(f.Low, ByShortening)
-	case IsRecoveryPath(path) && r.scaledRecovery(f.Low) != nil, totalOf(path) == OldestAgePath && isShortened && r.ageScales(f.Low):
+	case IsRecoveryPath(path) && ScaledRecovery(r, f.Low) != nil, totalOf(path) == OldestAgePath && isShortened && ageScales(r, f.Low):
 		return Between(f.Low/scale, f.High/scale, f.OpenBy)
 	case math.IsInf(f.High, 1):
 		return f
 	default:
-		return Between(f.Low, min(f.High/scale, r.withRetriesLast(path)), ByShortening)
+		return Between(f.Low, min(f.High/scale, withRetriesLast(r, path)), ByShortening)
 	}
 }
 
 // withRetriesLast returns an upper bound of the percentile at a path, however long the retried messages wait. It is
 // infinite if they may reach that percentile, or delay other messages.
-func (r *Result) withRetriesLast(path string) float64 {
+func withRetriesLast(r *Result, path string) float64 {
 	owner, key, _ := strings.CutLast(path, ".")
 	own := slices.IndexFunc(percentileKeys, func(k percentileKey) bool { return k.name == key })
 	count, isLatency, _ := r.Lookup(owner + ".count")
@@ -80,36 +80,36 @@ func (r *Result) withRetriesLast(path string) float64 {
 
 	for _, higher := range percentileKeys[own:] {
 		if higher.share >= percentileKeys[own].share+float64(r.Messages.RetriesScheduled)/count {
-			return r.ofValidMessages(owner + "." + higher.name).High
+			return OfValidMessages(r, owner+"."+higher.name).High
 		}
 	}
 	return math.Inf(1)
 }
 
-// fastest returns the latency of a message that met no fault, delay or backlog.
-func (r *Result) fastest() float64 {
+// fastestLatency returns the latency of a message that met no fault, delay or backlog.
+func fastestLatency(r *Result) float64 {
 	if l := r.Latency.Sojourn; l != nil {
 		return l.Min
 	}
 	return 0
 }
 
-// disturbed reports whether a fault has raised the ages or the retries.
-func (r *Result) disturbed() bool {
+// wasDisturbed reports whether a fault has raised the ages or the retries.
+func wasDisturbed(r *Result) bool {
 	return slices.ContainsFunc(r.Faults, func(f Fault) bool { return f.Storm != nil && f.Storm.Outcome != "" && f.Storm.Outcome != StormStable })
 }
 
 // ageScales reports whether the oldest age comes from a fault or from retry delays, and not from the
 // handler or from a backlog that the load alone has caused. Without a drain, it is only a lower bound.
-func (r *Result) ageScales(age float64) bool {
-	if age == 0 || r.HasFinding(CodeNotDrained) || age < minScaledRatio*r.fastest() {
+func ageScales(r *Result, age float64) bool {
+	if age == 0 || r.HasFinding(CodeNotDrained) || age < minScaledRatio*fastestLatency(r) {
 		return false
 	}
 	explained := 0.0
 	if wait := r.OldestAge.Retry; wait != nil && wait.Max > 0 {
-		explained = float64(r.Messages.MaxRetries()) * (wait.Max + ageSampleSeconds)
+		explained = float64(r.Messages.MaxRetries()) * (wait.Max + AgeSampleSeconds)
 	}
-	if r.disturbed() {
+	if wasDisturbed(r) {
 		for _, f := range r.Faults {
 			explained += f.EndSeconds - f.StartSeconds
 		}
@@ -118,22 +118,22 @@ func (r *Result) ageScales(age float64) bool {
 	return age-explained <= age/minScaledRatio
 }
 
-// productionRecovery returns the production time of a measured recovery, or nil.
-func (r *Result) productionRecovery(s *Storm) *float64 {
+// ProductionRecovery returns the production time of a measured recovery, or nil.
+func ProductionRecovery(r *Result, s *Storm) *float64 {
 	if s.Outcome != StormRecovered || s.RecoverySeconds == nil {
 		return nil
 	}
-	return r.scaledRecovery(*s.RecoverySeconds)
+	return ScaledRecovery(r, *s.RecoverySeconds)
 }
 
-// scaledRecovery returns nil for a recovery so short that the handler, the sampling or the circuit
+// ScaledRecovery returns nil for a recovery so short that the handler, the sampling or the circuit
 // breaker has decided it.
-func (r *Result) scaledRecovery(seconds float64) *float64 {
+func ScaledRecovery(r *Result, seconds float64) *float64 {
 	scale, shortened := r.TimeScale()
 	if !shortened || r.HasFinding(CodeUnscaledTimer) {
 		return nil
 	}
-	unscaled := max(r.fastest(), ageSampleSeconds)
+	unscaled := max(fastestLatency(r), AgeSampleSeconds)
 	if r.Signals.BreakerOpens > 0 {
 		breaker, _ := profile.Recorded(r.Profile).FirstBreaker()
 		unscaled = max(unscaled, breaker.OpenFor.Seconds())
@@ -146,9 +146,9 @@ func (r *Result) scaledRecovery(seconds float64) *float64 {
 
 // parkedByFault reports whether the parked messages are all due to faults, so that their number grows
 // with the faults' length.
-func (r *Result) parkedByFault() bool {
+func parkedByFault(r *Result) bool {
 	m := &r.Messages
-	if m.Parked == 0 || OrZero(m.ParkedValid) != m.Parked || !r.disturbed() {
+	if m.Parked == 0 || OrZero(m.ParkedValid) != m.Parked || !wasDisturbed(r) {
 		return false
 	}
 	p := profile.Recorded(r.Profile)
@@ -174,36 +174,29 @@ func InProduction(seconds *float64) string {
 	return " (" + DurationText(*seconds) + " in production)"
 }
 
-// FaultLengthText returns the length of a fault, with its production time in a shortened run.
-func (r *Result) FaultLengthText(f *Fault) string {
-	length := f.EndSeconds - f.StartSeconds
-	if scale, shortened := r.TimeScale(); shortened && length >= ageSampleSeconds {
-		return DurationText(length) + InProduction(Number(length/scale))
+// TimeScale returns the factor by which the run shortened its retry delays, and whether it did. A time of such a run
+// stands for that time divided by the factor: its production time. For a user's service, that holds only if its retries
+// waited in the broker (see ShortenedDelays.Incomplete); otherwise the factor is 1.
+func (r *Result) TimeScale() (scale float64, shortened bool) {
+	if scale = statedScale(r); scale == 1 {
+		return 1, false
 	}
-	return DurationText(length)
+	if s := r.Service; s != nil && (s.Shortened == nil || s.Shortened.Incomplete != "") {
+		return 1, false
+	}
+	return scale, true
 }
 
-// RecoveryText returns the recovery time of a storm that has one, with its production time if that is known.
-func (r *Result) RecoveryText(s *Storm) string {
-	return DurationText(OrZero(s.RecoverySeconds)) + InProduction(r.productionRecovery(s))
-}
-
-// TimeScaleText says what a shortened run stands for. It is "" for other runs, and for one without
-// a fault or a retry.
-func (r *Result) TimeScaleText() string {
-	scale, shortened := r.TimeScale()
-	if !shortened || (len(r.Faults) == 0 && r.Messages.RetriesScheduled == 0) {
-		return ""
+// statedScale returns topology.time_scale, or 1 if that shortens nothing.
+func statedScale(r *Result) float64 {
+	var p struct {
+		Topology struct {
+			TimeScale float64 `json:"time_scale"`
+		} `json:"topology"`
 	}
-	return fmt.Sprintf("%g: retry delays and faults stand for %.4g times their length", scale, 1/scale)
-}
-
-// UnscaledTimers returns the messages of the findings that name a timer that was not shortened.
-func (r *Result) UnscaledTimers() (texts []string) {
-	for _, f := range r.Findings {
-		if f.Code == CodeUnscaledTimer {
-			texts = append(texts, f.Message())
-		}
+	_ = json.Unmarshal(r.Profile, &p) // without a profile, nothing is known to be shortened
+	if scale := p.Topology.TimeScale; scale > 0 {
+		return min(scale, 1)
 	}
-	return texts
+	return 1
 }

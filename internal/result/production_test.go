@@ -2,7 +2,6 @@ package result
 
 import (
 	"encoding/json"
-	"strings"
 	"testing"
 )
 
@@ -53,64 +52,5 @@ func TestMeasureText_showsSmoothedStorm(t *testing.T) {
 	r, storm := &Result{RetryStorm: Storm{SizePerSecond: Number(20.8), SmoothedPerSecond: Number(2)}}, Measures()[2]
 	if x, _ := storm.Value(r); x != 2 || storm.Text(r) != NumberText(2)+" returns/s" {
 		t.Errorf("got the value %v and the text %q", x, storm.Text(r))
-	}
-}
-
-func TestParkedProblem(t *testing.T) {
-	t.Parallel()
-	const service = `"service": {"command": ["worker"], "queue": "work"}`
-	for _, row := range []struct {
-		profile, reason string
-		service         *UserService
-		want            string
-	}{
-		{`"topology": {"strategy": "delayed-retry"}, "retry": {"attempts": 20}`, "delivery-limit", nil,
-			"43 reached the broker's delivery limit of 8 (topology.delivery_limit), which ends delayed-retry before retry.attempts 20; set topology.delivery_limit=20"},
-		{`"workers": {"fail": {"dies": 0.1}}`, "delivery-limit", nil,
-			"43 reached the broker's delivery limit of 8 (topology.delivery_limit), which stops messages that crash their handler (fail.dies)"},
-		{``, "attempts-exhausted", nil, "43 used up their 10 attempts (retry.attempts); raise retry.attempts, or lengthen topology.tiers"},
-		{`"topology": {"time_scale": 0.01}, "retry": {"max_age": 3}`, "age-exhausted", nil, "43 failed at an age above retry.max_age of 3.00 s (5 min 0 s in production); raise retry.max_age"},
-		{`"retry": {"tokens": {"ratio": 0.1}}`, "budget-exhausted", nil,
-			"43 exceeded the shared retry budget (retry.tokens.ratio 0.1); raise retry.tokens.ratio, or set retry.tokens.over=defer"},
-		{`"workers": {"fail": {"permanent": 0.1}}`, "forbidden-transition", nil, "43 failed permanently (fail.permanent)"},
-		{service, "other", &UserService{}, "43 were given up by the service after at most 4 attempts; raise its attempts or retry delays in service.env"},
-		{service, "other", &UserService{Consumers: []ServiceConsumer{{Requeued: 900}}},
-			"43 were dead-lettered by the broker, since the service only requeued them; retry after a delay, or raise the queue's delivery limit (x-delivery-limit)"},
-	} {
-		r := shortenedOutage()
-		r.Profile, r.Service = json.RawMessage("{"+row.profile+"}"), row.service
-		r.Messages.ParkedByReason, r.Messages.RetriesPerMessage = map[string]int64{row.reason: 43}, map[string]int64{"3": 43}
-		if got := r.ParkedProblem().Text(); got != row.want {
-			t.Errorf("got  %s\nwant %s", got, row.want)
-		}
-		why := r.ParkedProblem().Why
-		if got := r.Answer().Parked; !strings.HasPrefix(got, why) {
-			t.Errorf("without a problem, the answer lacks the cause: %q", got)
-		}
-		r.Verdict, r.Findings = Fail, []Finding{{Severity: Error, Code: CodeThreshold}}
-		r.Thresholds = []ThresholdOutcome{{Expression: "messages.parked==0", Observed: Number(43)}}
-		if got := r.Problems()[0].Text(); got != row.want {
-			t.Errorf("a missed threshold has %q", got)
-		}
-		for _, f := range []Finding{r.Findings[0], {Severity: Error, Code: CodeExpectation, Check: "expect.parked"}} {
-			r.Findings = []Finding{f}
-			if a := r.Answer(); strings.Count(a.Problems[0].Why+a.Parked, why) != 1 {
-				t.Errorf("%s: want the cause once, got %+v", f.Code, a)
-			}
-		}
-		if r.Messages.ParkedValid = new(int64(0)); r.ParkedProblem() != (Problem{}) {
-			t.Errorf("poison has the problem %+v", r.ParkedProblem())
-		}
-	}
-}
-
-func TestParkedProblem_explainsWhatARedriveMoved(t *testing.T) {
-	t.Parallel()
-	r := shortenedOutage()
-	r.Profile = json.RawMessage(`{}`)
-	r.Messages.ParkedByReason = map[string]int64{"forbidden-transition": 91}
-	r.Redrive = &Redrive{Parked: 48, Moved: 48, Back: 43}
-	if got, want := r.ParkedProblem().Why, "48 failed permanently; the redrive took 5 of them out of parking"; got != want {
-		t.Errorf("got %q, want %q", got, want)
 	}
 }

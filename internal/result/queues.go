@@ -53,17 +53,14 @@ func (r *Result) QueueNames() []string {
 	return inOrder(r.Queues, profile.Recorded(r.Profile).Topology.QueueNames())
 }
 
-// QueuesWorstFirst returns the names of the items; see worstFirst.
-func (r *Result) QueuesWorstFirst() []string { return r.worstFirst(r.QueueNames(), QueuePath) }
-
 // CountByQueue sets the counts of each item, from those of its classes or of all messages.
-func (r *Result) CountByQueue(p *profile.Profile) {
+func CountByQueue(r *Result, p *profile.Profile) {
 	for name, q := range r.Queues {
-		q.Messages.Applied = r.appliedIn(p, slices.Index(p.Topology.QueueNames(), name))
+		q.Messages.Applied = appliedIn(r, p, slices.Index(p.Topology.QueueNames(), name))
 	}
 }
 
-func (r *Result) appliedIn(p *profile.Profile, item int) *int64 {
+func appliedIn(r *Result, p *profile.Profile, item int) *int64 {
 	total, isKnown, _ := r.Lookup("messages.applied")
 	if !isKnown || r.Messages.NotAudited > 0 {
 		return nil

@@ -82,29 +82,3 @@ func (q *Requests) UncheckedText() string {
 	}
 	return "arrival not checked for " + Plain(strings.Join(q.UncheckedRoutes, ", "))
 }
-
-// RequestCount is a line of the account of requests.
-type RequestCount struct {
-	Name  string
-	Count *int64 // nil if it was not measured
-	Bad   bool   // any such request fails the run
-}
-
-// RequestCounts returns the final states of the requests, or nil if the run sent none.
-func (r *Result) RequestCounts() []RequestCount {
-	q := r.Requests
-	if q == nil {
-		return nil
-	}
-	counts := []RequestCount{
-		{"published", &q.Published, false}, {"pending", &q.Pending, false}, {"not taken", &q.NotTaken, false}, {"not audited", &q.NotAudited, false},
-		{"order without event", r.Publish.OrdersWithoutEvent, true}, {"event without order", r.Publish.EventsWithoutOrder, true},
-		{"accepted without order", q.AcceptedWithoutOrder, true}, {"changed event id", q.ChangedEventIDs, true},
-	}
-	for _, c := range []RequestCount{{"needing no event", &q.WithoutEvent, false}, {"undecided", &q.Undecided, false}, {"taken twice", q.SecondOrders, true}} {
-		if OrZero(c.Count) > 0 {
-			counts = append(counts, c)
-		}
-	}
-	return counts
-}

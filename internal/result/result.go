@@ -1,6 +1,7 @@
 // Package result defines the output of a run: result.json and series.csv. It
 // reads and writes the files, looks up numbers by path, and evaluates thresholds. It measures
-// nothing: package run fills in a Result, and report, compare and gate read it.
+// nothing: package run fills in a Result, and report, compare and gate read it. Package describe
+// puts it into words.
 //
 // Invariants: keys are added, never renamed (a golden file lists them all); times are in seconds
 // and sizes in bytes; NaN and infinity are never written; a value that was not measured is null,
@@ -110,15 +111,6 @@ type Instance struct {
 
 	CPUSeconds        *float64 `json:"cpu_seconds"`         // null in a single-instance run, which has Process.CPUSeconds
 	ClockErrorSeconds *float64 `json:"clock_error_seconds"` // maximum clock error; null in a single-instance run
-}
-
-// OtherInstances describes the other instances that took part, or returns "" if there were none.
-func (r *Run) OtherInstances() string {
-	n := map[string]int{}
-	for _, i := range r.Instances {
-		n[i.Role]++
-	}
-	return InstancesText(n["load"], n["work"])
 }
 
 // Environment describes the machine and servers of the run.
@@ -240,24 +232,7 @@ func (r *Result) Measured() bool {
 // Interrupted reports whether the run was interrupted. It checks the findings too, because a broken
 // guarantee or a final miss takes precedence in the exit code.
 func (r *Result) Interrupted() bool {
-	_, found := r.FindingMessage(CodeInterrupted)
-	return found || r.Run.ExitCode == ExitInterrupted
-}
-
-// FirstError returns the message of the first error finding, or "" if there is none. For a broken
-// guarantee, whose finding lists message ids, it returns the first of Problems. The errors that a user's
-// service has logged follow.
-func (r *Result) FirstError() string {
-	logged := Joined("; ", r.ErrorsToShow()...)
-	if problems := r.Problems(); r.BrokeGuarantee() && len(problems) > 0 {
-		return Joined("; ", Joined(": ", problems[0].What, problems[0].Why), problems[0].Fix, logged)
-	}
-	for _, f := range r.Findings {
-		if f.Severity == Error {
-			return Joined("; ", f.Message(), logged)
-		}
-	}
-	return ""
+	return r.HasFinding(CodeInterrupted) || r.Run.ExitCode == ExitInterrupted
 }
 
 // BrokeGuarantee reports whether messages were lost, or effects duplicated or missing, beyond what
@@ -266,7 +241,7 @@ func (r *Result) BrokeGuarantee() bool { return r.Run.ExitCode == ExitBroken }
 
 // invalidOnlyBy reports whether the run is invalid and all its errors satisfy matches. Diagnoses
 // and errors with the ignored codes do not count.
-func (r *Result) invalidOnlyBy(matches func(Finding) bool, ignored ...string) (only bool) {
+func invalidOnlyBy(r *Result, matches func(Finding) bool, ignored ...string) (only bool) {
 	for _, f := range r.Findings {
 		if f.Severity != Error || IsDiagnosis(f.Code) || slices.Contains(ignored, f.Code) {
 			continue
@@ -282,17 +257,17 @@ func (r *Result) invalidOnlyBy(matches func(Finding) bool, ignored ...string) (o
 // InvalidOnlyByHost reports whether host issues are the only reason that the run is invalid. It
 // ignores missed thresholds and expectations, since the host issues may have caused them.
 func (r *Result) InvalidOnlyByHost() bool {
-	return r.invalidOnlyBy(Finding.IsHostIssue, CodeThreshold, CodeExpectation)
+	return invalidOnlyBy(r, Finding.IsHostIssue, CodeThreshold, CodeExpectation)
 }
 
 // InvalidOnlyByOwnLimit reports whether spillway itself was the bottleneck and the run has no other
 // error. See Finding.IsOwnLimit.
-func (r *Result) InvalidOnlyByOwnLimit() bool { return r.invalidOnlyBy(Finding.IsOwnLimit) }
+func (r *Result) InvalidOnlyByOwnLimit() bool { return invalidOnlyBy(r, Finding.IsOwnLimit) }
 
 // InvalidOnlyByCPUSteal reports whether CPU steal is the only reason that the run is invalid. Steal
 // is transient, so a rerun may succeed.
 func (r *Result) InvalidOnlyByCPUSteal() bool {
-	return r.invalidOnlyBy(func(f Finding) bool { return f.Code == CodeStolenCPU })
+	return invalidOnlyBy(r, func(f Finding) bool { return f.Code == CodeStolenCPU })
 }
 
 // Number converts x for a nullable field. It returns nil for NaN and infinity, which mean "no

@@ -226,14 +226,3 @@ type QueueAtEnd struct {
 func ResourcePaths() []string {
 	return []string{"service.cpu_seconds_per_message", "service.cpu_cores", "service.memory_peak_bytes", "service.memory_growth_bytes_per_message"}
 }
-
-// ResourcesUnseen explains why a service has none of the values of ResourcePaths.
-const ResourcesUnseen = "CPU time and memory were " + NotMeasured + ": that takes Linux, and a service that the run starts as its own descendant, not in a container."
-
-// TextAt formats the number at a path in its unit, or returns NotMeasured.
-func (r *Result) TextAt(path string) string {
-	if x, ok, _ := r.Lookup(path); ok {
-		return ValueText(path, x)
-	}
-	return NotMeasured
-}

@@ -11,12 +11,12 @@ import (
 // This file describes the queues from which a user's service consumes the load.
 
 // ClassQueues returns the consumers of those queues if the service takes its classes from several, and otherwise nil.
-func (r *Result) ClassQueues() []ServiceConsumer {
-	if r.Service == nil {
+func (s *UserService) ClassQueues() []ServiceConsumer {
+	if s == nil {
 		return nil
 	}
 
-	all := slices.DeleteFunc(slices.Clone(r.Service.Consumers), func(c ServiceConsumer) bool { return len(c.Classes) == 0 })
+	all := slices.DeleteFunc(slices.Clone(s.Consumers), func(c ServiceConsumer) bool { return len(c.Classes) == 0 })
 	if len(all) < 2 {
 		return nil
 	}
@@ -25,16 +25,16 @@ func (r *Result) ClassQueues() []ServiceConsumer {
 
 // QueueBeyondCount returns the consumers of a queue of the load that service.count does not multiply, or nil.
 // workQueue is service.queue.
-func (r *Result) QueueBeyondCount(workQueue string) *ServiceConsumer {
-	if r.Service == nil {
+func (s *UserService) QueueBeyondCount(workQueue string) *ServiceConsumer {
+	if s == nil {
 		return nil
 	}
 
-	isOneOfSeveral := r.ClassQueues() != nil
-	for i, c := range r.Service.Consumers {
+	isOneOfSeveral := s.ClassQueues() != nil
+	for i, c := range s.Consumers {
 		isOfLoad := c.Queue == workQueue || len(c.Classes) > 0
 		if isOfLoad && !c.FollowsCount(isOneOfSeveral) {
-			return &r.Service.Consumers[i]
+			return &s.Consumers[i]
 		}
 	}
 	return nil

@@ -73,20 +73,3 @@ func (r *Result) DatabaseContended() bool {
 	}
 	return s.Active >= float64(cpus) && s.Active >= s.Busy/2
 }
-
-// SharedLimit describes the limit that all instances of a user's service shared, so that more of them
-// cannot help. It returns "" if there is no sign of one. It reads the wait events, so it also finds a
-// lock that the stored bottleneck does not name.
-func (r *Result) SharedLimit() string {
-	switch b, s := r.Bottleneck, r.Utilization.Sessions(); {
-	case b == nil || b.Name == BottleneckNone || len(b.Faults) > 0:
-	case s.LockContended():
-		_, clause := s.Lock()
-		return clause
-	case b.ServerSaturated():
-		return "the " + b.Name + " is saturated"
-	case r.DatabaseContended() && (b.Name == BottleneckSlowStatement || slices.Contains(b.Candidates, BottleneckSlowStatement)):
-		return fmt.Sprintf("a slow statement saturates the database, with %s sessions active", NumberText(s.Active))
-	}
-	return ""
-}

@@ -157,3 +157,9 @@ type DatabaseWait struct {
 	Event    string  `json:"event"`    // wait_event, such as transactionid
 	Sessions float64 `json:"sessions"` // mean number of sessions in this state; idle sessions outside a transaction are not counted
 }
+
+// ServerUsage is what the servers that spillway started have used in an interval. A field is nil if it was not read.
+type ServerUsage struct {
+	BrokerCores, DatabaseCores *float64
+	BrokerResident             *float64 // bytes, of the largest node
+}

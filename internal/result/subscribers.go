@@ -28,26 +28,3 @@ const (
 	SubscriberRateName    = "Deliveries to subscribers"
 	SubscriberLatencyName = "Subscribers' latency"
 )
-
-// Text describes the subscribers in one clause. It is "" for nil.
-func (s *Subscribers) Text() string {
-	if s == nil {
-		return ""
-	}
-
-	text := CountText(s.Count)
-	if s.DeliveriesPerSecond != nil {
-		text += " with " + NumberText(*s.DeliveriesPerSecond) + " deliveries/s"
-	}
-	if s.Latency != nil {
-		text += ", p99 " + DurationText(s.Latency.P99)
-	}
-	switch {
-	case s.Unknown == 0:
-		return text + "; " + CountText(s.Missed) + " missed"
-	case s.Missed == 0:
-		return text + "; " + CountText(s.Unknown) + " copies outstanding"
-	default:
-		return text + "; " + CountText(s.Missed) + " missed, " + CountText(s.Unknown) + " copies outstanding"
-	}
-}

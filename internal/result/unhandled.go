@@ -140,7 +140,7 @@ func (r *Result) UnhandledAt(path string) *Unhandled {
 		return nil
 	}
 
-	v := r.find(strings.TrimSuffix(path, measure) + "unhandled")
+	v := valueAt(r, strings.TrimSuffix(path, measure)+"unhandled")
 	if !v.IsValid() {
 		return nil
 	}
@@ -148,9 +148,9 @@ func (r *Result) UnhandledAt(path string) *Unhandled {
 	return u
 }
 
-// ofValidMessages returns the figure at a path over all valid messages. Its stored value covers only the handled ones.
-func (r *Result) ofValidMessages(path string) Figure {
-	stored := r.measured(path)
+// OfValidMessages returns the figure at a path over all valid messages. Its stored value covers only the handled ones.
+func OfValidMessages(r *Result, path string) Figure {
+	stored := storedFigure(r, path)
 	u := r.UnhandledAt(path)
 	if u == nil || u.Failed()+u.Unfinished == 0 || stored.OpenBy == CodeTooFewSamples {
 		return stored
@@ -172,13 +172,11 @@ func (r *Result) ofValidMessages(path string) Figure {
 	}
 }
 
-// PercentileText returns the end-to-end latency at a path. If messages that were not handled reach it, it says so.
-func (r *Result) PercentileText(path string) string { return r.ofValidMessages(path).latencyText() }
+// Text returns the time as Figure.LatencyText does.
+func (b Bounds) Text() string { return b.figure().LatencyText() }
 
-// Text returns the time as PercentileText does.
-func (b Bounds) Text() string { return b.figure().latencyText() }
-
-func (f Figure) latencyText() string {
+// LatencyText returns the figure as a time, or says that it has no upper bound.
+func (f Figure) LatencyText() string {
 	switch {
 	case !f.isKnown:
 		return NotMeasured
@@ -189,16 +187,4 @@ func (f Figure) latencyText() string {
 	default:
 		return DurationText(f.High)
 	}
-}
-
-// LeftOutSuffix says how many messages the limits on latency and age have left out, after a comma. It is "" for none.
-func (r *Result) LeftOutSuffix() string {
-	var most int64
-	for _, t := range r.Thresholds {
-		most = max(most, t.LeftOut)
-	}
-	if most == 0 {
-		return ""
-	}
-	return ", without " + Plural(int(most), "message") + " that the profile allows"
 }

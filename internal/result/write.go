@@ -68,17 +68,17 @@ func nullIf[T any](isUnknown func(*jsontext.Encoder, T) bool) *json.Marshalers {
 // MarshalJSON writes the form of result.json, also of a result that was never saved.
 func (r *Result) MarshalJSON() ([]byte, error) {
 	type plain Result // the same fields without this method, to avoid recursion
-	return r.marshalAt("", (*plain)(r))
+	return marshalAt(r, "", (*plain)(r))
 }
 
 // MessagesJSON returns the key "messages" of result.json.
-func (r *Result) MessagesJSON() jsonv1.RawMessage {
-	text, _ := r.marshalAt("messages.", &r.Messages) // counts always encode
+func MessagesJSON(r *Result) jsonv1.RawMessage {
+	text, _ := marshalAt(r, "messages.", &r.Messages) // counts always encode
 	return text
 }
 
 // marshalAt encodes the part of r whose paths have a prefix, with null for the counts that were not measured.
-func (r *Result) marshalAt(prefix string, part any) ([]byte, error) {
+func marshalAt(r *Result, prefix string, part any) ([]byte, error) {
 	notMeasured := nullIf(func(e *jsontext.Encoder, _ int64) bool {
 		return len(r.NotMeasured) > 0 && !r.Known(prefix+strings.Join(slices.Collect(e.StackPointer().Tokens()), "."))
 	})

@@ -22,7 +22,7 @@ func (r *run) judge(res *result.Result) {
 		p.Report(&r.Facts, res, f)
 	}
 
-	res.CountByQueue(r.Profile)
+	result.CountByQueue(res, r.Profile)
 	r.addUnfinishedGrowth(res)
 	validate.CountValidParked(r.Profile, &res.Messages, r.load.InvalidParked(res.Messages.Offered))
 	r.unhandled.Count(res, r.Profile)

@@ -62,7 +62,7 @@ func (r *run) partialResult() *result.Result {
 	res.Phases = r.loadPhases(r.loadStart(), now)
 	r.omitUnmeasured(res)
 	res.Observed &^= result.SeeDuplicates // only the audit counts effects
-	res.OmitUnobserved()
+	result.OmitUnobserved(res)
 	f := &validate.Findings{}
 	f.Invalid(result.CodeInterrupted, "the run was interrupted, and then killed before its drain and audit finished").
 		WithDetail("these figures are from the time of the interrupt")

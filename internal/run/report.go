@@ -259,7 +259,7 @@ func (r *run) observed() result.Observed {
 // omitUnmeasured sets to null what the run could not measure.
 func (r *run) omitUnmeasured(res *result.Result) {
 	res.Observed = r.observed()
-	res.OmitUnobserved()
+	result.OmitUnobserved(res)
 	if in := &res.Inbox; !sut.UsesDatabase(r.Profile) {
 		in.CommitsPerSecond = nil
 		in.RowsPerCommit = nil

@@ -11,6 +11,7 @@ import (
 	"spillway/internal/lifecycle"
 	"spillway/internal/observe/host"
 	"spillway/internal/result"
+	"spillway/internal/result/describe"
 	"spillway/internal/secret"
 	"spillway/internal/stack"
 	"spillway/internal/sut"
@@ -174,7 +175,7 @@ func (r *run) finish(ctx context.Context, res *result.Result) error {
 
 // isUnremarkable reports whether a run has left nothing on the servers that is worth a look.
 func isUnremarkable(res *result.Result) bool {
-	return res.Verdict == result.Pass || (res.Verdict == result.Interrupted && res.FirstError() == "")
+	return res.Verdict == result.Pass || (res.Verdict == result.Interrupted && describe.FirstError(res) == "")
 }
 
 // close releases the run's resources in this process. It is safe to call at any step.

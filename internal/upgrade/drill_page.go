@@ -11,6 +11,7 @@ import (
 	"strings"
 
 	"spillway/internal/result"
+	"spillway/internal/result/describe"
 )
 
 // The parts of the drills' page of 16933ef2, in which html/template has escaped every text. The patterns with two groups
@@ -145,7 +146,7 @@ func addNotesOfPage(drill node, section string, hasRun bool) {
 func explainStatus(drill, context node, run *result.Result) {
 	switch status := textAt(drill, "status"); {
 	case status == "fail" && run != nil:
-		addProblems(drill, context, run.Problems())
+		addProblems(drill, context, describe.Problems(run))
 	case status == "inconclusive":
 		drill["exit_code"] = result.ExitInvalid
 		drill["reasons"] = []any{drill["summary"]}

@@ -6,6 +6,7 @@ import (
 	"spillway/internal/input/textfile"
 	"spillway/internal/profile"
 	"spillway/internal/result"
+	"spillway/internal/result/describe"
 	"spillway/internal/secret"
 	"spillway/internal/upgrade/retired"
 )
@@ -22,13 +23,13 @@ func ReadResult(path string) (*result.Result, error) {
 
 // ReadWithoutProfile is like ReadResult, for a list of thousands of runs. It drops the profile, whose masking takes most
 // of the time, and returns the settings apart; they hold no text of the user's.
-func ReadWithoutProfile(path string) (*result.Result, result.Settings, error) {
+func ReadWithoutProfile(path string) (*result.Result, describe.Settings, error) {
 	r, err := readUnmasked(path)
 	if err != nil {
-		return nil, result.Settings{}, err
+		return nil, describe.Settings{}, err
 	}
 
-	settings := r.Settings()
+	settings := describe.RunSettings(r)
 	r.Profile = nil
 	maskSecrets(r)
 	return r, settings, nil

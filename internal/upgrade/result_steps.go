@@ -40,7 +40,7 @@ func discountLateRecoveries(r *result.Result) {
 func deriveChecks(r *result.Result) {
 	p := profile.Recorded(r.Profile)
 	r.Observed = observedBy(r, p)
-	r.OmitUnobserved()
+	result.OmitUnobserved(r)
 	for i, t := range r.Thresholds { // one that was met by a count that nobody made
 		if parsed, err := profile.ParseThreshold(t.Expression); err == nil && !r.Known(parsed.Path) {
 			r.Thresholds[i] = result.ThresholdOutcome{Expression: t.Expression}

@@ -9,6 +9,7 @@ import (
 	"spillway/internal/broker"
 	"spillway/internal/profile"
 	"spillway/internal/result"
+	"spillway/internal/result/describe"
 	"spillway/internal/validate"
 	"spillway/internal/validate/account"
 )
@@ -139,8 +140,8 @@ func TestDrops_areNullIfUnknown(t *testing.T) {
 		a := overloadedRun{fateApplied, fateApplied, fateDropped}.account(s, true)
 		var res result.Result
 		new(validate.Findings).Drops(&a, &profile.Expect{}, true, &res)
-		if res.DropText() != want || (res.Messages.Dropped == nil) != (s == seesSetting) {
-			t.Errorf("got %q, want %q", res.DropText(), want)
+		if describe.Drops(&res) != want || (res.Messages.Dropped == nil) != (s == seesSetting) {
+			t.Errorf("got %q, want %q", describe.Drops(&res), want)
 		}
 	}
 }

@@ -14,7 +14,7 @@ func (j checker) checkFollowUps() result.Checks {
 	c := result.Check{Name: result.CheckFollowUps}
 	switch found := j.result.Service.FollowUps; {
 	case found.Lost > 0:
-		c = c.With(result.CheckFail, "%s lacked a follow-up event", result.MessagesText(int(found.Lost)))
+		c = c.With(result.CheckFail, "%s lacked a follow-up event", result.Plural(int(found.Lost), "message"))
 	case found.NotChecked != "":
 		c = c.With(result.CheckUnknown, "%s", found.NotChecked)
 	default:

@@ -9,6 +9,7 @@ import (
 
 	"spillway/internal/profile"
 	"spillway/internal/result"
+	"spillway/internal/result/describe"
 )
 
 // A repeated or missing effect of a user's service can show in two ways. Its database writes may be compared with those
@@ -154,7 +155,7 @@ func (j checker) noDifferenceText(claim string) string {
 		return claim + " " + j.effectSource()
 	}
 	text := "equal rows in " + j.comparedTables()
-	if counted := j.result.CountedText(); len(counted) > 0 {
+	if counted := describe.EffectSources(j.result); len(counted) > 0 {
 		text += ", and " + claim + " " + strings.Join(counted, " or ")
 	}
 	return text
@@ -163,7 +164,7 @@ func (j checker) noDifferenceText(claim string) string {
 // effectSource names everything in which the run has counted effects.
 func (j checker) effectSource() string {
 	done := &j.profile.Service.Done
-	sources := j.result.CountedText()
+	sources := describe.EffectSources(j.result)
 	switch tables := j.comparedTables(); {
 	case tables != "":
 		sources = slices.Insert(sources, 0, tables)

@@ -6,6 +6,7 @@ import (
 
 	"spillway/internal/profile"
 	"spillway/internal/result"
+	"spillway/internal/result/describe"
 	"spillway/workers/retry"
 )
 
@@ -46,12 +47,12 @@ func TestCheckRun_missingObservationsAreUnknown(t *testing.T) {
 	} {
 		r, p := serviceRun()
 		row.remove(r, p)
-		r.OmitUnobserved()
+		result.OmitUnobserved(r)
 		r.Checks = CheckRun(r, p)
-		if got := result.NotChecked(r.Unchecked()); got != row.want || !strings.HasSuffix(r.Sentence(), "10 parked"+row.want) {
-			t.Errorf("without %s: %q, want it to end with %q", name, r.Sentence(), row.want)
+		if got := result.NotChecked(r.Checks.Unchecked()); got != row.want || !strings.HasSuffix(describe.Sentence(r), "10 parked"+row.want) {
+			t.Errorf("without %s: %q, want it to end with %q", name, describe.Sentence(r), row.want)
 		}
-		if others := len(r.Checks) - len(r.Checks.With(result.CheckPass)) - len(r.Unchecked()); others > 0 {
+		if others := len(r.Checks) - len(r.Checks.With(result.CheckPass)) - len(r.Checks.Unchecked()); others > 0 {
 			t.Errorf("without %s, %d checks neither pass nor are unknown: %+v", name, others, r.Checks)
 		}
 	}
@@ -61,7 +62,7 @@ func TestOmitUnobserved_keepsDuplicatesThatWereSeen(t *testing.T) {
 	t.Parallel()
 	for found, known := range map[int64]bool{0: false, 47: true} {
 		r := &result.Result{Observed: result.SeeAll &^ result.SeeDuplicates, Messages: result.Messages{DuplicateEffects: found}}
-		r.OmitUnobserved()
+		result.OmitUnobserved(r)
 		if r.Known("messages.duplicate_effects") != known || r.Threshold("messages.duplicate_effects==0").OK {
 			t.Errorf("%d duplicates: known %v, want %v and a missed threshold", found, !known, known)
 		}

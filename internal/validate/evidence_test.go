@@ -8,6 +8,7 @@ import (
 
 	"spillway/internal/profile"
 	"spillway/internal/result"
+	"spillway/internal/result/describe"
 	"spillway/internal/validate/account"
 )
 
@@ -113,7 +114,7 @@ func TestProgress_callsRefusedRequestsNoBacklog(t *testing.T) {
 	if want := "100 requests/s were offered, but only 59 were processed each second during the load: 488 were not taken"; warning != want {
 		t.Errorf("got %q, want %q", warning, want)
 	}
-	if got, want := res.AccountSentence(), "every one of 1,200 requests is accounted for, but the service did not take 488"; got != want {
+	if got, want := describe.AccountSentence(res), "every one of 1,200 requests is accounted for, but the service did not take 488"; got != want {
 		t.Errorf("got %q, want %q", got, want)
 	}
 }

@@ -6,6 +6,7 @@ import (
 
 	"spillway/internal/profile"
 	"spillway/internal/result"
+	"spillway/internal/result/describe"
 )
 
 func TestFirstMessages_finding(t *testing.T) {
@@ -53,7 +54,7 @@ func TestLoggedErrors_replaceAdviceOnlyIfMostMessagesFail(t *testing.T) {
 		var f Findings
 		f.LoggedErrors([]LoggedError{{Quote: "no sku", Count: c.count}}, &profile.Profile{Faults: c.faults}, 100, c.noEffect)
 		res := &result.Result{Findings: f.All(), Bottleneck: &result.Bottleneck{Advice: "Add handlers."}}
-		if adviseOnErrors(res); len(res.LoggedErrors()) != 1 || strings.Contains(res.Bottleneck.Advice, "logged error") != c.replaces {
+		if adviseOnErrors(res); len(describe.Findings(res, result.CodeLoggedError)) != 1 || strings.Contains(res.Bottleneck.Advice, "logged error") != c.replaces {
 			t.Errorf("%s: %v, %s", name, res.Findings, res.Bottleneck.Advice)
 		}
 	}

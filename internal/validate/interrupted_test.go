@@ -5,6 +5,7 @@ import (
 
 	"spillway/internal/profile"
 	"spillway/internal/result"
+	"spillway/internal/result/describe"
 	"spillway/internal/validate"
 )
 
@@ -50,7 +51,7 @@ func TestCheck_interruptedRunFailsOnlyByAFinalMiss(t *testing.T) {
 			f.Warn(result.CodeInterrupted, "the run was interrupted")
 			f.Check(res, &row.profile)
 			f.Decide(res, true)
-			if res.Run.ExitCode != want || (res.Verdict == result.Interrupted) != (want == open) || (res.FirstError() == "") != (want == open) || res.Measured() {
+			if res.Run.ExitCode != want || (res.Verdict == result.Interrupted) != (want == open) || (describe.FirstError(res) == "") != (want == open) || res.Measured() {
 				t.Errorf("%s, cut short %t: %s with exit code %d, want %d: %v", name, cutShort, res.Verdict, res.Run.ExitCode, want, res.Findings)
 			}
 		}
@@ -80,7 +81,7 @@ func TestConclude_tooFewSamplesVoidOnlyPercentiles(t *testing.T) {
 			t.Errorf("%s: exit code %d, want %d: %v", threshold, res.Run.ExitCode, want, res.Findings)
 		}
 		problem := result.Problem{What: "there were too few samples for a percentile, which leaves 1 threshold undecided", Fix: "raise load.rate or load.duration"}
-		if got := res.Problems(); want == result.ExitInvalid && (len(got) != 1 || got[0] != problem) {
+		if got := describe.Problems(res); want == result.ExitInvalid && (len(got) != 1 || got[0] != problem) {
 			t.Errorf("%s: problems %q, want %q", threshold, got, problem)
 		}
 	}

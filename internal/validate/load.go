@@ -7,6 +7,7 @@ import (
 
 	"spillway/internal/profile"
 	"spillway/internal/result"
+	"spillway/internal/result/describe"
 	"spillway/internal/validate/bottleneck"
 )
 
@@ -45,7 +46,7 @@ func (f *Findings) Progress(e Progress, res *result.Result, p *profile.Profile) 
 		f.Warn(result.CodeFellBehind, "%s requests/s were offered, but only %s were processed each second during the load: %s were not taken",
 			offered, done, result.CountText(res.NotTaken()))
 	case who == result.BehindConsumers && res.Signals.DropSetting != "":
-		f.Warn(result.CodeFellBehind, "%s msg/s were offered, but only %s msg/s were processed during the load: %s", offered, done, res.DropText())
+		f.Warn(result.CodeFellBehind, "%s msg/s were offered, but only %s msg/s were processed during the load: %s", offered, done, describe.Drops(res))
 	case who == result.BehindProducer:
 		f.Warn(result.CodeFellBehind, "the producer fell behind: %s msg/s were offered, but only %s msg/s were sent and confirmed during the load, "+
 			"so the run does not show whether the consumers can sustain that rate", offered, confirmed).WithDetail("%s", bottleneck.Waits(res))

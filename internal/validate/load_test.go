@@ -7,6 +7,7 @@ import (
 
 	"spillway/internal/profile"
 	"spillway/internal/result"
+	"spillway/internal/result/describe"
 )
 
 // Each run is offered 1,000 messages in 10 s.
@@ -57,7 +58,7 @@ func TestProgress_namesWhoFellBehind(t *testing.T) {
 			var f Findings
 			f.Progress(Progress{Span: 10 * time.Second, Offered: 1000, Done: tt.done, Unconfirmed: 1000 - tt.confirmed, Returned: tt.returned}, res, p)
 			f.Decide(res, false)
-			if got, want := res.AccountSentence(), "every one of 1,000 messages is accounted for"+tt.clause; got != want {
+			if got, want := describe.AccountSentence(res), "every one of 1,000 messages is accounted for"+tt.clause; got != want {
 				t.Errorf("got %q, want %q", got, want)
 			}
 			if warning, _ := res.FindingMessage(result.CodeFellBehind); !strings.HasPrefix(warning, tt.warning) || res.FellBehind() != (tt.warning != "") {
@@ -79,7 +80,7 @@ func TestConclude_givesTheScheduleLagBeforeTheGenerators(t *testing.T) {
 		f := Findings{BusyMachine: true}
 		f.Punctuality("", []time.Duration{22 * time.Millisecond, 60 * time.Millisecond}, nil, 0)
 		f.Conclude(res, &profile.Profile{}, false, false)
-		if got := res.Noise(); !strings.HasPrefix(got, want) {
+		if got := describe.Noise(res); !strings.HasPrefix(got, want) {
 			t.Errorf("got %q, want %q", got, want)
 		}
 	}

@@ -8,6 +8,8 @@ import (
 
 	"spillway/internal/profile"
 	"spillway/internal/result"
+	"spillway/internal/result/describe"
+	"spillway/internal/result/resulttest"
 	"spillway/internal/testutil/must"
 	"spillway/internal/upgrade"
 	"spillway/internal/validate"
@@ -80,12 +82,12 @@ func TestMistakes_leadTheAnswer(t *testing.T) {
 		dir := t.TempDir()
 		must.Do(t, result.Write(dir, res.Clone()))
 		stored := must.Get(upgrade.ReadResult(dir))(t)
-		problems := res.Problems()
+		problems := describe.Problems(res)
 		if res.Run.ExitCode != result.ExitMissed || len(problems) != want.problems || problems[0].What != want.what || problems[0].Fix != want.fix {
 			t.Errorf("%s: exit code %d, problems %q", name, res.Run.ExitCode, problems)
 		}
-		if !slices.Equal(stored.Problems(), problems) {
-			t.Errorf("%s: the stored result has %q", name, stored.Problems())
+		if !slices.Equal(describe.Problems(stored), problems) {
+			t.Errorf("%s: the stored result has %q", name, describe.Problems(stored))
 		}
 		if replaced := slices.Equal(res.Bottleneck.Set, []string{"topology.strategy=ttl-tiers"}); replaced != strings.HasSuffix(want.fix, tiers) {
 			t.Errorf("%s: the bottleneck advises %q", name, res.Bottleneck.Set)
@@ -150,7 +152,7 @@ func TestMistakes_needTheirHarm(t *testing.T) {
 	} {
 		res := concluded(t, row.profile, row.settings, row.change)
 		var got result.Finding
-		if all := res.Diagnoses(); len(all) > 0 {
+		if all := resulttest.Diagnoses(res); len(all) > 0 {
 			got = all[0]
 		}
 		if got.Severity != row.severity || !strings.Contains(got.Message(), row.want) {
@@ -174,7 +176,7 @@ func TestMistakes_requeueLoopCountsEachMessageOnce(t *testing.T) {
 			}
 		})
 		loop, _ := res.Finding(result.CodeRequeueLoop)
-		if why := res.ParkedProblem().Why; loop.What != "a requeue loop parked 140 valid messages" || !strings.HasPrefix(why, "140 reached") {
+		if why := describe.ParkedProblem(res).Why; loop.What != "a requeue loop parked 140 valid messages" || !strings.HasPrefix(why, "140 reached") {
 			t.Errorf("%s: %q beside %q", name, loop.What, why)
 		}
 	}
@@ -183,10 +185,10 @@ func TestMistakes_requeueLoopCountsEachMessageOnce(t *testing.T) {
 func TestMistakes_requeueLoopNeedsNoHigherLimit(t *testing.T) {
 	t.Parallel()
 	res := concluded(t, "requeue-loop", "expect.parked=any", nil)
-	if fix := res.ParkedProblem().Fix; res.Verdict != result.Pass || fix != "retry after a delay: --set topology.strategy=ttl-tiers" {
+	if fix := describe.ParkedProblem(res).Fix; res.Verdict != result.Pass || fix != "retry after a delay: --set topology.strategy=ttl-tiers" {
 		t.Errorf("%s, with the fix %q", res.Verdict, fix)
 	}
-	if text := res.ParkedText(); !strings.HasSuffix(text, "before retry.attempts 10") {
+	if text := describe.Parked(res); !strings.HasSuffix(text, "before retry.attempts 10") {
 		t.Errorf("%q repeats the fix of the diagnosis", text)
 	}
 	if loops := concluded(t, "requeue-loop", "", nil).Checks.Named(result.CheckLoops); loops.Status != result.CheckFail {

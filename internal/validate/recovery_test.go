@@ -6,6 +6,7 @@ import (
 
 	"spillway/internal/profile"
 	"spillway/internal/result"
+	"spillway/internal/result/describe"
 	"spillway/internal/validate"
 )
 
@@ -52,11 +53,11 @@ func TestCheck_recoveryThatOutlastedTheLoad(t *testing.T) {
 			What: "the load ended before the recovery, which leaves 1 threshold undecided",
 			Fix:  "set load.duration=102s to measure the recovery",
 		}
-		if got := res.Problems(); len(got) != 1 || got[0] != want {
+		if got := describe.Problems(res); len(got) != 1 || got[0] != want {
 			t.Errorf("problems %q, want %q", got, want)
 		}
-		if a := res.Answer(); a.Recovery != "" || strings.Contains(strings.Join(a.Unchecked, ""), "recovery") {
-			t.Errorf("the answer repeats its problem: %+v", a)
+		if fix, unchecked := describe.Recovery(res), describe.Unchecked(res); fix != "" || strings.Contains(strings.Join(unchecked, ""), "recovery") {
+			t.Errorf("the answer repeats its problem: %q, %q", fix, unchecked)
 		}
 	}
 }

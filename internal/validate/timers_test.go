@@ -8,6 +8,7 @@ import (
 
 	"spillway/internal/profile"
 	"spillway/internal/result"
+	"spillway/internal/result/describe"
 )
 
 func TestUnscaledTimers(t *testing.T) {
@@ -55,7 +56,7 @@ func TestUnscaledTimers(t *testing.T) {
 		var f Findings
 		f.UnscaledTimers(r, profile.Recorded(r.Profile))
 		r.Findings = f.All()
-		if got := r.UnscaledTimers(); len(got) != min(1, len(row.want)) || !strings.HasSuffix(strings.Join(got, ""), row.want) {
+		if got := describe.Findings(r, result.CodeUnscaledTimer); len(got) != min(1, len(row.want)) || !strings.HasSuffix(strings.Join(got, ""), row.want) {
 			t.Errorf("%s: got %q, want %q", name, got, row.want)
 		}
 	}
@@ -83,7 +84,7 @@ func TestUnscaledTimers_ofAServicesWorkQueue(t *testing.T) {
 		var f Findings
 		f.UnscaledTimers(r, profile.Recorded(r.Profile))
 		r.Findings = f.All()
-		if got := r.UnscaledTimers(); len(got) != min(1, len(row.want)) || !strings.HasSuffix(strings.Join(got, ""), row.want) {
+		if got := describe.Findings(r, result.CodeUnscaledTimer); len(got) != min(1, len(row.want)) || !strings.HasSuffix(strings.Join(got, ""), row.want) {
 			t.Errorf("%s: got %q, want %q", name, got, row.want)
 		}
 	}

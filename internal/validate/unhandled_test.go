@@ -9,6 +9,7 @@ import (
 
 	"spillway/internal/profile"
 	"spillway/internal/result"
+	"spillway/internal/result/describe"
 	"spillway/internal/validate"
 	"spillway/internal/validate/account"
 )
@@ -83,8 +84,8 @@ func TestUnhandled_countsEveryValidMessage(t *testing.T) {
 		"a lower limit on them":   {20, parked, []string{"age<1s", "parked>0"}, profile.Expect{}, never},
 	} {
 		res := evidenceOf(200, 0.25, row.count, row.message).judge(&profile.Profile{Thresholds: row.thresholds, Expect: row.expect})
-		if o := res.Thresholds[0]; o.Status()+": "+o.Text()+res.LeftOutSuffix() != row.want {
-			t.Errorf("%s: %s: %s%s, want %s", name, o.Status(), o.Text(), res.LeftOutSuffix(), row.want)
+		if o := res.Thresholds[0]; o.Status()+": "+o.Text()+describe.LeftOutSuffix(res) != row.want {
+			t.Errorf("%s: %s: %s%s, want %s", name, o.Status(), o.Text(), describe.LeftOutSuffix(res), row.want)
 		}
 	}
 }

@@ -25,6 +25,7 @@ import (
 
 	"spillway/internal/profile"
 	"spillway/internal/result"
+	"spillway/internal/result/describe"
 	"spillway/internal/validate/bottleneck"
 )
 
@@ -152,12 +153,12 @@ func (f *Findings) Conclude(res *result.Result, p *profile.Profile, interrupted,
 	}
 	adviseOnErrors(res)
 	if res.HasFinding(result.CodeTooFewSamples) {
-		res.OmitPercentiles(MinSamples)
+		result.OmitPercentiles(res, MinSamples)
 	}
 	f.Check(res, p)
 	f.diagnoseMistakes(res, p)
 	f.Decide(res, interrupted)
-	if strict && res.Run.ExitCode == result.ExitPass && len(res.Unchecked()) > 0 {
+	if strict && res.Run.ExitCode == result.ExitPass && len(res.Checks.Unchecked()) > 0 {
 		res.Run.ExitCode = result.ExitInvalid
 	}
 }
@@ -206,7 +207,7 @@ func (f *Findings) Check(res *result.Result, p *profile.Profile) {
 		switch t := res.Threshold(c.Name); {
 		case isThreshold && t.UndecidedBy == result.CodeInterrupted: // the interrupt has its own finding
 		case isThreshold && t.Undecided:
-			f.record(undecided, result.Error, result.CodeThreshold, result.Finding{What: c.Name + " is undecided: " + c.Evidence, Fix: res.UndecidedFix(t)})
+			f.record(undecided, result.Error, result.CodeThreshold, result.Finding{What: c.Name + " is undecided: " + c.Evidence, Fix: describe.UndecidedFix(res, t)})
 		case isThreshold && t.IsMissed():
 			f.Missed(result.CodeThreshold, "%s does not hold", c.Name)
 		case c.Status == result.CheckFail && isExpectation:

@@ -7,6 +7,7 @@ import (
 
 	"spillway/internal/profile"
 	"spillway/internal/result"
+	"spillway/internal/result/describe"
 )
 
 func TestDecide_mostSevereFindingWins(t *testing.T) {
@@ -81,7 +82,7 @@ func TestCause_doesNotAffectVerdict(t *testing.T) {
 	f.Cause(result.CodeRequeueLoop, "a loop")
 	f.Missed(result.CodeExpectation, "queued")
 	f.Decide(&res, false)
-	if res.Run.ExitCode != result.ExitMissed || res.FirstError() != "queued" || res.Findings[1].Code != result.CodeRequeueLoop {
+	if res.Run.ExitCode != result.ExitMissed || describe.FirstError(&res) != "queued" || res.Findings[1].Code != result.CodeRequeueLoop {
 		t.Errorf("exit %d with %v, want 3, and the cause between error and warning", res.Run.ExitCode, res.Findings)
 	}
 }
@@ -113,9 +114,9 @@ func TestCheck_unknownDecidesOnlyWhatWasAskedFor(t *testing.T) {
 	} {
 		var f Findings
 		res := &result.Result{Observed: result.SeeEffects, Drain: row.drain, Messages: result.Messages{QueuedAtEnd: row.queued}}
-		res.OmitUnobserved()
+		result.OmitUnobserved(res)
 		f.Check(res, &profile.Profile{Service: service, Thresholds: row.thresholds, Expect: profile.Expect{Queued: new(int64)}})
-		if f.Decide(res, false); res.Run.ExitCode != row.want || (row.drain.TooShort() && !strings.Contains(res.FirstError(), "47s or more")) {
+		if f.Decide(res, false); res.Run.ExitCode != row.want || (row.drain.TooShort() && !strings.Contains(describe.FirstError(res), "47s or more")) {
 			t.Errorf("%s: exit %d with %v, want %d", name, res.Run.ExitCode, res.Findings, row.want)
 		}
 	}

@@ -14,6 +14,7 @@ import (
 	"spillway/internal/analysis/plan/builtin"
 	"spillway/internal/profile"
 	"spillway/internal/result"
+	"spillway/internal/result/describe"
 	"spillway/tools/lab/evidence"
 	"spillway/tools/lab/runs"
 )
@@ -116,7 +117,7 @@ func (d *drawnAdvice) measure(ctx context.Context, dir, broker string, i int) (t
 		return trial, err
 	}
 
-	trial.advice = trial.before.BottleneckToMend().Set
+	trial.advice = describe.BottleneckToMend(trial.before).Set
 	if len(trial.advice) > 0 {
 		if trial.after, err = runSetting(ctx, dir+"-advised", trial.setting.followedBy(trial.advice)); err != nil {
 			return trial, err

@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"spillway/internal/result"
+	"spillway/internal/result/describe"
 	"spillway/tools/lab/evidence"
 	"spillway/tools/lab/runs"
 )
@@ -142,7 +143,7 @@ func (pr *caseRuns) measure(ctx context.Context, dir string, p injectedBottlenec
 		pr.runs = append(pr.runs, r)
 	}
 	var err error
-	pr.advice = slices.Concat(pr.runs[0].BottleneckToMend().Set, strings.Fields(p.remedy))
+	pr.advice = slices.Concat(describe.BottleneckToMend(pr.runs[0]).Set, strings.Fields(p.remedy))
 	pr.advised, err = runBottleneck(ctx, filepath.Join(dir, p.label()+"-advised"), bottleneckProfile, 1, slices.Concat(strings.Fields(p.sizes[0]), pr.advice))
 	return err
 }

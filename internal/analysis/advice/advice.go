@@ -9,6 +9,7 @@ import (
 
 	"spillway/internal/analysis/plan"
 	"spillway/internal/result"
+	"spillway/internal/result/describe"
 	"spillway/internal/sys/interrupt"
 )
 
@@ -30,7 +31,7 @@ func Give(ctx context.Context, run plan.Run, simulate Simulator) {
 	case found != nil && res.HasKnownMistake():
 		found = notSimulated("the fix of the known mistake comes first")
 	}
-	res.TakeAdvice(found)
+	describe.TakeAdvice(res, found)
 }
 
 // simulateSafely recovers from a panic, which must not cost the user a finished run.

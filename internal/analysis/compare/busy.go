@@ -6,6 +6,7 @@ import (
 
 	"spillway/internal/analysis/format"
 	"spillway/internal/result"
+	"spillway/internal/result/describe"
 )
 
 // SetBusyMachine is the setting with which a busy machine does not invalidate a run.
@@ -27,7 +28,7 @@ type Busy struct {
 func BusyOf(runs ...*result.Result) Busy {
 	b := Busy{Runs: len(runs)}
 	for _, r := range runs {
-		cause := r.Noise()
+		cause := describe.Noise(r)
 		invalid := r.InvalidOnlyByHost()
 		if steal := r.Process.StealRatio; cause == "" && steal != nil && *steal >= minSteal {
 			cause = "the hypervisor took " + format.Share(*steal) + " of the CPU time"
@@ -93,7 +94,7 @@ func (b Busy) Explain(err error) error {
 // Unchecked returns the names of the checks that any of the runs could not make.
 func Unchecked(runs ...*result.Result) (names []string) {
 	for _, r := range runs {
-		for _, name := range r.Unchecked() {
+		for _, name := range r.Checks.Unchecked() {
 			if r.Measured() && !slices.Contains(names, name) {
 				names = append(names, name)
 			}

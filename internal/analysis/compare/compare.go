@@ -8,6 +8,7 @@ import (
 
 	"spillway/internal/analysis/stats"
 	"spillway/internal/result"
+	"spillway/internal/result/describe"
 )
 
 var (
@@ -243,8 +244,8 @@ func (c *Comparison) CheckUsable() error {
 		if len(s.Runs) > 0 && s.Runs[0].Verdict == result.Interrupted {
 			return fmt.Errorf("%s %w: run %s was interrupted", s.Name, ErrNoUsableRuns, s.Runs[0].Run.ID)
 		}
-		if len(s.Runs) > 0 && s.Runs[0].FirstError() != "" {
-			return fmt.Errorf("%s %w: %s", s.Name, ErrNoUsableRuns, s.Runs[0].FirstError())
+		if len(s.Runs) > 0 && describe.FirstError(s.Runs[0]) != "" {
+			return fmt.Errorf("%s %w: %s", s.Name, ErrNoUsableRuns, describe.FirstError(s.Runs[0]))
 		}
 		return fmt.Errorf("%s %w", s.Name, ErrNoUsableRuns)
 	}

@@ -54,7 +54,7 @@ func (c *Comparison) addMeasures(use MeasureUse) {
 }
 
 func measurePaths(runs []*result.Result) (paths []string) {
-	for _, m := range result.MeasuresOf(runs...) {
+	for _, m := range result.Measures(runs...) {
 		paths = append(paths, m.Path)
 	}
 	if slices.ContainsFunc(runs, hasFault) {

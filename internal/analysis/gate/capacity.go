@@ -11,6 +11,7 @@ import (
 	"spillway/internal/analysis/compare"
 	"spillway/internal/analysis/stats"
 	"spillway/internal/result"
+	"spillway/internal/result/describe"
 )
 
 // This file compares how fast the sides drain a backlog. The ordinary pairs cannot show a loss of capacity,
@@ -91,7 +92,7 @@ func (p pairedRuns) backlogChecks() []Check {
 		return checks
 	}
 	breach := Check{Name: "under a backlog", difference: &difference{harm: brokenGuarantee, evidence: suspected}, Final: len(p.candidate) >= capacityPairs}
-	breach.Reason = broken[0].FirstError() + onlyInCandidate(len(broken), p.candidate)
+	breach.Reason = describe.FirstError(broken[0]) + onlyInCandidate(len(broken), p.candidate)
 	if len(broken) >= capacityPairs {
 		breach.difference.evidence = proven
 	}

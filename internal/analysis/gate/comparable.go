@@ -12,6 +12,7 @@ import (
 	"spillway/internal/analysis/stats"
 	"spillway/internal/profile"
 	"spillway/internal/result"
+	"spillway/internal/result/describe"
 	"spillway/internal/secret"
 )
 
@@ -128,7 +129,7 @@ func invalidRuns(runs []*result.Result) missCounts {
 	for _, r := range runs {
 		if !r.Measured() {
 			counts.missed++
-			counts.example = cmp.Or(counts.example, r.FirstError())
+			counts.example = cmp.Or(counts.example, describe.FirstError(r))
 		}
 	}
 	return counts

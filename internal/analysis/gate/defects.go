@@ -7,6 +7,7 @@ import (
 
 	"spillway/internal/analysis/compare"
 	"spillway/internal/result"
+	"spillway/internal/result/describe"
 )
 
 // This file judges whether a user's service works in ordinary runs: it starts, completes messages, does not crash, and keeps
@@ -95,7 +96,7 @@ func (g Gate) errorOf(r *result.Result) string {
 	}
 	firstExit, _ := r.Finding(result.CodeServiceEnded)
 	exit := cmp.Or(r.FirstCrash(), firstExit) // its headline is "" if the service never exited
-	if problems := r.Problems(); len(problems) > 0 {
+	if problems := describe.Problems(r); len(problems) > 0 {
 		return cmp.Or(exit.Headline(), result.Joined(": ", problems[0].What, problems[0].Why))
 	}
 	return exit.Headline()

@@ -8,6 +8,7 @@ import (
 
 	"spillway/internal/analysis/compare"
 	"spillway/internal/result"
+	"spillway/internal/result/describe"
 )
 
 // Judge builds the report for a comparison of the baseline (A) with the candidate (B). Without
@@ -49,13 +50,13 @@ func guaranteesCheck(c *compare.Comparison) Check {
 		return Check{Name: checkGuarantees, Status: Pass, Final: true}
 	}
 	first := broken[0].Run
-	reason := fmt.Sprintf("%s (run %s", cmp.Or(first.FirstError(), "see its exit code"), first.Run.ID)
+	reason := fmt.Sprintf("%s (run %s", cmp.Or(describe.FirstError(first), "see its exit code"), first.Run.ID)
 	if more := len(broken) - 1; more > 0 {
 		reason += fmt.Sprintf(", and %d more", more)
 	}
 
 	check := Check{Name: checkGuarantees, Status: Broken, Reason: reason + ")"}
-	if problems := first.Problems(); len(problems) > 0 {
+	if problems := describe.Problems(first); len(problems) > 0 {
 		check.breach = problems[0].What
 		check.problem = problems[0]
 	}

@@ -35,7 +35,7 @@ func TestAGateOfAServiceThatTellsNothingSaysWhatToSet(t *testing.T) {
 	for _, r := range slices.Concat(both...) {
 		r.Messages, r.Rates.Applied = result.Messages{Offered: 5400, Settled: 5400}, nil
 		r.Observed = result.SeeAll &^ result.SeeEffects
-		r.OmitUnobserved()
+		result.OmitUnobserved(r)
 	}
 	if r := gatetest.Judged(t, both[0], both[1], true); r.Status != gate.Invalid || !strings.Contains(headlineOf(r), "set service.done.sql, event or command") {
 		t.Errorf("%s: %s", r.Status, headlineOf(r))

@@ -55,7 +55,7 @@ func TestAGateStopsOnceCommitsNameNoMessage(t *testing.T) {
 		t.Error("one sound pair stops the gate")
 	}
 	b.Runs[0].Observed = result.SeeAll &^ result.SeeEffects
-	b.Runs[0].OmitUnobserved()
+	result.OmitUnobserved(b.Runs[0])
 	if !gate.CanStop(g, a, b) || !gate.CannotSeeCompletions(g, must.Get(g.Judge(a, b, true))(t)) {
 		t.Error("the gate goes on without knowing what was applied")
 	}

@@ -96,7 +96,7 @@ func (p Policy) metricChecks(c *compare.Comparison) (checks []Check) {
 // confirm, and the goodput follows the inbox, so judging them too would only add false alarms.
 func otherMeasures(c *compare.Comparison, checks []Check) (shown []Check) {
 	runs := slices.Concat(c.A.Runs, c.B.Runs)
-	for _, m := range result.MeasuresOf(runs...) {
+	for _, m := range result.Measures(runs...) {
 		if len(c.Rows) == 0 || slices.ContainsFunc(checks, func(check Check) bool { return check.Name == m.Path }) {
 			continue
 		}

@@ -11,6 +11,7 @@ import (
 	"slices"
 
 	"spillway/internal/result"
+	"spillway/internal/result/describe"
 	"spillway/internal/sys/fspath"
 	"spillway/internal/sys/owned"
 	"spillway/internal/sys/wholefile"
@@ -72,7 +73,7 @@ func CheckAccept(dir string, runs []*result.Result, acceptance Acceptance) error
 func unusableReason(r *result.Result) string {
 	switch {
 	case r.BrokeGuarantee():
-		return "it broke a guarantee: " + cmp.Or(r.FirstError(), "see its exit code")
+		return "it broke a guarantee: " + cmp.Or(describe.FirstError(r), "see its exit code")
 	case !r.Measured():
 		return "it is invalid or was interrupted"
 	case r.LacksPercentiles():

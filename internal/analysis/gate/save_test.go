@@ -39,7 +39,7 @@ func filesIn(t *testing.T, dir string) map[string]string {
 func TestAccept_refusesRunsWithoutPercentiles(t *testing.T) {
 	t.Parallel()
 	runs := gatetest.StormRuns(5, gatetest.MildStorm, 0, 1)
-	runs[2].OmitPercentiles(math.MaxInt64)
+	result.OmitPercentiles(runs[2], math.MaxInt64)
 	if err := gate.CheckAccept(t.TempDir(), runs, gate.Acceptance{Reason: "new"}); !errors.Is(err, gate.ErrInvalidBaseline) {
 		t.Errorf("error %v, want %v", err, gate.ErrInvalidBaseline)
 	}

@@ -9,6 +9,7 @@ import (
 	"spillway/internal/analysis/format"
 	"spillway/internal/profile"
 	"spillway/internal/result"
+	"spillway/internal/result/describe"
 )
 
 // Judge compares the run with its prediction, and sets the plan's verdict. directory is the run's
@@ -53,7 +54,7 @@ func (check *Check) Judge(r *result.Result, directory string) {
 // unless the user has accepted that. So it does if a slowly published backlog may explain every miss.
 func (check *Check) doubtDisturbedRun(r *result.Result, rows []Comparison) {
 	var doubt string
-	switch noise := r.Noise(); {
+	switch noise := describe.Noise(r); {
 	case noise != "" && check.Plan.Scenario != nil && !check.Profile.Expect.BusyMachine:
 		doubt = noise + "; repeat it on a quiet machine"
 	case r.Backlog != nil && r.Backlog.RateLimited && len(check.implicitMisses(r, rows)) == 0:
@@ -176,7 +177,7 @@ func (check *Check) implicitMisses(r *result.Result, rows []Comparison) []string
 		if first.Measured == nil || *first.Measured < minGoodput {
 			misses = append(misses, fmt.Sprintf("the run did not keep up: throughput was %s/s, not %s/s", first.valueText(first.Measured), first.valueText(first.Predicted)))
 		} else if r.UnfinishedGrew() {
-			misses = append(misses, "the run did not keep up: "+r.UnfinishedGrowthText())
+			misses = append(misses, "the run did not keep up: "+describe.UnfinishedGrowth(r))
 		}
 	}
 
@@ -186,7 +187,7 @@ func (check *Check) implicitMisses(r *result.Result, rows []Comparison) []string
 	}{
 		{r.Messages.Shed, "were never sent"},
 		{r.Messages.QueuedAtEnd, "were still queued at the end"},
-		{check.wronglyParked(r), result.Joined(": ", "were parked after their last retry", r.ParkedProblem().Text())},
+		{check.wronglyParked(r), result.Joined(": ", "were parked after their last retry", describe.ParkedProblem(r).Text())},
 	} {
 		if leftover.messages > 0 {
 			misses = append(misses, format.Count(leftover.messages)+" messages "+leftover.what)

@@ -6,6 +6,7 @@ import (
 
 	"spillway/internal/analysis/compare"
 	"spillway/internal/result"
+	"spillway/internal/result/describe"
 )
 
 // Verification compares a real run of the plan's settings with the prediction for that run.
@@ -80,7 +81,7 @@ type Unverified struct {
 
 // NoteUnusable records that the run which was to verify the plan is invalid or broke a guarantee.
 func (p *Plan) NoteUnusable(r *result.Result) {
-	p.Unverified = &Unverified{BrokeGuarantee: r.BrokeGuarantee(), Why: r.FirstError()}
+	p.Unverified = &Unverified{BrokeGuarantee: r.BrokeGuarantee(), Why: describe.FirstError(r)}
 	if r.InvalidOnlyByHost() {
 		p.Unverified.Why = compare.BusyOf(r).Notes()[0] // the one note also says what to do about it
 	}

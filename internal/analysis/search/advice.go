@@ -7,6 +7,7 @@ import (
 	"spillway/internal/analysis/advice"
 	"spillway/internal/analysis/plan"
 	"spillway/internal/result"
+	"spillway/internal/result/describe"
 )
 
 // Advise simulates the run that shows the bottleneck of a finished rate search, with the objectives as its thresholds.
@@ -32,6 +33,6 @@ func (s *Series) Advise(ctx context.Context, simulate advice.Simulator) {
 	if isNoChangeNeeded := res.Advice != nil && res.Advice.Change == nil && res.Advice.NotSimulated == ""; isNoChangeNeeded {
 		res = search.Probes[i].result // the rate has failed, so the rules advise
 	}
-	search.Probes[i].Bottleneck = res.BottleneckToMend()
+	search.Probes[i].Bottleneck = describe.BottleneckToMend(res)
 	search.advice = res.Advice
 }

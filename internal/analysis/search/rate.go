@@ -8,6 +8,7 @@ import (
 	"spillway/internal/analysis/unfinished"
 	"spillway/internal/profile"
 	"spillway/internal/result"
+	"spillway/internal/result/describe"
 )
 
 // Rate is the Goal of finding the maximum sustained rate. A rate is sustained if the unfinished work does not grow (see
@@ -100,7 +101,7 @@ func (rt Rate) Judge(r *result.Result, s *result.Series, slos []profile.Threshol
 			Value:    rate,
 			Run:      r.Run.ID,
 			OwnLimit: true,
-			Because:  "spillway's own limit: " + r.FirstError(),
+			Because:  "spillway's own limit: " + describe.FirstError(r),
 		}, nil
 	}
 	probe, err := judgeCommon(r, slos, rate)

@@ -7,6 +7,7 @@ import (
 	"spillway/internal/analysis/compare"
 	"spillway/internal/profile"
 	"spillway/internal/result"
+	"spillway/internal/result/describe"
 )
 
 // Conditions are what the runs of a search were given, and judged by. An answer of an earlier release has none.
@@ -123,7 +124,7 @@ func (s *Search) shortening() *Shortening {
 }
 
 func firstUnscaledTimer(r *result.Result) string {
-	if timers := r.UnscaledTimers(); len(timers) > 0 {
+	if timers := describe.Findings(r, result.CodeUnscaledTimer); len(timers) > 0 {
 		return timers[0]
 	}
 	return ""

@@ -20,6 +20,7 @@ import (
 	"spillway/internal/analysis/unfinished"
 	"spillway/internal/profile"
 	"spillway/internal/result"
+	"spillway/internal/result/describe"
 	"spillway/workers/retry"
 )
 
@@ -332,7 +333,7 @@ var ErrUndecided = errors.New("is inconclusive")
 func judgeCommon(r *result.Result, slos []profile.Threshold, value float64) (Probe, error) {
 	probe := Probe{Value: value, Holds: true, Run: r.Run.ID}
 	if r.Verdict == result.Invalid || r.Interrupted() {
-		return probe, fmt.Errorf("run %s %w: %s", r.Run.ID, ErrUndecided, cmp.Or(r.FirstError(), "its measurement is invalid"))
+		return probe, fmt.Errorf("run %s %w: %s", r.Run.ID, ErrUndecided, cmp.Or(describe.FirstError(r), "its measurement is invalid"))
 	}
 	probe.Goodput = r.Handled()
 	probe.Bottleneck = r.Bottleneck
@@ -350,7 +351,7 @@ func judgeCommon(r *result.Result, slos []profile.Threshold, value float64) (Pro
 	for i, o := range result.Evaluate(slos, r) {
 		switch {
 		case o.Undecided:
-			probe.unknown = result.Joined("; ", o.UndecidedText(), r.UndecidedFix(o))
+			probe.unknown = result.Joined("; ", o.UndecidedText(), describe.UndecidedFix(r, o))
 		case !o.OK:
 			probe.markFailed("%s does not hold (observed %s)%s", profile.WithShortNames(o.Expression), o.Text(), whyMissed(r, slos[i].Path, o))
 		}
@@ -359,7 +360,7 @@ func judgeCommon(r *result.Result, slos []profile.Threshold, value float64) (Pro
 		probe.markFailed("%d messages were never sent", r.Messages.Shed)
 	}
 	if r.DroppedByBroker() > 0 {
-		probe.markFailed("%s", r.DropText())
+		probe.markFailed("%s", describe.Drops(r))
 	}
 	if parked := parkedByLoad(r); parked > 0 && !allowsParked(slos, parked) {
 		probe.markFailed("%d messages were parked%s", parked, whyParked(r))
@@ -391,7 +392,7 @@ func whyMissed(r *result.Result, path string, o result.ThresholdOutcome) string 
 
 // whyParked returns the cause and the fix after a colon, or "".
 func whyParked(r *result.Result) string {
-	if text := r.ParkedProblem().Text(); text != "" {
+	if text := describe.ParkedProblem(r).Text(); text != "" {
 		return ": " + text
 	}
 	return ""

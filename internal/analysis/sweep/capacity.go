@@ -13,6 +13,7 @@ import (
 	"spillway/internal/analysis/plan"
 	"spillway/internal/profile"
 	"spillway/internal/result"
+	"spillway/internal/result/describe"
 )
 
 // Below their capacity, two values of prefetch or concurrency perform alike, so a tie says nothing
@@ -137,7 +138,7 @@ func (s *Series) measureCapacity(ctx context.Context, report *Report, cell int) 
 	}
 	if run.BrokeGuarantee() {
 		report.Rows[cell].Broken = true
-		report.Rows[cell].addNote("broke a guarantee in the run that measured its capacity: %s", run.FirstError())
+		report.Rows[cell].addNote("broke a guarantee in the run that measured its capacity: %s", describe.FirstError(run))
 	}
 	if throughput := plan.ThroughputOf(plan.Run{Result: run, Profile: overloaded}); run.Measured() && throughput.Rate > 0 {
 		saturated := throughput.Backlogged || run.Signals.FellBehind == result.BehindConsumers

@@ -10,7 +10,7 @@ import (
 
 // computeFigures sets the medians of every row from the valid runs of its cell.
 func (r *Report) computeFigures() {
-	r.Measures = result.MeasuresOf(validRuns(r.Results)...)
+	r.Measures = result.Measures(validRuns(r.Results)...)
 	r.addIfMeasured(result.SubscriberMeasures()...)
 	if slices.ContainsFunc(r.Axes, IsCondition) {
 		r.addIfMeasured(result.BrokerMemory, result.BrokerCPU) // not the resident size, which includes what earlier runs have left

@@ -5,6 +5,7 @@ import (
 
 	"spillway/internal/analysis/acted"
 	"spillway/internal/result"
+	"spillway/internal/result/describe"
 )
 
 // Giving up on a message improves every objective: it has no latency, and costs nothing more. This
@@ -38,7 +39,7 @@ func (r *Row) recordGivenUp(run *result.Result) {
 	most := result.OrZero(r.GivenUp)
 	if n > most {
 		most = n
-		r.WhyParked = run.ParkedProblem().Text()
+		r.WhyParked = describe.ParkedProblem(run).Text()
 	}
 	r.GivenUp = &most
 	if most == 0 && r.lossUnknown {

@@ -11,6 +11,7 @@ import (
 	"spillway/internal/analysis/series"
 	"spillway/internal/profile"
 	"spillway/internal/result"
+	"spillway/internal/result/describe"
 )
 
 // Schema is the version of a Report's JSON format.
@@ -241,7 +242,7 @@ func whyNotPassed(run *result.Result) string {
 	if first >= 0 && missed >= 0 && run.Findings[first].Code == result.CodeThreshold {
 		return profile.WithShortNames(run.Thresholds[missed].Expression) + " does not hold"
 	}
-	return cmp.Or(run.FirstError(), run.Sentence())
+	return cmp.Or(describe.FirstError(run), describe.Sentence(run))
 }
 
 // hasFailVerdict reports whether a run other than the outvoted one has the verdict Fail.
@@ -254,7 +255,7 @@ func (r *Row) addOutvoted(run *result.Result) {
 	anotherRunGaveUp := r.GaveUp()
 	r.recordGivenUp(run)
 	r.Outvoted = !anotherRunGaveUp && result.OrZero(r.GivenUp) > 0
-	what := run.FirstError()
+	what := describe.FirstError(run)
 	if n, _ := messagesGivenUp(run); n > 0 {
 		what = "it parked " + result.Plural(int(n), "valid message")
 	}

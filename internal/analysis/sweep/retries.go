@@ -10,6 +10,7 @@ import (
 	"spillway/internal/analysis/stats"
 	"spillway/internal/profile"
 	"spillway/internal/result"
+	"spillway/internal/result/describe"
 )
 
 const keyTiers = "topology.tiers"
@@ -172,7 +173,7 @@ func scaledText(p *profile.Profile) string {
 // scaleCaveat says why a run with topology.time_scale has no production values, or returns "".
 func scaleCaveat(runs []*result.Result) string {
 	for _, run := range runs {
-		if timers := run.UnscaledTimers(); len(timers) > 0 {
+		if timers := describe.Findings(run, result.CodeUnscaledTimer); len(timers) > 0 {
 			return "In some runs, " + timers[0] + "."
 		}
 		if run.Service == nil || !run.Measured() {

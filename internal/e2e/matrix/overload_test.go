@@ -15,6 +15,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"spillway/internal/result"
+	"spillway/internal/result/describe"
 	"spillway/internal/stack"
 	"spillway/internal/testutil/must"
 	"spillway/internal/testutil/programtest"
@@ -126,7 +127,7 @@ func (b *bench) overload(t *testing.T, o *overload, service string) {
 		t.Fatalf("%v\n%s", err, output)
 	}
 	t.Log(string(output))
-	if r.Verdict == result.Invalid && r.Noise() != "" {
+	if r.Verdict == result.Invalid && describe.Noise(r) != "" {
 		t.Skip("the machine is too busy for a verdict")
 	}
 	delivered, handled := distinct(t, record, "delivered"), distinct(t, record, "handled")

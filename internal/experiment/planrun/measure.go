@@ -17,6 +17,7 @@ import (
 	"spillway/internal/loader"
 	"spillway/internal/profile"
 	"spillway/internal/result"
+	"spillway/internal/result/describe"
 	"spillway/internal/result/exit"
 	"spillway/internal/run"
 	"spillway/internal/sut"
@@ -162,13 +163,13 @@ func (pr *prober) runProbe(ctx context.Context, probe *plan.Probe) error {
 		return experiment.RunError(ctx, err)
 	case res.BrokeGuarantee():
 		return exit.New(result.ExitBroken, fmt.Errorf("no plan: the run of %s broke a guarantee: %s; see %s",
-			probe.Purpose, result.Plain(res.FirstError()), dir))
+			probe.Purpose, result.Plain(describe.FirstError(res)), dir))
 	case res.CrashedUnderLoad():
 		return exit.Invalid(fmt.Errorf("no plan: in the run of %s, %s; see %s", probe.Purpose, result.Plain(res.FirstCrash().Message()), dir))
 	case res.Measured() && res.LacksPercentiles():
 		return exit.Invalid(fmt.Errorf("no plan: the run of %s is unusable: %s; see %s", probe.Purpose, plan.TooFewSamples, dir))
 	case !res.Measured():
-		err := fmt.Errorf("no plan: the run of %s is invalid: %s; see %s", probe.Purpose, result.Plain(res.FirstError()), dir)
+		err := fmt.Errorf("no plan: the run of %s is invalid: %s; see %s", probe.Purpose, result.Plain(describe.FirstError(res)), dir)
 		return exit.Invalid(compare.BusyOf(res).Explain(err))
 	}
 	saved, err := loader.Read(filepath.Join(dir, result.FileProfile), nil)

@@ -61,7 +61,7 @@ func TestReportAftermath_findsTheFaultOfTheOldestMessage(t *testing.T) {
 		return second - 97
 	}
 	observedRunner(waitsFrom97To480).reportAftermath(&lifecycle.Facts{}, res)
-	if worst := res.FaultsWorstFirst()[0]; worst.Kind != "outage" || *worst.OldestAgeSeconds != 383 {
+	if worst := result.FaultsWorstFirst(res)[0]; worst.Kind != "outage" || *worst.OldestAgeSeconds != 383 {
 		t.Errorf("the worst fault is %q with an age of %v s, want the outage with 383 s", worst.Kind, *worst.OldestAgeSeconds)
 	}
 }

@@ -4,6 +4,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"spillway/internal/result"
+	"spillway/internal/result/describe"
 )
 
 // derivedGauge is a gauge whose value is not stored in result.json. It is computed by the same methods of
@@ -20,27 +21,27 @@ func derivedGauges() []derivedGauge {
 	const absent = " Absent until the audit is done."
 	return []derivedGauge{
 		{
-			describe("result_caveat", "1 for each caveat of the verdict, 0 for the others. unchecked means that a check could not be made."+absent, "caveat"),
+			newDesc("result_caveat", "1 for each caveat of the verdict, 0 for the others. unchecked means that a check could not be made."+absent, "caveat"),
 			func(r *result.Result, series seriesFunc) {
 				series(boolValue(r.FellBehind() || len(r.ClassesBehind()) > 0), "fell_behind")
-				series(boolValue(r.Noise() != ""), "noisy")
+				series(boolValue(describe.Noise(r) != ""), "noisy")
 				series(boolValue(r.Interrupted()), "interrupted")
-				series(boolValue(len(r.Unchecked()) > 0), "unchecked")
+				series(boolValue(len(r.Checks.Unchecked()) > 0), "unchecked")
 			},
 		},
 		{
-			describe("result_time_scale_ratio", "Factor by which the run shortened its retry delays; 1 if it did not."+absent),
+			newDesc("result_time_scale_ratio", "Factor by which the run shortened its retry delays; 1 if it did not."+absent),
 			func(r *result.Result, series seriesFunc) {
 				scale, _ := r.TimeScale()
 				series(scale)
 			},
 		},
 		{
-			describe("result_production_oldest_age_seconds", "Oldest-message age in production time. Only if it follows from shortened delays and faults."+absent),
+			newDesc("result_production_oldest_age_seconds", "Oldest-message age in production time. Only if it follows from shortened delays and faults."+absent),
 			func(r *result.Result, series seriesFunc) { exportIfKnown(series, r.Production().OldestAge) },
 		},
 		{
-			describe("result_backpressure_messages", "Publishes that were nacked, and messages that were blocked, held back by a full confirm window, or shed."+absent, "cause"),
+			newDesc("result_backpressure_messages", "Publishes that were nacked, and messages that were blocked, held back by a full confirm window, or shed."+absent, "cause"),
 			func(r *result.Result, series seriesFunc) {
 				b := r.Backpressure()
 				series(float64(b.Nacked), "nacked")
@@ -50,11 +51,11 @@ func derivedGauges() []derivedGauge {
 			},
 		},
 		{
-			describe("result_blocked_seconds", "Time in which the broker blocked a publisher."+absent),
+			newDesc("result_blocked_seconds", "Time in which the broker blocked a publisher."+absent),
 			func(r *result.Result, series seriesFunc) { exportIfKnown(series, r.Backpressure().BlockedSeconds) },
 		},
 		{
-			describe("result_acceptance_latency_max_seconds", "Longest time from when a message was due to its confirm."+absent),
+			newDesc("result_acceptance_latency_max_seconds", "Longest time from when a message was due to its confirm."+absent),
 			func(r *result.Result, series seriesFunc) {
 				if wait := r.Backpressure().Acceptance; wait != nil {
 					series(wait.Max)

@@ -40,7 +40,7 @@ func (b *builder) registerLatencies(l *latency.Set) {
 		{l.Response, "response_seconds", "Time from when an HTTP request is due to the end of its response. Only with request; excludes the warm-up."},
 	} {
 		if d.recorder != nil {
-			b.register(latencyHistogram{d.recorder, describe(d.name, d.help)})
+			b.register(latencyHistogram{d.recorder, newDesc(d.name, d.help)})
 		}
 	}
 }

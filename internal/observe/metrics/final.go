@@ -9,6 +9,7 @@ import (
 
 	"spillway/internal/profile"
 	"spillway/internal/result"
+	"spillway/internal/result/describe"
 )
 
 // Verdicts returns the values of the verdict label, as a new slice.
@@ -37,14 +38,14 @@ type resultCollector struct {
 
 func (b *builder) registerResult() *resultCollector {
 	f := &resultCollector{
-		verdict:    describe("verdict", "1 for the run's verdict, 0 for the others. Absent until the audit is done.", "verdict"),
-		account:    describe("account_messages", "Messages by outcome and final state, named as in result.json. Absent until the audit is done.", "entry"),
-		finishedAt: describe("result_finished_timestamp_seconds", "When the run ended, in Unix time. Absent until the audit is done."),
+		verdict:    newDesc("verdict", "1 for the run's verdict, 0 for the others. Absent until the audit is done.", "verdict"),
+		account:    newDesc("account_messages", "Messages by outcome and final state, named as in result.json. Absent until the audit is done.", "entry"),
+		finishedAt: newDesc("result_finished_timestamp_seconds", "When the run ended, in Unix time. Absent until the audit is done."),
 		measures:   map[string]*prometheus.Desc{},
 		derived:    derivedGauges(),
 	}
 	add := func(metric, name, path string) {
-		f.measures[path] = describe("result_"+metric, name+" of the run: "+path+" in result.json. Absent until the audit is done.")
+		f.measures[path] = newDesc("result_"+metric, name+" of the run: "+path+" in result.json. Absent until the audit is done.")
 	}
 	metricNames := map[string]string{
 		result.OldestAgeName: "oldest_age_seconds", result.ConfirmLatencyName: "confirm_latency_seconds",
@@ -136,6 +137,6 @@ func optionsOf(res *result.Result) Options {
 	run := &res.Run
 	return Options{
 		RunID: run.ID, Profile: run.Name, Broker: recorded.Broker, Version: run.Version, Revision: run.Revision, Labels: run.Labels,
-		Settings: res.Settings(), Changes: recorded.Changes(),
+		Settings: describe.RunSettings(res), Changes: recorded.Changes(),
 	}
 }

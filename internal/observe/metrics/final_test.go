@@ -11,6 +11,7 @@ import (
 
 	"spillway/internal/observe/metrics"
 	"spillway/internal/result"
+	"spillway/internal/result/describe"
 	"spillway/internal/testutil/must"
 )
 
@@ -105,7 +106,7 @@ func TestNullIsNotExported(t *testing.T) {
 func TestLabelsOfAStoredRun(t *testing.T) {
 	t.Parallel()
 	res := failedRun()
-	want := prometheus.Labels{"run_id": "run-1", "profile": "steady", "broker": "jetstream", "label_team": "blue", "label_settings": res.Settings().Text}
+	want := prometheus.Labels{"run_id": "run-1", "profile": "steady", "broker": "jetstream", "label_team": "blue", "label_settings": describe.RunSettings(res).Text}
 	if got := metrics.Labels(res); !maps.Equal(got, want) {
 		t.Errorf("labels %v, want %v", got, want)
 	}
@@ -134,7 +135,7 @@ func TestZeroLostIsNotExportedWithoutAFullAudit(t *testing.T) {
 		if row.messages.Settled > 0 {
 			res.Observed &^= result.SeeEffects
 		}
-		res.OmitUnobserved()
+		result.OmitUnobserved(res)
 		got := finalValues(t, must.Get(metrics.OfResult(res))(t))
 		if _, found := got["account_messages lost"]; found != row.exported {
 			t.Errorf("%s: exported %v, want %v", name, found, row.exported)

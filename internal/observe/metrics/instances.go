@@ -35,7 +35,7 @@ func (b *builder) registerInstances(read func() []Instance) {
 	}
 	c := &instances{read: read}
 	add := func(name, help string, kind prometheus.ValueType, value func(*Instance) float64) {
-		c.perInstance = append(c.perInstance, instanceMetric{describe("instance_"+name, help, "instance", "role"), kind, value})
+		c.perInstance = append(c.perInstance, instanceMetric{newDesc("instance_"+name, help, "instance", "role"), kind, value})
 	}
 	add("messages_total", "Messages that became due at an instance, or were delivered to it.", prometheus.CounterValue,
 		func(i *Instance) float64 { return float64(i.Messages) })

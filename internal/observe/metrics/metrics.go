@@ -29,7 +29,7 @@ import (
 	"spillway/internal/observe/latency"
 	"spillway/internal/observe/ledger"
 	"spillway/internal/profile"
-	"spillway/internal/result"
+	"spillway/internal/result/describe"
 )
 
 // Options configures a run's metrics.
@@ -42,7 +42,7 @@ type Options struct {
 	Tiers    []string          // the retry tiers, named after their configured delays ("30s"); a closed set
 	Faults   []string          // kinds of faults, a closed set
 	Labels   map[string]string // the user's labels; on every series unless too long, see seriesLabels
-	Settings result.Settings
+	Settings describe.Settings
 	Changes  []profile.Change // the settings that are not at their defaults
 
 	Latencies *latency.Set              // exported as histograms

@@ -21,6 +21,7 @@ import (
 	"spillway/internal/observe/storm"
 	"spillway/internal/profile"
 	"spillway/internal/result"
+	"spillway/internal/result/describe"
 	"spillway/internal/testutil/leaktest"
 	"spillway/internal/testutil/must"
 	"spillway/workers/retry"
@@ -35,7 +36,7 @@ func options(counts func() ledger.Counts) metrics.Options {
 		RunID: "run-1", Profile: "steady", Broker: "jetstream", Version: "1.2.3", Revision: "abc",
 		Tiers: []string{"5s", "30s", "5m"}, Faults: []string{"postgres.stop", "workers.fail"}, Latencies: latency.NewSet().WithResponses(),
 		Labels: map[string]string{"team": "blue"}, Counts: counts, HasQueues: true, Classes: classes.New(classes.Config{Names: []string{"reset"}, ClassOf: func(int64) int { return 0 }}),
-		Settings: result.Settings{Values: (&result.Result{Profile: []byte(`{"load": {"rate": 100}, "workers": {"prefetch": 20}}`)}).Settings().Values},
+		Settings: describe.Settings{Values: describe.RunSettings((&result.Result{Profile: []byte(`{"load": {"rate": 100}, "workers": {"prefetch": 20}}`)})).Values},
 		Changes:  []profile.Change{{Path: "workers.prefetch", Value: "20", Default: "32"}},
 		Stages: func() map[string]float64 {
 			var totals stages.Totals

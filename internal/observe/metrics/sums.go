@@ -30,23 +30,23 @@ type ledgerCounter struct {
 func (b *builder) registerLedgerCounters(read func() ledger.Counts, tiers []string) {
 	s := &ledgerCounters{
 		read: read, tiers: tiers, created: time.Now(),
-		retries: describe("message_retries", "Retries per message until it was first applied, refused, ignored or parked."),
+		retries: newDesc("message_retries", "Retries per message until it was first applied, refused, ignored or parked."),
 	}
 	s.addLoadCounters()
 	s.addWorkCounters()
 	b.register(s)
 }
 
-func describe(name, help string, labels ...string) *prometheus.Desc {
+func newDesc(name, help string, labels ...string) *prometheus.Desc {
 	return prometheus.NewDesc(prometheus.BuildFQName(namespace, "", name), help, labels, nil)
 }
 
 func (s *ledgerCounters) counter(name, help string, n func(*ledger.Counts) int64) {
-	s.counters = append(s.counters, ledgerCounter{describe(name, help), func(c *ledger.Counts, series func(int64, ...string)) { series(n(c)) }})
+	s.counters = append(s.counters, ledgerCounter{newDesc(name, help), func(c *ledger.Counts, series func(int64, ...string)) { series(n(c)) }})
 }
 
 func (s *ledgerCounters) counterVec(name, help, label string, collect func(c *ledger.Counts, series func(n int64, label ...string))) {
-	s.counters = append(s.counters, ledgerCounter{describe(name, help, label), collect})
+	s.counters = append(s.counters, ledgerCounter{newDesc(name, help, label), collect})
 }
 
 func (s *ledgerCounters) addLoadCounters() {
@@ -165,7 +165,7 @@ type stageSeconds struct {
 
 func (b *builder) registerStages(read func() map[string]float64) {
 	if read != nil {
-		b.register(&stageSeconds{read, describe("stage_seconds_total",
+		b.register(&stageSeconds{read, newDesc("stage_seconds_total",
 			"Total time from due to done by stage, added when a message takes effect. Excludes the warm-up and stages that cannot be observed.", "stage")})
 	}
 }

@@ -65,7 +65,7 @@ func (w *seriesWriter) interimResult() *result.Result {
 		r.Queues[q.name] = queue
 	}
 	if seesEffects {
-		r.CountByQueue(w.cfg.Profile)
+		result.CountByQueue(r, w.cfg.Profile)
 	}
 	return r
 }

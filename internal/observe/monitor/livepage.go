@@ -11,6 +11,7 @@ import (
 	"spillway/internal/observe/ledger"
 	"spillway/internal/observe/livefeed"
 	"spillway/internal/result"
+	"spillway/internal/result/describe"
 	"spillway/loadgen/arrival"
 )
 
@@ -23,7 +24,7 @@ func (m *Monitor) startPage() {
 	m.cfg.Page.Begin(livefeed.Run{
 		ID: m.cfg.Run.ID, Name: m.cfg.Run.Name, Labels: m.cfg.Run.Labels, StartSeconds: lifecycle.LeadTime.Seconds(),
 		PlannedSeconds: (l.Warmup + l.Duration).Seconds(), DrainSeconds: m.cfg.Profile.Drain.Timeout.Seconds(), Tiers: m.cfg.Plan.TierNames(),
-		Settings: result.SettingsOf(m.cfg.Profile).Text, HasBreaker: m.cfg.Profile.HasBreaker(),
+		Settings: describe.SettingsOf(m.cfg.Profile).Text, HasBreaker: m.cfg.Profile.HasBreaker(),
 		Classes: m.classNames(), Queues: m.cfg.Profile.Topology.QueueNames(),
 	})
 }

@@ -26,6 +26,7 @@ import (
 	"spillway/internal/postgres"
 	"spillway/internal/profile"
 	"spillway/internal/result"
+	"spillway/internal/result/describe"
 	"spillway/loadgen/arrival"
 )
 
@@ -108,7 +109,7 @@ func New(c Config) (*Monitor, error) {
 	m.Metrics, err = metrics.New(registry, metrics.Options{
 		RunID: c.Run.ID, Profile: c.Run.Name, Broker: c.Profile.Broker, Version: c.Run.Version, Revision: c.Run.Revision,
 		Tiers: c.Plan.TierNames(), Faults: kinds, Labels: c.Run.Labels, Latencies: m.Latencies, Counts: c.Messages.Counts,
-		Instances: c.Instances, Stages: c.Stages, Settings: result.SettingsOf(c.Profile), Changes: c.Profile.Changes(),
+		Instances: c.Instances, Stages: c.Stages, Settings: describe.SettingsOf(c.Profile), Changes: c.Profile.Changes(),
 		Classes: c.Classes, HasQueues: len(c.Profile.Topology.Queues) > 0,
 	})
 	if err != nil {

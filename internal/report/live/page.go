@@ -97,7 +97,7 @@ func (p *Page) Finish(e End) {
 	measures := result.Measures()
 	if r := e.Result; r != nil {
 		e.Lead = leadOf(r)
-		measures = result.MeasuresOf(r)
+		measures = result.Measures(r)
 		for i, m := range measures {
 			measures[i].Statistic += m.InProduction(r)
 		}

@@ -26,7 +26,7 @@ type tables struct {
 func tablesOf(r *result.Result) *tables {
 	t := &tables{
 		Classes: textsOf(rundoc.ClassesTable(r)), Queues: textsOf(rundoc.QueuesTable(r)),
-		WorstClasses: r.ClassesWorstFirst(), WorstQueues: r.QueuesWorstFirst(),
+		WorstClasses: rundoc.ClassesWorstFirst(r), WorstQueues: rundoc.QueuesWorstFirst(r),
 	}
 	if len(r.Thresholds) == 0 {
 		return t

@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"spillway/internal/result"
+	"spillway/internal/result/describe"
 )
 
 // accountText says where the messages ended. It omits a count of 0, unless that is a guarantee.
@@ -25,7 +26,7 @@ func accountText(r *result.Result) string {
 	}
 	lost := known("lost", result.CheckLoss, m.Lost, "lost")
 	if m.Lost == 0 { // beside a gap, "0 lost" would reassure
-		lost = cmp.Or(r.DualWriteGap(), lost)
+		lost = cmp.Or(describe.DualWriteGap(r), lost)
 	}
 	elsewhere := ""
 	if r.Effect != nil && r.Effect.Service != nil {
@@ -57,7 +58,7 @@ func accountText(r *result.Result) string {
 		some(result.OrZero(m.OrderViolations), "out of order"),
 		known("parked", result.CheckParking, m.Parked, "parked"),
 	)
-	return result.Joined("; ", states, problems, r.EffectsText())
+	return result.Joined("; ", states, problems, describe.EffectCounts(r))
 }
 
 // requestsText says where the requests ended, or returns "" for a load of messages.
@@ -67,7 +68,7 @@ func requestsText(r *result.Result) string {
 	}
 
 	states := []string{result.CountText(r.Messages.Offered) + " offered"}
-	for _, c := range r.RequestCounts() {
+	for _, c := range describe.RequestCounts(r) {
 		if result.OrZero(c.Count) > 0 {
 			states = append(states, result.CountText(*c.Count)+" "+c.Name)
 		}

@@ -60,7 +60,7 @@ func environmentOf(r *result.Result) (f facts) {
 	if e.Colocated {
 		f.addText("shared", "load, workers, broker and database on one machine")
 	}
-	f.addText("instances", r.Run.OtherInstances())
+	f.addText("instances", otherInstances(&r.Run))
 	for _, key := range slices.Sorted(maps.Keys(e.Postgres.Settings)) {
 		f.addText("PostgreSQL "+key, e.Postgres.Settings[key])
 	}
@@ -88,4 +88,13 @@ func settingsIn(profiles ...[]byte) (f facts) {
 		f.addText(path, values[path])
 	}
 	return f
+}
+
+// otherInstances describes the other instances that took part, or returns "" if there were none.
+func otherInstances(r *result.Run) string {
+	n := map[string]int{}
+	for _, i := range r.Instances {
+		n[i.Role]++
+	}
+	return result.InstancesText(n["load"], n["work"])
 }

@@ -9,14 +9,15 @@ import (
 	"spillway/internal/analysis/format"
 	"spillway/internal/report/document"
 	"spillway/internal/result"
+	"spillway/internal/result/describe"
 )
 
 // faultsPerTable is the number of columns of faults that fit a terminal.
 const faultsPerTable = 3
 
 // addWorstFaults describes the two worst faults, and says how to measure a recovery.
-func addWorstFaults(s *document.Section, r *result.Result, a *result.Answer) {
-	switch faults := r.FaultsWorstFirst(); len(faults) {
+func addWorstFaults(s *document.Section, r *result.Result) {
+	switch faults := result.FaultsWorstFirst(r); len(faults) {
 	case 0:
 		return
 	case 1:
@@ -25,11 +26,11 @@ func addWorstFaults(s *document.Section, r *result.Result, a *result.Answer) {
 		s.Note(document.Essential, "Fault", "(worst of "+format.Count(len(faults))+") "+faultText(r, &faults[0]))
 		s.Note(document.Useful, "Fault", "(next) "+faultText(r, &faults[1]))
 	}
-	s.Note(document.Essential, "Recovery", a.Recovery)
+	s.Note(document.Essential, "Recovery", describe.Recovery(r))
 }
 
 func faultText(r *result.Result, f *result.Fault) string {
-	return result.Joined("; ", f.Name()+" for "+r.FaultLengthText(f), outcomeText(r, f.Storm))
+	return result.Joined("; ", f.Name()+" for "+faultLengthText(r, f), outcomeText(r, f.Storm))
 }
 
 // outcomeText says whether the system recovered from a fault. It is "" for nil.
@@ -42,9 +43,9 @@ func outcomeText(r *result.Result, storm *result.Storm) string {
 	case storm.Outcome == result.StormMetastable:
 		return "did not recover (metastable)"
 	case storm.RecoverySeconds != nil:
-		return "recovered in " + r.RecoveryText(storm)
+		return "recovered in " + result.DurationText(*storm.RecoverySeconds) + result.InProduction(result.ProductionRecovery(r, storm))
 	case storm.LoadEndedFirst():
-		return r.UnknownRecoveryText(storm)
+		return unknownRecoveryText(r, storm)
 	default:
 		return "no recovery was seen"
 	}
@@ -83,7 +84,8 @@ func stormFacts(storm *result.Storm) (f facts) {
 	f.addDefined("recovery", "recovery_seconds", recovery)
 	f.addDefined("deliveries per message", "Amplification and retry storms", ifKnown(storm.Amplification, result.NumberText))
 	f.addDefined("arrivals/s before", "baseline_per_second", ifKnown(storm.BaselinePerSecond, result.NumberText))
-	f.addDefined("retry storm size, returns/s", "smoothed_per_second", ifKnown(storm.ShownPeak(), result.NumberText))
+	peak := cmp.Or(storm.SmoothedPerSecond, storm.PeakReturnsPerSecond, storm.SizePerSecond)
+	f.addDefined("retry storm size, returns/s", "smoothed_per_second", ifKnown(peak, result.NumberText))
 	f.addDefined("peak / mean retry rate", "synchronisation", ifKnown(storm.Synchronisation, result.NumberText))
 	f.addDefined("peak in retry tiers", "debt_max", ifKnown(storm.DebtMax, result.NumberText))
 	f.addDefined("messages above capacity", "area_messages", ifKnown(storm.AreaMessages, result.NumberText))
@@ -96,4 +98,28 @@ func evidenceText(values result.Evidence) string {
 		parts = append(parts, result.EvidenceLabel(name)+" "+result.ValueText(string(name), values[name]))
 	}
 	return cmp.Or(strings.Join(parts, ", "), "no observed effect")
+}
+
+// faultLengthText returns the length of a fault, with its production time in a shortened run.
+func faultLengthText(r *result.Result, f *result.Fault) string {
+	length := f.EndSeconds - f.StartSeconds
+	if length >= result.AgeSampleSeconds {
+		return describe.Timer(r, length)
+	}
+	return result.DurationText(length)
+}
+
+// unknownRecoveryText says what is known of a recovery that outlasted the load.
+func unknownRecoveryText(r *result.Result, s *result.Storm) string {
+	text := "not recovered when the load ended " + result.DurationText(*s.RecoveryAtLeastSeconds) + " later"
+	if *s.RecoveryAtLeastSeconds < result.AgeSampleSeconds {
+		text = "recovery is unknown, since the load ended with the fault"
+	}
+	if result.OrZero(r.Messages.GivenUp) > 0 {
+		return text + "; the messages that were given up stay for ever"
+	}
+	if estimate := s.RecoveryEstimateSeconds; estimate != nil {
+		return text + "; estimated under load: " + result.DurationText(*estimate) + result.InProduction(result.ScaledRecovery(r, *estimate))
+	}
+	return text + "; there is no estimate, since no drain under load was recorded"
 }

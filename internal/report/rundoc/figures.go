@@ -3,6 +3,7 @@ package rundoc
 import (
 	"cmp"
 	"slices"
+	"strings"
 
 	"spillway/internal/analysis/format"
 	"spillway/internal/profile"
@@ -20,7 +21,7 @@ func addFigures(s *document.Section, r *result.Result, p *profile.Profile) {
 	}
 	s.Add(document.Figures{Importance: document.Important, Items: mainFigures(r, p)})
 
-	backpressure := r.BackpressureText()
+	backpressure := BackpressureText(r)
 	brokerImportance := document.Useful
 	if p.PublishesOnly() { // the broker is what such a run measures
 		brokerImportance = document.Important
@@ -29,15 +30,15 @@ func addFigures(s *document.Section, r *result.Result, p *profile.Profile) {
 		}
 	}
 
-	s.Note(document.Essential, "Memory limit", r.MemoryLimitText())
+	s.Note(document.Essential, "Memory limit", memoryLimitText(r))
 	s.Note(document.Essential, "Backpressure", backpressure)
-	s.Note(document.Essential, "Outbox", r.OutboxText())
-	s.Note(document.Important, "Subscribers", markedIfNoisy(r, r.Subscribers.Text()))
-	s.Note(document.Essential, "Quota", r.Quota.Text())
-	s.Note(document.Essential, "Innocent", r.Batches.Text())
+	s.Note(document.Essential, "Outbox", outboxText(r))
+	s.Note(document.Important, "Subscribers", markedIfNoisy(r, subscribersText(r.Subscribers)))
+	s.Note(document.Essential, "Quota", quotaText(r.Quota))
+	s.Note(document.Essential, "Innocent", batchesText(r.Batches))
 	s.Note(document.Important, "Backlog", markedIfNoisy(r, backlogText(r.Backlog)))
 	s.Note(document.Important, "Per message", perMessageText(r))
-	s.Note(brokerImportance, "Broker", r.BrokerText())
+	s.Note(brokerImportance, "Broker", brokerText(r))
 	if p.PublishesOnly() {
 		s.Note(document.Important, "Growth", growthText(r))
 	}
@@ -111,8 +112,8 @@ func latencyFigure(r *result.Result) document.Figure {
 	}
 
 	f.Statistic = "p99"
-	f.Value = r.PercentileText("latency_seconds.sojourn.p99")
-	f.Detail = "p50 " + r.PercentileText("latency_seconds.sojourn.p50")
+	f.Value = result.OfValidMessages(r, "latency_seconds.sojourn.p99").LatencyText()
+	f.Detail = "p50 " + result.OfValidMessages(r, "latency_seconds.sojourn.p50").LatencyText()
 	switch end := r.LatencyEnd(); {
 	case end == result.EndRow:
 		f.Detail += " to " + result.EndText(end) + " (now() omits the time inside the transaction)"
@@ -176,4 +177,66 @@ func growthText(r *result.Result) string {
 	}
 	growth := *u.BrokerResidentPeakBytes - *u.BrokerResidentStartBytes
 	return result.BytesText(growth) + " resident, or " + result.BytesText(growth/float64(r.Messages.QueuedAtEnd)) + " per queued message"
+}
+
+// brokerText says what the broker has used, or returns "" if that is unknown.
+func brokerText(r *result.Result) string {
+	u := r.Utilization
+	if u == nil {
+		return ""
+	}
+
+	var cpu, memory string
+	if u.BrokerCPUCores != nil {
+		cpu = result.NumberText(*u.BrokerCPUCores) + " CPU cores"
+	}
+	if u.BrokerCPUSecondsPerMessage != nil {
+		cpu += ", " + result.DurationText(*u.BrokerCPUSecondsPerMessage) + " per message"
+	}
+	if u.BrokerResidentStartBytes != nil && u.BrokerResidentPeakBytes != nil {
+		peak := result.BytesText(*u.BrokerResidentPeakBytes)
+		unit := peak[strings.LastIndexByte(peak, ' '):]
+		memory = "resident " + strings.TrimSuffix(result.BytesText(*u.BrokerResidentStartBytes), unit) + " to " + peak
+	}
+	return result.Joined("; ", cpu, memory)
+}
+
+// batchesText says how many messages suffered from another's failure, or is "". It is "" for nil too.
+func batchesText(b *result.Batches) string {
+	if b == nil || b.InnocentRetried+b.InnocentParked == 0 {
+		return ""
+	}
+	return result.Plural(int(b.InnocentRetried), "valid message") + " retried, and " + result.CountText(b.InnocentParked) +
+		" parked, for the failure of another in their batch"
+}
+
+// quotaText counts the refused calls, or is "" for nil.
+func quotaText(q *result.Quota) string {
+	if q == nil {
+		return ""
+	}
+	return result.CountText(q.Refused) + " of " + result.Plural(int(q.Calls), "call") + " refused"
+}
+
+// subscribersText describes the subscribers in one clause. It is "" for nil.
+func subscribersText(s *result.Subscribers) string {
+	if s == nil {
+		return ""
+	}
+
+	text := result.CountText(s.Count)
+	if s.DeliveriesPerSecond != nil {
+		text += " with " + result.NumberText(*s.DeliveriesPerSecond) + " deliveries/s"
+	}
+	if s.Latency != nil {
+		text += ", p99 " + result.DurationText(s.Latency.P99)
+	}
+	switch {
+	case s.Unknown == 0:
+		return text + "; " + result.CountText(s.Missed) + " missed"
+	case s.Missed == 0:
+		return text + "; " + result.CountText(s.Unknown) + " copies outstanding"
+	default:
+		return text + "; " + result.CountText(s.Missed) + " missed, " + result.CountText(s.Unknown) + " copies outstanding"
+	}
 }

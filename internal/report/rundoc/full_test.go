@@ -96,7 +96,7 @@ func TestFull_callsUncheckedCountsNotMeasured(t *testing.T) {
 	r := sample(t)
 	r.Messages = result.Messages{Offered: 16000, Confirmed: 16000, Settled: 15900, Parked: 100}
 	r.Observed = result.SeeAll &^ (result.SeeEffects | result.SeeDuplicates)
-	r.OmitUnobserved()
+	result.OmitUnobserved(r)
 
 	got := summaryOf(t, r)
 	wantIn(t, got, "PASS  outage: 15,900 of 16,000 messages left the queues, and their effects were not checked; 100 parked\n",

@@ -7,6 +7,7 @@ import (
 	"spillway/internal/profile"
 	"spillway/internal/report/document"
 	"spillway/internal/result"
+	"spillway/internal/result/describe"
 )
 
 // addLoad describes the load. A full screen may leave it out, unless part of the load was not sent.
@@ -16,7 +17,7 @@ func addLoad(s *document.Section, r *result.Result, p *profile.Profile) {
 		importance = document.Essential
 	}
 	s.Note(importance, "Load", loadText(r, p))
-	s.Note(document.Important, "Size", r.SizeText())
+	s.Note(document.Important, "Size", sizeText(r))
 }
 
 // sentLess reports whether the broker confirmed clearly less than the offered load. The shortfall
@@ -76,11 +77,11 @@ func loadText(r *result.Result, p *profile.Profile) string {
 func workersText(p *profile.Profile) string {
 	switch {
 	case len(p.Topology.Queues) > 0:
-		return result.QueuesText(p)
+		return describe.Queues(p)
 	case p.PublishesOnly():
 		return "no workers"
 	default:
-		return result.Plural(p.Workers.Count, "worker") + ", " + result.PrefetchText(&p.Workers)
+		return result.Plural(p.Workers.Count, "worker") + ", " + describe.Prefetch(&p.Workers)
 	}
 }
 
@@ -97,4 +98,12 @@ func phaseSeconds(r *result.Result, name string) float64 {
 		return r.Phases[i].EndSeconds - r.Phases[i].StartSeconds
 	}
 	return 0
+}
+
+// sizeText says how large the messages with a compact body were, or returns "" for others.
+func sizeText(r *result.Result) string {
+	if r.Publish.HeaderBytes == nil {
+		return ""
+	}
+	return "bodies of " + result.CountText(int64(profile.Recorded(r.Profile).Load.Size)) + " B; the headers add " + result.CountText(*r.Publish.HeaderBytes) + " B"
 }

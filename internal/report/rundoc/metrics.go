@@ -19,7 +19,7 @@ type metric struct {
 // metricsOf returns the metrics of runs, in display order.
 func metricsOf(runs ...*result.Result) []metric {
 	var all []metric
-	for _, m := range result.MeasuresOf(runs...) {
+	for _, m := range result.Measures(runs...) {
 		f := metric{Name: m.Name, Path: m.Path, Unit: m.Unit, Definition: m.Name}
 		if m.Path == result.UnsmoothedStormPath {
 			f.Name = result.NameOf(m.Path)

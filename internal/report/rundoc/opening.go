@@ -2,12 +2,14 @@ package rundoc
 
 import (
 	"cmp"
+	"fmt"
 	"slices"
 
 	"spillway/internal/profile"
 	"spillway/internal/report/document"
 	"spillway/internal/report/words"
 	"spillway/internal/result"
+	"spillway/internal/result/describe"
 )
 
 // maxKeptProblems is the number of problems, after that of the headline, that no screen drops.
@@ -16,17 +18,16 @@ const maxKeptProblems = 3
 // addOpening adds what the screen shows of a run, other than its tables.
 func addOpening(s *document.Section, run *Run) {
 	r := run.Result
-	a := r.Answer()
 
-	addProblems(s, r, a)
+	addProblems(s, r)
 	s.Add(document.Note{Importance: document.Essential, Label: "Damaged", Texts: run.Damage, Tone: document.Warn})
-	addCaveats(s, r, a)
+	addCaveats(s, r)
 	addFigures(s, r, profile.Recorded(r.Profile))
-	addWorstFaults(s, r, a)
+	addWorstFaults(s, r)
 	addThresholdCount(s, r)
 	addLimit(s, r)
 	addAdvice(s, r)
-	addRanked(s, document.Note{Label: "Warning", Texts: warningTexts(r, a)}, 1)
+	addRanked(s, document.Note{Label: "Warning", Texts: warningTexts(r)}, 1)
 	addMachine(s, r)
 }
 
@@ -45,11 +46,11 @@ func addRanked(s *document.Section, note document.Note, kept int) {
 
 // addProblems explains the problem in the headline, quotes the errors that the service logged, and names the other problems.
 // If no message took effect, it advises on the set-up instead.
-func addProblems(s *document.Section, r *result.Result, a *result.Answer) {
+func addProblems(s *document.Section, r *result.Result) {
 	var first result.Problem
 	var others []string
 	tone := document.Neutral
-	for i, p := range a.Problems {
+	for i, p := range describe.Problems(r) {
 		if i == 0 {
 			first = p
 			tone = ToneOf(r.Verdict)
@@ -62,19 +63,19 @@ func addProblems(s *document.Section, r *result.Result, a *result.Answer) {
 		s.Add(document.Note{Importance: importance, Label: label, Texts: texts, Tone: tone})
 	}
 	add(document.Important, "Why", first.Why)
-	for _, quote := range a.Errors {
+	for _, quote := range describe.ErrorsToShow(r) {
 		add(document.Essential, "Error", quote)
 	}
-	if a.Setup != nil {
-		add(document.Essential, "Set-up", a.Setup.Headline())
-		first.Fix = a.Setup.Remedy()
+	if setup, found := r.FirstMessages(); found {
+		add(document.Essential, "Set-up", setup.Headline())
+		first.Fix = setup.Remedy()
 	}
 	add(document.Essential, "Fix", first.Fix)
 	addRanked(s, document.Note{Label: "Also", Texts: others, Tone: tone}, maxKeptProblems)
 }
 
 // addCaveats says what the verdict does not cover.
-func addCaveats(s *document.Section, r *result.Result, a *result.Answer) {
+func addCaveats(s *document.Section, r *result.Result) {
 	if command := parentCommand(r); command != "" {
 		text := "this is one run of a " + command + ", which judges it by further objectives; only the " + command + "'s answer says whether it met them"
 		s.Add(document.Note{Importance: document.Important, Label: "Scope", Texts: []string{text}, Tone: document.Warn})
@@ -87,11 +88,11 @@ func addCaveats(s *document.Section, r *result.Result, a *result.Answer) {
 	}
 
 	bypassed, _ := r.FindingMessage(result.CodeRowSecurityBypassed)
-	s.Note(document.Essential, "Parked", a.Parked)
+	s.Note(document.Essential, "Parked", describe.Parked(r))
 	s.Note(document.Essential, "Policies", bypassed)
-	s.Note(document.Detail, "Time scale", r.TimeScaleText())
-	addRanked(s, document.Note{Label: "Time scale", Texts: a.Timers}, 1)
-	addRanked(s, document.Note{Label: "Not checked", Texts: a.Unchecked}, 1)
+	s.Note(document.Detail, "Time scale", timeScaleText(r))
+	addRanked(s, document.Note{Label: "Time scale", Texts: describe.Findings(r, result.CodeUnscaledTimer)}, 1)
+	addRanked(s, document.Note{Label: "Not checked", Texts: describe.Unchecked(r)}, 1)
 	if !r.Known("messages.lost") && r.Checks.Named(result.CheckLoss).Name == "" { // a result without checks
 		s.Note(document.Essential, "Not checked", "it is unknown whether messages were lost")
 	}
@@ -127,7 +128,7 @@ func spareText(r *result.Result) string {
 
 // addAdvice adds the run's one piece of advice.
 func addAdvice(s *document.Section, r *result.Result) {
-	b := r.BottleneckToMend()
+	b := describe.BottleneckToMend(r)
 	if b == nil || r.HasFinding(result.CodeSetupSuspect) {
 		return
 	}
@@ -141,14 +142,14 @@ func addAdvice(s *document.Section, r *result.Result) {
 }
 
 // warningTexts returns the warnings that no other note covers.
-func warningTexts(r *result.Result, a *result.Answer) (texts []string) {
+func warningTexts(r *result.Result) (texts []string) {
 	covered := []string{
 		result.CodeFellBehind, result.CodeInterrupted, result.CodeEffectsNotChecked, result.CodeMetastable,
 		result.CodeUnscaledTimer, result.CodeLoggedError, result.CodeRowSecurityBypassed,
 	}
+	setup, hasSetup := r.FirstMessages()
 	for _, f := range r.Findings {
-		isSetup := a.Setup != nil && f == *a.Setup
-		isCovered := f.IsHostIssue() || slices.Contains(covered, f.Code) || isSetup
+		isCovered := f.IsHostIssue() || slices.Contains(covered, f.Code) || (hasSetup && f == setup)
 		if f.Severity == result.Warning && !isCovered {
 			texts = append(texts, f.Message())
 		}
@@ -159,18 +160,28 @@ func warningTexts(r *result.Result, a *result.Answer) (texts []string) {
 // hasNoisyTimings reports whether a verdict stands although the timings are distorted. For an
 // invalid run, the noise is among the problems.
 func hasNoisyTimings(r *result.Result) bool {
-	isProblem := (r.Verdict == result.Invalid && !r.OnlyUndecided()) || (r.Verdict == result.Interrupted && r.NoiseIsProblem())
-	return !isProblem && r.Noise() != ""
+	isProblem := (r.Verdict == result.Invalid && !r.OnlyUndecided()) || (r.Verdict == result.Interrupted && describe.NoiseIsProblem(r))
+	return !isProblem && describe.Noise(r) != ""
 }
 
 func addMachine(s *document.Section, r *result.Result) {
 	switch {
 	case hasNoisyTimings(r):
-		s.Note(document.Essential, "Machine", "* noisy: "+r.Noise())
-	case r.Noise() != "", r.Process.GOMAXPROCS == 0: // 0 if the run ended before its load
+		s.Note(document.Essential, "Machine", "* noisy: "+describe.Noise(r))
+	case describe.Noise(r) != "", r.Process.GOMAXPROCS == 0: // 0 if the run ended before its load
 	case r.Process.OthersShareOfMachine == nil:
 		s.Note(document.Useful, "Machine", "the load of other programs was "+result.NotMeasured)
 	default:
-		s.Note(document.Useful, "Machine", cmp.Or(r.OthersText(result.MinOthersShare), "no interference was detected"))
+		s.Note(document.Useful, "Machine", cmp.Or(describe.OtherPrograms(r, describe.MinOthersShare), "no interference was detected"))
 	}
+}
+
+// timeScaleText says what a shortened run stands for. It is "" for other runs, and for one without
+// a fault or a retry.
+func timeScaleText(r *result.Result) string {
+	scale, shortened := r.TimeScale()
+	if !shortened || (len(r.Faults) == 0 && r.Messages.RetriesScheduled == 0) {
+		return ""
+	}
+	return fmt.Sprintf("%g: retry delays and faults stand for %.4g times their length", scale, 1/scale)
 }

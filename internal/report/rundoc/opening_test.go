@@ -8,6 +8,7 @@ import (
 	"spillway/internal/report/document"
 	"spillway/internal/report/words"
 	"spillway/internal/result"
+	"spillway/internal/result/describe"
 )
 
 // answerOnOneLine returns a run's answer without the line breaks of its fields.
@@ -38,7 +39,7 @@ func TestAnswer_saysThatTheProducerFellBehind(t *testing.T) {
 		if tt.code != "" {
 			r.Findings = append(r.Findings, result.Finding{Severity: result.Error, Code: tt.code, What: "something"})
 		}
-		for _, line := range []string{Headline(r), r.Sentence()} {
+		for _, line := range []string{Headline(r), describe.Sentence(r)} {
 			if strings.Count(line, tt.headline) != 1 || strings.Count(line, "fell behind") != 1 {
 				t.Errorf("%s: the first line is %q, want %q once", name, line, tt.headline)
 			}
@@ -80,7 +81,7 @@ func TestAnswer_dualWriteIsNotAccountedFor(t *testing.T) {
 		if text := screenOf(r, 200); Headline(r) != "30 orders have no event" || strings.Contains(text, "0 lost") {
 			t.Errorf("%s:\n%s", verdict, text)
 		}
-		if sentence := r.Sentence(); strings.Count(sentence, "30 orders have no event") != 1 || strings.Contains(sentence, "accounted for") {
+		if sentence := describe.Sentence(r); strings.Count(sentence, "30 orders have no event") != 1 || strings.Contains(sentence, "accounted for") {
 			t.Errorf("%s: %s", verdict, sentence)
 		}
 	}
@@ -103,7 +104,7 @@ func TestAdvice_isInEveryFormatOnce(t *testing.T) {
 		Bottleneck: &result.Bottleneck{Name: result.BottleneckNone},
 		Classes:    map[string]*result.Class{"reset": {Bottleneck: &result.Bottleneck{Name: result.BottleneckOtherClasses, Evidence: "reset waited."}}},
 	}
-	r.TakeAdvice(&result.Advice{Change: &result.Change{Text: "Use 6 workers", Set: []string{"workers.count=6"}, Figures: []result.AdvisedFigure{
+	describe.TakeAdvice(r, &result.Advice{Change: &result.Change{Text: "Use 6 workers", Set: []string{"workers.count=6"}, Figures: []result.AdvisedFigure{
 		{Path: "latency_seconds.sojourn.p99", Measured: new(3.11), Predicted: new(0.05)},
 	}}})
 

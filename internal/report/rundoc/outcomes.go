@@ -11,6 +11,7 @@ import (
 	"spillway/internal/report/document"
 	"spillway/internal/report/words"
 	"spillway/internal/result"
+	"spillway/internal/result/describe"
 )
 
 // addOutcomes says in full what happened to the messages.
@@ -121,7 +122,7 @@ func requestsTable(r *result.Result) document.Table {
 	f.add("rejected (4xx)", ifPositive(q.Rejected))
 	f.add("unknown", ifPositive(q.Unknown))
 	f.add("unsent", ifPositive(q.Unsent))
-	for _, c := range r.RequestCounts() {
+	for _, c := range describe.RequestCounts(r) {
 		if c.Bad || c.Count == nil || *c.Count > 0 {
 			f.add(c.Name, optionalCount(c.Count))
 		}

@@ -76,8 +76,8 @@ func chartsOf(runs []*Run) chartSet {
 	}
 	if r.Series != nil {
 		set.Charts = chartsOverTime(r.Series)
-		rankLines(set.Charts, r.Result.ClassesWorstFirst(), result.ClassPath)
-		rankLines(set.Charts, r.Result.QueuesWorstFirst(), result.QueuePath)
+		rankLines(set.Charts, ClassesWorstFirst(r.Result), result.ClassPath)
+		rankLines(set.Charts, QueuesWorstFirst(r.Result), result.QueuePath)
 	}
 	set.Charts = addLatencyCharts(set.Charts, r)
 	if c, ok := dueChart(r.Journal); ok {

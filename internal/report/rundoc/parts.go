@@ -1,6 +1,7 @@
 package rundoc
 
 import (
+	"cmp"
 	"slices"
 
 	"spillway/internal/analysis/format"
@@ -8,6 +9,7 @@ import (
 	"spillway/internal/report/document"
 	"spillway/internal/report/words"
 	"spillway/internal/result"
+	"spillway/internal/result/describe"
 )
 
 // maxUnranked is the number of classes or queues up to which a table keeps the order of the profile. A longer one
@@ -18,7 +20,7 @@ const maxUnranked = 3
 func addClasses(s *document.Section, r *result.Result) {
 	s.Add(ClassesTable(r))
 
-	delayed := r.DelayedClasses()
+	delayed := describe.DelayedClasses(r)
 	for i, name := range delayed {
 		why := r.Classes[name].Bottleneck
 		importance := document.Detail
@@ -44,7 +46,7 @@ func ClassesTable(r *result.Result) document.Table {
 		return document.Table{}
 	}
 
-	ranked := r.ClassesWorstFirst()
+	ranked := ClassesWorstFirst(r)
 	if len(names) > maxUnranked {
 		names = ranked
 	}
@@ -90,7 +92,7 @@ func QueuesTable(r *result.Result) document.Table {
 	p := profile.Recorded(r.Profile)
 	items := p.Topology.Queues
 	if len(items) > maxUnranked {
-		ranked := r.QueuesWorstFirst()
+		ranked := QueuesWorstFirst(r)
 		slices.SortStableFunc(items, func(a, b profile.Queue) int { return slices.Index(ranked, a.Name) - slices.Index(ranked, b.Name) })
 	}
 
@@ -115,4 +117,33 @@ func QueuesTable(r *result.Result) document.Table {
 			value("messages.applied"), value(result.OldestAgePath), value("depth.max"), limit)
 	}
 	return t
+}
+
+// ClassesWorstFirst returns the names of the classes; see worstFirst.
+func ClassesWorstFirst(r *result.Result) []string {
+	return worstFirst(r, r.ClassNames(), result.ClassPath)
+}
+
+// QueuesWorstFirst returns the names of the items; see worstFirst.
+func QueuesWorstFirst(r *result.Result) []string {
+	return worstFirst(r, r.QueueNames(), result.QueuePath)
+}
+
+// worstFirst sorts classes or queues: those that missed a threshold come first, and then those with the highest age.
+func worstFirst(r *result.Result, names []string, pathOf func(name, path string) string) []string {
+	var missed, others []string
+	ages := map[string]float64{}
+	for _, name := range names {
+		ages[name], _, _ = r.Lookup(pathOf(name, result.OldestAgePath))
+		if result.MissedBelow(pathOf(name, ""), r.Thresholds) {
+			missed = append(missed, name)
+		} else {
+			others = append(others, name)
+		}
+	}
+
+	oldestFirst := func(a, b string) int { return cmp.Compare(ages[b], ages[a]) }
+	slices.SortStableFunc(missed, oldestFirst)
+	slices.SortStableFunc(others, oldestFirst)
+	return append(missed, others...)
 }

@@ -11,6 +11,7 @@ import (
 	"spillway/internal/report/web"
 	"spillway/internal/report/words"
 	"spillway/internal/result"
+	"spillway/internal/result/describe"
 )
 
 // maxHeadlinePart is the number of runes of the name, and of the list of checks, in the headline.
@@ -28,7 +29,7 @@ func build(runs []*Run, charts *chartSet) *document.Document {
 	r := run.Result
 	d := &document.Document{
 		Command: "run", Verdict: r.Verdict.Word(), Tone: ToneOf(r.Verdict), Headline: nameOf(r) + ": " + Headline(r),
-		Subject: result.Joined(" · ", r.Settings().Text, web.Date(r.Run.StartedAt), r.Run.ID),
+		Subject: result.Joined(" · ", describe.RunSettings(r).Text, web.Date(r.Run.StartedAt), r.Run.ID),
 	}
 	if run.ParentHref != "" {
 		d.Parent = &document.Link{Text: "Part of a " + cmp.Or(parentCommand(r), "series of runs"), Href: run.ParentHref}
@@ -87,27 +88,27 @@ func parentCommand(r *result.Result) string {
 
 // Headline states the first problem of a run or else its account, and then what limits the verdict.
 func Headline(r *result.Result) string {
-	text := r.AccountSentence()
-	switch problems := r.Problems(); {
+	text := describe.AccountSentence(r)
+	switch problems := describe.Problems(r); {
 	case len(problems) > 0:
 		text = problems[0].What
-		if counts, _ := r.CountSentence(); r.Verdict != result.Fail && r.CountsValid() {
+		if counts, _ := describe.CountSentence(r); r.Verdict != result.Fail && r.CountsValid() {
 			text += "; " + counts
 		}
 	case r.ConsumersFellBehind() && len(r.Thresholds) == 0:
 		text += "; no threshold is set"
 	}
 
-	text += r.ProducerBehindSuffix()
+	text += describe.ProducerBehindSuffix(r)
 	if (r.Verdict == result.Pass || r.Verdict == result.Interrupted) && r.Messages.Parked > 0 {
-		text += "; " + r.ParkedSentence()
+		text += "; " + describe.ParkedSentence(r)
 	}
-	text += r.MissingEvidenceSuffix()
+	text += describe.MissingEvidenceSuffix(r)
 	if hasNoisyTimings(r) {
 		text += "; timings are noisy"
 	}
 
-	unchecked := r.Unchecked()
+	unchecked := r.Checks.Unchecked()
 	for i, name := range unchecked {
 		unchecked[i] = profile.ShortThreshold(name)
 	}

@@ -7,6 +7,7 @@ import (
 	"spillway/internal/analysis/format"
 	"spillway/internal/report/document"
 	"spillway/internal/result"
+	"spillway/internal/result/describe"
 )
 
 // notableGrowth is the share of its peak by which a service's memory must grow in a run for the
@@ -20,7 +21,7 @@ func perMessageText(r *result.Result) string {
 		return ""
 	}
 	count := func(path, one, many string) string {
-		switch text := strings.TrimSuffix(r.TextAt(path), ".00"); text {
+		switch text := strings.TrimSuffix(describe.ValueAt(r, path), ".00"); text {
 		case result.NotMeasured:
 			return ""
 		case "1":
@@ -54,11 +55,11 @@ func addService(s *document.Section, r *result.Result) {
 	}
 
 	if service.MemoryPeakBytes == nil {
-		s.Note(document.Detail, "", result.ResourcesUnseen)
+		s.Note(document.Detail, "", "CPU time and memory were "+result.NotMeasured+": that takes Linux, and a service that the run starts as its own descendant, not in a container.")
 	} else {
 		var used facts
 		for _, path := range result.ResourcePaths() {
-			used.addDefined(result.NameOf(path), path, r.TextAt(path))
+			used.addDefined(result.NameOf(path), path, describe.ValueAt(r, path))
 		}
 		s.Add(used.table("resource", "used"))
 	}

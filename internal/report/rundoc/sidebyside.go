@@ -7,6 +7,7 @@ import (
 
 	"spillway/internal/report/document"
 	"spillway/internal/result"
+	"spillway/internal/result/describe"
 )
 
 // sideBySideDocument compares several runs with the first.
@@ -36,7 +37,7 @@ func sideBySideDocument(runs []*Run, charts *chartSet) *document.Document {
 	for _, run := range runs {
 		r := run.Result
 		s := d.Section("Run " + r.Run.ID)
-		s.Note(document.Detail, "Settings", r.Settings().Text)
+		s.Note(document.Detail, "Settings", describe.RunSettings(r).Text)
 		addOpening(s, run)
 		addClasses(s, r)
 		addQueues(s, r)

@@ -10,6 +10,7 @@ import (
 	"spillway/internal/report/document"
 	"spillway/internal/report/words"
 	"spillway/internal/result"
+	"spillway/internal/result/describe"
 )
 
 // addThresholdCount counts the thresholds that were met. Those that were missed are problems.
@@ -23,7 +24,7 @@ func addThresholdCount(s *document.Section, r *result.Result) {
 		return
 	}
 
-	text := format.Count(len(met)) + " of " + format.Count(len(r.Thresholds)) + " met" + r.LeftOutSuffix()
+	text := format.Count(len(met)) + " of " + format.Count(len(r.Thresholds)) + " met" + describe.LeftOutSuffix(r)
 	if harms := slices.DeleteFunc(met, func(t result.ThresholdOutcome) bool { return !demandsHarm(t) }); len(harms) > 0 {
 		text += "; no objective, but a lower bound: " + words.Threshold(harms[0].Expression)
 		if others := len(harms) - 1; others > 0 {

@@ -6,6 +6,7 @@ import (
 	"spillway/internal/profile"
 	"spillway/internal/report/document"
 	"spillway/internal/result"
+	"spillway/internal/result/describe"
 )
 
 // This file says how fast a run finished its messages, and whether it kept up.
@@ -44,7 +45,7 @@ func keptUpText(r *result.Result) string {
 	case r.Messages.Shed+r.Messages.Lost > 0 || r.FellBehind() || !keptUp(r, done, offered):
 		return "finished " + result.PercentText(done/offered) + " of the offered rate"
 	case r.UnfinishedGrew():
-		return r.UnfinishedGrowthText()
+		return describe.UnfinishedGrowth(r)
 	case r.HasFinding(result.CodeRequeueLoop) && result.OrZero(rates.Parked) > 0:
 		return result.NumberText(*rates.Parked) + " msg/s were parked"
 	case r.Bottleneck != nil && r.Bottleneck.Name == result.BottleneckNone:

@@ -3,6 +3,7 @@ package words
 import (
 	"spillway/internal/report/document"
 	"spillway/internal/result"
+	"spillway/internal/result/describe"
 )
 
 // Bottleneck returns the label of a bottleneck, or document.NoValue for nil.
@@ -27,7 +28,7 @@ func Prediction(a *result.Advice) document.Table {
 		name := document.Cell{Text: change.Text, Code: SetFlags(change.Set), IsProse: true}
 		for _, f := range change.Figures {
 			measured := Or(result.NotMeasured, f.Measured, func(x float64) string { return result.ValueText(f.Path, x) })
-			predicted := document.Cell{Text: f.PredictedText()}
+			predicted := document.Cell{Text: describe.Predicted(f)}
 			if f.IsWorse {
 				predicted = document.Cell{Text: predicted.Text + ", worse", Tone: document.Bad}
 			}

@@ -8,6 +8,7 @@ import (
 	"math/rand/v2"
 	"os"
 	"path/filepath"
+	"slices"
 	"testing"
 	"time"
 
@@ -47,4 +48,9 @@ func Write(t *testing.T, dir string, runs []*result.Result) {
 		run := filepath.Join(dir, fmt.Sprintf("%02d", i+1))
 		must.Do(t, errors.Join(os.MkdirAll(run, 0o755), result.Write(run, r)))
 	}
+}
+
+// Diagnoses returns the findings for which result.IsDiagnosis holds, errors first.
+func Diagnoses(r *result.Result) []result.Finding {
+	return slices.DeleteFunc(slices.Clone(r.Findings), func(f result.Finding) bool { return !result.IsDiagnosis(f.Code) })
 }

@@ -17,7 +17,7 @@ func (r *run) doubtsAbout(f *finding) (doubts []string) {
 	// A broker alarm and a consumer timeout both close connections, so these warnings are then only their symptoms.
 	explained := slices.Contains(f.names, result.BottleneckBrokerAlarm) || r.timedOut()
 	for _, code := range []string{result.CodeDisconnected, result.CodeBrokerThrottled} {
-		if _, found := r.result.FindingMessage(code); found && !explained {
+		if r.result.HasFinding(code) && !explained {
 			doubts = append(doubts, "The warning "+code+" may explain the waits.")
 		}
 	}

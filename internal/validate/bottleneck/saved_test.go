@@ -7,6 +7,7 @@ import (
 
 	"spillway/internal/profile"
 	"spillway/internal/result"
+	"spillway/internal/result/describe"
 	"spillway/internal/testutil/must"
 	"spillway/internal/upgrade"
 	"spillway/internal/validate/bottleneck"
@@ -116,7 +117,7 @@ func TestFind_blamesNoResourceForAStall(t *testing.T) {
 func TestParkedProblem_advisesNoAttemptsThatCannotHelp(t *testing.T) {
 	t.Parallel()
 	for run, want := range map[string]string{"dead-receiver": "most failures were timeouts", "poison-batch": "no retry helps a poison message"} {
-		if fix := diagnoseSaved(t, run).ParkedProblem().Fix; !strings.HasPrefix(fix, want) {
+		if fix := describe.ParkedProblem(diagnoseSaved(t, run)).Fix; !strings.HasPrefix(fix, want) {
 			t.Errorf("%s: %s", run, fix)
 		}
 	}

@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"spillway/internal/result"
+	"spillway/internal/result/describe"
 	"spillway/internal/validate/bottleneck"
 )
 
@@ -127,7 +128,7 @@ func TestFind_service(t *testing.T) {
 				t.Errorf("got %q, want %q with the words %q:\n%s", got, tt.want, tt.says, b)
 			}
 			r.Bottleneck = b
-			if limit := r.SharedLimit(); (limit != "") != tt.shared || (tt.shared && (strings.Contains(b.Advice, "Try") || strings.Contains(b.Advice, "add capacity"))) {
+			if limit := describe.SharedLimit(r); (limit != "") != tt.shared || (tt.shared && (strings.Contains(b.Advice, "Try") || strings.Contains(b.Advice, "add capacity"))) {
 				t.Errorf("the shared limit is %q, and the advice %q", limit, b.Advice)
 			}
 			checkWithoutEachMeasure(t, r, p)

@@ -20,7 +20,7 @@ var sharedServiceRules = []rule[*serviceRun]{serviceLock, interruptedService, se
 func serviceQueuesOf(whole *run) (all []*queueRun) {
 	names := whole.profile.Load.ClassNames()
 	var taken []int
-	for _, consumer := range whole.result.ClassQueues() {
+	for _, consumer := range whole.result.Service.ClassQueues() {
 		var classes []int
 		for i, name := range names {
 			if slices.Contains(consumer.Classes, name) && !slices.Contains(taken, i) {

@@ -62,7 +62,7 @@ func TestFind_namesTheQueueOfAServiceThatFallsBehind(t *testing.T) {
 		if b := r.Classes["long"].Bottleneck; b.Name != result.BottleneckOwnClass || !slices.Equal(b.Set, row.set) {
 			t.Errorf("%s: the class has %+v", name, b)
 		}
-		if refuses := r.QueueBeyondCount("short") != nil; refuses != (len(row.set) == 0) {
+		if refuses := r.Service.QueueBeyondCount("short") != nil; refuses != (len(row.set) == 0) {
 			t.Errorf("%s: a plan is refused: %t", name, refuses)
 		}
 	}

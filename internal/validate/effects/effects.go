@@ -322,7 +322,7 @@ func (j *Judgement) judgeAbsent(truth *account.Truth) {
 	}
 	if len(excusable) > 0 && p.Expect.WithoutEffect == nil && p.Service.MayIgnore() {
 		truth.Inconclusive(fmt.Sprintf("%s left the queues without an effect, which the service may intend; if each must have one, set service.done.per_message.%s, "+
-			"or else allow a number in expect.without_effect", result.MessagesText(len(excusable)), j.sources[0].Name))
+			"or else allow a number in expect.without_effect", result.Plural(len(excusable), "message"), j.sources[0].Name))
 	}
 }
 

@@ -40,7 +40,7 @@ func (j *Judgement) Diagnoses(a *account.Account) (all []result.Finding) {
 	expect := &j.evidence.Profile.Expect
 	add := func(seqs []int64, code string, severity result.Severity, what, why, fix string) {
 		if len(seqs) > 0 {
-			all = append(all, result.Finding{Severity: severity, Code: code, What: result.MessagesText(len(seqs)) + " " + what, Why: why, Fix: fix})
+			all = append(all, result.Finding{Severity: severity, Code: code, What: result.Plural(len(seqs), "message") + " " + what, Why: why, Fix: fix})
 		}
 	}
 	ofRepeated := result.ErrorIf(a.DuplicateEffects > expect.DuplicateEffects)
@@ -78,15 +78,15 @@ func (s *source) shortageText() string {
 func (j *Judgement) Doubts() (all []result.Finding) {
 	for _, s := range j.sources {
 		if n := len(s.awaited); n > 0 {
-			what := result.MessagesText(n) + " lacked an effect in " + result.SourceText(s.Name) + result.ButAwaited
+			what := result.Plural(n, "message") + " lacked an effect in " + result.SourceText(s.Name) + result.ButAwaited
 			all = append(all, result.Finding{What: what, Fix: result.FixAwaited})
 		}
 		if n := len(s.skipped); n > 0 && j.evidence.Profile.Service.LateEvents != profile.LateEventsSkip {
-			what := result.MessagesText(n) + " had no effect in " + result.SourceText(s.Name) + ", but " + result.DoubtSkipped
+			what := result.Plural(n, "message") + " had no effect in " + result.SourceText(s.Name) + ", but " + result.DoubtSkipped
 			all = append(all, result.Finding{What: what, Fix: result.FixSkipLate, OrFix: result.FixApplyLate})
 		}
 		if n := len(s.unconfirmed); n > 0 {
-			what := result.MessagesText(n) + " had an unusual number of effects in " + result.SourceText(s.Name) + ", but a reference run did not finish them"
+			what := result.Plural(n, "message") + " had an unusual number of effects in " + result.SourceText(s.Name) + ", but a reference run did not finish them"
 			all = append(all, result.Finding{What: what, Fix: "if the number is fixed, set service.done.per_message." + s.Name})
 		}
 	}

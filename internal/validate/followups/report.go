@@ -124,7 +124,7 @@ func (r *routeJudgement) shortageText(seqs []int64) string {
 	if len(seqs) == 0 {
 		return ""
 	}
-	return fmt.Sprintf("%s lacked a follow-up event on %s, starting with message %d", result.MessagesText(len(seqs)), r.name, seqs[0])
+	return fmt.Sprintf("%s lacked a follow-up event on %s, starting with message %d", result.Plural(len(seqs), "message"), r.name, seqs[0])
 }
 
 // plainRoute matches the routes that YAML takes for text without quotes.

@@ -10,6 +10,8 @@ import (
 
 	"spillway/internal/profile"
 	"spillway/internal/result"
+	"spillway/internal/result/describe"
+	"spillway/internal/result/resulttest"
 	"spillway/internal/validate"
 	"spillway/internal/validate/account"
 )
@@ -127,12 +129,12 @@ func judged(t *testing.T, e *Evidence) (string, *result.Result) {
 	Judge(e, account.NewTruth(100)).Report(res, f)
 	f.Decide(res, false)
 	q, words := res.Requests, []string{}
-	for _, c := range append(res.RequestCounts(), result.RequestCount{Name: "attempts", Count: new(int64(q.FailedAttempts))}) {
+	for _, c := range append(describe.RequestCounts(res), describe.RequestCount{Name: "attempts", Count: new(int64(q.FailedAttempts))}) {
 		if result.OrZero(c.Count) > 0 {
 			words = append(words, fmt.Sprint(*c.Count, " ", c.Name))
 		}
 	}
-	for _, d := range res.Diagnoses() {
+	for _, d := range resulttest.Diagnoses(res) {
 		if words = append(words, d.Code); d.What == "" || d.Why == "" || d.Fix == "" {
 			t.Errorf("incomplete diagnosis %+v", d)
 		}

@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+
+	"spillway/internal/result/resulttest"
 )
 
 // named makes the URL name the order's table.
@@ -101,8 +103,8 @@ func TestJudge_swallowedOutboxError(t *testing.T) {
 		"the query tells":          {whole + " listed; 2xx orders", "2xx orders", "0: 1 needing no event", swallowing},
 		"an outbox without a name": {"2xx orders+events e:a; 2xx orders", "2xx orders", undecided, swallowing},
 	})
-	if _, res := judged(t, evidence(whole, "2xx orders", swallowing)); res.Diagnoses()[0].Fix != rollBack {
-		t.Errorf("the fix is %q", res.Diagnoses()[0].Fix)
+	if _, res := judged(t, evidence(whole, "2xx orders", swallowing)); resulttest.Diagnoses(res)[0].Fix != rollBack {
+		t.Errorf("the fix is %q", resulttest.Diagnoses(res)[0].Fix)
 	}
 }
 

@@ -5,6 +5,7 @@ import (
 
 	"spillway/internal/profile"
 	"spillway/internal/result"
+	"spillway/internal/result/describe"
 )
 
 // Trial is one run of a drill.
@@ -86,7 +87,7 @@ func (t *Trial) validEvidence(checks result.Checks) (valid result.Checks, doubt 
 func (t *Trial) nextStepNotes(status Status) (notes []string) {
 	logMayExplainFailure := status == Fail && !t.onlyDeadLettersLost()
 	if logMayExplainFailure || status == Inconclusive || t.Result.LogsManyErrors() {
-		notes = t.Result.LoggedErrors()
+		notes = describe.Findings(t.Result, result.CodeLoggedError)
 	}
 	if c := t.Result.Commits(); status == Pass && c != nil && c.Draft != "" {
 		notes = append(notes, "check this draft, and put it under service: "+c.Draft)
@@ -255,7 +256,7 @@ func (t *Trial) failWith(symptoms []result.Finding) Judgement {
 	// The account counts lost messages and wrong effects, but not events that were applied out of order.
 	accountShowsFailure := t.Result.BrokeGuarantee() && !t.isProducer() && !t.Result.HasFinding(result.CodeOrderViolations, result.CodeGivenUp)
 	if accountShowsFailure && len(t.failureDiagnoses()) == 0 {
-		j.Summary = t.Result.OutcomeSentence()
+		j.Summary = describe.OutcomeSentence(t.Result)
 		j.SummaryIsFirstFailure = false
 	}
 	return j
@@ -269,7 +270,7 @@ func (t *Trial) problemsOf(failures []result.Finding) []result.Problem {
 	for i := range res.Findings {
 		res.Findings[i].Severity = result.Error
 	}
-	return res.Problems()
+	return describe.Problems(&res)
 }
 
 // invalidReason returns why the run proves nothing about the service, or "" if it is valid. A failed publish is such a

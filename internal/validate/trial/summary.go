@@ -6,6 +6,7 @@ import (
 
 	"spillway/internal/profile"
 	"spillway/internal/result"
+	"spillway/internal/result/describe"
 )
 
 // This file has the one-line summaries of passed drills.
@@ -51,7 +52,7 @@ func (t *Trial) unappliedText() (text string) {
 	if m.Parked > 0 && !t.poisons {
 		text += "; " + countText(m.Parked, "valid message") + " parked" + parkedIn(t.Result)
 	}
-	if dropped := t.Result.DropText(); dropped != "" {
+	if dropped := describe.Drops(t.Result); dropped != "" {
 		text += "; " + dropped
 	}
 	due := t.retriesDue()
@@ -77,7 +78,7 @@ func summaryApplied(t *Trial) string {
 	if silent := res.Messages.Settled + res.Messages.Ignored; silent > 0 {
 		text += ", " + numberText(silent) + " " + unnamedMessagesText(res)
 	}
-	if effects := res.EffectsText(); effects != "" {
+	if effects := describe.EffectCounts(res); effects != "" {
 		text += ", " + effects
 	}
 	return text

@@ -11,6 +11,7 @@ import (
 	"spillway/internal/analysis/plan"
 	"spillway/internal/profile"
 	"spillway/internal/result"
+	"spillway/internal/result/describe"
 )
 
 // This file decides whether a run gets simulated advice, and whether its simulation can be trusted.
@@ -21,7 +22,7 @@ func Advise(run plan.Run) *result.Advice {
 	r := run.Result
 	objectives, missed, unpredicted := objectivesOf(run)
 	hasMissed := len(missed)+len(unpredicted) > 0 || plan.Exhausted(r) > 0
-	hasLimit := r.BottleneckToMend().Identified() || r.HasFinding(result.CodeConsumerTimeout)
+	hasLimit := describe.BottleneckToMend(r).Identified() || r.HasFinding(result.CodeConsumerTimeout)
 	hasProblem := hasMissed || hasLimit
 	if !r.Measured() || r.BrokeGuarantee() || !hasProblem {
 		return nil
@@ -153,7 +154,7 @@ func reproduce(run plan.Run, objectives []profile.Threshold, paths []string) (*q
 	for _, path := range paths {
 		measured := plan.NumberAt(run.Result, path)
 		if simulated := plan.NumberAt(f.Result, path); !agrees(path, measured, simulated) {
-			return nil, nil, fmt.Errorf("the simulation has %s for %s, and the run %s", valueText(path, simulated), result.FigureName(path), valueText(path, measured))
+			return nil, nil, fmt.Errorf("the simulation has %s for %s, and the run %s", valueText(path, simulated), describe.FigureName(path), valueText(path, measured))
 		}
 	}
 	return q, f.Result, nil

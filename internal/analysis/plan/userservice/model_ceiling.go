@@ -7,6 +7,7 @@ import (
 	"spillway/internal/analysis/plan"
 	"spillway/internal/profile"
 	"spillway/internal/result"
+	"spillway/internal/result/describe"
 )
 
 // This file finds what keeps further instances from adding throughput.
@@ -32,7 +33,7 @@ func (c *capacityCurve) findCeiling(runs []plan.Throughput) ceiling {
 
 	for _, row := range c.rows {
 		for _, t := range runs {
-			limit := t.Result.SharedLimit()
+			limit := describe.SharedLimit(t.Result)
 			isFastest := (1+plan.MinMargin)*t.Rate >= c.fastestRow().RatePerSecond // otherwise another run has passed that limit
 			saturatedThisCount := t.Backlogged && c.busyInstances(t.Profile.Service.Count) == row.Count
 			if limit != "" && saturatedThisCount && isFastest {
@@ -96,5 +97,5 @@ func wasOutOfCPU(r *result.Result) bool {
 	if r.Service != nil {
 		busy += serverCPUFactor * result.OrZero(r.Service.CPUCores) / float64(r.Environment.Host.CPUs)
 	}
-	return busy > most || r.Noise() != ""
+	return busy > most || describe.Noise(r) != ""
 }

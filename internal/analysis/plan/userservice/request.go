@@ -36,7 +36,7 @@ var ErrClassObjective = errors.New("a plan treats the classes of your own servic
 // checkQueues rejects runs in which more instances would not have helped some queue of the load.
 func checkQueues(runs []plan.Run) error {
 	for _, r := range runs {
-		if c := r.Result.QueueBeyondCount(r.Profile.Service.Queue); c != nil {
+		if c := r.Result.Service.QueueBeyondCount(r.Profile.Service.Queue); c != nil {
 			return fmt.Errorf("%w: %s", plan.ErrRequest, c.PlanRefusal())
 		}
 	}

@@ -1,8 +1,10 @@
-package result
+package describe
 
 import (
 	"maps"
 	"testing"
+
+	"spillway/internal/result"
 )
 
 func TestSettings(t *testing.T) {
@@ -27,7 +29,7 @@ func TestSettings(t *testing.T) {
 			"50 msg/s · 3 instances", map[string]float64{"load.rate": 50},
 		},
 	} {
-		got := (&Result{Profile: []byte(row.profile)}).Settings()
+		got := RunSettings((&result.Result{Profile: []byte(row.profile)}))
 		if got.Text != row.text || !maps.Equal(got.Values, row.values) {
 			t.Errorf("%s: %+v, want %q and %v", row.profile, got, row.text, row.values)
 		}

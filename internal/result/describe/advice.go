@@ -1,4 +1,4 @@
-package result
+package describe
 
 import (
 	"math"
@@ -8,30 +8,26 @@ import (
 	"strings"
 	"unicode"
 	"unicode/utf8"
+
+	"spillway/internal/result"
 )
 
 // This file gives a run one piece of advice: the simulated change, or else that of one rule.
 
-// maxEffects limits the figures that the advice names as its effect. The page has all. Those that get worse are never omitted.
-const maxEffects = 2
-
-// sameFigure is the share by which a prediction may differ from the run, and still be no change.
-const sameFigure = 0.1
-
 // TakeAdvice stores the outcome of a simulation, and makes Bottleneck hold the run's one piece of advice. A simulated
 // answer also replaces the advice for each class and queue. With nil, nothing changes.
-func (r *Result) TakeAdvice(a *Advice) {
+func TakeAdvice(r *result.Result, a *result.Advice) {
 	if a == nil || r.Bottleneck == nil {
 		return
 	}
 	r.Advice = a
 	if a.NotSimulated != "" {
-		r.Bottleneck = r.withRuleAdvice(a.NotSimulated)
+		r.Bottleneck = withRuleAdvice(r, a.NotSimulated)
 		return
 	}
 
-	text := a.Text()
-	for _, b := range r.advisedBottlenecks() {
+	text := adviceText(a)
+	for _, b := range advisedBottlenecks(r) {
 		b.Advice = text
 		b.Set = []string{}
 		if a.Change != nil {
@@ -41,8 +37,8 @@ func (r *Result) TakeAdvice(a *Advice) {
 }
 
 // advisedBottlenecks returns that of the run, and those of the classes and queues whose messages waited.
-func (r *Result) advisedBottlenecks() []*Bottleneck {
-	var parts []*Bottleneck
+func advisedBottlenecks(r *result.Result) []*result.Bottleneck {
+	var parts []*result.Bottleneck
 	for _, c := range r.Classes {
 		if c != nil {
 			parts = append(parts, c.Bottleneck)
@@ -54,130 +50,120 @@ func (r *Result) advisedBottlenecks() []*Bottleneck {
 		}
 	}
 
-	hasNotWaited := func(b *Bottleneck) bool { return b == nil || b.Name == BottleneckNone }
+	hasNotWaited := func(b *result.Bottleneck) bool { return b == nil || b.Name == result.BottleneckNone }
 	return append(slices.DeleteFunc(parts, hasNotWaited), r.Bottleneck)
 }
 
 // BottleneckToMend returns the bottleneck of the run with the one piece of advice that every format shows, or nil.
-func (r *Result) BottleneckToMend() *Bottleneck {
+func BottleneckToMend(r *result.Result) *result.Bottleneck {
 	if r.Bottleneck == nil || r.Advice != nil {
 		return r.Bottleneck
 	}
-	return r.withRuleAdvice("")
+	return withRuleAdvice(r, "")
 }
 
 // withRuleAdvice returns a copy of Bottleneck with the advice of one rule. whyNotSimulated may be "".
-func (r *Result) withRuleAdvice(whyNotSimulated string) *Bottleneck {
+func withRuleAdvice(r *result.Result, whyNotSimulated string) *result.Bottleneck {
 	b := *r.Bottleneck
-	if name := r.classToMend(); name != "" {
+	if name := classToMend(r); name != "" {
 		class := r.Classes[name].Bottleneck
 		b.Advice = "For " + name + ": " + lowerFirst(class.Advice)
 		b.Set = class.Set
 	}
 
-	builtinWorkersFailed := r.Verdict == Fail && r.Service == nil
+	builtinWorkersFailed := r.Verdict == result.Fail && r.Service == nil
 	switch {
 	case b.Advice == "" && whyNotSimulated != "" && builtinWorkersFailed:
 		b.Advice = "None: " + whyNotSimulated + "."
 	case len(b.Set) > 0 && r.Service != nil: // the reason is always the same
 		b.Advice += " Not simulated."
 	case len(b.Set) > 0:
-		b.Advice += " " + Joined(": ", "Not simulated", whyNotSimulated) + "."
+		b.Advice += " " + result.Joined(": ", "Not simulated", whyNotSimulated) + "."
 	}
 	return &b
 }
 
 // classToMend returns the delayed class whose advice comes before that of the run, or "". A class that has missed no
 // threshold is advised only if nothing else is, and if its advice cannot cost the run a threshold.
-func (r *Result) classToMend() string {
+func classToMend(r *result.Result) string {
 	if r.HasKnownMistake() && len(r.Bottleneck.Set) > 0 {
 		return ""
 	}
-	for _, name := range r.DelayedClasses() {
+	for _, name := range DelayedClasses(r) {
 		class := r.Classes[name].Bottleneck
 		isUsable := class.Advice != "" && (len(class.Set) > 0 || len(r.Bottleneck.Set) == 0)
 		isOnlyAdvice := r.Bottleneck.Advice == "" && len(r.Thresholds) == 0
-		if isUsable && (isOnlyAdvice || ClassMissed(name, r.Thresholds)) {
+		if isUsable && (isOnlyAdvice || result.ClassMissed(name, r.Thresholds)) {
 			return name
 		}
 	}
 	return ""
 }
 
-// HasKnownMistake reports whether a finding has diagnosed a mistake, whose fix comes before any other advice.
-func (r *Result) HasKnownMistake() bool {
-	return slices.ContainsFunc(r.Findings, func(f Finding) bool {
-		isSimulated := f.Code == CodeConsumerTimeout && r.Service == nil
-		return IsDiagnosis(f.Code) && !isSimulated
-	})
-}
+// maxEffects limits the figures that the advice names as its effect. The page has all. Those that get worse are never omitted.
+const maxEffects = 2
 
-// SimulatedChange returns the change that a simulation has found, or nil.
-func (r *Result) SimulatedChange() *Change {
-	if r.Advice == nil {
-		return nil
-	}
-	return r.Advice.Change
-}
+// sameFigure is the share by which a prediction may differ from the run, and still be no change.
+const sameFigure = 0.1
 
-// Text returns the change, its effect, its price and the alternative, as sentences. It is "" without a change.
-func (a *Advice) Text() string {
+// adviceText returns the change, its effect, its price and the alternative, as sentences. It is "" without a change.
+func adviceText(a *result.Advice) string {
 	if a.Change == nil {
 		return ""
 	}
 
-	sentences := []string{a.Change.Text + ".", a.Change.effectText(), a.Change.priceText()}
+	sentences := []string{a.Change.Text + ".", effectText(a.Change), priceText(a.Change)}
 	if len(a.Unpredicted) > 0 {
 		sentences = append(sentences, "Not predicted: "+strings.Join(a.Unpredicted, ", ")+".")
 	}
 	if a.Alternative != nil {
-		sentences = append(sentences, a.alternativeText())
+		sentences = append(sentences, alternativeText(a))
 	}
-	return Joined(" ", sentences...)
+	return result.Joined(" ", sentences...)
 }
 
-func (c *Change) effectText() string {
-	effects := c.figureTexts(false)
+func effectText(c *result.Change) string {
+	effects := figureTexts(c, false)
 	if len(effects) == 0 {
 		return ""
 	}
-	return Capitalised(strings.Join(effects[:min(len(effects), maxEffects)], ", and ")) + "."
+	return result.Capitalised(strings.Join(effects[:min(len(effects), maxEffects)], ", and ")) + "."
 }
 
 // priceText says what gets worse, and what the servers have yet to show.
-func (c *Change) priceText() (text string) {
-	if worse := c.figureTexts(true); len(worse) > 0 {
+func priceText(c *result.Change) (text string) {
+	if worse := figureTexts(c, true); len(worse) > 0 {
 		text = "But " + strings.Join(worse, ", and ") + "."
 	}
 	if c.NeedsRate != nil {
-		text = Joined(" ", text, "It needs "+NumberText(*c.NeedsRate)+" msg/s of the servers, more than this run showed.")
+		text = result.Joined(" ", text, "It needs "+result.NumberText(*c.NeedsRate)+" msg/s of the servers, more than this run showed.")
 	}
 	return text
 }
 
 // alternativeText has the alternative's value of the first figure of the change, and what it makes worse.
-func (a *Advice) alternativeText() string {
+func alternativeText(a *result.Advice) string {
 	text := "Or: " + lowerFirst(a.Alternative.Text)
 	for _, f := range a.Alternative.Figures {
 		if len(a.Change.Figures) > 0 && f.Path == a.Change.Figures[0].Path && f.Predicted != nil {
-			text += ", for " + f.PredictedText()
+			text += ", for " + Predicted(f)
 		}
 	}
-	if worse := a.Alternative.figureTexts(true); len(worse) > 0 {
+	if worse := figureTexts(a.Alternative, true); len(worse) > 0 {
 		text += ", but " + strings.Join(worse, ", and ")
 	}
 	return text + "."
 }
 
 // figureTexts returns a clause for each predicted figure that gets worse, or for each other one.
-func (c *Change) figureTexts(isWorse bool) (texts []string) {
+func figureTexts(c *result.Change, isWorse bool) (texts []string) {
 	lastVerb := ""
 	for _, f := range c.Figures {
 		if f.IsWorse != isWorse || f.Predicted == nil {
 			continue
 		}
 
-		verb, values := f.movement()
+		verb, values := movement(f)
 		if verb == lastVerb {
 			texts = append(texts, FigureName(f.Path)+" "+values)
 		} else {
@@ -189,50 +175,50 @@ func (c *Change) figureTexts(isWorse bool) (texts []string) {
 }
 
 // improvesParking reports whether the change is meant to park fewer messages. c may be nil.
-func (c *Change) improvesParking() bool {
-	return c != nil && slices.ContainsFunc(c.Figures, func(f AdvisedFigure) bool {
-		_, path := SplitClass(f.Path)
-		return strings.HasPrefix(path, "messages.parked") && f.Predicted != nil && *f.Predicted < (1-sameFigure)*OrZero(f.Measured)
+func improvesParking(c *result.Change) bool {
+	return c != nil && slices.ContainsFunc(c.Figures, func(f result.AdvisedFigure) bool {
+		_, path := result.SplitClass(f.Path)
+		return strings.HasPrefix(path, "messages.parked") && f.Predicted != nil && *f.Predicted < (1-sameFigure)*result.OrZero(f.Measured)
 	})
 }
 
 // movement says where a predicted figure goes, as in "fall" and "from 3.11 s to about 50 ms".
-func (f AdvisedFigure) movement() (verb, values string) {
+func movement(f result.AdvisedFigure) (verb, values string) {
 	switch {
 	case f.Measured == nil:
-		return "be", f.PredictedText()
+		return "be", Predicted(f)
 	case math.Abs(*f.Predicted-*f.Measured) <= sameFigure**f.Measured:
-		return "stay", "at " + f.PredictedText()
+		return "stay", "at " + Predicted(f)
 	case *f.Predicted > *f.Measured:
 		verb = "rise"
 	default:
 		verb = "fall"
 	}
-	return verb, "from " + ValueText(f.Path, *f.Measured) + " to " + f.PredictedText()
+	return verb, "from " + result.ValueText(f.Path, *f.Measured) + " to " + Predicted(f)
 }
 
 // FigureName names a figure within a sentence, as in "the p99 of ingest".
 func FigureName(path string) string {
-	class, measure := SplitClass(path)
+	class, measure := result.SplitClass(path)
 	if statistic, isLatency := strings.CutPrefix(measure, "latency_seconds.sojourn."); isLatency && strings.HasPrefix(statistic, "p") {
-		return Joined(" of ", "the "+statistic, class)
+		return result.Joined(" of ", "the "+statistic, class)
 	}
-	return "the " + lowerFirst(NameOf(path))
+	return "the " + lowerFirst(result.NameOf(path))
 }
 
 var trailingZeros = regexp.MustCompile(`(?:(\.\d*[1-9])|\.)0+\b`)
 
-// PredictedText returns the prediction with two significant digits, which is all that a simulation can claim.
-func (f AdvisedFigure) PredictedText() string {
+// Predicted returns the prediction with two significant digits, which is all that a simulation can claim.
+func Predicted(f result.AdvisedFigure) string {
 	switch {
 	case f.Predicted == nil:
 		return "unknown"
 	case *f.Predicted == 0:
-		return ValueText(f.Path, 0)
+		return result.ValueText(f.Path, 0)
 	}
 
 	rounded, _ := strconv.ParseFloat(strconv.FormatFloat(*f.Predicted, 'g', 2, 64), 64) // it parses its own output
-	return "about " + trailingZeros.ReplaceAllString(ValueText(f.Path, rounded), "$1")
+	return "about " + trailingZeros.ReplaceAllString(result.ValueText(f.Path, rounded), "$1")
 }
 
 func lowerFirst(text string) string {
@@ -241,4 +227,20 @@ func lowerFirst(text string) string {
 		return text
 	}
 	return string(unicode.ToLower(first)) + text[size:]
+}
+
+// DelayedClasses returns the classes whose wait needs an explanation: those that missed a threshold, and then those that
+// waited for other classes.
+func DelayedClasses(r *result.Result) []string {
+	var missed, others []string
+	for _, name := range r.ClassNames() {
+		switch c := r.Classes[name]; {
+		case c == nil || c.Bottleneck == nil || c.Bottleneck.Name == result.BottleneckNone:
+		case result.ClassMissed(name, r.Thresholds):
+			missed = append(missed, name)
+		case c.Bottleneck.Name != result.BottleneckOwnClass:
+			others = append(others, name)
+		}
+	}
+	return append(missed, others...)
 }

@@ -1,4 +1,4 @@
-package result
+package describe
 
 import (
 	"cmp"
@@ -7,9 +7,9 @@ import (
 	"math"
 	"slices"
 	"strings"
-	"time"
 
 	"spillway/internal/profile"
+	"spillway/internal/result"
 )
 
 // parkCause is one reason for which valid messages were parked.
@@ -18,61 +18,49 @@ type parkCause struct {
 	why, fix string // why follows the number of messages
 }
 
-// ValidEverParked returns the number of valid messages that were parked, including those that a redrive has
-// recovered. Unlike Messages.ParkedByReason, it counts the copies of a message once.
-func (r *Result) ValidEverParked() int64 {
-	m := &r.Messages
-	return OrZero(m.ParkedValid) + OrZero(m.ExpiredValid) + r.unparkedByRedrive()
-}
-
-// unparkedByRedrive returns the number of messages that a redrive moved, and that were not parked again
-// by the end of the run. They were applied, or are still queued.
-func (r *Result) unparkedByRedrive() int64 {
-	if r.Redrive == nil {
-		return 0
-	}
-	return max(0, r.Redrive.Parked-r.Redrive.Duplicates-r.Messages.Parked)
-}
-
 // ParkedProblem says how many valid messages were parked, why, and which setting decides that. It is the
 // zero value if none was.
-func (r *Result) ParkedProblem() Problem {
+func ParkedProblem(r *result.Result) result.Problem {
 	valid := r.ValidEverParked()
 	if valid == 0 {
-		return Problem{}
+		return result.Problem{}
 	}
 	p := profile.Recorded(r.Profile)
 	var causes []parkCause
 	if p.Service.Configured() {
-		causes = r.serviceParkCauses(p, valid)
+		causes = serviceParkCauses(r, p, valid)
 	} else {
-		causes = r.workerParkCauses(p, valid)
+		causes = workerParkCauses(r, p, valid)
 	}
 	var whys, fixes []string
 	for _, c := range causes {
-		whys, fixes = append(whys, CountText(min(valid, c.messages))+" "+c.why), append(fixes, c.fix) // some may have been applied later
+		whys, fixes = append(whys, result.CountText(min(valid, c.messages))+" "+c.why), append(fixes, c.fix) // some may have been applied later
 	}
-	if r.SimulatedChange().improvesParking() { // the advice has the fix
+	if improvesParking(r.SimulatedChange()) { // the advice has the fix
 		fixes = nil
 	}
 	why := strings.Join(whys, ", ")
-	if moved := r.unparkedByRedrive(); moved > 0 {
-		why += "; the redrive took " + CountText(moved) + " of them out of parking"
+	if moved := r.UnparkedByRedrive(); moved > 0 {
+		why += "; the redrive took " + result.CountText(moved) + " of them out of parking"
 	}
-	return Problem{What: strings.Replace(MessagesWere(valid), " ", " valid ", 1) + " parked", Why: why, Fix: Joined("; ", slices.Compact(fixes)...)}
+	return result.Problem{What: strings.Replace(result.MessagesWere(valid), " ", " valid ", 1) + " parked", Why: why, Fix: result.Joined("; ", slices.Compact(fixes)...)}
 }
 
-// ParkedText gives the cause and the fix of ParkedProblem, and the number in production.
-func (r *Result) ParkedText() string {
-	parked := r.ParkedProblem()
-	if loop, found := r.Finding(CodeRequeueLoop); found && loop.Fix == parked.Fix { // the diagnosis is shown too
+// Parked gives the cause and the fix of ParkedProblem, and the number in production. It omits what the first problem says.
+func Parked(r *result.Result) string {
+	if leadsWith(r, topicParking) {
+		return parkedInProductionText(r)
+	}
+
+	parked := ParkedProblem(r)
+	if loop, found := r.Finding(result.CodeRequeueLoop); found && loop.Fix == parked.Fix { // the diagnosis is shown too
 		parked.Fix = ""
 	}
-	return Joined("; ", parked.Why, r.parkedInProductionText(), parked.Fix)
+	return result.Joined("; ", parked.Why, parkedInProductionText(r), parked.Fix)
 }
 
 // parkedInProductionText says how many parked messages a shortened run stands for, or is "".
-func (r *Result) parkedInProductionText() string {
+func parkedInProductionText(r *result.Result) string {
 	if n := r.Production().Parked; n != nil {
 		return extrapolatedText(*n, r.Messages.Parked) + " in production"
 	}
@@ -82,7 +70,7 @@ func (r *Result) parkedInProductionText() string {
 // extrapolatedText formats a number that was extrapolated from a count. Where chance moves that count by more than 15 %, it
 // gives the range of two standard deviations; the square root of a Poisson count has one of 0.5.
 func extrapolatedText(n float64, count int64) string {
-	text := func(factor float64) string { return CountText(int64(math.Round(n * factor))) }
+	text := func(factor float64) string { return result.CountText(int64(math.Round(n * factor))) }
 	deviation := 1 / math.Sqrt(float64(count))
 	if 2*deviation <= 0.15 {
 		return "about " + text(1)
@@ -90,11 +78,8 @@ func extrapolatedText(n float64, count int64) string {
 	return text((1-deviation)*(1-deviation)) + " to " + text((1+deviation)*(1+deviation))
 }
 
-// Text joins the cause and the fix.
-func (p Problem) Text() string { return Joined("; ", p.Why, p.Fix) }
-
 // workerParkCauses returns the causes for the built-in workers, the most frequent first.
-func (r *Result) workerParkCauses(p *profile.Profile, valid int64) []parkCause {
+func workerParkCauses(r *result.Result, p *profile.Profile, valid int64) []parkCause {
 	others := maps.Clone(r.Messages.ParkedByReason) // by the reasons of package retry, which is a higher layer
 	count := func(reason string) int64 {
 		defer delete(others, reason)
@@ -102,17 +87,17 @@ func (r *Result) workerParkCauses(p *profile.Profile, valid int64) []parkCause {
 	}
 	limit := deliveryLimitCause(p)
 	limit.messages = count("delivery-limit")
-	loop, _ := r.Finding(CodeRequeueLoop) // a loop uses up any limit, so only its own fix helps
+	loop, _ := r.Finding(result.CodeRequeueLoop) // a loop uses up any limit, so only its own fix helps
 	if limit.fix != "" {
 		limit.fix = cmp.Or(loop.Fix, limit.fix)
 	}
 	causes := slices.DeleteFunc([]parkCause{
 		limit,
-		{count("attempts-exhausted"), fmt.Sprintf("used up their %s (retry.attempts)", Plural(p.Retry.Attempts, "attempt")), cmp.Or(loop.Fix, r.attemptsFix(p))},
-		{count("unknown-exhausted"), fmt.Sprintf("used up their %s at an unclassified error (retry.unknown_attempts)", Plural(p.Retry.UnknownAttempts, "attempt")), cmp.Or(loop.Fix, "raise retry.unknown_attempts")},
-		{count("age-exhausted"), "failed at an age above retry.max_age of " + r.timerText(p.Retry.MaxAge), "raise retry.max_age"},
+		{count("attempts-exhausted"), fmt.Sprintf("used up their %s (retry.attempts)", result.Plural(p.Retry.Attempts, "attempt")), cmp.Or(loop.Fix, attemptsFix(r, p))},
+		{count("unknown-exhausted"), fmt.Sprintf("used up their %s at an unclassified error (retry.unknown_attempts)", result.Plural(p.Retry.UnknownAttempts, "attempt")), cmp.Or(loop.Fix, "raise retry.unknown_attempts")},
+		{count("age-exhausted"), "failed at an age above retry.max_age of " + Timer(r, p.Retry.MaxAge.Seconds()), "raise retry.max_age"},
 		{count("budget-exhausted"), fmt.Sprintf("exceeded the shared retry budget (retry.tokens.ratio %g)", p.Retry.Tokens.Ratio), "raise retry.tokens.ratio, or set retry.tokens.over=defer"},
-		{count("version-missing"), "waited in vain for an earlier event, for up to order.wait of " + r.timerText(p.Order.Wait), "raise order.wait or order.waiters"},
+		{count("version-missing"), "waited in vain for an earlier event, for up to order.wait of " + Timer(r, p.Order.Wait.Seconds()), "raise order.wait or order.waiters"},
 		{count("deadline-passed"), "would have outlived their TTL in a retry tier", "shorten topology.tiers"},
 	}, func(c parkCause) bool { return c.messages == 0 })
 	for _, c := range causes {
@@ -151,7 +136,7 @@ func deliveryLimitCause(p *profile.Profile) parkCause {
 	return c
 }
 
-func (r *Result) attemptsFix(p *profile.Profile) string {
+func attemptsFix(r *result.Result, p *profile.Profile) string {
 	w := &p.Workers
 	isLimitedToQuota := w.RateLimit > 0 && w.RateLimit <= w.Service.Quota
 	switch {
@@ -160,24 +145,24 @@ func (r *Result) attemptsFix(p *profile.Profile) string {
 	case r.Batches != nil && 2*r.Batches.InnocentParked > r.Messages.Parked:
 		return "set workers.batch.on_failure=" + profile.FailEach
 	case p.Topology.Strategy == profile.StrategyRequeue: // it ignores topology.tiers
-		return cmp.Or(r.lastingFailureFix(p), "raise retry.attempts")
+		return cmp.Or(lastingFailureFix(r, p), "raise retry.attempts")
 	default:
-		return cmp.Or(r.lastingFailureFix(p), "raise retry.attempts, or lengthen topology.tiers")
+		return cmp.Or(lastingFailureFix(r, p), "raise retry.attempts, or lengthen topology.tiers")
 	}
 }
 
 // lastingFailureFix returns the fix for failures that more attempts would only repeat, or "".
-func (r *Result) lastingFailureFix(p *profile.Profile) string {
+func lastingFailureFix(r *result.Result, p *profile.Profile) string {
 	w := &p.Workers
 	fail := p.WorstFail()
-	mostTimedOut := r.Errors != nil && 2*OrZero(r.Errors.TimedOut) > r.Messages.RetriesScheduled+r.Messages.Parked
+	mostTimedOut := r.Errors != nil && 2*result.OrZero(r.Errors.TimedOut) > r.Messages.RetriesScheduled+r.Messages.Parked
 	retriesPoison := fail.Permanent > 0 && w.Batch.Size > 0 && w.Batch.OnFailure != profile.FailEach // the whole call fails, which is transient
 
 	switch {
 	case len(p.Faults) > 0: // more attempts can outlast a fault
 		return ""
 	case mostTimedOut:
-		return "most failures were timeouts, so make an attempt faster than workers.handler_timeout of " + DurationText(w.HandlerTimeout.Seconds())
+		return "most failures were timeouts, so make an attempt faster than workers.handler_timeout of " + result.DurationText(w.HandlerTimeout.Seconds())
 	case retriesPoison && fail.Transient == 0:
 		return "no retry helps a poison message (fail.permanent), and workers.batch.on_failure=" + profile.FailEach + " parks it at once"
 	default:
@@ -192,28 +177,28 @@ func permanentSetting(p *profile.Profile) string {
 	return ""
 }
 
-// timerText formats a timer of the profile, with its production time in a shortened run.
-func (r *Result) timerText(d time.Duration) string {
+// Timer formats the length of a timer or a fault, with its production time in a shortened run.
+func Timer(r *result.Result, seconds float64) string {
 	if scale, shortened := r.TimeScale(); shortened {
-		return DurationText(d.Seconds()) + InProduction(Number(d.Seconds()/scale))
+		return result.DurationText(seconds) + result.InProduction(result.Number(seconds/scale))
 	}
-	return DurationText(d.Seconds())
+	return result.DurationText(seconds)
 }
 
 // serviceParkCauses tells what a limit of the queue has dead-lettered from what the service got.
-func (r *Result) serviceParkCauses(p *profile.Profile, valid int64) (causes []parkCause) {
-	dropped := min(valid, OrZero(r.Messages.DroppedParked))
+func serviceParkCauses(r *result.Result, p *profile.Profile, valid int64) (causes []parkCause) {
+	dropped := min(valid, result.OrZero(r.Messages.DroppedParked))
 	if dropped > 0 {
-		causes = append(causes, parkCause{dropped, "were dead-lettered by " + Plain(r.Signals.DropSetting) + " before their delivery", "add capacity, or raise that limit"})
+		causes = append(causes, parkCause{dropped, "were dead-lettered by " + result.Plain(r.Signals.DropSetting) + " before their delivery", "add capacity, or raise that limit"})
 	}
 	if valid > dropped {
-		causes = append(causes, r.serviceParkCause(p, valid-dropped))
+		causes = append(causes, serviceParkCause(r, p, valid-dropped))
 	}
 	return causes
 }
 
 // serviceParkCause infers the cause from the deliveries, since a service does not report one.
-func (r *Result) serviceParkCause(p *profile.Profile, valid int64) parkCause {
+func serviceParkCause(r *result.Result, p *profile.Profile, valid int64) parkCause {
 	c := parkCause{valid, "were given up by the service", "raise its attempts or retry delays in service.env"}
 	if p.Service.KnownToUse(profile.PlaceholderAttempts) {
 		c.fix = fmt.Sprintf("raise retry.attempts (%d), or lengthen the retry delays", p.Retry.Attempts)
@@ -221,17 +206,17 @@ func (r *Result) serviceParkCause(p *profile.Profile, valid int64) parkCause {
 	retries := r.Messages.MaxRetries()
 	switch {
 	case p.SQS.RedrivePolicy:
-		timeout, _ := r.Finding(CodeConsumerTimeout)
+		timeout, _ := r.Finding(result.CodeConsumerTimeout)
 		c.why = fmt.Sprintf("were moved by the redrive policy after %d receives, or given up by the service", p.Topology.DeliveryLimit+1)
 		c.fix = cmp.Or(timeout.Fix, "check the service's log for the error, or raise topology.delivery_limit")
-	case r.Observed.Lacks(SeeDeliveries):
+	case r.Observed.Lacks(result.SeeDeliveries):
 		c.why = "were given up by the service or its broker"
-	case r.Service.onlyRequeued():
+	case onlyRequeued(r.Service):
 		c.why = "were dead-lettered by the broker, since the service only requeued them"
 		c.fix = "retry after a delay, or raise the queue's delivery limit (x-delivery-limit)"
 	case retries > 0:
 		c.why += fmt.Sprintf(" after at most %d attempts", retries+1)
-	case OrZero(r.RetryStorm.Amplification) == 1 && len(r.Faults) > 0:
+	case result.OrZero(r.RetryStorm.Amplification) == 1 && len(r.Faults) > 0:
 		c.why += " at their first delivery"
 		c.fix = "retry transient errors through the broker, or raise the service's own retry limit in service.env"
 	case len(r.Faults) == 0:
@@ -241,9 +226,9 @@ func (r *Result) serviceParkCause(p *profile.Profile, valid int64) parkCause {
 }
 
 // onlyRequeued reports whether the service returned messages to their queue, and itself parked none.
-func (s *UserService) onlyRequeued() bool {
-	if s == nil || len(s.Publishes) > 0 || slices.ContainsFunc(s.Consumers, func(c ServiceConsumer) bool { return c.Rejected > 0 }) {
+func onlyRequeued(s *result.UserService) bool {
+	if s == nil || len(s.Publishes) > 0 || slices.ContainsFunc(s.Consumers, func(c result.ServiceConsumer) bool { return c.Rejected > 0 }) {
 		return false
 	}
-	return slices.ContainsFunc(s.Consumers, func(c ServiceConsumer) bool { return c.Requeued+c.Released > 0 })
+	return slices.ContainsFunc(s.Consumers, func(c result.ServiceConsumer) bool { return c.Requeued+c.Released > 0 })
 }

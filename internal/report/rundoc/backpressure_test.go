@@ -1,4 +1,4 @@
-package result_test
+package rundoc
 
 import (
 	"encoding/json"
@@ -51,7 +51,7 @@ func TestBackpressureText(t *testing.T) {
 		r.Signals = result.Signals{BlockedSeconds: new(0.0), BlockedMessages: new(int64(0)), HeldBack: new(int64(0))}
 		r.Latency.Acceptance = &result.Latency{P99: 16.3, Max: 17}
 		c.change(r)
-		if got := r.BackpressureText(); got != c.want {
+		if got := BackpressureText(r); got != c.want {
 			t.Errorf("%s:\n got %q\nwant %q", name, got, c.want)
 		}
 	}

@@ -1,9 +1,10 @@
-package result
+package describe
 
 import (
 	"strings"
 
 	"spillway/internal/profile"
+	"spillway/internal/result"
 )
 
 // Settings are those that a reader needs beside the four measures: the load, and the workers' prefetch,
@@ -23,30 +24,30 @@ func SettingsOf(p *profile.Profile) Settings {
 	switch w := &p.Workers; {
 	case p.ServiceAlreadyRunning():
 	case p.Service.Configured():
-		parts = append(parts, Plural(max(1, p.Service.Count), "instance"))
+		parts = append(parts, result.Plural(max(1, p.Service.Count), "instance"))
 	case len(p.Topology.Queues) > 0:
 		if items := p.WorkersByQueue(); len(items) == 1 { // several have no single value
 			addWorkerValues(values, &items[0])
 		}
 		values["workers.count"] = float64(p.TotalWorkers())
-		parts = append(parts, QueuesText(p))
+		parts = append(parts, Queues(p))
 	default:
 		addWorkerValues(values, w)
 		breaker := "breaker off"
 		if w.Breaker.Enabled {
 			breaker = "breaker on"
 		}
-		parts = append(parts, Plural(w.Count, "worker"), PrefetchText(w), "concurrency "+CountText(int64(w.Concurrency)), breaker)
+		parts = append(parts, result.Plural(w.Count, "worker"), Prefetch(w), "concurrency "+result.CountText(int64(w.Concurrency)), breaker)
 	}
 	return Settings{Text: strings.Join(parts, " · "), Values: values}
 }
 
-// PrefetchText says how many messages a built-in worker takes at once.
-func PrefetchText(w *profile.Workers) string {
+// Prefetch says how many messages a built-in worker takes at once.
+func Prefetch(w *profile.Workers) string {
 	if w.Polls() {
-		return "rounds of " + CountText(int64(w.Poll.Size))
+		return "rounds of " + result.CountText(int64(w.Poll.Size))
 	}
-	return "prefetch " + CountText(int64(w.Prefetch))
+	return "prefetch " + result.CountText(int64(w.Prefetch))
 }
 
 func addWorkerValues(values map[string]float64, w *profile.Workers) {
@@ -59,13 +60,13 @@ func addWorkerValues(values map[string]float64, w *profile.Workers) {
 	}
 }
 
-// QueuesText counts the workers and the queues of a profile with topology.queues.
-func QueuesText(p *profile.Profile) string {
-	return Plural(p.TotalWorkers(), "worker") + " on " + Plural(p.Topology.TotalQueues(), "queue")
+// Queues counts the workers and the queues of a profile with topology.queues.
+func Queues(p *profile.Profile) string {
+	return result.Plural(p.TotalWorkers(), "worker") + " on " + result.Plural(p.Topology.TotalQueues(), "queue")
 }
 
-// Settings returns the settings of a run. They are empty if the result has no profile.
-func (r *Result) Settings() Settings {
+// RunSettings returns the settings of a run. They are empty if the result has no profile.
+func RunSettings(r *result.Result) Settings {
 	if len(r.Profile) == 0 || string(r.Profile) == "null" {
 		return Settings{}
 	}
@@ -73,15 +74,15 @@ func (r *Result) Settings() Settings {
 }
 
 func loadSetting(p *profile.Profile) string {
-	rate := NumberText(p.Load.Rate) + " msg/s"
+	rate := result.NumberText(p.Load.Rate) + " msg/s"
 	if p.SendsRequests() {
-		rate = NumberText(p.Load.Rate) + " requests/s"
+		rate = result.NumberText(p.Load.Rate) + " requests/s"
 	}
 	switch {
 	case p.Load.Closed():
 		return "closed loop"
 	case p.Load.BacklogOnly():
-		return "backlog of " + CountText(p.Load.TotalBacklog())
+		return "backlog of " + result.CountText(p.Load.TotalBacklog())
 	case p.Load.ReplaysOnly():
 		return "recorded arrivals"
 	case len(p.Load.Shape) > 0:

@@ -14,8 +14,8 @@ import (
 var pathNames = map[string]string{
 	"latency_seconds.confirm":             ConfirmLatencyName,
 	"latency_seconds.acceptance":          "Acceptance latency",
-	"latency_seconds.sojourn":             "End-to-end latency",
-	"latency_seconds.sojourn_uncorrected": "End-to-end latency from send time",
+	"latency_seconds.sojourn":             "Latency",
+	"latency_seconds.sojourn_uncorrected": "Latency from send time",
 	"latency_seconds.service":             "Service time",
 	"latency_seconds.schedule_lag":        "Schedule lag",
 	"latency_seconds.relay_lag":           "Relay lag",
@@ -33,7 +33,7 @@ var pathNames = map[string]string{
 	"rates.confirmed_per_second": "Confirm rate",
 	"rates.delivered_per_second": "Delivery rate",
 	"rates.acked_per_second":     "Ack rate",
-	"rates.applied_per_second":   "Goodput",
+	"rates.applied_per_second":   "Throughput",
 	"rates.parked_per_second":    "Parking rate",
 	"rates.settled_per_second":   "Settle rate",
 
@@ -144,7 +144,7 @@ var keyWords = map[string]string{
 	"seconds": "time", "p999": "p99.9", "cpu": "CPU", "cpus": "CPUs", "gc": "GC", "gomaxprocs": "GOMAXPROCS", "evidence": "",
 }
 
-// NameOf returns the name to show for a path of result.json, such as "End-to-end latency p99" for
+// NameOf returns the name to show for a path of result.json, such as "Latency p99" for
 // latency_seconds.sojourn.p99. It is the name of the path's longest named prefix, followed by the
 // words of the remaining keys, so every path has one. The caller escapes it: a key may be a user's
 // text.

@@ -118,6 +118,7 @@ type Figure struct {
 	// These may be set unless the figure is compared.
 	Label     string // a shorter name for text
 	Statistic string // precedes the value in text, such as "p99"
+	Aside     string // follows the value, such as "(5 min in production)"
 	Remark    string // a clause that follows the value and its detail
 
 	// These are set if the figure is compared.
@@ -138,7 +139,7 @@ func (f Figures) asText() (blocks []Block) {
 	}
 
 	for _, item := range f.Items {
-		value := result.Joined(", ", result.Joined(" ", item.Statistic, item.Value), item.Detail)
+		value := result.Joined(", ", result.Joined(" ", item.Statistic, item.Value, item.Aside), item.Detail)
 		blocks = append(blocks, Note{Importance: f.Importance, Label: cmp.Or(item.Label, item.Name), Texts: []string{result.Joined("; ", value, item.Remark)}})
 	}
 	return blocks

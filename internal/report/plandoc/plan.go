@@ -133,7 +133,7 @@ func addSettingsTable(d *document.Document, p *plan.Plan) {
 	unchanged := slices.DeleteFunc(p.AllSettings(), p.Changes)
 	table := document.Table{Head: []string{"setting", "current", "new", "reason"}}
 	for _, s := range append(p.ChangedSettings(), unchanged...) {
-		row := []document.Cell{{Text: s.Key()}, document.Prose(p.ValueBefore(s)), document.Prose(s.Value), document.Prose(s.Reason)}
+		row := []document.Cell{{Text: s.Key()}, valueCell(p.ValueBefore(s)), valueCell(s.Value), document.Prose(s.Reason)}
 		if s.Path == "" {
 			row[0].Text = "deployment"
 		}
@@ -153,6 +153,12 @@ func addSettingsTable(d *document.Document, p *plan.Plan) {
 	} else {
 		s.Note(document.Useful, "Connections", connectionsText(p))
 	}
+}
+
+// valueCell lets a long value wrap, such as a list of queues.
+func valueCell(value string) document.Cell {
+	const maxUnwrapped = 24
+	return document.Cell{Text: value, IsProse: len(value) > maxUnwrapped}
 }
 
 // connectionsText returns the database connections beside their limit, or "" if they are unknown.

@@ -72,7 +72,7 @@ func mainFigures(r *result.Result, p *profile.Profile) (figures []document.Figur
 	}
 
 	for i := range figures {
-		last := cmp.Or(ifSet(&figures[i].Remark), ifSet(&figures[i].Detail), &figures[i].Value)
+		last := cmp.Or(ifSet(&figures[i].Remark), ifSet(&figures[i].Detail), ifSet(&figures[i].Aside), &figures[i].Value)
 		*last = markedIfNoisy(r, *last)
 	}
 	return figures
@@ -94,7 +94,7 @@ func markedIfNoisy(r *result.Result, timing string) string {
 }
 
 func measureFigure(r *result.Result, m result.Measure, label string) document.Figure {
-	f := document.Figure{Name: m.Name, Label: label, Anchor: definitionID(m.Name), Value: m.Text(r) + m.InProduction(r)}
+	f := document.Figure{Name: m.Name, Label: label, Anchor: definitionID(m.Name), Value: m.Text(r), Aside: strings.TrimSpace(m.InProduction(r))}
 	if r.IsUnknownPercentile(m.Path) {
 		f.Statistic = m.Statistic
 		f.Value = "unknown"

@@ -138,7 +138,7 @@ func TestAnswer_keepsEveryMissOrCountsIt(t *testing.T) {
 func TestAnswer_lowerBoundsOfHarmAreNoObjectives(t *testing.T) {
 	t.Parallel()
 	for expression, want := range map[string]string{
-		"oldest_age_seconds.unsettled.max>=15s": "Thresholds 1 of 1 met; no objective, but a lower bound: Oldest-message age ≥ 15 s Limit",
+		"oldest_age_seconds.unsettled.max>=15s": "Thresholds 1 of 1 met; 1 of them only checked that a fault was felt, such as Oldest-message age ≥ 15 s Limit",
 		"rates.applied_per_second>=15":          "Thresholds 1 of 1 met Limit",
 	} {
 		r := calmService(t)

@@ -26,10 +26,7 @@ func addThresholdCount(s *document.Section, r *result.Result) {
 
 	text := format.Count(len(met)) + " of " + format.Count(len(r.Thresholds)) + " met" + describe.LeftOutSuffix(r)
 	if harms := slices.DeleteFunc(met, func(t result.ThresholdOutcome) bool { return !demandsHarm(t) }); len(harms) > 0 {
-		text += "; no objective, but a lower bound: " + words.Threshold(harms[0].Expression)
-		if others := len(harms) - 1; others > 0 {
-			text += ", and " + format.Count(others) + " more"
-		}
+		text += "; " + format.Count(len(harms)) + " of them only checked that a fault was felt, such as " + words.Threshold(harms[0].Expression)
 	}
 	s.Note(document.Important, "Thresholds", text)
 }

@@ -13,6 +13,7 @@ import (
 	"spillway/internal/analysis/plan/builtin"
 	"spillway/internal/profile"
 	"spillway/internal/report/plantest"
+	"spillway/internal/report/words"
 	"spillway/internal/result"
 	"spillway/internal/testutil/must"
 )
@@ -70,8 +71,11 @@ func planMail(t *testing.T, sets []string, slos ...string) *plan.Plan {
 func says(t *testing.T, made *plan.Plan, verdict string, texts ...string) {
 	t.Helper()
 	all := strings.Join(strings.Fields(plantest.Text(made)), " ")
+	if made.Offer != nil { // the text has its outcome between the label and the flags
+		all += " Offer: " + words.SetFlags(made.Offer.Sets)
+	}
 	for _, text := range append(texts, "") {
-		if made.Verdict() != verdict || !strings.Contains(all, text) {
+		if made.Verdict() != verdict || (!strings.Contains(all, text) && !strings.Contains(all, verdict+" "+result.Capitalised(text))) {
 			t.Fatalf("got %s, want %s and %q in\n%s", made.Verdict(), verdict, text, plantest.Text(made))
 		}
 	}
@@ -86,7 +90,7 @@ func TestCampaign_fromOneQueueToPrioritiesToAQueueEach(t *testing.T) {
 	says(t, planMail(t, []string{campaign, priorities, "workers.prefetch=200", "workers.concurrency=4"}, slos...), "MISSED", "in the prefetch of 200", "Offer: --set workers.prefetch=")
 
 	made := planMail(t, []string{campaign, priorities}, slos...)
-	says(t, made, "MET", "20,000 of mail waiting", "reset oldest age", "mail drained")
+	says(t, made, "MET", "20,000 of mail waiting", "Oldest-message age of reset", "drain time of mail")
 	if number(t, made, "workers.count") != 3 || number(t, made, "workers.prefetch") > 8 {
 		t.Errorf("with priorities: %v", made.Sets())
 	}
@@ -173,7 +177,7 @@ func TestClasses_haveObjectivesInEveryQuestion(t *testing.T) {
 			req.Rate = 100
 			change(&req)
 			made := planned(t, req, mail(t, sets...), fastServers(t))
-			says(t, made, "MET", "reset oldest age", "mail parked")
+			says(t, made, "MET", "Oldest-message age of reset", "Messages parked of mail")
 			if c := made.Simulated.Classes; req.Outage == 0 && !(*c["reset"].OldestAgeMaxSeconds < *c["mail"].OldestAgeMaxSeconds) {
 				t.Errorf("the priority does not act:\n%s", plantest.Text(made))
 			}

@@ -73,7 +73,7 @@ func TestPlan_recommendsBreakerIfNoRetriesHelp(t *testing.T) {
 func TestPlan_missedSaysWhy(t *testing.T) {
 	t.Parallel()
 	fixed := []string{"retry.attempts=3", "topology.tiers=[5s, 30s]", "workers.breaker.enabled=false"}
-	plantest.WantText(t, planFour(t, dependencyDown(0), fixed...), "MISSED", "because the outage parks 850 messages", "add up to 35.0 s")
+	plantest.WantText(t, planFour(t, dependencyDown(0), fixed...), "MISSED", "the outage parks 850 messages", "add up to 35.0 s")
 	allowed := dependencyDown(0)
 	allowed.SLOs = plantest.SLO(t, "messages.parked<900")
 	plantest.WantText(t, planFour(t, allowed, fixed...), "MET")

@@ -40,7 +40,7 @@ func TestPlan_showsWhatItChangesInTheRetries(t *testing.T) {
 	t.Parallel()
 	made := planLatency(t, "latency_seconds.sojourn.p99<2s", nil)
 	screen := strings.Join(strings.Fields(plantest.Screen(made, 80)), " ")
-	for _, want := range []string{"Delays of 1s, 30s, 5m, 11 attempts", "outage survived about 35 min 35 s about 40 min 31 s", "'topology.tiers=[1s, 30s, 5m]'"} {
+	for _, want := range []string{"11 attempts and delays of 1s, 30s, 5m survive an outage of about 40 min 31 s", "about 35 min 35 s", "'topology.tiers=[1s, 30s, 5m]'"} {
 		if !strings.Contains(screen, want) {
 			t.Errorf("no %q in %s", want, screen)
 		}
@@ -52,9 +52,9 @@ func TestPlan_showsWhatItChangesInTheRetries(t *testing.T) {
 
 func TestPlan_missesRatherThanGiveUpTheOutage(t *testing.T) {
 	t.Parallel()
-	plantest.WantText(t, planLatency(t, "latency_seconds.sojourn.p99<2s", []string{"retry.attempts"}),
+	says(t, planLatency(t, "latency_seconds.sojourn.p99<2s", []string{"retry.attempts"}),
 		"MISSED", "Offer: --set 'topology.tiers=[1s, 30s, 5m]'", "survives an outage of 35 min 31 s instead of 35 min 35 s")
-	plantest.WantText(t, planLatency(t, "latency_seconds.sojourn.p99<6s", nil, "workers.fail.transient=0.35"),
+	says(t, planLatency(t, "latency_seconds.sojourn.p99<6s", nil, "workers.fail.transient=0.35"),
 		"MISSED", "Offer: --set 'topology.tiers=[1s]' --set retry.attempts=1000", "survives an outage of 16 min 39 s instead of")
 }
 

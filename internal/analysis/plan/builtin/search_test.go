@@ -34,7 +34,7 @@ func TestSearch_keepsAKeyUnlessAnotherValueHalvesTheHandlers(t *testing.T) {
 	}
 
 	quick := ask(t, plan.Request{Rate: 100}, batches, nil, plan.P99Path+"<500ms")
-	says(t, quick, "MET", "workers.count=1 ", "workers.concurrency=3 ", "or --set workers.count=3")
+	says(t, quick, "MET", "workers.count=1 ", "workers.concurrency=3 ", "Its settings --set workers.count=3")
 }
 
 // Below about 125 ms, no number of workers has the margin.
@@ -98,7 +98,7 @@ func TestSearch_sizesAClassThatNeverSucceeds(t *testing.T) {
 			"workers.handler_timeout=1s", "retry.attempts=3", "topology.tiers=[1s, 2s]",
 		}, nil, "classes.healthy."+plan.P99Path+"<1s")
 
-		says(t, made, "MISSED", "every message of dead is parked", "missed park no message for lack of retries (implied)", "met classes.healthy")
+		says(t, made, "MISSED", "every message of dead is parked", "Missed implied: park no message for lack of retries", "< 1 s met")
 		if workers := number(t, made, "workers.count"); workers < 5 || workers > 10 || strings.Contains(strings.Join(made.Sets(), " "), "retry.attempts") {
 			t.Errorf("%s: got %v", dead, made.Sets())
 		}
@@ -110,7 +110,7 @@ func TestSearch_prefersTheRemedyThatMakesLeastWorse(t *testing.T) {
 	req := plan.Request{Rate: 10, Outage: time.Minute, OutageOf: plan.OfDependency}
 	sets := []string{"workers.concurrency=8", "workers.service.mean=20ms", "retry.attempts=1000", "topology.tiers=[1s, 3s]", "workers.breaker.open_for=2s"}
 	made := ask(t, req, sets, nil, plan.StormPath+"<70")
-	says(t, made, "MET", "The breaker and prefetch 14 with the same worker: ", "workers.count=1 ")
+	says(t, made, "MET", "The current worker is enough with the breaker and prefetch 14: ", "workers.count=1 ")
 	if other := made.Alternative; other == nil || *other.Simulated.DrainSeconds < 2**made.Simulated.DrainSeconds {
 		t.Errorf("want a longer delay that drains later as the alternative, got %+v", other)
 	}
@@ -123,7 +123,7 @@ func TestSearch_limitsTheQueueThatTakesTheQuota(t *testing.T) {
 		"topology.queues=[{name: single, classes: [single]}, {name: bulk}]",
 	}
 	made := ask(t, plan.Request{Rate: 6}, sets, []string{"load.classes.1.backlog=2000"}, "classes.single."+plan.P99Path+"<200ms")
-	says(t, made, "MET", "A rate limit of 22/s for bulk", "topology.queues.bulk.workers.rate_limit=22")
+	says(t, made, "MET", "with a rate limit of 22/s for bulk", "topology.queues.bulk.workers.rate_limit=22")
 }
 
 func TestSearch_letsOtherClassesQueueInAPeak(t *testing.T) {
@@ -145,7 +145,7 @@ func TestSearch_namesTheClassThatStarves(t *testing.T) {
 	req := plan.Request{Rate: 20, Peak: 44, PeakFor: 10 * time.Minute}
 	sets := []string{"load.classes=[{name: high, share: 4, priority: 9}, {name: low}]", "workers.service.mean=95ms"}
 	made := ask(t, req, sets, []string{"workers.count=4"}, "classes.high."+plan.OldestPath+"<10s")
-	says(t, made, "MISSED", "because low spends", "while high holds the handlers", "missed keep the backlog below 10 s of work", "met classes.high")
+	says(t, made, "MISSED", "low spends", "while high holds the handlers", "Missed implied: keep the backlog below 10 s of work", "< 10 s met")
 }
 
 func TestCheck_shortensAnOutageOfSlowHandlersWhoseCallsFailAtOnce(t *testing.T) {

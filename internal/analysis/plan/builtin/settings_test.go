@@ -97,7 +97,7 @@ func TestMake_badDaySlowsTheHandlersWork(t *testing.T) {
 	t.Parallel()
 	made := planSingle(t, plan.Request{Rate: 20}, "workers.service.mean=1s")
 	plantest.Near(t, "utilization if 10 % slower", *made.Pessimistic.Utilisation, 1.1**made.Simulated.Utilisation, 0.001)
-	plantest.WantText(t, made, "workers.count=24 ", "at no more than 95 % utilization", "database connections: 24",
+	plantest.WantText(t, made, "workers.count=24 ", "at no more than 95 % utilization", "Connections 24 per database",
 		"with one worker fewer: every objective is met at the measured speed, but if 10 % slower, utilization is 96 %, above 95 %")
 }
 
@@ -111,14 +111,14 @@ func TestCheck_theRunDecides(t *testing.T) {
 	for want, row := range map[string]struct{ goodput, p99 float64 }{
 		"MET  3 workers are enough with prefetch 1: ": {42, 0.2},
 		"p99<1s is missed: measured 12.0 s":           {42, 12},
-		"because the run did not keep up":             {18, 0.2},
+		"the run did not keep up":                     {18, 0.2},
 	} {
 		made := planned(t, req, p, c)
-		plantest.WantText(t, made, "UNDECIDED", "Not verified")
+		plantest.WantText(t, made, "UNDECIDED", "these settings have not been run")
 		run := &result.Result{Bottleneck: &result.Bottleneck{Name: result.BottleneckConcurrency, Advice: "Try more handlers."}}
 		run.Rates.Applied, run.Latency.Sojourn = &row.goodput, &result.Latency{Count: 1200, P50: 0.05, P99: row.p99}
 		must.Get(builtin.NewCheck(made, req, p, c, 0))(t).Judge(run, "verify-01")
-		plantest.WantText(t, made, want, " by a run: 40 msg/s for 30.0 s", "predicted")
+		plantest.WantText(t, made, want, " by a run of 40 msg/s for 30.0 s", "predicted")
 		if said := plantest.Text(made); strings.Contains(said, run.Bottleneck.Advice) == made.Met {
 			t.Errorf("want the run's advice only if the plan failed:\n%s", said)
 		}

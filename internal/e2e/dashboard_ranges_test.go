@@ -94,7 +94,7 @@ func (p prometheus) checkGraphs(t *testing.T, r run, dashboards ...board) {
 					if slices.Contains(fourMeasures, panel.Title) && got <= 0 && !unsmoothedStorm.MatchString(target.Expr) {
 						t.Errorf("%s, %s, range %v: no value above 0: %s", b.Title, panel.Title, in.length, target.Expr)
 					}
-					if panel.Title == "Goodput" && got < *r.Rates.Applied/3 { // the run's length must not dilute it
+					if panel.Title == "Throughput" && got < *r.Rates.Applied/3 { // the run's length must not dilute it
 						t.Errorf("%s, Goodput, range %v: at most %v, but %v in the result", b.Title, in.length, got, *r.Rates.Applied)
 					}
 					if slices.Contains(peaks, panel.Title) && got != want {

@@ -237,7 +237,7 @@ func (b runOnBoards) checkCharts() {
 		}
 	}
 	for title, path := range map[string]string{
-		"Confirm p99": "latency_seconds.confirm.p99", "Acceptance p99": "latency_seconds.acceptance.p99", "Sojourn p99": "latency_seconds.sojourn.p99",
+		"Confirm p99": "latency_seconds.confirm.p99", "Acceptance p99": "latency_seconds.acceptance.p99", "Latency p99": "latency_seconds.sojourn.p99",
 		"Amplification": "retry_storm.amplification",
 	} {
 		b.check("the end of "+title, b.query(b.sideBySide, title, 0), line.last, knownValue(t, b.run, path))

@@ -195,7 +195,7 @@ func TestOutagePage(t *testing.T) {
 func TestGatePageDrawsEachChangeAgainstItsLimit(t *testing.T) {
 	t.Parallel()
 	page := pageOf(t, gateAnswer())
-	contains(t, page, `<p class="verdict bad">FAIL</p>`, "change from baseline to candidate (%", "&#43;300.0 % to &#43;500.0 %", "from 0", "<h1><bdi>mine: regression; ", "the bar its 98 % interval", "<bdi>End-to-end latency p99</bdi> <small>1.00 s → 5.00 s</small>", `href="./b/01/report.html"`)
+	contains(t, page, `<p class="verdict bad">FAIL</p>`, "change from baseline to candidate (%", "&#43;300.0 % to &#43;500.0 %", "from 0", "<h1><bdi>mine: regression; ", "the bar its 98 % interval", "<bdi>Latency p99</bdi> <small>1.00 s → 5.00 s</small>", `href="./b/01/report.html"`)
 	positions := func(pattern string) (found []string) {
 		for _, match := range regexp.MustCompile(pattern).FindAllStringSubmatch(page, -1) {
 			found = append(found, match[1])

@@ -8,7 +8,7 @@ import (
 func TestNameOf(t *testing.T) {
 	t.Parallel()
 	for path, want := range map[string]string{
-		"latency_seconds.sojourn.p99":       "End-to-end latency p99",
+		"latency_seconds.sojourn.p99":       "Latency p99",
 		"latency_seconds.confirm.p999":      "Confirm latency p99.9",
 		"oldest_age_seconds.unsettled.max":  OldestAgeName,
 		"oldest_age_seconds.tiers.5s.max":   "Age in tier 5s max",

@@ -36,9 +36,9 @@ func TestCounts_failAndNameTheCause(t *testing.T) {
 		"a publish":             {nil, func(s *gatetest.Service) { s.Publishes = 1 }, 2, "Publishes per message: 1, up from 0"},
 		"leak":                  {nil, func(s *gatetest.Service) { s.Leak = 1e6 }, 3, "Service memory growth per message: "},
 		"CPU time":              {nil, func(s *gatetest.Service) { s.CPU *= 2 }, 3, "Service CPU time per message: "},
-		"slow tail":             {nil, func(s *gatetest.Service) { s.Tail = 5 }, 6, "End-to-end latency p99: "},
-		"slower handler":        {nil, slowerHandler, 6, "End-to-end latency p1: worse by "},
-		"on a quiet machine":    {quietMachine, slowerHandler, 3, "End-to-end latency p1: worse by 2"},
+		"slow tail":             {nil, func(s *gatetest.Service) { s.Tail = 5 }, 6, "Latency p99: "},
+		"slower handler":        {nil, slowerHandler, 6, "Latency p1: worse by "},
+		"on a quiet machine":    {quietMachine, slowerHandler, 3, "Latency p1: worse by 2"},
 	} {
 		r := gatetest.Gated(t, 1, c.both, c.change)
 		if headline := documentOf(r).Headline; r.Status != gate.Fail || len(r.Comparison.AllA) != c.pairs || !strings.Contains(headline, c.says) {
@@ -123,7 +123,7 @@ func TestCounts_undecidedPassNamesTheTimes(t *testing.T) {
 	r.UndecidedPasses = true
 	headline := documentOf(r).Headline
 	_, limits, _ := strings.Cut(headline, "busy machine")
-	if !r.AllowsMerge() || !strings.Contains(headline, "OK to merge") || !strings.Contains(limits, "End-to-end latency p1") || !strings.Contains(limits, "not checked") {
+	if !r.AllowsMerge() || !strings.Contains(headline, "OK to merge") || !strings.Contains(limits, "Latency p1") || !strings.Contains(limits, "not checked") {
 		t.Errorf("the first line is %q", headline)
 	}
 }

@@ -28,7 +28,7 @@ func TestUndecidedPass_acceptsNoMeasuredLoss(t *testing.T) {
 		r := gatedWithLows(t, lows)
 		r.UndecidedPasses = true
 		headline := documentOf(r).Headline
-		if r.Status != gate.Undecided || r.AllowsMerge() != row.merges || strings.Contains(headline, "End-to-end latency p1 measured clearly worse") == row.merges {
+		if r.Status != gate.Undecided || r.AllowsMerge() != row.merges || strings.Contains(headline, "Latency p1 measured clearly worse") == row.merges {
 			t.Errorf("%s: %s", name, headline)
 		}
 		if xml := golden.Rendered(t, report.GateJUnit, r); strings.Contains(xml, `failures="0"`) != row.merges {
@@ -40,7 +40,7 @@ func TestUndecidedPass_acceptsNoMeasuredLoss(t *testing.T) {
 func TestUndecidedPass_oneGoodRunHidesNoSlowTail(t *testing.T) {
 	t.Parallel()
 	r := gatetest.Gated(t, 1, nil, func(s *gatetest.Service) { s.Tail = float64(min(1, s.Pair-1)) })
-	if r.UndecidedPasses = true; r.AllowsMerge() || !strings.Contains(headlineOf(r), "End-to-end latency p99 measured clearly worse") {
+	if r.UndecidedPasses = true; r.AllowsMerge() || !strings.Contains(headlineOf(r), "Latency p99 measured clearly worse") {
 		t.Errorf("%s", headlineOf(r))
 	}
 }

@@ -174,7 +174,7 @@ func TestNewFindings_leaveOutTheReason(t *testing.T) {
 
 func TestJump(t *testing.T) {
 	t.Parallel()
-	const cause = "shop: regression; `select … from outbox for update skip locked` now touches 400 blocks per call, was 5, and End-to-end latency p1 is worse by "
+	const cause = "shop: regression; `select … from outbox for update skip locked` now touches 400 blocks per call, was 5, and Latency p1 is worse by "
 	polls := func(handler, calls, blocksPerCall float64) func(*gatetest.Service) {
 		return func(s *gatetest.Service) {
 			calls := calls * float64(1+s.Pair%2) // as on a busy machine

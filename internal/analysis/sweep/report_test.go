@@ -48,7 +48,7 @@ func TestWhatMayNotBeTakenIsNeverRecommendedAndAlwaysSaid(t *testing.T) {
 		"a missed threshold":    {sweeptest.Fails(result.Fail, 3, "messages.parked==0 does not hold"), "cell 1: fail: messages.parked==0 does not hold"},
 		"an invalid run":        {sweeptest.Fails(result.Invalid, 5, "the generator lagged"), "cell 1: invalid: the generator lagged"},
 		"a cell without a run":  {nil, "cell 1: 1 of 1 runs were skipped"},
-		"a run without samples": {&result.Result{Verdict: result.Pass, Rates: sweeptest.Measured(900, 1, 1).Rates}, "cell 1: no samples of End-to-end latency p99"},
+		"a run without samples": {&result.Result{Verdict: result.Pass, Rates: sweeptest.Measured(900, 1, 1).Rates}, "cell 1: no samples of Latency p99"},
 	} {
 		r := sweeptest.Report([]profile.Axis{prefetch}, row.bad, good, sweeptest.Measured(300, 30, 1))
 		if r.Choice.Best != 1 || *r.Choice.RunnerUp != 2 || r.Rows[0].ParetoOptimal || r.Rows[0].Eligible {

@@ -123,7 +123,7 @@ func TestCheck_theRunDecides(t *testing.T) {
 			t.Errorf("want the run's advice only if the plan failed:\n%s", said)
 		}
 		if row.p99 == 12 {
-			plantest.WantText(t, made, "sojourn p99 was predicted as ", ", but the run measured 12.0 s")
+			plantest.WantText(t, made, "latency p99 was predicted as ", ", but the run measured 12.0 s")
 		}
 		if made.Undecided != "" || made.Met != strings.HasPrefix(want, "MET") {
 			t.Errorf("%s: %s", want, made.Verdict())

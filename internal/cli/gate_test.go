@@ -53,13 +53,13 @@ func TestGate_passesEqualAndFailsSlowerRuns(t *testing.T) {
 	if code, out, errs := runCommand(t, "", "gate", "--baseline", g.baseline, "--results", g.same); code != result.ExitPass || !strings.HasPrefix(out, "PASS  busy") {
 		t.Errorf("the same: exit %d\n%s%s", code, out, errs)
 	}
-	if code, out, errs := runCommand(t, "", "gate", "--against", g.same, "--results", g.slowed); code != result.ExitMissed || !strings.HasPrefix(out, "FAIL  busy: regression; Goodput: ") {
+	if code, out, errs := runCommand(t, "", "gate", "--against", g.same, "--results", g.slowed); code != result.ExitMissed || !strings.HasPrefix(out, "FAIL  busy: regression; Throughput: ") {
 		t.Errorf("the slowed copy against runs of another build: exit %d\n%s%s", code, out, errs)
 	}
 	files := t.TempDir()
 	code, out, errs := runCommand(t, "", "gate", "--baseline", g.baseline, "--results", g.slowed, "--markdown", filepath.Join(files, "a.md"),
 		"--junit", filepath.Join(files, "a.xml"), "--bench", filepath.Join(files, "a.txt"), "--csv", filepath.Join(files, "a.csv"))
-	if code != result.ExitMissed || !strings.HasPrefix(out, "FAIL  busy: regression; Goodput: 8.5 % lower") {
+	if code != result.ExitMissed || !strings.HasPrefix(out, "FAIL  busy: regression; Throughput: 8.5 % lower") {
 		t.Errorf("the slowed copy: exit %d\n%s%s", code, out, errs)
 	}
 	for name, begins := range map[string]string{"a.md": "**FAIL", "a.xml": "<?xml", "a.txt": "Unit rates", "a.csv": "time,revision,status"} {

@@ -35,7 +35,7 @@ func TestReport_ofRelease(t *testing.T) {
 		"plan":   "p99 would be 18.0 ms",
 		"search": "at least 140 msg/s",
 		"sweep":  "The runs do not show which is better",
-		"gate":   "Goodput: 50.7 % lower",
+		"gate":   "Throughput: 50.7 % lower",
 		"drills": "4962 applied, 438 parked",
 	} {
 		if code, out, errs := runCommand(t, "", "report", filepath.Join(dir, name), "--format", "text"); code != result.ExitPass || !strings.Contains(out, want) {

@@ -110,7 +110,7 @@ tests:
         exp_alerts:
           - exp_labels: {severity: critical, run_id: a, profile: steady, broker: jetstream}
             exp_annotations:
-              summary: Goodput has not recovered after a fault (20% of the offered rate)
+              summary: Throughput has not recovered after a fault (20% of the offered rate)
               description: >-
                 No fault is active in run a, but messages still fail and retry faster than they are applied. The retry storm
                 size is 344.6 returns/s so far. Shed load, or open the breaker by hand, until the retry tiers are empty.

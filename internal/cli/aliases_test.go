@@ -45,7 +45,7 @@ func TestJSON_isAllThatIsPrinted(t *testing.T) {
 		t.Errorf("exit %d for two formats", code)
 	}
 	var out strings.Builder
-	must.Do(t, (&app{stdout: &out}).printRun(must.Get(upgrade.ReadResult(storedRun))(t), &runFlags{json: true, verbose: true}, "", "next", "dashboard"))
+	must.Do(t, printRun(&out, must.Get(upgrade.ReadResult(storedRun))(t), &runFlags{json: true, verbose: true}, "", "next", "dashboard"))
 	if !json.Valid([]byte(out.String())) || !strings.Contains(out.String(), `"verdict": "pass"`) {
 		t.Errorf("run --json prints %.200s", out.String())
 	}

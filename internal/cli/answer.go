@@ -61,7 +61,7 @@ func checkAnswerFile(dir owned.Dir) error {
 
 // saveDrills saves the answer of drill. Scripts may share its directory with other commands, so it keeps an
 // answer.json that is not drill's, and only warns.
-func (a *app) saveDrills(ctx context.Context, dir string, answer *drill.Answer) error {
+func saveDrills(ctx context.Context, a *app, dir string, answer *drill.Answer) error {
 	path := filepath.Join(dir, report.FileAnswer)
 	if fspath.Exists(path) && !isEmptyFile(path) && !hasDrillAnswer(dir) {
 		a.warn("%v", foreignFileError(path))
@@ -124,10 +124,10 @@ func answerDir(path string) (dir string, ok bool) {
 }
 
 // reportAnswer renders the saved answer of search, sweep, plan, compare or gate.
-func (a *app) reportAnswer(dir string, f *reportFlags) error {
+func reportAnswer(a *app, dir string, f *reportFlags) error {
 	answer, err := interrupt.Call(a.interrupted, func() (*report.Answer, error) { return report.ReadAnswer(dir) })
 	if err == nil {
-		err = a.writeAnswer(answer, dir, f)
+		err = writeAnswer(a, answer, dir, f)
 	}
 	_, hasCode := errors.AsType[*exit.Error](err)
 	switch {
@@ -140,19 +140,19 @@ func (a *app) reportAnswer(dir string, f *reportFlags) error {
 	}
 }
 
-func (a *app) writeAnswer(answer *report.Answer, dir string, f *reportFlags) error {
+func writeAnswer(a *app, answer *report.Answer, dir string, f *reportFlags) error {
 	switch {
 	case f.format == "json":
 		return a.writeReport(answer.Stored, f.out)
 	case f.format == "html" && f.out == "":
 		return answer.HTML(a.stdout, ".")
 	case f.format == "markdown":
-		return a.writeMarkdown(answer, f.out)
+		return printMarkdown(a, answer, f.out)
 	case f.format != "html" && f.format != "text":
 		return unsupportedFormatError(f.format, dir, answer)
 	}
 
-	if err := a.writePage(answer, dir, f.out); err != nil || f.format != "text" {
+	if err := writePage(a, answer, dir, f.out); err != nil || f.format != "text" {
 		return err
 	}
 	d, err := answer.Document(dir)
@@ -162,7 +162,7 @@ func (a *app) writeAnswer(answer *report.Answer, dir string, f *reportFlags) err
 	return printDocument(a.stdout, d, true, cmp.Or(f.out, filepath.Join(dir, result.FileReport)))
 }
 
-func (a *app) writeMarkdown(answer *report.Answer, out string) error {
+func printMarkdown(a *app, answer *report.Answer, out string) error {
 	var text bytes.Buffer
 	if err := answer.Markdown(&text); err != nil {
 		return err
@@ -200,7 +200,7 @@ func notARunError(path string) error {
 }
 
 // writePage writes the page of an answer to out, or else into its directory.
-func (a *app) writePage(answer *report.Answer, dir, out string) error {
+func writePage(a *app, answer *report.Answer, dir, out string) error {
 	if out == "" {
 		return savePage(answer, a.ownedDir(dir))
 	}

@@ -170,11 +170,11 @@ func TestBusyMachine_answerHasCauseAndRemedy(t *testing.T) {
 func TestGate_busyMachineAppliesToBothSides(t *testing.T) {
 	t.Parallel()
 	a := &app{stderr: io.Discard, getenv: func(string) string { return "" }}
-	cmd := a.newGate()
+	cmd := newGate(a)
 	f := &gateFlags{baseline: newGateFixture(t).baseline, sets: []string{"workers.count=7", compare.SetBusyMachine}}
 	f.pairs.servers.flags = cmd.Flags()
 
-	profiles := must.Get(a.openBaselineGate(cmd, nil, f))(t).Profiles
+	profiles := must.Get(openBaselineGate(a, cmd, nil, f))(t).Profiles
 	if baseline := profiles[compare.A]; !baseline.Expect.BusyMachine || baseline.Workers.Count == 7 || !profiles[compare.B].Expect.BusyMachine {
 		t.Errorf("the baseline has busy_machine %t and %d workers", baseline.Expect.BusyMachine, baseline.Workers.Count)
 	}
@@ -195,7 +195,7 @@ func TestReport_printsWhatVerbosePrints(t *testing.T) {
 	}
 	var want strings.Builder
 	a, dir := &app{stdout: &want}, t.TempDir()
-	must.Do(t, a.printSweep(t.Context(), sweepOf(t, 2, "2", func(int, *result.Result) {}), dir, commandLine{}, &sweepFlags{verbose: true}))
+	must.Do(t, printSweep(t.Context(), a, sweepOf(t, 2, "2", func(int, *result.Result) {}), dir, commandLine{}, &sweepFlags{verbose: true}))
 	if _, got, errs := runCommand(t, "", "report", dir); got != want.String() || !strings.Contains(got, "97 % interval") {
 		t.Errorf("%s%s\nwant\n%s", got, errs, &want)
 	}

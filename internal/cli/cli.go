@@ -115,11 +115,11 @@ Exit codes:
 	root.SetVersionTemplate("{{.Version}}\n")
 	root.SetOut(a.stdout) // before configure: the completion command captures the writer when it is created
 	root.SetErr(a.stderr)
-	addCommandGroup(root, "Run benchmarks", a.newRun(), a.newDrill(), a.newInit(), a.newJoin())
-	addCommandGroup(root, "Find limits and regressions", a.newSearch(), a.newSweep(), a.newPlan(), a.newCompare(), a.newGate())
-	addCommandGroup(root, "Inspect and export results", a.newReport(), a.newExplain(), a.newPush(), a.newDashboards())
-	addCommandGroup(root, "Set up and operate", a.newProfile(), a.newStack(), a.newDoctor(), a.newRedrive())
-	root.AddCommand(a.newVersion(), a.newMan())
+	addCommandGroup(root, "Run benchmarks", newRun(a), newDrill(a), newInit(a), newJoin(a))
+	addCommandGroup(root, "Find limits and regressions", newSearch(a), newSweep(a), newPlan(a), newCompare(a), newGate(a))
+	addCommandGroup(root, "Inspect and export results", newReport(a), newExplain(a), newPush(a), newDashboards(a))
+	addCommandGroup(root, "Set up and operate", newProfile(a), newStack(a), newDoctor(a), newRedrive(a))
+	root.AddCommand(newVersion(a.stdout), newMan())
 	a.configureRoot(root)
 	return root
 }

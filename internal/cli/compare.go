@@ -29,7 +29,7 @@ type compareFlags struct {
 	sets    []string
 }
 
-func (a *app) newCompare() *cobra.Command {
+func newCompare(a *app) *cobra.Command {
 	var f compareFlags
 	cmd := &cobra.Command{
 		Use:   "compare RESULT RESULT... | --run PROFILE PROFILE",
@@ -61,7 +61,7 @@ Exit codes:
   spillway compare --run steady mine.yaml --pairs 10 -o results/mine
   spillway compare --paired results/mine/a results/mine/b --metric p99`,
 		Args: cobra.MinimumNArgs(2),
-		RunE: func(cmd *cobra.Command, args []string) error { return a.runCompare(cmd, args, &f) },
+		RunE: func(cmd *cobra.Command, args []string) error { return runCompare(a, cmd, args, &f) },
 	}
 	flags := cmd.Flags()
 	flags.BoolVar(&f.run, "run", false, "treat the arguments as two profiles and run them in pairs")
@@ -74,7 +74,7 @@ Exit codes:
 	return cmd
 }
 
-func (a *app) runCompare(cmd *cobra.Command, args []string, f *compareFlags) error {
+func runCompare(a *app, cmd *cobra.Command, args []string, f *compareFlags) error {
 	o := compare.Options{Metrics: compare.Default(), OmitAbsent: len(f.metrics) == 0, Paired: f.paired || f.run, Measures: compare.TestMeasures}
 	if len(f.metrics) > 0 {
 		o.Measures = compare.ShowMeasures
@@ -86,7 +86,7 @@ func (a *app) runCompare(cmd *cobra.Command, args []string, f *compareFlags) err
 	dirs := args
 	if f.run {
 		var err error
-		if dirs, err = a.comparePairs(cmd, args, f, o.Metrics); err != nil {
+		if dirs, err = comparePairs(a, cmd, args, f, o.Metrics); err != nil {
 			return err
 		}
 	}
@@ -102,7 +102,7 @@ func (a *app) runCompare(cmd *cobra.Command, args []string, f *compareFlags) err
 	if f.run && errors.Is(verdict, errUndecided) {
 		next = suggestMorePairs(cmd, args, f.pairs.out, max(f.pairs.pairs+1, compare.MinPairs(o.Metrics)))
 	}
-	return exit.WithWriteError(verdict, a.printComparisons(cmd.Context(), comparisons, next, &f.pairs))
+	return exit.WithWriteError(verdict, printComparisons(cmd.Context(), a, comparisons, next, &f.pairs))
 }
 
 // compareDirs compares the runs in each directory with those in the first. On error it still
@@ -140,7 +140,7 @@ func compareDirs(dirs, metrics []string, o compare.Options) (comparisons []*comp
 	return comparisons, compareExit(tooFew, brokeGuarantee)
 }
 
-func (a *app) printComparisons(ctx context.Context, comparisons []*compare.Comparison, next series.Next, f *pairFlags) error {
+func printComparisons(ctx context.Context, a *app, comparisons []*compare.Comparison, next series.Next, f *pairFlags) error {
 	answer := &compare.Answer{Command: "compare", Next: next.Command, NextWhy: next.Why}
 	for _, c := range comparisons {
 		answer.Comparisons = append(answer.Comparisons, gatedoc.ComparisonSummary(c, f.out))
@@ -164,7 +164,7 @@ func compareExit(err error, brokeGuarantee bool) error {
 }
 
 // comparePairs runs two profiles in pairs and returns the directories of both sides.
-func (a *app) comparePairs(cmd *cobra.Command, args []string, f *compareFlags, metrics []compare.Metric) (dirs []string, err error) {
+func comparePairs(a *app, cmd *cobra.Command, args []string, f *compareFlags, metrics []compare.Metric) (dirs []string, err error) {
 	if len(args) != 2 {
 		return nil, exit.InvalidUsagef("--run takes two profiles, not %d", len(args))
 	}

@@ -45,7 +45,7 @@ datasources:
 `
 )
 
-func (a *app) newDashboards() *cobra.Command {
+func newDashboards(a *app) *cobra.Command {
 	return &cobra.Command{
 		Use:   "dashboards DIR",
 		Short: "Write the Grafana dashboards, their provisioning and alert rules",

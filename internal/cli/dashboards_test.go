@@ -15,7 +15,7 @@ import (
 
 func runDashboards(dir string) (string, error) {
 	var out strings.Builder
-	cmd := new(app).newDashboards()
+	cmd := newDashboards(new(app))
 	cmd.SetArgs([]string{dir})
 	cmd.SetOut(&out)
 	cmd.SetErr(io.Discard)

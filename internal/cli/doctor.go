@@ -30,7 +30,7 @@ type doctorFlags struct {
 // doctorProfile is the default of --profile. It uses the default settings.
 const doctorProfile = "steady"
 
-func (a *app) newDoctor() *cobra.Command {
+func newDoctor(a *app) *cobra.Command {
 	var f doctorFlags
 	cmd := &cobra.Command{
 		Use:   "doctor",
@@ -54,7 +54,7 @@ Exit codes:
   spillway doctor --uri amqp://user@localhost/ --postgres postgres://user@localhost/postgres
   spillway doctor --clean`,
 		Args: cobra.NoArgs,
-		RunE: func(cmd *cobra.Command, _ []string) error { return a.runDoctor(cmd.Context(), &f) },
+		RunE: func(cmd *cobra.Command, _ []string) error { return runDoctor(cmd.Context(), a, &f) },
 	}
 	flags := cmd.Flags()
 	flags.StringVar(&f.profile, "profile", doctorProfile, "check the requirements of this `profile`, a file or a built-in name")
@@ -69,7 +69,7 @@ Exit codes:
 	return cmd
 }
 
-func (a *app) runDoctor(ctx context.Context, f *doctorFlags) error {
+func runDoctor(ctx context.Context, a *app, f *doctorFlags) error {
 	source, err := profiles.Resolve(f.profile)
 	if err != nil {
 		return exit.Usage(err)

@@ -50,7 +50,7 @@ type drillFlags struct {
 	quiet          bool
 }
 
-func (a *app) newDrill() *cobra.Command {
+func newDrill(a *app) *cobra.Command {
 	var f drillFlags
 	cmd := &cobra.Command{
 		Use:   "drill PROFILE | NAME... | --all | --random N",
@@ -97,7 +97,7 @@ Exit codes:
 		ValidArgsFunction: func(*cobra.Command, []string, string) ([]string, cobra.ShellCompDirective) {
 			return profiles.Drills(), cobra.ShellCompDirectiveDefault
 		},
-		RunE: func(cmd *cobra.Command, args []string) error { return a.runDrill(cmd, args, &f) },
+		RunE: func(cmd *cobra.Command, args []string) error { return runDrill(a, cmd, args, &f) },
 	}
 	flags := cmd.Flags()
 	flags.BoolVar(&f.all, "all", false, "run all built-in drills")
@@ -126,31 +126,31 @@ Exit codes:
 	return cmd
 }
 
-func (a *app) runDrill(cmd *cobra.Command, names []string, f *drillFlags) error {
+func runDrill(a *app, cmd *cobra.Command, names []string, f *drillFlags) error {
 	again := cmd.Flags().Lookup("again")
 	f.maxRerunsGiven = again.Changed || sourceVariable(again) != ""
 	if slices.ContainsFunc(names, isProfileFile) {
-		return a.drillService(cmd, names, f)
+		return drillService(a, cmd, names, f)
 	}
 	if len(f.only) > 0 && f.servers.onCommandLine("only") {
 		return exit.InvalidUsagef("--only needs a profile with a service; give built-in drills by their names")
 	}
 	if f.list {
-		return a.listProfiles(profiles.Drills(), profiles.Drill, f.json == "-")
+		return listProfiles(a, profiles.Drills(), profiles.Drill, f.json == "-")
 	}
 	a.warnIgnoredInstances()
 	f.broker = f.servers.resolveBroker(f.broker, f.sets)
-	drills, err := a.chosenDrills(names, f)
+	drills, err := chosenDrills(a, names, f)
 	if err != nil {
 		return err
 	}
-	return a.drillBuiltIn(cmd, drills, f)
+	return drillBuiltIn(a, cmd, drills, f)
 }
 
-func (a *app) drillBuiltIn(cmd *cobra.Command, drills []drill.Job, f *drillFlags) error {
+func drillBuiltIn(a *app, cmd *cobra.Command, drills []drill.Job, f *drillFlags) error {
 	// Only the drills that need a single node can run on lanes.
 	singleNode := slices.DeleteFunc(slices.Clone(drills), func(job drill.Job) bool { return job.Unsupported != nil || job.Profile.Topology.Nodes > 1 })
-	if err := a.checkParallel(cmd.Context(), f.parallel, f.servers, &f.export, slices.Concat(singleNode, drills)[0].Profile); err != nil {
+	if err := checkParallel(cmd.Context(), a, f.parallel, f.servers, &f.export, slices.Concat(singleNode, drills)[0].Profile); err != nil {
 		return err
 	}
 	dir := f.outputDir()
@@ -162,7 +162,7 @@ func (a *app) drillBuiltIn(cmd *cobra.Command, drills []drill.Job, f *drillFlags
 		return exit.Environment(err)
 	}
 	defer lock.Unlock()
-	runner, err := a.newDrillRunner(cmd.Context(), f)
+	runner, err := newDrillRunner(cmd.Context(), a, f)
 	if err != nil {
 		return err
 	}
@@ -180,14 +180,14 @@ func (a *app) drillBuiltIn(cmd *cobra.Command, drills []drill.Job, f *drillFlags
 	if f.random > 0 {
 		answer.Coverage = series.Coverage.Table()
 	}
-	err = errors.Join(err, a.finishDrills(cmd.Context(), dir, answer, f))
+	err = errors.Join(err, finishDrills(cmd.Context(), a, dir, answer, f))
 	return exit.WithWriteError(f.exitStatus(cmd.Context(), series.Results), err)
 }
 
 // chosenDrills parses the selected drills and sorts them by cluster size, so that the shared
 // servers are replaced as rarely as possible. Nothing else requires other servers, since every
 // drill uses a database.
-func (a *app) chosenDrills(names []string, f *drillFlags) (jobs []drill.Job, err error) {
+func chosenDrills(a *app, names []string, f *drillFlags) (jobs []drill.Job, err error) {
 	if err := f.checkChoice(names); err != nil {
 		return nil, err
 	}
@@ -196,7 +196,7 @@ func (a *app) chosenDrills(names []string, f *drillFlags) (jobs []drill.Job, err
 	}
 	for i := range f.random {
 		seed := f.seed + uint64(i)
-		if jobs, err = a.appendDrill(jobs, drill.RandomName(seed), drill.Random(seed, f.targetBroker()), f); err != nil {
+		if jobs, err = appendDrill(a, jobs, drill.RandomName(seed), drill.Random(seed, f.targetBroker()), f); err != nil {
 			return nil, err
 		}
 	}
@@ -205,7 +205,7 @@ func (a *app) chosenDrills(names []string, f *drillFlags) (jobs []drill.Job, err
 		if err != nil {
 			return nil, exit.Usage(err)
 		}
-		if jobs, err = a.appendDrill(jobs, name, source, f); err != nil {
+		if jobs, err = appendDrill(a, jobs, name, source, f); err != nil {
 			return nil, err
 		}
 	}
@@ -267,7 +267,7 @@ func expandDrillNames(names []string) (expanded []string) {
 
 // appendDrill parses a drill for the chosen broker and appends it. A drill that the broker cannot
 // run is marked unsupported; an invalid --set is an error.
-func (a *app) appendDrill(jobs []drill.Job, name string, source profile.Source, f *drillFlags) ([]drill.Job, error) {
+func appendDrill(a *app, jobs []drill.Job, name string, source profile.Source, f *drillFlags) ([]drill.Job, error) {
 	var brokerSets []profile.Set
 	if f.broker != "" {
 		brokerSets = []profile.Set{{Path: "broker", Value: f.broker}}
@@ -290,13 +290,13 @@ func (a *app) appendDrill(jobs []drill.Job, name string, source profile.Source, 
 }
 
 // finishDrills saves the answer in dir, prints it, and writes the files that the flags name.
-func (a *app) finishDrills(ctx context.Context, dir string, answer *drill.Answer, f *drillFlags) error {
+func finishDrills(ctx context.Context, a *app, dir string, answer *drill.Answer, f *drillFlags) error {
 	stored, err := documentOf(answer, dir) // without the values of rows, which only the terminal shows
 	if err != nil {
 		return err
 	}
 
-	err = a.saveDrills(ctx, dir, answer)
+	err = saveDrills(ctx, a, dir, answer)
 	page := ""
 	if !answer.BuiltIn {
 		pageErr := writeOwned(a.ownedDir(dir), report.FileSuite, bindRenderer(document.HTML, stored))

@@ -15,7 +15,7 @@ import (
 
 // newDrillRunner sets up the export of metrics, and opens the progress panel. The caller must close
 // the runner.
-func (a *app) newDrillRunner(ctx context.Context, f *drillFlags) (*drillrun.Runner, error) {
+func newDrillRunner(ctx context.Context, a *app, f *drillFlags) (*drillrun.Runner, error) {
 	export, err := a.newExporter(ctx, &f.export, "drill")
 	if err != nil {
 		return nil, err
@@ -54,7 +54,7 @@ func (f *drillFlags) replayFlags() string {
 const parallelUsage = "run up to `N` drills side by side, each on servers of its own; one that does not pass is repeated alone"
 
 // checkParallel refuses --parallel n for the drills of a profile, if the lanes are known to clash or not to fit.
-func (a *app) checkParallel(ctx context.Context, n int, f serverFlags, export *exportFlags, p *profile.Profile) error {
+func checkParallel(ctx context.Context, a *app, n int, f serverFlags, export *exportFlags, p *profile.Profile) error {
 	if n < 1 {
 		return exit.InvalidUsagef("--parallel %d: want 1 or more", n)
 	}

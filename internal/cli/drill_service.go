@@ -44,7 +44,7 @@ type suiteRun struct {
 	suite  drill.Suite
 }
 
-func (a *app) drillService(cmd *cobra.Command, args []string, f *drillFlags) error {
+func drillService(a *app, cmd *cobra.Command, args []string, f *drillFlags) error {
 	ctx := cmd.Context()
 	r := &suiteRun{app: a, flags: f}
 	dir := f.outputDir()
@@ -53,10 +53,10 @@ func (a *app) drillService(cmd *cobra.Command, args []string, f *drillFlags) err
 		return err
 	}
 	if f.list {
-		return a.listServiceDrills(drills, f.json == "-")
+		return listServiceDrills(a, drills, f.json == "-")
 	}
 	a.warnIgnoredInstances()
-	if err := a.checkParallel(ctx, f.parallel, f.servers, &f.export, r.suite.Profile); err != nil {
+	if err := checkParallel(ctx, a, f.parallel, f.servers, &f.export, r.suite.Profile); err != nil {
 		return err
 	}
 	if err := cmp.Or(f.checkOutput(dir), checkOwned(a.ownedDir(dir), report.PageMarker, report.FileSuite)); err != nil {
@@ -67,7 +67,7 @@ func (a *app) drillService(cmd *cobra.Command, args []string, f *drillFlags) err
 		return exit.Environment(err)
 	}
 	defer lock.Unlock()
-	runner, err := a.newDrillRunner(ctx, f)
+	runner, err := newDrillRunner(ctx, a, f)
 	if err != nil {
 		return err
 	}
@@ -78,7 +78,7 @@ func (a *app) drillService(cmd *cobra.Command, args []string, f *drillFlags) err
 		return err
 	}
 	answer := &drill.Answer{Report: drill.Report{Name: r.suite.Profile.Name, Drills: outcomes}}
-	return exit.WithWriteError(f.exitStatus(ctx, outcomes), errors.Join(err, a.finishDrills(ctx, dir, answer, f)))
+	return exit.WithWriteError(f.exitStatus(ctx, outcomes), errors.Join(err, finishDrills(ctx, a, dir, answer, f)))
 }
 
 // chooseDrills reads the profile, and returns the drills of --only, or all, in the order of its suite.
@@ -111,12 +111,12 @@ func (r *suiteRun) chooseDrills(args []string, stdin io.Reader) ([]drill.Service
 	return drill.Select(r.suite.Profile, drills, f.only), nil
 }
 
-func (a *app) listServiceDrills(drills []drill.ServiceDrill, asJSON bool) error {
+func listServiceDrills(a *app, drills []drill.ServiceDrill, asJSON bool) error {
 	var list []listEntry
 	for i := range drills {
 		list = append(list, listEntry{drills[i].Name, drills[i].Doc})
 	}
-	return a.printList(list, asJSON)
+	return printList(a, list, asJSON)
 }
 
 // readProfile reads the user's profile, without the faults and thresholds that the drills replace.

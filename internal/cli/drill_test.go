@@ -171,7 +171,7 @@ func TestDrillExit_accountMismatchOutranksBrokenGuarantee(t *testing.T) {
 func TestProgress_showsDrillFaults(t *testing.T) {
 	t.Parallel()
 	var out strings.Builder
-	runner := must.Get((&app{stdout: &out}).newDrillRunner(t.Context(), &drillFlags{}))(t)
+	runner := must.Get(newDrillRunner(t.Context(), &app{stdout: &out}, &drillFlags{}))(t)
 	runner.NewSeries(t.TempDir()).Progress("drill 1 of 1", 0, 1, -1)
 	fmt.Fprintln(runner.Log(), "fault: postgres.stop begins at 1.0s")
 	must.Do(t, runner.Close())

@@ -2,6 +2,7 @@ package cli
 
 import (
 	"errors"
+	"io"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -16,7 +17,7 @@ import (
 	"spillway/internal/upgrade"
 )
 
-func (a *app) newExplain() *cobra.Command {
+func newExplain(a *app) *cobra.Command {
 	var asJSON bool
 	cmd := &cobra.Command{
 		Use:   "explain RESULT [ID]",
@@ -42,14 +43,14 @@ Exit codes:
 		Args:              cobra.RangeArgs(1, 2),
 		ValidArgsFunction: completeExplain,
 		RunE: func(_ *cobra.Command, args []string) error {
-			return interrupt.Do(a.interrupted, func() error { return a.runExplain(args, asJSON) })
+			return interrupt.Do(a.interrupted, func() error { return runExplain(a.stdout, args, asJSON) })
 		},
 	}
 	cmd.Flags().BoolVar(&asJSON, "json", false, "print the explanation as JSON")
 	return cmd
 }
 
-func (a *app) runExplain(args []string, asJSON bool) error {
+func runExplain(w io.Writer, args []string, asJSON bool) error {
 	run, err := openRun(args[0], rundoc.Read)
 	if err != nil {
 		return err
@@ -61,9 +62,9 @@ func (a *app) runExplain(args []string, asJSON bool) error {
 	case err != nil:
 		return exit.Environment(err)
 	case asJSON:
-		return printJSON(a.stdout, value)
+		return printJSON(w, value)
 	}
-	return printDocument(a.stdout, d, true, "")
+	return printDocument(w, d, true, "")
 }
 
 // explanationOf returns the summary of a run, or the explanation of the message in ids, with its document.

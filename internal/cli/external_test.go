@@ -35,10 +35,10 @@ func TestGate_baselineOfRunsOnAGivenDatabase(t *testing.T) {
 	now := time.Now()
 	must.Do(t, gate.Accept(owned.Dir{Path: dir}, gate.Content{Profile: profile.Marshal(recorded)}, gate.Acceptance{At: now, Until: now.AddDate(0, 0, 1), Reason: "first"}))
 	a := &app{stderr: io.Discard, getenv: func(string) string { return "" }}
-	cmd := a.newGate()
+	cmd := newGate(a)
 	f := &gateFlags{baseline: dir}
 	f.pairs.servers.flags = cmd.Flags()
-	for side, p := range must.Get(a.openBaselineGate(cmd, []string{"outage"}, f))(t).Profiles {
+	for side, p := range must.Get(openBaselineGate(a, cmd, []string{"outage"}, f))(t).Profiles {
 		if kind := p.Faults[0].Kind; kind != profile.FaultReset {
 			t.Errorf("side %s has the fault %s", side, kind)
 		}

@@ -22,7 +22,7 @@ func executeWithEnv(t *testing.T, environment map[string]string, run func(*cobra
 	var out strings.Builder
 	a := &app{stdout: &out, stderr: &out, getenv: func(name string) string { return environment[name] }}
 	root := &cobra.Command{Use: "spillway", SilenceErrors: true, SilenceUsage: true}
-	command := a.newRun()
+	command := newRun(a)
 	command.RunE = func(cmd *cobra.Command, _ []string) error { run(cmd); return nil }
 	root.AddCommand(command)
 	a.configureRoot(root)

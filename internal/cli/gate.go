@@ -128,7 +128,7 @@ Exit codes:
   6    environment error
   130  interrupted`
 
-func (a *app) newGate() *cobra.Command {
+func newGate(a *app) *cobra.Command {
 	f := gateFlags{policy: gate.Default()}
 	cmd := &cobra.Command{
 		Use:   "gate PROFILE --base REF | --baseline DIR [PROFILE] | --against DIR --results DIR",
@@ -142,13 +142,13 @@ func (a *app) newGate() *cobra.Command {
   spillway gate --against results/builds/before --results results/builds/after --more-to-come`,
 		Args:              cobra.MaximumNArgs(1),
 		ValidArgsFunction: completeProfiles,
-		RunE:              func(cmd *cobra.Command, args []string) error { return a.runGate(cmd, args, &f) },
+		RunE:              func(cmd *cobra.Command, args []string) error { return runGate(a, cmd, args, &f) },
 	}
-	a.addGateFlags(cmd, &f)
+	addGateFlags(a, cmd, &f)
 	return cmd
 }
 
-func (a *app) addGateFlags(cmd *cobra.Command, f *gateFlags) {
+func addGateFlags(a *app, cmd *cobra.Command, f *gateFlags) {
 	flags := cmd.Flags()
 	flags.StringVar(&f.base, "base", "", "compare the working tree with its merge base with this Git `revision`")
 	flags.StringSliceVar(&f.drills, "drills", nil,
@@ -223,7 +223,7 @@ func (f *gateFlags) checkDirs() error {
 	}
 }
 
-func (a *app) runGate(cmd *cobra.Command, args []string, f *gateFlags) error {
+func runGate(a *app, cmd *cobra.Command, args []string, f *gateFlags) error {
 	f.accepting = cmd.Flags().Changed("accept")
 	if err := f.check(); err != nil {
 		return err
@@ -240,7 +240,7 @@ func (a *app) runGate(cmd *cobra.Command, args []string, f *gateFlags) error {
 		return err
 	}
 	if f.accepting {
-		return a.acceptBaseline(cmd, args, f)
+		return acceptBaseline(a, cmd, args, f)
 	}
 	if err := f.checkFiles(metrics); err != nil {
 		return err
@@ -250,7 +250,7 @@ func (a *app) runGate(cmd *cobra.Command, args []string, f *gateFlags) error {
 	if len(f.metrics) > 0 {
 		g.Metrics = metrics
 	}
-	report, err := a.judgeSides(cmd, args, f, g)
+	report, err := judgeSides(a, cmd, args, f, g)
 	if err != nil {
 		return err
 	}
@@ -258,19 +258,19 @@ func (a *app) runGate(cmd *cobra.Command, args []string, f *gateFlags) error {
 		report.NoteOutOfScope(allDrillNames(profile.Recorded(runs[0].Profile)))
 	}
 	report.UndecidedPasses = f.undecided == undecidedPasses
-	return exit.WithWriteError(gateExit(report), a.printGate(cmd.Context(), report, f.suggestNext(cmd, args, report), f))
+	return exit.WithWriteError(gateExit(report), printGate(cmd.Context(), a, report, f.suggestNext(cmd, args, report), f))
 }
 
 // judgeSides compares the sides that the flags select.
-func (a *app) judgeSides(cmd *cobra.Command, args []string, f *gateFlags, g gate.Gate) (*gate.Report, error) {
+func judgeSides(a *app, cmd *cobra.Command, args []string, f *gateFlags, g gate.Gate) (*gate.Report, error) {
 	if f.results == "" && f.pairs.pairs < compare.MinMeanPairs {
 		a.warn("--pairs %d allows no pass, which needs %d pairs or more; this gate can only fail or be invalid", f.pairs.pairs, compare.MinMeanPairs)
 	}
 	switch {
 	case f.base != "":
-		return a.gateBase(cmd, args[0], f, g)
+		return gateBase(a, cmd, args[0], f, g)
 	case f.results == "":
-		return a.gateBaseline(cmd, args, f, g)
+		return gateBaseline(a, cmd, args, f, g)
 	default:
 		return interrupt.Call(a.interrupted, func() (*gate.Report, error) { return gateRecorded(args, f, g) })
 	}
@@ -374,7 +374,7 @@ func (f *gateFlags) checkMetricNames(profiles map[string]*profile.Profile) error
 }
 
 // printGate prints the report and writes the requested files.
-func (a *app) printGate(ctx context.Context, r *gate.Report, next series.Next, f *gateFlags) error {
+func printGate(ctx context.Context, a *app, r *gate.Report, next series.Next, f *gateFlags) error {
 	answer := gatedoc.GateAnswer(r, f.pairs.out)
 	answer.Next = next.Command
 	answer.NextWhy = next.Why

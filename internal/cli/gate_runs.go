@@ -61,15 +61,15 @@ func loadRecorded(args []string, f *gateFlags) (sides [2]compare.Side, err error
 }
 
 // gateBaseline runs the gate of --baseline.
-func (a *app) gateBaseline(cmd *cobra.Command, args []string, f *gateFlags, g gate.Gate) (*gate.Report, error) {
-	sides, err := a.openBaselineGate(cmd, args, f)
+func gateBaseline(a *app, cmd *cobra.Command, args []string, f *gateFlags, g gate.Gate) (*gate.Report, error) {
+	sides, err := openBaselineGate(a, cmd, args, f)
 	if err != nil {
 		return nil, err
 	}
 	if err := sides.CheckLoadSize(); err != nil {
 		return nil, err
 	}
-	report, err := a.judgePairs(cmd.Context(), f, g, sides.Sides)
+	report, err := judgePairs(cmd.Context(), a, f, g, sides.Sides)
 	if report != nil {
 		sides.Annotate(report)
 	}
@@ -78,7 +78,7 @@ func (a *app) gateBaseline(cmd *cobra.Command, args []string, f *gateFlags, g ga
 
 // openBaselineGate reads the profiles of both sides. Without an argument, the candidate is the baseline's
 // profile with --set.
-func (a *app) openBaselineGate(cmd *cobra.Command, args []string, f *gateFlags) (*gaterun.BaselineGate, error) {
+func openBaselineGate(a *app, cmd *cobra.Command, args []string, f *gateFlags) (*gaterun.BaselineGate, error) {
 	baseline, err := gaterun.OpenBaseline(f.baseline)
 	if err != nil {
 		return nil, err
@@ -87,60 +87,60 @@ func (a *app) openBaselineGate(cmd *cobra.Command, args []string, f *gateFlags) 
 	if len(args) > 0 {
 		candidate = args[0]
 	}
-	sides := &gaterun.BaselineGate{Input: a.gateInput(cmd, candidate, f), Baseline: baseline, Log: a.stderr}
+	sides := &gaterun.BaselineGate{Input: gateInput(a, cmd, candidate, f), Baseline: baseline, Log: a.stderr}
 	if err := sides.ReadProfiles(); err != nil {
 		return nil, err
 	}
-	return sides, a.checkSides(f, sides.Profiles)
+	return sides, checkSides(f, sides.Profiles)
 }
 
-func (a *app) gateInput(cmd *cobra.Command, candidate string, f *gateFlags) gaterun.Input {
+func gateInput(a *app, cmd *cobra.Command, candidate string, f *gateFlags) gaterun.Input {
 	return gaterun.Input{Loader: a.profileLoader(), Profile: candidate, Stdin: cmd.InOrStdin(), Overrides: f.pairs.servers.overridesWith(f.sets)}
 }
 
 // gateBase runs the gate of --base.
-func (a *app) gateBase(cmd *cobra.Command, arg string, f *gateFlags, g gate.Gate) (*gate.Report, error) {
+func gateBase(a *app, cmd *cobra.Command, arg string, f *gateFlags, g gate.Gate) (*gate.Report, error) {
 	ctx := cmd.Context()
 	f.pairs.out = outputDir(f.pairs.out, "gate")
 	if err := a.checkAnswerFiles(f.pairs.out); err != nil { // before the builds
 		return nil, err
 	}
 	change, err := gaterun.OpenChange(ctx, gaterun.ChangeOptions{
-		Input: a.gateInput(cmd, arg, f), Ref: f.base, Getenv: a.getenv, Warnf: a.warn,
+		Input: gateInput(a, cmd, arg, f), Ref: f.base, Getenv: a.getenv, Warnf: a.warn,
 		Outputs: []string{"results", f.pairs.out, f.markdown, f.junit, f.bench, f.csv},
 	})
 	if err != nil {
 		return nil, err
 	}
 	defer change.Close()
-	if err := a.checkChange(ctx, change, f); err != nil {
+	if err := checkChange(ctx, a, change, f); err != nil {
 		return nil, err
 	}
-	if err := a.buildChange(ctx, change, f); err != nil {
+	if err := buildChange(ctx, a, change, f); err != nil {
 		return nil, err
 	}
 	f.pairs.base = change.Base()
 	g.Counts = true
 	g.Allowances = change.Allowances
 	g.AcceptFor = change.AcceptFor
-	report, err := a.judgePairs(ctx, f, g, change.Sides)
+	report, err := judgePairs(ctx, a, f, g, change.Sides)
 	change.Annotate(ctx, report)
 	return report, change.ExplainRoute(err)
 }
 
 // checkChange refuses what would otherwise fail only after the builds, or the pairs.
-func (a *app) checkChange(ctx context.Context, change *gaterun.Change, f *gateFlags) error {
-	if err := a.checkSides(f, change.Profiles); err != nil {
+func checkChange(ctx context.Context, a *app, change *gaterun.Change, f *gateFlags) error {
+	if err := checkSides(f, change.Profiles); err != nil {
 		return err
 	}
 	if err := change.CheckLoadSize(); err != nil {
 		return err
 	}
-	return a.checkParallel(ctx, f.parallel, f.pairs.servers, &f.pairs.export, change.Profiles[compare.B]) // the baseline runs one drill at a time
+	return checkParallel(ctx, a, f.parallel, f.pairs.servers, &f.pairs.export, change.Profiles[compare.B]) // the baseline runs one drill at a time
 }
 
 // buildChange builds both sides. It takes the machine's lock first, so that it disturbs no other comparison.
-func (a *app) buildChange(ctx context.Context, change *gaterun.Change, f *gateFlags) error {
+func buildChange(ctx context.Context, a *app, change *gaterun.Change, f *gateFlags) error {
 	panel := a.newPanel(f.pairs.hidesProgress())
 	defer panel.Close()
 	if err := a.machineLock.Acquire(ctx, panel, "gate"); err != nil {
@@ -150,7 +150,7 @@ func (a *app) buildChange(ctx context.Context, change *gaterun.Change, f *gateFl
 }
 
 // judgePairs runs the pairs and the drills of both sides, and judges them.
-func (a *app) judgePairs(ctx context.Context, f *gateFlags, g gate.Gate, sides gaterun.Sides) (report *gate.Report, err error) {
+func judgePairs(ctx context.Context, a *app, f *gateFlags, g gate.Gate, sides gaterun.Sides) (report *gate.Report, err error) {
 	if g.Drills.Names, err = f.drillNames(sides.Profiles[compare.B]); err != nil {
 		return nil, err
 	}
@@ -173,7 +173,7 @@ func (a *app) judgePairs(ctx context.Context, f *gateFlags, g gate.Gate, sides g
 }
 
 // checkSides returns an error if the runs would lack a chosen metric or all default ones, or would exceed --max-rate.
-func (a *app) checkSides(f *gateFlags, profiles map[string]*profile.Profile) error {
+func checkSides(f *gateFlags, profiles map[string]*profile.Profile) error {
 	if err := f.checkMetricNames(profiles); err != nil {
 		return err
 	}
@@ -187,7 +187,7 @@ func (a *app) checkSides(f *gateFlags, profiles map[string]*profile.Profile) err
 }
 
 // acceptBaseline writes a new baseline from the named profile, or from the runs of --results.
-func (a *app) acceptBaseline(cmd *cobra.Command, args []string, f *gateFlags) error {
+func acceptBaseline(a *app, cmd *cobra.Command, args []string, f *gateFlags) error {
 	now := time.Now().UTC()
 	acceptance := gate.Acceptance{
 		At: now, Until: now.AddDate(0, 0, f.validDays), Reason: f.acceptReason, Version: buildinfo.Version(), Revision: buildinfo.Revision(),

@@ -300,7 +300,7 @@ func TestGate_acceptsServiceWhoseCommitsAreRead(t *testing.T) {
 		t.Fatalf("exit %d\n%s%s", code, out, errs)
 	}
 	a := &app{stdout: t.Output(), stderr: t.Output(), getenv: func(string) string { return "" }, files: traffic.Files{}}
-	must.Get(a.openBaselineGate(a.newRoot(), nil, &gateFlags{baseline: baseline}))(t)
+	must.Get(openBaselineGate(a, a.newRoot(), nil, &gateFlags{baseline: baseline}))(t)
 }
 
 func TestGate_refusesAMisspeltClassBeforeAnyRun(t *testing.T) {

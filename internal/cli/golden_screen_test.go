@@ -19,7 +19,7 @@ func TestGolden_runScreens(t *testing.T) {
 		res.Files = []string{result.FileReport}
 		var screen strings.Builder
 		a := &app{stdout: &screen}
-		must.Do(t, a.printRun(res, &runFlags{quiet: true}, "", "", ""))
+		must.Do(t, printRun(a.stdout, res, &runFlags{quiet: true}, "", "", ""))
 		equalGolden(t, name+"-screen", screen.String())
 	}
 }

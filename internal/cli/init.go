@@ -37,7 +37,7 @@ var brokerFlagNames = []string{
 	"uri", "management", "username", "password-file", "tls-ca", "tls-cert", "tls-key", "tls-server-name", "allow-host",
 }
 
-func (a *app) newInit() *cobra.Command {
+func newInit(a *app) *cobra.Command {
 	var f initFlags
 	cmd := &cobra.Command{
 		Use:   "init (--queue NAME | --framework NAME) [DIR]",
@@ -68,7 +68,7 @@ Exit codes:
 		Args: cobra.MaximumNArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			f.uriSet = cmd.Flags().Changed("uri")
-			return a.runInit(cmd.Context(), cmp.Or(strings.Join(args, ""), "."), &f)
+			return runInit(cmd.Context(), a, cmp.Or(strings.Join(args, ""), "."), &f)
 		},
 	}
 	cmd.Flags().StringVar(&f.queue, "queue", "", "`name` of the queue that the service consumes; celery and dramatiq have a default")
@@ -90,7 +90,7 @@ Exit codes:
 	return cmd
 }
 
-func (a *app) runInit(ctx context.Context, dir string, f *initFlags) error {
+func runInit(ctx context.Context, a *app, dir string, f *initFlags) error {
 	fw, err := draft.FrameworkOf(f.framework)
 	if err != nil {
 		return exit.Usage(err)
@@ -118,7 +118,7 @@ func (a *app) runInit(ctx context.Context, dir string, f *initFlags) error {
 			return err
 		}
 	}
-	return a.writeDraft(dir, d)
+	return writeDraft(a.stdout, dir, d)
 }
 
 // checkQueue returns an error that says how to name the queue, if queue is "".
@@ -169,22 +169,22 @@ func (f *initFlags) checkRequest() error {
 }
 
 // writeDraft writes the files, and prints what the user has to do next.
-func (a *app) writeDraft(dir string, d *draft.Draft) error {
+func writeDraft(w io.Writer, dir string, d *draft.Draft) error {
 	others, err := d.Write(dir)
 	if err != nil {
 		return err
 	}
 	path := filepath.Join(dir, draft.FileProfile)
-	fmt.Fprintf(a.stdout, "Wrote %s, with %s\n", path, strings.Join(others, ", "))
+	fmt.Fprintf(w, "Wrote %s, with %s\n", path, strings.Join(others, ", "))
 	if unassigned := d.Unassigned(); unassigned != "" {
-		fmt.Fprintf(a.stdout, "Queues without a role: %s. List the service's retry and error queues in service.retry and service.parking\n", unassigned)
+		fmt.Fprintf(w, "Queues without a role: %s. List the service's retry and error queues in service.retry and service.parking\n", unassigned)
 	}
-	todo := printSampleNotes(a.stdout, d)
+	todo := printSampleNotes(w, d)
 	next := "drill"
 	if d.Running {
 		next = "run --uri URI"
 	}
-	fmt.Fprintf(a.stdout, "%s and fill in the empty values of the profile. Then:\n  spillway profile validate %[2]s\n  spillway %[3]s %[2]s\n",
+	fmt.Fprintf(w, "%s and fill in the empty values of the profile. Then:\n  spillway profile validate %[2]s\n  spillway %[3]s %[2]s\n",
 		todo, profile.ShellPath(path), next)
 	return nil
 }

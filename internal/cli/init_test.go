@@ -85,7 +85,7 @@ func TestInit_keepsASamplePrivate(t *testing.T) {
 
 func TestInit_variableNamesOneFile(t *testing.T) {
 	t.Parallel()
-	flags := (&app{getenv: func(string) string { return "" }}).newInit().Flags()
+	flags := newInit(&app{getenv: func(string) string { return "" }}).Flags()
 	must.Do(t, setFromVariable(flags, flags.Lookup("message"), "SPILLWAY_INIT_MESSAGE", "my order, paid.json"))
 	if got := must.Get(flags.GetStringArray("message"))(t); len(got) != 1 || got[0] != "my order, paid.json" {
 		t.Errorf("got %q", got)

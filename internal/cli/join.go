@@ -24,7 +24,7 @@ type joinFlags struct {
 	servers    serverFlags
 }
 
-func (a *app) newJoin() *cobra.Command {
+func newJoin(a *app) *cobra.Command {
 	var f joinFlags
 	cmd := &cobra.Command{
 		Use:   "join LEAD",
@@ -47,7 +47,7 @@ Exit codes:
   130  interrupted`,
 		Example: `  spillway join lead.test:7070 --role load --uri amqp://user@broker.test/ --allow-host broker.test`,
 		Args:    cobra.ExactArgs(1),
-		RunE:    func(cmd *cobra.Command, args []string) error { return a.runJoin(cmd.Context(), args[0], &f) },
+		RunE:    func(cmd *cobra.Command, args []string) error { return runJoin(cmd.Context(), a, args[0], &f) },
 	}
 	flags := cmd.Flags()
 	flags.StringVar(&f.role, "role", "", "`role` of this instance: load (publish) or work (consume); required")
@@ -57,7 +57,7 @@ Exit codes:
 	return cmd
 }
 
-func (a *app) runJoin(ctx context.Context, lead string, f *joinFlags) error {
+func runJoin(ctx context.Context, a *app, lead string, f *joinFlags) error {
 	if f.role != instances.RoleLoad && f.role != instances.RoleWork {
 		return exit.InvalidUsagef("--role %q: want %s or %s", f.role, instances.RoleLoad, instances.RoleWork)
 	}

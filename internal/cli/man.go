@@ -15,7 +15,7 @@ import (
 )
 
 // newMan is hidden, because only packages and `make install` use it.
-func (a *app) newMan() *cobra.Command {
+func newMan() *cobra.Command {
 	return &cobra.Command{
 		Use:     "man DIR",
 		Short:   "Write the manual pages into a directory",

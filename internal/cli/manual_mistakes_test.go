@@ -42,7 +42,7 @@ func TestManual_pageCommandsMistakesAreAccepted(t *testing.T) {
 		must.Do(t, cmd.ValidateArgs(names))
 		switch cmd.Name() {
 		case "drill":
-			must.Get(a.chosenDrills(names, &drillFlags{}))(t)
+			must.Get(chosenDrills(a, names, &drillFlags{}))(t)
 		case "compare":
 			if !slices.Equal(names, written) {
 				t.Errorf("%q: the runs before it wrote %q", command, written)

@@ -64,7 +64,7 @@ type planFlags struct {
 	verbose            bool
 }
 
-func (a *app) newPlan() *cobra.Command {
+func newPlan(a *app) *cobra.Command {
 	var f planFlags
 	cmd := &cobra.Command{
 		Use:   "plan {PROFILE | --from RESULT...}",
@@ -120,12 +120,12 @@ Exit codes:
 				return exit.Usage(err)
 			}
 			if f.predict != "" {
-				return a.runPrediction(cmd.Context(), &f)
+				return runPrediction(cmd.Context(), a, &f)
 			}
-			if err := a.readSection(&f); err != nil {
+			if err := readSection(a, &f); err != nil {
 				return err
 			}
-			return f.mentionSection(a.runPlan(cmd.Context(), &f))
+			return f.mentionSection(runPlan(cmd.Context(), a, &f))
 		},
 	}
 	f.addFlags(cmd, a.getenv)
@@ -190,7 +190,7 @@ func (f *planFlags) check(flags *pflag.FlagSet) error {
 	return nil
 }
 
-func (a *app) runPlan(ctx context.Context, f *planFlags) error {
+func runPlan(ctx context.Context, a *app, f *planFlags) error {
 	req, err := interrupt.Call(a.interrupted, f.readRequest)
 	if err != nil {
 		return err
@@ -199,14 +199,14 @@ func (a *app) runPlan(ctx context.Context, f *planFlags) error {
 	if f.trafficDescription != "" {
 		fmt.Fprintln(a.stderr, f.trafficDescription)
 	}
-	pl := &planrun.Planner{Request: *req, Dir: outputDir(f.out, "plan"), Progress: a.simulationProgress(f)}
+	pl := &planrun.Planner{Request: *req, Dir: outputDir(f.out, "plan"), Progress: simulationProgress(a, f)}
 	pl.Ceiling = func(p *profile.Profile) experiment.Ceiling { return a.ceiling(&f.seriesFlags, p) }
 	pl.Question = planrun.Question{Section: f.section, OutageClass: f.outageClass, OutageCalls: f.outageCalls}
-	if err := a.checkPlanFiles(pl.Dir); err != nil {
+	if err := checkPlanFiles(a, pl.Dir); err != nil {
 		return err
 	}
 	if f.profile != "" {
-		err = pl.Measure(ctx, f.source, f.allSets(), a.planRunOptions(f))
+		err = pl.Measure(ctx, f.source, f.allSets(), planRunOptions(a, f))
 	} else {
 		err = interrupt.Do(a.interrupted, func() error { return pl.FromRuns(f.from, f.allSets()) })
 	}
@@ -222,7 +222,7 @@ func (a *app) runPlan(ctx context.Context, f *planFlags) error {
 	var verdict error
 	switch why := pl.WhyNotRun(); {
 	case f.verify && why == "":
-		verdict = pl.Verify(ctx, planrun.VerifyOptions{RunOptions: a.planRunOptions(f), Length: f.verifyFor, ExplainsBusyMachine: !f.json})
+		verdict = pl.Verify(ctx, planrun.VerifyOptions{RunOptions: planRunOptions(a, f), Length: f.verifyFor, ExplainsBusyMachine: !f.json})
 	case f.verify:
 		a.warn("--verify: %s, so nothing is run", why)
 	}
@@ -234,10 +234,10 @@ func (a *app) runPlan(ctx context.Context, f *planFlags) error {
 		verdict = exit.Silent(result.ExitMissed)
 	}
 	pl.Plan.Next = f.suggestNext(pl)
-	return exit.WithWriteError(verdict, a.printPlan(ctx, f, pl))
+	return exit.WithWriteError(verdict, printPlan(ctx, a, f, pl))
 }
 
-func (a *app) planRunOptions(f *planFlags) planrun.RunOptions {
+func planRunOptions(a *app, f *planFlags) planrun.RunOptions {
 	startRunner := func(ctx context.Context, p *profile.Profile) (*experiment.Runner, error) {
 		return a.newRunner(ctx, &f.seriesFlags, "plan", p)
 	}
@@ -245,7 +245,7 @@ func (a *app) planRunOptions(f *planFlags) planrun.RunOptions {
 }
 
 // checkPlanFiles returns, before any run or simulation, the error that saving the plan would.
-func (a *app) checkPlanFiles(dir string) error {
+func checkPlanFiles(a *app, dir string) error {
 	return cmp.Or(checkAnswerDir(dir, "plan"), a.checkAnswerFiles(dir), checkOwned(a.ownedDir(dir), owned.NoMarker, deploy.FileScaler, deploy.FileAlerts))
 }
 
@@ -261,7 +261,7 @@ func checkAnswerDir(dir, command string) error {
 
 // simulationProgress returns where a long simulation reports, or nil. Scripts read the verdict in the first line of
 // standard output.
-func (a *app) simulationProgress(f *planFlags) io.Writer {
+func simulationProgress(a *app, f *planFlags) io.Writer {
 	if f.hidesProgress() {
 		return nil
 	}
@@ -269,7 +269,7 @@ func (a *app) simulationProgress(f *planFlags) io.Writer {
 }
 
 // printPlan saves and prints the answer.
-func (a *app) printPlan(ctx context.Context, f *planFlags, pl *planrun.Planner) error {
+func printPlan(ctx context.Context, a *app, f *planFlags, pl *planrun.Planner) error {
 	filesErr := saveDeployment(ctx, pl)
 	out := answerOutput{dir: pl.Dir, json: f.json, verbose: f.verbose, save: f.suggestSaving(pl)}
 	return cmp.Or(a.giveAnswer(ctx, pl.Plan, out), filesErr)

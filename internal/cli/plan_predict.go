@@ -10,13 +10,13 @@ import (
 )
 
 // runPrediction prints what the model predicts for a run of a profile, and saves it with -o.
-func (a *app) runPrediction(ctx context.Context, f *planFlags) error {
+func runPrediction(ctx context.Context, a *app, f *planFlags) error {
 	saves := f.out != "" && sourceVariable(f.servers.flags.Lookup("out")) == "" // that variable is meant for plans
 	if err := checkAnswerDir(f.out, plan.PredictCommand); saves && err != nil {
 		return err
 	}
 	prediction, err := interrupt.Call(a.interrupted, func() (*plan.Prediction, error) {
-		return planrun.Predict(f.from, f.predict, f.sets, a.simulationProgress(f))
+		return planrun.Predict(f.from, f.predict, f.sets, simulationProgress(a, f))
 	})
 	if err != nil {
 		return err

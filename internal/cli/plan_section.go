@@ -20,7 +20,7 @@ import (
 // This file merges the section plan of a profile with the flags. A flag overrides its key, and a key a variable.
 
 // readSection reads the profile, or the stored one of --from, and takes the question from its section plan.
-func (a *app) readSection(f *planFlags) (err error) {
+func readSection(a *app, f *planFlags) (err error) {
 	if file := cmp.Or(f.profile, planrun.FirstProfile(f.from)); file != "" {
 		f.source, err = a.profileLoader().Source(file, f.stdin)
 	}

@@ -109,7 +109,7 @@ func mergedFlags(t *testing.T, file string, environment map[string]string, args 
 	f.addFlags(cmd, a.getenv)
 	must.Do(t, cmd.ParseFlags(args))
 	must.Do(t, a.applyEnvironment(cmd))
-	must.Do(t, a.readSection(f))
+	must.Do(t, readSection(a, f))
 	return f
 }
 

@@ -272,3 +272,16 @@ func TestPlan_argumentIsAProfileUnlessItIsAResult(t *testing.T) {
 		}
 	}
 }
+
+func TestPlan_callsATruncatedSeriesDamaged(t *testing.T) {
+	t.Parallel()
+	dir := copyGoldenInputs(t, []string{"plan", "fleet"})
+	path := filepath.Join(dir, "fleet", "run-01", result.FileSeries)
+	rows := strings.SplitAfter(string(must.Get(os.ReadFile(path))(t)), "\n")
+	must.Do(t, os.WriteFile(path, []byte(strings.Join(rows[:5], "")), 0o644))
+
+	code, _, stderr := runCommand(t, "", "plan", "--from", filepath.Join(dir, "fleet"), "--rate", "30", "-o", t.TempDir())
+	if code != result.ExitEnvironment || !strings.Contains(stderr, "run-01: series.csv is damaged") {
+		t.Errorf("exit %d: %s", code, stderr)
+	}
+}

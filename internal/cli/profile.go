@@ -3,6 +3,7 @@ package cli
 import (
 	"bytes"
 	"fmt"
+	"io"
 	"strings"
 	"text/tabwriter"
 
@@ -13,16 +14,16 @@ import (
 	"spillway/profiles"
 )
 
-func (a *app) newProfile() *cobra.Command {
+func newProfile(a *app) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "profile",
 		Short: "List, show, change and validate profiles, and describe their keys",
 	}
-	cmd.AddCommand(a.newProfileList(), a.newProfileShow(), a.newProfileSet(), a.newProfileValidate(), a.newProfileKeys(), a.newProfileSchema())
+	cmd.AddCommand(newProfileList(a), newProfileShow(a), newProfileSet(a), newProfileValidate(a), newProfileKeys(a), newProfileSchema(a.stdout))
 	return cmd
 }
 
-func (a *app) newProfileList() *cobra.Command {
+func newProfileList(a *app) *cobra.Command {
 	var asJSON bool
 	cmd := &cobra.Command{
 		Use:   "list",
@@ -30,9 +31,9 @@ func (a *app) newProfileList() *cobra.Command {
 		Args:  cobra.NoArgs,
 		RunE: func(*cobra.Command, []string) error {
 			if asJSON { // scripts rely on its descriptions
-				return a.listProfiles(profiles.List(), profiles.Get, asJSON)
+				return listProfiles(a, profiles.List(), profiles.Get, asJSON)
 			}
-			return a.printProfileQuestions()
+			return printProfileQuestions(a)
 		},
 	}
 	addJSONFlag(cmd, "profile", &asJSON, "print the list as JSON")
@@ -40,7 +41,7 @@ func (a *app) newProfileList() *cobra.Command {
 }
 
 // listProfiles prints each profile's name and the first sentence of its description.
-func (a *app) listProfiles(names []string, get func(name string) (profile.Source, error), asJSON bool) error {
+func listProfiles(a *app, names []string, get func(name string) (profile.Source, error), asJSON bool) error {
 	var list []listEntry
 	for _, name := range names {
 		source, err := get(name)
@@ -53,7 +54,7 @@ func (a *app) listProfiles(names []string, get func(name string) (profile.Source
 		}
 		list = append(list, listEntry{name, firstSentence(p.Description)})
 	}
-	return a.printList(list, asJSON)
+	return printList(a, list, asJSON)
 }
 
 // listEntry is a profile or a drill in a list.
@@ -62,7 +63,7 @@ type listEntry struct {
 	Description string `json:"description"`
 }
 
-func (a *app) printList(list []listEntry, asJSON bool) error {
+func printList(a *app, list []listEntry, asJSON bool) error {
 	if asJSON {
 		return printJSON(a.stdout, list)
 	}
@@ -80,7 +81,7 @@ func firstSentence(text string) string {
 	return text
 }
 
-func (a *app) newProfileShow() *cobra.Command {
+func newProfileShow(a *app) *cobra.Command {
 	var sets []string
 	var effective, asJSON bool
 	cmd := &cobra.Command{
@@ -103,7 +104,7 @@ Exit codes:
 				return err
 			}
 			if !effective && !asJSON && len(sets) == 0 {
-				_, err := a.stdout.Write(a.withoutSecrets(source))
+				_, err := a.stdout.Write(withoutSecrets(a, source))
 				return err
 			}
 			p, err := loader.Parse(source, loader.Overrides{Sets: sets})
@@ -125,7 +126,7 @@ Exit codes:
 
 // withoutSecrets returns a profile as written or, if it contains a secret, the masked effective
 // profile.
-func (a *app) withoutSecrets(source profile.Source) []byte {
+func withoutSecrets(a *app, source profile.Source) []byte {
 	p, err := profile.Parse(source, nil)
 	if err != nil {
 		return []byte(profile.RedactDocument(string(source.Data)))
@@ -137,13 +138,13 @@ func (a *app) withoutSecrets(source profile.Source) []byte {
 	return source.Data
 }
 
-func (a *app) newProfileSchema() *cobra.Command {
+func newProfileSchema(w io.Writer) *cobra.Command {
 	return &cobra.Command{
 		Use:   "schema",
 		Short: "Print the JSON Schema of profiles, for editors",
 		Args:  cobra.NoArgs,
 		RunE: func(*cobra.Command, []string) error {
-			_, err := a.stdout.Write(profile.Schema())
+			_, err := w.Write(profile.Schema())
 			return err
 		},
 	}

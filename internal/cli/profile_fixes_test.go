@@ -30,7 +30,7 @@ func profilesOf(t *testing.T, environment map[string]string, line string) (ps []
 	if cmd.Name() == "sweep" {
 		f := &sweepFlags{sets: sets, slos: slos, vary: must.Get(cmd.Flags().GetStringArray("vary"))(t), pairs: defaultFinalPairs()}
 		f.out = t.TempDir()
-		s, err := a.prepareSweep(cmd, arg, f)
+		s, err := prepareSweep(a, cmd, arg, f)
 		if err != nil {
 			return nil, stderr.String(), err
 		}

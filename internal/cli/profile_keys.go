@@ -2,6 +2,7 @@ package cli
 
 import (
 	"fmt"
+	"io"
 	"slices"
 	"strings"
 
@@ -13,7 +14,7 @@ import (
 	"spillway/profiles"
 )
 
-func (a *app) newProfileKeys() *cobra.Command {
+func newProfileKeys(a *app) *cobra.Command {
 	return &cobra.Command{
 		Use:   "keys [WORD]",
 		Short: "Describe the keys of a profile",
@@ -26,11 +27,11 @@ Exit codes:
   2    no key matches WORD`,
 		Example: `  spillway profile keys prefetch`,
 		Args:    cobra.MaximumNArgs(1),
-		RunE:    func(_ *cobra.Command, args []string) error { return a.printKeys(strings.Join(args, "")) },
+		RunE:    func(_ *cobra.Command, args []string) error { return printKeys(a, strings.Join(args, "")) },
 	}
 }
 
-func (a *app) printKeys(word string) error {
+func printKeys(a *app, word string) error {
 	used, err := usedKeys()
 	if err != nil {
 		return err
@@ -44,7 +45,7 @@ func (a *app) printKeys(word string) error {
 	for _, wantUsed := range []bool{true, false} {
 		for _, f := range fields {
 			if used[f.Path] == wantUsed {
-				a.printKey(&f)
+				printKey(a.stdout, &f)
 			}
 		}
 	}
@@ -66,7 +67,7 @@ func usedKeys() (map[string]bool, error) {
 	return used, nil
 }
 
-func (a *app) printKey(f *profile.Field) {
+func printKey(w io.Writer, f *profile.Field) {
 	head := f.Path
 	switch {
 	case f.Required:
@@ -77,13 +78,13 @@ func (a *app) printKey(f *profile.Field) {
 	if f.Unit != "" {
 		head += " " + f.Unit
 	}
-	fmt.Fprintln(a.stdout, head)
+	fmt.Fprintln(w, head)
 	text := f.Doc
 	if len(f.Choices) > 0 {
 		text += " One of: " + strings.Join(f.Choices, ", ") + "."
 	}
 	for _, line := range document.Wrap(text, keyTextWidth, 0) {
-		fmt.Fprintln(a.stdout, "    "+line)
+		fmt.Fprintln(w, "    "+line)
 	}
 }
 

@@ -37,7 +37,7 @@ var questionOfProfile = map[string]string{
 }
 
 // printProfileQuestions prints the name and the question of each built-in profile.
-func (a *app) printProfileQuestions() error {
+func printProfileQuestions(a *app) error {
 	w := tabwriter.NewWriter(a.stdout, 0, 0, 2, ' ', 0)
 	for _, name := range profiles.List() {
 		fmt.Fprintf(w, "%s\t%s\n", name, questionOfProfile[name])

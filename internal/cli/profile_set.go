@@ -15,7 +15,7 @@ import (
 	"spillway/internal/sys/fspath"
 )
 
-func (a *app) newProfileSet() *cobra.Command {
+func newProfileSet(a *app) *cobra.Command {
 	return &cobra.Command{
 		Use:   "set FILE KEY=VALUE...",
 		Short: "Change keys in a profile's file, and keep its comments",
@@ -28,11 +28,11 @@ Exit codes:
   6    the file cannot be written`,
 		Example: `  spillway profile set mail.yaml workers.count=3 load.classes.reset.priority=9`,
 		Args:    cobra.MinimumNArgs(2),
-		RunE:    func(_ *cobra.Command, args []string) error { return a.setInProfile(args[0], args[1:]) },
+		RunE:    func(_ *cobra.Command, args []string) error { return setInProfile(a, args[0], args[1:]) },
 	}
 }
 
-func (a *app) setInProfile(file string, settings []string) error {
+func setInProfile(a *app, file string, settings []string) error {
 	sets := make([]profile.Set, len(settings))
 	for i, text := range settings {
 		key, value, hasValue := strings.Cut(text, "=")

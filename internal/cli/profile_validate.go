@@ -19,7 +19,7 @@ import (
 	"spillway/profiles"
 )
 
-func (a *app) newProfileValidate() *cobra.Command {
+func newProfileValidate(a *app) *cobra.Command {
 	var sets []string
 	var asJSON bool
 	cmd := &cobra.Command{
@@ -36,7 +36,7 @@ Exit codes:
 
 		ValidArgsFunction: completeProfiles,
 		RunE: func(cmd *cobra.Command, args []string) error {
-			return a.validateAll(args, sets, cmd.InOrStdin(), asJSON)
+			return validateAll(a, args, sets, cmd.InOrStdin(), asJSON)
 		},
 	}
 	addSetFlag(cmd, &sets)
@@ -52,7 +52,7 @@ type validation struct {
 	Notices  []string `json:"notices"`
 }
 
-func (a *app) validateAll(args, sets []string, stdin io.Reader, asJSON bool) (err error) {
+func validateAll(a *app, args, sets []string, stdin io.Reader, asJSON bool) (err error) {
 	var all []validation
 	for _, arg := range args {
 		v, problems := interrupt.Call(a.interrupted, func() (validation, error) { return validateOne(arg, sets, stdin) })
@@ -65,7 +65,7 @@ func (a *app) validateAll(args, sets []string, stdin io.Reader, asJSON bool) (er
 		}
 		all = append(all, v)
 		if !asJSON {
-			a.printValidation(&v)
+			printValidation(a, &v)
 		}
 	}
 	if asJSON {
@@ -102,7 +102,7 @@ func validateOne(arg string, sets []string, stdin io.Reader) (validation, error)
 	return validation{Name: source.Name, Valid: true, Problems: []string{}, Notices: append([]string{}, loader.Notices(files, source, p)...)}, nil
 }
 
-func (a *app) printValidation(v *validation) {
+func printValidation(a *app, v *validation) {
 	if !v.Valid {
 		fmt.Fprintln(a.stderr, strings.Join(v.Problems, "\n"))
 		return

@@ -21,7 +21,7 @@ import (
 	"spillway/internal/sys/interrupt"
 )
 
-func (a *app) newPush() *cobra.Command {
+func newPush(a *app) *cobra.Command {
 	var receiver remoteWriteFlag
 	var resend bool
 	cmd := &cobra.Command{
@@ -46,7 +46,7 @@ Exit codes:
 		Args:              cobra.MinimumNArgs(1),
 		ValidArgsFunction: completeRuns,
 		RunE: func(cmd *cobra.Command, args []string) error {
-			return a.runPush(cmd.Context(), args, &receiver, resend)
+			return runPush(cmd.Context(), a, args, &receiver, resend)
 		},
 	}
 	receiver.addFlags(cmd.Flags())
@@ -54,7 +54,7 @@ Exit codes:
 	return cmd
 }
 
-func (a *app) runPush(ctx context.Context, args []string, receiver *remoteWriteFlag, resend bool) error {
+func runPush(ctx context.Context, a *app, args []string, receiver *remoteWriteFlag, resend bool) error {
 	client, err := receiver.openClient(ctx, a.getenv)
 	if err != nil {
 		return err
@@ -70,7 +70,7 @@ func (a *app) runPush(ctx context.Context, args []string, receiver *remoteWriteF
 	var failure error
 	pushed := 0
 	for _, res := range results {
-		err := a.pushRun(ctx, client, res, resend)
+		err := pushRun(ctx, a, client, res, resend)
 		if err == nil {
 			pushed++
 			continue
@@ -89,8 +89,8 @@ func (a *app) runPush(ctx context.Context, args []string, receiver *remoteWriteF
 	return nil
 }
 
-func (a *app) pushRun(ctx context.Context, client *remotewrite.Client, res *result.Result, resend bool) error {
-	run, err := a.loadSamples(res)
+func pushRun(ctx context.Context, a *app, client *remotewrite.Client, res *result.Result, resend bool) error {
+	run, err := loadSamples(a, res)
 	if err != nil {
 		return err
 	}
@@ -124,7 +124,7 @@ func (a *app) pushRun(ctx context.Context, client *remotewrite.Client, res *resu
 }
 
 // loadSamples reads the samples of a run, and warns of missing files.
-func (a *app) loadSamples(res *result.Result) (*remotewrite.Run, error) {
+func loadSamples(a *app, res *result.Result) (*remotewrite.Run, error) {
 	run, err := interrupt.Call(a.interrupted, func() (*remotewrite.Run, error) { return remotewrite.Load(res) })
 	if errors.Is(err, interrupt.ErrAborted) {
 		return nil, err

@@ -25,7 +25,7 @@ func pushTo(t *testing.T, url string, env map[string]string, paths ...string) (i
 	var out strings.Builder
 	secrets := &secret.Set{}
 	a := &app{stdout: &out, stderr: &out, getenv: func(name string) string { return env[strings.TrimPrefix(name, remoteWritePrefix)] }}
-	err := a.runPush(secret.NewContext(t.Context(), secrets), paths, &remoteWriteFlag{url, time.Second}, false)
+	err := runPush(secret.NewContext(t.Context(), secrets), a, paths, &remoteWriteFlag{url, time.Second}, false)
 	return exit.Code(err), secrets.Redact(fmt.Sprint(out.String(), err))
 }
 

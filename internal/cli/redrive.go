@@ -52,7 +52,7 @@ type redriveFlags struct {
 	json         bool
 }
 
-func (a *app) newRedrive() *cobra.Command {
+func newRedrive(a *app) *cobra.Command {
 	var f redriveFlags
 	cmd := &cobra.Command{
 		Use:   "redrive [RUN-DIR]",
@@ -90,7 +90,7 @@ Exit codes:
   spillway redrive --from orders.parking --to orders --error-class transient --older-than 1h
   spillway redrive --remove --from orders.parking --run 20261201t101500-1a2b --id-at header:event-id`,
 		Args: cobra.MaximumNArgs(1),
-		RunE: func(cmd *cobra.Command, args []string) error { return a.runRedrive(cmd, args, &f) },
+		RunE: func(cmd *cobra.Command, args []string) error { return runRedrive(a, cmd, args, &f) },
 	}
 	flags := cmd.Flags()
 	flags.StringVar(&f.from, "from", "", "parking `queue` to read from")
@@ -125,7 +125,7 @@ Exit codes:
 	return cmd
 }
 
-func (a *app) runRedrive(cmd *cobra.Command, args []string, f *redriveFlags) error {
+func runRedrive(a *app, cmd *cobra.Command, args []string, f *redriveFlags) error {
 	for _, name := range []string{"ids", "run"} {
 		if flag := cmd.Flag(name); flag.Changed && flag.Value.String() == "" {
 			return exit.InvalidUsagef("--%s is empty, which would select every message; give a value, or omit the flag", name)
@@ -145,7 +145,7 @@ func (a *app) runRedrive(cmd *cobra.Command, args []string, f *redriveFlags) err
 	if err := f.readIDs(); err != nil {
 		return err
 	}
-	parking, stop, err := a.findParking(cmd.Context(), args, f)
+	parking, stop, err := findParking(cmd.Context(), a, args, f)
 	if err != nil {
 		return errors.Join(err, stop())
 	}
@@ -155,13 +155,13 @@ func (a *app) runRedrive(cmd *cobra.Command, args []string, f *redriveFlags) err
 	parking.AllowDiscard = f.allowDiscard
 	parking.Warn = func(text string) { fmt.Fprintf(a.stderr, "warning: %s\n", text) }
 	var selected []parkedMessage
-	sum, processed, err := parking.Redrive(cmd.Context(), a.redriveOptions(f, &selected), f.work)
+	sum, processed, err := parking.Redrive(cmd.Context(), redriveOptions(a, f, &selected), f.work)
 	if (err == nil || sum.Parked > 0) && !errors.Is(err, broker.ErrUnsafeCopy) { // otherwise the redrive never started
-		a.printUnmatched(sum, f)
+		printUnmatched(a, sum, f)
 		if f.json {
-			err = cmp.Or(err, a.printRedriveJSON(&sum, &processed, selected, f))
+			err = cmp.Or(err, printRedriveJSON(a.stdout, &sum, &processed, selected, f))
 		} else {
-			a.printRedrive(sum, processed, f)
+			printRedrive(a.stdout, sum, processed, f)
 		}
 	}
 	return redriveError(cmd.Context(), err)
@@ -182,7 +182,7 @@ func redriveError(ctx context.Context, err error) error {
 }
 
 // redriveOptions prints what a dry run selects, or with --json appends it to selected.
-func (a *app) redriveOptions(f *redriveFlags, selected *[]parkedMessage) redrive.Options {
+func redriveOptions(a *app, f *redriveFlags, selected *[]parkedMessage) redrive.Options {
 	o := redrive.Options{Filter: f.filter, Rate: f.rate, Limit: f.limit, DryRun: f.dryRun, Remove: f.remove, StopShare: f.stopShare, IDPlace: f.idPlace}
 	o.OnSkip = func(why error) { fmt.Fprintf(a.stderr, "skipped %v\n", why) }
 	if f.dryRun {
@@ -190,7 +190,7 @@ func (a *app) redriveOptions(f *redriveFlags, selected *[]parkedMessage) redrive
 			if m := parkedMessageOf(d, id, failedAt, f.showBody); f.json {
 				*selected = append(*selected, m)
 			} else {
-				a.showParked(&m, f.showBody)
+				showParked(a.stdout, &m, f.showBody)
 			}
 		}
 	} else {
@@ -270,7 +270,7 @@ func (f *redriveFlags) checkRemove() error {
 
 // findParking finds the parking queue, the work queue and their servers. The caller must call stop,
 // even after an error.
-func (a *app) findParking(ctx context.Context, args []string, f *redriveFlags) (p run.Parking, stop func() error, err error) {
+func findParking(ctx context.Context, a *app, args []string, f *redriveFlags) (p run.Parking, stop func() error, err error) {
 	stop = func() error { return nil }
 	effective := &profile.Profile{Broker: f.servers.brokerOrDefault()}
 	var kept *result.Result

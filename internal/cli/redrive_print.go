@@ -2,6 +2,7 @@ package cli
 
 import (
 	"fmt"
+	"io"
 	"strings"
 	"time"
 
@@ -49,7 +50,7 @@ func parkedMessageOf(d *broker.Delivery, id string, failedAt time.Time, withBody
 }
 
 // printRedriveJSON prints the answer. selected is the list of a dry run.
-func (a *app) printRedriveJSON(s *redrive.Summary, processed *run.Processed, selected []parkedMessage, f *redriveFlags) error {
+func printRedriveJSON(w io.Writer, s *redrive.Summary, processed *run.Processed, selected []parkedMessage, f *redriveFlags) error {
 	answer := redriveAnswer{
 		DryRun: f.dryRun, Remove: f.remove,
 		Parked: s.Parked, Seen: s.Seen, Selected: s.Selected, Skipped: s.Skipped, Moved: s.Moved, NewlyParked: s.NewlyParked,
@@ -60,49 +61,49 @@ func (a *app) printRedriveJSON(s *redrive.Summary, processed *run.Processed, sel
 	if f.dryRun {
 		answer.Messages = append([]parkedMessage{}, selected...)
 	}
-	return printJSON(a.stdout, answer)
+	return printJSON(w, answer)
 }
 
 // showParked prints one line about a message. Its fields are untrusted, so they are quoted.
-func (a *app) showParked(m *parkedMessage, withBody bool) {
+func showParked(w io.Writer, m *parkedMessage, withBody bool) {
 	first := "unknown"
 	if m.FirstFailedAt != nil {
 		first = m.FirstFailedAt.Format(time.RFC3339)
 	}
-	fmt.Fprintf(a.stdout, "%q type %q class %q retries %d first failed %s error %q\n", m.ID, m.Type, m.Class, m.Retries, first, m.Error)
+	fmt.Fprintf(w, "%q type %q class %q retries %d first failed %s error %q\n", m.ID, m.Type, m.Class, m.Retries, first, m.Error)
 	if withBody {
-		fmt.Fprintf(a.stdout, "  %q\n", m.Body)
+		fmt.Fprintf(w, "  %q\n", m.Body)
 	}
 }
 
-func (a *app) printRedrive(s redrive.Summary, processed run.Processed, f *redriveFlags) {
+func printRedrive(w io.Writer, s redrive.Summary, processed run.Processed, f *redriveFlags) {
 	verb := "moved"
 	if f.remove {
 		verb = "removed"
 	}
 	switch {
 	case f.dryRun && s.Complete():
-		fmt.Fprintf(a.stdout, "dry run: %d of %d parked messages would be %s; nothing was changed\n", s.Selected-s.Skipped, s.Parked, verb)
+		fmt.Fprintf(w, "dry run: %d of %d parked messages would be %s; nothing was changed\n", s.Selected-s.Skipped, s.Parked, verb)
 		return
 	case f.dryRun:
-		fmt.Fprintf(a.stdout, "dry run, ended after %d of %d parked messages: %d of these would be %s; nothing was changed\n",
+		fmt.Fprintf(w, "dry run, ended after %d of %d parked messages: %d of these would be %s; nothing was changed\n",
 			s.Seen, s.Parked, s.Selected-s.Skipped, verb)
 		return
 	case f.remove:
-		fmt.Fprintf(a.stdout, "%d of %d parked messages removed\n", s.Moved, s.Parked)
+		fmt.Fprintf(w, "%d of %d parked messages removed\n", s.Moved, s.Parked)
 		return
 	}
-	fmt.Fprintf(a.stdout, "%d of %d parked messages moved back (%d selected); %d were parked during the redrive\n",
+	fmt.Fprintf(w, "%d of %d parked messages moved back (%d selected); %d were parked during the redrive\n",
 		s.Moved, s.Parked, s.Selected, s.NewlyParked)
 	if f.work {
-		fmt.Fprintf(a.stdout, "processed: %d applied, %d refused, %d duplicates absorbed, %d retries, %d parked again\n",
+		fmt.Fprintf(w, "processed: %d applied, %d refused, %d duplicates absorbed, %d retries, %d parked again\n",
 			processed.Applied, processed.Refused, processed.Duplicates, processed.Retried, processed.Parked)
 	}
 }
 
 // printUnmatched reports the ids and classes that matched no message, and other consumers that may
 // hold messages.
-func (a *app) printUnmatched(s redrive.Summary, f *redriveFlags) {
+func printUnmatched(a *app, s redrive.Summary, f *redriveFlags) {
 	const maxListed = 5
 	if n := len(s.AbsentIDs); n > 0 {
 		fmt.Fprintf(a.stderr, "%d of the %d ids match no parked message: %.200q", n, len(f.filter.IDs), s.AbsentIDs[:min(n, maxListed)])

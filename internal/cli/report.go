@@ -53,7 +53,7 @@ func formatNames() []string {
 	return []string{"text", "json", "csv", "markdown", "hdr", "html", "openmetrics"}
 }
 
-func (a *app) newReport() *cobra.Command {
+func newReport(a *app) *cobra.Command {
 	var f reportFlags
 	cmd := &cobra.Command{
 		Use:   "report RUN...",
@@ -95,7 +95,7 @@ Exit codes:
   spillway report results/after --format hdr --latency acceptance -o acceptance.hgrm`,
 		Args:              cobra.MinimumNArgs(1),
 		ValidArgsFunction: completeRuns,
-		RunE:              func(_ *cobra.Command, args []string) error { return a.runReport(args, &f) },
+		RunE:              func(_ *cobra.Command, args []string) error { return runReport(a, args, &f) },
 	}
 	flags := cmd.Flags()
 	flags.StringVar(&f.format, "format", "text", "output `format`: "+strings.Join(formatNames(), ", "))
@@ -107,9 +107,9 @@ Exit codes:
 	return cmd
 }
 
-func (a *app) runReport(args []string, f *reportFlags) error {
+func runReport(a *app, args []string, f *reportFlags) error {
 	if f.format == "openmetrics" {
-		return a.reportOpenMetrics(args, f.out)
+		return reportOpenMetrics(a, args, f.out)
 	}
 	format, ok := reportFormats[f.format]
 	if !ok {
@@ -120,13 +120,13 @@ func (a *app) runReport(args []string, f *reportFlags) error {
 		return exit.InvalidUsagef("--format %q: %s", f.format, advice)
 	}
 	if len(args) == 1 {
-		if err := a.reportDrills(args[0], f); !errors.Is(err, report.ErrNoDrills) {
+		if err := reportDrills(a, args[0], f); !errors.Is(err, report.ErrNoDrills) {
 			return err
 		}
 		if dir, ok := answerDir(args[0]); ok {
-			return a.reportAnswer(dir, f)
+			return reportAnswer(a, dir, f)
 		}
-		if err := a.reportIndex(args[0], f); !errors.Is(err, errNoIndex) {
+		if err := reportIndex(a, args[0], f); !errors.Is(err, errNoIndex) {
 			return err
 		}
 	}
@@ -147,7 +147,7 @@ func (a *app) writeReport(text []byte, out string) error {
 }
 
 // reportOpenMetrics streams its output, which is too large for memory after a long run.
-func (a *app) reportOpenMetrics(args []string, path string) error {
+func reportOpenMetrics(a *app, args []string, path string) error {
 	results, err := interrupt.Call(a.interrupted, func() ([]*result.Result, error) { return findResults(args) })
 	if err != nil {
 		return err
@@ -155,7 +155,7 @@ func (a *app) reportOpenMetrics(args []string, path string) error {
 	results = withoutReferenceRuns(results, args)
 	runs := make([]*remotewrite.Run, len(results))
 	for i, res := range results {
-		if runs[i], err = a.loadSamples(res); err != nil {
+		if runs[i], err = loadSamples(a, res); err != nil {
 			return err
 		}
 	}

@@ -22,7 +22,7 @@ import (
 
 // reportDrills renders the output directory of drill, and changes nothing in it. For any other path, it
 // returns report.ErrNoDrills.
-func (a *app) reportDrills(path string, f *reportFlags) error {
+func reportDrills(a *app, path string, f *reportFlags) error {
 	dir, _ := answerDir(path)
 	if info, err := os.Stat(dir); err != nil || !info.IsDir() {
 		return report.ErrNoDrills

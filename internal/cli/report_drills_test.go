@@ -70,7 +70,7 @@ func TestSaveDrills_masksSecrets(t *testing.T) {
 	secrets.Add("hunter2<&>hunter2")
 	answer := must.Get(report.ReadDrills(dir))(t)
 	answer.Drills[0].Notes = []string{"connect with hunter2<&>hunter2"}
-	must.Do(t, new(app).saveDrills(secret.NewContext(t.Context(), secrets), dir, answer))
+	must.Do(t, saveDrills(secret.NewContext(t.Context(), secrets), new(app), dir, answer))
 	if text := readText(t, dir, report.FileAnswer); strings.Contains(text, "hunter2") || !strings.Contains(text, "connect with ") {
 		t.Error("the answer has the password, or lacks the note")
 	}
@@ -121,7 +121,7 @@ func TestFinishDrills_showsRowsOnlyOnTheTerminal(t *testing.T) {
 	var screen strings.Builder
 	f := &drillFlags{json: filepath.Join(dir, "d.json"), junit: filepath.Join(dir, "d.xml"), markdown: filepath.Join(dir, "d.md")}
 	answer := &drill.Answer{Report: drill.Report{Drills: []drill.Result{{Name: "deadlock", Status: drill.Fail, Summary: "rows differ", Diff: []string{row}}}}}
-	must.Do(t, (&app{stdout: &screen}).finishDrills(t.Context(), dir, answer, f))
+	must.Do(t, finishDrills(t.Context(), &app{stdout: &screen}, dir, answer, f))
 
 	if !strings.Contains(screen.String(), row) {
 		t.Errorf("the screen lacks the row:\n%s", &screen)

@@ -26,7 +26,7 @@ const (
 )
 
 // reportIndex lists the runs and answers in a directory.
-func (a *app) reportIndex(dir string, f *reportFlags) error {
+func reportIndex(a *app, dir string, f *reportFlags) error {
 	if fspath.Exists(filepath.Join(dir, result.FileResult)) || fspath.Exists(filepath.Join(dir, result.FileReport)) { // the output of one command
 		return errNoIndex
 	}
@@ -40,7 +40,7 @@ func (a *app) reportIndex(dir string, f *reportFlags) error {
 	var out bytes.Buffer
 	switch f.format {
 	case "text":
-		return a.listResults(entries, dir, f.out)
+		return listResults(a, entries, dir, f.out)
 	case "json":
 		err = printJSON(&out, entries)
 	case "html":
@@ -56,7 +56,7 @@ func (a *app) reportIndex(dir string, f *reportFlags) error {
 }
 
 // listResults prints the newest entries, and writes the page of all to out, or else into dir.
-func (a *app) listResults(entries []report.Entry, dir, out string) error {
+func listResults(a *app, entries []report.Entry, dir, out string) error {
 	page := cmp.Or(out, filepath.Join(dir, report.FileIndex))
 	render := bindRenderer(document.HTML, indexdoc.Build(entries, dir, filepath.Dir(page), maxListedOnPage))
 	var err error

@@ -52,7 +52,7 @@ const (
 	observersOff = "off"
 )
 
-func (a *app) newRun() *cobra.Command {
+func newRun(a *app) *cobra.Command {
 	var f runFlags
 	cmd := &cobra.Command{
 		Use:   "run PROFILE",
@@ -87,7 +87,7 @@ Exit codes:
   spillway run steady --uri nats://user@localhost:4222   # the scheme selects the broker`,
 		Args:              cobra.ExactArgs(1),
 		ValidArgsFunction: completeProfiles,
-		RunE:              func(cmd *cobra.Command, args []string) error { return a.runProfile(cmd, args[0], &f) },
+		RunE:              func(cmd *cobra.Command, args []string) error { return runProfile(a, cmd, args[0], &f) },
 	}
 	flags := cmd.Flags()
 	addShortcutFlags(cmd)
@@ -183,7 +183,7 @@ func (f *runFlags) outputDir(id string, p *profile.Profile) (string, error) {
 	return out, f.upload.checkBeforeRun(out, p, f.maxTime)
 }
 
-func (a *app) runProfile(cmd *cobra.Command, arg string, f *runFlags) error {
+func runProfile(a *app, cmd *cobra.Command, arg string, f *runFlags) error {
 	if err := cmp.Or(f.check(), f.instances.check(a.getenv)); err != nil {
 		return err
 	}
@@ -202,7 +202,7 @@ func (a *app) runProfile(cmd *cobra.Command, arg string, f *runFlags) error {
 	}
 	settings := overridesOf(cmd, f.sets).WithFlags(thresholdSets(f.slos)...)
 	settings.URI = f.servers.brokerURI()
-	p, err := a.profileOfRun(source, settings, f)
+	p, err := profileOfRun(a, source, settings, f)
 	if err != nil {
 		return err
 	}
@@ -212,7 +212,7 @@ func (a *app) runProfile(cmd *cobra.Command, arg string, f *runFlags) error {
 	if err != nil {
 		return err
 	}
-	a.warnIfReplacing(out)
+	warnIfReplacing(a, out)
 	panel := a.newPanel(f.quiet || f.json)
 	defer panel.Close()
 	if f.verbose {
@@ -250,7 +250,7 @@ func (a *app) runProfile(cmd *cobra.Command, arg string, f *runFlags) error {
 		return err
 	}
 	next := suggestAfterRun(cmd, arg, p, res, a.ceiling(&seriesFlags{servers: f.servers}, p).NeedsMaxRate())
-	err = errors.Join(err, a.printRun(res, f, suggestSaving(cmd, arg, p, res), next, export.Link([]string{id}, time.Now())))
+	err = errors.Join(err, printRun(a.stdout, res, f, suggestSaving(cmd, arg, p, res), next, export.Link([]string{id}, time.Now())))
 	return runExit(res, errors.Join(err, f.upload.sendRun(cmd.Context(), res, a.remarkWriter(f.json))))
 }
 
@@ -267,7 +267,7 @@ func runExit(res *result.Result, err error) error {
 }
 
 // profileOfRun returns the profile of the command run, with its notices printed.
-func (a *app) profileOfRun(source profile.Source, settings loader.Overrides, f *runFlags) (*profile.Profile, error) {
+func profileOfRun(a *app, source profile.Source, settings loader.Overrides, f *runFlags) (*profile.Profile, error) {
 	p, err := a.profileLoader().ToRun(source, settings, result.CheckThresholdSections)
 	if err != nil {
 		return nil, err
@@ -277,7 +277,7 @@ func (a *app) profileOfRun(source profile.Source, settings loader.Overrides, f *
 }
 
 // warnIfReplacing names the finished run in dir, if there is one.
-func (a *app) warnIfReplacing(dir string) {
+func warnIfReplacing(a *app, dir string) {
 	if earlier := run.FinishedRunIn(dir); earlier != "" {
 		a.warn("this run will replace %s; to keep that, copy %s before this run ends", earlier, profile.Printable(dir))
 	}

@@ -21,12 +21,12 @@ import (
 
 // printRun prints the answer of a run, with --verbose all of it, or with --json its result.
 // save, next and dashboard may be "".
-func (a *app) printRun(res *result.Result, f *runFlags, save, next, dashboard string) error {
+func printRun(w io.Writer, res *result.Result, f *runFlags, save, next, dashboard string) error {
 	if f.json {
-		return printJSON(a.stdout, res)
+		return printJSON(w, res)
 	}
 	if !f.quiet {
-		fmt.Fprintln(a.stdout) // below the progress
+		fmt.Fprintln(w) // below the progress
 	}
 
 	run := &rundoc.Run{Result: res}
@@ -41,7 +41,7 @@ func (a *app) printRun(res *result.Result, f *runFlags, save, next, dashboard st
 	if slices.Contains(res.Files, result.FileReport) {
 		page = filepath.Join(res.Dir, result.FileReport)
 	}
-	return printDocument(a.stdout, d, f.verbose, page, document.Link{Text: "Grafana", Href: dashboard})
+	return printDocument(w, d, f.verbose, page, document.Link{Text: "Grafana", Href: dashboard})
 }
 
 // remarkWriter returns the stream for remarks after the answer. With --json, standard output must hold only JSON.

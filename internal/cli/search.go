@@ -43,7 +43,7 @@ const (
 	forOutage = search.ForOutages
 )
 
-func (a *app) newSearch() *cobra.Command {
+func newSearch(a *app) *cobra.Command {
 	var f searchFlags
 	cmd := &cobra.Command{
 		Use:   "search PROFILE",
@@ -88,7 +88,7 @@ Exit codes:
     --set topology.time_scale=0.02`,
 		Args:              cobra.ExactArgs(1),
 		ValidArgsFunction: completeProfiles,
-		RunE:              func(cmd *cobra.Command, args []string) error { return a.runSearch(cmd, args[0], &f) },
+		RunE:              func(cmd *cobra.Command, args []string) error { return runSearch(a, cmd, args[0], &f) },
 	}
 	flags := cmd.Flags()
 	flags.StringVar(&f.goal, "for", forRate, "`quantity` to search for: rate or outage")
@@ -127,7 +127,7 @@ func (f *searchFlags) check(flags *pflag.FlagSet) error {
 	return nil
 }
 
-func (a *app) runSearch(cmd *cobra.Command, arg string, f *searchFlags) error {
+func runSearch(a *app, cmd *cobra.Command, arg string, f *searchFlags) error {
 	if err := cmp.Or(f.check(cmd.Flags()), f.instances.check(a.getenv)); err != nil {
 		return err
 	}
@@ -176,7 +176,7 @@ func (a *app) runSearch(cmd *cobra.Command, arg string, f *searchFlags) error {
 	case exit.Code(verdict) == result.ExitInvalid && s.TooBusy() && !f.json: // the answer has cause and remedy
 		verdict = exit.Silent(result.ExitInvalid)
 	}
-	return exit.WithWriteError(verdict, errors.Join(rn.Close(), a.printSearch(cmd.Context(), s, next, f)))
+	return exit.WithWriteError(verdict, errors.Join(rn.Close(), printSearch(cmd.Context(), a, s, next, f)))
 }
 
 // dropOverridden clears the flags whose values come from the environment, if the command line sets the same thing.
@@ -193,7 +193,7 @@ func plainNumber(x float64) string { return strconv.FormatFloat(x, 'f', -1, 64) 
 
 // printSearch prints the findings so far, also after an error, and saves them if there are any
 // runs.
-func (a *app) printSearch(ctx context.Context, s *search.Series, next []series.Next, f *searchFlags) error {
+func printSearch(ctx context.Context, a *app, s *search.Series, next []series.Next, f *searchFlags) error {
 	out := answerOutput{json: f.json, verbose: f.verbose}
 	if len(s.Searches[0].Probes) > 0 {
 		out.dir = s.Dir

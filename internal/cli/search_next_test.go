@@ -16,7 +16,7 @@ import (
 func TestCommandLine_quotesAndMasks(t *testing.T) {
 	t.Parallel()
 	a := &app{getenv: func(name string) string { return map[string]string{"SPILLWAY_FAULT": "broker.kill"}[name] }}
-	cmd := a.newSearch()
+	cmd := newSearch(a)
 	must.Do(t, cmd.ParseFlags([]string{
 		"--slo", "messages.parked<1", "--set", "description=it's $HOME", "--set", "workers.count=2", "--rates", "20,30.5", "--busy-machine",
 		"--uri", "amqp://app:correct-horse@broker.test/", "--set", "service.env={DB_PASSWORD: battery-staple, API_TOKEN: hunter}", "-o", "out", "--json", "--label", "a=b",

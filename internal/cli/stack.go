@@ -19,7 +19,7 @@ import (
 	"spillway/internal/stack"
 )
 
-func (a *app) newStack() *cobra.Command {
+func newStack(a *app) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "stack",
 		Short: "Manage local brokers, PostgreSQL and Prometheus",
@@ -34,11 +34,11 @@ instead, which saves the startup time.`,
   eval "$(spillway stack env)"   # export their addresses in this shell
   spillway stack down`,
 	}
-	cmd.AddCommand(a.newStackSetup(), a.newStackUp(), a.newStackDown(), a.newStackStatus(), a.newStackLogs(), a.newStackEnv())
+	cmd.AddCommand(newStackSetup(a), newStackUp(a), newStackDown(a), newStackStatus(a), newStackLogs(a), newStackEnv(a.stdout))
 	return cmd
 }
 
-func (a *app) newStackSetup() *cobra.Command {
+func newStackSetup(a *app) *cobra.Command {
 	var with []string
 	var source string
 	cmd := &cobra.Command{
@@ -63,7 +63,7 @@ Exit codes:
   spillway stack setup --with jetstream   # also install a NATS server
   spillway stack setup --with kafka,sqs`,
 		Args: cobra.NoArgs,
-		RunE: func(cmd *cobra.Command, _ []string) error { return a.stackSetup(cmd.Context(), source, with) },
+		RunE: func(cmd *cobra.Command, _ []string) error { return stackSetup(cmd.Context(), a, source, with) },
 	}
 	cmd.Flags().StringSliceVar(&with, "with", nil, "also install these optional `servers`: jetstream, kafka, sqs")
 	cmd.Flags().StringVar(&source, "source", "", sourceUsage)
@@ -75,7 +75,7 @@ const (
 	rootUsage   = "`directory` of installed servers to use instead of the cache ($SPILLWAY_STACK_ROOT)"
 )
 
-func (a *app) stackSetup(ctx context.Context, source string, with []string) error {
+func stackSetup(ctx context.Context, a *app, source string, with []string) error {
 	if err := errors.Join(serverset.CheckSource(source), checkServices("--with", with)); err != nil {
 		return exit.Usage(err)
 	}
@@ -113,7 +113,7 @@ type stackFlags struct {
 	socket     string // control socket; "" for the default
 }
 
-func (a *app) newStackUp() *cobra.Command {
+func newStackUp(a *app) *cobra.Command {
 	var f stackFlags
 	cmd := &cobra.Command{
 		Use:   "up",
@@ -133,7 +133,7 @@ Exit codes:
   spillway stack up --source host      # programs on PATH
   spillway stack up --source compose   # containers`,
 		Args: cobra.NoArgs,
-		RunE: func(cmd *cobra.Command, _ []string) error { return a.stackUp(cmd.Context(), f) },
+		RunE: func(cmd *cobra.Command, _ []string) error { return stackUp(cmd.Context(), a, f) },
 	}
 	flags := cmd.Flags()
 	flags.BoolVar(&f.detach, "detach", false, "return once the servers are ready and leave them running in the background")
@@ -157,16 +157,16 @@ Exit codes:
 // detachedTTL is the default of --ttl with --detach, so that a forgotten stack eventually stops.
 const detachedTTL = time.Hour
 
-func (a *app) stackUp(ctx context.Context, f stackFlags) error {
+func stackUp(ctx context.Context, a *app, f stackFlags) error {
 	if err := checkStackFlags(f); err != nil {
 		return exit.Usage(err)
 	}
 	f.stack.Source = stack.Source(f.source)
 	f.stack.Progress = a.stderr
 	if f.detach {
-		return a.stackDetach(ctx, f)
+		return stackDetach(ctx, a, f)
 	}
-	return a.stackSupervise(ctx, f)
+	return stackSupervise(ctx, a, f)
 }
 
 func checkStackFlags(f stackFlags) error {
@@ -200,7 +200,7 @@ func checkServices(flag string, services []string) error {
 
 // stackDetach starts a supervisor, the process that runs the servers, in the background, unless a
 // stack is already running.
-func (a *app) stackDetach(ctx context.Context, f stackFlags) error {
+func stackDetach(ctx context.Context, a *app, f stackFlags) error {
 	if f.ttl == 0 {
 		f.ttl = detachedTTL
 	}
@@ -213,7 +213,7 @@ func (a *app) stackDetach(ctx context.Context, f stackFlags) error {
 	}
 	if up {
 		fmt.Fprintln(a.stderr, "a stack is already running")
-		return a.stackShow(ctx, remote, f.asJSON, f.asJSON)
+		return stackShow(ctx, a, remote, f.asJSON, f.asJSON)
 	}
 	state, err := stack.Detach(ctx, stack.SuperviseOptions{Stack: f.stack, TTL: f.ttl})
 	if err != nil {
@@ -223,7 +223,7 @@ func (a *app) stackDetach(ctx context.Context, f stackFlags) error {
 }
 
 // stackSupervise runs the supervisor, in the foreground or as the child of --detach.
-func (a *app) stackSupervise(ctx context.Context, f stackFlags) error {
+func stackSupervise(ctx context.Context, a *app, f stackFlags) error {
 	o := stack.SuperviseOptions{Stack: f.stack, TTL: f.ttl, Socket: f.socket}
 	if f.parentPipe {
 		o.ParentPipe = os.Stdin
@@ -231,7 +231,7 @@ func (a *app) stackSupervise(ctx context.Context, f stackFlags) error {
 	ready := false
 	o.Ready = func(s stack.State) {
 		ready = true
-		_ = a.stackReady(s, f) // an output error must not stop the servers
+		_ = stackReady(a, s, f) // an output error must not stop the servers
 	}
 	err := stack.Supervise(ctx, o)
 	if err != nil && f.supervisor && !ready {
@@ -247,7 +247,7 @@ func (a *app) stackSupervise(ctx context.Context, f stackFlags) error {
 	}
 }
 
-func (a *app) stackReady(s stack.State, f stackFlags) error {
+func stackReady(a *app, s stack.State, f stackFlags) error {
 	if f.supervisor {
 		return stack.WriteReport(console.Unredacted(a.stdout), s, nil)
 	}
@@ -258,7 +258,7 @@ func (a *app) stackReady(s stack.State, f stackFlags) error {
 	return err
 }
 
-func (a *app) newStackDown() *cobra.Command {
+func newStackDown(a *app) *cobra.Command {
 	return &cobra.Command{
 		Use:   "down",
 		Short: "Stop the running stack and remove its data",
@@ -275,7 +275,7 @@ Exit codes:
 			case err != nil:
 				return exit.Environment(err)
 			case !up:
-				return a.stackDownLeftovers(cmd.Context())
+				return stackDownLeftovers(cmd.Context(), a.stdout)
 			}
 			if err := remote.Down(cmd.Context()); err != nil {
 				return exit.Environment(err)
@@ -288,19 +288,19 @@ Exit codes:
 
 // stackDownLeftovers removes the containers of a killed spillway. Unlike child processes, they
 // outlive it.
-func (a *app) stackDownLeftovers(ctx context.Context) error {
+func stackDownLeftovers(ctx context.Context, w io.Writer) error {
 	projects, err := stack.TakeDownLeftovers(ctx)
 	if projects > 0 {
-		fmt.Fprintf(a.stdout, "removed the containers of a killed spillway process; compose projects: %d\n", projects)
+		fmt.Fprintf(w, "removed the containers of a killed spillway process; compose projects: %d\n", projects)
 	}
 	if err != nil {
 		return exit.Environment(err)
 	}
-	fmt.Fprintln(a.stdout, "no stack is running")
+	fmt.Fprintln(w, "no stack is running")
 	return nil
 }
 
-func (a *app) newStackStatus() *cobra.Command {
+func newStackStatus(a *app) *cobra.Command {
 	var showSecrets, asJSON bool
 	cmd := &cobra.Command{
 		Use:   "status",
@@ -317,7 +317,7 @@ Exit codes:
 			if err != nil {
 				return err
 			}
-			return a.stackShow(cmd.Context(), remote, asJSON, showSecrets)
+			return stackShow(cmd.Context(), a, remote, asJSON, showSecrets)
 		},
 	}
 	cmd.Flags().BoolVar(&showSecrets, "show-secrets", false, "show passwords")
@@ -339,7 +339,7 @@ func attachStack(ctx context.Context) (*stack.Remote, error) {
 	return remote, nil
 }
 
-func (a *app) stackShow(ctx context.Context, remote *stack.Remote, asJSON, showSecrets bool) error {
+func stackShow(ctx context.Context, a *app, remote *stack.Remote, asJSON, showSecrets bool) error {
 	state, err := remote.State(ctx)
 	if err != nil {
 		return exit.Environment(err)

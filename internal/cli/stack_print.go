@@ -86,7 +86,7 @@ func addressLines(a stack.Addresses) []namedAddress {
 	}
 }
 
-func (a *app) newStackLogs() *cobra.Command {
+func newStackLogs(a *app) *cobra.Command {
 	return &cobra.Command{
 		Use:   "logs [SERVER]",
 		Short: "Print the logs of the running stack's servers",
@@ -109,11 +109,11 @@ Exit codes:
 				return exit.Usage(fmt.Errorf("%w: %q: the running stack has %s", errNoService, args[0], strings.Join(services, ", ")))
 			}
 			if len(args) == 1 {
-				return a.printLog(cmd, remote, args[0])
+				return printLog(a.stdout, cmd, remote, args[0])
 			}
 			for _, service := range services {
 				fmt.Fprintf(a.stdout, "==> %s <==\n", service)
-				if err := a.printLog(cmd, remote, service); err != nil {
+				if err := printLog(a.stdout, cmd, remote, service); err != nil {
 					return err
 				}
 			}
@@ -124,17 +124,17 @@ Exit codes:
 
 var errNoService = errors.New("no such server")
 
-func (a *app) printLog(cmd *cobra.Command, remote *stack.Remote, service string) error {
+func printLog(w io.Writer, cmd *cobra.Command, remote *stack.Remote, service string) error {
 	log, err := remote.Log(cmd.Context(), service, "")
 	if err != nil {
 		return exit.Environment(err)
 	}
 	defer log.Close()
-	_, err = io.Copy(a.stdout, log)
+	_, err = io.Copy(w, log)
 	return err
 }
 
-func (a *app) newStackEnv() *cobra.Command {
+func newStackEnv(w io.Writer) *cobra.Command {
 	var prefix string
 	cmd := &cobra.Command{
 		Use:   "env",
@@ -155,7 +155,7 @@ Exit codes:
 			if err != nil {
 				return err
 			}
-			printEnv(console.Unredacted(a.stdout), prefix, remote.Addresses())
+			printEnv(console.Unredacted(w), prefix, remote.Addresses())
 			return nil
 		},
 	}

@@ -47,7 +47,7 @@ const extraFinalPairs = 2
 
 func defaultFinalPairs() int { return stats.MinPairs(1) + extraFinalPairs }
 
-func (a *app) newSweep() *cobra.Command {
+func newSweep(a *app) *cobra.Command {
 	var f sweepFlags
 	cmd := &cobra.Command{
 		Use:   "sweep PROFILE [--vary KEY=VALUE,VALUE...]",
@@ -93,7 +93,7 @@ Exit codes:
     --sample 8 --repeat 3 --budget 20m`,
 		Args:              cobra.ExactArgs(1),
 		ValidArgsFunction: completeProfiles,
-		RunE:              func(cmd *cobra.Command, args []string) error { return a.runSweep(cmd, args[0], &f) },
+		RunE:              func(cmd *cobra.Command, args []string) error { return runSweep(a, cmd, args[0], &f) },
 	}
 	flags := cmd.Flags()
 	flags.StringArrayVar(&f.vary, "vary", nil, "vary a profile key, as `key=v1,v2`; repeatable (default: the profile's sweep section)")
@@ -114,11 +114,11 @@ Exit codes:
 	return cmd
 }
 
-func (a *app) runSweep(cmd *cobra.Command, arg string, f *sweepFlags) error {
+func runSweep(a *app, cmd *cobra.Command, arg string, f *sweepFlags) error {
 	if err := f.instances.check(a.getenv); err != nil {
 		return err
 	}
-	s, err := a.prepareSweep(cmd, arg, f)
+	s, err := prepareSweep(a, cmd, arg, f)
 	if err != nil {
 		return err
 	}
@@ -137,11 +137,11 @@ func (a *app) runSweep(cmd *cobra.Command, arg string, f *sweepFlags) error {
 	typed := captureCommandLine(arg, cmd.Flags(), s.Profiles...)
 	r.Reused = a.reuse.Reused()
 	r.Next = suggestAfterSweep(s, r, typed, rn.Ceiling)
-	return exit.WithWriteError(sweepExit(r), a.printSweep(cmd.Context(), r, s.Dir, typed, f))
+	return exit.WithWriteError(sweepExit(r), printSweep(cmd.Context(), a, r, s.Dir, typed, f))
 }
 
 // prepareSweep builds the series and validates everything before the first run.
-func (a *app) prepareSweep(cmd *cobra.Command, arg string, f *sweepFlags) (*sweep.Series, error) {
+func prepareSweep(a *app, cmd *cobra.Command, arg string, f *sweepFlags) (*sweep.Series, error) {
 	hasNegativeValue := f.repeat < 0 || f.sample < 0 || f.budget < 0
 	if hasNegativeValue || f.pairs < 1 {
 		return nil, exit.InvalidUsagef("--repeat %d, --sample %d, --pairs %d, --budget %v: want at least 1 pair and no negative value",
@@ -220,7 +220,7 @@ func (f *sweepFlags) axisSettings() (sets []profile.Set, err error) {
 }
 
 // printSweep prints the answer, and writes it to dir as JSON, CSV and HTML.
-func (a *app) printSweep(ctx context.Context, r *sweep.Report, dir string, typed commandLine, f *sweepFlags) error {
+func printSweep(ctx context.Context, a *app, r *sweep.Report, dir string, typed commandLine, f *sweepFlags) error {
 	writeErr := errors.Join(
 		writeOwned(a.ownedDir(dir), sweeprun.FileJSON, r.JSON),
 		writeOwned(a.ownedDir(dir), sweeprun.FileCSV, bindRenderer(report.SweepCSV, r)))

@@ -2,6 +2,7 @@ package cli
 
 import (
 	"fmt"
+	"io"
 	"runtime"
 
 	"github.com/spf13/cobra"
@@ -9,7 +10,7 @@ import (
 	"spillway/internal/sys/buildinfo"
 )
 
-func (a *app) newVersion() *cobra.Command {
+func newVersion(w io.Writer) *cobra.Command {
 	var asJSON bool
 	cmd := &cobra.Command{
 		Use:   "version",
@@ -18,11 +19,11 @@ func (a *app) newVersion() *cobra.Command {
 		Args:  cobra.NoArgs,
 		RunE: func(*cobra.Command, []string) error {
 			if asJSON {
-				return printJSON(a.stdout, map[string]string{
+				return printJSON(w, map[string]string{
 					"version": buildinfo.Version(), "revision": buildinfo.Revision(), "go": runtime.Version(), "os": runtime.GOOS, "arch": runtime.GOARCH,
 				})
 			}
-			fmt.Fprintln(a.stdout, versionLine())
+			fmt.Fprintln(w, versionLine())
 			return nil
 		},
 	}

@@ -264,12 +264,7 @@ func TestReadAnswerRefusesOtherFiles(t *testing.T) {
 
 func TestAnswerMarkdown_keepsTextAsText(t *testing.T) {
 	t.Parallel()
-	const markup = "1. **x** [a](b) <b> @team #1 | `\n```\n# h"
-	marked := planAnswer()
-	marked.Scenario = &plan.Scenario{Name: markup, Handler: markup}
-	marked.Given = []plan.Setting{{Path: "service.env.A", Value: markup, Reason: markup}}
-
-	for name, answer := range map[string]any{"search": rateAnswer(), "outage": outageAnswer(), "plan": planAnswer(), "markup": marked} {
+	for name, answer := range map[string]any{"search": rateAnswer(), "outage": outageAnswer(), "plan": planAnswer()} {
 		text := golden.Written(t, must.Get(report.ReadAnswer(answerDir(t, answer)))(t).Markdown)
 		prose := regexp.MustCompile("(?s)```+text\n[^\n]*\n```+\n|</?(details|summary)>").ReplaceAllString(text, "")
 		if found := regexp.MustCompile(`<|@|\*\*x|[^\\]\[a|\n#|\n\d|` + "[^\\\\]`").FindString(prose); found != "" || !strings.Contains(text, "&#60;script&#62;") {

@@ -1,7 +1,5 @@
 package result
 
-import "strings"
-
 // Values of Bottleneck.Name.
 const (
 	BottleneckNone    = "none"
@@ -55,7 +53,7 @@ type Bottleneck struct {
 	// Faults are the kinds of the injected faults that caused waits, and so hide the limit. Name is
 	// then BottleneckUnclear.
 	Faults []string `json:"faults"`
-	// Queue is the one whose messages waited, if the run has several. Evidence then starts with its QueuePrefix.
+	// Queue is the one whose messages waited, if the run has several. Evidence then starts with its name.
 	Queue string `json:"queue,omitempty"`
 	// Batches says how full the batches were, if the run has any. It is also the end of Evidence.
 	Batches string `json:"batches,omitempty"`
@@ -84,22 +82,6 @@ func (b *Bottleneck) Label() string {
 		return "fault"
 	}
 	return b.Name
-}
-
-// QueuePrefix returns the start of the evidence about one of several queues.
-func QueuePrefix(queue string) string { return "Queue " + queue + ": " }
-
-// NameAndQueue returns the name, and the queue if the run has several.
-func (b *Bottleneck) NameAndQueue() string {
-	if b.Queue == "" {
-		return b.Name
-	}
-	return b.Name + " in the queue " + b.Queue
-}
-
-// EvidenceInQueue returns the evidence for a text that has named the queue already.
-func (b *Bottleneck) EvidenceInQueue() string {
-	return strings.TrimPrefix(b.Evidence, QueuePrefix(b.Queue))
 }
 
 // Identified reports whether there is a bottleneck and it is known. It is false for nil.

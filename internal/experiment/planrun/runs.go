@@ -28,13 +28,21 @@ import (
 // FromRuns computes the plan from the runs below some directories, with --set arguments.
 func (pl *Planner) FromRuns(from, sets []string) error {
 	runs, notes, err := readRuns(from)
-	if err == nil {
-		err = pl.computePlan(runs, pl.moveSetsToRequest(runs[0].Profile, sets))
+	if err != nil {
+		return err
 	}
-	if err == nil {
-		pl.Plan.Notes = append(pl.Plan.Notes, notes...)
+
+	for _, r := range runs { // a series that ends early would pass for a shorter run
+		if _, err := result.ReadWholeSeries(r.Result); errors.Is(err, result.ErrDamaged) {
+			return exit.Environment(fmt.Errorf("%s: %w; repeat that run, or leave it out", profile.Printable(r.Result.Dir), err))
+		}
 	}
-	return err
+
+	if err := pl.computePlan(runs, pl.moveSetsToRequest(runs[0].Profile, sets)); err != nil {
+		return err
+	}
+	pl.Plan.Notes = append(pl.Plan.Notes, notes...)
+	return nil
 }
 
 // moveSetsToRequest moves some --set arguments from a service's profile into the request: the retry settings,

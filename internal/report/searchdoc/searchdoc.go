@@ -140,16 +140,13 @@ func noteBottleneck(s *document.Section, b *result.Bottleneck, where string, imp
 		return
 	}
 
-	name := cmp.Or(b.NameAndQueue(), result.BottleneckUnclear)
-	if len(b.Faults) > 0 {
-		name = b.Label()
-	}
+	name := result.Joined(" in the queue ", cmp.Or(b.Label(), result.BottleneckUnclear), b.Queue)
 
 	if isMendedByKey := len(b.Set) > 0; isMendedByKey {
 		s.Note(importance, labelLimit, name+", at "+where+".")
-		s.Note(document.Detail, "Evidence", b.EvidenceInQueue())
+		s.Note(document.Detail, "Evidence", b.Evidence)
 	} else { // the advice may refer to a lock or a statement that only the evidence names
-		s.Note(importance, labelLimit, result.Joined(" ", name+", at "+where+".", b.EvidenceInQueue()))
+		s.Note(importance, labelLimit, result.Joined(" ", name+", at "+where+".", b.Evidence))
 	}
 	s.Note(importance, "Advice", b.Advice)
 	s.Add(document.Note{Label: "Try", Code: []string{words.SetFlags(b.Set)}})

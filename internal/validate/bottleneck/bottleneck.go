@@ -217,7 +217,7 @@ func (r *run) toBottleneck(f *finding, unexplained string) *result.Bottleneck {
 	b := r.weigh(f, unexplained)
 	if f.queue != "" {
 		b.Queue = f.queue
-		b.Evidence = result.QueuePrefix(f.queue) + b.Evidence
+		b.Evidence = "Queue " + f.queue + ": " + b.Evidence
 	}
 	return b
 }

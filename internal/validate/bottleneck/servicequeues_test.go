@@ -56,7 +56,7 @@ func TestFind_namesTheQueueOfAServiceThatFallsBehind(t *testing.T) {
 		bottleneck.FindForClasses(r, p)
 
 		b := r.Bottleneck
-		if b.NameAndQueue() != "concurrency in the queue long" || !slices.Equal(b.Set, row.set) || !strings.Contains(b.Evidence, row.says) {
+		if b.Name != result.BottleneckConcurrency || b.Queue != "long" || !slices.Equal(b.Set, row.set) || !strings.Contains(b.Evidence, row.says) {
 			t.Errorf("%s: the run has %+v", name, b)
 		}
 		if b := r.Classes["long"].Bottleneck; b.Name != result.BottleneckOwnClass || !slices.Equal(b.Set, row.set) {

@@ -87,7 +87,7 @@ func ReadWholeSeries(r *Result) (*Series, error) {
 	const slackSeconds = 2 // a row covers about one
 
 	s, err := ReadSeries(r.Dir)
-	if err != nil || len(r.Phases) == 0 {
+	if err != nil {
 		return s, err
 	}
 
@@ -95,7 +95,15 @@ func ReadWholeSeries(r *Result) (*Series, error) {
 	if s.Len() > 0 {
 		seriesEnd = s.Numbers[ElapsedColumn][s.Len()-1]
 	}
-	if runEnd := r.Phases[len(r.Phases)-1].EndSeconds; seriesEnd < runEnd-slackSeconds {
+
+	runEnd := 0.0
+	for _, phase := range r.Phases {
+		if phase.Name != "audit" { // it has no rows, however long it takes
+			runEnd = phase.EndSeconds
+		}
+	}
+
+	if seriesEnd < runEnd-slackSeconds {
 		return s, fmt.Errorf("%s %w: it ends at %s, and the run at %s", FileSeries, ErrDamaged, DurationText(seriesEnd), DurationText(runEnd))
 	}
 	return s, nil

@@ -141,7 +141,7 @@ run_sample() {
 
 # These packages start no goroutine, and mostly compute. The race detector would find nothing, and make their tests ten times slower.
 # The exception is e2e/generated, whose reader of commits has the race detector in its own tests.
-computing='^spillway/(internal/(analysis|cli|profile|input/recording|report/terminal|observe/ledger/simulation|e2e/generated)|docs|profiles|tools/lab/(growth|serviceplans|simulated))(/|$)'
+computing='^spillway/(internal/(analysis|cli|profile|input/recording|report/(document|[a-z]+doc)|observe/ledger/simulation|e2e/generated)|docs|profiles|tools/lab/(growth|serviceplans|simulated))(/|$)'
 
 compute() {
 	local code=0

@@ -103,7 +103,7 @@ func TestReport_listsEachGateOfADirectory(t *testing.T) {
 	_, _, errs := runCommand(t, "", "report", dir, "--format", "html", "-o", filepath.Join(dir, "list.html"))
 	page := readText(t, dir, "list.html")
 	if !strings.Contains(page, ": 2 FAIL<") || !strings.Contains(page, `href="./gates/mail/report.html"`) {
-		t.Errorf("want two failed gates with their links in\n%s%s", page[strings.Index(page, "<body"):], errs)
+		t.Errorf("want two failed gates with their links in\n%s%s", page, errs)
 	}
 }
 

@@ -129,8 +129,9 @@ func TestRead_checksOfReleasedResults(t *testing.T) {
 		if got := r.Checks.Unchecked(); !slices.Equal(got, unchecked) || r.Checks.Named(result.CheckLoss).Status != result.CheckPass {
 			t.Errorf("%s: %v not checked, want %v; %v", dir, got, unchecked, r.Checks)
 		}
-		want := "is accounted for; 0 parked" + result.NotChecked(unchecked) + "\n"
-		if code, out, errs := runCommand(t, "", "report", dir, "--format", "text"); code != result.ExitPass || !strings.Contains(out, want) {
+		want := "is accounted for" + result.NotChecked(unchecked) + "\n"
+		code, out, errs := runCommand(t, "", "report", dir, "--format", "text")
+		if code != result.ExitPass || !strings.Contains(strings.Replace(out, "; timings are noisy", "", 1), want) {
 			t.Errorf("%s: exit %d, want %q in\n%s%s", dir, code, want, out, errs)
 		}
 	}
@@ -164,8 +165,8 @@ func TestRead_releasedClassesQueuesAndCalls(t *testing.T) {
 		"classes":       {"reset 120 120", "newsletter 300 300"},
 		"queues":        {"webhook 124 124", "orders 1 21 % 476", "webhooks 1 39 % 124"},
 		"batches":       {"41.7 of 50 messages"},
-		"quota":         {"Bottleneck: quota", "50 calls/s"},
-		"campaign-plan": {"workers.count=2", "workers.prefetch=7", "newsletter drained 2 min 42 s 5 min 27 s"},
+		"quota":         {"Limit quota.", "50 calls/s"},
+		"campaign-plan": {"workers.count=2", "workers.prefetch=7", "drain time of newsletter 2 min 42 s 5 min 27 s"},
 	} {
 		dir := t.TempDir() // the report of a plan writes a page
 		must.Do(t, os.CopyFS(dir, os.DirFS(filepath.Join("testdata", "releases", "5b187662", name))))

@@ -120,7 +120,8 @@ func (y retryingSystem) search(t *testing.T) (*search.Series, error) {
 	s.Run = func(_ context.Context, job search.Job) (*result.Result, *result.Series, error) {
 		return y.run(job.Search.ProfileFor(job.Value)), backlogSeries(0), nil
 	}
-	return s, s.Go(t.Context())
+	err := s.Go(t.Context())
+	return s, err
 }
 
 // meetsObjective judges a run that waits for every message.

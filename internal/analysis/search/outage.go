@@ -115,7 +115,7 @@ func (o Outage) Judge(r *result.Result, s *result.Series, slos []profile.Thresho
 			probe.markFailed("the backlog did not shrink while the load continued")
 		}
 	}
-	return probe, probe.checkDecided()
+	return probe, checkDecided(probe)
 }
 
 // FailsEarly returns false, because an outage can be judged only once its retries have returned.

@@ -128,7 +128,7 @@ func (rt Rate) Judge(r *result.Result, s *result.Series, slos []profile.Threshol
 	clearlyFails := r.Run.Shortened != nil || growth.Steepest().Low > decisiveGrowth
 	clearlyHolds := probe.Holds && len(slos) == 0 && growth.IsClearlyBelow(maxGrowth)
 	probe.Decisive = clearlyFails || clearlyHolds
-	return probe, probe.checkDecided()
+	return probe, checkDecided(probe)
 }
 
 // judgeGrowth fails a probe whose run fell behind, and says whether spillway itself was the limit.

@@ -369,7 +369,7 @@ func judgeCommon(r *result.Result, slos []profile.Threshold, value float64) (Pro
 }
 
 // checkDecided returns an error that wraps ErrUndecided if an objective is unknown, and nothing else fails the probe.
-func (p *Probe) checkDecided() error {
+func checkDecided(p Probe) error {
 	if p.Holds && p.unknown != "" {
 		return fmt.Errorf("run %s %w: %s", p.Run, ErrUndecided, p.unknown)
 	}

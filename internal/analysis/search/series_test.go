@@ -162,7 +162,7 @@ func TestAnswerShowsTheValueThatWasJudged(t *testing.T) {
 		one.Probes = append(one.Probes, must.Get(one.Judge(r, backlogSeries(0), slos, 20))(t))
 	}
 	const why = "in 1 of 2 runs, p99<1s does not hold (observed 1.02 s)"
-	for want, text := range map[string]string{why: doctest.Text(t, searchdoc.Answer(&s, nil)), "20 failed 1 of 2 ": doctest.Screen(t, searchdoc.Answer(&s, nil))} {
+	for want, text := range map[string]string{why: doctest.Text(t, searchdoc.Answer(&s, nil)), "20 failed 1 of 2": doctest.Screen(t, searchdoc.Answer(&s, nil))} {
 		if !strings.Contains(strings.Join(strings.Fields(text), " "), want) {
 			t.Errorf("no %q in\n%s", want, text)
 		}

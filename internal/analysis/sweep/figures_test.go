@@ -39,7 +39,7 @@ func TestTradeOffs_nameTheBetterCell(t *testing.T) {
 	t.Parallel()
 	for want, other := range map[string]*result.Result{
 		"Inbox throughput is 50 % lower than in cell 1":        sweeptest.Measured(1000, 30, 1),
-		"Latency p99 is 50 % higher than in cell 1": sweeptest.Measured(500, 20, 1),
+		"Latency p99 is 50 % higher than in cell 1":            sweeptest.Measured(500, 20, 1),
 		"Commits per message is 10 times as high as in cell 1": sweeptest.Measured(500, 30, 0.1),
 		"Commits per message is above the 0 in cell 1":         sweeptest.Measured(500, 30, 0),
 	} {

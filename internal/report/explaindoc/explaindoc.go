@@ -110,8 +110,9 @@ func timeline(e *journal.Explanation) document.Table {
 		events = slices.Insert(events, 0, journal.Event{AtSeconds: *due, Name: "due"})
 	}
 	for _, f := range e.Faults {
-		events = append(events, journal.Event{AtSeconds: f.StartSeconds, Name: "FAULT", Detail: f.Kind + " starts"})
-		events = append(events, journal.Event{AtSeconds: f.EndSeconds, Name: "FAULT", Detail: f.Kind + " ends"})
+		start := journal.Event{AtSeconds: f.StartSeconds, Name: "FAULT", Detail: f.Kind + " starts"}
+		end := journal.Event{AtSeconds: f.EndSeconds, Name: "FAULT", Detail: f.Kind + " ends"}
+		events = append(events, start, end)
 	}
 	slices.SortStableFunc(events, func(a, b journal.Event) int { return cmp.Compare(a.AtSeconds, b.AtSeconds) })
 

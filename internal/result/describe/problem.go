@@ -155,41 +155,49 @@ func missedThresholds(r *result.Result) (all []topicProblem) {
 	if !r.HasFinding(result.CodeThreshold) || r.Verdict == result.Pass {
 		return nil
 	}
+
 	undecided := map[string]int{} // by ThresholdOutcome.UndecidedBy
 	for _, t := range r.Thresholds {
 		if t.Undecided {
 			undecided[t.UndecidedBy]++
 		}
-		if !t.IsMissed() {
+		if t.IsMissed() {
+			all = append(all, missedThreshold(r, t))
+		}
+	}
+
+	for _, by := range []string{result.ByRecovery, result.CodeTooFewSamples, result.ByNotMeasured, result.ByUnfinished, result.ByShortening} {
+		if undecided[by] == 0 {
 			continue
 		}
-		var p topicProblem
-		limit, _ := profile.ParseThreshold(t.Expression)
-		limitsParked := strings.HasPrefix(limit.Path, "messages.parked") && !strings.Contains(limit.Op, ">")
-		unhandled := r.UnhandledAt(limit.Path)
-		if limitsParked || (t.Never && unhandled != nil && unhandled.Parked > 0) {
-			p = topicProblem{ParkedProblem(r), topicParking}
-		}
 
-		observed := cmp.Or(t.Text(), result.NotMeasured)
-		if unhandled != nil && t.Observed == nil {
-			observed = result.Joined(", as ", observed, unhandled.Text())
-		} else if _, isShortened := r.TimeScale(); isShortened && limit.InProduction {
-			observed += " in production"
+		t := result.ThresholdOutcome{UndecidedBy: by}
+		what := t.WhyUndecided() + ", which leaves " + result.Plural(undecided[by], "threshold") + " undecided" // the checks name them
+		p := topicProblem{result.Problem{What: what, Fix: UndecidedFix(r, t)}, topicOther}
+		if by == result.ByRecovery {
+			p.topic = topicRecovery
 		}
-		p.What = "threshold " + profile.ShortThreshold(t.Expression) + " was missed: " + observed
 		all = append(all, p)
 	}
-	for _, kind := range []struct {
-		by    string
-		topic topic
-	}{{result.ByRecovery, topicRecovery}, {result.CodeTooFewSamples, topicOther}, {result.ByNotMeasured, topicOther}, {result.ByUnfinished, topicOther}, {result.ByShortening, topicOther}} { // the checks name the thresholds
-		if t := (result.ThresholdOutcome{UndecidedBy: kind.by}); undecided[kind.by] > 0 {
-			what := t.WhyUndecided() + ", which leaves " + result.Plural(undecided[kind.by], "threshold") + " undecided"
-			all = append(all, topicProblem{result.Problem{What: what, Fix: UndecidedFix(r, t)}, kind.topic})
-		}
-	}
 	return all
+}
+
+func missedThreshold(r *result.Result, t result.ThresholdOutcome) (p topicProblem) {
+	limit, _ := profile.ParseThreshold(t.Expression)
+	limitsParked := strings.HasPrefix(limit.Path, "messages.parked") && !strings.Contains(limit.Op, ">")
+	unhandled := r.UnhandledAt(limit.Path)
+	if limitsParked || (t.Never && unhandled != nil && unhandled.Parked > 0) {
+		p = topicProblem{ParkedProblem(r), topicParking}
+	}
+
+	observed := cmp.Or(t.Text(), result.NotMeasured)
+	if unhandled != nil && t.Observed == nil {
+		observed = result.Joined(", as ", observed, unhandled.Text())
+	} else if _, isShortened := r.TimeScale(); isShortened && limit.InProduction {
+		observed += " in production"
+	}
+	p.What = "threshold " + profile.ShortThreshold(t.Expression) + " was missed: " + observed
+	return p
 }
 
 // UndecidedFix says how a further run can decide a threshold.

@@ -168,7 +168,7 @@ func TestFind(t *testing.T) {
 			}},
 			"prefetch", "workers.prefetch=1 workers.ack_batch=1", "too high",
 		},
-		"concurrency":                      {"", []change{slowHandlers}, "concurrency", "workers.concurrency=23", "at most 50 attempts/s"},
+		"concurrency":                      {"", []change{slowHandlers}, "concurrency", "workers.concurrency=23", "about 50 attempts/s"},
 		"slow handlers that still fill up": {"", []change{queued(0.7, 8)}, "concurrency", "workers.concurrency=572 workers.prefetch=572 workers.pool_size=50", ""},
 		"advice stays in the key's range": {
 			"", []change{queued(1, 3600)}, "concurrency", "workers.concurrency=65535 workers.prefetch=65535 workers.pool_size=50", "",

@@ -48,7 +48,7 @@ func TestFind_batchesQuotaAndTransaction(t *testing.T) {
 	}{
 		{"workers: {concurrency: 1, prefetch: 5, batch: {size: 100}}", withBatches(busyRun(50, 0.2), 5), "small-batches", "[workers.prefetch=100]", "one of 100 would fill them"},
 		{"workers: {concurrency: 1, prefetch: 100, batch: {size: 100}}", withBatches(busyRun(100, 0.4), 20), "none", "[]", "20 of 100 messages: the rate keeps them small"},
-		{"workers: {concurrency: 1, batch: {size: 5}}", withBatches(busyRun(50, 0.2), 5), "concurrency", "[workers.concurrency=3]", "at most 50 attempts/s"},
+		{"workers: {concurrency: 1, batch: {size: 5}}", withBatches(busyRun(50, 0.2), 5), "concurrency", "[workers.concurrency=3]", "about 50 attempts/s"},
 		{"inbox: {strategy: batch, batch: {size: 64, linger: 250ms}}", inbox, "small-batches", "[workers.concurrency=32]", "concurrency of 32 would fill them"},
 		{"workers: {service: {quota: 60}}", withQuota(0), "quota", "[workers.rate_limit=60]", "the load needs 100"},
 		{"workers: {service: {quota: 120}}", withQuota(300), "quota", "[workers.rate_limit=120]", "refused 30 %"},

@@ -97,7 +97,7 @@ func TestCampaign_fromOneQueueToPrioritiesToAQueueEach(t *testing.T) {
 	plantest.Near(t, "the current wait behind a prefetch", *made.Retries[0].Simulated.Classes["reset"].OldestAgeMaxSeconds, 196*0.05/4, 0.1)
 
 	made = planMail(t, []string{campaign, ownQueues}, slos...)
-	says(t, made, "MET", "1 worker for urgent, 3 workers for bulk")
+	says(t, made, "MET", "urgent.workers.count=1 ", "bulk.workers.count=3 ")
 	plantest.Near(t, "the drain time", *made.Simulated.Classes["mail"].DrainSeconds, 1000.0/12, 0.03)
 	must.Get(plan.WithSets(mail(t, ownQueues), made.Sets()))(t)
 }

@@ -189,7 +189,7 @@ func (p pairedRuns) capacityCheck() Check {
 	}
 	check.difference = d
 	check.Final = d.evidence == proven
-	check.problem.Fix = "look for fewer handlers, a lower prefetch, a smaller pool or a new lock"
+	check.problem.Fix = "find the cause, such as fewer handlers, a lower prefetch, a smaller pool or a new lock"
 	return check
 }
 

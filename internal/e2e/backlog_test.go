@@ -56,7 +56,7 @@ func TestBacklog_notDrainedIsNull(t *testing.T) {
 	if m, b := r.Messages, r.Backlog; m.Applied+m.QueuedAtEnd != 2000 || b.DrainSeconds != nil || b.DrainPerSecond != nil {
 		t.Errorf("account %+v, backlog %+v", m, b)
 	}
-	if !strings.Contains(r.stdout, "the backlog had not drained when the run ended") {
+	if !strings.Contains(r.stdout, "2,000 messages, not drained when the run ended") {
 		t.Error(r.stdout)
 	}
 }

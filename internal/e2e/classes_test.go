@@ -134,8 +134,8 @@ func TestClasses_aFaultHitsOne(t *testing.T) {
 	args := short(set("load.classes=[{name: hit}, {name: spared}, {name: none, share: 0}]", "expect.parked=any",
 		"faults=[{kind: workers.fail, class: hit, from: 0s, for: 600ms, fail: {transient: 1}}]",
 		"thresholds=[classes.spared.messages.retries_scheduled==0, classes.hit.messages.retries_scheduled>0, classes.none.messages.lost==0]")...)
-	r := runProfile(t, sharedServers(t).call(args...), 3)
-	if got := r.Thresholds; !got[0].OK || !got[1].OK || got[2].OK {
+	r := runProfile(t, sharedServers(t).call(args...), 5)
+	if got := r.Thresholds; !got[0].OK || !got[1].OK || !got[2].Undecided {
 		t.Errorf("want all met but the one without messages: %+v", got)
 	}
 	if class := r.Faults[0].Class; class != "hit" {

@@ -80,7 +80,7 @@ func checkPage(t *testing.T, r run) {
 		highest[c.Title] = []float64{slices.Max(c.Data[1])}
 	}
 	for _, m := range result.Measures() {
-		if tile := m.Name + " " + m.Text(r.Result); !strings.Contains(text, tile) {
+		if tile := figurePattern(m, r); !tile.MatchString(text) {
 			t.Errorf("run %s: the page has no tile %q", r.Run.Labels["commit"], tile)
 		}
 		fourDigits := func(got, want float64) bool { return math.Abs(got-want) <= 0.0005*want+seriesPrecision }

@@ -53,7 +53,7 @@ func (row diagnosisCase) check(t *testing.T) {
 			t.Errorf("got  %s\nwant %s", got, row.want[i])
 		}
 	}
-	if want := "FAIL  defective: " + found[0].Headline(); row.exit != 0 && !strings.Contains(r.stdout, want) {
+	if want := "FAIL  defective: " + found[0].What; row.exit != 0 && !strings.Contains(r.stdout, want) {
 		t.Errorf("the first line lacks %q:\n%s", want, r.stdout)
 	}
 	t.Log(describe.Sentence(r.Result))

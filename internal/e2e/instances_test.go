@@ -118,7 +118,7 @@ func (x *instanceRun) checkMatches(s shared, one run, clockError time.Duration) 
 			t.Errorf("an instance ended with exit %d:\n%s", end.code, end.output())
 		}
 	}
-	if words := "with 3 load instances and 2 work instances"; !strings.Contains(r.stdout, words) {
+	if words := "  3 load instances and 2 work instances\n"; !strings.Contains(r.stdout, words) {
 		t.Errorf("the summary lacks %q:\n%s", words, r.stdout)
 	}
 	want, got := one.Messages, r.Messages

@@ -106,11 +106,20 @@ func checkReports(t *testing.T, r run) {
 	for _, args := range [][]string{{r.dir}, {r.dir, "--format", "markdown"}, {filepath.Dir(r.dir), "--format", "html"}} {
 		text := spillway(t, call{args: append([]string{"report"}, args...)}).stdout
 		for _, m := range result.Measures() {
-			if !regexp.MustCompile(`(?i)` + m.Name + `[ |]+` + regexp.QuoteMeta(m.Text(r.Result))).MatchString(text) {
+			if !figurePattern(m, r).MatchString(text) {
 				t.Errorf("report %s lacks %s %s", args, m.Name, m.Text(r.Result))
 			}
 		}
 	}
+}
+
+// figurePattern matches a measure's value behind its name, or behind the shorter label that text has.
+func figurePattern(m result.Measure, r run) *regexp.Regexp {
+	labels := map[string]string{
+		result.OldestAgeName: "Oldest age", result.ConfirmLatencyName: "Confirms", result.RetryStormName: "Retry storm", result.InboxThroughputName: "Throughput",
+	}
+	value := strings.Replace(regexp.QuoteMeta(m.Text(r.Result)), "messages/s", "(messages|msg)/s", 1)
+	return regexp.MustCompile(`(?i)(` + m.Name + `|` + labels[m.Name] + `)[ |:*]+(` + m.Statistic + ` )?` + value)
 }
 
 // liveRecord is what a browser has received when the run is over.

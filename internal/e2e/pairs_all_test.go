@@ -43,8 +43,9 @@ func TestCompare_reusesFinishedPairs(t *testing.T) {
 		t.Fatalf("%v, account %+v", err, before)
 	}
 	again := spillway(t, call{args: args, env: s.env()})
-	above, below, isReused := strings.Cut(again.stdout, "\nReused 2 runs of an earlier command.\n")
-	if _, table, found := strings.Cut(above+below, "A  "); again.code != 5 || !isReused || !found || !strings.Contains(first.stdout, table) {
+	reused := regexp.MustCompile(`  Reused +2 runs of an earlier command\n`)
+	isReused := reused.MatchString(again.stdout)
+	if _, table, found := strings.Cut(reused.ReplaceAllString(again.stdout, ""), "A  "); again.code != 5 || !isReused || !found || !strings.Contains(first.stdout, table) {
 		t.Errorf("the same runs compare differently: exit %d\n%s\nbefore\n%s", again.code, again.output(), first.stdout)
 	}
 	if after, err := upgrade.ReadResult(filepath.Join(dir, "b", "01")); err != nil || after.Run.ID != before.Run.ID {

@@ -26,7 +26,7 @@ func TestCompare_reusesNoRunOfAnotherHandler(t *testing.T) {
 	gittest.Repository(c.dir).Write(t, map[string]string{"handler": acceptingHandler})
 	for _, isReused := range []bool{false, true} {
 		end := spillway(t, c)
-		if end.code != 5 || strings.Contains(strings.Join(strings.Fields(end.stdout), " "), "Reused 2 runs of an earlier command, whose code may differ.") != isReused {
+		if end.code != 5 || strings.Contains(strings.Join(strings.Fields(end.stdout), " "), "Reused 2 runs of an earlier command, whose code may differ ") != isReused {
 			t.Fatalf("exit %d, want 5 and reused runs = %t\n%s", end.code, isReused, end.output())
 		}
 	}

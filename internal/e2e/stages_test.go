@@ -85,7 +85,7 @@ func TestStages_builtInWorkers(t *testing.T) {
 			if retries := r.Messages.RetriesScheduled; retries == 0 && *r.Stages.RetryDelay+*r.Stages.Unseen > 1e-6 {
 				t.Errorf("retry delay %v s and %v s unseen, without a retry", *r.Stages.RetryDelay, *r.Stages.Unseen)
 			}
-			if r.Utilization.DatabaseWaits == nil || !strings.Contains(r.stdout, "Time from due to done") {
+			if r.Utilization.DatabaseWaits == nil || !strings.Contains(r.stdout, " from due to done, on average") {
 				t.Errorf("wait events or stages are missing:\n%s", r.stdout)
 			}
 		})

@@ -22,16 +22,15 @@ func TestVerdict_passRequiresCompletedWork(t *testing.T) {
 			sets: []string{"load.bad=[{kind: bad-json, share: 1}]"}, line: "PASS  inventory: " + allAccounted + "; 120 parked",
 		},
 		"it acks late": {
-			variant: "acks-late", sets: []string{"service.env.PREFETCH=1000"}, line: "PASS  inventory: " + allAccounted + "; 0 parked",
+			variant: "acks-late", sets: []string{"service.env.PREFETCH=1000"}, line: "PASS  inventory: " + allAccounted,
 		},
 		"it never acks": {
 			variant: "never-acks", sets: []string{"service.env.PREFETCH=1000"},
-			exit: 3, line: "FAIL  inventory: 120 applied messages were never acked and returned to the work queue when the service stopped; " + allAccounted + "; 0 parked",
+			exit: 3, line: "FAIL  inventory: 120 applied messages were never acked and returned to the work queue when the service stopped",
 		},
 		"it handles messages without an effect": {
 			sets: []string{noEffects, "expect.without_effect=3"},
-			exit: 3, line: "FAIL  inventory: 120 messages were recorded as handled without an effect: the service commits the id before the effect, " +
-				"or refuses more than expect.without_effect allows; " + allAccounted + "; 0 parked",
+			exit: 3, line: "FAIL  inventory: 120 messages were recorded as handled without an effect",
 		},
 	} {
 		t.Run(name, func(t *testing.T) {

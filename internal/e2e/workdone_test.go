@@ -36,7 +36,7 @@ func (row workCase) check(t *testing.T) {
 	s := sharedServers(t)
 	args := slices.Concat(inventoryExample(t, row.changes...), []string{"-r", "120", "-z", "1s"}, set("faults=[]"), set(row.sets...))
 	r := runProfile(t, call{args: withVariant(cmp.Or(row.variant, "none"), args), env: s.env()}, row.exit)
-	if got := firstVerdictLine(r); got != row.line {
+	if got := strings.Replace(firstVerdictLine(r), "; timings are noisy", "", 1); got != row.line {
 		t.Errorf("got  %s\nwant %s", got, row.line)
 	}
 	s.discard(t, r.Run.ID)
@@ -46,6 +46,6 @@ func TestVerdict_parkedValidMessagesFail(t *testing.T) {
 	t.Parallel()
 	workCase{
 		changes: []change{unreadableOrder},
-		exit:    3, line: "FAIL  inventory: 120 valid messages were parked without a fault or failure setting; " + allAccounted + "; 120 parked",
+		exit:    3, line: "FAIL  inventory: 120 valid messages were parked without a fault or failure setting",
 	}.check(t)
 }

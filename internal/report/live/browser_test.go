@@ -234,7 +234,7 @@ func showsParts(look webtest.Display) func(*testing.T, *webtest.Browser) {
 		p.Await(`!document.getElementById('classes').hidden`)
 		const texts = `[...document.querySelectorAll(%q)].map((e) => [...e.children].map((c) => c.textContent).join(' ').trim())`
 		for selector, want := range map[string][]string{
-			"#thresholds tr.missed":        {"Latency p99 of c07 < 1s missed so far 7.00 s"},
+			"#thresholds tr.missed":        {"Latency p99 of c07 < 1 s missed so far 7.00 s"},
 			"#thresholds tbody tr + tr":    {"Retries = 0 met so far 0", hostile + " not known yet -"},
 			"#classes tr:nth-child(-n+2)":  {"Class offered latency p50 latency p99 oldest", "c07 100 1.00 ms 7.00 s 7.00 s", "c31 100 1.00 ms 31.0 s 31.0 s"},
 			"#queues tbody tr:first-child": {"q19 2 - - 19.0 s - -"},

@@ -68,7 +68,9 @@ func hangingBrokerPath(t *testing.T) string {
 	must.Do(t, errors.Join(os.Mkdir(dirs[0], 0o755), os.WriteFile(stub, []byte("#!/bin/sh\nexec sleep infinity\n"), 0o755)))
 	must.Do(t, errors.Join(os.Chmod(dirs[0], 0o755), os.Chmod(stub, 0o755))) // whatever the umask is
 	if root := suite.servers.Root; root != "" {
-		dirs = append(dirs, debian.Glob(root, "*/usr/bin")...)
+		for _, usr := range debian.Glob(root, "*/usr") { // the servers are found beside bin, which only Prometheus creates
+			dirs = append(dirs, filepath.Join(usr, "bin"))
+		}
 	}
 	return strings.Join(append(dirs, os.Getenv("PATH")), string(os.PathListSeparator))
 }

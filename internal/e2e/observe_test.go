@@ -87,8 +87,8 @@ func TestObserve_unobservedValuesAreNull(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			r := runObserved(t, "none", 3, setting, "thresholds=[messages.retries_scheduled<1, retry_storm.amplification<2, messages.applied==150]")
-			if ok := r.Thresholds; ok[0].OK || ok[1].OK || !ok[2].OK {
+			r := runObserved(t, "none", 5, setting, "thresholds=[messages.retries_scheduled<1, retry_storm.amplification<2, messages.applied==150]")
+			if ok := r.Thresholds; !ok[0].Undecided || !ok[1].Undecided || !ok[2].OK {
 				t.Errorf("thresholds %+v, want only that on applied messages met", ok)
 			}
 			var stored struct {

@@ -93,6 +93,7 @@ type Note struct {
 	Importance Importance
 	Label      string   // a word or two; a note for the screen needs one
 	Texts      []string // the most important first, since a full screen drops the last; empty ones are skipped
+	Brief      string   // stands for the texts on a full screen, which then keeps the note; may be empty
 	Code       []string // lines to copy, which are never wrapped or cut
 	Tone       Tone     // any other than Neutral sets the note in a box
 

@@ -233,3 +233,15 @@ func TestMarkdown_foldsOnlyTheRowsThatAreNotKept(t *testing.T) {
 		t.Errorf("open:\n%s\nfolded:\n%s", open, folded)
 	}
 }
+
+func TestScreen_keepsTheBriefFormOfANote(t *testing.T) {
+	t.Parallel()
+	d := &document.Document{Headline: "fine"}
+	section := d.Section("")
+	section.Add(document.Note{Importance: document.Important, Label: "Limit", Texts: []string{strings.Repeat("word ", 60)}, Brief: "pool"})
+	section.Note(document.Essential, "Fix", strings.Repeat("word ", 300))
+
+	if got := (document.Terminal{}).Screen(d); !strings.Contains(got, "  Limit  pool\n") || !strings.Contains(got, "Omitted: 1 note (Limit)") {
+		t.Errorf("want the brief form in\n%s", got)
+	}
+}

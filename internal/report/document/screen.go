@@ -89,6 +89,10 @@ func newPart(block Block) *part {
 		p.importance = b.Importance
 		p.items = len(b.texts())
 		p.fewest = 1
+		if b.Brief != "" {
+			p.fewest = 0
+			p.isKept = true
+		}
 	case Table:
 		p.label = "table"
 		p.importance = b.Importance
@@ -193,7 +197,11 @@ func (t Terminal) partLines(p *part) []string {
 	table, isTable := p.block.(Table)
 	if !isTable {
 		note, _ := p.block.(Note)
-		return t.noteLines(note, asParagraph(note.texts()[:p.shown]), p.labelWidth, t.width())
+		texts := note.texts()[:p.shown]
+		if p.shown == 0 {
+			texts = nonEmpty([]string{note.Brief})
+		}
+		return t.noteLines(note, asParagraph(texts), p.labelWidth, t.width())
 	}
 
 	if others := p.items - p.shown; others > 1 { // one row takes no more room than its count

@@ -110,7 +110,7 @@ func addLimit(s *document.Section, r *result.Result) {
 	case len(b.Faults) > 0: // the evidence names them
 		s.Note(document.Important, "Limit", b.Evidence)
 	default:
-		s.Note(document.Essential, "Limit", b.Name+". "+b.Evidence)
+		s.Add(document.Note{Importance: document.Important, Label: "Limit", Texts: []string{b.Name + ". " + b.Evidence}, Brief: b.Name})
 	}
 }
 
@@ -167,7 +167,7 @@ func hasNoisyTimings(r *result.Result) bool {
 func addMachine(s *document.Section, r *result.Result) {
 	switch {
 	case hasNoisyTimings(r):
-		s.Note(document.Essential, "Machine", "* noisy: "+describe.Noise(r))
+		s.Note(document.Important, "Machine", "* noisy: "+describe.Noise(r))
 	case describe.Noise(r) != "", r.Process.GOMAXPROCS == 0: // 0 if the run ended before its load
 	case r.Process.OthersShareOfMachine == nil:
 		s.Note(document.Useful, "Machine", "the load of other programs was "+result.NotMeasured)

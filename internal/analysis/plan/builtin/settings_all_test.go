@@ -137,6 +137,6 @@ func TestPlan_countsTheParkedMessagesOfADay(t *testing.T) {
 	plantest.WantText(t, planned(t, req, p, from(t, p, "one")), "MET", "retry.attempts=5", "4 messages a day would fail all of their attempts")
 	req.KeysSetByUser = []string{"retry.attempts"}
 	made := planned(t, req, p, from(t, p, "one"))
-	plantest.WantText(t, made, "MISSED", "messages.parked==0, expected 4")
+	plantest.WantText(t, made, "MISSED", "Messages parked 4 = 0 missed")
 	plantest.Near(t, "parked per day", *made.Simulated.ParkedPerDay, 3.888, 0.001)
 }

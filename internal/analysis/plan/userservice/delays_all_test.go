@@ -39,7 +39,7 @@ func TestServiceOutage_verifiesShortened(t *testing.T) {
 		age := made.Verification.Rows[0]
 		plantest.Near(t, "measured, in production time", *age.Measured, measuredAge/0.18, 0.001)
 		plantest.Near(t, "predicted, in production time", *age.Predicted, 250, 0.01)
-		plantest.WantText(t, made.Plan, "in a run", result.DurationText(measuredAge/0.18))
+		plantest.WantText(t, made.Plan, "in the run", result.DurationText(measuredAge/0.18))
 		if made.Verdict() != want {
 			t.Errorf("want %s:\n%s", want, plantest.Text(made.Plan))
 		}

@@ -47,7 +47,7 @@ func TestFleet_verdicts(t *testing.T) {
 			r.Service.Attempts.Retries = []result.ServiceRetry{{MinHeldSeconds: 1}, {MinHeldSeconds: 2}, {MinHeldSeconds: 4}, {MinHeldSeconds: 8}}
 		})), []string{"UNDECIDED", "backs off in its own process"}},
 		"instances that clash": {nil, []plan.Run{fleetRun(t, 1, 100), with(fleetRun(t, 2, 90), func(r *result.Result) { r.Service.Exits = []result.ServiceExit{{Status: new(1)}} })},
-			[]string{"UNDECIDED", "excluded: at-2: an instance crashed"}},
+			[]string{"UNDECIDED", "Excluded at-2: an instance crashed"}},
 		"retries at the end of the queue": {nil, usual(republished), []string{"UNDECIDED", "11 instances may", "publishes its messages again at once"}},
 		"a day":                           {func(r *plan.Request) { r.Peak, r.PeakFor, r.Outage, r.Day = 0, 0, 0, []float64{1, 6, 2} }, usual(), []string{"MET", "MET  7 instances are enough: ", "a day of up to 600 msg/s"}},
 		"a recording":                     {func(r *plan.Request) { r.Peak, r.PeakFor, r.Outage, r.Traffic = 0, 0, 0, recorded }, usual(), []string{"MET", "MET  2 instances are enough: ", "recorded traffic of 2 min"}},

@@ -60,10 +60,10 @@ func TestRetryStyles(t *testing.T) {
 	shortTTL := changed([]plan.Run{retrying(t, "slow", 500, 25), shortOutage(t)}, func(r *result.Result) { r.Service.Path.Limits.TTLSeconds = 1 })
 	steady := plan.Request{Rate: 150, Outage: 10 * time.Minute}
 	checkCases(t, map[string]planCase{
-		"it only rejects":               {limitStorm(ask(10*time.Minute, "20m", "topology.tiers=[30s]", "retry.attempts=5")), rejecting, []string{"MET", "A delay of 5m"}},
-		"no delay ends with the outage": {ask(10*time.Minute, "15m", "topology.tiers=[10m]", "retry.attempts=5"), rejecting, []string{"MET", "A delay of 2m"}},
+		"it only rejects":               {limitStorm(ask(10*time.Minute, "20m", "topology.tiers=[30s]", "retry.attempts=5")), rejecting, []string{"MET", "with a delay of 5m"}},
+		"no delay ends with the outage": {ask(10*time.Minute, "15m", "topology.tiers=[10m]", "retry.attempts=5"), rejecting, []string{"MET", "with a delay of 2m"}},
 		"a storm is named":              {ask(10*time.Minute, "20m", "topology.tiers=[30s]", "retry.attempts=5"), rejecting, []string{"MET", "multiply the load on the dependency by 1"}},
-		"delays in one queue":           {ask(100*time.Second, "10m"), expiring(1), []string{"UNDECIDED", "the delays of 10s, 1m wait in one queue", "A delay of 5m with"}},
+		"delays in one queue":           {ask(100*time.Second, "10m"), expiring(1), []string{"UNDECIDED", "the delays of 10s, 1m wait in one queue", "with a delay of 5m: "}},
 		"a queue for each":              {ask(100*time.Second, "10m"), expiring(2), []string{"MET", "The current instance is enough: ", "topology.tiers [10s, 1m] [10s, 1m] unchanged"}},
 		"a TTL that they reach":         {ask(100*time.Second, "10m"), shortTTL, []string{"UNDECIDED", "with the current settings, messages expire at the work queue's TTL of 1 s"}},
 		"it never gave up":              {ask(100*time.Second, "10m"), neverParks, []string{"MET", "The current instance is enough: ", "topology.tiers [10s, 1m] [10s, 1m] unchanged", " at least 4 attempts"}},

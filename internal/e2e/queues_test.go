@@ -69,7 +69,7 @@ func TestQueues_redriveReturnsEachToItsOwn(t *testing.T) {
 
 func TestQueues_auditReadsEach(t *testing.T) {
 	t.Parallel()
-	args := short(set("topology.queues=[{name: q, count: 5, workers: {count: 1, prefetch: 1, rate_limit: 5}}]", "drain.timeout=1ms", "expect={queued: any, shed: any, confirmed_shortage: any, busy_machine: true}")...)
+	args := short(set("topology.queues=[{name: q, count: 5, workers: {count: 1, prefetch: 1, rate_limit: 5}}]", "drain.timeout=1ms", "expect={queued: any, confirmed_shortage: any, busy_machine: true}")...)
 	r := runProfile(t, sharedServers(t).call(args...), 0)
 	if m := r.Messages; len(m.Queues) != 5 || m.QueuedAtEnd == 0 || m.QueuedAtEnd+m.Applied < m.Confirmed {
 		t.Errorf("the audit found %+v:\n%s", m.Queues, r.stdout)

@@ -358,7 +358,7 @@ var keyTable = withQueueBreakerKeys(withClassKeys([]Field{
 	{Path: "network.database_delay", Doc: "Latency added to every round trip to the database, like network.broker_delay.", Default: "0s", Range: from(0, 10)},
 
 	{Path: "drain", Doc: "The phase after the load, in which the consumers work off the backlog."},
-	{Path: "drain.timeout", Doc: "Maximum time to wait for the backlog to drain.", Default: "60s", Range: above(0, maxSeconds)},
+	{Path: "drain.timeout", Doc: "Maximum time to wait for the backlog to drain. Before that, the publishers get as long to finish, and at least 1 s.", Default: "60s", Range: above(0, maxSeconds)},
 
 	{Path: "redrive", Doc: "Optional phase after the drain: parked messages are moved back to the work queue, each with a new retry budget, and processed."},
 	{Path: "redrive.rate", Doc: "Rate at which parked messages are moved back. 0 disables the redrive.", Unit: "messages/s", Default: "0", Range: from(0, 1_000_000)},

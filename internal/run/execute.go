@@ -164,6 +164,9 @@ func (r *run) offer(offerCtx, sendCtx context.Context, abandonUnconfirmed contex
 	r.phases = append(r.phases, r.loadPhases(loadStart, r.OfferedUntil)...)
 }
 
+// minConfirmWait keeps a short drain.timeout from shedding the last messages on a slow machine.
+const minConfirmWait = time.Second
+
 // limitConfirmWait gives the publishers drain.timeout, from the end of the load, to get a final
 // outcome for every message. An unreachable broker thus cannot block the run forever. --max-time
 // counts as exceeded only if it expired before the schedule ended.
@@ -172,7 +175,7 @@ func (r *run) limitConfirmWait(offerCtx, sendCtx context.Context, abandonUnconfi
 	r.OutOfTime = errors.Is(context.Cause(offerCtx), errOutOfTime)
 	r.OfferedUntil = r.clock.Now()
 	r.monitor.EnterPhase(lifecycle.PhaseDrain)
-	if r.serverExits.anyExited() || broker.Wait(sendCtx, r.Profile.Drain.Timeout) {
+	if r.serverExits.anyExited() || broker.Wait(sendCtx, max(r.Profile.Drain.Timeout, minConfirmWait)) {
 		abandonUnconfirmed()
 	}
 }

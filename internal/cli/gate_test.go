@@ -285,7 +285,7 @@ func TestCompare_comparesFirstDirectoryWithEachOther(t *testing.T) {
 	t.Parallel()
 	g := newGateFixture(t)
 	code, out, errs := runCommand(t, "", "compare", g.same, g.slowed, filepath.Join(g.slowed, "03"))
-	if code != result.ExitInvalid || strings.Count(out, "\n  B  ") != 2 || !strings.Contains(out, "  worse\n") || !strings.Contains(out, "10 and 1 runs are too few") {
+	if code != result.ExitInvalid || strings.Count(out, "\n  B  ") != 2 || !strings.Contains(out, "  worse  ") || !strings.Contains(out, "10 and 1 runs are too few") {
 		t.Errorf("exit %d\n%s%s", code, out, errs)
 	}
 }

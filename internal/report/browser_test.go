@@ -51,7 +51,7 @@ func TestPagesInABrowser(t *testing.T) {
 		if text := webtest.Eval[string](p, `document.querySelector('#curves .legend').innerText`); strings.Contains(text, "max") {
 			t.Errorf("the end of a percentile curve is called the maximum: %q", text)
 		}
-		if top := webtest.Eval[float64](p, `document.querySelector('.chart').getBoundingClientRect().top`); top > 750 {
+		if top := webtest.Eval[float64](p, `document.querySelector('.chart').getBoundingClientRect().top`); top > 600 {
 			t.Errorf("the first chart begins %v pixels down, below the first screen", top)
 		}
 		isForEverybody(t, p, "report")

@@ -87,7 +87,7 @@ func TestCapacity_isARowWithItsLossAndItsLimit(t *testing.T) {
 	t.Parallel()
 	runs := 0
 	r := must.Get(gated(t, gate.Gate{Drain: drains([]float64{300, 300, 300}, []float64{210, 210, 210}, &runs)}, nil))(t)
-	if want := "Capacity 300 210 +30.0 % 10.0 % fail"; !strings.Contains(strings.Join(strings.Fields(screenOf(r)), " "), want) {
+	if want := "Capacity fail 300 210 +30.0 % 10.0 %"; !strings.Contains(strings.Join(strings.Fields(screenOf(r)), " "), want) {
 		t.Errorf("no %q in\n%s", want, screenOf(r))
 	}
 

@@ -2,6 +2,7 @@ package gate_test
 
 import (
 	"encoding/json"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -149,7 +150,7 @@ func TestTails_decideNothingBesideChosenMetrics(t *testing.T) {
 	g := gate.Gate{Policy: gate.Default(), Metrics: []compare.Metric{{Path: "rates.applied_per_second"}}}
 	was, now := compare.Side{Runs: gatetest.StormRuns(10, gatetest.MildStorm, 0, 1)}, compare.Side{Runs: gatetest.StormRuns(10, gatetest.Storm{P99: 5.6, Age: 5.7, Size: 50, Recovery: 5.4}, 0, 2)}
 	r := must.Get(g.Judge(was, now, true))(t)
-	if want := "info  5.60 s, up from"; r.Status != gate.Pass || !strings.Contains(fullTextOf(r), want) {
+	if want := regexp.MustCompile(`Latency p99 +info .* 5\.60 s, up from`); r.Status != gate.Pass || !want.MatchString(fullTextOf(r)) {
 		t.Errorf("want a pass and %q in\n%s", want, fullTextOf(r))
 	}
 }

@@ -41,7 +41,7 @@ type page struct {
 
 	Style    template.CSS
 	Policy   string // Content-Security-Policy: only the page's own script, and no external resources
-	Contents []Link // with the ids of headings
+	Contents []Link // with the ids of headings; it follows the opening, which has the answer
 	Parts    []pagePart
 }
 

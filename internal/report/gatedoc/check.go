@@ -82,8 +82,9 @@ func (c *check) stateReason() string {
 	return c.Reason
 }
 
-func (c *check) unstatedReason() string {
-	if c.isStated {
+// rowReason returns the reason for a table, which repeats only that of a failure.
+func (c *check) rowReason() string {
+	if c.isStated && c.Status != gate.Fail && c.Status != gate.Broken {
 		return ""
 	}
 	return c.Reason

@@ -160,10 +160,10 @@ func tableOf(t *testing.T, c *compare.Comparison) (rows []string) {
 
 func TestComparison_leadsWithTheMeasures(t *testing.T) {
 	t.Parallel()
-	const undecided = " unknown 1.000 undecided"
-	age, confirm := "Oldest-message age 4.00 s 4.00 s 0.0 %"+undecided, "Confirm latency p99 20.0 ms 20.0 ms 0.0 %"+undecided
-	storm, inbox := "Retry storm size 200/s 100/s -50.0 %"+undecided, "Inbox throughput 100/s 50/s -50.0 %"+undecided
-	recovery, parked := "Recovery time 2.00 s 2.00 s 0.0 %"+undecided, "Messages parked 0 0 0.0 %"+undecided
+	row := func(name, values string) string { return name + " undecided " + values + " unknown 1.000" }
+	age, confirm := row("Oldest-message age", "4.00 s 4.00 s 0.0 %"), row("Confirm latency p99", "20.0 ms 20.0 ms 0.0 %")
+	storm, inbox := row("Retry storm size", "200/s 100/s -50.0 %"), row("Inbox throughput", "100/s 50/s -50.0 %")
+	recovery, parked := row("Recovery time", "2.00 s 2.00 s 0.0 %"), row("Messages parked", "0 0 0.0 %")
 	for name, c := range map[string]struct {
 		change func(a, b *result.Result)
 		want   []string
@@ -171,11 +171,11 @@ func TestComparison_leadsWithTheMeasures(t *testing.T) {
 		"a fault":  {func(_, _ *result.Result) {}, []string{age, confirm, storm, inbox, recovery, parked}},
 		"no fault": {func(a, b *result.Result) { a.Faults, b.Faults = nil, nil }, []string{age, confirm, storm, inbox}},
 		"no recovery": {func(_, b *result.Result) { b.RetryStorm.RecoverySeconds = nil },
-			[]string{age, confirm, storm, inbox, "Recovery time 2.00 s - - - - unknown no recovery was seen in 1 of 1 runs of b", parked}},
+			[]string{age, confirm, storm, inbox, "Recovery time unknown 2.00 s - - - - no recovery was seen in 1 of 1 runs of b", parked}},
 		"a fault on one side": {func(a, _ *result.Result) { a.Faults, a.RetryStorm.RecoverySeconds = nil, nil },
-			[]string{age, confirm, storm, inbox, "Recovery time - 2.00 s - - - unknown a had no fault", parked}},
+			[]string{age, confirm, storm, inbox, "Recovery time unknown - 2.00 s - - - a had no fault", parked}},
 		"an older run": {func(a, _ *result.Result) { a.RetryStorm.SmoothedPerSecond = nil },
-			[]string{age, confirm, "Unsmoothed retry storm size 600/s 600/s 0.0 %" + undecided, inbox, recovery, parked}},
+			[]string{age, confirm, row("Unsmoothed retry storm size", "600/s 600/s 0.0 %"), inbox, recovery, parked}},
 	} {
 		a, b := outageSide("a", 1, 200, 1), outageSide("b", 1, 100, 2)
 		c.change(a.Runs[0], b.Runs[0])

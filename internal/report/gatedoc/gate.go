@@ -138,7 +138,7 @@ func (b *builder) addLimitations(s *document.Section) {
 	case b.Machine.Noisy > 0:
 		s.Note(document.Useful, "Machine", machine)
 	}
-	s.Note(document.Useful, "Confidence", b.certainty())
+	s.Note(document.Important, "Confidence", b.certainty())
 
 	// The headline does not name what is out of scope.
 	s.Note(document.Essential, "Not checked", b.byReason(b.where(func(c *check) bool { return c.isUnmade() && c.IsOutOfScope }))...)
@@ -151,11 +151,8 @@ func (b *builder) addLimitations(s *document.Section) {
 	})
 	s.Note(document.Useful, "Notes", append(state(reservations), b.Warnings.Main()...)...)
 
-	stated := []compare.Topic{compare.OfResults, compare.OfTooFewRuns} // a check reports too few runs
-	if b.Machine.Invalid > 0 {
-		stated = append(stated, compare.OfBusyMachine)
-	}
-	s.Note(document.Detail, "Warnings", b.Warnings.TextsWithout(stated...)...)
+	// A check reports too few runs, and the note Machine the noisy ones.
+	s.Note(document.Detail, "Warnings", b.Warnings.TextsWithout(compare.OfResults, compare.OfTooFewRuns, compare.OfBusyMachine)...)
 }
 
 // checkNames has the checks whose names in answer.json do not explain themselves.
@@ -166,12 +163,12 @@ var checkNames = map[string]string{
 	"valid runs": "Valid runs of the candidate",
 }
 
-// checksTable lists the checks other than metrics, with the reasons that the opening lacks.
+// checksTable lists the checks other than metrics.
 func (b *builder) checksTable() document.Table {
 	t := document.Table{Head: []string{"check", "outcome", "reason"}}
 	for _, c := range b.where(func(c *check) bool { return c.metric == nil }) {
 		name := document.Cell{Text: cmp.Or(checkNames[c.Name], c.title())}
-		t.Rows = append(t.Rows, []document.Cell{name, outcomeCell(string(c.Status)), document.Prose(c.unstatedReason())})
+		t.Rows = append(t.Rows, []document.Cell{name, outcomeCell(string(c.Status)), document.Prose(c.rowReason())})
 	}
 	return t.WithoutEmptyColumns()
 }

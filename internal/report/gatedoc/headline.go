@@ -9,6 +9,7 @@ import (
 
 	"spillway/internal/analysis/format"
 	"spillway/internal/analysis/gate"
+	"spillway/internal/report/document"
 	"spillway/internal/report/words"
 	"spillway/internal/result"
 )
@@ -170,26 +171,40 @@ func (b *builder) uncheckedClause() string {
 	return result.NotCheckedClause(names)
 }
 
-// certainty describes the confidence in a pass or a regression. It is "" for other verdicts.
+// certainty describes the confidence in a pass or a failure. It is "" for other verdicts.
 func (b *builder) certainty() string {
 	pairs := len(b.Baseline.Dirs)
-	sample := fmt.Sprintf("%d pairs", pairs)
+	sample := result.Plural(pairs, "pair")
 	if !b.Paired {
 		sample = fmt.Sprintf("%d recorded runs and %d new ones", pairs, len(b.Candidate.Dirs))
 	}
 
-	switch c := b.Confidence; c.Basis {
-	case gate.ByCounts:
+	switch c := b.Confidence; {
+	case c.Basis == gate.ByCounts:
 		return "based on " + sample + "; the limits are those that their noise allows"
-	case gate.BySequentialTest:
+	case c.Basis == gate.BySequentialTest:
 		return fmt.Sprintf("high after %s; a regression beyond the limits has at most a %.0f %% chance of such a result", sample, 100*c.Risk)
-	case gate.ByMedians:
+	case c.Basis == gate.ByMedians:
 		return "based on the medians of " + sample + "; run-to-run noise is up to " + words.Or("unknown", c.Noise, format.Magnitude)
-	case gate.ByPairs:
-		return fmt.Sprintf("%s was worse in %d of %s", result.NameOf(c.Metric), c.WorsePairs, sample)
-	case gate.BySignificance:
+	case c.Basis == gate.ByPairs:
+		return fmt.Sprintf("%s was worse in %d of %s%s", result.NameOf(c.Metric), c.WorsePairs, sample, b.intervalSuffix(c.Metric))
+	case b.Capacity != nil && len(b.ofKind(gate.KindCapacity, gate.Fail)) > 0:
+		return "the loss of capacity repeated over " + result.Plural(len(b.Capacity.Baseline.Dirs), "pair") + " of runs with a backlog"
+	case c.Basis == gate.BySignificance:
 		return "the difference is significant over " + sample
+	case b.Status == gate.Fail, b.Status == gate.Broken:
+		return "the failure was observed in the runs, not estimated from timings"
 	default:
 		return ""
 	}
+}
+
+// intervalSuffix gives the interval of a metric's change, or is "" if the pairs are too few for one.
+func (b *builder) intervalSuffix(metric string) string {
+	for _, m := range b.Metrics {
+		if interval := intervalText(&m.RowSummary); m.Metric == metric && interval != document.NoValue {
+			return " (" + b.Interval + ": " + interval + ")"
+		}
+	}
+	return ""
 }

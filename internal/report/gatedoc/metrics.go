@@ -25,7 +25,6 @@ func (b *builder) limitsTable() document.Table {
 		switch row := b.limitRow(c); {
 		case row == nil:
 		case slices.Contains([]gate.Status{gate.Fail, gate.Invalid, gate.Undecided, gate.Accepted}, c.Status):
-			row[0].Tone = toneOf(string(c.Status)) // a phone shows the outcome only after scrolling
 			open = append(open, row)
 		case c.metric == nil, isMeasure(c.Name):
 			main = append(main, row)
@@ -37,10 +36,10 @@ func (b *builder) limitsTable() document.Table {
 	kept := min(len(open), maxFailuresKept)
 	t := document.Table{
 		Importance: document.Useful,
-		Head:       []string{"metric", "baseline", "candidate", "worse by", "allowed", "outcome"},
+		Head:       []string{"metric", "outcome", "baseline", "candidate", "worse by", "allowed"},
 		Rows:       slices.Concat(open[:kept], main, open[kept:], rest),
 		KeptRows:   kept + len(main),
-		Optional:   []int{4, 1, 2, 3},
+		Optional:   []int{5, 2, 3, 4},
 		Hint:       "Baseline and candidate are the medians of their runs.",
 	}
 	if b.Paired {
@@ -62,7 +61,7 @@ func (b *builder) limitRow(c *check) []document.Cell {
 	default:
 		return nil
 	}
-	return append(row, outcomeCell(string(c.Status)))
+	return slices.Insert(row, 1, outcomeCell(string(c.Status)))
 }
 
 func isMeasure(path string) bool {
@@ -81,7 +80,7 @@ func (c *check) isRemarkable() bool {
 func (b *builder) judgedMetrics() (metrics []gate.MetricAnswer) {
 	for _, c := range b.where(func(c *check) bool { return c.metric != nil }) {
 		m := *c.metric
-		m.Reason = c.unstatedReason()
+		m.Reason = c.rowReason()
 		m.P = nil // the gate also decides by other tests
 		if !b.IsComparable() {
 			m.Outcome = "not judged"

@@ -44,7 +44,7 @@ func outcomeCell(outcome string) document.Cell {
 
 // table lists the medians of the rows, and the statistics of their changes.
 func (s *sides) table(rows []compare.RowSummary) document.Table {
-	t := document.Table{Head: []string{"metric", s.nameA, s.nameB, "change", s.interval, "noise", "p", "outcome", "reason"}}
+	t := document.Table{Head: []string{"metric", "outcome", s.nameA, s.nameB, "change", s.interval, "noise", "p", "reason"}}
 	for _, r := range rows {
 		change := document.NoValue
 		noise := document.NoValue
@@ -55,7 +55,7 @@ func (s *sides) table(rows []compare.RowSummary) document.Table {
 
 		p := words.OrDash(r.P, func(p float64) string { return fmt.Sprintf("%.3f", p) })
 		cells := document.Cells(result.NameOf(r.Metric), valueText(r.Metric, r.A), valueText(r.Metric, r.B), change, intervalText(&r), noise, p)
-		t.Rows = append(t.Rows, append(cells, outcomeCell(r.Outcome), document.Prose(r.Reason)))
+		t.Rows = append(t.Rows, append(slices.Insert(cells, 1, outcomeCell(r.Outcome)), document.Prose(r.Reason)))
 	}
 	return t.WithoutEmptyColumns()
 }

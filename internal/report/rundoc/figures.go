@@ -85,7 +85,7 @@ func ifSet(text *string) *string {
 	return text
 }
 
-// markedIfNoisy appends the star that the note Machine explains.
+// markedIfNoisy appends the star that the note Confidence explains.
 func markedIfNoisy(r *result.Result, timing string) string {
 	if hasNoisyTimings(r) && timing != result.NotMeasured && timing != "" {
 		return timing + " *"

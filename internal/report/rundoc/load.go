@@ -35,15 +35,11 @@ func sentLess(r *result.Result) bool {
 func loadText(r *result.Result, p *profile.Profile) string {
 	load := ""
 	if offered := r.Rates.Offered; offered != nil && !p.Load.BacklogOnly() {
-		seconds := phaseSeconds(r, "load")
-		if planned := p.Load.Duration.Seconds(); math.Abs(planned-seconds) < 1 { // the phase ends with the last arrival
-			seconds = planned
-		}
 		unit := "msg/s"
 		if r.Requests != nil {
 			unit = "requests/s"
 		}
-		load = result.NumberText(*offered) + " " + unit + " for " + result.DurationText(seconds)
+		load = result.NumberText(*offered) + " " + unit + " for " + result.DurationText(loadSeconds(r))
 		if sentLess(r) {
 			load = "only " + result.NumberText(*r.Rates.Confirmed) + " msg/s sent and confirmed, of the offered " + load
 		}
@@ -90,6 +86,15 @@ func prefetchText(n int) string {
 		return "unlimited prefetch"
 	}
 	return "prefetch " + result.CountText(int64(n))
+}
+
+// loadSeconds returns the length of the measured load.
+func loadSeconds(r *result.Result) float64 {
+	seconds := phaseSeconds(r, "load")
+	if planned := profile.Recorded(r.Profile).Load.Duration.Seconds(); math.Abs(planned-seconds) < 1 { // the phase ends with the last arrival
+		return planned
+	}
+	return seconds
 }
 
 // phaseSeconds returns the length of a phase, or 0 if the run had none.

@@ -28,7 +28,7 @@ func addOpening(s *document.Section, run *Run) {
 	addLimit(s, r)
 	addAdvice(s, r)
 	addRanked(s, document.Note{Label: "Warning", Texts: warningTexts(r)}, 1)
-	addMachine(s, r)
+	addConfidence(s, r)
 }
 
 // addRanked adds a note of which no screen drops the first texts, and any may drop the others.
@@ -164,15 +164,26 @@ func hasNoisyTimings(r *result.Result) bool {
 	return !isProblem && describe.Noise(r) != ""
 }
 
-func addMachine(s *document.Section, r *result.Result) {
+// addConfidence says what the timings rest on, and whether other programs have disturbed them.
+func addConfidence(s *document.Section, r *result.Result) {
+	basis := "timings of one run"
+	if l := cmp.Or(r.Latency.Response, r.Latency.Sojourn, r.Latency.Confirm); l != nil {
+		basis += ": " + result.Plural(int(l.Count), "sample")
+	}
+	if profile.Recorded(r.Profile).Load.BacklogOnly() {
+		basis += " of a backlog"
+	} else if seconds := loadSeconds(r); seconds > 0 {
+		basis += " in " + result.DurationText(seconds)
+	}
+
 	switch {
 	case hasNoisyTimings(r):
-		s.Note(document.Important, "Machine", "* noisy: "+describe.Noise(r))
-	case describe.Noise(r) != "", r.Process.GOMAXPROCS == 0: // 0 if the run ended before its load
+		s.Note(document.Important, "Confidence", basis+"; * noisy: "+describe.Noise(r))
+	case describe.Noise(r) != "", r.Process.GOMAXPROCS == 0: // the noise is a problem, or the run ended before its load
 	case r.Process.OthersShareOfMachine == nil:
-		s.Note(document.Useful, "Machine", "the load of other programs was "+result.NotMeasured)
+		s.Note(document.Useful, "Confidence", basis+"; noise "+result.NotMeasured)
 	default:
-		s.Note(document.Useful, "Machine", cmp.Or(describe.OtherPrograms(r, describe.MinOthersShare), "no interference was detected"))
+		s.Note(document.Useful, "Confidence", basis+"; "+cmp.Or(describe.OtherPrograms(r, describe.MinOthersShare), "quiet machine"))
 	}
 }
 

@@ -135,7 +135,7 @@ func TestAnswerAndSummary_showSettledRateOnlyIfItDiffers(t *testing.T) {
 
 func TestAnswer_callsOnlyMeasuredMachineQuiet(t *testing.T) {
 	t.Parallel()
-	for share, want := range map[*float64]string{nil: "the load of other programs was not measured", new(0.1): "no interference was detected"} {
+	for share, want := range map[*float64]string{nil: "; noise not measured", new(0.1): "; quiet machine"} {
 		r := calmService(t)
 		if r.Process.OthersShareOfMachine = share; !strings.Contains(screenOf(r, 80), want) {
 			t.Errorf("want %q in\n%s", want, screenOf(r, 80))

@@ -126,9 +126,22 @@ func addComparison(s *document.Section, a answer, columns []column) {
 	}
 
 	s.Add(figures)
-	if !hasCurrent && len(a.Current) > 0 {
+	switch {
+	case !hasCurrent && len(a.Current) > 0:
 		s.Note(document.Useful, "Current", "no cell has the current settings, so they were not measured")
+	case hasCurrent && a.decision == sweep.Undecided && passesEverywhere(a, current):
+		s.Note(document.Essential, "Current", "the current settings ("+cellsText(current)+") meet the limits")
 	}
+}
+
+// passesEverywhere reports whether the settings of a cell have passed under every condition.
+func passesEverywhere(a answer, cell int) bool {
+	for other, row := range a.Rows {
+		if a.SettingsText(other) == a.SettingsText(cell) && (!row.Eligible || row.Broken || row.GaveUp()) {
+			return false
+		}
+	}
+	return true
 }
 
 // comparedCell returns a cell of the best setting, under a condition that rules out the current one if there is any.

@@ -133,6 +133,18 @@ func TestBuild_comparesEveryObjectiveWithTheCurrentSettings(t *testing.T) {
 	golden.Equal(t, "current.screen.txt", doctest.Screen(t, must.Get(s.Go(t.Context()))(t)))
 }
 
+func TestBuild_undecidedSaysIfTheCurrentSettingsMeetTheLimits(t *testing.T) {
+	t.Parallel()
+	r := sweeptest.Report([]profile.Axis{sweeptest.Delay}, sweeptest.Parks(7), sweeptest.Measured(500, 20, 1), sweeptest.Measured(500, 21, 1))
+	sweeptest.Final(t, r, 1.1, 0.9)
+	for cell, want := range []bool{false, true, true} {
+		r.Current = []sweep.Current{{Key: sweeptest.Delay.Key, Value: sweeptest.Delay.Values[cell]}}
+		if screen := doctest.Screen(t, r); strings.Contains(screen, "meet the limits") != want {
+			t.Errorf("cell %d is the current one:\n%s", cell+1, screen)
+		}
+	}
+}
+
 func TestBuild_givesEveryCellAProductionTime(t *testing.T) {
 	t.Parallel()
 	r := sweeptest.Report([]profile.Axis{sweeptest.Delay}, sweeptest.Parks(0), sweeptest.Parks(0), sweeptest.Parks(0))

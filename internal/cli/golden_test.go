@@ -20,6 +20,7 @@ import (
 	"spillway/internal/result"
 	"spillway/internal/sys/buildinfo"
 	"spillway/internal/sys/owned"
+	"spillway/internal/testutil/golden"
 	"spillway/internal/testutil/must"
 )
 
@@ -74,27 +75,18 @@ type goldenCase struct {
 var goldenCases = []goldenCase{
 	{"run-hdr", "report run --format hdr", ""},
 	{"run-openmetrics", "report run --format openmetrics", ""},
-	{"run-explain", "explain run", ""},
-	{"fault-markdown", "report fault --format markdown", ""},
-	{"duplicates-text", "report duplicates", ""},
 	{"duplicates-json", "report duplicates --format json", ""},
-	{"duplicates-explain", "explain duplicates", ""},
 	{"duplicates-explain-json", "explain duplicates --json", ""},
-	{"duplicates-timeline", "explain duplicates 14", ""},
 	{"duplicates-timeline-json", "explain duplicates 14 --json", ""},
-	{"requests-text", "report requests", ""},
 	{"requests-json", "report requests --format json", ""},
-	{"requests-explain", "explain requests", ""},
-	{"requests-timeline", "explain requests 30", ""},
 	{"runs-csv", "report run fault service duplicates requests --format csv", ""},
-	{"runs-markdown", "report run fault duplicates --format markdown", ""},
 
 	{"drills-text", "report drills", ""},
 	{"drills-csv", "report drills --format csv", ""},
 	{"drills-json", "report drills --format json", ""},
 	{"builtin-text", "report builtin", ""},
 
-	{"gate-screen", storedGate + " --markdown gate.md --junit gate.xml --bench gate.bench --csv gate.csv", "gate.md gate.xml gate.bench gate.csv"},
+	{"gate-files", storedGate + " --junit gate.xml --bench gate.bench --csv gate.csv", "gate.xml gate.bench gate.csv"},
 	{"gate-json", storedGate + " --json", ""},
 	{"gate-pass", "gate --against gate/b --results gate/a -o out --undecided pass --junit gate.xml", "gate.xml"},
 	{"gate-broken", "gate --against service --results duplicates -o out --junit gate.xml", "gate.xml"},
@@ -128,8 +120,6 @@ var goldenCases = []goldenCase{
 
 	{"retries-report", "report retry-plan", ""},
 
-	{"compare-paired", "compare --paired gate/a gate/b -o out", ""},
-	{"compare-single", "compare run fault -o out", ""},
 	{"compare-json", "compare --paired gate/a gate/b -o out --json", ""},
 	{"compare-report", "report comparison", ""},
 }
@@ -138,8 +128,8 @@ var goldenCases = []goldenCase{
 // working directory and an empty environment.
 const childVariable = "GOLDEN_TEST_CHILD"
 
-// TestGolden pins every output that the command line renders from stored files. To record the
-// output of another build, except that of search and sweep:
+// TestGolden pins the machine formats, and the reports of earlier releases. The builders in internal/report pin
+// the other texts. To record the output of another build, except that of search and sweep:
 //
 //	go test -tags servers,all ./internal/cli -run 'TestGolden(_long.*)?$' -update -binary /path/to/spillway
 func TestGolden(t *testing.T) {
@@ -193,6 +183,9 @@ func (c goldenCase) run(t *testing.T, serverAddress string) string {
 
 	var output strings.Builder
 	fmt.Fprintf(&output, "$ spillway %s\nexit code %d\n", c.args, cmd.ProcessState.ExitCode())
+	if strings.HasPrefix(c.name, "gate-") && c.files != "" { // the golden files of gatedoc have the screen
+		stdout.Reset()
+	}
 	fmt.Fprintf(&output, "-- stdout --\n%s-- stderr --\n%s", &stdout, withoutProgress(stderr.String()))
 	for name := range strings.FieldsSeq(c.files) {
 		text, err := os.ReadFile(filepath.Join(dir, name))
@@ -259,7 +252,7 @@ func withoutBundles(output string) string {
 func equalGolden(t *testing.T, name, output string) {
 	t.Helper()
 	path := filepath.Join("testdata", "golden", name+".txt")
-	if *update {
+	if golden.IsUpdating() {
 		must.Do(t, os.WriteFile(path, []byte(output), 0o644))
 	}
 	got := strings.SplitAfter(output, "\n")

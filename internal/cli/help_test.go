@@ -13,6 +13,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"spillway/internal/result"
+	"spillway/internal/testutil/golden"
 	"spillway/internal/testutil/must"
 )
 
@@ -106,7 +107,7 @@ func TestCommandsPageIsTheCommittedOne(t *testing.T) {
 	t.Parallel()
 	const path = "../../docs/reference/commands.md"
 	page := commandsPage(t)
-	if *update {
+	if golden.IsUpdating() {
 		must.Do(t, os.WriteFile(path, []byte(page), 0o644))
 	}
 	if string(must.Get(os.ReadFile(path))(t)) != page {

@@ -1,7 +1,6 @@
 package cli
 
 import (
-	"flag"
 	"fmt"
 	"os"
 	"reflect"
@@ -23,12 +22,11 @@ import (
 	"spillway/internal/profile"
 	"spillway/internal/result"
 	"spillway/internal/result/journal"
+	"spillway/internal/testutil/golden"
 	"spillway/internal/testutil/must"
 	"spillway/profiles"
 	"spillway/workers/retry"
 )
-
-var update = flag.Bool("update", false, "rewrite testdata/names.txt, the golden files and docs/reference/commands.md")
 
 // TestNamesSnapshot compares the names that users write into scripts, profiles, queries and
 // thresholds with testdata/names.txt, so that a change to them shows in review.
@@ -39,7 +37,7 @@ func TestNamesSnapshot(t *testing.T) {
 	slices.Sort(names)
 	names = slices.Compact(names)
 
-	if *update {
+	if golden.IsUpdating() {
 		must.Do(t, os.WriteFile(file, []byte(strings.Join(names, "\n")+"\n"), 0o644))
 		return
 	}

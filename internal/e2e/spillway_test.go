@@ -19,9 +19,9 @@ import (
 	"time"
 
 	"spillway/internal/report/document"
+	"spillway/internal/report/document/documenttest"
 	"spillway/internal/report/rundoc"
 	"spillway/internal/result"
-	"spillway/internal/result/describe"
 	"spillway/internal/sys/child"
 	"spillway/internal/testutil/must"
 	"spillway/internal/upgrade"
@@ -256,9 +256,9 @@ func readRun(t *testing.T, end exitResult, dir string, want int) run {
 	if strings.Contains(end.output(), "starting the load with ") {
 		t.Errorf("the load waited for connections that nobody makes:\n%s", end.output())
 	}
-	answer := document.Terminal{Columns: 80}.Screen(rundoc.Document(&rundoc.Run{Result: res}))
-	mayGrow := len(describe.Problems(res)) > 1 // no screen leaves out a miss
-	if (strings.Count(answer, "\n") > document.ScreenLines && !mayGrow) || !strings.HasPrefix(answer, res.Verdict.Word()+"  ") {
+	d := rundoc.Document(&rundoc.Run{Result: res})
+	answer := document.Terminal{Columns: 80}.Screen(d)
+	if !documenttest.FitsScreen(d, "Also") || !strings.HasPrefix(answer, res.Verdict.Word()+"  ") { // no screen cuts a further miss
 		t.Errorf("the answer does not start with the verdict, or does not fit a screen:\n%s", answer)
 	}
 	return run{end, dir, res}

@@ -13,6 +13,7 @@ import (
 	"spillway/internal/profile"
 	"spillway/internal/report"
 	"spillway/internal/report/document"
+	"spillway/internal/report/document/documenttest"
 	"spillway/internal/report/drilldoc"
 	"spillway/internal/result"
 	"spillway/internal/testutil/golden"
@@ -60,8 +61,7 @@ func equalGoldenAnswer(t *testing.T, dir string, answer *drill.Answer) {
 	t.Helper()
 	saved := must.Get(drill.ReadAnswer(must.Get(json.Marshal(answer))(t)))(t)
 	for _, a := range []*drill.Answer{answer, saved} {
-		d := drilldoc.Build(a, document.Folder{})
-		golden.Equal(t, filepath.Join("golden", dir+".txt"), document.Terminal{}.Screen(d)+"\n-- full --\n"+document.Terminal{}.Full(d))
+		documenttest.Golden(t, filepath.Join("golden", dir+".txt"), drilldoc.Build(a, document.Folder{}))
 		golden.Equal(t, filepath.Join("golden", dir+".xml"), golden.Rendered(t, report.DrillsJUnit, a.Drills))
 	}
 

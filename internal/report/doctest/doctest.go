@@ -7,14 +7,15 @@ import (
 
 	"spillway/internal/report"
 	"spillway/internal/report/document"
+	"spillway/internal/report/document/documenttest"
 	"spillway/internal/testutil/must"
 )
 
-// Document returns the document of the value of an answer.json.
+// Document returns the document of the value of an answer.json, and checks that its formats agree.
 func Document(t *testing.T, answer any) *document.Document {
 	t.Helper()
 	stored := must.Get(report.AnswerOf(answer, ""))(t)
-	return must.Get(stored.Document(""))(t)
+	return documenttest.Checked(t, must.Get(stored.Document(""))(t))
 }
 
 // Screen returns what a command prints into a pipe.

@@ -1,24 +1,17 @@
 package document_test
 
 import (
-	"bytes"
 	"fmt"
-	"html"
-	"io"
 	"math/rand/v2"
 	"regexp"
 	"strings"
 	"testing"
 	"time"
 
-	"github.com/yuin/goldmark"
-	"github.com/yuin/goldmark/extension"
-	goldmarkhtml "github.com/yuin/goldmark/renderer/html"
-
 	"spillway/internal/analysis/series"
 	"spillway/internal/report/document"
+	"spillway/internal/report/document/documenttest"
 	"spillway/internal/testutil/golden"
-	"spillway/internal/testutil/must"
 )
 
 // sample has every kind of block, with text in each of its strings.
@@ -62,21 +55,6 @@ func sample(text string) *document.Document {
 	return d
 }
 
-func pageOf(t *testing.T, d *document.Document) string {
-	t.Helper()
-	page := golden.Written(t, func(w io.Writer) error { return document.HTML(w, d) })
-	_, body, _ := strings.Cut(page, "</head>\n")
-	return body
-}
-
-func commentOf(t *testing.T, d *document.Document) string {
-	t.Helper()
-	var page bytes.Buffer
-	github := goldmark.New(goldmark.WithExtensions(extension.GFM), goldmark.WithRendererOptions(goldmarkhtml.WithUnsafe()))
-	must.Do(t, github.Convert([]byte(document.Markdown(d)), &page))
-	return page.String()
-}
-
 func TestRenderers(t *testing.T) {
 	t.Parallel()
 	d := sample("")
@@ -85,13 +63,13 @@ func TestRenderers(t *testing.T) {
 	golden.Equal(t, "narrow.txt", document.Terminal{Columns: 40}.Screen(d))
 	golden.Equal(t, "full.txt", pipe.Full(d))
 	golden.Equal(t, "comment.md", document.Markdown(d))
-	golden.Equal(t, "page.html", pageOf(t, d))
+	golden.Equal(t, "page.html", documenttest.Page(t, d))
 }
 
 func TestRenderers_keepTextAsText(t *testing.T) {
 	t.Parallel()
 	d := sample(" <img src=x> [a](http://b) @user | ``` \x1b[2J\n# title")
-	for format, text := range map[string]string{"page": pageOf(t, d), "comment": commentOf(t, d)} {
+	for format, text := range map[string]string{"page": documenttest.Page(t, d), "comment": documenttest.Comment(t, d)} {
 		if markup := regexp.MustCompile(`<img|href="http|<h1>title`).FindString(text); markup != "" {
 			t.Errorf("the %s has %q:\n%s", format, markup, text)
 		}
@@ -157,8 +135,6 @@ func draw(random *rand.Rand) *drawn {
 	return d
 }
 
-var tag = regexp.MustCompile(`<[^>]*>`)
-
 // marksIn returns each marked text of an output by its number.
 func marksIn(output string) map[string]string {
 	texts := map[string]string{}
@@ -174,8 +150,8 @@ func TestDrawnDocuments_showTheSameInEveryFormat(t *testing.T) {
 	for range 200 {
 		d := draw(random)
 		full := marksIn(document.Terminal{}.Full(&d.Document))
-		page := marksIn(html.UnescapeString(tag.ReplaceAllString(pageOf(t, &d.Document), "")))
-		comment := marksIn(html.UnescapeString(tag.ReplaceAllString(commentOf(t, &d.Document), "")))
+		page := marksIn(documenttest.Text(documenttest.Page(t, &d.Document)))
+		comment := marksIn(documenttest.Text(documenttest.Comment(t, &d.Document)))
 		screen := document.Terminal{}.Screen(&d.Document)
 		shown := marksIn(screen)
 

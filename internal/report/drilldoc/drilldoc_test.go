@@ -15,14 +15,16 @@ import (
 	"spillway/internal/profile"
 	"spillway/internal/report"
 	"spillway/internal/report/document"
+	"spillway/internal/report/document/documenttest"
 	"spillway/internal/report/drilldoc"
 	"spillway/internal/result"
 	"spillway/internal/testutil/golden"
 	"spillway/internal/testutil/must"
 )
 
-func screenOf(a *drill.Answer) string {
-	return document.Terminal{}.Screen(drilldoc.Build(a, document.Folder{}))
+func screenOf(t *testing.T, a *drill.Answer) string {
+	t.Helper()
+	return document.Terminal{}.Screen(documenttest.Checked(t, drilldoc.Build(a, document.Folder{})))
 }
 
 func suiteOf(drills ...drill.Result) *drill.Answer {
@@ -40,8 +42,7 @@ func TestBuild_golden(t *testing.T) {
 		"service":    serviceAnswer(),
 		"incomplete": drill.BuiltInAnswer([]drill.Result{{Name: "poison", Status: drill.Pass, Reused: true}}, []drill.Job{{Name: "poison"}, {Name: "reorder"}}),
 	} {
-		d := drilldoc.Build(answer, document.Folder{})
-		golden.Equal(t, name+".txt", document.Terminal{Columns: 80}.Screen(d)+"\n-- full --\n"+document.Terminal{}.Full(d))
+		documenttest.Golden(t, name+".txt", drilldoc.Build(answer, document.Folder{}))
 	}
 }
 
@@ -103,7 +104,7 @@ func TestBuild_keepsTextsLiteral(t *testing.T) {
 	if markdown := document.Markdown(d); strings.ContainsAny(markdown, "@\x1b") || regexp.MustCompile("<script|1[|]|``").MatchString(markdown) {
 		t.Errorf("Markdown has markup from a text:\n%s", markdown)
 	}
-	if strings.Contains(golden.Rendered(t, document.HTML, d), "<script") || strings.Contains(screenOf(a), "\x1b") {
+	if strings.Contains(golden.Rendered(t, document.HTML, d), "<script") || strings.Contains(screenOf(t, a), "\x1b") {
 		t.Error("the page has markup from a text, or the screen has an escape")
 	}
 }
@@ -129,7 +130,7 @@ func TestOutcome_showsEarlierAttempts(t *testing.T) {
 		t.Errorf("attempts %d, earlier %q; want 3 and %q", last.Attempts, last.Earlier, want)
 	}
 	drills := []drill.Result{last}
-	for _, text := range []string{screenOf(drill.BuiltInAnswer(drills, nil)), golden.Rendered(t, drill.JSON, drills), golden.Rendered(t, report.DrillsJUnit, drills)} {
+	for _, text := range []string{screenOf(t, drill.BuiltInAnswer(drills, nil)), golden.Rendered(t, drill.JSON, drills), golden.Rendered(t, report.DrillsJUnit, drills)} {
 		if !strings.Contains(text, "inconclusive: broker: refused") || strings.Contains(text, "\x1b") {
 			t.Errorf("an attempt is missing, or an escape is not:\n%s", text)
 		}
@@ -182,7 +183,7 @@ func TestSuite_listsEachDefectThatHasAFix(t *testing.T) {
 	judgement := (&drill.Trial{Drill: &drill.ServiceDrill{Name: o.Name}, Profile: &profile.Profile{}, Result: res}).Judge()
 	judgement.Apply(&o)
 	answer := &drill.Answer{Report: drill.Report{Drills: []drill.Result{o}}}
-	screen := screenOf(answer)
+	screen := screenOf(t, answer)
 	for _, text := range []string{screen, document.Markdown(drilldoc.Build(answer, document.Folder{})), golden.Rendered(t, report.DrillsJUnit, answer.Drills)} {
 		for _, code := range codes {
 			if lower := strings.ToLower(text); !strings.Contains(lower, "saw "+code) || !strings.Contains(lower, "mend "+code) {

@@ -11,6 +11,7 @@ import (
 	"spillway/internal/analysis/compare"
 	"spillway/internal/analysis/gate/gatetest"
 	"spillway/internal/report/document"
+	"spillway/internal/report/document/documenttest"
 	"spillway/internal/report/gatedoc"
 	"spillway/internal/result"
 	"spillway/internal/result/resulttest"
@@ -20,7 +21,7 @@ import (
 
 func TestPairsWithASlowerHandler(t *testing.T) {
 	t.Parallel()
-	golden.Equal(t, "compare/paired.txt", textOf(compared(t, side("now", 10, 40, 1), side("slowed", 10, 44, 2), compare.Options{Metrics: compare.Default(), OmitAbsent: true, Paired: true})))
+	golden.Equal(t, "compare/paired.txt", textOf(t, compared(t, side("now", 10, 40, 1), side("slowed", 10, 44, 2), compare.Options{Metrics: compare.Default(), OmitAbsent: true, Paired: true})))
 }
 
 func TestRunsThatAreNoPairs(t *testing.T) {
@@ -33,7 +34,7 @@ func TestRunsThatAreNoPairs(t *testing.T) {
 		}
 	}
 	b.Runs[0].Run.ExitCode, b.Runs[0].Verdict = 4, result.Fail
-	golden.Equal(t, "compare/unpaired.txt", textOf(compared(t, side("here", 6, 40, 1), b, compare.Options{Metrics: compare.Default(), OmitAbsent: true})))
+	golden.Equal(t, "compare/unpaired.txt", textOf(t, compared(t, side("here", 6, 40, 1), b, compare.Options{Metrics: compare.Default(), OmitAbsent: true})))
 }
 
 func TestAMachineThatSlowsDownIsTold(t *testing.T) {
@@ -43,7 +44,7 @@ func TestAMachineThatSlowsDownIsTold(t *testing.T) {
 		a.Runs[i].Latency.Service.P50 *= 1 + 0.04*float64(i)
 		b.Runs[i].Latency.Service.P50 *= 1 + 0.04*float64(i)
 	}
-	said := textOf(compared(t, a, b, compare.Options{Metrics: compare.Default(), OmitAbsent: true, Paired: true}))
+	said := textOf(t, compared(t, a, b, compare.Options{Metrics: compare.Default(), OmitAbsent: true, Paired: true}))
 	if want := "Service time p50 of a drifted by +3"; !strings.Contains(said, want) {
 		t.Errorf("no %q in:\n%s", want, said)
 	}
@@ -57,7 +58,7 @@ func TestAServiceIsComparedByItsOwnCosts(t *testing.T) {
 		r.Process.AllocationsPerMessage = new(float64(100 * (i + 1)))
 	}
 	a.Runs[0].Service.MemoryPeakBytes = nil
-	said := textOf(compared(t, a, b, compare.Options{Metrics: compare.DefaultFor(slices.Concat(a.Runs, b.Runs)), OmitAbsent: true, Paired: true}))
+	said := textOf(t, compared(t, a, b, compare.Options{Metrics: compare.DefaultFor(slices.Concat(a.Runs, b.Runs)), OmitAbsent: true, Paired: true}))
 	if !strings.HasPrefix(said, "Keep A: B is worse in Statements per message (+100.0 %)\n") || strings.Contains(said, "spillway's") || strings.Contains(said, "memory") {
 		t.Errorf("want only the statements to be worse, and neither spillway's cost nor a metric that a run lacks:\n%s", said)
 	}
@@ -98,7 +99,7 @@ func TestTheAnswerComesFirst(t *testing.T) {
 			a.Runs[i].Run.ID, a.Runs[i].Messages.Delivered, r.Messages.Delivered = fmt.Sprint("a", i), 5400, 5400
 			row.change(i, r)
 		}
-		if got := textOf(compared(t, a, b, compare.Options{Metrics: []compare.Metric{{Path: row.metric}}, Paired: true})); !strings.HasPrefix(oneLine(got), oneLine(want)) {
+		if got := textOf(t, compared(t, a, b, compare.Options{Metrics: []compare.Metric{{Path: row.metric}}, Paired: true})); !strings.HasPrefix(oneLine(got), oneLine(want)) {
 			t.Errorf("%s\nwant %s", got, want)
 		}
 	}
@@ -120,7 +121,7 @@ func TestTimesWithDifferentEndPointsAreNotCompared(t *testing.T) {
 				t.Errorf("%s is %s", row.Metric.Path, row.Summary().Outcome)
 			}
 		}
-		if text := textOf(c); strings.Count(text, want) != 1 || !strings.HasSuffix(gatedoc.ComparisonSummary(c, "").Headline, "latencies are not comparable") {
+		if text := textOf(t, c); strings.Count(text, want) != 1 || !strings.HasSuffix(gatedoc.ComparisonSummary(c, "").Headline, "latencies are not comparable") {
 			t.Errorf("want %q once in\n%s", want, text)
 		}
 	}
@@ -150,7 +151,7 @@ func outageSide(name string, n int, size float64, seed uint64) compare.Side {
 // tableOf returns the rows of a comparison's table, with single spaces.
 func tableOf(t *testing.T, c *compare.Comparison) (rows []string) {
 	t.Helper()
-	_, text, _ := strings.Cut(textOf(c), "  metric ")
+	_, text, _ := strings.Cut(textOf(t, c), "  metric ")
 	text, _, _ = strings.Cut(text, "\n  Values are")
 	for _, line := range strings.Split(text, "\n")[1:] {
 		rows = append(rows, oneLine(line))
@@ -208,9 +209,10 @@ func TestComparison_measuresLeaveOtherTestsAsTheyAre(t *testing.T) {
 	}
 }
 
-func textOf(c *compare.Comparison) string {
+func textOf(t *testing.T, c *compare.Comparison) string {
+	t.Helper()
 	a := &compare.Answer{Comparisons: []compare.Summary{gatedoc.ComparisonSummary(c, "")}}
-	return document.Terminal{}.Full(gatedoc.Compare(a, document.Folder{}))
+	return document.Terminal{}.Full(documenttest.Checked(t, gatedoc.Compare(a, document.Folder{})))
 }
 
 func oneLine(text string) string { return strings.Join(strings.Fields(text), " ") }

@@ -1,7 +1,6 @@
 package gatedoc_test
 
 import (
-	"bytes"
 	"fmt"
 	"html"
 	"regexp"
@@ -9,18 +8,14 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/yuin/goldmark"
-	"github.com/yuin/goldmark/extension"
-	htmlrenderer "github.com/yuin/goldmark/renderer/html"
-
 	"spillway/internal/analysis/compare"
 	"spillway/internal/analysis/gate"
 	"spillway/internal/analysis/gate/gatetest"
 	"spillway/internal/report/document"
+	"spillway/internal/report/document/documenttest"
 	"spillway/internal/report/gatedoc"
 	"spillway/internal/result"
 	"spillway/internal/result/resulttest"
-	"spillway/internal/testutil/golden"
 	"spillway/internal/testutil/must"
 )
 
@@ -28,7 +23,10 @@ func documentOf(r *gate.Report) *document.Document {
 	return gatedoc.Gate(gatedoc.GateAnswer(r, ""), document.Folder{})
 }
 
-func screenOf(r *gate.Report) string { return document.Terminal{}.Screen(documentOf(r)) }
+func screenOf(t *testing.T, r *gate.Report) string {
+	t.Helper()
+	return document.Terminal{}.Screen(documenttest.Checked(t, documentOf(r)))
+}
 
 func judged(t *testing.T, g gate.Gate, handler float64) *gate.Report {
 	t.Helper()
@@ -65,14 +63,14 @@ func TestGate_golden(t *testing.T) {
 		"tails": gatetest.Judged(t, gatetest.StormRuns(4, gatetest.MildStorm, 0.02, 1),
 			gatetest.StormRuns(4, gatetest.Storm{P99: 5.6, Age: 5.7, Size: 50, Recovery: 5.4}, 0.02, 2), true),
 	} {
-		golden.Equal(t, "gate/"+name+".txt", screenOf(r)+"\n-- in full --\n"+document.Terminal{}.Full(documentOf(r)))
+		documenttest.Golden(t, "gate/"+name+".txt", documentOf(r))
 	}
 }
 
 func TestGate_namesALongCauseAndShowsItWhole(t *testing.T) {
 	t.Parallel()
 	r := drilled(t, gate.Broken, nil, gate.Check{Name: "effects", Status: gate.Broken, Reason: "4 events are missing: " + strings.Repeat("long ", 50) + "end"})
-	if got := screenOf(r); !strings.HasPrefix(got, "FAIL  shop: broken guarantee; effects\n") || !strings.Contains(got, "end\n") {
+	if got := screenOf(t, r); !strings.HasPrefix(got, "FAIL  shop: broken guarantee; effects\n") || !strings.Contains(got, "end\n") {
 		t.Errorf("the screen hides the cause:\n%s", got)
 	}
 }
@@ -80,7 +78,7 @@ func TestGate_namesALongCauseAndShowsItWhole(t *testing.T) {
 func TestGate_keepsAStatementAsItIs(t *testing.T) {
 	t.Parallel()
 	r := gatetest.Gated(t, 1, nil, func(s *gatetest.Service) { s.Runs("update \"<b>`@all|\x1b[2J\" set a = messages.lost", 1, 1, 0) })
-	for _, got := range []string{screenOf(r), document.Markdown(documentOf(r))} {
+	for _, got := range []string{screenOf(t, r), document.Markdown(documentOf(r))} {
 		if want := " `update \"<b>'@all|\\x1b[2J\" set a = messages.lost` now"; !strings.Contains(got, want) {
 			t.Errorf("no %s in:\n%s", want, got)
 		}
@@ -155,15 +153,6 @@ var (
 	htmlCode = regexp.MustCompile(`<code>.*?</code>`)
 )
 
-// renderedComment returns the HTML of a comment, with raw HTML let through, as GitHub does.
-func renderedComment(t *testing.T, r *gate.Report) string {
-	t.Helper()
-	var page bytes.Buffer
-	renderer := goldmark.New(goldmark.WithExtensions(extension.GFM), goldmark.WithRendererOptions(htmlrenderer.WithUnsafe()))
-	must.Do(t, renderer.Convert([]byte(document.Markdown(documentOf(r))), &page))
-	return page.String()
-}
-
 func TestGate_usersTextStaysTextInMarkdown(t *testing.T) {
 	t.Parallel()
 	const sql = "select '<b>' || a_b * @all from t"
@@ -173,7 +162,7 @@ func TestGate_usersTextStaysTextInMarkdown(t *testing.T) {
 			gate.Check{Name: text, Status: gate.Pass, Reason: "is a new table"},
 			gate.Check{Name: "drill poison", Status: gate.Known, Reason: text})
 		r.AcceptedFor = []string{text}
-		return renderedComment(t, r)
+		return documenttest.Comment(t, documentOf(r))
 	}
 	wantTags := htmlTag.FindAllString(commentWith("plain"), -1)
 	for _, text := range []string{

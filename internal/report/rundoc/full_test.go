@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"spillway/internal/report/document"
+	"spillway/internal/report/document/documenttest"
 	"spillway/internal/result"
 	"spillway/internal/testutil/golden"
 	"spillway/internal/testutil/must"
@@ -22,7 +23,7 @@ func sample(t *testing.T) *result.Result {
 
 func summaryOf(t *testing.T, r *result.Result) string {
 	t.Helper()
-	return document.Terminal{}.Full(Document(&Run{Result: r}))
+	return document.Terminal{}.Full(documenttest.Checked(t, Document(&Run{Result: r})))
 }
 
 func TestFull_passedOutage(t *testing.T) {

@@ -15,6 +15,9 @@ import (
 // maxKeptProblems is the number of problems, after that of the headline, that no screen drops.
 const maxKeptProblems = 3
 
+// maxWholeWarning is the length in bytes, about four lines, up to which no screen shortens the first warning.
+const maxWholeWarning = 260
+
 // addOpening adds what the screen shows of a run, other than its tables.
 func addOpening(s *document.Section, run *Run) {
 	r := run.Result
@@ -27,7 +30,7 @@ func addOpening(s *document.Section, run *Run) {
 	addThresholdCount(s, r)
 	addLimit(s, r)
 	addAdvice(s, r)
-	addRanked(s, document.Note{Label: "Warning", Texts: warningTexts(r)}, 1)
+	addWarnings(s, r)
 	addConfidence(s, r)
 }
 
@@ -141,8 +144,9 @@ func addAdvice(s *document.Section, r *result.Result) {
 	s.Add(document.Note{Label: "Try", Code: []string{words.SetFlags(b.Set)}}) // the screen has them in the next command
 }
 
-// warningTexts returns the warnings that no other note covers.
-func warningTexts(r *result.Result) (texts []string) {
+// addWarnings adds the warnings that no other note covers. A full screen keeps the first, or of a long one its subject and its remedy.
+func addWarnings(s *document.Section, r *result.Result) {
+	note := document.Note{Importance: document.Important, Label: "Warning"}
 	covered := []string{
 		result.CodeFellBehind, result.CodeInterrupted, result.CodeEffectsNotChecked, result.CodeMetastable,
 		result.CodeUnscaledTimer, result.CodeLoggedError, result.CodeRowSecurityBypassed,
@@ -151,10 +155,16 @@ func warningTexts(r *result.Result) (texts []string) {
 	for _, f := range r.Findings {
 		isCovered := f.IsHostIssue() || slices.Contains(covered, f.Code) || (hasSetup && f == setup)
 		if f.Severity == result.Warning && !isCovered {
-			texts = append(texts, f.Message())
+			note.Texts = append(note.Texts, f.Message())
+			note.Brief = cmp.Or(note.Brief, result.Joined("; ", document.Clip(f.What, maxHeadlinePart), f.Remedy()))
 		}
 	}
-	return texts
+
+	if len(note.Texts) > 0 && len(note.Texts[0]) > maxWholeWarning {
+		s.Add(note)
+		return
+	}
+	addRanked(s, document.Note{Label: note.Label, Texts: note.Texts}, 1)
 }
 
 // hasNoisyTimings reports whether a verdict stands although the timings are distorted. For an

@@ -12,8 +12,9 @@ import (
 )
 
 // answerOnOneLine returns a run's answer without the line breaks of its fields.
-func answerOnOneLine(r *result.Result) string {
-	return strings.Join(strings.Fields(screenOf(r, 0)), " ")
+func answerOnOneLine(t *testing.T, r *result.Result) string {
+	t.Helper()
+	return strings.Join(strings.Fields(screenOf(t, r, 0)), " ")
 }
 
 func TestAnswer_saysThatTheProducerFellBehind(t *testing.T) {
@@ -45,7 +46,7 @@ func TestAnswer_saysThatTheProducerFellBehind(t *testing.T) {
 			}
 		}
 		for _, want := range []string{"Load only 240 msg/s sent and confirmed, of the offered 400 msg/s", "msg/s; " + tt.throughput} {
-			if got := answerOnOneLine(r); !strings.Contains(got, want) {
+			if got := answerOnOneLine(t, r); !strings.Contains(got, want) {
 				t.Errorf("%s: want %q in %q", name, want, got)
 			}
 		}
@@ -61,12 +62,12 @@ func TestAnswer_showsTheWorstFault(t *testing.T) {
 	r.Faults[2].EndSeconds = 900
 	r.Faults[2].Storm.Outcome = result.StormStable
 	r.Faults[3].EndSeconds = 360
-	if got, want := answerOnOneLine(r), "Fault (worst of 5) postgres.stop for"; !strings.Contains(got, want) {
+	if got, want := answerOnOneLine(t, r), "Fault (worst of 5) postgres.stop for"; !strings.Contains(got, want) {
 		t.Errorf("without ages: want %q in %q", want, got)
 	}
 	r.Faults[3].OldestAgeSeconds = new(365.0)
 	r.Faults[4].OldestAgeSeconds = new(400.0)
-	if got, want := answerOnOneLine(r), "Fault (worst of 5) workers.kill for"; !strings.Contains(got, want) {
+	if got, want := answerOnOneLine(t, r), "Fault (worst of 5) workers.kill for"; !strings.Contains(got, want) {
 		t.Errorf("want %q in %q", want, got)
 	}
 }
@@ -78,7 +79,7 @@ func TestAnswer_dualWriteIsNotAccountedFor(t *testing.T) {
 		r.Service = nil
 		r.Verdict = verdict
 		r.Findings = []result.Finding{{Severity: severity, Code: result.CodeEventOnlyInMemory, What: "30 orders have no event", Why: "a crash"}}
-		if text := screenOf(r, 200); Headline(r) != "30 orders have no event" || strings.Contains(text, "0 lost") {
+		if text := screenOf(t, r, 200); Headline(r) != "30 orders have no event" || strings.Contains(text, "0 lost") {
 			t.Errorf("%s:\n%s", verdict, text)
 		}
 		if sentence := describe.Sentence(r); strings.Count(sentence, "30 orders have no event") != 1 || strings.Contains(sentence, "accounted for") {
@@ -92,7 +93,7 @@ func TestAnswer_requeueLoopDidNotKeepUp(t *testing.T) {
 	r := calmService(t)
 	r.Findings = []result.Finding{{Severity: result.Warning, Code: result.CodeRequeueLoop, What: "a loop"}}
 	r.Rates.Parked = result.Number(46)
-	if text := screenOf(r, 200); !strings.Contains(text, "; 46 msg/s were parked") || strings.Contains(text, "kept up") {
+	if text := screenOf(t, r, 200); !strings.Contains(text, "; 46 msg/s were parked") || strings.Contains(text, "kept up") {
 		t.Error(text)
 	}
 }
@@ -109,7 +110,7 @@ func TestAdvice_isInEveryFormatOnce(t *testing.T) {
 	}}})
 
 	markdown := document.Markdown(Document(&Run{Result: r}))
-	for name, text := range map[string]string{"Markdown": markdown, "--verbose": summaryOf(t, r), "screen": screenOf(r, 0)} {
+	for name, text := range map[string]string{"Markdown": markdown, "--verbose": summaryOf(t, r), "screen": screenOf(t, r, 0)} {
 		text = strings.Join(strings.Fields(strings.ReplaceAll(text, `\`, "")), " ")
 		hasSetting := name == "screen" || strings.Contains(text, "--set workers.count=6") // the command adds Next to the screen
 		if strings.Count(text, "Use 6 workers.") != 1 || !strings.Contains(text, "from 3.11 s to about 50 ms") || !hasSetting {
@@ -131,7 +132,7 @@ func TestAnswer_keepsEveryMissOrCountsIt(t *testing.T) {
 		r.Thresholds = append(r.Thresholds, result.ThresholdOutcome{Expression: fmt.Sprintf("messages.lost<%d", i), Observed: new(99.0)})
 	}
 
-	wantIn(t, answerOnOneLine(r), "lost<0 was missed", "lost<3 was missed", "Omitted: ")
+	wantIn(t, answerOnOneLine(t, r), "lost<0 was missed", "lost<3 was missed", "Omitted: ")
 	wantIn(t, summaryOf(t, r), "lost<39 was missed")
 }
 
@@ -143,6 +144,6 @@ func TestAnswer_lowerBoundsOfHarmAreNoObjectives(t *testing.T) {
 	} {
 		r := calmService(t)
 		r.Thresholds = []result.ThresholdOutcome{{Expression: expression, OK: true}}
-		wantIn(t, answerOnOneLine(r), want)
+		wantIn(t, answerOnOneLine(t, r), want)
 	}
 }

@@ -12,7 +12,7 @@ import (
 
 func TestScreen_manyClassesAndQueuesFit(t *testing.T) {
 	t.Parallel()
-	text := screenOf(resulttest.ManyParts(), 80)
+	text := screenOf(t, resulttest.ManyParts(), 80)
 	if lines := strings.Count(text, "\n"); lines > document.ScreenLines {
 		t.Errorf("%d lines, want at most %d", lines, document.ScreenLines)
 	}
@@ -22,8 +22,8 @@ func TestScreen_manyClassesAndQueuesFit(t *testing.T) {
 func TestScreen_keepsTheWorstClass(t *testing.T) {
 	t.Parallel()
 	r := resulttest.ManyParts()
-	r.Findings = append(r.Findings, result.Finding{Severity: result.Warning, What: strings.Repeat("A long instruction. ", 70)})
-	wantIn(t, screenOf(r, 80), "\n  c07 ", "… and 31 more rows")
+	r.Findings = append(r.Findings, result.Finding{Severity: result.Warning, What: "odd", Fix: strings.Repeat("A long instruction. ", 70)})
+	wantIn(t, screenOf(t, r, 80), "\n  c07 ", "… and 31 more rows")
 }
 
 func TestMarkdown_hasClassesAndQueuesAsText(t *testing.T) {

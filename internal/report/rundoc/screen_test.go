@@ -2,20 +2,26 @@ package rundoc
 
 import (
 	"encoding/json"
+	"fmt"
+	"math/rand/v2"
+	"slices"
 	"strings"
 	"testing"
+	"unicode/utf8"
 
 	"spillway/internal/report/document"
+	"spillway/internal/report/document/documenttest"
 	"spillway/internal/result"
 	"spillway/internal/testutil/golden"
 )
 
-func screenOf(r *result.Result, columns int) string {
+func screenOf(t *testing.T, r *result.Result, columns int) string {
+	t.Helper()
 	terminal := document.Terminal{Columns: columns}
 	if r.Dir != "" {
 		terminal.Page = r.Dir + "/" + result.FileReport
 	}
-	return terminal.Screen(Document(&Run{Result: r}))
+	return terminal.Screen(documenttest.Checked(t, Document(&Run{Result: r})))
 }
 
 // calmService is a passed run of a user's service without faults.
@@ -56,9 +62,47 @@ func TestAnswer_golden(t *testing.T) {
 
 	var all []string
 	for _, r := range []*result.Result{calmService(t), overloaded, failed, noisy, faulted, {}} {
-		all = append(all, screenOf(r, 80))
+		all = append(all, screenOf(t, r, 80))
 	}
-	golden.Equal(t, "screens.txt", strings.Join(append(all, screenOf(failed, 36)), "\n"))
+	golden.Equal(t, "screens.txt", strings.Join(append(all, screenOf(t, failed, 36)), "\n"))
+}
+
+func TestAnswer_fitsAScreenWhateverTheRun(t *testing.T) {
+	t.Parallel()
+	random := rand.New(rand.NewPCG(1, 2))
+	text := func() string {
+		return strings.Repeat("wörd\x1b ", random.IntN(60)) + strings.Repeat("x", 1+random.IntN(2)*random.IntN(300))
+	}
+	clause := func() string { return strings.Repeat("do it ", 1+random.IntN(16)) } // no screen cuts a miss or an instruction
+
+	for range 100 {
+		r := sample(t)
+		r.Findings = nil
+		r.Run.Name, r.Verdict = text(), []result.Verdict{result.Pass, result.Fail, result.Invalid}[random.IntN(3)]
+		r.Bottleneck, r.Backlog = &result.Bottleneck{Name: result.BottleneckPool, Evidence: text(), Advice: clause()}, &result.Backlog{Messages: 1e6}
+		for i := range random.IntN(12) {
+			code := []string{"stolen-cpu", result.CodeAutoAck, result.CodeFellBehind, "other"}[random.IntN(4)]
+			r.Findings = append(r.Findings, []result.Finding{
+				{Severity: result.Error, Code: code, What: clause(), Fix: clause()},
+				{Severity: result.Error, Code: result.CodeAutoAck, What: clause(), Why: text(), Fix: clause()},
+				{Severity: result.Warning, Code: code, What: text(), Why: text(), Fix: clause()},
+			}[random.IntN(3)])
+			r.Checks = append(r.Checks, result.Check{Name: fmt.Sprint("check ", i), Status: result.CheckUnknown, Evidence: clause()})
+			r.Faults = append(r.Faults, r.Faults[0])
+		}
+
+		d := Document(&Run{Result: r})
+		for _, columns := range []int{80, 100, 40} {
+			got := document.Terminal{Columns: columns}.Screen(d)
+			isWide := func(line string) bool { return utf8.RuneCountInString(line) > columns }
+			if !documenttest.FitsScreen(d, "Also") || slices.ContainsFunc(strings.Split(got, "\n"), isWide) {
+				t.Fatalf("it does not fit %d columns:\n%s", columns, got)
+			}
+			if strings.Contains(got, "\x1b") || !strings.Contains(got, " lost,") {
+				t.Fatalf("an escape character, or no account:\n%s", got)
+			}
+		}
+	}
 }
 
 func TestAnswer_perMessageHasWhatWasMeasured(t *testing.T) {
@@ -96,7 +140,7 @@ func TestAnswer_saysKeptUpOnlyWithEvidence(t *testing.T) {
 	} {
 		r := calmService(t)
 		tt.change(r)
-		if got := screenOf(r, 100); !strings.Contains(got, "  Throughput   "+tt.want+"\n") {
+		if got := screenOf(t, r, 100); !strings.Contains(got, "  Throughput   "+tt.want+"\n") {
 			t.Errorf("%s: want the throughput %q in\n%s", name, tt.want, got)
 		}
 	}
@@ -112,7 +156,7 @@ func TestAnswerAndSummary_sayWhereLatencyEnds(t *testing.T) {
 	} {
 		r := calmService(t)
 		r.Service.LatencyEnd = end
-		for i, got := range []string{strings.Join(strings.Fields(screenOf(r, 80)), " "), summaryOf(t, r)} {
+		for i, got := range []string{strings.Join(strings.Fields(screenOf(t, r, 80)), " "), summaryOf(t, r)} {
 			if !strings.Contains(got, want[i]) {
 				t.Errorf("%s: want %q in\n%s", end, want[i], got)
 			}
@@ -127,8 +171,8 @@ func TestAnswerAndSummary_showSettledRateOnlyIfItDiffers(t *testing.T) {
 		r.Messages.Settled, r.Rates.Settled = unnamed, result.Number(*r.Rates.Applied+float64(unnamed))
 		summary := summaryOf(t, r)
 		if strings.Contains(summary, "\n  left the queues ") != (unnamed > 0) ||
-			strings.Contains(screenOf(r, 100), "msg/s left the queues") != (unnamed > 0) {
-			t.Errorf("%d unnamed messages:\n%s\n%s", unnamed, screenOf(r, 100), summary)
+			strings.Contains(screenOf(t, r, 100), "msg/s left the queues") != (unnamed > 0) {
+			t.Errorf("%d unnamed messages:\n%s\n%s", unnamed, screenOf(t, r, 100), summary)
 		}
 	}
 }
@@ -137,8 +181,8 @@ func TestAnswer_callsOnlyMeasuredMachineQuiet(t *testing.T) {
 	t.Parallel()
 	for share, want := range map[*float64]string{nil: "; noise not measured", new(0.1): "; quiet machine"} {
 		r := calmService(t)
-		if r.Process.OthersShareOfMachine = share; !strings.Contains(screenOf(r, 80), want) {
-			t.Errorf("want %q in\n%s", want, screenOf(r, 80))
+		if r.Process.OthersShareOfMachine = share; !strings.Contains(screenOf(t, r, 80), want) {
+			t.Errorf("want %q in\n%s", want, screenOf(t, r, 80))
 		}
 	}
 }
@@ -151,13 +195,13 @@ func TestAnswer_quotesErrorsAndCutsNoInstruction(t *testing.T) {
 		{Severity: result.Info, Code: result.CodeLoggedError, What: "the service logged 9 times: no sku"},
 	}
 	r.Checks = result.Checks{{Name: result.CheckEffects, Status: result.CheckUnknown, Evidence: strings.Repeat("set it, ", 40) + "or a command"}}
-	got := strings.Join(strings.Fields(screenOf(r, 80)), " ")
+	got := strings.Join(strings.Fields(screenOf(t, r, 80)), " ")
 	for _, want := range []string{"Error the service logged 9 times: no sku", fix, r.Checks[0].Evidence} {
 		if !strings.Contains(got, want) {
 			t.Errorf("%.40q is not in %s", want, got)
 		}
 	}
-	if r.Verdict, r.Findings = result.Pass, r.Findings[1:]; strings.Contains(screenOf(r, 80), "no sku") {
+	if r.Verdict, r.Findings = result.Pass, r.Findings[1:]; strings.Contains(screenOf(t, r, 80), "no sku") {
 		t.Error("a run that passes quotes a rare error")
 	}
 }

@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"spillway/internal/report/document"
+	"spillway/internal/report/document/documenttest"
 	"spillway/internal/result"
 	"spillway/internal/testutil/golden"
 )
@@ -36,5 +37,5 @@ func TestSideBySide_golden(t *testing.T) {
 	second.Profile = json.RawMessage(`{"name": "a", "load": {"rate": 400, "skus": 1000, "later": 5}, "workers": {"prefetch": 8}}`)
 	second.Environment.Broker = result.Broker{Product: "NATS JetStream", Version: "2.15.1", Synced: new(false)}
 
-	golden.Equal(t, "side-by-side.txt", document.Terminal{}.Full(Document(&Run{Result: first}, &Run{Result: second})))
+	golden.Equal(t, "side-by-side.txt", document.Terminal{}.Full(documenttest.Checked(t, Document(&Run{Result: first}, &Run{Result: second}))))
 }

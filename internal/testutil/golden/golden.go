@@ -14,6 +14,9 @@ import (
 
 var update = flag.Bool("update", false, "rewrite the golden files")
 
+// IsUpdating reports whether the tests run with -update.
+func IsUpdating() bool { return *update }
+
 // Equal compares a text with a file in testdata, or writes that file with -update.
 func Equal(tb testing.TB, name, got string) {
 	tb.Helper()

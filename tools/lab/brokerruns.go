@@ -111,7 +111,7 @@ var (
 	}
 	workerKilled = scenario{
 		name: "killed-worker", file: "killed-worker", native: nativeAck, figure: maxSojourn,
-		event: "Worker killed", label: "maximum sojourn",
+		event: "Worker killed", label: "maximum latency",
 	}
 	inOrder = scenario{
 		name: "order", file: "order", native: nativeAck, figure: outOfOrder,
@@ -119,11 +119,11 @@ var (
 	}
 	brokerKilled = scenario{
 		name: "killed-broker", file: "killed-broker", native: nativeAck, figure: maxSojourn,
-		event: "Broker killed, restarted after 1 s", label: "maximum sojourn",
+		event: "Broker killed, restarted after 1 s", label: "maximum latency",
 	}
 	databaseDown = scenario{
 		name: "stopped-database", file: "stopped-database", native: nativeDelay, figure: maxSojourn, measuresSpeed: true,
-		event: "Database down for 3 s", label: "maximum sojourn",
+		event: "Database down for 3 s", label: "maximum latency",
 	}
 	steadyLoad = scenario{
 		name: "steady-load", file: "steady-load", native: nativeAck, figure: figureAt("latency_seconds.sojourn.p99", lowerIsBetter), measuresSpeed: true,

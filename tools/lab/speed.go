@@ -113,7 +113,7 @@ func retentionSide(policy string) side {
 	return goBenchmark(policy, "./workers/inbox", "Retention/"+policy, "150000x")
 }
 
-// endToEnd returns a side that measures goodput from publish to commit. With the strategy batch,
+// endToEnd returns a side that measures throughput from publish to commit. With the strategy batch,
 // each handler waits for its batch, so the side gets more handlers.
 func endToEnd(strategy string, skus int) side {
 	changes := []string{"inbox.strategy=" + strategy, fmt.Sprintf("load.skus=%d", skus)}

@@ -126,7 +126,7 @@ func (b *builder) addTrailers(s *document.Section) {
 	s.Note(document.Important, "Accepted", b.Trailers.Accepted...)
 	s.Note(document.Important, "Ignored", b.Trailers.Ignored...)
 	if lines := b.Trailers.Suggested; len(lines) > 0 {
-		s.Add(document.Note{Importance: document.Essential, Label: "To accept", Texts: []string{"if this is intended, end a commit message with"}, Code: lines})
+		s.Add(document.Note{Importance: document.Essential, Label: "To accept", Texts: []string{"if this is intended, end a commit message with:"}, Code: lines})
 	}
 }
 

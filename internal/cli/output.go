@@ -9,7 +9,6 @@ import (
 	"io"
 	"os"
 	"path/filepath"
-	"strings"
 
 	"spillway/internal/profile"
 	"spillway/internal/result"
@@ -52,10 +51,7 @@ func (a *app) ownedDir(path string) owned.Dir {
 // reportBackup is safe for concurrent use.
 func (a *app) reportBackup(b owned.Backup) {
 	const maxNamed = 5
-	names := strings.Join(b.Names[:min(len(b.Names), maxNamed)], ", ")
-	if more := len(b.Names) - maxNamed; more > 0 {
-		names += fmt.Sprintf(" and %d more", more)
-	}
+	names := result.FirstFew(b.Names, maxNamed)
 	fmt.Fprintf(a.stderr, "spillway: warning: you may have written or edited %s, so there is a backup in %s\n", result.Plain(names), profile.Printable(b.Dir))
 }
 

@@ -7,6 +7,8 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"unicode"
+	"unicode/utf8"
 
 	"spillway/internal/profile"
 )
@@ -87,11 +89,46 @@ func digits3(x float64) string {
 func PercentText(ratio float64) string { return fmt.Sprintf("%.0f %%", ratio*100) }
 
 // Plural formats a count with a regular noun: "1 worker", "1,200 workers".
-func Plural(n int, noun string) string {
+func Plural[T int | int64](n T, noun string) string {
 	if n != 1 {
 		noun += "s"
 	}
 	return CountText(int64(n)) + " " + noun
+}
+
+// Were starts a sentence with a count of a regular noun: "1 message was", "3 valid messages were".
+func Were(n int64, noun string) string { return Plural(n, noun) + " " + WasOrWere(n) }
+
+// WasOrWere returns the verb for a subject with a count.
+func WasOrWere(n int64) string {
+	if n == 1 {
+		return "was"
+	}
+	return "were"
+}
+
+// TimesText says how often something happened: "once", "3 times".
+func TimesText[T int | int64](n T) string {
+	if n == 1 {
+		return "once"
+	}
+	return Plural(n, "time")
+}
+
+// FirstFew lists at most n names, and counts the others: "a, b and 3 more".
+func FirstFew(names []string, n int) string {
+	if len(names) <= n {
+		return strings.Join(names, ", ")
+	}
+	return fmt.Sprintf("%s and %d more", strings.Join(names[:n], ", "), len(names)-n)
+}
+
+// AndMore ends the first of several reasons with the number of the others. It returns "" for none.
+func AndMore(n int) string {
+	if n == 0 {
+		return ""
+	}
+	return " (and " + CountText(int64(n)) + " more)"
 }
 
 // plainWord matches a first word that is not a name such as a profile key, a path or spillway.
@@ -105,6 +142,15 @@ func Capitalised(text string) string {
 	return strings.ToUpper(text[:1]) + text[1:]
 }
 
+// LowerFirst begins a text with a small letter, unless it begins with an abbreviation such as WAL.
+func LowerFirst(text string) string {
+	first, size := utf8.DecodeRuneInString(text)
+	if second, _ := utf8.DecodeRuneInString(text[size:]); size == 0 || unicode.IsUpper(second) {
+		return text
+	}
+	return string(unicode.ToLower(first)) + text[size:]
+}
+
 // RunsText formats a number of runs: "1 run", "2 runs".
 func RunsText(n int) string { return Plural(n, "run") }
 
@@ -112,17 +158,11 @@ func RunsText(n int) string { return Plural(n, "run") }
 // both are 0.
 func InstancesText(load, work int) string {
 	var parts []string
-	for _, group := range []struct {
-		role string
-		n    int
-	}{{"load", load}, {"work", work}} {
-		switch group.n {
-		case 0:
-		case 1:
-			parts = append(parts, "1 "+group.role+" instance")
-		default:
-			parts = append(parts, strconv.Itoa(group.n)+" "+group.role+" instances")
-		}
+	if load > 0 {
+		parts = append(parts, Plural(load, "load instance"))
+	}
+	if work > 0 {
+		parts = append(parts, Plural(work, "work instance"))
 	}
 	return strings.Join(parts, " and ")
 }
@@ -150,11 +190,3 @@ func Joined(separator string, parts ...string) string {
 
 // Plain escapes untrusted text for a terminal and keeps it on one line.
 func Plain(text string) string { return profile.Printable(text) }
-
-// MessagesWere starts a sentence, as in "3 messages were".
-func MessagesWere(n int64) string {
-	if n == 1 {
-		return "1 message was"
-	}
-	return CountText(n) + " messages were"
-}

@@ -199,7 +199,7 @@ func pathsOf(t reflect.Type, path string) []string {
 	case t.Kind() == reflect.Struct:
 		var out []string
 		for _, k := range keysOf(t) {
-			out = append(out, pathsOf(k.typ, join(path, k.name))...)
+			out = append(out, pathsOf(k.typ, Joined(".", path, k.name))...)
 		}
 		for f := range t.Fields() {
 			if isInlined := f.Anonymous && f.Tag.Get("json") == ""; isInlined {
@@ -212,13 +212,6 @@ func pathsOf(t reflect.Type, path string) []string {
 	default:
 		return []string{path}
 	}
-}
-
-func join(path, part string) string {
-	if path == "" {
-		return part
-	}
-	return path + "." + part
 }
 
 // key is a struct field that is encoded in JSON.

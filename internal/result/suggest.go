@@ -69,7 +69,7 @@ func usualPath(unknown string) string {
 		case slices.Contains(words, word):
 			measure := usual.path[:strings.LastIndexByte(usual.path, '.')]
 			if strings.HasPrefix(measure, "latency_seconds.") {
-				return ifNumber(join(measure, statistic))
+				return ifNumber(Joined(".", measure, statistic))
 			}
 		}
 	}
@@ -99,7 +99,7 @@ func withoutTypos(unknown string) (path string) {
 		if t = stepType(t, part); t == nil {
 			return ""
 		}
-		path = join(path, part)
+		path = Joined(".", path, part)
 	}
 	return path
 }

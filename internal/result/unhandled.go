@@ -128,7 +128,7 @@ func (u *Unhandled) Text() string {
 	if fates == nil {
 		return ""
 	}
-	return strings.Replace(MessagesWere(u.Failed()+u.Unfinished), " ", " valid ", 1) + " " + strings.Join(fates, " or ")
+	return Were(u.Failed()+u.Unfinished, "valid message") + " " + strings.Join(fates, " or ")
 }
 
 // UnhandledAt returns the messages that count against an upper limit on the measure at a path, or nil.

@@ -42,16 +42,6 @@ func (fs Files) Keep(dir string, p *profile.Profile) (*profile.Profile, error) {
 	return kept, nil
 }
 
-// WithoutFileNames returns a copy of a profile in which all files have the same name, so that it
-// equals that of the profile that Keep returns.
-func WithoutFileNames(p *profile.Profile) *profile.Profile {
-	unnamed := renamable(p)
-	for _, f := range filesOf(unnamed) {
-		*f.name = "file"
-	}
-	return unnamed
-}
-
 // renamable returns a copy of a profile that shares no file name with it.
 func renamable(p *profile.Profile) *profile.Profile {
 	clone := *p

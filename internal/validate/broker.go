@@ -140,11 +140,11 @@ func (f *Findings) Drops(a *account.Account, allowed *profile.Expect, limitsRead
 	switch {
 	case a.Lost <= allowed.Lost:
 	case d.Unknown:
-		f.Cause(result.CodeDroppedByBroker, "%s lost", result.MessagesWere(a.Lost)).
+		f.Cause(result.CodeDroppedByBroker, "%s lost", result.Were(a.Lost, "message")).
 			WithWhy("%s may have dropped them, and the run cannot see whether the service got them", d.Setting).
 			WithFix("run without that limit to tell; to keep such messages, %s", keep)
 	case d.Lost > allowed.Lost:
-		f.Cause(result.CodeDroppedByBroker, "%s dropped by the broker", result.MessagesWere(d.Lost)).
+		f.Cause(result.CodeDroppedByBroker, "%s dropped by the broker", result.Were(d.Lost, "message")).
 			WithWhy("the queue reached %s before the service had taken them", d.Setting).
 			WithFix("%s; if it sheds load by design, allow that with expect.lost", keep)
 	}
@@ -165,7 +165,7 @@ func (f *Findings) GivenUp(exceptions iter.Seq[account.Exception], isBad func(se
 	const why = "they reached %s, so the broker keeps them but never delivers them again, and nobody parked them"
 	const park = "park a message on its last delivery or from the advisory"
 	if valid > 0 {
-		f.Broken(result.CodeGivenUp, "%s given up by the broker", result.MessagesWere(valid)).
+		f.Broken(result.CodeGivenUp, "%s given up by the broker", result.Were(valid, "message")).
 			WithWhy(why, setting).WithFix("nak with a delay, so that the deliveries outlast an outage, and %s", park)
 	}
 	if invalid > 0 {

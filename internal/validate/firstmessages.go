@@ -82,9 +82,9 @@ const maxTables, maxColumns = 4, 8
 func (e *FirstMessages) writtenTablesText() string {
 	var tables []string
 	for _, w := range e.Writes {
-		tables = append(tables, w.Table+" ("+result.Joined(" of ", w.Op, firstNames(w.Columns, maxColumns))+")")
+		tables = append(tables, w.Table+" ("+result.Joined(" of ", w.Op, result.FirstFew(w.Columns, maxColumns))+")")
 	}
-	return firstNames(tables, maxTables)
+	return result.Plain(result.FirstFew(tables, maxTables))
 }
 
 func (e *FirstMessages) namingColumnsText() string {
@@ -96,15 +96,7 @@ func (e *FirstMessages) namingColumnsText() string {
 			}
 		}
 	}
-	return firstNames(columns, maxTables)
-}
-
-func firstNames(names []string, n int) string {
-	text := result.Plain(strings.Join(names[:min(n, len(names))], ", "))
-	if len(names) > n {
-		text += fmt.Sprintf(" and %d more", len(names)-n)
-	}
-	return text
+	return result.Plain(result.FirstFew(columns, maxTables))
 }
 
 // Fix returns what to change. logged means that the run also reports a logged error. The advised key 207{{seq 7}} is a

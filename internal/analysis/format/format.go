@@ -92,15 +92,7 @@ func Clauses(texts ...string) string {
 const maxListed = 4
 
 // TruncatedList joins the first few ids, and counts the others.
-func TruncatedList(ids []string) string {
-	if len(ids) <= maxListed {
-		return strings.Join(ids, ", ")
-	}
-	return fmt.Sprintf("%s and %d more", strings.Join(ids[:maxListed], ", "), len(ids)-maxListed)
-}
-
-// NoValue fills a cell without a value on a page or in Markdown.
-const NoValue = "–"
+func TruncatedList(ids []string) string { return result.FirstFew(ids, maxListed) }
 
 // SurvivedOutage formats the seconds of profile.Profile.SurvivedOutage. Jitter and slow calls change them a little. A
 // circuit breaker holds messages back, so that they survive longer.

@@ -132,7 +132,7 @@ func notStarted(baseline *result.Result, cause string) *Report {
 	runs := []*result.Result{baseline}
 	c := &compare.Comparison{A: compare.Side{Name: nameBaseline, Runs: runs}, B: compare.Side{Name: nameCandidate}, AllA: runs, Paired: true}
 
-	r := &Report{Name: baseline.Run.Name, At: baseline.Run.FinishedAt, Comparison: c}
+	r := &Report{Name: baseline.Run.Name, Comparison: c}
 	r.add(
 		Check{Name: checkComparable, Status: Invalid, Reason: "the candidate has no run"},
 		defect(checkWorks, "the candidate does not start: "+cause, true),

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
-	"time"
 
 	"spillway/internal/analysis/compare"
 	"spillway/internal/result"
@@ -13,15 +12,15 @@ import (
 
 // Judge builds the report for a comparison of the baseline (A) with the candidate (B). Without
 // usable runs its status is Invalid or Broken. name is the profile's name.
-func Judge(name string, c *compare.Comparison, p Policy, at time.Time) *Report {
-	return Gate{Policy: p}.report(name, c, at)
+func Judge(name string, c *compare.Comparison, p Policy) *Report {
+	return Gate{Policy: p}.report(name, c)
 }
 
 // report makes all checks of the pairs. It judges the outcomes first: if the change parks or ignores messages on
 // purpose, that explains a lower goodput, and checks that the runs could not make.
-func (g Gate) report(name string, c *compare.Comparison, at time.Time) *Report {
+func (g Gate) report(name string, c *compare.Comparison) *Report {
 	p := g.Policy
-	r := &Report{Comparison: c, At: at, Name: name, judgesCosts: p.judgesCosts, replacesServiceTime: p.replacesServiceTime, trailers: readTrailers(g.AcceptFor, g.Allowances)}
+	r := &Report{Comparison: c, Name: name, judgesCosts: p.judgesCosts, replacesServiceTime: p.replacesServiceTime, trailers: readTrailers(g.AcceptFor, g.Allowances)}
 	outcomes := judged(&r.trailers, outcomeChecks(c)...)
 	parkedShare := skippedOnPurpose(outcomes, result.OutcomeParked)
 	vanishedShare := skippedOnPurpose(outcomes, result.OutcomeVanished)

@@ -3,7 +3,6 @@ package gate
 import (
 	"cmp"
 	"slices"
-	"time"
 
 	"spillway/internal/analysis/compare"
 )
@@ -11,7 +10,6 @@ import (
 // Report is the result of a gate.
 type Report struct {
 	Name        string // name of the profile
-	At          time.Time
 	Status      Status
 	Checks      []Check
 	Comparison  *compare.Comparison // A is the baseline, B the candidate

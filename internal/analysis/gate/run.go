@@ -201,5 +201,5 @@ func (g Gate) Judge(baseline, candidate compare.Side, paired bool) (*Report, err
 			return slices.Contains([]string{"inbox.commits_per_message", pathDeliveries, pathWAL}, path)
 		})
 	}
-	return g.report(candidate.Runs[0].Run.Name, c, time.Now()), nil
+	return g.report(candidate.Runs[0].Run.Name, c), nil
 }

@@ -87,13 +87,9 @@ func valueText(v *values.Change) string {
 	}
 }
 
-func namesText(names []string) string {
-	const most = 30
-	if len(names) > most {
-		return fmt.Sprintf("%s and %d more", strings.Join(names[:most], ", "), len(names)-most)
-	}
-	return strings.Join(names, ", ")
-}
+const maxNamedValues = 30
+
+func namesText(names []string) string { return result.FirstFew(names, maxNamedValues) }
 
 // ChangedRows returns an example row for each value that has failed the gate. Rows may hold
 // private data, so they are only for the terminal. They are not saved, so a resumed gate has none.

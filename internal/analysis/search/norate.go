@@ -54,7 +54,7 @@ const relax = "relax the objective"
 // unfinishedCause replaces measuredCause if the slow messages are unfinished, and so in no stage. Without a backlog, they
 // wait for a retry.
 func unfinishedCause(r *result.Result, p *profile.Profile) string {
-	return fmt.Sprintf("%s still queued after the drain; change %s, or %s", result.MessagesWere(r.Messages.QueuedAtEnd), keyOfStage("retry_delay", p), relax)
+	return fmt.Sprintf("%s still queued after the drain; change %s, or %s", result.Were(r.Messages.QueuedAtEnd, "message"), keyOfStage("retry_delay", p), relax)
 }
 
 // endToEndPath matches the metrics of a message's whole time.

@@ -72,16 +72,9 @@ func (b *builder) reasons() (main string, others []string) {
 
 	rest := slices.DeleteFunc(slices.Clone(objections[1:]), func(c *check) bool { return c.metric != nil && c.Status == gate.Fail })
 	if first.metric != nil {
-		main += andMore(len(objections) - 1 - len(rest))
+		main += result.AndMore(len(objections) - 1 - len(rest))
 	}
 	return main, slices.Compact(state(rest))
-}
-
-func andMore(n int) string {
-	if n == 0 {
-		return ""
-	}
-	return fmt.Sprintf(" (and %d more)", n)
 }
 
 func isTooLong(reason string) bool { return utf8.RuneCountInString(result.Plain(reason)) > maxReason }
@@ -99,7 +92,7 @@ func (b *builder) shortReason() string {
 func (b *builder) passReason() string {
 	if named := b.inRole(gate.RoleAccepted); len(named) > 0 {
 		all := b.where(func(c *check) bool { return c.Status == gate.Accepted })
-		return strings.Join(state(named), "; ") + andMore(len(all)-len(named))
+		return strings.Join(state(named), "; ") + result.AndMore(len(all)-len(named))
 	}
 	if doubts := b.inRole(gate.RoleDoubt); len(doubts) > 0 {
 		return state(doubts)[0]
@@ -127,35 +120,31 @@ func (b *builder) clauses() []string {
 
 	return []string{
 		listAfter("new: ", b.newFindings()),
-		listAfter("no longer written: ", b.Scope.DroppedTables),
-		listAfter("known: like the baseline, it fails ", known),
+		listAfter("no longer written: ", list(b.Scope.DroppedTables)),
+		listAfter("known: like the baseline, it fails ", list(known)),
 		b.uncheckedClause(),
-		listAfter("the drills used the change's edits of ", b.Scope.EditedRules),
+		listAfter("the drills used the change's edits of ", list(b.Scope.EditedRules)),
 		b.Scope.Caveat,
 	}
 }
 
 func (b *builder) mayBeMerged() bool { return b.Status == gate.Pass || b.Status == gate.Undecided }
 
-func listAfter(start string, names []string) string {
-	if len(names) == 0 {
+func listAfter(start, names string) string {
+	if names == "" {
 		return ""
 	}
-	return start + list(names)
+	return start + names
 }
 
 // newFindings names the diagnoses and scans that only the candidate has, unless one is the reason of the verdict.
-func (b *builder) newFindings() []string {
+func (b *builder) newFindings() string {
 	found := b.where(func(c *check) bool {
 		isReason := c.Rank == 0 && c.Status == b.Status
 		return c.NewFinding != "" && !isReason
 	})
 
-	names := textsOf(found, func(c *check) string { return c.NewFinding })
-	if more := len(names) - maxNewFindings; more > 0 {
-		return []string{fmt.Sprintf("%s and %d more", list(names[:maxNewFindings]), more)}
-	}
-	return names
+	return result.FirstFew(textsOf(found, func(c *check) string { return c.NewFinding }), maxNewFindings)
 }
 
 func (b *builder) uncheckedClause() string {

@@ -35,14 +35,10 @@ func (l *limit) confidenceText() string {
 }
 
 func timesText(n, total int) string {
-	switch {
-	case n < total:
+	if n < total {
 		return fmt.Sprintf("%d of %d times", n, total)
-	case n == 1:
-		return "once"
-	default:
-		return fmt.Sprintf("%d times", n)
 	}
+	return result.TimesText(n)
 }
 
 func (l *limit) doubtTexts() (texts []string) {

@@ -2,7 +2,6 @@ package words
 
 import (
 	"strings"
-	"unicode"
 	"unicode/utf8"
 
 	"spillway/internal/analysis/format"
@@ -33,12 +32,7 @@ func Changes(changes []string, n int) string {
 
 // Figure names a path of result.json within a sentence, as in "the oldest-message age of reset".
 func Figure(path string) string {
-	name := result.NameOf(path)
-	first, size := utf8.DecodeRuneInString(name)
-	if next, _ := utf8.DecodeRuneInString(name[size:]); !unicode.IsUpper(next) { // not an abbreviation, such as WAL
-		name = string(unicode.ToLower(first)) + name[size:]
-	}
-
+	name := result.LowerFirst(result.NameOf(path))
 	if _, measure := result.SplitClass(path); strings.HasPrefix(measure, "messages.") {
 		return "the number of " + name
 	}

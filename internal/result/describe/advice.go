@@ -6,8 +6,6 @@ import (
 	"slices"
 	"strconv"
 	"strings"
-	"unicode"
-	"unicode/utf8"
 
 	"spillway/internal/result"
 )
@@ -67,7 +65,7 @@ func withRuleAdvice(r *result.Result, whyNotSimulated string) *result.Bottleneck
 	b := *r.Bottleneck
 	if name := classToMend(r); name != "" {
 		class := r.Classes[name].Bottleneck
-		b.Advice = "For " + name + ": " + lowerFirst(class.Advice)
+		b.Advice = "For " + name + ": " + result.LowerFirst(class.Advice)
 		b.Set = class.Set
 	}
 
@@ -143,7 +141,7 @@ func priceText(c *result.Change) (text string) {
 
 // alternativeText has the alternative's value of the first figure of the change, and what it makes worse.
 func alternativeText(a *result.Advice) string {
-	text := "Or: " + lowerFirst(a.Alternative.Text)
+	text := "Or: " + result.LowerFirst(a.Alternative.Text)
 	for _, f := range a.Alternative.Figures {
 		if len(a.Change.Figures) > 0 && f.Path == a.Change.Figures[0].Path && f.Predicted != nil {
 			text += ", for " + Predicted(f)
@@ -203,7 +201,7 @@ func FigureName(path string) string {
 	if statistic, isLatency := strings.CutPrefix(measure, "latency_seconds.sojourn."); isLatency && strings.HasPrefix(statistic, "p") {
 		return result.Joined(" of ", "the "+statistic, class)
 	}
-	return "the " + lowerFirst(result.NameOf(path))
+	return "the " + result.LowerFirst(result.NameOf(path))
 }
 
 var trailingZeros = regexp.MustCompile(`(?:(\.\d*[1-9])|\.)0+\b`)
@@ -219,14 +217,6 @@ func Predicted(f result.AdvisedFigure) string {
 
 	rounded, _ := strconv.ParseFloat(strconv.FormatFloat(*f.Predicted, 'g', 2, 64), 64) // it parses its own output
 	return "about " + trailingZeros.ReplaceAllString(result.ValueText(f.Path, rounded), "$1")
-}
-
-func lowerFirst(text string) string {
-	first, size := utf8.DecodeRuneInString(text)
-	if second, _ := utf8.DecodeRuneInString(text[size:]); size == 0 || unicode.IsUpper(second) { // an abbreviation
-		return text
-	}
-	return string(unicode.ToLower(first)) + text[size:]
 }
 
 // DelayedClasses returns the classes whose wait needs an explanation: those that missed a threshold, and then those that

@@ -43,7 +43,7 @@ func ParkedProblem(r *result.Result) result.Problem {
 	if moved := r.UnparkedByRedrive(); moved > 0 {
 		why += "; the redrive took " + result.CountText(moved) + " of them out of parking"
 	}
-	return result.Problem{What: strings.Replace(result.MessagesWere(valid), " ", " valid ", 1) + " parked", Why: why, Fix: result.Joined("; ", slices.Compact(fixes)...)}
+	return result.Problem{What: result.Were(valid, "valid message") + " parked", Why: why, Fix: result.Joined("; ", slices.Compact(fixes)...)}
 }
 
 // Parked gives the cause and the fix of ParkedProblem, and the number in production. It omits what the first problem says.

@@ -135,7 +135,7 @@ func problemOf(r *result.Result, f result.Finding) result.Problem {
 	m := &r.Messages
 	switch v := violations(r)[f.Code]; {
 	case v.count > 0:
-		return result.Problem{What: result.MessagesWere(v.count) + " " + v.what, Why: v.why, Fix: v.fix}
+		return result.Problem{What: result.Were(v.count, "message") + " " + v.what, Why: v.why, Fix: v.fix}
 	case f.IsHostIssue():
 		return result.Problem{What: "timings and rates cannot be trusted", Why: Noise(r), Fix: noiseFix(r)}
 	case f.Code == result.CodeAccount: // it lists the places that could not be read
@@ -145,7 +145,7 @@ func problemOf(r *result.Result, f result.Finding) result.Problem {
 	case f.Check == result.CheckParking && improvesParking(r.SimulatedChange()): // the advice has the fix
 		return result.Problem{What: f.Headline()}
 	case f.Check == result.CheckQueued:
-		return result.Problem{What: result.MessagesWere(m.QueuedAtEnd) + " still queued at the end, more than expect.queued allows", Why: m.WhereQueued()}
+		return result.Problem{What: result.Were(m.QueuedAtEnd, "message") + " still queued at the end, more than expect.queued allows", Why: m.WhereQueued()}
 	default:
 		return result.Problem{What: f.Headline(), Fix: f.Remedy()}
 	}
@@ -223,9 +223,9 @@ func Noise(r *result.Result) string {
 	case len(issues) == 0:
 		return OtherPrograms(r, noisyOthersShare)
 	case others == "":
-		return issues[0].Headline() + andMore(len(issues)-1)
+		return issues[0].Headline() + result.AndMore(len(issues)-1)
 	default:
-		return others + ", and " + issues[0].Headline() + andMore(len(issues)-1)
+		return others + ", and " + issues[0].Headline() + result.AndMore(len(issues)-1)
 	}
 }
 

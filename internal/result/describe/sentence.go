@@ -153,10 +153,10 @@ func verdictReason(r *result.Result) string {
 		}
 	}
 	if died, found := r.Finding(result.CodeServerDied); found {
-		return result.Plain(died.Headline()) + andMore(len(errs)-1)
+		return result.Plain(died.Headline()) + result.AndMore(len(errs)-1)
 	}
 	if r.Verdict == result.Fail && len(diagnoses) > 0 {
-		return result.Plain(diagnoses[0].Headline()) + andMore(max(len(errs), len(diagnoses))-1)
+		return result.Plain(diagnoses[0].Headline()) + result.AndMore(max(len(errs), len(diagnoses))-1)
 	}
 
 	m := &r.Messages
@@ -168,12 +168,5 @@ func verdictReason(r *result.Result) string {
 	if errs[0].Code == result.CodeThreshold {
 		reason = "threshold " + reason
 	}
-	return result.Plain(reason) + andMore(len(errs)-1)
-}
-
-func andMore(n int) string {
-	if n == 0 {
-		return ""
-	}
-	return " (and " + result.CountText(int64(n)) + " more)"
+	return result.Plain(reason) + result.AndMore(len(errs)-1)
 }

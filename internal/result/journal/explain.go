@@ -84,7 +84,7 @@ func problemsOf(m *result.Messages) string {
 	var problems []string
 	add := func(n *int64, name string) {
 		if n != nil && *n > 0 {
-			problems = append(problems, count(*n)+" "+name)
+			problems = append(problems, result.CountText(*n)+" "+name)
 		}
 	}
 	add(&m.Lost, "lost")
@@ -126,7 +126,7 @@ func Explain(res *result.Result, text string) (*Explanation, error) {
 	case q.seq == envelope.NoSeq:
 		return nil, fmt.Errorf("%w: no listed message starts with %s; give the full id or the sequence number", ErrID, q.prefix)
 	case q.seq >= s.Sequences && !hasGaps(res):
-		return nil, fmt.Errorf("%w: run %s has no message %d; it offered %s, numbered from 0", ErrID, result.Plain(s.Run), q.seq, count(s.Offered))
+		return nil, fmt.Errorf("%w: run %s has no message %d; it offered %s, numbered from 0", ErrID, result.Plain(s.Run), q.seq, result.CountText(s.Offered))
 	case s.Listed < s.Messages:
 		e.Status = StatusUnknown
 	default:

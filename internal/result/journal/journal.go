@@ -137,7 +137,7 @@ func (p *Problem) Sentence() string {
 		bound = "at least "
 	}
 	for _, f := range p.InFlightAt {
-		sentence += fmt.Sprintf("; %s%s %s in flight when %s started", bound, count(f.Count), wasOrWere(f.Count), f.Fault)
+		sentence += fmt.Sprintf("; %s%s %s in flight when %s started", bound, result.CountText(f.Count), result.WasOrWere(f.Count), f.Fault)
 	}
 	return sentence
 }
@@ -152,15 +152,15 @@ func (p *Problem) dueSentence() string {
 		when = "from " + result.DurationText(*p.FirstDueSeconds) + " to " + result.DurationText(*p.LastDueSeconds)
 	}
 	if p.DueUnknown > 0 {
-		when += " (the due time of " + count(p.DueUnknown) + " was not recorded)"
+		when += " (the due time of " + result.CountText(p.DueUnknown) + " was not recorded)"
 	}
 	if len(p.DueDuring) == 0 {
-		return fmt.Sprintf("%s %s due %s, while no fault was active", messages, wasOrWere(p.Count), when)
+		return fmt.Sprintf("%s %s due %s, while no fault was active", messages, result.WasOrWere(p.Count), when)
 	}
 	first := p.DueDuring[0]
-	parts := []string{fmt.Sprintf("%s of %s %s due during %s", count(first.Count), messages, wasOrWere(first.Count), first.Fault)}
+	parts := []string{fmt.Sprintf("%s of %s %s due during %s", result.CountText(first.Count), messages, result.WasOrWere(first.Count), first.Fault)}
 	for _, f := range p.DueDuring[1:] {
-		parts = append(parts, count(f.Count)+" during "+f.Fault)
+		parts = append(parts, result.CountText(f.Count)+" during "+f.Fault)
 	}
 	if p.Count == 1 {
 		return strings.Join(parts, ", ") + ", " + when
@@ -170,30 +170,16 @@ func (p *Problem) dueSentence() string {
 
 // noun returns the messages with their number: "585 lost messages".
 func (p *Problem) noun() string {
-	n := count(p.Count)
-	messages := "messages"
-	if p.Count == 1 {
-		messages = "message"
-	}
 	switch p.Name {
 	case NotAudited:
-		return n + " unaudited " + messages
+		return result.Plural(p.Count, "unaudited message")
 	case WithoutEffect:
-		return n + " " + messages + " without effect"
+		return result.Plural(p.Count, "message") + " without effect"
 	case WritesDiffer:
-		return n + " " + messages + " with other writes than in a reference run"
+		return result.Plural(p.Count, "message") + " with other writes than in a reference run"
 	case OrderWithoutEvent, EventWithoutOrder, AcceptedWithoutOrder, ChangedEventID, EventPending:
-		return n + strings.Replace(messages, "message", " request", 1) + " (" + strings.ReplaceAll(p.Name, "-", " ") + ")"
+		return result.Plural(p.Count, "request") + " (" + strings.ReplaceAll(p.Name, "-", " ") + ")"
 	default:
-		return n + " " + p.Name + " " + messages
+		return result.Plural(p.Count, p.Name+" message")
 	}
 }
-
-func wasOrWere(n int64) string {
-	if n == 1 {
-		return "was"
-	}
-	return "were"
-}
-
-func count(n int64) string { return result.NumberText(float64(n)) }

@@ -30,7 +30,7 @@ func (a *Audit) crashLoop() []result.Finding {
 	return []result.Finding{{
 		Severity: result.Error,
 		Code:     result.CodeCrashLoop,
-		What:     left.subjectText(true) + " still queued after " + numberText(int64(a.Crashes)) + " crashes",
+		What:     left.subjectText(true) + " still queued after " + result.CountText(int64(a.Crashes)) + " crashes",
 		Why:      "the service crashes on an invalid message, and gets it again",
 		Fix:      "find the crash in the service's log, catch that error, and park the message",
 	}}

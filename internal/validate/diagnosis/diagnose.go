@@ -294,7 +294,7 @@ func (d *diagnoser) sortedFindings() []result.Finding {
 
 		f := d.findingFor(c)
 		if causeKinds[c].problem == account.Lost && otherLost > 0 { // so that the counts add up to the run's loss
-			f.What += ", and " + numberText(otherLost) + " more for an unknown reason"
+			f.What += ", and " + result.CountText(otherLost) + " more for an unknown reason"
 			otherLost = 0
 		}
 		all = append(all, f)

@@ -72,7 +72,7 @@ func (h *Hosted) Diagnose(audit *Audit) (all []result.Finding) {
 	}
 	switch {
 	case stuck.messages > 0 && h.IdleRepeats >= MaxPoisonDeliveries*queued:
-		what := fmt.Sprintf("%s delivered about %s times each from %s and never finished", stuck.subjectText(true), numberText(1+h.IdleRepeats/queued), h.Queue)
+		what := fmt.Sprintf("%s delivered about %s times each from %s and never finished", stuck.subjectText(true), result.CountText(1+h.IdleRepeats/queued), h.Queue)
 		add(result.CodeRequeueLoop, account.Stuck, what, "the service does not give up on a failing message", texts.limit)
 	case oldestStuckIsBad && h.Stalled && h.Broker == profile.BrokerKafka: // that record heads its partition
 		what := stuck.subjectText(true) + " left in " + h.Queue

@@ -267,12 +267,12 @@ func (d *diagnoser) placeholderReplacer(g *group, c cause, bystanders int64) *st
 		"{queue}", g.queue.Counts.Queue+textIf(g.several, " and other queues"),
 		"{route}", route,
 		"{failure}", failure,
-		"{repeats}", numberText(g.repeats),
-		"{behind}", textIf(d.countWaiting(g) > 0, ", with "+numberText(d.countWaiting(g))+" more waiting"),
-		"{prefetched}", textIf(bystanders > 0, ", along with "+numberText(bystanders)+" prefetched"),
+		"{repeats}", result.CountText(g.repeats),
+		"{behind}", textIf(d.countWaiting(g) > 0, ", with "+result.CountText(d.countWaiting(g))+" more waiting"),
+		"{prefetched}", textIf(bystanders > 0, ", along with "+result.CountText(bystanders)+" prefetched"),
 		"{blocked}", formatDuration(g.queue.BlockedFor),
-		"{silence}", "the broker closed the connection "+timesText(g.queue.Silences)+", since the service sent nothing within the timeout of "+formatDuration(g.queue.Heartbeat),
-		"{retried}", textIf(retried > 0, ", "+numberText(retried)+" after a second delivery"),
+		"{silence}", "the broker closed the connection "+result.TimesText(g.queue.Silences)+", since the service sent nothing within the timeout of "+formatDuration(g.queue.Heartbeat),
+		"{retried}", textIf(retried > 0, ", "+result.CountText(retried)+" after a second delivery"),
 		"{idle}", formatDuration(state.IdleFor),
 		"{abandoned}", formatDuration(state.AbandonedFor),
 		"{reason}", textIf(state.Reason != "", " ("+state.Reason+")"),
@@ -290,20 +290,14 @@ func (g *group) discardAdvice() string {
 // subjectText returns the start of a message, such as "3 messages were". If they were affected,
 // and not only at risk, it adds how many of them were invalid on purpose.
 func (g *group) subjectText(affected bool) string {
-	noun := " messages"
-	verb := " were"
-	if g.messages == 1 {
-		noun = " message"
-		verb = " was"
-	}
 	switch {
 	case !affected || g.bad == 0:
+		return result.Were(g.messages, "message")
 	case g.bad == g.messages:
-		noun = " deliberately invalid" + noun
+		return result.Were(g.messages, "deliberately invalid message")
 	default:
-		noun += " (" + numberText(g.bad) + " deliberately invalid)"
+		return result.Plural(g.messages, "message") + " (" + result.CountText(g.bad) + " deliberately invalid) were"
 	}
-	return numberText(g.messages) + noun + verb
 }
 
 func textIf(condition bool, text string) string {
@@ -312,14 +306,5 @@ func textIf(condition bool, text string) string {
 	}
 	return ""
 }
-
-func timesText(n int) string {
-	if n == 1 {
-		return "once"
-	}
-	return numberText(int64(n)) + " times"
-}
-
-func numberText(n int64) string { return result.NumberText(float64(n)) }
 
 func formatDuration(d time.Duration) string { return result.DurationText(d.Seconds()) }

@@ -50,11 +50,7 @@ func (r *Refusals) asFindings(audit *Audit) []result.Finding {
 	if r.Count == 0 || endedWithFaults {
 		return nil
 	}
-	times := "once"
-	if r.Count > 1 {
-		times = numberText(r.Count) + " times"
-	}
-	what := "the broker refused the service " + times + textIf(r.Several, ", at first with")
+	what := "the broker refused the service " + result.TimesText(r.Count) + textIf(r.Several, ", at first with")
 	return []result.Finding{{Severity: result.Warning, Code: result.CodeBrokerRefused, What: what, Why: r.Text, Fix: r.fixText()}}
 }
 

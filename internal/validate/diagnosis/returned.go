@@ -1,6 +1,10 @@
 package diagnosis
 
-import "iter"
+import (
+	"iter"
+
+	"spillway/internal/result"
+)
 
 // This file has what follows from the messages that a service gave back to the broker, or never got.
 
@@ -39,7 +43,7 @@ func (d *diagnoser) addBeyondLimit() {
 // deliveryLimitText returns why a group exceeds its delivery limit, and the fix.
 func (d *diagnoser) deliveryLimitText(g *group) (why, fix string) {
 	queue := g.queue.Counts.Queue
-	why = "RabbitMQ 4.0 to 4.2 count every requeue towards the queue's delivery limit of " + numberText(d.audit.DeliveryLimits[queue]) + ", and would have "
+	why = "RabbitMQ 4.0 to 4.2 count every requeue towards the queue's delivery limit of " + result.CountText(d.audit.DeliveryLimits[queue]) + ", and would have "
 	if d.audit.DeadLettering[queue] {
 		return why + "dead-lettered such a message", "on those versions, wait longer before a requeue, or raise x-delivery-limit"
 	}

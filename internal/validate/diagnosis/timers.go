@@ -56,5 +56,5 @@ func redeliveriesText(n int64) string {
 	if n == 1 {
 		return "1 redelivery"
 	}
-	return numberText(n) + " redeliveries"
+	return result.CountText(n) + " redeliveries"
 }

@@ -259,7 +259,7 @@ func (j *Judgement) findingFor(c cause, n int64, severity result.Severity) resul
 	if c.symptom == noEvent && j.hasPartialOrder {
 		c.what = "lacked an event"
 	}
-	return result.Finding{Severity: severity, Code: c.code, What: countText(n, c.noun) + " " + c.what, Why: c.why, Fix: j.fixFor(c.fix)}
+	return result.Finding{Severity: severity, Code: c.code, What: result.Plural(n, c.noun) + " " + c.what, Why: c.why, Fix: j.fixFor(c.fix)}
 }
 
 // reportDiagnoses records the cause of each violation and of each stuck event, and warns of the settings that risk one.
@@ -285,9 +285,9 @@ func (j *Judgement) reportDiagnoses(f *validate.Findings) {
 	warn(j.NotMandatory, result.CodeNotMandatory, "the service publishes without mandatory",
 		"the broker drops an unroutable event silently", "set it if the event must have a subscriber")
 	warn(j.Timeouts > 0 && j.hadFault(profile.FaultMemoryAlarm, profile.FaultDiskAlarm), result.CodeRequestsBlocked,
-		countText(j.Timeouts, "request")+" timed out while the broker blocked publishers", "the service publishes before it responds", useOutbox)
+		result.Plural(j.Timeouts, "request")+" timed out while the broker blocked publishers", "the service publishes before it responds", useOutbox)
 	warn(j.BrokenOnReuse > 0 && len(j.Profile.Faults) == 0, result.CodeConnectionReused,
-		countText(j.BrokenOnReuse, "request")+" broke on a reused connection before any response",
+		result.Plural(j.BrokenOnReuse, "request")+" broke on a reused connection before any response",
 		"the server closes connections without announcing it, so the run stopped reusing them", "add Connection: close to request.headers")
 	f.Diagnosed(all)
 }

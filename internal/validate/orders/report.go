@@ -71,7 +71,7 @@ func (j *Judgement) reportNotAudited(f *validate.Findings) {
 	reported := slices.ContainsFunc(f.All(), func(x result.Finding) bool { return x.Code == result.CodeAccount })
 	if j.counts.NotAudited > 0 && !reported {
 		f.Invalid(result.CodeAccount, "%s could not be audited, since a queue or some of the service's traffic was not read",
-			countText(j.counts.NotAudited, "request"))
+			result.Plural(j.counts.NotAudited, "request"))
 	}
 }
 
@@ -92,7 +92,7 @@ func (j *Judgement) reportPending(res *result.Result, f *validate.Findings) {
 	case isMerelyBehind:
 		record = f.Missed
 	}
-	pending := record(result.CodeEventPending, "%s still lacked an event when the drain ended", countText(j.counts.Pending, "order"))
+	pending := record(result.CodeEventPending, "%s still lacked an event when the drain ended", result.Plural(j.counts.Pending, "order"))
 	pending.WithFix("raise drain.timeout (%v), or find out why the relay is late", p.Drain.Timeout)
 	if causes := byFrequency(j.stuck); len(causes) > 0 && hadDrain {
 		pending.WithWhy("%s", causes[0].why).WithFix("%s; %s", j.fixFor(causes[0].fix), j.decidingWait())
@@ -137,7 +137,7 @@ var doubtOf = map[state]doubt{
 func (j *Judgement) reportDoubts(f *validate.Findings) {
 	report := func(d doubt, what, why, fix string) {
 		if j.doubts[d] > 0 {
-			f.Invalid(result.CodeRequestUndecided, "%s %s", countText(j.doubts[d], "request"), what).WithWhy("%s", why).WithFix("%s", fix)
+			f.Invalid(result.CodeRequestUndecided, "%s %s", result.Plural(j.doubts[d], "request"), what).WithWhy("%s", why).WithFix("%s", fix)
 		}
 	}
 	report(doubtOrder, "made only some of the usual commits", "it is unknown which of "+result.Plain(strings.Join(j.order, ", "))+" is the order",
@@ -162,5 +162,3 @@ func (j *Judgement) reportDoubts(f *validate.Findings) {
 		"a transaction committed after its insert into the outbox had failed, and without faults, requests differ in their number of outbox rows",
 		"if the service does not repeat that insert, "+rollBack+"; otherwise let service.committed return only the orders that need an event, or send one kind of request")
 }
-
-func countText(n int64, noun string) string { return result.Plural(int(n), noun) }

@@ -3,6 +3,8 @@ package rows
 import (
 	"strconv"
 	"strings"
+
+	"spillway/internal/result"
 )
 
 // This file shows the rows of a difference.
@@ -47,12 +49,7 @@ func (t *table) otherValue(i int, part labelPart) string {
 	return ""
 }
 
-func rowsText(n int) string {
-	if n == 1 {
-		return "1 row"
-	}
-	return strconv.Itoa(n) + " rows"
-}
+func rowsText(n int) string { return result.Plural(n, "row") }
 
 // cellsText returns the value of some cells, or the number of their values.
 func cellsText(cells []cell) string {

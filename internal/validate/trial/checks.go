@@ -75,7 +75,7 @@ func (t *Trial) checkLoops(c result.Check) result.Check {
 	}
 	if each := t.deliveriesPerPoisonMessage(); c.Status != result.CheckFail && each >= diagnosis.MaxPoisonDeliveries {
 		return c.With(result.CheckFail, "%s still retried after about %s deliveries each: the service does not give up on poison messages",
-			countText(t.Result.Messages.QueuedAtEnd, "message"), numberText(each)).
+			result.Plural(t.Result.Messages.QueuedAtEnd, "message"), result.CountText(each)).
 			WithFix("limit the attempts, and park the messages that fail")
 	}
 	return c
@@ -109,7 +109,7 @@ func (t *Trial) checkProgress() result.Check {
 	m := &t.Result.Messages
 	switch queued := m.QueuedAtEnd; {
 	case queued > 0 && drain.TooShort():
-		return c.With(result.CheckUnknown, "%s still queued, but %s", countText(queued, "message"), drain.Shortfall().Message())
+		return c.With(result.CheckUnknown, "%s still queued, but %s", result.Plural(queued, "message"), drain.Shortfall().Message())
 	case stuck == 0 && m.NotAudited > 0:
 		return c.With(result.CheckUnknown, "the audit was incomplete")
 	case stuck == 0 && mayLackAcks(m):
@@ -119,7 +119,7 @@ func (t *Trial) checkProgress() result.Check {
 	case drain == nil || drain.IdleSeconds < result.StallTime.Seconds():
 		return c.With(result.CheckUnknown, "%s", t.whyUnfinished(stuck))
 	}
-	stalled := fmt.Sprintf("%s still queued after %.0f s without progress", countText(stuck, "message"), drain.IdleSeconds)
+	stalled := fmt.Sprintf("%s still queued after %.0f s without progress", result.Plural(stuck, "message"), drain.IdleSeconds)
 	if prefetch := t.prefetchOfRetries(); prefetch > 0 {
 		return c.With(result.CheckFail, "%s: retries that are not due yet fill the prefetch of %d", stalled, prefetch).
 			WithFix("let retries wait in a queue of their own")
@@ -131,10 +131,10 @@ func (t *Trial) checkProgress() result.Check {
 // whyUnfinished explains the messages that are left of a service that has not stalled.
 func (t *Trial) whyUnfinished(stuck int64) string {
 	if t.poisons && t.Result.HasFinding(result.CodeServiceEnded) {
-		return "the service exited, and had " + countText(stuck, "message") +
+		return "the service exited, and had " + result.Plural(stuck, "message") +
 			" left at the end: if an invalid message crashes it, catch that error and park the message"
 	}
-	return "the service was still working on " + countText(stuck, "message") + " at the end: lower load.rate or raise drain.timeout"
+	return "the service was still working on " + result.Plural(stuck, "message") + " at the end: lower load.rate or raise drain.timeout"
 }
 
 // mayLackAcks reports whether applied messages are left that the service is not known to have acked. It prefers the

@@ -33,13 +33,13 @@ func (t *Trial) checkCallLoops(c result.Check) result.Check {
 		return c
 	case looping > 0:
 		return c.With(result.CheckFail, "%s retried without a backoff: refused %d times or more in a row, less than %v apart",
-			countText(looping, "call"), effects.LoopCalls, effects.LoopInterval).
+			result.Plural(looping, "call"), effects.LoopCalls, effects.LoopInterval).
 			WithFix("retry after a delay that grows with each attempt, and limit the attempts")
 	case t.Name == DependencyOutage && retriesAtOnce(t.Result):
 		return c.With(result.CheckFail, "messages were retried up to %d times through the broker without a delay", len(t.Result.Service.Attempts.Retries)).
 			WithFix("publish a retry to a queue whose TTL returns it later, and limit the attempts")
 	case c.Status == result.CheckPass && unnamed >= effects.LoopCalls: // enough calls to hide a loop
-		return c.With(result.CheckUnknown, "%s named no message, so a retry looks like a first attempt", countText(unnamed, "refused call"))
+		return c.With(result.CheckUnknown, "%s named no message, so a retry looks like a first attempt", result.Plural(unnamed, "refused call"))
 	default:
 		return c
 	}
@@ -88,7 +88,7 @@ func (t *Trial) allowPendingRetries(c result.Check) result.Check {
 			names = append(names, q.Name)
 		}
 	}
-	left := countText(res.Messages.QueuedAtEnd, "message") + " still waited"
+	left := result.Plural(res.Messages.QueuedAtEnd, "message") + " still waited"
 	cause := "the retry delay outlasts the drill"
 	if len(names) > 0 {
 		left += " in " + strings.Join(names, " and ")
@@ -102,5 +102,5 @@ func (t *Trial) allowPendingRetries(c result.Check) result.Check {
 func summaryDependency(t *Trial) string {
 	f := &t.Result.Faults[0]
 	return fmt.Sprintf("%s refused in %.1f s: %s",
-		countText(t.Result.Evidence().Count(profile.CounterCallsRefused), "call"), f.EndSeconds-f.StartSeconds, summaryOutage(t))
+		result.Plural(t.Result.Evidence().Count(profile.CounterCallsRefused), "call"), f.EndSeconds-f.StartSeconds, summaryOutage(t))
 }

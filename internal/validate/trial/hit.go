@@ -36,7 +36,7 @@ func missedText(names []string) string {
 	if len(names) <= maxNamed {
 		return result.Plain(strings.Join(names, ", nor "))
 	}
-	more := numberText(int64(len(names)-maxNamed)) + " more, up to " + names[len(names)-1]
+	more := result.CountText(int64(len(names)-maxNamed)) + " more, up to " + names[len(names)-1]
 	return result.Plain(strings.Join(names[:maxNamed], ", nor ") + ", nor " + more)
 }
 
@@ -47,7 +47,7 @@ func noFault(*result.Result) result.Check {
 // hitIf passes if n is positive, with the evidence "what: n". Otherwise the fault missed, and miss says why.
 func hitIf(res *result.Result, n int64, what, miss string) result.Check {
 	if n > 0 {
-		return faultCheck.With(result.CheckPass, "%s: %s", what, numberText(n))
+		return faultCheck.With(result.CheckPass, "%s: %s", what, result.CountText(n))
 	}
 	return faultMissed(res, miss)
 }
@@ -172,7 +172,7 @@ func hitBlocked(res *result.Result, miss string) result.Check {
 	if rejected == 0 && taken > maxOvershoot {
 		return faultCheck.With(result.CheckNotApplicable,
 			"the queue took %s beyond its limit: a quorum queue cannot be made to reject at-most-once dead letters",
-			countText(taken, "message"))
+			result.Plural(taken, "message"))
 	}
 	return hitIf(res, rejected, "messages rejected", miss)
 }

@@ -283,13 +283,13 @@ func (t *Trial) invalidReason() string {
 	case res.Interrupted():
 		return "interrupted"
 	case m.Returned > 0 && !t.isProducer():
-		return countText(m.Returned, "message") + " had no route to a queue: check message.exchange and message.routing_key"
+		return result.Plural(m.Returned, "message") + " had no route to a queue: check message.exchange and message.routing_key"
 	case len(invalid) > 0:
 		return invalid[0].Message()
 	case m.Confirmed < m.Offered && !t.isProducer():
-		return "the broker confirmed only " + numberText(m.Confirmed) + " of " + countText(m.Offered, "message")
+		return "the broker confirmed only " + result.CountText(m.Confirmed) + " of " + result.Plural(m.Offered, "message")
 	case m.NotAudited > 0:
-		return countText(m.NotAudited, "message") + " could not be audited"
+		return result.Plural(m.NotAudited, "message") + " could not be audited"
 	default:
 		return ""
 	}

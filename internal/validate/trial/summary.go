@@ -11,10 +11,6 @@ import (
 
 // This file has the one-line summaries of passed drills.
 
-func numberText(n int64) string { return result.NumberText(float64(n)) }
-
-func countText(n int64, noun string) string { return result.Plural(int(n), noun) }
-
 // passSummary returns the drill's own summary with its limits. That speaks only of the messages that the queue has not
 // dropped by design, and of no more than the run could see.
 func (t *Trial) passSummary(checks result.Checks) string {
@@ -50,17 +46,17 @@ func (t *Trial) effectsText(checks result.Checks) string {
 func (t *Trial) unappliedText() (text string) {
 	m := &t.Result.Messages
 	if m.Parked > 0 && !t.poisons {
-		text += "; " + countText(m.Parked, "valid message") + " parked" + parkedIn(t.Result)
+		text += "; " + result.Plural(m.Parked, "valid message") + " parked" + parkedIn(t.Result)
 	}
 	if dropped := describe.Drops(t.Result); dropped != "" {
 		text += "; " + dropped
 	}
 	due := t.retriesDue()
 	if due > 0 {
-		text += "; " + numberText(due) + " still waiting for a retry"
+		text += "; " + result.CountText(due) + " still waiting for a retry"
 	}
 	if m.QueuedAtEnd > due {
-		text += "; " + numberText(m.QueuedAtEnd-due) + " still queued"
+		text += "; " + result.CountText(m.QueuedAtEnd-due) + " still queued"
 	}
 	return text
 }
@@ -72,11 +68,11 @@ func fixedSummary(text string) func(*Trial) string {
 func summaryApplied(t *Trial) string {
 	res := t.Result
 	if counters := t.equalCounters(); counters != "" {
-		return countText(res.Messages.Offered, "message") + " counted in " + counters
+		return result.Plural(res.Messages.Offered, "message") + " counted in " + counters
 	}
-	text := numberText(res.Messages.Applied) + " of " + numberText(res.Messages.Offered) + " applied"
+	text := result.CountText(res.Messages.Applied) + " of " + result.CountText(res.Messages.Offered) + " applied"
 	if silent := res.Messages.Settled + res.Messages.Ignored; silent > 0 {
-		text += ", " + numberText(silent) + " " + unnamedMessagesText(res)
+		text += ", " + result.CountText(silent) + " " + unnamedMessagesText(res)
 	}
 	if effects := describe.EffectCounts(res); effects != "" {
 		text += ", " + effects
@@ -93,15 +89,15 @@ func unnamedMessagesText(res *result.Result) string {
 }
 
 func summaryDuplicates(t *Trial) string {
-	return countText(t.Result.Messages.Republished, "duplicate") + ": " + t.noLossText()
+	return result.Plural(t.Result.Messages.Republished, "duplicate") + ": " + t.noLossText()
 }
 
 func summaryRestart(t *Trial) string { return t.noLossText() + " after SIGTERM" }
 
 func summaryCrash(t *Trial) string {
-	text := "SIGKILL with " + countText(t.Result.InHandAtKills(), "message") + " in hand"
+	text := "SIGKILL with " + result.Plural(t.Result.InHandAtKills(), "message") + " in hand"
 	if dropped := t.Result.Evidence().Count(profile.CounterAcksDropped); dropped > 0 {
-		text = countText(dropped, "ack") + " dropped, then " + text
+		text = result.Plural(dropped, "ack") + " dropped, then " + text
 	}
 	return text + ": " + t.noLossText()
 }
@@ -114,7 +110,7 @@ func summaryHeld(what string) func(*Trial) string {
 		if held < shapes {
 			return fmt.Sprintf("%s a commit of %d of %d shapes: %s", what, held, shapes, t.noLossText())
 		}
-		return what + " " + countText(held, "commit") + ": " + t.noLossText()
+		return what + " " + result.Plural(held, "commit") + ": " + t.noLossText()
 	}
 }
 
@@ -122,16 +118,16 @@ func summaryPoison(t *Trial) string {
 	res := t.Result
 	var parts []string
 	if res.Messages.Parked > 0 {
-		parts = append(parts, numberText(res.Messages.Parked)+" parked"+parkedIn(res))
+		parts = append(parts, result.CountText(res.Messages.Parked)+" parked"+parkedIn(res))
 	}
 	if n := result.OrZero(res.Messages.GivenUp); n > 0 {
-		parts = append(parts, numberText(n)+" given up by the broker")
+		parts = append(parts, result.CountText(n)+" given up by the broker")
 	}
 	if n := result.OrZero(res.Messages.WithoutEffect); n > 0 {
-		parts = append(parts, numberText(n)+" handled without effect")
+		parts = append(parts, result.CountText(n)+" handled without effect")
 	}
 	if n := res.Messages.Ignored; n > 0 && t.discardsInvalid() {
-		parts = append(parts, numberText(n)+" discarded")
+		parts = append(parts, result.CountText(n)+" discarded")
 	}
 	return strings.Join(append(parts, t.noLossText()), ", ")
 }
@@ -160,7 +156,7 @@ func summaryOutage(t *Trial) string {
 	if a := res.RetryStorm.Amplification; a != nil {
 		text += fmt.Sprintf(", %.1f deliveries per message", *a)
 		if res.Service != nil && res.Service.DeliveriesWithoutID > 0 {
-			text += ", not counting " + numberText(res.Service.DeliveriesWithoutID) + " without a message id"
+			text += ", not counting " + result.CountText(res.Service.DeliveriesWithoutID) + " without a message id"
 		}
 	}
 	return text
@@ -168,9 +164,9 @@ func summaryOutage(t *Trial) string {
 
 func summaryBlocked(t *Trial) string {
 	res := t.Result
-	text := "the unavailable queue rejected " + countText(res.Evidence().Count(blockEvidence...), "message")
+	text := "the unavailable queue rejected " + result.Plural(res.Evidence().Count(blockEvidence...), "message")
 	if res.Messages.Ignored > 0 && t.poisons && t.discardsInvalid() {
-		text += ", " + numberText(res.Messages.Ignored) + " discarded"
+		text += ", " + result.CountText(res.Messages.Ignored) + " discarded"
 		if t.equalCounters() == "" {
 			return text + ", nothing else lost"
 		}
@@ -179,15 +175,15 @@ func summaryBlocked(t *Trial) string {
 }
 
 func summaryRefused(t *Trial) string {
-	return "publishes refused " + countText(t.Result.Evidence().Count(blockEvidence...), "time")
+	return "publishes refused " + result.Plural(t.Result.Evidence().Count(blockEvidence...), "time")
 }
 
 func summaryRepeated(t *Trial) string {
 	n := t.Result.Evidence().Count(profile.CounterRequestsRepeated)
 	if !t.Profile.Request.Idempotent {
-		return countText(n, "failed request") + " repeated (request.idempotent repeats the others too)"
+		return result.Plural(n, "failed request") + " repeated (request.idempotent repeats the others too)"
 	}
-	return countText(n, "request") + " repeated"
+	return result.Plural(n, "request") + " repeated"
 }
 
 // summaryOutageOf says how long an outage the producer has survived.
@@ -196,33 +192,33 @@ func summaryOutageOf(what string) func(*Trial) string {
 		f := &t.Result.Faults[0]
 		text := fmt.Sprintf("%s for %.1f s", what, f.EndSeconds-f.StartSeconds)
 		if n := t.Result.Evidence().Count(profile.CounterConnectionsRefused); n > 0 {
-			text += ", " + countText(n, "connection") + " refused"
+			text += ", " + result.Plural(n, "connection") + " refused"
 		}
 		return text
 	}
 }
 
 func summaryCount(counter profile.Counter, noun, what string) func(*Trial) string {
-	return func(t *Trial) string { return countText(t.Result.Evidence().Count(counter), noun) + " " + what }
+	return func(t *Trial) string { return result.Plural(t.Result.Evidence().Count(counter), noun) + " " + what }
 }
 
 func summaryPublished(t *Trial) string {
 	res := t.Result
-	text := numberText(res.Requests.Published) + " of " + numberText(res.Messages.Offered) + " requests published"
+	text := result.CountText(res.Requests.Published) + " of " + result.CountText(res.Messages.Offered) + " requests published"
 	if n := res.Requests.WithoutEvent; n > 0 {
-		text += ", " + numberText(n) + " needing no event"
+		text += ", " + result.CountText(n) + " needing no event"
 	}
 	if n := res.Requests.NotTaken; n > 0 {
-		text += ", " + numberText(n) + " not taken"
+		text += ", " + result.CountText(n) + " not taken"
 	}
 	if n := res.Requests.Repeated; n > 0 {
-		text += ", " + numberText(n) + " more than once"
+		text += ", " + result.CountText(n) + " more than once"
 	}
 	if !res.EndsAtQueue() {
-		text += ", " + numberText(res.Messages.Applied) + " applied"
+		text += ", " + result.CountText(res.Messages.Applied) + " applied"
 	}
 	if n := res.Requests.FailedAttempts; n > 0 {
-		text += "; an event survived " + countText(int64(n), "failed attempt")
+		text += "; an event survived " + result.Plural(int64(n), "failed attempt")
 	}
 	return result.Joined("; ", text, res.Requests.UncheckedText())
 }

@@ -64,7 +64,7 @@ func comparison(t *testing.T, n int) func() any {
 func judgedOf(t *testing.T, a, b compare.Side) (*compare.Comparison, *gate.Report) {
 	t.Helper()
 	c := must.Get(compare.Of(a, b, compare.Options{Metrics: compare.Default(), OmitAbsent: true}))(t)
-	return c, gate.Judge("busy", c, gate.Default(), time.Unix(0, 0))
+	return c, gate.Judge("busy", c, gate.Default())
 }
 
 func baseline(t *testing.T, n int) func() any {

@@ -31,7 +31,7 @@ func JudgedBy(t *testing.T, p gate.Policy, was, now []*result.Result, paired boo
 	if err != nil && !errors.Is(err, compare.ErrNoUsableRuns) {
 		t.Fatal(err)
 	}
-	return gate.Judge(now[0].Run.Name, c, p, Noon)
+	return gate.Judge(now[0].Run.Name, c, p)
 }
 
 // Loses marks a run as having violated a guarantee.

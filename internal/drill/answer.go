@@ -67,18 +67,14 @@ type savedAnswer struct {
 
 // savedContext has the fields of a Result that its own JSON omits.
 type savedContext struct {
-	StartedAt    time.Time      `json:"started_at,omitzero"`
-	Problems     []savedProblem `json:"problems,omitempty"`
-	NotMeasured  []string       `json:"not_measured,omitempty"`
-	Counted      []string       `json:"counted,omitempty"`
-	StopReason   string         `json:"stop_reason,omitempty"`
-	AwaitsAnswer bool           `json:"awaits_answer"`
-}
-
-type savedProblem struct {
-	What string `json:"what"`
-	Why  string `json:"why,omitempty"`
-	Fix  string `json:"fix,omitempty"`
+	StartedAt    time.Time        `json:"started_at,omitzero"`
+	Problems     []result.Problem `json:"problems,omitempty"`
+	Diagnoses    int              `json:"diagnoses,omitempty"`
+	NotMeasured  []string         `json:"not_measured,omitempty"`
+	Counted      []string         `json:"counted,omitempty"`
+	StopReason   string           `json:"stop_reason,omitempty"`
+	QuotesSteady bool             `json:"quotes_steady,omitempty"`
+	AwaitsAnswer bool             `json:"awaits_answer"`
 }
 
 // MarshalJSON writes the form that ReadAnswer reads.
@@ -87,10 +83,10 @@ func (a *Answer) MarshalJSON() ([]byte, error) {
 	for i := range a.Drills {
 		o := &a.Drills[i]
 		c := savedContext{StartedAt: o.StartedAt, NotMeasured: o.NotMeasured, Counted: o.Counted, StopReason: cmp.Or(o.messageProblem, o.stopReason)}
+		c.Diagnoses = o.Diagnoses
+		c.QuotesSteady = o.quotesSteady
 		c.AwaitsAnswer = o.awaitsAnswer
-		for _, p := range o.Problems {
-			c.Problems = append(c.Problems, savedProblem(p))
-		}
+		c.Problems = o.Problems
 		saved.Context[o.Name] = c
 	}
 	return json.Marshal(saved)
@@ -121,10 +117,10 @@ func ReadAnswer(data []byte) (*Answer, error) {
 		o.NotMeasured = c.NotMeasured
 		o.Counted = c.Counted
 		o.stopReason = c.StopReason
+		o.Diagnoses = c.Diagnoses
+		o.quotesSteady = c.QuotesSteady
 		o.awaitsAnswer = c.AwaitsAnswer
-		for _, p := range c.Problems {
-			o.Problems = append(o.Problems, result.Problem(p))
-		}
+		o.Problems = c.Problems
 	}
 	return &Answer{Report: Report{Name: saved.Name, Drills: saved.Drills}, BuiltIn: saved.BuiltIn, Incomplete: saved.Incomplete, Coverage: saved.Coverage}, nil
 }

@@ -77,6 +77,7 @@ type Result struct {
 	// Not part of the JSON.
 	StartedAt     time.Time        `json:"-"` // start of the run
 	Problems      []result.Problem `json:"-"` // why a service failed the drill
+	Diagnoses     int              `json:"-"` // the first Problems are this many diagnoses; Summary has the first, and Remedies their fixes
 	Diff          []string         `json:"-"` // rows that differ from a reference run; their values stay out of files
 	NotMeasured   []string         `json:"-"` // the values of the run's result that were not measured
 	Counted       []string         `json:"-"` // the effects outside PostgreSQL and the events that the run counted, as text
@@ -92,9 +93,8 @@ type Result struct {
 	faultMissed          bool   // the fault did not hit
 	messageProblem       string // what is wrong with the messages of steady-load, or ""
 	stopReason           string // of a drill that was not run: why the series stopped before it, or ""
+	quotesSteady         bool   // stopReason is the Line of steady-load
 	constraintViolations string // the finding that most messages violate a constraint, or ""
-
-	summaryHasCause bool // Summary is a diagnosis, and so includes the Why of Problems[0]
 }
 
 // MarshalJSON writes the message counts as result.json has them: null if they were not measured.

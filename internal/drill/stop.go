@@ -27,13 +27,14 @@ func (r *Report) StopReason() (reason string) {
 // Rows returns the rows of the table of drills. If the series stopped early, the drills that did not run share the
 // last row, and no row repeats the reason, which is in the headline.
 func (r *Report) Rows() (rows []Result) {
-	reason := r.StopReason()
-	if reason == "" {
+	if r.StopReason() == "" {
 		return joinAwaiting(r.Drills)
 	}
+
+	isSteadyQuoted := slices.ContainsFunc(r.Drills, func(o Result) bool { return o.quotesSteady })
 	var left []Result
 	for _, o := range r.Drills {
-		if o.Line() == reason && o.Name == trial.SteadyLoad {
+		if isSteadyQuoted && o.Name == trial.SteadyLoad {
 			o.Summary = "stopped the series"
 		}
 		if o.wasLeftOut() {
@@ -68,6 +69,7 @@ func joinRows(drills []Result, summary string) Result {
 func (s *Suite) notRunAfter(name string, steady *Result) Result {
 	o := notRun(name, "not run: steady load did not pass", steady.ExitCode)
 	o.stopReason = cmp.Or(steady.messageProblem, steady.Line())
+	o.quotesSteady = !steady.hasMessageProblem()
 	if !s.reportsSteady {
 		o.Reasons = []string{"not run: " + steady.Line()}
 		o.Remedies = steady.Remedies

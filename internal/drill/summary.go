@@ -33,18 +33,3 @@ func Unchecked(drills []Result) (all result.Checks) {
 
 // Line returns what the drill showed, or why it did not pass.
 func (o *Result) Line() string { return cmp.Or(o.Summary, strings.Join(o.Reasons, "; ")) }
-
-// SplitNotes separates the lines of a quoted log, which are indented and need lines of their own, from the other notes.
-// It drops the note that announces them.
-func (o *Result) SplitNotes() (notes, log []string) {
-	const indent = "  "
-	for i, note := range o.Notes {
-		announcesLog := i+1 < len(o.Notes) && strings.HasPrefix(o.Notes[i+1], indent) && strings.HasSuffix(note, ":")
-		if line, isQuoted := strings.CutPrefix(note, indent); isQuoted {
-			log = append(log, line)
-		} else if !announcesLog {
-			notes = append(notes, note)
-		}
-	}
-	return notes, log
-}

@@ -39,12 +39,11 @@ func (o *Result) Advice() (advice result.Problem) {
 	} else if len(o.Remedies) > 0 {
 		advice.Fix = o.Remedies[0]
 	}
-	if o.summaryHasCause {
+	if o.Diagnoses > 0 { // the summary has the cause
 		advice.Why = ""
 	}
 	if o.Status == Fail {
-		notes, _ := o.SplitNotes()
-		advice.Why = result.Joined("; ", append([]string{advice.Why}, notes...)...)
+		advice.Why = result.Joined("; ", append([]string{advice.Why}, o.Notes...)...)
 	}
 	return advice
 }
@@ -57,6 +56,9 @@ func (j *Judgement) Apply(o *Result) {
 	for i, f := range j.Failures {
 		isSummary := i == 0 && j.SummaryIsFirstFailure
 		explainsFailure := result.IsDiagnosis(f.Code) || isSummary
+		if result.IsDiagnosis(f.Code) {
+			o.Diagnoses++
+		}
 		o.Reasons = append(o.Reasons, f.Message())
 		if f.Code == result.CodeWritesDiffer { // its two fixes are alternative lines to paste into the profile
 			o.Remedies = append(o.Remedies, f.Fix, f.OrFix)
@@ -68,7 +70,6 @@ func (j *Judgement) Apply(o *Result) {
 			o.Remedies = append(o.Remedies, remedy)
 		}
 	}
-	o.summaryHasCause = j.SummaryIsFirstFailure && result.IsDiagnosis(j.Failures[0].Code)
 	o.Notes = append(o.Notes, j.Notes...)
 	o.Counted = append(o.Counted, j.counted...)
 	o.Warnings = j.Warnings

@@ -130,7 +130,11 @@ func ErrorIf(failing bool) Severity {
 
 // Problem is one reason that a run did not pass, for a reader. Its parts are clauses without a full
 // stop, and are untrusted text. Why and Fix are "" if they are not known.
-type Problem struct{ What, Why, Fix string }
+type Problem struct {
+	What string `json:"what"`
+	Why  string `json:"why,omitempty"`
+	Fix  string `json:"fix,omitempty"`
+}
 
 // Text joins the cause and the fix.
 func (p Problem) Text() string { return Joined("; ", p.Why, p.Fix) }

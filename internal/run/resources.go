@@ -80,8 +80,7 @@ func clientsText(p *profile.Profile) string {
 // virtual host and a user, and its API does not report the first.
 func (r *run) checkConnectionLimit() error {
 	for _, reason := range r.monitor.ConnectErrors() {
-		if strings.Contains(reason, "connection limit") {
-			reason, _, _ = strings.Cut(reason, ": check ") // the driver's advice is for any refused login
+		if strings.Contains(reason, "connection limit") { // in RabbitMQ's own reply
 			return sut.Errorf("the run needs %d connections, but %s; %s",
 				r.load.Connections()+r.consumers.Connections+ownConnections, r.secrets.Redact(reason), admin.ConnectionLimitFix)
 		}

@@ -63,6 +63,8 @@ type Row struct {
 	Noise  float64        // how far Ratio may deviate from 1 by chance, judging by runs of the same side; 0.02 is 2 %
 	NoData string         // why there is nothing to compare; if set, the numbers are 0
 
+	LacksCommonEnd bool // it has no data because of Comparison.EndDifference
+
 	ValuesA, ValuesB []float64    // one per run
 	ModesA, ModesB   *stats.Modes // the two groups of a side's values; nil unless they are bimodal
 }
@@ -266,7 +268,7 @@ func (c *Comparison) compareMetric(m Metric) (row Row, present bool) {
 	case missingB > 0:
 		row.NoData = fmt.Sprintf("no samples in %d of %d runs of %s", missingB, len(c.B.Runs), c.B.Name)
 	case c.LacksCommonEnd(m.Path):
-		row.NoData = NoCommonEnd
+		row = RowWithoutCommonEnd(m)
 	default:
 		row = c.RowOf(m, a, b)
 	}

@@ -264,6 +264,11 @@ func (v pathValues) textAt(path string) string {
 // NoCommonEnd is the Row.NoData of a time that ends at different points in different runs.
 const NoCommonEnd = "no common end point"
 
+// RowWithoutCommonEnd returns the row of such a time.
+func RowWithoutCommonEnd(m Metric) Row {
+	return Row{Metric: m, NoData: NoCommonEnd, LacksCommonEnd: true}
+}
+
 // EndDifference returns a sentence if the latencies of the runs end at different points, between the
 // sides or within one. Otherwise it returns "".
 func (c *Comparison) EndDifference() string {
@@ -288,5 +293,5 @@ func (c *Comparison) LacksCommonEnd(path string) bool {
 
 // OmitsTimes reports whether a row has no data because of EndDifference.
 func (c *Comparison) OmitsTimes() bool {
-	return slices.ContainsFunc(c.Rows, func(r Row) bool { return r.NoData == NoCommonEnd })
+	return slices.ContainsFunc(c.Rows, func(r Row) bool { return r.LacksCommonEnd })
 }

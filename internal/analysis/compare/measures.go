@@ -97,7 +97,7 @@ func (c *Comparison) measureSummaries() []RowSummary {
 	for i, row := range c.Measures {
 		s := row.Summary()
 		switch {
-		case row.NoData == NoCommonEnd: // two values would invite a comparison
+		case row.LacksCommonEnd: // two values would invite a comparison
 		case row.NoData != "":
 			s.A = medianOf(row.Metric, c.A.Runs)
 			s.B = medianOf(row.Metric, c.B.Runs)

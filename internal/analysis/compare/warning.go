@@ -176,7 +176,7 @@ func (c *Comparison) warnOfDrift() {
 	}
 	for _, row := range c.Rows {
 		values, missing := row.Metric.Values(c.A.Runs)
-		if missing > 0 || row.NoData == NoCommonEnd || c.isIncidental(row.Metric) {
+		if missing > 0 || row.LacksCommonEnd || c.isIncidental(row.Metric) {
 			continue
 		}
 		x := make([]float64, len(values))

@@ -72,7 +72,7 @@ func (p Policy) checkMetric(row *compare.Row, metricCount int) Check {
 func withoutData(row *compare.Row) Check {
 	c := Check{Name: row.Metric.Path, Row: row, Status: Invalid, Reason: row.NoData}
 	// Times that end at different points, such as the ack and the commit, get one check for all from latencyEnds.
-	if row.NoData == compare.NoCommonEnd {
+	if row.LacksCommonEnd {
 		c.Status = Unknown
 		c.Final = true
 	}

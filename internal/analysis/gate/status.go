@@ -62,6 +62,7 @@ type Check struct {
 	isDiagnosis  bool    // Name is the code of a diagnosis that only the candidate has
 	isKey        bool    // Name is a changed profile key that never acted
 	isOutOfScope bool    // the gate does not judge it, so the headline does not name it
+	lacksFault   bool    // it is the recovery time, and the profile has no fault
 	newFinding   string  // see Traits.NewFinding
 
 	problem    result.Problem // the cause and the fix of a failure, if known

@@ -116,7 +116,7 @@ func (p Policy) checkTail(c *compare.Comparison, t tailMetric) Check {
 		return t.checkWithMissingValues(c, len(c.A.Runs)-len(a), len(c.B.Runs)-len(b))
 	}
 	if c.LacksCommonEnd(t.path) { // for example, some runs time the ack, and others the commit
-		row := &compare.Row{Metric: metric, NoData: compare.NoCommonEnd}
+		row := new(compare.RowWithoutCommonEnd(metric))
 		return Check{Name: t.path, Status: Unknown, Reason: row.NoData, Row: row, IsTailMetric: true, Final: true}
 	}
 	share := max(p.MinTailEffect, minAllowedShare)
@@ -200,11 +200,8 @@ func recoveryTimes(runs []*result.Result) (out []float64) {
 	return out
 }
 
-// Reasons why a metric is unknown.
-const (
-	noFault     = "the profile has no fault"
-	NotMeasured = "not measured in any run"
-)
+// NotMeasured is the reason of a metric that no run has.
+const NotMeasured = "not measured in any run"
 
 // checkWithMissingValues returns the check for a tail that some runs lack. It affects the verdict
 // only if every run of the baseline has the tail.
@@ -213,7 +210,8 @@ func (t tailMetric) checkWithMissingValues(c *compare.Comparison, missingA, miss
 	everywhere := missingA == len(c.A.Runs) && missingB == len(c.B.Runs)
 	switch {
 	case everywhere && t.path == pathRecovery && len(c.B.Runs[0].Faults) == 0:
-		check.Reason = noFault
+		check.Reason = "the profile has no fault"
+		check.lacksFault = true
 	case everywhere && t.path == pathRecovery:
 		check.Reason = "no recovery was seen in any run; leave more load after the last fault"
 	case everywhere:

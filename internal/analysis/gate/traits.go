@@ -3,8 +3,6 @@ package gate
 import (
 	"cmp"
 	"slices"
-
-	"spillway/internal/analysis/compare"
 )
 
 // Traits say what a check is, and what it means for the verdict.
@@ -63,7 +61,7 @@ func (r *Report) traits() []Traits {
 			Rank:         rank,
 			StandsAlone:  c.standsAlone || slices.Contains([]string{checkGuarantees, checkComparable, checkLatency}, c.Name),
 			IsOutOfScope: c.isOutOfScope,
-			DoesNotApply: c.isMetric() && slices.Contains([]string{noFault, compare.NoCommonEnd}, c.Reason),
+			DoesNotApply: c.isMetric() && (c.lacksFault || c.Row.LacksCommonEnd),
 			IsClearLoss:  isUnprovenLoss(*c),
 			NewFinding:   c.newFinding,
 		}

@@ -103,8 +103,10 @@ func loginError(e endpoint, err, socketErr error) error {
 	var reply *amqp.Error
 	isServerReply := errors.As(err, &reply) && reply.Server
 	switch {
+	case isServerReply && strings.Contains(reply.Reason, "connection limit"): // it has the code of a refused virtual host
+		return fmt.Errorf("%w at %s (%s)", broker.ErrLoginRefused, e, reply.Reason)
 	case isServerReply && (reply.Code == amqp.AccessRefused || reply.Code == amqp.NotAllowed):
-		return fmt.Errorf("%w at %s (%s): check user, password and virtual host, the user's permissions on it, and the connection limits", broker.ErrLoginRefused, e, reply.Reason)
+		return fmt.Errorf("%w at %s (%s): check user, password and virtual host, and the user's permissions on it", broker.ErrLoginRefused, e, reply.Reason)
 	case errors.Is(err, amqp.ErrSASL):
 		return fmt.Errorf("%w at %s: it does not offer the mechanism %s; check its auth_mechanisms, and auth_mechanism in the address", broker.ErrLoginRefused, e, strings.Join(e.mechanisms(), " or "))
 	case errors.Is(err, amqp.ErrCredentials) && e.mechanisms()[0] == "external":

@@ -32,7 +32,7 @@ func Build(a *drill.Answer, folder document.Folder) *document.Document {
 	addScope(opening, a.Drills)
 	opening.Note(document.Essential, "Reused", reused(a.Drills).Text())
 
-	addFailures(d, rows, a.BuiltIn)
+	addFailures(d, rows)
 	if a.Coverage != nil {
 		addCoverage(d.Section("Faults and settings"), a.Coverage)
 	}
@@ -108,7 +108,7 @@ func addFixes(s *document.Section, rows []drill.Result) {
 }
 
 // addFailures gives each failed drill a section, and then each inconclusive one. The screen has the commands of the first.
-func addFailures(d *document.Document, rows []drill.Result, isBuiltIn bool) {
+func addFailures(d *document.Document, rows []drill.Result) {
 	commands := document.Essential
 	for _, status := range []drill.Status{drill.Fail, drill.Inconclusive} {
 		for i := range rows {
@@ -118,7 +118,7 @@ func addFailures(d *document.Document, rows []drill.Result, isBuiltIn bool) {
 			}
 
 			s := d.Section(result.Capitalised(titleOf(o)))
-			addOtherProblems(s, o, slices.Concat(outcomeLines(o, isBuiltIn), o.Remedies))
+			addOtherProblems(s, o)
 			s.Add(document.Note{Importance: commands, Label: "Explain", Code: []string{o.Details}})
 			s.Add(document.Note{Importance: commands, Label: "Reproduce", Code: []string{o.Reproduce}})
 			commands = document.Detail
@@ -127,17 +127,20 @@ func addFailures(d *document.Document, rows []drill.Result, isBuiltIn bool) {
 }
 
 // addOtherProblems adds the parts of a drill's problems that the opening has not stated.
-func addOtherProblems(s *document.Section, o *drill.Result, stated []string) {
-	add := func(label, text string) {
-		if !slices.ContainsFunc(stated, func(line string) bool { return strings.Contains(line, text) }) {
-			s.Note(document.Detail, label, text)
+func addOtherProblems(s *document.Section, o *drill.Result) {
+	for i, p := range o.Problems {
+		if i < o.Diagnoses {
+			continue
 		}
-	}
 
-	for _, p := range o.Problems {
-		add("Problem", p.What)
-		add("Why", p.Why)
-		add("Fix", p.Fix)
+		isSummary := i == 0
+		if !isSummary {
+			s.Note(document.Detail, "Problem", p.What)
+		}
+		s.Note(document.Detail, "Why", p.Why)
+		if !isSummary || len(o.Remedies) == 0 {
+			s.Note(document.Detail, "Fix", p.Fix)
+		}
 	}
 }
 

@@ -67,7 +67,7 @@ func outcomeLines(o *drill.Result, isBuiltIn bool) []string {
 	}
 
 	for i, p := range o.Problems {
-		if i > 0 && p.Fix != "" && slices.Contains(o.Remedies, p.Fix) { // a further defect, which a Fix refers to
+		if i > 0 && i < o.Diagnoses { // a further defect, which a Fix refers to
 			lines = append(lines, result.Joined(": ", p.What, p.Why))
 		}
 	}

@@ -88,16 +88,11 @@ func savePage(answer *report.Answer, dir owned.Dir) error {
 		if err := answer.HTML(w, dir.Path); err != nil {
 			return err
 		}
-		return checkPage(dir, result.FileReport)
+		if isOfRun := fspath.Exists(filepath.Join(dir.Path, result.FileResult)); isOfRun {
+			return foreignFileError(filepath.Join(dir.Path, result.FileReport))
+		}
+		return checkOwned(dir, report.PageMarker, result.FileReport)
 	})
-}
-
-// checkPage refuses to replace a file that is not the page of an answer, or was edited.
-func checkPage(dir owned.Dir, name string) error {
-	if path := filepath.Join(dir.Path, name); !report.IsReplaceable(path) {
-		return foreignFileError(path)
-	}
-	return checkOwned(dir, owned.NoMarker, name)
 }
 
 // isEmptyFile reports whether path is an empty file. A killed command may leave one, and it is

@@ -19,7 +19,7 @@ import (
 // errNoIndex is returned for a path that is not a directory of results.
 var errNoIndex = errors.New("not a directory of results")
 
-// The maximum numbers of results in the text, and on the page, which must stay small enough for report.IsReplaceable.
+// The maximum numbers of results in the text, and on the page.
 const (
 	maxListed       = 10
 	maxListedOnPage = 10_000
@@ -62,7 +62,7 @@ func listResults(a *app, entries []report.Entry, dir, out string) error {
 	var err error
 	if out != "" {
 		err = writeFile(out, render)
-	} else if err = checkPage(a.ownedDir(dir), report.FileIndex); err == nil {
+	} else if err = checkOwned(a.ownedDir(dir), report.PageMarker, report.FileIndex); err == nil {
 		err = writeOwned(a.ownedDir(dir), report.FileIndex, render)
 	}
 	if err != nil {

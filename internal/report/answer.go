@@ -1,11 +1,9 @@
 package report
 
 import (
-	"bytes"
 	"errors"
 	"fmt"
 	"io"
-	"io/fs"
 	"path/filepath"
 
 	"spillway/internal/analysis/series"
@@ -85,13 +83,3 @@ func (a *Answer) Markdown(w io.Writer) error {
 
 // PageMarker is near the start of every page.
 const PageMarker = `<meta name="generator" content="spillway">`
-
-// IsReplaceable reports whether an answer page may be written to path: the file is missing, empty,
-// or an answer page.
-func IsReplaceable(path string) bool {
-	page, err := textfile.ReadFile(path, maxAnswerBytes)
-	if err != nil {
-		return errors.Is(err, fs.ErrNotExist)
-	}
-	return len(page) == 0 || bytes.Contains(page, []byte(`<body class="answer">`))
-}

@@ -23,7 +23,7 @@ import (
 // FileIndex is the page that lists a directory of results.
 const FileIndex = "index.html"
 
-// maxSummaryRunes keeps the page of an index below maxAnswerBytes, so that IsReplaceable can read it.
+// maxSummaryRunes keeps an entry of an index to a few lines.
 const maxSummaryRunes = 240
 
 // Words for an entry that has no verdict of its own.

@@ -83,9 +83,9 @@ type Namespace interface {
 	// Depth returns the current depth of a queue. The error wraps ErrNotFound if the queue does not
 	// exist.
 	Depth(ctx context.Context, queue string) (Depth, error)
-	// Traffic returns a queue's counters since its creation. They come from the broker's latest
-	// statistics, which are seconds old.
-	Traffic(ctx context.Context, queue string) (Traffic, error)
+	// Unacked returns the number of a queue's messages that consumers hold. It comes from the broker's latest
+	// statistics, which may be seconds old.
+	Unacked(ctx context.Context, queue string) (int, error)
 	// Read returns every message in the queues without removing any. All consumers must have
 	// stopped. If the broker may be holding messages that cannot be read yet, Read calls missing to
 	// learn whether they matter: missing reports whether the caller expects more messages than were
@@ -148,15 +148,6 @@ type Leftover struct {
 type Depth struct {
 	Ready     int
 	Consumers int
-}
-
-// Traffic holds the message counters of a queue.
-type Traffic struct {
-	Published   int64 // published by clients; excludes messages that the broker moved there
-	Delivered   int64
-	Redelivered int64 // subset of Delivered
-	Acked       int64 // subset of Delivered; includes auto-acked deliveries
-	Unacked     int   // as of the broker's latest statistics
 }
 
 // Stored identifies a message found in a queue. It holds nothing else, since there may be millions.

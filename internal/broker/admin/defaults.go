@@ -27,9 +27,9 @@ func (def Defaults) UnsupportedDisruption(what string) Disruption {
 	}
 }
 
-// Traffic implements Namespace. It is unsupported.
-func (def Defaults) Traffic(context.Context, string) (Traffic, error) {
-	return Traffic{}, def.unsupported("read queue traffic counters")
+// Unacked implements Namespace. It is unsupported.
+func (def Defaults) Unacked(context.Context, string) (int, error) {
+	return 0, def.unsupported("read queue statistics")
 }
 
 // DiedAt implements Namespace. It reads the header that the driver set when it parked the message.

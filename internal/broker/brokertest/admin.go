@@ -29,31 +29,14 @@ func testDepth(t testing.TB, r *run) {
 	r.awaitReady(t, r.plan.Work, 9)
 }
 
-// testTraffic must be the first case of its group, since the counters start with the queue. It
-// keeps its publisher open: RabbitMQ may garbage-collect the counters of a closed channel before
-// its statistics have read them (rabbit_core_metrics_gc).
-func testTraffic(t testing.TB, r *run) {
-	p := r.openPublisher(t, defaultWindow, &Settlements{})
-	for i, m := range r.orders(8) {
-		must.Do(t, p.Publish(r.ctx, uint64(i), m))
-	}
-	r.awaitReady(t, r.plan.Work, 8)
+func testUnacked(t testing.TB, r *run) {
+	r.publish(t, r.orders(8)...)
 	c := r.consume(t, r.plan.Work, 4)
 	c.ack(t, c.receive(t, 4)[3], true)
 	held := c.receive(t, 4)
-	want := admin.Traffic{Published: 8, Delivered: 8, Acked: 4, Unacked: 4}
-	var got admin.Traffic
-	for range r.polls {
-		var err error
-		if got, err = r.Traffic(r.ctx, r.plan.Work); err != nil {
-			t.Fatal(err)
-		}
-		if got == want {
-			c.ack(t, held[3], true)
-			return
-		}
-	}
-	t.Fatalf("Traffic = %+v, want %+v", got, want)
+
+	r.waitFor(t, "4 unacked messages", func() bool { return must.Get(r.Unacked(r.ctx, r.plan.Work))(t) == 4 })
+	c.ack(t, held[3], true)
 }
 
 func testCheck(t testing.TB, r *run) {

@@ -76,7 +76,7 @@ var groups = []caseGroup{
 		{"an order's versions are delivered serially and in order, including retries", testOrdering},
 	}},
 	{name: "admin", cases: []testCase{
-		{"Traffic reports queue counters", testTraffic},
+		{"Unacked counts held messages", testUnacked},
 		{"Depth reports ready messages and consumers", testDepth},
 		{"Check passes on a working broker", testCheck},
 		{"a duplicate run id is refused, and the first run keeps its messages", testDuplicateRunID},

@@ -22,18 +22,18 @@ type column struct {
 var columns = []column{
 	{broker: "RabbitMQ"},
 	{broker: "JetStream", unsupported: map[string]string{
-		"Traffic reports queue counters": "the server has no traffic counters",
+		"Unacked counts held messages": "the driver does not count them",
 	}},
 	{broker: "JetStream, default settings", unsupported: map[string]string{
-		"Traffic reports queue counters": "the server has no traffic counters",
-		"a 1 MiB body round-trips":       "max_payload is 1 MiB, headers included",
+		"Unacked counts held messages": "the driver does not count them",
+		"a 1 MiB body round-trips":     "max_payload is 1 MiB, headers included",
 	}},
 	{broker: "Kafka", unsupported: map[string]string{
 		"messages are returned while the work queue is unbound":   "producers write directly to the topic",
 		"a full queue nacks new messages and keeps old ones":      "a topic is unbounded or drops its oldest messages",
 		"messages beyond one consumer's prefetch go to another":   "a partition has one consumer at a time",
 		"requeued messages are delayed and do not block new ones": "the broker cannot delay messages",
-		"Traffic reports queue counters":                          "the server has no traffic counters for topics",
+		"Unacked counts held messages":                            "the driver does not count them",
 	}},
 	{broker: "Kafka, share group", strategy: topology.Requeue, unsupported: map[string]string{
 		"Read finds messages in a retry tier":                                        noDelay,
@@ -44,14 +44,14 @@ var columns = []column{
 		"messages in a retry tier do not block new ones":                             noDelay,
 		"requeued messages are delayed and do not block new ones":                    noDelay,
 		"an order's versions are delivered serially and in order, including retries": "several consumers share each partition",
-		"Traffic reports queue counters":                                             "the server has no traffic counters for topics",
+		"Unacked counts held messages":                                               "the driver does not count them",
 	}},
 	{broker: "Amazon SQS", unsupported: map[string]string{
 		"Read finds messages in a retry tier":                   "delayed messages can be counted but not read",
 		"messages are returned while the work queue is unbound": "producers write directly to the queue",
 		"a 1 MiB body round-trips":                              "the message limit is 1 MiB, headers included",
 		"a full queue nacks new messages and keeps old ones":    "queues are unbounded",
-		"Traffic reports queue counters":                        "traffic counters are only in CloudWatch",
+		"Unacked counts held messages":                          "the driver does not count them",
 		"a wrong password is refused and not echoed":            "ElasticMQ, the test server, accepts any credentials",
 		"confirmed and delayed messages survive a kill":         "ElasticMQ keeps its queues in memory",
 		"Stuck counts messages that cannot be parked":           "the parking queue cannot reject messages",

@@ -168,28 +168,18 @@ func (m *Management) Queue(ctx context.Context, vhost, queue string) (QueueDetai
 	return getResource[QueueDetails](ctx, m, fmt.Sprintf("inspect queue %q", queue), KindQueues, vhost, queue)
 }
 
-// Traffic returns the message counters of a queue.
-func (m *Management) Traffic(ctx context.Context, vhost, queue string) (admin.Traffic, error) {
-	op := fmt.Sprintf("inspect queue %q", queue)
-	q, err := getResource[struct {
-		QueueDetails
-		Stats struct {
-			Published   int64 `json:"publish"`
-			Delivered   int64 `json:"deliver_get"`
-			Redelivered int64 `json:"redeliver"`
-			Acked       int64 `json:"ack"`
-			AutoAcked   int64 `json:"deliver_no_ack"`
-		} `json:"message_stats"`
-	}](ctx, m, op, KindQueues, vhost, queue)
-	if err == nil && q.Unacked == 0 && q.Consumers > 0 { // the statistics may not show a recent delivery yet
-		var totals QueueDetails
-		if err = m.do(ctx, http.MethodGet, apiPath(KindQueues, vhost, queue)+queueTotalsQuery, nil, &totals); err != nil {
-			err = fmt.Errorf("%s: %w", op, err)
-		}
-		q.Unacked = totals.Unacked
+// Unacked returns the number of a queue's messages that consumers hold.
+func (m *Management) Unacked(ctx context.Context, vhost, queue string) (int, error) {
+	q, err := m.Queue(ctx, vhost, queue)
+	if err != nil || q.Unacked > 0 || q.Consumers == 0 {
+		return q.Unacked, err
 	}
-	s := &q.Stats
-	return admin.Traffic{Published: s.Published, Delivered: s.Delivered, Redelivered: s.Redelivered, Acked: s.Acked + s.AutoAcked, Unacked: q.Unacked}, err
+
+	var totals QueueDetails // the statistics may not show a recent delivery yet
+	if err := m.do(ctx, http.MethodGet, apiPath(KindQueues, vhost, queue)+queueTotalsQuery, nil, &totals); err != nil {
+		return 0, fmt.Errorf("inspect queue %q: %w", queue, err)
+	}
+	return totals.Unacked, nil
 }
 
 // queueTotalsQuery requests a queue's own message totals instead of the API's statistics, because

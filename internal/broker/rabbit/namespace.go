@@ -168,12 +168,12 @@ func countMessages(found map[string][]admin.Stored) (n int) {
 	return n
 }
 
-// Traffic implements admin.Namespace.
-func (ns *namespace) Traffic(ctx context.Context, queue string) (admin.Traffic, error) {
+// Unacked implements admin.Namespace.
+func (ns *namespace) Unacked(ctx context.Context, queue string) (int, error) {
 	if ns.Management == nil {
-		return admin.Traffic{}, errNoManagement
+		return 0, errNoManagement
 	}
-	return ns.Management.Traffic(ctx, ns.Scope(), queue)
+	return ns.Management.Unacked(ctx, ns.Scope(), queue)
 }
 
 // InFlow reports whether RabbitMQ's flow control throttles any connection whose name has one of the

@@ -56,7 +56,7 @@ type Config struct {
 // QueueStats is the part of admin.Namespace that reports on queues.
 type QueueStats interface {
 	Depth(ctx context.Context, queue string) (admin.Depth, error)
-	Traffic(ctx context.Context, queue string) (admin.Traffic, error)
+	Unacked(ctx context.Context, queue string) (int, error)
 }
 
 // New returns a Queues. Polling begins with Start.
@@ -215,9 +215,7 @@ func (q *Queues) countPlanQueues(ctx context.Context) (depths ledger.QueueDepths
 			depths.Tiers[tier.Name] += depth.Ready
 		}
 	}
-	if traffic, err := q.cfg.Stats.Traffic(ctx, q.cfg.Plan.Work); err == nil { // without statistics, unacked messages are unknown
-		depths.Held = traffic.Unacked
-	}
+	depths.Held, _ = q.cfg.Stats.Unacked(ctx, q.cfg.Plan.Work) // without statistics, unacked messages are unknown
 	return depths, nil
 }
 

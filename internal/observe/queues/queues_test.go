@@ -29,8 +29,8 @@ func (c *countingBroker) Depth(_ context.Context, queue string) (admin.Depth, er
 	return admin.Depth{Ready: c.ready[queue]}, c.err
 }
 
-func (c *countingBroker) Traffic(context.Context, string) (admin.Traffic, error) {
-	return admin.Traffic{Unacked: c.unacked}, c.err
+func (c *countingBroker) Unacked(context.Context, string) (int, error) {
+	return c.unacked, c.err
 }
 
 // peekableBroker also supports peeking into the parking queue.

@@ -207,8 +207,7 @@ func (v *Vhost) count(ctx context.Context, q admin.Queue, exactUnacked map[strin
 		total, err = v.cfg.Admin.Total(ctx, q.Name)
 		c.Unacked = max(0, total-c.Ready)
 	case depth.Consumers > 0:
-		traffic, _ := v.cfg.Admin.Traffic(ctx, q.Name) // without statistics, unacked messages are unknown
-		c.Unacked = traffic.Unacked
+		c.Unacked, _ = v.cfg.Admin.Unacked(ctx, q.Name) // without statistics, unacked messages are unknown
 	}
 	return c, err
 }

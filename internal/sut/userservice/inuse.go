@@ -159,8 +159,8 @@ func (sq *sharedQueues) addedBacklog(ctx context.Context) (n int64) {
 			n += int64(max(0, depth.Ready-sq.initialReady[name]))
 		}
 	}
-	work, _ := sq.Namespace.Traffic(ctx, sq.Plan.Work)
-	return n + int64(work.Unacked)
+	unacked, _ := sq.Namespace.Unacked(ctx, sq.Plan.Work)
+	return n + int64(unacked)
 }
 
 // warnInUse warns of messages that the run left, or could not read, in the queues of a running

@@ -10,9 +10,9 @@ import (
 	"spillway/internal/testutil/must"
 )
 
-// TestTraffic_countsFreshDeliveriesAsUnacked covers statistics that lag behind. It uses a fake,
+// TestUnacked_countsFreshDeliveries covers statistics that lag behind. It uses a fake,
 // because a real server's are sometimes up to date.
-func TestTraffic_countsFreshDeliveriesAsUnacked(t *testing.T) {
+func TestUnacked_countsFreshDeliveries(t *testing.T) {
 	t.Parallel()
 	for name, row := range map[string]struct {
 		statistics, queue string
@@ -32,8 +32,8 @@ func TestTraffic_countsFreshDeliveriesAsUnacked(t *testing.T) {
 		t.Cleanup(api.Close)
 		m := must.Get(rabbit.NewManagement(rabbit.ManagementConfig{URL: api.URL}))(t)
 		t.Cleanup(func() { m.Close() })
-		if traffic, err := m.Traffic(t.Context(), "v", "q"); err != nil || traffic.Unacked != row.want {
-			t.Errorf("%s: %d held, %v; want %d", name, traffic.Unacked, err, row.want)
+		if got, err := m.Unacked(t.Context(), "v", "q"); err != nil || got != row.want {
+			t.Errorf("%s: %d held, %v; want %d", name, got, err, row.want)
 		}
 	}
 }

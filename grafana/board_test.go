@@ -9,13 +9,17 @@ import (
 	"strings"
 	"testing"
 
-	"spillway/grafana"
+	"spillway/grafana/dashboards"
 	"spillway/internal/testutil/must"
 )
 
 func files(t *testing.T) map[string][]byte {
 	t.Helper()
-	return must.Get(grafana.Files())(t)
+	texts := map[string][]byte{}
+	for _, entry := range must.Get(dashboards.Files.ReadDir("."))(t) {
+		texts[entry.Name()] = must.Get(dashboards.Files.ReadFile(entry.Name()))(t)
+	}
+	return texts
 }
 
 func TestFiles_areTheCommittedOnes(t *testing.T) {

@@ -25,14 +25,14 @@ func Await(ctx context.Context, cfg Config, onFailure func(why error)) (*DB, err
 			return db, nil
 		}
 		onFailure(err)
-		if !wait(ctx, pause/2+rand.N(pause)) {
+		if !Sleep(ctx, pause/2+rand.N(pause)) {
 			return nil, err
 		}
 	}
 }
 
-// wait sleeps for d, and returns false if ctx is done first.
-func wait(ctx context.Context, d time.Duration) bool {
+// Sleep waits for d, and returns false if ctx is done first.
+func Sleep(ctx context.Context, d time.Duration) bool {
 	select {
 	case <-time.After(d):
 		return true

@@ -131,7 +131,7 @@ func (db *DB) awaitCreated(ctx context.Context, name string) error {
 		if err != nil || !creating {
 			return err
 		}
-		if !wait(ctx, awaitPoll) {
+		if !Sleep(ctx, awaitPoll) {
 			return context.Cause(ctx)
 		}
 	}
@@ -220,7 +220,7 @@ const awaitPoll = 50 * time.Millisecond
 func (db *DB) AwaitTransactions(ctx context.Context) error {
 	writing, err := db.writingTransactions(ctx)
 	for remaining := writing; err == nil && len(remaining) > 0; {
-		if !wait(ctx, awaitPoll) {
+		if !Sleep(ctx, awaitPoll) {
 			return fmt.Errorf("a transaction is still open: %w", context.Cause(ctx))
 		}
 		if writing, err = db.writingTransactions(ctx); err == nil {

@@ -30,7 +30,7 @@ func testDepth(t testing.TB, r *run) {
 }
 
 func testUnacked(t testing.TB, r *run) {
-	r.publish(t, r.orders(8)...)
+	r.publishConfirmed(t, r.orders(8)...)
 	c := r.consume(t, r.plan.Work, 4)
 	c.ack(t, c.receive(t, 4)[3], true)
 	held := c.receive(t, 4)

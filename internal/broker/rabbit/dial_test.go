@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"net"
+	"strings"
 	"testing"
 	"time"
 
@@ -45,5 +46,19 @@ func TestDial_honorsContext(t *testing.T) {
 	}
 	if took := time.Since(started); took >= rabbittest.Timeout {
 		t.Errorf("it took %v", took)
+	}
+}
+
+// A run takes these words in an error for the broker's report of its limit.
+func TestDial_namesAConnectionLimitOnlyIfTheBrokerDoes(t *testing.T) {
+	t.Parallel()
+	for reason, want := range map[string]bool{
+		"NOT_ALLOWED - access to vhost 'v' refused for user 'u'":                                  false,
+		"NOT_ALLOWED - access to vhost 'v' refused for user 'u': connection limit (2) is reached": true,
+	} {
+		err := rabbit.LoginError(&amqp.Error{Code: amqp.NotAllowed, Reason: reason, Server: true}, nil)
+		if !errors.Is(err, broker.ErrLoginRefused) || strings.Contains(err.Error(), "connection limit") != want {
+			t.Errorf("%s: %v", reason, err)
+		}
 	}
 }

@@ -13,6 +13,8 @@ import (
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgconn"
 	"github.com/jackc/pgx/v5/pgproto3"
+
+	"spillway/internal/postgres"
 )
 
 // Commit is the end of a transaction.
@@ -91,7 +93,7 @@ func (r *Reader) Run(ctx context.Context, h Handler) {
 func (r *Reader) reconnect(ctx context.Context) bool {
 	broken := r.conn
 	_ = broken.Close(ctx) // it has failed already
-	for wait(ctx, reconnectPause) {
+	for postgres.Sleep(ctx, reconnectPause) {
 		if r.connect(ctx) == nil {
 			return true
 		}
@@ -148,7 +150,7 @@ func (r *Reader) receive(ctx context.Context, data []byte, h Handler) error {
 		}
 		err = r.confirm(ctx, keepalive.ReplyRequested)
 		if !r.cfg.Standby && !keepalive.ReplyRequested && r.conn.Frontend().ReadBufferLen() == 0 {
-			wait(ctx, nap)
+			postgres.Sleep(ctx, nap)
 		}
 		return err
 	}
@@ -233,19 +235,9 @@ func (r *Reader) await(ctx context.Context, reached func() bool) error {
 		if err := r.Err(); err != nil {
 			return err
 		}
-		if !wait(ctx, awaitPoll) {
+		if !postgres.Sleep(ctx, awaitPoll) {
 			return fmt.Errorf("the last commits did not arrive: %w", context.Cause(ctx))
 		}
 	}
 	return nil
-}
-
-// wait sleeps for d, and returns false if ctx is done first.
-func wait(ctx context.Context, d time.Duration) bool {
-	select {
-	case <-time.After(d):
-		return true
-	case <-ctx.Done():
-		return false
-	}
 }

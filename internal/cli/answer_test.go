@@ -34,6 +34,18 @@ func TestSaveAnswer_masksSecrets(t *testing.T) {
 	}
 }
 
+func TestSaveAnswer_keepsThePageOfARun(t *testing.T) {
+	t.Parallel()
+	dir := t.TempDir()
+	writeTestFile(t, filepath.Join(dir, result.FileResult), "{}")
+	writeTestFile(t, filepath.Join(dir, result.FileReport), report.PageMarker)
+
+	_, err := saveAnswer(t.Context(), dir, passedGate())
+	if page := readText(t, dir, result.FileReport); exit.Code(err) != result.ExitEnvironment || page != report.PageMarker {
+		t.Errorf("%v, and the page holds %.20q", err, page)
+	}
+}
+
 func TestSaveAnswer_replacesOnlyItsOwnFiles(t *testing.T) {
 	t.Parallel()
 	for _, name := range []string{report.FileAnswer, result.FileReport} {

@@ -216,3 +216,21 @@ func outcomes() []drill.Result {
 		drill.NewResult("does not start", nil, fmt.Errorf("broker: refused"), 0),
 	}
 }
+
+func TestBuild_statesEachStoredProblemOnce(t *testing.T) {
+	t.Parallel()
+	failed := drill.Result{Name: "crash", Status: drill.Fail, Summary: "7 were lost: early acks", Remedies: []string{"ack later", "add an inbox"}, Diagnoses: 2}
+	failed.Problems = []result.Problem{
+		{What: "7 were lost", Why: "early acks", Fix: "ack later"},
+		{What: "3 were doubled", Why: "no key", Fix: "add an inbox"},
+		{What: "lost", Why: "a full queue", Fix: "raise its limit"},
+	}
+
+	stored := must.Get(drill.ReadAnswer(must.Get(json.Marshal(suiteOf(failed)))(t)))(t)
+	text := document.Terminal{}.Full(drilldoc.Build(stored, document.Folder{}))
+	for _, part := range []string{"early acks", "ack later", "no key", "add an inbox", "lost\n", "a full queue", "raise its limit"} {
+		if got := strings.Count(text, part); got != 1 {
+			t.Errorf("%q occurs %d times in\n%s", part, got, text)
+		}
+	}
+}

@@ -69,7 +69,7 @@ type savedAnswer struct {
 type savedContext struct {
 	StartedAt    time.Time        `json:"started_at,omitzero"`
 	Problems     []result.Problem `json:"problems,omitempty"`
-	Diagnoses    int              `json:"diagnoses,omitempty"`
+	Diagnoses    int              `json:"diagnoses"`
 	NotMeasured  []string         `json:"not_measured,omitempty"`
 	Counted      []string         `json:"counted,omitempty"`
 	StopReason   string           `json:"stop_reason,omitempty"`

@@ -34,7 +34,7 @@ func Answer(stored []byte) []byte {
 		addPlanBaseline(answer)
 		addImpliedPeak(answer)
 	case "drill":
-		addAwaitsAnswer(answer)
+		completeContexts(answer)
 		completeWarnings(answer)
 	}
 
@@ -89,14 +89,28 @@ func addImpliedPeak(plan node) {
 	}
 }
 
-// addAwaitsAnswer marks the drills up to 5b187662 whose summary says that they wait for the answer to another's question.
-func addAwaitsAnswer(answer node) {
+// completeContexts adds what the drills of earlier releases had only in their sentences.
+func completeContexts(answer node) {
 	for _, drill := range listAt[node](answer, "drills") {
 		context := nodeAt(nodeAt(answer, "context"), textAt(drill, "name"))
-		if context != nil && context["awaits_answer"] == nil {
+		if context != nil && context["awaits_answer"] == nil { // up to 5b187662
 			context["awaits_answer"] = textAt(drill, "summary") == "nothing else was found; the verdict needs the same answer"
 		}
+		if context != nil && context["diagnoses"] == nil { // up to c2ce80c7
+			context["diagnoses"] = countDiagnoses(listAt[node](context, "problems"), textAt(drill, "summary"), listAt[string](drill, "remedies"))
+		}
 	}
+}
+
+// countDiagnoses returns how many of the first problems a drill's summary and remedies have.
+func countDiagnoses(problems []node, summary string, remedies []string) int {
+	for i, p := range problems {
+		isStated := slices.Contains(remedies, textAt(p, "fix")) && (i > 0 || strings.Contains(summary, textAt(p, "why")))
+		if !isStated {
+			return i
+		}
+	}
+	return len(problems)
 }
 
 // completeWarnings gives the warnings of drills up to c2ce80c7 their parts.

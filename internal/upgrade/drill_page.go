@@ -168,6 +168,7 @@ func addProblems(drill, context node, problems []result.Problem) {
 	if len(problems) > 0 && problems[0].What == textAt(drill, "summary") { // the page shows the cause separately
 		drill["summary"] = result.Joined(": ", problems[0].What, problems[0].Why)
 	}
+	context["diagnoses"] = countDiagnoses(saved, textAt(drill, "summary"), remedies)
 }
 
 // unescapedGroups returns the unescaped groups of the first match. They are empty if there is none.

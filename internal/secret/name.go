@@ -92,7 +92,7 @@ func likelihoodOf(name string) (l likelihood) {
 	case HasSecretSuffix(name):
 		return certain
 	}
-	words := wordsOf(name)
+	words := NameWords(name)
 	for i := len(words) - 1; i >= 0 && !slices.Contains(settingWords, words[i]); i-- {
 		l = max(l, likelihoodOfWord(words[:i], words[i], words[i+1:]))
 	}
@@ -122,8 +122,8 @@ func likelihoodOfWord(before []string, word string, after []string) likelihood {
 	}
 }
 
-// wordsOf splits a name into lower-case words: DB_PASSWORD2 and dbPassword are db and password.
-func wordsOf(name string) []string {
+// NameWords splits a name into lower-case words: DB_PASSWORD2, dbPassword and "Db Password" are db and password.
+func NameWords(name string) []string {
 	var b strings.Builder
 	afterLower := false
 	for _, c := range name {

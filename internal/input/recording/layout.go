@@ -11,6 +11,7 @@ import (
 	"unicode/utf8"
 
 	"spillway/internal/input/textfile"
+	"spillway/internal/secret"
 )
 
 // Errors about the layout of a file of arrival times, wrapped in a textfile.PositionError.
@@ -200,26 +201,11 @@ func isTimeName(name string) bool {
 	if hasKeyword(name, timeWords) {
 		return true
 	}
-	return unitOf(name) != nil && (periodOf(name) == 0 || words(name)[0] == "t")
+	return unitOf(name) != nil && (periodOf(name) == 0 || secret.NameWords(name)[0] == "t")
 }
 
 func hasKeyword(name string, keywords []string) bool {
-	return slices.ContainsFunc(words(name), func(word string) bool { return slices.Contains(keywords, word) })
-}
-
-// words splits a column name into lower-case words, so that "created_at", "Created At" and
-// "createdAt" give the same result.
-func words(name string) []string {
-	var b strings.Builder
-	lower := false
-	for _, c := range name {
-		if lower && unicode.IsUpper(c) {
-			b.WriteByte(' ')
-		}
-		lower = unicode.IsLower(c)
-		b.WriteRune(unicode.ToLower(c))
-	}
-	return strings.FieldsFunc(b.String(), func(c rune) bool { return !unicode.IsLetter(c) })
+	return slices.ContainsFunc(secret.NameWords(name), func(word string) bool { return slices.Contains(keywords, word) })
 }
 
 // chooseTimeColumn selects the time column. It prefers one named "time", then one that holds dates,
@@ -256,7 +242,7 @@ func (l *layout) chooseTimeColumn(data []textfile.Row) bool {
 
 // timeRank is higher for a column that is more likely to hold the times, and 0 if nothing suggests that.
 func (l *layout) timeRank(data []textfile.Row, column int) (rank int) {
-	name := words(l.name(column))
+	name := secret.NameWords(l.name(column))
 	startsWithTime := len(name) > 0 && name[0] == "time"
 	if startsWithTime && (len(name) == 1 || unitOf(l.name(column)) != nil) {
 		rank += 4

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"spillway/internal/input/textfile"
+	"spillway/internal/secret"
 )
 
 // manyArrivals is the count at which room for the limit is reserved. Growing further in steps would
@@ -84,7 +85,7 @@ func (s *sequence) sorted() (times []time.Duration, moments int) {
 // surelyHasTimes reports whether the time column is one beyond doubt. In any other, disorder suggests
 // durations, gaps or hours, and sorting would hide that.
 func (l *layout) surelyHasTimes() bool {
-	name := words(l.name(l.column))
+	name := secret.NameWords(l.name(l.column))
 	if unitOf(l.name(l.column)) != nil {
 		name = name[:len(name)-1]
 	}

@@ -7,6 +7,8 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"spillway/internal/secret"
 )
 
 // period returns the time for which each value counts messages, or the question that the file leaves
@@ -42,7 +44,7 @@ func areWhole(values []float64) bool {
 // told. Whole says whether all values are whole numbers: a count with fractions is probably an average.
 func (f *intervalsFile) impliedPeriod(whole bool) time.Duration {
 	name := f.name(f.valueColumn)
-	lower := strings.Join(words(name), " ")
+	lower := strings.Join(secret.NameWords(name), " ")
 	call := promFunction.FindStringSubmatch(name)
 	switch {
 	case lower == "rate":

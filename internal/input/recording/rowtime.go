@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"spillway/internal/input/textfile"
+	"spillway/internal/secret"
 )
 
 // noColumn stands for a column that a file does not have.
@@ -190,7 +191,7 @@ func (l *layout) preferStamps(data []textfile.Row, c timeColumns) {
 // areNamedAsPair reports whether two names are like order_date and order_time.
 func (l *layout) areNamedAsPair(date, clock int) bool {
 	subject := func(column int) []string {
-		return slices.DeleteFunc(words(l.name(column)), func(word string) bool {
+		return slices.DeleteFunc(secret.NameWords(l.name(column)), func(word string) bool {
 			return slices.Contains([]string{"date", "day", "datetime", "timestamp", "time", "of"}, word)
 		})
 	}

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"spillway/internal/input/textfile"
+	"spillway/internal/secret"
 )
 
 // attributeWords end the names of columns that describe one message, so that they hold no series.
@@ -65,7 +66,7 @@ func hasRateCells(data []textfile.Row, column int) bool {
 // isAttribute reports whether a name such as "user_id" describes one message. The labels of a metric,
 // as in {code="200"}, do not.
 func isAttribute(name string) bool {
-	all := words(name)
+	all := secret.NameWords(name)
 	endsLikeAttribute := len(all) > 0 && slices.Contains(attributeWords, all[len(all)-1])
 	hasLabels := strings.ContainsAny(name, "={")
 	return endsLikeAttribute && !hasLabels && periodOf(name) == 0

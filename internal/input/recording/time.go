@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"spillway/internal/input/textfile"
+	"spillway/internal/secret"
 )
 
 // Errors about a single time in a file, wrapped in a textfile.PositionError.
@@ -94,7 +95,7 @@ var units = []unit{
 
 // unitOf returns the unit that a name ends with, such as time_ms; nil for none.
 func unitOf(name string) *unit {
-	nameWords := words(name)
+	nameWords := secret.NameWords(name)
 	if len(nameWords) == 0 {
 		return nil
 	}

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"spillway/internal/input/textfile"
+	"spillway/internal/secret"
 )
 
 // maxValue keeps the sums of a series finite.
@@ -123,7 +124,7 @@ func promPeriod(query, function, window string) time.Duration {
 
 // namedInterval returns the interval after which a time column is named, such as "hour"; or 0.
 func namedInterval(name string) time.Duration {
-	switch strings.Join(words(name), " ") {
+	switch strings.Join(secret.NameWords(name), " ") {
 	case "minute", "minutes", "min", "time min":
 		return time.Minute
 	case "hour", "hours", "hour of day", "time h":
@@ -135,7 +136,7 @@ func namedInterval(name string) time.Duration {
 
 // isCountName reports whether a name such as "RequestCount" or "NumberOfMessagesSent" suggests counts.
 func isCountName(name string) bool {
-	return hasKeyword(name, []string{"count", "counts", "cnt"}) || countPrefix.MatchString(strings.Join(words(name), " "))
+	return hasKeyword(name, []string{"count", "counts", "cnt"}) || countPrefix.MatchString(strings.Join(secret.NameWords(name), " "))
 }
 
 // isCounter reports whether values only grow, apart from rare restarts, like a counter's total.

@@ -22,7 +22,8 @@ func printStateText(w io.Writer, s stack.State, now time.Time) error {
 		fmt.Fprintf(table, "%s\t%s\t%s\n", service.Service, service.Version, serviceState(s, service))
 	}
 	if s.Problem != "" {
-		fmt.Fprintf(table, "problem\t%s\n", firstLine(s.Problem))
+		firstLine, _, _ := strings.Cut(s.Problem, "\n")
+		fmt.Fprintf(table, "problem\t%s\n", firstLine)
 	}
 	for _, line := range addressLines(s.Addresses) {
 		if line.address != "" {
@@ -58,11 +59,6 @@ func serviceState(s stack.State, server stack.Status) string {
 	default:
 		return fmt.Sprintf("pid %d", server.PID)
 	}
-}
-
-func firstLine(text string) string {
-	line, _, _ := strings.Cut(text, "\n")
-	return line
 }
 
 // joinURIs joins the addresses of a broker.

@@ -63,7 +63,7 @@ func (f fluid) run() (storm.Series, storm.Window) {
 	return s, w
 }
 
-func (f fluid) analyse() storm.Storm { return storm.Analyse(f.run()) }
+func (f fluid) analyse() storm.Storm { return analyse(f.run()) }
 
 // truth returns the recovery time under a load that is long enough.
 func (f fluid) truth(t *testing.T) time.Duration {

@@ -1,6 +1,6 @@
 // Package storm measures how a fault affects retry traffic: how many messages return, how
 // synchronised they are, and how long recovery takes. A Recorder collects data during a run;
-// Analyse is a pure function of that data.
+// AnalyseAll is a pure function of that data.
 //
 // A return is a message that comes back from a retry tier, not AMQP's basic.return. It is counted
 // when its tier's delay expires (confirm in the tier + TTL), not when a worker receives it. That
@@ -98,9 +98,6 @@ type Sample struct {
 	Debt   int           // messages in retry tiers
 	Queued int           // the other unsettled messages: in the producer, the work queue or a consumer
 }
-
-// Analyse measures the window of the only fault of a run.
-func Analyse(s Series, w Window) Storm { return AnalyseAll(s, []Window{w})[0] }
 
 // interval is a time range of a run.
 type interval struct{ from, until time.Duration }

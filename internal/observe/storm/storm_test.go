@@ -55,7 +55,11 @@ func (p *path) level(from, until, age time.Duration, debt int) *path {
 	return p
 }
 
-func (p *path) analyse() storm.Storm { return storm.Analyse(p.series, p.window) }
+func analyse(s storm.Series, w storm.Window) storm.Storm {
+	return storm.AnalyseAll(s, []storm.Window{w})[0]
+}
+
+func (p *path) analyse() storm.Storm { return analyse(p.series, p.window) }
 
 func near(a, b float64) bool { return math.Abs(a-b) < 1e-9 }
 
@@ -363,7 +367,7 @@ func TestAnalyse_zeroBaseline(t *testing.T) {
 func TestAnalyse_emptySeries(t *testing.T) {
 	t.Parallel()
 	w := storm.Window{Start: sec, End: 2 * sec, LoadEnd: 3 * sec, RunEnd: 3 * sec}
-	got := storm.Analyse(storm.Series{Width: 100 * ms}, w)
+	got := analyse(storm.Series{Width: 100 * ms}, w)
 	if got != (storm.Storm{Outcome: storm.Undecided}) {
 		t.Errorf("got %+v", got)
 	}

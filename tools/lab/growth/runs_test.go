@@ -109,7 +109,7 @@ func samples(_ *testing.T, n int) func() any {
 			r.Sample(storm.Sample{At: at, Age: interval})
 		}
 		end := time.Duration(n) * time.Second
-		storm.Analyse(r.Series(), storm.Window{Start: end / 2, End: end/2 + time.Second, LoadEnd: end, RunEnd: end})
+		storm.AnalyseAll(r.Series(), []storm.Window{{Start: end / 2, End: end/2 + time.Second, LoadEnd: end, RunEnd: end}})
 		return r
 	}
 }

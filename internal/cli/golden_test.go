@@ -151,7 +151,7 @@ func checkGolden(t *testing.T, cases []goldenCase) {
 		t.Run(c.name, func(t *testing.T) {
 			t.Parallel()
 			output := c.run(t, server.Listener.Addr().String())
-			equalGolden(t, c.name, withoutBundles(output))
+			equalGolden(t, c.name, laterTimeline.ReplaceAllString(output, "${1}…${2}"))
 		})
 	}
 }
@@ -231,24 +231,11 @@ func copyGoldenInputs(t *testing.T, args []string) string {
 	return dir
 }
 
-// bundles matches what a report embeds: the style sheet, the script and a page of the manual. It also
-// matches the timeline of the workers' plan after its first moment. The groups are kept.
-var bundles = []*regexp.Regexp{
-	regexp.MustCompile(`(?s)(<style>).*?(</style>)`),
-	regexp.MustCompile(`(?s)(<script>).*?(</script>)`),
-	regexp.MustCompile(`(?s)(<details id="definitions">).*?(</details>)`),
-	regexp.MustCompile(`(?s)("capacity_per_second".*?"timeline": \[.*?\n      },).*?(\n    \])`),
-}
-
-func withoutBundles(output string) string {
-	for _, bundle := range bundles {
-		output = bundle.ReplaceAllString(output, "${1}…${2}")
-	}
-	return output
-}
+// laterTimeline matches the timeline of the workers' plan after its first moment. The groups are kept.
+var laterTimeline = regexp.MustCompile(`(?s)("capacity_per_second".*?"timeline": \[.*?\n      },).*?(\n    \])`)
 
 // equalGolden compares output with a golden file, or writes that file with -update. It shows only the
-// first line that differs, because a page has hundreds.
+// first line that differs, because a file may have thousands.
 func equalGolden(t *testing.T, name, output string) {
 	t.Helper()
 	path := filepath.Join("testdata", "golden", name+".txt")

@@ -53,7 +53,7 @@ const (
 	Detail    Importance = iota // never on the screen
 	Useful                      // on the screen if there is room; Markdown folds it
 	Important                   // cut only once all that is useful is gone
-	Essential                   // never cut, so its builder must bound it: the screen grows instead
+	Essential                   // never cut, other than to its Brief, so its builder must bound it: the screen grows instead
 )
 
 // Tone colours a verdict, a status or a note on the page. It is the name of a CSS class.

@@ -215,9 +215,9 @@ func TestScreen_keepsTheBriefFormOfANote(t *testing.T) {
 	d := &document.Document{Headline: "fine"}
 	section := d.Section("")
 	section.Add(document.Note{Importance: document.Important, Label: "Limit", Texts: []string{strings.Repeat("word ", 60)}, Brief: "pool"})
-	section.Note(document.Essential, "Fix", strings.Repeat("word ", 300))
+	section.Add(document.Note{Importance: document.Essential, Label: "Fix", Texts: []string{strings.Repeat("word ", 300)}, Brief: "wait"})
 
-	if got := (document.Terminal{}).Screen(d); !strings.Contains(got, "  Limit  pool\n") || !strings.Contains(got, "Omitted: 1 note (Limit)") {
+	if got := (document.Terminal{}).Screen(d); !strings.Contains(got, "  Limit  pool\n  Fix    wait\n  Omitted: 2 notes (Limit, Fix)") {
 		t.Errorf("want the brief form in\n%s", got)
 	}
 }

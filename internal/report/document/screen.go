@@ -101,7 +101,7 @@ func newPart(block Block) *part {
 		p.isKept = b.KeptRows > 0
 	}
 
-	if p.importance == Essential {
+	if hasBrief := p.fewest == 0; p.importance == Essential && !hasBrief {
 		p.fewest = p.items
 		p.isKept = true
 	}
@@ -141,7 +141,7 @@ func nextCut(parts []*part) *part {
 	if p := tallest(parts, isOverlong); p != nil {
 		return p
 	}
-	for _, importance := range []Importance{Useful, Important} {
+	for _, importance := range []Importance{Useful, Important, Essential} {
 		if p := tallest(parts, func(p *part) bool { return p.importance == importance && hasSpareItems(p) }); p != nil {
 			return p
 		}

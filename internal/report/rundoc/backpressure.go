@@ -18,8 +18,7 @@ func BackpressureText(r *result.Result) string {
 // messages waited to be accepted. It is "" if none was.
 func producerText(r *result.Result) string {
 	b := r.Backpressure()
-	p := profile.Recorded(r.Profile)
-	causes := result.Joined("; ", nackedText(r, &b, p), blockedText(r, &b, p), heldBackText(&b, p), shedText(&b, p))
+	causes := result.Joined("; ", producerCauses(r)...)
 	if causes == "" {
 		return ""
 	}
@@ -31,6 +30,13 @@ func producerText(r *result.Result) string {
 		return fmt.Sprintf("%s; %s never confirmed, and the others %s", causes, result.Plural(int(b.NotAccepted), "message"), wait)
 	}
 	return causes + "; messages " + wait
+}
+
+// producerCauses returns a clause for each way in which a producer can be held back, or "" in its place.
+func producerCauses(r *result.Result) []string {
+	b := r.Backpressure()
+	p := profile.Recorded(r.Profile)
+	return []string{nackedText(r, &b, p), blockedText(r, &b, p), heldBackText(&b, p), shedText(&b, p)}
 }
 
 func nackedText(r *result.Result, b *result.Backpressure, p *profile.Profile) string {

@@ -10,6 +10,7 @@ import (
 	"spillway/internal/report/document"
 	"spillway/internal/report/words"
 	"spillway/internal/result"
+	"spillway/internal/result/describe"
 )
 
 // addFigures adds the load, the account, the main figures, and what the broker did.
@@ -22,6 +23,7 @@ func addFigures(s *document.Section, r *result.Result, p *profile.Profile) {
 	s.Add(document.Figures{Importance: document.Important, Items: mainFigures(r, p)})
 
 	backpressure := BackpressureText(r)
+	mainCause := result.Joined("; ", describe.Drops(r), cmp.Or(producerCauses(r)...))
 	brokerImportance := document.Useful
 	if p.PublishesOnly() { // the broker is what such a run measures
 		brokerImportance = document.Important
@@ -31,7 +33,7 @@ func addFigures(s *document.Section, r *result.Result, p *profile.Profile) {
 	}
 
 	s.Note(document.Essential, "Memory limit", memoryLimitText(r))
-	s.Note(document.Essential, "Backpressure", backpressure)
+	s.Add(document.Note{Importance: document.Essential, Label: "Backpressure", Texts: []string{backpressure}, Brief: mainCause})
 	s.Note(document.Essential, "Outbox", outboxText(r))
 	s.Note(document.Important, "Subscribers", markedIfNoisy(r, subscribersText(r.Subscribers)))
 	s.Note(document.Essential, "Quota", quotaText(r.Quota))

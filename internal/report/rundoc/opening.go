@@ -15,9 +15,6 @@ import (
 // maxKeptProblems is the number of problems, after that of the headline, that no screen drops.
 const maxKeptProblems = 3
 
-// maxWholeWarning is the length in bytes, about four lines, up to which no screen shortens the first warning.
-const maxWholeWarning = 260
-
 // addOpening adds what the screen shows of a run, other than its tables.
 func addOpening(s *document.Section, run *Run) {
 	r := run.Result
@@ -44,6 +41,7 @@ func addRanked(s *document.Section, note document.Note, kept int) {
 	others := note
 	others.Importance = document.Important
 	others.Texts = note.Texts[kept:]
+	others.Brief = ""
 	s.Add(first, others)
 }
 
@@ -144,9 +142,9 @@ func addAdvice(s *document.Section, r *result.Result) {
 	s.Add(document.Note{Label: "Try", Code: []string{words.SetFlags(b.Set)}}) // the screen has them in the next command
 }
 
-// addWarnings adds the warnings that no other note covers. A full screen keeps the first, or of a long one its subject and its remedy.
+// addWarnings adds the warnings that no other note covers. A full screen keeps at least the subject and the remedy of the first.
 func addWarnings(s *document.Section, r *result.Result) {
-	note := document.Note{Importance: document.Important, Label: "Warning"}
+	note := document.Note{Label: "Warning"}
 	covered := []string{
 		result.CodeFellBehind, result.CodeInterrupted, result.CodeEffectsNotChecked, result.CodeMetastable,
 		result.CodeUnscaledTimer, result.CodeLoggedError, result.CodeRowSecurityBypassed,
@@ -159,12 +157,7 @@ func addWarnings(s *document.Section, r *result.Result) {
 			note.Brief = cmp.Or(note.Brief, result.Joined("; ", document.Clip(f.What, maxHeadlinePart), f.Remedy()))
 		}
 	}
-
-	if len(note.Texts) > 0 && len(note.Texts[0]) > maxWholeWarning {
-		s.Add(note)
-		return
-	}
-	addRanked(s, document.Note{Label: note.Label, Texts: note.Texts}, 1)
+	addRanked(s, note, 1)
 }
 
 // hasNoisyTimings reports whether a verdict stands although the timings are distorted. For an

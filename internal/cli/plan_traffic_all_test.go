@@ -17,7 +17,7 @@ func TestPlan_traffic(t *testing.T) {
 	for _, count := range []string{"1", "2"} {
 		writeRun(t, filepath.Join(from, count), exampleService, func(r *result.Result) { r.Run.ID = count }, "service.count="+count)
 	}
-	const hourly = "hour,messages\n0,144000\n1,720000\n2,216000\n"
+	const hourly = "hour,orders\n0,144000\n1,720000\n2,216000\n"
 	hours := func(days int) string {
 		var text strings.Builder
 		text.WriteString("hour,count\n0,180000\n")
@@ -26,6 +26,7 @@ func TestPlan_traffic(t *testing.T) {
 		}
 		return text.String()
 	}
+	statements := map[string]string{"a stated column": ":1=time_h:2=msg/s"}
 	for name, row := range map[string]struct {
 		text  string
 		flags []string
@@ -33,7 +34,7 @@ func TestPlan_traffic(t *testing.T) {
 		says  []string
 	}{
 		"counts": {hourly, nil, result.ExitPass, []string{
-			`3 intervals of 1 h, read from column 2, "messages" as messages per h`, "it lasts 3 h, with a mean of 100 msg/s and a peak of 200 msg/s over 1 h",
+			`3 intervals of 1 h, read from column 2, "orders" as messages per h`, "it lasts 3 h, with a mean of 100 msg/s and a peak of 200 msg/s over 1 h",
 			"cannot see bursts within 1 h", "recorded traffic of 3 h with up to 200 msg/s",
 		}},
 		"scaled counts":      {hourly, []string{"--rate", "50"}, result.ExitPass, []string{"--rate scales these to 50 msg/s and 100 msg/s", "with up to 100 msg/s"}},
@@ -46,11 +47,13 @@ func TestPlan_traffic(t *testing.T) {
 		"a year": {hours(365), nil, result.ExitPass, []string{
 			"it lasts 365 d, with a mean of 5.01 msg/s", "counted from its start: 1, 2, 3", "d of recorded traffic with up to 50 msg/s",
 		}},
+		"a stated column":       {"0;40\n1;200\n2;60\n", nil, result.ExitPass, []string{"read from column 2 as messages per s", "a mean of 100 msg/s"}},
 		"two years":             {hours(730), nil, result.ExitUsage, []string{"it lasts more than 400 days"}},
-		"months without a unit": {"0.5\n3000000.5\n", nil, result.ExitUsage, []string{"are the times in column 1 seconds?"}},
+		"months without a unit": {"0.5\n3000000.5\n", nil, result.ExitUsage, []string{"what is the unit of the times in column 1?", ":1=time_ms mean"}},
 	} {
 		file := filepath.Join(t.TempDir(), "traffic.csv")
 		writeTestFile(t, file, row.text)
+		file += statements[name]
 		args := []string{"plan", "--from", from, "--traffic", file, "--slo", "oldest_age_seconds.unsettled.max<1m", "-o", t.TempDir()}
 		code, stdout, stderr := runCommand(t, "", append(args, row.flags...)...)
 		output := strings.Join(strings.Fields(stderr+stdout), " ")

@@ -2,14 +2,12 @@ package traffic
 
 import (
 	"cmp"
-	"crypto/sha256"
-	"encoding/hex"
 	"errors"
 	"fmt"
-	"io"
 	"os"
 	"path/filepath"
 	"slices"
+	"strings"
 	"time"
 
 	"spillway/internal/input/recording"
@@ -27,7 +25,7 @@ type Files map[string]File
 
 // File is the content of one file.
 type File struct {
-	arrival.Recording
+	recording.Arrivals
 	SHA256 string // hexadecimal; identifies the input when a run is repeated
 	text   []byte // raw content; nil for a file of arrival times
 
@@ -41,7 +39,8 @@ type File struct {
 	isReducedCopy bool                            // the file is such a stored copy, and SHA256 is the original's
 
 	path      string
-	overLimit bool // the file was rejected because it would have exceeded maxArrivals
+	statement string // follows the name of a file of arrival times, such as ":2=time_ms"
+	overLimit bool   // the file was rejected because it would have exceeded maxArrivals
 }
 
 // maxArrivals bounds the number of arrivals in all files together: twice the limit of one file, or
@@ -49,6 +48,9 @@ type File struct {
 const maxArrivals = 2 * arrival.MaxReplay
 
 var errTooManyArrivals = fmt.Errorf("the arrival files have more than %s arrivals in total; use shorter ones", result.NumberText(maxArrivals))
+
+// inOneLine joins the choices of a question, since a problem of a profile has one line.
+var inOneLine = strings.NewReplacer("\n  ", " ", "\n", ". ")
 
 // Reader returns a profile.Check that reads the profile's files into fs. Relative names are
 // resolved against dir. The check runs before anything is started, and reports a bad file as a
@@ -66,7 +68,8 @@ func (fs Files) Reader(dir string) profile.Check {
 				err = fs[part.File].checkUnit(span)
 			}
 			if err != nil {
-				report(fmt.Sprintf("load.shape.%d.file", i), fmt.Sprintf("%s: %v", profile.Printable(part.File), recording.FirstProblem(err)))
+				problem := inOneLine.Replace(recording.FirstProblem(err).Error())
+				report(fmt.Sprintf("load.shape.%d.file", i), profile.Printable(part.File)+": "+problem)
 			}
 		}
 		fs.readTexts(p, dir, report)
@@ -84,8 +87,8 @@ func (f File) checkUnit(span time.Duration) error {
 	if !f.Guessed || within == len(f.Times) || !mayBeSmallerUnit {
 		return nil
 	}
-	return fmt.Errorf("are the times in %s seconds? then %d of %d arrivals come after the part's end at %v; name the column time_s if they are, or time_ms, time_us or time_ns",
-		f.Column, len(f.Times)-within, len(f.Times), span)
+	return fmt.Errorf("are the times in %s seconds? then %d of %d arrivals come after the part's end at %v; end the file's name with :%d=time_s if they are, or with time_ms, time_us or time_ns",
+		f.Column, len(f.Times)-within, len(f.Times), span, f.ColumnNumber)
 }
 
 // arrivalsWithin returns how many arrivals are due in the first span of the recording.
@@ -119,8 +122,8 @@ func (fs Files) Describe(p *profile.Profile) (lines []string) {
 func (f File) describe(span time.Duration) string {
 	n := len(f.Times)
 	text := fmt.Sprintf("%d arrivals in %v, read from %s as %s", n, f.Times[n-1], f.Column, f.Unit)
-	if f.Sorted {
-		text += "; " + recording.NoteOnSorting
+	for _, note := range f.Notes {
+		text += "; " + note
 	}
 	if f.Whole && f.Moments < n {
 		text += fmt.Sprintf("; its times are whole seconds, so they come in %d bursts, each at the beginning of its second", f.Moments)
@@ -139,10 +142,10 @@ func (fs Files) read(name, dir string, readFile func(path string) (File, error))
 		path = filepath.Join(dir, path)
 	}
 	if earlier, wasRead := fs[name]; wasRead {
-		if earlier.path == path {
+		if earlier.path+earlier.statement == path {
 			return nil
 		}
-		other, err := earlier.readSameKind(path)
+		other, err := earlier.readSameKind(strings.TrimSuffix(path, earlier.statement))
 		switch {
 		case err != nil:
 		case other.SHA256 != earlier.SHA256:
@@ -197,19 +200,20 @@ func splitErrors(err error) []error {
 	}
 }
 
-func readReplay(path string) (r File, err error) {
-	r.path = path
-	file, err := os.Open(path)
+// readReplay reads a file whose name may end in a statement.
+func readReplay(name string) (r File, err error) {
+	r.path, r.statement = recording.SplitName(name)
+	file, err := os.Open(r.path)
 	if err != nil {
 		return r, err
 	}
 	defer file.Close()
-	sum := sha256.New()
-	if r.Recording, err = arrival.ReadReplay(io.TeeReader(file, sum)); err != nil {
+
+	if r.Arrivals, err = recording.ReadArrivals(file, r.statement); err != nil {
 		return r, err
 	}
-	r.SHA256 = hex.EncodeToString(sum.Sum(nil))
-	return r, nil
+	r.SHA256, err = fileChecksum(r.path)
+	return r, err
 }
 
 // Shape returns the rate of a load over time, with its warm-up.
@@ -240,6 +244,15 @@ func (fs Files) replayShape(name string, span time.Duration) (arrival.Shape, err
 type namedFile struct {
 	key  string
 	name *string
+}
+
+// path returns the name without the statement that a replay may have.
+func (f namedFile) path() string {
+	if !strings.HasPrefix(f.key, "load.shape.") {
+		return *f.name
+	}
+	path, _ := recording.SplitName(*f.name)
+	return path
 }
 
 // filesOf returns the keys of a profile that name a file.

@@ -8,9 +8,9 @@ import (
 	"testing"
 	"time"
 
+	"spillway/internal/input/recording"
 	"spillway/internal/profile"
 	"spillway/internal/testutil/must"
-	"spillway/loadgen/arrival"
 )
 
 // Profiles with all kinds of file names are stored in a directory that already has files, and read
@@ -73,7 +73,7 @@ func TestReader_limitsTotalArrivals(t *testing.T) {
 	for name, text := range map[string]string{"one.csv": "1\n", "two.csv": "1\n2\n"} {
 		must.Do(t, os.WriteFile(filepath.Join(home, name), []byte(text), 0o600))
 	}
-	all := Files{"full.csv": {Recording: arrival.Recording{Times: make([]time.Duration, maxArrivals-2)}}} // untouched pages use no memory
+	all := Files{"full.csv": {Arrivals: recording.Arrivals{Times: make([]time.Duration, maxArrivals-2)}}} // untouched pages use no memory
 	for _, file := range []struct {
 		name string
 		want error

@@ -33,11 +33,11 @@ func (fs Files) Keep(dir string, p *profile.Profile) (*profile.Profile, error) {
 			continue
 		}
 		isPrivate := strings.HasPrefix(f.key, "setup.seed.") || (f.key == "message.body" && captured.IsFile(*f.name))
-		name, err := file.keep(dir, *f.name, p.Service.Queue, isPrivate)
+		name, err := file.keep(dir, strings.TrimSuffix(*f.name, file.statement), p.Service.Queue, isPrivate)
 		if err != nil {
 			return p, fmt.Errorf("copy %s: %w", profile.Printable(*f.name), err)
 		}
-		*f.name = name
+		*f.name = name + file.statement
 	}
 	return kept, nil
 }
@@ -55,8 +55,8 @@ func renamable(p *profile.Profile) *profile.Profile {
 // FileNames returns the files and directories that a profile names.
 func FileNames(p *profile.Profile) (names []string) {
 	for _, f := range filesOf(p) {
-		if *f.name != "" {
-			names = append(names, *f.name)
+		if path := f.path(); path != "" {
+			names = append(names, path)
 		}
 	}
 	return names

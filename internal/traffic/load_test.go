@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"spillway/internal/input/recording"
 	"spillway/internal/profile"
 	"spillway/internal/settings"
 	"spillway/internal/testutil/must"
@@ -18,7 +19,7 @@ import (
 func TestFiles_replayShape(t *testing.T) {
 	t.Parallel()
 	const second = time.Second
-	recorded := Files{"a.csv": {Recording: arrival.Recording{Times: []time.Duration{0, second / 2, second / 2, 3 * second, 5 * second}}}}
+	recorded := Files{"a.csv": {Arrivals: recording.Arrivals{Times: []time.Duration{0, second / 2, second / 2, 3 * second, 5 * second}}}}
 	for name, row := range map[string]struct {
 		duration time.Duration
 		want     []time.Duration
@@ -39,7 +40,7 @@ func TestFiles_replayShape(t *testing.T) {
 			t.Errorf("%s: arrivals at %v over %v, want %v", name, got, shape.Span(), row.want)
 		}
 	}
-	late := Files{"a.csv": {Recording: arrival.Recording{Times: []time.Duration{0}}}}
+	late := Files{"a.csv": {Arrivals: recording.Arrivals{Times: []time.Duration{0}}}}
 	if _, err := (Files{}).replayShape("b.csv", second); !errors.Is(err, arrival.ErrNoTimes) {
 		t.Errorf("a file without arrivals: %v", err)
 	}
@@ -53,7 +54,7 @@ func TestFiles_describesRecordingAndChecksUnit(t *testing.T) {
 	for name, row := range map[string]struct{ file, says, asks string }{
 		"all within the part": {"time\n0\n0\n2\n", "a.csv: 3 arrivals in 2s, read from column 1, \"time\" as seconds; its times are whole seconds, so they come in 2 bursts", ""},
 		"some after its end":  {"0.5\n1.5\n2.5\n3.5\n9.5\n", "5 arrivals in 9s, read from column 1 as seconds; arrivals skipped because they come after the part's end at 4s: 1", ""},
-		"milliseconds":        {"0\n250\n500\n", "", "column 1 seconds? then 2 of 3 arrivals come after the part's end at 4s; name the column time_s"},
+		"milliseconds":        {"0\n250\n500\n", "", "column 1 seconds? then 2 of 3 arrivals come after the part's end at 4s; end the file's name with :1=time_s"},
 		"with fractions":      {"0.5\n250.5\n500.5\n", "", "then 2 of 3 arrivals"},
 		"named as seconds":    {"time_s\n0\n250\n500\n", "at 4s: 2", ""},
 	} {
@@ -107,5 +108,32 @@ func TestKeysOf_hotShare(t *testing.T) {
 		if hot < 4800 || hot > 5200 {
 			t.Errorf("%s: the hot SKU was drawn %d times of 10000, want about half", distribution, hot)
 		}
+	}
+}
+
+func TestFiles_keepsTheStatementOfAReplay(t *testing.T) {
+	t.Parallel()
+	dir, kept := t.TempDir(), t.TempDir()
+	path := filepath.Join(dir, "a.csv")
+	must.Do(t, os.WriteFile(path, []byte("time,weight\n0,5\n1000,4\n2000,7\n"), 0o600))
+	read := func(dir string, p *profile.Profile) (all Files, asked string) {
+		all = Files{}
+		all.Reader(dir)(p, func(_, message string) { asked += message })
+		return all, asked
+	}
+	p := &profile.Profile{Load: profile.Load{Duration: 4 * time.Second, Shape: []profile.ShapePart{{Kind: "replay", Share: 1, File: path}}}}
+	if _, asked := read(dir, p); !strings.Contains(asked, "one of these: :1=arrivals  mean") {
+		t.Errorf("asks %q", asked)
+	}
+
+	p.Load.Shape[0].File += ":1=arrivals_ms"
+	all, _ := read(dir, p)
+	copied := must.Get(all.Keep(kept, p))(t)
+	again, asked := read(kept, copied)
+	if got := again[copied.Load.Shape[0].File].Times; asked != "" || !slices.Equal(got, []time.Duration{0, time.Second, 2 * time.Second}) {
+		t.Errorf("the copy %s has %v, and asks %q", copied.Load.Shape[0].File, got, asked)
+	}
+	if got := FileNames(p); !slices.Equal(got, []string{path}) {
+		t.Errorf("the profile names %v", got)
 	}
 }

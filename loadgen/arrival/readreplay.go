@@ -67,11 +67,14 @@ type Recording struct {
 // could hide a wrong column or a clock adjustment: plain numbers that are not named as times, and
 // local times that repeat an hour, give ErrOrder.
 //
-// All problems are returned together, joined, each as a textfile.PositionError; reading stops after
-// MaxReplayProblems. They wrap ErrBadTime, ErrTimeRange, ErrMixedTimes, ErrWhichColumn, ErrCounts,
+// If the first rows leave the reading open, as they do the order of day and month in 01/02/2026, r must
+// be an io.Seeker at its start, so that each reading can be tried.
+//
+// The problems of rows are returned together, joined, each as a textfile.PositionError; reading stops after
+// MaxReplayProblems. Errors wrap ErrBadTime, ErrTimeRange, ErrMixedTimes, ErrWhichColumn, ErrCounts,
 // ErrOrder, ErrLongSpan, ErrLongReplay, or an error of package textfile. A file without times gives
 // ErrNoTimes.
 func ReadReplay(r io.Reader) (Recording, error) {
-	a, err := recording.ReadArrivals(r)
+	a, err := recording.ReadArrivals(r, "")
 	return Recording{Times: a.Times, Column: a.Column, Unit: a.Unit, Guessed: a.Guessed, Whole: a.Whole, Moments: a.Moments, Sorted: a.Sorted}, err
 }

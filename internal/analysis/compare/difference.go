@@ -11,6 +11,7 @@ import (
 	"slices"
 	"strings"
 
+	"spillway/internal/input/recording"
 	"spillway/internal/profile"
 	"spillway/internal/result"
 )
@@ -80,7 +81,8 @@ func sameProfile(a, b *result.Result) bool {
 func nameByContent(settings map[string]any, files []result.Replay) {
 	sums := map[string]string{}
 	for _, f := range files {
-		sums[f.File] = "sha256:" + f.SHA256
+		_, statement := recording.SplitName(f.File)
+		sums[f.File] = "sha256:" + f.SHA256 + statement
 	}
 	load, _ := settings["load"].(map[string]any)
 	for _, section := range []any{load["shape"], settings["message"], settings["setup"]} { // those that name such files

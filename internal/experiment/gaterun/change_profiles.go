@@ -2,6 +2,7 @@ package gaterun
 
 import (
 	"fmt"
+	"maps"
 	"os"
 	"path/filepath"
 	"reflect"
@@ -116,7 +117,7 @@ func (c *Change) withWorkloadOf(base, candidate *profile.Profile) (*profile.Prof
 			reflect.ValueOf(key.to).Elem().Set(reflect.ValueOf(key.from).Elem())
 		}
 	}
-	for _, name := range traffic.FileNames(&profile.Profile{Load: base.Load, Message: base.Message}) {
+	for _, name := range slices.Sorted(maps.Values(traffic.FileNamesByKey(&profile.Profile{Load: base.Load, Message: base.Message}))) {
 		if own, found := c.options.Loader.Files[name]; found && own.SHA256 != c.base.files[name].SHA256 {
 			edited = append(edited, profile.Printable(name))
 		}

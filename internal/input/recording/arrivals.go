@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
-	"io"
 	"math"
 	"time"
 
@@ -26,104 +25,81 @@ var (
 
 // Arrivals is a file with one row for each message. It has the fields of arrival.Recording, and more.
 type Arrivals struct {
-	Times   []time.Duration // non-decreasing offsets from the first arrival
-	Column  string          // the time column, such as: column 2, "time"
-	Unit    string          // the unit in which the times were read, such as: milliseconds
-	Guessed bool            // the file does not indicate the unit of its numbers, so seconds were assumed
-	Whole   bool            // no time has a fractional part
-	Start   *Start          // of the first arrival; nil if the times are no dates
-	Moments int             // number of distinct times
-	Sorted  bool            // the rows were in another order than Times
-	Line    int             // of the header, or else of the first row
+	Times        []time.Duration // non-decreasing offsets from the first arrival
+	Column       string          // the time column, such as: column 2, "time"
+	ColumnNumber int             // of that column, from 1
+	Unit         string          // the unit in which the times were read, such as: milliseconds
+	Guessed      bool            // the file does not indicate the unit of its numbers, so seconds were assumed
+	Whole        bool            // no time has a fractional part
+	Start        *Start          // of the first arrival; nil if the times are no dates
+	Moments      int             // number of distinct times
+	Sorted       bool            // the rows were in another order than Times
+	Notes        []string        // what was sorted, left out or assumed
 }
 
-// firstGaps returns the gaps between as many of the oldest arrivals as detect a layout.
-func (a *Arrivals) firstGaps() []time.Duration {
-	return gapsBetween(a.Times[:min(len(a.Times), headRows)])
-}
-
-// ReadArrivals implements arrival.ReadReplay, which describes the format and the errors.
-func ReadArrivals(r io.Reader) (Arrivals, error) {
-	return openFile(r, MaxBytes).readArrivals(MaxArrivals, maxReplaySpan)
-}
-
-func (f *file) readArrivals(maxTimes int, maxSpan time.Duration) (Arrivals, error) {
-	switch {
-	case f.layoutErr != nil:
-		return Arrivals{}, errors.Join(f.layoutErr)
-	case len(f.series) > 0:
-		return Arrivals{}, errors.Join(f.head[0].At(f.series[0], ErrCounts))
-	case f.undated:
-		return Arrivals{}, errors.Join(f.head[0].At(f.column, fmt.Errorf("%w: %.40q has no date; add a column with dates such as 2026-03-01", ErrBadTime, cell(f.head[0].Cells, f.column))))
+func (f *file) readArrivals() (Traffic, error) {
+	if f.undated {
+		return Traffic{}, errors.Join(f.head[0].At(f.column, fmt.Errorf("%w: %.40q has no date; add a column with dates such as 2026-03-01", ErrBadTime, cell(f.head[0].Cells, f.column))))
+	}
+	if err := f.checkDateOrder(ifOneFits); err != nil {
+		return Traffic{}, err
 	}
 
-	a := f.parseRows(maxTimes, maxSpan)
-	if err := f.checkSize(); err != nil {
-		a.problems = append(a.problems, err)
-	}
-	if len(a.problems) > 0 {
-		return Arrivals{}, errors.Join(a.problems...)
+	a := &arrivalsFile{file: f, maySort: f.surelyHasTimes()}
+	if a.parseRows(); len(a.problems) > 0 {
+		return Traffic{}, errors.Join(a.problems...)
 	}
 	if len(a.times) == 0 {
-		return Arrivals{}, fmt.Errorf("%w; write one row with a time for each message", ErrNoTimes)
+		return Traffic{}, fmt.Errorf("%w; write one row with a time for each message", ErrNoTimes)
 	}
 
-	arrivals := Arrivals{
-		Column: f.describeTimes(), Unit: f.unit.name, Guessed: f.unitGuessed, Line: f.headerLine, Sorted: a.stepsBack > 0,
-		Whole: !a.hasFractions && !a.notation.hasDecimalPoint, Start: a.oldest.asStart(f.zoned || !f.dates),
+	arrivals := &Arrivals{
+		Column: f.describeTimes(), ColumnNumber: f.column + 1, Unit: f.unit.name, Guessed: f.unitGuessed, Sorted: a.stepsBack > 0,
+		Whole: !f.hasFractions, Start: a.oldest.asStart(!f.hasLocalTimes()),
 	}
 	arrivals.Times, arrivals.Moments = a.sorted()
-	if err := cmp.Or(a.checkClockChange(), a.checkDays(&arrivals), f.checkSortedSeries(&arrivals)); err != nil {
-		return Arrivals{}, errors.Join(err)
+	if arrivals.Sorted {
+		arrivals.Notes = []string{noteOnSorting}
 	}
-	return arrivals, nil
+	if err := cmp.Or(a.checkClockChange(), f.checkDays(arrivals), f.checkUnit(arrivals)); err != nil {
+		return Traffic{}, err
+	}
+	return Traffic{Arrivals: arrivals}, nil
 }
 
-// parseRows parses every row. Dates such as 01/02/2026 are read in both orders, until one tells the day
-// from the month.
-func (f *file) parseRows(maxTimes int, maxSpan time.Duration) *arrivalsFile {
-	a := &arrivalsFile{file: f, notation: f.notation, maxTimes: maxTimes, maxSpan: maxSpan, maySort: f.surelyHasTimes()}
-	a.newestFirst = isDescending(f.gaps(f.head))
-	var asDayFirst *arrivalsFile
-	if f.parser.order == unknownOrder && isLocalDate(f.firstTime()) {
-		asDayFirst = new(*a)
-		asDayFirst.notation.parser = dateParser{order: dayFirst}
-	}
-
+func (f *arrivalsFile) parseRows() {
 	for row, err := range f.rows {
 		if err != nil {
-			a.problems = append(a.problems, err)
-			return a
+			f.problems = append(f.problems, cmp.Or(f.checkSize(), err))
+			return
 		}
-		if asDayFirst != nil {
-			a, asDayFirst = tellDateOrder(row, a, asDayFirst)
-		}
-		if a.parseRow(row); a.done && (asDayFirst == nil || asDayFirst.done) {
-			return a
+		if f.parseRow(row); f.done {
+			return
 		}
 	}
 
-	if asDayFirst != nil {
-		a.problems = []error{f.head[0].At(f.dayColumn(), fmt.Errorf("%w: %.40q; %s", ErrBadTime, f.firstTime(), adviceOnDateOrder))}
-	} else if err := a.checkTotals(); err != nil {
-		a.addProblem(err)
+	if err := cmp.Or(f.checkSize(), f.checkTotals()); err != nil {
+		f.addProblem(err)
 	}
-	return a
 }
 
-// tellDateOrder returns the reading that a row shows to be right, and nil. If the row fits both, it
-// returns both, and has the second parse it.
-func tellDateOrder(row *textfile.Row, asMonthFirst, asDayFirst *arrivalsFile) (reading, other *arrivalsFile) {
-	text, _ := asDayFirst.timeText(row.Cells) // parseRow reports the error
-	switch dateOrderOf([]string{text}) {
-	case monthFirst:
-		return asMonthFirst, nil
-	case dayFirst:
-		return asDayFirst, nil
-	default:
-		asDayFirst.parseRow(row)
-		return asMonthFirst, asDayFirst
+// checkUnit asks for the unit of plain numbers that are unlikely to be seconds: they would last for months, or are whole and
+// more than a second apart. A replay has the length of its part to judge by.
+func (f *file) checkUnit(a *Arrivals) error {
+	const maxGuessedSpan = 32 * day
+	span := a.Times[len(a.Times)-1]
+	isSparse := a.Whole && span > time.Duration(len(a.Times))*time.Second
+	if a.Guessed && !f.isReplay && (isSparse || span > maxGuessedSpan) {
+		return f.askForUnit(never, "time_s", "time_ms", "time_us")
 	}
+	return nil
+}
+
+func (f *file) askForUnit(settling settling, names ...string) error {
+	for i, name := range names {
+		names[i] = stating(f.column, name)
+	}
+	return ask(fmt.Errorf("what is the unit of the times in %s?", f.describeColumn(f.column)), settling, names...)
 }
 
 // arrivalsFile holds the state of reading arrivals.
@@ -131,28 +107,9 @@ type arrivalsFile struct {
 	*file
 	sequence
 
-	notation     notation // a copy of the file's, since it learns from each row
-	maxTimes     int
-	maxSpan      time.Duration // MaxSpan or maxReplaySpan
-	maySort      bool
-	newestFirst  bool // the order that rows must keep unless maySort is set
-	hasFractions bool // some time has a fraction of a second
-	problems     []error
-	done         bool
-}
-
-// isDescending reports whether times go back more than once, and never forward.
-func isDescending(gaps []time.Duration) bool {
-	back := 0
-	for _, gap := range gaps {
-		if gap > 0 {
-			return false
-		}
-		if gap < 0 {
-			back++
-		}
-	}
-	return back > 1
+	maySort  bool
+	problems []error
+	done     bool
 }
 
 // checkTotals rejects a last row of totals, which would add an arrival long after the others. It is
@@ -177,14 +134,13 @@ func (f *arrivalsFile) checkTotals() error {
 // parseRow adds the arrival in one row.
 func (f *arrivalsFile) parseRow(row *textfile.Row) {
 	switch {
-	case f.done:
 	case f.column >= len(row.Cells):
 		f.addProblem(row.At(f.column, fmt.Errorf("%w: the line ends before this column; complete or remove it", ErrBadTime)))
 	case f.width == 1 && len(row.Cells) > 1 && row.Cells[1] != "":
 		f.addProblem(row.At(1, errSecondCell))
 	default:
 		if err := f.addArrival(row); err != nil {
-			f.addProblem(row.At(f.columnAtFault(row.Cells), err))
+			f.addProblem(row.At(f.column, err))
 		}
 	}
 }
@@ -193,30 +149,25 @@ var errSecondCell = errors.New("unexpected second cell, since earlier lines have
 
 // addArrival adds the arrival of a row that has a time column.
 func (f *arrivalsFile) addArrival(row *textfile.Row) error {
-	text, err := f.timeText(row.Cells)
-	if err != nil {
-		return err
-	}
-	at, err := f.notation.parseInstant(text)
+	text := f.timeText(row.Cells)
+	at, err := f.parseInstant(text)
 	if err != nil {
 		return withAdviceOnTime(err)
 	}
-	f.hasFractions = f.hasFractions || at.nanos != 0
 
 	step := f.stepTo(at)
-	isOutOfOrder := step != 0 && (step < 0) != f.newestFirst
 	switch {
-	case isOutOfOrder && !f.maySort:
-		return fmt.Errorf("%w: %.40q; if this column has the arrival times, sort the rows, or keep only it and name it time_s or time_ms; if not, remove it", ErrOrder, text)
+	case step < 0 && !f.maySort:
+		return fmt.Errorf("%w: %.40q; if this column has the arrival times, end the file's name with %s, or another unit", ErrOrder, text, stating(f.column, "time_s"))
 	case f.spanWith(at) >= f.maxSpan:
 		return f.spanError(text)
-	case len(f.times) == f.maxTimes:
+	case len(f.times) == f.maxArrivals:
 		f.done = true
-		return fmt.Errorf("%w: more than %d arrivals; export a shorter time", ErrLongReplay, f.maxTimes)
+		return fmt.Errorf("%w: more than %d arrivals; export a shorter time", ErrLongReplay, f.maxArrivals)
 	}
 
 	f.watchClockChange(row, text, at, step)
-	f.add(at, f.maxTimes)
+	f.add(at, f.maxArrivals)
 	return nil
 }
 
@@ -226,7 +177,7 @@ func (f *arrivalsFile) spanError(text string) error {
 	case f.maxSpan == maxReplaySpan:
 		return fmt.Errorf("%w: %q; correct a wrong time, or export a shorter period", ErrLongSpan, text)
 	case f.unitGuessed:
-		return fmt.Errorf("%w up to %q; if its times are not seconds, name the column time_ms, time_us or time_ns", errLongTraffic, text)
+		return fmt.Errorf("%w up to %q; if its times are not seconds, end the file's name with %s, or another unit", errLongTraffic, text, stating(f.column, "time_ms"))
 	default:
 		return fmt.Errorf("%w up to %q; correct a wrong date, or export a year or less", errLongTraffic, text)
 	}

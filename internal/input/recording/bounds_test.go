@@ -23,9 +23,10 @@ func TestAReplayIsReadWithinItsBounds(t *testing.T) {
 		{"comments count as bytes", strings.Repeat("#\n", 100), 9, 50, ErrLongReplay},
 		{"a line without end", "1\n" + strings.Repeat("2", 1<<17), 9, 1 << 20, textfile.ErrLongLine},
 	} {
-		found, err := openFile(strings.NewReader(row.text), row.bytes).readArrivals(row.times, maxReplaySpan)
-		if !errors.Is(err, row.want) || (err == nil) != (len(found.Times) == 3) {
-			t.Errorf("%s: %d times, error %v, want %v", row.name, len(found.Times), err, row.want)
+		s := source{from: strings.NewReader(row.text), maxBytes: row.bytes, maxArrivals: row.times, maxSpan: maxReplaySpan}
+		found, err := s.read("")
+		if !errors.Is(err, row.want) || (err == nil && len(found.Arrivals.Times) != 3) {
+			t.Errorf("%s: %+v, error %v, want %v", row.name, found.Arrivals, err, row.want)
 		}
 	}
 }
@@ -36,7 +37,7 @@ func TestRead_namesTheFormsThatAreRead(t *testing.T) {
 		"a workbook":            "PK\x03\x04\x14\x00",
 		"UTF-16 without a mark": "1\x00\n\x002\x00\n\x00",
 	} {
-		if _, err := Read(strings.NewReader(text)); !errors.Is(err, textfile.ErrNotText) {
+		if _, err := Read(strings.NewReader(text), ""); !errors.Is(err, textfile.ErrNotText) || !strings.Contains(err.Error(), "save it as CSV") {
 			t.Errorf("%s: error %v, want %v", name, err, textfile.ErrNotText)
 		}
 	}

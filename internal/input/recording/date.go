@@ -38,6 +38,7 @@ func layoutsOfDays(days ...string) (all []string) {
 var (
 	// datePattern matches a day followed by a time of day. It spares other cells the search through the layouts.
 	datePattern = regexp.MustCompile(`^[\w ./-]{6,20}[ T:]\d\d?:\d\d`)
+	zoneName    = regexp.MustCompile(`^(.*) [A-Z]{3,5}$`)
 	// datePunctuation replaces what browsers and Kibana put around the parts of a date.
 	datePunctuation = strings.NewReplacer(", ", " ", "@", " ", "A.M.", " AM", "P.M.", " PM", "AM", " AM", "PM", " PM", "GMT", "UTC")
 )
@@ -47,16 +48,28 @@ func normaliseDate(text string) string {
 	return strings.Join(strings.Fields(datePunctuation.Replace(strings.ToUpper(text))), " ")
 }
 
-// isDate reports whether text is a valid date with a time of day, in either order of day and month.
-func isDate(text string) bool {
-	_, ok := parseAlone(text)
-	return ok
+// withoutZoneName removes an abbreviation such as EST from the end of a date. No reader can resolve one: CST alone has three meanings.
+func withoutZoneName(text string) string {
+	if parts := zoneName.FindStringSubmatch(text); parts != nil {
+		return parts[1]
+	}
+	return text
 }
 
-// parseAlone parses a date without the help of other rows.
-func parseAlone(text string) (time.Time, bool) {
+// unknownZone returns the abbreviation that keeps a text from being a date, or "".
+func unknownZone(text string) string {
+	date := withoutZoneName(text)
+	if isDate(text) || !isDate(date) {
+		return ""
+	}
+	return strings.TrimSpace(text[len(date):])
+}
+
+// isDate reports whether text is a valid date with a time of day, in either order of day and month.
+func isDate(text string) bool {
 	parser := dateParser{order: dateOrderOf([]string{text})}
-	return parser.parse(text)
+	_, ok := parser.parse(text)
+	return ok
 }
 
 func (p *dateParser) parse(text string) (time.Time, bool) {

@@ -13,11 +13,18 @@ const (
 	maxGuessedShare = 1.0 / 3 // of the messages
 )
 
-// knownValues returns the values that are not missing, of which there must be two.
-func (t *timeline) knownValues() (values []float64, err error) {
+// knownValues returns the values that are not missing, of which there must be two. A missing one whose cell isZero
+// becomes 0, and the samples without one at either end are removed.
+func (t *timeline) knownValues(isZero func(text string) bool) (values []float64, err error) {
+	zeros := 0
 	for i := range t.samples {
-		if value := t.samples[i].value; !math.IsNaN(value) {
-			values = append(values, value)
+		s := &t.samples[i]
+		if !s.hasValue() && isZero(s.valueText) {
+			s.value = 0
+			zeros++
+		}
+		if s.hasValue() {
+			values = append(values, s.value)
 		}
 	}
 	switch {
@@ -25,43 +32,54 @@ func (t *timeline) knownValues() (values []float64, err error) {
 		return nil, fmt.Errorf("%s has fewer than two values; export a longer time", t.seriesName)
 	case slices.Max(values) == 0:
 		return nil, fmt.Errorf("%s has no traffic: all its values are 0; export a time with traffic", t.seriesName)
-	default:
-		return values, nil
+	}
+
+	rows := len(t.samples)
+	t.samples = t.samples[slices.IndexFunc(t.samples, sample.hasValue):]
+	for !t.samples[len(t.samples)-1].hasValue() {
+		t.samples = t.samples[:len(t.samples)-1]
+	}
+	t.noteCount("rows without a value that are read as 0", zeros)
+	t.noteCount("rows without a value that are left out at its ends", rows-len(t.samples))
+	return values, nil
+}
+
+func (s sample) hasValue() bool { return !math.IsNaN(s.value) }
+
+func (t *timeline) noteCount(what string, count int) {
+	if count > 0 {
+		t.notes = append(t.notes, fmt.Sprintf("%s: %d", what, count))
 	}
 }
 
-// evenValues returns one value for each interval, from the first value to the last. If omitsZeros is
-// true, an interval without a row is 0. Any other missing value is unknown, so it gets the higher of the
-// values around it. There must be known values.
+// evenValues returns one value for each interval. If omitsZeros is true, an interval without a row is 0. Any other missing
+// value is unknown. The first and the last sample have a value.
 func (t *timeline) evenValues(omitsZeros bool) ([]float64, error) {
-	hasValue := func(s sample) bool { return !math.IsNaN(s.value) }
-	rows := t.samples[slices.IndexFunc(t.samples, hasValue):]
-	for !hasValue(rows[len(rows)-1]) {
-		rows = rows[:len(rows)-1]
+	omitted := math.NaN()
+	if omitsZeros {
+		omitted = 0
 	}
-	values := []float64{rows[0].value}
-	for i := 1; i < len(rows); i++ {
-		steps, _ := stepsIn(rows[i].at-rows[i-1].at, t.step)
+
+	values := []float64{t.samples[0].value}
+	for i := 1; i < len(t.samples); i++ {
+		s := &t.samples[i]
+		steps, _ := stepsIn(s.at-t.samples[i-1].at, t.step)
 		if len(values)+steps > MaxIntervals {
-			return nil, t.errorAt(&rows[i], "up to this time, %w", errManyIntervals)
-		}
-		omitted := math.NaN()
-		if omitsZeros {
-			omitted = 0
+			return nil, t.errorAt(s, "up to this time, %w", errManyIntervals)
 		}
 		for range steps - 1 {
 			values = append(values, omitted)
 		}
-		values = append(values, rows[i].value)
+		values = append(values, s.value)
 	}
-	if omitsZeros && len(values) > len(rows) {
-		t.notes = append(t.notes, fmt.Sprintf("it has no row for %d of %d intervals, which are read as 0, since a grouped count leaves out empty groups", len(values)-len(rows), len(values)))
+	if omitsZeros {
+		t.noteCount("intervals without a row that are read as 0", len(values)-len(t.samples))
 	}
-	return values, t.fillGaps(values, rows)
+	return values, t.fillGaps(values)
 }
 
-// fillGaps replaces each NaN among the values of rows. The first and the last value are known.
-func (t *timeline) fillGaps(values []float64, rows []sample) error {
+// fillGaps replaces each NaN by the higher of the values around it.
+func (t *timeline) fillGaps(values []float64) error {
 	var missing, longest, afterLongest, lastKnown int
 	var measured, guessed float64
 	for i, value := range values {
@@ -83,19 +101,14 @@ func (t *timeline) fillGaps(values []float64, rows []sample) error {
 	if missing == 0 {
 		return nil
 	}
-	end := rows[0].at + time.Duration(afterLongest)*t.step - t.step/2
-	next := slices.IndexFunc(rows[:len(rows)-1], func(s sample) bool { return s.at >= end })
-	if next < 0 {
-		next = len(rows) - 1
-	}
+
+	end := sample{at: t.samples[0].at + time.Duration(afterLongest)*t.step - t.step/2}
+	next, _ := slices.BinarySearchFunc(t.samples[:len(t.samples)-1], end, compareTimes)
 	gaps := fmt.Sprintf("it has no value for %d of %d intervals (the longest gap is %s, next to %s)",
-		missing, len(values), stepText(time.Duration(longest)*t.step), t.place(&rows[next]))
-	advice := "export a time without gaps, or write 0 where there was no traffic" + t.inTable(`; for a count that leaves out rows of 0, name the time column "bucket"`)
-	switch {
-	case float64(missing) > maxMissingShare*float64(len(values)):
-		return fmt.Errorf("%s; %s", gaps, advice)
-	case guessed > maxGuessedShare*(measured+guessed):
-		return fmt.Errorf("%s, which could hold %.0f %% of the messages; %s", gaps, 100*guessed/(measured+guessed), advice)
+		missing, len(values), stepText(time.Duration(longest)*t.step), t.place(&t.samples[next]))
+	if share := guessed / (measured + guessed); share > maxGuessedShare || float64(missing) > maxMissingShare*float64(len(values)) {
+		doubt := fmt.Errorf("%s, which could hold %.0f %% of the messages; was there no traffic then? if there was, export a time without gaps", gaps, 100*share)
+		return ask(doubt, never, ":gaps=0")
 	}
 	t.notes = append(t.notes, gaps+", so each gap gets the higher of the values around it")
 	return nil

@@ -43,14 +43,25 @@ func burstBeforeGap(header string) string {
 func TestRead_groupedCountLeavesOutZeros(t *testing.T) {
 	t.Parallel()
 	for _, header := range []string{"minute,count", "minute,orders", "bucket,count", "bin(1m),count(*)", "@timestamp per minute,Count of records"} {
-		got := must.Get(recording.Read(strings.NewReader(burstBeforeGap(header))))(t).Intervals
-		if !sameRates(got.Rates[8:16], []float64{1, 1000, 0, 0, 0, 0, 0, 1}) || !strings.Contains(fmt.Sprint(got.Notes), "no row for 5 of 100 intervals, which are read as 0") {
+		got := must.Get(recording.Read(strings.NewReader(burstBeforeGap(header)), ""))(t).Intervals
+		if !sameRates(got.Rates[8:16], []float64{1, 1000, 0, 0, 0, 0, 0, 1}) || !strings.Contains(fmt.Sprint(got.Notes), "intervals without a row that are read as 0: 5") {
 			t.Errorf("%s: %+v", header, got)
 		}
 	}
 	emptyCell := strings.Replace(burstBeforeGap("minute,count"), "00:20:00Z,60", "00:20:00Z,", 1)
-	if got := must.Get(recording.Read(strings.NewReader(emptyCell)))(t).Intervals; got.Rates[20] != 1 {
+	if got := must.Get(recording.Read(strings.NewReader(emptyCell), ""))(t).Intervals; got.Rates[20] != 1 {
 		t.Errorf("an empty cell is read as %v", got.Rates[20])
+	}
+}
+
+func TestRead_kibanasEmptyBucketsAreZero(t *testing.T) {
+	t.Parallel()
+	for _, mark := range []string{"-", "(null)"} {
+		text := strings.ReplaceAll("@timestamp per minute,Count of records\n00:00,?\n00:01,600\n00:02,?\n00:03,?\n00:04,60\n", "?", mark)
+		got := must.Get(recording.Read(strings.NewReader(text), ""))(t).Intervals
+		if !sameRates(got.Rates, []float64{0, 10, 0, 0, 1}) || !slices.Contains(got.Notes, "rows without a value that are read as 0: 3") {
+			t.Errorf("%s: %+v", mark, got)
+		}
 	}
 }
 
@@ -66,13 +77,13 @@ func TestRead_refusesGapsWithTheirCause(t *testing.T) {
 	for name, row := range map[string]struct{ text, want string }{
 		"a count that is not grouped": {burstBeforeGap("time,count"), guessed},
 		"a grouped rate":              {burstBeforeGap("minute,msg/s"), guessed},
-		"sparse steps of 15 s":        {rowsAt("Time,orders", thinned(15), fraction), "no value for 13 of 40 intervals"},
+		"sparse steps of 15 s":        {rowsAt("Time,orders/s", thinned(15), fraction), "no value for 13 of 40 intervals"},
 		"sparse steps of 1 s":         {rowsAt("Time,orders/s", thinned(1), fraction), "no value for 13 of 40 intervals"},
 		"counts in two steps":         {rowsAt("time,count", twoSteps, whole), "line 2, column 1, \"time\": the step is 2 min from here, and 1 min elsewhere"},
 		"rates in two steps":          {rowsAt("time,msg/s", twoSteps[:30], fraction), "line 2, column 1, \"time\": the step is 2 min from here, and 1 min elsewhere"},
 		"steps of local hours":        {rowsAt("time,msg/s", slices.Concat(every(7200, 0, 28_800), []int{32_400}), fraction), "line 6, column 1, \"time\": is 3h0m0s after line 5, but the step is 2 h; if daylight saving time"},
 	} {
-		if _, err := recording.Read(strings.NewReader(row.text)); err == nil || !strings.Contains(err.Error(), row.want) {
+		if _, err := recording.Read(strings.NewReader(row.text), ""); err == nil || !strings.Contains(err.Error(), row.want) {
 			t.Errorf("%s: error %v, want %s", name, err, row.want)
 		}
 	}
@@ -96,8 +107,8 @@ func TestRead_yearInLocalTime(t *testing.T) {
 			want = append(want, float64(rate))
 			fmt.Fprintf(&text, "%s,%d\n", local.Format("02/01/2006 15:04"), rate)
 		}
-		got := must.Get(recording.Read(strings.NewReader(text.String())))(t).Intervals
-		if got.Step != step || !sameRates(got.Rates, want) || len(got.Notes) != 2 {
+		got := must.Get(recording.Read(strings.NewReader(text.String()), ""))(t).Intervals
+		if got.Step != step || !sameRates(got.Rates, want) || strings.Count(fmt.Sprint(got.Notes), "daylight saving time") != 2 {
 			t.Errorf("%v: %d intervals of %v, want %d; notes %q", step, len(got.Rates), got.Step, len(want), got.Notes)
 		}
 	}
@@ -105,7 +116,7 @@ func TestRead_yearInLocalTime(t *testing.T) {
 
 func TestReadArrivals_keepsTheSpanOfAReplay(t *testing.T) {
 	t.Parallel()
-	if _, err := recording.ReadArrivals(strings.NewReader("2026-01-01 00:00\n2026-05-01 00:00\n")); !errors.Is(err, recording.ErrLongSpan) {
+	if _, err := recording.ReadArrivals(strings.NewReader("2026-01-01 00:00\n2026-05-01 00:00\n"), ""); !errors.Is(err, recording.ErrLongSpan) {
 		t.Errorf("error %v", err)
 	}
 }

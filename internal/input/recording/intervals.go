@@ -2,14 +2,10 @@ package recording
 
 import (
 	"cmp"
-	"errors"
 	"fmt"
-	"math"
 	"slices"
 	"strings"
 	"time"
-
-	"spillway/internal/input/textfile"
 )
 
 var errManyIntervals = fmt.Errorf("it has more than %d intervals; export a shorter time, or longer intervals", MaxIntervals)
@@ -30,153 +26,112 @@ type intervalsFile struct {
 	*file
 	timeline
 
-	clock       clock
-	valueColumn int
-	valueUnit   string // the unit in the cells, if any
-
-	aggregateColumn int // see findAggregateColumn
+	measure measure
 }
 
-func (f *file) readIntervals() (*Intervals, error) {
-	s := intervalsFile{file: f, clock: f.clockOf(f.head)}
-	s.rowName = "line"
-	s.timesName = f.describeTimes()
-	s.wraps = f.undated
-	s.localTimes = s.clock.hasLocalTimes()
-	for _, stage := range []func() error{s.chooseSeries, s.collect, s.parseTimes, s.parseValues, s.arrange} {
+// readIntervals reads a column that is stated or proven to be a series.
+func (f *file) readIntervals(column int) (Traffic, error) {
+	f.valueColumn = column
+	if f.unitGuessed {
+		return Traffic{}, f.askForUnit(never, "time_s", "time_ms", "time_min", "time_h")
+	}
+
+	if err := f.checkDateOrder(ifFittingAgree); err != nil {
+		return Traffic{}, err
+	}
+
+	s := intervalsFile{file: f}
+	s.timeline = timeline{rowName: "line", seriesName: f.describeColumn(column), timesName: f.describeTimes(), wraps: f.undated, localTimes: f.hasLocalTimes()}
+	for _, stage := range []func() error{s.collect, s.parseTimes, s.arrangeOrAsk, s.findMeasure, s.parseValues} {
 		if err := stage(); err != nil {
-			return nil, err
+			return Traffic{}, err
 		}
 	}
-	known, err := s.knownValues()
+	values, err := s.values()
+	if err != nil {
+		return Traffic{}, err
+	}
+
+	return s.trafficOf(values, s.measure, s.timesName+" as "+f.unit.name), nil
+}
+
+// arrangeOrAsk offers arrivals if the times are not those of intervals, and only a name has promised that.
+func (f *intervalsFile) arrangeOrAsk() error {
+	err := f.arrange()
+	if err == nil || f.isMeasureStated() || f.stated.timeName != "" {
+		return err
+	}
+	return ask(err, never, stating(f.column, "arrivals"))
+}
+
+// findMeasure takes the stated measure, or checks the proven one against the step of the whole file.
+func (f *intervalsFile) findMeasure() (doubt error) {
+	if f.isMeasureStated() {
+		f.measure = f.stated.measure
+	} else if f.measure, doubt = f.measureOf(f.valueColumn, f.step); doubt != nil {
+		return f.askForMeasure(doubt)
+	}
+	return nil
+}
+
+func (f *intervalsFile) isMeasureStated() bool { return f.stated.valueColumn != noColumn }
+
+func (f *intervalsFile) askForMeasure(doubt error) error {
+	return ask(doubt, never, f.answersFor(f.valueColumn, likelyMeasures(f.name(f.valueColumn), f.step))...)
+}
+
+// values returns a value for each interval. A grouped count leaves out empty groups, and Kibana marks them.
+func (f *intervalsFile) values() ([]float64, error) {
+	timeName := f.name(f.column)
+	isKibanasCount := periodOf(timeName) > 0 && isCountName(f.name(f.valueColumn))
+	known, err := f.knownValues(func(text string) bool {
+		return f.stated.gapsAreZero || (isKibanasCount && (text == "-" || text == "(null)"))
+	})
 	if err != nil {
 		return nil, err
 	}
-	period, question := s.period(known)
-	isCount := period == s.step && s.statedPeriod() == 0
-	omitsZeros := isCount && areWhole(known) && isBucketName(f.name(f.column))
-	values, err := s.evenValues(omitsZeros)
-	dependsOnStep := isCount && !omitsZeros
-	if err != nil || dependsOnStep {
-		err = cmp.Or(s.checkStepChange(), err)
-	}
-	scale, scaleQuestion := s.scale()
-	if err = cmp.Or(err, question, scaleQuestion); err != nil {
-		return nil, err
-	}
 
-	intervals := s.intervalsOf(values, scale, period, s.timesName+" as "+s.clock.describe())
-	if s.clock.undated {
-		intervals.Start = nil
+	isCount := f.measure.period == 0
+	if doubt := f.doubtOnCounts(known); isCount && doubt != nil && !f.isMeasureStated() {
+		return nil, f.askForMeasure(doubt)
 	}
-	return intervals, nil
+	isGrouped := isCount && areWhole(known) && isBucketName(timeName)
+	values, err := f.evenValues(isGrouped || f.stated.gapsAreZero)
+	if err != nil || (isCount && !isGrouped) {
+		err = cmp.Or(f.checkStepChange(), err)
+	}
+	return values, err
 }
 
-// intervalsOf turns values, each of which counts units of scale messages for a period, into rates.
-func (t *timeline) intervalsOf(values []float64, scale float64, period time.Duration, readingOfTimes string) *Intervals {
-	for i := range values {
-		values[i] = values[i] * scale / period.Seconds()
-	}
-	unit := "messages"
-	if scale > 1 {
-		unit = fmt.Sprintf("units of %.0f messages", scale)
-	}
-	reading := fmt.Sprintf("%s as %s per %s, and %s", t.seriesName, unit, strings.TrimPrefix(stepText(period), "1 "), readingOfTimes)
-	first := t.samples[slices.IndexFunc(t.samples, func(s sample) bool { return !math.IsNaN(s.value) })]
-	return &Intervals{Step: t.step, Rates: values, Reading: reading, Notes: t.notes, Start: first.local.asStart(!t.localTimes)}
-}
-
-// collect keeps the time and the value of each row as text, since a later row may decide how to read
-// them.
-func (f *intervalsFile) collect() error {
-	const maxCell = 64 // longer than any time or number; bounds the memory
-	keep := func(text string) string { return strings.Clone(text[:min(len(text), maxCell)]) }
-	for row, err := range f.rows {
-		switch {
-		case err != nil:
-			return err
-		case f.isPartOfAggregate(row):
-			continue
-		case len(f.samples) == MaxIntervals:
-			return row.At(f.column, errManyIntervals)
-		case cell(row.Cells, f.width) != "":
-			return row.At(f.width, errors.New("more cells than earlier lines have; put a number with a comma in quotes"))
-		}
-
-		text, err := f.timeText(row.Cells)
-		if err != nil {
-			return row.At(f.column, err)
-		}
-		f.samples = append(f.samples, sample{line: row.Line, timeText: keep(text), valueText: keep(cell(row.Cells, f.valueColumn))})
-	}
-	return cmp.Or(f.checkSize(), f.table.CheckTotals())
-}
-
-// parseTimes parses the times. If dates such as 01/02/2026 leave their order open, it takes the one in
-// which the days follow each other; in the other, they are a month apart.
-func (f *intervalsFile) parseTimes() error {
-	if f.clock.unitGuessed && f.clock.scale == 0 && isNumber(f.samples[0].timeText) {
-		return fmt.Errorf("what is the unit of the times in %s? name the column time_s, time_ms, minute or hour", f.describeColumn(f.column))
-	}
-	order := f.clock.parser.order
-	for i := 0; i < len(f.samples) && order == unknownOrder && isLocalDate(f.samples[i].timeText); i++ {
-		order = dateOrderOf([]string{f.samples[i].timeText})
-	}
-	if order != unknownOrder || !isLocalDate(f.samples[0].timeText) {
-		return f.parseTimesAs(order)
-	}
-	span := func() time.Duration {
-		return slices.MaxFunc(f.samples, compareTimes).at - slices.MinFunc(f.samples, compareTimes).at
-	}
-	if err := f.parseTimesAs(monthFirst); err != nil {
-		return err
-	}
-	monthFirstSpan := span()
-	if f.parseTimesAs(dayFirst) == nil && span() < monthFirstSpan {
-		f.notes = append(f.notes, "no date tells the day from the month, so they are read day first, which gives the shorter time")
+// doubtOnCounts returns what speaks against a name that promises counts.
+func (f *intervalsFile) doubtOnCounts(values []float64) error {
+	switch {
+	case isCounter(values):
+		return fmt.Errorf("%s only grows; is it the total of a counter? then export its rate", f.seriesName)
+	case slices.Max(values) <= 1:
+		return fmt.Errorf("%s is never above 1; is it an average for each message? then export the sum", f.seriesName)
+	case !areWhole(values) && !strings.EqualFold(f.name(f.valueColumn), "count"):
+		return fmt.Errorf("%s has fractions; is it an average? then export the sum", f.seriesName)
+	default:
 		return nil
 	}
-	f.notes = append(f.notes, "no date tells the day from the month, so they are read month first")
-	return f.parseTimesAs(monthFirst)
 }
 
-func (f *intervalsFile) parseTimesAs(order dateOrder) (err error) {
-	f.clock.parser = dateParser{order: order}
-	for i := range f.samples {
-		s := &f.samples[i]
-		if s.local, err = f.clock.parse(s.timeText); err != nil {
-			return f.errorAt(s, "%w", withAdviceOnTime(err))
-		}
-		if i > 0 {
-			previous := &f.samples[i-1]
-			s.at = max(-maxDistance, min(previous.at+f.clock.between(previous.local, s.local), maxDistance))
-		}
+// trafficOf turns values into rates.
+func (t *timeline) trafficOf(values []float64, m measure, readingOfTimes string) Traffic {
+	period := cmp.Or(m.period, t.step)
+	for i := range values {
+		values[i] = values[i] * m.scale / period.Seconds()
 	}
-	return nil
-}
+	unit := "messages"
+	if m.scale > 1 {
+		unit = fmt.Sprintf("units of %.0f messages", m.scale)
+	}
+	reading := fmt.Sprintf("%s as %s per %s, and %s", t.seriesName, unit, periodText(period), readingOfTimes)
 
-func (f *intervalsFile) parseValues() error {
-	numbers := f.decimalMarkOfValues()
-	for i := range f.samples {
-		s := &f.samples[i]
-		if isMissing(s.valueText) {
-			s.value = math.NaN()
-			continue
-		}
-		value, unit, err := parseValue(s.valueText, &numbers)
-		if errors.Is(err, textfile.ErrAmbiguousNumber) {
-			return f.errorIn(s, f.seriesName, errors.New(questionOnMark(s.valueText)))
-		}
-		if errors.Is(err, errBadValue) {
-			err = fmt.Errorf("%w; write a plain number, or leave the cell empty", err)
-		}
-		if err != nil {
-			return f.errorIn(s, f.seriesName, err)
-		}
-		if f.valueUnit = cmp.Or(f.valueUnit, unit); unit != "" && unit != f.valueUnit {
-			return f.errorIn(s, f.seriesName, fmt.Errorf("%q has another unit than the %s above it; use one unit", s.valueText, f.valueUnit))
-		}
-		s.value = value
+	intervals := &Intervals{Step: t.step, Rates: values, Reading: reading, Notes: t.notes}
+	if !t.wraps {
+		intervals.Start = t.samples[0].local.asStart(!t.localTimes)
 	}
-	return nil
+	return Traffic{Intervals: intervals}
 }

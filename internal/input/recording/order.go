@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"spillway/internal/input/textfile"
-	"spillway/internal/secret"
 )
 
 // manyArrivals is the count at which room for the limit is reserved. Growing further in steps would
@@ -85,20 +84,27 @@ func (s *sequence) sorted() (times []time.Duration, moments int) {
 // surelyHasTimes reports whether the time column is one beyond doubt. In any other, disorder suggests
 // durations, gaps or hours, and sorting would hide that.
 func (l *layout) surelyHasTimes() bool {
-	name := secret.NameWords(l.name(l.column))
-	if unitOf(l.name(l.column)) != nil {
-		name = name[:len(name)-1]
-	}
-	isOtherWord := func(word string) bool { return !slices.Contains(arrivalWords, word) }
-	isNamed := len(name) > 0 && !slices.ContainsFunc(name, isOtherWord)
-	return l.hasAbsoluteTimes() || (isNamed && !l.hasOtherDates)
+	hasDates := slices.Contains(l.parts, dayPart) || slices.Contains(l.parts, wholeTimes)
+	return l.stated.timeName != "" || l.hasAbsoluteTimes() || (isArrivalName(l.name(l.column)) && !hasDates)
+}
+
+const adviceOnClockChange = "if daylight saving time ended here, export the times in UTC or with their zone"
+
+// mayChangeClocks reports whether a local time is in the first hours of a Sunday in spring or autumn,
+// when Europe, North America, Australia and New Zealand begin and end daylight saving time, or at most
+// a step later.
+func mayChangeClocks(at instant, step time.Duration) bool {
+	const night = 5 * time.Hour
+	local := time.Unix(at.seconds, 0).UTC()
+	sinceSunday := time.Duration(local.Weekday())*day + local.Sub(local.Truncate(day))
+	months := []time.Month{time.March, time.April, time.September, time.October, time.November}
+	return sinceSunday < night+step && slices.Contains(months, local.Month())
 }
 
 // watchClockChange remembers a step that may be the repeated hour of local times.
 func (f *arrivalsFile) watchClockChange(row *textfile.Row, text string, at instant, step time.Duration) {
 	isMostOfAnHour := step.Abs() > time.Hour/2 && step.Abs() <= time.Hour+time.Minute
-	hasLocalTimes := f.dates && !f.zoned
-	if !isMostOfAnHour || !hasLocalTimes || !mayChangeClocks(at, 0) {
+	if !isMostOfAnHour || !f.hasLocalTimes() || !mayChangeClocks(at, 0) {
 		return
 	}
 
@@ -128,10 +134,14 @@ func (s *sequence) checkClockChange() error {
 
 // checkDays asks about a file in which all rows of a day have one time: it has lost the times of day,
 // so each day would arrive as one burst.
-func (f *arrivalsFile) checkDays(a *Arrivals) error {
+func (f *file) checkDays(a *Arrivals) error {
 	const shortestDay = day - time.Hour
+	if f.stated.arrivals {
+		return nil
+	}
 	if a.Guessed && a.Whole && hasKeyword(f.name(f.column), []string{"date"}) {
-		return f.head[0].At(f.column, fmt.Errorf("is %.40q a day? write the dates as 2026-03-01 if it is, or name the column time_s", f.firstTime()))
+		doubt := fmt.Errorf("is %.40q a day? write the dates as 2026-03-01 if it is", f.firstTime())
+		return ask(f.head[0].At(f.column, doubt), never, stating(f.column, "time_s"))
 	}
 
 	for i := 1; i < len(a.Times); i++ {
@@ -140,23 +150,10 @@ func (f *arrivalsFile) checkDays(a *Arrivals) error {
 		}
 	}
 
-	_, startsAtMidnight := dayOf(f.firstTime())
-	sharesTimes := len(a.Times) > a.Moments && (a.Moments > 1 || startsAtMidnight)
+	sharesTimes := len(a.Times) > a.Moments && (a.Moments > 1 || isDay(f.firstTime()))
 	if !f.hasAbsoluteTimes() || (!sharesTimes && !f.hasDays) {
 		return nil
 	}
-	return f.head[0].At(f.column, fmt.Errorf("all rows of a day have one time, such as %.40q; where are their times of day? "+
-		`add them as a column "time" with cells such as 14:05:30, or, if they do arrive at once, write seconds in a column time_s`, cell(f.head[0].Cells, f.column)))
-}
-
-// checkSortedSeries asks about a file that only its sorted times show to be a series. The first rows of a
-// long one in random order have no common step.
-func (f *file) checkSortedSeries(a *Arrivals) error {
-	if !a.Sorted {
-		return nil
-	}
-	if series := f.findSeries(f.head, a.firstGaps()); series != nil {
-		return f.head[0].At(series[0], f.questionOnSeries(series[0], a.firstGaps()))
-	}
-	return nil
+	doubt := fmt.Errorf(`all rows of a day have one time, such as %.40q; do they arrive at once? if not, add a column "time" with cells such as 14:05:30`, cell(f.head[0].Cells, f.column))
+	return ask(f.head[0].At(f.column, doubt), never, stating(f.column, "arrivals"))
 }

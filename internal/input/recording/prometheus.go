@@ -1,7 +1,6 @@
 package recording
 
 import (
-	"bufio"
 	"bytes"
 	"cmp"
 	"encoding/json"
@@ -30,12 +29,6 @@ var (
 	jsonStart = regexp.MustCompile(`^\s*(\{\s*["}]|\[\s*[\[{"\]])`)
 )
 
-func beginsJSON(text *bufio.Reader) bool {
-	const headBytes = 256
-	head, _ := text.Peek(headBytes) // Read returns the error again
-	return jsonStart.Match(head)
-}
-
 // promResponse is a response of Prometheus' HTTP API v1, which Loki, Thanos and Mimir share.
 type promResponse struct {
 	Status   string   `json:"status"`
@@ -53,43 +46,39 @@ type promSeries struct {
 }
 
 // readPrometheus reads the response to a range query with one series.
-func readPrometheus(r io.Reader) (*Intervals, error) {
+func readPrometheus(r io.Reader, stated *statement) (Traffic, error) {
 	response, err := decodePrometheus(r)
 	if err != nil {
-		return nil, err
+		return Traffic{}, err
 	}
 	series := response.Data.Result[0]
 	t := timeline{rowName: jsonRowName, seriesName: "Prometheus' series"}
 	if err = t.parsePoints(series.Values); err != nil {
-		return nil, err
+		return Traffic{}, err
 	}
 	if err = t.arrange(); err != nil {
-		return nil, err
+		return Traffic{}, err
 	}
-	known, err := t.knownValues()
+
+	known, err := t.knownValues(func(string) bool { return stated.gapsAreZero })
 	if err != nil {
-		return nil, err
+		return Traffic{}, err
 	}
-	values, err := t.evenValues(false)
+	values, err := t.evenValues(stated.gapsAreZero)
 	if err != nil {
-		return nil, cmp.Or(t.checkStepChange(), err)
+		return Traffic{}, cmp.Or(t.checkStepChange(), err)
 	}
-	scale, err := scaleOf(series.Metric["unit"])
-	if err != nil {
-		return nil, err
-	}
-	period := periodOf(series.Metric["unit"])
-	if period == 0 {
-		if err = series.checkRate(known); err != nil {
-			return nil, err
+
+	m := stated.measure
+	if stated.valueColumn == noColumn {
+		if m, err = t.measureOfSeries(series.Metric, known); err != nil {
+			return Traffic{}, ask(err, never, statingEach("", 1, likelyMeasures(series.Metric["unit"], t.step))...)
 		}
-		period = time.Second
-		t.notes = append(t.notes, "the response does not have its query, so the values are taken for those of rate()")
 	}
 	if len(response.Warnings) > 0 {
 		t.notes = append(t.notes, fmt.Sprintf("the server warned: %.200q", response.Warnings[0]))
 	}
-	return t.intervalsOf(values, scale, period, "its times as seconds"), nil
+	return t.trafficOf(values, m, "its times as seconds"), nil
 }
 
 // decodePrometheus returns a successful response with exactly one series.
@@ -163,19 +152,22 @@ func (t *timeline) parsePoints(values json.RawMessage) error {
 	return nil
 }
 
-// checkRate asks for the unit of a series unless it looks like a result of rate(), which has fractions,
+// measureOfSeries takes the label "unit". Without one, a series must look like a result of rate(), which has fractions,
 // and has a metric's name only through a recording rule such as job:published:rate5m.
-func (s *promSeries) checkRate(values []float64) error {
-	const advice = `query its rate(), or add a label such as "unit": "msg/s" or "unit": "msg/min" to its "metric"`
-	name := s.Metric["__name__"]
-	switch {
-	case isCounter(values):
-		return errors.New("its series only grows, like the total of a counter; " + advice)
-	case name != "" && !hasKeyword(name, []string{"rate", "irate"}):
-		return fmt.Errorf("is the metric %.80q a rate? %s", name, advice)
-	case areWhole(values):
-		return errors.New("is its series a rate, although it has only whole numbers? " + advice)
-	default:
-		return nil
+func (t *timeline) measureOfSeries(labels map[string]string, values []float64) (m measure, doubt error) {
+	m = measure{1, periodOf(labels["unit"])}
+	if doubt = doubtOnScale(labels["unit"]); doubt != nil || m.period > 0 {
+		return m, doubt
 	}
+
+	switch name := labels["__name__"]; {
+	case isCounter(values):
+		return m, errors.New("its series only grows; is it the total of a counter? then query its rate()")
+	case name != "" && !hasKeyword(name, []string{"rate", "irate"}):
+		return m, fmt.Errorf("is the metric %.80q a rate, or a level such as a queue's depth, which is no traffic?", name)
+	case areWhole(values):
+		return m, errors.New("is its series a rate, although it has only whole numbers?")
+	}
+	t.notes = append(t.notes, "the response does not have its query, so the values are taken for those of rate()")
+	return measure{1, time.Second}, nil
 }

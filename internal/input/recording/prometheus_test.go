@@ -25,11 +25,11 @@ func TestRead_prometheus(t *testing.T) {
 		"a unit":               matrix(`{"__name__":"sent","unit":"msg/h"}`, `[0,"37800"],[60,"180000"],[120,"72450"]`),
 		"no values at the end": matrix(`{}`, ratePoints+`,[1793664180.781,"NaN"],[1793664240.781,"+Inf"]`),
 	} {
-		got, err := recording.Read(strings.NewReader(text))
+		got, err := recording.Read(strings.NewReader(text), "")
 		if err != nil || got.Intervals.Step != time.Minute || !sameRates(got.Intervals.Rates, []float64{10.5, 50, 20.125}) {
 			t.Errorf("%s: %+v, error %v", name, got.Intervals, err)
 		}
-		if _, err := recording.ReadArrivals(strings.NewReader(text)); err == nil || !strings.Contains(err.Error(), "it is JSON") {
+		if _, err := recording.ReadArrivals(strings.NewReader(text), ""); err == nil || !strings.Contains(err.Error(), "it is JSON") {
 			t.Errorf("%s, as arrivals: error %v", name, err)
 		}
 	}
@@ -38,7 +38,7 @@ func TestRead_prometheus(t *testing.T) {
 func TestRead_prometheusPassesOnAWarning(t *testing.T) {
 	t.Parallel()
 	text := strings.Replace(matrix(`{}`, ratePoints), `"data"`, `"warnings":["partial response"],"data"`, 1)
-	if got, err := recording.Read(strings.NewReader(text)); err != nil || !strings.Contains(fmt.Sprint(got.Intervals.Notes), `the server warned: "partial response"`) {
+	if got, err := recording.Read(strings.NewReader(text), ""); err != nil || !strings.Contains(fmt.Sprint(got.Intervals.Notes), `the server warned: "partial response"`) {
 		t.Errorf("%+v, error %v", got.Intervals, err)
 	}
 }
@@ -58,8 +58,8 @@ func TestRead_namesTheCauseInJSON(t *testing.T) {
 		"JSON lines":       {"{\"time\":1}\n{\"time\":2}\n", "line 2: invalid JSON"},
 		"other JSON":       {`[{"time":1,"count":2}]`, "it is JSON, but not one response of Prometheus"},
 		"no points":        {matrix(`{}`, ``), `its series has no "values"`},
-		"a counter":        {matrix(`{}`, counter), "only grows, like the total of a counter; query its rate()"},
-		"a gauge":          {matrix(`{"__name__":"queue_depth"}`, ratePoints), `is the metric "queue_depth" a rate?`},
+		"a counter":        {matrix(`{}`, counter), "only grows; is it the total of a counter? then query its rate()"},
+		"a gauge":          {matrix(`{"__name__":"queue_depth"}`, ratePoints), `is the metric "queue_depth" a rate, or a level`},
 		"whole numbers":    {matrix(`{}`, `[0,"5"],[60,"4"]`), "although it has only whole numbers?"},
 		"a negative value": {matrix(`{}`, `[0,"5"],[60,"-4"]`), `point 2: neither a rate nor a count of 0 or more: "-4"`},
 		"an invalid time":  {matrix(`{}`, `[0,"5"],[true,"4"]`), `point 2: neither a number of seconds`},
@@ -67,7 +67,7 @@ func TestRead_namesTheCauseInJSON(t *testing.T) {
 		"too many points":  {matrix(`{}`, strings.Repeat(`[0,"1"],`, recording.MaxIntervals)+`[0,"1"]`), "more than 600000 intervals"},
 		"too many bytes":   {`{"a":` + strings.Repeat(" ", 64<<20), "JSON of more than 64 MiB"},
 	} {
-		if _, err := recording.Read(strings.NewReader(row.text)); err == nil || !strings.Contains(err.Error(), row.want) {
+		if _, err := recording.Read(strings.NewReader(row.text), ""); err == nil || !strings.Contains(err.Error(), row.want) {
 			t.Errorf("%s: error %v, want %s", name, err, row.want)
 		}
 	}

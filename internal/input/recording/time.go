@@ -1,6 +1,7 @@
 package recording
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"math"
@@ -30,7 +31,7 @@ func withAdviceOnTime(err error) error {
 	case errors.Is(err, ErrMixedTimes):
 		return fmt.Errorf("%w; write all times in one way", err)
 	case errors.Is(err, ErrBadTime), errors.Is(err, ErrTimeRange):
-		return fmt.Errorf(`%w; correct or remove such lines, or, if another column has the times, name only that one "time"`, err)
+		return fmt.Errorf(`%w; correct or remove such lines, or, if another column has the times, end the file's name with :N=time`, err)
 	default:
 		return err
 	}
@@ -70,13 +71,13 @@ func (i instant) since(earlier instant) time.Duration {
 
 // notation is how the times of a file are written. The zero value reads seconds with a decimal point.
 type notation struct {
-	dates           bool // dates with a time of day, rather than numbers
-	parser          dateParser
-	zoned           bool // the dates have a time zone
-	decimalMark     textfile.Numbers
-	unit            unit
-	unitGuessed     bool // the file does not indicate the unit of its numbers, so seconds are assumed
-	hasDecimalPoint bool // some number has a decimal point
+	dates        bool // dates with a time of day, rather than numbers
+	parser       dateParser
+	zoned        bool // the dates have a time zone
+	decimalMark  textfile.Numbers
+	unit         unit
+	unitGuessed  bool // the file does not indicate the unit of its numbers, so seconds are assumed
+	hasFractions bool // some number has a decimal point, or some time a fraction of a second
 }
 
 // unit is the unit of numeric times.
@@ -84,19 +85,23 @@ type unit struct {
 	name   string
 	digits int // decimal digits below one second: 3 for milliseconds
 	words  []string
+	scale  time.Duration // what the number 1 stands for, in a unit above a second; else 0
 }
 
+// serialDates are a spreadsheet's days since 30 December 1899, with the time of day as the fraction.
+var serialDates = unit{name: "serial dates", scale: day}
+
 var units = []unit{
-	{"seconds", 0, strings.Fields("s sec secs second seconds")},
-	{"milliseconds", 3, strings.Fields("ms msec msecs millis millisecond milliseconds")},
-	{"microseconds", 6, strings.Fields("us µs μs usec usecs micros microsecond microseconds")},
-	{"nanoseconds", 9, strings.Fields("ns nsec nsecs nanos nanosecond nanoseconds")},
+	{"seconds", 0, strings.Fields("s sec secs second seconds"), 0},
+	{"milliseconds", 3, strings.Fields("ms msec msecs millis millisecond milliseconds"), 0},
+	{"microseconds", 6, strings.Fields("us µs μs usec usecs micros microsecond microseconds"), 0},
+	{"nanoseconds", 9, strings.Fields("ns nsec nsecs nanos nanosecond nanoseconds"), 0},
 }
 
 // unitOf returns the unit that a name ends with, such as time_ms; nil for none.
 func unitOf(name string) *unit {
 	nameWords := secret.NameWords(name)
-	if len(nameWords) == 0 {
+	if len(nameWords) == 0 || slices.Contains(nameWords, "per") { // "@timestamp per 30 seconds" names a step
 		return nil
 	}
 	i := slices.IndexFunc(units, func(u unit) bool { return slices.Contains(u.words, nameWords[len(nameWords)-1]) })
@@ -108,9 +113,9 @@ func unitOf(name string) *unit {
 
 // notationOf detects the notation from a column's name and first times, and from the file's cell
 // separator.
-func notationOf(name string, column []string, separator rune) notation {
-	n := notation{unit: units[0], unitGuessed: true}
-	n.parser.order = dateOrderOf(column)
+func notationOf(name string, column []string, separator rune, stated *statement) notation {
+	n := notation{unit: units[0], unitGuessed: !strings.Contains(column[0], ":"), decimalMark: textfile.Numbers{Mark: stated.decimalMark}}
+	n.parser.order = cmp.Or(stated.order, dateOrderOf(column))
 	dates := 0
 	for _, text := range column {
 		if _, ok := n.parser.parse(text); ok {
@@ -129,19 +134,57 @@ func notationOf(name string, column []string, separator rune) notation {
 			n.decimalMark.Prefer('.', text)
 		}
 	}
-	if named := unitOf(name); named != nil {
-		n.unit = *named
+	if u, isKnown := unitOfTimes(name, column, stated.timeName != ""); isKnown {
+		n.unit = u
 		n.unitGuessed = false
-		return n
-	}
-	for _, text := range column {
-		if u, isEpoch := epochUnit(text); isEpoch {
-			n.unit = u
-			n.unitGuessed = false
-			break
-		}
 	}
 	return n
+}
+
+// unitOfTimes returns the unit that the name or the digits of a column show. Unix times may be grouped by "minute".
+func unitOfTimes(name string, column []string, isStated bool) (u unit, isKnown bool) {
+	if named := unitOf(name); named != nil {
+		return *named, true
+	}
+	for i := 0; i < len(column) && !isStated; i++ {
+		if u, isEpoch := epochUnit(column[i]); isEpoch {
+			return u, true
+		}
+	}
+
+	if name == "time_serial" {
+		return serialDates, true
+	}
+	scale := namedInterval(name)
+	return unit{name: "units of " + stepText(scale), scale: scale}, scale > 0
+}
+
+// hasSerialDates reports whether the first times are numbers that a spreadsheet shows as dates from 2000 to 2099.
+func (f *file) hasSerialDates() bool {
+	const year2000, year2100 = 36526, 73051
+	fractions := false
+	for _, row := range f.head {
+		at, err := f.parseInstant(cell(row.Cells, f.column))
+		if err == nil && (at.seconds < year2000 || at.seconds >= year2100) {
+			return false
+		}
+		fractions = fractions || at.nanos != 0
+	}
+	return fractions
+}
+
+// scaled converts a number of minutes, hours or days to whole seconds.
+func (u *unit) scaled(number instant) (instant, error) {
+	const serialOf1970 = 25569
+	value := float64(number.seconds) + time.Duration(number.nanos).Seconds()
+	if u.scale == day {
+		value -= serialOf1970
+	}
+	seconds := math.Round(value * u.scale.Seconds())
+	if seconds >= math.MaxInt64/float64(time.Second) {
+		return instant{}, ErrTimeRange
+	}
+	return instant{seconds: int64(seconds)}, nil
 }
 
 // epochUnit infers the unit of a Unix timestamp between 2001 and 2286 from its number of digits.
@@ -155,6 +198,16 @@ func epochUnit(text string) (unit, bool) {
 	return unit{}, false
 }
 
+// hasAbsoluteTimes reports whether the times are dates, or Unix times that their digits show as such.
+func (l *layout) hasAbsoluteTimes() bool {
+	return l.dates || (!l.unitGuessed && l.unit.scale == 0 && unitOf(l.timeName()) == nil)
+}
+
+// hasLocalTimes reports whether the times are dates without a zone.
+func (l *layout) hasLocalTimes() bool {
+	return (l.dates && !l.zoned && !l.undated) || l.unit.scale == day
+}
+
 // parseInstant parses a time in this notation.
 func (n *notation) parseInstant(text string) (instant, error) {
 	if n.dates {
@@ -165,6 +218,7 @@ func (n *notation) parseInstant(text string) (instant, error) {
 		case !ok:
 			return instant{}, fmt.Errorf("%w: %.40q", ErrBadTime, text)
 		}
+		n.hasFractions = n.hasFractions || t.Nanosecond() != 0
 		return instant{t.Unix(), int64(t.Nanosecond())}, nil
 	}
 	number, err := n.decimalMark.Plain(text)
@@ -172,9 +226,13 @@ func (n *notation) parseInstant(text string) (instant, error) {
 		return instant{}, err
 	}
 	at, err := parseSeconds(number, n.unit.digits)
+	if err == nil && n.unit.scale > 0 {
+		at, err = n.unit.scaled(at)
+	}
+
 	switch {
 	case err == nil:
-		n.hasDecimalPoint = n.hasDecimalPoint || strings.Contains(number, ".")
+		n.hasFractions = n.hasFractions || at.nanos != 0 || strings.Contains(number, ".")
 		return at, nil
 	case errors.Is(err, ErrBadTime) && isDate(text):
 		return at, fmt.Errorf("%w: %q", ErrMixedTimes, text)
@@ -184,11 +242,13 @@ func (n *notation) parseInstant(text string) (instant, error) {
 }
 
 // isInstant reports whether a text is a time in any notation.
-func isInstant(text string) bool { return isNumber(text) || isDate(text) }
+func isInstant(text string) bool {
+	return isNumber(text) || isDate(withoutZoneName(text)) || isTimeOfDay(text)
+}
 
 func isNumber(text string) bool {
 	_, err := parseSeconds(text, 0)
-	return err == nil
+	return !errors.Is(err, ErrBadTime) // milliseconds since 1970 are out of range
 }
 
 // parseSeconds parses a number exactly, because a float64 has too few digits for nanoseconds since

@@ -31,11 +31,8 @@ type timeline struct {
 	notes      []string
 }
 
-// NoteOnSorting tells the user that the order of a file was changed.
-const NoteOnSorting = "its rows are not oldest first, so they were sorted by time"
-
 const (
-	adviceOnArrivals = "if each row is one message, keep only the date and time"
+	noteOnSorting = "its rows are not oldest first, so they were sorted by time"
 	// maxClockChanges is the most ends of daylight saving time within MaxSpan.
 	maxClockChanges = 2
 )
@@ -85,22 +82,15 @@ func (t *timeline) findStep() error {
 		times[i] = t.samples[i].at
 	}
 	slices.Sort(times)
-	switch t.step = commonStep(gapsBetween(times)); {
-	case t.step == 0:
-		return fmt.Errorf("%s appears to hold a rate or count, which needs two or more times that are at least 1 s apart%s", t.seriesName, t.inTable("; "+adviceOnArrivals))
+	gaps := gapsBetween(times)
+	switch t.step = commonStep(gaps); {
+	case t.step == 0 || slices.Max(gaps) < t.step-t.step/10:
+		return fmt.Errorf("%s appears to hold a rate or count, which needs two or more times that are at least 1 s apart", t.seriesName)
 	case t.step >= day:
 		return t.errorAt(&t.samples[0], "intervals of a day or more hide the peaks; export minutes or hours")
 	default:
 		return nil
 	}
-}
-
-// inTable returns advice about columns, or "" for JSON.
-func (t *timeline) inTable(advice string) string {
-	if t.rowName == jsonRowName {
-		return ""
-	}
-	return advice
 }
 
 // sortByTime puts the oldest sample first. Any order is accepted, since a missing or repeated interval
@@ -129,7 +119,7 @@ func (t *timeline) sortByTime() error {
 		t.undoClockChanges()
 	}
 	if isNewestFirst || isShuffled || !slices.IsSortedFunc(t.samples, compareTimes) {
-		t.notes = append(t.notes, NoteOnSorting)
+		t.notes = append(t.notes, noteOnSorting)
 		slices.SortStableFunc(t.samples, compareTimes)
 	}
 
@@ -175,19 +165,14 @@ func (t *timeline) checkGap(earlier, later *sample) error {
 	switch {
 	case even && steps > 0:
 		return nil
-	case gap == 0 && t.mayBeInRepeatedHour(later):
+	case gap == 0 && t.localTimes && mayChangeClocks(later.local, 0) && later.at != t.samples[0].at:
 		return t.errorAt(later, "has the same time as %s; %s", t.place(earlier), adviceOnClockChange)
 	case gap == 0:
-		return t.errorAt(later, "has the same time as %s; keep one row for each interval, and of several series only one or their sum%s", t.place(earlier), t.inTable("; "+adviceOnArrivals))
+		return t.errorAt(later, "has the same time as %s; keep one row for each interval, and of several series only one or their sum", t.place(earlier))
 	case t.step > time.Hour && t.jumpOfAnHour(gap) != 0:
 		return t.errorAt(later, "is %v after %s, but the step is %s; if daylight saving time began or ended here, export intervals of 1 h or less", gap, t.place(earlier), stepText(t.step))
 	default:
-		return t.errorAt(later, "is %v after %s, although %s appears to hold a rate or count for each %s; export even intervals%s",
-			gap, t.place(earlier), t.seriesName, stepText(t.step), t.inTable(", or, "+adviceOnArrivals))
+		return t.errorAt(later, "is %v after %s, although %s appears to hold a rate or count for each %s; export even intervals",
+			gap, t.place(earlier), t.seriesName, stepText(t.step))
 	}
-}
-
-// mayBeInRepeatedHour reports whether a change of the clocks may explain that the time of s occurs twice.
-func (t *timeline) mayBeInRepeatedHour(s *sample) bool {
-	return t.localTimes && mayChangeClocks(s.local, 0) && s.at != t.samples[0].at
 }

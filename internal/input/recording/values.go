@@ -3,6 +3,7 @@ package recording
 import (
 	"errors"
 	"fmt"
+	"math"
 	"regexp"
 	"slices"
 	"strconv"
@@ -21,28 +22,22 @@ var (
 
 	// valuePattern matches a number and what Grafana's "Formatted data" appends to it: a multiplier and a
 	// unit, as in "1.25K msg/s" (valueFormats in Grafana's package grafana-data).
-	valuePattern = regexp.MustCompile(`^([-+]?[0-9.,][0-9.,'’\x{a0}\x{202f}\x{2009}]*(?:[eE][-+]?[0-9]+)?)(?: ?(Mil|[KkM]))?(?: +([\pL/%]+))?$`)
+	valuePattern = regexp.MustCompile(`^([-+]?[0-9.,][0-9.,'’\x{a0}\x{202f}\x{2009}]*(?:[eE][-+]?[0-9]+)?)(?: ?(Mil|[KkM]))?(?: +([\pL/%]+)|(/\pL+))?$`)
 	// numberAndWords matches a number that is followed by something else, such as "1 200" or "5 per second".
 	numberAndWords = regexp.MustCompile(`^[0-9.,]+ [^:]*$`)
 	multipliers    = map[string]float64{"": 1, "K": 1e3, "k": 1e3, "M": 1e6, "Mil": 1e6}
 
 	// perPeriod matches the period of a unit such as "msg/s", "orders per minute" or "per_5_min".
-	perPeriod = regexp.MustCompile(`(?:/|\bper ) *([0-9]{1,4})? *(s|secs?|seconds?|m|mins?|minutes?|h|hrs?|hours?)(?:$|[ )\]])`)
+	perPeriod = regexp.MustCompile(`(?:/|\bper ) *([0-9]{1,4})? *(s|secs?|seconds?|m|mins?|minutes?|h|hrs?|hours?)(?:$|[ ()\]])`)
 	// promFunction matches the functions of PromQL and LogQL that count events, and their range.
 	promFunction = regexp.MustCompile(`\b(i?rate|increase|count_over_time)\(.*\[([\w${}]+)\]`)
-	// stepRange matches Grafana's variables for a range that is one step long.
-	stepRange = regexp.MustCompile(`^\$\{?__(interval|auto)\}?$`)
 	// arithmetic matches a factor or divisor after a call, which changes the unit.
 	arithmetic = regexp.MustCompile(`\) *[*/]|[0-9] *\*`)
-	// countPrefix matches the words of names such as "num_orders", but not of "order_num", which is an id.
-	countPrefix = regexp.MustCompile(`^(number of|no of |num |n |nb )`)
-	// answerName matches the names that the questions of this package suggest.
-	answerName = regexp.MustCompile(`^(?i:count|(msgs?|messages)/(s|min|h))$`)
 )
 
 // isMissing reports whether a cell is empty, or has a marker for a missing value.
 func isMissing(text string) bool {
-	isPlaceholder := text == "-" || text == "#N/A"
+	isPlaceholder := text == "-" || text == "#N/A" || text == "(null)"
 	return text == "" || isPlaceholder || slices.Contains(missingWords, strings.ToLower(text))
 }
 
@@ -52,23 +47,27 @@ func splitValue(text string) (number, unit string) {
 	if parts == nil {
 		return "", ""
 	}
-	return parts[1], parts[3]
+	return parts[1], parts[3] + parts[4]
 }
 
-// parseValue returns the value of a cell that is not missing, and its unit, if it has one.
+// parseValue returns the value of a cell that is not missing, and its unit, if it has one. A prefix is applied, and is no
+// part of the unit.
 func parseValue(text string, numbers *textfile.Numbers) (value float64, unit string, err error) {
 	parts := valuePattern.FindStringSubmatch(text)
 	if parts == nil {
 		return 0, "", fmt.Errorf("%w: %.40q", errBadValue, text)
 	}
-	number, multiplier, unit := parts[1], parts[2], parts[3]
 
-	plain, err := numbers.Plain(number)
+	plain, err := numbers.Plain(parts[1])
 	if err != nil {
 		return 0, "", err
 	}
 	value, err = strconv.ParseFloat(plain, 64)
-	value *= multipliers[multiplier]
+	value *= multipliers[parts[2]]
+	if unit = parts[3] + parts[4]; unit != "" && prefixedUnit.MatchString(unit) {
+		value *= multipliers[unit[:1]]
+		unit = unit[1:]
+	}
 
 	isOutOfRange := value < 0 || value > maxValue
 	hasWrongUnit := unit != "" && !isMessageRate(unit)
@@ -81,7 +80,7 @@ func parseValue(text string, numbers *textfile.Numbers) (value float64, unit str
 // isMessageRate reports whether a unit counts messages per period, as "msg/s" does, and "MB/s" or "%" do not.
 func isMessageRate(unit string) bool {
 	countsBytes := strings.Contains(unit, "B/") || strings.Contains(unit, "b/")
-	return periodOf(unit) != 0 && !countsBytes
+	return periodOf(unit) != 0 && !countsBytes && !mayScale.MatchString(perPeriod.ReplaceAllString(unit, ""))
 }
 
 // periodOf returns the time for which a name or a unit says that a value counts messages: a second
@@ -93,10 +92,7 @@ func periodOf(name string) time.Duration {
 
 	spaced := strings.NewReplacer("_", " ", "-", " ", "Per", " per ").Replace(name)
 	if parts := perPeriod.FindStringSubmatch(strings.ToLower(spaced)); parts != nil {
-		number, _ := strconv.Atoi(parts[1]) // 0 if there is none
-		initial := parts[2][0]
-		period := map[byte]time.Duration{'s': time.Second, 'm': time.Minute, 'h': time.Hour}[initial]
-		return time.Duration(max(number, 1)) * period
+		return multipleOf(parts[1], parts[2])
 	}
 
 	switch {
@@ -134,9 +130,14 @@ func namedInterval(name string) time.Duration {
 	}
 }
 
-// isCountName reports whether a name such as "RequestCount" or "NumberOfMessagesSent" suggests counts.
-func isCountName(name string) bool {
-	return hasKeyword(name, []string{"count", "counts", "cnt"}) || countPrefix.MatchString(strings.Join(secret.NameWords(name), " "))
+// isBucketName reports whether a time column is named like the groups of a query, as in SQL's GROUP BY
+// minute, CloudWatch's bin(1m) and Kibana's "@timestamp per 5 minutes".
+func isBucketName(name string) bool {
+	return namedInterval(name) > 0 || hasKeyword(name, []string{"bucket", "bin", "trunc", "per"})
+}
+
+func areWhole(values []float64) bool {
+	return !slices.ContainsFunc(values, func(value float64) bool { return value != math.Trunc(value) })
 }
 
 // isCounter reports whether values only grow, apart from rare restarts, like a counter's total.
@@ -153,4 +154,31 @@ func isCounter(values []float64) bool {
 		}
 	}
 	return rises >= minRises && falls*risesPerRestart <= rises
+}
+
+var (
+	// prefixedUnit matches a unit with a clear scale, such as "kreq/s". Grafana writes p for packets.
+	prefixedUnit = regexp.MustCompile(`^[kKM](?i:req|request|msg|message|event|order|job|op|p|[mqrt]ps|rpm)s?\b`)
+	// mayScale matches what may be a scale: a word, a letter, another prefix, or a power of ten from 1,000 on.
+	mayScale = regexp.MustCompile(strings.Join([]string{
+		`(?i:\b(?:hundred|thousand|tsd|kilo|mil|mio|mln|mega|billion|bn\b|giga|dozen|lakh|crore|trillion)\w*)`,
+		`\b(?:10{0,2} ?)?(?:[kKMGm]|[KM]i|mm|mn)\b`,
+		`\b(?:[kKMGm]|[KM]i)(?i:req|msg|message|event|order|job|ops|[qrt]ps|rpm)\w*`,
+		`(?:^|[^\pN.,])(?:10{0,2}(?:[ ,.'’\x{a0}\x{202f}]?000)+|0(?:00,?0)*00|1(?:\.0)?[eE]\+?\d+)(?:$|[^\pN])`,
+		`10 ?(?:\^|\*\*|[³⁴⁵⁶⁷⁸⁹])`,
+	}, "|"))
+	// labelSet matches the labels of a metric, which are part of its name.
+	labelSet      = regexp.MustCompile(`\{.*\}`)
+	anyCasePeriod = regexp.MustCompile(`(?i)` + perPeriod.String())
+	wordStart     = regexp.MustCompile(`(\p{Ll})(\p{Lu})`)
+)
+
+// doubtOnScale returns an error if a name may scale its values. Other numbers belong to the name, as in "HTTP 200 req/s".
+func doubtOnScale(name string) error {
+	rest := labelSet.ReplaceAllString(promFunction.ReplaceAllString(name, " "), " ")
+	rest = strings.ReplaceAll(wordStart.ReplaceAllString(rest, "$1 $2"), "_", " ")
+	if found := mayScale.FindString(anyCasePeriod.ReplaceAllString(rest, " ")); found != "" {
+		return fmt.Errorf("does %q in %.80q scale the values?", strings.Trim(found, " ()[]"), name)
+	}
+	return nil
 }

@@ -20,7 +20,7 @@ var (
 )
 
 // dataCell matches a line with a cell that is a number, a date or a time, which a header lacks.
-var dataCell = regexp.MustCompile(`(^|[,;\t|]) *"?[-+\[]?\d[\d.:/ TZ+-]*"? *($|[,;\t|])`)
+var dataCell = regexp.MustCompile(`(^|[,;\t|]) *"?[-+\[]?(\d\d? \pL{3,9} )?\d[\d.:/ TZ+-]*([AP]M)?"? *($|[,;\t|])`)
 
 // separatorOf detects the cell separator: the one that fits the table best, and among equals the one
 // that comes first in most lines. If a comma may be part of a number, the other lines decide: a
@@ -80,7 +80,8 @@ func bestFit(lines []string, preferred rune, commaMaySeparate bool) rune {
 }
 
 // fit is higher for a separator that gives a more consistent table. It counts most that it divides
-// the header, then that nine in ten rows have one width, and least that the header has that width.
+// the header, then that nine in ten rows have one width, and least that the header has that width or,
+// without one, that it sets off a number or a date.
 func fit(separator rune, header string, rows []string) (score int) {
 	frequency := map[int]int{}
 	common := 0
@@ -101,10 +102,14 @@ func fit(separator rune, header string, rows []string) (score int) {
 	if 10*frequency[common] >= 9*len(rows) {
 		score += 2
 	}
-	if inHeader == common {
+	if inHeader == common || (header == "" && slices.ContainsFunc(strings.Split(rows[0], string(separator)), isDataCell)) {
 		score++
 	}
 	return score
+}
+
+func isDataCell(text string) bool {
+	return !strings.ContainsAny(text, separators) && dataCell.MatchString(text)
 }
 
 func countUnquoted(line string, separator rune) (count int) {

@@ -102,6 +102,19 @@ func peekSample(in *bufio.Reader) string {
 	return string(sample)
 }
 
+// UseDecimalMark resolves ErrAmbiguousSeparator by the decimal mark of the table's numbers, unless that is 0. Call it before Next.
+func (t *Table) UseDecimalMark(mark byte) {
+	if mark == 0 || !errors.Is(t.err, ErrAmbiguousSeparator) {
+		return
+	}
+
+	t.err = nil
+	if mark == ',' {
+		t.separator = ';'
+		t.rows.Comma = ';'
+	}
+}
+
 // Separator returns the cell separator.
 func (t *Table) Separator() rune { return t.separator }
 
@@ -192,14 +205,15 @@ func (l *limitedReader) Read(p []byte) (int, error) {
 }
 
 var (
-	psqlRule   = regexp.MustCompile(`^-[-+]+$`)
-	psqlFooter = regexp.MustCompile(`^\(\d+ rows?\)$`)
+	psqlRule   = regexp.MustCompile(`^[-+─┌├└][-+─┬┼┴┐┤┘]+$`)
+	psqlFooter = regexp.MustCompile(`^(\(\d+ rows?\)|Time: [\d.,]+ ms( \(.*\))?)$`)
 )
 
-// IsPsqlRule reports whether a trimmed line is the rule that psql draws below the header of a table.
-func IsPsqlRule(line string) bool { return line != "" && line[0] == '-' && psqlRule.MatchString(line) }
+// IsPsqlRule reports whether a trimmed line is a rule that psql draws around a table, or below its header.
+func IsPsqlRule(line string) bool { return !startsWithDigit(line) && psqlRule.MatchString(line) }
 
-// IsPsqlFooter reports whether a trimmed line is the row count that psql prints below a table.
-func IsPsqlFooter(line string) bool {
-	return line != "" && line[0] == '(' && psqlFooter.MatchString(line)
-}
+// IsPsqlFooter reports whether a trimmed line is the row count or the timing that psql prints below a table.
+func IsPsqlFooter(line string) bool { return !startsWithDigit(line) && psqlFooter.MatchString(line) }
+
+// startsWithDigit spares most rows the patterns.
+func startsWithDigit(line string) bool { return line != "" && line[0] >= '0' && line[0] <= '9' }

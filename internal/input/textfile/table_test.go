@@ -13,7 +13,7 @@ import (
 
 // rows reads a whole table, and returns each row's line number and cells.
 func rows(text string) (all []string, err error) {
-	table := textfile.NewTable(textfile.WithoutComments(strings.NewReader(text)))
+	table := textfile.NewTable(textfile.WithoutComments(strings.NewReader(text), new(0)))
 	for {
 		row, err := table.Next()
 		if errors.Is(err, io.EOF) {

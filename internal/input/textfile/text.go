@@ -115,14 +115,25 @@ const maxLine = 64 << 10
 var ErrLongLine = errors.New("is longer than 64 KiB; shorten it, or save the file with one row on each line")
 
 // WithoutComments is like Text, but replaces each line that starts with # by an empty line. A
-// spreadsheet error value such as #N/A is not a comment.
-func WithoutComments(from io.Reader) io.Reader {
+// spreadsheet error value such as #N/A is not a comment. It adds the comments to count as it reads.
+func WithoutComments(from io.Reader, count *int) io.Reader {
 	return &lineReader{from: bufio.NewReaderSize(Text(from), maxLine), rewrite: func(line []byte) []byte {
 		content := bytes.TrimLeft(line, " \t")
 		if len(content) == 0 || content[0] != '#' || cellWithHash.Match(content) {
 			return line
 		}
+		*count++
 		return []byte("\n")
+	}}
+}
+
+// WithPlainBars replaces the vertical lines of psql's Unicode tables by bars, if the start of the text has one.
+func WithPlainBars(start []byte, text io.Reader) io.Reader {
+	if !bytes.Contains(start, []byte("│")) {
+		return text
+	}
+	return &lineReader{from: bufio.NewReaderSize(text, maxLine), rewrite: func(line []byte) []byte {
+		return bytes.ReplaceAll(line, []byte("│"), []byte("|"))
 	}}
 }
 

@@ -64,7 +64,7 @@ func worstSearch(t *testing.T, loads int) any {
 			one = search.ForRate(p, search.Fixed{})
 		}
 		for k := 1.0; k < search.MaxProbes; k++ {
-			one.Probes = append(one.Probes, search.Probe{Value: k, Holds: k < 6, Because: longText, CPUShortage: "own-cpu", P99: new(k * k), Bottleneck: troubledRuns(1, 40, 1)[0].Bottleneck})
+			one.Probes = append(one.Probes, search.Probe{Value: k, Holds: k < 6, Failure: search.Failure{Code: search.WaitGrows, Detail: longText}, CPUShortage: "own-cpu", P99: new(k * k), Bottleneck: troubledRuns(1, 40, 1)[0].Bottleneck})
 		}
 		s.Searches = append(s.Searches, one)
 	}

@@ -27,7 +27,7 @@ func (p *Probe) judgeCoverage(r *result.Result, of *profile.Profile, s *result.S
 			"turn on manual acks, or set service.done", r.Run.ID, ErrUndecided)
 	}
 	if p.Goodput != nil && *p.Goodput == 0 && of.Service.Configured() {
-		p.markFailed("no message was finished during the load")
+		p.markFailed(Failure{Code: NothingFinished})
 	}
 
 	p.sawOnlyAcks = !seesEffects && !r.EndsAtQueue()

@@ -83,7 +83,7 @@ func TestGenerated_steadySystemIsNotOverloaded(t *testing.T) {
 	eachDrawnSystem(t, func(t *testing.T, source *rand.Rand, y queueingSystem) {
 		rate := y.Capacity * pick(source, 0.3, 0.5, 0.6)
 		if s, isSustained := judgeRate(t, source, y, rate); !isSustained {
-			t.Errorf("%.0f msg/s fail on %+v, in runs of %v: %s", rate, y, s.ProfileFor(rate).Load.Duration, s.FailureReason(rate))
+			t.Errorf("%.0f msg/s fail on %+v, in runs of %v: %+v", rate, y, s.ProfileFor(rate).Load.Duration, s.Probes)
 		}
 	})
 }

@@ -41,17 +41,17 @@ func judgeCommon(r *result.Result, slos []profile.Threshold, value float64) (Pro
 		case o.Undecided:
 			probe.unknown = result.Joined("; ", o.UndecidedText(), describe.UndecidedFix(r, o))
 		case !o.OK:
-			probe.markFailed("%s does not hold (observed %s)%s", profile.WithShortNames(o.Expression), o.Text(), whyMissed(r, slos[i].Path, o))
+			probe.markFailed(missOf(r, slos[i].Path, o))
 		}
 	}
 	if r.Messages.Shed > 0 {
-		probe.markFailed("%d messages were never sent", r.Messages.Shed)
+		probe.markFailed(Failure{Code: Shed, Messages: r.Messages.Shed})
 	}
 	if r.DroppedByBroker() > 0 {
-		probe.markFailed("%s", describe.Drops(r))
+		probe.markFailed(Failure{Code: Dropped, Detail: describe.Drops(r)})
 	}
 	if parked := parkedByLoad(r); parked > 0 && !allowsParked(slos, parked) {
-		probe.markFailed("%d messages were parked%s", parked, whyParked(r))
+		probe.markFailed(Failure{Code: Parked, Messages: parked, Detail: describe.ParkedProblem(r).Text()})
 	}
 	return probe, nil
 }
@@ -64,26 +64,19 @@ func checkDecided(p Probe) error {
 	return nil
 }
 
-// whyMissed returns the end of a sentence on a missed objective, if messages that were not handled are the cause.
-func whyMissed(r *result.Result, path string, o result.ThresholdOutcome) string {
-	switch u := r.UnhandledAt(path); {
-	case strings.HasPrefix(path, "messages.parked"):
-		return whyParked(r)
-	case u == nil || u.Failed()+u.Unfinished == 0 || o.Observed != nil:
-		return ""
-	case u.Parked > 0:
-		return ", as " + u.Text() + whyParked(r)
-	default:
-		return ", as " + u.Text()
+// missOf returns the failure for a missed objective, with its cause if that is messages that were not handled.
+func missOf(r *result.Result, path string, o result.ThresholdOutcome) Failure {
+	f := Failure{Code: MissedObjective, Objective: o}
+	isParking := strings.HasPrefix(path, "messages.parked")
+	if u := r.UnhandledAt(path); !isParking && u != nil && u.Failed()+u.Unfinished > 0 && o.Observed == nil {
+		f.Unhandled = u
+		isParking = u.Parked > 0
 	}
-}
 
-// whyParked returns the cause and the fix after a colon, or "".
-func whyParked(r *result.Result) string {
-	if text := describe.ParkedProblem(r).Text(); text != "" {
-		return ": " + text
+	if isParking {
+		f.Detail = describe.ParkedProblem(r).Text()
 	}
-	return ""
+	return f
 }
 
 // parkedByLoad returns the number of messages parked for a reason other than their content.
@@ -101,9 +94,9 @@ func parkedByLoad(r *result.Result) int64 {
 }
 
 // markFailed marks the probe as failed. Only the first reason is kept.
-func (p *Probe) markFailed(format string, args ...any) {
+func (p *Probe) markFailed(f Failure) {
 	if p.Holds {
 		p.Holds = false
-		p.Because = fmt.Sprintf(format, args...)
+		p.Failure = f
 	}
 }

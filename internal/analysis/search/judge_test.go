@@ -11,6 +11,7 @@ import (
 	"spillway/internal/analysis/search"
 	"spillway/internal/analysis/stats"
 	"spillway/internal/profile"
+	"spillway/internal/report/searchdoc"
 	"spillway/internal/result"
 	"spillway/internal/testutil/must"
 )
@@ -115,7 +116,7 @@ func TestAnOutageIsSurvivedWhenTheLoadGoesOnWithoutIt(t *testing.T) {
 			slos = objective(t, "retry_storm.recovery_seconds<20s")
 		}
 		p, err := search.Outage{}.Judge(r, s, slos, 5)
-		if !errors.Is(err, row.err) || (err == nil && (p.Holds != (row.because == "") || !strings.Contains(p.Because, row.because))) {
+		if !errors.Is(err, row.err) || (err == nil && (p.Holds != (row.because == "") || !strings.Contains(searchdoc.FailureText(p.Failure), row.because))) {
 			t.Errorf("%s: %+v, %v", name, p, err)
 		}
 	}
@@ -138,7 +139,7 @@ func TestABacklogIsSmallerWhenItIsByMoreThanChance(t *testing.T) {
 	if err != nil || !p.Holds || p.RemainingDrainSeconds == nil || *p.RemainingDrainSeconds != 70 { // 1000 messages, minus 10 in each of 30 seconds, draining at 10 per second
 		t.Errorf("%+v, %v; want the rest gone in 70 s", p, err)
 	}
-	if said := (search.Outage{}).VerdictText(p); said != "survived, the backlog needs 70.0 s more to drain" {
+	if said := searchdoc.Progress(&search.Search{Goal: search.Outage{}}, p); said != "5.00 s: survived, the backlog needs 70.0 s more to drain" {
 		t.Error(said)
 	}
 }
@@ -193,13 +194,13 @@ func TestARateHoldsWhileNoMessageGrowsOlder(t *testing.T) {
 		"no samples":                     {silent, 0, "", search.ErrUndecided},
 	} {
 		p, err := plainRate().Judge(row.r, backlogSeries(row.growth), slos, 100)
-		if !errors.Is(err, row.err) || (err == nil && (p.Holds != (row.because == "") || !strings.Contains(p.Because, row.because))) {
+		if !errors.Is(err, row.err) || (err == nil && (p.Holds != (row.because == "") || !strings.Contains(searchdoc.FailureText(p.Failure), row.because))) {
 			t.Errorf("%s: %+v, %v", name, p, err)
 		}
 	}
 	lagged := result.Finding{Severity: result.Error, Code: "generator-lagged", What: "the generator lagged"}
 	unsure.Findings = []result.Finding{lagged}
-	if p, err := plainRate().Judge(unsure, backlogSeries(0), slos, 100); err != nil || p.Holds || !p.OwnLimit || !strings.Contains(p.Because, "the generator lagged") {
+	if p, err := plainRate().Judge(unsure, backlogSeries(0), slos, 100); err != nil || p.Holds || !p.OwnLimit || !strings.Contains(searchdoc.FailureText(p.Failure), "the generator lagged") {
 		t.Errorf("spillway's own limit: %+v, %v", p, err)
 	}
 	unsure.Findings = append(unsure.Findings, result.Finding{Severity: result.Error, Code: "stolen-cpu"})
@@ -233,7 +234,7 @@ func TestMessagesThatPileUpBeforeTheBrokerAreNotSustained(t *testing.T) {
 			s.Numbers["in_flight"] = append(s.Numbers["in_flight"], 5+more*float64(i))
 		}
 		p, err := plainRate().Judge(&result.Result{Verdict: result.Pass}, s, nil, 100)
-		if err != nil || p.Holds != (want == "") || p.Because != want || !p.Decisive {
+		if err != nil || p.Holds != (want == "") || searchdoc.FailureText(p.Failure) != want || !p.Decisive {
 			t.Errorf("%v more messages each second without a confirm: %+v, %v; want %q", more, p, err, want)
 		}
 		if plainRate().FailsEarly(s, 100) != (want != "") {
@@ -371,7 +372,7 @@ func TestShortenedRunFailsItsRate(t *testing.T) {
 	t.Parallel()
 	r := &result.Result{Verdict: result.Pass}
 	r.Run.Shortened = &result.Shortened{Reason: "why"}
-	if p, err := plainRate().Judge(r, &result.Series{}, nil, 100); err != nil || p.Holds || !p.Decisive || p.Because != "why" {
+	if p, err := plainRate().Judge(r, &result.Series{}, nil, 100); err != nil || p.Holds || !p.Decisive || searchdoc.FailureText(p.Failure) != "why" {
 		t.Errorf("%+v, %v; want a decisive failure", p, err)
 	}
 }

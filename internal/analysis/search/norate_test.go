@@ -90,7 +90,7 @@ func TestJudge_acceptsTheParkedMessagesThatAnObjectiveAllows(t *testing.T) {
 	for parked, want := range map[int64]bool{10: true, 11: false} {
 		r := &result.Result{Verdict: result.Pass, Messages: result.Messages{Parked: parked}}
 		if p := must.Get(s.Judge(r, backlogSeries(0), objective(t, "parked<=10"), 20))(t); p.Holds != want {
-			t.Errorf("with %d parked messages: holds %t, %s", parked, p.Holds, p.Because)
+			t.Errorf("with %d parked messages: holds %t, %s", parked, p.Holds, searchdoc.FailureText(p.Failure))
 		}
 	}
 }

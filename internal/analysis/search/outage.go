@@ -108,11 +108,11 @@ func (o Outage) Judge(r *result.Result, s *result.Series, slos []profile.Thresho
 	probe.RecoverySeconds = r.RetryStorm.RecoverySeconds
 	switch {
 	case r.RetryStorm.Outcome == result.StormMetastable:
-		probe.markFailed("metastable: retries kept the throughput low after the outage")
+		probe.markFailed(Failure{Code: Metastable})
 	case probe.RecoverySeconds == nil:
 		probe.RemainingDrainSeconds = remainingDrain(s, r.Faults[0].EndSeconds)
 		if probe.RemainingDrainSeconds == nil {
-			probe.markFailed("the backlog did not shrink while the load continued")
+			probe.markFailed(Failure{Code: BacklogStays})
 		}
 	}
 	return probe, checkDecided(probe)
@@ -162,17 +162,3 @@ func netDrained(s *result.Series, after float64) []float64 {
 
 // ValueText formats the length of an outage.
 func (Outage) ValueText(seconds float64) string { return result.DurationText(seconds) }
-
-// VerdictText returns why the probe failed, or "survived" with what is known about the recovery.
-func (Outage) VerdictText(p Probe) string {
-	switch {
-	case !p.Holds:
-		return p.Because
-	case p.RemainingDrainSeconds != nil:
-		return "survived, the backlog needs " + result.DurationText(*p.RemainingDrainSeconds) + " more to drain"
-	case p.RecoverySeconds == nil:
-		return "survived"
-	default:
-		return "survived, recovered after " + result.DurationText(*p.RecoverySeconds)
-	}
-}

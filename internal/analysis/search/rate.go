@@ -101,7 +101,7 @@ func (rt Rate) Judge(r *result.Result, s *result.Series, slos []profile.Threshol
 			Value:    rate,
 			Run:      r.Run.ID,
 			OwnLimit: true,
-			Because:  "spillway's own limit: " + describe.FirstError(r),
+			Failure:  Failure{Code: OwnLimit, Detail: describe.FirstError(r)},
 		}, nil
 	}
 	probe, err := judgeCommon(r, slos, rate)
@@ -120,7 +120,7 @@ func (rt Rate) Judge(r *result.Result, s *result.Series, slos []profile.Threshol
 	}
 
 	if message, found := r.FindingMessage(result.CodeExpectation); found {
-		probe.markFailed("%s", message)
+		probe.markFailed(Failure{Code: MissedExpectation, Detail: message})
 	}
 	probe.rareClasses = unfinished.RareClasses(rt.Profile, s, rate)
 	probe.miss = worstMiss(r, rt.Profile, slos)
@@ -144,19 +144,19 @@ func (p *Probe) judgeGrowth(r *result.Result, of *profile.Profile, growth unfini
 	publishingIsSlow := trend.Place == unfinished.Unconfirmed
 	switch {
 	case r.Run.Shortened != nil:
-		p.markFailed("%s", r.Run.Shortened.Reason)
+		p.markFailed(Failure{Code: WaitGrows, Detail: r.Run.Shortened.Reason})
 	case grows:
-		p.markFailed("%s", trend)
+		p.markFailed(Failure{Code: WaitGrows, Detail: trend.String()})
 	case r.ProducerFellBehind(): // after a stall, no wait grows, but the rate was not sent
 		publishingIsSlow = true
-		p.markFailed("the producer fell behind")
+		p.markFailed(Failure{Code: ProducerBehind})
 	default:
 		p.FellBehind = false
 	}
 	if p.FellBehind && publishingIsSlow && p.CPUShortage != "" {
 		p.OwnLimit = true
 		p.FellBehind = false
-		p.Because = fmt.Sprintf("spillway's own limit: it was short of CPU (%s), and published too slowly", p.CPUShortage)
+		p.Failure = Failure{Code: OwnCPU, Detail: p.CPUShortage}
 	}
 }
 
@@ -168,11 +168,3 @@ func (rt Rate) FailsEarly(s *result.Series, rate float64) bool {
 
 // ValueText formats a rate with its unit.
 func (Rate) ValueText(rate float64) string { return format.Rate(rate) }
-
-// VerdictText returns "sustained", or why the probe failed.
-func (Rate) VerdictText(p Probe) string {
-	if p.Holds {
-		return "sustained"
-	}
-	return p.Because
-}

@@ -88,6 +88,7 @@ type RateProbe struct {
 	Holds   bool    `json:"holds"`
 	Growth  float64 `json:"age_growth"` // growth of the waiting time, in seconds per second
 	Because string  `json:"because"`    // why it failed; "" if it holds
+	Failure Failure `json:"failure,omitzero"`
 	Run     string  `json:"run"`
 }
 
@@ -125,12 +126,13 @@ type OutageProbe struct {
 	RecoverySeconds       *float64           `json:"recovery_seconds"` // from the end of the outage; null if not observed
 	RemainingDrainSeconds *float64           `json:"backlog_seconds"`  // estimated drain time after the load; null if drained or growing
 	Because               string             `json:"because"`
+	Failure               Failure            `json:"failure,omitzero"`
 	Run                   string             `json:"run"`
 	Dir                   string             `json:"directory"` // directory of the run, relative to that of the search
 	Bottleneck            *result.Bottleneck `json:"bottleneck"`
 }
 
-// RateReport returns the result of a search for a rate. Its summary lacks the sentences.
+// RateReport returns the result of a search for a rate. It lacks the sentences.
 func (s *Series) RateReport(next []series.Next) *RateReport {
 	search := s.Searches[0]
 	low, high := search.Answer()
@@ -159,12 +161,12 @@ func (s *Series) RateReport(next []series.Next) *RateReport {
 		out.Advice = search.advice
 	}
 	for i, p := range search.Probes {
-		out.Probes[i] = RateProbe{p.Value, p.Holds, p.Growth, p.Because, p.Run}
+		out.Probes[i] = RateProbe{p.Value, p.Holds, p.Growth, "", p.Failure, p.Run}
 	}
 	return out
 }
 
-// OutageReport returns the result of a search for an outage, with every load. Its summary lacks the sentences.
+// OutageReport returns the result of a search for an outage, with every load. It lacks the sentences.
 func (s *Series) OutageReport(next []series.Next) *OutageReport {
 	goal, _ := s.Searches[0].Goal.(Outage)
 	out := &OutageReport{Command: Command, For: ForOutages, Fault: goal.Fault.Kind, Conditions: s.Conditions(), Scope: s.scope(), Summary: s.summary(next), Reused: s.Reused}
@@ -183,7 +185,7 @@ func (s *Search) loadReport() LoadReport {
 	low, high := s.Answer()
 	load := LoadReport{s.ProfileFor(s.First).Load.Rate, low, result.Number(high), make([]OutageProbe, len(s.Probes)), s.doubts(), s.shortening()}
 	for k, p := range s.Probes {
-		load.Probes[k] = OutageProbe{p.Figures, p.Value, p.Holds, p.RecoverySeconds, p.RemainingDrainSeconds, p.Because, p.Run, p.Dir, p.Bottleneck}
+		load.Probes[k] = OutageProbe{p.Figures, p.Value, p.Holds, p.RecoverySeconds, p.RemainingDrainSeconds, "", p.Failure, p.Run, p.Dir, p.Bottleneck}
 	}
 	return load
 }
@@ -214,7 +216,6 @@ func (s *Search) Points() []RatePoint {
 		point.OfClasses = medianOfClasses(probes)
 		if !point.Holds {
 			point.OwnLimit = s.HitOwnLimit(value)
-			point.Because = s.FailureReason(value)
 		}
 		for _, p := range probes {
 			point.Dirs = append(point.Dirs, p.Dir)

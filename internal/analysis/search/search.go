@@ -9,7 +9,6 @@
 package search
 
 import (
-	"fmt"
 	"math"
 	"slices"
 
@@ -37,9 +36,8 @@ type Goal interface {
 	// FailsEarly reports whether the load phase alone shows that the value fails, so that the drain
 	// can be skipped.
 	FailsEarly(s *result.Series, value float64) bool
-	// ValueText formats a value with its unit, and VerdictText the outcome of a probe.
+	// ValueText formats a value with its unit.
 	ValueText(value float64) string
-	VerdictText(p Probe) string
 }
 
 // Probe is the outcome of one run. Fields marked "rate" or "outage" are set only by that Goal.
@@ -48,7 +46,7 @@ type Probe struct {
 
 	Value                 float64 // the tested value
 	Holds                 bool
-	Because               string   // why it failed; "" if it holds
+	Failure               Failure  // zero if it holds
 	OwnLimit              bool     // spillway reached its own limit, not that of the system under test
 	Decisive              bool     // the outcome is so clear that another run is unlikely to disagree
 	Run                   string   // run id
@@ -117,18 +115,6 @@ func (s *Search) HitOwnLimit(value float64) bool {
 
 func (s *Search) failuresAt(value float64) []Probe {
 	return slices.DeleteFunc(s.probesAt(value), func(p Probe) bool { return p.Holds })
-}
-
-// FailureReason returns the reason of the last failed run at a value. It says so if other runs
-// passed, since the medians of all runs may then look sound.
-func (s *Search) FailureReason(value float64) (why string) {
-	if failures := s.failuresAt(value); len(failures) > 0 {
-		why = failures[len(failures)-1].Because
-	}
-	if passed, failed := s.Votes(value); passed > 0 && failed > 0 {
-		return fmt.Sprintf("in %d of %d runs, %s", failed, passed+failed, why)
-	}
-	return why
 }
 
 // RunsAt returns the number of runs at a value.

@@ -27,7 +27,8 @@ type Series struct {
 	StopEarly bool                // end a run of a rate search once it is certain to fail
 	Dir       string              // directory of all runs, with subdirectories [load/]value/number; load only if there are several
 	// Run performs a run, or reads its stored result.
-	Run func(ctx context.Context, job Job) (*result.Result, *result.Series, error)
+	Run     func(ctx context.Context, job Job) (*result.Result, *result.Series, error)
+	OnProbe func(*Search, Probe) // called for each judged run; may be nil
 	series.Reporter
 
 	Reused series.Reused // for the Report
@@ -152,11 +153,9 @@ func (s *Series) runProbe(ctx context.Context, search *Search, value float64) er
 	p.Dir = filepath.ToSlash(dir)
 	p.Noisy = compare.BusyOf(r).Noisy > 0
 	search.Probes = append(search.Probes, p)
-	verdict := search.VerdictText(p)
-	if p.failedInNoise() {
-		verdict += "; timings are noisy"
+	if s.OnProbe != nil {
+		s.OnProbe(search, p)
 	}
-	s.Logf("%s: %s", search.ValueText(value), verdict)
 	return nil
 }
 

@@ -11,6 +11,7 @@ import (
 	"spillway/internal/analysis/search"
 	"spillway/internal/experiment"
 	"spillway/internal/profile"
+	"spillway/internal/report/searchdoc"
 	"spillway/internal/result"
 	"spillway/internal/result/exit"
 )
@@ -24,6 +25,7 @@ func Run(ctx context.Context, rn *experiment.Runner, s *search.Series) error {
 		return runProbe(ctx, rn, job)
 	}
 	s.Reporter = rn.Panel.Reporter()
+	s.OnProbe = func(of *search.Search, p search.Probe) { s.Logf("%s", searchdoc.Progress(of, p)) }
 	err := experiment.SeriesError(ctx, searchError(s.Go(ctx)), s.Dir)
 	s.Reused = rn.Reuse.Reused()
 	if err != nil {

@@ -18,6 +18,23 @@ type limit struct {
 	low    float64  // the highest value that held, or 0
 	high   *float64 // the lowest that failed
 	doubts search.Doubts
+
+	reasons map[float64]string // of the last failed run of each value
+}
+
+func (l *limit) addRun(value float64, holds bool, because string) {
+	l.Probes = append(l.Probes, search.Probe{Value: value, Holds: holds})
+	if !holds {
+		l.reasons[value] = because
+	}
+}
+
+// failureReason says why a value has failed, and if other runs passed, since the medians of all may then look sound.
+func (l *limit) failureReason(value float64) string {
+	if passed, failed := l.Votes(value); passed > 0 && failed > 0 {
+		return fmt.Sprintf("in %d of %d runs, %s", failed, passed+failed, l.reasons[value])
+	}
+	return l.reasons[value]
 }
 
 // confidenceText says how many runs support each end of the result, and why the limit may be higher.
@@ -58,7 +75,7 @@ func (l *limit) doubtTexts() (texts []string) {
 // noteFailure says why the lowest failed value has failed.
 func (l *limit) noteFailure(s *document.Section, importance document.Importance) {
 	if l.high != nil {
-		s.Note(importance, "Failed", "at "+l.ValueText(*l.high)+": "+l.FailureReason(*l.high))
+		s.Note(importance, "Failed", "at "+l.ValueText(*l.high)+": "+l.failureReason(*l.high))
 	}
 }
 

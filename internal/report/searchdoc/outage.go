@@ -70,9 +70,9 @@ func outageHeadline(r *search.OutageReport) string {
 }
 
 func limitOf(load *search.LoadReport) *limit {
-	l := &limit{Goal: search.Outage{}, low: load.Survived, high: load.Missed, doubts: load.Doubts}
+	l := &limit{Goal: search.Outage{}, low: load.Survived, high: load.Missed, doubts: load.Doubts, reasons: map[float64]string{}}
 	for _, p := range load.Probes {
-		l.Probes = append(l.Probes, search.Probe{Value: p.Outage, Holds: p.Holds, Because: p.Because})
+		l.addRun(p.Outage, p.Holds, p.Because)
 	}
 	return l
 }
@@ -125,9 +125,13 @@ func outagesTable(load *search.LoadReport) document.Table {
 func outageRunsTable(load *search.LoadReport, folder document.Folder) document.Table {
 	t := document.Table{Head: []string{"outage", "bottleneck", "run", "result"}}
 	for _, p := range shortestFirst(load) {
-		probe := search.Probe{Holds: p.Holds, Because: p.Because, RecoverySeconds: p.RecoverySeconds, RemainingDrainSeconds: p.RemainingDrainSeconds}
+		outcome := p.Because
+		if p.Holds {
+			outcome = survivalText(p.RecoverySeconds, p.RemainingDrainSeconds)
+		}
+
 		row := document.Cells(result.DurationText(p.Outage), words.Bottleneck(p.Bottleneck))
-		t.Rows = append(t.Rows, append(row, folder.Runs(p.Dir), document.Prose(search.Outage{}.VerdictText(probe))))
+		t.Rows = append(t.Rows, append(row, folder.Runs(p.Dir), document.Prose(outcome)))
 	}
 	return t.WithoutEmptyColumns()
 }
@@ -149,7 +153,7 @@ func addLoads(s *document.Section, loads []search.LoadReport) {
 		failed.Points = append(failed.Points, document.Point{X: load.Rate, Y: load.Missed, IsHollow: true})
 
 		if load.Missed != nil {
-			reasons = append(reasons, fmt.Sprintf("%s at %s: %s", result.DurationText(*load.Missed), format.Rate(load.Rate), limitOf(&load).FailureReason(*load.Missed)))
+			reasons = append(reasons, fmt.Sprintf("%s at %s: %s", result.DurationText(*load.Missed), format.Rate(load.Rate), limitOf(&load).failureReason(*load.Missed)))
 		}
 	}
 

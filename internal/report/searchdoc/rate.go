@@ -20,11 +20,7 @@ func Rate(r *search.RateReport, folder document.Folder) *document.Document {
 		return d
 	}
 
-	l := &limit{Goal: search.Rate{}, low: r.Sustained, high: r.Missed, doubts: r.Doubts}
-	for _, p := range r.Probes {
-		l.Probes = append(l.Probes, search.Probe{Value: p.Rate, Holds: p.Holds, Because: p.Because})
-	}
-
+	l := limitOfRates(r)
 	opening.Add(ratesTable(r, l))
 	noteStop(opening, r.Stopped, format.Rate)
 	if !r.TooBusy || !r.OwnLimit { // otherwise the note on the machine says it
@@ -42,6 +38,28 @@ func Rate(r *search.RateReport, folder document.Folder) *document.Document {
 	d.Section("Predicted effect of the advice").Add(words.Prediction(r.Advice))
 	d.Section("Runs").Add(rateRunsTable(r.Rates, folder))
 	return d
+}
+
+func limitOfRates(r *search.RateReport) *limit {
+	l := &limit{Goal: search.Rate{}, low: r.Sustained, high: r.Missed, doubts: r.Doubts, reasons: map[float64]string{}}
+	for _, p := range r.Probes {
+		l.addRun(p.Rate, p.Holds, p.Because)
+	}
+	return l
+}
+
+// writeRateReasons sets the key "because" of each run, and of each failed rate.
+func writeRateReasons(r *search.RateReport) {
+	for i, p := range r.Probes {
+		r.Probes[i].Because = FailureText(p.Failure)
+	}
+
+	l := limitOfRates(r)
+	for i, p := range r.Rates {
+		if !p.Holds {
+			r.Rates[i].Because = l.failureReason(p.Rate)
+		}
+	}
 }
 
 func rateHeadline(r *search.RateReport) string {

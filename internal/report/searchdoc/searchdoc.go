@@ -19,6 +19,7 @@ import (
 func Answer(s *search.Series, next []series.Next) any {
 	if s.Searches[0].IsRate() {
 		r := s.RateReport(next)
+		writeRateReasons(r)
 		r.Summary.Headline = rateHeadline(r)
 		if line := summarise(&r.Summary, Rate(r, document.Folder{})); r.NoRate == nil {
 			r.Summary.BottleneckDetail = line
@@ -27,6 +28,12 @@ func Answer(s *search.Series, next []series.Next) any {
 	}
 
 	r := s.OutageReport(next)
+	for _, load := range r.Loads {
+		for i, p := range load.Probes {
+			load.Probes[i].Because = FailureText(p.Failure)
+		}
+	}
+
 	r.Summary.Headline = outageHeadline(r)
 	summarise(&r.Summary, Outage(r, document.Folder{}))
 	return r

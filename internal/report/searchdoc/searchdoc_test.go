@@ -21,7 +21,7 @@ func TestAnswer(t *testing.T) {
 	t.Parallel()
 	own := searchtest.Rates()
 	own[0].Probes = own[0].Probes[:3]
-	own[0].Probes[1] = search.Probe{Value: 2400, OwnLimit: true, Because: "spillway's own limit: the generator lagged"}
+	own[0].Probes[1] = search.Probe{Value: 2400, OwnLimit: true, Failure: search.Failure{Code: search.OwnLimit, Detail: "the generator lagged"}}
 
 	for name, searches := range map[string][]*search.Search{"rates": searchtest.Rates(), "own-limit": own, "outages": searchtest.Outages(), "nothing": searchtest.Outages()[2:]} {
 		s := &search.Series{Searches: searches, Dir: "results/search"}

@@ -25,7 +25,7 @@ func Rates() []*search.Search {
 			Bottleneck: &result.Bottleneck{Name: bottleneck},
 		}
 		if !p.Holds {
-			p.Because = "consumers fall behind: queue wait grows by 0.31 s per second"
+			p.Failure = search.Failure{Code: search.WaitGrows, Detail: "consumers fall behind: queue wait grows by 0.31 s per second"}
 			p.Growth = 0.31
 		}
 		return p
@@ -51,7 +51,7 @@ func Outages() []*search.Search {
 		Holds:           true,
 		RecoverySeconds: result.Number(7.25),
 		Run:             "a",
-	}, {Value: 10, Because: "312 messages were parked", RecoverySeconds: result.Number(9), Run: "b"}}
-	all[1].Probes = []search.Probe{{Value: 5, Because: "312 messages were parked", Run: "c"}}
+	}, {Value: 10, Failure: search.Failure{Code: search.Parked, Messages: 312}, RecoverySeconds: result.Number(9), Run: "b"}}
+	all[1].Probes = []search.Probe{{Value: 5, Failure: search.Failure{Code: search.Parked, Messages: 312}, Run: "c"}}
 	return all
 }

@@ -19,6 +19,7 @@ import (
 	"spillway/internal/loader"
 	"spillway/internal/profile"
 	"spillway/internal/report"
+	"spillway/internal/report/sweepdoc"
 	"spillway/internal/result"
 	"spillway/internal/result/exit"
 )
@@ -221,6 +222,7 @@ func (f *sweepFlags) axisSettings() (sets []profile.Set, err error) {
 
 // printSweep prints the answer, and writes it to dir as JSON, CSV and HTML.
 func printSweep(ctx context.Context, a *app, r *sweep.Report, dir string, typed commandLine, f *sweepFlags) error {
+	sweepdoc.WriteNotes(r)
 	writeErr := errors.Join(
 		writeOwned(a.ownedDir(dir), sweeprun.FileJSON, r.JSON),
 		writeOwned(a.ownedDir(dir), sweeprun.FileCSV, bindRenderer(report.SweepCSV, r)))

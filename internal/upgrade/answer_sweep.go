@@ -22,6 +22,20 @@ func upgradeSweep(sweep node) {
 	if sweep["machine"] == nil {
 		addSweepOutcomes(sweep, cells)
 	}
+	addSweepProblems(cells)
+}
+
+// addSweepProblems gives a record to each note of a sweep up to c2ce80c7.
+func addSweepProblems(cells []node) {
+	for _, cell := range cells {
+		var problems []node
+		for _, note := range listAt[string](cell, "notes") {
+			problems = append(problems, node{"code": "unrecorded", "detail": note})
+		}
+		if cell["problems"] == nil {
+			cell["problems"] = problems
+		}
+	}
 }
 
 // addSweepOutcomes completes a sweep up to c2ce80c7, which did not store all that its screen and page had.
@@ -74,7 +88,8 @@ func noteUncheckedParking(cells []node) {
 		_, isChecked := cell["given_up"]
 		parked, _ := nodeAt(cell, "retries")["parked"].(float64)
 		if !isChecked && parked > 0 {
-			cell["notes"] = append(listAt[string](cell, "notes"), "it parked messages, and the release that ran this sweep did not check whether they were valid")
+			notes, _ := cell["notes"].([]any) // listAt reads only that type
+			cell["notes"] = append(notes, "it parked messages, and the release that ran this sweep did not check whether they were valid")
 		}
 	}
 }

@@ -138,7 +138,7 @@ func (s *Series) measureCapacity(ctx context.Context, report *Report, cell int) 
 	}
 	if run.BrokeGuarantee() {
 		report.Rows[cell].Broken = true
-		report.Rows[cell].addNote("broke a guarantee in the run that measured its capacity: %s", describe.FirstError(run))
+		report.Rows[cell].addNote(Note{Code: BrokeAtLimit, Detail: describe.FirstError(run)})
 	}
 	if throughput := plan.ThroughputOf(plan.Run{Result: run, Profile: overloaded}); run.Measured() && throughput.Rate > 0 {
 		saturated := throughput.Backlogged || run.Signals.FellBehind == result.BehindConsumers

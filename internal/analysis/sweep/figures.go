@@ -59,7 +59,7 @@ func (r *Report) addFinalRun(cell int, dir string, run *result.Result) {
 		r.runs[cell][i] = run
 		return
 	}
-	r.Rows[cell].Notes = slices.DeleteFunc(r.Rows[cell].Notes, func(note string) bool { return note == notRepeated })
+	r.Rows[cell].Problems = slices.DeleteFunc(r.Rows[cell].Problems, func(n Note) bool { return n.Code == NotRepeated })
 	r.runs[cell] = append(r.runs[cell], run)
 	r.finalDirs[cell] = append(r.finalDirs[cell], dir)
 	r.Results = append(r.Results, run)

@@ -67,7 +67,7 @@ func (g grid) excludeGivingUp(group []int) {
 			row.Eligible = false
 		case row.Eligible && !row.keptAll() && anySafe:
 			row.Eligible = false
-			row.addNote("it may have lost messages, whereas another setting is known to lose none")
+			row.addNote(Note{Code: LossUnknown})
 		}
 	}
 }
@@ -87,7 +87,7 @@ func (r *Report) withdrawIneligibleFinalists(best, runnerUp *result.Result) bool
 		row := &r.Rows[cell]
 		row.Eligible = false
 		row.Failed = true
-		row.addNote("failed the profile's checks in the final")
+		row.addNote(Note{Code: FailedInFinal})
 	}
 	r.rankCells()
 	return true

@@ -157,7 +157,7 @@ func (r *Report) spoilsFinal(cell int, run *result.Result, maxPairs int) bool {
 // skipRepeats records that the budget had no room to repeat these cells.
 func (r *Report) skipRepeats(cells []int) {
 	for _, cell := range cells {
-		r.Rows[cell].addNote("its place rests on one noisy run, which the budget left no time to repeat")
+		r.Rows[cell].addNote(Note{Code: OneNoisyRun})
 		if len(r.runs[cell]) >= r.Repeat { // otherwise its missing runs are already counted
 			r.LeftOut++
 		}

@@ -2,7 +2,6 @@ package sweep
 
 import (
 	"cmp"
-	"fmt"
 	"math"
 	"slices"
 
@@ -73,7 +72,8 @@ type Row struct {
 	Outvoted bool `json:"given_up_outvoted,omitempty"`
 	// WhyParked has the cause and the fix for the parked messages of the run that GivenUp counts, or is "".
 	WhyParked string   `json:"why_parked,omitempty"`
-	Notes     []string `json:"notes"` // problems in its runs
+	Problems  []Note   `json:"problems,omitempty"` // in its runs
+	Notes     []string `json:"notes"`              // the same in words; see sweepdoc.WriteNotes
 	// Failures has the first error of each failed run, as Notes do.
 	Failures []string `json:"failures,omitempty"`
 	// Unused are the varied and adjusted keys that are no part of the cell's setting: they never
@@ -128,17 +128,15 @@ func NewReport(name string, axes []profile.Axis, repeat int, cells []Cell, runs 
 		switch missing := repeat - len(runs[i]); {
 		case missing <= 0:
 		case len(behind) > 0 && behind[i]:
-			row.addNote(notRepeated)
+			row.addNote(Note{Code: NotRepeated})
 		default:
 			r.LeftOut += missing
-			row.addNote("%d of %d runs were skipped", missing, repeat)
+			row.addNote(Note{Code: Skipped, Runs: missing})
 		}
 	}
 	r.rankCells()
 	return r
 }
-
-const notRepeated = "not repeated: under some condition, its setting failed or was far behind the best"
 
 // rankCells compares the cells under each condition, and chooses the finalists.
 func (r *Report) rankCells() {
@@ -209,7 +207,7 @@ func (r *Report) judgeEligibility(row *Row, runs []*result.Result) {
 	row.TooBusy = len(runs) > 0 && compare.BusyOf(runs...).Invalid == len(runs)
 	for i, o := range r.Objectives {
 		if row.Medians[i] == nil && row.Runs > 0 {
-			row.addNote("no samples of %s", o.Title())
+			row.addNote(Note{Code: NoSamples, Detail: o.Title()})
 		}
 	}
 	row.Eligible = !row.Failed && !slices.Contains(row.Medians, nil) && row.Runs > 0
@@ -222,13 +220,13 @@ func (r *Row) addRun(run *result.Result) {
 	}
 	if run.Verdict != result.Pass {
 		reason := whyNotPassed(run)
-		r.addNote("%s: %s", run.Verdict, reason)
+		r.addNote(Note{Code: NoteCode(run.Verdict), Detail: reason})
 		if run.Verdict == result.Fail && !slices.Contains(r.Failures, reason) {
 			r.Failures = append(r.Failures, reason)
 		}
 	}
 	if why := run.Run.Shortened; why != nil {
-		r.addNote("ended early, since another setting kept up: %s", why.Reason)
+		r.addNote(Note{Code: EndedEarly, Detail: why.Reason})
 	}
 	r.recordGivenUp(run)
 	r.Broken = r.Broken || run.BrokeGuarantee()
@@ -259,14 +257,7 @@ func (r *Row) addOutvoted(run *result.Result) {
 	if n, _ := messagesGivenUp(run); n > 0 {
 		what = "it parked " + result.Plural(int(n), "valid message")
 	}
-	r.addNote("one noisy run does not rule it out, since its other runs passed: %s", what)
-}
-
-// addNote adds a note unless it is a duplicate. Runs of one cell usually fail in the same way.
-func (r *Row) addNote(pattern string, args ...any) {
-	if note := fmt.Sprintf(pattern, args...); !slices.Contains(r.Notes, note) {
-		r.Notes = append(r.Notes, note)
-	}
+	r.addNote(Note{Code: Outvoted, Detail: what})
 }
 
 // Values returns a cell's value on each axis.

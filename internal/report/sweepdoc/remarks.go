@@ -154,15 +154,15 @@ func mainNotes(r *sweep.Report) (notes []string) {
 	order := r.Ranked()
 	// Cells that broke a guarantee come first, since a short table may not show their rows.
 	broken := slices.DeleteFunc(slices.Clone(order), func(cell int) bool { return !r.Rows[cell].Broken })
-	isSeen := map[string]bool{}
+	isSeen := map[sweep.Note]bool{}
 	for _, cell := range slices.Concat(broken, order) {
 		row := &r.Rows[cell]
 		hasOwnRemark := row.TooBusy || (row.GaveUp() && !row.Failed)
-		if row.Eligible || hasOwnRemark || len(row.Notes) == 0 || isSeen[row.Notes[0]] {
+		if row.Eligible || hasOwnRemark || len(row.Problems) == 0 || isSeen[row.Problems[0]] {
 			continue
 		}
-		isSeen[row.Notes[0]] = true
-		notes = append(notes, cellsText(cell)+": "+row.Notes[0])
+		isSeen[row.Problems[0]] = true
+		notes = append(notes, cellsText(cell)+": "+noteText(row.Problems[0], r.Repeat))
 	}
 
 	if r.Choice != nil && r.Choice.Final != nil {

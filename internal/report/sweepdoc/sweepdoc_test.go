@@ -12,6 +12,7 @@ import (
 	"spillway/internal/report"
 	"spillway/internal/report/doctest"
 	"spillway/internal/report/document"
+	"spillway/internal/report/sweepdoc"
 	"spillway/internal/result"
 	"spillway/internal/testutil/golden"
 	"spillway/internal/testutil/must"
@@ -26,6 +27,7 @@ func TestReportsForPeopleAndPrograms(t *testing.T) {
 		sweeptest.Measured(90, 4000, 1), sweeptest.Fails(result.Fail, 4, "2 messages were lost"), sweeptest.Measured(480, 700, 1), sweeptest.Measured(500, 21, 1), sweeptest.Fails(result.Invalid, 5, "the \x1b[2Jgenerator lagged"), sweeptest.Measured(500, 30, 1))
 	sweeptest.Final(t, r, 1.4, 1.5, 1.3, 1.6, 1.4, 1.5)
 	golden.Equal(t, "recommended.txt", doctest.Text(t, r))
+	sweepdoc.WriteNotes(r)
 	golden.Equal(t, "recommended.json", golden.Written(t, r.JSON))
 	golden.Equal(t, "recommended.csv", golden.Rendered(t, report.SweepCSV, r))
 	r.Choice.Capacities = []sweep.Capacity{{Cell: 3, PerSecond: new(900.0), Rate: new(500.0)}, {Cell: 5, PerSecond: new(1500.0), AtLeast: true, Rate: new(500.0)}}

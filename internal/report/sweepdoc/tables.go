@@ -127,8 +127,8 @@ func reportsCell(dirs []string, folder document.Folder) document.Cell {
 
 // cellNotes returns the problems in the runs of all cells and in the final, except the mainNotes.
 func cellNotes(r *sweep.Report) (notes []string) {
-	for cell, row := range r.Rows {
-		for _, note := range row.Notes {
+	for cell := range r.Rows {
+		for _, note := range notesOf(r, cell) {
 			notes = append(notes, cellsText(cell)+": "+note)
 		}
 	}

@@ -9,6 +9,7 @@ import (
 	"spillway/internal/analysis/sweep/sweeptest"
 	"spillway/internal/profile"
 	"spillway/internal/report/doctest"
+	"spillway/internal/report/sweepdoc"
 	"spillway/internal/result"
 	"spillway/internal/testutil/must"
 )
@@ -17,7 +18,9 @@ func TestRead_keepsTheFailureOfEverySetting(t *testing.T) {
 	t.Parallel()
 	late := func() *result.Result { return sweeptest.Fails(result.Fail, 3, "it is late") }
 	var saved bytes.Buffer
-	must.Do(t, sweeptest.Report([]profile.Axis{prefetch}, late(), late(), late()).JSON(&saved))
+	r := sweeptest.Report([]profile.Axis{prefetch}, late(), late(), late())
+	sweepdoc.WriteNotes(r)
+	must.Do(t, r.JSON(&saved))
 
 	for name, text := range map[string]string{
 		"with reworded notes":   strings.ReplaceAll(saved.String(), "fail: it", "any words: it"),

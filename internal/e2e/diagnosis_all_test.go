@@ -94,7 +94,7 @@ func TestVerdict_namesWhatWasNotChecked(t *testing.T) {
 	args := append([]string{"run", profile, "--strict"}, set("service.command=["+must.Get(defectiveBinary())(t)+", doubles]",
 		"service.done.effects=", "publish.replay={share: 0.5, after: 100ms}")...)
 	r := runProfile(t, call{args: args, env: sharedServers(t).env()}, result.ExitInvalid)
-	const want = "PASS  defective: every one of 120 messages is accounted for; 0 parked; effects and duplicates not checked"
+	const want = "PASS  defective: every one of 120 messages is accounted for; effects and duplicates not checked"
 	if got := firstVerdictLine(r); got != want || r.Known("messages.duplicate_effects") || !strings.Contains(r.stderr, "--strict: effects and duplicates") {
 		t.Errorf("got  %s\nwant %s\n%s", got, want, r.output())
 	}

@@ -104,7 +104,7 @@ func TestObserve_unobservedValuesAreNull(t *testing.T) {
 					t.Errorf("%s = %v, want empty cells", column, cells)
 				}
 			}
-			if !strings.Contains(r.stdout, "deliveries and retries not measured") {
+			if !strings.Contains(r.stdout, "Not measured: deliveries; retries") {
 				t.Errorf("the summary does not say what is unknown:\n%s", r.stdout)
 			}
 			if name == "bypass" {

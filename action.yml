@@ -30,6 +30,7 @@ runs:
         COMMAND: ${{ inputs.command }}
         BASE: ${{ inputs.base }}
         DEFAULT_BRANCH: ${{ github.event.repository.default_branch }}
+        MATRIX: ${{ toJSON(matrix) }}
       run: |
         test -f "$PROFILE" || { echo "::error::The profile is missing. Check the repository out first, and set the input profile."; exit 2; }
         # Before its first push, a branch is at a commit of zeros. The default branch is then compared with itself.
@@ -41,6 +42,8 @@ runs:
           *) echo "::error::The input command must be gate, drill or setup."; exit 2 ;;
         esac
         name+=-$(printf %s "${PROFILE#./}" | tr -c 'A-Za-z0-9.' -)
+        # The jobs of a matrix may share a profile. Their values keep them apart, in whatever order they are listed.
+        test "$MATRIX" = null || name+=-$(printf %s "$MATRIX" | sha256sum | cut -c1-8)
         sources=$(cd "$GITHUB_ACTION_PATH" && find go.* cmd internal loadgen profiles workers -type f -print0 | sort -z | xargs -0 sha256sum | sha256sum)
         servers=${XDG_CACHE_HOME:-$HOME/.cache}/spillway/root
         test "$(id -u)" -ne 0 || servers=/var/cache/spillway/root
@@ -115,16 +118,26 @@ runs:
         COMMAND: ${{ inputs.command }}
         NUMBER: ${{ github.event.pull_request.number }}
         COMMIT: ${{ github.event.pull_request.head.sha }}
+        MATRIX: ${{ toJSON(matrix) }}
         MARKER: <!-- ${{ steps.prepare.outputs.name }} -->
         OUT: ${{ steps.prepare.outputs.out }}
       run: |
         api() { curl --silent --fail --max-time 30 --header @<(echo "Authorization: Bearer $TOKEN") "${@:2}" "$GITHUB_API_URL/repos/$GITHUB_REPOSITORY/issues/$1"; }
+        earlier() {
+          for ((page = 1; ; page++)); do
+            comments=$(api "$NUMBER/comments?per_page=100&page=$page") || return
+            id=$(jq 'first(.[] | select(.user.type == "Bot" and (.body | startswith(env.MARKER))).id)' <<<"$comments") || return
+            test -z "$id" && test "$(jq length <<<"$comments")" -eq 100 || return 0
+          done
+        }
         comment() {
-          id=$(api "$NUMBER/comments?per_page=100" | jq 'first(.[] | select(.user.type == "Bot" and (.body | startswith(env.MARKER))).id)') || return
+          earlier || return
+          # shellcheck disable=SC2016 # the backticks are Markdown
+          JOB=$(jq --raw-output 'values | " and the matrix `" + (tojson | gsub("`"; "")) + "`"' <<<"$MATRIX") && export JOB
           request=("$NUMBER/comments")
           test -z "$id" || request=("comments/$id" --request PATCH)
           # A job that is cancelled or times out leaves the previous comment, so each names its commit.
-          jq --raw-input --slurp '{body: (env.MARKER + "\n" + . + "\nFor commit " + env.COMMIT + ".\n")}' "$OUT/$COMMAND.md" | api "${request[@]}" --header 'Content-Type: application/json' --data-binary @- --output /dev/null
+          jq --raw-input --slurp '{body: (env.MARKER + "\n" + . + "\nFor commit " + env.COMMIT + env.JOB + ".\n")}' "$OUT/$COMMAND.md" | api "${request[@]}" --header 'Content-Type: application/json' --data-binary @- --output /dev/null
         }
         comment || echo "::notice::The summary was not posted as a comment, which needs the permission pull-requests: write."
 

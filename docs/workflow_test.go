@@ -37,12 +37,14 @@ type runner struct {
 	command         string // "" for that of the example
 	before          string // the commit before a push; "" for a pull request
 	branch          string // of a push
+	matrix          string // the job's values as JSON; "" for none
 
 	code      int // of the first step that failed
 	log       string
 	summary   string // path
 	junit     string // path
 	artifacts string // directory of the runs that are kept
+	artifact  string // its name
 	excluded  string // pattern of the files in it that are not
 	started   bool   // the event has started a job
 	saved     bool   // the Action has saved its cache
@@ -121,7 +123,7 @@ func (r *runner) gitHub() {
 		"GITHUB_SERVER_URL=https://github.invalid", "GITHUB_REPOSITORY=user/service", "RUNNER_TEMP="+r.temp)
 	values := map[string]string{
 		"inputs.profile": "load/spillway.yaml", "inputs.working-directory": ".", "inputs.base": cmp.Or(r.before, "main"), "inputs.token": "token",
-		"inputs.command": command, "github.event.repository.default_branch": "main",
+		"inputs.command": command, "github.event.repository.default_branch": "main", "toJSON(matrix)": cmp.Or(r.matrix, "null"),
 	}
 	if r.before == "" {
 		values["github.event.pull_request.number"] = "7"
@@ -141,6 +143,7 @@ func (r *runner) gitHub() {
 			r.saved = true
 		case strings.HasPrefix(step.Uses, "actions/upload-artifact@"):
 			r.artifacts, r.excluded, _ = strings.Cut(strings.TrimSpace(expand(step.With["path"])), "\n!")
+			r.artifact = expand(step.With["name"])
 			r.junit = filepath.Join(r.artifacts, values["inputs.command"]+".xml")
 		case step.Uses == "":
 			var env []string
@@ -212,14 +215,16 @@ func (r *runner) gitLab() {
 	r.bash(strings.Join(job.Script, "\n"), env...)
 }
 
-// serveComments emulates GitHub's API for the comments of pull request 7, which has some already. It
-// returns a function that lists the requests to write one.
+// serveComments emulates GitHub's API for the comments of pull request 7, which has some already, on the page after
+// a hundred others. It returns a function that lists the requests to write one.
 func (r *runner) serveComments(existing string, status int) func() string {
 	var mu sync.Mutex
 	var writes string
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, request *http.Request) {
 		if request.Method == http.MethodGet {
-			_, _ = io.WriteString(w, existing)
+			const other = `{"id": 1, "user": {"type": "User"}, "body": "ok"}`
+			pages := map[string]string{"1": "[" + strings.Repeat(other+",", 99) + other + "]", "2": existing}
+			_, _ = io.WriteString(w, pages[cmp.Or(request.URL.Query().Get("page"), "1")])
 			return
 		}
 		var comment struct{ Body string }
@@ -343,5 +348,24 @@ func TestAction_comments(t *testing.T) {
 			strings.Contains(r.log, "::notice::") != (c.status == http.StatusForbidden) {
 			t.Errorf("requests %q, want %s; log:\n%s", writes(), c.want, r.log)
 		}
+	}
+}
+
+func TestAction_keepsTheJobsOfAMatrixApart(t *testing.T) {
+	t.Parallel()
+	names := map[string]bool{}
+	for _, java := range []string{"21", "25"} {
+		r := failingBase(t)
+		r.matrix = "{\n  \"java\": " + java + "\n}"
+		writes := r.serveComments(`[{"id": 5, "user": {"type": "Bot"}, "body": "<!-- spillway-load-spillway.yaml -->"}]`, http.StatusCreated)
+		r.gitHub()
+		names[r.artifact] = true
+		isOwnComment := strings.HasPrefix(writes(), "POST /repos/user/service/issues/7/comments Bearer token <!-- "+r.artifact+" -->")
+		if !isOwnComment || !strings.Contains(writes(), "For commit c0ffee and the matrix `{\"java\":"+java+"}`.") {
+			t.Errorf("requests %q for the artifact %s; log:\n%s", writes(), r.artifact, r.log)
+		}
+	}
+	if len(names) != 2 {
+		t.Errorf("the artifacts are %v", names)
 	}
 }

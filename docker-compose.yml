@@ -26,7 +26,7 @@ include:
 
 services:
   grafana:
-    image: grafana/grafana:12.2.0
+    image: grafana/grafana:13.4.1
     network_mode: host
     environment:
       GF_SERVER_HTTP_ADDR: 127.0.0.1

@@ -18,11 +18,11 @@ import (
 // field settings of each panel type. Grafana fills in defaults, so every field of those is
 // optional.
 const schemaImports = `import type { Dashboard, GraphFieldConfig, TableFieldOptions } from '@grafana/schema';
-import type * as barchart from '@grafana/schema/dist/types/raw/composable/barchart/panelcfg/x/BarChartPanelCfg_types.gen.d.ts';
-import type * as heatmap from '@grafana/schema/dist/types/raw/composable/heatmap/panelcfg/x/HeatmapPanelCfg_types.gen.d.ts';
-import type * as stat from '@grafana/schema/dist/types/raw/composable/stat/panelcfg/x/StatPanelCfg_types.gen.d.ts';
-import type * as table from '@grafana/schema/dist/types/raw/composable/table/panelcfg/x/TablePanelCfg_types.gen.d.ts';
-import type * as timeseries from '@grafana/schema/dist/types/raw/composable/timeseries/panelcfg/x/TimeSeriesPanelCfg_types.gen.d.ts';
+import type * as barchart from '@grafana/schema/dist/esm/raw/composable/barchart/panelcfg/x/BarChartPanelCfg_types.gen';
+import type * as heatmap from '@grafana/schema/dist/esm/raw/composable/heatmap/panelcfg/x/HeatmapPanelCfg_types.gen';
+import type * as stat from '@grafana/schema/dist/esm/raw/composable/stat/panelcfg/x/StatPanelCfg_types.gen';
+import type * as table from '@grafana/schema/dist/esm/raw/composable/table/panelcfg/x/TablePanelCfg_types.gen';
+import type * as timeseries from '@grafana/schema/dist/esm/raw/composable/timeseries/panelcfg/x/TimeSeriesPanelCfg_types.gen';
 // JSON has the values of enums, and not their members.
 type JSONOf<T> = T extends string ? ` + "`${T}`" + ` : T extends number ? number : T extends object ? { [K in keyof T]: JSONOf<T[K]> } : T;
 type Optional<T> = T extends object ? { [K in keyof T]?: Optional<T[K]> } : T;
@@ -41,7 +41,7 @@ type Panels = {
 `
 
 // TestDashboardsMatchGrafanaSchema type-checks the JSON against Grafana's npm package, which has
-// TypeScript types and no validator. Its version is that of Grafana in docker-compose.yml.
+// TypeScript types and no validator. Keep its version as close to that in docker-compose.yml as npm allows.
 func TestDashboardsMatchGrafanaSchema(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()

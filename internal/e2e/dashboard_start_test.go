@@ -7,6 +7,7 @@ import (
 	"math"
 	"net"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"regexp"
 	"slices"
@@ -56,7 +57,13 @@ func startComposePrometheus(t *testing.T) (p prometheus, address string) {
 	dir := filepath.Join(suite.repository, "internal", "stack", "compose")
 	read := func(name string) string { return string(must.Get(os.ReadFile(filepath.Join(dir, name)))(t)) }
 	config := strings.NewReplacer(metrics.DefaultAddr, address, "/etc/prometheus", dir, "/servers", t.TempDir()).Replace(read("prometheus.yml"))
-	p = startReceiver(t, config, t.TempDir(), regexp.MustCompile(`--enable-feature=\S+`).FindAllString(read("compose.yml"), -1)...)
+	flags := regexp.MustCompile(`--enable-feature=\S+`).FindAllString(read("compose.yml"), -1)
+	version := must.Get(exec.CommandContext(t.Context(), prometheusProgram(t), "--version").CombinedOutput())(t)
+	if before, after, has := strings.Cut(config, "    scrape_native_histograms: true\n"); has && regexp.MustCompile(`version 3\.[0-7]\.`).Match(version) {
+		config = before + after // these versions have a flag instead of the key
+		flags = append(flags, "--enable-feature=native-histograms")
+	}
+	p = startReceiver(t, config, t.TempDir(), flags...)
 	eventually(t, "the first scrape", func() bool { return len(p.now(t, `up{job="spillway"}`)) == 1 })
 	return p, address
 }

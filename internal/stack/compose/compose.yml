@@ -100,14 +100,13 @@ services:
       timeout: 5s
       retries: 60
   prometheus:
-    image: prom/prometheus:v3.5.0
+    image: prom/prometheus:v3.17.1
     # A run serves its metrics on the host's loopback, which only the host's network reaches.
     network_mode: host
     command:
       - --config.file=/etc/prometheus/prometheus.yml
       - --web.listen-address=127.0.0.1:${SPILLWAY_PROMETHEUS_PORT:-9090}
       - --web.enable-remote-write-receiver # for the runs of a stack, and spillway push
-      - --enable-feature=native-histograms
       - --enable-feature=created-timestamp-zero-ingestion # rates include the time before a run's first scrape
       - --scrape.discovery-reload-interval=1s
     volumes:

@@ -9,6 +9,7 @@ storage:
 rule_files: [/etc/prometheus/alerts.yml]
 scrape_configs:
   - job_name: spillway # runs on the default port
+    scrape_native_histograms: true
     always_scrape_classic_histograms: true # in addition to native ones
     honor_labels: true # keep the instance label of multi-instance runs
     static_configs: [{targets: ["127.0.0.1:9464"]}]

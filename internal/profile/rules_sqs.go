@@ -37,8 +37,11 @@ var sqsUnsupportedFaults = map[string]string{
 }
 
 const (
-	// The maximum message delay and visibility timeout of SQS.
-	sqsMaxDelay, sqsMaxVisibility = 15 * time.Minute, 12 * time.Hour
+	// sqsMaxDelay is the maximum message delay of SQS.
+	sqsMaxDelay = 15 * time.Minute
+	// sqsMaxVisibility leaves an hour for a message to wait and be handled. Amazon counts its limit of 12 h from the
+	// receive (API Reference, ChangeMessageVisibility).
+	sqsMaxVisibility = 11 * time.Hour
 	// sqsMaxBody leaves space for headers in a message of 1 MiB.
 	sqsMaxBody = 1_000_000
 	// sqsMaxReceiveCount is the highest maxReceiveCount that a redrive policy allows.

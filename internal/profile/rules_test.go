@@ -142,7 +142,7 @@ func TestWhatSQSLacksIsRefusedWithTheNearestThatWorks(t *testing.T) {
 		"topology: {tiers: [7s]}":                                       "topology.jitter: Amazon SQS delays a message by whole seconds, up to 15m, and a retry would wait 5.6s; want false",
 		"topology: {tiers: [500ms, 2s], jitter: false}":                 "would wait 500ms; want topology.tiers of whole seconds",
 		"topology: {tiers: [20m], jitter: false}":                       "topology.tiers: Amazon SQS delays a message by whole seconds, up to 15m, and a retry would wait 20m; want topology.tiers of whole seconds up to that",
-		"topology: {strategy: delayed-retry, tiers: [5s, 6s, 13h]}":     "up to 12h, and a retry would wait 13h",
+		"topology: {strategy: delayed-retry, tiers: [5s, 6s, 12h]}":     "up to 11h, and a retry would wait 12h",
 		"workers: {heartbeat: 3s}":                                      "workers.handler_timeout: Amazon SQS redelivers a message to another worker after its visibility timeout, three times workers.heartbeat; want at most 9s here",
 		"faults: [{kind: topology.policy-removed, from: 1s, for: 1s}]":  "Amazon SQS does not support topology.policy-removed; remove the fault, or run it on RabbitMQ",
 		"faults: [{kind: broker.kill, from: 1s, for: 1s}]":              "faults.0.kind: Amazon SQS does not support broker.kill; use broker.freeze",

@@ -58,7 +58,7 @@ var Codes = map[Kind][]string{
 		CodeConstraintViolations, CodeRowSecurityBypassed, CodeFollowUpUndecided, CodeVersionWithoutEffect,
 	},
 	KindRemark: {
-		CodeAdapted, CodeBrokerRetries, CodeBrokerThrottled, CodeClosedLoad, CodeCommandFailed, CodeDisconnected, CodeEffectConflict,
+		CodeAdapted, CodeBrokerRetries, CodeBrokerThrottled, CodeVisibilityRefused, CodeClosedLoad, CodeCommandFailed, CodeDisconnected, CodeEffectConflict,
 		CodeEffectKeyFormat, CodeEffectsFailed, CodeEventsNotRelayed, CodeFellBehind, CodeForeign, CodeForgotten,
 		CodeHeldByBroker, CodeLiteralValues, CodeMaskedSecret, CodeMembersRemoved, CodeMetastable, CodeNegativeDurations,
 		CodeNotDrained, CodeOrder, CodeOrdersRefused, CodePublishesFailed, CodeQuota, CodeRemoteNotAudited,
@@ -93,6 +93,7 @@ const (
 	CodeBadNotJudged              = "bad-not-judged"
 	CodeBrokerRefused             = "broker-refused"
 	CodeBrokerRetries             = "broker-retries"
+	CodeVisibilityRefused         = "visibility-refused"
 	CodeBrokerThrottled           = "broker-throttled"
 	CodeChangedEventID            = "changed-event-id"
 	CodeClaimedWithoutEffect      = "claimed-without-effect"

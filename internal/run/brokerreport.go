@@ -34,12 +34,15 @@ func (b *brokerReport) Report(facts *lifecycle.Facts, res *result.Result, f *val
 		return
 	}
 
-	var throttled, failed []string
+	var throttled, refused, failed []string
 	for _, r := range retrier.Retries() {
 		text := fmt.Sprintf("%d after %q", r.Count, r.Cause)
-		if r.Throttled {
+		switch {
+		case r.Throttled:
 			throttled = append(throttled, text)
-		} else {
+		case r.IsRefusedChange:
+			refused = append(refused, fmt.Sprintf("%d with %q", r.Count, r.Cause))
+		default:
 			failed = append(failed, text)
 		}
 	}
@@ -52,6 +55,10 @@ func (b *brokerReport) Report(facts *lifecycle.Facts, res *result.Result, f *val
 	if len(throttled) > 0 {
 		f.Warn(result.CodeBrokerThrottled, "the broker throttled requests, so rates and latencies reflect its quota").
 			WithDetail("retries%s: %s", uncounted, strings.Join(throttled, ", "))
+	}
+
+	if len(refused) > 0 {
+		f.Warn(result.CodeVisibilityRefused, "SQS refused to change the visibility of messages, so they returned after their earlier timeout%s: %s", uncounted, strings.Join(refused, ", "))
 	}
 
 	if len(failed) > 0 {

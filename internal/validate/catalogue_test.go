@@ -718,6 +718,11 @@ var catalogue = []section{
 				"Lower the rate, or raise the quota.",
 			},
 			{
+				"visibility-refused", "warning",
+				"SQS refused to change the visibility of messages, so they returned after their earlier timeout instead of their retry delay, or while they were held.",
+				"See the errors in the message. If a timeout had expired, raise `workers.heartbeat`.",
+			},
+			{
 				"closed-load", "warning",
 				"A closed-loop load has no schedule, so its latencies omit the time for which a slow broker delayed the " +
 					"sending (coordinated omission).",

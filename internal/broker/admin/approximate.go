@@ -41,5 +41,7 @@ type Retrier interface {
 type Retries struct {
 	Cause     string // the server's error code and message
 	Throttled bool
-	Count     int64
+	// IsRefusedChange marks changes of a message's visibility timeout that were refused, and so not retried.
+	IsRefusedChange bool
+	Count           int64
 }

@@ -34,6 +34,7 @@ type consumer struct {
 	layout        *layout
 	autoAck       bool
 	lease         time.Duration // visibility timeout, after which SQS redelivers a message
+	minWait       time.Duration // see minWaitAt
 	renews        bool          // extend the visibility timeout of held messages
 	enforcesLimit bool          // park at the delivery limit, because the queue has no redrive policy
 
@@ -66,7 +67,7 @@ func (d *Driver) OpenConsumer(ctx context.Context, name string, o broker.Consume
 		return nil, fmt.Errorf("consume queue %q: %w", o.Queue, err)
 	}
 	c := &consumer{
-		session: s, unsettled: newUnsettled(o.Prefetch, q), layout: l, autoAck: o.AutoAck, lease: current.lease,
+		session: s, unsettled: newUnsettled(o.Prefetch, q), layout: l, autoAck: o.AutoAck, lease: current.lease, minWait: minWaitAt(d.endpoint.host),
 		renews: !d.config.FixedVisibility, enforcesLimit: current.redrivePolicy == "",
 		out: make(chan []*broker.Delivery, o.Prefetch), outClosed: make(chan struct{}),
 	}
@@ -100,6 +101,16 @@ func (c *consumer) start() {
 	}()
 }
 
+// minWaitAt returns the wait of a poll that follows no empty response. At Amazon, a short poll asks only some servers, so it
+// returns few messages of a short queue (API Reference, ReceiveMessage). ElasticMQ returns all, but sorts the whole queue on
+// every send while a long poll is pending.
+func minWaitAt(host string) time.Duration {
+	if isAmazon(host) {
+		return pollWait
+	}
+	return 0
+}
+
 // poll receives until the consumer stops. Each full response starts an extra poller, which exits
 // when a response is less than half full: a request costs the same for one message as for ten.
 func (c *consumer) poll(extra bool) {
@@ -107,7 +118,7 @@ func (c *consumer) poll(extra bool) {
 	if c.queue.SingleActive() { // in a larger batch, the first message could be redelivered after the others
 		limit = 1
 	}
-	wait := time.Duration(0) // a long poll only follows an empty response, because while one is pending ElasticMQ sorts the whole queue on every send
+	wait := c.minWait
 	var failingSince time.Time
 	for n := c.reserve(limit); n > 0; n = c.reserve(limit) {
 		received, err := c.receive(n, wait)
@@ -115,7 +126,7 @@ func (c *consumer) poll(extra bool) {
 			c.end(err)
 			return
 		}
-		if wait = 0; received == 0 {
+		if wait = c.minWait; received == 0 {
 			wait = pollWait
 		}
 		switch {

@@ -172,15 +172,25 @@ const maxCauses = 32
 
 // add counts one retry. Only the first message of each code is kept.
 func (r *retryCounts) add(code, message string) {
+	r.count(code, admin.Retries{Cause: code + ": " + message, Throttled: isThrottle(code) || code == codeOverLimit, Count: 1})
+}
+
+// addRefusedChanges counts changes of visibility that SQS has refused.
+func (r *retryCounts) addRefusedChanges(n int, code, message string) {
+	r.count("refused "+code, admin.Retries{Cause: code + ": " + message, IsRefusedChange: true, Count: int64(n)})
+}
+
+func (r *retryCounts) count(key string, added admin.Retries) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	entry, known := r.byCode[code]
-	if !known && len(r.byCode) >= maxCauses {
-		return
+	entry, known := r.byCode[key]
+	switch {
+	case known:
+		entry.Count += added.Count
+		r.byCode[key] = entry
+	case len(r.byCode) < maxCauses:
+		r.byCode[key] = added
 	}
-	entry.Cause, entry.Throttled = cmp.Or(entry.Cause, code+": "+message), isThrottle(code) || code == codeOverLimit
-	entry.Count++
-	r.byCode[code] = entry
 }
 
 // Retries implements admin.Retrier.

@@ -99,6 +99,9 @@ func (c *consumer) sendVisibilityChanges(batch []visibilityChange) {
 
 // delete deletes finished messages. It retries for one visibility timeout.
 func (c *consumer) delete(batch []*message) {
+	for _, m := range batch {
+		m.isDeleted.Store(true)
+	}
 	c.endIfFatal(c.client.deleteMessages(c.ctx, c.queue, c.lease, batch))
 }
 
@@ -109,11 +112,28 @@ func (c *client) changeVisibility(ctx context.Context, q *queue, retryFor time.D
 			entries[i] = types.ChangeMessageVisibilityBatchRequestEntry{Id: aws.String(strconv.Itoa(i)), ReceiptHandle: update.ReceiptHandle, VisibilityTimeout: int32(update.timeout / time.Second)}
 		}
 		out, err := call(ctx, c, 0, c.ChangeMessageVisibilityBatch, &api.ChangeMessageVisibilityBatchInput{QueueUrl: &q.url, Entries: entries})
+		if errors.Is(err, errRefused) {
+			c.retries.addRefusedChanges(len(batch), "the whole request", err.Error())
+		}
 		if err != nil {
 			return nil, err
 		}
+
+		c.countRefusedChanges(batch, out.Failed)
 		return out.Failed, nil
 	})
+}
+
+// countRefusedChanges counts the entries that retryEntries drops. Such a message returns after its earlier timeout.
+func (c *client) countRefusedChanges(batch []visibilityChange, failed []types.BatchResultErrorEntry) {
+	for _, entry := range failed {
+		code := aws.ToString(entry.Code)
+		i, err := strconv.Atoi(aws.ToString(entry.Id))
+		isOfDeleted := err == nil && i >= 0 && i < len(batch) && batch[i].isDeleted.Load()
+		if entry.SenderFault && !isThrottle(code) && !isOfDeleted {
+			c.retries.addRefusedChanges(1, code, c.endpoint.redact(aws.ToString(entry.Message)))
+		}
+	}
 }
 
 func (c *client) deleteMessages(ctx context.Context, q *queue, retryFor time.Duration, batch []*message) error {

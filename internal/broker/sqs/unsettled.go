@@ -2,6 +2,7 @@ package sqs
 
 import (
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/aws/aws-sdk-go-v2/service/sqs/types"
@@ -12,7 +13,8 @@ import (
 // message is a received message.
 type message struct {
 	*types.Message
-	hiddenSince time.Time // start of its visibility timeout
+	hiddenSince time.Time   // start of its visibility timeout
+	isDeleted   atomic.Bool // a renewal that is under way may then fail
 }
 
 // parkingOverhead bounds the bytes that parking adds to the headers.

@@ -7,6 +7,7 @@ package experiment
 import (
 	"context"
 	"errors"
+	"fmt"
 	"io"
 	"path/filepath"
 	"slices"
@@ -20,6 +21,7 @@ import (
 	"spillway/internal/result/exit"
 	"spillway/internal/run"
 	"spillway/internal/run/instances"
+	"spillway/internal/stack"
 	"spillway/internal/sut/process"
 	"spillway/internal/sys/buildinfo"
 	"spillway/internal/traffic"
@@ -59,11 +61,11 @@ type Runner struct {
 	// DescribeServers is Servers.Describe, except in tests.
 	DescribeServers func(context.Context, *profile.Profile) (string, error)
 	// AwaitsProgress gives run.Options.AwaitProgress for a profile. If it is nil, that is false.
-	AwaitsProgress   func(p *profile.Profile) bool
-	PairSeed         uint64                              // of the next runs; see run.Options
-	AwaitInstances   bool                                // see run.Options
-	ReadBrokerMemory bool                                // see run.Options
-	KeepValues       func(runID string, run *values.Run) // see run.Options
+	AwaitsProgress func(p *profile.Profile) bool
+	PairSeed       uint64                              // of the next runs; see run.Options
+	AwaitInstances bool                                // see run.Options
+	RestartsBroker bool                                // before each run; see CanRestartBroker
+	KeepValues     func(runID string, run *values.Run) // see run.Options
 
 	out         string // see Options
 	allowHosts  []string
@@ -72,6 +74,7 @@ type Runner struct {
 	counts      bool                 // see run.Options
 	isGatePair  bool                 // see run.Options
 	ignoring    *completion.Ignoring // see run.Options
+	hasRun      bool                 // the servers are no longer as they were started
 	firstResult *result.Result       // of the first run that was executed or loaded
 }
 
@@ -166,6 +169,14 @@ func (rn *Runner) Run(ctx context.Context, p *profile.Profile, settingsLabel, di
 		return nil, err
 	}
 
+	if rn.RestartsBroker && rn.hasRun {
+		if err := rn.restartBroker(ctx); err != nil {
+			return nil, exit.Environment(fmt.Errorf("restart RabbitMQ before a run: %w", err))
+		}
+	}
+
+	rn.hasRun = true
+
 	options := run.Options{
 		Profile: p, Servers: rn.Servers, RunID: NewRunID(time.Now()), Dir: dir, Version: buildinfo.Version(), Revision: buildinfo.Revision(),
 		Keep: run.KeepNone, AllowHosts: rn.allowHosts, Files: rn.Files, Log: rn.Panel, Progress: rn.Panel.Show,
@@ -175,7 +186,6 @@ func (rn *Runner) Run(ctx context.Context, p *profile.Profile, settingsLabel, di
 	options.AwaitProgress = rn.AwaitsProgress != nil && rn.AwaitsProgress(p)
 	options.ParentHref = parentHref(dir, rn.out)
 	options.AwaitInstances = rn.AwaitInstances
-	options.ReadBrokerMemory = rn.ReadBrokerMemory
 	early.applyTo(&options)
 	rn.Exporter.Add(&options, settingsLabel)
 	res, err := rn.Execute(ctx, options)
@@ -183,6 +193,32 @@ func (rn *Runner) Run(ctx context.Context, p *profile.Profile, settingsLabel, di
 		err = context.Cause(ctx)
 	}
 	return res, err
+}
+
+// CanRestartBroker reports whether the broker is a RabbitMQ that was started for this command alone, and whose resident size
+// can be read.
+func (rn *Runner) CanRestartBroker(ctx context.Context) bool {
+	if !rn.Servers.Broker.Dedicated || rn.Servers.Control == nil {
+		return false
+	}
+	occupancy, err := rn.Servers.Control.Occupancy(ctx)
+	return err == nil && occupancy.PIDs[stack.RabbitMQ] != 0
+}
+
+// restartBroker restarts one node after another, so that their resident size has nothing that earlier runs have freed.
+// It takes two restarts, since the first reads the write-ahead log of those runs: 309 instead of 148 MiB after
+// 3,000 messages of 64 kB (RabbitMQ 4.3.6).
+func (rn *Runner) restartBroker(ctx context.Context) error {
+	for _, node := range slices.Repeat(rn.Servers.Control.Addresses().ServicesOf(stack.RabbitMQ), 2) {
+		start, err := rn.Servers.Control.Hold(ctx, node, stack.Stopped)
+		if err != nil {
+			return err
+		}
+		if err := start(ctx); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // parentHref returns the URL from a run's directory to the page of its command, or "" if the run is kept elsewhere. For out,

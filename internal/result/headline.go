@@ -44,10 +44,13 @@ func Measures(runs ...*Result) []Measure {
 // OldestAgePath is the path of the oldest-message age.
 const OldestAgePath = "oldest_age_seconds.unsettled.max"
 
-// BrokerMemory is the measure that joins the four where a sweep varies a condition.
+// BrokerResident is the measure that joins the four where a sweep restarts the broker for each run. It triggers the memory alarm.
+var BrokerResident = Measure{Name: "Broker's peak resident size", Path: "utilization.broker_resident_peak_bytes", Unit: "bytes", Statistic: "maximum"}
+
+// BrokerMemory is what RabbitMQ's Erlang runtime had in use, which is less.
 var BrokerMemory = Measure{Name: "Broker's peak memory", Path: "utilization.broker_memory_peak_bytes", Unit: "bytes", Statistic: "maximum"}
 
-// BrokerCPU is the measure that joins BrokerMemory where a sweep varies a condition.
+// BrokerCPU is the measure that joins the four where a sweep varies a condition.
 var BrokerCPU = Measure{Name: "Broker's CPU time per message", Path: "utilization.broker_cpu_seconds_per_message", Statistic: "mean"}
 
 // NamesBrokerMemory reports whether a threshold of the profile needs BrokerMemory.

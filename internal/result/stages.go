@@ -104,7 +104,7 @@ type Utilization struct {
 	BrokerFlow    *float64 `json:"broker_flow"`    // share of samples in which the broker reported flow control
 
 	// BrokerMemoryPeakBytes is the most that one node had in use, by RabbitMQ's management API. It is read only with
-	// topology.queues, for a threshold, and in a sweep of a condition.
+	// topology.queues, and for a threshold.
 	BrokerMemoryPeakBytes *float64 `json:"broker_memory_peak_bytes"`
 
 	// What the operating system says of the servers; null unless spillway started them, outside containers, and the run

@@ -90,8 +90,6 @@ type Options struct {
 	// Counts is for the runs of a gate that judges what a service does for each message. The drained service
 	// is watched for the work of its timers, and a busy machine does not invalidate its run.
 	Counts bool
-	// ReadBrokerMemory has utilization.broker_memory_peak_bytes read, although the profile does not need it.
-	ReadBrokerMemory bool
 	// PairSeed is the seed that both runs of a pair get, or 0. A seed in the profile takes precedence.
 	PairSeed uint64
 	// IsGatePair marks a run of a gate's pair. It records the outcomes of each message, and also those that follow its ack.

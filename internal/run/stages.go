@@ -63,7 +63,7 @@ func (r *run) addMeter() {
 	r.consumers.Meter(&c)
 	r.meter = utilization.New(c)
 	r.parts = append(r.parts, r.meter)
-	needsMemory := r.opts.ReadBrokerMemory || len(r.Profile.Topology.Queues) > 0 || result.NamesBrokerMemory(r.Profile)
+	needsMemory := len(r.Profile.Topology.Queues) > 0 || result.NamesBrokerMemory(r.Profile)
 	if b, ok := r.Broker.(admin.Metered); ok && needsMemory {
 		r.parts = append(r.parts, utilization.NewBrokerMemory(b.Memory, r.Profile.Load.Duration))
 	}

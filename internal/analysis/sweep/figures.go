@@ -12,8 +12,11 @@ import (
 func (r *Report) computeFigures() {
 	r.Measures = result.Measures(validRuns(r.Results)...)
 	r.addIfMeasured(result.SubscriberMeasures()...)
+	if r.freshBroker {
+		r.addIfMeasured(result.BrokerResident)
+	}
 	if slices.ContainsFunc(r.Axes, IsCondition) {
-		r.addIfMeasured(result.BrokerMemory, result.BrokerCPU) // not the resident size, which includes what earlier runs have left
+		r.addIfMeasured(result.BrokerCPU)
 	}
 	r.Machine = compare.BusyOf(r.Results...)
 	r.Unchecked = compare.Unchecked(r.Results...)
@@ -71,6 +74,12 @@ func (r *Report) runDirs(cell int) (dirs []string) {
 		dirs = append(dirs, runDir(Step{cell, i + 1}))
 	}
 	return append(dirs, r.finalDirs[cell]...)
+}
+
+// addBrokerMemory adds the resident size to the figures, which is comparable only if each run had a fresh broker.
+func (r *Report) addBrokerMemory() {
+	r.freshBroker = true
+	r.computeFigures()
 }
 
 // countFinal adds the runs of the final to the table and the trade-offs. The choice stays as the

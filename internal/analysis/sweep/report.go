@@ -53,6 +53,8 @@ type Report struct {
 	Results   []*result.Result   `json:"-"` // of all runs, the final's too; nil in a report that was read
 	runs      [][]*result.Result // the same, by cell
 	finalDirs map[int][]string   // directories of the final's runs, by cell
+
+	freshBroker bool // see Series.FreshBroker
 }
 
 // Row holds the results of one cell.

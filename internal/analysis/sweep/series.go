@@ -32,6 +32,8 @@ type Series struct {
 	Dir        string
 	MaxRate    float64 // limits the runs that measure a capacity; 0 means no limit
 	NoOverload bool    // no run may exceed the rate of its cell
+	// FreshBroker says that each run has a restarted broker, so that its resident size is that of the run.
+	FreshBroker bool
 	// Run performs a run, or reads its stored result.
 	Run func(ctx context.Context, job Job) (*result.Result, error)
 	series.Reporter
@@ -180,6 +182,9 @@ func (s *Series) repeatNoisy(ctx context.Context, runs [][]*result.Result, behin
 	repeats := make([]int, len(s.Cells))
 	for {
 		report := NewReport(s.Name, s.Axes, s.Repeat, s.Cells, runs, behind)
+		if s.FreshBroker {
+			report.addBrokerMemory()
+		}
 		cells := slices.DeleteFunc(report.cellsToRepeat(), func(cell int) bool { return repeats[cell] == votesAgainstNoise })
 		if len(cells) == 0 {
 			return report, nil

@@ -96,7 +96,8 @@ func Run(ctx context.Context, rn *experiment.Runner, s *sweep.Series) (*sweep.Re
 			return nil, err
 		}
 	}
-	rn.ReadBrokerMemory = slices.ContainsFunc(s.Axes, sweep.IsCondition)
+	s.FreshBroker = slices.ContainsFunc(s.Axes, sweep.IsCondition) && rn.CanRestartBroker(ctx)
+	rn.RestartsBroker = s.FreshBroker
 	s.MaxRate = rn.Ceiling.MaxRate
 	s.NoOverload = rn.Ceiling.NeedsMaxRate()
 	s.Reporter = rn.Panel.Reporter()

@@ -2,6 +2,7 @@ package rundoc
 
 import (
 	"cmp"
+	"fmt"
 	"slices"
 	"strings"
 
@@ -11,6 +12,7 @@ import (
 	"spillway/internal/report/words"
 	"spillway/internal/result"
 	"spillway/internal/result/describe"
+	"spillway/internal/stack"
 )
 
 // addFigures adds the load, the account, the main figures, and what the broker did.
@@ -40,8 +42,8 @@ func addFigures(s *document.Section, r *result.Result, p *profile.Profile) {
 	s.Note(document.Essential, "Innocent", batchesText(r.Batches))
 	s.Note(document.Important, "Backlog", markedIfNoisy(r, backlogText(r.Backlog)))
 	s.Note(document.Important, "Per message", perMessageText(r))
-	s.Note(brokerImportance, "Broker", brokerText(r))
-	if p.PublishesOnly() {
+	s.Note(brokerImportance, "Broker", brokerText(r, p))
+	if p.PublishesOnly() && p.Broker == profile.BrokerRabbitMQ { // the others keep messages in the page cache, or are emulated
 		s.Note(document.Important, "Growth", growthText(r))
 	}
 }
@@ -181,8 +183,15 @@ func growthText(r *result.Result) string {
 	return result.BytesText(growth) + " resident, or " + result.BytesText(growth/float64(r.Messages.QueuedAtEnd)) + " per queued message"
 }
 
+// residentCaveats say why the resident size of spillway's own server is not what the broker needs.
+var residentCaveats = map[string]string{
+	profile.BrokerKafka:     fmt.Sprintf(", with a heap capped at %d MiB and without the page cache", stack.KafkaHeapMiB),
+	profile.BrokerJetStream: fmt.Sprintf(", with a soft cap of %d MiB on the heap and without the page cache", stack.NATSHeapMiB),
+	profile.BrokerSQS:       ", of the emulator",
+}
+
 // brokerText says what the broker has used, or returns "" if that is unknown.
-func brokerText(r *result.Result) string {
+func brokerText(r *result.Result, p *profile.Profile) string {
 	u := r.Utilization
 	if u == nil {
 		return ""
@@ -198,7 +207,7 @@ func brokerText(r *result.Result) string {
 	if u.BrokerResidentStartBytes != nil && u.BrokerResidentPeakBytes != nil {
 		peak := result.BytesText(*u.BrokerResidentPeakBytes)
 		unit := peak[strings.LastIndexByte(peak, ' '):]
-		memory = "resident " + strings.TrimSuffix(result.BytesText(*u.BrokerResidentStartBytes), unit) + " to " + peak
+		memory = "resident " + strings.TrimSuffix(result.BytesText(*u.BrokerResidentStartBytes), unit) + " to " + peak + residentCaveats[p.Broker]
 	}
 	return result.Joined("; ", cpu, memory)
 }

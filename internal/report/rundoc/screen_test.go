@@ -205,3 +205,20 @@ func TestAnswer_quotesErrorsAndCutsNoInstruction(t *testing.T) {
 		t.Error("a run that passes quotes a rare error")
 	}
 }
+
+func TestAnswer_saysWhatTheBrokersMemoryIs(t *testing.T) {
+	t.Parallel()
+	for broker, want := range map[string]string{
+		"rabbitmq": "100 KiB per queued message", "kafka": "heap capped at 512 MiB", "jetstream": "cap of 256 MiB", "sqs": "of the emulator",
+	} {
+		r := calmService(t)
+		r.Profile = json.RawMessage(`{"name": "shop", "broker": "` + broker + `", "workers": {"count": 0, "prefetch": 1}}`)
+		r.Service = nil
+		r.Messages.QueuedAtEnd = 1024
+		r.Utilization = &result.Utilization{BrokerResidentStartBytes: new(100.0 * (1 << 20)), BrokerResidentPeakBytes: new(200.0 * (1 << 20))}
+		got := strings.Join(strings.Fields(screenOf(t, r, 200)), " ")
+		if !strings.Contains(got, want) || strings.Contains(got, "per queued message") != (broker == "rabbitmq") {
+			t.Errorf("%s: want %q in\n%s", broker, want, got)
+		}
+	}
+}

@@ -44,7 +44,7 @@ type figure struct {
 // shortTitles is read-only. A terminal breaks each at its line feed.
 var shortTitles = map[string]string{
 	result.OldestAgeName: "oldest\nage", result.ConfirmLatencyName: "confirm\np99", result.RetryStormName: "retry\nstorm/s",
-	result.InboxThroughputName: "inbox\nmsg/s", result.BrokerMemory.Name: "broker\nmemory", result.BrokerCPU.Name: "broker\nCPU/msg",
+	result.InboxThroughputName: "inbox\nmsg/s", result.BrokerResident.Name: "broker\nresident", result.BrokerCPU.Name: "broker\nCPU/msg",
 	result.SubscriberRateName: "subscribers\nmsg/s", result.SubscriberLatencyName: "subscribers\np99",
 }
 
@@ -127,7 +127,7 @@ func measureColumn(r *sweep.Report, k int) column {
 	m := r.Measures[k]
 	text := result.DurationText
 	unit := ""
-	if m == result.BrokerMemory {
+	if m.Unit == result.BrokerResident.Unit {
 		text = result.BytesText
 	} else if m.Unit != "" {
 		text = result.NumberText

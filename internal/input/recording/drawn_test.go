@@ -158,7 +158,7 @@ func (f *drawnFile) isReadAs(got recording.Traffic) bool {
 }
 
 // isAnsweredBy reports whether one of the choices gives the true traffic, with the figures that the question shows.
-func (f *drawnFile) isAnsweredBy(q *recording.Question) bool {
+func (f *drawnFile) isAnsweredBy(q *recording.QuestionError) bool {
 	return slices.ContainsFunc(q.Choices, func(c recording.Choice) bool {
 		if c.Err != nil {
 			return false
@@ -175,7 +175,7 @@ func TestRead_drawnLayoutsGiveTrueTrafficOrQuestion(t *testing.T) {
 	for seed := range uint64(files) {
 		f := drawFile(rand.New(rand.NewPCG(seed, 0)))
 		got, err := recording.Read(strings.NewReader(f.text), "")
-		q, isQuestion := errors.AsType[*recording.Question](err)
+		q, isQuestion := errors.AsType[*recording.QuestionError](err)
 		switch {
 		case err == nil && f.isReadAs(got):
 			read++

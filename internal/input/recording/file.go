@@ -25,7 +25,7 @@ type file struct {
 	comments  int            // lines that were skipped as such
 }
 
-// readOnce reads the file with one statement. A Question in its error has no choices yet.
+// readOnce reads the file with one statement. A QuestionError in its error has no choices yet.
 func (s *source) readOnce(statementText string) (Traffic, error) {
 	stated, err := parseStatement(statementText)
 	if err != nil {
@@ -80,7 +80,7 @@ func (f *file) withLine(err error) error {
 	if _, hasLine := errors.AsType[*textfile.PositionError](err); hasLine || f.headerLine == 0 {
 		return err
 	}
-	if q, isQuestion := errors.AsType[*Question](err); isQuestion {
+	if q, isQuestion := errors.AsType[*QuestionError](err); isQuestion {
 		q.cause = f.withLine(q.cause)
 		return q
 	}

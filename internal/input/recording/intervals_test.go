@@ -223,7 +223,7 @@ func FuzzRead(f *testing.F) {
 		got, err := recording.Read(strings.NewReader(text), "")
 		switch {
 		case err != nil:
-			if _, isQuestion := errors.AsType[*recording.Question](err); got != (recording.Traffic{}) || (!isQuestion && strings.Contains(err.Error(), "\n")) {
+			if _, isQuestion := errors.AsType[*recording.QuestionError](err); got != (recording.Traffic{}) || (!isQuestion && strings.Contains(err.Error(), "\n")) {
 				t.Errorf("%+v beside %v", got, err)
 			}
 		case got.Arrivals != nil:

@@ -23,8 +23,8 @@ const (
 	ifOneFits                      // and the others differ in more than their figures
 )
 
-// Question is the error for a file that does not prove how it is to be read.
-type Question struct {
+// QuestionError is the error for a file that does not prove how it is to be read.
+type QuestionError struct {
 	Choices []Choice
 
 	cause    error
@@ -42,14 +42,14 @@ type Choice struct {
 var errPipe = errors.New("a pipe cannot be read again")
 
 func ask(cause error, settling settling, answers ...string) error {
-	return &Question{cause: cause, answers: answers, settling: settling}
+	return &QuestionError{cause: cause, answers: answers, settling: settling}
 }
 
 // Unwrap returns the doubt, without the choices.
-func (q *Question) Unwrap() error { return q.cause }
+func (q *QuestionError) Unwrap() error { return q.cause }
 
 // Error returns the doubt, and a line for each choice.
-func (q *Question) Error() string {
+func (q *QuestionError) Error() string {
 	var text strings.Builder
 	table := tabwriter.NewWriter(&text, 0, 0, 2, ' ', 0)
 	for _, c := range q.Choices {
@@ -78,7 +78,7 @@ func (s *source) read(statement string) (Traffic, error) {
 	if errors.Is(err, textfile.ErrAmbiguousNumber) || errors.Is(err, textfile.ErrAmbiguousSeparator) {
 		err = ask(FirstProblem(err), never, ":decimal=point", ":decimal=comma")
 	}
-	q, isOpen := errors.AsType[*Question](err)
+	q, isOpen := errors.AsType[*QuestionError](err)
 	if !isOpen {
 		return traffic, err
 	}
@@ -86,7 +86,7 @@ func (s *source) read(statement string) (Traffic, error) {
 	var fitting []Choice
 	for _, answer := range q.answers {
 		other, err := s.readAgain(statement + answer)
-		if further, isOpen := errors.AsType[*Question](err); isOpen {
+		if further, isOpen := errors.AsType[*QuestionError](err); isOpen {
 			q.addFurther(further)
 			continue
 		}
@@ -118,14 +118,14 @@ func (s *source) readAgain(statement string) (Traffic, error) {
 
 // addFurther takes over the choices of the question that an answer leads to. If no answer can be disproved yet, that
 // question is the one that matters.
-func (q *Question) addFurther(further *Question) {
+func (q *QuestionError) addFurther(further *QuestionError) {
 	q.Choices = append(q.Choices, further.Choices...)
 	if q.settling >= ifFittingAgree {
 		q.cause = further.cause
 	}
 }
 
-func (q *Question) isSettledBy(fitting []Choice) bool {
+func (q *QuestionError) isSettledBy(fitting []Choice) bool {
 	differs := func(c Choice) bool { return !c.Figures.agreeWith(fitting[0].Figures) }
 	switch q.settling {
 	case ifAllAgree:
@@ -138,7 +138,7 @@ func (q *Question) isSettledBy(fitting []Choice) bool {
 }
 
 // orCommonError returns the error that all of several choices have, since no answer would help; or else q.
-func (q *Question) orCommonError() error {
+func (q *QuestionError) orCommonError() error {
 	first := q.Choices[0].Err
 	differs := func(c Choice) bool { return c.Err == nil || c.Err.Error() != first.Error() }
 	if len(q.Choices) == 1 || first == nil || errors.Is(first, errPipe) || slices.ContainsFunc(q.Choices, differs) {

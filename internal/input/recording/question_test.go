@@ -53,7 +53,7 @@ func TestRead_asksAndOffersTheAnswer(t *testing.T) {
 		"arrivals beside a speed":         {"time,km/h\n" + strings.Repeat("0.1,30\n", 47) + "0.2,50\n0.25,70\n0.9,10\n", "have the traffic?", ":1=arrivals"},
 	} {
 		_, err := recording.Read(strings.NewReader(row.text), "")
-		q, isQuestion := errors.AsType[*recording.Question](err)
+		q, isQuestion := errors.AsType[*recording.QuestionError](err)
 		if !isQuestion || !strings.Contains(q.Unwrap().Error(), row.cause) {
 			t.Errorf("%s: error %v, want a question with %s", name, err, row.cause)
 			continue

@@ -2,7 +2,7 @@
 // or a rate or count for each interval, as monitoring exports it. The second layout may also be a
 // response of Prometheus in JSON.
 //
-// It takes only what a file proves, which kind.go decides. What a file leaves open is a Question, whose
+// It takes only what a file proves, which kind.go decides. What a file leaves open is a QuestionError, whose
 // choices are statements such as ":2=msg/s". No row is left out without a note.
 package recording
 
@@ -50,7 +50,7 @@ func (t Traffic) addNotes(notes ...string) {
 }
 
 // Read reads a file in either layout, with the statement from SplitName. The error describes only the first problem. A
-// Question has figures only if r is an io.Seeker at its start, since each choice is another pass.
+// QuestionError has figures only if r is an io.Seeker at its start, since each choice is another pass.
 func Read(r io.Reader, statement string) (Traffic, error) {
 	s := source{from: r, maxBytes: MaxBytes, maxArrivals: MaxArrivals, maxSpan: MaxSpan}
 	traffic, err := s.read(statement)
@@ -69,7 +69,7 @@ func ReadArrivals(r io.Reader, statement string) (Arrivals, error) {
 
 // FirstProblem shortens an error of ReadArrivals to one message. It returns other errors unchanged.
 func FirstProblem(err error) error {
-	joined, isJoined := err.(interface{ Unwrap() []error }) //nolint:errorlint // a Question that wraps one keeps its choices
+	joined, isJoined := err.(interface{ Unwrap() []error }) //nolint:errorlint // a QuestionError that wraps one keeps its choices
 	if !isJoined {
 		return err
 	}

@@ -65,10 +65,10 @@ func (f *file) possibleSeries(gaps []time.Duration) []int {
 	var rates, counts, others, attributes []int
 	for i := range f.width {
 		switch name := f.name(i); {
-		case i == f.column || i == f.dateColumn || name == splunkSpan || !f.holdsValues(i):
-		case periodOf(name) > 0 || periodOf(f.unitInCells(i)) > 0:
+		case i == f.column, i == f.dateColumn, name == splunkSpan, !f.holdsValues(i):
+		case periodOf(name) > 0, periodOf(f.unitInCells(i)) > 0:
 			rates = append(rates, i)
-		case hasKeyword(name, countWords) || isCountName(name):
+		case hasKeyword(name, countWords), isCountName(name):
 			counts = append(counts, i)
 		case i < f.column && isIncreasing(f.head, i): // it numbers the rows
 		case !isAttribute(name):

@@ -84,7 +84,7 @@ func (s *sequence) sorted() (times []time.Duration, moments int) {
 // surelyHasTimes reports whether the time column is one beyond doubt. In any other, disorder suggests
 // durations, gaps or hours, and sorting would hide that.
 func (l *layout) surelyHasTimes() bool {
-	hasDates := slices.Contains(l.parts, dayPart) || slices.Contains(l.parts, wholeTimes)
+	hasDates := slices.ContainsFunc(l.parts, timePart.hasDate)
 	return l.stated.timeName != "" || l.hasAbsoluteTimes() || (isArrivalName(l.name(l.column)) && !hasDates)
 }
 

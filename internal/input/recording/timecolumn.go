@@ -22,6 +22,8 @@ const (
 	wholeTimes                 // dates with other times
 )
 
+func (p timePart) hasDate() bool { return p == dayPart || p == wholeTimes }
+
 func (l *layout) timePartOf(data []textfile.Row, column int) timePart {
 	isStamp := func(text string) bool {
 		date, _ := splitDate(text)
@@ -71,13 +73,11 @@ func (l *layout) chooseTimeColumn(data []textfile.Row) error {
 	best := slices.Max(ranks)
 	l.column = slices.Index(ranks, best)
 
-	isEpoch := hasEpochs(data, l.column)
 	isNamedOtherwise := best == 0 && l.width > 1 && hasKeyword(l.name(l.column), slices.Concat(idWords, countWords))
-	isDoubtful := isNamedOtherwise || (best == 0 && l.column > 0 && !isEpoch)
+	isDoubtful := isNamedOtherwise || (best == 0 && l.column > 0 && !hasEpochs(data, l.column))
 	var answers []string
 	for i, rank := range ranks {
-		mayBeTimes := isDoubtful || i == l.column || l.parts[i] != noTime || hasEpochs(data, i) || (isIncreasing(data, i) && !isEpoch)
-		if rank == best && mayBeTimes && len(answers) < maxOffers {
+		if rank == best && (isDoubtful || l.competes(data, i)) && len(answers) < maxOffers {
 			answers = append(answers, stating(i, "time"))
 		}
 	}
@@ -91,6 +91,11 @@ func (l *layout) chooseTimeColumn(data []textfile.Row) error {
 	default:
 		return nil
 	}
+}
+
+// competes reports whether a column may hold the times as well as the chosen one. Rising numbers do not, beside Unix times.
+func (l *layout) competes(data []textfile.Row, column int) bool {
+	return column == l.column || l.parts[column] != noTime || hasEpochs(data, column) || (isIncreasing(data, column) && !hasEpochs(data, l.column))
 }
 
 // timeRank is higher for a column that is more likely to hold the times, and 0 if nothing suggests that. The name "time"
@@ -130,10 +135,10 @@ func (l *layout) chooseDateColumn(first *textfile.Row) error {
 	named := l.findNamedDate(l.column)
 	var dates []int
 	for i, part := range l.parts {
-		isDate := (part == dayPart || part == wholeTimes) && (named == noColumn || i == named)
+		isDate := part.hasDate() && (named == noColumn || i == named)
 		completesClock := l.parts[l.column] == clockPart
 		contradictsTimes := l.parts[l.column] == wholeTimes && i == named && l.stated.timeColumn == noColumn
-		if isDate && (completesClock || contradictsTimes) && len(dates) < maxOffers {
+		if isDate && (completesClock || contradictsTimes) {
 			dates = append(dates, i)
 		}
 	}
@@ -147,7 +152,7 @@ func (l *layout) chooseDateColumn(first *textfile.Row) error {
 			answers = append(answers, stating(column, "time"))
 		}
 	}
-	for _, column := range dates {
+	for _, column := range dates[:min(len(dates), maxOffers)] {
 		answers = append(answers, stating(l.column, "time")+stating(column, "date"))
 	}
 	if l.dateColumn = dates[0]; len(answers) == 1 {
@@ -164,8 +169,7 @@ func (l *layout) findNamedDate(clock int) int {
 		})
 	}
 	for i, part := range l.parts {
-		isDate := i != clock && (part == dayPart || part == wholeTimes)
-		if isDate && hasKeyword(l.name(clock), []string{"time"}) && slices.Equal(subject(i), subject(clock)) {
+		if i != clock && part.hasDate() && hasKeyword(l.name(clock), []string{"time"}) && slices.Equal(subject(i), subject(clock)) {
 			return i
 		}
 	}

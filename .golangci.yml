@@ -185,25 +185,26 @@ linters:
       rules:
         # The order of imports: a directory may be imported only by itself and by those after it, which its rule lists.
         # A new directory needs a rule, and its name in each rule above that one.
-        order-sys: { deny: [{ pkg: spillway/internal/sys }], files: [&internal "**/internal/**", "!$test", "!**/internal/{sys,secret,stack,input,envelope,profile,broker,event,postgres,result,settings,validate,upgrade,lifecycle,observe,fault,traffic,sut,analysis,drill,report,run,console,loader,draft,doctor,experiment,cli}/**"] }
-        order-secret: { deny: [{ pkg: spillway/internal/secret }], files: [*internal, "!$test", "!**/internal/{secret,stack,input,envelope,profile,broker,event,postgres,result,settings,validate,upgrade,lifecycle,observe,fault,traffic,sut,analysis,drill,report,run,console,loader,draft,doctor,experiment,cli}/**"] }
-        order-stack: { deny: [{ pkg: spillway/internal/stack }], files: [*internal, "!$test", "!**/internal/{stack,input,envelope,profile,broker,event,postgres,result,settings,validate,upgrade,lifecycle,observe,fault,traffic,sut,analysis,drill,report,run,console,loader,draft,doctor,experiment,cli}/**"] }
-        order-input: { deny: [{ pkg: spillway/internal/input }], files: [*internal, "!$test", "!**/internal/{input,envelope,profile,broker,event,postgres,result,settings,validate,upgrade,lifecycle,observe,fault,traffic,sut,analysis,drill,report,run,console,loader,draft,doctor,experiment,cli}/**"] }
-        order-envelope: { deny: [{ pkg: spillway/internal/envelope }], files: [*internal, "!$test", "!**/internal/{envelope,profile,broker,event,postgres,result,settings,validate,upgrade,lifecycle,observe,fault,traffic,sut,analysis,drill,report,run,console,loader,draft,doctor,experiment,cli}/**"] }
-        order-profile: { deny: [{ pkg: spillway/internal/profile }], files: [*internal, "!$test", "!**/internal/{profile,broker,event,postgres,result,settings,validate,upgrade,lifecycle,observe,fault,traffic,sut,analysis,drill,report,run,console,loader,draft,doctor,experiment,cli}/**"] }
-        order-broker: { deny: [{ pkg: spillway/internal/broker }], files: [*internal, "!$test", "!**/internal/{broker,event,postgres,result,settings,validate,upgrade,lifecycle,observe,fault,traffic,sut,analysis,drill,report,run,console,loader,draft,doctor,experiment,cli}/**"] }
-        order-event: { deny: [{ pkg: spillway/internal/event }], files: [*internal, "!$test", "!**/internal/{event,postgres,result,settings,validate,upgrade,lifecycle,observe,fault,traffic,sut,analysis,drill,report,run,console,loader,draft,doctor,experiment,cli}/**"] }
-        order-postgres: { deny: [{ pkg: spillway/internal/postgres }], files: [*internal, "!$test", "!**/internal/{postgres,result,settings,validate,upgrade,lifecycle,observe,fault,traffic,sut,analysis,drill,report,run,console,loader,draft,doctor,experiment,cli}/**"] }
-        order-result: { deny: [{ pkg: spillway/internal/result }], files: [*internal, "!$test", "!**/internal/{result,settings,validate,upgrade,lifecycle,observe,fault,traffic,sut,analysis,drill,report,run,console,loader,draft,doctor,experiment,cli}/**"] }
-        order-settings: { deny: [{ pkg: spillway/internal/settings }], files: [*internal, "!$test", "!**/internal/{settings,validate,upgrade,lifecycle,observe,fault,traffic,sut,analysis,drill,report,run,console,loader,draft,doctor,experiment,cli}/**"] }
-        order-validate: { deny: [{ pkg: spillway/internal/validate }], files: [*internal, "!$test", "!**/internal/{validate,upgrade,lifecycle,observe,fault,traffic,sut,analysis,drill,report,run,console,loader,draft,doctor,experiment,cli}/**"] }
-        order-upgrade: { deny: [{ pkg: spillway/internal/upgrade$ }], files: [*internal, "!$test", "!**/internal/{upgrade,lifecycle,observe,fault,traffic,sut,analysis,drill,report,run,console,loader,draft,doctor,experiment,cli}/**"] }
-        order-lifecycle: { deny: [{ pkg: spillway/internal/lifecycle }], files: [*internal, "!$test", "!**/internal/{lifecycle,observe,fault,traffic,sut,analysis,drill,report,run,console,loader,draft,doctor,experiment,cli}/**"] }
-        order-observe: { deny: [{ pkg: spillway/internal/observe }], files: [*internal, "!$test", "!**/internal/{observe,fault,traffic,sut,analysis,drill,report,run,console,loader,draft,doctor,experiment,cli}/**"] }
-        order-fault: { deny: [{ pkg: spillway/internal/fault }], files: [*internal, "!$test", "!**/internal/{fault,traffic,sut,analysis,drill,report,run,console,loader,draft,doctor,experiment,cli}/**"] }
-        order-traffic: { deny: [{ pkg: spillway/internal/traffic }], files: [*internal, "!$test", "!**/internal/{traffic,sut,analysis,drill,report,run,console,loader,draft,doctor,experiment,cli}/**"] }
-        order-sut: { deny: [{ pkg: spillway/internal/sut }], files: [*internal, "!$test", "!**/internal/{sut,analysis,drill,report,run,console,loader,draft,doctor,experiment,cli}/**"] }
-        order-analysis: { deny: [{ pkg: spillway/internal/analysis }], files: [*internal, "!$test", "!**/internal/{analysis,drill,report,run,console,loader,draft,doctor,experiment,cli}/**"] }
+        order-sys: { deny: [{ pkg: spillway/internal/sys }], files: [&internal "**/internal/**", "!$test", "!**/internal/{sys,secret,stack,input,envelope,profile,broker,event,postgres,result,settings,validate,upgrade,lifecycle,observe,fault,traffic,sut,model,analysis,drill,report,run,console,loader,draft,doctor,experiment,cli}/**"] }
+        order-secret: { deny: [{ pkg: spillway/internal/secret }], files: [*internal, "!$test", "!**/internal/{secret,stack,input,envelope,profile,broker,event,postgres,result,settings,validate,upgrade,lifecycle,observe,fault,traffic,sut,model,analysis,drill,report,run,console,loader,draft,doctor,experiment,cli}/**"] }
+        order-stack: { deny: [{ pkg: spillway/internal/stack }], files: [*internal, "!$test", "!**/internal/{stack,input,envelope,profile,broker,event,postgres,result,settings,validate,upgrade,lifecycle,observe,fault,traffic,sut,model,analysis,drill,report,run,console,loader,draft,doctor,experiment,cli}/**"] }
+        order-input: { deny: [{ pkg: spillway/internal/input }], files: [*internal, "!$test", "!**/internal/{input,envelope,profile,broker,event,postgres,result,settings,validate,upgrade,lifecycle,observe,fault,traffic,sut,model,analysis,drill,report,run,console,loader,draft,doctor,experiment,cli}/**"] }
+        order-envelope: { deny: [{ pkg: spillway/internal/envelope }], files: [*internal, "!$test", "!**/internal/{envelope,profile,broker,event,postgres,result,settings,validate,upgrade,lifecycle,observe,fault,traffic,sut,model,analysis,drill,report,run,console,loader,draft,doctor,experiment,cli}/**"] }
+        order-profile: { deny: [{ pkg: spillway/internal/profile }], files: [*internal, "!$test", "!**/internal/{profile,broker,event,postgres,result,settings,validate,upgrade,lifecycle,observe,fault,traffic,sut,model,analysis,drill,report,run,console,loader,draft,doctor,experiment,cli}/**"] }
+        order-broker: { deny: [{ pkg: spillway/internal/broker }], files: [*internal, "!$test", "!**/internal/{broker,event,postgres,result,settings,validate,upgrade,lifecycle,observe,fault,traffic,sut,model,analysis,drill,report,run,console,loader,draft,doctor,experiment,cli}/**"] }
+        order-event: { deny: [{ pkg: spillway/internal/event }], files: [*internal, "!$test", "!**/internal/{event,postgres,result,settings,validate,upgrade,lifecycle,observe,fault,traffic,sut,model,analysis,drill,report,run,console,loader,draft,doctor,experiment,cli}/**"] }
+        order-postgres: { deny: [{ pkg: spillway/internal/postgres }], files: [*internal, "!$test", "!**/internal/{postgres,result,settings,validate,upgrade,lifecycle,observe,fault,traffic,sut,model,analysis,drill,report,run,console,loader,draft,doctor,experiment,cli}/**"] }
+        order-result: { deny: [{ pkg: spillway/internal/result }], files: [*internal, "!$test", "!**/internal/{result,settings,validate,upgrade,lifecycle,observe,fault,traffic,sut,model,analysis,drill,report,run,console,loader,draft,doctor,experiment,cli}/**"] }
+        order-settings: { deny: [{ pkg: spillway/internal/settings }], files: [*internal, "!$test", "!**/internal/{settings,validate,upgrade,lifecycle,observe,fault,traffic,sut,model,analysis,drill,report,run,console,loader,draft,doctor,experiment,cli}/**"] }
+        order-validate: { deny: [{ pkg: spillway/internal/validate }], files: [*internal, "!$test", "!**/internal/{validate,upgrade,lifecycle,observe,fault,traffic,sut,model,analysis,drill,report,run,console,loader,draft,doctor,experiment,cli}/**"] }
+        order-upgrade: { deny: [{ pkg: spillway/internal/upgrade$ }], files: [*internal, "!$test", "!**/internal/{upgrade,lifecycle,observe,fault,traffic,sut,model,analysis,drill,report,run,console,loader,draft,doctor,experiment,cli}/**"] }
+        order-lifecycle: { deny: [{ pkg: spillway/internal/lifecycle }], files: [*internal, "!$test", "!**/internal/{lifecycle,observe,fault,traffic,sut,model,analysis,drill,report,run,console,loader,draft,doctor,experiment,cli}/**"] }
+        order-observe: { deny: [{ pkg: spillway/internal/observe }], files: [*internal, "!$test", "!**/internal/{observe,fault,traffic,sut,model,analysis,drill,report,run,console,loader,draft,doctor,experiment,cli}/**"] }
+        order-fault: { deny: [{ pkg: spillway/internal/fault }], files: [*internal, "!$test", "!**/internal/{fault,traffic,sut,model,analysis,drill,report,run,console,loader,draft,doctor,experiment,cli}/**"] }
+        order-traffic: { deny: [{ pkg: spillway/internal/traffic }], files: [*internal, "!$test", "!**/internal/{traffic,sut,model,analysis,drill,report,run,console,loader,draft,doctor,experiment,cli}/**"] }
+        order-sut: { deny: [{ pkg: spillway/internal/sut }], files: [*internal, "!$test", "!**/internal/{sut,model,analysis,drill,report,run,console,loader,draft,doctor,experiment,cli}/**"] }
+        order-model: { deny: [{ pkg: spillway/internal/model }], files: [*internal, "!$test", "!**/internal/{model,analysis,drill,report,run,console,loader,draft,doctor,experiment,cli}/**"] }
+        order-analysis: { deny: [{ pkg: spillway/internal/analysis }], files: [*internal, "!$test", "!**/internal/{model,analysis,drill,report,run,console,loader,draft,doctor,experiment,cli}/**"] }
         order-drill: { deny: [{ pkg: spillway/internal/drill }], files: [*internal, "!$test", "!**/internal/{drill,report,run,console,loader,draft,doctor,experiment,cli}/**"] }
         order-report: { deny: [{ pkg: spillway/internal/report }], files: [*internal, "!$test", "!**/internal/{report,run,console,loader,draft,doctor,experiment,cli}/**"] }
         order-run: { deny: [{ pkg: spillway/internal/run }], files: [*internal, "!$test", "!**/internal/{run,console,loader,draft,doctor,experiment,cli}/**"] }
@@ -262,7 +263,7 @@ linters:
             - github.com/HdrHistogram/hdrhistogram-go$
             - github.com/aclements/go-moremath/stats$
             - spillway/internal/analysis
-            - spillway/internal/broker/ackbatch$
+            - spillway/internal/model
             - spillway/internal/broker/topology$
             - spillway/internal/sys/fspath$
             - spillway/internal/sys/interrupt$
@@ -283,6 +284,27 @@ linters:
             - spillway/internal/validate/trial$
             - spillway/internal/validate/values$
             - spillway/loadgen/arrival$
+            - spillway/workers/
+        model-only-predicts: # of analysis, it has only the packages that import none of the others
+          list-mode: strict
+          files: ["**/internal/model/**", "!$test"]
+          allow:
+            - $gostd
+            - github.com/HdrHistogram/hdrhistogram-go$
+            - golang.org/x/sync/errgroup$
+            - spillway/internal/analysis/format$
+            - spillway/internal/analysis/stats$
+            - spillway/internal/analysis/unfinished$
+            - spillway/internal/broker/ackbatch$
+            - spillway/internal/broker/topology$
+            - spillway/internal/model
+            - spillway/internal/observe/latency$
+            - spillway/internal/observe/storm$
+            - spillway/internal/profile$
+            - spillway/internal/result$
+            - spillway/internal/result/describe$
+            - spillway/internal/settings$
+            - spillway/loadgen/
             - spillway/workers/
         observe-only-records:
           list-mode: lax
@@ -345,7 +367,7 @@ linters:
         standard-library-only:
           list-mode: strict
           files:
-            - "**/internal/{analysis/plan/queueing,broker/rabbit/frame,broker/topology,envelope,secret,sys/sparse,upgrade/retired}/*.go"
+            - "**/internal/{model/queueing,broker/rabbit/frame,broker/topology,envelope,secret,sys/sparse,upgrade/retired}/*.go"
             - "**/loadgen/random/*.go"
             - "**/workers/{breaker,retry,scale}/*.go"
             - "**/tools/lab/tap/*.go" # the independent observer of make lab STUDY=calibrate
@@ -355,6 +377,8 @@ linters:
           list-mode: lax
           files:
             - "**/internal/analysis/**"
+            - "!**/internal/analysis/plan/**"
+            - "**/internal/model/sim/*.go"
             - "**/internal/postgres/migration/*.go"
           deny:
             - { pkg: sync, desc: first remove the package from -race=false in tools/test.sh }

@@ -87,11 +87,12 @@ racing_tests() {
 		tests -p=3 "$@"
 		return
 	fi
-	# Many tests wait for plans, verdicts or migrations, which compute in one goroutine. For those, the flags replace the Makefile's.
+	# Many tests wait for simulations, verdicts or migrations, which compute in one goroutine. For those, the flags replace the Makefile's.
 	# Go 1.27 would compile them with allocators that do not inform the race detector, which then reports reused memory.
 	# What the tests build themselves keeps the default, and so the build cache.
 	CGO_ENABLED=1 GOEXPERIMENT=nosizespecializedmalloc tests -p=3 -race -exec='env -u GOEXPERIMENT' \
-		-gcflags=spillway/internal/{analysis/...,validate/...,postgres/migration}='-race=false -dwarf=false' "$@"
+		-gcflags=spillway/internal/{analysis/...,model/sim,validate/...,postgres/migration}='-race=false -dwarf=false' \
+		-gcflags=spillway/internal/analysis/plan/...=-dwarf=false "$@"
 }
 
 # program_tests is tests for internal/e2e. They run the binary, which has no race detector and keeps the default GOGC.
@@ -140,8 +141,8 @@ run_sample() {
 }
 
 # These packages start no goroutine, and mostly compute. The race detector would find nothing, and make their tests ten times slower.
-# The exception is e2e/generated, whose reader of commits has the race detector in its own tests.
-computing='^spillway/(internal/(analysis|cli|profile|input/recording|report/(document|[a-z]+doc)|observe/ledger/simulation|e2e/generated)|docs|profiles|tools/lab/(growth|serviceplans|simulated))(/|$)'
+# The exceptions are the planner and the reader of commits of e2e/generated, which have it in experiment/planrun and observe.
+computing='^spillway/(internal/(analysis|cli|model|profile|input/recording|report/(document|[a-z]+doc)|observe/ledger/simulation|e2e/generated)|docs|profiles|tools/lab/(growth|serviceplans|simulated))(/|$)'
 
 compute() {
 	local code=0

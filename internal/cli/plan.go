@@ -12,11 +12,11 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
-	"spillway/internal/analysis/plan"
 	"spillway/internal/analysis/plan/userservice"
 	"spillway/internal/experiment"
 	"spillway/internal/experiment/planrun"
 	"spillway/internal/loader"
+	"spillway/internal/model"
 	"spillway/internal/profile"
 	"spillway/internal/report"
 	"spillway/internal/report/deploy"
@@ -145,7 +145,7 @@ func (f *planFlags) addFlags(cmd *cobra.Command, getenv func(string) string) {
 	flags.IntVar(&f.maxConnections, "max-connections", 0, "database connections that all instances of your service may open")
 	flags.StringVarP(&f.size, "size", "s", "", "body `size`, such as 2KB (default: that of the first run)")
 	durationVar(flags, &f.outage, "outage", 0, "length of an outage to plan for, such as 10m")
-	flags.StringVar(&f.outageOf, "outage-of", plan.OfDatabase,
+	flags.StringVar(&f.outageOf, "outage-of", model.OfDatabase,
 		"`what` is down in the --outage: database, or dependency for the API that the handlers call")
 	flags.StringVar(&f.outageClass, "outage-class", "", "the only message `class` whose dependency is down in the --outage")
 	flags.StringVar(&f.outageCalls, "outage-calls", "", "`fail|hang`: whether calls to the dependency fail at once in the --outage, or hang until their timeout")
@@ -157,7 +157,7 @@ func (f *planFlags) addFlags(cmd *cobra.Command, getenv func(string) string) {
 	flags.StringVar(&f.memory, "memory", "", "memory that a broker may use before its alarm, as a `size` such as 4GB")
 	flags.Float64SliceVar(&f.day, "day", nil, "daily load curve, as comma-separated `fractions` of --rate for equal intervals")
 	flags.Int64Var(&f.backlog, "backlog", 0, "number of queued messages to drain; --rate is then the load that still arrives")
-	durationVar(flags, &f.within, "within", 0, "target drain time for --backlog, or for an --outage in varying traffic, such as 15m")
+	durationVar(flags, &f.within, "within", 0, "target drain time for --backlog, or else for the --outage, such as 15m")
 	flags.BoolVar(&f.verify, "verify", false, "run the recommended settings and compare predicted with measured values")
 	durationVar(flags, &f.verifyFor, "verify-for", 0, "length of the --verify run, after any outage (default 30s, longer at low rates)")
 	acceptSuffixes(flags, profile.Rate, "rate", "peak")

@@ -14,6 +14,7 @@ import (
 
 	"spillway/internal/analysis/plan"
 	"spillway/internal/loader"
+	"spillway/internal/model"
 	"spillway/internal/profile"
 	"spillway/internal/report/document"
 	"spillway/internal/report/plandoc"
@@ -152,7 +153,7 @@ func TestPlan_lineToCopyGivesThePlannedSettings(t *testing.T) {
 			planned := must.Get(loader.Read(saved.file, slices.Concat(sets, saved.Sets())))(t)
 			copied := must.Get(loader.Read(saved.file, slices.Concat(conditions, saved.AllSets())))(t)
 			if !bytes.Equal(profile.Marshal(copied), profile.Marshal(planned)) {
-				t.Errorf("after %q, the line %q lacks %q", sets, saved.AllSets(), plan.DifferingKeys(planned, copied))
+				t.Errorf("after %q, the line %q lacks %q", sets, saved.AllSets(), model.DifferingKeys(planned, copied))
 			}
 
 			// The settings that are shown as changes are exactly those that change the user's profile.

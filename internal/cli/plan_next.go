@@ -10,12 +10,12 @@ import (
 	"spillway/internal/analysis/compare"
 	"spillway/internal/analysis/format"
 	"spillway/internal/analysis/plan"
-	"spillway/internal/analysis/plan/builtin"
 	"spillway/internal/analysis/plan/userservice"
 	"spillway/internal/analysis/series"
 	"spillway/internal/experiment"
 	"spillway/internal/experiment/planrun"
 	"spillway/internal/loader"
+	"spillway/internal/model/workermodel"
 	"spillway/internal/profile"
 	"spillway/internal/result"
 	"spillway/internal/secret"
@@ -47,7 +47,7 @@ func (f *planFlags) commandLines(pl *planrun.Planner) (forPlan, forRun commandLi
 	}
 	forPlan = forPlan.withoutSets(pl.MeasuredKeys()...)
 	if pl.HasOutageFault { // the plan's own run had no fault
-		outage := builtin.FaultItem(&pl.Request, 0, min(time.Second, pl.Base.Profile.Load.Duration))
+		outage := workermodel.FaultItem(&pl.Request.Scenario, 0, min(time.Second, pl.Base.Profile.Load.Duration))
 		forPlan = forPlan.withSets("faults=[" + outage + "]")
 	}
 	return forPlan, forRun

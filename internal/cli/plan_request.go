@@ -10,6 +10,7 @@ import (
 
 	"spillway/internal/analysis/plan"
 	"spillway/internal/experiment/planrun"
+	"spillway/internal/model"
 	"spillway/internal/profile"
 	"spillway/internal/result"
 	"spillway/internal/result/exit"
@@ -30,7 +31,7 @@ func (f *planFlags) readRequest() (*plan.Request, error) {
 func (f *planFlags) parseRequest() (*plan.Request, error) {
 	describesCalls := f.outageClass != "" || f.outageCalls != ""
 	if describesCalls && !f.isTyped("outage-of") && !slices.Contains(f.takenKeys, "outage-of") {
-		f.outageOf = plan.OfDependency
+		f.outageOf = model.OfDependency
 	}
 	req := &plan.Request{
 		Rate: f.rate, Outage: f.outage, OutageOf: f.outageOf, Stacks: f.brokers, Queues: f.queues, Day: f.day, Backlog: f.backlog, Within: f.within,
@@ -57,14 +58,14 @@ func (f *planFlags) parseRequest() (*plan.Request, error) {
 
 func (f *planFlags) checkOutage() error {
 	switch describesCalls := f.outageClass != "" || f.outageCalls != ""; {
-	case f.outageOf != plan.OfDatabase && f.outageOf != plan.OfDependency:
+	case f.outageOf != model.OfDatabase && f.outageOf != model.OfDependency:
 		return fmt.Errorf("%w: --outage-of %q: want %s or %s; for an API that fails or hangs, give --outage-calls fail or --outage-calls hang instead",
-			exit.ErrUsage, f.outageOf, plan.OfDatabase, plan.OfDependency)
+			exit.ErrUsage, f.outageOf, model.OfDatabase, model.OfDependency)
 	case !slices.Contains([]string{"", profile.CallsFail, profile.CallsHang}, f.outageCalls):
 		return fmt.Errorf("%w: --outage-calls %q: want %s or %s", exit.ErrUsage, f.outageCalls, profile.CallsFail, profile.CallsHang)
-	case describesCalls && f.outageOf == plan.OfDatabase:
+	case describesCalls && f.outageOf == model.OfDatabase:
 		return fmt.Errorf("%w: --outage-class and --outage-calls describe an outage of the dependency; remove --outage-of database", exit.ErrUsage)
-	case f.outageOf == plan.OfDependency && f.outage == 0:
+	case f.outageOf == model.OfDependency && f.outage == 0:
 		return fmt.Errorf("%w: --outage-of, --outage-class and --outage-calls need the length of the outage, such as --outage 10m", exit.ErrUsage)
 	default:
 		return nil

@@ -8,9 +8,9 @@ import (
 	"strconv"
 	"strings"
 
-	"spillway/internal/analysis/plan"
 	"spillway/internal/experiment/planrun"
 	"spillway/internal/loader"
+	"spillway/internal/model"
 	"spillway/internal/profile"
 	"spillway/internal/result"
 	"spillway/internal/result/exit"
@@ -113,7 +113,7 @@ func (f *planFlags) takeOutage() {
 	if !f.isTyped("outage-class", "outage-calls") {
 		takeKey(f, "outage-of", &f.outageOf, s.OutageOf)
 	}
-	if !f.isTyped("outage-of") || f.outageOf != plan.OfDatabase {
+	if !f.isTyped("outage-of") || f.outageOf != model.OfDatabase {
 		takeText(f, "outage-class", &f.outageClass, s.OutageClass)
 		takeKey(f, "outage-calls", &f.outageCalls, s.OutageCalls)
 	}

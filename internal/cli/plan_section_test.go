@@ -15,6 +15,7 @@ import (
 
 	"spillway/internal/analysis/plan"
 	"spillway/internal/loader"
+	"spillway/internal/model"
 	"spillway/internal/profile"
 	"spillway/internal/report/plandoc"
 	"spillway/internal/result"
@@ -48,7 +49,7 @@ func TestPlanSection_holdsTheQuestion(t *testing.T) {
 	answer, _, _ := planFrom(t, section, "--slo", "news.drain<3s", "--set", "load.classes.news.backlog=1k")
 
 	asked := answer.Asked
-	if asked.RatePerSecond != 5 || asked.OutageSeconds != 60 || asked.OutageOf != plan.OfDependency || asked.Campaigns[0].Messages != 1000 {
+	if asked.RatePerSecond != 5 || asked.OutageSeconds != 60 || asked.OutageOf != model.OfDependency || asked.Campaigns[0].Messages != 1000 {
 		t.Errorf("the question is %+v", asked)
 	}
 	if got := objectivesOf(answer); got != "reset.age<1h news.drain<3s" {

@@ -5,10 +5,10 @@ import (
 	"slices"
 
 	"spillway/internal/analysis/compare"
-	"spillway/internal/analysis/plan/builtin"
 	"spillway/internal/analysis/search"
 	"spillway/internal/analysis/series"
 	"spillway/internal/loader"
+	"spillway/internal/model"
 	"spillway/internal/profile"
 	"spillway/internal/result"
 )
@@ -39,7 +39,7 @@ func suggestAfterSearch(s *search.Series, typed commandLine, f *searchFlags, com
 		twice := new(search.Search).Clamp(2 * low) // only rounded, since --max-rate does not limit a plan
 		args := []string{"plan", "--from", s.Dir, "--rate", plainNumber(twice)}
 		for _, slo := range s.SLOs {
-			if builtin.Predicts(slo.Path) { // a plan refuses the others
+			if model.Predicts(slo.Path) { // a plan refuses the others
 				args = append(args, "--slo", profile.WithShortNames(slo.Text))
 			}
 		}

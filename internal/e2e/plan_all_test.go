@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"spillway/internal/analysis/plan"
+	"spillway/internal/model"
 	"spillway/internal/testutil/must"
 	"spillway/internal/upgrade"
 )
@@ -26,7 +27,7 @@ func TestPlan_measuresAProfile(t *testing.T) {
 	must.Do(t, os.WriteFile(late, []byte(script), 0o644))
 	args = append(args, set("service.command=[sh, "+late+", "+filepath.Join(filepath.Dir(args[1]), "service")+"]")...)
 	c := sharedServers(t).call(slices.Concat([]string{"plan", args[1]}, args[slices.Index(args, "--set"):], busy,
-		[]string{"--rate", "1", "--peak", "2", "--peak-for", "1h", "--slo", plan.OldestPath + "<15m", "--json", "-o", out})...)
+		[]string{"--rate", "1", "--peak", "2", "--peak-for", "1h", "--slo", model.OldestPath + "<15m", "--json", "-o", out})...)
 	c.env = append(c.env, "TMPDIR="+t.TempDir()) // for a machine lock of its own
 	c.timeout = 12 * time.Minute                 // on a noisy machine, each of its runs may take two minutes
 	end := spillway(t, c)

@@ -16,6 +16,7 @@ import (
 	"spillway/internal/analysis/plan"
 	"spillway/internal/analysis/search"
 	"spillway/internal/analysis/series"
+	"spillway/internal/model"
 	"spillway/internal/report"
 	"spillway/internal/result"
 	"spillway/internal/testutil/golden"
@@ -108,12 +109,12 @@ func planAnswer() *plan.Plan {
 	x := result.Number
 	return &plan.Plan{
 		Command: "plan", Met: true, Asked: plan.Asked{RatePerSecond: 200, Backlog: 180000, WithinSeconds: 600}, Next: []series.Next{{Command: hostile}}, Notes: []string{hostile},
-		Simulated:  plan.Figures{DrainSeconds: x(500)},
+		Simulated:  model.Figures{DrainSeconds: x(500)},
 		Settings:   []plan.Setting{{Path: "service.count", Value: "2", Reason: hostile}},
 		Objectives: []result.ThresholdOutcome{{Expression: "latency_seconds.sojourn.p99<1s", Observed: x(0.2), OK: true}},
 		Certainty:  plan.Certainty{Level: plan.Poor, Reasons: []string{hostile}, Ignored: []string{"workers.limit"}, Hardware: hostile},
 		Drain:      []plan.DrainRow{{Workers: 1, RatePerSecond: 150, Measured: true}, {Workers: 2, Seconds: x(500), RatePerSecond: 560}},
-		Instances:  []plan.InstanceRow{{Count: 1, RatePerSecond: 150, Saturated: true}, {Count: 2, RatePerSecond: 280}},
+		Instances:  []model.InstanceRow{{Count: 1, RatePerSecond: 150, Saturated: true}, {Count: 2, RatePerSecond: 280}},
 		Verification: &plan.Verification{Directory: "a/01", Run: "200 msg/s", Met: true, Bottleneck: hostile, Rows: []plan.Comparison{
 			{Name: "sojourn p99", Path: "latency_seconds.sojourn.p99", Predicted: x(0.22), Measured: x(0.2)}, {Name: "recovery", Predicted: x(3)},
 		}},

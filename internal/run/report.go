@@ -12,8 +12,8 @@ import (
 	"time"
 
 	"spillway/internal/analysis/advice"
-	"spillway/internal/analysis/plan"
 	"spillway/internal/event"
+	"spillway/internal/model"
 	"spillway/internal/profile"
 	"spillway/internal/report/rundoc"
 	"spillway/internal/result"
@@ -217,7 +217,7 @@ func (r *run) advise(ctx context.Context, res *result.Result) {
 		return
 	}
 
-	advice.Give(ctx, plan.Run{Result: res, Profile: r.Profile}, r.opts.Simulate)
+	advice.Give(ctx, model.Run{Result: res, Profile: r.Profile}, r.opts.Simulate)
 	if res.Advice == nil {
 		return
 	}

@@ -15,10 +15,10 @@ import (
 	"time"
 	"weak"
 
-	"spillway/internal/analysis/plan"
 	"spillway/internal/broker/drivers"
 	"spillway/internal/broker/rabbit/rabbittest"
 	"spillway/internal/event"
+	"spillway/internal/model"
 	"spillway/internal/postgres/postgrestest"
 	"spillway/internal/profile"
 	"spillway/internal/result"
@@ -80,7 +80,7 @@ func TestRun_savesItsResultBeforeTheSimulation(t *testing.T) {
 		profile.Set{Path: "expect.busy_machine", Value: "true"}, profile.Set{Path: "thresholds", Value: "[messages.offered<1]"},
 		profile.Set{Path: "topology.tiers", Value: "[5s]"}, profile.Set{Path: "topology.jitter", Value: "false"})
 	var before *result.Result
-	crash := func(run plan.Run) *result.Advice {
+	crash := func(run model.Run) *result.Advice {
 		before, _ = upgrade.ReadResult(run.Result.Dir) // nil fails below
 		panic("no queue")
 	}

@@ -8,12 +8,6 @@ import (
 	"spillway/internal/sys/child"
 )
 
-// The caps on the heaps of the brokers, which let several share a small machine. compose.yml has the same.
-const (
-	KafkaHeapMiB = 512
-	NATSHeapMiB  = 256
-)
-
 // javaSpec returns the spec of a Java server with a maximum heap such as "256m". It uses IPv4, like
 // the rest of the stack, and writes no performance data file that other users could read.
 func (b *base) javaSpec(heap string, arguments ...string) child.Program {

@@ -9,6 +9,7 @@ import (
 	"github.com/nats-io/nats.go"
 	streams "github.com/nats-io/nats.go/jetstream"
 
+	"spillway/internal/profile"
 	"spillway/internal/sys/child"
 )
 
@@ -91,7 +92,7 @@ func (j *jetstream) cluster() string {
 func (j *jetstream) listen() string { return "127.0.0.1:" + strconv.Itoa(j.ports[0]) }
 
 func (j *jetstream) spec() child.Program {
-	return j.command([]string{"GOMEMLIMIT=" + strconv.Itoa(NATSHeapMiB) + "MiB"}, j.programs["nats-server"], "--config", "nats.conf")
+	return j.command([]string{"GOMEMLIMIT=" + strconv.Itoa(profile.NATSHeapMiB) + "MiB"}, j.programs["nats-server"], "--config", "nats.conf")
 }
 
 func (j *jetstream) addresses(a *Addresses) {

@@ -7,6 +7,7 @@ import (
 	"strconv"
 	"strings"
 
+	"spillway/internal/profile"
 	"spillway/internal/sys/child"
 )
 
@@ -144,7 +145,7 @@ func (k *kafka) spec() child.Program {
 
 // programSpec returns the spec of a Kafka program, at log level INFO: by default it logs only errors.
 func (k *kafka) programSpec(program ...string) child.Program {
-	return k.javaSpec(strconv.Itoa(KafkaHeapMiB)+"m", append([]string{"-Dlog4j2.level=INFO"}, program...)...)
+	return k.javaSpec(strconv.Itoa(profile.KafkaHeapMiB)+"m", append([]string{"-Dlog4j2.level=INFO"}, program...)...)
 }
 
 func (k *kafka) addresses(a *Addresses) {

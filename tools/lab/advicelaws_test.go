@@ -6,8 +6,8 @@ import (
 	"fmt"
 	"testing"
 
-	"spillway/internal/analysis/plan"
 	"spillway/internal/analysis/plan/builtin"
+	"spillway/internal/model"
 	"spillway/internal/profile"
 	"spillway/internal/report/plantest"
 	"spillway/internal/result"
@@ -26,7 +26,7 @@ func TestAdviceLaws(t *testing.T) {
 		p := must.Get(drawn.profile())(t)
 		before := plantest.SimulatedRun(t, p).Result
 		thresholds := fmt.Sprintf(`thresholds=["p99<%.3fs", "p50<%.3fs"]`, 0.7*before.Latency.Sojourn.P99, 1.5*before.Latency.Sojourn.P50)
-		run := plantest.SimulatedRun(t, must.Get(plan.WithSets(p, []string{thresholds}))(t))
+		run := plantest.SimulatedRun(t, must.Get(model.WithSets(p, []string{thresholds}))(t))
 
 		advice := builtin.Advise(run)
 		if advice.Change == nil {
@@ -40,10 +40,10 @@ func TestAdviceLaws(t *testing.T) {
 				continue
 			}
 
-			changed := must.Get(plan.WithSets(run.Profile, change.Set))(t)
+			changed := must.Get(model.WithSets(run.Profile, change.Set))(t)
 			after := plantest.SimulatedRun(t, changed).Result
 			t.Logf("%s: %s", drawn.description, change.Text)
-			if after.Verdict != result.Pass || changed.TotalHandlers() != change.Handlers || len(plan.DifferingKeys(changed, run.Profile)) == 0 {
+			if after.Verdict != result.Pass || changed.TotalHandlers() != change.Handlers || len(model.DifferingKeys(changed, run.Profile)) == 0 {
 				t.Errorf("%s: %q gives %d handlers and %+v", drawn.description, change.Set, changed.TotalHandlers(), after.Thresholds)
 			}
 		}

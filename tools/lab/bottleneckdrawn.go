@@ -10,8 +10,8 @@ import (
 	"slices"
 	"strings"
 
-	"spillway/internal/analysis/plan"
-	"spillway/internal/analysis/plan/builtin"
+	"spillway/internal/model"
+	"spillway/internal/model/workermodel"
 	"spillway/internal/profile"
 	"spillway/internal/result"
 	"spillway/internal/result/describe"
@@ -45,7 +45,7 @@ type drawnAdvice struct {
 
 // adviceDraws are the random profiles of one broker.
 type adviceDraws struct {
-	calibration *builtin.Calibration
+	calibration *workermodel.Calibration
 	untried     []setting
 	missing     []setting // each with its thresholds
 }
@@ -259,13 +259,13 @@ func withAmpleSettings(s setting) (setting, error) {
 
 // thresholdsBetween returns a limit on a p99 that only the ample settings meet, or nil. It prefers that of a class. If both
 // park nothing, it adds that as a threshold for the advice to keep.
-func thresholdsBetween(present, ample map[string]plan.Measure) []string {
-	parked, ampleParked := present[plan.ParkedPath].Value, ample[plan.ParkedPath].Value
+func thresholdsBetween(present, ample map[string]model.Measure) []string {
+	parked, ampleParked := present[model.ParkedPath].Value, ample[model.ParkedPath].Value
 	if ampleParked > parked {
 		return nil
 	}
 
-	for _, path := range []string{result.ClassPath("a", plan.P99Path), plan.P99Path} {
+	for _, path := range []string{result.ClassPath("a", model.P99Path), model.P99Path} {
 		slow, isSlowKnown := present[path]
 		fast, isFastKnown := ample[path]
 		if !isSlowKnown || !isFastKnown {
@@ -281,7 +281,7 @@ func thresholdsBetween(present, ample map[string]plan.Measure) []string {
 
 		thresholds := []string{fmt.Sprintf("%s<%.0fms", path, limitMilliseconds)}
 		if parked == 0 {
-			thresholds = append(thresholds, plan.ParkedPath+"==0")
+			thresholds = append(thresholds, model.ParkedPath+"==0")
 		}
 		return thresholds
 	}

@@ -7,7 +7,7 @@ import (
 	"strings"
 	"testing"
 
-	"spillway/internal/analysis/plan"
+	"spillway/internal/model"
 	"spillway/internal/profile"
 	"spillway/internal/result"
 	"spillway/internal/testutil/must"
@@ -50,15 +50,15 @@ func TestFollowedBy_changesTheSizeOfADrawnRound(t *testing.T) {
 
 func TestThresholdsBetween(t *testing.T) {
 	t.Parallel()
-	predicted := func(p99, parked float64) map[string]plan.Measure {
-		return map[string]plan.Measure{plan.P99Path: {Value: p99}, plan.ParkedPath: {Value: parked}}
+	predicted := func(p99, parked float64) map[string]model.Measure {
+		return map[string]model.Measure{model.P99Path: {Value: p99}, model.ParkedPath: {Value: parked}}
 	}
 	for name, tt := range map[string]struct {
-		present, ample map[string]plan.Measure
+		present, ample map[string]model.Measure
 		want           []string
 	}{
-		"far apart":               {predicted(3, 0), predicted(0.25, 0), []string{plan.P99Path + "<600ms", "messages.parked==0"}},
-		"both park":               {predicted(3, 4), predicted(0.25, 4), []string{plan.P99Path + "<600ms"}},
+		"far apart":               {predicted(3, 0), predicted(0.25, 0), []string{model.P99Path + "<600ms", "messages.parked==0"}},
+		"both park":               {predicted(3, 4), predicted(0.25, 4), []string{model.P99Path + "<600ms"}},
 		"too close":               {predicted(1.1, 0), predicted(0.25, 0), nil},
 		"fast because they park":  {predicted(3, 0), predicted(0.25, 9), nil},
 		"no prediction for ample": {predicted(3, 0), nil, nil},

@@ -8,9 +8,9 @@ import (
 	"slices"
 	"strings"
 
-	"spillway/internal/analysis/plan"
-	"spillway/internal/analysis/plan/builtin"
 	"spillway/internal/analysis/stats"
+	"spillway/internal/model"
+	"spillway/internal/model/workermodel"
 	"spillway/internal/result"
 	"spillway/tools/lab/evidence"
 	"spillway/tools/lab/runs"
@@ -85,8 +85,8 @@ func planPaths() (paths []string) {
 }
 
 // calibratePlans performs the runs that the predictions are based on.
-func calibratePlans(ctx context.Context, dir string, settings []setting) (*builtin.Calibration, error) {
-	var measured []plan.Run
+func calibratePlans(ctx context.Context, dir string, settings []setting) (*workermodel.Calibration, error) {
+	var measured []model.Run
 	for _, s := range settings {
 		p, err := s.profile()
 		if err != nil {
@@ -96,25 +96,25 @@ func calibratePlans(ctx context.Context, dir string, settings []setting) (*built
 		if err != nil {
 			return nil, err
 		}
-		measured = append(measured, plan.Run{Result: r, Profile: p})
+		measured = append(measured, model.Run{Result: r, Profile: p})
 	}
-	return builtin.Calibrate(measured)
+	return workermodel.Calibrate(measured)
 }
 
-func predict(all []setting, c *builtin.Calibration) error {
+func predict(all []setting, c *workermodel.Calibration) error {
 	for i := range all {
 		p, err := all[i].profile()
 		if err != nil {
 			return err
 		}
-		f, err := builtin.Predict(p, c, plan.FinalEvents)
+		f, err := workermodel.Predict(p, c, model.FinalEvents)
 		if err != nil {
 			return fmt.Errorf("%s: %w", all[i].name, err)
 		}
 		if len(f.Missing) > 0 {
 			return fmt.Errorf("%s: the model leaves out %s", all[i].name, strings.Join(f.Missing, ", "))
 		}
-		all[i].predicted = make(map[string]plan.Measure)
+		all[i].predicted = make(map[string]model.Measure)
 		for _, m := range f.Measures() {
 			all[i].predicted[m.Path] = m
 		}

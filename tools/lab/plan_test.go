@@ -6,8 +6,8 @@ import (
 	"strings"
 	"testing"
 
-	"spillway/internal/analysis/plan"
-	"spillway/internal/analysis/plan/builtin"
+	"spillway/internal/model"
+	"spillway/internal/model/workermodel"
 	"spillway/internal/result"
 	"spillway/internal/testutil/must"
 )
@@ -18,7 +18,7 @@ func TestEverySettingIsAProfileThatCanBePredicted(t *testing.T) {
 	r.Latency.Service = &result.Latency{Count: 3000, Min: 0.021, Mean: 0.023, P50: 0.0225, P90: 0.025, P95: 0.026, P99: 0.03, P999: 0.04, Max: 0.05}
 	r.Latency.Confirm = &result.Latency{Count: 3000, P50: 0.003}
 	p := must.Get(planCalibrations()[0].profile())(t)
-	c := must.Get(builtin.Calibrate([]plan.Run{{Result: r, Profile: p}}))(t)
+	c := must.Get(workermodel.Calibrate([]model.Run{{Result: r, Profile: p}}))(t)
 	all := planSettings()
 	if len(all) < 10 {
 		t.Fatalf("%d settings, want 10 at least", len(all))
@@ -33,9 +33,9 @@ func TestEverySettingIsAProfileThatCanBePredicted(t *testing.T) {
 
 // compared returns a setting with a predicted and a measured number; 0 is none.
 func compared(name, path string, predicted float64, measured ...float64) setting {
-	s := setting{name: name, description: "a", changes: []string{databaseOutage}, predicted: map[string]plan.Measure{}}
+	s := setting{name: name, description: "a", changes: []string{databaseOutage}, predicted: map[string]model.Measure{}}
 	if predicted != 0 {
-		s.predicted[path] = plan.Measure{Path: path, Value: predicted}
+		s.predicted[path] = model.Measure{Path: path, Value: predicted}
 	}
 	for _, x := range measured {
 		s.rounds = append(s.rounds, round{})

@@ -10,7 +10,7 @@ import (
 
 	"github.com/goccy/go-yaml"
 
-	"spillway/internal/analysis/plan"
+	"spillway/internal/model"
 	"spillway/internal/profile"
 	"spillway/internal/result"
 	"spillway/internal/testutil/must"
@@ -55,7 +55,7 @@ func TestDrawSettings_drawsEveryModelledKey(t *testing.T) {
 			if err != nil {
 				t.Fatalf("seed %d, %s: %v", seed, s.description, err)
 			}
-			if ignored := plan.IgnoredKeys(p, must.Get(drawnCalibrations(broker)[0].profile())(t)); len(ignored) > 0 {
+			if ignored := model.IgnoredKeys(p, must.Get(drawnCalibrations(broker)[0].profile())(t)); len(ignored) > 0 {
 				t.Fatalf("seed %d, %s: a prediction ignores %s", seed, s.description, ignored)
 			}
 			for _, change := range s.changes {
@@ -72,9 +72,9 @@ func TestDrawSettings_drawsEveryModelledKey(t *testing.T) {
 		}
 	}
 
-	inTransaction := must.Get(plan.WithSets(plan.DefaultProfile(), []string{"workers.service.in_transaction=true"}))(t)
+	inTransaction := must.Get(model.WithSets(model.DefaultProfile(), []string{"workers.service.in_transaction=true"}))(t)
 	for _, f := range profile.Fields() {
-		if plan.IsModelled(inTransaction, f.Path) && !drawn[f.Path] && !notDrawn.MatchString(f.Path) {
+		if model.IsModelled(inTransaction, f.Path) && !drawn[f.Path] && !notDrawn.MatchString(f.Path) {
 			t.Errorf("%s is modelled, but no random profile has it: draw it in plandraw.go", f.Path)
 		}
 	}
@@ -85,25 +85,25 @@ func TestDrawnTable_judgesEachFigureOfEachClass(t *testing.T) {
 	r := &result.Result{}
 	r.Latency.Sojourn = &result.Latency{Count: 1000, P99: 4}
 	r.Classes = map[string]*result.Class{"a": {Latency: result.ClassLatencies{Sojourn: &result.Latency{Count: 500, P99: 0.1}}}}
-	classP99 := result.ClassPath("a", plan.P99Path)
+	classP99 := result.ClassPath("a", model.P99Path)
 
 	for name, row := range map[string]struct {
 		path    string
-		measure plan.Measure
+		measure model.Measure
 		want    string
 	}{
-		"within a quarter":       {plan.P99Path, plan.Measure{Value: 3.1}, "| rabbitmq | 1 | 1 | 0 |"},
-		"beyond a quarter":       {plan.P99Path, plan.Measure{Value: 2.9}, "| rabbitmq | 1 | 0 | 0 |"},
-		"far too optimistic":     {plan.P99Path, plan.Measure{Value: 1.9}, "| rabbitmq | 1 | 0 | 1 |"},
-		"marked as uncertain":    {plan.P99Path, plan.Measure{Value: 1.9, Unsure: "chance"}, "| rabbitmq | 1 | 0 | 0 |"},
-		"a class within 0.1 s":   {classP99, plan.Measure{Value: 0.19}, "| rabbitmq | 1 | 1 | 0 |"},
-		"a class beyond 0.1 s":   {classP99, plan.Measure{Value: 0.21}, "| rabbitmq | 1 | 0 | 0 |"},
-		"five parked messages":   {plan.ParkedPath, plan.Measure{Value: 5}, "| rabbitmq | 1 | 1 | 0 |"},
-		"six parked messages":    {plan.ParkedPath, plan.Measure{Value: 6}, "| rabbitmq | 1 | 0 | 0 |"},
-		"a drain that never was": {plan.DrainPath, plan.Measure{Value: 1}, "| rabbitmq | 1 | 0 | 1 |"},
+		"within a quarter":       {model.P99Path, model.Measure{Value: 3.1}, "| rabbitmq | 1 | 1 | 0 |"},
+		"beyond a quarter":       {model.P99Path, model.Measure{Value: 2.9}, "| rabbitmq | 1 | 0 | 0 |"},
+		"far too optimistic":     {model.P99Path, model.Measure{Value: 1.9}, "| rabbitmq | 1 | 0 | 1 |"},
+		"marked as uncertain":    {model.P99Path, model.Measure{Value: 1.9, Unsure: "chance"}, "| rabbitmq | 1 | 0 | 0 |"},
+		"a class within 0.1 s":   {classP99, model.Measure{Value: 0.19}, "| rabbitmq | 1 | 1 | 0 |"},
+		"a class beyond 0.1 s":   {classP99, model.Measure{Value: 0.21}, "| rabbitmq | 1 | 0 | 0 |"},
+		"five parked messages":   {model.ParkedPath, model.Measure{Value: 5}, "| rabbitmq | 1 | 1 | 0 |"},
+		"six parked messages":    {model.ParkedPath, model.Measure{Value: 6}, "| rabbitmq | 1 | 0 | 0 |"},
+		"a drain that never was": {model.DrainPath, model.Measure{Value: 1}, "| rabbitmq | 1 | 0 | 1 |"},
 	} {
 		s := drawnCalibrations(profile.BrokerRabbitMQ)[0]
-		s.predicted = map[string]plan.Measure{plan.P99Path: {Value: 4}, classP99: {Value: 0.1}, plan.ParkedPath: {}}
+		s.predicted = map[string]model.Measure{model.P99Path: {Value: 4}, classP99: {Value: 0.1}, model.ParkedPath: {}}
 		s.predicted[row.path] = row.measure
 		var log strings.Builder
 		table := drawnSummary(1, []drawnStudy{compareAllDrawn(&log, []drawnRuns{{s, []*result.Result{r}}})})
@@ -136,7 +136,7 @@ func TestDrawnTable_judgesTheMedianButTheOptimismOfEachRun(t *testing.T) {
 			runs = append(runs, r)
 		}
 		s := drawnCalibrations(profile.BrokerRabbitMQ)[0]
-		s.predicted = map[string]plan.Measure{plan.P99Path: {Value: 4}, plan.ParkedPath: {}}
+		s.predicted = map[string]model.Measure{model.P99Path: {Value: 4}, model.ParkedPath: {}}
 
 		table := drawnSummary(1, []drawnStudy{compareAllDrawn(io.Discard, []drawnRuns{{s, runs}})})
 		if !strings.Contains(table, row.want) {
@@ -147,24 +147,24 @@ func TestDrawnTable_judgesTheMedianButTheOptimismOfEachRun(t *testing.T) {
 
 func TestRunsNeeded_followsTheSpreadOfTheSimulatedRuns(t *testing.T) {
 	t.Parallel()
-	between := func(least, greatest float64) plan.Measure {
-		return plan.Measure{Value: (least + greatest) / 2, Least: &least, Greatest: &greatest}
+	between := func(least, greatest float64) model.Measure {
+		return model.Measure{Value: (least + greatest) / 2, Least: &least, Greatest: &greatest}
 	}
 	for name, row := range map[string]struct {
 		path    string
-		measure plan.Measure
+		measure model.Measure
 		want    int
 	}{
-		"one simulated run":          {plan.P99Path, plan.Measure{Value: 4}, 1},
-		"within a quarter":           {plan.P99Path, between(3.6, 4.4), 1},
-		"beyond a quarter":           {plan.P99Path, between(3.4, 4.6), 3},
-		"within 0.1 s":               {plan.P99Path, between(0.01, 0.09), 1},
-		"within five messages":       {plan.ParkedPath, between(0, 5), 1},
-		"a class":                    {result.ClassPath("a", plan.ParkedPath), between(0, 6), 3},
-		"a drain that may never end": {plan.DrainPath, plan.Measure{Value: 4, Least: new(4.0)}, 3},
+		"one simulated run":          {model.P99Path, model.Measure{Value: 4}, 1},
+		"within a quarter":           {model.P99Path, between(3.6, 4.4), 1},
+		"beyond a quarter":           {model.P99Path, between(3.4, 4.6), 3},
+		"within 0.1 s":               {model.P99Path, between(0.01, 0.09), 1},
+		"within five messages":       {model.ParkedPath, between(0, 5), 1},
+		"a class":                    {result.ClassPath("a", model.ParkedPath), between(0, 6), 3},
+		"a drain that may never end": {model.DrainPath, model.Measure{Value: 4, Least: new(4.0)}, 3},
 		"a figure that is not shown": {"messages.delivered", between(100, 900), 1},
 	} {
-		s := setting{predicted: map[string]plan.Measure{row.path: row.measure}}
+		s := setting{predicted: map[string]model.Measure{row.path: row.measure}}
 		if got := s.runsNeeded(); got != row.want {
 			t.Errorf("%s: %d runs, want %d", name, got, row.want)
 		}

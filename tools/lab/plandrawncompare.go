@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"spillway/internal/analysis/plan"
+	"spillway/internal/model"
 	"spillway/internal/result"
 )
 
@@ -25,13 +26,13 @@ const runsIfVarying = 3
 
 // drawnFigures are compared for the total and for each class.
 var drawnFigures = []planFigure{
-	{name: "p99", path: plan.P99Path},
-	{name: "oldest age", path: plan.OldestPath},
-	{name: "drain time", path: plan.DrainPath},
-	{name: "parked", path: plan.ParkedPath},
+	{name: "p99", path: model.P99Path},
+	{name: "oldest age", path: model.OldestPath},
+	{name: "drain time", path: model.DrainPath},
+	{name: "parked", path: model.ParkedPath},
 }
 
-func isTime(path string) bool { return !strings.HasSuffix(path, plan.ParkedPath) }
+func isTime(path string) bool { return !strings.HasSuffix(path, model.ParkedPath) }
 
 // allowedDifference returns by how much a prediction may differ from a value of the figure at a path.
 func allowedDifference(path string, value float64) float64 {
@@ -117,7 +118,7 @@ func (o *drawnOutcome) compare(s *setting, runs []*result.Result, figure *planFi
 func medianAndGreatest(runs []*result.Result, path string) (median, greatest *float64) {
 	var values []*float64
 	for _, r := range runs {
-		values = append(values, plan.NumberAt(r, path))
+		values = append(values, model.NumberAt(r, path))
 	}
 	slices.SortFunc(values, func(a, b *float64) int { return cmp.Compare(orNever(a), orNever(b)) })
 	return values[len(values)/2], values[len(values)-1]

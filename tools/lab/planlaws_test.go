@@ -16,6 +16,8 @@ import (
 
 	"spillway/internal/analysis/plan"
 	"spillway/internal/analysis/plan/builtin"
+	"spillway/internal/model"
+	"spillway/internal/model/workermodel"
 	"spillway/internal/profile"
 	"spillway/internal/report/plandoc"
 	"spillway/internal/report/plantest"
@@ -57,10 +59,10 @@ func TestPlanLaws(t *testing.T) {
 				checkNeedsNoMore(t, "a lower rate", answer, slower.ask(t))
 			}
 
-			if class, path := result.SplitClass(q.path); path == plan.OldestPath {
+			if class, path := result.SplitClass(q.path); path == model.OldestPath {
 				percentile := q
-				percentile.path = pathOf(class, plan.P99Path)
-				percentile.limit += plan.SamplingInterval.Seconds()
+				percentile.path = pathOf(class, model.P99Path)
+				percentile.limit += model.SamplingInterval.Seconds()
 				checkNeedsNoMore(t, "a percentile in place of the age", answer, percentile.ask(t))
 			}
 
@@ -74,7 +76,7 @@ func TestPlanLaws(t *testing.T) {
 type planQuestion struct {
 	description string
 	profile     *profile.Profile
-	calibration *builtin.Calibration
+	calibration *workermodel.Calibration
 	req         plan.Request
 	path        string
 	limit       float64
@@ -97,7 +99,7 @@ func (a *planAnswer) holdsOnlyByChance() bool {
 	if class != "" {
 		worst = worst.OfClass(class)
 	}
-	return path == plan.P99Path && result.OrZero(worst.SojournP99Seconds) > 1.5*a.question.limit
+	return path == model.P99Path && result.OrZero(worst.SojournP99Seconds) > 1.5*a.question.limit
 }
 
 func pathOf(class, path string) string {
@@ -116,19 +118,19 @@ func drawPlanQuestion(t *testing.T, broker string, seed uint64, source *rand.Ran
 	base := must.Get((&setting{changes: changesOn(broker)}).profile())(t)
 	q := planQuestion{
 		description: drawn.description, profile: p, req: requestFor(p),
-		calibration: must.Get(builtin.Calibrate([]plan.Run{{Result: plantest.Measured("one"), Profile: base}}))(t),
+		calibration: must.Get(workermodel.Calibrate([]model.Run{{Result: plantest.Measured("one"), Profile: base}}))(t),
 	}
 
 	class := ""
 	if len(p.Load.Classes) > 0 {
 		class = []string{"", "a", "b"}[source.IntN(3)]
 	}
-	q.path = pathOf(class, plan.OldestPath)
+	q.path = pathOf(class, model.OldestPath)
 	if q.req.Peak == 0 && source.IntN(2) == 0 {
-		q.path = pathOf(class, plan.P99Path)
+		q.path = pathOf(class, model.P99Path)
 	}
 
-	q.limit = plan.Day.Seconds()
+	q.limit = model.Day.Seconds()
 	if q.req.Peak > 0 {
 		q.limit = 10
 	}
@@ -158,7 +160,7 @@ func requestFor(p *profile.Profile) plan.Request {
 		req.Outage = 10 * time.Second
 		if fault.HitsHandlers() {
 			fault.Fail = profile.Fail{Transient: fault.Fail.Transient, Time: fault.Fail.Time}
-			req.OutageOf = plan.OfDependency
+			req.OutageOf = model.OfDependency
 			req.Dependency = &fault
 		}
 	}
@@ -168,7 +170,7 @@ func requestFor(p *profile.Profile) plan.Request {
 // with returns the question with arguments of --set.
 func (q planQuestion) with(t *testing.T, sets ...string) planQuestion {
 	t.Helper()
-	q.profile = must.Get(plan.WithSets(q.profile, sets))(t)
+	q.profile = must.Get(model.WithSets(q.profile, sets))(t)
 	q.req.KeysSetByUser = slices.Clone(q.req.KeysSetByUser)
 	for _, set := range sets {
 		key, _, _ := strings.Cut(set, "=")
@@ -182,7 +184,7 @@ func (q planQuestion) ask(t *testing.T) *planAnswer {
 	req := q.req
 	req.SLOs = plantest.SLO(t, fmt.Sprintf("%s<%.4fs", q.path, q.limit))
 	made := must.Get(builtin.Build(req, q.profile, q.calibration))(t)
-	return &planAnswer{made, q, must.Get(plan.WithSets(q.profile, made.Sets()))(t)}
+	return &planAnswer{made, q, must.Get(model.WithSets(q.profile, made.Sets()))(t)}
 }
 
 func (a *planAnswer) String() string {
@@ -224,7 +226,7 @@ func checkNeedsNoMore(t *testing.T, what string, harder, easier *planAnswer) {
 func checkAskedAgain(t *testing.T, first *planAnswer) {
 	t.Helper()
 	again := first.question.with(t, first.Sets()...).ask(t)
-	if again.Verdict() != first.Verdict() || len(plan.DifferingKeys(again.profile, first.profile)) > 0 {
+	if again.Verdict() != first.Verdict() || len(model.DifferingKeys(again.profile, first.profile)) > 0 {
 		t.Errorf("asked again, the plan differs for %s:\n%s\n%s", first.question.description, first, again)
 	}
 

@@ -15,6 +15,7 @@ import (
 
 	"spillway/internal/analysis/plan"
 	"spillway/internal/analysis/stats"
+	"spillway/internal/model"
 	"spillway/internal/result"
 	"spillway/tools/lab/evidence"
 	"spillway/tools/lab/runs"
@@ -73,11 +74,11 @@ type verifiedPlan struct {
 }
 
 func verifiedPlans() []verifiedPlan {
-	const peak = "--rate 10 --peak 30 --peak-for 1h --outage 10m --slo " + plan.OldestPath + "<20m"
+	const peak = "--rate 10 --peak 30 --peak-for 1h --outage 10m --slo " + model.OldestPath + "<20m"
 	slow := []string{"service.env.PREFETCH=2", "service.dependency.time=100ms", "service.dependency.down=0"}
 	return []verifiedPlan{
 		{"requeues", "spillway.yaml", append(slices.Clone(slow), "service.env.DEFECT=requeue", "service.env.WAREHOUSE_URL={{dependency}}"), peak},
-		{"retry queues", "retries.yaml", nil, "--rate 50 --outage 10m --slo " + plan.OldestPath + "<20m"},
+		{"retry queues", "retries.yaml", nil, "--rate 50 --outage 10m --slo " + model.OldestPath + "<20m"},
 		{"capped dependency", "retries.yaml", append(slices.Clone(slow), "service.dependency.slots=5", "topology.tiers=[30s]", "retry.attempts=100"), peak},
 	}
 }
@@ -116,7 +117,7 @@ func (v *verifiedPlan) run(ctx context.Context) (*plan.Plan, error) {
 	if err := os.RemoveAll(dir); err != nil {
 		return nil, err
 	}
-	args := append([]string{"plan", "examples/nestjs/" + v.profile, "--outage-of", plan.OfDependency, "--verify", "--json", "-o", dir}, strings.Fields(v.args)...)
+	args := append([]string{"plan", "examples/nestjs/" + v.profile, "--outage-of", model.OfDependency, "--verify", "--json", "-o", dir}, strings.Fields(v.args)...)
 	for _, set := range append(v.sets, "expect.busy_machine=true") {
 		args = append(args, "--set", set)
 	}

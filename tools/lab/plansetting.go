@@ -4,7 +4,7 @@ import (
 	"slices"
 	"strings"
 
-	"spillway/internal/analysis/plan"
+	"spillway/internal/model"
 	"spillway/internal/profile"
 	"spillway/tools/lab/runs"
 )
@@ -28,7 +28,7 @@ type setting struct {
 	changes     []string
 	next        []string // changes to the profile that a run has saved, as in its line Next
 
-	predicted map[string]plan.Measure // by the figure's path in result.json
+	predicted map[string]model.Measure // by the figure's path in result.json
 	rounds    []round
 }
 
@@ -50,7 +50,7 @@ func (s *setting) profile() (*profile.Profile, error) {
 	if err != nil || len(s.next) == 0 {
 		return p, err
 	}
-	return plan.WithSets(p, s.next)
+	return model.WithSets(p, s.next)
 }
 
 // planCalibrations are a light load and an overload.

@@ -7,17 +7,17 @@ import (
 	"context"
 	"fmt"
 
-	"spillway/internal/analysis/plan"
+	"spillway/internal/model"
 	"spillway/internal/result"
 	"spillway/internal/result/describe"
 	"spillway/internal/sys/interrupt"
 )
 
 // Simulator returns the advice for a run, or nil if that calls for none.
-type Simulator func(plan.Run) *result.Advice
+type Simulator func(model.Run) *result.Advice
 
 // Give simulates a run, and stores the advice in its result. It returns at once when ctx ends.
-func Give(ctx context.Context, run plan.Run, simulate Simulator) {
+func Give(ctx context.Context, run model.Run, simulate Simulator) {
 	res := run.Result
 	if !res.Measured() {
 		return
@@ -35,7 +35,7 @@ func Give(ctx context.Context, run plan.Run, simulate Simulator) {
 }
 
 // simulateSafely recovers from a panic, which must not cost the user a finished run.
-func simulateSafely(run plan.Run, simulate Simulator) (found *result.Advice) {
+func simulateSafely(run model.Run, simulate Simulator) (found *result.Advice) {
 	defer func() {
 		if cause := recover(); cause != nil {
 			found = notSimulated(fmt.Sprintf("the simulation failed, which is a bug in spillway (%v)", cause))

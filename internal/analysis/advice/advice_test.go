@@ -7,7 +7,7 @@ import (
 	"testing"
 
 	"spillway/internal/analysis/advice"
-	"spillway/internal/analysis/plan"
+	"spillway/internal/model"
 	"spillway/internal/result"
 )
 
@@ -18,7 +18,7 @@ func failedRun() *result.Result {
 	}
 }
 
-func useThreeWorkers(plan.Run) *result.Advice {
+func useThreeWorkers(model.Run) *result.Advice {
 	return &result.Advice{Change: &result.Change{Text: "Use 3 workers", Set: []string{"workers.count=3"}}}
 }
 
@@ -31,11 +31,11 @@ func TestGive_keepsTheRulesAndTheVerdict(t *testing.T) {
 		findings      []result.Finding
 		simulate      advice.Simulator
 	}{
-		"a bug in spillway (no queue)": {simulate: func(run plan.Run) *result.Advice {
+		"a bug in spillway (no queue)": {simulate: func(run model.Run) *result.Advice {
 			run.Result.Verdict = result.Pass
 			panic("no queue")
 		}},
-		"was interrupted": {isInterrupted: true, simulate: func(plan.Run) *result.Advice {
+		"was interrupted": {isInterrupted: true, simulate: func(model.Run) *result.Advice {
 			interrupt()
 			<-t.Context().Done()
 			return nil
@@ -49,7 +49,7 @@ func TestGive_keepsTheRulesAndTheVerdict(t *testing.T) {
 		r := failedRun()
 		r.Findings = tt.findings
 
-		advice.Give(ctx, plan.Run{Result: r}, tt.simulate)
+		advice.Give(ctx, model.Run{Result: r}, tt.simulate)
 
 		isSame := r.Verdict == result.Fail && r.Run.ExitCode == result.ExitMissed && slices.Equal(r.Bottleneck.Set, failedRun().Bottleneck.Set)
 		if !isSame || r.SimulatedChange() != nil || !strings.Contains(r.Bottleneck.Advice, why) {
@@ -73,7 +73,7 @@ func TestGive_predictsOnlyForAMeasuredRun(t *testing.T) {
 		r.Verdict = tt.verdict
 		r.Run.ExitCode = tt.exitCode
 
-		advice.Give(t.Context(), plan.Run{Result: r}, useThreeWorkers)
+		advice.Give(t.Context(), model.Run{Result: r}, useThreeWorkers)
 
 		if (r.Advice != nil) != tt.isPredicted {
 			t.Errorf("%s: %+v", name, r.Advice)

@@ -25,6 +25,7 @@ import (
 	"time"
 
 	"spillway/internal/analysis/series"
+	"spillway/internal/model"
 	"spillway/internal/result"
 )
 
@@ -43,11 +44,11 @@ type Plan struct {
 	Objectives  []result.ThresholdOutcome `json:"objectives"`
 	Settings    []Setting                 `json:"settings"`
 	Notes       []string                  `json:"notes"` // problems that no setting can fix
-	Simulated   Figures                   `json:"simulated"`
-	Least       Figures                   `json:"least"`    // minimum over the simulated runs; null if only one run was simulated
-	Greatest    Figures                   `json:"greatest"` // maximum over the simulated runs; null like Least
-	Formulas    Figures                   `json:"formulas"`
-	Pessimistic Figures                   `json:"pessimistic"` // simulated, with handlers and servers slower by Certainty.Margin
+	Simulated   model.Figures             `json:"simulated"`
+	Least       model.Figures             `json:"least"`    // minimum over the simulated runs; null if only one run was simulated
+	Greatest    model.Figures             `json:"greatest"` // maximum over the simulated runs; null like Least
+	Formulas    model.Figures             `json:"formulas"`
+	Pessimistic model.Figures             `json:"pessimistic"` // simulated, with handlers and servers slower by Certainty.Margin
 	Differences []string                  `json:"differences"` // disagreements between simulation and formulas
 	Limits      []Limit                   `json:"limits"`      // in ascending order of rate
 	Alarms      Alarms                    `json:"alarms"`
@@ -55,15 +56,15 @@ type Plan struct {
 	Day         []DayInterval             `json:"day"`
 	Certainty   Certainty                 `json:"certainty"`
 
-	Command        string        `json:"command"`              // always "plan"
-	Misses         []string      `json:"misses"`               // why the plan is missed
-	Connections    *int          `json:"database_connections"` // connections that the handlers open, per database
-	Drain          []DrainRow    `json:"drain"`                // backlog drain time by number of workers
-	Instances      []InstanceRow `json:"instances"`            // measured throughput of a user's service
-	MissingRunSets []string      `json:"measure"`              // --set arguments of the run of a user's service that the plan still needs
-	Verification   *Verification `json:"verification"`         // null if no run has verified the plan
-	Unverified     *Unverified   `json:"unverified,omitempty"`
-	Next           []series.Next `json:"next"`
+	Command        string              `json:"command"`              // always "plan"
+	Misses         []string            `json:"misses"`               // why the plan is missed
+	Connections    *int                `json:"database_connections"` // connections that the handlers open, per database
+	Drain          []DrainRow          `json:"drain"`                // backlog drain time by number of workers
+	Instances      []model.InstanceRow `json:"instances"`            // measured throughput of a user's service
+	MissingRunSets []string            `json:"measure"`              // --set arguments of the run of a user's service that the plan still needs
+	Verification   *Verification       `json:"verification"`         // null if no run has verified the plan
+	Unverified     *Unverified         `json:"unverified,omitempty"`
+	Next           []series.Next       `json:"next"`
 
 	// Given has each --set that changes the system, such as a priority, rather than the test, such as a backlog.
 	// Before is the prediction for the profile without them.
@@ -78,9 +79,10 @@ type Plan struct {
 
 	// These are set only for the built-in workers.
 	Implied      []Implied `json:"implied,omitempty"`
-	Offer        *Option   `json:"offer,omitempty"`       // for a missed plan: a change that it does not make, and that meets the objectives
-	Alternative  *Option   `json:"alternative,omitempty"` // the best solution with another remedy
-	NoRunDecides bool      `json:"-"`                     // the plan stays undecided even after a verification
+	Offer        *Option   `json:"offer,omitempty"`                    // for a missed plan: a change that it does not make, and that meets the objectives
+	Alternative  *Option   `json:"alternative,omitempty"`              // the best solution with another remedy
+	UntestedRate float64   `json:"untested_rate_per_second,omitempty"` // a run at this rate on one broker would decide the plan
+	NoRunDecides bool      `json:"-"`                                  // the plan stays undecided even after a verification
 
 	// The remaining fields are set only for a user's service.
 	Assumption string `json:"assumption,omitempty"` // what an extrapolated number of instances assumes
@@ -95,15 +97,15 @@ type Plan struct {
 
 // New returns an empty plan that echoes the request.
 func New(req Request) *Plan {
-	if req.OutageOf == OfDatabase {
+	if req.OutageOf == model.OfDatabase {
 		req.OutageOf = ""
 	}
 
 	notes := []string{}
-	if req.constantPeakFor > 0 {
+	if req.ConstantPeakFor > 0 {
 		notes = append(notes, "a percentile needs a constant rate, so the plan is for a peak that never ends, without scaling down")
 	}
-	if req.limitsAgeForPercentile {
+	if req.LimitsAgeForPercentile {
 		notes = append(notes, "in varying traffic, a percentile is judged by the oldest age, which must be 100 ms below its limit")
 	}
 	return &Plan{
@@ -121,7 +123,7 @@ func New(req Request) *Plan {
 			WithinSeconds: req.Within.Seconds(),
 			TrafficFile:   req.TrafficFile,
 
-			ConstantPeakSeconds: req.constantPeakFor.Seconds(),
+			ConstantPeakSeconds: req.ConstantPeakFor.Seconds(),
 		},
 		Objectives:     []result.ThresholdOutcome{},
 		Settings:       []Setting{},
@@ -133,7 +135,7 @@ func New(req Request) *Plan {
 		Day:            []DayInterval{},
 		Misses:         []string{},
 		Drain:          []DrainRow{},
-		Instances:      []InstanceRow{},
+		Instances:      []model.InstanceRow{},
 		MissingRunSets: []string{},
 		Next:           []series.Next{},
 	}
@@ -197,10 +199,10 @@ func (p *Plan) ImpliedObjectives() []Implied {
 
 // Option is settings other than the plan's.
 type Option struct {
-	Name      string   `json:"name,omitempty"` // its remedies in words; may be ""
-	Sets      []string `json:"sets"`           // as arguments of --set
-	Outcome   string   `json:"outcome"`        // their main figures in words, and what they give up
-	Simulated Figures  `json:"simulated"`
+	Name      string        `json:"name,omitempty"` // its remedies in words; may be ""
+	Sets      []string      `json:"sets"`           // as arguments of --set
+	Outcome   string        `json:"outcome"`        // their main figures in words, and what they give up
+	Simulated model.Figures `json:"simulated"`
 }
 
 // MarkUndecided makes the plan undecided, with no objective passing.
@@ -208,7 +210,9 @@ func (p *Plan) MarkUndecided(why string) {
 	p.Met = false
 	p.Undecided = why
 	p.Certainty.Level = Poor
-	p.Certainty.Reasons = slices.Insert(p.Certainty.Reasons, 0, why)
+	if !slices.Contains(p.Certainty.Reasons, why) {
+		p.Certainty.Reasons = slices.Insert(p.Certainty.Reasons, 0, why)
+	}
 	for i := range p.Objectives {
 		p.Objectives[i].OK = false
 	}
@@ -249,10 +253,10 @@ func (f *TrafficFile) DateAt(second float64) (time.Time, bool) {
 		return time.Time{}, false
 	}
 
-	at := seconds(second)
+	at := model.Seconds(second)
 	if len(f.Days) > 0 {
-		joined := max(0, min(int(at/Day), len(f.Days)-1))
-		at += time.Duration(f.Days[joined]-1-joined) * Day
+		joined := max(0, min(int(at/model.Day), len(f.Days)-1))
+		at += time.Duration(f.Days[joined]-1-joined) * model.Day
 	}
 	return f.Start.Add(at), true
 }
@@ -282,29 +286,6 @@ type Setting struct {
 	Before *string `json:"before,omitempty"`
 }
 
-// Figures are the numbers that a plan predicts. A null is unknown or does not apply.
-type Figures struct {
-	Utilisation          *float64 `json:"utilisation"` // utilisation of handlers or servers, whichever is higher, without the outage
-	OldestAgeMaxSeconds  *float64 `json:"oldest_age_max_seconds"`
-	BacklogMessages      *float64 `json:"backlog_messages"` // in all queues: at the end of the outage, or else the largest
-	DiskBytes            *float64 `json:"disk_bytes"`       // disk space of the backlog on one node of each broker, summed over the brokers
-	PeakReturnsPerSecond *float64 `json:"peak_returns_per_second"`
-	DrainSeconds         *float64 `json:"drain_seconds"` // from the start, the end of the outage, or the largest backlog; null if it never drains
-	SojournP99Seconds    *float64 `json:"sojourn_p99_seconds"`
-	Parked               *float64 `json:"parked"`
-	ParkedPerDay         *float64 `json:"parked_per_day"` // messages that fail every attempt by chance, without an outage
-
-	Classes map[string]ClassFigures `json:"classes,omitempty"` // of each class that got a message
-}
-
-// Fields returns the address of each figure.
-func (f *Figures) Fields() []**float64 {
-	return []**float64{
-		&f.Utilisation, &f.OldestAgeMaxSeconds, &f.BacklogMessages, &f.DiskBytes, &f.PeakReturnsPerSecond,
-		&f.DrainSeconds, &f.SojournP99Seconds, &f.Parked, &f.ParkedPerDay,
-	}
-}
-
 // Limit is the rate above which a component no longer keeps up.
 type Limit struct {
 	What          string  `json:"what"`
@@ -320,9 +301,9 @@ type Alarms struct {
 
 // Variant is the plan with one setting changed.
 type Variant struct {
-	Name    string  `json:"name"`
-	Met     bool    `json:"met"`
-	Figures Figures `json:"figures"`
+	Name    string        `json:"name"`
+	Met     bool          `json:"met"`
+	Figures model.Figures `json:"figures"`
 	// Met in words, and whether it holds in the pessimistic case
 	Outcome string `json:"outcome"`
 }
@@ -343,14 +324,6 @@ type DrainRow struct {
 	RatePerSecond float64  `json:"rate_per_second"` // throughput, including new messages
 	LimitedBy     string   `json:"limited_by"`
 	Measured      bool     `json:"measured"` // a run has reached RatePerSecond
-}
-
-// InstanceRow is the highest throughput that a number of instances of a user's service reached.
-type InstanceRow struct {
-	Count         int     `json:"count"`
-	RatePerSecond float64 `json:"rate_per_second"`
-	Saturated     bool    `json:"saturated"` // false if the instances kept up and may have spare capacity
-	Run           string  `json:"run"`       // run id
 }
 
 // DrainTableCounts returns the worker counts for a drain table: the measured count with four doublings,

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"spillway/internal/analysis/format"
+	"spillway/internal/model"
 	"spillway/internal/profile"
 	"spillway/internal/result"
 )
@@ -55,8 +56,8 @@ const (
 // Prepare sets Sets and Profile. base is the plan's initial profile.
 func (check *Check) Prepare(base *profile.Profile, sets []string) (err error) {
 	check.Sets = append(MixingSets(base), sets...)
-	if check.Profile, err = WithSets(base, check.Sets); err != nil {
-		return fmt.Errorf("the verification run %w: %w", ErrRequest, err)
+	if check.Profile, err = model.WithSets(base, check.Sets); err != nil {
+		return fmt.Errorf("the verification run %w: %w", model.ErrRequest, err)
 	}
 	return nil
 }
@@ -71,7 +72,7 @@ func (check *Check) Length() time.Duration {
 // that time, and BacklogShare records that part.
 func (check *Check) SteadyLoad(p *profile.Profile, length, defaultLength time.Duration) Load {
 	queues := float64(check.Plan.Asked.Stacks * check.Plan.Asked.Queues)
-	longestDelay := seconds(check.TimeScale * p.Topology.LongestDelay().Seconds())
+	longestDelay := model.Seconds(check.TimeScale * p.Topology.LongestDelay().Seconds())
 	load := Load{
 		Rate:         check.Request.Rate / queues,
 		Arrivals:     check.Plan.Asked.Arrivals,
@@ -82,7 +83,7 @@ func (check *Check) SteadyLoad(p *profile.Profile, length, defaultLength time.Du
 
 	var enoughMessages time.Duration // only new messages have confirm latencies
 	if load.Rate > 0 {
-		enoughMessages = seconds(min(MinCheckMessages/load.Rate, maxCheckDuration.Seconds()))
+		enoughMessages = model.Seconds(min(MinCheckMessages/load.Rate, maxCheckDuration.Seconds()))
 	}
 
 	load.Duration = cmp.Or(length, max(defaultLength, enoughMessages))
@@ -93,7 +94,7 @@ func (check *Check) SteadyLoad(p *profile.Profile, length, defaultLength time.Du
 		check.BacklogShare = min(1, max(shareThatDrainsInTime, shareWithEnoughMessages))
 		load.Backlog = math.Ceil(check.BacklogShare * backlog / queues)
 		load.Warmup = 0
-		load.Duration = max(seconds(drainReserve*check.BacklogShare*drain)+CheckWarmup, enoughMessages)
+		load.Duration = max(model.Seconds(drainReserve*check.BacklogShare*drain)+CheckWarmup, enoughMessages)
 	}
 
 	load.Duration = max(time.Second, load.Duration.Round(time.Second))
@@ -120,15 +121,15 @@ func (check *Check) DescribeLoad() string {
 // MeasuredRows returns the figures to compare for a run with a SteadyLoad, without predictions. The
 // first is the drain time of a backlog, or else the throughput.
 func (check *Check) MeasuredRows(r *result.Result) []Comparison {
-	rows := []Comparison{{Name: "throughput/s", Path: goodputPath}}
+	rows := []Comparison{{Name: "throughput/s", Path: model.GoodputPath}}
 	switch {
 	case check.Request.Backlog > 0:
-		rows = []Comparison{{Name: "drain time", Path: DrainPath}}
+		rows = []Comparison{{Name: "drain time", Path: model.DrainPath}}
 	case check.TimeScale == 1 && check.BacklogShare == 0:
 		// The percentiles of a shortened run would mix shortened waits with handler times that are not.
 		rows = append(rows,
 			Comparison{Name: "latency p50", Path: "latency_seconds.sojourn.p50"},
-			Comparison{Name: "latency p99", Path: P99Path})
+			Comparison{Name: "latency p99", Path: model.P99Path})
 	}
 
 	if !check.Profile.Service.Configured() {
@@ -137,9 +138,9 @@ func (check *Check) MeasuredRows(r *result.Result) []Comparison {
 
 	if check.Request.Outage > 0 {
 		rows = append(rows,
-			Comparison{Name: "oldest message", Path: OldestPath},
-			Comparison{Name: "recovery", Path: RecoveryPath},
-			Comparison{Name: "parked", Path: ParkedPath})
+			Comparison{Name: "oldest message", Path: model.OldestPath},
+			Comparison{Name: "recovery", Path: model.RecoveryPath},
+			Comparison{Name: "parked", Path: model.ParkedPath})
 	}
 
 	for _, t := range check.Request.SLOs {
@@ -149,7 +150,7 @@ func (check *Check) MeasuredRows(r *result.Result) []Comparison {
 	}
 
 	for i := range rows {
-		rows[i].Measured = NumberAt(r, rows[i].Path)
+		rows[i].Measured = model.NumberAt(r, rows[i].Path)
 	}
 	return rows
 }

@@ -7,9 +7,13 @@ import (
 	"strings"
 
 	"spillway/internal/analysis/format"
+	"spillway/internal/model"
 	"spillway/internal/profile"
 	"spillway/internal/result"
 	"spillway/internal/result/describe"
+	"spillway/internal/settings"
+	"spillway/workers/retry"
+	"spillway/workers/service"
 )
 
 // Judge compares the run with its prediction, and sets the plan's verdict. directory is the run's
@@ -94,7 +98,7 @@ func (check *Check) worseThanPredicted(rows []Comparison) (out []string) {
 		}
 		badEnd := *row.Greatest
 		oneUnitOfRun := *check.productionValue(row.Path, new(1.0))
-		if *row.Measured-badEnd > max(PredictionTolerance*badEnd, oneUnitOfRun) {
+		if *row.Measured-badEnd > max(model.PredictionTolerance*badEnd, oneUnitOfRun) {
 			out = append(out, fmt.Sprintf("its %s was %s, not at most %s", row.Name, row.valueText(row.Measured), result.ValueText(row.Path, badEnd)))
 		}
 	}
@@ -109,14 +113,14 @@ func (check *Check) judgeScaledDown(verification *Verification, r *result.Result
 		hasPredictedRange := row.Greatest != nil
 		lacksMeasurement := hasPredictedRange && row.Measured == nil
 		switch {
-		case lacksMeasurement && row.Path == DrainPath:
+		case lacksMeasurement && row.Path == model.DrainPath:
 			verification.Misses = append(verification.Misses, "its backlog outlasted the load, and was to drain within "+result.DurationText(*row.Greatest))
 		case lacksMeasurement, row.Predicted == nil:
 			verification.Misses = append(verification.Misses, "it has no "+row.Name+" to compare")
 		}
 	}
 
-	if n := ParkedValid(r); n > 0 && result.OrZero(check.Plan.Simulated.Parked) == 0 {
+	if n := model.ParkedValid(r); n > 0 && result.OrZero(check.Plan.Simulated.Parked) == 0 {
 		verification.Misses = append(verification.Misses, "it parked "+format.Count(n)+" valid messages")
 	}
 	verification.Met = len(verification.Misses) == 0
@@ -126,11 +130,11 @@ func (check *Check) judgeScaledDown(verification *Verification, r *result.Result
 func (check *Check) judgeObjectives(verification *Verification, r *result.Result) {
 	judged := *r
 	if check.Plan.ChoosesServiceRetries() { // no retry settings can save a poison message
-		judged.Messages.Parked = ParkedValid(r)
+		judged.Messages.Parked = model.ParkedValid(r)
 	}
 
 	outcomes := check.evaluateObjectives(&judged)
-	verification.Misses = append(check.implicitMisses(r, verification.Rows), MissedObjectives(outcomes, "measured")...)
+	verification.Misses = append(check.implicitMisses(r, verification.Rows), MeasuredMisses(outcomes)...)
 	verification.Met = len(verification.Misses) == 0
 	if verification.Met && r.Bottleneck != nil { // the run's own advice would compete with the plan's settings
 		verification.Bottleneck = (&result.Bottleneck{Name: r.Bottleneck.Name, Evidence: r.Bottleneck.Evidence}).String()
@@ -171,14 +175,18 @@ func (check *Check) implicitMisses(r *result.Result, rows []Comparison) []string
 	first := rows[0] // MeasuredRows starts with the drain time of a backlog, or else with the throughput
 	switch {
 	case check.Request.Backlog > 0:
-		misses = append(misses, MissedDrain(check.fullDrain(r, first), check.Request.Within)...)
-	case first.Path == goodputPath && first.Predicted != nil:
+		misses = append(misses, MissTexts(model.MissedDrain(check.fullDrain(r, first), check.Request.Within))...)
+	case first.Path == model.GoodputPath && first.Predicted != nil:
 		minGoodput := *first.Predicted * minGoodputRatio
 		if first.Measured == nil || *first.Measured < minGoodput {
 			misses = append(misses, fmt.Sprintf("the run did not keep up: throughput was %s/s, not %s/s", first.valueText(first.Measured), first.valueText(first.Predicted)))
 		} else if r.UnfinishedGrew() {
 			misses = append(misses, "the run did not keep up: "+describe.UnfinishedGrowth(r))
 		}
+	}
+
+	if recovery := slices.IndexFunc(rows, func(row Comparison) bool { return row.Path == model.RecoveryPath }); recovery >= 0 && check.limitsRecovery() {
+		misses = append(misses, MissTexts(model.MissedDrain(rows[recovery].Measured, check.Request.Within))...)
 	}
 
 	for _, leftover := range []struct {
@@ -202,7 +210,7 @@ func (check *Check) wronglyParked(r *result.Result) int64 {
 	case check.Request.AllowsParkedInOutage():
 		return 0 // the objective on parked messages judges them
 	case check.Plan.ChoosesServiceRetries():
-		return ParkedValid(r) // a user's service gives no reasons for parking, so every valid message counts
+		return model.ParkedValid(r) // a user's service gives no reasons for parking, so every valid message counts
 	default:
 		return max(0, check.Request.WronglyParked(r)-exhaustedPoison(check.Profile, r))
 	}
@@ -244,7 +252,7 @@ func (p *Plan) applyVerification(verification *Verification, outcomes []result.T
 	}
 
 	for _, row := range verification.Rows {
-		if share, ok := row.Deviation(); ok && math.Abs(share) > PredictionTolerance {
+		if share, ok := row.Deviation(); ok && math.Abs(share) > model.PredictionTolerance {
 			certainty.AddCaveat("%s was predicted as %s, but the run measured %s", row.Name, row.valueText(row.Predicted), row.valueText(row.Measured))
 		}
 	}
@@ -281,14 +289,6 @@ func (check *Check) markTested() {
 // UntestedLimit is the Limit.What of the highest measured rate, if no run has saturated a server.
 const UntestedLimit = "broker and database are untested: no run reached a higher rate"
 
-// GrowsWithOutage reports whether a metric is proportional to the length of the outage. For such a
-// metric, the production value is the value of a shortened run divided by its time scale.
-func GrowsWithOutage(path string) bool {
-	return strings.HasPrefix(path, ParkedPath) || slices.Contains([]string{
-		OldestPath, "latency_seconds.sojourn.max", RecoveryPath, "retry_storm.debt_max", "messages.lost",
-	}, path)
-}
-
 // scaledObjectives returns the request's objectives as thresholds of the run. In a shortened run,
 // the limits that grow with the outage or the backlog are multiplied by their factor.
 func (check *Check) scaledObjectives() []profile.Threshold {
@@ -310,7 +310,7 @@ func (check *Check) scaledObjectives() []profile.Threshold {
 // expressions, and the observed values converted to production.
 func (check *Check) evaluateObjectives(r *result.Result) []result.ThresholdOutcome {
 	outcomes := result.Evaluate(check.scaledObjectives(), r)
-	SpareAbsentClasses(outcomes, r)
+	model.SpareAbsentClasses(outcomes, r)
 	for i, t := range check.Request.SLOs {
 		outcomes[i].Expression = t.Text
 		outcomes[i].Observed = check.productionValue(t.Path, outcomes[i].Observed)
@@ -333,9 +333,36 @@ func (check *Check) factorOf(path string) float64 {
 	switch factor, isKnown := check.factors[path]; {
 	case isKnown:
 		return factor
-	case GrowsWithOutage(path), measure == ParkedPath:
+	case model.GrowsWithOutage(path), measure == model.ParkedPath:
 		return check.TimeScale
 	default:
 		return 1
 	}
+}
+
+// exhaustedPoison returns how many messages of a run fail permanently, and yet count in Exhausted, since their batches
+// were retried. It repeats the run's draws.
+func exhaustedPoison(p *profile.Profile, r *result.Result) (poison int64) {
+	if r.Batches == nil {
+		return 0
+	}
+
+	classes := p.WorkersByClass()
+	classOf := settings.ClassOf(&p.Load, r.Run.Seed)
+	for seq := range r.Messages.Offered {
+		fail := classes[0].Fail
+		if classOf != nil {
+			fail = classes[classOf(seq)].Fail
+		}
+		if service.Draw(settings.Shares(fail), r.Run.Seed, seq, 1) == service.Permanent {
+			poison++
+		}
+	}
+	return max(0, poison-r.Messages.ParkedByReason[string(retry.ForbiddenTransition)])
+}
+
+// limitsRecovery reports whether Within limits the recovery from an outage. Varying traffic has no steady state to return to.
+func (check *Check) limitsRecovery() bool {
+	req := &check.Request
+	return req.Within > 0 && req.Outage > 0 && req.Peak == 0 && req.Traffic == nil
 }

@@ -2,6 +2,8 @@ package plan
 
 import (
 	"fmt"
+
+	"spillway/internal/model"
 )
 
 // Fleet is the plan for the instances of a user's service under varying traffic, or in an outage.
@@ -14,10 +16,10 @@ type Fleet struct {
 	Prefetch         *int        `json:"prefetch"`          // of each instance; null if it was not seen
 	PrefetchReason   string      `json:"prefetch_reason"`
 
-	OutageFromSeconds *float64 `json:"outage_from_seconds"` // start of the outage, at the worst moment
-	Timeline          []Moment `json:"timeline"`
-	Scaler            *Scaler  `json:"scaler"` // null without RabbitMQ, and for a missed plan
-	Queues            Queues   `json:"queues"`
+	OutageFromSeconds *float64      `json:"outage_from_seconds"` // start of the outage, at the worst moment
+	Timeline          []Moment      `json:"timeline"`
+	Scaler            *model.Scaler `json:"scaler"` // null without RabbitMQ, and for a missed plan
+	Queues            Queues        `json:"queues"`
 
 	Assumptions []string `json:"assumptions"`
 	Files       []string `json:"files"` // to deploy, next to answer.json
@@ -25,13 +27,13 @@ type Fleet struct {
 
 // FleetSize is a number of instances, and what to expect of them.
 type FleetSize struct {
-	Outage       bool    `json:"outage"`
-	Instances    int     `json:"instances"`
-	Extrapolated bool    `json:"extrapolated"` // no run had so many instances
-	Connections  *int    `json:"database_connections"`
-	Simulated    Figures `json:"simulated"`
-	Least        Figures `json:"least"` // the good end of the range: slightly faster instances
-	Greatest     Figures `json:"greatest"`
+	Outage       bool          `json:"outage"`
+	Instances    int           `json:"instances"`
+	Extrapolated bool          `json:"extrapolated"` // no run had so many instances
+	Connections  *int          `json:"database_connections"`
+	Simulated    model.Figures `json:"simulated"`
+	Least        model.Figures `json:"least"` // the good end of the range: slightly faster instances
+	Greatest     model.Figures `json:"greatest"`
 }
 
 // Size returns the fleet to deploy, or nil if none is enough.
@@ -45,22 +47,6 @@ func (f *Fleet) Size() *FleetSize {
 // AddAssumption formats a sentence, and appends it to the assumptions.
 func (f *Fleet) AddAssumption(sentence string, args ...any) {
 	f.Assumptions = append(f.Assumptions, fmt.Sprintf(sentence, args...))
-}
-
-// Scaler is an autoscaling rule: one instance for every Target messages in the work queue, unacked
-// ones included.
-type Scaler struct {
-	Min           int     `json:"min_instances"`
-	Max           int     `json:"max_instances"`
-	Target        int     `json:"target_messages"`
-	TargetSeconds float64 `json:"target_seconds"` // time that one instance needs for Target messages
-	StartSeconds  float64 `json:"start_seconds"`  // until a new instance consumes
-	OldestSeconds float64 `json:"oldest_age_max_seconds"`
-	// EverydaySeconds is how long messages wait while nothing is wrong; null if that is unknown.
-	EverydaySeconds *float64 `json:"everyday_wait_seconds,omitempty"`
-	MeanInstances   float64  `json:"mean_instances"` // over the timeline
-
-	MinReason string `json:"min_reason,omitempty"` // why Min is no lower; may be ""
 }
 
 // Queues are the queues of a service on RabbitMQ.

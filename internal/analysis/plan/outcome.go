@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"spillway/internal/model"
 	"spillway/internal/profile"
 	"spillway/internal/result"
 )
@@ -91,7 +92,7 @@ func (p *Plan) Outcomes() []Outcome {
 		o.Threshold = limit
 
 		isListed := slices.ContainsFunc(outcomes, func(other Outcome) bool { return other.Path == o.Path })
-		isOfAllClasses := !o.HasLimit() && o.Path != ParkedPath && len(p.ClassesWithObjective()) > 0 // it would hide the class that matters
+		isOfAllClasses := !o.HasLimit() && o.Path != model.ParkedPath && len(p.ClassesWithObjective()) > 0 // it would hide the class that matters
 		if o.After.Observed == nil || isListed || isOfAllClasses {
 			continue
 		}
@@ -105,10 +106,10 @@ func (p *Plan) Outcomes() []Outcome {
 
 // mainFigures returns the figures that a question is about, with the limits that it implies.
 func (p *Plan) mainFigures() []profile.Threshold {
-	age := profile.Threshold{Path: OldestPath}
-	drain := profile.Threshold{Path: DrainPath}
+	age := profile.Threshold{Path: model.OldestPath}
+	drain := profile.Threshold{Path: model.DrainPath}
 	if within := p.Asked.WithinSeconds; within > 0 {
-		drain = profile.Threshold{Path: DrainPath, Op: "<=", Value: within}
+		drain = profile.Threshold{Path: model.DrainPath, Op: "<=", Value: within}
 	}
 
 	var figures []profile.Threshold
@@ -116,11 +117,11 @@ func (p *Plan) mainFigures() []profile.Threshold {
 	case p.Asked.Backlog > 0:
 		figures = append(figures, drain)
 	case p.Asked.OutageSeconds > 0:
-		figures = append(figures, age, drain, profile.Threshold{Path: StormPath})
+		figures = append(figures, age, drain, profile.Threshold{Path: model.StormPath})
 	case p.Fleet != nil || p.HasVaryingTraffic():
 		figures = append(figures, age)
 	default:
-		figures = append(figures, profile.Threshold{Path: P99Path})
+		figures = append(figures, profile.Threshold{Path: model.P99Path})
 	}
 
 	eitherParks := result.OrZero(p.Current().Simulated.Parked) > 0 || result.OrZero(p.Simulated.Parked) > 0
@@ -132,11 +133,11 @@ func (p *Plan) mainFigures() []profile.Threshold {
 
 // impliedLimitOnParked has no operator if an objective replaces it, or if the plan parks messages that can never succeed.
 func (p *Plan) impliedLimitOnParked() profile.Threshold {
-	isStated := slices.ContainsFunc(p.Objectives, func(o result.ThresholdOutcome) bool { return strings.Contains(o.Expression, ParkedPath) })
+	isStated := slices.ContainsFunc(p.Objectives, func(o result.ThresholdOutcome) bool { return strings.Contains(o.Expression, model.ParkedPath) })
 	if isStated || (len(p.Misses) == 0 && result.OrZero(p.Simulated.Parked) > 0) {
-		return profile.Threshold{Path: ParkedPath}
+		return profile.Threshold{Path: model.ParkedPath}
 	}
-	return profile.Threshold{Path: ParkedPath, Op: "=="}
+	return profile.Threshold{Path: model.ParkedPath, Op: "=="}
 }
 
 func (p *Plan) outcomeAt(path string) Outcome {
@@ -152,21 +153,21 @@ func (p *Plan) outcomeAt(path string) Outcome {
 	return o
 }
 
-// At returns the figure for a path of result.json, or nil.
-func (f *Figures) At(path string) *float64 {
-	class, path := result.SplitClass(path)
-	if class != "" {
-		f = f.OfClass(class)
-	}
-	return map[string]*float64{
-		OldestPath: f.OldestAgeMaxSeconds, P99Path: f.SojournP99Seconds, StormPath: f.PeakReturnsPerSecond, ParkedPath: f.Parked, DrainPath: f.DrainSeconds,
-	}[path]
-}
-
 // WorstClasses returns up to n of the classes that an objective names, the worst first.
 func (p *Plan) WorstClasses(n int) (names []string) {
 	for _, o := range p.ObjectiveOutcomes() {
-		names = withClassOf(names, o.Path)
+		names = model.WithClassOf(names, o.Path)
 	}
 	return names[:min(n, len(names))]
+}
+
+// OtherMisses returns the misses that Plan.Objectives does not already show. Those of a verification have measured values.
+func (p *Plan) OtherMisses() []string {
+	shown := missedTexts(p.Objectives, "expected")
+	return slices.DeleteFunc(slices.Clone(p.Misses), func(miss string) bool { return slices.Contains(shown, miss) })
+}
+
+// NoteMissedThresholds records the thresholds among some outcomes whose values are known and miss them.
+func (p *Plan) NoteMissedThresholds(outcomes []result.ThresholdOutcome) {
+	p.MissedThresholds = slices.DeleteFunc(outcomes, func(o result.ThresholdOutcome) bool { return !o.IsMissed() || o.Text() == "" })
 }

@@ -4,8 +4,7 @@ import (
 	"math"
 	"time"
 
-	"spillway/internal/analysis/plan/sim"
-	"spillway/internal/result"
+	"spillway/internal/model/sim"
 )
 
 // Scenario is what a plan for the built-in workers has simulated.
@@ -39,9 +38,6 @@ type State struct {
 	ClassAges map[string]float64 `json:"class_ages_seconds,omitempty"`
 }
 
-// ChartedClasses is the most classes that a timeline has.
-const ChartedClasses = 10
-
 // TimelineMoments is the resolution of a timeline.
 const TimelineMoments = 240
 
@@ -62,20 +58,5 @@ func HighestStates(samples []sim.Step, step, width float64, read func(sim.Step) 
 	return states
 }
 
-// DrainOfLongestQueue returns the seconds from the longest work queue among the samples until that queue is empty, or nil
-// if it never is.
-func DrainOfLongestQueue(samples []sim.Step) *float64 {
-	longest := 0
-	for i := range samples {
-		if samples[i].Ready > samples[longest].Ready {
-			longest = i
-		}
-	}
-
-	for _, sample := range samples[longest:] {
-		if sample.Ready == 0 {
-			return result.Seconds(sample.At - samples[longest].At)
-		}
-	}
-	return nil
-}
+// ChartedClasses is the most classes that a timeline has.
+const ChartedClasses = 10

@@ -5,7 +5,7 @@ import (
 	"slices"
 
 	"spillway/internal/analysis/advice"
-	"spillway/internal/analysis/plan"
+	"spillway/internal/model"
 	"spillway/internal/result"
 	"spillway/internal/result/describe"
 )
@@ -29,7 +29,7 @@ func (s *Series) Advise(ctx context.Context, simulate advice.Simulator) {
 	res := search.Probes[i].result.Clone()
 	res.Thresholds = result.Evaluate(s.SLOs, res)
 
-	advice.Give(ctx, plan.Run{Result: res, Profile: &p}, simulate)
+	advice.Give(ctx, model.Run{Result: res, Profile: &p}, simulate)
 	if isNoChangeNeeded := res.Advice != nil && res.Advice.Change == nil && res.Advice.NotSimulated == ""; isNoChangeNeeded {
 		res = search.Probes[i].result // the rate has failed, so the rules advise
 	}

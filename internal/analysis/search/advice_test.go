@@ -7,8 +7,8 @@ import (
 	"testing"
 	"time"
 
-	"spillway/internal/analysis/plan"
 	"spillway/internal/analysis/search"
+	"spillway/internal/model"
 	"spillway/internal/profile"
 	"spillway/internal/report/doctest"
 	"spillway/internal/report/searchdoc"
@@ -36,8 +36,8 @@ func TestAdvise_simulatesOneRunAtTheLimit(t *testing.T) {
 		}
 		must.Do(t, s.Go(t.Context()))
 
-		var simulated []plan.Run
-		s.Advise(t.Context(), func(run plan.Run) *result.Advice {
+		var simulated []model.Run
+		s.Advise(t.Context(), func(run model.Run) *result.Advice {
 			simulated = append(simulated, run)
 			return found
 		})

@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"spillway/internal/analysis/format"
-	"spillway/internal/analysis/plan"
+	"spillway/internal/model"
 	"spillway/internal/profile"
 	"spillway/internal/result"
 	"spillway/internal/result/describe"
@@ -140,7 +140,7 @@ func (s *Series) measureCapacity(ctx context.Context, report *Report, cell int) 
 		report.Rows[cell].Broken = true
 		report.Rows[cell].addNote(Note{Code: BrokeAtLimit, Detail: describe.FirstError(run)})
 	}
-	if throughput := plan.ThroughputOf(plan.Run{Result: run, Profile: overloaded}); run.Measured() && throughput.Rate > 0 {
+	if throughput := model.ThroughputOf(model.Run{Result: run, Profile: overloaded}); run.Measured() && throughput.Rate > 0 {
 		saturated := throughput.Backlogged || run.Signals.FellBehind == result.BehindConsumers
 		c.PerSecond = &throughput.Rate
 		c.AtLeast = !saturated || isNoisy(run)
@@ -160,7 +160,7 @@ func overloadWarmup(p *profile.Profile, earlier *result.Result) time.Duration {
 // an overload would miss.
 func overloadProfile(cell *profile.Profile, rate float64, warmup time.Duration) *profile.Profile {
 	p := *cell
-	p.Load.Rate = min(overloadFactor*rate, float64(plan.MaximumOf("load.rate")))
+	p.Load.Rate = min(overloadFactor*rate, float64(model.MaximumOf("load.rate")))
 	p.Load.Shape = nil
 	p.Load.DropBacklogs()
 	p.Load.Warmup = warmup

@@ -100,13 +100,11 @@ func unreachable(e endpoint, err error) error {
 // decides: the password was wrong if the broker closed or reset the socket. A broker that crashes
 // at that moment looks the same.
 func loginError(e endpoint, err, socketErr error) error {
-	var reply *amqp.Error
-	isServerReply := errors.As(err, &reply) && reply.Server
+	if reply, ok := errors.AsType[*amqp.Error](err); ok && reply.Server {
+		return replyError(e, reply)
+	}
+
 	switch {
-	case isServerReply && strings.Contains(reply.Reason, "connection limit"): // it has the code of a refused virtual host
-		return fmt.Errorf("%w at %s (%s)", broker.ErrLoginRefused, e, reply.Reason)
-	case isServerReply && (reply.Code == amqp.AccessRefused || reply.Code == amqp.NotAllowed):
-		return fmt.Errorf("%w at %s (%s): check user, password and virtual host, and the user's permissions on it", broker.ErrLoginRefused, e, reply.Reason)
 	case errors.Is(err, amqp.ErrSASL):
 		return fmt.Errorf("%w at %s: it does not offer the mechanism %s; check its auth_mechanisms, and auth_mechanism in the address", broker.ErrLoginRefused, e, strings.Join(e.mechanisms(), " or "))
 	case errors.Is(err, amqp.ErrCredentials) && e.mechanisms()[0] == "external":
@@ -117,6 +115,18 @@ func loginError(e endpoint, err, socketErr error) error {
 		return unreachable(e, socketErr)
 	default:
 		return unreachable(e, err)
+	}
+}
+
+// replyError explains a handshake that the broker has ended with a reply.
+func replyError(e endpoint, reply *amqp.Error) error {
+	switch {
+	case strings.Contains(reply.Reason, "connection limit"): // it has the code of a refused virtual host
+		return fmt.Errorf("%w at %s (%s)", broker.ErrLoginRefused, e, reply.Reason)
+	case reply.Code == amqp.AccessRefused, reply.Code == amqp.NotAllowed:
+		return fmt.Errorf("%w at %s (%s): check user, password and virtual host, and the user's permissions on it", broker.ErrLoginRefused, e, reply.Reason)
+	default:
+		return unreachable(e, reply)
 	}
 }
 

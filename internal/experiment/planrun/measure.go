@@ -1,9 +1,11 @@
 package planrun
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
+	"math"
 	"os"
 	"path/filepath"
 	"slices"
@@ -15,6 +17,7 @@ import (
 	"spillway/internal/analysis/plan/userservice"
 	"spillway/internal/experiment"
 	"spillway/internal/loader"
+	"spillway/internal/model"
 	"spillway/internal/profile"
 	"spillway/internal/result"
 	"spillway/internal/result/describe"
@@ -29,7 +32,7 @@ type prober struct {
 	options RunOptions
 	planner *Planner
 	runner  *experiment.Runner
-	runs    []plan.Run
+	runs    []model.Run
 	made    []string // the key of each probe so far
 
 	mixingSets []string // for the classes of a user's service
@@ -74,7 +77,13 @@ func (pr *prober) nextProbe(p *profile.Profile) *plan.Probe {
 	if p.Service.Configured() {
 		return userservice.NextProbe(p, pr.runs, pr.planner.service)
 	}
-	return builtin.NextProbe(&pr.planner.Request, p, pr.runs)
+	if len(pr.runs) == 0 {
+		return builtin.FirstProbe(&pr.planner.Request, p)
+	}
+	if ceiling := pr.runner.Ceiling; len(pr.runs) == 1 && !ceiling.NeedsMaxRate() {
+		return builtin.ServerProbe(pr.planner.Plan, pr.planner.Base.Profile, cmp.Or(ceiling.MaxRate, math.Inf(1)))
+	}
+	return nil
 }
 
 // readProfile reads the profile, and refuses a question that no run could answer.
@@ -103,7 +112,7 @@ func (pr *prober) readProfile(ctx context.Context, sets []string) (*profile.Prof
 	}
 	if p.SendsRequests() {
 		return nil, exit.Usage(fmt.Errorf("%w: a plan sizes consumers, and this profile sends requests; `spillway search` finds the rate that it sustains",
-			plan.ErrRequest))
+			model.ErrRequest))
 	}
 	return p, pl.checkCeiling(p, pr.options.WillVerify)
 }
@@ -118,7 +127,7 @@ func (pl *Planner) checkCeiling(p *profile.Profile, willVerify bool) error {
 
 	var verification profile.Profile
 	if willVerify {
-		verification.Load.Rate = plan.WorkloadOf(&pl.Request).PeakRate / float64(pl.Request.Stacks*pl.Request.Queues)
+		verification.Load.Rate = model.WorkloadOf(&pl.Request.Scenario).PeakRate / float64(pl.Request.Stacks*pl.Request.Queues)
 	}
 	return pl.Ceiling(p).Check(p, &verification)
 }
@@ -167,12 +176,12 @@ func (pr *prober) runProbe(ctx context.Context, probe *plan.Probe) error {
 	case res.CrashedUnderLoad():
 		return exit.Invalid(fmt.Errorf("no plan: in the run of %s, %s; see %s", probe.Purpose, result.Plain(res.FirstCrash().Message()), dir))
 	case res.Measured() && res.LacksPercentiles():
-		return exit.Invalid(fmt.Errorf("no plan: the run of %s is unusable: %s; see %s", probe.Purpose, plan.TooFewSamples, dir))
+		return exit.Invalid(fmt.Errorf("no plan: the run of %s is unusable: %s; see %s", probe.Purpose, model.TooFewSamples, dir))
 	case !res.Measured():
 		err := fmt.Errorf("no plan: the run of %s is invalid: %s; see %s", probe.Purpose, result.Plain(describe.FirstError(res)), dir)
 		return exit.Invalid(compare.BusyOf(res).Explain(err))
 	}
 	saved, err := loader.Read(filepath.Join(dir, result.FileProfile), nil)
-	pr.runs = append(pr.runs, plan.Run{Result: res, Profile: saved})
+	pr.runs = append(pr.runs, model.Run{Result: res, Profile: saved})
 	return err
 }

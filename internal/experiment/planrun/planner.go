@@ -15,6 +15,8 @@ import (
 	"spillway/internal/analysis/plan/userservice"
 	"spillway/internal/experiment"
 	"spillway/internal/loader"
+	"spillway/internal/model"
+	"spillway/internal/model/workermodel"
 	"spillway/internal/profile"
 	"spillway/internal/result"
 	"spillway/internal/result/exit"
@@ -33,13 +35,13 @@ type Planner struct {
 	VerificationRun *result.Result // set by Verify, if its run has finished
 	HasOutageFault  bool           // a fault of a profile describes the outage of the dependency
 
-	source      *profile.Source      // the profile that Measure has run; nil after FromRuns
-	userSets    []string             // for source
-	uri         loader.BrokerURI     // for source
-	sectionSets []string             // give the stored profiles the keys of the section plan that default to what a probe replaces
-	unpredicted []string             // the thresholds that would be objectives if the plan could predict them
-	calibration *builtin.Calibration // nil for a user's service
-	service     *userservice.Answer  // nil for the built-in workers
+	source      *profile.Source          // the profile that Measure has run; nil after FromRuns
+	userSets    []string                 // for source
+	uri         loader.BrokerURI         // for source
+	sectionSets []string                 // give the stored profiles the keys of the section plan that default to what a probe replaces
+	unpredicted []string                 // the thresholds that would be objectives if the plan could predict them
+	calibration *workermodel.Calibration // nil for a user's service
+	service     *userservice.Answer      // nil for the built-in workers
 }
 
 // RunOptions are what a planner needs to make runs.
@@ -95,7 +97,7 @@ func Predict(from []string, name string, sets []string, progress io.Writer) (*pl
 	if err != nil {
 		return nil, err
 	}
-	calibration, err := builtin.Calibrate(runs)
+	calibration, err := workermodel.Calibrate(runs)
 	if err != nil {
 		return nil, planError(err)
 	}
@@ -104,17 +106,17 @@ func Predict(from []string, name string, sets []string, progress io.Writer) (*pl
 		return nil, err
 	}
 	defer startProgress(progress).stop()
-	forecast, err := builtin.Predict(p, calibration, plan.FinalEvents)
+	forecast, err := workermodel.Predict(p, calibration, model.FinalEvents)
 	if err != nil {
 		return nil, planError(err)
 	}
-	return forecast.Prediction(p), nil
+	return builtin.Prediction(forecast, p), nil
 }
 
 // planError attaches an exit code to an error. Missing measurements make the plan undecided;
 // anything else is a usage error.
 func planError(err error) error {
-	if errors.Is(err, plan.ErrNoMetric) || errors.Is(err, plan.ErrNoRun) {
+	if errors.Is(err, model.ErrNoMetric) || errors.Is(err, model.ErrNoRun) {
 		return exit.New(result.ExitInvalid, err)
 	}
 	return exit.Usage(err)

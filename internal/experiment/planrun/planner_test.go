@@ -14,6 +14,7 @@ import (
 	"spillway/internal/console"
 	"spillway/internal/experiment"
 	"spillway/internal/loader"
+	"spillway/internal/model"
 	"spillway/internal/profile"
 	"spillway/internal/result"
 	"spillway/internal/result/exit"
@@ -51,7 +52,7 @@ func fakeRuns(t *testing.T, verdict result.Verdict, made *[]string) RunOptions {
 func newPlanner(t *testing.T) *Planner {
 	t.Helper()
 	noCeiling := func(*profile.Profile) experiment.Ceiling { return experiment.Ceiling{} }
-	return &Planner{Request: plan.Request{Rate: 50, OutageOf: plan.OfDatabase, Stacks: 1, Queues: 1}, Dir: t.TempDir(), Ceiling: noCeiling}
+	return &Planner{Request: plan.Request{Rate: 50, OutageOf: model.OfDatabase, Stacks: 1, Queues: 1}, Dir: t.TempDir(), Ceiling: noCeiling}
 }
 
 func TestMeasure_plansAPeakWithAPercentileAsAConstantRate(t *testing.T) {
@@ -59,7 +60,7 @@ func TestMeasure_plansAPeakWithAPercentileAsAConstantRate(t *testing.T) {
 	pl := newPlanner(t)
 	pl.Request.Peak = 80
 	pl.Request.PeakFor = time.Hour
-	pl.Request.SLOs = []profile.Threshold{must.Get(profile.ParseThreshold(plan.P99Path + "<1s"))(t)}
+	pl.Request.SLOs = []profile.Threshold{must.Get(profile.ParseThreshold(model.P99Path + "<1s"))(t)}
 	must.Do(t, pl.Measure(t.Context(), must.Get(profiles.Resolve("steady"))(t), nil, fakeRuns(t, result.Pass, new([]string))))
 	if asked := pl.Plan.Asked; asked.RatePerSecond != 80 || asked.ConstantPeakSeconds != 3600 {
 		t.Errorf("asked %+v", asked)

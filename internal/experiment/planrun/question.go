@@ -12,6 +12,7 @@ import (
 	"spillway/internal/analysis/plan"
 	"spillway/internal/analysis/plan/builtin"
 	"spillway/internal/analysis/plan/userservice"
+	"spillway/internal/model"
 	"spillway/internal/profile"
 	"spillway/internal/result"
 	"spillway/internal/result/exit"
@@ -40,13 +41,13 @@ func FirstProfile(from []string) string {
 
 // takeQuestion completes the request from the profile that the plan starts from, and from the runs so far. Measure calls it
 // before its first run, whose stored profile lacks the thresholds, so only the first call takes the question itself.
-func (pl *Planner) takeQuestion(p *profile.Profile, runs ...plan.Run) error {
+func (pl *Planner) takeQuestion(p *profile.Profile, runs ...model.Run) error {
 	if p.PublishesOnly() {
 		return exit.InvalidUsagef("a plan starts from measured workers, and workers.count is 0; set it to 1 or more")
 	}
 
 	req := &pl.Request
-	if req.OutageOf == plan.OfDependency && !p.Service.Configured() { // so that --set may describe a fault
+	if req.OutageOf == model.OfDependency && !p.Service.Configured() { // so that --set may describe a fault
 		req.KeysSetByUser = slices.DeleteFunc(slices.Clone(req.KeysSetByUser), isAboutFaults)
 	}
 	if pl.source != nil && len(runs) > 0 {
@@ -77,14 +78,14 @@ func (pl *Planner) storeInSection(set string) {
 
 // takeDependency says how the dependency of the built-in workers is down: as in the first fault that hits their handlers, unless
 // the question says otherwise.
-func (pl *Planner) takeDependency(p *profile.Profile, runs []plan.Run) error {
+func (pl *Planner) takeDependency(p *profile.Profile, runs []model.Run) error {
 	req, q := &pl.Request, &pl.Question
 	switch {
-	case req.OutageOf != plan.OfDependency:
+	case req.OutageOf != model.OfDependency:
 		return nil
 	case p.Service.Configured() && (q.OutageClass != "" || q.OutageCalls == profile.CallsHang):
 		return fmt.Errorf("%w: the dependency of your own service fails every call at once; --outage-class and --outage-calls hang are for the built-in workers",
-			plan.ErrRequest)
+			model.ErrRequest)
 	case p.Service.Configured():
 		return nil
 	}
@@ -146,6 +147,7 @@ func (pl *Planner) takeObjectives(p *profile.Profile) {
 		return slices.ContainsFunc(req.SLOs, func(given profile.Threshold) bool { return given.Path == t.Path })
 	}
 	req.SLOs = append(slices.DeleteFunc(objectives, isReplaced), req.SLOs...)
+	req.LimitDrainOfOutage()
 	req.Thresholds = slices.DeleteFunc(predicted, func(t profile.Threshold) bool { return slices.Contains(req.SLOs, t) })
 }
 
@@ -155,7 +157,7 @@ func withPlannedStorm(limits []profile.Threshold) []profile.Threshold {
 	limits = slices.Clone(limits)
 	for i, t := range limits {
 		if t.Path == result.StormPath || t.Path == result.UnsmoothedStormPath {
-			limits[i].Path = plan.StormPath
+			limits[i].Path = model.StormPath
 		}
 	}
 	return limits
@@ -164,7 +166,7 @@ func withPlannedStorm(limits []profile.Threshold) []profile.Threshold {
 // splitByPrediction returns the thresholds that a request could have as objectives, and the texts of the others.
 func splitByPrediction(req plan.Request, p *profile.Profile) (predicted []profile.Threshold, others []string) {
 	thresholds := withPlannedStorm(p.ParsedThresholds())
-	ageLimits := slices.DeleteFunc(slices.Clone(thresholds), func(t profile.Threshold) bool { return t.Path != plan.OldestPath })
+	ageLimits := slices.DeleteFunc(slices.Clone(thresholds), func(t profile.Threshold) bool { return t.Path != model.OldestPath })
 	isTaken := func(objectives ...profile.Threshold) bool {
 		trial := req
 		trial.SLOs = slices.Concat(req.SLOs, objectives)
@@ -198,8 +200,8 @@ func makePeakConstant(req *plan.Request, p *profile.Profile) {
 }
 
 // noteMissedThresholds judges the thresholds of a user's service by a run of the planned settings, or else by the plan's figures.
-func (pl *Planner) noteMissedThresholds(runs []plan.Run) {
-	if i := slices.IndexFunc(runs, func(r plan.Run) bool { return r.Result.Run.ID == pl.Plan.RunOfSettings }); i >= 0 && pl.Plan.RunOfSettings != "" {
+func (pl *Planner) noteMissedThresholds(runs []model.Run) {
+	if i := slices.IndexFunc(runs, func(r model.Run) bool { return r.Result.Run.ID == pl.Plan.RunOfSettings }); i >= 0 && pl.Plan.RunOfSettings != "" {
 		pl.Plan.NoteMissedThresholds(result.Evaluate(pl.Request.Thresholds, runs[i].Result))
 		return
 	}

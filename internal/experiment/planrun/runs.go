@@ -18,6 +18,8 @@ import (
 	"spillway/internal/analysis/sweep"
 	"spillway/internal/experiment/sweeprun"
 	"spillway/internal/loader"
+	"spillway/internal/model"
+	"spillway/internal/model/workermodel"
 	"spillway/internal/profile"
 	"spillway/internal/result"
 	"spillway/internal/result/exit"
@@ -71,7 +73,7 @@ func (pl *Planner) moveSetsToRequest(p *profile.Profile, sets []string) (others 
 }
 
 // computePlan computes the plan from runs, with settings applied to the profile of the first.
-func (pl *Planner) computePlan(runs []plan.Run, sets []string) (err error) {
+func (pl *Planner) computePlan(runs []model.Run, sets []string) (err error) {
 	if pl.Base, err = newBase(runs[0], sets); err != nil {
 		return err
 	}
@@ -92,10 +94,10 @@ func (pl *Planner) computePlan(runs []plan.Run, sets []string) (err error) {
 			noteMix(pl.Plan, p)
 			pl.noteMissedThresholds(runs)
 		}
-	} else if pl.calibration, err = builtin.Calibrate(runs); err == nil {
+	} else if pl.calibration, err = workermodel.Calibrate(runs); err == nil {
 		pl.Plan, err = builtin.Build(pl.Request, p, pl.calibration)
 	}
-	if errors.Is(err, plan.ErrNoRun) {
+	if errors.Is(err, model.ErrNoRun) {
 		err = busyOf(runs).Explain(err)
 	}
 	if err != nil {
@@ -136,7 +138,7 @@ func noteMix(answer *plan.Plan, p *profile.Profile) {
 // isAboutFaults takes a key, or an argument of --set.
 func isAboutFaults(set string) bool { return strings.HasPrefix(set, "faults") }
 
-func busyOf(runs []plan.Run) compare.Busy {
+func busyOf(runs []model.Run) compare.Busy {
 	results := make([]*result.Result, len(runs))
 	for i, r := range runs {
 		results[i] = r.Result
@@ -145,7 +147,7 @@ func busyOf(runs []plan.Run) compare.Busy {
 }
 
 // readRuns reads the results with their profiles. Runs that ended early or were interrupted are left out, with a note.
-func readRuns(paths []string) (runs []plan.Run, notes []string, err error) {
+func readRuns(paths []string) (runs []model.Run, notes []string, err error) {
 	shortened := 0
 	for _, from := range paths {
 		dirs, err := runsBelow(from)
@@ -169,7 +171,7 @@ func readRuns(paths []string) (runs []plan.Run, notes []string, err error) {
 			if err != nil {
 				return nil, nil, err
 			}
-			runs = append(runs, plan.Run{Result: r, Profile: measured})
+			runs = append(runs, model.Run{Result: r, Profile: measured})
 		}
 	}
 	switch {
@@ -195,7 +197,7 @@ type Base struct {
 	Profile   *profile.Profile
 }
 
-func newBase(first plan.Run, userSets []string) (*Base, error) {
+func newBase(first model.Run, userSets []string) (*Base, error) {
 	sets, err := loader.ParseSets(userSets)
 	if err != nil {
 		return nil, exit.Usage(err)

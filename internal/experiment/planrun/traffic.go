@@ -11,6 +11,7 @@ import (
 	"spillway/internal/analysis/format"
 	"spillway/internal/analysis/plan"
 	"spillway/internal/input/recording"
+	"spillway/internal/model"
 	"spillway/internal/profile"
 )
 
@@ -43,7 +44,7 @@ func ReadTraffic(req *plan.Request, name string, mean float64) (description stri
 
 // trafficFile is the traffic of a file, and how it was read. Its figures are from before any scaling.
 type trafficFile struct {
-	traffic  *plan.Traffic
+	traffic  *model.Traffic
 	start    *recording.Start // may be nil
 	reading  string
 	notes    []string
@@ -65,7 +66,7 @@ func readTrafficFile(path, statement string, mean float64) (trafficFile, error) 
 	}
 	if arrivals := recorded.Arrivals; arrivals != nil {
 		reading := fmt.Sprintf("%s arrivals, one in each row, read from %s as %s", format.Count(len(arrivals.Times)), arrivals.Column, arrivals.Unit)
-		return trafficFile{traffic: plan.RecordedTraffic(arrivals.Times, mean), reading: reading, start: arrivals.Start, notes: arrivals.Notes, figures: recorded.Figures()}, nil
+		return trafficFile{traffic: model.RecordedTraffic(arrivals.Times, mean), reading: reading, start: arrivals.Start, notes: arrivals.Notes, figures: recorded.Figures()}, nil
 	}
 
 	intervals := recorded.Intervals
@@ -74,7 +75,7 @@ func readTrafficFile(path, statement string, mean float64) (trafficFile, error) 
 	if intervals.Step > time.Minute {
 		notes = append(notes, "the plan cannot see bursts within "+spanText(intervals.Step)+"; export shorter intervals if there are any")
 	}
-	return trafficFile{traffic: plan.IntervalTraffic(intervals.Rates, intervals.Step, mean), reading: reading, start: intervals.Start, notes: notes, figures: recorded.Figures()}, nil
+	return trafficFile{traffic: model.IntervalTraffic(intervals.Rates, intervals.Step, mean), reading: reading, start: intervals.Start, notes: notes, figures: recorded.Figures()}, nil
 }
 
 // describe returns the figures and the notes of the file, so that a user notices a wrong column or unit.

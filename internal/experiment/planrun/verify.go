@@ -15,6 +15,7 @@ import (
 	"spillway/internal/analysis/plan/builtin"
 	"spillway/internal/experiment"
 	"spillway/internal/loader"
+	"spillway/internal/model"
 	"spillway/internal/profile"
 	"spillway/internal/result"
 	"spillway/internal/result/exit"
@@ -89,7 +90,7 @@ func (pl *Planner) Verify(ctx context.Context, o VerifyOptions) error {
 // checkVerification refuses a verification run above the ceiling.
 func (pl *Planner) checkVerification(p *profile.Profile) error {
 	hasBacklog := pl.Request.Backlog > 0 || p.Load.TotalBacklog() > int64(len(p.Load.Classes)) // an idle class gets one message
-	stated := max(pl.Request.Rate, plan.WorkloadOf(&pl.Request).PeakRate)
+	stated := max(pl.Request.Rate, model.WorkloadOf(&pl.Request.Scenario).PeakRate)
 	if err := pl.Ceiling(p).Require("--verify exceeds the planned rate, or publishes a backlog"); err != nil && (hasBacklog || p.Load.Rate > 1.001*stated) {
 		return err
 	}

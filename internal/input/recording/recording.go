@@ -69,7 +69,7 @@ func ReadArrivals(r io.Reader, statement string) (Arrivals, error) {
 
 // FirstProblem shortens an error of ReadArrivals to one message. It returns other errors unchanged.
 func FirstProblem(err error) error {
-	joined, isJoined := err.(interface{ Unwrap() []error }) //nolint:errorlint // a QuestionError that wraps one keeps its choices
+	joined, isJoined := err.(interface{ Unwrap() []error }) // not errors.As: a QuestionError that wraps one keeps its choices
 	if !isJoined {
 		return err
 	}

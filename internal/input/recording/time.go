@@ -211,15 +211,7 @@ func (l *layout) hasLocalTimes() bool {
 // parseInstant parses a time in this notation.
 func (n *notation) parseInstant(text string) (instant, error) {
 	if n.dates {
-		t, ok := n.parser.parse(text)
-		switch {
-		case !ok && isNumber(text), ok && n.parser.zoned() != n.zoned:
-			return instant{}, fmt.Errorf("%w: %q", ErrMixedTimes, text)
-		case !ok:
-			return instant{}, fmt.Errorf("%w: %.40q", ErrBadTime, text)
-		}
-		n.hasFractions = n.hasFractions || t.Nanosecond() != 0
-		return instant{t.Unix(), int64(t.Nanosecond())}, nil
+		return n.parseDate(text)
 	}
 	number, err := n.decimalMark.Plain(text)
 	if err != nil {
@@ -239,6 +231,18 @@ func (n *notation) parseInstant(text string) (instant, error) {
 	default:
 		return at, fmt.Errorf("%w: %.40q", err, text)
 	}
+}
+
+func (n *notation) parseDate(text string) (instant, error) {
+	t, ok := n.parser.parse(text)
+	switch {
+	case !ok && isNumber(text), ok && n.parser.zoned() != n.zoned:
+		return instant{}, fmt.Errorf("%w: %q", ErrMixedTimes, text)
+	case !ok:
+		return instant{}, fmt.Errorf("%w: %.40q", ErrBadTime, text)
+	}
+	n.hasFractions = n.hasFractions || t.Nanosecond() != 0
+	return instant{t.Unix(), int64(t.Nanosecond())}, nil
 }
 
 // isInstant reports whether a text is a time in any notation.

@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"spillway/internal/analysis/plan"
+	"spillway/internal/model"
 )
 
 // peakPlan is a peak, and a scaler that meets its objective. Rates are per second.
@@ -86,7 +87,7 @@ func (p peakPlan) replay() (r replay) {
 func (p peakPlan) fleet() *plan.Fleet {
 	return &plan.Fleet{
 		ObjectiveSeconds: float64(p.objective), PeakPerSecond: p.peak, Queues: plan.Queues{Work: "orders"},
-		Scaler: &plan.Scaler{
+		Scaler: &model.Scaler{
 			Min: p.minimum, Max: p.maximum, Target: p.target, TargetSeconds: float64(p.target) / p.instanceRate,
 			StartSeconds: float64(p.start), OldestSeconds: float64(p.replay().oldest),
 		},

@@ -13,6 +13,7 @@ import (
 	"testing"
 
 	"spillway/internal/analysis/plan"
+	"spillway/internal/model"
 	"spillway/internal/report/deploy"
 	"spillway/internal/stack"
 	"spillway/internal/testutil/must"
@@ -118,7 +119,7 @@ func TestAlerts_withoutMetrics(t *testing.T) {
 // testRules has promtool evaluate the cases, each in the virtual host of its name.
 func testRules(t *testing.T, queues plan.Queues, cases map[string]alertCase) {
 	t.Helper()
-	fleet := &plan.Fleet{ObjectiveSeconds: 900, PeakPerSecond: 30, Queues: queues, Scaler: &plan.Scaler{}}
+	fleet := &plan.Fleet{ObjectiveSeconds: 900, PeakPerSecond: 30, Queues: queues, Scaler: &model.Scaler{}}
 	runPromtool(t, fleet, promtoolTest(cases))
 }
 

@@ -11,6 +11,7 @@ import (
 	"github.com/goccy/go-yaml"
 
 	"spillway/internal/analysis/plan"
+	"spillway/internal/model"
 	"spillway/internal/report/deploy"
 	"spillway/internal/testutil/must"
 )
@@ -51,7 +52,7 @@ type ruleFile struct {
 
 func files(t *testing.T, name string, queues plan.Queues) (scaler scaledObject, alerts ruleFile) {
 	t.Helper()
-	fleet := &plan.Fleet{Name: name, ObjectiveSeconds: 900, PeakPerSecond: 500, Queues: queues, Scaler: &plan.Scaler{Min: 7, Max: 29, Target: 1400, TargetSeconds: 45}}
+	fleet := &plan.Fleet{Name: name, ObjectiveSeconds: 900, PeakPerSecond: 500, Queues: queues, Scaler: &model.Scaler{Min: 7, Max: 29, Target: 1400, TargetSeconds: 45}}
 	written := must.Get(deploy.Files(&plan.Plan{Fleet: fleet}))(t)
 	must.Do(t, yaml.Unmarshal(written[deploy.FileScaler], &scaler))
 	must.Do(t, yaml.Unmarshal(written[deploy.FileAlerts], &alerts))
@@ -95,7 +96,7 @@ func TestFiles_leaveOutQueuesThatAreUnknown(t *testing.T) {
 // KEDA 2.15 ignores the fallback of a trigger with another metric type (its ScaledObject specification).
 func TestFiles_scalerHasAuthenticationAndFallback(t *testing.T) {
 	t.Parallel()
-	fleet := &plan.Fleet{Name: "Orders", Queues: plan.Queues{Work: "orders"}, Scaler: &plan.Scaler{Min: 7, Max: 29, Target: 1400}}
+	fleet := &plan.Fleet{Name: "Orders", Queues: plan.Queues{Work: "orders"}, Scaler: &model.Scaler{Min: 7, Max: 29, Target: 1400}}
 	documents := yaml.NewDecoder(bytes.NewReader(must.Get(deploy.Files(&plan.Plan{Fleet: fleet}))(t)[deploy.FileScaler]))
 	var scaler scaledObject
 	var authentication triggerAuthentication

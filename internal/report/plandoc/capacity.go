@@ -22,7 +22,12 @@ func addDrain(s *document.Section, p *plan.Plan) {
 	times := document.Line{Name: "predicted", Colour: document.Teal}
 	deadline := document.Line{Name: "objective", Colour: document.Orange, IsDashed: true}
 	for _, r := range p.Drain {
-		row := document.Cells(format.Count(r.Workers), words.Or("never", r.Seconds, result.DurationText), result.NumberText(r.RatePerSecond), r.LimitedBy, "")
+		without := "never"
+		if r.RatePerSecond > p.Asked.RatePerSecond { // the backlog shrinks, but outlasts the simulation
+			without = "not known"
+		}
+
+		row := document.Cells(format.Count(r.Workers), words.Or(without, r.Seconds, result.DurationText), result.NumberText(r.RatePerSecond), r.LimitedBy, "")
 		if !r.Measured {
 			row[4].Text = "untested rate"
 			table.Hint = "No run has reached an untested rate. The chart has a hollow dot for it."

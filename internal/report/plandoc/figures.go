@@ -7,6 +7,7 @@ import (
 
 	"spillway/internal/analysis/format"
 	"spillway/internal/analysis/plan"
+	"spillway/internal/model"
 	"spillway/internal/report/document"
 	"spillway/internal/report/words"
 	"spillway/internal/result"
@@ -92,10 +93,10 @@ func valueText(path string, o result.ThresholdOutcome) string {
 // rangeTexts gives the range of the age and of each objective, if that varies widely between simulations.
 func rangeTexts(p *plan.Plan) (texts []string) {
 	for _, o := range p.Outcomes() {
-		if middle := p.Simulated.At(o.Path); middle != nil && (o.HasLimit() || o.Path == plan.OldestPath) {
-			if from, to := plan.ReportedRange(*middle, p.Least.At(o.Path), p.Greatest.At(o.Path)); from != to {
+		if middle := p.Simulated.At(o.Path); middle != nil && (o.HasLimit() || o.Path == model.OldestPath) {
+			if from, to := model.ReportedRange(*middle, p.Least.At(o.Path), p.Greatest.At(o.Path)); from != to {
 				show := func(x float64) string { return result.ValueText(o.Path, x) }
-				texts = append(texts, words.Figure(o.Path)+" may be "+plan.RangeText(from, to, show))
+				texts = append(texts, words.Figure(o.Path)+" may be "+model.RangeText(from, to, show))
 			}
 		}
 	}
@@ -106,14 +107,14 @@ func rangeTexts(p *plan.Plan) (texts []string) {
 type quantity struct {
 	name  string
 	show  func(float64) string
-	value func(*plan.Figures) *float64
+	value func(*model.Figures) *float64
 }
 
 func quantityAt(path string) quantity {
 	return quantity{
 		name:  result.NameOf(path),
 		show:  func(x float64) string { return result.ValueText(path, x) },
-		value: func(f *plan.Figures) *float64 { return f.At(path) },
+		value: func(f *model.Figures) *float64 { return f.At(path) },
 	}
 }
 
@@ -125,18 +126,18 @@ func quantities(p *plan.Plan) []quantity {
 	}
 
 	all := []quantity{
-		{"Utilization", format.Percent, func(f *plan.Figures) *float64 { return f.Utilisation }},
-		quantityAt(plan.P99Path),
-		quantityAt(plan.OldestPath),
-		{backlog, format.Count[float64], func(f *plan.Figures) *float64 { return f.BacklogMessages }},
-		{"Broker's disk, with its log", format.Bytes, func(f *plan.Figures) *float64 { return f.DiskBytes }},
-		quantityAt(plan.StormPath),
-		quantityAt(plan.DrainPath),
-		quantityAt(plan.ParkedPath),
-		{"Parked per day by chance", perDayText, func(f *plan.Figures) *float64 { return f.ParkedPerDay }},
+		{"Utilization", format.Percent, func(f *model.Figures) *float64 { return f.Utilisation }},
+		quantityAt(model.P99Path),
+		quantityAt(model.OldestPath),
+		{backlog, format.Count[float64], func(f *model.Figures) *float64 { return f.BacklogMessages }},
+		{"Broker's disk, with its log", format.Bytes, func(f *model.Figures) *float64 { return f.DiskBytes }},
+		quantityAt(model.StormPath),
+		quantityAt(model.DrainPath),
+		quantityAt(model.ParkedPath),
+		{"Parked per day by chance", perDayText, func(f *model.Figures) *float64 { return f.ParkedPerDay }},
 	}
 	for _, class := range p.ClassesWithObjective() {
-		for _, path := range []string{plan.P99Path, plan.OldestPath, plan.DrainPath, plan.ParkedPath} {
+		for _, path := range []string{model.P99Path, model.OldestPath, model.DrainPath, model.ParkedPath} {
 			all = append(all, quantityAt(result.ClassPath(class, path)))
 		}
 	}
@@ -151,12 +152,12 @@ func perDayText(n float64) string {
 }
 
 // rangeText formats the quantity, or its range if that is wide.
-func (q quantity) rangeText(middle, least, greatest *plan.Figures) string {
+func (q quantity) rangeText(middle, least, greatest *model.Figures) string {
 	if q.value(middle) == nil {
 		return document.NoValue
 	}
-	from, to := plan.ReportedRange(*q.value(middle), q.value(least), q.value(greatest))
-	return plan.RangeText(from, to, q.show)
+	from, to := model.ReportedRange(*q.value(middle), q.value(least), q.value(greatest))
+	return model.RangeText(from, to, q.show)
 }
 
 // addRowIfKnown appends a row, unless all its values are missing.
@@ -225,6 +226,6 @@ func peakBacklogText(p *plan.Plan) string {
 	case *drain == 0:
 		return backlog + ", with none left in the work queue"
 	default:
-		return backlog + ", drained " + quantityAt(plan.DrainPath).rangeText(figures, &p.Least, &p.Greatest) + " later"
+		return backlog + ", drained " + quantityAt(model.DrainPath).rangeText(figures, &p.Least, &p.Greatest) + " later"
 	}
 }

@@ -88,7 +88,7 @@ func currentLossText(p *plan.Plan) string {
 	if parked < 1 || parked <= 2*result.OrZero(p.Simulated.Parked) {
 		return ""
 	}
-	return "the current settings park " + result.Plural(int(parked), "message") + ", which are then never handled"
+	return "the current settings park " + result.Plural(int(parked), "message") + " instead of handling them"
 }
 
 // optionNote describes other settings than the plan's.

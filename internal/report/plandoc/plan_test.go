@@ -8,11 +8,12 @@ import (
 	"testing"
 
 	"spillway/internal/analysis/plan"
+	"spillway/internal/model"
 	"spillway/internal/report/document"
+	"spillway/internal/report/document/documenttest"
 	"spillway/internal/report/plandoc"
 	"spillway/internal/report/plantest"
 	"spillway/internal/result"
-	"spillway/internal/testutil/golden"
 	"spillway/internal/testutil/must"
 )
 
@@ -37,11 +38,10 @@ func TestPlan_verifiedOutage(t *testing.T) {
 	t.Parallel()
 	p := outagePlan(t)
 	p.Verification = &plan.Verification{Directory: "verify", Run: "a tenth of the outage", Met: true, Rows: []plan.Comparison{
-		{Path: plan.OldestPath, Predicted: new(88.0), Measured: new(80.0), Unsure: "it rests on few messages"},
-		{Path: plan.StormPath, Predicted: new(700.0)},
+		{Path: model.OldestPath, Predicted: new(88.0), Measured: new(80.0), Unsure: "it rests on few messages"},
+		{Path: model.StormPath, Predicted: new(700.0)},
 	}}
-	golden.Equal(t, "outage.screen.txt", plantest.Screen(p, 80))
-	golden.Equal(t, "outage.txt", plantest.Text(p))
+	documenttest.Golden(t, "outage.txt", plandoc.Plan(p, document.Folder{}))
 }
 
 func TestPlan_fullScreenKeepsWhatTheCurrentSettingsPark(t *testing.T) {
@@ -50,7 +50,7 @@ func TestPlan_fullScreenKeepsWhatTheCurrentSettingsPark(t *testing.T) {
 	p.Asked.OutageSeconds = 0
 	p.Retries = nil
 	p.Notes = slices.Repeat([]string{strings.Repeat("a long note ", 20)}, 30)
-	p.Before = &plan.Baseline{RetryRow: plan.RetryRow{Simulated: plan.Figures{Parked: new(28688.0)}}}
+	p.Before = &plan.Baseline{RetryRow: plan.RetryRow{Simulated: model.Figures{Parked: new(28688.0)}}}
 
 	wantOnScreen(t, p, "Messages parked 28,688, missed 0 = 0 met", "the current settings park 28,688 messages", "--set workers.count=12 ")
 }
@@ -64,7 +64,7 @@ func TestPlan_saysWhyItWasNotVerified(t *testing.T) {
 
 func TestPlan_drawsALimitOnlyOnItsOwnFigure(t *testing.T) {
 	t.Parallel()
-	for expression, want := range map[string]float64{plan.OldestPath + "<2s": 2, plan.P99Path + "<2s": 0, plan.DrainPath + "<2s": 0} {
+	for expression, want := range map[string]float64{model.OldestPath + "<2s": 2, model.P99Path + "<2s": 0, model.DrainPath + "<2s": 0} {
 		p := outagePlan(t)
 		p.Objectives = []result.ThresholdOutcome{{Expression: expression}}
 		p.Scenario.Timeline = []plan.Moment{{}, {Seconds: 1}}

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"spillway/internal/analysis/plan"
+	"spillway/internal/model"
 	"spillway/internal/report/document"
 	"spillway/internal/result"
 )
@@ -51,20 +52,20 @@ func predictedRows(p *plan.Prediction) [][]string {
 		return figure(before, path, after)
 	}
 	storm := result.Joined("; ", figure("peak ", result.StormPath, " returns/s"), figure("", "retry_storm.amplification", " deliveries per message"))
-	recovery := figure("", plan.RecoveryPath, " after the fault")
+	recovery := figure("", model.RecoveryPath, " after the fault")
 	if storm != "" {
 		recovery = cmp.Or(recovery, "none while the load lasts")
 	}
 	rows := [][]string{
-		{"Oldest age", figure("maximum ", plan.OldestPath, "")},
+		{"Oldest age", figure("maximum ", model.OldestPath, "")},
 		{"Confirms", "p50 " + result.DurationText(p.ConfirmSeconds) + ", from the runs; not simulated"},
 		{"Retry storm", cmp.Or(storm, figure("no outage; ", "messages.retries_scheduled", " retries"))},
 		{"Throughput", figure("", "rates.applied_per_second", " msg/s")},
 		{"Messages", result.Joined(", ", figure("", "messages.offered", " offered"), figure("", "messages.applied", " applied"),
-			unlessZero("", "messages.refused", " refused"), figure("", plan.ParkedPath, " parked"), unlessZero("", "messages.queued_at_end", " still queued"))},
+			unlessZero("", "messages.refused", " refused"), figure("", model.ParkedPath, " parked"), unlessZero("", "messages.queued_at_end", " still queued"))},
 		{"Latency", result.Joined(", ", figure("p50 ", "latency_seconds.sojourn.p50", ""), figure("p99 ", "latency_seconds.sojourn.p99", ""))},
 		{"Recovery", recovery},
-		{"Backlog", figure("drained in ", plan.DrainPath, "")},
+		{"Backlog", figure("drained in ", model.DrainPath, "")},
 		{"Breaker", unlessZero("open for ", "signals.breaker_open_seconds", "")},
 	}
 	rows = append(rows, []string{"Uncertain", result.Joined("; ", caveats...)})

@@ -6,6 +6,7 @@ import (
 
 	"spillway/internal/analysis/format"
 	"spillway/internal/analysis/plan"
+	"spillway/internal/model"
 	"spillway/internal/result"
 )
 
@@ -27,7 +28,7 @@ func Question(p *plan.Plan) string {
 	}
 
 	if asked.OutageSeconds > 0 {
-		question += ", with a " + cmp.Or(asked.OutageOf, plan.OfDatabase) + " outage of " + format.RoundDuration(asked.OutageSeconds)
+		question += ", with a " + cmp.Or(asked.OutageOf, model.OfDatabase) + " outage of " + format.RoundDuration(asked.OutageSeconds)
 	}
 	if queues := len(p.QueueNames()); queues > format.MaxQueuesNamed {
 		question += ", in " + result.Plural(queues, "queue")

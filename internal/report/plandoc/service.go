@@ -7,6 +7,7 @@ import (
 
 	"spillway/internal/analysis/format"
 	"spillway/internal/analysis/plan"
+	"spillway/internal/model"
 	"spillway/internal/report/document"
 	"spillway/internal/report/words"
 	"spillway/internal/result"
@@ -49,7 +50,7 @@ func outageText(size *plan.FleetSize) string {
 // basisOf says how the capacity of a fleet follows from the runs.
 func basisOf(p *plan.Plan, size *plan.FleetSize) string {
 	switch {
-	case slices.ContainsFunc(p.Instances, func(r plan.InstanceRow) bool { return r.Count == size.Instances }):
+	case slices.ContainsFunc(p.Instances, func(r model.InstanceRow) bool { return r.Count == size.Instances }):
 		return "measured"
 	case size.Extrapolated:
 		return "extrapolated"
@@ -70,7 +71,7 @@ func sizeTable(p *plan.Plan, size *plan.FleetSize) document.Table {
 }
 
 // scalerText describes the autoscaler's rule. It is "" for nil.
-func scalerText(s *plan.Scaler) string {
+func scalerText(s *model.Scaler) string {
 	switch {
 	case s == nil:
 		return ""

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"spillway/internal/analysis/plan"
+	"spillway/internal/model"
 	"spillway/internal/report/document"
 	"spillway/internal/report/words"
 	"spillway/internal/result"
@@ -143,11 +144,11 @@ func agePanel(class string, courses []course) document.Panel {
 func agePanels(p *plan.Plan, courses []course) (panels []document.Panel) {
 	for _, class := range p.WorstClasses(plan.ChartedClasses) {
 		if _, isCharted := courses[0].states[0].ClassAges[class]; isCharted {
-			panels = append(panels, withLimit(agePanel(class, courses), p, result.ClassPath(class, plan.OldestPath)))
+			panels = append(panels, withLimit(agePanel(class, courses), p, result.ClassPath(class, model.OldestPath)))
 		}
 	}
 
-	if total := withLimit(agePanel("", courses), p, plan.OldestPath); total.Limit > 0 || len(panels) == 0 {
+	if total := withLimit(agePanel("", courses), p, model.OldestPath); total.Limit > 0 || len(panels) == 0 {
 		panels = slices.Insert(panels, 0, total)
 	}
 	return panels

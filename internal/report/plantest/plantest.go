@@ -10,7 +10,8 @@ import (
 	"testing"
 
 	"spillway/internal/analysis/plan"
-	"spillway/internal/analysis/plan/builtin"
+	"spillway/internal/model"
+	"spillway/internal/model/workermodel"
 	"spillway/internal/profile"
 	"spillway/internal/report/document"
 	"spillway/internal/report/plandoc"
@@ -43,20 +44,20 @@ func Measured(id string) *result.Result {
 }
 
 // FastRun returns a run of any profile whose handlers spent 5 ms in the database.
-func FastRun(p *profile.Profile) plan.Run {
+func FastRun(p *profile.Profile) model.Run {
 	measured := Measured("fast")
 	measured.Stages = &result.Stages{Database: result.Number(0.005)}
 	measured.Latency.Service = &result.Latency{Count: 1000, Min: 0.005, Mean: 0.005, P50: 0.005, P90: 0.005, P95: 0.005, P99: 0.005, P999: 0.005, Max: 0.005}
-	return plan.Run{Result: measured, Profile: p}
+	return model.Run{Result: measured, Profile: p}
 }
 
 // SimulatedRun is FastRun with the figures of a simulation.
-func SimulatedRun(t *testing.T, p *profile.Profile) plan.Run {
+func SimulatedRun(t *testing.T, p *profile.Profile) model.Run {
 	t.Helper()
 	measured := FastRun(p).Result
-	c := must.Get(builtin.Calibrate([]plan.Run{FastRun(p)}))(t)
+	c := must.Get(workermodel.Calibrate([]model.Run{FastRun(p)}))(t)
 
-	r := must.Get(builtin.Simulate(p, c, 0, plan.SearchEvents))(t).Result
+	r := must.Get(workermodel.Simulate(p, c, 0, model.SearchEvents))(t).Result
 	r.Run = measured.Run
 	r.Run.Seed = p.Seed
 	r.Environment = measured.Environment
@@ -69,11 +70,11 @@ func SimulatedRun(t *testing.T, p *profile.Profile) plan.Run {
 	for _, text := range p.Thresholds {
 		r.Thresholds = append(r.Thresholds, r.Threshold(text))
 	}
-	if !plan.AllMet(r.Thresholds) {
+	if !model.AllMet(r.Thresholds) {
 		r.Verdict = result.Fail
 		r.Run.ExitCode = result.ExitMissed
 	}
-	return plan.Run{Result: r, Profile: p}
+	return model.Run{Result: r, Profile: p}
 }
 
 // Text returns the full text of a plan.

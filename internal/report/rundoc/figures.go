@@ -12,7 +12,6 @@ import (
 	"spillway/internal/report/words"
 	"spillway/internal/result"
 	"spillway/internal/result/describe"
-	"spillway/internal/stack"
 )
 
 // addFigures adds the load, the account, the main figures, and what the broker did.
@@ -185,8 +184,8 @@ func growthText(r *result.Result) string {
 
 // residentCaveats say why the resident size of spillway's own server is not what the broker needs.
 var residentCaveats = map[string]string{
-	profile.BrokerKafka:     fmt.Sprintf(", with a heap capped at %d MiB and without the page cache", stack.KafkaHeapMiB),
-	profile.BrokerJetStream: fmt.Sprintf(", with a soft cap of %d MiB on the heap and without the page cache", stack.NATSHeapMiB),
+	profile.BrokerKafka:     fmt.Sprintf(", with a heap capped at %d MiB and without the page cache", profile.KafkaHeapMiB),
+	profile.BrokerJetStream: fmt.Sprintf(", with a soft cap of %d MiB on the heap and without the page cache", profile.NATSHeapMiB),
 	profile.BrokerSQS:       ", of the emulator",
 }
 

@@ -7,15 +7,15 @@ import (
 	"strings"
 
 	"spillway/internal/analysis/format"
-	"spillway/internal/analysis/plan"
 	"spillway/internal/analysis/sweep"
+	"spillway/internal/model"
 	"spillway/internal/profile"
 	"spillway/internal/report/document"
 	"spillway/internal/report/words"
 	"spillway/internal/result"
 )
 
-const recoveryPath = plan.RecoveryPath
+const recoveryPath = model.RecoveryPath
 
 // column is a figure of every cell.
 type column struct {
@@ -159,7 +159,7 @@ func retryColumns(r *sweep.Report) []column {
 		recovery.decides = recovery.decides || row.Retries.NotRecovered || row.Retries.Recovery != nil
 	}
 
-	parked := newColumn(r, plan.ParkedPath, func(cell int) *float64 { return r.Rows[cell].Retries.Parked }, result.NumberText)
+	parked := newColumn(r, model.ParkedPath, func(cell int) *float64 { return r.Rows[cell].Retries.Parked }, result.NumberText)
 	parked.short = "parked"
 	parked.addProduction(r, func(p *result.Production) *float64 { return p.Parked }, result.NumberText)
 	return []column{recovery, parked}
@@ -229,7 +229,7 @@ func (f *figure) setStatus(o result.ThresholdOutcome) {
 
 // givenUpColumn is the objective that every sweep implies.
 func givenUpColumn(r *sweep.Report) column {
-	c := column{title: "Messages lost or parked", limit: parsedLimit(plan.ParkedPath + "==0"), decides: true}
+	c := column{title: "Messages lost or parked", limit: parsedLimit(model.ParkedPath + "==0"), decides: true}
 	for _, row := range r.Rows {
 		f := figure{Text: "unknown"}
 		if row.GivenUp != nil {

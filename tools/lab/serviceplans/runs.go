@@ -10,6 +10,7 @@ import (
 	"spillway/internal/analysis/plan"
 	"spillway/internal/analysis/plan/userservice"
 	"spillway/internal/analysis/stats"
+	"spillway/internal/model"
 	"spillway/internal/profile"
 	"spillway/internal/result"
 )
@@ -35,7 +36,7 @@ func (s *service) profile(passesRetries bool) (*profile.Profile, error) {
 	}
 	if passesRetries && s.delays != nil {
 		env += ", RETRIES: '{{retry_delays_ms}} {{retry_attempts}}'"
-		sets = append(sets, "topology.tiers=["+plan.DelayNames(s.delays)+"]", fmt.Sprint("retry.attempts=", s.attempts), "retry.unknown_attempts=1")
+		sets = append(sets, "topology.tiers=["+model.DelayNames(s.delays)+"]", fmt.Sprint("retry.attempts=", s.attempts), "retry.unknown_attempts=1")
 	}
 	var parsed []profile.Set
 	for _, set := range append(sets, "service.env={"+env+"}") {
@@ -47,7 +48,7 @@ func (s *service) profile(passesRetries bool) (*profile.Profile, error) {
 
 // measureAndPlan makes runs until they give a plan, as `spillway plan PROFILE` does. The run with the number noisyRun
 // is slowed down.
-func (s *service) measureAndPlan(req plan.Request, p *profile.Profile, noisyRun int, source *rand.Rand) (answer *userservice.Answer, runs []plan.Run, err error) {
+func (s *service) measureAndPlan(req plan.Request, p *profile.Profile, noisyRun int, source *rand.Rand) (answer *userservice.Answer, runs []model.Run, err error) {
 	var made []string
 	for probe := userservice.NextProbe(p, nil, nil); probe != nil; probe = userservice.NextProbe(p, runs, answer) {
 		if len(made) >= userservice.MaxProbes || slices.Contains(made, probe.Key()) {
@@ -87,10 +88,10 @@ func (s *service) untilLevel(e episode, expected float64, seed uint64) float64 {
 	return e.steps[0].seconds
 }
 
-func (s *service) run(base *profile.Profile, probe *plan.Probe, speed float64, source *rand.Rand) (plan.Run, error) {
-	p, err := plan.WithSets(base, probe.Sets)
+func (s *service) run(base *profile.Profile, probe *plan.Probe, speed float64, source *rand.Rand) (model.Run, error) {
+	p, err := model.WithSets(base, probe.Sets)
 	if err != nil {
-		return plan.Run{}, err
+		return model.Run{}, err
 	}
 	length := (p.Load.Warmup + p.Load.Duration).Seconds()
 	e := episode{
@@ -125,7 +126,7 @@ func (s *service) run(base *profile.Profile, probe *plan.Probe, speed float64, s
 	}
 	r.Service = s.observation(&o, e.instances)
 	r.Profile, err = p.MarshalJSON()
-	return plan.Run{Result: r, Profile: p, Series: seriesOf(&o)}, err
+	return model.Run{Result: r, Profile: p, Series: seriesOf(&o)}, err
 }
 
 // fastest returns the time of the fastest message in a run.

@@ -13,6 +13,7 @@ import (
 
 	"spillway/internal/analysis/plan"
 	"spillway/internal/analysis/plan/userservice"
+	"spillway/internal/model"
 	"spillway/internal/profile"
 	"spillway/internal/report/plandoc"
 )
@@ -129,7 +130,7 @@ func countOf(made *plan.Plan) (count int) {
 
 // brokenLaw checks that no predicted age is below the fastest message, and that a further run at the true speed,
 // which keeps up, leaves a plan met with no more instances.
-func (s *service) brokenLaw(q *question, p *profile.Profile, made *plan.Plan, runs []plan.Run, source *rand.Rand) (string, error) {
+func (s *service) brokenLaw(q *question, p *profile.Profile, made *plan.Plan, runs []model.Run, source *rand.Rand) (string, error) {
 	fastest := s.fastest()
 	for _, run := range runs {
 		fastest = min(fastest, run.Result.Latency.Sojourn.Min)
@@ -195,7 +196,7 @@ func drawService(kind string, source *rand.Rand) *service {
 		s.failShare = pick(source, 0, 0.001, 0.01, 0.03)
 		s.delays = pick(source, []time.Duration{10 * time.Second}, []time.Duration{30 * time.Second},
 			[]time.Duration{10 * time.Second, time.Minute}, []time.Duration{30 * time.Second, 2 * time.Minute, 10 * time.Minute})
-		s.attempts = pick(source, 5, 10, 25, plan.MaxAttempts)
+		s.attempts = pick(source, 5, 10, 25, model.MaxAttempts)
 	}
 	s.ttl = pick(source, 0, 0, 0, math.Round(between(source, 120, 1800)))
 	s.maxLength = pick(source, 0, 0, 0, int(between(source, 2000, 50_000)))
@@ -212,7 +213,7 @@ type question struct {
 
 func drawQuestion(kind string, s *service, source *rand.Rand) (*question, error) {
 	seconds := func(low, high float64) time.Duration { return time.Duration(between(source, low, high)) * time.Second }
-	q := &question{Request: plan.Request{Stacks: 1, Queues: 1, OutageOf: plan.OfDependency}}
+	q := &question{Request: plan.Request{Stacks: 1, Queues: 1, OutageOf: model.OfDependency}}
 	if kind == kindLatency {
 		q.Rate = math.Ceil(s.each * between(source, 0.8, 5))
 		q.p99 = math.Exp(2*s.sigma) / s.each * between(source, 1.5, 20)
@@ -238,9 +239,9 @@ func drawQuestion(kind string, s *service, source *rand.Rand) (*question, error)
 		q.Outage = 0
 	}
 	q.age = (q.Outage + seconds(60, 1200)).Seconds()
-	texts := []string{fmt.Sprintf("%s<%.0fs", plan.OldestPath, q.age)}
+	texts := []string{fmt.Sprintf("%s<%.0fs", model.OldestPath, q.age)}
 	if q.storm > 0 {
-		texts = append(texts, fmt.Sprintf("%s<%.0f", plan.StormPath, q.storm))
+		texts = append(texts, fmt.Sprintf("%s<%.0f", model.StormPath, q.storm))
 	}
 	err := q.addObjectives(texts...)
 	return q, err
@@ -269,10 +270,10 @@ func (q *question) drawBursts(s *service, source *rand.Rand) error {
 			arrivals = append(arrivals, time.Duration(q.recorded[len(q.recorded)-1]*float64(time.Second)))
 		}
 	}
-	q.Traffic = plan.RecordedTraffic(arrivals, 0)
+	q.Traffic = model.RecordedTraffic(arrivals, 0)
 	q.Rate = q.Traffic.Mean()
 	q.age = between(source, 0.5, 20)
-	return q.addObjectives(fmt.Sprintf("%s<%.6fs", plan.OldestPath, q.age))
+	return q.addObjectives(fmt.Sprintf("%s<%.6fs", model.OldestPath, q.age))
 }
 
 // truth returns the oldest age of some instances, and whether they meet the objectives and the queue's
@@ -325,7 +326,7 @@ func (q *question) isFeasible(s service, source *rand.Rand) bool {
 	_, holds := q.truth(&s, instances, source)
 	for _, delay := range []float64{5, 30, 120, 600} {
 		if !holds && q.Peak == 0 && q.Outage > 0 {
-			_, holds = q.truth(s.withRetries([]float64{delay}, plan.MaxAttempts), instances, source)
+			_, holds = q.truth(s.withRetries([]float64{delay}, model.MaxAttempts), instances, source)
 		}
 	}
 	return holds

@@ -6,6 +6,8 @@ import (
 
 	"spillway/internal/analysis/plan"
 	"spillway/internal/analysis/plan/builtin"
+	"spillway/internal/model"
+	"spillway/internal/model/workermodel"
 	"spillway/internal/profile"
 	"spillway/internal/result"
 	"spillway/tools/lab/runs"
@@ -86,7 +88,7 @@ func (planned) meets(p *profile.Profile, slo profile.Threshold) (bool, error) {
 	if err != nil {
 		return false, err
 	}
-	f, err := builtin.Simulate(p, truth, 0, simulatedEvents)
+	f, err := workermodel.Simulate(p, truth, 0, simulatedEvents)
 	if err != nil {
 		return false, err
 	}
@@ -95,24 +97,24 @@ func (planned) meets(p *profile.Profile, slo profile.Threshold) (bool, error) {
 
 // calibrateServers returns the calibration from a light run and an overload, in which the servers were
 // slower than their true speed by these factors.
-func calibrateServers(lightSlowdown, overloadSlowdown float64) (*builtin.Calibration, error) {
+func calibrateServers(lightSlowdown, overloadSlowdown float64) (*workermodel.Calibration, error) {
 	p, err := steady()
 	if err != nil {
 		return nil, err
 	}
-	measured := make([]plan.Run, 2)
+	measured := make([]model.Run, 2)
 	for i, noisy := range []float64{lightSlowdown, overloadSlowdown} {
 		r := &result.Result{Verdict: result.Pass, Run: result.Run{ID: fmt.Sprint(i)}}
 		ms := noisy / 1000
 		r.Latency.Service = &result.Latency{Count: 5400, Min: 2 * ms, Mean: 5 * ms, P50: 4.5 * ms, P90: 8 * ms, P95: 9 * ms, P99: 12 * ms, P999: 20 * ms, Max: 40 * ms}
 		r.Latency.Confirm = &result.Latency{Count: 5400, P50: 2 * ms}
 		r.Rates = result.Rates{Offered: result.Number(serverCapacity / 3), Confirmed: result.Number(serverCapacity / 3), Applied: result.Number(serverCapacity / 3)}
-		measured[i] = plan.Run{Result: r, Profile: p}
+		measured[i] = model.Run{Result: r, Profile: p}
 	}
 	measured[1].Result.Rates = result.Rates{Offered: result.Number(2 * serverCapacity), Confirmed: result.Number(serverCapacity / overloadSlowdown), Applied: result.Number(serverCapacity / overloadSlowdown)}
 	measured[0].Result.Bottleneck = &result.Bottleneck{Name: result.BottleneckNone}
 	measured[1].Result.Bottleneck = &result.Bottleneck{Name: result.BottleneckBroker}
-	return builtin.Calibrate(measured)
+	return workermodel.Calibrate(measured)
 }
 
 // steady returns the profile steady, with overrides.

@@ -5,10 +5,10 @@ import (
 	"math/rand/v2"
 	"time"
 
-	"spillway/internal/analysis/plan/builtin"
-	"spillway/internal/analysis/plan/queueing"
-	"spillway/internal/analysis/plan/sim"
 	"spillway/internal/analysis/search"
+	"spillway/internal/model/queueing"
+	"spillway/internal/model/sim"
+	"spillway/internal/model/workermodel"
 	"spillway/internal/profile"
 	"spillway/internal/result"
 )
@@ -71,7 +71,7 @@ func runSearch(asked *search.Search, source *rand.Rand) error {
 		try := asked.ProfileFor(job.Value)
 		try.Seed = source.Uint64()
 		speed := 1 + noiseSpeed*source.NormFloat64()
-		forecast, err := builtin.Simulate(try, &builtin.Calibration{Database: sim.Constant(time.Duration(float64(databaseTime) * speed)), Confirm: time.Millisecond}, 0, simulatedEvents)
+		forecast, err := workermodel.Simulate(try, &workermodel.Calibration{Database: sim.Constant(time.Duration(float64(databaseTime) * speed)), Confirm: time.Millisecond}, 0, simulatedEvents)
 		if err != nil {
 			return nil, nil, err
 		}

@@ -8,7 +8,8 @@ import (
 	"strings"
 
 	"spillway/internal/analysis/format"
-	"spillway/internal/analysis/plan"
+	"spillway/internal/model"
+	"spillway/internal/model/workermodel"
 	"spillway/internal/profile"
 	"spillway/internal/result"
 	"spillway/internal/result/describe"
@@ -18,10 +19,10 @@ import (
 
 // Advise simulates a run as it was, and searches for the smallest change that meets its thresholds. It returns nil if the
 // run calls for no advice. It takes a few seconds at most.
-func Advise(run plan.Run) *result.Advice {
+func Advise(run model.Run) *result.Advice {
 	r := run.Result
 	objectives, missed, unpredicted := objectivesOf(run)
-	hasMissed := len(missed)+len(unpredicted) > 0 || plan.Exhausted(r) > 0
+	hasMissed := len(missed)+len(unpredicted) > 0 || model.Exhausted(r) > 0
 	hasLimit := describe.BottleneckToMend(r).Identified() || r.HasFinding(result.CodeConsumerTimeout)
 	hasProblem := hasMissed || hasLimit
 	if !r.Measured() || r.BrokeGuarantee() || !hasProblem {
@@ -37,12 +38,12 @@ func Advise(run plan.Run) *result.Advice {
 
 // objectivesOf returns the thresholds of a run that a simulation predicts. missed has the paths of those that the run has
 // missed, and unpredicted the other missed thresholds. Without thresholds, a backlog is to drain in half the time.
-func objectivesOf(run plan.Run) (objectives []profile.Threshold, missed, unpredicted []string) {
+func objectivesOf(run model.Run) (objectives []profile.Threshold, missed, unpredicted []string) {
 	r := run.Result
 	unpredicted = []string{}
 	for _, outcome := range r.Thresholds {
 		t, err := profile.ParseThreshold(outcome.Expression)
-		isPredicted := err == nil && Predicts(t.Path) && t.Path != result.StormPath && t.Path != result.UnsmoothedStormPath
+		isPredicted := err == nil && model.Predicts(t.Path) && t.Path != result.StormPath && t.Path != result.UnsmoothedStormPath
 		if scale, _ := r.TimeScale(); t.InProduction && !outcome.OK { // the simulation is as short as the run
 			t.Value *= scale
 		}
@@ -59,8 +60,8 @@ func objectivesOf(run plan.Run) (objectives []profile.Threshold, missed, unpredi
 		}
 	}
 
-	if drain := plan.NumberAt(r, plan.DrainPath); drain != nil && len(r.Thresholds) == 0 {
-		objectives = []profile.Threshold{{Path: plan.DrainPath, Op: "<=", Value: *drain / 2, Text: "half the drain time"}}
+	if drain := model.NumberAt(r, model.DrainPath); drain != nil && len(r.Thresholds) == 0 {
+		objectives = []profile.Threshold{{Path: model.DrainPath, Op: "<=", Value: *drain / 2, Text: "half the drain time"}}
 	}
 	return objectives, missed, unpredicted
 }
@@ -70,8 +71,8 @@ const queuedPath = "messages.queued_at_end"
 // figuresInQuestion returns the paths of the figures that the advice is to improve.
 func figuresInQuestion(r *result.Result, missed []string) []string {
 	paths := slices.Clone(missed)
-	if plan.Exhausted(r) > 0 && !slices.Contains(paths, plan.ParkedPath) {
-		paths = append(paths, plan.ParkedPath)
+	if model.Exhausted(r) > 0 && !slices.Contains(paths, model.ParkedPath) {
+		paths = append(paths, model.ParkedPath)
 	}
 
 	switch {
@@ -80,9 +81,9 @@ func figuresInQuestion(r *result.Result, missed []string) []string {
 	case r.Messages.QueuedAtEnd > 0 && r.HasFinding(result.CodeConsumerTimeout): // its latencies are those of a few messages
 		return []string{queuedPath}
 	case r.Backlog != nil:
-		return []string{plan.DrainPath}
+		return []string{model.DrainPath}
 	default:
-		return []string{plan.P99Path}
+		return []string{model.P99Path}
 	}
 }
 
@@ -93,7 +94,7 @@ var (
 )
 
 // addChanges adds the best change and its alternative. Its errors are clauses for the user.
-func addChanges(advice *result.Advice, run plan.Run, objectives []profile.Threshold, paths []string) error {
+func addChanges(advice *result.Advice, run model.Run, objectives []profile.Threshold, paths []string) error {
 	q, before, err := reproduce(run, objectives, paths)
 	if err != nil {
 		return err
@@ -101,8 +102,8 @@ func addChanges(advice *result.Advice, run plan.Run, objectives []profile.Thresh
 
 	changes, err := findChanges(q)
 	foundNothing := len(changes) == 0 && err == nil
-	if foundNothing && len(run.Result.Thresholds) > 0 && plan.Exhausted(run.Result) > 0 {
-		q.current.run.allowsParked = true // the thresholds come first
+	if foundNothing && len(run.Result.Thresholds) > 0 && model.Exhausted(run.Result) > 0 {
+		workermodel.AllowParked(q.current) // the thresholds come first
 		changes, err = findChanges(q)
 	}
 
@@ -125,7 +126,7 @@ func addChanges(advice *result.Advice, run plan.Run, objectives []profile.Thresh
 }
 
 // reproduce returns the question of a run, and the simulation of that run if it can be trusted.
-func reproduce(run plan.Run, objectives []profile.Threshold, paths []string) (*question, *result.Result, error) {
+func reproduce(run model.Run, objectives []profile.Threshold, paths []string) (*question, *result.Result, error) {
 	p := run.Profile
 	if p.Service.Configured() {
 		return nil, nil, errNotBuiltin
@@ -134,30 +135,30 @@ func reproduce(run plan.Run, objectives []profile.Threshold, paths []string) (*q
 		return nil, nil, fmt.Errorf("the simulation does not have the limit %s", limit.Name)
 	}
 
-	c, err := Calibrate([]plan.Run{run})
+	c, err := workermodel.Calibrate([]model.Run{run})
 	if err != nil {
 		return nil, nil, errors.New("the run lacks the times that a simulation needs")
 	}
-	q, err := newRunQuestion(run, objectives, c)
+	m, err := workermodel.OfRun(run, objectives, c)
 	if err != nil {
 		return nil, nil, errors.New("a replayed load cannot be simulated")
 	}
 
-	f, err := simulateFor(q.current, asMeasured)
+	f, err := workermodel.SimulateFor(m, model.Typical)
 	if err != nil {
 		return nil, nil, err
 	}
-	if ignored := slices.Concat(f.Missing, plan.IgnoredKeys(p, p)); len(ignored) > 0 {
+	if ignored := slices.Concat(f.Missing, model.IgnoredKeys(p, p)); len(ignored) > 0 {
 		return nil, nil, errors.New("the simulation ignores " + format.TruncatedList(ignored))
 	}
 
 	for _, path := range paths {
-		measured := plan.NumberAt(run.Result, path)
-		if simulated := plan.NumberAt(f.Result, path); !agrees(path, measured, simulated) {
+		measured := model.NumberAt(run.Result, path)
+		if simulated := model.NumberAt(f.Result, path); !agrees(path, measured, simulated) {
 			return nil, nil, fmt.Errorf("the simulation has %s for %s, and the run %s", valueText(path, simulated), describe.FigureName(path), valueText(path, measured))
 		}
 	}
-	return q, f.Result, nil
+	return newRunQuestion(m, p), f.Result, nil
 }
 
 func isOutsideModel(limit *result.Bottleneck, p *profile.Profile) bool {

@@ -5,7 +5,8 @@ import (
 	"strconv"
 	"strings"
 
-	"spillway/internal/analysis/plan"
+	"spillway/internal/model"
+	"spillway/internal/model/workermodel"
 	"spillway/internal/profile"
 	"spillway/internal/result"
 )
@@ -15,15 +16,15 @@ import (
 // describeChange returns a change with its predicted figures. before is the simulation of the run.
 func describeChange(c *change, run, before *result.Result, paths []string) *result.Change {
 	described := &result.Change{Set: c.sets, Text: changeText(c, profile.Recorded(run.Profile)), Handlers: c.handlers(), Figures: []result.AdvisedFigure{}}
-	m := c.solution.model
-	f, err := simulator{traffic: m.run.shape}.once(m.profile, m.calibration, 0, plan.SearchEvents)
+	m := c.solution.Model
+	f, err := workermodel.Repeat(m)
 	if err != nil { // the search has made the same simulation
 		return described
 	}
 
 	figureAt := func(path string) result.AdvisedFigure {
-		figure := result.AdvisedFigure{Path: path, Measured: plan.NumberAt(run, path), Predicted: plan.NumberAt(f.Result, path)}
-		if was := plan.NumberAt(before, path); was != nil && figure.Predicted != nil && !strings.Contains(path, "rates.") {
+		figure := result.AdvisedFigure{Path: path, Measured: model.NumberAt(run, path), Predicted: model.NumberAt(f.Result, path)}
+		if was := model.NumberAt(before, path); was != nil && figure.Predicted != nil && !strings.Contains(path, "rates.") {
 			figure.IsWorse = *figure.Predicted > *was && !agrees(path, was, figure.Predicted)
 		}
 		return figure
@@ -33,13 +34,13 @@ func describeChange(c *change, run, before *result.Result, paths []string) *resu
 	}
 
 	// The p99 of the total only repeats that of a class, and the oldest age mostly repeats the p99.
-	others := []string{plan.DrainPath, plan.ParkedPath, plan.StormPath}
-	for _, class := range m.profile.Load.ClassNames() {
-		others = append(others, result.ClassPath(class, plan.P99Path))
+	others := []string{model.DrainPath, model.ParkedPath, model.StormPath}
+	for _, class := range m.Profile.Load.ClassNames() {
+		others = append(others, result.ClassPath(class, model.P99Path))
 	}
 
-	if len(m.profile.Load.Classes) == 0 {
-		others = append(others, plan.P99Path)
+	if len(m.Profile.Load.Classes) == 0 {
+		others = append(others, model.P99Path)
 	}
 	if slices.Contains(paths, queuedPath) { // the run's figures leave those messages out
 		others = nil
@@ -51,14 +52,14 @@ func describeChange(c *change, run, before *result.Result, paths []string) *resu
 		}
 	}
 
-	if rate := highestThroughput(f); m.calibration.isUntestedRate(rate) {
+	if rate := highestThroughput(f); m.Calibration.IsUntestedRate(rate) {
 		described.NeedsRate = &rate
 	}
 	return described
 }
 
 // highestThroughput returns the messages per second during the load, or while a backlog drains.
-func highestThroughput(f *Forecast) float64 {
+func highestThroughput(f *workermodel.Forecast) float64 {
 	rate := result.OrZero(f.Result.Rates.Applied)
 	if o := f.FirstRun; o.Drained > 0 {
 		return max(rate, float64(o.Backlog)/o.Drained.Seconds())
@@ -74,7 +75,7 @@ func changeText(c *change, present *profile.Profile) string {
 		s := &c.solution.settings[i]
 		if text := settingText(s); text != "" && s.Value != s.Current {
 			uses = append(uses, result.Joined(" for ", text, s.Queue))
-			namesWorkers = namesWorkers || s.key == countKey
+			namesWorkers = namesWorkers || s.key == model.CountKey
 		}
 	}
 
@@ -87,7 +88,7 @@ func changeText(c *change, present *profile.Profile) string {
 	if last := len(parts) - 1; last > 0 {
 		text = strings.Join(parts[:last], ", ") + ", and " + parts[last]
 	}
-	if added := c.solution.profile.TotalWorkers() - present.TotalWorkers(); added > 0 && !namesWorkers { // those of a new queue
+	if added := c.solution.Profile.TotalWorkers() - present.TotalWorkers(); added > 0 && !namesWorkers { // those of a new queue
 		text += ", with " + result.Plural(added, "more worker")
 	}
 	return strings.ToUpper(text[:min(1, len(text))]) + text[min(1, len(text)):]
@@ -97,29 +98,29 @@ func changeText(c *change, present *profile.Profile) string {
 func settingText(s *setting) string {
 	n, _ := strconv.Atoi(s.Value) // 0 for the settings that are no count
 	switch s.key {
-	case countKey:
+	case model.CountKey:
 		return result.Plural(n, "worker")
-	case concurrencyKey:
+	case model.ConcurrencyKey:
 		return "a concurrency of " + s.Value
-	case prefetchKey:
+	case model.PrefetchKey:
 		return "a prefetch of " + s.Value
 	case profile.PollSizeKey:
 		return "rounds of " + s.Value
-	case partitionsKey:
+	case model.PartitionsKey:
 		return result.Plural(n, "partition")
-	case maxAckPendingKey:
+	case model.MaxAckPendingKey:
 		return "a MaxAckPending of " + s.Value
-	case poolKey:
+	case model.PoolKey:
 		return "a pool of " + s.Value
-	case lingerKey:
+	case model.LingerKey:
 		return "a linger of " + s.Value
-	case rateLimitKey:
+	case model.RateLimitKey:
 		return "a rate limit of " + s.Value
-	case attemptsKey:
+	case model.AttemptsKey:
 		return result.Plural(n, "attempt")
-	case tiersKey:
+	case model.TiersKey:
 		return "delays of " + strings.Trim(s.Value, "[]")
-	case breakerKey:
+	case model.BreakerKey:
 		return "the breaker"
 	default:
 		return ""

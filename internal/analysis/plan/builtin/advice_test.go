@@ -5,8 +5,8 @@ import (
 	"strings"
 	"testing"
 
-	"spillway/internal/analysis/plan"
 	"spillway/internal/analysis/plan/builtin"
+	"spillway/internal/model"
 	"spillway/internal/profile"
 	"spillway/internal/report/plantest"
 	"spillway/internal/result"
@@ -44,9 +44,9 @@ func TestAdvise_findsTheSmallestChange(t *testing.T) {
 				t.Fatalf("got %+v, with the change %+v", advice, advice.Change)
 			}
 
-			after := plantest.SimulatedRun(t, must.Get(plan.WithSets(run.Profile, advice.Change.Set))(t)).Result
+			after := plantest.SimulatedRun(t, must.Get(model.WithSets(run.Profile, advice.Change.Set))(t)).Result
 			first := advice.Change.Figures[0]
-			plantest.Near(t, first.Path, *plan.NumberAt(after, first.Path), *first.Predicted, 0.1)
+			plantest.Near(t, first.Path, *model.NumberAt(after, first.Path), *first.Predicted, 0.1)
 			if after.Verdict != result.Pass || *first.Predicted >= *first.Measured {
 				t.Errorf("%v gives %+v", advice.Change.Set, after.Thresholds)
 			}
@@ -94,7 +94,7 @@ func TestAdvise_leavesOtherRunsAlone(t *testing.T) {
 	invalid := plantest.SimulatedRun(t, oneHandler(t, "load.rate=25", "workers.service.mean=95ms", `thresholds=["p99<1s"]`))
 	invalid.Result.Verdict = result.Invalid
 	invalid.Result.Findings = []result.Finding{{Severity: result.Error, Code: "generator-lagged"}}
-	for _, run := range []plan.Run{calm, invalid} {
+	for _, run := range []model.Run{calm, invalid} {
 		if advice := builtin.Advise(run); advice != nil {
 			t.Errorf("a run that is %s gets %+v", run.Result.Verdict, advice)
 		}

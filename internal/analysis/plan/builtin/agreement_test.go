@@ -7,6 +7,8 @@ import (
 
 	"spillway/internal/analysis/plan"
 	"spillway/internal/analysis/plan/builtin"
+	"spillway/internal/model"
+	"spillway/internal/model/workermodel"
 	"spillway/internal/profile"
 	"spillway/internal/report/plantest"
 	"spillway/internal/result"
@@ -17,16 +19,16 @@ import (
 
 func plain(t *testing.T, sets ...string) *profile.Profile {
 	t.Helper()
-	return must.Get(plan.WithSets(plan.DefaultProfile(), sets))(t)
+	return must.Get(model.WithSets(model.DefaultProfile(), sets))(t)
 }
 
-func predicted(t *testing.T, c *builtin.Calibration, sets ...string) *plan.Prediction {
+func predicted(t *testing.T, c *workermodel.Calibration, sets ...string) *plan.Prediction {
 	t.Helper()
 	p := plain(t, sets...)
-	return must.Get(builtin.Predict(p, c, plan.SearchEvents/4))(t).Prediction(p)
+	return builtin.Prediction(must.Get(workermodel.Predict(p, c, model.SearchEvents/4))(t), p)
 }
 
-func figure(t *testing.T, p *plan.Prediction, path string) plan.Measure {
+func figure(t *testing.T, p *plan.Prediction, path string) model.Measure {
 	t.Helper()
 	m, ok := p.Measure(path)
 	if !ok {
@@ -54,8 +56,8 @@ func TestPredict_keepsBatchesAtAnyLength(t *testing.T) {
 			"workers={count: 1, prefetch: 800, batch: {size: 100}, service: {mean: 100ms, quota: 25}}")
 	}
 	minute, hour := at("1m"), at("1h")
-	plantest.Near(t, "p99", figure(t, hour, plan.P99Path).Value, figure(t, minute, plan.P99Path).Value, 0.05)
-	if parked := figure(t, hour, plan.ParkedPath).Value; parked != 0 {
+	plantest.Near(t, "p99", figure(t, hour, model.P99Path).Value, figure(t, minute, model.P99Path).Value, 0.05)
+	if parked := figure(t, hour, model.ParkedPath).Value; parked != 0 {
 		t.Errorf("%v messages are parked", parked)
 	}
 }
@@ -75,7 +77,7 @@ func TestPredict_aQuotaRefusesAQuietQueueToo(t *testing.T) {
 	p := predicted(t, fastServers(t), "load={rate: 6, duration: 20s, classes: [{name: single}, {name: campaign, share: 0, backlog: 400}]}",
 		"workers={count: 1, service: {mean: 50ms, quota: 30}}", "retry.attempts=5",
 		"topology={tiers: [1s, 3s], queues: [{name: single, classes: [single]}, {name: campaign}]}")
-	if m := figure(t, p, result.ClassPath("single", plan.P99Path)); m.Value < 3 || m.Unsure == "" {
+	if m := figure(t, p, result.ClassPath("single", model.P99Path)); m.Value < 3 || m.Unsure == "" {
 		t.Errorf("the p99 of single is %+v, want several seconds and uncertain", m)
 	}
 }

@@ -6,13 +6,14 @@ import (
 	"strings"
 
 	"spillway/internal/analysis/plan"
+	"spillway/internal/model/workermodel"
 	"spillway/internal/profile"
 )
 
 // simulated is a model with its forecast, which is nil if the workers do not keep up.
 type simulated struct {
-	model    *model
-	forecast *Forecast
+	Model    *workermodel.Model
+	forecast *workermodel.Forecast
 }
 
 // addBaseline predicts the user's profile without the given settings. It returns nil if there is nothing else to chart.
@@ -26,29 +27,29 @@ func (pl *planner) addBaseline() (_ *simulated, err error) {
 	// No model has fewer brokers than the load needs, and a given setting may be what makes the question valid.
 	pl.plan.Before = &plan.Baseline{}
 	isValid := CheckRequest(&pl.req, before) == nil
-	if pl.model.stacks > pl.req.Stacks || !isValid {
+	if pl.planned.Stacks > pl.req.Stacks || !isValid {
 		return nil, nil //nolint:nilnil // the baseline is unknown
 	}
 
-	s := &simulated{model: pl.current}
+	s := &simulated{Model: pl.current}
 	switch {
 	case slices.ContainsFunc(pl.plan.Given, pl.plan.Changes):
-		s.model = pl.withProfile(before).current
-		s.forecast, err = s.model.simulateIfKeepsUp()
+		s.Model = pl.withProfile(before).current
+		s.forecast, err = workermodel.SimulateIfKeepsUp(s.Model)
 	case pl.changesCurrent():
 		s.forecast, err = pl.forecastOfCurrent()
 	default:
-		pl.plan.Before = baselineOf(pl.model, pl.forecast)
+		pl.plan.Before = baselineOf(pl.planned, pl.forecast)
 		return nil, nil //nolint:nilnil // its line is that of the plan
 	}
-	pl.plan.Before = baselineOf(s.model, s.forecast)
+	pl.plan.Before = baselineOf(s.Model, s.forecast)
 	return s, err
 }
 
-func baselineOf(m *model, f *Forecast) *plan.Baseline {
+func baselineOf(m *workermodel.Model, f *workermodel.Forecast) *plan.Baseline {
 	b := &plan.Baseline{RetryRow: retryRow("current", m, f), FallsBehind: f == nil}
 	if f != nil {
-		b.Objectives = judgeObjectives(m, f)
+		b.Objectives = workermodel.VerdictOf(m, f).Outcomes
 	}
 	return b
 }
@@ -78,5 +79,5 @@ func effectiveValue(p *profile.Profile, s *plan.Setting) string {
 		return ""
 	}
 	key := s.Path[strings.Index(s.Path, ".workers.")+len("."):]
-	return cmp.Or(p.TextAt(keyOfItem(p, item, key)), p.TextAt(key))
+	return cmp.Or(p.TextAt(workermodel.KeyOfItem(p, item, key)), p.TextAt(key))
 }

@@ -11,6 +11,8 @@ import (
 
 	"spillway/internal/analysis/plan"
 	"spillway/internal/analysis/plan/builtin"
+	"spillway/internal/model"
+	"spillway/internal/model/workermodel"
 	"spillway/internal/profile"
 	"spillway/internal/report/plandoc"
 	"spillway/internal/report/plantest"
@@ -21,10 +23,10 @@ import (
 // onBroker returns a profile of 10 msg/s, whose calls take 95 ms and 5 ms in the database.
 func onBroker(t *testing.T, broker string, sets ...string) *profile.Profile {
 	t.Helper()
-	base := must.Get(plan.WithSets(plan.DefaultProfile(), []string{
+	base := must.Get(model.WithSets(model.DefaultProfile(), []string{
 		"broker=" + broker, "seed=3", "load.rate=10", "load.duration=60s", "workers.service.mean=95ms", "topology.jitter=false", "topology.tiers=[1s, 5s]",
 	}))(t)
-	return must.Get(plan.WithSets(base, sets))(t)
+	return must.Get(model.WithSets(base, sets))(t)
 }
 
 func planOn(t *testing.T, req plan.Request, p *profile.Profile) *plan.Plan {
@@ -84,7 +86,7 @@ func TestBuild_choosesEachBrokersRemedy(t *testing.T) {
 		"kafka.partitions=8": {
 			profile.BrokerKafka, plan.Request{Rate: 28, KeysSetByUser: []string{"workers.count"}}, []string{"kafka.partitions=5", "workers.count=4", "workers.concurrency=1"},
 		},
-		"workers.concurrency=4": {
+		"workers.concurrency=16": { // 3 workers of 4 handlers would have no margin
 			profile.BrokerKafka, plan.Request{Rate: 100, KeysSetByUser: []string{"kafka.partitions"}}, []string{"kafka.partitions=3", "workers.concurrency=1"},
 		},
 		"jetstream.max_ack_pending=13": {profile.BrokerJetStream, plan.Request{Rate: 100}, []string{"jetstream.max_ack_pending=5"}},
@@ -110,7 +112,7 @@ func TestBuild_onSQSChoosesOnlyDelaysThatItHas(t *testing.T) {
 	p := onBroker(t, profile.BrokerSQS, "workers.fail.transient=0.05", "topology.tiers=[5s, 30s]")
 	made := planOn(t, plan.Request{Rate: 10, SLOs: plantest.SLO(t, "p99<900ms")}, p)
 
-	if _, err := plan.WithSets(p, made.Sets()); err != nil || made.Met || made.Offer != nil {
+	if _, err := model.WithSets(p, made.Sets()); err != nil || made.Met || made.Offer != nil {
 		t.Errorf("%s: %q %q, offer %+v: %v", plandoc.Headline(made), made.Sets(), made.Misses, made.Offer, err)
 	}
 }
@@ -134,7 +136,7 @@ func TestBuild_namesWhatItCannotAnswer(t *testing.T) {
 	kafka := onBroker(t, profile.BrokerKafka)
 	req := plan.Request{Rate: 10, Stacks: 1, Queues: 1}
 
-	if _, err := builtin.Build(req, onBroker(t, profile.BrokerSQS), calibrated(t, plantest.FastRun(kafka))); !errors.Is(err, plan.ErrRequest) {
+	if _, err := builtin.Build(req, onBroker(t, profile.BrokerSQS), calibrated(t, plantest.FastRun(kafka))); !errors.Is(err, model.ErrRequest) {
 		t.Errorf("from the runs of another broker: %v", err)
 	}
 
@@ -147,7 +149,7 @@ func TestBuild_namesWhatItCannotAnswer(t *testing.T) {
 	}
 
 	req.Disk = 1e9
-	if err := builtin.CheckRequest(&req, kafka); !errors.Is(err, plan.ErrRequest) {
+	if err := builtin.CheckRequest(&req, kafka); !errors.Is(err, model.ErrRequest) {
 		t.Errorf("with --disk: %v", err)
 	}
 }
@@ -184,7 +186,7 @@ func TestSimulate_accountsForEveryMessageOnEveryBroker(t *testing.T) {
 		}[broker]...)
 		p := onBroker(t, broker, sets...)
 
-		o := must.Get(builtin.Simulate(p, calibrated(t, plantest.FastRun(p)), 0, plan.FinalEvents))(t).FirstRun
+		o := must.Get(workermodel.Simulate(p, calibrated(t, plantest.FastRun(p)), 0, model.FinalEvents))(t).FirstRun
 
 		repeats := o.Deliveries - o.Offered - o.Retries
 		if o.Left != 0 || repeats < 0 || repeats > o.Overdue {
@@ -197,11 +199,11 @@ func TestSimulate_accountsForEveryMessageOnEveryBroker(t *testing.T) {
 func TestRowLock_isHeldForOneRoundTrip(t *testing.T) {
 	t.Parallel()
 	near := onBroker(t, profile.BrokerRabbitMQ, "inbox.strategy=transaction", "workers.service.in_transaction=true", "load.skus=1", "workers.handler_timeout=1h")
-	far := must.Get(plan.WithSets(near, []string{"network.database_delay=20ms", "load.rate=20"}))(t)
+	far := must.Get(model.WithSets(near, []string{"network.database_delay=20ms", "load.rate=20"}))(t)
 	c := calibrated(t, plantest.FastRun(near))
 	const want = 1 / 0.12
 
-	simulated := must.Get(builtin.Simulate(far, c, 0, plan.SearchEvents))(t).Result
+	simulated := must.Get(workermodel.Simulate(far, c, 0, model.SearchEvents))(t).Result
 	plantest.Near(t, "simulated", *simulated.Rates.Applied, want, 0.05)
 	plantest.Near(t, "by formula", planned(t, plan.Request{Rate: 5}, far, c).Scenario.CapacityPerSecond, want, 0.05)
 }
@@ -210,11 +212,11 @@ func TestRowLock_isHeldForOneRoundTrip(t *testing.T) {
 func TestMaxAckPending_countsTheRoundTrip(t *testing.T) {
 	t.Parallel()
 	near := onBroker(t, profile.BrokerJetStream, "jetstream.max_ack_pending=2", "workers.ack_batch=1")
-	far := must.Get(plan.WithSets(near, []string{"network.broker_delay=100ms", "load.rate=40"}))(t)
+	far := must.Get(model.WithSets(near, []string{"network.broker_delay=100ms", "load.rate=40"}))(t)
 	c := calibrated(t, plantest.FastRun(near))
 	const want = 2 / 0.2
 
-	simulated := must.Get(builtin.Simulate(far, c, 0, plan.SearchEvents))(t).Result
+	simulated := must.Get(workermodel.Simulate(far, c, 0, model.SearchEvents))(t).Result
 	plantest.Near(t, "simulated", *simulated.Rates.Applied, want, 0.05)
 	fixed := plan.Request{Rate: 2, KeysSetByUser: []string{"jetstream.max_ack_pending"}}
 	plantest.Near(t, "by formula", planned(t, fixed, far, c).Scenario.CapacityPerSecond, want, 0.05)
@@ -237,8 +239,30 @@ func TestLongPolls_fillTheBufferOfOneWorker(t *testing.T) {
 	}
 	plantest.Near(t, "capacity", *simulated(profile.BrokerSQS, 80).Rates.Applied, *simulated(profile.BrokerRabbitMQ, 80).Rates.Applied, 0.01)
 
-	req := plan.Request{Rate: 20, Arrivals: "constant", SLOs: plantest.SLO(t, plan.P99Path+"<250ms")}
+	req := plan.Request{Rate: 20, Arrivals: "constant", SLOs: plantest.SLO(t, model.P99Path+"<250ms")}
 	if made := planOn(t, req, onFourWorkers(profile.BrokerSQS, 20)); !made.Met || !strings.Contains(plandoc.Headline(made), "prefetch 1:") {
 		t.Errorf("want a lower prefetch:\n%s", plantest.Text(made))
+	}
+}
+
+// The one handler needs 100 ms for a success, and 95 ms for a failure. A confirm takes another 100 ms.
+func TestFailedAttempt_waitsOnlyForACopy(t *testing.T) {
+	t.Parallel()
+	const halfAreRetried, halfAreParked = "workers.fail.transient=0.5", "workers.fail.permanent=0.5"
+	withoutDelay := calibrated(t, plantest.FastRun(onBroker(t, profile.BrokerRabbitMQ)))
+	for _, tt := range []struct {
+		sets              []string
+		secondsPerApplied float64
+	}{
+		{[]string{halfAreRetried, "topology.strategy=requeue"}, 0.195},
+		{[]string{halfAreRetried, "topology.strategy=delayed-retry"}, 0.195},
+		{[]string{halfAreRetried, "topology.strategy=ttl-tiers"}, 0.295},
+		{[]string{halfAreParked, "topology.strategy=requeue"}, 0.295},
+		{[]string{halfAreParked, "topology.strategy=requeue", "topology.park_via=reject"}, 0.195},
+	} {
+		overload := []string{"load.rate=20", "load.duration=10m", "network.broker_delay=100ms", "retry.attempts=10", "workers.count=1", "workers.concurrency=1", "workers.prefetch=50"}
+		p := onBroker(t, profile.BrokerRabbitMQ, slices.Concat(overload, tt.sets)...)
+		simulated := must.Get(workermodel.Simulate(p, withoutDelay, 0, model.SearchEvents))(t).Result
+		plantest.Near(t, fmt.Sprint(tt.sets), *simulated.Rates.Applied, 1/tt.secondsPerApplied, 0.06)
 	}
 }

@@ -8,8 +8,9 @@ import (
 	"time"
 
 	"spillway/internal/analysis/plan"
-	"spillway/internal/analysis/plan/builtin"
-	"spillway/internal/analysis/plan/sim"
+	"spillway/internal/model"
+	"spillway/internal/model/sim"
+	"spillway/internal/model/workermodel"
 	"spillway/internal/observe/latency"
 	"spillway/internal/profile"
 	"spillway/internal/report/plantest"
@@ -35,8 +36,8 @@ func TestAPlanSaysWhatARunShows(t *testing.T) {
 			}, sets...)...)
 			c := from(t, settings(t), "one")
 			c.Stalls = sim.Stalls{Lengths: sim.Times{30 * time.Millisecond, 90 * time.Millisecond}, Between: 8 * time.Second}
-			f := must.Get(builtin.Predict(p, c, plan.FinalEvents))(t)
-			told := map[string]plan.Measure{}
+			f := must.Get(workermodel.Predict(p, c, model.FinalEvents))(t)
+			told := map[string]model.Measure{}
 			for _, m := range f.Measures() {
 				told[m.Path] = m
 			}
@@ -57,10 +58,10 @@ func TestAPlanSaysWhatARunShows(t *testing.T) {
 }
 
 // otherRuns returns runs that the prediction is not based on.
-func otherRuns(t *testing.T, p *profile.Profile, c *builtin.Calibration) (runs []*result.Result) {
+func otherRuns(t *testing.T, p *profile.Profile, c *workermodel.Calibration) (runs []*result.Result) {
 	t.Helper()
 	for turn := range 40 {
-		run := must.Get(builtin.Simulate(p, c, 1000+turn, plan.FinalEvents))(t)
+		run := must.Get(workermodel.Simulate(p, c, 1000+turn, model.FinalEvents))(t)
 		runs = append(runs, run.Result)
 	}
 	return runs
@@ -68,7 +69,7 @@ func otherRuns(t *testing.T, p *profile.Profile, c *builtin.Calibration) (runs [
 
 // unlike counts the runs that miss the prediction: more than 15 % from a number, or outside a
 // range.
-func unlike(runs []*result.Result, path string, m plan.Measure, known bool) (wrong int) {
+func unlike(runs []*result.Result, path string, m model.Measure, known bool) (wrong int) {
 	from, to := m.Range()
 	if from == to {
 		from, to = 0.85*from, 1.15*to
@@ -84,7 +85,7 @@ func unlike(runs []*result.Result, path string, m plan.Measure, known bool) (wro
 func TestAMeasureIsToldAsOneNumberOrTwoEnds(t *testing.T) {
 	t.Parallel()
 	end := func(x float64) *float64 { return &x }
-	for want, m := range map[string]plan.Measure{
+	for want, m := range map[string]model.Measure{
 		"20.0 s":           {Value: 20},
 		"10.0 s":           {Value: 10, Least: end(9), Greatest: end(11)},
 		"8.00 s to 11.0 s": {Value: 10, Least: end(8), Greatest: end(11)},
@@ -123,7 +124,7 @@ func TestStallsAreFoundInTheLogsOfARun(t *testing.T) {
 		r := plantest.Measured("one")
 		r.Dir = t.TempDir()
 		keepTimes(t, r, name, usual)
-		c := calibrated(t, plan.Run{Result: r, Profile: settings(t)})
+		c := calibrated(t, model.Run{Result: r, Profile: settings(t)})
 		if len(c.Stalls.Lengths) != 2 {
 			t.Errorf("%s: stalls of %v, want 2", name, c.Stalls.Lengths)
 			continue
@@ -135,19 +136,19 @@ func TestStallsAreFoundInTheLogsOfARun(t *testing.T) {
 		}
 		again := *r
 		again.Run.ID = "two"
-		if both := calibrated(t, plan.Run{Result: r, Profile: settings(t)}, plan.Run{Result: &again, Profile: settings(t)}); len(both.Stalls.Lengths) != 4 || both.Stalls.Between != c.Stalls.Between {
+		if both := calibrated(t, model.Run{Result: r, Profile: settings(t)}, model.Run{Result: &again, Profile: settings(t)}); len(both.Stalls.Lengths) != 4 || both.Stalls.Between != c.Stalls.Between {
 			t.Errorf("%s: two such runs have stalls of %v, %s apart; want those of each, as far apart", name, both.Stalls.Lengths, both.Stalls.Between)
 		}
 		broken, full := *r, *r
 		broken.Faults = []result.Fault{{Kind: profile.FaultPostgresStop}}
 		full.Rates.Offered, full.Rates.Confirmed = result.Number(1000), result.Number(500)
 		for why, run := range map[string]*result.Result{"a fault": &broken, "a broker at its limit": &full} {
-			if c = calibrated(t, plan.Run{Result: run, Profile: settings(t)}); len(c.Stalls.Lengths) > 0 {
+			if c = calibrated(t, model.Run{Result: run, Profile: settings(t)}); len(c.Stalls.Lengths) > 0 {
 				t.Errorf("%s: stalls of %v from a run with %s", name, c.Stalls.Lengths, why)
 			}
 		}
 		varied := settings(t, "workers.service.distribution=exponential", "workers.service.mean=2ms")
-		if c = calibrated(t, plan.Run{Result: r, Profile: varied}); (len(c.Stalls.Lengths) > 0) != (name == "acceptance") {
+		if c = calibrated(t, model.Run{Result: r, Profile: varied}); (len(c.Stalls.Lengths) > 0) != (name == "acceptance") {
 			t.Errorf("%s: stalls of %v where the longest handlers may be those that had much to do", name, c.Stalls.Lengths)
 		}
 	}
@@ -159,7 +160,7 @@ func TestStallsAreNotCountedTwice(t *testing.T) {
 	p := settings(t, "load.rate=400", "workers.concurrency=8")
 	c := from(t, p, "one")
 	c.Ceiling, c.Stalls = 300, sim.Stalls{Lengths: sim.Constant(200 * time.Millisecond), Between: 800 * time.Millisecond}
-	f := must.Get(builtin.Predict(p, c, plan.FinalEvents))(t)
+	f := must.Get(workermodel.Predict(p, c, model.FinalEvents))(t)
 	plantest.Near(t, "effects per second", *f.Result.Rates.Applied, 300, 0.1)
 }
 
@@ -188,8 +189,8 @@ func TestPredict_givesNoRangeForAScaledDownSystem(t *testing.T) {
 	p := settings(t, "load.rate=1000", "load.duration=5s", "workers.count=8")
 	c := calibrated(t, plantest.FastRun(p))
 
-	for events, wantsRange := range map[float64]bool{plan.FinalEvents: true, 10_000: false} {
-		f := must.Get(builtin.Predict(p, c, events))(t)
+	for events, wantsRange := range map[float64]bool{model.FinalEvents: true, 10_000: false} {
+		f := must.Get(workermodel.Predict(p, c, events))(t)
 		if hasRange := f.Min != nil; hasRange != wantsRange {
 			t.Errorf("%v events, in %v slices: has a range: %t, want %t", events, f.FirstRun.Slices, hasRange, wantsRange)
 		}

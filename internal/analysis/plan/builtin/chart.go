@@ -4,22 +4,24 @@ import (
 	"slices"
 
 	"spillway/internal/analysis/plan"
-	"spillway/internal/analysis/plan/sim"
+	"spillway/internal/model"
+	"spillway/internal/model/sim"
+	"spillway/internal/model/workermodel"
 	"spillway/internal/result"
 )
 
 // addTimeline adds the chart of the planned settings, and the lines to compare it with. before may be nil.
 func (pl *planner) addTimeline(before *simulated) error {
-	hasTableInstead := pl.req.Day != nil || (pl.req.Backlog > 0 && !pl.model.simulatesWholeBacklog())
+	hasTableInstead := pl.req.Day != nil || (pl.req.Backlog > 0 && !workermodel.SimulatesWholeBacklog(pl.planned))
 	if hasTableInstead {
 		return nil
 	}
 
 	f := pl.forecast
-	layout := chartLayout{length: pl.chartSeconds(), queues: pl.model.totalQueues(), classes: pl.plan.WorstClasses(plan.ChartedClasses)}
+	layout := chartLayout{length: pl.chartSeconds(), queues: pl.planned.TotalQueues(), classes: pl.plan.WorstClasses(plan.ChartedClasses)}
 	moments := layout.moments(f)
 	pl.plan.Scenario.Timeline = moments
-	if pl.req.Outage > 0 && f.sharesMomentsWith(pl.ofCurrent) {
+	if pl.req.Outage > 0 && f.SharesMomentsWith(pl.ofCurrent) {
 		for i, state := range (chartLayout{length: layout.length, queues: layout.queues}).states(pl.ofCurrent) {
 			moments[i].Current = &state
 		}
@@ -29,32 +31,14 @@ func (pl *planner) addTimeline(before *simulated) error {
 	}
 
 	other := before.forecast
-	if !f.sharesMomentsWith(other) || other.loadEnd() < min(f.loadEnd(), seconds(layout.length)) {
+	if !f.SharesMomentsWith(other) || other.LoadEnd() < min(f.LoadEnd(), model.Seconds(layout.length)) {
 		var err error
-		if other, err = f.repeatWith(before.model); err != nil {
+		if other, err = f.RepeatWith(before.Model); err != nil {
 			return err
 		}
 	}
 	pl.plan.Before.Timeline = layout.states(other)
 	return nil
-}
-
-// sharesMomentsWith reports whether another forecast, which may be nil, begins at the same moment of the traffic and has the
-// same outage. Each has chosen those that are worst for its own settings.
-func (f *Forecast) sharesMomentsWith(other *Forecast) bool {
-	if other == nil || other.start != f.start {
-		return false
-	}
-	return len(f.system.Outages) == 0 || other.outageEnd() == f.outageEnd()
-}
-
-// repeatWith simulates the load and the outage of the forecast once more, with the settings of another model.
-func (f *Forecast) repeatWith(m *model) (*Forecast, error) {
-	p := *m.profile
-	p.Load.Warmup = f.profile.Load.Warmup
-	p.Load.Duration = f.profile.Load.Duration
-	p.Faults = f.profile.Faults
-	return f.how.once(&p, m.calibration, 0, plan.SearchEvents)
 }
 
 // chartSeconds returns the length of the chart, which ends a little after the last recovery or campaign. If the traffic
@@ -64,10 +48,10 @@ func (pl *planner) chartSeconds() float64 {
 	f := pl.forecast
 	outageEnd := 0.0
 	if pl.req.Outage > 0 {
-		outageEnd = f.outageEnd().Seconds()
+		outageEnd = f.OutageEnd().Seconds()
 	}
 
-	endOf := func(figures *plan.Figures) float64 {
+	endOf := func(figures *model.Figures) float64 {
 		end := 0.0
 		if drain := figures.DrainSeconds; drain != nil {
 			end = outageEnd + *drain
@@ -79,10 +63,10 @@ func (pl *planner) chartSeconds() float64 {
 	}
 
 	planned := endOf(&pl.plan.Simulated)
-	if trafficVaries(&pl.req) || planned == 0 {
-		return f.loadEnd().Seconds()
+	if workermodel.TrafficVaries(&pl.req.Scenario) || planned == 0 {
+		return f.LoadEnd().Seconds()
 	}
-	return min(margin*max(outageEnd, planned, endOf(&pl.plan.Baseline().Simulated)), f.simulationEnd().Seconds())
+	return min(margin*max(outageEnd, planned, endOf(&pl.plan.Baseline().Simulated)), f.SimulationEnd().Seconds())
 }
 
 // chartLayout says what a timeline has of a forecast.
@@ -95,13 +79,13 @@ type chartLayout struct {
 // width returns the seconds that one moment covers.
 func (c chartLayout) width() float64 { return c.length / plan.TimelineMoments }
 
-func (c chartLayout) moments(f *Forecast) []plan.Moment {
+func (c chartLayout) moments(f *workermodel.Forecast) []plan.Moment {
 	moments := make([]plan.Moment, plan.TimelineMoments)
 	for i, state := range c.states(f) {
 		from := float64(i) * c.width()
-		moments[i] = plan.Moment{Seconds: f.start + from, Fixed: state} // Fixed is the curve without an autoscaler
-		if load := f.system.Load; load != nil {
-			arrivals := load.Integral(seconds(from+c.width())) - load.Integral(seconds(from))
+		moments[i] = plan.Moment{Seconds: f.Start + from, Fixed: state} // Fixed is the curve without an autoscaler
+		if load := f.System.Load; load != nil {
+			arrivals := load.Integral(model.Seconds(from+c.width())) - load.Integral(model.Seconds(from))
 			moments[i].RatePerSecond = c.queues * arrivals / c.width()
 		}
 	}
@@ -109,16 +93,16 @@ func (c chartLayout) moments(f *Forecast) []plan.Moment {
 }
 
 // states returns the workers, the highest backlog and the highest ages of each moment.
-func (c chartLayout) states(f *Forecast) []plan.State {
+func (c chartLayout) states(f *workermodel.Forecast) []plan.State {
 	statesOf := func(r *sim.Result) []plan.State {
 		return plan.HighestStates(r.Steps, r.Step.Seconds(), c.width(), func(s sim.Step) (workers int, backlog float64) {
-			return f.system.workers, c.queues * float64(s.Ready+s.Unacked+s.Waiting)
+			return f.System.TotalWorkers, c.queues * float64(s.Ready+s.Unacked+s.Waiting)
 		})
 	}
 
 	states := statesOf(f.FirstRun)
 	for k, class := range f.FirstRun.Classes {
-		name := f.system.Classes[k].Name
+		name := f.System.Classes[k].Name
 		if !slices.Contains(c.classes, name) {
 			continue
 		}

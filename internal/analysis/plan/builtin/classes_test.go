@@ -11,6 +11,8 @@ import (
 
 	"spillway/internal/analysis/plan"
 	"spillway/internal/analysis/plan/builtin"
+	"spillway/internal/model"
+	"spillway/internal/model/workermodel"
 	"spillway/internal/profile"
 	"spillway/internal/report/plantest"
 	"spillway/internal/report/words"
@@ -50,17 +52,17 @@ func mailRequest(t *testing.T, sets []string, slos ...string) plan.Request {
 }
 
 // fastServers returns the calibration from a run of mail's classes, in which a commit took 5 ms.
-func fastServers(t *testing.T, more ...plan.Run) *builtin.Calibration {
+func fastServers(t *testing.T, more ...model.Run) *workermodel.Calibration {
 	t.Helper()
-	return calibrated(t, append([]plan.Run{mailRun(t, "one", 1)}, more...)...)
+	return calibrated(t, append([]model.Run{mailRun(t, "one", 1)}, more...)...)
 }
 
-func mailRun(t *testing.T, id string, slowdown float64) plan.Run {
+func mailRun(t *testing.T, id string, slowdown float64) model.Run {
 	t.Helper()
 	r := plantest.Measured(id)
 	r.Stages = &result.Stages{Database: result.Number(0.005 * slowdown)}
 	r.Latency.Confirm.P50 *= slowdown
-	return plan.Run{Result: r, Profile: mail(t)}
+	return model.Run{Result: r, Profile: mail(t)}
 }
 
 func planMail(t *testing.T, sets []string, slos ...string) *plan.Plan {
@@ -99,7 +101,7 @@ func TestCampaign_fromOneQueueToPrioritiesToAQueueEach(t *testing.T) {
 	made = planMail(t, []string{campaign, ownQueues}, slos...)
 	says(t, made, "MET", "urgent.workers.count=1 ", "bulk.workers.count=3 ")
 	plantest.Near(t, "the drain time", *made.Simulated.Classes["mail"].DrainSeconds, 1000.0/12, 0.03)
-	must.Get(plan.WithSets(mail(t, ownQueues), made.Sets()))(t)
+	must.Get(model.WithSets(mail(t, ownQueues), made.Sets()))(t)
 }
 
 func TestCampaign_anOutageComesAtTheWorseMoment(t *testing.T) {
@@ -107,13 +109,13 @@ func TestCampaign_anOutageComesAtTheWorseMoment(t *testing.T) {
 	sets := []string{campaign, ownQueues, "topology.tiers=[20s]", "topology.jitter=false", "workers.count=3"}
 	req := mailRequest(t, sets, resetAge+"<2s", mailDrain+"<3m")
 	req.Outage = 45 * time.Second
-	req.OutageOf = plan.OfDependency
+	req.OutageOf = model.OfDependency
 	req.Dependency = &profile.Fault{Kind: profile.FaultWorkersFail, Class: "mail", Fail: profile.Fail{Transient: 1}}
 	made := planned(t, req, mail(t, sets...), fastServers(t))
 	says(t, made, "MET", "only for mail")
 	// The last mails fail as it begins, and succeed after three delays.
 	plantest.Near(t, "the drain time", *made.Simulated.Classes["mail"].DrainSeconds, 1000.0/12+60, 0.03)
-	if item := builtin.FaultItem(&req, 0, time.Second); !strings.Contains(item, "class: mail") {
+	if item := workermodel.FaultItem(&req.Scenario, 0, time.Second); !strings.Contains(item, "class: mail") {
 		t.Errorf("a run would get the fault %s", item)
 	}
 }
@@ -202,7 +204,7 @@ func TestClasses_badQuestionsGetOneSentence(t *testing.T) {
 		if row.change != nil {
 			row.change(&req)
 		}
-		if err := builtin.CheckRequest(&req, mail(t, row.sets...)); !errors.Is(err, plan.ErrRequest) || !strings.Contains(err.Error(), want) {
+		if err := builtin.CheckRequest(&req, mail(t, row.sets...)); !errors.Is(err, model.ErrRequest) || !strings.Contains(err.Error(), want) {
 			t.Errorf("got %v, want %q", err, want)
 		}
 	}
@@ -245,7 +247,7 @@ func TestCampaign_isVerifiedInPart(t *testing.T) {
 		made := planned(t, req, p, fastServers(t))
 		check := must.Get(builtin.NewCheck(made, req, p, fastServers(t), 10*time.Second))(t)
 		plantest.Near(t, "the backlog of the run", float64(check.Profile.Load.Classes[1].Backlog), 2400, 0.05)
-		r := must.Get(builtin.Simulate(check.Profile, fastServers(t), 0, plan.SearchEvents))(t).Result
+		r := must.Get(workermodel.Simulate(check.Profile, fastServers(t), 0, model.SearchEvents))(t).Result
 		*r.Classes["mail"].Backlog.DrainSeconds *= row.slowdown
 		r.Classes["reset"].OldestAge.Unsettled.Max = row.resetAge
 		if name == "disturbed" {
@@ -279,7 +281,7 @@ func TestLaw_moreWorkersOrALowerRateMakeNoClassWorse(t *testing.T) {
 	for seed := range uint64(12) {
 		forecast := func(rate float64, workers int) *result.Result {
 			p := drawMail(t, rand.New(rand.NewPCG(seed, 124)), rate, workers)
-			return must.Get(builtin.Simulate(p, fastServers(t), 0, plan.SearchEvents))(t).Result
+			return must.Get(workermodel.Simulate(p, fastServers(t), 0, model.SearchEvents))(t).Result
 		}
 		rate := 60 + 15*float64(seed)
 		base := forecast(rate, 2)

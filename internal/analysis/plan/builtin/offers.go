@@ -8,7 +8,9 @@ import (
 	"strings"
 
 	"spillway/internal/analysis/format"
-	"spillway/internal/analysis/plan"
+	"spillway/internal/analysis/plan/solve"
+	"spillway/internal/model"
+	"spillway/internal/model/workermodel"
 	"spillway/internal/profile"
 )
 
@@ -21,7 +23,7 @@ type offer struct {
 	freed              []string // keys whose values that search chooses
 	alsoStates         string   // a key that the search chooses anyway, but a further plan would choose differently
 	sizedByConcurrency []int    // as in a design
-	rank               int      // the index of its last remedy in the table
+
 }
 
 func (o *offer) key() string {
@@ -55,40 +57,38 @@ func keysOf(sets []string) (keys []string) {
 	return keys
 }
 
-func (s *search) noteOffers(r *remedy, offers ...offer) {
-	for _, o := range offers {
-		o.rank = slices.Index(s.remedies, r)
-		s.offers = append(s.offers, o)
-	}
-	slices.SortStableFunc(s.offers, func(a, b offer) int { return a.rank - b.rank })
-}
-
 // maxOffers bounds the searches for a way out.
 const maxOffers = 8
 
 // wayOut is an offer that meets the objectives.
 type wayOut struct {
-	sets   []string // all that a further plan needs to find it
-	search *search
-	best   *outcome
+	sets     []string // all that a further plan needs to find it
+	settings *candidate
+	verdict  *model.Verdict
 }
 
 // findWayOut returns the first offer of a failed search with which the objectives are met, or nil.
-func findWayOut(failed *search) (way *wayOut, err error) {
-	err = searchOffers(failed, func(o offer, s *search) (isDone bool) {
-		if best := s.best(); best != nil && s.judge.judge(best.candidate, atFullLength).isMet() {
-			way = &wayOut{sets: setsOf(&o, best.candidate), search: s, best: best}
+func findWayOut(asked *question, failed *solve.Search) (way *wayOut, err error) {
+	err = searchOffers(asked, failed, func(o offer, q *question, s *solve.Search) (isDone bool, err error) {
+		best, err := s.Best()
+		if best == nil {
+			return false, err
 		}
-		return way != nil
+
+		v, err := s.Verdict(best.Settings, model.Final)
+		if err == nil && v.IsMet() {
+			c := q.configure(best.Design, best.Sizes)
+			way = &wayOut{sets: setsOf(&o, c), settings: c, verdict: v}
+		}
+		return way != nil, err
 	})
 	return way, err
 }
 
 // searchOffers visits the search of each offer of another search, until a visit is done. It then adds to each offer those
 // that its own search has called for.
-func searchOffers(first *search, visit func(offer, *search) (isDone bool)) error {
-	asked := first.question
-	pending := slices.Clone(first.offers)
+func searchOffers(asked *question, first *solve.Search, visit func(offer, *question, *solve.Search) (isDone bool, err error)) error {
+	pending := offersOf(asked, first)
 	seen := map[string]bool{(&offer{}).key(): true}
 	for len(pending) > 0 && len(seen) <= maxOffers {
 		o := pending[0]
@@ -97,22 +97,25 @@ func searchOffers(first *search, visit func(offer, *search) (isDone bool)) error
 			continue
 		}
 		seen[o.key()] = true
-		p, invalid := plan.WithSets(asked.original, o.sets)
+
+		p, invalid := model.WithSets(asked.original, o.sets)
 		if invalid != nil { // the profile's other keys do not allow it
 			continue
 		}
-
 		q := asked.withProfile(p)
 		q.freed = o.freed
 		d := q.firstDesign()
-		d.sizedByConcurrency = o.sizedByConcurrency
-		s := solve(q, d)
-		if s.judge.err != nil || visit(o, s) {
-			return s.judge.err
-		}
+		d.SizedByConcurrency = o.sizedByConcurrency
 
-		for i := range s.offers {
-			pending = append(pending, o.and(&s.offers[i]))
+		s, err := search(q, d)
+		if err != nil {
+			return err
+		}
+		if isDone, err := visit(o, q, s); isDone || err != nil {
+			return err
+		}
+		for _, next := range offersOf(q, s) {
+			pending = append(pending, o.and(&next))
 		}
 	}
 	return nil
@@ -124,7 +127,7 @@ func setsOf(o *offer, solution *candidate) []string {
 	next.freed = nil
 	next.req.KeysSetByUser = slices.Concat(next.req.KeysSetByUser, keysOf(o.sets))
 	return append(slices.Clone(o.sets), solution.changes(func(s *setting) bool {
-		return slices.Contains(o.freed, s.key) || s.key == o.alsoStates || next.isFixed(s.item, s.key)
+		return slices.Contains(o.freed, s.key) || s.key == o.alsoStates || next.IsFixed(s.item, s.key)
 	})...)
 }
 
@@ -132,18 +135,18 @@ func offerSet(words, format string, args ...any) []offer {
 	return []offer{{sets: []string{fmt.Sprintf(format, args...)}, words: []string{words}}}
 }
 
-func offerPriority(a *attempt) []offer {
+func offerPriority(a *obstacle) []offer {
 	const usual = 9
-	load := &a.profile.Load
-	if load.PriorityOf(a.cause.class) > load.PriorityOf(a.rival) {
+	load := &a.Profile.Load
+	if load.PriorityOf(a.ClassIndex) > load.PriorityOf(a.Rival) {
 		return nil
 	}
-	return offerSet("give "+a.miss.class+" a priority", "load.classes.%d.priority=%d", a.cause.class, max(usual, load.PriorityOf(a.rival)+1))
+	return offerSet("give "+a.Class+" a priority", "load.classes.%d.priority=%d", a.ClassIndex, max(usual, load.PriorityOf(a.Rival)+1))
 }
 
 // offerOwnQueue moves the class to a new item of topology.queues, which has its name.
-func offerOwnQueue(a *attempt) []offer {
-	name := a.miss.class
+func offerOwnQueue(a *obstacle) []offer {
+	name := a.Class
 	items := slices.Clone(a.question.original.Topology.Queues)
 	if len(items) == 0 {
 		items = []profile.Queue{{Name: "others", Count: 1}}
@@ -174,7 +177,7 @@ func queueText(item *profile.Queue, classes []string) string {
 		keys = append(keys, fmt.Sprint("count: ", item.Count))
 	}
 
-	alone := plan.DefaultProfile()
+	alone := model.DefaultProfile()
 	alone.Topology.Queues = []profile.Queue{*item}
 
 	var workers, breaker []string
@@ -197,12 +200,12 @@ func queueText(item *profile.Queue, classes []string) string {
 }
 
 // offerHigherRateLimit raises a limit of the profile to what the load needs, or else doubles it, within any quota.
-func offerHigherRateLimit(a *attempt) (offers []offer) {
+func offerHigherRateLimit(a *obstacle) (offers []offer) {
 	const spare = 1.25
 	original := a.question.original
 	quota := cmp.Or(original.Workers.Service.Quota, math.Inf(1))
 	raise := func(key string, current, share float64) {
-		limit := plan.RoundedUp(spare * a.attemptRate(max(1, share*a.profile.Load.Rate)) / messagesPerCall(a.profile))
+		limit := model.RoundedUp(spare * a.AttemptRate(max(1, share*a.Profile.Load.Rate)) / workermodel.MessagesPerCall(a.Profile))
 		if limit <= current {
 			limit = 2 * current
 		}
@@ -212,32 +215,53 @@ func offerHigherRateLimit(a *attempt) (offers []offer) {
 		}
 	}
 
-	raise(rateLimitKey, original.Workers.RateLimit, 1)
-	if hasQueues(original) {
-		raise(keyOfItem(original, a.item, rateLimitKey), workersOf(original, a.item).RateLimit, shareOfQueue(original, a.item))
+	raise(model.RateLimitKey, original.Workers.RateLimit, 1)
+	if workermodel.HasQueues(original) {
+		raise(workermodel.KeyOfItem(original, a.Item, model.RateLimitKey), workermodel.WorkersOf(original, a.Item).RateLimit, workermodel.ShareOfQueue(original, a.Item))
 	}
 	return offers
 }
 
-func offerLargerBatch(a *attempt) []offer {
-	size := a.profile.Workers.Batch.Size
+func offerLargerBatch(a *obstacle) []offer {
+	size := a.Profile.Workers.Batch.Size
 	if size == 0 {
 		return nil
 	}
-	return offerSet(fmt.Sprint("use batches of ", 2*size), "%s=%d", batchSizeKey, 2*size)
+	return offerSet(fmt.Sprint("use batches of ", 2*size), "%s=%d", "workers.batch.size", 2*size)
 }
 
-func offerConcurrency(a *attempt) []offer {
-	if !a.question.isFixed(a.item, countKey) || a.question.isFixed(a.item, concurrencyKey) {
+func offerConcurrency(a *obstacle) []offer {
+	if !a.question.IsFixed(a.Item, model.CountKey) || a.question.IsFixed(a.Item, model.ConcurrencyKey) {
 		return nil
 	}
-	return []offer{{freed: []string{concurrencyKey}, sizedByConcurrency: []int{a.item}}}
+	return []offer{{freed: []string{model.ConcurrencyKey}, sizedByConcurrency: []int{a.Item}}}
 }
 
 // offerShorterOutage lets the retries give up a part of the outage that they survive today.
-func offerShorterOutage(a *attempt) []offer {
-	if a.req.Outage > 0 {
+func offerShorterOutage(a *obstacle) []offer {
+	if a.Scenario.Outage > 0 {
 		return nil
 	}
-	return []offer{{freed: []string{tiersKey}, alsoStates: attemptsKey}}
+	return []offer{{freed: []string{model.TiersKey}, alsoStates: model.AttemptsKey}}
+}
+
+// offersOf returns what a search has called for but not taken, the smallest change first.
+func offersOf(q *question, s *solve.Search) (offers []offer) {
+	byRemedy := map[solve.Remedy]func(*obstacle) []offer{
+		solve.Priority:               offerPriority,
+		solve.OwnQueue:               offerOwnQueue,
+		solve.HigherRateLimit:        offerHigherRateLimit,
+		solve.LargerBatch:            offerLargerBatch,
+		solve.ConcurrencyBesideCount: offerConcurrency,
+		solve.ShorterSurvivedOutage:  offerShorterOutage,
+	}
+
+	for _, call := range slices.SortedStableFunc(slices.Values(s.Untaken), func(a, b solve.Call) int { return cmp.Compare(a.Remedy, b.Remedy) }) {
+		if key := call.Remedy.Key(); key != "" { // the user has set it
+			offers = append(offers, offer{freed: []string{key}})
+		} else {
+			offers = append(offers, byRemedy[call.Remedy](obstacleOf(q, &call.Obstacle))...)
+		}
+	}
+	return offers
 }

@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"spillway/internal/analysis/plan"
+	"spillway/internal/model"
 	"spillway/internal/report/plantest"
 )
 
@@ -16,8 +16,8 @@ func TestPlan_findsTheBurstOfAMonth(t *testing.T) {
 	rates := slices.Repeat([]float64{10}, 30*24*60)
 	rates[20_000] = 200
 	req := dependencyDown(0)
-	req.Traffic = plan.IntervalTraffic(rates, time.Minute, 0)
-	req.SLOs = plantest.SLO(t, plan.OldestPath+"<10m")
+	req.Traffic = model.IntervalTraffic(rates, time.Minute, 0)
+	req.SLOs = plantest.SLO(t, model.OldestPath+"<10m")
 	made := planFour(t, req)
 	plantest.Near(t, "parked today", *made.Retries[0].Simulated.Parked, 200*60+10*25, 0.03)
 	plantest.Near(t, "start of the outage", *made.Scenario.OutageFromSeconds, 20_000*60, 0.001)
@@ -26,7 +26,7 @@ func TestPlan_findsTheBurstOfAMonth(t *testing.T) {
 func TestPlan_outageOfADay(t *testing.T) {
 	t.Parallel()
 	req := dependencyDown(0)
-	req.Outage = plan.Day
+	req.Outage = model.Day
 	made := planFour(t, req)
 	plantest.Near(t, "parked today", *made.Retries[0].Simulated.Parked, 10*(86_400-35), 0.01)
 	plantest.Near(t, "backlog", *made.Simulated.BacklogMessages, 10*86_400, 0.01)

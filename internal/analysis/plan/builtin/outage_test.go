@@ -9,6 +9,8 @@ import (
 
 	"spillway/internal/analysis/plan"
 	"spillway/internal/analysis/plan/builtin"
+	"spillway/internal/model"
+	"spillway/internal/model/workermodel"
 	"spillway/internal/profile"
 	"spillway/internal/report/plantest"
 	"spillway/internal/testutil/must"
@@ -30,7 +32,7 @@ func planFour(t *testing.T, req *plan.Request, sets ...string) *plan.Plan {
 
 // dependencyDown is an outage of two minutes at 10 msg/s. With a delay of 0, nothing says how it behaves.
 func dependencyDown(delay time.Duration) *plan.Request {
-	req := &plan.Request{Rate: 10, Arrivals: "constant", Outage: 2 * time.Minute, OutageOf: plan.OfDependency}
+	req := &plan.Request{Rate: 10, Arrivals: "constant", Outage: 2 * time.Minute, OutageOf: model.OfDependency}
 	if delay > 0 {
 		req.Dependency = &profile.Fault{Kind: profile.FaultWorkersSlow, Delay: delay}
 	}
@@ -58,7 +60,7 @@ func TestPlan_hangingDependencyParksNothing(t *testing.T) {
 func TestPlan_slowDependencyNeedsMoreHandlers(t *testing.T) {
 	t.Parallel()
 	req := dependencyDown(7900 * time.Millisecond)
-	req.SLOs = plantest.SLO(t, plan.OldestPath+"<10s")
+	req.SLOs = plantest.SLO(t, model.OldestPath+"<10s")
 	made := planFour(t, req)
 	plantest.Near(t, "workers", number(t, made, "workers.count"), 10*8, 0.02) // Little's law
 	plantest.Near(t, "backlog today", *made.Retries[0].Simulated.BacklogMessages, (10-4.0/8)*120, 0.01)
@@ -77,13 +79,13 @@ func TestPlan_missedSaysWhy(t *testing.T) {
 	allowed := dependencyDown(0)
 	allowed.SLOs = plantest.SLO(t, "messages.parked<900")
 	plantest.WantText(t, planFour(t, allowed, fixed...), "MET")
-	slow := &plan.Request{Rate: 10, SLOs: plantest.SLO(t, plan.OldestPath+"<50ms")}
+	slow := &plan.Request{Rate: 10, SLOs: plantest.SLO(t, model.OldestPath+"<50ms")}
 	plantest.WantText(t, planFour(t, slow), "MISSED", "ms in a single call, which more workers do not shorten")
 }
 
 func TestPlan_peak(t *testing.T) {
 	t.Parallel()
-	req := &plan.Request{Rate: 10, Peak: 100, PeakFor: 2 * time.Minute, Arrivals: "constant", SLOs: plantest.SLO(t, plan.OldestPath+"<3m")}
+	req := &plan.Request{Rate: 10, Peak: 100, PeakFor: 2 * time.Minute, Arrivals: "constant", SLOs: plantest.SLO(t, model.OldestPath+"<3m")}
 	made := planFour(t, req)
 	// The peak's 12,000 messages must be done within 5 minutes, by workers that may handle only 9 a second.
 	plantest.Near(t, "workers", number(t, made, "workers.count"), 5, 0)
@@ -96,7 +98,7 @@ func TestPlan_peak(t *testing.T) {
 	plantest.Near(t, "oldest age in the chart", charted, oldest, 0.03)
 	c := from(t, single(t), "one")
 	check := must.Get(builtin.NewCheck(made, *req, single(t, fourHandlers...), c, 0))(t)
-	run := must.Get(builtin.Simulate(check.Profile, c, 0, plan.FinalEvents))(t)
+	run := must.Get(workermodel.Simulate(check.Profile, c, 0, model.FinalEvents))(t)
 	plantest.Near(t, "oldest age in the verification", run.Result.OldestAge.Unsettled.Max/check.TimeScale, oldest, 0.05)
 }
 
@@ -105,10 +107,10 @@ func TestPlan_untestedDrainIsUndecidedOnlyIfItMatters(t *testing.T) {
 	t.Parallel()
 	light := plantest.Measured("light")
 	light.Rates.Applied = new(15.0)
-	c := calibrated(t, plan.Run{Result: light, Profile: single(t)})
+	c := calibrated(t, model.Run{Result: light, Profile: single(t)})
 	for age, want := range map[string]string{"170s": "UNDECIDED", "5m": "MET"} {
 		req := dependencyDown(time.Minute)
-		req.SLOs = plantest.SLO(t, plan.OldestPath+"<"+age)
+		req.SLOs = plantest.SLO(t, model.OldestPath+"<"+age)
 		made := planned(t, *req, single(t, fourHandlers...), c)
 		if made.Verdict() != want {
 			t.Errorf("want %s:\n%s", want, plantest.Text(made))
@@ -117,10 +119,10 @@ func TestPlan_untestedDrainIsUndecidedOnlyIfItMatters(t *testing.T) {
 	}
 }
 
-func TestNextProbe_leavesOutTheTimeOfFaults(t *testing.T) {
+func TestFirstProbe_leavesOutTheTimeOfFaults(t *testing.T) {
 	t.Parallel()
 	p := single(t, "load.duration=40m", "faults=[{kind: workers.slow, from: 1m, for: 10m}]")
-	if sets := builtin.NextProbe(&plan.Request{}, p, nil).Sets; !slices.Contains(sets, "load.duration=30s") {
+	if sets := builtin.FirstProbe(&plan.Request{}, p).Sets; !slices.Contains(sets, "load.duration=30s") {
 		t.Errorf("got %q, want a load of 30 s", sets)
 	}
 }
@@ -129,9 +131,9 @@ func TestCheckRequest_outageMustBeTransient(t *testing.T) {
 	t.Parallel()
 	for fail, want := range map[profile.Fail]error{
 		{Transient: 0.5, Time: time.Second}: nil,
-		{Unknown: 1}:                        plan.ErrRequest,
-		{Transient: 0.5, Permanent: 0.5}:    plan.ErrRequest,
-		{Dies: 1}:                           plan.ErrRequest,
+		{Unknown: 1}:                        model.ErrRequest,
+		{Transient: 0.5, Permanent: 0.5}:    model.ErrRequest,
+		{Dies: 1}:                           model.ErrRequest,
 	} {
 		req := dependencyDown(0)
 		req.Stacks = 1
@@ -153,7 +155,7 @@ func TestCheck_doesNotConfirmWithinOfAnOutage(t *testing.T) {
 	made.MarkUndecided("the rate is untested")
 	c := from(t, single(t), "one")
 	check := must.Get(builtin.NewCheck(made, *req, single(t, fourHandlers...), c, 0))(t)
-	check.Judge(must.Get(builtin.Simulate(check.Profile, c, 0, plan.FinalEvents))(t).Result, "verify-01")
+	check.Judge(must.Get(workermodel.Simulate(check.Profile, c, 0, model.FinalEvents))(t).Result, "verify-01")
 	if made.Met || !strings.Contains(made.Undecided, "does not judge --within") {
 		t.Errorf("want it undecided:\n%s", plantest.Text(made))
 	}

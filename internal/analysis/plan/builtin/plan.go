@@ -1,28 +1,8 @@
-// Package builtin plans the built-in workers: how many a load needs, how long a backlog takes to
-// drain, what an outage does, and which limit is reached first.
+// Package builtin plans the built-in workers: how many a load needs, how long a backlog takes to drain, what an outage
+// does, and which limit is reached first. It also gives a run its advice.
 //
-// Calibrate extracts handler and server times from runs, Predict simulates any profile with those
-// times, and Build searches for the settings that meet the objectives. Each figure comes from both
-// the simulation in package sim and the formulas in package queueing, and disagreements are
-// reported. docs/reference/plan.md lists what the model ignores.
-//
-// Build has four parts. A model predicts one choice of settings. The judge says what that misses, and where its
-// messages have spent their time. The search follows this evidence through the table of remedies, and sizes the workers
-// for each design. The planner writes the best one to the plan.
-//
-// Terms, besides those of package plan:
-//   - A handler does its work (workers.service), which stands for a call to a dependency, and then spends database time
-//     on its commit. A chance failure is an attempt that fails at random, outside an outage (workers.fail.transient).
-//   - A stack is a broker with its database. All work queues of all stacks get the same load, so a model's profile
-//     describes one queue, whereas the request and the plan have the totals.
-//   - The ceiling is the rate at which a stack is saturated. It is measured only if a run saturated a server.
-//   - The pessimistic case has handlers and servers slower than measured, by the safety margin.
-//   - A forecast is the median result of several simulated runs. A parameter named events limits the simulator's events
-//     in one run, and so its cost; a larger system is scaled down to fit.
-//   - A campaign is the backlog of one class, which waits at the start.
-//   - The breaker is the workers' circuit breaker. While it is open, messages wait without using up attempts.
-//
-// Invariant: only a run that saturated a server shows that server's limit.
+// A question presents package workermodel to the search of package solve: it turns a design and its sizes into the keys of
+// a profile, and has the steps of each remedy. The planner then writes the chosen settings to the plan.
 package builtin
 
 import (
@@ -31,6 +11,9 @@ import (
 	"slices"
 
 	"spillway/internal/analysis/plan"
+	"spillway/internal/analysis/plan/solve"
+	"spillway/internal/model"
+	"spillway/internal/model/workermodel"
 	"spillway/internal/profile"
 )
 
@@ -38,15 +21,15 @@ import (
 type planner struct {
 	*question
 
-	calibration *Calibration // of a whole stack
-	search      *search
-	chosen      *outcome // the best solution, or else the closest miss
-	model       *model   // has the chosen settings
-	forecast    *Forecast
-	verdict     *verdict
-	ofCurrent   *Forecast // of the current settings, once it is needed
-	misses      []miss    // those of the verdict that are certain
-	isProven    bool      // the runs show that the servers can deliver the throughput that the settings need
+	calibration *workermodel.Calibration // of a whole stack
+	search      *solve.Search
+	chosen      *solve.Outcome     // the best solution, or else the closest miss
+	settings    *candidate         // those of chosen
+	planned     *workermodel.Model // has them, in the first scenario
+	forecast    *workermodel.Forecast
+	verdict     *model.Verdict
+	misses      []model.Miss          // those of the verdict that are certain
+	ofCurrent   *workermodel.Forecast // of the current settings, once it is needed
 
 	plan *plan.Plan
 }
@@ -54,40 +37,29 @@ type planner struct {
 // Build returns the plan for a request. p holds the initial settings, usually those of a measured
 // run. Errors wrap ErrRequest, ErrNoMetric or a simulation error. Objectives that cannot be met are
 // not an error.
-func Build(req plan.Request, p *profile.Profile, c *Calibration) (*plan.Plan, error) {
+func Build(req plan.Request, p *profile.Profile, c *workermodel.Calibration) (*plan.Plan, error) {
 	return build(req, p, c, rateBisections)
 }
 
-func build(req plan.Request, p *profile.Profile, c *Calibration, bisections int) (*plan.Plan, error) {
-	if err := cmp.Or(CheckRequest(&req, p), c.checkBroker(p)); err != nil {
+func build(req plan.Request, p *profile.Profile, c *workermodel.Calibration, bisections int) (*plan.Plan, error) {
+	if err := cmp.Or(CheckRequest(&req, p), c.CheckBroker(p)); err != nil {
 		return nil, err
 	}
 	if c.MaxRate == 0 {
-		return nil, fmt.Errorf("every result %w: rates.applied_per_second", plan.ErrNoMetric)
+		return nil, fmt.Errorf("every result %w: rates.applied_per_second", model.ErrNoMetric)
 	}
 
-	var pl *planner
-	for _, reading := range readingsOf(req) {
-		other, err := chooseSettings(reading, p, c.forNetwork(p))
-		if err != nil {
-			return nil, err
-		}
-		if pl == nil || other.isBetterThan(pl) {
-			pl = other
-		}
-	}
-	if err := pl.fillPlan(bisections); err != nil {
+	planners, err := model.Map(readingsOf(req), func(reading plan.Request) (*planner, error) { return chooseSettings(reading, p, c.ForNetwork(p)) })
+	if err != nil {
 		return nil, err
 	}
 
-	rareClass := pl.rareClassReason()
-	reason := cmp.Or(rareClass, c.untriedDesignReason(p))
-	if reason == "" && !pl.isProven {
-		reason = c.untestedReason()
+	pl := planners[0]
+	if last := planners[len(planners)-1]; last.isBetterThan(pl) {
+		pl = last
 	}
-	if pl.plan.Met && reason != "" {
-		pl.plan.MarkUndecided(reason)
-		pl.plan.NoRunDecides = rareClass != ""
+	if err := pl.fillPlan(bisections); err != nil {
+		return nil, err
 	}
 	return pl.plan, nil
 }
@@ -95,67 +67,84 @@ func build(req plan.Request, p *profile.Profile, c *Calibration, bisections int)
 func (pl *planner) isMet() bool { return len(pl.misses) == 0 }
 
 func (pl *planner) isBetterThan(other *planner) bool {
-	return pl.isMet() && (!other.isMet() || pl.chosen.handlers() < other.chosen.handlers())
+	return pl.isMet() && (!other.isMet() || pl.chosen.Handlers < other.chosen.Handlers)
 }
 
-// chooseSettings finds the settings, and whether the runs prove them.
-func chooseSettings(req plan.Request, p *profile.Profile, c *Calibration) (*planner, error) {
+// chooseSettings searches for the settings of a request.
+func chooseSettings(req plan.Request, p *profile.Profile, c *workermodel.Calibration) (*planner, error) {
 	// The backlog of a database outage drains as fast as the servers allow. So if their limit is unknown, first assume
 	// that they are no faster than in the fastest run.
-	isDatabaseOutage := req.Outage > 0 && req.OutageOf != plan.OfDependency && !trafficVaries(&req)
-	if isDatabaseOutage && !c.hasMeasuredCeiling() {
-		capped := c.cappedAtMaxRate()
-		q := newQuestion(req, p, capped)
-		if s := solve(q, q.firstDesign()); s.best() != nil {
-			pl, err := newPlanner(s, capped)
-			pl.isProven = true
-			return pl, err
+	isDatabaseOutage := req.Outage > 0 && req.OutageOf != model.OfDependency && !workermodel.TrafficVaries(&req.Scenario)
+	capped := c.CappedAtMaxRate()
+	if q := newQuestion(req, p, capped); isDatabaseOutage && !c.HasMeasuredCeiling() && serversMaySuffice(q) {
+		s, err := search(q, q.firstDesign())
+		if err != nil {
+			return nil, err
+		}
+		if len(s.Solutions) > 0 {
+			return newPlanner(q, s, capped)
 		}
 	}
 
 	q := newQuestion(req, p, c)
-	pl, err := newPlanner(solve(q, q.firstDesign()), c)
+	s, err := search(q, q.firstDesign())
 	if err != nil {
 		return nil, err
 	}
-
-	// The workers are often far faster than any run was, so the search has had no limit unless one was measured.
-	pl.isProven = c.hasMeasuredCeiling()
-	if !pl.isProven && pl.isMet() {
-		pl.isProven, err = pl.holdsAtMeasuredRate()
-	}
-	return pl, err
+	return newPlanner(q, s, c)
 }
 
 // newPlanner returns the planner for a finished search, with the verdict on its settings.
-func newPlanner(s *search, c *Calibration) (pl *planner, err error) {
-	pl = &planner{question: s.question, calibration: c, search: s, chosen: s.best(), plan: plan.New(s.question.req)}
-	if s.judge.err != nil {
-		return pl, s.judge.err
+func newPlanner(q *question, s *solve.Search, c *workermodel.Calibration) (pl *planner, err error) {
+	pl = &planner{question: q, calibration: c, search: s, plan: plan.New(q.req)}
+	if pl.chosen, err = s.Choice(); err != nil {
+		return nil, err
 	}
-	if pl.chosen == nil {
-		pl.chosen = s.closest()
-	}
+	pl.settings = q.configure(pl.chosen.Design, pl.chosen.Sizes)
+	pl.planned = pl.settings.Model
 
-	pl.model = pl.chosen.candidate.model
-	pl.forecast, err = s.judge.forecastFor(pl.chosen.candidate)
-	pl.verdict = s.judge.judge(pl.chosen.candidate, atFullLength)
-	pl.misses = slices.DeleteFunc(slices.Clone(pl.verdict.misses), func(m miss) bool { return m.isUncertain }) // Build leaves these undecided
+	if pl.verdict, err = s.Verdict(pl.chosen.Settings, model.Final); err != nil {
+		return nil, err
+	}
+	pl.misses = slices.DeleteFunc(slices.Clone(pl.verdict.Misses), func(m model.Miss) bool { return m.IsUncertain }) // these are doubts
+	pl.forecast, err = q.forecastFor(pl.settings)
 	return pl, err
 }
 
-// holdsAtMeasuredRate reports whether the chosen settings work on servers that are no faster than in the fastest run.
-func (pl *planner) holdsAtMeasuredRate() (bool, error) {
-	if pl.calibration.isUntestedRate(peakRate(pl.model) * float64(pl.req.Queues)) {
-		return false, nil
+// fillPlan writes the chosen settings with their verdict, and then what other settings or loads would do.
+func (pl *planner) fillPlan(bisections int) error {
+	pl.req.ReportStep("the limits of the chosen settings")
+	pl.writeQuestion()
+	pl.writeSettings()
+	if err := cmp.Or(pl.writeVerdict(), pl.writeFigures()); err != nil {
+		return err
 	}
-	if pl.req.Outage == 0 {
-		return true, nil
-	}
+	addAlarms(pl)
+	noteOwnQueue(pl)
 
-	// Catching up after an outage takes more throughput than the load itself, so simulate it.
-	capped := *pl.chosen.candidate
-	capped.model = pl.model.copyWith(pl.calibration.cappedAtMaxRate().sharedBy(pl.req.Queues), pl.model.profile)
-	j := newJudge()
-	return j.judge(&capped, atFullLength).isMet(), j.err
+	var doubts []model.Doubt
+	err := model.All( // each writes other fields
+		pl.addScenario,
+		func() error { return addOffer(pl) },
+		func() error { return addAlternative(pl) },
+		func() error { return addLimits(pl, bisections) },
+		func() error { return addVariants(pl) },
+		func() error { return addDay(pl) },
+		func() error { return addDrainTable(pl) },
+		func() (err error) { doubts, err = pl.findDoubts(); return err },
+	)
+	pl.addDoubts(doubts)
+	return err
+}
+
+// serversMaySuffice reports whether their limit lets an outage's backlog drain in time. A retry queues behind that backlog, so
+// the oldest message waits for the outage and then for all of it.
+func serversMaySuffice(q *question) bool {
+	s := &q.current.Scenario
+	limit := q.current.Calibration.Ceiling * q.current.TotalQueues()
+	backlog := s.Rate * s.Outage.Seconds()
+
+	isTooOld := s.AgeObjective() > 0 && s.Outage.Seconds()+backlog/limit > s.AgeObjective()
+	drainsTooLate := s.Within > 0 && backlog/(limit-s.Rate) > s.Within.Seconds()
+	return limit > s.Rate && !isTooOld && !drainsTooLate
 }

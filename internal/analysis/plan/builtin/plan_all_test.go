@@ -16,6 +16,7 @@ import (
 
 	"spillway/internal/analysis/plan"
 	"spillway/internal/analysis/plan/builtin"
+	"spillway/internal/model"
 	"spillway/internal/report/plantest"
 	"spillway/internal/result"
 	"spillway/internal/testutil/golden"
@@ -76,7 +77,7 @@ func TestAnObjectiveThatNothingMeetsIsMissed(t *testing.T) {
 func TestTheFormulasCountTheHandlersOwnWork(t *testing.T) {
 	t.Parallel()
 	p := settings(t, "workers.concurrency=8", "workers.service.mean=40ms")
-	c := calibrated(t, plan.Run{Result: plantest.Measured("one"), Profile: settings(t, "workers.concurrency=8")})
+	c := calibrated(t, model.Run{Result: plantest.Measured("one"), Profile: settings(t, "workers.concurrency=8")})
 	c.Ceiling = 25_000
 	made := planned(t, plan.Request{Rate: 1000, Arrivals: "constant"}, p, c)
 	plantest.Near(t, "the oldest age by the formulas", *made.Formulas.OldestAgeMaxSeconds, *made.Simulated.OldestAgeMaxSeconds, 0.05)
@@ -86,7 +87,7 @@ func TestTheFormulasCountTheHandlersOwnWork(t *testing.T) {
 // retry tiers.
 func TestTheFormulasCountTheWaitForRetries(t *testing.T) {
 	t.Parallel()
-	c := calibrated(t, plan.Run{Result: plantest.Measured("one"), Profile: settings(t, "workers.concurrency=8")})
+	c := calibrated(t, model.Run{Result: plantest.Measured("one"), Profile: settings(t, "workers.concurrency=8")})
 	c.Ceiling = 25_000
 	for _, sets := range [][]string{
 		{"workers.fail.transient=0.02"},
@@ -118,7 +119,7 @@ func TestWhatWasNotMeasuredDecidesNothing(t *testing.T) {
 	p := settings(t, "workers.breaker.enabled=true")
 	light := plantest.Measured("light")
 	light.Rates.Applied = result.Number(120)
-	c := calibrated(t, plan.Run{Result: light, Profile: p})
+	c := calibrated(t, model.Run{Result: light, Profile: p})
 	made := planned(t, plan.Request{Rate: 90, Outage: time.Minute, SLOs: plantest.SLO(t, "retry_storm.recovery_seconds<45s")}, p, c)
 	if made.Met || made.Objectives[0].OK || made.Certainty.Level != plan.Poor {
 		t.Errorf("met %v, objectives %+v, %s", made.Met, made.Objectives, made.Certainty.Level)
@@ -138,7 +139,7 @@ func TestWhatWasNeverPressedToItsLimitBoundsNothing(t *testing.T) {
 	p := settings(t)
 	held := plantest.Measured("held back")
 	held.Rates.Offered, held.Rates.Confirmed, held.Rates.Applied = result.Number(900), result.Number(700), result.Number(700)
-	for name, runs := range map[string][]plan.Run{
+	for name, runs := range map[string][]model.Run{
 		"a light run alone":                 {{Result: plantest.Measured("light"), Profile: p}},
 		"one that did less under more load": {{Result: plantest.Measured("light"), Profile: p}, {Result: held, Profile: p}},
 	} {
@@ -155,7 +156,7 @@ func TestACeilingComesFromABacklog(t *testing.T) {
 	full := plantest.Measured("full")
 	full.Bottleneck.Name = result.BottleneckDatabase
 	full.Dir = plantest.SeriesDir(t, "1,900,0,0,closed,", "2,2500,0,900,closed,", "3,3010,0,900,closed,", "4,2990,0,800,closed,", "5,3000,0,700,closed,", "6,10,0,700,closed,postgres.stop")
-	c := calibrated(t, plan.Run{Result: plantest.Measured("light"), Profile: p}, plan.Run{Result: full, Profile: p})
+	c := calibrated(t, model.Run{Result: plantest.Measured("light"), Profile: p}, model.Run{Result: full, Profile: p})
 	plantest.Near(t, "ceiling", c.Ceiling, 3000, 0)
 	made := planned(t, plan.Request{Rate: 4000}, p, c)
 	if made.Asked.Stacks != 2 || len(made.Limits) != 2 || made.Limits[0].RatePerSecond != 6000 {
@@ -202,7 +203,7 @@ func TestNothingIsMadeWorseForWhatNothingMeets(t *testing.T) {
 
 // backlogs returns runs with a backlog, by number of handlers. Each handler had 50 ms of work plus
 // about 5 ms in the database.
-func backlogs(t *testing.T, rates map[int]float64) (runs []plan.Run) {
+func backlogs(t *testing.T, rates map[int]float64) (runs []model.Run) {
 	t.Helper()
 	for _, handlers := range slices.Sorted(maps.Keys(rates)) { // the order of summation affects the last digits
 		r := plantest.Measured(strconv.Itoa(handlers))
@@ -215,7 +216,7 @@ func backlogs(t *testing.T, rates map[int]float64) (runs []plan.Run) {
 			rows = append(rows, fmt.Sprintf("%d,%.0f,0,9000,closed,", second+1, rates[handlers]))
 		}
 		r.Dir = plantest.SeriesDir(t, rows...)
-		runs = append(runs, plan.Run{Result: r, Profile: settings(t, "workers.count=1", fmt.Sprintf("workers.concurrency=%d", handlers), "workers.service.mean=50ms", "workers.service.distribution=fixed")})
+		runs = append(runs, model.Run{Result: r, Profile: settings(t, "workers.count=1", fmt.Sprintf("workers.concurrency=%d", handlers), "workers.service.mean=50ms", "workers.service.distribution=fixed")})
 	}
 	return runs
 }

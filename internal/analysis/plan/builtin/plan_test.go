@@ -10,6 +10,8 @@ import (
 
 	"spillway/internal/analysis/plan"
 	"spillway/internal/analysis/plan/builtin"
+	"spillway/internal/model"
+	"spillway/internal/model/workermodel"
 	"spillway/internal/profile"
 	"spillway/internal/report/plantest"
 	"spillway/internal/result"
@@ -28,23 +30,23 @@ func settings(t *testing.T, sets ...string) *profile.Profile {
 	return must.Get(profile.Parse(source, parsed))(t)
 }
 
-func calibrated(t *testing.T, runs ...plan.Run) *builtin.Calibration {
+func calibrated(t *testing.T, runs ...model.Run) *workermodel.Calibration {
 	t.Helper()
-	return must.Get(builtin.Calibrate(runs))(t)
+	return must.Get(workermodel.Calibrate(runs))(t)
 }
 
 // from returns a calibration from light runs of a profile.
-func from(t *testing.T, p *profile.Profile, ids ...string) *builtin.Calibration {
+func from(t *testing.T, p *profile.Profile, ids ...string) *workermodel.Calibration {
 	t.Helper()
-	runs := make([]plan.Run, len(ids))
+	runs := make([]model.Run, len(ids))
 	for i, id := range ids {
-		runs[i] = plan.Run{Result: plantest.Measured(id), Profile: p}
+		runs[i] = model.Run{Result: plantest.Measured(id), Profile: p}
 	}
 	return calibrated(t, runs...)
 }
 
 // planned builds a plan, by default for one broker with one queue.
-func planned(t *testing.T, req plan.Request, p *profile.Profile, c *builtin.Calibration) *plan.Plan {
+func planned(t *testing.T, req plan.Request, p *profile.Profile, c *workermodel.Calibration) *plan.Plan {
 	t.Helper()
 	req.Stacks, req.Queues = max(1, req.Stacks), max(1, req.Queues)
 	return must.Get(builtin.BuildAtTheAskedRate(req, p, c))(t)
@@ -66,7 +68,7 @@ func number(t *testing.T, p *plan.Plan, path string) float64 {
 func TestADayShowsWhenFewerWorkersDo(t *testing.T) {
 	t.Parallel()
 	p := settings(t, "workers.concurrency=1", "workers.service.mean=995ms") // so that three messages a second keep three handlers busy
-	c := calibrated(t, plan.Run{Result: plantest.Measured("one"), Profile: settings(t)})
+	c := calibrated(t, model.Run{Result: plantest.Measured("one"), Profile: settings(t)})
 	made := planned(t, plan.Request{Rate: 3, Day: []float64{0.25, 1, 0.5}}, p, c)
 	if len(made.Day) != 3 || made.Day[0].Workers >= made.Day[1].Workers || made.Day[1].FromSeconds != 8*3600 {
 		t.Fatalf("the day is %+v", made.Day)
@@ -108,16 +110,16 @@ func TestOnlyLikeHardwareIsUsed(t *testing.T) {
 	empty.Latency.Service = nil
 	other.Environment.Host.CPUs = 64
 	invalid.Verdict = result.Invalid
-	c := calibrated(t, plan.Run{Result: invalid, Profile: p}, plan.Run{Result: plantest.Measured("one"), Profile: p}, plan.Run{Result: other, Profile: p},
-		plan.Run{Result: plantest.Measured("single rows"), Profile: settings(t, "inbox.strategy=transaction")},
-		plan.Run{Result: plantest.Measured("far"), Profile: settings(t, "network.broker_delay=10ms")}, plan.Run{Result: empty, Profile: p})
+	c := calibrated(t, model.Run{Result: invalid, Profile: p}, model.Run{Result: plantest.Measured("one"), Profile: p}, model.Run{Result: other, Profile: p},
+		model.Run{Result: plantest.Measured("single rows"), Profile: settings(t, "inbox.strategy=transaction")},
+		model.Run{Result: plantest.Measured("far"), Profile: settings(t, "network.broker_delay=10ms")}, model.Run{Result: empty, Profile: p})
 	if !slices.Equal(c.Used, []string{"one", "far"}) || len(c.Excluded) != 4 {
 		t.Errorf("used %v, left out %v", c.Used, c.Excluded)
 	}
-	if _, err := builtin.Calibrate([]plan.Run{{Result: invalid, Profile: p}}); !errors.Is(err, plan.ErrNoRun) {
+	if _, err := workermodel.Calibrate([]model.Run{{Result: invalid, Profile: p}}); !errors.Is(err, model.ErrNoRun) {
 		t.Errorf("only an invalid result: %v, want ErrNoRun", err)
 	}
-	if _, err := builtin.Calibrate([]plan.Run{{Result: empty, Profile: p}}); !errors.Is(err, plan.ErrNoMetric) {
+	if _, err := workermodel.Calibrate([]model.Run{{Result: empty, Profile: p}}); !errors.Is(err, model.ErrNoMetric) {
 		t.Errorf("no service times: %v, want ErrNoMetric", err)
 	}
 }
@@ -128,12 +130,12 @@ func TestAnObjectiveOnWhatIsNotPredictedIsNoPlan(t *testing.T) {
 	p := settings(t)
 	c := from(t, p, "one")
 	for _, text := range []string{"messages.lost==0", "signals.reconnects<=3", "latency_seconds.confirm.p99<1s", "retry_storm.recovery_seconds<60s"} {
-		if _, err := builtin.Build(plan.Request{Rate: 100, SLOs: plantest.SLO(t, text), Stacks: 1, Queues: 1}, p, c); !errors.Is(err, plan.ErrNoMetric) {
+		if _, err := builtin.Build(plan.Request{Rate: 100, SLOs: plantest.SLO(t, text), Stacks: 1, Queues: 1}, p, c); !errors.Is(err, model.ErrNoMetric) {
 			t.Errorf("%s: %v, want ErrNoMetric", text, err)
 		}
 	}
 	for _, path := range []string{"messages.applied", "messages.parked_by_reason.attempts-exhausted", "oldest_age_seconds.work.p99", "retry_storm.outcome"} {
-		if !builtin.Predicts(path) {
+		if !model.Predicts(path) {
 			t.Errorf("%s is not predicted", path)
 		}
 	}
@@ -143,7 +145,7 @@ func TestAnOutageOfMoreThanADayIsRefused(t *testing.T) {
 	t.Parallel()
 	p := settings(t)
 	_, err := builtin.Build(plan.Request{Rate: 100, Outage: 25 * time.Hour, Stacks: 1, Queues: 1}, p, from(t, p, "one"))
-	if !errors.Is(err, plan.ErrRequest) || !strings.Contains(err.Error(), "exceeds the maximum of 24h0m0s") {
+	if !errors.Is(err, model.ErrRequest) || !strings.Contains(err.Error(), "exceeds the maximum of 24h0m0s") {
 		t.Errorf("%v, want the longest that is possible", err)
 	}
 }
@@ -152,7 +154,7 @@ func TestAForecastOfTheOutageProfile(t *testing.T) {
 	t.Parallel()
 	source := must.Get(profiles.Resolve("outage"))(t)
 	p := must.Get(profile.Parse(source, nil))(t)
-	f := must.Get(builtin.Predict(p, from(t, p, "one"), plan.FinalEvents))(t)
+	f := must.Get(workermodel.Predict(p, from(t, p, "one"), model.FinalEvents))(t)
 	r := f.Result
 	if r.Messages.Offered != 18_000 || r.Messages.Applied != 18_000 || r.RetryStorm.Outcome != result.StormRecovered || len(f.Missing) > 0 {
 		t.Errorf("%+v, storm %+v, missing %v", r.Messages, r.RetryStorm, f.Missing)
@@ -167,7 +169,7 @@ func TestAForecastOfTheOutageProfile(t *testing.T) {
 func TestMessagesArriveAtRandomUnlessToldOtherwise(t *testing.T) {
 	t.Parallel()
 	p := settings(t, "workers.concurrency=1", "workers.service.mean=45ms", "workers.service.distribution=fixed")
-	c := calibrated(t, plan.Run{Result: plantest.Measured("one"), Profile: settings(t)}, plan.Run{Result: plantest.Measured("two"), Profile: settings(t)})
+	c := calibrated(t, model.Run{Result: plantest.Measured("one"), Profile: settings(t)}, model.Run{Result: plantest.Measured("two"), Profile: settings(t)})
 	for arrivals, workers := range map[string]float64{"": 2, "constant": 1} {
 		made := planned(t, plan.Request{Rate: 12, SLOs: plantest.SLO(t, "latency_seconds.sojourn.p99<250ms"), Arrivals: arrivals}, p, c)
 		if got := number(t, made, "workers.count"); !made.Met || got != workers {
@@ -186,7 +188,7 @@ func TestRunsThatAreFarApartAreADoubt(t *testing.T) {
 	if said := plantest.Text(alone); alone.Certainty.Margin != 0.2 || !strings.Contains(said, "there is only one run") {
 		t.Errorf("one run: planned for %v more, in\n%s", alone.Certainty.Margin, said)
 	}
-	made := planned(t, plan.Request{Rate: 100, Size: p.Load.Size}, p, calibrated(t, plan.Run{Result: plantest.Measured("one"), Profile: p}, plan.Run{Result: slow, Profile: p}))
+	made := planned(t, plan.Request{Rate: 100, Size: p.Load.Size}, p, calibrated(t, model.Run{Result: plantest.Measured("one"), Profile: p}, model.Run{Result: slow, Profile: p}))
 	if said := plantest.Text(made); made.Certainty.Margin != 0.5 || !strings.Contains(said, "database time differs by 200 %") {
 		t.Errorf("planned for %v more, in\n%s", made.Certainty.Margin, said)
 	}
@@ -206,7 +208,7 @@ func TestABatchIsNeverMadeSmaller(t *testing.T) {
 func TestARunCountsOnce(t *testing.T) {
 	t.Parallel()
 	p := settings(t)
-	one := plan.Run{Result: plantest.Measured("one"), Profile: p}
+	one := model.Run{Result: plantest.Measured("one"), Profile: p}
 	if c := calibrated(t, one, one); len(c.Used) != 1 || len(c.Excluded) != 1 || !strings.Contains(c.Excluded[0], "it is a duplicate") {
 		t.Errorf("used %v, left out %v", c.Used, c.Excluded)
 	}

@@ -1,7 +1,6 @@
 package builtin
 
 import (
-	"cmp"
 	"errors"
 	"fmt"
 	"slices"
@@ -10,6 +9,8 @@ import (
 
 	"spillway/internal/analysis/format"
 	"spillway/internal/analysis/plan"
+	"spillway/internal/model"
+	"spillway/internal/model/workermodel"
 	"spillway/internal/profile"
 	"spillway/internal/result"
 )
@@ -18,12 +19,12 @@ import (
 
 // writeQuestion adds what the plan has made of the request.
 func (pl *planner) writeQuestion() {
-	m := pl.model
+	m := pl.planned
 	asked := &pl.plan.Asked
-	asked.Stacks = m.stacks
-	asked.Arrivals = m.profile.Load.Arrivals
+	asked.Stacks = m.Stacks
+	asked.Arrivals = m.Profile.Load.Arrivals
 
-	load := &m.profile.Load
+	load := &m.Profile.Load
 	for i, c := range load.Classes {
 		switch {
 		case c.Backlog > 0:
@@ -39,53 +40,59 @@ func (pl *planner) writeQuestion() {
 }
 
 func (pl *planner) writeSettings() {
-	m := pl.model
-	if m.stacks > pl.req.Stacks { // no --set can apply this, so it has no path
+	m := pl.planned
+	if m.Stacks > pl.req.Stacks { // no --set can apply this, so it has no path
 		pl.plan.Settings = append(pl.plan.Settings, plan.Setting{
-			Value:  strconv.Itoa(m.stacks) + " brokers, each with a database",
-			Reason: "one was saturated at " + format.Rate(m.calibration.Ceiling*float64(pl.req.Queues)),
+			Value:  strconv.Itoa(m.Stacks) + " brokers, each with a database",
+			Reason: "one was saturated at " + format.Rate(m.Calibration.Ceiling*float64(pl.req.Queues)),
 		})
 	}
-	if scale := pl.original.Topology.TimeScale; scale != m.profile.Topology.TimeScale {
+	if scale := pl.original.Topology.TimeScale; scale != m.Profile.Topology.TimeScale {
 		pl.plan.Settings = append(pl.plan.Settings, plan.Setting{
 			Path: "topology.time_scale", Value: "1", Current: format.Exact(scale), Reason: "the measured run had shortened retry delays",
 		})
 	}
 
-	for _, s := range pl.chosen.candidate.settings {
-		if s.key == countKey && !pl.isFixed(s.item, countKey) {
+	for _, s := range pl.settings.settings {
+		if s.key == model.CountKey && !pl.IsFixed(s.item, model.CountKey) {
 			s.Reason = pl.countReason(&s)
 		}
 		pl.plan.Settings = append(pl.plan.Settings, s.Setting)
 	}
 
-	d := &pl.chosen.candidate.design
-	if pl.firstDesign().sharedLimit && !d.sharedLimit && d.queueLimits == nil {
+	for _, s := range beyondDefaults(m, pl.forecast) {
+		if !pl.req.SetByUser(s.Path) {
+			pl.plan.Settings = append(pl.plan.Settings, s)
+		}
+	}
+
+	d := &pl.chosen.Design
+	if pl.firstDesign().SharedLimit && !d.SharedLimit && d.QueueLimits == nil {
 		current := format.Exact(pl.original.Workers.RateLimit)
-		pl.plan.Settings = append(pl.plan.Settings, plan.Setting{Path: rateLimitKey, Value: current, Current: current, Reason: "not the quota; see the note"})
-		pl.plan.Notes = append(pl.plan.Notes, rateLimitKey+" would delay bursts beyond an objective; without it, a backlog exceeds the quota")
+		pl.plan.Settings = append(pl.plan.Settings, plan.Setting{Path: model.RateLimitKey, Value: current, Current: current, Reason: "not the quota; see the note"})
+		pl.plan.Notes = append(pl.plan.Notes, model.RateLimitKey+" would delay bursts beyond an objective; without it, a backlog exceeds the quota")
 	}
 }
 
 // countReason says why the search has chosen a number of workers.
 func (pl *planner) countReason(s *setting) string {
-	margin := format.Percent(pl.model.calibration.safetyMargin())
+	margin := format.Percent(pl.planned.Calibration.SafetyMargin())
 	reason := fmt.Sprintf("the minimum that meets every objective at no more than %s utilization, even if handlers and servers are %s slower",
-		format.Percent(plan.MaxUtilisation), margin)
+		format.Percent(model.MaxUtilisation), margin)
 	switch {
 	case pl.keepsWorkers() && s.Value == s.Current && pl.req.Backlog > 0:
 		reason = "as measured; use --within to size the workers for a drain time"
 	case pl.keepsWorkers() && s.Value == s.Current:
 		reason = "as measured"
-	case !pl.chosen.isMet && pl.isMet():
+	case !pl.chosen.IsMet && pl.isMet():
 		reason = "they meet every objective at the measured speed, but hardly keep up"
-	case !pl.chosen.isMet:
+	case !pl.chosen.IsMet:
 		reason = "more workers do not help"
-	case len(pl.chosen.marginMisses) > 0:
+	case len(pl.chosen.MarginMisses) > 0:
 		reason = "they meet every objective at the measured speed; fewer would miss even the tightest limit that holds if " + margin + " slower"
 	}
 
-	if pl.model.totalQueues() > 1 || queueCount(pl.model.profile, s.item) > 1 {
+	if pl.planned.TotalQueues() > 1 || workermodel.QueueCount(pl.planned.Profile, s.item) > 1 {
 		return "for each work queue: " + reason
 	}
 	return reason
@@ -94,18 +101,15 @@ func (pl *planner) countReason(s *setting) string {
 // writeVerdict adds the objectives, the misses and their causes.
 func (pl *planner) writeVerdict() error {
 	answer := pl.plan
-	answer.Objectives = pl.verdict.outcomes
+	answer.Objectives = pl.verdict.Outcomes
 	answer.Implied = pl.impliedObjectives()
 
-	for i := range pl.misses {
-		answer.Misses = append(answer.Misses, pl.misses[i].text)
-	}
-	answer.Misses = append(answer.Misses, pl.invalidSettings()...)
+	answer.Misses = append(plan.MissTexts(pl.misses), pl.invalidSettings()...)
 	answer.Met = len(answer.Misses) == 0
 
-	if misses := pl.chosen.marginMisses; len(misses) > 0 {
+	if misses := pl.chosen.MarginMisses; len(misses) > 0 {
 		answer.Certainty.Reasons = []string{fmt.Sprintf("there is no margin: if handlers and servers are %s slower, %s",
-			format.Percent(pl.model.calibration.safetyMargin()), misses[0].text)}
+			format.Percent(pl.planned.Calibration.SafetyMargin()), plan.MissText(&misses[0]))}
 	}
 
 	causes, err := pl.explainMisses()
@@ -120,30 +124,30 @@ func (pl *planner) writeVerdict() error {
 // explainMisses says why the plan is missed. If the search has come nearer with other settings, it is their obstacle that
 // matters.
 func (pl *planner) explainMisses() ([]string, error) {
-	causes := explain(pl.model, pl.forecast, pl.misses)
-	nearest := pl.search.nearestFailure(pl.misses)
-	if len(causes) == 0 || nearest == nil || pl.chosen.isMet {
+	causes := explain(pl.planned, pl.forecast, pl.misses)
+	nearest := pl.search.Nearest(pl.misses)
+	if len(causes) == 0 || nearest == nil || pl.chosen.IsMet {
 		return causes, nil
 	}
 
-	c := nearest.candidate
-	f, err := simulateFor(c.model, atFullLength)
+	c := pl.configure(nearest.Design, nearest.Sizes)
+	f, err := pl.forecastFor(c)
 	if err != nil {
 		return nil, err
 	}
-	remaining := explain(c.model, f, missesWithCauses(c.model, f))
+	remaining := explain(c.Model, f, workermodel.VerdictOf(c.Model, f).Misses)
 	if len(remaining) == 0 {
 		return causes, nil
 	}
 
-	tried := append([]string{result.Plural(c.profile.TotalWorkers(), "worker")}, remedyNames(c)...)
+	tried := append([]string{result.Plural(c.Profile.TotalWorkers(), "worker")}, remedyNames(c)...)
 	remaining[0] = "even with " + strings.Join(tried, " and ") + ", " + remaining[0]
 	return remaining, nil
 }
 
 // invalidSettings returns the reasons why `spillway run` would reject the plan's settings.
 func (pl *planner) invalidSettings() (out []string) {
-	_, err := plan.WithSets(pl.original, pl.plan.Sets())
+	_, err := model.WithSets(pl.original, pl.plan.Sets())
 	if problems, ok := errors.AsType[profile.Problems](err); ok {
 		for _, problem := range problems {
 			out = append(out, fmt.Sprintf("a run would reject these settings: %s: %s", problem.Path, problem.Message))
@@ -165,16 +169,17 @@ func (pl *planner) impliedObjectives() []plan.Implied {
 	for _, row := range []struct {
 		text     string
 		isListed bool
-		kinds    []missKind
+		kinds    []model.Kind
 	}{
-		{keepUp, decidesWorkers, []missKind{overloaded, publishersBehind, leavesQueued}},
-		{drain, req.Within > 0, []missKind{slowDrain}},
-		{"recover from the outage", false, []missKind{neverRecovers}},
-		{"park no message for lack of retries", req.Outage > 0 && !req.LimitsParked(), []missKind{parksValid, parksHopeless}},
-		{"stay within the consumer timeout", false, []missKind{consumerTimeout}},
-		{"stay within max_connections", false, []missKind{tooManyConnections}},
+		{keepUp, decidesWorkers, []model.Kind{model.Overloaded, model.OverloadedInPeak, model.PublishersBehind, model.LeavesQueued}},
+		{drain, req.Within > 0, []model.Kind{model.SlowDrain}},
+		{"recover from the outage", false, []model.Kind{model.NeverRecovers}},
+		{"park no message for lack of retries", req.Outage > 0 && !req.LimitsParked(), []model.Kind{model.ParksValid, model.ParksHopeless}},
+		{"stay within the consumer timeout", false, []model.Kind{model.HeldTooLong, model.Overdue}},
+		{"stay within the quota of messages in flight", false, []model.Kind{model.TooManyInFlight}},
+		{"stay within max_connections", false, []model.Kind{model.TooManyConnections}},
 	} {
-		isMissed := slices.ContainsFunc(pl.misses, func(m miss) bool { return slices.Contains(row.kinds, m.kind) })
+		isMissed := slices.ContainsFunc(pl.misses, func(m model.Miss) bool { return slices.Contains(row.kinds, m.Kind) })
 		if row.isListed || isMissed {
 			implied = append(implied, plan.Implied{Text: row.text, OK: !isMissed})
 		}
@@ -185,118 +190,58 @@ func (pl *planner) impliedObjectives() []plan.Implied {
 
 // keepUpText says what keeping up means for the request, and whether that stands in for an objective.
 func (pl *planner) keepUpText() (text string, standsIn bool) {
-	req := &pl.req
-	unlimited := slices.IndexFunc(pl.model.profile.Load.Classes, func(c profile.Class) bool {
-		return c.Share > 0 && req.LimitOn(result.ClassPath(c.Name, plan.OldestPath)) == 0
+	req := &pl.req.Scenario
+	unlimited := slices.IndexFunc(pl.planned.Profile.Load.Classes, func(c profile.Class) bool {
+		return c.Share > 0 && req.LimitOn(result.ClassPath(c.Name, model.OldestPath)) == 0
 	})
 
 	switch age := req.LongestAllowedAge(); {
-	case !trafficVaries(req):
+	case !workermodel.TrafficVaries(req):
 		return plan.KeepUpWithLoad, len(req.SLOs) == 0 && req.Backlog == 0
 	case age == 0:
 		return "keep up with the busiest minute; an --slo on age allows a backlog", true
 	case req.AgeObjective() == 0 && unlimited >= 0:
-		path := result.ClassPath(pl.model.profile.Load.Classes[unlimited].Name, plan.OldestPath)
+		path := result.ClassPath(pl.planned.Profile.Load.Classes[unlimited].Name, model.OldestPath)
 		return "keep the backlog below " + format.RoundDuration(age) + " of work, the highest limit of a class; an --slo on " + path + " allows more", true
 	default:
 		return "keep the backlog below " + format.RoundDuration(age) + " of work", false
 	}
 }
 
-// addOffer adds the way out of a missed plan.
-func (pl *planner) addOffer() error {
-	if pl.plan.Met || pl.chosen.isMet {
-		return nil
+// writeFigures adds the predictions for the chosen settings, and how sure they are.
+func (pl *planner) writeFigures() (err error) {
+	m := pl.planned
+	answer := pl.plan
+	answer.Simulated, answer.Least, answer.Greatest = workermodel.FigureRange(m, pl.forecast)
+	if m.Profile.NeedsDatabase() {
+		answer.Connections = new(workermodel.DatabaseConnections(m))
 	}
-
-	pl.req.ReportStep("what else would meet the objectives")
-	way, err := findWayOut(pl.search)
-	if way == nil || len(way.sets) == 0 {
+	if answer.Formulas, err = workermodel.FormulaFigures(m, pl.forecast); err != nil {
 		return err
 	}
+	pl.writeMissedThresholds()
+	pl.addCertainty(addDisagreements(answer))
 
-	c := way.best.candidate
-	v := way.search.judge.judge(c, atFullLength)
-	var effects []string
-	for i, outcome := range v.outcomes {
-		if !pl.verdict.outcomes[i].OK && outcome.Text() != "" {
-			name := result.NameOf(pl.req.SLOs[i].Path)
-			effects = append(effects, strings.ToLower(name[:1])+name[1:]+" "+outcome.Text())
+	slow, err := pl.search.Verdict(pl.chosen.Settings, model.Pessimistic)
+	if err == nil && !slow.IsSimulated {
+		slow, err = workermodel.Brief(m.PessimisticCase())
+	}
+	if err == nil {
+		answer.Pessimistic = slow.Figures
+	}
+	return err
+}
+
+// writeMissedThresholds notes in the plan which of the profile's thresholds the forecast misses. It skips those that
+// cannot be predicted for varying traffic, of which only the hardest part is simulated.
+func (pl *planner) writeMissedThresholds() {
+	var thresholds []profile.Threshold
+	for _, t := range pl.req.Thresholds {
+		trial := pl.req.Scenario
+		trial.SLOs = []profile.Threshold{t}
+		if !workermodel.TrafficVaries(&trial) || trial.CheckTrafficObjectives() == nil {
+			thresholds = append(thresholds, t)
 		}
 	}
-	if len(effects) == 0 {
-		effects = mainFigures(&v.figures)
-	}
-
-	namedSets := strings.Split(pl.original.WithItemNames(strings.Join(way.sets, "\n")), "\n") // together, since one may replace the list
-	pl.plan.Offer = pl.optionOf(namedSets, c, v, effects)
-	pl.plan.Offer.Name = pl.setsInWords(way.sets)
-	return nil
-}
-
-func (pl *planner) setsInWords(sets []string) string {
-	changes := make([]format.SettingChange, len(sets))
-	for i, set := range sets {
-		key, value, _ := strings.Cut(set, "=")
-		changes[i] = format.SettingChange{Key: pl.original.WithItemNames(key), From: pl.original.TextAt(key), To: value}
-	}
-	return format.List(format.ChangesInWords(changes))
-}
-
-// addAlternative adds the best solution with another remedy.
-func (pl *planner) addAlternative() {
-	if !pl.plan.Met {
-		return
-	}
-	other := pl.search.runnerUp(pl.chosen)
-	if other == nil {
-		return
-	}
-
-	c := other.candidate
-	v := pl.search.judge.judge(c, atFullLength)
-	sets := c.changes(func(*setting) bool { return true })
-	pl.plan.Alternative = pl.optionOf(append([]string{}, sets...), c, v, mainFigures(&v.figures))
-	pl.plan.Alternative.Name = cmp.Or(strings.Join(remedyNames(c), " and "), "workers alone")
-}
-
-// remedyNames returns the remedies of a candidate in words. Other retries are given by their values.
-func remedyNames(c *candidate) (names []string) {
-	if retries := retriesOf(c.profile); !retries.Equal(retriesOf(c.question.current.profile)) {
-		names = append(names, retries.String())
-	}
-
-	for _, r := range c.design.remedies {
-		if r.keys[0] != tiersKey && r.keys[0] != attemptsKey {
-			names = append(names, r.name)
-		}
-	}
-	return names
-}
-
-// optionOf describes other settings by their workers and some effects, and says what they give up.
-func (pl *planner) optionOf(sets []string, c *candidate, v *verdict, effects []string) *plan.Option {
-	outcome := strings.Join(effects, ", ") + ", with " + result.Plural(c.profile.TotalWorkers(), "worker")
-	if current := pl.current.profile; c.profile.SurvivedOutage() < current.SurvivedOutage() {
-		outcome += "; it survives an outage of " + survivedText(c.profile) + " instead of " + survivedText(current)
-	}
-	return &plan.Option{Sets: sets, Outcome: outcome, Simulated: v.figures}
-}
-
-// mainFigures returns the drain time and the oldest age if there is a backlog, and else the utilization and the p99.
-func mainFigures(f *plan.Figures) (texts []string) {
-	add := func(name string, figure *float64, show func(float64) string) {
-		if figure != nil {
-			texts = append(texts, name+" "+show(*figure))
-		}
-	}
-
-	if f.DrainSeconds == nil && f.SojournP99Seconds != nil {
-		add("utilization", f.Utilisation, format.Percent)
-		add("latency p99", f.SojournP99Seconds, result.DurationText)
-		return texts
-	}
-	add("drain time", f.DrainSeconds, result.DurationText)
-	add("oldest age", f.OldestAgeMaxSeconds, result.DurationText)
-	return texts
+	pl.plan.NoteMissedThresholds(model.Evaluate(thresholds, workermodel.WithParkedOfADay(pl.planned, pl.forecast.Result)))
 }

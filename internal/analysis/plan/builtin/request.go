@@ -3,36 +3,36 @@ package builtin
 import (
 	"cmp"
 	"fmt"
+	"slices"
 	"strings"
-	"time"
 
 	"spillway/internal/analysis/plan"
+	"spillway/internal/model"
+	"spillway/internal/model/workermodel"
 	"spillway/internal/profile"
 	"spillway/internal/result"
 )
 
 // CheckRequest returns an error if a request cannot be planned for the built-in workers, whatever
-// their runs show. It wraps plan.ErrRequest or ErrNoMetric.
+// their runs show. It wraps model.ErrRequest or ErrNoMetric.
 func CheckRequest(r *plan.Request, p *profile.Profile) error {
 	r = &readingsOf(*r)[0]
-	load := plannedLoad(r, &p.Load, 1)
-	switch err := cmp.Or(r.Check(), checkClassObjectives(r, p), checkAlarms(r, p)); {
+	load := workermodel.PlannedLoad(&r.Scenario, &p.Load, 1)
+	switch err := cmp.Or(r.Check(), checkClassObjectives(&r.Scenario, p), checkAlarms(r, p)); {
 	case err != nil:
 		return err
 	case r.StartTime > 0 || r.MaxConnections > 0:
 		return fmt.Errorf("%w: --start-time and --max-connections are for your own service; the built-in workers have workers.pool_size",
-			plan.ErrRequest)
-	case r.Queues > 1 && hasQueues(p):
-		return fmt.Errorf("%w: --queues cannot be combined with topology.queues; give an item of that list a count", plan.ErrRequest)
-	case campaignSize(&load) > 0 && r.HasTraffic():
-		return fmt.Errorf("%w: the backlog of a class cannot be combined with varying traffic; give the rate of that time as --rate", plan.ErrRequest)
+			model.ErrRequest)
+	case r.Queues > 1 && workermodel.HasQueues(p):
+		return fmt.Errorf("%w: --queues cannot be combined with topology.queues; give an item of that list a count", model.ErrRequest)
+	case workermodel.CampaignSize(&load) > 0 && r.HasTraffic():
+		return fmt.Errorf("%w: the backlog of a class cannot be combined with varying traffic; give the rate of that time as --rate", model.ErrRequest)
 	case r.Dependency != nil && !isTransient(r.Dependency.Fail):
 		return fmt.Errorf("%w: in an outage of the dependency, workers.fail takes only fail.transient and fail.time; "+
-			"give such a fault with --set faults, or run the profile", plan.ErrRequest)
-	case trafficVaries(r):
+			"give such a fault with --set faults, or run the profile", model.ErrRequest)
+	case workermodel.TrafficVaries(&r.Scenario):
 		return r.CheckTrafficObjectives()
-	case r.Within > 0 && r.Backlog == 0:
-		return fmt.Errorf("%w: --within needs --backlog, or an --outage with --peak or --traffic", plan.ErrRequest)
 	default:
 		return checkObjectives(r)
 	}
@@ -61,41 +61,52 @@ func isTransient(f profile.Fail) bool { return f == profile.Fail{Transient: f.Tr
 func checkObjectives(r *plan.Request) error {
 	for _, t := range r.SLOs {
 		class, path := result.SplitClass(t.Path)
-		if !Predicts(t.Path) || (class != "" && path == "retry_storm.size_per_second") {
-			return fmt.Errorf("%q %w: a plan does not predict it", profile.ShortPath(t.Path), plan.ErrNoMetric)
+		if !model.Predicts(t.Path) || (class != "" && path == "retry_storm.size_per_second") {
+			return fmt.Errorf("%q %w: a plan does not predict it", profile.ShortPath(t.Path), model.ErrNoMetric)
 		}
-		if t.Path == plan.DrainPath {
-			return fmt.Errorf("%w: --slo cannot limit drain; use --backlog and --within, or name a class", plan.ErrRequest)
+		if t.Path == model.DrainPath {
+			return fmt.Errorf("%w: --slo limits drain only after an --outage; for a --backlog, use --within, or name a class", model.ErrRequest)
 		}
 		if r.Outage == 0 && strings.HasPrefix(path, "retry_storm.") {
-			return fmt.Errorf("%q %w: there is no retry storm without --outage", profile.WithShortNames(t.Text), plan.ErrNoMetric)
+			return fmt.Errorf("%q %w: there is no retry storm without --outage", profile.WithShortNames(t.Text), model.ErrNoMetric)
 		}
 	}
 	return nil
 }
 
-// NextProbe returns the one run that a plan needs, or nil once there is a run.
-func NextProbe(req *plan.Request, p *profile.Profile, runs []plan.Run) *plan.Probe {
-	if len(runs) > 0 {
+func checkAlarms(r *plan.Request, p *profile.Profile) error {
+	if p.Broker == profile.BrokerRabbitMQ || r.Disk+r.Memory == 0 {
 		return nil
 	}
+	return fmt.Errorf("%w: --disk and --memory predict the alarms of RabbitMQ, and broker is %s; remove them", model.ErrRequest, p.Broker)
+}
 
-	sets := []string{"faults=[]", "thresholds=[]"}
-	// The profile's duration was chosen for its faults. The probe has no faults, so it can be shorter.
-	if len(p.Faults) > 0 && p.Load.Rate > 0 && !req.SetByUser("load.duration") {
-		enough := max(plan.CheckDuration, seconds(max(plan.MinCheckMessages/p.Load.Rate, checkHandlerTimes*meanWorkTime(p))))
-		sets = append(sets, "load.duration="+min(p.Load.Duration, enough.Round(time.Second)).String())
-	}
+// checkClassObjectives rejects an objective for a class that the plan would not have, or would give no such figure.
+func checkClassObjectives(r *model.Scenario, p *profile.Profile) error {
+	load := workermodel.PlannedLoad(r, &p.Load, 1)
+	for _, t := range r.SLOs {
+		if err := result.CheckNamesIn(t.Path, p); err != nil {
+			return fmt.Errorf("%w: --slo %s: %w", model.ErrRequest, profile.WithShortNames(t.Text), err)
+		}
 
-	for i, c := range p.Load.Classes { // a campaign is cut down to what the workers do in a few seconds
-		const probeSeconds = 10
-		const mostMessages = 20_000
-		workers := p.WorkersByQueue()[queueOfClass(p, c.Name)].ForClass(c)
-		perSecond := float64(workers.Count*workers.Concurrency*workers.MostPerCall()) / workers.Service.MeanTime().Seconds()
-		perSecond = min(perSecond, cmp.Or(p.Workers.RateLimit, perSecond), cmp.Or(workers.Service.Quota, perSecond))
-		if enough := int64(min(mostMessages, probeSeconds*perSecond)) + 1; c.Backlog > enough {
-			sets = append(sets, fmt.Sprintf("%s=%d", classBacklogKey(i), enough))
+		name, path := result.SplitClass(t.Path)
+		i := slices.Index(load.ClassNames(), name)
+		if i < 0 || load.Classes[i].Backlog > 0 {
+			continue
+		}
+
+		switch {
+		case load.Classes[i].Share == 0:
+			return fmt.Errorf("%w: --slo %s: %s", model.ErrRequest, profile.WithShortNames(t.Text), p.WithItemNames(idleClassText(&load, i)))
+		case strings.HasPrefix(path, "backlog.") && r.Backlog == 0:
+			return fmt.Errorf("%w: --slo %s needs a backlog: give --backlog, or --set %s=N", model.ErrRequest, profile.WithShortNames(t.Text), p.WithItemNames(workermodel.ClassBacklogKey(i)))
 		}
 	}
-	return &plan.Probe{Purpose: "the built-in workers", Sets: sets}
+
+	return nil
+}
+
+func idleClassText(load *profile.Load, i int) string {
+	return fmt.Sprintf("%s gets no message, since it has no share and a plan drops the measured backlog; give --set %s=N",
+		load.Classes[i].Name, workermodel.ClassBacklogKey(i))
 }

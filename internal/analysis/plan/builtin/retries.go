@@ -9,6 +9,9 @@ import (
 
 	"spillway/internal/analysis/format"
 	"spillway/internal/analysis/plan"
+	"spillway/internal/analysis/plan/solve"
+	"spillway/internal/model"
+	"spillway/internal/model/workermodel"
 	"spillway/internal/profile"
 	"spillway/internal/result"
 )
@@ -17,94 +20,88 @@ import (
 
 // allowsSomeParked reports whether an objective accepts parked messages. A limit of 1 does not count, since
 // messages.parked<1 accepts none.
-func allowsSomeParked(req *plan.Request) bool {
+func allowsSomeParked(req *model.Scenario) bool {
 	return slices.ContainsFunc(req.SLOs, func(t profile.Threshold) bool {
 		_, path := result.SplitClass(t.Path)
-		return path == plan.ParkedPath && t.Value > 1
+		return path == model.ParkedPath && t.Value > 1
 	})
 }
 
-func retriesOf(p *profile.Profile) plan.Retries {
-	return plan.Retries{Delays: p.Topology.Tiers, Attempts: p.Retry.Attempts}
-}
-
-// shortestRetries returns the retries of a message that gets the shortest jittered delay in every tier.
-func shortestRetries(p *profile.Profile) plan.Retries {
-	r := plan.Retries{Attempts: p.Retry.Attempts}
-	for i := range p.Topology.Tiers {
-		r.Delays = append(r.Delays, p.Topology.Delays(i)[0])
+// applyRetries applies the delays and the breaker.
+func applyRetries(c *candidate) {
+	p := c.Profile
+	if c.Delays != nil {
+		p.Topology.Tiers = c.Delays
+		c.set(model.TiersKey, workermodel.RetriesOf(p).TiersValue(), plan.DelaysReason(slices.Contains(c.Remedies, solve.LongerLastDelay)))
 	}
-	return r
-}
-
-func survivedText(p *profile.Profile) string {
-	return result.DurationText(p.SurvivedOutage().Seconds())
-}
-
-// applyRetries applies the delays, the breaker and the attempts.
-func (c *candidate) applyRetries() {
-	p := c.profile
-	if c.design.delays != nil {
-		p.Topology.Tiers = c.design.delays
-		c.set(tiersKey, retriesOf(p).TiersValue(), "the closest to the current delays that meet every objective with these workers")
-	}
-	if c.design.addsBreaker {
+	if c.AddsBreaker {
 		p.Workers.Breaker.Enabled = true
-		c.set(breakerKey, "true", "it holds messages back in the outage, so that they use up no attempts and wait for no delay")
+		c.set(model.BreakerKey, "true", "it holds messages back in the outage, so that they use up no attempts and wait for no delay")
 	}
-	if c.question.isFixed(anyItem, attemptsKey) {
+}
+
+// fitAttempts raises the attempts to what the scenario needs.
+func fitAttempts(c *candidate) {
+	p := c.Profile
+	if c.question.IsFixed(anyItem, model.AttemptsKey) {
 		return
 	}
 
-	failShare := chanceOfFailure(c.model)
-	if c.design.outlastsOutage {
+	failShare := workermodel.ChanceOfFailure(c.Model)
+	if c.OutlastsOutage && c.Scenario.Outage > 0 {
 		// A server takes time to return, so allow for one more retry delay, but at most for twice the outage.
-		outage := c.req.Outage + min(c.req.Outage, p.Topology.LongestDelay())
-		c.raiseAttempts(plan.EnoughAttempts(shortestRetries(p).Delays, outage, c.highestRate(), failShare),
-			fmt.Sprintf("enough to outlast an outage of %s, with a margin", result.DurationText(c.req.Outage.Seconds())))
-	} else if perDay := c.totalQueues() * parkedPerDay(c.model); math.Round(perDay) > 0 && !c.question.isOfRun() {
-		c.raiseAttempts(plan.AttemptsFor(c.req.Rate, failShare), format.Count(perDay)+" messages a day would fail all of their attempts by chance")
+		outage := c.Scenario.Outage + min(c.Scenario.Outage, p.Topology.LongestDelay())
+		c.raiseAttempts(model.EnoughAttempts(workermodel.ShortestRetries(p).Delays, outage, c.HighestRate(), failShare),
+			fmt.Sprintf("enough to outlast an outage of %s, with a margin", result.DurationText(c.Scenario.Outage.Seconds())))
+	} else if perDay := c.TotalQueues() * workermodel.ParkedPerDay(c.Model); math.Round(perDay) > 0 && !c.question.isOfRun {
+		c.raiseAttempts(model.AttemptsFor(c.Scenario.Rate, failShare), format.Count(perDay)+" messages a day would fail all of their attempts by chance")
 	}
 
-	c.raiseAttempts(min(plan.MaxAttempts, p.Retry.Attempts<<c.design.doublings), "with fewer, valid messages ran out of them in the simulation")
-	for p.Retry.Attempts < plan.MaxAttempts && c.givesUpOutage() {
+	if isLastToFit := c.Workload == c.question.current.Workload; isLastToFit {
+		c.raiseAttempts(min(model.MaxAttempts, p.Retry.Attempts<<c.Doublings), "with fewer, valid messages ran out of them in the simulation")
+	}
+	for p.Retry.Attempts < model.MaxAttempts && c.givesUpOutage() {
 		c.raiseAttempts(p.Retry.Attempts+1, "the fewest with which the retries last as long as the current ones")
 	}
 }
 
 func (c *candidate) raiseAttempts(attempts int, reason string) {
-	if attempts > c.profile.Retry.Attempts {
-		c.profile.Retry.Attempts = attempts
-		c.set(attemptsKey, strconv.Itoa(attempts), reason)
+	if attempts > c.Profile.Retry.Attempts {
+		c.Profile.Retry.Attempts = attempts
+		c.set(model.AttemptsKey, strconv.Itoa(attempts), reason)
 	}
 }
 
 // givesUpOutage reports whether the retries survive a shorter outage than the current ones, although the request
 // does not say which is enough.
 func (c *candidate) givesUpOutage() bool {
-	return c.req.Outage == 0 && c.design.delays != nil && c.profile.SurvivedOutage() < c.question.current.profile.SurvivedOutage()
+	return !c.question.hasOutage() && c.Delays != nil && c.Profile.SurvivedOutage() < c.question.current.Profile.SurvivedOutage()
 }
 
 // retriesLastLongEnough reports whether some number of attempts lets the delays outlast the outage. Without one, they
 // must last as long as the current ones, unless an offer has freed them.
 func (c *candidate) retriesLastLongEnough() bool {
-	if c.req.Outage == 0 {
-		return !c.givesUpOutage() || slices.Contains(c.question.freed, tiersKey)
+	if !c.question.hasOutage() {
+		return !c.givesUpOutage() || slices.Contains(c.question.freed, model.TiersKey)
 	}
-	return !c.outageUsesTiers() || shortestRetries(c.profile).FailuresIn(c.req.Outage) < plan.MaxAttempts
+
+	return !slices.ContainsFunc(model.Indexes(len(c.question.scenarios)), func(scenario int) bool {
+		m := c.in(scenario)
+		return workermodel.OutageUsesTiers(m) && workermodel.ShortestRetries(c.Profile).FailuresIn(m.Scenario.Outage) >= model.MaxAttempts
+	})
 }
 
 // fitMaxAge raises retry.max_age, the age from which a failed message is parked, to outlast the outage with a margin
 // of two retry delays.
-func (c *candidate) fitMaxAge() {
-	if c.req.Outage == 0 || c.req.SetByUser("retry.max_age") {
+func fitMaxAge(c *candidate) {
+	if c.Scenario.Outage == 0 || c.Scenario.SetByUser("retry.max_age") {
 		return
 	}
 
-	p := c.profile
-	age := c.req.Outage + 2*p.Topology.LongestDelay() + longestCampaign(c.model)
-	if chanceOfFailure(c.model) > 0 { // a message may wait behind the outage's backlog, and then fail by chance
-		age += c.req.Outage
+	p := c.Profile
+	age := c.Scenario.Outage + 2*p.Topology.LongestDelay() + workermodel.LongestCampaign(c.Model)
+	if workermodel.ChanceOfFailure(c.Model) > 0 { // a message may wait behind the outage's backlog, and then fail by chance
+		age += c.Scenario.Outage
 	}
 	if p.Retry.MaxAge < age {
 		p.Retry.MaxAge = age.Round(time.Minute) + time.Minute
@@ -112,30 +109,14 @@ func (c *candidate) fitMaxAge() {
 	}
 }
 
-func (c *candidate) fitBreakerWindow() {
+func fitBreakerWindow(c *candidate) {
 	const key = "workers.breaker.window"
-	if !c.design.addsBreaker || c.req.SetByUser(key) {
+	if !c.AddsBreaker || c.Scenario.SetByUser(key) {
 		return
 	}
 
-	if window := breakerWindow(c.model); window != c.profile.Workers.Breaker.Window {
-		c.profile.Workers.Breaker.Window = window
+	if window := workermodel.BreakerWindow(c.Model); window != c.Profile.Workers.Breaker.Window {
+		c.Profile.Workers.Breaker.Window = window
 		c.set(key, window.String(), "a shorter one may see fewer failures than workers.breaker.min_samples")
 	}
-}
-
-// breakerWindow returns a window in which the breaker sees twice the failures that it needs to open (MinSamples). The
-// profile's window may be too short if calls hang: 4 handlers with a timeout of 10 s fail only 0.4 calls per second, so
-// a MinSamples of 20 gives a window of 100 s.
-func breakerWindow(m *model) time.Duration {
-	breaker := &m.profile.Workers.Breaker
-	window := breaker.Window
-	for _, q := range m.byQueue() { // each has a breaker of its own
-		failuresPerSecond := q.maxFailureRate()
-		if rate := q.profile.Load.Rate; rate > 0 && !q.hasCampaign() {
-			failuresPerSecond = min(rate, failuresPerSecond)
-		}
-		window = max(window, seconds(math.Ceil(2*float64(breaker.MinSamples)/failuresPerSecond)))
-	}
-	return window
 }

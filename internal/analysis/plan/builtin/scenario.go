@@ -7,13 +7,15 @@ import (
 
 	"spillway/internal/analysis/format"
 	"spillway/internal/analysis/plan"
+	"spillway/internal/model"
+	"spillway/internal/model/workermodel"
 	"spillway/internal/profile"
 	"spillway/internal/result"
 )
 
 // addScenario describes what was simulated, and compares the planned settings with the user's.
 func (pl *planner) addScenario() error {
-	m := pl.model
+	m := pl.planned
 	f := pl.forecast
 
 	s := &plan.Scenario{
@@ -21,20 +23,20 @@ func (pl *planner) addScenario() error {
 		Handler:           handlerText(pl.original),
 		Outage:            outageText(m),
 		ObjectiveSeconds:  pl.req.AgeObjective(),
-		CapacityPerSecond: m.capacity(),
-		Workers:           m.profile.TotalWorkers(),
+		CapacityPerSecond: m.Capacity(),
+		Workers:           m.Profile.TotalWorkers(),
 		Timeline:          []plan.Moment{},
 	}
 
 	pl.plan.Scenario = s
-	if trafficVaries(&pl.req) {
-		s.Traffic = m.workload.Description
+	if workermodel.TrafficVaries(&pl.req.Scenario) {
+		s.Traffic = m.Workload.Description
 	}
 
 	if pl.req.Outage > 0 {
 		// Simulated times count from f.start, the second of the request's traffic at which the simulated part begins.
-		s.OutageFromSeconds = new(f.start + f.system.Outages[0].From.Seconds())
-		if m.hasCampaign() {
+		s.OutageFromSeconds = new(f.Start + f.System.Outages[0].From.Seconds())
+		if m.HasCampaign() {
 			s.Outage += ", from " + result.DurationText(*s.OutageFromSeconds) + " into the campaign, the worse of its start and its end"
 		}
 		pl.noteIdleBreaker()
@@ -53,7 +55,7 @@ func (pl *planner) addScenario() error {
 // addRetryRows adds the table that compares the current settings with the planned ones, if the plan has an outage, objectives
 // of a class, or other retries.
 func (pl *planner) addRetryRows() error {
-	m := pl.model
+	m := pl.planned
 	hasFigures := pl.req.Outage > 0 || len(pl.req.ClassesWithObjective()) > 0
 	switch {
 	case hasFigures && !pl.changesCurrent():
@@ -62,30 +64,22 @@ func (pl *planner) addRetryRows() error {
 		current, err := pl.forecastOfCurrent()
 		pl.plan.Retries = []plan.RetryRow{retryRow("current", pl.current, current), retryRow(pl.plannedRowName(), m, pl.forecast)}
 		return err
-	case !retriesOf(m.profile).Equal(retriesOf(pl.current.profile)):
+	case !workermodel.RetriesOf(m.Profile).Equal(workermodel.RetriesOf(pl.current.Profile)):
 		pl.plan.Retries = []plan.RetryRow{retryRow("current", pl.current, nil), retryRow(pl.plannedRowName(), m, nil)}
 	}
 	return nil
 }
 
 func (pl *planner) changesCurrent() bool {
-	return len(plan.DifferingKeys(pl.model.profile, pl.current.profile, "load")) > 0
+	return len(model.DifferingKeys(pl.planned.Profile, pl.current.Profile, "load")) > 0
 }
 
 // forecastOfCurrent returns the result of pl.current.simulateIfKeepsUp, which it computes once.
-func (pl *planner) forecastOfCurrent() (_ *Forecast, err error) {
+func (pl *planner) forecastOfCurrent() (_ *workermodel.Forecast, err error) {
 	if pl.ofCurrent == nil {
-		pl.ofCurrent, err = pl.current.simulateIfKeepsUp()
+		pl.ofCurrent, err = workermodel.SimulateIfKeepsUp(pl.current)
 	}
 	return pl.ofCurrent, err
-}
-
-// simulateIfKeepsUp returns nil if the workers are too slow even for the load after any peak.
-func (m *model) simulateIfKeepsUp() (*Forecast, error) {
-	if m.capacity() <= m.workload.RateAfter {
-		return nil, nil //nolint:nilnil // there is nothing to forecast
-	}
-	return m.simulate(plan.FinalEvents, maxRuns)
 }
 
 func (pl *planner) plannedRowName() string {
@@ -96,21 +90,21 @@ func (pl *planner) plannedRowName() string {
 }
 
 // retryRow describes a model's settings, without figures if f is nil.
-func retryRow(name string, m *model, f *Forecast) plan.RetryRow {
-	row := retriesOf(m.profile).Row(name, m.profile.TotalWorkers())
-	row.SurvivesSeconds = m.profile.SurvivedOutage().Seconds()
-	row.Breaker = m.profile.HasBreaker()
+func retryRow(name string, m *workermodel.Model, f *workermodel.Forecast) plan.RetryRow {
+	row := plan.NewRetryRow(workermodel.RetriesOf(m.Profile), name, m.Profile.TotalWorkers())
+	row.SurvivesSeconds = m.Profile.SurvivedOutage().Seconds()
+	row.Breaker = m.Profile.HasBreaker()
 	if f != nil {
-		row.Simulated, row.Least, row.Greatest = m.figureRange(f)
+		row.Simulated, row.Least, row.Greatest = workermodel.FigureRange(m, f)
 	}
 	return row
 }
 
 // noteIdleBreaker adds a note if the breaker's window is too short for it to open, although every call fails.
 func (pl *planner) noteIdleBreaker() {
-	b := &pl.model.profile.Workers.Breaker
-	neededWindow := breakerWindow(pl.model)
-	shouldOpen := b.Enabled && pl.model.outageFailsEveryCall() && outageFault(&pl.req).Class == ""
+	b := &pl.planned.Profile.Workers.Breaker
+	neededWindow := workermodel.BreakerWindow(pl.planned)
+	shouldOpen := b.Enabled && workermodel.OutageFailsEveryCall(pl.planned) && workermodel.OutageFault(&pl.req.Scenario).Class == ""
 	neverOpened := pl.forecast.Result.Signals.BreakerOpens == 0
 	if shouldOpen && neverOpened && b.Window < neededWindow {
 		note := fmt.Sprintf("the breaker never opens: fewer than %d calls end within %s; set workers.breaker.window=%s", b.MinSamples, b.Window, neededWindow)
@@ -146,23 +140,8 @@ func handlerText(p *profile.Profile) string {
 	return strings.Join(parts, ", ")
 }
 
-func (f *Forecast) loadEnd() time.Duration {
-	if f.system.Load == nil { // a backlog without new messages
-		return f.FirstRun.End
-	}
-	return f.system.Load.Span()
-}
-
-// simulationEnd returns the end of the load or of the drain after it, whichever is later.
-func (f *Forecast) simulationEnd() time.Duration { return max(f.loadEnd(), f.FirstRun.End) }
-
-// outageEnd returns when the request's outage ends, which is the only one that a plan simulates.
-func (f *Forecast) outageEnd() time.Duration {
-	return f.system.Outages[0].From + f.system.Outages[0].For
-}
-
 // Prediction returns the forecast of a profile as an answer.
-func (f *Forecast) Prediction(p *profile.Profile) *plan.Prediction {
+func Prediction(f *workermodel.Forecast, p *profile.Profile) *plan.Prediction {
 	headline := fmt.Sprintf("%s: %s for %s", p.Name, format.Rate(result.OrZero(f.Result.Rates.Offered)), format.RoundDuration(p.Load.Duration.Seconds()))
 	if backlog := p.Load.TotalBacklog(); backlog > 0 {
 		headline += ", after a backlog of " + format.Count(backlog)
@@ -179,8 +158,39 @@ func (f *Forecast) Prediction(p *profile.Profile) *plan.Prediction {
 		Command:        plan.PredictCommand,
 		Headline:       headline,
 		Measures:       f.Measures(),
-		ConfirmSeconds: f.system.PublishDelay.Seconds(),
+		ConfirmSeconds: f.System.PublishDelay.Seconds(),
 		Ignored:        append([]string{}, f.Missing...),
-		Timeline:       chartLayout{length: f.simulationEnd().Seconds(), queues: 1}.moments(f),
+		Timeline:       chartLayout{length: f.SimulationEnd().Seconds(), queues: 1}.moments(f),
+	}
+}
+
+// outageText describes the outage, or returns "".
+func outageText(m *workermodel.Model) string {
+	fault := workermodel.OutageFault(&m.Scenario)
+	calls := "every call fails"
+	if !workermodel.OutageFailsEveryCall(m) {
+		calls = "with a chance of " + format.Percent(fault.Fail.Transient) + ", a call fails"
+	}
+
+	source := " (" + fault.Kind + ")"
+	if fault.Class != "" {
+		source = " (" + fault.Kind + ", only for " + fault.Class + ")"
+	}
+
+	switch {
+	case m.Scenario.Outage == 0:
+		return ""
+	case fault.HitsHandlers() && m.Scenario.Dependency == nil:
+		return "every call fails at once (assumed; for a hang, add --outage-calls hang)"
+	case fault.Kind == profile.FaultWorkersSlow && workermodel.OutageFailsEveryCall(m):
+		return "every call hangs until its timeout of " + format.RoundDuration(m.Profile.Workers.HandlerTimeout.Seconds()) + source
+	case fault.Kind == profile.FaultWorkersSlow:
+		return "every call takes " + format.RoundDuration(fault.Delay.Seconds()) + " longer" + source
+	case fault.Fail.Time > 0 && fault.Fail.Time <= time.Millisecond:
+		return calls + " at once" + source
+	case fault.Fail.Time > 0:
+		return calls + " after " + result.DurationText(workermodel.CallSecondsInOutage(m)) + source
+	default:
+		return calls + " after its usual work" + source
 	}
 }

@@ -9,6 +9,7 @@ import (
 
 	"spillway/internal/analysis/plan"
 	"spillway/internal/analysis/plan/builtin"
+	"spillway/internal/model"
 	"spillway/internal/report/plantest"
 	"spillway/internal/testutil/must"
 )
@@ -33,7 +34,7 @@ func TestSearch_keepsAKeyUnlessAnotherValueHalvesTheHandlers(t *testing.T) {
 		t.Errorf("to keep up: %v", keepsUp.Sets())
 	}
 
-	quick := ask(t, plan.Request{Rate: 100}, batches, nil, plan.P99Path+"<500ms")
+	quick := ask(t, plan.Request{Rate: 100}, batches, nil, model.P99Path+"<500ms")
 	says(t, quick, "MET", "workers.count=1 ", "workers.concurrency=3 ", "Its settings --set workers.count=3")
 }
 
@@ -42,7 +43,7 @@ func TestSearch_aLooserLimitNeedsNoMoreWorkersAcrossTheMargin(t *testing.T) {
 	t.Parallel()
 	before := math.Inf(1)
 	for _, limit := range []string{"110ms", "120ms", "130ms", "150ms"} {
-		made := ask(t, plan.Request{Rate: 60}, []string{"workers.concurrency=2", "workers.service.mean=100ms"}, []string{"workers.concurrency=2"}, plan.P99Path+"<"+limit)
+		made := ask(t, plan.Request{Rate: 60}, []string{"workers.concurrency=2", "workers.service.mean=100ms"}, []string{"workers.concurrency=2"}, model.P99Path+"<"+limit)
 		says(t, made, "MET")
 
 		workers := number(t, made, "workers.count")
@@ -68,7 +69,7 @@ func TestSearch_offersWhatItMayNotChoose(t *testing.T) {
 		"workers.rate_limit=25":  {rate: 20, sets: append(slowCalls, "workers.rate_limit=10")},
 		"workers.pool_size=19":   {rate: 150, sets: append(slowCalls, "workers.service.in_transaction=true"), fixed: []string{"workers.pool_size=10"}},
 		"workers.batch.linger=": {
-			rate: 20, sets: batches, fixed: []string{"workers.batch.linger=1s"}, slos: []string{plan.P99Path + "<500ms"},
+			rate: 20, sets: batches, fixed: []string{"workers.batch.linger=1s"}, slos: []string{model.P99Path + "<500ms"},
 			why: "until its batch is due, with workers.batch.linger=1s",
 		},
 	} {
@@ -85,7 +86,7 @@ func TestSearch_offersWhatItMayNotChoose(t *testing.T) {
 func TestSearch_offersAQueueAgainstLongCalls(t *testing.T) {
 	t.Parallel()
 	sets := []string{"load.classes=[{name: short, share: 49, service: {mean: 40ms}}, {name: long, share: 1, service: {mean: 3s}}]"}
-	made := ask(t, plan.Request{Rate: 5}, sets, []string{"workers.count=1", "workers.concurrency=1"}, "classes.short."+plan.P99Path+"<500ms")
+	made := ask(t, plan.Request{Rate: 5}, sets, []string{"workers.count=1", "workers.concurrency=1"}, "classes.short."+model.P99Path+"<500ms")
 	says(t, made, "MISSED", "while long holds the handlers", "Offer: --set 'topology.queues=[{name: others}, {name: short, classes: [short]}]'")
 }
 
@@ -96,7 +97,7 @@ func TestSearch_sizesAClassThatNeverSucceeds(t *testing.T) {
 		made := ask(t, plan.Request{Rate: 20}, []string{
 			"load.classes=[{name: healthy, share: 19, service: {mean: 20ms}}, {name: dead, " + dead + "}]",
 			"workers.handler_timeout=1s", "retry.attempts=3", "topology.tiers=[1s, 2s]",
-		}, nil, "classes.healthy."+plan.P99Path+"<1s")
+		}, nil, "classes.healthy."+model.P99Path+"<1s")
 
 		says(t, made, "MISSED", "every message of dead is parked", "Missed implied: park no message for lack of retries", "< 1 s met")
 		if workers := number(t, made, "workers.count"); workers < 5 || workers > 10 || strings.Contains(strings.Join(made.Sets(), " "), "retry.attempts") {
@@ -107,9 +108,9 @@ func TestSearch_sizesAClassThatNeverSucceeds(t *testing.T) {
 
 func TestSearch_prefersTheRemedyThatMakesLeastWorse(t *testing.T) {
 	t.Parallel()
-	req := plan.Request{Rate: 10, Outage: time.Minute, OutageOf: plan.OfDependency}
+	req := plan.Request{Rate: 10, Outage: time.Minute, OutageOf: model.OfDependency}
 	sets := []string{"workers.concurrency=8", "workers.service.mean=20ms", "retry.attempts=1000", "topology.tiers=[1s, 3s]", "workers.breaker.open_for=2s"}
-	made := ask(t, req, sets, nil, plan.StormPath+"<70")
+	made := ask(t, req, sets, nil, model.StormPath+"<70")
 	says(t, made, "MET", "The current worker is enough with the breaker and prefetch 14: ", "workers.count=1 ")
 	if other := made.Alternative; other == nil || *other.Simulated.DrainSeconds < 2**made.Simulated.DrainSeconds {
 		t.Errorf("want a longer delay that drains later as the alternative, got %+v", other)
@@ -122,7 +123,7 @@ func TestSearch_limitsTheQueueThatTakesTheQuota(t *testing.T) {
 		"load.classes=[{name: single}, {name: bulk, share: 0}]", "workers.concurrency=8", "workers.service={mean: 50ms, quota: 30}",
 		"topology.queues=[{name: single, classes: [single]}, {name: bulk}]",
 	}
-	made := ask(t, plan.Request{Rate: 6}, sets, []string{"load.classes.1.backlog=2000"}, "classes.single."+plan.P99Path+"<200ms")
+	made := ask(t, plan.Request{Rate: 6}, sets, []string{"load.classes.1.backlog=2000"}, "classes.single."+model.P99Path+"<200ms")
 	says(t, made, "MET", "with a rate limit of 22/s for bulk", "topology.queues.bulk.workers.rate_limit=22")
 }
 
@@ -130,10 +131,10 @@ func TestSearch_letsOtherClassesQueueInAPeak(t *testing.T) {
 	t.Parallel()
 	req := plan.Request{Rate: 20, Peak: 80, PeakFor: 3 * time.Minute}
 	sets := []string{"load.classes=[{name: order, priority: 9}, {name: stats, share: 4}]", "workers.service.mean=95ms"}
-	stats := "classes.stats." + plan.OldestPath + "<3m"
+	stats := "classes.stats." + model.OldestPath + "<3m"
 
-	byAge := ask(t, req, sets, nil, stats, "classes.order."+plan.OldestPath+"<1900ms")
-	byPercentile := ask(t, req, sets, nil, stats, "classes.order."+plan.P99Path+"<2s")
+	byAge := ask(t, req, sets, nil, stats, "classes.order."+model.OldestPath+"<1900ms")
+	byPercentile := ask(t, req, sets, nil, stats, "classes.order."+model.P99Path+"<2s")
 	says(t, byPercentile, "MET", "judged by the oldest age")
 	if !slices.Equal(byPercentile.Sets(), byAge.Sets()) || number(t, byAge, "workers.count") >= 8 {
 		t.Errorf("the percentile needs %v, and the age %v; the peak alone needs 8 workers", byPercentile.Sets(), byAge.Sets())
@@ -144,14 +145,14 @@ func TestSearch_namesTheClassThatStarves(t *testing.T) {
 	t.Parallel()
 	req := plan.Request{Rate: 20, Peak: 44, PeakFor: 10 * time.Minute}
 	sets := []string{"load.classes=[{name: high, share: 4, priority: 9}, {name: low}]", "workers.service.mean=95ms"}
-	made := ask(t, req, sets, []string{"workers.count=4"}, "classes.high."+plan.OldestPath+"<10s")
+	made := ask(t, req, sets, []string{"workers.count=4"}, "classes.high."+model.OldestPath+"<10s")
 	says(t, made, "MISSED", "low spends", "while high holds the handlers", "Missed implied: keep the backlog below 10 s of work", "< 10 s met")
 }
 
 func TestCheck_shortensAnOutageOfSlowHandlersWhoseCallsFailAtOnce(t *testing.T) {
 	t.Parallel()
 	p := single(t, "workers.service.mean=200ms", "topology.tiers=[5s, 30s, 5m]")
-	req := plan.Request{Rate: 2, Outage: 10 * time.Minute, OutageOf: plan.OfDependency, Stacks: 1, Queues: 1}
+	req := plan.Request{Rate: 2, Outage: 10 * time.Minute, OutageOf: model.OfDependency, Stacks: 1, Queues: 1}
 	check := must.Get(builtin.PrepareCheck(planned(t, req, p, from(t, single(t), "one")), req, p, 0))(t)
 	if check.TimeScale != 0.05 || check.Length() > 3*time.Minute {
 		t.Errorf("the run has a time scale of %v, and lasts %s", check.TimeScale, check.Length())

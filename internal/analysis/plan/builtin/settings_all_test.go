@@ -9,6 +9,7 @@ import (
 
 	"spillway/internal/analysis/plan"
 	"spillway/internal/analysis/plan/builtin"
+	"spillway/internal/model"
 	"spillway/internal/report/plantest"
 	"spillway/internal/result"
 	"spillway/internal/testutil/must"
@@ -29,7 +30,7 @@ func TestMake_onlyASaturatedServerIsALimit(t *testing.T) {
 		r, p := plantest.Measured("far"), single(t)
 		r.Rates.Applied, r.Bottleneck = result.Number(33), row.bottleneck
 		r.Dir = plantest.SeriesDir(t, "1,33,0,30,closed,", "2,33,0,60,closed,", "3,33,0,90,closed,", "4,33,0,120,closed,")
-		made := planned(t, plan.Request{Rate: 400}, p, calibrated(t, plan.Run{Result: r, Profile: p}))
+		made := planned(t, plan.Request{Rate: 400}, p, calibrated(t, model.Run{Result: r, Profile: p}))
 		if made.Asked.Stacks != row.stacks || made.Met != row.bottleneck.ServerSaturated() || (!made.Met && made.Undecided == "") {
 			t.Errorf("%s: %s on %d brokers, want %d", name, made.Verdict(), made.Asked.Stacks, row.stacks)
 		}
@@ -43,7 +44,7 @@ func TestMake_oneBrokerFewerHasTheSameLoad(t *testing.T) {
 	r.Rates.Applied, r.Bottleneck = result.Number(33), &result.Bottleneck{Name: result.BottleneckBroker}
 	r.Dir = plantest.SeriesDir(t, "1,33,0,30,closed,", "2,33,0,60,closed,", "3,33,0,90,closed,", "4,33,0,120,closed,")
 	const rate, outage = 40, time.Minute
-	made := planned(t, plan.Request{Rate: rate, Outage: outage}, p, calibrated(t, plan.Run{Result: r, Profile: p}))
+	made := planned(t, plan.Request{Rate: rate, Outage: outage}, p, calibrated(t, model.Run{Result: r, Profile: p}))
 
 	i := slices.IndexFunc(made.Variants, func(v plan.Variant) bool { return v.Name == "with one broker fewer" })
 	if i < 0 {
@@ -60,7 +61,7 @@ func TestMake_advisesOnlyWhatRuns(t *testing.T) {
 	r := plantest.Measured("one")
 	r.Environment.Postgres.Settings = map[string]string{"max_connections": "100"}
 	p := single(t, "workers.service.mean=8s")
-	made := planned(t, plan.Request{Rate: 50}, p, calibrated(t, plan.Run{Result: r, Profile: single(t)}))
+	made := planned(t, plan.Request{Rate: 50}, p, calibrated(t, model.Run{Result: r, Profile: single(t)}))
 	if workers := number(t, made, "workers.count"); !made.Met || workers > 256 || *made.Connections > 80 || number(t, made, "workers.concurrency") != 2 {
 		t.Errorf("want at most 256 workers of 2 handlers, on a pool:\n%s", plantest.Text(made))
 	}
@@ -110,7 +111,7 @@ func TestMake_backlog(t *testing.T) {
 func TestCheck_shortensLongOutageWithItsTimers(t *testing.T) {
 	t.Parallel()
 	p := single(t, "workers.service.mean=5ms", "topology.tiers=[30s, 2m]", "workers.breaker.enabled=true", "workers.breaker.open_for=10s", "retry.max_age=12m")
-	c := calibrated(t, plan.Run{Result: plantest.Measured("fast"), Profile: p})
+	c := calibrated(t, model.Run{Result: plantest.Measured("fast"), Profile: p})
 	req := plan.Request{Rate: 20, Outage: 10 * time.Minute, SLOs: plantest.SLO(t, "oldest_age_seconds.unsettled.max<20m"), Stacks: 1, Queues: 1}
 	for age, want := range map[float64]string{21: "MET", 90: "age<20m is missed: measured 30 min 0 s"} {
 		made := planned(t, req, p, c)

@@ -8,6 +8,8 @@ import (
 
 	"spillway/internal/analysis/plan"
 	"spillway/internal/analysis/plan/builtin"
+	"spillway/internal/model"
+	"spillway/internal/model/workermodel"
 	"spillway/internal/profile"
 	"spillway/internal/report/plantest"
 	"spillway/internal/result"
@@ -35,7 +37,7 @@ func TestPredict_followsDelaysAndPool(t *testing.T) {
 	t.Parallel()
 	goodput := func(what string, measuredWith, sets []string, want float64) {
 		c := from(t, single(t, measuredWith...), "one")
-		f := must.Get(builtin.Simulate(single(t, append(sets, "load.rate=1000", "load.duration=10s")...), c, 0, plan.FinalEvents))(t)
+		f := must.Get(workermodel.Simulate(single(t, append(sets, "load.rate=1000", "load.duration=10s")...), c, 0, model.FinalEvents))(t)
 		plantest.Near(t, what, *f.Result.Rates.Applied, want, 0.05)
 	}
 	goodput("three round trips of 50 ms", nil, []string{"network.database_delay=50ms"}, 4/0.155)
@@ -48,7 +50,7 @@ func TestCalibrate_takesDatabaseTimeFromStages(t *testing.T) {
 	t.Parallel()
 	r := plantest.Measured("waited for the pool")
 	r.Stages = &result.Stages{Database: result.Number(0.001), Pool: result.Number(0.004)}
-	plantest.Near(t, "seconds in the database", calibrated(t, plan.Run{Result: r, Profile: single(t)}).Database.Mean().Seconds(), 0.001, 0.001)
+	plantest.Near(t, "seconds in the database", calibrated(t, model.Run{Result: r, Profile: single(t)}).Database.Mean().Seconds(), 0.001, 0.001)
 }
 
 func TestMake_ignoredKeyIsNeverGood(t *testing.T) {
@@ -63,7 +65,7 @@ func TestMake_starvedRunIsADoubt(t *testing.T) {
 	t.Parallel()
 	r, p := plantest.Measured("starved"), single(t)
 	r.Findings = []result.Finding{{Severity: result.Warning, Code: "generator-lagged"}}
-	c := calibrated(t, plan.Run{Result: plantest.Measured("light"), Profile: p}, plan.Run{Result: r, Profile: p})
+	c := calibrated(t, model.Run{Result: plantest.Measured("light"), Profile: p}, model.Run{Result: r, Profile: p})
 	plantest.WantText(t, planned(t, plan.Request{Rate: 20}, p, c), "Confidence fair: ", "short of CPU in 1 run")
 }
 
@@ -106,7 +108,7 @@ func TestCheck_theRunDecides(t *testing.T) {
 	p := single(t, "workers.service.mean=45ms")
 	r := plantest.Measured("slow")
 	r.Rates.Applied = result.Number(10)
-	c := calibrated(t, plan.Run{Result: r, Profile: single(t)})
+	c := calibrated(t, model.Run{Result: r, Profile: single(t)})
 	req := plan.Request{Rate: 40, SLOs: plantest.SLO(t, "latency_seconds.sojourn.p99<1s"), Stacks: 1, Queues: 1}
 	for want, row := range map[string]struct{ goodput, p99 float64 }{
 		"MET  3 workers are enough with prefetch 1: ": {42, 0.2},
@@ -138,7 +140,7 @@ func TestPredict_saysWhatItCannotKnow(t *testing.T) {
 	t.Parallel()
 	for rate, unsure := range map[string]bool{"20": false, "39.5": true} { // the capacity is 40/s
 		p := single(t, "seed=1", "load.arrivals=constant", "load.duration=30s", "workers.service.mean=95ms", "load.rate="+rate)
-		for _, m := range must.Get(builtin.Predict(p, from(t, single(t), "one"), plan.FinalEvents))(t).Measures() {
+		for _, m := range must.Get(workermodel.Predict(p, from(t, single(t), "one"), model.FinalEvents))(t).Measures() {
 			if m.Path == "latency_seconds.sojourn.p50" && (m.Unsure != "") != unsure {
 				t.Errorf("at %s/s: unsure is %q", rate, m.Unsure)
 			}

@@ -9,52 +9,55 @@ import (
 
 	"spillway/internal/analysis/format"
 	"spillway/internal/analysis/plan"
+	"spillway/internal/analysis/plan/solve"
+	"spillway/internal/model"
+	"spillway/internal/model/workermodel"
 	"spillway/internal/profile"
 )
 
 // This file turns a candidate's sizes into the settings of its workers.
 
 // applyCalls applies the rate limits and the linger.
-func (c *candidate) applyCalls() {
-	workers := &c.profile.Workers
-	if c.design.sharedLimit {
+func applyCalls(c *candidate) {
+	workers := &c.Profile.Workers
+	if c.SharedLimit {
 		workers.RateLimit = workers.Service.Quota
-		c.set(rateLimitKey, format.Exact(workers.RateLimit), "the dependency's quota, above which calls fail and use up attempts")
+		c.set(model.RateLimitKey, format.Exact(workers.RateLimit), "the dependency's quota, above which calls fail and use up attempts")
 	}
 
-	for i, limit := range c.design.queueLimits {
+	for i, limit := range c.QueueLimits {
 		if limit > 0 {
-			c.profile.Topology.Queues = slices.Clone(c.profile.Topology.Queues) // copies of a profile share the list
-			c.profile.Topology.Queues[i].Workers.RateLimit = limit
-			c.setOfItem(i, rateLimitKey, limit, workersOf(c.question.original, i).RateLimit, "what the other queues leave of the quota")
+			c.Profile.Topology.Queues = slices.Clone(c.Profile.Topology.Queues) // copies of a profile share the list
+			c.Profile.Topology.Queues[i].Workers.RateLimit = limit
+			c.setOfItem(i, model.RateLimitKey, limit, workermodel.WorkersOf(c.question.original, i).RateLimit, "what the other queues leave of the quota")
 		}
 	}
 
-	if linger := c.design.linger; linger != nil {
+	if linger := c.Linger; linger != nil {
 		workers.Batch.Linger = *linger
-		c.set(lingerKey, linger.String(), "messages waited too long for their batch to fill")
+		c.set(model.LingerKey, linger.String(), "messages waited too long for their batch to fill")
 	}
 }
 
 // applyWorkers applies count, concurrency and prefetch.
-func (c *candidate) applyWorkers() {
-	for i := range c.sizes {
-		count, concurrency := c.question.workersAt(&c.design, i, c.sizes[i])
-		setWorkers(c.profile, i, count, concurrency, c.prefetchOf(i, concurrency))
+func applyWorkers(c *candidate) {
+	for i := range c.Sizes {
+		count, concurrency := c.question.workersAt(&c.Design, i, c.Sizes[i])
+		setWorkers(c.Profile, i, count, concurrency, c.prefetchOf(i, concurrency))
 		c.listWorkers(i)
 	}
 
-	workers := &c.profile.Workers
+	workers := &c.Profile.Workers
 	original := &c.question.original.Workers
 	workers.AckBatch = min(original.AckBatch, workers.Prefetch)
 	// A --set of a small prefetch has already lowered the original's ack batch, so also compare with the measured run.
-	measured := c.calibration.measuredProfile
+	measured := c.Calibration.MeasuredProfile
 	isBelowMeasured := measured != nil && workers.AckBatch < measured.Workers.AckBatch
 	if workers.AckBatch != original.AckBatch || isBelowMeasured {
 		c.set("workers.ack_batch", strconv.Itoa(workers.AckBatch), c.reasonUnlessGiven(anyItem, "workers.ack_batch", "must not exceed "+limitWords(workers)))
 	}
 
-	if limit := original.Scale.Max; limit > 0 && limit < workers.Count && !c.req.SetByUser("workers.scale.most") {
+	if limit := original.Scale.Max; limit > 0 && limit < workers.Count && !c.Scenario.SetByUser("workers.scale.most") {
 		c.set("workers.scale.most", strconv.Itoa(workers.Count), "must not be below workers.count")
 	}
 }
@@ -67,16 +70,16 @@ func limitWords(workers *profile.Workers) string {
 }
 
 // workersAt returns the workers of each queue of an item at a size, and their concurrency.
-func (q *question) workersAt(d *design, item, size int) (count, concurrency int) {
-	original := workersOf(q.original, item)
-	sizedByConcurrency := slices.Contains(d.sizedByConcurrency, item)
+func (q *question) workersAt(d *solve.Design, item, size int) (count, concurrency int) {
+	original := workermodel.WorkersOf(q.original, item)
+	sizedByConcurrency := slices.Contains(d.SizedByConcurrency, item)
 	switch {
-	case sizedByConcurrency && (q.isFixed(item, countKey) || q.keepsWorkers()):
+	case sizedByConcurrency && (q.IsFixed(item, model.CountKey) || q.keepsWorkers()):
 		return original.Count, size
 	case sizedByConcurrency:
 		return q.minWorkers(), size
-	case d.concurrency != nil:
-		return size, d.concurrency[item]
+	case d.Concurrency != nil:
+		return size, d.Concurrency[item]
 	default:
 		return size, original.Concurrency
 	}
@@ -84,29 +87,29 @@ func (q *question) workersAt(d *design, item, size int) (count, concurrency int)
 
 // prefetchOf returns the prefetch of an item. It is as small as it can be, since no priority acts in a worker.
 func (c *candidate) prefetchOf(item, concurrency int) int {
-	if c.profile.Workers.Polls() {
-		return c.profile.Workers.Poll.Size
+	if c.Profile.Workers.Polls() {
+		return c.Profile.Workers.Poll.Size
 	}
-	if c.question.isFixed(item, prefetchKey) {
-		return workersOf(c.question.original, item).Prefetch
-	}
-
-	if c.design.keepsPrefetch {
-		return max(concurrency, workersOf(c.question.original, item).Prefetch)
+	if c.question.IsFixed(item, model.PrefetchKey) {
+		return workermodel.WorkersOf(c.question.original, item).Prefetch
 	}
 
-	q := c.ofQueue(item).clone()
-	workers := &q.profile.Workers
+	if c.KeepsPrefetch {
+		return max(concurrency, workermodel.WorkersOf(c.question.original, item).Prefetch)
+	}
+
+	q := c.OfQueue(item).Clone()
+	workers := &q.Profile.Workers
 	workers.Prefetch = concurrency
 	if workers.Batch.Size > 0 { // while one class fills a batch, each other may hold an incomplete one
-		otherClasses := max(0, activeClasses(&q.profile.Load)-1)
+		otherClasses := max(0, workermodel.ActiveClasses(&q.Profile.Load)-1)
 		workers.Prefetch = (concurrency + otherClasses) * workers.Batch.Size
 	}
 
 	// The buffer must cover the messages that a worker finishes while an ack is batched and in transit.
-	inFlight := float64(concurrency) * messagesPerCall(q.profile) / q.handlerSeconds() * (q.calibration.ackRoundTrip(q.profile) + workers.AckInterval).Seconds()
-	prefetch := min(plan.MaximumOf(prefetchKey), workers.Prefetch+int(math.Ceil(float64(c.design.prefetchHeadroom)*inFlight)))
-	if c.req.SetByUser("workers.ack_batch") && !slices.Contains(c.question.freed, prefetchKey) {
+	inFlight := float64(concurrency) * workermodel.MessagesPerCall(q.Profile) / q.HandlerSeconds() * (q.Calibration.AckRoundTrip(q.Profile) + workers.AckInterval).Seconds()
+	prefetch := min(model.MaximumOf(model.PrefetchKey), workers.Prefetch+int(math.Ceil(float64(c.PrefetchHeadroom)*inFlight)))
+	if c.Scenario.SetByUser("workers.ack_batch") && !slices.Contains(c.question.freed, model.PrefetchKey) {
 		return max(prefetch, c.question.original.Workers.AckBatch)
 	}
 	return prefetch
@@ -115,15 +118,15 @@ func (c *candidate) prefetchOf(item, concurrency int) int {
 // listWorkers lists the count, the concurrency and the prefetch of an item. The planner gives the reason for the count.
 func (c *candidate) listWorkers(item int) {
 	given := c.question.original
-	workers := workersOf(c.profile, item)
-	original := workersOf(given, item)
-	c.setOfItem(item, countKey, float64(workers.Count), float64(original.Count), "")
+	workers := workermodel.WorkersOf(c.Profile, item)
+	original := workermodel.WorkersOf(given, item)
+	c.setOfItem(item, model.CountKey, float64(workers.Count), float64(original.Count), "")
 
 	reason := ""
-	switch statesConcurrency := !hasQueues(given) || c.profile.Topology.Queues[item].Workers.Concurrency != given.Topology.Queues[item].Workers.Concurrency; {
-	case workers.Concurrency != original.Concurrency && slices.Contains(c.design.sizedByConcurrency, item):
+	switch statesConcurrency := !workermodel.HasQueues(given) || c.Profile.Topology.Queues[item].Workers.Concurrency != given.Topology.Queues[item].Workers.Concurrency; {
+	case workers.Concurrency != original.Concurrency && slices.Contains(c.SizedByConcurrency, item):
 		reason = "in place of more workers, in which messages would wait while others are idle"
-	case workers.Concurrency != original.Concurrency && c.question.mostUsefulWorkers(&c.design) < c.question.maxWorkers():
+	case workers.Concurrency != original.Concurrency && c.question.mostUsefulWorkers(&c.Design) < c.question.maxWorkers():
 		reason = fmt.Sprintf("raised from %d, since further workers would have no partition", original.Concurrency)
 	case workers.Concurrency != original.Concurrency:
 		reason = fmt.Sprintf("raised from %d, since a profile has at most %d workers", original.Concurrency, c.question.maxWorkers())
@@ -131,28 +134,28 @@ func (c *candidate) listWorkers(item int) {
 		reason = "handlers per worker, as in the input runs"
 	}
 	if reason != "" {
-		c.setOfItem(item, concurrencyKey, float64(workers.Concurrency), float64(original.Concurrency), reason)
+		c.setOfItem(item, model.ConcurrencyKey, float64(workers.Concurrency), float64(original.Concurrency), reason)
 	}
 
 	if !workers.Polls() {
-		c.setOfItem(item, prefetchKey, float64(workers.Prefetch), float64(original.Prefetch), c.prefetchReason())
+		c.setOfItem(item, model.PrefetchKey, float64(workers.Prefetch), float64(original.Prefetch), c.prefetchReason())
 	}
 }
 
 // setOfItem recommends a value for the workers of an item.
 func (c *candidate) setOfItem(item int, key string, value, current float64, reason string) {
-	s := plan.Setting{Path: keyOfItem(c.profile, item, key), Value: format.Exact(value), Current: format.Exact(current), Reason: reason}
-	if key != rateLimitKey {
+	s := plan.Setting{Path: workermodel.KeyOfItem(c.Profile, item, key), Value: format.Exact(value), Current: format.Exact(current), Reason: reason}
+	if key != model.RateLimitKey {
 		s.Reason = c.reasonUnlessGiven(item, key, reason)
 	}
-	if hasQueues(c.profile) {
-		s.Queue = c.profile.Topology.Queues[item].Name
+	if workermodel.HasQueues(c.Profile) {
+		s.Queue = c.Profile.Topology.Queues[item].Name
 	}
 	c.settings = append(c.settings, setting{s, key, item})
 }
 
 func (c *candidate) reasonUnlessGiven(item int, key, reason string) string {
-	if c.question.isFixed(item, key) {
+	if c.question.IsFixed(item, key) {
 		return plan.GivenReason
 	}
 	return reason
@@ -160,16 +163,16 @@ func (c *candidate) reasonUnlessGiven(item int, key, reason string) string {
 
 func (c *candidate) prefetchReason() string {
 	reason := "one message per handler"
-	if c.profile.Workers.Batch.Size > 0 {
+	if c.Profile.Workers.Batch.Size > 0 {
 		reason = "a full batch per handler"
 	}
 
-	switch hasHeadroom := c.design.prefetchHeadroom > 0; {
-	case hasHeadroom && c.profile.Load.HasPriorities():
+	switch hasHeadroom := c.PrefetchHeadroom > 0; {
+	case hasHeadroom && c.Profile.Load.HasPriorities():
 		return reason + ", plus enough to cover an ack's round trip; more would keep priorities from acting"
 	case hasHeadroom:
 		return reason + ", plus enough to cover an ack's round trip"
-	case c.profile.Load.HasPriorities():
+	case c.Profile.Load.HasPriorities():
 		return reason + ", since no priority acts on a message that a worker holds"
 	default:
 		return reason + ", so that none waits behind a slow one"
@@ -178,30 +181,52 @@ func (c *candidate) prefetchReason() string {
 
 // fitPool applies the design's pool. Without one, it gives the handlers a pool if a connection for each would be more
 // than the database allows.
-func (c *candidate) fitPool() {
-	workers := &c.profile.Workers
-	if c.design.pool > 0 {
-		workers.PoolSize = c.design.pool
-		c.set(poolKey, strconv.Itoa(workers.PoolSize), "enough connections for the handlers, within the database's limit")
+func fitPool(c *candidate) {
+	workers := &c.Profile.Workers
+	if c.Pool > 0 {
+		workers.PoolSize = c.Pool
+		c.set(model.PoolKey, strconv.Itoa(workers.PoolSize), "enough connections for the handlers, within the database's limit")
 		return
 	}
-	if hasPool := workers.PoolSize != 0; hasPool || c.question.isFixed(anyItem, poolKey) {
+	if hasPool := workers.PoolSize != 0; hasPool || c.question.IsFixed(anyItem, model.PoolKey) {
 		return
 	}
 
-	free := c.calibration.freeConnections() // 0 if unknown
-	runWouldCapPool := !c.question.isOfRun() && c.profile.PoolCap(c.calibration.maxConnections) > 0
-	if runWouldCapPool || (free > 0 && c.databaseConnections() > free) {
+	free := c.Calibration.FreeConnections() // 0 if unknown
+	runWouldCapPool := !c.question.isOfRun && c.Profile.PoolCap(c.Calibration.MaxConnections) > 0
+	if runWouldCapPool || (free > 0 && workermodel.DatabaseConnections(c.Model) > free) {
 		// Handlers rarely wait in a pool of twice the mean use when all are busy, plus an allowance for bursts.
 		const bursts = 8
-		needed := bursts + int(math.Ceil(2*float64(c.profile.TotalHandlers())*c.transactionSeconds()/c.handlerSeconds()))
+		needed := bursts + int(math.Ceil(2*float64(c.Profile.TotalHandlers())*c.TransactionSeconds()/c.HandlerSeconds()))
 		workers.PoolSize = max(1, min(c.question.maxPool(), needed/max(1, workers.Processes)))
-		c.set(poolKey, strconv.Itoa(workers.PoolSize), fmt.Sprintf("one connection per handler would exceed max_connections=%d", c.calibration.maxConnections))
+		c.set(model.PoolKey, strconv.Itoa(workers.PoolSize), fmt.Sprintf("one connection per handler would exceed max_connections=%d", c.Calibration.MaxConnections))
 	}
 }
 
 // maxPool returns the largest workers.pool_size that the database allows. Each process has a pool of its own.
 func (q *question) maxPool() int {
 	pools := q.req.Queues * max(1, q.original.Workers.Processes)
-	return max(1, cmp.Or(q.current.calibration.freeConnections(), pools*plan.MaximumOf(poolKey))/pools)
+	return max(1, cmp.Or(q.current.Calibration.FreeConnections(), pools*model.MaximumOf(model.PoolKey))/pools)
+}
+
+// setWorkers changes the workers of each queue of the i-th item. An item states only what differs from what it had.
+func setWorkers(p *profile.Profile, i, count, concurrency, prefetch int) {
+	if !workermodel.HasQueues(p) {
+		p.Workers.Count = count
+		p.Workers.Concurrency = concurrency
+		p.Workers.Prefetch = prefetch
+		return
+	}
+
+	p.Topology.Queues = slices.Clone(p.Topology.Queues) // copies of a profile share the list
+	item := &p.Topology.Queues[i]
+	if p.Workers.ForQueue(*item).Prefetch != prefetch {
+		item.Workers.Prefetch = &prefetch
+	}
+	if p.Workers.ForQueue(*item).Concurrency != concurrency { // it follows a prefetch that limits it
+		item.Workers.Concurrency = &concurrency
+	}
+	if p.Workers.ForQueue(*item).Count != count*item.Count {
+		item.Workers.Count = &count
+	}
 }

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"spillway/internal/analysis/plan"
+	"spillway/internal/model"
 	"spillway/internal/report/plantest"
 )
 
@@ -24,7 +25,7 @@ func checkDrawnCounts(t *testing.T, seed uint64) {
 	within := func(path string, seconds int) string {
 		return fmt.Sprintf("%s<%ds", path, seconds+source.IntN(seconds/2))
 	}
-	traffic := &plan.Traffic{Averaged: true}
+	traffic := &model.Traffic{Averaged: true}
 	for range 4 {
 		traffic.Add(rate*(1+2*source.Float64()), 120)
 	}
@@ -34,18 +35,18 @@ func checkDrawnCounts(t *testing.T, seed uint64) {
 		sets []string
 	}{
 		"a rate":           {req: plan.Request{Rate: rate}},
-		"a percentile":     {req: plan.Request{Rate: rate}, slo: within(plan.P99Path, 4)},
+		"a percentile":     {req: plan.Request{Rate: rate}, slo: within(model.P99Path, 4)},
 		"a backlog":        {req: plan.Request{Rate: rate, Backlog: int64(1000 + source.IntN(2000)), Within: 3 * time.Minute}},
-		"an outage":        {req: plan.Request{Rate: rate, Outage: 20 * time.Second}, slo: within(plan.OldestPath, 50)},
-		"a peak":           {req: plan.Request{Rate: rate, Peak: 3 * rate, PeakFor: 5 * time.Minute}, slo: within(plan.OldestPath, 40)},
+		"an outage":        {req: plan.Request{Rate: rate, Outage: 20 * time.Second}, slo: within(model.OldestPath, 50)},
+		"a peak":           {req: plan.Request{Rate: rate, Peak: 3 * rate, PeakFor: 5 * time.Minute}, slo: within(model.OldestPath, 40)},
 		"a day":            {req: plan.Request{Rate: rate / 4, Day: []float64{0.1, 1, 0.1}}},
-		"recorded traffic": {req: plan.Request{Rate: traffic.Mean(), Traffic: traffic}, slo: within(plan.OldestPath, 40)},
+		"recorded traffic": {req: plan.Request{Rate: traffic.Mean(), Traffic: traffic}, slo: within(model.OldestPath, 40)},
 		"a campaign": {
 			req: plan.Request{Rate: rate, KeysSetByUser: []string{"load.classes.1.backlog"}}, slo: within(mailDrain, 120),
 			sets: []string{"load.classes=[{name: reset}, {name: mail, share: 0, backlog: 1000}]"},
 		},
 		"classes with their own queues": {
-			req: plan.Request{Rate: rate}, slo: within("classes.reset."+plan.P99Path, 4),
+			req: plan.Request{Rate: rate}, slo: within("classes.reset."+model.P99Path, 4),
 			sets: []string{"load.classes=[{name: reset}, {name: mail}]", ownQueues},
 		},
 	} {

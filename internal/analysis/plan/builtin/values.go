@@ -5,37 +5,79 @@ import (
 	"slices"
 	"time"
 
-	"spillway/internal/analysis/plan"
-	"spillway/internal/analysis/plan/sim"
+	"spillway/internal/analysis/plan/solve"
+	"spillway/internal/model"
+	"spillway/internal/model/sim"
+	"spillway/internal/model/workermodel"
 	"spillway/internal/profile"
 )
 
-// This file has the values of the remedies that a plan chooses. Each function returns the next step from a design.
+// This file has the steps of the remedies that a plan chooses.
 
-// with returns the attempt's design after a change, as the only value of a remedy.
-func (a *attempt) with(change func(*design)) []design {
-	d := a.design
-	change(&d)
-	return []design{d}
+// obstacle is the evidence against some settings, with their model in the scenario of that evidence.
+type obstacle struct {
+	*solve.Obstacle
+	*workermodel.Model
+
+	question *question
 }
 
-func smallerPrefetch(a *attempt) []design {
-	if a.profile.Workers.Polls() {
+func obstacleOf(q *question, at *solve.Obstacle) *obstacle {
+	return &obstacle{at, q.configure(at.Design, at.Sizes).in(at.Requirement.Scenario), q}
+}
+
+// Steps implements solve.Model.
+func (q *question) Steps(r solve.Remedy, at *solve.Obstacle) []solve.Design {
+	if r.Key() == model.TiersKey {
+		return otherDelays(q, r, at)
+	}
+
+	steps := map[solve.Remedy]func(*obstacle) []solve.Design{
+		solve.SmallerPrefetch:     smallerPrefetch,
+		solve.SmallerRounds:       smallerRounds,
+		solve.MoreAttempts:        moreAttempts,
+		solve.RateLimit:           otherRateLimits,
+		solve.Breaker:             addBreaker,
+		solve.LargerRounds:        largerRounds,
+		solve.MorePartitions:      morePartitions,
+		solve.HigherMaxAckPending: higherMaxAckPending,
+		solve.LargerPool:          otherPool,
+		solve.HigherConcurrency:   higherConcurrency,
+		solve.ShorterLinger:       shorterLinger,
+	}[r]
+	if steps == nil {
 		return nil
 	}
-	if a.design.keepsPrefetch {
-		return []design{a.question.withFittedPrefetch(a.design)}
-	}
-	return a.with(func(d *design) { d.prefetchHeadroom = 0 })
+	return steps(obstacleOf(q, at))
 }
 
-func moreAttempts(a *attempt) []design {
+// otherDelays returns the next delays that the broker allows, and whose retries can last long enough.
+func otherDelays(q *question, r solve.Remedy, at *solve.Obstacle) []solve.Design {
+	if q.original.Topology.Strategy == profile.StrategyRequeue {
+		return nil
+	}
+	return solve.NextDelays(r, at, q.original.Topology.Tiers, q.hasOutage(), func(d solve.Design) bool {
+		return q.acceptsDelays(d.Delays) && q.configure(d, at.Sizes).retriesLastLongEnough()
+	})
+}
+
+func smallerPrefetch(a *obstacle) []solve.Design {
+	if a.Profile.Workers.Polls() {
+		return nil
+	}
+	if a.KeepsPrefetch {
+		return []solve.Design{a.question.withFittedPrefetch(a.Design)}
+	}
+	return a.With(func(d *solve.Design) { d.PrefetchHeadroom = 0 })
+}
+
+func moreAttempts(a *obstacle) []solve.Design {
 	const mostDoublings = 3 // if that many attempts still fail, something else is wrong
 	switch {
-	case a.req.Outage > 0 && !a.design.outlastsOutage:
-		return a.with(func(d *design) { d.outlastsOutage = true })
-	case a.kind == parksValid && !a.agesOut && a.design.doublings < mostDoublings:
-		return a.with(func(d *design) { d.doublings++ })
+	case a.Scenario.Outage > 0 && !a.OutlastsOutage:
+		return a.With(func(d *solve.Design) { d.OutlastsOutage = true })
+	case a.Kind == model.ParksValid && !a.AgesOut && a.Doublings < mostDoublings:
+		return a.With(func(d *solve.Design) { d.Doublings++ })
 	default:
 		return nil
 	}
@@ -43,21 +85,21 @@ func moreAttempts(a *attempt) []design {
 
 // otherRateLimits returns the ways to share a quota: a limit for all, a limit for the queue that makes the most calls, or
 // none. The quota lets a short burst pass that a limit would delay, but no backlog.
-func otherRateLimits(a *attempt) (designs []design) {
+func otherRateLimits(a *obstacle) (designs []solve.Design) {
 	if !mayExceedQuota(&a.question.original.Workers) {
 		return nil
 	}
 
-	limitedBy := func(isShared bool, queueLimits []float64) []design {
-		return a.with(func(d *design) {
-			d.sharedLimit = isShared
-			d.queueLimits = queueLimits
+	limitedBy := func(isShared bool, queueLimits []float64) []solve.Design {
+		return a.With(func(d *solve.Design) {
+			d.SharedLimit = isShared
+			d.QueueLimits = queueLimits
 		})
 	}
-	if limits := limitOfBusiestQueue(a.candidate); limits != nil {
+	if limits := limitOfBusiestQueue(a); limits != nil {
 		designs = limitedBy(false, limits)
 	}
-	if a.req.Backlog == 0 && !a.hasCampaign() {
+	if a.Scenario.Backlog == 0 && !a.HasCampaign() {
 		designs = append(designs, limitedBy(false, nil)...)
 	}
 	return append(designs, limitedBy(true, nil)...)
@@ -65,23 +107,23 @@ func otherRateLimits(a *attempt) (designs []design) {
 
 // limitOfBusiestQueue returns rate limits by item, in which the one with a campaign, or else with the most calls, gets
 // what the others leave of the quota. It returns nil if there is no such limit to add.
-func limitOfBusiestQueue(c *candidate) []float64 {
+func limitOfBusiestQueue(c *obstacle) []float64 {
 	const burstFactor = 1.2
 	var calls []float64
 	busiest := 0
 	sum := 0.0
-	items := c.byQueue()
+	items := c.ByQueue()
 	for i, item := range items {
-		calls = append(calls, item.attemptRate(shareOfQueue(c.profile, i)*c.highestRate()/c.totalQueues()))
+		calls = append(calls, item.AttemptRate(workermodel.ShareOfQueue(c.Profile, i)*c.HighestRate()/c.TotalQueues()))
 		sum += calls[i]
-		if item.hasCampaign() || (calls[i] > calls[busiest] && !items[busiest].hasCampaign()) {
+		if item.HasCampaign() || (calls[i] > calls[busiest] && !items[busiest].HasCampaign()) {
 			busiest = i
 		}
 	}
 
-	limit := math.Floor(c.profile.Workers.Service.Quota - burstFactor*(sum-calls[busiest]))
-	current := workersOf(c.question.original, busiest).RateLimit
-	keepsCurrent := current > 0 && (current <= limit || c.req.SetByUser(keyOfItem(c.profile, busiest, rateLimitKey)))
+	limit := math.Floor(c.Profile.Workers.Service.Quota - burstFactor*(sum-calls[busiest]))
+	current := workermodel.WorkersOf(c.question.original, busiest).RateLimit
+	keepsCurrent := current > 0 && (current <= limit || c.Scenario.SetByUser(workermodel.KeyOfItem(c.Profile, busiest, model.RateLimitKey)))
 	if len(items) == 1 || limit < 1 || keepsCurrent {
 		return nil
 	}
@@ -91,132 +133,72 @@ func limitOfBusiestQueue(c *candidate) []float64 {
 	return limits
 }
 
-func shorterDelays(a *attempt) []design {
-	current := a.question.original.Topology.Tiers
-	if a.req.Outage == 0 {
-		return nextDelays(a, plan.ShorterFirstDelays(current))
-	}
-	return nextDelays(a, alternativeDelays(current, func(list []time.Duration) bool {
-		return slices.Max(list) < slices.Max(current) && keepsDelaysBelowLast(list, current)
-	}))
-}
-
-func longerDelays(a *attempt) []design {
-	current := a.question.original.Topology.Tiers
-	return nextDelays(a, alternativeDelays(current, func(list []time.Duration) bool {
-		return slices.Max(list) > slices.Max(current) && keepsDelaysBelowLast(list, current)
-	}))
-}
-
-func singleDelay(a *attempt) []design {
-	current := a.question.original.Topology.Tiers
-	lists := alternativeDelays(current, func(list []time.Duration) bool {
-		return len(list) == 1 && list[0] > slices.Min(current) && a.question.acceptsDelays(list)
-	})
-	slices.SortFunc(lists, slices.Compare)
-	if len(lists) > 0 && !slices.ContainsFunc(lists, a.hasDelays) { // it replaces any other delays
-		return a.with(func(d *design) { d.delays = lists[0] })
-	}
-	return nextDelays(a, lists)
-}
-
-func alternativeDelays(current []time.Duration, isWanted func([]time.Duration) bool) [][]time.Duration {
-	if len(current) == 0 {
+func addBreaker(a *obstacle) []solve.Design {
+	if a.Scenario.Outage == 0 || a.Profile.Workers.Breaker.Enabled {
 		return nil
 	}
-	return slices.DeleteFunc(plan.AlternativeDelays(current), func(list []time.Duration) bool { return !isWanted(list) })
-}
-
-// keepsDelaysBelowLast reports whether a list has all the current delays that are shorter than its last.
-func keepsDelaysBelowLast(list, current []time.Duration) bool {
-	return !slices.ContainsFunc(current, func(delay time.Duration) bool { return delay < slices.Max(list) && !slices.Contains(list, delay) })
-}
-
-func (a *attempt) hasDelays(list []time.Duration) bool { return slices.Equal(list, a.design.delays) }
-
-// nextDelays returns the design with the list that follows its own, and whose retries can last long enough. A design
-// with the delays of another remedy has none.
-func nextDelays(a *attempt, lists [][]time.Duration) []design {
-	own := slices.IndexFunc(lists, a.hasDelays)
-	if (own < 0 && a.design.delays != nil) || a.profile.Topology.Strategy == profile.StrategyRequeue {
-		return nil
-	}
-
-	for _, list := range lists[own+1:] {
-		next := a.with(func(d *design) { d.delays = list })
-		if a.question.acceptsDelays(list) && a.question.configure(next[0], a.sizes).retriesLastLongEnough() {
-			return next
-		}
-	}
-	return nil
-}
-
-func addBreaker(a *attempt) []design {
-	if a.req.Outage == 0 || a.profile.Workers.Breaker.Enabled {
-		return nil
-	}
-	return []design{withBreaker(a.design)}
+	return []solve.Design{withBreaker(a.Design)}
 }
 
 // withBreaker returns a design with the breaker, which needs no further attempts for the outage.
-func withBreaker(d design) design {
-	d.addsBreaker = true
-	d.outlastsOutage = false
-	d.doublings = 0
+func withBreaker(d solve.Design) solve.Design {
+	d.AddsBreaker = true
+	d.OutlastsOutage = false
+	d.Doublings = 0
 	return d
 }
 
 // otherPool returns the pool that the load needs with the margin, and then twice as much each time.
-func otherPool(a *attempt) []design {
+func otherPool(a *obstacle) []solve.Design {
 	most := a.question.maxPool()
-	current := a.calibration.poolSize(a.profile)
-	if a.kind == tooManyConnections {
-		return a.with(func(d *design) { d.pool = most })
+	current := a.Calibration.PoolSize(a.Profile)
+	if a.Kind == model.TooManyConnections {
+		return a.With(func(d *solve.Design) { d.Pool = most })
 	}
 	if current == 0 || current >= most {
 		return nil
 	}
 
-	slow := a.pessimisticCase()
-	inUse := slow.attemptRate(slow.profile.Load.Rate) / messagesPerCall(slow.profile) * slow.transactionSeconds()
-	pool := int(math.Ceil(inUse / plan.MaxUtilisation / float64(max(1, a.profile.Workers.Processes))))
+	slow := a.PessimisticCase()
+	inUse := slow.AttemptRate(slow.Profile.Load.Rate) / workermodel.MessagesPerCall(slow.Profile) * slow.TransactionSeconds()
+	pool := int(math.Ceil(inUse / model.MaxUtilisation / float64(max(1, a.Profile.Workers.Processes))))
 	if pool <= current {
 		pool = 2 * current
 	}
-	return a.with(func(d *design) { d.pool = min(most, pool) })
+	return a.With(func(d *solve.Design) { d.Pool = min(most, pool) })
 }
 
 // higherConcurrency doubles the concurrency of an item that can have no more workers. If messages wait in one worker
 // while others are idle, it gives all handlers to one instead.
-func higherConcurrency(a *attempt) []design {
+func higherConcurrency(a *obstacle) []solve.Design {
 	q := a.question
-	item := a.item
-	workers := workersOf(a.profile, item)
+	item := a.Item
+	workers := workermodel.WorkersOf(a.Profile, item)
 	switch {
-	case q.isFixed(item, countKey), slices.Contains(a.design.sizedByConcurrency, item), 2*workers.Concurrency > q.maxConcurrency(item):
+	case q.IsFixed(item, model.CountKey), slices.Contains(a.SizedByConcurrency, item), 2*workers.Concurrency > q.maxConcurrency(item):
 		return nil
-	case a.isCutShort && workers.Count == q.mostUsefulWorkers(&a.design):
-		return a.with(func(d *design) {
-			d.concurrency = nil
+	case workers.Count == q.mostUsefulWorkers(&a.Design) && isCutShort(q, a.Design, item):
+		return a.With(func(d *solve.Design) {
+			d.Concurrency = nil
 			for i := range q.items() {
-				_, concurrency := q.workersAt(&a.design, i, 1)
-				d.concurrency = append(d.concurrency, concurrency)
+				_, concurrency := q.workersAt(&a.Design, i, 1)
+				d.Concurrency = append(d.Concurrency, concurrency)
 			}
-			d.concurrency[item] *= 2
+			d.Concurrency[item] *= 2
 		})
-	case a.waitsIn(sim.InWorker) && workers.Count > q.minWorkers():
-		return a.with(func(d *design) { d.sizedByConcurrency = append(slices.Clone(d.sizedByConcurrency), item) })
+	case a.WaitsIn(sim.InWorker) && workers.Count > q.minWorkers():
+		return a.With(func(d *solve.Design) { d.SizedByConcurrency = append(slices.Clone(d.SizedByConcurrency), item) })
 	default:
 		return nil
 	}
 }
 
 // shorterLinger returns the next round linger below the design's.
-func shorterLinger(a *attempt) []design {
+func shorterLinger(a *obstacle) []solve.Design {
 	const ms = time.Millisecond
 	for _, linger := range []time.Duration{time.Minute, 10 * time.Second, 2 * time.Second, 500 * ms, 200 * ms, 100 * ms, 50 * ms, 20 * ms, 10 * ms, 0} {
-		if linger < a.profile.Workers.Batch.Linger {
-			return a.with(func(d *design) { d.linger = &linger })
+		if linger < a.Profile.Workers.Batch.Linger {
+			return a.With(func(d *solve.Design) { d.Linger = &linger })
 		}
 	}
 	return nil

@@ -1,81 +1,86 @@
 package builtin
 
 import (
-	"cmp"
-	"fmt"
 	"slices"
 
 	"spillway/internal/analysis/format"
 	"spillway/internal/analysis/plan"
+	"spillway/internal/model"
+	"spillway/internal/model/workermodel"
 )
 
 // This file says what would happen with a little less than the plan recommends, or with a breaker.
 
-// addVariants simulates the plan with one worker fewer, with a breaker, and, if there are several
-// brokers, with one fewer.
-func (pl *planner) addVariants() {
-	if onlyAsksDrainTime := pl.req.Backlog > 0 && pl.req.Within == 0; !pl.plan.Met || onlyAsksDrainTime {
-		return
-	}
-
-	m := pl.model
-	chosen := pl.chosen.candidate
-	for i, size := range chosen.sizes {
-		pl.addSmallerSize(i, size-1)
-	}
-
-	if m.outageUsesTiers() && !pl.isFixed(anyItem, breakerKey) {
-		d := chosen.design
-		d.addsBreaker = true
-		pl.addVariant("with "+breakerKey+"=true", pl.configure(d, chosen.sizes), pl.search.judge)
-	}
-
-	// The other brokers take over the load. That needs a constant rate to raise, and a known limit to judge it by.
-	if m.stacks > 1 && !trafficVaries(&pl.req) && m.calibration.hasMeasuredCeiling() {
-		j := newJudge() // the search's judge has cached these settings under the other load
-		pl.addVariant("with one broker fewer", pl.chosenAt(pl.req.Rate, m.stacks-1), j)
-		pl.search.judge.err = cmp.Or(pl.search.judge.err, j.err)
-	}
+// variant is the chosen settings with one change.
+type variant struct {
+	name  string
+	model *workermodel.Model
 }
 
 // maxItemVariants is the most items of topology.queues that get a variant each, since each costs a simulation of all.
 const maxItemVariants = 4
 
-// addSmallerSize adds a variant with one worker, or one handler, fewer in an item.
-func (pl *planner) addSmallerSize(item, size int) {
-	chosen := pl.chosen.candidate
-	name := "with one worker fewer"
-	lowest := pl.minWorkers()
-	if slices.Contains(chosen.design.sizedByConcurrency, item) {
-		name = "with one handler fewer"
-		lowest = 1
-	}
-	if size < lowest || len(chosen.sizes) > maxItemVariants {
-		return
+// addVariants simulates the plan with one worker fewer, with a breaker, and, if there are several
+// brokers, with one fewer.
+func addVariants(pl *planner) error {
+	if onlyAsksDrainTime := pl.req.Backlog > 0 && pl.req.Within == 0; !pl.plan.Met || onlyAsksDrainTime {
+		return nil
 	}
 
-	if hasQueues(pl.original) {
-		name += " for " + pl.original.Topology.Queues[item].Name
+	m := pl.planned
+	variants := smallerSizes(pl)
+	if workermodel.OutageUsesTiers(m) && !pl.IsFixed(anyItem, model.BreakerKey) {
+		d := pl.chosen.Design
+		d.AddsBreaker = true
+		variants = append(variants, variant{"with " + model.BreakerKey + "=true", pl.configure(d, pl.chosen.Sizes).Model})
 	}
-	sizes := slices.Clone(chosen.sizes)
-	sizes[item] = size
-	pl.addVariant(name, pl.configure(chosen.design, sizes), pl.search.judge)
+	// The other brokers take over the load. That needs a constant rate to raise, and a known limit to judge it by.
+	if m.Stacks > 1 && !workermodel.TrafficVaries(&m.Scenario) && m.Calibration.HasMeasuredCeiling() {
+		variants = append(variants, variant{"with one broker fewer", m.AtRate(pl.req.Rate, m.Stacks-1)})
+	}
+
+	var err error
+	pl.plan.Variants, err = model.Map(variants, judgeVariant)
+	return err
 }
 
-// addVariant says what other settings meet, at the measured speed and with the margin.
-func (pl *planner) addVariant(name string, c *candidate, j *judge) {
-	f, err := simulateFor(c.model, asMeasured)
+// smallerSizes returns for each item the variant with one worker, or one handler, fewer.
+func smallerSizes(pl *planner) (variants []variant) {
+	for item, size := range pl.chosen.Sizes {
+		name := "with one worker fewer"
+		lowest := pl.minWorkers()
+		if slices.Contains(pl.chosen.SizedByConcurrency, item) {
+			name = "with one handler fewer"
+			lowest = 1
+		}
+		if size <= lowest || len(pl.chosen.Sizes) > maxItemVariants {
+			continue
+		}
+
+		if workermodel.HasQueues(pl.original) {
+			name += " for " + pl.original.Topology.Queues[item].Name
+		}
+		sizes := slices.Clone(pl.chosen.Sizes)
+		sizes[item]--
+		variants = append(variants, variant{name, pl.configure(pl.chosen.Design, sizes).Model})
+	}
+	return variants
+}
+
+// judgeVariant says what a variant meets, at the measured speed and with the margin.
+func judgeVariant(of variant) (plan.Variant, error) {
+	v, err := workermodel.Brief(of.model)
 	if err != nil {
-		pl.search.judge.err = err
-		return
+		return plan.Variant{}, err
+	}
+	if !v.IsMet() {
+		return plan.Variant{Name: of.name, Figures: v.Figures, Outcome: plan.MissText(&v.Misses[0])}, nil
 	}
 
-	misses := findMisses(c.model, f)
-	variant := plan.Variant{Name: name, Met: len(misses) == 0, Figures: c.simulatedFigures(f), Outcome: "every objective is met"}
-	if !variant.Met {
-		variant.Outcome = misses[0].text
-	} else if slow := j.judge(c, withMargin); !slow.isMet() {
-		variant.Outcome += fmt.Sprintf(" at the measured speed, but if %s slower, %s", format.Percent(c.calibration.safetyMargin()), slow.misses[0].text)
+	outcome := "every objective is met"
+	slow, _, err := workermodel.Judge(of.model, model.Pessimistic)
+	if err == nil && !slow.IsMet() {
+		outcome += " at the measured speed, but if " + format.Percent(of.model.Margin) + " slower, " + plan.MissText(&slow.Misses[0])
 	}
-	pl.plan.Variants = append(pl.plan.Variants, variant)
+	return plan.Variant{Name: of.name, Met: true, Figures: v.Figures, Outcome: outcome}, err
 }

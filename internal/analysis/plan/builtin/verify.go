@@ -10,6 +10,8 @@ import (
 
 	"spillway/internal/analysis/format"
 	"spillway/internal/analysis/plan"
+	"spillway/internal/model"
+	"spillway/internal/model/workermodel"
 	"spillway/internal/profile"
 	"spillway/internal/result"
 )
@@ -25,12 +27,12 @@ const (
 // NewCheck prepares and predicts the real run that verifies a plan, on one of its work queues. req, p and c are as for
 // Build. length is the value of --verify-for, or 0 for a default. It is how long the load lasts, counted from the end
 // of the outage if there is one. A backlog is cut down to the part that drains in that time.
-func NewCheck(answer *plan.Plan, req plan.Request, p *profile.Profile, c *Calibration, length time.Duration) (*plan.Check, error) {
+func NewCheck(answer *plan.Plan, req plan.Request, p *profile.Profile, c *workermodel.Calibration, length time.Duration) (*plan.Check, error) {
 	check, err := PrepareCheck(answer, req, p, length)
 	if err != nil {
 		return nil, err
 	}
-	forecast, err := Predict(check.Profile, c, plan.FinalEvents)
+	forecast, err := workermodel.Predict(check.Profile, c, model.FinalEvents)
 	if err != nil {
 		return nil, err
 	}
@@ -38,8 +40,8 @@ func NewCheck(answer *plan.Plan, req plan.Request, p *profile.Profile, c *Calibr
 	check.Compare = func(r *result.Result) (string, []plan.Comparison, error) {
 		rows := check.MeasuredRows(r)
 		for i, row := range rows {
-			rows[i].Predicted = plan.NumberAt(forecast.Result, row.Path)
-			rows[i].Unsure = forecast.uncertain[row.Path]
+			rows[i].Predicted = model.NumberAt(forecast.Result, row.Path)
+			rows[i].Unsure = forecast.Uncertain[row.Path]
 		}
 		return check.DescribeLoad() + scaleText(check, r), rows, nil
 	}
@@ -50,7 +52,7 @@ func NewCheck(answer *plan.Plan, req plan.Request, p *profile.Profile, c *Calibr
 // PrepareCheck is NewCheck without the prediction, which takes time. The check then knows its run, but cannot judge it.
 func PrepareCheck(answer *plan.Plan, req plan.Request, p *profile.Profile, length time.Duration) (*plan.Check, error) {
 	if !answer.Verifiable() {
-		return nil, fmt.Errorf("%w: there are no settings to verify", plan.ErrRequest)
+		return nil, fmt.Errorf("%w: there are no settings to verify", model.ErrRequest)
 	}
 	if answer.Asked.ConstantPeakSeconds > 0 { // as in readingsOf
 		req.MakePeakConstant()
@@ -58,7 +60,7 @@ func PrepareCheck(answer *plan.Plan, req plan.Request, p *profile.Profile, lengt
 	req.LimitAgeForPercentiles()
 
 	check := &plan.Check{Plan: answer, Request: req}
-	limitsOutageDrain := req.Within > 0 && req.Outage > 0
+	limitsOutageDrain := req.Within > 0 && req.Outage > 0 && workermodel.TrafficVaries(&req.Scenario)
 	if limitsOutageDrain && answer.Undecided != "" {
 		check.StaysUndecided = "the verification run does not judge --within, and " + answer.Undecided
 	}
@@ -82,25 +84,25 @@ func prepareRun(check *plan.Check, p *profile.Profile, length time.Duration) err
 
 // loadSets returns the --set arguments for the load, omitting keys that the user has set.
 func loadSets(check *plan.Check, planned *profile.Profile, length time.Duration) []string {
-	defaultLength := max(plan.CheckDuration, seconds(checkHandlerTimes*meanWorkTime(planned)))
-	classes := plannedLoad(&check.Request, &planned.Load, 1)
+	defaultLength := max(plan.CheckDuration, model.Seconds(checkHandlerTimes*workermodel.MeanWorkTime(planned)))
+	classes := workermodel.PlannedLoad(&check.Request.Scenario, &planned.Load, 1)
 	perQueue := 1 / float64(check.Plan.Asked.Stacks*check.Plan.Asked.Queues)
-	defaultLength = max(defaultLength, min(maxClassCheck, timeToSample(&check.Request, &classes, perQueue*check.Request.Rate, plan.MinCheckMessages)))
+	defaultLength = max(defaultLength, min(maxClassCheck, workermodel.TimeToSample(&check.Request.Scenario, &classes, perQueue*check.Request.Rate, plan.MinCheckMessages)))
 	load := check.SteadyLoad(planned, length, defaultLength)
-	if campaignSize(&classes) > 0 {
+	if workermodel.CampaignSize(&classes) > 0 {
 		check.FitCampaign(&load, cmp.Or(length, defaultLength))
-		classes = plannedLoad(&check.Request, &planned.Load, perQueue*check.BacklogShare)
+		classes = workermodel.PlannedLoad(&check.Request.Scenario, &planned.Load, perQueue*check.BacklogShare)
 	}
 
-	if activeClasses(&classes) < len(classes.Classes) { // classSets adds a backlog, which allows no warm-up
+	if workermodel.ActiveClasses(&classes) < len(classes.Classes) { // classSets adds a backlog, which allows no warm-up
 		load.Warmup = 0
 	}
 
 	switch outage := outageInRun(check); {
-	case trafficVaries(&check.Request):
+	case workermodel.TrafficVaries(&check.Request.Scenario):
 		replayHardestPart(check, planned, &load, length)
 	case check.Request.Outage > 0:
-		load.Fault = FaultItem(&check.Request, checkBeforeOutage, outage)
+		load.Fault = workermodel.FaultItem(&check.Request.Scenario, checkBeforeOutage, outage)
 		after := max(loadAfterOutage(check), timeToJudgeRecovery(check)) + defaultLength
 		load.Duration = (checkBeforeOutage + outage + cmp.Or(length, after)).Round(time.Second)
 	}
@@ -119,7 +121,7 @@ func classSets(load *profile.Load) (sets []string) {
 		if c.Share == 0 {
 			c.Backlog = max(1, c.Backlog)
 		}
-		sets = append(sets, fmt.Sprintf("load.classes.%d.share=%s", i, format.Exact(c.Share)), fmt.Sprintf("%s=%d", classBacklogKey(i), c.Backlog))
+		sets = append(sets, fmt.Sprintf("load.classes.%d.share=%s", i, format.Exact(c.Share)), fmt.Sprintf("%s=%d", workermodel.ClassBacklogKey(i), c.Backlog))
 	}
 	return sets
 }
@@ -128,9 +130,9 @@ func classSets(load *profile.Load) (sets []string) {
 // its predicted recovery.
 func loadAfterOutage(check *plan.Check) time.Duration {
 	const reserve = 1.3
-	after := plan.LoadAfterFactor * outageInRun(check)
+	after := model.LoadAfterFactor * outageInRun(check)
 	if drain := check.Plan.Simulated.DrainSeconds; drain != nil && check.TimeScale == 1 {
-		return min(after, seconds(*drain*reserve))
+		return min(after, model.Seconds(*drain*reserve))
 	}
 	return after
 }
@@ -141,36 +143,37 @@ func loadAfterOutage(check *plan.Check) time.Duration {
 func replayHardestPart(check *plan.Check, planned *profile.Profile, load *plan.Load, length time.Duration) {
 	scenario := check.Plan.Scenario
 	outageStart := scenario.OutageFromSeconds // nil without an outage
-	traffic := newPaddedTraffic(&check.Request, plan.WorkloadOf(&check.Request), planned, scenario.CapacityPerSecond)
-	hardestMoment := traffic.hardestMoments()[0]
+	traffic := workermodel.NewPaddedTraffic(&check.Request.Scenario, model.WorkloadOf(&check.Request.Scenario), planned, scenario.CapacityPerSecond)
+	hardestMoment := traffic.HardestMoments()[0]
 	if outageStart != nil {
 		hardestMoment = *outageStart // the plan has put the outage at the worst moment
 	}
 
-	from, to := traffic.periodAround(hardestMoment, load.Duration.Seconds())
+	from, to := traffic.PeriodAround(hardestMoment, load.Duration.Seconds())
 	if outageStart != nil {
-		startInRun := seconds(check.TimeScale * (*outageStart - from)).Round(time.Millisecond)
-		load.Fault = FaultItem(&check.Request, startInRun, outageInRun(check))
+		startInRun := model.Seconds(check.TimeScale * (*outageStart - from)).Round(time.Millisecond)
+		load.Fault = workermodel.FaultItem(&check.Request.Scenario, startInRun, outageInRun(check))
 		if length > 0 {
-			to = min(to, *outageStart+traffic.outage+length.Seconds()/check.TimeScale)
+			to = min(to, *outageStart+traffic.Outage+length.Seconds()/check.TimeScale)
 		}
 	}
 
-	load.Rate = traffic.workload.PeakRate / float64(check.Plan.Asked.Stacks*check.Plan.Asked.Queues)
-	load.Levels = traffic.Levels(from, to, traffic.workload.PeakRate)
+	load.Rate = traffic.Workload.PeakRate / float64(check.Plan.Asked.Stacks*check.Plan.Asked.Queues)
+	load.Levels = traffic.Levels(from, to, traffic.Workload.PeakRate)
 	load.Warmup = 0
-	load.Duration = seconds(check.TimeScale * (to - from)).Round(time.Millisecond)
+	load.Duration = model.Seconds(check.TimeScale * (to - from)).Round(time.Millisecond)
 	longestWait := *check.Plan.Simulated.OldestAgeMaxSeconds // the load's last message may wait this long
-	load.DrainTimeout += seconds(check.TimeScale * longestWait).Round(time.Second)
+	load.DrainTimeout += model.Seconds(check.TimeScale * longestWait).Round(time.Second)
 }
 
 // timeToJudgeRecovery returns the predicted recovery time of the run if an objective is about the
 // recovery, which only a load of that length decides. Otherwise it returns 0.
 func timeToJudgeRecovery(check *plan.Check) time.Duration {
-	if !slices.ContainsFunc(check.Request.SLOs, func(slo profile.Threshold) bool { return result.IsRecoveryPath(slo.Path) }) {
+	isAboutRecovery := func(slo profile.Threshold) bool { return result.IsRecoveryPath(slo.Path) }
+	if check.Request.Within == 0 && !slices.ContainsFunc(check.Request.SLOs, isAboutRecovery) {
 		return 0
 	}
-	return seconds(check.TimeScale * result.OrZero(check.Plan.Simulated.DrainSeconds))
+	return model.Seconds(check.TimeScale * result.OrZero(check.Plan.Simulated.DrainSeconds))
 }
 
 // Limits of a shortened verification run of the built-in workers.
@@ -188,7 +191,7 @@ const (
 // 1. It is the smallest that the limits above allow: an outage of 10 minutes allows 0.05, but a first retry delay of
 // 1 s raises that to 0.1. planned has the plan's settings.
 func chooseTimeScale(check *plan.Check, planned *profile.Profile) float64 {
-	req := &check.Request
+	req := &check.Request.Scenario
 	if !requestAllowsShortening(req) || !settingsAllowShortening(planned) {
 		return 1
 	}
@@ -201,8 +204,8 @@ func chooseTimeScale(check *plan.Check, planned *profile.Profile) float64 {
 	scale := minWorkerOutage.Seconds() / wait
 	if hasRetries := req.Outage > 0 || planned.WorstFail().Transient > 0; hasRetries {
 		// A call is not shortened, and a delay must stay much longer than one that fails.
-		failedCall := meanWorkTime(planned)
-		if atOnce := outageFault(req).Fail.Time; atOnce > 0 {
+		failedCall := workermodel.MeanWorkTime(planned)
+		if atOnce := workermodel.OutageFault(req).Fail.Time; atOnce > 0 {
 			failedCall = atOnce.Seconds()
 		}
 		minDelay := max(minWorkerDelay.Seconds(), plan.MinDelayAttempts*failedCall)
@@ -212,21 +215,21 @@ func chooseTimeScale(check *plan.Check, planned *profile.Profile) float64 {
 	if scale > maxCheckScale {
 		return 1
 	}
-	return plan.RoundedUp(scale)
+	return model.RoundedUp(scale)
 }
 
-func requestAllowsShortening(req *plan.Request) bool {
+func requestAllowsShortening(req *model.Scenario) bool {
 	switch {
 	case req.Backlog > 0: // the run drains only a part of it instead
 		return false
-	case holdsCalls(req): // a time scale does not shorten calls that are slow or hang
+	case workermodel.HoldsCalls(req): // a time scale does not shorten calls that are slow or hang
 		return false
 	case req.SetByUser("topology.time_scale"), req.SetByUser("load.duration"):
 		return false // shortening would change these keys
-	case slices.ContainsFunc(req.SLOs, func(t profile.Threshold) bool { return needsFullLength(t) && !plan.IsOfClass(t.Path) }):
+	case slices.ContainsFunc(req.SLOs, func(t profile.Threshold) bool { return workermodel.NeedsFullLength(t) && !model.IsOfClass(t.Path) }):
 		return false // only a full run can judge it; a class's figure is exempt, since the model converts that
 	default:
-		return req.Outage > 0 || trafficVaries(req) // a steady load has nothing to shorten
+		return req.Outage > 0 || workermodel.TrafficVaries(req) // a steady load has nothing to shorten
 	}
 }
 
@@ -236,23 +239,13 @@ func settingsAllowShortening(p *profile.Profile) bool {
 		return false
 	case p.Retry.Tokens.Ratio > 0, p.Topology.MaxLength > 0: // a shorter outage would not exhaust these limits
 		return false
-	case holdsRetriesUnacked(p), p.Workers.Poll.MaxInterval > 0: // nor would it reach these
+	case workermodel.HoldsRetriesUnacked(p), p.Workers.Poll.MaxInterval > 0: // nor would it reach these
 		return false
 	case p.Topology.Strategy == profile.StrategySleep: // a shorter sleep would not reach the consumer timeout
 		return false
 	default:
 		return len(p.Topology.Tiers) > 0 // a time scale applies to the retry tiers
 	}
-}
-
-// needsFullLength reports whether a shortened run cannot judge an objective, such as a percentile of the sojourn.
-func needsFullLength(slo profile.Threshold) bool {
-	return !plan.GrowsWithOutage(slo.Path) && !isScaleInvariant(slo.Path)
-}
-
-// isScaleInvariant reports whether a metric has the same value in a shortened run as at full length.
-func isScaleInvariant(path string) bool {
-	return strings.HasPrefix(path, "rates.") || strings.HasPrefix(path, "latency_seconds.confirm.") || path == "retry_storm.outcome"
 }
 
 // shorteningSets returns the --set arguments for check.TimeScale, and for the
@@ -294,7 +287,7 @@ func setsForUserScale(check *plan.Check, planned *profile.Profile) (sets []strin
 // run's topology.time_scale, whether the check or the user chose it. check.TimeScale is only the check's own part. If
 // the check shortens ten minutes to one, both are 0.1; if the user has set 0.1 instead, check.TimeScale is 1.
 func outageTimers(check *plan.Check, planned *profile.Profile, scale float64) (timers []profile.Timer) {
-	longestDelayInRun := seconds(check.TimeScale * planned.Topology.LongestDelay().Seconds())
+	longestDelayInRun := model.Seconds(check.TimeScale * planned.Topology.LongestDelay().Seconds())
 
 	// planMaxAge asks for a retry.max_age of the outage plus two delays, in production time. One that is long enough
 	// never expires. The tolerance keeps rounding from making it look too short.
@@ -319,7 +312,7 @@ func outageTimers(check *plan.Check, planned *profile.Profile, scale float64) (t
 
 // outageInRun returns the length of the outage in the run.
 func outageInRun(check *plan.Check) time.Duration {
-	return seconds(check.Request.Outage.Seconds() * check.TimeScale).Round(time.Millisecond)
+	return model.Seconds(check.Request.Outage.Seconds() * check.TimeScale).Round(time.Millisecond)
 }
 
 // scaleText returns a clause that says how the outage was shortened, or "" if it was not. It gives

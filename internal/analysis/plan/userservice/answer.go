@@ -6,10 +6,11 @@ import (
 	"slices"
 	"strconv"
 	"strings"
-	"time"
 
 	"spillway/internal/analysis/format"
 	"spillway/internal/analysis/plan"
+	"spillway/internal/model"
+	"spillway/internal/model/servicemodel"
 	"spillway/internal/profile"
 )
 
@@ -18,32 +19,29 @@ type Answer struct {
 	*plan.Plan
 
 	req              plan.Request
-	model            *Model
-	chosenPrediction Prediction // for the recommended settings, in an outage or in varying traffic
-	plannedCount     int        // the recommended service.count; 0 if there is none
-	extrapolated     bool       // no run had as many instances as plannedCount
-	countToMeasure   int        // a service.count whose run would improve the plan; 0 if there is none
-	loadTests        loadTests  // the runs at the requested rate, if it is constant and there is no outage
-	fewestToTry      int        // the count at which load tests start: the fewest with enough capacity, or the given one
-	doubt            string     // why the plan is undecided, unless it misses an objective
-	lastingDoubt     string     // like doubt, but a successful verification does not remove it
+	model            *servicemodel.Model
+	chosenPrediction servicemodel.Prediction // for the recommended settings, in an outage or in varying traffic
+	plannedCount     int                     // the recommended service.count; 0 if there is none
+	extrapolated     bool                    // no run had as many instances as plannedCount
+	countToMeasure   int                     // a service.count whose run would improve the plan; 0 if there is none
+	loadTests        loadTests               // the runs at the requested rate, if it is constant and there is no outage
+	fewestToTry      int                     // the count at which load tests start: the fewest with enough capacity, or the given one
+	doubt            string                  // why the plan is undecided, unless it misses an objective
+	lastingDoubt     string                  // like doubt, but a successful verification does not remove it
 }
-
-// maxInstances bounds the fleet that a plan considers.
-const maxInstances = 100_000
 
 // Build plans a service from its runs. For an outage at a constant rate, it plans the retry
 // settings of a service that has retry delays. In all other cases it plans service.count.
 //
 // If the runs show too little, the plan is undecided, and its MissingRunSets describe a further
 // run. The same holds for a miss that rests on a weak point: a part of the curve that a further run may raise.
-// Errors wrap plan.ErrRequest, ErrNoMetric or ErrNoRun.
-func Build(req plan.Request, p *profile.Profile, runs []plan.Run) (*Answer, error) {
+// Errors wrap model.ErrRequest, ErrNoMetric or ErrNoRun.
+func Build(req plan.Request, p *profile.Profile, runs []model.Run) (*Answer, error) {
 	if err := cmp.Or(CheckRequest(&req, p), checkQueues(runs)); err != nil {
 		return nil, err
 	}
 
-	m, err := Calibrate(&req, p, runs)
+	m, err := servicemodel.Calibrate(&req.Scenario, p, runs)
 	if err != nil {
 		return nil, err
 	}
@@ -53,7 +51,7 @@ func Build(req plan.Request, p *profile.Profile, runs []plan.Run) (*Answer, erro
 		return a, err
 	}
 
-	for _, weak := range m.weakPoints(givenCount(&req, p)) {
+	for _, weak := range weakPoints(m, givenCount(&req, p)) {
 		if weak.cannotChangeMiss(req) {
 			continue
 		}
@@ -70,10 +68,10 @@ func Build(req plan.Request, p *profile.Profile, runs []plan.Run) (*Answer, erro
 }
 
 // planWith plans from a model, without questioning its weak points.
-func planWith(req plan.Request, m *Model) (_ *Answer, err error) {
+func planWith(req plan.Request, m *servicemodel.Model) (_ *Answer, err error) {
 	a := newAnswer(req, m)
 	switch {
-	case req.HasTraffic() || m.outage.hasNoDelays():
+	case req.HasTraffic() || m.Outage.HasNoDelays():
 		err = a.planFleet()
 	case req.Outage > 0:
 		err = a.planRetries()
@@ -92,22 +90,22 @@ func planWith(req plan.Request, m *Model) (_ *Answer, err error) {
 	return a, nil
 }
 
-func newAnswer(req plan.Request, m *Model) *Answer {
+func newAnswer(req plan.Request, m *servicemodel.Model) *Answer {
 	a := &Answer{Plan: plan.New(req), req: req, model: m}
 	a.req.Arrivals = a.Asked.Arrivals
 	a.Asked.SizeBytes = 0 // the profile's message template determines the size
-	a.Instances = slices.Clone(m.curve.measured)
+	a.Instances = slices.Clone(m.Curve.Measured)
 
 	a.Certainty = plan.Certainty{
-		Margin:      m.curve.margin,
+		Margin:      m.Curve.Margin,
 		Reasons:     []string{},
-		Excluded:    append([]string{}, m.excluded...),
-		Hardware:    plan.HardwareOf(m.runs[0].Result),
-		Bottlenecks: plan.Bottlenecks(m.runs),
-		Ignored:     append([]string{}, m.unmeasured...),
+		Excluded:    append([]string{}, m.Excluded...),
+		Hardware:    model.HardwareOf(m.Runs[0].Result),
+		Bottlenecks: plan.Bottlenecks(m.Runs),
+		Ignored:     append([]string{}, m.Unmeasured...),
 	}
 
-	for _, t := range m.runs {
+	for _, t := range m.Runs {
 		a.Certainty.Calibration = append(a.Certainty.Calibration, t.Result.Run.ID)
 	}
 	return a
@@ -118,9 +116,9 @@ func (a *Answer) decideVerdict() {
 	a.Met = len(a.Settings) > 0 && len(a.Misses) == 0
 	a.addQueueDoubts()
 	a.addCapacityDoubts()
-	a.Certainty.NoteMachine(a.model.runs)
+	a.Certainty.NoteMachine(a.model.Runs)
 
-	if a.model.runs[0].Profile.Topology.MemoryLimit > 0 {
+	if a.model.Runs[0].Profile.Topology.MemoryLimit > 0 {
 		a.Certainty.AddCaveat("the plan does not model topology.memory_limit")
 	}
 	a.Certainty.SetLevel()
@@ -159,21 +157,21 @@ func (a *Answer) addSetting(path, value, reason string) {
 
 func (a *Answer) recommendCount(n int, reason string) {
 	a.plannedCount = n
-	a.addSetting(countKey, strconv.Itoa(n), reason)
+	a.addSetting(model.InstancesKey, strconv.Itoa(n), reason)
 }
 
 // noteExtrapolation makes the plan undecided because it needs more throughput than any run reached.
 // If no run had n instances, it also records what the plan assumes about them.
 func (a *Answer) noteExtrapolation(n int) {
-	curve := &a.model.curve
-	a.doubt = curve.untestedReason()
-	a.extrapolated = curve.isUntested(n)
+	curve := &a.model.Curve
+	a.doubt = untestedReason(curve)
+	a.extrapolated = curve.IsUntested(n)
 	switch {
 	case !a.extrapolated: // there is nothing to assume
-	case curve.ranOutOfCPU():
-		a.Assumption = fmt.Sprintf("each has CPUs of its own and handles %s, and the servers keep up", format.Rate(curve.busiestInstanceRate(n)))
+	case curve.RanOutOfCPU():
+		a.Assumption = fmt.Sprintf("each has CPUs of its own and handles %s, and the servers keep up", format.Rate(curve.BusiestInstanceRate(n)))
 	default:
-		a.Assumption = fmt.Sprintf("each beyond the %d that ran adds %s", curve.largestRow().Count, format.Rate(curve.extrapolatedGain()))
+		a.Assumption = fmt.Sprintf("each beyond the %d that ran adds %s", curve.LargestRow().Count, format.Rate(curve.ExtrapolatedGain()))
 	}
 }
 
@@ -181,11 +179,11 @@ func (a *Answer) noteExtrapolation(n int) {
 func (a *Answer) addCapacityDoubts() {
 	// With message keys, one Kafka partition may get more than its share, and fall behind below the total capacity.
 	// A load test that passed rules that out. So does a rate that was measured at the slowest partition.
-	mayHaveHotPartition := a.model.hasPartitions() && a.model.profile.Message.Key != "" && a.loadTests.passing() == nil
-	for _, row := range a.model.curve.rows {
-		run := runOf(a.model.runs, row)
-		switch subject := "the run of " + plan.InstancesText(row.Count); {
-		case run.Level.Change <= -plan.MinMargin:
+	mayHaveHotPartition := a.model.HasPartitions() && a.model.Profile.Message.Key != "" && a.loadTests.passing() == nil
+	for _, row := range a.model.Curve.Rows {
+		run := servicemodel.RunOf(a.model.Runs, row)
+		switch subject := "the run of " + model.InstancesText(row.Count); {
+		case run.Level.Change <= -model.MinMargin:
 			a.doubtFallingRate(subject + " did not reach a level rate, and was still getting slower at " + format.Rate(run.Rate))
 		case mayHaveHotPartition && !run.FollowsSlowest:
 			a.doubt = cmp.Or(a.doubt, subject+" does not show whether message.key makes one partition fall behind first")
@@ -199,7 +197,7 @@ func (a *Answer) addCapacityDoubts() {
 func (a *Answer) doubtFallingRate(why string) {
 	const speed = 0.1
 	if a.Met && a.req.Backlog == 0 {
-		holds, err := allMeet(a.model, &a.req, []Scenario{a.chosenPrediction.Scenario.withSpeed(speed)})
+		holds, err := servicemodel.AllMeet(a.model, &a.req.Scenario, []servicemodel.Episode{a.chosenPrediction.Episode.WithSpeed(speed)})
 		if holds && err == nil {
 			a.Certainty.AddCaveat("%s, but %s of the capacity is enough", why, format.Percent(speed))
 			return
@@ -210,14 +208,14 @@ func (a *Answer) doubtFallingRate(why string) {
 
 // addCapacityCaveats adds a caveat for each reason why the curve may be off at the planned count.
 func (a *Answer) addCapacityCaveats() {
-	if slices.ContainsFunc(a.model.curve.rows, func(r plan.InstanceRow) bool { return !r.Saturated }) {
+	if slices.ContainsFunc(a.model.Curve.Rows, func(r model.InstanceRow) bool { return !r.Saturated }) {
 		a.Certainty.AddCaveat("not every count was saturated, so fewer instances may be enough")
 	}
-	hasRun := slices.ContainsFunc(a.Instances, func(r plan.InstanceRow) bool { return r.Count == a.plannedCount })
-	if a.plannedCount > 0 && !hasRun && !a.model.curve.isUntested(a.plannedCount) {
-		a.Certainty.AddCaveat("the capacity of %s is interpolated", plan.InstancesText(a.plannedCount))
+	hasRun := slices.ContainsFunc(a.Instances, func(r model.InstanceRow) bool { return r.Count == a.plannedCount })
+	if a.plannedCount > 0 && !hasRun && !a.model.Curve.IsUntested(a.plannedCount) {
+		a.Certainty.AddCaveat("the capacity of %s is interpolated", model.InstancesText(a.plannedCount))
 	}
-	for _, row := range a.model.curve.outliers {
+	for _, row := range a.model.Curve.Outliers {
 		a.Certainty.AddCaveat("%s, so fewer instances may be enough", outlierText(row))
 	}
 }
@@ -225,17 +223,39 @@ func (a *Answer) addCapacityCaveats() {
 // addRetryCaveats states what the model assumes about failed attempts.
 func (a *Answer) addRetryCaveats() {
 	m := a.model
-	r := &m.retries
-	allowsUnseenRetries := r.current.Attempts > r.maxRetriesSeen+1
-	if r.hasDelaysFromRuns() && allowsUnseenRetries {
-		a.Certainty.AddCaveat("no message had more than %d retries in a run, so later ones are taken to have the same delay", r.maxRetriesSeen)
+	r := &m.Retries
+	allowsUnseenRetries := r.Current.Attempts > r.MaxRetriesSeen+1
+	if r.HasDelaysFromRuns() && allowsUnseenRetries {
+		a.Certainty.AddCaveat("no message had more than %d retries in a run, so later ones are taken to have the same delay", r.MaxRetriesSeen)
 	}
-	if !m.attempts.failShareKnown && m.profile.Broker == profile.BrokerRabbitMQ {
+	if !m.Attempts.FailShareKnown && m.Profile.Broker == profile.BrokerRabbitMQ {
 		a.Certainty.AddCaveat("every run had a fault, so it is unknown how often attempts fail without one; the plan assumes never")
 	}
-	if m.attempts.failShareIsMeasured {
-		a.Notes = append(a.Notes, format.Share(m.attempts.failShare)+" of the attempts failed in the runs without faults, which the plan assumes")
+	if m.Attempts.FailShareIsMeasured {
+		a.Notes = append(a.Notes, format.Share(m.Attempts.FailShare)+" of the attempts failed in the runs without faults, which the plan assumes")
 	}
 }
 
-func seconds(x float64) time.Duration { return time.Duration(x * float64(time.Second)) }
+// setPrediction makes a range the plan's prediction. The plan is missed if the whole range misses an
+// objective, and undecided if only a part does, or if it reaches a limit that is not simulated.
+func (a *Answer) setPrediction(r *servicemodel.Range) {
+	v := servicemodel.JudgeRange(&a.req.Scenario, r)
+	a.chosenPrediction = r.Median
+	a.Simulated = r.Median.Figures
+	a.Least = r.Least.Figures
+	a.Greatest = r.Greatest.Figures
+	a.Objectives = v.Outcomes
+	a.Misses = append(a.Misses, plan.MissTexts(v.Misses)...)
+
+	if limit := r.Greatest.UnsimulatedLimit; limit != "" {
+		a.addLastingDoubt(limit + ", which the plan does not simulate; raise that limit")
+	}
+	if len(v.MarginMisses) > 0 {
+		cause := "luck"
+		if r.Median.Episode.AgeMargin > 0 {
+			cause = "bursts within a second"
+		}
+		a.addLastingDoubt("it depends on " + cause + " and on the speed of the instances; at the bad end of the range, " +
+			format.Clauses(plan.MissTexts(v.MarginMisses)...))
+	}
+}

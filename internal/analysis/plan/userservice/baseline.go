@@ -4,6 +4,8 @@ import (
 	"slices"
 
 	"spillway/internal/analysis/plan"
+	"spillway/internal/model"
+	"spillway/internal/model/servicemodel"
 	"spillway/internal/result"
 )
 
@@ -18,25 +20,25 @@ func (a *Answer) addBaseline() (err error) {
 	b := &plan.Baseline{RetryRow: plan.RetryRow{Name: "current", Instances: n}}
 	a.Before = b
 
-	curve := &a.model.curve
-	changesService := slices.ContainsFunc(a.Given, func(s plan.Setting) bool { return s.Path != countKey && a.Changes(s) })
-	if changesService || len(a.MissingRunSets) > 0 || curve.isUntested(n) {
+	curve := &a.model.Curve
+	changesService := slices.ContainsFunc(a.Given, func(s plan.Setting) bool { return s.Path != model.InstancesKey && a.Changes(s) })
+	if changesService || len(a.MissingRunSets) > 0 || curve.IsUntested(n) {
 		return nil
 	}
 
-	w := &workload{plan.WorkloadOf(&a.req), &a.req}
-	keepsUp := curve.capacityOf(n) > w.RateAfter
-	b.FallsBehind = !keepsUp && curve.anySaturated()
+	w := servicemodel.WorkloadOf(&a.req.Scenario)
+	keepsUp := curve.CapacityOf(n) > w.RateAfter
+	b.FallsBehind = !keepsUp && curve.AnySaturated()
 
 	switch {
 	case len(a.Retries) > 0 && n == a.Retries[0].Instances:
 		b.RetryRow = a.Retries[0]
 	case len(a.Retries) > 0:
-		b.RetryRow, _, err = a.predictCurrentRetries(n)
+		b.RetryRow, _, err = predictCurrentRetries(retryQuestion(a.model, &a.req), n)
 	case a.Fleet != nil:
 		err = a.addFleetBaseline(w, keepsUp)
 	case keepsUp:
-		b.Simulated = predictSteady(a.model, &a.req, n, 1).Figures
+		b.Simulated = servicemodel.PredictSteady(a.model, &a.req.Scenario, n, 1).Figures
 		if tests := a.loadTests.withCount(n); len(tests) > 0 {
 			b.Objectives = result.Evaluate(a.req.SLOs, tests[len(tests)-1].Result)
 		}
@@ -46,7 +48,7 @@ func (a *Answer) addBaseline() (err error) {
 }
 
 // addFleetBaseline predicts the figures of the baseline at its own worst moment, and its timeline at that of the plan.
-func (a *Answer) addFleetBaseline(w *workload, keepsUp bool) error {
+func (a *Answer) addFleetBaseline(w *servicemodel.Workload, keepsUp bool) error {
 	m := a.model
 	b := a.Before
 	moments := a.Fleet.Timeline
@@ -58,17 +60,17 @@ func (a *Answer) addFleetBaseline(w *workload, keepsUp bool) error {
 		return nil
 	}
 
-	charted := a.chosenPrediction.Scenario
+	charted := a.chosenPrediction.Episode
 	charted.Instances = b.Instances
-	charted.Capacity = m.curve.capacityOf(b.Instances)
-	predicted, err := Predict(m, charted)
+	charted.Capacity = m.Curve.CapacityOf(b.Instances)
+	predicted, err := servicemodel.Predict(m, charted)
 	if err != nil {
 		return err
 	}
 	b.Timeline = timelineOf(&predicted, moments[1].Seconds)
 
 	if keepsUp {
-		predicted, err = predictWorst(m, &a.req, w.usualScenarios(m, charted.Capacity, a.req.Outage.Seconds()))
+		predicted, err = servicemodel.PredictWorst(m, &a.req.Scenario, w.UsualEpisodes(m, charted.Capacity, a.req.Outage.Seconds()))
 		b.Simulated = predicted.Figures
 	}
 	return err

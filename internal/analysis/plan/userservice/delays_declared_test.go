@@ -7,6 +7,7 @@ import (
 
 	"spillway/internal/analysis/plan"
 	"spillway/internal/analysis/plan/userservice"
+	"spillway/internal/model"
 	"spillway/internal/report/plantest"
 	"spillway/internal/result"
 )
@@ -14,7 +15,7 @@ import (
 func TestDeclaredDelay_isKnown(t *testing.T) {
 	t.Parallel()
 	// Each run has the queues of shortOutage, and the given retries.
-	outageRun := func(incomplete string, retries ...result.ServiceRetry) plan.Run {
+	outageRun := func(incomplete string, retries ...result.ServiceRetry) model.Run {
 		r := shortOutage(t)
 		r.Result.Service.Attempts.Retries = retries
 		r.Result.Service.Shortened = &result.ShortenedDelays{Incomplete: incomplete, Queues: []result.ShortenedQueue{
@@ -27,12 +28,12 @@ func TestDeclaredDelay_isKnown(t *testing.T) {
 	}
 	expiring := outageRun("", waited(3), waited(6.1))
 	expiring.Result.Service.Publishes = []result.ServicePublishes{{Expiring: true}}
-	unshortened := withRetryQueues([]plan.Run{saturated(t)}, retryQueue("wait", 2*time.Second, 0))[0]
+	unshortened := withRetryQueues([]model.Run{saturated(t)}, retryQueue("wait", 2*time.Second, 0))[0]
 	unshortened.Result.Run.ID = "unshortened"
 	unshortened.Result.Service.Consumers[0].Acked = 10_000 // so that few attempts fail
 	unshortened.Result.Service.Attempts.Retries = []result.ServiceRetry{waited(9)}
 	for name, row := range map[string]struct {
-		run  plan.Run
+		run  model.Run
 		want []float64
 	}{
 		"behind a backlog":           {outageRun("", waited(3), waited(6.1), waited(9)), []float64{10, 60}},
@@ -66,7 +67,7 @@ func TestOutageProbe_keepsADeclaredDelayLongEnough(t *testing.T) {
 		2 * time.Second:        "topology.time_scale=0.13",
 		200 * time.Millisecond: "topology.time_scale=1",
 	} {
-		runs := withRetryQueues([]plan.Run{saturated(t)}, retryQueue("wait", ttl, 0))
+		runs := withRetryQueues([]model.Run{saturated(t)}, retryQueue("wait", ttl, 0))
 		made := planOutage(t, plan.Request{Rate: 20, Outage: 5 * time.Minute}, runs...)
 		if !slices.Contains(made.MissingRunSets, want) {
 			t.Errorf("with a TTL of %v, it asks for %q", ttl, made.MissingRunSets)

@@ -7,6 +7,8 @@ import (
 
 	"spillway/internal/analysis/format"
 	"spillway/internal/analysis/plan"
+	"spillway/internal/model"
+	"spillway/internal/model/servicemodel"
 	"spillway/internal/profile"
 	"spillway/internal/result"
 )
@@ -14,9 +16,9 @@ import (
 // databaseConnections returns the database connections that n instances open, assuming that each
 // opens as many as the highest number per instance in any run. It returns nil if no run counted
 // them.
-func (m *Model) databaseConnections(n int) *int {
+func databaseConnections(m *servicemodel.Model, n int) *int {
 	perInstance := 0.0
-	for _, t := range m.runs {
+	for _, t := range m.Runs {
 		if u := t.Result.Utilization; u != nil && u.DatabaseConnections != nil {
 			perInstance = max(perInstance, math.Ceil(*u.DatabaseConnections/float64(t.Profile.Service.Count)))
 		}
@@ -30,11 +32,11 @@ func (m *Model) databaseConnections(n int) *int {
 // addDemand adds the load that n instances put on the broker and the database at a rate. The plan
 // is missed if they open more connections than the user's limit.
 func (a *Answer) addDemand(n int, rate float64) {
-	fastest := a.model.fastestRun().Result
+	fastest := a.model.FastestRun().Result
 	demand := &plan.Demand{
 		PerMessage: usageOf(fastest, 1),
 		AtPeak:     usageOf(fastest, rate),
-		AtCapacity: usageOf(fastest, a.model.curve.capacityOf(n)),
+		AtCapacity: usageOf(fastest, a.model.Curve.CapacityOf(n)),
 	}
 
 	if limit, err := strconv.Atoi(fastest.Environment.Postgres.Settings["max_connections"]); err == nil {
@@ -47,14 +49,14 @@ func (a *Answer) addDemand(n int, rate float64) {
 	}
 
 	a.Demand = demand
-	a.Connections = a.model.databaseConnections(n)
+	a.Connections = databaseConnections(a.model, n)
 	switch {
-	case a.Connections == nil && demand.LimitIsGiven && a.model.profile.Service.UsesDatabase():
+	case a.Connections == nil && demand.LimitIsGiven && a.model.Profile.Service.UsesDatabase():
 		a.doubt = "no run counted the service's database connections, which takes a run of this release"
 	case a.Connections == nil || demand.ConnectionLimit == nil || *a.Connections <= *demand.ConnectionLimit: // no known excess
 	case demand.LimitIsGiven:
 		a.Misses = append(a.Misses, fmt.Sprintf("%s open %s database connections, and the limit is %s; use a pooler or smaller pools, and plan again",
-			plan.InstancesText(n), format.Count(*a.Connections), format.Count(*demand.ConnectionLimit)))
+			model.InstancesText(n), format.Count(*a.Connections), format.Count(*demand.ConnectionLimit)))
 	default:
 		a.Certainty.AddCaveat("%s database connections exceed the test server's %s; give yours with --max-connections",
 			format.Count(*a.Connections), format.Count(*demand.ConnectionLimit))
@@ -62,12 +64,12 @@ func (a *Answer) addDemand(n int, rate float64) {
 }
 
 // addDiskDemand adds the disk space that varying traffic takes on the servers.
-func (m *Model) addDiskDemand(demand *plan.Demand, p *Prediction) {
-	r := m.fastestRun().Result
-	if s := r.Service; s != nil && s.Path != nil && m.profile.Broker == profile.BrokerRabbitMQ {
-		demand.BrokerDiskBytes = result.Number(*p.BacklogMessages*float64(s.Path.BodyBytes+plan.MessageOverheadBytes) + plan.BrokerLogBytes)
+func addDiskDemand(m *servicemodel.Model, demand *plan.Demand, p *servicemodel.Prediction) {
+	r := m.FastestRun().Result
+	if s := r.Service; s != nil && s.Path != nil && m.Profile.Broker == profile.BrokerRabbitMQ {
+		demand.BrokerDiskBytes = result.Number(*p.BacklogMessages*float64(s.Path.BodyBytes+model.MessageOverheadBytes) + model.BrokerLogBytes)
 	}
-	demand.WALBytes = usageOf(r, p.Scenario.Traffic.Before(p.Scenario.Until)).WALBytes
+	demand.WALBytes = usageOf(r, p.Episode.Traffic.Before(p.Episode.Until)).WALBytes
 }
 
 // usageOf returns a run's broker and database usage per message, multiplied by a number or a rate of messages.

@@ -7,7 +7,8 @@ import (
 	"time"
 
 	"spillway/internal/analysis/format"
-	"spillway/internal/analysis/plan"
+	"spillway/internal/model"
+	"spillway/internal/model/servicemodel"
 	"spillway/internal/profile"
 	"spillway/internal/result"
 )
@@ -19,36 +20,36 @@ import (
 func (a *Answer) addQueueDoubts() {
 	m := a.model
 	queuesMayGrow := a.req.Outage != 0 || a.req.HasTraffic() || a.req.Backlog != 0
-	if m.profile.Broker != profile.BrokerRabbitMQ || !queuesMayGrow {
+	if m.Profile.Broker != profile.BrokerRabbitMQ || !queuesMayGrow {
 		return
 	}
 
-	hasRetries := a.req.Outage > 0 || m.attempts.failShare > 0
+	hasRetries := a.req.Outage > 0 || m.Attempts.FailShare > 0
 	keepsDelays := a.Fleet != nil // a plan of retry settings replaces delays that block each other
-	if delays := m.retries.current.Delays; keepsDelays && m.queues.blocksDelays(delays) && hasRetries {
+	if delays := m.Retries.Current.Delays; keepsDelays && m.Queues.BlocksDelays(delays) && hasRetries {
 		a.addLastingDoubt(blockedDelaysText(delays) + "; use one delay, or a queue for each")
 	}
-	if !m.queues.limitsKnown {
+	if !m.Queues.LimitsKnown {
 		a.Certainty.AddCaveat("no run recorded the work queue's TTL, length and delivery limit")
 	}
-	if m.queues.limits.consumerTimeout == 0 && a.req.Outage >= result.DefaultConsumerTimeout {
+	if m.Queues.Limits.ConsumerTimeout == 0 && a.req.Outage >= result.DefaultConsumerTimeout {
 		a.Certainty.AddCaveat("the work queue has no consumer timeout, but would have one before RabbitMQ 4.3")
 	}
 
-	for _, t := range m.runs {
+	for _, t := range m.Runs {
 		a.addWarningsOf(t.Run)
 	}
 }
 
 func blockedDelaysText(delays []time.Duration) string {
-	return "the delays of " + plan.DelayNames(delays) + " wait in one queue, where a long one holds back the shorter ones"
+	return "the delays of " + model.DelayNames(delays) + " wait in one queue, where a long one holds back the shorter ones"
 }
 
 // addWarningsOf adds a run's warnings about timers and the delivery limit to a plan with an outage.
 // A warning about the delivery limit is only a caveat. One about a timer, such as a TTL, says that the run shortened
 // its outage but not that timer, which may fire in production. That makes the plan undecided, unless the warning is
 // about a longer outage than the requested one, and the plan can check the queue's limits itself.
-func (a *Answer) addWarningsOf(r plan.Run) {
+func (a *Answer) addWarningsOf(r model.Run) {
 	scale, _ := r.Result.TimeScale()
 	for _, f := range r.Result.Findings {
 		concernsOutage := f.Code == result.CodeUnscaledTimer || f.Code == result.CodeDeliveryLimit
@@ -57,8 +58,8 @@ func (a *Answer) addWarningsOf(r plan.Run) {
 		}
 
 		warning := fmt.Sprintf("run %s warns: %s", r.Result.Run.ID, f.Headline())
-		wasLonger := outageOf(r) != "" && r.Profile.Faults[0].For.Seconds()/scale > (1+plan.MinMargin)*a.req.Outage.Seconds()
-		mayNotApply := wasLonger && a.model.queues.limitsKnown
+		wasLonger := servicemodel.OutageOf(r) != "" && r.Profile.Faults[0].For.Seconds()/scale > (1+model.MinMargin)*a.req.Outage.Seconds()
+		mayNotApply := wasLonger && a.model.Queues.LimitsKnown
 		if f.Code == result.CodeDeliveryLimit || mayNotApply {
 			a.Certainty.AddCaveat("%s", warning)
 		} else {
@@ -72,45 +73,21 @@ func (a *Answer) addWarningsOf(r plan.Run) {
 // delivery limit.
 func (a *Answer) assessHeldDeliveries() {
 	m := a.model
-	limits := m.queues.limits
-	requeues := m.outage.mostRequeues()
+	limits := m.Queues.Limits
+	requeues := m.Outage.MostRequeues()
 	switch outage := a.req.Outage.Seconds(); {
-	case outage < m.longestHeldOutage(): // neither limit is reached
+	case outage < m.LongestHeldOutage(): // neither limit is reached
 	case requeues == 0:
 		a.addLastingDoubt(fmt.Sprintf("the service holds its deliveries in an outage, and no run shows what it does when the broker takes them back after %s; "+
-			"raise the queue's x-consumer-timeout", format.RoundDuration(limits.consumerTimeout)))
+			"raise the queue's x-consumer-timeout", format.RoundDuration(limits.ConsumerTimeout)))
 	default:
 		why := fmt.Sprintf("the service would requeue a message about %s times in the outage, and the work queue gives it up at its delivery limit of %s",
-			format.Count(math.Round(float64(requeues)*outage/m.outage.runSeconds)), format.Count(limits.deliveries))
-		if countsEveryRequeue(m.outage.run.Result) {
+			format.Count(math.Round(float64(requeues)*outage/m.Outage.RunSeconds)), format.Count(limits.Deliveries))
+		if countsEveryRequeue(m.Outage.Run.Result) {
 			a.Misses = append(a.Misses, why)
 		} else {
 			a.addLastingDoubt(why + " if the broker counts its requeues; run a longer outage, or raise x-delivery-limit")
 		}
-	}
-}
-
-// mostRequeues returns the most times that one message came back in the measured outage. With none, the service has
-// held its deliveries unacked.
-func (o *outageModel) mostRequeues() int64 { return int64(len(attemptsOf(*o.run).Retries)) }
-
-// longestHeldOutage returns how many seconds an outage may last before held deliveries reach the consumer timeout, or
-// requeued ones exceed the delivery limit. It is infinite if no such limit applies, or if a run went beyond the limit
-// and so shows what happens there.
-func (m *Model) longestHeldOutage() float64 {
-	if m.outage.run == nil || m.outage.behaviour != keepsOrder {
-		return math.Inf(1)
-	}
-
-	limits := m.queues.limits
-	switch requeues := m.outage.mostRequeues(); {
-	case requeues == 0 && m.outage.runSeconds < limits.consumerTimeout:
-		return limits.consumerTimeout
-	case requeues > 0 && requeues <= limits.deliveries:
-		// At 10 requeues in 20 s, the 21st exceeds a limit of 20 after 42 s.
-		return m.outage.runSeconds * float64(limits.deliveries+1) / float64(requeues)
-	default:
-		return math.Inf(1)
 	}
 }
 

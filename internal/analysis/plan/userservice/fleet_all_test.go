@@ -14,6 +14,7 @@ import (
 
 	"spillway/internal/analysis/plan"
 	"spillway/internal/analysis/plan/userservice"
+	"spillway/internal/model"
 	"spillway/internal/report/plandoc"
 	"spillway/internal/report/plantest"
 	"spillway/internal/result"
@@ -22,21 +23,21 @@ import (
 
 func TestFleet_verdicts(t *testing.T) {
 	t.Parallel()
-	usual := func(outage ...plan.Run) []plan.Run {
-		return append([]plan.Run{fleetRun(t, 1, 100), fleetRun(t, 8, 800)}, outage...)
+	usual := func(outage ...model.Run) []model.Run {
+		return append([]model.Run{fleetRun(t, 1, 100), fleetRun(t, 8, 800)}, outage...)
 	}
-	with := func(r plan.Run, change func(*result.Result)) plan.Run {
+	with := func(r model.Run, change func(*result.Result)) model.Run {
 		change(r.Result)
 		return r
 	}
-	locked := func(count int, handled float64) plan.Run {
+	locked := func(count int, handled float64) model.Run {
 		return waitingFor(fleetRun(t, count, handled), result.BottleneckLock, "Lock", "advisory")
 	}
 	republished := with(blocked(t, 21), func(r *result.Result) { r.Service.Attempts.Retries = []result.ServiceRetry{{Messages: 100}} })
-	recorded := plan.RecordedTraffic([]time.Duration{0, time.Minute, 61 * time.Second, 62 * time.Second, 119 * time.Second}, 100)
+	recorded := model.RecordedTraffic([]time.Duration{0, time.Minute, 61 * time.Second, 62 * time.Second, 119 * time.Second}, 100)
 	for name, row := range map[string]struct {
 		change func(*plan.Request)
-		runs   []plan.Run
+		runs   []model.Run
 		says   []string
 	}{
 		"a fleet between the runs": {nil, usual(blocked(t, 20)), []string{"MET", "MET  6 instances are enough: ", "6 instances with the outage (interpolated)", "the longest outage in a run was 20 s"}},
@@ -46,7 +47,7 @@ func TestFleet_verdicts(t *testing.T) {
 		"waits that grow": {nil, usual(with(blocked(t, 21), func(r *result.Result) {
 			r.Service.Attempts.Retries = []result.ServiceRetry{{MinHeldSeconds: 1}, {MinHeldSeconds: 2}, {MinHeldSeconds: 4}, {MinHeldSeconds: 8}}
 		})), []string{"UNDECIDED", "backs off in its own process"}},
-		"instances that clash": {nil, []plan.Run{fleetRun(t, 1, 100), with(fleetRun(t, 2, 90), func(r *result.Result) { r.Service.Exits = []result.ServiceExit{{Status: new(1)}} })},
+		"instances that clash": {nil, []model.Run{fleetRun(t, 1, 100), with(fleetRun(t, 2, 90), func(r *result.Result) { r.Service.Exits = []result.ServiceExit{{Status: new(1)}} })},
 			[]string{"UNDECIDED", "Excluded at-2: an instance crashed"}},
 		"retries at the end of the queue": {nil, usual(republished), []string{"UNDECIDED", "11 instances may", "publishes its messages again at once"}},
 		"a day":                           {func(r *plan.Request) { r.Peak, r.PeakFor, r.Outage, r.Day = 0, 0, 0, []float64{1, 6, 2} }, usual(), []string{"MET", "MET  7 instances are enough: ", "a day of up to 600 msg/s"}},
@@ -63,18 +64,18 @@ func TestFleet_verdicts(t *testing.T) {
 			[]string{"UNDECIDED", "whether the service gives up"}},
 		"its delays are unknown": {nil, usual(with(blocked(t, 40), func(r *result.Result) { r.Messages.Queues = []result.QueueAtEnd{{Role: result.RoleRetry}} })),
 			[]string{"UNDECIDED", "do not show the service's retry delays"}},
-		"too few attempts":      {func(r *plan.Request) { r.StatedRetries = []string{"topology.tiers=[1m]", "retry.attempts=5"} }, usual(), []string{"MISSED", "more instances do not help", "are parked"}},
+		"too few attempts":      {func(r *plan.Request) { r.StatedRetries = []string{"topology.tiers=[1m]", "retry.attempts=5"} }, usual(), []string{"MISSED", "more instances do not help", "the outage parks"}},
 		"a long delay":          {func(r *plan.Request) { r.StatedRetries = []string{"topology.tiers=[5m, 30m]", "retry.attempts=5"} }, usual(), []string{"MISSED", "expected 35 min"}},
-		"a lock":                {nil, []plan.Run{locked(1, 300), locked(2, 300), blocked(t, 20)}, []string{"MISSED", "would share the same limit"}},
-		"a lock above the peak": {nil, []plan.Run{locked(1, 700), blocked(t, 20)}, []string{"MET", "MET  1 instance is enough: "}},
-		"other programs that take its CPUs": {nil, []plan.Run{fleetRun(t, 1, 100), with(fleetRun(t, 2, 112), func(r *result.Result) {
+		"a lock":                {nil, []model.Run{locked(1, 300), locked(2, 300), blocked(t, 20)}, []string{"MISSED", "would share the same limit"}},
+		"a lock above the peak": {nil, []model.Run{locked(1, 700), blocked(t, 20)}, []string{"MET", "MET  1 instance is enough: "}},
+		"other programs that take its CPUs": {nil, []model.Run{fleetRun(t, 1, 100), with(fleetRun(t, 2, 112), func(r *result.Result) {
 			r.Process.OthersShareOfMachine = new(0.6)
 			r.Service.CPUCores = new(0.5)
 		}), blocked(t, 20)},
 			[]string{"UNDECIDED", "6 instances may", "and the servers keep up", "this machine's CPUs limited the run of 2 instances"}},
-		"a repetition with CPUs to spare": {nil, []plan.Run{fleetRun(t, 1, 100), with(fleetRun(t, 2, 105), func(r *result.Result) { r.Process.OthersShareOfMachine = new(0.9) }),
+		"a repetition with CPUs to spare": {nil, []model.Run{fleetRun(t, 1, 100), with(fleetRun(t, 2, 105), func(r *result.Result) { r.Process.OthersShareOfMachine = new(0.9) }),
 			again(fleetRun(t, 2, 104)), blocked(t, 20)}, []string{"MISSED", "more instances do not help"}},
-		"a machine without more CPUs": {nil, []plan.Run{fleetRun(t, 1, 100), with(fleetRun(t, 2, 105), func(r *result.Result) { r.Service.CPUCores = new(7.0) }), blocked(t, 20)},
+		"a machine without more CPUs": {nil, []model.Run{fleetRun(t, 1, 100), with(fleetRun(t, 2, 105), func(r *result.Result) { r.Service.CPUCores = new(7.0) }), blocked(t, 20)},
 			[]string{"UNDECIDED", "6 instances may", " to 6, one per", "if each has CPUs of its own"}},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -90,13 +91,13 @@ func TestFleet_verdicts(t *testing.T) {
 func TestFleet_easierQuestionNeedsNoMoreInstances(t *testing.T) {
 	t.Parallel()
 	rng := rand.New(rand.NewPCG(7, 7))
-	runs := []plan.Run{fleetRun(t, 1, 20), fleetRun(t, 2, 40), blocked(t, 20)}
+	runs := []model.Run{fleetRun(t, 1, 20), fleetRun(t, 2, 40), blocked(t, 20)}
 	for range 3 {
 		hard := blackFriday(t, func(r *plan.Request) {
 			r.Peak, r.PeakFor, r.Outage = 200+2000*rng.Float64(), time.Duration(1+rng.IntN(200))*time.Minute, time.Duration(5+rng.IntN(9))*time.Minute
 		})
 		easy := hard
-		easy.Peak, easy.Outage, easy.SLOs = 0.9*hard.Peak, hard.Outage-time.Minute, plantest.SLO(t, plan.OldestPath+"<17m")
+		easy.Peak, easy.Outage, easy.SLOs = 0.9*hard.Peak, hard.Outage-time.Minute, plantest.SLO(t, model.OldestPath+"<17m")
 		a, b := planFleet(t, hard, runs...).Fleet, planFleet(t, easy, runs...).Fleet
 		if b.Size().Instances > a.Size().Instances || a.Sizes[0].Instances > a.Sizes[1].Instances || a.Scaler.OldestSeconds >= 900 {
 			t.Errorf("%+v needs %+v with %+v, and an easier question %+v", hard, a.Sizes, a.Scaler, b.Sizes)
@@ -107,7 +108,7 @@ func TestFleet_easierQuestionNeedsNoMoreInstances(t *testing.T) {
 func TestNextProbe_measuresWhatThePlanLacks(t *testing.T) {
 	t.Parallel()
 	req, p := blackFriday(t, nil), fleetRun(t, 1, 10).Profile
-	var runs []plan.Run
+	var runs []model.Run
 	var made *userservice.Answer
 	var purposes []string
 	for probe := userservice.NextProbe(p, runs, made); probe != nil && len(runs) < 9; probe = userservice.NextProbe(p, runs, made) {
@@ -154,16 +155,16 @@ func TestFleetCheck_refutesButDoesNotConfirm(t *testing.T) {
 func TestFleet_longRecordingKeepsItsBurst(t *testing.T) {
 	t.Parallel()
 	var arrivals []time.Duration
-	for at := time.Duration(0); at < 7*plan.Day; at += 10 * time.Second {
+	for at := time.Duration(0); at < 7*model.Day; at += 10 * time.Second {
 		arrivals = append(arrivals, at)
 	}
 	for i := range 3000 {
 		arrivals = append(arrivals, 1821*time.Second+time.Duration(i)*300*time.Microsecond)
 	}
 	slices.Sort(arrivals)
-	traffic := plan.RecordedTraffic(arrivals, 0)
+	traffic := model.RecordedTraffic(arrivals, 0)
 	for outage, objective := range map[time.Duration]string{0: "<5s", 20 * time.Second: "<25s"} {
-		req := plan.Request{Rate: traffic.Mean(), Traffic: traffic, Outage: outage, SLOs: plantest.SLO(t, plan.OldestPath+objective), Stacks: 1, Queues: 1}
+		req := plan.Request{Rate: traffic.Mean(), Traffic: traffic, Outage: outage, SLOs: plantest.SLO(t, model.OldestPath+objective), Stacks: 1, Queues: 1}
 		made := planFleet(t, req, fleetRun(t, 1, 100), fleetRun(t, 8, 800), blocked(t, 20))
 		if !made.Met || made.Fleet.Size().Instances != 7 || made.Fleet.Scaler.Min != 7 {
 			t.Errorf("want 7 instances, since no scaler is that quick: %s, with %+v", plandoc.Headline(made.Plan), made.Fleet.Scaler)

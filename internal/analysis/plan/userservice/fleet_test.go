@@ -11,6 +11,7 @@ import (
 
 	"spillway/internal/analysis/plan"
 	"spillway/internal/analysis/plan/userservice"
+	"spillway/internal/model"
 	"spillway/internal/profile"
 	"spillway/internal/report/plantest"
 	"spillway/internal/result"
@@ -18,7 +19,7 @@ import (
 )
 
 // fleetRun returns a run in which so many instances handled a rate, with 3 connections each.
-func fleetRun(t *testing.T, count int, handled float64, sets ...string) plan.Run {
+func fleetRun(t *testing.T, count int, handled float64, sets ...string) model.Run {
 	t.Helper()
 	r := retrying(t, "at-"+strconv.Itoa(count), 2*handled, handled, append(sets, "service.count="+strconv.Itoa(count))...)
 	r.Result.Utilization = &result.Utilization{DatabaseConnections: new(3 * float64(count)), FastestAckSeconds: new(0.02)}
@@ -31,7 +32,7 @@ func fleetRun(t *testing.T, count int, handled float64, sets ...string) plan.Run
 }
 
 // blocked returns a run with a database outage of 20 s, after which the oldest message was so old.
-func blocked(t *testing.T, oldest float64) plan.Run {
+func blocked(t *testing.T, oldest float64) model.Run {
 	t.Helper()
 	r := retrying(t, "blocked", 5, 5, "load.duration=40s", "faults=[{kind: postgres.stop, from: 2s, for: 20s}]")
 	r.Result.Faults = []result.Fault{{Kind: profile.FaultPostgresStop, StartSeconds: 2, EndSeconds: 22}}
@@ -42,14 +43,14 @@ func blocked(t *testing.T, oldest float64) plan.Run {
 // blackFriday asks for five times 100 msg/s for two hours, with an outage of 10 minutes.
 func blackFriday(t *testing.T, change func(*plan.Request)) plan.Request {
 	t.Helper()
-	req := plan.Request{Rate: 100, Peak: 500, PeakFor: 2 * time.Hour, Outage: 10 * time.Minute, SLOs: plantest.SLO(t, plan.OldestPath+"<15m"), Stacks: 1, Queues: 1}
+	req := plan.Request{Rate: 100, Peak: 500, PeakFor: 2 * time.Hour, Outage: 10 * time.Minute, SLOs: plantest.SLO(t, model.OldestPath+"<15m"), Stacks: 1, Queues: 1}
 	if change != nil {
 		change(&req)
 	}
 	return req
 }
 
-func planFleet(t *testing.T, req plan.Request, runs ...plan.Run) *userservice.Answer {
+func planFleet(t *testing.T, req plan.Request, runs ...model.Run) *userservice.Answer {
 	t.Helper()
 	return must.Get(userservice.Build(req, runs[0].Profile, runs))(t)
 }
@@ -97,20 +98,20 @@ func TestFleet_refusesWhatNoRunCanAnswer(t *testing.T) {
 	t.Parallel()
 	p := fleetRun(t, 1, 100).Profile
 	for says, change := range map[string]func(*plan.Request){
-		"five times the rate is --peak 500":  func(r *plan.Request) { r.Peak = 5 },
-		"must be from --rate":                func(r *plan.Request) { r.Peak = math.NaN() },
-		"need each other":                    func(r *plan.Request) { r.PeakFor = 0 },
-		"from 1 s to 32 days":                func(r *plan.Request) { r.PeakFor = 1000 * time.Hour },
-		"the objective of 5 min must be":     func(r *plan.Request) { r.SLOs = plantest.SLO(t, plan.OldestPath+"<5m") },
-		"say how long a message may wait":    func(r *plan.Request) { r.SLOs = nil },
-		"not p99":                            func(r *plan.Request) { r.SLOs = plantest.SLO(t, "latency_seconds.sojourn.p99<1s") },
-		"only one of":                        func(r *plan.Request) { r.Day = []float64{1} },
-		"no interval above 0":                func(r *plan.Request) { r.Peak, r.PeakFor, r.Day = 0, 0, []float64{0} },
-		"--within needs --backlog, or an":    func(r *plan.Request) { r.Outage, r.Within = 0, time.Minute },
-		"--start-time must be from 0 to 24 ": func(r *plan.Request) { r.StartTime = -1 },
+		"five times the rate is --peak 500":    func(r *plan.Request) { r.Peak = 5 },
+		"must be from --rate":                  func(r *plan.Request) { r.Peak = math.NaN() },
+		"need each other":                      func(r *plan.Request) { r.PeakFor = 0 },
+		"from 1 s to 32 days":                  func(r *plan.Request) { r.PeakFor = 1000 * time.Hour },
+		"the objective of 5 min must be":       func(r *plan.Request) { r.SLOs = plantest.SLO(t, model.OldestPath+"<5m") },
+		"say how long a message may wait":      func(r *plan.Request) { r.SLOs = nil },
+		"not p99":                              func(r *plan.Request) { r.SLOs = plantest.SLO(t, "latency_seconds.sojourn.p99<1s") },
+		"only one of":                          func(r *plan.Request) { r.Day = []float64{1} },
+		"no interval above 0":                  func(r *plan.Request) { r.Peak, r.PeakFor, r.Day = 0, 0, []float64{0} },
+		"--within needs --backlog or --outage": func(r *plan.Request) { r.Outage, r.Within = 0, time.Minute },
+		"--start-time must be from 0 to 24 ":   func(r *plan.Request) { r.StartTime = -1 },
 	} {
 		req := blackFriday(t, change)
-		if err := userservice.CheckRequest(&req, p); !errors.Is(err, plan.ErrRequest) || !strings.Contains(err.Error(), says) {
+		if err := userservice.CheckRequest(&req, p); !errors.Is(err, model.ErrRequest) || !strings.Contains(err.Error(), says) {
 			t.Errorf("got %v, want %q", err, says)
 		}
 	}
@@ -118,7 +119,7 @@ func TestFleet_refusesWhatNoRunCanAnswer(t *testing.T) {
 
 func TestProbe_isRepeatedUnshortenedOnlyOnce(t *testing.T) {
 	t.Parallel()
-	runs := []plan.Run{fleetRun(t, 1, 100), fleetRun(t, 8, 800)}
+	runs := []model.Run{fleetRun(t, 1, 100), fleetRun(t, 8, 800)}
 	req := blackFriday(t, nil)
 	repeated := userservice.NextProbe(runs[0].Profile, runs, planFleet(t, req, runs...)).Unshortened()
 	if last := repeated.Sets[len(repeated.Sets)-1]; last != "topology.time_scale=1" {
@@ -132,7 +133,7 @@ func TestProbe_isRepeatedUnshortenedOnlyOnce(t *testing.T) {
 func TestPlan_takesResetConnectionsForAnOutage(t *testing.T) {
 	t.Parallel()
 	const reset = "faults=[{kind: network.reset, target: database, from: 2s, for: 20s}]"
-	runs := []plan.Run{fleetRun(t, 1, 100), fleetRun(t, 8, 800)}
+	runs := []model.Run{fleetRun(t, 1, 100), fleetRun(t, 8, 800)}
 	req := blackFriday(t, func(*plan.Request) {})
 	outage := blocked(t, 20)
 	outage.Profile = retrying(t, "reset", 5, 5, "load.duration=40s", reset).Profile

@@ -15,6 +15,7 @@ import (
 
 	"spillway/internal/analysis/plan"
 	"spillway/internal/analysis/plan/userservice"
+	"spillway/internal/model"
 	"spillway/internal/profile"
 	"spillway/internal/report/plantest"
 	"spillway/internal/result"
@@ -26,7 +27,7 @@ import (
 // that this function fills in.
 type goldenCase struct {
 	req      plan.Request
-	runs     []plan.Run
+	runs     []model.Run
 	verified func(*result.Result)
 }
 
@@ -47,18 +48,18 @@ func TestGolden(t *testing.T) {
 
 func steadyCases(t *testing.T) map[string]goldenCase {
 	t.Helper()
-	runs := []plan.Run{fleetRun(t, 1, 100), fleetRun(t, 4, 400)}
+	runs := []model.Run{fleetRun(t, 1, 100), fleetRun(t, 4, 400)}
 	quick := plantest.SLO(t, "latency_seconds.sojourn.p99<1s")
 	keptUp := func(r *result.Result) { r.Rates.Offered = new(200.0) }
 	drained := func(r *result.Result) { r.Backlog = &result.Backlog{DrainSeconds: new(32.0)} }
-	locked := func(count int) plan.Run {
+	locked := func(count int) model.Run {
 		return waitingFor(fleetRun(t, count, 33), result.BottleneckLock, "Lock", "advisory")
 	}
 	return map[string]goldenCase{
 		"steady":              {plan.Request{Rate: 200, SLOs: quick}, runs, keptUp},
 		"steady-extrapolated": {plan.Request{Rate: 800}, runs, keptUp},
 		"steady-backlog":      {plan.Request{Rate: 20, Backlog: 180_000, Within: 15 * time.Minute}, runs, drained},
-		"steady-lock":         {plan.Request{Rate: 100}, []plan.Run{locked(1), locked(2), again(locked(2))}, nil},
+		"steady-lock":         {plan.Request{Rate: 100}, []model.Run{locked(1), locked(2), again(locked(2))}, nil},
 		"steady-one-count":    {plan.Request{Rate: 50}, runs[:1], nil},
 	}
 }
@@ -66,9 +67,9 @@ func steadyCases(t *testing.T) map[string]goldenCase {
 func retryCases(t *testing.T) map[string]goldenCase {
 	t.Helper()
 	passing := []string{"service.env.ATTEMPTS='{{retry_attempts}}'", "retry.attempts=4"}
-	runs := []plan.Run{saturated(t, passing...), shortOutage(t, passing...)}
+	runs := []model.Run{saturated(t, passing...), shortOutage(t, passing...)}
 	ask := func(rate float64, outage time.Duration, age string) plan.Request {
-		return plan.Request{Rate: rate, Outage: outage, OutageOf: plan.OfDependency, SLOs: plantest.SLO(t, plan.OldestPath+"<"+age)}
+		return plan.Request{Rate: rate, Outage: outage, OutageOf: model.OfDependency, SLOs: plantest.SLO(t, model.OldestPath+"<"+age)}
 	}
 	tooStrict := ask(20, 100*time.Second, "90s")
 	tooStrict.KeysSetByUser = []string{"service.count"}
@@ -78,15 +79,15 @@ func retryCases(t *testing.T) map[string]goldenCase {
 		"retries":                {ask(20, 200*time.Second, "5m"), runs, func(r *result.Result) { r.OldestAge.Unsettled = &result.Age{Max: 45.5} }},
 		"retries-more-instances": {ask(250, 20*time.Second, "5m"), runs, nil},
 		"retries-missed":         {tooStrict, runs, nil},
-		"retries-by-chance":      {flaky, []plan.Run{saturated(t, "service.dependency.down=0.01")}, nil},
-		"retries-unknown":        {ask(20, 100*time.Second, "5m"), []plan.Run{saturated(t)}, nil},
+		"retries-by-chance":      {flaky, []model.Run{saturated(t, "service.dependency.down=0.01")}, nil},
+		"retries-unknown":        {ask(20, 100*time.Second, "5m"), []model.Run{saturated(t)}, nil},
 		"retries-unsaturated":    {ask(20, 100*time.Second, "5m"), runs[1:], nil},
 	}
 }
 
 func fleetCases(t *testing.T) map[string]goldenCase {
 	t.Helper()
-	runs := []plan.Run{fleetRun(t, 1, 100), fleetRun(t, 8, 800), blocked(t, 20)}
+	runs := []model.Run{fleetRun(t, 1, 100), fleetRun(t, 8, 800), blocked(t, 20)}
 	aged := func(oldest float64) func(*result.Result) {
 		return func(r *result.Result) { r.OldestAge.Unsettled = &result.Age{Max: oldest} }
 	}
@@ -97,7 +98,7 @@ func fleetCases(t *testing.T) map[string]goldenCase {
 	tooFew := blackFriday(t, func(r *plan.Request) { r.StatedRetries = []string{"topology.tiers=[1m]", "retry.attempts=5"} })
 	return map[string]goldenCase{
 		"fleet":              {blackFriday(t, nil), runs, aged(15)},
-		"fleet-extrapolated": {blackFriday(t, nil), []plan.Run{fleetRun(t, 1, 10), fleetRun(t, 2, 20), blocked(t, 23)}, aged(30)},
+		"fleet-extrapolated": {blackFriday(t, nil), []model.Run{fleetRun(t, 1, 10), fleetRun(t, 2, 20), blocked(t, 23)}, aged(30)},
 		"fleet-peak":         {withoutOutage, runs[:2], aged(2)},
 		"fleet-day":          {day, runs[:2], nil},
 		"fleet-delays":       {delays, runs[:2], aged(20)},

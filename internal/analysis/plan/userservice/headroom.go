@@ -5,18 +5,19 @@ import (
 	"fmt"
 	"math"
 	"slices"
-	"strings"
 
 	"spillway/internal/analysis/format"
 	"spillway/internal/analysis/plan"
+	"spillway/internal/model"
+	"spillway/internal/model/servicemodel"
 	"spillway/internal/result"
 )
 
 // This file says how far a recommendation is from missing an objective.
 
-// worstCasePredictor predicts the worst case of a plan's scenario for a number of instances. speed is a factor on
+// worstCasePredictor predicts the worst case of a plan's episode for a number of instances. speed is a factor on
 // their measured capacity, and outage is in seconds.
-type worstCasePredictor func(instances int, speed, outage float64) (Prediction, error)
+type worstCasePredictor func(instances int, speed, outage float64) (servicemodel.Prediction, error)
 
 // addHeadroom adds the effect of losing one of n instances. If the plan is for an outage, and a run
 // had one of that kind, it also adds the longest in which the objectives still hold. predictMargin is the model by
@@ -31,19 +32,21 @@ func (a *Answer) addHeadroom(n int, predict, predictMargin worstCasePredictor) e
 
 	// The search goes up to the age objective or, without one, as far as the retries last.
 	limit := a.req.AgeObjective()
-	if r := a.chosenPrediction.Scenario.Retries; limit == 0 && r.Attempts < plan.MaxAttempts {
+	if r := a.chosenPrediction.Episode.Retries; limit == 0 && r.Attempts < model.MaxAttempts {
 		limit = r.LongestSurvivedOutage().Seconds()
 	}
 
-	limit = min(limit, a.model.longestHeldOutage())
-	showsOutage := func(t plan.Throughput) bool { return hadOutage(&a.req, t.Run) && !isPartlyShortened(t.Result) }
-	wasRun := a.model.outage.run != nil || slices.ContainsFunc(a.model.runs, showsOutage)
+	limit = min(limit, a.model.LongestHeldOutage())
+	showsOutage := func(t model.Throughput) bool {
+		return servicemodel.HadOutage(&a.req.Scenario, t.Run) && !servicemodel.IsPartlyShortened(t.Result)
+	}
+	wasRun := a.model.Outage.Run != nil || slices.ContainsFunc(a.model.Runs, showsOutage)
 	if a.req.Outage == 0 || !wasRun || limit <= a.req.Outage.Seconds() {
 		return nil
 	}
 
-	longest, err := longestOutage(&a.req, min(limit, plan.Day.Seconds()), func(outage float64) (Prediction, error) {
-		return predict(n, 1-a.model.curve.noise, outage)
+	longest, err := longestOutage(&a.req.Scenario, min(limit, model.Day.Seconds()), func(outage float64) (servicemodel.Prediction, error) {
+		return predict(n, 1-a.model.Curve.Noise, outage)
 	})
 
 	a.LongestOutageSeconds = &longest
@@ -55,23 +58,23 @@ func (a *Answer) addHeadroom(n int, predict, predictMargin worstCasePredictor) e
 func (a *Answer) addLostInstance(n int, predict, predictMargin worstCasePredictor) error {
 	variant := plan.Variant{Name: "one instance fewer", Outcome: "nothing is handled"}
 	if n > 1 {
-		noise := a.model.curve.noise
+		noise := a.model.Curve.Noise
 		p, err := predict(n-1, 1-noise, a.req.Outage.Seconds())
 		if err != nil {
 			return err
 		}
-		variant.Met = meetsObjectives(&a.req, &p)
+		variant.Met = servicemodel.Judge(&a.req.Scenario, &p).IsMet()
 		variant.Figures = p.Figures
-		variant.Outcome = fmt.Sprintf("at the bad end (%s slower), %s", format.Percent(noise), cmp.Or(missText(&a.req, &p), mainFigureText(&p)))
+		variant.Outcome = fmt.Sprintf("at the bad end (%s slower), %s", format.Percent(noise), cmp.Or(missText(&a.req.Scenario, &p), mainFigureText(&p)))
 	}
 
 	if variant.Met {
-		miss, err := findMarginMiss(a.model, &a.req, n-1, predictMargin)
+		miss, err := findMarginMiss(a.model, &a.req.Scenario, n-1, predictMargin)
 		if err != nil {
 			return err
 		}
 		if miss != "" {
-			variant.Outcome += fmt.Sprintf(", but at the margin (%s slower), %s", format.Percent(a.model.curve.margin), miss)
+			variant.Outcome += fmt.Sprintf(", but at the margin (%s slower), %s", format.Percent(a.model.Curve.Margin), miss)
 		}
 	}
 
@@ -80,37 +83,33 @@ func (a *Answer) addLostInstance(n int, predict, predictMargin worstCasePredicto
 }
 
 // findMarginMiss says what n instances miss if they are slower by the margin, or returns "".
-func findMarginMiss(m *Model, req *plan.Request, n int, predict worstCasePredictor) (string, error) {
-	p, err := predict(n, 1/(1+m.curve.margin), req.Outage.Seconds())
+func findMarginMiss(m *servicemodel.Model, req *model.Scenario, n int, predict worstCasePredictor) (string, error) {
+	p, err := predict(n, 1/(1+m.Curve.Margin), req.Outage.Seconds())
 	if err != nil {
 		return "", err
 	}
-	miss := missText(withoutStormObjective(req), &p)
-	if u := result.OrZero(p.finalUtilisation); miss == "" && u > plan.MaxUtilisation {
-		miss = "utilization exceeds " + format.Percent(plan.MaxUtilisation)
+	miss := missText(servicemodel.WithoutStormObjective(req), &p)
+	if u := result.OrZero(p.FinalUtilisation); miss == "" && u > model.MaxUtilisation {
+		miss = "utilization exceeds " + format.Percent(model.MaxUtilisation)
 	}
 	return miss, nil
 }
 
 // missText says briefly what a prediction misses, or returns "".
-func missText(req *plan.Request, p *Prediction) string {
-	switch misses := findMisses(req, p); {
+func missText(s *model.Scenario, p *servicemodel.Prediction) string {
+	switch misses := servicemodel.Judge(s, p).Misses; {
 	case len(misses) == 0:
 		return ""
-	case p.fallsBehind():
+	case misses[0].Kind == model.FallsBehind:
 		return "the others do not keep up"
-	case slices.ContainsFunc(judgeObjectives(req, p), isMissedAge):
+	case slices.ContainsFunc(misses, func(m model.Miss) bool { return m.Objective.Path == model.OldestPath }):
 		return mainFigureText(p) + ", which misses"
 	default:
-		return misses[0]
+		return plan.MissText(&misses[0])
 	}
 }
 
-func isMissedAge(o result.ThresholdOutcome) bool {
-	return o.IsMissed() && strings.HasPrefix(o.Expression, plan.OldestPath)
-}
-
-func mainFigureText(p *Prediction) string {
+func mainFigureText(p *servicemodel.Prediction) string {
 	switch {
 	case p.OldestAgeMaxSeconds != nil:
 		return "oldest age " + result.DurationText(*p.OldestAgeMaxSeconds)
@@ -135,7 +134,7 @@ func (a *Answer) qualifyLostInstance(n int) {
 	variant.Met = false
 
 	if tried := a.loadTests.withCount(n - 1); len(tried) > 0 {
-		variant.Outcome = tried[0].describe(&a.req)
+		variant.Outcome = tried[0].describe(&a.req.Scenario)
 	} else {
 		variant.Outcome += "; no run has met the objectives with so few"
 	}
@@ -143,7 +142,7 @@ func (a *Answer) qualifyLostInstance(n int) {
 
 // longestOutage returns the longest outage, up to high, that meets the objectives, in seconds. It tries the requested
 // length first, and then bisects by geometric means.
-func longestOutage(req *plan.Request, high float64, predict func(outage float64) (Prediction, error)) (low float64, err error) {
+func longestOutage(req *model.Scenario, high float64, predict func(outage float64) (servicemodel.Prediction, error)) (low float64, err error) {
 	const precision = 0.02
 	asked := req.Outage.Seconds()
 	for next := asked; high > (1+precision)*max(1, low); next = math.Sqrt(max(1, low) * high) {
@@ -151,7 +150,7 @@ func longestOutage(req *plan.Request, high float64, predict func(outage float64)
 		if err != nil {
 			return 0, err
 		}
-		if meetsObjectives(req, &p) && p.unsimulatedLimit == "" {
+		if servicemodel.Judge(req, &p).IsMet() && p.UnsimulatedLimit == "" {
 			low = next
 		} else {
 			high = next
@@ -159,5 +158,12 @@ func longestOutage(req *plan.Request, high float64, predict func(outage float64)
 	}
 
 	// Round down, but not below the requested outage if that has passed.
-	return max(roundedDown(seconds(low), seconds(precision*low)).Seconds(), min(low, asked)), nil
+	return max(servicemodel.RoundedDown(model.Seconds(low), model.Seconds(precision*low)).Seconds(), min(low, asked)), nil
+}
+
+// predictor returns the predictor for the workload's worst case, with the outage at the worst moment.
+func predictor(m *servicemodel.Model, w *servicemodel.Workload) worstCasePredictor {
+	return func(n int, speed, outage float64) (servicemodel.Prediction, error) {
+		return servicemodel.PredictWorst(m, w.Scenario, w.WorstCaseEpisodes(m, speed*m.Curve.CapacityOf(n), outage))
+	}
 }

@@ -5,13 +5,14 @@ import (
 	"time"
 
 	"spillway/internal/analysis/plan"
+	"spillway/internal/model"
 	"spillway/internal/report/plantest"
 	"spillway/internal/result"
 )
 
 func TestLongestOutage_needsARunWithAnOutage(t *testing.T) {
 	t.Parallel()
-	runs := []plan.Run{fleetRun(t, 1, 100), fleetRun(t, 8, 800)}
+	runs := []model.Run{fleetRun(t, 1, 100), fleetRun(t, 8, 800)}
 	parking := blocked(t, 5)
 	parking.Result.Messages.Parked = 70
 	partly := shortOutage(t)
@@ -34,7 +35,7 @@ func TestLongestOutage_needsARunWithAnOutage(t *testing.T) {
 func TestLongestOutage_endsAtTheConsumerTimeout(t *testing.T) {
 	t.Parallel()
 	req := blackFriday(t, func(r *plan.Request) {
-		r.SLOs = plantest.SLO(t, plan.OldestPath+"<1h")
+		r.SLOs = plantest.SLO(t, model.OldestPath+"<1h")
 		r.Instances = 8
 	})
 	made := planFleet(t, req, fleetRun(t, 1, 100), fleetRun(t, 8, 800), blocked(t, 20))
@@ -44,7 +45,7 @@ func TestLongestOutage_endsAtTheConsumerTimeout(t *testing.T) {
 // At 20 msg/s, the last delay has 1,000 messages after 10 s and a further 50 s.
 func TestLongestOutage_endsAtAFullRetryQueue(t *testing.T) {
 	t.Parallel()
-	runs := withRetryQueues([]plan.Run{saturated(t), shortOutage(t)}, retryQueue("10s", 10*time.Second, 0), retryQueue("1m", time.Minute, 1000))
+	runs := withRetryQueues([]model.Run{saturated(t), shortOutage(t)}, retryQueue("10s", 10*time.Second, 0), retryQueue("1m", time.Minute, 1000))
 	made := planOutage(t, plan.Request{Rate: 20, Outage: 30 * time.Second}, runs...)
 	plantest.Near(t, "longest outage", *made.LongestOutageSeconds, 60, 0.1)
 }

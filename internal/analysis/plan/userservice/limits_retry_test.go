@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"spillway/internal/analysis/plan"
+	"spillway/internal/model"
 	"spillway/internal/report/plantest"
 	"spillway/internal/result"
 )
@@ -17,7 +18,7 @@ func retryQueue(name string, ttl time.Duration, length int64) result.RetryQueue 
 	return q
 }
 
-func withRetryQueues(runs []plan.Run, queues ...result.RetryQueue) []plan.Run {
+func withRetryQueues(runs []model.Run, queues ...result.RetryQueue) []model.Run {
 	return changed(runs, func(r *result.Result) { r.Service.Path.RetryQueues = queues })
 }
 
@@ -26,21 +27,21 @@ func withRetryQueues(runs []plan.Run, queues ...result.RetryQueue) []plan.Run {
 func statedOutage(t *testing.T) plan.Request {
 	t.Helper()
 	return plan.Request{
-		Rate: 20, Outage: 10 * time.Minute, OutageOf: plan.OfDependency, SLOs: plantest.SLO(t, plan.OldestPath+"<40m"),
+		Rate: 20, Outage: 10 * time.Minute, OutageOf: model.OfDependency, SLOs: plantest.SLO(t, model.OldestPath+"<40m"),
 		StatedRetries: []string{"topology.tiers=[2s, 10s, 5m]", "retry.attempts=11"},
 	}
 }
 
 func TestRetryQueueLimits_inAnOutage(t *testing.T) {
 	t.Parallel()
-	tiers := func(secondLength int64, last result.RetryQueue) []plan.Run {
-		return withRetryQueues([]plan.Run{saturated(t)}, retryQueue("2s", 2*time.Second, 0), retryQueue("10s", 10*time.Second, secondLength), last)
+	tiers := func(secondLength int64, last result.RetryQueue) []model.Run {
+		return withRetryQueues([]model.Run{saturated(t)}, retryQueue("2s", 2*time.Second, 0), retryQueue("10s", 10*time.Second, secondLength), last)
 	}
 	lowered := retryQueue("5m", 5*time.Minute, 0)
 	lowered.Limits.TTLSeconds = 30
 	inBytes := retryQueue("5m", 5*time.Minute, 0)
 	inBytes.Limits.MaxLengthBytes = new(int64(140))
-	expiring := changed(withRetryQueues([]plan.Run{saturated(t)}, retryQueue("wait", time.Minute, 0)), func(r *result.Result) {
+	expiring := changed(withRetryQueues([]model.Run{saturated(t)}, retryQueue("wait", time.Minute, 0)), func(r *result.Result) {
 		r.Service.Publishes = []result.ServicePublishes{{Expiring: true}, {Expiring: true}, {Expiring: true}}
 	})
 	outage := statedOutage(t)
@@ -60,8 +61,8 @@ func TestRetryQueueLimits_inAnOutage(t *testing.T) {
 // At 150 msg/s, 1 % of failures keep 45 messages in a delay of 30 s.
 func TestRetryQueueLimits_inAFleet(t *testing.T) {
 	t.Parallel()
-	runs := func(length int64, sets ...string) []plan.Run {
-		return withRetryQueues([]plan.Run{fleetRun(t, 1, 100, sets...), fleetRun(t, 8, 800, sets...)}, retryQueue("wait", 30*time.Second, length))
+	runs := func(length int64, sets ...string) []model.Run {
+		return withRetryQueues([]model.Run{fleetRun(t, 1, 100, sets...), fleetRun(t, 8, 800, sets...)}, retryQueue("wait", 30*time.Second, length))
 	}
 	stated := func(req plan.Request, attempts string) plan.Request {
 		req.StatedRetries = []string{"topology.tiers=[30s]", "retry.attempts=" + attempts}
@@ -70,7 +71,7 @@ func TestRetryQueueLimits_inAFleet(t *testing.T) {
 	}
 	const fails = "service.dependency.down=0.01"
 	mayPark := stated(blackFriday(t, nil), "3")
-	mayPark.SLOs = append(mayPark.SLOs, plantest.SLO(t, plan.ParkedPath+"<1000000")...)
+	mayPark.SLOs = append(mayPark.SLOs, plantest.SLO(t, model.ParkedPath+"<1000000")...)
 	smallParking := changed(runs(0), func(r *result.Result) {
 		r.Service.Path.ParkingLimits = &result.QueueLimits{MaxLength: new(int64(1000))}
 	})

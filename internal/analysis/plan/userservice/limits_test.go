@@ -9,6 +9,7 @@ import (
 
 	"spillway/internal/analysis/plan"
 	"spillway/internal/analysis/plan/userservice"
+	"spillway/internal/model"
 	"spillway/internal/profile"
 	"spillway/internal/report/plantest"
 	"spillway/internal/result"
@@ -18,7 +19,7 @@ import (
 // planCase is a question with its runs, and its verdict followed by texts of the answer.
 type planCase struct {
 	req  plan.Request
-	runs []plan.Run
+	runs []model.Run
 	says []string
 }
 
@@ -40,10 +41,10 @@ func checkCases(t *testing.T, cases map[string]planCase) {
 // peak asks for a rate for two hours, without an outage.
 func peak(t *testing.T, rate float64, age string) plan.Request {
 	t.Helper()
-	return plan.Request{Rate: rate / 5, Peak: rate, PeakFor: 2 * time.Hour, SLOs: plantest.SLO(t, plan.OldestPath+"<"+age), Stacks: 1, Queues: 1}
+	return plan.Request{Rate: rate / 5, Peak: rate, PeakFor: 2 * time.Hour, SLOs: plantest.SLO(t, model.OldestPath+"<"+age), Stacks: 1, Queues: 1}
 }
 
-func changed(runs []plan.Run, change func(*result.Result)) []plan.Run {
+func changed(runs []model.Run, change func(*result.Result)) []model.Run {
 	for _, r := range runs {
 		change(r.Result)
 	}
@@ -51,16 +52,16 @@ func changed(runs []plan.Run, change func(*result.Result)) []plan.Run {
 }
 
 // again gives a run the id of a repetition.
-func again(r plan.Run) plan.Run {
+func again(r model.Run) model.Run {
 	r.Result.Run.ID += "-again"
 	return r
 }
 
 // cutOff returns runs that handled 300 of 20,000 messages, of which some still wait for their retry.
-func cutOff(t *testing.T, waiting int64, sets ...string) []plan.Run {
+func cutOff(t *testing.T, waiting int64, sets ...string) []model.Run {
 	t.Helper()
 	sets = append(sets, "service.env.R='{{retry_delays_ms}} {{retry_attempts}}'", "topology.tiers=[30s, 5m, 30m]", "retry.attempts=4")
-	return changed([]plan.Run{fleetRun(t, 1, 22, sets...), fleetRun(t, 2, 44, sets...)}, func(r *result.Result) {
+	return changed([]model.Run{fleetRun(t, 1, 22, sets...), fleetRun(t, 2, 44, sets...)}, func(r *result.Result) {
 		r.Messages = result.Messages{Offered: 20_000, QueuedAtEnd: 19_700 + waiting, Queues: []result.QueueAtEnd{{Role: result.RoleRetry, Messages: waiting}}}
 		r.Service.Consumers[0].Acked = 300
 	})
@@ -80,9 +81,9 @@ func TestFailures_comeFromHandledMessagesAndWaitingRetries(t *testing.T) {
 // If it is 10 % slower, one instance lets a backlog of 12 minutes grow. A message that fails waits in it twice, or more often.
 func TestFailures_waitInTheBacklogAgain(t *testing.T) {
 	t.Parallel()
-	failing := func(publishes ...result.ServicePublishes) []plan.Run {
+	failing := func(publishes ...result.ServicePublishes) []model.Run {
 		const fails = "service.dependency.down=0.01"
-		return changed([]plan.Run{fleetRun(t, 1, 100, fails), fleetRun(t, 2, 200, fails)}, func(r *result.Result) {
+		return changed([]model.Run{fleetRun(t, 1, 100, fails), fleetRun(t, 2, 200, fails)}, func(r *result.Result) {
 			r.Service.Publishes = publishes
 			r.Service.Path.Retry = nil
 		})
@@ -95,17 +96,17 @@ func TestFailures_waitInTheBacklogAgain(t *testing.T) {
 
 func TestQueueLimits(t *testing.T) {
 	t.Parallel()
-	limited := func(limits result.QueueLimits, outage plan.Run) []plan.Run {
-		runs := []plan.Run{fleetRun(t, 1, 100), fleetRun(t, 8, 800), outage}
+	limited := func(limits result.QueueLimits, outage model.Run) []model.Run {
+		runs := []model.Run{fleetRun(t, 1, 100), fleetRun(t, 8, 800), outage}
 		return changed(runs, func(r *result.Result) { r.Service.Path = &result.MessagePath{BodyBytes: 600, Limits: &limits} })
 	}
-	requeued := func(times int) plan.Run {
+	requeued := func(times int) model.Run {
 		r := blocked(t, 20)
 		r.Result.Service.Attempts.Retries = slices.Repeat([]result.ServiceRetry{{Messages: 10}}, times)
 		r.Result.Service.Consumers[0].Requeued = int64(10 * times)
 		return r
 	}
-	onVersion := func(version string, runs []plan.Run) []plan.Run {
+	onVersion := func(version string, runs []model.Run) []model.Run {
 		return changed(runs, func(r *result.Result) { r.Environment.Broker.Version = version })
 	}
 	quorum := result.QueueLimits{DeliveryLimit: new(int64(20))}
@@ -113,7 +114,7 @@ func TestQueueLimits(t *testing.T) {
 	warned.Result.Findings = []result.Finding{{Code: result.CodeUnscaledTimer, What: "the TTL of queue \"orders\" is 60 s"}}
 	longOutage := blackFriday(t, func(r *plan.Request) {
 		r.Outage = 40 * time.Minute
-		r.SLOs = plantest.SLO(t, plan.OldestPath+"<1h")
+		r.SLOs = plantest.SLO(t, model.OldestPath+"<1h")
 	})
 	ttl := result.QueueLimits{TTLSeconds: 300}
 	checkCases(t, map[string]planCase{
@@ -135,14 +136,14 @@ func TestQueueLimits(t *testing.T) {
 
 func TestCeilings(t *testing.T) {
 	t.Parallel()
-	capped := func(count int, handled, slotsBusy float64) plan.Run {
+	capped := func(count int, handled, slotsBusy float64) model.Run {
 		r := fleetRun(t, count, handled, "service.dependency={time: 100ms, slots: 4}")
 		if slotsBusy > 0 {
 			r.Result.Utilization.DependencySlots = &slotsBusy
 		}
 		return r
 	}
-	kafka := func(partitions int, counts ...int) (runs []plan.Run) {
+	kafka := func(partitions int, counts ...int) (runs []model.Run) {
 		for _, n := range counts {
 			handled := 9 * float64(min(n, max(partitions, 6)))
 			r := serviceRun(t, n, 2*handled, handled, profile.Set{Path: "broker", Value: "kafka"}, profile.Set{Path: "message", Value: "{body: order.json}"},
@@ -151,16 +152,16 @@ func TestCeilings(t *testing.T) {
 		}
 		return runs
 	}
-	flat := []plan.Run{fleetRun(t, 1, 8), fleetRun(t, 2, 16), fleetRun(t, 16, 36), again(fleetRun(t, 16, 35))}
+	flat := []model.Run{fleetRun(t, 1, 8), fleetRun(t, 2, 16), fleetRun(t, 16, 36), again(fleetRun(t, 16, 35))}
 	given := peak(t, 35, "15m")
 	given.Instances = 4
 	checkCases(t, map[string]planCase{
-		"a dependency":                        {peak(t, 200, "15m"), []plan.Run{capped(1, 9, 0.225), capped(2, 18, 0.45)}, []string{"MISSED", "the dependency takes 40 calls/s (4 slots of 100 ms), which allows 40 msg/s"}},
-		"a given count that may scale better": {given, []plan.Run{fleetRun(t, 1, 12), fleetRun(t, 2, 19.5), fleetRun(t, 3, 24)}, []string{"UNDECIDED", "no run shows the capacity of 4 instances"}},
-		"a disturbed dependency":              {peak(t, 30, "15m"), []plan.Run{capped(1, 9, 0.225), capped(2, 10, 0.46), again(capped(2, 18, 0.45))}, []string{"UNDECIDED", "4 instances may be enough"}},
-		"noise between two counts":            {peak(t, 100, "15m"), []plan.Run{fleetRun(t, 1, 9), fleetRun(t, 5, 47), fleetRun(t, 6, 50)}, []string{"UNDECIDED", "beyond the 6 that ran adds 8.20 msg/s"}},
-		"two calls for each message":          {peak(t, 30, "15m"), []plan.Run{capped(1, 4.5, 0.225), capped(2, 9, 0.45)}, []string{"MISSED", "which allows 20 msg/s"}},
-		"in an earlier release":               {peak(t, 200, "15m"), []plan.Run{capped(1, 8, 0), capped(2, 16, 0), capped(16, 36, 0), again(capped(16, 36, 0))}, []string{"MISSED", "the dependency takes 40 calls/s"}},
+		"a dependency":                        {peak(t, 200, "15m"), []model.Run{capped(1, 9, 0.225), capped(2, 18, 0.45)}, []string{"MISSED", "the dependency takes 40 calls/s (4 slots of 100 ms), which allows 40 msg/s"}},
+		"a given count that may scale better": {given, []model.Run{fleetRun(t, 1, 12), fleetRun(t, 2, 19.5), fleetRun(t, 3, 24)}, []string{"UNDECIDED", "no run shows the capacity of 4 instances"}},
+		"a disturbed dependency":              {peak(t, 30, "15m"), []model.Run{capped(1, 9, 0.225), capped(2, 10, 0.46), again(capped(2, 18, 0.45))}, []string{"UNDECIDED", "4 instances may be enough"}},
+		"noise between two counts":            {peak(t, 100, "15m"), []model.Run{fleetRun(t, 1, 9), fleetRun(t, 5, 47), fleetRun(t, 6, 50)}, []string{"UNDECIDED", "beyond the 6 that ran adds 8.20 msg/s"}},
+		"two calls for each message":          {peak(t, 30, "15m"), []model.Run{capped(1, 4.5, 0.225), capped(2, 9, 0.45)}, []string{"MISSED", "which allows 20 msg/s"}},
+		"in an earlier release":               {peak(t, 200, "15m"), []model.Run{capped(1, 8, 0), capped(2, 16, 0), capped(16, 36, 0), again(capped(16, 36, 0))}, []string{"MISSED", "the dependency takes 40 calls/s"}},
 		"a limit without a name":              {peak(t, 200, "15m"), flat, []string{"UNDECIDED", "Another run is needed", "has flattened at 36 msg/s with 16 instances"}},
 		"and a run between":                   {peak(t, 200, "15m"), append(slices.Clone(flat), fleetRun(t, 6, 35.5), again(fleetRun(t, 6, 35))), []string{"MISSED", "6 handled 35.5 msg/s, and 16 handled 36 msg/s"}},
 		"below it":                            {peak(t, 30, "15m"), flat, []string{"MET", "12 instances without an outage (interpolated)", "a run with service.count=4 may show that to be enough"}},
@@ -169,14 +170,14 @@ func TestCeilings(t *testing.T) {
 		"too few partitions":                  {peak(t, 1000, "15m"), kafka(6, 1, 2, 12), []string{"MISSED", "kafka.partitions=6", "needs 110 partitions and instances"}},
 		"idle consumers":                      {plan.Request{Rate: 45}, kafka(6, 1, 2, 12), []string{"MET", "service.count=6 ", "83 %"}},
 		"a partition for each":                {peak(t, 35, "15m"), kafka(0, 1, 2, 5), []string{"MET", "a multiple of 4 partitions"}},
-		"runs that differ":                    {plan.Request{Rate: 250}, []plan.Run{serviceRun(t, 1, 500, 100), serviceRun(t, 4, 500, 400), serviceRun(t, 4, 600, 300)}, []string{"MET", "service.count=3 ", "10 % slower"}},
-		"a rate within the noise":             {plan.Request{Rate: 32.5}, []plan.Run{waitingFor(fleetRun(t, 1, 33), result.BottleneckLock, "Lock", "advisory")}, []string{"UNDECIDED", "do not keep up with 32.5 msg/s"}},
+		"runs that differ":                    {plan.Request{Rate: 250}, []model.Run{serviceRun(t, 1, 500, 100), serviceRun(t, 4, 500, 400), serviceRun(t, 4, 600, 300)}, []string{"MET", "service.count=3 ", "10 % slower"}},
+		"a rate within the noise":             {plan.Request{Rate: 32.5}, []model.Run{waitingFor(fleetRun(t, 1, 33), result.BottleneckLock, "Lock", "advisory")}, []string{"UNDECIDED", "do not keep up with 32.5 msg/s"}},
 	})
 }
 
 func TestNextProbe_measuresBetweenThePoints(t *testing.T) {
 	t.Parallel()
-	runs := []plan.Run{fleetRun(t, 1, 8), fleetRun(t, 2, 16), fleetRun(t, 16, 36), again(fleetRun(t, 16, 35))}
+	runs := []model.Run{fleetRun(t, 1, 8), fleetRun(t, 2, 16), fleetRun(t, 16, 36), again(fleetRun(t, 16, 35))}
 	for rate, want := range map[float64]string{30: "the capacity of 4 instances", 200: "the capacity of 6 instances"} {
 		if probe := userservice.NextProbe(runs[0].Profile, runs, planFleet(t, peak(t, rate, "15m"), runs...)); probe.Purpose != want {
 			t.Errorf("a peak of %v measures %s, want %s", rate, probe.Purpose, want)
@@ -187,7 +188,7 @@ func TestNextProbe_measuresBetweenThePoints(t *testing.T) {
 func TestNextProbe_reachesEveryTypeOfMessage(t *testing.T) {
 	t.Parallel()
 	const types = "message.versions=[{body: a.json}, {body: b.json}, {body: c.json}]"
-	runs := []plan.Run{fleetRun(t, 1, 8, types, "load.aggregates.open=8")}
+	runs := []model.Run{fleetRun(t, 1, 8, types, "load.aggregates.open=8")}
 	probe := userservice.NextProbe(runs[0].Profile, runs, planFleet(t, peak(t, 10, "15m"), runs...))
 	if !slices.Contains(probe.Sets, "load.aggregates.open=20") { // 240 messages are four rounds of 3 x 20
 		t.Errorf("the second run has %q", probe.Sets)
@@ -201,8 +202,8 @@ func TestNextProbe_reachesEveryTypeOfMessage(t *testing.T) {
 func TestFleet_rangeDecides(t *testing.T) {
 	t.Parallel()
 	five := blackFriday(t, func(r *plan.Request) { r.Instances = 5 })
-	runs := func(each float64) []plan.Run {
-		return []plan.Run{fleetRun(t, 1, each), fleetRun(t, 5, 5*each), blocked(t, 20)}
+	runs := func(each float64) []model.Run {
+		return []model.Run{fleetRun(t, 1, each), fleetRun(t, 5, 5*each), blocked(t, 20)}
 	}
 	checkCases(t, map[string]planCase{
 		"throughout":      {five, runs(102), []string{"MET", "5 instances with the outage (measured)", "Utilization", "98 %", "one instance fewer: at the bad end (4 % slower), oldest age 4"}},
@@ -215,7 +216,7 @@ func TestFleet_rangeDecides(t *testing.T) {
 func TestFleet_namesTheOutageThatBreaksIt(t *testing.T) {
 	t.Parallel()
 	req := blackFriday(t, nil)
-	runs := []plan.Run{fleetRun(t, 1, 100), fleetRun(t, 8, 800), blocked(t, 20)}
+	runs := []model.Run{fleetRun(t, 1, 100), fleetRun(t, 8, 800), blocked(t, 20)}
 	longest := *planFleet(t, req, runs...).LongestOutageSeconds
 	plantest.Near(t, "longest outage, in which the first message waits for the objective", longest, 900, 0.04)
 	req.Instances = 6
@@ -227,7 +228,7 @@ func TestFleet_namesTheOutageThatBreaksIt(t *testing.T) {
 
 func TestVerification_doesNotRemoveAWarningAboutATimer(t *testing.T) {
 	t.Parallel()
-	runs := []plan.Run{saturated(t), shortOutage(t)}
+	runs := []model.Run{saturated(t), shortOutage(t)}
 	runs[1].Result.Findings = []result.Finding{{Code: result.CodeUnscaledTimer, What: "the TTL would have expired messages"}}
 	runs[1].Result.Service.Path = nil // as in an earlier release
 	runs[0].Result.Service.Path = nil

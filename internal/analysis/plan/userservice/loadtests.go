@@ -8,6 +8,8 @@ import (
 
 	"spillway/internal/analysis/format"
 	"spillway/internal/analysis/plan"
+	"spillway/internal/model"
+	"spillway/internal/model/servicemodel"
 	"spillway/internal/result"
 	"spillway/loadgen/arrival"
 )
@@ -26,10 +28,10 @@ const (
 
 // loadTest is what a run shows of the requested rate and objectives.
 type loadTest struct {
-	plan.Throughput
+	model.Throughput
 	// Sampled is the verdict on all objectives together: the run Holds, Fails, or is too close to tell. A run that fell
 	// behind fails. If it was only too short to prove a percentile, Needs is the duration that would.
-	plan.Sampled
+	model.Sampled
 
 	count int // the run's service.count
 }
@@ -42,18 +44,18 @@ type loadTests []loadTest
 // loadTestsOf returns the runs that are evidence for the request: every run at exactly the requested rate, and other
 // runs that reached this rate and met the objectives. Evenly spaced arrivals hide queueing delay, so they are no
 // evidence for Poisson arrivals.
-func loadTestsOf(m *Model, req *plan.Request) (all loadTests) {
-	for _, t := range m.runs {
+func loadTestsOf(m *servicemodel.Model, req *model.Scenario) (all loadTests) {
+	for _, t := range m.Runs {
 		load := &t.Profile.Load
 		isRandomEnough := load.Arrivals == arrival.Poisson || req.Arrivals != arrival.Poisson
-		isAsAsked := isConstantLoad(t.Run) && load.Rate == req.Rate && t.Result.Messages.Shed == 0
+		isAsAsked := servicemodel.IsConstantLoad(t.Run) && load.Rate == req.Rate && t.Result.Messages.Shed == 0
 
 		test := loadTest{Throughput: t, Sampled: sampleAll(m, req, t.Run), count: t.Profile.Service.Count}
 		if t.Backlogged {
-			test.Sampled = plan.Sampled{Fails: true}
+			test.Sampled = model.Sampled{Fails: true}
 		}
 
-		highestRateShown := plan.RateTolerance * t.Rate // slightly above the run's own
+		highestRateShown := model.RateTolerance * t.Rate // slightly above the run's own
 		passedAtRateOrAbove := test.Holds && req.Rate <= highestRateShown
 		isEvidence := isAsAsked || passedAtRateOrAbove
 		if isEvidence && isRandomEnough {
@@ -67,16 +69,16 @@ func loadTestsOf(m *Model, req *plan.Request) (all loadTests) {
 
 // sampleAll combines a run's verdicts on all objectives. Needs is 0 if a measured value misses its objective, since a
 // longer run would not help then.
-func sampleAll(m *Model, req *plan.Request, r plan.Run) plan.Sampled {
-	all := plan.Sampled{Holds: true}
+func sampleAll(m *servicemodel.Model, req *model.Scenario, r model.Run) model.Sampled {
+	all := model.Sampled{Holds: true}
 	for _, objective := range req.SLOs {
-		one := plan.JudgeSample(objective, r, m.curve.busyInstances(r.Profile.Service.Count), minNoise)
+		one := model.JudgeSample(objective, r, m.Curve.BusyInstances(r.Profile.Service.Count), servicemodel.MinNoise)
 		all.Holds = all.Holds && one.Holds
 		all.Fails = all.Fails || one.Fails
 		all.Needs = max(all.Needs, one.Needs)
 	}
 
-	if !plan.AllMet(result.Evaluate(req.SLOs, r.Result)) {
+	if !model.AllMet(result.Evaluate(req.SLOs, r.Result)) {
 		all.Needs = 0
 	}
 	return all
@@ -92,7 +94,7 @@ func (all loadTests) passing() *loadTest {
 
 // measuredOutcomes returns the outcomes of a passing run with at most n instances, or outcomes
 // without values if there is no such run.
-func (all loadTests) measuredOutcomes(req *plan.Request, n int) []result.ThresholdOutcome {
+func (all loadTests) measuredOutcomes(req *model.Scenario, n int) []result.ThresholdOutcome {
 	if passing := all.passing(); passing != nil && passing.count <= n {
 		return result.Evaluate(req.SLOs, passing.Result)
 	}
@@ -111,7 +113,7 @@ func (all loadTests) bestFrom(fewest int) (count int, reason string) {
 	}
 
 	count = fewest
-	for _, t := range all.between(fewest, maxInstances) {
+	for _, t := range all.between(fewest, servicemodel.MaxInstances) {
 		if t.wasTooShort() {
 			return t.count, "the minimum with which a run came within every objective at this rate"
 		}
@@ -182,31 +184,31 @@ func middleOfUntried(notPassed loadTests, low, high int) int {
 // judgeLoadTests adds a miss or a doubt to a plan for which no load test has passed. It is a miss only if no message
 // can meet an objective, or if the user has set the count and two runs have failed.
 func (a *Answer) judgeLoadTests() {
-	tried := a.loadTests.between(a.fewestToTry, maxInstances)
+	tried := a.loadTests.between(a.fewestToTry, servicemodel.MaxInstances)
 	failures := slices.DeleteFunc(slices.Clone(tried), func(t loadTest) bool { return !t.Fails })
-	isGiven := givenCount(&a.req, a.model.profile) > 0
-	fastestMessage := a.model.attempts.latency
-	switch impossible := objectiveBelow(&a.req, fastestMessage); {
+	isGiven := givenCount(&a.req, a.model.Profile) > 0
+	fastestMessage := a.model.Attempts.Latency
+	switch impossible := objectiveBelow(&a.req.Scenario, fastestMessage); {
 	case impossible != "":
 		a.Misses = []string{fmt.Sprintf("the fastest message took %s, which misses %s", result.DurationText(fastestMessage), impossible)}
 	case isGiven && len(failures) > 1:
-		a.Misses = []string{failures[0].describe(&a.req) + ", as in a second run"}
+		a.Misses = []string{failures[0].describe(&a.req.Scenario) + ", as in a second run"}
 	case len(tried) > 0:
 		// Describe the largest test up to the planned count, or else the smallest above it.
 		nearest := tried[0]
 		if upToPlanned := tried.between(0, a.plannedCount); len(upToPlanned) > 0 {
 			nearest = upToPlanned[len(upToPlanned)-1]
 		}
-		a.doubt = nearest.describe(&a.req)
+		a.doubt = nearest.describe(&a.req.Scenario)
 	case len(a.req.SLOs) > 0:
 		a.doubt = "objectives cannot be predicted for your own service, and no run at this rate and arrival pattern has met them"
 	}
 }
 
 // objectiveBelow returns an objective on the end-to-end latency or the oldest age that is below a time, or "".
-func objectiveBelow(req *plan.Request, seconds float64) string {
+func objectiveBelow(req *model.Scenario, seconds float64) string {
 	for _, t := range req.SLOs {
-		isOfMessages := t.Path == plan.OldestPath || strings.HasPrefix(t.Path, "latency_seconds.sojourn.")
+		isOfMessages := t.Path == model.OldestPath || strings.HasPrefix(t.Path, "latency_seconds.sojourn.")
 		if isOfMessages && strings.HasPrefix(t.Op, "<") && t.Value < seconds {
 			return t.Text
 		}
@@ -215,22 +217,22 @@ func objectiveBelow(req *plan.Request, seconds float64) string {
 }
 
 // describe says why a load test has not met the request.
-func (t *loadTest) describe(req *plan.Request) string {
-	subject := "in a run of " + plan.InstancesText(t.count) + ", "
+func (t *loadTest) describe(req *model.Scenario) string {
+	subject := "in a run of " + model.InstancesText(t.count) + ", "
 	switch {
 	case t.Backlogged:
 		return subject + "they fell behind at " + format.Rate(t.Rate)
-	case plan.AllMet(result.Evaluate(req.SLOs, t.Result)):
+	case model.AllMet(result.Evaluate(req.SLOs, t.Result)):
 		return subject + tooCloseText(t.Needs)
 	default:
-		return subject + format.Clauses(plan.MissedObjectives(result.Evaluate(req.SLOs, t.Result), "measured")...)
+		return subject + format.Clauses(plan.MeasuredMisses(result.Evaluate(req.SLOs, t.Result))...)
 	}
 }
 
-// tooCloseText says why a percentile that a run has met is not proven. needed is plan.Sampled.Needs.
+// tooCloseText says why a percentile that a run has met is not proven. needed is model.Sampled.Needs.
 func tooCloseText(needed time.Duration) string {
 	if needed == 0 {
-		return "a percentile was met, but not if the times are " + format.Percent(minNoise) + " longer"
+		return "a percentile was met, but not if the times are " + format.Percent(servicemodel.MinNoise) + " longer"
 	}
 	return fmt.Sprintf("a percentile was met, but not its confidence interval; that takes a longer run: --verify --verify-for %v", needed)
 }

@@ -12,6 +12,7 @@ import (
 
 	"spillway/internal/analysis/plan"
 	"spillway/internal/analysis/plan/userservice"
+	"spillway/internal/model"
 	"spillway/internal/profile"
 	"spillway/internal/report/plantest"
 	"spillway/internal/result"
@@ -19,7 +20,7 @@ import (
 )
 
 // withSeries gives a run a load with so many messages applied in each second, and a wait that grows.
-func withSeries(r plan.Run, growth float64, applied ...float64) plan.Run {
+func withSeries(r model.Run, growth float64, applied ...float64) model.Run {
 	r.Series = &result.Series{Numbers: map[string][]float64{}, Texts: map[string][]string{"phase": slices.Repeat([]string{"load"}, len(applied))}}
 	r.Series.Numbers["applied"] = applied
 	for i := range applied {
@@ -34,24 +35,24 @@ func level(rate float64) []float64 { return slices.Repeat([]float64{rate}, 20) }
 func TestThroughput(t *testing.T) {
 	t.Parallel()
 	one := fleetRun(t, 1, 5)
-	thirteen := func(applied ...float64) []plan.Run {
-		return []plan.Run{one, withSeries(fleetRun(t, 13, 26), 0.5, applied...)}
+	thirteen := func(applied ...float64) []model.Run {
+		return []model.Run{one, withSeries(fleetRun(t, 13, 26), 0.5, applied...)}
 	}
-	skewed := func(count int, handled, growth float64, sets ...profile.Set) plan.Run {
+	skewed := func(count int, handled, growth float64, sets ...profile.Set) model.Run {
 		sets = append(sets, profile.Set{Path: "broker", Value: "kafka"}, profile.Set{Path: "kafka.partitions", Value: "6"},
 			profile.Set{Path: "message", Value: "{body: order.json, key: a}"})
 		return withSeries(serviceRun(t, count, 68, handled, sets...), growth, level(handled)...)
 	}
 	backlog := profile.Set{Path: "load.backlog", Value: "20000"}
-	hot := []plan.Run{skewed(3, 22.6, 1-14.0/68), skewed(6, 36.5, 1-19.0/68), again(skewed(6, 36.5, 1-19.0/68))}
+	hot := []model.Run{skewed(3, 22.6, 1-14.0/68), skewed(6, 36.5, 1-19.0/68), again(skewed(6, 36.5, 1-19.0/68))}
 	falling := make([]float64, 60)
 	for i := range falling {
 		falling[i] = 400 / math.Sqrt(float64(i+1))
 	}
 	uneven := slices.Repeat([]float64{10, 0, 2, 12, 9, 0, 0, 7}, 5)
-	aging := func(broker string) []plan.Run {
+	aging := func(broker string) []model.Run {
 		sets := []profile.Set{{Path: "broker", Value: broker}, {Path: "message", Value: "{body: order.json}"}}
-		return []plan.Run{serviceRun(t, 1, 50, 10, sets...), serviceRun(t, 2, 50, 20, sets...), withSeries(serviceRun(t, 2, 17, 16.5, sets...), 0.3, level(16.5)...)}
+		return []model.Run{serviceRun(t, 1, 50, 10, sets...), serviceRun(t, 2, 50, 20, sets...), withSeries(serviceRun(t, 2, 17, 16.5, sets...), 0.3, level(16.5)...)}
 	}
 	checkCases(t, map[string]planCase{
 		"a partition that lags a little":  {plan.Request{Rate: 17}, aging("kafka"), []string{"UNDECIDED", "they fell behind"}},
@@ -64,13 +65,13 @@ func TestThroughput(t *testing.T) {
 		"but with a backlog":              {plan.Request{Rate: 0.2, Backlog: 1000}, thirteen(falling...), []string{"UNDECIDED", "did not reach a level rate"}},
 		"a hot partition":                 {plan.Request{Rate: 25}, hot, []string{"MISSED", "each of the 6 partitions has an instance, and the busiest falls behind at 19 msg/s"}},
 		"below its rate":                  {plan.Request{Rate: 10}, hot, []string{"MET", "service.count=3 "}},
-		"partitions that a backlog hides": {plan.Request{Rate: 25}, []plan.Run{skewed(3, 22.6, 1, backlog), skewed(6, 40, 1, backlog)},
+		"partitions that a backlog hides": {plan.Request{Rate: 25}, []model.Run{skewed(3, 22.6, 1, backlog), skewed(6, 40, 1, backlog)},
 			[]string{"UNDECIDED", "whether message.key makes one partition fall behind first"}},
-		"a slow message": {peak(t, 1, "5s"), []plan.Run{withSeries(one, 0.5, uneven...), withSeries(fleetRun(t, 2, 10), 0.5, level(10)...)},
+		"a slow message": {peak(t, 1, "5s"), []model.Run{withSeries(one, 0.5, uneven...), withSeries(fleetRun(t, 2, 10), 0.5, level(10)...)},
 			[]string{"UNDECIDED", "at the bad end of the range"}},
-		"a fast service on an uneven machine": {peak(t, 1, "1s"), []plan.Run{withSeries(fleetRun(t, 1, 2000), 0.5, slices.Repeat([]float64{2100, 1900}, 10)...),
+		"a fast service on an uneven machine": {peak(t, 1, "1s"), []model.Run{withSeries(fleetRun(t, 1, 2000), 0.5, slices.Repeat([]float64{2100, 1900}, 10)...),
 			withSeries(fleetRun(t, 2, 4000), 0.5, level(4000)...)}, []string{"MET"}},
-		"no slow message": {peak(t, 1, "5s"), []plan.Run{withSeries(one, 0.5, level(5)...), withSeries(fleetRun(t, 2, 10), 0.5, level(10)...)}, []string{"MET"}},
+		"no slow message": {peak(t, 1, "5s"), []model.Run{withSeries(one, 0.5, level(5)...), withSeries(fleetRun(t, 2, 10), 0.5, level(10)...)}, []string{"MET"}},
 	})
 }
 
@@ -78,13 +79,13 @@ func TestLatency_isThatOfASuccess(t *testing.T) {
 	t.Parallel()
 	failing := blocked(t, 20)
 	failing.Result.Utilization = &result.Utilization{FastestAckSeconds: new(0.001)}
-	runs := []plan.Run{fleetRun(t, 1, 100), fleetRun(t, 2, 200), failing}
+	runs := []model.Run{fleetRun(t, 1, 100), fleetRun(t, 2, 200), failing}
 	barely := retrying(t, "barely", 50, 50)
 	barely.Result.Latency.Sojourn = &result.Latency{Count: 1e6, Min: 0.02, P50: 0.05, P90: 0.09, P95: 0.095, P99: 0.1, P999: 0.101, Max: 0.101}
 	quick := fleetRun(t, 1, 100)
 	quick.Result.Utilization.FastestAckSeconds = new(0.015)
 	checkCases(t, map[string]planCase{
-		"an ack without failures": {plan.Request{Rate: 1, SLOs: plantest.SLO(t, "latency_seconds.sojourn.p99<10ms")}, []plan.Run{quick, runs[1]},
+		"an ack without failures": {plan.Request{Rate: 1, SLOs: plantest.SLO(t, "latency_seconds.sojourn.p99<10ms")}, []model.Run{quick, runs[1]},
 			[]string{"MISSED", "the fastest message took 15.0 ms"}},
 		"an age": {peak(t, 1, "10ms"), runs, []string{"MISSED"}},
 		"one within the noise": {plan.Request{Rate: 50, SLOs: plantest.SLO(t, "latency_seconds.sojourn.p99<102ms")}, append(runs[:2:2], barely),
@@ -98,12 +99,12 @@ func TestLatency_isThatOfASuccess(t *testing.T) {
 func search(t *testing.T, req plan.Request, ceiling float64, enough, noisy int) (made *userservice.Answer, tried []string) {
 	t.Helper()
 	base := fleetRun(t, 1, 10).Profile
-	var runs []plan.Run
+	var runs []model.Run
 	for probe := userservice.NextProbe(base, nil, nil); probe != nil; probe = userservice.NextProbe(base, runs, made) {
 		if len(runs) == userservice.MaxProbes {
 			t.Fatalf("it still runs after %q", tried)
 		}
-		p := must.Get(plan.WithSets(base, probe.Sets))(t)
+		p := must.Get(model.WithSets(base, probe.Sets))(t)
 		run := fleetRun(t, p.Service.Count, min(ceiling, 10*float64(p.Service.Count)))
 		if !probe.Saturates {
 			tried = append(tried, strconv.Itoa(p.Service.Count)+" for "+p.Load.Duration.String())
@@ -168,8 +169,8 @@ func TestLoadTests_belowACeiling(t *testing.T) {
 
 func TestPlateau_isConfirmedByTheSmallestRun(t *testing.T) {
 	t.Parallel()
-	upTo := func(ceiling float64, counts ...int) []plan.Run {
-		runs := []plan.Run{fleetRun(t, 1, 9.5), fleetRun(t, 2, 19)}
+	upTo := func(ceiling float64, counts ...int) []model.Run {
+		runs := []model.Run{fleetRun(t, 1, 9.5), fleetRun(t, 2, 19)}
 		for _, n := range counts {
 			rate := min(ceiling, 9.5*float64(n))
 			runs = append(runs, fleetRun(t, n, rate), again(fleetRun(t, n, rate)))
@@ -177,7 +178,7 @@ func TestPlateau_isConfirmedByTheSmallestRun(t *testing.T) {
 		return runs
 	}
 	for name, row := range map[string]struct {
-		runs []plan.Run
+		runs []model.Run
 		want string
 	}{
 		"half may be as fast": {upTo(40, 6, 8), "UNDECIDED [service.count=4]"},
@@ -196,7 +197,7 @@ func TestPlateau_isConfirmedByTheSmallestRun(t *testing.T) {
 func TestLoadTest_outwaitsASlowStart(t *testing.T) {
 	t.Parallel()
 	for want, starts := range map[string][2]int{"load.warmup=32s": {5, 5}, "load.warmup=2s": {0, 5}} {
-		var runs []plan.Run
+		var runs []model.Run
 		for i, n := range []int{1, 3} {
 			rate := 10 * float64(n)
 			applied := slices.Concat(slices.Repeat([]float64{rate / 5}, 1+starts[i]), level(rate))
@@ -214,7 +215,7 @@ func TestLoadTest_outwaitsASlowStart(t *testing.T) {
 
 func TestMarkUnfinished(t *testing.T) {
 	t.Parallel()
-	runs := []plan.Run{fleetRun(t, 1, 100), fleetRun(t, 8, 800)}
+	runs := []model.Run{fleetRun(t, 1, 100), fleetRun(t, 8, 800)}
 	for want, req := range map[string]plan.Request{"3 instances at 200 msg/s": {Rate: 200, Stacks: 1, Queues: 1}, "the capacity of 5 instances": peak(t, 500, "15m")} {
 		made := planFleet(t, req, runs...)
 		if made.MarkUnfinished(userservice.NextProbe(runs[0].Profile, runs, made)); made.Met || made.Undecided != "no run has shown "+want {
@@ -225,7 +226,7 @@ func TestMarkUnfinished(t *testing.T) {
 
 func TestVerification_needsTheIntervalOfAPercentile(t *testing.T) {
 	t.Parallel()
-	runs := []plan.Run{fleetRun(t, 1, 100), fleetRun(t, 4, 400)}
+	runs := []model.Run{fleetRun(t, 1, 100), fleetRun(t, 4, 400)}
 	req := plan.Request{Rate: 200, SLOs: plantest.SLO(t, "latency_seconds.sojourn.p99<1s"), Stacks: 1, Queues: 1}
 	for count, want := range map[int64]string{6000: "", 1000: "--verify-for 3m16s"} {
 		made := planFleet(t, req, runs...)
@@ -245,7 +246,7 @@ func TestInstances_aTrueRunNeverRaisesTheCount(t *testing.T) {
 		source := rand.New(rand.NewPCG(seed, 0))
 		contention := 0.1 * source.Float64()
 		capacity := func(n int) float64 { return 10 * float64(n) / (1 + contention*float64(n-1)) }
-		runs := []plan.Run{serviceRun(t, 1, 500, capacity(1)), serviceRun(t, 12, 500, capacity(12))}
+		runs := []model.Run{serviceRun(t, 1, 500, capacity(1)), serviceRun(t, 12, 500, capacity(12))}
 		req := plan.Request{Rate: 0.8 * capacity(12) * (0.1 + 0.9*source.Float64()), Stacks: 1, Queues: 1}
 		before := userservice.MaxRunInstances()
 		for i := range 5 {
@@ -269,9 +270,9 @@ func TestLoadTest_evenArrivalsProveNothingForRandomOnes(t *testing.T) {
 	request := func(arrivals string) plan.Request {
 		return plan.Request{Rate: 50, Arrivals: arrivals, SLOs: plantest.SLO(t, "latency_seconds.sojourn.p99<2s")}
 	}
-	runs := func(arrivals string) []plan.Run {
+	runs := func(arrivals string) []model.Run {
 		atRate := serviceRun(t, 1, 50, 50, profile.Set{Path: "load.arrivals", Value: arrivals})
-		return []plan.Run{serviceRun(t, 1, 500, 100), serviceRun(t, 4, 500, 400), atRate}
+		return []model.Run{serviceRun(t, 1, 500, 100), serviceRun(t, 4, 500, 400), atRate}
 	}
 	checkCases(t, map[string]planCase{
 		"an even run for random arrivals":  {request("poisson"), runs("constant"), []string{"UNDECIDED", "no run at this rate and arrival pattern"}},
@@ -284,13 +285,13 @@ func TestLoadTest_evenArrivalsProveNothingForRandomOnes(t *testing.T) {
 func TestLoadTests_lengthenRunForSlowHandler(t *testing.T) {
 	t.Parallel()
 	req := plan.Request{Rate: 100, SLOs: plantest.SLO(t, "latency_seconds.sojourn.p99<3s"), Stacks: 1, Queues: 1}
-	runs := []plan.Run{fleetRun(t, 1, 41.5), fleetRun(t, 2, 84.8), fleetRun(t, 3, 120)}
+	runs := []model.Run{fleetRun(t, 1, 41.5), fleetRun(t, 2, 84.8), fleetRun(t, 3, 120)}
 	base := runs[0].Profile
 	made := planFleet(t, req, runs...)
 
 	var tried []string
 	for probe := userservice.NextProbe(base, runs, made); probe != nil && len(runs) < userservice.MaxProbes; probe = userservice.NextProbe(base, runs, made) {
-		p := must.Get(plan.WithSets(base, probe.Sets))(t)
+		p := must.Get(model.WithSets(base, probe.Sets))(t)
 		run := fleetRun(t, p.Service.Count, 40*float64(p.Service.Count))
 		if !probe.Saturates {
 			run.Profile = p
@@ -311,7 +312,7 @@ func TestLoadTests_lengthenRunForSlowHandler(t *testing.T) {
 
 func TestThroughput_limitedBacklogIsNoCapacity(t *testing.T) {
 	t.Parallel()
-	limited := func(count int) plan.Run {
+	limited := func(count int) model.Run {
 		r := withSeries(serviceRun(t, count, 100, 100, profile.Set{Path: "load.backlog", Value: "55"}), 0, level(100)...)
 		r.Result.Backlog = &result.Backlog{ToppedUp: true, RateLimited: true}
 		r.Result.Messages.Queues = []result.QueueAtEnd{{Role: result.RoleWork}} // slow handlers leave their messages behind
@@ -322,8 +323,8 @@ func TestThroughput_limitedBacklogIsNoCapacity(t *testing.T) {
 	filled.Result.Backlog = &result.Backlog{FillSeconds: 40, RateLimited: true}
 
 	checkCases(t, map[string]planCase{
-		"below the limit":      {plan.Request{Rate: 50}, []plan.Run{limited(1), limited(2)}, []string{"MET", "service.count=1 "}},
-		"above the limit":      {plan.Request{Rate: 300}, []plan.Run{limited(1), limited(2)}, []string{"UNDECIDED", "the highest rate that any run reached"}},
-		"the time of its fill": {plan.Request{Rate: 50}, []plan.Run{filled, serviceRun(t, 2, 400, 200)}, []string{"MET", "service.count=1 ", "reached 100 msg/s"}},
+		"below the limit":      {plan.Request{Rate: 50}, []model.Run{limited(1), limited(2)}, []string{"MET", "service.count=1 "}},
+		"above the limit":      {plan.Request{Rate: 300}, []model.Run{limited(1), limited(2)}, []string{"UNDECIDED", "the highest rate that any run reached"}},
+		"the time of its fill": {plan.Request{Rate: 50}, []model.Run{filled, serviceRun(t, 2, 400, 200)}, []string{"MET", "service.count=1 ", "reached 100 msg/s"}},
 	})
 }

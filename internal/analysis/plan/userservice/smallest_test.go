@@ -10,6 +10,7 @@ import (
 
 	"spillway/internal/analysis/plan"
 	"spillway/internal/analysis/plan/userservice"
+	"spillway/internal/model"
 	"spillway/internal/report/plantest"
 )
 
@@ -29,7 +30,7 @@ func (q drawnQuestion) seconds(low, high float64) time.Duration {
 
 // withAge adds an objective on the oldest age, from low to high seconds beyond the outage.
 func (q drawnQuestion) withAge(req plan.Request, low, high float64) plan.Request {
-	req.SLOs = plantest.SLO(q.t, fmt.Sprintf("%s<%v", plan.OldestPath, req.Outage+q.seconds(low, high)))
+	req.SLOs = plantest.SLO(q.t, fmt.Sprintf("%s<%v", model.OldestPath, req.Outage+q.seconds(low, high)))
 	return req
 }
 
@@ -55,7 +56,7 @@ var countQuestions = map[string]func(drawnQuestion) plan.Request{
 		return q.withAge(plan.Request{Rate: q.between(10, 200), Day: []float64{1, q.between(2, 6), 2}}, 1800, 3600)
 	},
 	"recorded traffic": func(q drawnQuestion) plan.Request {
-		traffic := &plan.Traffic{Averaged: true}
+		traffic := &model.Traffic{Averaged: true}
 		for range 6 {
 			traffic.Add(q.between(100, 2000), 600)
 		}
@@ -128,10 +129,10 @@ func checkConstantDay(t *testing.T, req plan.Request, constant *userservice.Answ
 // The golden files have the other reasons.
 func TestScaler_namesTheEverydayWaitIfThatDecidesItsMinimum(t *testing.T) {
 	t.Parallel()
-	traffic := &plan.Traffic{Averaged: true}
+	traffic := &model.Traffic{Averaged: true}
 	traffic.Add(30, 600)
 	traffic.Add(60, 3000)
-	rule := planDrawn(t, plan.Request{Rate: traffic.Mean(), Traffic: traffic, SLOs: plantest.SLO(t, plan.OldestPath+"<2m")}).Fleet.Scaler
+	rule := planDrawn(t, plan.Request{Rate: traffic.Mean(), Traffic: traffic, SLOs: plantest.SLO(t, model.OldestPath+"<2m")}).Fleet.Scaler
 	const reason = "with one fewer, and instances that are 10 % slower, the everyday wait exceeds 12.0 s, a tenth of the objective"
 	if rule.Min != 10 || rule.MinReason != reason {
 		t.Errorf("the rule is %+v", rule)
@@ -140,7 +141,7 @@ func TestScaler_namesTheEverydayWaitIfThatDecidesItsMinimum(t *testing.T) {
 
 func TestHeadroom_followsTheLoadTests(t *testing.T) {
 	t.Parallel()
-	req := plan.Request{Rate: 40, Stacks: 1, Queues: 1, SLOs: plantest.SLO(t, plan.P99Path+"<2s")}
+	req := plan.Request{Rate: 40, Stacks: 1, Queues: 1, SLOs: plantest.SLO(t, model.P99Path+"<2s")}
 	searched, _ := search(t, req, 1000, 8, 0)
 	onlyRun := planFleet(t, req, serviceRun(t, 1, 500, 10), serviceRun(t, 8, 500, 80), serviceRun(t, 8, 40, 40))
 	for want, made := range map[string]*userservice.Answer{

@@ -9,7 +9,9 @@ import (
 
 	"spillway/internal/analysis/format"
 	"spillway/internal/analysis/plan"
-	"spillway/internal/analysis/plan/sim"
+	"spillway/internal/model"
+	"spillway/internal/model/servicemodel"
+	"spillway/internal/model/sim"
 	"spillway/internal/profile"
 	"spillway/internal/result"
 	"spillway/loadgen/arrival"
@@ -31,11 +33,11 @@ func (a *Answer) ExceedsRun() bool { return a.plannedCount > MaxRunInstances() }
 // WhyNotRun says why no run can verify the plan, or returns "".
 func (a *Answer) WhyNotRun() string {
 	const needs = "the %s would not reach the service without {{%s}} in service.env or service.files"
-	chosen := a.chosenPrediction.Scenario.Retries
-	current := a.model.retries.current
+	chosen := a.chosenPrediction.Episode.Retries
+	current := a.model.Retries.Current
 
 	// This has only the settings that reach the service through a placeholder.
-	passed := passedRetries(a.model.profile)
+	passed := servicemodel.PassedRetries(a.model.Profile)
 	changesAttempts := current.Attempts > 0 && chosen.Attempts != current.Attempts // 0 is an unknown limit
 	switch {
 	case !a.Verifiable():
@@ -59,11 +61,11 @@ func (a *Answer) WhyNotRun() string {
 // default. For an outage at a constant rate, length counts from the end of the outage.
 func (a *Answer) NewCheck(length time.Duration) (*plan.Check, error) {
 	if why := a.WhyNotRun(); why != "" {
-		return nil, fmt.Errorf("%w: %s", plan.ErrRequest, why)
+		return nil, fmt.Errorf("%w: %s", model.ErrRequest, why)
 	}
 
 	check := &plan.Check{Plan: a.Plan, Request: a.req, TimeScale: 1, StaysUndecided: a.lastingDoubt}
-	v := verifier{model: a.model, req: &a.req, chosen: &a.chosenPrediction}
+	v := verifier{model: a.model, req: &a.req.Scenario, chosen: &a.chosenPrediction}
 	var sets []string
 	switch {
 	case a.Fleet != nil:
@@ -71,17 +73,17 @@ func (a *Answer) NewCheck(length time.Duration) (*plan.Check, error) {
 	case len(a.Retries) > 0:
 		sets = v.shortenOutage(check, length)
 	default:
-		load := check.SteadyLoad(a.model.profile, length, plan.CheckDuration)
+		load := check.SteadyLoad(a.model.Profile, length, plan.CheckDuration)
 		if load.Backlog == 0 && a.plannedCount > 0 {
-			load.Warmup = a.model.warmupOf(a.plannedCount, a.req.Rate)
+			load.Warmup = warmupOf(a.model, a.plannedCount, a.req.Rate)
 		}
 		sets = append(a.Sets(), a.req.WithoutUserKeys(load.Sets())...)
 
 		check.Compare = func(r *result.Result) (string, []plan.Comparison, error) {
 			// A percentile is proven only if its whole confidence interval meets the objective. Without that proof
 			// from this run or an earlier load test, the plan stays undecided even if the figures agree.
-			sampled := sampleAll(a.model, &a.req, plan.Run{Result: r, Profile: check.Profile})
-			wasProvenEarlier := plan.AllMet(a.Objectives)
+			sampled := sampleAll(a.model, &a.req.Scenario, model.Run{Result: r, Profile: check.Profile})
+			wasProvenEarlier := model.AllMet(a.Objectives)
 			if !sampled.Holds && !wasProvenEarlier {
 				check.StaysUndecided = cmp.Or(check.StaysUndecided, "in the verification run, "+tooCloseText(sampled.Needs))
 			}
@@ -89,7 +91,7 @@ func (a *Answer) NewCheck(length time.Duration) (*plan.Check, error) {
 		}
 	}
 
-	if err := check.Prepare(a.model.profile, sets); err != nil {
+	if err := check.Prepare(a.model.Profile, sets); err != nil {
 		return nil, err
 	}
 	return check, nil
@@ -108,100 +110,100 @@ func steadyRows(check *plan.Check, r *result.Result) []plan.Comparison {
 	return rows
 }
 
-// verifier scales the chosen scenario down to a run, and compares that run with its prediction.
+// verifier scales the chosen episode down to a run, and compares that run with its prediction.
 type verifier struct {
-	model  *Model
-	req    *plan.Request
-	chosen *Prediction
+	model  *servicemodel.Model
+	req    *model.Scenario
+	chosen *servicemodel.Prediction
 }
 
 // shortenOutage returns the settings of a run with the full rate and fleet, in which the outage and
 // the delays are shortened alike. after is how long the load goes on after the outage, or 0 for the predicted drain.
 func (v *verifier) shortenOutage(check *plan.Check, after time.Duration) []string {
 	m := v.model
-	scenario := v.chosen.Scenario
-	drain := plan.LoadAfterFactor * scenario.Outage.For // stands in for a drain that did not end in the simulation
+	episode := v.chosen.Episode
+	drain := model.LoadAfterFactor * episode.Outage.For // stands in for a drain that did not end in the simulation
 	if v.chosen.DrainSeconds != nil {
 		drain = *v.chosen.DrainSeconds
 	}
 
-	wantedScale := outageCheckLength / (scenario.Outage.For + drain)
-	lowestScale := max(minCheckOutage/scenario.Outage.For, minTimeScale(m, scenario.Retries))
-	scale := min(1, plan.RoundedUp(max(wantedScale, lowestScale)))
+	wantedScale := outageCheckLength / (episode.Outage.For + drain)
+	lowestScale := max(minCheckOutage/episode.Outage.For, minTimeScale(m, episode.Retries))
+	scale := min(1, model.RoundedUp(max(wantedScale, lowestScale)))
 	if v.req.SetByUser("topology.time_scale") {
-		scale = m.profile.Topology.TimeScale
+		scale = m.Profile.Topology.TimeScale
 	}
 
-	outage := seconds(scale * scenario.Outage.For)
+	outage := model.Seconds(scale * episode.Outage.For)
 	load := plan.Load{
 		Rate:         v.req.Rate,
-		Arrivals:     scenario.Arrivals,
+		Arrivals:     episode.Arrivals,
 		Warmup:       plan.CheckWarmup,
 		Fault:        outageFault(v.req, plan.CheckWarmup, outage),
-		Duration:     (plan.CheckWarmup + outage + cmp.Or(after, seconds(scale*drain)+plan.CheckWarmup)).Round(time.Second),
-		DrainTimeout: max(m.profile.Drain.Timeout, seconds(scale*scenario.Retries.LongestSurvivedOutage().Seconds())+plan.CheckDuration).Round(time.Second),
+		Duration:     (plan.CheckWarmup + outage + cmp.Or(after, model.Seconds(scale*drain)+plan.CheckWarmup)).Round(time.Second),
+		DrainTimeout: max(m.Profile.Drain.Timeout, model.Seconds(scale*episode.Retries.LongestSurvivedOutage().Seconds())+plan.CheckDuration).Round(time.Second),
 	}
 
 	check.TimeScale = scale
 	check.Compare = func(r *result.Result) (string, []plan.Comparison, error) {
-		return v.compareOutage(plan.Run{Result: r, Profile: check.Profile}, scale)
+		return v.compareOutage(model.Run{Result: r, Profile: check.Profile}, scale)
 	}
-	return runSets(scenario.Instances, load, append([]string{timeScaleSet(scale)}, retrySets(scenario.Retries, m.profile)...)...)
+	return runSets(episode.Instances, load, append([]string{timeScaleSet(scale)}, retrySets(episode.Retries, m.Profile)...)...)
 }
 
 // minTimeScale returns the lowest time scale at which the shortest delay is still much longer than
 // an attempt, and than the broker's lag in returning a retry.
-func minTimeScale(m *Model, r plan.Retries) float64 {
-	const minDelay = 10 * returnTime
+func minTimeScale(m *servicemodel.Model, r model.Retries) float64 {
+	const minDelay = 10 * servicemodel.ReturnTime
 	if len(r.Delays) == 0 {
 		return 0
 	}
-	return max(minDelay, plan.MinDelayAttempts*m.attempts.successTime).Seconds() / slices.Min(r.Delays).Seconds()
+	return max(minDelay, plan.MinDelayAttempts*m.Attempts.SuccessTime).Seconds() / slices.Min(r.Delays).Seconds()
 }
 
 // compareOutage compares the shortened run with a prediction made for that very run. The plan's own
 // prediction would not fit: a shorter outage has fewer messages, and so fewer that fail again by
 // chance.
-func (v *verifier) compareOutage(run plan.Run, scale float64) (description string, rows []plan.Comparison, err error) {
+func (v *verifier) compareOutage(run model.Run, scale float64) (description string, rows []plan.Comparison, err error) {
 	r := run.Result
-	if ranAt, _ := r.TimeScale(); outageOf(run) == "" || ranAt != scale {
+	if ranAt, _ := r.TimeScale(); servicemodel.OutageOf(run) == "" || ranAt != scale {
 		return "", nil, errors.New("the verification run could not shorten the service's delays; add --set topology.time_scale=1")
 	}
 
-	scenario := v.model.scenarioOfRun(run, v.chosen.Scenario.Retries)
-	description = fmt.Sprintf("%s with an outage of %s", format.Rate(scenario.Peak), result.DurationText(scenario.Outage.For/scale))
+	episode := v.model.EpisodeOfRun(run, v.chosen.Episode.Retries)
+	description = fmt.Sprintf("%s with an outage of %s", format.Rate(episode.Peak), result.DurationText(episode.Outage.For/scale))
 	if scale < 1 {
-		description += fmt.Sprintf(", shortened to %s; in production time", result.DurationText(scenario.Outage.For))
+		description += fmt.Sprintf(", shortened to %s; in production time", result.DurationText(episode.Outage.For))
 	}
 
 	rows = []plan.Comparison{
-		{Name: "oldest message", Path: plan.OldestPath, Measured: plan.NumberAt(r, plan.OldestPath)},
-		{Name: "storm peak", Path: plan.StormPath, Measured: plan.NumberAt(r, plan.StormPath)},
-		{Name: "parked", Path: plan.ParkedPath, Measured: result.Number(float64(plan.ParkedValid(r)))},
+		{Name: "oldest message", Path: model.OldestPath, Measured: model.NumberAt(r, model.OldestPath)},
+		{Name: "storm peak", Path: model.StormPath, Measured: model.NumberAt(r, model.StormPath)},
+		{Name: "parked", Path: model.ParkedPath, Measured: result.Number(float64(model.ParkedValid(r)))},
 	}
-	return description, rows, predictRows(v.model, scenario, rows)
+	return description, rows, predictRows(v.model, episode, rows)
 }
 
-// predictRows fills in the predictions for a run's scenario, and flags those with a wide range.
-func predictRows(m *Model, s Scenario, rows []plan.Comparison) error {
-	predicted, err := PredictRange(m, s)
+// predictRows fills in the predictions for a run's episode, and flags those with a wide range.
+func predictRows(m *servicemodel.Model, s servicemodel.Episode, rows []plan.Comparison) error {
+	predicted, err := servicemodel.PredictRange(m, s)
 	unsure := fmt.Sprintf("a change of %s in the capacity moves it by more than %s",
-		format.Percent(m.curve.noise), format.Percent(plan.PredictionTolerance))
-	if m.followsEachMessage(s) {
+		format.Percent(m.Curve.Noise), format.Percent(model.PredictionTolerance))
+	if m.FollowsEachMessage(s) {
 		unsure = "it varies from run to run"
 	}
 
 	for i := range rows {
 		row := &rows[i]
-		figure := func(p *Prediction) *float64 {
+		figure := func(p *servicemodel.Prediction) *float64 {
 			return map[string]*float64{
-				plan.OldestPath: p.OldestAgeMaxSeconds, plan.StormPath: p.PeakReturnsPerSecond, plan.ParkedPath: p.Parked, plan.DrainPath: p.DrainSeconds,
+				model.OldestPath: p.OldestAgeMaxSeconds, model.StormPath: p.PeakReturnsPerSecond, model.ParkedPath: p.Parked, model.DrainPath: p.DrainSeconds,
 			}[row.Path]
 		}
 
 		row.Predicted = figure(&predicted.Median)
 		row.Greatest = figure(&predicted.Greatest)
-		if from, to := plan.ReportedRange(result.OrZero(row.Predicted), figure(&predicted.Least), figure(&predicted.Greatest)); from != to {
+		if from, to := model.ReportedRange(result.OrZero(row.Predicted), figure(&predicted.Least), figure(&predicted.Greatest)); from != to {
 			row.Unsure = unsure
 		}
 	}
@@ -209,37 +211,37 @@ func predictRows(m *Model, s Scenario, rows []plan.Comparison) error {
 	return err
 }
 
-// scaleDownFleet returns the settings of a run that replays the part of the scenario around its
+// scaleDownFleet returns the settings of a run that replays the part of the episode around its
 // oldest message. The run has fewer instances and less time, but the same utilization.
 func (v *verifier) scaleDownFleet(check *plan.Check, length time.Duration) []string {
 	m := v.model
-	full := v.chosen.Scenario
+	full := v.chosen.Episode
 	n := min(full.Instances, verificationCount(m))
 	from, to := backlogSpan(v.chosen)
 	scale := replayScale(length, to-from, full.Outage.For)
 	load := plan.Load{
-		Rate:         m.curve.capacityOf(n) / full.Capacity * full.Peak,
+		Rate:         m.Curve.CapacityOf(n) / full.Capacity * full.Peak,
 		Arrivals:     arrival.Constant,
 		Warmup:       plan.CheckWarmup,
-		Duration:     seconds(scale * (to - from)).Round(time.Millisecond),
-		DrainTimeout: max(m.profile.Drain.Timeout, plan.CheckDuration),
+		Duration:     model.Seconds(scale * (to - from)).Round(time.Millisecond),
+		DrainTimeout: max(m.Profile.Drain.Timeout, plan.CheckDuration),
 	}
 
 	load.Levels = full.Traffic.Levels(from, to, full.Peak)
 	if full.Outage.For > 0 {
-		load.Fault = outageFault(v.req, seconds(scale*(full.Outage.From-from)), seconds(scale*full.Outage.For))
+		load.Fault = outageFault(v.req, model.Seconds(scale*(full.Outage.From-from)), model.Seconds(scale*full.Outage.For))
 	}
 
 	sets := runSets(n, load, "expect.queued=any")
-	if m.outage.behaviour == returnsAfterDelays && len(full.Retries.Delays) > 0 {
-		sets = append(sets, timeScaleSet(min(1, plan.RoundedUp(max(scale, minTimeScale(m, full.Retries))))))
+	if m.Outage.Behaviour == servicemodel.ReturnsAfterDelays && len(full.Retries.Delays) > 0 {
+		sets = append(sets, timeScaleSet(min(1, model.RoundedUp(max(scale, minTimeScale(m, full.Retries))))))
 	}
 	check.OnlyRefutes = true // a smaller fleet cannot prove that the full one works
 
 	check.Compare = func(r *result.Result) (string, []plan.Comparison, error) {
-		return compareFleet(m, plan.Run{Result: r, Profile: check.Profile}, load)
+		return compareFleet(m, model.Run{Result: r, Profile: check.Profile}, load)
 	}
-	return append(sets, retrySets(m.retries.current, m.profile)...)
+	return append(sets, retrySets(m.Retries.Current, m.Profile)...)
 }
 
 // replayScale returns the factor that shortens a span of traffic to length. With a length of 0, the replay is as short
@@ -257,9 +259,9 @@ func replayScale(length time.Duration, spanSeconds, outageSeconds float64) float
 
 // verificationCount returns the instances of a scaled-down run: the largest measured count that leaves
 // this machine CPUs to spare, or else the smallest. Two instances are taken to fit on any machine.
-func verificationCount(m *Model) int {
-	count := m.curve.rows[0].Count
-	for _, row := range m.curve.rows {
+func verificationCount(m *servicemodel.Model) int {
+	count := m.Curve.Rows[0].Count
+	for _, row := range m.Curve.Rows {
 		if row.Count <= max(2, maxCountOnThisMachine(m)) {
 			count = row.Count
 		}
@@ -269,14 +271,14 @@ func verificationCount(m *Model) int {
 
 // backlogSpan returns the period, in seconds, of the backlog that holds a prediction's oldest
 // message. The period begins a little before that backlog and ends some time after it. Without a backlog, it is the
-// whole scenario. The simulation moves messages in bundles, so a single waiting bundle is no backlog.
-func backlogSpan(p *Prediction) (from, to float64) {
-	scenario := p.Scenario
-	hasBacklog := func(i int) bool { return p.backlogAt(p.samples[i]) > p.bundleSize }
-	oldest := sim.OldestAge(p.samples)
-	first := slices.IndexFunc(p.samples, func(sample sim.Step) bool { return sample.Age == oldest })
+// whole episode. The simulation moves messages in bundles, so a single waiting bundle is no backlog.
+func backlogSpan(p *servicemodel.Prediction) (from, to float64) {
+	episode := p.Episode
+	hasBacklog := func(i int) bool { return p.BacklogAt(p.Samples[i]) > p.BundleSize }
+	oldest := sim.OldestAge(p.Samples)
+	first := slices.IndexFunc(p.Samples, func(sample sim.Step) bool { return sample.Age == oldest })
 	if !hasBacklog(first) {
-		return 0, scenario.Until
+		return 0, episode.Until
 	}
 
 	last := first
@@ -284,19 +286,19 @@ func backlogSpan(p *Prediction) (from, to float64) {
 		first--
 	}
 
-	for last < len(p.samples)-1 && hasBacklog(last) {
+	for last < len(p.Samples)-1 && hasBacklog(last) {
 		last++
 	}
 
-	from = p.samples[first].At.Seconds()
-	to = p.samples[last].At.Seconds()
-	if scenario.Outage.For > 0 {
-		from = min(from, scenario.Outage.From)
-		to = max(to, scenario.Outage.end())
+	from = p.Samples[first].At.Seconds()
+	to = p.Samples[last].At.Seconds()
+	if episode.Outage.For > 0 {
+		from = min(from, episode.Outage.From)
+		to = max(to, episode.Outage.End())
 	}
 
 	const shareBefore, shareAfter = 0.03, 0.25
-	return max(0, from-shareBefore*(to-from)), min(scenario.Traffic.End(), to+shareAfter*(to-from))
+	return max(0, from-shareBefore*(to-from)), min(episode.Traffic.End(), to+shareAfter*(to-from))
 }
 
 // drainedShare ends the drain of a scaled-down run, and that of its prediction, once the oldest age
@@ -304,35 +306,35 @@ func backlogSpan(p *Prediction) (from, to float64) {
 const drainedShare = 0.05
 
 // compareFleet compares the oldest age and the drain time of a scaled-down run with their prediction.
-func compareFleet(m *Model, run plan.Run, load plan.Load) (description string, rows []plan.Comparison, err error) {
+func compareFleet(m *servicemodel.Model, run model.Run, load plan.Load) (description string, rows []plan.Comparison, err error) {
 	r := run.Result
-	var traffic plan.Traffic
+	var traffic model.Traffic
 	for _, level := range load.Levels {
 		traffic.Add(level*load.Rate, load.Duration.Seconds()/float64(len(load.Levels)))
 	}
 
-	scenario := m.newScenario(run.Profile.Service.Count, traffic, load.Arrivals)
-	scenario.DrainedShare = drainedShare
-	if scale, _ := r.TimeScale(); m.outage.behaviour == returnsAfterDelays {
-		scenario.Retries = scenario.Retries.ScaledBy(scale)
+	episode := m.NewEpisode(run.Profile.Service.Count, traffic, load.Arrivals)
+	episode.DrainedShare = drainedShare
+	if scale, _ := r.TimeScale(); m.Outage.Behaviour == servicemodel.ReturnsAfterDelays {
+		episode.Retries = episode.Retries.ScaledBy(scale)
 	}
 
-	oldest := plan.NumberAt(r, plan.OldestPath)
-	rows = []plan.Comparison{{Name: "oldest age", Path: plan.OldestPath, Measured: oldest}}
+	oldest := model.NumberAt(r, model.OldestPath)
+	rows = []plan.Comparison{{Name: "oldest age", Path: model.OldestPath, Measured: oldest}}
 	if len(r.Faults) == 1 {
-		scenario.Outage = Outage{From: run.Profile.Faults[0].From.Seconds(), For: r.Faults[0].EndSeconds - r.Faults[0].StartSeconds}
+		episode.Outage = servicemodel.Outage{From: run.Profile.Faults[0].From.Seconds(), For: r.Faults[0].EndSeconds - r.Faults[0].StartSeconds}
 		// Even without a backlog, a message gets as old as its handling takes.
-		drainedAge := drainedShare*result.OrZero(oldest) + cmp.Or(m.attempts.successTime.Seconds(), m.attempts.latency)
+		drainedAge := drainedShare*result.OrZero(oldest) + cmp.Or(m.Attempts.SuccessTime.Seconds(), m.Attempts.Latency)
 		rows = append(rows, plan.Comparison{
 			Name:     "drain time",
-			Path:     plan.DrainPath,
+			Path:     model.DrainPath,
 			Measured: measuredDrain(r, drainedAge),
 		})
 	}
 
 	description = fmt.Sprintf("the scenario scaled down to %s, %s and %s",
-		plan.InstancesText(scenario.Instances), format.Rate(load.Rate), result.DurationText(load.Duration.Seconds()))
-	return description, rows, predictRows(m, scenario, rows)
+		model.InstancesText(episode.Instances), format.Rate(load.Rate), result.DurationText(load.Duration.Seconds()))
+	return description, rows, predictRows(m, episode, rows)
 }
 
 // measuredDrain returns the seconds from the end of a run's fault until no message was older than

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"spillway/internal/analysis/plan"
+	"spillway/internal/model"
 	"spillway/internal/report/plantest"
 )
 
@@ -15,12 +16,12 @@ func TestRecordedArrivals_haveAMarginOfOneSecond(t *testing.T) {
 	for i := range 80 * 12 {
 		arrivals = append(arrivals, time.Duration(i/80)*10*time.Second)
 	}
-	ask := func(traffic *plan.Traffic, age string) plan.Request {
-		return plan.Request{Rate: traffic.Mean(), Traffic: traffic, Arrivals: "constant", SLOs: plantest.SLO(t, plan.OldestPath+"<"+age)}
+	ask := func(traffic *model.Traffic, age string) plan.Request {
+		return plan.Request{Rate: traffic.Mean(), Traffic: traffic, Arrivals: "constant", SLOs: plantest.SLO(t, model.OldestPath+"<"+age)}
 	}
-	bursts := plan.RecordedTraffic(arrivals, 0)
-	averaged := plan.IntervalTraffic([]float64{8, 9}, time.Minute, 0)
-	runs := []plan.Run{fleetRun(t, 1, 100), fleetRun(t, 2, 200)}
+	bursts := model.RecordedTraffic(arrivals, 0)
+	averaged := model.IntervalTraffic([]float64{8, 9}, time.Minute, 0)
+	runs := []model.Run{fleetRun(t, 1, 100), fleetRun(t, 2, 200)}
 	checkCases(t, map[string]planCase{
 		"above the margin":   {ask(bursts, "2s"), runs, []string{"MET", "would be 1.02 s", "includes 1 s for shorter bursts"}},
 		"within the margin":  {ask(bursts, "500ms"), runs, []string{"UNDECIDED", "it depends on bursts within a second"}},
@@ -32,7 +33,7 @@ func TestRecordedArrivals_haveAMarginOfOneSecond(t *testing.T) {
 // The one instance handles 100 msg/s, so the backlog of the peak would take 16 years to drain.
 func TestEndlessBacklog_isMissed(t *testing.T) {
 	t.Parallel()
-	req := plan.Request{Rate: 99, Peak: 300, PeakFor: 30 * plan.Day, Instances: 1, SLOs: plantest.SLO(t, plan.OldestPath+"<1m")}
-	runs := []plan.Run{fleetRun(t, 1, 100), fleetRun(t, 2, 200)}
+	req := plan.Request{Rate: 99, Peak: 300, PeakFor: 30 * model.Day, Instances: 1, SLOs: plantest.SLO(t, model.OldestPath+"<1m")}
+	runs := []model.Run{fleetRun(t, 1, 100), fleetRun(t, 2, 200)}
 	checkCases(t, map[string]planCase{"a long peak": {req, runs, []string{"MISSED"}}})
 }

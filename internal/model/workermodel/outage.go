@@ -1,0 +1,122 @@
+package workermodel
+
+import (
+	"cmp"
+	"fmt"
+	"math"
+	"time"
+
+	"spillway/internal/model"
+	"spillway/internal/model/queueing"
+	"spillway/internal/profile"
+)
+
+// This file says what the outage of a request does to a call.
+
+// OutageFault returns the outage of a request as a fault. A dependency of which nothing is known refuses
+// every call at once, which uses up attempts the fastest.
+func OutageFault(req *model.Scenario) profile.Fault {
+	fault := profile.Fault{Kind: profile.FaultPostgresStop}
+	if req.OutageOf == model.OfDependency {
+		refusesAtOnce := profile.Fault{Kind: profile.FaultWorkersFail, Fail: profile.Fail{Transient: 1, Time: time.Millisecond}}
+		fault = *cmp.Or(req.Dependency, &refusesAtOnce)
+	}
+	// A long outage is sampled coarsely, so it starts later, to have enough samples of the normal load before it.
+	const leadTimeDivisor = 20
+	fault.From = max(model.BeforeOutage, req.Outage/leadTimeDivisor)
+	fault.For = req.Outage
+	return fault
+}
+
+// FaultItem returns the outage of a request as an item of faults, for --set.
+func FaultItem(req *model.Scenario, from, length time.Duration) string {
+	fault := OutageFault(req)
+	keys := ""
+	switch fail := fault.Fail; fault.Kind {
+	case profile.FaultWorkersSlow:
+		keys = fmt.Sprintf(", delay: %s", fault.Delay)
+	case profile.FaultWorkersFail:
+		keys = fmt.Sprintf(", fail: {transient: %g, time: %s}", fail.Transient, fail.Time)
+	}
+
+	if fault.Class != "" {
+		keys += ", class: " + fault.Class
+	}
+	return fmt.Sprintf("{kind: %s, from: %s, for: %s%s}", fault.Kind, from, length, keys)
+}
+
+// OutageFailsEveryCall reports whether no attempt succeeds in the outage.
+func OutageFailsEveryCall(m *Model) bool {
+	switch fault := OutageFault(&m.Scenario); fault.Kind {
+	case profile.FaultWorkersSlow:
+		return fault.Delay >= m.Profile.Workers.HandlerTimeout
+	case profile.FaultWorkersFail:
+		return fault.Fail.Transient >= 1
+	default:
+		return m.Scenario.Outage > 0
+	}
+}
+
+// outageStops reports whether no attempt at a message of a class succeeds in the outage. The class "" is any.
+func outageStops(m *Model, class string) bool {
+	hit := OutageFault(&m.Scenario).Class
+	hitsClass := hit == "" || class == "" || hit == class
+	return hitsClass && OutageFailsEveryCall(m)
+}
+
+// shortestHeldCall is the time from which a call holds its handler noticeably.
+const shortestHeldCall = 10 * time.Millisecond
+
+// HoldsCalls reports whether the outage makes calls hang or slow down, instead of failing them at
+// once. topology.time_scale cannot shorten that time.
+func HoldsCalls(req *model.Scenario) bool {
+	return OutageFault(req).CallTime() > shortestHeldCall
+}
+
+// CallSecondsInOutage returns the mean time of a call that the outage hits.
+func CallSecondsInOutage(m *Model) float64 {
+	fault := OutageFault(&m.Scenario)
+	call := fault.CallTime().Seconds()
+	if fault.Fail.Time == 0 {
+		call += MeanWorkTime(m.Profile)
+	}
+	return min(call, m.Profile.Workers.HandlerTimeout.Seconds())
+}
+
+// OutageUsesTiers reports whether an outage sends messages through the retry tiers. With a breaker they
+// stay in the work queue.
+func OutageUsesTiers(m *Model) bool {
+	return OutageFailsEveryCall(m) && !m.Profile.HasBreaker()
+}
+
+// MaxFailureRate returns the maximum failed attempts per second of one queue in the outage.
+func MaxFailureRate(m *Model) float64 {
+	failureSeconds := CallSecondsInOutage(m) + retryTime(m.Profile, m.Calibration).Seconds()
+	return float64(m.Profile.TotalHandlers()) * MessagesPerCall(m.Profile) / failureSeconds
+}
+
+// MaxDeadLetterRate returns the maximum messages per second that one retry tier can dead-letter. Only at-least-once
+// dead-lettering has a limit, since it waits for confirms.
+func MaxDeadLetterRate(m *Model) float64 {
+	if m.Profile.Broker != profile.BrokerRabbitMQ || m.Profile.Topology.DeadLetterStrategy != "at-least-once" {
+		return math.Inf(1)
+	}
+	queues := max(1, m.Profile.Topology.Shards) * len(m.Profile.Topology.Delays(0)) // one per shard and jittered delay
+	return queueing.DeadLetterCeiling(queues, m.Calibration.brokerLatency().Seconds())
+}
+
+// BreakerWindow returns a window in which the breaker sees twice the failures that it needs to open (MinSamples). The
+// profile's window may be too short if calls hang: 4 handlers with a timeout of 10 s fail only 0.4 calls per second, so
+// a MinSamples of 20 gives a window of 100 s.
+func BreakerWindow(m *Model) time.Duration {
+	breaker := &m.Profile.Workers.Breaker
+	window := breaker.Window
+	for _, q := range m.ByQueue() { // each has a breaker of its own
+		failuresPerSecond := MaxFailureRate(q)
+		if rate := q.Profile.Load.Rate; rate > 0 && !q.HasCampaign() {
+			failuresPerSecond = min(rate, failuresPerSecond)
+		}
+		window = max(window, model.Seconds(math.Ceil(2*float64(breaker.MinSamples)/failuresPerSecond)))
+	}
+	return window
+}

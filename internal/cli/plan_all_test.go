@@ -28,8 +28,8 @@ func TestPlan_fleetWritesItsFilesAndKeepsOthers(t *testing.T) {
 	if code != result.ExitPass || !strings.Contains(stdout, "scaledobject.yaml, alerts.yaml") || strings.Count(page, "<polyline") != 8 {
 		t.Fatalf("exit %d, %d lines in the chart:\n%s%s", code, strings.Count(page, "<polyline"), stdout, stderr)
 	}
-	if !strings.Contains(page, ">traffic.csv: 3 arrivals, one in each row") || strings.Contains(page, filepath.Dir(traffic)) {
-		t.Error("the page lacks the reading of the file, or has its directory")
+	if !strings.Contains(page, ">traffic.csv: 3 arrivals, one in each row") || strings.Count(page, traffic) != strings.Count(page, "--traffic "+traffic) {
+		t.Errorf("the page lacks the reading of the file, or has its directory outside a command:\n%s", page)
 	}
 	if _, saved, _ := runCommand(t, "", "report", out); !strings.Contains(saved, "recorded traffic of 1 min") {
 		t.Errorf("the saved plan reads:\n%s", saved)

@@ -34,8 +34,8 @@ func PredictRange(m *Model, s Episode) (Range, error) {
 	}
 
 	r := Range{FiguresAtRank(all, len(all)/2), FiguresAtRank(all, 0), FiguresAtRank(all, len(all)-1)}
-	if usual := r.Median.PeakReturnsPerSecond; usual != nil && s.Arrivals == arrival.Poisson {
-		r.Greatest.PeakReturnsPerSecond = new(max(*r.Greatest.PeakReturnsPerSecond, worstCasePeak(*usual)))
+	if usual := r.Median.PeakReturnsPerSecond; usual != nil {
+		r.Greatest.PeakReturnsPerSecond = new(max(*r.Greatest.PeakReturnsPerSecond, m.worstCasePeak(s, *usual)))
 	}
 	err = r.widenTo(m, goodEnd, m.atBadEnd(s))
 	return r, err
@@ -44,9 +44,15 @@ func PredictRange(m *Model, s Episode) (Range, error) {
 // worstCasePeak converts the usual peak of retries per second to that of about the worst of 100 outages, which a few
 // seeds are unlikely to include. The highest of many Poisson counts has a Gumbel distribution, whose scale grows with
 // the square root of the count: a usual peak of 400 becomes 425.
-func worstCasePeak(usual float64) float64 {
+//
+// The simulated handlers all take the same time. Real ones vary, so busy instances take their retries in bursts.
+func (m *Model) worstCasePeak(s Episode, usual float64) float64 {
 	const deviations = 1.25
-	return math.Round(usual + deviations*math.Sqrt(usual))
+	dispersion := m.Curve.timeVariance * min(1, usual/s.Capacity) // the variance of the count, divided by the count
+	if s.Arrivals == arrival.Poisson {
+		dispersion++
+	}
+	return usual + math.Round(deviations*math.Sqrt(usual*dispersion))
 }
 
 // atBadEnd returns an episode with the lowest capacity that the runs allow, in its worst case.
@@ -106,8 +112,8 @@ func (p *Prediction) judgedFields() []**float64 {
 // PredictBadEnd estimates the bad end of PredictRange by one simulation.
 func PredictBadEnd(m *Model, e Episode) (Prediction, error) {
 	p, err := Predict(m, m.atBadEnd(e))
-	if usual := p.PeakReturnsPerSecond; usual != nil && e.Arrivals == arrival.Poisson {
-		p.PeakReturnsPerSecond = new(worstCasePeak(*usual))
+	if usual := p.PeakReturnsPerSecond; usual != nil {
+		p.PeakReturnsPerSecond = new(m.worstCasePeak(e, *usual))
 	}
 	return p, err
 }

@@ -14,7 +14,7 @@ import (
 // `make lab STUDY=plan-service` runs a thousand trials. These are its first, and those that were once wrong.
 func TestRun_noneIsWrong(t *testing.T) {
 	t.Parallel()
-	for _, n := range []int{0, 2, 3, 4, 5, 6, 7, 8, 26, 55, 149, 159, 165, 472, 810} {
+	for _, n := range []int{0, 2, 3, 4, 5, 6, 7, 8, 26, 55, 149, 159, 165, 472, 810, 5107, 5135} {
 		t.Run(strconv.Itoa(n), func(t *testing.T) {
 			t.Parallel()
 			trial := must.Get(Run(n))(t)

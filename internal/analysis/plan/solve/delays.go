@@ -31,6 +31,17 @@ func NextDelays(r Remedy, at *Obstacle, current []time.Duration, hasOutage bool,
 	return nil
 }
 
+// EveryDelays returns a design for each list of delays that a plan may choose for an outage.
+func EveryDelays(current []time.Duration) (designs []Design) {
+	for _, r := range []Remedy{ShorterDelays, LongerLastDelay, SingleDelay} {
+		const hasOutage = true
+		for _, list := range delayLists(r, current, hasOutage) {
+			designs = append(designs, Design{Delays: list, Remedies: []Remedy{r}})
+		}
+	}
+	return designs
+}
+
 // delayLists returns the steps of a remedy, the closest to the current delays first. They do not depend on the
 // objectives, so an easier question never has fewer options.
 func delayLists(r Remedy, current []time.Duration, hasOutage bool) (lists [][]time.Duration) {

@@ -43,15 +43,14 @@ const (
 // Run searches until the long simulation has confirmed the preferred solution, or until no design is left.
 func Run(m Model, q Question) (*Search, error) {
 	s := &Search{model: m, question: q, seen: map[string]bool{}}
-	for _, d := range q.Designs {
-		s.add(trial{Design: d})
-	}
+	s.addFirst(q.Designs)
 	if q.IsAdvice {
 		if err := s.followCurrent(); err != nil {
 			return nil, err
 		}
 	}
 
+	fallbacks := q.Fallbacks
 	for {
 		for len(s.pending) > 0 {
 			if err := s.sizeBatch(); err != nil {
@@ -63,6 +62,10 @@ func Run(m Model, q Question) (*Search, error) {
 		switch {
 		case err != nil:
 			return nil, err
+		case len(fallbacks) > 0 && (best == nil || !best.HasMargin()):
+			s.addFirst(fallbacks)
+			fallbacks = nil
+			continue
 		case best == nil:
 			err := s.reconsiderClosest()
 			return s, err
@@ -72,6 +75,13 @@ func Run(m Model, q Question) (*Search, error) {
 		if err := s.confirm(best); err != nil {
 			return nil, err
 		}
+	}
+}
+
+// addFirst adds designs that no evidence has called for.
+func (s *Search) addFirst(designs []Design) {
+	for _, d := range designs {
+		s.add(trial{Design: d})
 	}
 }
 

@@ -44,6 +44,7 @@ type Range struct {
 type Question struct {
 	Scenarios int           // their number
 	Designs   []Design      // to start from, the closest to the user's settings first
+	Fallbacks []Design      // are tried if the evidence leads to no solution with its margin
 	Survives  time.Duration // the longest outage that the user's retries outlast
 
 	// IsAdvice asks for a change to a run that has missed. That change must keep the margin, and may use any remedy.

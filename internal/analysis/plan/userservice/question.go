@@ -57,12 +57,26 @@ func (q *question) search(onStep func(string)) (*solve.Search, error) {
 	return solve.Run(q, solve.Question{
 		Scenarios: len(q.scenarios),
 		Designs:   []solve.Design{first},
+		Fallbacks: q.otherDelays(),
 		Survives:  current.LongestSurvivedOutage(),
 		OnDesign: func(d solve.Design) {
 			if q.choosesRetries {
 				onStep(q.retriesOf(d).String())
 			}
 		},
+	})
+}
+
+// otherDelays returns all that the service may have. Its runs do not show which delay causes a miss, and a step towards
+// the right ones may look worse.
+func (q *question) otherDelays() []solve.Design {
+	if !q.choosesRetries {
+		return nil
+	}
+	current := q.usableDelays()
+	hasOneDelay := len(model.DistinctDelays(current)) == 1
+	return slices.DeleteFunc(solve.EveryDelays(current), func(d solve.Design) bool {
+		return q.model.Queues.BlocksDelays(d.Delays) || (hasOneDelay && len(d.Delays) > 1)
 	})
 }
 

@@ -1,6 +1,7 @@
 package solve_test
 
 import (
+	"cmp"
 	"math/rand/v2"
 	"slices"
 	"sync/atomic"
@@ -17,6 +18,7 @@ type arithmetic struct {
 	most   int
 	needs  map[model.Case][]int
 	halves bool // a smaller prefetch helps
+	useful int  // the size beyond which no figure improves; 0 for none
 	calls  atomic.Int64
 }
 
@@ -30,7 +32,7 @@ func (a *arithmetic) Judge(s solve.Settings, _ int, c model.Case) (*model.Verdic
 		if s.Sizes[item] < need {
 			cause := model.Cause{Item: item}
 			cause.At[sim.InWorker] = 1
-			v.Misses = append(v.Misses, model.NewMiss(model.SlowDrain, float64(need), float64(s.Sizes[item]), cause))
+			v.Misses = append(v.Misses, model.NewMiss(model.SlowDrain, float64(need), float64(min(s.Sizes[item], cmp.Or(a.useful, a.most))), cause))
 		}
 	}
 	return v, nil
@@ -97,5 +99,13 @@ func TestRun_betweenTheCases(t *testing.T) {
 		if got := choose(t, a); got.Sizes[0] != tt.size || got.IsMet != tt.isMet || got.HasMargin() != tt.hasMargin {
 			t.Errorf("%s: got %+v", name, got)
 		}
+	}
+}
+
+func TestRun_addsNoHandlersThatImproveNothing(t *testing.T) {
+	t.Parallel()
+	a := &arithmetic{most: 100, useful: 17, needs: map[model.Case][]int{model.Pessimistic: {101}, model.Typical: {10}, model.Final: {10}}}
+	if got := choose(t, a); got.Sizes[0] != a.useful || !got.IsMet || got.HasMargin() {
+		t.Errorf("got %+v", got)
 	}
 }

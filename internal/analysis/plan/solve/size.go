@@ -36,10 +36,37 @@ func (s *Search) size(t trial) (*Outcome, error) {
 		z.ranges = upTo(ranges, start)
 	}
 	o, err := s.smallest(t.Design, z, start)
+	if err == nil && o.IsMet && !o.HasMargin() {
+		o, err = s.withoutUselessHandlers(o, ranges)
+	}
 	if err != nil || (o.IsMet && float64(o.Handlers) > mostHandlers) {
 		return nil, err
 	}
 	return o, nil
+}
+
+// withoutUselessHandlers shrinks a solution that has grown for a margin that it did not get. The evidence can promise too
+// much, since the time of a message's earlier attempts counts as a wait for a handler.
+func (s *Search) withoutUselessHandlers(o *Outcome, ranges []Range) (*Outcome, error) {
+	reached := excess(o.MarginMisses)
+	if math.IsInf(reached, 1) || len(model.ItemsWhere(model.Evidence.WaitsForAHandler, o.MarginMisses...)) == 0 {
+		return o, nil
+	}
+
+	z := sizer{ranges: upTo(ranges, o.Sizes), judge: func(sizes []int) (*model.Verdict, error) {
+		slow, err := s.judge(Settings{o.Design, sizes}, model.Pessimistic, nil)
+		if err != nil || excess(slow.Misses) > reached {
+			return slow, err
+		}
+		return s.judge(Settings{o.Design, sizes}, model.Typical, nil)
+	}}
+	smaller, err := s.smallest(o.Design, z, o.Sizes)
+	if err != nil || !smaller.IsMet {
+		return o, err
+	}
+	smaller.MarginMisses = o.MarginMisses
+	smaller.obstacle = o.obstacle
+	return smaller, nil
 }
 
 // toBeat returns the leading solution, and the fraction of its handlers that a trial may need. It returns nil if the trial

@@ -2,7 +2,7 @@ package model
 
 import "time"
 
-// MinMargin is the typical difference between two identical runs on an idle machine.
+// MinMargin is the smallest safety margin, as a share of the speed. Identical runs on an idle machine differ that much.
 const MinMargin = 0.1
 
 // MaxUtilisation is the highest planned utilisation of handlers and servers in the pessimistic
@@ -68,7 +68,7 @@ const LongOutage = time.Hour
 const InboxBatch = "batch"
 
 // SizeTolerance is the factor by which the noise of the simulations may move a number of handlers. Numbers within it count
-// as equal, and an easier question may need as much more.
+// as equal, so easier objectives may get up to 5 % more handlers.
 const SizeTolerance = 1.05
 
 // The keys that a search changes.

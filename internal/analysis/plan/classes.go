@@ -30,15 +30,15 @@ func (check *Check) FitCampaign(load *Load, length time.Duration) {
 	for _, figures := range check.Plan.Simulated.Classes {
 		longest = max(longest, result.OrZero(figures.DrainSeconds))
 	}
-	if check.Request.Backlog == 0 { // otherwise SteadyLoad has chosen it, by the drain time of all
+	if check.Request.Backlog == 0 { // only classes have one; otherwise SteadyLoad has chosen it, by the drain time of all
 		check.BacklogShare = min(1, length.Seconds()/longest)
 	}
 	load.Warmup = 0
 	load.Duration = max(load.Duration, model.Seconds(drainReserve*check.BacklogShare*longest).Round(time.Second))
 }
 
-// ScaleByModel finds the figures that are smaller in the run than in production, because the run has only a part of a
-// backlog, or a shorter outage that does not hit every class alike. predicted is the forecast of the run.
+// ScaleByModel stores the factors by which figures are smaller in the run than in production, because the run has only a
+// part of a backlog, or a shorter outage that does not hit every class alike. predicted is the forecast of the run.
 func (check *Check) ScaleByModel(predicted *result.Result) {
 	hasPartOfBacklog := check.BacklogShare > 0 && check.BacklogShare < 1
 	inFull := map[string]*float64{}

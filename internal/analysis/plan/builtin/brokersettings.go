@@ -30,7 +30,7 @@ func applyBroker(c *candidate) {
 	case c.AddsPartitions: // a topic cannot lose any
 		p.Kafka.Partitions = min(model.MaximumOf(model.PartitionsKey), (p.Kafka.Partitions+workers-1)/workers*workers)
 		c.set(model.PartitionsKey, strconv.Itoa(p.Kafka.Partitions), "as many for each worker, since a partition belongs to one")
-	case followsWorkers && !c.question.isOfRun:
+	case followsWorkers && !c.question.isOfRun: // a run's advice leaves the key unset, so that it follows the workers
 		p.Kafka.Partitions = workers
 		c.set(model.PartitionsKey, strconv.Itoa(workers), "one for each worker, since a partition belongs to one")
 		c.settings[len(c.settings)-1].Current = strconv.Itoa(c.question.original.Workers.Count)
@@ -77,7 +77,7 @@ func (q *question) acceptsDelays(delays []time.Duration) bool {
 	return q.original.Broker != profile.BrokerSQS || topology.HasSQSDelays()
 }
 
-// noteOwnQueue gives in words what only RabbitMQ can simulate.
+// noteOwnQueue suggests a queue of its own for a class. On RabbitMQ, the search simulates that instead.
 func noteOwnQueue(pl *planner) {
 	if pl.original.Broker == profile.BrokerRabbitMQ {
 		return

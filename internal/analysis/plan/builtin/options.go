@@ -16,7 +16,7 @@ import (
 
 // addOffer adds the way out of a missed plan.
 func addOffer(pl *planner) error {
-	if pl.plan.Met || pl.chosen.IsMet {
+	if pl.plan.Met || pl.chosen.IsMet { // if only the latter, it misses what no setting can change
 		return nil
 	}
 
@@ -39,7 +39,8 @@ func addOffer(pl *planner) error {
 		effects = mainFigures(&v.Figures)
 	}
 
-	namedSets := strings.Split(pl.original.WithItemNames(strings.Join(way.sets, "\n")), "\n") // together, since one may replace the list
+	// The values of --set are named in one call, since one of them may replace the list of queues or classes.
+	namedSets := strings.Split(pl.original.WithItemNames(strings.Join(way.sets, "\n")), "\n")
 	pl.plan.Offer = pl.optionOf(namedSets, c, v, effects)
 	pl.plan.Offer.Name = pl.setsInWords(way.sets)
 	return nil
@@ -60,7 +61,7 @@ func addAlternative(pl *planner) error {
 		return nil
 	}
 	other, err := pl.search.RunnerUp(pl.chosen)
-	if other == nil {
+	if err != nil || other == nil {
 		return err
 	}
 	v, err := pl.search.Verdict(other.Settings, model.Final)

@@ -57,6 +57,7 @@ func fitAttempts(c *candidate) {
 		c.raiseAttempts(model.AttemptsFor(c.Scenario.Rate, failShare), format.Count(perDay)+" messages a day would fail all of their attempts by chance")
 	}
 
+	// The attempts are fitted to each scenario in turn, and must be doubled only once, after the last.
 	if isLastToFit := c.Workload == c.question.current.Workload; isLastToFit {
 		c.raiseAttempts(min(model.MaxAttempts, p.Retry.Attempts<<c.Doublings), "with fewer, valid messages ran out of them in the simulation")
 	}
@@ -78,8 +79,8 @@ func (c *candidate) givesUpOutage() bool {
 	return !c.question.hasOutage() && c.Delays != nil && c.Profile.SurvivedOutage() < c.question.current.Profile.SurvivedOutage()
 }
 
-// retriesLastLongEnough reports whether some number of attempts lets the delays outlast the outage. Without one, they
-// must last as long as the current ones, unless an offer has freed them.
+// retriesLastLongEnough reports whether some number of attempts lets the delays outlast the outage. If the question has no
+// outage, they must last as long as the current ones, unless an offer may change topology.tiers.
 func (c *candidate) retriesLastLongEnough() bool {
 	if !c.question.hasOutage() {
 		return !c.givesUpOutage() || slices.Contains(c.question.freed, model.TiersKey)

@@ -69,13 +69,14 @@ func addDrainTable(pl *planner) error {
 		}
 
 		tightest := other.TightestBound()
-		rate := tightest.Rate / m.AttemptRate(1)
+		attemptsPerMessage := m.AttemptRate(1)
+		rate := tightest.Rate / attemptsPerMessage
 		pl.plan.Drain = append(pl.plan.Drain, plan.DrainRow{
 			Workers:       workers,
 			Seconds:       v.Figures.DrainSeconds,
 			RatePerSecond: rate * m.TotalQueues(),
 			LimitedBy:     tightest.Name,
-			Measured:      !m.Calibration.IsUntestedRate(rate * float64(pl.req.Queues)),
+			Measured:      !m.Calibration.IsUntestedRate(rate * float64(pl.req.Queues)), // the rate of one stack
 		})
 
 		if tightest != other.WorkerBound() && workers >= m.Profile.Workers.Count {

@@ -24,7 +24,7 @@ func (s *Search) followCurrent() error {
 
 // followEvidence adds the designs that the obstacle of an outcome calls for. Every solution must end all its misses, so
 // the remedies for one suffice, and it takes the miss that has the fewest.
-func (s *Search) followEvidence(o *Outcome, mustSave bool) {
+func (s *Search) followEvidence(o *Outcome, mustBeCheaper bool) {
 	isOverQuota := func(e model.Evidence) bool { return e.OverQuota }
 	droppedLimit := slices.Contains(o.Remedies, RateLimit) && !o.SharedLimit && o.QueueLimits == nil
 	if droppedLimit && len(model.ItemsWhere(isOverQuota, o.obstacle...)) > 0 { // the limit mends that, and was tried
@@ -38,7 +38,7 @@ func (s *Search) followEvidence(o *Outcome, mustSave bool) {
 		}
 	}
 	for _, d := range fewest {
-		s.add(trial{d, o, mustSave})
+		s.add(trial{d, o, mustBeCheaper})
 	}
 }
 
@@ -105,7 +105,8 @@ func (s *Search) followStorm() error {
 	}
 
 	v := calmest(verdicts)
-	if v.Storm <= calmStorm || verdicts[0].Survives == s.question.Survives {
+	keepsRetries := verdicts[0].Survives == s.question.Survives // the first solution is the smallest change
+	if v.Storm <= calmStorm || keepsRetries {
 		return nil
 	}
 	from := equals[slices.Index(verdicts, v)]

@@ -14,8 +14,8 @@ import (
 // Best returns the preferred solution, or nil.
 func (s *Search) Best() (*Outcome, error) { return s.preferred(s.Solutions) }
 
-// RunnerUp returns the best solution that does without a remedy of the chosen one, or that has a remedy where that has
-// none. It returns nil if the long simulation confirms none of the first few.
+// RunnerUp returns the best solution that lacks one of the chosen one's remedies. If that has no remedies, any solution
+// with one qualifies. It returns nil if the long simulation confirms none of the first few.
 func (s *Search) RunnerUp(chosen *Outcome) (*Outcome, error) {
 	const mostTries = 3
 	others := slices.DeleteFunc(slices.Clone(s.Solutions), func(o *Outcome) bool {
@@ -55,10 +55,10 @@ func (s *Search) preferred(solutions []*Outcome) (*Outcome, error) {
 		return nil, err
 	}
 
-	before := verdicts[len(equals)]
+	baseline := verdicts[len(equals)]
 	left := withoutStorms(slices.Clone(verdicts[:len(equals)]))
-	for _, harm := range s.harms(before) {
-		left = withoutWorse(left, harm, before)
+	for _, harm := range s.harms(baseline) {
+		left = withoutWorse(left, harm, baseline)
 	}
 	return equals[slices.Index(verdicts, left[0])], nil
 }

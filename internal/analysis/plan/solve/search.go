@@ -29,8 +29,8 @@ type Call struct {
 type trial struct {
 	Design
 
-	from     *Outcome // whose evidence has called for it; nil for a first design
-	mustSave bool     // it adds a remedy to a solution, which only fewer handlers justify
+	from          *Outcome // whose evidence has called for it; nil for a first design
+	mustBeCheaper bool     // it adds a remedy to a solution, which only fewer handlers justify
 }
 
 const (
@@ -115,19 +115,19 @@ func (s *Search) sizeBatch() error {
 
 	for i, o := range outcomes {
 		if o != nil {
-			s.record(o, batch[i].mustSave)
+			s.record(o, batch[i].mustBeCheaper)
 		}
 	}
 	return s.followStorm()
 }
 
-func (s *Search) record(o *Outcome, mustSave bool) {
+func (s *Search) record(o *Outcome, mustBeCheaper bool) {
 	if o.IsMet {
 		s.Solutions = append(s.Solutions, o)
 	} else {
 		s.failures = append(s.failures, o)
 	}
-	s.followEvidence(o, mustSave || o.IsMet)
+	s.followEvidence(o, mustBeCheaper || o.IsMet)
 }
 
 // confirm simulates a solution at length. If that contradicts the brief simulations, it decides the sizes in their place.

@@ -83,7 +83,7 @@ func (s *Search) toBeat(t *trial) (leader *Outcome, factor float64) {
 		return leader, 0.5
 	case !leader.HasMargin():
 		return nil, 0
-	case t.mustSave:
+	case t.mustBeCheaper:
 		return leader, 1 / model.SizeTolerance
 	default:
 		return leader, model.SizeTolerance

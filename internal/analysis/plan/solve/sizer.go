@@ -7,8 +7,8 @@ import (
 	"spillway/internal/model"
 )
 
-// sizer finds the smallest sizes of one design. It moves all items in each simulation, since the evidence says which of
-// them is too small.
+// sizer finds the smallest sizes of one design. Each item, such as a queue, has a size, such as its number of workers. It
+// moves all items in each simulation, since the evidence says which of them is too small.
 type sizer struct {
 	ranges []Range
 	judge  func(sizes []int) (*model.Verdict, error)
@@ -90,6 +90,7 @@ func (p *progress) add(o *Outcome) {
 		lowest = excess(p.nearest.obstacle)
 	}
 
+	// A miss that only lacks handlers is no stall, since the doubling steps soon end it or reach the largest size.
 	endsAtLargestSize := len(beyondHandlers(o.obstacle)) == 0 && (len(o.Sizes) == 1 || math.IsInf(now, 1))
 	if now >= nearer*lowest && !endsAtLargestSize {
 		p.stalls++

@@ -9,8 +9,8 @@ import (
 	"spillway/internal/model/sim"
 )
 
-// Judge implements solve.Model. The runs do not show where a service's messages wait, so a miss lacks instances if it ends
-// with plenty of them, and any miss may come from the delays.
+// Judge implements solve.Model. The runs do not show where a service's messages wait, so a miss is blamed on too few
+// instances if it disappears at the largest size. Any miss may come from the delays.
 func (q *question) Judge(s solve.Settings, scenario int, c model.Case) (*model.Verdict, error) {
 	v, err := q.predict(s.Design, s.Sizes[0], scenario, c)
 	if err != nil || len(v.Misses)+len(v.MarginMisses) == 0 {
@@ -51,7 +51,7 @@ func withCauses(misses []model.Miss, plenty *model.Verdict) []model.Miss {
 	return misses
 }
 
-// predict returns the verdict on a design at a size, without causes.
+// predict returns the verdict on a design at a size, without causes. A size is a rung of the ladder, from 1.
 func (q *question) predict(d solve.Design, size, scenario int, c model.Case) (*model.Verdict, error) {
 	s := &q.scenarios[scenario]
 	retries := q.retriesOf(d)

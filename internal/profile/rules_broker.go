@@ -145,9 +145,3 @@ func routingRejections(v *validator, title string) []rejection {
 			FaultParkingUnavailable + " causes; want publish, or workers.processes 0"},
 	}
 }
-
-// The caps on the heaps of spillway's own brokers, which let several share a small machine. compose.yml has the same.
-const (
-	KafkaHeapMiB = 512
-	NATSHeapMiB  = 256
-)

@@ -9,8 +9,8 @@ import (
 	"github.com/nats-io/nats.go"
 	streams "github.com/nats-io/nats.go/jetstream"
 
-	"spillway/internal/profile"
 	"spillway/internal/sys/child"
+	"spillway/internal/sys/heapcap"
 )
 
 // jetstream is a NATS server with JetStream, standalone or a cluster node.
@@ -92,7 +92,7 @@ func (j *jetstream) cluster() string {
 func (j *jetstream) listen() string { return "127.0.0.1:" + strconv.Itoa(j.ports[0]) }
 
 func (j *jetstream) spec() child.Program {
-	return j.command([]string{"GOMEMLIMIT=" + strconv.Itoa(profile.NATSHeapMiB) + "MiB"}, j.programs["nats-server"], "--config", "nats.conf")
+	return j.command([]string{"GOMEMLIMIT=" + strconv.Itoa(heapcap.NATS) + "MiB"}, j.programs["nats-server"], "--config", "nats.conf")
 }
 
 func (j *jetstream) addresses(a *Addresses) {

@@ -7,8 +7,8 @@ import (
 	"strconv"
 	"strings"
 
-	"spillway/internal/profile"
 	"spillway/internal/sys/child"
+	"spillway/internal/sys/heapcap"
 )
 
 // kafka is one Kafka server, which is both broker and controller: a single one, or a node of a cluster.
@@ -145,7 +145,7 @@ func (k *kafka) spec() child.Program {
 
 // programSpec returns the spec of a Kafka program, at log level INFO: by default it logs only errors.
 func (k *kafka) programSpec(program ...string) child.Program {
-	return k.javaSpec(strconv.Itoa(profile.KafkaHeapMiB)+"m", append([]string{"-Dlog4j2.level=INFO"}, program...)...)
+	return k.javaSpec(strconv.Itoa(heapcap.Kafka)+"m", append([]string{"-Dlog4j2.level=INFO"}, program...)...)
 }
 
 func (k *kafka) addresses(a *Addresses) {

@@ -12,6 +12,7 @@ import (
 	"spillway/internal/report/words"
 	"spillway/internal/result"
 	"spillway/internal/result/describe"
+	"spillway/internal/sys/heapcap"
 )
 
 // addFigures adds the load, the account, the main figures, and what the broker did.
@@ -184,8 +185,8 @@ func growthText(r *result.Result) string {
 
 // residentCaveats say why the resident size of spillway's own server is not what the broker needs.
 var residentCaveats = map[string]string{
-	profile.BrokerKafka:     fmt.Sprintf(", with a heap capped at %d MiB and without the page cache", profile.KafkaHeapMiB),
-	profile.BrokerJetStream: fmt.Sprintf(", with a soft cap of %d MiB on the heap and without the page cache", profile.NATSHeapMiB),
+	profile.BrokerKafka:     fmt.Sprintf(", with a heap capped at %d MiB and without the page cache", heapcap.Kafka),
+	profile.BrokerJetStream: fmt.Sprintf(", with a soft cap of %d MiB on the heap and without the page cache", heapcap.NATS),
 	profile.BrokerSQS:       ", of the emulator",
 }
 

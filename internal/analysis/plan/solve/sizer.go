@@ -22,11 +22,7 @@ const (
 
 // smallest searches outwards from some sizes, and then bisects. The outcome has no design and no handlers yet.
 func (z *sizer) smallest(sizes []int) (*Outcome, error) {
-	brackets := make([]bracket, len(z.ranges))
-	for i, r := range z.ranges {
-		brackets[i] = newBracket(r)
-	}
-
+	brackets := newBrackets(z.ranges)
 	best := &Outcome{}
 	var ofSmaller []model.Miss
 	var progress progress
@@ -161,9 +157,12 @@ type bracket struct {
 	step     int // it doubles until both ends are known
 }
 
-func newBracket(r Range) bracket {
+func newBrackets(ranges []Range) (brackets []bracket) {
 	const firstSteps = 16
-	return bracket{Range: r, tooSmall: r.Least - 1, step: max(1, (r.Most-r.Least)/firstSteps)}
+	for _, r := range ranges {
+		brackets = append(brackets, bracket{Range: r, tooSmall: r.Least - 1, step: max(1, (r.Most-r.Least)/firstSteps)})
+	}
+	return brackets
 }
 
 // next returns the size to try after another. That is the same size once the search is over.

@@ -30,9 +30,9 @@ const (
 var treatments = map[treatment][]string{
 	modelled: {
 		"seed", "broker", "faults", "drain", "retry", "network.broker_delay", "network.database_delay",
-		"load.rate", "load.duration", "load.warmup", "load.arrivals", "load.shape", "load.backlog", "load.classes", "load.confirm_window",
+		"load.rate", "load.duration", "load.warmup", "load.arrivals", "load.shape", "load.backlog", "load.classes", "load.confirm_window", "load.hot_key_share",
 		"workers.count", "workers.prefetch", "workers.concurrency", "workers.ack_batch", "workers.ack_interval", "workers.handler_timeout",
-		"workers.rate_limit", "workers.pool_size", "workers.service", "workers.fail", "workers.breaker", "workers.batch",
+		"workers.rate_limit", "workers.connections", "workers.pool_size", "workers.service", "workers.fail", "workers.breaker", "workers.batch",
 		"topology.strategy", "topology.shards", "topology.dead_letter_strategy", "topology.consumer_timeout", "topology.tiers",
 		"topology.jitter", "topology.time_scale", "topology.queues", "service.count",
 		"workers.poll", "kafka.partitions", "jetstream.max_ack_pending", "sqs.fixed_visibility",

@@ -26,6 +26,9 @@ func (p *Profile) MaxAttemptRate() float64 {
 	if w.Service.InTransaction && w.PoolSize > 0 {
 		handlers = min(handlers, w.PoolSize*max(1, w.Processes))
 	}
+	if w.Service.InTransaction && w.Connections > 0 {
+		handlers = min(handlers, w.Connections*max(p.TotalWorkers(), w.Scale.Max))
+	}
 	perCall := 1.0
 	for _, item := range p.WorkersByQueue() {
 		perCall = max(perCall, float64(item.MostPerCall()))

@@ -15,6 +15,10 @@ type Class struct {
 	Priority *int         `yaml:"priority"` // nil if not stated; see Load.PriorityOf
 	Service  *ServiceTime `yaml:"service"`  // replaces workers.service, except for what all share; may be nil
 	Fail     *Fail        `yaml:"fail"`     // replaces workers.fail; may be nil
+
+	// RateLimit is the calls per second that each worker starts for this class, evenly spaced; 0 is no limit. A message
+	// waits for it before it gets a handler, in the order of its delivery, and every attempt counts.
+	RateLimit float64 `yaml:"rate_limit"`
 }
 
 // Limits of load.classes. A quorum queue has no priority above maxPriority.
@@ -54,7 +58,7 @@ func classKey(f Field, path string) Field {
 func IsClassSetting(path string) bool {
 	key, isInClass := strings.CutPrefix(tablePath(path), classesKey+"[].")
 	section, _, _ := strings.Cut(key, ".")
-	return isInClass && slices.Contains([]string{"service", "fail", "priority"}, section)
+	return isInClass && slices.Contains([]string{"service", "fail", "priority", "rate_limit"}, section)
 }
 
 // ClassNames returns the names of the classes, in their order.

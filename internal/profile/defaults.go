@@ -17,6 +17,7 @@ func (d *decoder) adjustDefaults(p *Profile) {
 	p.Workers.Service.followPercentiles()
 	d.followClassTimes(p)
 	d.followPoll(p)
+	d.followPools(p)
 	d.fitBounds(p)
 	d.followQueues(p)
 	if !p.Service.Configured() { // profiles of earlier releases state false, also without a service

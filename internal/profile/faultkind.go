@@ -54,9 +54,12 @@ const (
 // HitsHandlers reports whether the fault is one of the dependency that the built-in handlers call.
 func (f Fault) HitsHandlers() bool { return f.Kind == FaultWorkersFail || f.Kind == FaultWorkersSlow }
 
-// CallTime returns the time that the fault itself gives to a handler call, or 0.
+// HitsSomeWorkers reports whether the fault hits only the first Workers workers.
+func (f Fault) HitsSomeWorkers() bool { return f.Workers > 0 }
+
+// CallTime returns the time that the fault itself gives to a handler call. It is 0 for a Factor.
 func (f Fault) CallTime() time.Duration {
-	if f.Kind == FaultWorkersSlow {
+	if f.Kind == FaultWorkersSlow && f.Factor == 0 {
 		return f.Delay
 	}
 	return f.Fail.Time
@@ -158,9 +161,9 @@ func FaultKinds() []FaultKind {
 
 func workersFaultKinds() []FaultKind {
 	return []FaultKind{
-		{Name: FaultWorkersFail, Doc: "Handler calls, or those of one `class`, fail with the probabilities in `fail`, after `fail.time` if that is set.", Keys: []string{"fail", "class"}, NeedsFail: true,
+		{Name: FaultWorkersFail, Doc: "Handler calls, or those of one `class` or of the first `workers`, fail with the probabilities in `fail`, after `fail.time` if that is set.", Keys: []string{"fail", "class", "workers"}, NeedsFail: true,
 			Evidence: []Evidence{{Name: CounterSimulatedFailures, Doc: "handler calls that the fault made fail"}}},
-		{Name: FaultWorkersSlow, Keys: []string{"delay", "class"}, Doc: "Handler calls, or those of one `class`, take `delay` longer. Beyond `workers.handler_timeout`, they hang until they time out.",
+		{Name: FaultWorkersSlow, Keys: []string{"delay", "factor", "class", "workers"}, Doc: "Handler calls, or those of one `class` or of the first `workers`, take `delay` longer, or `factor` times as long. Beyond `workers.handler_timeout`, they hang until they time out.",
 			Evidence: []Evidence{{Name: CounterCallsSlowed, Doc: "handler calls that began during `workers.slow`"}}},
 		{Name: FaultWorkersKill, Keys: []string{"times", "point"}, Doc: "A worker process is killed when a delivery reaches `point`, and is replaced. `times` is the number of kills.",
 			Evidence: []Evidence{evidenceRedelivered, evidenceReconnect, evidenceRounds}},

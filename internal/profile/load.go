@@ -24,6 +24,7 @@ type Load struct {
 	Sizes         Sizes         `yaml:"sizes"`          // distribution of the body sizes
 	SKUs          int           `yaml:"skus"`           // distinct products (stock-keeping units) that orders refer to
 	SKUDraw       SKUDraw       `yaml:"sku_draw"`       // distribution of the SKUs
+	HotKeyShare   float64       `yaml:"hot_key_share"`  // fraction of the orders that have one key, and so one partition or shard
 	CountMin      int           `yaml:"count_min"`      // units per order, drawn uniformly from count_min to count_max
 	CountMax      int           `yaml:"count_max"`
 	Aggregates    Aggregates    `yaml:"aggregates"` // several events per order

@@ -88,7 +88,8 @@ type Workers struct {
 	Ack                 string        `yaml:"ack"`          // when to ack: "after-commit", "before-commit", "on-delivery" or "auto"
 	Prefetch            int           `yaml:"prefetch"`     // unacked deliveries per worker, 1 to 65535; with rounds, Poll.Size
 	Concurrency         int           `yaml:"concurrency"`  // concurrent handlers per worker, at most prefetch
-	PoolSize            int           `yaml:"pool_size"`    // database connections per process; 0 is one per handler
+	Connections         int           `yaml:"connections"`  // each worker's own database pool, which replaces PoolSize; 0 is the shared pool
+	PoolSize            int           `yaml:"pool_size"`    // database connections that the workers of a process share; 0 is one per handler
 	AckBatch            int           `yaml:"ack_batch"`    // acks per flush, at most prefetch
 	AckInterval         time.Duration `yaml:"ack_interval"` // maximum time before a partial batch is flushed
 	HandlerTimeout      time.Duration `yaml:"handler_timeout"`
@@ -296,6 +297,8 @@ type Fault struct {
 	For     time.Duration `yaml:"for"`
 	Fail    Fail          `yaml:"fail"`    // for workers.fail: the fractions during the fault
 	Class   string        `yaml:"class"`   // for workers.fail and workers.slow: the message class that it hits; "" for all
+	Workers int           `yaml:"workers"` // for workers.fail and workers.slow: it hits the first so many workers; 0 for all
+	Factor  float64       `yaml:"factor"`  // for workers.slow: multiplies the service time, in place of Delay; 0 for none
 	Times   int           `yaml:"times"`   // repetitions, spread evenly over the window
 	Side    string        `yaml:"side"`    // for broker.close-connections: whose are closed, "producer", "workers" or "both"
 	Point   string        `yaml:"point"`   // for workers.kill and service.lost-ack: when in a delivery it strikes

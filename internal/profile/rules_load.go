@@ -94,6 +94,7 @@ func checkIneffectiveKeys(v *validator) {
 		{"load.size", l.Size != 512 && l.Sizes.Distribution != "fixed", "load.sizes.distribution is " + l.Sizes.Distribution + ", and only fixed uses this key"},
 		{"load.publishers", l.Publishers != 1 && mode != "direct", "publish.mode is " + mode + ", and only direct uses this key"},
 		{"load.sku_draw.exponent", l.SKUDraw.Exponent != 1 && l.SKUDraw.Distribution != "zipf", "the distribution is " + l.SKUDraw.Distribution + ", and only zipf has an exponent"},
+		{"load.hot_key_share", l.HotKeyShare > 0 && !v.RoutesByKey() && !v.Service.Configured(), "any worker can take any message here; a key chooses the worker in a Kafka consumer group, and with order.policy sharded"},
 		{"inbox.events.relay", v.Inbox.Events.Relay == eventsOn && !v.NeedsDatabase(), "inbox.strategy is none, so there are no refusals"},
 		{"inbox.events.kill_share", v.Inbox.Events.KillShare > 0 && !v.RelaysEvents(), "no relay runs: inbox.events.relay is " + v.Inbox.Events.Relay + ", and " + v.describeRefusals()},
 		{"inbox.retention.policy", v.Inbox.Retention.Policy != RetainAll && !v.NeedsDatabase(), "inbox.strategy is none, so there is no inbox"},

@@ -29,6 +29,9 @@ func (p *Profile) ChecksOrder() bool { return p.Load.Aggregates.Versions > 1 }
 // Sharded reports whether the orders are partitioned over several work queues.
 func (p *Profile) Sharded() bool { return p.Order.Policy == OrderSharded }
 
+// RoutesByKey reports whether the key of a message decides which worker gets it.
+func (p *Profile) RoutesByKey() bool { return p.Sharded() || p.IsConsumerGroup() }
+
 // checkOrderSupport rejects inbox and retry strategies that cannot track or wait for versions.
 func checkOrderSupport(v *validator) {
 	if s := v.Inbox.Strategy; v.ChecksOrder() && s != inboxTransaction && s != InboxBatch {

@@ -111,10 +111,28 @@ func (v *validator) checkFault(f *Fault, path string) {
 		v.report(path+".delay", "%s is out of range; want at most 1m for %s", durationText(f.Delay), f.Kind)
 	}
 	v.checkShareSum(path+".fail", f.Fail.sum())
-	hitsClass := f.Class != "" && f.HitsHandlers()
-	if err := v.Load.CheckClassName(f.Class); err != nil && hitsClass && v.valid(classesKey) {
+	if f.HitsHandlers() {
+		v.checkHandlerFault(f, &def, path)
+	}
+}
+
+func (v *validator) checkHandlerFault(f, def *Fault, path string) {
+	if err := v.Load.CheckClassName(f.Class); err != nil && f.Class != "" && v.valid(classesKey) {
 		v.report(path+".class", "%v", err)
 	}
+	if !v.valid("workers") || !v.valid("load") || !v.valid(queuesKey) {
+		return
+	}
+
+	workers := max(v.TotalWorkers(), v.Workers.Scale.Max)
+	hasFactor := f.Kind == FaultWorkersSlow && f.Factor > 0
+	takesTime := func(w Workers) bool { return w.Service.MeanTime() > 0 || w.Batch.PerMessage > 0 }
+	v.reject("", []rejection{
+		{path + ".workers", f.Workers > workers, fmt.Sprintf("%d is above the number of workers, which is %d; lower it", f.Workers, workers)},
+		{path + ".factor", hasFactor && f.Factor <= 1, fmt.Sprintf("%v slows no call; want more than 1", f.Factor)},
+		{path + ".factor", hasFactor && !slices.ContainsFunc(v.WorkersByClass(), takesTime), noEffect + "the service time is 0; set workers.service.mean, or use delay"},
+		{path + ".delay", hasFactor && f.Delay != def.Delay, "is replaced by factor; remove one of the two"},
+	})
 }
 
 // rejectOtherKeys reports a problem with the given message for each key of item that is not in
@@ -146,6 +164,7 @@ func checkFaultOverlap(v *validator) {
 			}
 			isSame := a.Kind == b.Kind && a.Target == b.Target && a.Process == b.Process
 			switch overlaps := a.overlaps(&b); {
+			case a.HitsSomeWorkers() != b.HitsSomeWorkers(): // each has its own evidence
 			case overlaps && isSame:
 				v.report(fmt.Sprintf("faults.%d.from", i), "overlaps with item %d, which is also a %s", k, a.Kind)
 			case overlaps && a.HitsHandlers() && b.HitsHandlers():

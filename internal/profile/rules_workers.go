@@ -149,7 +149,12 @@ func checkWithoutEffect(v *validator) {
 // connection from the pool.
 func checkPool(v *validator) {
 	size := v.Workers.PoolSize
-	v.reject(noEffect, []rejection{{"workers.pool_size", size > 0 && !v.NeedsDatabase(), "inbox.strategy is none, so there is no database"}})
+	hasOwn := v.Workers.Connections > 0 && !v.Service.Configured()
+	v.reject(noEffect, []rejection{
+		{PoolSizeKey, size > 0 && !v.NeedsDatabase(), "inbox.strategy is none, so there is no database"},
+		{ConnectionsKey, hasOwn && !v.NeedsDatabase(), "inbox.strategy is none, so there is no database"},
+		{ConnectionsKey, hasOwn && v.Inbox.Strategy == InboxBatch, "with inbox.strategy batch, only its lanes take connections; set inbox.batch.lanes"},
+	})
 	for i, f := range v.Faults {
 		if f.Kind == FaultPoolSqueeze && size > 0 && f.Leave >= size {
 			v.report(fmt.Sprintf("faults.%d.leave", i), "%d takes no connection from the pool; want less than workers.pool_size, which is %d", f.Leave, size)

@@ -16,6 +16,11 @@ type ServiceTime struct {
 	Quota         float64       `yaml:"quota"`        // calls per second that the dependency accepts; 0 is no limit
 	InTransaction bool          `yaml:"in_transaction"`
 
+	// Database is the part of the mean for which a call holds a database connection, without a row lock. Each call
+	// spends DatabaseShare of its time so, at its end, and then commits on the same connection. A call that fails takes
+	// its whole time without a connection. A slot is occupied for the whole time.
+	Database time.Duration `yaml:"database"`
+
 	// A percentile of 0 is not stated.
 	P50  time.Duration `yaml:"p50"`
 	P75  time.Duration `yaml:"p75"`
@@ -40,9 +45,17 @@ func (s *ServiceTime) MeanTime() time.Duration {
 	}
 }
 
+// DatabaseShare returns the fraction of each call that holds a database connection.
+func (s *ServiceTime) DatabaseShare() float64 {
+	if s.Database == 0 {
+		return 0
+	}
+	return min(1, float64(s.Database)/float64(s.MeanTime()))
+}
+
 // Scale multiplies every time by a factor.
 func (s *ServiceTime) Scale(by float64) {
-	for _, t := range []*time.Duration{&s.Mean, &s.Min, &s.Max, &s.P50, &s.P75, &s.P90, &s.P95, &s.P99, &s.P999} {
+	for _, t := range []*time.Duration{&s.Mean, &s.Database, &s.Min, &s.Max, &s.P50, &s.P75, &s.P90, &s.P95, &s.P99, &s.P999} {
 		*t = time.Duration(float64(*t) * by)
 	}
 }
@@ -77,10 +90,26 @@ func checkWorkersServiceTime(v *validator) {
 }
 
 func (v *validator) checkServiceTime(s *ServiceTime, path string) {
+	before := len(v.d.problems)
 	if s.highestPercentile() > 0 || s.Distribution == ByPercentiles {
 		v.checkPercentiles(s, path)
 	} else {
 		v.checkDistribution(s, path)
+	}
+	if s.Database > 0 && len(v.d.problems) == before { // an invalid distribution has no mean
+		v.checkDatabaseTime(s, path+".database")
+	}
+}
+
+func (v *validator) checkDatabaseTime(s *ServiceTime, path string) {
+	switch mean := s.MeanTime(); {
+	case s.Database > mean:
+		v.report(path, "%s is above the mean service time of %s, of which it is a part; lower it, or raise that time",
+			durationText(s.Database), durationText(mean.Round(time.Microsecond)))
+	case v.Workers.Service.InTransaction:
+		v.report(path, "conflicts with workers.service.in_transaction, which holds the connection for the whole call; remove one of the two")
+	case v.Inbox.Strategy == InboxNone || v.Inbox.Strategy == InboxBatch:
+		v.report(path, "needs handlers that take a connection, and inbox.strategy is %s; want %s or statement", v.Inbox.Strategy, inboxTransaction)
 	}
 }
 

@@ -109,7 +109,7 @@ func likelihoodOfWord(before []string, word string, after []string) likelihood {
 		return never
 	case strings.HasSuffix(word, "key") && slices.Contains(secretKinds, strings.TrimSuffix(word, "key")):
 		return likely
-	case len(before) == 0 || isPlain(before[len(before)-1]):
+	case len(before) == 0, isPlain(before[len(before)-1]), word == "key" && before[len(before)-1] == "hot":
 		return never
 	case word == "pass", word == "pwd":
 		return likely

@@ -5,22 +5,59 @@ import (
 	"math"
 	"strconv"
 
+	"spillway/internal/broker/topology"
 	"spillway/internal/envelope"
 	"spillway/internal/profile"
+	"spillway/loadgen/random"
 )
 
-// Partition returns the function that chooses a message's partition on Kafka, by the hash of its order's id. The function
-// is not safe for concurrent use.
-func Partition(l *profile.Load) func(seq int64, partitions int) int {
+// HotKey is the key of the orders in load.hot_key_share.
+const HotKey = "hot"
+
+// hotKeyStream separates the choice of hot orders from other draws.
+const hotKeyStream = 0x686f746b6579
+
+// HasHotKey returns the function that reports whether a message has HotKey. Like the hash of any other key, that depends
+// only on the number of its order.
+func HasHotKey(l *profile.Load) func(seq int64) bool {
 	orderOf := orderOf(l)
-	var key []byte
-	return func(seq int64, partitions int) int {
+	share := l.HotKeyShare
+	return func(seq int64) bool {
 		if orderOf != nil {
 			seq = orderOf(seq)
 		}
-		key = strconv.AppendInt(append(key[:0], envelope.OrderIDPrefix...), seq, 10)
-		return int(murmur2(key)&math.MaxInt32) % partitions
+		return share > 0 && random.Chance(hotKeyStream, uint64(seq)) < share
 	}
+}
+
+// KeyOf returns the function that gives a message's key: HotKey, or the id of its order. The function is not safe for
+// concurrent use, and the next call overwrites the key.
+func KeyOf(l *profile.Load) func(seq int64) []byte {
+	orderOf := orderOf(l)
+	hasHotKey := HasHotKey(l)
+	key := make([]byte, 0, len(envelope.OrderIDPrefix+"9223372036854775807"))
+	return func(seq int64) []byte {
+		if hasHotKey(seq) {
+			return append(key, HotKey...)
+		}
+		if orderOf != nil {
+			seq = orderOf(seq)
+		}
+		return strconv.AppendInt(append(key, envelope.OrderIDPrefix...), seq, 10)
+	}
+}
+
+// Partition returns the function that chooses a message's partition on Kafka, by the hash of its key. The function is not
+// safe for concurrent use.
+func Partition(l *profile.Load) func(seq int64, partitions int) int {
+	keyOf := KeyOf(l)
+	return func(seq int64, partitions int) int { return int(murmur2(keyOf(seq))&math.MaxInt32) % partitions }
+}
+
+// Shard is Partition for the shards of order.policy sharded.
+func Shard(l *profile.Load) func(seq int64, shards int) int {
+	keyOf := KeyOf(l)
+	return func(seq int64, shards int) int { return topology.ShardOf(keyOf(seq), shards) }
 }
 
 // murmur2 is the 32-bit MurmurHash2, with the seed of Kafka's clients. Only a driver may import one of those.

@@ -149,8 +149,10 @@ func SharesDuring(f *profile.Fault, w *profile.Workers) service.Shares {
 		return FailuresOf(f)
 	}
 	shares := Shares(w.Fail)
-	shares.Delay = f.Delay
+	shares.Delay = f.CallTime()
+	shares.Factor = f.Factor
 	shares.Class = f.Class
+	shares.Workers = f.Workers
 	return shares
 }
 
@@ -158,6 +160,7 @@ func SharesDuring(f *profile.Fault, w *profile.Workers) service.Shares {
 func FailuresOf(f *profile.Fault) service.Shares {
 	shares := Shares(f.Fail)
 	shares.Class = f.Class
+	shares.Workers = f.Workers
 	return shares
 }
 

@@ -14,10 +14,43 @@ type Shares struct {
 	Dies      float64 // per message: it crashes its handler on every attempt
 	Unknown   float64 // per attempt, like Transient
 
-	Time  time.Duration // that a failure takes, in place of the service time; 0 keeps the service time
-	Delay time.Duration // added to every attempt
+	Time   time.Duration // that a failure takes, in place of the service time; 0 keeps the service time
+	Delay  time.Duration // added to every attempt
+	Factor float64       // multiplies the service time, but not Time; 0 for none
 
-	Class string // in a fault: the only message class that these shares apply to; "" for all
+	Class   string // in a fault: the only message class that these shares apply to; "" for all
+	Workers int    // in a fault: it hits the workers whose index is below this; 0 for all
+}
+
+// Hits reports whether a fault with these shares applies to a class in the worker with the given index.
+func (s *Shares) Hits(worker int, class string) bool {
+	return (s.Workers == 0 || worker < s.Workers) && (s.Class == "" || s.Class == class)
+}
+
+// Slows reports whether every attempt takes longer.
+func (s *Shares) Slows() bool { return s.Delay > 0 || s.Factor > 0 }
+
+// Stretch applies Factor to a service time.
+func (s *Shares) Stretch(work time.Duration) time.Duration {
+	if s.Factor == 0 {
+		return work
+	}
+	return time.Duration(min(float64(work)*s.Factor, float64(MaxTime)))
+}
+
+// Under returns the shares during a fault that hits them. A fault that slows keeps the failures, and any other replaces
+// them and keeps the slowness. Of two faults that overlap, the one that hits some workers is applied first.
+func (s Shares) Under(fault Shares) Shares {
+	if !fault.Slows() {
+		fault.Delay = s.Delay
+		fault.Factor = s.Factor
+		return fault
+	}
+	s.Delay += fault.Delay
+	if fault.Factor > 0 {
+		s.Factor = max(1, s.Factor) * fault.Factor
+	}
+	return s
 }
 
 // HasOwnTime reports whether an attempt with this result takes Time. A refusal is no failure.

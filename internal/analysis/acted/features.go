@@ -93,7 +93,7 @@ func inboxFeatures(p *profile.Profile) []feature {
 	parkingRetention := cmp.Or(p.Topology.ParkingRetention, 24*time.Hour) // a purge needs a limit
 	return []feature{
 		{"inbox.batch", inbox.Strategy == "batch", []string{"inbox.strategy=batch"}},
-		{"inbox.initial_stock inbox.events inbox.retention workers.pool_size network.database_delay", p.NeedsDatabase(), []string{"inbox.strategy=transaction"}},
+		{"inbox.initial_stock inbox.events inbox.retention workers.connections workers.pool_size workers.service.database network.database_delay", p.NeedsDatabase(), []string{"inbox.strategy=transaction"}},
 		{"inbox.events.relays inbox.events.batch inbox.events.kill_share", p.RelaysEvents(), []string{"inbox.events.relay=on"}},
 		{
 			"inbox.retention.keep inbox.retention.every inbox.retention.replay_horizon", inbox.Retention.Policy != profile.RetainAll,

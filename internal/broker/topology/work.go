@@ -77,9 +77,14 @@ func (p *Plan) Key(event, order string) string {
 	if len(p.Shards) == 0 {
 		return event
 	}
+	return event + "." + shardName(ShardOf([]byte(order), len(p.Shards)))
+}
+
+// ShardOf returns the shard that takes the messages with a key.
+func ShardOf(key []byte, shards int) int {
 	hash := fnv.New32a()
-	_, _ = hash.Write([]byte(order)) // never fails
-	return event + "." + shardName(int(hash.Sum32()%uint32(len(p.Shards))))
+	_, _ = hash.Write(key) // never fails
+	return int(hash.Sum32() % uint32(shards))
 }
 
 // WorkQueues returns the queues that workers consume.

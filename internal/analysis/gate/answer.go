@@ -32,8 +32,10 @@ type Answer struct {
 	Confidence Confidence           `json:"confidence,omitzero"`
 	Scope      Scope                `json:"scope,omitzero"`
 	Capacity   *Capacity            `json:"capacity,omitempty"` // nil unless backlogs were drained and timed
-	Base       string               `json:"base,omitempty"`     // see Report.Base
-	Changed    []compare.Difference `json:"changed,omitempty"`  // the settings
+	Scenarios  []Scenario           `json:"scenarios,omitempty"`
+	Simulated  *Simulated           `json:"simulated,omitempty"` // nil unless the built-in workers were simulated
+	Base       string               `json:"base,omitempty"`      // see Report.Base
+	Changed    []compare.Difference `json:"changed,omitempty"`   // the settings
 	Trailers   TrailersAnswer       `json:"trailers,omitzero"`
 	Machine    compare.Busy         `json:"machine"`
 	LacksQuiet bool                 `json:"lacks_quiet,omitzero"` // see Report.LacksQuiet

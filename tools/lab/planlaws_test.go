@@ -194,7 +194,7 @@ func (a *planAnswer) String() string {
 // remedies returns the keys that a plan changes, besides the workers and what follows from them.
 func (a *planAnswer) remedies() (keys []string) {
 	for _, s := range a.Settings {
-		follows := slices.ContainsFunc([]string{".count", ".prefetch", ".ack_batch", ".window", ".max_age", ".partitions"}, func(end string) bool { return strings.HasSuffix(s.Path, end) })
+		follows := slices.ContainsFunc([]string{".count", ".prefetch", ".ack_batch", ".window", ".min_samples", ".max_age", ".partitions"}, func(end string) bool { return strings.HasSuffix(s.Path, end) })
 		if s.Value != s.Current && !follows {
 			keys = append(keys, s.Path)
 		}

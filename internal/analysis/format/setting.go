@@ -36,6 +36,9 @@ var wordings = []wording{
 	{"workers.batch.size", amountWords("batches of #", "no batches")},
 	{"topology.tiers", delaysWords},
 	{"retry.attempts", countWords("attempt")},
+	{"workers.breaker.min_samples", amountWords("a breaker that opens after # calls", "")},
+	{"workers.breaker.window", amountWords("a breaker window of #", "")},
+	{"workers.breaker.open_for", amountWords("an open time of #", "")},
 	{"workers.pool_size", amountWords("a pool of #", "no pool limit")},
 	{"workers.batch.linger", amountWords("a linger of #", "no linger")},
 	{"", otherWords},
@@ -79,7 +82,7 @@ func (c SettingChange) Words() string {
 
 // follows reports whether the key usually changes only to suit another.
 func (c SettingChange) follows() bool {
-	return slices.Contains([]string{"workers.ack_batch", "workers.breaker.window", "workers.scale.most", "retry.max_age", "topology.time_scale"}, c.Key)
+	return slices.Contains([]string{"workers.ack_batch", "workers.scale.most", "retry.max_age", "topology.time_scale"}, c.Key)
 }
 
 // CompareChanges orders changes of design before sizes, and those before the keys that only follow others.

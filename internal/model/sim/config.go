@@ -112,8 +112,8 @@ type Config struct {
 	Outages []Outage // sorted and non-overlapping
 
 	Budget        retry.Budget
-	Tokens        retry.TokenSettings
-	Breaker       *breaker.Settings // nil means no breaker
+	Tokens        retry.TokenSettings // of each worker
+	Breaker       *breaker.Settings   // nil means no breaker
 	Return        ReturnMode
 	DeadLetterGap time.Duration // minimum gap between dead letters of one tier queue; see queueing.DeadLetterCeiling
 	// MaxDelay, if not 0, shortens longer retry delays to about this, so that a short simulation reaches the steady
@@ -140,7 +140,7 @@ type Config struct {
 	steady  []bool  // by class; nil means that none is
 }
 
-// Queue describes work queues that are alike. Their workers share a breaker, a retry budget and a rate limit.
+// Queue describes work queues that are alike. Their workers share a rate limit, and each has its own breaker.
 type Queue struct {
 	Count       int // of queues
 	Workers     int // of each queue
@@ -155,6 +155,8 @@ type Queue struct {
 	// rest is the time for which a handler stays idle after an attempt, as a fraction of that attempt. It takes back the
 	// capacity that RunSlice adds by rounding up the handlers.
 	rest float64
+	// tokens is Config.Tokens for one of its workers, which in a slice may stand for a part of a real one.
+	tokens retry.TokenSettings
 }
 
 // Handlers returns the number of handlers of all the queues.
@@ -211,6 +213,7 @@ func (c *Config) prepare() error {
 	}
 
 	for i := range c.Queues {
+		c.Queues[i].tokens = cmp.Or(c.Queues[i].tokens, c.Tokens)
 		if err := c.checkQueue(&c.Queues[i]); err != nil {
 			return err
 		}

@@ -21,7 +21,7 @@ const (
 	creditBack                      // an ack reaches the broker; target is a worker, and amount is the deliveries that it may receive again
 	acksDue                         // target is a worker
 	tierExpires                     // target is a tier
-	gateOpens                       // the breaker may admit handlers again; target is a bulkhead
+	gateOpens                       // the breaker may admit handlers again; target is a worker
 	sleeperWakes                    // target is a slot
 	workEnds                        // target is a slot, which then needs a connection
 	handlerStarts                   // target is a slot, which has waited for a rate limit

@@ -77,7 +77,7 @@ func (s *simulation) startHandler(slotIndex int32) {
 	b := handler.class.bulkhead
 	for _, m := range handler.messages {
 		if m.attempt() == 1 {
-			b.tokens.First(s.now) // first attempts earn the tokens that retries spend
+			s.workers[handler.worker].tokens.First(s.now) // first attempts earn the tokens that retries spend
 		}
 	}
 
@@ -204,12 +204,16 @@ func (s *simulation) endHandler(slotIndex int32) {
 		forBreaker = retry.Permanent
 	}
 
-	s.reportToBreaker(handler.class.bulkhead, handler.ticket, forBreaker)
+	w := &s.workers[handler.worker]
+	if w.gate.breaker != nil {
+		w.gate.report(s.now, handler.ticket, forBreaker)
+		s.startBuffered(handler.worker) // the breaker may have denied handlers
+	}
+
 	size := handler.size
-	queue := s.workers[handler.worker].queue
 	handler.class.timing.Handlers.addCall(handler, s.now)
 
-	if w := &s.workers[handler.worker]; s.config.Broker.HoldLimit > 0 {
+	if s.config.Broker.HoldLimit > 0 {
 		w.handled = append(w.handled, handler.messages...)
 	}
 
@@ -223,7 +227,7 @@ func (s *simulation) endHandler(slotIndex int32) {
 		s.schedule(sleeperWakes, slotIndex, s.now+wait)
 	default:
 		s.restOrFree(slotIndex)
-		s.deliverReady(queue) // a message may have been requeued immediately
+		s.deliverReady(w.queue) // a message may have been requeued immediately
 	}
 
 	s.watchBacklog(size)

@@ -4,7 +4,6 @@ import (
 	"slices"
 	"time"
 
-	"spillway/workers/breaker"
 	"spillway/workers/retry"
 )
 
@@ -12,13 +11,9 @@ import (
 type bulkhead struct {
 	*Queue
 
-	index       int
-	queues      []workQueue
-	firstWorker int32 // its workers follow each other in simulation.workers
-	tokens      *retry.Tokens
-	gate        gate
-	limiter     limiter
-	retries     int // those that have got a partition
+	queues  []workQueue
+	limiter limiter
+	retries int // those that have got a partition
 }
 
 // workQueue is one queue at the broker.
@@ -32,20 +27,12 @@ type workQueue struct {
 // addBulkhead adds the queues of a Queue, and their workers.
 func (s *simulation) addBulkhead(index int, levels int) {
 	q := &s.config.Queues[index]
-	b := &bulkhead{
-		Queue: q, index: index, queues: make([]workQueue, q.Count), firstWorker: int32(len(s.workers)),
-		tokens: retry.NewTokens(s.config.Tokens), limiter: newRateLimit(q.RateLimit),
-	}
-
-	if q.Breaker != nil {
-		b.gate.breaker = breaker.New(*q.Breaker)
-	}
-
+	b := &bulkhead{Queue: q, queues: make([]workQueue, q.Count), limiter: newRateLimit(q.RateLimit)}
 	for i := range b.queues {
 		queue := &b.queues[i]
 		queue.levels = make([]ring[queued], levels)
 		for range q.Workers {
-			s.workers = append(s.workers, worker{bulkhead: b, queue: queue})
+			s.workers = append(s.workers, worker{bulkhead: b, queue: queue, gate: newGate(q.Breaker), tokens: retry.NewTokens(q.tokens)})
 		}
 	}
 

@@ -36,8 +36,8 @@ type Result struct {
 	// queue of BySharedQueue is 0.
 	MostWaiting map[time.Duration]int64
 
-	BreakerOpens int64
-	BreakerOpen  time.Duration
+	BreakerOpens int64         // of all workers
+	BreakerOpen  time.Duration // the longest of any worker
 	Busy         float64       // mean fraction of busy handlers
 	End          time.Duration // time of the last event
 

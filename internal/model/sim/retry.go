@@ -4,58 +4,9 @@ import (
 	"slices"
 	"time"
 
-	"spillway/workers/breaker"
 	"spillway/workers/retry"
 	"spillway/workers/service"
 )
-
-// gate is the circuit breaker in front of the handlers. The gate is open when the breaker admits
-// handlers, which is the opposite of an open breaker.
-type gate struct {
-	breaker    *breaker.Breaker // nil means no breaker
-	blocked    bool             // the breaker has denied a handler, which waits for startAll
-	armed      bool             // a gateOpens event is pending
-	lastWorker int32            // the worker that was admitted last, counted within its bulkhead
-}
-
-// askBreaker asks the breaker for permission to start one handler.
-func (s *simulation) askBreaker(b *bulkhead) (breaker.Ticket, bool) {
-	if b.gate.breaker == nil {
-		return breaker.Ticket{}, true
-	}
-
-	ticket, ok, wait := b.gate.breaker.Allow(s.now)
-	if ok {
-		return ticket, true
-	}
-
-	b.gate.blocked = true
-	if wait > 0 && !b.gate.armed {
-		b.gate.armed = true
-		s.events.add(event{s.now + wait, tagOf(gateOpens, b.index, 0)})
-	}
-	return ticket, false
-}
-
-// reportToBreaker passes a handler's result to the breaker, and then tries again to start any
-// handlers that the breaker denied. As in the real workers, a failure that the database did not
-// cause cancels the ticket, so the breaker does not count it.
-func (s *simulation) reportToBreaker(b *bulkhead, t breaker.Ticket, failure retry.Class) {
-	if b.gate.breaker == nil {
-		return
-	}
-
-	switch failure {
-	case noFailure, retry.Transient:
-		b.gate.breaker.Done(t, failure == noFailure, s.now)
-	default:
-		b.gate.breaker.Cancel(t, s.now)
-	}
-
-	if b.gate.blocked {
-		s.startAll(b)
-	}
-}
 
 // noFailure is the failure class of a successful attempt.
 const noFailure retry.Class = 0
@@ -91,8 +42,8 @@ func (s *simulation) retryOrPark(handler *slot, d delivery, failure retry.Class)
 		Spread:  retry.Spread("", m.seq(), m.attempt(), s.jitterSeed),
 	})
 
-	if !decision.Park && !c.bulkhead.tokens.Spend(s.now) {
-		decision = s.config.Budget.Over(decision, s.config.Tokens)
+	if !decision.Park && !s.workers[handler.worker].tokens.Spend(s.now) {
+		decision = s.config.Budget.Over(decision, c.bulkhead.tokens)
 	}
 
 	if decision.Park {

@@ -211,8 +211,8 @@ func (s *simulation) handleEvent(e event) {
 	case tierExpires:
 		s.expireTierHead(int32(e.target()))
 	case gateOpens:
-		s.bulkheads[e.target()].gate.armed = false
-		s.startAll(s.bulkheads[e.target()])
+		s.workers[e.target()].gate.armed = false
+		s.startBuffered(int32(e.target()))
 	case sleeperWakes:
 		s.endRetrySleep(int32(e.target()))
 	case workEnds:
@@ -269,8 +269,8 @@ func (s *simulation) computeTotals() {
 		o.MostWaiting[to.delay] += int64(s.tiers[i].mostWaiting)
 	}
 
-	for _, bulkhead := range s.bulkheads {
-		if b := bulkhead.gate.breaker; b != nil {
+	for i := range s.workers {
+		if b := s.workers[i].gate.breaker; b != nil {
 			o.BreakerOpens += int64(b.Opens())
 			o.BreakerOpen = max(o.BreakerOpen, b.OpenFor(s.now))
 		}

@@ -144,9 +144,10 @@ func TestAnOutageBehindABreakerIsABacklog(t *testing.T) {
 	c.Outages = []sim.Outage{{From: time.Minute, For: time.Minute}}
 	c.Breaker = &breaker.Settings{FailureRatio: 0.5, Window: 5 * time.Second, MinSamples: 20, OpenFor: time.Second, Probes: 3}
 	o := run(t, c)
-	if o.Left != 0 || o.TotalParked() != 0 || o.Retries > 1200 {
-		t.Errorf("left %d, parked %v, %d retries; want every message applied, and retries only until half of 5 s had failed", o.Left, o.Parked, o.Retries)
+	if o.Left != 0 || o.TotalParked() != 0 {
+		t.Errorf("left %d, parked %v; want every message applied", o.Left, o.Parked)
 	}
+	within(t, "retries until half of 5 s had failed, and the probes of two workers", float64(o.Retries), 2.5*400+2*3*57, 0.02)
 	within(t, "backlog at the end of the outage", float64(o.Steps[1199].Ready+o.Steps[1199].Unacked), 400*60, 0.02)
 	drained := 0
 	for i, s := range o.Steps {
@@ -157,6 +158,21 @@ func TestAnOutageBehindABreakerIsABacklog(t *testing.T) {
 	// 24,000 messages drain at 800 - 400 per second, once a probe has reached the database.
 	within(t, "drain time, s", float64(drained)/10-120, queueing.DrainTime(24_000, 800, 400), 0.05)
 	within(t, "time with the breaker open, s", o.BreakerOpen.Seconds(), 58, 0.02)
+}
+
+// At 24 msg/s, one worker makes 120 calls in the window, and each of eight makes 15.
+func TestBreaker_seesOnlyTheCallsOfItsWorker(t *testing.T) {
+	t.Parallel()
+	for workers, opens := range map[int]int64{1: 1, 2: 2, 8: 0} {
+		c := halfLoaded(t)
+		c.Load, c.Workers = flat(t, 24, 10*time.Second), workers
+		c.Budget.Attempts = 1
+		c.Outages = []sim.Outage{{For: 10 * time.Second}}
+		c.Breaker = &breaker.Settings{FailureRatio: 0.5, Window: 5 * time.Second, MinSamples: 20, OpenFor: time.Minute, Probes: 3}
+		if got := run(t, c).BreakerOpens; got != opens {
+			t.Errorf("the breakers of %d workers opened %d times, want %d", workers, got, opens)
+		}
+	}
 }
 
 func TestAnOutageWithoutABreakerComesBackFromTheTiers(t *testing.T) {
@@ -285,21 +301,23 @@ func TestASliceTellsOfTheWhole(t *testing.T) {
 	}
 }
 
-// Shared resources are divided too: 100 retries per second, a breaker's samples, and the commits of
-// one database.
+// Each of 10 workers has 10 retries per second, and a breaker of 500 samples. A slice of a worker has its share of both, and
+// any slice has its share of the commits of one database.
 func TestASliceHasItsShareOfWhatIsShared(t *testing.T) {
 	t.Parallel()
 	c := halfLoaded(t)
 	c.Load, c.Workers = flat(t, 2_000, 40*time.Second), 10
 	c.Outages = []sim.Outage{{From: 0, For: 40 * time.Second}}
-	c.Tokens = retry.TokenSettings{Ratio: 1e-9, Floor: 100}
-	c.Breaker = &breaker.Settings{FailureRatio: 1, Window: 5 * time.Second, MinSamples: 5_000, OpenFor: 2 * time.Hour, Probes: 1}
+	c.Tokens = retry.TokenSettings{Ratio: 1e-9, Floor: 10}
+	c.Breaker = &breaker.Settings{FailureRatio: 1, Window: 5 * time.Second, MinSamples: 500, OpenFor: 2 * time.Hour, Probes: 1}
 	c.Capacity = 500
-	slice := must.Get(sim.RunSlice(c, 10))(t)
-	within(t, "retries in 5 s, of a window of 10 s", float64(slice.Retries), 1000, 0.01)
-	within(t, "messages before the breaker opened, and those that workers hold", float64(slice.Deliveries), 5_000+10*50, 0.01)
+	for _, n := range []float64{1, 10, 20} {
+		slice := must.Get(sim.RunSlice(c, n))(t)
+		within(t, "retries in 5 s, of a window of 10 s", float64(slice.Retries), 1000, 0.01)
+		within(t, "messages before the breakers opened, and those that workers hold", float64(slice.Deliveries), 5_000+10*50, 0.01)
+	}
 	c.Outages, c.Breaker = nil, nil
-	slice = must.Get(sim.RunSlice(c, 10))(t)
+	slice := must.Get(sim.RunSlice(c, 10))(t)
 	within(t, "seconds for 80000 commits", slice.End.Seconds(), 160, 0.01)
 }
 

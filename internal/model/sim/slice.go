@@ -145,7 +145,15 @@ func (c *Config) scaleDown(parts float64) {
 	handlers := c.handlers()
 	c.Queues = slices.Clone(c.Queues)
 	for i := range c.Queues {
-		c.Queues[i].divide(parts)
+		q := &c.Queues[i]
+		workers := q.Count * q.Workers
+		q.divide(parts)
+
+		ofWorker := parts * float64(q.Count*q.Workers) / float64(workers) // 1 if the slice has whole workers
+		q.thinWorkers(ofWorker, c.Outages)
+		if q.Breaker != nil {
+			q.Breaker.MinSamples = partOf(q.Breaker.MinSamples, ofWorker)
+		}
 	}
 	for _, shared := range []*int{&c.WorkSlots, &c.Pool} {
 		if *shared >= handlers { // no handler waits for one
@@ -192,27 +200,22 @@ func (q *Queue) divide(parts float64) {
 	if rest := parts*float64(q.Handlers())/float64(handlers) - 1; rest > roundingError {
 		q.rest = rest
 	}
-
-	if q.Breaker != nil {
-		q.Breaker = new(*q.Breaker)
-		q.Breaker.MinSamples = partOf(q.Breaker.MinSamples, parts)
-	}
 }
 
-// divideProbes makes the breakers probe less often, since each probe that fails stands for several retries. It delays
-// no recovery by more than a thirtieth of an outage.
-func (c *Config) divideProbes(parts float64) {
-	longestPause := never
-	for _, o := range c.Outages {
-		longestPause = min(longestPause, o.For/30)
+// thinWorkers suits the retry budget and the breaker to workers that get 1/by of their messages. A breaker probes less
+// often, since each probe that fails stands for several. That delays no recovery by more than a thirtieth of an outage.
+func (q *Queue) thinWorkers(by float64, outages []Outage) {
+	q.tokens.Floor /= by
+	if q.Breaker == nil {
+		return
 	}
 
-	for i := range c.Queues {
-		if q := &c.Queues[i]; q.Breaker != nil {
-			q.Breaker = new(*q.Breaker)
-			q.Breaker.OpenFor = max(q.Breaker.OpenFor, min(longestPause, time.Duration(parts*float64(q.Breaker.OpenFor))))
-		}
+	longestPause := never
+	for _, o := range outages {
+		longestPause = min(longestPause, o.For/30)
 	}
+	q.Breaker = new(*q.Breaker)
+	q.Breaker.OpenFor = max(q.Breaker.OpenFor, min(longestPause, time.Duration(by*float64(q.Breaker.OpenFor))))
 }
 
 // divideRates divides the load, and the limits on a rate other than the quota.
@@ -233,9 +236,7 @@ func (c *Config) divideRates(parts float64) {
 		c.Queues[i].RateLimit /= parts
 	}
 
-	c.divideProbes(parts)
 	c.DeadLetterGap = time.Duration(float64(c.DeadLetterGap) * parts)
-	c.Tokens.Floor /= parts
 }
 
 // scaledShape is a shape whose rate is divided by a factor.
@@ -259,7 +260,7 @@ func (o *Result) scaleUp(parts float64) {
 		}
 	}
 
-	scale(&o.Offered, &o.Applied, &o.Refused, &o.Left, &o.Deliveries, &o.Retries, &o.Timeouts, &o.OverQuota, &o.Overdue, &o.Backlog)
+	scale(&o.Offered, &o.Applied, &o.Refused, &o.Left, &o.Deliveries, &o.Retries, &o.Timeouts, &o.OverQuota, &o.Overdue, &o.Backlog, &o.BreakerOpens)
 	for reason, n := range o.Parked {
 		scale(&n)
 		o.Parked[reason] = n

@@ -102,8 +102,9 @@ func runWithStretch(c Config, k float64, steady []bool) (*Result, error) {
 	c.Stalls = Stalls{c.Stalls.Lengths.Scaled(k), c.stretched(c.Stalls.Between)}
 
 	for i := range c.Queues {
-		if q := &c.Queues[i]; q.Breaker != nil {
-			q.Breaker = new(*q.Breaker)
+		q := &c.Queues[i]
+		q.thinWorkers(k, c.Outages)
+		if q.Breaker != nil {
 			q.Breaker.Window = c.stretched(q.Breaker.Window)
 		}
 	}

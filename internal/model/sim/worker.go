@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"spillway/internal/broker/ackbatch"
+	"spillway/workers/retry"
 )
 
 // This file follows a message through a worker. deliverReady puts it into the worker's buffer, and startBuffered passes it
@@ -14,6 +15,8 @@ import (
 type worker struct {
 	bulkhead      *bulkhead
 	queue         *workQueue
+	gate          gate
+	tokens        *retry.Tokens
 	buffered      ring[delivery] // delivered, but not yet started
 	batches       []collecting   // by class; they replace buffered if handlers take batches
 	busy          int32          // running handlers
@@ -89,7 +92,7 @@ func (s *simulation) startBuffered(workerIndex int32) {
 			}
 		}
 
-		ticket, ok := s.askBreaker(w.bulkhead)
+		ticket, ok := w.gate.ask(s.now, workerIndex, &s.events)
 		if !ok {
 			return
 		}
@@ -109,20 +112,6 @@ func (s *simulation) startBuffered(workerIndex int32) {
 		}
 
 		s.startHandler(slotIndex)
-	}
-}
-
-// startAll starts the buffered messages of a bulkhead's workers when the breaker may admit handlers again.
-// It rotates the first worker for fairness.
-func (s *simulation) startAll(b *bulkhead) {
-	b.gate.blocked = false
-	workers := int32(b.Count * b.Workers)
-	for range workers {
-		b.gate.lastWorker = (b.gate.lastWorker + 1) % workers
-		s.startBuffered(b.firstWorker + b.gate.lastWorker)
-		if b.gate.blocked { // set by askBreaker: the breaker has denied a handler again
-			return
-		}
 	}
 }
 

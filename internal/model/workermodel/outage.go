@@ -57,6 +57,11 @@ func OutageFailsEveryCall(m *Model) bool {
 	}
 }
 
+// OutageFailsCalls reports whether any attempts fail in the outage.
+func OutageFailsCalls(m *Model) bool {
+	return OutageFailsEveryCall(m) || (m.Scenario.Outage > 0 && OutageFault(&m.Scenario).Fail.Transient > 0)
+}
+
 // outageStops reports whether no attempt at a message of a class succeeds in the outage. The class "" is any.
 func outageStops(m *Model, class string) bool {
 	hit := OutageFault(&m.Scenario).Class
@@ -105,18 +110,12 @@ func MaxDeadLetterRate(m *Model) float64 {
 	return queueing.DeadLetterCeiling(queues, m.Calibration.brokerLatency().Seconds())
 }
 
-// BreakerWindow returns a window in which the breaker sees twice the failures that it needs to open (MinSamples). The
-// profile's window may be too short if calls hang: 4 handlers with a timeout of 10 s fail only 0.4 calls per second, so
-// a MinSamples of 20 gives a window of 100 s.
-func BreakerWindow(m *Model) time.Duration {
-	breaker := &m.Profile.Workers.Breaker
-	window := breaker.Window
-	for _, q := range m.ByQueue() { // each has a breaker of its own
-		failuresPerSecond := MaxFailureRate(q)
-		if rate := q.Profile.Load.Rate; rate > 0 && !q.HasCampaign() {
-			failuresPerSecond = min(rate, failuresPerSecond)
-		}
-		window = max(window, model.Seconds(math.Ceil(2*float64(breaker.MinSamples)/failuresPerSecond)))
+// FailuresOfWorker returns how many calls per second the breaker of one worker sees fail in the outage. m is the model of one
+// item. They are few if calls hang: 4 handlers with a timeout of 10 s fail only 0.4 calls per second.
+func FailuresOfWorker(m *Model) float64 {
+	messages := MaxFailureRate(m)
+	if rate := m.Profile.Load.Rate; rate > 0 && !m.HasCampaign() {
+		messages = min(rate, messages)
 	}
-	return window
+	return messages / MessagesPerCall(m.Profile) / float64(m.Profile.Workers.Count)
 }

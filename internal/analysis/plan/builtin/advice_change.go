@@ -5,6 +5,7 @@ import (
 	"strconv"
 	"strings"
 
+	"spillway/internal/analysis/format"
 	"spillway/internal/model"
 	"spillway/internal/model/workermodel"
 	"spillway/internal/profile"
@@ -122,6 +123,8 @@ func settingText(s *setting) string {
 		return "delays of " + strings.Trim(s.Value, "[]")
 	case model.BreakerKey:
 		return "the breaker"
+	case model.MinSamplesKey, model.WindowKey, model.OpenForKey:
+		return format.SettingChange{Key: s.key, To: s.Value}.Words()
 	default:
 		return ""
 	}

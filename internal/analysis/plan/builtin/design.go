@@ -27,6 +27,7 @@ func (q *question) firstDesign() solve.Design {
 	limitsAQueue := slices.ContainsFunc(p.Topology.Queues, func(item profile.Queue) bool { return item.Workers.RateLimit > 0 })
 
 	return q.withFittedPrefetch(solve.Design{
+		FitsBreaker:    true,
 		OutlastsOutage: slices.ContainsFunc(q.scenarios, needsAttempts),
 		SharedLimit:    mayExceedQuota(&p.Workers) && !limitsAQueue && !q.IsFixed(anyItem, model.RateLimitKey),
 	})
@@ -85,7 +86,7 @@ func (q *question) configure(d solve.Design, sizes []int) *candidate {
 	for _, m := range slices.Backward(q.scenarios) { // each may raise a setting further
 		c.Model = m.WithSettings(c.Profile)
 		fitAttempts(c)
-		fitBreakerWindow(c)
+		fitBreaker(c)
 		if !q.isOfRun { // a run has shown that these will do
 			fitMaxAge(c)
 			fitInboxBatch(c)

@@ -123,6 +123,8 @@ var remedyWords = map[solve.Remedy]string{
 	solve.SmallerRounds:       "smaller rounds",
 	solve.RateLimit:           "a rate limit",
 	solve.Breaker:             "the breaker",
+	solve.LongerOpenTime:      "a longer open time",
+	solve.ShorterOpenTime:     "a shorter open time",
 	solve.LargerRounds:        "larger rounds",
 	solve.MorePartitions:      "more partitions",
 	solve.HigherMaxAckPending: "a higher MaxAckPending",

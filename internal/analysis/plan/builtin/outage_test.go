@@ -54,7 +54,39 @@ func TestPlan_hangingDependencyParksNothing(t *testing.T) {
 		t.Errorf("want the current attempts, and nothing parked:\n%s", plantest.Text(made))
 	}
 	plantest.Near(t, "backlog", *made.Simulated.BacklogMessages, 10*120, 0.01)
-	plantest.WantText(t, planFour(t, dependencyDown(time.Minute), "workers.breaker.enabled=true"), "the breaker never opens", "window=1m41s")
+}
+
+// Each of the four workers gets 2.5 msg/s, so 12 calls in a window of 5 s. If those hang for 10 s, it fails 0.1 calls a second.
+func TestPlan_fitsTheBreakerToOneWorker(t *testing.T) {
+	t.Parallel()
+	for name, row := range map[string]struct {
+		delay time.Duration
+		sets  []string
+		want  []string
+	}{
+		"fewer samples":        {0, nil, []string{"workers.breaker.min_samples=6", "workers.breaker.open_for=5s", "sees only about 12 calls in 5 s"}},
+		"samples of the user":  {0, []string{"workers.breaker.min_samples=20"}, []string{"workers.breaker.window=16s"}},
+		"many chance failures": {0, []string{"workers.fail.transient=0.02"}, []string{"workers.breaker.window=16s"}},
+		"calls that hang":      {time.Minute, nil, []string{"workers.breaker.min_samples=5", "workers.breaker.window=1m41s"}},
+		"nothing to choose":    {time.Minute, []string{"workers.breaker.min_samples=20", "workers.breaker.window=5s"}, []string{"the breaker never opens"}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			plantest.WantText(t, planFour(t, dependencyDown(row.delay), append(row.sets, "workers.breaker.enabled=true")...), row.want...)
+		})
+	}
+}
+
+// An open time of 5 min would keep the workers idle for 3 min after the outage.
+func TestPlan_shortensAnOpenTimeThatDelaysTheRecovery(t *testing.T) {
+	t.Parallel()
+	req := dependencyDown(0)
+	req.SLOs = plantest.SLO(t, "age<4m")
+	p := single(t, append([]string{"workers.breaker.enabled=true", "workers.breaker.open_for=5m"}, fourHandlers...)...)
+	made := planned(t, *req, p, from(t, single(t), "one", "two"))
+	if got := must.Get(model.WithSets(p, made.Sets()))(t).Workers; !made.Met || got.Breaker.OpenFor > 2*time.Minute || got.Count != 4 {
+		t.Errorf("want the four workers with a shorter open time:\n%s", plantest.Text(made))
+	}
 }
 
 func TestPlan_slowDependencyNeedsMoreHandlers(t *testing.T) {

@@ -109,15 +109,3 @@ func fitMaxAge(c *candidate) {
 		c.set("retry.max_age", p.Retry.MaxAge.String(), "a message from the start of the outage must still be retried at its end")
 	}
 }
-
-func fitBreakerWindow(c *candidate) {
-	const key = "workers.breaker.window"
-	if !c.AddsBreaker || c.Scenario.SetByUser(key) {
-		return
-	}
-
-	if window := workermodel.BreakerWindow(c.Model); window != c.Profile.Workers.Breaker.Window {
-		c.Profile.Workers.Breaker.Window = window
-		c.set(key, window.String(), "a shorter one may see fewer failures than workers.breaker.min_samples")
-	}
-}

@@ -39,7 +39,7 @@ func (pl *planner) addScenario() error {
 		if m.HasCampaign() {
 			s.Outage += ", from " + result.DurationText(*s.OutageFromSeconds) + " into the campaign, the worse of its start and its end"
 		}
-		pl.noteIdleBreaker()
+		noteIdleBreaker(pl)
 	}
 
 	if err := pl.addRetryRows(); err != nil {
@@ -98,18 +98,6 @@ func retryRow(name string, m *workermodel.Model, f *workermodel.Forecast) plan.R
 		row.Simulated, row.Least, row.Greatest = workermodel.FigureRange(m, f)
 	}
 	return row
-}
-
-// noteIdleBreaker adds a note if the breaker's window is too short for it to open, although every call fails.
-func (pl *planner) noteIdleBreaker() {
-	b := &pl.planned.Profile.Workers.Breaker
-	neededWindow := workermodel.BreakerWindow(pl.planned)
-	shouldOpen := b.Enabled && workermodel.OutageFailsEveryCall(pl.planned) && workermodel.OutageFault(&pl.req.Scenario).Class == ""
-	neverOpened := pl.forecast.Result.Signals.BreakerOpens == 0
-	if shouldOpen && neverOpened && b.Window < neededWindow {
-		note := fmt.Sprintf("the breaker never opens: fewer than %d calls end within %s; set workers.breaker.window=%s", b.MinSamples, b.Window, neededWindow)
-		pl.plan.Notes = append(pl.plan.Notes, note)
-	}
 }
 
 // handlerText describes a handler by the keys that its profile has set.

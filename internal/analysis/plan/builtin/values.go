@@ -38,6 +38,8 @@ func (q *question) Steps(r solve.Remedy, at *solve.Obstacle) []solve.Design {
 		solve.MoreAttempts:        moreAttempts,
 		solve.RateLimit:           otherRateLimits,
 		solve.Breaker:             addBreaker,
+		solve.LongerOpenTime:      longerOpenTime,
+		solve.ShorterOpenTime:     shorterOpenTime,
 		solve.LargerRounds:        largerRounds,
 		solve.MorePartitions:      morePartitions,
 		solve.HigherMaxAckPending: higherMaxAckPending,
@@ -131,21 +133,6 @@ func limitOfBusiestQueue(c *obstacle) []float64 {
 	limits := make([]float64, len(items))
 	limits[busiest] = limit
 	return limits
-}
-
-func addBreaker(a *obstacle) []solve.Design {
-	if a.Scenario.Outage == 0 || a.Profile.Workers.Breaker.Enabled {
-		return nil
-	}
-	return []solve.Design{withBreaker(a.Design)}
-}
-
-// withBreaker returns a design with the breaker, which needs no further attempts for the outage.
-func withBreaker(d solve.Design) solve.Design {
-	d.AddsBreaker = true
-	d.OutlastsOutage = false
-	d.Doublings = 0
-	return d
 }
 
 // otherPool returns the pool that the load needs with the margin, and then twice as much each time.

@@ -81,6 +81,7 @@ func withCurrentRetries(o *Outcome) *Outcome {
 	current.OutlastsOutage = false
 	current.Doublings = 0
 	current.AddsBreaker = false
+	current.OpenFor = 0
 	return &current
 }
 

@@ -20,6 +20,8 @@ const (
 	ShorterDelays
 	LongerLastDelay
 	Breaker
+	LongerOpenTime
+	ShorterOpenTime
 	SingleDelay
 	LargerRounds
 	MorePartitions
@@ -59,6 +61,8 @@ var table = [...]struct {
 	ShorterDelays:          {key: model.TiersKey, isCalledFor: waitsIn(sim.InRetryDelay), worsens: []model.Concern{model.AboutRetries, model.AboutParking}},
 	LongerLastDelay:        {key: model.TiersKey, isCalledFor: isAbout(model.AboutRetries), worsens: []model.Concern{model.AboutAge, model.AboutProgress}},
 	Breaker:                {key: model.BreakerKey, isCalledFor: suffersFromFailures},
+	LongerOpenTime:         {key: model.OpenForKey, isCalledFor: losesAttempts},
+	ShorterOpenTime:        {key: model.OpenForKey, isCalledFor: missesSeconds},
 	SingleDelay:            {key: model.TiersKey, isCalledFor: isAbout(model.AboutRetries), worsens: []model.Concern{model.AboutAge, model.AboutProgress}},
 	LargerRounds:           {key: profile.PollSizeKey, usage: kept, isCalledFor: waitsIn(sim.InQueue)},
 	MorePartitions:         {key: model.PartitionsKey, usage: kept, isCalledFor: model.Evidence.WaitsForAHandler},
@@ -99,6 +103,16 @@ func contendsForQuota(e model.Evidence) bool { return e.OverQuota || e.WaitsIn(s
 
 // suffersFromFailures holds for all that failed calls can cause: retries, their delays, and handlers that hang.
 func suffersFromFailures(e model.Evidence) bool { return !e.IsByFormula }
+
+// losesAttempts holds if messages run out of attempts, or wait for their next one.
+func losesAttempts(e model.Evidence) bool {
+	return e.Concern() == model.AboutParking || waitsIn(sim.InRetryDelay)(e)
+}
+
+// missesSeconds holds for an age or a drain time.
+func missesSeconds(e model.Evidence) bool {
+	return e.Concern() == model.AboutAge || e.Kind == model.SlowDrain || e.Objective.Path == model.RecoveryPath
+}
 
 func waitsForPool(e model.Evidence) bool {
 	return e.WaitsIn(sim.AtPool) || (e.WaitsForAHandler() && e.Handlers[sim.AtPool] > model.MinShare)

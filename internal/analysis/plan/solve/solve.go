@@ -61,6 +61,8 @@ type Design struct {
 
 	// Only the built-in workers have the following settings.
 	AddsBreaker    bool
+	FitsBreaker    bool // its keys suit the calls of one worker, and the outage
+	OpenFor        time.Duration
 	SharedLimit    bool      // workers.rate_limit is the quota
 	QueueLimits    []float64 // by item
 	Pool           int

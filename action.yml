@@ -4,7 +4,7 @@ description: Fail a pull request that makes your service slower, or lose or dupl
 
 inputs:
   command:
-    description: What to run. gate compares the change with its base. drill injects faults, and needs neither a base nor the history. setup only fills the cache.
+    description: What to run. gate compares the change with its base. drill injects faults, and needs neither a base nor the history. history gates a push, whatever its verdict, and adds a row to the branch spillway-history. setup only fills the cache.
     default: gate
   profile:
     description: The profile of your service, relative to working-directory.
@@ -16,7 +16,7 @@ inputs:
     description: The branch, tag or commit to compare with. By default the target of the pull request, or the commit before a push. For the first push of a branch, it is the default branch.
     default: ${{ github.base_ref || github.event.merge_group.base_sha || github.event.before }}
   token:
-    description: Fetches the history. With the permission pull-requests write, it also posts the summary as a comment.
+    description: Fetches the history. With the permission pull-requests write, it also posts the summary as a comment. The command history needs contents write.
     default: ${{ github.token }}
 
 runs:
@@ -36,10 +36,12 @@ runs:
         # Before its first push, a branch is at a commit of zeros. The default branch is then compared with itself.
         if [[ $BASE =~ ^0+$ ]]; then BASE=${DEFAULT_BRANCH:+refs/heads/$DEFAULT_BRANCH}; fi
         case $COMMAND in
-          gate) name=spillway; test -n "$BASE" || { echo "::error::This event has no base. Set the input base."; exit 2; } ;;
-          drill) name=spillway-drill ;;
-          setup) name=spillway-setup ;;
-          *) echo "::error::The input command must be gate, drill or setup."; exit 2 ;;
+          gate) name=spillway ;;
+          drill | history | setup) name=spillway-$COMMAND ;;
+          *) echo "::error::The input command must be gate, drill, history or setup."; exit 2 ;;
+        esac
+        case $COMMAND in
+          gate | history) test -n "$BASE" || { echo "::error::This event has no base. Set the input base."; exit 2; } ;;
         esac
         name+=-$(printf %s "${PROFILE#./}" | tr -c 'A-Za-z0-9.' -)
         # The jobs of a matrix may share a profile. Their values keep them apart, in whatever order they are listed.
@@ -56,7 +58,7 @@ runs:
         } >>"$GITHUB_OUTPUT"
 
     - name: Fetch the history
-      if: inputs.command == 'gate'
+      if: inputs.command != 'drill' && inputs.command != 'setup'
       shell: bash
       working-directory: ${{ inputs.working-directory }}
       env:
@@ -93,7 +95,7 @@ runs:
 
     - name: Run spillway
       id: run
-      if: inputs.command != 'setup'
+      if: inputs.command != 'history' && inputs.command != 'setup'
       shell: bash
       working-directory: ${{ inputs.working-directory }}
       env:
@@ -109,6 +111,42 @@ runs:
         test -s "$OUT/$COMMAND.md" || echo "**NO VERDICT**: spillway ended with exit code $code. The job's log has the reason." >"$OUT/$COMMAND.md"
         cat "$OUT/$COMMAND.md" >>"$GITHUB_STEP_SUMMARY"
         exit "$code"
+
+    - name: Add to the trend
+      if: inputs.command == 'history'
+      shell: bash
+      working-directory: ${{ inputs.working-directory }}
+      env:
+        PROFILE: ${{ inputs.profile }}
+        NAME: ${{ steps.prepare.outputs.name }}
+        OUT: ${{ steps.prepare.outputs.out }}
+        TOKEN: ${{ inputs.token }}
+      run: |
+        spillway=$RUNNER_TEMP/spillway-bin/spillway
+        origin=$(git remote get-url origin)
+        branch='spillway-history'
+        kept() {
+          GIT_CONFIG_COUNT=1 GIT_CONFIG_KEY_0=http.$GITHUB_SERVER_URL/.extraheader \
+            GIT_CONFIG_VALUE_0="Authorization: Basic $(printf x-access-token:%s "$TOKEN" | base64 -w0)" \
+            git -C "$OUT.kept" -c user.name=spillway -c user.email=spillway@invalid "$@"
+        }
+        git init --quiet "$OUT.kept"
+        test -z "$(kept ls-remote "$origin" "refs/heads/$branch")" || kept pull --quiet "$origin" "$branch"
+        # The change is merged, so its verdict (3, 4 or 5) does not fail the job.
+        env -u TOKEN "$spillway" gate --out "$OUT" --csv "$OUT.kept/$NAME.csv" --base refs/spillway/base --drills none \
+          --max-time "${SPILLWAY_MAX_TIME:-15m}" -- "$PROFILE" || [[ $? = [345] ]]
+        test -n "$(kept status --porcelain)" || { echo "::warning::The gate added no row to the history."; exit 0; }
+        "$spillway" report "$OUT.kept/$NAME.csv" --format markdown >>"$GITHUB_STEP_SUMMARY"
+        "$spillway" report "$OUT.kept/$NAME.csv" --format html --out "$OUT.kept/$NAME.html"
+        kept add --all
+        kept commit --quiet --message "Gate $(git rev-parse HEAD)"
+        # The jobs of other profiles push their own files meanwhile.
+        for _ in 1 2 3 4 5; do
+          kept push --quiet "$origin" "HEAD:refs/heads/$branch" && exit 0
+          kept pull --quiet --rebase "$origin" "$branch" || break
+        done
+        echo "::error::The branch $branch was not updated, which needs the permission contents: write."
+        exit 1
 
     - name: Comment
       if: ${{ !cancelled() && steps.run.outcome != 'skipped' && github.event.pull_request.number }}

@@ -24,7 +24,7 @@ gate:
       git checkout -q FETCH_HEAD && make setup && cp bin/spillway "$CI_PROJECT_DIR/.cache/bin")
     - |
       set -- --markdown gate.md --junit gate.xml -o gate-runs
-      if [ "$SPILLWAY_JOB" = gate ]; then
+      if [ "$SPILLWAY_JOB" = gate ] || [ "$SPILLWAY_JOB" = history ]; then
         base=${CI_MERGE_REQUEST_TARGET_BRANCH_SHA:-$CI_MERGE_REQUEST_DIFF_BASE_SHA}
         if [ -z "$base" ]; then
           # Before its first push, a branch is at a commit of zeros. The default branch is then compared with itself.
@@ -34,10 +34,32 @@ gate:
         fi
         set -- "$@" --base "$base" --max-time 15m
       fi
-    - test "$SPILLWAY_JOB" = setup || .cache/bin/spillway "$SPILLWAY_JOB" load/spillway.yaml "$@"
+    - |
+      kept() { git -C .cache/kept -c user.name=spillway -c user.email=spillway@invalid "$@"; }
+      if [ "$SPILLWAY_JOB" = history ]; then
+        git init -q .cache/kept
+        test -z "$(kept ls-remote "$CI_REPOSITORY_URL" refs/heads/spillway-history)" || kept pull -q "$CI_REPOSITORY_URL" spillway-history
+        # The change is merged, so its verdict (3, 4 or 5) does not fail the job.
+        .cache/bin/spillway gate load/spillway.yaml "$@" --drills none --csv .cache/kept/history.csv || case $? in [345]) ;; *) exit 1 ;; esac
+        if [ -n "$(kept status --porcelain)" ]; then
+          .cache/bin/spillway report .cache/kept/history.csv --format html -o .cache/kept/history.html
+          kept add --all
+          kept commit -q -m "Gate $(git rev-parse HEAD)"
+          kept push -q "$CI_REPOSITORY_URL" HEAD:refs/heads/spillway-history
+        fi
+      fi
+    - test "$SPILLWAY_JOB" = setup || test "$SPILLWAY_JOB" = history || .cache/bin/spillway "$SPILLWAY_JOB" load/spillway.yaml "$@"
   artifacts:
     when: always
     expose_as: spillway gate
     paths: [gate.md, gate-runs/]
     exclude: ["gate-runs/**/private/**/*"] # copies of captured messages and seeds
     reports: {junit: gate.xml}
+history: # keeps history.csv and its page in the branch spillway-history, for which job tokens must be allowed to push; delete this job to do without
+  extends: gate
+  needs: [{job: gate, artifacts: false}]
+  resource_group: spillway-history
+  interruptible: false
+  rules:
+    - if: $CI_PIPELINE_SOURCE == "push" && $CI_COMMIT_BRANCH == $CI_DEFAULT_BRANCH
+  variables: {SPILLWAY_JOB: history}

@@ -2,7 +2,7 @@
 on:
   pull_request:
   merge_group: # a merge queue needs the check too
-  push: {branches: [main]} # your default branch; it only fills the cache that pull requests read
+  push: {branches: [main]} # your default branch; it fills the cache that pull requests read, and adds to the history
 permissions: {contents: read, pull-requests: write} # the second only for a comment
 concurrency:
   group: ${{ github.workflow }}-${{ github.ref }}
@@ -20,3 +20,14 @@ jobs:
         with:
           profile: load/spillway.yaml
           command: ${{ github.event_name == 'push' && 'setup' || 'gate' }} # replace 'gate' with 'drill' to run only the drills
+  history: # keeps a CSV file and its page in the branch spillway-history; delete this job to do without
+    if: github.event_name == 'push'
+    needs: gate
+    permissions: {contents: write}
+    runs-on: ubuntu-24.04
+    timeout-minutes: 45
+    steps:
+      - uses: actions/checkout@v7
+        with: {persist-credentials: false}
+      - uses: OWNER/spillway@COMMIT # after the steps that install your toolchain
+        with: {profile: load/spillway.yaml, command: history}

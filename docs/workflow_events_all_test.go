@@ -5,8 +5,10 @@ package docs_test
 import (
 	"cmp"
 	"os"
+	"path/filepath"
 	"regexp"
 	"slices"
+	"spillway/internal/testutil/must"
 	"strings"
 	"testing"
 )
@@ -76,6 +78,32 @@ func TestWorkflows_ignoreAPushToAnotherBranch(t *testing.T) {
 		r.push("change", noCommit)
 		if run(r); r.started {
 			t.Errorf("%s: the push started a job, and so does its pull request", service)
+		}
+	}
+}
+
+// One pair allows no pass, so each gate exits with 5.
+func TestWorkflows_keepTheHistoryInABranch(t *testing.T) {
+	t.Parallel()
+	const profile = "name: service\nload: {rate: 100, warmup: 0s, duration: 2s}\nexpect: {busy_machine: true}\n"
+	for service, run := range workflows {
+		first := newRunner(t, map[string]string{"load/spillway.yaml": profile}, nil)
+		for push := range 2 {
+			r := &runner{t: t, origin: first.origin, workspace: t.TempDir(), temp: t.TempDir(), command: "history"}
+			r.env = append(os.Environ(), "SPILLWAY_PAIRS=1")
+			r.spillway = cmp.Or(os.Getenv("SPILLWAY_TEST_EXECUTABLE"), must.Get(filepath.Abs("../bin/spillway"))(t))
+			r.push("main", r.origin.Git(t, "rev-parse", "main"))
+			r.origin.Commit(t, "merged", nil)
+			if run(r); r.code != 0 || r.origin.Git(t, "branch", "--list", "spillway-history") == "" {
+				t.Fatalf("%s: exit %d; log:\n%s", service, r.code, r.log)
+			}
+
+			files := strings.Fields(r.origin.Git(t, "ls-tree", "--name-only", "spillway-history"))
+			rows := strings.Split(r.origin.Git(t, "show", "spillway-history:"+files[0]), "\n")
+			commits := r.origin.Git(t, "rev-parse", "main") + ",invalid," + r.before
+			if len(files) != 2 || len(rows) != push+2 || !strings.Contains(rows[push+1], commits) {
+				t.Errorf("%s: files %q, rows %q; want a last row with %s", service, files, rows, commits)
+			}
 		}
 	}
 }

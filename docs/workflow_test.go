@@ -196,6 +196,7 @@ func (r *runner) gitLab() {
 	if r.started = command != ""; !r.started {
 		return
 	}
+	r.env = append(r.env, "CI_REPOSITORY_URL=file://"+string(r.origin))
 	r.origin.Git(r.t, "clone", "--quiet", "--single-branch", "file://"+string(r.origin), r.workspace)
 	r.summary, r.artifacts = filepath.Join(r.workspace, job.Artifacts.Paths[0]), filepath.Join(r.workspace, job.Artifacts.Paths[1])
 	r.excluded = filepath.Join(r.workspace, job.Artifacts.Exclude[0])
@@ -326,7 +327,7 @@ func TestAction_rejectsUnknownCommand(t *testing.T) {
 	t.Parallel()
 	r := failingBase(t)
 	r.command = "sweep"
-	if r.gitHub(); r.code != 2 || r.log != "::error::The input command must be gate, drill or setup.\n" {
+	if r.gitHub(); r.code != 2 || r.log != "::error::The input command must be gate, drill, history or setup.\n" {
 		t.Errorf("exit %d, log:\n%s", r.code, r.log)
 	}
 }

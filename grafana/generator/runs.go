@@ -128,7 +128,7 @@ func differingSettings() panel {
 }
 
 // trend has a chart for each measure, with a group of bars for each commit, and a series for each profile, broker and
-// settings. It leaves out the runs that say nothing about a commit: those that are invalid or interrupted, and those of
+// load, so that a commit which tunes a setting continues it. It leaves out the runs that say nothing about a commit: those that are invalid or interrupted, and those of
 // commands that overload the system, break it or shorten runs on purpose.
 func trend() []panel {
 	const matchers = `,label_commit!="",label_command!~"search|sweep|plan|drill"`
@@ -136,15 +136,16 @@ func trend() []panel {
 	wasInterrupted := finalPerRun("spillway_result_caveat", matchers+`,caveat="interrupted"`) + " == 1"
 	isOtherRunOfGate := finalPerRun("spillway_verdict", `,label_command="gate",label_settings!="candidate"`) // its baseline, drills and backlogs
 	ofComparableRuns := func(metric string) string {
-		return fmt.Sprintf(`label_join(%s and %s unless %s unless %s, "series", " ", "profile", "broker", "label_settings")`,
-			finalPerRun(metric, matchers), isValid, wasInterrupted, isOtherRunOfGate)
+		runs := fmt.Sprintf("%s and %s unless %s unless %s", finalPerRun(metric, matchers), isValid, wasInterrupted, isOtherRunOfGate)
+		withLoad := fmt.Sprintf(`label_replace(%s, "load", "$1", "label_settings", "(.*?)(?: · .*)?")`, runs) // see describe.SettingsOf
+		return fmt.Sprintf(`label_join(%s, "series", " ", "profile", "broker", "load")`, withLoad)
 	}
 	var panels []panel
 	for _, m := range measures() {
 		panels = append(panels, barChart{
 			title: m.title + " by commit", unit: m.unit, group: "label_commit", series: "series",
 			emptyIf: "no selected run is finished, valid and has --label commit=...; no such run has this measure",
-			description: m.description + " Median of the valid runs with the same commit, profile, broker and column Settings, in the order of their first runs. " +
+			description: m.description + " Median of the valid runs with the same commit, profile, broker and load, in the order of their first runs. " +
 				"Runs of search, sweep, plan and drill are left out, and of a gate all but the candidate's.",
 			height: "quantile by (label_commit, series) (0.5, " + ofComparableRuns(m.metric) + ")",
 			order:  "min by (label_commit, series) (" + ofComparableRuns(finishedAt) + ")",

@@ -11,6 +11,7 @@ import (
 
 	"spillway/internal/analysis/compare"
 	"spillway/internal/analysis/gate"
+	"spillway/internal/analysis/history"
 	"spillway/internal/analysis/series"
 	"spillway/internal/experiment/gaterun"
 	"spillway/internal/profile"
@@ -116,25 +117,18 @@ func runGate(a *app, cmd *cobra.Command, args []string, f *gateFlags) error {
 	if f.base != "" && len(args) == 0 {
 		return exit.InvalidUsagef("--base requires a profile, such as load/spillway.yaml")
 	}
-	userService, err := interrupt.Call(a.interrupted, func() (bool, error) { return f.hasUserService(args), nil })
-	if err != nil {
-		return err
-	}
-	metrics, err := gatedMetrics(f.metrics, userService)
+	metrics, err := chosenMetrics(f.metrics)
 	if err != nil {
 		return err
 	}
 	if f.accepting {
 		return acceptBaseline(a, cmd, args, f)
 	}
-	if err := f.checkFiles(metrics); err != nil {
+	if err := f.checkFiles(); err != nil {
 		return err
 	}
-	g := gate.Gate{Policy: f.policy, StopEarly: f.stopEarly}
+	g := gate.Gate{Policy: f.policy, Metrics: metrics, StopEarly: f.stopEarly}
 	g.LoggedError = func(r *result.Result) string { return process.LoggedError(r.Dir).Text }
-	if len(f.metrics) > 0 {
-		g.Metrics = metrics
-	}
 	report, err := judgeSides(a, cmd, args, f, g)
 	if err != nil {
 		return err
@@ -229,14 +223,22 @@ func printGate(ctx context.Context, a *app, r *gate.Report, next series.Next, f 
 		writeFile(f.bench, bindRenderer(report.GateBenchmarks, r)),
 	)
 	if f.csv != "" {
-		switch csvErr := r.AppendHistory(f.csv); {
-		case errors.Is(csvErr, gate.ErrMissingData) && r.Comparison.OmitsTimes(): // the verdict stands
-			fmt.Fprintln(a.stderr, result.Plain("--csv: "+csvErr.Error()))
-		case csvErr != nil:
-			err = errors.Join(err, exit.Usage(fmt.Errorf("--csv: %w", csvErr)))
-		}
+		err = errors.Join(err, appendHistory(a, r, f.csv))
 	}
 	return err
+}
+
+// appendHistory adds the gate's row. A gate without one keeps its verdict.
+func appendHistory(a *app, r *gate.Report, path string) error {
+	entry, err := r.HistoryEntry()
+	if err != nil {
+		fmt.Fprintln(a.stderr, result.Plain("--csv: "+path+" was not updated: "+err.Error()))
+		return nil
+	}
+	if err := history.Append(path, entry); err != nil {
+		return exit.Usage(fmt.Errorf("--csv: %w", err))
+	}
+	return nil
 }
 
 // gateExit returns the exit code for a report.

@@ -10,8 +10,7 @@ import (
 
 	"spillway/internal/analysis/compare"
 	"spillway/internal/analysis/gate"
-	"spillway/internal/experiment/gaterun"
-	"spillway/internal/loader"
+	"spillway/internal/analysis/history"
 	"spillway/internal/profile"
 	"spillway/internal/result"
 	"spillway/internal/result/exit"
@@ -87,7 +86,7 @@ func addGateFlags(a *app, cmd *cobra.Command, f *gateFlags) {
 	flags.StringVar(&f.markdown, "markdown", "", "write the report as Markdown to this `file`")
 	flags.StringVar(&f.junit, "junit", "", "write the report as JUnit XML to this `file`")
 	flags.StringVar(&f.bench, "bench", "", "write all runs in Go benchmark format to this `file`, for \"benchstat -col side\"")
-	flags.StringVar(&f.csv, "csv", "", "append a row to this CSV history `file`")
+	flags.StringVar(&f.csv, "csv", "", "append a row to this CSV history `file`, which \"spillway report\" charts")
 	addVerboseFlag(cmd, &f.verbose)
 	f.pairs.addFlags(flags, a.getenv, defaultGatePairs, "maximum number of pairs to run")
 }
@@ -130,32 +129,19 @@ func (f *gateFlags) checkDirs() error {
 }
 
 // checkFiles verifies before the first run that the output files can be written.
-func (f *gateFlags) checkFiles(metrics []compare.Metric) error {
+func (f *gateFlags) checkFiles() error {
 	if f.csv != "" {
-		if err := gate.CheckHistory(f.csv, metrics, len(f.metrics) > 0); err != nil {
+		if err := history.Check(f.csv); err != nil {
 			return exit.Usage(fmt.Errorf("--csv: %w", err))
 		}
 	}
 	return checkWritable(f.markdown, f.junit, f.bench, f.csv)
 }
 
-// hasUserService reports whether the baseline measures a user's service, which determines the
-// columns of --csv. It returns false without --csv.
-func (f *gateFlags) hasUserService(args []string) bool {
-	if f.csv != "" && f.base != "" {
-		p, err := loader.Read(args[0], f.sets) // the error is reported when the profile is used
-		return err == nil && p.Service.Configured()
-	}
-	if f.csv != "" && f.against != "" {
-		side, err := compare.Load(f.against) // the error is reported when the runs are judged
-		return err == nil && gate.IsUserService(side.Runs)
-	}
-	return f.csv != "" && f.baseline != "" && gaterun.BaselineProfile(f.baseline).Service.Configured()
-}
-
-func gatedMetrics(paths []string, userService bool) ([]compare.Metric, error) {
+// chosenMetrics returns those of --metric, which may be none.
+func chosenMetrics(paths []string) ([]compare.Metric, error) {
 	if len(paths) == 0 {
-		return gate.GatedMetrics(userService), nil
+		return nil, nil
 	}
 	metrics, err := compare.Parse(paths)
 	if err != nil {

@@ -150,9 +150,9 @@ func TestGate_neverPassesWithoutData(t *testing.T) {
 		}, "", result.ExitInvalid, "the baseline has different settings (load.rate: 400 vs 900"},
 		"another load, before anything is run": {nil, "gate --baseline BASELINE --set load.rate=400",
 			result.ExitInvalid, "the baseline has different load settings, load.rate: 900 vs 400"},
-		"a history of other metrics, before anything is run": {func(t *testing.T, g gateFixture) {
-			writeTestFile(t, g.same+".csv", "time,revision,status,latency_seconds.sojourn.p99,latency_seconds.sojourn.p99.ratio\n")
-		}, "gate --baseline BASELINE --csv SAME.csv", result.ExitUsage, "has other columns"},
+		"a table that is no history, before anything is run": {func(t *testing.T, g gateFixture) {
+			writeTestFile(t, g.same+".csv", "day,orders\n1,2\n")
+		}, "gate --baseline BASELINE --csv SAME.csv", result.ExitUsage, "is not the history of a gate"},
 		"a report that cannot be written, before anything is run": {nil, "gate --baseline BASELINE --junit SAME", result.ExitEnvironment, "is a directory"},
 		"a baseline that has expired": {func(t *testing.T, g gateFixture) {
 			g.accept(t, time.Now().AddDate(-1, 0, 0), resulttest.Runs(10, 40, 1))

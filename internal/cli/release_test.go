@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"spillway/internal/analysis/gate"
+	"spillway/internal/analysis/history"
 	"spillway/internal/result"
 	"spillway/internal/testutil/must"
 )
@@ -48,7 +49,11 @@ func TestGate_continuesBaselineOfRelease(t *testing.T) {
 	t.Parallel()
 	dir := copyOfRelease(t)
 	baseline := filepath.Join(dir, "baseline")
-	must.Do(t, gate.CheckHistory(filepath.Join(dir, "history.csv"), gate.GatedMetrics(false), false))
+	csv := filepath.Join(dir, "history.csv")
+	must.Do(t, history.Check(csv))
+	if code, out, errs := runCommand(t, "", "report", csv); code != result.ExitPass || !strings.Contains(out, "Throughput") {
+		t.Errorf("the report of its history: exit %d\n%s%s", code, out, errs)
+	}
 	if runs := must.Get(must.Get(gate.Open(baseline))(t).Runs())(t).Runs; len(runs) != 4 {
 		t.Errorf("%d runs, want 4", len(runs))
 	}

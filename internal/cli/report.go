@@ -80,6 +80,9 @@ For a directory of results, report lists its runs and answers, newest first, and
 links to index.html in that directory, or to --out. --format html prints that page, and
 --format json the list.
 
+For the history that gate --csv keeps, report prints how far each figure has drifted. It writes a
+page with a chart of each by commit beside the file, or to --out. --format html and markdown work.
+
 With --format openmetrics, RUN may also be the directory of a sweep, search or gate.
 
 Exit codes:
@@ -90,6 +93,7 @@ Exit codes:
   spillway report results/20261201t101500-1a2b
   spillway report results/search-20261201t101500-1a2b
   spillway report results/drill-20261201t101500-1a2b --format markdown
+  spillway report history.csv
   spillway report results/before results/after --format html -o comparison.html
   spillway report results/after --format markdown | gh pr comment --body-file -
   spillway report results/after --format hdr --latency acceptance -o acceptance.hgrm`,
@@ -120,6 +124,9 @@ func runReport(a *app, args []string, f *reportFlags) error {
 		return exit.InvalidUsagef("--format %q: %s", f.format, advice)
 	}
 	if len(args) == 1 {
+		if isHistory(args[0]) {
+			return reportHistory(a, args[0], f)
+		}
 		if err := reportDrills(a, args[0], f); !errors.Is(err, report.ErrNoDrills) {
 			return err
 		}

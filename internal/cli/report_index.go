@@ -40,7 +40,8 @@ func reportIndex(a *app, dir string, f *reportFlags) error {
 	var out bytes.Buffer
 	switch f.format {
 	case "text":
-		return listResults(a, entries, dir, f.out)
+		page := indexdoc.Build(entries, dir, filepath.Dir(cmp.Or(f.out, filepath.Join(dir, report.FileIndex))), maxListedOnPage)
+		return a.printWithPage(indexdoc.Build(entries, dir, dir, maxListed), page, dir, report.FileIndex, f.out)
 	case "json":
 		err = printJSON(&out, entries)
 	case "html":
@@ -55,18 +56,19 @@ func reportIndex(a *app, dir string, f *reportFlags) error {
 	return a.writeReport(out.Bytes(), f.out)
 }
 
-// listResults prints the newest entries, and writes the page of all to out, or else into dir.
-func listResults(a *app, entries []report.Entry, dir, out string) error {
-	page := cmp.Or(out, filepath.Join(dir, report.FileIndex))
-	render := bindRenderer(document.HTML, indexdoc.Build(entries, dir, filepath.Dir(page), maxListedOnPage))
+// printWithPage prints a document, and writes a page to out, or else to the file name in dir.
+func (a *app) printWithPage(text, page *document.Document, dir, name, out string) error {
+	render := bindRenderer(document.HTML, page)
 	var err error
 	if out != "" {
 		err = writeFile(out, render)
-	} else if err = checkOwned(a.ownedDir(dir), report.PageMarker, report.FileIndex); err == nil {
-		err = writeOwned(a.ownedDir(dir), report.FileIndex, render)
+	} else if err = checkOwned(a.ownedDir(dir), report.PageMarker, name); err == nil {
+		err = writeOwned(a.ownedDir(dir), name, render)
 	}
+
+	path := cmp.Or(out, filepath.Join(dir, name))
 	if err != nil {
-		page = ""
+		path = ""
 	}
-	return errors.Join(err, printDocument(a.stdout, indexdoc.Build(entries, dir, dir, maxListed), true, page))
+	return errors.Join(err, printDocument(a.stdout, text, true, path))
 }

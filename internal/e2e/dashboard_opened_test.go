@@ -110,9 +110,10 @@ func TestDashboards_asTheyAreOpened(t *testing.T) {
 	invalid := runWith(short, result.ExitInvalid, "--rate", "10", "--set", "thresholds=[p99<1h]")
 	probe := runWith(short, 0, "--rate", "200", "--label", "command=search")
 	baseline := runWith(short, 0, "--label", "command=gate", "--label", "settings=baseline")
+	tuned := runWith(short, 0, "--set", "workers.prefetch=7", "--label", "commit=def")
 	parks := runWith(parksValid, 0)
-	o := opened{p, boards(t)["Runs side by side"], time.Now(), []run{parks, oneSecond, invalid, probe, baseline}}
-	eventually(t, "the last values", func() bool { return len(o.lines(t, o.panel(t, "Inbox throughput by commit"), 0)) >= 2 })
+	o := opened{p, boards(t)["Runs side by side"], time.Now(), []run{parks, oneSecond, invalid, probe, baseline, tuned}}
+	eventually(t, "the last values", func() bool { return len(o.lines(t, o.panel(t, "Inbox throughput by commit"), 0)) >= 3 })
 
 	t.Run("a run of 30 s has five points", func(t *testing.T) {
 		for _, panel := range o.Panels {
@@ -131,7 +132,7 @@ func TestDashboards_asTheyAreOpened(t *testing.T) {
 			series = append(series, l.labels["label_commit"]+" "+l.labels["series"])
 		}
 		slices.Sort(series)
-		if len(series) != 2 || !strings.HasPrefix(series[0], "abc parks rabbitmq 20 msg/s") || !strings.HasPrefix(series[1], "abc short rabbitmq 150 msg/s") {
+		if !slices.Equal(series, []string{"abc parks rabbitmq 20 msg/s", "abc short rabbitmq 150 msg/s", "def short rabbitmq 150 msg/s"}) {
 			t.Errorf("series %q", series)
 		}
 	})

@@ -2,7 +2,6 @@ package gate_test
 
 import (
 	"fmt"
-	"path/filepath"
 	"testing"
 
 	"spillway/internal/analysis/compare"
@@ -38,10 +37,6 @@ func TestJudge_otherBatchesAreJudgedEndToEnd(t *testing.T) {
 		if r.Status != row.want {
 			t.Errorf("%s: %s, want %s", name, headlineOf(r), row.want)
 		}
-
-		history := filepath.Join(t.TempDir(), "history.csv")
-		must.Do(t, r.AppendHistory(history))
-		must.Do(t, gate.CheckHistory(history, gate.GatedMetrics(false), false))
 	}
 }
 

@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"math/rand/v2"
-	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
@@ -128,15 +127,10 @@ func TestCounts_undecidedPassNamesTheTimes(t *testing.T) {
 	}
 }
 
-func TestCounts_keepTheColumnsOfAHistory(t *testing.T) {
+func TestCounts_areNotJudgedUnlessAsked(t *testing.T) {
 	t.Parallel()
-	path := filepath.Join(t.TempDir(), "history.csv")
 	r := gatetest.Gated(t, 1, nil, gatetest.NPlusOne)
-	must.Do(t, r.AppendHistory(path))
-	must.Do(t, gate.CheckHistory(path, gate.GatedMetrics(true), false))
-
 	released := must.Get(gate.Gate{Policy: gate.Default()}.Judge(compare.Side{Runs: r.Comparison.AllA}, compare.Side{Runs: r.Comparison.AllB}, true))(t)
-	must.Do(t, released.AppendHistory(path))
 	if text := fullTextOf(released); released.Status != gate.Invalid || strings.Contains(text, "Statements") {
 		t.Errorf("without counts, two pairs give:\n%s", text)
 	}

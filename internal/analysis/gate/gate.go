@@ -20,7 +20,7 @@ func Judge(name string, c *compare.Comparison, p Policy) *Report {
 // purpose, that explains a lower goodput, and checks that the runs could not make.
 func (g Gate) report(name string, c *compare.Comparison) *Report {
 	p := g.Policy
-	r := &Report{Comparison: c, Name: name, judgesCosts: p.judgesCosts, replacesServiceTime: p.replacesServiceTime, trailers: readTrailers(g.AcceptFor, g.Allowances)}
+	r := &Report{Comparison: c, Name: name, judgesCosts: p.judgesCosts, trailers: readTrailers(g.AcceptFor, g.Allowances)}
 	outcomes := judged(&r.trailers, outcomeChecks(c)...)
 	parkedShare := skippedOnPurpose(outcomes, result.OutcomeParked)
 	vanishedShare := skippedOnPurpose(outcomes, result.OutcomeVanished)

@@ -1,7 +1,6 @@
 package gate_test
 
 import (
-	"bytes"
 	"context"
 	"encoding/json"
 	"errors"
@@ -15,7 +14,7 @@ import (
 	"spillway/internal/analysis/compare"
 	"spillway/internal/analysis/gate"
 	"spillway/internal/analysis/gate/gatetest"
-	"spillway/internal/input/textfile"
+	"spillway/internal/analysis/history"
 	"spillway/internal/result"
 	"spillway/internal/result/resulttest"
 	"spillway/internal/sys/owned"
@@ -303,99 +302,6 @@ func TestWhatSpillwayItselfTakesDecidesNothingAboutAService(t *testing.T) {
 	}
 }
 
-// finished sets when, and with which build, the candidate's runs were made.
-func finished(r *gate.Report, at time.Time, revision string) {
-	for _, run := range r.Comparison.B.Runs {
-		run.Run.FinishedAt, run.Run.Revision = at, revision
-	}
-}
-
-func TestHistoryGrowsByARowAndKeepsItsColumns(t *testing.T) {
-	t.Parallel()
-	path := filepath.Join(t.TempDir(), "history.csv")
-	r := gatetest.Judged(t, resulttest.Runs(10, 40, 1), resulttest.Runs(10, 44, 2), true)
-	for i, revision := range []string{"aaa", "=b"} {
-		finished(r, gatetest.Noon.Add(time.Duration(i)*time.Hour), revision)
-		must.Do(t, errors.Join(r.AppendHistory(path), r.AppendHistory(path)))
-	}
-	data := must.Get(os.ReadFile(path))(t)
-	golden.Equal(t, "history.csv", string(data))
-	for _, spoil := range []func(*result.Result){func(r *result.Result) { r.Latency.Service = nil }, func(r *result.Result) { r.Verdict = result.Invalid }} {
-		now := resulttest.Runs(10, 44, 2)
-		for _, run := range now {
-			spoil(run)
-		}
-		if err := gatetest.Judged(t, resulttest.Runs(10, 40, 1), now, true).AppendHistory(path); !errors.Is(err, gate.ErrMissingData) {
-			t.Errorf("a gate without data: %v", err)
-		}
-	}
-	r.Checks = r.Checks[:4]
-	if err := r.AppendHistory(path); !errors.Is(err, gate.ErrOtherColumns) {
-		t.Errorf("other metrics in the same file: %v", err)
-	}
-	if after, err := os.ReadFile(path); err != nil || !bytes.Equal(after, data) {
-		t.Errorf("what was refused has changed the file: %s, %v", after, err)
-	}
-}
-
-// TestAHistoryThatWasSavedElsewhereGrows appends a row to history files as editors and spreadsheets
-// save them.
-func TestAHistoryThatWasSavedElsewhereGrows(t *testing.T) {
-	t.Parallel()
-	r := gatetest.Judged(t, resulttest.Runs(10, 40, 1), resulttest.Runs(10, 44, 2), true)
-	r.Checks = slices.DeleteFunc(r.Checks, func(c gate.Check) bool { return c.Name != "latency_seconds.service.p50" })
-	r.Checks[0].Row.B, r.Checks[0].Row.Ratio.Mid = 0.044, 1.1
-	finished(r, gatetest.Noon, "bbb")
-	const name = "latency_seconds.service.p50"
-	for variant, c := range map[string]struct{ there, want string }{
-		"the same runs, judged by an earlier release": {"time;revision;status;" + name + ";" + name + ".ratio\n2026-03-01T12:00:02Z;old;fail;4,4E-02;1,10\n",
-			"time;revision;status;" + name + ";" + name + ".ratio\n2026-03-01T12:00:02Z;old;fail;4,4E-02;1,10\n"},
-		"a last line without an end": {"time,revision,status," + name + "," + name + ".ratio\nt,a,pass,1,1",
-			"time,revision,status," + name + "," + name + ".ratio\nt,a,pass,1,1\n2026-03-01T12:00:00Z,bbb,fail,0.044,1.1\n"},
-		"semicolons, decimal commas, Windows": {"\ufefftime;revision;status;" + name + ";" + name + ".ratio\r\nt;a;pass;0,25;1,5\r\n",
-			"\ufefftime;revision;status;" + name + ";" + name + ".ratio\r\nt;a;pass;0,25;1,5\r\n2026-03-01T12:00:00Z;bbb;fail;0,044;1,1\r\n"},
-		"a title above the header": {"Gate \"main\", since March\n\ntime;revision;status;" + name + ";" + name + ".ratio\nt;a;pass;0,25;1,5\n",
-			"Gate \"main\", since March\n\ntime;revision;status;" + name + ";" + name + ".ratio\nt;a;pass;0,25;1,5\n2026-03-01T12:00:00Z;bbb;fail;0,044;1,1\n"},
-		"a header in another case": {"Time;Revision;STATUS;" + strings.ToUpper(name+";"+name+".ratio") + "\nt;a;pass;0,25;1,5\n",
-			"Time;Revision;STATUS;" + strings.ToUpper(name+";"+name+".ratio") + "\nt;a;pass;0,25;1,5\n2026-03-01T12:00:00Z;bbb;fail;0,044;1,1\n"},
-		"a column of the user's own, and another order": {"time,note,status,revision," + name + "," + name + ".ratio\n",
-			"time,note,status,revision," + name + "," + name + ".ratio\n2026-03-01T12:00:00Z,,fail,bbb,0.044,1.1\n"},
-	} {
-		path := filepath.Join(t.TempDir(), "history.csv")
-		must.Do(t, os.WriteFile(path, []byte(c.there), 0o600))
-		if err := errors.Join(gate.CheckHistory(path, []compare.Metric{{Path: name}}, true), r.AppendHistory(path)); err != nil {
-			t.Errorf("%s: %v", variant, err)
-		}
-		data, err := os.ReadFile(path)
-		if got := string(data); err != nil || got != c.want {
-			t.Errorf("%s: %v\n%q, want\n%q", variant, err, got, c.want)
-		}
-	}
-}
-
-func TestCheckHistoryRejects(t *testing.T) {
-	t.Parallel()
-	const name = "latency_seconds.service.p50"
-	for variant, c := range map[string]struct {
-		text string
-		size int64 // the file is extended to this size; 0 leaves it unchanged
-		want error
-	}{
-		"no header":                      {text: "a title\n1,2,3\n", want: gate.ErrOtherColumns},
-		"another metric in another case": {text: "time,revision,status," + name + "," + name + ".ratio,Messages.Lost\n", want: gate.ErrOtherColumns},
-		"too large":                      {text: "time,revision,status\n", size: 3 << 30, want: textfile.ErrTooLarge},
-	} {
-		path := filepath.Join(t.TempDir(), "history.csv")
-		must.Do(t, os.WriteFile(path, []byte(c.text), 0o600))
-		if c.size > 0 {
-			must.Do(t, os.Truncate(path, c.size))
-		}
-		if err := gate.CheckHistory(path, []compare.Metric{{Path: name}}, true); !errors.Is(err, c.want) {
-			t.Errorf("%s: %v, want %v", variant, err, c.want)
-		}
-	}
-}
-
 func TestABaselineIsAcceptedWithAReasonExpiresAndRemembers(t *testing.T) {
 	t.Parallel()
 	dir := filepath.Join(t.TempDir(), "ci")
@@ -586,5 +492,44 @@ func TestRun_stopsAtABaselineThatStaysInvalid(t *testing.T) {
 		if r.Status != gate.Invalid || made != 2*want {
 			t.Errorf("%s: %s after %d runs, want invalid after %d pairs", code, r.Status, made, want)
 		}
+	}
+}
+
+func TestHistoryEntry(t *testing.T) {
+	t.Parallel()
+	path := filepath.Join(t.TempDir(), "history.csv")
+	base, change := resulttest.Runs(10, 40, 1), resulttest.Runs(10, 44, 2)
+	for i, runs := range [][]*result.Result{base, change} {
+		for _, run := range runs {
+			run.OldestAge.Unsettled = &result.Age{Max: 1 + float64(i)/10}
+			run.Latency.Confirm = &result.Latency{Count: 1000, P99: 0.01}
+			run.Inbox.AppliedPerSecond = new(700.0)
+		}
+	}
+	r := gatetest.Judged(t, base, change, true)
+	for i, revision := range []string{"aaa", "=b"} {
+		for _, run := range r.Comparison.B.Runs {
+			run.Run.FinishedAt = gatetest.Noon.Add(time.Duration(i) * time.Hour)
+			run.Run.Revision = revision
+		}
+		entry := must.Get(r.HistoryEntry())(t)
+		must.Do(t, errors.Join(history.Append(path, entry), history.Append(path, entry)))
+	}
+	golden.Equal(t, "history.csv", string(must.Get(os.ReadFile(path))(t)))
+}
+
+func TestHistoryEntry_needsPairsWithData(t *testing.T) {
+	t.Parallel()
+	for _, spoil := range []func(*result.Result){func(r *result.Result) { r.Latency.Service = nil }, func(r *result.Result) { r.Verdict = result.Invalid }} {
+		now := resulttest.Runs(10, 44, 2)
+		for _, run := range now {
+			spoil(run)
+		}
+		if entry, err := gatetest.Judged(t, resulttest.Runs(10, 40, 1), now, true).HistoryEntry(); err == nil {
+			t.Errorf("a gate without data has the row %+v", entry)
+		}
+	}
+	if entry, err := (&gate.Report{Status: gate.Fail, Comparison: &compare.Comparison{}}).HistoryEntry(); err == nil {
+		t.Errorf("a gate without pairs has the row %+v", entry)
 	}
 }

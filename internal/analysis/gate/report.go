@@ -9,21 +9,21 @@ import (
 
 // Report is the result of a gate.
 type Report struct {
-	Name        string // name of the profile
-	Status      Status
-	Checks      []Check
-	Comparison  *compare.Comparison // A is the baseline, B the candidate
-	Caveat      string              // set by the caller: what limits the verdict, for the end of the headline
-	Base        string              // set by the caller: describes the revision that is the baseline; "" if it is none
-	Revision    string              // set by the caller: the commit of the candidate, if it is one of a service
-	AcceptedFor []string            // why the checks with the status Accepted were accepted
+	Name         string // name of the profile
+	Status       Status
+	Checks       []Check
+	Comparison   *compare.Comparison // A is the baseline, B the candidate
+	Caveat       string              // set by the caller: what limits the verdict, for the end of the headline
+	Base         string              // set by the caller: describes the revision that is the baseline; "" if it is none
+	Revision     string              // set by the caller: the commit of the candidate, if it is one of a service
+	BaseRevision string              // set by the caller with Revision: the commit of the baseline
+	AcceptedFor  []string            // why the checks with the status Accepted were accepted
 	// UndecidedPasses is set by the caller if a valid measurement with an unclear result may be merged. It never
 	// lets a measured loss through; see isMeasuredLoss.
 	UndecidedPasses bool
 
-	judgesCosts         bool // see Gate.Counts
-	replacesServiceTime bool // see Policy
-	trailers            trailers
+	judgesCosts bool // see Gate.Counts
+	trailers    trailers
 }
 
 // add judges further checks, and updates the verdict.

@@ -53,7 +53,8 @@ type Change struct {
 	repo           *git.Repository
 	state          *git.State // of the working tree, relative to the base
 	base           baseSide
-	revision       string   // of the candidate
+	revision       string // of the candidate
+	baseRevision   string
 	baseName       string   // for messages
 	description    string   // of the two sides
 	notes          []string // these follow the description
@@ -108,6 +109,7 @@ func (c *Change) Annotate(ctx context.Context, report *gate.Report) {
 		c.caveats = slices.Insert(c.caveats, 0, environment)
 		report.Base = strings.Join(append([]string{c.description}, c.notes...), "; ")
 		report.Revision = c.revision
+		report.BaseRevision = c.baseRevision
 		report.Caveat = c.joinCaveats()
 	case environment != "" && ctx.Err() == nil: // a side may have failed for lack of a package
 		c.options.Warnf("%s", environment)
@@ -145,6 +147,7 @@ func (c *Change) readRepository(ctx context.Context) (description string, err er
 	if err != nil {
 		return "", err
 	}
+	c.baseRevision = commit
 	c.baseName = "the base " + git.Short(commit)
 	if err := c.readTrailers(ctx); err != nil {
 		return "", err

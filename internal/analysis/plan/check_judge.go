@@ -54,6 +54,19 @@ func (check *Check) Judge(r *result.Result, directory string) {
 	check.judgePrediction(verification)
 }
 
+// ExpectsToHold reports whether a run would confirm the plan if it went as predicted. worst has the highest figures of
+// that prediction.
+func (check *Check) ExpectsToHold(predicted, worst *result.Result) bool {
+	trial := *check
+	trial.ScaleByModel(predicted)
+	objectives := trial.scaledObjectives()
+	outcomes := result.Evaluate(objectives, predicted)
+	model.SpareAbsentClasses(outcomes, predicted)
+
+	onlyRunParks := worst.Messages.Parked > 0 && result.OrZero(check.Plan.Simulated.Parked) == 0
+	return !onlyRunParks && len(model.MissedObjectives(objectives, outcomes)) == 0
+}
+
 // doubtDisturbedRun makes a plan for the built-in workers undecided if the run that missed it was on a busy machine,
 // unless the user has accepted that. So it does if a slowly published backlog may explain every miss.
 func (check *Check) doubtDisturbedRun(r *result.Result, rows []Comparison) {

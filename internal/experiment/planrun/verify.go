@@ -105,7 +105,7 @@ func (pl *Planner) VerificationLength(length time.Duration) (_ time.Duration, is
 	if pl.service != nil {
 		check, err = pl.service.NewCheck(length)
 	} else {
-		check, err = builtin.PrepareCheck(pl.Plan, pl.Request, pl.Base.Profile, length)
+		check, err = builtin.PrepareCheck(pl.Plan, pl.Request, pl.Base.Profile, pl.calibration, length)
 	}
 
 	if err != nil {

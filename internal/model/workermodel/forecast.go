@@ -50,6 +50,11 @@ func Predict(p *profile.Profile, c *Calibration, events float64) (*Forecast, err
 	return f, err
 }
 
+// PredictBriefly is Predict with fewer events and runs. It does not say what is uncertain or ignored.
+func PredictBriefly(p *profile.Profile, c *Calibration) (*Forecast, error) {
+	return simulator{}.repeat(p, c, model.SearchEvents, minRuns)
+}
+
 // simulator holds the options of a simulation. The zero value simulates the profile's own load.
 type simulator struct {
 	coarse        bool          // one message may stand for a bundle of real ones, which is faster but spoils the percentiles

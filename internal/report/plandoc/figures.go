@@ -65,6 +65,9 @@ func figureOf(p *plan.Plan, o *plan.Outcome) document.Figure {
 		Current: valueText(o.Path, o.Before),
 		Limit:   words.Limit(o.Threshold),
 	}
+	if isMissed(p) && o.Measured != nil && !o.IsMet && o.IsWithinLimit(o.After) { // only the run explains the miss
+		f.Value = result.ValueText(o.Path, *o.Measured) + " in the run"
+	}
 	if o.HasLimit() {
 		status := result.ThresholdOutcome{OK: o.IsMet, Undecided: p.Undecided != ""}
 		f.Status = status.Status()

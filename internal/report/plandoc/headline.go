@@ -130,14 +130,13 @@ func missedHeadline(p *plan.Plan) string {
 
 func leadingMiss(p *plan.Plan) string {
 	var first string
-	switch {
-	case len(p.Misses) == 0:
-	case p.Verification != nil:
-		first = "in the verification run, " + p.Misses[0]
-	default:
+	if len(p.Misses) > 0 {
 		first = p.Misses[0]
 	}
 
+	if p.Verification != nil && first != "" {
+		return words.FirstThatFits("in the verification run, "+first, "the verification run refutes the settings that the plan has found")
+	}
 	return words.FirstThatFits(worstObjectiveText(p), first, "no settings were found that meet every objective")
 }
 
@@ -145,7 +144,7 @@ func leadingMiss(p *plan.Plan) string {
 func worstObjectiveText(p *plan.Plan) string {
 	missed := slices.DeleteFunc(p.ObjectiveOutcomes(), func(o plan.Outcome) bool { return o.IsMet || o.After.Text() == "" })
 	isOverloaded := result.OrZero(p.Simulated.Utilisation) >= 1 && !p.HasVaryingTraffic() && p.Fleet == nil
-	if len(missed) == 0 || isOverloaded || p.Verification != nil {
+	if len(missed) == 0 || isOverloaded {
 		return ""
 	}
 

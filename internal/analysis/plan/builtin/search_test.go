@@ -10,7 +10,9 @@ import (
 	"spillway/internal/analysis/plan"
 	"spillway/internal/analysis/plan/builtin"
 	"spillway/internal/model"
+	"spillway/internal/model/workermodel"
 	"spillway/internal/report/plantest"
+	"spillway/internal/result"
 	"spillway/internal/testutil/must"
 )
 
@@ -153,8 +155,25 @@ func TestCheck_shortensAnOutageOfSlowHandlersWhoseCallsFailAtOnce(t *testing.T) 
 	t.Parallel()
 	p := single(t, "workers.service.mean=200ms", "topology.tiers=[5s, 30s, 5m]")
 	req := plan.Request{Rate: 2, Outage: 10 * time.Minute, OutageOf: model.OfDependency, Stacks: 1, Queues: 1}
-	check := must.Get(builtin.PrepareCheck(planned(t, req, p, from(t, single(t), "one")), req, p, 0))(t)
+	c := from(t, single(t), "one")
+	check := must.Get(builtin.PrepareCheck(planned(t, req, p, c), req, p, c, 0))(t)
 	if check.TimeScale != 0.05 || check.Length() > 3*time.Minute {
 		t.Errorf("the run has a time scale of %v, and lasts %s", check.TimeScale, check.Length())
+	}
+}
+
+// A run that goes just as the model predicts must confirm the plan, however far it is shortened.
+func TestCheck_shortensNoFurtherThanTheBreakerAllows(t *testing.T) {
+	t.Parallel()
+	c := from(t, single(t), "one")
+	for _, rate := range []float64{50, 100} {
+		p := single(t, "workers.concurrency=4", "workers.service={p50: 40ms, p99: 900ms, max: 2s}", "retry.attempts=4", "topology.tiers=[5s, 30s, 5m]", "workers.breaker.enabled=true")
+		req := plan.Request{Rate: rate, Outage: 10 * time.Minute, OutageOf: model.OfDependency, Stacks: 1, Queues: 1, SLOs: plantest.SLO(t, "age<15m")}
+		check := must.Get(builtin.NewCheck(planned(t, req, p, c), req, p, c, 0))(t)
+
+		run := must.Get(workermodel.Simulate(check.Profile, c, 1, model.FinalEvents))(t).Result
+		if run.Messages.Parked > 0 || !model.AllMet(result.Evaluate(check.Profile.ParsedThresholds(), run)) || check.TimeScale == 1 {
+			t.Errorf("at %v msg/s and a time scale of %v, the run parks %d, and has an age of %v s", rate, check.TimeScale, run.Messages.Parked, run.OldestAge.Unsettled.Max)
+		}
 	}
 }

@@ -28,7 +28,7 @@ const (
 // Build. length is the value of --verify-for, or 0 for a default. It is how long the load lasts, counted from the end
 // of the outage if there is one. A backlog is cut down to the part that drains in that time.
 func NewCheck(answer *plan.Plan, req plan.Request, p *profile.Profile, c *workermodel.Calibration, length time.Duration) (*plan.Check, error) {
-	check, err := PrepareCheck(answer, req, p, length)
+	check, err := PrepareCheck(answer, req, p, c, length)
 	if err != nil {
 		return nil, err
 	}
@@ -49,8 +49,8 @@ func NewCheck(answer *plan.Plan, req plan.Request, p *profile.Profile, c *worker
 	return check, prepareRun(check, p, length)
 }
 
-// PrepareCheck is NewCheck without the prediction, which takes time. The check then knows its run, but cannot judge it.
-func PrepareCheck(answer *plan.Plan, req plan.Request, p *profile.Profile, length time.Duration) (*plan.Check, error) {
+// PrepareCheck is NewCheck without the long prediction. The check then knows its run, but cannot judge it.
+func PrepareCheck(answer *plan.Plan, req plan.Request, p *profile.Profile, c *workermodel.Calibration, length time.Duration) (*plan.Check, error) {
 	if !answer.Verifiable() {
 		return nil, fmt.Errorf("%w: there are no settings to verify", model.ErrRequest)
 	}
@@ -67,18 +67,43 @@ func PrepareCheck(answer *plan.Plan, req plan.Request, p *profile.Profile, lengt
 	if answer.NoRunDecides {
 		check.StaysUndecided = answer.Undecided
 	}
-	return check, prepareRun(check, p, length)
+	return check, shorten(check, p, c, length)
+}
+
+// shorten prepares the shortest run that stands for the plan. Calls are not shortened, nor is the time that a breaker needs
+// to count them. So a run can be so short that even the model expects it to miss what the plan meets.
+func shorten(check *plan.Check, p *profile.Profile, c *workermodel.Calibration, length time.Duration) error {
+	planned, err := model.WithSets(p, check.Plan.Sets())
+	if err != nil {
+		return err
+	}
+
+	for scale := shortestTimeScale(check, planned); scale < 1; scale *= 2 {
+		check.TimeScale = scale
+		if err := prepareRun(check, p, length); err != nil {
+			return err
+		}
+		forecast, err := workermodel.PredictBriefly(check.Profile, c)
+		if err != nil {
+			return err
+		}
+		if check.ExpectsToHold(forecast.Result, cmp.Or(forecast.Max, forecast.Result)) {
+			return nil
+		}
+	}
+
+	check.TimeScale = 1
+	return prepareRun(check, p, length)
 }
 
 func prepareRun(check *plan.Check, p *profile.Profile, length time.Duration) error {
-	// Prepare sets check.Profile. Apply the plan's settings alone first, since the time scale and the load depend on them.
+	// Prepare sets check.Profile. Apply the plan's settings alone first, since the timers and the load depend on them.
 	sets := check.Plan.Sets()
 	if err := check.Prepare(p, sets); err != nil {
 		return err
 	}
 
 	planned := check.Profile
-	check.TimeScale = chooseTimeScale(check, planned)
 	return check.Prepare(p, slices.Concat(sets, shorteningSets(check, planned), loadSets(check, planned, length)))
 }
 
@@ -187,10 +212,10 @@ const (
 	maxCheckScale = 0.2
 )
 
-// chooseTimeScale returns the factor by which the run shortens its outage, its varying traffic and its retry delays, or
+// shortestTimeScale returns the factor by which the run may shorten its outage, its varying traffic and its retry delays, or
 // 1. It is the smallest that the limits above allow: an outage of 10 minutes allows 0.05, but a first retry delay of
 // 1 s raises that to 0.1. planned has the plan's settings.
-func chooseTimeScale(check *plan.Check, planned *profile.Profile) float64 {
+func shortestTimeScale(check *plan.Check, planned *profile.Profile) float64 {
 	req := &check.Request.Scenario
 	if !requestAllowsShortening(req) || !settingsAllowShortening(planned) {
 		return 1
@@ -305,6 +330,10 @@ func outageTimers(check *plan.Check, planned *profile.Profile, scale float64) (t
 		loaded := *planned
 		loaded.Load.Rate = check.Request.Rate / float64(check.Plan.Asked.Stacks*check.Plan.Asked.Queues)
 		window, openFor := loaded.BreakerTimers()
+
+		// The load keeps its rate, so a breaker that probes more often spends more attempts on each message.
+		const minProbes = 10
+		openFor.Min = min(openFor.Value, outageInRun(check)/minProbes)
 		timers = append(timers, window, openFor)
 	}
 	return timers

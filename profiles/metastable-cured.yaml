@@ -1,8 +1,8 @@
-# The fault of metastable.yaml, with a retry budget that all messages share.
+# The fault of metastable.yaml, with a retry budget for each worker.
 name: metastable-cured
 description: >-
-  A shared retry budget prevents the failure of the metastable profile, with the same load, service
-  and fault. Retries are limited to 10% of first attempts plus 1 per second. Messages over the
+  A retry budget prevents the failure of the metastable profile, with the same load, service
+  and fault. Each worker limits its retries to 10% of its first attempts plus 0.5 per second. Messages over the
   budget are parked instead of retried, so calls never exceed the service's capacity, and it
   recovers as soon as the fault ends. The parked messages are then redriven to the work queue at a
   sustainable rate, and all of them are applied in the end.
@@ -30,7 +30,7 @@ retry:
   unknown_attempts: 1000
   tokens:
     ratio: 0.1
-    floor: 1
+    floor: 0.5
     over: park
 
 topology:

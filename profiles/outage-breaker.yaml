@@ -18,7 +18,7 @@ workers:
   breaker:
     enabled: true
     failure_ratio: 0.5
-    window: 1s          # 400 calls: enough samples, yet short enough to open early
+    window: 1s          # 200 calls of a worker: enough samples, yet short enough to open early
     min_samples: 20
     open_for: 500ms     # maximum delay in noticing that the database is back
     half_open_probes: 3

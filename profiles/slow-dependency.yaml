@@ -18,6 +18,7 @@ workers:
   service: {p50: 40ms, p99: 300ms, max: 500ms}
   breaker:        # off until --breaker
     window: 1s
+    min_samples: 5  # a worker makes only 12 calls in that window
 
 inbox:
   strategy: batch  # with a commit each, 160 handlers would time out at a slow database, too

@@ -14,12 +14,11 @@ import (
 
 // admission controls when handlers start. It applies the rate limit, then the adaptive concurrency
 // limit and the circuit breaker. A delivery that waits here has not used an attempt, and returns to
-// its queue unchanged if its channel ends. All workers share one admission; it is safe for
-// concurrent use.
+// its queue unchanged if its channel ends. Each worker has one; it is safe for concurrent use.
 type admission struct {
 	base     *event.Clock
 	observer event.BreakerObserver
-	rates    []*rate.Limiter // that of a bulkhead comes before the shared one
+	rates    []*rate.Limiter // shared with other workers
 
 	mu      sync.Mutex       // guards the fields below
 	breaker *breaker.Breaker // nil without a circuit breaker
@@ -28,19 +27,27 @@ type admission struct {
 	changed chan struct{} // closed and replaced whenever a waiter may have become admissible
 }
 
-func newAdmission(cfg *Config) *admission {
-	a := &admission{base: cfg.Base, observer: cfg.Breakers, changed: make(chan struct{})}
-	if cfg.RateLimit > 0 { // the burst is limited to 10 ms of the rate, since bursts would defeat the limit's purpose
-		a.rates = append(a.rates, rate.NewLimiter(rate.Limit(cfg.RateLimit), max(1, int(cfg.RateLimit/100))))
-	}
+func newAdmission(cfg *Config, rates []*rate.Limiter) *admission {
+	a := &admission{base: cfg.Base, observer: cfg.Breakers, rates: rates, changed: make(chan struct{})}
 	if cfg.Breaker != nil {
 		a.breaker = breaker.New(*cfg.Breaker)
 	}
 	if s := cfg.Limit; s != nil {
-		a.permits = &permits{limit: scale.NewLimit(*s), observedRange: Concurrency{Min: s.Min, Max: s.Min, Now: s.Min}}
+		least := min(s.Min, cfg.Concurrency)
+		limit := scale.NewLimit(scale.LimitSettings{Target: s.Target, Min: least, Max: cfg.Concurrency})
+		a.permits = &permits{limit: limit, observedRange: Concurrency{Min: least, Max: least, Now: least}}
 	}
 
 	return a
+}
+
+// rateLimiters returns a limiter, or none for a rate of 0. Its burst is 10 ms of the rate, since longer ones would defeat
+// its purpose.
+func rateLimiters(perSecond float64) []*rate.Limiter {
+	if perSecond == 0 {
+		return nil
+	}
+	return []*rate.Limiter{rate.NewLimiter(rate.Limit(perSecond), max(1, int(perSecond/100)))}
 }
 
 // permits counts the running handlers against an adaptive limit.
@@ -48,12 +55,6 @@ type permits struct {
 	limit         *scale.Limit
 	inUse         int
 	observedRange Concurrency
-}
-
-// Concurrency holds the lowest and highest values that the adaptive limit has had so far, and its
-// current value (Now).
-type Concurrency struct {
-	Min, Max, Now int
 }
 
 // full reports whether the limit is reached. It is false for a nil receiver.
@@ -203,13 +204,10 @@ func (a *admission) updateBreaker(t breaker.Ticket, h health, now time.Duration)
 	return before != breaker.Closed || a.breaker.State(now) != before
 }
 
-// concurrency returns the range of the adaptive limit, or the zero value if there is none.
+// concurrency returns the range of the adaptive limit, which must exist.
 func (a *admission) concurrency() Concurrency {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	if a.permits == nil {
-		return Concurrency{}
-	}
 	return a.permits.observedRange
 }
 

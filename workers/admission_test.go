@@ -22,7 +22,7 @@ func (s *states) BreakerChanged(state string, _ time.Duration) { s.seen = append
 func openAdmission(t *testing.T, s breaker.Settings) (*admission, *states) {
 	t.Helper()
 	seen := &states{}
-	g := newAdmission(&Config{Base: event.NewClock(), Breakers: seen, Breaker: &s})
+	g := newAdmission(&Config{Base: event.NewClock(), Breakers: seen, Breaker: &s}, nil)
 	for range s.MinSamples {
 		p := must.Get(g.acquire(t.Context()))(t)
 		p.release(failing)
@@ -119,8 +119,8 @@ func TestNobodyEntersForAChannelThatHasEnded(t *testing.T) {
 		ctx, cancel := context.WithCancel(t.Context())
 		cancel()
 		for name, g := range map[string]*admission{
-			"no breaker":       newAdmission(&Config{Base: event.NewClock()}),
-			"a closed breaker": newAdmission(&Config{Base: event.NewClock(), Breakers: &states{}, Breaker: &one}),
+			"no breaker":       newAdmission(&Config{Base: event.NewClock()}, nil),
+			"a closed breaker": newAdmission(&Config{Base: event.NewClock(), Breakers: &states{}, Breaker: &one}, nil),
 		} {
 			if _, err := g.acquire(ctx); !errors.Is(err, context.Canceled) {
 				t.Errorf("%s: enter returned %v", name, err)
@@ -152,7 +152,7 @@ func TestWaitingAtTheGateEndsWithTheChannel(t *testing.T) {
 func TestNoMoreHandlersWorkThanTheLimitAllows(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		g := newAdmission(&Config{Base: event.NewClock(), Limit: &scale.LimitSettings{Target: time.Second, Min: 1, Max: 3}})
+		g := newAdmission(&Config{Base: event.NewClock(), Concurrency: 3, Limit: &scale.LimitSettings{Target: time.Second, Min: 1}}, nil)
 		started := make(chan permit, 10)
 		for range 10 {
 			go func() {
@@ -181,7 +181,7 @@ func TestNoMoreHandlersWorkThanTheLimitAllows(t *testing.T) {
 func TestTheRateLimitSpacesStarts(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		g := newAdmission(&Config{Base: event.NewClock(), RateLimit: 100})
+		g := newAdmission(&Config{Base: event.NewClock()}, rateLimiters(100))
 		began := time.Now()
 		for range 51 {
 			must.Get(g.acquire(t.Context()))(t)

@@ -48,7 +48,7 @@ func (s *Pool) attemptOnce(hardStopCtx, channelCtx context.Context, d *broker.De
 	return s.conclude(hardStopCtx, channelCtx, d, &h, times)
 }
 
-// earnTokens adds a first attempt to the retry budget that all messages share.
+// earnTokens adds a first attempt to the worker's retry budget.
 func (s *Pool) earnTokens(d *broker.Delivery, at time.Duration) {
 	if d.Headers.Retries == 0 && d.Headers.WaitingSince == 0 {
 		s.tokens.First(at)
@@ -68,7 +68,7 @@ func (s *Pool) conclude(hardStopCtx, channelCtx context.Context, d *broker.Deliv
 	}
 
 	s.cfg.Observer.Handled(event.Handled{
-		Seq: d.Headers.Seq, Attempt: d.Headers.Attempt(), Scheduled: s.cfg.Base.FromMicros(d.Headers.ScheduledAt),
+		Seq: d.Headers.Seq, Attempt: d.Headers.Attempt(), Worker: s.index, Scheduled: s.cfg.Base.FromMicros(d.Headers.ScheduledAt),
 		SentAt: s.cfg.Base.FromMicros(d.Headers.SentAt), Delivered: s.cfg.Base.Offset(d.ReceivedAt), Started: t.started, Finished: t.finished, Result: h.result, Simulated: h.simulated,
 		Conflict: h.class == retry.Transient && postgres.NotSerializable(h.err),
 		Error:    errorText(h.err, d.MessageID),
@@ -164,42 +164,41 @@ func (s *Pool) canTimeOut(shares *service.Shares) bool {
 // work calls the simulated dependency (see Failing), and then applies the message.
 func (s *Pool) work(ctx context.Context, d *broker.Delivery, o *envelope.Order, c call) handled {
 	attempt := d.Headers.Attempt()
-	var result service.SimulatedResult
+	var called response
 	if s.cfg.InTransaction { // the call comes later, but the stock update needs to know of a refusal
-		result = service.Draw(c.shares.OfMessage(), s.cfg.Failing.seed, d.Headers.Seq, attempt)
+		called.result = service.Draw(c.shares.OfMessage(), s.cfg.Failing.seed, d.Headers.Seq, attempt)
 	} else {
-		var err error
-		result, err = s.callDependency(ctx, c, d.Headers.Seq, attempt)
-		if failure, isFailure := dependencyFailure(result, err); isFailure {
+		called = s.callDependency(ctx, c, d.Headers.Seq, attempt)
+		if failure, isFailure := dependencyFailure(called); isFailure {
 			return failure
 		}
 	}
 
-	refuse := result == service.Refused
+	refuse := called.result == service.Refused
 	if s.cfg.Effect != nil && !refuse {
-		response := s.cfg.Effect.Do(ctx, effect.Call{MessageID: d.MessageID, Attempt: attempt, Body: d.Body, TraceParent: d.Headers.TraceParent})
-		if failure, isFailure := effectFailure(response); isFailure {
+		answer := s.cfg.Effect.Do(ctx, effect.Call{MessageID: d.MessageID, Attempt: attempt, Body: d.Body, TraceParent: d.Headers.TraceParent})
+		if failure, isFailure := effectFailure(answer); isFailure {
 			failure.noCall = s.cfg.InTransaction
 			return failure
 		}
-		refuse = response.Outcome == effect.Refused
+		refuse = answer.Outcome == effect.Refused
 	}
 
 	if s.cfg.InTransaction {
 		return s.applyAroundCall(ctx, d, o, c, inbox.Claim{Refuse: refuse})
 	}
-	return s.apply(ctx, d, o, inbox.Claim{Refuse: refuse})
+	return s.apply(ctx, d, o, inbox.Claim{Refuse: refuse, Hold: called.hold})
 }
 
 // dependencyFailure classifies what callDependency has returned. A refusal is no failure.
-func dependencyFailure(result service.SimulatedResult, err error) (handled, bool) {
-	if err != nil {
-		h := failed(retry.Transient, err)
-		h.simulated = errors.Is(err, errOverQuota)
+func dependencyFailure(r response) (handled, bool) {
+	if r.err != nil {
+		h := failed(retry.Transient, r.err)
+		h.simulated = errors.Is(r.err, errOverQuota)
 		return h, true
 	}
 
-	switch result {
+	switch r.result {
 	case service.Transient:
 		return simulated(failed(retry.Transient, errSimulatedTransient)), true
 	case service.Permanent:

@@ -106,7 +106,8 @@ func (s *Pool) handleBatch(ctx context.Context, members []*member) health {
 		defer cancel()
 	}
 
-	if failure, isFailure := dependencyFailure(s.callDependency(ctx, c, first.Seq, first.Attempt())); isFailure {
+	called := s.callDependency(ctx, c, first.Seq, first.Attempt())
+	if failure, isFailure := dependencyFailure(called); isFailure {
 		for _, m := range members {
 			m.handled = failure
 		}
@@ -115,6 +116,7 @@ func (s *Pool) handleBatch(ctx context.Context, members []*member) health {
 
 	sound, claims := s.drawMembers(members, c.class)
 	if len(sound) == len(members) || (s.cfg.Batch.Isolate && len(sound) > 0) {
+		claims[0].Hold = called.hold
 		s.applyBatch(ctx, sound, claims)
 	}
 
@@ -129,13 +131,13 @@ func (s *Pool) handleBatch(ctx context.Context, members []*member) health {
 
 // drawMembers sets the simulated failures of single messages, and returns the other members with their claims.
 func (s *Pool) drawMembers(members []*member, class int) (sound []*member, claims []inbox.Claim) {
-	shares := *s.cfg.Failing.current(class)
+	shares := *s.cfg.Failing.current(s.index, class)
 	shares.Shares = shares.OfMessage()
 
 	for _, m := range members {
 		result := s.cfg.Failing.draw(&shares, m.delivery.Headers.Seq, m.delivery.Headers.Attempt())
 		var isFailure bool
-		if m.handled, isFailure = dependencyFailure(result, nil); isFailure {
+		if m.handled, isFailure = dependencyFailure(response{result: result}); isFailure {
 			continue
 		}
 		claim := inbox.Claim{Refuse: result == service.Refused}

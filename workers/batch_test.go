@@ -131,7 +131,7 @@ func TestBatch_everyMessagePassesAdmission(t *testing.T) {
 				cfg.Batch.Size = size
 				ctx, cancel := context.WithTimeout(t.Context(), 1200*time.Millisecond)
 				defer cancel()
-				newSession(New(cfg), newStrictConsumer(t, w, 1, 100, body), nil).run(ctx)
+				newSession(New(cfg).ownWorker(0).pool, newStrictConsumer(t, w, 1, 100, body), nil).run(ctx)
 
 				madeCall := slices.ContainsFunc(w.handled, func(e event.Handled) bool { return !e.NoCall })
 				if len(w.handled) != 3 || madeCall {
@@ -153,10 +153,10 @@ func TestBatch_sessionsOfSeveralQueuesEndCleanly(t *testing.T) {
 			stop := make(chan struct{})
 			var sessions sync.WaitGroup
 			var consumers []*strictConsumer
-			for i, pool := range New(cfg).newBulkheads() {
+			for i, worker := range New(cfg).firstWorkers() {
 				c := newStrictConsumer(t, w, 1+100*i, 60, orderBody(envelope.TypeOrderCreated))
 				consumers = append(consumers, c)
-				sessions.Go(func() { newSession(pool, c, stop).run(hardStopCtx) })
+				sessions.Go(func() { newSession(worker.pool, c, stop).run(hardStopCtx) })
 			}
 
 			time.Sleep(time.Duration(round) * 100 * time.Microsecond)
@@ -188,13 +188,13 @@ func batchingConfig(t *testing.T, round int) (Config, *witness) {
 	work := must.Get(service.NewTime("exponential", 300*time.Microsecond, 0, 0, 0, uint64(round)))(t)
 	fail := service.Shares{Transient: 0.2, Permanent: 0.05}
 	cfg.Failing = NewFailing(service.Shares{}, uint64(round))
-	cfg.Classes = []Class{{"a", work, fail}, {"b", work, fail}}
+	cfg.Classes = []Class{{Name: "a", ServiceTime: work, Fail: fail}, {Name: "b", ServiceTime: work, Fail: fail}}
 	cfg.ClassOf = func(seq int64) int { return int(seq % 2) }
 	cfg.RateLimit = float64(round % 5 / 4 * 2000)
 	cfg.Batch = Batch{Size: 1 + round%9, Linger: time.Duration(round%3) * time.Millisecond, Isolate: round%2 == 0}
 	cfg.Bulkheads = []Bulkhead{
-		{Queues: []string{"urgent"}, Prefetch: 60, Concurrency: 1, AckBatch: 1},
-		{Queues: []string{"bulk"}, Prefetch: 60, Concurrency: 1 + round%4, AckBatch: 1 + round%16},
+		{Queues: map[int]string{0: "urgent"}, Prefetch: 60, Concurrency: 1, AckBatch: 1},
+		{Queues: map[int]string{1: "bulk"}, Prefetch: 60, Concurrency: 1 + round%4, AckBatch: 1 + round%16},
 	}
 	return cfg, w
 }

@@ -2,55 +2,41 @@ package workers
 
 import (
 	"slices"
-	"sync"
-	"time"
 
-	"spillway/internal/event"
 	"spillway/workers/breaker"
-	"spillway/workers/retry"
 )
 
-// Bulkhead is a part of the workers that has its own queues, circuit breaker and retry budget. Its fields mean what they
-// do in [Config]. The bulkheads of a pool share everything else, such as the inbox and the simulated dependency.
+// Bulkhead is a part of the workers that has its own queues and settings. Its fields mean what they do in [Config]. The
+// bulkheads of a pool share everything else, such as the inbox and the simulated dependency.
 type Bulkhead struct {
-	Queues      []string // one for each worker
+	Queues      map[int]string // by the index of each of its workers in the run
 	Prefetch    int
 	Concurrency int
 	AckBatch    int
 	RateLimit   float64 // in addition to Config.RateLimit
 	Breaker     *breaker.Settings
-	Tokens      retry.TokenSettings
 }
 
-// newBulkheads returns a pool for each of Config.Bulkheads, or else s alone.
-func (s *Pool) newBulkheads() (pools []*Pool) {
+// firstWorkers returns the workers that the pool starts with.
+func (s *Pool) firstWorkers() (all []*worker) {
 	if len(s.cfg.Bulkheads) == 0 {
-		return []*Pool{s}
+		for i := range s.cfg.Workers {
+			all = append(all, s.ownWorker(i))
+		}
 	}
 
-	states := &breakerStates{observer: s.cfg.Breakers, current: make([]string, len(s.cfg.Bulkheads)), worst: breaker.Closed.String()}
-	first := s.cfg.First
-	for i, b := range s.cfg.Bulkheads {
-		pool := *s
-		c := &pool.cfg
-		c.Shards = b.Queues
-		c.Workers = len(b.Queues)
-		c.First = first
-		c.Prefetch = b.Prefetch
-		c.Concurrency = b.Concurrency
-		c.AckBatch = b.AckBatch
-		c.RateLimit = b.RateLimit
-		c.Breaker = b.Breaker
-		c.Breakers = bulkheadBreaker{states, i}
-		pool.admission = newAdmission(c)
-		pool.admission.rates = append(pool.admission.rates, s.admission.rates...)
-		pool.tokens = retry.NewTokens(b.Tokens)
-		pool.firstShard = first
-		pools = append(pools, &pool)
-		first += c.Workers
+	for _, b := range s.cfg.Bulkheads {
+		part := *s
+		part.cfg.Prefetch = b.Prefetch
+		part.cfg.Concurrency = b.Concurrency
+		part.cfg.AckBatch = b.AckBatch
+		part.cfg.Breaker = b.Breaker
+		part.rates = slices.Concat(rateLimiters(b.RateLimit), s.rates)
+		for index, queue := range b.Queues {
+			all = append(all, part.newWorker(index, queue))
+		}
 	}
-
-	return pools
+	return all
 }
 
 // maxHandlers returns the highest number of handlers that may run at once.
@@ -62,39 +48,4 @@ func (c *Config) maxHandlers() (n int) {
 		n += len(b.Queues) * b.Concurrency
 	}
 	return n
-}
-
-// breakerStates reports the breakers of several bulkheads as one, which is open while any of them is. It reports each
-// opening.
-type breakerStates struct {
-	observer event.BreakerObserver
-
-	mu      sync.Mutex // guards all below
-	current []string
-	worst   string
-}
-
-// bulkheadBreaker observes the breaker of one bulkhead.
-type bulkheadBreaker struct {
-	*breakerStates
-	index int
-}
-
-// BreakerChanged implements event.BreakerObserver.
-func (b bulkheadBreaker) BreakerChanged(state string, at time.Duration) {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-
-	b.current[b.index] = state
-	worst := breaker.Closed.String()
-	for _, worse := range []breaker.State{breaker.HalfOpen, breaker.Open} {
-		if slices.Contains(b.current, worse.String()) {
-			worst = worse.String()
-		}
-	}
-
-	if worst != b.worst || state == breaker.Open.String() {
-		b.observer.BreakerChanged(worst, at)
-	}
-	b.worst = worst
 }

@@ -27,9 +27,10 @@ type session struct {
 	acks         acks
 	jobs         chan *broker.Delivery
 	collector    *collector // replaces jobs; nil unless handlers take batches
+	throttle     *throttle  // comes before jobs; nil unless a class has a rate limit
 	results      *results
 	earlyAcks    chan earlyAck
-	dispatched   int                // deliveries that are queued in jobs or being handled
+	dispatched   int                // deliveries that wait in the throttle or in jobs, or are being handled
 	undispatched []*broker.Delivery // received, but with no room in jobs; this happens with early acks, since the broker's prefetch limit counts only unacked deliveries
 	ending       bool               // the worker is stopping, and waits for the last result
 
@@ -39,7 +40,7 @@ type session struct {
 func newSession(s *Pool, c broker.Consumer, stopping <-chan struct{}) *session {
 	return &session{
 		pool: s, consumer: c, stopping: stopping, jobs: make(chan *broker.Delivery, s.cfg.Prefetch), results: newResults(s.cfg.AckBatch),
-		earlyAcks: make(chan earlyAck),
+		earlyAcks: make(chan earlyAck), throttle: newThrottle(s),
 	}
 }
 
@@ -68,6 +69,7 @@ func (s *session) run(ctx context.Context) {
 
 	cancelChannel()
 	close(s.jobs)
+	s.undispatched = append(s.undispatched, s.throttle.takeAll()...)
 	if s.collector != nil {
 		s.undispatched = append(s.undispatched, s.collector.close()...)
 	}
@@ -127,6 +129,8 @@ func (s *session) loop() {
 		case <-s.results.wakeup:
 			s.settleAll()
 		case <-lingered:
+			s.dispatch()
+		case <-s.throttle.due():
 			s.dispatch()
 		case <-callEnded:
 			s.endBatchCall()
@@ -194,10 +198,14 @@ func (s *session) receive(batch []*broker.Delivery) {
 // dispatch moves as many waiting deliveries to jobs as the prefetch allows.
 func (s *session) dispatch() {
 	n := min(len(s.undispatched), cap(s.jobs)-s.dispatched)
-	if s.collector != nil {
+	switch {
+	case s.collector != nil:
 		s.collector.add(s.undispatched[:n])
 		s.collector.dispatch(s.ending)
-	} else {
+	case s.throttle != nil:
+		s.throttle.pass(s.undispatched[:n], s.jobs)
+		s.releaseThrottledOnStop()
+	default:
 		for _, d := range s.undispatched[:n] {
 			s.jobs <- d
 		}
@@ -207,6 +215,17 @@ func (s *session) dispatch() {
 	s.undispatched = append(s.undispatched[:0], s.undispatched[n:]...)
 	s.results.wakeWhenIdle(len(s.undispatched) > 0 || s.ending, s.jobs)
 	s.watchRound()
+}
+
+// releaseThrottledOnStop leaves the deliveries that wait for their turn to the broker, since a stop must not take as long
+// as they would. After an early ack, the broker no longer has them.
+func (s *session) releaseThrottledOnStop() {
+	if ack := s.pool.cfg.Ack; !s.ending || ack == AckOnDelivery || ack == AckAuto {
+		return
+	}
+	for _, d := range s.throttle.takeAll() {
+		s.results.add(handlerResult{d, release}, s.jobs)
+	}
 }
 
 // recordDelivery reports a delivery to the observer, and tracks it for a later ack. With AckOnDelivery and

@@ -28,7 +28,7 @@ type collecting struct {
 func newCollector(s *Pool) *collector {
 	handlers := s.cfg.Concurrency
 	return &collector{
-		pool: s, classes: make([]collecting, len(s.serviceTimes)), free: handlers,
+		pool: s, classes: make([]collecting, len(s.classes)), free: handlers,
 		batches: make(chan []*broker.Delivery, handlers), ended: make(chan struct{}, handlers), linger: time.NewTimer(0),
 	}
 }

@@ -32,7 +32,7 @@ func TestFailing_hangEndsAtTheTimeout(t *testing.T) {
 
 func (b *bench) wantFiveParked(during service.Shares, after time.Duration) {
 	b.Helper()
-	b.failing.Open(during)
+	b.fail(during)
 	b.publish(b.messages(5)...)
 	b.eventually("all are parked", parked, 5)
 	b.stop()
@@ -41,7 +41,7 @@ func (b *bench) wantFiveParked(during service.Shares, after time.Duration) {
 			b.Errorf("message %d failed after %v, want at least %v", h.Seq, took, after)
 		}
 	}
-	if n := b.failing.Simulated(); n != 5 {
+	if n := b.failing.Hits().OfAll; n != 5 {
 		b.Errorf("%d calls were hit, want 5", n)
 	}
 }

@@ -3,7 +3,6 @@ package workers
 import (
 	"context"
 	"errors"
-	"slices"
 	"sync/atomic"
 	"time"
 
@@ -19,93 +18,108 @@ var (
 	errOverQuota          = errors.New("simulated: 429, the quota of a downstream service is used up")
 )
 
-// Failing is the failure model, which makes handlers fail with given probabilities (shares). A
-// fault can override the default shares for a time, from Open until Close. It is safe for
-// concurrent use.
+// Failing is the failure model, which makes handlers fail with given probabilities (shares). Faults
+// change the default shares for a time. It is safe for concurrent use.
 //
-// Shares also has two times. Delay lengthens every attempt, and Time replaces the service time of
-// an attempt that fails. So a failure with a Time is decided at the start of the attempt (begin),
+// Shares also has times. Delay and Factor lengthen every attempt, and Time replaces the service time
+// of an attempt that fails. So a failure with a Time is decided at the start of the attempt (begin),
 // and any other at its end (draw).
 type Failing struct {
-	defaults  classShares
-	byClass   *[]classShares // replaces defaults; nil without classes. A slice would make Failing incomparable
-	seed      uint64
-	override  atomic.Pointer[[]classShares]
-	simulated atomic.Int64
+	defaults      []Class // only Name and Fail count
+	seed          uint64
+	inForce       atomic.Pointer[sharesInForce]
+	ofSome, ofAll atomic.Int64 // see Hits
 }
+
+// Faults are the faults that hit the handlers at one time, each of which may be nil. OfSome has Shares.Workers.
+type Faults struct{ OfSome, OfAll *service.Shares }
+
+// Hits counts the attempts that each of the Faults has failed, refused or slowed. A run uses it to check that a fault
+// had an effect.
+type Hits struct{ OfSome, OfAll int64 }
 
 // Class is how the workers handle one kind of message.
 type Class struct {
-	Name        string
-	ServiceTime service.Time
-	Fail        service.Shares
+	Name          string
+	ServiceTime   service.Time
+	DatabaseShare float64 // see Config
+	Fail          service.Shares
+	RateLimit     float64 // calls per second in each worker; 0 for none. It excludes Config.Batch and Config.InPlace
 }
 
+// sharesInForce has the shares of each class, for the workers that Faults.OfSome hits and for the rest.
+type sharesInForce struct {
+	firstWorkers int
+	first, rest  []classShares
+}
+
+// classShares are shares, with the counters of the faults that they come from.
 type classShares struct {
 	service.Shares
-	name     string
-	isSpared bool // a fault hits another class, so these failures are no evidence of it
+	slowedBy []*atomic.Int64
+	failedBy *atomic.Int64 // nil for the default failures
 }
 
 // NewFailing returns a failure model with the given default shares.
 func NewFailing(defaults service.Shares, seed uint64) *Failing {
-	return &Failing{defaults: classShares{Shares: defaults}, seed: seed}
+	f := &Failing{seed: seed}
+	f.setClasses([]Class{{Fail: defaults}})
+	return f
 }
 
 // setClasses replaces the default shares by those of each class.
 func (f *Failing) setClasses(classes []Class) {
-	f.byClass = new([]classShares)
-	for _, c := range classes {
-		*f.byClass = append(*f.byClass, classShares{Shares: c.Fail, name: c.Name})
-	}
+	f.defaults = classes
+	f.SetFaults(Faults{})
 }
 
-// Open overrides the default shares until Close is called. If s names a class, the others keep their shares. If s has
-// a Delay, each class that it hits takes that Delay, and keeps its own probabilities.
-func (f *Failing) Open(s service.Shares) {
-	if f.byClass == nil {
-		f.override.Store(&[]classShares{{Shares: s}})
-		return
+// SetFaults replaces the faults in force. service.Shares.Under says what each does.
+func (f *Failing) SetFaults(faults Faults) {
+	next := &sharesInForce{}
+	if faults.OfSome != nil {
+		next.firstWorkers = faults.OfSome.Workers
 	}
+	for _, c := range f.defaults {
+		next.first = append(next.first, f.sharesUnder(faults, 0, c))
+		next.rest = append(next.rest, f.sharesUnder(faults, next.firstWorkers, c))
+	}
+	f.inForce.Store(next)
+}
 
-	all := slices.Clone(*f.byClass)
-	for i := range all {
-		switch {
-		case s.Class != "" && s.Class != all[i].name:
-			all[i].isSpared = true
-		case s.Delay > 0:
-			all[i].Delay = s.Delay
-		default:
-			all[i].Shares = s
+func (f *Failing) sharesUnder(faults Faults, worker int, c Class) classShares {
+	shares := classShares{Shares: c.Fail}
+	counters := []*atomic.Int64{&f.ofSome, &f.ofAll}
+	for i, fault := range []*service.Shares{faults.OfSome, faults.OfAll} {
+		if fault == nil || !fault.Hits(worker, c.Name) {
+			continue
+		}
+		shares.Shares = shares.Under(*fault)
+		if fault.Slows() {
+			shares.slowedBy = append(shares.slowedBy, counters[i])
+		} else {
+			shares.failedBy = counters[i]
 		}
 	}
-
-	f.override.Store(&all)
+	return shares
 }
 
-// Close restores the default shares.
-func (f *Failing) Close() { f.override.Store(nil) }
+// Hits returns the counts so far.
+func (f *Failing) Hits() Hits { return Hits{OfSome: f.ofSome.Load(), OfAll: f.ofAll.Load()} }
 
-// Simulated returns the number of attempts that the model has failed, refused or delayed so far. A
-// run uses it to check that a fault had an effect.
-func (f *Failing) Simulated() int64 { return f.simulated.Load() }
-
-// current returns the shares that apply to a class now.
-func (f *Failing) current(class int) *classShares {
-	if override := f.override.Load(); override != nil {
-		return &(*override)[class]
+// current returns the shares that apply to a class in a worker now.
+func (f *Failing) current(worker, class int) *classShares {
+	shares := f.inForce.Load()
+	if worker < shares.firstWorkers {
+		return &shares.first[class]
 	}
-	if f.byClass != nil {
-		return &(*f.byClass)[class]
-	}
-	return &f.defaults
+	return &shares.rest[class]
 }
 
 // draw returns the simulated result of an attempt that has taken its service time.
 func (f *Failing) draw(shares *classShares, seq int64, attempt int) service.SimulatedResult {
 	result := service.Draw(shares.Shares, f.seed, seq, attempt)
-	if result != service.None && shares.Delay == 0 && !shares.isSpared { // begin has counted a delayed one
-		f.simulated.Add(1)
+	if result != service.None && shares.failedBy != nil {
+		shares.failedBy.Add(1)
 	}
 	return result
 }
@@ -113,18 +127,13 @@ func (f *Failing) draw(shares *classShares, seq int64, attempt int) service.Simu
 // begin starts an attempt. It returns the failure that takes shares.Time, or None if the attempt
 // takes its service time.
 func (f *Failing) begin(shares *classShares, seq int64, attempt int) service.SimulatedResult {
-	if shares.Time == 0 && shares.Delay == 0 {
+	for _, counter := range shares.slowedBy {
+		counter.Add(1)
+	}
+	if shares.Time == 0 || !shares.HasOwnTime(service.Draw(shares.Shares, f.seed, seq, attempt)) {
 		return service.None
 	}
-
-	result := service.Draw(shares.Shares, f.seed, seq, attempt)
-	if !shares.HasOwnTime(result) {
-		result = service.None
-	}
-	if (result != service.None || shares.Delay > 0) && !shares.isSpared {
-		f.simulated.Add(1)
-	}
-	return result
+	return f.draw(shares, seq, attempt)
 }
 
 // call is what the simulated dependency needs to know of an attempt.
@@ -150,32 +159,51 @@ func (s *Pool) callFor(seq int64) (c call) {
 	if s.cfg.ClassOf != nil {
 		c.class = s.cfg.ClassOf(seq)
 	}
-	c.shares = s.cfg.Failing.current(c.class)
+	c.shares = s.cfg.Failing.current(s.index, c.class)
 	return c
 }
 
-// callDependency waits as long as the simulated dependency takes, and returns its result. The error is
-// errOverQuota, or the cause of ctx.
-func (s *Pool) callDependency(ctx context.Context, c call, seq int64, attempt int) (service.SimulatedResult, error) {
+// response is what the simulated dependency has made of a call.
+type response struct {
+	result service.SimulatedResult
+	hold   time.Duration // the rest of the service time, which passes on the connection of the commit
+	err    error         // errOverQuota, or the cause of the context's end
+}
+
+// callDependency waits as long as the simulated dependency takes. A call that fails also waits for its database time.
+func (s *Pool) callDependency(ctx context.Context, c call, seq int64, attempt int) (r response) {
 	if s.quota != nil && !s.quota.Accept(s.cfg.Base.Now()) {
-		return service.None, errOverQuota
+		return response{err: errOverQuota}
 	}
 
 	shares := c.sharesOfCall(c.shares)
+	if r.result = s.cfg.Failing.begin(shares, seq, attempt); r.result != service.None {
+		r.err = waitFor(ctx, shares.Delay+shares.Time)
+		return r
+	}
+
+	class := &s.classes[c.class]
+	drawn := shares.Stretch(class.ServiceTime.Draw(seq, attempt))
+	r.hold = time.Duration(float64(drawn) * class.DatabaseShare)
 	wait := shares.Delay
-	result := s.cfg.Failing.begin(shares, seq, attempt)
-	if result != service.None {
-		wait += shares.Time
-	} else if work := s.serviceTimes[c.class].Draw(seq, attempt) + time.Duration(c.batch)*s.cfg.Batch.PerMessage; work > 0 {
-		wait += s.capacity.Call(s.cfg.Base.Now(), work)
+	if work := drawn + shares.Stretch(time.Duration(c.batch)*s.cfg.Batch.PerMessage); work > 0 {
+		wait += s.capacity.Call(s.cfg.Base.Now(), work) - r.hold
+	}
+	if r.err = waitFor(ctx, wait); r.err != nil {
+		return r
 	}
 
-	if wait > 0 && !broker.Wait(ctx, wait) {
-		return service.None, context.Cause(ctx)
+	r.result = s.cfg.Failing.draw(c.sharesOfCall(s.cfg.Failing.current(s.index, c.class)), seq, attempt) // a fault may have begun meanwhile
+	if r.result != service.None && r.result != service.Refused {
+		r.err = waitFor(ctx, r.hold)
 	}
+	return r
+}
 
-	if result == service.None { // a fault may have begun meanwhile
-		result = s.cfg.Failing.draw(c.sharesOfCall(s.cfg.Failing.current(c.class)), seq, attempt)
+// waitFor returns the cause of ctx if that ends first.
+func waitFor(ctx context.Context, d time.Duration) error {
+	if d > 0 && !broker.Wait(ctx, d) {
+		return context.Cause(ctx)
 	}
-	return result, nil
+	return nil
 }

@@ -47,7 +47,7 @@ func TestConsumersCutUnderLoadApplyEachMessageOnce(t *testing.T) {
 			}
 		}
 	})
-	b.failing.Open(service.Shares{Transient: 0.1})
+	b.fail(service.Shares{Transient: 0.1})
 	b.eventually("both workers are there", opened("worker"), 2)
 	const cuts, each = 4, 100
 	all := b.messages(cuts * each)
@@ -156,14 +156,12 @@ func TestAnOpenBreakerStartsNoHandlerAndBurnsNoAttempt(t *testing.T) {
 	b := start(t, func(o *options) {
 		longTier(o)
 		o.Workers, o.Prefetch, o.Concurrency = 2, prefetch, 1
-		o.Breaker = &breaker.Settings{FailureRatio: 0.5, Window: time.Hour, MinSamples: opens, OpenFor: time.Hour, Probes: 1}
+		o.Breaker = &breaker.Settings{FailureRatio: 0.5, Window: time.Hour, MinSamples: opens / 2, OpenFor: time.Hour, Probes: 1}
 	})
-	b.failing.Open(service.Shares{Transient: 1})
-	all := b.messages(opens + n)
-	b.publish(all[:opens]...)
-	b.eventually("the breaker opens", func(l *log) int { return len(l.states) }, 1)
+	b.fail(service.Shares{Transient: 1})
+	b.publish(b.messages(opens + n)...)
+	b.eventually("both breakers open", func(l *log) int { return len(l.states) }, 2)
 	b.eventually("what failed is settled", acked, opens)
-	b.publish(all[opens:]...)
 	b.wantReady(b.Plan.Work, n-2*prefetch)
 	b.steadily("no handler starts and unacked is the prefetch", func() bool {
 		return b.log.read(handled) == opens && b.Ready(b, b.Plan.Work) == n-2*prefetch
@@ -188,7 +186,7 @@ func TestADeliveryThatWaitsAtTheBreakerGoesBackWithItsChannel(t *testing.T) {
 		o.driver, o.Workers, o.Concurrency = through(t, &proxy), 1, 2
 		o.Breaker = &breaker.Settings{FailureRatio: 0.5, Window: time.Minute, MinSamples: 1, OpenFor: time.Hour, Probes: 1}
 	})
-	b.failing.Open(service.Shares{Transient: 1})
+	b.fail(service.Shares{Transient: 1})
 	b.publish(b.message(0))
 	b.eventually("the breaker opens", func(l *log) int { return len(l.states) }, 1)
 	b.eventually("what failed is settled", acked, 1)
@@ -215,13 +213,14 @@ func TestTheBreakerClosesWhenTheDatabaseIsBack(t *testing.T) {
 	b := start(t, func(o *options) {
 		o.Breaker = &breaker.Settings{FailureRatio: 0.5, Window: time.Minute, MinSamples: 10, OpenFor: 50 * time.Millisecond, Probes: 2}
 		o.Budget.Attempts = 1000
+		o.Workers, o.Concurrency = 1, 8
 	})
-	b.failing.Open(service.Shares{Transient: 1})
+	b.fail(service.Shares{Transient: 1})
 	const n = 60
 	b.publish(b.messages(n)...)
 	b.eventually("it opens, probes and opens again", func(l *log) int { return len(l.states) }, 5)
 	failed := b.log.read(handled)
-	b.failing.Close()
+	b.failing.SetFaults(workers.Faults{})
 	b.eventually("all are applied", applied, n)
 	b.stop()
 	b.wantEffects(n)
@@ -241,7 +240,7 @@ func TestWhatAMessageDoesWrongDoesNotOpenTheBreaker(t *testing.T) {
 		o.Breaker = &breaker.Settings{FailureRatio: 0.1, Window: time.Minute, MinSamples: 1, OpenFor: time.Hour, Probes: 1}
 		o.Budget.UnknownAttempts = 1
 	})
-	b.failing.Open(service.Shares{Permanent: 0.5, Unknown: 0.5})
+	b.fail(service.Shares{Permanent: 0.5, Unknown: 0.5})
 	b.publish(b.messages(20)...)
 	b.eventually("all are handled", handled, 20)
 	if len(b.log.states) != 0 {

@@ -68,7 +68,7 @@ func TestWhatIsTriedAgainInPlaceIsNotOvertaken(t *testing.T) {
 		}
 		o.Workers, o.Concurrency, o.RetryBy, o.Sleep, o.InPlace, o.Budget.Attempts = 1, 1, workers.RetryByReject, true, true, 1000
 	})
-	b.failing.Open(service.Shares{Transient: 0.4})
+	b.fail(service.Shares{Transient: 0.4})
 	b.publish(b.messages(n)...)
 	b.eventually("all are applied", applied, n)
 	b.stop()

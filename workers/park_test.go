@@ -46,7 +46,7 @@ func (b *bench) parkAll() (sent []*broker.Message, found map[int64]broker.Delive
 	last := len(bad) - 1
 	b.publish(sent[:last]...)
 	b.eventually("all but the last are parked", parked, last)
-	b.failing.Open(service.Shares{Permanent: 1})
+	b.fail(service.Shares{Permanent: 1})
 	b.publish(sent[last])
 	b.eventually("all are parked", parked, len(bad))
 	b.stop()

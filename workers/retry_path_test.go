@@ -16,6 +16,7 @@ import (
 	"spillway/internal/broker/topology"
 	"spillway/internal/envelope"
 	"spillway/internal/testutil/must"
+	"spillway/workers"
 	"spillway/workers/service"
 )
 
@@ -27,7 +28,7 @@ func longTier(o *options) {
 func TestATransientFailureLeavesACopyInTheTierAndAcksTheOriginal(t *testing.T) {
 	t.Parallel()
 	b := start(t, longTier)
-	b.failing.Open(service.Shares{Transient: 1})
+	b.fail(service.Shares{Transient: 1})
 	sent := b.message(0)
 	sent.Expiration = 3 * time.Hour // it travels as a deadline: copied as a TTL it would expire in the tier
 	b.publish(sent)
@@ -64,7 +65,7 @@ func TestATransientFailureLeavesACopyInTheTierAndAcksTheOriginal(t *testing.T) {
 func TestARetriedMessageIsAppliedAndKeepsItsFirstFailure(t *testing.T) {
 	t.Parallel()
 	b := start(t, func(o *options) { o.Budget.Attempts = 1000 })
-	b.failing.Open(service.Shares{Transient: 1})
+	b.fail(service.Shares{Transient: 1})
 	b.publish(b.messages(20)...)
 	b.eventually("each has failed twice", func(l *log) (n int) {
 		for _, r := range l.retried {
@@ -74,7 +75,7 @@ func TestARetriedMessageIsAppliedAndKeepsItsFirstFailure(t *testing.T) {
 		}
 		return n
 	}, 20)
-	b.failing.Close()
+	b.failing.SetFaults(workers.Faults{})
 	b.eventually("all are applied", applied, 20)
 	b.stop()
 	b.wantEffects(20)
@@ -104,7 +105,7 @@ func TestTheOriginalIsAckedOnlyAfterTheBrokerTookTheCopy(t *testing.T) {
 	b := start(t, func(o *options) { o.Concurrency = 5 }) // each failure blocks its handler, and one worker may receive them all
 	tier := b.Plan.Tiers[0].Queues[0]
 	b.Tamper(t, func(ch *amqp.Channel) error { return ch.QueueUnbind(tier.Queue, tier.RoutingKey, b.Plan.Retry, nil) })
-	b.failing.Open(service.Shares{Transient: 1})
+	b.fail(service.Shares{Transient: 1})
 	b.publish(b.messages(5)...)
 	b.eventually("all have failed once", handled, 5)
 	b.eventually("copies are returned, again and again", func(l *log) int { return l.republished[broker.Returned] }, 15)
@@ -116,7 +117,7 @@ func TestTheOriginalIsAckedOnlyAfterTheBrokerTookTheCopy(t *testing.T) {
 	if b.log.read(acked) != 0 || b.log.read(retried) != 0 || b.log.read(handled) != 5 {
 		t.Errorf("%d acked, %d retried, %d handled while no copy was taken", b.log.read(acked), b.log.read(retried), b.log.read(handled))
 	}
-	b.failing.Close()
+	b.failing.SetFaults(workers.Faults{})
 	must.Do(t, b.Admin.Declare(rabbittest.Context(t), b.Plan)) // restores the binding
 	b.eventually("originals and copies are acked", acked, 10)
 	b.stop()
@@ -133,7 +134,7 @@ func TestAHardStopWithoutACopyGivesTheOriginalBack(t *testing.T) {
 	b := start(t, nil)
 	tier := b.Plan.Tiers[0].Queues[0]
 	b.Tamper(t, func(ch *amqp.Channel) error { return ch.QueueUnbind(tier.Queue, tier.RoutingKey, b.Plan.Retry, nil) })
-	b.failing.Open(service.Shares{Transient: 1})
+	b.fail(service.Shares{Transient: 1})
 	b.publish(b.messages(5)...)
 	b.eventually("all are delivered", delivered, 5)
 	b.eventually("copies are returned", func(l *log) int { return l.republished[broker.Returned] }, 5)
@@ -176,10 +177,10 @@ func TestBudgetsPark(t *testing.T) {
 		row.change(b, m)
 		all = append(all, m)
 	}
-	b.failing.Open(service.Shares{Transient: 1})
+	b.fail(service.Shares{Transient: 1})
 	b.publish(all[:last]...)
 	b.eventually("all but the last are parked", parked, last)
-	b.failing.Open(service.Shares{Unknown: 1})
+	b.fail(service.Shares{Unknown: 1})
 	b.publish(all[last])
 	b.eventually("all are parked", parked, len(rows))
 	b.stop()
@@ -224,7 +225,7 @@ func TestAnUnansweredCopyIsPublishedAgain(t *testing.T) {
 	b := start(t, func(o *options) {
 		o.Workers, o.Concurrency, o.RetryPublishTimeout, o.driver = 1, 2, time.Second, copiesThrough(t, &proxy)
 	})
-	b.failing.Open(service.Shares{Transient: 1})
+	b.fail(service.Shares{Transient: 1})
 	b.eventually("the copies have a connection", opened("republisher"), 1)
 	proxy.Stall(true)
 	b.publish(b.message(0))
@@ -232,7 +233,7 @@ func TestAnUnansweredCopyIsPublishedAgain(t *testing.T) {
 	if got := b.log.read(acked); got != 0 {
 		t.Errorf("%d acked, and the broker has no copy", got)
 	}
-	b.failing.Close()
+	b.failing.SetFaults(workers.Faults{})
 	proxy.Cut()
 	proxy.Stall(false)
 	b.eventually("the message is settled", func(l *log) int { return l.settled(0) }, 1)
@@ -251,7 +252,7 @@ func TestARetryPublishIsBoundedAlsoWhenNothingCanBeWritten(t *testing.T) {
 	b := start(t, func(o *options) {
 		o.Workers, o.Concurrency, o.RetryPublishTimeout, o.driver = 1, 1, time.Second, copiesThrough(t, &proxy)
 	})
-	b.failing.Open(service.Shares{Transient: 1})
+	b.fail(service.Shares{Transient: 1})
 	b.eventually("the copies have a connection", opened("republisher"), 1)
 	proxy.Stall(true)
 	b.publish(b.message(0))

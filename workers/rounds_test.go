@@ -82,7 +82,7 @@ func TestRounds_settleAtTheEndOrNotAtAll(t *testing.T) {
 			ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 			defer cancel()
 
-			newSession(New(cfg), c, nil).run(ctx)
+			newSession(New(cfg).ownWorker(0).pool, c, nil).run(ctx)
 
 			if !slices.Equal(c.polledAt, tt.polledAt) || !slices.Equal(slices.Compact(c.ackedAt), tt.ackedAt) || links.cancels != tt.cancels {
 				t.Errorf("%s: polled at %v, acked at %v, %d cancels", name, c.polledAt, c.ackedAt, links.cancels)

@@ -42,7 +42,7 @@ func BenchmarkSession(b *testing.B) {
 	c, stop, ended := given{out: make(chan []*broker.Delivery, 200)}, make(chan struct{}), make(chan struct{})
 	go func() {
 		defer close(ended)
-		newSession(s, c, stop).run(b.Context())
+		newSession(s.ownWorker(0).pool, c, stop).run(b.Context())
 	}()
 	tick, tag, before := time.Tick(time.Millisecond), uint64(0), brokertest.CPUTime(b)
 	for b.Loop() {

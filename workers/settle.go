@@ -67,7 +67,7 @@ const (
 func (s *Pool) settle(ctx context.Context, d *broker.Delivery, h handled) settlement {
 	decision := s.cfg.Budget.Decide(s.failure(d, h))
 	if !decision.Park && h.class != retry.NotYet && !s.tokens.Spend(s.cfg.Base.Now()) {
-		// The shared retry budget is exhausted: park the message, or defer it to the longest tier.
+		// The worker's retry budget is exhausted: park the message, or defer it to the longest tier.
 		decision = s.cfg.Budget.Over(decision, s.cfg.Tokens)
 	}
 

@@ -284,3 +284,6 @@ func (b *bench) wantReady(queue string, n int) {
 		return got == n
 	})
 }
+
+// fail lets a fault hit all workers.
+func (b *bench) fail(fault service.Shares) { b.failing.SetFaults(workers.Faults{OfAll: &fault}) }

@@ -3,14 +3,14 @@
 // broker has confirmed the copy that replaces it.
 //
 // A worker has one connection, one channel, one goroutine that owns both (see session), and a fixed
-// set of handler goroutines. All workers, or those of one [Bulkhead], share one admission control (rate limit, concurrency
-// limit, circuit breaker). All share one republisher (retry and parking copies).
+// set of handler goroutines. Like a process of a real service, it has its own circuit breaker, retry
+// budget and adaptive limit. All workers share the rate limit, the simulated dependency and one
+// republisher (retry and parking copies).
 //
 // The breaker holds messages back before their handler starts. A breaker around the database call
 // would only make them fail faster and exhaust their attempts. Cancelling the consumer would
 // requeue the prefetched messages and bring them closer to the delivery limit. The trade-off is
-// that other processes cannot receive the messages held here, and that one faulty worker can open
-// the breaker for all.
+// that other workers cannot receive the messages held here.
 //
 // The package depends on neither the load generator nor a concrete broker driver.
 package workers
@@ -23,6 +23,7 @@ import (
 	"time"
 
 	"golang.org/x/sync/errgroup"
+	"golang.org/x/time/rate"
 
 	"spillway/internal/broker"
 	"spillway/internal/event"
@@ -56,7 +57,7 @@ type Config struct {
 	Poll        Poll // excludes Batch and Shards
 
 	// Bulkheads divide the workers. They replace Queue, Shards, Workers and the fields that a Bulkhead has, and exclude
-	// MaxWorkers and Limit.
+	// MaxWorkers.
 	Bulkheads []Bulkhead
 	// ReturnKeys is set if several queues share the retry tiers. It has the routing key by which a copy returns to each
 	// queue. The copy goes to the tier's own exchange, whose name is Routes.RetryExchange, a dot and the tier's key.
@@ -65,20 +66,22 @@ type Config struct {
 	HandlerTimeout      time.Duration // 0 for none
 	RetryPublishTimeout time.Duration
 	RateLimit           float64              // handler starts per second, 0 for none
-	Limit               *scale.LimitSettings // adaptive limit on concurrent handlers across all workers; nil for none
-	Breaker             *breaker.Settings    // circuit breaker; nil for none
+	Limit               *scale.LimitSettings // each worker's adaptive limit, whose Max is Concurrency; nil for none
+	Breaker             *breaker.Settings    // each worker's circuit breaker; nil for none
 	Inbox               inbox.Inbox
+	Connections         int           // of the inbox, that each worker may hold at once; 0 for no limit
 	Effect              effect.Effect // external side effect that precedes the inbox; nil for none
 	ServiceTime         service.Time
+	DatabaseShare       float64             // the last part of each service time, which holds a connection of the inbox
 	Slots               int                 // concurrent calls of the simulated service, across all workers; 0 for no limit
 	Quota               float64             // calls per second that the simulated service accepts; 0 for no limit
 	InTransaction       bool                // the simulated service is called inside the transaction; see inbox.AfterUpdate
 	Batch               Batch               // excludes Effect, InPlace, InTransaction and AckBeforeCommit
 	Failing             *Failing            // simulated handler failures
-	Classes             []Class             // kinds of message, which replace ServiceTime and the defaults of Failing; may be nil
+	Classes             []Class             // kinds of message, which replace ServiceTime, DatabaseShare and the defaults of Failing; may be nil
 	ClassOf             func(seq int64) int // the index of a message's class; nil without Classes
 	Budget              *retry.Budget       // limits the retries of each message, and holds the retry tiers (delay queues)
-	Tokens              retry.TokenSettings // limits the retries of all messages together
+	Tokens              retry.TokenSettings // limits the retries of all messages of a worker together
 	Routes              Routes
 	Park                Park
 	DeliveryLimit       int // number of requeues after which the broker parks a message; 0 for none
@@ -92,7 +95,7 @@ type Config struct {
 
 	Observer event.WorkObserver    // receives the events of each delivery
 	Links    event.LinkObserver    // receives connection events
-	Breakers event.BreakerObserver // receives the circuit breaker's state changes
+	Breakers event.BreakerObserver // receives the state changes of all breakers, as those of an event.BreakerGroup
 }
 
 // WaitLimits limits how long an event that arrives out of sequence waits for the earlier events
@@ -102,40 +105,44 @@ type WaitLimits struct {
 	Ahead int64         // an event waits only if at most this many versions are missing
 }
 
-// Pool is the worker pool of one process.
+// Pool is the worker pool of one process. Each worker has a copy of it, with its own state.
 type Pool struct {
-	cfg          Config
-	hasWork      bool           // a handler can block even without a fault
-	serviceTimes []service.Time // one for each class, or one for all messages
-	admission    *admission
-	capacity     *service.SharedCapacity // capacity of the simulated service; nil for no limit
-	quota        *service.Quota
-	republisher  *republisher
-	tokens       *retry.Tokens
-	returnKey    string          // set in a worker's own copy of the pool; see Config.ReturnKeys
-	firstShard   int             // index of the worker that consumes from the first of Config.Shards
-	stopping     context.Context // cancelled by Stop
-	stop         context.CancelFunc
-	targetSize   chan int // the latest target from Scale, until resize receives it
+	cfg         Config
+	hasWork     bool                    // a handler can block even without a fault
+	classes     []Class                 // Config.Classes, or one for all messages
+	rates       []*rate.Limiter         // that of a bulkhead comes before the shared one
+	capacity    *service.SharedCapacity // capacity of the simulated service; nil for no limit
+	quota       *service.Quota
+	republisher *republisher
+	breakers    *event.BreakerGroup
+	limits      *limitRanges
+	waits       *inbox.Waits    // for Config.Connections
+	stopping    context.Context // cancelled by Stop
+	stop        context.CancelFunc
+	targetSize  chan int // the latest target from Scale, until resize receives it
+
+	// These are set in a worker's copy.
+	index     int
+	admission *admission
+	tokens    *retry.Tokens
+	returnKey string // see Config.ReturnKeys
 }
 
 // New returns a worker pool. It does not connect until Run is called.
 func New(cfg Config) *Pool {
-	_, withoutInbox := cfg.Inbox.(inbox.None)
 	s := &Pool{
-		cfg: cfg, admission: newAdmission(&cfg), capacity: service.NewSharedCapacity(cfg.Slots), republisher: newRepublisher(&cfg),
-		tokens: retry.NewTokens(cfg.Tokens), targetSize: make(chan int, 1),
-		serviceTimes: []service.Time{cfg.ServiceTime}, quota: service.NewQuota(cfg.Quota),
+		cfg: cfg, rates: rateLimiters(cfg.RateLimit), capacity: service.NewSharedCapacity(cfg.Slots), quota: service.NewQuota(cfg.Quota),
+		republisher: newRepublisher(&cfg), breakers: event.NewBreakerGroup(cfg.Breakers), waits: &inbox.Waits{},
+		limits:  &limitRanges{byWorker: map[int]*admission{}},
+		classes: []Class{{ServiceTime: cfg.ServiceTime, DatabaseShare: cfg.DatabaseShare}}, targetSize: make(chan int, 1),
 	}
 	if len(cfg.Classes) > 0 {
 		cfg.Failing.setClasses(cfg.Classes)
-		s.serviceTimes = nil
-		for _, c := range cfg.Classes {
-			s.serviceTimes = append(s.serviceTimes, c.ServiceTime)
-		}
+		s.classes = cfg.Classes
 	}
 
-	takesTime := cfg.Batch.PerMessage > 0 || slices.ContainsFunc(s.serviceTimes, func(t service.Time) bool { return !t.IsZero() })
+	_, withoutInbox := cfg.Inbox.(inbox.None)
+	takesTime := cfg.Batch.PerMessage > 0 || slices.ContainsFunc(s.classes, func(c Class) bool { return !c.ServiceTime.IsZero() })
 	s.hasWork = !withoutInbox || cfg.Effect != nil || takesTime
 	s.stopping, s.stop = context.WithCancel(context.Background())
 	return s
@@ -150,10 +157,8 @@ func (s *Pool) Run(ctx context.Context) error {
 	republishing.Go(func() error { return s.republisher.run(republisherCtx) })
 
 	group, ctx := errgroup.WithContext(ctx)
-	for _, pool := range s.newBulkheads() {
-		for i := range pool.cfg.Workers {
-			group.Go(func() error { return pool.worker(s.stopping, i).run(ctx) })
-		}
+	for _, w := range s.firstWorkers() {
+		group.Go(func() error { return w.run(ctx) })
 	}
 	if s.cfg.MaxWorkers > s.cfg.Workers {
 		group.Go(func() error { s.resize(ctx, group); return nil })
@@ -175,13 +180,24 @@ func (c *Config) queueOf(worker int) string {
 // acks, and then Run returns. It may be called at any time, and more than once.
 func (s *Pool) Stop() { s.stop() }
 
-// worker returns the i-th worker, which runs until stopping is done.
-func (s *Pool) worker(stopping context.Context, i int) *worker {
-	i += s.cfg.First
-	w := &worker{pool: s, name: Name(i), queue: s.cfg.queueOf(i - s.firstShard), stopping: stopping}
-	if key := s.cfg.ReturnKeys[w.queue]; key != "" {
-		w.pool = new(*s)
-		w.pool.returnKey = key
+// ownWorker returns the i-th worker of a pool without bulkheads.
+func (s *Pool) ownWorker(i int) *worker {
+	index := s.cfg.First + i
+	return s.newWorker(index, s.cfg.queueOf(index))
+}
+
+// newWorker returns the worker that has this index in the run.
+func (s *Pool) newWorker(index int, queue string) *worker {
+	w := &worker{pool: new(*s), name: Name(index), queue: queue, breaker: s.breakers.Join(), stopping: s.stopping}
+	own := w.pool
+	own.index = index
+	own.cfg.Breakers = w.breaker
+	own.cfg.Inbox = inbox.WithConnections(s.cfg.Inbox, s.cfg.Connections, s.waits)
+	own.admission = newAdmission(&own.cfg, s.rates)
+	own.tokens = retry.NewTokens(s.cfg.Tokens)
+	own.returnKey = s.cfg.ReturnKeys[queue]
+	if s.cfg.Limit != nil {
+		s.limits.add(index, own.admission)
 	}
 	return w
 }
@@ -209,7 +225,8 @@ func (s *Pool) resize(ctx context.Context, group *errgroup.Group) {
 			n = min(n, s.cfg.MaxWorkers) - s.cfg.Workers
 			for len(stopExtra) < n {
 				stopping, stop := context.WithCancel(s.stopping)
-				w := s.worker(stopping, s.cfg.Workers+len(stopExtra))
+				w := s.ownWorker(s.cfg.Workers + len(stopExtra))
+				w.stopping = stopping
 				stopExtra = append(stopExtra, stop)
 				group.Go(func() error { return w.run(ctx) })
 			}
@@ -226,15 +243,18 @@ func (s *Pool) resize(ctx context.Context, group *errgroup.Group) {
 	}
 }
 
-// Concurrency returns the lowest, highest and current value of the adaptive concurrency limit, or
-// the zero value if Config.Limit is nil.
-func (s *Pool) Concurrency() Concurrency { return s.admission.concurrency() }
+// Concurrency returns the range of the workers' adaptive limits, or the zero value if Config.Limit is nil.
+func (s *Pool) Concurrency() Concurrency { return s.limits.whole() }
+
+// ConnectionWaits returns how often and how long handlers have waited for one of Config.Connections.
+func (s *Pool) ConnectionWaits() (int64, time.Duration) { return s.waits.Sum() }
 
 // worker runs one session after another, each on a new channel.
 type worker struct {
 	pool     *Pool
 	name     string
 	queue    string
+	breaker  *event.BreakerMember
 	stopping context.Context // done when the worker is to stop gracefully
 }
 
@@ -275,6 +295,7 @@ func (w *worker) run(ctx context.Context) error {
 
 	if w.stopping.Err() != nil && s.stopping.Err() == nil { // removed by Scale, so it must not be reported as disconnected
 		w.reportLink(ctx, nil)
+		w.breaker.Leave(s.cfg.Base.Now())
 	}
 	return nil
 }

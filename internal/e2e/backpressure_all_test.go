@@ -77,10 +77,10 @@ func TestWorkers_autoscaleAndAdaptConcurrency(t *testing.T) {
 	} else if *peak != 4 {
 		t.Errorf("workers went up to %d, want 4", *peak)
 	}
-	// 4 workers have 32 handlers, the last of which would wait almost 2 s for the row lock. A
-	// concurrency of 4 meets the 300 ms target.
-	if l := r.Signals.ConcurrencyLimit; l == nil || l.Min != 1 || l.Max < 3 || l.Max > 10 {
-		t.Errorf("the limit was %+v, want it to grow from 1 to some 4", l)
+	// 4 workers have 32 handlers, the last of which would wait almost 2 s for the row lock. 4 in
+	// all meet the 300 ms target, so no worker's limit reaches its 8 handlers.
+	if l := r.Signals.ConcurrencyLimit; l == nil || l.Min != 1 || l.Max < 2 || l.Max >= 8 {
+		t.Errorf("the limit was %+v, want it to grow from 1 to some 2 or 3", l)
 	}
 	if m := r.Messages; m.Applied != m.Offered {
 		t.Errorf("account %+v", m)

@@ -18,6 +18,9 @@ const (
 // OrderIDPrefix precedes the number of an order in its id.
 const OrderIDPrefix = "order-"
 
+// HotKey is the key that many orders of a skewed load have. That of any other order is its id.
+const HotKey = "hot"
+
 // AppendCompact appends a compact body of size bytes, and of at least MinCompactSize. sku and count must be below 2^20.
 func AppendCompact(dst []byte, sku, count, size int) []byte {
 	dst = append(dst, '"')

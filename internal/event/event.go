@@ -121,6 +121,7 @@ func (r Result) String() string {
 type Handled struct {
 	Seq       int64
 	Attempt   int
+	Worker    int // index of the built-in worker
 	Scheduled time.Duration
 	SentAt    time.Duration // when the producer wrote this copy
 	Delivered time.Duration // when the worker received it; shared by all attempts of a delivery; 0 if not observed

@@ -105,7 +105,7 @@ type Workers struct {
 	Scale               Scale         `yaml:"scale"`
 }
 
-// Adaptive configures a concurrency limit that shrinks when handlers get slow.
+// Adaptive configures each worker's concurrency limit, which shrinks when handlers get slow.
 type Adaptive struct {
 	Enabled bool          `yaml:"enabled"`
 	Target  time.Duration `yaml:"target"` // a call that takes longer is too slow
@@ -132,8 +132,8 @@ type Fail struct {
 	Time time.Duration `yaml:"time"` // of a failed call; 0 is the service time
 }
 
-// Breaker configures the circuit breaker that all workers share. While it is open, no message is
-// handled, so no attempts are used up.
+// Breaker configures the circuit breaker of each worker. While it is open, the worker handles no
+// message, so no attempts are used up.
 type Breaker struct {
 	Enabled        bool          `yaml:"enabled"`
 	FailureRatio   float64       `yaml:"failure_ratio"`    // opens at this share of transient failures, above 0 to 1
@@ -204,10 +204,10 @@ type Retry struct {
 	Attempts        int           `yaml:"attempts"`         // maximum attempts for a transient failure, 1 to 1000
 	UnknownAttempts int           `yaml:"unknown_attempts"` // maximum attempts for an unclassified error, at most attempts
 	MaxAge          time.Duration `yaml:"max_age"`          // an older message is parked; counted from its occurred_at field or its redrive
-	Tokens          Tokens        `yaml:"tokens"`           // budget shared by all messages
+	Tokens          Tokens        `yaml:"tokens"`           // budget shared by all messages of a worker
 }
 
-// Tokens is the retry budget that all messages share. It limits the retries of the last ten
+// Tokens is the retry budget of each worker. It limits the retries of the last ten
 // seconds, so that simultaneous failures do not multiply the load.
 type Tokens struct {
 	Ratio float64 `yaml:"ratio"` // retries allowed per first attempt, 0 to 10; 0 disables the budget

@@ -58,6 +58,7 @@ func (v *validator) checkClass(i int) {
 		{path + ".fail", c.Fail != nil && v.Service.Configured(), workersOnly},
 		{path + ".rate_limit", c.RateLimit > 0 && v.Service.Configured(), workersOnly},
 		{path + ".rate_limit", c.RateLimit > 0 && v.Workers.Batch.Size > 0, "conflicts with workers.batch, whose calls take several messages; use the rate_limit of an item of topology.queues"},
+		{path + ".rate_limit", c.RateLimit > 0 && v.Sharded(), "conflicts with order.policy sharded, in which no message overtakes one that waits; use workers.rate_limit"},
 		{path + ".service.slots", c.Service != nil && c.Service.Slots > 0, "is shared by all classes; set workers.service.slots"},
 		{path + ".service.quota", c.Service != nil && c.Service.Quota > 0, "is shared by all classes; set workers.service.quota"},
 		{path + ".service.in_transaction", c.Service != nil && c.Service.InTransaction, "applies to all classes; set workers.service.in_transaction"},

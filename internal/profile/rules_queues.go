@@ -87,7 +87,6 @@ func checkQueues(v *validator) {
 		{"topology.isolation", t.Isolation == "predeclared", "predeclared has one work queue; want vhost or prefix"},
 		{"topology.delivery_limit_to", t.DeliveryLimitTo == "retry", "the broker would send a message to a shared tier without the name of its queue; want parking"},
 		{"workers.scale.most", v.Workers.Scale.Max > 0, "the autoscaler follows the depth of one work queue; want 0"},
-		{"workers.adaptive.enabled", v.Workers.Adaptive.Enabled, "one limit for all handlers would undo the bulkheads; want false"},
 	})
 	for i := range t.Queues {
 		v.checkQueue(i)

@@ -104,7 +104,7 @@ func checkIneffectiveRetryKeys(v *validator) {
 	t := &v.Topology
 	strategy := "strategy " + v.Topology.Strategy
 	v.reject(noEffect, []rejection{
-		{"retry.tokens.floor", v.Retry.Tokens.Floor != 10 && v.Retry.Tokens.Ratio == 0, "retry.tokens.ratio is 0, which disables the shared budget"},
+		{"retry.tokens.floor", v.Retry.Tokens.Floor != 10 && v.Retry.Tokens.Ratio == 0, "retry.tokens.ratio is 0, which disables the budget"},
 		{"retry.tokens.over", v.Retry.Tokens.Over == OverDefer && !t.RetriesByCopy(), strategy + " has no tier to wait in"},
 		{"topology.return_by", t.ReturnBy != ReturnByReject && t.RetriesByCopy(), strategy + " publishes a copy instead of returning the message"},
 		{"topology.delayed_retry_type", t.DelayedRetryType != "all" && t.Strategy != StrategyDelayedRetry, "the strategy is " + t.Strategy},

@@ -33,15 +33,12 @@ func checkAck(v *validator) {
 	}
 }
 
-// checkBackpressure checks workers.service.slots, the adaptive limit and autoscaling. Their state
-// is in the memory of one process, so they do not support worker processes.
+// checkBackpressure checks workers.service.slots, the adaptive limit and autoscaling. The state of the first
+// and the last is in the memory of one process, so they do not support worker processes.
 func checkBackpressure(v *validator) {
 	w := &v.Workers
 	if w.Processes > 0 && w.Service.Slots > 0 && v.valid("workers.service.slots") {
 		v.report("workers.service.slots", "cannot be shared between worker processes; set workers.processes to 0")
-	}
-	if w.Processes > 0 && w.Adaptive.Enabled {
-		v.report("workers.adaptive.enabled", "is not supported with worker processes; set workers.processes to 0")
 	}
 	if w.Processes > 0 && w.Scale.Max > 0 {
 		v.report("workers.scale.most", "is not supported with worker processes; set workers.processes to 0")
@@ -49,8 +46,8 @@ func checkBackpressure(v *validator) {
 	if w.Scale.Max > 0 && w.Scale.Max < w.Count {
 		v.report("workers.scale.most", "%d is below the minimum, workers.count, which is %d", w.Scale.Max, w.Count)
 	}
-	if handlers := max(w.Count, w.Scale.Max) * w.Concurrency; w.Adaptive.Enabled && w.Adaptive.Min > handlers {
-		v.report("workers.adaptive.least", "%d exceeds the total of %d handlers", w.Adaptive.Min, handlers)
+	if w.Adaptive.Enabled && w.Adaptive.Min > w.Concurrency {
+		v.report("workers.adaptive.least", "%d is above the %d handlers of a worker; lower it, since each worker has its own limit", w.Adaptive.Min, w.Concurrency)
 	}
 }
 

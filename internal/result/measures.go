@@ -190,7 +190,7 @@ type Signals struct {
 	WorkersMax       *int64            `json:"workers_max"`       // maximum number of concurrent workers; null if the worker count is fixed
 }
 
-// ConcurrencyLimit is the range of the adaptive limit on concurrent handlers.
+// ConcurrencyLimit is the range of the workers' adaptive limits on concurrent handlers. End is the highest at the end.
 type ConcurrencyLimit struct {
 	Min int64 `json:"min"`
 	Max int64 `json:"max"`

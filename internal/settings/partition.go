@@ -11,13 +11,10 @@ import (
 	"spillway/loadgen/random"
 )
 
-// HotKey is the key of the orders in load.hot_key_share.
-const HotKey = "hot"
-
 // hotKeyStream separates the choice of hot orders from other draws.
 const hotKeyStream = 0x686f746b6579
 
-// HasHotKey returns the function that reports whether a message has HotKey. Like the hash of any other key, that depends
+// HasHotKey returns the function that reports whether a message has envelope.HotKey. Like the hash of any other key, that depends
 // only on the number of its order.
 func HasHotKey(l *profile.Load) func(seq int64) bool {
 	orderOf := orderOf(l)
@@ -30,7 +27,7 @@ func HasHotKey(l *profile.Load) func(seq int64) bool {
 	}
 }
 
-// KeyOf returns the function that gives a message's key: HotKey, or the id of its order. The function is not safe for
+// KeyOf returns the function that gives a message's key: envelope.HotKey, or the id of its order. The function is not safe for
 // concurrent use, and the next call overwrites the key.
 func KeyOf(l *profile.Load) func(seq int64) []byte {
 	orderOf := orderOf(l)
@@ -38,7 +35,7 @@ func KeyOf(l *profile.Load) func(seq int64) []byte {
 	key := make([]byte, 0, len(envelope.OrderIDPrefix+"9223372036854775807"))
 	return func(seq int64) []byte {
 		if hasHotKey(seq) {
-			return append(key, HotKey...)
+			return append(key, envelope.HotKey...)
 		}
 		if orderOf != nil {
 			seq = orderOf(seq)

@@ -261,6 +261,9 @@ func (ld *Load) newFactory() (*publish.Factory, error) {
 	if ld.cfg.Profile.Sharded() {
 		f.Key = ld.cfg.Plan.Key
 	}
+	if l.HotKeyShare > 0 {
+		f.HasHotKey = settings.HasHotKey(l)
+	}
 	f.KeySuffix = keySuffixOf(ld.cfg.Profile, ld.cfg.Seed)
 	f.Bad = badKinds(ld.cfg.Profile)
 	f.SpoilsOrders = len(ld.cfg.Profile.Message.Versions) > 0

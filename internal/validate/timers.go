@@ -277,7 +277,7 @@ func (s shortenedRun) checkLimits() {
 	tokens := &p.Retry.Tokens
 	storm := result.OrZero(s.result.RetryStorm.SmoothedPerSecond)
 	hasBudget := tokens.Ratio > 0
-	budgetPerSecond := tokens.Ratio*p.Load.Rate + tokens.Floor
+	budgetPerSecond := tokens.Ratio*p.Load.Rate + tokens.Floor*float64(p.TotalWorkers())
 	windowMatters := fault > 0 && float64(budgetWindow) > maxTimerShare*float64(fault)
 	if hasBudget && windowMatters && storm > budgetPerSecond {
 		s.findings.Warn(result.CodeUnscaledTimer,

@@ -52,9 +52,11 @@ type Factory struct {
 	Open     int     // number of orders whose events are interleaved, if Versions is above 1
 	Reorder  bool    // swap the last two events of each order
 	Schemas  Schemas // shares of the later schema versions
-	// Key returns the routing key for an event type and an order id. If nil, the key is the event
-	// type.
+	// Key returns the routing key for an event type and a message's key. If nil, the routing key is the
+	// event type.
 	Key func(event, order string) string
+	// HasHotKey reports whether a message has the key envelope.HotKey, in place of its order's id. It may be nil.
+	HasHotKey func(seq int64) bool
 	// Traced is the trace sampling interval: one message in every Traced is marked as sampled in
 	// its traceparent header. With 0, a Factory marks all messages, and Templates adds no such
 	// header.
@@ -214,7 +216,12 @@ func (f *Factory) head(m *broker.Message, order *envelope.Order, seq int64, sche
 	order.Data.Count = d.count
 	f.Schemas.setFields(order, schema)
 	*m = broker.Message{}
-	m.Exchange, m.RoutingKey, m.Key = f.Exchange, f.key(order, seq), ids.order
+	m.Exchange = f.Exchange
+	m.Key = ids.order
+	if f.HasHotKey != nil && f.HasHotKey(seq) {
+		m.Key = envelope.HotKey
+	}
+	m.RoutingKey = f.routingKey(order.Type, m.Key, seq)
 	m.MessageID = ids.message
 	m.CorrelationID = ids.request
 	m.Type = order.Type
@@ -269,14 +276,14 @@ func (f *Factory) eventType(version int64) string {
 	}
 }
 
-func (f *Factory) key(o *envelope.Order, seq int64) string {
+func (f *Factory) routingKey(eventType, key string, seq int64) string {
 	switch {
 	case f.KeySuffix != nil:
-		return o.Type + "." + f.KeySuffix(seq)
+		return eventType + "." + f.KeySuffix(seq)
 	case f.Key != nil:
-		return f.Key(o.Type, o.Aggregate.ID)
+		return f.Key(eventType, key)
 	default:
-		return o.Type
+		return eventType
 	}
 }
 

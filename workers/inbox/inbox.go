@@ -62,6 +62,10 @@ type Claim struct {
 	Version       int64 // the order's version after this event; used only if the inbox tracks versions
 	CorrelationID string
 	Ignore        bool // claim and log the message without applying it
+
+	// Hold is how long the connection is held before the first statement. The batch strategy ignores it, and of several
+	// claims that are applied together, only the first counts.
+	Hold time.Duration
 }
 
 // Inbox applies messages. It is safe for concurrent use, also for the same message.
@@ -128,6 +132,7 @@ type perMessageInbox struct {
 	pool  *pgxpool.Pool
 	apply func(ctx context.Context, conn *pgx.Conn, c Claim, k key) (event.Result, error)
 	order Order
+	limit *connectionLimit
 }
 
 // Apply claims and applies one message on its own connection. It implements Inbox.
@@ -142,13 +147,11 @@ func (s *perMessageInbox) applyTimed(ctx context.Context, c Claim) (event.Result
 		return 0, 0, err
 	}
 
-	started := time.Now()
-	conn, err := postgres.Acquire(ctx, s.pool)
-	wait := time.Since(started)
+	conn, wait, err := s.acquire(ctx, c.Hold)
 	if err != nil {
 		return 0, wait, fmt.Errorf("apply message %s: %w", c.MessageID, err)
 	}
-	defer conn.Release() // the pool discards a connection that is closed or in a transaction
+	defer s.release(conn)
 
 	apply := s.apply
 	if c.Ignore {

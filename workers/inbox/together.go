@@ -10,7 +10,6 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"spillway/internal/event"
-	"spillway/internal/postgres"
 )
 
 // Outcome is what Apply would have returned for one of several claims.
@@ -23,7 +22,7 @@ type Outcome struct {
 var ErrOtherClaim = errors.New("another message of the batch was rejected")
 
 // ApplyTogether applies the claims of one caller in one commit, with the statement of the batch strategy, and returns how long it
-// waited for a connection. None may have Claim.Ignore. If the database rejects one claim, the others are applied with
+// waited for a connection. There must be one at least, and none may have Claim.Ignore. If the database rejects one claim, the others are applied with
 // isolate, and otherwise get ErrOtherClaim. An inbox that is not from [NewTransaction] or [NewStatement] applies them one
 // by one.
 func ApplyTogether(ctx context.Context, i Inbox, claims []Claim, isolate bool) (outcomes []Outcome, wait time.Duration) {
@@ -47,7 +46,7 @@ func ApplyTogether(ctx context.Context, i Inbox, claims []Claim, isolate bool) (
 	}
 
 	f.calls = slices.DeleteFunc(slices.Clone(calls), func(c *call) bool { return c.finished.Load() })
-	wait = f.send(box, len(f.calls) < len(calls))
+	wait = f.send(box, claims[0].Hold, len(f.calls) < len(calls))
 
 	for k, c := range calls {
 		o := <-c.done
@@ -60,18 +59,15 @@ func ApplyTogether(ctx context.Context, i Inbox, claims []Claim, isolate bool) (
 }
 
 // send completes the calls on a connection of its own, and returns how long it waited for that.
-func (f *flight) send(box *perMessageInbox, hasInvalidClaim bool) time.Duration {
+func (f *flight) send(box *perMessageInbox, hold time.Duration, hasInvalidClaim bool) time.Duration {
 	if f.isWhole && hasInvalidClaim {
 		f.completeAll(f.calls, outcome{err: ErrOtherClaim})
 		return 0
 	}
 
-	started := time.Now()
-	conn, err := postgres.Acquire(f.ctx, box.pool)
-	wait := time.Since(started)
-
+	conn, wait, err := box.acquire(f.ctx, hold)
 	if err == nil {
-		defer conn.Release()
+		defer box.release(conn)
 	}
 	f.execute(conn, err)
 	return wait

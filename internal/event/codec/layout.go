@@ -75,7 +75,7 @@ func (c *codec) delivered(e *event.Delivered) bool {
 
 func (c *codec) handled(e *event.Handled) bool {
 	c.sequence(&e.Seq)
-	c.ints(&e.Attempt, &e.Batch)
+	c.ints(&e.Attempt, &e.Batch, &e.Worker)
 	c.times(&e.Scheduled, &e.SentAt, &e.Delivered, &e.Started, &e.Finished)
 	enum(c, &e.Result, event.UnknownError)
 	c.flags(&e.Simulated, &e.Conflict, &e.Warmup, &e.Redriven, &e.Innocent, &e.OverQuota, &e.NoCall)

@@ -88,9 +88,8 @@ type Links interface {
 
 // Workers is what faults do to the built-in workers; see workergroup.Group.
 type Workers interface {
-	Fail(window service.Shares)
-	Heal()
-	SimulatedFailures() int64
+	Fail(fault service.Shares) (heal func())
+	Hits() workers.Hits
 	KillAt(ctx context.Context, at workers.Point) (bool, error)
 	Freeze(ctx context.Context) (silent func() time.Duration, release func() error, err error)
 }

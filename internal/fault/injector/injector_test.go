@@ -23,6 +23,7 @@ import (
 	"spillway/internal/stack"
 	"spillway/internal/testutil/must"
 	"spillway/internal/validate"
+	"spillway/workers"
 	"spillway/workers/service"
 )
 
@@ -321,9 +322,12 @@ type handlers struct {
 	failing float64
 }
 
-func (h *handlers) Fail(window service.Shares) { h.failing = window.Transient }
-func (h *handlers) Heal()                      { h.failing = 0 }
-func (h *handlers) SimulatedFailures() int64   { return 3 }
+func (h *handlers) Fail(window service.Shares) func() {
+	h.failing = window.Transient
+	return func() { h.failing = 0 }
+}
+
+func (h *handlers) Hits() workers.Hits { return workers.Hits{OfSome: 1, OfAll: 3} }
 
 func TestWorkersFail_heals(t *testing.T) {
 	t.Parallel()

@@ -26,11 +26,15 @@ func (r *Runner) overrideShares(kind string, fractions service.Shares, counter p
 	return &fault.HeldFault{
 		Name: kind,
 		Hold: func(context.Context) (func(context.Context) error, error) {
-			r.workers.Fail(fractions)
-			return func(context.Context) error { r.workers.Heal(); return nil }, nil
+			heal := r.workers.Fail(fractions)
+			return func(context.Context) error { heal(); return nil }, nil
 		},
 		Counters: func() []fault.Evidence {
-			return []fault.Evidence{{Name: counter, Value: float64(r.workers.SimulatedFailures())}}
+			hits := r.workers.Hits()
+			if fractions.Workers > 0 {
+				return []fault.Evidence{{Name: counter, Value: float64(hits.OfSome)}}
+			}
+			return []fault.Evidence{{Name: counter, Value: float64(hits.OfAll)}}
 		},
 	}
 }

@@ -95,11 +95,11 @@ type breakerMetrics struct {
 
 func newBreakerMetrics(b *builder) breakerMetrics {
 	c := breakerMetrics{
-		states: b.gauges("breaker_state", "1 for the current state of the circuit breaker, 0 for the others.",
+		states: b.gauges("breaker_state", "1 for the current state of the workers' circuit breakers, 0 for the others. The state is open while any of them is.",
 			"state", stringsOf(breaker.States[:])),
-		opens: b.counter("breaker_opens_total", "Times that the circuit breaker opened, including from half-open."),
+		opens: b.counter("breaker_opens_total", "Times that a worker's circuit breaker opened, including from half-open."),
 		open: &stateTime{seconds: b.counter("breaker_open_seconds_total",
-			"Total time that the circuit breaker was open or half-open. Updated when the state changes.")},
+			"Total time that any circuit breaker was open or half-open. Updated when the state changes.")},
 	}
 	setOneHot(c.states, breaker.Closed.String())
 	return c

@@ -96,7 +96,7 @@ func workerParkCauses(r *result.Result, p *profile.Profile, valid int64) []parkC
 		{count("attempts-exhausted"), fmt.Sprintf("used up their %s (retry.attempts)", result.Plural(p.Retry.Attempts, "attempt")), cmp.Or(loop.Fix, attemptsFix(r, p))},
 		{count("unknown-exhausted"), fmt.Sprintf("used up their %s at an unclassified error (retry.unknown_attempts)", result.Plural(p.Retry.UnknownAttempts, "attempt")), cmp.Or(loop.Fix, "raise retry.unknown_attempts")},
 		{count("age-exhausted"), "failed at an age above retry.max_age of " + Timer(r, p.Retry.MaxAge.Seconds()), "raise retry.max_age"},
-		{count("budget-exhausted"), fmt.Sprintf("exceeded the shared retry budget (retry.tokens.ratio %g)", p.Retry.Tokens.Ratio), "raise retry.tokens.ratio, or set retry.tokens.over=defer"},
+		{count("budget-exhausted"), fmt.Sprintf("exceeded their worker's retry budget (retry.tokens.ratio %g)", p.Retry.Tokens.Ratio), "raise retry.tokens.ratio, or set retry.tokens.over=defer"},
 		{count("version-missing"), "waited in vain for an earlier event, for up to order.wait of " + Timer(r, p.Order.Wait.Seconds()), "raise order.wait or order.waiters"},
 		{count("deadline-passed"), "would have outlived their TTL in a retry tier", "shorten topology.tiers"},
 	}, func(c parkCause) bool { return c.messages == 0 })

@@ -23,7 +23,7 @@ func TestParkedProblem(t *testing.T) {
 		{``, "attempts-exhausted", nil, "43 used up their 10 attempts (retry.attempts); raise retry.attempts, or lengthen topology.tiers"},
 		{`"topology": {"time_scale": 0.01}, "retry": {"max_age": 3}`, "age-exhausted", nil, "43 failed at an age above retry.max_age of 3.00 s (5 min 0 s in production); raise retry.max_age"},
 		{`"retry": {"tokens": {"ratio": 0.1}}`, "budget-exhausted", nil,
-			"43 exceeded the shared retry budget (retry.tokens.ratio 0.1); raise retry.tokens.ratio, or set retry.tokens.over=defer"},
+			"43 exceeded their worker's retry budget (retry.tokens.ratio 0.1); raise retry.tokens.ratio, or set retry.tokens.over=defer"},
 		{`"workers": {"fail": {"permanent": 0.1}}`, "forbidden-transition", nil, "43 failed permanently (fail.permanent)"},
 		{service, "other", &result.UserService{}, "43 were given up by the service after at most 4 attempts; raise its attempts or retry delays in service.env"},
 		{service, "other", &result.UserService{Consumers: []result.ServiceConsumer{{Requeued: 900}}},

@@ -16,6 +16,7 @@ import (
 	"spillway/internal/observe/host"
 	"spillway/internal/observe/ledger"
 	"spillway/internal/observe/monitor"
+	"spillway/internal/postgres"
 	"spillway/internal/profile"
 	"spillway/internal/settings"
 	"spillway/internal/sut/workergroup"
@@ -95,7 +96,7 @@ func (r *leadRun) run(b *testing.B, usage *host.Usage) time.Duration {
 	}))(b)
 	must.Do(b, r.watch.Open(b.TempDir(), monitor.Sources{
 		OutboxDepth: func() *float64 { return nil },
-		Shape:       publishing.Shape(), Pool: work.Pool, ObserveView: func(ledger.View) {}, ObserveDepth: func(time.Duration, int) {},
+		Shape:       publishing.Shape(), Pool: func() postgres.PoolStats { return work.Status().Pool }, ObserveView: func(ledger.View) {}, ObserveDepth: func(time.Duration, int) {},
 	}))
 	defer r.watch.CloseFiles()
 

@@ -12,9 +12,10 @@ import (
 	"spillway/internal/observe/host"
 	"spillway/internal/profile"
 	"spillway/internal/result"
+	"spillway/internal/sut/workergroup"
 	"spillway/internal/traffic"
 	"spillway/internal/validate"
-	"spillway/workers/service"
+	"spillway/workers"
 )
 
 // instance is the joining side of the protocol. One goroutine handles the lead's instructions;
@@ -48,10 +49,8 @@ type share interface {
 	// Walked returns a channel that is closed when the schedule has ended. It returns nil for
 	// workers, which have no schedule.
 	Walked() <-chan struct{}
-	// Fail overrides the default fractions of simulated handler failures until Heal.
-	Fail(fractions service.Shares)
-	Heal()
-	Status(s *status)
+	SetFaults(workers.Faults)
+	Status() workergroup.Status
 	Punctuality() traffic.Punctuality
 }
 
@@ -220,10 +219,8 @@ func (i *instance) control(instr *instruction) {
 		i.share.Stop()
 	case instr.GiveUp:
 		i.abort()
-	case instr.FailureRates != nil:
-		i.share.Fail(*instr.FailureRates)
-	case instr.Heal:
-		i.share.Heal()
+	case instr.Faults != nil:
+		i.share.SetFaults(*instr.Faults)
 	}
 }
 
@@ -279,6 +276,6 @@ func (i *instance) outcome() *finalReport {
 
 func (i *instance) status() *status {
 	s := &status{CPU: i.usage.CPU(), MaxClockError: i.clock.maxError()}
-	i.share.Status(s)
+	s.Workers = i.share.Status()
 	return s
 }

@@ -8,7 +8,7 @@ import (
 	"spillway/internal/result"
 	"spillway/internal/sut/workergroup"
 	"spillway/internal/traffic"
-	"spillway/workers/service"
+	"spillway/workers"
 )
 
 // Roles of instances.
@@ -50,21 +50,20 @@ type start struct {
 
 // instruction is a message from the lead to an instance. The zero value is a heartbeat.
 type instruction struct {
-	Refused      string // why the instance is rejected
-	Late         bool   // the run started without this instance, which must wait for it to end
-	Task         *Task
-	Verify       *Resources
-	Start        *start
-	Clock        *origin         // set the run's clock to this origin
-	Begin        bool            // start the load
-	Stop         bool            // finish the work in progress
-	GiveUp       bool            // abort the work in progress
-	FailureRates *service.Shares // override the default fractions of simulated failures
-	Heal         bool            // restore the default fractions
-	ReadUsageAt  time.Duration   // record resource usage: the measured load started or ended at this time of the run's clock; 0 if unset
-	End          bool            // the run is over or cancelled
-	EndAndStay   bool            // like End, but stay connected for further runs
-	Again        bool            // after EndAndStay: join the next run
+	Refused     string // why the instance is rejected
+	Late        bool   // the run started without this instance, which must wait for it to end
+	Task        *Task
+	Verify      *Resources
+	Start       *start
+	Clock       *origin         // set the run's clock to this origin
+	Begin       bool            // start the load
+	Stop        bool            // finish the work in progress
+	GiveUp      bool            // abort the work in progress
+	Faults      *workers.Faults // replaces the faults in force
+	ReadUsageAt time.Duration   // record resource usage: the measured load started or ended at this time of the run's clock; 0 if unset
+	End         bool            // the run is over or cancelled
+	EndAndStay  bool            // like End, but stay connected for further runs
+	Again       bool            // after EndAndStay: join the next run
 }
 
 // report is a message from an instance. The zero value is a heartbeat.
@@ -83,8 +82,7 @@ type report struct {
 
 // status is a snapshot of an instance's counters.
 type status struct {
-	Pool          postgres.PoolStats
-	Simulated     int64 // number of simulated handler failures
+	Workers       workergroup.Status
 	CPU           time.Duration
 	MaxClockError time.Duration // largest possible error of the instance's clock so far
 }

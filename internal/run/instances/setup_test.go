@@ -17,7 +17,7 @@ import (
 	"spillway/internal/sut/workergroup"
 	"spillway/internal/testutil/must"
 	"spillway/internal/traffic"
-	"spillway/workers/service"
+	"spillway/workers"
 )
 
 const token = "0123456789abcdef0123456789abcdef"
@@ -198,11 +198,12 @@ func (s *testShare) Begin() {
 	close(s.scheduleEnded)
 }
 
-func (s *testShare) Stop()                            { s.once.Do(func() { close(s.stopped) }) }
-func (s *testShare) Walked() <-chan struct{}          { return s.scheduleEnded }
-func (s *testShare) Fail(service.Shares)              {}
-func (s *testShare) Heal()                            {}
-func (s *testShare) Status(st *status)                { st.Simulated = 3 }
+func (s *testShare) Stop()                    { s.once.Do(func() { close(s.stopped) }) }
+func (s *testShare) Walked() <-chan struct{}  { return s.scheduleEnded }
+func (s *testShare) SetFaults(workers.Faults) {}
+func (s *testShare) Status() workergroup.Status {
+	return workergroup.Status{Hits: workers.Hits{OfAll: 3}}
+}
 func (s *testShare) Punctuality() traffic.Punctuality { return traffic.Punctuality{Late: 5} }
 
 // started returns the shares of a role.

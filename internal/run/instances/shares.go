@@ -8,7 +8,7 @@ import (
 	"spillway/internal/event"
 	"spillway/internal/sut/workergroup"
 	"spillway/internal/traffic"
-	"spillway/workers/service"
+	"spillway/workers"
 )
 
 // loadShare is a load instance's share of the run: its publishers.
@@ -39,14 +39,11 @@ func (s loadShare) Run(ctx context.Context) error {
 	return nil
 }
 
-// Fail implements share. It does nothing, because only handlers simulate failures.
-func (loadShare) Fail(service.Shares) {}
-
-// Heal implements share.
-func (loadShare) Heal() {}
+// SetFaults implements share. It does nothing, because only handlers simulate failures.
+func (loadShare) SetFaults(workers.Faults) {}
 
 // Status implements share.
-func (loadShare) Status(*status) {}
+func (loadShare) Status() workergroup.Status { return workergroup.Status{} }
 
 // Punctuality implements share. The lead fills in the name and the message count.
 func (s loadShare) Punctuality() traffic.Punctuality { return s.Load.Punctuality(0) }
@@ -78,15 +75,6 @@ func (w workShare) Begin() {}
 
 // Walked implements share. It returns nil, because workers have no schedule.
 func (w workShare) Walked() <-chan struct{} { return nil }
-
-// Fail implements share.
-func (w workShare) Fail(fractions service.Shares) { w.Open(fractions) }
-
-// Heal implements share. Service.Close ends the simulated failures; the workers keep running.
-func (w workShare) Heal() { w.Service.Close() }
-
-// Status implements share.
-func (w workShare) Status(s *status) { s.Simulated, s.Pool = w.Simulated(), w.Pool() }
 
 // Punctuality implements share. It is empty, because workers have no schedule.
 func (w workShare) Punctuality() traffic.Punctuality { return traffic.Punctuality{} }

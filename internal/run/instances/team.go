@@ -11,7 +11,7 @@ import (
 	"spillway/internal/postgres"
 	"spillway/internal/sut/workergroup"
 	"spillway/internal/traffic"
-	"spillway/workers/service"
+	"spillway/workers"
 )
 
 // team is the instances of one role.
@@ -28,11 +28,11 @@ func (l *Lead) team(role string) team {
 // giveUpTimeout is how long instances have to send their remaining events after an abort.
 const giveUpTimeout = 5 * time.Second
 
-// run starts each instance with the instruction that startFor returns for its index. It returns
+// run starts each instance with the instruction and the observers that startFor returns for its index. It returns
 // when all are done or lost, or giveUpTimeout after ctx is done.
-func (t *team) run(ctx context.Context, startFor func(i int) *start, observers codec.Observers) {
+func (t *team) run(ctx context.Context, startFor func(i int) (*start, codec.Observers)) {
 	for i, m := range t.members {
-		m.start(startFor(i), observers)
+		m.start(startFor(i))
 	}
 	close(t.started)
 	defer context.AfterFunc(ctx, func() { t.send(instruction{GiveUp: true}) })()
@@ -98,9 +98,10 @@ func (p *Publishers) Run(ctx context.Context, observer event.LoadObserver) error
 		p.awaitAll(context.WithoutCancel(ctx), func(m *member) <-chan struct{} { return m.scheduleEnded })
 		close(p.scheduleEnded)
 	}()
-	p.run(ctx, func(i int) *start {
-		return &start{Scope: p.scope, Plan: p.plan, Share: traffic.Share{Instance: i, Instances: len(p.members)}}
-	}, codec.Observers{Load: event.Load{observer}, Links: event.Links{p.links}})
+	p.run(ctx, func(i int) (*start, codec.Observers) {
+		return &start{Scope: p.scope, Plan: p.plan, Share: traffic.Share{Instance: i, Instances: len(p.members)}},
+			codec.Observers{Load: event.Load{observer}, Links: event.Links{p.links}}
+	})
 	return nil
 }
 
@@ -145,9 +146,11 @@ func (l *Lead) Workers(c WorkersConfig) *Workers { return &Workers{l.team(RoleWo
 
 // Run implements workergroup.Remote.
 func (w *Workers) Run(ctx context.Context) error {
-	w.run(ctx, func(i int) *start {
-		return &start{Scope: w.cfg.Scope, Workers: &w.cfg.Shares[i], Database: w.cfg.Database}
-	}, codec.Observers{Work: event.Work{w.cfg.Observer}, Links: event.Links{w.cfg.Links}, Breakers: event.Breakers{w.cfg.Breakers}})
+	breakers := event.NewBreakerGroup(w.cfg.Breakers)
+	w.run(ctx, func(i int) (*start, codec.Observers) {
+		return &start{Scope: w.cfg.Scope, Workers: &w.cfg.Shares[i], Database: w.cfg.Database},
+			codec.Observers{Work: event.Work{w.cfg.Observer}, Links: event.Links{w.cfg.Links}, Breakers: event.Breakers{breakers.Join()}}
+	})
 	return nil
 }
 
@@ -158,24 +161,13 @@ func (w *Workers) SyncClocks(ctx context.Context) {
 	w.awaitAll(ctx, func(m *member) <-chan struct{} { return m.synced })
 }
 
-// Open overrides the default fractions of simulated handler failures until Close.
-func (w *Workers) Open(fractions service.Shares) { w.send(instruction{FailureRates: &fractions}) }
+// SetFaults implements workergroup.Remote.
+func (w *Workers) SetFaults(faults workers.Faults) { w.send(instruction{Faults: &faults}) }
 
-// Close restores the default fractions of simulated failures. The instances keep running.
-func (w *Workers) Close() { w.send(instruction{Heal: true}) }
-
-// Simulated returns the total number of simulated failures that the instances have reported.
-func (w *Workers) Simulated() (sum int64) {
+// Status implements workergroup.Remote.
+func (w *Workers) Status() (sum workergroup.Status) {
 	for _, m := range w.members {
-		sum += m.latestStatus().Simulated
-	}
-	return sum
-}
-
-// Pool implements workergroup.Remote. It sums the statistics of the instances' database pools.
-func (w *Workers) Pool() (sum postgres.PoolStats) {
-	for _, m := range w.members {
-		sum = sum.Plus(m.latestStatus().Pool)
+		sum.Add(m.latestStatus().Workers)
 	}
 	return sum
 }

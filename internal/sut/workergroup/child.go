@@ -68,7 +68,7 @@ func serve(in io.Reader, out io.Writer) error {
 	err := c.service.Run(ctx)
 	close(workersDone)
 	reporting.Wait()
-	return errors.Join(err, c.flush(report{Status: c.status()}))
+	return errors.Join(err, c.flush(report{Status: new(c.service.Status())}))
 }
 
 func (t *taskRunner) prepare(ctx context.Context, task *Task) error {
@@ -94,10 +94,8 @@ func (t *taskRunner) handleCommands(commands *gob.Decoder, cancel context.Cancel
 		switch {
 		case cmd.Stop:
 			t.service.Stop()
-		case cmd.Fail != nil:
-			t.service.Open(*cmd.Fail)
-		case cmd.Heal:
-			t.service.Close()
+		case cmd.Faults != nil:
+			t.service.SetFaults(*cmd.Faults)
 		case cmd.Clock != nil:
 			t.base.Restart(cmd.Clock.localStart(), cmd.Clock.Wall)
 			_ = t.flush(report{ClockSet: true}) // fails only if the parent is gone
@@ -126,13 +124,9 @@ func (t *taskRunner) reportStatus(done <-chan struct{}) {
 		case <-done:
 			return
 		case <-ticker:
-			if t.flush(report{Status: t.status()}) != nil {
+			if t.flush(report{Status: new(t.service.Status())}) != nil {
 				return
 			}
 		}
 	}
-}
-
-func (t *taskRunner) status() *status {
-	return &status{Simulated: t.service.Simulated(), Pool: t.service.Pool()}
 }

@@ -3,6 +3,7 @@ package workergroup
 import (
 	"context"
 	"fmt"
+	"sync"
 	"time"
 
 	"spillway/internal/broker/drivers"
@@ -30,17 +31,18 @@ type Group struct {
 	processes *Processes // same as runner; nil unless the workers are child processes
 	service   *Service   // same as runner; nil unless the workers are in-process
 	scaler    *scaler    // nil without autoscaling
+
+	faultsMu sync.Mutex // guards faults
+	faults   workers.Faults
 }
 
-// runner runs workers. Its last three methods are those of workers.Failing: Open overrides the
-// fractions of simulated handler failures, Close restores them and leaves the workers running, and
-// Simulated returns the number of simulated failures.
+// runner runs workers.
 type runner interface {
 	Run(ctx context.Context) error
 	Stop()
-	Open(fractions service.Shares)
-	Close()
-	Simulated() int64
+	SetFaults(workers.Faults)
+	// Status returns the counters as they were last reported.
+	Status() Status
 }
 
 // Remote runs workers in other processes.
@@ -48,9 +50,7 @@ type Remote interface {
 	runner
 	// SyncClocks waits until the processes have adopted the run's clock, or ctx is done.
 	SyncClocks(ctx context.Context)
-	// Pool and CPU return the statistics of the processes' database pools and their CPU time,
-	// summed as far as they are known.
-	Pool() postgres.PoolStats
+	// CPU returns the CPU time of the processes, as far as it is known.
 	CPU() time.Duration
 	// Deaths returns an error for each process that exited unexpectedly.
 	Deaths() []error
@@ -102,9 +102,8 @@ type External interface {
 // external adapts an External to runner. It cannot simulate failures.
 type external struct{ External }
 
-func (external) Open(service.Shares) {}
-func (external) Close()              {}
-func (external) Simulated() int64    { return 0 }
+func (external) SetFaults(workers.Faults) {}
+func (external) Status() Status           { return Status{} }
 
 // GroupOf returns a Group that runs a user's service.
 func GroupOf(w External) *Group { return &Group{runner: external{w}, workers: &profile.Workers{}} }
@@ -133,14 +132,30 @@ func (g *Group) SyncClocks(ctx context.Context) {
 // Stop makes the workers stop consuming, finish their deliveries and exit.
 func (g *Group) Stop() { g.runner.Stop() }
 
-// Fail overrides the configured fractions of simulated handler failures until Heal is called.
-func (g *Group) Fail(fractions service.Shares) { g.runner.Open(fractions) }
+// Fail lets a fault hit the handlers until heal is called. One that hits some workers may overlap with one that hits all.
+func (g *Group) Fail(fault service.Shares) (heal func()) {
+	place := &g.faults.OfAll
+	if fault.Workers > 0 {
+		place = &g.faults.OfSome
+	}
 
-// Heal restores the configured fractions of simulated failures.
-func (g *Group) Heal() { g.runner.Close() }
+	g.faultsMu.Lock()
+	defer g.faultsMu.Unlock()
+	*place = &fault
+	g.runner.SetFaults(g.faults)
 
-// SimulatedFailures returns the number of simulated failures.
-func (g *Group) SimulatedFailures() int64 { return g.runner.Simulated() }
+	return func() {
+		g.faultsMu.Lock()
+		defer g.faultsMu.Unlock()
+		if *place == &fault { // the next fault may have begun a moment ago
+			*place = nil
+			g.runner.SetFaults(g.faults)
+		}
+	}
+}
+
+// Hits returns the number of attempts that the faults have hit.
+func (g *Group) Hits() workers.Hits { return g.runner.Status().Hits }
 
 // KillAt kills a worker process when its next delivery reaches the given point.
 func (g *Group) KillAt(ctx context.Context, at workers.Point) (bool, error) {
@@ -185,14 +200,10 @@ func (g *Group) ChildrenCPU() func() time.Duration {
 // Pool returns the statistics of the handlers' database pools, or the zero value without a
 // database.
 func (g *Group) Pool() postgres.PoolStats {
-	switch {
-	case g.poolStats == nil:
-		return postgres.PoolStats{}
-	case g.remote != nil:
-		return g.remote.Pool()
-	default:
-		return g.poolStats()
+	if g.poolStats == nil || g.remote != nil {
+		return g.runner.Status().Pool
 	}
+	return g.runner.Status().Pool.Plus(g.poolStats())
 }
 
 // Report implements lifecycle.Part. It writes the peak number of workers, the pool wait and the
@@ -205,8 +216,7 @@ func (g *Group) Report(_ *lifecycle.Facts, res *result.Result, f *validate.Findi
 	if g.poolStats != nil { // without a database, the wait is null rather than 0
 		s.PoolWaitSeconds = result.Seconds(g.Pool().Wait)
 	}
-	if g.workers.Adaptive.Enabled {
-		c := g.service.Concurrency()
+	if c := g.runner.Status().Limit; c.Max > 0 {
 		s.ConcurrencyLimit = &result.ConcurrencyLimit{Min: int64(c.Min), Max: int64(c.Max), End: int64(c.Now)}
 	}
 	if g.remote != nil {
@@ -260,8 +270,8 @@ func Connect(ctx context.Context, c *WorkerConfig, deps Deps, database postgres.
 	var err error
 	if database.URI != "" {
 		w.db, err = postgres.Await(ctx, database, func(attemptErr error) {
-			for i := range c.Workers.Count {
-				deps.Links.ConnChanged(event.ConnStateOf("worker", workers.Name(c.First+i), deps.Base.Now(), attemptErr))
+			for _, i := range c.indexes() {
+				deps.Links.ConnChanged(event.ConnStateOf("worker", workers.Name(i), deps.Base.Now(), attemptErr))
 			}
 			flush()
 		})
@@ -283,10 +293,11 @@ func (c *Connected) Run(ctx context.Context) error {
 	return c.Service.Run(ctx)
 }
 
-// Pool returns the pool's statistics, or the zero value without a database.
-func (c *Connected) Pool() postgres.PoolStats {
-	if c.db == nil {
-		return postgres.PoolStats{}
+// Status is Service.Status with the statistics of the pool.
+func (c *Connected) Status() Status {
+	status := c.Service.Status()
+	if c.db != nil {
+		status.Pool = status.Pool.Plus(c.db.PoolStats())
 	}
-	return c.db.PoolStats()
+	return status
 }

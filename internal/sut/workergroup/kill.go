@@ -9,7 +9,6 @@ import (
 
 	"spillway/internal/broker"
 	"spillway/workers"
-	"spillway/workers/service"
 )
 
 // KillAt sends SIGKILL to the next worker process, in round-robin order, as soon as one of its
@@ -104,17 +103,9 @@ func silence(reportedAt, now time.Duration) time.Duration {
 	return now - reportedAt
 }
 
-// Open overrides the configured fractions of simulated failures until Close is called, even in
-// processes started later.
-func (p *Processes) Open(fractions service.Shares) {
+// SetFaults replaces the faults in force, also in processes that start later.
+func (p *Processes) SetFaults(faults workers.Faults) {
 	for _, s := range p.slots {
-		s.fail(&fractions)
-	}
-}
-
-// Close restores the configured fractions of simulated failures. The processes keep running.
-func (p *Processes) Close() {
-	for _, s := range p.slots {
-		s.fail(nil)
+		s.setFaults(faults)
 	}
 }

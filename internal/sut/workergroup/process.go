@@ -11,7 +11,7 @@ import (
 
 	"spillway/internal/event"
 	"spillway/internal/sys/child"
-	"spillway/workers/service"
+	"spillway/workers"
 )
 
 // process is the parent's handle to one worker process.
@@ -21,7 +21,7 @@ type process struct {
 	commands     *gob.Encoder // guarded by the slot's mutex
 	stdout       io.ReadCloser
 	stderr       child.Tail
-	latestStatus status // guarded by the slot's mutex
+	latestStatus Status // guarded by the slot's mutex
 
 	reachedPoint chan struct{} // signals that the armed kill point was reached; only one is armed at a time
 	exited       chan struct{} // closed when the process has exited
@@ -113,13 +113,13 @@ func (l processLinks) ConnChanged(e event.ConnState) {
 type slot struct {
 	task Task
 
-	mu               sync.Mutex
-	current          *process        // nil between processes; guarded by mu
-	failureFractions *service.Shares // nil unless a fault overrides the simulated failures; guarded by mu
-	exitedTotals     status          // sum over exited processes; guarded by mu
+	mu           sync.Mutex
+	current      *process       // nil between processes; guarded by mu
+	faults       workers.Faults // guarded by mu
+	exitedTotals Status         // sum over exited processes; guarded by mu
 }
 
-// occupy puts a new process into the slot, and sends it the task and any current failure fractions.
+// occupy puts a new process into the slot, and sends it the task and the faults in force.
 func (s *slot) occupy(c *process) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -127,8 +127,8 @@ func (s *slot) occupy(c *process) error {
 	if err := c.commands.Encode(s.task); err != nil {
 		return fmt.Errorf("send the task to a worker process: %w", err)
 	}
-	if s.failureFractions != nil {
-		return c.commands.Encode(command{Fail: s.failureFractions})
+	if s.faults != (workers.Faults{}) {
+		return c.commands.Encode(command{Faults: &s.faults})
 	}
 	return nil
 }
@@ -137,7 +137,8 @@ func (s *slot) occupy(c *process) error {
 func (s *slot) vacate() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.exitedTotals.add(&s.current.latestStatus)
+	s.exitedTotals.Limit.Now = 0 // only the latest process has one
+	s.exitedTotals.Add(s.current.latestStatus)
 	s.exitedTotals.Pool.Acquired, s.exitedTotals.Pool.Idle, s.exitedTotals.Pool.Max = 0, 0, 0 // the process's connections are closed
 	s.current = nil
 }
@@ -169,29 +170,24 @@ func (s *slot) send(cmd command) {
 	}
 }
 
-func (s *slot) fail(fractions *service.Shares) {
+func (s *slot) setFaults(faults workers.Faults) {
 	s.mu.Lock()
-	s.failureFractions = fractions
+	s.faults = faults
 	s.mu.Unlock()
-	s.send(command{Fail: fractions, Heal: fractions == nil})
+	s.send(command{Faults: &faults})
 }
 
-func (s *slot) setStatus(c *process, latest status) {
+func (s *slot) setStatus(c *process, latest Status) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	c.latestStatus = latest
 }
 
-func (s *slot) addTo(sum *status) {
+func (s *slot) addTo(sum *Status) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	sum.add(&s.exitedTotals)
+	sum.Add(s.exitedTotals)
 	if s.current != nil {
-		sum.add(&s.current.latestStatus)
+		sum.Add(s.current.latestStatus)
 	}
-}
-
-func (s *status) add(o *status) {
-	s.Simulated += o.Simulated
-	s.Pool = s.Pool.Plus(o.Pool)
 }

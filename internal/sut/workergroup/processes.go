@@ -14,7 +14,6 @@ import (
 	"spillway/internal/broker"
 	"spillway/internal/event"
 	"spillway/internal/event/codec"
-	"spillway/internal/postgres"
 )
 
 // ErrDied is returned for a worker process that exited unexpectedly.
@@ -23,6 +22,7 @@ var ErrDied = errors.New("a worker process died")
 // Processes runs workers in child processes. A deliberately killed process is replaced immediately.
 type Processes struct {
 	deps     Deps // only the clock and the observers are used
+	breakers *event.BreakerGroup
 	slots    []*slot
 	stopOnce sync.Once
 	stopping chan struct{}
@@ -35,7 +35,7 @@ type Processes struct {
 
 // newProcesses distributes the workers over processes. Run starts them.
 func newProcesses(c *GroupConfig) *Processes {
-	p := &Processes{deps: c.Deps, stopping: make(chan struct{})}
+	p := &Processes{deps: c.Deps, breakers: event.NewBreakerGroup(c.Deps.Breakers), stopping: make(chan struct{})}
 	origin := clockOriginOf(c.Deps.Base)
 	for _, share := range c.WorkerConfig.split(c.WorkerConfig.Workers.Processes) {
 		task := Task{WorkerConfig: share, Broker: c.Broker, Scope: c.Scope, Postgres: c.Postgres, ClockOrigin: origin}
@@ -145,7 +145,9 @@ func (p *Processes) runOnce(ctx context.Context, s *slot, first bool) (killed bo
 		p.deps.Links.Reconnected("worker", p.deps.Base.Now())
 	}
 	var held event.Held
-	err = errors.Join(p.readReports(s, c, &held), c.wait())
+	breakers := p.breakers.Join()
+	err = errors.Join(p.readReports(s, c, &held, breakers), c.wait())
+	breakers.Leave(p.deps.Base.Now())
 	p.addCPUTime(c)
 	s.vacate()
 	held.ReleaseAll(p.deps.Observer, p.deps.Base.Now())
@@ -154,9 +156,9 @@ func (p *Processes) runOnce(ctx context.Context, s *slot, first bool) (killed bo
 
 // readReports passes a process's reports to the observers until it exits. It kills a process that
 // sends invalid events.
-func (p *Processes) readReports(s *slot, c *process, held *event.Held) error {
+func (p *Processes) readReports(s *slot, c *process, held *event.Held, breakers event.BreakerObserver) error {
 	events := codec.NewReader(codec.Observers{
-		Work: event.Work{held, p.deps.Observer}, Links: event.Links{processLinks{process: c}, p.deps.Links}, Breakers: event.Breakers{p.deps.Breakers},
+		Work: event.Work{held, p.deps.Observer}, Links: event.Links{processLinks{process: c}, p.deps.Links}, Breakers: event.Breakers{breakers},
 	})
 	reports := gob.NewDecoder(c.stdout)
 	var r report
@@ -211,13 +213,8 @@ func (p *Processes) addCPUTime(c *process) {
 	p.cpu += c.cmd.ProcessState.UserTime() + c.cmd.ProcessState.SystemTime()
 }
 
-// Simulated returns the number of simulated failures, as last reported by the processes.
-func (p *Processes) Simulated() int64 { return p.status().Simulated }
-
-// Pool returns the combined pool statistics, as last reported by the processes.
-func (p *Processes) Pool() postgres.PoolStats { return p.status().Pool }
-
-func (p *Processes) status() (sum status) {
+// Status implements Remote.
+func (p *Processes) Status() (sum Status) {
 	for _, s := range p.slots {
 		s.addTo(&sum)
 	}

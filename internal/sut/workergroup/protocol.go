@@ -9,7 +9,6 @@ import (
 	"spillway/internal/event/codec"
 	"spillway/internal/postgres"
 	"spillway/workers"
-	"spillway/workers/service"
 )
 
 // Parent and child exchange two gob streams: the parent sends one Task followed by commands, and
@@ -26,10 +25,9 @@ type Task struct {
 
 // command is a message from the parent.
 type command struct {
-	Stop bool            // finish the deliveries and exit
-	Arm  workers.Point   // block and report the next delivery that reaches this kill point; "" disarms
-	Fail *service.Shares // overrides the fractions of simulated failures
-	Heal bool            // restores the configured fractions
+	Stop   bool            // finish the deliveries and exit
+	Arm    workers.Point   // block and report the next delivery that reaches this kill point; "" disarms
+	Faults *workers.Faults // replaces the faults in force
 
 	Clock *ClockOrigin // the new origin of the run's clock
 }
@@ -37,15 +35,24 @@ type command struct {
 // report is a message from the child. Its events are handled before its other fields.
 type report struct {
 	Events      []byte // see codec.Writer
-	Status      *status
+	Status      *Status
 	AtKillPoint bool // a delivery has reached the armed kill point; see command.Arm
 	ClockSet    bool // the child has adopted the run's clock
 }
 
-// status holds the child's counters that no event carries.
-type status struct {
-	Pool      postgres.PoolStats
-	Simulated int64 // number of simulated failures
+// Status holds the counters of some workers that no event carries.
+type Status struct {
+	Pool  postgres.PoolStats
+	Hits  workers.Hits
+	Limit workers.Concurrency
+}
+
+// Add adds the counters of other workers.
+func (s *Status) Add(o Status) {
+	s.Pool = s.Pool.Plus(o.Pool)
+	s.Hits.OfSome += o.Hits.OfSome
+	s.Hits.OfAll += o.Hits.OfAll
+	s.Limit = s.Limit.With(o.Limit)
 }
 
 // reporter sends a child's events to the parent, and is safe for concurrent use. If the parent is

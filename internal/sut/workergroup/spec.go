@@ -83,8 +83,7 @@ type Deps struct {
 	AtKillPoint func(workers.Point, int64) // called with a delivery's sequence number at each point where a fault may kill the process; may be nil
 }
 
-// Service is the workers of one process, with the model that simulates their failures. Its Open,
-// Close and Simulated methods belong to that model; see runner.
+// Service is the workers of one process, with the model that simulates their failures.
 type Service struct {
 	*workers.Pool
 	*workers.Failing
@@ -101,6 +100,13 @@ func (s *Service) Run(ctx context.Context) error {
 		s.effect.Close()
 	}
 	return errors.Join(err, inbox.Close(closeCtx, s.inbox))
+}
+
+// Status returns the counters of the workers. Its Pool has only the waits for a worker's own connections.
+func (s *Service) Status() Status {
+	status := Status{Hits: s.Hits(), Limit: s.Concurrency()}
+	status.Pool.Waits, status.Pool.Wait = s.ConnectionWaits()
+	return status
 }
 
 // Command returns the effect command, or nil if there is none.
@@ -135,7 +141,7 @@ func NewService(cfg *WorkerConfig, deps Deps) (*Service, error) {
 		Classes: classes, ClassOf: settings.ClassOf(&cfg.Load, cfg.Seed), Park: cfg.Park, DeliveryLimit: deliveryLimit(&cfg.Topology),
 		RetryBy: retryByOf(&cfg.Topology), Sleep: cfg.Topology.Strategy == profile.StrategySleep, Expire: cfg.Topology.Strategy == profile.StrategyMessageTTL,
 		InPlace: cfg.Order.Policy == profile.OrderSharded, WaitLimits: workers.WaitLimits{Wait: cfg.Order.Wait, Ahead: int64(cfg.Order.Waiters)},
-		Quota: w.Service.Quota, InTransaction: w.Service.InTransaction,
+		Quota: w.Service.Quota, InTransaction: w.Service.InTransaction, DatabaseShare: w.Service.DatabaseShare(), Connections: w.Connections,
 		Batch:     workers.Batch{Size: w.Batch.Size, Linger: w.Batch.Linger, PerMessage: w.Batch.PerMessage, Isolate: w.Batch.OnFailure == profile.FailEach},
 		Poll:      workers.Poll{Enabled: w.Polls(), MaxInterval: w.Poll.MaxInterval},
 		Bulkheads: cfg.Bulkheads, ReturnKeys: cfg.ReturnKeys,
@@ -151,7 +157,9 @@ func classesOf(cfg *WorkerConfig) (classes []workers.Class, err error) {
 		if err != nil {
 			return nil, fmt.Errorf("service time of class %s: %w", c.Name, err)
 		}
-		classes = append(classes, workers.Class{Name: c.Name, ServiceTime: times, Fail: settings.Shares(w.Fail)})
+		classes = append(classes, workers.Class{
+			Name: c.Name, ServiceTime: times, DatabaseShare: w.Service.DatabaseShare(), Fail: settings.Shares(w.Fail), RateLimit: c.RateLimit,
+		})
 	}
 	return classes, nil
 }
@@ -229,17 +237,15 @@ func retryByOf(t *profile.Topology) workers.RetryBy {
 	}
 }
 
-// concurrencyLimitOf returns the settings of the adaptive concurrency limit, or nil if it is disabled. Its
-// maximum is the maximum number of handlers.
+// concurrencyLimitOf returns the settings of the adaptive concurrency limit, or nil if it is disabled.
 func concurrencyLimitOf(w *profile.Workers) *scale.LimitSettings {
 	if !w.Adaptive.Enabled {
 		return nil
 	}
-	return &scale.LimitSettings{Target: w.Adaptive.Target, Min: w.Adaptive.Min, Max: max(w.Count, w.Scale.Max) * w.Concurrency}
+	return &scale.LimitSettings{Target: w.Adaptive.Target, Min: w.Adaptive.Min}
 }
 
-// split distributes the workers over n processes as evenly as possible. The rate limit and the
-// floor of the retry tokens are divided in proportion.
+// split distributes the workers over n processes as evenly as possible. The rate limit is divided in proportion.
 func (c *WorkerConfig) split(n int) []WorkerConfig {
 	out := make([]WorkerConfig, n)
 	first := c.First
@@ -250,7 +256,6 @@ func (c *WorkerConfig) split(n int) []WorkerConfig {
 			out[i].Workers.Count++
 		}
 		out[i].Workers.RateLimit = c.Workers.RateLimit * float64(out[i].Workers.Count) / float64(c.Workers.Count)
-		out[i].Tokens.Floor = c.Tokens.Floor * float64(out[i].Workers.Count) / float64(c.Workers.Count)
 		out[i].Bulkheads = bulkheadsOf(c.Bulkheads, i, n)
 		out[i].First = first
 		first += out[i].Workers.Count

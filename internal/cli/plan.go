@@ -142,7 +142,7 @@ func (f *planFlags) addFlags(cmd *cobra.Command, getenv func(string) string) {
 	durationVar(flags, &f.peakFor, "peak-for", 0, "length of the --peak, such as 2h")
 	flags.StringVar(&f.traffic, "traffic", "", "CSV `file` with a rate or count per interval, or one row per message; FILE:2=msg/s states a column, and --rate scales it to that mean")
 	durationVar(flags, &f.startTime, "start-time", 0, "time from when an autoscaler adds an instance until it consumes (default 1m)")
-	flags.IntVar(&f.maxConnections, "max-connections", 0, "database connections that all instances of your service may open")
+	flags.IntVar(&f.maxConnections, "max-connections", 0, "database connections that all workers, or all instances of your service, may open")
 	flags.StringVarP(&f.size, "size", "s", "", "body `size`, such as 2KB (default: that of the first run)")
 	durationVar(flags, &f.outage, "outage", 0, "length of an outage to plan for, such as 10m")
 	flags.StringVar(&f.outageOf, "outage-of", model.OfDatabase,

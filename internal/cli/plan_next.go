@@ -46,9 +46,14 @@ func (f *planFlags) commandLines(pl *planrun.Planner) (forPlan, forRun commandLi
 		forPlan = forPlan.withFlag("rate", plainNumber(pl.Request.Rate))
 	}
 	forPlan = forPlan.withoutSets(pl.MeasuredKeys()...)
-	if pl.HasOutageFault { // the plan's own run had no fault
-		outage := workermodel.FaultItem(&pl.Request.Scenario, 0, min(time.Second, pl.Base.Profile.Load.Duration))
-		forPlan = forPlan.withSets("faults=[" + outage + "]")
+
+	length := min(time.Second, pl.Base.Profile.Load.Duration)
+	faults := workermodel.WorkerFaultItem(&pl.Request.Scenario, length)
+	if pl.HasOutageFault {
+		faults = result.Joined(", ", workermodel.FaultItem(&pl.Request.Scenario, 0, length), faults)
+	}
+	if faults != "" { // the plan's own run had none
+		forPlan = forPlan.withSets("faults=[" + faults + "]")
 	}
 	return forPlan, forRun
 }

@@ -1,6 +1,10 @@
 package model
 
-import "time"
+import (
+	"time"
+
+	"spillway/internal/profile"
+)
 
 // MinMargin is the smallest safety margin, as a share of the speed. Identical runs on an idle machine differ that much.
 const MinMargin = 0.1
@@ -76,7 +80,8 @@ const (
 	CountKey         = "workers.count"
 	ConcurrencyKey   = "workers.concurrency"
 	PrefetchKey      = "workers.prefetch"
-	PoolKey          = "workers.pool_size"
+	ConnectionsKey   = profile.ConnectionsKey
+	PoolKey          = profile.PoolSizeKey
 	LingerKey        = "workers.batch.linger"
 	RateLimitKey     = "workers.rate_limit"
 	BreakerKey       = "workers.breaker.enabled"

@@ -38,7 +38,7 @@ func (c *Cause) Share(stages ...sim.Stage) float64 { return max(c.At.Sum(stages)
 
 // Groups of stages.
 var (
-	ForAHandler = []sim.Stage{sim.InQueue, sim.InWorker, sim.InEarlierAttempts}
+	ForAHandler = []sim.Stage{sim.InQueue, sim.InWorker, sim.InEarlierAttempts, sim.AtOwnPool, sim.AtClassLimit} // more workers shorten these
 	ForAShared  = []sim.Stage{sim.AtRateLimit, sim.AtPool, sim.AtRowLock, sim.AtSlots, sim.AtServers}
 	Unavoidable = []sim.Stage{sim.InCall, sim.InOutage, sim.InPublisher}
 )
@@ -81,7 +81,14 @@ func (e Evidence) WaitsForAHandler() bool {
 	if e.Concern() == AboutParking {
 		return e.IsPoisoned || (e.AgesOut && e.Share(ForAHandler...) > MinShare) // more workers collect smaller batches
 	}
-	return e.Kind != HeldTooLong && e.Kind != Overdue && e.WaitsIn(ForAHandler...)
+	return e.Kind != HeldTooLong && e.Kind != Overdue && e.WaitsIn(ForAHandler...) && !e.WaitsBehindLimit()
+}
+
+// WaitsBehindLimit reports whether the objective is that of a class, whose messages wait because another's fill the prefetch
+// at their rate limit. More workers would help only by raising the sum of those limits.
+func (e Evidence) WaitsBehindLimit() bool {
+	const most = 0.5
+	return e.WaitsBehindRival() && e.Handlers[sim.AtClassLimit] > most && e.Share(sim.InQueue) > most
 }
 
 // LacksHandlers reports whether more handlers alone may end the miss.

@@ -75,10 +75,13 @@ func treatmentOf(path string) (found treatment) {
 	return found
 }
 
-// IsModelled reports whether the simulation of p uses a key. It has the stock rows only for calls in a transaction.
+// IsModelled reports whether the simulation of p uses a key. It has the stock rows only for calls in a transaction, and
+// shards only on the brokers that deliver several of a shard's messages at once.
 func IsModelled(p *profile.Profile, path string) bool {
 	choosesRow := isWithin(path, "load.skus") || isWithin(path, "load.sku_draw")
-	return treatmentOf(path) == modelled || (choosesRow && p.Workers.Service.InTransaction)
+	choosesShard := path == "order.policy" || path == "order.shards"
+	hasShards := p.Sharded() && (p.Broker == profile.BrokerRabbitMQ || p.Broker == profile.BrokerKafka)
+	return treatmentOf(path) == modelled || (choosesRow && p.Workers.Service.InTransaction) || (choosesShard && hasShards)
 }
 
 // IgnoredKeys returns the settings of p that are not modelled, as path=value. measured is the profile

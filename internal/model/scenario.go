@@ -59,6 +59,10 @@ type Setup struct {
 	Stacks int // broker and database pairs that share the load, each as fast as the measured pair; at least 1
 	Queues int // work queues per stack; at least 1
 
+	MaxConnections int // limit on the connections of all workers or instances to one database; 0 if unknown
+	// WorkerFault hits some of the built-in workers throughout, whatever its own start and length. The zero value hits none.
+	WorkerFault profile.Fault
+
 	KeysSetByUser []string // profile keys, such as "workers.count", that the plan must not change
 	// StatedRetries has the --set arguments for topology.tiers and retry.attempts of a user's service. They only tell
 	// the plan what the service does today, so unlike KeysSetByUser, the plan may recommend other values.

@@ -280,7 +280,7 @@ var scenarioKeys = []Field{
 	{Path: "plan.within", Doc: "Target drain time for backlog, or else for the outage.", Range: from(0, maxSeconds)},
 	{Path: "plan.slo", Doc: "Objectives to meet. Without any, they are the thresholds that a plan can predict. --slo replaces only those on its own measure."},
 	{Path: "plan.slo[]", Doc: "A threshold, such as reset.age<2s.", Required: true},
-	{Path: "plan.max_connections", Doc: "Database connections that all instances of your service may open.", Unit: "connections", Range: from(0, 1_000_000)},
+	{Path: "plan.max_connections", Doc: "Database connections that all workers, or all instances of your service, may open.", Unit: "connections", Range: from(0, 1_000_000)},
 	{Path: "plan.start_time", Doc: "Time from when an autoscaler adds an instance until it consumes. The default is 1m.", Range: from(0, 24*3600)},
 	{Path: "plan.brokers", Doc: "Number of brokers that share the load, each with its own database. The default is 1.", Range: from(1, 1_000_000)},
 	{Path: "plan.queues", Doc: "Number of identical work queues per broker that share the load. Above 1, it cannot be combined with topology.queues. The default is 1.", Range: from(1, 1_000_000)},

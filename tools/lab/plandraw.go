@@ -65,7 +65,7 @@ func drawSettings(broker string, seed uint64, n int) []setting {
 	variants := rand.New(rand.NewPCG(seed, ^stream))
 	all := make([]setting, n)
 	for i := range all {
-		d := drawing{broker: broker, source: source, variants: variants}
+		d := drawing{broker: broker, source: source, variants: variants, pods: rand.New(rand.NewPCG(seed, stream<<32|uint64(i)+1<<16))}
 		for feature := range drawnFeatures {
 			d.has[feature] = source.IntN(6) == 0 || feature == i%drawnFeatures
 		}
@@ -82,6 +82,7 @@ func drawSettings(broker string, seed uint64, n int) []setting {
 		d.drawRetries()
 		d.drawClasses()
 		d.drawQueues()
+		d.drawPods()
 		d.drawLoad()
 		all[i] = setting{name: fmt.Sprintf("%02d", i+1), description: strings.Join(d.words, ", "), changes: d.changes}
 		if broker != profile.BrokerRabbitMQ {
@@ -97,10 +98,12 @@ type drawing struct {
 	broker   string
 	source   *rand.Rand
 	variants *rand.Rand
+	pods     *rand.Rand
 	has      [drawnFeatures]bool
 	changes  []string
 	words    []string
 
+	faults                         []string // items of that key
 	workers, concurrency, prefetch int
 	perCall                        int           // messages
 	work                           time.Duration // mean of a call

@@ -3,6 +3,7 @@ package main
 import (
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"spillway/internal/profile"
@@ -34,7 +35,12 @@ func (d *drawing) drawFailures() {
 		keys += ", class: b"
 		words += " of b"
 	}
-	d.set(words+" for 3s", "faults=[{kind: %s, from: 2s, for: 3s%s}]", fault, keys)
+	d.addFault(words+" for 3s", "{kind: %s, from: 2s, for: 3s%s}", fault, keys)
+}
+
+func (d *drawing) addFault(words, format string, args ...any) {
+	d.faults = append(d.faults, fmt.Sprintf(format, args...))
+	d.set(words, "faults=[%s]", strings.Join(d.faults, ", "))
 }
 
 // drawFail returns a section of failures with that share of transient ones.

@@ -157,6 +157,11 @@ func requestFor(p *profile.Profile) plan.Request {
 	}
 
 	for _, fault := range p.Faults {
+		if fault.HitsSomeWorkers() {
+			req.WorkerFault = fault
+			continue
+		}
+
 		req.Outage = 10 * time.Second
 		if fault.HitsHandlers() {
 			fault.Fail = profile.Fail{Transient: fault.Fail.Transient, Time: fault.Fail.Time}

@@ -39,7 +39,8 @@ var wordings = []wording{
 	{"workers.breaker.min_samples", amountWords("a breaker that opens after # calls", "")},
 	{"workers.breaker.window", amountWords("a breaker window of #", "")},
 	{"workers.breaker.open_for", amountWords("an open time of #", "")},
-	{"workers.pool_size", amountWords("a pool of #", "no pool limit")},
+	{"workers.connections", connectionsWords},
+	{"workers.pool_size", amountWords("a shared pool of #", "no shared pool")},
 	{"workers.batch.linger", amountWords("a linger of #", "no linger")},
 	{"", otherWords},
 	{"workers.count", countWords("worker")},
@@ -82,7 +83,8 @@ func (c SettingChange) Words() string {
 
 // follows reports whether the key usually changes only to suit another.
 func (c SettingChange) follows() bool {
-	return slices.Contains([]string{"workers.ack_batch", "workers.scale.most", "retry.max_age", "topology.time_scale"}, c.Key)
+	isReplacedPool := c.Key == "workers.pool_size" && c.To == "0"
+	return isReplacedPool || slices.Contains([]string{"workers.ack_batch", "workers.scale.most", "retry.max_age", "topology.time_scale"}, c.Key)
 }
 
 // CompareChanges orders changes of design before sizes, and those before the keys that only follow others.
@@ -121,6 +123,13 @@ func rateLimitWords(c SettingChange) string {
 		return "a rate limit of " + c.To
 	}
 	return amountWords("a rate limit of #/s", "no rate limit")(c)
+}
+
+func connectionsWords(c SettingChange) string {
+	if c.To == "0" {
+		return "no pool for each worker"
+	}
+	return countWords("connection")(c) + " each"
 }
 
 func countWords(noun string) func(SettingChange) string {

@@ -20,9 +20,8 @@ type Request struct {
 	Memory float64 // bytes of memory before a broker's alarm; 0 if unknown
 
 	// These apply only to a user's service.
-	StartTime      time.Duration // how long a new instance takes until it consumes; 0 means a minute
-	MaxConnections int           // limit on the database connections of all instances together; 0 if unknown
-	Instances      int           // a --set service.count that is too high for a profile to hold; otherwise 0
+	StartTime time.Duration // how long a new instance takes until it consumes; 0 means a minute
+	Instances int           // a --set service.count that is too high for a profile to hold; otherwise 0
 
 	Given  []Setting        // see Plan.Given
 	Before *profile.Profile // the user's profile without Given; nil if the plan is not to be compared with it

@@ -67,7 +67,7 @@ func serverLimitText(m *model.Miss) string {
 	case model.Overdue:
 		return count + " deliveries stay unacked for longer than " + m.Subject + " of " + timeout
 	case model.TooManyConnections:
-		return "handlers open " + count + " database connections, too many for " + m.Setting + ": lower workers.pool_size"
+		return "handlers open " + count + " database connections, too many for " + m.Setting + "; lower workers.connections, or the shared workers.pool_size"
 	case model.TooManyInFlight:
 		return count + " messages are in flight, waiting retries included, and Amazon SQS allows about " + format.Count(m.Limit)
 	case model.Expires:

@@ -47,7 +47,8 @@ func (pl *Planner) takeQuestion(p *profile.Profile, runs ...model.Run) error {
 	}
 
 	req := &pl.Request
-	if req.OutageOf == model.OfDependency && !p.Service.Configured() { // so that --set may describe a fault
+	hasOtherFault := slices.ContainsFunc(p.Faults, func(f profile.Fault) bool { return !f.HitsSomeWorkers() })
+	if (req.OutageOf == model.OfDependency || !hasOtherFault) && !p.Service.Configured() { // so that --set may describe a fault
 		req.KeysSetByUser = slices.DeleteFunc(slices.Clone(req.KeysSetByUser), isAboutFaults)
 	}
 	if pl.source != nil && len(runs) > 0 {
@@ -60,6 +61,9 @@ func (pl *Planner) takeQuestion(p *profile.Profile, runs ...model.Run) error {
 	}
 	if req.Rate == 0 && req.Backlog == 0 {
 		return exit.InvalidUsagef("the profile has no load.rate; give --rate, or the file of a replay as --traffic")
+	}
+	if i := slices.IndexFunc(p.Faults, profile.Fault.HitsSomeWorkers); i >= 0 {
+		req.WorkerFault = p.Faults[i]
 	}
 	if err := pl.takeDependency(p, runs); err != nil {
 		return exit.Usage(err)
@@ -97,7 +101,7 @@ func (pl *Planner) takeDependency(p *profile.Profile, runs []model.Run) error {
 	for _, r := range runs {
 		faults = append(faults, r.Profile.Faults...)
 	}
-	if i := slices.IndexFunc(faults, profile.Fault.HitsHandlers); i >= 0 {
+	if i := slices.IndexFunc(faults, func(f profile.Fault) bool { return f.HitsHandlers() && !f.HitsSomeWorkers() }); i >= 0 {
 		req.Dependency = &faults[i]
 		pl.HasOutageFault = true
 	}

@@ -73,13 +73,13 @@ func (b *collecting) take(handler *slot, size int, now time.Duration) {
 }
 
 // resultInBatch returns what becomes of one message of a call that has succeeded.
-func (s *simulation) resultInBatch(c *class, m message) service.SimulatedResult {
-	return service.Draw(s.outages.sharesOf(c, s.now).OfMessage(), s.config.Seed, m.seq(), m.attempt())
+func (s *simulation) resultInBatch(handler *slot, m message) service.SimulatedResult {
+	return service.Draw(s.faults.sharesOf(handler, s.now).OfMessage(), s.config.Seed, m.seq(), m.attempt())
 }
 
 // isPoisoned reports whether the permanent failure of one message fails a whole batch.
 func (s *simulation) isPoisoned(handler *slot) bool {
 	return !s.config.Batch.Isolate && slices.ContainsFunc(handler.messages, func(d delivery) bool {
-		return s.resultInBatch(handler.class, d.message) == service.Permanent
+		return s.resultInBatch(handler, d.message) == service.Permanent
 	})
 }

@@ -4,8 +4,6 @@ import (
 	"math"
 	"slices"
 	"time"
-
-	"spillway/workers/service"
 )
 
 // class is the state of a Class.
@@ -21,7 +19,6 @@ type class struct {
 	timing      *Timing
 	backlogLeft int64 // its unfinished messages of Config.Backlog
 	oldest      int64 // lowest sequence number that may be an unfinished message of it
-	delayed     service.Shares
 }
 
 // addClasses adds the classes, with the bulkheads that take them.

@@ -50,6 +50,8 @@ const (
 	Immediately
 	// AfterSleep blocks the handler for the delay and then requeues like Immediately.
 	AfterSleep
+	// InPlace blocks the handler for the delay, and then makes the next attempt before any other.
+	InPlace
 )
 
 // Config describes a system with its load and outages. Times are offsets from the start of the
@@ -71,8 +73,9 @@ type Config struct {
 	// Queues replaces Workers, Prefetch, Concurrency, AckBatch and Breaker, which describe a single work queue.
 	Queues []Queue
 	// QueueOf chooses one of the queues of a Queue for a message, or one of its partitions. It may be nil if each has only one.
-	QueueOf func(seq int64, queues int) int
-	// Classes replaces Work and Fail, which describe a single kind of message. ClassOf gives a message's index in it.
+	QueueOf   func(seq int64, queues int) int
+	HasHotKey bool // QueueOf prefers one queue, so no part of the queues stands for all
+	// Classes replaces Work, DatabaseShare and Fail, which describe a single kind of message. ClassOf gives a message's index in it.
 	Classes []Class
 	ClassOf func(seq int64) int
 
@@ -87,7 +90,7 @@ type Config struct {
 	ConfirmWindow float64
 
 	RateLimit float64 // total handler starts per second; 0 means no limit
-	Pool      int     // total database connections; 0 means one per handler
+	Pool      int     // database connections that all workers share; 0 means one per handler
 
 	Broker Broker
 	Rounds Rounds // excludes Batch
@@ -99,6 +102,7 @@ type Config struct {
 	OutsideLock time.Duration
 
 	Work          service.Time  // handler work before the transaction
+	DatabaseShare float64       // the last part of Work, for which a call that succeeds holds its connection
 	WorkSlots     int           // handlers that may do Work at the same time, as when it calls a shared dependency; 0 means no limit
 	Timeout       time.Duration // limit for an attempt that has Work, its commit included; 0 means none
 	Database      Times         // database time after Work
@@ -110,6 +114,8 @@ type Config struct {
 	// broker's delivery limit ends their retries, and not the retry budget.
 	Fail    service.Shares
 	Outages []Outage // sorted and non-overlapping
+	// WorkerFaults are like Outages, which they may overlap, but hit only the first Fail.Workers workers.
+	WorkerFaults []Outage
 
 	Budget        retry.Budget
 	Tokens        retry.TokenSettings // of each worker
@@ -149,6 +155,7 @@ type Queue struct {
 	AckBatch    int
 	RateLimit   float64 // in addition to Config.RateLimit
 	Breaker     *breaker.Settings
+	Connections int // the pool of each worker, in place of Config.Pool; 0 means none
 	// Partitions, if not 0, are dealt out to the queues in turn, and are at least as many. Retries have no key, and go to each in turn.
 	Partitions int
 
@@ -169,6 +176,9 @@ type Class struct {
 	Priority int // the higher is delivered first
 	Work     service.Time
 	Fail     service.Shares
+
+	DatabaseShare float64
+	RateLimit     float64 // of each worker, which holds a message for it without a handler; 0 means no limit. It excludes Batch.
 }
 
 // Batch makes a handler take several messages of one class in one call, as workers.Batch does. The zero value disables it.
@@ -209,7 +219,7 @@ func (c *Config) prepare() error {
 		c.Queues = []Queue{{Count: 1, Workers: c.Workers, Prefetch: c.Prefetch, Concurrency: c.Concurrency, AckBatch: c.AckBatch, Breaker: c.Breaker}}
 	}
 	if len(c.Classes) == 0 {
-		c.Classes = []Class{{Work: c.Work, Fail: c.Fail}}
+		c.Classes = []Class{{Work: c.Work, DatabaseShare: c.DatabaseShare, Fail: c.Fail}}
 	}
 
 	for i := range c.Queues {

@@ -30,6 +30,7 @@ const (
 	rowUnlocks                      // amount is a row
 	workersStart                    // see Config.ConnectTime
 	pollReturns                     // target is a worker; see Rounds.PerMessage
+	limitPasses                     // target is a worker, and amount the class whose rate limit lets a message pass
 )
 
 // Layout of a tag, from the high bits: kind, target, amount.

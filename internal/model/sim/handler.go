@@ -25,6 +25,7 @@ type slot struct {
 	startedAt    time.Duration
 	waits        callWaits
 	delay        time.Duration // of a slow dependency, as at startedAt; a wait for a lock does not change it
+	inDatabase   time.Duration // the last part of its work; see Class.DatabaseShare
 	result       service.SimulatedResult
 	databaseDown bool // the database was down when the handler started
 	pooled       bool // the handler holds a connection of the pool
@@ -93,9 +94,10 @@ func (s *simulation) startHandler(slotIndex int32) {
 func (s *simulation) beginAttempt(slotIndex int32) {
 	handler := &s.slots[slotIndex]
 	handler.startedAt = s.now
-	handler.databaseDown = s.outages.isDatabaseDown(s.now)
-	handler.delay = s.outages.sharesOf(handler.class, s.now).Delay
+	handler.databaseDown = s.faults.isDatabaseDown(s.now)
+	handler.delay = s.faults.sharesOf(handler, s.now).Delay
 	handler.pooled = false
+	handler.inDatabase = 0
 
 	if s.config.RowOf != nil {
 		s.acquireConnection(slotIndex)
@@ -107,7 +109,8 @@ func (s *simulation) beginAttempt(slotIndex int32) {
 	switch {
 	case failureOf(handler.result, handler.databaseDown) != noFailure:
 		end += s.config.FailedAttempt.draw(s.rng)
-	case s.config.Pool > 0:
+	case s.config.Pool > 0 || handler.class.bulkhead.Connections > 0:
+		end -= handler.inDatabase
 		next = workEnds // the commit must wait for a connection, so the pool schedules handlerEnds
 	default:
 		end = s.commitWithinTimeout(handler, end)
@@ -116,7 +119,7 @@ func (s *simulation) beginAttempt(slotIndex int32) {
 	if s.speed > 0 { // an autoscaler is modelled by faster or slower handlers, instead of more or fewer
 		end = s.now + time.Duration(float64(end-s.now)/s.speed)
 	}
-	if o := s.outages.activeAt(s.now); o != nil && o.Blocks { // the attempt hangs for the rest of the outage
+	if o := s.faults.activeAt(s.now); o != nil && o.Blocks { // the attempt hangs for the rest of the outage
 		end += o.From + o.For - s.now
 	}
 	s.out.LongestAttempt = max(s.out.LongestAttempt, end-s.now)
@@ -133,7 +136,7 @@ func (s *simulation) simulateWork(handler *slot) time.Duration {
 	}
 
 	first := handler.messages[0]
-	shares := s.outages.sharesOf(handler.class, s.now)
+	shares := s.faults.sharesOf(handler, s.now)
 	switch {
 	case !isSet(shares):
 		handler.result = service.None
@@ -147,9 +150,11 @@ func (s *simulation) simulateWork(handler *slot) time.Duration {
 	if shares.HasOwnTime(handler.result) { // a failure that takes shares.Time instead of the usual work
 		end += c.stretched(shares.Time)
 	} else if handler.class.hasWork || c.Batch.PerMessage > 0 {
-		work := handler.class.Work.Draw(first.seq(), first.attempt()) + time.Duration(handler.size)*c.Batch.PerMessage
-		withWait := s.workSlots.Call(s.now, c.stretched(work)) // for a dependency that limits concurrent calls
-		handler.waits.slots = min(withWait-c.stretched(work), cmp.Or(c.Timeout, never))
+		drawn := c.stretched(shares.Stretch(handler.class.Work.Draw(first.seq(), first.attempt())))
+		handler.inDatabase = time.Duration(handler.class.DatabaseShare * float64(drawn))
+		work := drawn + c.stretched(shares.Stretch(time.Duration(handler.size)*c.Batch.PerMessage))
+		withWait := s.workSlots.Call(s.now, work) // for a dependency that limits concurrent calls
+		handler.waits.slots = min(withWait-work, cmp.Or(c.Timeout, never))
 		end += withWait
 	}
 
@@ -193,18 +198,20 @@ func (s *simulation) simulateCommit(handler *slot, at time.Duration) time.Durati
 
 func (s *simulation) endHandler(slotIndex int32) {
 	handler := &s.slots[slotIndex]
+	w := &s.workers[handler.worker]
 	if handler.pooled {
-		s.releaseConnection()
+		if next, isGranted := w.pool.release(); isGranted {
+			s.startTransaction(next)
+		}
 	}
 
-	failure := failureOf(handler.result, handler.databaseDown || s.outages.isDatabaseDown(s.now))
+	failure := failureOf(handler.result, handler.databaseDown || s.faults.isDatabaseDown(s.now))
 	forBreaker := failure
 	if s.config.Batch.Size > 0 && failure == noFailure && s.isPoisoned(handler) { // the batch is retried, but the dependency is well
 		failure = retry.Transient
 		forBreaker = retry.Permanent
 	}
 
-	w := &s.workers[handler.worker]
 	if w.gate.breaker != nil {
 		w.gate.report(s.now, handler.ticket, forBreaker)
 		s.startBuffered(handler.worker) // the breaker may have denied handlers
@@ -245,7 +252,7 @@ func (s *simulation) settle(handler *slot, ofCall retry.Class) (longestWait time
 		result := handler.result
 		failure := ofCall
 		if s.config.Batch.Size > 0 && failure == noFailure {
-			result = s.resultInBatch(handler.class, d.message)
+			result = s.resultInBatch(handler, d.message)
 			failure = failureOf(result, false)
 		}
 

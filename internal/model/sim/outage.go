@@ -27,25 +27,27 @@ func (all *outages) isDatabaseDown(now time.Duration) bool {
 	return o != nil && !isSet(&o.Fail) && !o.Blocks
 }
 
-// sharesOf returns the shares of a class's attempts that fail in each way. An outage that hits the class replaces
-// them, or adds its delay, as in workers.Failing.
-func (all *outages) sharesOf(c *class, now time.Duration) *service.Shares {
-	o := all.activeAt(now)
-	switch {
-	case o == nil || !isSet(&o.Fail) || !o.hits(c.Name):
-		return &c.Fail
-	case o.Fail.Delay > 0 && len(c.results) > 1: // there are classes
-		c.delayed = c.Fail
-		c.delayed.Delay = o.Fail.Delay
-		return &c.delayed
-	default:
-		return &o.Fail
-	}
+// faults holds what changes the calls of the handlers.
+type faults struct {
+	outages
+	ofWorkers outages
+	combined  service.Shares // the last result of sharesOf in a fault
 }
 
-func (o *Outage) hits(class string) bool { return o.Fail.Class == "" || o.Fail.Class == class }
+// sharesOf returns how a handler's attempt may fail, and by how much it is slower, as in workers.Failing. The result is valid
+// until the next call.
+func (f *faults) sharesOf(handler *slot, now time.Duration) *service.Shares {
+	shares := &handler.class.Fail
+	for _, o := range [...]*Outage{f.ofWorkers.activeAt(now), f.activeAt(now)} {
+		if o != nil && isSet(&o.Fail) && o.Fail.Hits(int(handler.worker), handler.class.Name) {
+			f.combined = shares.Under(o.Fail)
+			shares = &f.combined
+		}
+	}
+	return shares
+}
 
 // isSet reports whether the shares change any attempt. It is much faster than a comparison with the zero value.
 func isSet(s *service.Shares) bool {
-	return s.Transient+s.Permanent+s.Refused+s.Dies+s.Unknown > 0 || s.Delay != 0
+	return s.Transient+s.Permanent+s.Refused+s.Dies+s.Unknown > 0 || s.Slows()
 }

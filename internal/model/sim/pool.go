@@ -8,11 +8,10 @@ import (
 	"spillway/workers/service"
 )
 
-// pool is the handlers' database connection pool. Waiters are served in FIFO order.
+// pool is a pool of database connections, of one worker or of all. Waiters are served in FIFO order.
 type pool struct {
 	free    int
 	waiting ring[connectionRequest]
-	locks   map[int][]connectionRequest // the transactions that wait for each locked row, the oldest first; see Config.RowOf
 }
 
 // connectionRequest is a handler that waits for a connection.
@@ -21,23 +20,31 @@ type connectionRequest struct {
 	slot  int32
 }
 
-// acquireConnection starts a handler's transaction, or queues it if no connection is free.
-func (s *simulation) acquireConnection(slotIndex int32) {
-	if s.pool.free == 0 {
-		s.pool.waiting.push(connectionRequest{s.now, slotIndex})
-		return
+// acquire takes a connection, or queues the request if none is free.
+func (p *pool) acquire(r connectionRequest) (isGranted bool) {
+	if p.free == 0 {
+		p.waiting.push(r)
+		return false
 	}
-	s.pool.free--
-	s.startTransaction(connectionRequest{s.now, slotIndex})
+	p.free--
+	return true
 }
 
-// releaseConnection hands a connection to the next handler that waits.
-func (s *simulation) releaseConnection() {
-	if s.pool.waiting.len() == 0 {
-		s.pool.free++
-		return
+// release returns a connection, and the request that gets it if one waits.
+func (p *pool) release() (next connectionRequest, isGranted bool) {
+	if p.waiting.len() == 0 {
+		p.free++
+		return next, false
 	}
-	s.startTransaction(s.pool.waiting.pop())
+	return p.waiting.pop(), true
+}
+
+// acquireConnection starts a handler's transaction as soon as it has a connection.
+func (s *simulation) acquireConnection(slotIndex int32) {
+	r := connectionRequest{s.now, slotIndex}
+	if isGranted := s.workers[s.slots[slotIndex].worker].pool.acquire(r); isGranted {
+		s.startTransaction(r)
+	}
 }
 
 func (s *simulation) startTransaction(r connectionRequest) {
@@ -47,14 +54,14 @@ func (s *simulation) startTransaction(r connectionRequest) {
 	handler.waits.pool = s.now - r.since
 	switch {
 	case s.config.RowOf == nil:
-		s.scheduleEnd(r, s.commitWithinTimeout(handler, s.now))
+		s.scheduleEnd(r, s.commitWithinTimeout(handler, s.now+handler.inDatabase))
 	case handler.databaseDown:
 		handler.result = service.None
 		s.scheduleEnd(r, s.now+s.config.FailedAttempt.draw(s.rng))
 	default:
 		row := s.config.RowOf(handler.messages[0].seq())
-		waiting, isLocked := s.pool.locks[row]
-		if s.pool.locks[row] = append(waiting, r); !isLocked {
+		waiting, isLocked := s.locks[row]
+		if s.locks[row] = append(waiting, r); !isLocked {
 			s.passLock(row)
 		}
 	}
@@ -68,9 +75,9 @@ func (s *simulation) scheduleEnd(r connectionRequest, end time.Duration) {
 // passLock gives a row to a transaction that waits for it, which then does its work. That is a random one: an update
 // makes a new version of the row, for which PostgreSQL lets all waiters race.
 func (s *simulation) passLock(row int) {
-	waiting := s.pool.locks[row]
+	waiting := s.locks[row]
 	if len(waiting) == 0 {
-		delete(s.pool.locks, row)
+		delete(s.locks, row)
 		return
 	}
 
@@ -79,7 +86,7 @@ func (s *simulation) passLock(row int) {
 		next = int(s.rng.Uint64() % uint64(len(waiting)))
 	}
 	r := waiting[next]
-	s.pool.locks[row] = slices.Delete(waiting, next, next+1)
+	s.locks[row] = slices.Delete(waiting, next, next+1)
 
 	handler := &s.slots[r.slot]
 	handler.waits.rowLock = s.now - r.since - handler.waits.pool

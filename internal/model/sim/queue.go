@@ -32,7 +32,11 @@ func (s *simulation) addBulkhead(index int, levels int) {
 		queue := &b.queues[i]
 		queue.levels = make([]ring[queued], levels)
 		for range q.Workers {
-			s.workers = append(s.workers, worker{bulkhead: b, queue: queue, gate: newGate(q.Breaker), tokens: retry.NewTokens(q.tokens)})
+			w := worker{bulkhead: b, queue: queue, gate: newGate(q.Breaker), tokens: retry.NewTokens(q.tokens), pool: &s.sharedPool}
+			if q.Connections > 0 {
+				w.pool = &pool{free: q.Connections}
+			}
+			s.workers = append(s.workers, w)
 		}
 	}
 

@@ -47,7 +47,7 @@ func (s *simulation) retryOrPark(handler *slot, d delivery, failure retry.Class)
 	}
 
 	if decision.Park {
-		if s.config.Batch.Size > 0 && s.resultInBatch(c, m) == service.Permanent {
+		if s.config.Batch.Size > 0 && s.resultInBatch(handler, m) == service.Permanent {
 			decision.Reason = retry.PermanentFailure
 		}
 		for _, r := range c.results {
@@ -66,7 +66,7 @@ func (s *simulation) retryOrPark(handler *slot, d delivery, failure retry.Class)
 	}
 
 	switch s.config.Return {
-	case AfterSleep:
+	case AfterSleep, InPlace:
 		delay := s.config.stretched(decision.Delay)
 		s.unfinished.addDelay(m, delay, delay)
 		return delay, true
@@ -81,12 +81,17 @@ func (s *simulation) retryOrPark(handler *slot, d delivery, failure retry.Class)
 // endRetrySleep ends a handler's wait after a failed attempt, and requeues the messages that it has slept for.
 func (s *simulation) endRetrySleep(slotIndex int32) {
 	handler := &s.slots[slotIndex]
-	queue := s.workers[handler.worker].queue
+	w := &s.workers[handler.worker]
 	for _, d := range handler.messages {
-		s.beginRequeue(&s.workers[handler.worker], d.retried())
+		if s.config.Return == InPlace { // it stays unacked
+			w.buffered.pushFirst(delivery{queued{s.now, d.retried()}, s.now, s.now})
+			handler.size--
+		} else {
+			s.beginRequeue(w, d.retried())
+		}
 	}
 	s.restOrFree(slotIndex)
-	s.deliverReady(queue)
+	s.deliverReady(w.queue)
 }
 
 // requeued is a retry that its worker has rejected.

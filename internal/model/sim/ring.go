@@ -97,6 +97,7 @@ type delivery struct {
 	queued
 
 	deliveredAt time.Duration
+	passedAt    time.Duration // when it began to wait for a handler; see Class.RateLimit
 }
 
 // unfinishedMessages tracks the due time and the class of each unfinished message, and the oldest one. Messages

@@ -47,7 +47,7 @@ func (s *simulation) beginPoll(workerIndex int32) {
 func (s *simulation) continuePoll(workerIndex int32) {
 	w := &s.workers[workerIndex]
 	for w.credit > 0 && s.canDeliver(w.queue) {
-		s.deliver(w, s.broker.dequeue(w.queue))
+		s.deliver(workerIndex, s.broker.dequeue(w.queue))
 		if perMessage := s.config.Rounds.PerMessage; perMessage > 0 && w.credit > 0 {
 			s.events.add(event{s.now + perMessage, tagOf(pollReturns, int(workerIndex), 0)})
 			return
@@ -75,7 +75,7 @@ func (s *simulation) continueRound(workerIndex int32) bool {
 	}
 
 	isCutOff := s.config.Broker.EndsRound && s.isOverdue(w.roundStartedAt)
-	if w.busy > 0 || (w.buffered.len() > 0 && !isCutOff) {
+	if w.busy > 0 || w.limited > 0 || (w.buffered.len() > 0 && !isCutOff) {
 		return !isCutOff
 	}
 

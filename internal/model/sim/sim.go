@@ -47,10 +47,11 @@ type simulation struct {
 
 	lingered          time.Duration // time of the last lingerEnds event, or -1
 	timerRanAt        time.Duration // time of the last tierExpires event
-	outages           outages
+	faults            faults
 	commitGap         time.Duration // minimum gap between commits, from Config.Capacity
 	nextCommitAt      time.Duration // earliest time of the next commit
-	pool              pool          // connections to the database
+	sharedPool        pool
+	locks             map[int][]connectionRequest // the transactions that wait for each locked row, the oldest first; see Config.RowOf
 	unacked           int
 	acksInTransit     int     // acked, but still counted by the broker
 	deliveriesToEmpty int64   // number of deliveries made when the work queue was first empty; see Result.Emptied
@@ -112,8 +113,9 @@ func newSimulation(c *Config, arrivals arrival.Process) *simulation {
 		limiter:       newRateLimit(c.RateLimit),
 		measuredUntil: math.MaxInt64,
 		lingered:      -1,
-		outages:       c.Outages,
-		pool:          pool{free: cmp.Or(c.Pool, c.handlers()), locks: map[int][]connectionRequest{}},
+		faults:        faults{outages: c.Outages, ofWorkers: c.WorkerFaults},
+		sharedPool:    pool{free: cmp.Or(c.Pool, c.handlers())},
+		locks:         map[int][]connectionRequest{},
 		sampleAt:      firstSample,
 	}
 
@@ -227,6 +229,9 @@ func (s *simulation) handleEvent(e event) {
 		s.subscribeWorkers()
 	case pollReturns:
 		s.continuePoll(int32(e.target()))
+	case limitPasses:
+		s.workers[e.target()].passLimit(e.amount())
+		s.startBuffered(int32(e.target()))
 	case lingerEnds:
 		s.lingered = s.now
 		s.startBuffered(int32(e.target()))

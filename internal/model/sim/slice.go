@@ -57,7 +57,7 @@ func (c *Config) divisor(n float64) float64 {
 	if c.Quota > 0 {
 		n = min(n, c.Quota/minSlicedQuota)
 	}
-	if n <= 1 || c.hasBusyRow() {
+	if hasUnequalWorkers := c.HasHotKey || len(c.WorkerFaults) > 0; n <= 1 || hasUnequalWorkers || c.hasBusyRow() {
 		return 1
 	}
 
@@ -86,11 +86,13 @@ func (c *Config) wholeUnits() (counts []float64) {
 		counts = append(counts, float64(limit))
 	}
 
+	limitsAClass := slices.ContainsFunc(c.Classes, func(class Class) bool { return class.RateLimit > 0 })
+	needsWholeWorkers := c.Batch.Size > 0 || c.Rounds.Enabled || limitsAClass // a part would have smaller batches, rounds or limits
 	for _, q := range c.Queues {
 		switch {
 		case q.Partitions%q.Count != 0: // some queues have one partition more, and a slice keeps their share
 			counts = append(counts, float64(greatestCommonDivisor(q.Partitions, q.Count)))
-		case c.Batch.Size == 0 && !c.Rounds.Enabled: // otherwise a part of a worker would have smaller batches or rounds
+		case !needsWholeWorkers && q.Connections == 0:
 		case q.Count > 1:
 			counts = append(counts, float64(q.Count))
 		default:

@@ -53,7 +53,8 @@ func runStretched(c Config, k float64) (*Result, error) {
 // pass for random queueing.
 func (c *Config) hasUniformLoad() bool {
 	outlastsBacklog := c.Backlog > 0 && !c.MeasuresBacklogOnly
-	return c.HasConstantRate && len(c.Outages) == 0 && !outlastsBacklog
+	isTemporary := func(o Outage) bool { return o.From > c.Warmup || c.Load == nil || o.From+o.For < c.Load.Span() }
+	return c.HasConstantRate && len(c.Outages) == 0 && !outlastsBacklog && !slices.ContainsFunc(c.WorkerFaults, isTemporary)
 }
 
 // ByClass returns the result of each class. A single kind of message has the total.
@@ -100,6 +101,11 @@ func runWithStretch(c Config, k float64, steady []bool) (*Result, error) {
 	c.Database = c.Database.Scaled(k)
 	c.FailedAttempt = c.FailedAttempt.Scaled(k)
 	c.Stalls = Stalls{c.Stalls.Lengths.Scaled(k), c.stretched(c.Stalls.Between)}
+
+	c.Classes = slices.Clone(c.Classes)
+	for i := range c.Classes {
+		c.Classes[i].RateLimit /= k
+	}
 
 	for i := range c.Queues {
 		q := &c.Queues[i]

@@ -15,9 +15,11 @@ const (
 	InPublisher       Stage = iota // until the message is in its work queue
 	InQueue                        // until the broker delivers it
 	InWorker                       // prefetched, until a handler takes it; also the time of the other messages in its batch
+	AtClassLimit                   // prefetched, until the rate limit of its class lets it pass
 	InLinger                       // while a free handler waits for its batch to fill
 	AtRateLimit                    // until its call may start
-	AtPool                         // until its handler has a connection
+	AtPool                         // until its handler has a connection of the shared pool
+	AtOwnPool                      // the same for the pool of its worker
 	AtRowLock                      // until its transaction has the stock row
 	AtSlots                        // until the dependency takes its call
 	AtServers                      // until it is the turn of its commit; see Config.Capacity
@@ -55,7 +57,7 @@ func (s *Spent) add(other *Spent, weight float64) {
 
 // Timing says where the time of one class went. Only the ratios between its amounts have a meaning.
 type Timing struct {
-	Handlers  Spent         // of the handlers that had its messages, failed attempts included
+	Handlers  Spent         // of the handlers that had its messages, failed attempts included, and of its waits AtClassLimit
 	Oldest    Spent         // of the message that was finished or parked at the highest age
 	OldestAge time.Duration // of that message
 
@@ -135,7 +137,11 @@ type callWaits struct{ pool, rowLock, slots, servers time.Duration }
 func (s *Spent) addCall(handler *slot, now time.Duration) {
 	waits := &handler.waits
 	s[AtRateLimit] += float64(handler.startedAt - handler.takenAt)
-	s[AtPool] += float64(waits.pool)
+	if handler.class.bulkhead.Connections > 0 {
+		s[AtOwnPool] += float64(waits.pool)
+	} else {
+		s[AtPool] += float64(waits.pool)
+	}
 	s[AtRowLock] += float64(waits.rowLock)
 	s[AtSlots] += float64(waits.slots)
 	s[AtServers] += float64(waits.servers)
@@ -153,9 +159,10 @@ func historyOf(s *simulation, handler *slot, d delivery) (spent Spent) {
 		spent[InOutage] += float64(stopped)
 		return float64(until - from - stopped)
 	}
-	lingersFrom := max(d.deliveredAt, handler.takenAt-handler.lingered)
+	lingersFrom := max(d.passedAt, handler.takenAt-handler.lingered)
 	spent[InLinger] = float64(handler.takenAt - lingersFrom)
-	spent[InWorker] = outsideOutage(d.deliveredAt, lingersFrom) + otherMessages
+	spent[InWorker] = outsideOutage(d.passedAt, lingersFrom) + otherMessages
+	spent[AtClassLimit] = float64(d.passedAt - d.deliveredAt)
 	spent[InQueue] = outsideOutage(d.at, d.deliveredAt)
 
 	due := s.unfinished.dueTime(d.message)
@@ -175,7 +182,7 @@ func (c *Config) timeStopped(class string, from, until time.Duration) (sum time.
 		o := &c.Outages[i]
 		timesOut := c.Timeout > 0 && c.stretched(o.Fail.Delay) >= c.Timeout
 		failsEveryAttempt := !isSet(&o.Fail) || o.Fail.Transient >= 1 || timesOut
-		if o.hits(class) && failsEveryAttempt {
+		if o.Fail.Hits(0, class) && failsEveryAttempt {
 			sum += max(0, min(until, o.From+o.For)-max(from, o.From))
 		}
 	}

@@ -17,8 +17,11 @@ type worker struct {
 	queue         *workQueue
 	gate          gate
 	tokens        *retry.Tokens
+	pool          *pool
+	limits        []classLimit   // by class; nil until a message needs one
 	buffered      ring[delivery] // delivered, but not yet started
 	batches       []collecting   // by class; they replace buffered if handlers take batches
+	limited       int32          // deliveries that wait in limits
 	busy          int32          // running handlers
 	credit        int32          // deliveries that the broker may still send
 	finished      int32          // messages that are handled but not yet acked
@@ -37,7 +40,7 @@ func (s *simulation) deliverReady(q *workQueue) {
 	for q.hasWaitingWorker() && s.canDeliver(q) {
 		i := s.nextWorker(q)
 		w := &s.workers[i]
-		s.deliver(w, s.broker.dequeue(q))
+		s.deliver(i, s.broker.dequeue(q))
 
 		switch {
 		case s.config.Rounds.Enabled:
@@ -58,7 +61,8 @@ func (s *simulation) deliverReady(q *workQueue) {
 	}
 }
 
-func (s *simulation) deliver(w *worker, m queued) {
+func (s *simulation) deliver(workerIndex int32, m queued) {
+	w := &s.workers[workerIndex]
 	c := s.classOf(m.message)
 	for _, r := range c.results {
 		r.Deliveries++
@@ -70,11 +74,42 @@ func (s *simulation) deliver(w *worker, m queued) {
 	w.credit--
 	s.unacked++
 
-	if s.config.Batch.Size > 0 {
-		w.collect(c, delivery{m, s.now}, len(s.classes))
-	} else {
-		w.buffered.push(delivery{m, s.now})
+	switch d := (delivery{m, s.now, s.now}); {
+	case s.config.Batch.Size > 0:
+		w.collect(c, d, len(s.classes))
+	case c.RateLimit > 0:
+		passesAt := w.awaitLimit(c, d, len(s.classes))
+		s.events.add(event{passesAt, tagOf(limitPasses, int(workerIndex), c.index)})
+	default:
+		w.buffered.push(d)
 	}
+}
+
+// classLimit is the rate limit of one class in one worker.
+type classLimit struct {
+	nextAt  time.Duration
+	waiting ring[delivery]
+}
+
+// awaitLimit holds a delivery for the rate limit of its class, and returns when it may pass.
+func (w *worker) awaitLimit(c *class, d delivery, classes int) time.Duration {
+	if w.limits == nil {
+		w.limits = make([]classLimit, classes)
+	}
+
+	limit := &w.limits[c.index]
+	d.passedAt = max(d.deliveredAt, limit.nextAt)
+	limit.nextAt = d.passedAt + time.Duration(float64(time.Second)/c.RateLimit)
+	limit.waiting.push(d)
+	w.limited++
+	c.timing.Handlers[AtClassLimit] += float64(d.passedAt - d.deliveredAt)
+	return d.passedAt
+}
+
+// passLimit lets the first delivery of a class wait for a handler.
+func (w *worker) passLimit(class int) {
+	w.buffered.push(w.limits[class].waiting.pop())
+	w.limited--
 }
 
 // startBuffered starts handlers for a worker's buffered messages.

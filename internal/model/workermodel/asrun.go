@@ -45,6 +45,12 @@ func OfRun(run model.Run, objectives []profile.Threshold, c *Calibration) (*Mode
 
 	s := model.Scenario{Rate: load.Rate, SLOs: objectives, Stacks: 1, Queues: 1}
 	for _, fault := range run.Profile.Faults { // the remedies are for the longest
+		if fault.HitsSomeWorkers() {
+			if lastsLong := fault.For > load.Duration/2; lastsLong {
+				s.WorkerFault = fault
+			}
+			continue
+		}
 		if fault.For > s.Outage && fault.HitsHandlers() {
 			s.OutageOf = model.OfDependency
 			s.Dependency = &fault

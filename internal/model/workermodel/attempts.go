@@ -46,7 +46,7 @@ func hopelessClasses(p *profile.Profile) (hopeless []bool) {
 func ChanceOfFailure(m *Model) (share float64) {
 	for i, class := range m.Profile.WorkersByClass() {
 		if !m.Hopeless[i] {
-			share = max(share, class.Fail.Transient)
+			share = max(share, failShareOf(m, &class))
 		}
 	}
 	return share

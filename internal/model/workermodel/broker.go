@@ -1,9 +1,7 @@
 package workermodel
 
 import (
-	"cmp"
 	"fmt"
-	"math"
 	"time"
 
 	"spillway/internal/broker/topology"
@@ -11,7 +9,6 @@ import (
 	"spillway/internal/model/queueing"
 	"spillway/internal/model/sim"
 	"spillway/internal/profile"
-	"spillway/internal/settings"
 )
 
 // This file has what differs between the brokers: in the simulation, and in the formulas.
@@ -53,14 +50,6 @@ func (s *System) addBroker(p *profile.Profile, c *Calibration) {
 	}
 
 	s.Broker.HoldLimit, _ = c.holdLimit(p)
-
-	if partitions := partitionsOf(p); partitions > 0 { // each worker has a queue of its own
-		q := &s.Queues[0]
-		q.Partitions = partitions
-		q.Count = min(q.Workers, partitions)
-		q.Workers = 1
-		s.QueueOf = settings.Partition(&p.Load)
-	}
 }
 
 // AckRoundTrip returns the time from an ack to the next delivery. The broker returns credit once the queue's nodes have
@@ -70,24 +59,6 @@ func (c *Calibration) AckRoundTrip(p *profile.Profile) time.Duration {
 		return 0
 	}
 	return c.Confirm
-}
-
-// partitionsOf returns the partitions of a Kafka consumer group, and otherwise 0.
-func partitionsOf(p *profile.Profile) int {
-	if !p.IsConsumerGroup() {
-		return 0
-	}
-	return cmp.Or(p.Kafka.Partitions, p.Workers.Count)
-}
-
-// effectiveWorkers returns how many workers would have the same capacity if all were as busy as the busiest. Of 4
-// workers on 6 partitions, one has a third of the messages, so they count as 3.
-func effectiveWorkers(p *profile.Profile) float64 {
-	partitions := float64(partitionsOf(p))
-	if partitions == 0 {
-		return float64(p.Workers.Count)
-	}
-	return partitions / math.Ceil(partitions/float64(p.Workers.Count))
 }
 
 // HoldsRetriesUnacked reports whether retries that wait for their delay count against jetstream.max_ack_pending.

@@ -95,7 +95,7 @@ func simulateOutageInCampaign(m *Model, how simulator, events, runs float64) (*F
 	}
 
 	p := *m.Profile
-	p.Faults = nil
+	p.Faults = WithWorkerFault(&m.Scenario)
 	undisturbed, err := how.once(&p, m.Calibration, 0, roughEvents)
 	if err != nil {
 		return nil, err
@@ -103,7 +103,7 @@ func simulateOutageInCampaign(m *Model, how simulator, events, runs float64) (*F
 
 	late := undisturbed
 	for range 2 { // the rough end may be too late, and then the outage has missed the campaign
-		p.Faults = []profile.Fault{OutageFault(&m.Scenario)}
+		p.Faults = WithWorkerFault(&m.Scenario, OutageFault(&m.Scenario))
 		p.Faults[0].From = scaleDuration(late.campaignEnd(), nearEnd).Truncate(time.Second)
 		if late, err = how.repeat(&p, m.Calibration, events, runs); err != nil {
 			return nil, err

@@ -53,7 +53,7 @@ func (m *Model) SharedBounds() (bounds []Bound) {
 	addCalls("workers.service.quota", quota, quota, Bound{WhenReached: "the dependency's quota is used up", Stage: sim.AtRateLimit, IsQuota: true})
 	if pool := m.Calibration.totalPoolSize(p); pool > 0 {
 		addCalls(model.PoolKey, float64(m.Calibration.PoolSize(p)), float64(pool)/m.TransactionSeconds(),
-			Bound{WhenReached: "all database connections are in use", Stage: sim.AtPool})
+			Bound{WhenReached: "all connections of the shared pool are in use", Stage: sim.AtPool})
 	}
 
 	addCalls(model.RateLimitKey, workers.RateLimit, workers.RateLimit, Bound{WhenReached: model.RateLimitKey + " is reached", Stage: sim.AtRateLimit})
@@ -124,28 +124,61 @@ func (m *Model) WorkerBound() Bound {
 	return TightestOf(bounds)
 }
 
-// boundOfOneQueue returns the limit of the handlers, or of their prefetch if that leaves them idle. The arguments name them.
+// boundOfOneQueue returns the limit of an item's workers. The arguments name their handlers and their prefetch.
 func boundOfOneQueue(m *Model, handlers, allHandlers, prefetchPath string) Bound {
-	workers := &m.Profile.Workers
-	busy := m.HandlerSeconds() + m.sleepSeconds()
-	count := effectiveWorkers(m.Profile)
-	if count < float64(workers.Count) {
-		handlers += fmt.Sprintf(" on %d partitions", partitionsOf(m.Profile))
+	switch p := m.Profile; {
+	case p.Load.HotKeyShare > 0:
+		handlers += " with the hot key"
+		allHandlers = handlers
+	case p.Sharded():
+		handlers += fmt.Sprint(" of order.shards=", p.Order.Shards)
+	case p.IsConsumerGroup() && partitionsOf(p)%p.Workers.Count != 0:
+		handlers += fmt.Sprintf(" on %d partitions", partitionsOf(p))
 		allHandlers = "the handlers with the most partitions"
 	}
+
+	b := TightestOf(append(limitsOfWorker(m), handlersOfWorker(m, handlers, allHandlers, prefetchPath)))
+	b.Rate *= effectiveWorkers(m)
+	return b
+}
+
+// limitsOfWorker returns the bounds of one worker besides its handlers: its pool, and the rate limits of the classes.
+func limitsOfWorker(m *Model) (bounds []Bound) {
+	p := m.Profile
+	if n := p.Workers.Connections; n > 0 && n < p.Workers.Concurrency {
+		bounds = append(bounds, Bound{
+			Name: fmt.Sprint(model.ConnectionsKey, "=", n), WhenReached: "all database connections of a worker are in use",
+			Rate: float64(n) * MessagesPerCall(p) / m.TransactionSeconds(), Stage: sim.AtOwnPool,
+		})
+	}
+
+	for i, c := range p.Load.Classes {
+		if c.RateLimit > 0 && c.Share > 0 {
+			share := p.Load.ClassFractions()[i] * m.attemptsPerMessage(new(p.Workers.ForClass(c))) / m.AttemptRate(1)
+			name := "the rate_limit of " + c.Name
+			bounds = append(bounds, Bound{Name: name, WhenReached: name + " is reached", Rate: c.RateLimit / share, Stage: sim.AtClassLimit})
+		}
+	}
+	return bounds
+}
+
+// handlersOfWorker returns the bound of one worker's handlers, or of their prefetch if that leaves them idle.
+func handlersOfWorker(m *Model, handlers, allHandlers, prefetchPath string) Bound {
+	workers := &m.Profile.Workers
 	if workers.Polls() {
 		return Bound{
 			Name: fmt.Sprintf("%s in rounds of %d", handlers, workers.Poll.Size), WhenReached: "all rounds are full",
-			Rate: count * float64(workers.Prefetch) / roundSeconds(m), Stage: sim.InQueue,
+			Rate: float64(workers.Prefetch) / roundSeconds(m), Stage: sim.InQueue,
 		}
 	}
 
-	handlerRate := count * float64(workers.Concurrency) * MessagesPerCall(m.Profile) / busy
+	busy := m.HandlerSeconds() + m.sleepSeconds()
+	handlerRate := float64(workers.Concurrency) * MessagesPerCall(m.Profile) / busy
 	idle := m.RefillSeconds()
 	if workers.Prefetch < workers.Batch.Size { // no batch can fill
 		idle += workers.Batch.Linger.Seconds()
 	}
-	if prefetchRate := count * float64(workers.Prefetch) / (busy + idle); prefetchRate < handlerRate {
+	if prefetchRate := float64(workers.Prefetch) / (busy + idle); prefetchRate < handlerRate {
 		// A negligible idle time lowers the rate too, but is not blamed on the prefetch.
 		if idle > IdleShare*m.HandlerSeconds() || workers.Prefetch < workers.Concurrency*workers.Batch.Size {
 			name := fmt.Sprintf("%s=%d", prefetchPath, workers.Prefetch)
@@ -219,21 +252,32 @@ func (m *Model) TransactionSeconds() float64 {
 	if m.Profile.Workers.Service.InTransaction {
 		return m.HandlerSeconds()
 	}
-	return m.Calibration.Database.Mean().Seconds()
+	return m.Calibration.Database.Mean().Seconds() + meanDatabaseWork(m.Profile)/m.AttemptRate(1) // a failed call takes none
 }
 
 // DatabaseConnections returns how many connections the handlers of all queues open to one database.
-func DatabaseConnections(m *Model) int {
+func DatabaseConnections(m *Model) (sum int) {
 	p := m.Profile
-	perProcess := cmp.Or(m.Calibration.PoolSize(p), p.HandlerConnections())
-	return perProcess * max(1, p.Workers.Processes) * m.Scenario.Queues
+	if p.Workers.Connections == 0 {
+		perProcess := cmp.Or(m.Calibration.PoolSize(p), p.HandlerConnections())
+		return perProcess * max(1, p.Workers.Processes) * m.Scenario.Queues
+	}
+
+	for _, w := range p.WorkersByQueue() {
+		sum += w.Count * w.UsableConnections()
+	}
+	return sum * m.Scenario.Queues
 }
 
 // reservedConnections are left for the superuser, monitoring and migrations.
 const reservedConnections = 20
 
-// FreeConnections returns the number of connections to the measured database that handlers may use,
-// or 0 if unknown.
-func (c *Calibration) FreeConnections() int {
-	return max(c.MaxConnections-reservedConnections, c.MaxConnections/2)
+// ConnectionLimit returns the number of connections to one database that handlers may use, or 0 if that is unknown. It is
+// the user's limit, or else that of the measured server, and setting names it.
+func ConnectionLimit(m *Model) (limit int, setting string) {
+	if given := m.Scenario.MaxConnections; given > 0 {
+		return given, fmt.Sprint("--max-connections ", given)
+	}
+	server := m.Calibration.MaxConnections
+	return max(server-reservedConnections, server/2), fmt.Sprint("max_connections=", server)
 }

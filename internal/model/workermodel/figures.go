@@ -70,7 +70,7 @@ func totalFigures(m *Model, f *Forecast) model.Figures {
 		Parked:              result.Number(float64(r.Messages.Parked) * queues),
 	}
 
-	if m.Profile.WorstFail().Transient > 0 {
+	if m.Profile.WorstFail().Transient+m.Scenario.WorkerFault.Fail.Transient > 0 {
 		figures.ParkedPerDay = result.Number(queues * ParkedPerDay(m))
 	}
 

@@ -83,8 +83,9 @@ func formulasApply(m *Model, f *Forecast) bool {
 	workers := &m.Profile.Workers
 	hasOneQueue := !HasQueues(m.Profile) && partitionsOf(m.Profile) <= 1
 	hasPlainWorkers := hasPlainCalls(workers) && !workers.Polls() && m.Profile.JetStream.MaxAckPending == 0
+	areWorkersFree := workers.UsableConnections() == workers.Concurrency && !m.Scenario.WorkerFault.HitsSomeWorkers()
 	hasUniformLoad := !TrafficVaries(&m.Scenario) && len(m.Profile.Load.Classes) == 0
-	if !hasUniformLoad || !hasOneQueue || !hasPlainWorkers {
+	if !hasUniformLoad || !hasOneQueue || !hasPlainWorkers || !areWorkersFree {
 		return false
 	}
 

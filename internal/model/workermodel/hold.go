@@ -42,7 +42,15 @@ func missedHoldLimit(m *Model) (misses []model.Miss) {
 // full: the wait in the worker plus a slow handler. It returns 0 if that cannot reach a limit.
 func LongestUnacked(m *Model, limit float64) float64 {
 	workers := &m.Profile.Workers
-	waiting := max(0, effectiveWorkers(m.Profile)*float64(workers.Prefetch)/m.AttemptCapacity()-m.HandlerSeconds())
+	waiting := max(0, effectiveWorkers(m)*float64(workers.Prefetch)/m.AttemptCapacity()-m.HandlerSeconds())
+	if m.Scenario.WorkerFault.Kind == profile.FaultWorkersSlow {
+		waiting = max(waiting, SecondsInHitWorker(m))
+	}
+	for _, c := range m.Profile.Load.Classes {
+		if c.RateLimit > 0 && c.Share+float64(c.Backlog) > 0 { // its messages may fill the prefetch
+			waiting = max(waiting, float64(workers.Prefetch)/c.RateLimit)
+		}
+	}
 	if workers.Polls() && workers.Prefetch == workers.Concurrency && m.AttemptCapacity() == m.WorkerBound().Rate { // all start at once
 		waiting = 0
 	}

@@ -98,9 +98,9 @@ func missesByFormula(m *Model) (misses []model.Miss) {
 
 	misses = append(misses, missedHoldLimit(m)...)
 
-	if free := m.Calibration.FreeConnections(); m.Profile.NeedsDatabase() && free > 0 && DatabaseConnections(m) > free {
+	if free, setting := ConnectionLimit(m); m.Profile.NeedsDatabase() && free > 0 && DatabaseConnections(m) > free {
 		miss := model.NewMiss(model.TooManyConnections, float64(DatabaseConnections(m)), float64(free), model.CauseAt(sim.AtPool, 0))
-		miss.Setting = fmt.Sprint("max_connections=", m.Calibration.MaxConnections)
+		miss.Setting = setting
 		misses = append(misses, miss)
 	}
 	return misses

@@ -65,9 +65,9 @@ func planLoad(m *Model) {
 		load.Warmup = 0
 	}
 
-	m.Profile.Faults = nil
+	m.Profile.Faults = WithWorkerFault(s)
 	if s.Outage > 0 {
-		m.Profile.Faults = []profile.Fault{OutageFault(s)}
+		m.Profile.Faults = WithWorkerFault(s, OutageFault(s))
 	}
 	m.FitLoad()
 }

@@ -22,10 +22,12 @@ func WorkersForLoad(m *Model, i int) int {
 	return workers
 }
 
-// WorkersFor returns the number of workers that a rate needs at MaxUtilisation.
+// WorkersFor returns the number of workers that the rate of an item needs at MaxUtilisation, if any can take any message.
 func WorkersFor(m *Model, rate float64) int {
-	perWorker := m.WorkerBound().Rate / float64(m.Profile.Workers.Count)
-	return max(1, int(math.Ceil(min(m.AttemptRate(rate)/(model.MaxUtilisation*perWorker), math.MaxInt32))))
+	perWorker := m.WorkerBound().Rate / effectiveWorkers(m)
+	sound := m.AttemptRate(rate) / (model.MaxUtilisation * perWorker)
+	lost := float64(m.Scenario.WorkerFault.Workers) * (1 - speedOfHitWorker(m))
+	return max(1, int(math.Ceil(min(sound+lost, math.MaxInt32))))
 }
 
 // WorkersFactor returns how far the search goes, as a multiple of the workers that the load alone needs. A peak, slow

@@ -30,17 +30,33 @@ func OutageFault(req *model.Scenario) profile.Fault {
 
 // FaultItem returns the outage of a request as an item of faults, for --set.
 func FaultItem(req *model.Scenario, from, length time.Duration) string {
-	fault := OutageFault(req)
+	return faultText(new(OutageFault(req)), from, length)
+}
+
+// WorkerFaultItem is FaultItem for Scenario.WorkerFault, from the start of the load. It is "" if there is none.
+func WorkerFaultItem(req *model.Scenario, length time.Duration) string {
+	if !req.WorkerFault.HitsSomeWorkers() {
+		return ""
+	}
+	return faultText(&req.WorkerFault, 0, length)
+}
+
+func faultText(fault *profile.Fault, from, length time.Duration) string {
 	keys := ""
-	switch fail := fault.Fail; fault.Kind {
-	case profile.FaultWorkersSlow:
+	switch fail := fault.Fail; {
+	case fault.Factor > 0:
+		keys = fmt.Sprintf(", factor: %g", fault.Factor)
+	case fault.Kind == profile.FaultWorkersSlow:
 		keys = fmt.Sprintf(", delay: %s", fault.Delay)
-	case profile.FaultWorkersFail:
+	case fault.Kind == profile.FaultWorkersFail:
 		keys = fmt.Sprintf(", fail: {transient: %g, time: %s}", fail.Transient, fail.Time)
 	}
 
 	if fault.Class != "" {
 		keys += ", class: " + fault.Class
+	}
+	if fault.HitsSomeWorkers() {
+		keys += fmt.Sprint(", workers: ", fault.Workers)
 	}
 	return fmt.Sprintf("{kind: %s, from: %s, for: %s%s}", fault.Kind, from, length, keys)
 }
@@ -49,7 +65,7 @@ func FaultItem(req *model.Scenario, from, length time.Duration) string {
 func OutageFailsEveryCall(m *Model) bool {
 	switch fault := OutageFault(&m.Scenario); fault.Kind {
 	case profile.FaultWorkersSlow:
-		return fault.Delay >= m.Profile.Workers.HandlerTimeout
+		return fault.CallTime() >= m.Profile.Workers.HandlerTimeout
 	case profile.FaultWorkersFail:
 		return fault.Fail.Transient >= 1
 	default:
@@ -57,9 +73,10 @@ func OutageFailsEveryCall(m *Model) bool {
 	}
 }
 
-// OutageFailsCalls reports whether any attempts fail in the outage.
-func OutageFailsCalls(m *Model) bool {
-	return OutageFailsEveryCall(m) || (m.Scenario.Outage > 0 && OutageFault(&m.Scenario).Fail.Transient > 0)
+// FaultsFailCalls reports whether attempts fail in the outage, or in some of the workers.
+func FaultsFailCalls(m *Model) bool {
+	failsInOutage := OutageFailsEveryCall(m) || (m.Scenario.Outage > 0 && OutageFault(&m.Scenario).Fail.Transient > 0)
+	return failsInOutage || m.Scenario.WorkerFault.Fail.Transient > 0
 }
 
 // outageStops reports whether no attempt at a message of a class succeeds in the outage. The class "" is any.
@@ -75,7 +92,8 @@ const shortestHeldCall = 10 * time.Millisecond
 // HoldsCalls reports whether the outage makes calls hang or slow down, instead of failing them at
 // once. topology.time_scale cannot shorten that time.
 func HoldsCalls(req *model.Scenario) bool {
-	return OutageFault(req).CallTime() > shortestHeldCall
+	fault := OutageFault(req)
+	return fault.CallTime() > shortestHeldCall || fault.Factor > 0
 }
 
 // CallSecondsInOutage returns the mean time of a call that the outage hits.
@@ -83,7 +101,7 @@ func CallSecondsInOutage(m *Model) float64 {
 	fault := OutageFault(&m.Scenario)
 	call := fault.CallTime().Seconds()
 	if fault.Fail.Time == 0 {
-		call += MeanWorkTime(m.Profile)
+		call += max(1, fault.Factor) * MeanWorkTime(m.Profile)
 	}
 	return min(call, m.Profile.Workers.HandlerTimeout.Seconds())
 }

@@ -121,7 +121,7 @@ func ParkedPerDay(m *Model) float64 {
 		if class.Fail.Transient >= 1 { // that is no chance
 			return 0
 		}
-		return model.ParkedIn(model.Day, m.Scenario.Rate/m.TotalQueues(), class.Fail.Transient, m.Profile.Retry.Attempts)
+		return model.ParkedIn(model.Day, m.Scenario.Rate/m.TotalQueues(), failShareOf(m, class), m.Profile.Retry.Attempts)
 	})
 }
 

@@ -53,7 +53,13 @@ func (m *Model) OfQueue(i int) *Model {
 	if share == 0 && p.Load.TotalBacklog() == 0 { // it gets no message, but the formulas need a mix of classes
 		p.Load.Classes[m.Profile.ClassesOfQueue(i)[0]].Share = 1
 	}
-	return m.withProfile(p)
+
+	item := m.withProfile(p)
+	hit := &item.Scenario.WorkerFault.Workers
+	for k := 0; k < i && *hit > 0; k++ { // the workers of earlier items come first
+		*hit = max(0, *hit-m.Profile.Workers.ForQueue(m.Profile.Topology.Queues[k]).Count)
+	}
+	return item
 }
 
 // ByQueue returns ofQueue for each item.

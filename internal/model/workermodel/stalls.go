@@ -34,7 +34,7 @@ func (c *Calibration) addStalls(r model.Run, database sim.Times) error {
 	}
 
 	// With varying work or a connection pool, a long service time need not be a stall.
-	if !workVaries(r.Profile) && !hasOtherCallTimes(r.Profile) && r.Profile.Workers.PoolSize == 0 {
+	if !workVaries(r.Profile) && !hasOtherCallTimes(r.Profile) && r.Profile.Workers.PoolSize+r.Profile.Workers.Connections == 0 {
 		if err := waits.addLog(r.Result, "service", model.Seconds(MeanWorkTime(r.Profile))+database[len(database)/2]); err != nil {
 			return err
 		}

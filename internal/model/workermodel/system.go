@@ -71,6 +71,7 @@ func systemOf(p *profile.Profile, c *Calibration) (*System, error) {
 		ConnectTime:     roundTripsToSubscribe * c.Confirm,
 		Stalls:          c.Stalls,
 		Work:            work,
+		DatabaseShare:   workers.Service.DatabaseShare(),
 		WorkSlots:       workers.Service.Slots,
 		Timeout:         workers.HandlerTimeout,
 		Database:        c.commitTimes(),
@@ -92,19 +93,20 @@ func systemOf(p *profile.Profile, c *Calibration) (*System, error) {
 
 	s.Budget.Attempts = p.AttemptsInEffect()
 	s.addBroker(p, c)
+	s.addPartitions(p)
+	s.addFaults(p)
 	if load == nil { // without arrivals, the run ends when the backlog has drained
 		s.DrainTimeout += p.Load.Duration
 	}
 
 	// A long load is sampled less often, to bound the memory. With faults, the storm needs finer samples; see below.
-	if step := p.Load.Duration / model.MaxSteps; step > model.SamplingInterval && len(p.Faults) == 0 {
+	if step := p.Load.Duration / model.MaxSteps; step > model.SamplingInterval && len(s.Outages) == 0 {
 		s.Step = step
 		s.Bin = step
 	}
 
 	s.maxRate = s.maxAttemptRate(p)
-	s.addFaults(p)
-	if len(s.Outages) > 0 || p.WorstFail().Transient > 0 { // retries may go on long after the load
+	if len(s.Outages)+len(s.WorkerFaults) > 0 || p.WorstFail().Transient > 0 { // retries may go on long after the load
 		const maxSteps = 50_000 // 83 minutes at the usual interval
 		s.Step = max(s.Step, (p.Load.Duration+min(p.Drain.Timeout, p.Topology.LongestDelay()))/maxSteps)
 	}
@@ -115,6 +117,9 @@ func queuesOf(p *profile.Profile) (queues []sim.Queue) {
 	for i, w := range p.WorkersByQueue() {
 		q := sim.Queue{Count: QueueCount(p, i), Prefetch: w.Prefetch, Concurrency: w.Concurrency, AckBatch: w.AckBatch, Breaker: settings.Breaker(w.Breaker)}
 		q.Workers = w.Count / q.Count
+		if w.Connections < w.Concurrency { // otherwise no handler waits for one
+			q.Connections = w.Connections
+		}
 		if HasQueues(p) { // otherwise it is the limit of all workers
 			q.RateLimit = w.RateLimit
 		}
@@ -151,6 +156,7 @@ func (s *System) addClasses(p *profile.Profile) error {
 		}
 		s.Classes = append(s.Classes, sim.Class{
 			Name: c.Name, Queue: QueueOfClass(p, c.Name), Priority: p.Load.PriorityOf(i), Work: work, Fail: settings.Shares(workers.Fail),
+			DatabaseShare: workers.Service.DatabaseShare(), RateLimit: c.RateLimit,
 		})
 	}
 	return nil
@@ -209,21 +215,21 @@ func noReplay(file string, _ time.Duration) (arrival.Shape, error) {
 // addFaults adds the faults that are modelled. Fault offsets in a profile count from the end of the
 // warm-up.
 func (s *System) addFaults(p *profile.Profile) {
-	for _, f := range p.Faults {
+	for _, f := range slices.SortedStableFunc(slices.Values(p.Faults), func(a, b profile.Fault) int { return cmp.Compare(a.From, b.From) }) {
 		o := sim.Outage{From: p.Load.Warmup + f.From, For: f.For}
-		switch {
-		case f.IsDatabaseOutage(): // a sim.Outage without Fail is a database outage
-		case f.HitsHandlers():
+		if f.HitsHandlers() { // a sim.Outage without Fail is a database outage
 			o.Fail = settings.SharesDuring(&f, &p.Workers)
-		default:
-			s.ignoredFaults = append(s.ignoredFaults, "the fault "+f.Kind)
-			continue
 		}
 
-		s.Outages = append(s.Outages, o)
+		switch {
+		case f.HitsSomeWorkers():
+			s.WorkerFaults = append(s.WorkerFaults, o)
+		case f.HitsHandlers(), f.IsDatabaseOutage():
+			s.Outages = append(s.Outages, o)
+		default:
+			s.ignoredFaults = append(s.ignoredFaults, "the fault "+f.Kind)
+		}
 	}
-
-	slices.SortStableFunc(s.Outages, func(a, b sim.Outage) int { return cmp.Compare(a.From, b.From) })
 }
 
 // estimateEvents estimates the number of events in a full simulation. Without a breaker, each

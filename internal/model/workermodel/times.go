@@ -37,6 +37,9 @@ func databaseTimes(r model.Run) (sim.Times, error) {
 	if r.Profile.Workers.Service.InTransaction && database > 0 {
 		return sim.Constant(statementTime(r, database)), nil
 	}
+	if held := heldSeconds(r); held > 0 && database > 0 {
+		return sim.Constant(max(leastStatements, model.Seconds(database-held))), nil
+	}
 	if database <= 0 {
 		return medianIfWorkVaries(remainder, r.Profile), nil
 	}
@@ -63,8 +66,26 @@ func statementTime(r model.Run, stage float64) time.Duration {
 
 	const typicalToFastest = 2
 	typical := typicalToFastest * (model.Seconds(r.Result.Latency.Service.Min) - shortestWork)
-	const leastStatements = time.Millisecond // the estimates may be below 0 by chance
 	return max(leastStatements, min(typical, model.Seconds(stage-MeanWorkTime(r.Profile))))
+}
+
+// leastStatements bounds the estimates of the database time, which may be below 0 by chance.
+const leastStatements = time.Millisecond
+
+// heldSeconds returns the part of a run's database stage that is due to workers.service.database. Chance and faults
+// lengthen it like the rest of the calls, which the run has measured, unless that rest is too short to tell.
+func heldSeconds(r model.Run) float64 {
+	held := meanDatabaseWork(r.Profile)
+	rest := MeanWorkTime(r.Profile) - held
+	if stages := r.Result.Stages; rest > held/2 && stages != nil && r.Profile.Workers.Service.Slots == 0 {
+		return held * result.OrZero(stages.Handler) / rest
+	}
+	return held
+}
+
+// meanDatabaseWork returns the mean seconds of workers.service.database over the messages.
+func meanDatabaseWork(p *profile.Profile) float64 {
+	return meanOverClasses(p, func(class *profile.Workers) float64 { return class.Service.Database.Seconds() })
 }
 
 // maxPoolShare is the wait for a connection, as a share of the database time, that may pass for database time.
@@ -203,7 +224,7 @@ func workVaries(p *profile.Profile) bool {
 // hasOtherCallTimes reports whether some calls do not take the time of workers.service.
 func hasOtherCallTimes(p *profile.Profile) bool {
 	hasOwnTime := slices.ContainsFunc(p.Load.Classes, func(c profile.Class) bool { return c.Service != nil })
-	failsInOwnTime := p.WorstFail().Time > 0 || slices.ContainsFunc(p.Faults, func(f profile.Fault) bool { return f.CallTime() > 0 })
+	failsInOwnTime := p.WorstFail().Time > 0 || slices.ContainsFunc(p.Faults, func(f profile.Fault) bool { return f.CallTime() > 0 || f.Factor > 0 })
 	return hasOwnTime || failsInOwnTime || !hasPlainCalls(&p.Workers)
 }
 

@@ -183,7 +183,7 @@ func simulateAround(m *Model, t *PaddedTraffic, moment, events, runs float64) (*
 	p.Load.Warmup = 0
 	p.Load.Duration = model.Seconds(to - from)
 	if t.Outage > 0 {
-		p.Faults = []profile.Fault{OutageFault(&m.Scenario)}
+		p.Faults = WithWorkerFault(&m.Scenario, OutageFault(&m.Scenario))
 		p.Faults[0].From = model.Seconds(moment - from)
 	}
 	return simulator{coarse: true, traffic: t.Cut(from, to).Times(1 / m.TotalQueues()), start: from}.repeat(&p, m.Calibration, events, runs)

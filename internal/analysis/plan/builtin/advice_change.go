@@ -74,7 +74,7 @@ func changeText(c *change, present *profile.Profile) string {
 	namesWorkers := false
 	for i := range c.solution.settings {
 		s := &c.solution.settings[i]
-		if text := settingText(s); text != "" && s.Value != s.Current {
+		if text := settingText(s); text != "" && s.Value != s.Current && !isReplacedPool(s) {
 			uses = append(uses, result.Joined(" for ", text, s.Queue))
 			namesWorkers = namesWorkers || s.key == model.CountKey
 		}
@@ -95,6 +95,8 @@ func changeText(c *change, present *profile.Profile) string {
 	return strings.ToUpper(text[:min(1, len(text))]) + text[min(1, len(text)):]
 }
 
+func isReplacedPool(s *setting) bool { return s.key == model.PoolKey && s.Value == "0" }
+
 // settingText returns a setting in words, or "" if it only follows from another.
 func settingText(s *setting) string {
 	n, _ := strconv.Atoi(s.Value) // 0 for the settings that are no count
@@ -111,8 +113,6 @@ func settingText(s *setting) string {
 		return result.Plural(n, "partition")
 	case model.MaxAckPendingKey:
 		return "a MaxAckPending of " + s.Value
-	case model.PoolKey:
-		return "a pool of " + s.Value
 	case model.LingerKey:
 		return "a linger of " + s.Value
 	case model.RateLimitKey:
@@ -123,7 +123,7 @@ func settingText(s *setting) string {
 		return "delays of " + strings.Trim(s.Value, "[]")
 	case model.BreakerKey:
 		return "the breaker"
-	case model.MinSamplesKey, model.WindowKey, model.OpenForKey:
+	case model.MinSamplesKey, model.WindowKey, model.OpenForKey, model.ConnectionsKey, model.PoolKey:
 		return format.SettingChange{Key: s.key, To: s.Value}.Words()
 	default:
 		return ""

@@ -37,9 +37,11 @@ type change struct {
 	sets     []string
 }
 
-// keys returns the number of keys that a change sets, without the ack batch, which only follows the prefetch.
+// keys returns the number of keys that a change sets, without those that only follow another.
 func (c *change) keys() int {
-	return len(slices.DeleteFunc(keysOf(c.sets), func(key string) bool { return key == "workers.ack_batch" }))
+	return len(slices.DeleteFunc(slices.Clone(c.sets), func(set string) bool {
+		return strings.HasPrefix(set, "workers.ack_batch=") || set == model.PoolKey+"=0"
+	}))
 }
 
 // remedies returns the last parts of the keys of a change. Workers, handlers and their prefetch count as one.

@@ -21,10 +21,18 @@ func TestAdvise_findsTheSmallestChange(t *testing.T) {
 		underQuota   = "load.classes=[{name: single}, {name: campaign, share: 0, backlog: 400}]"
 	)
 	for want, sets := range map[string][]string{
-		"Use 3 workers":     {"load.rate=25", "workers.service.mean=95ms", `thresholds=["p99<1s"]`},
-		"Use a pool of 15":  {"load.rate=25", "workers.concurrency=20", "workers.prefetch=20", "workers.pool_size=8", "workers.service={mean: 495ms, in_transaction: true}", "load.skus=100000", `thresholds=["p99<2s"]`},
-		"Use a prefetch of": {"load.rate=0", "load.backlog=120", "workers.count=4", "workers.prefetch=250", "workers.service.mean=150ms"},
+		"Use 3 workers":           {"load.rate=25", "workers.service.mean=95ms", `thresholds=["p99<1s"]`},
+		"Use 15 connections each": {"load.rate=25", "workers.concurrency=20", "workers.prefetch=20", "workers.pool_size=8", "workers.service={mean: 495ms, in_transaction: true}", "load.skus=100000", `thresholds=["p99<2s"]`},
+		"Use a prefetch of":       {"load.rate=0", "load.backlog=120", "workers.count=4", "workers.prefetch=250", "workers.service.mean=150ms"},
 
+		"Use a prefetch of 2": {
+			"load.rate=20", "workers.count=3", "workers.concurrency=2", "workers.prefetch=50", "workers.service.mean=95ms",
+			"faults=[{kind: workers.slow, from: 0s, for: 20s, workers: 1, factor: 10}]", `thresholds=["p99<2s"]`,
+		},
+		"Give export a queue of its own": {
+			"load.rate=5", "workers.concurrency=2", "workers.prefetch=4", "workers.service.mean=20ms", `thresholds=["urgent.p99<1s"]`,
+			"load.classes=[{name: urgent}, {name: export, share: 0, backlog: 60, rate_limit: 4}]",
+		},
 		"Give short a queue of its own":            {"load.rate=7", "load.duration=60s", longAndShort, `thresholds=["short.age<500ms"]`},
 		"Give a a priority, and give b a priority": {"load.rate=6", tenants, "workers.service.mean=15ms", `thresholds=["a.p99<1s", "b.p99<1s"]`},
 		"Use a rate limit of 22 for campaign": {

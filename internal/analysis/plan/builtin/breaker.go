@@ -1,6 +1,7 @@
 package builtin
 
 import (
+	"cmp"
 	"fmt"
 	"math"
 	"slices"
@@ -19,7 +20,7 @@ import (
 // addBreaker turns the breaker on, or else lets that of a run fit its workers.
 func addBreaker(a *obstacle) []solve.Design {
 	switch {
-	case a.Scenario.Outage == 0:
+	case a.Scenario.Outage == 0 && !workermodel.FaultsFailCalls(a.Model):
 		return nil
 	case !a.Profile.Workers.Breaker.Enabled:
 		return []solve.Design{withBreaker(a.Design)}
@@ -41,7 +42,7 @@ func withBreaker(d solve.Design) solve.Design {
 
 // fitBreaker makes the breakers open in the outage of a scenario, and chooses for how long.
 func fitBreaker(c *candidate) {
-	if !c.Profile.HasBreaker() || !workermodel.OutageFailsCalls(c.Model) {
+	if !c.Profile.HasBreaker() || !workermodel.FaultsFailCalls(c.Model) {
 		return
 	}
 
@@ -116,7 +117,7 @@ func fitSamples(c *candidate, item int) {
 	}
 
 	seconds := fittedCalls * float64(workermodel.WorkersOf(c.Profile, item).Breaker.MinSamples) / calls
-	window := model.Seconds(math.Ceil(min(seconds, c.Scenario.Outage.Seconds())))
+	window := model.Seconds(math.Ceil(min(seconds, cmp.Or(c.Scenario.Outage, time.Hour).Seconds())))
 	if window > shared.Window && !c.question.IsFixed(anyItem, model.WindowKey) {
 		shared.Window = window
 		c.set(model.WindowKey, window.String(), reason)

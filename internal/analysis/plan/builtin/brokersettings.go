@@ -37,15 +37,6 @@ func applyBroker(c *candidate) {
 	}
 }
 
-// mostUsefulWorkers returns the number above which workers would have no partition.
-func (q *question) mostUsefulWorkers(d *solve.Design) int {
-	p := q.original
-	if !p.IsConsumerGroup() || p.Kafka.Partitions == 0 || d.AddsPartitions {
-		return q.maxWorkers()
-	}
-	return min(q.maxWorkers(), p.Kafka.Partitions)
-}
-
 // morePartitions lets the partitions follow the workers, if they limit them or are shared unevenly.
 func morePartitions(a *obstacle) []solve.Design {
 	p := a.Profile

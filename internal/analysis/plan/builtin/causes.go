@@ -111,6 +111,9 @@ func placeText(m *workermodel.Model, f *workermodel.Forecast, e model.Evidence, 
 		if e.AtMaxUnacked > 0.5 {
 			return fmt.Sprintf("in the work queue, while %s=%d is reached", model.MaxAckPendingKey, p.JetStream.MaxAckPending)
 		}
+		if e.WaitsBehindLimit() {
+			return "in the work queue, " + holderText(m, e, e.Rival, "fills the prefetch at its rate limit")
+		}
 		if p.Workers.Polls() {
 			return "in the work queue, until a worker has finished its round"
 		}
@@ -121,6 +124,10 @@ func placeText(m *workermodel.Model, f *workermodel.Forecast, e model.Evidence, 
 			place = "in its round of up to"
 		}
 		return result.Joined(", ", fmt.Sprint(place, " ", workermodel.WorkersOf(p, e.Item).Prefetch), holderText(m, e, e.Rival, "holds the handlers"))
+	case sim.AtOwnPool:
+		return fmt.Sprint("waiting for ", model.ConnectionsKey, "=", p.Workers.Connections)
+	case sim.AtClassLimit:
+		return "waiting for its rate_limit of " + format.Exact(p.Load.Classes[e.ClassIndex].RateLimit) + " in each worker"
 	case sim.InLinger:
 		return "until its batch is due, with " + model.LingerKey + "=" + p.Workers.Batch.Linger.String()
 	case sim.InCall:

@@ -152,8 +152,8 @@ func TestCalls_havePlans(t *testing.T) {
 		"its prefetch":  {300, []string{"workers.concurrency=2", "workers.service.mean=200ms", "workers.batch.size=50"}, "MET", "workers.prefetch=100"},
 		"a poisoned":    {100, []string{"workers.batch.size=50", "workers.fail.permanent=0.01"}, "MET", "on_failure=each"},
 		"above a quota": {60, []string{"workers.service.quota=50"}, "MISSED", "the limit of workers.service.quota=50 is 50"},
-		"above a pool":  {110, []string{inTransaction, "workers.pool_size=10"}, "MET", "workers.pool_size=14"},
-		"below a pool":  {60, []string{inTransaction, "workers.pool_size=10"}, "MET", "all database connections are in use"},
+		"above a pool":  {110, []string{inTransaction, "workers.pool_size=10"}, "MET", "workers.pool_size=0"},
+		"below a pool":  {60, []string{inTransaction, "workers.pool_size=10"}, "MET", "all connections of the shared pool are in use"},
 		"a hot row":     {30, []string{inTransaction, "load.sku_draw.hot_share=0.5"}, "MISSED", "the limit of the busiest stock row is 20"},
 	} {
 		t.Run(name, func(t *testing.T) {

@@ -26,11 +26,19 @@ func (q *question) firstDesign() solve.Design {
 	}
 	limitsAQueue := slices.ContainsFunc(p.Topology.Queues, func(item profile.Queue) bool { return item.Workers.RateLimit > 0 })
 
-	return q.withFittedPrefetch(solve.Design{
+	d := solve.Design{
 		FitsBreaker:    true,
 		OutlastsOutage: slices.ContainsFunc(q.scenarios, needsAttempts),
 		SharedLimit:    mayExceedQuota(&p.Workers) && !limitsAQueue && !q.IsFixed(anyItem, model.RateLimitKey),
-	})
+		KeepsPrefetch:  slices.ContainsFunc(p.Load.Classes, func(c profile.Class) bool { return c.RateLimit > 0 }),
+	}
+	if choosesOwnPools(q) {
+		d.Connections = amplePool
+	}
+	if d.KeepsPrefetch {
+		return d
+	}
+	return q.withFittedPrefetch(d)
 }
 
 // withFittedPrefetch returns a design whose prefetch suits its handlers. A larger one keeps fast handlers busy. With slow

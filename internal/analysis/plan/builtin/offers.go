@@ -74,6 +74,9 @@ func findWayOut(asked *question, failed *solve.Search) (way *wayOut, err error) 
 		if best == nil {
 			return false, err
 		}
+		if best, err = withSmallestPool(q, s, best); err != nil {
+			return false, err
+		}
 
 		v, err := s.Verdict(best.Settings, model.Final)
 		if err == nil && v.IsMet() {
@@ -144,9 +147,13 @@ func offerPriority(a *obstacle) []offer {
 	return offerSet("give "+a.Class+" a priority", "load.classes.%d.priority=%d", a.ClassIndex, max(usual, load.PriorityOf(a.Rival)+1))
 }
 
-// offerOwnQueue moves the class to a new item of topology.queues, which has its name.
+// offerOwnQueue moves the class to a new item of topology.queues, which has its name. If it waits behind the rate limit of
+// another class, that one moves, and keeps its limit.
 func offerOwnQueue(a *obstacle) []offer {
 	name := a.Class
+	if a.WaitsBehindLimit() {
+		name = a.Profile.Load.Classes[a.Rival].Name
+	}
 	items := slices.Clone(a.question.original.Topology.Queues)
 	if len(items) == 0 {
 		items = []profile.Queue{{Name: "others", Count: 1}}

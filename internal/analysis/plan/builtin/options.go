@@ -64,6 +64,9 @@ func addAlternative(pl *planner) error {
 	if err != nil || other == nil {
 		return err
 	}
+	if other, err = withSmallestPool(pl.question, pl.search, other); err != nil {
+		return err
+	}
 	v, err := pl.search.Verdict(other.Settings, model.Final)
 	if err != nil {
 		return err
@@ -128,7 +131,7 @@ var remedyWords = map[solve.Remedy]string{
 	solve.LargerRounds:        "larger rounds",
 	solve.MorePartitions:      "more partitions",
 	solve.HigherMaxAckPending: "a higher MaxAckPending",
-	solve.LargerPool:          "a larger pool",
+	solve.LargerPool:          "a pool for each worker",
 	solve.HigherConcurrency:   "a higher concurrency",
 	solve.ShorterLinger:       "a shorter linger",
 }

@@ -100,6 +100,9 @@ func newPlanner(q *question, s *solve.Search, c *workermodel.Calibration) (pl *p
 	if pl.chosen, err = s.Choice(); err != nil {
 		return nil, err
 	}
+	if pl.chosen, err = withSmallestPool(q, s, pl.chosen); err != nil {
+		return nil, err
+	}
 	pl.settings = q.configure(pl.chosen.Design, pl.chosen.Sizes)
 	pl.planned = pl.settings.Model
 
@@ -121,6 +124,7 @@ func (pl *planner) fillPlan(bisections int) error {
 	}
 	addAlarms(pl)
 	noteOwnQueue(pl)
+	noteWorkerLimit(pl)
 
 	var doubts []model.Doubt
 	err := model.All( // each writes other fields

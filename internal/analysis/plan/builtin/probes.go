@@ -77,6 +77,9 @@ func spareWorkers(p *profile.Profile) (sets []string) {
 		return nil
 	}
 
+	if p.Workers.Connections > 0 {
+		sets = append(sets, fmt.Sprint(model.ConnectionsKey, "=", min(model.MaximumOf(model.ConnectionsKey), 2*p.Workers.Connections)))
+	}
 	for i, w := range p.WorkersByQueue() {
 		prefetch := min(p.MaxPrefetch(), 2*w.Prefetch)
 		concurrency := min(prefetch, model.MaximumOf(model.ConcurrencyKey), 2*w.Concurrency)

@@ -47,7 +47,8 @@ func (q *question) IsFixed(item int, key string) bool {
 			return q.req.SetByUser(workermodel.KeyOfItem(q.original, item, key))
 		}
 	}
-	return q.req.SetByUser(key)
+	keepsSharedPool := key == model.ConnectionsKey && q.original.Workers.PoolSize > 0 && q.req.SetByUser(model.PoolKey)
+	return q.req.SetByUser(key) || keepsSharedPool
 }
 
 // keepsWorkers reports whether the plan must not recommend fewer workers than the profile has. That applies if the
@@ -74,7 +75,7 @@ func (q *question) minWorkers() int {
 		return max(p.Order.Shards, p.Workers.Processes)
 	}
 	queues := max(1, p.Topology.TotalQueues())
-	return max(1, (p.Workers.Processes+queues-1)/queues)
+	return max(1, (max(p.Workers.Processes, q.req.WorkerFault.Workers)+queues-1)/queues)
 }
 
 // maxWorkers returns the maximum number of workers that the plan may give a queue.

@@ -21,9 +21,12 @@ func CheckRequest(r *plan.Request, p *profile.Profile) error {
 	switch err := cmp.Or(r.Check(), checkClassObjectives(&r.Scenario, p), checkAlarms(r, p)); {
 	case err != nil:
 		return err
-	case r.StartTime > 0 || r.MaxConnections > 0:
-		return fmt.Errorf("%w: --start-time and --max-connections are for your own service; the built-in workers have workers.pool_size",
-			model.ErrRequest)
+	case r.StartTime > 0:
+		return fmt.Errorf("%w: --start-time is for your own service", model.ErrRequest)
+	case r.MaxConnections < 0:
+		return fmt.Errorf("%w: --max-connections must not be negative", model.ErrRequest)
+	case !isTransient(r.WorkerFault.Fail):
+		return fmt.Errorf("%w: a workers.fail that hits some workers takes only fail.transient and fail.time; run the profile instead", model.ErrRequest)
 	case r.Queues > 1 && workermodel.HasQueues(p):
 		return fmt.Errorf("%w: --queues cannot be combined with topology.queues; give an item of that list a count", model.ErrRequest)
 	case workermodel.CampaignSize(&load) > 0 && r.HasTraffic():

@@ -42,6 +42,10 @@ func (pl *planner) addScenario() error {
 		noteIdleBreaker(pl)
 	}
 
+	if fault := &pl.req.WorkerFault; fault.HitsSomeWorkers() {
+		pl.plan.Notes = append(pl.plan.Notes, "the fault "+fault.Kind+" hits "+result.Plural(fault.Workers, "worker")+" throughout")
+	}
+
 	if err := pl.addRetryRows(); err != nil {
 		return err
 	}
@@ -172,6 +176,8 @@ func outageText(m *workermodel.Model) string {
 		return "every call fails at once (assumed; for a hang, add --outage-calls hang)"
 	case fault.Kind == profile.FaultWorkersSlow && workermodel.OutageFailsEveryCall(m):
 		return "every call hangs until its timeout of " + format.RoundDuration(m.Profile.Workers.HandlerTimeout.Seconds()) + source
+	case fault.Factor > 0:
+		return "every call takes " + format.Exact(fault.Factor) + " times as long" + source
 	case fault.Kind == profile.FaultWorkersSlow:
 		return "every call takes " + format.RoundDuration(fault.Delay.Seconds()) + " longer" + source
 	case fault.Fail.Time > 0 && fault.Fail.Time <= time.Millisecond:

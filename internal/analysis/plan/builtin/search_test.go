@@ -69,7 +69,7 @@ func TestSearch_offersWhatItMayNotChoose(t *testing.T) {
 		"workers.concurrency=9":  {rate: 200, sets: slowCalls, fixed: []string{"workers.count=3"}},
 		"workers.count=7":        {rate: 200, sets: slowCalls, fixed: []string{"workers.count=3", "workers.concurrency=4"}},
 		"workers.rate_limit=25":  {rate: 20, sets: append(slowCalls, "workers.rate_limit=10")},
-		"workers.pool_size=19":   {rate: 150, sets: append(slowCalls, "workers.service.in_transaction=true"), fixed: []string{"workers.pool_size=10"}},
+		"workers.connections=4":  {rate: 150, sets: append(slowCalls, "workers.service.in_transaction=true"), fixed: []string{"workers.pool_size=10"}},
 		"workers.batch.linger=": {
 			rate: 20, sets: batches, fixed: []string{"workers.batch.linger=1s"}, slos: []string{model.P99Path + "<500ms"},
 			why: "until its batch is due, with workers.batch.linger=1s",

@@ -1,11 +1,14 @@
 package builtin
 
 import (
+	"fmt"
+	"math"
 	"slices"
 
 	"spillway/internal/analysis/plan/solve"
 	"spillway/internal/model"
 	"spillway/internal/model/workermodel"
+	"spillway/internal/result"
 )
 
 // sizeLimits returns the sizes that a plan may recommend for an item.
@@ -21,7 +24,50 @@ func (q *question) sizeLimits(d *solve.Design, item int) (lowest, highest int) {
 	default:
 		lowest = q.minWorkers()
 	}
-	return lowest, max(lowest, q.mostUsefulWorkers(d))
+	return lowest, max(lowest, workerLimitOf(q, d).most)
+}
+
+// workerLimit is the number of workers that a plan does not exceed for a queue, with the reason as a clause.
+type workerLimit struct {
+	most   int
+	reason string
+}
+
+// workerLimitOf returns the lowest limit on the workers of a design.
+func workerLimitOf(q *question, d *solve.Design) workerLimit {
+	p := q.original
+	limits := []workerLimit{{q.maxWorkers(), fmt.Sprintf("a profile has at most %d workers", q.maxWorkers())}}
+	switch {
+	case p.Sharded():
+		limits = append(limits, workerLimit{p.Order.Shards, "further workers would have no shard"})
+	case p.IsConsumerGroup() && p.Kafka.Partitions > 0 && !d.AddsPartitions:
+		limits = append(limits, workerLimit{p.Kafka.Partitions, "further workers would have no partition"})
+	}
+
+	if hot := p.Load.HotKeyShare; hot > 0 { // from that number on, the others are at most half as busy
+		most := max(p.Workers.Count, int(min(math.Ceil(1/hot), math.MaxInt32)))
+		limits = append(limits, workerLimit{most, "one worker gets all messages with the hot key, and further ones would be mostly idle"})
+	}
+
+	leastOfWorker := min(p.Workers.Connections, p.Workers.Concurrency)
+	if d.Connections > 0 {
+		leastOfWorker = 1
+	}
+	if limit, setting := workermodel.ConnectionLimit(q.current); limit > 0 && leastOfWorker > 0 {
+		limits = append(limits, workerLimit{max(1, limit/q.req.Queues/leastOfWorker), "further workers would exceed " + setting})
+	}
+	return slices.MinFunc(limits, func(a, b workerLimit) int { return a.most - b.most })
+}
+
+// noteWorkerLimit says why a missed plan has no more workers, if its messages wait for them.
+func noteWorkerLimit(pl *planner) {
+	limit := workerLimitOf(pl.question, &pl.chosen.Design)
+	for _, item := range model.ItemsWhere(model.Evidence.LacksHandlers, pl.misses...) {
+		if !pl.IsFixed(item, model.CountKey) && isCutShort(pl.question, pl.chosen.Design, item) {
+			pl.plan.Notes = append(pl.plan.Notes, "the plan stops at "+result.Plural(limit.most, "worker")+", since "+limit.reason)
+			return
+		}
+	}
 }
 
 // Sizes implements solve.Model. The least are those that the formulas need with the margin, and from the most on, more
@@ -49,6 +95,9 @@ func wantedSizes(q *question, d solve.Design) []solve.Range {
 			sizeFor := func(workers int) int { return (workers + item.Profile.Workers.Count - 1) / item.Profile.Workers.Count }
 			lowest, _ := q.sizeLimits(&d, i)
 			needed := max(lowest, sizeFor(workermodel.WorkersForLoad(m, i)))
+			if d.Connections > 0 && q.items() == 1 && d.SizedByConcurrency == nil {
+				needed = workersWithEnoughConnections(m, needed)
+			}
 
 			// Any plan that the runs can prove is within the second limit, which no objective changes.
 			useful := max(workermodel.WorkersFactor(m)*needed, 2*sizeFor(workermodel.WorkersFor(item, m.Calibration.MaxRate)))
@@ -62,5 +111,5 @@ func wantedSizes(q *question, d solve.Design) []solve.Range {
 // isCutShort reports whether an item cannot have as many workers as may help.
 func isCutShort(q *question, d solve.Design, item int) bool {
 	_, highest := q.sizeLimits(&d, item)
-	return wantedSizes(q, d)[item].Most > highest && highest == q.mostUsefulWorkers(&d)
+	return wantedSizes(q, d)[item].Most > highest && highest == workerLimitOf(q, &d).most
 }

@@ -1,7 +1,6 @@
 package builtin
 
 import (
-	"cmp"
 	"fmt"
 	"math"
 	"slices"
@@ -13,6 +12,7 @@ import (
 	"spillway/internal/model"
 	"spillway/internal/model/workermodel"
 	"spillway/internal/profile"
+	"spillway/internal/result"
 )
 
 // This file turns a candidate's sizes into the settings of its workers.
@@ -126,10 +126,8 @@ func (c *candidate) listWorkers(item int) {
 	switch statesConcurrency := !workermodel.HasQueues(given) || c.Profile.Topology.Queues[item].Workers.Concurrency != given.Topology.Queues[item].Workers.Concurrency; {
 	case workers.Concurrency != original.Concurrency && slices.Contains(c.SizedByConcurrency, item):
 		reason = "in place of more workers, in which messages would wait while others are idle"
-	case workers.Concurrency != original.Concurrency && c.question.mostUsefulWorkers(&c.Design) < c.question.maxWorkers():
-		reason = fmt.Sprintf("raised from %d, since further workers would have no partition", original.Concurrency)
 	case workers.Concurrency != original.Concurrency:
-		reason = fmt.Sprintf("raised from %d, since a profile has at most %d workers", original.Concurrency, c.question.maxWorkers())
+		reason = fmt.Sprintf("raised from %d, since %s", original.Concurrency, workerLimitOf(c.question, &c.Design).reason)
 	case statesConcurrency:
 		reason = "handlers per worker, as in the input runs"
 	}
@@ -138,7 +136,7 @@ func (c *candidate) listWorkers(item int) {
 	}
 
 	if !workers.Polls() {
-		c.setOfItem(item, model.PrefetchKey, float64(workers.Prefetch), float64(original.Prefetch), c.prefetchReason())
+		c.setOfItem(item, model.PrefetchKey, float64(workers.Prefetch), float64(original.Prefetch), c.prefetchReason(item))
 	}
 }
 
@@ -161,13 +159,23 @@ func (c *candidate) reasonUnlessGiven(item int, key, reason string) string {
 	return reason
 }
 
-func (c *candidate) prefetchReason() string {
+func (c *candidate) prefetchReason(item int) string {
 	reason := "one message per handler"
 	if c.Profile.Workers.Batch.Size > 0 {
 		reason = "a full batch per handler"
 	}
 
+	before := c.question.current.OfQueue(item)
+	fault := &before.Scenario.WorkerFault
+	hasSlowWorker := fault.Kind == profile.FaultWorkersSlow && fault.HitsSomeWorkers() && !c.Profile.RoutesByKey()
+	isLowered := workermodel.WorkersOf(c.Profile, item).Prefetch < before.Profile.Workers.Prefetch
+
 	switch hasHeadroom := c.PrefetchHeadroom > 0; {
+	case c.KeepsPrefetch:
+		return "as in the input runs, since the messages that wait for the rate limit of their class take a part of it"
+	case hasSlowWorker && isLowered:
+		return fmt.Sprintf("a slow worker holds a prefetch of %d for %s, while others could handle those messages",
+			before.Profile.Workers.Prefetch, result.DurationText(workermodel.SecondsInHitWorker(before)))
 	case hasHeadroom && c.Profile.Load.HasPriorities():
 		return reason + ", plus enough to cover an ack's round trip; more would keep priorities from acting"
 	case hasHeadroom:
@@ -177,36 +185,6 @@ func (c *candidate) prefetchReason() string {
 	default:
 		return reason + ", so that none waits behind a slow one"
 	}
-}
-
-// fitPool applies the design's pool. Without one, it gives the handlers a pool if a connection for each would be more
-// than the database allows.
-func fitPool(c *candidate) {
-	workers := &c.Profile.Workers
-	if c.Pool > 0 {
-		workers.PoolSize = c.Pool
-		c.set(model.PoolKey, strconv.Itoa(workers.PoolSize), "enough connections for the handlers, within the database's limit")
-		return
-	}
-	if hasPool := workers.PoolSize != 0; hasPool || c.question.IsFixed(anyItem, model.PoolKey) {
-		return
-	}
-
-	free := c.Calibration.FreeConnections() // 0 if unknown
-	runWouldCapPool := !c.question.isOfRun && c.Profile.PoolCap(c.Calibration.MaxConnections) > 0
-	if runWouldCapPool || (free > 0 && workermodel.DatabaseConnections(c.Model) > free) {
-		// Handlers rarely wait in a pool of twice the mean use when all are busy, plus an allowance for bursts.
-		const bursts = 8
-		needed := bursts + int(math.Ceil(2*float64(c.Profile.TotalHandlers())*c.TransactionSeconds()/c.HandlerSeconds()))
-		workers.PoolSize = max(1, min(c.question.maxPool(), needed/max(1, workers.Processes)))
-		c.set(model.PoolKey, strconv.Itoa(workers.PoolSize), fmt.Sprintf("one connection per handler would exceed max_connections=%d", c.Calibration.MaxConnections))
-	}
-}
-
-// maxPool returns the largest workers.pool_size that the database allows. Each process has a pool of its own.
-func (q *question) maxPool() int {
-	pools := q.req.Queues * max(1, q.original.Workers.Processes)
-	return max(1, cmp.Or(q.current.Calibration.FreeConnections(), pools*model.MaximumOf(model.PoolKey))/pools)
 }
 
 // setWorkers changes the workers of each queue of the i-th item. An item states only what differs from what it had.

@@ -19,7 +19,7 @@ func addDay(pl *planner) error {
 	}
 
 	p := *m.Profile
-	p.Faults = nil
+	p.Faults = workermodel.WithWorkerFault(&m.Scenario)
 	p.Load.Duration = model.Day
 	p.Load.Shape = []profile.ShapePart{{Kind: "steps", Share: 1, Levels: pl.req.Day}}
 	const firstReplicate = 0

@@ -26,9 +26,10 @@ func wantVerdict(t *testing.T, made *plan.Plan, verdict string, texts ...string)
 func TestPlan_isUndecidedIfItIgnoresASetting(t *testing.T) {
 	t.Parallel()
 	for ignored, sets := range map[string][]string{
-		"order.policy=sharded":    {"load.aggregates.versions=3", "order.policy=sharded", "order.shards=2", "workers.count=2", "workers.concurrency=1", "topology.strategy=sleep"},
-		"topology.max_length=100": {"topology.max_length=100"},
-		"publish.mode=outbox":     {"publish.mode=outbox"},
+		"order.policy=sharded":      {"broker=jetstream", "load.aggregates.versions=3", "order.policy=sharded", "workers.count=2", "workers.concurrency=1", "topology.strategy=sleep"},
+		"order.policy=wait-for-gap": {"load.aggregates.versions=3", "order.policy=wait-for-gap"},
+		"topology.max_length=100":   {"topology.max_length=100"},
+		"publish.mode=outbox":       {"publish.mode=outbox"},
 	} {
 		made := planOn(t, plan.Request{Rate: 10}, onBroker(t, profile.BrokerRabbitMQ, sets...))
 		wantVerdict(t, made, "UNDECIDED", "the plan ignores", ignored)

@@ -135,26 +135,6 @@ func limitOfBusiestQueue(c *obstacle) []float64 {
 	return limits
 }
 
-// otherPool returns the pool that the load needs with the margin, and then twice as much each time.
-func otherPool(a *obstacle) []solve.Design {
-	most := a.question.maxPool()
-	current := a.Calibration.PoolSize(a.Profile)
-	if a.Kind == model.TooManyConnections {
-		return a.With(func(d *solve.Design) { d.Pool = most })
-	}
-	if current == 0 || current >= most {
-		return nil
-	}
-
-	slow := a.PessimisticCase()
-	inUse := slow.AttemptRate(slow.Profile.Load.Rate) / workermodel.MessagesPerCall(slow.Profile) * slow.TransactionSeconds()
-	pool := int(math.Ceil(inUse / model.MaxUtilisation / float64(max(1, a.Profile.Workers.Processes))))
-	if pool <= current {
-		pool = 2 * current
-	}
-	return a.With(func(d *solve.Design) { d.Pool = min(most, pool) })
-}
-
 // higherConcurrency doubles the concurrency of an item that can have no more workers. If messages wait in one worker
 // while others are idle, it gives all handlers to one instead.
 func higherConcurrency(a *obstacle) []solve.Design {
@@ -164,7 +144,7 @@ func higherConcurrency(a *obstacle) []solve.Design {
 	switch {
 	case q.IsFixed(item, model.CountKey), slices.Contains(a.SizedByConcurrency, item), 2*workers.Concurrency > q.maxConcurrency(item):
 		return nil
-	case workers.Count == q.mostUsefulWorkers(&a.Design) && isCutShort(q, a.Design, item):
+	case workers.Count == workerLimitOf(q, &a.Design).most && isCutShort(q, a.Design, item):
 		return a.With(func(d *solve.Design) {
 			d.Concurrency = nil
 			for i := range q.items() {

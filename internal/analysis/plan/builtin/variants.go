@@ -29,6 +29,11 @@ func addVariants(pl *planner) error {
 
 	m := pl.planned
 	variants := smallerSizes(pl)
+	if connections := m.Profile.Workers.Connections; pl.chosen.Connections > 0 && connections > 1 {
+		d := pl.chosen.Design
+		d.Connections = connections - 1
+		variants = append(variants, variant{"with one connection fewer in each worker", pl.configure(d, pl.chosen.Sizes).Model})
+	}
 	if workermodel.OutageUsesTiers(m) && !pl.IsFixed(anyItem, model.BreakerKey) {
 		d := pl.chosen.Design
 		d.AddsBreaker = true

@@ -132,6 +132,7 @@ func loadSets(check *plan.Check, planned *profile.Profile, length time.Duration)
 		load.Duration = (checkBeforeOutage + outage + cmp.Or(length, after)).Round(time.Second)
 	}
 
+	load.Fault = result.Joined(", ", load.Fault, workermodel.WorkerFaultItem(&check.Request.Scenario, load.Duration))
 	sets := append(load.Sets(), "seed=1") // a fixed seed gives the prediction the same messages as the run
 	if size := check.Request.Size; size > 0 && size != planned.Load.Size {
 		sets = append(sets, "load.size="+strconv.Itoa(size))

@@ -79,6 +79,16 @@ func (s *Search) IsConfirmed(o *Outcome) (bool, error) {
 	return err == nil && v.IsMet(), err
 }
 
+// KeepsMargin reports whether a solution, after a change, misses no more than its MarginMisses if the system is slower.
+func (s *Search) KeepsMargin(o *Outcome) (bool, error) {
+	var known []model.Requirement
+	for _, miss := range o.MarginMisses {
+		known = append(known, miss.Requirement)
+	}
+	v, err := s.judge(o.Settings, model.Pessimistic, known)
+	return err == nil && v.IsMet(), err
+}
+
 // beyondHandlers returns the misses that more handlers alone do not end.
 func beyondHandlers(misses []model.Miss) []model.Miss {
 	return slices.DeleteFunc(slices.Clone(misses), func(m model.Miss) bool { return m.NeedsOnlyHandlers() })

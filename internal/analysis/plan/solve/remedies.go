@@ -67,10 +67,10 @@ var table = [...]struct {
 	LargerRounds:           {key: profile.PollSizeKey, usage: kept, isCalledFor: waitsIn(sim.InQueue)},
 	MorePartitions:         {key: model.PartitionsKey, usage: kept, isCalledFor: model.Evidence.WaitsForAHandler},
 	HigherMaxAckPending:    {key: model.MaxAckPendingKey, usage: kept, isCalledFor: waitsAtMaxUnacked},
-	LargerPool:             {key: model.PoolKey, usage: kept, isCalledFor: waitsForPool},
+	LargerPool:             {key: model.ConnectionsKey, usage: kept, isCalledFor: waitsForPool},
 	HigherConcurrency:      {key: model.ConcurrencyKey, usage: kept, isCalledFor: model.Evidence.WaitsForAHandler},
 	ShorterLinger:          {key: model.LingerKey, usage: kept, isCalledFor: waitsIn(sim.InLinger)},
-	Priority:               {usage: offered, isCalledFor: model.Evidence.WaitsBehindRival},
+	Priority:               {usage: offered, isCalledFor: waitsBehindCalls},
 	OwnQueue:               {usage: offered, isCalledFor: model.Evidence.WaitsBehindRival},
 	HigherRateLimit:        {usage: offered, isCalledFor: waitsIn(sim.AtRateLimit)},
 	LargerBatch:            {usage: offered, isCalledFor: needsFewerCalls},
@@ -115,13 +115,17 @@ func missesSeconds(e model.Evidence) bool {
 }
 
 func waitsForPool(e model.Evidence) bool {
-	return e.WaitsIn(sim.AtPool) || (e.WaitsForAHandler() && e.Handlers[sim.AtPool] > model.MinShare)
+	pools := []sim.Stage{sim.AtPool, sim.AtOwnPool}
+	return e.WaitsIn(pools...) || (e.WaitsForAHandler() && e.Handlers.Sum(pools) > model.MinShare)
 }
 
 func waitsAtMaxUnacked(e model.Evidence) bool { return e.AtMaxUnacked > 0 && e.WaitsIn(sim.InQueue) }
 
 // needsFewerCalls holds if messages mostly wait for a handler, or for a limit on the calls.
 func needsFewerCalls(e model.Evidence) bool {
-	stages := []sim.Stage{sim.InQueue, sim.AtRateLimit, sim.AtPool, sim.AtSlots}
+	stages := []sim.Stage{sim.InQueue, sim.AtRateLimit, sim.AtPool, sim.AtOwnPool, sim.AtSlots}
 	return e.WaitsIn(stages...) && e.Share(stages...) > 0.5
 }
+
+// waitsBehindCalls holds if another class takes the handlers. No priority frees a prefetch that a rate limit has filled.
+func waitsBehindCalls(e model.Evidence) bool { return e.WaitsBehindRival() && !e.WaitsBehindLimit() }

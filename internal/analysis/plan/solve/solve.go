@@ -65,7 +65,7 @@ type Design struct {
 	OpenFor        time.Duration
 	SharedLimit    bool      // workers.rate_limit is the quota
 	QueueLimits    []float64 // by item
-	Pool           int
+	Connections    int       // the most that the pool of each worker has
 	Linger         *time.Duration
 	RoundSize      int
 	AddsPartitions bool // kafka.partitions are raised to a multiple of the workers

@@ -22,7 +22,7 @@ func TestTheListIsTheCommittedOne(t *testing.T) {
 	t.Parallel()
 	if got, want := List(), []string{
 		"bulkhead", "delayed-retry", "dual-write", "fan-out", "full-database", "gate", "message-ttl", "metastable", "metastable-cured", "outage", "outage-breaker", "overload", "poison",
-		"poll-rounds", "priority", "quota", "requeue-loop", "sleep-in-handler", "slow-dependency", "steady", "tune-batch", "tune-inbox", "tune-prefetch", "tune-retry-tiers",
+		"poll-rounds", "priority", "quota", "requeue-loop", "sleep-in-handler", "slow-dependency", "slow-worker", "steady", "tune-batch", "tune-inbox", "tune-prefetch", "tune-retry-tiers",
 	}; !slices.Equal(got, want) {
 		t.Errorf("profiles %v, want %v", got, want)
 	}

@@ -29,6 +29,7 @@ var questionOfProfile = map[string]string{
 	"requeue-loop":     "Can I requeue a failed message at once?",
 	"sleep-in-handler": "Can a handler sleep before it retries?",
 	"slow-dependency":  "What happens if an API hangs?",
+	"slow-worker":      "What does one slow pod do to the latency?",
 	"steady":           "What are the latencies of this machine when nothing is wrong?",
 	"tune-batch":       "How large must my batches be?",
 	"tune-inbox":       "Which way of absorbing duplicates is fastest?",

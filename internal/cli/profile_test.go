@@ -144,8 +144,8 @@ func TestProfileKeys_listsKeysOfBuiltInProfilesFirst(t *testing.T) {
 	if rate, mode := strings.Index(out, "\nload.rate "), strings.Index(out, "\nload.catch_up "); rate < 0 || mode < rate {
 		t.Errorf("load.rate, which every profile has, is at %d, and load.catch_up, which none has, at %d", rate, mode)
 	}
-	code, out, _ = runCommand(t, "", "profile", "keys", "Shared RETRY budget")
-	if code != result.ExitPass || !strings.HasPrefix(out, "retry.tokens\n    Shared retry budget across all messages") {
+	code, out, _ = runCommand(t, "", "profile", "keys", "RETRY budget of each worker")
+	if code != result.ExitPass || !strings.HasPrefix(out, "retry.tokens\n    Retry budget of each worker, across all its messages") {
 		t.Errorf("exit %d with\n%s", code, out)
 	}
 	if code, _, errs := runCommand(t, "", "profile", "keys", "nonsense"); code != result.ExitUsage || !strings.Contains(errs, "`spillway profile keys` lists all") {

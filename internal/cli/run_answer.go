@@ -97,11 +97,11 @@ func suggestDrillOrSearch(root *cobra.Command, again commandLine, p *profile.Pro
 		return ""
 	case p.PublishesOnly(): // a search needs workers
 		return ""
-	case missed >= 0 && len(p.Faults) == 0:
+	case missed >= 0 && len(p.Disruptions()) == 0:
 		return again.withoutSets("thresholds").withFlag("slo", res.Thresholds[missed].Expression).formatSupportedBy(root, "search")
 	case res.Verdict != result.Pass:
 		return ""
-	case len(p.Faults) > 0:
+	case len(p.Disruptions()) > 0:
 		return again.withSets("faults=[]").formatSupportedBy(root, "search")
 	case p.Service.Configured() && !res.FellBehind() && !res.UnfinishedGrew():
 		return again.formatSupportedBy(root, "drill")

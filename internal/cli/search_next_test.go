@@ -96,3 +96,18 @@ func TestSuggestAfterSweep(t *testing.T) {
 		}
 	}
 }
+
+func TestSuggestAfterSweep_plansTheTimersOfShortenedRuns(t *testing.T) {
+	t.Parallel()
+	base := &profile.Profile{Topology: profile.Topology{TimeScale: 0.02}, Faults: []profile.Fault{
+		{Kind: profile.FaultWorkersSlow, Workers: 1, For: time.Minute}, {Kind: profile.FaultWorkersFail, For: 6 * time.Second},
+	}}
+	axis := profile.Axis{Key: "workers.breaker.open_for"}
+	report := &sweep.Report{Axes: []profile.Axis{axis}, Choice: &sweep.Choice{}, UnscaledTimers: []string{axis.Key}}
+	typed := commandLine{profile: "mine.yaml"}.withFlag("vary", axis.Key+"=1s,5s").withSets("load.rate=90")
+
+	const want = "spillway plan mine.yaml --set load.rate=90 --outage 5m0s --outage-of dependency"
+	if got := suggestAfterSweep(&sweep.Series{Base: base}, report, typed, experiment.Ceiling{})[0].Command; got != want {
+		t.Errorf("%s\nwant %s", got, want)
+	}
+}

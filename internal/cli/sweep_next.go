@@ -4,6 +4,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strconv"
+	"time"
 
 	"spillway/internal/analysis/compare"
 	"spillway/internal/analysis/series"
@@ -11,6 +12,7 @@ import (
 	"spillway/internal/experiment"
 	"spillway/internal/experiment/sweeprun"
 	"spillway/internal/loader"
+	"spillway/internal/profile"
 	"spillway/internal/result"
 )
 
@@ -24,6 +26,8 @@ func suggestAfterSweep(s *sweep.Series, report *sweep.Report, typed commandLine,
 	switch {
 	case decision == sweep.Recommended:
 		return []series.Next{suggestAfterRecommendation(s, report, cell, typed, ceiling)}
+	case needsMorePairs && len(report.UnscaledTimers) > 0:
+		return []series.Next{suggestPlanOfTimers(s.Base, typed)}
 	case decision == sweep.Undecided && moreRunsAreFutile:
 	case report.TooBusy():
 		return []series.Next{
@@ -39,6 +43,23 @@ func suggestAfterSweep(s *sweep.Series, report *sweep.Report, typed commandLine,
 	return suggestCellReport(s, report)
 }
 
+// sweepOnlyFlags are the flags that say how to sweep.
+var sweepOnlyFlags = []string{"vary", "repeat", "sample", "pairs", "seed", "stop-early", "budget"}
+
+// suggestPlanOfTimers returns the plan for the first outage of a shortened profile, at its length in production.
+func suggestPlanOfTimers(p *profile.Profile, typed commandLine) series.Next {
+	typed = typed.withoutFlags(sweepOnlyFlags...).withoutFlags("out", "listen", "join-timeout", "load-instances", "work-instances")
+	isOutage := func(f profile.Fault) bool { return f.IsDatabaseOutage() || (f.HitsHandlers() && !f.HitsSomeWorkers()) }
+	if i := slices.IndexFunc(p.Faults, isOutage); i >= 0 {
+		length := time.Duration(float64(p.Faults[i].For) / p.Topology.TimeScale)
+		typed = typed.withFlag("outage", length.Round(time.Second).String())
+		if p.Faults[i].HitsHandlers() {
+			typed = typed.withFlag("outage-of", "dependency")
+		}
+	}
+	return series.Next{Why: "Simulate the timers at their full length", Command: typed.formatAs("plan")}
+}
+
 // suggestCellReport returns the command that shows a run of the first cell with the worst kind of problem.
 func suggestCellReport(s *sweep.Series, report *sweep.Report) []series.Next {
 	cell := max(0, slices.IndexFunc(report.Rows, func(row sweep.Row) bool { return row.Broken || (!report.Broken() && !row.Eligible) }))
@@ -51,11 +72,11 @@ func suggestAfterRecommendation(s *sweep.Series, report *sweep.Report, cell int,
 	if typed.profile == loader.Stdin { // standard input cannot be read again, but each run has a copy of the profile
 		typed.profile = filepath.Join(sweeprun.CellDir(s.Dir, cell), result.FileProfile)
 	}
-	typed = typed.withoutFlags("vary", "repeat", "sample", "pairs", "seed", "stop-early", "budget").withSets(report.Settings(cell)...)
+	typed = typed.withoutFlags(sweepOnlyFlags...).withSets(report.Settings(cell)...)
 	switch p := s.Profiles[cell]; {
-	case p.Load.Closed() || p.Load.ReplaysOnly(), ceiling.NeedsMaxRate() && len(p.Faults) == 0:
+	case p.Load.Closed() || p.Load.ReplaysOnly(), ceiling.NeedsMaxRate() && len(p.Disruptions()) == 0:
 		return series.Next{Why: "Run the recommended setting", Command: typed.withoutFlags("max-rate").formatAs("run")}
-	case len(p.Faults) > 0:
+	case len(p.Disruptions()) > 0:
 		return series.Next{Why: "Find the longest outage that the recommended setting survives", Command: typed.withFlag("for", forOutage).formatAs("search")}
 	default: // a search chooses the length of its runs
 		return series.Next{Why: "Find the highest rate that the recommended setting sustains", Command: typed.withoutSets("load.duration").formatAs("search")}

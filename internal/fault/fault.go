@@ -46,10 +46,12 @@ type Fault interface {
 
 // Entry schedules a fault. Its times are offsets on the run's clock.
 type Entry struct {
-	Fault Fault
-	From  time.Duration
-	For   time.Duration
-	Class string // the only message class that it hits; "" for all
+	Fault      Fault
+	From       time.Duration
+	For        time.Duration
+	Class      string // the only message class that it hits; "" for all
+	Workers    int    // the number of workers that it hits; 0 for all
+	IsStanding bool   // it lasts until the load ends, like a setting
 	// Server names the target. The fault waits until earlier faults of the same server are healed;
 	// with "" it waits for none.
 	Server string
@@ -73,15 +75,17 @@ func (e Entry) endsBefore(other Entry) bool {
 
 // Window is the outcome of an entry.
 type Window struct {
-	Kind      string
-	Class     string        // see Entry
-	Start     time.Duration // when the injection started
-	End       time.Duration // when the target was verified to be healthy
-	Evidence  []Evidence
-	Truncated bool  // the run was stopped before the fault's end
-	Missed    bool  // it waited in vain for Entry.HasHit
-	Err       error // error from Inject or Heal
-	Fault     Fault
+	Kind       string
+	Class      string        // see Entry
+	Workers    int           // see Entry
+	IsStanding bool          // see Entry
+	Start      time.Duration // when the injection started
+	End        time.Duration // when the target was verified to be healthy
+	Evidence   []Evidence
+	Truncated  bool  // the run was stopped before the fault's end
+	Missed     bool  // it waited in vain for Entry.HasHit
+	Err        error // error from Inject or Heal
+	Fault      Fault
 }
 
 // HadEffect reports whether any evidence proves an effect.

@@ -142,7 +142,7 @@ func (t *Timeline) TooLate() []string {
 
 // execute injects a fault, waits, and heals it. The caller adds the evidence.
 func (t *Timeline) execute(ctx context.Context, e Entry) Window {
-	w := Window{Kind: e.Fault.Kind(), Class: e.Class, Start: t.clock.Now(), Fault: e.Fault}
+	w := Window{Kind: e.Fault.Kind(), Class: e.Class, Workers: e.Workers, IsStanding: e.IsStanding, Start: t.clock.Now(), Fault: e.Fault}
 	t.started.Add(1)
 	t.onChange(w.Kind, w.Class, true, w.Start)
 	w.Err = e.Fault.Inject(ctx)

@@ -195,15 +195,25 @@ func (p *Profile) WorstFail() (worst Fail) {
 	return worst
 }
 
+// MeanDatabaseTime returns the part of MeanServiceTime that holds a database connection.
+func (p *Profile) MeanDatabaseTime() time.Duration {
+	if p.Workers.Service.InTransaction {
+		return p.MeanServiceTime()
+	}
+	return p.meanOverClasses(func(s *ServiceTime) time.Duration { return s.Database })
+}
+
 // MeanServiceTime returns the mean service time of the scheduled load, over all classes.
-func (p *Profile) MeanServiceTime() time.Duration {
+func (p *Profile) MeanServiceTime() time.Duration { return p.meanOverClasses((*ServiceTime).MeanTime) }
+
+func (p *Profile) meanOverClasses(timeOf func(*ServiceTime) time.Duration) time.Duration {
 	if len(p.Load.Classes) == 0 {
-		return p.Workers.Service.MeanTime()
+		return timeOf(&p.Workers.Service)
 	}
 	var mean time.Duration
 	workers := p.WorkersByClass()
 	for i, fraction := range p.Load.ClassFractions() {
-		mean += time.Duration(fraction * float64(workers[i].Service.MeanTime()))
+		mean += time.Duration(fraction * float64(timeOf(&workers[i].Service)))
 	}
 	return mean
 }

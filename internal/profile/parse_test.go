@@ -180,7 +180,7 @@ var mistakes = []struct{ name, yaml, want string }{
 	{"a number without a name", spoilt + "{kind: out-of-range, share: 0.1}]}\n", "load.bad.0.kind: out-of-range needs a field for a service of your own, such as field: /order/count"},
 	{"a message that nobody could find again", spoilt + "{kind: empty-id, share: 0.1}]}\n", "load.bad.0.kind: empty-id is not possible with message.id: message_id, because the run could not track a message without it"},
 	{"the same field twice", spoilt + "{kind: missing-field, share: 0.1, field: /a}, {kind: missing-field, share: 0.1, field: /b}, {kind: missing-field, share: 0.1, field: /a}]}\n", `load.bad.2.kind: "missing-field" duplicates item 0`},
-	{"an id of messages that nobody sends", sound + "message: {id: correlation_id}\n", "service.queue: is required for a service of your own"},
+	{"an id of messages that nobody sends", sound + "message: {id: correlation_id}\n", "message.id: applies only to a service of your own, and service.queue is not set; remove it"},
 	{"an empty file lacks what is required", "", "p.yaml:1:1: load.duration: is required"},
 	{"a list is no profile", "- a\n", "p.yaml:1:1: is a list; want a mapping"},
 	{"a replay has a file", "name: a\nload: {duration: 1s, shape: [{kind: replay}]}\n", "load.shape.0.file: is required for replay"},

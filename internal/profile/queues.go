@@ -147,6 +147,11 @@ func (p *Profile) WorkersByQueue() (all []Workers) {
 // TotalWorkers returns the number of workers at the start, over all queues.
 func (p *Profile) TotalWorkers() int { return p.sumOverWorkers(func(*Workers) int { return 1 }) }
 
+// HasSeveralWorkers reports whether a run can have more than one built-in worker.
+func (p *Profile) HasSeveralWorkers() bool {
+	return !p.Service.Configured() && max(p.TotalWorkers(), p.Workers.Scale.Max) > 1
+}
+
 // TotalHandlers returns the number of their handlers.
 func (p *Profile) TotalHandlers() int {
 	return p.sumOverWorkers(func(w *Workers) int { return w.Concurrency })

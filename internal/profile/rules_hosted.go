@@ -107,6 +107,7 @@ func checkOutputs(v *validator) {
 
 // checkMessageKey rejects message.key without partitions or message groups.
 func checkMessageKey(v *validator) {
-	v.reject(noEffect, []rejection{{"message.key", v.Message.Key != "" && v.Broker != BrokerKafka && !v.isFIFO(v.Service.Queue),
+	hasKey := v.Message.Key != "" && v.Service.Configured() // checkWithoutService refuses it otherwise
+	v.reject(noEffect, []rejection{{"message.key", hasKey && v.Broker != BrokerKafka && !v.isFIFO(v.Service.Queue),
 		"it applies only to Kafka and to FIFO queues of Amazon SQS, and broker is " + v.Broker}})
 }

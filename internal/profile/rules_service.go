@@ -3,7 +3,6 @@ package profile
 import (
 	"fmt"
 	"net/url"
-	"reflect"
 	"regexp"
 	"slices"
 	"strings"
@@ -17,15 +16,38 @@ const ReadyConsumers = "consumers"
 // MessageProperties lists the keys that message.properties accepts.
 var MessageProperties = []string{"content_type", "content_encoding", "correlation_id", "reply_to", "type", "app_id"}
 
+// builtinCounterparts has the key of the built-in workers that does the job of one for a user's service.
+var builtinCounterparts = map[string]string{
+	"message.key": "load.hot_key_share", "message.body": "load.size", "message.routing_key": queuesKey, "message.versions": "load.aggregates.versions",
+	"service.count": "workers.count", "service.retry": "topology.tiers", "service.dependency": "workers.service",
+}
+
 // checkWithoutService rejects keys and faults that need a user's service in a profile without one.
 func checkWithoutService(v *validator) {
-	if v.hasServiceKeys() {
+	if meansService := len(v.Service.Command) > 0 || v.SendsRequests(); meansService {
 		v.report("service.queue", "is required for a service of your own: the name of the queue that it consumes")
+	} else {
+		v.rejectServiceKeys("message", &v.Message, &Message{})
+		v.rejectServiceKeys("service", &v.Service, &UserService{})
+		v.rejectServiceKeys("setup", &v.Setup, &Setup{})
 	}
 	for i, f := range v.Faults {
 		if strings.HasPrefix(f.Kind, serviceFaultPrefix) {
 			v.report(fmt.Sprintf("faults.%d.kind", i), "%s needs a service of your own, but service.queue is not set", f.Kind)
 		}
+	}
+}
+
+// rejectServiceKeys rejects each key of a section that is set. empty points to a zero value of the section's type.
+func (v *validator) rejectServiceKeys(path string, section, empty any) {
+	setDefaults(empty, path)
+	for _, name := range differingKeys(section, empty) {
+		key := path + "." + name
+		instead := "remove it"
+		if counterpart := builtinCounterparts[key]; counterpart != "" {
+			instead = "for the built-in workers, use " + counterpart
+		}
+		v.report(key, "applies only to a service of your own, and service.queue is not set; %s", instead)
 	}
 }
 
@@ -77,16 +99,6 @@ func (v typeValidator) checkMessageID() {
 	if _, exists := v.message.Properties["correlation_id"]; exists && place.Correlation {
 		v.report("message.properties.correlation_id", conflictMessage)
 	}
-}
-
-// hasServiceKeys reports whether any key is set that applies only to a user's service.
-func (p *Profile) hasServiceKeys() bool {
-	message := Message{}
-	def := UserService{}
-	setDefaults(&message, "message")
-	setDefaults(&def, "service")
-	hasDefaults := reflect.DeepEqual(p.Message, message) && reflect.DeepEqual(p.Service, def) && reflect.DeepEqual(p.Setup, Setup{})
-	return p.SendsRequests() || !hasDefaults
 }
 
 // checkBuiltinOnlyKeys rejects the settings of spillway's workers, queues, retries and inbox in a

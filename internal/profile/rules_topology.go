@@ -139,14 +139,23 @@ func (v *validator) checkHandlerFault(f, def *Fault, path string) {
 // allowed and differs from its default in def. Default values are accepted, because a saved profile
 // lists every key. item and def are pointers to structs of the same type.
 func (v *validator) rejectOtherKeys(item, def any, allowed []string, path, message string) {
-	actual := reflect.ValueOf(item).Elem()
-	defaults := reflect.ValueOf(def).Elem()
-	for i := range keyCount(actual.Type()) {
-		name := yamlKey(actual.Type().Field(i))
-		if !slices.Contains(allowed, name) && !reflect.DeepEqual(actual.Field(i).Interface(), defaults.Field(i).Interface()) {
+	for _, name := range differingKeys(item, def) {
+		if !slices.Contains(allowed, name) {
 			v.report(path+"."+name, "%s", message)
 		}
 	}
+}
+
+// differingKeys returns the keys whose values differ between two pointers to structs of one type.
+func differingKeys(item, def any) (names []string) {
+	actual := reflect.ValueOf(item).Elem()
+	defaults := reflect.ValueOf(def).Elem()
+	for i := range keyCount(actual.Type()) {
+		if !reflect.DeepEqual(actual.Field(i).Interface(), defaults.Field(i).Interface()) {
+			names = append(names, yamlKey(actual.Type().Field(i)))
+		}
+	}
+	return names
 }
 
 // setDefaults sets every key of item, a pointer to a struct, to its default from the key table.

@@ -1,5 +1,7 @@
 package result
 
+import "slices"
+
 // Values of Bottleneck.Name.
 const (
 	BottleneckNone    = "none"
@@ -74,6 +76,18 @@ type Spread struct {
 	Count   int
 	Busiest float64 // the share of the messages that the busiest one has
 	Sample  int64   // the messages that were counted
+}
+
+// SpreadOf returns the Spread of partitions or keys with these numbers of messages.
+func SpreadOf(messages []int64) Spread {
+	s := Spread{Count: len(messages)}
+	for _, n := range messages {
+		s.Sample += n
+	}
+	if s.Sample > 0 {
+		s.Busiest = float64(slices.Max(messages)) / float64(s.Sample)
+	}
+	return s
 }
 
 // Label returns the name for a reader, to whom an injected fault is an explanation.

@@ -81,6 +81,7 @@ func lackingFor(path string, p *profile.Profile) string {
 		{"backlog", "load.backlog", p.Load.TotalBacklog() > 0},
 		{"batches", "workers.batch.size", p.Workers.Batch.Size > 0},
 		{"quota", "workers.service.quota", p.Workers.Service.Quota > 0},
+		{"per_worker", "two or more built-in workers", p.HasSeveralWorkers()},
 		{"redrive", "redrive.rate", p.Redrive.Rate > 0},
 		{"subscriber", "topology.subscriber", p.Topology.Subscriber},
 		{"subscribers", "topology.subscribers", p.Topology.Subscribers > 0},

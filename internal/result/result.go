@@ -45,13 +45,14 @@ type Result struct {
 	OldestAge   OldestAges         `json:"oldest_age_seconds"`
 	Backlog     *Backlog           `json:"backlog"` // null without load.backlog
 	RetryStorm  Storm              `json:"retry_storm"`
-	Classes     map[string]*Class  `json:"classes"` // by name; null without load.classes, as is a class that got no message
-	Queues      map[string]*Queue  `json:"queues"`  // by name; null without topology.queues
-	Batches     *Batches           `json:"batches"` // null without workers.batch
-	Quota       *Quota             `json:"quota"`   // null without workers.service.quota
-	Errors      *Errors            `json:"errors"`  // null if the handlers cannot be observed
-	Service     *UserService       `json:"service"` // null without a user's service
-	Work        *Work              `json:"work"`    // null unless the run started a service, and saw it finish messages
+	Classes     map[string]*Class  `json:"classes"`    // by name; null without load.classes, as is a class that got no message
+	Queues      map[string]*Queue  `json:"queues"`     // by name; null without topology.queues
+	Batches     *Batches           `json:"batches"`    // null without workers.batch
+	Quota       *Quota             `json:"quota"`      // null without workers.service.quota
+	PerWorker   *PerWorker         `json:"per_worker"` // null with fewer than two built-in workers, and in results of earlier releases
+	Errors      *Errors            `json:"errors"`     // null if the handlers cannot be observed
+	Service     *UserService       `json:"service"`    // null without a user's service
+	Work        *Work              `json:"work"`       // null unless the run started a service, and saw it finish messages
 	Inbox       Inbox              `json:"inbox"`
 	Order       *Order             `json:"order"`        // null if the profile's events cannot overtake one another
 	Redrive     *Redrive           `json:"redrive"`      // null unless the run moved parked messages back to the work queue
@@ -159,10 +160,12 @@ type Fault struct {
 	StartSeconds float64  `json:"start_seconds"` // since the run's start
 	EndSeconds   float64  `json:"end_seconds"`
 	Evidence     Evidence `json:"evidence"` // observations in the window, such as errors or blocked_seconds
-	Storm        *Storm   `json:"storm"`    // null if the fault caused no retries
+	Storm        *Storm   `json:"storm"`    // null if the fault caused no retries, or is no disruption
 
 	// Class is the only message class that the fault hit. It is "" if it hit all, and in older results.
 	Class string `json:"class,omitempty"`
+	// Workers is the number of workers that it hit. It is 0 if it hit all, and in older results.
+	Workers int `json:"workers,omitempty"`
 
 	// NotMet names the types of message, and their writes, that a fault of the database was not seen to meet.
 	NotMet []string `json:"not_met,omitempty"`

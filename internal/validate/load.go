@@ -63,7 +63,7 @@ func (f *Findings) Progress(e Progress, res *result.Result, p *profile.Profile) 
 // backlogOutlook says what a backlog at the end of the load means. After a fault, it does not show
 // that the consumers are too slow, unless the run is metastable: its throughput has stayed low long after the fault.
 func backlogOutlook(res *result.Result) string {
-	if len(res.Faults) > 0 && res.RetryStorm.Outcome != result.StormMetastable {
+	if res.HasDisruption() && res.RetryStorm.Outcome != result.StormMetastable {
 		return "that includes what the injected faults have left, so the rate may still be sustainable"
 	}
 	return "message ages and latencies grow for as long as this load lasts"

@@ -298,7 +298,8 @@ func (s shortenedRun) checkLimits() {
 // longestFault returns the length of the longest fault of these kinds, or of any if none is given.
 func (s shortenedRun) longestFault(kinds ...string) (longest time.Duration) {
 	for _, f := range s.result.Faults {
-		if len(kinds) == 0 || slices.Contains(kinds, f.Kind) {
+		isSlowWorker := f.Kind == profile.FaultWorkersSlow && f.Workers > 0 // the others go on, so nothing waits for its end
+		if !isSlowWorker && (len(kinds) == 0 || slices.Contains(kinds, f.Kind)) {
 			longest = max(longest, fromSeconds(f.EndSeconds-f.StartSeconds))
 		}
 	}

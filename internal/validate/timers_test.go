@@ -36,7 +36,7 @@ func TestUnscaledTimers(t *testing.T) {
 			change: func(r *result.Result) { r.OldestAge.Parking = &result.Age{Max: 9} }, want: "set topology.parking_retention=6s"},
 		"inbox retention": {settings: `"inbox": {"retention": {"policy": "delete", "keep": 300}},`, fault: stop,
 			change: func(r *result.Result) { r.Inbox.DuplicatesAbsorbed = 1 }, want: "inbox.retention.replay_horizon alike"},
-		"the breaker's window": {settings: `"workers": {"breaker": {"enabled": true}},`, fault: stop, want: "set workers.breaker.window=400ms"},
+		"the breaker's window": {settings: `"workers": {"breaker": {"enabled": true}},`, fault: stop, want: "set workers.breaker.window=800ms"},
 		"the breaker's open_for": {settings: `"workers": {"breaker": {"enabled": true, "window": 1, "open_for": 30}},`, fault: stop,
 			change: func(r *result.Result) { r.Signals.BreakerOpens = 1 }, want: "set workers.breaker.open_for=300ms"},
 		"a hang": {settings: `"faults": [{"kind": "workers.slow", "for": 6, "delay": 60}],`, fault: profile.FaultWorkersSlow,

@@ -57,13 +57,11 @@ func measurePaths(runs []*result.Result) (paths []string) {
 	for _, m := range result.Measures(runs...) {
 		paths = append(paths, m.Path)
 	}
-	if slices.ContainsFunc(runs, hasFault) {
+	if slices.ContainsFunc(runs, (*result.Result).HasDisruption) {
 		paths = append(paths, pathRecovery, pathParked)
 	}
 	return paths
 }
-
-func hasFault(r *result.Result) bool { return len(r.Faults) > 0 }
 
 // rowIndex returns the index of a metric in c.Rows, or -1.
 func (c *Comparison) rowIndex(path string) int {
@@ -80,7 +78,7 @@ func (c *Comparison) MeasureRow(m Metric) Row {
 	for _, s := range []Side{c.A, c.B} {
 		switch _, missing := m.Values(s.Runs); {
 		case missing == 0:
-		case !slices.ContainsFunc(s.Runs, hasFault):
+		case !slices.ContainsFunc(s.Runs, (*result.Result).HasDisruption):
 			reasons = append(reasons, s.Name+" had no fault")
 		default:
 			reasons = append(reasons, fmt.Sprintf("no recovery was seen in %d of %d runs of %s", missing, len(s.Runs), s.Name))

@@ -105,7 +105,7 @@ func keyOfStage(stage string, p *profile.Profile) string {
 		return "inbox.batch.linger"
 	}
 	return cmp.Or(map[string]string{
-		"before_publish": "load.confirm_window", "admission": "workers.rate_limit", "pool": "workers.pool_size",
+		"before_publish": "load.confirm_window", "admission": "workers.rate_limit", "pool": "workers.connections",
 		"handler": "workers.service", "database": "network.database_delay or inbox.strategy",
 	}[stage], "workers.count")
 }

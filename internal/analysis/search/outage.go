@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"math"
+	"slices"
 	"time"
 
 	"spillway/internal/analysis/stats"
@@ -62,6 +63,9 @@ func (o Outage) ProfileFor(seconds float64) *profile.Profile {
 	downtime := fault.For + restartTime
 	timeToRecover := max(loadAfterFactor*downtime, o.longestWait(fault.For), o.recoveryLimit())
 	p.Load.Duration = leadIn + downtime + timeToRecover + recoveryHold
+	if !fault.HitsSomeWorkers() { // two such faults must not overlap
+		p.Faults = append(p.Faults, o.Profile.StandingFaults(p.Load.Duration)...)
+	}
 	return &p
 }
 
@@ -102,7 +106,8 @@ func (o Outage) Judge(r *result.Result, s *result.Series, slos []profile.Thresho
 	if err != nil {
 		return probe, err
 	}
-	if len(r.Faults) == 0 || r.RetryStorm.Outcome == "" {
+	outage := slices.IndexFunc(r.Faults, result.Fault.IsDisruption)
+	if outage < 0 || r.RetryStorm.Outcome == "" {
 		return probe, fmt.Errorf("run %s %w: no fault took effect", r.Run.ID, ErrUndecided)
 	}
 	probe.RecoverySeconds = r.RetryStorm.RecoverySeconds
@@ -110,7 +115,7 @@ func (o Outage) Judge(r *result.Result, s *result.Series, slos []profile.Thresho
 	case r.RetryStorm.Outcome == result.StormMetastable:
 		probe.markFailed(Failure{Code: Metastable})
 	case probe.RecoverySeconds == nil:
-		probe.RemainingDrainSeconds = remainingDrain(s, r.Faults[0].EndSeconds)
+		probe.RemainingDrainSeconds = remainingDrain(s, r.Faults[outage].EndSeconds)
 		if probe.RemainingDrainSeconds == nil {
 			probe.markFailed(Failure{Code: BacklogStays})
 		}

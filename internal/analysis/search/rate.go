@@ -55,6 +55,7 @@ func (rt Rate) ProfileFor(rate float64) *profile.Profile {
 	p.Load.Rate = rate
 	p.Load.Warmup = max(p.Load.Warmup, retryWarmup(&p), rt.warmupDuration())
 	p.Load.Duration = rt.loadDuration(rate)
+	p.Faults = append(rt.Profile.Disruptions(), rt.Profile.StandingFaults(p.Load.Duration)...)
 	p.Expect.Parked = nil
 	p.Expect.Queued = nil
 	p.Drain.Timeout = min(p.Drain.Timeout, max(maxDrain, warmupHandlerTimes*rt.handlerTime(), DrainToDecide(rt.SLOs)))

@@ -183,7 +183,7 @@ type Decision string
 // Decisions. The zero value is None, so that an unset report recommends nothing.
 const (
 	None           Decision = ""            // no cell is eligible
-	Undecided      Decision = "undecided"   // the final was too short or too noisy, a finalist failed in it, or no key acted
+	Undecided      Decision = "undecided"   // the final was too short or too noisy, a finalist failed in it, or the runs cannot rank the values
 	Recommended    Decision = "recommended" // a clear winner, or the cheaper setting of a tie
 	ConditionsOnly Decision = "mapped"      // every axis is a condition, so there was nothing to choose
 )
@@ -196,7 +196,7 @@ func (r *Report) Decision() (Decision, int) {
 		return ConditionsOnly, 0
 	case choice == nil:
 		return None, 0
-	case r.NothingActed():
+	case r.CannotRank():
 		return Undecided, choice.Best
 	case choice.RunnerUp == nil && r.Unmeasured() == 0: // every other setting was measured, and is no rival
 		return Recommended, choice.Best
@@ -206,6 +206,9 @@ func (r *Report) Decision() (Decision, int) {
 		return Recommended, choice.Winner()
 	}
 }
+
+// CannotRank reports whether the differences between the cells say nothing, however many runs are made.
+func (r *Report) CannotRank() bool { return r.NothingActed() || len(r.UnscaledTimers) > 0 }
 
 // hasValidWinner reports whether the final ended in a win or a tie, without a broken guarantee, and
 // whether its winner passed the profile's checks in it.

@@ -49,6 +49,8 @@ type Report struct {
 	Unchecked  []string     `json:"unchecked,omitempty"`   // the checks that a run could not make
 	MayBeIdle  []IdleKey    `json:"may_be_idle,omitempty"` // the varied keys of which the runs cannot show whether they acted
 	EarlyNotes []string     `json:"ended_early,omitempty"` // see compare.ShortenedNotes
+	// UnscaledTimers are the varied keys that kept their length in shortened runs, which therefore cannot rank their values.
+	UnscaledTimers []string `json:"unscaled_timers,omitempty"`
 
 	Results   []*result.Result   `json:"-"` // of all runs, the final's too; nil in a report that was read
 	runs      [][]*result.Result // the same, by cell
@@ -124,6 +126,7 @@ func NewReport(name string, axes []profile.Axis, repeat int, cells []Cell, runs 
 	r.addConditions()
 	r.computeFigures()
 	r.findUnusedKeys()
+	r.findUnscaledTimers()
 	for i := range r.Rows {
 		row := &r.Rows[i]
 		r.judgeEligibility(row, runs[i])

@@ -35,6 +35,19 @@ func (r *Report) Shortened() bool {
 	return slices.ContainsFunc(r.Rows, func(row Row) bool { return row.Retries != nil && row.Retries.Production != nil })
 }
 
+// findUnscaledTimers sets UnscaledTimers. It omits those that never acted, which have their own remark.
+func (r *Report) findUnscaledTimers() {
+	if !slices.ContainsFunc(r.Results, isShortened) {
+		return
+	}
+	for _, axis := range r.Axes {
+		isIdle := slices.ContainsFunc(r.NeverActed, func(idle IdleKey) bool { return idle.Key == axis.Key })
+		if isSetting(axis) && profile.IsUnscaledTimer(axis.Key) && !isIdle {
+			r.UnscaledTimers = append(r.UnscaledTimers, axis.Key)
+		}
+	}
+}
+
 // aboutRetries reports whether a sweep varies how messages are retried, or has a fault that causes
 // retries.
 func aboutRetries(axes []profile.Axis, runs []*result.Result) bool {
@@ -42,7 +55,7 @@ func aboutRetries(axes []profile.Axis, runs []*result.Result) bool {
 		return slices.Contains([]string{keyTiers, "topology.strategy", "topology.jitter"}, a.Key) || strings.HasPrefix(a.Key, "retry.")
 	})
 	return variesRetries || slices.ContainsFunc(runs, func(r *result.Result) bool {
-		return len(r.Faults) > 0 || r.RetryStorm.Outcome != "" || serviceRetried(r)
+		return r.HasDisruption() || r.RetryStorm.Outcome != "" || serviceRetried(r)
 	})
 }
 

@@ -116,7 +116,7 @@ func (s *Series) runRoundsAndFinal(ctx context.Context) (*Report, error) {
 	report.Adjusted = adjustedKeys(s.Axes, s.Profiles)
 	// If a finalist gives up, the final withdraws it for good and replaces report.Choice. The new
 	// finalists need another final.
-	for report.Choice.HasRunnerUp() {
+	for report.Choice.HasRunnerUp() && len(report.UnscaledTimers) == 0 {
 		tested := report.Choice
 		if err = s.runFinal(ctx, report); err != nil {
 			break // the report is still completed

@@ -65,7 +65,7 @@ func (r *Report) Standing(cell int) string {
 		return "no samples"
 	case !row.Eligible:
 		return "loss unknown"
-	case choice == nil || r.NothingActed():
+	case choice == nil || r.CannotRank():
 		return ""
 	case r.IsRecommended(cell):
 		return recommended

@@ -34,6 +34,7 @@ func resourceKeys() []resource {
 		{"workers.processes", "fewer processes"},
 		{"workers.count", "fewer workers"},
 		{"workers.scale.most", "fewer workers"},
+		{"workers.connections", "fewer database connections"},
 		{"workers.pool_size", "fewer database connections"},
 		{"inbox.batch.lanes", "fewer database connections"},
 		{"workers.concurrency", "fewer handlers"},
@@ -65,8 +66,9 @@ func (g grid) byResource(a, b *Row) (order int, why string) {
 	for _, res := range resourceKeys() {
 		x, errA := strconv.ParseFloat(g.axisValue(a, res.key), 64)
 		y, errB := strconv.ParseFloat(g.axisValue(b, res.key), 64)
-		areNumbers := errA == nil && errB == nil                        // false for a key that is not varied
-		isAutomatic := res.key == "workers.pool_size" && min(x, y) == 0 // 0 is no small pool, but a connection per handler
+		areNumbers := errA == nil && errB == nil // false for a key that is not varied
+		isPool := res.key == profile.PoolSizeKey || res.key == profile.ConnectionsKey
+		isAutomatic := isPool && min(x, y) == 0 // 0 is no small pool, but a connection per handler
 		if !areNumbers || x == y || isAutomatic {
 			continue
 		}

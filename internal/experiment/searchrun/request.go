@@ -130,7 +130,7 @@ func (r *Request) searchProfile(sets ...profile.Set) (*profile.Profile, error) {
 // outageFault returns the fault whose length is searched: the profile's own of that kind, or else a
 // default one.
 func (r *Request) outageFault(p *profile.Profile) (profile.Fault, error) {
-	for _, declared := range p.Faults {
+	for _, declared := range p.Disruptions() {
 		if r.Fault == "" || declared.Kind == r.Fault {
 			return declared, nil
 		}

@@ -71,7 +71,7 @@ func (r *Runner) timelineEntries() []fault.Entry {
 	for _, f := range r.Profile.Faults {
 		e := fault.Entry{
 			Fault: builders[f.Kind](r, f), From: lifecycle.LeadTime + r.Profile.Load.Warmup + f.From, For: f.For,
-			Class: f.Class, Server: f.Kind + " " + f.Target + f.Process,
+			Class: f.Class, Workers: f.Workers, IsStanding: r.Profile.IsStanding(f), Server: f.Kind + " " + f.Target + f.Process,
 		}
 		if held, isHeld := e.Fault.(*fault.HeldFault); isHeld && held.Server != "" {
 			e.Server = held.Server

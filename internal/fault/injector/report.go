@@ -60,22 +60,26 @@ func (r *Runner) faultsAndWorstStorm(facts *lifecycle.Facts, res *result.Result)
 	amplification := r.amplification()
 	observed := r.Observed()
 	worst := result.Storm{Amplification: amplification}
-	windows := r.timeline.Windows()
-	faults := make([]result.Fault, len(windows))
-	spans := make([]storm.Window, len(windows))
-	for i, w := range windows {
-		spans[i] = r.stormWindow(w, facts, res)
+	faults := []result.Fault{}
+	var disruptions []int // indexes in faults
+	var spans []storm.Window
+	for i, w := range r.timeline.Windows() {
+		faults = append(faults, faultResult(w))
+		if !w.IsStanding {
+			disruptions = append(disruptions, i)
+			spans = append(spans, r.stormWindow(w, facts, res))
+		}
 	}
 	for i, measured := range r.analyseStorms(facts, spans) {
 		s := stormOf(measured, observed)
 		s.Amplification = amplification
 		s.SizePerSecond = s.PeakReturnsPerSecond
-		faults[i] = faultResult(windows[i], &s)
+		faults[disruptions[i]].Storm = &s
 		if i == 0 || compareStorms(&s, &worst) > 0 {
 			worst = s
 		}
 	}
-	if len(faults) == 0 && !observed.Lacks(result.SeeMessages) {
+	if len(disruptions) == 0 && !observed.Lacks(result.SeeMessages) {
 		worst.DebtMax = result.Number(float64(r.maxRetryDebt))
 	}
 	worst.SizePerSecond = nil
@@ -184,9 +188,9 @@ func (r *Runner) amplification() *float64 {
 	return result.Number(float64(c.Delivered) / float64(c.Distinct))
 }
 
-func faultResult(w fault.Window, s *result.Storm) result.Fault {
+func faultResult(w fault.Window) result.Fault {
 	out := result.Fault{
-		Kind: w.Kind, Class: w.Class, StartSeconds: w.Start.Seconds(), EndSeconds: w.End.Seconds(), Evidence: result.Evidence{}, Storm: s,
+		Kind: w.Kind, Class: w.Class, Workers: w.Workers, StartSeconds: w.Start.Seconds(), EndSeconds: w.End.Seconds(), Evidence: result.Evidence{},
 	}
 	if h, isHeld := w.Fault.(*fault.HeldFault); isHeld && h.Unmet != nil {
 		out.NotMet = h.Unmet()

@@ -119,7 +119,7 @@ func (w *Watcher) Report(facts *lifecycle.Facts, res *result.Result, _ *validate
 		AtMax:        float64(w.atMax) / float64(max(1, w.samples)),
 		UnackedSpan:  float64(w.spans) / float64(max(1, w.atMax)),
 		SingleActive: l.SingleActive,
-		Partitions:   spreadOf(l.Partitions),
+		Partitions:   result.SpreadOf(l.Partitions),
 	}
 	if !l.OrdersByKey || w.cfg.KeyOf == nil {
 		return
@@ -129,17 +129,6 @@ func (w *Watcher) Report(facts *lifecycle.Facts, res *result.Result, _ *validate
 		byKey[cmp.Or(w.cfg.KeyOf(seq), l.DefaultKey)]++
 	}
 	if byKey[""] == 0 {
-		res.Caps.Keys = spreadOf(slices.Collect(maps.Values(byKey)))
+		res.Caps.Keys = result.SpreadOf(slices.Collect(maps.Values(byKey)))
 	}
-}
-
-func spreadOf(messages []int64) result.Spread {
-	s := result.Spread{Count: len(messages)}
-	for _, n := range messages {
-		s.Sample += n
-	}
-	if s.Sample > 0 {
-		s.Busiest = float64(slices.Max(messages)) / float64(s.Sample)
-	}
-	return s
 }

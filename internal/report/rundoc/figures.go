@@ -40,6 +40,7 @@ func addFigures(s *document.Section, r *result.Result, p *profile.Profile) {
 	s.Note(document.Important, "Subscribers", markedIfNoisy(r, subscribersText(r.Subscribers)))
 	s.Note(document.Essential, "Quota", quotaText(r.Quota))
 	s.Note(document.Essential, "Innocent", batchesText(r.Batches))
+	addPerWorker(s, r.PerWorker, p)
 	s.Note(document.Important, "Backlog", markedIfNoisy(r, backlogText(r.Backlog)))
 	s.Note(document.Important, "Per message", perMessageText(r))
 	s.Note(brokerImportance, "Broker", brokerText(r, p))
@@ -210,6 +211,20 @@ func brokerText(r *result.Result, p *profile.Profile) string {
 		memory = "resident " + strings.TrimSuffix(result.BytesText(*u.BrokerResidentStartBytes), unit) + " to " + peak + residentCaveats[p.Broker]
 	}
 	return result.Joined("; ", cpu, memory)
+}
+
+// addPerWorker compares the busiest worker with the idlest. That is on the screen if they differ, although they have the
+// same settings.
+func addPerWorker(s *document.Section, w *result.PerWorker, p *profile.Profile) {
+	if w == nil {
+		return
+	}
+	importance := document.Detail
+	if w.IsUneven() && len(p.Topology.Queues) <= 1 && p.Workers.Scale.Max == 0 {
+		importance = document.Important
+	}
+	s.Note(importance, "Workers", "the busiest handled "+result.Plural(int(w.Busiest.Handled), "message")+" and held a mean of "+result.NumberText(w.Busiest.Held)+
+		"; the idlest handled "+result.CountText(w.Idlest.Handled)+" and held "+result.NumberText(w.Idlest.Held))
 }
 
 // batchesText says how many messages suffered from another's failure, or is "". It is "" for nil too.

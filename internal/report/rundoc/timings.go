@@ -186,7 +186,7 @@ func signalsText(signals *result.Signals) string {
 	addTime(signals.PoolWaitSeconds, "waiting for database connections")
 	addCount(result.OrZero(signals.WorkersMax), "workers at most")
 	if l := signals.ConcurrencyLimit; l != nil {
-		parts = append(parts, format.Count(l.Min)+" to "+format.Count(l.Max)+" concurrent handlers")
+		parts = append(parts, format.Count(l.Min)+" to "+format.Count(l.Max)+" concurrent handlers in a worker")
 	}
 	return strings.Join(parts, ", ")
 }

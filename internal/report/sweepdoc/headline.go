@@ -35,6 +35,8 @@ func headline(a answer, columns []column) string {
 		return neverActedText(a.Report) + broken
 	case a.NothingActed():
 		return "no varied key acted" + broken
+	case len(a.UnscaledTimers) > 0:
+		return "shortened runs cannot rank the values of " + keyName(a.Report, a.UnscaledTimers[0]) + ", which topology.time_scale does not shorten" + broken
 	case a.decision == sweep.Recommended:
 		return recommendation(a, columns, broken)
 	case a.Choice.RunnerUp == nil:

@@ -23,7 +23,7 @@ func addRemarks(s *document.Section, a answer) {
 	s.Note(document.Important, "Time scale", r.RealTime)
 	s.Note(document.Important, "Trade-off", tradeOffTexts(a)...)
 	s.Note(document.Important, "Not checked", uncheckedTexts(r)...)
-	words.NoteMachine(s, r.Machine, (a.decision == sweep.Undecided || r.TooBusy()) && !r.NothingActed())
+	words.NoteMachine(s, r.Machine, (a.decision == sweep.Undecided || r.TooBusy()) && !r.CannotRank())
 	s.Note(document.Important, "Capacity", capacityTexts(r)...)
 	s.Note(document.Important, "Notes", mainNotes(r)...)
 

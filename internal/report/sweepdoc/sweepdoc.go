@@ -48,7 +48,7 @@ func Build(r *sweep.Report, folder document.Folder) *document.Document {
 }
 
 func (a answer) hasBest() bool {
-	return (a.decision == sweep.Recommended || a.decision == sweep.Undecided) && !a.NothingActed()
+	return (a.decision == sweep.Recommended || a.decision == sweep.Undecided) && !a.CannotRank()
 }
 
 func verdict(a answer) (string, document.Tone) {

@@ -87,6 +87,24 @@ func TestRetryTiers(t *testing.T) {
 	golden.Equal(t, "tiers.txt", doctest.Text(t, must.Get(s.Go(t.Context()))(t)))
 }
 
+func TestSweep_ranksNoTimerInShortenedRuns(t *testing.T) {
+	t.Parallel()
+	for scale, want := range map[string]string{
+		"0.02": "UNDECIDED  shortened runs cannot rank the values of workers.breaker.open_for",
+		"1":    "RECOMMENDED",
+	} {
+		s, _ := sweeptest.SeriesOf(t, profile.Axis{Key: "workers.breaker.open_for", Values: []string{"1s", "5s"}}, func(job sweep.Job) *result.Result {
+			r := sweeptest.Measured(500/float64(1+job.Cell), 300, 1)
+			r.Signals.BreakerOpens = 1
+			r.Profile = json.RawMessage(`{"workers": {"breaker": {"enabled": true}}, "topology": {"time_scale": ` + scale + `}}`)
+			return r
+		})
+		if text := doctest.Text(t, must.Get(s.Go(t.Context()))(t)); !strings.Contains(strings.ToLower(text), strings.ToLower(want)) {
+			t.Errorf("at a scale of %s, want %q:\n%s", scale, want, text)
+		}
+	}
+}
+
 func TestDocsShowRecordedSweep(t *testing.T) {
 	t.Parallel()
 	golden.Shown(t, "../../../docs/reference/sweep.md", "recommended.screen.txt")

@@ -94,6 +94,9 @@ func (s *System) Assemble(w sut.Wiring) (sut.Consumers, error) {
 	if p := s.Profile; !s.Unobserved && (p.Workers.Batch.Size > 0 || p.Workers.Service.Quota > 0) {
 		w.Add(monitor.NewCalls(p, settings.ClassOf(&p.Load, w.Seed)))
 	}
+	if !s.Unobserved && s.Profile.HasSeveralWorkers() {
+		w.Add(monitor.NewPerWorker(s.Profile))
+	}
 	if err := s.addWorkers(); err != nil {
 		return sut.Consumers{}, err
 	}

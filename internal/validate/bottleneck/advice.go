@@ -94,19 +94,37 @@ func (r *workerRun) sizeWorkersWith(service, transit float64) (a advice) {
 		a.raiseSetting("workers.prefetch", w.Prefetch, max(float64(concurrency), rate*(service+transit)/workers)*float64(max(1, w.Batch.Size)))
 	}
 
-	if !r.profile.NeedsDatabase() || r.profile.Inbox.Strategy == strategyBatch {
-		return a
-	}
-	processes := float64(max(1, w.Processes))
-	limit := r.connectionLimit()
-	connections := min(rate*min(r.databaseTime(), service), limit) / processes
-	switch {
-	case w.PoolSize > 0:
-		a.raiseSetting("workers.pool_size", w.PoolSize, connections)
-	case workers*float64(concurrency) > max(limit, float64(r.profile.TotalHandlers())): // by default each handler has a connection
-		a.addSetting("workers.pool_size", int(max(1, limit/processes)))
+	if r.profile.NeedsDatabase() && r.profile.Inbox.Strategy != strategyBatch {
+		r.sizePools(&a, rate*min(r.databaseTime(), service), workers, concurrency)
 	}
 	return a
+}
+
+// sizePools advises pools that have the needed connections in all, within connectionLimit. Each worker gets its own,
+// unless the workers differ or are too many for that.
+func (r *workerRun) sizePools(a *advice, needed, workers float64, concurrency int) {
+	w := &r.profile.Workers
+	processes := float64(max(1, w.Processes))
+	limit := r.connectionLimit()
+	mostPerWorker := math.Floor(limit / workers)
+	switch {
+	case w.Connections > 0:
+		a.raiseSetting(profile.ConnectionsKey, w.Connections, min(needed/workers, mostPerWorker))
+		return
+	case w.PoolSize > 0 && min(needed, limit) > float64(w.PoolSize)*processes:
+		needed = min(needed, limit)
+	case w.PoolSize == 0 && workers*float64(concurrency) > max(limit, float64(r.profile.TotalHandlers())): // each handler would have a connection
+		needed = limit
+	default:
+		return
+	}
+
+	own := min(math.Ceil(needed/workers), mostPerWorker)
+	if hasItems := r.whole != nil || len(r.profile.Topology.Queues) > 0; hasItems || own*workers <= float64(w.PoolSize)*processes {
+		a.raiseSetting(profile.PoolSizeKey, w.PoolSize, min(needed/processes, max(1, math.Floor(limit/processes))))
+	} else {
+		a.addSetting(profile.ConnectionsKey, int(own))
+	}
 }
 
 // connectionLimit returns how many database connections advice may use: half of max_connections,

@@ -169,9 +169,9 @@ func TestFind(t *testing.T) {
 			"prefetch", "workers.prefetch=1 workers.ack_batch=1", "too high",
 		},
 		"concurrency":                      {"", []change{slowHandlers}, "concurrency", "workers.concurrency=23", "about 50 attempts/s"},
-		"slow handlers that still fill up": {"", []change{queued(0.7, 8)}, "concurrency", "workers.concurrency=572 workers.prefetch=572 workers.pool_size=50", ""},
+		"slow handlers that still fill up": {"", []change{queued(0.7, 8)}, "concurrency", "workers.concurrency=572 workers.prefetch=572 workers.connections=25", ""},
 		"advice stays in the key's range": {
-			"", []change{queued(1, 3600)}, "concurrency", "workers.concurrency=65535 workers.prefetch=65535 workers.pool_size=50", "",
+			"", []change{queued(1, 3600)}, "concurrency", "workers.concurrency=65535 workers.prefetch=65535 workers.connections=25", "",
 		},
 		"advice raises the next limit too": {"workers.rate_limit=90", []change{slowHandlers}, "concurrency", "workers.rate_limit=143 workers.concurrency=23", ""},
 		"the slots of a called service": {
@@ -202,8 +202,8 @@ func TestFind(t *testing.T) {
 			"workers.rate_limit=1000", []change{queued(0.9, 0.32), func(r *result.Result) { r.Utilization.Admission = new(0.05) }},
 			"concurrency", "workers.concurrency=23", "Handlers are busy 90 % of the time",
 		},
-		"pool":                        {"workers.pool_size=2 network.database_delay=12ms", []change{slowHandlers, inDatabase(0.012, onWay), poolFull}, "pool", "workers.pool_size=6", ""},
-		"a pool for part of the load": {"workers.pool_size=2 network.database_delay=12ms", []change{slowHandlers, inDatabase(0.012, onWay), poolFull, poolUsed(0.7)}, "pool", "workers.pool_size=6", ""},
+		"pool":                        {"workers.pool_size=2 network.database_delay=12ms", []change{slowHandlers, inDatabase(0.012, onWay), poolFull}, "pool", "workers.connections=3", ""},
+		"a pool for part of the load": {"workers.pool_size=2 network.database_delay=12ms", []change{slowHandlers, inDatabase(0.012, onWay), poolFull, poolUsed(0.7)}, "pool", "workers.connections=3", ""},
 		"a row lock behind the pool":  {"workers.pool_size=14", []change{slowHandlers, inDatabase(0.0001, locked, onWay), poolFull}, "row-lock", "inbox.strategy=batch", ""},
 		"a lock held on a round trip": {"network.database_delay=20ms", []change{slowHandlers, inDatabase(0.02, locked, onWay)}, "row-lock", "inbox.strategy=statement", "13 of 16"},
 		"a lock after a slow start, on a busy machine": {"network.database_delay=20ms", []change{
@@ -270,7 +270,7 @@ func TestFind(t *testing.T) {
 			"unclear confirm-window concurrency", "load.confirm_window=3 workers.concurrency=23", "",
 		},
 		"too few handlers even without retries": {"", []change{queued(1, 0.2), halfFail, func(r *result.Result) { r.Rates.Applied = new(40.0) }},
-			"unclear concurrency retries", "workers.concurrency=29 workers.pool_size=50", ""},
+			"unclear concurrency retries", "workers.concurrency=29 workers.connections=25", ""},
 		"a longer wait elsewhere": {"", []change{slowHandlers, func(r *result.Result) { r.Stages.BeforePublish = new(9.0) }},
 			"unclear concurrency", "workers.concurrency=23", "waited even longer before the queue"},
 		"spillway short of CPU": {"", append(slices.Clone(saturatedDatabase), finding("own-cpu")), "unclear database", "inbox.strategy=batch", "short of CPU (own-cpu)"},

@@ -91,12 +91,12 @@ const (
 	keyAdvice          = "More instances or partitions do not help. Use a key with more values, such as message.key=order-{{order}}, if only messages of one order must stay in sequence."
 )
 
-// isUneven reports whether the busiest key or partition has half as much again as an instance's part of the messages,
+// isUneven reports whether the busiest key or partition has half as much again as a consumer's part of the messages,
 // beyond three standard errors.
-func (r *serviceRun) isUneven(s result.Spread) bool {
+func isUneven(s result.Spread, consumers float64) bool {
 	const unevenRatio = 1.5
 	atLeast := s.Busiest - 3*math.Sqrt(s.Busiest*(1-s.Busiest)/float64(s.Sample))
-	return atLeast*r.instances() >= unevenRatio
+	return atLeast*consumers >= unevenRatio
 }
 
 // hotKey applies if there are too few keys for the instances, or one key or its partition has too many of the messages.
@@ -113,9 +113,9 @@ func hotKey(r *serviceRun) *finding {
 		return nil
 	case float64(c.Keys.Count) < r.instances():
 		spread = "The load has " + result.Plural(c.Keys.Count, noun)
-	case r.isUneven(c.Keys):
+	case isUneven(c.Keys, r.instances()):
 		spread = fmt.Sprintf("One %s has %s of the messages", noun, percentText(c.Keys.Busiest))
-	case float64(c.Partitions.Count) >= r.instances() && r.isUneven(c.Partitions):
+	case float64(c.Partitions.Count) >= r.instances() && isUneven(c.Partitions, r.instances()):
 		unit = "partition"
 		spread = fmt.Sprintf("Its %s keys put %s of the messages into one partition", countText(float64(c.Keys.Count)), percentText(c.Partitions.Busiest))
 	default:

@@ -146,13 +146,19 @@ func (c *classRun) cause() *finding {
 	rivals := heaviest(c.othersWhere(func(o *classRun) bool { return o.priority >= c.priority }))
 	servedToHigher := servedTo(higher) / c.servedToAll()
 	breakerOpen := orZero(c.result.Signals.BreakerOpenSeconds)
+	limited := c.limitedClass()
 	switch {
 	case c.result.Stages.Ready == nil:
 		return named(result.BottleneckUnclear, " in the queue or in the service, whose deliveries were not observed", advice{})
 	case breakerOpen >= dominant*c.wait():
-		return named(result.BottleneckUnclear, "; the circuit breaker, which all classes share, was open for "+formatSeconds(breakerOpen), advice{})
+		return named(result.BottleneckUnclear, "; a circuit breaker, which stops all classes, was open for "+formatSeconds(breakerOpen), advice{})
 	case c.admission > max(c.queued, c.buffered), c.whole != nil && c.whole.sharedLimit() != nil:
 		return named(result.BottleneckUnclear, ", mostly at a limit that all classes share", advice{})
+	case c.isAtRateLimit(&c.profile.Load.Classes[c.index]):
+		return named(result.BottleneckRateLimit, ", mostly for its own rate limit", advice{})
+	case limited >= 0 && !newWorkerRun(c.run).handlersFull():
+		name := c.profile.Load.Classes[limited].Name
+		return named(result.BottleneckOtherClasses, ", mostly behind "+name+", which holds the prefetch while it waits for its rate limit", c.adviseOwnQueue(name))
 	case servedToHigher >= dominant && c.queued >= c.buffered:
 		return named(result.BottleneckStarved,
 			fmt.Sprintf(", starved by the higher priority of %s, which took %s of the work", namesOf(higher), percentText(servedToHigher)), c.adviseAgainstStarvation(higher))

@@ -28,8 +28,8 @@ func rowLock(r *workerRun) *finding {
 	switch {
 	case r.profile.Workers.Service.InTransaction:
 		f.causedByProfile = true
-		f.evidence += " Each lock is held for a call of " + formatSeconds(r.workInTransaction()) + " inside the transaction."
-		f.advice = r.withDatabaseTime(r.databaseTrips() * trip).sizeWorkers(r.workInTransaction() + r.databaseTrips()*trip)
+		f.evidence += " Each lock is held for a call of " + formatSeconds(r.workOnConnection()) + " inside the transaction."
+		f.advice = r.withDatabaseTime(r.databaseTrips() * trip).sizeWorkers(r.workOnConnection() + r.databaseTrips()*trip)
 		f.advice.text = "More handlers alone do not help. Make the call outside the transaction, where a rollback cannot undo it, or spread the writes over more rows."
 		f.advice.addSetting("workers.service.in_transaction", false)
 	case r.profile.Workers.Batch.Size > 0:
@@ -73,7 +73,7 @@ const queueingRatio = 4
 
 // queuesInDatabase reports whether the mean time in the database alone far exceeds the whole of the fastest attempt.
 func (r *workerRun) queuesInDatabase() bool {
-	return r.statementTime() >= queueingRatio*latencyOrNaN(r.result.Latency.Service).Min && r.statementTime() >= r.workInTransaction()
+	return r.statementTime() >= queueingRatio*latencyOrNaN(r.result.Latency.Service).Min && r.statementTime() >= r.workOnConnection()
 }
 
 // databaseServer applies if handlers spend their time in the database, and more sessions are active
@@ -110,9 +110,14 @@ func connectionPool(r *workerRun) *finding {
 	if handlersWaitForPool && attemptsWereTimed && r.poolIsLimit() {
 		f := &finding{
 			names: []string{result.BottleneckPool}, advice: r.sizeWorkers(r.serviceTime - r.poolTime()),
-			causedByProfile: r.workInTransaction()+r.databaseTrips()*r.injectedDelay(profile.TargetDatabase) >= dominant*r.databaseTime(),
+			causedByProfile: r.workOnConnection()+r.databaseTrips()*r.injectedDelay(profile.TargetDatabase) >= dominant*r.databaseTime(),
 			evidence: fmt.Sprintf("The database connections are in use %s of the time, for %s per attempt, and handlers spend %s of their time waiting for one.",
 				percentText(*r.util.Pool), formatSeconds(r.databaseTime()), percentText(*r.util.PoolWait)),
+		}
+		if w := &r.profile.Workers; w.Connections > 0 {
+			f.evidence += fmt.Sprintf(" Each worker has %d.", w.Connections)
+		} else if w.PoolSize > 0 {
+			f.evidence += fmt.Sprintf(" The workers of a process share %d.", w.PoolSize)
 		}
 		if r.profile.Workers.Service.InTransaction {
 			f.evidence += " Each is held for a call inside the transaction."

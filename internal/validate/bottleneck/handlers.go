@@ -59,15 +59,10 @@ func (r *workerRun) ofActiveHandlers(share float64) float64 {
 // databaseTime returns the time that an attempt spends in the database.
 func (r *workerRun) databaseTime() float64 { return r.serviceTime * orZero(r.util.Database) }
 
-// statementTime is databaseTime without a call that the handler makes inside its transaction.
-func (r *workerRun) statementTime() float64 { return max(0, r.databaseTime()-r.workInTransaction()) }
+// statementTime is databaseTime without the simulated work that holds the connection.
+func (r *workerRun) statementTime() float64 { return max(0, r.databaseTime()-r.workOnConnection()) }
 
-func (r *run) workInTransaction() float64 {
-	if !r.profile.Workers.Service.InTransaction {
-		return 0
-	}
-	return r.profile.MeanServiceTime().Seconds()
-}
+func (r *run) workOnConnection() float64 { return r.profile.MeanDatabaseTime().Seconds() }
 
 // databaseTrips returns the number of database round trips per attempt.
 func (r *workerRun) databaseTrips() float64 {

@@ -19,12 +19,12 @@ type queueRun struct {
 }
 
 // sharedRules are the workerRules for the resources that all items share.
-var sharedRules = []rule[*workerRun]{func(r *workerRun) *finding { return quota(r.run) }, sharedRateLimit, rowLock, databaseServer, connectionPool, serviceSlots}
+var sharedRules = []rule[*workerRun]{func(r *workerRun) *finding { return quota(r.run) }, sharedRateLimit, rowLock, databaseServer, sharedPool, serviceSlots}
 
 // ownRules are those for an item's own workers.
 var ownRules = []rule[*workerRun]{
-	orRetries(rateLimit), openBreaker, sleepingRetries, orRetries(smallBatches), orRetries(prefetchTooLow), orRetries(distantDatabase), orRetries(handlerConcurrency),
-	awaitingAdmission, prefetchTooHigh,
+	orRetries(rateLimit), orRetries(ownPools), openBreaker, classRateLimit, sleepingRetries, orRetries(smallBatches), orRetries(prefetchTooLow),
+	orRetries(distantDatabase), orRetries(handlerConcurrency), awaitingAdmission, prefetchTooHigh,
 }
 
 // itemKeys are the keys of the workers that an item may have for itself.
@@ -199,6 +199,30 @@ func sharedRateLimit(r *workerRun) *finding {
 		return nil
 	}
 	return rateLimit(r)
+}
+
+func sharedPool(r *workerRun) *finding {
+	if r.profile.Workers.Connections > 0 {
+		return nil
+	}
+	return connectionPool(r)
+}
+
+// ownPools is connectionPool for an item whose workers have their own. Only the stages tell how it used them.
+func ownPools(r *workerRun) *finding {
+	w := &r.profile.Workers
+	s := r.result.Stages
+	if w.Connections == 0 || s == nil {
+		return nil
+	}
+
+	item := *r.run
+	item.util = new(*r.util)
+	attempt := orNaN(s.Handler) + orNaN(s.Pool) + orNaN(s.Database)
+	item.util.PoolWait = result.Number(orNaN(s.Pool) / attempt)
+	item.util.Database = result.Number(orNaN(s.Database) / attempt)
+	item.util.Pool = result.Number(min(1, r.callRate()*r.serviceTime*orNaN(item.util.Database)/float64(w.Count*w.UsableConnections())))
+	return connectionPool(newWorkerRun(&item))
 }
 
 // itemSets turns advice for the workers into advice for those of the run's item, if it has one.

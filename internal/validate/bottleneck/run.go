@@ -95,6 +95,8 @@ func (r *run) splitTime() {
 		inCalls := handler
 		if p.Workers.Service.InTransaction {
 			inCalls += database - hiddenWait
+		} else {
+			inCalls += r.workOnConnection()
 		}
 		hiddenWait += max(0, inCalls-r.callWork()/(1-r.retriedShare))
 	}
@@ -136,7 +138,7 @@ func (r *run) splitTime() {
 func (r *run) injectedDelay(target string) float64 {
 	d := r.profile.Network.Delay(target)
 	for _, f := range r.profile.Faults {
-		if r.spansLoad(f) && f.Kind != profile.FaultWorkersFail && f.Target == target {
+		if r.spansLoad(f) && !f.HitsHandlers() && f.Target == target {
 			d += f.Delay
 		}
 	}
@@ -146,8 +148,8 @@ func (r *run) injectedDelay(target string) float64 {
 // spansLoad reports whether a fault spans nearly the entire load, and so acts like a profile setting.
 func (r *run) spansLoad(f profile.Fault) bool {
 	const nearlyAll = 0.9
-	return slices.Contains([]string{profile.FaultDelay, profile.FaultJitter, profile.FaultWorkersFail}, f.Kind) &&
-		min(f.For, r.profile.Load.Duration-f.From).Seconds() >= nearlyAll*r.loadSeconds
+	mayLast := f.HitsSomeWorkers() || slices.Contains([]string{profile.FaultDelay, profile.FaultJitter, profile.FaultWorkersFail}, f.Kind)
+	return mayLast && min(f.For, r.profile.Load.Duration-f.From).Seconds() >= nearlyAll*r.loadSeconds
 }
 
 func orNaN(x *float64) float64 {

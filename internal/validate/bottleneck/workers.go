@@ -17,6 +17,8 @@ var workerRules = []rule[*workerRun]{
 	orRetries(connectionPool),
 	orRetries(serviceSlots),
 	openBreaker,
+	classRateLimit,
+	hotPartition,
 	serialShards,
 	sleepingRetries,
 	workersMaxUnacked,
@@ -29,6 +31,7 @@ var workerRules = []rule[*workerRun]{
 	orRetries(workersFewPartitions),
 	orRetries(handlerConcurrency),
 	awaitingAdmission,
+	slowPartitionOwner,
 	withoutRounds(prefetchTooHigh),
 }
 
@@ -90,8 +93,8 @@ func openBreaker(r *workerRun) *finding {
 	}
 }
 
-// serialShards applies to any sharded run. Each shard is processed serially and so may be the limit, but
-// its utilization is not measured, so the finding is unsure.
+// serialShards applies to any sharded run. Each shard is processed serially and so may be the limit. That is
+// sure only if the busiest worker is saturated.
 func serialShards(r *workerRun) *finding {
 	if !r.profile.Sharded() {
 		return nil
@@ -105,10 +108,16 @@ func serialShards(r *workerRun) *finding {
 			evidence: fmt.Sprintf("Each of %d shards has a single active consumer, which works serially; %s on standby.", r.profile.Order.Shards, result.Plural(standby, "worker")),
 		}
 	}
-	return &finding{
+	f := &finding{
 		names: []string{result.BottleneckConcurrency}, unsure: true, advice: a,
-		evidence: fmt.Sprintf("Each of %d shards is processed serially; the load of a single shard is not measured.", r.profile.Order.Shards),
+		evidence: fmt.Sprintf("Each of %d shards is processed serially.", r.profile.Order.Shards),
 	}
+	if busy := r.busiestWorkerShare(); busy >= saturated {
+		f.unsure = false
+		f.causedByProfile = r.profile.SimulatedWork() >= dominant*r.serviceTime
+		f.evidence += " The busiest worker is busy " + percentText(busy) + " of the time."
+	}
+	return f
 }
 
 // prefetchTooLow applies if handlers are idle while messages are ready, and the round trip from an
@@ -179,12 +188,17 @@ func prefetchTooHigh(r *workerRun) *finding {
 	// A burst fills all buffers, and leaves the handlers idle afterwards. Only a long wait shows that they were idle during it.
 	const longWait, longWaitInAttempts = 0.5, 10
 	wereIdleMeanwhile := r.isWhileWaiting && buffered >= max(longWait, longWaitInAttempts*r.serviceTime)
-	anyWorkerMayTakeThem := r.partitionLimit() == 0 && w.Ack != profile.AckAuto
+	anyWorkerMayTakeThem := !r.profile.IsConsumerGroup() && w.Ack != profile.AckAuto
 	loadIsSteady := len(r.profile.Load.Shape) == 0 && r.profile.Load.TotalBacklog() == 0
 	serviceTimesVary := w.Service.Distribution != "fixed" || len(r.profile.Load.Classes) > 1
 
 	f := &finding{names: []string{result.BottleneckPrefetch}, advice: r.lowerPrefetch(enough), causedByProfile: r.profile.SimulatedWork() >= dominant*r.serviceTime}
-	switch {
+	switch each := r.result.PerWorker; {
+	case r.hasSlowWorker() && anyWorkerMayTakeThem:
+		f.evidence = fmt.Sprintf("The prefetch is too high: a slow worker holds %s messages, while handlers are idle %s of the time. The busiest worker holds %s.",
+			numberText(each.Idlest.Held), percentText(1-r.handlerOccupiedShare()), numberText(each.Busiest.Held))
+	case r.hasSlowWorker(): // its messages would wait for it at the broker instead
+		return nil
 	case loadIsSteady && serviceTimesVary:
 		f.evidence = fmt.Sprintf("The prefetch is too high: messages wait %s in a worker's buffer behind slow ones, while handlers are idle %s of the time.",
 			formatSeconds(buffered), percentText(1-r.handlerOccupiedShare()))

@@ -248,22 +248,6 @@ func (p *Producer) setPublisher(publisher Publisher) bool {
 	return true
 }
 
-// Wait sleeps for d or until ctx is cancelled, and reports whether ctx is still active.
-func Wait(ctx context.Context, d time.Duration) bool {
-	select {
-	case <-time.After(d):
-		return ctx.Err() == nil
-	case <-ctx.Done():
-		return false
-	}
-}
-
-// PollPause returns the pause between two polls of a wait that has lasted for elapsed: a tenth of that, within
-// bounds. The end of a short wait is thus noticed promptly, and a long wait costs little CPU time.
-func PollPause(elapsed, shortest, longest time.Duration) time.Duration {
-	return min(max(shortest, elapsed/10), longest)
-}
-
 // WithGracePeriod returns a context that outlives ctx by grace, so that work in progress can
 // finish. Call release when that work is done.
 func WithGracePeriod(ctx context.Context, grace time.Duration) (extended context.Context, release func()) {

@@ -4,6 +4,8 @@ import (
 	"context"
 	"math/rand/v2"
 	"time"
+
+	"spillway/internal/broker"
 )
 
 // Timeout and backoff of Await. The first pause is short, since an unreachable database is usually
@@ -25,18 +27,8 @@ func Await(ctx context.Context, cfg Config, onFailure func(why error)) (*DB, err
 			return db, nil
 		}
 		onFailure(err)
-		if !Sleep(ctx, pause/2+rand.N(pause)) {
+		if !broker.Wait(ctx, pause/2+rand.N(pause)) {
 			return nil, err
 		}
-	}
-}
-
-// Sleep waits for d, and returns false if ctx is done first.
-func Sleep(ctx context.Context, d time.Duration) bool {
-	select {
-	case <-time.After(d):
-		return true
-	case <-ctx.Done():
-		return false
 	}
 }

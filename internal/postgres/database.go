@@ -8,6 +8,8 @@ import (
 	"slices"
 	"time"
 
+	"spillway/internal/broker"
+
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgxpool"
 )
@@ -131,7 +133,7 @@ func (db *DB) awaitCreated(ctx context.Context, name string) error {
 		if err != nil || !creating {
 			return err
 		}
-		if !Sleep(ctx, awaitPoll) {
+		if !broker.Wait(ctx, awaitPoll) {
 			return context.Cause(ctx)
 		}
 	}
@@ -220,7 +222,7 @@ const awaitPoll = 50 * time.Millisecond
 func (db *DB) AwaitTransactions(ctx context.Context) error {
 	writing, err := db.writingTransactions(ctx)
 	for remaining := writing; err == nil && len(remaining) > 0; {
-		if !Sleep(ctx, awaitPoll) {
+		if !broker.Wait(ctx, awaitPoll) {
 			return fmt.Errorf("a transaction is still open: %w", context.Cause(ctx))
 		}
 		if writing, err = db.writingTransactions(ctx); err == nil {

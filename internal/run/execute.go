@@ -240,11 +240,8 @@ func (r *run) awaitRecovery(ctx context.Context) {
 	if r.consumers.Recovered != nil {
 		r.consumers.Recovered(ctx)
 	}
-	for enough := r.ledger.Counts().Offered + laterMessages; r.opts.CatchUp && r.ledger.Counts().Applied < enough; {
-		if !broker.Wait(ctx, drainPollShort) {
-			return
-		}
-	}
+	enough := r.ledger.Counts().Offered + laterMessages
+	broker.Until(ctx, drainPollShort, func() bool { return !r.opts.CatchUp || r.ledger.Counts().Applied >= enough })
 }
 
 // stopWhenRefused calls stop, and returns the reason, if the system refuses the profile during the load.

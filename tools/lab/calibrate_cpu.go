@@ -56,13 +56,10 @@ func brokerCPUReadings(ctx context.Context, p *profile.Profile) (*result.Result,
 
 // awaitLoadPhase waits, for a minute at most, until the series of a run has a row of its measured load.
 func awaitLoadPhase(ctx context.Context, dir string) {
-	ctx, cancel := context.WithTimeout(ctx, time.Minute)
-	defer cancel()
-	for broker.Wait(ctx, seriesPoll) {
-		if series, err := result.ReadSeries(dir); err == nil && slices.Contains(series.Texts["phase"], "load") {
-			return
-		}
-	}
+	broker.Within(ctx, time.Minute, seriesPoll, func() bool {
+		series, err := result.ReadSeries(dir)
+		return err == nil && slices.Contains(series.Texts["phase"], "load")
+	})
 }
 
 var errNoNode = errors.New("the management API lists no node")

@@ -30,13 +30,7 @@ const restoreRetryInterval = 200 * time.Millisecond
 // retryUntilDone retries restore until it succeeds or ctx is cancelled. The broker may be down
 // because of another fault, and the disruption must be undone when it is back.
 func retryUntilDone(restore func(context.Context) error) func(context.Context) error {
-	return func(ctx context.Context) error {
-		for {
-			if err := restore(ctx); err == nil || !broker.Wait(ctx, restoreRetryInterval) {
-				return err
-			}
-		}
-	}
+	return func(ctx context.Context) error { return broker.Retry(ctx, restoreRetryInterval, restore) }
 }
 
 // rollbackTimeout limits the rollback of a partially injected disruption.

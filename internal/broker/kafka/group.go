@@ -130,11 +130,7 @@ func (c *consumer) onRevoked(_ context.Context, client *kgo.Client, lost map[str
 	if len(revoking) == 0 {
 		return
 	}
-	ctx, cancel := context.WithTimeout(c.conn.ctx, revokeTimeout)
-	defer cancel()
-	for c.hasUnsettled(revoking) && broker.Wait(ctx, settlePoll) {
-		continue
-	}
+	broker.Within(c.conn.ctx, revokeTimeout, settlePoll, func() bool { return !c.hasUnsettled(revoking) })
 	_ = c.withCommitLock(c.conn.ctx, func(ctx context.Context) error { // if the commit fails, the records finished since the last one are redelivered
 		defer c.drop(client, revoking)
 		return c.commit(ctx, client)
@@ -262,14 +258,8 @@ func (c *consumer) commitAndLeave(ctx context.Context) error {
 	if err := c.conn.Flush(ctx); err != nil { // waits for copies to the parking queue
 		return err
 	}
-	for {
-		err := c.commitNow(ctx)
-		if err == nil {
-			break
-		}
-		if !broker.Wait(ctx, settlePoll) { // a rebalance may be in progress
-			return err
-		}
+	if err := broker.Retry(ctx, settlePoll, c.commitNow); err != nil { // a rebalance may be in progress
+		return err
 	}
 	return c.leave(ctx)
 }

@@ -206,11 +206,7 @@ func (t *Topics) createError(result *kmsg.CreateTopicsResponseTopic) error {
 // awaitPropagation polls check until it succeeds or ctx ends. Brokers learn of the controller's
 // changes asynchronously.
 func awaitPropagation(ctx context.Context, check func() error) error {
-	for {
-		if err := check(); err == nil || !broker.Wait(ctx, propagationPoll) {
-			return err
-		}
-	}
+	return broker.Retry(ctx, propagationPoll, func(context.Context) error { return check() })
 }
 
 func topicsIn(request *kmsg.CreateTopicsRequest) (names []string) {

@@ -72,12 +72,10 @@ func (a *audit) readAtLeast(ctx context.Context, want int) error {
 	if err := a.addReaders(); err != nil {
 		return err
 	}
-	for start := time.Now(); a.readCount.Load() < int64(want) && time.Since(start) < peekTimeout; {
-		if !broker.Wait(ctx, peekPoll) {
-			return context.Cause(ctx)
-		}
+	if broker.Within(ctx, peekTimeout, peekPoll, func() bool { return a.readCount.Load() >= int64(want) }) {
+		return nil
 	}
-	return nil
+	return context.Cause(ctx) // nil after the timeout
 }
 
 // nackIsUncounted reports whether a broker version requeues a nacked message without counting a failed

@@ -169,11 +169,8 @@ func (e *Effects) Await(ctx context.Context, drained bool) {
 	if e == nil {
 		return
 	}
-	for start := time.Now(); drained && e.awaits(start); {
-		if !broker.Wait(ctx, pollInterval) {
-			break
-		}
-	}
+	start := time.Now()
+	broker.Until(ctx, pollInterval, func() bool { return !drained || !e.awaits(start) })
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	e.stoppedAt = time.Now()

@@ -57,7 +57,7 @@ func (w *Watcher) PollSoon() {
 // Finish implements lifecycle.Part. The service has exited, so this poll sees its last results.
 func (w *Watcher) Finish(ctx context.Context) {
 	w.polling.Stop()
-	w.awaitDisconnect(ctx)
+	broker.Within(ctx, disconnectTimeout, disconnectPoll, func() bool { return w.connections() == 0 })
 	w.CheckConnected()
 	w.poll(ctx, true)
 }

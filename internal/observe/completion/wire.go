@@ -2,7 +2,6 @@ package completion
 
 import (
 	"cmp"
-	"context"
 	"fmt"
 	"time"
 
@@ -315,16 +314,6 @@ const (
 	disconnectTimeout = 2 * time.Second
 	disconnectPoll    = 5 * time.Millisecond
 )
-
-func (w *Watcher) awaitDisconnect(ctx context.Context) {
-	ctx, cancel := context.WithTimeout(ctx, disconnectTimeout)
-	defer cancel()
-	for w.connections() > 0 {
-		if !broker.Wait(ctx, disconnectPoll) {
-			return
-		}
-	}
-}
 
 func (w *Watcher) connections() int {
 	w.mu.Lock()

@@ -187,12 +187,10 @@ func (c *Counter) Finish(ctx context.Context) {
 }
 
 func (c *Counter) awaitExit(ctx context.Context) {
-	for start := time.Now(); ; {
+	broker.Within(ctx, exitTimeout, exitPoll, func() bool {
 		c.stopped = c.read(ctx)
-		if c.stopped.times.Open == 0 || time.Since(start) > exitTimeout || !broker.Wait(ctx, exitPoll) {
-			return
-		}
-	}
+		return c.stopped.times.Open == 0
+	})
 }
 
 // Close implements lifecycle.Part.

@@ -13,6 +13,8 @@ import (
 	"sync"
 	"time"
 
+	"spillway/internal/broker"
+
 	"google.golang.org/protobuf/encoding/protowire"
 )
 
@@ -107,12 +109,10 @@ func (e *exporter) send(batch []byte) (rejected int64, err error) {
 		if !ok || attempt == maxAttempts {
 			return rejected, err
 		}
-		select {
-		case <-time.After(max(retry.after, backoff)):
-			backoff *= 2
-		case <-ctx.Done():
+		if !broker.Wait(ctx, max(retry.after, backoff)) {
 			return 0, err
 		}
+		backoff *= 2
 	}
 }
 

@@ -6,10 +6,10 @@ import (
 	"fmt"
 	"strconv"
 
+	"spillway/internal/broker"
+
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgxpool"
-
-	"spillway/internal/postgres"
 )
 
 // Waiting returns the process of the session whose commit waits for the synchronous standby, or 0 if
@@ -38,7 +38,7 @@ func Terminate(ctx context.Context, pool *pgxpool.Pool, c Commit, pid int) (ende
 		return false, err
 	}
 
-	for err == nil && !ended && postgres.Sleep(ctx, awaitPoll) {
+	for err == nil && !ended && broker.Wait(ctx, awaitPoll) {
 		err = pool.QueryRow(ctx, "select not exists (select from pg_stat_activity where backend_xid::text = $1)", c.xid()).Scan(&ended)
 	}
 	return ended, err

@@ -9,12 +9,12 @@ import (
 	"sync/atomic"
 	"time"
 
+	"spillway/internal/broker"
+
 	"github.com/jackc/pglogrepl"
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgconn"
 	"github.com/jackc/pgx/v5/pgproto3"
-
-	"spillway/internal/postgres"
 )
 
 // Commit is the end of a transaction.
@@ -93,7 +93,7 @@ func (r *Reader) Run(ctx context.Context, h Handler) {
 func (r *Reader) reconnect(ctx context.Context) bool {
 	broken := r.conn
 	_ = broken.Close(ctx) // it has failed already
-	for postgres.Sleep(ctx, reconnectPause) {
+	for broker.Wait(ctx, reconnectPause) {
 		if r.connect(ctx) == nil {
 			return true
 		}
@@ -150,7 +150,7 @@ func (r *Reader) receive(ctx context.Context, data []byte, h Handler) error {
 		}
 		err = r.confirm(ctx, keepalive.ReplyRequested)
 		if !r.cfg.Standby && !keepalive.ReplyRequested && r.conn.Frontend().ReadBufferLen() == 0 {
-			postgres.Sleep(ctx, nap)
+			broker.Wait(ctx, nap)
 		}
 		return err
 	}
@@ -235,7 +235,7 @@ func (r *Reader) await(ctx context.Context, reached func() bool) error {
 		if err := r.Err(); err != nil {
 			return err
 		}
-		if !postgres.Sleep(ctx, awaitPoll) {
+		if !broker.Wait(ctx, awaitPoll) {
 			return fmt.Errorf("the last commits did not arrive: %w", context.Cause(ctx))
 		}
 	}

@@ -212,9 +212,5 @@ func (s *Service) Pause(ctx context.Context) (resume func()) {
 func (s *Service) AwaitResumed(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, readyTimeout)
 	defer cancel()
-	for {
-		if err := s.Ready(ctx); err == nil || !broker.Wait(ctx, pausePoll) {
-			return err
-		}
-	}
+	return broker.Retry(ctx, pausePoll, s.Ready)
 }

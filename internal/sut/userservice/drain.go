@@ -191,11 +191,8 @@ func (dr *drain) awaitAcks(ctx context.Context) {
 		broker.Wait(ctx, result.AckGrace)
 		return
 	}
-	ctx, cancel := context.WithTimeout(ctx, max(result.AckGrace, dr.Profile.Drain.Timeout))
-	defer cancel()
-	for ctx.Err() == nil && dr.evidence.recorder.Busy(time.Now(), result.AckGrace) {
-		broker.Wait(ctx, ackPoll)
-	}
+	hasSettled := func() bool { return !dr.evidence.recorder.Busy(time.Now(), result.AckGrace) }
+	broker.Within(ctx, max(result.AckGrace, dr.Profile.Drain.Timeout), ackPoll, hasSettled)
 }
 
 // awaitQuiet waits for the writes that follow the acks, if they are to be compared.
@@ -203,12 +200,6 @@ func (dr *drain) awaitQuiet(ctx context.Context, facts *lifecycle.Facts) {
 	if dr.evidence.commits == nil {
 		return
 	}
-	ctx, cancel := context.WithTimeout(ctx, dr.Profile.Drain.Timeout)
-	defer cancel()
 	began := time.Now()
-	for !dr.evidence.commits.Quiet(began) && facts.Drained {
-		if !broker.Wait(ctx, ackPoll) {
-			return
-		}
-	}
+	broker.Within(ctx, dr.Profile.Drain.Timeout, ackPoll, func() bool { return dr.evidence.commits.Quiet(began) || !facts.Drained })
 }

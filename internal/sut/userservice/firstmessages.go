@@ -68,12 +68,8 @@ func (ev *evidence) isReferenceRun() bool {
 }
 
 func (p *firstMessages) watchFirstMessages(ctx context.Context) {
-	for p.evidence.wiring.Messages.Counts().Confirmed == 0 {
-		if !broker.Wait(ctx, firstMessagesPoll) {
-			return
-		}
-	}
-	if !p.awaitFirstPoll(ctx) || !p.allowTimeForEffect(ctx) {
+	anyConfirmed := func() bool { return p.evidence.wiring.Messages.Counts().Confirmed > 0 }
+	if !broker.Until(ctx, firstMessagesPoll, anyConfirmed) || !p.awaitFirstPoll(ctx) || !p.allowTimeForEffect(ctx) {
 		return
 	}
 	if anyHandled := p.evidence.watcher.Load().LastHandled() > 0; anyHandled {
@@ -94,12 +90,7 @@ func (p *firstMessages) awaitFirstPoll(ctx context.Context) bool {
 	if p.service.proxies.hasNotAsked() {
 		p.Logf("first messages: the service has not been seen to ask for any; if it starts slowly, set service.ready to an HTTP URL")
 	}
-	for p.service.proxies.hasNotAsked() {
-		if !broker.Wait(ctx, firstMessagesPoll) {
-			return false
-		}
-	}
-	return true
+	return broker.Until(ctx, firstMessagesPoll, func() bool { return !p.service.proxies.hasNotAsked() })
 }
 
 // allowTimeForEffect waits for firstMessagesWait. The service's first write starts that time again. Otherwise a service

@@ -51,15 +51,10 @@ func (c *outcomeCounter) await(ctx context.Context, facts *lifecycle.Facts) {
 		return
 	}
 
-	ctx, cancel := context.WithTimeout(ctx, c.evidence.Profile.Drain.Timeout)
-	defer cancel()
 	isAcked := func(_ int64, m *followups.Message) bool { return !m.Acked.IsZero() }
 	drained := time.Now()
-	for time.Now().Before(c.recorder.CompleteAt(drained, c.published(isAcked))) {
-		if !broker.Wait(ctx, followUpPoll) {
-			return
-		}
-	}
+	isComplete := func() bool { return !time.Now().Before(c.recorder.CompleteAt(drained, c.published(isAcked))) }
+	broker.Within(ctx, c.evidence.Profile.Drain.Timeout, followUpPoll, isComplete)
 }
 
 // published returns the events about the messages that include selects, or nil if an event may have been missed.

@@ -8,6 +8,7 @@ import (
 
 	"spillway/internal/analysis/series"
 	"spillway/internal/result"
+	"spillway/internal/sys/notify"
 )
 
 // progressStep is the current step of a command with several runs.
@@ -29,10 +30,7 @@ func (p *Panel) BeginStep(step string, done, total int, timeLeft time.Duration) 
 		p.Logf("%s", s.pipeText())
 		return
 	}
-	select {
-	case p.stepChanged <- struct{}{}:
-	default: // a redraw is pending
-	}
+	notify.Send(p.stepChanged)
 }
 
 // Reporter shows the progress of a series on the panel.

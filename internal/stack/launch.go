@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"spillway/internal/sys/child"
+	"spillway/internal/sys/notify"
 )
 
 // process is a running server or helper program, with its descendants.
@@ -29,14 +30,7 @@ func launch(name string, program child.Program, log, lock *os.File) (*process, e
 	return &process{Tree: tree}, nil
 }
 
-func (p *process) alive() bool {
-	select {
-	case <-p.Done():
-		return false
-	default:
-		return true
-	}
-}
+func (p *process) alive() bool { return !notify.IsClosed(p.Done()) }
 
 // exitsWithin waits up to d for the process to exit, and reports whether it did.
 func (p *process) exitsWithin(ctx context.Context, d time.Duration) bool {

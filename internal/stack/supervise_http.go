@@ -9,6 +9,8 @@ import (
 	"os"
 	"slices"
 	"strings"
+
+	"spillway/internal/sys/notify"
 )
 
 // routes returns the handler of the control socket. The socket uses HTTP, which provides framing
@@ -106,10 +108,7 @@ func (s *supervisor) exits(w http.ResponseWriter, r *http.Request) {
 
 // shutdown asks the supervisor to close the stack, and responds when it has.
 func (s *supervisor) shutdown(w http.ResponseWriter, r *http.Request) {
-	select {
-	case s.shutdownRequested <- struct{}{}:
-	default: // already requested
-	}
+	notify.Send(s.shutdownRequested)
 	select {
 	case <-s.closed:
 		writeResult(w, s.closeErr)

@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"spillway/internal/broker"
+	"spillway/internal/sys/notify"
 )
 
 // testConsumerChurn has three consumers join and leave repeatedly while messages arrive. In the
@@ -21,7 +22,7 @@ func testConsumerChurn(t testing.TB, r *run) {
 	defer group.Wait()
 	for i := range members {
 		group.Go(func() {
-			for n := i; !c.isDone(); n++ {
+			for n := i; !notify.IsClosed(c.done); n++ {
 				if err := c.consumeOnce(n < 2*members && n%2 == 0); err != nil {
 					t.Errorf("consumer: %v", err)
 					return
@@ -38,15 +39,6 @@ type consumerPool struct {
 	mu        sync.Mutex // guards unhandled
 	unhandled map[int64]bool
 	done      chan struct{} // closed when unhandled is empty
-}
-
-func (c *consumerPool) isDone() bool {
-	select {
-	case <-c.done:
-		return true
-	default:
-		return false
-	}
 }
 
 // consumeOnce opens a consumer and receives one batch. If dies is true, it then aborts. Otherwise

@@ -11,6 +11,7 @@ import (
 	"github.com/nats-io/nats.go/jetstream"
 
 	"spillway/internal/broker"
+	"spillway/internal/sys/notify"
 )
 
 // clustered reports whether the server belongs to a cluster. There, each stream and consumer has a
@@ -163,7 +164,7 @@ func (c *consumer) onInfo(reply []byte) error {
 	if c.leader.name != leader {
 		c.pinID = ""
 		c.unreserve(math.MaxInt)
-		c.wake()
+		notify.Send(c.wakeup)
 	}
 	c.leader = leaderState{name: leader}
 	return nil

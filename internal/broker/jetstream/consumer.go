@@ -13,6 +13,7 @@ import (
 	"github.com/nats-io/nats.go/jetstream"
 
 	"spillway/internal/broker"
+	"spillway/internal/sys/notify"
 )
 
 // consumer is a broker.Consumer for the lifetime of one connection. Whenever deliveries are
@@ -250,7 +251,7 @@ func (c *consumer) onStatus(m *nats.Msg) error {
 		}
 		c.pinID = ""
 		c.unreserve(unfilled)
-		c.wake()
+		notify.Send(c.wakeup)
 		return nil
 	default:
 		return fmt.Errorf("%w: %s %s", broker.ErrConsumerCancelled, status, description)
@@ -264,7 +265,7 @@ func (c *consumer) accept(m *nats.Msg, at time.Time) *broker.Delivery {
 	if c.queue.ExceedsDeliveryLimit(deliveryCount - 1) {
 		c.unreserve(1)
 		c.park(m)
-		c.wake()
+		notify.Send(c.wakeup)
 		return nil
 	}
 	if pin := m.Header.Get(headerPin); pin != "" {
@@ -275,14 +276,6 @@ func (c *consumer) accept(m *nats.Msg, at time.Time) *broker.Delivery {
 		_ = c.Ack(d.Tag, false) // fails only if the connection has ended
 	}
 	return d
-}
-
-// wake makes run pull more messages.
-func (c *consumer) wake() {
-	select {
-	case c.wakeup <- struct{}{}:
-	default: // already signalled
-	}
 }
 
 // Deliveries implements broker.Consumer.

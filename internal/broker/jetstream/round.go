@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"spillway/internal/broker"
+	"spillway/internal/sys/notify"
 )
 
 // round gathers the messages of one pull request, for a polled consumer.
@@ -19,7 +20,7 @@ const requestsPending = "Requests Pending"
 // Poll implements broker.Consumer.
 func (c *consumer) Poll() {
 	c.round.gate.Open()
-	c.wake()
+	notify.Send(c.wakeup)
 }
 
 // pullRound sends the request of a poll, unless one is pending. With both no_wait and expires, the server waits for a
@@ -38,10 +39,10 @@ func (c *consumer) pullRound() {
 func (c *consumer) endRequest(description string) {
 	c.unreserve(c.prefetch)
 	if description == requestsPending {
-		time.AfterFunc(broker.PullExpiry, c.wake)
+		time.AfterFunc(broker.PullExpiry, func() { notify.Send(c.wakeup) })
 		return
 	}
-	c.wake()
+	notify.Send(c.wakeup)
 }
 
 // gather adds deliveries to the round, and returns all of it once its request has ended.

@@ -8,6 +8,7 @@ import (
 	"github.com/nats-io/nats.go"
 
 	"spillway/internal/broker"
+	"spillway/internal/sys/notify"
 )
 
 // errAborted is the cause of a session ended by Abort or by a Close that timed out.
@@ -35,14 +36,7 @@ func (s *session) Err() error {
 // Abort closes the socket.
 func (s *session) Abort() { s.conn.abort() }
 
-func (s *session) ended() bool {
-	select {
-	case <-s.done:
-		return true
-	default:
-		return false
-	}
-}
+func (s *session) ended() bool { return notify.IsClosed(s.done) }
 
 // endError returns why the connection ended, or nil after a clean Close.
 func (s *session) endError() error {

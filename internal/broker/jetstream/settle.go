@@ -10,6 +10,7 @@ import (
 	"github.com/nats-io/nats.go"
 
 	"spillway/internal/broker"
+	"spillway/internal/sys/notify"
 )
 
 // Acknowledgement types (NATS 2.15, "Acknowledging messages").
@@ -53,7 +54,7 @@ func (c *consumer) Reject(tag uint64, requeue bool) error {
 	for _, m := range c.remove(tag, false) {
 		c.park(m)
 	}
-	c.wake()
+	notify.Send(c.wakeup)
 	return nil
 }
 
@@ -99,7 +100,7 @@ func (c *consumer) settle(operation string, messages []*nats.Msg, payload func(*
 }
 
 func (c *consumer) sendAcks(operation string, messages []*nats.Msg, payload func(*nats.Msg) []byte) error {
-	defer c.wake()
+	defer notify.Send(c.wakeup)
 	for _, m := range messages {
 		if err := c.conn.Publish(m.Reply, payload(m)); err != nil {
 			c.conn.closeSocket()

@@ -11,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"spillway/internal/broker"
+	"spillway/internal/sys/notify"
 )
 
 // consumer is a member of a consumer group for the lifetime of one client. groupState holds its
@@ -75,7 +76,7 @@ func (c *consumer) poll() {
 		fetched.EachTopic(c.add)
 		c.conn.AllowRebalance() // rebalances were blocked until the records were buffered
 		c.throttleFetches()
-		wake(c.wakeup)
+		notify.Send(c.wakeup)
 	}
 }
 
@@ -166,7 +167,7 @@ func (c *consumer) deliverDue() (next time.Time, pending bool) {
 // Poll implements broker.Consumer. As in other clients, it takes records that were fetched in the background.
 func (c *consumer) Poll() {
 	c.state.gate.Open()
-	wake(c.wakeup)
+	notify.Send(c.wakeup)
 }
 
 // RaisePrefetch allows more unsettled deliveries. It implements broker.PrefetchRaiser.
@@ -174,7 +175,7 @@ func (c *consumer) RaisePrefetch(by int) {
 	c.mu.Lock()
 	c.state.prefetch += by
 	c.mu.Unlock()
-	wake(c.wakeup)
+	notify.Send(c.wakeup)
 }
 
 // Close implements broker.Consumer. Unsettled records are redelivered to the next owner of their

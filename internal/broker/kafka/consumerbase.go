@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"spillway/internal/broker"
+	"spillway/internal/sys/notify"
 )
 
 // consumerBase is the part that consumer and shareConsumer have in common: one client connection,
@@ -70,14 +71,6 @@ func (b *consumerBase) markJoined() {
 	}
 }
 
-// wake signals a channel of capacity 1 without blocking.
-func wake(wakeup chan struct{}) {
-	select {
-	case wakeup <- struct{}{}:
-	default:
-	}
-}
-
 // deliver sends a batch to the worker.
 func (b *consumerBase) deliver(batch []*broker.Delivery, ack func(tag uint64, multiple bool) error) {
 	if len(batch) == 0 {
@@ -104,7 +97,7 @@ func settle[M any](b *consumerBase, open *broker.Unsettled[M], operation string,
 		apply(item)
 	}
 	b.mu.Unlock()
-	wake(b.wakeup)
+	notify.Send(b.wakeup)
 	return nil
 }
 
@@ -146,7 +139,7 @@ func (b *consumerBase) Cancel() error {
 	b.mu.Lock()
 	b.cancelled = true
 	b.mu.Unlock()
-	wake(b.wakeup)
+	notify.Send(b.wakeup)
 	return nil
 }
 

@@ -3,6 +3,8 @@ package kafka
 import (
 	"time"
 
+	"spillway/internal/sys/notify"
+
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
@@ -63,6 +65,6 @@ func (c *consumer) park(ref recordRef) {
 			ref.partition.requeueStuck(ref.offset, time.Now().Add(parkRetryDelay))
 		}
 		c.mu.Unlock()
-		wake(c.wakeup)
+		notify.Send(c.wakeup)
 	})
 }

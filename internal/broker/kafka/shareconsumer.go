@@ -11,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"spillway/internal/broker"
+	"spillway/internal/sys/notify"
 )
 
 // shareConsumer is a member of a share group for the lifetime of one client. franz-go's share
@@ -191,7 +192,7 @@ func (s *shareConsumer) dispatch(acquired []*acquiredRecord) {
 // Poll implements broker.Consumer.
 func (s *shareConsumer) Poll() {
 	s.state.gate.Open()
-	wake(s.wakeup)
+	notify.Send(s.wakeup)
 }
 
 // Ack implements broker.Consumer. The acknowledgement is sent within milliseconds, or after the
@@ -250,7 +251,7 @@ func (s *shareConsumer) republish(rec *acquiredRecord) {
 			s.state.retryLater(rec, time.Now().Add(parkRetryDelay))
 		}
 		s.mu.Unlock()
-		wake(s.wakeup)
+		notify.Send(s.wakeup)
 	})
 }
 
@@ -264,7 +265,7 @@ func (s *shareConsumer) Close(ctx context.Context) error {
 		s.mu.Lock()
 		s.closing = true
 		s.mu.Unlock()
-		wake(s.wakeup)
+		notify.Send(s.wakeup)
 		select {
 		case <-s.leftGroup:
 			return nil

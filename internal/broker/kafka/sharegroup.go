@@ -11,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"spillway/internal/broker"
+	"spillway/internal/sys/notify"
 )
 
 // memberID returns a random UUID in base64, the only format that brokers accept.
@@ -89,7 +90,7 @@ func (s *shareConsumer) assign(assignment *kmsg.ShareGroupHeartbeatResponseAssig
 				s.assigned = append(s.assigned, t.Partitions...)
 			}
 		}
-		wake(s.wakeup)
+		notify.Send(s.wakeup)
 	}
 	if len(s.assigned) == 0 {
 		return false

@@ -9,6 +9,7 @@ import (
 
 	"spillway/internal/broker"
 	"spillway/internal/broker/rabbit/frame"
+	"spillway/internal/sys/notify"
 )
 
 // poller is a polled consumer. A subscription would push further messages during a round, so it asks for each with
@@ -125,10 +126,7 @@ func (p *poller) reply(d *broker.Delivery) {
 
 // Poll implements broker.Consumer.
 func (p *poller) Poll() {
-	select {
-	case p.polls <- struct{}{}:
-	default:
-	}
+	notify.Send(p.polls)
 }
 
 // Cancel implements broker.Consumer. A poll that has got messages still delivers them.

@@ -10,6 +10,7 @@ import (
 	amqp "github.com/rabbitmq/amqp091-go"
 
 	"spillway/internal/broker"
+	"spillway/internal/sys/notify"
 )
 
 // errAborted is the error of a session ended by Abort or by a Close that timed out.
@@ -52,14 +53,7 @@ func (s *session) Close(ctx context.Context) error {
 // Abort closes the socket.
 func (s *session) Abort() { s.conn.abort() }
 
-func (s *session) ended() bool {
-	select {
-	case <-s.done:
-		return true
-	default:
-		return false
-	}
-}
+func (s *session) ended() bool { return notify.IsClosed(s.done) }
 
 // endError returns why the session ended, or nil after a graceful Close.
 func (s *session) endError(cause *amqp.Error) error {

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"spillway/internal/broker"
+	"spillway/internal/sys/notify"
 )
 
 var (
@@ -51,9 +52,7 @@ func (s *session) Done() <-chan struct{} { return s.done }
 
 // Err returns why the session ended.
 func (s *session) Err() error {
-	select {
-	case <-s.done:
-	default:
+	if !notify.IsClosed(s.done) {
 		return nil
 	}
 	if cause := context.Cause(s.ctx); !errors.Is(cause, errClosed) {

@@ -12,6 +12,7 @@ import (
 
 	"spillway/internal/broker"
 	"spillway/internal/event"
+	"spillway/internal/sys/notify"
 )
 
 // maxBuffered bounds the buffer, in bytes, to 3 s of events at 25,000 msg/s. The bytes are copied
@@ -106,10 +107,7 @@ func (w *Writer) begin(k kind) *codec {
 
 func (w *Writer) end() {
 	w.mu.Unlock()
-	select {
-	case w.pending <- struct{}{}:
-	default: // already signalled
-	}
+	notify.Send(w.pending)
 }
 
 // Arrived implements event.LoadObserver.

@@ -9,6 +9,7 @@ import (
 
 	"spillway/internal/broker"
 	"spillway/internal/event"
+	"spillway/internal/sys/notify"
 )
 
 // This file polls for the messages that the service has handled.
@@ -48,10 +49,7 @@ func (w *Watcher) Start(hardStopCtx context.Context) error {
 
 // PollSoon brings the next poll forward, as far as the pause after a slow one allows.
 func (w *Watcher) PollSoon() {
-	select {
-	case w.pollWanted <- struct{}{}:
-	default:
-	}
+	notify.Send(w.pollWanted)
 }
 
 // Finish implements lifecycle.Part. The service has exited, so this poll sees its last results.

@@ -12,6 +12,7 @@ import (
 	"spillway/internal/broker"
 	"spillway/internal/event"
 	"spillway/internal/result"
+	"spillway/internal/sys/notify"
 	"spillway/internal/validate"
 )
 
@@ -174,10 +175,7 @@ func (e *linkErrors) ConnChanged(link event.ConnState) {
 	if l == nil {
 		l = &linkState{role: link.Role}
 		e.links[link.Name] = l
-		select {
-		case e.added <- struct{}{}:
-		default: // already signalled
-		}
+		notify.Send(e.added)
 	}
 	failed := link.Why != ""
 	wasConnected := l.everConnected && !l.isDown()

@@ -29,6 +29,7 @@ import (
 	"spillway/internal/broker"
 	"spillway/internal/broker/topology"
 	"spillway/internal/event"
+	"spillway/internal/sys/notify"
 )
 
 // Config configures a Recorder.
@@ -141,10 +142,7 @@ func (r *Recorder) wakeWriter() {
 	if len(r.queue) < batchSize {
 		return
 	}
-	select {
-	case r.batchReady <- struct{}{}:
-	default: // already signalled
-	}
+	notify.Send(r.batchReady)
 }
 
 // Close stops the Recorder and drops unsent traces.

@@ -16,6 +16,7 @@ import (
 
 	"spillway/internal/lifecycle"
 	"spillway/internal/observe/wiretap"
+	"spillway/internal/sys/notify"
 	"spillway/internal/validate/writes"
 )
 
@@ -129,10 +130,7 @@ func (l *Log) update(seq int64, change func(*progress)) {
 	p := l.messages[seq]
 	change(&p)
 	l.messages[seq] = p
-	select {
-	case l.changed <- struct{}{}:
-	default:
-	}
+	notify.Send(l.changed)
 }
 
 // Turns returns what the proxy has seen, or nil unless it has seen every delivery. The log may be nil.

@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"spillway/internal/profile"
+	"spillway/internal/sys/notify"
 )
 
 // maxConns limits concurrent connections: two for each of 128 instances, with headroom.
@@ -57,7 +58,7 @@ func (l *Lead) serveConn(c net.Conn) {
 	}
 
 	go m.writeLoop()
-	err = m.readLoop(l.cfg.Clock.Now, l.notify)
+	err = m.readLoop(l.cfg.Clock.Now, func() { notify.Send(l.changed) })
 	m.releaseHeld(l.cfg.Clock.Now())
 	l.handleDisconnect(m, err)
 	close(m.closed)
@@ -118,7 +119,7 @@ func (l *Lead) replace(i int) {
 func (l *Lead) handleDisconnect(m *member, cause error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	defer l.notify()
+	defer notify.Send(l.changed)
 
 	i := slices.Index(l.members, m)
 	if m.failureReason != "" {
@@ -126,7 +127,7 @@ func (l *Lead) handleDisconnect(m *member, cause error) {
 	}
 
 	switch {
-	case i < 0, l.closing, isClosed(m.done): // not part of the run, or finished
+	case i < 0, l.closing, notify.IsClosed(m.done): // not part of the run, or finished
 	case !l.started:
 		l.cfg.Logf("%s (%s) has left: %v", m.Name, m.Role, cause)
 		l.members = slices.Delete(l.members, i, i+1)

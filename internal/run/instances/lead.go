@@ -183,13 +183,6 @@ func (l *Lead) withRole(role string) (all []*member) {
 	return all
 }
 
-func (l *Lead) notify() {
-	select {
-	case l.changed <- struct{}{}:
-	default: // already signalled
-	}
-}
-
 // Lost is closed when an instance is lost during the run.
 func (l *Lead) Lost() <-chan struct{} { return l.lost }
 

@@ -8,6 +8,7 @@ import (
 
 	"spillway/internal/event"
 	"spillway/internal/event/codec"
+	"spillway/internal/sys/notify"
 )
 
 // member is the lead's view of an instance that has joined it.
@@ -126,7 +127,7 @@ func (m *member) readLoop(now func() time.Duration, changed func()) error {
 			return err
 		}
 
-		if r.Idle && !isClosed(m.idle) {
+		if r.Idle && !notify.IsClosed(m.idle) {
 			m.releaseHeld(now())
 			close(m.idle)
 		}
@@ -155,7 +156,7 @@ func (m *member) handle(r *report, now func() time.Duration) error {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 
-	if isClosed(m.synced) && len(r.Events) > 0 {
+	if notify.IsClosed(m.synced) && len(r.Events) > 0 {
 		m.eventDelay = max(0, now()-r.First)
 		m.peakEventDelay = max(m.peakEventDelay, m.eventDelay)
 	}
@@ -178,17 +179,8 @@ func (m *member) handle(r *report, now func() time.Duration) error {
 
 // closeIf closes c if cond holds and c is still open. The caller holds mu.
 func closeIf(c chan struct{}, cond bool) {
-	if cond && !isClosed(c) {
+	if cond && !notify.IsClosed(c) {
 		close(c)
-	}
-}
-
-func isClosed(c chan struct{}) bool {
-	select {
-	case <-c:
-		return true
-	default:
-		return false
 	}
 }
 

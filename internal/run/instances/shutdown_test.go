@@ -11,6 +11,7 @@ import (
 	"spillway/internal/event"
 	"spillway/internal/lifecycle"
 	"spillway/internal/result"
+	"spillway/internal/sys/notify"
 	"spillway/internal/testutil/must"
 	"spillway/internal/validate"
 )
@@ -179,8 +180,8 @@ func TestLead_slowObserverLosesNoInstance(t *testing.T) {
 			}
 		}
 		for _, m := range x.allMembers() {
-			if n := m.tally.offered.Load(); n != 1 || !isClosed(m.done) {
-				t.Errorf("%s has told of %d messages, and of its end: %v", m.Name, n, isClosed(m.done))
+			if n := m.tally.offered.Load(); n != 1 || !notify.IsClosed(m.done) {
+				t.Errorf("%s has told of %d messages, and of its end: %v", m.Name, n, notify.IsClosed(m.done))
 			}
 		}
 		x.Close()

@@ -12,6 +12,7 @@ import (
 
 	"spillway/internal/broker"
 	"spillway/internal/profile"
+	"spillway/internal/sys/notify"
 )
 
 // Ready runs the readiness probe once, and returns nil if it passes.
@@ -106,7 +107,7 @@ func (s Selection) Kill(ctx context.Context, aim func() bool) (killed bool) {
 	if err != nil {
 		return false
 	}
-	if !aim() || slices.ContainsFunc(targets, func(p *process) bool { return isClosed(p.ended) }) {
+	if !aim() || slices.ContainsFunc(targets, func(p *process) bool { return notify.IsClosed(p.ended) }) {
 		resume()
 		return false
 	}

@@ -29,6 +29,7 @@ import (
 	"spillway/internal/broker"
 	"spillway/internal/profile"
 	"spillway/internal/secret"
+	"spillway/internal/sys/notify"
 )
 
 // Config configures a Service.
@@ -233,16 +234,7 @@ func (s *Service) start(i int) (*process, error) {
 	return p, err
 }
 
-func (s *Service) isStopping() bool { return isClosed(s.stopping) }
-
-func isClosed(c <-chan struct{}) bool {
-	select {
-	case <-c:
-		return true
-	default:
-		return false
-	}
-}
+func (s *Service) isStopping() bool { return notify.IsClosed(s.stopping) }
 
 // Backoff before a crashed process is restarted. It is short enough for a crash loop to show, and
 // grows so that the loop does not saturate the machine.
@@ -275,7 +267,7 @@ func (s *Service) supervise(i int, p *process) {
 		switch {
 		case s.isStopping():
 			return
-		case !isClosed(s.ready):
+		case !notify.IsClosed(s.ready):
 			exit := earlyExitError{status: description, log: s.logs[i].path}
 			if status == nil || *status != 0 { // killed by a signal, or failed
 				exit.lastWords = s.logs[i].lastWords()

@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"spillway/internal/secret"
+	"spillway/internal/sys/notify"
 	"spillway/internal/testutil/must"
 )
 
@@ -270,8 +271,8 @@ func TestSelect_hitsTheNamedProcesses(t *testing.T) {
 		eventually(t, "both processes", func() bool { before, _ = s.running(); return len(before) == 2 })
 		killed := s.Select(name).Kill(t.Context(), always)
 		for i, p := range before {
-			if !killed || isClosed(p.ended) != slices.Contains(want, i) {
-				t.Errorf("%s: killed %v, process %d ended %v", name, killed, i, isClosed(p.ended))
+			if !killed || notify.IsClosed(p.ended) != slices.Contains(want, i) {
+				t.Errorf("%s: killed %v, process %d ended %v", name, killed, i, notify.IsClosed(p.ended))
 			}
 		}
 	}

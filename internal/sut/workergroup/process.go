@@ -11,6 +11,7 @@ import (
 
 	"spillway/internal/event"
 	"spillway/internal/sys/child"
+	"spillway/internal/sys/notify"
 	"spillway/workers"
 )
 
@@ -88,10 +89,7 @@ func (p *process) killOnPurpose() {
 // it is killed even if the caller that armed it has stopped waiting.
 func (p *process) killAtPoint() {
 	// The signal comes first, so that whoever sees the exit can tell why it happened.
-	select {
-	case p.reachedPoint <- struct{}{}:
-	default: // already signalled
-	}
+	notify.Send(p.reachedPoint)
 	p.killOnPurpose()
 }
 

@@ -14,6 +14,7 @@ import (
 	"spillway/internal/broker"
 	"spillway/internal/event"
 	"spillway/internal/event/codec"
+	"spillway/internal/sys/notify"
 )
 
 // ErrDied is returned for a worker process that exited unexpectedly.
@@ -84,14 +85,7 @@ func (p *Processes) SyncClocks(ctx context.Context) {
 	}
 }
 
-func (p *Processes) isStopping() bool {
-	select {
-	case <-p.stopping:
-		return true
-	default:
-		return false
-	}
-}
+func (p *Processes) isStopping() bool { return notify.IsClosed(p.stopping) }
 
 // maxDeaths is the number of consecutive unexpected exits after which a slot is abandoned.
 const maxDeaths = 5

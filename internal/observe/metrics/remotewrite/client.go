@@ -18,6 +18,8 @@ import (
 	"sync"
 	"time"
 
+	"spillway/internal/sys/notify"
+
 	"github.com/prometheus/client_golang/exp/api/remote"
 )
 
@@ -146,10 +148,7 @@ func (c *Client) enqueue(samples []Sample) {
 		c.dropped += excess
 	}
 	c.mu.Unlock()
-	select {
-	case c.wake <- struct{}{}:
-	default:
-	}
+	notify.Send(c.wake)
 }
 
 func (c *Client) dequeue() []Sample {

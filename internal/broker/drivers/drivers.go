@@ -76,13 +76,13 @@ type Run struct {
 	SQS       profile.SQS       // which SQS features to use
 }
 
-// idPlace returns where messages carry their id, or nil for spillway's own messages.
-func (r *Run) idPlace() *envelope.IDPlace {
-	if r.MessageID == "" {
-		return nil
+func (a *Address) connection() admin.Connection {
+	c := admin.Connection{URIs: a.URIs, Username: a.Username, Password: a.Password, TLS: a.TLS, DialTimeout: a.Timeout, Dial: a.Dial}
+	if a.Run.MessageID != "" {
+		place, _ := envelope.ParseIDPlace(a.Run.MessageID) // validated with the profile
+		c.ID = &place
 	}
-	place, _ := envelope.ParseIDPlace(r.MessageID) // validated with the profile
-	return &place
+	return c
 }
 
 func (r *Run) lease() time.Duration { return profile.LeaseOf(r.Heartbeat) }
@@ -224,8 +224,7 @@ const maxReplicas = 3
 
 func openJetStream(a *Address) (admin.Broker, error) {
 	return jetstream.Open(jetstream.Config{
-		URIs: a.URIs, Username: a.Username, Password: a.Password, CredentialsFile: a.Credentials, TLS: a.TLS, Scope: a.Scope, DialTimeout: a.Timeout, Dial: a.Dial,
-		ID: a.Run.idPlace(),
+		Connection: a.connection(), CredentialsFile: a.Credentials, Scope: a.Scope,
 	}, jetstream.Options{
 		Lease: a.Run.lease(), Replicas: min(a.Run.Nodes, maxReplicas),
 		MaxBytes: a.Run.JetStream.MaxBytes, MaxAckPending: a.Run.JetStream.MaxAckPending, MaxDeliver: a.Run.JetStream.MaxDeliver,
@@ -237,7 +236,7 @@ func openKafka(a *Address) (admin.Broker, error) {
 		return nil, fmt.Errorf("%w: Kafka logs in with a user and a password", ErrCredentials)
 	}
 	return kafka.Open(kafka.Config{
-		URIs: a.URIs, AllowHosts: a.AllowHosts, Username: a.Username, Password: a.Password, TLS: a.TLS, Scope: a.Scope, DialTimeout: a.Timeout, Dial: a.Dial, ID: a.Run.idPlace(),
+		Connection: a.connection(), AllowHosts: a.AllowHosts, Scope: a.Scope,
 		Lease: a.Run.lease(), PlainCommits: a.Run.Kafka.Commit == profile.CommitPlain, StaticMembers: a.Run.Kafka.Membership == profile.MembershipStatic,
 	}, kafka.Topics{
 		Share: a.Run.Kafka.Group == profile.GroupShare, Partitions: a.Run.Kafka.Partitions, Replicas: a.Run.Kafka.Replicas,
@@ -247,8 +246,7 @@ func openKafka(a *Address) (admin.Broker, error) {
 
 func openSQS(a *Address) (admin.Broker, error) {
 	b, err := sqs.Open(sqs.Config{
-		URIs: a.URIs, Username: a.Username, Password: a.Password, CredentialsFile: a.Credentials, TLS: a.TLS, Scope: a.Scope, DialTimeout: a.Timeout, Dial: a.Dial,
-		FixedVisibility: a.Run.SQS.FixedVisibility, ID: a.Run.idPlace(),
+		Connection: a.connection(), CredentialsFile: a.Credentials, Scope: a.Scope, FixedVisibility: a.Run.SQS.FixedVisibility,
 	}, sqs.Options{Lease: a.Run.lease(), RedrivePolicy: a.Run.SQS.RedrivePolicy})
 	if errors.Is(err, sqs.ErrBadCredentials) {
 		err = fmt.Errorf("%w: %w", ErrCredentials, err)

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"spillway/internal/broker/admin"
+	"spillway/internal/broker/rabbit"
 	"spillway/internal/profile"
 	"spillway/internal/testutil/must"
 )
@@ -91,7 +92,7 @@ func TestManagement_usesBrokerCredentials(t *testing.T) {
 		"a user in place of another": {Address{URIs: []string{"amqps://u:p@h"}, Username: "v", Password: "w"}, "v", "w", "https://h:15671"},
 	} {
 		at := row.at.WithManagement()
-		if c := at.managementConfig(at.rabbitConfig()); c.Username != row.user || c.Password != row.pass || c.URL != row.url {
+		if c := at.managementConfig(rabbit.Config{Connection: at.connection()}); c.Username != row.user || c.Password != row.pass || c.URL != row.url {
 			t.Errorf("%s: %q with %q at %q; want %q with %q at %q", name, c.Username, c.Password, c.URL, row.user, row.pass, row.url)
 		}
 	}

@@ -17,16 +17,11 @@ func openRabbitMQ(a *Address) (admin.Broker, error) {
 	if a.Credentials != "" {
 		return nil, fmt.Errorf("%w: RabbitMQ logs in with a user and a password", ErrCredentials)
 	}
-	c := a.rabbitConfig()
-	c.ID = a.Run.idPlace()
+	c := rabbit.Config{Connection: a.connection(), Vhost: a.Scope, Run: a.Run.ID}
 	return rabbit.Open(c, a.managementConfig(c), rabbit.Options{
 		Isolation: a.Run.Isolation, Declare: a.Run.Declare, Management: a.Run.Management, Prefix: a.Run.Prefix,
 		Dedicated: a.Dedicated, NamedVhost: a.Run.NamedVhost, LargestBody: a.Run.LargestBody, LargestBodyKey: a.Run.LargestBodyKey,
 	})
-}
-
-func (a *Address) rabbitConfig() rabbit.Config {
-	return rabbit.Config{URIs: a.URIs, Username: a.Username, Password: a.Password, Vhost: a.Scope, TLS: a.TLS, DialTimeout: a.Timeout, Dial: a.Dial, Run: a.Run.ID}
 }
 
 // managementConfig returns the configuration of the management API client. If the first management URL

@@ -60,7 +60,12 @@ func Open(c Config, o Options) (*Broker, error) {
 
 // Hosts implements admin.Broker. It returns the hosts of the configured addresses, the only ones
 // that are contacted.
-func (b *Broker) Hosts() (messages, others []string) { return b.driver.Hosts(), nil }
+func (b *Broker) Hosts() (messages, others []string) {
+	for _, e := range b.driver.endpoints {
+		messages = append(messages, e.host)
+	}
+	return messages, nil
+}
 
 // ServerInfo implements admin.Broker. It fails if the server is too old or the account has no
 // JetStream.

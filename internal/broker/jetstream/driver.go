@@ -20,11 +20,8 @@
 package jetstream
 
 import (
-	"cmp"
-	"context"
 	"errors"
 	"fmt"
-	"net"
 	"sync/atomic"
 	"time"
 
@@ -32,30 +29,19 @@ import (
 
 	"spillway/internal/broker"
 	"spillway/internal/broker/admin"
-	"spillway/internal/envelope"
-	"spillway/internal/sys/rawio"
 )
 
-const (
-	defaultDialTimeout = 10 * time.Second
-	// defaultHeartbeat is short because pending publishes settle as unknown only once the server is
-	// presumed dead.
-	defaultHeartbeat = 2 * time.Second
-)
+// A server that is silent for 1.5 heartbeats is presumed dead. defaultHeartbeat is short because pending publishes
+// settle as unknown only then.
+const defaultHeartbeat = 2 * time.Second
 
-// Config holds the server addresses, credentials and client settings.
+// Config holds the server addresses, credentials and client settings. Connections use the URIs, nats:// or tls://,
+// round-robin and with failover. If TLS is set, nats:// requires it too.
 type Config struct {
-	URIs            []string          // nats:// or tls://; at least one; connections use them round-robin, with failover
-	Username        string            // overrides the user in the URIs unless empty
-	Password        string            // overrides the password in the URIs unless empty
-	CredentialsFile string            // path of a .creds file or nkey seed; replaces user and password unless empty
-	TLS             admin.TLS         // for tls:// addresses; if set, nats:// also requires TLS
-	Scope           string            // selects the run whose queues are used; "" for none
-	DialTimeout     time.Duration     // bounds dial, TLS and login together, and a clean close; 0 means 10 s
-	Heartbeat       time.Duration     // a server that is silent for 1.5 times this is presumed dead; 0 means 2 s
-	ID              *envelope.IDPlace // location of the id in a user's messages; nil for spillway's own
-	// Dial replaces the default dialer, for example to connect through a proxy.
-	Dial func(ctx context.Context, network, address string) (net.Conn, error)
+	admin.Connection
+
+	CredentialsFile string // path of a .creds file or nkey seed; replaces user and password unless empty
+	Scope           string // selects the run whose queues are used; "" for none
 }
 
 // Driver opens connections to one server or cluster, for the queues of one run. It implements
@@ -76,10 +62,7 @@ func New(c Config) (*Driver, error) {
 	if len(c.URIs) == 0 {
 		return nil, fmt.Errorf("no broker address given: %w", ErrBadURI)
 	}
-	c.DialTimeout, c.Heartbeat = cmp.Or(c.DialTimeout, defaultDialTimeout), cmp.Or(c.Heartbeat, defaultHeartbeat)
-	if c.Dial == nil {
-		c.Dial = rawio.Dial
-	}
+	c.SetDefaults(defaultHeartbeat)
 	d := &Driver{config: c, dialCount: new(atomic.Uint64), scope: &scope{name: c.Scope}}
 	var problems []error
 	if err := d.readCredentials(); err != nil {
@@ -105,21 +88,4 @@ func (d *Driver) withScope(name string) *Driver {
 	other := *d
 	other.scope = &scope{name: name}
 	return &other
-}
-
-// WithHeartbeat returns a copy of the driver with another heartbeat; 0 keeps the current one.
-func (d *Driver) WithHeartbeat(heartbeat time.Duration) *Driver {
-	other := *d
-	other.config.Heartbeat = cmp.Or(heartbeat, d.config.Heartbeat)
-	return &other
-}
-
-// Hosts returns the host names of all addresses, to be checked against the allowed hosts.
-// Discovered servers are never dialled.
-func (d *Driver) Hosts() []string {
-	hosts := make([]string, len(d.endpoints))
-	for i, e := range d.endpoints {
-		hosts[i] = e.host
-	}
-	return hosts
 }

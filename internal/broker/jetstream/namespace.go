@@ -1,6 +1,7 @@
 package jetstream
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -29,7 +30,9 @@ var _ admin.Namespace = (*namespace)(nil)
 
 // Driver implements admin.Namespace.
 func (ns *namespace) Driver(heartbeat time.Duration) broker.Driver {
-	return ns.driver.WithHeartbeat(heartbeat)
+	d := *ns.driver
+	d.config.Heartbeat = cmp.Or(heartbeat, d.config.Heartbeat)
+	return &d
 }
 
 // Scope implements admin.Namespace. It returns the prefix of the stream names and subjects.

@@ -42,14 +42,8 @@ const (
 )
 
 func parseEndpoint(text string) (endpoint, error) {
-	u, err := url.Parse(text)
-	if err != nil || address.NeedsEscaping(text) {
-		return endpoint{}, ErrBadURI // not wrapped: the parser quotes its input
-	}
-
-	isKnownScheme := u.Scheme == schemePlain || u.Scheme == schemeTLS
-	hasPath := u.Path != "" && u.Path != "/"
-	if !isKnownScheme || u.Hostname() == "" || hasPath {
+	u, ok := address.ParseServer(text, schemePlain, schemeTLS)
+	if !ok {
 		return endpoint{}, ErrBadURI
 	}
 

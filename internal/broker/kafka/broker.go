@@ -61,7 +61,12 @@ func Open(c Config, t Topics) (*Broker, error) {
 
 // Hosts returns the hosts of the bootstrap servers. There are no others, since Kafka has no
 // separate management API. It implements admin.Broker.
-func (b *Broker) Hosts() (messages, others []string) { return b.driver.Hosts(), nil }
+func (b *Broker) Hosts() (messages, others []string) {
+	for _, e := range b.driver.endpoints {
+		messages = append(messages, e.host)
+	}
+	return messages, nil
+}
 
 // ServerInfo implements admin.Broker. Kafka does not report its version, so it is inferred from the
 // supported API versions. ServerInfo fails, before anything is created, if the cluster advertises a
@@ -140,11 +145,8 @@ func (b *Broker) Runs(ctx context.Context) (int, error) {
 
 // scopes returns the topics of every run, by scope.
 func (b *Broker) scopes(ctx context.Context) (map[string][]string, error) {
-	var topics []kmsg.MetadataResponseTopic
-	if err := b.client.retry(ctx, func(c *adminConn) (err error) {
-		topics, err = topicMetadata(ctx, c.Client)
-		return apiError("list topics", err)
-	}); err != nil {
+	topics, err := b.client.listTopics(ctx)
+	if err != nil {
 		return nil, err
 	}
 	scopes := map[string][]string{}

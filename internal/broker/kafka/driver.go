@@ -29,49 +29,36 @@ package kafka
 
 import (
 	"cmp"
-	"context"
 	"crypto/tls"
 	"errors"
 	"fmt"
-	"net"
 	"slices"
 	"sync/atomic"
 	"time"
 
 	"spillway/internal/broker"
 	"spillway/internal/broker/admin"
-	"spillway/internal/envelope"
 	"spillway/internal/sys/address"
-	"spillway/internal/sys/rawio"
 )
 
-const (
-	defaultDialTimeout = 10 * time.Second
-	// defaultHeartbeat is long because a cluster may not respond for seconds during a leader
-	// election.
-	defaultHeartbeat = 10 * time.Second
-)
+// While a publish is pending, the connection ends if no broker responds for 1.5 heartbeats. defaultHeartbeat is long
+// because a cluster may not respond for seconds during a leader election.
+const defaultHeartbeat = 10 * time.Second
 
-// Config holds the address of a cluster, credentials and client settings.
+// Config holds the address of a cluster, credentials and client settings. The URIs are bootstrap servers, kafka:// or
+// kafka+tls://.
 type Config struct {
-	URIs        []string // bootstrap servers, kafka:// or kafka+tls://; at least one
-	AllowHosts  []string // other hosts that the cluster may advertise
-	Username    string   // overrides the user in the URIs unless empty
-	Password    string   // overrides the password in the URIs unless empty
-	TLS         admin.TLS
-	Scope       string        // prefix of the topics of the run whose queues are used; "" for no run
-	DialTimeout time.Duration // bounds dial, TLS and SASL together, and a clean close; 0 means 10 s
-	Heartbeat   time.Duration // while a publish is pending, the connection ends if no broker responds for 1.5 times this; 0 means 10 s
-	Lease       time.Duration // session timeout of a consumer group, or record lock duration of a share group; 0 means DefaultLease
+	admin.Connection
+
+	AllowHosts []string      // other hosts that the cluster may advertise
+	Scope      string        // prefix of the topics of the run whose queues are used; "" for no run
+	Lease      time.Duration // session timeout of a consumer group, or record lock duration of a share group; 0 means DefaultLease
 	// PlainCommits makes the workers commit only the offset, as ordinary Kafka clients do, without
 	// the list of finished records past it (see commitMeta).
 	PlainCommits bool
 	// StaticMembers makes each worker's name its group.instance.id, so that a replacement takes
 	// over without a rebalance.
 	StaticMembers bool
-	ID            *envelope.IDPlace // where the messages of a user's service carry their id; nil for spillway's own messages
-	// Dial replaces the default dialer, for example to connect through a proxy.
-	Dial func(ctx context.Context, network, address string) (net.Conn, error)
 }
 
 // Driver opens connections to one cluster, for the queues of one run. It implements broker.Driver
@@ -93,10 +80,8 @@ func New(c Config) (*Driver, error) {
 	if len(c.URIs) == 0 {
 		return nil, fmt.Errorf("no broker address given: %w", ErrBadURI)
 	}
-	c.DialTimeout, c.Heartbeat, c.Lease = cmp.Or(c.DialTimeout, defaultDialTimeout), cmp.Or(c.Heartbeat, defaultHeartbeat), cmp.Or(c.Lease, DefaultLease)
-	if c.Dial == nil {
-		c.Dial = rawio.Dial
-	}
+	c.SetDefaults(defaultHeartbeat)
+	c.Lease = cmp.Or(c.Lease, DefaultLease)
 	d := &Driver{config: c, scope: &scope{name: c.Scope}, observed: &observed{}}
 	var problems []error
 	for i, uri := range c.URIs {
@@ -150,22 +135,6 @@ func (d *Driver) withScope(name string) *Driver {
 	other := *d
 	other.scope = &scope{name: name}
 	return &other
-}
-
-// WithHeartbeat returns a copy of the driver with another heartbeat; 0 keeps the current one.
-func (d *Driver) WithHeartbeat(heartbeat time.Duration) *Driver {
-	other := *d
-	other.config.Heartbeat = cmp.Or(heartbeat, d.config.Heartbeat)
-	return &other
-}
-
-// Hosts returns the host names of all addresses, to be checked against the allowed hosts.
-func (d *Driver) Hosts() []string {
-	hosts := make([]string, len(d.endpoints))
-	for i, e := range d.endpoints {
-		hosts[i] = e.host
-	}
-	return hosts
 }
 
 // checkHost rejects a host that is neither configured nor allowed. A cluster can advertise any host

@@ -56,3 +56,11 @@ func checkTopicsOnAllBrokers(ctx context.Context, client *kgo.Client, names ...s
 	}
 	return err
 }
+
+func (a *adminClient) listTopics(ctx context.Context) (topics []kmsg.MetadataResponseTopic, err error) {
+	err = a.retry(ctx, func(c *adminConn) (err error) {
+		topics, err = topicMetadata(ctx, c.Client)
+		return apiError("list topics", err)
+	})
+	return topics, err
+}

@@ -1,6 +1,7 @@
 package kafka
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -8,7 +9,6 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
-	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"spillway/internal/broker"
 	"spillway/internal/broker/admin"
@@ -31,7 +31,9 @@ var _ admin.Namespace = (*namespace)(nil)
 // Driver returns the driver for the run's queues; a heartbeat of 0 keeps the configured one. It
 // implements admin.Namespace.
 func (ns *namespace) Driver(heartbeat time.Duration) broker.Driver {
-	return ns.driver.WithHeartbeat(heartbeat)
+	d := *ns.driver
+	d.config.Heartbeat = cmp.Or(heartbeat, d.config.Heartbeat)
+	return &d
 }
 
 // Scope implements admin.Namespace. It returns the prefix of the topic and group names.
@@ -54,11 +56,8 @@ func (ns *namespace) Remove(ctx context.Context) error {
 
 // deleteTopics deletes the selected topics, except Kafka's own, and the groups of the same names.
 func (ns *namespace) deleteTopics(ctx context.Context, selected func(name string) bool) error {
-	var topics []kmsg.MetadataResponseTopic
-	if err := ns.client.retry(ctx, func(c *adminConn) (err error) {
-		topics, err = topicMetadata(ctx, c.Client)
-		return apiError("list topics", err)
-	}); err != nil {
+	topics, err := ns.client.listTopics(ctx)
+	if err != nil {
 		return err
 	}
 	var scoped []string

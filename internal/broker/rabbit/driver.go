@@ -16,10 +16,8 @@ package rabbit
 
 import (
 	"cmp"
-	"context"
 	"errors"
 	"fmt"
-	"net"
 	"net/url"
 	"path/filepath"
 	"slices"
@@ -27,32 +25,21 @@ import (
 	"time"
 
 	"spillway/internal/broker"
-	"spillway/internal/envelope"
-	"spillway/internal/sys/rawio"
+	"spillway/internal/broker/admin"
 )
 
-const (
-	defaultDialTimeout = 10 * time.Second // RabbitMQ takes up to 3 s to reject a wrong password
-	defaultHeartbeat   = 10 * time.Second
-)
+// A heartbeat is in whole seconds, and at least 2.
+const defaultHeartbeat = 10 * time.Second
 
-// Config specifies the broker's addresses and credentials.
+// Config specifies the broker's addresses and credentials. Connections use the URIs round-robin, with failover. Unset
+// fields of TLS come from the parameters of an amqps URI.
 type Config struct {
-	URIs        []string      // at least one; connections use them round-robin, with failover
-	Username    string        // overrides the user in the URIs unless empty
-	Password    string        // overrides the password in the URIs unless empty
-	Vhost       string        // overrides the virtual host in the URIs unless empty
-	TLS         TLS           // for amqps URIs; unset fields come from the URI's parameters
-	DialTimeout time.Duration // bounds TCP, TLS and login together, and a graceful close; 0 is 10 s
-	Heartbeat   time.Duration // 0 is 10 s; whole seconds, at least 2
+	admin.Connection
+
+	Vhost string // overrides the virtual host in the URIs unless empty
 	// Run is the run id. If set, it is appended to connection names, to distinguish runs that share
 	// a virtual host.
 	Run string
-	// ID is where user-defined messages carry the id by which Admin.ReadAll identifies them. It is
-	// nil for spillway's own messages, which are identified by their headers.
-	ID *envelope.IDPlace
-	// Dial opens the sockets, for example through a proxy. nil dials directly.
-	Dial func(ctx context.Context, network, address string) (net.Conn, error)
 }
 
 // Driver opens connections to one broker. It implements broker.Driver and is safe for concurrent use.
@@ -73,10 +60,7 @@ func New(c Config) (*Driver, error) {
 	if len(c.URIs) == 0 {
 		return nil, fmt.Errorf("no broker address given: %w", ErrBadURI)
 	}
-	c.DialTimeout, c.Heartbeat = cmp.Or(c.DialTimeout, defaultDialTimeout), cmp.Or(c.Heartbeat, defaultHeartbeat)
-	if c.Dial == nil {
-		c.Dial = rawio.Dial
-	}
+	c.SetDefaults(defaultHeartbeat)
 	d := &Driver{config: c, nextEndpoint: new(atomic.Uint64)}
 	var problems []error
 	for i, uri := range c.URIs {
@@ -119,13 +103,6 @@ func (d *Driver) WithVhost(vhost string) *Driver {
 	for i := range other.endpoints {
 		other.endpoints[i].Vhost = vhost
 	}
-	return &other
-}
-
-// WithHeartbeat returns a driver with a different heartbeat interval; 0 keeps the current one.
-func (d *Driver) WithHeartbeat(heartbeat time.Duration) *Driver {
-	other := *d
-	other.config.Heartbeat = cmp.Or(heartbeat, d.config.Heartbeat)
 	return &other
 }
 

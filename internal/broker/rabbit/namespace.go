@@ -1,6 +1,7 @@
 package rabbit
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"net/http"
@@ -17,9 +18,10 @@ import (
 
 // Driver implements admin.Namespace.
 func (ns *namespace) Driver(heartbeat time.Duration) broker.Driver {
-	d := ns.driver.WithHeartbeat(heartbeat)
+	d := *ns.driver
+	d.config.Heartbeat = cmp.Or(heartbeat, d.config.Heartbeat)
 	d.ignoresReturns = ns.plan != nil && ns.plan.Transient
-	return d
+	return &d
 }
 
 // Scope implements admin.Namespace. It returns the virtual host.

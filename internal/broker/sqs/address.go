@@ -34,14 +34,8 @@ type endpoint struct {
 }
 
 func parseEndpoint(text string) (endpoint, error) {
-	u, err := url.Parse(text)
-	if err != nil || address.NeedsEscaping(text) {
-		return endpoint{}, ErrBadURI // not wrapped: the parser quotes its input
-	}
-
-	isKnownScheme := defaultPorts[u.Scheme] != ""
-	hasPath := u.Path != "" && u.Path != "/"
-	if !isKnownScheme || u.Hostname() == "" || hasPath {
+	u, ok := address.ParseServer(text, schemePlain, schemeTLS)
+	if !ok {
 		return endpoint{}, ErrBadURI
 	}
 

@@ -68,7 +68,7 @@ func Open(c Config, o Options) (*Broker, error) {
 }
 
 // Hosts implements admin.Broker. It returns the endpoint's host, the only one that is contacted.
-func (b *Broker) Hosts() (messages, others []string) { return b.driver.Hosts(), nil }
+func (b *Broker) Hosts() (messages, others []string) { return []string{b.driver.endpoint.host}, nil }
 
 // ServerInfo implements admin.Broker. SQS reports no server version, so it returns the API version.
 func (b *Broker) ServerInfo(ctx context.Context) (product, version string, err error) {

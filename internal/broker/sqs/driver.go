@@ -24,39 +24,25 @@ package sqs
 
 import (
 	"cmp"
-	"context"
 	"fmt"
-	"net"
 	"time"
 
 	"spillway/internal/broker"
 	"spillway/internal/broker/admin"
-	"spillway/internal/envelope"
-	"spillway/internal/sys/rawio"
 )
 
-const (
-	defaultDialTimeout = 10 * time.Second
-	// defaultHeartbeat is long to allow for a slow server, whose responses are its only sign of
-	// life.
-	defaultHeartbeat = 10 * time.Second
-)
+// SQS has no heartbeats, so a request of a publisher or a consumer times out after 1.5 of them. defaultHeartbeat is long
+// to allow for a slow server, whose responses are its only sign of life.
+const defaultHeartbeat = 10 * time.Second
 
-// Config holds the SQS address, credentials and client settings.
+// Config holds the SQS address, credentials and client settings. It has exactly one URI, sqs+https:// or sqs+http://.
+// User and password are the access key ID and its secret. DialTimeout also bounds each admin request.
 type Config struct {
-	URIs            []string      // exactly one, sqs+https:// or sqs+http://
-	Username        string        // access key ID; overrides the one in the URI unless empty
-	Password        string        // secret access key; overrides the one in the URI unless empty
-	CredentialsFile string        // path of a file with an access key and session token; overrides the above unless empty
-	TLS             admin.TLS     // for sqs+https://
-	Scope           string        // selects the run whose queues are used; "" for none
-	DialTimeout     time.Duration // bounds opening, a graceful close, and each admin request; 0 means 10 s
-	Heartbeat       time.Duration // SQS has no heartbeats: this sets the request timeout of publishers and consumers, to 1.5 times this; 0 means 10 s
-	// FixedVisibility stops consumers from extending the visibility timeout of held messages.
-	FixedVisibility bool
-	ID              *envelope.IDPlace // location of the id in a user's messages; nil for spillway's own
-	// Dial replaces the default dialer, for example to connect through a proxy.
-	Dial func(ctx context.Context, network, address string) (net.Conn, error)
+	admin.Connection
+
+	CredentialsFile string // path of a file with an access key and session token; replaces user and password unless empty
+	Scope           string // selects the run whose queues are used; "" for none
+	FixedVisibility bool   // consumers do not extend the visibility timeout of held messages
 }
 
 // Driver opens publishers and consumers at one endpoint, for the queues of one run. It implements
@@ -76,10 +62,7 @@ func New(c Config) (*Driver, error) {
 	if len(c.URIs) != 1 {
 		return nil, fmt.Errorf("got %d addresses, but Amazon SQS takes exactly one: %w", len(c.URIs), ErrBadURI)
 	}
-	c.DialTimeout, c.Heartbeat = cmp.Or(c.DialTimeout, defaultDialTimeout), cmp.Or(c.Heartbeat, defaultHeartbeat)
-	if c.Dial == nil {
-		c.Dial = rawio.Dial
-	}
+	c.SetDefaults(defaultHeartbeat)
 	e, err := parseEndpoint(c.URIs[0])
 	if err == nil && e.scheme == schemeTLS {
 		e.tlsConfig, err = c.TLS.Load()
@@ -102,15 +85,3 @@ func (d *Driver) withScope(name string) *Driver {
 	other.scope = &scope{name: name}
 	return &other
 }
-
-// WithHeartbeat returns a copy of the driver with another Config.Heartbeat, and so another request
-// timeout; 0 keeps the current one.
-func (d *Driver) WithHeartbeat(heartbeat time.Duration) *Driver {
-	other := *d
-	other.config.Heartbeat = cmp.Or(heartbeat, d.config.Heartbeat)
-	return &other
-}
-
-// Hosts returns the endpoint's host name, to be checked against the allowed hosts. No other host is
-// ever dialled.
-func (d *Driver) Hosts() []string { return []string{d.endpoint.host} }

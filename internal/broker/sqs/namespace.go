@@ -1,6 +1,7 @@
 package sqs
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -34,7 +35,9 @@ var _ admin.Namespace = (*namespace)(nil)
 
 // Driver implements admin.Namespace.
 func (ns *namespace) Driver(heartbeat time.Duration) broker.Driver {
-	return ns.driver.WithHeartbeat(heartbeat)
+	d := *ns.driver
+	d.config.Heartbeat = cmp.Or(heartbeat, d.config.Heartbeat)
+	return &d
 }
 
 // Scope implements admin.Namespace. It returns the prefix of the queue names.

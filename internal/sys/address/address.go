@@ -5,6 +5,7 @@ package address
 import (
 	"net"
 	"net/url"
+	"slices"
 	"strings"
 )
 
@@ -35,6 +36,17 @@ func NeedsEscaping(uri string) bool {
 		}
 	}
 	return false
+}
+
+// ParseServer parses an address that has one of the schemes, a host, and no path. It returns no error, since that of
+// the parser quotes its input.
+func ParseServer(uri string, schemes ...string) (_ *url.URL, ok bool) {
+	u, err := url.Parse(uri)
+	if err != nil || NeedsEscaping(uri) {
+		return nil, false
+	}
+	hasPath := u.Path != "" && u.Path != "/"
+	return u, slices.Contains(schemes, u.Scheme) && u.Hostname() != "" && !hasPath
 }
 
 // IsHTTP reports whether u is an http or https URL whose Host is not empty.

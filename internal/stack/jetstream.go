@@ -21,30 +21,6 @@ type jetstream struct {
 	node                       int   // the server's index in routePorts
 }
 
-// createJetStreamNodes creates the servers. Those of a cluster share a password, and know each other's
-// ports before the first one starts.
-func (s *Stack) createJetStreamNodes(o Options, newService func(server) *service) error {
-	nodes := o.nodes()
-	var routePorts []int
-	if nodes > 1 {
-		var err error
-		if s.routePorts, err = reservePorts(nodes); err != nil {
-			return err
-		}
-		routePorts = s.routePorts.ports
-	}
-	password := newPassword()
-	for i := range nodes {
-		b, err := s.newBase(nodeServiceName(JetStream, i))
-		if err != nil {
-			return err
-		}
-		b.password = password
-		s.add(newService(&jetstream{base: b, fsync: o.Fsync, forService: o.ForService, noLogin: o.NoLogin, routePorts: routePorts, node: i}))
-	}
-	return nil
-}
-
 func (j *jetstream) prepare(ports []int) error {
 	j.ports = ports
 	text, err := embeddedConfig("nats.conf", j.fsync)

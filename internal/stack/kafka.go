@@ -20,29 +20,6 @@ type kafka struct {
 	node                       int    // the server's index in controllerPorts
 }
 
-// createKafkaNodes creates the servers. Those of a cluster share a password, and know each other's
-// controller ports before the first one starts.
-func (s *Stack) createKafkaNodes(o Options, newService func(server) *service) error {
-	var controllerPorts []int
-	if o.nodes() > 1 {
-		var err error
-		if s.controllerPorts, err = reservePorts(o.nodes()); err != nil {
-			return err
-		}
-		controllerPorts = s.controllerPorts.ports
-	}
-	password := newPassword()
-	for i := range o.nodes() {
-		b, err := s.newBase(nodeServiceName(Kafka, i))
-		if err != nil {
-			return err
-		}
-		b.password = password
-		s.add(newService(&kafka{base: b, fsync: o.Fsync, forService: o.ForService, noLogin: o.NoLogin, tuning: o.KafkaTuning, controllerPorts: controllerPorts, node: i}))
-	}
-	return nil
-}
-
 // Positions in base.ports.
 const (
 	kafkaClients    = iota

@@ -19,16 +19,15 @@ import (
 // Stack is a set of servers owned by this process. It implements Control. The caller closes it; if
 // the caller dies, the servers die too.
 type Stack struct {
-	suite           string // Debian release of the servers, such as "forky"; "" for programs on PATH
-	programs        programs
-	data            *dataDir
-	services        map[string]*service // fixed after Start
-	names           []string            // service names in display order
-	synced          []string            // services that fsync a message before they confirm it
-	epmd            *service            // the name server of RabbitMQ's nodes; nil without RabbitMQ
-	routePorts      *reservation        // route ports of a JetStream cluster; nil if there is no such cluster
-	controllerPorts *reservation        // controller ports of a Kafka cluster; nil if there is no such cluster
-	exits           exits
+	suite     string // Debian release of the servers, such as "forky"; "" for programs on PATH
+	programs  programs
+	data      *dataDir
+	services  map[string]*service // fixed after Start
+	names     []string            // service names in display order
+	synced    []string            // services that fsync a message before they confirm it
+	epmd      *service            // the name server of RabbitMQ's nodes; nil without RabbitMQ
+	peerPorts []*reservation      // for each cluster of JetStream or Kafka; see createNodes
+	exits     exits
 }
 
 // Start installs missing servers, starts them concurrently, and returns when all are ready. If one
@@ -106,9 +105,13 @@ func (s *Stack) createServices(o Options, newService func(server) *service) erro
 		case RabbitMQ:
 			err = s.createRabbitMQNodes(o.nodes(), newService)
 		case JetStream:
-			err = s.createJetStreamNodes(o, newService)
+			err = s.createNodes(name, o.nodes(), func(b base, peerPorts []int, node int) *service {
+				return newService(&jetstream{base: b, fsync: o.Fsync, forService: o.ForService, noLogin: o.NoLogin, routePorts: peerPorts, node: node})
+			})
 		case Kafka:
-			err = s.createKafkaNodes(o, newService)
+			err = s.createNodes(name, o.nodes(), func(b base, peerPorts []int, node int) *service {
+				return newService(&kafka{base: b, fsync: o.Fsync, forService: o.ForService, noLogin: o.NoLogin, tuning: o.KafkaTuning, controllerPorts: peerPorts, node: node})
+			})
 		default:
 			var srv server
 			if srv, err = s.newServer(name, o); err == nil {
@@ -120,6 +123,31 @@ func (s *Stack) createServices(o Options, newService func(server) *service) erro
 		}
 	}
 	slices.SortStableFunc(s.names, func(a, b string) int { return displayIndex(a) - displayIndex(b) })
+	return nil
+}
+
+// createNodes creates the servers of a broker. Those of a cluster share a password, and know each other's
+// ports before the first one starts.
+func (s *Stack) createNodes(broker string, nodes int, newNode func(b base, peerPorts []int, node int) *service) error {
+	var peerPorts []int
+	if nodes > 1 {
+		reserved, err := reservePorts(nodes)
+		if err != nil {
+			return err
+		}
+		s.peerPorts = append(s.peerPorts, reserved)
+		peerPorts = reserved.ports
+	}
+
+	password := newPassword()
+	for i := range nodes {
+		b, err := s.newBase(nodeServiceName(broker, i))
+		if err != nil {
+			return err
+		}
+		b.password = password
+		s.add(newNode(b, peerPorts, i))
+	}
 	return nil
 }
 
@@ -184,8 +212,9 @@ func (s *Stack) Close(context.Context) error {
 		}
 		s.epmd.releasePorts()
 	}
-	s.routePorts.release()
-	s.controllerPorts.release()
+	for _, ports := range s.peerPorts {
+		ports.release()
+	}
 	return s.data.remove()
 }
 

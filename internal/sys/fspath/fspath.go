@@ -53,7 +53,7 @@ func WithinAny(names []string) func(path string) bool {
 
 // Checksum returns the SHA-256 of a file, or "" for what is not a readable file.
 func Checksum(path string) string {
-	if info, err := os.Stat(path); err != nil || !info.Mode().IsRegular() {
+	if info, err := os.Stat(path); err != nil || !info.Mode().IsRegular() { // a device or a pipe may never end
 		return ""
 	}
 	file, err := os.Open(path)

@@ -9,6 +9,7 @@ import (
 	"bytes"
 	"cmp"
 	"context"
+	"crypto/sha256"
 	"errors"
 	"fmt"
 	"io"
@@ -130,7 +131,7 @@ type File struct {
 func (d Dir) Write(files ...File) error {
 	var changing []string
 	for _, f := range files {
-		if d.checksumOf(f.Name) != checksum(bytes.NewReader(f.Data)) {
+		if d.checksumOf(f.Name) != fmt.Sprintf("%x", sha256.Sum256(f.Data)) {
 			changing = append(changing, f.Name)
 		}
 	}

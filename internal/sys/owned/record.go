@@ -1,16 +1,14 @@
 package owned
 
 import (
-	"crypto/sha256"
-	"encoding/hex"
 	"fmt"
-	"io"
 	"maps"
 	"os"
 	"path/filepath"
 	"slices"
 	"strings"
 
+	"spillway/internal/sys/fspath"
 	"spillway/internal/sys/wholefile"
 )
 
@@ -73,24 +71,4 @@ func (d Dir) readRecord() record {
 	return sums
 }
 
-// checksumOf returns "" for all but a regular file that can be read.
-func (d Dir) checksumOf(name string) string {
-	path := filepath.Join(d.Path, name)
-	if wholefile.IsStream(path) {
-		return ""
-	}
-	file, err := os.Open(path)
-	if err != nil {
-		return ""
-	}
-	defer file.Close()
-	return checksum(file)
-}
-
-func checksum(r io.Reader) string {
-	sum := sha256.New()
-	if _, err := io.Copy(sum, r); err != nil {
-		return ""
-	}
-	return hex.EncodeToString(sum.Sum(nil))
-}
+func (d Dir) checksumOf(name string) string { return fspath.Checksum(filepath.Join(d.Path, name)) }

@@ -105,10 +105,7 @@ select exists (select from pg_stat_activity
 }
 
 // isPermissionDenied reports whether an error is insufficient_privilege.
-func isPermissionDenied(err error) bool {
-	e, ok := errors.AsType[*pgconn.PgError](err)
-	return ok && e.Code == "42501"
-}
+func isPermissionDenied(err error) bool { return SQLState(err) == "42501" }
 
 // waitsOf converts the rows of sqlActivity. A session's state is empty if the server hides it.
 func waitsOf(rows [][][]byte) (waits []Wait, err error) {

@@ -42,7 +42,7 @@ func Classify(err error) Class {
 	case errors.Is(err, ErrCommitUnknown), missedPartition(err):
 		return Transient
 	}
-	if code := sqlState(err); code != "" {
+	if code := SQLState(err); code != "" {
 		return classifyCode(code)
 	}
 	if errors.Is(err, ErrNoConnection) || lostConnection(err) || timedOut(err) {
@@ -83,9 +83,8 @@ func classifyCode(code string) Class {
 // was being attached. A retry finds the new partition. Unlike a table's own check constraint, a
 // partition constraint has no name (PostgreSQL 18, ExecPartitionCheckEmitError).
 func missedPartition(err error) bool {
-	var pg *pgconn.PgError
-	isCheckViolation := errors.As(err, &pg) && pg.Code == checkViolation
-	return isCheckViolation && pg.TableName != "" && pg.ConstraintName == ""
+	pg, ok := errors.AsType[*pgconn.PgError](err)
+	return ok && pg.Code == checkViolation && pg.TableName != "" && pg.ConstraintName == ""
 }
 
 // timedOut reports whether err is a deadline or a cancelled context, including the handler's own.
@@ -136,7 +135,7 @@ const ReadCommitted = "read committed"
 
 // NotSerializable reports whether err is a serialisation failure (SQLSTATE 40001). These occur only
 // at isolation levels above "read committed".
-func NotSerializable(err error) bool { return sqlState(err) == "40001" }
+func NotSerializable(err error) bool { return SQLState(err) == "40001" }
 
 // Isolation returns the default isolation level. It is "read committed" unless
 // default_transaction_isolation is set for the server, the database or the user.

@@ -45,11 +45,11 @@ func (db *DB) CreateDatabase(ctx context.Context, name string) error {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), createTimeout)
 	defer cancel()
 	_, err := db.pool.Exec(ctx, sqlCreateDatabase(name))
-	if sqlState(err) == "42501" {
+	if isPermissionDenied(err) {
 		user, _ := userAndDatabase(db.uri)
 		return fmt.Errorf("%w: %s, user %q may not create a database for the run: ALTER USER %s CREATEDB", ErrPermissionDenied, serverName(db.uri), user, pgx.Identifier{user}.Sanitize())
 	}
-	if sqlState(err) == "25006" {
+	if SQLState(err) == "25006" {
 		return fmt.Errorf("%w, but the run has to create a database there; give the address of a primary, with a user who may write", db.readOnlyError())
 	}
 	if err != nil {
@@ -118,7 +118,7 @@ select r.rolname from pg_roles r, shobj_description(r.oid, 'pg_authid') as mark
 		_, err := db.pool.Exec(ctx, "drop role if exists "+pgx.Identifier{role}.Sanitize())
 		// Ignore a role that is still in use, is another user's, or was just dropped by another
 		// run.
-		if err != nil && !slices.Contains([]string{"2BP01", "42501", "42704", "XX000"}, sqlState(err)) {
+		if err != nil && !slices.Contains([]string{"2BP01", "42501", "42704", "XX000"}, SQLState(err)) {
 			return fmt.Errorf("drop role %q: %w", role, err)
 		}
 	}

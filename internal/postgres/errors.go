@@ -65,7 +65,7 @@ var (
 func openError(uri string, err error) error {
 	user, database := userAndDatabase(uri)
 	cause := rootCause(err)
-	switch code := sqlState(err); {
+	switch code := SQLState(err); {
 	case code == "28P01" || code == "28000":
 		return fmt.Errorf("%w: %s, user %q: %w; check user, password and pg_hba.conf", ErrLoginRefused, serverName(uri), user, cause)
 	case code == "3D000":
@@ -121,8 +121,8 @@ func badURI(uri string, err error) error {
 	return fmt.Errorf("%w: %s; check its syntax, port, sslmode and the files that it names%s", ErrBadURI, Redact(uri), envHint())
 }
 
-// sqlState returns the five-character code of the server's error; "" when the server sent none.
-func sqlState(err error) string {
+// SQLState returns the five-character code of the server's error; "" when the server sent none.
+func SQLState(err error) string {
 	if pg, ok := errors.AsType[*pgconn.PgError](err); ok {
 		return pg.Code
 	}

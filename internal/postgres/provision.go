@@ -44,7 +44,7 @@ func (db *DB) Provision(ctx context.Context, s Settings) error {
 	if err == nil {
 		return nil
 	}
-	if sqlState(err) == "42501" {
+	if isPermissionDenied(err) {
 		return db.permissionError(err)
 	}
 	return fmt.Errorf("provision schema %q: %w", db.schema, err)

@@ -144,7 +144,7 @@ func (db *DB) RollPartitions(ctx context.Context, now, cutoff time.Time, width t
 func (db *DB) addPartitions(ctx context.Context, now time.Time, width time.Duration) error {
 	for _, from := range partitionBounds(now, width) {
 		err := db.withLockTimeout(ctx, func(tx pgx.Tx) error { return addPartition(ctx, tx, from, width) })
-		if err != nil && sqlState(err) != checkViolation {
+		if err != nil && SQLState(err) != checkViolation {
 			return err
 		}
 	}
@@ -163,7 +163,7 @@ func (db *DB) withLockTimeout(ctx context.Context, work func(pgx.Tx) error) erro
 		}
 		return work(tx)
 	})
-	if sqlState(err) == "55P03" {
+	if SQLState(err) == "55P03" {
 		return fmt.Errorf("%w: no lock within %s", ErrInUse, purgeLockTimeout)
 	}
 	return err

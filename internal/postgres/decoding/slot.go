@@ -15,7 +15,6 @@ import (
 	"time"
 
 	"github.com/jackc/pglogrepl"
-	"github.com/jackc/pgx/v5/pgconn"
 	"github.com/jackc/pgx/v5/pgxpool"
 
 	"spillway/internal/postgres"
@@ -82,8 +81,7 @@ func Open(ctx context.Context, c Config) (*Reader, error) {
 
 // hasState reports whether err is the server's, with one of the SQLSTATEs.
 func hasState(err error, states ...string) bool {
-	refused, ok := errors.AsType[*pgconn.PgError](err)
-	return ok && slices.Contains(states, refused.Code)
+	return slices.Contains(states, postgres.SQLState(err))
 }
 
 func (r *Reader) connect(ctx context.Context) (err error) {

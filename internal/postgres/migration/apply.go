@@ -8,6 +8,8 @@ import (
 	"slices"
 	"strings"
 
+	"spillway/internal/postgres"
+
 	"github.com/jackc/pgx/v5/pgconn"
 )
 
@@ -102,7 +104,7 @@ func (s *Session) applyUnit(ctx context.Context, u *unit) error {
 	}
 	before := slices.Clone(s.omitted)
 	err := s.applyStatements(ctx, u)
-	if !slices.Contains(needsAutocommitCodes, sqlState(err)) {
+	if !slices.Contains(needsAutocommitCodes, postgres.SQLState(err)) {
 		return err
 	}
 	if err := s.exec(ctx, "ROLLBACK"); err != nil {
@@ -166,7 +168,7 @@ func (s *Session) applyStatement(ctx context.Context, st *statement) (reason str
 		return "", s.exec(ctx, st.extra)
 	case dumpBoilerplate:
 		err = s.try(ctx, st.sql)
-		if slices.Contains(harmlessInDump, sqlState(err)) {
+		if slices.Contains(harmlessInDump, postgres.SQLState(err)) {
 			return "", nil
 		}
 		return "", err
@@ -214,13 +216,6 @@ func (s *Session) queryColumn(ctx context.Context, query string) (values []strin
 		values = append(values, string(row[0]))
 	}
 	return values, result.Err
-}
-
-func sqlState(err error) string {
-	if failure, ok := errors.AsType[*pgconn.PgError](err); ok {
-		return failure.Code
-	}
-	return ""
 }
 
 // locate adds the line to an error, and a remedy if one is known. The line is that of the statement

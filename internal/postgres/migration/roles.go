@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"slices"
 
+	"spillway/internal/postgres"
+
 	"github.com/jackc/pgx/v5/pgconn"
 )
 
@@ -33,7 +35,7 @@ func (s *Session) tryPrivilege(ctx context.Context, sql string) (reason string, 
 	switch {
 	case isMissingRole(err):
 		return omitMissingRole, nil
-	case sqlState(err) == insufficientPrivilege:
+	case postgres.SQLState(err) == insufficientPrivilege:
 		return omitPermission, nil
 	default:
 		return "", err
@@ -43,7 +45,7 @@ func (s *Session) tryPrivilege(ctx context.Context, sql string) (reason string, 
 // setRole runs SET ROLE or SET SESSION AUTHORIZATION, which report a missing role as an invalid
 // value.
 func (s *Session) setRole(ctx context.Context, sql string) (reason string, err error) {
-	if reason, err = s.tryPrivilege(ctx, sql); sqlState(err) == invalidParameterValue {
+	if reason, err = s.tryPrivilege(ctx, sql); postgres.SQLState(err) == invalidParameterValue {
 		return omitMissingRole, nil
 	}
 	return reason, err
@@ -52,7 +54,7 @@ func (s *Session) setRole(ctx context.Context, sql string) (reason string, err e
 func (s *Session) createRole(ctx context.Context, sql string) (reason string, err error) {
 	err = s.markNewRoles(ctx, func() error {
 		reason, err = s.tryPrivilege(ctx, sql)
-		if code := sqlState(err); code == duplicateObject || code == uniqueViolation { // the latter if another run creates it concurrently
+		if code := postgres.SQLState(err); code == duplicateObject || code == uniqueViolation { // the latter if another run creates it concurrently
 			reason = omitForeignRole
 			err = nil
 		}

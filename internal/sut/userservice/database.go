@@ -93,7 +93,7 @@ func (d *serviceDatabase) initialise(ctx context.Context) error {
 		return nil
 	}
 	err = d.queries().Check(ctx)
-	if hasSQLState(err, undefinedTable) {
+	if postgres.SQLState(err) == undefinedTable {
 		return nil // the service may create the tables; checked again when it is ready
 	}
 	return err
@@ -104,11 +104,6 @@ const (
 	undefinedTable        = "42P01"
 	insufficientPrivilege = "42501"
 )
-
-func hasSQLState(err error, code string) bool {
-	refused, ok := errors.AsType[*pgconn.PgError](err)
-	return ok && refused.Code == code
-}
 
 // applyScripts runs the scripts of a profile key in one session, and returns the search_path that they
 // left set, on which the profile's queries may rely.
@@ -134,7 +129,7 @@ func (d *serviceDatabase) applyScripts(ctx context.Context, runConfig postgres.C
 func (d *serviceDatabase) seed(ctx context.Context) error {
 	setup := &d.env.Profile.Setup
 	_, err := d.applyScripts(ctx, d.runConfig, "setup.seed", setup.Seed)
-	if hasSQLState(err, undefinedTable) && len(setup.Command) == 0 {
+	if postgres.SQLState(err) == undefinedTable && len(setup.Command) == 0 {
 		return fmt.Errorf("%w; the seed runs before the service starts, so create the table with setup.sql or setup.command", err)
 	}
 	return err
@@ -187,7 +182,7 @@ func openDatabaseInUse(ctx context.Context, env *sut.Env) (*serviceDatabase, err
 // Provision only checks the profile's queries against the tables.
 func (d databaseInUse) Provision(ctx context.Context, _ postgres.Settings) error {
 	err := d.queries().Check(ctx)
-	if hasSQLState(err, insufficientPrivilege) {
+	if postgres.SQLState(err) == insufficientPrivilege {
 		return fmt.Errorf("%w; grant SELECT on it to the user in the database address", err)
 	}
 	return err

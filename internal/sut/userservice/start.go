@@ -9,6 +9,7 @@ import (
 	"sync"
 
 	"spillway/internal/broker/admin"
+	"spillway/internal/postgres"
 	"spillway/internal/profile"
 	"spillway/internal/sut"
 	"spillway/internal/sut/process"
@@ -59,7 +60,7 @@ func (ln *launcher) checkQueries(ctx context.Context) error {
 		return nil
 	}
 	err := ln.db.queries().Check(ctx)
-	if hasSQLState(err, undefinedTable) {
+	if postgres.SQLState(err) == undefinedTable {
 		return fmt.Errorf("%w; create the tables with setup.sql or setup.command, or in the service before it is ready", err)
 	}
 	if err != nil || ln.producer != nil { // a producer's first request may already have stored a key of this run

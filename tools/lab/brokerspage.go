@@ -10,6 +10,7 @@ import (
 	"text/template"
 	"time"
 
+	"spillway/internal/analysis/format"
 	"spillway/internal/result"
 	"spillway/tools/lab/evidence"
 )
@@ -28,8 +29,8 @@ func (s *study) page() (string, error) {
 	table, notes := s.table()
 	var b strings.Builder
 	err = text.Execute(&b, map[string]any{
-		"Brokers": enumerate(namesOf(s.brokers)), "Absent": enumerate(s.absent), "Runs": result.RunsText(s.rounds), "Account": s.account(),
-		"Table": evidence.Table(s.caption(), table), "Notes": notes, "Leased": enumerate(s.slowToNoticeKill()), "Early": enumerate(s.confirmingEarly()),
+		"Brokers": format.List(namesOf(s.brokers)), "Absent": format.List(s.absent), "Runs": result.RunsText(s.rounds), "Account": s.account(),
+		"Table": evidence.Table(s.caption(), table), "Notes": notes, "Leased": format.List(s.slowToNoticeKill()), "Early": format.List(s.confirmingEarly()),
 		"Command": poisonMessage.command(s.brokers[len(s.brokers)-1]), "Mistakes": s.mistakes(),
 	})
 	return b.String(), err
@@ -202,7 +203,7 @@ func (s *study) caption() string {
 		}
 	}
 	slices.Sort(days)
-	text := fmt.Sprintf("Measured on %s with %s, %s.", enumerate(days), enumerate(machines), enumerate(slices.Concat(servers, databases, programs)))
+	text := fmt.Sprintf("Measured on %s with %s, %s.", format.List(days), format.List(machines), format.List(slices.Concat(servers, databases, programs)))
 	if busy > 0 {
 		text += fmt.Sprintf(" In %d of %d runs, the machine was too busy for exact times.", busy, all)
 	}
@@ -223,13 +224,4 @@ func namesOf(brokers []brokerKind) (names []string) {
 		names = append(names, b.name)
 	}
 	return names
-}
-
-// enumerate formats a list as "a, b and c".
-func enumerate(all []string) string {
-	if len(all) < 2 {
-		return strings.Join(all, "")
-	}
-	last := len(all) - 1
-	return strings.Join(all[:last], ", ") + " and " + all[last]
 }

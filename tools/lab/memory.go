@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"os"
-	"path/filepath"
 	"time"
 
 	"spillway/internal/analysis/stats"
@@ -91,7 +90,7 @@ func sampleMemory(process *os.Process, dir string) [][]float64 {
 		if len(below) == 0 {
 			break
 		}
-		rss := residentBytes(below[0])
+		rss := float64(child.Resident(below[:1]))
 		if rss == 0 { // the child has exited
 			break
 		}
@@ -103,20 +102,6 @@ func sampleMemory(process *os.Process, dir string) [][]float64 {
 		rssByMillion[offered/million] = append(rssByMillion[offered/million], rss)
 	}
 	return rssByMillion
-}
-
-// residentBytes returns the resident memory of a process, the second field of proc_pid_statm(5), or
-// 0 if that cannot be read.
-func residentBytes(pid int) float64 {
-	data, err := os.ReadFile(filepath.Join("/proc", fmt.Sprint(pid), "statm"))
-	if err != nil {
-		return 0
-	}
-	var size, pages int
-	if _, err := fmt.Sscan(string(data), &size, &pages); err != nil {
-		return 0
-	}
-	return float64(pages * os.Getpagesize())
 }
 
 func offeredSoFar(dir string) (sum int) {

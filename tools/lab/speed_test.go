@@ -22,6 +22,7 @@ import (
 	"spillway/internal/observe/trace"
 	"spillway/internal/observe/traceexport"
 	"spillway/internal/result"
+	"spillway/internal/sys/child"
 	"spillway/internal/testutil/must"
 	"spillway/internal/testutil/programtest"
 	"spillway/tools/lab/runs"
@@ -192,7 +193,7 @@ func TestAMillionThatWasNotSeenHasNoMemory(t *testing.T) {
 	if _, err := memoryOf([][]float64{{10e6}, nil}, 59e6); !errors.Is(err, errNoMemory) {
 		t.Errorf("%v", err)
 	}
-	if residentBytes(os.Getpid()) < 1e6 {
+	if child.Resident([]int{os.Getpid()}) < 1e6 {
 		t.Error("this process takes no memory")
 	}
 }

@@ -9,6 +9,7 @@ import (
 	"strconv"
 	"strings"
 
+	"spillway/internal/analysis/format"
 	"spillway/tools/lab/evidence"
 )
 
@@ -80,7 +81,7 @@ func tableOf(all []benchmark, measured records) (string, error) {
 	}
 	caption := measured.caption(setup)
 	if servers != nil {
-		caption += " Other brokers: " + enumerate(servers) + "."
+		caption += " Other brokers: " + format.List(servers) + "."
 	}
 	return evidence.Table(caption, lines) + notes, nil
 }
@@ -123,5 +124,5 @@ func (rs records) caption(setup string) string {
 		when = "from " + first + " to " + last
 	}
 	slices.Sort(builds)
-	return fmt.Sprintf("Measured %s with %s: %s.", when, setup, enumerate(slices.Compact(builds)))
+	return fmt.Sprintf("Measured %s with %s: %s.", when, setup, format.List(slices.Compact(builds)))
 }

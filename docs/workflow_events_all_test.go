@@ -8,9 +8,10 @@ import (
 	"path/filepath"
 	"regexp"
 	"slices"
-	"spillway/internal/testutil/must"
 	"strings"
 	"testing"
+
+	"spillway/internal/testutil/must"
 )
 
 var choiceByEvent = regexp.MustCompile(`^\$\{\{ github\.event_name == '(\w+)' && '(\w+)' \|\| '(\w+)' \}\}$`)

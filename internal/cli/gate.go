@@ -233,7 +233,7 @@ func appendHistory(a *app, r *gate.Report, path string) error {
 	entry, err := r.HistoryEntry()
 	if err != nil {
 		fmt.Fprintln(a.stderr, result.Plain("--csv: "+path+" was not updated: "+err.Error()))
-		return nil
+		return nil //nolint:nilerr // It is only a notice.
 	}
 	if err := history.Append(path, entry); err != nil {
 		return exit.Usage(fmt.Errorf("--csv: %w", err))

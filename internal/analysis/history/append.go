@@ -37,14 +37,14 @@ func Append(path string, e Entry) error {
 		head = append(head, make([]string, max(0, len(row.Cells)-len(head)))...)
 	}
 	width := len(head)
-	row := make([]string, width)
-	for i, column := range columns {
-		if index := columnIndex(head, column); index >= 0 {
-			row[index] = cells[i]
-			continue
+	for _, column := range columns {
+		if columnIndex(head, column) < 0 {
+			head = append(head, column)
 		}
-		head = append(head, column)
-		row = append(row, cells[i])
+	}
+	row := make([]string, len(head))
+	for i, column := range columns {
+		row[columnIndex(head, column)] = cells[i]
 	}
 
 	lineEnd := cmp.Or(string(lineEnds.Find(f.text)), "\n")

@@ -29,18 +29,7 @@ const (
 
 // DriftOf returns the drift of the figure at an index, and false if no gate has judged that figure.
 func DriftOf(entries []Entry, figure int) (Drift, bool) {
-	var counted []int
-	var logs, limits []float64
-	for i, e := range entries {
-		f := e.Figures[figure]
-		if f.Limit != nil && *f.Limit > 0 {
-			limits = append(limits, *f.Limit)
-		}
-		if f.Ratio != nil && !isSuperseded(entries, i) {
-			counted = append(counted, i)
-			logs = append(logs, math.Log(max(*f.Ratio, math.SmallestNonzeroFloat64)))
-		}
-	}
+	counted, logs, limits := ratiosOf(entries, figure)
 	if len(limits) == 0 || len(counted) == 0 {
 		return Drift{}, false
 	}
@@ -72,6 +61,21 @@ func DriftOf(entries []Entry, figure int) (Drift, bool) {
 		}
 	}
 	return worst, true
+}
+
+// ratiosOf returns the indexes of the entries whose ratios count, the logarithms of those, and all limits.
+func ratiosOf(entries []Entry, figure int) (counted []int, logs, limits []float64) {
+	for i, e := range entries {
+		f := e.Figures[figure]
+		if f.Limit != nil && *f.Limit > 0 {
+			limits = append(limits, *f.Limit)
+		}
+		if f.Ratio != nil && !isSuperseded(entries, i) {
+			counted = append(counted, i)
+			logs = append(logs, math.Log(max(*f.Ratio, math.SmallestNonzeroFloat64)))
+		}
+	}
+	return counted, logs, limits
 }
 
 // isSuperseded reports whether the next entry measures the same change again: that of its revision, or all since its base.

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"math"
 
+	"spillway/internal/profile"
 	"spillway/internal/result"
 	"spillway/internal/settings"
 )
@@ -19,24 +20,37 @@ func (r *workerRun) busiestWorkerShare() float64 {
 	return r.result.PerWorker.Busiest.Handlers
 }
 
-// hasSlowWorker reports whether the worker that handled the fewest messages was saturated, and the busiest one was not.
-func (r *workerRun) hasSlowWorker() bool {
-	w := r.result.PerWorker
-	return r.whole == nil && w != nil && w.Idlest.Handlers >= saturated && w.Busiest.Handlers < saturated
-}
-
-// slowPartitionOwner applies if messages wait for a slow member of a consumer group.
-func slowPartitionOwner(r *workerRun) *finding {
-	if !r.profile.IsConsumerGroup() || !r.hasSlowWorker() {
+// slowWorker applies if one saturated worker handles far fewer messages than the busiest, and holds far more. The others
+// are then not the limit, since their buffers would be as full.
+func slowWorker(r *workerRun) *finding {
+	const farMore = 1.5
+	each := r.result.PerWorker
+	if each == nil {
 		return nil
 	}
-	w := r.result.PerWorker
-	return &finding{
-		names: []string{result.BottleneckConcurrency}, causedByProfile: r.profile.SimulatedWork() > 0,
-		evidence: fmt.Sprintf("The handlers of a slow worker are busy %s of the time, and those of the busiest %s. No other worker can take its partitions.",
-			percentText(w.Idlest.Handlers), percentText(w.Busiest.Handlers)),
-		advice: advice{text: "A smaller prefetch does not help. Give each worker enough handlers for the slow one."},
+	slow := &each.Idlest
+	isSlow := slow.Handlers >= saturated && float64(each.Busiest.Handled) >= farMore*float64(slow.Handled)
+	if holdsMost := slow.Held >= farMore*each.Busiest.Held; !isSlow || !holdsMost {
+		return nil
 	}
+
+	w := &r.profile.Workers
+	f := &finding{
+		causedByProfile: r.profile.SimulatedWork() > 0,
+		evidence:        fmt.Sprintf("A slow worker holds %s messages, and the busiest %s.", numberText(slow.Held), numberText(each.Busiest.Held)),
+	}
+	switch enough := r.enoughPrefetch(); {
+	case r.profile.RoutesByKey():
+		f.names = []string{result.BottleneckConcurrency}
+		f.evidence += " No other worker can take the messages of its keys."
+		f.advice.text = "A smaller prefetch does not help. Give each worker a smaller part of the keys, or make the slow one faster."
+	case w.Prefetch > enough && w.Ack != profile.AckAuto:
+		f.names = []string{result.BottleneckPrefetch}
+		f.advice = r.lowerPrefetch(enough)
+	default:
+		return nil
+	}
+	return f
 }
 
 // hotPartition applies if one partition or shard has far more than a worker's share of the messages, and saturates its worker.

@@ -40,7 +40,7 @@ func TestFind_workersThatDiffer(t *testing.T) {
 		limited = "load.classes.0.name=sms load.classes.0.rate_limit=12.5 load.classes.1.name=mail "
 	)
 	oneIsFull := perWorker(result.WorkerLoad{Handlers: 1}, result.WorkerLoad{Handlers: 0.05})
-	oneIsSlow := perWorker(result.WorkerLoad{Handlers: 0.3, Held: 2}, result.WorkerLoad{Handlers: 1, Held: 48})
+	oneIsSlow := perWorker(result.WorkerLoad{Handlers: 0.9, Handled: 500, Held: 8}, result.WorkerLoad{Handlers: 1, Handled: 150, Held: 48})
 	for name, tt := range map[string]struct {
 		profile         string
 		changes         []change
@@ -52,8 +52,11 @@ func TestFind_workersThatDiffer(t *testing.T) {
 		"a hot shard":             {sharded + "load.hot_key_share=1", []change{queued(0.25, 0.02), oneIsFull}, "message-keys", "", "of 6 shards has 100 %"},
 		"a hot key that is light": {kafka + "load.hot_key_share=0.7", []change{queued(0.1, 0.02), perWorker(result.WorkerLoad{Handlers: 0.4}, result.WorkerLoad{})}, "unclear", "", ""},
 		"even shards":             {sharded, []change{queued(1, 0.12), oneIsFull}, "concurrency", "order.shards=18 workers.count=18", "busy 100 %"},
-		"a slow worker":           {slow, []change{inBuffers, oneIsSlow}, "prefetch", "workers.prefetch=10 workers.ack_batch=10", "a slow worker holds 48"},
-		"a slow group member":     {slow + "broker=kafka", []change{inBuffers, oneIsSlow}, "concurrency", "", "No other worker can take its partitions"},
+		"a slow worker":           {slow, []change{inBuffers, oneIsSlow}, "prefetch", "workers.prefetch=10 workers.ack_batch=10", "A slow worker holds 48"},
+		"a slow group member":     {slow + "broker=kafka", []change{inBuffers, oneIsSlow}, "concurrency", "", "No other worker can take"},
+		"a slow worker among full ones": {
+			slow, []change{queued(1, 0.32), oneIsSlow, func(r *result.Result) { r.PerWorker.Busiest.Held = 48 }}, "concurrency", "workers.concurrency=23", "",
+		},
 		"a worker's own pool": {
 			"workers.connections=1 workers.service.mean=320ms workers.service.database=40ms", []change{queued(1, 0.32), poolFull}, "pool", "workers.connections=3", "Each worker has 1.",
 		},

@@ -19,6 +19,7 @@ var workerRules = []rule[*workerRun]{
 	openBreaker,
 	classRateLimit,
 	hotPartition,
+	slowWorker,
 	serialShards,
 	sleepingRetries,
 	workersMaxUnacked,
@@ -31,7 +32,6 @@ var workerRules = []rule[*workerRun]{
 	orRetries(workersFewPartitions),
 	orRetries(handlerConcurrency),
 	awaitingAdmission,
-	slowPartitionOwner,
 	withoutRounds(prefetchTooHigh),
 }
 
@@ -193,12 +193,7 @@ func prefetchTooHigh(r *workerRun) *finding {
 	serviceTimesVary := w.Service.Distribution != "fixed" || len(r.profile.Load.Classes) > 1
 
 	f := &finding{names: []string{result.BottleneckPrefetch}, advice: r.lowerPrefetch(enough), causedByProfile: r.profile.SimulatedWork() >= dominant*r.serviceTime}
-	switch each := r.result.PerWorker; {
-	case r.hasSlowWorker() && anyWorkerMayTakeThem:
-		f.evidence = fmt.Sprintf("The prefetch is too high: a slow worker holds %s messages, while handlers are idle %s of the time. The busiest worker holds %s.",
-			numberText(each.Idlest.Held), percentText(1-r.handlerOccupiedShare()), numberText(each.Busiest.Held))
-	case r.hasSlowWorker(): // its messages would wait for it at the broker instead
-		return nil
+	switch {
 	case loadIsSteady && serviceTimesVary:
 		f.evidence = fmt.Sprintf("The prefetch is too high: messages wait %s in a worker's buffer behind slow ones, while handlers are idle %s of the time.",
 			formatSeconds(buffered), percentText(1-r.handlerOccupiedShare()))

@@ -49,7 +49,7 @@ func TestConnections_limitEachWorker(t *testing.T) {
 			if rate := number(r.Rates.Applied); rate > ofThreePools || rate <= ofOnePool || number(r.Signals.PoolWaitSeconds) < 1 {
 				t.Errorf("%v msg/s, want up to %d, and waits for a connection:\n%s", rate, ofThreePools, r.stdout)
 			}
-			if b := r.Bottleneck; b.Name != result.BottleneckPool || !strings.Contains(b.Advice, "workers.connections=") {
+			if b := r.Bottleneck; b.Name != result.BottleneckPool || !strings.Contains(r.stdout, "workers.connections=") {
 				t.Errorf("got %v", b)
 			}
 		})

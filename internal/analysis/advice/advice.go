@@ -30,8 +30,22 @@ func Give(ctx context.Context, run model.Run, simulate Simulator) {
 		found = notSimulated("the simulation was interrupted")
 	case found != nil && res.HasKnownMistake():
 		found = notSimulated("the fix of the known mistake comes first")
+	case found != nil && isAtLimitOfClass(res):
+		found = notSimulated("more workers would only raise a class's rate beyond its present limit")
 	}
 	describe.TakeAdvice(res, found)
+}
+
+// isAtLimitOfClass reports whether the run's limit is the rate_limit of a class. That holds for each worker, so the
+// simulation would mend it with more of them.
+func isAtLimitOfClass(res *result.Result) bool {
+	isRateLimit := func(b *result.Bottleneck) bool { return b != nil && b.Name == result.BottleneckRateLimit }
+	for _, c := range res.Classes {
+		if c != nil && isRateLimit(c.Bottleneck) {
+			return isRateLimit(res.Bottleneck)
+		}
+	}
+	return false
 }
 
 // simulateSafely recovers from a panic, which must not cost the user a finished run.

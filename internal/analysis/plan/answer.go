@@ -230,6 +230,7 @@ type Asked struct {
 	Backlog       int64   `json:"backlog_messages"`
 	WithinSeconds float64 `json:"within_seconds"` // maximum drain time; 0 means no objective
 
+	WorkerFault string       `json:"worker_fault,omitempty"` // what a fault does to some workers throughout
 	Campaigns   []Campaign   `json:"campaigns,omitempty"`
 	TrafficFile *TrafficFile `json:"traffic_file,omitempty"` // null without --traffic
 	// ConstantPeakSeconds is the length of a peak that was planned as the constant RatePerSecond; otherwise 0.

@@ -30,6 +30,7 @@ func Question(p *plan.Plan) string {
 	if asked.OutageSeconds > 0 {
 		question += ", with a " + cmp.Or(asked.OutageOf, model.OfDatabase) + " outage of " + format.RoundDuration(asked.OutageSeconds)
 	}
+	question = result.Joined(", with ", question, asked.WorkerFault)
 	if queues := len(p.QueueNames()); queues > format.MaxQueuesNamed {
 		question += ", in " + result.Plural(queues, "queue")
 	}

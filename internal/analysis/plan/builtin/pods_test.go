@@ -63,7 +63,7 @@ func TestPlan_keepsASlowWorkerThroughout(t *testing.T) {
 	p := pods(t, profile.BrokerRabbitMQ, "workers.service.database=0s")
 	req := plan.Request{Rate: 80, WorkerFault: oneIsSlow, SLOs: plantest.SLO(t, "p99<2s"), Before: p}
 	made := planOn(t, req, p)
-	wantVerdict(t, made, "MET", "a slow worker holds a prefetch of 50 for 5.0")
+	wantVerdict(t, made, "MET", "with 1 worker 5 times as slow", "a slow worker holds a prefetch of 50 for 5.0")
 	plantest.Near(t, "workers", number(t, made, "workers.count"), 3, 0)
 	plantest.Near(t, "capacity", made.Scenario.CapacityPerSecond, 2.2*6/0.1245, 0.01) // the next delivery takes 4.5 ms
 	plantest.Near(t, "p99 today", *made.Before.Simulated.SojournP99Seconds, 5, 0.1)

@@ -23,6 +23,7 @@ func (pl *planner) writeQuestion() {
 	asked := &pl.plan.Asked
 	asked.Stacks = m.Stacks
 	asked.Arrivals = m.Profile.Load.Arrivals
+	asked.WorkerFault = workerFaultText(&pl.req.WorkerFault)
 
 	load := &m.Profile.Load
 	for i, c := range load.Classes {

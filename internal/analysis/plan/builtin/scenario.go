@@ -42,10 +42,6 @@ func (pl *planner) addScenario() error {
 		noteIdleBreaker(pl)
 	}
 
-	if fault := &pl.req.WorkerFault; fault.HitsSomeWorkers() {
-		pl.plan.Notes = append(pl.plan.Notes, "the fault "+fault.Kind+" hits "+result.Plural(fault.Workers, "worker")+" throughout")
-	}
-
 	if err := pl.addRetryRows(); err != nil {
 		return err
 	}
@@ -153,6 +149,21 @@ func Prediction(f *workermodel.Forecast, p *profile.Profile) *plan.Prediction {
 		ConfirmSeconds: f.System.PublishDelay.Seconds(),
 		Ignored:        append([]string{}, f.Missing...),
 		Timeline:       chartLayout{length: f.SimulationEnd().Seconds(), queues: 1}.moments(f),
+	}
+}
+
+// workerFaultText describes a fault that hits some workers, or returns "".
+func workerFaultText(f *profile.Fault) string {
+	workers := result.Joined(" for ", result.Plural(f.Workers, "worker"), f.Class)
+	switch {
+	case !f.HitsSomeWorkers():
+		return ""
+	case f.Factor > 0:
+		return workers + " " + format.Exact(f.Factor) + " times as slow"
+	case f.Kind == profile.FaultWorkersSlow:
+		return workers + " slower by " + format.RoundDuration(f.Delay.Seconds())
+	default:
+		return workers + " failing " + format.Percent(f.Fail.Transient) + " of the calls"
 	}
 }
 

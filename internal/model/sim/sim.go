@@ -212,8 +212,8 @@ func (s *simulation) handleEvent(e event) {
 		s.onAckTimer(int32(e.target()))
 	case tierExpires:
 		s.expireTierHead(int32(e.target()))
-	case gateOpens:
-		s.workers[e.target()].gate.armed = false
+	case gateOpens, limitPasses:
+		s.workers[e.target()].endWait(e)
 		s.startBuffered(int32(e.target()))
 	case sleeperWakes:
 		s.endRetrySleep(int32(e.target()))
@@ -229,9 +229,6 @@ func (s *simulation) handleEvent(e event) {
 		s.subscribeWorkers()
 	case pollReturns:
 		s.continuePoll(int32(e.target()))
-	case limitPasses:
-		s.workers[e.target()].passLimit(e.amount())
-		s.startBuffered(int32(e.target()))
 	case lingerEnds:
 		s.lingered = s.now
 		s.startBuffered(int32(e.target()))

@@ -106,9 +106,13 @@ func (w *worker) awaitLimit(c *class, d delivery, classes int) time.Duration {
 	return d.passedAt
 }
 
-// passLimit lets the first delivery of a class wait for a handler.
-func (w *worker) passLimit(class int) {
-	w.buffered.push(w.limits[class].waiting.pop())
+// endWait ends a wait for the breaker, or lets the first delivery of a class pass its rate limit.
+func (w *worker) endWait(e event) {
+	if e.kind() == gateOpens {
+		w.gate.armed = false
+		return
+	}
+	w.buffered.push(w.limits[e.amount()].waiting.pop())
 	w.limited--
 }
 

@@ -105,19 +105,7 @@ func placeText(m *workermodel.Model, f *workermodel.Forecast, e model.Evidence, 
 	case sim.InPublisher:
 		return fmt.Sprintf("in the publisher, with load.confirm_window=%d", p.Load.ConfirmWindow)
 	case sim.InQueue, sim.InEarlierAttempts:
-		if open := f.FirstRun.BreakerOpen.Seconds(); open > e.Age/2 && e.At[sim.InOutage] == 0 {
-			return "in the work queue, while the breaker is open"
-		}
-		if e.AtMaxUnacked > 0.5 {
-			return fmt.Sprintf("in the work queue, while %s=%d is reached", model.MaxAckPendingKey, p.JetStream.MaxAckPending)
-		}
-		if e.WaitsBehindLimit() {
-			return "in the work queue, " + holderText(m, e, e.Rival, "fills the prefetch at its rate limit")
-		}
-		if p.Workers.Polls() {
-			return "in the work queue, until a worker has finished its round"
-		}
-		return "in the work queue, " + cmp.Or(holderText(m, e, e.Rival, "holds the handlers"), "while all handlers are busy")
+		return "in the work queue, " + queueWaitText(m, f, e)
 	case sim.InWorker:
 		place := "in the prefetch of"
 		if p.Workers.Polls() {
@@ -138,6 +126,21 @@ func placeText(m *workermodel.Model, f *workermodel.Forecast, e model.Evidence, 
 		return result.Joined("; ", "in retry delays of "+model.DelayNames(p.Topology.Tiers), timeoutsText(m, f))
 	default:
 		return sharedLimitText(m, f, e, stage)
+	}
+}
+
+func queueWaitText(m *workermodel.Model, f *workermodel.Forecast, e model.Evidence) string {
+	switch {
+	case f.FirstRun.BreakerOpen.Seconds() > e.Age/2 && e.At[sim.InOutage] == 0:
+		return "while the breaker is open"
+	case e.AtMaxUnacked > 0.5:
+		return fmt.Sprintf("while %s=%d is reached", model.MaxAckPendingKey, m.Profile.JetStream.MaxAckPending)
+	case e.WaitsBehindLimit():
+		return holderText(m, e, e.Rival, "fills the prefetch at its rate limit")
+	case m.Profile.Workers.Polls():
+		return "until a worker has finished its round"
+	default:
+		return cmp.Or(holderText(m, e, e.Rival, "holds the handlers"), "while all handlers are busy")
 	}
 }
 

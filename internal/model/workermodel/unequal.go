@@ -63,7 +63,7 @@ func effectiveWorkers(m *Model) float64 {
 	switch {
 	case partitionsOf(m.Profile) == 0:
 		return together
-	case m.Scenario.WorkerFault.Kind == profile.FaultWorkersFail: // its retries go to the other partitions
+	case m.Scenario.WorkerFault.Kind == profile.FaultWorkersFail && !keepsItsRetries(m.Profile):
 		return min(together, 1/busiestShare(m.Profile))
 	default:
 		return speed / busiestShare(m.Profile)
@@ -103,9 +103,19 @@ func SecondsInHitWorker(m *Model) float64 {
 // failShareOf returns the chance that an attempt at a class fails outside an outage, in whichever worker.
 func failShareOf(m *Model, class *profile.Workers) float64 {
 	f := &m.Scenario.WorkerFault
-	hit := min(1, float64(f.Workers)/float64(m.Profile.TotalWorkers()))
+	if !f.HitsSomeWorkers() {
+		return class.Fail.Transient
+	}
+
+	hit := min(1, float64(f.Workers)/float64(WorkersOf(m.Profile, 0).Count))
+	if keepsItsRetries(m.Profile) {
+		hit = 1
+	}
 	return class.Fail.Transient + hit*max(0, f.Fail.Transient-class.Fail.Transient)
 }
+
+// keepsItsRetries reports whether a message has all its attempts in the same worker.
+func keepsItsRetries(p *profile.Profile) bool { return p.RoutesByKey() && !p.Topology.RetriesByCopy() }
 
 // WithWorkerFault returns some faults, followed by Scenario.WorkerFault for all time if there is one.
 func WithWorkerFault(s *model.Scenario, faults ...profile.Fault) []profile.Fault {

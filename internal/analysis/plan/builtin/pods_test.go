@@ -86,6 +86,11 @@ func TestPlan_countsTheFailuresOfOneWorker(t *testing.T) {
 	made := planOn(t, plan.Request{Rate: 60, WorkerFault: fails}, pods(t, profile.BrokerRabbitMQ, "retry.attempts=10"))
 	plantest.Near(t, "workers", number(t, made, "workers.count"), 3, 0)
 	plantest.Near(t, "attempts", number(t, made, "retry.attempts"), 20, 0)
+
+	// On a partition, a message stays with the worker that fails a third of its calls, however many others there are.
+	fails.Fail.Transient = 1.0 / 3
+	sleeping := pods(t, profile.BrokerKafka, "topology.strategy=sleep", "topology.tiers=[10ms]", "retry.attempts=10")
+	plantest.Near(t, "attempts on Kafka", number(t, planOn(t, plan.Request{Rate: 60, WorkerFault: fails}, sleeping), "retry.attempts"), 20, 0)
 }
 
 // A handler takes 10 msg/s, and the hot key has 15 of 30.

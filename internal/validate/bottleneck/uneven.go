@@ -55,7 +55,9 @@ func slowWorker(r *workerRun) *finding {
 
 // hotPartition applies if one partition or shard has far more than a worker's share of the messages, and saturates its worker.
 func hotPartition(r *workerRun) *finding {
-	if isSaturated := r.busiestWorkerShare() >= saturated; !isSaturated || !r.profile.RoutesByKey() {
+	// On JetStream and SQS, a shard's worker idles for a round trip after each message, so it is never fully busy.
+	fillsShard := r.profile.Sharded() && r.backlogged && r.busiestWorkerShare() >= dominant
+	if isSaturated := fillsShard || r.busiestWorkerShare() >= saturated; !isSaturated || !r.profile.RoutesByKey() {
 		return nil
 	}
 	spread, noun := r.keySpread()

@@ -49,7 +49,10 @@ func TestFind_workersThatDiffer(t *testing.T) {
 		"a hot partition": {
 			kafka + "load.hot_key_share=0.7", []change{queued(0.25, 0.02), oneIsFull}, "message-keys", "workers.concurrency=3", "The busiest of 6 partitions has 7",
 		},
-		"a hot shard":             {sharded + "load.hot_key_share=1", []change{queued(0.25, 0.02), oneIsFull}, "message-keys", "", "of 6 shards has 100 %"},
+		"a hot shard": {sharded + "load.hot_key_share=1", []change{queued(0.25, 0.02), oneIsFull}, "message-keys", "", "of 6 shards has 100 %"},
+		"a hot shard with a round trip after each message": {
+			sharded + "load.hot_key_share=1", []change{queued(0.1, 0.02), perWorker(result.WorkerLoad{Handlers: 0.6}, result.WorkerLoad{})}, "message-keys", "", "busy 60 %",
+		},
 		"a hot key that is light": {kafka + "load.hot_key_share=0.7", []change{queued(0.1, 0.02), perWorker(result.WorkerLoad{Handlers: 0.4}, result.WorkerLoad{})}, "unclear", "", ""},
 		"even shards":             {sharded, []change{queued(1, 0.12), oneIsFull}, "concurrency", "order.shards=18 workers.count=18", "busy 100 %"},
 		"a slow worker":           {slow, []change{inBuffers, oneIsSlow}, "prefetch", "workers.prefetch=10 workers.ack_batch=10", "A slow worker holds 48"},
